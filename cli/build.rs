@@ -10,14 +10,14 @@ use std::{env, fs, io};
 
 fn main() -> io::Result<()> {
     println!("cargo::rerun-if-env-changed=QUORATE_AGENTS");
-    let out = PathBuf::from(variable("OUT_DIR"));
+    let out = PathBuf::from(env_var("OUT_DIR"));
     let is_development = env::var_os("CARGO_CFG_DEBUG_ASSERTIONS").is_some();
-    let prebuilt = variable("QUORATE_AGENTS");
-    let agents = if variable("CARGO_FEATURE_LIVE").is_empty() {
+    let prebuilt = env_var("QUORATE_AGENTS");
+    let agents = if env_var("CARGO_FEATURE_LIVE").is_empty() {
         Vec::new()
     } else if !prebuilt.is_empty() {
         prebuilt_agents(&Path::new("..").join(prebuilt))?
-    } else if variable("CARGO_CFG_TARGET_OS") == "linux" && !is_development {
+    } else if env_var("CARGO_CFG_TARGET_OS") == "linux" && !is_development {
         vec![build_agent(&out)?]
     } else {
         Vec::new()
@@ -27,7 +27,7 @@ fn main() -> io::Result<()> {
     fs::write(out.join("agents.rs"), list)
 }
 
-fn variable(name: &str) -> String {
+fn env_var(name: &str) -> String {
     env::var(name).unwrap_or_default()
 }
 
@@ -46,8 +46,8 @@ fn prebuilt_agents(directory: &Path) -> io::Result<Vec<PathBuf>> {
 /// `out` is `TARGET_DIRECTORY/PROFILE/build/PACKAGE/out`. All profiles share one build of the agent.
 fn build_agent(out: &Path) -> io::Result<PathBuf> {
     let directory = out.ancestors().nth(4).unwrap_or(out).join("node-agent");
-    let target = variable("TARGET");
-    let mut cargo = Command::new(variable("CARGO"));
+    let target = env_var("TARGET");
+    let mut cargo = Command::new(env_var("CARGO"));
     cargo.args([
         "build",
         "--locked",
@@ -82,7 +82,7 @@ fn build_agent(out: &Path) -> io::Result<PathBuf> {
     Ok(directory.join(target).join("agent/quorate-agent"))
 }
 
-/// Whether Cargo has set a variable for this script. The build scripts of the agent's dependencies would inherit it.
+/// Whether Cargo sets this variable for this script. The build scripts of the agent's dependencies would inherit it.
 fn describes_this_package(name: &str) -> bool {
     let prefixes = [
         "CARGO_CFG_",

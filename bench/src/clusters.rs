@@ -1,5 +1,5 @@
-//! Manifests for clusters of any size across three clouds. No random numbers: equal sizes give
-//! equal manifests.
+//! Manifests for clusters of any size across three clouds. They use no random numbers, so equal sizes give equal
+//! manifests.
 
 use serde_json::{Value, json};
 
@@ -10,13 +10,13 @@ const CLOUDS: [(&str, &str, &str, &str); 3] = [
     ("gcp", "gcp", "europe-west3", "e2-standard-4"),
 ];
 
-/// Nodes that are not workers: a control plane and a load balancer in each cloud.
-pub const OTHERS: u32 = 6;
+/// The number of nodes that are not workers: a control plane and a load balancer in each cloud.
+pub const NON_WORKERS: u32 = 6;
 
 /// A manifest with `nodes` nodes, workers in all three clouds, and volumes with three replicas.
 #[must_use]
 pub fn manifest(nodes: u32) -> Value {
-    let workers = nodes - OTHERS;
+    let workers = nodes - NON_WORKERS;
     let cloud = |(name, kind, ..): &(&str, &str, &str, &str)| json!({"name": name, "type": kind});
     let mut providers: Vec<Value> = CLOUDS.iter().map(cloud).collect();
     providers.push(json!({"name": "cf", "type": "cloudflare"}));
@@ -55,10 +55,10 @@ pub fn manifest(nodes: u32) -> Value {
     })
 }
 
-/// The same with three workloads, ten pods a worker.
+/// Like [`manifest`], with three workloads and ten pods per worker.
 #[must_use]
 pub fn manifest_with_workloads(nodes: u32) -> Value {
-    let pods = (nodes - OTHERS) * 10;
+    let pods = (nodes - NON_WORKERS) * 10;
     let workload = |name: &str, replicas: u32| {
         json!({"name": name, "replicas": replicas,
                "requests": {"cpu": "200m", "memory": "512Mi"},

@@ -4,10 +4,10 @@ pub mod clusters;
 
 use std::time::Duration;
 
-/// The peak resident memory of this process, in bytes: `VmHWM` of Linux.
+/// Returns the peak resident memory of this process in bytes (Linux's `VmHWM`).
 ///
 /// # Panics
-/// Where the system is not Linux.
+/// If the system is not Linux.
 #[must_use]
 pub fn peak_rss_bytes() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").expect("Linux has /proc");
@@ -19,23 +19,23 @@ pub fn peak_rss_bytes() -> u64 {
     kib * 1024
 }
 
-/// CPU time of the main thread: other programs on the machine do not count, although they share its
-/// caches. The first value of Linux's `schedstat`.
+/// Returns the CPU time of the main thread, which is the first value in Linux's `schedstat`. Other programs on the
+/// machine do not count, although they share its caches.
 ///
 /// # Panics
-/// Where the system is not Linux.
+/// If the system is not Linux.
 #[must_use]
-pub fn time_on_core() -> Duration {
+pub fn cpu_time() -> Duration {
     let text = std::fs::read_to_string("/proc/self/schedstat").expect("Linux has /proc");
     let ns = text.split(' ').next().and_then(|text| text.parse().ok());
     Duration::from_nanos(ns.expect("schedstat begins with nanoseconds"))
 }
 
-/// Whether the command line asks for a run of about a second, which only shows that the benchmark
-/// works: nothing or `--quick`.
+/// Returns whether the only argument is `--quick`, which selects a run of about a second that only shows that the
+/// benchmark works.
 ///
 /// # Errors
-/// The expected form.
+/// Returns a usage message for any other arguments.
 pub fn is_quick(mut args: impl Iterator<Item = String>) -> Result<bool, String> {
     match (args.next().as_deref(), args.next()) {
         (None, _) => Ok(false),
@@ -44,12 +44,12 @@ pub fn is_quick(mut args: impl Iterator<Item = String>) -> Result<bool, String> 
     }
 }
 
-/// The median; of an even number of values, the upper of the two in the middle.
+/// Returns the median. For an even number of values, this is the upper of the two middle values.
 ///
 /// # Panics
 /// If there are no values.
 #[must_use]
-pub fn median(mut values: Vec<f64>) -> f64 {
+pub fn median_write_ms(mut values: Vec<f64>) -> f64 {
     values.sort_unstable_by(f64::total_cmp);
     values[values.len() / 2]
 }
@@ -58,6 +58,8 @@ pub fn median(mut values: Vec<f64>) -> f64 {
 mod tests {
     #[test]
     fn median_ignores_order_and_outliers() {
-        assert!((super::median(vec![9e9, 1.0, 3.0, 2.0, -5.0]) - 2.0).abs() < f64::EPSILON);
+        assert!(
+            (super::median_write_ms(vec![9e9, 1.0, 3.0, 2.0, -5.0]) - 2.0).abs() < f64::EPSILON
+        );
     }
 }

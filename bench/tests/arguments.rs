@@ -1,7 +1,7 @@
 //! Each program refuses arguments that it does not know.
 //!
-//! Because of this file, `cargo test --workspace` builds the programs, too: `.ci/run` then runs all
-//! benchmarks with `bench/run --quick` and builds nothing again.
+//! Because of this file, `cargo test --workspace` also builds the programs, so `.ci/run` can then run all benchmarks
+//! with `bench/run --quick` without building anything again.
 
 use std::process::Command;
 
@@ -16,14 +16,14 @@ const PROGRAMS: [&str; 7] = [
 ];
 
 #[test]
-fn unknown_argument_is_answered_with_the_expected_form() {
+fn unknown_argument_prints_the_usage() {
     for program in PROGRAMS {
         let run = Command::new(program).arg("nonsense").output();
         let run = run.expect("it was built");
-        let said = String::from_utf8_lossy(&run.stderr);
+        let stderr = String::from_utf8_lossy(&run.stderr);
         assert!(
-            !run.status.success() && said.contains("expected:"),
-            "{program}: {said}"
+            !run.status.success() && stderr.contains("expected:"),
+            "{program}: {stderr}"
         );
     }
 }

@@ -1,4 +1,4 @@
-//! The user's own file with advice in it: as a difference, or as a copy. Comments and layout stay.
+//! Applies advice to the user's own file, as a diff or as a changed copy. Comments and layout are preserved.
 
 mod edit;
 pub(crate) mod overlay;
@@ -17,21 +17,21 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::Path;
 
-/// The text of a manifest, and of the files with its workloads.
+/// The text of a manifest and of the files that contain its workloads.
 #[derive(Clone)]
 pub(crate) struct ManifestText {
     name: String,
     text: String,
     cluster: Option<String>,
-    /// They never get advice.
+    /// The files that the manifest extends. Advice never changes them.
     bases: Vec<IncludedFile>,
     included: Vec<IncludedFile>,
-    /// Those of them that have advice in them.
+    /// The indices of the `included` files that advice has changed.
     changed: BTreeSet<usize>,
 }
 
 impl ManifestText {
-    /// None if the file is no UTF-8.
+    /// Returns `None` if the file is not valid UTF-8.
     pub(crate) fn of(file: &CheckedInput, cluster: Option<&str>) -> Option<Self> {
         Some(Self {
             name: file.name.clone(),
@@ -50,27 +50,29 @@ impl ManifestText {
         Some(manifest)
     }
 
-    /// None unless the changed text says exactly what the patch does. That is not so in Claudie's format, or
-    /// where an alias repeats the changed value.
+    /// Applies a patch to the text. Returns `None` unless the changed text means exactly what the patch does, which
+    /// fails for Claudie's format or if a YAML alias repeats the changed value.
     pub(crate) fn patched(&self, patch: &[PatchOperation]) -> Option<Self> {
-        let meant = apply(&self.manifest()?, patch)?;
+        let expected = apply(&self.manifest()?, patch)?;
         let mut next = self.clone();
         for operation in patch {
-            // Each change may move the lines of objects.
-            let before = next.manifest().filter(|_| !self.included.is_empty());
-            match (before.as_ref()).and_then(|it| workloads::on_object(it, &meant, operation)) {
+            // Reload the manifest, because each change may shift the line numbers of objects.
+            let current = next.manifest().filter(|_| !self.included.is_empty());
+            match (current.as_ref())
+                .and_then(|it| workloads::object_operation(it, &expected, operation))
+            {
                 Some((object, operation)) => {
                     let at = next
                         .included
                         .iter()
                         .position(|it| it.name == object.file && it.is_on_disk())?;
                     let text = str::from_utf8(&next.included[at].bytes).ok()?;
-                    let text = edit::edited(text, Some(object.line), &operation)?;
+                    let text = edit::apply_to_text(text, Some(object.line), &operation)?;
                     next.included[at].bytes = text.into_bytes();
                     next.changed.insert(at);
                 }
                 None => {
-                    next.text = overlay::edited_over(
+                    next.text = overlay::apply_to_overlay(
                         &next.text,
                         &self.bases[..],
                         self.cluster.as_deref(),
@@ -79,11 +81,10 @@ impl ManifestText {
                 }
             }
         }
-        (workloads::as_simulated(next.manifest()?) == workloads::as_simulated(meant))
-            .then_some(next)
+        (workloads::normalized(next.manifest()?) == workloads::normalized(expected)).then_some(next)
     }
 
-    /// What leads from it to another text, in the unified format and without secrets.
+    /// Returns the unified diff from this text to `changed`, with secrets redacted.
     pub(crate) fn diff(&self, changed: &Self) -> String {
         let diff = |name: &str, old: &[u8], new: &[u8]| {
             let [old, new] = [old, new].map(String::from_utf8_lossy);
@@ -92,26 +93,26 @@ impl ManifestText {
             diff.context_radius(1).header(name, name);
             let mut secrets = object_secrets(old.as_bytes());
             let offset = |line: usize| old.split_inclusive('\n').take(line).map(str::len).sum();
-            for shown in lines
+            for range in lines
                 .grouped_ops(1)
                 .iter()
                 .flatten()
                 .map(similar::DiffOp::old_range)
             {
-                secrets.extend(inline_secrets(&old, offset(shown.start)..offset(shown.end)));
+                secrets.extend(inline_secrets(&old, offset(range.start)..offset(range.end)));
             }
             redact(&diff.to_string(), secrets, REMOVED)
         };
         let files = self.included.iter().zip(&changed.included);
         let files = files.filter(|(old, new)| old != new);
         let files = files.map(|(old, new)| diff(&old.path, &old.bytes, &new.bytes));
-        let own = diff(&self.name, self.text.as_bytes(), changed.text.as_bytes());
-        std::iter::once(own).chain(files).collect()
+        let manifest_diff = diff(&self.name, self.text.as_bytes(), changed.text.as_bytes());
+        std::iter::once(manifest_diff).chain(files).collect()
     }
 }
 
-/// Gives each proposal of the reports its difference. Returns the first proposal of the last report as a text,
-/// if there is such a proposal.
+/// Adds a diff to each proposal of the reports. Returns the patched text of the last report's first proposal, if there
+/// is one; the inner `None` means that it cannot be applied.
 pub(crate) fn add_diffs(
     reports: &mut [PlanningReport],
     texts: &[Option<ManifestText>],
@@ -131,15 +132,15 @@ pub(crate) fn add_diffs(
     first
 }
 
-/// The line that says why there is no copy.
-pub(crate) fn without_advice(path: &Path) -> String {
+/// Returns the message that explains why no copy is written.
+pub(crate) fn no_advice_message(path: &Path) -> String {
     format!(
         "There is no advice, so {} is not written.\n",
         path.display()
     )
 }
 
-/// Refuses a copy over an existing file, before the work begins.
+/// Fails if the copy would overwrite an existing file. This is checked before the work starts.
 pub(crate) fn check_new(copy: Option<&Path>) -> Result<(), Exit> {
     match copy.filter(|path| path.exists()) {
         Some(path) => {
@@ -150,7 +151,7 @@ pub(crate) fn check_new(copy: Option<&Path>) -> Result<(), Exit> {
     }
 }
 
-/// Writes the copy, and returns a line that says so. `changed` is none if the advice cannot be put into the text.
+/// Writes the copy and returns a message about it. `changed` is `None` if the advice cannot be applied to the text.
 pub(crate) fn write_copy(path: &Path, changed: Option<&ManifestText>) -> Result<String, Exit> {
     let Some(changed) = changed else {
         terminal::error(
@@ -228,7 +229,7 @@ mod tests {
         }
     }
 
-    /// A manifest with these lines below `spec`, which extends the one of three clouds.
+    /// A manifest that extends `three-clouds.yaml` and ends with these `spec` lines.
     fn over_three_clouds(spec: &str) -> ManifestText {
         let head =
             "apiVersion: quorate.dev/v1\nkind: Cluster\nextends: base.yaml\nmetadata: { name: a }";

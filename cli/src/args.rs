@@ -58,7 +58,7 @@ mod volume;
 pub(crate) use chaos::{ChaosArgs, ReplayArgs, ScenarioWorld};
 #[cfg(feature = "live")]
 pub(crate) use cluster::{
-    AdoptArgs, ApplyArgs, ConsentArgs, DEFAULT_INTERVAL_S, DEFAULT_NOTICE_S, DestroyArgs,
+    AdoptArgs, ApplyArgs, ApprovalArgs, DEFAULT_INTERVAL_S, DEFAULT_REMOVAL_DELAY_S, DestroyArgs,
     ForgetArgs, KubeconfigArgs, RunArgs, StatusArgs,
 };
 #[cfg(all(feature = "live", feature = "reports"))]
@@ -105,7 +105,7 @@ pub(crate) use providers::{ProvidersArgs, ProvidersCommand, ProvidersTestArgs};
 pub(crate) use recover::RecoverArgs;
 #[cfg(feature = "reports")]
 pub(crate) use report::ReportArgs;
-pub(crate) use search::{SHRUNK_FOLDER, SearchArgs, ShardArgs};
+pub(crate) use search::{SHRUNK_DIR, SearchArgs, ShardArgs};
 pub(crate) use short_help::help_for;
 #[cfg(feature = "live")]
 pub(crate) use sim::{FakeCloudVendor, SimCommand, SimServeArgs};

@@ -1,19 +1,19 @@
-//! Formats dates for people, in UTC.
+//! Formats dates for display, in UTC.
 
 use jiff::Timestamp;
 
-/// The day and minute of milliseconds since the Unix epoch, such as `2026-11-22 08:15 UTC`.
-pub(crate) fn minute(ms: u64) -> String {
-    at(ms).strftime("%Y-%m-%d %H:%M UTC").to_string()
+/// Formats milliseconds since the Unix epoch to the minute, such as `2026-11-22 08:15 UTC`.
+pub(crate) fn format_minute(ms: u64) -> String {
+    timestamp(ms).strftime("%Y-%m-%d %H:%M UTC").to_string()
 }
 
-/// Today, such as `2026-11-22`.
+/// Returns today's date, such as `2026-11-22`.
 pub(crate) fn today() -> String {
     Timestamp::now().strftime("%Y-%m-%d").to_string()
 }
 
-/// Converts milliseconds. A number beyond the calendar becomes its last instant.
-fn at(ms: u64) -> Timestamp {
+/// Converts milliseconds since the Unix epoch, saturating at the largest timestamp.
+fn timestamp(ms: u64) -> Timestamp {
     i64::try_from(ms).map_or(Timestamp::MAX, |ms| {
         Timestamp::from_millisecond(ms).unwrap_or(Timestamp::MAX)
     })
@@ -35,7 +35,7 @@ mod tests {
             (1_798_761_600, "2027-01-01 00:00 UTC"),
             (4_107_542_400, "2100-03-01 00:00 UTC"),
         ] {
-            assert_eq!(minute(seconds * 1_000), text, "{seconds}");
+            assert_eq!(format_minute(seconds * 1_000), text, "{seconds}");
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::scenario_world::{RunnableScenario, ScenarioRunner};
 use quorate_chaos::outcome::{RunOutcome, RunSeries, Verdict};
 use quorate_chaos::results::{ScenarioRuns, seeds_to_show};
 use quorate_chaos::suite::next_seeds;
-use schedule::{RunPlace, RunSchedule};
+use schedule::{RunIndex, RunSchedule};
 use std::sync::Mutex;
 
 /// A scenario, and the seeds to run it with.
@@ -24,13 +24,12 @@ pub(crate) struct ScenarioSeeds<'a> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum SeedPlan {
     Exactly(Vec<u64>),
-    /// For a failure of the standard suite: see [`next_seeds`].
+    /// For a failure of the standard suite: [`next_seeds`] chooses the seeds from the results so far.
     AsNeeded,
 }
 
-/// Runs each scenario with its seeds, and repeats the seeds that reports show: the hashes of both runs
-/// must be equal. `progress` is called after each run that is not a repetition, with the number of runs that
-/// are planned so far.
+/// Runs each scenario with its seeds, and reruns the seeds that reports show: both runs must have the same trace hash.
+/// `progress` is called after each run that is not a rerun, with the number of runs planned so far.
 pub(crate) fn run_scenarios(
     scenarios: &[RunnableScenario],
     plans: &[SeedPlan],
@@ -38,7 +37,7 @@ pub(crate) fn run_scenarios(
     progress: &(dyn Fn(&RunOutcome, usize) + Sync),
 ) -> Vec<ScenarioRuns> {
     let mut planned = 0;
-    let mut play = |seeds: &[Vec<u64>], keep: fn(RunOutcome) -> RunOutcome| {
+    let mut run_seeds = |seeds: &[Vec<u64>], keep: fn(RunOutcome) -> RunOutcome| {
         planned += seeds.iter().map(Vec::len).sum::<usize>();
         run_all(&with_seeds(scenarios, seeds), jobs, &|run| {
             progress(&run, planned);
@@ -49,27 +48,27 @@ pub(crate) fn run_scenarios(
         SeedPlan::Exactly(seeds) => seeds.clone(),
         SeedPlan::AsNeeded => Vec::new(),
     });
-    let mut runs = play(&exact.collect::<Vec<_>>(), without_notes);
-    // Most failures need one or two seeds, so repeating the first one would take about half of the time again.
-    let mut whole = play(&needed_seeds(scenarios, plans, &runs), |run| run);
-    let mut new = whole.clone();
+    let mut runs = run_seeds(&exact.collect::<Vec<_>>(), without_notes);
+    // Keep the notes of the first runs: most failures need one or two seeds, so a rerun would add about 50 %.
+    let mut with_notes = run_seeds(&needed_seeds(scenarios, plans, &runs), |run| run);
+    let mut new = with_notes.clone();
     while new.iter().any(|runs| !runs.is_empty()) {
         for (runs, new) in runs.iter_mut().zip(new) {
             runs.extend(new.into_iter().map(without_notes));
         }
-        new = play(&needed_seeds(scenarios, plans, &runs), without_notes);
+        new = run_seeds(&needed_seeds(scenarios, plans, &runs), without_notes);
     }
-    // One failure is repeated all the same, so that every campaign compares hashes.
-    if let Some(first) = whole.iter_mut().find(|runs| !runs.is_empty()) {
+    // One failure is rerun anyway, so that every campaign compares hashes.
+    if let Some(first) = with_notes.iter_mut().find(|runs| !runs.is_empty()) {
         first.clear();
     }
-    let shown = shown_runs(scenarios, &runs, whole, jobs);
+    let shown = shown_runs(scenarios, &runs, with_notes, jobs);
     let all = scenarios.iter().zip(runs).zip(shown);
     all.map(|((scenario, runs), shown)| compared_runs(scenario, runs, shown))
         .collect()
 }
 
-/// The next seeds of the scenarios that get them as needed.
+/// Returns the next seeds of the scenarios whose plan is `AsNeeded`.
 fn needed_seeds(
     scenarios: &[RunnableScenario],
     plans: &[SeedPlan],
@@ -85,23 +84,23 @@ fn needed_seeds(
     seeds.collect()
 }
 
-/// The runs that reports show, with their notes. Those that `whole` lacks are made again in worlds that are started
-/// anew, so that the start is repeated, too.
+/// Returns the runs that reports show, with their notes. Runs that are missing from `with_notes` are rerun in fresh
+/// worlds, so that the startup is repeated as well.
 fn shown_runs(
     scenarios: &[RunnableScenario],
     runs: &[Vec<RunOutcome>],
-    whole: Vec<Vec<RunOutcome>>,
+    with_notes: Vec<Vec<RunOutcome>>,
     jobs: usize,
 ) -> Vec<Vec<RunOutcome>> {
     let shown: Vec<Vec<u64>> = runs.iter().map(|runs| seeds_to_show(runs)).collect();
     let mut missing = shown.clone();
-    for (seeds, whole) in missing.iter_mut().zip(&whole) {
-        seeds.retain(|seed| whole.iter().all(|run| run.seed != *seed));
+    for (seeds, with_notes) in missing.iter_mut().zip(&with_notes) {
+        seeds.retain(|seed| with_notes.iter().all(|run| run.seed != *seed));
     }
-    let again = run_all(&with_seeds(scenarios, &missing), jobs, &|run| run);
-    let all = whole.into_iter().zip(again).zip(shown);
-    let all = all.map(|((mut runs, again), seeds)| {
-        runs.extend(again);
+    let reruns = run_all(&with_seeds(scenarios, &missing), jobs, &|run| run);
+    let all = with_notes.into_iter().zip(reruns).zip(shown);
+    let all = all.map(|((mut runs, reruns), seeds)| {
+        runs.extend(reruns);
         runs.retain(|run| seeds.contains(&run.seed));
         runs.sort_by_key(|run| seeds.iter().position(|seed| *seed == run.seed));
         runs
@@ -122,7 +121,7 @@ fn with_seeds<'a>(
         .collect()
 }
 
-/// The notes and series of thousands of runs would need too much memory.
+/// Drops a run's notes and series, which would need too much memory for thousands of runs.
 pub(crate) fn without_notes(run: RunOutcome) -> RunOutcome {
     RunOutcome {
         notes: Vec::new(),
@@ -134,11 +133,11 @@ pub(crate) fn without_notes(run: RunOutcome) -> RunOutcome {
 fn compared_runs(
     prepared: &RunnableScenario,
     mut runs: Vec<RunOutcome>,
-    again: Vec<RunOutcome>,
+    reruns: Vec<RunOutcome>,
 ) -> ScenarioRuns {
-    let shown = again
+    let detailed_runs = reruns
         .into_iter()
-        .map(|again| compare_runs(&mut runs, again))
+        .map(|reruns| compare_runs(&mut runs, reruns))
         .collect();
     ScenarioRuns {
         file: prepared.file.clone(),
@@ -148,7 +147,7 @@ fn compared_runs(
         title: prepared.title.clone(),
         manifest: prepared.manifest,
         runs,
-        shown,
+        detailed_runs,
         ..ScenarioRuns::default()
     }
 }
@@ -161,18 +160,18 @@ pub(crate) fn run_twice(prepared: &RunnableScenario, seed: u64) -> RunOutcome {
 
 /// Compares a run with an earlier one of the same seed. If they differ, marks both as
 /// nondeterministic.
-pub(crate) fn compare_runs(runs: &mut [RunOutcome], mut again: RunOutcome) -> RunOutcome {
-    let first = runs.iter_mut().find(|run| run.seed == again.seed);
+pub(crate) fn compare_runs(runs: &mut [RunOutcome], mut rerun: RunOutcome) -> RunOutcome {
+    let first = runs.iter_mut().find(|run| run.seed == rerun.seed);
     let first = first.expect("only seeds that were run are run again");
-    if first.trace_hash != again.trace_hash {
+    if first.trace_hash != rerun.trace_hash {
         first.verdict = Verdict::Nondeterministic;
-        again.verdict = Verdict::Nondeterministic;
+        rerun.verdict = Verdict::Nondeterministic;
     }
-    again
+    rerun
 }
 
-/// Runs each scenario with its seeds, at most `jobs` at once. Returns for each scenario its runs in the
-/// order of its seeds, as `keep` leaves them.
+/// Runs each scenario with its seeds, at most `jobs` at once. Returns each scenario's runs in the order of its seeds,
+/// after passing them through `keep`.
 pub(crate) fn run_all(
     scenarios: &[ScenarioSeeds<'_>],
     jobs: usize,
@@ -180,7 +179,7 @@ pub(crate) fn run_all(
 ) -> Vec<Vec<RunOutcome>> {
     let total: usize = scenarios.iter().map(|scenario| scenario.seeds.len()).sum();
     let schedule = Mutex::new(RunSchedule::new(scenarios));
-    let done: Mutex<Vec<(RunPlace, RunOutcome)>> = Mutex::new(Vec::with_capacity(total));
+    let done: Mutex<Vec<(RunIndex, RunOutcome)>> = Mutex::new(Vec::with_capacity(total));
     std::thread::scope(|scope| {
         for _ in 0..jobs.clamp(1, total.max(1)) {
             scope.spawn(|| {
@@ -208,8 +207,9 @@ pub(crate) fn run_all(
     assert_eq!(done.len(), total, "every seed is run once");
     done.sort_by_key(|(place, _)| *place);
     let mut runs = done.into_iter().map(|(_, run)| run);
-    let of = |scenario: &ScenarioSeeds<'_>| runs.by_ref().take(scenario.seeds.len()).collect();
-    scenarios.iter().map(of).collect()
+    let take_runs =
+        |scenario: &ScenarioSeeds<'_>| runs.by_ref().take(scenario.seeds.len()).collect();
+    scenarios.iter().map(take_runs).collect()
 }
 
 #[cfg(test)]
@@ -263,7 +263,7 @@ pub(crate) mod tests {
             manifest: 1,
             data: None,
             demand: None,
-            left_out: Vec::new(),
+            omitted: Vec::new(),
             #[cfg(feature = "reports")]
             cluster: None,
             runner: Box::new(FromSeed(run)),
@@ -281,7 +281,7 @@ pub(crate) mod tests {
         let seeds_of = |runs: &[RunOutcome]| runs.iter().map(|run| run.seed).collect::<Vec<_>>();
         for (runs, seeds) in one.iter().zip(&all) {
             assert_eq!(seeds_of(&runs.runs), *seeds);
-            assert_eq!(seeds_of(&runs.shown), [3, 1]);
+            assert_eq!(seeds_of(&runs.detailed_runs), [3, 1]);
         }
     }
 
@@ -306,7 +306,7 @@ pub(crate) mod tests {
         assert_eq!(run_twice(&unstable, 1).verdict, Verdict::Nondeterministic);
         let all = run_scenarios(&[unstable], &[SeedPlan::Exactly(vec![1, 2])], 1, &|_, _| {});
         assert_eq!(all[0].runs[0].verdict, Verdict::Nondeterministic);
-        assert_eq!(all[0].shown[0].verdict, Verdict::Nondeterministic);
+        assert_eq!(all[0].detailed_runs[0].verdict, Verdict::Nondeterministic);
         assert_eq!(all[0].runs[1].verdict, Verdict::Pass);
         assert_eq!(run_twice(&prepared(run), 1).verdict, Verdict::Pass);
     }

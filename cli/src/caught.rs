@@ -1,4 +1,4 @@
-//! A run in which the program panics has found a bug: it is one failing run, not the end of all others.
+//! Catches panics in runs. A run that panics has found a bug, so it fails without aborting the other runs.
 
 use quorate_chaos::outcome::{RunOutcome, RunSeries, Verdict};
 use quorate_chaos::run::check;
@@ -8,41 +8,41 @@ use std::panic::{self, AssertUnwindSafe};
 use std::sync::Once;
 
 thread_local! {
-    /// Panics of this thread are kept instead of printed.
+    /// Whether this thread's panics are stored instead of printed.
     static IS_CAUGHT: Cell<bool> = const { Cell::new(false) };
     static LAST_PANIC: Cell<Option<String>> = const { Cell::new(None) };
 }
 
-static KEEPS_PANICS: Once = Once::new();
+static INSTALL_HOOK: Once = Once::new();
 
-/// A panic that did not end the program.
+/// A panic that was caught.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct CaughtPanic {
-    /// What the standard library would have printed: the place in the code, and the message.
+    /// The text that the standard library would have printed: the source location and the message.
     report: String,
 }
 
-/// Does something that may panic.
+/// Calls `work` and catches its panic, if any.
 pub(crate) fn catch<T>(work: impl FnOnce() -> T) -> Result<T, CaughtPanic> {
-    KEEPS_PANICS.call_once(|| {
-        let print = panic::take_hook();
+    INSTALL_HOOK.call_once(|| {
+        let default_hook = panic::take_hook();
         panic::set_hook(Box::new(move |info| {
             if IS_CAUGHT.get() {
                 LAST_PANIC.set(Some(info.to_string()))
             } else {
-                print(info)
+                default_hook(info)
             }
         }));
     });
     IS_CAUGHT.set(true);
-    let done = panic::catch_unwind(AssertUnwindSafe(work));
+    let result = panic::catch_unwind(AssertUnwindSafe(work));
     IS_CAUGHT.set(false);
-    done.map_err(|_| CaughtPanic {
+    result.map_err(|_| CaughtPanic {
         report: LAST_PANIC.take().unwrap_or_default(),
     })
 }
 
-/// A run, or the failure that it ended with a panic.
+/// Executes a run, and turns a panic into a safety failure.
 pub(crate) fn run(scenario: &str, seed: u64, run: impl FnOnce() -> RunOutcome) -> RunOutcome {
     catch(run).unwrap_or_else(|CaughtPanic { report }| {
         let name = "safety: Quorate does not panic";

@@ -2,7 +2,7 @@
 //! summary and reports.
 
 mod findings;
-mod judged;
+mod gated;
 mod kubernetes;
 mod merge;
 mod output;
@@ -22,7 +22,7 @@ use crate::suite;
 use crate::swarm;
 #[cfg(feature = "reports")]
 use crate::terminal;
-use judged::JudgedCampaign;
+use gated::GatedCampaign;
 use output::CampaignReports;
 use quorate_chaos::outcome::RunOutcome;
 use quorate_chaos::results::ChaosCampaign;
@@ -30,10 +30,10 @@ use quorate_manifest::text::plain;
 use review::Review;
 use source::CampaignSource;
 
-/// Runs scenarios, and reports which expectations held.
+/// Runs scenarios, and reports which expectations passed.
 pub(crate) fn run(args: &ChaosArgs) -> Exit {
-    if let Some(folder) = &args.write {
-        return suite::write(args, folder);
+    if let Some(dir) = &args.write {
+        return suite::write(args, dir);
     }
     if let Some(image) = &args.shards.kubernetes {
         return kubernetes::print_job(args, image);
@@ -64,20 +64,20 @@ fn try_run(args: &ChaosArgs) -> Result<Exit, Exit> {
         },
         CampaignSource::Shards(merged) => merged.clone(),
     };
-    // The files of shards are written where their reports are merged.
+    // A shard writes no shrunk scenarios; the command that merges the reports does.
     if campaign.shard.is_none() {
         shrink::write_files(args, &mut campaign);
     }
-    let judged = JudgedCampaign::new(args, &baseline, campaign)?;
-    reports.write(args, &judged)?;
+    let gated = GatedCampaign::new(args, &baseline, campaign)?;
+    reports.write(args, &gated)?;
     #[cfg(feature = "reports")]
     if let (true, CampaignSource::Scenarios(scenarios)) = (args.advice, &source) {
-        reports.print(&suite::advice(args, scenarios, &files, &judged.campaign)?);
+        reports.print(&suite::advice(args, scenarios, &files, &gated.campaign)?);
     }
-    Ok(judged.exit())
+    Ok(gated.exit())
 }
 
-/// The runs to make, and the files that they are made of.
+/// Determines the runs to execute, and returns them with the checked input files.
 fn source(args: &ChaosArgs) -> Result<(CampaignSource, Vec<CheckedInput>), Exit> {
     let refuse = |checked: Vec<CheckedInput>| review::refuse(args, &checked);
     if args.shards.merge {
@@ -117,13 +117,13 @@ fn run_campaign(args: &ChaosArgs, scenarios: &[RunnableScenario]) -> ChaosCampai
     {
         let runs = suites
             .iter_mut()
-            .map(|it| it.runs.iter_mut().chain(&mut it.shown));
+            .map(|it| it.runs.iter_mut().chain(&mut it.detailed_runs));
         suite::compare_with_tables(scenarios.iter().zip(runs));
     }
     bar.finish_and_clear();
     for (scenario, suite) in scenarios.iter().zip(&mut suites) {
         for run in &mut suite.runs {
-            run.diagnosis.left_out.clone_from(&scenario.left_out);
+            run.diagnosis.left_out.clone_from(&scenario.omitted);
         }
     }
     if args.search.shrink.is_some() {

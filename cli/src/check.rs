@@ -1,4 +1,4 @@
-//! `quorate check`: validates files, and reports all mistakes of all files.
+//! `quorate check`: validates files, and reports all errors in all of them.
 
 mod directory;
 mod summary;
@@ -73,7 +73,7 @@ pub(crate) fn run(args: &CheckArgs) -> Exit {
         }
         let (hints, coloured) = (hints(args, &checked), terminal::stdout_coloured());
         terminal::print(&if args.full {
-            let mut text = verdict + "\n" + &diagnostics::rendered(&checked, coloured);
+            let mut text = verdict + "\n" + &diagnostics::render(&checked, coloured);
             text.extend(hints);
             text.extend(skipped.iter().map(|it| format!("skipped: {}\n", plain(it))));
             format!("{}\n", text.trim_end())
@@ -103,7 +103,7 @@ fn verdict(exit: Exit, files: usize, counts: SeverityCounts, skipped: usize) -> 
     text
 }
 
-/// The files with their diagnostics, and the entries of directories that nothing has read.
+/// Returns the checked files with their diagnostics, and the directory entries that were skipped.
 fn check_all(args: &CheckArgs) -> (Vec<CheckedInput>, Vec<String>) {
     let mut checked: Vec<CheckedInput> = Vec::new();
     let data = MeasuredData::read(args.data.as_deref()).unwrap_or_else(|bad| {
@@ -123,10 +123,10 @@ fn check_all(args: &CheckArgs) -> (Vec<CheckedInput>, Vec<String>) {
             continue;
         }
         let files = DirectoryFiles::below(path);
-        if files.own.is_empty() {
+        if files.to_check.is_empty() {
             checked.push(nothing_to_check(path));
         }
-        for file in &files.own {
+        for file in &files.to_check {
             // A scenario may miss the objectives of its manifest, so the manifest's own check comes first.
             for one in check(file) {
                 if one.name == file.to_string_lossy() {
@@ -139,10 +139,10 @@ fn check_all(args: &CheckArgs) -> (Vec<CheckedInput>, Vec<String>) {
         other.extend(files.other);
     }
     checked.extend(referenced);
-    // Several scenarios may share a manifest. Its diagnostics are shown once, but no path hides the errors of another.
+    // Show a shared manifest's diagnostics once, unless it has errors under one path and none under another.
     let (mut names, mut seen) = (BTreeSet::new(), BTreeSet::new());
     checked.retain(|one| {
-        names.insert(one.name.clone()) && seen.insert((resolved(&one.name), one.has_errors()))
+        names.insert(one.name.clone()) && seen.insert((canonical(&one.name), one.has_errors()))
     });
     let parts = checked
         .iter()
@@ -150,15 +150,15 @@ fn check_all(args: &CheckArgs) -> (Vec<CheckedInput>, Vec<String>) {
     let read: BTreeSet<PathBuf> = parts
         .map(|it| &it.path)
         .chain(&names)
-        .map(resolved)
+        .map(canonical)
         .collect();
-    other.retain(|path| !read.contains(&resolved(path)));
+    other.retain(|path| !read.contains(&canonical(path)));
     let skipped = other.iter().map(|path| path.display().to_string());
     (checked, skipped.collect())
 }
 
-/// The same for all paths of one file.
-fn resolved(path: impl AsRef<Path>) -> PathBuf {
+/// Returns the canonical path, or `path` itself if it cannot be resolved.
+fn canonical(path: impl AsRef<Path>) -> PathBuf {
     let path = path.as_ref();
     path.canonicalize().unwrap_or_else(|_| path.to_owned())
 }
@@ -173,13 +173,13 @@ fn nothing_to_check(directory: &Path) -> CheckedInput {
     )
 }
 
-/// Lines about features that would help, for the manifests that the command line names.
+/// Returns hints about features that would help the manifests named on the command line.
 fn hints(args: &CheckArgs, checked: &[CheckedInput]) -> Vec<String> {
     let is_named = |one: &CheckedInput| args.files.iter().any(|it| it.as_os_str() == &*one.name);
     let mut lines = Vec::new();
     for one in checked.iter().filter(|it| is_named(it) && !it.has_errors()) {
         let loaded = one.load(args.cluster.as_deref());
-        // Claudie's format has no place for these fields.
+        // Claudie's format cannot express these fields.
         if loaded.document().is_none() {
             continue;
         }
@@ -196,8 +196,8 @@ fn hints(args: &CheckArgs, checked: &[CheckedInput]) -> Vec<String> {
     lines
 }
 
-/// Replaces the diagnostics of a name server's configuration, which was read as a manifest. A file that
-/// a scenario names has to be a manifest, and keeps its diagnostics.
+/// Replaces the diagnostics of a name server's configuration that was read as a manifest. A file that a scenario refers
+/// to must be a manifest, so it keeps its diagnostics.
 #[cfg(feature = "live")]
 fn checked_as_dns_file(named: &Path, mut found: CheckedInput) -> CheckedInput {
     let is_named = found.name == input::STDIN_NAME || found.name == named.display().to_string();

@@ -1,4 +1,4 @@
-//! Formats diagnostics as text: the place with its line, the reason and the fix.
+//! Formats diagnostics as text: the position with its source line, the reason and the fix.
 
 mod repeated;
 
@@ -13,7 +13,7 @@ use quorate_manifest::text::plain;
 use serde::Serialize;
 use std::fmt;
 
-/// Longer lines are not shown, because a marked place in them is hard to find.
+/// Longer source lines are not shown, because a marker in them is hard to find.
 const LINE_MAX: usize = 400;
 
 /// The number of diagnostics of each severity.
@@ -38,7 +38,7 @@ impl SeverityCounts {
     }
 }
 
-/// `3 errors, 1 warning`; notes only if there are any.
+/// Formats the counts as `3 errors, 1 warning`. Notes are mentioned only if there are any.
 impl fmt::Display for SeverityCounts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let counted = |count: usize, what: &str| match count {
@@ -58,13 +58,13 @@ impl fmt::Display for SeverityCounts {
     }
 }
 
-/// All diagnostics of all files, errors first, each followed by an empty line.
-pub(crate) fn rendered(checked: &[CheckedInput], coloured: bool) -> String {
+/// Renders all diagnostics of all files, errors first, each followed by an empty line.
+pub(crate) fn render(checked: &[CheckedInput], coloured: bool) -> String {
     let files: Vec<_> = checked.iter().flat_map(CheckedInput::by_file).collect();
     let mut text = String::new();
-    for some in by_severity(&files).chunk_by(|a, b| std::ptr::eq(a.0, b.0)) {
-        let source = std::str::from_utf8(&some[0].0.bytes).unwrap_or_default();
-        for (file, diagnostic) in some {
+    for chunk in by_severity(&files).chunk_by(|a, b| std::ptr::eq(a.0, b.0)) {
+        let source = std::str::from_utf8(&chunk[0].0.bytes).unwrap_or_default();
+        for (file, diagnostic) in chunk {
             text.push_str(&renderer(coloured).render(&[group(&file.name, source, diagnostic)]));
             text.push_str("\n\n");
         }
@@ -100,7 +100,7 @@ fn group<'a>(file: &str, source: &'a str, diagnostic: &Diagnostic) -> Group<'a> 
         .primary_title(plain(&finding.message))
         .id(finding.code);
     let file = plain(file);
-    let mut group = match shown_line(source, diagnostic) {
+    let mut group = match source_line(source, diagnostic) {
         Some((line, marked)) => title.element(
             Snippet::source(line)
                 .path(file)
@@ -122,26 +122,26 @@ fn group<'a>(file: &str, source: &'a str, diagnostic: &Diagnostic) -> Group<'a> 
     group
 }
 
-/// The line in which a diagnostic's place begins, and the bytes to mark in it. `None` if there is
-/// nothing to show: an empty text, a line that is too long, a secret, or a place outside the text.
-fn shown_line<'a>(
+/// Returns the line on which a diagnostic starts, and the byte range to mark in it. Returns `None` if the line is
+/// empty, is too long or contains a secret, or if the position is outside the text.
+fn source_line<'a>(
     source: &'a str,
     diagnostic: &Diagnostic,
 ) -> Option<(&'a str, std::ops::Range<usize>)> {
     let span = diagnostic.span;
     let before = source.get(..span.start)?;
-    let begin = before.rfind('\n').map_or(0, |at| at + 1);
-    let rest = &source[begin..];
+    let line_start = before.rfind('\n').map_or(0, |at| at + 1);
+    let rest = &source[line_start..];
     let line = rest.split(['\n', '\r']).next().unwrap_or_default();
     if line.trim().is_empty() || line.len() > LINE_MAX || is_in_secret(source, span.start) {
         return None;
     }
-    if !inline_secrets(source, begin..begin + line.len()).is_empty() {
+    if !inline_secrets(source, line_start..line_start + line.len()).is_empty() {
         return None;
     }
-    let start = span.start - begin;
-    let end = (span.end.max(span.start) - begin).min(line.len());
-    // A place after the end of its line, for example of a missing field, marks the end.
+    let start = span.start - line_start;
+    let end = (span.end.max(span.start) - line_start).min(line.len());
+    // A position past the end of the line, such as that of a missing field, marks the line's end.
     if start > line.len() || !line.is_char_boundary(end) {
         return None;
     }
@@ -153,8 +153,8 @@ mod tests {
     use super::*;
     use quorate_manifest::diagnostic::{Finding, Path, TextSpan};
 
-    fn checked(text: &str, wanted: &str) -> CheckedInput {
-        let start = text.find(wanted).unwrap();
+    fn checked(text: &str, marked: &str) -> CheckedInput {
+        let start = text.find(marked).unwrap();
         let line = text[..start].matches('\n').count() + 1;
         let column = text[..start]
             .chars()
@@ -162,7 +162,7 @@ mod tests {
             .take_while(|c| *c != '\n')
             .count()
             + 1;
-        let end = start + wanted.len();
+        let end = start + marked.len();
         let finding = Finding::warning("two-providers-give-one", &Path::root(), "two are one")
             .why("one of them has a majority of the members")
             .fix("add a third provider");
@@ -181,37 +181,37 @@ mod tests {
         )
     }
 
-    fn shown(checked: CheckedInput) -> String {
-        rendered(&[checked], false)
+    fn render_plain(checked: CheckedInput) -> String {
+        render(&[checked], false)
     }
 
     #[test]
     fn diagnostic_shows_place_line_reason_and_fix() {
         let text = "spec:\n  providers:\n    - name: größe\n    - name: b\n";
-        insta::assert_snapshot!(shown(checked(text, "name: b")));
+        insta::assert_snapshot!(render_plain(checked(text, "name: b")));
     }
 
     #[test]
     fn diagnostic_of_several_lines_marks_the_first() {
         let text = "a: 1\nb:\n  - c\n  - d\ne: 2\n";
-        let shown = shown(checked(text, "b:\n  - c\n  - d"));
+        let shown = render_plain(checked(text, "b:\n  - c\n  - d"));
         assert!(shown.contains("2 | b:\n  | ^^\n"), "{shown}");
     }
 
     #[test]
-    fn diagnostic_without_text_keeps_its_place() {
+    fn diagnostic_without_text_keeps_its_position() {
         let long = format!("a: {}x\n", "y".repeat(1_000_000));
-        let text = shown(checked(&long, "x"));
+        let text = render_plain(checked(&long, "x"));
         assert!(
             text.contains("shop.yaml:1:1000004") && text.len() < 500,
             "{text}"
         );
         let mut binary = checked("a: b", "b");
         binary.bytes = vec![0xff, 0xfe, 0x00];
-        assert!(shown(binary).contains("shop.yaml:1:4"));
+        assert!(render_plain(binary).contains("shop.yaml:1:4"));
         let mut empty = checked("a: b", "b");
         empty.bytes.clear();
-        assert!(shown(empty).contains("shop.yaml:1:4"));
+        assert!(render_plain(empty).contains("shop.yaml:1:4"));
     }
 
     #[test]
@@ -219,7 +219,7 @@ mod tests {
         let mut hostile = checked("a: \x1b[31m\u{202e}red", "red");
         hostile.name = "evil\x1b[2J.yaml".to_owned();
         hostile.diagnostics[0].finding.message = "bad \x07 name".to_owned();
-        let text = shown(hostile);
+        let text = render_plain(hostile);
         assert!(
             text.chars().all(|c| c == '\n' || !c.is_control()),
             "{text:?}"

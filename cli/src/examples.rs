@@ -1,5 +1,5 @@
-//! `quorate examples`: scenarios and manifests that travel inside the program, so that it can be tried
-//! wherever it is installed.
+//! `quorate examples`: scenarios and manifests that are embedded in the program, so that users can try it wherever it
+//! is installed.
 
 use crate::args::ExamplesArgs;
 use crate::exit::Exit;
@@ -9,7 +9,7 @@ use quorate_chaos::results::shell_word;
 use quorate_pages::PageTable;
 use std::path::{Path, PathBuf};
 
-/// The path of an example, by which scenarios refer to manifests, and its text.
+/// An example's path and text. Scenarios refer to manifests by this path.
 type Example = (&'static str, &'static str);
 
 macro_rules! examples {
@@ -70,7 +70,7 @@ const EXAMPLES: &[Example] = examples![
 /// Lists the examples, or writes them into a directory.
 pub(crate) fn run(args: &ExamplesArgs) -> Exit {
     match &args.folder {
-        Some(folder) => write(folder),
+        Some(dir) => write(dir),
         None => {
             terminal::print(&list());
             Exit::Fine
@@ -86,7 +86,7 @@ fn list() -> String {
     format!("{table}\nTo write them to a directory, run: quorate examples DIR\n")
 }
 
-/// The first sentence of the comment at the beginning of a file.
+/// Returns the first sentence of a file's leading comment.
 fn first_sentence(text: &str) -> String {
     let lines = text.lines().map_while(|line| line.strip_prefix('#'));
     let lines = lines.map(str::trim).take_while(|line| !line.is_empty());
@@ -95,15 +95,15 @@ fn first_sentence(text: &str) -> String {
     sentence.trim_end_matches('.').to_owned()
 }
 
-fn write(folder: &Path) -> Exit {
+fn write(dir: &Path) -> Exit {
     let files = EXAMPLES.iter();
-    let files = files.map(|(path, text)| (folder.join(path), *text));
+    let files = files.map(|(path, text)| (dir.join(path), *text));
     let files: Vec<(PathBuf, &str)> = files.collect();
     if let Err(error) = write_new(&files) {
         terminal::error(&error);
         return Exit::Failed;
     }
-    let path = |example: &str| shell_word(&folder.join(example).to_string_lossy());
+    let path = |example: &str| shell_word(&dir.join(example).to_string_lossy());
     terminal::print(&format!(
         "{} files written. For example:\n  quorate chaos {}   # simulate the failures of a cluster\n  \
          quorate chaos {}   # run a scenario\n",
@@ -122,17 +122,17 @@ mod tests {
     #[test]
     fn examples_are_all_scenarios_and_manifests() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios");
-        let mut there = BTreeSet::new();
-        for folder in ["", "dumps/", "manifests/", "objects/", "objects/k8s/"] {
-            for entry in std::fs::read_dir(root.join(folder)).unwrap() {
+        let mut on_disk = BTreeSet::new();
+        for dir in ["", "dumps/", "manifests/", "objects/", "objects/k8s/"] {
+            for entry in std::fs::read_dir(root.join(dir)).unwrap() {
                 let name = entry.unwrap().file_name().into_string().unwrap();
                 if name.ends_with(".yaml") {
-                    there.insert(format!("{folder}{name}"));
+                    on_disk.insert(format!("{dir}{name}"));
                 }
             }
         }
         let listed = EXAMPLES.iter().map(|(path, _)| (*path).to_owned());
-        assert_eq!(listed.collect::<BTreeSet<String>>(), there);
+        assert_eq!(listed.collect::<BTreeSet<String>>(), on_disk);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! `quorate chaos` and `quorate report` for a cluster that exists.
+//! `quorate chaos` and `quorate report` for an existing cluster.
 
 mod output;
 mod source;
@@ -11,26 +11,27 @@ use crate::args::ReportArgs;
 use crate::args::{ChaosArgs, ExistingArgs, ScenarioWorld};
 use crate::exit::Exit;
 use crate::gate::Gate;
-use crate::printing::printed;
+use crate::printing::report_text;
 use crate::terminal;
 use output::{VERSION, export_metrics, html, json, sarif_report, write};
 use quorate_impact::{
-    Answer, Assessment, Check, LossOptions, LossVerdict, PageUse, assess, fixes, page, summary,
+    Assessment, Check, ImpactReport, LossOptions, LossVerdict, PageUse, assess, fixes, page,
+    summary,
 };
 use source::{Source, read, refuse};
 use std::ops::RangeInclusive;
 
-/// Seeds of the scheduler's choices for each failure.
+/// The default number of seeds for the scheduler's choices in each failure.
 const SEEDS: u64 = 5;
 
-/// Runs the failures of a dump; none if the files are no dump.
+/// Evaluates the failures of a dump. Returns `None` if the files are not a dump.
 pub(crate) fn chaos(args: &ChaosArgs) -> Option<Exit> {
     let read = read(&args.files, &args.existing, Exit::Invalid).transpose()?;
-    let exit = read.and_then(|source| judge(args, &source));
+    let exit = read.and_then(|source| evaluate(args, &source));
     Some(exit.unwrap_or_else(|exit| exit))
 }
 
-fn judge(args: &ChaosArgs, source: &Source) -> Result<Exit, Exit> {
+fn evaluate(args: &ChaosArgs, source: &Source) -> Result<Exit, Exit> {
     let (search, shards) = (&args.search, &args.shards);
     refuse_flags(&[
         #[cfg(feature = "reports")]
@@ -59,19 +60,19 @@ fn judge(args: &ChaosArgs, source: &Source) -> Result<Exit, Exit> {
         only: args.failures.clone(),
         ..options(&args.existing, source, seeds)
     };
-    let found = assessed(source, &options)?;
+    let assessment = assess_source(source, &options)?;
     let mut check = Check {
         fail_on_unknown: args.gate.fail_on_unknown,
         ..Check::default()
     };
     let is_complete = args.failures.is_empty() && args.existing.namespaces.is_empty();
-    gate.stable_subjects.clone_from(&found.stable_subjects);
-    check.baseline = gate.compare(&check.findings(&found), is_complete)?;
-    let fixes = fixes(&source.objects, &options, &found);
-    let answer = Answer::checked(&found, &source.name, &fixes, check);
-    let whole = page(&answer, VERSION, PageUse::Terminal);
+    gate.stable_subjects.clone_from(&assessment.stable_subjects);
+    check.baseline = gate.compare(&check.findings(&assessment), is_complete)?;
+    let fixes = fixes(&source.objects, &options, &assessment);
+    let answer = ImpactReport::checked(&assessment, &source.name, &fixes, check);
+    let full_page = page(&answer, VERSION, PageUse::Terminal);
     write(
-        &printed(&summary(&answer), &whole, args.full),
+        &report_text(&summary(&answer), &full_page, args.full),
         &args.existing,
         &[
             (&args.json, &|| json(&answer, None)),
@@ -85,7 +86,7 @@ fn judge(args: &ChaosArgs, source: &Source) -> Result<Exit, Exit> {
     Ok(exit(answer.verdict()))
 }
 
-/// Reports on a dump; none if the files are no dump.
+/// Reports on a dump. Returns `None` if the files are not a dump.
 #[cfg(feature = "reports")]
 pub(crate) fn report(args: &ReportArgs) -> Option<Exit> {
     let read = read(&args.files, &args.existing, Exit::Failed).transpose()?;
@@ -105,13 +106,13 @@ fn describe(args: &ReportArgs, source: &Source) -> Result<Exit, Exit> {
     let data = crate::data::load_with(args.data.as_deref(), &args.terms)?;
     let price = quorate_planning::existing::ExistingPrice::of(&source.objects, &data);
     let options = report_options(args, source);
-    let found = assessed(source, &options)?;
+    let assessment = assess_source(source, &options)?;
     let check = Check {
         fail_on_unknown: args.fail_on_unknown,
         ..Check::default()
     };
-    let fixes = fixes(&source.objects, &options, &found);
-    let mut answer = Answer::checked(&found, &source.name, &fixes, check);
+    let fixes = fixes(&source.objects, &options, &assessment);
+    let mut answer = ImpactReport::checked(&assessment, &source.name, &fixes, check);
     answer.cost = Some(price.sentence());
     let page = |purpose| {
         let mut page = page(&answer, VERSION, purpose);
@@ -119,15 +120,15 @@ fn describe(args: &ReportArgs, source: &Source) -> Result<Exit, Exit> {
         page
     };
     let text = match args.section.as_deref() {
-        None => printed(&summary(&answer), &page(PageUse::Terminal), args.full),
+        None => report_text(&summary(&answer), &page(PageUse::Terminal), args.full),
         Some(id) => crate::printing::section_text(&page(PageUse::Terminal), id)?,
     };
-    if let Some(folder) = &args.csv {
+    if let Some(dir) = &args.csv {
         let mut sheets = quorate_pages::csv(&page(PageUse::Sheets)).into_iter();
-        let written = std::fs::create_dir_all(folder).and_then(|()| {
-            sheets.try_for_each(|(name, text)| std::fs::write(folder.join(name), text))
+        let written = std::fs::create_dir_all(dir).and_then(|()| {
+            sheets.try_for_each(|(name, text)| std::fs::write(dir.join(name), text))
         });
-        written.map_err(|error| crate::printing::unwritable(folder, &error))?;
+        written.map_err(|error| crate::printing::unwritable(dir, &error))?;
     }
     write(
         &text,
@@ -146,9 +147,9 @@ fn describe(args: &ReportArgs, source: &Source) -> Result<Exit, Exit> {
         ],
     )?;
     export_metrics(&answer, &args.existing)?;
-    // As with a manifest, a report fails only by objectives that the user has set.
+    // As with a manifest, a report fails only on objectives that the user has set.
     Ok(
-        if args.existing.objective().is_some() || args.fail_on_unknown {
+        if args.existing.objective_flag().is_some() || args.fail_on_unknown {
             exit(answer.verdict())
         } else {
             Exit::Fine
@@ -161,7 +162,7 @@ fn describe(args: &ReportArgs, source: &Source) -> Result<Exit, Exit> {
 pub(crate) struct Dump {
     pub(crate) name: String,
     pub(crate) objects: quorate_kubernetes::Objects,
-    pub(crate) found: Assessment,
+    pub(crate) assessment: Assessment,
 }
 
 /// Reads and evaluates one file of a comparison. Returns `None` if the file is not a dump.
@@ -180,12 +181,12 @@ pub(crate) fn compared_dump(
     };
     let objects = objects.map_err(|error| refuse(error, Exit::Failed))?;
     let source = source::prepare(name, objects, &args.existing, Exit::Failed)?;
-    let found = assessed(&source, &report_options(args, &source))?;
+    let assessment = assess_source(&source, &report_options(args, &source))?;
     let Source { name, objects, .. } = source;
     Ok(Some(Dump {
         name,
         objects,
-        found,
+        assessment,
     }))
 }
 
@@ -210,21 +211,21 @@ pub(crate) fn refuse_flags(flags: &[(&str, bool)]) -> Result<(), Exit> {
 }
 
 fn options(args: &ExistingArgs, source: &Source, seeds: RangeInclusive<u64>) -> LossOptions {
-    let usual = LossOptions::default();
+    let defaults = LossOptions::default();
     LossOptions {
         survive: args.survive.clone(),
-        rto: args.rto.map_or(usual.rto, |rto| rto.0),
+        rto: args.rto.map_or(defaults.rto, |rto| rto.0),
         seeds,
         ignored: args.ignore.clone(),
         requirements: source.requirements.clone(),
         lost_nodes: args.lost_nodes,
         min_available: args.min_available,
         strict_budgets: args.strict_budgets,
-        ..usual
+        ..defaults
     }
 }
 
-fn assessed(source: &Source, options: &LossOptions) -> Result<Assessment, Exit> {
+fn assess_source(source: &Source, options: &LossOptions) -> Result<Assessment, Exit> {
     let mut found = assess(&source.objects, options);
     let is_known = |name: &&String| found.losses.iter().any(|loss| loss.name == **name);
     if let Some(name) = options.only.iter().find(|name| !is_known(name)) {
@@ -240,8 +241,8 @@ fn assessed(source: &Source, options: &LossOptions) -> Result<Assessment, Exit> 
 
 fn exit(verdict: LossVerdict) -> Exit {
     match verdict {
-        LossVerdict::Holds => Exit::Fine,
-        LossVerdict::NotJudged => Exit::Invalid,
-        LossVerdict::DoesNotHold => Exit::Failed,
+        LossVerdict::Survives => Exit::Fine,
+        LossVerdict::Unknown => Exit::Invalid,
+        LossVerdict::DoesNotSurvive => Exit::Failed,
     }
 }

@@ -3,7 +3,7 @@
 use quorate_chaos::outcome::Verdict;
 use std::process::ExitCode;
 
-/// How the program ends.
+/// The program's exit status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Exit {
     /// Success; for a plan: no changes.
@@ -12,16 +12,16 @@ pub(crate) enum Exit {
     Failed,
     /// A plan has changes.
     Changes,
-    /// A scenario cannot run, a run proves nothing, a verdict is unknown, or a report cannot be written.
+    /// A scenario cannot run, a run is inconclusive, a verdict is unknown, or a report cannot be written.
     Invalid,
     /// Two runs of one seed differ.
     Nondeterministic,
     /// Stopped on request, or not confirmed: 128 + SIGINT.
     Stopped,
-    /// The command line is wrong: `EX_USAGE` of sysexits.h. Clap would use 2, which means changes
-    /// here.
+    /// The command line is invalid: `EX_USAGE` of sysexits.h. Clap would use 2, which here means that a plan has
+    /// changes.
     Usage,
-    /// The code of a command that ran on a machine.
+    /// The exit code of a command that ran on a machine.
     Remote(u8),
 }
 
@@ -77,11 +77,11 @@ inconclusive, the verdict for an existing cluster is unknown, or a report cannot
 /// The output cannot be written: `EX_IOERR` of sysexits.h.
 pub(crate) const UNWRITABLE: u8 = 74;
 
-/// The code that a shell reports for a program that SIGPIPE ended: 128 + 13.
-pub(crate) const CLOSED: u8 = 141;
+/// The code that a shell reports for a program that was killed by SIGPIPE: 128 + 13.
+pub(crate) const BROKEN_PIPE: u8 = 141;
 
 impl Exit {
-    /// The code of a campaign's verdict.
+    /// Returns the exit status for a campaign's verdict.
     pub(crate) fn of(verdict: Verdict) -> Self {
         match verdict {
             Verdict::Pass | Verdict::UnavailableByDesign | Verdict::Skipped => Self::Fine,
@@ -91,7 +91,7 @@ impl Exit {
         }
     }
 
-    /// The number that the shell gets.
+    /// Returns the numeric exit code.
     pub(crate) fn code(self) -> u8 {
         match self {
             Self::Fine => 0,
@@ -133,11 +133,11 @@ mod tests {
             .filter_map(|line| line.trim_start().split("  ").next()?.parse().ok())
             .collect();
         assert_eq!(listed, all);
-        assert!(TABLE.contains(&CLOSED.to_string()));
+        assert!(TABLE.contains(&BROKEN_PIPE.to_string()));
     }
 
     #[test]
-    fn only_verdicts_that_hold_are_fine() {
+    fn only_acceptable_verdicts_exit_with_zero() {
         let all = [
             (Verdict::Pass, 0),
             (Verdict::UnavailableByDesign, 0),

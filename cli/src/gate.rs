@@ -8,12 +8,12 @@ use quorate_manifest::text::plain;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// The flags that decide what fails a check, with the baseline that they name.
+/// The flags that decide which findings fail a check, and the baseline that they name.
 pub(crate) struct Gate {
     args: GateArgs,
-    /// None if there is no file yet.
+    /// `None` if there is no baseline file yet.
     baseline: Option<Baseline>,
-    /// What the baseline calls the subjects whose names change.
+    /// The stable names that the baseline uses for subjects whose names change.
     pub(crate) stable_subjects: BTreeMap<String, String>,
 }
 
@@ -42,8 +42,8 @@ impl Gate {
         })
     }
 
-    /// Compares the findings with the baseline, after updating it if that is asked for. `is_complete` says that all
-    /// failures were evaluated.
+    /// Compares the findings with the baseline, after updating it if requested. `is_complete` says that all failures
+    /// were evaluated.
     pub(crate) fn compare(
         &self,
         findings: &[GateFinding],
@@ -63,7 +63,7 @@ impl Gate {
             baseline = baseline.updated(findings, scope, reason);
             let text = baseline.text();
             if self.baseline.as_ref().is_none_or(|it| it.text() != text) {
-                replace(file, &text)?;
+                replace_file(file, &text)?;
                 let name = plain(&file.display().to_string());
                 terminal::eprint(&format!("Wrote the baseline {name}.\n"));
             }
@@ -88,14 +88,15 @@ fn read(file: &Path) -> Result<Baseline, Exit> {
     })
 }
 
-/// Writes a file so that a reader never sees a part of it. Links, pipes and devices are written in place.
-pub(crate) fn replace(file: &Path, text: &str) -> Result<(), Exit> {
+/// Replaces a file atomically. Links, pipes and devices are written in place.
+pub(crate) fn replace_file(file: &Path, text: &str) -> Result<(), Exit> {
     let written = if file.symlink_metadata().is_ok_and(|it| !it.is_file()) {
         std::fs::write(file, text)
     } else {
-        let draft = file.with_extension(format!("{}.tmp", std::process::id()));
-        let moved = std::fs::write(&draft, text).and_then(|()| std::fs::rename(&draft, file));
-        moved.inspect_err(|_| drop(std::fs::remove_file(&draft)))
+        let temp_file = file.with_extension(format!("{}.tmp", std::process::id()));
+        let moved =
+            std::fs::write(&temp_file, text).and_then(|()| std::fs::rename(&temp_file, file));
+        moved.inspect_err(|_| drop(std::fs::remove_file(&temp_file)))
     };
     written.map_err(|error| {
         terminal::unwritable(file, &error);

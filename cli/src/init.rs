@@ -1,9 +1,9 @@
-//! `quorate init`: writes a small manifest that can be applied as it is, and is a beginning for others.
+//! `quorate init`: writes a small manifest that can be applied unchanged, or used as a starting point.
 
 mod answers;
 mod design;
+mod locations;
 mod next_steps;
-mod places;
 mod questions;
 mod quotas;
 #[cfg(feature = "reports")]
@@ -25,21 +25,21 @@ use std::fmt::Display;
 use std::io::{self, BufRead as _, IsTerminal as _};
 use std::path::Path;
 
-/// The schema for editors. As a file it fits this release, and needs no network.
+/// The schema for editors. A local file matches this release and needs no network.
 const SCHEMA_FILE: &str = "quorate.schema.json";
 
-/// In place of the line for editors, where no file is written that it could name.
+/// Replaces the `yaml-language-server` line on stdout, where no schema file is written.
 const FOR_EDITORS: &str = "# For editors: run `quorate schema manifest > quorate.schema.json`, and begin this file with\n\
     # `# yaml-language-server: $schema=./quorate.schema.json`.\n";
 
 /// Writes a starter manifest. Never overwrites a file.
 pub(crate) fn run(args: &InitArgs) -> Exit {
     let file = args.file.as_path();
-    let prints = file.as_os_str() == "-";
-    if !prints && file.exists() {
+    let to_stdout = file.as_os_str() == "-";
+    if !to_stdout && file.exists() {
         return refuse(&NewFileError::Exists(file.to_owned()));
     }
-    if prints && args.is_sized() {
+    if to_stdout && args.is_sized() {
         return refuse("specify a file instead of `-`: the workloads are written to a second file");
     }
     let name = args.name.clone().unwrap_or_else(|| name_of(file));
@@ -50,10 +50,10 @@ pub(crate) fn run(args: &InitArgs) -> Exit {
     let text = cluster.text();
     if let Err(checked) = input::manifest_text(file, &text) {
         let coloured = terminal::stderr_coloured();
-        terminal::eprint(&diagnostics::rendered(&[checked], coloured));
+        terminal::eprint(&diagnostics::render(&[checked], coloured));
         return refuse("nothing was written: choose other values");
     }
-    if prints {
+    if to_stdout {
         terminal::print(&format!("{FOR_EDITORS}{text}"));
         return Exit::Fine;
     }
@@ -80,7 +80,7 @@ pub(crate) fn run(args: &InitArgs) -> Exit {
     files.exit
 }
 
-/// Writes the manifest, and beside it the schema that its first line names, unless that is there.
+/// Writes the manifest and, unless it exists, the schema file that the manifest's first line refers to.
 fn write(file: &Path, starter: &StarterFiles) -> Result<(), NewFileError> {
     let text = &starter.manifest;
     let text = format!("# yaml-language-server: $schema=./{SCHEMA_FILE}\n{text}");
@@ -101,7 +101,7 @@ fn refuse(why: &(impl Display + ?Sized)) -> Exit {
     Exit::Failed
 }
 
-/// Asks at a terminal.
+/// Prompts the user. Returns `None` without a terminal or at the end of the input.
 fn ask(question: &str) -> Option<String> {
     if !io::stdin().is_terminal() {
         return None;
@@ -116,7 +116,7 @@ fn ask(question: &str) -> Option<String> {
     (read > 0).then(|| line.trim().to_owned())
 }
 
-/// A text whose lines break between words.
+/// Wraps a text at word boundaries.
 fn wrapped(text: &str, columns: usize) -> String {
     let mut lines: Vec<String> = Vec::new();
     for line in text.lines().map(plain) {
@@ -132,7 +132,7 @@ fn wrapped(text: &str, columns: usize) -> String {
     lines.join("\n")
 }
 
-/// The name of a file as that of a cluster: a DNS label.
+/// Derives a cluster name, which is a DNS label, from a file name.
 fn name_of(file: &Path) -> String {
     let stem = file.file_stem().unwrap_or_default().to_string_lossy();
     let lower = stem.to_lowercase();

@@ -42,13 +42,13 @@ use quorate_manifest::manifest::Loaded;
 use scenario::{is_scenario, scenario_of};
 use std::path::Path;
 
-/// Size limit of a saved observation. With 10,000 nodes it has about 20 MB.
+/// The size limit of a saved observation, which is about 20 MB for 10,000 nodes.
 const OBSERVED_BYTES: usize = 256 << 20;
 
-/// What Windows writes in front of UTF-8. JSON does not allow it.
+/// Windows writes this at the start of UTF-8 files, but JSON does not allow it.
 const BYTE_ORDER_MARK: &str = "\u{feff}";
 
-/// The place of what is wrong with a file as a whole.
+/// The position for errors that concern a file as a whole.
 const START: TextSpan = TextSpan {
     line: 1,
     column: 1,
@@ -63,11 +63,11 @@ pub(crate) struct CheckedInput {
     pub(crate) name: String,
     /// The content; empty if the file could not be read.
     pub(crate) bytes: Vec<u8>,
-    /// In the order of their places in the text. Some may be in its bases: see [`Self::file_of`].
+    /// Sorted by position in the text. Some may be in the base files: see [`Self::file_of`].
     pub(crate) diagnostics: Vec<Diagnostic>,
     /// The files that a manifest extends.
     pub(crate) bases: Vec<IncludedFile>,
-    /// The files with the workloads of a manifest.
+    /// The files that contain a manifest's workloads.
     pub(crate) included: Vec<IncludedFile>,
 }
 
@@ -86,19 +86,19 @@ impl CheckedInput {
         Self::new(name, Vec::new(), Vec::new()).with_error(finding)
     }
 
-    /// The same with an error about the file as a whole.
+    /// Adds an error about the file as a whole.
     pub(crate) fn with_error(mut self, finding: Finding) -> Self {
         let span = START;
         self.diagnostics.push(Diagnostic { finding, span });
         self
     }
 
-    /// The manifest of this file and its bases, before any rule is applied.
+    /// Loads the manifest from this file and its bases, without applying the validation rules.
     pub(crate) fn load(&self, cluster: Option<&str>) -> Loaded {
         load_again(&self.bytes, &self.bases, cluster)
     }
 
-    /// The same without the secrets that a diagnostic quotes from its place.
+    /// Removes any secrets that the diagnostics quote from the source.
     fn redacted(mut self) -> Self {
         for diagnostic in &mut self.diagnostics {
             let (number, span) = diagnostic.span.file();
@@ -112,7 +112,7 @@ impl CheckedInput {
         self
     }
 
-    /// The name of the file that a diagnostic is in, and the diagnostic with its place in that one.
+    /// Returns the name of the file that contains a diagnostic, and the diagnostic with its position in that file.
     pub(crate) fn file_of(&self, diagnostic: &Diagnostic) -> (&str, Diagnostic) {
         let (number, span) = diagnostic.span.file();
         let finding = diagnostic.finding.clone();
@@ -122,7 +122,7 @@ impl CheckedInput {
         }
     }
 
-    /// This file, and each of its bases that has diagnostics; each with its own ones.
+    /// Splits the diagnostics by file: this file, and each base file that has any.
     pub(crate) fn by_file(&self) -> Vec<Self> {
         let mut files = vec![Self::new(self.name.clone(), self.bytes.clone(), Vec::new())];
         for diagnostic in &self.diagnostics {
@@ -179,7 +179,7 @@ pub(crate) fn manifest(
     manifest_of(name, bytes, cluster, data, purpose)
 }
 
-/// Validates a manifest that is not written yet.
+/// Validates a manifest that has not been written to disk yet.
 pub(crate) fn manifest_text(file: &Path, text: &str) -> Result<ManifestInput, CheckedInput> {
     let name = file.display().to_string();
     let data = MeasuredData::default();
@@ -208,7 +208,7 @@ pub(crate) fn large(file: &Path) -> Result<(String, Vec<u8>), FileError> {
     bytes_up_to(file, OBSERVED_BYTES)
 }
 
-/// Why a text was not read.
+/// Why a text file could not be read.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum TextError {
     #[error(transparent)]
@@ -222,7 +222,7 @@ pub(crate) fn text(file: &Path) -> Result<String, TextError> {
     text_up_to(file, OBSERVED_BYTES)
 }
 
-/// The same with another size limit.
+/// Reads a text file of at most `limit` bytes without parsing it.
 pub(crate) fn text_up_to(file: &Path, limit: usize) -> Result<String, TextError> {
     let (name, bytes) = bytes_up_to(file, limit)?;
     let mut text = String::from_utf8(bytes).map_err(|_| TextError::NotUtf8 { name })?;

@@ -1,4 +1,4 @@
-//! Commands that work outside of this process: with clouds, machines, sockets and the state.
+//! Commands that act outside this process: on clouds, machines, sockets and the state.
 //!
 //! Their logic is in the crates under `backends/service`; these modules pass arguments and print.
 //! A build without the feature `live` leaves them out, and compiles much faster.
@@ -77,26 +77,26 @@ pub(crate) fn run(command: &LiveCommand) -> Exit {
         LiveCommand::Volume(command) => volume::run(command),
         LiveCommand::Forget(args) => forget::run(args),
         LiveCommand::Mesh(command) => mesh::run(command),
-        LiveCommand::Failover(command) => agents::exit(command.run()),
+        LiveCommand::Failover(command) => agents::report_exit(command.run()),
         LiveCommand::Kubeconfig(args) => cluster::kubeconfig(args),
         LiveCommand::Objects(args) => export_objects::run(args),
         LiveCommand::Etcd(EtcdCommand::Snapshot(args)) => cluster::snapshot(args),
         LiveCommand::Etcd(EtcdCommand::Snapshots(args)) => cluster::snapshots(args),
         LiveCommand::Etcd(EtcdCommand::Restore(args)) => restore::run(args),
-        LiveCommand::Measure(MeasureCommand::Rtt(args)) => measure::rtt_of(args),
+        LiveCommand::Measure(MeasureCommand::Rtt(args)) => measure::run_rtt(args),
         LiveCommand::Drill(args) => drill::run(args),
         LiveCommand::Dns(DnsCommand::Serve(args)) => dns::serve(args),
         LiveCommand::Sim(SimCommand::Serve(args)) => sim_serve::run(args),
     }
 }
 
-/// Prints why a command does not do its work, and returns the code with which it ends.
+/// Prints why a command cannot run, and returns its exit code.
 fn refuse(why: &(impl Display + ?Sized)) -> Exit {
     terminal::error(why);
     Exit::Failed
 }
 
-/// Prints why an operation has ended, unless that was done, and returns the exit code.
+/// Prints an operation's error, unless it was already reported, and returns the exit code.
 pub(crate) fn fail(error: impl Into<OperationError>) -> Exit {
     match error.into().report(STDERR) {
         OperationError::Stopped => Exit::Stopped,
@@ -108,7 +108,7 @@ fn exit_of(result: Result<(), Exit>) -> Exit {
     result.err().unwrap_or(Exit::Fine)
 }
 
-/// The end of a command that has run as a step of an operation.
+/// Converts the exit code of a command that ran as a step of an operation into a result.
 fn result_of(exit: Exit) -> Result<(), OperationError> {
     match exit {
         Exit::Fine => Ok(()),
@@ -117,17 +117,17 @@ fn result_of(exit: Exit) -> Result<(), OperationError> {
     }
 }
 
-/// Runs work that only reads, until it ends or the user stops it.
+/// Runs read-only work until it finishes or the user stops it.
 fn until_stopped<T>(work: impl Future<Output = T>) -> Result<T, Exit> {
     runtime::until_stopped(STDERR, work).map_err(fail)
 }
 
 /// Reads the manifest, and returns the cluster that the command line names.
-fn read_context(wanted: &ClusterArgs) -> Result<ClusterContext, Exit> {
-    Ok(context_of(&read_manifest_of(wanted)?, &wanted.live))
+fn read_context(args: &ClusterArgs) -> Result<ClusterContext, Exit> {
+    Ok(context_of(&read_manifest_of(args)?, &args.live))
 }
 
-/// The same for a manifest that was already read.
+/// Returns the cluster context for a manifest that was already read.
 pub(crate) fn context_of(manifest: &Arc<Manifest>, args: &LiveArgs) -> ClusterContext {
     context_at(manifest, args.state.as_deref(), args.agent.as_deref())
 }
@@ -139,7 +139,7 @@ fn context_at(
 ) -> ClusterContext {
     ClusterContext {
         manifest: Arc::clone(manifest),
-        place: state_dir(state, &manifest.metadata.name),
+        state_location: state_dir(state, &manifest.metadata.name),
         agent: agent.map(Path::to_owned),
         messages: STDERR,
     }

@@ -1,7 +1,6 @@
-//! `-v` and `--log FILE`: the log of requests to clouds, machines and clusters, and their answers.
+//! `-v` and `--log FILE`: the log of requests to clouds, machines and clusters, and of their responses.
 //!
-//! Adapters write the events and leave out secrets. This file decides which events are shown, and
-//! where.
+//! Adapters emit the events and omit secrets. This file decides which events are logged, and where.
 
 use crate::args::LogArgs;
 use crate::exit::Exit;
@@ -14,8 +13,8 @@ use tracing_subscriber::fmt;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
-/// Crates whose events are shown. Other crates do not know our secrets, and might log them.
-const OURS: [&str; 9] = [
+/// The crates whose events are logged. Other crates cannot tell which values are secrets, and might log them.
+const LOGGED_CRATES: [&str; 9] = [
     "quorate_cluster",
     "quorate_dns",
     "quorate_drill",
@@ -34,8 +33,8 @@ pub(crate) fn start(args: &LogArgs) -> Result<(), Exit> {
         (0 | 1, _) => Level::DEBUG,
         (2.., _) => Level::TRACE,
     };
-    let shown = Targets::new().with_targets(OURS.map(|name| (name, level)));
-    let events = tracing_subscriber::registry().with(shown);
+    let targets = Targets::new().with_targets(LOGGED_CRATES.map(|name| (name, level)));
+    let events = tracing_subscriber::registry().with(targets);
     let Some(path) = &args.log else {
         let lines = fmt::layer()
             .with_writer(std::io::stderr)
@@ -44,7 +43,7 @@ pub(crate) fn start(args: &LogArgs) -> Result<(), Exit> {
         return Ok(());
     };
     let mut options = OpenOptions::new();
-    // It has all addresses and firewall rules.
+    // The log contains all addresses and firewall rules.
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
     let file = options.create(true).append(true).open(path);

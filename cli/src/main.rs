@@ -1,4 +1,4 @@
-//! The `quorate` program: reads the command line, runs a command, and ends with its exit code.
+//! The `quorate` program: parses the command line, runs a command, and exits with that command's exit code.
 //!
 //! Reading order: `args` (the command line), `exit` (exit codes), then one file for each command.
 //! Commands that work with real clouds and machines are under `live`.
@@ -69,8 +69,8 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::atomic::Ordering::Relaxed;
 
-/// Simulated runs are faster with it, most of all in static programs: musl's own has one lock for all threads. It needs a
-/// C compiler, as the feature does.
+/// mimalloc speeds up simulated runs, especially in static binaries, because musl's allocator has one lock for all
+/// threads. It needs a C compiler, as the feature does.
 #[cfg(feature = "mimalloc")]
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -86,7 +86,7 @@ fn main() -> ExitCode {
     terminal::write_failure().map_or_else(|| exit.into(), ExitCode::from)
 }
 
-/// Reads the command line, or prints the help or what is wrong with it.
+/// Parses the command line, or prints the help or the usage error.
 fn parse(words: &[OsString]) -> Result<ArgMatches, Exit> {
     let parsed = CommandLine::command().try_get_matches_from(words);
     parsed.or_else(|error| match error.kind() {
@@ -96,7 +96,7 @@ fn parse(words: &[OsString]) -> Result<ArgMatches, Exit> {
         }
         ErrorKind::MissingRequiredArgument => match args::with_default_manifest(words) {
             Some(line) if Path::new(DEFAULT_MANIFEST).exists() => {
-                // Nobody confirms the plan, and an empty shell variable may have stood for the file.
+                // Name the file: nobody reviews the plan, and an empty shell variable may have stood for the path.
                 if words.iter().any(|word| word == "--yes" || word == "-y") {
                     terminal::eprint(&format!("Using {DEFAULT_MANIFEST}.\n"));
                 }
@@ -155,7 +155,7 @@ fn run(matches: &ArgMatches) -> Exit {
         Command::Version => {
             terminal::print(&CommandLine::command().render_version());
             #[cfg(feature = "live")]
-            terminal::print(&live::agents::versions());
+            terminal::print(&live::agents::version_lines());
             Exit::Fine
         }
     }
@@ -185,7 +185,7 @@ fn print_usage_error(error: &clap::Error) -> Exit {
     Exit::Usage
 }
 
-/// The command of the user, if it exists but is not part of this build.
+/// Returns the command that the user typed, if it exists but is not part of this build.
 fn missing_command(error: &clap::Error) -> Option<&str> {
     let Some(ContextValue::String(given)) = error.get(ContextKind::InvalidSubcommand) else {
         return None;

@@ -1,4 +1,4 @@
-//! Writes files that the user changes later, and so never over existing ones.
+//! Writes files that the user will edit later, and therefore never overwrites an existing file.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -13,14 +13,14 @@ pub(crate) enum NewFileError {
     Unwritable(PathBuf, #[source] io::Error),
 }
 
-/// Writes every file with the directories above it, or none if one exists: the user may have changed it.
+/// Writes all files, creating parent directories. Writes nothing if any file exists, since the user may have edited it.
 pub(crate) fn write_new<T: AsRef<str>>(files: &[(PathBuf, T)]) -> Result<(), NewFileError> {
     if let Some((existing, _)) = files.iter().find(|(path, _)| path.exists()) {
         return Err(NewFileError::Exists(existing.clone()));
     }
     for (path, text) in files {
-        let made = path.parent().map_or(Ok(()), fs::create_dir_all);
-        let written = made.and_then(|()| File::create_new(path));
+        let created_dirs = path.parent().map_or(Ok(()), fs::create_dir_all);
+        let written = created_dirs.and_then(|()| File::create_new(path));
         written
             .and_then(|mut file| file.write_all(text.as_ref().as_bytes()))
             .map_err(|error| NewFileError::Unwritable(path.clone(), error))?;
@@ -34,12 +34,12 @@ mod tests {
 
     #[test]
     fn write_new_writes_all_files_or_none() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = |name: &str| (folder.path().join(name), "text");
+        let dir = tempfile::tempdir().unwrap();
+        let file = |name: &str| (dir.path().join(name), "text");
         write_new(&[file("a/b.yaml"), file("c.yaml")]).unwrap();
         let refused = write_new(&[file("d.yaml"), file("c.yaml")]).unwrap_err();
         let refused = refused.to_string();
         assert!(refused.ends_with("c.yaml exists already"), "{refused}");
-        assert!(!folder.path().join("d.yaml").exists());
+        assert!(!dir.path().join("d.yaml").exists());
     }
 }

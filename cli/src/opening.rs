@@ -1,4 +1,4 @@
-//! Web pages about one manifest, which begin with the answer and a picture: makes the recorded runs for them.
+//! HTML pages about one manifest that open with the verdict and a picture. This module records the runs for them.
 
 use crate::args::ChaosArgs;
 use crate::campaign::{ScenarioSeeds, run_all};
@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-/// The page of a report, with one run of each loss. `measured`: the directory of measured round-trip times.
+/// Renders a report's page with one run of each loss. `measured` is the directory of measured round-trip times.
 pub(crate) fn report_html(
     page: &Page,
     report: &PlanningReport,
@@ -33,7 +33,7 @@ pub(crate) fn report_html(
     });
     let recorded = record(prepared, processors());
     let table = SuiteCheck::of(manifest).expect("it has a report");
-    let played = losses
+    let simulated = losses
         .chosen
         .iter()
         .zip(recorded)
@@ -49,13 +49,13 @@ pub(crate) fn report_html(
                 ..ScenarioRuns::default()
             }
         });
-    let played: Vec<ScenarioRuns> = played.collect();
-    let failures = played.iter();
+    let simulated: Vec<ScenarioRuns> = simulated.collect();
+    let failures = simulated.iter();
     let failures = failures.filter_map(|runs| RecordedFailure::of(runs, &runs.runs[0]));
-    let opening = report.opening(manifest, failures.collect(), losses.all);
+    let opening = report.opening(manifest, failures.collect(), losses.total);
     let mut page = page.clone();
     if !opening.runs.is_empty() {
-        // The picture has all that the map shows.
+        // The picture already shows everything that is on the map.
         let is_map = |block: &PageBlock| matches!(block, PageBlock::Chart(it) if matches!(it.drawing, ChartDrawing::Map(_)));
         for section in &mut page.sections {
             section.blocks.retain(|block| !is_map(block));
@@ -64,7 +64,7 @@ pub(crate) fn report_html(
     html_with_opening(&page, &opening)
 }
 
-/// The page of a campaign. If that is the suite of one manifest, the worst run of each failure is made again.
+/// Renders a campaign's page. If the campaign is one manifest's suite, repeats each failure's worst run to record it.
 pub(crate) fn chaos_html(
     page: Page,
     args: &ChaosArgs,
@@ -79,11 +79,11 @@ pub(crate) fn chaos_html(
         let model = scenario.runner.model()?.clone();
         Some((runs, (model, seed_to_record(runs)?)))
     });
-    let (played, again): (Vec<&ScenarioRuns>, Vec<_>) = chosen.unzip();
-    let recorded = record(again, jobs(args));
-    let failures = played.into_iter().zip(&recorded);
+    let (simulated, to_record): (Vec<&ScenarioRuns>, Vec<_>) = chosen.unzip();
+    let recorded = record(to_record, jobs(args));
+    let failures = simulated.into_iter().zip(&recorded);
     let failures = failures.filter_map(|(runs, run)| RecordedFailure::of(runs, run));
-    // Runs need no prices: a mistake in the user's tables is printed, and the page says that it has none.
+    // Runs need no prices, so an error in the user's tables is only printed, and the page says that it has no prices.
     let data = data::load_with(args.data.as_deref(), &args.terms).ok();
     let opening = suite_opening(manifest, data.as_ref(), failures.collect());
     let page = Page {
@@ -94,17 +94,17 @@ pub(crate) fn chaos_html(
     html_with_opening(&page, &opening)
 }
 
-/// The manifest, if all scenarios are failures of its suite.
+/// Returns the manifest if all scenarios belong to its standard suite.
 fn only_manifest(scenarios: &[RunnableScenario]) -> Option<&Arc<Manifest>> {
     let first = scenarios.first()?;
-    let is_its = |one: &RunnableScenario| one.cluster.is_some() && one.file == first.file;
+    let is_in_suite = |one: &RunnableScenario| one.cluster.is_some() && one.file == first.file;
     first
         .cluster
         .as_ref()
-        .filter(|_| scenarios.iter().all(is_its))
+        .filter(|_| scenarios.iter().all(is_in_suite))
 }
 
-/// Runs each scenario with its seed, and records it.
+/// Runs each scenario with its seed, and records the run.
 fn record(runs: impl IntoIterator<Item = (PreparedScenario, u64)>, jobs: usize) -> Vec<RunOutcome> {
     let runs = runs.into_iter();
     let runs: Vec<_> = runs.map(|(it, seed)| (it.recorded(), [seed])).collect();

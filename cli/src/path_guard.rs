@@ -13,7 +13,7 @@ use content::Content;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Component, Path, PathBuf};
 
-/// Why a command does not start.
+/// A path that prevents a command from starting.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum PathError {
     #[error(transparent)]
@@ -29,7 +29,7 @@ pub(crate) fn check(matches: &ArgMatches) -> Result<(), PathError> {
     // Manifests are parsed only if an output already exists.
     let inputs = std::cell::LazyCell::new(|| {
         let paths = arguments.iter().flat_map(|it| read_files(it, cluster));
-        Vec::from_iter(paths.filter_map(|it| identity(&it)))
+        Vec::from_iter(paths.filter_map(|it| file_identity(&it)))
     });
     for argument in &arguments {
         for path in written_files(argument) {
@@ -42,7 +42,8 @@ pub(crate) fn check(matches: &ArgMatches) -> Result<(), PathError> {
             let mut parts = file
                 .ancestors()
                 .take(if content.is_some() { usize::MAX } else { 1 });
-            if file.is_file() && parts.any(|it| identity(it).is_some_and(|it| inputs.contains(&it)))
+            if file.is_file()
+                && parts.any(|it| file_identity(it).is_some_and(|it| inputs.contains(&it)))
             {
                 return Err(PathError::Protected(path, "an input of this command"));
             }
@@ -83,11 +84,11 @@ fn files_in(directory: &Path, extension: &str) -> Vec<PathBuf> {
         .collect()
 }
 
-fn identity(path: &Path) -> Option<(u64, u64)> {
+fn file_identity(path: &Path) -> Option<(u64, u64)> {
     path.metadata().ok().map(|it| (it.dev(), it.ino()))
 }
 
-/// Returns where a path leads after a command has created its missing directories.
+/// Resolves a path as it will be after a command has created its missing directories.
 fn resolved(path: &Path) -> PathBuf {
     let mut found = std::env::current_dir().unwrap_or_default();
     for part in path.components() {

@@ -1,4 +1,4 @@
-//! `quorate plan`: shows the steps that change what exists into what the manifest describes.
+//! `quorate plan`: shows the steps that lead from the actual state to the state that the manifest describes.
 
 mod by_node;
 mod consequences;
@@ -40,11 +40,11 @@ struct ShownPlan {
     source: PlanSource,
     plan: Plan,
     consequences: Consequences,
-    /// The certificates of the control planes, if they were observed.
+    /// The certificates of the control plane nodes, if they were observed.
     certificates: Option<CertificateReport>,
-    /// Pools whose new machines do not get the disks of the manifest.
-    diskless: Vec<String>,
-    /// Disks that existing machines lack, or that have outlived their machines.
+    /// The pools whose new machines will not get the disks that the manifest declares.
+    diskless_pools: Vec<String>,
+    /// Warnings about disks that are missing from existing machines, or that have outlived their machines.
     disk_warnings: Vec<String>,
     /// The unfinished operations as JSON, if the real world was observed. Their text is printed before the plan.
     unfinished: Option<serde_json::Value>,
@@ -54,9 +54,9 @@ struct ShownPlan {
 struct PlanTotals {
     /// In the order of [`Verb`].
     by_verb: BTreeMap<Verb, usize>,
-    /// The longest chain of steps that wait for each other.
+    /// The duration of the longest chain of dependent steps.
     critical_path: Span,
-    /// The duration of all steps, one after the other.
+    /// The duration of all steps if they ran in sequence.
     sum: Span,
 }
 
@@ -77,12 +77,12 @@ impl PlanTotals {
     }
 }
 
-/// Prints a plan from nothing or from a saved observation.
+/// Prints a plan that starts from an empty world or from a saved observation.
 pub(crate) fn run(args: &Args) -> Exit {
     run_with(args, source::offline)
 }
 
-/// Prints the plan that a function makes from the manifest.
+/// Prints the plan that `make_plan` builds from the manifest.
 pub(crate) fn run_with(
     args: &Args,
     make_plan: fn(&Args, &Arc<Manifest>) -> Result<PlanInput, Exit>,
@@ -110,7 +110,7 @@ pub(crate) fn run_with(
 }
 
 impl ShownPlan {
-    /// `former` are the manifests of earlier runs, the newest first.
+    /// `former` contains the manifests of earlier runs, newest first.
     fn new(
         manifest: &Arc<Manifest>,
         former: &[Arc<Manifest>],
@@ -123,7 +123,7 @@ impl ShownPlan {
             timing: timing(manifest),
             source,
             consequences: Consequences::explain(&mut plan, manifest, former, observed),
-            diskless: unsupported_disks(manifest, source, &plan),
+            diskless_pools: unsupported_disks(manifest, source, &plan),
             disk_warnings: disks::warnings(manifest, observed),
             unfinished: None,
             certificates: observed.certificates(),
@@ -132,7 +132,7 @@ impl ShownPlan {
     }
 }
 
-/// The plan for the real world as text, for other commands.
+/// Renders the plan for the real world as text, for use by other commands.
 pub(crate) fn plan_text(
     manifest: &Arc<Manifest>,
     former: &[Arc<Manifest>],
@@ -149,10 +149,10 @@ fn timing(manifest: &Manifest) -> Option<EtcdTiming> {
     has_etcd.then(|| EtcdTiming::of(manifest))
 }
 
-/// Ends the command if the plan check has found problems.
+/// Returns the plan, or prints the problems that the plan check found and fails.
 fn checked(PlanInput { shown, problems }: PlanInput) -> Result<ShownPlan, Exit> {
     if !problems.is_empty() {
-        let exit = refused("the plan failed its independent check:");
+        let exit = report_error("the plan failed its independent check:");
         for problem in &problems {
             terminal::eprint(&format!("  {}\n", plain(&problem.to_string())));
         }
@@ -161,10 +161,10 @@ fn checked(PlanInput { shown, problems }: PlanInput) -> Result<ShownPlan, Exit> 
     Ok(shown)
 }
 
-/// Pools whose new machines lack their disks, because the adapter of their provider creates none. Simulated
-/// providers need none.
+/// Returns the pools whose new machines will be missing their disks, because their provider's adapter creates none.
+/// Simulated providers need no adapter.
 fn unsupported_disks(manifest: &Manifest, source: PlanSource, plan: &Plan) -> Vec<String> {
-    let made = |pool: &NodePool| {
+    let has_new_machines = |pool: &NodePool| {
         let mut steps = plan.steps.iter();
         steps.any(|step| {
             let machine = step.verb == Verb::Create && step.kind == Kind::Machine;
@@ -178,12 +178,14 @@ fn unsupported_disks(manifest: &Manifest, source: PlanSource, plan: &Plan) -> Ve
     let pools = manifest.spec.node_pools.iter();
     pools
         .filter(|pool| !adds_disks(pool))
-        .filter(|pool| source == PlanSource::World && !pool.disks.is_empty() && made(pool))
+        .filter(|pool| {
+            source == PlanSource::World && !pool.disks.is_empty() && has_new_machines(pool)
+        })
         .map(|pool| pool.name.clone())
         .collect()
 }
 
-fn refused(text: &str) -> Exit {
+fn report_error(text: &str) -> Exit {
     terminal::error(text);
     Exit::Failed
 }

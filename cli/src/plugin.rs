@@ -30,7 +30,7 @@ mod tests {
     #[test]
     fn only_the_plugin_reads_the_current_cluster_by_default() {
         let words = |line: &str| line.split(' ').map(OsString::from).collect::<Vec<_>>();
-        for (given, meant) in [
+        for (given, expected) in [
             ("/bin/kubectl-quorate", "chaos --live"),
             ("kubectl-quorate --rto 5m", "chaos --live --rto 5m"),
             ("kubectl-quorate --live", "chaos --live"),
@@ -39,7 +39,7 @@ mod tests {
             ("kubectl-quorate --version", "--version"),
             ("quorate chaos", "chaos"),
         ] {
-            assert_eq!(expand(words(given))[1..], words(meant));
+            assert_eq!(expand(words(given))[1..], words(expected));
         }
     }
 }

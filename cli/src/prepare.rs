@@ -1,4 +1,4 @@
-//! Reads what `quorate chaos` and `replay` play.
+//! Reads the input files that `quorate chaos` and `replay` run.
 
 use crate::args::ScenarioWorld;
 use crate::diagnostics::{self, SeverityCounts};
@@ -10,42 +10,42 @@ use crate::{suite, terminal};
 use quorate_manifest::diagnostic::{Finding, Path as Place};
 use std::path::{Path, PathBuf};
 
-/// Files to play, and how.
+/// The files to run, and the options for running them.
 pub(crate) struct ChaosFiles<'a> {
     /// Scenarios and manifests.
     pub(crate) files: &'a [PathBuf],
     /// The directory of measured data.
     pub(crate) data: Option<&'a Path>,
     pub(crate) world: ScenarioWorld,
-    /// The cluster of manifests that describe several.
+    /// The cluster to select from manifests that describe several.
     pub(crate) cluster: Option<&'a str>,
-    /// Failures of manifests; empty: the whole suite.
+    /// The failures to run for manifests. Empty means the whole standard suite.
     pub(crate) failures: &'a [String],
 }
 
-/// What is ready to run, and its files with their warnings.
+/// The scenarios that are ready to run, and their files with any warnings.
 type Prepared = (Vec<RunnableScenario>, Vec<CheckedInput>);
 
-/// Reads all files. If any of them cannot run, returns the diagnostics of all.
+/// Reads all files. If any file cannot be run, returns the diagnostics of all files.
 pub(crate) fn prepare(files: &ChaosFiles<'_>) -> Result<Prepared, Vec<CheckedInput>> {
     let data = measured_data(files.data)?;
     let mut prepared = Vec::new();
     let mut checked: Vec<CheckedInput> = Vec::new();
     let mut all_ready = true;
     for file in files.files {
-        let found = match prepare_one(file, files, &data) {
-            Ok((ready, found)) => {
+        let diagnosed = match prepare_one(file, files, &data) {
+            Ok((ready, diagnosed)) => {
                 prepared.extend(ready);
-                found
+                diagnosed
             }
-            Err(found) => {
+            Err(diagnosed) => {
                 all_ready = false;
-                found
+                diagnosed
             }
         };
-        for one in found {
-            if !checked.iter().any(|known| known.name == one.name) {
-                checked.push(one);
+        for input in diagnosed {
+            if !checked.iter().any(|known| known.name == input.name) {
+                checked.push(input);
             }
         }
     }
@@ -63,7 +63,7 @@ pub(crate) fn measured_data(directory: Option<&Path>) -> Result<MeasuredData, Ve
 
 /// Prints why nothing can be run.
 pub(crate) fn refuse(checked: &[CheckedInput]) -> Exit {
-    let mut text = diagnostics::rendered(checked, terminal::stderr_coloured());
+    let mut text = diagnostics::render(checked, terminal::stderr_coloured());
     let counts = SeverityCounts::of(checked);
     text.push_str(&format!("nothing was run: {counts}\n"));
     terminal::eprint(&text);
@@ -79,8 +79,10 @@ fn prepare_one(
         (ChaosInput::Scenario(mut input), _) if !files.failures.is_empty() => {
             let message = "`--failure` selects failures of a manifest, and this is a scenario";
             let finding = Finding::error("no-such-failure", &Place::root(), message);
-            let own = input.checked.remove(0);
-            Err(vec![own.with_error(finding.fix("omit `--failure`"))])
+            let scenario_file = input.checked.remove(0);
+            Err(vec![
+                scenario_file.with_error(finding.fix("omit `--failure`")),
+            ])
         }
         (ChaosInput::Scenario(input), ScenarioWorld::Model) => {
             Ok((vec![scenario_world::prepare(&input)], input.checked))

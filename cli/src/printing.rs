@@ -11,10 +11,10 @@ pub(crate) fn unwritable(path: &Path, error: &std::io::Error) -> Exit {
     Exit::Invalid
 }
 
-/// The path of a report, if the user asked for it, and the function that makes its text.
+/// The path of a report, if the user requested it, and the function that renders the report.
 pub(crate) type ReportOutput<'a> = (&'a Option<PathBuf>, &'a dyn Fn() -> String);
 
-/// Writes the reports that the user asked for, until one fails.
+/// Writes the requested reports, and stops at the first error.
 pub(crate) fn write_reports(outputs: &[ReportOutput<'_>]) -> Result<(), Exit> {
     for (path, text) in outputs {
         if let Some(path) = path {
@@ -43,16 +43,16 @@ pub(crate) fn print_summary(text: &str, report_paths: &[&Option<PathBuf>]) {
     }
 }
 
-/// The summary of a report; with `full`, its verdict and all its sections.
-pub(crate) fn printed(summary: &Summary, page: &Page, full: bool) -> String {
+/// Renders a report's summary or, with `full`, its verdict and all its sections.
+pub(crate) fn report_text(summary: &Summary, page: &Page, full: bool) -> String {
     if full {
-        quorate_pages::terminal::whole(&summary.verdict, page, terminal::width())
+        quorate_pages::terminal::full_report(&summary.verdict, page, terminal::width())
     } else {
         quorate_pages::terminal::summary(summary, terminal::width())
     }
 }
 
-/// One complete section, with its tables.
+/// Renders the section `id` in full, with its tables.
 #[cfg(feature = "reports")]
 pub(crate) fn section_text(page: &Page, id: &str) -> Result<String, Exit> {
     let found = page.sections.iter().find(|section| section.id == id);

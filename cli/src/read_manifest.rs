@@ -21,7 +21,7 @@ pub(crate) struct ManifestWarnings {
 }
 
 impl ManifestWarnings {
-    /// Prints them to the standard error, once.
+    /// Prints the warnings to stderr, at most once.
     pub(crate) fn print(&self) {
         if !self.is_printed.swap(true, Relaxed) {
             terminal::eprint(&self.text);
@@ -41,10 +41,10 @@ pub(crate) fn read_manifest_of(args: &ClusterArgs) -> Result<Arc<Manifest>, Exit
     read_manifest(&args.file, cluster, data)
 }
 
-/// The same without output, for a command that reads the manifest again. None if it has errors.
+/// Like [`read_manifest_of`], but prints nothing, for a command that reads the manifest again. `None` if it has errors.
 #[cfg(all(feature = "live", feature = "reports"))]
 pub(crate) fn read_manifest_quietly(args: &ClusterArgs) -> Option<Arc<Manifest>> {
-    quorate_operations::secrets::look_beside(&args.file, &[]);
+    quorate_operations::secrets::set_manifest_file(&args.file, &[]);
     let data = MeasuredData::read(args.live.data.as_deref()).ok()?;
     let input = input::manifest(
         &args.file,
@@ -55,7 +55,7 @@ pub(crate) fn read_manifest_quietly(args: &ClusterArgs) -> Option<Arc<Manifest>>
     Some(Arc::new(input.ok()?.manifest))
 }
 
-/// Reads a manifest and prints its errors and warnings. Notes are for `quorate check`.
+/// Reads a manifest and prints its errors and warnings. Only `quorate check` prints notes.
 pub(crate) fn read_manifest(
     file: &Path,
     cluster: Option<&str>,
@@ -64,7 +64,7 @@ pub(crate) fn read_manifest(
     read_manifest_for(file, cluster, data, ManifestPurpose::Build)
 }
 
-/// The same for another purpose than to build the cluster.
+/// Like [`read_manifest`], for a purpose other than building the cluster.
 pub(crate) fn read_manifest_for(
     file: &Path,
     cluster: Option<&str>,
@@ -92,24 +92,24 @@ fn read(
     purpose: ManifestPurpose,
 ) -> Result<(Arc<Manifest>, ManifestWarnings), Exit> {
     let coloured = terminal::stderr_coloured();
-    let failed = |checked: CheckedInput| {
-        terminal::eprint(&diagnostics::rendered(&[checked], coloured));
+    let report_errors = |checked: CheckedInput| {
+        terminal::eprint(&diagnostics::render(&[checked], coloured));
         Exit::Failed
     };
-    let data = MeasuredData::read(data).map_err(failed)?;
-    let input = input::manifest(file, cluster, &data, purpose).map_err(failed)?;
+    let data = MeasuredData::read(data).map_err(report_errors)?;
+    let input = input::manifest(file, cluster, &data, purpose).map_err(report_errors)?;
     #[cfg(feature = "live")]
-    quorate_operations::secrets::look_beside(file, &input.checked.bytes);
+    quorate_operations::secrets::set_manifest_file(file, &input.checked.bytes);
     let files = input.checked.by_file();
     let mut warnings = RepeatedFinding::all(&files);
     warnings.retain(|one| one.severity() == Severity::Warning);
     let mut text: String = warnings.iter().map(RepeatedFinding::line).collect();
     if !text.is_empty() {
-        let mut words = shell_word(&file.to_string_lossy());
+        let mut arguments = shell_word(&file.to_string_lossy());
         for (flag, value) in [("cluster", cluster), ("data", data.directory().as_deref())] {
-            words.extend(value.map(|it| format!(" --{flag} {}", shell_word(it))));
+            arguments.extend(value.map(|it| format!(" --{flag} {}", shell_word(it))));
         }
-        text += &format!("For details, run `quorate check {words}`.\n");
+        text += &format!("For details, run `quorate check {arguments}`.\n");
     }
     let is_printed = AtomicBool::new(false);
     Ok((

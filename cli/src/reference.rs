@@ -1,4 +1,4 @@
-//! Tests that make the pages of `docs/reference` from the code, and compare them with the files.
+//! Tests that generate the pages of `docs/reference` from the code, and compare them with the committed files.
 
 mod advice;
 mod codes;
@@ -12,29 +12,32 @@ use crate::explain::field::Field;
 use crate::explain::{self, findings};
 use std::path::{Path, PathBuf};
 
-const RENEW: &str = "QUORATE_BLESS=1 cargo test -p quorate --bin quorate reference";
+const BLESS_COMMAND: &str = "QUORATE_BLESS=1 cargo test -p quorate --bin quorate reference";
 
-/// A file or folder of the repository.
+/// Returns the path of a file or directory in the repository.
 pub(crate) fn in_repository(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path)
 }
 
-/// Compares a page with its file, or writes the file.
+/// Asserts that a page matches its file. If `QUORATE_BLESS` is set, writes the file first.
 pub(crate) fn assert_page(name: &str, text: &str) {
-    let text = format!("<!-- Generated from the code by: {RENEW} -->\n{text}");
+    let text = format!("<!-- Generated from the code by: {BLESS_COMMAND} -->\n{text}");
     let file = in_repository("docs/reference").join(name);
     if std::env::var_os("QUORATE_BLESS").is_some() {
         std::fs::write(&file, &text).unwrap();
     }
-    let kept = std::fs::read_to_string(&file).unwrap_or_default();
-    let first = text.lines().zip(kept.lines()).find(|(new, old)| new != old);
+    let committed = std::fs::read_to_string(&file).unwrap_or_default();
+    let first = text
+        .lines()
+        .zip(committed.lines())
+        .find(|(new, old)| new != old);
     assert!(
-        text.lines().eq(kept.lines()),
-        "docs/reference/{name} is out of date; `{RENEW}` renews it\nnew and old: {first:#?}"
+        text.lines().eq(committed.lines()),
+        "docs/reference/{name} is out of date; `{BLESS_COMMAND}` renews it\nnew and old: {first:#?}"
     );
 }
 
-/// Outside of code, Markdown would take `<` for HTML and `*` for emphasis.
+/// Escapes `<` and `*` outside code spans, where Markdown would read them as HTML and emphasis.
 fn escaped(text: &str) -> String {
     let parts = text.split('`').enumerate().map(|(at, part)| match at % 2 {
         0 => part.replace('<', "&lt;").replace('*', "\\*"),
@@ -43,14 +46,13 @@ fn escaped(text: &str) -> String {
     parts.collect::<Vec<_>>().join("`")
 }
 
-/// A row of a table.
 pub(crate) fn row(cells: &[&str]) -> String {
     let cell = |text: &&str| escaped(text).replace('|', "\\|").replace('\n', "<br>");
     let cells: Vec<String> = cells.iter().map(cell).collect();
     format!("| {} |\n", cells.join(" | "))
 }
 
-/// The head of a table, after an empty line.
+/// Renders an empty line followed by a table's header.
 pub(crate) fn table_head(titles: &[&str]) -> String {
     format!("\n{}{}|\n", row(titles), "|---".repeat(titles.len()))
 }
@@ -64,8 +66,8 @@ fn format_of(name: &str) -> Field {
 fn every_field_has_a_type_and_a_description() {
     let formats = explain::formats();
     let all = formats.iter().flat_map(|format| format.tree(&format.name));
-    let lacking = all.filter(|(_, field)| field.description.is_empty() || field.kind.is_empty());
-    let paths: Vec<String> = lacking.map(|(path, _)| path).collect();
+    let incomplete = all.filter(|(_, field)| field.description.is_empty() || field.kind.is_empty());
+    let paths: Vec<String> = incomplete.map(|(path, _)| path).collect();
     assert!(paths.is_empty(), "add a doc comment to: {paths:#?}");
 }
 
@@ -86,7 +88,7 @@ fn page_of_scenarios_is_current() {
         guide](../guides/scenarios.md).\nTo look up a field in your terminal, run a command such as `quorate \
         explain scenario.phases`.\n";
     let mut scenario = format_of("scenario");
-    faults::take(&mut scenario);
+    faults::take_faults(&mut scenario);
     let fields = fields::sections("scenario", &scenario);
     assert_page("scenario.md", &format!("{head}{fields}"));
 }

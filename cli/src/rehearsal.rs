@@ -9,8 +9,8 @@ use quorate_chaos::rehearsal::{Rehearsal, rehearse};
 use quorate_manifest::text::plain;
 use quorate_manifest::time::Span;
 
-/// The failed runs that are listed without `--full`.
-const MOST_FAILED: usize = 5;
+/// The maximum number of failed runs that are listed without `--full`.
+const MAX_FAILED_SHOWN: usize = 5;
 
 pub(crate) fn run(args: &ChaosArgs) -> Exit {
     let [file] = &args.files[..] else {
@@ -21,7 +21,7 @@ pub(crate) fn run(args: &ChaosArgs) -> Exit {
         file,
         args.cluster.as_deref(),
         args.data.as_deref(),
-        ManifestPurpose::Try,
+        ManifestPurpose::Evaluate,
     ) else {
         return Exit::Invalid;
     };
@@ -56,7 +56,7 @@ fn text(rehearsal: &Rehearsal, full: bool) -> String {
         .runs
         .iter()
         .filter(|it| full || it.violation.is_some());
-    for run in listed.take(if full { usize::MAX } else { MOST_FAILED }) {
+    for run in listed.take(if full { usize::MAX } else { MAX_FAILED_SHOWN }) {
         let result = run.violation.as_deref().unwrap_or("passed");
         lines.push(plain(&format!("{} ({}): {result}", run.failure, run.step)));
     }

@@ -1,5 +1,5 @@
-//! `quorate render`: prints a manifest as other commands read it, with its bases and variables in it.
-//! Converts a Claudie `InputManifest`.
+//! `quorate render`: prints a manifest as other commands read it, with its bases merged and its variables substituted.
+//! Also converts a Claudie `InputManifest`.
 
 use crate::args::RenderArgs;
 use crate::exit::Exit;
@@ -8,7 +8,7 @@ use crate::input::{self, ManifestPurpose};
 use crate::{diagnostics, terminal};
 use quorate_manifest::yaml::{decode, document_text};
 
-/// Prints the merged document also if it has errors: it may show where they come from.
+/// Prints the merged document even if it has errors, because it may show where they come from.
 pub(crate) fn run(args: &RenderArgs) -> Exit {
     let (cluster, data) = (args.cluster.as_deref(), MeasuredData::default());
     let checked = match input::manifest(&args.file, cluster, &data, ManifestPurpose::Build) {
@@ -24,7 +24,7 @@ pub(crate) fn run(args: &RenderArgs) -> Exit {
     terminal::print(text.as_deref().unwrap_or_default());
     if has_errors || !has_comments {
         let coloured = terminal::stderr_coloured();
-        terminal::eprint(&diagnostics::rendered(&[checked], coloured));
+        terminal::eprint(&diagnostics::render(&[checked], coloured));
     }
     if has_errors || text.is_none() {
         Exit::Failed

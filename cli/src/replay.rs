@@ -13,12 +13,11 @@ use quorate_chaos::results::timeline;
 use quorate_chaos::swarm::SwarmSeed;
 use std::path::Path;
 
-/// Repeats one seed or the decisions of real runs, and prints what happened.
 pub(crate) fn run(args: &ReplayArgs) -> Exit {
     let max_lines = args.lines.unwrap_or(usize::MAX);
     if let (Some(file), Some(seed)) = (&args.file, &args.swarm) {
-        return match random_run(args, file, seed) {
-            Ok(run) => show(&run, max_lines),
+        return match replay_search_run(args, file, seed) {
+            Ok(run) => print_timeline(&run, max_lines),
             Err(checked) => refuse(&checked),
         };
     }
@@ -30,12 +29,12 @@ pub(crate) fn run(args: &ReplayArgs) -> Exit {
             terminal::error("this build cannot read the state of a real cluster");
             Exit::Failed
         }
-        (None, Some(file), Some(seed)) => scenario(args, file, seed, max_lines),
+        (None, Some(file), Some(seed)) => replay_scenario(args, file, seed, max_lines),
         (None, ..) => unreachable!("the command line requires one of the two"),
     }
 }
 
-fn scenario(args: &ReplayArgs, file: &Path, seed: u64, max_lines: usize) -> Exit {
+fn replay_scenario(args: &ReplayArgs, file: &Path, seed: u64, max_lines: usize) -> Exit {
     let files = ChaosFiles {
         files: &[file.to_owned()],
         data: args.data.as_deref(),
@@ -58,11 +57,11 @@ fn scenario(args: &ReplayArgs, file: &Path, seed: u64, max_lines: usize) -> Exit
     let runs = &mut [campaign::run_twice(prepared, seed)];
     #[cfg(feature = "reports")]
     crate::suite::compare_with_tables([(prepared, &mut *runs)]);
-    show(&runs[0], max_lines)
+    print_timeline(&runs[0], max_lines)
 }
 
 /// Repeats a run of a search.
-fn random_run(
+fn replay_search_run(
     args: &ReplayArgs,
     file: &Path,
     seed: &SwarmSeed,
@@ -73,7 +72,7 @@ fn random_run(
     Ok(compare_runs(&mut [first], searched.run(seed)))
 }
 
-fn show(run: &RunOutcome, max_lines: usize) -> Exit {
+fn print_timeline(run: &RunOutcome, max_lines: usize) -> Exit {
     terminal::print(&timeline(run, max_lines));
     Exit::of(run.verdict)
 }

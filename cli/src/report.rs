@@ -8,7 +8,7 @@ use crate::args::ReportArgs as Args;
 use crate::exit::Exit;
 use crate::{advised_file, data, existing, terminal};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use inputs::{Inputs, are_separate, measured};
+use inputs::{Inputs, are_separate, measured_dir};
 use quorate_impact::LossVerdict;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::count_text;
@@ -54,26 +54,26 @@ fn report_files(args: &Args, can_have_dumps: bool) -> Result<Exit, Exit> {
         columns::check_flags(args, &inputs)?;
     }
     let data = data::load_with(args.data.as_deref(), &args.terms)?;
-    output::writable(args)?;
+    output::check_writable(args)?;
     let mut document = evaluate(args, manifests, &data)?;
-    let copy = advised_file::add_diffs(&mut document.reports, &inputs.texts);
+    let advised_copy = advised_file::add_diffs(&mut document.reports, &inputs.texts);
     let (page, summary) = if has_columns {
-        columns::complete(args, &inputs, &data, &mut document)
+        columns::complete_document(args, &inputs, &data, &mut document)
     } else {
         (page(args, manifests, &document), summary(args, &document))
     };
     let html = || match (manifests, document.reports.as_slice()) {
         ([(file, manifest)], [report]) if !has_columns => {
-            crate::opening::report_html(&page, report, file.as_str(), manifest, measured(args))
+            crate::opening::report_html(&page, report, file.as_str(), manifest, measured_dir(args))
         }
         _ if args.is_move => quorate_pages::html_without_glance(&page),
         _ => quorate_pages::html(&page),
     };
     output::write_reports(args, &page, &summary, &document, &html)?;
     if let Some(path) = &args.write_advice {
-        terminal::eprint(&match copy {
+        terminal::eprint(&match advised_copy {
             Some(changed) => advised_file::write_copy(path, changed.as_ref())?,
-            None => advised_file::without_advice(path),
+            None => advised_file::no_advice_message(path),
         });
     }
     Ok(exit_code(args, manifests, &document))
@@ -85,11 +85,11 @@ fn evaluate(
     manifests: &[(String, Arc<Manifest>)],
     data: &PlanningData,
 ) -> Result<ReportDocument, Exit> {
-    let bar = bar(!args.no_progress && terminal::is_interactive());
-    let mut progress = |what: &str, done: usize, all: usize| {
-        bar.set_length(all as u64);
+    let bar = progress_bar(!args.no_progress && terminal::is_interactive());
+    let mut progress = |task: &str, done: usize, total: usize| {
+        bar.set_length(total as u64);
         bar.set_position(done as u64);
-        bar.set_message(what.to_owned());
+        bar.set_message(task.to_owned());
     };
     let options = ReportOptions {
         seed: args.seed,
@@ -99,17 +99,17 @@ fn evaluate(
     };
     let mut reports = Vec::new();
     for (name, manifest) in manifests {
-        let made = if args.change && !reports.is_empty() {
+        let result = if args.change && !reports.is_empty() {
             report_after_change((&manifests[0].1, manifest), data, &options, &mut progress)
         } else {
             report(manifest, data, &options, &mut progress)
         };
-        reports.push(made.map_err(|full| refused(&format!("{name}: {full}")))?);
+        reports.push(result.map_err(|full| report_error(&format!("{name}: {full}")))?);
     }
     let change = if args.change {
         let (old, new) = (&manifests[0].1, &manifests[1].1);
-        let made = forecast_change(old, new, data, args.seeds, &mut progress);
-        Some(made.map_err(|full| refused(&full.to_string()))?)
+        let result = forecast_change(old, new, data, args.seeds, &mut progress);
+        Some(result.map_err(|full| report_error(&full.to_string()))?)
     } else {
         None
     };
@@ -130,7 +130,7 @@ fn exit_code(
     document: &ReportDocument,
 ) -> Exit {
     let change = document.change.as_ref();
-    let sound =
+    let is_change_valid =
         change.is_none_or(|change| change.problems.is_empty() && change.trouble().is_none());
     // For a change or a move, only the new design has to meet its objectives.
     let skipped = if args.change || args.is_move {
@@ -140,14 +140,14 @@ fn exit_code(
     };
     // A dump counts only if the user has set an objective for it.
     let dumps_count =
-        !args.is_move && (args.existing.objective().is_some() || args.fail_on_unknown);
+        !args.is_move && (args.existing.objective_flag().is_some() || args.fail_on_unknown);
     let dumps = || document.existing.iter().map(|it| &it.cluster);
     let worst = dumps().map(|it| it.verdict).max().filter(|_| dumps_count);
     let plan = document.exit_plan.as_ref();
-    let met = document.reports[skipped..]
+    let objectives_met = document.reports[skipped..]
         .iter()
-        .all(PlanningReport::holds)
-        && worst != Some(LossVerdict::DoesNotHold)
+        .all(PlanningReport::meets_objectives)
+        && worst != Some(LossVerdict::DoesNotSurvive)
         && plan.is_none_or(ExitPlan::passed);
     let irreversible = change.map_or(0, |change| change.irreversible_steps().count());
     let is_forbidden = args.fail_on_irreversible && irreversible > 0;
@@ -155,7 +155,7 @@ fn exit_code(
         let steps = count_text(irreversible, "step");
         terminal::error(&format!("{steps} of the change cannot be undone"));
     }
-    if !met || !sound || is_forbidden {
+    if !objectives_met || !is_change_valid || is_forbidden {
         return Exit::Failed;
     }
     let designs = manifests[skipped..]
@@ -172,15 +172,15 @@ fn exit_code(
         _ if args.fail_on_unknown && plan.is_some_and(|it| !it.placeholders.is_empty()) => {
             "placeholders among the commands of the data sets".to_owned()
         }
-        _ if worst == Some(LossVerdict::NotJudged) => "a dump with an unknown verdict".to_owned(),
+        _ if worst == Some(LossVerdict::Unknown) => "a dump with an unknown verdict".to_owned(),
         _ => return Exit::Fine,
     };
     terminal::error(&format!("the check fails because of {cause}"));
     Exit::Invalid
 }
 
-/// Lists the inputs of a page.
-fn made_of(
+/// Lists the inputs from which a page was generated.
+fn page_inputs(
     args: &Args,
     manifests: &[(String, Arc<Manifest>)],
     document: &ReportDocument,
@@ -218,7 +218,7 @@ fn page(args: &Args, manifests: &[(String, Arc<Manifest>)], document: &ReportDoc
         sections.extend(change.map(ChangeForecast::section));
         sections.push(compare::section(a, b, [&manifests[0].0, &manifests[1].0]));
     }
-    // Of two designs, only the new one is shown in full: names of tables must be unique in a page.
+    // Only the second of two designs is shown in full, because table names must be unique within a page.
     let last = reports.last().expect("a report for each manifest");
     sections.extend(last.sections());
     Page {
@@ -226,7 +226,7 @@ fn page(args: &Args, manifests: &[(String, Arc<Manifest>)], document: &ReportDoc
         title,
         subtitle,
         version: env!("CARGO_PKG_VERSION").to_owned(),
-        made_of: made_of(args, manifests, document),
+        inputs: page_inputs(args, manifests, document),
         sections,
     }
 }
@@ -240,13 +240,13 @@ fn summary(args: &Args, document: &ReportDocument) -> Summary {
     }
 }
 
-fn refused(text: &str) -> Exit {
+fn report_error(text: &str) -> Exit {
     terminal::error(text);
     Exit::Failed
 }
 
-fn bar(shown: bool) -> ProgressBar {
-    if !shown {
+fn progress_bar(is_visible: bool) -> ProgressBar {
+    if !is_visible {
         return ProgressBar::hidden();
     }
     let style = ProgressStyle::with_template("{bar:24} {pos}/{len}  {wide_msg}");

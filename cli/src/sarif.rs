@@ -1,4 +1,4 @@
-//! Findings as SARIF 2.1.0, the format in which code hosts take results of checks.
+//! Renders findings as SARIF 2.1.0, the format in which code hosting services accept check results.
 
 use crate::input::STDIN_NAME;
 use quorate_manifest::diagnostic::{Diagnostic, Severity};
@@ -9,23 +9,23 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A finding in a file.
 pub(crate) struct SarifResult {
-    /// Its path, as the user gave it.
+    /// The file's path, as the user gave it.
     pub(crate) file: String,
     pub(crate) diagnostic: Diagnostic,
-    /// What tells it from other findings of its rule. It stays the same if lines move or figures change, so
-    /// that a code host knows a finding again.
+    /// Distinguishes this finding from others of the same rule. It does not change when lines move or figures change,
+    /// so that a code hosting service can recognize the finding again.
     pub(crate) identity: String,
 }
 
-/// All findings as one run of this program. Ends with a line break.
+/// Renders all findings as one SARIF run, with a trailing newline.
 pub(crate) fn sarif(results: &[SarifResult]) -> String {
     let codes = results.iter().map(|one| one.diagnostic.finding.code);
     let codes: BTreeSet<&str> = codes.collect();
-    let mut known: BTreeMap<u64, u32> = BTreeMap::new();
+    let mut occurrences: BTreeMap<u64, u32> = BTreeMap::new();
     let results = results.iter().map(|one| {
         let finding = &one.diagnostic.finding;
         let identity = hash_name(&format!("{}\n{}\n{}", finding.code, one.file, one.identity));
-        let count = known.entry(identity).or_default();
+        let count = occurrences.entry(identity).or_default();
         *count += 1;
         result(one, &format!("{identity:016x}:{count}"))
     });
@@ -57,8 +57,8 @@ fn rule(code: &str) -> Value {
     })
 }
 
-fn result(one: &SarifResult, fingerprint: &str) -> Value {
-    let Diagnostic { finding, span } = &one.diagnostic;
+fn result(entry: &SarifResult, fingerprint: &str) -> Value {
+    let Diagnostic { finding, span } = &entry.diagnostic;
     let level = match finding.severity {
         Severity::Error => "error",
         Severity::Warning => "warning",
@@ -67,14 +67,14 @@ fn result(one: &SarifResult, fingerprint: &str) -> Value {
     let texts = [&finding.message, &finding.why, &finding.fix].into_iter();
     let texts = texts.filter(|text| !text.is_empty());
     let texts: Vec<String> = texts.map(|text| plain(text)).collect();
-    let place = json!({ "physicalLocation": {
-        "artifactLocation": { "uri": uri(&one.file) },
+    let location = json!({ "physicalLocation": {
+        "artifactLocation": { "uri": uri(&entry.file) },
         "region": { "startLine": span.line, "startColumn": span.column },
     } });
-    let locations = if one.file == STDIN_NAME {
+    let locations = if entry.file == STDIN_NAME {
         Vec::new()
     } else {
-        vec![place]
+        vec![location]
     };
     json!({
         "ruleId": finding.code,
@@ -85,7 +85,7 @@ fn result(one: &SarifResult, fingerprint: &str) -> Value {
     })
 }
 
-/// A path as a reference of RFC 3986, relative to the directory in which the program ran.
+/// Converts a path to an RFC 3986 URI reference, relative to the directory in which the program ran.
 fn uri(path: &str) -> String {
     let path = path.strip_prefix("./").unwrap_or(path);
     let scheme = if path.starts_with('/') { "file://" } else { "" };
@@ -105,7 +105,7 @@ mod tests {
     use super::*;
     use quorate_manifest::diagnostic::{Finding, Path, TextSpan};
 
-    fn found(file: &str, line: usize, message: &str) -> SarifResult {
+    fn finding_at(file: &str, line: usize, message: &str) -> SarifResult {
         let finding = Finding::error("failure-not-survived", &Path::root(), message);
         let span = TextSpan {
             line,
@@ -131,19 +131,25 @@ mod tests {
             let last = results(all).pop().unwrap();
             last["partialFingerprints"]["primaryLocationLineHash"].clone()
         };
-        let first = hash(&[found("shop.yaml", 3, "after 12s")]);
-        assert_eq!(first, hash(&[found("shop.yaml", 40, "after 14s")]));
-        assert_ne!(first, hash(&[found("web.yaml", 3, "after 12s")]));
-        let twice = [found("shop.yaml", 3, "a"), found("shop.yaml", 4, "b")];
+        let first = hash(&[finding_at("shop.yaml", 3, "after 12s")]);
+        assert_eq!(first, hash(&[finding_at("shop.yaml", 40, "after 14s")]));
+        assert_ne!(first, hash(&[finding_at("web.yaml", 3, "after 12s")]));
+        let twice = [
+            finding_at("shop.yaml", 3, "a"),
+            finding_at("shop.yaml", 4, "b"),
+        ];
         assert_ne!(first, hash(&twice), "two findings stay two");
     }
 
     #[test]
     fn result_points_at_its_line() {
-        let all = results(&[found("./my shop.yaml", 3, "a"), found(STDIN_NAME, 1, "b")]);
-        let place = &all[0]["locations"][0]["physicalLocation"];
-        assert_eq!(place["artifactLocation"]["uri"], "my%20shop.yaml");
-        assert_eq!(place["region"]["startLine"], 3);
+        let all = results(&[
+            finding_at("./my shop.yaml", 3, "a"),
+            finding_at(STDIN_NAME, 1, "b"),
+        ]);
+        let location = &all[0]["locations"][0]["physicalLocation"];
+        assert_eq!(location["artifactLocation"]["uri"], "my%20shop.yaml");
+        assert_eq!(location["region"]["startLine"], 3);
         assert_eq!(all[1]["locations"], json!([]));
         assert_eq!(uri("/tmp/a:b"), "file:///tmp/a%3Ab");
     }

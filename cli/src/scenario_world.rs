@@ -7,7 +7,7 @@ use quorate_chaos::outcome::RunOutcome;
 use quorate_chaos::run::PreparedScenario;
 use quorate_chaos::suite::FailureDemand;
 #[cfg(feature = "live")]
-use quorate_manifest::diagnostic::in_order;
+use quorate_manifest::diagnostic::sort_diagnostics;
 use quorate_manifest::manifest::Manifest;
 use quorate_model::random::hash_name;
 #[cfg(feature = "live")]
@@ -17,10 +17,10 @@ use std::sync::Arc;
 
 /// Runs a scenario in one of the simulated worlds.
 pub(crate) trait ScenarioRunner: Send + Sync {
-    /// Runs one seed, in a world of its own.
+    /// Runs one seed in a fresh world.
     fn run_seed(&self, seed: u64) -> RunOutcome;
 
-    /// The scenario, if it runs with models of everything: such runs can start in copies of one world.
+    /// Returns the scenario if it runs in the fully modeled world, where runs can start from clones of one world.
     fn model(&self) -> Option<&PreparedScenario> {
         None
     }
@@ -43,7 +43,6 @@ impl ScenarioRunner for WireScenario {
     }
 }
 
-/// A scenario that can be run.
 pub(crate) struct RunnableScenario {
     /// The path of the scenario or, for a standard suite, of the manifest, as the user gave it.
     pub(crate) file: String,
@@ -56,21 +55,21 @@ pub(crate) struct RunnableScenario {
     pub(crate) manifest: u64,
     /// The directory of measured data, if the user gave one.
     pub(crate) data: Option<String>,
-    /// What is asked of the cluster, if it is a failure of a manifest's standard suite.
+    /// The requirement on the cluster, if the scenario is a failure from a manifest's standard suite.
     pub(crate) demand: Option<FailureDemand>,
-    /// The failures that its suite omits, as sentences.
-    pub(crate) left_out: Vec<String>,
-    /// The manifest whose suite it is part of.
+    /// The failures that the scenario's suite omits, as sentences.
+    pub(crate) omitted: Vec<String>,
+    /// The manifest whose standard suite the scenario belongs to.
     #[cfg(feature = "reports")]
     pub(crate) cluster: Option<Arc<Manifest>>,
     pub(crate) runner: Box<dyn ScenarioRunner>,
 }
 
-/// Prepares a scenario to run with models of everything.
+/// Prepares a scenario to run in the fully modeled world.
 pub(crate) fn prepare(input: &ScenarioInput) -> RunnableScenario {
     let scenario = input.document.value.clone();
     let ready = PreparedScenario::new(scenario, &input.manifests);
-    prepared(input, Box::new(ready))
+    runnable(input, Box::new(ready))
 }
 
 #[cfg(feature = "live")]
@@ -83,18 +82,18 @@ pub(crate) fn prepare_wire(
     let manifest = &input.manifests[&scenario.manifest];
     let findings = quorate_wire::find_unsupported(scenario, manifest);
     if !findings.is_empty() {
-        let placed = findings.into_iter().map(|one| input.document.locate(one));
-        let own = &mut input.checked[0].diagnostics;
-        own.extend(placed);
-        *own = in_order(std::mem::take(own));
+        let located = findings.into_iter().map(|one| input.document.locate(one));
+        let diagnostics = &mut input.checked[0].diagnostics;
+        diagnostics.extend(located);
+        *diagnostics = sort_diagnostics(std::mem::take(diagnostics));
         return Err(input.checked);
     }
     let ready = WireScenario::new(scenario.clone(), manifest);
-    let prepared = prepared(&input, Box::new(ready));
+    let prepared = runnable(&input, Box::new(ready));
     Ok((prepared, input.checked))
 }
 
-fn prepared(input: &ScenarioInput, runner: Box<dyn ScenarioRunner>) -> RunnableScenario {
+fn runnable(input: &ScenarioInput, runner: Box<dyn ScenarioRunner>) -> RunnableScenario {
     let scenario = &input.document.value;
     RunnableScenario {
         file: input.file.clone(),
@@ -105,14 +104,13 @@ fn prepared(input: &ScenarioInput, runner: Box<dyn ScenarioRunner>) -> RunnableS
         manifest: fingerprint(&input.manifests[&scenario.manifest]),
         data: input.data.clone(),
         demand: None,
-        left_out: Vec::new(),
+        omitted: Vec::new(),
         #[cfg(feature = "reports")]
         cluster: None,
         runner,
     }
 }
 
-/// The fingerprint of a manifest.
 pub(crate) fn fingerprint(manifest: &Manifest) -> u64 {
     hash_name(&serde_json::to_string(manifest).expect("a manifest is plain data"))
 }

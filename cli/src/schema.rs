@@ -7,7 +7,6 @@ use crate::terminal;
 use quorate_manifest::document::with_aliases;
 use quorate_manifest::manifest::schema_of_manifest;
 
-/// Prints a schema.
 pub(crate) fn run(args: &SchemaArgs) -> Exit {
     let schema = match args.of {
         SchemaSubject::Manifest => with_aliases(schema_of_manifest()),

@@ -1,5 +1,5 @@
-//! `quorate completions` and `man`: files for shells and readers, made from the command line. Packages
-//! contain them.
+//! `quorate completions` and `man`: generate shell completions and man pages from the command-line definition. The
+//! packages include these files.
 
 use crate::args::{CommandLine, CompletionsArgs, ManArgs, documented};
 use crate::exit::Exit;
@@ -22,8 +22,8 @@ fn completions_for(shell: Shell) -> String {
 
 /// Writes a man page for each command.
 pub(crate) fn man(args: &ManArgs) -> Exit {
-    let made = fs::create_dir_all(&args.folder);
-    let written = made.and_then(|()| clap_mangen::generate_to(documented(), &args.folder));
+    let created = fs::create_dir_all(&args.folder);
+    let written = created.and_then(|()| clap_mangen::generate_to(documented(), &args.folder));
     if let Err(error) = written {
         terminal::unwritable(&args.folder, &error);
         return Exit::Failed;
@@ -48,14 +48,14 @@ mod tests {
 
     #[test]
     fn every_command_has_a_man_page() {
-        let folder = tempfile::tempdir().unwrap();
-        let folder = folder.path().join("man1");
+        let dir = tempfile::tempdir().unwrap();
+        let dir = dir.path().join("man1");
         let args = ManArgs {
-            folder: folder.clone(),
+            folder: dir.clone(),
         };
         assert_eq!(man(&args), Exit::Fine);
-        let chaos = fs::read_to_string(folder.join("quorate-chaos.1")).unwrap();
+        let chaos = fs::read_to_string(dir.join("quorate-chaos.1")).unwrap();
         assert!(chaos.contains("SYNOPSIS") && chaos.contains("progress"));
-        assert!(folder.join("quorate.1").exists());
+        assert!(dir.join("quorate.1").exists());
     }
 }

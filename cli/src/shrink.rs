@@ -1,8 +1,8 @@
-//! Cuts failing runs down to what they need, and writes them as scenarios that fail by themselves.
+//! Shrinks failing runs to a minimal form, and writes them as standalone scenarios that reproduce the failure.
 
 mod trials;
 
-use crate::args::{ChaosArgs, SHRUNK_FOLDER};
+use crate::args::{ChaosArgs, SHRUNK_DIR};
 use crate::campaign::{bar, jobs};
 use crate::new_files::write_new;
 use crate::scenario_world::RunnableScenario;
@@ -11,35 +11,35 @@ use indicatif::ProgressBar;
 use quorate_chaos::outcome::RunOutcome;
 use quorate_chaos::results::ChaosCampaign;
 use quorate_chaos::shrink::{
-    FailingRun, FailureKind, MOST_SHRUNK, ShrunkFailure, shrink as shrink_run,
+    FailingRun, FailureKind, MAX_SHRUNK_FAILURES, ShrunkFailure, shrink as shrink_run,
 };
 use quorate_manifest::text::plain;
 use std::fs;
 use std::path::Path;
 use trials::ShrinkTrials;
 
-/// Runs that are made for one failure.
-const MOST_RUNS: usize = 400;
+/// The maximum number of runs for shrinking one failure.
+const MAX_RUNS: usize = 400;
 
-/// Cuts down the first run that fails in each way. `run` says what was run with a seed; none if that cannot be
-/// cut down.
+/// Shrinks the first run of each kind of failure. `run` returns the inputs of a run, or `None` if the run cannot be
+/// shrunk.
 pub(crate) fn shrink_all(
     args: &ChaosArgs,
     runs: &[RunOutcome],
     run: impl Fn(&RunOutcome) -> Option<FailingRun>,
 ) -> Vec<ShrunkFailure> {
-    let kinds = FailureKind::all(runs).into_iter().take(MOST_SHRUNK);
+    let kinds = FailureKind::all(runs).into_iter().take(MAX_SHRUNK_FAILURES);
     let mut shrunk = Vec::new();
     for (kind, seed) in kinds {
         let first = runs.iter().find(|run| run.seed == seed);
         let Some(failing) = first.and_then(&run) else {
             continue;
         };
-        let bar = bar(args, MOST_RUNS);
+        let bar = bar(args, MAX_RUNS);
         bar.set_message(format!("shrinking: {}", plain(&kind.expectation)));
-        let left = shrink_one(failing, &kind, jobs(args), &bar);
+        let minimal = shrink_one(failing, &kind, jobs(args), &bar);
         bar.finish_and_clear();
-        shrunk.push(ShrunkFailure::new(&left, &kind, seed));
+        shrunk.push(ShrunkFailure::new(&minimal, &kind, seed));
     }
     shrunk
 }
@@ -51,31 +51,31 @@ fn shrink_one(
     bar: &ProgressBar,
 ) -> FailingRun {
     let mut trials = ShrinkTrials::new(kind, jobs);
-    shrink_run(failing, kind, MOST_RUNS, &mut |runs: &[FailingRun]| {
+    shrink_run(failing, kind, MAX_RUNS, &mut |runs: &[FailingRun]| {
         let found = trials.first_failing(runs);
         bar.inc(found.map_or(runs.len(), |at| at + 1) as u64);
         found
     })
 }
 
-/// The same for the runs of a scenario.
+/// Like [`shrink_all`], for the runs of a scenario.
 pub(crate) fn shrink_scenario(
     args: &ChaosArgs,
     scenario: &RunnableScenario,
     runs: &[RunOutcome],
 ) -> Vec<ShrunkFailure> {
     shrink_all(args, runs, |run| {
-        // Only models can be started so often.
+        // Only the modeled world can be started this many times.
         let prepared = scenario.runner.model()?;
         let manifests = prepared.manifests();
         Some(FailingRun::new(prepared.scenario(), manifests, run.seed))
     })
 }
 
-/// Writes all failures that were cut down, and notes where.
+/// Writes all shrunk failures to files, and records their directory.
 pub(crate) fn write_files(args: &ChaosArgs, campaign: &mut ChaosCampaign) {
-    let folder = args.search.shrink.as_deref();
-    let folder = folder.unwrap_or(Path::new(SHRUNK_FOLDER));
+    let dir = args.search.shrink.as_deref();
+    let dir = dir.unwrap_or(Path::new(SHRUNK_DIR));
     for failure in campaign
         .suites
         .iter_mut()
@@ -85,14 +85,14 @@ pub(crate) fn write_files(args: &ChaosArgs, campaign: &mut ChaosCampaign) {
         let files = failure
             .files
             .iter()
-            .map(|it| (folder.join(&it.name), &it.text));
+            .map(|it| (dir.join(&it.name), &it.text));
         let new =
             files.filter(|(path, text)| !fs::read(path).is_ok_and(|it| it == text.as_bytes()));
         match write_new(&Vec::from_iter(new)) {
-            Ok(()) => failure.folder = Some(folder.to_string_lossy().into_owned()),
+            Ok(()) => failure.dir = Some(dir.to_string_lossy().into_owned()),
             Err(error) => {
-                let folder = folder.display();
-                let text = format!("{folder}: cannot write the shrunk scenario: {error}");
+                let dir = dir.display();
+                let text = format!("{dir}: cannot write the shrunk scenario: {error}");
                 terminal::error(&text);
             }
         }

@@ -1,4 +1,4 @@
-//! The standard suite of a manifest, for `quorate chaos` and `replay`: its failures, ready to run.
+//! Prepares the failures of a manifest's standard suite for `quorate chaos` and `replay`.
 
 #[cfg(feature = "reports")]
 mod advice;
@@ -12,7 +12,7 @@ mod table;
 pub(crate) use advice::advice;
 pub(crate) use files::write;
 #[cfg(feature = "reports")]
-pub(crate) use retry::holds_with;
+pub(crate) use retry::survives_with;
 #[cfg(feature = "reports")]
 pub(crate) use table::compare_with_tables;
 
@@ -26,8 +26,7 @@ use quorate_validate::limits::TOO_LARGE;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The failures of a manifest, or only those with these names. Their scenarios name the manifest by
-/// `path`.
+/// Returns the failures of a manifest, or only those in `names`. Their scenarios refer to the manifest by `path`.
 pub(crate) fn failures(
     input: &ManifestInput,
     path: &str,
@@ -49,7 +48,7 @@ pub(crate) fn failures(
     for name in names {
         if !known().any(|known| known == name) {
             let fix = match nearest(name, known()) {
-                Some(near) => format!("did you mean `{near}`?"),
+                Some(similar) => format!("did you mean `{similar}`?"),
                 None => format!("use one of: {}", known().collect::<Vec<_>>().join(", ")),
             };
             return Err(refused(format!("there is no failure `{name}`"), fix));
@@ -65,7 +64,7 @@ pub(crate) fn failures(
     }
 }
 
-/// Where pods answer a limited number of requests, a failure sends all that the manifest names.
+/// If pods have a request limit, a failure's run sends the manifest's full traffic, which can be too much to simulate.
 fn too_large(failure: &SuiteFailure, manifest: &Manifest) -> Option<Finding> {
     let found = validate(&failure.scenario, manifest);
     let found = found.iter().find(|one| one.code == TOO_LARGE)?;
@@ -78,12 +77,12 @@ fn too_large(failure: &SuiteFailure, manifest: &Manifest) -> Option<Finding> {
     Some(Finding::error(TOO_LARGE, &Path::root(), message).fix(fix))
 }
 
-/// A workload can survive every failure with fewer pods than it asks for, so reports have to say that it has fewer.
+/// A workload can survive every failure with fewer pods than it requests, so reports must mention the pending pods.
 fn pending_pods(checked: &CheckedInput) -> impl Iterator<Item = String> {
     let findings = checked.diagnostics.iter().map(|it| &it.finding);
-    let short =
+    let shortfalls =
         findings.filter(|it| matches!(it.code, "spread-never-met" | "workloads-exceed-capacity"));
-    short.map(|it| {
+    shortfalls.map(|it| {
         format!(
             "pods that are pending before any failure, because {}",
             it.message
@@ -91,7 +90,7 @@ fn pending_pods(checked: &CheckedInput) -> impl Iterator<Item = String> {
     })
 }
 
-/// Prepares the failures to run with models of everything.
+/// Prepares the failures to run in the fully modeled world.
 pub(crate) fn prepare(
     input: ManifestInput,
     data: Option<String>,
@@ -119,7 +118,7 @@ pub(crate) fn prepare(
             manifest,
             data: data.clone(),
             demand: Some(failure.demand),
-            left_out: omitted.clone(),
+            omitted: omitted.clone(),
             #[cfg(feature = "reports")]
             cluster: Some(Arc::clone(&cluster)),
             runner: Box::new(ready.with_risks()),

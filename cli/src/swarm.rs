@@ -1,5 +1,5 @@
-//! `quorate chaos MANIFEST --swarm N`: searches for failures with random runs. The result depends neither on the
-//! number of threads nor on that of shards.
+//! `quorate chaos MANIFEST --swarm N`: searches for failures with random runs. The result does not depend on the number
+//! of threads or shards.
 
 mod corpus;
 
@@ -27,10 +27,10 @@ use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
-/// The name of all scenarios of a search, and the parameter that says how to make one of its runs again.
+/// The name of every scenario of a search, and of the parameter that holds the seed for repeating a run.
 const SWARM: &str = "swarm";
 
-/// A manifest whose cluster is searched.
+/// A manifest on which a search runs.
 pub(crate) struct SearchedManifest {
     /// The path, as the user gave it.
     pub(crate) file: String,
@@ -38,7 +38,7 @@ pub(crate) struct SearchedManifest {
     pub(crate) manifest: Arc<Manifest>,
 }
 
-/// Reads the manifests to search, and returns their files, too.
+/// Reads the manifests to search, and also returns their checked files.
 pub(crate) fn read_manifests(
     args: &ChaosArgs,
 ) -> Result<(Vec<SearchedManifest>, Vec<CheckedInput>), Vec<CheckedInput>> {
@@ -48,7 +48,7 @@ pub(crate) fn read_manifests(
     read.collect()
 }
 
-/// Reads a manifest to search, and returns its file, too.
+/// Reads a manifest to search, and also returns its checked file.
 pub(crate) fn read_manifest(
     file: &Path,
     cluster: Option<&str>,
@@ -84,14 +84,14 @@ impl SearchedManifest {
         world.expect("the mesh had room for the first one")
     }
 
-    /// Makes one run in a world of its own.
+    /// Executes one run in a fresh world.
     pub(crate) fn run(&self, seed: &SwarmSeed) -> RunOutcome {
         let world = self.world(seed.world);
         let prepared = PreparedScenario::new(world.scenario(seed), &world.manifests());
         caught::run(SWARM, seed.world, || prepared.run(seed.world))
     }
 
-    /// Makes the runs of a block, up to the last one that was asked for.
+    /// Executes the runs of a block, stopping at run number `last`.
     fn run_block(
         &self,
         number: u64,
@@ -120,8 +120,8 @@ impl SearchedManifest {
     }
 }
 
-/// A run with its number in the search in place of its seed, and with what it takes to repeat it. What single
-/// faults did to clients says nothing about other runs.
+/// Replaces a run's seed with its number in the search, and records the seed that repeats it. Drops the effects of
+/// individual faults on clients, which cannot be compared across runs.
 fn numbered(run: RunOutcome, number: u64, seed: &SwarmSeed) -> RunOutcome {
     RunOutcome {
         seed: number,
@@ -139,7 +139,7 @@ fn seed_of(run: &RunOutcome) -> SwarmSeed {
     seed.parse().expect("it was written by this program")
 }
 
-/// Searches each manifest with so many runs, cuts down what fails, and keeps what reached something new.
+/// Searches each manifest with `runs` runs, shrinks the failures, and saves the seeds that reached new coverage.
 pub(crate) fn search(
     args: &ChaosArgs,
     runs: u64,
@@ -160,32 +160,32 @@ pub(crate) fn search(
             }
             bar.inc(1);
         };
-        let all = |block: u64| searched.run_block(block, runs, corpus, &progress);
-        let made = in_parallel(&blocks, jobs(args), &all);
+        let run_block = |block: u64| searched.run_block(block, runs, corpus, &progress);
+        let outcomes = in_parallel(&blocks, jobs(args), &run_block);
         bar.finish_and_clear();
-        suites.push(searched.result(args, made));
+        suites.push(searched.result(args, outcomes));
     }
-    if let Some(folder) = &args.search.corpus {
-        let made = suites.iter().flat_map(|suite| &suite.runs);
-        let made = made.map(|run| (seed_of(run), &run.reached));
-        corpus::save(folder, corpus, made);
+    if let Some(dir) = &args.search.corpus {
+        let outcomes = suites.iter().flat_map(|suite| &suite.runs);
+        let outcomes = outcomes.map(|run| (seed_of(run), &run.reached));
+        corpus::save(dir, corpus, outcomes);
     }
     suites
 }
 
 impl SearchedManifest {
     fn result(&self, args: &ChaosArgs, mut runs: Vec<RunOutcome>) -> ScenarioRuns {
-        // Runs in copies of a world are repeated in worlds of their own.
-        let shown = seeds_to_show(&runs).into_iter().map(|number| {
+        // Runs that started from a cloned world are repeated in a fresh world.
+        let detailed_runs = seeds_to_show(&runs).into_iter().map(|number| {
             let run = runs.iter().find(|run| run.seed == number);
             let seed = seed_of(run.expect("only runs that were made are shown"));
             numbered(self.run(&seed), number, &seed)
         });
-        let shown: Vec<RunOutcome> = shown.collect();
-        let shown = shown
+        let detailed_runs: Vec<RunOutcome> = detailed_runs.collect();
+        let detailed_runs = detailed_runs
             .into_iter()
             .map(|again| compare_runs(&mut runs, again));
-        let shown = shown.collect();
+        let detailed_runs = detailed_runs.collect();
         let shrunk = shrink_all(args, &runs, |run| {
             let seed = seed_of(run);
             let world = self.world(seed.world);
@@ -206,7 +206,7 @@ impl SearchedManifest {
             manifest: fingerprint(&self.manifest),
             data: self.data.clone(),
             runs,
-            shown,
+            detailed_runs,
             is_search: true,
             shrunk,
             ..ScenarioRuns::default()
@@ -214,7 +214,7 @@ impl SearchedManifest {
     }
 }
 
-/// The runs of all blocks in their order, at most `jobs` blocks at once.
+/// Runs at most `jobs` blocks at a time, and returns the runs of all blocks in order.
 fn in_parallel(
     blocks: &[u64],
     jobs: usize,
@@ -248,7 +248,7 @@ mod tests {
         "/../scenarios/manifests/three-clouds.yaml"
     );
 
-    fn searched(line: &str, runs: u64) -> Vec<RunOutcome> {
+    fn search_runs(line: &str, runs: u64) -> Vec<RunOutcome> {
         let args = args(&format!("quorate chaos {THREE_CLOUDS} {line}"));
         let (manifests, _) = read_manifests(&args).expect("the manifest is valid");
         let mut suites = search(&args, runs, &manifests, &SwarmCorpus::default());
@@ -258,10 +258,10 @@ mod tests {
     #[test]
     fn result_is_independent_of_threads_and_shards() {
         let runs = RUNS_PER_BLOCK + 2;
-        let one = searched("--jobs 1", runs);
+        let one = search_runs("--jobs 1", runs);
         let numbers = one.iter().map(|run| run.seed);
         assert!(numbers.eq(1..=runs));
-        let shard = |number: u64| searched(&format!("--json - --shard {number}/2"), runs);
+        let shard = |number: u64| search_runs(&format!("--json - --shard {number}/2"), runs);
         assert_eq!(one, [shard(1), shard(2)].concat());
     }
 }

@@ -1,6 +1,6 @@
 //! Prints text. A closed pipe ends the program without a message, and only terminals get colour.
 
-use crate::exit::{CLOSED, UNWRITABLE};
+use crate::exit::{BROKEN_PIPE, UNWRITABLE};
 use quorate_manifest::text::plain;
 use quorate_pages::terminal::Width;
 use std::fmt::Display;
@@ -9,18 +9,18 @@ use std::path::Path;
 use std::process;
 use std::sync::OnceLock;
 
-/// Asks the running command to stop. Without it, a failed write ends the program at once.
+/// Requests that the running command stop. If this is unset, a failed write exits the program immediately.
 static STOP: OnceLock<fn()> = OnceLock::new();
 
 /// The exit code for the first write that failed.
 static WRITE_FAILURE: OnceLock<u8> = OnceLock::new();
 
-/// From now on, a failed write calls `stop`, so that the command can end where that is safe.
+/// From now on, a failed write calls `stop`, so that the command can exit at a safe point.
 pub(crate) fn defer_write_failures(stop: fn()) {
     STOP.get_or_init(|| stop);
 }
 
-/// The code with which the program has to end, if a write has failed.
+/// Returns the code with which the program must exit, if a write has failed.
 pub(crate) fn write_failure() -> Option<u8> {
     WRITE_FAILURE.get().copied()
 }
@@ -35,12 +35,12 @@ pub(crate) fn eprint(text: &str) {
     write(&mut io::stderr().lock(), text);
 }
 
-/// Prints why a command does not do its work, on one line whatever names it contains.
+/// Prints an error message on one line, even if the names in it contain line breaks.
 pub(crate) fn error(why: &(impl Display + ?Sized)) {
     eprint(&format!("error: {}\n", plain(&why.to_string())));
 }
 
-/// Prints that a file or a folder cannot be written.
+/// Prints that a file or directory cannot be written.
 pub(crate) fn unwritable(path: &Path, why: &io::Error) {
     error(&format!("{} cannot be written: {why}", path.display()));
 }
@@ -51,7 +51,7 @@ fn write(out: &mut impl Write, text: &str) {
     let written = out.write_all(text.as_bytes()).and_then(|()| out.flush());
     if let Err(error) = written {
         let closed = error.kind() == io::ErrorKind::BrokenPipe;
-        let code = WRITE_FAILURE.get_or_init(|| if closed { CLOSED } else { UNWRITABLE });
+        let code = WRITE_FAILURE.get_or_init(|| if closed { BROKEN_PIPE } else { UNWRITABLE });
         match STOP.get() {
             Some(stop) => stop(),
             None => process::exit(i32::from(*code)),
@@ -59,7 +59,7 @@ fn write(out: &mut impl Write, text: &str) {
     }
 }
 
-/// The width of tables and paragraphs: the terminal's, or 100 columns for a file or a program. The
+/// The width of tables and paragraphs: the terminal's width, or 100 columns if the output is a file or a pipe. The
 /// variable `COLUMNS` overrides it.
 pub(crate) fn width() -> Width {
     Width::Columns(columns().unwrap_or(100))
@@ -71,10 +71,13 @@ pub(crate) fn list_width() -> Width {
 }
 
 fn columns() -> Option<usize> {
-    let set = std::env::var("COLUMNS").ok();
-    let set = set.and_then(|text| text.parse::<usize>().ok());
-    let found = || terminal_size::terminal_size_of(io::stdout()).map(|(width, _)| width.0.into());
-    set.or_else(found).filter(|columns| *columns > 0)
+    let from_env = std::env::var("COLUMNS").ok();
+    let from_env = from_env.and_then(|text| text.parse::<usize>().ok());
+    let from_terminal =
+        || terminal_size::terminal_size_of(io::stdout()).map(|(width, _)| width.0.into());
+    from_env
+        .or_else(from_terminal)
+        .filter(|columns| *columns > 0)
 }
 
 /// Whether to colour the standard output.
@@ -96,7 +99,7 @@ fn no_color() -> Option<std::ffi::OsString> {
     std::env::var_os("NO_COLOR")
 }
 
-/// As <https://no-color.org> defines it: a variable that is set and not empty means no colour.
+/// Follows <https://no-color.org>: a `NO_COLOR` variable that is set and not empty disables colour.
 fn coloured(terminal: bool, no_color: Option<std::ffi::OsString>) -> bool {
     terminal && no_color.is_none_or(|value| value.is_empty())
 }

@@ -1,25 +1,25 @@
-//! Follows the advice of every finding that is not one of the manifest's rules, which `engine/validate` tests itself.
+//! Follows the advice of every finding except those of the manifest rules, which `engine/validate` tests itself.
 //!
-//! A file in `advice/` has a command line, the files that it reads, and cases; a line with `--- NAME` begins each part.
-//! A case has four columns: a code, words of its advice, the edits that make the mistake, and those that follow the
-//! advice. An edit is `OLD => NEW`, and changes the first match in the command line or the files; `$` is their end.
-//! `«3:text #»` repeats a text with its number, `\s` is a space, and `\_` a no-break space.
-//! Without edits in the last column, the input may stay as it is.
+//! A file in `advice/` has a command line, the files that it reads, and cases. Each part starts with a line `--- NAME`.
+//! A case has four columns: a code, words from its advice, the edits that introduce the error, and the edits that
+//! follow the advice. An edit, `OLD => NEW`, replaces the first match in the command line or the files; `$` matches
+//! their end. `«3:text #»` repeats a text with its number, `\s` is a space, and `\_` a no-break space. If the last
+//! column has no edits, the input is acceptable as it is.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// Their advice is a `quorate replay` command, which the tests of `chaos` and of the search run.
-const RESULTS: [&str; 4] = [
+/// Codes whose advice is a `quorate replay` command, which the tests of `chaos` and of the search run.
+const RUN_RESULT_CODES: [&str; 4] = [
     "failure-not-survived",
     "failure-not-judged",
     "expectation-failed",
     "random-run-failed",
 ];
 
-/// They need the output of other commands; `search.rs` and `sessions/servers.sh` follow their advice.
-const OF_OUTPUTS: [&str; 2] = ["changed-manifest", "not-an-observation"];
+/// Codes that need the output of other commands. `search.rs` and `sessions/servers.sh` follow their advice.
+const OUTPUT_CODES: [&str; 2] = ["changed-manifest", "not-an-observation"];
 
 struct Finding {
     is_error: bool,
@@ -66,13 +66,13 @@ fn edited(mut text: String, edits: &str) -> String {
     text
 }
 
-/// Writes the files and runs the command line. Returns its findings, and whether it has refused its input.
+/// Writes the files and runs the command line. Returns the findings, and whether the command refused its input.
 fn run(text: &str) -> (Vec<Finding>, bool) {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let mut parts = text.split("\n--- ");
     let line = parts.next().unwrap();
     for (name, content) in parts.map(|it| it.split_once('\n').unwrap_or((it, ""))) {
-        let path = folder.path().join(name);
+        let path = dir.path().join(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         let pieces: Vec<_> = content.split("\\xff").map(str::as_bytes).collect();
         fs::write(path, pieces.join(&0xff)).unwrap();
@@ -82,7 +82,7 @@ fn run(text: &str) -> (Vec<Finding>, bool) {
         .envs(variables.split(' ').filter_map(|it| it.split_once('=')))
         .args(arguments.split_whitespace())
         .args(arguments.starts_with("check ").then_some("--full"))
-        .current_dir(folder.path())
+        .current_dir(dir.path())
         .output()
         .unwrap();
     let mut found: Vec<Finding> = Vec::new();
@@ -101,9 +101,10 @@ fn run(text: &str) -> (Vec<Finding>, bool) {
     (found, output.status.code() == Some(refusal))
 }
 
-/// Says what is wrong with a case.
-fn fault_of(start: &str, case: &str) -> Option<String> {
-    let [code, words, mistake, follow] = case.split('|').map(str::trim).collect::<Vec<_>>()[..]
+/// Runs a case, and returns a description if it fails.
+fn check_case(start: &str, case: &str) -> Option<String> {
+    let [code, words, error_edits, fix_edits] =
+        case.split('|').map(str::trim).collect::<Vec<_>>()[..]
     else {
         panic!("{case}: four columns")
     };
@@ -113,7 +114,7 @@ fn fault_of(start: &str, case: &str) -> Option<String> {
         let lines = lines.map(|it| format!("\n  {}: {}", it.code, it.advice));
         lines.collect::<Vec<_>>().concat()
     };
-    let wrong = edited(start.to_owned(), mistake);
+    let wrong = edited(start.to_owned(), error_edits);
     let (before, _) = run(&wrong);
     if !before.iter().any(is_own) {
         return Some(format!(
@@ -121,8 +122,8 @@ fn fault_of(start: &str, case: &str) -> Option<String> {
             listed(&before)
         ));
     }
-    let (mut after, is_refused) = run(&edited(wrong, follow));
-    after.retain(|it| it.is_error || (is_own(it) && !follow.is_empty()));
+    let (mut after, is_refused) = run(&edited(wrong, fix_edits));
+    after.retain(|it| it.is_error || (is_own(it) && !fix_edits.is_empty()));
     (is_refused || !after.is_empty())
         .then(|| format!("{case}\n it does not help{}", listed(&after)))
 }
@@ -130,8 +131,11 @@ fn fault_of(start: &str, case: &str) -> Option<String> {
 fn assert_helps(name: &str) {
     let text = fs::read_to_string(in_repository(&format!("cli/tests/advice/{name}.txt"))).unwrap();
     let (start, cases) = text.split_once("--- cases\n").unwrap();
-    let faults: Vec<_> = cases.lines().filter_map(|it| fault_of(start, it)).collect();
-    assert!(faults.is_empty(), "{}", faults.join("\n"));
+    let failures: Vec<_> = cases
+        .lines()
+        .filter_map(|it| check_case(start, it))
+        .collect();
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
 #[test]
@@ -181,7 +185,10 @@ fn advice_of_every_code_is_followed() {
     let tables = tables.chain([in_repository("engine/validate/src/advice.txt")]);
     let cases: String = tables.map(|it| fs::read_to_string(it).unwrap()).collect();
     let followed = cases.lines().filter_map(|it| Some(it.split_once(" | ")?.0));
-    let followed: BTreeSet<_> = followed.chain(RESULTS).chain(OF_OUTPUTS).collect();
+    let followed: BTreeSet<_> = followed
+        .chain(RUN_RESULT_CODES)
+        .chain(OUTPUT_CODES)
+        .collect();
     let codes = include_str!("../src/explain/findings.txt").lines();
     let codes = codes.filter_map(|it| Some(it.split_once(": ")?.0));
     let missing: Vec<_> = codes.filter(|it| !followed.contains(it)).collect();

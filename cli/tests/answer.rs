@@ -1,4 +1,4 @@
-//! What users get for an existing cluster: the answer by workload in every format, the baseline, and metrics.
+//! Tests the analysis of an existing cluster: the result for each workload in every format, the baseline, and metrics.
 
 mod baseline;
 mod formats;
@@ -7,11 +7,11 @@ use serde_json::{Value, json};
 
 const ZONE: &str = "topology.kubernetes.io/zone";
 
-/// Every report of `quorate chaos`, each in a file that has the name of its flag.
+/// Flags that write every report of `quorate chaos`, each to a file named after its flag.
 const REPORTS: &str =
     "--json json --md md --junit junit --sarif sarif --html html --metrics metrics";
 
-/// Its zone is the first letter of its name.
+/// A Node whose zone is the first letter of its name.
 fn node(name: &str, cpu: u32) -> Value {
     json!({"apiVersion": "v1", "kind": "Node",
         "metadata": {"name": name, "labels": {"kubernetes.io/hostname": name, ZONE: &name[..1]}},
@@ -53,22 +53,22 @@ fn widget() -> Value {
     json!({"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "w", "namespace": "shop"}})
 }
 
-/// Three nodes in three zones, and these objects.
+/// Three nodes in three zones, followed by `objects`.
 fn cluster(objects: &[Value]) -> Vec<Value> {
     [&["a1", "b1", "c1"].map(|name| node(name, 16)), objects].concat()
 }
 
-/// A directory with the file `dump`.
-struct Folder(tempfile::TempDir);
+/// A temporary directory that contains the file `dump`.
+struct DumpDir(tempfile::TempDir);
 
-impl Folder {
+impl DumpDir {
     fn with(objects: &[Value]) -> Self {
-        let folder = Self(tempfile::tempdir().unwrap());
-        folder.dump(objects);
-        folder
+        let dir = Self(tempfile::tempdir().unwrap());
+        dir.dump(objects);
+        dir
     }
 
-    /// Adds the Deployments of the pods, and the objects that show that a dump covers the whole cluster.
+    /// Writes `dump`, adding the pods' Deployments and the objects that show that a dump covers the whole cluster.
     fn dump(&self, objects: &[Value]) {
         let rest = [
             json!({"apiVersion": "admissionregistration.k8s.io/v1", "kind": "MutatingWebhookConfiguration", "metadata": {"name": "none"}}),
@@ -119,9 +119,9 @@ impl Folder {
     }
 }
 
-/// Line breaks and the padding of columns count as one space.
+/// Asserts that `text` contains `part`. Line breaks and column padding count as one space.
 #[track_caller]
-fn has(text: &str, part: &str) {
+fn assert_has(text: &str, part: &str) {
     let unwrapped = Vec::from_iter(text.split_whitespace()).join(" ");
     assert!(unwrapped.contains(part), "`{part}` is not in:\n{text}");
 }
@@ -130,9 +130,9 @@ fn has(text: &str, part: &str) {
 fn advice_to_state_that_there_are_no_webhooks_helps() {
     let mut agent = pod("agent", "b1");
     agent["metadata"]["namespace"] = "kube-system".into();
-    let folder = Folder::with(&[]);
+    let dir = DumpDir::with(&[]);
     let bundle = json!(cluster(&[pod("web", "a1"), agent]));
-    folder.write("dump", &bundle.to_string());
-    has(&folder.run("chaos dump", 3), "pass `--no-webhooks`");
-    folder.run("chaos dump --no-webhooks", 0);
+    dir.write("dump", &bundle.to_string());
+    assert_has(&dir.run("chaos dump", 3), "pass `--no-webhooks`");
+    dir.run("chaos dump --no-webhooks", 0);
 }

@@ -66,7 +66,7 @@ fn data_check_accepts_the_included_tables() {
 }
 
 #[test]
-fn data_check_reports_every_mistake() {
+fn data_check_reports_every_error() {
     let dir = tempfile::tempdir().unwrap();
     let bad = format!("{HEADER}aws,eu-central-1,a,cheap,hour,,USD,2026,s,read\n");
     fs::write(dir.path().join("machines.csv"), bad).unwrap();

@@ -1,4 +1,4 @@
-//! Manifests that extend others, by the whole program. The files are those that `docs/guides/provisioning.md` shows.
+//! End-to-end tests of manifests that extend others. The files come from `docs/guides/provisioning.md`.
 
 use crate::simulated_cluster::text;
 use serde_json::Value;
@@ -7,7 +7,7 @@ use tempfile::TempDir;
 
 const PAGE: &str = include_str!("../../docs/guides/provisioning.md");
 
-/// A folder `clusters` with each block of the page that begins with the name of a file.
+/// A directory `clusters` with a file for each YAML block of the page that starts with a file name.
 struct Environments(TempDir);
 
 impl Environments {
@@ -39,7 +39,7 @@ impl Environments {
     }
 
     /// The file and the line of the first result in the SARIF of a run.
-    fn sarif_place(&self, arguments: &str) -> (String, usize) {
+    fn sarif_location(&self, arguments: &str) -> (String, usize) {
         let output = self.run(&format!(
             "chaos {arguments} --seeds 1 --sarif clusters/sarif"
         ));
@@ -60,8 +60,8 @@ fn line_of(text: &str, part: &str) -> usize {
 fn rendered_manifest_has_the_same_plan_as_its_files() {
     let all = Environments::new();
     for name in ["production", "staging"] {
-        let said = text(&all.run(&format!("check clusters/{name}.yaml")));
-        assert!(said.contains("no errors, no warnings"), "{said}");
+        let printed = text(&all.run(&format!("check clusters/{name}.yaml")));
+        assert!(printed.contains("no errors, no warnings"), "{printed}");
     }
     let rendered = String::from_utf8(all.run("render clusters/staging.yaml").stdout).unwrap();
     assert!(
@@ -83,22 +83,22 @@ fn rendered_manifest_has_the_same_plan_as_its_files() {
 }
 
 #[test]
-fn mistakes_and_failures_are_shown_at_the_line_of_the_base() {
+fn errors_and_failures_are_shown_at_the_line_of_the_base() {
     let all = Environments::new();
     let base = all.read("base.yaml");
     all.write("base.yaml", &base.replace("region: fsn1", "region: 1"));
     let line = line_of(&base, "region: fsn1");
-    let said = text(&all.run("plan --offline clusters/staging.yaml"));
+    let printed = text(&all.run("plan --offline clusters/staging.yaml"));
     assert!(
-        said.contains(&format!("clusters/base.yaml:{line}:")),
-        "{said}"
+        printed.contains(&format!("clusters/base.yaml:{line}:")),
+        "{printed}"
     );
-    assert!(said.contains("region: 1"), "{said}");
+    assert!(printed.contains("region: 1"), "{printed}");
     let expected = ("clusters/base.yaml".to_owned(), line);
-    assert_eq!(all.sarif_place("clusters/staging.yaml"), expected);
+    assert_eq!(all.sarif_location("clusters/staging.yaml"), expected);
 
     all.write("base.yaml", &base.replace("count: 3", "count: 1"));
-    let (file, line) = all.sarif_place("clusters/production.yaml --failure node-control");
+    let (file, line) = all.sarif_location("clusters/production.yaml --failure node-control");
     assert!(file == "clusters/base.yaml" && line > 1, "{file}:{line}");
 }
 

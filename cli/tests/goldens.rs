@@ -16,8 +16,8 @@ fn root() -> PathBuf {
         .to_path_buf()
 }
 
-/// All scenarios but that of ten years: two runs of it take minutes without optimisation. A test of the
-/// simulation plays its first weeks.
+/// Returns all scenarios except `ten-years`, whose two runs take minutes in an unoptimized build. A simulation test
+/// runs its first weeks.
 fn scenarios() -> Vec<PathBuf> {
     let entries = std::fs::read_dir(root().join("scenarios")).unwrap();
     let mut files: Vec<PathBuf> = entries.map(|entry| entry.unwrap().path()).collect();
@@ -46,7 +46,7 @@ fn replay(file: &str, seed: u64) -> String {
 /// The seed of a golden transcript. Its run must show what the scenario is about.
 fn seed(name: &str) -> u64 {
     match name {
-        // The outage takes down the leader, and the crash comes in the middle of the build.
+        // The outage takes down the leader, and the crash happens while the cluster is being built.
         "provider-outage" => 1,
         "crash-every-entry" => 101,
         _ => 1,

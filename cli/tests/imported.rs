@@ -1,4 +1,4 @@
-//! The gate for a manifest with `workloadsFrom`: unknown input and the baseline, in every report.
+//! Tests the CI gate for a manifest with `workloadsFrom`: unknown inputs and the baseline, in every report.
 
 use std::fs;
 use tempfile::TempDir;
@@ -30,7 +30,7 @@ impl Repository {
         fs::read_to_string(self.0.path().join(name)).unwrap()
     }
 
-    /// Adds three pods, of which so many are needed.
+    /// Adds a Deployment with three pods, of which `needed` must be available.
     fn deploy(&self, name: &str, needed: u32) {
         let labels = serde_json::json!({"app": name});
         let object = serde_json::json!({"apiVersion": "apps/v1", "kind": "Deployment",

@@ -1,4 +1,4 @@
-//! `quorate init`, by the whole program: without a terminal, so nothing is asked.
+//! End-to-end tests of `quorate init`. They run without a terminal, so the command shows no prompts.
 //!
 //! `QUORATE_STARTERS=all` tries every combination of providers instead of a selection.
 
@@ -9,36 +9,36 @@ use serde_json::Value;
 use std::path::Path;
 use std::process::{Output, Stdio};
 
-fn quorate(folder: &Path, args: &[&str]) -> Output {
+fn quorate(dir: &Path, args: &[&str]) -> Output {
     let mut command = crate::bare_program();
-    let command = command.args(args).current_dir(folder).stdin(Stdio::null());
+    let command = command.args(args).current_dir(dir).stdin(Stdio::null());
     command.output().unwrap()
 }
 
 #[test]
 fn init_writes_a_manifest_that_check_accepts_and_overwrites_nothing() {
-    let folder = tempfile::tempdir().unwrap();
-    let code = |args: &[&str]| quorate(folder.path(), args).status.code();
+    let dir = tempfile::tempdir().unwrap();
+    let code = |args: &[&str]| quorate(dir.path(), args).status.code();
     let init = ["init", "shop.yaml", "--provider", "hetzner"];
     assert_eq!(code(&init), Some(0));
     assert_eq!(code(&["check", "shop.yaml"]), Some(0));
     assert_eq!(code(&["plan", "shop.yaml", "--offline"]), Some(2));
-    let written = std::fs::read_to_string(folder.path().join("shop.yaml")).unwrap();
+    let written = std::fs::read_to_string(dir.path().join("shop.yaml")).unwrap();
     assert!(written.contains("name: shop\n"), "{written}");
 
     let other = ["init", "shop.yaml", "--provider", "digitalocean"];
     assert_eq!(code(&other), Some(1));
-    let kept = std::fs::read_to_string(folder.path().join("shop.yaml")).unwrap();
+    let kept = std::fs::read_to_string(dir.path().join("shop.yaml")).unwrap();
     assert_eq!(kept, written);
 }
 
 #[test]
 #[cfg(feature = "reports")]
 fn sized_cluster_passes_check_and_survives_a_provider() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let dump = include_str!("../src/init/sized/kubeadm.yaml");
     let dump = dump.replace("replicas: 1", "replicas: 3");
-    std::fs::write(folder.path().join("dump.yaml"), dump).unwrap();
+    std::fs::write(dir.path().join("dump.yaml"), dump).unwrap();
     for (line, code) in [
         ("init --from none.yaml --provider aws", 1),
         ("init --from dump.yaml --provider libvirt", 1),
@@ -57,33 +57,33 @@ fn sized_cluster_passes_check_and_survives_a_provider() {
             0,
         ),
     ] {
-        let output = quorate(folder.path(), &Vec::from_iter(line.split(' ')));
+        let output = quorate(dir.path(), &Vec::from_iter(line.split(' ')));
         assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
     }
 }
 
 #[test]
 fn init_writes_nothing_that_check_would_refuse() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let args = ["init", "--provider", "hetzner", "--name", "Shop!"];
-    let output = quorate(folder.path(), &args);
+    let output = quorate(dir.path(), &args);
     assert_eq!(output.status.code(), Some(1));
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(said.contains("name-not-a-dns-label"), "{said}");
-    assert!(!folder.path().join("cluster.yaml").exists());
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(stderr.contains("name-not-a-dns-label"), "{stderr}");
+    assert!(!dir.path().join("cluster.yaml").exists());
 }
 
 #[test]
 fn line_for_editors_names_a_schema_that_accepts_the_manifest() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let init = [
         "init",
         "eu/shop.yaml",
         "--provider=aws",
         "--zone=example.org",
     ];
-    assert!(quorate(folder.path(), &init).status.success());
-    let read = |name: &str| std::fs::read_to_string(folder.path().join("eu").join(name)).unwrap();
+    assert!(quorate(dir.path(), &init).status.success());
+    let read = |name: &str| std::fs::read_to_string(dir.path().join("eu").join(name)).unwrap();
     let written = format!("{}x-a: 1\nvariables: {{}}\n", read("shop.yaml"));
     let line = written.lines().next().unwrap();
     let named = line
@@ -99,12 +99,12 @@ fn line_for_editors_names_a_schema_that_accepts_the_manifest() {
     assert!(!schema.is_valid(&manifest));
 }
 
-/// The steps that need accounts are followed at simulated clouds, in `rehearse`.
+/// The steps that need accounts are tested against simulated clouds, in `rehearse`.
 #[test]
 fn next_steps_work_for_two_clouds_and_bare_metal() {
-    let folder = tempfile::tempdir().unwrap();
-    let run = |line: &str| quorate(folder.path(), &Vec::from_iter(line.split_whitespace()));
-    let said = text(&run(
+    let dir = tempfile::tempdir().unwrap();
+    let run = |line: &str| quorate(dir.path(), &Vec::from_iter(line.split_whitespace()));
+    let printed = text(&run(
         "init --provider hetzner,digitalocean,bare-metal --host 192.0.2.1 --zone example.org",
     ));
     for words in [
@@ -113,9 +113,9 @@ fn next_steps_work_for_two_clouds_and_bare_metal() {
         "Assumption: each existing host",
         "HCLOUD_TOKEN",
     ] {
-        assert!(said.contains(words), "{said}");
+        assert!(printed.contains(words), "{printed}");
     }
-    let steps = said
+    let steps = printed
         .lines()
         .filter_map(|it| it.strip_prefix("  quorate ")?.split("  ").next());
     let steps: Vec<&str> = steps.collect();
@@ -131,9 +131,9 @@ fn next_steps_work_for_two_clouds_and_bare_metal() {
     );
     for (step, (more, code)) in steps.iter().zip([("--seeds 1", 0), ("", 0), ("", 2)]) {
         let output = run(&format!("{step} {more}"));
-        let said = text(&output);
-        assert_eq!(output.status.code(), Some(code), "{said}");
-        assert!(!said.contains("No price"), "{said}");
+        let printed = text(&output);
+        assert_eq!(output.status.code(), Some(code), "{printed}");
+        assert!(!printed.contains("No price"), "{printed}");
     }
     assert!(text(&run("validate")).contains("no errors, no warnings"));
 }
@@ -141,28 +141,28 @@ fn next_steps_work_for_two_clouds_and_bare_metal() {
 #[test]
 fn everything_in_a_starter_has_a_price() {
     let plan = |flags: &str| {
-        let folder = tempfile::tempdir().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let init = format!("init --provider {flags}");
-        quorate(folder.path(), &Vec::from_iter(init.split(' ')));
-        text(&quorate(folder.path(), &["plan", "--offline"]))
+        quorate(dir.path(), &Vec::from_iter(init.split(' ')));
+        text(&quorate(dir.path(), &["plan", "--offline"]))
     };
     for size in ["small", "medium", "large"] {
-        let said = plan(&format!(
+        let printed = plan(&format!(
             "{},libvirt --image a --host 192.0.2.1 --zone a.org --load-balancers 6 --size {size}",
             CLOUDS.join(",")
         ));
         assert!(
-            said.contains(" EUR") && !said.contains("No price"),
-            "{said}"
+            printed.contains(" EUR") && !printed.contains("No price"),
+            "{printed}"
         );
     }
-    let said = plan("static --host 192.0.2.1,192.0.2.2,192.0.2.3 --host-price 45.90EUR");
-    assert!(said.contains("137.70 EUR"), "{said}");
+    let printed = plan("static --host 192.0.2.1,192.0.2.2,192.0.2.3 --host-price 45.90EUR");
+    assert!(printed.contains("137.70 EUR"), "{printed}");
 }
 
 const CLOUDS: [&str; 5] = ["hetzner", "digitalocean", "aws", "gcp", "azure"];
 
-/// Every combination of these providers, if the environment asks for it.
+/// Returns every combination of `all` if `QUORATE_STARTERS=all` is set, and otherwise none.
 fn combinations(all: &[&'static str]) -> Vec<Vec<&'static str>> {
     if std::env::var_os("QUORATE_STARTERS").is_none_or(|it| it != "all") {
         return Vec::new();
@@ -172,17 +172,17 @@ fn combinations(all: &[&'static str]) -> Vec<Vec<&'static str>> {
     sets.collect()
 }
 
-/// The result of the suite of the starter with these flags, and what `init` has said.
-fn suite_of(flags: &str, more: &[&str]) -> (Output, String) {
-    let folder = tempfile::tempdir().unwrap();
+/// Creates a starter manifest with `flags`, and returns the output of its suite and the output of `init`.
+fn run_starter_suite(flags: &str, more: &[&str]) -> (Output, String) {
+    let dir = tempfile::tempdir().unwrap();
     let init: Vec<&str> = ["init"]
         .into_iter()
         .chain(flags.split_whitespace())
         .collect();
-    let written = quorate(folder.path(), &init);
+    let written = quorate(dir.path(), &init);
     assert!(written.status.success(), "{flags}: {}", text(&written));
     let chaos = [&["chaos", "--seeds", "1"], more].concat();
-    (quorate(folder.path(), &chaos), text(&written))
+    (quorate(dir.path(), &chaos), text(&written))
 }
 
 #[test]
@@ -208,7 +208,7 @@ fn starter_passes_its_own_suite() {
         all.push(flags);
     }
     all.retain(|flags| {
-        let (output, _) = suite_of(flags, &[]);
+        let (output, _) = run_starter_suite(flags, &[]);
         println!("{flags}: {}", text(&output).lines().next().unwrap());
         !output.status.success()
     });
@@ -217,7 +217,7 @@ fn starter_passes_its_own_suite() {
 
 #[test]
 fn starter_that_cannot_lose_a_machine_says_so_and_its_suite_fails() {
-    for (flags, failure, said) in [
+    for (flags, failure, expected) in [
         (
             "--control-planes 1",
             "node-control-aws",
@@ -226,17 +226,17 @@ fn starter_that_cannot_lose_a_machine_says_so_and_its_suite_fails() {
         ("--load-balancers 2", "node-lb-aws", "- a load balancer"),
     ] {
         let (output, written) =
-            suite_of(&format!("--provider aws {flags}"), &["--failure", failure]);
+            run_starter_suite(&format!("--provider aws {flags}"), &["--failure", failure]);
         assert!(
-            written.contains("does not survive") && written.contains(said),
+            written.contains("does not survive") && written.contains(expected),
             "{written}"
         );
         assert_eq!(output.status.code(), Some(1), "{}", text(&output));
     }
 }
 
-/// Applies the starter at simulated clouds, with the variables that these print, and destroys it. Their machines
-/// have no system, so the apply ends at the logins.
+/// Applies the starter manifest to simulated clouds, using the variables that they print, and destroys it. Their
+/// machines have no operating system, so the apply stops at the logins.
 fn rehearse(providers: &[&'static str], flags: &[&str]) {
     let clouds = SimulatedClouds::of(&[providers, &["cloudflare"]].concat(), 1, "faults: []");
     let (dir, named) = (clouds.dir(), providers.join(","));
@@ -270,7 +270,7 @@ fn rehearse(providers: &[&'static str], flags: &[&str]) {
         .collect();
     std::fs::write(dir.join("cluster.yaml"), offline).unwrap();
     run(&["providers", "test"]);
-    // No machine asks for the agent. The digest of the whole program would take long.
+    // No machine requests the agent, so any file works. Hashing the whole program would be slow.
     let apply = ["apply", "--yes", "--agent", "cluster.yaml"];
     let printed = until_logins(clouds.command(&apply), machines);
     let printed = printed.unwrap_or_else(|printed| panic!("{named} {flags:?}: {printed}"));
@@ -287,10 +287,10 @@ fn rehearse(providers: &[&'static str], flags: &[&str]) {
         &["--confirm", code.split('`').next().unwrap()],
     ]
     .concat());
-    let mut left = clouds.things();
-    // The zone is meant to stay, and DigitalOcean makes a network of its own in each region.
+    let mut left = clouds.resources();
+    // The zone is expected to remain, and DigitalOcean creates a default network in each region.
     let stay = ["cloudflare zone", "digitalocean vpc default-"];
-    left.retain(|thing| !stay.iter().any(|it| thing.starts_with(it)));
+    left.retain(|object| !stay.iter().any(|it| object.starts_with(it)));
     assert_eq!(left, [""; 0], "{named} {flags:?}");
 }
 
@@ -318,7 +318,7 @@ fn starter_is_rehearsed_at_simulated_clouds() {
         "5",
     ];
     rehearse(&CLOUDS, &regions);
-    // Most of the time a rehearsal waits.
+    // A rehearsal spends most of its time waiting, so several run at once.
     for some in combinations(&CLOUDS).chunks(8) {
         std::thread::scope(|scope| {
             for providers in some {

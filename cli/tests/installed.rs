@@ -1,12 +1,12 @@
-//! The program where nothing but itself is installed.
+//! Tests the program on a system where nothing else is installed.
 
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-/// Runs the program in a directory, without any variable of the environment.
-fn quorate(folder: &Path, args: &[&str]) -> Output {
+/// Runs the program in a directory with an empty environment.
+fn quorate(dir: &Path, args: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
-    let command = command.args(args).current_dir(folder).env_clear();
+    let command = command.args(args).current_dir(dir).env_clear();
     command.stdin(Stdio::null()).output().unwrap()
 }
 
@@ -17,8 +17,8 @@ fn printed(output: &Output) -> String {
 
 #[test]
 fn examples_need_nothing_but_the_program() {
-    let folder = tempfile::tempdir().unwrap();
-    let quorate = |args: &[&str]| quorate(folder.path(), args);
+    let dir = tempfile::tempdir().unwrap();
+    let quorate = |args: &[&str]| quorate(dir.path(), args);
     let list = quorate(&["examples"]);
     assert!(printed(&list).contains("manifests/three-clouds.yaml"));
 

@@ -1,8 +1,8 @@
-//! Kills `apply` at random instants, while it makes machines at AWS, Google Cloud and Azure at once. The
-//! simulated APIs lose answers, fail, throttle, and show changes late. One more `apply` has to make what an
-//! undisturbed one makes: nothing is missing, and nothing is there twice. `destroy` then leaves nothing.
+//! Kills `apply` at random moments while it creates machines at AWS, Google Cloud and Azure. The simulated APIs lose
+//! responses, fail, throttle, and show changes late. One more `apply` must create the same resources as an undisturbed
+//! run, with none missing or duplicated. `destroy` must then leave nothing behind.
 //!
-//! Machines refuse every login, so an `apply` ends with them. `QUORATE_KILLS=200` sets the number of kills.
+//! Machines refuse every login, so an `apply` stops at the logins. `QUORATE_KILLS=200` sets the number of kills.
 
 pub(crate) mod clouds;
 
@@ -17,23 +17,23 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-/// Kills at the same time, each with clouds of its own. Most of the time all of them wait.
-const SIDE_BY_SIDE: u64 = 16;
+/// The number of kills that are tested in parallel, each with its own clouds. They spend most of their time waiting.
+const PARALLEL_KILLS: u64 = 16;
 
-/// An undisturbed `apply` prints so many lines after its plan: networks, firewalls, machines, refused logins.
+/// The line count of an undisturbed `apply` after its plan: networks, firewalls, machines, refused logins.
 const LINES: u64 = 12;
 
-/// What came of one kill.
+/// The outcome of one kill.
 struct KilledApply {
-    /// How many things the clouds had then.
-    left: usize,
-    /// Why the next `apply` did not make everything; empty if it did.
+    /// The number of resources in the clouds after the kill.
+    resources_at_kill: usize,
+    /// Why the next `apply` did not create everything. Empty if it did.
     incomplete: String,
-    /// Things that are there too often after it.
+    /// The duplicate resources after the next `apply`.
     duplicates: Vec<String>,
-    /// Things that are there after `destroy`.
+    /// The resources that remain after `destroy`.
     orphans: Vec<String>,
-    /// How often each kind of fault struck.
+    /// How often each kind of fault was triggered.
     faults: BTreeMap<String, u64>,
 }
 
@@ -43,7 +43,7 @@ impl KilledApply {
     }
 }
 
-/// Kills an `apply` after a random number of its lines, and a random time after that.
+/// Kills an `apply` after a random number of output lines, plus a random delay.
 fn kill_apply(clouds: &SimulatedClouds, number: u64) {
     let mut rng = Seed(number).stream("apply", "kill");
     let steps = rng.below(LINES) as usize;
@@ -62,13 +62,13 @@ fn kill_apply(clouds: &SimulatedClouds, number: u64) {
     apply.wait().unwrap();
 }
 
-/// Applies until every machine was made and refuses the login.
+/// Runs `apply` until every machine has been created and has refused the login.
 fn apply_to_the_end(clouds: &SimulatedClouds) -> Result<(), String> {
     let apply = clouds.command(&["apply", "shop.yaml", "--yes"]);
     until_logins(apply, clouds::MACHINES).map(drop)
 }
 
-/// Runs an `apply` until so many machines refuse the login, and returns what it has printed.
+/// Runs an `apply` until `machines` machines have refused the login, and returns its output.
 pub(crate) fn until_logins(mut apply: Command, machines: usize) -> Result<String, String> {
     let mut apply = apply.stderr(Stdio::piped()).spawn().unwrap();
     let (mut refused, mut all) = (BTreeSet::new(), String::new());
@@ -95,11 +95,11 @@ pub(crate) fn until_logins(mut apply: Command, machines: usize) -> Result<String
     }
 }
 
-/// What `all` has more often than `other`.
+/// Returns the multiset difference of `all` and `other`.
 fn surplus(all: &[String], other: &[String]) -> Vec<String> {
     let mut rest = other.to_vec();
     let mut more = all.to_vec();
-    more.retain(|thing| match rest.iter().position(|it| it == thing) {
+    more.retain(|object| match rest.iter().position(|it| it == object) {
         Some(index) => {
             rest.swap_remove(index);
             false
@@ -109,45 +109,47 @@ fn surplus(all: &[String], other: &[String]) -> Vec<String> {
     more
 }
 
-fn kill_and_repair(number: u64, whole: &[String]) -> KilledApply {
+fn kill_and_repair(number: u64, expected: &[String]) -> KilledApply {
     let clouds = SimulatedClouds::start(number, &clouds::faults());
     kill_apply(&clouds, number);
-    let left = clouds.things().len();
+    let resources_at_kill = clouds.resources().len();
     let repaired = apply_to_the_end(&clouds);
-    let made = clouds.things();
-    let missing = surplus(whole, &made);
+    let created = clouds.resources();
+    let missing = surplus(expected, &created);
     let destroyed = clouds.command(&["destroy", "shop.yaml", "--yes"]).output();
     let destroyed = destroyed.unwrap();
-    let mut orphans = clouds.things();
+    let mut orphans = clouds.resources();
     if !destroyed.status.success() {
         orphans.push(text(&destroyed));
     }
     KilledApply {
-        left,
+        resources_at_kill,
         incomplete: match repaired {
             Err(printed) => printed,
             Ok(()) if missing.is_empty() => String::new(),
             Ok(()) => format!("missing: {missing:?}"),
         },
-        duplicates: surplus(&made, whole),
+        duplicates: surplus(&created, expected),
         orphans,
-        faults: clouds.strikes(),
+        faults: clouds.fault_hits(),
     }
 }
 
-/// A row for each state of the clouds at the kill, and the faults.
-fn print_table(kills: &BTreeMap<u64, KilledApply>, whole: usize, took: Duration) {
+/// Prints a row for each state of the clouds at the time of the kill, followed by the faults.
+fn print_table(kills: &BTreeMap<u64, KilledApply>, expected: usize, took: Duration) {
     println!(
         "{:<24} {:>5} {:>10} {:>11} {:>8}",
         "the clouds had then", "kills", "converged", "duplicates", "orphans"
     );
     for (name, from, to) in [
         ("nothing", 0, 1),
-        ("a part", 1, whole),
-        ("everything", whole, usize::MAX),
+        ("a part", 1, expected),
+        ("everything", expected, usize::MAX),
     ] {
         let row = kills.values();
-        let row: Vec<_> = row.filter(|kill| (from..to).contains(&kill.left)).collect();
+        let row: Vec<_> = row
+            .filter(|kill| (from..to).contains(&kill.resources_at_kill))
+            .collect();
         println!(
             "{name:<24} {:>5} {:>10} {:>11} {:>8}",
             row.len(),
@@ -170,25 +172,25 @@ fn one_more_apply_repairs_what_a_killed_one_left() {
     let count: u64 = count.map_or(3, |count| count.parse().expect("QUORATE_KILLS is a number"));
     let undisturbed = SimulatedClouds::start(0, "faults: []");
     apply_to_the_end(&undisturbed).expect("without faults nothing fails");
-    let whole = undisturbed.things();
+    let expected = undisturbed.resources();
     let (next, kills) = (AtomicU64::new(1), Mutex::new(BTreeMap::new()));
-    let begun = Instant::now();
+    let started = Instant::now();
     std::thread::scope(|scope| {
-        for _ in 0..count.min(SIDE_BY_SIDE) {
+        for _ in 0..count.min(PARALLEL_KILLS) {
             scope.spawn(|| {
                 loop {
                     let number = next.fetch_add(1, Ordering::Relaxed);
                     if number > count {
                         break;
                     }
-                    let kill = kill_and_repair(number, &whole);
+                    let kill = kill_and_repair(number, &expected);
                     kills.lock().unwrap().insert(number, kill);
                 }
             });
         }
     });
     let kills = kills.into_inner().unwrap();
-    print_table(&kills, whole.len(), begun.elapsed());
+    print_table(&kills, expected.len(), started.elapsed());
     let wrong = kills.iter().filter(|(_, kill)| !kill.is_repaired());
     let wrong = wrong.map(|(number, kill)| {
         let KilledApply {

@@ -1,4 +1,4 @@
-//! The manifest of the guide for company accounts, at simulated clouds that enforce their vendors' landing zones.
+//! Tests the manifest of the company accounts guide against simulated clouds that enforce their vendors' landing zones.
 //!
 //! A script stands in for ssh and the machines. It cannot run kubeadm, so the machines only form a mesh.
 
@@ -51,15 +51,15 @@ fn converge(clouds: &SimulatedClouds) {
     assert!(output.status.success(), "{}", text(&output));
 }
 
-fn control(clouds: &SimulatedClouds, vendor: &str, what: &str) -> Value {
+fn inspect(clouds: &SimulatedClouds, vendor: &str, what: &str) -> Value {
     serde_json::from_str(&clouds.send(vendor, &format!("GET /_quorate/{what}"), "")).unwrap()
 }
 
 /// Returns the labels of the only machine at a vendor.
 fn machine_labels(clouds: &SimulatedClouds, vendor: &str) -> Value {
-    let things = control(clouds, vendor, "things");
-    let mut things = things["things"].as_array().unwrap().iter();
-    let machine = things.find(|it| it["kind"] == "instance" || it["kind"] == "virtualMachine");
+    let objects = inspect(clouds, vendor, "things");
+    let mut objects = objects["things"].as_array().unwrap().iter();
+    let machine = objects.find(|it| it["kind"] == "instance" || it["kind"] == "virtualMachine");
     machine.unwrap()["labels"].clone()
 }
 
@@ -112,7 +112,7 @@ fn documented_manifest_has_only_the_warnings_that_the_guide_explains() {
 fn documented_manifest_is_created_changed_repaired_and_destroyed() {
     let mut manifest = documented_manifest();
     let clouds = start(&manifest);
-    let company = || LANDING_ZONES.map(|vendor| control(&clouds, vendor, "company"));
+    let company = || LANDING_ZONES.map(|vendor| inspect(&clouds, vendor, "company"));
     let before = company();
     assert!(before.iter().all(|it| !it.is_null()));
 
@@ -121,7 +121,7 @@ fn documented_manifest_is_created_changed_repaired_and_destroyed() {
     assert_eq!(machines.len(), 3);
     for vendor in LANDING_ZONES {
         assert_eq!(
-            control(&clouds, vendor, "machines")["machines"][0]["public"],
+            inspect(&clouds, vendor, "machines")["machines"][0]["public"],
             Value::Null
         );
         assert_eq!(
@@ -165,7 +165,7 @@ fn documented_manifest_is_created_changed_repaired_and_destroyed() {
         .output()
         .unwrap();
     assert!(destroyed.status.success(), "{}", text(&destroyed));
-    assert_eq!(clouds.things(), [""; 0]);
+    assert_eq!(clouds.resources(), [""; 0]);
     assert_eq!(company(), before);
 }
 
@@ -197,5 +197,5 @@ fn manifest_without_the_settings_is_denied_before_anything_is_created() {
             assert!(printed.contains(words), "{words} in {printed}");
         }
     }
-    assert_eq!(clouds.things(), [""; 0]);
+    assert_eq!(clouds.resources(), [""; 0]);
 }

@@ -1,5 +1,4 @@
-//! Runs the program with a simulated cloud on loopback, and with bad input. It reaches no real
-//! cloud.
+//! Runs the program against a simulated cloud on loopback, and with bad input. No test reaches a real cloud.
 
 mod forget;
 mod guide;
@@ -44,7 +43,7 @@ fn apply_reports_problems_before_the_first_change() {
     assert_eq!(status.status.code(), Some(2), "{}", text(&status));
     assert!(!text(&status).contains("\"runs"), "nothing was created");
     save("seen.json", &status);
-    for (file, code, said) in [
+    for (file, code, expected) in [
         ("seen.json", 2, "starting from the saved observation"),
         (
             "plan.json",
@@ -54,7 +53,7 @@ fn apply_reports_problems_before_the_first_change() {
     ] {
         let plan = cluster.run(&["plan", "shop.yaml", "--observed", file]);
         assert_eq!(plan.status.code(), Some(code), "{}", text(&plan));
-        assert!(text(&plan).contains(said), "{}", text(&plan));
+        assert!(text(&plan).contains(expected), "{}", text(&plan));
     }
 }
 
@@ -66,32 +65,32 @@ fn interrupt_before_the_first_change_ends_at_once() {
         &["status", "shop.yaml"][..],
         &["apply", "shop.yaml", "--yes"],
     ] {
-        // A cloud that accepts connections but never answers.
-        let silent = TcpListener::bind("127.0.0.1:0").unwrap();
-        let endpoint = format!("http://{}/v1", silent.local_addr().unwrap());
+        // A cloud that accepts connections but never responds.
+        let hanging = TcpListener::bind("127.0.0.1:0").unwrap();
+        let endpoint = format!("http://{}/v1", hanging.local_addr().unwrap());
         let mut command = cluster.command(args);
         let child = command.env("HCLOUD_ENDPOINT", &endpoint);
         let child = child.stderr(Stdio::piped()).spawn().unwrap();
-        // The program waits for an answer.
-        let _asked = silent.accept().unwrap();
+        // The program is now waiting for a response.
+        let _connection = hanging.accept().unwrap();
         let id = child.id().to_string();
         let sent = Command::new("kill").args(["-s", "INT", &id]).status();
         assert!(sent.unwrap().success());
-        let began = Instant::now();
+        let started = Instant::now();
         let _watchdog = quorate_testing::Watchdog::start(&child);
         let ended = child.wait_with_output().unwrap();
         assert_eq!(ended.status.code(), Some(130), "{}", text(&ended));
         assert!(text(&ended).contains("nothing was changed"));
         // A request may last for 40 s.
-        assert!(began.elapsed() < Duration::from_secs(30));
+        assert!(started.elapsed() < Duration::from_secs(30));
     }
 }
 
 #[test]
-fn interrupt_at_the_question_changes_nothing() {
+fn interrupt_at_the_prompt_changes_nothing() {
     let cluster = SimulatedCluster::new();
     cluster.write(&manifest(1, "cx23"));
-    // `script` provides a terminal: what the test writes to it is typed there.
+    // `script` provides a terminal, and passes on its own input as keystrokes.
     let line = format!("{} apply shop.yaml", env!("CARGO_BIN_EXE_quorate"));
     let mut terminal = Command::new("script");
     let mut terminal = terminal
@@ -203,7 +202,7 @@ fn digitalocean_accepts_tokens_of_the_vendors_tools() {
         assert_eq!(plan.status.code(), Some(2), "{name}: {}", text(&plan));
     }
     cluster.write(&own);
-    cluster.killed_after(1);
+    cluster.kill_apply_after(1);
     let gone = cluster.run(&["destroy", "shop.yaml", "--yes"]);
     assert_eq!(gone.status.code(), Some(0), "{}", text(&gone));
     assert!(text(&gone).contains("delete shop/w/1"), "{}", text(&gone));

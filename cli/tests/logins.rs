@@ -1,4 +1,4 @@
-//! `plan`, `apply` and `providers test` name the account of each login, and stop at a wrong one.
+//! Tests that `plan`, `apply` and `providers test` print the account of each login, and stop if an account is wrong.
 
 use crate::killed_applies::clouds::{MACHINES, SimulatedClouds};
 use crate::killed_applies::until_logins;
@@ -28,7 +28,7 @@ fn accounts_are_named_and_remembered_and_a_refused_login_comes_first() {
     let imported = run("state import state.json --state copy", &[]);
     assert!(imported.status.success(), "{}", text(&imported));
     let other = [("GOOGLE_CLOUD_PROJECT", "sandbox")];
-    let things = clouds.things();
+    let objects = clouds.resources();
     for line in [
         "plan shop.yaml",
         "plan shop.yaml --state copy",
@@ -48,7 +48,7 @@ fn accounts_are_named_and_remembered_and_a_refused_login_comes_first() {
             "{line}"
         );
     }
-    assert_eq!(clouds.things(), things);
+    assert_eq!(clouds.resources(), objects);
 
     // The AWS CLI, which would assume this role, fails.
     let role = [

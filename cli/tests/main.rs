@@ -34,8 +34,7 @@ mod support;
 
 use std::process::Command;
 
-/// The program, which sees nothing of this computer's user: no account at a cloud, no settings, no width of
-/// a terminal.
+/// Returns a command for the program that is isolated from the user's cloud accounts, settings and terminal width.
 fn bare_program() -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
     command.env_clear().env("HOME", "/nonexistent");

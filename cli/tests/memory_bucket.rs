@@ -1,4 +1,4 @@
-//! A bucket in memory for programs under test: it answers requests as S3 does, and knows no credentials.
+//! An in-memory bucket for programs under test. It responds to requests like S3, and ignores credentials.
 
 use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
 use std::collections::BTreeMap;
@@ -12,11 +12,11 @@ pub(crate) fn serve() -> String {
     serve_unless(&Arc::default())
 }
 
-/// The same, but closes each connection without an answer while `away` is set.
-pub(crate) fn serve_unless(away: &Arc<AtomicBool>) -> String {
-    let (objects, away) = (Mutex::new(Objects::new()), Arc::clone(away));
+/// Like [`serve`], but closes each connection without a response while `is_down` is set.
+pub(crate) fn serve_unless(is_down: &Arc<AtomicBool>) -> String {
+    let (objects, is_down) = (Mutex::new(Objects::new()), Arc::clone(is_down));
     let server = FakeHttpServer::start_in_background(move |request| {
-        if away.load(Ordering::SeqCst) {
+        if is_down.load(Ordering::SeqCst) {
             return FakeReaction::Cut;
         }
         respond(&mut objects.lock().unwrap(), request)
@@ -42,8 +42,8 @@ fn respond(objects: &mut Objects, request: &ReceivedRequest) -> FakeReaction {
             FakeReaction::text(204, "")
         }
         (_, Some(prefix)) => {
-            let wanted = format!("{path}{prefix}");
-            let keys = objects.keys().filter(|key| key.starts_with(&wanted));
+            let full_prefix = format!("{path}{prefix}");
+            let keys = objects.keys().filter(|key| key.starts_with(&full_prefix));
             let keys = keys.map(|key| format!("<Key>{}</Key>", &key[path.len()..]));
             let list = keys.collect::<String>();
             FakeReaction::text(200, format!("<ListBucketResult>{list}</ListBucketResult>"))

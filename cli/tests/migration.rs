@@ -1,4 +1,4 @@
-//! Switchovers of a database that consists of files, with commands that fail and a program that is killed.
+//! Tests switchovers of a fake, file-based database, including failing commands and a killed program.
 
 use quorate_state::StateStore;
 use quorate_testing::wait_until;
@@ -38,7 +38,7 @@ echo "$1 $QUORATE_SIDE" >>log
 
 const TO_NEW: &str = "traffic switchover --to new --yes";
 const TO_OLD: &str = "traffic switchover --to old --yes";
-const THERE: &str = "stop old\npromote new\nfollow old\n";
+const LOG_TO_NEW: &str = "stop old\npromote new\nfollow old\n";
 
 struct Shop(tempfile::TempDir);
 
@@ -111,7 +111,7 @@ fn data_switches_over_once_and_back() {
     shop.expect(TO_OLD, 0, "only in the old cluster");
     assert_eq!(
         shop.read("log"),
-        format!("{THERE}stop new\npromote old\nfollow new\n")
+        format!("{LOG_TO_NEW}stop new\npromote old\nfollow new\n")
     );
 }
 
@@ -156,7 +156,7 @@ fn switchover_of_another_computer_is_not_resumed_at_once() {
 
 #[test]
 fn killed_switchover_waits_for_its_orphan_and_resumes() {
-    for step in THERE.lines() {
+    for step in LOG_TO_NEW.lines() {
         let shop = Shop::new();
         shop.write(&format!("hold-{}", step.split_once(' ').unwrap().0), "");
         let mut first = shop.start(TO_NEW);
@@ -177,7 +177,7 @@ fn killed_switchover_waits_for_its_orphan_and_resumes() {
         );
         assert_eq!(
             shop.read("log"),
-            THERE.replace(step, &format!("{step}\n{step}"))
+            LOG_TO_NEW.replace(step, &format!("{step}\n{step}"))
         );
     }
 }
@@ -198,7 +198,7 @@ fn failed_promotion_never_reopens_the_source_and_changed_commands_need_a_flag() 
         0,
         "switched over",
     );
-    assert_eq!(shop.read("log"), THERE.replace("promote", "open"));
+    assert_eq!(shop.read("log"), LOG_TO_NEW.replace("promote", "open"));
 }
 
 #[test]
@@ -227,7 +227,7 @@ fn sighup_or_a_closed_pipe_does_not_leave_writes_paused() {
             child.wait().unwrap().code(),
             Some(if closes_pipe { 141 } else { 0 })
         );
-        assert_eq!(shop.read("log"), THERE);
+        assert_eq!(shop.read("log"), LOG_TO_NEW);
     }
 }
 

@@ -1,4 +1,4 @@
-//! Runs two name servers as processes, and the adapter that gives both the same records.
+//! Runs two name servers as processes, with the adapter that writes the same records to both.
 
 use hickory_proto::op::{Message, MessageType, OpCode, Query};
 use hickory_proto::rr::{Name, RecordType};
@@ -23,7 +23,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 struct Server {
     child: Child,
-    at: SocketAddr,
+    address: SocketAddr,
 }
 
 impl Drop for Server {
@@ -51,12 +51,12 @@ fn serve(directory: &Path) -> Server {
     // This closes the pipe. The server must keep running although its output cannot be written.
     Server {
         child,
-        at: listening.expect("the server prints its address"),
+        address: listening.expect("the server prints its address"),
     }
 }
 
-/// The records that a name server answers, as sorted texts.
-fn ask(at: SocketAddr, name: &str, kind: RecordType) -> Option<Vec<String>> {
+/// Queries a name server, and returns the records of the answer section as sorted strings.
+fn query(at: SocketAddr, name: &str, kind: RecordType) -> Option<Vec<String>> {
     let mut message = Message::new(7, MessageType::Query, OpCode::Query);
     message.add_query(Query::query(Name::from_str(name).unwrap(), kind));
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
@@ -65,10 +65,10 @@ fn ask(at: SocketAddr, name: &str, kind: RecordType) -> Option<Vec<String>> {
         .unwrap();
     socket.connect(at).unwrap();
     socket.send(&message.to_vec().unwrap()).ok()?;
-    let mut answer = [0; 2_000];
-    let length = socket.recv(&mut answer).ok()?;
-    let answer = Message::from_vec(&answer[..length]).unwrap();
-    let mut texts: Vec<_> = answer
+    let mut response = [0; 2_000];
+    let length = socket.recv(&mut response).ok()?;
+    let response = Message::from_vec(&response[..length]).unwrap();
+    let mut texts: Vec<_> = response
         .answers
         .iter()
         .map(|record| record.data.to_string())
@@ -125,7 +125,7 @@ fn set_address(adapter: &Builtin, verb: Verb, address: [u8; 4]) {
 fn wait_for_address(at: SocketAddr, address: &str) {
     let since = Instant::now();
     loop {
-        let answers = ask(at, "www.e.test.", RecordType::A);
+        let answers = query(at, "www.e.test.", RecordType::A);
         if answers.as_deref() == Some(&[address.to_owned()]) {
             return;
         }
@@ -136,12 +136,14 @@ fn wait_for_address(at: SocketAddr, address: &str) {
 
 #[test]
 fn two_name_servers_agree_and_one_is_enough() {
-    let places = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
-    let adapter = adapter(&[places[0].path(), places[1].path()]);
+    let dirs = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
+    let adapter = adapter(&[dirs[0].path(), dirs[1].path()]);
     set_address(&adapter, Verb::Create, [192, 0, 2, 1]);
-    let servers = [serve(places[0].path()), serve(places[1].path())];
+    let servers = [serve(dirs[0].path()), serve(dirs[1].path())];
     let same = |name: &str, kind| {
-        let answers = servers.each_ref().map(|server| ask(server.at, name, kind));
+        let answers = servers
+            .each_ref()
+            .map(|server| query(server.address, name, kind));
         assert_eq!(answers[0], answers[1]);
         answers[0].clone().expect("both answer")
     };
@@ -151,15 +153,15 @@ fn two_name_servers_agree_and_one_is_enough() {
     assert_eq!(same("ns2.e.test.", RecordType::A), ["127.0.0.2"]);
     let serial = same("e.test.", RecordType::SOA);
     assert!(serial[0].starts_with("ns1.e.test. "), "{serial:?}");
-    // One server is down: the other answers, and gets the new address.
+    // One server is down. The other still responds, and gets the new address.
     let [first, second] = servers;
     drop(first);
     set_address(&adapter, Verb::Update, [192, 0, 2, 2]);
-    wait_for_address(second.at, "192.0.2.2");
-    // After its restart, the first server answers the same as the other.
-    let first = serve(places[0].path());
-    wait_for_address(first.at, "192.0.2.2");
-    let serials = [&first, &second].map(|server| ask(server.at, "e.test.", RecordType::SOA));
+    wait_for_address(second.address, "192.0.2.2");
+    // After its restart, the first server returns the same records as the other.
+    let first = serve(dirs[0].path());
+    wait_for_address(first.address, "192.0.2.2");
+    let serials = [&first, &second].map(|server| query(server.address, "e.test.", RecordType::SOA));
     assert_eq!(serials[0], serials[1]);
     assert_ne!(serials[0], Some(serial), "the serial number has changed");
 }

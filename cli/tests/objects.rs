@@ -1,4 +1,4 @@
-//! `quorate objects`: prints the Kubernetes objects that follow from a manifest.
+//! Tests `quorate objects`, which prints the Kubernetes objects that are derived from a manifest.
 
 use serde_json::Value;
 use std::path::Path;

@@ -23,8 +23,8 @@ fn status_names_the_cause_and_does_not_wait_for_a_provider_that_hangs() {
     set(&clouds, "pings", "20 0 0 - -");
     set(&clouds, "hangs", "");
     // A simulated outage closes connections after a simulated timeout, which is very short. This socket never responds.
-    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
-    let endpoint = format!("http://{}", silent.local_addr().unwrap());
+    let hanging = TcpListener::bind("127.0.0.1:0").unwrap();
+    let endpoint = format!("http://{}", hanging.local_addr().unwrap());
     let mut status = clouds.command(&STATUS);
     let started = Instant::now();
     let output = status.env("AWS_ENDPOINT_URL", endpoint).output().unwrap();
@@ -64,7 +64,7 @@ fn watch_notices_loss(clouds: &SimulatedClouds) {
         .lines()
         .map(Result::unwrap);
     let healthy = lines.next();
-    // One of three small pings returns after 900 ms, and no large one.
+    // One of three small pings returns, after 900 ms. No large ping returns.
     set(clouds, "pings", "3 1 0 900 900");
     let lossy = lines
         .take(3)

@@ -151,14 +151,14 @@ fn closed_output_causes_no_panic() {
 
 #[test]
 fn etcd_snapshots_lists_each_state() {
-    let folder = tempfile::tempdir().unwrap();
-    let dir = folder.path().to_str().unwrap();
+    let temp_dir = tempfile::tempdir().unwrap();
+    let dir = temp_dir.path().to_str().unwrap();
     let none = quorate(&["etcd", "snapshots", GOOD, "--from", dir]);
     assert_eq!(
         (code(&none), out(&none).contains("no snapshots of shop")),
         (0, true)
     );
-    let file = folder.path().join("shop-20261122T154400123Z-r17.db");
+    let file = temp_dir.path().join("shop-20261122T154400123Z-r17.db");
     std::fs::write(&file, [7; 1_056]).unwrap();
     let list = quorate(&["etcd", "snapshots", GOOD, "--from", dir, "--json"]);
     assert_eq!(code(&list), 1, "one snapshot is damaged");

@@ -20,7 +20,7 @@ fn kind(word: &str) -> Option<ProviderKind> {
     serde_json::from_value(Value::from(word)).ok()
 }
 
-/// The provider types among all words of a schema.
+/// Returns the provider types that occur among the strings of a schema.
 fn kinds_in(schema: &Value) -> BTreeSet<ProviderKind> {
     match schema {
         Value::String(word) => kind(word).into_iter().collect(),
@@ -61,7 +61,7 @@ fn providers_test_finds_the_problems_of_each_provider() {
     assert_eq!(report["providers"][0]["problems"], Value::Array(Vec::new()));
     let (code, report) = test(&manifest(1, "cx23"), "wrong");
     assert_eq!(code, Some(1), "{report:#}");
-    // A provider without credentials hides nothing of the others.
+    // A provider without credentials does not hide the problems of the other providers.
     let two = manifest(1, "no-such-type").replace(
         "  nodePools:",
         "    - { name: other, type: verda, endpoint: 'http://127.0.0.1:9', credentials: { env: UNSET } }\n  nodePools:",

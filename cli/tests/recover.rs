@@ -1,4 +1,4 @@
-//! Which copy `quorate recover` takes from a bucket that has those of several clusters.
+//! Tests which backup `quorate recover` selects from a bucket that has backups of several clusters.
 
 use crate::memory_bucket;
 use crate::simulated_cluster::{SimulatedCluster, manifest, text};
@@ -26,18 +26,18 @@ fn recover_asks_which_cluster_is_meant() {
         command.envs([("AWS_ACCESS_KEY_ID", "a"), ("AWS_SECRET_ACCESS_KEY", "b")]);
         text(&command.args(more).output().unwrap())
     };
-    // The copies are not encrypted files, so the error names the one that was downloaded.
-    let takes = |more: &[&str], name: &str| {
+    // The backups are not valid encrypted files, so the error names the backup that was downloaded.
+    let assert_selects = |more: &[&str], name: &str| {
         let printed = recover(more);
         let damaged = printed.contains(&format!("{name} cannot be opened"));
         assert!(damaged && !printed.contains("is not in"), "{printed}");
     };
     put(&endpoint, "old.db");
-    takes(&[], "old.db");
+    assert_selects(&[], "old.db");
     put(&endpoint, "00000000000000a7/production.db");
     put(&endpoint, "00000000000000a8/rehearsal.db");
     let asked = recover(&[]);
     assert!(asked.contains("choose one with `--uid UID`"), "{asked}");
-    takes(&["--uid=00000000000000a7"], "production.db");
-    takes(&["--snapshot=old.db"], "old.db");
+    assert_selects(&["--uid=00000000000000a7"], "production.db");
+    assert_selects(&["--snapshot=old.db"], "old.db");
 }

@@ -147,8 +147,8 @@ fn report_json_matches_its_schema() {
 
 #[test]
 fn report_page_is_complete_and_loads_nothing() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = |name: &str| folder.path().join(name).display().to_string();
+    let dir = tempfile::tempdir().unwrap();
+    let path = |name: &str| dir.path().join(name).display().to_string();
     let (html, md, csv) = (path("r.html"), path("r.md"), path("csv"));
     let made = quorate(&["report", GOOD, "--html", &html, "--md", &md, "--csv", &csv]);
     assert_eq!(made.status.code(), Some(0), "{made:?}");
@@ -171,14 +171,14 @@ fn report_page_is_complete_and_loads_nothing() {
 
 #[test]
 fn report_csv_has_a_currency_for_each_price() {
-    let folder = tempfile::tempdir().unwrap();
-    quorate(&["report", GOOD, "--csv", folder.path().to_str().unwrap()]);
-    let price = std::fs::read_to_string(folder.path().join("price.csv")).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    quorate(&["report", GOOD, "--csv", dir.path().to_str().unwrap()]);
+    let price = std::fs::read_to_string(dir.path().join("price.csv")).unwrap();
     let header = price.lines().next().unwrap();
     assert!(header.starts_with("Item,Part,Provider,Quantity,Normal month,"));
     let added = ",Price of,Quantity: unit,Normal month: unit,Without ";
     assert!(header.contains(added), "{header}");
-    // Of the normal month: how often it is counted, its currency, and whether it is a lower bound.
+    // Returns an item's quantity unit, and the currency and lower-bound flag of its price in a normal month.
     let notes = |item: &str| {
         let names = [
             "Quantity: unit",
@@ -186,7 +186,7 @@ fn report_csv_has_a_currency_for_each_price() {
             "Normal month: at least",
         ];
         let line = price.lines().find(|line| line.starts_with(item)).unwrap();
-        // From the end: an item may have commas.
+        // Split from the end, because an item's name may contain commas.
         let cells: Vec<&str> = line.rsplit(',').collect();
         let columns: Vec<&str> = header.rsplit(',').collect();
         names.map(|name| cells[columns.iter().position(|column| *column == name).unwrap()])
@@ -214,7 +214,7 @@ fn report_refuses_impossible_requests_first() {
 
 #[test]
 fn report_uses_prices_of_the_users_tables() {
-    let folder = tempfile::tempdir().unwrap();
+    let temp_dir = tempfile::tempdir().unwrap();
     let shown = quorate(&["data", "show", "machines", "--csv", "--provider", "hetzner"]);
     let ours = text(&shown.stdout);
     let header = ours.lines().next().unwrap();
@@ -236,8 +236,8 @@ fn report_uses_prices_of_the_users_tables() {
     let mut cells: Vec<&str> = row.split(',').collect();
     cells[price] = "1000";
     let text = format!("{header}\n{}\n", cells.join(","));
-    std::fs::write(folder.path().join("machines.csv"), text).unwrap();
-    let dir = folder.path().to_str().unwrap();
+    std::fs::write(temp_dir.path().join("machines.csv"), text).unwrap();
+    let dir = temp_dir.path().to_str().unwrap();
     let (before, after) = (monthly(&[]), monthly(&["--data", dir]));
     assert!(
         after > before + 1_500.0,

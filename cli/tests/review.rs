@@ -1,4 +1,4 @@
-//! What a reviewer gets: the Markdown summary, SARIF, and the comment on a change.
+//! Tests the output for pull request reviewers: the Markdown summary, SARIF, and the comment on a change.
 
 use serde_json::Value;
 use std::path::Path;
@@ -18,8 +18,8 @@ fn quorate(args: &[&str]) -> Output {
     command.stdin(Stdio::null()).output().unwrap()
 }
 
-/// The only result of a SARIF file, and the line of the text that it points at.
-fn pointed_at(sarif: &[u8], text: &str) -> (Value, String) {
+/// Returns the only result of a SARIF file, and the line of `text` that the result points to.
+fn only_result(sarif: &[u8], text: &str) -> (Value, String) {
     let document: Value = serde_json::from_slice(sarif).expect("stdout has only JSON");
     let results = document["runs"][0]["results"].as_array().unwrap();
     assert_eq!(results.len(), 1, "{document:#}");
@@ -31,8 +31,8 @@ fn pointed_at(sarif: &[u8], text: &str) -> (Value, String) {
 
 #[test]
 fn failure_is_shown_at_its_line_and_compared_with_the_earlier_manifest() {
-    let folder = tempfile::tempdir().unwrap();
-    let summary = folder.path().join("summary.md");
+    let dir = tempfile::tempdir().unwrap();
+    let summary = dir.path().join("summary.md");
     let summary = summary.to_str().unwrap();
     let failure = ["chaos", POOR, "--failure", "provider-htz", "--seeds", "1"];
     let reports = ["--md", summary, "--base", GOOD, "--sarif", "-"];
@@ -40,7 +40,7 @@ fn failure_is_shown_at_its_line_and_compared_with_the_earlier_manifest() {
     assert_eq!(output.status.code(), Some(1), "{output:?}");
 
     let manifest = std::fs::read_to_string(root().join(POOR)).unwrap();
-    let (result, line) = pointed_at(&output.stdout, &manifest);
+    let (result, line) = only_result(&output.stdout, &manifest);
     assert_eq!(result["ruleId"], "failure-not-survived");
     assert_eq!(line, "count: 2", "the pool with two of three members");
 
@@ -64,8 +64,8 @@ fn summary_of_an_unchanged_manifest_is_one_line_that_keeps_the_verdict() {
 
 #[test]
 fn files_that_cannot_run_are_reported_to_the_reviewer() {
-    let folder = tempfile::tempdir().unwrap();
-    let broken = folder.path().join("broken.yaml");
+    let dir = tempfile::tempdir().unwrap();
+    let broken = dir.path().join("broken.yaml");
     let manifest = std::fs::read_to_string(root().join(GOOD)).unwrap();
     let manifest = manifest.replace("provider: htz\n      region: fsn1", "provider: hzt");
     std::fs::write(&broken, &manifest).unwrap();

@@ -1,11 +1,11 @@
-//! Searching for failures, cutting them down, and runs on several machines, by the whole program.
+//! End-to-end tests of searching for failures, shrinking them, and sharding runs across machines.
 
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
 use std::process::{Output, Stdio};
 
-/// Three machines and a mesh: the smallest cluster there is.
+/// Three machines and a mesh: the smallest possible cluster.
 const MACHINES: &str = "\
 apiVersion: quorate.dev/v1
 kind: Cluster
@@ -17,7 +17,7 @@ spec:
     - { name: a, provider: htz, region: fsn1, machineType: cx33, image: ubuntu-24.04, count: 3 }
 ";
 
-/// It fails, because one of its faults is what it does not expect.
+/// A scenario that fails because it injects a crash but expects none.
 const SCENARIO: &str = "\
 apiVersion: quorate.dev/v1
 kind: Scenario
@@ -36,9 +36,9 @@ expect:
   - { measure: lost-writes, atMost: 0 }
 ";
 
-fn quorate(folder: &Path, args: &[&str]) -> Output {
+fn quorate(dir: &Path, args: &[&str]) -> Output {
     let mut command = crate::bare_program();
-    let command = command.args(args).current_dir(folder);
+    let command = command.args(args).current_dir(dir);
     command.stdin(Stdio::null()).output().unwrap()
 }
 
@@ -46,18 +46,18 @@ fn out(output: &Output) -> &str {
     std::str::from_utf8(&output.stdout).unwrap()
 }
 
-fn folder() -> tempfile::TempDir {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("machines.yaml"), MACHINES).unwrap();
-    fs::write(folder.path().join("crashes.yaml"), SCENARIO).unwrap();
-    folder
+fn project_dir() -> tempfile::TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("machines.yaml"), MACHINES).unwrap();
+    fs::write(dir.path().join("crashes.yaml"), SCENARIO).unwrap();
+    dir
 }
 
 #[test]
-fn failing_scenario_is_cut_down_to_one_that_fails_by_itself() {
-    let folder = folder();
+fn failing_scenario_is_shrunk_to_one_that_fails_by_itself() {
+    let dir = project_dir();
     let line = ["chaos", "crashes.yaml", "--seeds", "2", "--shrink=found"];
-    let output = quorate(folder.path(), &line);
+    let output = quorate(dir.path(), &line);
     assert_eq!(output.status.code(), Some(1), "{output:?}");
     let command = out(&output)
         .lines()
@@ -65,7 +65,7 @@ fn failing_scenario_is_cut_down_to_one_that_fails_by_itself() {
     let command = command.unwrap_or_else(|| panic!("{}", out(&output)));
     let (name, seeds) = command.split_once(' ').unwrap();
     assert_eq!(seeds, "--seeds 1");
-    let file = folder.path().join("found").join(name);
+    let file = dir.path().join("found").join(name);
     let text = fs::read_to_string(&file).unwrap();
     let faults: Vec<&str> = text.lines().filter(|line| line.contains("do: ")).collect();
     assert!(
@@ -81,9 +81,9 @@ fn failing_scenario_is_cut_down_to_one_that_fails_by_itself() {
 
 #[test]
 fn merged_shards_equal_one_machine() {
-    let folder = folder();
+    let dir = project_dir();
     let run = |args: &[&str]| {
-        let output = quorate(folder.path(), &[&["chaos"], args].concat());
+        let output = quorate(dir.path(), &[&["chaos"], args].concat());
         assert_eq!(output.status.code(), Some(1), "{output:?}");
         output
     };
@@ -92,8 +92,8 @@ fn merged_shards_equal_one_machine() {
     let whole = run(&[&runs[..], &reports].concat());
     for shard in ["1/2", "2/2"] {
         let file = format!("{}.json", &shard[..1]);
-        let silent = run(&[&runs[..], &["--shard", shard, "--json", &file]].concat());
-        assert!(silent.stdout.is_empty() && silent.stderr.is_empty());
+        let quiet = run(&[&runs[..], &["--shard", shard, "--json", &file]].concat());
+        assert!(quiet.stdout.is_empty() && quiet.stderr.is_empty());
     }
     let reports = ["--json", "merged.json", "--sarif", "merged.sarif"];
     let shards = ["--merge", "2.json", "1.json"];
@@ -105,28 +105,31 @@ fn merged_shards_equal_one_machine() {
         assert!(text.starts_with(verdict), "{text}");
         assert_eq!(text.contains("worst seed"), has_table, "{text}");
     }
-    let read = |name: &str| fs::read_to_string(folder.path().join(name)).unwrap();
+    let read = |name: &str| fs::read_to_string(dir.path().join(name)).unwrap();
     assert_eq!(read("merged.json"), read("whole.json"));
     assert_eq!(read("merged.sarif"), read("whole.sarif"));
     assert!(read("whole.sarif").contains("expectation-failed"));
-    let half = quorate(folder.path(), &["chaos", "--merge", "1.json"]);
+    let half = quorate(dir.path(), &["chaos", "--merge", "1.json"]);
     assert_eq!(half.status.code(), Some(3));
-    let said = String::from_utf8_lossy(&half.stderr).into_owned();
-    assert!(said.contains("these shards are missing: 2/2"), "{said}");
+    let printed = String::from_utf8_lossy(&half.stderr).into_owned();
+    assert!(
+        printed.contains("these shards are missing: 2/2"),
+        "{printed}"
+    );
 
     let other = read("machines.yaml").replace("cx33", "cx43");
-    fs::write(folder.path().join("machines.yaml"), other).unwrap();
+    fs::write(dir.path().join("machines.yaml"), other).unwrap();
     let with_sarif = [&["chaos"], &shards[..], &reports].concat();
-    let said = crate::simulated_cluster::text(&quorate(folder.path(), &with_sarif));
-    assert!(said.contains("or omit `--sarif`"), "{said}");
+    let printed = crate::simulated_cluster::text(&quorate(dir.path(), &with_sarif));
+    assert!(printed.contains("or omit `--sarif`"), "{printed}");
     assert_eq!(out(&run(&shards)), out(&whole));
 }
 
 #[test]
 fn run_of_a_search_can_be_replayed() {
-    let folder = folder();
+    let dir = project_dir();
     let line = ["chaos", "machines.yaml", "--swarm", "2", "--json", "-"];
-    let output = quorate(folder.path(), &line);
+    let output = quorate(dir.path(), &line);
     let report: Value = serde_json::from_str(out(&output)).unwrap();
     let never = &report["summary"]["scenarios"][0]["never"];
     assert!(never.as_array().unwrap().contains(&"quorum-lost".into()));
@@ -134,16 +137,16 @@ fn run_of_a_search_can_be_replayed() {
     let replay = run["replay"].as_str().unwrap();
     let words: Vec<&str> = replay.split(' ').skip(1).collect();
     assert_eq!(words[..3], ["replay", "machines.yaml", "--swarm-seed"]);
-    let replayed = quorate(folder.path(), &words);
+    let replayed = quorate(dir.path(), &words);
     let hash = run["trace_hash"].as_str().unwrap();
     assert!(out(&replayed).contains(hash), "{replayed:?}");
-    let scenario = quorate(folder.path(), &["chaos", "crashes.yaml", "--swarm", "2"]);
+    let scenario = quorate(dir.path(), &["chaos", "crashes.yaml", "--swarm", "2"]);
     assert_eq!(scenario.status.code(), Some(3), "{scenario:?}");
 }
 
 #[test]
 fn runs_with_a_moving_database_that_once_failed_pass() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../ci/searches/moving-database");
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../ci/searches/moving-database");
     for (seed, what) in [
         ("470.7510.7515", "a replica begins to copy during a delay"),
         (
@@ -195,7 +198,7 @@ fn runs_with_a_moving_database_that_once_failed_pass() {
             "a volume is restored while its pod's machine is off",
         ),
     ] {
-        let output = quorate(&folder, &["replay", "cluster.yaml", "--swarm", seed]);
+        let output = quorate(&dir, &["replay", "cluster.yaml", "--swarm", seed]);
         assert_eq!(output.status.code(), Some(0), "{what}: {}", out(&output));
     }
 }

@@ -1,8 +1,8 @@
-//! Follows the advice of messages that are no findings.
+//! Follows the advice of messages that are not findings.
 //!
-//! Each script in `sessions/` does what a user would: it provokes a message, reads its advice, follows it, and
-//! runs the command again. It has a simulated cloud, an object store and the stand-in for ssh. `common.sh` has
-//! their functions. `ci/checks/advice` runs those in `sessions/slow/`.
+//! Each script in `sessions/` acts like a user: it provokes a message, reads its advice, follows it, and runs the
+//! command again. It gets a simulated cloud, an object store and a fake ssh. `common.sh` has the shared functions.
+//! `ci/checks/advice` runs the scripts in `sessions/slow/`.
 
 use crate::killed_applies::clouds::SimulatedClouds;
 use crate::memory_bucket;
@@ -55,7 +55,7 @@ mod slow {
         secrets, ssh_login, standbys, workstation,
     }
 
-    /// `--ignored` alone asks for the tests that need root or programs, which take far less time.
+    /// On its own, `--ignored` is meant for the tests that need root or external programs, which are much faster.
     fn run_if_requested(script: &Path) {
         match env::var_os("QUORATE_SLOW_SESSIONS") {
             Some(_) => run(script),
@@ -79,7 +79,7 @@ fn scripts(directory: &str) -> BTreeSet<PathBuf> {
         .collect()
 }
 
-/// Runs a script, and shows what it has printed if it fails.
+/// Runs a script, and shows its output if it fails.
 fn run(script: &Path) {
     let clouds = SimulatedClouds::of(&["aws"], 1, "faults: []");
     let (dir, program) = (clouds.dir(), clouds.command(&[]));
@@ -111,10 +111,10 @@ fn run(script: &Path) {
     }
 }
 
-/// The exit status of a script, or none if its process group had to be terminated.
+/// Returns the exit status of a script, or `None` if its process group had to be terminated.
 fn wait_or_terminate(shell: &mut Child) -> Option<ExitStatus> {
-    let begun = Instant::now();
-    while begun.elapsed() < TIMEOUT {
+    let started = Instant::now();
+    while started.elapsed() < TIMEOUT {
         if let Some(status) = shell.try_wait().unwrap() {
             return Some(status);
         }

@@ -1,4 +1,4 @@
-//! Programs that share a state in a bucket, one of which is killed. Everything is on loopback.
+//! Tests processes that share a state in a bucket, one of which is killed. Everything runs on loopback.
 //!
 //! `ci/interop/object-store` runs these tests with a real object store.
 
@@ -14,13 +14,13 @@ const STATE: &str = "s3://states/shop";
 const KEY: &str = "quorate-test";
 const SECRET: &str = "a-secret-of-the-object-store";
 
-/// Where the bucket is: in SeaweedFS, or in this process.
+/// The server of the bucket: either SeaweedFS or an in-process fake.
 struct ObjectServer {
     endpoint: String,
     _real: Option<SeaweedServer>,
 }
 
-/// A running server, on a loopback address of its own.
+/// A running SeaweedFS server on its own loopback address.
 struct SeaweedServer {
     server: Child,
     _address: Loopback,
@@ -35,7 +35,7 @@ impl Drop for SeaweedServer {
 }
 
 impl ObjectServer {
-    /// The program in `WEED`, or a bucket in memory.
+    /// Starts the SeaweedFS binary that `WEED` names, or else an in-memory bucket.
     fn start() -> Self {
         let Some(program) = std::env::var_os("WEED") else {
             let endpoint = memory_bucket::serve();
@@ -64,19 +64,19 @@ impl ObjectServer {
                 _data: data,
             }),
         };
-        let begun = Instant::now();
-        // The server accepts a bucket some seconds before it can store an object, and may refuse
-        // again after the first one.
-        let stores = |path| server.accepts(path, &["--data", "text"]);
-        while !(server.accepts("states", &[]) && stores("states/1") && stores("states/2")) {
-            assert!(begun.elapsed() < Duration::from_secs(90), "it starts");
+        let started = Instant::now();
+        // The server accepts a new bucket some seconds before it can store objects, and may fail again after the first
+        // object.
+        let stores = |path| server.put(path, &["--data", "text"]);
+        while !(server.put("states", &[]) && stores("states/1") && stores("states/2")) {
+            assert!(started.elapsed() < Duration::from_secs(90), "it starts");
             std::thread::sleep(Duration::from_millis(500));
         }
         server
     }
 
-    /// Makes a bucket, or an object with curl's arguments for its content.
-    fn accepts(&self, path: &str, content: &[&str]) -> bool {
+    /// Creates a bucket, or an object whose content is given as curl arguments. Returns whether that succeeded.
+    fn put(&self, path: &str, content: &[&str]) -> bool {
         let made = Command::new("curl")
             .args(["--silent", "--max-time", "5", "--request", "PUT"])
             .args(["--output", "/dev/null", "--write-out", "%{http_code}"])
@@ -86,12 +86,12 @@ impl ObjectServer {
             .args(["--user", &format!("{KEY}:{SECRET}")])
             .arg(format!("{}/{path}", self.endpoint))
             .output();
-        // 409: an earlier request has made it, although its answer came too late.
+        // 409 means that an earlier request created it, although that request's response came too late.
         let made = made.expect("curl is installed").stdout;
         made == b"200" || made == b"409"
     }
 
-    /// A command of one user, in that one's directory.
+    /// Returns a command that runs in the directory of `user`.
     fn command(&self, cluster: &SimulatedCluster, user: &str, args: &[&str]) -> Command {
         let mut command = cluster.command(args);
         let dir = cluster.dir.path().join(user);
@@ -112,23 +112,22 @@ impl ObjectServer {
     }
 }
 
-/// Reads what a program prints until a line has this text.
-fn wait_for(child: &mut Child, wanted: &str) {
+/// Reads a process's stderr until a line contains `expected`.
+fn wait_for(child: &mut Child, expected: &str) {
     let mut seen = Vec::new();
     let _watchdog = quorate_testing::Watchdog::start(child);
     let lines = BufReader::new(child.stderr.as_mut().unwrap()).lines();
     for line in lines.map_while(Result::ok) {
-        let found = line.contains(wanted);
+        let found = line.contains(expected);
         seen.push(line);
         if found {
             return;
         }
     }
-    panic!("{wanted} was not printed: {seen:#?}");
+    panic!("{expected} was not printed: {seen:#?}");
 }
 
-/// How many machines the simulated cloud has.
-fn machines(cluster: &SimulatedCluster) -> usize {
+fn machine_count(cluster: &SimulatedCluster) -> usize {
     let listed = Command::new("curl")
         .args(["--silent", "--max-time", "5", "--header"])
         .arg(format!("Authorization: Bearer {TOKEN}"))
@@ -173,9 +172,9 @@ fn second_program_continues_after_the_first_is_killed() {
     let mut second = start("bob");
     wait_for(&mut second, "shop/w/");
     println!("replaced after {:.1} s", killed.elapsed().as_secs_f64());
-    // Machines of a simulated cloud have no sshd, so nothing more can be done with them.
+    // Machines of a simulated cloud have no sshd, so the apply cannot get any further than creating them.
     wait_until("the second program makes the others", || {
-        machines(&cluster) == 3
+        machine_count(&cluster) == 3
     });
     second.kill().unwrap();
     second.wait().unwrap();
@@ -199,7 +198,7 @@ fn state_moves_into_a_bucket_and_back() {
     let server = ObjectServer::start();
     let cluster = SimulatedCluster::new();
     cluster.write(&manifest(1, "cx23"));
-    cluster.killed_after(1);
+    cluster.kill_apply_after(1);
     let exported = cluster.run(&["state", "export", "--state", ".quorate/shop"]);
     std::fs::write(cluster.dir.path().join("state.json"), &exported.stdout).unwrap();
     let file = cluster.dir.path().join("state.json");

@@ -7,14 +7,13 @@ use std::process::{Child, Command, Output, Stdio};
 
 pub(crate) const TOKEN: &str = "a-token-that-must-stay-secret";
 
-/// Stands in for `ssh`: machines of a simulated cloud have no sshd, and no connection may leave this
-/// host. OpenSSH writes its errors to the file after `-E`.
+/// A fake `ssh`, because machines of a simulated cloud have no sshd and no connection may leave this host. OpenSSH
+/// writes its errors to the file that follows `-E`.
 const REFUSED_SSH: &str = r#"#!/bin/sh
 while [ $# -gt 0 ]; do [ "$1" = -E ] && log=$2; shift; done
 echo 'ssh: connect to host: Connection refused' >"${log:-/dev/stderr}"
 exit 255"#;
 
-/// A directory with a manifest, and a simulated cloud.
 pub(crate) struct SimulatedCluster {
     pub(crate) dir: tempfile::TempDir,
     cloud: Child,
@@ -43,7 +42,7 @@ pub(crate) fn manifest(count: u32, machine_type: &str) -> String {
     )
 }
 
-/// The search path with a folder in front.
+/// Returns `PATH` with the directory `first` prepended.
 pub(crate) fn search_path(first: &Path) -> OsString {
     let others = std::env::var_os("PATH").unwrap_or_default();
     let others = std::env::split_paths(&others);
@@ -106,9 +105,9 @@ impl SimulatedCluster {
         self.command(args).output().unwrap()
     }
 
-    /// Starts an apply and kills it when it has created this many machines. The run could not
-    /// finish, because machines of a simulated cloud have no sshd.
-    pub(crate) fn killed_after(&self, machines: usize) {
+    /// Starts an apply, and kills it once it has created `machines` machines. The run could never finish, because
+    /// machines of a simulated cloud have no sshd.
+    pub(crate) fn kill_apply_after(&self, machines: usize) {
         let mut child = self
             .command(&["apply", "shop.yaml", "--yes"])
             .stderr(Stdio::piped())
@@ -116,12 +115,12 @@ impl SimulatedCluster {
             .unwrap();
         let _watchdog = quorate_testing::Watchdog::start(&child);
         let lines = BufReader::new(child.stderr.take().unwrap()).lines();
-        let made = lines
+        let created = lines
             .map_while(Result::ok)
             .filter(|line| line.contains(" s  create shop/w/") && !line.contains("retried"))
             .take(machines)
             .count();
-        assert_eq!(made, machines, "the machines were created");
+        assert_eq!(created, machines, "the machines were created");
         child.kill().unwrap();
         child.wait().unwrap();
     }

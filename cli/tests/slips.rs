@@ -1,5 +1,5 @@
-//! Slips of an operator, with simulated clouds: other credentials, an old state, a manifest that has lost a
-//! pool.
+//! Tests operator errors against simulated clouds: wrong credentials, an outdated state, and a manifest from which a
+//! pool was dropped.
 
 mod service;
 
@@ -9,8 +9,8 @@ use crate::stopped_machines::{apply, converged};
 use std::fs;
 use std::process::Command;
 
-/// Runs a command that has to end with this code, and returns what it has printed.
-fn ends_with(code: i32, command: &mut Command) -> String {
+/// Runs a command that must exit with `code`, and returns its output.
+fn exits_with(code: i32, command: &mut Command) -> String {
     let output = command.output().unwrap();
     assert_eq!(output.status.code(), Some(code), "{}", text(&output));
     text(&output)
@@ -23,7 +23,7 @@ fn edit(clouds: &SimulatedClouds, old: &str, new: &str) {
     fs::write(file, before.replacen(old, new, 1)).unwrap();
 }
 
-/// The code after these words.
+/// Returns the confirmation code that follows `words`.
 fn code_after(printed: &str, words: &str) -> String {
     let (_, rest) = printed.split_once(words).expect(printed);
     rest[..16].to_owned()
@@ -33,7 +33,7 @@ fn code_after(printed: &str, words: &str) -> String {
 fn token_of_another_project_stops_commands_until_a_flag_says_that_all_is_gone() {
     let (cluster, other) = (SimulatedCluster::new(), SimulatedCluster::new());
     cluster.write(&manifest(1, "cx23"));
-    cluster.killed_after(1);
+    cluster.kill_apply_after(1);
     let elsewhere = |args: &[&str]| {
         let mut command = cluster.command(args);
         command.env("HCLOUD_ENDPOINT", &other.endpoint);
@@ -43,14 +43,14 @@ fn token_of_another_project_stops_commands_until_a_flag_says_that_all_is_gone() 
     let before = text(&cluster.run(&show));
     let destroy = ["destroy", "shop.yaml", "--yes"];
     for args in [&["plan", "shop.yaml"][..], &destroy] {
-        let printed = ends_with(1, &mut elsewhere(args));
+        let printed = exits_with(1, &mut elsewhere(args));
         assert!(printed.contains("provider htz lists none"), "{printed}");
         assert!(printed.contains("`--lost-provider htz`"), "{printed}");
     }
     assert_eq!(text(&cluster.run(&show)), before);
     let lost = ["--lost-provider", "htz"];
-    ends_with(130, elsewhere(&destroy[..2]).args(lost));
-    ends_with(0, elsewhere(&destroy).args(lost));
+    exits_with(130, elsewhere(&destroy[..2]).args(lost));
+    exits_with(0, elsewhere(&destroy).args(lost));
 }
 
 #[test]
@@ -59,22 +59,22 @@ fn refused_credentials_are_never_nothing_to_do() {
     let refuse = "faults: [{ do: provider.api-error, status: 403, code: forbidden }]";
     clouds.send("gcp", "POST /_quorate/faults", refuse);
     for (command, code) in [("plan", 1), ("status", 2)] {
-        let printed = ends_with(code, &mut clouds.command(&[command, "shop.yaml"]));
+        let printed = exits_with(code, &mut clouds.command(&[command, "shop.yaml"]));
         assert!(printed.contains("gcp"), "{printed}");
         assert!(!printed.to_lowercase().contains("nothing to do"));
     }
 }
 
 #[test]
-fn old_state_stops_commands_and_adopt_is_the_way_out() {
+fn old_state_stops_commands_and_adopt_is_the_remedy() {
     let clouds = converged();
     let export = ["state", "export", "--state", ".quorate/shop"];
     let exported = clouds.command(&export).output().unwrap().stdout;
     fs::write(clouds.dir().join("old.json"), exported).unwrap();
     let import = ["state", "import", "old.json", "--state", "old"];
-    ends_with(0, &mut clouds.command(&import));
+    exits_with(0, &mut clouds.command(&import));
     edit(&clouds, "count: 1", "count: 2");
-    ends_with(0, &mut apply(&clouds));
+    exits_with(0, &mut apply(&clouds));
 
     let with_state = |args: &[&str], state: &str| {
         let mut command = clouds.command(args);
@@ -89,7 +89,7 @@ fn old_state_stops_commands_and_adopt_is_the_way_out() {
         &["mesh", "rotate"],
     ];
     for args in commands {
-        let printed = ends_with(1, &mut with_state(args, "old"));
+        let printed = exits_with(1, &mut with_state(args, "old"));
         assert!(
             printed.contains("this state is outdated: it ends with run"),
             "{printed}"
@@ -99,12 +99,12 @@ fn old_state_stops_commands_and_adopt_is_the_way_out() {
                  phases: [{ name: rest, for: 1s }]\nexpect: [{ measure: lost-writes, atMost: 0 }]\n";
     fs::write(clouds.dir().join("rest.yaml"), drill).unwrap();
     for args in [["forget", "shop/a/1"], ["drill", "rest.yaml"]] {
-        let printed = ends_with(1, clouds.command(&args).args(["--state", "old"]));
+        let printed = exits_with(1, clouds.command(&args).args(["--state", "old"]));
         assert!(printed.contains("this state is outdated"), "{printed}");
     }
     assert_eq!(clouds.machines().len(), 4);
-    ends_with(0, &mut with_state(&["adopt"], "new"));
-    ends_with(0, &mut with_state(&["plan"], "new"));
+    exits_with(0, &mut with_state(&["adopt"], "new"));
+    exits_with(0, &mut with_state(&["plan"], "new"));
 }
 
 #[test]
@@ -117,12 +117,12 @@ fn cluster_in_the_place_of_a_destroyed_one_has_another_identity() {
         shown["uid"].as_str().unwrap().to_owned()
     };
     let first = uid();
-    ends_with(0, &mut clouds.command(&["destroy", "shop.yaml", "--yes"]));
+    exits_with(0, &mut clouds.command(&["destroy", "shop.yaml", "--yes"]));
     assert_eq!(uid(), first);
-    ends_with(0, &mut apply(&clouds));
+    exits_with(0, &mut apply(&clouds));
     let second = uid();
     assert_ne!(second, first);
-    ends_with(0, &mut apply(&clouds));
+    exits_with(0, &mut apply(&clouds));
     assert_eq!(uid(), second);
 }
 
@@ -131,20 +131,20 @@ fn protected_machines_go_only_with_the_code_of_their_plan() {
     let clouds = converged();
     edit(&clouds, "spec:\n", "spec:\n  protect: true\n");
     edit(&clouds, "count: 1", "count: 2");
-    ends_with(0, &mut apply(&clouds));
+    exits_with(0, &mut apply(&clouds));
     edit(&clouds, "  protect: true\n", "");
     edit(&clouds, "count: 2", "count: 1");
 
-    let printed = ends_with(1, &mut apply(&clouds));
+    let printed = exits_with(1, &mut apply(&clouds));
     let code = code_after(&printed, "--confirm ");
     let plan = ["plan", "shop.yaml", "--json"];
     let plan = clouds.command(&plan).output().unwrap();
     assert!(text(&plan).contains(&code), "{}", text(&plan));
     fs::write(clouds.dir().join("plan.json"), plan.stdout).unwrap();
-    ends_with(1, apply(&clouds).args(["--plan", "plan.json"]));
+    exits_with(1, apply(&clouds).args(["--plan", "plan.json"]));
     let destroy = ["destroy", "shop.yaml", "--yes", "--confirm", &code];
-    ends_with(1, &mut clouds.command(&destroy));
+    exits_with(1, &mut clouds.command(&destroy));
     assert_eq!(clouds.machines().len(), 4);
-    let printed = ends_with(0, apply(&clouds).args(["--confirm", &code]));
+    let printed = exits_with(0, apply(&clouds).args(["--confirm", &code]));
     assert!(printed.contains(" s  delete shop/a/2"), "{printed}");
 }

@@ -1,4 +1,4 @@
-//! Services and standbys that share a state in a bucket. Everything is on loopback.
+//! Tests services and standbys that share a state in a bucket. Everything runs on loopback.
 
 use crate::memory_bucket;
 use crate::simulated_cluster::{SimulatedCluster, manifest, text};
@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 const RUN: &[&str] = &["run", "shop.yaml", "--listen=127.0.0.1:0", "--agent=key"];
 const STANDBY: &[&str] = &["standby", "--listen=127.0.0.1:0"];
 
-/// Stands in for `ssh`. Every login is refused, so an observation does not wait for machines.
+/// A fake `ssh` that refuses every login, so that an observation does not wait for machines.
 const LOCKED_SSH: &str = r#"#!/bin/sh
 while [ $# -gt 0 ]; do [ "$1" = -E ] && log=$2; shift; done
 echo 'root@machine: Permission denied (publickey).' >"${log:-/dev/stderr}"
@@ -52,15 +52,15 @@ impl RunningService {
         fs::read_to_string(&self.log).unwrap()
     }
 
-    fn wait_for(&mut self, wanted: &str) {
-        wait_until(wanted, || {
+    fn wait_for(&mut self, expected: &str) {
+        wait_until(expected, || {
             let ended = self.child.try_wait().unwrap();
             assert_eq!(ended, None, "{}", self.printed());
-            self.printed().contains(wanted)
+            self.printed().contains(expected)
         });
     }
 
-    /// Sends SIGTERM, and returns all that the command has printed.
+    /// Sends SIGTERM, and returns the command's entire output.
     fn stop(mut self) -> String {
         let id = self.child.id().to_string();
         let sent = Command::new("kill").args(["-s", "TERM", &id]).status();
@@ -75,36 +75,36 @@ impl RunningService {
         let (_, rest) = printed.split_once("health is at http://").unwrap();
         let mut stream = TcpStream::connect(rest.lines().next().unwrap()).unwrap();
         write!(stream, "GET {path} HTTP/1.0\r\n\r\n").unwrap();
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).unwrap();
-        answer
+        let mut response = String::new();
+        stream.read_to_string(&mut response).unwrap();
+        response
     }
 }
 
 #[test]
 #[ignore = "takes a minute"]
 fn services_outlive_their_bucket_and_one_continues() {
-    let away = Arc::new(AtomicBool::new(true));
-    let endpoint = memory_bucket::serve_unless(&away);
+    let is_down = Arc::new(AtomicBool::new(true));
+    let endpoint = memory_bucket::serve_unless(&is_down);
     let state = format!("s3://states/shop?endpoint={endpoint}");
     let cluster = SimulatedCluster::new();
     cluster.write(&manifest(1, "cx23"));
     let mut first = RunningService::start(&cluster, &state, RUN, "first.log");
     first.wait_for("and waits");
-    away.store(false, Ordering::SeqCst);
+    is_down.store(false, Ordering::SeqCst);
     first.wait_for("create shop/w/1");
     let mut second = RunningService::start(&cluster, &state, RUN, "second.log");
     second.wait_for("takes over when the lock is released");
     assert!(second.get("/healthz").starts_with("HTTP/1.0 200"));
     assert!(second.get("/readyz").starts_with("HTTP/1.0 503"));
 
-    away.store(true, Ordering::SeqCst);
+    is_down.store(true, Ordering::SeqCst);
     for service in [&mut first, &mut second] {
         service.wait_for("health checks of DNS records continue");
         assert!(service.get("/healthz").starts_with("HTTP/1.0 503"));
         assert!(service.get("/metrics").contains("state_unreachable 1"));
     }
-    away.store(false, Ordering::SeqCst);
+    is_down.store(false, Ordering::SeqCst);
     wait_until("one has the state, and the other waits for it", || {
         let metrics = [&first, &second].map(|service| service.get("/metrics"));
         let count = |line| metrics.iter().filter(|all| all.contains(line)).count();
@@ -130,8 +130,8 @@ fn manifest_with_standbys(count: u32) -> String {
     manifest(count, "cx23") + "  standbys: { pools: [w], home: home }\n"
 }
 
-/// A cluster of two machines with standbys, and its state. The command that created the machines was stopped: the
-/// last value is its log.
+/// Creates two machines of a cluster with standbys, then stops the command. Returns the cluster, the URL of its state,
+/// and the command's log.
 fn stopped_while_building(args: &[&str]) -> (SimulatedCluster, String, String) {
     let state = format!("s3://states/shop?endpoint={}", memory_bucket::serve());
     let cluster = SimulatedCluster::new();
@@ -139,7 +139,7 @@ fn stopped_while_building(args: &[&str]) -> (SimulatedCluster, String, String) {
     fs::create_dir(cluster.dir.path().join("home")).unwrap();
     cluster.write(&manifest_with_standbys(2));
     let mut building = RunningService::start(&cluster, &state, args, "building.log");
-    // The plan names these steps, too, so only the state tells that they are done.
+    // The plan also prints these steps, so only the state shows that they are done.
     wait_until("both machines exist", || {
         let ended = building.child.try_wait().unwrap();
         assert_eq!(ended, None, "{}", building.printed());
@@ -149,7 +149,7 @@ fn stopped_while_building(args: &[&str]) -> (SimulatedCluster, String, String) {
     (cluster, state, building.stop())
 }
 
-/// Null while there is no state.
+/// Returns the output of `state show --json`, or null while there is no state.
 fn shown_state(cluster: &SimulatedCluster, state: &str) -> Value {
     let shown = command(cluster, state, &["state", "show", "--json"]).output();
     serde_json::from_slice(&shown.unwrap().stdout).unwrap_or_default()
@@ -172,7 +172,7 @@ fn working_standby(cluster: &SimulatedCluster, state: &str) -> (RunningService, 
 }
 
 #[test]
-fn standby_ignores_a_manifest_that_was_withdrawn_during_its_notice() {
+fn standby_ignores_a_manifest_that_was_withdrawn_during_its_removal_delay() {
     let (cluster, state, _) = stopped_while_building(RUN);
     cluster.write(&manifest_with_standbys(1));
     let mut mistaken = RunningService::start(&cluster, &state, RUN, "mistaken.log");

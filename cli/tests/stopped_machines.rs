@@ -1,4 +1,4 @@
-//! The owner switches off all machines at AWS, Google Cloud and Azure. `apply` starts them and deletes none.
+//! The owner powers off all machines at AWS, Google Cloud and Azure. `apply` must start them and delete none.
 //!
 //! The clouds are simulated, and a script stands in for ssh and the machines.
 
@@ -17,7 +17,7 @@ pub(crate) const AZURE_MACHINES: &str = "/subscriptions/5ca1ab1e-0000-4000-8000-
 
 pub(crate) fn apply(clouds: &SimulatedClouds) -> Command {
     let mut apply = clouds.command(&["apply", "shop.yaml", "--yes"]);
-    // No machine asks for the mesh agent. The digest of the whole program would take long.
+    // No machine requests the mesh agent, so any file works. Hashing the whole program would be slow.
     apply.args(["--agent", "clouds"]);
     apply
 }
@@ -33,12 +33,12 @@ pub(crate) fn with_machines(clouds: &SimulatedClouds) {
     std::fs::write(dir.join("clouds"), addresses.join("\n")).unwrap();
 }
 
-/// Clouds with three machines in a mesh.
+/// Returns simulated clouds with three machines in a mesh.
 pub(crate) fn converged() -> SimulatedClouds {
     let clouds = SimulatedClouds::start(1, "faults: []");
     with_machines(&clouds);
-    let made = apply(&clouds).output().unwrap();
-    assert!(made.status.success(), "{}", text(&made));
+    let output = apply(&clouds).output().unwrap();
+    assert!(output.status.success(), "{}", text(&output));
     clouds
 }
 
@@ -47,17 +47,17 @@ fn machines(clouds: &SimulatedClouds) -> (Vec<u64>, Vec<String>) {
     clouds.machines().into_iter().unzip()
 }
 
-/// The path of the only machine in a vendor's list, from `begin` on.
-pub(crate) fn path_in(list: &str, begin: &str, name: &str) -> String {
+/// Finds the link to the machine `name` in a vendor's list, and returns the part that starts at `prefix`.
+pub(crate) fn path_in(list: &str, prefix: &str, name: &str) -> String {
     let end = format!("/{name}");
     let mut links = list.split('"').filter(|text| text.ends_with(&end));
     let link =
         links.find(|link| link.contains("/instances/") || link.contains("/virtualmachines/"));
     let link = link.unwrap_or_else(|| panic!("{list}"));
-    link[link.find(begin).unwrap()..].to_owned()
+    link[link.find(prefix).unwrap()..].to_owned()
 }
 
-/// Switches all machines off, and returns the path of the request that starts the one at Google.
+/// Powers off all machines, and returns the path of the request that starts the machine at Google Cloud.
 fn switch_off(clouds: &SimulatedClouds) -> String {
     let instance = machines(clouds).0[0];
     let stop = format!("Action=StopInstances&Version=2016-11-15&InstanceId.1=i-{instance:017x}");
@@ -77,7 +77,7 @@ fn switch_off(clouds: &SimulatedClouds) -> String {
     format!("{google}/start")
 }
 
-/// Whether the machines get these states within a minute.
+/// Returns whether the machines reach `states` within a minute.
 fn reach(clouds: &SimulatedClouds, states: [&str; 3]) -> bool {
     (0..1_200).any(|_| {
         std::thread::sleep(Duration::from_millis(50));
@@ -85,7 +85,7 @@ fn reach(clouds: &SimulatedClouds, states: [&str; 3]) -> bool {
     })
 }
 
-/// A file that the stand-in keeps for each machine.
+/// Reads a file that the fake ssh keeps for each machine.
 fn stored(clouds: &SimulatedClouds, file: &str) -> [String; 3] {
     let machines = clouds.dir().join("machines");
     let read = |name| std::fs::read_to_string(machines.join(name).join(file)).unwrap();
@@ -95,7 +95,7 @@ fn stored(clouds: &SimulatedClouds, file: &str) -> [String; 3] {
 #[test]
 fn apply_starts_all_machines_and_tells_the_mesh_their_new_addresses() {
     let clouds = converged();
-    let (ids, things) = (machines(&clouds).0, clouds.things());
+    let (ids, objects) = (machines(&clouds).0, clouds.resources());
     let [before, pins, keys] = ["address", "pin", "key"].map(|file| stored(&clouds, file));
     switch_off(&clouds);
 
@@ -107,7 +107,7 @@ fn apply_starts_all_machines_and_tells_the_mesh_their_new_addresses() {
         (ids, RUNNING.map(String::from).into()),
         "{printed}"
     );
-    assert_eq!(clouds.things(), things);
+    assert_eq!(clouds.resources(), objects);
     assert_eq!(
         [stored(&clouds, "pin"), stored(&clouds, "key")],
         [pins, keys]

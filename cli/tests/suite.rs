@@ -1,4 +1,4 @@
-//! The standard suite of a manifest, by the whole program.
+//! End-to-end tests of a manifest's standard suite.
 
 use serde_json::Value;
 use std::path::Path;
@@ -42,17 +42,17 @@ fn chaos_lists_the_failures_of_a_manifest_in_one_table() {
         let row = table.lines().position(|line| line.starts_with(title));
         row.unwrap_or_else(|| panic!("{title}: {table}"))
     };
-    // No objective is about the loss of all names, and it hurts most.
+    // No objective covers the loss of all DNS records, but it has the largest impact.
     assert!(row("DNS provider cf down") < row("load balancer lb-gcp lost"));
     assert!(table.contains("! no, not required"), "{table}");
     assert!(
         table.starts_with("The cluster survives the required failure, but not 1 other failure.\n")
     );
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
-    for (at, holds) in [(0, false), (1, true)] {
+    for (at, survives) in [(0, false), (1, true)] {
         let failure = &report["summary"]["scenarios"][at]["failure"];
-        assert_eq!(failure["asked"], holds, "{failure}");
-        assert_eq!(failure["holds"], holds, "{failure}");
+        assert_eq!(failure["asked"], survives, "{failure}");
+        assert_eq!(failure["holds"], survives, "{failure}");
     }
     let replay = report["runs"][0]["replay"].as_str().unwrap();
     assert_eq!(
@@ -63,10 +63,10 @@ fn chaos_lists_the_failures_of_a_manifest_in_one_table() {
 
 #[test]
 fn chaos_writes_the_suite_as_scenarios_and_overwrites_nothing() {
-    let folder = tempfile::tempdir().unwrap();
-    let folder = folder.path().join("chaos");
-    let folder = folder.to_str().unwrap();
-    let write = || quorate(&["chaos", CLUSTER, "--write", folder]);
+    let dir = tempfile::tempdir().unwrap();
+    let dir = dir.path().join("chaos");
+    let dir = dir.to_str().unwrap();
+    let write = || quorate(&["chaos", CLUSTER, "--write", dir]);
     let written = write();
     assert_eq!(written.status.code(), Some(0), "{}", err(&written));
     assert!(
@@ -78,7 +78,7 @@ fn chaos_writes_the_suite_as_scenarios_and_overwrites_nothing() {
     assert_eq!(again.status.code(), Some(3));
     assert!(err(&again).contains("exists already"), "{}", err(&again));
 
-    let own = format!("{folder}/node-lb-gcp.yaml");
+    let own = format!("{dir}/node-lb-gcp.yaml");
     let checked = quorate(&["check", &own]);
     assert_eq!(checked.status.code(), Some(0), "{}", out(&checked));
     let hash = |args: &[&str]| {
@@ -94,8 +94,8 @@ fn chaos_writes_the_suite_as_scenarios_and_overwrites_nothing() {
 
 #[test]
 fn default_seeds_go_to_the_failure_near_its_objective_with_any_threads_or_shards() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+    let dir = tempfile::tempdir().unwrap();
+    let path = |name: &str| dir.path().join(name).to_str().unwrap().to_owned();
     let manifest = "apiVersion: quorate.dev/v1
 kind: Cluster
 metadata: { name: desk }
@@ -138,8 +138,8 @@ spec:
 fn failures_are_chosen_by_name() {
     let misspelt = quorate(&["chaos", CLUSTER, "--failure", "names-cg"]);
     assert_eq!(misspelt.status.code(), Some(3));
-    let said = err(&misspelt);
-    assert!(said.contains("did you mean `names-cf`?"), "{said}");
+    let stderr = err(&misspelt);
+    assert!(stderr.contains("did you mean `names-cf`?"), "{stderr}");
     let which = quorate(&["replay", CLUSTER, "--seed", "1"]);
     assert_eq!(which.status.code(), Some(3));
     assert!(err(&which).contains("leader-deaf"), "{}", err(&which));
@@ -148,14 +148,14 @@ fn failures_are_chosen_by_name() {
 }
 
 #[test]
-fn names_at_two_providers_survive_the_loss_of_each() {
+fn dns_records_at_two_providers_survive_the_loss_of_each() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
     let text = std::fs::read_to_string(root.join(CLUSTER)).unwrap();
     let both = "\n  dns:
     - { provider: htz, zone: example.com, hostname: api.shop, loadBalancer: api }
     - { provider: htz, zone: example.com, hostname: shop, loadBalancer: web }\n";
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("both.yaml");
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("both.yaml");
     std::fs::write(&file, text.replace("\n  dns:\n", both)).unwrap();
     let losses = ["--failure", "names-cf", "--failure", "names-htz"];
     let output = quorate(
@@ -180,7 +180,7 @@ fn chaos_refuses_more_load_than_it_can_simulate() {
     std::fs::write(&file, text).unwrap();
     let file = file.to_str().unwrap();
     assert_eq!(quorate(&["check", file]).status.code(), Some(0));
-    // Without the refusal, `--write` ends all the same.
+    // Use `--write`, which finishes even if the manifest is not refused.
     let to = dir.path().join("suite");
     let refused = quorate(&["chaos", file, "--write", to.to_str().unwrap()]);
     assert!(
@@ -192,8 +192,8 @@ fn chaos_refuses_more_load_than_it_can_simulate() {
 
 #[test]
 fn an_only_member_of_etcd_is_lost_with_its_provider() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("one.yaml");
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("one.yaml");
     let file = file.to_str().unwrap();
     let sizes = ["--control-planes", "1", "--workers", "1"];
     let init = quorate(&[&["init", file, "--provider", "hetzner"][..], &sizes].concat());

@@ -5,7 +5,7 @@ use crate::simulated_cluster::text;
 use crate::stopped_machines::converged;
 use std::process::Command;
 
-/// The exit code and all that was printed, of a command without the credentials of the clouds.
+/// Runs a command without cloud credentials, and returns its exit code and output.
 fn without_accounts(clouds: &SimulatedClouds, args: &[&str]) -> (Option<i32>, String) {
     let mut command = clouds.command(args);
     let names = command.get_envs().map(|(name, _)| name.to_owned());

@@ -1,10 +1,10 @@
-//! Computes a checksum of the engine's sources, so that a replay can tell whether a run had this engine.
+//! Computes a checksum of the engine's sources, so that a replay can tell whether a run used this engine.
 
 use std::hash::{DefaultHasher, Hasher as _};
 use std::path::Path;
 use std::{fs, io};
 
-/// All that decides what the engine does.
+/// The sources that determine the engine's behavior.
 const SOURCES: [&str; 5] = [
     "reconcile/src",
     "model/src",
@@ -26,10 +26,10 @@ fn add(path: &Path, sum: &mut DefaultHasher) -> io::Result<()> {
 
 fn main() -> io::Result<()> {
     let mut sum = DefaultHasher::new();
-    for folder in SOURCES {
-        let folder = Path::new("../../../engine").join(folder);
-        println!("cargo::rerun-if-changed={}", folder.display());
-        add(&folder, &mut sum)?;
+    for dir in SOURCES {
+        let dir = Path::new("../../../engine").join(dir);
+        println!("cargo::rerun-if-changed={}", dir.display());
+        add(&dir, &mut sum)?;
     }
     println!(
         "cargo::rustc-env=ENGINE_CHECKSUM={:08x}",

@@ -1,7 +1,7 @@
-//! Compares our elections with the Raft paper, formulas, and real etcd, and writes on slow disks
-//! with real etcd.
+//! Compares the model's elections with the Raft paper, formulas and real etcd, and its writes on slow disks with real
+//! etcd.
 //!
-//! Prints one row for each number. Nothing is timed; the seed is fixed, so the output is, too.
+//! Prints one row for each number. Nothing is timed and the seed is fixed, so the output is deterministic.
 
 use quorate_bench::is_quick;
 use quorate_world::etcd::comparison::{election_table, fig16_table, slow_disk_table};
@@ -34,7 +34,7 @@ fn main() -> Result<(), String> {
         let (theirs, ours) = (show(row.theirs), show(row.ours));
         println!(
             "{:<46} {:<52} {theirs:>10} {ours:>10}",
-            row.source, row.what
+            row.source, row.label
         );
     }
     Ok(())

@@ -1,12 +1,11 @@
-//! The cost of the executor itself: 1,005 resources whose calls take no time, with the journal on
-//! disk and in memory.
+//! Measures the overhead of the executor: 1,005 resources whose calls take no time, with the journal on disk and in
+//! memory.
 //!
-//! There are 201 nodes with five resources each, one after another; 21 nodes with `--quick`. Calls
-//! are answered at once and in order. Each step is recorded before its call and after its answer.
-//! The journal is a file of JSON lines beside this program, which is read back and compared at the
-//! end.
+//! There are 201 nodes (21 with `--quick`), each with five resources that are created in sequence. Calls complete
+//! immediately and in order. Each step is recorded before its call and after its response. The journal is a file of
+//! JSON lines beside this program, which is read back and compared at the end.
 
-use quorate_bench::{is_quick, median};
+use quorate_bench::{is_quick, median_write_ms};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::AdapterLimits;
 use quorate_model::call::{AdapterId, Call, CallId, MachineReport, Reply, Verb};
@@ -43,15 +42,15 @@ const KINDS: [(Kind, &str); 5] = [
 enum SyncPolicy {
     /// Never: the journal is in memory.
     Memory,
-    /// Together for all answers that arrived during the last write, before the next calls: what the
-    /// engine's contract requires.
-    Together,
-    /// Each entry by itself.
+    /// Once for all responses that arrived during the last write, before the next calls, as the engine's contract
+    /// requires.
+    Batched,
+    /// After each entry.
     Each,
 }
 
 struct BenchJournal {
-    durable: SyncPolicy,
+    policy: SyncPolicy,
     entries: Vec<JournalEntry>,
     file: Option<(PathBuf, File)>,
     line: Vec<u8>,
@@ -60,8 +59,8 @@ struct BenchJournal {
 }
 
 impl BenchJournal {
-    fn new(durable: SyncPolicy) -> io::Result<Self> {
-        let file = if durable == SyncPolicy::Memory {
+    fn new(policy: SyncPolicy) -> io::Result<Self> {
+        let file = if policy == SyncPolicy::Memory {
             None
         } else {
             let path = std::env::current_exe()?.with_extension("journal");
@@ -69,7 +68,7 @@ impl BenchJournal {
             Some((path, file))
         };
         Ok(Self {
-            durable,
+            policy,
             entries: Vec::new(),
             file,
             line: Vec::new(),
@@ -88,7 +87,7 @@ impl BenchJournal {
         self.line.push(b'\n');
         file.write_all(&self.line)?;
         self.dirty = true;
-        if self.durable == SyncPolicy::Each {
+        if self.policy == SyncPolicy::Each {
             self.sync()?;
         }
         Ok(())
@@ -103,7 +102,7 @@ impl BenchJournal {
     }
 
     /// Reads the entries back, as a recovery does.
-    fn recovered(self) -> io::Result<Vec<JournalEntry>> {
+    fn recover(self) -> io::Result<Vec<JournalEntry>> {
         let Some((path, _)) = self.file else {
             return Ok(self.entries);
         };
@@ -127,7 +126,7 @@ fn mesh_address(node: u32) -> Ipv4Addr {
     Ipv4Addr::from(u32::from(Ipv4Addr::new(10, 64, 0, 0)) + node)
 }
 
-/// The spec of a mesh peer; the executor reads no other.
+/// The spec of a mesh peer, the only kind of spec that the executor reads.
 fn peer(node: u32) -> Arc<Resource> {
     Arc::new(Resource {
         id: machine(node).child("peer"),
@@ -209,7 +208,7 @@ fn limits() -> RunLimits {
     }
 }
 
-fn answer(call: &Call) -> Reply {
+fn reply_to(call: &Call) -> Reply {
     if call.kind != Kind::Peer {
         return Reply::Done;
     }
@@ -220,15 +219,15 @@ fn answer(call: &Call) -> Reply {
 }
 
 /// Executes a plan; returns wall seconds and the number of syncs.
-fn run(plan: &Arc<Plan>, nodes: u32, durable: SyncPolicy) -> io::Result<(f64, u64)> {
-    let mut journal = BenchJournal::new(durable)?;
-    let mut ledger = JournalState::default();
+fn run(plan: &Arc<Plan>, nodes: u32, policy: SyncPolicy) -> io::Result<(f64, u64)> {
+    let mut journal = BenchJournal::new(policy)?;
+    let mut state = JournalState::default();
     let allocated = (1..=nodes).map(|node| JournalEntry::Allocated {
         machine: machine(node),
         address: mesh_address(node),
     });
     for entry in std::iter::once(JournalEntry::Initialised { uid: 1 }).chain(allocated) {
-        ledger.apply(&entry);
+        state.apply(&entry);
         journal.record(entry)?;
     }
     journal.sync()?;
@@ -242,26 +241,26 @@ fn run(plan: &Arc<Plan>, nodes: u32, durable: SyncPolicy) -> io::Result<(f64, u6
         first_call: CallId(1),
     });
     let mut now = Time::ZERO;
-    let mut inputs = vec![ExecutorInput::Begin];
+    let mut inputs = vec![ExecutorInput::Start];
     let mut effects = Vec::new();
     while executor.finished().is_none() {
         let mut wake = now;
         for input in std::mem::take(&mut inputs) {
-            executor.handle(now, input, &mut ledger, &mut effects);
+            executor.handle(now, input, &mut state, &mut effects);
         }
         for effect in effects.drain(..) {
             match effect {
                 Effect::Record(entry) => journal.record(entry)?,
-                Effect::Call { id, call, .. } => inputs.push(ExecutorInput::Answer {
+                Effect::Call { id, call, .. } => inputs.push(ExecutorInput::Response {
                     call: id,
-                    outcome: Ok(answer(&call)),
+                    outcome: Ok(reply_to(&call)),
                 }),
                 Effect::WakeAt(at) => wake = at,
                 Effect::Notify(_) => {}
                 Effect::Done(_) => panic!("an executor does not end the engine"),
             }
         }
-        // Calls begin after all earlier entries are durable; their answers are here already.
+        // Calls start only after all earlier entries are durable. Their responses are already in `inputs`.
         journal.sync()?;
         now = now.max(wake) + Span::from_us(1);
         if inputs.is_empty() {
@@ -272,13 +271,13 @@ fn run(plan: &Arc<Plan>, nodes: u32, durable: SyncPolicy) -> io::Result<(f64, u6
     let wall_s = start.elapsed().as_secs_f64();
     let summary = executor.finished().expect("it has ended");
     assert!(
-        summary.complete() && summary.done as usize == plan.steps.len(),
+        summary.is_complete() && summary.done as usize == plan.steps.len(),
         "not carried out: {summary}"
     );
     let syncs = journal.syncs;
-    let recovered = JournalState::replay(&journal.recovered()?);
+    let recovered = JournalState::replay(&journal.recover()?);
     assert!(
-        recovered == ledger,
+        recovered == state,
         "the journal on disk says something else"
     );
     Ok((wall_s, syncs))
@@ -293,15 +292,15 @@ fn main() -> io::Result<()> {
         "{:<28} {:>6} {:>10} {:>11} {:>8} {:>9}",
         "journal", "steps", "wall ms", "steps/s", "syncs", "syncs/s"
     );
-    for (name, durable) in [
+    for (name, policy) in [
         ("in memory", SyncPolicy::Memory),
-        ("on disk, synced together", SyncPolicy::Together),
+        ("on disk, synced together", SyncPolicy::Batched),
         ("on disk, each entry synced", SyncPolicy::Each),
     ] {
         let runs: Vec<(f64, u64)> = (0..repeats)
-            .map(|_| run(&plan, nodes, durable))
+            .map(|_| run(&plan, nodes, policy))
             .collect::<io::Result<_>>()?;
-        let wall_s = median(runs.iter().map(|run| run.0).collect());
+        let wall_s = median_write_ms(runs.iter().map(|run| run.0).collect());
         let syncs = runs[0].1;
         println!(
             "{name:<28} {steps:>6} {:>10.2} {:>11.0} {syncs:>8} {:>9.0}",

@@ -1,8 +1,8 @@
-//! The simulated pods at several loads: failures and latency, for `bench/load`, which measures HAProxy and
-//! real servers beside them.
+//! Measures the failures and latency of simulated pods at several loads. `bench/load` compares the results with HAProxy
+//! and real servers.
 //!
-//! Arguments: seconds, pods, requests that a pod answers in a second, the clients' timeout in milliseconds,
-//! and loads in per cent. Prints JSON.
+//! Arguments: seconds, pods, requests per second that a pod can serve, the clients' timeout in milliseconds, and the
+//! loads in percent. Prints JSON.
 
 use quorate_manifest::manifest::{Manifest, load};
 use quorate_manifest::time::{Span, Time};
@@ -16,10 +16,10 @@ use std::sync::Arc;
 
 const MANIFEST: &[u8] = include_bytes!("../../../scenarios/manifests/three-clouds.yaml");
 
-/// Runs for each load, each with another seed.
-const RUNS: u64 = 10;
+/// The number of runs for each load, each with a different seed.
+const MIN_RUNS: u64 = 10;
 
-/// Everything is on one machine.
+/// The real servers and clients all run on one machine.
 const ROUND_TRIP: Span = Span::from_us(100);
 
 #[derive(Clone, Copy)]
@@ -30,7 +30,7 @@ struct LoadSettings {
     timeout: Span,
 }
 
-/// The shop with so many pods of this capacity, and nothing else.
+/// Returns the shop's manifest with only one workload, which has the given number of pods and capacity.
 fn manifest(settings: LoadSettings) -> Manifest {
     let mut manifest = load(MANIFEST, None).manifest.expect("a sound manifest");
     let workloads = &mut manifest.spec.workloads;
@@ -41,20 +41,20 @@ fn manifest(settings: LoadSettings) -> Manifest {
     manifest
 }
 
-/// A cluster whose pods run.
-fn built(settings: LoadSettings, seed: u64) -> SimWorld {
+/// Builds a cluster whose pods are running.
+fn build_world(settings: LoadSettings, seed: u64) -> SimWorld {
     let mut world = SimWorld::new(&WorldSettings {
         manifest: Arc::new(manifest(settings)),
         seed: Seed(seed),
         mode: Mode::Keep {
             interval: Span::from_secs(30),
         },
-        patience: Span::from_secs(300),
+        repair_timeout: Span::from_secs(300),
         restart: Span::from_secs(5),
     });
-    let places = ["aws", "gcp", "htz", "rack"];
-    for (at, a) in places.iter().enumerate() {
-        for b in &places[at..] {
+    let providers = ["aws", "gcp", "htz", "rack"];
+    for (index, a) in providers.iter().enumerate() {
+        for b in &providers[index..] {
             world.set_measured_rtt((a, b), ROUND_TRIP);
         }
     }
@@ -68,9 +68,9 @@ fn built(settings: LoadSettings, seed: u64) -> SimWorld {
     world
 }
 
-/// The results of clients that send this load.
-fn requests(settings: LoadSettings, load: u64, seed: u64) -> RequestStats {
-    let mut world = built(settings, seed);
+/// Runs clients that send this load, and returns their statistics.
+fn run_clients(settings: LoadSettings, load: u64, seed: u64) -> RequestStats {
+    let mut world = build_world(settings, seed);
     let site = world.add_site(&ClientSite {
         name: "here".to_owned(),
         rtt: ROUND_TRIP,
@@ -97,16 +97,16 @@ fn requests(settings: LoadSettings, load: u64, seed: u64) -> RequestStats {
 }
 
 fn row(settings: LoadSettings, load: u64) -> Value {
-    let mut all = requests(settings, load, 1);
+    let mut all = run_clients(settings, load, 1);
     let mut latency_us = all.latency_us();
-    for seed in 2..=RUNS {
-        let one = requests(settings, load, seed);
-        all.begun += one.begun;
+    for seed in 2..=MIN_RUNS {
+        let one = run_clients(settings, load, seed);
+        all.started += one.started;
         all.ok += one.ok;
         let added = latency_us.add(one.latency_us());
         added.expect("all histograms have the same bounds");
     }
-    let failed = 1.0 - all.ok as f64 / all.begun as f64;
+    let failed = 1.0 - all.ok as f64 / all.started as f64;
     let latency_ms = |part| latency_us.value_at_quantile(part) as f64 / 1e3;
     json!({
         "load": load,
@@ -117,11 +117,11 @@ fn row(settings: LoadSettings, load: u64) -> Value {
 }
 
 fn main() {
-    let given: Vec<u64> = std::env::args()
+    let args: Vec<u64> = std::env::args()
         .skip(1)
         .map(|text| text.parse().expect("a number"))
         .collect();
-    let [seconds, pods, per_pod, timeout_ms, ref loads @ ..] = given[..] else {
+    let [seconds, pods, per_pod, timeout_ms, ref loads @ ..] = args[..] else {
         panic!("seconds, pods, capacity, timeout and loads");
     };
     let settings = LoadSettings {

@@ -1,10 +1,10 @@
-//! The model world: how much simulated time one core computes for a cluster on three clouds.
+//! Measures how much simulated time one core computes in the model world, for a cluster on three clouds.
 //!
 //! The orchestrator creates the cluster, then clients send 50 requests a second. There are no
 //! faults. The orchestrator continues to observe, nodes renew their leases, health checks run, and
 //! every event is a link of the hash chain, as in `quorate chaos`.
 
-use quorate_bench::{is_quick, median, time_on_core};
+use quorate_bench::{cpu_time, is_quick, median_write_ms};
 use quorate_manifest::manifest::load;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::Seed;
@@ -20,18 +20,18 @@ const SIMULATED: Span = Span::from_secs(3_600);
 const SETTLING: Span = Span::from_secs(90);
 /// The orchestrator needs about ten minutes.
 const BUILD_LIMIT: Span = Span::from_secs(4 * 3_600);
-const RUNS: usize = 7;
+const MIN_RUNS: usize = 7;
 const GOAL: f64 = 20_000.0;
 
-/// Clients: name, load balancer and role, kind of request, requests a second.
+/// The name, load balancer and listener, kind of request, and requests per second of each client population.
 const CLIENTS: [(&str, &str, RequestKind, u64); 3] = [
     ("shoppers", "web/https", RequestKind::Ingress, 40),
     ("readers", "api/api", RequestKind::ApiRead, 5),
     ("writers", "api/api", RequestKind::ApiWrite, 5),
 ];
 
-/// A world with a complete cluster and running clients.
-fn built() -> SimWorld {
+/// Builds a world with a complete cluster and running clients.
+fn build_world() -> SimWorld {
     let manifest = load(MANIFEST, None).manifest.expect("a sound manifest");
     let mut world = SimWorld::new(&WorldSettings {
         manifest: Arc::new(manifest),
@@ -39,7 +39,7 @@ fn built() -> SimWorld {
         mode: Mode::Keep {
             interval: Span::from_secs(30),
         },
-        patience: Span::from_secs(300),
+        repair_timeout: Span::from_secs(300),
         restart: Span::from_secs(5),
     });
     world.start_orchestrator();
@@ -79,25 +79,25 @@ fn built() -> SimWorld {
 /// The measurements of one run.
 struct RunTiming {
     wall_s: f64,
-    /// CPU time, without other programs.
-    core_s: f64,
+    /// CPU time, which excludes other programs.
+    cpu_s: f64,
     hash: u64,
-    /// Events of the hour, by kind.
+    /// The events of the simulated hour, by kind.
     events: Vec<(&'static str, u64)>,
 }
 
-/// Selects one time of a run.
+/// Selects one of a run's timings.
 type Seconds = fn(&RunTiming) -> f64;
 
 fn run() -> RunTiming {
-    let mut world = built();
+    let mut world = build_world();
     let before: Vec<_> = world.events_by_kind().collect();
     let from = world.now();
     let to = from + SIMULATED;
-    let (start, core) = (Instant::now(), time_on_core());
+    let (start, core) = (Instant::now(), cpu_time());
     world.run(to);
     let wall_s = start.elapsed().as_secs_f64();
-    let core_s = (time_on_core() - core).as_secs_f64();
+    let cpu_s = (cpu_time() - core).as_secs_f64();
     for (number, (name, _, _, rate)) in CLIENTS.iter().enumerate() {
         let stats = world.traffic().stats(number as u16);
         let (succeeded, ended) = stats.between(from, to);
@@ -114,7 +114,7 @@ fn run() -> RunTiming {
     let events = world.events_by_kind().zip(before);
     RunTiming {
         wall_s,
-        core_s,
+        cpu_s,
         hash: world.trace_hash(),
         events: events
             .map(|((name, after), (_, before))| (name, after - before))
@@ -124,7 +124,7 @@ fn run() -> RunTiming {
 
 fn main() -> Result<(), String> {
     let quick = is_quick(std::env::args().skip(1))?;
-    let runs = if quick { 1 } else { RUNS };
+    let runs = if quick { 1 } else { MIN_RUNS };
     let samples: Vec<RunTiming> = (0..runs).map(|_| run()).collect();
     let first = &samples[0];
     assert!(
@@ -146,12 +146,12 @@ fn main() -> Result<(), String> {
     );
     let seconds: [(&str, Seconds); 2] = [
         ("wall", |sample| sample.wall_s),
-        ("on the core", |sample| sample.core_s),
+        ("on the core", |sample| sample.cpu_s),
     ];
-    for (name, of) in seconds {
-        let all: Vec<f64> = samples.iter().map(of).collect();
+    for (name, select) in seconds {
+        let all: Vec<f64> = samples.iter().map(select).collect();
         let best = all.iter().copied().fold(f64::INFINITY, f64::min);
-        let middle = median(all);
+        let middle = median_write_ms(all);
         println!(
             "{name:<20} {:>9.1} {:>12.0} {:>12.0} {:>12.0}",
             middle * 1e3,

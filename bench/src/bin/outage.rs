@@ -1,11 +1,10 @@
-//! Measures a scenario in a large cluster: ten minutes in which one of three providers is lost for
-//! five. Prints one line for one size; `bench/outage` runs each size in its own process, because
-//! peak memory belongs to a process.
+//! Measures a scenario in a large cluster: ten minutes, during five of which one of three providers is down. Prints one
+//! line for one size; `bench/outage` runs each size in its own process, because peak memory is measured per process.
 //!
-//! The time is that of one seed of `quorate chaos`: it includes the creation of the cluster and of
-//! its workloads, with ten pods a worker.
+//! The time covers one seed of `quorate chaos`, including the creation of the cluster and of its workloads, with ten
+//! pods per worker.
 
-use quorate_bench::{clusters, peak_rss_bytes, time_on_core};
+use quorate_bench::{clusters, cpu_time, peak_rss_bytes};
 use quorate_chaos::outcome::Verdict;
 use quorate_chaos::run::PreparedScenario;
 use quorate_chaos::scenario::Scenario;
@@ -38,19 +37,19 @@ fn run(nodes: u32) -> Result<String, String> {
     let manifest: Manifest = serde_json::from_value(manifest).expect("a valid manifest");
     let manifests = BTreeMap::from([("cluster".to_owned(), manifest)]);
     let prepared = PreparedScenario::new(scenario(), &manifests);
-    let before = time_on_core();
+    let before = cpu_time();
     let outcome = prepared.run(1);
-    let core_s = (time_on_core() - before).as_secs_f64();
+    let cpu_s = (cpu_time() - before).as_secs_f64();
     if outcome.verdict != Verdict::Pass {
         let missed = outcome.expectations.iter();
-        let missed = missed.filter(|held| held.verdict != Verdict::Pass);
-        let missed = missed.map(|held| format!("\n{}: {}", held.name, held.detail));
+        let missed = missed.filter(|it| it.verdict != Verdict::Pass);
+        let missed = missed.map(|it| format!("\n{}: {}", it.name, it.detail));
         return Err(format!("the run failed:{}", missed.collect::<String>()));
     }
     let simulated_s = outcome.simulated.0 as f64 / 1e9;
     let (events, hash) = (outcome.events, outcome.trace_hash);
     Ok(format!(
-        "{nodes} {simulated_s:.0} {core_s:.6} {events} {} {hash}",
+        "{nodes} {simulated_s:.0} {cpu_s:.6} {events} {} {hash}",
         peak_rss_bytes()
     ))
 }

@@ -1,11 +1,10 @@
-//! Measures planning, from a manifest to a checked plan, for a new cluster and for one that is as
-//! desired. Prints one line for one size; `bench/plan` runs each size in its own process, because
-//! peak memory belongs to a process.
+//! Measures planning, from a manifest to a checked plan, for a new cluster and for a converged cluster. Prints one line
+//! for one size; `bench/plan` runs each size in its own process, because peak memory is measured per process.
 //!
 //! The cluster has three control planes and three load balancers in three clouds, and workers in
 //! all of them. Parsing the manifest is not measured.
 
-use quorate_bench::{clusters, is_quick, median, peak_rss_bytes};
+use quorate_bench::{clusters, is_quick, median_write_ms, peak_rss_bytes};
 use quorate_manifest::manifest::{Manifest, Role};
 use quorate_model::etcd_version::etcd_version;
 use quorate_model::graph::Desired;
@@ -18,9 +17,9 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// The least number of runs, and their least total time.
-const RUNS: usize = 3;
-const WALL: Duration = Duration::from_millis(500);
+/// The minimum number of runs, and their minimum total time.
+const MIN_RUNS: usize = 3;
+const MIN_WALL_TIME: Duration = Duration::from_millis(500);
 
 fn manifest(nodes: u32) -> Arc<Manifest> {
     let manifest = clusters::manifest(nodes);
@@ -28,56 +27,58 @@ fn manifest(nodes: u32) -> Arc<Manifest> {
 }
 
 /// Resolves, plans and checks, as the engine does.
-fn planned(
+fn plan_and_check(
     manifest: &Arc<Manifest>,
-    roster: &TopologyInputs,
-    seen: &Observation,
+    inputs: &TopologyInputs,
+    observation: &Observation,
 ) -> (Desired, Plan) {
-    let topology = Topology::resolve(manifest, roster).expect("the mesh is large enough");
+    let topology = Topology::resolve(manifest, inputs).expect("the mesh is large enough");
     let desired = Desired::of(Arc::new(topology));
-    let plan = plan(&desired, seen);
+    let plan = plan(&desired, observation);
     let policy = Policy {
         declared: desired.topology.with_role(Role::ControlPlane).count() as u32,
         scale_down: false,
         force: false,
     };
-    let problems = check(&plan, seen, etcd_version(manifest), &policy);
+    let problems = check(&plan, observation, etcd_version(manifest), &policy);
     assert!(problems.is_empty(), "an unsound plan: {problems:?}");
     (desired, plan)
 }
 
-/// Median wall time of enough runs, in seconds; of one run if it is to be quick.
-fn timed(quick: bool, mut what: impl FnMut()) -> f64 {
-    let begun = Instant::now();
+/// Returns the median wall time in seconds over enough runs, or the time of one run if `quick` is set.
+fn measure(quick: bool, mut work: impl FnMut()) -> f64 {
+    let first_start = Instant::now();
     let mut runs = Vec::new();
-    while runs.is_empty() || !quick && (runs.len() < RUNS || begun.elapsed() < WALL) {
+    while runs.is_empty()
+        || !quick && (runs.len() < MIN_RUNS || first_start.elapsed() < MIN_WALL_TIME)
+    {
         let start = Instant::now();
-        what();
+        work();
         runs.push(start.elapsed().as_secs_f64());
     }
-    median(runs)
+    median_write_ms(runs)
 }
 
 fn run(nodes: u32, quick: bool) -> String {
     let manifest = manifest(nodes);
     let nothing = Observation::default();
-    let (desired, plan) = planned(&manifest, &TopologyInputs::default(), &nothing);
+    let (desired, plan) = plan_and_check(&manifest, &TopologyInputs::default(), &nothing);
     assert_eq!(desired.topology.nodes.len(), nodes as usize);
     let steps = plan.steps.len();
     drop(plan);
-    let first_s = timed(quick, || {
-        let (_, plan) = planned(&manifest, &TopologyInputs::default(), &nothing);
+    let first_s = measure(quick, || {
+        let (_, plan) = plan_and_check(&manifest, &TopologyInputs::default(), &nothing);
         assert_eq!(plan.steps.len(), steps, "the same manifest, another plan");
     });
     let first_rss = peak_rss_bytes();
-    let seen = Observation::as_desired(&desired);
-    let roster = TopologyInputs {
-        existing: seen.history.prepared.clone(),
+    let observation = Observation::as_desired(&desired);
+    let inputs = TopologyInputs {
+        existing: observation.history.prepared.clone(),
         addresses: desired.topology.allocated.iter().cloned().collect(),
         ..TopologyInputs::default()
     };
-    let again_s = timed(quick, || {
-        let (_, plan) = planned(&manifest, &roster, &seen);
+    let again_s = measure(quick, || {
+        let (_, plan) = plan_and_check(&manifest, &inputs, &observation);
         assert!(
             plan.is_empty(),
             "{} steps in a world as desired",

@@ -1,10 +1,10 @@
-//! Measures planning reports, from a manifest to a whole report. Prints one line for one case;
-//! `bench/report` runs each case in its own process, because peak memory belongs to a process.
+//! Measures planning reports, from a manifest to a complete report. Prints one line for one case; `bench/report` runs
+//! each case in its own process, because peak memory is measured per process.
 //!
-//! Cases: a manifest file, or a number of nodes: three control planes and load balancers in three
-//! clouds, workers in all of them, ten pods a worker.
+//! A case is a manifest file or a number of nodes. A number stands for a cluster with three control planes and three
+//! load balancers in three clouds, workers in all of them, and ten pods per worker.
 
-use quorate_bench::{clusters, median, peak_rss_bytes};
+use quorate_bench::{clusters, median_write_ms, peak_rss_bytes};
 use quorate_manifest::manifest::{Manifest, load};
 use quorate_planning::data::{DataDate, PlanningData};
 use quorate_planning::report::{ReportOptions, report};
@@ -34,13 +34,13 @@ fn run(name: &str, advice: bool, quick: bool) -> Option<String> {
         advice,
         simulate: false,
     };
-    // The first run includes tables that are parsed once in a process; so does a user's.
+    // The first run includes parsing the tables, which happens once per process, as it does for a user.
     let mut seconds = Vec::new();
     for _ in 0..3 {
-        let begun = Instant::now();
-        let made = report(&manifest, &data, &options, &mut |_, _, _| ()).ok()?;
-        seconds.push(begun.elapsed().as_secs_f64());
-        assert!(!made.sections().is_empty(), "a report says something");
+        let start = Instant::now();
+        let result = report(&manifest, &data, &options, &mut |_, _, _| ()).ok()?;
+        seconds.push(start.elapsed().as_secs_f64());
+        assert!(!result.sections().is_empty(), "a report says something");
         if quick || seconds[0] > 5.0 {
             break;
         }
@@ -48,7 +48,7 @@ fn run(name: &str, advice: bool, quick: bool) -> Option<String> {
     let first = seconds[0];
     Some(format!(
         "{name} {advice} {first:.6} {:.6} {}",
-        median(seconds),
+        median_write_ms(seconds),
         peak_rss_bytes()
     ))
 }
@@ -56,15 +56,15 @@ fn run(name: &str, advice: bool, quick: bool) -> Option<String> {
 fn main() -> ExitCode {
     let mut args = std::env::args().skip(1);
     let name = args.next().unwrap_or_default();
-    let (mut advice, mut quick, mut known) = (false, false, true);
+    let (mut advice, mut quick, mut is_valid) = (false, false, true);
     for arg in args {
         match arg.as_str() {
             "advice" => advice = true,
             "--quick" => quick = true,
-            _ => known = false,
+            _ => is_valid = false,
         }
     }
-    match known.then(|| run(&name, advice, quick)).flatten() {
+    match is_valid.then(|| run(&name, advice, quick)).flatten() {
         Some(line) => {
             println!("{line}");
             ExitCode::SUCCESS

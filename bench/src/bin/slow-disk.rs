@@ -1,12 +1,12 @@
-//! Writes to a real etcd whose synced writes are slow, beside the model's.
+//! Compares the write latency of a real etcd on slow disks with that of the model.
 //!
-//! Three members on loopback keep their data in memory, and strace holds up each `fdatasync` of the
-//! leader or of all. Says so where etcd or strace is missing.
+//! Three members on loopback keep their data in memory, and strace delays each `fdatasync` of the leader or of all
+//! members. Reports a skip if etcd or strace is missing.
 
 use quorate_bench::is_quick;
 use quorate_world::etcd::comparison::known_results::{MeasuredSlowDisk, SLOW_DISKS};
 use quorate_world::etcd::comparison::quantile;
-use quorate_world::etcd::comparison::table::writes_on;
+use quorate_world::etcd::comparison::table::simulate_writes;
 use serde_json::{Value, json};
 use std::fs;
 use std::io::{Read as _, Write as _};
@@ -17,23 +17,23 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 /// How long writes are sent to each of two members.
-const SERIES: Duration = Duration::from_secs(20);
-const QUICK_SERIES: Duration = Duration::from_secs(1);
+const SERIES_TIME: Duration = Duration::from_secs(20);
+const QUICK_SERIES_TIME: Duration = Duration::from_secs(1);
 
-/// etcd gives up a write after 7 s.
-const PATIENCE: Duration = Duration::from_secs(9);
+/// Longer than the 7 s after which etcd abandons a write.
+const TIMEOUT: Duration = Duration::from_secs(9);
 
 fn main() -> Result<(), String> {
     let quick = is_quick(std::env::args().skip(1))?;
     let (cases, series) = if quick {
-        (&SLOW_DISKS[..1], QUICK_SERIES)
+        (&SLOW_DISKS[..1], QUICK_SERIES_TIME)
     } else {
-        (&SLOW_DISKS[..], SERIES)
+        (&SLOW_DISKS[..], SERIES_TIME)
     };
-    for (program, asked) in [("etcd", "--version"), ("strace", "-V")] {
+    for (program, flag) in [("etcd", "--version"), ("strace", "-V")] {
         let mut command = Command::new(program);
         command
-            .arg(asked)
+            .arg(flag)
             .stdout(Stdio::null())
             .stderr(Stdio::null());
         if command.status().is_err() {
@@ -45,15 +45,19 @@ fn main() -> Result<(), String> {
         "{:<44} {:>12} {:>12} {:>12} {:>12}",
         "median write, ms", "at leader", "model", "at follower", "model"
     );
-    for known in cases {
+    for case in cases {
         let mut cluster = Cluster::start();
         let leader = cluster.leader();
-        cluster.slow_down(known, leader);
-        let real = [leader, leader % 3 + 1].map(|member| median(known, series, member));
-        let model = writes_on(known, 1, 1_000);
+        cluster.slow_down(case, leader);
+        let real = [leader, leader % 3 + 1].map(|member| median_write_ms(case, series, member));
+        let model = simulate_writes(case, 1, 1_000);
         let model = [model.at_leader, model.at_follower].map(|sorted| quantile(&sorted, 0.5));
-        let whose = if known.all { "every" } else { "the leader's" };
-        let (sync, interval) = (known.sync_ms, known.interval_ms);
+        let whose = if case.all_members {
+            "every"
+        } else {
+            "the leader's"
+        };
+        let (sync, interval) = (case.sync_ms, case.interval_ms);
         println!(
             "{:<44} {:>12.0} {:>12.0} {:>12.0} {:>12.0}",
             format!("{whose} disk {sync} ms, a write each {interval} ms"),
@@ -73,39 +77,39 @@ fn start(program: &str, arguments: &[&str]) -> Child {
     command.spawn().expect("main has found it")
 }
 
-/// A member's address, which no other run of this program has.
+/// Returns a member's address, which differs between runs of this program.
 fn address(member: usize) -> String {
     let run = std::process::id();
     format!("127.{}.{}.{member}", 50 + run % 50, run / 50 % 250)
 }
 
-/// Sends a request to a member's HTTP gateway. `None`: an error, or no answer.
-fn ask(member: usize, path: &str, request: &Value) -> Option<Value> {
+/// Sends a request to a member's HTTP gateway. Returns `None` if there is an error or no response.
+fn post(member: usize, path: &str, request: &Value) -> Option<Value> {
     let address = address(member);
     let mut stream = TcpStream::connect((address.as_str(), 2379)).ok()?;
-    stream.set_read_timeout(Some(PATIENCE)).ok()?;
+    stream.set_read_timeout(Some(TIMEOUT)).ok()?;
     let body = request.to_string();
     let length = body.len();
     let head = format!(
         "POST {path} HTTP/1.0\r\nContent-Type: application/json\r\nContent-Length: {length}\r\n\r\n"
     );
     stream.write_all((head + &body).as_bytes()).ok()?;
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).ok()?;
-    let (head, body) = answer.split_once("\r\n\r\n")?;
+    let mut response = String::new();
+    stream.read_to_string(&mut response).ok()?;
+    let (head, body) = response.split_once("\r\n\r\n")?;
     let is_ok = head.lines().next()?.contains(" 200 ");
     serde_json::from_str(body).ok().filter(|_| is_ok)
 }
 
-/// The median duration of writes at a member. They are sent at regular times, also while earlier
-/// ones are under way.
-fn median(known: &MeasuredSlowDisk, series: Duration, member: usize) -> f64 {
-    let interval = Duration::from_millis(known.interval_ms);
+/// Returns the median latency of writes at a member in milliseconds. Writes are sent at regular intervals, even while
+/// earlier writes are in flight.
+fn median_write_ms(case: &MeasuredSlowDisk, series: Duration, member: usize) -> f64 {
+    let interval = Duration::from_millis(case.interval_ms);
     let count = (series.as_millis() / interval.as_millis()).max(1);
-    let begin = Instant::now();
+    let first_sent = Instant::now();
     let write = move || {
         let sent = Instant::now();
-        let done = ask(
+        let done = post(
             member,
             "/v3/kv/put",
             &json!({"key": "aw==", "value": "eA=="}),
@@ -115,21 +119,21 @@ fn median(known: &MeasuredSlowDisk, series: Duration, member: usize) -> f64 {
     let mut writes = Vec::new();
     for number in 0..count as u32 {
         writes.push(thread::spawn(write));
-        thread::sleep((interval * (number + 1)).saturating_sub(begin.elapsed()));
+        thread::sleep((interval * (number + 1)).saturating_sub(first_sent.elapsed()));
     }
-    let ended = writes
+    let results = writes
         .into_iter()
         .map(|write| write.join().expect("it ends"));
-    let mut took: Vec<f64> = ended.flatten().collect();
-    took.sort_by(f64::total_cmp);
-    quantile(&took, 0.5)
+    let mut latencies: Vec<f64> = results.flatten().collect();
+    latencies.sort_by(f64::total_cmp);
+    quantile(&latencies, 0.5)
 }
 
 /// Three members, numbered from 1.
 struct Cluster {
-    folder: PathBuf,
+    dir: PathBuf,
     members: Vec<Child>,
-    /// They end with the members that they slow down.
+    /// The strace processes, which exit with the members that they slow down.
     tracers: Vec<Child>,
 }
 
@@ -141,14 +145,14 @@ impl Cluster {
         } else {
             std::env::temp_dir()
         };
-        let folder = base.join(format!("quorate-slow-disk-{}", std::process::id()));
+        let dir = base.join(format!("quorate-slow-disk-{}", std::process::id()));
         let peer = |member: usize| format!("http://{}:2380", address(member));
         let all = (1..=3).map(|member| format!("m{member}={}", peer(member)));
         let all = all.collect::<Vec<_>>().join(",");
         let start_member = |member: usize| {
             let client = format!("http://{}:2379", address(member));
             let (name, peer) = (format!("m{member}"), peer(member));
-            let data = folder.join(&name).display().to_string();
+            let data = dir.join(&name).display().to_string();
             let arguments = [
                 ["--name", &name],
                 ["--data-dir", &data],
@@ -162,7 +166,7 @@ impl Cluster {
         };
         let members = (1..=3).map(start_member).collect();
         Self {
-            folder,
+            dir,
             members,
             tracers: Vec::new(),
         }
@@ -171,24 +175,24 @@ impl Cluster {
     /// Waits for a leader.
     fn leader(&self) -> usize {
         let leads = |member: &usize| {
-            let status = ask(*member, "/v3/maintenance/status", &json!({}));
+            let status = post(*member, "/v3/maintenance/status", &json!({}));
             status.is_some_and(|status| status["leader"] == status["header"]["member_id"])
         };
-        let limit = Instant::now() + Duration::from_secs(120);
+        let deadline = Instant::now() + Duration::from_secs(120);
         loop {
             if let Some(leader) = (1..=3).find(leads) {
                 return leader;
             }
-            assert!(Instant::now() < limit, "no leader within two minutes");
+            assert!(Instant::now() < deadline, "no leader within two minutes");
             thread::sleep(Duration::from_millis(200));
         }
     }
 
-    fn slow_down(&mut self, known: &MeasuredSlowDisk, leader: usize) {
-        let delay = known.sync_ms * 1_000;
+    fn slow_down(&mut self, case: &MeasuredSlowDisk, leader: usize) {
+        let delay = case.sync_ms * 1_000;
         let inject = format!("inject=fdatasync:delay_exit={delay}");
         for (number, member) in (1..).zip(&self.members) {
-            if known.all || number == leader {
+            if case.all_members || number == leader {
                 let process = member.id().to_string();
                 let arguments = ["-f", "-e", "trace=fdatasync", "-e", &inject, "-p", &process];
                 self.tracers.push(start("strace", &arguments));
@@ -206,6 +210,6 @@ impl Drop for Cluster {
         for process in self.members.iter_mut().chain(&mut self.tracers) {
             process.wait().expect("it was started here");
         }
-        fs::remove_dir_all(&self.folder).expect("members keep their data there");
+        fs::remove_dir_all(&self.dir).expect("members keep their data there");
     }
 }

@@ -1,2 +1,2 @@
-//! No code. Cargo builds a library again for each set of features, and all that depends on it. This crate asks for those
-//! that the backends need, so that engine and simulator are built once for the program and all tests.
+//! This crate has no code. Cargo rebuilds a library and its dependents for each set of features. This crate enables the
+//! features that the backends need, so that the engine and the simulator are built once for the program and all tests.

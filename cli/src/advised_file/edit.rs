@@ -1,30 +1,30 @@
-//! One operation of a JSON Patch on the text of a YAML file. Only the bytes of the changed value change.
+//! Applies one JSON Patch operation to the text of a YAML file. All other bytes stay unchanged.
 //!
-//! The patch is about a manifest with all its defaults, so fields on its path may be missing in the text.
+//! The patch refers to a manifest with all its defaults, so fields on its path may be missing from the text.
 
 use quorate_manifest::document::resolve_aliases;
 use quorate_manifest::manifest::Manifest;
-use quorate_manifest::yaml::{YamlEntry, YamlNode, YamlValue, document_text, in_line, parse};
+use quorate_manifest::yaml::{YamlEntry, YamlNode, YamlValue, document_text, inline_text, parse};
 use quorate_planning::advice::PatchOperation;
 use serde_json::{Value, json};
 use std::ops::Range;
 
-/// Bytes of the text, and what takes their place.
+/// A byte range of the text and its replacement.
 type Splice = (Range<usize>, String);
 
-/// Changes the manifest, or else the object that begins at this line. None if the text has no such
-/// document, or nothing at the path that could be changed.
-pub(super) fn edited(
+/// Applies the operation to the manifest or, with `line`, to the object that starts at that line. Returns `None` if the
+/// text has no such document, or nothing at the path that can be changed.
+pub(super) fn apply_to_text(
     text: &str,
     line: Option<usize>,
     operation: &PatchOperation,
 ) -> Option<String> {
     let documents = parse(text.as_bytes()).documents;
-    let is_meant = |root: &&YamlNode| match line {
+    let is_target = |root: &&YamlNode| match line {
         Some(line) => root.head().line == line,
         None => root.get("kind").and_then(YamlNode::text) == Some("Cluster"),
     };
-    let mut root = documents.iter().find(is_meant)?.clone();
+    let mut root = documents.iter().find(is_target)?.clone();
     if line.is_none() {
         resolve_aliases::<Manifest>(&mut root);
     }
@@ -55,7 +55,7 @@ fn child<'a>(node: &'a YamlNode, step: &str) -> Option<&'a YamlNode> {
     }
 }
 
-/// The fields that are written in a mapping. Those of a merge key follow them, and stand elsewhere.
+/// Returns the fields that are written in the mapping itself, without those that a merge key adds after them.
 fn own_fields(node: &YamlNode) -> &[YamlEntry] {
     let YamlValue::Mapping(entries) = &node.value else {
         return &[];
@@ -88,8 +88,8 @@ fn set(text: &str, node: &YamlNode, steps: &[&str], value: &Value) -> Option<Spl
             let is_missing = node.span.start == node.span.end;
             let space = if is_missing { " " } else { "" };
             Some((
-                node.span.start..end(text, node),
-                format!("{space}{}", in_line(&nested(steps))),
+                node.span.start..value_end(text, node),
+                format!("{space}{}", inline_text(&nested(steps))),
             ))
         }
     }
@@ -97,20 +97,20 @@ fn set(text: &str, node: &YamlNode, steps: &[&str], value: &Value) -> Option<Spl
 
 fn append_item(text: &str, list: &YamlNode, items: &[YamlNode], value: &Value) -> Splice {
     let last = &items[items.len() - 1];
-    if is_in_line(text, list) {
+    if is_flow_style(text, list) {
         return (
             last.span.end..last.span.end,
-            format!(", {}", in_line(value)),
+            format!(", {}", inline_text(value)),
         );
     }
     let before = &text[..last.span.start];
     let dash = before.rfind('-').unwrap_or(0);
     let item = match value {
-        Value::Object(fields) if !is_in_line(text, last) => document_text(fields)
+        Value::Object(fields) if !is_flow_style(text, last) => document_text(fields)
             .replace("\n\n", "\n")
             .trim_end()
             .replace('\n', "\n  "),
-        _ => in_line(value),
+        _ => inline_text(value),
     };
     lines_after(
         text,
@@ -128,9 +128,9 @@ fn append_field(
     value: Value,
 ) -> Splice {
     let last = &entries[entries.len() - 1];
-    if is_in_line(text, node) {
+    if is_flow_style(text, node) {
         let at = last.value.span.end;
-        return (at..at, format!(", {name}: {}", in_line(&value)));
+        return (at..at, format!(", {name}: {}", inline_text(&value)));
     }
     let field = document_text(&[(name.to_owned(), value)].into_iter().collect());
     lines_after(
@@ -141,31 +141,32 @@ fn append_field(
     )
 }
 
-/// New lines below the last one of a node, behind its comment.
+/// Inserts lines after the node's last line, including its trailing comment.
 fn lines_after(text: &str, node: &YamlNode, indent: usize, lines: &str) -> Splice {
-    let at = line_end(text, end(text, node));
+    let at = line_end(text, value_end(text, node));
     let lines = lines.lines().map(|line| format!("\n{:indent$}{line}", ""));
     (at..at, lines.collect())
 }
 
-/// Removes an item of a list that has others, or a field of a mapping other than its first.
+/// Removes a list item that is not the only one, or a mapping's field that is not the first.
 fn remove(text: &str, root: &YamlNode, steps: &[&str]) -> Option<Splice> {
     let (last, parents) = steps.split_last()?;
-    let list = parents
+    let parent = parents
         .iter()
         .try_fold(root, |node, step| child(node, step))?;
-    if let YamlValue::Mapping(_) = &list.value {
-        let entries = own_fields(list);
+    if let YamlValue::Mapping(_) = &parent.value {
+        let entries = own_fields(parent);
         let at = entries.iter().position(|it| it.key == *last)?;
-        let (before, field) = (&entries[at.checked_sub(1)?], &entries[at]);
-        let bytes = if is_in_line(text, list) {
-            before.value.span.end..field.value.span.end
+        let (previous, field) = (&entries[at.checked_sub(1)?], &entries[at]);
+        let bytes = if is_flow_style(text, parent) {
+            previous.value.span.end..field.value.span.end
         } else {
-            text[..field.key_span.start].trim_end().len()..line_end(text, end(text, &field.value))
+            text[..field.key_span.start].trim_end().len()
+                ..line_end(text, value_end(text, &field.value))
         };
         return Some((bytes, String::new()));
     }
-    let YamlValue::Sequence(items) = &list.value else {
+    let YamlValue::Sequence(items) = &parent.value else {
         return None;
     };
     let at = last
@@ -173,32 +174,32 @@ fn remove(text: &str, root: &YamlNode, steps: &[&str]) -> Option<Splice> {
         .ok()
         .filter(|at| *at < items.len() && items.len() > 1)?;
     let item = &items[at];
-    let bytes = match (is_in_line(text, list), items.get(at + 1)) {
+    let bytes = match (is_flow_style(text, parent), items.get(at + 1)) {
         (true, Some(next)) => item.span.start..next.span.start,
         (true, None) => items[at - 1].span.end..item.span.end,
         (false, _) => {
             let dash = text[..item.span.start].rfind('-')?;
-            let rest = &text[line_end(text, end(text, item))..];
+            let rest = &text[line_end(text, value_end(text, item))..];
             line_start(text, dash)..text.len() - rest.split_once('\n').map_or(0, |(_, it)| it.len())
         }
     };
     Some((bytes, String::new()))
 }
 
-/// Whether a list or a mapping is written in brackets.
-fn is_in_line(text: &str, node: &YamlNode) -> bool {
+/// Whether a list or a mapping is written in flow style (in brackets or braces).
+fn is_flow_style(text: &str, node: &YamlNode) -> bool {
     text[node.span.start..].starts_with(['{', '['])
 }
 
-/// The end of a node's last value: neither a comment nor a line break is part of it.
-fn end(text: &str, node: &YamlNode) -> usize {
+/// Returns the end offset of a node's last value, excluding any trailing comment or line break.
+fn value_end(text: &str, node: &YamlNode) -> usize {
     let last = match &node.value {
         YamlValue::Sequence(items) => items.last(),
         YamlValue::Mapping(_) => own_fields(node).last().map(|entry| &entry.value),
         YamlValue::Scalar { .. } => None,
     };
-    match last.filter(|_| !is_in_line(text, node)) {
-        Some(last) => end(text, last),
+    match last.filter(|_| !is_flow_style(text, node)) {
+        Some(last) => value_end(text, last),
         None => text[..node.span.end].trim_end().len().max(node.span.start),
     }
 }
@@ -224,12 +225,12 @@ mod tests {
             None => PatchOperation::Remove { path },
         };
         let changed =
-            edited(&format!("kind: Cluster\n{text}"), None, &operation).expect("it applies");
+            apply_to_text(&format!("kind: Cluster\n{text}"), None, &operation).expect("it applies");
         changed["kind: Cluster\n".len()..].to_owned()
     }
 
     #[test]
-    fn value_is_set_in_the_style_of_its_place() {
+    fn value_is_set_in_the_surrounding_style() {
         let fields = json!({"c": 1, "d": "é"});
         for (text, path, value, expected) in [
             ("a: 1 # one\n", "/a", json!(2), "a: 2 # one\n"),
@@ -256,7 +257,7 @@ mod tests {
                 "a:\n  - { b: 1 }\n  - { c: 1, d: é }\n",
             ),
         ] {
-            let expected = expected.replace("d: é", &format!("d: {}", in_line(&json!("é"))));
+            let expected = expected.replace("d: é", &format!("d: {}", inline_text(&json!("é"))));
             assert_eq!(after(text, path, Some(value)), expected);
         }
     }

@@ -1,8 +1,8 @@
-//! One operation of a JSON Patch on a manifest that extends other files.
+//! Applies one JSON Patch operation to a manifest that extends other files.
 //!
-//! Only the manifest's own text changes: other clusters build on the same files.
+//! Only the manifest's own text changes, because other clusters extend the same base files.
 
-use super::edit::edited;
+use super::edit::apply_to_text;
 use crate::input::{IncludedFile, load_again};
 use quorate_manifest::document::resolve_aliases;
 use quorate_manifest::manifest::Manifest;
@@ -10,15 +10,15 @@ use quorate_manifest::yaml::{decode, parse};
 use quorate_planning::advice::PatchOperation;
 use serde_json::{Value, json};
 
-/// The text with which the merged document is as after the operation. None if no such text was found.
-pub(crate) fn edited_over(
+/// Edits the text so that the merged document reflects the operation. Returns `None` if no such edit is found.
+pub(crate) fn apply_to_overlay(
     text: &str,
     bases: &[IncludedFile],
     cluster: Option<&str>,
     operation: &PatchOperation,
 ) -> Option<String> {
     if bases.is_empty() {
-        return edited(text, None, operation);
+        return apply_to_text(text, None, operation);
     }
     let merged_of = |text: &str| -> Option<Value> {
         decode(load_again(text.as_bytes(), bases, cluster).document()?).ok()
@@ -31,15 +31,15 @@ pub(crate) fn edited_over(
     };
     let steps: Vec<&str> = path.split('/').skip(1).collect();
     let merged = merged_of(text)?;
-    let meant = Some(changed(&merged, &steps, value)?);
+    let expected = Some(patched_value(&merged, &steps, value)?);
     let mut own = parse(text.as_bytes()).documents.into_iter().next()?;
     resolve_aliases::<Manifest>(&mut own);
     let own = decode(&own).ok()?;
     let mut texts = candidates(&own, &merged, &steps, value).into_iter();
-    texts.find_map(|it| edited(text, None, &it).filter(|new| merged_of(new) == meant))
+    texts.find_map(|it| apply_to_text(text, None, &it).filter(|new| merged_of(new) == expected))
 }
 
-/// Operations on the own document that may have this effect, the smallest first.
+/// Returns the operations on the manifest's own document that may have this effect, the smallest first.
 fn candidates(
     mut own: &Value,
     mut merged: &Value,
@@ -58,7 +58,7 @@ fn candidates(
         };
         path = format!("{path}/{own_step}");
         let written = overlay(merged, steps, value).map(|it| match it {
-            Value::Array(mut items) if is_named(merged) || *step == "-" => items.pop(),
+            Value::Array(mut items) if has_named_items(merged) || *step == "-" => items.pop(),
             other => Some(child(&other, step).clone()),
         });
         all.extend(written.flatten().map(|value| PatchOperation::Add {
@@ -77,7 +77,7 @@ fn candidates(
     all
 }
 
-/// What a file has to say at the place of `merged`, so that the value at the steps is set or removed.
+/// Returns the overlay for `merged` that sets or removes the value at the path `steps`.
 fn overlay(merged: &Value, steps: &[&str], value: Option<&Value>) -> Option<Value> {
     let [step, rest @ ..] = steps else {
         let mut value = value.cloned().unwrap_or_default();
@@ -90,8 +90,8 @@ fn overlay(merged: &Value, steps: &[&str], value: Option<&Value>) -> Option<Valu
     if !merged.is_array() && *step != "-" {
         return Some(json!({*step: overlay(below, rest, value)?}));
     }
-    if !is_named(merged) {
-        return changed(merged, steps, value);
+    if !has_named_items(merged) {
+        return patched_value(merged, steps, value);
     }
     let mut item = json!({});
     if *step != "-" {
@@ -104,12 +104,12 @@ fn overlay(merged: &Value, steps: &[&str], value: Option<&Value>) -> Option<Valu
     Some(json!([item]))
 }
 
-/// A value after the operation. Fields on the path may be missing.
-fn changed(old: &Value, steps: &[&str], value: Option<&Value>) -> Option<Value> {
+/// Returns `old` with the value at the path `steps` set or removed. Fields on the path may be missing.
+fn patched_value(old: &Value, steps: &[&str], value: Option<&Value>) -> Option<Value> {
     let [step, rest @ ..] = steps else {
         return value.cloned();
     };
-    let inner = changed(child(old, step), rest, value);
+    let inner = patched_value(child(old, step), rest, value);
     if old.is_array() || *step == "-" {
         let mut items = old.as_array().cloned().unwrap_or_default();
         match (step.parse().ok().filter(|at| *at < items.len()), inner) {
@@ -127,7 +127,7 @@ fn changed(old: &Value, steps: &[&str], value: Option<&Value>) -> Option<Value> 
     Some(Value::Object(fields))
 }
 
-/// Null if there is none.
+/// Returns the item or field `step`, or null if it does not exist.
 fn child<'a>(value: &'a Value, step: &str) -> &'a Value {
     match step.parse::<usize>() {
         Ok(at) if value.is_array() => &value[at],
@@ -135,6 +135,6 @@ fn child<'a>(value: &'a Value, step: &str) -> &'a Value {
     }
 }
 
-fn is_named(list: &Value) -> bool {
+fn has_named_items(list: &Value) -> bool {
     list[0]["name"].is_string()
 }

@@ -1,4 +1,4 @@
-//! Advice for a workload that was read from an object: it is a change of that object.
+//! Translates advice for an imported workload into a change of its Kubernetes object.
 
 use quorate_manifest::manifest::{Manifest, WorkloadObject};
 use quorate_model::scheduling::pod_template;
@@ -7,9 +7,9 @@ use quorate_planning::advice::PatchOperation;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// The object that an operation on `before` is about, and the same operation on that object. `after` has
-/// the result. None if it is about the manifest itself.
-pub(super) fn on_object<'a>(
+/// Returns the object that an operation on `before` affects, and the equivalent operation on that object. `after` is
+/// the patched manifest. Returns `None` if the operation affects the manifest itself.
+pub(super) fn object_operation<'a>(
     before: &'a Manifest,
     after: &Manifest,
     operation: &PatchOperation,
@@ -45,14 +45,14 @@ fn constraint(it: &SpreadConstraint) -> Value {
     })
 }
 
-/// The same manifest, whether advice stands in its objects or beside them, and wherever these begin.
-pub(super) fn as_simulated(mut manifest: Manifest) -> Manifest {
+/// Normalizes a manifest, ignoring whether advice is in its objects or in the manifest, and their line numbers.
+pub(super) fn normalized(mut manifest: Manifest) -> Manifest {
     for at in 0..manifest.spec.workloads.len() {
         let pod = pod_template(&manifest, &manifest.spec.workloads[at]);
         let workload = &mut manifest.spec.workloads[at];
         if let Some(object) = workload.object.as_mut().map(Arc::make_mut) {
             (object.pod, object.line) = (Arc::new(pod), 0);
-            // A budget in per cent follows the replicas.
+            // A budget given as a percentage changes with the replicas.
             (object.spread, object.budget) = (None, 0);
             workload.spread = None;
         }

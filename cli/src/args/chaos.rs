@@ -5,8 +5,8 @@ use clap::{Args, ValueEnum};
 use quorate_chaos::swarm::SwarmSeed;
 use std::path::PathBuf;
 
-// The world in which a scenario runs: only models, or the real name server with load balancers and
-// clients in a simulated network. The help of `--world` describes the values.
+// The world in which a scenario runs: models only, or the real name server with load balancers and clients in a
+// simulated network. The help of `--world` describes the values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum ScenarioWorld {
     Model,

@@ -1,4 +1,4 @@
-//! Arguments of the commands that build, keep and delete a real cluster.
+//! Arguments of the commands that create, maintain and delete a real cluster.
 
 use super::{ClusterArgs, LiveArgs, StateDirArgs};
 use clap::{ArgGroup, Args};
@@ -19,7 +19,7 @@ pub(crate) struct ApplyArgs {
     #[arg(long, value_name = "FILE")]
     pub(crate) plan: Option<PathBuf>,
     #[command(flatten)]
-    pub(crate) consent: ConsentArgs,
+    pub(crate) consent: ApprovalArgs,
     /// Allow etcd membership changes that the quorum guard rejects; etcd's own checks still apply
     #[arg(long)]
     pub(crate) force_quorum: bool,
@@ -36,7 +36,7 @@ pub(crate) struct ApplyArgs {
 
 /// What a person says to pass a safeguard.
 #[derive(Debug, Clone, Default, Args)]
-pub(crate) struct ConsentArgs {
+pub(crate) struct ApprovalArgs {
     /// Approve the plan with this code, which removes resources that `protect` covers
     #[arg(long, value_name = "CODE", value_parser = |code: &str| u64::from_str_radix(code, 16))]
     pub(crate) confirm: Option<u64>,
@@ -47,7 +47,7 @@ pub(crate) struct ConsentArgs {
 }
 
 pub(crate) const DEFAULT_INTERVAL_S: u64 = 30;
-pub(crate) const DEFAULT_NOTICE_S: u64 = 300;
+pub(crate) const DEFAULT_REMOVAL_DELAY_S: u64 = 300;
 
 #[derive(Debug, Args)]
 pub(crate) struct RunArgs {
@@ -64,7 +64,7 @@ pub(crate) struct RunArgs {
           value_parser = clap::value_parser!(u64).range(30..=604_800))]
     pub(crate) patience: u64,
     /// Seconds of notice before applying a manifest change that removes machines or DNS records
-    #[arg(long = "removal-delay", alias = "notice", value_name = "SECONDS", default_value_t = DEFAULT_NOTICE_S,
+    #[arg(long = "removal-delay", alias = "notice", value_name = "SECONDS", default_value_t = DEFAULT_REMOVAL_DELAY_S,
           value_parser = clap::value_parser!(u64).range(0..=604_800))]
     pub(crate) notice: u64,
     /// Address on which to serve /metrics, /healthz and /readyz; port 0 picks a free port
@@ -107,7 +107,7 @@ pub(crate) struct DestroyArgs {
     #[arg(long, short)]
     pub(crate) yes: bool,
     #[command(flatten)]
-    pub(crate) consent: ConsentArgs,
+    pub(crate) consent: ApprovalArgs,
     /// Show the plan as a table of all steps, with their order and duration
     #[arg(long)]
     pub(crate) full: bool,

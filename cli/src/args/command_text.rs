@@ -5,7 +5,7 @@ use quorate_chaos::results::shell_word;
 use std::path::Path;
 
 impl ClusterArgs {
-    /// Another command for the same cluster, such as `quorate status shop.yaml --state 'my state'`.
+    /// Returns another command line for the same cluster, such as `quorate status shop.yaml --state 'my state'`.
     pub(crate) fn command(&self, name: &str) -> String {
         let mut line = format!(
             "quorate {name} {}",

@@ -5,8 +5,8 @@ use super::{CommandLine, documented};
 use clap::{Arg, Command, Parser as _};
 use std::collections::BTreeMap;
 
-/// A command line with `FLAG` in place of a flag, the flag's name, and its other name.
-const OTHER_NAMES: [(&str, &str, &str); 25] = [
+/// A command line with the placeholder `FLAG`, the flag's name, and its alias.
+const ALIASES: [(&str, &str, &str); 25] = [
     ("apply a FLAG", "--yes", "-y"),
     ("bundle a FLAG b", "--out", "--to"),
     ("chaos a FLAG b", "--job-image", "--kubernetes"),
@@ -46,7 +46,7 @@ const OTHER_NAMES: [(&str, &str, &str); 25] = [
     ("volume restore a shop/data FLAG b", "--name", "--to"),
 ];
 
-/// Each flag or short letter that the help of two commands shows in different ways.
+/// Returns each flag or short letter that two commands document differently.
 fn conflicts(program: &Command) -> Vec<String> {
     let mut first_uses = BTreeMap::new();
     let mut found = Vec::new();
@@ -113,7 +113,7 @@ fn help_shows_one_name_for_each_flag() {
 
 #[test]
 fn other_names_of_a_flag_give_the_same_values() {
-    for (line, name, other) in OTHER_NAMES {
+    for (line, name, other) in ALIASES {
         let parsed = |flag: &str| {
             let line = format!("quorate {}", line.replace("FLAG", flag));
             let parsed = CommandLine::try_parse_from(line.split(' '));

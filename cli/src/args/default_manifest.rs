@@ -1,27 +1,27 @@
 //! The manifest that a command reads if the command line names none.
 //!
-//! It is added only to a command line that is invalid without it. So it never changes what a valid one means, such as
-//! `quorate destroy` or `quorate chaos --kubeconfig FILE`.
+//! It is added only to a command line that is invalid without it, so it never changes the meaning of a valid one, such
+//! as `quorate destroy` or `quorate chaos --kubeconfig FILE`.
 
 use super::CommandLine;
 use clap::{ArgMatches, Command, CommandFactory as _};
 use std::ffi::OsString;
 use std::path::Path;
 
-/// Its name, in the current directory.
+/// The default manifest's file name, in the current directory.
 pub(crate) const DEFAULT_MANIFEST: &str = "cluster.yaml";
 
-/// Commands whose file is not a manifest, or has a default of its own.
-const OTHER_FILES: [&str; 5] = ["init", "destroy", "drill", "import", "update-from"];
+/// Commands whose file argument is not a manifest, or has a different default.
+const EXEMPT_COMMANDS: [&str; 5] = ["init", "destroy", "drill", "import", "update-from"];
 
 /// Whether the first argument of a command is a manifest that can be omitted.
 pub(super) fn applies_to(command: &Command) -> bool {
     let first = command.get_positionals().next();
     first.is_some_and(|arg| matches!(arg.get_id().as_str(), "file" | "files"))
-        && !OTHER_FILES.contains(&command.get_name())
+        && !EXEMPT_COMMANDS.contains(&command.get_name())
 }
 
-/// Parses an incomplete command line with the default manifest. None if something else is missing.
+/// Parses an incomplete command line with the default manifest. Returns `None` if something else is missing.
 pub(crate) fn with_default_manifest(words: &[OsString]) -> Option<ArgMatches> {
     let program = CommandLine::command();
     let (mut command, mut end) = (&program, 0);
@@ -36,10 +36,10 @@ pub(crate) fn with_default_manifest(words: &[OsString]) -> Option<ArgMatches> {
     if !applies_to(command) || words.iter().any(|word| word == "--merge") {
         return None;
     }
-    // `traffic avoid shop.yaml` lacks its provider, not its manifest.
-    let mut endings = words.iter().filter_map(|it| Path::new(it).extension());
+    // `traffic avoid shop.yaml` is missing its provider, not its manifest.
+    let mut extensions = words.iter().filter_map(|it| Path::new(it).extension());
     if command.get_positionals().count() > 1
-        && endings.any(|it| it == "yaml" || it == "yml" || it == "json")
+        && extensions.any(|it| it == "yaml" || it == "yml" || it == "json")
     {
         return None;
     }

@@ -1,4 +1,4 @@
-//! Arguments of `quorate chaos` and `quorate report` for a cluster that exists.
+//! Arguments of `quorate chaos` and `quorate report` for an existing cluster.
 
 use clap::Args;
 use quorate_impact::{LossKind, LostNodes};
@@ -77,8 +77,8 @@ impl ExistingArgs {
             || !self.namespaces.is_empty()
     }
 
-    /// The first given flag that sets an objective.
-    pub(crate) fn objective(&self) -> Option<&'static str> {
+    /// Returns the first flag on the command line that sets an objective.
+    pub(crate) fn objective_flag(&self) -> Option<&'static str> {
         first_given(&[
             ("--survive", !self.survive.is_empty()),
             ("--rto", self.rto.is_some()),
@@ -88,7 +88,7 @@ impl ExistingArgs {
         ])
     }
 
-    /// The first other given flag that has no meaning for a manifest.
+    /// Returns the first other flag on the command line that does not apply to a manifest.
     pub(crate) fn dump_option(&self) -> Option<&'static str> {
         first_given(&[
             ("--ignore", !self.ignore.is_empty()),

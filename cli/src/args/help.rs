@@ -29,8 +29,9 @@ pub(crate) const COMMANDS: [(&str, &str); 7] = [
     ("Run agents and servers", "standby failover mesh dns"),
 ];
 
-const EXISTING: &str = "live kubeconfig context namespace overlay overlay-namespace no-webhooks save-dump metrics push-metrics";
-const OBJECTIVES: &str = "survive rto min-available strict-budgets lost-nodes requirements ignore";
+const EXISTING_FLAGS: &str = "live kubeconfig context namespace overlay overlay-namespace no-webhooks save-dump metrics push-metrics";
+const OBJECTIVE_FLAGS: &str =
+    "survive rto min-available strict-budgets lost-nodes requirements ignore";
 
 /// A command, a heading, and its flags. Other flags are listed under "Options".
 const FLAGS: [(&str, &str, &str); 20] = [
@@ -62,8 +63,8 @@ const FLAGS: [(&str, &str, &str); 20] = [
         "Checks in CI",
         "baseline update-baseline reason fail-on-unknown",
     ),
-    ("chaos", "Existing clusters", EXISTING),
-    ("chaos", "Objectives for existing clusters", OBJECTIVES),
+    ("chaos", "Existing clusters", EXISTING_FLAGS),
+    ("chaos", "Objectives for existing clusters", OBJECTIVE_FLAGS),
     ("chaos", "Random search", "swarm corpus shrink"),
     ("chaos", "Sharding", "shard merge job-image shards"),
     (
@@ -74,8 +75,12 @@ const FLAGS: [(&str, &str, &str); 20] = [
     ("report", "Exit plans", "move copy-rate overlap"),
     ("report", "Advice", "advice write-advice provider"),
     ("report", "Output", "full section html md json-file csv-dir"),
-    ("report", "Existing clusters", EXISTING),
-    ("report", "Objectives for existing clusters", OBJECTIVES),
+    ("report", "Existing clusters", EXISTING_FLAGS),
+    (
+        "report",
+        "Objectives for existing clusters",
+        OBJECTIVE_FLAGS,
+    ),
     ("drill", "Targets", "on allow-machines dns-pid"),
     ("drill", "Reports", "json-file junit html"),
 ];
@@ -94,20 +99,20 @@ const WITHOUT_AGENTS: [&str; 10] = [
     "traffic status",
 ];
 
-/// Columns of a command's name, and of its description.
+/// The widths of a command's name and of its description.
 const NAME_COLUMNS: usize = 13;
 const ABOUT_COLUMNS: usize = 85;
 
 /// Whether a complete build has this command.
 pub(crate) fn is_command(name: &str) -> bool {
-    COMMANDS.iter().any(|(_, names)| lists(names, name))
+    COMMANDS.iter().any(|(_, names)| contains_word(names, name))
 }
 
-pub(super) fn lists(names: &str, name: &str) -> bool {
+pub(super) fn contains_word(names: &str, name: &str) -> bool {
     names.split(' ').any(|one| one == name)
 }
 
-/// Changes a command and all commands below it. `change` also gets the path of each, such as `etcd snapshot`.
+/// Applies `change` to a command and all its subcommands, passing each one's path, such as `etcd snapshot`.
 pub(super) fn map_commands(
     command: Command,
     path: &str,
@@ -119,9 +124,9 @@ pub(super) fn map_commands(
     })
 }
 
-/// The command line as `--help` and man pages describe it.
+/// Returns the command line as `--help` and man pages describe it.
 pub(crate) fn documented() -> Command {
-    let program = map_commands(CommandLine::command(), "", laid_out);
+    let program = map_commands(CommandLine::command(), "", lay_out);
     // Clap has no headings for commands.
     let mut page = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
     let style = *program.get_styles().get_header();
@@ -154,7 +159,7 @@ pub(super) fn row(command: &Command) -> String {
     format!("  {:NAME_COLUMNS$}{about}\n", command.get_name())
 }
 
-fn laid_out(command: Command, path: &str) -> Command {
+fn lay_out(command: Command, path: &str) -> Command {
     let has_default = default_manifest::applies_to(&command);
     let needs_more = command
         .get_positionals()
@@ -173,7 +178,7 @@ fn laid_out(command: Command, path: &str) -> Command {
         }
         let found = FLAGS
             .into_iter()
-            .find(|it| it.0 == path && lists(it.2, flag));
+            .find(|it| it.0 == path && contains_word(it.2, flag));
         match found {
             Some((_, heading, _)) => arg.help_heading(heading),
             None => arg,

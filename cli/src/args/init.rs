@@ -5,8 +5,8 @@ use clap::{ArgGroup, Args, ValueEnum};
 use quorate_manifest::units::Money;
 use std::path::PathBuf;
 
-// Where a starter manifest gets machines: the types that `quorate apply` can build on, except OpenStack,
-// where each installation has its own names.
+// The provider types for a starter manifest's machines: those that `quorate apply` supports, except OpenStack, where
+// each installation has its own names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum StarterProvider {
     Hetzner,
@@ -23,7 +23,7 @@ pub(crate) enum StarterProvider {
     Cloudrift,
 }
 
-// Who hosts the zone.
+// The provider that hosts the DNS zone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum StarterDns {
     Cloudflare,

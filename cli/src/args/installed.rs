@@ -1,5 +1,4 @@
-//! Arguments of `quorate examples`, `completions` and `man`: what the program brings along to where it is
-//! installed.
+//! Arguments of `quorate examples`, `completions` and `man`, which write files that are embedded in the program.
 
 use clap::Args;
 use clap_complete::Shell;

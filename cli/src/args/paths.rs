@@ -3,28 +3,28 @@
 use clap::ArgMatches;
 use std::path::PathBuf;
 
-/// What a command does with a path.
+/// How a command uses a path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PathRole {
-    /// It reads this file or directory. If it also edits the file, it parses the file first.
+    /// The command reads this file or directory. If it also edits the file, it parses the file first.
     Input,
-    /// It reads or updates the CSV files in this directory.
+    /// The command reads or updates the CSV files in this directory.
     Tables,
     /// A state directory or a bucket.
     State,
-    /// A file or directory in which it replaces nothing.
+    /// The command creates files at this path, and never overwrites any.
     NewFiles,
-    /// It writes a report, a log or an archive to this file.
+    /// The command writes a report, a log or an archive to this file.
     Output,
-    /// It writes a kubeconfig to this file.
+    /// The command writes a kubeconfig to this file.
     KubeconfigOutput,
-    /// It writes a dump to this file.
+    /// The command writes a dump to this file.
     DumpOutput,
-    /// It writes files with this extension into this directory.
+    /// The command writes files with this extension into this directory.
     OutputDirectory(&'static str),
 }
 
-/// A path on the command line, or the default of one.
+/// A path on the command line, or an argument's default path.
 #[derive(Debug)]
 pub(crate) struct PathArgument {
     pub(crate) path: PathBuf,

@@ -4,7 +4,7 @@ use clap::Args;
 use quorate_chaos::results::CampaignShard;
 use std::path::PathBuf;
 
-// An option that requires another one is ignored beside what that one excludes, unless it excludes the same.
+// Clap ignores `requires` if the required option conflicts with a given one, so dependents repeat those conflicts.
 
 /// Options that a search does not accept.
 const NOT_IN_SEARCHES: [&str; 5] = ["failures", "write", "seeds", "seed", "world"];
@@ -34,14 +34,14 @@ pub(crate) struct SearchArgs {
         value_name = "DIR",
         num_args = 0..=1,
         require_equals = true,
-        default_missing_value = SHRUNK_FOLDER,
+        default_missing_value = SHRUNK_DIR,
         conflicts_with = "write"
     )]
     pub(crate) shrink: Option<PathBuf>,
 }
 
-/// The default folder for shrunk failures.
-pub(crate) const SHRUNK_FOLDER: &str = "quorate-failures";
+/// The default directory for shrunk failures.
+pub(crate) const SHRUNK_DIR: &str = "quorate-failures";
 
 #[derive(Debug, Args)]
 pub(crate) struct ShardArgs {

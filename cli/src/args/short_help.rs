@@ -1,6 +1,6 @@
 //! The output of `-h`: the common flags of a command, on one screen. `--help` lists all of them.
 
-use super::help::{COMMANDS, documented, lists, map_commands, row};
+use super::help::{COMMANDS, contains_word, documented, map_commands, row};
 use clap::Command;
 use std::ffi::OsString;
 use std::fmt::Write as _;
@@ -30,20 +30,20 @@ const COMMON_FLAGS: [(&str, &str); 9] = [
 /// The flags that `-h` omits for all other commands, unless they are required.
 const RARE_FLAGS: &str = "agent cluster data encryption-keys force-quorum log no-progress verbose";
 
-/// The command line as the help that `words` ask for describes it.
+/// Returns the command line with the short or the full help, depending on which one `words` requests.
 pub(crate) fn help_for(words: &[OsString]) -> Command {
     if words.iter().any(|word| word == "--help" || word == "help") {
         return documented();
     }
-    let program = map_commands(documented(), "", shortened);
+    let program = map_commands(documented(), "", shorten);
     let page = program_page(&program);
     program.help_template(page)
 }
 
-fn shortened(command: Command, path: &str) -> Command {
+fn shorten(command: Command, path: &str) -> Command {
     let is_common = |flag: &str| match COMMON_FLAGS.iter().find(|it| it.0 == path) {
-        Some((_, common)) => lists(common, flag),
-        None => !lists(RARE_FLAGS, flag),
+        Some((_, common)) => contains_word(common, flag),
+        None => !contains_word(RARE_FLAGS, flag),
     };
     let command = command.mut_args(|arg| {
         let is_shown = arg.is_required_set() || arg.get_long().is_none_or(is_common);

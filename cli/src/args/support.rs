@@ -1,4 +1,4 @@
-//! Arguments of `quorate ssh` and `bundle`: commands that look into machines.
+//! Arguments of `quorate ssh` and `bundle`: commands that inspect machines.
 
 use super::ClusterArgs;
 use clap::Args;

@@ -2,7 +2,7 @@
 
 use clap::{Arg, ArgAction, Command};
 
-/// A command and all commands below it, each with its path, such as `etcd snapshot`.
+/// Returns a command and all its subcommands, each with its path, such as `etcd snapshot`.
 pub(super) fn commands(program: &Command) -> Vec<(String, &Command)> {
     let mut all = vec![(String::new(), program)];
     for inner in program.get_subcommands() {
@@ -82,13 +82,13 @@ mod tests {
     use crate::args::CommandLine;
     use clap::CommandFactory as _;
 
-    /// `released.txt` was written by the program of release 0.1.0. What came later is added to it.
+    /// Release 0.1.0 generated `released.txt`. Later commands and options are added to it.
     #[test]
     fn released_commands_and_options_still_work() {
         let today = surface(&CommandLine::command());
         let missing: Vec<&str> = include_str!("released.txt")
             .lines()
-            .filter(|line| !today.iter().any(|one| keeps(one, line)))
+            .filter(|line| !today.iter().any(|one| is_compatible(one, line)))
             .collect();
         assert!(
             missing.is_empty(),
@@ -107,22 +107,22 @@ mod tests {
 
     /// Whether an option still accepts everything that the released one accepted. It may accept
     /// more.
-    fn keeps(today: &str, released: &str) -> bool {
+    fn is_compatible(current: &str, released: &str) -> bool {
         let parts = |line: &str| {
             let (before, rest) = line.split_once("VALUE[").unwrap_or((line, "]"));
             let (values, after) = rest.split_once(']').expect("values end");
             let values: Vec<String> = values.split('|').map(str::to_owned).collect();
             (before.to_owned(), values, after.to_owned())
         };
-        let (today, released) = (parts(today), parts(released));
-        (&today.0, &today.2) == (&released.0, &released.2)
-            && released.1.iter().all(|value| today.1.contains(value))
+        let (current, released) = (parts(current), parts(released));
+        (&current.0, &current.2) == (&released.0, &released.2)
+            && released.1.iter().all(|value| current.1.contains(value))
     }
 
     #[test]
-    fn keeps_finds_each_loss() {
+    fn is_compatible_finds_each_breaking_change() {
         let released = "quorate chaos --rung VALUE[model|wire] default=model";
-        for (today, kept) in [
+        for (today, expected) in [
             ("quorate chaos --rung VALUE[model|wire] default=model", true),
             (
                 "quorate chaos --rung VALUE[drill|model|wire] default=model",
@@ -140,7 +140,7 @@ mod tests {
                 false,
             ),
         ] {
-            assert_eq!(keeps(today, released), kept, "{today}");
+            assert_eq!(is_compatible(today, released), expected, "{today}");
         }
     }
 }

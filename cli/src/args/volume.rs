@@ -62,8 +62,8 @@ fn name(text: &str) -> Result<String, &'static str> {
 }
 
 fn claim(text: &str) -> Result<String, &'static str> {
-    let (namespace, own) = text
+    let (namespace, claim_name) = text
         .split_once('/')
         .ok_or("write the claim with its namespace, such as `shop/data-db-0`")?;
-    Ok(format!("{}/{}", name(namespace)?, name(own)?))
+    Ok(format!("{}/{}", name(namespace)?, name(claim_name)?))
 }

@@ -1,10 +1,10 @@
-//! How many runs are made at once, and their progress bar.
+//! The number of parallel runs, and their progress bar.
 
 use crate::args::ChaosArgs;
 use crate::terminal;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
-/// The number of runs at once.
+/// Returns the number of parallel runs.
 pub(crate) fn jobs(args: &ChaosArgs) -> usize {
     args.jobs.map_or_else(processors, usize::from)
 }
@@ -14,7 +14,7 @@ pub(crate) fn processors() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 
-/// Shows progress at a terminal.
+/// Creates a progress bar, which is visible only in a terminal.
 pub(crate) fn bar(args: &ChaosArgs, total: usize) -> ProgressBar {
     if args.no_progress || !terminal::is_interactive() {
         return ProgressBar::hidden();
@@ -23,7 +23,7 @@ pub(crate) fn bar(args: &ChaosArgs, total: usize) -> ProgressBar {
     let style = style
         .expect("the template is well-formed")
         .progress_chars("━━─");
-    // Four updates a second are enough for a person.
+    // Four updates a second are enough.
     ProgressBar::with_draw_target(Some(total as u64), ProgressDrawTarget::stderr_with_hz(4))
         .with_style(style)
 }

@@ -1,9 +1,9 @@
-//! Which thread makes which run.
+//! Assigns runs to threads.
 //!
-//! Most of the time of a simulated run passes before its first phase. So runs that start alike come in one
-//! batch: the first of them starts a world, and each plays in a copy of it. A thread takes a batch of its own
-//! as long as there are any, then it helps with the others. A world is forgotten with the last run that needs
-//! it: there are never more of them than threads.
+//! A simulated run spends most of its time before its first phase. Runs with the same startup therefore form a batch:
+//! the first starts a world, and each runs in a clone of it. A thread takes a new batch while there are any, and then
+//! helps with the other batches. A world is dropped after the last run that needs it, so there are never more worlds
+//! than threads.
 
 use super::ScenarioSeeds;
 use crate::scenario_world::ScenarioRunner;
@@ -12,28 +12,28 @@ use quorate_chaos::run::StartedWorld;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, OnceLock};
 
-/// A run: the index of its scenario, and that of its seed.
-pub(super) type RunPlace = (usize, usize);
+/// Identifies a run by the index of its scenario and the index of its seed.
+pub(super) type RunIndex = (usize, usize);
 
-/// Runs with one seed that start alike.
+/// Runs with the same seed and the same startup.
 struct RunBatch {
     seed: u64,
-    runs: VecDeque<RunPlace>,
+    runs: VecDeque<RunIndex>,
 }
 
-/// Runs of scenarios that start alike, by seed: each seed becomes a batch.
-type RunsBySeed = BTreeMap<u64, VecDeque<RunPlace>>;
+/// The runs of scenarios with the same startup, by seed. Each seed becomes a batch.
+type RunsBySeed = BTreeMap<u64, VecDeque<RunIndex>>;
 
-/// What the runs of a batch have in common.
+/// The started world that the runs of a batch share.
 pub(super) struct BatchStart {
     seed: u64,
-    /// A single run needs no copy.
+    /// False for a batch with a single run, which needs no clone of the world.
     is_shared: bool,
     world: OnceLock<StartedWorld>,
 }
 
 impl BatchStart {
-    /// Makes one run of the batch.
+    /// Executes one run of the batch.
     pub(super) fn run(&self, runner: &dyn ScenarioRunner) -> RunOutcome {
         let Some(model) = runner.model().filter(|_| self.is_shared) else {
             return runner.run_seed(self.seed);
@@ -45,74 +45,76 @@ impl BatchStart {
 
 /// The runs that no thread has taken yet.
 pub(super) struct RunSchedule {
-    /// Batches that have not begun.
+    /// Batches that have not started.
     waiting: VecDeque<RunBatch>,
-    /// Batches that have, with the runs that are left of each.
-    begun: Vec<(Arc<BatchStart>, VecDeque<RunPlace>)>,
+    /// Started batches, each with its remaining runs.
+    started: Vec<(Arc<BatchStart>, VecDeque<RunIndex>)>,
 }
 
 impl RunSchedule {
     pub(super) fn new(scenarios: &[ScenarioSeeds<'_>]) -> Self {
-        let mut alike: Vec<(&dyn ScenarioRunner, RunsBySeed)> = Vec::new();
-        for (scenario, with) in scenarios.iter().enumerate() {
-            let known = alike
+        let mut groups: Vec<(&dyn ScenarioRunner, RunsBySeed)> = Vec::new();
+        for (scenario, entry) in scenarios.iter().enumerate() {
+            let known = groups
                 .iter()
-                .position(|&(one, _)| start_alike(one, with.runner));
+                .position(|&(one, _)| have_same_startup(one, entry.runner));
             let known = known.unwrap_or_else(|| {
-                alike.push((with.runner, RunsBySeed::new()));
-                alike.len() - 1
+                groups.push((entry.runner, RunsBySeed::new()));
+                groups.len() - 1
             });
-            for (at, seed) in with.seeds.iter().enumerate() {
-                let batch = alike[known].1.entry(*seed).or_default();
+            for (at, seed) in entry.seeds.iter().enumerate() {
+                let batch = groups[known].1.entry(*seed).or_default();
                 batch.push_back((scenario, at));
             }
         }
-        let batches = alike.into_iter().flat_map(|(_, batches)| batches);
+        let batches = groups.into_iter().flat_map(|(_, batches)| batches);
         Self {
             waiting: batches
                 .map(|(seed, runs)| RunBatch { seed, runs })
                 .collect(),
-            begun: Vec::new(),
+            started: Vec::new(),
         }
     }
 
-    /// The next run for a thread that has worked on the batch `last`.
+    /// Returns the next run for a thread whose previous batch was `last`.
     pub(super) fn next_run(
         &mut self,
         last: Option<Arc<BatchStart>>,
-    ) -> Option<(Arc<BatchStart>, RunPlace)> {
-        let mut begun = self.begun.iter();
-        let same = last.and_then(|last| begun.position(|(start, _)| Arc::ptr_eq(start, &last)));
+    ) -> Option<(Arc<BatchStart>, RunIndex)> {
+        let mut started = self.started.iter();
+        let same = last.and_then(|last| started.position(|(start, _)| Arc::ptr_eq(start, &last)));
         let batch = same
-            .or_else(|| self.begin_batch())
+            .or_else(|| self.start_batch())
             .or_else(|| self.longest_batch())?;
-        let (start, left) = &mut self.begun[batch];
-        let run = left.pop_front().expect("a batch without runs is removed");
+        let (start, remaining) = &mut self.started[batch];
+        let run = remaining
+            .pop_front()
+            .expect("a batch without runs is removed");
         let start = Arc::clone(start);
-        if left.is_empty() {
-            self.begun.swap_remove(batch);
+        if remaining.is_empty() {
+            self.started.swap_remove(batch);
         }
         Some((start, run))
     }
 
-    fn begin_batch(&mut self) -> Option<usize> {
+    fn start_batch(&mut self) -> Option<usize> {
         let RunBatch { seed, runs } = self.waiting.pop_front()?;
         let start = BatchStart {
             seed,
             is_shared: runs.len() > 1,
             world: OnceLock::new(),
         };
-        self.begun.push((Arc::new(start), runs));
-        Some(self.begun.len() - 1)
+        self.started.push((Arc::new(start), runs));
+        Some(self.started.len() - 1)
     }
 
     fn longest_batch(&self) -> Option<usize> {
-        (0..self.begun.len()).max_by_key(|batch| self.begun[*batch].1.len())
+        (0..self.started.len()).max_by_key(|batch| self.started[*batch].1.len())
     }
 }
 
-/// Whether runs of both with the same seed can start in copies of one world.
-fn start_alike(one: &dyn ScenarioRunner, other: &dyn ScenarioRunner) -> bool {
+/// Whether runs of both scenarios with the same seed can start from clones of one world.
+fn have_same_startup(one: &dyn ScenarioRunner, other: &dyn ScenarioRunner) -> bool {
     let models = one.model().zip(other.model());
     models.is_some_and(|(one, other)| one.starts_like(other))
 }
@@ -134,12 +136,12 @@ mod tests {
         };
         RunSchedule {
             waiting: batches.iter().enumerate().map(batch).collect(),
-            begun: Vec::new(),
+            started: Vec::new(),
         }
     }
 
     #[test]
-    fn thread_ends_its_own_batch_before_it_helps_with_others() {
+    fn thread_finishes_its_own_batch_before_it_helps_with_others() {
         let mut schedule = schedule(&[(7, 4), (8, 2)]);
         let (one, first) = schedule.next_run(None).expect("two batches wait");
         let (other, second) = schedule.next_run(None).expect("one batch waits");
@@ -161,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn runs_in_shared_worlds_are_those_of_worlds_of_their_own() {
+    fn runs_in_shared_worlds_equal_runs_in_separate_worlds() {
         let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
         let cluster = loaded.manifest.expect("the manifest is valid");
         let failures = suite(&Arc::new(cluster.clone()), "m").expect("the mesh has room");

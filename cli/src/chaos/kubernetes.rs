@@ -1,5 +1,5 @@
-//! `quorate chaos --job-image IMAGE`: an Indexed Job whose pods each make one shard of the runs. Their logs are
-//! the reports that `--merge` joins.
+//! `quorate chaos --job-image IMAGE`: an Indexed Job in which each pod runs one shard. The pods' logs are the reports
+//! that `--merge` combines.
 
 use crate::args::ChaosArgs;
 use crate::exit::Exit;
@@ -17,16 +17,16 @@ use std::path::{Component, Path};
 
 const NAME: &str = "quorate-chaos";
 
-/// Where pods have the files.
-const FOLDER: &str = "/quorate";
+/// The directory at which the files are mounted in the pods.
+const MOUNT_PATH: &str = "/quorate";
 
-/// A ConfigMap has no more than 1 MiB, names included.
-const MOST_BYTES: usize = 1_000_000;
+/// A ConfigMap is limited to 1 MiB, including names.
+const MAX_BYTES: usize = 1_000_000;
 
-/// Verdicts of runs are results: the same shard would fail again.
+/// Exit codes that report a verdict. They are not retried, because the same shard would fail again.
 const VERDICT_CODES: [Exit; 3] = [Exit::Failed, Exit::Invalid, Exit::Nondeterministic];
 
-/// Why a job cannot have the files of the runs.
+/// Why the input files cannot be embedded in a Job.
 #[derive(Debug, thiserror::Error)]
 enum JobError {
     #[error("a Kubernetes Job needs file names and cannot read from stdin")]
@@ -35,12 +35,12 @@ enum JobError {
         "{0} is not a relative path inside the current directory: run the command in a directory \
          that contains all files, and use relative paths"
     )]
-    OutsideFolder(String),
+    OutsideDir(String),
     #[error("the files exceed the size limit of a ConfigMap")]
     TooLarge,
 }
 
-/// Prints the job with all files that it needs, and runs nothing.
+/// Prints the Job and a ConfigMap with all files that it needs. Runs nothing.
 pub(super) fn print_job(args: &ChaosArgs, image: &str) -> Exit {
     let files = match read_files(args) {
         Ok(files) => files,
@@ -58,7 +58,7 @@ pub(super) fn print_job(args: &ChaosArgs, image: &str) -> Exit {
     }
 }
 
-/// All files that the runs read, by their paths.
+/// Returns the path and content of every file that the runs read.
 fn read_files(args: &ChaosArgs) -> Result<Vec<(String, Vec<u8>)>, Vec<CheckedInput>> {
     let data = measured_data(args.data.as_deref())?;
     let mut checked: Vec<CheckedInput> = Vec::new();
@@ -105,11 +105,11 @@ fn job(args: &ChaosArgs, image: &str, files: &[(String, Vec<u8>)]) -> Result<Str
     }
     let mut texts: BTreeMap<String, String> = BTreeMap::new();
     for (name, bytes) in files {
-        let path =
-            path_below(Path::new(name)).ok_or_else(|| JobError::OutsideFolder(name.clone()))?;
+        let path = normalize_relative(Path::new(name))
+            .ok_or_else(|| JobError::OutsideDir(name.clone()))?;
         texts.insert(path, String::from_utf8_lossy(bytes).into_owned());
     }
-    if texts.values().map(String::len).sum::<usize>() > MOST_BYTES {
+    if texts.values().map(String::len).sum::<usize>() > MAX_BYTES {
         return Err(JobError::TooLarge);
     }
     let keys = (1..).map(|number| format!("file-{number}"));
@@ -127,9 +127,9 @@ fn job(args: &ChaosArgs, image: &str, files: &[(String, Vec<u8>)]) -> Result<Str
         "image": image,
         "command": ["quorate"],
         "args": arguments(args),
-        "workingDir": FOLDER,
+        "workingDir": MOUNT_PATH,
         "resources": {"requests": {"cpu": "1"}},
-        "volumeMounts": [{"name": "files", "mountPath": FOLDER}],
+        "volumeMounts": [{"name": "files", "mountPath": MOUNT_PATH}],
     });
     let exits = json!({"operator": "In", "values": VERDICT_CODES.map(Exit::code)});
     let documents = [
@@ -171,8 +171,8 @@ fn usage() -> String {
     )
 }
 
-/// A path in the current folder or below, without `.` and `..`.
-fn path_below(path: &Path) -> Option<String> {
+/// Normalizes a relative path by resolving `.` and `..`. Returns `None` unless it is below the current directory.
+fn normalize_relative(path: &Path) -> Option<String> {
     let mut parts: Vec<&str> = Vec::new();
     for part in path.components() {
         match part {
@@ -205,7 +205,7 @@ fn arguments(args: &ChaosArgs) -> Vec<String> {
     let given = given.filter_map(|(name, value)| Some(format!("--{name}={}", value?)));
     let failures = args.failures.iter().map(|name| format!("--failure={name}"));
     line.extend(given.chain(failures));
-    // Kubernetes replaces variables in arguments, and a name may look like one.
+    // Escape `$(`, because Kubernetes expands variables in arguments and a name may look like one.
     let mut line: Vec<String> = line.iter().map(|word| word.replace("$(", "$$(")).collect();
     let shard = format!("--shard=$(JOB_COMPLETION_INDEX)/{}", args.shards.shards);
     // The image may have an earlier release, which does not know `--json-file`.
@@ -263,14 +263,14 @@ mod tests {
     }
 
     #[test]
-    fn files_elsewhere_are_refused() {
+    fn files_outside_the_current_directory_are_refused() {
         let args = args("quorate chaos a.yaml --job-image quorate:1");
         for elsewhere in ["../shop.yaml", "/etc/shop.yaml", "a/../../shop.yaml"] {
             let refused = job(&args, "quorate:1", &[(elsewhere.to_owned(), Vec::new())]);
-            assert!(matches!(refused, Err(JobError::OutsideFolder(_))));
+            assert!(matches!(refused, Err(JobError::OutsideDir(_))));
         }
         assert_eq!(
-            path_below(Path::new("./a/../b/c.yaml")).as_deref(),
+            normalize_relative(Path::new("./a/../b/c.yaml")).as_deref(),
             Some("b/c.yaml")
         );
     }

@@ -1,15 +1,15 @@
-//! `quorate chaos --merge`: the reports of all shards become one.
+//! `quorate chaos --merge`: combines the reports of all shards.
 
 use crate::exit::Exit;
 use crate::input::{self, ChaosInput, CheckedInput, TextError};
 use crate::prepare::measured_data;
 use crate::scenario_world::fingerprint;
 use crate::terminal;
-use quorate_chaos::results::{ChaosCampaign, InvalidReport, UnfitShards, merge, read_report};
+use quorate_chaos::results::{ChaosCampaign, InvalidReport, ShardMismatch, merge, read_report};
 use quorate_manifest::diagnostic::{Finding, Path as Place};
 use std::path::{Path, PathBuf};
 
-/// Why the reports of shards do not become one.
+/// Why the reports of shards cannot be merged.
 #[derive(Debug, thiserror::Error)]
 enum MergeError {
     #[error(transparent)]
@@ -17,10 +17,10 @@ enum MergeError {
     #[error("{file}: {why}")]
     NoReport { file: PathBuf, why: InvalidReport },
     #[error(transparent)]
-    Mismatch(UnfitShards),
+    Mismatch(ShardMismatch),
 }
 
-/// Reads the JSON reports of all shards.
+/// Reads and merges the JSON reports of all shards.
 pub(super) fn read(files: &[PathBuf]) -> Result<ChaosCampaign, Exit> {
     let reports: Result<_, _> = files.iter().map(|file| read_one(file)).collect();
     let join = |reports| merge(reports).map_err(MergeError::Mismatch);
@@ -37,7 +37,7 @@ fn read_one(file: &Path) -> Result<ChaosCampaign, MergeError> {
     })
 }
 
-/// Reads the scenarios and manifests that the reports name, to point at their lines.
+/// Reads the scenarios and manifests that the reports name, so that findings can point to their lines.
 pub(super) fn files(
     campaign: &ChaosCampaign,
     cluster: Option<&str>,

@@ -1,7 +1,6 @@
-//! The reports that a user asked for. Their files are opened before the first run, so that a wrong path fails
-//! early.
+//! The reports that the user requested. Their files are opened before the first run, so that a wrong path fails early.
 
-use super::judged::JudgedCampaign;
+use super::gated::GatedCampaign;
 use super::review::Review;
 use super::source::CampaignSource;
 use crate::args::ChaosArgs;
@@ -18,12 +17,12 @@ use std::path::PathBuf;
 const KIND: &str = "Chaos campaign";
 
 /// Formats a campaign as a report.
-type ReportWriter<'a> = Box<dyn Fn(&JudgedCampaign) -> String + 'a>;
+type ReportWriter<'a> = Box<dyn Fn(&GatedCampaign) -> String + 'a>;
 
 /// A requested report.
 struct OutputFile<'a> {
     path: PathBuf,
-    /// None: the standard output.
+    /// `None` for stdout.
     file: Option<File>,
     format: ReportWriter<'a>,
 }
@@ -37,16 +36,16 @@ impl<'a> CampaignReports<'a> {
         source: &'a CampaignSource,
         review: &'a Review<'_>,
     ) -> Result<Self, Exit> {
-        let json = |it: &JudgedCampaign| {
+        let json = |it: &GatedCampaign| {
             json::json_with_baseline(
                 &it.campaign,
                 it.comparison.is_used().then_some(&it.comparison),
             )
         };
-        let junit = |it: &JudgedCampaign| junit::gated_junit(&it.campaign, &it.gate);
-        let html = move |it: &JudgedCampaign| html(args, source, it);
-        let markdown = move |it: &JudgedCampaign| review.markdown(it);
-        let sarif = move |it: &JudgedCampaign| review.sarif(it);
+        let junit = |it: &GatedCampaign| junit::gated_junit(&it.campaign, &it.gate);
+        let html = move |it: &GatedCampaign| html(args, source, it);
+        let markdown = move |it: &GatedCampaign| review.markdown(it);
+        let sarif = move |it: &GatedCampaign| review.sarif(it);
         let requested: [(&Option<PathBuf>, ReportWriter<'a>); 5] = [
             (&args.json, Box::new(json)),
             (&args.junit, Box::new(junit)),
@@ -68,7 +67,7 @@ impl<'a> CampaignReports<'a> {
         opened.collect::<Result<_, Exit>>().map(Self)
     }
 
-    /// Prints a text where no report goes.
+    /// Prints to stdout, or to stderr if a report is written to stdout.
     pub(super) fn print(&self, text: &str) {
         if self.0.iter().any(|report| report.file.is_none()) {
             terminal::eprint(text)
@@ -77,9 +76,9 @@ impl<'a> CampaignReports<'a> {
         }
     }
 
-    /// Prints the summary, and writes all reports. The log of a shard is its report, so it has nothing else.
-    pub(super) fn write(&mut self, args: &ChaosArgs, judged: &JudgedCampaign) -> Result<(), Exit> {
-        let JudgedCampaign { campaign, gate, .. } = judged;
+    /// Prints the summary and writes all reports. A shard prints no summary, because its log is its report.
+    pub(super) fn write(&mut self, args: &ChaosArgs, gated: &GatedCampaign) -> Result<(), Exit> {
+        let GatedCampaign { campaign, gate, .. } = gated;
         if campaign.shard.is_none() {
             self.print(&if args.full {
                 let lines = gate.verdict.iter().chain(&gate.changes);
@@ -90,7 +89,7 @@ impl<'a> CampaignReports<'a> {
             });
         }
         for report in &mut self.0 {
-            let text = (report.format)(judged);
+            let text = (report.format)(gated);
             match &mut report.file {
                 None => terminal::print(&text),
                 Some(file) => file
@@ -116,13 +115,13 @@ fn hint(args: &ChaosArgs, campaign: &ChaosCampaign) -> &'static str {
     }
 }
 
-fn judged_page(judged: &JudgedCampaign) -> Page {
-    let mut page = page(&judged.campaign, KIND);
-    page.title = judged.gate.headline(&judged.campaign);
-    if judged.comparison.is_used() {
+fn gated_page(gated: &GatedCampaign) -> Page {
+    let mut page = page(&gated.campaign, KIND);
+    page.title = gated.gate.headline(&gated.campaign);
+    if gated.comparison.is_used() {
         let (lead, blocks) = (
-            judged.comparison.headline(),
-            vec![PageBlock::Table(judged.comparison.table())],
+            gated.comparison.headline(),
+            vec![PageBlock::Table(gated.comparison.table())],
         );
         page.sections
             .insert(0, PageSection::new("baseline", "Baseline", lead, blocks));
@@ -130,20 +129,20 @@ fn judged_page(judged: &JudgedCampaign) -> Page {
     page
 }
 
-/// The page. That of one manifest's suite begins with the answer and a picture.
+/// Renders the HTML page. For a single manifest's suite, the page opens with the verdict and a picture.
 #[cfg(feature = "reports")]
-fn html(args: &ChaosArgs, source: &CampaignSource, judged: &JudgedCampaign) -> String {
-    let (page, campaign) = (judged_page(judged), &judged.campaign);
+fn html(args: &ChaosArgs, source: &CampaignSource, gated: &GatedCampaign) -> String {
+    let (page, campaign) = (gated_page(gated), &gated.campaign);
     match source {
         CampaignSource::Scenarios(all) => crate::opening::chaos_html(page, args, all, campaign),
         CampaignSource::Search(..) | CampaignSource::Shards(_) => quorate_pages::html(&page),
     }
 }
 
-/// The page.
+/// Renders the HTML page.
 #[cfg(not(feature = "reports"))]
-fn html(_: &ChaosArgs, _: &CampaignSource, judged: &JudgedCampaign) -> String {
-    quorate_pages::html(&judged_page(judged))
+fn html(_: &ChaosArgs, _: &CampaignSource, judged: &GatedCampaign) -> String {
+    quorate_pages::html(&gated_page(judged))
 }
 
 #[cfg(test)]

@@ -1,12 +1,12 @@
-//! What the reviewer of a change gets from `quorate chaos`: a Markdown summary, and SARIF, which code hosts
-//! show at the lines of the manifest.
+//! The output of `quorate chaos` for the reviewer of a change: a Markdown summary, and SARIF, which code hosts show at
+//! the lines of the manifest.
 
 #[cfg(feature = "reports")]
 mod designs;
 mod findings;
 mod results;
 
-use super::judged::JudgedCampaign;
+use super::gated::GatedCampaign;
 use super::source::CampaignSource;
 use crate::args::ChaosArgs;
 use crate::diagnostics::{self, SeverityCounts};
@@ -19,27 +19,27 @@ use designs::ReviewedDesigns;
 use quorate_pages::{PageBlock, markdown_comment};
 use std::collections::BTreeMap;
 
-/// Errors that a summary shows outside its details.
+/// The number of errors that a summary shows outside its collapsed details.
 const SHOWN_ERRORS: usize = 5;
 
-/// What is known of the files before the first run.
+/// The inputs of the review, which are read before the first run.
 pub(crate) struct Review<'a> {
     args: &'a ChaosArgs,
     files: &'a [CheckedInput],
-    /// None if no summary is asked for.
+    /// `None` if no summary was requested.
     #[cfg(feature = "reports")]
     designs: Option<ReviewedDesigns>,
 }
 
 impl<'a> Review<'a> {
-    /// Reads what the summary compares. Prints what is wrong with it.
+    /// Reads the manifests and prices that the summary compares, and prints any errors.
     pub(crate) fn new(
         args: &'a ChaosArgs,
         source: &CampaignSource,
         files: &'a [CheckedInput],
     ) -> Result<Self, Exit> {
         #[cfg(not(feature = "reports"))]
-        let _ = source; // the prices of its manifests are part of reports
+        let _ = source; // only the `reports` feature prices the source's manifests
         Ok(Self {
             args,
             files,
@@ -51,29 +51,29 @@ impl<'a> Review<'a> {
         })
     }
 
-    /// The summary in Markdown.
-    pub(crate) fn markdown(&self, judged: &JudgedCampaign) -> String {
+    /// Renders the summary as Markdown.
+    pub(crate) fn markdown(&self, gated: &GatedCampaign) -> String {
         #[cfg(feature = "reports")]
         if let Some(designs) = &self.designs {
-            return designs.markdown(judged, self.args);
+            return designs.markdown(gated, self.args);
         }
         markdown_comment(
-            &judged.gate.headline(&judged.campaign),
-            &results::blocks(judged, BTreeMap::new),
+            &gated.gate.headline(&gated.campaign),
+            &results::blocks(gated, BTreeMap::new),
         )
     }
 
-    /// What fails the check and what is unknown, as SARIF.
-    pub(crate) fn sarif(&self, judged: &JudgedCampaign) -> String {
+    /// Renders the failures and the unknown inputs as SARIF.
+    pub(crate) fn sarif(&self, gated: &GatedCampaign) -> String {
         let cluster = self.args.cluster.as_deref();
-        let failed = judged.gate.decisive(&judged.campaign);
+        let failed = gated.gate.decisive(&gated.campaign);
         let mut results = findings::failures(failed, self.files, cluster);
-        results.extend(findings::unknown(judged, self.files));
+        results.extend(findings::unknown(gated, self.files));
         sarif::sarif(&results)
     }
 }
 
-/// Reports files that cannot run, also where a reviewer expects results.
+/// Reports invalid input files, both on the terminal and in the requested Markdown and SARIF files.
 pub(crate) fn refuse(args: &ChaosArgs, checked: &[CheckedInput]) -> Exit {
     let exit = prepare::refuse(checked);
     let summary = || refusal(checked);
@@ -83,7 +83,7 @@ pub(crate) fn refuse(args: &ChaosArgs, checked: &[CheckedInput]) -> Exit {
 }
 
 fn refusal(checked: &[CheckedInput]) -> String {
-    let text = diagnostics::rendered(checked, false);
+    let text = diagnostics::render(checked, false);
     let errors = findings::errors(checked).into_iter().take(SHOWN_ERRORS);
     let errors = errors.map(|it| {
         let (line, message) = (it.diagnostic.span.line, &it.diagnostic.finding.message);

@@ -1,14 +1,14 @@
-//! Which seeds of each scenario are run here.
+//! Selects the seeds of each scenario that this process runs.
 
 use crate::args::ChaosArgs;
 use crate::campaign::SeedPlan;
 use crate::scenario_world::RunnableScenario;
 
-/// The seeds of each scenario. A shard has every seed of so many. All failures of a manifest have the same
-/// ones, because their runs share worlds; other files begin elsewhere, so that no shard is idle. If the next seeds
-/// of a failure depend on its earlier runs, one shard has all of them.
+/// Returns the seeds of each scenario. Each of N shards gets every Nth seed. All failures of a manifest get the same
+/// seeds, because their runs share worlds; other files start at another offset, so that no shard is idle. If a
+/// failure's next seeds depend on its earlier runs, one shard gets all of them.
 pub(super) fn seeds(args: &ChaosArgs, scenarios: &[RunnableScenario]) -> Vec<SeedPlan> {
-    let is_here = |place: usize| args.shards.shard.is_none_or(|it| it.has(place as u64));
+    let is_in_shard = |position: usize| args.shards.shard.is_none_or(|it| it.has(position as u64));
     let mut files: Vec<&str> = Vec::new();
     let mut all = Vec::new();
     for (at, scenario) in scenarios.iter().enumerate() {
@@ -17,11 +17,16 @@ pub(super) fn seeds(args: &ChaosArgs, scenarios: &[RunnableScenario]) -> Vec<See
             files.push(&scenario.file);
             files.len() - 1
         });
-        let is_open = scenario.demand.is_some() && args.seed.or(args.seeds).is_none();
-        all.push(if !is_open {
-            let seeds = chosen(args, scenario).into_iter().zip(file..);
-            SeedPlan::Exactly(seeds.filter(|it| is_here(it.1)).map(|it| it.0).collect())
-        } else if is_here(at) {
+        let is_adaptive = scenario.demand.is_some() && args.seed.or(args.seeds).is_none();
+        all.push(if !is_adaptive {
+            let seeds = requested_seeds(args, scenario).into_iter().zip(file..);
+            SeedPlan::Exactly(
+                seeds
+                    .filter(|it| is_in_shard(it.1))
+                    .map(|it| it.0)
+                    .collect(),
+            )
+        } else if is_in_shard(at) {
             SeedPlan::AsNeeded
         } else {
             SeedPlan::Exactly(Vec::new())
@@ -30,7 +35,7 @@ pub(super) fn seeds(args: &ChaosArgs, scenarios: &[RunnableScenario]) -> Vec<See
     all
 }
 
-fn chosen(args: &ChaosArgs, scenario: &RunnableScenario) -> Vec<u64> {
+fn requested_seeds(args: &ChaosArgs, scenario: &RunnableScenario) -> Vec<u64> {
     let first = scenario.first_seed;
     match (args.seed, args.seeds) {
         (Some(seed), _) => vec![seed],
@@ -91,7 +96,7 @@ mod tests {
     fn failures_get_seeds_as_needed_in_one_shard_unless_the_user_gives_a_number() {
         let failures = [1, 1].map(|first_seed| RunnableScenario {
             demand: Some(FailureDemand {
-                asked: true,
+                must_survive: true,
                 within: Span::ZERO,
             }),
             ..scenario("a", first_seed)

@@ -9,19 +9,18 @@ use quorate_manifest::manifest::Manifest;
 #[cfg(feature = "reports")]
 use std::sync::Arc;
 
-/// Where the runs of a campaign come from.
 pub(crate) enum CampaignSource {
     /// Scenarios, and failures of standard suites.
     Scenarios(Vec<RunnableScenario>),
-    /// So many random runs of each manifest, and earlier ones that they vary.
+    /// The number of random runs per manifest, the manifests, and the earlier runs that the search mutates.
     Search(u64, Vec<SearchedManifest>, SwarmCorpus),
-    /// Reports of all shards.
+    /// The merged reports of all shards.
     Shards(ChaosCampaign),
 }
 
 #[cfg(feature = "reports")]
 impl CampaignSource {
-    /// The manifests whose clusters are tried, with their files. Reports of shards do not have them.
+    /// Returns the tested manifests with their file names. Shard reports contain no manifests.
     pub(crate) fn clusters(&self) -> Vec<(&str, &Arc<Manifest>)> {
         match self {
             Self::Scenarios(scenarios) => {

@@ -8,9 +8,9 @@ use std::path::{Path, PathBuf};
 /// The entries below a directory, sorted by name.
 #[derive(Default)]
 pub(super) struct DirectoryFiles {
-    /// Manifests, scenarios and DNS files. Also what cannot be read, so that the check reports it.
-    pub(super) own: Vec<PathBuf>,
-    /// Other files, and directories that are not entered: hidden ones, and links.
+    /// Manifests, scenarios and DNS files. Also includes unreadable entries, so that the check reports them.
+    pub(super) to_check: Vec<PathBuf>,
+    /// Other files, and directories that are skipped because they are hidden or are symbolic links.
     pub(super) other: Vec<PathBuf>,
 }
 
@@ -24,7 +24,7 @@ impl DirectoryFiles {
     fn add(&mut self, directory: &Path) {
         let entries = fs::read_dir(directory).and_then(|all| all.collect::<Result<Vec<_>, _>>());
         let Ok(mut entries) = entries else {
-            return self.own.push(directory.to_owned());
+            return self.to_check.push(directory.to_owned());
         };
         entries.sort_by_key(fs::DirEntry::file_name);
         for entry in entries {
@@ -32,8 +32,8 @@ impl DirectoryFiles {
             let path = entry.path();
             if !is_hidden && entry.file_type().is_ok_and(|kind| kind.is_dir()) {
                 self.add(&path);
-            } else if !is_hidden && is_own(&path) {
-                self.own.push(path);
+            } else if !is_hidden && should_check(&path) {
+                self.to_check.push(path);
             } else {
                 self.other.push(path);
             }
@@ -41,12 +41,12 @@ impl DirectoryFiles {
     }
 }
 
-fn is_own(file: &Path) -> bool {
-    let ending = file.extension().unwrap_or_default();
+fn should_check(file: &Path) -> bool {
+    let extension = file.extension().unwrap_or_default();
     let is_document = ["yaml", "yml", "json"]
         .iter()
-        .any(|it| ending.eq_ignore_ascii_case(it));
-    // A named pipe would wait for a writer.
+        .any(|it| extension.eq_ignore_ascii_case(it));
+    // Reading a named pipe would block until it has a writer.
     if !is_document || (file.exists() && !file.is_file()) {
         return false;
     }

@@ -6,7 +6,7 @@ use quorate_manifest::diagnostic::Severity;
 use quorate_manifest::text::count_text;
 use quorate_pages::terminal::fits_screen;
 
-/// The verdict, followed by as much detail as fits.
+/// Renders the verdict, followed by as much detail as fits.
 pub(super) fn text(
     verdict: &str,
     files: &[CheckedInput],
@@ -35,7 +35,7 @@ pub(super) fn text(
 
 #[derive(Clone, Copy)]
 struct SummaryLayout {
-    /// So many findings have their reason and fix. The others take one line each.
+    /// The number of findings that are shown with their reason and fix. The others take one line each.
     blocks: usize,
     /// Whether notes and hints are listed, or only counted.
     has_notes: bool,

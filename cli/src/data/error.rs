@@ -1,4 +1,4 @@
-//! Why a command on the tables fails, and how that is printed.
+//! The errors of `quorate data`, and how they are printed.
 
 use crate::exit::Exit;
 use crate::input::FileError;
@@ -12,7 +12,7 @@ use std::path::PathBuf;
 #[derive(Debug, thiserror::Error)]
 pub(super) enum TablesError {
     #[error("{}", count_text(.0.len(), "mistake"))]
-    Mistakes(Vec<DataError>),
+    InvalidRows(Vec<DataError>),
     #[error(transparent)]
     File(#[from] FileError),
     #[error("{0} cannot be read: {1}")]
@@ -35,25 +35,25 @@ pub(super) enum TablesError {
 }
 
 impl From<Vec<DataError>> for TablesError {
-    fn from(mistakes: Vec<DataError>) -> Self {
-        Self::Mistakes(mistakes)
+    fn from(errors: Vec<DataError>) -> Self {
+        Self::InvalidRows(errors)
     }
 }
 
 impl TablesError {
-    /// Prints it, and returns the code with which the command ends.
+    /// Prints the error, and returns the command's exit code.
     pub(super) fn report(self) -> Exit {
         match &self {
-            Self::Mistakes(mistakes) => terminal::eprint(&list_mistakes(mistakes)),
+            Self::InvalidRows(errors) => terminal::eprint(&list_errors(errors)),
             other => terminal::error(other),
         }
         Exit::Failed
     }
 }
 
-/// A line for each mistake, and their number.
-pub(super) fn list_mistakes(mistakes: &[DataError]) -> String {
-    let line = |mistake: &DataError| format!("error: {}\n", plain(&mistake.to_string()));
-    let lines: String = mistakes.iter().map(line).collect();
-    format!("{lines}{}\n", count_text(mistakes.len(), "mistake"))
+/// Formats one line for each error, followed by their count.
+pub(super) fn list_errors(errors: &[DataError]) -> String {
+    let line = |error: &DataError| format!("error: {}\n", plain(&error.to_string()));
+    let lines: String = errors.iter().map(line).collect();
+    format!("{lines}{}\n", count_text(errors.len(), "mistake"))
 }

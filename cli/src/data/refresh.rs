@@ -1,45 +1,45 @@
-//! `quorate data refresh`: the vendors' prices for the machines and disks of a manifest, as rows of the user's
-//! tables.
+//! `quorate data refresh`: fetches the vendors' prices for a manifest's machines and disks, and saves them in the
+//! user's tables.
 
 use super::update::{UserTables, save_changes};
 use super::{TablesError, today};
 use crate::args::DataRefreshArgs;
 use crate::exit::Exit;
-use crate::live::prices::ask_vendor;
+use crate::live::prices::query_vendor;
 use crate::read_manifest::read_manifest;
 use crate::terminal;
 use quorate_manifest::manifest::{Manifest, Provider, ProviderKind};
 use quorate_manifest::text::plain;
-use quorate_model::catalog::normal_name;
+use quorate_model::catalog::normalize_name;
 use quorate_planning::data::{DataRow, DataTable, DataTables, OtherPrice, PlanningData};
 use quorate_planning::price::pool_disks;
-use quorate_providers::prices::{DiskItem, ListedPrices, MachineItem, PriceQuestion};
+use quorate_providers::prices::{DiskItem, ListedPrices, MachineItem, PriceQuery};
 
 pub(super) fn refresh(args: &DataRefreshArgs) -> Result<Exit, TablesError> {
     let manifest = match read_manifest(&args.file, args.cluster.as_deref(), None) {
         Ok(manifest) => manifest,
         Err(exit) => return Ok(exit),
     };
-    let own = UserTables::read(&args.data)?;
-    let data = own.tables.data();
+    let user_tables = UserTables::read(&args.data)?;
+    let data = user_tables.tables.data();
     // Two providers may be accounts at one vendor, in the same region.
-    let (mut found, mut failed) = (DataTables::none(), false);
+    let (mut found, mut failed) = (DataTables::empty(), false);
     for provider in &manifest.spec.providers {
-        let question = question(&manifest, provider, &data);
-        if question.machines.is_empty() {
+        let query = price_query(&manifest, provider, &data);
+        if query.machines.is_empty() {
             continue;
         }
         let name = plain(&provider.name);
-        match ask_vendor(provider, &question) {
+        match query_vendor(provider, &query) {
             Ok(Some(listed)) => {
-                for item in not_listed(&question, &listed) {
+                for item in not_listed(&query, &listed) {
                     terminal::eprint(&format!(
                         "warning: {name} lists no price for {}\n",
                         plain(&item)
                     ));
                 }
                 for (table, rows) in rows(provider.kind, &listed) {
-                    // They are validated like all others.
+                    // Round-trip the rows through CSV, so that they are validated like all other rows.
                     let text = DataTables::csv(table, rows.iter());
                     let rows = DataTables::read(table, listed.source, &text);
                     found.replace(table, rows?);
@@ -58,7 +58,7 @@ pub(super) fn refresh(args: &DataRefreshArgs) -> Result<Exit, TablesError> {
     if failed && tables.iter().all(|(_, rows)| rows.is_empty()) {
         return Ok(Exit::Failed);
     }
-    let exit = save_changes(&own, tables.into(), args.yes)?;
+    let exit = save_changes(&user_tables, tables.into(), args.yes)?;
     if exit == Exit::Fine && args.data.exists() {
         let directory = args.data.display().to_string();
         terminal::print(&format!(
@@ -73,33 +73,33 @@ pub(super) fn refresh(args: &DataRefreshArgs) -> Result<Exit, TablesError> {
     })
 }
 
-/// All that the pools of a provider may be billed for, also with their further types.
-fn question(manifest: &Manifest, provider: &Provider, data: &PlanningData) -> PriceQuestion {
-    let mut question = PriceQuestion::default();
+/// Returns every machine type and disk that a provider's pools may be billed for, including alternative types.
+fn price_query(manifest: &Manifest, provider: &Provider, data: &PlanningData) -> PriceQuery {
+    let mut query = PriceQuery::default();
     let pools = manifest.spec.node_pools.iter();
     for pool in pools.filter(|pool| pool.provider == provider.name) {
-        let region = normal_name(pool.region.as_deref().unwrap_or_default());
+        let region = normalize_name(pool.region.as_deref().unwrap_or_default());
         for name in pool.machine_type.iter().chain(&pool.machine_types) {
-            question.machines.insert(MachineItem {
+            query.machines.insert(MachineItem {
                 region: region.clone(),
                 machine_type: name.clone(),
             });
         }
         for disk in pool_disks(provider.kind, pool, data) {
-            question.disks.insert(DiskItem {
+            query.disks.insert(DiskItem {
                 region: region.clone(),
                 disk_type: disk.disk_type,
             });
         }
     }
-    question
+    query
 }
 
-fn not_listed(question: &PriceQuestion, listed: &ListedPrices) -> Vec<String> {
-    let machines = question.machines.iter();
+fn not_listed(query: &PriceQuery, listed: &ListedPrices) -> Vec<String> {
+    let machines = query.machines.iter();
     let machines = machines.filter(|item| !listed.machines.contains_key(*item));
     let machines = machines.map(|item| format!("{} in {}", item.machine_type, item.region));
-    let disks = question.disks.iter();
+    let disks = query.disks.iter();
     let disks = disks
         .filter(|item| !listed.disks.contains_key(*item))
         .map(|item| {
@@ -111,11 +111,11 @@ fn not_listed(question: &PriceQuestion, listed: &ListedPrices) -> Vec<String> {
 
 fn rows(kind: ProviderKind, listed: &ListedPrices) -> [(DataTable, Vec<DataRow>); 2] {
     let (provider, today) = (kind.to_string(), today());
-    // Sums and means have more digits than any list.
+    // Round, because sums and means have more digits than any price list.
     let number = |price: f64| ((price * 1e6).round() / 1e6).to_string();
-    let row = |own: &[&str]| {
+    let row = |values: &[&str]| {
         let source = [today.0.as_str(), listed.source, "read"];
-        let cells = [&[provider.as_str()][..], own, &source[..]].concat();
+        let cells = [&[provider.as_str()][..], values, &source[..]].concat();
         DataRow::new(&cells, listed.source, 1)
     };
     let currency = listed.currency.as_str();
@@ -128,7 +128,7 @@ fn rows(kind: ProviderKind, listed: &ListedPrices) -> [(DataTable, Vec<DataRow>)
             &item.region,
             &item.machine_type,
             &price,
-            listed.machines_per,
+            listed.machine_unit,
             &spot,
             currency,
         ])
@@ -139,7 +139,7 @@ fn rows(kind: ProviderKind, listed: &ListedPrices) -> [(DataTable, Vec<DataRow>)
             &item.region,
             &name,
             &number(*price),
-            listed.disks_per,
+            listed.disk_unit,
             currency,
             "",
         ])

@@ -1,4 +1,4 @@
-//! Prints the tables: an overview of all, or the rows of one.
+//! Prints an overview of all tables, or the rows of one table.
 
 use super::{TablesError, files, today};
 use crate::args::DataShowArgs;
@@ -10,14 +10,14 @@ use quorate_planning::data::{AgedRow, DataRow, DataTable, DataTables, STALE_DAYS
 use serde_json::{Map, Value, json};
 use std::fmt::Write as _;
 
-/// A line for each table, and the number of old rows.
+/// Renders one line for each table, followed by the number of stale rows.
 pub(super) fn overview(tables: &DataTables, stale: &[AgedRow]) -> String {
     let mut lines = Vec::new();
     for table in DataTable::ALL {
         let rows: Vec<&DataRow> = tables.rows(table).collect();
         let built_in = table.file();
         let evidence = table.column("evidence");
-        let dated = match table {
+        let date_column = match table {
             DataTable::Incidents => table.column("start"),
             DataTable::Assumptions
             | DataTable::Egress
@@ -25,8 +25,9 @@ pub(super) fn overview(tables: &DataTables, stale: &[AgedRow]) -> String {
             | DataTable::Prices
             | DataTable::Rates => table.column("date"),
         };
-        let newest = rows.iter().map(|row| row.cells[dated].as_str()).max();
-        let count = |of: &dyn Fn(&DataRow) -> bool| rows.iter().filter(|row| of(row)).count();
+        let newest = rows.iter().map(|row| row.cells[date_column].as_str()).max();
+        let count =
+            |predicate: &dyn Fn(&DataRow) -> bool| rows.iter().filter(|row| predicate(row)).count();
         lines.push([
             table.name().to_owned(),
             rows.len().to_string(),
@@ -97,19 +98,19 @@ fn object(table: DataTable, row: &DataRow) -> Value {
     Value::Object(cells.collect::<Map<_, _>>())
 }
 
-/// A table for people, without the columns that are empty in every row.
+/// Renders a table for the terminal, without the columns that are empty in every row.
 fn readable_table(table: DataTable, rows: &[&DataRow]) -> String {
     let filled = |at: &usize| rows.iter().any(|row| !row.cells[*at].is_empty());
     let columns: Vec<usize> = (0..table.columns().len()).filter(filled).collect();
     let titles = columns
         .iter()
         .map(|at| TableColumn::words(table.columns()[*at]));
-    let mut shown = PageTable::new("rows", "", titles.collect());
+    let mut page_table = PageTable::new("rows", "", titles.collect());
     for row in rows {
         let cells = columns.iter().map(|at| TableCell::text(&row.cells[*at]));
-        shown.push(cells.collect());
+        page_table.push(cells.collect());
     }
-    let text = quorate_pages::terminal::table(&shown, terminal::list_width());
+    let text = quorate_pages::terminal::table(&page_table, terminal::list_width());
     let count = count_text(rows.len(), "row");
     format!("{text}\n{count} of {}\n", table.file())
 }

@@ -1,5 +1,5 @@
-//! The files of a directory of tables. Their names decide which are read; `quorate-planning` knows
-//! the names and what is in them.
+//! Reads a directory of tables. A file's name decides whether it is read; `quorate-planning` knows the names and the
+//! contents.
 
 use super::TablesError;
 use crate::input;
@@ -11,54 +11,54 @@ use std::path::Path;
 /// The files of a user's directory.
 #[derive(Debug, Default)]
 pub(super) struct TableFiles {
-    /// Path and text of each table. Misnamed ones are among them, without text.
+    /// The path and text of each table. Misnamed files are included, with empty text.
     pub(super) texts: Vec<(String, String)>,
-    /// An error for each table that is not text.
-    mistakes: Vec<DataError>,
-    /// Paths of files that may be taken for tables, and are not read.
+    /// An error for each table that cannot be decoded as text.
+    errors: Vec<DataError>,
+    /// The paths of files that look like tables but are not read.
     pub(super) unread: Vec<String>,
 }
 
 impl TableFiles {
-    /// Reads a directory, in the order of the names. Without a directory there are no files.
+    /// Reads a directory's files in name order. Returns no files if `directory` is `None`.
     pub(super) fn read(directory: Option<&Path>) -> Result<Self, TablesError> {
         let mut files = Self::default();
         let Some(directory) = directory else {
             return Ok(files);
         };
-        let names = names(directory)
+        let names = file_names(directory)
             .map_err(|error| TablesError::Directory(directory.to_owned(), error))?;
         for name in &names {
             let path = directory.join(name);
-            let shown = path.display().to_string();
+            let path_text = path.display().to_string();
             match FileUse::of(name, &names) {
-                FileUse::Table(_) => match decode(&shown, &input::large(&path)?.1) {
-                    Ok(text) => files.texts.push((shown, text)),
-                    Err(mistake) => files.mistakes.push(mistake),
+                FileUse::Table(_) => match decode(&path_text, &input::large(&path)?.1) {
+                    Ok(text) => files.texts.push((path_text, text)),
+                    Err(problem) => files.errors.push(problem),
                 },
                 FileUse::RoundTrips | FileUse::Misnamed => {
-                    files.texts.push((shown, String::new()));
+                    files.texts.push((path_text, String::new()));
                 }
-                FileUse::Unread => files.unread.push(shown),
+                FileUse::Unread => files.unread.push(path_text),
                 FileUse::Other => {}
             }
         }
         Ok(files)
     }
 
-    /// The built-in tables with the user's rows, or every error of every file.
+    /// Returns the built-in tables merged with the user's rows, or all errors of all files.
     pub(super) fn tables(&self) -> Result<DataTables, Vec<DataError>> {
-        let read = DataTables::with(&self.texts);
-        if self.mistakes.is_empty() {
+        let read = DataTables::with_files(&self.texts);
+        if self.errors.is_empty() {
             return read;
         }
-        let mut mistakes = self.mistakes.clone();
-        mistakes.extend(read.err().unwrap_or_default());
-        mistakes.sort();
-        Err(mistakes)
+        let mut errors = self.errors.clone();
+        errors.extend(read.err().unwrap_or_default());
+        errors.sort();
+        Err(errors)
     }
 
-    /// A line for each file that is not read.
+    /// Returns a warning line for each file that is not read.
     pub(super) fn warnings(&self) -> String {
         let line = |file: &String| {
             let (file, names) = (plain(file), table_names());
@@ -68,7 +68,7 @@ impl TableFiles {
     }
 }
 
-fn names(directory: &Path) -> io::Result<Vec<String>> {
+fn file_names(directory: &Path) -> io::Result<Vec<String>> {
     let mut names = Vec::new();
     for entry in std::fs::read_dir(directory)? {
         let entry = entry?;

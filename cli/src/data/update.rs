@@ -1,4 +1,4 @@
-//! Adds new rows to the user's own tables, after showing what changes.
+//! Adds new rows to the user's own tables, after showing the changes.
 
 use super::table_files::TableFiles;
 use super::{TablesError, files};
@@ -17,11 +17,11 @@ use std::fmt::Write as _;
 use std::io::{BufRead as _, IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 
-/// A directory of the user's that rows are added to. It need not exist yet.
+/// The user's directory to which rows are added. It need not exist yet.
 pub(super) struct UserTables<'a> {
     directory: &'a Path,
     files: TableFiles,
-    /// The built-in tables with its rows.
+    /// The built-in tables merged with the directory's rows.
     pub(super) tables: DataTables,
 }
 
@@ -39,12 +39,12 @@ impl<'a> UserTables<'a> {
 
 pub(super) fn update(args: &DataUpdateArgs) -> Result<Exit, TablesError> {
     let (name, bytes) = input::large(&args.file)?;
-    let text = decode(&name, &bytes).map_err(|mistake| vec![mistake])?;
-    let own = UserTables::read(&args.data)?;
+    let text = decode(&name, &bytes).map_err(|error| vec![error])?;
+    let user_tables = UserTables::read(&args.data)?;
     let (table, rows) = match &args.provider {
         Some(provider) => (
             DataTable::Machines,
-            listed_prices(args, provider, &text, &own.tables)?,
+            listed_prices(args, provider, &text, &user_tables.tables)?,
         ),
         None => {
             let stem = args
@@ -58,19 +58,19 @@ pub(super) fn update(args: &DataUpdateArgs) -> Result<Exit, TablesError> {
             (table, rows?)
         }
     };
-    save_changes(&own, vec![(table, rows)], args.yes)
+    save_changes(&user_tables, vec![(table, rows)], args.yes)
 }
 
-/// Shows what rows change in the tables, asks for confirmation unless `yes`, and writes them.
+/// Shows how the rows change the tables, asks for confirmation unless `yes` is set, and writes them.
 pub(super) fn save_changes(
-    own: &UserTables<'_>,
+    user_tables: &UserTables<'_>,
     tables: Vec<(DataTable, Vec<DataRow>)>,
     yes: bool,
 ) -> Result<Exit, TablesError> {
-    let read: usize = tables.iter().map(|(_, rows)| rows.len()).sum();
-    let (mut out, mut taken) = (String::new(), Vec::new());
+    let row_count: usize = tables.iter().map(|(_, rows)| rows.len()).sum();
+    let (mut out, mut to_save) = (String::new(), Vec::new());
     for (table, rows) in tables {
-        let changes = own.tables.changes(table, &rows);
+        let changes = user_tables.tables.changes(table, &rows);
         if changes.is_empty() {
             continue;
         }
@@ -87,19 +87,19 @@ pub(super) fn save_changes(
         let new = changes.into_iter().filter_map(|change| change.new);
         // A tariff is replaced as a whole, so all its rows are needed.
         let whole = table == DataTable::Egress;
-        taken.push((table, if whole { rows } else { new.collect() }));
+        to_save.push((table, if whole { rows } else { new.collect() }));
     }
-    if taken.is_empty() {
-        let read = count_text(read, "row");
-        terminal::print(&format!("{read} read: nothing to change\n"));
+    if to_save.is_empty() {
+        let row_count = count_text(row_count, "row");
+        terminal::print(&format!("{row_count} read: nothing to change\n"));
         return Ok(Exit::Fine);
     }
     terminal::print(&out);
     if !yes && !confirm_update() {
         return Ok(Exit::Stopped);
     }
-    for (table, rows) in taken {
-        let path = save(own.directory, table, &own.files, rows)?;
+    for (table, rows) in to_save {
+        let path = save(user_tables.directory, table, &user_tables.files, rows)?;
         terminal::print(&format!("{} was written\n", path.display()));
     }
     Ok(Exit::Fine)
@@ -112,17 +112,17 @@ fn save(
     known: &TableFiles,
     rows: Vec<DataRow>,
 ) -> Result<PathBuf, TablesError> {
-    let mut kept = DataTables::none();
+    let mut merged = DataTables::empty();
     let mut path = directory.join(table.file());
     let mut files = known.texts.iter();
     if let Some((file, text)) = files.find(|(file, _)| DataTable::of_file(file) == Some(table)) {
         let own = DataTables::read(table, file, text)?;
-        kept.replace(table, own);
+        merged.replace(table, own);
         // The user's file may be called `MACHINES.CSV`.
         path = PathBuf::from(file);
     }
-    kept.replace(table, rows);
-    write(&path, &DataTables::csv(table, kept.rows(table)))
+    merged.replace(table, rows);
+    write(&path, &DataTables::csv(table, merged.rows(table)))
         .map_err(|why| TablesError::Unwritable(path.clone(), why))?;
     Ok(path)
 }
@@ -156,7 +156,7 @@ fn listed_prices(
     Ok(DataTables::read(DataTable::Machines, &name, &text)?)
 }
 
-/// `aws eu-central-1 m5.large: price 0.115 -> 0.118, date 2025 -> 2026-07-20`.
+/// Formats a change, such as `aws eu-central-1 m5.large: price 0.115 -> 0.118, date 2025 -> 2026-07-20`.
 fn change_text(table: DataTable, change: &RowChange) -> String {
     let key = |row: &DataRow| {
         let parts = row.key(table);
@@ -215,14 +215,14 @@ fn write(path: &Path, text: &str) -> std::io::Result<()> {
     let directory = path.parent().map(PathBuf::from).unwrap_or_default();
     std::fs::create_dir_all(&directory)?;
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let beside = directory.join(format!(".{name}.{}", std::process::id()));
-    let written = std::fs::File::create_new(&beside).and_then(|mut file| {
+    let temp_file = directory.join(format!(".{name}.{}", std::process::id()));
+    let written = std::fs::File::create_new(&temp_file).and_then(|mut file| {
         file.write_all(text.as_bytes())?;
         file.sync_all()?;
-        std::fs::rename(&beside, path)
+        std::fs::rename(&temp_file, path)
     });
     if written.is_err() {
-        drop(std::fs::remove_file(&beside));
+        drop(std::fs::remove_file(&temp_file));
     }
     written
 }

@@ -7,10 +7,10 @@ use quorate_manifest::diagnostic::{Diagnostic, Severity};
 use quorate_manifest::text::plain;
 use std::collections::BTreeMap;
 
-/// Up to so many errors with the same fix are each shown with their line.
+/// Up to this many errors with the same fix are shown separately, each with its source line.
 const SEPARATE_ERRORS: usize = 3;
 
-/// Subjects are listed until they fill so many columns. The rest is counted.
+/// Subjects are listed until they fill this many columns. The rest are only counted.
 const SUBJECT_COLUMNS: usize = 240;
 
 /// A diagnostic, and the file that it is in.
@@ -20,20 +20,20 @@ type Occurrence<'a> = (&'a CheckedInput, &'a Diagnostic);
 pub(crate) struct RepeatedFinding<'a>(Vec<Occurrence<'a>>);
 
 impl<'a> RepeatedFinding<'a> {
-    /// Errors, then warnings, then notes. The files are those of [`CheckedInput::by_file`].
+    /// Groups the findings: errors, then warnings, then notes. `files` must come from [`CheckedInput::by_file`].
     pub(crate) fn all(files: &'a [CheckedInput]) -> Vec<Self> {
-        let mut alike: BTreeMap<_, Vec<(usize, Occurrence<'a>)>> = BTreeMap::new();
+        let mut groups: BTreeMap<_, Vec<(usize, Occurrence<'a>)>> = BTreeMap::new();
         for (at, one) in super::by_severity(files).into_iter().enumerate() {
             let finding = &one.1.finding;
             let fix = (finding.severity == Severity::Error).then_some(&finding.fix);
             let key = (finding.severity, finding.code, fix);
-            alike.entry(key).or_default().push((at, one));
+            groups.entry(key).or_default().push((at, one));
         }
         let mut ordered = BTreeMap::new();
-        for ((severity, ..), all) in alike {
+        for ((severity, ..), all) in groups {
             let is_separate = severity == Severity::Error && all.len() <= SEPARATE_ERRORS;
-            for some in all.chunks(if is_separate { 1 } else { all.len() }) {
-                ordered.insert(some[0].0, Self(some.iter().map(|it| it.1).collect()));
+            for chunk in all.chunks(if is_separate { 1 } else { all.len() }) {
+                ordered.insert(chunk[0].0, Self(chunk.iter().map(|it| it.1).collect()));
             }
         }
         ordered.into_values().collect()
@@ -47,7 +47,7 @@ impl<'a> RepeatedFinding<'a> {
         self.0.len()
     }
 
-    /// The code and the first message, on one line.
+    /// Formats the code and the first message on one line.
     pub(crate) fn line(&self) -> String {
         let finding = &self.0[0].1.finding;
         let severity = match finding.severity {
@@ -66,24 +66,24 @@ impl<'a> RepeatedFinding<'a> {
         )
     }
 
-    /// The first finding with its reason and fix, and the subjects of the others. Only an error quotes its line.
+    /// Renders the first finding with its reason and fix, and the other subjects. Only errors quote their line.
     pub(crate) fn block(&self, coloured: bool) -> String {
         let (file, first) = self.0[0];
         let source = match self.severity() {
             Severity::Error => std::str::from_utf8(&file.bytes).unwrap_or_default(),
             Severity::Warning | Severity::Note => "",
         };
-        let mut shown = group(&file.name, source, first);
+        let mut report = group(&file.name, source, first);
         if self.count() > 1 {
-            shown = shown.element(Level::NOTE.message(plain(&self.others())));
+            report = report.element(Level::NOTE.message(plain(&self.other_subjects())));
         }
-        let text = renderer(coloured).render(&[shown]);
-        // Without a quoted line, the renderer leaves no margin for its number.
+        let text = renderer(coloured).render(&[report]);
+        // Without a quoted line, the renderer leaves no margin for the line number.
         let margin = if source.is_empty() { "\n  " } else { "\n" };
         text.replace('\n', margin) + "\n"
     }
 
-    fn others(&self) -> String {
+    fn other_subjects(&self) -> String {
         let mut text = "also applies to ".to_owned();
         for (at, one) in self.0.iter().enumerate().skip(1) {
             if text.len() > SUBJECT_COLUMNS {
@@ -95,8 +95,8 @@ impl<'a> RepeatedFinding<'a> {
         text
     }
 
-    /// The first name in backquotes that differs from the first finding. Errors, and findings without such a name,
-    /// have their place, and their message if it differs.
+    /// Returns the first backquoted name that differs from the first finding's. For errors, and for findings without
+    /// such a name, returns the position instead, with the message if it differs.
     fn subject(&self, (file, one): Occurrence<'_>) -> String {
         let (first_file, first) = self.0[0];
         let messages = [&one.finding.message, &first.finding.message];

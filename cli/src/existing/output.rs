@@ -1,4 +1,4 @@
-//! Writes the answer about an existing cluster to the terminal, to files and to a Pushgateway.
+//! Writes the results for an existing cluster to the terminal, to files and to a Pushgateway.
 
 use crate::args::ExistingArgs;
 use crate::exit::Exit;
@@ -7,7 +7,7 @@ use crate::live::existing::push_metrics;
 use crate::printing::{ReportOutput, print_summary, write_reports};
 use crate::sarif::{SarifResult, sarif};
 use crate::terminal;
-use quorate_impact::{Answer, LossVerdict, PageUse, opening, page};
+use quorate_impact::{ImpactReport, LossVerdict, PageUse, opening, page};
 use quorate_kubernetes::Objects;
 use quorate_manifest::diagnostic::{Diagnostic, Finding, Path, TextSpan};
 use quorate_pages::html_with_opening;
@@ -16,7 +16,7 @@ use std::time::UNIX_EPOCH;
 
 pub(super) const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// Writes the reports, and prints the summary where none of them goes.
+/// Writes the reports, and prints the summary to a stream that none of them uses.
 pub(super) fn write(
     summary: &str,
     args: &ExistingArgs,
@@ -30,12 +30,12 @@ pub(super) fn write(
     write_reports(outputs)
 }
 
-pub(super) fn export_metrics(answer: &Answer<'_>, args: &ExistingArgs) -> Result<(), Exit> {
+pub(super) fn export_metrics(answer: &ImpactReport<'_>, args: &ExistingArgs) -> Result<(), Exit> {
     let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
     let text = || quorate_impact::metrics(answer, now);
     match &args.metrics {
         Some(file) if file.as_os_str() == "-" => terminal::print(&text()),
-        Some(file) => crate::gate::replace(file, &text())?,
+        Some(file) => crate::gate::replace_file(file, &text())?,
         None => {}
     }
     args.push_metrics
@@ -49,17 +49,17 @@ fn push_metrics(_: &str, _: &str) -> Result<(), Exit> {
     Err(Exit::Usage)
 }
 
-pub(super) fn html(answer: &Answer<'_>) -> String {
+pub(super) fn html(answer: &ImpactReport<'_>) -> String {
     html_with_opening(&page(answer, VERSION, PageUse::Web), &opening(answer))
 }
 
-pub(super) fn json(answer: &Answer<'_>, price: Option<serde_json::Value>) -> String {
+pub(super) fn json(answer: &ImpactReport<'_>, price: Option<serde_json::Value>) -> String {
     let mut document = json!({
         "version": VERSION,
         "check": answer.verdict(),
         "hosts": answer.hosts,
         "workloads": answer.workloads,
-        "cluster": answer.found,
+        "cluster": answer.assessment,
     });
     if answer.check.baseline.is_used() {
         document["baseline"] = json!(answer.check.baseline);
@@ -70,11 +70,11 @@ pub(super) fn json(answer: &Answer<'_>, price: Option<serde_json::Value>) -> Str
     format!("{document:#}\n")
 }
 
-/// A result for each workload and kind of failure that fails the check, and for everything that is not understood.
-pub(super) fn sarif_report(answer: &Answer<'_>, objects: &Objects) -> String {
+/// Renders SARIF: one result per workload and kind of failure that fails the check, and one per unknown input.
+pub(super) fn sarif_report(answer: &ImpactReport<'_>, objects: &Objects) -> String {
     let (mut results, root) = (Vec::new(), Path::root());
     let mut add = |finding: Finding, line: usize, identity: String| {
-        let (file, line) = objects.place(line).unwrap_or((answer.source, line));
+        let (file, line) = objects.position(line).unwrap_or((answer.source, line));
         let span = TextSpan {
             line: line.max(1),
             column: 1,
@@ -91,7 +91,7 @@ pub(super) fn sarif_report(answer: &Answer<'_>, objects: &Objects) -> String {
         for impact in workload.impacts.iter().filter(|it| it.fails_check()) {
             let message = impact.description();
             let finding = match impact.verdict {
-                LossVerdict::NotJudged => Finding::warning("failure-not-judged", &root, message),
+                LossVerdict::Unknown => Finding::warning("failure-not-judged", &root, message),
                 _ => Finding::error("failure-not-survived", &root, message)
                     .fix(workload.advice().join(" ")),
             };
@@ -102,7 +102,7 @@ pub(super) fn sarif_report(answer: &Answer<'_>, objects: &Objects) -> String {
             );
         }
     }
-    let unknowns = answer.found.unknowns.iter();
+    let unknowns = answer.assessment.unknowns.iter();
     for unknown in unknowns.filter(|it| answer.check.accepts_unknown(it).is_none()) {
         let finding = if answer.check.fails_on(unknown) {
             Finding::warning("input-not-understood", &root, unknown.why.clone())

@@ -1,4 +1,4 @@
-//! Gets the objects of an existing cluster: from files or from its API server, with the overlay applied.
+//! Reads the objects of an existing cluster from files or from its API server, and applies the overlay.
 
 use crate::args::ExistingArgs;
 use crate::exit::Exit;
@@ -11,13 +11,13 @@ use quorate_kubernetes::{Kind, Objects};
 use std::fmt::Display;
 use std::path::PathBuf;
 
-/// What an analysis starts from.
+/// The input of an analysis.
 pub(super) struct Source {
     /// The name of the dump or of the cluster.
     pub(super) name: String,
     pub(super) objects: Objects,
     pub(super) requirements: Requirements,
-    /// What the overlay has changed.
+    /// The changes that the overlay made.
     pub(super) changes: Overlaid,
 }
 
@@ -27,30 +27,30 @@ pub(super) fn refuse(why: impl Display, exit: Exit) -> Exit {
     exit
 }
 
-/// None if the files are no dump. Prints why the input cannot be used, and then ends with `bad`.
+/// Reads the input, or returns `None` if the files are not a dump. Prints any error and fails with `on_error`.
 pub(super) fn read(
     files: &[PathBuf],
     args: &ExistingArgs,
-    bad: Exit,
+    on_error: Exit,
 ) -> Result<Option<Source>, Exit> {
     let into = match args.save_dump {
         Some(_) => Objects::sanitizing(),
         None => Objects::default(),
     };
     let (name, objects) = if args.is_live() {
-        list(args, into, bad)?
+        list(args, into, on_error)?
     } else {
         match input::dump(files, into) {
             Some((name, Ok(objects))) => (name, objects),
             Some((_, Err(error))) if error.is_usage() => return Err(refuse(error, Exit::Usage)),
-            Some((_, Err(error))) => return Err(refuse(error, bad)),
+            Some((_, Err(error))) => return Err(refuse(error, on_error)),
             None => return refuse_dump_flags(files, args).map(|()| None),
         }
     };
     if let Some(file) = &args.save_dump {
         crate::printing::write_report(file, &objects.sanitized())?;
     }
-    prepare(name, objects, args, bad).map(Some)
+    prepare(name, objects, args, on_error).map(Some)
 }
 
 /// Checks that the objects describe a running cluster, and applies the overlay.
@@ -58,7 +58,7 @@ pub(super) fn prepare(
     name: String,
     mut objects: Objects,
     args: &ExistingArgs,
-    bad: Exit,
+    on_error: Exit,
 ) -> Result<Source, Exit> {
     if !is_running(&objects) {
         let cause = objects
@@ -70,7 +70,7 @@ pub(super) fn prepare(
         let text = format!(
             "{name} contains no nodes with pods{cause}; create a complete dump with: {command}"
         );
-        return Err(refuse(text, bad));
+        return Err(refuse(text, on_error));
     }
     if args.no_webhooks {
         objects.kinds.extend([
@@ -81,13 +81,15 @@ pub(super) fn prepare(
     let mut changes = Overlaid::default();
     if !args.overlay.is_empty() {
         let change = input::overlay(&args.overlay, args.overlay_namespace.as_deref(), &objects);
-        changes =
-            quorate_impact::overlay(&mut objects, change.map_err(|error| refuse(error, bad))?);
+        changes = quorate_impact::overlay(
+            &mut objects,
+            change.map_err(|error| refuse(error, on_error))?,
+        );
     }
     Ok(Source {
         name,
         objects,
-        requirements: requirements(args, bad)?,
+        requirements: requirements(args, on_error)?,
         changes,
     })
 }
@@ -97,12 +99,13 @@ pub(crate) fn is_running(objects: &Objects) -> bool {
     nodes.any(|node| objects.nodes.contains_key(node))
 }
 
-fn requirements(args: &ExistingArgs, bad: Exit) -> Result<Requirements, Exit> {
+fn requirements(args: &ExistingArgs, on_error: Exit) -> Result<Requirements, Exit> {
     let Some(file) = &args.requirements else {
         return Ok(Requirements::default());
     };
-    let text = input::text(file).map_err(|error| refuse(error, bad))?;
-    Requirements::read(&text).map_err(|error| refuse(format!("{}: {error}", file.display()), bad))
+    let text = input::text(file).map_err(|error| refuse(error, on_error))?;
+    Requirements::read(&text)
+        .map_err(|error| refuse(format!("{}: {error}", file.display()), on_error))
 }
 
 pub(crate) fn refuse_dump_flags(files: &[PathBuf], args: &ExistingArgs) -> Result<(), Exit> {
@@ -110,7 +113,7 @@ pub(crate) fn refuse_dump_flags(files: &[PathBuf], args: &ExistingArgs) -> Resul
     if files.iter().any(|it| it.as_os_str() != "-" && !it.exists()) {
         return Ok(());
     }
-    let (flag, instead) = match (args.objective(), args.dump_option()) {
+    let (flag, instead) = match (args.objective_flag(), args.dump_option()) {
         (Some(flag), _) => (flag, "; in a manifest, set `spec.resilience`"),
         (None, Some(flag)) => (flag, ", not to a manifest or a scenario"),
         (None, None) => return Ok(()),

@@ -1,4 +1,4 @@
-//! The fields of a file format as a tree, read from its JSON Schema. Knows nothing of how they are shown.
+//! The fields of a file format as a tree, read from its JSON Schema. Does not know how they are displayed.
 
 use quorate_manifest::document::ALIAS;
 use serde_json::Value;
@@ -9,18 +9,18 @@ pub(crate) struct Field {
     pub(crate) name: String,
     /// A second name that files can use.
     pub(crate) alias: Option<String>,
-    /// In words: `list of objects`, `string or integer`.
+    /// The type in words, such as `list of objects` or `string or integer`.
     pub(crate) kind: String,
-    /// A value of a type that has a syntax of its own, such as a duration.
+    /// An example value, for a type with its own syntax such as a duration.
     pub(crate) example: Option<String>,
     pub(crate) required: bool,
-    /// As it would be written in the file. None if it is empty, or the fields below say it.
+    /// The default as it would be written in the file. `None` if it is empty, or if the child fields show it.
     pub(crate) default: Option<String>,
-    /// On one line.
+    /// The description, on one line.
     pub(crate) description: String,
-    /// The words that it may be.
+    /// The allowed values, if the field is an enumeration.
     pub(crate) values: Vec<FieldValue>,
-    /// Its fields, or those of each element of a list.
+    /// The child fields, or the fields of each element of a list.
     pub(crate) fields: Vec<Field>,
     /// Whether exactly one of its fields has to be given.
     pub(crate) is_choice: bool,
@@ -34,32 +34,32 @@ pub(crate) struct FieldValue {
 }
 
 impl Field {
-    /// A whole file.
+    /// Builds the tree for a whole file.
     pub(crate) fn of_schema(name: &str, schema: &Value) -> Self {
         let mut reader = SchemaReader {
             root: schema,
-            open: Vec::new(),
+            visiting: Vec::new(),
         };
         reader.field(name, schema)
     }
 
-    /// The field with this name directly below.
+    /// Returns the direct child with this name or alias.
     pub(crate) fn field(&self, name: &str) -> Option<&Self> {
         self.fields
             .iter()
             .find(|field| field.name == name || field.alias.as_deref() == Some(name))
     }
 
-    /// This field, whose path is given, and all below it with their paths.
+    /// Returns this field, whose path is `path`, and all its descendants with their paths.
     pub(crate) fn tree(&self, path: &str) -> Vec<(String, &Self)> {
         let mut all = vec![(path.to_owned(), self)];
         for field in &self.fields {
-            all.extend(field.tree(&super::path_below(path, &field.name)));
+            all.extend(field.tree(&super::child_path(path, &field.name)));
         }
         all
     }
 
-    /// Leaves out an object whose fields show their defaults themselves.
+    /// Sets the default, except for an object whose fields show their own defaults.
     fn set_default(&mut self, value: &Value) {
         self.default = match value {
             Value::Null => None,
@@ -76,8 +76,8 @@ impl Field {
 
 struct SchemaReader<'a> {
     root: &'a Value,
-    /// The definitions that are being read, so that one which contains itself ends.
-    open: Vec<&'a str>,
+    /// The stack of definitions that are being read, which stops the recursion in self-referential ones.
+    visiting: Vec<&'a str>,
 }
 
 impl<'a> SchemaReader<'a> {
@@ -96,7 +96,7 @@ impl<'a> SchemaReader<'a> {
         field
     }
 
-    /// Adds the values and fields of a schema, and returns its types.
+    /// Adds a schema's values and fields to `field`, and returns the schema's types.
     fn read(&mut self, schema: &'a Value, field: &mut Field) -> Vec<String> {
         if let Some(reference) = schema["$ref"].as_str() {
             return self.read_definition(reference, field);
@@ -109,10 +109,10 @@ impl<'a> SchemaReader<'a> {
         let mut kinds = Vec::new();
         let variants = list(&schema["oneOf"]).iter().chain(list(&schema["anyOf"]));
         for variant in variants {
-            let before = field.fields.len();
+            let first_new = field.fields.len();
             kinds.extend(self.read(variant, field));
-            // A variant with a single field: its description is that of the field.
-            if let [only] = &mut field.fields[before..]
+            // A variant with a single field gives its description to that field.
+            if let [only] = &mut field.fields[first_new..]
                 && only.description.is_empty()
             {
                 (only.description, only.required) = (description(variant), false);
@@ -133,16 +133,16 @@ impl<'a> SchemaReader<'a> {
 
     fn read_definition(&mut self, reference: &'a str, field: &mut Field) -> Vec<String> {
         let found = self.root.pointer(reference.trim_start_matches('#'));
-        let Some(definition) = found.filter(|_| !self.open.contains(&reference)) else {
+        let Some(definition) = found.filter(|_| !self.visiting.contains(&reference)) else {
             return vec!["object".to_owned()];
         };
         if let Some(example) = definition["examples"][0].as_str() {
             field.example = Some(example.to_owned());
             return vec![reference.rsplit('/').next().unwrap_or_default().to_owned()];
         }
-        self.open.push(reference);
+        self.visiting.push(reference);
         let kinds = self.read(definition, field);
-        self.open.pop();
+        self.visiting.pop();
         kinds
     }
 
@@ -162,15 +162,15 @@ impl<'a> SchemaReader<'a> {
             };
         };
         for (name, property) in properties {
-            let mut below = self.field(name, property);
-            below.required = list(&schema["required"]).iter().any(|it| it == name);
-            field.fields.push(below);
+            let mut child = self.field(name, property);
+            child.required = list(&schema["required"]).iter().any(|it| it == name);
+            field.fields.push(child);
         }
         "object".to_owned()
     }
 }
 
-/// The elements of a keyword that may also be a single value.
+/// Returns the elements of a keyword whose value is either an array or a single value.
 fn list(value: &Value) -> &[Value] {
     match value {
         Value::Null => &[],
@@ -190,7 +190,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn definition_that_contains_itself_ends() {
+    fn recursive_definition_terminates() {
         let node = json!({"type": "object", "properties": {"next": {"$ref": "#/$defs/Node"}}});
         let schema = json!({"$ref": "#/$defs/Node", "$defs": {"Node": node}});
         let file = Field::of_schema("file", &schema);

@@ -1,5 +1,5 @@
-//! What the codes of findings mean. The text is in `findings.txt`: a line `# TOPIC` begins a topic, and
-//! every other line is `CODE: MEANING`. A test compares its codes with those in the source files.
+//! The meanings of finding codes. The text is in `findings.txt`: a line `# TOPIC` starts a topic, and all other lines
+//! are `CODE: MEANING`. A test compares its codes with those in the source files.
 
 /// The meaning of a code.
 pub(crate) struct FindingMeaning {

@@ -4,14 +4,14 @@ use super::field::Field;
 use super::findings::FindingMeaning;
 use quorate_pages::terminal::wrapped;
 
-pub(super) fn of_finding(finding: &FindingMeaning, columns: usize) -> String {
+pub(super) fn render_finding(finding: &FindingMeaning, columns: usize) -> String {
     let meaning = paragraph(finding.meaning, 2, columns);
     let (code, topic) = (finding.code, finding.topic);
     format!("FINDING: {code}\nTOPIC:   {topic}\n\nDESCRIPTION:\n{meaning}")
 }
 
-/// A field with its values, and the fields directly below it or all of them.
-pub(super) fn of_field(path: &str, field: &Field, recursive: bool, columns: usize) -> String {
+/// Renders a field with its values and its child fields, or with all descendants if `recursive` is set.
+pub(super) fn render_field(path: &str, field: &Field, recursive: bool, columns: usize) -> String {
     let mut text = format!("FIELD: {path} {}\n\nDESCRIPTION:\n", summary(field));
     text += &paragraph(&field.description, 2, columns);
     if !field.values.is_empty() {
@@ -54,7 +54,7 @@ fn tree(fields: &[Field], indent: usize) -> String {
     lines.collect()
 }
 
-/// `<Duration, like 60s> default: 25s`
+/// Returns a field's type and default, such as `<Duration, like 60s> default: 25s`.
 fn summary(field: &Field) -> String {
     let mut text = match &field.example {
         Some(example) => format!("<{}, like {example}>", field.kind),

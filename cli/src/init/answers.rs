@@ -1,4 +1,4 @@
-//! Asks until an answer is right, and reads answers as people type them.
+//! Prompts until an answer is valid, and parses answers leniently.
 
 use clap::ValueEnum;
 use quorate_manifest::manifest::ProviderKind;
@@ -6,19 +6,19 @@ use quorate_manifest::units::UnitError;
 use quorate_model::catalog;
 use std::net::IpAddr;
 
-/// Shows a text, and returns the line that is typed then; none without a terminal, or at its end.
+/// Shows a prompt and returns the typed line, or `None` without a terminal or at the end of the input.
 pub(super) type Ask<'a> = dyn FnMut(&str) -> Option<String> + 'a;
 
-/// Why an answer, or the flag in its place, is not accepted.
+/// Why an answer, or the equivalent flag, is invalid.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum AnswerError {
     #[error("`{answer}` is not one of: {}", .known.join(", "))]
     UnknownValue { answer: String, known: Vec<String> },
     #[error("the region `{0}` needs a cloud provider: name one with `--provider`")]
     RegionWithoutCloud(String),
-    /// The answer was `?`.
+    /// The answer was `?`, which lists the regions.
     #[error("{}", .0.join(", "))]
-    RegionsWanted(Vec<&'static str>),
+    RegionList(Vec<&'static str>),
     #[error("the region `{answer}` is not one of: {}", .known.join(", "))]
     UnknownRegion {
         answer: String,
@@ -28,8 +28,8 @@ pub(super) enum AnswerError {
     InvalidZone(String),
     #[error("`{0}` is neither an IP address nor a hostname")]
     InvalidHost(String),
-    #[error("`{answer}` is not a number from 1 to {most}")]
-    InvalidNumber { answer: String, most: u32 },
+    #[error("`{answer}` is not a number from 1 to {max}")]
+    InvalidNumber { answer: String, max: u32 },
     #[error("specify a provider, such as `--provider hetzner`")]
     NoProvider,
     #[error("specify a cloud image for libvirt with `--image IMAGE`")]
@@ -42,40 +42,40 @@ pub(super) enum AnswerError {
     InvalidPrice(#[from] UnitError),
 }
 
-/// What `read` makes of the first answer that it accepts. If nobody answers, it gets the empty one.
-pub(super) fn until_right<T>(
+/// Prompts until `parse` accepts an answer, and returns the value. Without any input, parses the empty answer.
+pub(super) fn ask_until_valid<T>(
     ask: &mut Ask<'_>,
     question: &str,
-    read: impl Fn(&str) -> Result<T, AnswerError>,
+    parse: impl Fn(&str) -> Result<T, AnswerError>,
 ) -> Result<T, AnswerError> {
     let Some(mut answer) = ask(question) else {
-        return read("");
+        return parse("");
     };
     loop {
-        match read(&answer) {
+        match parse(&answer) {
             Ok(value) => return Ok(value),
             Err(why) => answer = ask(&format!("{why}\n{question}")).ok_or(why)?,
         }
     }
 }
 
-/// The entries of a list with commas or spaces between them, each once.
+/// Splits a list at commas, semicolons and whitespace, and removes duplicates.
 pub(super) fn words(text: &str) -> Vec<&str> {
     let words = text.split(|c: char| c.is_whitespace() || matches!(c, ',' | ';'));
-    each_once(words.filter(|word| !word.is_empty()))
+    distinct(words.filter(|word| !word.is_empty()))
 }
 
-pub(super) fn each_once<T: PartialEq>(all: impl IntoIterator<Item = T>) -> Vec<T> {
-    let mut once = Vec::new();
+pub(super) fn distinct<T: PartialEq>(all: impl IntoIterator<Item = T>) -> Vec<T> {
+    let mut unique = Vec::new();
     for one in all {
-        if !once.contains(&one) {
-            once.push(one);
+        if !unique.contains(&one) {
+            unique.push(one);
         }
     }
-    once
+    unique
 }
 
-/// A value as the flag of the same meaning takes it.
+/// Parses a value in the same way as the equivalent flag.
 pub(super) fn value<T: ValueEnum>(text: &str) -> Result<T, AnswerError> {
     T::from_str(text, true).map_err(|_| {
         let known = T::value_variants().iter();
@@ -88,7 +88,7 @@ pub(super) fn value<T: ValueEnum>(text: &str) -> Result<T, AnswerError> {
     })
 }
 
-/// The region of this name at one of these clouds. No two clouds have the same name for one.
+/// Finds the region with this name at one of these clouds. No two clouds have a region with the same name.
 pub(super) fn region(
     clouds: &[ProviderKind],
     name: &str,
@@ -101,14 +101,14 @@ pub(super) fn region(
         if known.is_empty() {
             AnswerError::RegionWithoutCloud(answer)
         } else if name == "?" {
-            AnswerError::RegionsWanted(known)
+            AnswerError::RegionList(known)
         } else {
             AnswerError::UnknownRegion { answer, known }
         }
     })
 }
 
-/// A zone as manifests write it.
+/// Validates a DNS zone and normalizes it to the form that manifests use.
 pub(super) fn zone(text: &str) -> Result<String, AnswerError> {
     let zone = text.trim().trim_end_matches('.').to_ascii_lowercase();
     if zone.contains('.') && is_dns_name(&zone) {
@@ -118,7 +118,7 @@ pub(super) fn zone(text: &str) -> Result<String, AnswerError> {
     }
 }
 
-/// The address or the name of a server.
+/// Validates an IP address or host name.
 pub(super) fn host(text: &str) -> Result<String, AnswerError> {
     if text.parse::<IpAddr>().is_ok() || is_dns_name(text) {
         Ok(text.to_owned())

@@ -1,7 +1,7 @@
-//! A starter cluster as a value: how its machines are spread, what it survives, and what it does not.
+//! The model of a starter cluster: how its machines are spread, and which losses it survives.
 
-use super::answers::each_once;
-use super::places::StarterPlace;
+use super::answers::distinct;
+use super::locations::StarterLocation;
 use super::quotas::{self, MachineGroup};
 use crate::args::StarterSize;
 use crate::exit::Exit;
@@ -16,15 +16,15 @@ use std::path::PathBuf;
 pub(super) const ASSUMED_HOST_PRICE: &str = "50 EUR";
 pub(super) const ASSUMED_LIBVIRT_PRICE: &str = "10 EUR";
 
-/// What a starter manifest describes.
+/// The cluster that a starter manifest describes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct StarterCluster {
     pub(super) name: String,
-    /// In the order in which they get machines.
-    pub(super) places: Vec<StarterPlace>,
-    /// Addresses of servers that exist.
+    /// The locations, in the order in which they get machines.
+    pub(super) locations: Vec<StarterLocation>,
+    /// The addresses of existing hosts.
     pub(super) hosts: Vec<String>,
-    /// The monthly price of one of them, or of a libvirt machine, if the user has stated it.
+    /// The monthly price of an existing host or a libvirt machine, if the user has stated it.
     pub(super) host_price: Option<Money>,
     pub(super) control_planes: u32,
     /// How many of the control plane nodes are existing hosts.
@@ -32,16 +32,16 @@ pub(super) struct StarterCluster {
     pub(super) workers: u32,
     pub(super) size: StarterSize,
     pub(super) load_balancers: u32,
-    /// The zone with the name of the load balancers, and who hosts it.
+    /// The DNS zone of the load balancers' record, and the provider that hosts it.
     pub(super) zone: Option<(String, ProviderKind)>,
     pub(super) kubernetes: String,
     pub(super) ssh_user: Option<String>,
-    /// The endpoint of libvirt.
+    /// The libvirt connection URI.
     pub(super) libvirt: String,
     pub(super) sized: Option<SizedParts>,
 }
 
-/// What the workloads of an existing cluster change in a starter manifest.
+/// The parts of a starter manifest that depend on the workloads of an existing cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct SizedParts {
     pub(super) workloads_file: String,
@@ -53,7 +53,7 @@ pub(super) struct SizedParts {
     pub(super) has_local_databases: bool,
     /// The entries of `workloads` for the replicated databases.
     pub(super) databases: String,
-    /// The least that each existing host needs, once that is known.
+    /// The minimum capacity that each existing host needs, once it is known.
     pub(super) host_capacity: Option<Resources>,
     /// Whether the old cluster has several zones, so that it may survive the loss of one.
     pub(super) had_zones: bool,
@@ -61,7 +61,7 @@ pub(super) struct SizedParts {
     pub(super) has_arm: bool,
 }
 
-/// What `quorate init` writes and prints.
+/// The files that `quorate init` writes, and the summary that it prints.
 pub(super) struct StarterFiles {
     pub(super) manifest: String,
     /// The path and the content of the file that `workloadsFrom` names.
@@ -70,9 +70,9 @@ pub(super) struct StarterFiles {
     pub(super) exit: Exit,
 }
 
-/// Existing hosts get etcd members where they are the only provider, or the third one that a quorum needs.
-pub(super) fn control_hosts(places: &[StarterPlace], hosts: u32, control_planes: u32) -> u32 {
-    match each_once(places.iter().map(|place| place.kind)).len() {
+/// Returns how many existing hosts get etcd members: they do as the only provider, or as the third that a quorum needs.
+pub(super) fn control_hosts(locations: &[StarterLocation], hosts: u32, control_planes: u32) -> u32 {
+    match distinct(locations.iter().map(|location| location.kind)).len() {
         0 => control_planes,
         2 => hosts.min(control_planes / 3),
         _ => 0,
@@ -80,73 +80,78 @@ pub(super) fn control_hosts(places: &[StarterPlace], hosts: u32, control_planes:
 }
 
 impl StarterCluster {
-    /// The control plane nodes that providers create.
+    /// Returns the number of control plane nodes that providers create.
     pub(super) fn created_control_planes(&self) -> u32 {
         self.control_planes - self.control_hosts
     }
 
-    /// The machines with this role in each place that gets any. The first places get the remainder.
-    pub(super) fn shares(&self, role: Role) -> Vec<MachineGroup<'_>> {
-        let in_order = Vec::from_iter(&self.places);
-        let (places, size, nodes) = match role {
+    /// Distributes the machines with this role over the locations. The first locations get the remainder.
+    pub(super) fn machine_groups(&self, role: Role) -> Vec<MachineGroup<'_>> {
+        let in_order = Vec::from_iter(&self.locations);
+        let (locations, size, nodes) = match role {
             Role::ControlPlane => (in_order, self.size, self.created_control_planes()),
-            Role::Worker => (self.worker_places(), self.size, self.workers),
+            Role::Worker => (self.worker_locations(), self.size, self.workers),
             Role::LoadBalancer => (
-                self.load_balancer_places(),
+                self.load_balancer_locations(),
                 StarterSize::Small,
                 self.load_balancers,
             ),
         };
-        let all = places.len() as u32;
+        let all = locations.len() as u32;
         let counts = (0..all).map(|at| nodes / all + u32::from(at < nodes % all));
-        let groups = places.into_iter().zip(counts).filter(|it| it.1 > 0);
-        groups.map(|(place, count)| (place, size, count)).collect()
+        let groups = locations.into_iter().zip(counts).filter(|it| it.1 > 0);
+        groups
+            .map(|(location, count)| (location, size, count))
+            .collect()
     }
 
-    /// The order in which places get worker nodes: those with room for a load balancer beside the node come first.
-    fn worker_places(&self) -> Vec<&StarterPlace> {
-        self.places_by(|place| {
-            let mut machines = self.shares(Role::ControlPlane);
-            machines.extend([(place, self.size, 1), (place, StarterSize::Small, 1)]);
-            self.load_balancers > 0 && quotas::exceeded(place, &machines).is_some()
+    /// Orders the locations for worker nodes: those whose quota also allows a load balancer come first.
+    fn worker_locations(&self) -> Vec<&StarterLocation> {
+        self.locations_by(|location| {
+            let mut machines = self.machine_groups(Role::ControlPlane);
+            machines.extend([(location, self.size, 1), (location, StarterSize::Small, 1)]);
+            self.load_balancers > 0 && quotas::exceeded(location, &machines).is_some()
         })
     }
 
-    /// The order in which places get load balancers: providers at which a new account has room come first. Among them,
-    /// those with worker nodes do, because all traffic of another load balancer crosses providers.
-    fn load_balancer_places(&self) -> Vec<&StarterPlace> {
-        let workers = self.shares(Role::Worker);
-        self.places_by(|place| {
-            let mut machines = [self.shares(Role::ControlPlane), workers.clone()].concat();
-            machines.push((place, StarterSize::Small, 1));
-            let lacks_workers = workers.iter().all(|it| it.0 != place);
-            (quotas::exceeded(place, &machines).is_some(), lacks_workers)
+    /// Orders the locations for load balancers: providers whose quota for new accounts suffices come first. Among
+    /// those, providers with worker nodes come first, because other load balancers send all traffic across providers.
+    fn load_balancer_locations(&self) -> Vec<&StarterLocation> {
+        let workers = self.machine_groups(Role::Worker);
+        self.locations_by(|location| {
+            let mut machines = [self.machine_groups(Role::ControlPlane), workers.clone()].concat();
+            machines.push((location, StarterSize::Small, 1));
+            let has_no_workers = workers.iter().all(|it| it.0 != location);
+            (
+                quotas::exceeded(location, &machines).is_some(),
+                has_no_workers,
+            )
         })
     }
 
-    /// All places, with the first place of each provider sorted by a key.
-    fn places_by<K: Ord>(&self, key: impl Fn(&StarterPlace) -> K) -> Vec<&StarterPlace> {
-        let mut places = Vec::from_iter(&self.places);
+    /// Returns all locations. The leading ones, which are one per provider, are sorted by `key`.
+    fn locations_by<K: Ord>(&self, key: impl Fn(&StarterLocation) -> K) -> Vec<&StarterLocation> {
+        let mut locations = Vec::from_iter(&self.locations);
         // A sized cluster is ordered by price, and its worker pools are chosen later.
         if self.sized.is_none() {
-            let providers = each_once(places.iter().map(|it| it.kind)).len();
-            places[..providers].sort_by_key(|place| key(place));
+            let providers = distinct(locations.iter().map(|it| it.kind)).len();
+            locations[..providers].sort_by_key(|location| key(location));
         }
-        places
+        locations
     }
 
-    /// A sentence for each quota of a new account that the cluster exceeds.
+    /// Returns a sentence for each new-account quota that the cluster exceeds.
     pub(super) fn exceeded_quotas(&self) -> Vec<String> {
         let roles = [Role::ControlPlane, Role::Worker, Role::LoadBalancer];
-        let machines = roles.map(|it| self.shares(it)).concat();
-        each_once(
-            self.places
+        let machines = roles.map(|it| self.machine_groups(it)).concat();
+        distinct(
+            self.locations
                 .iter()
                 .filter_map(|it| quotas::exceeded(it, &machines)),
         )
     }
 
-    /// Whether it has enough witnesses, and one CPU architecture: a build from source has only one agent.
+    /// Whether failover is enabled. It needs enough witnesses, and one architecture: a source build has one agent.
     pub(super) fn has_failover(&self) -> bool {
         let machines = self.created_control_planes()
             + self.workers
@@ -154,16 +159,15 @@ impl StarterCluster {
             + self.hosts.len() as u32;
         self.control_planes >= 3
             && self.sized.as_ref().is_none_or(|it| !it.has_arm)
-            && u64::from(machines) <= quorate_validate::MOST_FAILOVER_MACHINES
+            && u64::from(machines) <= quorate_validate::MAX_FAILOVER_MACHINES
     }
 
-    /// Whether it has machines at several providers.
     pub(super) fn has_several_providers(&self) -> bool {
-        let clouds = each_once(self.places.iter().map(|it| it.kind)).len();
+        let clouds = distinct(self.locations.iter().map(|it| it.kind)).len();
         clouds + usize::from(!self.hosts.is_empty()) > 1
     }
 
-    /// The single machines whose loss it does not survive, each with what would help.
+    /// Lists the single machines whose loss the cluster does not survive, each with a remedy.
     pub(super) fn weak_points(&self) -> Vec<&'static str> {
         let workers = self.workers as usize + self.hosts.len();
         let all = [
@@ -184,20 +188,21 @@ impl StarterCluster {
         all.into_iter().filter(|it| it.0).map(|it| it.1).collect()
     }
 
-    /// The largest failure domain of which it can lose any one, as `resilience.survive` says it.
+    /// Returns the largest kind of failure domain whose loss the cluster survives, as in `resilience.survive`.
     pub(super) fn survives(&self) -> Option<&'static str> {
         if !self.weak_points().is_empty() {
             return None;
         }
         let hosts_zone =
-            |place: &StarterPlace| self.zone.as_ref().is_some_and(|it| it.1 == place.kind);
-        let each = |same: fn(&StarterPlace, &StarterPlace) -> bool| {
-            let mut places = self.places.iter();
-            !self.places.is_empty() && places.all(|lost| self.works_without(&|it| same(it, lost)))
+            |location: &StarterLocation| self.zone.as_ref().is_some_and(|it| it.1 == location.kind);
+        let survives_each = |same: fn(&StarterLocation, &StarterLocation) -> bool| {
+            let mut locations = self.locations.iter();
+            !self.locations.is_empty()
+                && locations.all(|lost| self.works_without(&|it| same(it, lost)))
         };
-        if each(|a, b| a.kind == b.kind) && !self.places.iter().any(hosts_zone) {
+        if survives_each(|a, b| a.kind == b.kind) && !self.locations.iter().any(hosts_zone) {
             Some("provider")
-        } else if each(|a, b| a == b) {
+        } else if survives_each(|a, b| a == b) {
             Some("region")
         } else if self.sized.as_ref().is_some_and(|it| it.had_zones) && self.can_lose_zone() {
             Some("zone")
@@ -206,28 +211,31 @@ impl StarterCluster {
         }
     }
 
-    /// Whether it is in one region, over whose zones each pool is distributed, and etcd keeps its quorum without one.
+    /// Whether the cluster is in one region, with pools spread over its zones, and etcd keeps quorum without a zone.
     fn can_lose_zone(&self) -> bool {
-        let ([place], []) = (self.places.as_slice(), self.hosts.as_slice()) else {
+        let ([location], []) = (self.locations.as_slice(), self.hosts.as_slice()) else {
             return false;
         };
-        let zones = catalog::region(place.kind, &place.region).map_or(0, |it| it.zones.len());
+        let zones = catalog::region(location.kind, &location.region).map_or(0, |it| it.zones.len());
         let most_lost = self.control_planes.div_ceil(zones.max(1) as u32);
         self.control_planes - most_lost >= quorum(self.control_planes)
     }
 
-    fn works_without(&self, is_lost: &dyn Fn(&StarterPlace) -> bool) -> bool {
-        let left = |role: Role| -> u32 {
-            let shares = self.shares(role).into_iter().filter(|it| !is_lost(it.0));
+    fn works_without(&self, is_lost: &dyn Fn(&StarterLocation) -> bool) -> bool {
+        let remaining = |role: Role| -> u32 {
+            let shares = self
+                .machine_groups(role)
+                .into_iter()
+                .filter(|it| !is_lost(it.0));
             shares.map(|(_, _, count)| count).sum()
         };
-        left(Role::ControlPlane) + self.control_hosts >= quorum(self.control_planes)
-            && (left(Role::Worker) > 0 || !self.hosts.is_empty())
-            && (self.load_balancers == 0 || left(Role::LoadBalancer) > 0)
+        remaining(Role::ControlPlane) + self.control_hosts >= quorum(self.control_planes)
+            && (remaining(Role::Worker) > 0 || !self.hosts.is_empty())
+            && (self.load_balancers == 0 || remaining(Role::LoadBalancer) > 0)
     }
 
-    /// What it survives and what not, in lines of at most 80 columns.
-    pub(super) fn promise(&self) -> Vec<String> {
+    /// Describes which losses the cluster survives, in lines of at most 80 columns.
+    pub(super) fn survival_lines(&self) -> Vec<String> {
         let Some(domain) = self.survives() else {
             let first = "This cluster does not survive the loss of:".to_owned();
             let weak = self.weak_points().into_iter().map(|it| format!("- {it}"));

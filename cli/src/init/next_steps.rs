@@ -1,9 +1,9 @@
-//! What `quorate init` prints: what the cluster survives, what was assumed, and the commands to run next.
+//! The output of `quorate init`: what the cluster survives, what was assumed, and the commands to run next.
 
 use super::SCHEMA_FILE;
-use super::answers::each_once;
+use super::answers::distinct;
 use super::design::{ASSUMED_HOST_PRICE, ASSUMED_LIBVIRT_PRICE, StarterCluster};
-use super::places::credentials;
+use super::locations::credentials;
 use crate::args::{DEFAULT_MANIFEST, InitArgs};
 use quorate_chaos::results::shell_word;
 use quorate_manifest::manifest::ProviderKind;
@@ -34,8 +34,9 @@ pub(super) fn text(cluster: &StarterCluster, file: &Path, args: &InitArgs) -> St
     let mut lines = vec![format!(
         "Created {file}. The schema for your editor is in {SCHEMA_FILE}."
     )];
-    lines.extend(cluster.promise());
-    if cluster.load_balancers == 0 && args.load_balancers.is_none() && !cluster.places.is_empty() {
+    lines.extend(cluster.survival_lines());
+    if cluster.load_balancers == 0 && args.load_balancers.is_none() && !cluster.locations.is_empty()
+    {
         lines.push(
             "To add load balancers, delete the file and run `quorate init` with `--zone`."
                 .to_owned(),
@@ -53,9 +54,9 @@ pub(super) fn text(cluster: &StarterCluster, file: &Path, args: &InitArgs) -> St
         let command = format!("{command} {named}");
         lines.push(format!("  quorate {command:width$}  # {purpose}"));
     }
-    let kinds = cluster.places.iter().map(|place| place.kind);
+    let kinds = cluster.locations.iter().map(|place| place.kind);
     let kinds = kinds.chain(cluster.zone.as_ref().map(|it| it.1));
-    let variables = each_once(kinds.filter_map(credentials));
+    let variables = distinct(kinds.filter_map(credentials));
     if cfg!(feature = "live") && !variables.is_empty() {
         lines.push(format!(
             "For the last two steps, set {}.",
@@ -65,8 +66,8 @@ pub(super) fn text(cluster: &StarterCluster, file: &Path, args: &InitArgs) -> St
     lines.join("\n") + "\n"
 }
 
-/// Every existing host is a worker node, and `init` cannot know its size.
-fn of_hosts(cluster: &StarterCluster) -> Vec<String> {
+/// Returns the remarks on existing hosts: each is a worker node, and `init` cannot know its size.
+fn host_remarks(cluster: &StarterCluster) -> Vec<String> {
     let (hosts, created) = (cluster.hosts.len(), cluster.workers as usize);
     let sum = (hosts > 0 && created > 0).then(|| {
         format!(
@@ -86,14 +87,14 @@ fn of_hosts(cluster: &StarterCluster) -> Vec<String> {
 
 fn remarks(cluster: &StarterCluster) -> Vec<String> {
     let mut remarks = cluster.exceeded_quotas();
-    remarks.extend(of_hosts(cluster));
+    remarks.extend(host_remarks(cluster));
     if cluster.has_failover() {
         remarks.push(
             "Failover is enabled: traffic and pods move away from failed nodes sooner.".to_owned(),
         );
     }
     remarks.push("To schedule security updates and reboots, uncomment `maintenance`.".to_owned());
-    let uses = |kind| cluster.places.iter().any(|it| it.kind == kind);
+    let uses = |kind| cluster.locations.iter().any(|it| it.kind == kind);
     if uses(ProviderKind::Cloudrift) {
         remarks.push(
             "CloudRift is experimental, and you pay for a GPU with each of its machines."

@@ -1,8 +1,8 @@
-//! From flags and answers to a starter cluster: what the flags leave out is asked for, or has a default.
+//! Builds a starter cluster from flags and answers. It prompts for what the flags omit, or uses a default.
 
-use super::answers::{self, AnswerError, Ask, each_once, until_right, value, words};
+use super::answers::{self, AnswerError, Ask, ask_until_valid, distinct, value, words};
 use super::design::{StarterCluster, control_hosts};
-use super::places::{StarterPlace, usual_at};
+use super::locations::{StarterLocation, cloud_defaults};
 use crate::args::{InitArgs, StarterDns, StarterProvider, StarterSize};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::units::Money;
@@ -10,11 +10,11 @@ use quorate_manifest::units::Money;
 /// The newest release that the lab has upgraded a cluster to: see `docs/testing/results.md`.
 const TESTED_KUBERNETES: &str = "1.36.8";
 
-/// One may fail.
+/// Two load balancers, so that one may fail.
 const LOAD_BALANCERS: u32 = 2;
 const LIBVIRT: &str = "qemu:///system";
 
-/// Why flags and answers give no cluster.
+/// Why the flags and answers do not describe a valid cluster.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum StarterError {
     #[error(transparent)]
@@ -30,17 +30,17 @@ pub(super) enum StarterError {
     #[error("leave out `--workers` and `--size`: they do not apply to existing hosts")]
     UnusedCloudMachines,
     #[error("leave out `--zone` and `--dns-provider`: this cluster has no load balancers")]
-    UnusedNames,
+    UnusedDns,
     #[error("leave out `--host-price`: it applies only to existing hosts and libvirt machines")]
     UnusedPrice,
     #[error("choose cloud providers or existing hosts: sizing has no price list for libvirt")]
     SizedWithoutPrices,
 }
 
-/// The cluster that the user wants.
+/// Returns the cluster that the flags and answers describe.
 ///
 /// # Errors
-/// What is wrong, or what is missing and has no default.
+/// If a value is invalid, or is missing and has no default.
 pub(super) fn cluster(
     args: &InitArgs,
     name: String,
@@ -50,48 +50,54 @@ pub(super) fn cluster(
     if let Some(unused) = unused_flag(args, &providers) {
         return Err(unused);
     }
-    let places = places(args, &providers, ask)?;
+    let places = locations(args, &providers, ask)?;
     let hosts = hosts(args, &providers, ask)?;
     let has_hardware = !hosts.is_empty() || providers.contains(&ProviderKind::Libvirt);
     let host_price = host_price(args.host_price, has_hardware, ask)?;
-    let (usual, most) = match (places.is_empty(), hosts.len() as u32) {
+    let (default, max) = match (places.is_empty(), hosts.len() as u32) {
         (true, hosts @ 0..=2) => (1, hosts),
         (true, hosts) => (3, hosts.min(7)),
         (false, _) => (3, 7),
     };
-    let control_planes = number(args.control_planes, "Control plane nodes", usual, most, ask)?;
-    if control_planes > most {
+    let control_planes = number(
+        args.control_planes,
+        "Control plane nodes",
+        default,
+        max,
+        ask,
+    )?;
+    if control_planes > max {
         return Err(StarterError::TooFewHosts);
     }
     let control_hosts = control_hosts(&places, hosts.len() as u32, control_planes);
     let (mut workers, mut size, mut zone) = (0, StarterSize::Small, None);
     if !places.is_empty() {
-        // Each place gets a machine.
+        // Each location gets at least one machine.
         let all = places.len() as u32;
-        let usual = if all > (control_planes - control_hosts).max(2) {
+        let default = if all > (control_planes - control_hosts).max(2) {
             all
         } else {
             2
         };
-        workers = usual;
+        workers = default;
         if !args.is_sized() {
-            workers = number(args.workers, "Worker nodes", usual, 100, ask)?;
+            workers = number(args.workers, "Worker nodes", default, 100, ask)?;
             size = self::size(args.size, ask)?;
         }
         zone = self::zone(args, &name, ask)?;
     }
-    // Without a name, clients know one load balancer, and a second one would not help them.
-    let usual = if zone.is_some() { LOAD_BALANCERS } else { 0 };
+    // Without a DNS record, clients know only one load balancer, so a second one would not help them.
+    let default = if zone.is_some() { LOAD_BALANCERS } else { 0 };
     Ok(StarterCluster {
         name,
-        places,
+        locations: places,
         hosts,
         host_price,
         control_planes,
         control_hosts,
         workers,
         size,
-        load_balancers: args.load_balancers.unwrap_or(usual),
+        load_balancers: args.load_balancers.unwrap_or(default),
         zone,
         kubernetes: args
             .kubernetes
@@ -104,11 +110,11 @@ pub(super) fn cluster(
     })
 }
 
-/// Why a flag would have no effect.
+/// Returns an error for the first flag that would have no effect.
 fn unused_flag(args: &InitArgs, providers: &[ProviderKind]) -> Option<StarterError> {
     let no_libvirt = !providers.contains(&ProviderKind::Libvirt);
     let no_cloud = providers == [ProviderKind::Static];
-    let has_names = args.zone.is_some() || args.dns_provider.is_some();
+    let has_dns = args.zone.is_some() || args.dns_provider.is_some();
     let all = [
         (
             args.is_sized() && !no_libvirt,
@@ -131,8 +137,8 @@ fn unused_flag(args: &InitArgs, providers: &[ProviderKind]) -> Option<StarterErr
             StarterError::UnusedCloudMachines,
         ),
         (
-            has_names && (no_cloud || args.load_balancers == Some(0)),
-            StarterError::UnusedNames,
+            has_dns && (no_cloud || args.load_balancers == Some(0)),
+            StarterError::UnusedDns,
         ),
     ];
     all.into_iter().find(|it| it.0).map(|it| it.1)
@@ -146,30 +152,30 @@ fn providers(args: &InitArgs, ask: &mut Ask<'_>) -> Result<Vec<ProviderKind>, An
     let named = match (args.providers.is_empty(), args.hosts.is_empty()) {
         (false, _) => args.providers.clone(),
         (true, false) => vec![StarterProvider::Static],
-        (true, true) => until_right(ask, question, |answer| match words(answer) {
+        (true, true) => ask_until_valid(ask, question, |answer| match words(answer) {
             none if none.is_empty() => Err(AnswerError::NoProvider),
             words => words.into_iter().map(value).collect(),
         })?,
     };
-    Ok(each_once(named.into_iter().map(ProviderKind::from)))
+    Ok(distinct(named.into_iter().map(ProviderKind::from)))
 }
 
-/// The first region of each provider, then the second of each, and so on: so machines are spread over providers first.
-fn places(
+/// Returns each provider's first region, then each one's second, and so on, to spread machines over providers first.
+fn locations(
     args: &InitArgs,
     providers: &[ProviderKind],
     ask: &mut Ask<'_>,
-) -> Result<Vec<StarterPlace>, AnswerError> {
+) -> Result<Vec<StarterLocation>, AnswerError> {
     let regions_in = |clouds: &[ProviderKind], text: &str| {
         let all = words(text)
             .into_iter()
             .map(|it| answers::region(clouds, it));
-        all.collect::<Result<Vec<_>, _>>().map(each_once)
+        all.collect::<Result<Vec<_>, _>>().map(distinct)
     };
     let given = regions_in(providers, &args.regions.join(","))?;
     let mut places = Vec::new();
     for &kind in providers {
-        let place = |region: &str, image: &str| StarterPlace {
+        let location = |region: &str, image: &str| StarterLocation {
             kind,
             region: match kind {
                 ProviderKind::Verda => region.to_ascii_uppercase(),
@@ -178,26 +184,26 @@ fn places(
             image: image.to_owned(),
         };
         if kind == ProviderKind::Libvirt {
-            places.push((0, place("lab", &image(args, ask)?)));
+            places.push((0, location("lab", &image(args, ask)?)));
         }
-        let Some((usual, image)) = usual_at(kind) else {
+        let Some((default, image)) = cloud_defaults(kind) else {
             continue;
         };
-        let mut own: Vec<_> = given.iter().copied().filter(|it| it.0 == kind).collect();
-        if own.is_empty() {
-            let question = format!("Regions at {kind} (one or more; ? lists them) [{usual}]: ");
-            own = until_right(ask, &question, |answer| {
+        let mut regions: Vec<_> = given.iter().copied().filter(|it| it.0 == kind).collect();
+        if regions.is_empty() {
+            let question = format!("Regions at {kind} (one or more; ? lists them) [{default}]: ");
+            regions = ask_until_valid(ask, &question, |answer| {
                 if words(answer).is_empty() {
-                    regions_in(&[kind], usual)
+                    regions_in(&[kind], default)
                 } else {
                     regions_in(&[kind], answer)
                 }
             })?;
         }
-        places.extend(own.iter().map(|it| place(it.1, image)).enumerate());
+        places.extend(regions.iter().map(|it| location(it.1, image)).enumerate());
     }
     places.sort_by_key(|(round, _)| *round);
-    Ok(places.into_iter().map(|(_, place)| place).collect())
+    Ok(places.into_iter().map(|(_, location)| location).collect())
 }
 
 fn image(args: &InitArgs, ask: &mut Ask<'_>) -> Result<String, AnswerError> {
@@ -207,7 +213,7 @@ fn image(args: &InitArgs, ask: &mut Ask<'_>) -> Result<String, AnswerError> {
     };
     match &args.image {
         Some(image) => read(image),
-        None => until_right(ask, "Cloud image for libvirt (a volume or a file): ", read),
+        None => ask_until_valid(ask, "Cloud image for libvirt (a volume or a file): ", read),
     }
 }
 
@@ -225,12 +231,12 @@ fn hosts(
         providers.contains(&ProviderKind::Static),
     ) {
         (false, _) => read(&args.hosts.join(",")),
-        (true, true) => until_right(ask, "Addresses of your existing hosts: ", read),
+        (true, true) => ask_until_valid(ask, "Addresses of your existing hosts: ", read),
         (true, false) => Ok(Vec::new()),
     }
 }
 
-/// No vendor has a list price for the user's own hardware.
+/// Returns the stated price of the user's own hardware, for which no vendor has a list price.
 fn host_price(
     given: Option<Money>,
     has_hardware: bool,
@@ -239,7 +245,7 @@ fn host_price(
     let question = "Monthly price of one of your machines, such as 45 EUR [assume a price]: ";
     match (given, has_hardware) {
         (Some(_), false) => Err(StarterError::UnusedPrice),
-        (None, true) => Ok(until_right(ask, question, |answer| match answer {
+        (None, true) => Ok(ask_until_valid(ask, question, |answer| match answer {
             "" => Ok(None),
             answer => Ok(Some(answer.parse::<Money>()?)),
         })?),
@@ -250,23 +256,25 @@ fn host_price(
 fn number(
     given: Option<u32>,
     what: &str,
-    usual: u32,
-    most: u32,
+    default: u32,
+    max: u32,
     ask: &mut Ask<'_>,
 ) -> Result<u32, AnswerError> {
     if let Some(given) = given {
         return Ok(given);
     }
-    until_right(ask, &format!("{what} [{usual}]: "), |answer| {
-        match answer.parse() {
-            _ if answer.is_empty() => Ok(usual),
-            Ok(number) if (1..=most).contains(&number) => Ok(number),
+    ask_until_valid(
+        ask,
+        &format!("{what} [{default}]: "),
+        |answer| match answer.parse() {
+            _ if answer.is_empty() => Ok(default),
+            Ok(number) if (1..=max).contains(&number) => Ok(number),
             _ => Err(AnswerError::InvalidNumber {
                 answer: answer.to_owned(),
-                most,
+                max,
             }),
-        }
-    })
+        },
+    )
 }
 
 fn size(given: Option<StarterSize>, ask: &mut Ask<'_>) -> Result<StarterSize, AnswerError> {
@@ -274,7 +282,7 @@ fn size(given: Option<StarterSize>, ask: &mut Ask<'_>) -> Result<StarterSize, An
         return Ok(given);
     }
     let question = "Machine size (small, medium, large) [small]: ";
-    until_right(ask, question, |answer| match answer {
+    ask_until_valid(ask, question, |answer| match answer {
         "" => Ok(StarterSize::Small),
         answer => value(answer),
     })
@@ -292,7 +300,7 @@ fn zone(
     let zone = match &args.zone {
         _ if args.load_balancers == Some(0) => None,
         Some(zone) => Some(answers::zone(zone)?),
-        None => until_right(ask, &question, |answer| match answer {
+        None => ask_until_valid(ask, &question, |answer| match answer {
             "" | "none" if args.dns_provider.is_some() => Err(AnswerError::NoZone),
             "" | "none" => Ok(None),
             answer => answers::zone(answer).map(Some),
@@ -306,7 +314,7 @@ fn zone(
     );
     let provider = match args.dns_provider {
         Some(provider) => provider,
-        None => until_right(ask, &question, |answer| match answer {
+        None => ask_until_valid(ask, &question, |answer| match answer {
             "" => Ok(StarterDns::Cloudflare),
             answer => value(answer),
         })?,

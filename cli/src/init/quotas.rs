@@ -1,22 +1,25 @@
 //! The quotas that new accounts usually have. `docs/reference/providers.md` has their sources.
 
-use super::places::StarterPlace;
+use super::locations::StarterLocation;
 use crate::args::StarterSize;
 use quorate_manifest::manifest::ProviderKind;
 
 /// Machines of one size in one region.
-pub(super) type MachineGroup<'a> = (&'a StarterPlace, StarterSize, u32);
+pub(super) type MachineGroup<'a> = (&'a StarterLocation, StarterSize, u32);
 
-/// Returns a sentence about the quota that these machines exceed at a place, if there is one.
-pub(super) fn exceeded(place: &StarterPlace, machines: &[MachineGroup<'_>]) -> Option<String> {
-    let kind = place.kind;
+/// Returns a sentence about the quota that these machines exceed at a location, if any.
+pub(super) fn exceeded(
+    location: &StarterLocation,
+    machines: &[MachineGroup<'_>],
+) -> Option<String> {
+    let kind = location.kind;
     let in_account = machines.iter().filter(|it| it.0.kind == kind);
     let count: u32 = in_account.map(|(_, _, count)| count).sum();
-    let in_region = machines.iter().filter(|it| it.0 == place);
+    let in_region = machines.iter().filter(|it| it.0 == location);
     let vcpus: u32 = in_region
         .map(|(_, size, count)| [2, 4, 8][*size as usize] * count)
         .sum();
-    let regional = format!("vCPUs in {}", place.region);
+    let regional = format!("vCPUs in {}", location.region);
     let (needed, limit, unit) = match kind {
         ProviderKind::Aws => (vcpus, 5, &*regional),
         ProviderKind::Azure => (vcpus, 10, &*regional),

@@ -23,9 +23,9 @@ use quorate_planning::sizing::{SizingVerdict, add_rules, worker_pools};
 use std::sync::Arc;
 
 /// The largest cluster that Kubernetes supports has this many pods.
-const MOST_PODS: u64 = 150_000;
+const MAX_PODS: u64 = 150_000;
 
-/// Why no cluster was sized.
+/// Why sizing failed.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum SizingError {
     #[error("the objects cannot be read: {0}")]
@@ -36,7 +36,7 @@ pub(super) enum SizingError {
     )]
     NoWorkloads,
     #[error(
-        "the workloads have {0} pods, and Kubernetes supports {MOST_PODS}: reduce their replicas"
+        "the workloads have {0} pods, and Kubernetes supports {MAX_PODS}: reduce their replicas"
     )]
     TooManyPods(u64),
     #[error(
@@ -49,7 +49,7 @@ pub(super) enum SizingError {
     Mesh(#[from] MeshFull),
 }
 
-/// Reads the existing cluster and sizes the new one. Prints why that failed.
+/// Reads the existing cluster and sizes the new one. Prints any error.
 pub(super) fn files(cluster: StarterCluster, args: &InitArgs) -> Result<StarterFiles, Exit> {
     let into = Objects::with_ties().also_sanitizing();
     let objects = match args.from.first() {
@@ -143,8 +143,8 @@ fn survived_domain(cluster: &StarterCluster) -> Domain {
     }
 }
 
-/// Returns the cluster with its worker pools, and the workloads with the rules that they need there, unless no machines
-/// suit them. `file` is the name of the workloads file. `is_local` keeps the volumes of databases on their nodes.
+/// Returns the cluster with its worker pools, and the workloads with their added scheduling rules, or `None` if no
+/// machines suit them. `file` names the workloads file. With `is_local`, databases use local volumes.
 fn with_pools(
     mut cluster: StarterCluster,
     mut portable: PortableWorkloads,
@@ -198,12 +198,12 @@ fn control_plane_size(portable: &PortableWorkloads) -> Result<StarterSize, Sizin
         0 => return Err(SizingError::NoWorkloads),
         1..=500 => StarterSize::Small,
         501..=2_500 => StarterSize::Medium,
-        2_501..=MOST_PODS => StarterSize::Large,
+        2_501..=MAX_PODS => StarterSize::Large,
         _ => return Err(SizingError::TooManyPods(pods)),
     })
 }
 
-/// The verdict names a workload that fits on no node, and the user can add a pool for it. Other errors are final.
+/// Fails on any validation error except a workload that fits on no node, which the verdict reports to the user.
 fn validated((manifest, mut findings): (Manifest, Vec<Finding>)) -> Result<Design, SizingError> {
     findings.extend(quorate_validate::validate(&manifest));
     findings.retain(|it| it.severity == Severity::Error && it.code != "workload-fits-nowhere");

@@ -1,17 +1,17 @@
-//! The text of a starter manifest: a small cluster that can be applied as it is.
+//! Renders a starter manifest: a small cluster that can be applied unchanged.
 
 use super::design::{ASSUMED_HOST_PRICE, ASSUMED_LIBVIRT_PRICE, StarterCluster};
-use super::places::{StarterPlace, credentials, further_types};
+use super::locations::{StarterLocation, credentials, fallback_types};
 use quorate_manifest::manifest::{ProviderKind, Role, major_minor};
 use quorate_manifest::yaml::scalar_text;
 use quorate_model::catalog::has_networks;
 use quorate_model::graph::builtin::METRICS_SERVER_MINOR;
 use std::fmt::Write as _;
 
-/// The longest name of a pool.
+/// The maximum length of a pool name.
 const POOL_NAME_MAX: usize = 20;
 
-/// It is a comment, because only the user knows when machines may reboot.
+/// The `maintenance` field is commented out, because only the user knows when machines may reboot.
 const MAINTENANCE: &str = r#"  # Many security updates take effect only after a reboot. To let `quorate run` drain, update and reboot one machine at
   # a time, choose a window (in UTC) and uncomment the next line.
   # maintenance: { window: { days: [sun], start: "02:00", duration: 4h }, updates: security }
@@ -19,14 +19,14 @@ const MAINTENANCE: &str = r#"  # Many security updates take effect only after a 
 "#;
 
 impl StarterCluster {
-    /// The manifest as YAML.
+    /// Renders the manifest as YAML.
     pub(super) fn text(&self) -> String {
         let mut out = String::new();
-        for line in self.promise() {
+        for line in self.survival_lines() {
             let _ = writeln!(out, "# {line}");
         }
         let addons = self.addons();
-        // Each address of the mesh needs a /24 network of the pod range.
+        // Each mesh address needs a /24 subnet of the pod range.
         let (addresses, prefix, pods) = if self.workers > 100 {
             (4_094, 20, "\n    podCidr: 10.240.0.0/12")
         } else {
@@ -77,17 +77,17 @@ spec:
         if let Some(user) = &self.ssh_user {
             let _ = writeln!(out, "  ssh:\n    user: {}\n", scalar_text(user));
         }
-        self.providers(&mut out);
+        self.write_providers(&mut out);
         out.push_str("\n  nodePools:\n");
-        if self.places.is_empty() {
-            self.own_pools(&mut out);
-            self.sized_workloads(&mut out);
+        if self.locations.is_empty() {
+            self.write_static_pools(&mut out);
+            self.write_sized_workloads(&mut out);
         } else {
-            self.made_pools(&mut out);
-            self.entry_points(&mut out);
-            self.workloads(&mut out);
+            self.write_pools(&mut out);
+            self.write_entry_points(&mut out);
+            self.write_workloads(&mut out);
         }
-        // Without a load balancer, clients of the API lose access with one machine, and `check` refuses the objective.
+        // Without a load balancer, losing one machine cuts off API clients, so `check` would refuse the objective.
         if let Some(domain) = self.survives().filter(|_| self.load_balancers > 0) {
             let _ = writeln!(
                 out,
@@ -98,7 +98,7 @@ spec:
         out
     }
 
-    /// The built-in add-ons that not every cluster gets.
+    /// Renders the built-in add-ons that only some clusters get.
     fn addons(&self) -> String {
         let with_storage = self.sized.as_ref().filter(|it| it.storage.is_some());
         let storage = match with_storage {
@@ -118,8 +118,12 @@ spec:
         format!("{storage}{metrics}")
     }
 
-    fn providers(&self, out: &mut String) {
-        if self.places.iter().any(|it| it.kind == ProviderKind::Azure) {
+    fn write_providers(&self, out: &mut String) {
+        if self
+            .locations
+            .iter()
+            .any(|it| it.kind == ProviderKind::Azure)
+        {
             out.push_str(
                 "  # Azure also needs AZURE_TENANT_ID, AZURE_CLIENT_ID and AZURE_SUBSCRIPTION_ID; or write
   # `credentials: { file: FILE }` with what `az ad sp create-for-rbac` prints.
@@ -128,13 +132,13 @@ spec:
         }
         out.push_str("  providers:\n");
         let mut kinds: Vec<ProviderKind> = Vec::new();
-        for kind in self.places.iter().map(|place| place.kind) {
+        for kind in self.locations.iter().map(|location| location.kind) {
             if kinds.contains(&kind) {
                 continue;
             }
             kinds.push(kind);
             let number = match kind {
-                // Machines there have an address of one of the first ranges on their public interface, too.
+                // Avoid the first ranges: DigitalOcean's public interfaces also have an address in one of them.
                 ProviderKind::Digitalocean => 70,
                 _ if kinds.len() >= 7 => 64 + kinds.len(),
                 _ => kinds.len() * 10,
@@ -165,22 +169,22 @@ spec:
         format!("name: {kind}, type: {kind}{access}")
     }
 
-    /// The name of a pool: after its provider, or after its region if the provider has several.
-    pub(super) fn pool_name(&self, role: &str, place: &StarterPlace) -> String {
-        let regions = || self.places.iter().filter(|it| it.kind == place.kind);
-        let fits = |it: &StarterPlace| "workers-".len() + it.region.len() <= POOL_NAME_MAX;
+    /// Names a pool after its provider, or after its region if the provider has several.
+    pub(super) fn pool_name(&self, role: &str, location: &StarterLocation) -> String {
+        let regions = || self.locations.iter().filter(|it| it.kind == location.kind);
+        let fits = |it: &StarterLocation| "workers-".len() + it.region.len() <= POOL_NAME_MAX;
         if regions().count() == 1 {
-            format!("{role}-{}", place.kind)
+            format!("{role}-{}", location.kind)
         } else if regions().all(fits) {
-            format!("{role}-{}", place.region.to_ascii_lowercase())
+            format!("{role}-{}", location.region.to_ascii_lowercase())
         } else {
-            let number = regions().take_while(|it| *it != place).count() + 1;
-            format!("{role}-{}-{number}", place.kind)
+            let number = regions().take_while(|it| *it != location).count() + 1;
+            format!("{role}-{}-{number}", location.kind)
         }
     }
 
-    /// Machines of each role, spread over the places.
-    fn made_pools(&self, out: &mut String) {
+    /// Writes the pools of each role, spread over the locations.
+    fn write_pools(&self, out: &mut String) {
         let roles = [
             ("control", "control-plane", Role::ControlPlane),
             ("workers", "worker", Role::Worker),
@@ -192,18 +196,19 @@ spec:
                 out.push_str(pools);
                 continue;
             }
-            for (place, size, count) in self.shares(role) {
-                let (name, provider) = (self.pool_name(pool, place), place.kind);
-                let machine = place.machine_type(size);
-                let further = further_types(machine);
-                let [region, image] = [&place.region, &place.image].map(|text| scalar_text(text));
+            for (location, size, count) in self.machine_groups(role) {
+                let (name, provider) = (self.pool_name(pool, location), location.kind);
+                let machine = location.machine_type(size);
+                let fallback = fallback_types(machine);
+                let [region, image] =
+                    [&location.region, &location.image].map(|text| scalar_text(text));
                 let _ = write!(
                     out,
                     "    - name: {name}
       provider: {provider}
       region: {region}
       machineType: {machine}
-{further}      image: {image}
+{fallback}      image: {image}
       count: {count}
       roles: [{role_name}]
 "
@@ -214,11 +219,11 @@ spec:
             }
         }
         let (control, workers) = self.hosts.split_at(self.control_hosts as usize);
-        self.pool_of_hosts(out, "control-own", "control-plane, worker", control);
-        self.pool_of_hosts(out, "workers-own", "worker", workers);
+        self.write_host_pool(out, "control-own", "control-plane, worker", control);
+        self.write_host_pool(out, "workers-own", "worker", workers);
     }
 
-    fn pool_of_hosts(&self, out: &mut String, name: &str, roles: &str, hosts: &[String]) {
+    fn write_host_pool(&self, out: &mut String, name: &str, roles: &str, hosts: &[String]) {
         if hosts.is_empty() {
             return;
         }
@@ -252,28 +257,28 @@ spec:
         format!("      monthlyPrice: {price}   # {remark}per machine, including traffic\n")
     }
 
-    /// Existing servers: the first ones are control planes, which also work unless two others do.
-    fn own_pools(&self, out: &mut String) {
+    /// Writes the pools of existing hosts. Control plane hosts are workers too, unless two other hosts are.
+    fn write_static_pools(&self, out: &mut String) {
         let (control, workers) = self.hosts.split_at(self.control_hosts as usize);
         let (name, roles) = match workers.len() {
             0 => ("own", "control-plane, worker"),
             1 => ("control", "control-plane, worker"),
             _ => ("control", "control-plane"),
         };
-        self.pool_of_hosts(out, name, roles, control);
-        self.pool_of_hosts(out, "workers", "worker", workers);
+        self.write_host_pool(out, name, roles, control);
+        self.write_host_pool(out, "workers", "worker", workers);
     }
 
-    /// Load balancers and their name.
-    fn entry_points(&self, out: &mut String) {
+    /// Writes the load balancers and their DNS record.
+    fn write_entry_points(&self, out: &mut String) {
         if self.load_balancers == 0 {
             return out.push_str(
                 "\n  # No load balancers: external clients use the address of one machine. `quorate init --zone ZONE` adds load balancers.\n",
             );
         }
-        let pools = self.shares(Role::LoadBalancer).into_iter();
+        let pools = self.machine_groups(Role::LoadBalancer).into_iter();
         let pools: Vec<String> = pools
-            .map(|(place, ..)| self.pool_name("lb", place))
+            .map(|(location, ..)| self.pool_name("lb", location))
             .collect();
         let _ = write!(
             out,
@@ -316,7 +321,7 @@ spec:
         );
     }
 
-    fn sized_workloads(&self, out: &mut String) {
+    fn write_sized_workloads(&self, out: &mut String) {
         let Some(sized) = &self.sized else { return };
         if let Some((replicas, spread)) = sized.storage {
             let _ = writeln!(
@@ -335,9 +340,9 @@ spec:
         }
     }
 
-    fn workloads(&self, out: &mut String) {
+    fn write_workloads(&self, out: &mut String) {
         if self.sized.is_some() {
-            return self.sized_workloads(out);
+            return self.write_sized_workloads(out);
         }
         out.push_str(
             "

@@ -1,4 +1,4 @@
-//! From flags and answers to a manifest, and what `check` says of it.
+//! Tests the conversion of flags and answers into a manifest, and what `check` reports about it.
 
 use super::design::StarterCluster;
 use super::{name_of, questions, wrapped};
@@ -8,8 +8,8 @@ use quorate_manifest::diagnostic::Severity;
 use quorate_manifest::manifest::{self, Manifest, ProviderKind};
 use std::path::Path;
 
-/// The cluster, and the questions that were asked. None of the answers is left over.
-fn asked(flags: &str, answers: &[&str]) -> (Result<StarterCluster, String>, Vec<String>) {
+/// Returns the cluster and the questions that were asked. Asserts that all answers were used.
+fn run_init(flags: &str, answers: &[&str]) -> (Result<StarterCluster, String>, Vec<String>) {
     let line = format!("quorate init shop.yaml {flags}");
     let Command::Init(args) = CommandLine::parse_from(line.split_whitespace()).command else {
         panic!("it is init");
@@ -24,9 +24,9 @@ fn asked(flags: &str, answers: &[&str]) -> (Result<StarterCluster, String>, Vec<
     (cluster.map_err(|error| error.to_string()), asked)
 }
 
-/// The manifest, which has no errors, and the codes of its warnings.
+/// Returns the manifest and the codes of its warnings. Asserts that it has no errors.
 fn checked(flags: &str) -> (Manifest, Vec<&'static str>) {
-    let text = asked(flags, &[]).0.unwrap().text();
+    let text = run_init(flags, &[]).0.unwrap().text();
     let loaded = manifest::load(text.as_bytes(), None);
     assert_eq!(loaded.diagnostics, [], "{text}");
     let manifest = loaded.manifest.unwrap();
@@ -42,7 +42,7 @@ fn checked(flags: &str) -> (Manifest, Vec<&'static str>) {
 
 #[test]
 fn cluster_with_more_than_100_workers_has_enough_pod_networks() {
-    let mut cluster = asked("--provider hetzner,aws,gcp", &[]).0.unwrap();
+    let mut cluster = run_init("--provider hetzner,aws,gcp", &[]).0.unwrap();
     cluster.workers = 101;
     let loaded = manifest::load(cluster.text().as_bytes(), None);
     let mut errors = quorate_validate::validate(&loaded.manifest.unwrap());
@@ -54,7 +54,7 @@ fn cluster_with_more_than_100_workers_has_enough_pod_networks() {
 fn answers_fill_in_what_flags_leave_out() {
     let flags = "--provider aws,hetzner --region nbg1,eu-west-1 --region hel1 --control-planes 3 \
         --workers 4 --size medium --zone example.org --dns-provider gcp";
-    let (by_flags, questions) = asked(flags, &[]);
+    let (by_flags, questions) = run_init(flags, &[]);
     assert!(by_flags.is_ok() && questions.is_empty());
     let answers = [
         "AWS, hetzner",
@@ -66,7 +66,7 @@ fn answers_fill_in_what_flags_leave_out() {
         "Example.org.",
         "gcp",
     ];
-    let (by_answers, questions) = asked("", &answers);
+    let (by_answers, questions) = run_init("", &answers);
     assert_eq!(by_flags, by_answers);
     assert!(questions[1].contains("aws") && questions[2].contains("hetzner"));
     let mut lines = questions.iter().flat_map(|it| it.lines());
@@ -98,8 +98,8 @@ fn each_question_is_asked_again_after_a_wrong_answer() {
         "aws",
     ];
     let both: Vec<&str> = wrong.iter().zip(right).flat_map(|(a, b)| [*a, b]).collect();
-    let (cluster, questions) = asked("", &both);
-    assert_eq!(cluster.unwrap(), asked("", &right).0.unwrap());
+    let (cluster, questions) = run_init("", &both);
+    assert_eq!(cluster.unwrap(), run_init("", &right).0.unwrap());
     for (pair, wrong) in questions.chunks(2).zip(wrong) {
         assert!(pair[1].contains(&format!("`{wrong}`")) && pair[1].ends_with(&pair[0]));
     }
@@ -134,7 +134,7 @@ fn missing_and_wrong_choices_are_reported() {
             "for each control plane",
         ),
     ] {
-        let error = asked(flags, answers).0.unwrap_err();
+        let error = run_init(flags, answers).0.unwrap_err();
         assert!(error.contains(expected), "{flags}: {error}");
     }
 }
@@ -188,7 +188,7 @@ fn starter_passes_check_for_every_combination_of_providers() {
         for more in ["", "--size large --host 203.0.113.1,203.0.113.2"] {
             let flags = format!("{providers} --zone a.org {more}");
             let mut warnings = checked(&flags).1;
-            // That is true of any cluster at two providers.
+            // This warning applies to any cluster at two providers.
             let has_two = u32::count_ones(chosen) == 2 && more.is_empty();
             warnings.retain(|it| !(has_two && *it == "two-providers-give-one"));
             assert_eq!(warnings, [""; 0], "{flags}");
@@ -259,7 +259,7 @@ fn starter_promises_the_largest_loss_that_it_survives() {
         (&hosts(5), Some("node")),
     ] {
         checked(flags);
-        let cluster = asked(flags, &[]).0.unwrap();
+        let cluster = run_init(flags, &[]).0.unwrap();
         assert_eq!(cluster.survives(), survives, "{flags}");
         assert_eq!(
             cluster.text().contains("does not survive"),
@@ -276,7 +276,7 @@ fn bare_metal_counts_as_the_third_provider() {
                 "--provider bare-metal,hetzner,aws --host {hosts} --control-planes {members} --zone a.org"
             );
             checked(&flags);
-            let text = asked(&flags, &[]).0.unwrap().text();
+            let text = run_init(&flags, &[]).0.unwrap().text();
             assert!(text.contains("survive: provider"), "{text}");
             assert!(text.contains("50 EUR   # an assumption"), "{text}");
         }
@@ -286,7 +286,7 @@ fn bare_metal_counts_as_the_third_provider() {
 #[test]
 fn starter_has_the_release_that_the_lab_upgrades_to() {
     let record = include_str!("../../../ci/results/records/cluster.upgrade.json");
-    let version = asked("--provider aws", &[]).0.unwrap().kubernetes;
+    let version = run_init("--provider aws", &[]).0.unwrap().kubernetes;
     assert!(record.contains(&format!(" to {version}\",")), "{record}");
 }
 
@@ -314,7 +314,7 @@ fn starter_at_three_providers_fits_new_accounts() {
     for providers in ["hetzner,aws,gcp", "aws,azure,digitalocean"] {
         for workers in [2, 3] {
             let flags = format!("--provider {providers} --workers {workers} --zone a.org");
-            let cluster = asked(&flags, &[]).0.unwrap();
+            let cluster = run_init(&flags, &[]).0.unwrap();
             assert_eq!(cluster.exceeded_quotas(), [""; 0], "{flags}");
             assert_eq!(cluster.survives(), Some("provider"));
             let text = cluster.text();
@@ -339,7 +339,7 @@ fn starter_names_each_quota_that_it_exceeds() {
         ("hetzner", &[]),
         ("hetzner --region fsn1,nbg1 --zone a.org", &["7 machines"]),
     ] {
-        let found = asked(&format!("--provider {flags}"), &[])
+        let found = run_init(&format!("--provider {flags}"), &[])
             .0
             .unwrap()
             .exceeded_quotas();
@@ -350,7 +350,7 @@ fn starter_names_each_quota_that_it_exceeds() {
 
 #[test]
 fn proposed_maintenance_window_is_valid() {
-    let text = asked("--provider hetzner --zone a.org", &[])
+    let text = run_init("--provider hetzner --zone a.org", &[])
         .0
         .unwrap()
         .text();

@@ -27,7 +27,7 @@ pub(super) enum AddonFilesError {
     #[error("its files contain no Kubernetes objects")]
     Empty,
     #[error("its files contain the {0} twice")]
-    Twice(String),
+    Duplicate(String),
     #[error("{0} has no Chart.yaml")]
     NoChart(PathBuf),
     #[error("`files` contains a URL, and Quorate reads only local files")]
@@ -41,9 +41,9 @@ pub(super) enum AddonFilesError {
 /// Which files of a chart directory are read.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum ChartScope {
-    /// Those that Helm loads.
+    /// The files that Helm loads.
     Loaded,
-    /// Those that it ignores, too.
+    /// All files, including those that Helm ignores.
     All,
 }
 
@@ -57,12 +57,12 @@ pub(super) fn addon_place(at: usize) -> Place {
     Place::root().field("spec").field("addons").index(at)
 }
 
-/// Gives each add-on its content and digest. Inline values move into the content, so that they are never stored.
-/// Returns a finding for each add-on that cannot be installed. A CI job may lack secret files, so that is only a warning.
-pub(super) fn read_addons(manifest: &mut Manifest, folder: &Path) -> Vec<Finding> {
+/// Sets each add-on's content and digest. Inline values move into the content, so that they are never stored. Returns a
+/// finding for each add-on that cannot be installed. A missing secret file is only a warning, as is common in CI.
+pub(super) fn read_addons(manifest: &mut Manifest, dir: &Path) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (at, addon) in manifest.spec.addons.iter_mut().enumerate() {
-        if let Err(error) = read_addon(addon, folder) {
+        if let Err(error) = read_addon(addon, dir) {
             let message = format!("the add-on {} cannot be installed: {error}", addon.name);
             let (severity, fix) = match &error {
                 AddonFilesError::Files(error) => (Severity::Error, error.fix()),
@@ -87,8 +87,8 @@ pub(super) fn read_addons(manifest: &mut Manifest, folder: &Path) -> Vec<Finding
     findings
 }
 
-fn read_addon(addon: &mut Addon, folder: &Path) -> Result<(), AddonFilesError> {
-    let files = files_of(addon, folder, ChartScope::Loaded)?;
+fn read_addon(addon: &mut Addon, dir: &Path) -> Result<(), AddonFilesError> {
+    let files = files_of(addon, dir, ChartScope::Loaded)?;
     let chart = addon.chart.as_ref().and_then(|it| it.path.as_deref());
     if let Some((path, opaque)) = opaque_file(&files, chart.unwrap_or_default()) {
         return Err(AddonFilesError::Opaque(path, opaque));
@@ -100,7 +100,7 @@ fn read_addon(addon: &mut Addon, folder: &Path) -> Result<(), AddonFilesError> {
             let id = ObjectId::of(&object, addon.namespace());
             // The second apply would remove the fields of the first.
             if ids.contains(&id) {
-                return Err(AddonFilesError::Twice(id.to_string()));
+                return Err(AddonFilesError::Duplicate(id.to_string()));
             }
             ids.push(id);
         }
@@ -110,26 +110,23 @@ fn read_addon(addon: &mut Addon, folder: &Path) -> Result<(), AddonFilesError> {
     }
     addon.objects = ids.iter().map(ToString::to_string).collect();
     addon.digest = Some(digest(addon, &files));
-    addon.legacy_digest = legacy_digest(addon, folder, &files);
+    addon.legacy_digest = legacy_digest(addon, dir, &files);
     addon.content = AddonContent::Read(Arc::new(files));
     Ok(())
 }
 
-/// See [`Addon::legacy_digest`].
-fn legacy_digest(addon: &Addon, folder: &Path, loaded: &AddonFiles) -> Option<String> {
-    let chart = folder.join(addon.chart.as_ref()?.path.as_ref()?);
+/// Computes [`Addon::legacy_digest`].
+fn legacy_digest(addon: &Addon, dir: &Path, loaded: &AddonFiles) -> Option<String> {
+    let chart = dir.join(addon.chart.as_ref()?.path.as_ref()?);
     let all = chart_files(&chart, ChartScope::All).ok()?;
     // Reading a pipe would block.
     if all.len() == loaded.chart.len() || all.iter().any(|it| !chart.join(it).is_file()) {
         return None;
     }
-    Some(digest(
-        addon,
-        &files_of(addon, folder, ChartScope::All).ok()?,
-    ))
+    Some(digest(addon, &files_of(addon, dir, ChartScope::All).ok()?))
 }
 
-/// Gives each built-in add-on that names a file the digest of that file.
+/// Sets the digest of each built-in add-on that names a file.
 pub(super) fn digest_builtins(manifest: &mut Manifest) {
     let Some(it) = &mut manifest.spec.kubernetes else {
         return;
@@ -154,12 +151,12 @@ fn file_digest(path: &str) -> Option<String> {
     Some(format!("{:x}", Sha256::digest(bytes))[..16].to_owned())
 }
 
-/// A text that changes whenever a file of an add-on does.
-pub(super) fn digests(manifest: &Manifest, folder: &Path) -> String {
+/// Returns the concatenated digests, which change whenever a file of an add-on changes.
+pub(super) fn digests(manifest: &Manifest, dir: &Path) -> String {
     let addons = manifest.spec.addons.iter();
     let builtins = manifest.spec.builtins();
     addons
-        .filter_map(|it| Some(digest(it, &files_of(it, folder, ChartScope::Loaded).ok()?)))
+        .filter_map(|it| Some(digest(it, &files_of(it, dir, ChartScope::Loaded).ok()?)))
         .chain(builtins.filter_map(|it| file_digest(release_file(manifest, it)?)))
         .collect()
 }
@@ -181,14 +178,10 @@ fn digest(addon: &Addon, files: &AddonFiles) -> String {
     format!("{:x}", hash.finalize())[..16].to_owned()
 }
 
-fn files_of(
-    addon: &Addon,
-    folder: &Path,
-    scope: ChartScope,
-) -> Result<AddonFiles, AddonFilesError> {
+fn files_of(addon: &Addon, dir: &Path, scope: ChartScope) -> Result<AddonFiles, AddonFilesError> {
     let mut bytes_left = ALL_BYTES;
     let mut read = |path: &Path, name: &Path| -> Result<AddonFile, AddonFilesError> {
-        let (_, bytes) = bytes_up_to(&below(folder, path), ALL_BYTES)?;
+        let (_, bytes) = bytes_up_to(&below(dir, path), ALL_BYTES)?;
         bytes_left = bytes_left
             .checked_sub(bytes.len())
             .ok_or(ObjectFilesError::TooLarge)?;
@@ -200,7 +193,7 @@ fn files_of(
         if named.contains("://") {
             return Err(AddonFilesError::Url);
         }
-        for path in files_below(folder, Path::new(named))? {
+        for path in files_below(dir, Path::new(named))? {
             if files.objects.iter().all(|it| Path::new(&it.name) != path) {
                 files.objects.push(read(&path, &path)?);
             }
@@ -208,8 +201,8 @@ fn files_of(
     }
     let chart = addon.chart.as_ref().and_then(|it| it.path.as_deref());
     match chart.map(Path::new) {
-        Some(chart) if folder.join(chart).is_dir() => {
-            for name in chart_files(&folder.join(chart), scope)? {
+        Some(chart) if dir.join(chart).is_dir() => {
+            for name in chart_files(&dir.join(chart), scope)? {
                 files.chart.push(read(&chart.join(&name), &name)?);
             }
         }
@@ -217,7 +210,7 @@ fn files_of(
         None => {}
     }
     for path in addon.values_files.iter().map(Path::new) {
-        if below(folder, path).try_exists().is_ok_and(|exists| !exists) && path != Path::new("-") {
+        if below(dir, path).try_exists().is_ok_and(|exists| !exists) && path != Path::new("-") {
             return Err(AddonFilesError::NoValues(path.display().to_string()));
         }
         files.values.push(read(path, path)?);
@@ -232,7 +225,7 @@ fn files_of(
     Ok(files)
 }
 
-/// The sorted paths of the files in a chart. Hidden directories at its top, such as `.git`, are not part of it.
+/// Returns the sorted paths of a chart's files. Hidden top-level directories, such as `.git`, are excluded.
 pub(super) fn chart_files(
     chart: &Path,
     scope: ChartScope,
@@ -245,13 +238,13 @@ pub(super) fn chart_files(
         _ => Vec::new(),
     };
     let rules = String::from_utf8_lossy(&rules);
-    let (mut files, mut folders, mut seen) = (Vec::new(), vec![PathBuf::new()], 0);
-    while let Some(folder) = folders.pop() {
-        let unreadable = |error| ObjectFilesError::Folder(chart.join(&folder), error);
-        for entry in chart.join(&folder).read_dir().map_err(unreadable)? {
-            let name = folder.join(entry.map_err(unreadable)?.file_name());
+    let (mut files, mut dirs, mut seen) = (Vec::new(), vec![PathBuf::new()], 0);
+    while let Some(dir) = dirs.pop() {
+        let unreadable = |error| ObjectFilesError::Directory(chart.join(&dir), error);
+        for entry in chart.join(&dir).read_dir().map_err(unreadable)? {
+            let name = dir.join(entry.map_err(unreadable)?.file_name());
             let (path, is_directory) = (name.to_string_lossy(), chart.join(&name).is_dir());
-            // Helm always gets the rules, so that it reports their mistakes.
+            // Always pass `.helmignore` to Helm, so that it reports errors in the rules.
             if scope == ChartScope::Loaded
                 && path != HELM_IGNORE
                 && is_ignored(&rules, &path, is_directory)
@@ -264,7 +257,7 @@ pub(super) fn chart_files(
             } else if !is_directory {
                 files.push(name);
             } else if !name.as_os_str().as_encoded_bytes().starts_with(b".") {
-                folders.push(name);
+                dirs.push(name);
             }
         }
     }

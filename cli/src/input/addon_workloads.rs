@@ -1,4 +1,4 @@
-//! Gets the objects of `spec.addons` for checks, simulations and reports. Helm renders those of charts.
+//! Collects the objects of `spec.addons` for checks, simulations and reports. Charts are rendered with Helm.
 
 use super::addon_files::addon_place;
 use super::object_files::{IncludedFile, rendered_name};
@@ -16,7 +16,7 @@ use std::path::Path;
 use std::process::Command;
 use std::{fs, io};
 
-/// Why a chart was not rendered.
+/// Why a chart could not be rendered.
 #[derive(Debug, thiserror::Error)]
 enum RenderError {
     #[error("`helm` cannot be run: {0}")]
@@ -29,10 +29,10 @@ enum RenderError {
     OutOfBounds(String),
 }
 
-/// The files with the objects of all add-ons that were read. One that cannot be read or rendered is unknown input.
+/// Returns the object files of all add-ons. An add-on that cannot be read or rendered is recorded as unknown input.
 pub(super) fn addon_objects(
     manifest: &mut Manifest,
-    folder: &Path,
+    dir: &Path,
     findings: &mut Vec<Finding>,
 ) -> Vec<IncludedFile> {
     let spec = &mut manifest.spec;
@@ -70,11 +70,11 @@ pub(super) fn addon_objects(
         };
         included.extend(files.objects.iter().map(|file| IncludedFile {
             name: file.name.clone(),
-            path: below(folder, &file.name).display().to_string(),
+            path: below(dir, &file.name).display().to_string(),
             bytes: file.bytes.clone(),
         }));
         let Some(chart) = &addon.chart else { continue };
-        let allowed = check_bounds(addon, chart, files, folder);
+        let allowed = check_bounds(addon, chart, files, dir);
         match allowed.and_then(|()| render(addon, &HelmInput::of(addon, chart, files), version)) {
             Ok(bytes) => {
                 let (name, path) = (rendered_name(addon), String::new());
@@ -86,12 +86,12 @@ pub(super) fn addon_objects(
     included
 }
 
-/// A template can print any of its files, and the author of a pull request must not choose among those of the job.
+/// Rejects files outside the repository: a template could print them, exposing CI files to a pull request's author.
 fn check_bounds(
     addon: &Addon,
     chart: &HelmChart,
     files: &AddonFiles,
-    folder: &Path,
+    dir: &Path,
 ) -> Result<(), RenderError> {
     let root = chart.path.as_deref().unwrap_or_default();
     let inner = files.chart.iter().map(|it| format!("{root}/{}", it.name));
@@ -101,7 +101,7 @@ fn check_bounds(
         .chain(&addon.values_files)
         .cloned()
         .chain(inner);
-    let outside = all.find(|it| is_out_of_bounds(folder, &below(folder, it)));
+    let outside = all.find(|it| is_out_of_bounds(dir, &below(dir, it)));
     outside.map_or(Ok(()), |it| Err(RenderError::OutOfBounds(it)))
 }
 

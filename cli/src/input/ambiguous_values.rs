@@ -5,21 +5,21 @@ use quorate_manifest::diagnostic::{Finding, Path as Place, Severity};
 use quorate_manifest::manifest::{AddonContent, Manifest};
 use quorate_manifest::yaml::{self, YamlNode, YamlScalar, YamlStyle, YamlValue, in_yaml_1_1};
 
-/// Reports these values. An add-on becomes unusable if one of them would have the opposite meaning, or be another number.
+/// Reports ambiguous values. An add-on becomes unusable if a value would mean the opposite or be another number.
 pub(super) fn check_values(manifest: &mut Manifest, document: Option<&YamlNode>) -> Vec<Finding> {
     let mut findings = Vec::new();
     let written = document.map(written_addons).unwrap_or_default();
     for (at, (addon, node)) in manifest.spec.addons.iter_mut().zip(written).enumerate() {
         let mut found = Vec::new();
         if let Some(values) = node.get("values") {
-            in_values(values, &addon_place(at).field("values"), &mut found);
+            check_node(values, &addon_place(at).field("values"), &mut found);
         }
         if let AddonContent::Read(files) = &addon.content {
             found.extend(
                 files
                     .objects
                     .iter()
-                    .filter_map(|it| in_file(&it.name, &it.bytes, at)),
+                    .filter_map(|it| check_file(&it.name, &it.bytes, at)),
             );
         }
         if let Some(error) = found.iter().find(|it| it.severity == Severity::Error) {
@@ -30,7 +30,7 @@ pub(super) fn check_values(manifest: &mut Manifest, document: Option<&YamlNode>)
     findings
 }
 
-/// The entries of `spec.addons` in a document.
+/// Returns the entries of `spec.addons` in a document.
 pub(super) fn written_addons(document: &YamlNode) -> &[YamlNode] {
     match document
         .get("spec")
@@ -48,23 +48,23 @@ fn other_meaning(node: &YamlNode) -> Option<YamlScalar<'static>> {
     }
 }
 
-fn in_values(node: &YamlNode, place: &Place, found: &mut Vec<Finding>) {
+fn check_node(node: &YamlNode, place: &Place, found: &mut Vec<Finding>) {
     match &node.value {
         YamlValue::Mapping(entries) => {
             for entry in entries {
-                in_values(&entry.value, &place.field(&entry.key), found);
+                check_node(&entry.value, &place.field(&entry.key), found);
             }
         }
         YamlValue::Sequence(items) => {
             for (at, item) in items.iter().enumerate() {
-                in_values(item, &place.index(at), found);
+                check_node(item, &place.index(at), found);
             }
         }
-        YamlValue::Scalar { .. } => found.extend(in_scalar(node, place)),
+        YamlValue::Scalar { .. } => found.extend(check_scalar(node, place)),
     }
 }
 
-fn in_scalar(node: &YamlNode, place: &Place) -> Option<Finding> {
+fn check_scalar(node: &YamlNode, place: &Place) -> Option<Finding> {
     let (severity, here, in_helm) = match (other_meaning(node)?, node.scalar()?) {
         (YamlScalar::Bool(false), _) => (
             Severity::Error,
@@ -85,8 +85,8 @@ fn in_scalar(node: &YamlNode, place: &Place) -> Option<Finding> {
     })
 }
 
-/// An API server rejects a string in a Boolean field, but not among the free-form values of a custom resource.
-fn in_file(name: &str, bytes: &[u8], addon: usize) -> Option<Finding> {
+/// Finds ambiguous Booleans in a file. An API server rejects them in typed fields, but not in free-form values.
+fn check_file(name: &str, bytes: &[u8], addon: usize) -> Option<Finding> {
     let documents = yaml::parse(bytes).documents;
     let mut scalars = documents.iter().flat_map(YamlNode::scalars);
     let node = scalars.find(|it| matches!(other_meaning(it), Some(YamlScalar::Bool(_))))?;

@@ -1,4 +1,4 @@
-//! Gives a manifest the files that it extends, and the environment for its variables.
+//! Provides a manifest with the files that it extends, and with the environment for its variables.
 
 use super::addon_files::digests;
 use super::file::read;
@@ -8,26 +8,26 @@ use quorate_claudie::Claudie;
 use quorate_manifest::manifest::{Loaded, ManifestSources, UnreadableFile, load_from};
 use std::path::Path;
 
-/// Loads the manifest of the file with this name, and returns the files that it extends, too.
+/// Loads a manifest from the named file's bytes, and also returns the files that it extends.
 pub(crate) fn load_files(
     name: &str,
     bytes: &[u8],
     cluster: Option<&str>,
 ) -> (Loaded, Vec<IncludedFile>) {
-    let folder = directory(Path::new(name));
-    let loaded = load_reading(bytes, cluster, &|path| read_base(&folder, path));
+    let dir = directory(Path::new(name));
+    let loaded = load_reading(bytes, cluster, &|path| read_base(&dir, path));
     let bases = loaded.bases.iter().map(|base| IncludedFile {
         name: base.path.clone(),
-        path: below(&folder, &base.path).display().to_string(),
+        path: below(&dir, &base.path).display().to_string(),
         bytes: base.bytes.clone(),
     });
     let bases = bases.collect();
     (loaded, bases)
 }
 
-fn read_base(folder: &Path, named: &str) -> Result<Vec<u8>, UnreadableFile> {
-    let path = below(folder, named);
-    if is_out_of_bounds(folder, &path) {
+fn read_base(dir: &Path, named: &str) -> Result<Vec<u8>, UnreadableFile> {
+    let path = below(dir, named);
+    if is_out_of_bounds(dir, &path) {
         return Err(UnreadableFile(format!(
             "{named} is outside the Git repository of the manifest, which only `--extends-anywhere` allows"
         )));
@@ -38,7 +38,7 @@ fn read_base(folder: &Path, named: &str) -> Result<Vec<u8>, UnreadableFile> {
     }
 }
 
-/// Loads a text with the files that [`load_files`] has returned, whatever has become of these since.
+/// Loads a text with the base files that [`load_files`] returned, even if they have since changed on disk.
 pub(crate) fn load_again(bytes: &[u8], bases: &[IncludedFile], cluster: Option<&str>) -> Loaded {
     load_reading(bytes, cluster, &|path| {
         let base = bases.iter().find(|base| base.name == path);
@@ -61,10 +61,10 @@ fn load_reading(
     )
 }
 
-/// The bytes of a manifest and of all that it extends or installs, to notice a change. None if it cannot be read.
+/// Returns bytes that change with the manifest or anything that it extends or installs. `None` if it is unreadable.
 pub(crate) fn all_bytes(file: &Path, cluster: Option<&str>) -> Option<Vec<u8>> {
     let (name, mut bytes) = read(file).ok()?;
-    // The service asks every second, and most manifests have no need to be parsed for it.
+    // The service calls this every second, so avoid parsing manifests that refer to no other files.
     let text = String::from_utf8_lossy(&bytes);
     let fields = ["extends", "addons", "manifest:", "\"manifest\""];
     if fields.iter().any(|it| text.contains(it)) {
@@ -86,13 +86,12 @@ mod tests {
 
     #[test]
     fn change_of_a_base_is_a_change_of_the_manifest() {
-        let folder = tempfile::tempdir().unwrap();
-        let write =
-            |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let write = |name: &str, text: &str| std::fs::write(dir.path().join(name), text).unwrap();
         let head = "apiVersion: quorate.dev/v1\nkind: Cluster\nmetadata: { name: shop }";
         write("shop.yaml", &format!("{head}\nextends: a.yaml"));
         write("a.yaml", "extends: b.yaml");
-        let now = || all_bytes(&folder.path().join("shop.yaml"), None).unwrap();
+        let now = || all_bytes(&dir.path().join("shop.yaml"), None).unwrap();
         let missing = now();
         write("b.yaml", "spec: { paused: true }");
         let paused = now();

@@ -1,4 +1,4 @@
-//! What `quorate chaos` plays: a scenario, or the standard suite of a manifest.
+//! The input of `quorate chaos`: a scenario, or a manifest for the standard suite.
 
 use super::file::read;
 use super::manifest::{ManifestPurpose, manifest_of};
@@ -9,11 +9,10 @@ use crate::input::measured_data::MeasuredData;
 use quorate_manifest::yaml::{self, YamlNode};
 use std::path::Path;
 
-/// A file that can be played.
+/// A file that `quorate chaos` can run.
 pub(crate) enum ChaosInput {
-    /// A scenario.
     Scenario(Box<ScenarioInput>),
-    /// A manifest, which may miss its own objectives: its failures show by how much.
+    /// A manifest. It may miss its own objectives, and the runs then show by how much.
     Manifest(Box<ManifestInput>),
 }
 
@@ -25,7 +24,7 @@ pub(crate) fn chaos(
 ) -> Result<ChaosInput, Vec<CheckedInput>> {
     let (name, bytes) = read(file).map_err(|failed| vec![failed])?;
     if is_manifest(&bytes) {
-        let input = manifest_of(name, bytes, cluster, data, ManifestPurpose::Try);
+        let input = manifest_of(name, bytes, cluster, data, ManifestPurpose::Evaluate);
         let input = input.map_err(|checked| vec![checked])?;
         return Ok(ChaosInput::Manifest(Box::new(input)));
     }
@@ -33,7 +32,7 @@ pub(crate) fn chaos(
     Ok(ChaosInput::Scenario(Box::new(input)))
 }
 
-/// Whether a document is a manifest of Quorate or Claudie, or looks like one that lacks its kind.
+/// Whether a document is a Quorate or Claudie manifest, or looks like one without a `kind`.
 fn is_manifest(bytes: &[u8]) -> bool {
     let parsed = yaml::parse(bytes);
     parsed.documents.iter().any(|root| {
@@ -52,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn manifest_is_told_from_a_scenario_by_its_kind() {
+    fn manifest_is_distinguished_from_a_scenario_by_its_kind() {
         for manifest in ["kind: Cluster", "kind: cluster", "spec: {}"] {
             assert!(is_manifest(manifest.as_bytes()), "{manifest}");
         }

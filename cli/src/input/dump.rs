@@ -1,4 +1,4 @@
-//! Reads objects of Kubernetes from files, directories and archives, which may be far larger than a manifest.
+//! Reads Kubernetes objects from files, directories and archives, which may be far larger than a manifest.
 
 mod bundle;
 #[cfg(test)]
@@ -13,7 +13,7 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-/// Why a dump was not read.
+/// Why a dump could not be read.
 #[derive(Debug, thiserror::Error)]
 #[error("{name}: {cause}")]
 pub(crate) struct DumpError {
@@ -36,13 +36,13 @@ enum Cause {
 }
 
 impl DumpError {
-    /// Whether the files do not belong together.
+    /// Whether this is a usage error: a dump was combined with a manifest or scenario.
     pub(crate) fn is_usage(&self) -> bool {
         matches!(self.cause, Cause::OwnFile)
     }
 }
 
-/// The name of a dump and its objects; none if no file is a dump. These can then be read as usual.
+/// Returns a dump's name and objects, or `None` if no file is a dump. The files can then still be read normally.
 pub(crate) fn dump(
     files: &[PathBuf],
     into: Objects,
@@ -51,7 +51,7 @@ pub(crate) fn dump(
     if !sources.iter().flatten().any(Source::is_dump) {
         for (file, source) in files.iter().zip(sources) {
             if let Ok(Source::Pipe(stream)) = source {
-                put_back(file, stream.beginning);
+                put_back(file, stream.head);
             }
         }
         return None;
@@ -63,14 +63,14 @@ pub(crate) fn dump(
     Some((name, read_all(files.iter().zip(sources), None, into)))
 }
 
-/// The objects to lay over a dump. Those without a namespace get this one.
+/// Reads the objects of an overlay. Objects without a namespace get `namespace`.
 pub(crate) fn overlay(
     files: &[PathBuf],
     namespace: Option<&str>,
     dump: &Objects,
 ) -> Result<Objects, DumpError> {
     let sources = files.iter().map(|file| (file, Source::open(file)));
-    read_all(sources, namespace, dump.continued())
+    read_all(sources, namespace, dump.continuation())
 }
 
 fn name_of(file: &Path) -> String {
@@ -107,7 +107,7 @@ fn read_all<'a>(
 
 enum Source {
     Directory,
-    /// It is closed until its turn, because a shell pattern can match thousands.
+    /// The file stays closed until it is read, because a shell pattern can match thousands of files.
     File {
         is_dump: bool,
     },
@@ -141,9 +141,9 @@ impl Source {
     }
 }
 
-/// An input whose beginning was read to find out what it is.
+/// An input whose first bytes were read to detect its format.
 struct Stream<'a> {
-    beginning: Vec<u8>,
+    head: Vec<u8>,
     rest: Box<dyn Read + 'a>,
 }
 
@@ -157,17 +157,17 @@ enum Format {
 
 impl<'a> Stream<'a> {
     fn new(mut rest: impl Read + 'a) -> io::Result<Self> {
-        let mut beginning = Vec::new();
+        let mut head = Vec::new();
         let mut limited = rest.by_ref().take(MAX_BYTES as u64 + 1);
-        limited.read_to_end(&mut beginning)?;
+        limited.read_to_end(&mut head)?;
         let rest = Box::new(rest);
-        Ok(Self { beginning, rest })
+        Ok(Self { head, rest })
     }
 
     fn format(&self) -> Format {
         // ZIP, xz, bzip2 and Zstandard.
         let others: [&[u8]; 4] = [b"PK\x03\x04", b"\xFD7zXZ", b"BZh9", b"\x28\xB5\x2F\xFD"];
-        match &self.beginning[..] {
+        match &self.head[..] {
             [0x1F, 0x8B, ..] => Format::Gzip,
             bytes if matches!(bytes.get(256..262), Some(b"\0ustar")) => Format::Tar,
             bytes if others.iter().any(|it| bytes.starts_with(it)) => Format::OtherArchive,
@@ -176,16 +176,16 @@ impl<'a> Stream<'a> {
     }
 
     fn is_dump(&self) -> bool {
-        self.format() != Format::Text || are_objects(&self.beginning)
+        self.format() != Format::Text || are_objects(&self.head)
     }
 
-    fn whole(self) -> impl Read + 'a {
-        io::Cursor::new(self.beginning).chain(self.rest)
+    fn into_reader(self) -> impl Read + 'a {
+        io::Cursor::new(self.head).chain(self.rest)
     }
 
     fn decompressed(self) -> io::Result<Self> {
         match self.format() {
-            Format::Gzip => Self::new(MultiGzDecoder::new(self.whole())),
+            Format::Gzip => Self::new(MultiGzDecoder::new(self.into_reader())),
             _ => Ok(self),
         }
     }
@@ -193,10 +193,10 @@ impl<'a> Stream<'a> {
     fn read_into(self, objects: &mut Objects, file: InputFile<'_>) -> Result<(), Cause> {
         let stream = self.decompressed()?;
         match stream.format() {
-            Format::Tar => Bundle::new(objects, file).read_archive(stream.whole()),
+            Format::Tar => Bundle::new(objects, file).read_archive(stream.into_reader()),
             Format::Gzip | Format::OtherArchive => Err(Cause::OtherArchive),
-            Format::Text if is_own_file(&stream.beginning) => Err(Cause::OwnFile),
-            Format::Text => Ok(objects.read_file(&file, &mut stream.whole())?),
+            Format::Text if is_own_file(&stream.head) => Err(Cause::OwnFile),
+            Format::Text => Ok(objects.read_file(&file, &mut stream.into_reader())?),
         }
     }
 }

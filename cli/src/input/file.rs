@@ -16,13 +16,13 @@ use std::sync::Mutex;
 /// The file name that means the standard input.
 const STDIN: &str = "-";
 
-/// What messages call it.
+/// The name of the standard input in messages.
 pub(crate) const STDIN_NAME: &str = "(standard input)";
 
-/// What was read from pipes to find out what they have. A pipe gives its bytes only once.
+/// Bytes that were read from pipes to detect their format. They are kept because a pipe can be read only once.
 static PUT_BACK: Mutex<BTreeMap<PathBuf, Vec<u8>>> = Mutex::new(BTreeMap::new());
 
-/// Why a file was not read.
+/// Why a file could not be read.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum FileError {
     #[error("{name} is larger than {} MiB", .limit >> 20)]
@@ -31,25 +31,25 @@ pub(crate) enum FileError {
     Unreadable { name: String, source: io::Error },
 }
 
-/// Keeps the beginning of a pipe for whoever reads it next.
+/// Stores the first bytes of a pipe for its next reader.
 pub(super) fn put_back(file: &Path, bytes: Vec<u8>) {
-    let mut kept = PUT_BACK.lock().expect("no thread panics with the lock");
-    kept.entry(file.to_owned()).or_default().extend(bytes);
+    let mut buffers = PUT_BACK.lock().expect("no thread panics with the lock");
+    buffers.entry(file.to_owned()).or_default().extend(bytes);
 }
 
-/// Reads a manifest, a scenario or a file of the same size.
+/// Reads a manifest, a scenario or another file with the same size limit.
 pub(super) fn read(file: &Path) -> Result<(String, Vec<u8>), CheckedInput> {
     let (name, bytes) = read_up_to(file, yaml::MAX_BYTES)?;
-    // The author of a pull request can replace the manifest by a link to any file of the job.
+    // The author of a pull request could replace the manifest with a link to any file of the CI job.
     let text = String::from_utf8_lossy(&bytes);
     let is_ours = ["quorate.dev/v", "claudie.io/v"]
         .iter()
         .any(|it| text.contains(it));
-    let mut folders = file.ancestors().skip(1).filter(|it| it.is_relative());
-    let own = file.parent().unwrap_or(file);
-    let leaves = |folder| super::paths::is_out_of_bounds(folder, file);
+    let mut dirs = file.ancestors().skip(1).filter(|it| it.is_relative());
+    let parent = file.parent().unwrap_or(file);
+    let escapes = |dir| super::paths::is_out_of_bounds(dir, file);
     let is_link = || file.ancestors().any(Path::is_symlink);
-    if !is_ours && is_link() && (leaves(own) || folders.any(leaves)) {
+    if !is_ours && is_link() && (escapes(parent) || dirs.any(escapes)) {
         let message = format!(
             "{name} is a link to a file outside the Git repository, which is not a manifest"
         );
@@ -74,7 +74,7 @@ pub(super) fn read_up_to(file: &Path, limit: usize) -> Result<(String, Vec<u8>),
             }
             FileError::Unreadable { name, source } => {
                 let similar =
-                    other_ending(file).filter(|_| source.kind() == io::ErrorKind::NotFound);
+                    with_other_extension(file).filter(|_| source.kind() == io::ErrorKind::NotFound);
                 let fix = similar.map_or(
                     "check the path and the permissions of the file".to_owned(),
                     |other| format!("use the full file name, `{other}`"),
@@ -94,15 +94,18 @@ pub(super) fn bytes_up_to(file: &Path, limit: usize) -> Result<(String, Vec<u8>)
     } else {
         file.display().to_string()
     };
-    let kept = PUT_BACK.lock().ok().and_then(|mut kept| kept.remove(file));
-    let before = kept.as_deref().unwrap_or_default();
-    let read = if kept.is_some() && before.len() <= yaml::MAX_BYTES {
-        // That is all: a named pipe would wait for another writer.
-        read_bounded(before, limit)
+    let buffered = PUT_BACK
+        .lock()
+        .ok()
+        .and_then(|mut buffered| buffered.remove(file));
+    let head = buffered.as_deref().unwrap_or_default();
+    let read = if buffered.is_some() && head.len() <= yaml::MAX_BYTES {
+        // The whole pipe was already read. Opening a named pipe again would wait for another writer.
+        read_bounded(head, limit)
     } else if stdin {
-        read_bounded(before.chain(io::stdin().lock()), limit)
+        read_bounded(head.chain(io::stdin().lock()), limit)
     } else {
-        File::open(file).and_then(|opened| read_bounded(before.chain(opened), limit))
+        File::open(file).and_then(|opened| read_bounded(head.chain(opened), limit))
     };
     match read {
         Ok(Some(bytes)) => {
@@ -117,22 +120,22 @@ pub(super) fn bytes_up_to(file: &Path, limit: usize) -> Result<(String, Vec<u8>)
     }
 }
 
-/// All bytes, or `None` if there are more than `limit`. Reads at most one byte beyond the limit.
+/// Reads all bytes, or returns `None` if there are more than `limit`. Reads at most one byte beyond the limit.
 fn read_bounded(from: impl Read, limit: usize) -> io::Result<Option<Vec<u8>>> {
     let mut bytes = Vec::new();
     from.take(limit as u64 + 1).read_to_end(&mut bytes)?;
     Ok((bytes.len() <= limit).then_some(bytes))
 }
 
-/// The name of a manifest or scenario that differs from a missing one only in its ending: Windows
-/// hides the `.txt` of `shop.yaml.txt`, and YAML has two endings.
-fn other_ending(missing: &Path) -> Option<String> {
-    let ending = missing.extension();
-    if ending.is_some_and(|ending| ending != "yaml" && ending != "yml") {
+/// Returns the name of an existing file that differs from a missing one only in its extension: Windows hides the `.txt`
+/// of `shop.yaml.txt`, and YAML has two extensions.
+fn with_other_extension(missing: &Path) -> Option<String> {
+    let extension = missing.extension();
+    if extension.is_some_and(|extension| extension != "yaml" && extension != "yml") {
         return None;
     }
-    let endings = ["yaml", "yml", "yaml.txt", "yml.txt"].into_iter();
-    let mut others = endings.map(|ending| missing.with_extension(ending));
+    let extensions = ["yaml", "yml", "yaml.txt", "yml.txt"].into_iter();
+    let mut others = extensions.map(|extension| missing.with_extension(extension));
     let found = others.find(|other| other.is_file())?;
     Some(found.file_name()?.display().to_string())
 }
@@ -153,8 +156,8 @@ mod tests {
 
     #[test]
     fn read_decodes_utf16() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("shop.yaml");
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("shop.yaml");
         let text = "\u{feff}kind: Cluster\r\n".encode_utf16();
         let bytes: Vec<u8> = text.flat_map(u16::to_le_bytes).collect();
         std::fs::write(&file, bytes).unwrap();
@@ -162,14 +165,14 @@ mod tests {
     }
 
     #[test]
-    fn read_names_a_file_with_another_ending() {
-        let folder = tempfile::tempdir().unwrap();
+    fn read_suggests_a_file_with_another_extension() {
+        let dir = tempfile::tempdir().unwrap();
         let fix = |name: &str| {
-            let failed = read(&folder.path().join(name)).unwrap_err();
+            let failed = read(&dir.path().join(name)).unwrap_err();
             failed.diagnostics[0].finding.fix.clone()
         };
         assert!(fix("shop.yaml").starts_with("check the path"));
-        std::fs::write(folder.path().join("shop.yml.txt"), "").unwrap();
+        std::fs::write(dir.path().join("shop.yml.txt"), "").unwrap();
         assert!(fix("shop.yml").ends_with("`shop.yml.txt`"));
         assert!(fix("shop.yaml").ends_with("`shop.yml.txt`"));
         assert!(fix("shop.json").starts_with("check the path"));

@@ -10,7 +10,7 @@ pub(super) fn is_ignored(rules: &str, path: &str, is_directory: bool) -> bool {
     rules
         .chain([DEFAULT_RULE])
         .any(|rule| match rule.strip_prefix('!') {
-            // A negated rule is no exception to other rules: it excludes everything that it does not match.
+            // Unlike in Git, a negated rule is not an exception: it excludes everything that it does not match.
             Some(rule) => !applies(rule, path, is_directory),
             None => applies(rule, path, is_directory),
         })
@@ -47,7 +47,7 @@ fn matches(mut pattern: &[char], mut text: &[char]) -> bool {
     true
 }
 
-/// The rest of a pattern, if its first term matches a character.
+/// Returns the rest of a pattern if its first term matches `character`.
 fn after_term(pattern: &[char], character: char) -> Option<&[char]> {
     let (mut rest, is_negated) = match pattern {
         ['?', rest @ ..] => return (character != '/').then_some(rest),
@@ -97,8 +97,8 @@ mod tests {
             (r"\#*\*", "#a*", "#ab"),
             ("!*.yaml", "a.md", "a.yaml"),
         ] {
-            let judge = |it: &str| is_ignored(rules, it.trim_end_matches('/'), it.ends_with('/'));
-            assert!(judge(ignored) && !judge(kept), "{rules}");
+            let ignores = |it: &str| is_ignored(rules, it.trim_end_matches('/'), it.ends_with('/'));
+            assert!(ignores(ignored) && !ignores(kept), "{rules}");
         }
     }
 }

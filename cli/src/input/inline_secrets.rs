@@ -1,4 +1,4 @@
-//! Finds the secrets that are written in a manifest, so that no output quotes them and none is stored unnoticed.
+//! Finds inline secrets in a manifest, so that no output quotes them and none is stored without a warning.
 
 use super::ambiguous_values::written_addons;
 use quorate_manifest::diagnostic::{Finding, Path as Place};
@@ -8,7 +8,7 @@ use quorate_manifest::yaml::{self, YamlNode};
 use serde_json::{Value, json};
 use std::ops::Range;
 
-/// The secrets in these bytes of a file: the values of charts, and those that [`named_secrets`] finds.
+/// Returns the secrets in this byte range of a file: chart values, and those that [`named_secrets`] finds.
 pub(crate) fn inline_secrets(source: &str, range: Range<usize>) -> Vec<String> {
     let named = named_secrets(source.get(range.clone()).unwrap_or_default());
     let mut secrets: Vec<_> = named.into_iter().map(str::to_owned).collect();
@@ -29,7 +29,7 @@ pub(crate) fn inline_secrets(source: &str, range: Range<usize>) -> Vec<String> {
     secrets
 }
 
-/// Whether the last line of a text that is not valid YAML seems to belong to `values`, judging by its indentation.
+/// Whether the last line of an invalid YAML text seems to belong to `values`, based on its indentation.
 fn ends_in_values(text: &str) -> bool {
     let mut outer = usize::MAX;
     let lines = text
@@ -52,7 +52,7 @@ pub(super) fn redact_finding(finding: &mut Finding, secrets: &[String]) {
     }
 }
 
-/// Warns of each field that would put a secret into the state.
+/// Returns a warning for each field that would put a secret into the state.
 pub(super) fn stored_secrets(manifest: &Manifest) -> Vec<Finding> {
     let (mut spec, mut found) = (json!(manifest.spec), Vec::new());
     // The values of add-ons are not stored, and validation refuses a secret in the endpoint of a provider.

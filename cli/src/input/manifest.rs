@@ -16,16 +16,16 @@ use quorate_manifest::yaml::YamlNode;
 use quorate_validate::validate;
 use std::path::Path;
 
-/// What the caller does with a manifest.
+/// The purpose for which the caller reads a manifest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ManifestPurpose {
-    /// Builds the cluster: the manifest must meet its own objectives. `workloadsFrom` is not read, so
-    /// that no file of an application can stop a repair.
+    /// Builds the cluster, so the manifest must meet its own objectives. `workloadsFrom` is not read, so that an
+    /// application's files cannot block a repair.
     Build,
-    /// The same, with the workloads of `workloadsFrom`.
+    /// Like `Build`, but also reads the workloads of `workloadsFrom`.
     Check,
     /// Simulates or assesses the cluster: the manifest may miss its objectives.
-    Try,
+    Evaluate,
 }
 
 /// A manifest without errors, and its warnings and notes.
@@ -45,12 +45,12 @@ pub(super) fn manifest_of(
     let mut included = Vec::new();
     let document = loaded.document().cloned();
     if let Some(manifest) = &mut loaded.manifest {
-        data.put(manifest);
+        data.add_to(manifest);
         let entries = manifest.spec.workloads.len();
         let has_sources = !manifest.spec.workloads_from.is_empty();
         let mut findings = invalid_addons(manifest);
         findings.extend(stored_secrets(manifest));
-        if is_sound(&findings) {
+        if has_no_errors(&findings) {
             included = read_named_files(
                 manifest,
                 document.as_ref(),
@@ -59,12 +59,12 @@ pub(super) fn manifest_of(
                 &mut findings,
             );
         }
-        if is_sound(&findings) {
+        if has_no_errors(&findings) {
             let found = findings_of(manifest, purpose).into_iter();
             findings.extend(found.map(|it| at_object(manifest, entries, it)));
         }
         #[cfg(feature = "live")]
-        if purpose == ManifestPurpose::Check && is_sound(&findings) {
+        if purpose == ManifestPurpose::Check && has_no_errors(&findings) {
             findings.extend(quorate_operations::offline_check::findings(manifest));
         }
         for finding in &mut findings {
@@ -97,18 +97,18 @@ fn invalid_addons(manifest: &Manifest) -> Vec<Finding> {
     findings
 }
 
-/// Reads the files of `addons` and `workloadsFrom` as far as the purpose needs them. Returns those with workloads.
+/// Reads the files of `addons` and `workloadsFrom` that `purpose` needs. Returns the files with workloads.
 fn read_named_files(
     manifest: &mut Manifest,
     document: Option<&YamlNode>,
-    folder: &Path,
+    dir: &Path,
     purpose: ManifestPurpose,
     findings: &mut Vec<Finding>,
 ) -> Vec<IncludedFile> {
-    if purpose != ManifestPurpose::Try {
+    if purpose != ManifestPurpose::Evaluate {
         digest_builtins(manifest);
     }
-    let mut unusable = read_addons(manifest, folder);
+    let mut unusable = read_addons(manifest, dir);
     unusable.extend(check_values(manifest, document));
     if purpose == ManifestPurpose::Build {
         // Only the add-on's own step fails, so that repairs continue.
@@ -117,10 +117,10 @@ fn read_named_files(
         return Vec::new();
     }
     findings.extend(unusable);
-    let read = read_all(manifest, folder).map_err(|finding| findings.push(*finding));
+    let read = read_all(manifest, dir).map_err(|finding| findings.push(*finding));
     let mut files = read.unwrap_or_default();
-    if is_sound(findings) {
-        files.extend(addon_objects(manifest, folder, findings));
+    if has_no_errors(findings) {
+        files.extend(addon_objects(manifest, dir, findings));
         let addons = manifest.spec.addons.clone();
         for mut finding in include(manifest, &files) {
             // The error about a malformed object quotes the field, which a chart may have filled with any value.
@@ -136,17 +136,17 @@ fn read_named_files(
     files
 }
 
-fn is_sound(findings: &[Finding]) -> bool {
+fn has_no_errors(findings: &[Finding]) -> bool {
     findings.iter().all(|one| one.severity != Severity::Error)
 }
 
 fn findings_of(manifest: &Manifest, purpose: ManifestPurpose) -> Vec<Finding> {
-    if purpose == ManifestPurpose::Try {
+    if purpose == ManifestPurpose::Evaluate {
         return validate(&without_objectives(manifest));
     }
     let mut findings = validate(manifest);
     if !manifest.spec.workloads_from.is_empty() || !manifest.spec.addons.is_empty() {
-        // Without their objects, the workloads are not complete.
+        // Drop the findings about workloads, which are incomplete without their objects.
         findings.retain(|one| !one.path.as_str().starts_with("spec.workloads"));
     }
     findings
@@ -154,7 +154,7 @@ fn findings_of(manifest: &Manifest, purpose: ManifestPurpose) -> Vec<Finding> {
 
 /// Without objectives, a design that cannot survive a loss gets a warning instead of an error.
 fn without_objectives(manifest: &Manifest) -> Manifest {
-    let mut tried = manifest.clone();
-    tried.spec.resilience = Resilience::default();
-    tried
+    let mut relaxed = manifest.clone();
+    relaxed.spec.resilience = Resilience::default();
+    relaxed
 }

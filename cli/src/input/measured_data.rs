@@ -1,26 +1,26 @@
-//! `--data DIR`: measured round-trip times, which replace those of the built-in catalogue.
+//! `--data DIR`: measured round-trip times, which replace those of the built-in catalog.
 //!
 //! The rows become part of the manifest, so that planner, simulator and journal use the same ones.
 
 use crate::input::{self, CheckedInput};
 use quorate_manifest::diagnostic::{Diagnostic, Finding, Path as Place, TextSpan};
 use quorate_manifest::manifest::{Distance, Manifest};
-use quorate_model::catalog::{BadRow, place_pair, read_distances};
+use quorate_model::catalog::{BadRow, location_pair, read_distances};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// The directory to which `quorate measure` writes by default.
 pub(crate) const DIRECTORY: &str = "quorate-data";
 
-/// The file of round-trip times in a data directory. An existing one may be called `RTT.CSV`.
+/// Returns the path of the round-trip times in a data directory. An existing file may be called `RTT.CSV`.
 pub(crate) fn rtt_file(directory: &Path) -> PathBuf {
-    let usual = directory.join("rtt.csv");
-    if usual.exists() {
-        return usual;
+    let default = directory.join("rtt.csv");
+    if default.exists() {
+        return default;
     }
     let mut entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
     let named = entries.find(|entry| entry.file_name().eq_ignore_ascii_case("rtt.csv"));
-    named.map_or(usual, |entry| entry.path())
+    named.map_or(default, |entry| entry.path())
 }
 
 /// The content of a data directory; empty if the user gave none.
@@ -31,10 +31,10 @@ pub(crate) struct MeasuredData {
 }
 
 impl MeasuredData {
-    /// Reads a directory.
+    /// Reads the round-trip times of a data directory.
     ///
     /// # Errors
-    /// Every bad row.
+    /// If the file is unreadable or has invalid rows. Each invalid row gets a diagnostic.
     pub(crate) fn read(directory: Option<&Path>) -> Result<Self, CheckedInput> {
         let Some(directory) = directory else {
             return Ok(Self::default());
@@ -64,16 +64,15 @@ impl MeasuredData {
         self.directory.clone()
     }
 
-    /// The measured round-trip times.
     pub(crate) fn distances(&self) -> Vec<Distance> {
         self.distances.clone()
     }
 
-    /// Adds the rows to a manifest. They replace its rows for the same two places.
-    pub(crate) fn put(&self, manifest: &mut Manifest) {
-        let pairs: BTreeSet<_> = self.distances.iter().map(place_pair).collect();
+    /// Adds the rows to a manifest, replacing its rows for the same pairs of locations.
+    pub(crate) fn add_to(&self, manifest: &mut Manifest) {
+        let pairs: BTreeSet<_> = self.distances.iter().map(location_pair).collect();
         let rows = &mut manifest.spec.distances;
-        rows.retain(|row| !pairs.contains(&place_pair(row)));
+        rows.retain(|row| !pairs.contains(&location_pair(row)));
         rows.extend(self.distances.iter().cloned());
     }
 }
@@ -103,15 +102,15 @@ mod tests {
     use quorate_model::catalog::COLUMNS;
 
     #[test]
-    fn bad_rows_are_shown_where_they_stand() {
-        let folder = tempfile::tempdir().unwrap();
-        let missing = MeasuredData::read(Some(folder.path())).unwrap_err();
+    fn bad_rows_are_shown_with_their_lines() {
+        let dir = tempfile::tempdir().unwrap();
+        let missing = MeasuredData::read(Some(dir.path())).unwrap_err();
         assert!(missing.diagnostics[0].finding.fix.contains("measure rtt"));
         let rows =
             "aws,a,aws,b,4,,p50,2026-11-22,measured,measured\naws,a,x,y,z\naws,,aws,b,0,,,,,";
-        std::fs::write(rtt_file(folder.path()), format!("{COLUMNS}\n{rows}\n")).unwrap();
-        let bad = MeasuredData::read(Some(folder.path())).unwrap_err();
-        let text = crate::diagnostics::rendered(&[bad], false);
+        std::fs::write(rtt_file(dir.path()), format!("{COLUMNS}\n{rows}\n")).unwrap();
+        let bad = MeasuredData::read(Some(dir.path())).unwrap_err();
+        let text = crate::diagnostics::render(&[bad], false);
         assert!(
             text.contains("3 | aws,a,x,y,z\n  | ^^^^^^^^^^^\n"),
             "{text}"

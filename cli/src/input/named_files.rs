@@ -22,7 +22,7 @@ const FILE_FIELDS: [&str; 8] = [
     "workloadsFrom",
 ];
 
-/// Returns a path, and the paths that its file refers to directly or indirectly. Some of them may not exist.
+/// Returns `file` and the paths that it refers to, directly or indirectly. Some of them may not exist.
 pub(crate) fn named_files(file: &Path, cluster: Option<&str>) -> Vec<PathBuf> {
     let scenario =
         read_regular(file).and_then(|(_, bytes)| document::read::<Scenario>(&bytes, &[]).ok());
@@ -33,7 +33,7 @@ pub(crate) fn named_files(file: &Path, cluster: Option<&str>) -> Vec<PathBuf> {
     [named.collect(), files].concat()
 }
 
-/// A pipe is skipped, because it can be read only once.
+/// Reads a regular file. Pipes are skipped, because they can be read only once.
 fn read_regular(file: &Path) -> Option<(String, Vec<u8>)> {
     file.is_file().then(|| read(file).ok())?
 }
@@ -47,7 +47,7 @@ fn files_of_manifest(file: &Path, cluster: Option<&str>) -> Vec<PathBuf> {
     let Some(manifest) = loaded.manifest else {
         return files;
     };
-    let (spec, folder) = (manifest.spec, directory(file));
+    let (spec, dir) = (manifest.spec, directory(file));
     let environment = spec
         .standbys
         .as_ref()
@@ -58,17 +58,17 @@ fn files_of_manifest(file: &Path, cluster: Option<&str>) -> Vec<PathBuf> {
     {
         // Some fields are relative to the manifest, and others to the current directory.
         let in_home = std::env::home_dir().zip(path.strip_prefix("~/"));
-        let places = [folder.join(path), path.into()]
+        let candidates = [dir.join(path), path.into()]
             .into_iter()
             .chain(in_home.map(|(home, rest)| home.join(rest)));
-        files.extend(places.filter(|it| it.is_file()));
+        files.extend(candidates.filter(|it| it.is_file()));
     }
     for chart in spec
         .addons
         .iter()
         .filter_map(|it| it.chart.as_ref()?.path.as_ref())
     {
-        let chart = folder.join(chart);
+        let chart = dir.join(chart);
         files.extend(
             chart_files(&chart, ChartScope::All)
                 .or_else(|_| chart_files(&chart, ChartScope::Loaded))

@@ -9,24 +9,24 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// The limit for all files together. The objects of large charts have a few megabytes.
+/// The total size limit of all files. The objects of a large chart take a few megabytes.
 pub(super) const ALL_BYTES: usize = 64 << 20;
-/// The most files and folders that are looked at.
+/// The maximum number of files and directories that are examined.
 pub(super) const ENTRIES_MAX: usize = 10_000;
 
-/// Files that mark a folder whose objects a tool has to render first, and the command for that.
+/// Files that mark a directory whose objects must be rendered first, each with the command that renders them.
 pub(super) const NOT_RENDERED: [(&str, &str); 3] = [
     ("Chart.yaml", "helm template"),
     ("kustomization.yaml", "kubectl kustomize"),
     ("kustomization.yml", "kubectl kustomize"),
 ];
 
-/// A file that a manifest names: one with objects, or one that it extends.
+/// A file that a manifest refers to: a file with objects, or a base file that it extends.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct IncludedFile {
-    /// Its path from the manifest.
+    /// The path relative to the manifest.
     pub(crate) name: String,
-    /// Its path from the current folder. It is empty for the output of Helm.
+    /// The path relative to the current directory. It is empty for the output of Helm.
     pub(crate) path: String,
     pub(crate) bytes: Vec<u8>,
 }
@@ -38,26 +38,26 @@ impl IncludedFile {
     }
 }
 
-/// What messages call the objects of an add-on's chart.
+/// Returns the name that messages use for the rendered objects of an add-on's chart.
 pub(super) fn rendered_name(addon: &Addon) -> String {
     format!("helm template {}", addon.name)
 }
 
-/// Why the files with workloads were not read.
+/// Why the files with workloads could not be read.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ObjectFilesError {
     #[error(transparent)]
     File(#[from] FileError),
     #[error("these files total more than {} MiB", ALL_BYTES >> 20)]
     TooLarge,
-    #[error("{folder} has a {mark}, so its files are not the final objects")]
+    #[error("{dir} has a {marker}, so its files are not the final objects")]
     NotRendered {
-        folder: PathBuf,
-        mark: &'static str,
+        dir: PathBuf,
+        marker: &'static str,
         command: &'static str,
     },
     #[error("{0} cannot be read: {1}")]
-    Folder(PathBuf, #[source] io::Error),
+    Directory(PathBuf, #[source] io::Error),
     #[error("{0} has more than {ENTRIES_MAX} files")]
     TooMany(PathBuf),
 }
@@ -67,19 +67,17 @@ impl ObjectFilesError {
         match self {
             Self::File(_) => "check the path: it is relative to the manifest".to_owned(),
             Self::TooLarge => "list only the files that contain workloads".to_owned(),
-            Self::NotRendered {
-                folder, command, ..
-            } => {
-                let folder = folder.display();
-                format!("save the output of `{command} {folder}`, and list that file instead")
+            Self::NotRendered { dir, command, .. } => {
+                let dir = dir.display();
+                format!("save the output of `{command} {dir}`, and list that file instead")
             }
-            Self::Folder(..) => "check its permissions".to_owned(),
+            Self::Directory(..) => "check its permissions".to_owned(),
             Self::TooMany(_) => "list only the directories that contain workloads".to_owned(),
         }
     }
 }
 
-/// Puts the workloads of these files into a manifest that names any.
+/// Imports the workloads of these files into a manifest, if it has `workloadsFrom` or add-ons.
 pub(crate) fn include(manifest: &mut Manifest, files: &[IncludedFile]) -> Vec<Finding> {
     let mut sources = manifest.spec.workloads_from.clone();
     for addon in &manifest.spec.addons {
@@ -97,11 +95,11 @@ pub(crate) fn include(manifest: &mut Manifest, files: &[IncludedFile]) -> Vec<Fi
     let (mut named, mut seen) = (Vec::new(), BTreeSet::new());
     for source in &sources {
         let namespace = source.namespace();
-        let own = files.iter().filter(|file| {
+        let matching = files.iter().filter(|file| {
             let rest = Path::new(&file.name).strip_prefix(source.path());
             rest.is_ok_and(|it| !it.starts_with("..")) && seen.insert((&file.name, namespace))
         });
-        named.extend(own.map(|file| ObjectFile {
+        named.extend(matching.map(|file| ObjectFile {
             name: &file.name,
             namespace,
             bytes: &file.bytes,
@@ -110,11 +108,8 @@ pub(crate) fn include(manifest: &mut Manifest, files: &[IncludedFile]) -> Vec<Fi
     import(manifest, &named)
 }
 
-/// Reads the files of a manifest in this folder. Those of a named folder come in the order of their paths.
-pub(super) fn read_all(
-    manifest: &Manifest,
-    folder: &Path,
-) -> Result<Vec<IncludedFile>, Box<Finding>> {
+/// Reads the `workloadsFrom` files of a manifest in `dir`. The files of a listed directory are sorted by path.
+pub(super) fn read_all(manifest: &Manifest, dir: &Path) -> Result<Vec<IncludedFile>, Box<Finding>> {
     let (mut files, mut bytes_left) = (Vec::new(), ALL_BYTES);
     for (at, named) in manifest.spec.workloads_from.iter().enumerate() {
         let place = Place::root().field("spec").field("workloadsFrom").index(at);
@@ -122,8 +117,8 @@ pub(super) fn read_all(
             let finding = Finding::error("objects-unreadable", &place, error.to_string());
             Box::new(finding.fix(error.fix()))
         };
-        for name in files_below(folder, Path::new(named.path())).map_err(fail)? {
-            let path = below(folder, &name);
+        for name in files_below(dir, Path::new(named.path())).map_err(fail)? {
+            let path = below(dir, &name);
             let (path, bytes) = bytes_up_to(&path, ALL_BYTES).map_err(|it| fail(it.into()))?;
             let left = bytes_left.checked_sub(bytes.len());
             bytes_left = left.ok_or_else(|| fail(ObjectFilesError::TooLarge))?;
@@ -134,37 +129,37 @@ pub(super) fn read_all(
     Ok(files)
 }
 
-/// The file itself, or all JSON and YAML in a folder and below it.
+/// Returns the file itself, or all JSON and YAML files in a directory and its subdirectories.
 pub(super) fn files_below(base: &Path, named: &Path) -> Result<Vec<PathBuf>, ObjectFilesError> {
     if !base.join(named).is_dir() {
         return Ok(vec![named.to_owned()]);
     }
-    let (mut files, mut folders, mut seen) = (Vec::new(), vec![named.to_owned()], 0);
-    while let Some(folder) = folders.pop() {
-        let path = base.join(&folder);
-        if let Some(&(mark, command)) = NOT_RENDERED.iter().find(|it| path.join(it.0).exists()) {
+    let (mut files, mut dirs, mut seen) = (Vec::new(), vec![named.to_owned()], 0);
+    while let Some(dir) = dirs.pop() {
+        let path = base.join(&dir);
+        if let Some(&(marker, command)) = NOT_RENDERED.iter().find(|it| path.join(it.0).exists()) {
             return Err(ObjectFilesError::NotRendered {
-                folder,
-                mark,
+                dir,
+                marker,
                 command,
             });
         }
         let entries = path
             .read_dir()
             .and_then(Iterator::collect::<Result<Vec<_>, _>>);
-        let entries = entries.map_err(|error| ObjectFilesError::Folder(folder.clone(), error))?;
+        let entries = entries.map_err(|error| ObjectFilesError::Directory(dir.clone(), error))?;
         seen += entries.len();
         if seen > ENTRIES_MAX {
             return Err(ObjectFilesError::TooMany(named.to_owned()));
         }
         for entry in entries {
-            let name = folder.join(entry.file_name());
-            let ending = name.extension().unwrap_or_default().to_ascii_lowercase();
+            let name = dir.join(entry.file_name());
+            let extension = name.extension().unwrap_or_default().to_ascii_lowercase();
             if entry.file_name().as_encoded_bytes().starts_with(b".") {
                 continue;
             } else if entry.path().is_dir() {
-                folders.push(name);
-            } else if ["yaml", "yml", "json"].iter().any(|it| ending == *it) {
+                dirs.push(name);
+            } else if ["yaml", "yml", "json"].iter().any(|it| extension == *it) {
                 files.push(name);
             }
         }

@@ -8,21 +8,21 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use std::path::Path;
 
-/// The code of all findings here.
+/// The code of all findings in this module.
 const CODE: &str = "not-an-observation";
 
-/// What to do instead.
+/// The fix that these findings suggest.
 const SAVE: &str = "save an observation with `quorate status MANIFEST --json > FILE`";
 
-/// Fields that tell the program's JSON files apart.
+/// Fields that distinguish the JSON files that Quorate writes.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct KnownFields {
-    /// `quorate status`.
+    /// Set in the output of `quorate status`.
     observation: Option<IgnoredAny>,
-    /// `quorate plan`.
+    /// Set in the output of `quorate plan`.
     fingerprint: Option<IgnoredAny>,
-    /// `quorate state export` and `quorate state show`.
+    /// Set in the output of `quorate state export` and `quorate state show`.
     lineage: Option<IgnoredAny>,
 }
 
@@ -38,7 +38,7 @@ pub(crate) fn observed(file: &Path) -> Result<Observation, CheckedInput> {
     let mark = BYTE_ORDER_MARK.as_bytes();
     let json = bytes.strip_prefix(mark).unwrap_or(&bytes);
     let fields: KnownFields = serde_json::from_slice(json).unwrap_or_default();
-    let other = |what: &str, fix: &str| {
+    let wrong_file = |what: &str, fix: &str| {
         let message = format!("{name} is {what}, not an observation");
         let finding = Finding::error(CODE, &Place::root(), message);
         CheckedInput::failed(name.clone(), finding.fix(fix))
@@ -47,9 +47,9 @@ pub(crate) fn observed(file: &Path) -> Result<Observation, CheckedInput> {
         serde_json::from_slice(json).map(|status: StatusOutput| status.observation)
     } else if fields.fingerprint.is_some() {
         let fix = format!("apply it with `quorate apply MANIFEST --plan {name}`, or {SAVE}");
-        return Err(other("a saved plan", &fix));
+        return Err(wrong_file("a saved plan", &fix));
     } else if fields.lineage.is_some() {
-        return Err(other("the state of a cluster", SAVE));
+        return Err(wrong_file("the state of a cluster", SAVE));
     } else {
         serde_json::from_slice(json)
     };
@@ -75,8 +75,8 @@ mod tests {
 
     #[test]
     fn observed_tells_json_files_apart() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("saved.json");
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("saved.json");
         let read = |value: &serde_json::Value| {
             std::fs::write(&file, value.to_string()).unwrap();
             observed(&file).map_err(|checked| checked.diagnostics[0].finding.message.clone())

@@ -6,10 +6,10 @@ use quorate_manifest::manifest::{AddonFile, AddonFiles};
 use quorate_manifest::opaque::Opaque;
 use std::io::Read as _;
 
-/// How many archives can be nested: those of a chart, of its dependency, and of a dependency of that.
+/// The maximum nesting of archives: a chart, its dependency, and that dependency's dependency.
 const ARCHIVE_DEPTH: usize = 3;
 
-/// The path of the first such file that would be installed, and what it is. `chart` is the path of a local chart.
+/// Returns the path and kind of the first opaque file that would be installed. `chart` is a local chart's path.
 pub(super) fn opaque_file(files: &AddonFiles, chart: &str) -> Option<(String, Opaque)> {
     let mut listed = files.objects.iter().chain(&files.values);
     listed
@@ -54,7 +54,7 @@ fn is_read_by_helm(name: &str) -> bool {
     is_chart_archive(name) || name.split('/').any(|it| read.contains(&it))
 }
 
-/// The files of an archive. Helm reports one that is damaged.
+/// Returns the files of an archive. Reporting a damaged archive is left to Helm.
 fn unpacked(bytes: &[u8]) -> Option<Vec<AddonFile>> {
     let mut archive = tar::Archive::new(GzDecoder::new(bytes).take(2 * ALL_BYTES as u64));
     let files = archive.entries().ok()?.map_while(|entry| {

@@ -3,39 +3,37 @@
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
-/// Whether `--extends-anywhere` was given. The author of a pull request chooses the paths in `extends`, and must not choose
-/// among the files of the job.
+/// Whether `--extends-anywhere` was given. Without it, the author of a pull request cannot use `extends` to read other
+/// files of the CI job.
 pub(crate) static EXTENDS_ANYWHERE: AtomicBool = AtomicBool::new(false);
 
-/// Paths in a file are relative to its directory; for the standard input, to the current one.
+/// Returns the directory that paths in a file are relative to. For the standard input, it is the current directory.
 pub(super) fn directory(file: &Path) -> PathBuf {
     file.parent().map(Path::to_owned).unwrap_or_default()
 }
 
-/// The path of a file that a manifest in this folder names. `-` is a file there, and not the standard input.
-pub(super) fn below(folder: &Path, named: impl AsRef<Path>) -> PathBuf {
-    match folder.join(named) {
+/// Resolves a path that a manifest in `dir` names. `-` is treated as a file, not as the standard input.
+pub(super) fn below(dir: &Path, named: impl AsRef<Path>) -> PathBuf {
+    match dir.join(named) {
         path if path.as_os_str() == "-" => Path::new(".").join(path),
         path => path,
     }
 }
 
-/// Whether a file lies outside the repository of this folder, and the user has not allowed that.
-pub(super) fn is_out_of_bounds(folder: &Path, file: &Path) -> bool {
-    let is_asked_for = || std::env::var("QUORATE_EXTENDS_ANYWHERE").is_ok_and(|it| it == "true");
-    leaves_repository(folder, file) && !EXTENDS_ANYWHERE.load(Relaxed) && !is_asked_for()
+/// Whether a file is outside the repository of `dir`, and the user has not allowed that.
+pub(super) fn is_out_of_bounds(dir: &Path, file: &Path) -> bool {
+    let is_allowed_by_env =
+        || std::env::var("QUORATE_EXTENDS_ANYWHERE").is_ok_and(|it| it == "true");
+    leaves_repository(dir, file) && !EXTENDS_ANYWHERE.load(Relaxed) && !is_allowed_by_env()
 }
 
-/// Whether the folder is in a Git repository, and the file, after its links are resolved, is not in that work tree.
-fn leaves_repository(folder: &Path, file: &Path) -> bool {
-    let (Ok(folder), Ok(file)) = (
-        Path::new(".").join(folder).canonicalize(),
-        file.canonicalize(),
-    ) else {
+/// Whether `dir` is in a Git repository, and the file, after its links are resolved, is not in that work tree.
+fn leaves_repository(dir: &Path, file: &Path) -> bool {
+    let (Ok(dir), Ok(file)) = (Path::new(".").join(dir).canonicalize(), file.canonicalize()) else {
         return false;
     };
-    // In a submodule, which belongs to the repository around it, and in a second work tree, `.git` is a file.
-    let roots: Vec<_> = folder
+    // `.git` is a file in a linked work tree, and in a submodule, which counts as part of the enclosing repository.
+    let roots: Vec<_> = dir
         .ancestors()
         .filter(|it| it.join(".git").exists())
         .collect();

@@ -5,7 +5,7 @@ use super::file::read;
 use super::manifest::{ManifestPurpose, manifest_of};
 use crate::input::measured_data::MeasuredData;
 use quorate_chaos::scenario::Scenario;
-use quorate_manifest::diagnostic::{Finding, Path as Place, in_order};
+use quorate_manifest::diagnostic::{Finding, Path as Place, sort_diagnostics};
 use quorate_manifest::document::{self, Document};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::yaml;
@@ -19,7 +19,7 @@ pub(crate) struct ScenarioInput {
     pub(crate) document: Document<Scenario>,
     /// The directory of measured data, as the user gave it.
     pub(crate) data: Option<String>,
-    /// By the path in the scenario.
+    /// The manifests, keyed by the path that the scenario gives.
     pub(crate) manifests: BTreeMap<String, Manifest>,
     /// Warnings and notes of all files.
     pub(crate) checked: Vec<CheckedInput>,
@@ -34,7 +34,7 @@ pub(crate) fn schema_of_scenario() -> serde_json::Value {
 pub(super) fn is_scenario(bytes: &[u8]) -> bool {
     let parsed = yaml::parse(bytes);
     let kind = parsed.documents.first().and_then(|root| root.get("kind"));
-    // A kind in other letters is a mistake of a scenario, too.
+    // Ignore case, so that a wrongly capitalized kind is reported as an error in a scenario.
     kind.and_then(yaml::YamlNode::text)
         .is_some_and(|kind| kind.eq_ignore_ascii_case("Scenario"))
 }
@@ -58,9 +58,10 @@ pub(super) fn scenario_of(
         if manifests.contains_key(&path) {
             continue;
         }
-        let tried = read(&directory.join(&path))
-            .and_then(|(name, bytes)| manifest_of(name, bytes, None, data, ManifestPurpose::Try));
-        match tried {
+        let loaded = read(&directory.join(&path)).and_then(|(name, bytes)| {
+            manifest_of(name, bytes, None, data, ManifestPurpose::Evaluate)
+        });
+        match loaded {
             Ok(input) => {
                 manifests.insert(path, input.manifest);
                 checked.push(input.checked);
@@ -82,7 +83,10 @@ pub(super) fn scenario_of(
         let findings = quorate_chaos::run::validate(&document.value, manifest);
         own.extend(findings.into_iter().map(|finding| document.locate(finding)));
     }
-    checked.insert(0, CheckedInput::new(name.clone(), bytes, in_order(own)));
+    checked.insert(
+        0,
+        CheckedInput::new(name.clone(), bytes, sort_diagnostics(own)),
+    );
     if checked.iter().any(CheckedInput::has_errors) {
         return Err(checked);
     }
@@ -95,7 +99,7 @@ pub(super) fn scenario_of(
     })
 }
 
-/// Every manifest that a scenario refers to, with the place of the reference.
+/// Returns every manifest that a scenario refers to, with the field path of the reference.
 pub(super) fn references(scenario: &Scenario) -> Vec<(Place, String)> {
     let root = Place::root();
     let mut all = vec![(root.field("manifest"), scenario.manifest.clone())];

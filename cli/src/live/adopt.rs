@@ -7,7 +7,7 @@ use crate::terminal;
 use quorate_manifest::text::plain;
 use quorate_operations::adopt;
 
-/// Rebuilds the state of the cluster that it finds.
+/// Runs `quorate adopt`.
 pub(super) fn run(args: &AdoptArgs) -> Exit {
     exit_of(adopt_and_print(
         &args.wanted,
@@ -16,16 +16,16 @@ pub(super) fn run(args: &AdoptArgs) -> Exit {
     ))
 }
 
-/// Adopts what is left of a cluster that the state does not know, if anything is.
-pub(super) fn adopt_remains(wanted: &ClusterArgs) -> Result<(), Exit> {
-    if adopt::has_remains(&read_context(wanted)?).map_err(fail)? {
-        adopt_and_print(wanted, None, false)?;
+/// Adopts any remaining resources of a cluster that the state has no record of.
+pub(super) fn adopt_remains(args: &ClusterArgs) -> Result<(), Exit> {
+    if adopt::has_untracked_cluster(&read_context(args)?).map_err(fail)? {
+        adopt_and_print(args, None, false)?;
     }
     Ok(())
 }
 
-fn adopt_and_print(wanted: &ClusterArgs, uid: Option<&str>, force: bool) -> Result<(), Exit> {
-    let context = read_context(wanted)?;
+fn adopt_and_print(args: &ClusterArgs, uid: Option<&str>, force: bool) -> Result<(), Exit> {
+    let context = read_context(args)?;
     let mut store = context.lock_state("quorate adopt").map_err(fail)?;
     let uid = adopt::adopt_cluster(&context, &mut store, uid, force).map_err(fail)?;
     drop(store);
@@ -33,8 +33,8 @@ fn adopt_and_print(wanted: &ClusterArgs, uid: Option<&str>, force: bool) -> Resu
         "The state of {} was rebuilt in {}, with the cluster UID {uid:016x}.\nNext: `{}` shows \
          what would change.\n",
         plain(context.name()),
-        context.place.display(),
-        wanted.command("plan")
+        context.state_location.display(),
+        args.command("plan")
     ));
     Ok(())
 }

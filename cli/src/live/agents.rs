@@ -1,4 +1,4 @@
-//! The node agents in this program: those that `build.rs` has embedded, and its own agent subcommands.
+//! The node agents in this binary: the agents that `build.rs` embeds, and the binary's own agent subcommands.
 
 use crate::exit::Exit;
 use crate::terminal;
@@ -8,8 +8,8 @@ use sha2::{Digest as _, Sha256};
 /// The embedded agents, at most one for each CPU architecture.
 pub(crate) static EMBEDDED: &[&[u8]] = include!(concat!(env!("OUT_DIR"), "/agents.rs"));
 
-/// A line for each embedded agent, for `quorate version`.
-pub(crate) fn versions() -> String {
+/// Renders a line with the checksum of each embedded agent, for `quorate version`.
+pub(crate) fn version_lines() -> String {
     let lines = EMBEDDED.iter().filter_map(|agent| {
         let (architecture, digest) = (Architecture::of_program(agent)?, Sha256::digest(agent));
         Some(format!("agent for {architecture}: sha256 {digest:x}\n"))
@@ -17,8 +17,8 @@ pub(crate) fn versions() -> String {
     lines.collect()
 }
 
-/// Reports how an agent subcommand has ended.
-pub(super) fn exit(result: std::io::Result<()>) -> Exit {
+/// Converts an agent subcommand's result to an exit status, and prints its error, if any.
+pub(super) fn report_exit(result: std::io::Result<()>) -> Exit {
     match result {
         Ok(()) => Exit::Fine,
         Err(error) => {

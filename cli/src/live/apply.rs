@@ -1,5 +1,5 @@
-//! `quorate apply` and `quorate destroy`, and the applies within other commands: turns their arguments
-//! into an operation. Its sequence is in [`quorate_operations::apply`].
+//! `quorate apply`, `quorate destroy`, and the applies that other commands run. This module converts their arguments to
+//! an operation, which [`quorate_operations::apply`] executes.
 
 pub(crate) mod ask;
 mod change_counts;
@@ -10,11 +10,11 @@ mod progress_text;
 mod saved_plan;
 mod summary;
 
-use crate::args::{ApplyArgs, ClusterArgs, ConsentArgs, DestroyArgs};
+use crate::args::{ApplyArgs, ApprovalArgs, ClusterArgs, DestroyArgs};
 use crate::exit::Exit;
 use crate::live::{context_of, exit_of, fail, refuse};
 use crate::read_manifest::{ManifestWarnings, read_manifest_and_warnings, read_manifest_of};
-use quorate_cluster::ClusterAuthorities;
+use quorate_cluster::ClusterCas;
 use quorate_manifest::manifest::Manifest;
 use quorate_operations::apply::{ApplyOperation, ApplyOptions};
 use quorate_operations::recover::RECOVER_COMMAND;
@@ -25,34 +25,34 @@ use std::cell::RefCell;
 use std::path::Path;
 use std::sync::Arc;
 
-/// What a command applies or destroys, and how that is shown.
+/// The manifest that a command applies or destroys, and the options for its output.
 struct ApplyRequest<'a> {
     mode: Mode,
     manifest: Arc<Manifest>,
-    /// Printed after the plan, and before the question.
+    /// Printed after the plan and before the confirmation prompt.
     warnings: ManifestWarnings,
-    /// None if the command line names only the state.
-    given: Option<&'a ClusterArgs>,
+    /// `None` if the command line names only the state.
+    cluster_args: Option<&'a ClusterArgs>,
     json: bool,
-    /// Shows the table of all steps. Commands without `--full` always do, so that they hide nothing.
+    /// Whether to show the table of all steps. Commands without a `--full` flag always show it, to hide nothing.
     full: bool,
     progress: bool,
-    /// Gets the steps that have failed, in place of a summary.
-    undone: Option<&'a RefCell<Vec<String>>>,
+    /// If set, collects the failed steps, and no summary is printed.
+    failed_steps: Option<&'a RefCell<Vec<String>>>,
 }
 
 impl<'a> ApplyRequest<'a> {
-    /// A request without flags for the output.
-    fn new(mode: Mode, manifest: Arc<Manifest>, given: Option<&'a ClusterArgs>) -> Self {
+    /// Creates a request with the default output options.
+    fn new(mode: Mode, manifest: Arc<Manifest>, cluster_args: Option<&'a ClusterArgs>) -> Self {
         Self {
             mode,
             manifest,
             warnings: ManifestWarnings::default(),
-            given,
+            cluster_args,
             json: false,
             full: true,
             progress: true,
-            undone: None,
+            failed_steps: None,
         }
     }
 
@@ -79,9 +79,12 @@ fn apply_with(args: &ApplyArgs, needs_logins: bool) -> Exit {
         Ok(fingerprint) => fingerprint,
         Err(error) => return refuse(&error),
     };
-    let wanted = &args.wanted;
-    let (cluster, data) = (wanted.cluster.as_deref(), wanted.live.data.as_deref());
-    let (manifest, warnings) = match read_manifest_and_warnings(&wanted.file, cluster, data) {
+    let cluster_args = &args.wanted;
+    let (cluster, data) = (
+        cluster_args.cluster.as_deref(),
+        cluster_args.live.data.as_deref(),
+    );
+    let (manifest, warnings) = match read_manifest_and_warnings(&cluster_args.file, cluster, data) {
         Ok(read) => read,
         Err(exit) => return exit,
     };
@@ -99,24 +102,24 @@ fn apply_with(args: &ApplyArgs, needs_logins: bool) -> Exit {
         json: args.json,
         full: args.full,
         progress: !args.no_progress,
-        ..ApplyRequest::new(Mode::Apply, manifest, Some(wanted))
+        ..ApplyRequest::new(Mode::Apply, manifest, Some(cluster_args))
     };
-    let context = context_of(&request.manifest, &wanted.live);
+    let context = context_of(&request.manifest, &cluster_args.live);
     request.execute("quorate apply", context, options)
 }
 
 /// Applies a manifest for a command that has already asked for confirmation.
-pub(crate) fn apply_confirmed(wanted: &ClusterArgs) -> Exit {
-    apply_plainly(wanted, true)
+pub(crate) fn apply_confirmed(args: &ClusterArgs) -> Exit {
+    apply_with_defaults(args, true)
 }
 
-/// `quorate apply` with no other flag than perhaps `--yes`.
-pub(crate) fn apply_plainly(wanted: &ClusterArgs, yes: bool) -> Exit {
+/// Runs `quorate apply` with no flags other than an optional `--yes`.
+pub(crate) fn apply_with_defaults(cluster_args: &ClusterArgs, yes: bool) -> Exit {
     let args = ApplyArgs {
-        wanted: wanted.clone(),
+        wanted: cluster_args.clone(),
         yes,
         plan: None,
-        consent: ConsentArgs::default(),
+        consent: ApprovalArgs::default(),
         force_quorum: false,
         json: false,
         full: true,
@@ -125,33 +128,32 @@ pub(crate) fn apply_plainly(wanted: &ClusterArgs, yes: bool) -> Exit {
     apply_with(&args, false)
 }
 
-/// Applies a manifest until the first control plane runs, with the certificate authorities of a cluster
-/// that was lost.
-pub(crate) fn apply_until_initialized(
-    wanted: &ClusterArgs,
-    yes: bool,
-    authorities: ClusterAuthorities,
-) -> Exit {
-    let manifest = match read_manifest_of(wanted) {
+/// Applies a manifest until the first control plane node is running, reusing the CAs of a lost cluster.
+pub(crate) fn apply_until_initialized(args: &ClusterArgs, yes: bool, cas: ClusterCas) -> Exit {
+    let manifest = match read_manifest_of(args) {
         Ok(manifest) => manifest,
         Err(exit) => return exit,
     };
     let options = ApplyOptions {
         yes,
-        recovered_cas: Some(Arc::new(authorities)),
+        recovered_cas: Some(Arc::new(cas)),
         ..ApplyOptions::default()
     };
-    let request = ApplyRequest::new(Mode::Apply, manifest, Some(wanted));
-    let context = context_of(&request.manifest, &wanted.live);
+    let request = ApplyRequest::new(Mode::Apply, manifest, Some(args));
+    let context = context_of(&request.manifest, &args.live);
     request.execute(RECOVER_COMMAND, context, options)
 }
 
-/// Applies or destroys a cluster that a command has designed itself, after it has asked. Returns the steps that
-/// have failed, too.
-pub(crate) fn unasked(command: &str, mode: Mode, context: ClusterContext) -> (Exit, Vec<String>) {
-    let undone = RefCell::default();
+/// Applies or destroys a temporary cluster that a command has generated, without prompting: the command has already
+/// asked for confirmation. Also returns the failed steps.
+pub(crate) fn run_temporary(
+    command: &str,
+    mode: Mode,
+    context: ClusterContext,
+) -> (Exit, Vec<String>) {
+    let failed_steps = RefCell::default();
     let request = ApplyRequest {
-        undone: Some(&undone),
+        failed_steps: Some(&failed_steps),
         ..ApplyRequest::new(mode, Arc::clone(&context.manifest), None)
     };
     let options = ApplyOptions {
@@ -159,7 +161,10 @@ pub(crate) fn unasked(command: &str, mode: Mode, context: ClusterContext) -> (Ex
         is_temporary: true,
         ..ApplyOptions::default()
     };
-    (request.execute(command, context, options), undone.take())
+    (
+        request.execute(command, context, options),
+        failed_steps.take(),
+    )
 }
 
 /// Runs `quorate destroy`.
@@ -176,7 +181,7 @@ pub(crate) fn destroy(args: &DestroyArgs) -> Exit {
         Ok(read) => read,
         Err(exit) => return exit,
     };
-    let given = args.file.clone().map(|file| ClusterArgs {
+    let cluster_args = args.file.clone().map(|file| ClusterArgs {
         file,
         live: args.live.clone(),
         cluster: args.cluster.clone(),
@@ -193,13 +198,13 @@ pub(crate) fn destroy(args: &DestroyArgs) -> Exit {
         json: args.json,
         full: args.full,
         progress: !args.no_progress,
-        ..ApplyRequest::new(Mode::Destroy, manifest, given.as_ref())
+        ..ApplyRequest::new(Mode::Destroy, manifest, cluster_args.as_ref())
     };
     let context = context_of(&request.manifest, &args.live);
     request.execute("quorate destroy", context, options)
 }
 
-/// The manifest of the last run, for users who do not have the file.
+/// Returns the manifest of the last run, for users who do not have the file.
 fn last_applied(state: Option<&Path>) -> Result<Arc<Manifest>, Exit> {
     let Some(dir) = state else {
         return Err(refuse("give the manifest, or the state with `--state DIR`"));

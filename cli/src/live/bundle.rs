@@ -10,7 +10,6 @@ use quorate_operations::KnownMachines;
 use quorate_operations::bundle::SupportBundle;
 use quorate_state::unix_ms;
 
-/// Writes the archive.
 pub(super) fn run(args: &BundleArgs) -> Exit {
     exit_of(write(args))
 }
@@ -24,11 +23,11 @@ fn write(args: &BundleArgs) -> Result<(), Exit> {
         Err(_) => None,
     };
     let bundle = SupportBundle::collect(&context, &machines, status).map_err(fail)?;
-    let read = bundle.logs_read;
+    let logs_read = bundle.logs_read;
 
     let now = unix_ms();
     let version = env!("CARGO_PKG_VERSION");
-    let about = format!("quorate {version}, {}\n", calendar::minute(now));
+    let about = format!("quorate {version}, {}\n", calendar::format_minute(now));
     let written = bundle
         .into_archive(about, now, STDERR)
         .and_then(|it| private_file::write(&args.to, &it));
@@ -37,7 +36,7 @@ fn write(args: &BundleArgs) -> Result<(), Exit> {
         Exit::Failed
     })?;
     terminal::print(&format!(
-        "{} has the logs of {read} of {}.\nKeys, tokens and passwords were removed where Quorate \
+        "{} has the logs of {logs_read} of {}.\nKeys, tokens and passwords were removed where Quorate \
          recognized them. Names and addresses remain, so review the bundle before you share it.\n",
         plain(&args.to.to_string_lossy()),
         count_text(machines.ids.len(), "machine"),

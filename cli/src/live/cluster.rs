@@ -11,20 +11,19 @@ use quorate_manifest::manifest::{EtcdBackup, Manifest};
 use quorate_manifest::text::plain;
 use quorate_model::call::ApiError;
 use quorate_operations::backup::{EtcdBackups, SnapshotError, backup_of};
-use quorate_operations::{runtime, size, snapshot_folder, state};
+use quorate_operations::{runtime, size, snapshot_dir, state};
 use quorate_state::StateStore;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long a person's certificate is valid if nothing else is asked for: a working day.
+/// The default validity period of a user's certificate: one working day.
 const WORKING_DAY: Duration = Duration::from_secs(8 * 3_600);
 
-/// How many backups a bucket keeps if the manifest does not say it.
-const BACKUPS_KEPT: u32 = 30;
+/// The number of backups that a bucket retains if the manifest does not specify it.
+const DEFAULT_BACKUPS_KEPT: u32 = 30;
 
-/// Prints the administrator's kubeconfig or one for a person, or writes it to a file that only its owner
-/// can read.
+/// Prints the administrator's or a user's kubeconfig, or writes it to a file that only its owner can read.
 pub(crate) fn kubeconfig(args: &KubeconfigArgs) -> Exit {
     let valid = args
         .valid_for
@@ -35,14 +34,14 @@ pub(crate) fn kubeconfig(args: &KubeconfigArgs) -> Exit {
         Ok(user) => user,
         Err(why) => return refuse(&why),
     };
-    let answer = ask_cluster(&args.wanted, async |context| match &user {
+    let response = query_cluster(&args.wanted, async |context| match &user {
         Some(user) => {
             let cluster = &context.cluster;
             cluster.user_kubeconfig(&context.addresses, user).await
         }
         None => context.cluster.kubeconfig(&context.addresses).await,
     });
-    let text = match answer {
+    let text = match response {
         Ok(text) => text,
         Err(exit) => return exit,
     };
@@ -53,12 +52,12 @@ pub(crate) fn kubeconfig(args: &KubeconfigArgs) -> Exit {
         }
         Some(path) => match private_file::write(path, text.as_bytes()) {
             Ok(()) => {
-                let gives = match &args.user {
+                let access = match &args.user {
                     Some(_) => "that user's access",
                     None => "full access",
                 };
                 terminal::eprint(&format!(
-                    "{} gives {gives} to the cluster: do not share it\n",
+                    "{} gives {access} to the cluster: do not share it\n",
                     path.display()
                 ));
                 Exit::Fine
@@ -70,18 +69,18 @@ pub(crate) fn kubeconfig(args: &KubeconfigArgs) -> Exit {
 
 /// Takes a snapshot of etcd.
 pub(crate) fn snapshot(args: &EtcdSnapshotArgs) -> Exit {
-    let answer = ask_cluster(&args.wanted, async |context| {
-        let own = || snapshot_folder::claim(&context.local_dir, context.uid);
-        let folder = args.to.clone().unwrap_or_else(own);
+    let response = query_cluster(&args.wanted, async |context| {
+        let default_dir = || snapshot_dir::claim(&context.local_dir, context.uid);
+        let dir = args.to.clone().unwrap_or_else(default_dir);
         let keep = args.keep.map_or(context.keep, usize::from);
-        let to = SnapshotDir::new(folder, keep);
+        let to = SnapshotDir::new(dir, keep);
         let taken = context.cluster.snapshot(&context.addresses, &to).await?;
         Ok((taken, upload(args, context, &to).await))
     });
-    match answer {
-        Ok((snapshot, copied)) => {
+    match response {
+        Ok((snapshot, uploaded)) => {
             terminal::print(&format!("{}\n", snapshot.path.display()));
-            match copied {
+            match uploaded {
                 Ok(()) => Exit::Fine,
                 Err(why) => refuse(&format!(
                     "the snapshot was not uploaded to the backup bucket: {why}"
@@ -92,7 +91,7 @@ pub(crate) fn snapshot(args: &EtcdSnapshotArgs) -> Exit {
     }
 }
 
-/// Copies the new snapshot to the bucket of the command line or of the manifest, if one has it.
+/// Uploads the new snapshot to the bucket that the command line or the manifest specifies, if any.
 async fn upload(
     args: &EtcdSnapshotArgs,
     context: &ClusterCommand,
@@ -101,14 +100,14 @@ async fn upload(
     let backups = match &args.backup {
         None => EtcdBackups::of(&context.manifest, context.uid, STDERR)?,
         Some(to) => {
-            let wanted = EtcdBackup {
+            let backup = EtcdBackup {
                 to: to.clone(),
                 provider: None,
                 recipients: args.recipient.clone(),
-                keep: backup_of(&context.manifest).map_or(BACKUPS_KEPT, |known| known.keep),
+                keep: backup_of(&context.manifest).map_or(DEFAULT_BACKUPS_KEPT, |known| known.keep),
             };
             Some(EtcdBackups::new(
-                &wanted,
+                &backup,
                 &context.manifest.metadata.name,
                 context.uid,
                 STDERR,
@@ -118,8 +117,8 @@ async fn upload(
     let Some(backups) = backups else {
         return Ok(());
     };
-    let copied = backups.upload_newest(&context.cluster, &context.addresses, from);
-    copied.await.map(drop)
+    let uploaded = backups.upload_newest(&context.cluster, &context.addresses, from);
+    uploaded.await.map(drop)
 }
 
 /// Lists the local snapshots. Does not need the cluster.
@@ -130,21 +129,24 @@ pub(crate) fn snapshots(args: &EtcdSnapshotsArgs) -> Exit {
     };
     let name = &manifest.metadata.name;
     let dir = state::state_dir(args.wanted.live.state.as_deref(), name);
-    let own = || snapshot_folder::of(&state::local_dir(&dir, name), state::uid_at(&dir));
-    let folder = args.from.clone().unwrap_or_else(own);
-    let list = match SnapshotDir::new(&folder, 1).list(name) {
+    let default_dir = || snapshot_dir::path(&state::local_dir(&dir, name), state::uid_at(&dir));
+    let snapshot_dir = args.from.clone().unwrap_or_else(default_dir);
+    let list = match SnapshotDir::new(&snapshot_dir, 1).list(name) {
         Ok(list) => list,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Vec::new(),
-        Err(error) => return refuse(&format!("{}: {error}", folder.display())),
+        Err(error) => return refuse(&format!("{}: {error}", snapshot_dir.display())),
     };
     terminal::print(&if args.json {
-        listed_json(&list)
+        snapshots_json(&list)
     } else if list.is_empty() {
-        format!("no snapshots of {name} found in {}\n", folder.display())
+        format!(
+            "no snapshots of {name} found in {}\n",
+            snapshot_dir.display()
+        )
     } else {
-        list.iter().map(line).collect()
+        list.iter().map(snapshot_line).collect()
     });
-    // A script has to notice damaged snapshots.
+    // Fail, so that scripts notice damaged snapshots.
     if list.iter().all(|one| one.damage.is_none()) {
         Exit::Fine
     } else {
@@ -152,21 +154,21 @@ pub(crate) fn snapshots(args: &EtcdSnapshotsArgs) -> Exit {
     }
 }
 
-fn line(one: &StoredSnapshot) -> String {
-    let state = one.damage.as_ref().map_or_else(
+fn snapshot_line(snapshot: &StoredSnapshot) -> String {
+    let state = snapshot.damage.as_ref().map_or_else(
         || "intact".to_owned(),
         |why| format!("DAMAGED: {}", plain(why)),
     );
     format!(
         "{:.0}  revision {:<10} {:>9}  {state}  {}\n",
-        one.taken,
-        one.revision,
-        size(one.bytes),
-        one.path.display()
+        snapshot.taken,
+        snapshot.revision,
+        size(snapshot.bytes),
+        snapshot.path.display()
     )
 }
 
-fn listed_json(list: &[StoredSnapshot]) -> String {
+fn snapshots_json(list: &[StoredSnapshot]) -> String {
     let one = |one: &StoredSnapshot| {
         serde_json::json!({
             "path": one.path,
@@ -183,7 +185,7 @@ fn listed_json(list: &[StoredSnapshot]) -> String {
     format!("{text}\n")
 }
 
-/// What a command needs to ask the cluster.
+/// The context of a command that queries the cluster.
 struct ClusterCommand {
     manifest: Arc<Manifest>,
     cluster: Arc<ClusterAdapter<SshRunner>>,
@@ -193,12 +195,12 @@ struct ClusterCommand {
     keep: usize,
 }
 
-fn ask_cluster<T>(
-    wanted: &ClusterArgs,
-    question: impl AsyncFnOnce(&ClusterCommand) -> Result<T, ApiError>,
+fn query_cluster<T>(
+    args: &ClusterArgs,
+    query: impl AsyncFnOnce(&ClusterCommand) -> Result<T, ApiError>,
 ) -> Result<T, Exit> {
-    let context = read_context(wanted)?;
-    let store = StateStore::open_read_only(&context.place).map_err(fail)?;
+    let context = read_context(args)?;
+    let store = StateStore::open_read_only(&context.state_location).map_err(fail)?;
     let world = context.open_world(Some(&store)).map_err(fail)?;
     let manifest = context.manifest;
     let Some(cluster) = world.cluster.clone() else {
@@ -210,8 +212,8 @@ fn ask_cluster<T>(
         addresses: world.addresses(&store),
         uid: world.uid,
         local_dir: state::local_dir_of(&store),
-        keep: snapshot_folder::kept(&manifest),
+        keep: snapshot_dir::keep_count(&manifest),
     };
-    let answer = runtime::runtime().block_on(question(&context));
-    answer.map_err(|fault| refuse(&fault))
+    let response = runtime::runtime().block_on(query(&context));
+    response.map_err(|fault| refuse(&fault))
 }

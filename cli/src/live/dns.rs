@@ -25,13 +25,15 @@ pub(crate) fn serve(args: &DnsServeArgs) -> Exit {
     }
     let settings = match settings(args) {
         Ok(settings) => settings,
-        Err(refusal) => return failed(&refusal.to_string(), "see `quorate dns serve --help`"),
+        Err(refusal) => {
+            return report_failure(&refusal.to_string(), "see `quorate dns serve --help`");
+        }
     };
     let runtime = Builder::new_multi_thread().enable_all().build();
-    match runtime.map(|runtime| runtime.block_on(until_stopped(args.json, settings))) {
+    match runtime.map(|runtime| runtime.block_on(serve_until_stopped(args.json, settings))) {
         Ok(Ok(())) => Exit::Fine,
-        Ok(Err(DnsServeError::Serve(error))) => failed(&error.to_string(), fix(&error)),
-        Ok(Err(DnsServeError::Io(error))) | Err(error) => failed(
+        Ok(Err(DnsServeError::Serve(error))) => report_failure(&error.to_string(), fix(&error)),
+        Ok(Err(DnsServeError::Io(error))) | Err(error) => report_failure(
             &error.to_string(),
             "check the permissions and limits of this process",
         ),
@@ -74,14 +76,14 @@ fn print_unit(args: &DnsServeArgs) -> Exit {
     systemd_unit::print("Quorate's name server", &words, service)
 }
 
-/// Ignores errors: the name server continues when the reader of its output has ended.
+/// Ignores write errors, so that the name server keeps running after the reader of its output has exited.
 fn print_event(text: &str) {
     let mut out = io::stdout().lock();
     let _ = out.write_all(text.as_bytes()).and_then(|()| out.flush());
 }
 
-fn failed(what: &str, fix: &str) -> Exit {
-    terminal::eprint(&format!("error: {}\n  fix: {fix}\n", plain(what)));
+fn report_failure(message: &str, fix: &str) -> Exit {
+    terminal::eprint(&format!("error: {}\n  fix: {fix}\n", plain(message)));
     Exit::Failed
 }
 
@@ -89,17 +91,17 @@ fn fix(error: &DnsServerError) -> &'static str {
     match error {
         DnsServerError::Listen(..) => "give an address of this machine and a free port",
         DnsServerError::Unreadable(..) => "specify a readable file",
-        DnsServerError::Wrong(_) => "`quorate schema dns` describes the format",
+        DnsServerError::InvalidConfig(_) => "`quorate schema dns` describes the format",
         DnsServerError::Entropy(_) => "check the permissions and limits of this process",
     }
 }
 
-/// Why the command line gives no zone.
+/// Why the command line does not specify a valid zone.
 #[derive(Debug, thiserror::Error)]
 enum ZoneError {
     #[error("there is no zone: give `--config FILE` or `--zone ZONE`")]
     Missing,
-    /// With the text of the name server's parser.
+    /// Contains the error message from the name server's parser.
     #[error("{0}")]
     Invalid(String),
 }
@@ -131,17 +133,17 @@ enum DnsServeError {
     Io(io::Error),
 }
 
-async fn until_stopped(json: bool, settings: DnsServerSettings) -> Result<(), DnsServeError> {
-    let mut stops = process_signals().map_err(DnsServeError::Io)?;
+async fn serve_until_stopped(json: bool, settings: DnsServerSettings) -> Result<(), DnsServeError> {
+    let mut stop_signals = process_signals().map_err(DnsServeError::Io)?;
     let mut hangup = signal(SignalKind::hangup()).map_err(DnsServeError::Io)?;
-    let handler: EventHandler = Arc::new(move |event| print_event(&line(json, event)));
+    let handler: EventHandler = Arc::new(move |event| print_event(&event_line(json, event)));
     let handle = begin(settings, handler)
         .await
         .map_err(DnsServeError::Serve)?;
-    print_event(&listening(json, &handle));
+    print_event(&listening_message(json, &handle));
     loop {
         tokio::select! {
-            _ = stops.recv() => break,
+            _ = stop_signals.recv() => break,
             _ = hangup.recv() => handle.reload(),
         }
     }
@@ -155,7 +157,7 @@ async fn until_stopped(json: bool, settings: DnsServerSettings) -> Result<(), Dn
     Ok(())
 }
 
-fn listening(json: bool, handle: &DnsServerHandle) -> String {
+fn listening_message(json: bool, handle: &DnsServerHandle) -> String {
     let (addresses, status) = (handle.addresses(), handle.status());
     if json {
         let event = json!({"event": "listening", "addresses": addresses, "status": status});
@@ -171,7 +173,7 @@ fn listening(json: bool, handle: &DnsServerHandle) -> String {
     text + "Press Ctrl-C to stop\n"
 }
 
-fn line(json: bool, event: &DnsServerEvent) -> String {
+fn event_line(json: bool, event: &DnsServerEvent) -> String {
     if json {
         let event = serde_json::to_string(event).expect("an event is plain data");
         return format!("{event}\n");

@@ -1,8 +1,7 @@
-//! `quorate drill`: runs a scenario on real machines, judges it as in simulation, and undoes every
-//! fault.
+//! `quorate drill`: runs a scenario on real machines, evaluates it like a simulated run, and undoes every fault.
 //!
-//! Before the first fault it checks that it may use the machines: those of the lab, or those that a
-//! file names.
+//! Before it injects the first fault, the drill checks that it is allowed to use the machines: they must belong to the
+//! lab or be listed in a file.
 
 mod error;
 mod output;
@@ -24,32 +23,29 @@ use std::path::Path;
 use std::sync::Arc;
 use undo::undo_only;
 
-/// Runs a drill, or undoes the faults that an earlier one has left.
+/// Runs a drill, or undoes the faults that an earlier drill left behind.
 pub(crate) fn run(args: &Args) -> Exit {
-    let done = match (&args.file, args.undo) {
+    let result = match (&args.file, args.undo) {
         (Some(file), false) => run_drills(args, file),
         (_, true) => undo_only(args),
         (None, false) => unreachable!("the command line asks for a scenario, or for --undo"),
     };
-    done.unwrap_or_else(|error| match error {
+    result.unwrap_or_else(|error| match error {
         DrillError::Reported => Exit::Failed,
         error => refuse(&error),
     })
 }
 
-fn scenario(args: &Args, file: &Path) -> Result<ScenarioInput, DrillError> {
+fn read_scenario(args: &Args, file: &Path) -> Result<ScenarioInput, DrillError> {
     let print = |checked: Vec<CheckedInput>| {
-        terminal::eprint(&diagnostics::rendered(
-            &checked,
-            terminal::stderr_coloured(),
-        ));
+        terminal::eprint(&diagnostics::render(&checked, terminal::stderr_coloured()));
         DrillError::Reported
     };
     let dir = args.live.data.as_deref();
     let data = MeasuredData::read(dir).map_err(|bad| print(vec![bad]))?;
     let mut input = input::scenario(file, &data).map_err(print)?;
     let manifest = file.with_file_name(&input.document.value.manifest);
-    quorate_operations::secrets::look_beside(&manifest, &[]);
+    quorate_operations::secrets::set_manifest_file(&manifest, &[]);
     if let Some(other) = &args.manifest {
         let other = read_manifest(other, None, dir).map_err(|_| DrillError::Reported)?;
         let path = input.document.value.manifest.clone();
@@ -59,20 +55,25 @@ fn scenario(args: &Args, file: &Path) -> Result<ScenarioInput, DrillError> {
 }
 
 fn run_drills(args: &Args, file: &Path) -> Result<Exit, DrillError> {
-    let input = scenario(args, file)?;
+    let input = read_scenario(args, file)?;
     series::check_scenario(&input.document.value)?;
     let reports = output::DrillReportFiles::open(args)?;
     let manifest = Arc::new(input.manifests[&input.document.value.manifest].clone());
     let context = context_of(&manifest, &args.live);
-    let ready = PreparedDrill::open(&context).map_err(DrillError::report)?;
+    let drill = PreparedDrill::open(&context).map_err(DrillError::report)?;
     let runtime = runtime::runtime();
-    let done = runtime.block_on(run_all(args, &input, &ready))?;
+    let results = runtime.block_on(run_all(args, &input, &drill))?;
     let mut exit = Exit::Stopped;
-    if !done.runs.is_empty() {
-        let predicted = output::predict(&input, done.version.as_deref(), &done.paths, args);
-        exit = reports.write(&input, done.runs, &predicted)?;
+    if !results.runs.is_empty() {
+        let predicted = output::predict(
+            &input,
+            results.etcd_version.as_deref(),
+            &results.round_trips,
+            args,
+        );
+        exit = reports.write(&input, results.runs, &predicted)?;
     }
-    match done.end {
+    match results.end {
         SeriesEnd::Complete => Ok(exit),
         SeriesEnd::Stopped => Ok(Exit::Stopped),
         SeriesEnd::Failed(error) => Err(error.into()),
@@ -82,7 +83,7 @@ fn run_drills(args: &Args, file: &Path) -> Result<Exit, DrillError> {
 async fn run_all(
     args: &Args,
     input: &ScenarioInput,
-    ready: &PreparedDrill,
+    drill: &PreparedDrill,
 ) -> Result<DrillResults, DrillError> {
     let signals = runtime::command_signals().map_err(DrillError::Signals)?;
     let named_machines = || match &args.yes_i_mean {
@@ -90,7 +91,7 @@ async fn run_all(
         None => Ok(String::new()),
     };
     let settings = SeriesSettings {
-        on: match args.on {
+        allowed: match args.on {
             DrillPermission::Lab => AllowedMachines::Lab,
             DrillPermission::Real => AllowedMachines::Named,
         },
@@ -99,7 +100,7 @@ async fn run_all(
         dns_pids: &args.dns_pid,
         repeat: args.repeat,
         seed: args.seed,
-        settle: args.settle,
+        warm_up_s: args.settle,
     };
-    Ok(series::run_all(&settings, &input.document.value, ready, signals).await?)
+    Ok(series::run_all(&settings, &input.document.value, drill, signals).await?)
 }

@@ -1,4 +1,4 @@
-//! Reads the objects of any cluster that kubectl would find, and pushes the metrics of its analysis.
+//! Reads the objects of any cluster that kubectl can reach, and pushes the metrics from the analysis of that cluster.
 
 use crate::args::ExistingArgs;
 use crate::exit::Exit;
@@ -8,11 +8,11 @@ use quorate_cluster::KubeconfigSearch;
 use quorate_kubernetes::Objects;
 use quorate_operations::read_objects;
 
-/// The name of the context, and what it shows. Prints why that cannot be had, and then ends with `bad`.
+/// Returns the context's name and the cluster's objects. If reading fails, prints the error and returns `on_error`.
 pub(crate) fn objects(
     args: &ExistingArgs,
     into: Objects,
-    bad: Exit,
+    on_error: Exit,
 ) -> Result<(String, Objects), Exit> {
     // A namespace becomes a part of a URL.
     let is_name = |name: &str| {
@@ -30,7 +30,7 @@ pub(crate) fn objects(
     let read = read_objects(&search, context, &args.namespaces, into, STDERR);
     until_stopped(read)?.map_err(|why| {
         terminal::error(&format!("{search}: {why}"));
-        bad
+        on_error
     })
 }
 

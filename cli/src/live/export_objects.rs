@@ -1,4 +1,4 @@
-//! `quorate objects`: prints the Kubernetes objects that follow from a manifest.
+//! `quorate objects`: prints the Kubernetes objects that are derived from a manifest.
 
 use crate::args::{ObjectsArgs as Args, ObjectsSubject};
 use crate::exit::Exit;
@@ -20,29 +20,29 @@ pub(crate) fn run(args: &Args) -> Exit {
         Ok(manifest) => manifest,
         Err(exit) => return exit,
     };
-    let all = match args.only {
+    let objects = match args.only {
         None => [addons::storage(&manifest), workloads(&manifest)].concat(),
         Some(ObjectsSubject::Storage) => addons::storage(&manifest),
         Some(ObjectsSubject::Workloads) => workloads(&manifest),
         Some(ObjectsSubject::Services) => services(&manifest),
     };
-    if all.is_empty() {
+    if objects.is_empty() {
         terminal::eprint(
             "there are no objects to print: the manifest has no such workloads or storage\n",
         );
     }
-    terminal::print(&text(&all, args.json));
+    terminal::print(&render_objects(&objects, args.json));
     Exit::Fine
 }
 
-fn text(all: &[Value], as_json: bool) -> String {
+fn render_objects(objects: &[Value], as_json: bool) -> String {
     if as_json {
-        let list = json!({"apiVersion": "v1", "kind": "List", "items": all});
+        let list = json!({"apiVersion": "v1", "kind": "List", "items": objects});
         return format!("{list:#}\n");
     }
-    let each = all.iter().map(|object| {
+    let documents = objects.iter().map(|object| {
         let text = serde_saphyr::to_string(object).expect("plain data");
         format!("---\n{}\n", text.trim_end())
     });
-    each.collect()
+    documents.collect()
 }

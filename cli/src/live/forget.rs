@@ -8,17 +8,16 @@ use quorate_manifest::text::plain;
 use quorate_model::resource::ResourceId;
 use quorate_operations::{OperationError, forget, state};
 
-/// Forgets a machine, or only its host key.
 pub(crate) fn run(args: &ForgetArgs) -> Exit {
     let machine = ResourceId::new(&args.machine);
     let mut store = match state::open_existing(&args.dir.state, "quorate forget", STDERR) {
         Ok(store) => store,
         Err(error) => return refuse(&error),
     };
-    let done = if args.host_key {
+    let result = if args.host_key {
         store
             .unpin(&machine)
-            .map(|known| drop_host_key(&machine, known))
+            .map(|known| host_key_message(&machine, known))
             .map_err(OperationError::from)
     } else {
         forget::forget(&mut store, &machine, &args.reason, args.force, STDERR).map(|()| {
@@ -30,7 +29,7 @@ pub(crate) fn run(args: &ForgetArgs) -> Exit {
             )
         })
     };
-    match done {
+    match result {
         Ok(text) => {
             terminal::print(&text);
             Exit::Fine
@@ -39,9 +38,9 @@ pub(crate) fn run(args: &ForgetArgs) -> Exit {
     }
 }
 
-fn drop_host_key(machine: &ResourceId, known: bool) -> String {
+fn host_key_message(machine: &ResourceId, was_known: bool) -> String {
     let machine = plain(machine.as_str());
-    if known {
+    if was_known {
         format!("Quorate will accept the next host key of {machine} and keep it.\n")
     } else {
         format!("The state has no host key of {machine}.\n")

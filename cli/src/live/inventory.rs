@@ -1,4 +1,4 @@
-//! `quorate inventory`: the machines as an inventory for Ansible, in YAML.
+//! `quorate inventory`: prints the machines as an Ansible inventory in YAML.
 
 use crate::args::ClusterArgs;
 use crate::exit::Exit;
@@ -17,7 +17,7 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-/// Prints the inventory. A machine without an address is left out, and named.
+/// Prints the inventory. A machine without an address is omitted with a warning.
 pub(super) fn run(args: &ClusterArgs) -> Exit {
     inventory(args).map_or_else(
         |exit| exit,
@@ -36,7 +36,7 @@ fn inventory(args: &ClusterArgs) -> Result<String, Exit> {
         terminal::error(&error.to_string());
         Exit::Failed
     })?;
-    let mesh = JournalState::replay(&journal).addresses;
+    let mesh_addresses = JournalState::replay(&journal).addresses;
     let warn = |text: &str| terminal::eprint(&format!("warning: {}\n", plain(text)));
     let mut out = "all:\n  hosts:\n".to_owned();
     let mut groups: BTreeMap<String, Vec<String>> = BTreeMap::new();
@@ -49,7 +49,7 @@ fn inventory(args: &ClusterArgs) -> Result<String, Exit> {
         has_key_text |= matches!(login.destination.key, SshIdentity::Text(_));
         let mut variables = login_variables(&login);
         variables.push(("quorate_machine", scalar(id.as_str())));
-        let address = mesh.get(id).map(|it| scalar(&it.to_string()));
+        let address = mesh_addresses.get(id).map(|it| scalar(&it.to_string()));
         variables.extend(address.map(|it| ("quorate_mesh_address", it)));
         let _ = writeln!(out, "    {}:", node_name(id));
         for (name, value) in variables {
@@ -75,7 +75,7 @@ fn inventory(args: &ClusterArgs) -> Result<String, Exit> {
     Ok(out)
 }
 
-/// Names, and values in YAML.
+/// Returns Ansible's connection variables as pairs of a name and a YAML value.
 fn login_variables(login: &SshLogin) -> Vec<(&'static str, String)> {
     let to = &login.destination;
     let key = match &to.key {
@@ -99,13 +99,13 @@ fn login_variables(login: &SshLogin) -> Vec<(&'static str, String)> {
     given.filter_map(|(name, it)| Some((name, it?))).collect()
 }
 
-/// Text that neither YAML nor Ansible's templates change.
+/// Quotes `text` so that neither YAML nor Ansible's templating interprets it.
 fn scalar(text: &str) -> String {
     let tag = if text.contains('{') { "!unsafe " } else { "" };
     format!("{tag}{}", json!(text))
 }
 
-/// Its roles, its provider and its pool. A pool that the manifest has lost gives only its name.
+/// Returns the groups for a machine's pool, provider and roles; only the first if the pool has left the manifest.
 fn groups_of(manifest: &Manifest, machine: &ResourceId) -> Vec<String> {
     let mut groups = vec![format!("pool_{}", machine.pool())];
     let mut pools = manifest.spec.node_pools.iter();
@@ -113,7 +113,7 @@ fn groups_of(manifest: &Manifest, machine: &ResourceId) -> Vec<String> {
         groups.push(format!("provider_{}", pool.provider));
         groups.extend(pool.roles.iter().map(ToString::to_string));
     }
-    // Ansible wants names of groups to be identifiers.
+    // Ansible requires group names to be identifiers.
     groups.iter().map(|it| it.replace('-', "_")).collect()
 }
 
@@ -122,7 +122,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_is_no_template_and_no_yaml() {
+    fn text_is_not_interpreted_as_template_or_yaml() {
         assert_eq!(scalar("no"), r#""no""#);
         assert_eq!(scalar("/a \"b\"\n: c"), r#""/a \"b\"\n: c""#);
         assert_eq!(scalar("{{ 1 }}"), r#"!unsafe "{{ 1 }}""#);

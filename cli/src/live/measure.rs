@@ -12,14 +12,14 @@ use crate::{calendar, diagnostics, terminal};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use quorate_manifest::manifest::Distance;
 use quorate_manifest::text::plain;
-use quorate_operations::round_trips::{file, nodes, rows, sampled};
+use quorate_operations::round_trips::{measure, nodes, render_file, rows};
 use quorate_operations::world::RealWorld;
 use quorate_operations::{runtime, state};
 use quorate_state::{StateStore, StoreError};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-/// Why no file of round trips was written.
+/// An error that prevents the file of round-trip times from being written.
 #[derive(Debug, thiserror::Error)]
 enum MeasureError {
     #[error(transparent)]
@@ -35,11 +35,11 @@ enum MeasureError {
 }
 
 /// Measures, prints a table and writes the file.
-pub(crate) fn rtt_of(args: &MeasureRttArgs) -> Exit {
-    measured(args).unwrap_or_else(|error| refuse(&error))
+pub(crate) fn run_rtt(args: &MeasureRttArgs) -> Exit {
+    measure(args).unwrap_or_else(|error| refuse(&error))
 }
 
-fn measured(args: &MeasureRttArgs) -> Result<Exit, MeasureError> {
+fn measure(args: &MeasureRttArgs) -> Result<Exit, MeasureError> {
     let Ok(manifest) = read_manifest(&args.file, args.cluster.as_deref(), None) else {
         return Ok(Exit::Failed);
     };
@@ -57,26 +57,26 @@ fn measured(args: &MeasureRttArgs) -> Result<Exit, MeasureError> {
     if nodes.len() < 2 {
         return Err(MeasureError::TooFewNodes);
     }
-    let bar = bar(
+    let bar = progress_bar(
         nodes.len() as u64,
         !args.no_progress && terminal::is_interactive(),
     );
-    let sampling = sampled(&world, &store, &nodes, args.samples, || bar.inc(1));
-    let mut found = runtime::runtime().block_on(sampling);
+    let sampling = measure(&world, &store, &nodes, args.samples, || bar.inc(1));
+    let mut replies = runtime::runtime().block_on(sampling);
     bar.finish_and_clear();
-    let rows = rows(&mut found.samples, &calendar::today());
-    terminal::print(&table::table(&rows, &mut found));
-    for (machine, fault) in &found.failed {
-        terminal::eprint(&format!("{machine}: {}\n", plain(fault)));
+    let rows = rows(&mut replies.samples, &calendar::today());
+    terminal::print(&table::table(&rows, &mut replies));
+    for (machine, failure) in &replies.failed {
+        terminal::eprint(&format!("{machine}: {}\n", plain(failure)));
     }
     if rows.is_empty() {
         return Err(MeasureError::NoSamples);
     }
     let path = rtt_file(&args.data);
     let written = fs::create_dir_all(&args.data).and_then(|()| {
-        let beside = path.with_extension("csv.new");
-        fs::write(&beside, file(&existing, &rows))?;
-        fs::rename(&beside, &path)
+        let temp_path = path.with_extension("csv.new");
+        fs::write(&temp_path, render_file(&existing, &rows))?;
+        fs::rename(&temp_path, &path)
     });
     written.map_err(|error| MeasureError::Unwritable(path.clone(), error))?;
     terminal::eprint(&format!(
@@ -86,25 +86,28 @@ fn measured(args: &MeasureRttArgs) -> Result<Exit, MeasureError> {
         rows.len(),
         args.data.display()
     ));
-    let whole = found.failed.is_empty() && found.lost.is_empty();
-    Ok(if whole { Exit::Fine } else { Exit::Failed })
+    let is_complete = replies.failed.is_empty() && replies.lost.is_empty();
+    Ok(if is_complete {
+        Exit::Fine
+    } else {
+        Exit::Failed
+    })
 }
 
-/// The rows of the existing file.
 fn existing_rows(dir: &Path) -> Result<Vec<Distance>, MeasureError> {
     if !rtt_file(dir).exists() {
         return Ok(Vec::new());
     }
     let data = MeasuredData::read(Some(dir)).map_err(|bad| {
-        let text = diagnostics::rendered(&[bad], terminal::stderr_coloured());
+        let text = diagnostics::render(&[bad], terminal::stderr_coloured());
         terminal::eprint(&text);
         MeasureError::InvalidRows
     })?;
     Ok(data.distances())
 }
 
-fn bar(total: u64, shown: bool) -> ProgressBar {
-    if !shown {
+fn progress_bar(total: u64, is_visible: bool) -> ProgressBar {
+    if !is_visible {
         return ProgressBar::hidden();
     }
     let style = ProgressStyle::with_template("{bar:24} {pos}/{len} machines measured");
@@ -125,10 +128,10 @@ mod tests {
     use quorate_manifest::units::Duration;
     use quorate_model::catalog::{csv_line, read_distances};
     use quorate_model::resource::ResourceId;
-    use quorate_operations::round_trips::{MeasuredNode, MeasuredPlace, RttReplies};
+    use quorate_operations::round_trips::{MeasuredLocation, MeasuredNode, RttReplies};
     use std::net::Ipv4Addr;
 
-    fn at(region: &str) -> MeasuredPlace {
+    fn location(region: &str) -> MeasuredLocation {
         (ProviderKind::Hetzner, region.to_owned())
     }
 
@@ -136,7 +139,7 @@ mod tests {
         MeasuredNode {
             machine: ResourceId::new(format!("shop/cp/{number}")),
             address: Ipv4Addr::new(10, 88, 0, number),
-            at: at(region),
+            location: location(region),
         }
     }
 
@@ -145,13 +148,18 @@ mod tests {
         let nodes = [node(1, "nbg1"), node(2, "fsn1"), node(3, "fsn1")];
         let mut found = RttReplies::default();
         let ms = |all: &[u64]| all.iter().map(|ms| Span::from_ms(*ms)).collect::<Vec<_>>();
-        let answer = |to: &[(usize, &[u64])]| {
+        let response = |to: &[(usize, &[u64])]| {
             to.iter()
                 .map(|(n, all)| (nodes[*n].address, ms(all)))
                 .collect()
         };
-        found.take(2, &nodes[0], &nodes, answer(&[(1, &[4, 6]), (2, &[5, 9])]));
-        found.take(2, &nodes[1], &nodes, answer(&[(0, &[5, 5]), (2, &[1])]));
+        found.add_response(
+            2,
+            &nodes[0],
+            &nodes,
+            response(&[(1, &[4, 6]), (2, &[5, 9])]),
+        );
+        found.add_response(2, &nodes[1], &nodes, response(&[(0, &[5, 5]), (2, &[1])]));
         let rows = rows(&mut found.samples, "2026-11-22");
         let lines: Vec<_> = rows.iter().map(csv_line).collect();
         let expected = [
@@ -170,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_of_other_places_stay() {
+    fn rows_of_other_locations_are_kept() {
         let row = |a: &str, b: &str, ms: u64| Distance {
             between: [a, b].map(|region| Place {
                 kind: ProviderKind::Hetzner,
@@ -183,7 +191,7 @@ mod tests {
             source: "measured".to_owned(),
         };
         let existing = [row("hel1", "fsn1", 23), row("nbg1", "fsn1", 9)];
-        let text = file(&existing, &[row("fsn1", "nbg1", 3)]);
+        let text = render_file(&existing, &[row("fsn1", "nbg1", 3)]);
         let read = read_distances(&text).unwrap();
         let rtt: Vec<_> = read.iter().map(|row| row.rtt.0.as_ms()).collect();
         assert_eq!(rtt, [23, 3]);

@@ -1,4 +1,4 @@
-//! `quorate mesh`: runs the userspace WireGuard agent, and replaces the keys of the mesh.
+//! `quorate mesh`: runs the userspace WireGuard agent, or rotates the mesh keys.
 
 use crate::args::{MeshCommand, MeshRotateArgs};
 use crate::exit::Exit;
@@ -6,10 +6,9 @@ use crate::live::{agents, exit_of, fail, read_context};
 use crate::terminal;
 use quorate_operations::mesh_keys;
 
-/// Runs a command of the mesh.
 pub(crate) fn run(command: &MeshCommand) -> Exit {
     match command {
-        MeshCommand::Run(args) => agents::exit(args.run()),
+        MeshCommand::Run(args) => agents::report_exit(args.run()),
         MeshCommand::Rotate(args) => exit_of(rotate(args)),
     }
 }

@@ -15,8 +15,8 @@ use quorate_operations::migration::{self, MigrationStatus};
 use quorate_reconcile::migration::MigrationGoal;
 use std::path::Path;
 
-/// The lines of a status without `--full`.
-const MOST_LINES: usize = 25;
+/// The maximum number of status lines without `--full`.
+const MAX_LINES: usize = 25;
 
 pub(super) fn shift(args: &ShiftArgs) -> Exit {
     exit_of(run(&args.migration, MigrationGoal::Share(args.percent)))
@@ -30,8 +30,8 @@ pub(super) fn switchover(args: &SwitchoverArgs) -> Exit {
     exit_of(run(&args.migration, MigrationGoal::Data(side)))
 }
 
-fn directory(wanted: &ClusterArgs) -> &Path {
-    let parent = wanted.file.parent().filter(|it| !it.as_os_str().is_empty());
+fn manifest_dir(args: &ClusterArgs) -> &Path {
+    let parent = args.file.parent().filter(|it| !it.as_os_str().is_empty());
     parent.unwrap_or(Path::new("."))
 }
 
@@ -40,19 +40,19 @@ fn run(args: &MigrationArgs, goal: MigrationGoal) -> Result<(), Exit> {
     let settings = context.manifest.spec.migration.clone().unwrap_or_default();
     let confirm = || {
         terminal::eprint(&intent(&settings, goal));
-        args.yes || ask::agrees("Continue?")
+        args.yes || ask::confirm_reversible("Continue?")
     };
     let result = migration::run(
         &context,
-        directory(&args.wanted),
+        manifest_dir(&args.wanted),
         goal,
         args.accept_changed_commands,
         confirm,
     );
     if goal == MigrationGoal::Share(0) {
-        // The way back resumes no switchover. This comes after it, so that nothing delays or prevents it.
+        // A rollback does not resume a switchover. Report this afterwards, so that nothing delays or prevents it.
         let report = UnfinishedReport {
-            wanted: &args.wanted,
+            args: &args.wanted,
             manifest: &context.manifest,
             uses_stdout: false,
         };
@@ -81,7 +81,7 @@ fn run(args: &MigrationArgs, goal: MigrationGoal) -> Result<(), Exit> {
     Ok(())
 }
 
-/// What the user confirms.
+/// Describes the action that the user is asked to confirm.
 fn intent(settings: &Migration, goal: MigrationGoal) -> String {
     let names = plain(&list_names(
         &settings
@@ -112,7 +112,7 @@ fn intent(settings: &Migration, goal: MigrationGoal) -> String {
 pub(super) fn status(args: &TrafficStatusArgs) -> Exit {
     let context = read_context(&args.wanted);
     let status = match context.and_then(|it| {
-        migration::status(&it, directory(&args.wanted), &|name| {
+        migration::status(&it, manifest_dir(&args.wanted), &|name| {
             args.wanted.command(name)
         })
         .map_err(fail)
@@ -125,9 +125,9 @@ pub(super) fn status(args: &TrafficStatusArgs) -> Exit {
         terminal::print(&(text + "\n"));
     } else {
         let mut lines = status_lines(&status);
-        if !args.full && lines.len() > MOST_LINES {
-            let more = count_text(lines.len() - MOST_LINES, "more line");
-            lines.truncate(MOST_LINES);
+        if !args.full && lines.len() > MAX_LINES {
+            let more = count_text(lines.len() - MAX_LINES, "more line");
+            lines.truncate(MAX_LINES);
             lines.push(format!("`--full` shows {more}."));
         }
         terminal::print(&lines.iter().map(|it| plain(it) + "\n").collect::<String>());

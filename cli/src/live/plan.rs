@@ -1,4 +1,4 @@
-//! `quorate plan` for the real world: observes it, and changes nothing.
+//! `quorate plan` for the real world: observes the cluster and changes nothing.
 
 use crate::args::{ClusterArgs, PlanArgs};
 use crate::exit::Exit;
@@ -12,10 +12,10 @@ use quorate_operations::observe::{observe, require_logins};
 use quorate_reconcile::engine::Mode;
 use std::sync::Arc;
 
-/// Makes the plan. If that is impossible, prints the reason.
+/// Builds the plan from an observation, or prints why it cannot be built.
 pub(crate) fn from_world(args: &PlanArgs, manifest: &Arc<Manifest>) -> Result<PlanInput, Exit> {
     let report = UnfinishedReport {
-        wanted: &ClusterArgs {
+        args: &ClusterArgs {
             file: args.file.clone(),
             live: args.live.clone(),
             cluster: args.cluster.clone(),
@@ -25,8 +25,8 @@ pub(crate) fn from_world(args: &PlanArgs, manifest: &Arc<Manifest>) -> Result<Pl
     };
     let mut unfinished = report.recorded()?;
     let (engine, world) = observe(&context_of(manifest, &args.live)).map_err(fail)?;
-    let seen = engine.observation().expect("the world was observed");
-    unfinished.extend(report.observed(seen));
+    let observed = engine.observation().expect("the world was observed");
+    unfinished.extend(report.observed(observed));
     require_logins(&world, &engine, STDERR).map_err(fail)?;
     if !world.refusals.is_empty() {
         STDERR.problems(&world.refusals);
@@ -35,7 +35,13 @@ pub(crate) fn from_world(args: &PlanArgs, manifest: &Arc<Manifest>) -> Result<Pl
     let preview = engine.preview(Mode::Apply).map_err(fail)?;
     let (unconfirmed, code) = (preview.removals.unconfirmed(), preview.removals.code);
     let unfinished = serde_json::json!(unfinished);
-    let input = PlanInput::of_world(manifest, &world.former, preview, seen, unfinished)?;
+    let input = PlanInput::of_world(
+        manifest,
+        &world.former_manifests,
+        preview,
+        observed,
+        unfinished,
+    )?;
     if let Some(what) = unconfirmed.as_deref().map(plain) {
         terminal::eprint(&format!(
             "warning: {what}; the confirmation code is {code:016x}\n"

@@ -1,4 +1,4 @@
-//! `quorate providers`: lists the types of providers, or tests those of a manifest.
+//! `quorate providers`: lists the provider types, or tests the providers of a manifest.
 
 mod checkup;
 mod trial;
@@ -11,7 +11,6 @@ use quorate_pages::PageTable;
 use quorate_providers::ProviderRequirements;
 use serde_json::json;
 
-/// Runs a `quorate providers` command.
 pub(crate) fn run(args: &ProvidersArgs) -> Exit {
     match &args.command {
         Some(ProvidersCommand::Test(test)) if test.create => trial::run(test, args.json),
@@ -30,14 +29,14 @@ fn is_experimental(kind: ProviderKind) -> bool {
 
 fn list_json() -> String {
     let types = ProviderKind::ALL.map(|kind| {
-        let needs = ProviderRequirements::of(kind);
+        let requirements = ProviderRequirements::of(kind);
         json!({
             "type": kind,
             "support": "built",
             "experimental": is_experimental(kind),
             "machines": kind.has_machines(),
-            "credentials": needs.credentials,
-            "permissions": needs.permissions,
+            "credentials": requirements.credentials,
+            "permissions": requirements.permissions,
         })
     });
     format!("{:#}\n", json!({ "providers": types }))
@@ -45,7 +44,7 @@ fn list_json() -> String {
 
 fn list() -> String {
     let rows = ProviderKind::ALL.into_iter().map(|kind| {
-        let needs = ProviderRequirements::of(kind);
+        let requirements = ProviderRequirements::of(kind);
         let support = if is_experimental(kind) {
             "experimental"
         } else {
@@ -54,8 +53,8 @@ fn list() -> String {
         [
             kind.to_string(),
             support.to_owned(),
-            needs.credentials.to_owned(),
-            needs.permissions.join("; "),
+            requirements.credentials.to_owned(),
+            requirements.permissions.join("; "),
         ]
     });
     let table = PageTable::of_words(["type", "support", "credentials", "permissions"], rows);

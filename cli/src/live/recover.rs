@@ -1,10 +1,10 @@
-//! `quorate recover`: brings back a cluster from a backup of etcd.
+//! `quorate recover`: recovers a cluster from an etcd backup.
 
 use super::{adopt, apply};
 use crate::args::RecoverArgs;
 use crate::exit::Exit;
 use crate::live::{exit_of, fail, read_context, refuse, result_of};
-use quorate_cluster::ClusterAuthorities;
+use quorate_cluster::ClusterCas;
 use quorate_operations::OperationError;
 use quorate_operations::recover::{self, RecoverOptions, RecoverySteps};
 use quorate_operations::restore::{self, RestoreOptions};
@@ -33,7 +33,7 @@ impl RecoverySteps for RecoverArgs {
         adopt::adopt_remains(&self.wanted).map_err(|_| OperationError::Reported)
     }
 
-    fn create_first_node(&self, cas: ClusterAuthorities) -> Result<(), OperationError> {
+    fn create_first_node(&self, cas: ClusterCas) -> Result<(), OperationError> {
         result_of(apply::apply_until_initialized(&self.wanted, self.yes, cas))
     }
 

@@ -1,5 +1,4 @@
-//! `quorate replay --state`: gives a new engine the inputs of past runs, and compares its
-//! decisions.
+//! `quorate replay --state`: feeds the inputs of past runs to a new engine, and compares the decisions.
 
 use crate::exit::Exit;
 use crate::terminal;
@@ -8,8 +7,8 @@ use quorate_manifest::text::plain;
 use quorate_state::StateStore;
 use std::path::Path;
 
-/// Replays all runs of a state, and prints the first `most` lines of their decisions.
-pub(crate) fn replay_runs(state: &Path, most: usize) -> Exit {
+/// Replays all runs of a state, and prints the first `max_lines` lines of their decisions.
+pub(crate) fn replay_runs(state: &Path, max_lines: usize) -> Exit {
     let replayed = match StateStore::open_read_only(state).and_then(|store| replay(&store)) {
         Ok(replayed) => replayed,
         Err(error) => {
@@ -17,10 +16,10 @@ pub(crate) fn replay_runs(state: &Path, most: usize) -> Exit {
             return Exit::Failed;
         }
     };
-    for line in replayed.lines.iter().take(most) {
+    for line in replayed.lines.iter().take(max_lines) {
         terminal::print(&format!("{}\n", plain(line)));
     }
-    for (run, program) in &replayed.of_other_releases {
+    for (run, program) in &replayed.from_other_releases {
         terminal::print(&format!(
             "run {run} is skipped: it was recorded by another release ({}), which made different \
              decisions\n",

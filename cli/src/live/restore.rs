@@ -25,12 +25,12 @@ fn restore_quorum(args: &EtcdRestoreArgs) -> Result<(), Exit> {
         snapshot: args.snapshot.clone(),
         survivor: args.survivor.clone(),
         onto: args.onto.clone(),
-        gone: args.gone.clone(),
+        lost_nodes: args.gone.clone(),
         despite_quorum: args.despite_quorum,
         encryption_keys: keys.transpose().map_err(fail)?,
         disconnects_kubelet: false,
     };
-    let confirm = |question: &str| args.yes || ask::confirm_in_full(question);
+    let confirm = |question: &str| args.yes || ask::confirm_irreversible(question);
     let context = read_context(&args.wanted)?;
     refuse_separate_restore(&context, args.wanted.command("recover")).map_err(fail)?;
     restore::restore(&context, &options, confirm).map_err(fail)

@@ -2,7 +2,7 @@
 
 mod unit;
 
-use crate::args::{ClusterArgs, DEFAULT_INTERVAL_S, DEFAULT_NOTICE_S, RunArgs, StandbyArgs};
+use crate::args::{ClusterArgs, DEFAULT_INTERVAL_S, DEFAULT_REMOVAL_DELAY_S, RunArgs, StandbyArgs};
 use crate::exit::Exit;
 use crate::input::all_bytes;
 use crate::live::{STDERR, exit_of, fail, refuse, unfinished};
@@ -10,16 +10,15 @@ use crate::read_manifest::read_manifest_of;
 use quorate_bucket::BucketUrl;
 use quorate_manifest::manifest::{DEFAULT_REPAIR_TIMEOUT_S, Manifest, ProviderKind};
 use quorate_operations::runtime;
-use quorate_run::{ManifestFile, ServiceEnd, ServiceSettings, check_standby, standby_manifest};
+use quorate_run::{ManifestFile, ServiceExit, ServiceSettings, check_standby, standby_manifest};
 use quorate_state::StateStore;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Each start reads the whole state, so one that may not act is in no hurry with the next.
-const IDLE: Duration = Duration::from_secs(300);
+/// How long a standby that may not act waits before it exits, because each restart reads the whole state.
+const RESTART_DELAY: Duration = Duration::from_secs(300);
 
-/// Runs the service.
 pub(crate) fn run(args: &RunArgs) -> Exit {
     if args.unit {
         return unit::print(args);
@@ -66,9 +65,9 @@ fn short_timeout_warning(manifest: &Manifest, timeout_s: u64) -> Option<String> 
     })
 }
 
-/// Runs the service with the manifest of the state, or checks that it could.
+/// Runs the service with the manifest that is stored in the state. With `--check`, only verifies that it could run.
 pub(crate) fn standby(args: &StandbyArgs) -> Exit {
-    if !BucketUrl::is_meant(&args.state) {
+    if !BucketUrl::is_bucket_path(&args.state) {
         return refuse("a standby needs the state in a bucket: `--state s3://BUCKET/PREFIX`");
     }
     let store = match StateStore::open_read_only(&args.state) {
@@ -83,7 +82,11 @@ pub(crate) fn standby(args: &StandbyArgs) -> Exit {
         Err(why) => {
             drop(store);
             let exit = refuse(&why);
-            std::thread::sleep(if args.check { Duration::ZERO } else { IDLE });
+            std::thread::sleep(if args.check {
+                Duration::ZERO
+            } else {
+                RESTART_DELAY
+            });
             return exit;
         }
     };
@@ -94,7 +97,7 @@ pub(crate) fn standby(args: &StandbyArgs) -> Exit {
         agent: None,
         interval: DEFAULT_INTERVAL_S,
         repair_timeout: DEFAULT_REPAIR_TIMEOUT_S,
-        removal_delay: DEFAULT_NOTICE_S,
+        removal_delay: DEFAULT_REMOVAL_DELAY_S,
         listen: args.listen,
         messages: STDERR,
     };
@@ -103,9 +106,9 @@ pub(crate) fn standby(args: &StandbyArgs) -> Exit {
 
 fn serve(settings: &ServiceSettings, manifest: Arc<Manifest>) -> Exit {
     match runtime::runtime().block_on(quorate_run::serve(settings, manifest)) {
-        ServiceEnd::Stopped => Exit::Fine,
-        ServiceEnd::Interrupted => Exit::Stopped,
-        ServiceEnd::Failed => Exit::Failed,
+        ServiceExit::Stopped => Exit::Fine,
+        ServiceExit::Interrupted => Exit::Stopped,
+        ServiceExit::Failed => Exit::Failed,
     }
 }
 

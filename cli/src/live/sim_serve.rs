@@ -1,4 +1,4 @@
-//! `quorate sim serve`: serves a simulated cloud to clients of the real one.
+//! `quorate sim serve`: serves a simulated cloud's API to clients of the real cloud.
 
 mod containers;
 
@@ -27,7 +27,7 @@ pub(crate) fn run(args: &SimServeArgs) -> Exit {
         Some(Ok(faults)) => faults,
         Some(Err(checked)) => {
             let coloured = terminal::stderr_coloured();
-            terminal::eprint(&diagnostics::rendered(&[checked], coloured));
+            terminal::eprint(&diagnostics::render(&[checked], coloured));
             return Exit::Failed;
         }
     };
@@ -44,8 +44,9 @@ pub(crate) fn run(args: &SimServeArgs) -> Exit {
         FakeCloudVendor::Verda => CloudVendor::Verda,
         FakeCloudVendor::Cloudrift => CloudVendor::CloudRift,
     };
-    let has_company = [CloudVendor::Aws, CloudVendor::Azure, CloudVendor::Google].contains(&vendor);
-    if (args.existing_network || args.landing_zone) && !has_company {
+    let has_landing_zone =
+        [CloudVendor::Aws, CloudVendor::Azure, CloudVendor::Google].contains(&vendor);
+    if (args.existing_network || args.landing_zone) && !has_landing_zone {
         terminal::error(
             "`--existing-network` and `--landing-zone` need the provider aws, azure or gcp.",
         );
@@ -60,8 +61,8 @@ pub(crate) fn run(args: &SimServeArgs) -> Exit {
         landing_zone: args.landing_zone,
         ..FakeCloudSettings::new(vendor)
     };
-    let served = Builder::new_current_thread().enable_all().build();
-    match served.and_then(|runtime| runtime.block_on(until_stopped(args, settings))) {
+    let built = Builder::new_current_thread().enable_all().build();
+    match built.and_then(|runtime| runtime.block_on(serve_until_stopped(args, settings))) {
         Ok(exit) => exit,
         Err(error) => {
             let fix = "give a free address on loopback, as in --listen 127.0.0.1:0";
@@ -71,7 +72,7 @@ pub(crate) fn run(args: &SimServeArgs) -> Exit {
     }
 }
 
-async fn until_stopped(args: &SimServeArgs, settings: FakeCloudSettings) -> io::Result<Exit> {
+async fn serve_until_stopped(args: &SimServeArgs, settings: FakeCloudSettings) -> io::Result<Exit> {
     let listener = TcpListener::bind(args.listen).await?;
     let host = match Containers::open(args, settings.vendor).await {
         Ok(host) => host.map(Arc::new),
@@ -85,15 +86,15 @@ async fn until_stopped(args: &SimServeArgs, settings: FakeCloudSettings) -> io::
         Some(host) => serve_with_machines(listener, settings, host).await?,
     };
     // A script may send a signal as soon as it has read the address.
-    let mut stops = command_signals()?;
+    let mut stop_signals = command_signals()?;
     terminal::print(&usage(args, &handle));
     tokio::select! {
         served = handle.wait() => return served.map(|()| Exit::Fine),
-        _ = stops.recv() => {}
+        _ = stop_signals.recv() => {}
     }
-    let (asked, left) = (handle.requests().len(), handle.things().len());
+    let (requests, left) = (handle.requests().len(), handle.objects().len());
     terminal::print(&format!(
-        "stopped after {asked} requests; {left} resources still exist\n"
+        "stopped after {requests} requests; {left} resources still exist\n"
     ));
     handle.stop().await?;
     if let Some(host) = host {

@@ -14,10 +14,9 @@ use std::error::Error;
 use std::fmt::Write as _;
 use std::path::Path;
 
-/// Size limit of an export. Those of earlier releases have up to 1 GB of traces.
-const EXPORT_BYTES: usize = 1_800 << 20;
+/// The maximum size of an exported state. Exports from earlier releases contain up to 1 GB of traces.
+const MAX_EXPORT_BYTES: usize = 1_800 << 20;
 
-/// Runs a command on the state.
 pub(crate) fn run(command: &StateCommand) -> Exit {
     match command {
         StateCommand::Show { dir, json } => print_result(show(&dir.state, *json)),
@@ -28,8 +27,8 @@ pub(crate) fn run(command: &StateCommand) -> Exit {
     }
 }
 
-fn print_result(done: Result<String, impl Error>) -> Exit {
-    match done {
+fn print_result(result: Result<String, impl Error>) -> Exit {
+    match result {
         Ok(text) => {
             terminal::print(&text);
             Exit::Fine
@@ -79,12 +78,12 @@ fn show(dir: &Path, as_json: bool) -> Result<String, StoreError> {
     let table = PageTable::of_words(titles, rows);
     let table = quorate_pages::terminal::table(&table, terminal::list_width());
     let _ = write!(out, "\n{table}");
-    out.push_str(&forgotten(&journal));
+    out.push_str(&forgotten_table(&journal));
     Ok(out)
 }
 
-/// Lists forgotten machines with time and reason.
-fn forgotten(journal: &[JournalEntry]) -> String {
+/// Lists the forgotten machines, each with the time and the reason.
+fn forgotten_table(journal: &[JournalEntry]) -> String {
     let rows = journal.iter().filter_map(|entry| match entry {
         JournalEntry::Forgotten {
             machine,
@@ -92,7 +91,7 @@ fn forgotten(journal: &[JournalEntry]) -> String {
             at_ms,
         } => Some([
             machine.to_string(),
-            calendar::minute(*at_ms),
+            calendar::format_minute(*at_ms),
             reason.clone(),
         ]),
         _ => None,
@@ -118,18 +117,18 @@ enum ImportError {
 }
 
 fn import(dir: &StateDirArgs, file: &Path, force: bool) -> Result<String, ImportError> {
-    let text = input::text_up_to(file, EXPORT_BYTES)?;
+    let text = input::text_up_to(file, MAX_EXPORT_BYTES)?;
     let document = StateDocument::parse(&text)?;
     let store = StateStore::import(&dir.state, &document, "quorate state import", force)?;
     Ok(format!(
         "The state of {} is in {}, serial {}.\n",
         plain(store.cluster()),
-        store.place().display(),
+        store.location().display(),
         store.serial()
     ))
 }
 
-/// Lets the next run pin new certificate authorities.
+/// Lets the next run pin new CAs.
 fn forget_ca(dir: &Path) -> Result<String, StoreError> {
     let mut store = state::open_existing(dir, "quorate state forget-ca", STDERR)?;
     if !state::forget_ca(&mut store)? {

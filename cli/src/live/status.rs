@@ -1,4 +1,4 @@
-//! `quorate status`: compares the manifest with what exists.
+//! `quorate status`: compares the manifest with the actual state of the cluster.
 
 mod backups;
 mod certificates;
@@ -44,10 +44,14 @@ use std::time::Duration;
 
 /// Observes the world, and prints how it differs from the manifest.
 pub(crate) fn run(args: &Args) -> Exit {
-    let wanted = &args.wanted;
-    let (cluster, data) = (wanted.cluster.as_deref(), wanted.live.data.as_deref());
+    let cluster_args = &args.wanted;
+    let (cluster, data) = (
+        cluster_args.cluster.as_deref(),
+        cluster_args.live.data.as_deref(),
+    );
     // Warnings are printed when they are dropped: after the status, or after the error.
-    let (manifest, _warnings) = match read_manifest_and_warnings(&wanted.file, cluster, data) {
+    let (manifest, _warnings) = match read_manifest_and_warnings(&cluster_args.file, cluster, data)
+    {
         Ok(read) => read,
         Err(exit) => return exit,
     };
@@ -56,7 +60,7 @@ pub(crate) fn run(args: &Args) -> Exit {
     };
     loop {
         if !args.json {
-            terminal::print(&format!("--- {}\n", calendar::minute(unix_ms())));
+            terminal::print(&format!("--- {}\n", calendar::format_minute(unix_ms())));
         }
         // An error may be part of the outage, so it does not end the watch.
         if print_once(&manifest, args) == Exit::Stopped {
@@ -70,8 +74,8 @@ pub(crate) fn run(args: &Args) -> Exit {
 }
 
 fn print_once(manifest: &Arc<Manifest>, args: &Args) -> Exit {
-    let wanted = &args.wanted;
-    let status = match Status::observe(manifest, wanted, !args.no_mesh, !args.json) {
+    let cluster_args = &args.wanted;
+    let status = match Status::observe(manifest, cluster_args, !args.no_mesh, !args.json) {
         Ok(status) => status,
         Err(exit) => return exit,
     };
@@ -87,13 +91,13 @@ fn print_once(manifest: &Arc<Manifest>, args: &Args) -> Exit {
             plan: args.wanted.command("plan"),
             apply: args.wanted.command("apply"),
         };
-        let standbys = standbys_text(manifest, &wanted.live);
+        let standbys = standbys_text(manifest, &cluster_args.live);
         terminal::print(&text::text(&status, standbys.trim_end(), &view));
     }
     let plan = &status.plan;
     if status.unfinished.is_empty()
         && plan.is_empty()
-        && plan.held.is_empty()
+        && plan.blocked.is_empty()
         && mesh::is_fully_connected(&status.mesh)
         && !status.health.incidents.iter().any(Incident::is_active)
     {
@@ -103,7 +107,7 @@ fn print_once(manifest: &Arc<Manifest>, args: &Args) -> Exit {
     }
 }
 
-/// Says so if standbys wait. The state is read again only for a manifest that has standbys.
+/// Returns a note if standbys are waiting. Reads the state again only if the manifest has standbys.
 fn standbys_text(manifest: &Manifest, args: &LiveArgs) -> String {
     if manifest.spec.standbys.is_none() {
         return String::new();
@@ -113,10 +117,10 @@ fn standbys_text(manifest: &Manifest, args: &LiveArgs) -> String {
     store.as_ref().map(waiting_note).unwrap_or_default()
 }
 
-/// One observation, beside the manifest.
+/// One observation of the cluster, compared with the manifest.
 pub(super) struct Status {
     desired: Desired,
-    seen: Observation,
+    observed: Observation,
     rows: Vec<StatusRow>,
     /// Empty if the mesh was not tested.
     mesh: Vec<MeshStatus>,
@@ -129,20 +133,20 @@ pub(super) struct Status {
 }
 
 impl Status {
-    /// Observes the world, or prints why it cannot. Prints unfinished operations as soon as they are known.
+    /// Observes the world, or prints why that failed. Prints unfinished operations as soon as they are known.
     pub(super) fn observe(
         manifest: &Arc<Manifest>,
-        wanted: &ClusterArgs,
+        args: &ClusterArgs,
         tests_mesh: bool,
         uses_stdout: bool,
     ) -> Result<Self, Exit> {
         let report = UnfinishedReport {
-            wanted,
+            args,
             manifest,
             uses_stdout,
         };
         let mut unfinished = report.recorded()?;
-        let (context, observed_ms) = (context_of(manifest, &wanted.live), unix_ms());
+        let (context, observed_ms) = (context_of(manifest, &args.live), unix_ms());
         let (engine, _, health) = observe::observe_with(&context, async |world| {
             health::survey(world, tests_mesh).await
         })
@@ -151,14 +155,14 @@ impl Status {
             terminal::error(&full.to_string());
             Exit::Failed
         })?;
-        let seen = engine.observation().expect("the world was observed");
-        unfinished.extend(report.observed(seen));
+        let observed = engine.observation().expect("the world was observed");
+        unfinished.extend(report.observed(observed));
         let desired = preview.desired.expect("a manifest describes resources");
         Ok(Self {
-            mesh: mesh::results(&health.network, seen),
-            rows: resources::rows(&desired, seen),
+            mesh: mesh::results(&health.network, observed),
+            rows: resources::rows(&desired, observed),
             desired,
-            seen: seen.clone(),
+            observed: observed.clone(),
             plan: preview.plan,
             scaling: preview.scaling,
             health,
@@ -167,18 +171,18 @@ impl Status {
         })
     }
 
-    /// What `--json` prints.
+    /// Returns the output of `--json`.
     pub(super) fn json(&self) -> Value {
         let mut status = json!({
             "cluster": self.desired.topology.name(), "resources": self.rows,
-            "steps": self.plan.steps.len(), "held": self.plan.held, "mesh": self.mesh,
+            "steps": self.plan.steps.len(), "held": self.plan.blocked, "mesh": self.mesh,
             "data": self.plan.data_tolerance, "autoscaler": self.scaling,
-            "certificates": certificates::views(&self.seen), "observation": self.seen,
+            "certificates": certificates::statuses(&self.observed), "observation": self.observed,
             "unfinished": self.unfinished,
             "incidents": incidents::json(self), "listeners": self.health.listeners,
             "workloads": self.health.workloads.as_ref().and_then(|it| it.as_ref().ok()),
-            "lost_redundancy": self.seen.cluster().map(|it| &it.pod_risks.lost_redundancy),
-            "disk_warnings": disks::warnings(&self.desired.topology.manifest, &self.seen),
+            "lost_redundancy": self.observed.cluster().map(|it| &it.pod_risks.lost_redundancy),
+            "disk_warnings": disks::warnings(&self.desired.topology.manifest, &self.observed),
         });
         if !self.health.account_warnings.is_empty() {
             status["account_warnings"] = json!(self.health.account_warnings);

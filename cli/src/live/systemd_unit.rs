@@ -5,8 +5,8 @@ use crate::terminal;
 use quorate_bucket::BucketUrl;
 use std::path::Path;
 
-/// Prints a unit that runs this program with these arguments. `service` has more lines for its
-/// section `[Service]`.
+/// Prints a unit that runs this program with `arguments`. `service` contains additional lines for the `[Service]`
+/// section.
 pub(crate) fn print(description: &str, arguments: &[String], service: &str) -> Exit {
     if cfg!(not(target_os = "linux")) {
         terminal::error(
@@ -28,16 +28,16 @@ pub(crate) fn print(description: &str, arguments: &[String], service: &str) -> E
     Exit::Fine
 }
 
-/// An absolute path, because a service starts in another directory. A place in a bucket stays as it is.
+/// Makes a path absolute, because a service starts in another directory. A bucket URL is returned unchanged.
 pub(crate) fn absolute(path: &Path) -> String {
-    if BucketUrl::is_meant(path) {
+    if BucketUrl::is_bucket_path(path) {
         return path.display().to_string();
     }
     let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     absolute.display().to_string()
 }
 
-/// Quotes a word of a command line. Only there, `$` has a meaning.
+/// Quotes a word of a command line, the only place in a unit where `$` is special.
 fn quoted(word: &str) -> String {
     quoted_value(word).replace('$', "$$")
 }
@@ -48,8 +48,8 @@ pub(crate) fn quoted_path(path: &Path) -> String {
 }
 
 fn quoted_value(word: &str) -> String {
-    let plain = |c: char| c.is_ascii_alphanumeric() || "-_./:=,@".contains(c);
-    if word.chars().all(plain) {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_./:=,@".contains(c);
+    if word.chars().all(is_plain) {
         word.to_owned()
     } else {
         let escaped = word.replace('\\', r"\\").replace('"', r#"\""#);

@@ -1,10 +1,10 @@
-//! `quorate traffic`: changes `avoid` of a provider in the user's file, and applies it. So no later command and no
-//! service takes the change back. A plan first waits for every machine that does not answer, so the witnesses get the
-//! news ahead of it.
+//! `quorate traffic`: sets a provider's `avoid` field in the user's manifest file and applies it, so that no later
+//! command or service reverts the change. Planning first waits for every unreachable machine, so the witnesses are
+//! notified before the plan is made.
 
-use super::apply::{apply_plainly, ask};
+use super::apply::{apply_with_defaults, ask};
 use super::migration;
-use crate::advised_file::overlay::edited_over;
+use crate::advised_file::overlay::apply_to_overlay;
 use crate::args::{TrafficArgs, TrafficCommand};
 use crate::exit::Exit;
 use crate::input::{IncludedFile, load_again, load_files};
@@ -17,7 +17,7 @@ use quorate_planning::advice::PatchOperation;
 use std::fs;
 use std::io::{self, IsTerminal as _, Write as _};
 
-/// Why `avoid` was not changed in a file.
+/// Why `avoid` could not be changed in a manifest file.
 #[derive(Debug, thiserror::Error)]
 enum AvoidError {
     #[error(transparent)]
@@ -47,22 +47,24 @@ pub(crate) fn run(command: &TrafficCommand) -> Exit {
         TrafficCommand::Status(args) => return migration::status(args),
     };
     let file = args.wanted.file.display();
-    if let Err(why) = rewrite(args, avoid) {
+    if let Err(why) = rewrite_manifest(args, avoid) {
         return refuse(&format!("{file}: {why}"));
     }
     let verb = if avoid { "avoids" } else { "no longer avoids" };
-    let news = format!("{file} {verb} {}", args.provider);
-    terminal::eprint(&format!("{}.\n", plain(&news)));
-    let confirm = |question: &str| args.yes || (io::stdin().is_terminal() && ask::agrees(question));
+    let message = format!("{file} {verb} {}", args.provider);
+    terminal::eprint(&format!("{}.\n", plain(&message)));
+    let confirm = |question: &str| {
+        args.yes || (io::stdin().is_terminal() && ask::confirm_reversible(question))
+    };
     if let Some(manifest) = read_manifest_quietly(&args.wanted)
-        && let Some((told, count)) =
-            witnesses::tell(&context_of(&manifest, &args.wanted.live), confirm)
+        && let Some((notified, count)) =
+            witnesses::send_avoided(&context_of(&manifest, &args.wanted.live), confirm)
     {
         terminal::eprint(&format!(
-            "{told} of {count} control plane nodes now apply this to the endpoints of Services.\n"
+            "{notified} of {count} control plane nodes now apply this to the endpoints of Services.\n"
         ));
     }
-    let exit = apply_plainly(&args.wanted, args.yes);
+    let exit = apply_with_defaults(&args.wanted, args.yes);
     if exit != Exit::Fine {
         terminal::eprint(
             "The change remains in the manifest, so a `quorate run` that reads this file will \
@@ -72,7 +74,7 @@ pub(crate) fn run(command: &TrafficCommand) -> Exit {
     exit
 }
 
-fn rewrite(args: &TrafficArgs, avoid: bool) -> Result<(), AvoidError> {
+fn rewrite_manifest(args: &TrafficArgs, avoid: bool) -> Result<(), AvoidError> {
     let path = fs::canonicalize(&args.wanted.file)?;
     let text = fs::read_to_string(&path)?;
     let (name, cluster) = (
@@ -81,14 +83,14 @@ fn rewrite(args: &TrafficArgs, avoid: bool) -> Result<(), AvoidError> {
     );
     let (_, bases) = load_files(&name, text.as_bytes(), cluster);
     let text = with_avoid(&text, &bases, cluster, &args.provider, avoid)?;
-    // On a full disk the manifest has to stay whole.
-    let new = path.with_added_extension("quorate-new");
-    let mut file = fs::File::create(&new)?;
+    // Write a new file and rename it, so that a full disk cannot truncate the manifest.
+    let temp_path = path.with_added_extension("quorate-new");
+    let mut file = fs::File::create(&temp_path)?;
     file.write_all(text.as_bytes())?;
     file.sync_all()?;
-    fs::set_permissions(&new, fs::metadata(&path)?.permissions())?;
-    fs::rename(new, &path)?;
-    // The witnesses are told before the journal knows, so the file is what makes the intent durable.
+    fs::set_permissions(&temp_path, fs::metadata(&path)?.permissions())?;
+    fs::rename(temp_path, &path)?;
+    // The witnesses are notified before the journal records the change, so only the file makes the intent durable.
     Ok(fs::File::open(path.parent().unwrap_or(&path))?.sync_all()?)
 }
 
@@ -104,18 +106,18 @@ fn with_avoid(
         loaded.document()?;
         loaded.manifest
     };
-    let mut meant = read(text).ok_or(AvoidError::NoManifest)?;
-    let providers = &mut meant.spec.providers;
-    let Some(at) = providers.iter().position(|it| it.name == provider) else {
+    let mut expected = read(text).ok_or(AvoidError::NoManifest)?;
+    let providers = &mut expected.spec.providers;
+    let Some(index) = providers.iter().position(|it| it.name == provider) else {
         return Err(AvoidError::UnknownProvider {
             provider: provider.to_owned(),
             known: providers.iter().map(|it| it.name.clone()).collect(),
         });
     };
-    if std::mem::replace(&mut providers[at].avoid, avoid) == avoid {
+    if std::mem::replace(&mut providers[index].avoid, avoid) == avoid {
         return Ok(text.to_owned());
     }
-    let path = format!("/spec/providers/{at}/avoid");
+    let path = format!("/spec/providers/{index}/avoid");
     let operation = if avoid {
         PatchOperation::Add {
             path,
@@ -124,7 +126,8 @@ fn with_avoid(
     } else {
         PatchOperation::Remove { path }
     };
-    let new = edited_over(text, bases, cluster, &operation).filter(|new| read(new) == Some(meant));
+    let new = apply_to_overlay(text, bases, cluster, &operation)
+        .filter(|new| read(new) == Some(expected));
     new.ok_or_else(|| AvoidError::NotEditable {
         provider: provider.to_owned(),
         avoid,

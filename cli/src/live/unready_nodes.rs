@@ -1,22 +1,25 @@
-//! Names the nodes that Kubernetes reports as not ready. A plan may have no step for them: nodes of
-//! a new cluster wait for the pods of its network plugin.
+//! Lists the nodes that Kubernetes reports as not ready. A plan may have no step for them, because the nodes of a new
+//! cluster are only waiting for the pods of the network plugin.
 
 use quorate_manifest::text::plain;
 use quorate_model::observation::Observation;
 
-/// More names would hide the message.
-const MOST_NAMES: usize = 10;
+/// More names would bury the message.
+const MAX_NAMES: usize = 10;
 
-/// A note about them; empty if there are none, or the cluster was not observed.
-pub(super) fn text(seen: &Observation) -> String {
-    let cluster = seen.cluster.as_ref().and_then(|view| view.as_ref().ok());
+/// Returns a note about the nodes that are not ready. It is empty if there are none or the cluster was not observed.
+pub(super) fn text(observed: &Observation) -> String {
+    let cluster = observed
+        .cluster
+        .as_ref()
+        .and_then(|view| view.as_ref().ok());
     let nodes = cluster.iter().flat_map(|view| &view.nodes);
     let unready = nodes.filter(|node| !node.ready);
     let unready: Vec<&str> = unready.map(|node| node.machine.as_str()).collect();
     if unready.is_empty() {
         return String::new();
     }
-    let (named, others) = unready.split_at(unready.len().min(MOST_NAMES));
+    let (named, others) = unready.split_at(unready.len().min(MAX_NAMES));
     let more = match others.len() {
         0 => String::new(),
         count => format!(" and {count} more"),
@@ -36,7 +39,7 @@ mod tests {
 
     #[test]
     fn only_unready_nodes_are_named() {
-        let said = |unready: usize| {
+        let text_for = |unready: usize| {
             let node = |number: usize| NodeView {
                 machine: ResourceId::new(format!("shop/w/{number}")),
                 ready: number > unready,
@@ -60,8 +63,8 @@ mod tests {
             })
         };
         assert_eq!(text(&Observation::default()), "");
-        assert_eq!(said(0), "");
-        assert!(said(2).starts_with("Nodes that are not ready: shop/w/1, shop/w/2.\n"));
-        assert!(said(13).contains("shop/w/10 and 3 more.\n"));
+        assert_eq!(text_for(0), "");
+        assert!(text_for(2).starts_with("Nodes that are not ready: shop/w/1, shop/w/2.\n"));
+        assert!(text_for(13).contains("shop/w/10 and 3 more.\n"));
     }
 }

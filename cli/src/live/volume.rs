@@ -1,4 +1,4 @@
-//! `quorate volume`: makes, lists and restores backups of local volumes.
+//! `quorate volume`: creates, lists and restores backups of local volumes.
 
 use super::apply::ask;
 use crate::args::{ClusterArgs, VolumeBackupsArgs, VolumeCommand, VolumeRestoreArgs};
@@ -6,11 +6,11 @@ use crate::exit::Exit;
 use crate::live::{exit_of, fail, read_context, refuse};
 use crate::terminal;
 use quorate_manifest::text::plain;
-use quorate_operations::volumes::{self, CHANGING, VolumeRestoreOptions};
+use quorate_operations::volumes::{self, FILES_CHANGED_WARNING, VolumeRestoreOptions};
 
 pub(super) fn run(command: &VolumeCommand) -> Exit {
     exit_of(match command {
-        VolumeCommand::Backup(wanted) => back_up(wanted),
+        VolumeCommand::Backup(cluster) => back_up(cluster),
         VolumeCommand::Backups(args) => list(args),
         VolumeCommand::Restore(args) => restore(args),
     })
@@ -20,8 +20,8 @@ fn print_line(text: &str) {
     terminal::print(&format!("{}\n", plain(text.trim_end())));
 }
 
-fn back_up(wanted: &ClusterArgs) -> Result<(), Exit> {
-    let results = volumes::back_up(&read_context(wanted)?).map_err(fail)?;
+fn back_up(args: &ClusterArgs) -> Result<(), Exit> {
+    let results = volumes::back_up(&read_context(args)?).map_err(fail)?;
     let failed = results.iter().filter(|it| it.error.is_some()).count();
     print_line(&match (results.len(), failed) {
         (0, _) => "The cluster has no local volumes to back up.".to_owned(),
@@ -31,7 +31,7 @@ fn back_up(wanted: &ClusterArgs) -> Result<(), Exit> {
     for result in &results {
         let state = match &result.error {
             Some(why) => format!("failed: {why}"),
-            None if result.changing => format!("complete, but {CHANGING}"),
+            None if result.changing => format!("complete, but {FILES_CHANGED_WARNING}"),
             None => "complete".to_owned(),
         };
         print_line(&format!("  {}: {state}", result.subject));
@@ -49,8 +49,9 @@ fn list(args: &VolumeBackupsArgs) -> Result<(), Exit> {
     }
     print_line(&format!("{:8}  {:20}  CLAIM UID  NOTES", "ID", "TIME"));
     for backup in &backups {
-        let other = backup.cluster_uid().filter(|it| *it != uid);
-        let mut notes = Vec::from_iter(other.map(|it| format!("made by the cluster {it:016x}")));
+        let other_uid = backup.cluster_uid().filter(|it| *it != uid);
+        let mut notes =
+            Vec::from_iter(other_uid.map(|it| format!("made by the cluster {it:016x}")));
         notes.extend(
             backup
                 .was_changing()
@@ -75,7 +76,7 @@ fn restore(args: &VolumeRestoreArgs) -> Result<(), Exit> {
     let context = read_context(&args.wanted)?;
     let question =
         "Pods will no longer see anything that was written after the backup. Restore in place?";
-    if args.in_place && !args.yes && !ask::confirm_in_full(question) {
+    if args.in_place && !args.yes && !ask::confirm_irreversible(question) {
         terminal::eprint("Nothing was changed.\n");
         return Err(Exit::Stopped);
     }

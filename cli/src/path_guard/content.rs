@@ -10,10 +10,10 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
 
-/// How much of a file is read.
+/// The number of bytes that are read from the start of a file.
 const HEAD_BYTES: u64 = 1 << 20;
 
-/// The state's database. The names of SQLite's journals begin with it, too.
+/// The name of the state's database. The names of SQLite's journal files also start with it.
 const DATABASE: &str = "state.db";
 
 /// Other files in a state directory. A trailing hyphen marks a prefix.
@@ -30,7 +30,7 @@ const STATE_FILES: [&str; 7] = [
 /// The magic number of etcd's database, at offset 16.
 const BBOLT_MAGIC: [u8; 4] = 0xED0C_DAED_u32.to_le_bytes();
 
-/// Fields of the credentials files of clouds.
+/// Fields that appear in cloud credentials files.
 const SECRET_FIELDS: [&str; 9] = [
     "SecretAccessKey",
     "apisecret",
@@ -43,7 +43,7 @@ const SECRET_FIELDS: [&str; 9] = [
     "source_credentials",
 ];
 
-/// A kind of file that outputs do not replace.
+/// A kind of file that an output must not overwrite.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Content {
     Manifest,
@@ -126,7 +126,7 @@ impl Content {
         })
     }
 
-    /// Whether such a file is an earlier output of an argument with this role.
+    /// Returns whether this kind of file is what an earlier run writes for an argument with `role`.
     pub(super) fn is_written_by(self, role: PathRole) -> bool {
         matches!(
             (self, role),
@@ -149,7 +149,7 @@ impl Content {
     }
 }
 
-/// The name decides, because the command itself may be about to create the file.
+/// Decides by the file name, because the command itself may be about to create the file.
 fn belongs_to_state(file: &Path) -> bool {
     let name = file.file_name().unwrap_or_default().to_string_lossy();
     let matches = |it: &str| name == it || (it.ends_with('-') && name.starts_with(it));
@@ -158,17 +158,18 @@ fn belongs_to_state(file: &Path) -> bool {
 }
 
 fn is_key(text: &str) -> bool {
-    let files = [
+    let file_prefixes = [
         "-----BEGIN ",
         "ssh-ed25519 ",
         "ssh-rsa ",
         "ecdsa-sha2-",
         "hmac-sha",
     ];
-    let lines = ["AGE-SECRET-KEY-", "aws_secret_access_key"];
-    files.iter().any(|it| text.starts_with(it))
+    let line_prefixes = ["AGE-SECRET-KEY-", "aws_secret_access_key"];
+    file_prefixes.iter().any(|it| text.starts_with(it))
         || text.lines().any(|line| {
-            line.ends_with("PRIVATE KEY-----") || lines.iter().any(|it| line.starts_with(it))
+            line.ends_with("PRIVATE KEY-----")
+                || line_prefixes.iter().any(|it| line.starts_with(it))
         })
 }
 
@@ -180,7 +181,7 @@ fn json_fields(text: &str) -> Vec<&str> {
     }
 }
 
-/// Returns the fields at any depth, if the text begins with a field. A code block of Markdown ends the text.
+/// Returns the fields at any depth, if the text starts with a field. Stops at a Markdown code fence.
 fn yaml_fields(text: &str) -> Vec<&str> {
     let lines = text
         .lines()

@@ -1,10 +1,10 @@
-//! Refuses a URL that a command would take for the path of a local directory.
+//! Refuses a URL that a command would mistake for the path of a local directory.
 
 use crate::args::{PathArgument, PathRole};
 use quorate_chaos::results::shell_word;
 use std::path::Path;
 
-/// A URL that is not supported in its place.
+/// A URL in an argument that does not support it.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SchemeError {
     #[error(
@@ -37,7 +37,7 @@ pub(super) fn check(PathArgument { path, role }: &PathArgument) -> Result<(), Sc
         .replace("//", "/");
     let directory = shell_word(&directory);
     Err(match role {
-        // These create no directories, so they fail with their own messages.
+        // These arguments create no directories, so the command fails with its own message.
         PathRole::Input | PathRole::Output | PathRole::KubeconfigOutput | PathRole::DumpOutput => {
             return Ok(());
         }

@@ -8,31 +8,35 @@ use quorate_pages::terminal::Width;
 use quorate_reconcile::plan::{Deviation, Reversibility, Step, WaitCondition};
 use std::fmt::Write as _;
 
-/// Number of entries that are shown. Those with an irreversible step always are, with all their nodes.
+/// The maximum number of entries to show. An entry with an irreversible step is always shown, with all its nodes.
 const ENTRIES_SHOWN: usize = 50;
 
-/// Number of nodes that one entry names.
+/// The maximum number of nodes that one entry lists.
 const NODES_SHOWN: usize = 10;
 
-/// An entry for each node. Resources outside of nodes, such as networks, have entries of their own.
+/// Renders an entry for each node. Resources that belong to no node, such as networks, get their own entries.
 pub(super) fn text(steps: &[Step], width: Width) -> String {
     let nodes = grouped(steps.iter().map(|step| (step.resource.machine(), step)));
     let nodes = nodes.into_iter();
     let entries = grouped(nodes.map(|(node, steps)| {
-        let is_grave = steps
+        let is_irreversible = steps
             .iter()
             .any(|it| it.reversible == Reversibility::Irreversible);
-        ((lines(&steps), is_grave), node.to_string())
+        ((lines(&steps), is_irreversible), node.to_string())
     }));
     let mut out = "Steps by node (`--full` lists every step in order):\n".to_owned();
     let mut more = 0;
-    for (at, ((lines, is_grave), nodes)) in entries.into_iter().enumerate() {
-        if at >= ENTRIES_SHOWN && !is_grave {
+    for (index, ((lines, is_irreversible), nodes)) in entries.into_iter().enumerate() {
+        if index >= ENTRIES_SHOWN && !is_irreversible {
             more += nodes.len();
             continue;
         }
-        let named = if is_grave { nodes.len() } else { NODES_SHOWN };
-        out.push_str(&item(&first_names(&nodes, named), 2, width));
+        let max_names = if is_irreversible {
+            nodes.len()
+        } else {
+            NODES_SHOWN
+        };
+        out.push_str(&item(&first_names(&nodes, max_names), 2, width));
         out.extend(lines.iter().map(|line| item(line, 6, width)));
     }
     if more > 0 {
@@ -54,7 +58,7 @@ fn lines(steps: &[&Step]) -> Vec<String> {
         .collect()
 }
 
-/// `create host, peer`, for steps with one verb.
+/// Renders steps that share a verb, such as `create host, peer`.
 fn action(steps: &[&Step]) -> String {
     let parts: Vec<String> = steps.iter().map(|step| part(step)).collect();
     format!("{} {}", steps[0].verb, parts.join(", "))
@@ -65,7 +69,7 @@ fn part(step: &Step) -> String {
     part.map_or_else(|| step.kind.to_string(), str::to_owned)
 }
 
-/// What the action alone does not say: its risk, its reason, and the failure tolerance after it.
+/// Renders the details that follow an action: its risk, its reason, and the failure tolerance after it.
 fn remark(step: &Step) -> String {
     let mut text = String::new();
     if step.reversible == Reversibility::Irreversible {
@@ -92,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn steps_stand_below_their_node() {
+    fn steps_are_listed_below_their_node() {
         let text = text(&sample::planned().plan.steps, Width::Unlimited);
         let entry = "  shop/htz-cp/2\n      create machine, host; add-learner etcd\n      \
                      promote etcd (etcd afterward: 4/4, tolerates 1)\n  shop/htz-cp/1\n      \

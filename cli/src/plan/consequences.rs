@@ -1,4 +1,4 @@
-//! What a plan means for its cluster, as far as the state of the cluster can say.
+//! The consequences of a plan for its cluster, as far as they can be derived from the cluster's state.
 
 use quorate_manifest::manifest::Manifest;
 use quorate_model::graph::Desired;
@@ -7,18 +7,18 @@ use quorate_reconcile::engine::earlier_states;
 use quorate_reconcile::plan::{Plan, PlanOverview, name_differences};
 use std::sync::Arc;
 
-/// What stands before the steps of a plan.
+/// The information that is shown before the steps of a plan.
 #[derive(Debug, Default)]
 pub(super) struct Consequences {
     pub(super) overview: PlanOverview,
-    /// The price of a month, before and after, if machines come or go.
+    /// The monthly price before and after the plan, if machines are created or deleted.
     pub(super) price: Option<String>,
     /// The egress cost of volume moves, as a sentence and as JSON.
     pub(super) egress: Option<(String, serde_json::Value)>,
 }
 
 impl Consequences {
-    /// Also names the fields that updates change. `former` are the manifests of earlier runs, the newest first.
+    /// Also lists the changed fields in the plan's updates. `former` has the manifests of earlier runs, newest first.
     pub(super) fn explain(
         plan: &mut Plan,
         manifest: &Arc<Manifest>,
@@ -31,9 +31,9 @@ impl Consequences {
         let earlier = earlier_states(former, observed);
         name_differences(plan, &earlier, observed);
         let overview = PlanOverview::of(plan, &earlier, observed);
-        let has_machines = !(overview.created.is_empty() && overview.deleted.is_empty());
+        let changes_machines = !(overview.created.is_empty() && overview.deleted.is_empty());
         // A plan that destroys the cluster has no desired resource.
-        let after = plan.steps.iter().any(|step| step.desired.is_some());
+        let keeps_cluster = plan.steps.iter().any(|step| step.desired.is_some());
         let before = earlier
             .first()
             .filter(|_| !observed.history.prepared.is_empty());
@@ -41,7 +41,8 @@ impl Consequences {
         let mut pools = manifest.spec.node_pools.iter();
         let adds_hosts = before.is_none() && pools.any(|it| it.monthly_price.is_some());
         Self {
-            price: price(before, after.then_some(manifest)).filter(|_| has_machines || adds_hosts),
+            price: price(before, keeps_cluster.then_some(manifest))
+                .filter(|_| changes_machines || adds_hosts),
             egress: egress(plan, manifest, &earlier, observed),
             overview,
         }

@@ -1,4 +1,4 @@
-//! Warnings about additional disks that machines lack, or that have outlived their machines.
+//! Warnings about additional disks that are missing from machines, or that have outlived their machines.
 
 use quorate_manifest::manifest::{Manifest, NodePool};
 use quorate_manifest::text::list_names;
@@ -7,8 +7,8 @@ use quorate_model::observation::Observation;
 use std::collections::BTreeSet;
 
 /// Returns the warnings that `plan` and `status` share. No step resolves them.
-pub(crate) fn warnings(manifest: &Manifest, seen: &Observation) -> Vec<String> {
-    let kept = seen.listed().filter_map(|(provider, network)| {
+pub(crate) fn warnings(manifest: &Manifest, observed: &Observation) -> Vec<String> {
+    let kept_disks = observed.listed().filter_map(|(provider, network)| {
         let names = network.fields.get(ProviderResource::KEPT_DISKS)?;
         Some(format!(
             "provider {provider} bills you for volumes that no machine of the cluster uses: \
@@ -17,16 +17,17 @@ pub(crate) fn warnings(manifest: &Manifest, seen: &Observation) -> Vec<String> {
         ))
     });
     let pools = manifest.spec.node_pools.iter();
-    kept.chain(pools.filter_map(|pool| missing(pool, seen)))
+    kept_disks
+        .chain(pools.filter_map(|pool| missing_disks_warning(pool, observed)))
         .collect()
 }
 
-fn missing(pool: &NodePool, seen: &Observation) -> Option<String> {
-    let machines: BTreeSet<String> = seen
+fn missing_disks_warning(pool: &NodePool, observed: &Observation) -> Option<String> {
+    let machines: BTreeSet<String> = observed
         .listed()
         .filter(|(provider, it)| *provider == pool.provider && it.id.pool() == pool.name)
         .filter(|(_, it)| matches!(it.state, MachineState::Running | MachineState::Stopped))
-        .filter(|(_, it)| lacks_disks(pool, it) == Some(true))
+        .filter(|(_, it)| is_missing_disks(pool, it) == Some(true))
         .map(|(_, it)| it.id.to_string())
         .collect();
     (!machines.is_empty()).then(|| {
@@ -41,18 +42,18 @@ fn missing(pool: &NodePool, seen: &Observation) -> Option<String> {
 }
 
 /// Returns `None` if the provider does not show the machine's disks.
-fn lacks_disks(pool: &NodePool, machine: &ProviderResource) -> Option<bool> {
-    let shown = machine.fields.get(ProviderResource::DISKS)?;
-    let mut found: Vec<u64> = serde_json::from_str(shown).ok()?;
-    let mut wanted: Vec<u64> = pool
+fn is_missing_disks(pool: &NodePool, machine: &ProviderResource) -> Option<bool> {
+    let reported = machine.fields.get(ProviderResource::DISKS)?;
+    let mut actual: Vec<u64> = serde_json::from_str(reported).ok()?;
+    let mut desired: Vec<u64> = pool
         .disks
         .iter()
         .map(|it| it.size.0.div_ceil(1 << 30))
         .collect();
-    found.sort_unstable();
-    wanted.sort_unstable();
-    let mut pairs = found.iter().rev().zip(wanted.iter().rev());
-    Some(found.len() < wanted.len() || pairs.any(|(has, needs)| has < needs))
+    actual.sort_unstable();
+    desired.sort_unstable();
+    let mut pairs = actual.iter().rev().zip(desired.iter().rev());
+    Some(actual.len() < desired.len() || pairs.any(|(has, needs)| has < needs))
 }
 
 #[cfg(test)]
@@ -61,34 +62,34 @@ mod tests {
     use quorate_fixtures::with_data;
     use serde_json::json;
 
-    /// The pool `w` declares one disk of 200 GiB.
-    fn warned(id: &str, kind: &str, field: &str, value: &str) -> String {
+    /// Returns the warnings for one listed resource. The pool `w` declares one disk of 200 GiB.
+    fn warnings_for(id: &str, kind: &str, field: &str, value: &str) -> String {
         let list = json!([{"id": id, "kind": kind, "external": "1", "fingerprint": 1,
             "state": "running", "fields": {field: value}}]);
-        let mut seen = Observation::default();
+        let mut observed = Observation::default();
         let list = serde_json::from_value(list).unwrap();
-        seen.providers.insert("a".to_owned(), Ok(list));
-        warnings(&with_data(None, &[("w", 1)]), &seen).concat()
+        observed.providers.insert("a".to_owned(), Ok(list));
+        warnings(&with_data(None, &[("w", 1)]), &observed).concat()
     }
 
     #[test]
     fn a_machine_with_fewer_or_smaller_disks_is_named() {
-        for (sizes, lacks) in [
+        for (sizes, is_missing) in [
             ("[]", true),
             ("[199]", true),
             ("[200]", false),
             ("[300,10]", false),
         ] {
-            let text = warned("shop/w/1", "machine", ProviderResource::DISKS, sizes);
-            assert_eq!(text.contains("shop/w/1"), lacks, "{sizes}");
+            let text = warnings_for("shop/w/1", "machine", ProviderResource::DISKS, sizes);
+            assert_eq!(text.contains("shop/w/1"), is_missing, "{sizes}");
         }
-        assert_eq!(warned("shop/w/1", "machine", "region", "fsn1"), "");
+        assert_eq!(warnings_for("shop/w/1", "machine", "region", "fsn1"), "");
     }
 
     #[test]
     fn a_kept_volume_is_named() {
         let field = ProviderResource::KEPT_DISKS;
-        let text = warned("shop/network.a/fsn1", "network", field, "old (50 GiB)");
+        let text = warnings_for("shop/network.a/fsn1", "network", field, "old (50 GiB)");
         assert!(text.contains("old (50 GiB)"), "{text}");
     }
 }

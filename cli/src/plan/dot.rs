@@ -1,12 +1,11 @@
-//! A plan as a graph for Graphviz. A solid arrow leads from a step that must succeed, a dashed one
-//! from a step that must only end.
+//! Renders a plan as a Graphviz graph. A solid arrow leads from a step that must succeed first, and a dashed arrow from
+//! a step that only has to finish.
 
 use super::ShownPlan;
 use quorate_manifest::text::plain;
 use quorate_reconcile::plan::{Reversibility, Step};
 use std::fmt::Write as _;
 
-/// The plan in the DOT language.
 pub(super) fn dot(planned: &ShownPlan) -> String {
     let mut out = String::from("digraph plan {\n  rankdir=LR;\n");
     let _ = writeln!(out, "  label={};", quoted(&planned.cluster));
@@ -45,7 +44,7 @@ fn label(index: usize, step: &Step) -> String {
     )
 }
 
-/// A quoted string of the DOT language. In a label, a backslash starts an escape sequence.
+/// Quotes a string for the DOT language. In a label, a backslash starts an escape sequence.
 fn quoted(text: &str) -> String {
     let text = text
         .replace('\\', "\\\\")

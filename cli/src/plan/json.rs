@@ -1,4 +1,4 @@
-//! A plan for programs. Durations are in milliseconds, indices count from 0.
+//! Renders a plan as JSON. Durations are in milliseconds, and indices start at 0.
 
 use super::{PlanSource, PlanTotals, ShownPlan};
 use quorate_model::call::{AdapterId, BlockingBudget, CertificateReport, Verb};
@@ -20,10 +20,9 @@ struct PlanJson<'a> {
     /// Whether the plan starts from an observation. Otherwise it assumes that nothing exists.
     observed: bool,
     changes: bool,
-    /// 16 hexadecimal digits. Two plans have the same ones if they have the same steps in the same
-    /// order.
+    /// 16 hexadecimal digits. Two plans have the same fingerprint if they have the same steps in the same order.
     fingerprint: String,
-    /// Machines that come and go, data that are concerned, and irreversible steps.
+    /// The machines that are created and deleted, the affected data, and the irreversible steps.
     overview: &'a PlanOverview,
     /// The egress cost of volume moves.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -33,18 +32,18 @@ struct PlanJson<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     data: Option<&'a DataTolerance>,
     timing: Option<EtcdTimingJson>,
-    /// When the first certificate of a control plane ends, and whether it is time to renew it.
+    /// When the first control plane certificate expires, and whether it is due for renewal.
     #[serde(skip_serializing_if = "Option::is_none")]
     certificates: Option<CertificateReport>,
     steps: Vec<StepJson<'a>>,
     held: &'a [BlockedResource],
-    /// Firewalls that somebody else has closed further, with the difference.
+    /// Firewalls that someone else has restricted further, each with the difference.
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     closed: &'a [BlockedResource],
-    /// Machines whose reboots and security updates come later, with the reason.
+    /// Machines whose reboots and security updates are postponed, each with the reason.
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     later: &'a [BlockedResource],
-    /// Add-ons, and objects of add-ons, that have left the manifest and stay in the cluster.
+    /// Add-ons, and objects of add-ons, that were removed from the manifest but remain in the cluster.
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     kept: &'a [BlockedResource],
     /// Machines whose local volumes are lost.
@@ -52,7 +51,7 @@ struct PlanJson<'a> {
     lost_volumes: &'a [BlockedResource],
     /// Always empty. The field is part of the released format.
     without_adapter: &'a [String],
-    /// Disks that existing machines lack, or that have outlived their machines.
+    /// Warnings about disks that are missing from existing machines, or that have outlived their machines.
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     disk_warnings: &'a [String],
     totals: TotalsJson,
@@ -68,18 +67,18 @@ struct StepJson<'a> {
     reason: &'a str,
     /// Steps that must have succeeded before this one.
     after: &'a [u32],
-    /// Steps that must have ended before this one, even if they failed.
+    /// Steps that must have finished before this one, even if they failed.
     settled: &'a [u32],
     reversibility: Reversibility,
     expected_ms: u64,
     deadline_ms: u64,
     until: Option<WaitCondition>,
-    /// Disruption budgets that would hold up this drain.
+    /// PodDisruptionBudgets that would block this drain.
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     budgets: &'a [BlockingBudget],
     /// etcd after this step, if the step changes the membership.
     etcd: Option<EtcdJson>,
-    /// What it does to the copies of data on its machine.
+    /// The step's effect on the volume replicas on its machine.
     #[serde(skip_serializing_if = "Option::is_none")]
     data: Option<&'a DataEffect>,
     desired: Option<&'a Resource>,
@@ -109,7 +108,7 @@ struct TotalsJson {
     sum_ms: u64,
 }
 
-/// The plan as JSON, indented. Ends with a line break.
+/// Renders the plan as indented JSON with a trailing newline.
 pub(super) fn json(planned: &ShownPlan) -> String {
     let plan = &planned.plan;
     let totals = PlanTotals::of(plan);
@@ -129,10 +128,10 @@ pub(super) fn json(planned: &ShownPlan) -> String {
             reason: timing.reason(),
         }),
         certificates: planned.certificates,
-        steps: plan.steps.iter().enumerate().map(one_step).collect(),
-        held: &plan.held,
+        steps: plan.steps.iter().enumerate().map(step_json).collect(),
+        held: &plan.blocked,
         closed: &plan.closed,
-        later: &plan.later,
+        later: &plan.postponed,
         kept: &plan.kept,
         lost_volumes: &plan.lost_volumes,
         without_adapter: &[],
@@ -149,7 +148,7 @@ pub(super) fn json(planned: &ShownPlan) -> String {
     text
 }
 
-fn one_step((index, step): (usize, &Step)) -> StepJson<'_> {
+fn step_json((index, step): (usize, &Step)) -> StepJson<'_> {
     StepJson {
         index,
         verb: step.verb,
@@ -205,7 +204,8 @@ mod tests {
 
     #[test]
     fn json_names_budgets_only_beside_their_drain() {
-        let value: serde_json::Value = serde_json::from_str(&json(&sample::drained())).unwrap();
+        let value: serde_json::Value =
+            serde_json::from_str(&json(&sample::with_blocked_drain())).unwrap();
         let expected = serde_json::json!([{"name": "default/db", "cause": "never"}]);
         assert_eq!(value["steps"][0]["budgets"], expected);
         assert_eq!(value["steps"][1].get("budgets"), None);

@@ -56,13 +56,13 @@ pub(super) fn planned() -> ShownPlan {
     steps[4].reason = "not in the \"manifest\" \\ any more".to_owned();
     steps[4].deviation = None;
     assert_eq!(steps[4].reversible, Reversibility::Costly);
-    let held = vec![BlockedResource::new(
+    let blocked = vec![BlockedResource::new(
         ResourceId::new("shop/aws-w/1"),
         "the API of aws does not answer".to_owned(),
     )];
     let plan = Plan {
         steps,
-        held,
+        blocked,
         tolerance: Some(FailureTolerance {
             voters: 3,
             healthy: 3,
@@ -76,14 +76,14 @@ pub(super) fn planned() -> ShownPlan {
         source: PlanSource::Saved,
         plan,
         certificates: None,
-        diskless: Vec::new(),
+        diskless_pools: Vec::new(),
         disk_warnings: Vec::new(),
         unfinished: None,
     }
 }
 
-/// A drain that a disruption budget would hold up, and an update after it.
-pub(super) fn drained() -> ShownPlan {
+/// A plan with a drain that a PodDisruptionBudget would block, followed by an update.
+pub(super) fn with_blocked_drain() -> ShownPlan {
     let worker = "shop/w/1/worker";
     let mut steps = vec![
         step(Verb::Drain, worker, Kind::Worker, &[], &[]),
@@ -100,16 +100,16 @@ pub(super) fn drained() -> ShownPlan {
     planned
 }
 
-/// The deletion of a worker with a copy of one volume, and the only copy of another.
+/// A plan that deletes a worker with one replica of one volume and the only replica of another.
 pub(super) fn with_data() -> ShownPlan {
     let tolerance = |good: u32| DataTolerance {
         writable: good as i32 - 1,
         durable: good as i32 - 1,
         weakest: "shop/db".to_owned(),
         good,
-        wanted: 3,
+        desired: 3,
     };
-    let mut planned = drained();
+    let mut planned = with_blocked_drain();
     planned.plan.data_tolerance = Some(tolerance(3));
     planned.plan.steps[1] = Step {
         data: Some(Box::new(DataEffect {
@@ -145,7 +145,7 @@ pub(super) fn long(steps: u32) -> ShownPlan {
         source: PlanSource::Nothing,
         plan,
         certificates: None,
-        diskless: Vec::new(),
+        diskless_pools: Vec::new(),
         disk_warnings: Vec::new(),
         unfinished: None,
     }

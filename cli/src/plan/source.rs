@@ -1,6 +1,6 @@
-//! Makes a plan from nothing or a saved observation, and refuses a plan that must not be shown.
+//! Builds a plan from an empty world or a saved observation, and refuses a plan that must not be shown.
 
-use super::{ShownPlan, refused};
+use super::{ShownPlan, report_error};
 use crate::args::PlanArgs as Args;
 use crate::exit::Exit;
 use crate::{diagnostics, input, terminal};
@@ -23,56 +23,57 @@ pub(super) enum PlanSource {
     World,
 }
 
-/// A plan, and what is needed to judge and show it.
+/// A plan with its display information, and the problems that the plan check found in it.
 pub(crate) struct PlanInput {
     pub(super) shown: ShownPlan,
     pub(super) problems: Vec<Problem>,
 }
 
 impl PlanInput {
-    /// The plan for the real world. `former` are the manifests of earlier runs, the newest first.
+    /// Wraps a plan for the real world. `former` contains the manifests of earlier runs, newest first.
     pub(crate) fn of_world(
         manifest: &Arc<Manifest>,
         former: &[Arc<Manifest>],
         preview: Preview,
-        seen: &Observation,
+        observed: &Observation,
         unfinished: serde_json::Value,
     ) -> Result<Self, Exit> {
         refuse_fixed_settings(&preview)?;
-        refuse_blind_plan(&preview.plan, seen)?;
-        let mut shown = ShownPlan::new(manifest, former, PlanSource::World, preview.plan, seen);
+        refuse_blind_plan(&preview.plan, observed)?;
+        let mut shown = ShownPlan::new(manifest, former, PlanSource::World, preview.plan, observed);
         shown.unfinished = Some(unfinished);
         let problems = preview.problems;
         Ok(Self { shown, problems })
     }
 }
 
-/// Makes the plan without the real world. If that is impossible, prints the reason.
+/// Builds the plan without observing the real world, or prints why it cannot be built.
 pub(super) fn offline(args: &Args, manifest: &Arc<Manifest>) -> Result<PlanInput, Exit> {
-    let (source, seen) = if let Some(file) = &args.observed {
+    let (source, observed) = if let Some(file) = &args.observed {
         let coloured = terminal::stderr_coloured();
-        let seen = input::observed(file).map_err(|checked| {
-            terminal::eprint(&diagnostics::rendered(&[checked], coloured));
+        let observed = input::observed(file).map_err(|checked| {
+            terminal::eprint(&diagnostics::render(&[checked], coloured));
             Exit::Failed
         })?;
-        (PlanSource::Saved, seen)
+        (PlanSource::Saved, observed)
     } else if args.offline {
         (PlanSource::Nothing, Observation::default())
     } else {
-        return Err(refused(
+        return Err(report_error(
             "this build cannot observe a real cluster: use `--offline` or `--observed FILE`",
         ));
     };
-    let preview = Preview::of(manifest, &seen).map_err(|full| refused(&full.to_string()))?;
+    let preview =
+        Preview::of(manifest, &observed).map_err(|full| report_error(&full.to_string()))?;
     refuse_fixed_settings(&preview)?;
-    refuse_blind_plan(&preview.plan, &seen)?;
+    refuse_blind_plan(&preview.plan, &observed)?;
     Ok(PlanInput {
-        shown: ShownPlan::new(manifest, &[], source, preview.plan, &seen),
+        shown: ShownPlan::new(manifest, &[], source, preview.plan, &observed),
         problems: preview.problems,
     })
 }
 
-/// Ends the command if the manifest changes what the cluster has to keep.
+/// Fails if the manifest changes a setting that is immutable in an existing cluster.
 fn refuse_fixed_settings(preview: &Preview) -> Result<(), Exit> {
     for setting in &preview.refused {
         let (what, fix) = (setting.to_string(), setting.fix());
@@ -86,14 +87,14 @@ fn refuse_fixed_settings(preview: &Preview) -> Result<(), Exit> {
     }
 }
 
-/// Ends the command if a plan has no steps while a provider gives no list: that is not "no changes".
-fn refuse_blind_plan(plan: &Plan, seen: &Observation) -> Result<(), Exit> {
-    let mut verdict = Ok(());
-    for (name, error) in seen.unreachable_providers().filter(|_| plan.is_empty()) {
-        verdict = Err(refused(&format!(
+/// Fails if a plan is empty while a provider cannot list its resources, because that does not mean "no changes".
+fn refuse_blind_plan(plan: &Plan, observed: &Observation) -> Result<(), Exit> {
+    let mut result = Ok(());
+    for (name, error) in observed.unreachable_providers().filter(|_| plan.is_empty()) {
+        result = Err(report_error(&format!(
             "cannot plan, because the resources at provider {name} are unknown: {error}"
         )));
         terminal::eprint("  fix: check its credentials, and that it can be reached from here\n");
     }
-    verdict
+    result
 }

@@ -7,7 +7,7 @@ use quorate_pages::terminal::Width;
 use quorate_reconcile::plan::{Plan, Step};
 use std::fmt::Write as _;
 
-/// Number of disruption budgets beside a drain that are shown without `--full`.
+/// The maximum number of PodDisruptionBudgets that are shown for a drain without `--full`.
 const BUDGETS_SHOWN: usize = 3;
 
 const HEAD: [&str; 9] = [
@@ -22,7 +22,6 @@ const HEAD: [&str; 9] = [
     "data after it",
 ];
 
-/// All steps, and their totals.
 pub(super) fn table(plan: &Plan, width: Width) -> String {
     let steps = &plan.steps;
     let rows = steps.iter().enumerate();
@@ -39,7 +38,7 @@ pub(super) fn table(plan: &Plan, width: Width) -> String {
     };
     let table = table.with_numbers(&[0, 6]);
     let mut out = quorate_pages::terminal::table(&table, width);
-    totals(&mut out, plan);
+    write_totals(&mut out, plan);
     out
 }
 
@@ -53,7 +52,7 @@ fn row(index: usize, step: &Step) -> [String; HEAD.len()] {
         step.verb.to_string(),
         step.resource.to_string(),
         reason(step, true),
-        after(step),
+        dependencies(step),
         step.reversible.to_string(),
         step.expected.to_string(),
         step.tolerance
@@ -65,7 +64,7 @@ fn row(index: usize, step: &Step) -> [String; HEAD.len()] {
     ]
 }
 
-/// The reason for a step, and the disruption budgets that would hold it up.
+/// Returns the reason for a step, followed by the PodDisruptionBudgets that would block it.
 pub(super) fn reason(step: &Step, full: bool) -> String {
     let shown = if full {
         step.budgets.len()
@@ -82,8 +81,8 @@ pub(super) fn reason(step: &Step, full: bool) -> String {
     text
 }
 
-/// Numbers of the steps that this one waits for. Those in brackets must end, but may fail.
-fn after(step: &Step) -> String {
+/// Lists the numbers of the steps that `step` waits for. Steps in parentheses must finish, but may fail.
+fn dependencies(step: &Step) -> String {
     let hard = step.after.iter().map(|before| (before + 1).to_string());
     let soft = step
         .settled
@@ -93,7 +92,7 @@ fn after(step: &Step) -> String {
     all.join(" ")
 }
 
-fn totals(out: &mut String, plan: &Plan) {
+fn write_totals(out: &mut String, plan: &Plan) {
     let totals = PlanTotals::of(plan);
     let verbs: Vec<String> = totals
         .by_verb

@@ -1,4 +1,4 @@
-//! A plan for people: the verdict, what is blocked or harms data, the consequences, and then the steps.
+//! Renders a plan for people: the verdict, blocked resources, the impact on data, the consequences, and the steps.
 
 use super::lists::{item, unchanged};
 use super::{PlanSource, ShownPlan, by_node, table};
@@ -8,15 +8,15 @@ use quorate_pages::terminal::Width;
 use quorate_reconcile::plan::{BlockedResource, Reversibility, Step, critical_path};
 use std::fmt::Write as _;
 
-/// Number of different reasons in one section that are shown without `--full`.
+/// The maximum number of distinct reasons that one section shows without `--full`.
 const REASONS_SHOWN: usize = 5;
 
-/// With `full`, the steps are a table, and no list is shortened.
+/// With `full`, the steps are shown as a table, and no list is truncated.
 pub(super) fn text(planned: &ShownPlan, full: bool, width: Width) -> String {
     let plan = &planned.plan;
     let mut out = verdict(planned);
-    out.push_str(&section("Blocked", &plan.held, full, width));
-    if !plan.held.is_empty() {
+    out.push_str(&section("Blocked", &plan.blocked, full, width));
+    if !plan.blocked.is_empty() {
         out.push_str(
             "  fix: resolve each cause or wait until it ends, then run the command again\n",
         );
@@ -27,21 +27,21 @@ pub(super) fn text(planned: &ShownPlan, full: bool, width: Width) -> String {
         true,
         width,
     ));
-    harm_to_data(&mut out, &plan.steps);
-    // In a pipe, items of lists stay on one line for `grep`. With `--full`, so do these sentences.
-    let prose = match width {
+    write_data_impact(&mut out, &plan.steps);
+    // When output is piped, list items stay on one line for `grep`. With `--full`, these sentences do too.
+    let prose_width = match width {
         Width::Unlimited if !full => Width::Columns(100),
         width => width,
     };
     for line in obstacles(planned).into_iter().chain(facts(planned)) {
-        out.push_str(&item(&line, 0, prose));
+        out.push_str(&item(&line, 0, prose_width));
     }
     for (title, resources) in [
         (
             "Ports that were closed outside Quorate and stay closed",
             &plan.closed,
         ),
-        ("Postponed maintenance", &plan.later),
+        ("Postponed maintenance", &plan.postponed),
         ("No longer in the manifest, and not deleted", &plan.kept),
     ] {
         out.push_str(&section(title, resources, full, width));
@@ -57,7 +57,7 @@ pub(super) fn text(planned: &ShownPlan, full: bool, width: Width) -> String {
     out
 }
 
-/// The first line.
+/// Renders the first line of the plan.
 fn verdict(planned: &ShownPlan) -> String {
     let plan = &planned.plan;
     let world = match planned.source {
@@ -65,8 +65,8 @@ fn verdict(planned: &ShownPlan) -> String {
         PlanSource::Saved => "the saved observation",
         PlanSource::World => "what exists now",
     };
-    let mut what = match plan.steps.len() {
-        0 if plan.held.is_empty() => "nothing to do".to_owned(),
+    let mut summary = match plan.steps.len() {
+        0 if plan.blocked.is_empty() => "nothing to do".to_owned(),
         0 => "nothing can be done now".to_owned(),
         steps => format!(
             "{} in about {}",
@@ -77,16 +77,16 @@ fn verdict(planned: &ShownPlan) -> String {
     let steps = plan.steps.iter();
     let irreversible = steps.filter(|step| step.reversible == Reversibility::Irreversible);
     if let count @ 1.. = irreversible.count() {
-        let _ = write!(what, ", {count} irreversible");
+        let _ = write!(summary, ", {count} irreversible");
     }
-    if let count @ 1.. = plan.held.len() {
-        let _ = write!(what, ", {} blocked", count_text(count, "resource"));
+    if let count @ 1.. = plan.blocked.len() {
+        let _ = write!(summary, ", {} blocked", count_text(count, "resource"));
     }
     let cluster = plain(&planned.cluster);
-    format!("Plan for cluster {cluster}, starting from {world}: {what}\n")
+    format!("Plan for cluster {cluster}, starting from {world}: {summary}\n")
 }
 
-/// Resources that the plan does not change, with the reasons; empty without any.
+/// Lists resources that the plan does not change, with the reasons. Returns an empty string if there are none.
 fn section(title: &str, resources: &[BlockedResource], full: bool, width: Width) -> String {
     if resources.is_empty() {
         return String::new();
@@ -101,17 +101,17 @@ fn section(title: &str, resources: &[BlockedResource], full: bool, width: Width)
     format!("{title}:\n{items}")
 }
 
-/// What would make `apply` fail, or do less than the manifest says.
+/// Returns warnings about anything that would make `apply` fail or fall short of the manifest.
 fn obstacles(planned: &ShownPlan) -> Vec<String> {
     let disks = planned.disk_warnings.iter();
     let mut lines = Vec::from_iter(disks.map(|it| format!("Warning: {it}")));
-    if !planned.diskless.is_empty() {
+    if !planned.diskless_pools.is_empty() {
         lines.push(format!(
             "This version cannot add `disks` at the providers of these node pools: {}. Longhorn \
              stores volumes on the machine's system disk; Ceph needs worker nodes with an empty \
              disk at AWS, Azure, Google Cloud, Hetzner or OpenStack, or existing hosts (type \
              static).",
-            planned.diskless.join(", ")
+            planned.diskless_pools.join(", ")
         ));
     }
     let mut steps = planned.plan.steps.iter();
@@ -125,7 +125,7 @@ fn obstacles(planned: &ShownPlan) -> Vec<String> {
     lines
 }
 
-/// The consequences of the steps, and the state of the cluster before them.
+/// Describes the consequences of the steps, and the state of the cluster before they run.
 fn facts(planned: &ShownPlan) -> Vec<String> {
     let plan = &planned.plan;
     let mut lines: Vec<String> = Vec::new();
@@ -133,43 +133,43 @@ fn facts(planned: &ShownPlan) -> Vec<String> {
         lines.extend(planned.consequences.sentences());
         lines.extend(plan.tolerance.map(|it| format!("etcd now: {it}")));
         let data = plan.data_tolerance.as_ref();
-        lines.extend(data.map(|it| format!("Data now: {}", it.in_words())));
+        lines.extend(data.map(|it| format!("Data now: {}", it.describe())));
         let timing = planned.timing.as_ref().filter(|it| !it.is_default());
         lines.extend(timing.map(|it| format!("etcd has {}", it.reason())));
     }
-    if let Some(end) = planned.certificates.and_then(certificates_end) {
+    if let Some(expiry) = planned.certificates.and_then(certificate_expiry) {
         lines.push(format!(
-            "The first control plane certificate expires on {end}."
+            "The first control plane certificate expires on {expiry}."
         ));
     }
     lines
 }
 
-/// When the first certificate ends.
+/// Returns the time at which the first certificate expires.
 #[cfg(any(feature = "live", feature = "reports"))]
-fn certificates_end(certificates: CertificateReport) -> Option<String> {
+fn certificate_expiry(certificates: CertificateReport) -> Option<String> {
     let ms = certificates.expires_s.saturating_mul(1_000);
-    Some(crate::calendar::minute(ms))
+    Some(crate::calendar::format_minute(ms))
 }
 
-/// The same in a build without a calendar.
+/// A build without the calendar module cannot format the time.
 #[cfg(not(any(feature = "live", feature = "reports")))]
 fn certificates_end(_: CertificateReport) -> Option<String> {
     None
 }
 
-/// Names every claim that `spec.volumes` lets the plan harm, however long the plan is.
-fn harm_to_data(out: &mut String, steps: &[Step]) {
+/// Lists every claim that `spec.volumes` allows the plan to destroy or interrupt, however long the plan is.
+fn write_data_impact(out: &mut String, steps: &[Step]) {
     let effects = || {
         steps
             .iter()
             .filter_map(|step| Some((step, step.data.as_ref()?)))
     };
     let lost = effects().map(|(step, data)| (step, &data.lost));
-    // The steps that remove a machine repeat what its drain says.
+    // The steps that remove a machine list the same claims as its drain.
     let drains = effects().filter(|(step, _)| step.verb == Verb::Drain);
     let interrupted = drains.map(|(step, data)| (step, &data.interrupted));
-    for (title, mut harmed) in [
+    for (title, mut affected) in [
         (
             "These PersistentVolumeClaims LOSE THEIR DATA",
             lost.collect::<Vec<_>>(),
@@ -179,11 +179,11 @@ fn harm_to_data(out: &mut String, steps: &[Step]) {
             interrupted.collect(),
         ),
     ] {
-        harmed.retain(|(_, claims)| !claims.is_empty());
-        if !harmed.is_empty() {
+        affected.retain(|(_, claims)| !claims.is_empty());
+        if !affected.is_empty() {
             let _ = writeln!(out, "{title}, as spec.volumes allows:");
         }
-        for (step, claims) in harmed {
+        for (step, claims) in affected {
             let _ = writeln!(
                 out,
                 "  {}: {}",
@@ -203,11 +203,11 @@ mod tests {
     #[test]
     fn verdict_comes_first_and_each_reason_is_printed_once() {
         let mut planned = sample::with_data();
-        let held = |number: usize| {
+        let blocked = |number: usize| {
             let resource = ResourceId::new(format!("shop/a/{number}"));
             BlockedResource::new(resource, format!("cause {}", number.saturating_sub(6)))
         };
-        planned.plan.held = (1..=12).map(held).collect();
+        planned.plan.blocked = (1..=12).map(blocked).collect();
         let short = text(&planned, false, Width::Unlimited);
         let lines: Vec<_> = short.lines().collect();
         assert!(lines[0].contains(": 2 steps in about "), "{short}");
@@ -227,7 +227,7 @@ mod tests {
 
     #[test]
     fn budgets_that_block_a_drain_are_named() {
-        let drained = sample::drained();
+        let drained = sample::with_blocked_drain();
         let named = format!("its pods move away; {}", drained.plan.steps[0].budgets[0]);
         for full in [false, true] {
             let with = text(&drained, full, Width::Unlimited);
@@ -247,7 +247,7 @@ mod tests {
     #[test]
     fn data_and_the_claims_that_lose_them_are_shown() {
         let planned = sample::with_data();
-        let now = planned.plan.data_tolerance.as_ref().unwrap().in_words();
+        let now = planned.plan.data_tolerance.as_ref().unwrap().describe();
         let now = format!("Data now: {now}");
         for (full, after) in [(false, "data afterward"), (true, "data after it")] {
             let text = text(&planned, full, Width::Unlimited);

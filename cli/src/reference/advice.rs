@@ -1,4 +1,4 @@
-//! Every command, option and field of a manifest that a message names has to exist.
+//! Tests that every command, option and manifest field that a message mentions exists.
 
 use super::{format_of, in_repository};
 use crate::args::CommandLine;
@@ -6,12 +6,12 @@ use clap::CommandFactory as _;
 use regex::Regex;
 use std::path::Path;
 
-/// The text of all sources outside tests, without comments, and with continued strings joined.
-fn sources(folder: &Path, found: &mut Vec<(String, String)>) {
-    for entry in std::fs::read_dir(folder).unwrap().flatten() {
+/// Collects the text of all sources except tests, with comments removed and continued strings joined.
+fn read_sources(dir: &Path, found: &mut Vec<(String, String)>) {
+    for entry in std::fs::read_dir(dir).unwrap().flatten() {
         let (path, name) = (entry.path(), entry.file_name().into_string().unwrap());
         if path.is_dir() && !["tests", "reference"].contains(&name.as_str()) {
-            sources(&path, found);
+            read_sources(&path, found);
         } else if path.extension().is_some_and(|it| it == "rs" || it == "sh") && name != "tests.rs"
         {
             let text = std::fs::read_to_string(&path).unwrap();
@@ -25,11 +25,11 @@ fn sources(folder: &Path, found: &mut Vec<(String, String)>) {
     }
 }
 
-/// The first group of each match, with its file.
-fn named(pattern: &str) -> Vec<(String, String)> {
+/// Returns the first capture group of each match of `pattern` in the sources, with its file.
+fn find_in_sources(pattern: &str) -> Vec<(String, String)> {
     let (pattern, mut files) = (Regex::new(pattern).unwrap(), Vec::new());
-    for folder in ["engine", "sim", "backends", "cli"] {
-        sources(&in_repository(folder), &mut files);
+    for dir in ["engine", "sim", "backends", "cli"] {
+        read_sources(&in_repository(dir), &mut files);
     }
     let found = files.iter().flat_map(|(file, text)| {
         let matches = pattern.captures_iter(text);
@@ -63,7 +63,7 @@ fn is_command(line: &str, mut command: &clap::Command) -> bool {
 fn commands_in_messages_exist() {
     let mut program = CommandLine::command();
     program.build();
-    let mut lines = named(r"`quorate ([^`\n]+?)\\?`");
+    let mut lines = find_in_sources(r"`quorate ([^`\n]+?)\\?`");
     assert!(lines.len() > 50, "{lines:?}");
     assert!(!is_command("apply --no-such-option", &program) && !is_command("aply", &program));
     lines.retain(|(line, _)| !line.starts_with('{') && !is_command(line, &program));
@@ -73,10 +73,11 @@ fn commands_in_messages_exist() {
 #[test]
 fn fields_in_messages_exist() {
     let cluster = format_of("manifest");
-    let mut paths = named(r#""[^"\n]*[ `](spec(?:\.[a-zA-Z]+)+)(?:[^a-zA-Z("\n][^"\n]*)?""#);
+    let mut paths =
+        find_in_sources(r#""[^"\n]*[ `](spec(?:\.[a-zA-Z]+)+)(?:[^a-zA-Z("\n][^"\n]*)?""#);
     assert!(paths.len() > 30, "{paths:?}");
-    let of_rook = "spec.placement.";
-    paths.retain(|(path, _)| !path.starts_with(of_rook));
+    let rook_prefix = "spec.placement.";
+    paths.retain(|(path, _)| !path.starts_with(rook_prefix));
     paths.retain(|(path, _)| {
         let mut names = path.split('.');
         names

@@ -1,16 +1,16 @@
 //! Compares the codes that `quorate explain` knows with those in the source files.
 //!
-//! A code is a plain string, so it is found by its place: among the first arguments of a function that
-//! has a parameter `code`.
+//! A code is a plain string, so it is recognized by its position: among the first arguments of a function that has a
+//! parameter named `code`.
 
 use super::in_repository;
 use crate::explain::findings;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-/// The Rust files below a folder, without their tests.
-fn read_sources(folder: &Path, sources: &mut Vec<String>) {
-    for entry in std::fs::read_dir(folder).unwrap() {
+/// Reads the Rust files below a directory, without their tests.
+fn read_sources(dir: &Path, sources: &mut Vec<String>) {
+    for entry in std::fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();
         let stem = path.file_stem().unwrap().to_string_lossy();
         if ["tests", "target", "rule_cases", "reference"].contains(&&*stem) {
@@ -26,7 +26,7 @@ fn read_sources(folder: &Path, sources: &mut Vec<String>) {
     }
 }
 
-/// The names of the functions that take a code, except for constructors: most of these are others.
+/// Returns the names of the functions that take a code, except `new`: most calls of that name are to other types.
 fn functions_with_code(source: &str) -> impl Iterator<Item = &str> {
     let signatures = source.split("fn ").skip(1);
     signatures.filter_map(|text| {
@@ -70,8 +70,8 @@ fn codes_in<'a>(source: &'a str, functions: &BTreeSet<&str>) -> Vec<&'a str> {
 #[test]
 fn every_code_has_one_meaning() {
     let mut sources = Vec::new();
-    for folder in ["engine", "sim", "backends", "cli"] {
-        read_sources(&in_repository(folder), &mut sources);
+    for dir in ["engine", "sim", "backends", "cli"] {
+        read_sources(&in_repository(dir), &mut sources);
     }
     let functions = sources.iter().flat_map(|it| functions_with_code(it));
     let functions: BTreeSet<&str> = functions.collect();
@@ -80,10 +80,10 @@ fn every_code_has_one_meaning() {
         .chain(quorate_validate::CODES.iter().copied())
         .collect();
     let known: BTreeSet<&str> = findings::all().map(|finding| finding.code).collect();
-    let (lacking, unused) = (&used - &known, &known - &used);
+    let (missing, unused) = (&used - &known, &known - &used);
     assert!(
-        lacking.is_empty() && unused.is_empty(),
-        "add to cli/src/explain/findings.txt: {lacking:#?}\nremove from it: {unused:#?}"
+        missing.is_empty() && unused.is_empty(),
+        "add to cli/src/explain/findings.txt: {missing:#?}\nremove from it: {unused:#?}"
     );
     assert_eq!(
         findings::all().count(),

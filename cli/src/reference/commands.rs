@@ -1,4 +1,4 @@
-//! The page of commands: a hand-written introduction, and the long help of each visible command.
+//! Generates the command reference: a hand-written introduction, and the long help of each visible command.
 
 use super::{assert_page, escaped, row, table_head};
 use crate::args::{COMMANDS, documented};
@@ -46,7 +46,7 @@ fn plain(text: Option<&StyledStr>) -> String {
     text.map(ToString::to_string).unwrap_or_default()
 }
 
-/// The default and the possible values of an argument.
+/// Renders the default and the possible values of an argument.
 fn values(arg: &Arg) -> String {
     let mut text = String::new();
     if let (false, [default]) = (arg.is_hide_default_value_set(), arg.get_default_values()) {
@@ -70,12 +70,12 @@ fn table(title: &str, flags: &[Flag]) -> String {
     table_head(&[title, "Description"]) + &rows.collect::<String>()
 }
 
-/// A command and all visible commands below it.
+/// Returns a command and all its visible subcommands, recursively.
 fn tree(command: &Command) -> Vec<&Command> {
-    let below = command.get_subcommands();
-    let below = below.filter(|it| !it.is_hide_set() && it.get_name() != "help");
+    let subcommands = command.get_subcommands();
+    let subcommands = subcommands.filter(|it| !it.is_hide_set() && it.get_name() != "help");
     std::iter::once(command)
-        .chain(below.flat_map(tree))
+        .chain(subcommands.flat_map(tree))
         .collect()
 }
 
@@ -83,13 +83,13 @@ fn visible_args(command: &Command) -> impl Iterator<Item = &Arg> {
     command.get_arguments().filter(|it| !it.is_hide_set())
 }
 
-/// The arguments of a command, without those that every command has.
+/// Returns the arguments of a command, excluding the global arguments.
 fn own_args<'a>(command: &'a Command, program: &Command) -> Vec<&'a Arg> {
     let is_global = |arg: &Arg| visible_args(program).any(|it| it.get_id() == arg.get_id());
     visible_args(command).filter(|it| !is_global(it)).collect()
 }
 
-/// The flags that many commands share. Of several with one name, only the most common is shared.
+/// Returns the flags that many commands share. If several have the same name, only the most common one is shared.
 fn shared_flags(program: &Command) -> Vec<Flag> {
     let args = tree(program).into_iter();
     let args = args.flat_map(|command| own_args(command, program));
@@ -110,7 +110,7 @@ fn link(title: &str) -> String {
 struct Sections<'a> {
     program: &'a Command,
     shared: Vec<Flag>,
-    /// Each table under a help heading so far, with the command that it belongs to.
+    /// The tables written so far, each with the name of its command.
     tables: Vec<(String, &'a str)>,
 }
 

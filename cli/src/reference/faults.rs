@@ -1,4 +1,4 @@
-//! The page of faults. Each has an example, which has to be valid in a scenario.
+//! Generates the fault reference. Each fault has an example, which must be valid in a scenario.
 
 use super::{assert_page, fields, format_of, in_repository, row, table_head};
 use crate::explain::field::Field;
@@ -7,7 +7,7 @@ use quorate_manifest::{document, manifest};
 
 const MANIFEST: &str = "scenarios/manifests/maintained.yaml";
 
-/// Each fault with its other fields.
+/// One line for each fault: its name, followed by the example's other fields.
 const EXAMPLES: &str = "\
 provider.outage, where: { provider: aws }
 provider.api-throttle, where: { provider: htz }, rate: 1/s
@@ -46,16 +46,16 @@ operator.interrupt, when: changing, for: 5m
 operator.apply, at: 1m
 operator.old-state, at: 1m";
 
-/// Moves the description of faults out of that of a scenario.
-pub(super) fn take(scenario: &mut Field) -> Field {
-    let faults = below(below(scenario, "phases"), "faults");
+/// Removes the description of faults from the description of a scenario, and returns it.
+pub(super) fn take_faults(scenario: &mut Field) -> Field {
+    let faults = child_field(child_field(scenario, "phases"), "faults");
     let whole = faults.clone();
     faults.fields.clear();
     faults.kind = format!("[{}](faults.md)", faults.kind);
     whole
 }
 
-fn below<'a>(field: &'a mut Field, name: &str) -> &'a mut Field {
+fn child_field<'a>(field: &'a mut Field, name: &str) -> &'a mut Field {
     field.fields.iter_mut().find(|it| it.name == name).unwrap()
 }
 
@@ -68,14 +68,14 @@ fn example(verb: &str) -> String {
 
 #[test]
 fn page_of_faults_is_current() {
-    let mut faults = take(&mut format_of("scenario"));
+    let mut faults = take_faults(&mut format_of("scenario"));
     let mut text = format!(
         "# Fault reference\n\nThis page lists the [faults](glossary.md) that you can add under `faults` in a \
         phase of a [scenario](../guides/scenarios.md).\nThe examples use the manifest \
         `{MANIFEST}`.\n{}",
         table_head(&["Fault", "Description and example"])
     );
-    for verb in std::mem::take(&mut below(&mut faults, "do").values) {
+    for verb in std::mem::take(&mut child_field(&mut faults, "do").values) {
         let meaning = format!("{}\n`{}`", verb.description, example(&verb.word));
         text += &row(&[&format!("`{}`", verb.word), &meaning]);
     }

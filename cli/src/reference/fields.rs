@@ -1,17 +1,17 @@
-//! Fields as Markdown: a section with a table for each object, and for each long list of values.
+//! Renders fields as Markdown: a section with a table for each object, and for each long list of values.
 
 use super::{row, table_head};
 use crate::explain::field::Field;
 
-/// More values than these get a section of their own.
-const VALUES_IN_CELL: usize = 4;
+/// A field with more values than this gets its own section.
+const MAX_VALUES_IN_CELL: usize = 4;
 
-/// The sections for a field with this path, and for all below it.
+/// Renders the sections for the field at `path` and for all its descendants.
 pub(super) fn sections(path: &str, top: &Field) -> String {
     let all = top.tree(path);
-    // An object that occurs in several places is described at the first one.
+    // An object that occurs at several paths is described at its first occurrence.
     let section_of = |field: &Field| {
-        let has_section = !field.fields.is_empty() || field.values.len() > VALUES_IN_CELL;
+        let has_section = !field.fields.is_empty() || field.values.len() > MAX_VALUES_IN_CELL;
         let is_same = |other: &Field| other.fields == field.fields && other.values == field.values;
         let first = all.iter().find(|(_, other)| has_section && is_same(other));
         first.map(|(path, _)| path.as_str())
@@ -34,8 +34,8 @@ pub(super) fn sections(path: &str, top: &Field) -> String {
         if !field.fields.is_empty() {
             text += &table_head(&["Field", "Type", "Default", "Description"]);
         }
-        for below in &field.fields {
-            text += &field_row(below, section_of(below));
+        for child in &field.fields {
+            text += &field_row(child, section_of(child));
         }
     }
     text

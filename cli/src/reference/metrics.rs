@@ -1,4 +1,4 @@
-//! Tests that compare the page of metrics, the alert rules and the dashboard with what the program serves.
+//! Tests that compare the metrics reference, the alert rules and the dashboard with the metrics that are served.
 
 use super::{assert_page, in_repository, row, table_head};
 use quorate_name_server::serve::{DnsServerSettings, ZoneSource, serve};
@@ -7,7 +7,7 @@ use std::io::{Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::sync::Arc;
 
-/// A metric as Prometheus gets it.
+/// A metric as Prometheus scrapes it.
 struct ServedMetric {
     name: String,
     kind: String,
@@ -16,12 +16,12 @@ struct ServedMetric {
 }
 
 /// The metrics of `quorate run`.
-fn of_service() -> Vec<ServedMetric> {
+fn service_metrics() -> Vec<ServedMetric> {
     parse(&quorate_run::example_metrics())
 }
 
-/// The metrics of `quorate dns serve`, with an address that it checks.
-fn of_name_server() -> Vec<ServedMetric> {
+/// The metrics of `quorate dns serve`, with one health-checked address.
+fn name_server_metrics() -> Vec<ServedMetric> {
     let checked = TcpListener::bind("127.0.0.1:0").unwrap();
     let check = json!({"protocol": "tcp", "port": checked.local_addr().unwrap().port()});
     let record = json!({"name": "www", "type": "A", "values": ["127.0.0.1"], "check": check});
@@ -37,10 +37,10 @@ fn of_name_server() -> Vec<ServedMetric> {
     let server = runtime.block_on(serve(settings, Arc::new(|_| {}))).unwrap();
     let mut stream = TcpStream::connect(server.status().unwrap()).unwrap();
     stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).unwrap();
+    let mut response = String::new();
+    stream.read_to_string(&mut response).unwrap();
     runtime.block_on(server.stop());
-    parse(answer.split_once("\r\n\r\n").unwrap().1)
+    parse(response.split_once("\r\n\r\n").unwrap().1)
 }
 
 fn parse(text: &str) -> Vec<ServedMetric> {
@@ -64,7 +64,7 @@ fn parse(text: &str) -> Vec<ServedMetric> {
     metrics.collect()
 }
 
-/// The names in `a="1",b=~"2"} ...`.
+/// Returns the label names in a text such as `a="1",b=~"2"} ...`.
 fn label_names(text: &str) -> Vec<String> {
     let outside_quotes = text.split('}').next().unwrap().split('"').step_by(2);
     let names = outside_quotes.map(|part| part.trim_matches([',', ' ', '=', '!', '~']));
@@ -90,22 +90,25 @@ fn page_of_metrics_is_current() {
         labels appears only after it has a value.\nFor endpoints and alert rules, see \
         [Monitoring](../guides/monitoring.md).\n\n## `quorate run` and standbys\n{}\n## `quorate dns \
         serve`\n{}",
-        table(of_service()),
-        table(of_name_server())
+        table(service_metrics()),
+        table(name_server_metrics())
     );
     assert_page("metrics.md", &text);
 }
 
 #[test]
 fn alert_rules_use_served_metrics_and_labels() {
-    let served: Vec<_> = of_service().into_iter().chain(of_name_server()).collect();
+    let served: Vec<_> = service_metrics()
+        .into_iter()
+        .chain(name_server_metrics())
+        .collect();
     let rules = std::fs::read_to_string(in_repository("docs/alerts.yaml")).unwrap();
     used_labels(&rules, &served);
 }
 
 #[test]
 fn dashboard_uses_served_metrics_and_labels() {
-    let served = of_service();
+    let served = service_metrics();
     let text = std::fs::read_to_string(in_repository("docs/dashboard.json")).unwrap();
     let dashboard: serde_json::Value = serde_json::from_str(&text).unwrap();
     used_labels(&dashboard["templating"].to_string(), &served);
@@ -119,14 +122,14 @@ fn dashboard_uses_served_metrics_and_labels() {
         let [query, legend] = ["expr", "legendFormat"].map(|it| target[it].as_str().unwrap());
         let labels = used_labels(query, &served);
         let groups = grouping.captures_iter(query);
-        let kept: Vec<_> = groups
+        let group_labels: Vec<_> = groups
             .flat_map(|it| it.get(1).unwrap().as_str().split(", "))
             .collect();
-        assert!(kept.iter().all(|it| labels.contains(it)), "{query}");
+        assert!(group_labels.iter().all(|it| labels.contains(it)), "{query}");
         assert!(
             placeholder
                 .captures_iter(legend)
-                .all(|it| kept.contains(&&it[1])),
+                .all(|it| group_labels.contains(&&it[1])),
             "{legend}: {query}"
         );
     }

@@ -56,7 +56,7 @@ fn headings(args: &Args) -> Vec<String> {
 }
 
 /// Adds the dumps, the comparison and the exit plan to the document, and returns its page and summary.
-pub(super) fn complete(
+pub(super) fn complete_document(
     args: &Args,
     inputs: &Inputs,
     data: &PlanningData,
@@ -64,14 +64,17 @@ pub(super) fn complete(
 ) -> (Page, Summary) {
     let existing = inputs.dumps.iter().map(|it| ExistingCluster {
         price: ExistingPrice::of(&it.objects, data),
-        cluster: it.found.clone(),
+        cluster: it.assessment.clone(),
     });
     document.existing = existing.collect();
-    let mut made_of = super::made_of(args, &inputs.manifests, document);
+    let mut made_of = super::page_inputs(args, &inputs.manifests, document);
     made_of.extend(inputs.dumps.iter().map(|it| {
         (
             it.name.clone(),
-            format!("nodes: {}, pods: {}", it.found.nodes, it.found.pods),
+            format!(
+                "nodes: {}, pods: {}",
+                it.assessment.nodes, it.assessment.pods
+            ),
         )
     }));
     let names = headings(args);
@@ -120,7 +123,7 @@ pub(super) fn complete(
         title,
         subtitle: names.join(if args.is_move { " to " } else { ", " }),
         version: document.version.clone(),
-        made_of,
+        inputs: made_of,
         sections,
     };
     (page, summary)

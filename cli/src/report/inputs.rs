@@ -16,7 +16,7 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// The files of the command line.
+/// The parsed input files from the command line.
 #[derive(Default)]
 pub(super) struct Inputs {
     pub(super) manifests: Vec<(String, Arc<Manifest>)>,
@@ -36,7 +36,7 @@ pub(super) fn are_separate(args: &Args) -> bool {
             && (files.iter().any(|it| is_manifest(it)) || are_different_clusters(files)))
 }
 
-/// A pipe does not count, because it can be read only once.
+/// Returns `false` for a pipe, because a pipe can be read only once.
 fn is_manifest(path: &Path) -> bool {
     let mut text = Vec::new();
     let read = |file: std::fs::File| file.take(MAX_BYTES as u64).read_to_end(&mut text);
@@ -63,8 +63,8 @@ fn are_different_clusters(files: &[PathBuf]) -> bool {
             })
 }
 
-/// The directory with measured round-trip times. The user's may have only tables of prices.
-pub(super) fn measured(args: &Args) -> Option<&Path> {
+/// Returns the data directory if it has measured round-trip times. It may contain only price tables.
+pub(super) fn measured_dir(args: &Args) -> Option<&Path> {
     args.data.as_deref().filter(|dir| rtt_file(dir).exists())
 }
 
@@ -72,9 +72,9 @@ impl Inputs {
     /// Reads the files, or prints their errors. A manifest that misses its objectives is accepted,
     /// because the report shows by how much.
     pub(super) fn read(args: &Args, can_have_dumps: bool) -> Result<Self, Exit> {
-        let (mut inputs, mut bad) = (Self::default(), Vec::new());
-        let measured = MeasuredData::read(measured(args)).unwrap_or_else(|wrong| {
-            bad.push(wrong);
+        let (mut inputs, mut invalid) = (Self::default(), Vec::new());
+        let measured = MeasuredData::read(measured_dir(args)).unwrap_or_else(|wrong| {
+            invalid.push(wrong);
             MeasuredData::default()
         });
         let cluster = args.cluster.as_deref();
@@ -85,26 +85,26 @@ impl Inputs {
                 continue;
             }
             inputs.is_dump.push(false);
-            match input::manifest(file, cluster, &measured, input::ManifestPurpose::Try) {
+            match input::manifest(file, cluster, &measured, input::ManifestPurpose::Evaluate) {
                 Ok(input) => {
                     inputs.texts.push(ManifestText::of(&input.checked, cluster));
                     inputs
                         .manifests
                         .push((file.display().to_string(), Arc::new(input.manifest)));
                 }
-                Err(checked) => bad.push(checked),
+                Err(checked) => invalid.push(checked),
             }
         }
         if inputs.dumps.is_empty() {
             existing::refuse_dump_flags(&args.files, &args.existing)?;
         }
-        if bad.is_empty() {
+        if invalid.is_empty() {
             return Ok(inputs);
         }
-        let mut text = diagnostics::rendered(&bad, terminal::stderr_coloured());
+        let mut text = diagnostics::render(&invalid, terminal::stderr_coloured());
         text.push_str(&format!(
             "no report was made: {}\n",
-            SeverityCounts::of(&bad)
+            SeverityCounts::of(&invalid)
         ));
         terminal::eprint(&text);
         Err(Exit::Failed)

@@ -1,16 +1,16 @@
-//! Makes the runs that show whether a smaller scenario still fails. The result does not depend on the number
-//! of threads.
+//! Executes the runs that test whether a smaller scenario still fails. The result does not depend on the number of
+//! threads.
 
 use crate::caught;
 use quorate_chaos::run::{PreparedScenario, StartedWorld};
 use quorate_chaos::shrink::{FailingRun, FailureKind};
 use std::thread;
 
-/// ShrinkTrials of one failure.
+/// The trial runs for shrinking one failure.
 pub(super) struct ShrinkTrials<'a> {
     kind: &'a FailureKind,
     jobs: usize,
-    /// The world in which the last runs began. While only faults are removed, all begin in it.
+    /// The world in which the last runs started. As long as only faults are removed, all runs start in it.
     started: Option<(PreparedScenario, StartedWorld)>,
 }
 
@@ -23,7 +23,7 @@ impl<'a> ShrinkTrials<'a> {
         }
     }
 
-    /// The first of these runs that fails in the same way.
+    /// Returns the index of the first run in `runs` that fails in the same way.
     pub(super) fn first_failing(&mut self, runs: &[FailingRun]) -> Option<usize> {
         let prepared = runs
             .iter()
@@ -31,10 +31,10 @@ impl<'a> ShrinkTrials<'a> {
         let prepared: Vec<PreparedScenario> = prepared.collect();
         self.start_world(&prepared);
         let trials = &*self;
-        for (number, at_once) in prepared.chunks(self.jobs).enumerate() {
+        for (number, batch) in prepared.chunks(self.jobs).enumerate() {
             let fail: Vec<bool> = thread::scope(|scope| {
                 let fails = |one| scope.spawn(move || trials.fails(one));
-                let running: Vec<_> = at_once.iter().map(fails).collect();
+                let running: Vec<_> = batch.iter().map(fails).collect();
                 let ended = running.into_iter().map(|run| run.join());
                 ended
                     .map(|fails| fails.expect("panics are caught"))
@@ -47,7 +47,7 @@ impl<'a> ShrinkTrials<'a> {
         None
     }
 
-    /// Starts a world for runs that begin alike, unless it is there already.
+    /// Starts a shared world for runs that start identically, unless it already exists.
     fn start_world(&mut self, runs: &[PreparedScenario]) {
         let Some(first) = runs.first() else {
             return;
@@ -55,9 +55,11 @@ impl<'a> ShrinkTrials<'a> {
         let is_known = self
             .started
             .as_ref()
-            .is_some_and(|(known, _)| begin_alike(known, first));
-        let others = runs[1..].iter().any(|other| begin_alike(first, other));
-        if !is_known && others {
+            .is_some_and(|(known, _)| start_identically(known, first));
+        let is_shared = runs[1..]
+            .iter()
+            .any(|other| start_identically(first, other));
+        if !is_known && is_shared {
             let start = || (first.clone(), first.start(first.scenario().first_seed));
             self.started = caught::catch(start).ok();
         }
@@ -66,15 +68,15 @@ impl<'a> ShrinkTrials<'a> {
     fn fails(&self, prepared: &PreparedScenario) -> bool {
         let scenario = prepared.scenario();
         let started = self.started.as_ref();
-        let started = started.filter(|(known, _)| begin_alike(known, prepared));
+        let started = started.filter(|(known, _)| start_identically(known, prepared));
         let run = caught::run(&scenario.name, scenario.first_seed, || match started {
             Some((_, world)) => prepared.run_in(world.clone()),
             None => prepared.run(scenario.first_seed),
         });
-        self.kind.is_in(&run)
+        self.kind.occurs_in(&run)
     }
 }
 
-fn begin_alike(one: &PreparedScenario, other: &PreparedScenario) -> bool {
+fn start_identically(one: &PreparedScenario, other: &PreparedScenario) -> bool {
     one.scenario().first_seed == other.scenario().first_seed && one.starts_like(other)
 }

@@ -1,8 +1,8 @@
-//! `quorate chaos MANIFEST --advice`: for each failure that does not hold, the cheapest change of the manifest
-//! after which it does, and all others that held still do. Each change builds on those before it.
+//! `quorate chaos MANIFEST --advice`: for each failure that the cluster does not survive, finds the cheapest manifest
+//! change that fixes it without breaking any failure that was survived. Each change builds on the previous changes.
 
-use super::retry::{play, seeds_of};
-use crate::advised_file::{ManifestText, without_advice, write_copy};
+use super::retry::{seeds_of, simulate_all};
+use crate::advised_file::{ManifestText, no_advice_message, write_copy};
 use crate::args::ChaosArgs;
 use crate::campaign::{bar, jobs};
 use crate::data;
@@ -15,14 +15,14 @@ use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::count_text;
 use quorate_manifest::text::plain;
 use quorate_planning::advice::{
-    CandidateChange, FailurePlayer, SuiteTrial, longer_changes, provider_limits, single_changes,
+    CandidateChange, FailureRunner, SuiteTrial, longer_changes, provider_limits, single_changes,
 };
 use quorate_planning::data::PlanningData;
 use std::cell::OnceCell;
 use std::fmt::Write as _;
 use std::sync::Arc;
 
-/// The changes that help, as text. `scenarios` are those of the campaign, in its order.
+/// Renders the changes that help. `scenarios` are the campaign's scenarios, in the same order.
 pub(crate) fn advice(
     args: &ChaosArgs,
     scenarios: &[RunnableScenario],
@@ -31,9 +31,9 @@ pub(crate) fn advice(
 ) -> Result<String, Exit> {
     let data = data::load_with(args.data.as_deref(), &args.terms)?;
     let bar = bar(args, scenarios.len());
-    let played: Vec<_> = scenarios.iter().zip(&campaign.suites).collect();
+    let simulated: Vec<_> = scenarios.iter().zip(&campaign.suites).collect();
     let mut out = String::new();
-    for suite in played.chunk_by(|(one, _), (next, _)| one.file == next.file) {
+    for suite in simulated.chunk_by(|(one, _), (next, _)| one.file == next.file) {
         let (first, _) = suite[0];
         let Some(manifest) = &first.cluster else {
             continue;
@@ -42,7 +42,7 @@ pub(crate) fn advice(
         let seeds = suite.iter().flat_map(|(_, runs)| seeds_of(runs));
         let seeds = seeds.max_by_key(Vec::len).unwrap_or_default();
         let mut advised = AdvisedManifest {
-            trial: SuiteTrial::of(manifest, &seeds),
+            trial: SuiteTrial::new(manifest, &seeds),
             text: file.and_then(|file| ManifestText::of(file, args.cluster.as_deref())),
             changes: Changes::of(manifest),
             seeds,
@@ -52,7 +52,7 @@ pub(crate) fn advice(
         for runs in &failures {
             advised
                 .trial
-                .set_known(&runs.scenario, runs.runs.iter().all(RunOutcome::holds));
+                .set_known(&runs.scenario, runs.runs.iter().all(RunOutcome::passes));
         }
         failures.sort_by_key(|runs| runs.failed_run().is_none());
         for runs in bar
@@ -60,7 +60,7 @@ pub(crate) fn advice(
             .filter(|runs| needs_advice(runs))
         {
             bar.set_message(plain(&runs.title));
-            let lines = advised.mend(runs, &data, &|it| play(it, jobs(args)));
+            let lines = advised.apply_first_fix(runs, &data, &|it| simulate_all(it, jobs(args)));
             let _ = writeln!(out, "\nTo survive: {}", plain(&runs.title));
             for line in lines.lines() {
                 let _ = writeln!(out, "  {}", plain(line));
@@ -68,7 +68,7 @@ pub(crate) fn advice(
         }
         match &args.write_advice {
             Some(copy) if advised.is_changed => {
-                // The advice is worth reading also if it cannot be written.
+                // Print the advice even if the copy cannot be written.
                 let written = write_copy(copy, advised.text.as_ref());
                 let _ = write!(
                     out,
@@ -77,7 +77,7 @@ pub(crate) fn advice(
                 );
             }
             Some(copy) => {
-                let _ = write!(out, "\n{}", without_advice(copy));
+                let _ = write!(out, "\n{}", no_advice_message(copy));
             }
             None => {}
         }
@@ -86,13 +86,13 @@ pub(crate) fn advice(
     Ok(out)
 }
 
-/// Whether the failure does not hold, required or not. Runs that prove nothing are no reason for a change.
+/// Returns whether the failure is not survived, even if that is not required. Inconclusive runs justify no change.
 fn needs_advice(runs: &ScenarioRuns) -> bool {
     runs.missed_run()
         .is_some_and(|run| run.verdict < Verdict::Invalid)
 }
 
-/// The possible changes of a manifest, each list made when it is first needed.
+/// The candidate changes of a manifest. Each list is computed on first use.
 struct Changes {
     manifest: Arc<Manifest>,
     single: OnceCell<Vec<CandidateChange>>,
@@ -120,10 +120,10 @@ impl Changes {
     }
 }
 
-/// A manifest with the advice so far.
+/// A manifest with the advice applied so far.
 struct AdvisedManifest {
     trial: SuiteTrial,
-    /// None once a change could not be put into it.
+    /// `None` once a change could not be applied to the text.
     text: Option<ManifestText>,
     changes: Changes,
     seeds: Vec<u64>,
@@ -131,31 +131,33 @@ struct AdvisedManifest {
 }
 
 impl AdvisedManifest {
-    /// Takes the first change that helps, and says what it is.
-    fn mend(
+    /// Applies the first change that helps, and returns its description.
+    fn apply_first_fix(
         &mut self,
         runs: &ScenarioRuns,
         data: &PlanningData,
-        play: &FailurePlayer<'_>,
+        simulate: &FailureRunner<'_>,
     ) -> String {
         let (name, [failed, _]) = (&runs.scenario, seeds_of(runs));
-        if self.trial.holds(name, &failed, play) != Some(false) {
+        if self.trial.survives(name, &failed, simulate) != Some(false) {
             return "the advice above is enough".to_owned();
         }
-        let (mut tried, mut harmful) = (0, None);
+        let (mut tried, mut first_regression) = (0, None);
         let found = self.changes.all(data).find_map(|change| {
             tried += 1;
-            let mut trial = SuiteTrial::of(&change.manifest, &self.seeds);
-            trial.holds(name, &failed, play).filter(|holds| *holds)?;
-            let Some(broken) = self.trial.broken_in(&mut trial, play) else {
+            let mut trial = SuiteTrial::new(&change.manifest, &self.seeds);
+            trial
+                .survives(name, &failed, simulate)
+                .filter(|passes| *passes)?;
+            let Some(broken) = self.trial.find_regression(&mut trial, simulate) else {
                 return Some((change.clone(), trial));
             };
-            harmful.get_or_insert((change.figures.changes.join(", "), broken));
+            first_regression.get_or_insert((change.figures.changes.join(", "), broken));
             None
         });
         let Some((change, trial)) = found else {
             let none = format!("none of {} is enough", count_text(tried, "change"));
-            let result = match harmful {
+            let result = match first_regression {
                 Some((change, broken)) => {
                     format!(
                         "{none}; with \"{change}\" the cluster survives this failure, but not \
@@ -177,7 +179,7 @@ impl AdvisedManifest {
         };
         (self.trial, self.text, self.is_changed) = (trial, text, true);
         self.changes = Changes::of(&change.manifest);
-        let price = change.figures.more_text(change.currency);
+        let price = change.figures.extra_cost_text(change.currency);
         format!(
             "{}: {price}\n{difference}",
             change.figures.changes.join(", ")

@@ -15,8 +15,8 @@ use std::fs;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
-/// Writes the scenarios of the suite into a folder, and runs nothing.
-pub(crate) fn write(args: &ChaosArgs, folder: &Path) -> Exit {
+/// Writes the scenarios of the suite into a directory without running them.
+pub(crate) fn write(args: &ChaosArgs, dir: &Path) -> Exit {
     let [file] = args.files.as_slice() else {
         return refuse("`--write` takes one manifest");
     };
@@ -32,9 +32,9 @@ pub(crate) fn write(args: &ChaosArgs, folder: &Path) -> Exit {
         }
         Err(checked) => return invalid(&checked),
     };
-    let manifest = match path_from(folder, file) {
+    let manifest = match relative_path(dir, file) {
         Ok(path) => path,
-        Err(error) => return refuse(&format!("{}: {error}", folder.display())),
+        Err(error) => return refuse(&format!("{}: {error}", dir.display())),
     };
     let failures = match failures(&input, &manifest, &args.failures) {
         Ok(failures) => failures,
@@ -42,13 +42,13 @@ pub(crate) fn write(args: &ChaosArgs, folder: &Path) -> Exit {
     };
     let scenarios = failures.iter().map(|failure| {
         let name = format!("{}.yaml", failure.scenario.name);
-        (folder.join(name), failure.text())
+        (dir.join(name), failure.text())
     });
     match write_new(&scenarios.collect::<Vec<_>>()) {
         Ok(()) => {
-            let folder = shell_word(&folder.to_string_lossy());
+            let dir = shell_word(&dir.to_string_lossy());
             terminal::print(&format!(
-                "{} written. To run: quorate chaos {folder}/*.yaml\n",
+                "{} written. To run: quorate chaos {dir}/*.yaml\n",
                 count_text(failures.len(), "scenario")
             ));
             Exit::Fine
@@ -64,11 +64,11 @@ fn refuse(why: &(impl Display + ?Sized)) -> Exit {
 
 fn invalid(checked: &[CheckedInput]) -> Exit {
     let coloured = terminal::stderr_coloured();
-    terminal::eprint(&diagnostics::rendered(checked, coloured));
+    terminal::eprint(&diagnostics::render(checked, coloured));
     Exit::Invalid
 }
 
-/// Why scenarios in a folder cannot name their manifest.
+/// Why the scenarios in a directory cannot refer to their manifest.
 #[derive(Debug, thiserror::Error)]
 enum ManifestPathError {
     #[error(transparent)]
@@ -77,10 +77,10 @@ enum ManifestPathError {
     NotUtf8,
 }
 
-/// The path of a file as seen from a folder, which is made if it does not exist.
-fn path_from(folder: &Path, file: &Path) -> Result<String, ManifestPathError> {
-    fs::create_dir_all(folder)?;
-    let (from, to) = (folder.canonicalize()?, file.canonicalize()?);
+/// Returns the path of `file` relative to `dir`. Creates `dir` if it does not exist.
+fn relative_path(dir: &Path, file: &Path) -> Result<String, ManifestPathError> {
+    fs::create_dir_all(dir)?;
+    let (from, to) = (dir.canonicalize()?, file.canonicalize()?);
     let (mut from, mut to) = (from.components().peekable(), to.components().peekable());
     while from.peek().is_some() && from.peek() == to.peek() {
         from.next();
@@ -97,11 +97,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn path_from_a_folder_leads_to_the_manifest() {
+    fn relative_path_leads_to_the_manifest() {
         let root = tempfile::tempdir().unwrap();
         let manifest = root.path().join("shop.yaml");
         fs::write(&manifest, "").unwrap();
-        let path = |folder: &str| path_from(&root.path().join(folder), &manifest).unwrap();
+        let path = |dir: &str| relative_path(&root.path().join(dir), &manifest).unwrap();
         assert_eq!(path("."), "shop.yaml");
         assert_eq!(path("chaos"), "../shop.yaml");
         assert_eq!(path("ci/chaos"), "../../shop.yaml");

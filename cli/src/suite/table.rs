@@ -5,12 +5,12 @@ use quorate_chaos::outcome::RunOutcome;
 use quorate_planning::suite_check::SuiteCheck;
 use std::collections::BTreeMap;
 
-/// Adds what the tables say to the runs of each scenario.
+/// Adds the predictions of the failure tables to the runs of each scenario.
 pub(crate) fn compare_with_tables<'a, Runs: IntoIterator<Item = &'a mut RunOutcome>>(
-    played: impl IntoIterator<Item = (&'a RunnableScenario, Runs)>,
+    simulated: impl IntoIterator<Item = (&'a RunnableScenario, Runs)>,
 ) {
     let mut tables = BTreeMap::new();
-    for (scenario, runs) in played {
+    for (scenario, runs) in simulated {
         let Some((manifest, demand)) = scenario.cluster.as_ref().zip(scenario.demand) else {
             continue;
         };
@@ -18,8 +18,8 @@ pub(crate) fn compare_with_tables<'a, Runs: IntoIterator<Item = &'a mut RunOutco
             .into_iter()
             .filter(|run| run.diagnosis.aftermath.is_some())
         {
-            let known = tables.entry(scenario.manifest);
-            let table = known.or_insert_with(|| SuiteCheck::of(manifest).expect("it has a suite"));
+            let entry = tables.entry(scenario.manifest);
+            let table = entry.or_insert_with(|| SuiteCheck::of(manifest).expect("it has a suite"));
             table.compare(run, demand);
         }
     }

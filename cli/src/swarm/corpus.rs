@@ -1,4 +1,4 @@
-//! The folder with seeds that reached something new: a file for each, so that several searches can add to it.
+//! The directory of seeds that reached new coverage. Each seed has its own file, so several searches can add to it.
 
 use crate::exit::Exit;
 use crate::terminal;
@@ -9,12 +9,12 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
-/// Reads a corpus. Without a folder, or in a new one, there is none yet.
-pub(crate) fn read_corpus(folder: Option<&Path>) -> Result<SwarmCorpus, Exit> {
-    let read = folder.map_or_else(|| Ok(Vec::new()), read_seeds);
+/// Reads a corpus. The corpus is empty if no directory is given or the directory is new.
+pub(crate) fn read_corpus(dir: Option<&Path>) -> Result<SwarmCorpus, Exit> {
+    let read = dir.map_or_else(|| Ok(Vec::new()), read_seeds);
     let seeds = read.map_err(|error| {
-        let folder = folder.unwrap_or(Path::new("")).display();
-        terminal::error(&format!("{folder} cannot be read: {error}"));
+        let dir = dir.unwrap_or(Path::new("")).display();
+        terminal::error(&format!("{dir} cannot be read: {error}"));
         Exit::Invalid
     })?;
     let mut corpus = SwarmCorpus::default();
@@ -24,9 +24,9 @@ pub(crate) fn read_corpus(folder: Option<&Path>) -> Result<SwarmCorpus, Exit> {
     Ok(corpus)
 }
 
-/// All seeds with what they reached, in an order that depends on them alone. Other files are ignored.
-fn read_seeds(folder: &Path) -> io::Result<Vec<(SwarmSeed, BTreeSet<Sometimes>)>> {
-    let entries = match fs::read_dir(folder) {
+/// Returns all seeds with their coverage, in a deterministic order. Ignores other files.
+fn read_seeds(dir: &Path) -> io::Result<Vec<(SwarmSeed, BTreeSet<Sometimes>)>> {
+    let entries = match fs::read_dir(dir) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
         entries => entries?,
     };
@@ -45,9 +45,9 @@ fn read_seeds(folder: &Path) -> io::Result<Vec<(SwarmSeed, BTreeSet<Sometimes>)>
     Ok(seeds)
 }
 
-/// Adds the runs that reached something new.
+/// Saves the seeds of the runs that reached new coverage.
 pub(super) fn save<'a>(
-    folder: &Path,
+    dir: &Path,
     earlier: &SwarmCorpus,
     runs: impl Iterator<Item = (SwarmSeed, &'a BTreeSet<Sometimes>)>,
 ) {
@@ -55,11 +55,11 @@ pub(super) fn save<'a>(
     let new = runs.filter(|(seed, reached)| corpus.add(seed, reached));
     let mut new = new.map(|(seed, reached)| {
         let text = serde_json::to_string_pretty(reached).expect("names are plain data");
-        fs::write(folder.join(format!("{seed}.json")), text + "\n")
+        fs::write(dir.join(format!("{seed}.json")), text + "\n")
     });
-    let saved = fs::create_dir_all(folder).and_then(|()| new.try_for_each(|written| written));
+    let saved = fs::create_dir_all(dir).and_then(|()| new.try_for_each(|written| written));
     if let Err(error) = saved {
-        terminal::unwritable(folder, &error);
+        terminal::unwritable(dir, &error);
     }
 }
 
@@ -69,16 +69,16 @@ mod tests {
 
     #[test]
     fn corpus_is_read_as_it_was_saved() {
-        let folder = tempfile::tempdir().unwrap();
-        let folder = folder.path().join("corpus");
-        let read = || read_corpus(Some(&folder)).ok().unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let dir = dir.path().join("corpus");
+        let read = || read_corpus(Some(&dir)).ok().unwrap();
         assert_eq!(read(), SwarmCorpus::default());
         let (lost, added) = (Sometimes::QuorumLost, Sometimes::VoterAdded);
         let reached = [[lost].into(), [lost].into(), [lost, added].into()];
         let runs = ["3.1", "3.2", "3.3.4"].iter().zip(&reached);
         let runs = runs.map(|(seed, reached)| (seed.parse().unwrap(), reached));
-        save(&folder, &SwarmCorpus::default(), runs);
-        fs::write(folder.join("README.md"), "ours").unwrap();
+        save(&dir, &SwarmCorpus::default(), runs);
+        fs::write(dir.join("README.md"), "ours").unwrap();
         let seeds: Vec<String> = read().seeds().iter().map(ToString::to_string).collect();
         assert_eq!(seeds, ["3.1", "3.3.4"]);
     }

@@ -1,42 +1,41 @@
-//! Every format has the workloads, their fixes, and what is not understood.
+//! Tests that every format lists the workloads, their fixes, and the unknown inputs.
 
-use super::{Folder, REPORTS, cluster, has, node, pinned, pod, widget};
+use super::{DumpDir, REPORTS, assert_has, cluster, node, pinned, pod, widget};
 use serde_json::json;
 
 #[test]
 fn every_format_names_each_workload_its_patch_and_the_unknown() {
-    let folder = Folder::with(&cluster(&[
+    let dir = DumpDir::with(&cluster(&[
         pinned("cart", "a1"),
         pinned("orders", "a1"),
         pod("blog", "b1"),
         widget(),
     ]));
-    let mut texts = vec![folder.run(&format!("chaos dump {REPORTS}"), 1)];
-    texts.extend(["json", "md", "junit", "sarif", "html"].map(|name| folder.read(name)));
+    let mut texts = vec![dir.run(&format!("chaos dump {REPORTS}"), 1)];
+    texts.extend(["json", "md", "junit", "sarif", "html"].map(|name| dir.read(name)));
     if cfg!(feature = "reports") {
-        folder.run("report dump --csv . --md md", 0);
+        dir.run("report dump --csv . --md md", 0);
         texts.push(
             ["workloads.csv", "fixes.csv", "unknowns.csv"]
-                .map(|name| folder.read(name))
+                .map(|name| dir.read(name))
                 .concat(),
         );
-        texts.push(folder.read("md"));
+        texts.push(dir.read("md"));
         assert!(
-            folder
-                .read("failures.csv")
+            dir.read("failures.csv")
                 .starts_with("failure,holds,down,back after\r\n")
         );
     }
     for text in &texts {
         for part in ["shop/cart", "shop/orders", "kubectl patch", "Widget"] {
-            has(text, part);
+            assert_has(text, part);
         }
     }
     assert_eq!(
-        folder.json("json")["workloads"][2]["subject"],
+        dir.json("json")["workloads"][2]["subject"],
         "Deployment shop/blog"
     );
-    let metrics = folder.read("metrics");
+    let metrics = dir.read("metrics");
     for line in [
         "quorate_check_passed 0",
         r#"quorate_failures{failure="zone",required="true",verdict="holds"} 2"#,
@@ -44,14 +43,14 @@ fn every_format_names_each_workload_its_patch_and_the_unknown() {
         r#"quorate_workload_survives{workload="Deployment shop/blog",failure="node"} 1"#,
         r#"quorate_unknown_info{subject="Widget.example.com"} 1"#,
     ] {
-        has(&metrics, line);
+        assert_has(&metrics, line);
     }
     let manual = include_str!("../../../docs/guides/analysis.md");
     for name in metrics
         .lines()
         .filter_map(|it| it.strip_prefix("# TYPE ")?.strip_suffix(" gauge"))
     {
-        has(manual, &format!("| `{name}"));
+        assert_has(manual, &format!("| `{name}"));
     }
 }
 
@@ -63,25 +62,22 @@ fn pods_that_are_left_are_shown_and_can_be_required() {
         web["metadata"]["name"] = format!("web-5d9-{number}").into();
         objects.push(web);
     }
-    let folder = Folder::with(&objects);
-    has(&folder.run("chaos dump --md md", 0), "yes 1 of 13 stays up");
-    has(&folder.read("md"), "1 of 13");
-    has(
-        &folder.run("chaos dump --min-available 2", 64),
-        "such as 50%",
-    );
-    has(
-        &folder.run("chaos dump --min-available 50%", 1),
+    let dir = DumpDir::with(&objects);
+    assert_has(&dir.run("chaos dump --md md", 0), "yes 1 of 13 stays up");
+    assert_has(&dir.read("md"), "1 of 13");
+    assert_has(&dir.run("chaos dump --min-available 2", 64), "such as 50%");
+    assert_has(
+        &dir.run("chaos dump --min-available 50%", 1),
         "no 1 of 13 never",
     );
 }
 
 #[test]
 fn nodes_with_different_outages_are_not_joined() {
-    let folder = Folder::with(&cluster(&[pod("wiki", "a1"), pod("pay", "b1")]));
-    let text = folder.run("chaos dump --survive node --full", 0);
-    has(&text, "node a1 lost ✓ yes Deployment shop/wiki");
-    has(&text, "node b1 lost ✓ yes Deployment shop/pay");
+    let dir = DumpDir::with(&cluster(&[pod("wiki", "a1"), pod("pay", "b1")]));
+    let text = dir.run("chaos dump --survive node --full", 0);
+    assert_has(&text, "node a1 lost ✓ yes Deployment shop/wiki");
+    assert_has(&text, "node b1 lost ✓ yes Deployment shop/pay");
 }
 
 #[test]
@@ -91,13 +87,13 @@ fn both_times_are_shown_and_a_flag_chooses_one() {
     for node in &mut objects[..3] {
         node["spec"] = json!({"providerID": "aws:///x/i-1"});
     }
-    let folder = Folder::with(&objects);
-    let text = folder.run("chaos dump --junit junit", 0);
-    has(&text, "recovery Nodes kept");
-    has(&text, "! yes 0 of 1 2m30s never");
-    has(&folder.read("junit"), "if the lost Nodes are kept: never");
-    has(
-        &folder.run("chaos dump --lost-nodes kept", 1),
+    let dir = DumpDir::with(&objects);
+    let text = dir.run("chaos dump --junit junit", 0);
+    assert_has(&text, "recovery Nodes kept");
+    assert_has(&text, "! yes 0 of 1 2m30s never");
+    assert_has(&dir.read("junit"), "if the lost Nodes are kept: never");
+    assert_has(
+        &dir.run("chaos dump --lost-nodes kept", 1),
         "recovery Nodes deleted",
     );
 }
@@ -111,17 +107,16 @@ fn report_and_chaos_agree_where_the_seed_matters() {
         let (mut first, mut second) = (pod("first", "a1"), pod("second", "a1"));
         first["spec"]["priority"] = 1.into();
         second["spec"]["nodeSelector"] = json!({super::ZONE: zone});
-        let folder = Folder::with(&[node("a1", 2), node("b1", 1), node("c1", 1), first, second]);
+        let dir = DumpDir::with(&[node("a1", 2), node("b1", 1), node("c1", 1), first, second]);
         assert_eq!(
-            folder.run("chaos dump --json chaos", 1),
-            folder
-                .run("report dump --rto 10m --json report", 1)
+            dir.run("chaos dump --json chaos", 1),
+            dir.run("report dump --rto 10m --json report", 1)
                 .replace(" The monthly cost is unknown.", "")
         );
-        let mut report = folder.json("report");
+        let mut report = dir.json("report");
         report.as_object_mut().unwrap().remove("price");
-        assert_eq!(folder.json("chaos"), report);
-        differ += usize::from(folder.json("report")["cluster"]["losses"][0]["seed"] != 1);
+        assert_eq!(dir.json("chaos"), report);
+        differ += usize::from(dir.json("report")["cluster"]["losses"][0]["seed"] != 1);
     }
     assert_eq!(differ, 1);
 }
@@ -140,43 +135,43 @@ fn large_cluster_fits_a_screen_and_a_small_picture() {
             pinned(&format!("kube-prometheus-stack-{at}"), &name),
         ]
     });
-    let folder = Folder::with(&objects.collect::<Vec<_>>());
-    let text = folder.run("chaos dump --seeds 1 --html html", 1);
+    let dir = DumpDir::with(&objects.collect::<Vec<_>>());
+    let text = dir.run("chaos dump --seeds 1 --html html", 1);
     assert!(text.lines().count() <= 30, "{text}");
     let rest = 40 - text.matches("✗ no").count();
-    has(
+    assert_has(
         &text,
         &format!("and {rest} more workloads ({rest} failing the check)"),
     );
-    assert_eq!(folder.read("html").matches(r#"class="box""#).count(), 3);
+    assert_eq!(dir.read("html").matches(r#"class="box""#).count(), 3);
 }
 
 #[test]
 fn names_stay_text_in_metrics_and_in_the_baseline() {
-    let folder = Folder::with(&cluster(&[pinned("a\"} 1\n\\", "a1")]));
-    folder.run(
+    let dir = DumpDir::with(&cluster(&[pinned("a\"} 1\n\\", "a1")]));
+    dir.run(
         "chaos dump --baseline b --update-baseline --reason known",
         0,
     );
-    folder.run("chaos dump --baseline b --metrics metrics", 0);
-    has(
-        &folder.read("metrics"),
+    dir.run("chaos dump --baseline b --metrics metrics", 0);
+    assert_has(
+        &dir.read("metrics"),
         "{workload=\"Deployment shop/a\\\"} 1\u{fffd}\\\\\",failure=\"zone\"} +Inf",
     );
 }
 
 #[test]
 fn finding_of_an_overlay_points_into_its_file() {
-    let folder = Folder::with(&cluster(&[pod("web", "a1")]));
+    let dir = DumpDir::with(&cluster(&[pod("web", "a1")]));
     let labels = json!({"app": "new"});
     let change = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "new"},
         "spec": {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels},
             "spec": {"nodeSelector": {super::ZONE: "b"}, "containers": [{"name": "c"}]}}}});
-    folder.write("change", &change.to_string());
+    dir.write("change", &change.to_string());
     let line =
         "chaos dump --overlay change --overlay-namespace shop --sarif sarif --save-dump saved";
-    has(&folder.run(line, 1), "Deployment shop/new");
-    let place = &folder.sarif_results()[0]["locations"][0]["physicalLocation"];
+    assert_has(&dir.run(line, 1), "Deployment shop/new");
+    let place = &dir.sarif_results()[0]["locations"][0]["physicalLocation"];
     assert_eq!(place["artifactLocation"]["uri"], "change");
-    folder.run("chaos saved", 0);
+    dir.run("chaos saved", 0);
 }

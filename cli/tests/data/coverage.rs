@@ -1,4 +1,4 @@
-//! The machines that Quorate itself suggests have prices.
+//! Tests that every machine type that Quorate itself suggests has a price.
 
 use super::{code, err, quorate};
 use quorate_manifest::manifest::{Manifest, ProviderKind, load};
@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-/// The types of a manifest's pools at clouds, each with the region of its pool.
-fn types(manifest: &Manifest) -> Vec<(ProviderKind, String, String)> {
+/// Returns the machine types of a manifest's cloud pools, each with the provider kind and region of its pool.
+fn machine_types(manifest: &Manifest) -> Vec<(ProviderKind, String, String)> {
     let mut types = Vec::new();
     for pool in &manifest.spec.node_pools {
         let mut providers = manifest.spec.providers.iter();
@@ -31,14 +31,14 @@ fn types(manifest: &Manifest) -> Vec<(ProviderKind, String, String)> {
 #[test]
 fn every_type_of_init_has_a_price_in_every_region() {
     use ProviderKind::{Aws, Azure, Digitalocean, Exoscale, Gcp, Hetzner, Oci, Verda};
-    let (data, folder) = (PlanningData::built_in(), tempfile::tempdir().unwrap());
+    let (data, dir) = (PlanningData::built_in(), tempfile::tempdir().unwrap());
     let all = |kind| {
         catalog::regions(kind)
             .iter()
             .map(|region| region.name)
             .collect::<Vec<_>>()
     };
-    // `init` runs for the first region of each group, in which it chooses the same types.
+    // `init` chooses the same types in all regions of a group, so it runs only for the first region.
     let mut groups: Vec<_> = [Azure, Digitalocean, Exoscale, Gcp, Oci, Verda]
         .map(|kind| (kind, all(kind)))
         .into();
@@ -48,7 +48,7 @@ fn every_type_of_init_has_a_price_in_every_region() {
     let mut missing = BTreeSet::new();
     for (kind, regions) in groups {
         for size in ["small", "medium", "large"] {
-            let file = folder.path().join(format!("{}-{size}.yaml", regions[0]));
+            let file = dir.path().join(format!("{}-{size}.yaml", regions[0]));
             let (path, provider) = (file.to_str().unwrap(), kind.to_string());
             let init = quorate(&[
                 "init",
@@ -62,7 +62,7 @@ fn every_type_of_init_has_a_price_in_every_region() {
             ]);
             assert_eq!(code(&init), 0, "{}", err(&init));
             let manifest = load(&fs::read(&file).unwrap(), None).manifest.unwrap();
-            for (_, _, name) in types(&manifest) {
+            for (_, _, name) in machine_types(&manifest) {
                 let unpriced = regions
                     .iter()
                     .filter(|it| data.machines.find(kind, it, &name).is_none());
@@ -77,8 +77,8 @@ fn every_type_of_init_has_a_price_in_every_region() {
 fn every_type_of_the_examples_has_a_price() {
     let (data, mut seen) = (PlanningData::built_in(), 0);
     let scenarios = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios");
-    let folders = [scenarios.join("manifests"), scenarios].map(|it| fs::read_dir(it).unwrap());
-    for path in folders
+    let dirs = [scenarios.join("manifests"), scenarios].map(|it| fs::read_dir(it).unwrap());
+    for path in dirs
         .into_iter()
         .flatten()
         .map(|entry| entry.unwrap().path())
@@ -87,7 +87,7 @@ fn every_type_of_the_examples_has_a_price() {
         let manifest = text
             .contains("machineType")
             .then(|| load(text.as_bytes(), None).manifest);
-        for (kind, region, name) in manifest.flatten().iter().flat_map(types) {
+        for (kind, region, name) in manifest.flatten().iter().flat_map(machine_types) {
             let price = data.machines.find(kind, &region, &name);
             assert!(price.is_some(), "{}: {name} in {region}", path.display());
             seen += 1;

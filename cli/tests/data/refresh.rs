@@ -1,11 +1,11 @@
-//! `quorate data refresh`, with vendors on loopback.
+//! Tests `quorate data refresh` against fake vendors on loopback.
 
 use super::{HEADER, code, err, out, quorate};
 use quorate_testing::fake_server::{FakeHttpServer, FakeReaction};
 use serde_json::json;
 use std::fs;
 
-/// Answers like Azure's price API, which has one machine and one disk. Returns its address.
+/// Starts a fake Azure price API that lists one machine type and one disk. Returns its address.
 fn azure() -> String {
     let server = FakeHttpServer::start_in_background(|request| {
         let meters = [
@@ -26,8 +26,8 @@ fn azure() -> String {
 
 #[test]
 fn refresh_writes_what_vendors_list_and_reports_use_it() {
-    let folder = tempfile::tempdir().unwrap();
-    let (file, own) = (folder.path().join("shop.yaml"), folder.path().join("own"));
+    let dir = tempfile::tempdir().unwrap();
+    let (file, own) = (dir.path().join("shop.yaml"), dir.path().join("own"));
     let (path, data, endpoint) = (file.to_str().unwrap(), own.to_str().unwrap(), azure());
     let manifest = format!(
         "apiVersion: quorate.dev/v1
@@ -66,12 +66,12 @@ spec:
     assert_eq!(fs::read_to_string(own.join("machines.csv")).unwrap(), rows);
 
     let refresh = quorate(&["data", "refresh", path, "--data", data, "--yes"]);
-    let said = err(&refresh);
-    assert_eq!(code(&refresh), 1, "one vendor could not be asked: {said}");
-    assert!(said.contains("NO_SUCH_TOKEN"), "{said}");
+    let stderr = err(&refresh);
+    assert_eq!(code(&refresh), 1, "one vendor could not be asked: {stderr}");
+    assert!(stderr.contains("NO_SUCH_TOKEN"), "{stderr}");
     assert!(
-        said.contains("az lists no price for Standard_D2s_v5 in westeurope"),
-        "{said}"
+        stderr.contains("az lists no price for Standard_D2s_v5 in westeurope"),
+        "{stderr}"
     );
     let written = fs::read_to_string(own.join("machines.csv")).unwrap();
     assert!(

@@ -1,5 +1,5 @@
-//! Three simulated clouds in processes of their own, and a directory with a manifest for machines at all of
-//! them. No command gets a variable or a file of the user who runs the test.
+//! Three simulated clouds in separate processes, and a directory with a manifest that has machines in all of them. No
+//! command sees the environment variables or files of the user who runs the test.
 
 use crate::simulated_cluster::search_path;
 use serde_json::Value;
@@ -9,10 +9,10 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-/// As `quorate sim serve` calls them.
+/// The vendor names that `quorate sim serve` uses.
 const VENDORS: [&str; 3] = ["aws", "gcp", "azure"];
 
-/// Machines in the manifest.
+/// The number of machines in the manifest.
 pub(crate) const MACHINES: usize = 3;
 
 const MANIFEST: &str = r#"
@@ -31,8 +31,8 @@ spec:
   ssh: { credentials: { file: key } }
 "#;
 
-/// Stands in for `ssh`: every login is refused, which ends a step at once. OpenSSH writes its errors to the
-/// file after `-E`.
+/// A fake `ssh` that refuses every login, which fails a step immediately. OpenSSH writes its errors to the file that
+/// follows `-E`.
 const LOCKED_SSH: &str = r#"#!/bin/sh
 while [ $# -gt 0 ]; do [ "$1" = -E ] && log=$2; shift; done
 echo 'root@machine: Permission denied (publickey).' >"${log:-/dev/stderr}"
@@ -41,7 +41,7 @@ exit 255"#;
 /// How many times faster than real time the clouds work.
 const SPEED: &str = "1000";
 
-/// Requests that change something: at Azure, Google and AWS.
+/// The mutating requests of Azure, Google Cloud and AWS.
 const CHANGES: [&str; 7] = [
     "method: PUT",
     "method: DELETE",
@@ -52,7 +52,7 @@ const CHANGES: [&str; 7] = [
     "path: /TerminateInstances",
 ];
 
-/// A file of faults. Times are those of the clouds: lists are late by up to two real seconds.
+/// Returns a fault file. Its times are in the clouds' simulated time: lists lag by up to two real seconds.
 pub(crate) fn faults() -> String {
     let mut file = "faults:\n\
         - { do: provider.stale-list, lag: 2000s }\n\
@@ -71,7 +71,7 @@ pub(crate) fn faults() -> String {
     file
 }
 
-/// A simulated cloud that runs.
+/// A running simulated cloud.
 struct CloudServer {
     vendor: &'static str,
     process: Child,
@@ -79,20 +79,20 @@ struct CloudServer {
 }
 
 impl CloudServer {
-    /// The body of the answer to a request, which has to succeed. `request` is a method and a path.
+    /// Sends a request that must succeed, and returns the response body. `request` is a method and a path.
     fn send(&self, request: &str, authorization: &str, body: &str) -> String {
         let mut stream = TcpStream::connect(&self.address).unwrap();
         let length = body.len();
         let head = format!("authorization: {authorization}\r\ncontent-length: {length}");
         write!(stream, "{request} HTTP/1.0\r\n{head}\r\n\r\n{body}").unwrap();
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).unwrap();
-        assert!(answer.starts_with("HTTP/1.0 2"), "{request}: {answer}");
-        answer.split_once("\r\n\r\n").unwrap().1.to_owned()
+        let mut response = String::new();
+        stream.read_to_string(&mut response).unwrap();
+        assert!(response.starts_with("HTTP/1.0 2"), "{request}: {response}");
+        response.split_once("\r\n\r\n").unwrap().1.to_owned()
     }
 
-    /// What the server itself knows: `things`, or `faults`.
-    fn ask(&self, what: &str) -> Vec<Value> {
+    /// Queries the server's internal state. `what` is `things` or `faults`.
+    fn inspect(&self, what: &str) -> Vec<Value> {
         let body = self.send(&format!("GET /_quorate/{what}"), "none", "");
         let mut body: Value = serde_json::from_str(&body).unwrap();
         serde_json::from_value(body[what].take()).unwrap()
@@ -109,17 +109,17 @@ impl Drop for CloudServer {
 pub(crate) struct SimulatedClouds {
     dir: tempfile::TempDir,
     servers: Vec<CloudServer>,
-    /// With these variables clients find the servers.
+    /// The environment variables that direct clients to the servers.
     variables: BTreeMap<String, String>,
 }
 
 impl SimulatedClouds {
-    /// All clouds, with the same seed and faults.
+    /// Starts all clouds with the same seed and faults.
     pub(crate) fn start(seed: u64, faults: &str) -> Self {
         Self::of(&VENDORS, seed, faults)
     }
 
-    /// The same for other vendors.
+    /// Like [`Self::start`], for other vendors.
     pub(crate) fn of(vendors: &[&'static str], seed: u64, faults: &str) -> Self {
         let mut clouds = Self {
             dir: tempfile::tempdir().unwrap(),
@@ -180,14 +180,14 @@ impl SimulatedClouds {
             .env_clear()
             .env("PATH", search_path(&dir.join("bin")))
             .env("HOME", dir)
-            // `apply` asks the server of the packages, and no request may leave this machine.
+            // `apply` queries the package server, but no request may leave this machine.
             .env("HTTPS_PROXY", "http://127.0.0.1:1")
             .envs(&self.variables)
             .stdin(Stdio::null());
         command
     }
 
-    /// The directory of all commands.
+    /// The working directory of all commands.
     pub(crate) fn dir(&self) -> &Path {
         self.dir.path()
     }
@@ -209,19 +209,22 @@ impl SimulatedClouds {
 
     /// The id and the state of each machine, in the order of [`VENDORS`].
     pub(crate) fn machines(&self) -> Vec<(u64, String)> {
-        let all = self.servers.iter().flat_map(|server| server.ask("things"));
+        let all = self
+            .servers
+            .iter()
+            .flat_map(|server| server.inspect("things"));
         let all = all.filter(|it| it["kind"] == "instance" || it["kind"] == "virtualMachine");
         let shown = |it: Value| Some((it["id"].as_u64()?, it["state"].as_str()?.to_owned()));
         all.filter_map(shown).collect()
     }
 
-    /// Everything at all clouds, without the numbers that Azure's adapter puts behind names.
-    pub(crate) fn things(&self) -> Vec<String> {
+    /// Lists all resources in all clouds, without the numeric suffixes that Azure's adapter appends to names.
+    pub(crate) fn resources(&self) -> Vec<String> {
         let mut all = Vec::new();
         for server @ CloudServer { vendor, .. } in &self.servers {
-            for thing in server.ask("things") {
-                let kind = thing["kind"].as_str().unwrap();
-                let name = thing["name"].as_str().unwrap();
+            for object in server.inspect("things") {
+                let kind = object["kind"].as_str().unwrap();
+                let name = object["name"].as_str().unwrap();
                 let name = match name.rsplit_once('-') {
                     Some((name, number)) if number.len() == 8 => name,
                     _ => name,
@@ -232,10 +235,14 @@ impl SimulatedClouds {
         all
     }
 
-    /// How often each kind of fault struck.
-    pub(crate) fn strikes(&self) -> BTreeMap<String, u64> {
+    /// Returns how often each kind of fault was triggered.
+    pub(crate) fn fault_hits(&self) -> BTreeMap<String, u64> {
         let mut struck = BTreeMap::<String, u64>::new();
-        for fault in self.servers.iter().flat_map(|server| server.ask("faults")) {
+        for fault in self
+            .servers
+            .iter()
+            .flat_map(|server| server.inspect("faults"))
+        {
             let kind = fault["fault"]["do"].as_str().unwrap().to_owned();
             *struck.entry(kind).or_default() += fault["hits"].as_u64().unwrap();
         }

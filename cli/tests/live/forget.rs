@@ -7,17 +7,17 @@ use quorate_reconcile::journal::{JournalEntry, JournalState};
 use quorate_state::StateStore;
 use std::path::Path;
 
-/// Writes a journal that says that a static host was set up. Nothing listens on that host.
+/// Writes a journal that records the setup of a static host. Nothing listens on that host.
 fn prepare(state: &Path, machine: &ResourceId) {
     let mut store = StateStore::open(state, "shop", "quorate test").unwrap();
     let mut journal_state = JournalState::replay(&store.journal().unwrap());
     let host = machine.child("host");
-    let begun = JournalEntry::RunStarted {
+    let run_started = JournalEntry::RunStarted {
         run: journal_state.runs + 1,
         plan: 1,
         steps: 1,
     };
-    journal_state.apply(&begun);
+    journal_state.apply(&run_started);
     let started = JournalEntry::Started {
         run: journal_state.runs,
         step: 0,
@@ -33,11 +33,11 @@ fn prepare(state: &Path, machine: &ResourceId) {
         verb: Verb::Create,
         outcome,
     };
-    let doubt = ApiError::new(ErrorClass::Unknown, "no answer");
+    let unknown = ApiError::new(ErrorClass::Unknown, "no answer");
     let entries = [
-        begun.clone(),
+        run_started.clone(),
         started.clone(),
-        finished(Err(doubt)),
+        finished(Err(unknown)),
         started.clone(),
         finished(Ok(())),
     ];
@@ -52,7 +52,7 @@ fn forget_refuses_machines_that_still_exist() {
                 hosts: [{ address: 127.0.0.1, sshPort: 1 }] }\n";
     let both = manifest(1, "cx23").replace("  nodePools:\n", rack);
     cluster.write(&both);
-    cluster.killed_after(1);
+    cluster.kill_apply_after(1);
     let own = ResourceId::new("shop/own/1");
     prepare(&state, &own);
 

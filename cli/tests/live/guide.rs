@@ -1,4 +1,4 @@
-//! The provisioning guide shows what the program prints for the guide's own manifest.
+//! Tests that the provisioning guide shows the program's actual output for the guide's own manifest.
 //!
 //! `QUORATE_BLESS=1` writes the output into the page.
 
@@ -12,7 +12,7 @@ const PAGE: &str = concat!(
     "/../docs/guides/provisioning.md"
 );
 
-/// Where the content of the code block after this comment is.
+/// Returns the byte range of the content of the code block that follows the HTML comment `comment`.
 fn block(page: &str, comment: &str) -> Range<usize> {
     let marker = format!("<!-- {comment} -->\n");
     let fence = page.find(&marker).expect(comment) + marker.len();
@@ -20,8 +20,8 @@ fn block(page: &str, comment: &str) -> Range<usize> {
     begin..begin + page[begin..].find("```\n").unwrap()
 }
 
-/// A simulated cloud, the user's key, and the existing host.
-fn prepared(manifest: &str) -> SimulatedClouds {
+/// Sets up a simulated cloud, the user's SSH key, and the existing host.
+fn set_up(manifest: &str) -> SimulatedClouds {
     let clouds = SimulatedClouds::of(&["aws"], 1, "faults: []");
     let dir = clouds.dir();
     let ssh = include_str!("../stopped_machines/ssh.sh");
@@ -43,10 +43,10 @@ fn prepared(manifest: &str) -> SimulatedClouds {
 #[test]
 fn provisioning_guide_shows_real_output() {
     let page = fs::read_to_string(PAGE).unwrap();
-    let clouds = prepared(&page[block(&page, "manifest")]);
+    let clouds = set_up(&page[block(&page, "manifest")]);
     let run = |args: &[&str], code: i32| {
         let mut command = clouds.command(args);
-        // No machine asks for the mesh agent. The digest of the whole program would take long.
+        // No machine requests the mesh agent, so any file works. Hashing the whole program would be slow.
         command.arg("shop.yaml").env("QUORATE_AGENT", "key.pub");
         let output = command.env("COLUMNS", "120").output().unwrap();
         assert_eq!(output.status.code(), Some(code), "{}", text(&output));
@@ -54,8 +54,8 @@ fn provisioning_guide_shows_real_output() {
     };
     let mut renewed = page.clone();
     let mut show = |name: &str, printed: &str| {
-        let place = block(&renewed, &format!("tested output: {name}"));
-        renewed.replace_range(place, printed);
+        let range = block(&renewed, &format!("tested output: {name}"));
+        renewed.replace_range(range, printed);
     };
     show("plan", &run(&["plan", "--offline"], 2));
     let applied = run(&["apply", "--yes"], 0);

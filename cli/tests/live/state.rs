@@ -1,16 +1,16 @@
-//! What commands make of a state that a killed apply, or another version, has left.
+//! Tests how commands handle a state that a killed apply or another version has left behind.
 
 use crate::simulated_cluster::{SimulatedCluster, TOKEN, manifest, text};
 use quorate_reconcile::journal::JournalState;
 use quorate_state::StateStore;
 use std::path::Path;
 
-/// Every byte of every file below a directory.
-fn bytes(dir: &Path, all: &mut Vec<u8>) {
+/// Appends the content of every file below `dir` to `all`.
+fn read_all_files(dir: &Path, all: &mut Vec<u8>) {
     for entry in std::fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() {
-            bytes(&path, all);
+            read_all_files(&path, all);
         } else {
             all.extend(std::fs::read(path).unwrap());
         }
@@ -21,7 +21,7 @@ fn bytes(dir: &Path, all: &mut Vec<u8>) {
 fn killed_apply_continues_and_destroy_leaves_nothing() {
     let cluster = SimulatedCluster::new();
     cluster.write(&manifest(2, "cx23"));
-    cluster.killed_after(2);
+    cluster.kill_apply_after(2);
     let shown = cluster.run(&["state", "show", "--state", ".quorate/shop"]);
     assert!(text(&shown).contains("shop/w/2"), "{}", text(&shown));
     let same = cluster.run(&["replay", "--journal", ".quorate/shop"]);
@@ -45,20 +45,20 @@ fn killed_apply_continues_and_destroy_leaves_nothing() {
         "{}",
         text(&nothing)
     );
-    let mut kept = Vec::new();
-    bytes(&cluster.dir.path().join(".quorate"), &mut kept);
+    let mut stored = Vec::new();
+    read_all_files(&cluster.dir.path().join(".quorate"), &mut stored);
     for output in [shown, same, again, gone, nothing] {
-        kept.extend(text(&output).into_bytes());
+        stored.extend(text(&output).into_bytes());
     }
     let private = std::fs::read_to_string(cluster.dir.path().join("key")).unwrap();
     let private = private.lines().nth(1).unwrap();
     for secret in [TOKEN, private] {
-        let found = kept
+        let found = stored
             .windows(secret.len())
             .any(|window| window == secret.as_bytes());
         assert!(!found, "a secret is stored");
     }
-    let named = kept.windows(6).any(|window| window == b"QTOKEN");
+    let named = stored.windows(6).any(|window| window == b"QTOKEN");
     assert!(named, "the search finds a text that is stored");
 }
 
@@ -73,7 +73,7 @@ fn adopt_rebuilds_a_lost_state() {
         "{}",
         text(&nothing_to_adopt)
     );
-    cluster.killed_after(1);
+    cluster.kill_apply_after(1);
     std::fs::rename(
         cluster.dir.path().join(".quorate"),
         cluster.dir.path().join("lost"),
@@ -110,7 +110,7 @@ fn adopt_rebuilds_a_lost_state() {
 fn destroy_works_after_a_run_of_an_unknown_version() {
     let cluster = SimulatedCluster::new();
     cluster.write(&manifest(1, "cx23"));
-    cluster.killed_after(1);
+    cluster.kill_apply_after(1);
     let state = cluster.dir.path().join(".quorate/shop");
     let mut document = StateStore::open_read_only(&state)
         .unwrap()

@@ -46,10 +46,10 @@ fn chaos_gives_equal_results_in_two_processes() {
     let (one, many) = (run("1"), run("3"));
     assert_eq!(out(&one), out(&many));
     let report: serde_json::Value = serde_json::from_slice(&one.stdout).unwrap();
-    let held = report["summary"]["held"].as_u64().unwrap();
+    let passed = report["summary"]["held"].as_u64().unwrap();
     assert_eq!(
         code(&one) == 0,
-        held == 3,
+        passed == 3,
         "exit code 0 means that every run passed"
     );
     let runs = report["runs"].as_array().unwrap();

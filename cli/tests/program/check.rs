@@ -14,7 +14,7 @@ fn check_accepts_a_valid_manifest() {
 }
 
 #[test]
-fn check_reports_place_and_fix_of_each_mistake() {
+fn check_reports_position_and_fix_of_each_error() {
     let output = with_input(&["check", "-"], BROKEN.as_bytes());
     assert_eq!(code(&output), 1);
     insta::assert_snapshot!("broken", out(&output));
@@ -24,10 +24,10 @@ fn check_reports_place_and_fix_of_each_mistake() {
     );
 }
 
-/// The refusal of a renamed pool advises this.
+/// The error for a renamed pool recommends this layout.
 #[test]
 fn check_accepts_an_empty_pool_beside_the_one_that_replaces_it() {
-    let living = include_str!("../../../scenarios/manifests/three-clouds.yaml");
+    let original = include_str!("../../../scenarios/manifests/three-clouds.yaml");
     for (name, machine_type, role) in [
         ("control-htz", "cx33", "control-plane"),
         ("workers-htz", "cx43", "worker"),
@@ -37,12 +37,12 @@ fn check_accepts_an_empty_pool_beside_the_one_that_replaces_it() {
             "  nodePools:\n    - {{ name: {name}, provider: htz, region: fsn1, image: ubuntu-24.04, \
              machineType: {machine_type}, count: 0, roles: [{role}] }}\n"
         );
-        let renamed = living.replace(name, "successor");
+        let renamed = original.replace(name, "successor");
         let advised = renamed.replace("  nodePools:\n", &with_old_pool);
         let output = with_input(&["check", "-"], advised.as_bytes());
-        let said = out(&output);
-        assert_eq!(code(&output), 0, "{said}");
-        assert!(said.contains("warning[pool-empty]"), "{said}");
+        let stdout = out(&output);
+        assert_eq!(code(&output), 0, "{stdout}");
+        assert!(stdout.contains("warning[pool-empty]"), "{stdout}");
     }
 }
 
@@ -138,7 +138,7 @@ fn only_the_owner_can_read_the_log() {
 fn check_validates_dns_files() {
     let file = "zones:\n- zone: example.test\n  records:\n  \
                 - { name: www, type: A, values: [192.0.2.1] }\n";
-    for (text, exit, said) in [
+    for (text, exit, expected) in [
         (file.to_owned(), 0, "1 file checked: no errors"),
         (file.replace(".1]", ".300]"), 1, "error[dns-config]"),
         (file.replace(".1]", ".300]"), 1, "(standard input):4:"),
@@ -146,7 +146,7 @@ fn check_validates_dns_files() {
     ] {
         let output = with_input(&["check", "-"], text.as_bytes());
         assert_eq!(code(&output), exit, "{}", out(&output));
-        assert!(out(&output).contains(said), "{}", out(&output));
+        assert!(out(&output).contains(expected), "{}", out(&output));
     }
 }
 
@@ -166,15 +166,15 @@ fn repeated_warning_is_printed_once_with_its_subjects() {
     let run = |args: &[&str]| with_input(args, manifest.as_bytes());
     let times = |text: &str| text.matches("warning[workload-single-pod]").count();
     let brief = run(&["check", "-"]);
-    let said = out(&brief);
+    let stdout = out(&brief);
     assert!(
-        said.starts_with("Validation passed. 1 file checked: no errors, 14 warnings"),
-        "{said}"
+        stdout.starts_with("Validation passed. 1 file checked: no errors, 14 warnings"),
+        "{stdout}"
     );
-    assert_eq!(times(said), 1);
+    assert_eq!(times(stdout), 1);
     assert!(
-        (1..=14).all(|it| said.contains(&format!("`app{it}`"))),
-        "{said}"
+        (1..=14).all(|it| stdout.contains(&format!("`app{it}`"))),
+        "{stdout}"
     );
     assert_eq!(times(out(&run(&["check", "-", "--full"]))), 14);
 
@@ -188,11 +188,11 @@ fn errors_come_before_the_warnings_of_earlier_files() {
     for more in [&[][..], &["--full"]] {
         let line = [&["check", "-", "missing.yaml"], more].concat();
         let output = with_input(&line, with_single_pods(1).as_bytes());
-        let said = out(&output);
-        assert!(said.starts_with("Validation failed."), "{said}");
+        let stdout = out(&output);
+        assert!(stdout.starts_with("Validation failed."), "{stdout}");
         assert!(
-            said.find("error[").unwrap() < said.find("warning[").unwrap(),
-            "{said}"
+            stdout.find("error[").unwrap() < stdout.find("warning[").unwrap(),
+            "{stdout}"
         );
     }
 }
@@ -214,10 +214,10 @@ fn check_of_the_longest_examples_fits_on_a_screen() {
 
 #[test]
 fn check_of_a_directory_counts_what_it_skips() {
-    let folder = tempfile::tempdir().unwrap();
-    let dir = folder.path().to_str().unwrap();
-    let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
-    let says = |exit: i32, words: &str| {
+    let temp_dir = tempfile::tempdir().unwrap();
+    let dir = temp_dir.path().to_str().unwrap();
+    let write = |name: &str, text: &str| std::fs::write(temp_dir.path().join(name), text).unwrap();
+    let expect = |exit: i32, words: &str| {
         let output = quorate(&["check", dir, "--full"]);
         assert_eq!(
             (code(&output), out(&output).contains(words)),
@@ -227,35 +227,35 @@ fn check_of_a_directory_counts_what_it_skips() {
         );
     };
     write("values.yaml", "zones: [a, b]");
-    says(1, "contains no manifest");
-    std::fs::create_dir(folder.path().join("eu")).unwrap();
-    std::os::unix::fs::symlink(dir, folder.path().join("loop")).unwrap();
+    expect(1, "contains no manifest");
+    std::fs::create_dir(temp_dir.path().join("eu")).unwrap();
+    std::os::unix::fs::symlink(dir, temp_dir.path().join("loop")).unwrap();
     write("base.yaml", "spec: { protect: true }");
     write(
         "eu/shop.yml",
         &format!("{THREE_CLOUDS}extends: ../base.yaml\n"),
     );
-    says(
+    expect(
         0,
         "1 file checked: no errors, no warnings.\nSkipped 2 paths",
     );
-    says(0, &format!("skipped: {dir}/values.yaml"));
+    expect(0, &format!("skipped: {dir}/values.yaml"));
     write("broken.yaml", "apiVersion: quorate.dev/v1\nspec: [");
-    says(1, "broken.yaml:");
+    expect(1, "broken.yaml:");
 }
 
 #[test]
 fn scenario_in_a_directory_hides_no_error_of_its_manifest() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let scenario = include_str!("../../../scenarios/two-provider-trap.yaml");
     let manifest = include_str!("../../../scenarios/manifests/two-providers.yaml");
     std::fs::write(
-        folder.path().join("a.yaml"),
+        dir.path().join("a.yaml"),
         scenario.replace("manifests/", ""),
     )
     .unwrap();
-    std::fs::write(folder.path().join("two-providers.yaml"), manifest).unwrap();
-    let output = quorate(&["check", folder.path().to_str().unwrap()]);
+    std::fs::write(dir.path().join("two-providers.yaml"), manifest).unwrap();
+    let output = quorate(&["check", dir.path().to_str().unwrap()]);
     assert!(
         out(&output).contains("2 files checked: 1 error"),
         "{}",

@@ -4,7 +4,7 @@ use super::{GOOD, quorate, with_input};
 
 const DUMP: &str = "scenarios/dumps/shop.yaml";
 
-fn ends(args: &[&str], code: i32, part: &str) {
+fn expect(args: &[&str], code: i32, part: &str) {
     let output = quorate(args);
     let text = [output.stdout, output.stderr].concat();
     let text = String::from_utf8(text).unwrap();
@@ -15,23 +15,23 @@ fn ends(args: &[&str], code: i32, part: &str) {
 
 #[test]
 fn dump_gets_verdicts_and_exit_codes() {
-    ends(&["chaos", DUMP], 1, "pods.example.com");
-    ends(
+    expect(&["chaos", DUMP], 1, "pods.example.com");
+    expect(
         &["chaos", DUMP, "--survive", "node"],
         0,
         "Not survived, but not required: zone eu-west-1a lost",
     );
-    ends(
+    expect(
         &["chaos", DUMP, "--survive", "node", "--full"],
         0,
         "no, not required",
     );
-    ends(
+    expect(
         &["chaos", DUMP, "--survive", "node", "--rto", "2m"],
         1,
         "later than 2m",
     );
-    ends(
+    expect(
         &[
             "chaos",
             DUMP,
@@ -43,7 +43,7 @@ fn dump_gets_verdicts_and_exit_codes() {
         0,
         "9 survived",
     );
-    ends(
+    expect(
         &[
             "chaos",
             DUMP,
@@ -55,33 +55,33 @@ fn dump_gets_verdicts_and_exit_codes() {
         3,
         "label for its region",
     );
-    ends(&["chaos", DUMP, "--sarif", "-"], 1, "failure-not-survived");
-    ends(
+    expect(&["chaos", DUMP, "--sarif", "-"], 1, "failure-not-survived");
+    expect(
         &["chaos", DUMP, "--junit", "-"],
         1,
         r#"name="losses" tests="10" failures="2""#,
     );
     #[cfg(feature = "reports")]
-    ends(&["report", DUMP, "--section", "drains"], 0, "shop/mailer");
+    expect(&["report", DUMP, "--section", "drains"], 0, "shop/mailer");
 }
 
 #[test]
 fn advice_to_ignore_the_named_workloads_helps() {
     let mut args = vec!["chaos", DUMP];
-    ends(&args, 1, "use `--ignore NAMESPACE/NAME`");
+    expect(&args, 1, "use `--ignore NAMESPACE/NAME`");
     for workload in ["shop/orders", "policy/admission"] {
-        ends(&args, 1, &format!("Deployment {workload} loses all"));
+        expect(&args, 1, &format!("Deployment {workload} loses all"));
         args.extend(["--ignore", workload]);
     }
-    ends(&args, 0, "9 survived");
+    expect(&args, 0, "9 survived");
 }
 
 #[test]
 fn flags_that_cannot_apply_are_refused() {
-    ends(&["chaos", DUMP, "--swarm", "3"], 64, "`--swarm` needs");
-    ends(&["chaos", GOOD, "--rto", "1m"], 64, "spec.resilience");
-    ends(&["chaos", DUMP, GOOD], 64, "pass it on its own");
-    ends(
+    expect(&["chaos", DUMP, "--swarm", "3"], 64, "`--swarm` needs");
+    expect(&["chaos", GOOD, "--rto", "1m"], 64, "spec.resilience");
+    expect(&["chaos", DUMP, GOOD], 64, "pass it on its own");
+    expect(
         &["chaos", DUMP, "--failure", "zone-x"],
         3,
         "no failure `zone-x`",

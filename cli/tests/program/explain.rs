@@ -2,7 +2,7 @@
 
 use super::{code, err, out, quorate};
 
-fn explained(args: &[&str]) -> String {
+fn run_explain(args: &[&str]) -> String {
     let output = quorate(&[&["explain"], args].concat());
     assert_eq!(code(&output), 0, "{}", err(&output));
     out(&output).to_owned()
@@ -22,7 +22,7 @@ fn explain_shows_types_defaults_and_values() {
         ("dns.zones.records", "Values: A, AAAA, CNAME, TXT"),
         ("even-voters", "FINDING: even-voters"),
     ] {
-        let text = explained(&[field]);
+        let text = run_explain(&[field]);
         assert!(text.contains(shown), "`{shown}` is not in:\n{text}");
     }
 }
@@ -30,13 +30,13 @@ fn explain_shows_types_defaults_and_values() {
 #[test]
 fn explain_lists_all_levels_only_with_recursive() {
     let port = "\n        sshPort <integer>";
-    assert!(explained(&["--recursive"]).contains(port));
-    assert!(!explained(&[]).contains("sshPort"));
+    assert!(run_explain(&["--recursive"]).contains(port));
+    assert!(!run_explain(&[]).contains("sshPort"));
 }
 
 #[test]
 fn explain_names_the_nearest_field() {
-    for (wanted, fix) in [
+    for (expected, fix) in [
         ("spec.nodepools.count", "write `spec.nodePools`"),
         ("sepc.mesh", "write `spec.mesh`"),
         ("nodePools.hosts", "write `spec.nodePools.hosts`"),
@@ -47,8 +47,8 @@ fn explain_names_the_nearest_field() {
         ("spec.mesh.xyzzy", "`quorate explain spec.mesh` lists"),
         ("\x1b[2Jxyzzy-xyzzy", "`quorate explain --recursive` lists"),
     ] {
-        let output = quorate(&["explain", wanted]);
-        assert_eq!((code(&output), out(&output)), (1, ""), "{wanted}");
+        let output = quorate(&["explain", expected]);
+        assert_eq!((code(&output), out(&output)), (1, ""), "{expected}");
         let text = err(&output);
         assert!(text.contains(fix) && !text.contains('\x1b'), "{text}");
     }
@@ -56,7 +56,7 @@ fn explain_names_the_nearest_field() {
 
 #[test]
 fn explain_and_schema_know_the_second_name_of_a_field() {
-    assert!(explained(&["spec.loadBalancers.listeners.port"]).contains("port <integer>"));
+    assert!(run_explain(&["spec.loadBalancers.listeners.port"]).contains("port <integer>"));
     assert!(err(&quorate(&["explain", "listeners"])).contains("`spec.loadBalancers.roles`"));
     assert!(out(&quorate(&["schema", "manifest"])).contains("\"listeners\": {"));
 }

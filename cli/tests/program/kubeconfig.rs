@@ -1,4 +1,4 @@
-//! Finding a cluster and listing its objects, against an API server on loopback.
+//! Tests finding a cluster and listing its objects, against a fake API server on loopback.
 
 use quorate_kubernetes::Kind;
 use serde_json::{Value, json};
@@ -9,7 +9,8 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 
 const LISTED: &str = "prod: 1 node, 2 pods";
 
-/// A node and two pages of pods. Budgets and ConfigMaps are denied, and the token `short` expires after the nodes.
+/// Serves a Node and two pages of pods. Denies PodDisruptionBudgets and ConfigMaps. The token `short` expires after the
+/// Nodes are listed.
 fn respond(request: &str) -> (u16, Value) {
     let list = |kind: &str, items, next| {
         (
@@ -41,7 +42,7 @@ fn respond(request: &str) -> (u16, Value) {
     }
 }
 
-/// It also plays a proxy in front of itself, and a Pushgateway.
+/// The server also acts as a proxy in front of itself, and as a Pushgateway.
 fn serve(mut stream: &TcpStream, requests: &Sender<String>) {
     let mut reader = BufReader::new(stream);
     let head = reader.by_ref().lines().map_while(Result::ok);
@@ -64,9 +65,9 @@ fn serve(mut stream: &TcpStream, requests: &Sender<String>) {
     stream.write_all(response.as_bytes()).unwrap();
 }
 
-/// A home directory whose file `config` names the server.
+/// A home directory with a kubeconfig, `config`, that points to the server.
 struct Home {
-    folder: tempfile::TempDir,
+    dir: tempfile::TempDir,
     url: String,
     requests: Receiver<String>,
 }
@@ -89,7 +90,7 @@ impl Home {
                 .for_each(|it| serve(&it, &sender))
         });
         let home = Self {
-            folder: tempfile::tempdir().unwrap(),
+            dir: tempfile::tempdir().unwrap(),
             url,
             requests,
         };
@@ -98,7 +99,7 @@ impl Home {
     }
 
     fn write(&self, name: &str, text: &str) {
-        let file = self.folder.path().join(name);
+        let file = self.dir.path().join(name);
         std::fs::create_dir_all(file.parent().unwrap()).unwrap();
         std::fs::write(file, text).unwrap();
     }
@@ -113,9 +114,9 @@ impl Home {
 
     fn chaos(&self, variable: &str, args: &[&str]) -> Run {
         let mut command = crate::bare_program();
-        command.arg("chaos").args(args).current_dir(&self.folder);
+        command.arg("chaos").args(args).current_dir(&self.dir);
         let output = command
-            .env("HOME", self.folder.path())
+            .env("HOME", self.dir.path())
             .env("KUBECONFIG", variable)
             .output()
             .unwrap();
@@ -134,7 +135,7 @@ impl Home {
 
 impl Run {
     #[track_caller]
-    fn says(&self, part: &str) -> &Self {
+    fn prints(&self, part: &str) -> &Self {
         assert!(
             self.text.contains(part) && !self.text.contains("hunter2"),
             "{}",
@@ -152,9 +153,9 @@ impl Run {
 fn kubeconfig_only_lists_and_never_asks_for_secrets() {
     let home = Home::new();
     let run = home.chaos("", &["--kubeconfig", "config"]);
-    run.says(LISTED)
-        .says("warning: poddisruptionbudgets cannot be listed");
-    // The second page of pods, and the autoscaler's status.
+    run.prints(LISTED)
+        .prints("warning: poddisruptionbudgets cannot be listed");
+    // The two extra requests are for the second page of pods and for the autoscaler's status.
     assert_eq!(run.requests.len(), Kind::ALL.len() + 2);
     assert_eq!(
         (run.sent("GET /api"), run.sent("secret")),
@@ -162,7 +163,7 @@ fn kubeconfig_only_lists_and_never_asks_for_secrets() {
     );
 
     let run = home.chaos("", &["--kubeconfig", "config", "--context", "test"]);
-    run.says("it has no context `test`");
+    run.prints("it has no context `test`");
     assert_eq!((run.requests.len(), run.code), (0, Some(3)));
 }
 
@@ -174,7 +175,7 @@ fn denied_list_and_custom_resources_are_in_the_report() {
         &["--live", "--ignore", "default", "--json", "report"],
     );
     assert_eq!(run.code, Some(3), "{}", run.text);
-    let report = std::fs::read_to_string(home.folder.path().join("report")).unwrap();
+    let report = std::fs::read_to_string(home.dir.path().join("report")).unwrap();
     assert!(
         report.contains("poddisruptionbudgets")
             && report.contains("the ConfigMap cluster-autoscaler-status")
@@ -189,23 +190,23 @@ fn cluster_is_found_as_kubectl_finds_it() {
     home.write("none", "current-context: ''");
     home.write("other", "current-context: test");
     home.chaos("", &["--live"])
-        .says(".kube/config: there is no kubeconfig");
+        .prints(".kube/config: there is no kubeconfig");
     home.chaos("missing::none:config:other", &["--live"])
-        .says(LISTED);
+        .prints(LISTED);
     home.chaos("other:config", &["--live"])
-        .says("no context `test`");
+        .prints("no context `test`");
     home.chaos("other:config", &["--context", "prod"])
-        .says(LISTED);
+        .prints(LISTED);
     home.chaos("other", &["--kubeconfig", "none:config"])
-        .says(LISTED);
+        .prints(LISTED);
     home.chaos("config", &["--kubeconfig", "missing"])
-        .says("missing: it cannot be read");
+        .prints("missing: it cannot be read");
     home.configure(".kube/config", &json!({}), "");
-    home.chaos("", &["--live"]).says(LISTED);
-    home.chaos("none", &["--live"]).says("no current context");
+    home.chaos("", &["--live"]).prints(LISTED);
+    home.chaos("none", &["--live"]).prints("no current context");
     assert!(
         home.chaos("config", &[])
-            .says("no cluster.yaml")
+            .prints("no cluster.yaml")
             .requests
             .is_empty()
     );
@@ -215,13 +216,13 @@ fn cluster_is_found_as_kubectl_finds_it() {
 fn namespace_limits_the_lists() {
     let home = Home::new();
     let run = home.chaos("config", &["-n", "default,default", "--full"]);
-    run.says("other namespaces");
+    run.prints("other namespaces");
     assert_eq!(
         ["/v1/namespaces/default/pods?", "/v1/pods?", "/v1/nodes?"].map(|it| run.sent(it)),
         [2, 0, 1]
     );
     home.chaos("config", &["-n", "shop/web"])
-        .says("not a valid namespace");
+        .prints("not a valid namespace");
 }
 
 #[test]
@@ -230,7 +231,7 @@ fn proxy_is_used_and_its_password_is_not_printed() {
     let proxy = home.url.replace("//", "//me:hunter2@");
     home.configure("config", &json!({"token": "t"}), &proxy);
     let run = home.chaos("config", &["--live"]);
-    run.says(LISTED);
+    run.prints(LISTED);
     assert_eq!(
         ["CONNECT ", "Basic bWU6aHVudGVyMg==", "Bearer t\n"].map(|it| run.sent(it)),
         [run.sent("GET "); 3]
@@ -238,7 +239,7 @@ fn proxy_is_used_and_its_password_is_not_printed() {
     home.configure("config", &json!({}), &proxy.replace("http", "ftp"));
     assert!(
         home.chaos("config", &["--live"])
-            .says("the proxy must be")
+            .prints("the proxy must be")
             .requests
             .is_empty()
     );
@@ -250,7 +251,7 @@ fn token_file_may_end_with_a_line_end() {
     home.write("token", "hunter2\r\n");
     let run = home.as_user(&json!({"tokenFile": "token"}));
     assert_eq!(
-        run.says(LISTED).sent("Bearer hunter2\n"),
+        run.prints(LISTED).sent("Bearer hunter2\n"),
         run.requests.len()
     );
 }
@@ -272,7 +273,10 @@ fn credential_plugin_runs_again_only_when_its_token_expires() {
         home.write("now", now);
         home.write("next", next);
         let run = home.as_user(&plugin(script));
-        assert_eq!(run.says(result).text.matches("logging in").count(), logins);
+        assert_eq!(
+            run.prints(result).text.matches("logging in").count(),
+            logins
+        );
     }
 }
 
@@ -282,12 +286,12 @@ fn failure_of_a_credential_plugin_is_explained() {
     let missing =
         json!({"exec": {"command": "no-such-login", "installHint": "Install it\nfirst."}});
     home.as_user(&missing)
-        .says("`no-such-login` is not installed. Install it first.");
+        .prints("`no-such-login` is not installed. Install it first.");
     home.as_user(&plugin("echo hunter2; echo run sso login >&2; exit 1"))
-        .says("run sso login")
-        .says("`sh` failed");
+        .prints("run sso login")
+        .prints("`sh` failed");
     home.as_user(&plugin("echo hunter2"))
-        .says("did not print an ExecCredential");
+        .prints("did not print an ExecCredential");
 }
 
 #[test]
@@ -303,7 +307,7 @@ fn metrics_are_pushed_although_the_check_does_not_pass() {
         "config",
         &["--live", "--push-metrics", &format!("{url}/locked")],
     )
-    .says("cannot be pushed: the server returned 403");
+    .prints("cannot be pushed: the server returned 403");
 }
 
 #[test]

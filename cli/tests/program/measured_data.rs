@@ -1,11 +1,11 @@
-//! `--data`: round trips that were measured.
+//! Tests `--data` with measured round-trip times.
 
 use super::{GOOD, code, out, quorate};
 
 #[test]
 fn measured_round_trips_override_the_included_ones() {
-    let folder = tempfile::tempdir().unwrap();
-    let dir = folder.path().to_str().unwrap();
+    let temp_dir = tempfile::tempdir().unwrap();
+    let dir = temp_dir.path().to_str().unwrap();
     let missing = quorate(&["check", GOOD, "--data", dir]);
     assert_eq!(code(&missing), 1);
     assert!(
@@ -15,7 +15,11 @@ fn measured_round_trips_override_the_included_ones() {
     );
     let header = quorate_model::catalog::COLUMNS;
     let write = |rows: &str| {
-        std::fs::write(folder.path().join("rtt.csv"), format!("{header}\n{rows}\n")).unwrap();
+        std::fs::write(
+            temp_dir.path().join("rtt.csv"),
+            format!("{header}\n{rows}\n"),
+        )
+        .unwrap();
     };
     write("hetzner,fsn1,aws,nowhere\nhetzner,,aws,eu-central-1,-3,,p50,today,me,measured");
     let bad = quorate(&["check", GOOD, "--data", dir]);

@@ -1,4 +1,4 @@
-//! Manifests whose workloads are the user's own objects.
+//! Tests manifests whose workloads come from the user's own Kubernetes objects.
 
 use super::quorate;
 use std::fs;
@@ -7,7 +7,7 @@ use tempfile::TempDir;
 const CLUSTER: &str = include_str!("../../../scenarios/objects/cluster.yaml");
 const SHOP: &str = include_str!("../../../scenarios/objects/k8s/shop.yaml");
 
-/// The example, with other objects.
+/// The example project, with its objects replaced.
 struct Project(TempDir);
 
 impl Project {
@@ -23,7 +23,7 @@ impl Project {
         self.0.path().join(name).display().to_string()
     }
 
-    /// Runs a command for its manifest, and returns all that it prints.
+    /// Runs a command on the project's manifest, and returns its stdout and stderr.
     fn run(&self, command: &str, more: &[&str], code: i32) -> String {
         let manifest = self.path("cluster.yaml");
         let output = quorate(&[&[command, &manifest], more].concat());

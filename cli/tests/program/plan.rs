@@ -40,7 +40,7 @@ fn plan_keeps_what_could_not_be_observed() {
     let output = with_input(&["plan", GOOD, "--observed", "-", "--full"], &saved);
     assert_eq!(code(&output), 2, "{}", err(&output));
     let steps = out(&output);
-    let (_, held) = steps.split_once("\nBlocked:\n").unwrap();
+    let (_, blocked) = steps.split_once("\nBlocked:\n").unwrap();
     assert!(
         steps.contains("starting from the saved observation"),
         "{steps}"
@@ -50,8 +50,8 @@ fn plan_keeps_what_could_not_be_observed() {
         "{steps}"
     );
     assert!(
-        held.contains("shop/network.aws/eu-central-1: the API of aws"),
-        "{held}"
+        blocked.contains("shop/network.aws/eu-central-1: the API of aws"),
+        "{blocked}"
     );
 }
 

@@ -56,11 +56,11 @@ fn dump(node_prefix: &str, machine_type: &str) -> String {
     json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string()
 }
 
-struct Folder(tempfile::TempDir);
+struct InputDir(tempfile::TempDir);
 
-impl Folder {
+impl InputDir {
     fn new() -> Self {
-        let folder = tempfile::tempdir().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let shifting = DESIGN.replace("30080", "30080, oldCluster: { addresses: [203.0.113.7] }");
         for (name, content) in [
             ("good.yaml", DESIGN.to_owned()),
@@ -70,9 +70,9 @@ impl Folder {
             ("eks.json", dump("a", "m6i.large")),
             ("odd.json", dump("b", "z9.huge").replace("450G", "0")),
         ] {
-            std::fs::write(folder.path().join(name), content).unwrap();
+            std::fs::write(dir.path().join(name), content).unwrap();
         }
-        Self(folder)
+        Self(dir)
     }
 
     /// Runs `quorate report`, and returns its messages and its JSON.
@@ -114,34 +114,34 @@ fn assert_near(found: &Value, expected: f64) {
 
 #[test]
 fn designs_and_dumps_get_a_column_each() {
-    let folder = Folder::new();
-    let (out, json) = folder.report("poor.yaml eks.json good.yaml --html page", 1);
+    let dir = InputDir::new();
+    let (out, json) = dir.report("poor.yaml eks.json good.yaml --html page", 1);
     assert_screen(&out, "1 of 3 clusters meets its objectives: good.yaml.\n");
     assert_eq!(
         each(&json["comparison"], "is_existing"),
         json!([false, true, false])
     );
     assert!(json["comparison"][1]["downtime_minutes_per_year"].is_null());
-    assert!(folder.read("page").contains("data-title=\"eks.json\""));
+    assert!(dir.read("page").contains("data-title=\"eks.json\""));
 }
 
 #[test]
 fn dumps_of_different_clusters_are_priced_separately() {
-    let folder = Folder::new();
-    let (_, json) = folder.report("eks.json odd.json --currency USD", 0);
+    let dir = InputDir::new();
+    let (_, json) = dir.report("eks.json odd.json --currency USD", 0);
     assert_near(&json["comparison"][0]["monthly_cost"], 2.0 * 0.115 * 730.0);
     assert!(json["comparison"][1]["monthly_cost"].is_null());
-    let (_, merged) = folder.report("eks.json eks.json --currency USD", 0);
+    let (_, merged) = dir.report("eks.json eks.json --currency USD", 0);
     assert_eq!(merged["price"], json["existing"][0]["price"]);
-    folder.report("--compare eks.json eks.json --survive node", 1);
+    dir.report("--compare eks.json eks.json --survive node", 1);
 }
 
 #[test]
 fn exit_plan_has_the_copy_the_rehearsal_and_its_gaps() {
-    let folder = Folder::new();
+    let dir = InputDir::new();
     let line =
         "--move eks.json move.yaml --copy-rate 1Gbit/s --overlap 71h --currency USD --md page";
-    let (out, json) = folder.report(line, 0);
+    let (out, json) = dir.report(line, 0);
     assert_screen(
         &out,
         "The move passes its simulated rehearsal, which leaves out 1 workload",
@@ -158,11 +158,7 @@ fn exit_plan_has_the_copy_the_rehearsal_and_its_gaps() {
         json!(["shop/files", "blog/cache", "shop/cache"])
     );
     assert_eq!(plan["unmatched"], json!(["cache"]));
-    assert!(
-        folder
-            .read("page")
-            .contains("and does not run your commands.")
-    );
+    assert!(dir.read("page").contains("and does not run your commands."));
     let actions = each(&plan["steps"], "action").to_string();
     let order = [
         "Resolve",
@@ -177,7 +173,7 @@ fn exit_plan_has_the_copy_the_rehearsal_and_its_gaps() {
         order.map(|it| actions.find(it).unwrap()).is_sorted(),
         "{actions}"
     );
-    let page = folder.read("page");
+    let page = dir.read("page");
     for part in [
         "Both clusters run",
         "way back",
@@ -192,21 +188,21 @@ fn exit_plan_has_the_copy_the_rehearsal_and_its_gaps() {
 
 #[test]
 fn exit_plan_with_a_placeholder_says_so_first() {
-    let folder = Folder::new();
-    let (out, json) = folder.report("--move eks.json todo.yaml --md page", 0);
+    let dir = InputDir::new();
+    let (out, json) = dir.report("--move eks.json todo.yaml --md page", 0);
     assert_screen(
         &out,
         "The move is not ready, because commands of orders are placeholders.",
     );
     assert_eq!(json["exit_plan"]["placeholders"], json!(["orders"]));
-    assert!(!folder.read("page").contains("no lost write"));
-    folder.report("--move good.yaml move.yaml --fail-on-unknown", 0);
-    folder.report("--move good.yaml todo.yaml --fail-on-unknown", 3);
+    assert!(!dir.read("page").contains("no lost write"));
+    dir.report("--move good.yaml move.yaml --fail-on-unknown", 0);
+    dir.report("--move good.yaml todo.yaml --fail-on-unknown", 3);
 }
 
 #[test]
 fn exit_plan_fails_without_a_rehearsal() {
-    let (out, json) = Folder::new().report("--move odd.json good.yaml", 1);
+    let (out, json) = InputDir::new().report("--move odd.json good.yaml", 1);
     assert_screen(&out, "The move was not rehearsed.");
     assert!(out.contains("no volume sizes"), "{out}");
     assert!(json["exit_plan"]["estimate"]["egress_cost"].is_null());
@@ -214,14 +210,14 @@ fn exit_plan_fails_without_a_rehearsal() {
 
 #[test]
 fn change_succeeds_if_only_the_new_design_meets_its_objectives() {
-    let (_, json) = Folder::new().report("--change --seeds 0 poor.yaml good.yaml", 0);
+    let (_, json) = InputDir::new().report("--change --seeds 0 poor.yaml good.yaml", 0);
     assert_eq!(json["reports"][0]["objectives"][0]["met"], false);
     assert_eq!(json.as_object().unwrap().len(), 3);
 }
 
 #[test]
 fn files_that_do_not_fit_the_flags_are_refused() {
-    let folder = Folder::new();
+    let dir = InputDir::new();
     for (line, cause) in [
         ("--move eks.json", "needs two files"),
         ("--move good.yaml eks.json", "the second file"),
@@ -232,7 +228,7 @@ fn files_that_do_not_fit_the_flags_are_refused() {
         ("--change eks.json good.yaml", "needs a manifest"),
         ("good.yaml poor.yaml --rto 1m", "only to a kubectl dump"),
     ] {
-        let (out, _) = folder.report(line, 64);
+        let (out, _) = dir.report(line, 64);
         assert!(out.contains(cause), "{out}");
     }
 }

@@ -1,4 +1,4 @@
-//! `quorate run` while its manifest changes.
+//! Tests `quorate run` while its manifest changes.
 
 use super::{code_after, edit};
 use crate::killed_applies::clouds::SimulatedClouds;
@@ -9,8 +9,8 @@ use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
-/// Only a test that fails waits so long for a line.
-const PATIENCE: Duration = Duration::from_secs(180);
+/// How long to wait for a log line. Only a failing test waits this long.
+const TIMEOUT: Duration = Duration::from_secs(180);
 
 struct RunningService {
     process: Child,
@@ -35,31 +35,31 @@ impl RunningService {
             log,
             address: String::new(),
         };
-        let printed = service.until("http://");
+        let printed = service.wait_for("http://");
         service.address = printed.rsplit("http://").next().unwrap().trim().to_owned();
-        service.until("the cluster matches the manifest");
+        service.wait_for("the cluster matches the manifest");
         service
     }
 
-    /// The next lines of the log, up to one with these words.
-    fn until(&self, words: &str) -> String {
+    /// Returns the next lines of the log, up to the first line that contains `words`.
+    fn wait_for(&self, words: &str) -> String {
         let mut printed = String::new();
         while !printed.contains(words) {
-            let line = self.log.recv_timeout(PATIENCE);
+            let line = self.log.recv_timeout(TIMEOUT);
             printed += &line.unwrap_or_else(|_| panic!("no `{words}` in:\n{printed}"));
             printed.push('\n');
         }
         printed
     }
 
-    /// Says that the file is complete.
+    /// Sends SIGHUP, which tells the service that the manifest file is complete.
     fn reload(&self) {
         let mut kill = Command::new("sh");
         kill.args(["-c", &format!("kill -HUP {}", self.process.id())]);
         assert!(kill.status().unwrap().success());
     }
 
-    fn is_withheld_for(&self, cause: &str) -> bool {
+    fn is_waiting_for(&self, cause: &str) -> bool {
         let mut stream = TcpStream::connect(&self.address).unwrap();
         write!(stream, "GET /metrics HTTP/1.0\r\n\r\n").unwrap();
         let mut metrics = String::new();
@@ -81,26 +81,26 @@ fn service_pauses_announces_and_takes_a_confirmation() {
     let service = RunningService::start(&clouds);
     edit(&clouds, "spec:\n", "spec:\n  paused: true\n");
     edit(&clouds, "count: 1", "count: 2");
-    // Without a signal it waits until the file has stopped changing.
-    service.until("`spec.paused`");
-    assert!(service.is_withheld_for("pause"));
+    // Without a signal, the service waits until the file has stopped changing.
+    service.wait_for("`spec.paused`");
+    assert!(service.is_waiting_for("pause"));
     assert_eq!(clouds.machines().len(), 3);
     edit(&clouds, "  paused: true\n", "");
     service.reload();
-    service.until("the cluster matches the manifest");
+    service.wait_for("the cluster matches the manifest");
 
     edit(&clouds, "count: 2", "count: 1");
     service.reload();
-    service.until("revert the change");
+    service.wait_for("revert the change");
     edit(&clouds, "count: 1", "count: 2");
     service.reload();
-    service.until("the cluster matches the manifest");
-    assert!(!service.is_withheld_for("notice"));
+    service.wait_for("the cluster matches the manifest");
+    assert!(!service.is_waiting_for("notice"));
 
     edit(&clouds, "count: 2", "count: 1");
     service.reload();
-    let printed = service.until("in 1h00m the plan removes shop/a/2");
-    assert!(service.is_withheld_for("notice") && !service.is_withheld_for("pause"));
+    let printed = service.wait_for("in 1h00m the plan removes shop/a/2");
+    assert!(service.is_waiting_for("notice") && !service.is_waiting_for("pause"));
     assert_eq!(clouds.machines().len(), 4);
     let code = code_after(&printed, "confirm: \"");
     edit(
@@ -109,7 +109,7 @@ fn service_pauses_announces_and_takes_a_confirmation() {
         &format!("spec:\n  confirm: \"{code}\"\n"),
     );
     service.reload();
-    service.until("delete shop/a/2");
+    service.wait_for("delete shop/a/2");
 }
 
 #[test]
@@ -118,18 +118,18 @@ fn service_keeps_its_manifest_while_a_changed_one_cannot_be_built() {
     let service = RunningService::start(&clouds);
     edit(&clouds, "ubuntu-2404-lts-amd64", "no-such-image");
     service.reload();
-    let printed = service.until("the service continues with the last one");
+    let printed = service.wait_for("the service continues with the last one");
     assert!(printed.contains("no-such-image"), "{printed}");
     edit(&clouds, "no-such-image", "ubuntu-2404-lts-amd64");
     edit(&clouds, "count: 1", "count: 2");
     service.reload();
-    let printed = service.until("the cluster matches the manifest");
+    let printed = service.wait_for("the cluster matches the manifest");
     assert!(!printed.contains("shop/g/2"), "{printed}");
     assert_eq!(clouds.machines().len(), 4);
 }
 
 #[test]
-fn service_goes_on_with_its_manifest_while_a_removal_lacks_its_confirmation() {
+fn service_keeps_its_manifest_while_a_removal_is_unconfirmed() {
     let clouds = converged();
     edit(&clouds, "spec:\n", "spec:\n  protect: true\n");
     edit(&clouds, "count: 1", "count: 2");
@@ -137,47 +137,47 @@ fn service_goes_on_with_its_manifest_while_a_removal_lacks_its_confirmation() {
     edit(&clouds, "  protect: true\n", "");
     edit(&clouds, "count: 2", "count: 1");
     service.reload();
-    let printed = service.until("the service continues with the last one");
+    let printed = service.wait_for("the service continues with the last one");
     assert!(printed.contains("removes shop/a/2, which `protect` covers"));
-    assert!(service.is_withheld_for("confirmation"));
+    assert!(service.is_waiting_for("confirmation"));
 
     let instance = clouds.machines()[0].0;
     let stop = format!("Action=StopInstances&Version=2016-11-15&InstanceId.1=i-{instance:017x}");
     clouds.send("aws", "POST /", &stop);
-    service.until("start shop/a/");
-    service.until("the cluster matches the manifest");
-    assert!(service.is_withheld_for("confirmation"));
+    service.wait_for("start shop/a/");
+    service.wait_for("the cluster matches the manifest");
+    assert!(service.is_waiting_for("confirmation"));
 
     assert!(printed.contains("revert the change"), "{printed}");
     edit(&clouds, "spec:\n", "spec:\n  protect: true\n");
     edit(&clouds, "count: 1", "count: 2");
     service.reload();
     assert!((0..3_600).any(|_| {
-        std::thread::sleep(PATIENCE / 3_600);
-        !service.is_withheld_for("confirmation")
+        std::thread::sleep(TIMEOUT / 3_600);
+        !service.is_waiting_for("confirmation")
     }));
 
     // A wrong code confirms nothing.
     edit(&clouds, "count: 2", "count: 1");
     edit(&clouds, "protect: true", "confirm: \"0\"");
     service.reload();
-    let code = code_after(&service.until("confirm: \""), "confirm: \"");
+    let code = code_after(&service.wait_for("confirm: \""), "confirm: \"");
     edit(&clouds, "confirm: \"0\"", &format!("confirm: \"{code}\""));
     service.reload();
-    service.until("delete shop/a/2");
-    assert!(!service.is_withheld_for("confirmation"));
+    service.wait_for("delete shop/a/2");
+    assert!(!service.is_waiting_for("confirmation"));
 }
 
 #[test]
-fn restarted_service_goes_on_with_the_accepted_manifest() {
+fn restarted_service_keeps_the_accepted_manifest() {
     let clouds = converged();
     edit(&clouds, "spec:\n", "spec:\n  protect: true\n");
     edit(&clouds, "count: 1", "count: 2");
     drop(RunningService::start(&clouds));
     edit(&clouds, "count: 2", "count: 1");
-    // It starts only if the cluster matches the manifest that it uses.
+    // `start` returns only if the cluster matches the manifest that the service uses.
     let service = RunningService::start(&clouds);
-    assert!(service.is_withheld_for("confirmation"));
+    assert!(service.is_waiting_for("confirmation"));
     assert_eq!(clouds.machines().len(), 4);
 }
 
@@ -196,8 +196,8 @@ fn service_takes_renewed_keys_from_their_file() {
     );
     let service = RunningService::start(&clouds);
     renew("not\nvalid");
-    service.until("provider aws has new credentials");
-    service.until("characters that are invalid in an HTTP header");
+    service.wait_for("provider aws has new credentials");
+    service.wait_for("characters that are invalid in an HTTP header");
     renew("third");
-    service.until("the cluster matches the manifest");
+    service.wait_for("the cluster matches the manifest");
 }

@@ -1,4 +1,4 @@
-//! Reads the Kubernetes settings that Claudie's format lacks, such as mirrors, from an annotation.
+//! Reads Kubernetes settings that Claudie's format does not have, such as mirrors, from an annotation.
 
 use super::collector::FindingCollector;
 use super::input::InputManifest;
@@ -8,7 +8,7 @@ use quorate_manifest::manifest::Kubernetes;
 use quorate_manifest::yaml;
 use serde_json::{Map, Value};
 
-/// Its value is YAML with fields of `spec.kubernetes`. Claudie ignores it.
+/// The annotation's value is YAML with fields of `spec.kubernetes`. Claudie ignores the annotation.
 const KEY: &str = "quorate.dev/kubernetes";
 
 pub(super) fn annotation(input: &InputManifest) -> Option<&Value> {
@@ -25,7 +25,7 @@ pub(super) fn with_annotation(
         return translated;
     };
     let path = Path::root().field("metadata").field("annotations");
-    let Some(own) = value.as_str().and_then(mapping) else {
+    let Some(overrides) = value.as_str().and_then(parse_mapping) else {
         let message = format!("the annotation `{KEY}` is not a string with a YAML mapping");
         let fix =
             "write `|` after its name, and fields of `spec.kubernetes` on the following lines";
@@ -33,7 +33,7 @@ pub(super) fn with_annotation(
         return translated;
     };
     let mut fields = document::shortest(&translated);
-    fields.extend(own);
+    fields.extend(overrides);
     fields.retain(|_, value| !value.is_null());
     let merged = yaml::parse(Value::Object(fields).to_string().as_bytes());
     let read = merged
@@ -42,7 +42,7 @@ pub(super) fn with_annotation(
         .map(|root| document::read_node::<Kubernetes>(root, &[]));
     let (settings, diagnostics) = read
         .unwrap_or(Err(merged.diagnostics))
-        .unwrap_or_else(|mistakes| (translated, mistakes));
+        .unwrap_or_else(|errors| (translated, errors));
     report
         .findings
         .extend(diagnostics.into_iter().map(|it| Finding {
@@ -53,7 +53,7 @@ pub(super) fn with_annotation(
     settings
 }
 
-fn mapping(text: &str) -> Option<Map<String, Value>> {
+fn parse_mapping(text: &str) -> Option<Map<String, Value>> {
     let parsed = yaml::parse(text.as_bytes());
     match parsed.documents.as_slice() {
         [root] if parsed.diagnostics.is_empty() => yaml::decode(root).ok(),

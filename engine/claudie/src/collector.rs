@@ -1,10 +1,10 @@
-//! Collects the findings about an `InputManifest`; has the checks that many fields share.
+//! Collects the findings about an `InputManifest`, and provides the checks that many fields share.
 
 use quorate_manifest::diagnostic::{Finding, Path, nearest};
 use quorate_manifest::yaml::{YamlNode, quote};
 use std::collections::BTreeMap;
 
-/// Findings so far. Each has a fix.
+/// The findings collected so far. Each has a fix.
 pub(super) struct FindingCollector<'n> {
     pub(super) findings: Vec<Finding>,
     root: &'n YamlNode,
@@ -18,7 +18,7 @@ impl<'n> FindingCollector<'n> {
         }
     }
 
-    /// The line of a place, for messages that speak of two.
+    /// The line of `path` in the input, for messages that refer to a second position.
     pub(super) fn line_of(&self, path: &Path) -> usize {
         self.root.locate(path).line
     }
@@ -56,13 +56,13 @@ impl<'n> FindingCollector<'n> {
             .push(Finding::note(code, path, message).fix(fix));
     }
 
-    /// Checks a name that must have 1 to `most` characters. The translation changes a name that is
-    /// not a DNS label; Claudie would fail only when it creates machines.
-    pub(super) fn validate_name(&mut self, path: &Path, name: &str, most: usize) {
+    /// Checks that a name has 1 to `max` characters. The translation changes a name that is not a DNS label; Claudie
+    /// would fail only when it creates machines.
+    pub(super) fn validate_name(&mut self, path: &Path, name: &str, max: usize) {
         let length = name.chars().count();
-        if length == 0 || length > most {
-            let message = format!("the name has {length} characters, and 1 to {most} are allowed");
-            let fix = format!("choose a name of at most {most} characters");
+        if length == 0 || length > max {
+            let message = format!("the name has {length} characters, and 1 to {max} are allowed");
+            let fix = format!("choose a name of at most {max} characters");
             return self.error("claudie-name", path, message, fix);
         }
         let label = super::names::as_label(name);
@@ -90,24 +90,24 @@ impl<'n> FindingCollector<'n> {
         &mut self,
         path: &Path,
         name: &str,
-        claudie: usize,
-        most: usize,
+        claudie_max: usize,
+        max: usize,
     ) {
         let length = name.chars().count();
-        if length > claudie && length <= most {
+        if length > claudie_max && length <= max {
             let message = format!("the name has {length} characters, which Claudie would refuse");
             let fix = format!(
-                "to use the file with Claudie too, choose a name of at most {claudie} characters"
+                "to use the file with Claudie too, choose a name of at most {claudie_max} characters"
             );
             self.warning("claudie-name", path, message, fix);
         }
-        self.validate_name(path, name, most);
+        self.validate_name(path, name, max);
     }
 
-    /// Names of which each may be given once; `sort` says of what.
-    pub(super) fn unique<'a>(
+    /// Reports names that occur more than once. `what` is the kind of thing that they name.
+    pub(super) fn check_unique<'a>(
         &mut self,
-        sort: &str,
+        what: &str,
         names: impl IntoIterator<Item = (&'a str, Path)>,
     ) {
         let mut seen: BTreeMap<&str, Path> = BTreeMap::new();
@@ -118,30 +118,30 @@ impl<'n> FindingCollector<'n> {
                 }
                 Some(first) => {
                     let (name, line) = (quote(name), self.line_of(first));
-                    let message = format!("the {sort} {name} is given twice: first at line {line}");
+                    let message = format!("the {what} {name} is given twice: first at line {line}");
                     self.error("claudie-duplicate", &path, message, "remove or rename one");
                 }
             }
         }
     }
 
-    /// A reference to something that is not there; `sort` says what it should be.
+    /// Reports a reference to an undefined name. `what` is the kind of thing that it should refer to.
     pub(super) fn undefined<'a>(
         &mut self,
-        sort: &str,
+        what: &str,
         path: &Path,
         name: &str,
         known: impl IntoIterator<Item = &'a str>,
     ) {
-        let message = format!("there is no {sort} {}", quote(name));
+        let message = format!("there is no {what} {}", quote(name));
         let fix = match nearest(name, known) {
             Some(near) => format!("write `{near}`"),
-            None => format!("define the {sort}, or refer to one that is defined"),
+            None => format!("define the {what}, or refer to one that is defined"),
         };
         self.error("claudie-undefined", path, message, fix);
     }
 
-    /// A required text that is empty.
+    /// Reports a required field that is empty.
     pub(super) fn require_text(&mut self, path: &Path, text: &str) {
         if text.trim().is_empty() {
             let field = path.as_str().rsplit('.').next().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! What all parts of a translation need to know: names, uses of pools, and where each part is from.
+//! The state that all parts of a translation share: names, uses of pools, and the origin of each part in the input.
 
 use super::input::{ClaudieCluster, DynamicPool, LbCluster, ProviderType, SecretRef};
 use super::names::{free_name, provider_label};
@@ -12,29 +12,29 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The name of the provider of all static pools.
 const STATIC_PROVIDER: &str = "static";
 
-/// Where the parts of our manifest come from.
+/// Maps the paths of the translated manifest to their positions in the `InputManifest`.
 pub(super) struct Origins<'n> {
     pub(super) root: &'n YamlNode,
     pub(super) spans: BTreeMap<Path, TextSpan>,
 }
 
 impl Origins<'_> {
-    /// The part `ours` of the translation comes from `theirs`.
+    /// Records that the path `ours` in the translation comes from the path `theirs` in the input.
     pub(super) fn record(&mut self, ours: Path, theirs: &Path) {
         self.spans.insert(ours, self.root.locate(theirs));
     }
 }
 
-/// What is known while one cluster is translated.
+/// The state of one cluster's translation.
 pub(super) struct ClusterTranslation<'i> {
     pub(super) index: &'i ClaudieIndex<'i>,
     pub(super) cluster: &'i ClaudieCluster,
-    /// Its load balancers, with their places.
+    /// The cluster's load balancers, with their paths in the input.
     pub(super) load_balancers: Vec<(&'i LbCluster, Path)>,
     pub(super) pool_uses: Vec<PoolUse<'i>>,
-    /// Our names of the providers in use, by Claudie's name and, if it is split, by region.
+    /// Quorate's names for the providers in use, keyed by Claudie's name and, for a split provider, by region.
     providers: BTreeMap<(&'i str, &'i str), String>,
-    /// Our name of the provider of all static pools.
+    /// Quorate's name for the provider of all static pools.
     pub(super) static_provider: String,
 }
 
@@ -62,7 +62,7 @@ impl<'i> ClusterTranslation<'i> {
             if !used.contains(name) && index.input.spec.uses_provider(name) {
                 continue;
             }
-            // The adapter for OpenStack serves one region.
+            // The OpenStack adapter serves one region, so such a provider is split by region.
             let is_regional = matches!(
                 provider.provider_type,
                 ProviderType::Openstack | ProviderType::Ovh
@@ -76,24 +76,23 @@ impl<'i> ClusterTranslation<'i> {
                 providers.insert((name, region), free_name(&label, &mut taken));
             }
         }
-        let fixed = free_name(STATIC_PROVIDER, &mut taken);
+        let static_name = free_name(STATIC_PROVIDER, &mut taken);
         Self {
             index,
             cluster,
             load_balancers: balancers,
             pool_uses: instances,
             providers,
-            static_provider: fixed,
+            static_provider: static_name,
         }
     }
 
-    /// Our names of a provider: none if this cluster does not use it, and several if it is split.
+    /// Quorate's names for a provider: none if this cluster does not use it, and several if it is split by region.
     pub(super) fn provider_names<'a>(&'a self, theirs: &'a str) -> Vec<&'a String> {
         let all = self.providers.iter().filter(|(key, _)| key.0 == theirs);
         all.map(|(_, name)| name).collect()
     }
 
-    /// The vendor of a pool.
     pub(super) fn provider_type(&self, pool: &DynamicPool) -> ProviderType {
         let vendor = self
             .index
@@ -103,7 +102,7 @@ impl<'i> ClusterTranslation<'i> {
         vendor.expect("the rules have checked the provider")
     }
 
-    /// Our name of a provider.
+    /// Quorate's name for a provider.
     pub(super) fn provider_name(&self, theirs: &str) -> String {
         self.provider_names(theirs)
             .into_iter()
@@ -112,7 +111,7 @@ impl<'i> ClusterTranslation<'i> {
             .clone()
     }
 
-    /// Our name of the provider of a pool.
+    /// Quorate's name for the provider of a pool.
     pub(super) fn pool_provider_name(&self, pool: &ClaudiePool<'_>) -> String {
         match pool {
             ClaudiePool::Dynamic(pool, _) => {
@@ -141,8 +140,7 @@ fn regions_at<'i>(provider: &str, pools: &[PoolUse<'i>]) -> BTreeSet<&'i str> {
     regions
 }
 
-/// The load balancers of a cluster. One without machines or without roles does nothing and
-/// is left out.
+/// The load balancers of a cluster. A load balancer without machines or without roles has no effect and is omitted.
 pub(super) fn load_balancers_of<'i>(
     index: &ClaudieIndex<'i>,
     cluster: &ClaudieCluster,
@@ -159,7 +157,7 @@ pub(super) fn load_balancers_of<'i>(
         .collect()
 }
 
-/// Where a Secret is to be found.
+/// Converts a reference to a Secret to Quorate's credentials.
 pub(super) fn credentials(reference: &SecretRef) -> Credentials {
     Credentials::Secret(format!("{}/{}", reference.namespace, reference.name))
 }

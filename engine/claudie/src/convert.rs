@@ -12,17 +12,17 @@ const WIDTH: usize = 100;
 const HEADER: &str = "Converted from a Claudie InputManifest. The comments describe the differences \
      from Claudie. Quorate repairs and scales the cluster only while `quorate run` is running.";
 
-/// Returns the text of an equal manifest in Quorate's format. Returns `None` if the input is not
-/// an `InputManifest`, or has errors.
+/// Returns the text of an equivalent manifest in Quorate's format. Returns `None` if the input is not an
+/// `InputManifest`, or has errors.
 #[must_use]
 pub fn converted(loaded: &Loaded) -> Option<String> {
     let is_claudie = loaded.format == Some(Claudie.api_version());
     let manifest = loaded.manifest.as_ref().filter(|_| is_claudie)?;
     let text = document_text(&shortest(manifest));
-    let mut out = comment(HEADER, "# ", "# ");
+    let mut out = wrap_comment(HEADER, "# ", "# ");
     for Diagnostic { finding, span } in &loaded.diagnostics {
         let item = format!("Line {} of the original: {}.", span.line, finding.message);
-        out += &comment(&item, "# - ", "#   ");
+        out += &wrap_comment(&item, "# - ", "#   ");
     }
     let root = yaml::parse(text.as_bytes()).documents.into_iter().next()?;
     let line_of = |field: &str| root.locate(&Path::root().field("spec").field(field)).line;
@@ -31,7 +31,7 @@ pub fn converted(loaded: &Loaded) -> Option<String> {
         .collect();
     for (number, line) in (1..).zip(text.split_inclusive('\n')) {
         for (_, difference) in comments.iter().filter(|it| it.0 == number) {
-            out += &comment(difference, "  # ", "  # ");
+            out += &wrap_comment(difference, "  # ", "  # ");
         }
         out += line;
     }
@@ -105,8 +105,8 @@ fn differences(spec: &Cluster) -> impl Iterator<Item = (&'static str, &'static s
     all.into_iter().filter(|it| it.0).map(|it| (it.1, it.2))
 }
 
-/// Wraps a text in lines that begin with `first`, and then with `next`.
-fn comment(text: &str, first: &str, next: &str) -> String {
+/// Wraps `text` into lines. The first line starts with `first`, and the others with `next`.
+fn wrap_comment(text: &str, first: &str, next: &str) -> String {
     let (mut out, mut line) = (String::new(), first.to_owned());
     for word in plain(text).split_whitespace() {
         if line.len() + word.len() > WIDTH {

@@ -1,18 +1,18 @@
-//! Fixes of Quorate's rules name fields of its own format, and Claudie's lacks some of them.
+//! Adapts the fixes of Quorate's rules, which may name fields that Claudie's format does not have.
 
 use crate::Claudie;
 use crate::input::InputManifest;
 use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::{ForeignFormat as _, Loaded};
 
-/// Findings about a manifest, with fixes that its author can follow: one that would write a field which
-/// Claudie's format does not have says so.
+/// Adapts findings so that the author of an `InputManifest` can follow their fixes. A fix that sets a field which
+/// Claudie's format does not have gets a note to convert the file first.
 #[must_use]
 pub fn with_possible_fixes(loaded: &Loaded, mut findings: Vec<Finding>) -> Vec<Finding> {
     if loaded.format != Some(Claudie.api_version()) {
         return findings;
     }
-    // The translation has reported these.
+    // The translation has already reported unused providers.
     findings.retain(|it| it.code != "unused-provider");
     let schema = schemars::schema_for!(InputManifest).as_value().to_string();
     for finding in &mut findings {

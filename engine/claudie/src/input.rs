@@ -1,7 +1,7 @@
-//! The types of an `InputManifest`, as Claudie's resource definition has them.
+//! The types of an `InputManifest`, as Claudie's CustomResourceDefinition declares them.
 //!
-//! Types only: `rules` has what Claudie's webhook checks. Claudie ignores unknown fields; Quorate
-//! warns about them. An empty list or object means the same as none.
+//! This module has only types; `rules` has the checks of Claudie's webhook. Claudie ignores unknown fields, and Quorate
+//! warns about them. An empty list or object is equivalent to a missing one.
 
 mod load_balancers;
 mod pools;
@@ -70,12 +70,12 @@ impl ClaudieSpec {
     /// Whether a node pool or a DNS name of any cluster is at this provider.
     pub(super) fn uses_provider(&self, name: &str) -> bool {
         let mut pools = self.node_pools.dynamic.iter();
-        let mut names = self
+        let mut records = self
             .load_balancers
             .clusters
             .iter()
             .filter_map(|it| it.dns.as_ref());
-        pools.any(|it| it.provider_spec.name == name) || names.any(|it| it.provider == name)
+        pools.any(|it| it.provider_spec.name == name) || records.any(|it| it.provider == name)
     }
 }
 

@@ -1,10 +1,9 @@
 //! Reads Claudie's `InputManifest` (`claudie.io/v1beta1`) and translates it to a Quorate manifest.
 //!
-//! What Claudie refuses is an error here, too: by its types, by its admission webhook, and by rules
-//! that it has code for but never runs. A limit that only Claudie has gives a warning. So does what
-//! Claudie accepts by mistake, and everything that Quorate ignores.
-//! Has no rules about a good cluster: `quorate-validate`
-//! applies the same ones to both formats.
+//! Whatever Claudie rejects is an error here too: by its types, by its admission webhook, and by rules that it
+//! implements but never runs. Warnings are given for limits that only Claudie has, for input that Claudie accepts by
+//! mistake, and for everything that Quorate ignores. Rules about the design of a cluster are in `quorate-validate`,
+//! which applies them to both formats.
 
 mod annotation;
 mod collector;
@@ -33,15 +32,15 @@ use quorate_manifest::document;
 use quorate_manifest::manifest::{ForeignFormat, Loaded, TranslatedCluster, load_with};
 use quorate_manifest::yaml::{YamlNode, YamlStyle, YamlValue};
 
-/// The port of API servers. Claudie recognises the role for them by this target port.
+/// The port of API servers. Claudie identifies the load balancer role for the API by this target port.
 const API_PORT: i32 = 6_443;
 
 /// Claudie's format.
 #[derive(Debug, Clone, Copy)]
 pub struct Claudie;
 
-/// Reads the manifest of one cluster, in our own format or in Claudie's. `cluster` says which one,
-/// where the input has several; case does not matter.
+/// Reads the manifest of one cluster, in Quorate's format or in Claudie's. If the input has several clusters, `cluster`
+/// selects one by its name, ignoring case.
 #[must_use]
 pub fn load(bytes: &[u8], cluster: Option<&str>) -> Loaded {
     load_with(bytes, cluster, &[&Claudie])
@@ -75,7 +74,7 @@ impl ForeignFormat for Claudie {
     fn no_cluster(&self, root: &YamlNode) -> Vec<Diagnostic> {
         let mut found = match document::read_node::<InputManifest>(root, &[]) {
             Ok((_, warnings)) => warnings,
-            Err(mistakes) => mistakes,
+            Err(errors) => errors,
         };
         let path = Path::root()
             .field("spec")
@@ -107,12 +106,12 @@ fn translate_cluster(root: &YamlNode, cluster: &str) -> TranslatedCluster {
             import.diagnostics = warnings;
             input
         }
-        Err(mistakes) => {
-            import.diagnostics = mistakes;
+        Err(errors) => {
+            import.diagnostics = errors;
             return import;
         }
     };
-    ambiguous_booleans(root, &mut import.diagnostics);
+    check_booleans(root, &mut import.diagnostics);
     let mut report = FindingCollector::new(root);
     let index = rules::ClaudieIndex::new(&input);
     rules::validate(&index, &mut report);
@@ -129,9 +128,9 @@ fn translate_cluster(root: &YamlNode, cluster: &str) -> TranslatedCluster {
         .iter()
         .all(|finding| finding.severity != Severity::Error)
     {
-        let (manifest, places) = translate::translate(&index, number, root, &mut report);
+        let (manifest, spans) = translate::translate(&index, number, root, &mut report);
         import.manifest = Some(manifest);
-        import.spans = places;
+        import.spans = spans;
     }
     let located = report
         .findings
@@ -141,14 +140,14 @@ fn translate_cluster(root: &YamlNode, cluster: &str) -> TranslatedCluster {
     import
 }
 
-/// Words without quotes that are text in YAML 1.2 and booleans in YAML 1.1, which kubectl reads
+/// Warns of unquoted words that are strings in YAML 1.2 but booleans in YAML 1.1, which kubectl uses
 /// (<https://yaml.org/type/bool.html>).
-fn ambiguous_booleans(node: &YamlNode, out: &mut Vec<Diagnostic>) {
+fn check_booleans(node: &YamlNode, out: &mut Vec<Diagnostic>) {
     match &node.value {
         YamlValue::Scalar { text, style } => {
             let word = text.to_ascii_lowercase();
-            let old = matches!(word.as_str(), "y" | "n" | "yes" | "no" | "on" | "off");
-            if *style == YamlStyle::Plain && old && out.len() < document::MAX_DIAGNOSTICS {
+            let is_boolean = matches!(word.as_str(), "y" | "n" | "yes" | "no" | "on" | "off");
+            if *style == YamlStyle::Plain && is_boolean && out.len() < document::MAX_DIAGNOSTICS {
                 let message = format!(
                     "Quorate reads `{text}` as a string, but kubectl reads it as a boolean"
                 );
@@ -159,10 +158,10 @@ fn ambiguous_booleans(node: &YamlNode, out: &mut Vec<Diagnostic>) {
                 });
             }
         }
-        YamlValue::Sequence(items) => items.iter().for_each(|item| ambiguous_booleans(item, out)),
+        YamlValue::Sequence(items) => items.iter().for_each(|item| check_booleans(item, out)),
         YamlValue::Mapping(entries) => {
             for entry in entries {
-                ambiguous_booleans(&entry.value, out);
+                check_booleans(&entry.value, out);
             }
         }
     }

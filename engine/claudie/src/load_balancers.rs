@@ -1,4 +1,4 @@
-//! Load balancers and their names in DNS.
+//! Translates load balancers and their DNS records.
 
 use super::collector::FindingCollector;
 use super::context::{ClusterTranslation, Origins};
@@ -30,18 +30,18 @@ pub(super) fn load_balancers(
         for field in ["name", "pools", "roles"] {
             origins.record(ours.field(field), &theirs.field(field));
         }
-        let mut roles: Vec<LbRole> = Vec::new();
+        let mut listeners: Vec<LbRole> = Vec::new();
         for (role, from) in forwarded_roles(target, balancer) {
-            let mine = ours.field("roles").index(roles.len());
+            let our_role = ours.field("roles").index(listeners.len());
             for field in ["name", "port", "targetPort", "protocol", "targetPools"] {
-                origins.record(mine.field(field), &from.field(field));
+                origins.record(our_role.field(field), &from.field(field));
             }
             let settings = from.field("settings");
             for field in ["proxyProtocol", "stickySessions"] {
-                origins.record(mine.field(field), &settings.field(field));
+                origins.record(our_role.field(field), &settings.field(field));
             }
-            origins.record(mine, &from);
-            roles.push(translate_role(target, role, &from, report));
+            origins.record(our_role, &from);
+            listeners.push(translate_role(target, role, &from, report));
         }
         let pools = target
             .pool_uses
@@ -50,15 +50,15 @@ pub(super) fn load_balancers(
         out.push(LoadBalancer {
             name: load_balancer_name(target, number),
             pools: pools.map(|instance| instance.name.clone()).collect(),
-            roles,
+            listeners,
             health_check: BackendCheck::default(),
         });
     }
     out
 }
 
-/// The roles that a load balancer forwards, in its order and with their places: each once, and only the
-/// first one on each port.
+/// The roles that a load balancer forwards, in its order and with their paths. Omits repeated roles, and all but the
+/// first role on each port.
 fn forwarded_roles<'i>(
     target: &ClusterTranslation<'i>,
     balancer: &LbCluster,
@@ -79,7 +79,7 @@ fn forwarded_roles<'i>(
     out
 }
 
-/// Our name of the load balancer with this number.
+/// Quorate's name for the load balancer with this index.
 fn load_balancer_name(target: &ClusterTranslation<'_>, number: usize) -> String {
     let mut taken = BTreeSet::new();
     let names = target.load_balancers.iter().take(number + 1);
@@ -114,8 +114,8 @@ fn translate_role(
             None => {
                 let message = format!("{} runs no workloads, so it is not a target", quote(name));
                 let fix = "list worker pools; if no target remains, all worker pools are targets";
-                let place = path.field("targetPools").index(number);
-                report.warning("claudie-ignored-target", &place, message, fix);
+                let entry = path.field("targetPools").index(number);
+                report.warning("claudie-ignored-target", &entry, message, fix);
             }
         }
     }

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeSet;
 
-/// Begins and ends with a letter or digit, and has only these and `also` between.
-fn alphanumeric(text: &str, also: &[char]) -> bool {
+/// Whether `text` starts and ends with a letter or digit, and has only those and the characters of `also`.
+fn is_alphanumeric(text: &str, also: &[char]) -> bool {
     let edge = |c: Option<char>| c.is_some_and(|c| c.is_ascii_alphanumeric());
     edge(text.chars().next())
         && edge(text.chars().next_back())
@@ -15,17 +15,17 @@ fn alphanumeric(text: &str, also: &[char]) -> bool {
             .all(|c| c.is_ascii_alphanumeric() || also.contains(&c))
 }
 
-/// Why a text is no key of a label, annotation or taint; none if it is one.
+/// Returns why `key` is not a valid key of a label, annotation or taint, or `None` if it is valid.
 pub(super) fn key_error(key: &str) -> Option<&'static str> {
     let (prefix, name) = match key.split_once('/') {
         Some((prefix, name)) => (Some(prefix), name),
         None => (None, key),
     };
-    if name.len() > 63 || !alphanumeric(name, &['-', '_', '.']) {
+    if name.len() > 63 || !is_alphanumeric(name, &['-', '_', '.']) {
         return Some("its name must be 1 to 63 letters, digits, `-`, `_` or `.`");
     }
     let subdomain = |prefix: &str| {
-        let label = |part: &str| alphanumeric(part, &['-']) && part.to_ascii_lowercase() == part;
+        let label = |part: &str| is_alphanumeric(part, &['-']) && part.to_ascii_lowercase() == part;
         prefix.len() <= 253 && prefix.split('.').all(label)
     };
     match prefix {
@@ -36,12 +36,12 @@ pub(super) fn key_error(key: &str) -> Option<&'static str> {
     }
 }
 
-/// Whether a text may be the value of a label or a taint.
+/// Whether `value` is a valid value of a label or a taint.
 pub(super) fn is_value(value: &str) -> bool {
-    value.is_empty() || (value.len() <= 63 && alphanumeric(value, &['-', '_', '.']))
+    value.is_empty() || (value.len() <= 63 && is_alphanumeric(value, &['-', '_', '.']))
 }
 
-/// The value of a label that is nearest to a text: other characters become `-`.
+/// Converts `text` to the closest valid label value: invalid characters become `-`.
 pub(super) fn as_value(text: &str) -> String {
     let allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
     let chars = text
@@ -52,7 +52,7 @@ pub(super) fn as_value(text: &str) -> String {
     value.trim_matches(['-', '_', '.']).to_owned()
 }
 
-/// The DNS label that is nearest to a name: lower case, other characters become `-`.
+/// Converts `name` to the closest DNS label: it is lowercased, and invalid characters become `-`.
 pub(super) fn as_label(name: &str) -> String {
     let allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
     let lower = name.to_ascii_lowercase();
@@ -63,8 +63,8 @@ pub(super) fn as_label(name: &str) -> String {
     label.trim_matches('-').to_owned()
 }
 
-/// The label for a provider, which has at most 15 characters. A longer one ends with a hash, so that
-/// it does not depend on the other providers. Clusters store these names: never change the hash.
+/// A provider's name as a DNS label of at most 15 characters. A longer name is truncated and gets a hash suffix, so
+/// that it does not depend on the other providers. Clusters store these names: never change the hash.
 pub(super) fn provider_label(name: &str) -> String {
     let label = as_label(name);
     if label.len() <= 15 {
@@ -76,10 +76,10 @@ pub(super) fn provider_label(name: &str) -> String {
     format!("{}-{hash:04x}", &label[..10])
 }
 
-/// A name that is not taken: as wanted, or with the first number that is free.
-pub(super) fn free_name(wanted: &str, taken: &mut BTreeSet<String>) -> String {
-    let numbered = (2..).map(|number| format!("{wanted}-{number}"));
-    let name = std::iter::once(wanted.to_owned())
+/// Reserves and returns an unused name: `base`, or `base` with the first free number as a suffix.
+pub(super) fn free_name(base: &str, taken: &mut BTreeSet<String>) -> String {
+    let numbered = (2..).map(|number| format!("{base}-{number}"));
+    let name = std::iter::once(base.to_owned())
         .chain(numbered)
         .find(|n| !taken.contains(n));
     let name = name.expect("some number is free");

@@ -1,4 +1,4 @@
-//! Uses of pools: every use of a dynamic pool creates machines of its own.
+//! Uses of pools: every use of a dynamic pool creates its own machines.
 
 use super::input::{ClaudieCluster, LbCluster};
 use super::names::{as_label, free_name};
@@ -7,22 +7,22 @@ use quorate_manifest::diagnostic::Path;
 use quorate_manifest::manifest::Role;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// One use of a pool.
+/// One use of a pool: for the control plane, for workers, or for a load balancer.
 pub(super) struct PoolUse<'i> {
     pub(super) pool: ClaudiePool<'i>,
     /// The pool's name in Claudie.
     pub(super) claudie_name: &'i str,
     pub(super) role: Role,
-    /// Which load balancer, counted within the cluster.
+    /// The indices of the cluster's load balancers that run on this pool.
     pub(super) load_balancers: Vec<usize>,
-    /// Our name of it.
+    /// The pool's name in Quorate.
     pub(super) name: String,
-    /// Where it is referred to.
-    pub(super) at: Path,
+    /// The path of the reference to the pool.
+    pub(super) reference: Path,
 }
 
 impl PoolUse<'_> {
-    /// How many nodes it has at the start.
+    /// The initial number of nodes.
     pub(super) fn nodes(&self) -> u32 {
         let nodes = match &self.pool {
             ClaudiePool::Dynamic(pool, _) => {
@@ -34,8 +34,8 @@ impl PoolUse<'_> {
     }
 }
 
-/// All uses of pools by one cluster and its load balancers. A pool that is used once keeps its
-/// name; with several uses, each name gets the role as its end.
+/// All uses of pools by one cluster and its load balancers. A pool that is used once keeps its name; if it is used
+/// several times, each name gets a suffix for its role.
 pub(super) fn pool_uses<'i>(
     index: &'i ClaudieIndex<'i>,
     cluster: &'i ClaudieCluster,
@@ -48,16 +48,16 @@ pub(super) fn pool_uses<'i>(
         ("control", &cluster.pools.control, Role::ControlPlane),
         ("compute", &cluster.pools.compute, Role::Worker),
     ] {
-        let places = list.iter().enumerate();
-        uses.extend(places.map(|(n, pool)| (&**pool, role, None, pools.field(name).index(n))));
+        let entries = list.iter().enumerate();
+        uses.extend(entries.map(|(n, pool)| (&**pool, role, None, pools.field(name).index(n))));
     }
     for (number, (balancer, path)) in balancers.iter().enumerate() {
         let pools = path.field("pools");
-        let places = balancer.pools.iter().enumerate();
-        let place = |(n, pool): (usize, &'i String)| {
+        let entries = balancer.pools.iter().enumerate();
+        let to_use = |(n, pool): (usize, &'i String)| {
             (&**pool, Role::LoadBalancer, Some(number), pools.index(n))
         };
-        uses.extend(places.map(place));
+        uses.extend(entries.map(to_use));
     }
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     for (name, ..) in &uses {
@@ -65,24 +65,24 @@ pub(super) fn pool_uses<'i>(
     }
     let mut taken = BTreeSet::new();
     let mut out: Vec<PoolUse<'i>> = Vec::new();
-    for (theirs, role, balancer, at) in uses {
+    for (theirs, role, balancer, reference) in uses {
         let pool = index
             .pools
             .get(theirs)
             .expect("the rules have checked the reference")
             .clone();
         // A static pool has the same machines for every load balancer that uses it.
-        let fixed = matches!(pool, ClaudiePool::Static(..));
+        let is_static = matches!(pool, ClaudiePool::Static(..));
         if let Some(known) = out
             .iter_mut()
-            .find(|known| fixed && known.claudie_name == theirs)
+            .find(|known| is_static && known.claudie_name == theirs)
         {
             known.load_balancers.extend(balancer);
             continue;
         }
         let base = as_label(theirs);
         let name = match role {
-            _ if counts[theirs] == 1 || fixed => base,
+            _ if counts[theirs] == 1 || is_static => base,
             Role::ControlPlane => format!("{base}-cp"),
             Role::Worker => format!("{base}-wk"),
             Role::LoadBalancer => format!("{base}-lb"),
@@ -93,7 +93,7 @@ pub(super) fn pool_uses<'i>(
             role,
             load_balancers: balancer.into_iter().collect(),
             name: free_name(&name, &mut taken),
-            at,
+            reference,
         });
     }
     out

@@ -1,4 +1,4 @@
-//! Node pools, with the labels and taints that Claudie sets.
+//! Translates node pools, with the labels and taints that Claudie sets.
 
 use super::context::{ClusterTranslation, Origins, credentials};
 use super::hardware::set_hardware;
@@ -9,21 +9,21 @@ use super::rules::ClaudiePool;
 use quorate_manifest::diagnostic::Path;
 use quorate_manifest::manifest::{Autoscale, NodePool, Role, StaticHost, Taint, TaintEffect};
 
-/// The labels that say where the nodes of a static pool are: region and zone.
-pub(super) const PLACE_LABELS: [&str; 2] = [
+/// The labels that give the region and the zone of a static pool.
+pub(super) const LOCATION_LABELS: [&str; 2] = [
     "topology.kubernetes.io/region",
     "topology.kubernetes.io/zone",
 ];
 
-/// Region and zone of a static pool, as far as its labels say them.
-pub(super) fn labelled_place(pool: &StaticPool) -> [Option<String>; 2] {
-    PLACE_LABELS.map(|key| {
+/// The region and the zone of a static pool, if its labels give them.
+pub(super) fn labelled_location(pool: &StaticPool) -> [Option<String>; 2] {
+    LOCATION_LABELS.map(|key| {
         let value = pool.labels.get(key);
         value.filter(|value| !value.is_empty()).cloned()
     })
 }
 
-/// Our pool for one use of theirs.
+/// Translates one use of a Claudie pool to a Quorate pool.
 pub(super) fn node_pool(
     target: &ClusterTranslation<'_>,
     instance: &PoolUse<'_>,
@@ -32,7 +32,7 @@ pub(super) fn node_pool(
 ) -> NodePool {
     let theirs = instance.pool.path();
     origins.record(ours.clone(), theirs);
-    origins.record(ours.field("roles"), &instance.at);
+    origins.record(ours.field("roles"), &instance.reference);
     for field in ["name", "labels", "annotations", "taints"] {
         origins.record(ours.field(field), &theirs.field(field));
     }
@@ -54,7 +54,7 @@ pub(super) fn node_pool(
             }
             let spec = at.field("providerSpec");
             origins.record(ours.field("provider"), &spec.field("name"));
-            for (mine, place) in [
+            for (mine, source) in [
                 ("region", spec.field("region")),
                 ("zone", spec.field("zone")),
                 ("machineType", at.field("serverType")),
@@ -66,18 +66,18 @@ pub(super) fn node_pool(
                 ("capacity", at.field("machineSpec")),
                 ("gpus", at.field("machineSpec")),
             ] {
-                origins.record(ours.field(mine), &place);
+                origins.record(ours.field(mine), &source);
             }
         }
         ClaudiePool::Static(from, at) => {
             pool.hosts = hosts(from);
-            [pool.region, pool.zone] = labelled_place(from);
+            [pool.region, pool.zone] = labelled_location(from);
             for field in ["region", "zone"] {
                 origins.record(ours.field(field), &at.field("labels"));
             }
             for number in 0..from.nodes.len() {
-                let place = at.field("nodes").index(number);
-                origins.record(ours.field("hosts").index(number), &place.field("endpoint"));
+                let source = at.field("nodes").index(number);
+                origins.record(ours.field("hosts").index(number), &source.field("endpoint"));
             }
         }
     }
@@ -124,7 +124,7 @@ fn hosts(from: &StaticPool) -> Vec<StaticHost> {
     from.nodes.iter().map(host).collect()
 }
 
-/// Labels, annotations and taints: Claudie's own, then the user's.
+/// Sets labels, annotations and taints: first Claudie's own, then the user's.
 fn set_labels(pool: &mut NodePool, instance: &PoolUse<'_>, target: &ClusterTranslation<'_>) {
     let control = instance.role == Role::ControlPlane;
     let kind = if control { "control" } else { "compute" };

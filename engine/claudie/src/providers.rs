@@ -3,7 +3,7 @@
 use super::collector::FindingCollector;
 use super::context::{ClusterTranslation, Origins, credentials};
 use super::names::as_label;
-use super::pools::labelled_place;
+use super::pools::labelled_location;
 use super::rules::{ClaudiePool, providers_path};
 use quorate_manifest::diagnostic::Path;
 use quorate_manifest::manifest::{Provider, ProviderKind, Role};
@@ -54,20 +54,20 @@ pub(super) fn providers(
             });
         }
     }
-    let fixed = target
+    let static_pools = target
         .pool_uses
         .iter()
         .filter(|i| matches!(i.pool, ClaudiePool::Static(..)));
-    let fixed: Vec<_> = fixed.collect();
-    if let Some(first) = fixed.first() {
+    let static_pools: Vec<_> = static_pools.collect();
+    if let Some(first) = static_pools.first() {
         origins.record(base.index(out.len()), first.pool.path());
         out.push(plain(&target.static_provider, ProviderKind::Static));
     }
-    let mut unplaced = fixed.iter().filter(|instance| match &instance.pool {
-        ClaudiePool::Static(pool, _) => labelled_place(pool)[0].is_none(),
+    let mut unlocated = static_pools.iter().filter(|instance| match &instance.pool {
+        ClaudiePool::Static(pool, _) => labelled_location(pool)[0].is_none(),
         ClaudiePool::Dynamic(..) => false,
     });
-    if let Some(second) = unplaced.nth(1) {
+    if let Some(second) = unlocated.nth(1) {
         let message = format!(
             "Quorate treats static pools without a region as one location, {}",
             quote(&target.static_provider)

@@ -11,10 +11,10 @@ use quorate_manifest::manifest::{Egress, Role};
 /// The proxy that Claudie's authors operate.
 const PUBLIC_PROXY: &str = "http://proxy.claudie.io:8880";
 
-/// Registries inside the cluster are reached directly.
-const INSIDE: [&str; 4] = ["10.244.0.0/16", "10.96.0.0/12", ".svc", ".cluster.local"];
+/// In-cluster addresses, which bypass the proxy so that registries inside the cluster are reached directly.
+const IN_CLUSTER: [&str; 4] = ["10.244.0.0/16", "10.96.0.0/12", ".svc", ".cluster.local"];
 
-/// Downloads pass through the public proxy only if the manifest asks for that.
+/// Downloads pass through Claudie's public proxy only if the manifest explicitly requests a proxy.
 pub(super) fn egress(
     target: &ClusterTranslation<'_>,
     path: &Path,
@@ -47,7 +47,7 @@ pub(super) fn egress(
     let listed = listed.map(|it| if it.starts_with("*.") { &it[1..] } else { it });
     let direct = listed
         .chain([target.cluster.network.as_str()])
-        .chain(INSIDE);
+        .chain(IN_CLUSTER);
     Egress {
         proxy: Some(endpoint.unwrap_or(PUBLIC_PROXY).to_owned()),
         no_proxy: direct.map(str::to_owned).collect(),

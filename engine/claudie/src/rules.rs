@@ -1,4 +1,4 @@
-//! What Claudie checks besides types, and mistakes that it does not notice.
+//! The checks that Claudie applies besides its types, and checks for errors that Claudie misses.
 //!
 //! Checks the whole document, not only the chosen cluster: Claudie accepts all of it or nothing.
 
@@ -11,7 +11,7 @@ use super::input::{DynamicPool, InputManifest, StaticPool};
 use quorate_manifest::diagnostic::Path;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Names in the document, and where its parts stand.
+/// An index of the document's pools by name, with their paths.
 pub(super) struct ClaudieIndex<'i> {
     pub(super) input: &'i InputManifest,
     pub(super) pools: BTreeMap<&'i str, ClaudiePool<'i>>,
@@ -19,7 +19,7 @@ pub(super) struct ClaudieIndex<'i> {
     control_pools: BTreeSet<&'i str>,
 }
 
-/// A pool of either sort, with its place.
+/// A dynamic or static pool, with its path.
 #[derive(Clone)]
 pub(super) enum ClaudiePool<'i> {
     Dynamic(&'i DynamicPool, Path),
@@ -34,7 +34,6 @@ impl ClaudiePool<'_> {
     }
 }
 
-/// Places of the lists in a document.
 pub(super) fn providers_path() -> Path {
     Path::root().field("spec").field("providers")
 }
@@ -91,7 +90,7 @@ impl<'i> ClaudieIndex<'i> {
         self.pools.keys().copied()
     }
 
-    /// A list of references to pools: each defined, none twice.
+    /// Checks that each pool in a list of references is defined and is listed only once.
     fn validate_references(
         &self,
         report: &mut FindingCollector<'_>,
@@ -104,7 +103,7 @@ impl<'i> ClaudieIndex<'i> {
             }
         }
         let names = names.iter().enumerate();
-        report.unique(
+        report.check_unique(
             "node pool",
             names.map(|(n, name)| (name.as_str(), path.index(n))),
         );
@@ -113,10 +112,10 @@ impl<'i> ClaudieIndex<'i> {
 
 /// Applies every rule.
 pub(super) fn validate(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'_>) {
-    pools::providers(index.input, report);
-    pools::pools(index, report);
-    clusters::clusters(index, report);
-    clusters::shared_static_pools(index, report);
-    load_balancers::roles(index, report);
-    load_balancers::clusters(index, report);
+    pools::check_providers(index.input, report);
+    pools::check_pools(index, report);
+    clusters::check_clusters(index, report);
+    clusters::check_shared_static_pools(index, report);
+    load_balancers::check_roles(index, report);
+    load_balancers::check_clusters(index, report);
 }

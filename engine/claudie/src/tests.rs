@@ -1,4 +1,4 @@
-//! Whole documents with their translation, and each rule on its own.
+//! Tests of whole documents with their translations, and of each rule in isolation.
 
 mod carried_over;
 
@@ -8,8 +8,8 @@ use quorate_manifest::diagnostic::Diagnostic;
 use quorate_manifest::manifest::{Loaded, Manifest};
 use serde::Serialize;
 
-/// One part per line, so that a golden file can be read.
-fn rendered(manifest: &Manifest) -> String {
+/// Renders one part per line, so that golden files are readable.
+fn render(manifest: &Manifest) -> String {
     fn lines<T: Serialize>(out: &mut String, name: &str, parts: &[T]) {
         for part in parts {
             let part = serde_json::to_value(part).unwrap();
@@ -48,7 +48,7 @@ fn line(diagnostic: &Diagnostic) -> String {
 
 fn golden(name: &str, text: &str, cluster: Option<&str>) -> Loaded {
     let loaded = load(text.as_bytes(), cluster);
-    let mut out = loaded.manifest.as_ref().map(rendered).unwrap_or_default();
+    let mut out = loaded.manifest.as_ref().map(render).unwrap_or_default();
     out.extend(loaded.diagnostics.iter().map(line));
     insta::assert_snapshot!(name, out);
     if let Some(manifest) = &loaded.manifest {
@@ -83,7 +83,7 @@ fn claudie_documents_are_translated() {
 }
 
 #[test]
-fn claudie_mistakes_are_reported_together() {
+fn claudie_errors_are_reported_together() {
     golden(
         "mistakes",
         include_str!("tests/mistakes.yaml"),
@@ -122,8 +122,8 @@ spec:
         pools: [lbs]
 ";
 
-/// What is found after one change, without the note that every load balancer gets.
-fn changed(from: &str, to: &str) -> Vec<String> {
+/// The findings after one replacement in `SMALL`, without the note that every load balancer gets.
+fn findings_after(from: &str, to: &str) -> Vec<String> {
     assert!(SMALL.contains(from), "{from}");
     let loaded = load(SMALL.replacen(from, to, 1).as_bytes(), None);
     assert_eq!(loaded.manifest.is_none(), loaded.has_errors());
@@ -139,7 +139,7 @@ fn changed(from: &str, to: &str) -> Vec<String> {
         .collect()
 }
 
-/// A change of [`SMALL`] and the beginning of one finding; empty if there are only notes.
+/// Each row has a replacement in [`SMALL`] and the start of an expected finding, which is empty if only notes remain.
 const RULES: &str = r#"
 name: htz => name: "" => Error claudie-name: the name has 0 characters
 name: htz => name: a-name-of-16-chr => Warning claudie-name: the name has 16 characters
@@ -194,12 +194,12 @@ region: r => region: no => Warning claudie-old-boolean: Quorate reads `no` as a 
 "#;
 
 #[test]
-fn claudie_rules_hold_at_their_limits() {
+fn claudie_rules_apply_exactly_at_their_limits() {
     for row in RULES.trim().lines() {
         let [from, to, expected] = row.split("=>").map(str::trim).collect::<Vec<_>>()[..] else {
             panic!("a row has three parts: {row}");
         };
-        let found = changed(from, to);
+        let found = findings_after(from, to);
         if expected.is_empty() {
             assert!(
                 found.iter().all(|d| d.starts_with("Note")),
@@ -216,7 +216,7 @@ fn claudie_rules_hold_at_their_limits() {
 
 #[test]
 fn static_pools_are_where_their_labels_say() {
-    let place = |labels: &str| {
+    let location = |labels: &str| {
         let text = SMALL.replacen("nodes", &format!("labels: {{{labels}}}, nodes"), 1);
         let manifest = load(text.as_bytes(), None).manifest.unwrap();
         let mut pools = manifest.spec.node_pools.into_iter();
@@ -225,9 +225,9 @@ fn static_pools_are_where_their_labels_say() {
     };
     let (region, zone) = (Some("eu-dc".to_owned()), Some("rack-7".to_owned()));
     let labels = "topology.kubernetes.io/region: eu-dc, topology.kubernetes.io/zone: rack-7";
-    assert_eq!(place(labels), (region, zone.clone()));
+    assert_eq!(location(labels), (region, zone.clone()));
     assert_eq!(
-        place("topology.kubernetes.io/zone: rack-7, room: cellar"),
+        location("topology.kubernetes.io/zone: rack-7, room: cellar"),
         (None, zone)
     );
 }
@@ -235,9 +235,9 @@ fn static_pools_are_where_their_labels_say() {
 #[test]
 fn claudie_sizes_are_limited() {
     let annotation = format!("annotations: {{a: {}}}, nodes", "x".repeat(262_143));
-    assert!(changed("nodes", &annotation).is_empty());
+    assert!(findings_after("nodes", &annotation).is_empty());
     let annotation = format!("annotations: {{a: {}}}, nodes", "x".repeat(262_144));
-    assert!(changed("nodes", &annotation)[0].starts_with("Error claudie-label"));
+    assert!(findings_after("nodes", &annotation)[0].starts_with("Error claudie-label"));
     let nodes = (0..256)
         .map(|n| format!("{{endpoint: 192.0.2.{n}, secretRef: {{name: k, namespace: k}}}}"));
     let nodes = format!(
@@ -245,7 +245,7 @@ fn claudie_sizes_are_limited() {
         nodes.collect::<Vec<_>>().join(", ")
     );
     assert!(
-        changed("nodes:", &nodes)
+        findings_after("nodes:", &nodes)
             .iter()
             .any(|d| d.contains("a pool cannot have 256"))
     );
@@ -297,7 +297,7 @@ fn locate_points_into_the_claudie_document() {
     use quorate_manifest::diagnostic::{Finding, Path};
     let loaded = load(SMALL.as_bytes(), None);
     let spec = Path::root().field("spec");
-    let place = |path: &Path| {
+    let text_at = |path: &Path| {
         let span = loaded.locate(Finding::note("x", path, "m").fix("f")).span;
         &SMALL[span.start..span.end]
     };
@@ -325,19 +325,19 @@ fn locate_points_into_the_claudie_document() {
         (spec.field("dns").index(0).field("healthCheck"), "dns"),
         (spec.field("storage"), "name"),
     ] {
-        assert_eq!(place(&path), text, "{path}");
+        assert_eq!(text_at(&path), text, "{path}");
     }
 }
 
-/// What a mutation puts in.
-const PUT: &str = "[-a-z0-9:,{}\\[\\] \n]{0,5}";
+/// The pattern of the text that a mutation inserts.
+const INSERTED: &str = "[-a-z0-9:,{}\\[\\] \n]{0,5}";
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(500))]
 
     #[test]
     fn any_mutation_is_a_manifest_or_an_error(
-        cuts in prop::collection::vec((any::<prop::sample::Index>(), 0..10usize, PUT), 1..4)
+        cuts in prop::collection::vec((any::<prop::sample::Index>(), 0..10usize, INSERTED), 1..4)
     ) {
         let mut bytes = SMALL.as_bytes().to_vec();
         for (at, length, put) in cuts {

@@ -1,7 +1,7 @@
-//! From a valid `InputManifest` to a Quorate manifest of one of its clusters.
+//! Translates one cluster of a valid `InputManifest` to a Quorate manifest.
 //!
-//! Sets the values that are fixed in Claudie: keepalive of the mesh, addresses of pods and
-//! services, labels, taints and storage. Relies on the rules: every reference is valid.
+//! Sets the values that Claudie hard-codes: the mesh's keepalive, the pod and service ranges, labels, taints and
+//! storage. Assumes that `rules` has checked every reference.
 
 use super::annotation::with_annotation;
 use super::collector::FindingCollector;
@@ -25,12 +25,12 @@ use quorate_manifest::yaml::YamlNode;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-/// WireGuard keepalive between machines that Claudie makes, in seconds.
+/// The WireGuard keepalive between machines that Claudie creates, in seconds.
 const KEEPALIVE_S: u64 = 30;
-/// Copies of each volume in Claudie's Longhorn.
+/// The number of replicas of each volume in Claudie's Longhorn.
 const STORAGE_REPLICAS: u32 = 3;
 
-/// Translates the cluster with this number.
+/// Translates the cluster with this index.
 pub(super) fn translate(
     index: &ClaudieIndex<'_>,
     number: usize,
@@ -167,9 +167,9 @@ fn mesh(
     }
 }
 
-/// Claudie installs Longhorn on every cluster with workers. With more copies than workers every
-/// volume would stay degraded, so the translation asks for no more copies than workers.
-/// Longhorn does not run on tainted nodes.
+/// Claudie installs Longhorn on every cluster with workers. With more replicas than workers, every volume would stay
+/// degraded, so the translation limits the replicas to the number of workers. Tainted nodes do not count, because
+/// Longhorn does not run on them.
 fn storage(
     target: &ClusterTranslation<'_>,
     pools: &[NodePool],
@@ -201,7 +201,7 @@ fn storage(
     (nodes > 0).then_some(Storage {
         engine: StorageEngine::Longhorn,
         replicas: nodes.min(STORAGE_REPLICAS),
-        // Longhorn puts copies on different nodes, and guarantees no more than that.
+        // Longhorn guarantees only that replicas are on different nodes.
         spread: Domain::Node,
         manifest: None,
     })

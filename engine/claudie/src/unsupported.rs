@@ -1,11 +1,11 @@
-//! Parts of an `InputManifest` that Quorate ignores: each gives a note or a warning.
+//! Reports the parts of an `InputManifest` that Quorate ignores, each as a note or a warning.
 
 use super::annotation::annotation;
 use super::collector::FindingCollector;
 use super::context::load_balancers_of;
 use super::hardware::can_have_gpus;
 use super::input::{DynamicPool, InputManifest, ProviderType};
-use super::pools::PLACE_LABELS;
+use super::pools::LOCATION_LABELS;
 use super::rules::{ClaudieIndex, ClaudiePool, providers_path, roles_path};
 use quorate_manifest::diagnostic::Path;
 use quorate_manifest::yaml::quote;
@@ -14,34 +14,34 @@ use std::collections::BTreeSet;
 /// The templates that Claudie uses by default.
 const DEFAULT_TEMPLATES: &str = "claudie-default-templates";
 
-/// Reports everything about the cluster with this number that Quorate ignores.
+/// Reports everything that Quorate ignores in the cluster with this index.
 pub(super) fn report_unsupported(
     index: &ClaudieIndex<'_>,
     number: usize,
     report: &mut FindingCollector<'_>,
 ) {
     let cluster = &index.input.spec.kubernetes.clusters[number];
-    document(index.input, report);
+    report_document(index.input, report);
     let balancers = load_balancers_of(index, cluster);
     let control: BTreeSet<&str> = cluster.pools.control.iter().map(String::as_str).collect();
     let compute: BTreeSet<&str> = cluster.pools.compute.iter().map(String::as_str).collect();
-    let serving = balancers.iter().flat_map(|(balancer, _)| &balancer.pools);
-    let serving: BTreeSet<&str> = serving.map(String::as_str).collect();
+    let balancing = balancers.iter().flat_map(|(balancer, _)| &balancer.pools);
+    let balancing: BTreeSet<&str> = balancing.map(String::as_str).collect();
     for (name, pool) in &index.pools {
-        let node = control.contains(name) || compute.contains(name);
-        if !node && !serving.contains(name) {
+        let is_node = control.contains(name) || compute.contains(name);
+        if !is_node && !balancing.contains(name) {
             continue;
         }
-        if !node {
-            unused_labels(pool, report);
+        if !is_node {
+            report_unused_labels(pool, report);
         }
-        taints(pool, report);
+        report_taints(pool, report);
         if let ClaudiePool::Dynamic(pool, path) = pool {
             let vendor = index.input.spec.provider_type(&pool.provider_spec.name);
-            dynamic(pool, vendor, path, compute.contains(name), report);
+            report_dynamic(pool, vendor, path, compute.contains(name), report);
         }
     }
-    providers(index, report);
+    report_providers(index, report);
     if let Some((_, first)) = balancers.first() {
         let message = "Quorate's load balancers check their backends; Claudie's Envoy does not";
         let fix = "no change is needed; a Quorate manifest can set `healthCheck`";
@@ -88,7 +88,7 @@ pub(super) fn report_unsupported(
     }
 }
 
-fn document(input: &InputManifest, report: &mut FindingCollector<'_>) {
+fn report_document(input: &InputManifest, report: &mut FindingCollector<'_>) {
     let metadata = Path::root().field("metadata");
     for field in ["namespace", "labels", "annotations"] {
         let is_read = field == "annotations" && annotation(input).is_some();
@@ -115,7 +115,7 @@ fn document(input: &InputManifest, report: &mut FindingCollector<'_>) {
     }
 }
 
-fn providers(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'_>) {
+fn report_providers(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'_>) {
     let spec = &index.input.spec;
     for (number, provider) in spec.providers.iter().enumerate() {
         let path = providers_path().index(number);
@@ -144,14 +144,14 @@ fn providers(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'_>) {
     }
 }
 
-fn dynamic(
+fn report_dynamic(
     pool: &DynamicPool,
     vendor: Option<ProviderType>,
     path: &Path,
-    worker: bool,
+    is_worker: bool,
     report: &mut FindingCollector<'_>,
 ) {
-    if !worker && pool.storage_disk_size.is_some_and(|gb| gb > 0) {
+    if !is_worker && pool.storage_disk_size.is_some_and(|gb| gb > 0) {
         let message = "the size has no effect, because only worker nodes get an additional disk";
         let fix = "remove `storageDiskSize`";
         report.warning(
@@ -180,7 +180,7 @@ fn dynamic(
     }
 }
 
-fn taints(pool: &ClaudiePool<'_>, report: &mut FindingCollector<'_>) {
+fn report_taints(pool: &ClaudiePool<'_>, report: &mut FindingCollector<'_>) {
     let (list, path) = match pool {
         ClaudiePool::Dynamic(pool, path) => (&pool.taints, path),
         ClaudiePool::Static(pool, path) => (&pool.taints, path),
@@ -194,13 +194,13 @@ fn taints(pool: &ClaudiePool<'_>, report: &mut FindingCollector<'_>) {
     }
 }
 
-/// Labels, annotations and taints on machines that are not Kubernetes nodes.
-fn unused_labels(pool: &ClaudiePool<'_>, report: &mut FindingCollector<'_>) {
+/// Reports labels, annotations and taints on machines that are not Kubernetes nodes.
+fn report_unused_labels(pool: &ClaudiePool<'_>, report: &mut FindingCollector<'_>) {
     let (labels, annotations, taints) = match pool {
         ClaudiePool::Dynamic(p, _) => (p.labels.len(), p.annotations.len(), p.taints.len()),
         ClaudiePool::Static(p, _) => {
             let keys = p.labels.keys();
-            let labels = keys.filter(|key| !PLACE_LABELS.contains(&key.as_str()));
+            let labels = keys.filter(|key| !LOCATION_LABELS.contains(&key.as_str()));
             (labels.count(), p.annotations.len(), p.taints.len())
         }
     };

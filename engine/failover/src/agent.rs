@@ -1,8 +1,8 @@
-//! The agent of one machine: whom it pings and asks, and which machines it takes for lost. All times are ticks.
+//! The agent of one machine: which machines it pings and queries, and which it considers lost. All times are in ticks.
 //!
-//! Kernels answer pings, so a machine whose agent has ended is not lost. Witnesses ping all machines. Other agents
-//! ping one after the other, so that the traffic at rest grows only with the number of machines. An agent that
-//! misses a machine asks witnesses and hubs for their reports.
+//! The kernel replies to pings, so a machine whose agent has exited is not lost. Witnesses ping all machines. Other
+//! agents ping one peer at a time, so that idle traffic grows only linearly with the number of machines. An agent that
+//! gets no reply from a machine queries the witnesses and relay nodes for their reports.
 
 mod measurements;
 mod reachability;
@@ -12,54 +12,55 @@ mod voting;
 pub use measurements::PingKind;
 
 use crate::ballot::{Avoidance, Ballot};
-use crate::path::{LASTING, PathWatch, SILENT};
+use crate::path::{PathWatch, SLOW_PROBE_AFTER, UNREACHABLE_AFTER};
 use crate::quality::PathQuality;
 use crate::settings::FailoverSettings;
-use crate::witness::{ACTIVE, Witness};
+use crate::witness::{ACTIVE_DURATION, Witness};
 use litemap::LiteMap;
 use relays::RelayRoute;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
-/// Between pings at rest.
+/// The interval between pings while all peers reply.
 const PING_INTERVAL: u64 = 2;
 
-/// After so long a silence an agent pings all machines: others may be missing, too.
-const ALARMING: u32 = 5;
+/// After this many ticks without a reply from one peer, ping all peers: others may be unreachable too.
+const ALERT_AFTER: u32 = 5;
 
-/// After so long a silence all is decided, unless a path changes.
-const DECIDED: u32 = 35;
+/// After this many ticks without a reply, all decisions about the peer have been made, unless a path changes.
+const DECIDED_AFTER: u32 = 35;
 
-/// Between questions until then, and afterwards.
-const QUESTION_INTERVAL: u64 = 5;
-const LATE_QUESTION_INTERVAL: u64 = 20;
+/// The interval between queries before [`DECIDED_AFTER`], and after it.
+const QUERY_INTERVAL: u64 = 5;
+const SLOW_QUERY_INTERVAL: u64 = 20;
 
-/// So long an agent pings all machines after an alarm or a question: until the next question.
-const ALERT: u32 = 25;
+/// How long an agent pings all peers after an alert or a received query. This lasts until the next query.
+const ALERT_DURATION: u32 = 25;
 
-/// A report counts so long: one answer may be missing.
-const REPORT_LIFE: u32 = 45;
+/// How long a report is valid. This tolerates one missing response.
+const REPORT_TTL: u32 = 45;
 
-/// After so long a silence, connections are given up. They outlast a shorter one, and the time that a detour takes.
-const GONE: u32 = 25;
+/// After this many ticks without a reply, close connections. They survive shorter outages, and the switch to a relay.
+const GONE_AFTER: u32 = 25;
 
-/// Until the witnesses agree on a loss: the next ping, its silence, and a question.
-pub const DETECTION_TICKS: u64 = PING_INTERVAL + SILENT as u64 + 1;
+/// The time until the witnesses agree that a machine is lost: the next ping, its timeout, and one query.
+pub const DETECTION_TICKS: u64 = PING_INTERVAL + UNREACHABLE_AFTER as u64 + 1;
 
-/// What an agent answers to another one.
+/// An agent's response to a query from another agent.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct AgentReport {
-    /// Silent machines, with the ticks of their silence.
-    pub silent: BTreeMap<Ipv4Addr, u32>,
-    /// Machines to which it can pass packets on.
+    /// The machines that it cannot reach, each with the number of ticks without a reply.
+    #[serde(rename = "silent")]
+    pub unreachable: BTreeMap<Ipv4Addr, u32>,
+    /// The machines to which it can relay packets.
     pub reaches: BTreeSet<Ipv4Addr>,
 }
 
-/// What to send at one tick.
+/// The messages to send in one tick.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct AgentMessages {
-    /// The number that [`FailoverAgent::replied`] needs for all pings of this tick.
+    /// The sequence number of all pings of this tick, to be passed to [`FailoverAgent::record_reply`].
     pub sequence: u16,
     /// Pings of the mesh's MTU through the direct tunnel. Send these and `pod_pings` before the other pings.
     pub large_pings: Vec<Ipv4Addr>,
@@ -67,41 +68,41 @@ pub struct AgentMessages {
     pub pod_pings: Vec<(Ipv4Addr, Ipv4Addr)>,
     /// Witnesses to poll for their ballot, with one datagram in each direction.
     pub polls: Vec<Ipv4Addr>,
-    /// Pings that take the same way as all other packets.
+    /// Pings that take the same route as all other packets.
     pub pings: Vec<Ipv4Addr>,
-    /// Pings that take the direct tunnel in spite of a detour.
+    /// Pings that take the direct tunnel although other traffic is relayed.
     pub direct_pings: Vec<Ipv4Addr>,
-    /// Questions for a report.
-    pub questions: Vec<Ipv4Addr>,
+    /// Agents to query for a report.
+    pub queries: Vec<Ipv4Addr>,
 }
 
-/// What an agent knows of a machine.
+/// An agent's assessment of a machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PeerHealth {
-    /// No answer of it is overdue.
-    Answers,
-    /// It is not lost, but traffic is to stay away from it: see [`Self::avoided_if`].
+    /// No reply from the machine is overdue.
+    Responds,
+    /// The machine is not lost, but traffic should avoid it: see [`Self::avoided_if`].
     Avoided,
-    /// It may be lost.
+    /// The machine may be lost.
     Unknown,
-    /// It is silent for this agent and for a majority of the witnesses. New connections should avoid it.
+    /// Neither this agent nor a majority of the witnesses can reach the machine. New connections should avoid it.
     Lost,
-    /// It has been lost for so long that open connections should end, too.
+    /// The machine has been lost for so long that open connections should be closed too.
     Gone,
 }
 
 impl PeerHealth {
-    /// The state of a machine that the manifest may avoid.
+    /// Returns `Avoided` if `is_avoided` is true and the machine is not lost; otherwise returns `self`.
     #[must_use]
     pub fn avoided_if(self, is_avoided: bool) -> Self {
         match self {
-            // Those of a provider that is half broken are often late.
-            Self::Answers | Self::Unknown if is_avoided => Self::Avoided,
+            // The replies from a degraded provider are often late, so `Unknown` counts too.
+            Self::Responds | Self::Unknown if is_avoided => Self::Avoided,
             other => other,
         }
     }
 
-    /// Whether it is lost or gone.
+    /// Whether the machine is lost or gone.
     #[must_use]
     pub fn is_lost(self) -> bool {
         self >= Self::Lost
@@ -110,34 +111,34 @@ impl PeerHealth {
 
 #[derive(Debug, Clone, Default)]
 struct Peer {
-    /// Two machines behind different NATs have none.
+    /// False if the peer and this machine are behind different NATs.
     has_tunnel: bool,
     /// The relay node that the mesh links use if there is no tunnel.
-    usual_relay: Option<Ipv4Addr>,
+    default_relay: Option<Ipv4Addr>,
     path: PathWatch,
-    detour: Option<RelayRoute>,
-    /// Its last report, with its age.
+    relay: Option<RelayRoute>,
+    /// The peer's last report, with its age.
     report: Option<(AgentReport, u32)>,
-    /// It was lost at the last tick.
+    /// Whether the peer was lost at the previous tick.
     was_lost: bool,
     /// When traffic last returned from a relay to the direct tunnel.
-    relay_ended: Option<u64>,
-    /// It has not followed the current relay order.
+    relay_ended_at: Option<u64>,
+    /// Whether the peer has failed to follow the current relay order.
     ignores_order: bool,
     /// Only witnesses use this field and the following ones.
     quality: PathQuality,
     probe_pod: Option<Ipv4Addr>,
-    /// Until this tick, its agent is known to poll ballots.
+    /// The peer's agent is known to poll ballots until this tick.
     polls_until: u64,
-    /// It is lost or avoided.
+    /// Whether the peer is lost or avoided.
     is_out_of_service: bool,
-    /// When it last returned to service.
-    returned: Option<u64>,
+    /// When the peer last returned to service.
+    returned_at: Option<u64>,
 }
 
 impl Peer {
     fn measured_kind(&self) -> PingKind {
-        if self.detour.is_some() && self.has_tunnel {
+        if self.relay.is_some() && self.has_tunnel {
             PingKind::Direct
         } else {
             PingKind::Routed
@@ -147,9 +148,9 @@ impl Peer {
     /// Whether a witness has its first measurements of the path, and they show nothing unusual.
     fn is_measured(&self) -> bool {
         let quality = &self.quality;
-        quality.usual_round_trip.is_some()
+        quality.baseline_round_trip.is_some()
             && quality.recent().gaps == 0.0
-            && !quality.is_doubtful()
+            && !quality.is_suspect()
             && (self.probe_pod.is_none() || quality.pod.has_succeeded)
     }
 }
@@ -159,11 +160,11 @@ impl Peer {
 pub struct FailoverAgent {
     settings: FailoverSettings,
     peers: LiteMap<Ipv4Addr, Peer>,
-    /// The peers in the order of their pings. It is shuffled, so that each provider comes up soon.
-    turns: Vec<Ipv4Addr>,
+    /// The peers in the order in which they are pinged. It is shuffled, so that each provider comes up soon.
+    ping_order: Vec<Ipv4Addr>,
     ticks: u64,
-    /// So long it still pings all peers.
-    alert: u32,
+    /// The remaining ticks during which the agent pings all peers.
+    alert_ticks: u32,
     /// The ticks that a simulation has skipped.
     skipped: u64,
     witness: Witness,
@@ -174,15 +175,15 @@ pub struct FailoverAgent {
 }
 
 impl FailoverAgent {
-    /// An agent without peers.
+    /// Creates an agent without peers.
     #[must_use]
     pub fn new(settings: FailoverSettings) -> Self {
         Self {
             settings,
             peers: LiteMap::new(),
-            turns: Vec::new(),
+            ping_order: Vec::new(),
             ticks: 0,
-            alert: ALERT,
+            alert_ticks: ALERT_DURATION,
             skipped: 0,
             witness: Witness::default(),
             ready_pods: BTreeMap::new(),
@@ -195,12 +196,12 @@ impl FailoverAgent {
         self.ticks + self.skipped
     }
 
-    /// Takes other settings, and keeps what it knows.
+    /// Replaces the settings, and keeps all measurements.
     pub fn set_settings(&mut self, settings: FailoverSettings) {
         self.settings = settings;
     }
 
-    /// Takes the other machines of the mesh, each with whether there is a tunnel to it.
+    /// Sets the other machines of the mesh, each with whether there is a tunnel to it.
     pub fn set_peers(&mut self, peers: impl IntoIterator<Item = (Ipv4Addr, bool)>) {
         let mut known = std::mem::take(&mut self.peers);
         for (address, has_tunnel) in peers {
@@ -208,11 +209,11 @@ impl FailoverAgent {
             self.peers.insert(address, Peer { has_tunnel, ..peer });
         }
         for (_, peer) in &mut self.peers {
-            peer.detour.take_if(|it| known.contains_key(&it.hub));
+            peer.relay.take_if(|it| known.contains_key(&it.relay_node));
         }
         let own = self.settings.address;
-        self.turns = self.peers.keys().copied().collect();
-        self.turns.sort_by_key(|peer| rank([own, *peer]));
+        self.ping_order = self.peers.keys().copied().collect();
+        self.ping_order.sort_by_key(|peer| rank([own, *peer]));
     }
 
     /// Whether its machine is a witness.
@@ -221,18 +222,18 @@ impl FailoverAgent {
         self.settings.witnesses.contains(&self.settings.address)
     }
 
-    /// One tick has passed.
+    /// Advances the agent by one tick, and returns the messages to send.
     pub fn tick(&mut self) -> AgentMessages {
         self.ticks += 1;
-        self.alert = self.alert.saturating_sub(1);
+        self.alert_ticks = self.alert_ticks.saturating_sub(1);
         for (_, peer) in &mut self.peers {
             peer.path.tick();
-            if peer.path.silence() == ALARMING {
-                self.alert = ALERT;
+            if peer.path.unreachable_for() == ALERT_AFTER {
+                self.alert_ticks = ALERT_DURATION;
             }
             peer.report.take_if(|(_, age)| {
                 *age += 1;
-                *age > REPORT_LIFE || peer.path.is_silent()
+                *age > REPORT_TTL || peer.path.is_unreachable()
             });
         }
         if self.settings.measures() {
@@ -243,7 +244,7 @@ impl FailoverAgent {
             sequence: self.ticks as u16,
             direct_pings: self.review_relays(),
             pings: self.pings(),
-            questions: self.questions(),
+            queries: self.queries(),
             polls: self.polls(),
             ..AgentMessages::default()
         };
@@ -255,61 +256,63 @@ impl FailoverAgent {
 
     fn pings(&mut self) -> Vec<Ipv4Addr> {
         let is_time = self.ticks.is_multiple_of(PING_INTERVAL);
-        let to_all = self.alert > 0 || self.is_witness();
-        let turn = (self.ticks / PING_INTERVAL).checked_rem(self.turns.len() as u64);
-        let next = turn.map(|turn| self.turns[turn as usize]);
+        let to_all = self.alert_ticks > 0 || self.is_witness();
+        let slot = (self.ticks / PING_INTERVAL).checked_rem(self.ping_order.len() as u64);
+        let next = slot.map(|slot| self.ping_order[slot as usize]);
         let mut pings = Vec::new();
         for (address, peer) in &mut self.peers {
-            let is_watched = to_all || peer.detour.is_some() || next == Some(*address);
+            let is_watched = to_all || peer.relay.is_some() || next == Some(*address);
             if peer.path.needs_ping() || (is_time && is_watched) {
-                peer.path.pinged();
+                peer.path.record_ping();
                 pings.push(*address);
             }
         }
         pings
     }
 
-    fn questions(&mut self) -> Vec<Ipv4Addr> {
+    fn queries(&mut self) -> Vec<Ipv4Addr> {
         let lost: BTreeSet<Ipv4Addr> = self.lost().collect();
         let is_witness = self.is_witness();
-        let (mut of_witnesses, mut of_hubs, mut has_news) = (false, false, false);
+        let (mut query_witnesses, mut query_relays, mut has_new_loss) = (false, false, false);
         for (address, peer) in &mut self.peers {
-            let (silence, is_lost) = (peer.path.silence(), lost.contains(address));
-            has_news |= is_lost && !peer.was_lost;
+            let (unreachable_for, is_lost) = (peer.path.unreachable_for(), lost.contains(address));
+            has_new_loss |= is_lost && !peer.was_lost;
             peer.was_lost = is_lost;
-            let is_due = match silence {
-                ..SILENT => continue,
-                SILENT..DECIDED => self.ticks.is_multiple_of(QUESTION_INTERVAL),
-                DECIDED.. => self.ticks.is_multiple_of(LATE_QUESTION_INTERVAL),
+            let is_due = match unreachable_for {
+                ..UNREACHABLE_AFTER => continue,
+                UNREACHABLE_AFTER..DECIDED_AFTER => self.ticks.is_multiple_of(QUERY_INTERVAL),
+                DECIDED_AFTER.. => self.ticks.is_multiple_of(SLOW_QUERY_INTERVAL),
             };
-            of_witnesses |= is_due || (is_witness && !is_lost && silence < GONE);
-            of_hubs |= is_due;
+            query_witnesses |= is_due || (is_witness && !is_lost && unreachable_for < GONE_AFTER);
+            query_relays |= is_due;
         }
         let awaited = self.awaited_relay_nodes();
-        let asked = self.peers.iter().filter(|(address, peer)| {
-            // A question makes an agent ping all machines, so this is how all learn of a loss at once.
-            let is_asked = (is_witness && has_news)
-                || (of_witnesses && self.settings.witnesses.contains(address))
-                || (of_hubs && self.settings.hubs.contains(address))
+        let queried = self.peers.iter().filter(|(address, peer)| {
+            // A query makes an agent ping all machines, so all agents learn of a loss at once.
+            let is_queried = (is_witness && has_new_loss)
+                || (query_witnesses && self.settings.witnesses.contains(address))
+                || (query_relays && self.settings.relay_nodes.contains(address))
                 || awaited.contains(*address);
-            is_asked && !peer.path.is_silent()
+            is_queried && !peer.path.is_unreachable()
         });
-        asked.map(|(address, _)| *address).collect()
+        queried.map(|(address, _)| *address).collect()
     }
 
-    /// Answers the question of another agent.
-    pub fn answer(&mut self) -> AgentReport {
-        self.alert = ALERT;
-        let silent = self.peers.iter().filter(|(_, it)| it.path.is_silent());
+    /// Responds to a query from another agent.
+    pub fn handle_query(&mut self) -> AgentReport {
+        self.alert_ticks = ALERT_DURATION;
+        let unreachable = self.peers.iter().filter(|(_, it)| it.path.is_unreachable());
         let reached = self.peers.iter().filter(|(_, it)| it.can_be_relayed_to());
         AgentReport {
-            silent: silent.map(|(at, it)| (*at, it.path.silence())).collect(),
+            unreachable: unreachable
+                .map(|(at, it)| (*at, it.path.unreachable_for()))
+                .collect(),
             reaches: reached.map(|(address, _)| *address).collect(),
         }
     }
 
-    /// Another agent has answered a question.
-    pub fn reported(&mut self, from: Ipv4Addr, report: AgentReport) {
+    /// Records another agent's response to a query.
+    pub fn record_report(&mut self, from: Ipv4Addr, report: AgentReport) {
         if let Some(peer) = self.peers.get_mut(&from) {
             peer.report = Some((report, 0));
         }
@@ -320,18 +323,19 @@ impl FailoverAgent {
         (*age <= max_age).then_some(report)
     }
 
-    /// The machines that this agent misses, whatever the witnesses say.
-    pub fn silent(&self) -> impl Iterator<Item = Ipv4Addr> {
-        let silent = self.peers.iter().filter(|(_, it)| it.path.is_silent());
-        silent.map(|(address, _)| *address)
+    /// Returns the machines that this agent cannot reach, regardless of what the witnesses report.
+    pub fn unreachable(&self) -> impl Iterator<Item = Ipv4Addr> {
+        let unreachable = self.peers.iter().filter(|(_, it)| it.path.is_unreachable());
+        unreachable.map(|(address, _)| *address)
     }
 
-    /// The witnesses that can share the work. During a loss they report to each other, so then it is also known
-    /// whether their agents run.
+    /// Returns the witnesses that can share the work. While a machine is lost, witnesses query each other, so those
+    /// whose agents are not running are also excluded.
     #[must_use]
     pub fn working_witnesses(&self) -> Vec<Ipv4Addr> {
         let has_loss = self.lost().next().is_some();
-        let works = |peer: &Peer| !peer.path.is_silent() && (!has_loss || peer.report.is_some());
+        let works =
+            |peer: &Peer| !peer.path.is_unreachable() && (!has_loss || peer.report.is_some());
         let witnesses = self.settings.witnesses.iter().copied();
         witnesses
             .filter(|it| !self.avoidance.machines.contains_key(it))
@@ -339,30 +343,30 @@ impl FailoverAgent {
             .collect()
     }
 
-    /// Whether it misses no reply, has no relay, and knows of no degraded machine.
+    /// Whether no reply is overdue, no traffic is relayed, and no machine is known to be degraded.
     #[must_use]
     pub fn is_at_rest(&self) -> bool {
         let mut peers = self.peers.values();
-        peers.all(|peer| !peer.path.is_overdue() && peer.detour.is_none())
+        peers.all(|peer| !peer.path.is_overdue() && peer.relay.is_none())
             && (!self.settings.measures()
                 || (self.witness.is_at_rest() && self.peers.values().all(Peer::is_measured)))
             && self.avoidance.machines.is_empty()
     }
 
-    /// If its paths stay as they are, and it decides nothing new for so many ticks, it never will, except after
-    /// [`Self::ticks_until_return`].
+    /// If no path changes and the agent makes no new decision for this many ticks, it makes none later either, except
+    /// after [`Self::ticks_until_return`].
     #[must_use]
     pub fn settling_ticks(&self) -> u64 {
         let voting = if self.witness.is_at_rest() && self.avoidance.machines.is_empty() {
             0
         } else {
-            ACTIVE
+            ACTIVE_DURATION
         };
-        u64::from(LASTING) + voting + PING_INTERVAL * self.turns.len() as u64
+        u64::from(SLOW_PROBE_AFTER) + voting + PING_INTERVAL * self.ping_order.len() as u64
     }
 }
 
-/// A number by which to shuffle. Agents of different releases have to agree on it.
+/// Returns a hash to shuffle by. Agents of different releases must compute the same value.
 fn rank<const N: usize>(addresses: [Ipv4Addr; N]) -> u64 {
     addresses.iter().fold(0, |hash: u64, address| {
         let hash = (hash ^ u64::from(address.to_bits())).wrapping_mul(0x9E37_79B9_7F4A_7C15);

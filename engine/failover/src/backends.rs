@@ -5,8 +5,8 @@ pub const BACKEND_RETURN_MS: u64 = 30_000;
 
 /// Returns whether the load balancer on `own` uses `backend` only if no other backend is healthy.
 ///
-/// A load balancer at the avoided provider stays with that provider's machines, because its bad links are those to
-/// the other providers.
+/// A load balancer at the avoided provider keeps using that provider's machines, because it is the links to the other
+/// providers that are degraded.
 pub fn bypasses_backend<M: Copy>(
     own: M,
     backend: M,

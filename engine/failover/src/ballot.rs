@@ -1,4 +1,4 @@
-//! What each witness proposes to do about degraded machines, and what a majority of the witnesses has decided.
+//! Each witness's vote on degraded machines, and the decision of a majority of the witnesses.
 
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,13 +13,13 @@ pub type ProviderMachines = BTreeMap<String, Vec<Ipv4Addr>>;
 pub enum Symptom {
     /// Packets are lost.
     Loss,
-    /// Every round trip takes much longer than usual.
+    /// Every round trip takes much longer than normal.
     Delay,
     /// Small packets arrive, but full-size packets do not.
     LargePackets,
     /// The node replies, but its pods are unreachable.
     Pods,
-    /// It was lost again within ten minutes of its return.
+    /// The machine was lost again within ten minutes of its return.
     Flapping,
 }
 
@@ -37,16 +37,16 @@ pub struct Ballot {
     /// The relays that this witness has ordered.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) relays: Vec<RelayOrder>,
-    /// The orders of other witnesses, for machines that have a bad path to them.
+    /// The orders of other witnesses, repeated for machines that have a degraded path to those witnesses.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) repeated_relays: Vec<RelayOrder>,
     /// The providers to which this witness has no healthy path.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) links: BTreeMap<String, LinkHealth>,
-    /// The ballot may change soon, so agents poll it more often.
+    /// Whether the ballot may change soon, so that agents should poll it more often.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_alert: bool,
-    /// A majority agrees with this vote.
+    /// Whether a majority agrees with this vote.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_agreed: bool,
     /// The witness's tick at the last review, by which agents recognize a datagram that a newer one has overtaken.
@@ -66,12 +66,12 @@ pub(crate) struct ProviderVote {
 #[serde(rename_all = "camelCase")]
 pub(crate) enum LinkHealth {
     Healthy,
-    /// Not good enough for a new relay, and not bad enough to end one.
+    /// Not good enough to start a relay, and not bad enough to stop one.
     Uncertain,
     Unhealthy,
 }
 
-/// All traffic between two providers is to go through a third one.
+/// An order to relay all traffic between two providers through a third one.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RelayOrder {
@@ -91,7 +91,7 @@ impl RelayOrder {
     }
 }
 
-/// What traffic avoids by a decision of the witnesses. Providers that the manifest avoids are not included.
+/// What the witnesses have decided to avoid. Providers that the manifest avoids are not included.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Avoidance {
@@ -108,7 +108,7 @@ impl Ballot {
         *self.links.get(provider).unwrap_or(&LinkHealth::Healthy)
     }
 
-    /// The machines that it votes to avoid, including those of its provider.
+    /// Returns the machines that the ballot votes to avoid, including those of the provider that it names.
     pub(crate) fn all_machines(&self, providers: &ProviderMachines) -> BTreeMap<Ipv4Addr, Symptom> {
         let mut machines = self.machines.clone();
         if let Some(vote) = &self.provider {

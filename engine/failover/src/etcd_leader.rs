@@ -1,8 +1,8 @@
-//! When the etcd leader moves away from an avoided machine, and to which member.
+//! When etcd's leadership moves away from an avoided machine, and to which member.
 //!
 //! The leader first transfers its leadership. That finishes only when the successor has the leader's whole log, which
-//! may never happen over a bad link. Shortly afterward, a healthy member therefore starts the election that ends every
-//! transfer. Raft elects only a member that has every committed entry.
+//! may never happen over a bad link. Shortly afterward, a healthy member therefore starts the election with which a
+//! transfer normally ends. Raft elects only a member that has every committed entry.
 
 use crate::PeerHealth;
 use std::cmp::Reverse;
@@ -21,12 +21,12 @@ pub struct EtcdVoter<M> {
     pub index: u64,
 }
 
-/// The members that may succeed an avoided leader, the most advanced first. There are none unless the healthy members
-/// have quorum, because every write would still cross a bad link.
+/// Returns the members that may succeed an avoided leader, the most up-to-date first. Returns none unless the healthy
+/// members form a quorum, because every write would otherwise still cross a bad link.
 #[must_use]
 pub fn etcd_successors<M: Copy + Ord>(leader: M, voters: &[EtcdVoter<M>]) -> Vec<M> {
     let is_avoided = |it: &EtcdVoter<M>| it.member == leader && it.state == PeerHealth::Avoided;
-    let healthy = voters.iter().filter(|it| it.state == PeerHealth::Answers);
+    let healthy = voters.iter().filter(|it| it.state == PeerHealth::Responds);
     let mut healthy: Vec<_> = healthy.collect();
     if !voters.iter().any(is_avoided) || healthy.len() * 2 <= voters.len() {
         return Vec::new();
@@ -44,17 +44,20 @@ pub fn etcd_pause_seconds(attempts: u32) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use PeerHealth::{Answers, Avoided, Lost, Unknown};
+    use PeerHealth::{Avoided, Lost, Responds, Unknown};
 
     #[test]
     fn an_avoided_leader_has_successors_only_if_they_have_quorum() {
         for (states, expected) in [
-            (&[Avoided, Answers, Answers][..], &[2, 1][..]),
-            (&[Avoided, Answers, Avoided, Answers, Answers], &[4, 3, 1]),
-            (&[Answers, Avoided, Answers], &[]),
-            (&[Lost, Answers, Answers], &[]),
-            (&[Avoided, Answers, Unknown], &[]),
-            (&[Avoided, Avoided, Answers, Answers], &[]),
+            (&[Avoided, Responds, Responds][..], &[2, 1][..]),
+            (
+                &[Avoided, Responds, Avoided, Responds, Responds],
+                &[4, 3, 1],
+            ),
+            (&[Responds, Avoided, Responds], &[]),
+            (&[Lost, Responds, Responds], &[]),
+            (&[Avoided, Responds, Unknown], &[]),
+            (&[Avoided, Avoided, Responds, Responds], &[]),
         ] {
             let voters = (0..).zip(states).map(|(member, &state)| EtcdVoter {
                 member,

@@ -1,37 +1,38 @@
-//! Which nodes lose their stateless pods before Kubernetes would evict them.
+//! Decides from which nodes stateless pods are evicted before Kubernetes would evict them.
 
 use crate::PeerHealth;
 
 /// A node, as the witnesses and Kubernetes see it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct SeenNode<N> {
+pub struct ObservedNode<N> {
     /// The node.
     pub node: N,
-    /// What the witnesses know.
+    /// The witnesses' assessment of the node.
     pub state: PeerHealth,
-    /// Kubernetes has missed its lease, and puts no new pod there.
+    /// Whether its lease has expired, so that Kubernetes schedules no new pods there.
     pub is_unreachable: bool,
-    /// It takes pods without tolerations.
+    /// Whether it accepts pods without tolerations.
     pub takes_pods: bool,
 }
 
 /// The key of a `PreferNoSchedule` taint, which keeps the successor of an evicted controller away from lost nodes.
 pub const LOST_TAINT: &str = "quorate.dev/lost";
 
-/// Those that both have given up. None if their pods had nowhere to go: they would only be back later.
+/// Returns the nodes that are gone for both the witnesses and Kubernetes, or none if no node could take their pods.
 #[must_use]
-pub fn nodes_to_evict<N: Copy>(nodes: &[SeenNode<N>]) -> Vec<N> {
-    let is_refuge = |it: &SeenNode<N>| it.takes_pods && !it.is_unreachable && !it.state.is_lost();
-    let has_refuge = nodes.iter().any(is_refuge);
+pub fn nodes_to_evict<N: Copy>(nodes: &[ObservedNode<N>]) -> Vec<N> {
+    let is_target =
+        |it: &ObservedNode<N>| it.takes_pods && !it.is_unreachable && !it.state.is_lost();
+    let has_target = nodes.iter().any(is_target);
     let gone = nodes.iter().filter(|it| it.state == PeerHealth::Gone);
-    let evicted = gone.filter(|it| it.is_unreachable && has_refuge);
+    let evicted = gone.filter(|it| it.is_unreachable && has_target);
     evicted.map(|it| it.node).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use PeerHealth::{Answers, Gone, Lost};
+    use PeerHealth::{Gone, Lost, Responds};
 
     #[test]
     fn a_node_is_evicted_if_both_miss_it_and_another_takes_pods() {
@@ -39,11 +40,11 @@ mod tests {
             ('a', Gone, true, true),
             ('b', Gone, false, true),
             ('c', Lost, true, true),
-            ('d', Answers, true, true),
-            ('e', Answers, false, false),
-            ('f', Answers, false, true),
+            ('d', Responds, true, true),
+            ('e', Responds, false, false),
+            ('f', Responds, false, true),
         ];
-        let nodes = nodes.map(|(node, state, is_unreachable, takes_pods)| SeenNode {
+        let nodes = nodes.map(|(node, state, is_unreachable, takes_pods)| ObservedNode {
             node,
             state,
             is_unreachable,

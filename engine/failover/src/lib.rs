@@ -1,12 +1,12 @@
 //! The decisions of the failover agent, which runs on every machine.
 //!
-//! [`FailoverAgent`] finds out which machines are lost or degraded, and which are reached only through a third one.
-//! [`pods_to_withdraw`] says which pods of lost nodes leave their Services, and [`nodes_to_evict`] when they move.
-//! Real machines and the simulated world run this same code.
-//! It knows machines by their mesh addresses, and neither sockets nor Kubernetes' objects.
+//! [`FailoverAgent`] detects which machines are lost or degraded, and which are reachable only through a relay.
+//! [`endpoints_to_remove`] decides which pods of lost nodes are removed from their Services' endpoints, and
+//! [`nodes_to_evict`] when those pods are evicted. Real machines and the simulated world run this same code. It
+//! identifies machines by their mesh addresses, and knows neither sockets nor Kubernetes objects.
 //!
-//! It has no clock, but counts ticks. So an agent that was paused, or got no processor, does not take its own absence
-//! for the silence of others.
+//! It has no clock, and counts ticks instead. An agent that was paused or starved of CPU therefore does not conclude
+//! that the other machines are unreachable.
 
 mod agent;
 mod backends;
@@ -27,10 +27,10 @@ pub use agent::{AgentMessages, AgentReport, DETECTION_TICKS, FailoverAgent, Peer
 pub use backends::{BACKEND_RETURN_MS, bypasses_backend, returning_weight};
 pub use ballot::{Avoidance, Ballot, ProviderMachines, RelayOrder, Symptom};
 pub use etcd_leader::{EtcdVoter, TRANSFER_WAIT_MS, etcd_pause_seconds, etcd_successors};
-pub use evictions::{LOST_TAINT, SeenNode, nodes_to_evict};
+pub use evictions::{LOST_TAINT, ObservedNode, nodes_to_evict};
 pub use locality::{Locality, shares_without};
 pub use path::TICK_MS;
-pub use services::{ServiceEndpoint, pods_to_withdraw};
+pub use services::{ServiceEndpoint, endpoints_to_remove};
 pub use settings::{DegradationSettings, FailoverSettings};
 pub use spread::{
     RESPREAD_CALM_SECONDS, RespreadBudget, concentration, crowded_providers, has_lost_spread,

@@ -16,7 +16,7 @@ const MAX_LOAD: u64 = 2;
 pub struct Locality<P> {
     /// The providers whose callers use only the endpoints at their own provider.
     pub local: BTreeSet<P>,
-    /// The draining provider, if it keeps its endpoints for its own callers. They must not be withdrawn yet.
+    /// The draining provider, if it keeps its endpoints for its own callers. They must not be removed yet.
     pub reserved: Option<P>,
 }
 
@@ -28,7 +28,7 @@ impl<P: Ord + Copy> Locality<P> {
     /// local whenever it has an endpoint.
     ///
     /// `draining` is an avoided provider whose load balancers still have clients. If the result does not reserve its
-    /// endpoints, withdraw them as usual, and call this function with the remaining ones.
+    /// endpoints, remove them as normal, and call this function with the remaining ones.
     pub fn of(
         endpoints: impl IntoIterator<Item = P>,
         shares: &BTreeMap<P, u32>,
@@ -68,7 +68,7 @@ pub fn shares_without<P: Ord + Copy>(
     staying.into_iter().map(grown).collect()
 }
 
-/// Callers that are not local add load to every endpoint, which can overload those of a further provider.
+/// Iterates, because callers that are not local add load to every endpoint, which can overload another provider's.
 fn local_providers<P: Ord + Copy>(
     counts: &BTreeMap<P, u64>,
     shares: &BTreeMap<P, u32>,

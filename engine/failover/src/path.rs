@@ -1,27 +1,27 @@
-//! What pings have shown about one path. All times are ticks.
+//! The state of one network path, as pings have measured it. All times are in ticks.
 
-/// A ping is overdue: more follow at each tick.
-const OVERDUE: u32 = 3;
+/// After this many ticks without a reply, ping at every tick.
+const OVERDUE_AFTER: u32 = 3;
 
-/// A path is silent. At least six pings in a row have had no answer then. If 2 % of all packets are lost, that
-/// happens by chance to fewer than one of 200 million pings.
-pub(crate) const SILENT: u32 = 8;
+/// After this many ticks without a reply, the peer is unreachable. At least six consecutive pings have then been lost.
+/// With 2 % packet loss, that happens by chance to fewer than one in 200 million pings.
+pub(crate) const UNREACHABLE_AFTER: u32 = 8;
 
-/// A silence is no news any more, and is watched with fewer packets.
-pub(crate) const LASTING: u32 = 100;
+/// After this many ticks without a reply, probe less often.
+pub(crate) const SLOW_PROBE_AFTER: u32 = 100;
 
-/// Between pings during a lasting silence.
-const LASTING_INTERVAL: u32 = 5;
+/// The interval between pings after [`SLOW_PROBE_AFTER`].
+const SLOW_PROBE_INTERVAL: u32 = 5;
 
 /// The time between two ticks, in milliseconds. A driver that is late does not catch up.
 pub const TICK_MS: u64 = 100;
 pub(crate) const TICKS_PER_SECOND: u64 = 1000 / TICK_MS;
 
-/// Traffic returns to a machine or path at most once in this time. So a flapping link causes at most three switches in
-/// ten minutes: away, back and away again. The extra seconds cover the time that agents need to follow a vote.
+/// Traffic returns to a machine or path at most once in this interval, so a flapping link causes at most three switches
+/// in ten minutes: away, back and away again. The extra seconds let all agents follow a vote.
 pub(crate) const RETURN_INTERVAL: u64 = 605 * TICKS_PER_SECOND;
 
-/// The earliest time for a return, given the time of the last one.
+/// Returns the earliest time at which traffic may return, given the time of the last return.
 pub(crate) fn next_return(last: Option<u64>) -> u64 {
     last.map_or(0, |it| it + RETURN_INTERVAL)
 }
@@ -32,12 +32,11 @@ pub(crate) fn seconds(ticks: u64) -> u64 {
 
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct PathWatch {
-    /// Since the first ping after the last answer.
-    waited: Option<u32>,
-    /// Since the last answer.
-    unheard: u32,
-    /// Since the first answer after the last silence.
-    working: Option<u32>,
+    /// The age of the first ping that was sent after the last reply, if any.
+    ticks_since_ping: Option<u32>,
+    ticks_since_reply: u32,
+    /// The time since the first reply after the peer was last unreachable.
+    ticks_reachable: Option<u32>,
     /// One bit for each of the last 16 ticks, which is set if a ping was sent, or if a reply arrived.
     pings: u16,
     replies: u16,
@@ -45,36 +44,39 @@ pub(crate) struct PathWatch {
 
 impl PathWatch {
     pub(crate) fn tick(&mut self) {
-        let older = |ticks: u32| ticks.saturating_add(1);
-        self.waited = self.waited.map(older);
-        self.unheard = older(self.unheard);
-        self.working = self.working.map(older).filter(|_| !self.is_silent());
+        let increment = |ticks: u32| ticks.saturating_add(1);
+        self.ticks_since_ping = self.ticks_since_ping.map(increment);
+        self.ticks_since_reply = increment(self.ticks_since_reply);
+        self.ticks_reachable = self
+            .ticks_reachable
+            .map(increment)
+            .filter(|_| !self.is_unreachable());
         self.pings <<= 1;
         self.replies <<= 1;
     }
 
-    pub(crate) fn pinged(&mut self) {
-        self.waited.get_or_insert(0);
+    pub(crate) fn record_ping(&mut self) {
+        self.ticks_since_ping.get_or_insert(0);
         self.pings |= 1;
     }
 
-    pub(crate) fn answered(&mut self) {
-        (self.waited, self.unheard) = (None, 0);
-        self.working.get_or_insert(0);
+    pub(crate) fn record_reply(&mut self) {
+        (self.ticks_since_ping, self.ticks_since_reply) = (None, 0);
+        self.ticks_reachable.get_or_insert(0);
         self.replies |= 1;
     }
 
-    /// How long an answer has been missing.
-    pub(crate) fn silence(&self) -> u32 {
-        self.waited.unwrap_or(0)
+    /// Returns how many ticks a reply has been outstanding.
+    pub(crate) fn unreachable_for(&self) -> u32 {
+        self.ticks_since_ping.unwrap_or(0)
     }
 
     pub(crate) fn is_overdue(&self) -> bool {
-        self.silence() >= OVERDUE
+        self.unreachable_for() >= OVERDUE_AFTER
     }
 
-    pub(crate) fn is_silent(&self) -> bool {
-        self.silence() >= SILENT
+    pub(crate) fn is_unreachable(&self) -> bool {
+        self.unreachable_for() >= UNREACHABLE_AFTER
     }
 
     /// Whether some of the recent pings got a reply, but fewer than half of them.
@@ -82,14 +84,17 @@ impl PathWatch {
         self.replies != 0 && 2 * self.replies.count_ones() < self.pings.count_ones()
     }
 
-    /// Whether a missing answer calls for another ping now.
+    /// Whether an overdue reply requires another ping now.
     pub(crate) fn needs_ping(&self) -> bool {
-        let silence = self.silence();
-        self.is_overdue() && (silence < LASTING || silence.is_multiple_of(LASTING_INTERVAL))
+        let unreachable_for = self.unreachable_for();
+        self.is_overdue()
+            && (unreachable_for < SLOW_PROBE_AFTER
+                || unreachable_for.is_multiple_of(SLOW_PROBE_INTERVAL))
     }
 
-    /// Whether it has just answered, and was not silent for so long.
+    /// Whether the peer has replied recently, and has been reachable for at least `ticks`.
     pub(crate) fn has_worked_for(&self, ticks: u32) -> bool {
-        self.unheard < SILENT && self.working.is_some_and(|working| working >= ticks)
+        self.ticks_since_reply < UNREACHABLE_AFTER
+            && self.ticks_reachable.is_some_and(|working| working >= ticks)
     }
 }

@@ -11,24 +11,24 @@ use std::iter::Sum;
 /// The ticks in one interval of the measurement window.
 pub(crate) const INTERVAL: u64 = 5;
 
-/// The intervals in the window for loss, and in the window for delay.
+/// The number of intervals in the loss window, and in the delay window.
 const LOSS_WINDOW: usize = 12;
 const DELAY_WINDOW: usize = 6;
 
 /// The weight that the long-term loss keeps in each interval. It halves in about 20 seconds.
 const DECAY: f32 = 0.983;
 
-/// A path is slow if even its fastest round trip takes this much longer than usual, in microseconds.
+/// A path is slow if even its fastest round trip exceeds the baseline by this much, in microseconds.
 const EXTRA_DELAY: u32 = 200_000;
 
-/// No longer round trip counts as usual, so an agent that starts during a fault still detects it.
-const MAX_USUAL_ROUND_TRIP: u32 = 300_000;
+/// The upper limit of the baseline, so that an agent that starts during a fault still detects it.
+const MAX_BASELINE: u32 = 300_000;
 
-/// After this many consecutive misses, a check is in doubt, and then it has failed.
-const DOUBTFUL_MISSES: u32 = 3;
+/// The numbers of consecutive misses after which a check is suspect, and after which it has failed.
+const SUSPECT_MISSES: u32 = 3;
 const FAILED_MISSES: u32 = 10;
 
-/// Older pings without a reply are forgotten.
+/// The maximum number of pings that await a reply. Older ones are forgotten.
 const MAX_PENDING: usize = 64;
 
 /// Counts of replies to pings.
@@ -54,7 +54,7 @@ impl Sum for Replies {
     }
 }
 
-/// A ping that is sent just before an ordinary one. It has missed if only the ordinary ping gets a reply.
+/// A check whose ping is sent just before an ordinary one. It counts as a miss if only the ordinary ping gets a reply.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct PairedCheck {
     pending: Option<u16>,
@@ -63,15 +63,15 @@ pub(crate) struct PairedCheck {
 }
 
 impl PairedCheck {
-    pub(crate) fn sent(&mut self, sequence: u16) {
+    pub(crate) fn record_ping(&mut self, sequence: u16) {
         self.pending.get_or_insert(sequence);
     }
 
-    pub(crate) fn replied(&mut self) {
+    pub(crate) fn record_reply(&mut self) {
         (self.pending, self.misses, self.has_succeeded) = (None, 0, true);
     }
 
-    /// Whether it has begun to miss, and has not failed yet.
+    /// Whether the check has started to miss, but has not failed yet.
     pub(crate) fn is_undecided(self) -> bool {
         (1..FAILED_MISSES).contains(&self.misses)
     }
@@ -80,7 +80,7 @@ impl PairedCheck {
         self.misses >= FAILED_MISSES
     }
 
-    fn ordinary_ping_replied(&mut self, sequence: u16) {
+    fn record_ordinary_reply(&mut self, sequence: u16) {
         let is_older = |sent: &mut u16| sequence.wrapping_sub(*sent) <= u16::MAX / 2;
         let has_missed = self.pending.take_if(is_older).is_some();
         self.misses = self.misses.saturating_add(has_missed.into());
@@ -103,20 +103,20 @@ pub(crate) struct PathQuality {
     recent: Replies,
     pub(crate) long_term: Replies,
     /// The fastest round trip so far, in microseconds.
-    pub(crate) usual_round_trip: Option<u32>,
+    pub(crate) baseline_round_trip: Option<u32>,
     pub(crate) large_packets: PairedCheck,
     pub(crate) pod: PairedCheck,
 }
 
 impl PathQuality {
-    pub(crate) fn sent(&mut self, sequence: u16) {
+    pub(crate) fn record_ping(&mut self, sequence: u16) {
         if self.pending.len() == MAX_PENDING {
             self.pending.pop_front();
         }
         self.pending.push_back(sequence);
     }
 
-    pub(crate) fn replied(&mut self, sequence: u16, round_trip: u32) {
+    pub(crate) fn record_reply(&mut self, sequence: u16, round_trip: u32) {
         let Some(lost) = self.pending.iter().position(|it| *it == sequence) else {
             return;
         };
@@ -126,11 +126,11 @@ impl PathQuality {
             replies.count += 1.0;
             replies.gaps += f32::from(lost > 0);
         }
-        for fastest in [&mut current.fastest, &mut self.usual_round_trip] {
+        for fastest in [&mut current.fastest, &mut self.baseline_round_trip] {
             *fastest = Some(fastest.map_or(round_trip, |it| it.min(round_trip)));
         }
-        self.large_packets.ordinary_ping_replied(sequence);
-        self.pod.ordinary_ping_replied(sequence);
+        self.large_packets.record_ordinary_reply(sequence);
+        self.pod.record_ordinary_reply(sequence);
     }
 
     pub(crate) fn start_interval(&mut self) {
@@ -152,9 +152,9 @@ impl PathQuality {
         intervals.filter_map(|it| it.fastest).min()
     }
 
-    /// How many recent intervals had only replies that took `extra` longer than usual. Zero if any reply was faster.
+    /// Counts the recent intervals in which all replies exceeded the baseline by `extra`; 0 if any reply was faster.
     fn slow_intervals(&self, extra: u32) -> usize {
-        let limit = self.usual_round_trip.unwrap_or(0).min(MAX_USUAL_ROUND_TRIP) + extra;
+        let limit = self.baseline_round_trip.unwrap_or(0).min(MAX_BASELINE) + extra;
         if self.round_trip() < Some(limit) {
             return 0;
         }
@@ -166,7 +166,8 @@ impl PathQuality {
         self.recent().gaps >= 2.0
     }
 
-    /// The consecutive misses of both checks. Loss explains them, and so can a NetworkPolicy if a pod has never replied.
+    /// Returns both checks' consecutive misses, except those that packet loss explains, or a NetworkPolicy could
+    /// explain because the pod has never replied.
     fn misses(&self) -> [u32; 2] {
         if self.has_repeated_gaps() {
             return [0; 2];
@@ -177,15 +178,15 @@ impl PathQuality {
 
     /// Whether a check is about to fail, so that the other paths should be checked for comparison.
     pub(crate) fn needs_comparison(&self) -> bool {
-        let is_failing = |it| (DOUBTFUL_MISSES..FAILED_MISSES).contains(it);
+        let is_failing = |it| (SUSPECT_MISSES..FAILED_MISSES).contains(it);
         self.misses().iter().any(is_failing)
     }
 
     /// Whether the path has a symptom, or may be developing one.
-    pub(crate) fn is_doubtful(&self) -> bool {
+    pub(crate) fn is_suspect(&self) -> bool {
         self.has_repeated_gaps()
             || self.slow_intervals(EXTRA_DELAY / 2) > 0
-            || self.misses().iter().any(|it| *it >= DOUBTFUL_MISSES)
+            || self.misses().iter().any(|it| *it >= SUSPECT_MISSES)
     }
 
     pub(crate) fn symptom(&self) -> Option<Symptom> {

@@ -1,6 +1,6 @@
-//! Which pods of lost and avoided nodes leave a Service.
+//! Decides which pods of lost and avoided nodes are removed from a Service's endpoints.
 
-use crate::PeerHealth::{self, Answers, Avoided, Gone, Lost, Unknown};
+use crate::PeerHealth::{self, Avoided, Gone, Lost, Responds, Unknown};
 use std::collections::BTreeSet;
 
 /// A pod behind a Service.
@@ -8,40 +8,41 @@ use std::collections::BTreeSet;
 pub struct ServiceEndpoint<P> {
     /// The pod.
     pub pod: P,
-    /// Kubernetes considers it ready, whether or not a witness has withdrawn it.
+    /// Whether Kubernetes considers it ready, even if a witness has removed it from the endpoints.
     pub ready: bool,
     /// The state of its node.
     pub node: PeerHealth,
-    /// A witness has withdrawn it because its node was lost.
+    /// Whether a witness has removed it from the endpoints because its node was lost.
     pub was_lost: bool,
 }
 
-/// The pods of one Service that should get no traffic, whether they are ready or not.
+/// Returns the pods of one Service that should get no traffic, whether they are ready or not.
 ///
-/// A pod stays if the Service would have no ready pod on a better node. A late ping changes nothing: it neither
-/// withdraws a pod nor brings one back.
-pub fn pods_to_withdraw<P: Ord + Copy>(endpoints: &[ServiceEndpoint<P>]) -> BTreeSet<P> {
+/// A pod stays if the Service has no ready pod on a healthier node. A late ping changes nothing: it neither removes a
+/// pod from the endpoints nor restores one.
+pub fn endpoints_to_remove<P: Ord + Copy>(endpoints: &[ServiceEndpoint<P>]) -> BTreeSet<P> {
     let serves = |states: &[PeerHealth]| {
         let mut ready = endpoints.iter().filter(|it| it.ready);
         ready.any(|it| states.contains(&it.node) && !(it.was_lost && it.node == Unknown))
     };
-    let (spares_lost, spares_avoided) = (serves(&[Answers, Avoided]), serves(&[Answers, Unknown]));
-    let withdrawn = endpoints.iter().filter(|it| match it.node {
-        Answers => false,
-        Avoided => spares_avoided,
-        Unknown | Lost | Gone if it.was_lost => spares_lost || spares_avoided,
+    let (can_remove_lost, can_remove_avoided) =
+        (serves(&[Responds, Avoided]), serves(&[Responds, Unknown]));
+    let removed = endpoints.iter().filter(|it| match it.node {
+        Responds => false,
+        Avoided => can_remove_avoided,
+        Unknown | Lost | Gone if it.was_lost => can_remove_lost || can_remove_avoided,
         Unknown => false,
-        Lost | Gone => spares_lost,
+        Lost | Gone => can_remove_lost,
     });
-    withdrawn.map(|it| it.pod).collect()
+    removed.map(|it| it.pod).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// A pod with a capital letter was withdrawn as lost.
-    fn withdrawn(service: &[(char, bool, PeerHealth)]) -> String {
+    /// A pod with a capital letter has already been removed because its node was lost.
+    fn removed(service: &[(char, bool, PeerHealth)]) -> String {
         let endpoint = |&(pod, ready, node): &(char, _, _)| ServiceEndpoint {
             pod,
             ready,
@@ -49,32 +50,32 @@ mod tests {
             was_lost: pod.is_uppercase(),
         };
         let endpoints: Vec<_> = service.iter().map(endpoint).collect();
-        pods_to_withdraw(&endpoints).into_iter().collect()
+        endpoints_to_remove(&endpoints).into_iter().collect()
     }
 
     #[test]
-    fn only_pods_of_lost_nodes_are_withdrawn() {
+    fn only_pods_of_lost_nodes_are_removed() {
         let service = [
             ('a', true, Lost),
             ('b', false, Gone),
             ('c', true, Unknown),
-            ('d', true, Answers),
+            ('d', true, Responds),
         ];
-        assert_eq!(withdrawn(&service), "ab");
+        assert_eq!(removed(&service), "ab");
     }
 
     #[test]
     fn an_avoided_pod_is_better_than_a_lost_one_or_none() {
         for (other, expected) in [
-            (('b', true, Answers), "a"),
+            (('b', true, Responds), "a"),
             (('b', true, Unknown), "a"),
-            (('b', false, Answers), ""),
+            (('b', false, Responds), ""),
             (('b', true, Avoided), ""),
             (('b', true, Lost), "b"),
             (('B', true, Unknown), "B"),
         ] {
             let service = [('a', true, Avoided), other];
-            assert_eq!(withdrawn(&service), expected, "{other:?}");
+            assert_eq!(removed(&service), expected, "{other:?}");
         }
     }
 
@@ -83,22 +84,22 @@ mod tests {
         for other in [
             ('b', true, Lost),
             ('b', true, Unknown),
-            ('b', false, Answers),
+            ('b', false, Responds),
         ] {
-            assert_eq!(withdrawn(&[('a', true, Gone), other]), "", "{other:?}");
+            assert_eq!(removed(&[('a', true, Gone), other]), "", "{other:?}");
         }
-        assert_eq!(withdrawn(&[('A', true, Unknown), ('B', true, Gone)]), "");
+        assert_eq!(removed(&[('A', true, Unknown), ('B', true, Gone)]), "");
     }
 
     #[test]
-    fn a_lost_pod_returns_when_its_node_answers_and_not_after_a_late_ping() {
+    fn a_lost_pod_returns_when_its_node_responds_and_not_after_a_late_ping() {
         for (own, other, expected) in [
-            (Unknown, Answers, "A"),
+            (Unknown, Responds, "A"),
             (Gone, Unknown, "A"),
-            (Answers, Answers, ""),
+            (Responds, Responds, ""),
         ] {
             let service = [('A', true, own), ('b', true, other)];
-            assert_eq!(withdrawn(&service), expected, "{own:?} {other:?}");
+            assert_eq!(removed(&service), expected, "{own:?} {other:?}");
         }
     }
 }

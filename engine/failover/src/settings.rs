@@ -1,18 +1,19 @@
-//! What an agent is told about its cluster.
+//! The settings that describe the cluster to an agent.
 
 use crate::ballot::ProviderMachines;
 use serde::{Deserialize, Serialize};
 use std::net::Ipv4Addr;
 
-/// The settings of one agent. All addresses are those of the mesh.
+/// The settings of one agent. All addresses are mesh addresses.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailoverSettings {
-    /// Its own machine.
+    /// The address of the agent's own machine.
     pub address: Ipv4Addr,
     /// A majority of these machines decides that another one is lost or degraded.
     pub witnesses: Vec<Ipv4Addr>,
-    /// The relay nodes.
-    pub hubs: Vec<Ipv4Addr>,
+    /// The machines that may serve as relay nodes.
+    #[serde(rename = "hubs")]
+    pub relay_nodes: Vec<Ipv4Addr>,
     /// The settings for degraded machines, which are stored among the agent's duties.
     #[serde(default, rename = "duties")]
     pub degradation: DegradationSettings,
@@ -54,7 +55,7 @@ impl FailoverSettings {
         self.witnesses.contains(&self.address) && !self.degradation.providers.is_empty()
     }
 
-    /// How many witnesses have to agree. A single witness never decides.
+    /// Returns how many witnesses must agree. A single witness never decides.
     pub(crate) fn majority(&self) -> usize {
         (self.witnesses.len() / 2).max(1) + 1
     }

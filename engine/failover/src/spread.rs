@@ -6,13 +6,13 @@ use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// Pods spread again only after no machine has been lost or avoided for this number of seconds.
+/// Pods are rebalanced only after no machine has been lost or avoided for this number of seconds.
 pub const RESPREAD_CALM_SECONDS: u64 = 60;
 
-/// The pauses after the evictions that did not improve the spread. One more such eviction ends the attempts.
+/// The backoff after each eviction that did not improve the spread. One more such eviction ends the attempts.
 const BACKOFF_SECONDS: [u64; 2] = [600, 3_600];
 
-/// The providers that have at least two pods more than one of `targets`, the fullest first.
+/// Returns the providers that have at least two more pods than one of `targets`, the fullest first.
 #[must_use]
 pub fn crowded_providers<P: Copy + Ord>(pods: &BTreeMap<P, usize>, targets: &[P]) -> Vec<P> {
     let fewest = targets.iter().map(|it| pods.get(it).unwrap_or(&0)).min();
@@ -30,7 +30,7 @@ pub fn has_lost_spread<P: Copy + Ord>(pods: &BTreeMap<P, usize>, usable: &[P]) -
     !crowded_providers(pods, &empty).is_empty()
 }
 
-/// A measure that falls exactly when a pod moves to a provider that had at least two pods fewer.
+/// Returns a measure that decreases exactly when a pod moves to a provider that had at least two fewer pods.
 #[must_use]
 pub fn concentration<P>(pods: &BTreeMap<P, usize>) -> usize {
     pods.values().map(|it| it * it).sum()
@@ -46,7 +46,7 @@ pub struct RespreadBudget {
 }
 
 impl RespreadBudget {
-    /// Records the result of an eviction. Returns the seconds until the next one, or `None` if there must be no other.
+    /// Records an eviction's result. Returns the seconds until the next eviction, or `None` if no more are allowed.
     pub fn record(&mut self, has_improved: bool) -> Option<u64> {
         if has_improved {
             self.displaced = self.displaced.saturating_sub(1);

@@ -14,7 +14,7 @@ pub const STATUS_FILE: &str = "/run/quorate-failover/status.json";
 pub struct AgentStatus {
     /// The provider of its own machine.
     pub provider: Option<String>,
-    /// What a majority of the witnesses has decided.
+    /// The decision of a majority of the witnesses.
     pub avoidance: Avoidance,
     /// The degraded paths whose traffic is relayed.
     pub relays: Vec<RelayOrder>,
@@ -32,13 +32,14 @@ pub struct AgentStatus {
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct LinkStatus {
-    /// The share of pings without a reply, from 0 to 1, which includes both directions. Unreachable machines are
-    /// left out, unless all machines are unreachable.
+    /// The share of pings without a reply, from 0 to 1, which includes loss in both directions. Unreachable machines
+    /// are excluded, unless all machines are unreachable.
     pub loss: f32,
-    /// The fastest round trip to the median machine.
+    /// The median, over the machines, of the fastest recent round trip.
     pub round_trip_ms: Option<f32>,
-    /// The same since the agent started.
-    pub usual_round_trip_ms: Option<f32>,
+    /// The median, over the machines, of the fastest round trip since the agent started.
+    #[serde(rename = "usualRoundTripMs")]
+    pub baseline_round_trip_ms: Option<f32>,
     /// Set if this witness considers the provider degraded.
     pub degradation: Option<Degradation>,
 }
@@ -47,7 +48,7 @@ pub struct LinkStatus {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Degradation {
-    /// What is wrong.
+    /// The symptom.
     pub symptom: Symptom,
     /// The seconds since it was first measured.
     pub age_seconds: u64,

@@ -10,7 +10,7 @@ use std::fmt;
 /// A database gets one attempt during an incident, and at most one in this number of seconds.
 pub const SWITCHOVER_INTERVAL_SECONDS: u64 = 600;
 
-/// A replica that is further behind the most advanced one would keep the new primary's commits waiting.
+/// A replica that lags further behind the most advanced one would delay the new primary's commits.
 const MAX_BYTES_BEHIND: u64 = 64 << 20;
 
 /// A ready replica on a healthy machine.
@@ -29,9 +29,9 @@ pub struct HealthyReplica<R> {
 pub enum SwitchoverRefusal {
     /// Commits do not wait for a replica.
     Asynchronous,
-    /// The new primary would lack synchronous replicas.
+    /// The new primary would have too few synchronous replicas.
     TooFewReplicas,
-    /// The replicas that are not healthy are enough to confirm a commit.
+    /// The unhealthy replicas alone are enough to confirm a commit, so they may have commits that the others miss.
     UnseenCommits,
 }
 
@@ -45,8 +45,8 @@ impl fmt::Display for SwitchoverRefusal {
     }
 }
 
-/// The replica to promote. `instances` includes the primary, and each commit waits for `synchronous` replicas. The choice
-/// is safe only if the positions were read after the healthy replicas were disconnected from the primary.
+/// Returns the replica to promote. `instances` includes the primary, and each commit waits for `synchronous` replicas.
+/// The choice is safe only if the positions were read after disconnecting the healthy replicas from the primary.
 ///
 /// # Errors
 /// A switchover could lose an acknowledged commit, or leave the database unable to commit.

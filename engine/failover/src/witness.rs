@@ -1,6 +1,6 @@
-//! How a witness turns its measurements into a ballot. All times are ticks.
+//! How a witness turns its measurements into a ballot. All times are in ticks.
 //!
-//! Avoiding a machine moves its load to others, so every rule here prefers to do nothing. A vote begins only if the
+//! Avoiding a machine moves its load to others, so every rule here prefers to do nothing. A vote starts only if the
 //! other paths are clearly better, and it ends as soon as the other providers are no longer healthy.
 
 mod evidence;
@@ -8,7 +8,7 @@ mod relay_orders;
 mod suspects;
 
 pub(crate) use evidence::{Evidence, MachineEvidence};
-pub(crate) use suspects::ACTIVE;
+pub(crate) use suspects::ACTIVE_DURATION;
 
 use crate::ballot::{Ballot, LinkHealth, ProviderVote, Symptom};
 use crate::path::{RETURN_INTERVAL, TICKS_PER_SECOND};
@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use suspects::Suspects;
 
-/// The ticks from a symptom to its vote.
+/// How long a symptom must persist before the witness votes on it.
 const CONFIRMATION: u64 = 10;
 
 /// A path has to lose this many times as many packets as any other before it is avoided.
@@ -27,10 +27,10 @@ const LOSS_CONTRAST: f32 = 5.0;
 /// A healthy path loses at most this share of pings.
 const HEALTHY_LOSS: f32 = 0.02;
 
-/// A vote begins only if this share of the ready pods remains.
+/// A vote starts only if at least this share of the ready pods remains.
 const MIN_REMAINING_PODS: f32 = 0.33;
 
-/// Apart from a provider, at most one in four machines is avoided, and at most ten.
+/// Besides a provider's machines, at most one in four machines is avoided, and at most ten.
 const MACHINES_PER_AVOIDED: usize = 4;
 const MAX_AVOIDED_MACHINES: usize = 10;
 
@@ -39,10 +39,10 @@ pub(crate) struct Witness {
     pub(crate) ballot: Ballot,
     providers: Suspects<String>,
     machines: Suspects<Ipv4Addr>,
-    /// When each vote for a provider began, within the last [`RETURN_INTERVAL`].
+    /// When each vote to avoid a provider started, within the last [`RETURN_INTERVAL`].
     vote_starts: Vec<(String, u64)>,
-    /// Until then, clients may still connect to the provider in the ballot.
-    drained: u64,
+    /// Until this tick, clients may still connect to the provider that the ballot names.
+    drain_until: u64,
     /// When the last relay to each provider ended.
     relay_ended: BTreeMap<String, u64>,
     obstacle: Option<Obstacle>,
@@ -73,12 +73,12 @@ impl Witness {
         for (address, machine) in &evidence.machines {
             if let Some(symptom) = evidence.machine_symptom(machine) {
                 self.machines
-                    .record(*address, symptom, now, machine.returned);
+                    .record(*address, symptom, now, machine.returned_at);
             }
         }
         for provider in evidence.providers() {
             if let Some(symptom) = evidence.provider_symptom(provider) {
-                let returns = evidence.at(provider).filter_map(|it| it.returned);
+                let returns = evidence.at(provider).filter_map(|it| it.returned_at);
                 let returned = returns.chain(self.relay_ended.get(provider).copied()).max();
                 self.providers
                     .record(provider.to_owned(), symptom, now, returned);
@@ -96,11 +96,10 @@ impl Witness {
     }
 
     fn link_health(&self, evidence: &Evidence<'_>, provider: &str) -> LinkHealth {
-        let is_uncertain = |it: &MachineEvidence<'_>| {
-            it.quality.is_doubtful() || it.quality.round_trip().is_none()
-        };
+        let is_uncertain =
+            |it: &MachineEvidence<'_>| it.quality.is_suspect() || it.quality.round_trip().is_none();
         if self.providers.is_active(provider, evidence.now)
-            || evidence.most_at(provider, |it| it.is_unreachable)
+            || evidence.most_at(provider, |it| it.is_long_unreachable)
         {
             LinkHealth::Unhealthy
         } else if evidence.most_at(provider, is_uncertain)
@@ -112,7 +111,7 @@ impl Witness {
         }
     }
 
-    /// The loss to a provider, without the machines that are avoided and one that may be.
+    /// Returns the loss to a provider, excluding the avoided machines and the `candidate` for avoidance.
     fn background_loss(
         &self,
         evidence: &Evidence<'_>,
@@ -133,7 +132,7 @@ impl Witness {
         candidate: Option<Ipv4Addr>,
     ) -> bool {
         !self.providers.is_active(provider, evidence.now)
-            && !evidence.most_at(provider, |it| it.quality.is_doubtful())
+            && !evidence.most_at(provider, |it| it.quality.is_suspect())
             && self.background_loss(evidence, provider, candidate)
                 <= HEALTHY_LOSS.max(loss / LOSS_CONTRAST)
     }
@@ -153,19 +152,19 @@ impl Witness {
             }
             if is_new {
                 self.vote_starts.push((name.clone(), now));
-                self.drained = now
+                self.drain_until = now
                     + evidence.settings.degradation.drain_seconds.unwrap_or(0) * TICKS_PER_SECOND;
             }
             self.ballot.provider = Some(ProviderVote {
                 name: name.clone(),
                 symptom: suspicion.symptom,
-                is_draining: now < self.drained && suspicion.symptom != Symptom::Pods,
+                is_draining: now < self.drain_until && suspicion.symptom != Symptom::Pods,
             });
             return;
         }
     }
 
-    /// A new vote has stricter conditions than a current one, so that noise does not end it.
+    /// Returns why a provider cannot be avoided. A new vote has stricter conditions, so noise does not end a vote.
     fn obstacle_to_avoiding(
         &self,
         evidence: &Evidence<'_>,
@@ -230,7 +229,7 @@ impl Witness {
         // A machine that has recovered returns early if the cluster needs it.
         let lacks_capacity = others
             .clone()
-            .any(|it| evidence.most_at(it, |it| it.is_lost && it.is_unreachable));
+            .any(|it| evidence.most_at(it, |it| it.is_lost && it.is_long_unreachable));
         let suspects = &self.machines.0;
         self.ballot.machines.retain(|it, _| {
             suspects
@@ -257,10 +256,10 @@ impl Witness {
         }
         let mut excess = self.ballot.machines.len().saturating_sub(limit);
         self.ballot.machines.retain(|it, _| {
-            let makes_room =
+            let is_dropped =
                 excess > 0 && (at_provider.contains(it) || !suspects[it].is_active(now));
-            excess -= usize::from(makes_room);
-            !makes_room
+            excess -= usize::from(is_dropped);
+            !is_dropped
         });
     }
 
@@ -268,7 +267,7 @@ impl Witness {
         self.providers.0.is_empty() && self.machines.0.is_empty()
     }
 
-    /// The times at which the ballot changes even if the measurements do not.
+    /// Returns the times at which the ballot changes even if the measurements do not.
     pub(crate) fn deadlines(&self, now: u64) -> impl Iterator<Item = u64> {
         let suspicions = self.providers.0.values().chain(self.machines.0.values());
         let ending = suspicions.filter(move |it| !it.is_active(now));
@@ -280,7 +279,7 @@ impl Witness {
         ending
             .map(|it| it.expires)
             .chain(votes)
-            .chain(self.ballot.provider.as_ref().map(|_| self.drained))
+            .chain(self.ballot.provider.as_ref().map(|_| self.drain_until))
     }
 
     pub(crate) fn skip(&mut self, now: u64, ticks: u64) {
@@ -299,7 +298,7 @@ impl Witness {
                 times.sort_unstable();
                 times.get(times.len() / 2).map(|it| *it as f32 / 1000.0)
             };
-            let is_down = evidence.at(provider).all(|it| it.is_unreachable);
+            let is_down = evidence.at(provider).all(|it| it.is_long_unreachable);
             LinkStatus {
                 loss: if is_down {
                     1.0
@@ -307,7 +306,7 @@ impl Witness {
                     evidence.replies_from(provider).loss()
                 },
                 round_trip_ms: median_ms(PathQuality::round_trip),
-                usual_round_trip_ms: median_ms(|it| it.usual_round_trip),
+                baseline_round_trip_ms: median_ms(|it| it.baseline_round_trip),
                 degradation: self
                     .providers
                     .0

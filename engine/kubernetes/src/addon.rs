@@ -75,7 +75,7 @@ impl fmt::Display for ObjectId {
 /// The objects in JSON or YAML with all their fields, ready to be applied. Lists are split into their items.
 ///
 /// # Errors
-/// The first mistake, such as an object without a name.
+/// The first error, such as an object without a name.
 pub fn whole_objects(mut bytes: &[u8]) -> Result<Vec<Value>, ReadError> {
     let mut objects = Vec::new();
     each_object(&mut bytes, &|_| None, &mut |raw| {

@@ -1,4 +1,4 @@
-//! What the API server's own admission does to a new pod: LimitRanges, quotas and pod security.
+//! The API server's built-in admission for a new pod: LimitRanges, quotas and pod security.
 
 use crate::metadata::Name;
 use crate::objects::Objects;
@@ -33,20 +33,20 @@ impl Objects {
         Some((level, field?))
     }
 
-    /// Sets default requests. A refusal is an unknown rule, because objects do not show the API
-    /// server's exemptions, nor when a quota stops counting a lost pod.
+    /// Sets default requests. A refusal is recorded as an unknown rule, because the objects show neither the API
+    /// server's exemptions nor when a quota stops counting a lost pod.
     pub(crate) fn admit(&self, spec: &mut PodSpec) {
         let namespace = spec.template.namespace.clone();
-        for (_, range) in within(&self.limit_ranges, &namespace) {
+        for (_, range) in in_namespace(&self.limit_ranges, &namespace) {
             range.set_defaults(&mut spec.resources);
             spec.template.requests = spec.resources.requests();
         }
-        let ranges = within(&self.limit_ranges, &namespace);
+        let ranges = in_namespace(&self.limit_ranges, &namespace);
         for (name, _) in ranges.filter(|(_, it)| !it.admits(&spec.resources)) {
             let rule = format!("its resources are outside the LimitRange {name}");
             spec.unknown_rules.push(rule);
         }
-        let quotas = within(&self.quotas, &namespace);
+        let quotas = in_namespace(&self.quotas, &namespace);
         for (name, _) in quotas.filter(|(_, it)| !it.admits(&spec.resources)) {
             let rule = format!("the ResourceQuota {name} does not admit another such pod");
             spec.unknown_rules.push(rule);
@@ -58,7 +58,7 @@ impl Objects {
     }
 }
 
-fn within<'a, T>(
+fn in_namespace<'a, T>(
     objects: &'a BTreeMap<Name, T>,
     namespace: &'a str,
 ) -> impl Iterator<Item = (&'a Name, &'a T)> {

@@ -1,4 +1,4 @@
-//! What shows that a cluster can add nodes: Karpenter's NodePools, and the Cluster Autoscaler's status.
+//! The objects that show that a cluster can add nodes: Karpenter's NodePools and the Cluster Autoscaler's status.
 
 use crate::cursor::text_at;
 use crate::error::ReadError;
@@ -11,15 +11,15 @@ use serde::Deserialize;
 /// A NodePool of Karpenter.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodePool {
-    /// Where it begins in the input.
+    /// The line at which it starts in the input.
     pub line: usize,
-    /// What the labels of its nodes have to meet.
+    /// The requirements that the labels of its nodes must meet.
     pub requirements: Vec<Requirement>,
     /// The labels that all its nodes get.
     pub labels: Labels,
     /// The taints that all its nodes get.
     pub taints: Vec<Taint>,
-    /// The most that its nodes may have together. A resource that is not listed has no limit.
+    /// The limits for the total resources of its nodes. A resource that is not listed has no limit.
     pub limits: ResourceList,
 }
 
@@ -97,8 +97,8 @@ impl NodePool {
     }
 }
 
-/// The maximum size of each node group, if this ConfigMap is the Cluster Autoscaler's status. That is
-/// YAML with `name:` and `maxSize:`, or in older versions a text with `Name:` and `maxSize=`.
+/// The maximum size of each node group, if this ConfigMap is the Cluster Autoscaler's status. The status is YAML with
+/// `name:` and `maxSize:`, or in older versions plain text with `Name:` and `maxSize=`.
 pub(crate) fn node_groups(raw: &RawObject<'_>) -> Vec<(String, usize)> {
     let name = || text_at(raw.json, &["metadata", "name"]);
     if name().is_none_or(|it| it != "cluster-autoscaler-status") {

@@ -1,4 +1,4 @@
-//! What each kind and each field of Kubernetes means for a verdict, from two tables.
+//! Classifies each Kubernetes kind and field by its effect on a verdict, using two tables.
 
 mod filter;
 mod flags;
@@ -13,14 +13,14 @@ static FIELDS: LazyLock<Table> =
 static KINDS: LazyLock<Table> =
     LazyLock::new(|| Table::parse(include_str!("classification/kinds.txt")));
 
-/// What a kind or a field means for a verdict.
+/// The effect of a kind or a field on a verdict.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Class {
-    /// It is read.
+    /// Quorate reads and models it.
     Modeled,
     /// It cannot change a verdict, for this reason.
     Irrelevant(&'static str),
-    /// It cannot change a verdict if this sentence is true, which the verdict then states.
+    /// It cannot change a verdict if this assumption is true. The verdict states the assumption.
     Assumed(&'static str),
     /// It makes the verdict unknown, with this message.
     Unknown(&'static str),
@@ -28,7 +28,7 @@ pub enum Class {
     Custom,
 }
 
-/// The class of a kind; none for a kind of a built-in group that is not classified.
+/// The class of a kind, or `None` for an unclassified kind in a built-in group.
 #[must_use]
 pub fn class_of_kind(api_version: &str, kind: &str) -> Option<Class> {
     if Kind::of(api_version, kind).is_some() {
@@ -42,7 +42,7 @@ pub fn class_of_kind(api_version: &str, kind: &str) -> Option<Class> {
     }
 }
 
-/// The class of a field, such as `["spec", "containers", "env"]`; none if it is not classified.
+/// The class of a field, such as `["spec", "containers", "env"]`, or `None` if it is not classified.
 #[must_use]
 pub fn class_of_field(kind: Kind, path: &[&str]) -> Option<Class> {
     let (last, parents) = path.split_last()?;
@@ -50,7 +50,7 @@ pub fn class_of_field(kind: Kind, path: &[&str]) -> Option<Class> {
     for name in parents {
         section = match section.entry(name.as_bytes())?.content {
             Content::Fields(at) => &FIELDS.0[at],
-            // The search for addresses covers everything inside.
+            // The search for addresses covers all nested fields.
             Content::Settings => return Some(Class::Modeled),
             Content::Whole | Content::Flags => return None,
         };
@@ -73,12 +73,12 @@ struct Entry {
     content: Content,
 }
 
-/// What is kept of the value of a modeled field.
+/// The part of a modeled field's value that is kept.
 #[derive(Clone, Copy)]
 enum Content {
     Whole,
     Flags,
-    /// Nothing, because it can have credentials. Only the addresses in it are read.
+    /// Nothing is kept, because the value can contain credentials. Only the addresses in it are read.
     Settings,
     /// The modeled fields of the section with this index.
     Fields(usize),
@@ -93,10 +93,10 @@ impl Table {
             names,
             entries: Vec::new(),
         });
-        let (mut table, mut begun) = (Self(sections.collect()), 0);
+        let (mut table, mut started) = (Self(sections.collect()), 0);
         for line in lines {
             if !line.starts_with(' ') {
-                begun += 1;
+                started += 1;
                 continue;
             }
             let (class, names) = match line.split('|').map(str::trim).collect::<Vec<_>>()[..] {
@@ -109,7 +109,7 @@ impl Table {
             };
             for name in names.split(' ') {
                 let entry = table.parse_entry(name, class);
-                table.0[begun - 1].entries.push(entry);
+                table.0[started - 1].entries.push(entry);
             }
         }
         table

@@ -1,15 +1,15 @@
 //! How CloudNativePG marks the primary of a Cluster (<https://cloudnative-pg.io/docs/1.30/labels_annotations>).
 //!
-//! An instance reports its promotion in the Cluster's status. The Service for writes selects a label, which the operator
-//! sets only after it has asked the former primary for its status. That takes seconds if the former primary restarts or
-//! is lost, so Quorate sets the label, too. It also writes the EndpointSlice that follows from the label, because the
-//! controller manager may have no leader: after the loss of its node, and while Quorate removes that node.
+//! An instance reports its promotion in the Cluster's status. The Service for writes selects a label, which the
+//! operator sets only after it has queried the former primary's status. That takes seconds if the former primary
+//! restarts or is lost, so Quorate also sets the label. It also writes the resulting EndpointSlice, because the
+//! controller manager may have no leader after its node is lost, or while Quorate removes that node.
 
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// The path of its API group.
+/// The path of CloudNativePG's API group.
 pub const API: &str = "/apis/postgresql.cnpg.io/v1";
 
 /// The label of an EndpointSlice with the name of its Service.
@@ -23,7 +23,7 @@ pub const SETTLED: [&str; 3] = [
     "Creating a new replica",
     "Waiting for the instances to become active",
 ];
-/// Annotations that stop instances or the operator's work, with the values that do not.
+/// The annotations that stop instances or the operator's work, each with its value for normal operation.
 pub const SUSPENSIONS: [(&str, &str); 3] = [
     ("cnpg.io/fencedInstances", "[]"),
     ("cnpg.io/hibernation", "off"),
@@ -51,7 +51,7 @@ impl Primaries {
     }
 }
 
-/// The name of the Cluster of which a pod with these labels is an instance.
+/// The name of the Cluster that a pod with these labels is an instance of.
 pub fn cluster_of(labels: &BTreeMap<String, String>) -> Option<&str> {
     let is_instance = labels.get("cnpg.io/podRole")? == "instance";
     let cluster = labels.get("cnpg.io/cluster").filter(|_| is_instance);
@@ -70,7 +70,7 @@ pub fn primary_patch(resource_version: Option<&str>) -> Value {
     json!({"metadata": {"resourceVersion": resource_version, "labels": labels}})
 }
 
-/// The merge patch of the status that asks this version of a Cluster for a switchover, as `kubectl cnpg promote` does.
+/// The status merge patch that requests a switchover of this Cluster version, as `kubectl cnpg promote` does.
 pub fn switchover_patch(resource_version: Option<&str>, replica: &str, time: &str) -> Value {
     json!({
         "metadata": {"resourceVersion": resource_version},
@@ -88,8 +88,8 @@ pub fn slices_path(namespace: &str) -> String {
     format!("/apis/discovery.k8s.io/v1/namespaces/{namespace}/endpointslices")
 }
 
-/// The merge patch after which this version of a slice of the Service for writes has only the pod that was just labelled.
-/// None if it has that pod already, or if the pod is not ready.
+/// The merge patch that makes the newly labelled pod the only endpoint in this version of the write Service's slice.
+/// Returns `None` if the slice already has the pod, or if the pod is not ready.
 pub fn endpoint_patch(slice: &Value, primary: &Value) -> Option<Value> {
     let (metadata, status) = (&primary["metadata"], &primary["status"]);
     let address: std::net::Ipv4Addr = status["podIP"].as_str()?.parse().ok()?;
@@ -106,7 +106,7 @@ pub fn endpoint_patch(slice: &Value, primary: &Value) -> Option<Value> {
     let patch = json!({
         "metadata": {"resourceVersion": slice["metadata"]["resourceVersion"]},
         "endpoints": [endpoint],
-        // The slice of a Service without pods has no ports. This is the only one that the operator gives the Service.
+        // The slice of a Service without pods has no ports. This is the only port that the operator defines.
         "ports": [{"name": "postgres", "port": 5432, "protocol": "TCP"}],
     });
     (is_ready && !is_listed && slice["addressType"] == "IPv4").then_some(patch)

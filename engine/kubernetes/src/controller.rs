@@ -17,13 +17,13 @@ use std::sync::Arc;
 /// A Deployment, ReplicaSet, ReplicationController, StatefulSet, DaemonSet, Job, CronJob or Argo Rollout.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Controller {
-    /// Where it begins in the input.
+    /// The line at which it starts in the input.
     pub line: usize,
-    /// Its name ends with a random suffix.
+    /// Whether its name ends with a random suffix.
     pub has_generated_name: bool,
     /// Its own controller.
     pub owner: Option<OwnerReference>,
-    /// Its replicas; of a Job, the pods that run at once. A suspended one has none.
+    /// The number of replicas, or for a Job the number of parallel pods. It is 0 if the controller is suspended.
     pub replicas: u32,
     /// Selects its pods.
     pub selector: Option<LabelSelector>,
@@ -31,37 +31,37 @@ pub struct Controller {
     pub pod: Arc<PodSpec>,
     /// A StatefulSet's claim templates, by their names.
     pub claim_templates: BTreeMap<String, Claim>,
-    /// What a Job does about a pod that is being deleted.
+    /// How a Job handles a pod that is being deleted.
     pub retry: JobRetry,
     /// Its labels.
     pub labels: Labels,
     /// Its modeled annotations.
     pub annotations: Labels,
-    /// It specifies its number of replicas.
+    /// Whether it specifies its number of replicas.
     pub has_replicas: bool,
-    /// It is a StatefulSet that creates a pod only when all pods before it are ready.
+    /// Whether it is a StatefulSet that creates a pod only when all earlier pods are ready.
     pub is_ordered: bool,
-    /// The number of a StatefulSet's first pod.
+    /// The ordinal of a StatefulSet's first pod.
     pub first_ordinal: u32,
     /// Its `minReadySeconds`.
     pub min_ready: Span,
-    /// Its rollout strategy is `Recreate`.
+    /// Whether its rollout strategy is `Recreate`.
     pub recreates: bool,
-    /// It comes from a cluster, not from a chart.
+    /// Whether it was read from a cluster, and not from a chart.
     pub is_live: bool,
     /// The workload whose template a Rollout uses.
     pub workload_ref: Option<OwnerReference>,
-    doubt: Option<String>,
+    unknown_rule: Option<String>,
 }
 
-/// What a Job does about a pod that is being deleted.
+/// How a Job handles a pod that is being deleted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum JobRetry {
-    /// It counts the pod as failed, and creates another one if no more than so many have failed
-    /// from now on.
+    /// The Job counts the pod as failed, and creates another one as long as the number of further failures does not
+    /// exceed this limit.
     Within(u32),
-    /// It waits until the pod has ended.
-    AfterEnd,
+    /// The Job waits until the pod has terminated.
+    AfterTermination,
 }
 
 #[derive(Deserialize, Default)]
@@ -124,11 +124,11 @@ impl ControllerSpec {
 }
 
 impl Controller {
-    /// The rule of its first unknown field. Its running pods may not show it: they have lost their
-    /// scheduling gates, for example.
+    /// The unknown rule for the controller's first unknown field. Its running pods may not show that field: they have
+    /// lost their scheduling gates, for example.
     #[must_use]
-    pub fn doubt(&self) -> Option<&str> {
-        self.doubt.as_deref()
+    pub fn unknown_rule(&self) -> Option<&str> {
+        self.unknown_rule.as_deref()
     }
 
     pub(crate) fn read(
@@ -146,7 +146,7 @@ impl Controller {
         }
         let retry = if spec.pod_failure_policy.is_some() || spec.pod_replacement_policy == "Failed"
         {
-            JobRetry::AfterEnd
+            JobRetry::AfterTermination
         } else {
             let limit = spec.backoff_limit_per_index.or(spec.backoff_limit);
             JobRetry::Within(limit.unwrap_or(6).saturating_sub(object.status.failed))
@@ -189,7 +189,7 @@ impl Controller {
             min_ready: Span::from_secs(spec.min_ready_seconds.into()),
             recreates: spec.strategy.r#type == "Recreate",
             workload_ref,
-            doubt: unknown.first().map(|it| it.rule(raw.kind)),
+            unknown_rule: unknown.first().map(|it| it.rule(raw.kind)),
         };
         Ok((name, controller))
     }
@@ -198,13 +198,13 @@ impl Controller {
 /// A HorizontalPodAutoscaler.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Autoscaler {
-    /// Where it begins in the input.
+    /// The line at which it starts in the input.
     pub line: usize,
-    /// What it scales.
+    /// The workload that it scales.
     pub target: OwnerReference,
-    /// The fewest replicas.
+    /// The minimum number of replicas.
     pub min: u32,
-    /// The most replicas.
+    /// The maximum number of replicas.
     pub max: u32,
 }
 
@@ -230,7 +230,7 @@ impl Autoscaler {
         Ok((metadata.name(), autoscaler))
     }
 
-    /// A ScaledObject of KEDA, under the name of the autoscaler that KEDA creates for it.
+    /// Reads a KEDA ScaledObject, under the name of the autoscaler that KEDA creates for it.
     pub(crate) fn read_scaled_object(raw: &RawObject<'_>) -> Result<(Name, Self), ReadError> {
         let Object { metadata, spec, .. }: Object<AutoscalerSpec> = raw.parse()?;
         let autoscaler = Self {
@@ -249,9 +249,9 @@ impl Autoscaler {
 pub struct PriorityClass {
     /// The priority of its pods.
     pub value: i32,
-    /// It is that of pods without a class.
+    /// Whether it applies to pods without a class.
     pub is_default: bool,
-    /// Its `preemptionPolicy` is `Never`.
+    /// Whether its `preemptionPolicy` is `Never`.
     pub never_preempts: bool,
 }
 

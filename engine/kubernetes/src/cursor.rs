@@ -1,4 +1,4 @@
-//! Walks through JSON without decoding it. Each method returns none if the text is malformed.
+//! Walks through JSON without decoding it. Each method returns `None` if the text is malformed.
 
 use serde_json::Value;
 use std::borrow::Cow;
@@ -35,7 +35,7 @@ impl<'a> Cursor<'a> {
         self.take(opening).then(|| !self.take(closing))
     }
 
-    /// After a member: whether another one follows.
+    /// Returns whether another member follows the one that was just read.
     pub(crate) fn has_more(&mut self, closing: u8) -> Option<bool> {
         if self.take(b',') {
             return Some(true);
@@ -81,8 +81,8 @@ impl<'a> Cursor<'a> {
     }
 }
 
-/// The number of bytes before the first quote or backslash. Most of a dump is strings, so this
-/// compares eight bytes at once.
+/// The number of bytes before the first quote or backslash. A dump consists mostly of strings, so this compares eight
+/// bytes at once.
 pub(crate) fn plain_length(bytes: &[u8]) -> Option<usize> {
     const ONES: u64 = u64::MAX / 0xFF;
     let mut rest = bytes;
@@ -101,7 +101,7 @@ pub(crate) fn plain_length(bytes: &[u8]) -> Option<usize> {
     Some(bytes.len() - rest.len() + at)
 }
 
-/// The content of a string in quotes.
+/// The content of a quoted string.
 pub(crate) fn unquoted(string: &[u8]) -> Option<Cow<'_, [u8]>> {
     match string {
         [b'"', plain @ .., b'"'] if !plain.contains(&b'\\') => Some(Cow::Borrowed(plain)),
@@ -112,7 +112,7 @@ pub(crate) fn unquoted(string: &[u8]) -> Option<Cow<'_, [u8]>> {
     }
 }
 
-/// The value at a path of field names. Reads no further than to its end.
+/// The value at a path of field names. Reads no further than the end of that value.
 pub(crate) fn value_at<'a>(json: &'a [u8], path: &[&str]) -> Option<&'a [u8]> {
     let mut cursor = Cursor::new(json);
     for name in path {

@@ -10,7 +10,7 @@ use serde_json::Value;
 /// An object of a kind that is not built in.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CustomResource {
-    /// Where it begins in the input.
+    /// The line at which it starts in the input.
     pub line: usize,
     /// Its modeled annotations.
     pub annotations: Labels,

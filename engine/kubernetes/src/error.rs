@@ -1,10 +1,10 @@
-//! Why objects cannot be read.
+//! The errors of reading objects.
 
 pub(crate) const NO_OBJECT: &str = "this is not a Kubernetes object";
 pub(crate) const NO_KIND: &str = "this object has no `kind`";
 pub(crate) const NO_API_VERSION: &str = "this object has no `apiVersion`";
 
-/// A mistake in the input. It never quotes a Secret.
+/// An error in the input. It never quotes a Secret.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
     /// The input ends in the middle of a list or an object.
@@ -13,25 +13,25 @@ pub enum ReadError {
         /// The last line.
         line: usize,
     },
-    /// It is neither JSON nor YAML.
+    /// The input is neither JSON nor YAML.
     #[error("line {line}: {what}")]
     Syntax {
-        /// Where the mistake was noticed.
+        /// The line at which the error was detected.
         line: usize,
         /// What is wrong.
         what: String,
     },
-    /// An object is not what its kind promises.
+    /// An object is not valid for its kind.
     #[error("line {line}: {object}: {what}")]
     Object {
-        /// Where the object begins.
+        /// The line at which the object starts.
         line: usize,
         /// Its kind and name.
         object: String,
         /// What is wrong.
         what: String,
     },
-    /// The bytes cannot be had, or are no text.
+    /// The input cannot be read, or is not text.
     #[error("{0}")]
     Input(String),
 }
@@ -43,7 +43,7 @@ impl ReadError {
         matches!(self, Self::Syntax { what, .. } if [NO_OBJECT, NO_KIND, NO_API_VERSION].contains(&what.as_str()))
     }
 
-    /// The mistake in the syntax of an object.
+    /// The syntax error in an object's JSON.
     pub(crate) fn malformed(line: usize, json: &[u8]) -> Self {
         let error = serde_json::from_slice::<serde::de::IgnoredAny>(json).err();
         Self::syntax(line, error.map_or(NO_OBJECT.to_owned(), |it| message(&it)))
@@ -62,7 +62,7 @@ impl ReadError {
     }
 }
 
-/// The message of an error without its place, which is one in a copy of the text.
+/// The message of an error without its position, which refers to a copy of the text.
 pub(crate) fn message(error: &serde_json::Error) -> String {
     let text = error.to_string();
     let end = text.rfind(" at line ").unwrap_or(text.len());

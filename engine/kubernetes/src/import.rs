@@ -1,14 +1,14 @@
-//! The user's own objects as the workloads of a manifest.
+//! Imports the user's Kubernetes objects as the workloads of a manifest.
 //!
-//! An entry of `workloads` with the name of an object adds to it, and keeps its place in the list.
-//! The other objects follow.
+//! An entry of `workloads` with the name of an object extends that object, and keeps its position in the list. The
+//! other objects follow.
 
 mod admission;
 mod budgets;
 mod contradictions;
 mod daemon;
 mod entry;
-mod found;
+mod findings;
 mod listeners;
 mod needs;
 mod postgres;
@@ -21,12 +21,12 @@ mod unknown;
 mod volumes;
 mod workload;
 
-pub use found::UNKNOWN_CODES;
+pub use findings::UNKNOWN_CODES;
 
 use crate::InputFile;
 use crate::objects::Objects;
 use admission::ClusterWebhook;
-use found::{ImportFindings, entry_path, sources_path};
+use findings::{ImportFindings, entry_path, sources_path};
 use postgres::PostgresClusters;
 use quorate_manifest::diagnostic::{Finding, nearest};
 use quorate_manifest::manifest::{Manifest, Resources, Workload};
@@ -40,13 +40,13 @@ use workload::WorkloadInput;
 pub struct ObjectFile<'a> {
     /// Its path, relative to the manifest.
     pub name: &'a str,
-    /// The namespace of its objects that have none.
+    /// The namespace for objects that do not name one.
     pub namespace: Option<&'a str>,
-    /// JSON or YAML.
+    /// The content, in JSON or YAML.
     pub bytes: &'a [u8],
 }
 
-/// Puts the workloads of these files into a manifest, in place of its `workloadsFrom` and `addons`.
+/// Adds the workloads of these files to a manifest, replacing its `workloadsFrom` and `addons`.
 pub fn import(manifest: &mut Manifest, files: &[ObjectFile<'_>]) -> Vec<Finding> {
     let needs_workloads =
         !manifest.spec.workloads_from.is_empty() || manifest.spec.addons.is_empty();
@@ -98,7 +98,7 @@ pub fn import(manifest: &mut Manifest, files: &[ObjectFile<'_>]) -> Vec<Finding>
     manifest.spec.unknown.extend(found.unknown);
     let assumptions = objects.assumptions.iter().cloned();
     manifest.spec.assumptions.extend(assumptions);
-    found.findings.extend(not_judged(manifest, entries));
+    found.findings.extend(unknown_verdicts(manifest, entries));
     found.findings
 }
 
@@ -127,7 +127,7 @@ fn read(files: &[ObjectFile<'_>]) -> Result<(Objects, PostgresClusters), Box<Fin
     Ok((objects, postgres))
 }
 
-/// `helm template` begins each document with a comment that names its template.
+/// `helm template` starts each document with a comment that names its template.
 fn helm_templates<'a>(files: &[ObjectFile<'a>]) -> BTreeMap<(&'a str, usize), Option<String>> {
     let mut templates = BTreeMap::new();
     for file in files {
@@ -144,10 +144,10 @@ fn helm_templates<'a>(files: &[ObjectFile<'a>]) -> BTreeMap<(&'a str, usize), Op
     templates
 }
 
-fn not_judged(manifest: &Manifest, entries: usize) -> Vec<Finding> {
+fn unknown_verdicts(manifest: &Manifest, entries: usize) -> Vec<Finding> {
     let mut found = Vec::new();
     for (at, workload) in manifest.spec.workloads.iter().enumerate() {
-        found.extend(workload.not_judged().map(|why| {
+        found.extend(workload.unknown_verdict().map(|why| {
             let finding = Finding::warning("workload-not-judged", &entry_path(at), why)
                 .why(
                     "its pods count toward the used capacity, but Quorate cannot tell whether it \
@@ -187,10 +187,10 @@ fn add_workloads(
             let coverage = daemon::one_pod_on_each_node(manifest, &mut workload);
             let has_clients = takes_traffic(objects, source, workload.replicas);
             if coverage.waits_for_nodes && has_clients && source.entry.is_none() {
-                daemon::without_nodes(source, found);
+                daemon::report_no_nodes(source, found);
             }
             manifest.spec.daemon_sets.push(pod);
-            // With a pod on every worker node, it works for as long as any workload does.
+            // With a pod on every worker node, a DaemonSet is available as long as any workload is.
             is_needed = (coverage.is_confined && has_clients)
                 || input
                     .webhooks
@@ -234,8 +234,8 @@ fn add_workloads(
     }
 }
 
-/// A finding about an imported workload names its object. `entries`: how many workloads the text of the
-/// manifest has; a finding about another one stands at `workloadsFrom`.
+/// Adds the object's name to a finding about an imported workload. `entries` is the number of workloads in the
+/// manifest's text. A finding about any other workload is moved to `workloadsFrom`.
 #[must_use]
 pub fn at_object(manifest: &Manifest, entries: usize, mut finding: Finding) -> Finding {
     if let Some((at, workload)) = workload_at(manifest, finding.path.as_str())
@@ -249,7 +249,7 @@ pub fn at_object(manifest: &Manifest, entries: usize, mut finding: Finding) -> F
     finding
 }
 
-/// The workload that a path such as `spec.workloads[3].replicas` leads into, with its index.
+/// The workload that a path such as `spec.workloads[3].replicas` refers to, with its index.
 #[must_use]
 pub fn workload_at<'a>(manifest: &'a Manifest, path: &str) -> Option<(usize, &'a Workload)> {
     let (index, _) = path.strip_prefix("spec.workloads[")?.split_once(']')?;

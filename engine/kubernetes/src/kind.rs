@@ -1,7 +1,7 @@
-//! The kinds that are read, and how to tell objects of Kubernetes from Quorate's own files.
+//! The kinds that are read, and how to distinguish Kubernetes objects from Quorate's own files.
 
 use crate::cursor::{text_at, value_at};
-use crate::stream::{TypeName, begins_with_list, each_object};
+use crate::stream::{TypeName, each_object, starts_with_list};
 use quorate_manifest::text::to_utf8;
 
 macro_rules! kinds {
@@ -15,7 +15,7 @@ macro_rules! kinds {
         impl Kind {
             const MODELED: &[Self] = &[$(Self::$kind,)*];
 
-            /// Its name, its API version, its resource, and the shortest name that kubectl takes.
+            /// Its name, its API version, its resource, and the shortest name that kubectl accepts.
             fn names(self) -> [&'static str; 4] {
                 match self {
                     $(Self::$kind => [stringify!($kind), $api_version, $plural, $short],)*
@@ -62,10 +62,10 @@ kinds! {
 }
 
 impl Kind {
-    /// All that are built in.
+    /// All built-in kinds.
     pub const ALL: &[Self] = Self::MODELED.split_at(Self::Rollout as usize).0;
 
-    /// Whether a verdict is possible without its objects. Dumps and ClusterRoles of earlier releases lack these kinds.
+    /// Whether a verdict is possible without this kind, which the dumps and ClusterRoles of earlier releases omit.
     #[must_use]
     pub fn is_optional(self) -> bool {
         (Self::ReplicationController..Self::Rollout).contains(&self) || self >= Self::Gateway
@@ -74,7 +74,7 @@ impl Kind {
     /// The custom resources, which only some clusters have.
     pub const CUSTOM: &[Self] = Self::MODELED.split_at(Self::Rollout as usize).1;
 
-    /// Knative also has a `Service`, and Longhorn a `Node`: so the group counts, too.
+    /// Looks up a kind by its name and group. Knative also has a `Service`, and Longhorn has a `Node`.
     #[must_use]
     pub fn of(api_version: &str, kind: &str) -> Option<Self> {
         let group = match group(api_version) {
@@ -107,8 +107,8 @@ impl Kind {
             })
     }
 
-    /// The type of an object without `kind`, as Go's client library saves it: by a field that only
-    /// one kind has, by its link, or else the expected kind.
+    /// Guesses the type of an object without `kind`, as Go's client library saves it: from a field that only one kind
+    /// has, then from its `selfLink`, and otherwise from the expected kind.
     pub(crate) fn guess(json: &[u8], expected: Option<Self>) -> Option<TypeName> {
         let has = |path: &[&str]| value_at(json, path).is_some();
         value_at(json, &["metadata", "name"])?;
@@ -136,7 +136,7 @@ impl Kind {
         group(self.api_version())
     }
 
-    /// Whether its objects are in namespaces.
+    /// Whether its objects are namespaced.
     #[must_use]
     pub fn is_namespaced(self) -> bool {
         !matches!(
@@ -180,7 +180,7 @@ impl Kind {
         self.names()[2]
     }
 
-    /// Where an API server lists the objects of all namespaces.
+    /// The path at which an API server lists the objects of all namespaces.
     #[must_use]
     pub fn path(self) -> String {
         match self.names() {
@@ -203,11 +203,11 @@ pub(crate) fn group(api_version: &str) -> &str {
 }
 
 fn is_own_group(text: &str) -> bool {
-    // The last item of a saved dump has a group of its own.
+    // The last item of a saved dump has its own group.
     text.contains("quorate.") && !text.contains("dump.quorate.") || text.contains("claudie.io/")
 }
 
-/// Whether a YAML file that begins with these bytes is a manifest or a scenario.
+/// Whether a YAML file that starts with these bytes is a manifest or a scenario.
 #[must_use]
 pub fn is_own_file(beginning: &[u8]) -> bool {
     let is_own_line = |line: &str| line.starts_with("apiVersion:") && is_own_group(line);
@@ -216,18 +216,18 @@ pub fn is_own_file(beginning: &[u8]) -> bool {
         .any(is_own_line)
 }
 
-/// Whether a file that begins with these bytes has objects of Kubernetes. A manifest or a scenario
-/// has none, even if it has mistakes or stands after Secrets, as in Claudie's files.
+/// Whether a file that starts with these bytes contains Kubernetes objects. A manifest or a scenario does not count,
+/// even if it has errors or follows Secrets, as in Claudie's files.
 #[must_use]
 pub fn are_objects(mut beginning: &[u8]) -> bool {
     if is_own_file(beginning) {
         return false;
     }
-    if begins_with_list(beginning) {
+    if starts_with_list(beginning) {
         return true;
     }
     let (mut has_own, mut has_other) = (false, false);
-    // The beginning ends anywhere, and whoever reads the whole file reports its mistakes.
+    // The prefix can end anywhere. The code that reads the whole file reports its errors.
     let guess = |json: &[u8]| Kind::guess(json, None);
     let _ = each_object(&mut beginning, &guess, &mut |object| {
         let mut own_kinds = ["Cluster", "InputManifest", "Scenario"].into_iter();

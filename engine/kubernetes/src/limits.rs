@@ -1,4 +1,4 @@
-//! LimitRanges and ResourceQuotas: what a namespace adds to a new pod, and when it refuses one.
+//! LimitRanges and ResourceQuotas: the defaults that a namespace adds to a new pod, and when it refuses a pod.
 
 use crate::error::ReadError;
 use crate::metadata::{Name, Object};
@@ -32,7 +32,7 @@ impl LimitRange {
         Ok((range.metadata.name(), range.spec))
     }
 
-    /// The API server completes a LimitRange in the same order.
+    /// The API server applies the defaults of a LimitRange in the same order.
     pub(crate) fn set_defaults(&self, pod: &mut PodResources) {
         for limit in self.limits.iter().filter(|it| it.r#type == "Container") {
             for (_, container) in &mut pod.containers {
@@ -51,7 +51,7 @@ impl LimitRange {
         }
     }
 
-    /// Whether it admits a pod that has its defaults.
+    /// Whether the range admits a pod whose defaults have been set.
     pub(crate) fn admits(&self, pod: &PodResources) -> bool {
         self.limits.iter().all(|limit| match limit.r#type.as_str() {
             "Container" => pod.containers.iter().all(|(_, it)| {
@@ -84,13 +84,13 @@ impl Limit {
 /// A ResourceQuota.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Quota {
-    /// Where it begins in the input.
+    /// The line at which it starts in the input.
     pub line: usize,
-    /// The most that its pods may request together, and their number as `pods`.
+    /// The limits for the total requests of its pods, and for their number as `pods`.
     pub hard: ResourceList,
-    /// What they request now.
+    /// The current total requests of its pods.
     pub used: ResourceList,
-    /// It applies only to some pods of its namespace.
+    /// Whether it applies only to some pods of its namespace.
     pub is_scoped: bool,
     hard_limits: ResourceList,
     used_limits: ResourceList,
@@ -140,8 +140,8 @@ impl Quota {
         Ok((metadata.name(), quota))
     }
 
-    /// Whether it admits one more such pod. A quota for CPU or memory refuses a pod that specifies
-    /// none. Scopes are not evaluated: a scoped quota counts if any pod uses it.
+    /// Whether the quota admits one more such pod. A quota for CPU or memory refuses a pod that does not specify that
+    /// resource. Scopes are not evaluated: a scoped quota counts if any pod uses it.
     pub(crate) fn admits(&self, pod: &PodResources) -> bool {
         let fits = |pod: ResourceList, used: &ResourceList, hard: &ResourceList| {
             hard.0.iter().all(|(name, hard)| match pod.0.get(name) {

@@ -1,4 +1,4 @@
-//! What all objects have: a name, labels, an owner, and conditions with their times.
+//! The parts that all objects have: a name, labels, an owner, and conditions with their times.
 
 use crate::kind::{Kind, group};
 use quorate_placement::Labels;
@@ -13,12 +13,12 @@ use std::fmt;
 pub struct Name {
     /// The namespace.
     pub namespace: String,
-    /// The name in it.
+    /// The name within the namespace.
     pub name: String,
 }
 
 impl Name {
-    /// What sorts before all names in a namespace.
+    /// The name that sorts before all other names in a namespace.
     pub(crate) fn first_in(namespace: &str) -> Self {
         Self {
             namespace: namespace.to_owned(),
@@ -47,7 +47,7 @@ impl fmt::Display for Name {
 pub struct OwnerReference {
     /// Its kind.
     pub kind: OwnerKind,
-    /// Its name, in the namespace of what it owns.
+    /// Its name, in the namespace of the owned object.
     pub name: String,
 }
 
@@ -64,7 +64,7 @@ pub enum OwnerKind {
     StatefulSet,
     /// It has a pod on each node.
     DaemonSet,
-    /// It runs pods to their end.
+    /// It runs pods to completion.
     Job,
     /// It owns Jobs.
     CronJob,
@@ -112,7 +112,7 @@ impl fmt::Display for OwnerKind {
     }
 }
 
-/// An object with the parts that a kind reads.
+/// An object, with the parts that are read for its kind.
 #[derive(Deserialize, Default)]
 pub(crate) struct Object<Spec, Status = Nothing> {
     #[serde(default)]
@@ -123,7 +123,7 @@ pub(crate) struct Object<Spec, Status = Nothing> {
     pub(crate) status: Status,
 }
 
-/// A part of which no field is read.
+/// A spec or status of which no field is read.
 #[derive(Deserialize, Default)]
 pub(crate) struct Nothing {}
 
@@ -152,7 +152,7 @@ pub(crate) struct Reference {
     controller: bool,
 }
 
-/// People leave out the quotes around numbers and Booleans.
+/// Accepts numbers and Booleans, because people leave out the quotes around them.
 fn scalars_as_text<'de, D: Deserializer<'de>>(from: D) -> Result<Labels, D::Error> {
     let all = BTreeMap::<String, Value>::deserialize(from)?.into_iter();
     let all = all.map(|(key, value)| match value {
@@ -167,7 +167,7 @@ fn or<'a>(text: &'a str, default: &'a str) -> &'a str {
 }
 
 impl Reference {
-    /// The workload that it names, by default a Deployment.
+    /// The workload that the reference names. The kind defaults to Deployment.
     pub(crate) fn workload(&self) -> OwnerReference {
         OwnerReference {
             kind: OwnerKind::of(
@@ -195,7 +195,7 @@ impl Metadata {
             .is_some()
     }
 
-    /// Helm leaves the namespace to kubectl, and the end of a hook's name to the API server.
+    /// Helm's output can omit the namespace, which kubectl sets, and a hook can have only a `generateName`.
     pub(crate) fn name(&self) -> Name {
         Name {
             namespace: or(&self.namespace, "default").to_owned(),
@@ -227,22 +227,22 @@ struct Condition {
 }
 
 impl Conditions {
-    fn that_holds(&self, name: &str) -> Option<&Condition> {
+    fn find_true(&self, name: &str) -> Option<&Condition> {
         let mut all = self.0.iter();
         all.find(|one| one.r#type == name && one.status == "True")
     }
 
-    pub(crate) fn holds(&self, name: &str) -> bool {
-        self.that_holds(name).is_some()
+    pub(crate) fn is_true(&self, name: &str) -> bool {
+        self.find_true(name).is_some()
     }
 
-    /// Since when a condition holds, in seconds of the calendar.
+    /// The time since which a condition has been true, as [`seconds`] returns it.
     pub(crate) fn since(&self, name: &str) -> Option<u64> {
-        seconds(self.that_holds(name)?.last_transition_time.as_ref()?)
+        seconds(self.find_true(name)?.last_transition_time.as_ref()?)
     }
 }
 
-/// Seconds since March of the year 0. Kubernetes writes `2026-03-01T10:00:00Z`; scripts also write
+/// Parses a time into seconds since March of the year 0. Kubernetes writes `2026-03-01T10:00:00Z`; scripts also write
 /// an offset, a fraction or a space.
 pub(crate) fn seconds(time: &str) -> Option<u64> {
     let (local, rest) = time.trim().split_at_checked("2026-03-01T10:00:00".len())?;
@@ -262,7 +262,7 @@ pub(crate) fn seconds(time: &str) -> Option<u64> {
     let [year @ 1..=9_999, month @ 1..=12, day, hour, minute, second] = parts?[..] else {
         return None;
     };
-    // A year that begins in March has its leap day at the end.
+    // A year that starts in March has its leap day at the end.
     let (year, month) = (year - u64::from(month < 3), (month + 9) % 12);
     let days = year * 365 + year / 4 - year / 100 + year / 400 + (month * 153 + 2) / 5 + day;
     (((days * 24 + hour) * 60 + minute) * 60 + second).checked_add_signed(-offset)

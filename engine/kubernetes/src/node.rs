@@ -1,4 +1,4 @@
-//! Nodes, with the places and pools that their labels name.
+//! Nodes, with the locations and pools that their labels name.
 
 use crate::error::ReadError;
 use crate::metadata::{Conditions, Object};
@@ -8,7 +8,7 @@ use quorate_model::scheduling::PROVIDER;
 use quorate_placement::{self as placement, Labels, ResourceList, Taint, label};
 use serde::Deserialize;
 
-/// Labels that name a pool; the first that a node has counts.
+/// The labels that name a pool. The first one that a node has is used.
 const POOL_LABELS: [&str; 14] = [
     "karpenter.sh/nodepool",
     "karpenter.sh/provisioner-name",
@@ -42,15 +42,15 @@ const SPOT_LABELS: [(&str, &str); 9] = [
 /// A node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Node {
-    /// Where it begins in the input.
+    /// The line at which it starts in the input.
     pub line: usize,
-    /// What the scheduler knows of it.
+    /// The node as the scheduler sees it.
     pub placement: placement::Node,
-    /// Its condition `Ready` holds.
+    /// Whether its `Ready` condition is true.
     pub is_ready: bool,
     /// The minor version of its kubelet: 34 for 1.34.
     pub minor: Option<u32>,
-    /// The name of its machine at its cloud, such as `aws:///eu-west-1a/i-0abc`.
+    /// The ID of its machine at its cloud, such as `aws:///eu-west-1a/i-0abc`.
     pub provider_id: Option<String>,
     /// Its resources, including what is reserved for the system.
     pub capacity: ResourceList,
@@ -82,12 +82,12 @@ struct NodeInfo {
     kubelet_version: String,
 }
 
-/// What the scheduler knows of one Node.
+/// Parses one Node into the form that the scheduler uses.
 ///
 /// # Errors
-/// The JSON is no Node.
+/// If the JSON is not a Node.
 pub fn node_from_json(json: &[u8]) -> Result<placement::Node, ReadError> {
-    Node::read(&RawObject::alone("Node", json)).map(|node| node.placement)
+    Node::read(&RawObject::standalone("Node", json)).map(|node| node.placement)
 }
 
 impl Node {
@@ -106,7 +106,7 @@ impl Node {
                 allocatable: allocatable.into_list(),
                 unschedulable: node.spec.unschedulable,
             },
-            is_ready: node.status.conditions.holds("Ready"),
+            is_ready: node.status.conditions.is_true("Ready"),
             minor: minor.and_then(|minor| minor.parse().ok()),
             provider_id: node.spec.provider_id.filter(|it| !it.is_empty()),
             capacity: capacity.into_list(),
@@ -162,7 +162,7 @@ impl Node {
         self.label(&POOL_LABELS)
     }
 
-    /// Whether its role is that of a control plane.
+    /// Whether it is a control plane node.
     #[must_use]
     pub fn is_control_plane(&self) -> bool {
         let older = ["master", "controlplane"];

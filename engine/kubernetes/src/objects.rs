@@ -32,10 +32,10 @@ use quorate_placement::Labels;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Objects of Kubernetes. Of two with the same name, the later one counts.
+/// A set of Kubernetes objects. If two have the same name, the later one wins.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Objects {
-    /// The kinds that the input has, or that are known to have no object.
+    /// The kinds that the input contains, or that are known to have no objects.
     pub kinds: BTreeSet<Kind>,
     /// Nodes.
     pub nodes: BTreeMap<String, Node>,
@@ -77,9 +77,9 @@ pub struct Objects {
     pub ingress_classes: BTreeMap<String, IngressClass>,
     /// Gateways.
     pub gateways: BTreeMap<Name, Gateway>,
-    /// By node and CSI driver, the most volumes that can be attached.
+    /// The maximum number of attachable volumes, by node and CSI driver.
     pub volume_limits: BTreeMap<String, BTreeMap<String, u64>>,
-    /// What has to be true of the kinds and fields in the input that are not evaluated, in sentences.
+    /// The assumptions about the kinds and fields in the input that are not evaluated, as sentences.
     pub assumptions: BTreeSet<String>,
     pub(crate) config_maps: BTreeMap<Name, ConfigMap>,
     pub(crate) limit_ranges: BTreeMap<Name, LimitRange>,
@@ -90,20 +90,20 @@ pub struct Objects {
     files: Vec<(usize, String)>,
     /// The line of the last object.
     last_line: usize,
-    /// The items of the sanitized dump, if one is wanted, each with the spec of its pods.
-    kept: Option<Vec<(String, Option<Arc<PodSpec>>)>>,
-    /// The search for ties to the cloud, if one is wanted.
+    /// The items of the sanitized dump, if one was requested, each with the spec of its pods.
+    sanitized_items: Option<Vec<(String, Option<Arc<PodSpec>>)>>,
+    /// The search for ties to the cloud, if one was requested.
     collector: Option<Box<Collector>>,
-    /// Each spec once.
+    /// The distinct pod specs, which equal pods share.
     specs: BTreeSet<Arc<PodSpec>>,
-    /// The pods of a workload follow each other, so this spares most searches.
+    /// The last spec. The pods of a workload are consecutive, so this cache avoids most lookups.
     last_spec: Arc<PodSpec>,
-    /// The same for settings, with their text.
+    /// The last settings with their text, cached for the same reason.
     last_settings: (Vec<u8>, Arc<Settings>),
 }
 
 impl Objects {
-    /// All that is not understood, beginning with what changes the verdict.
+    /// Everything that is not understood, starting with the items that change the verdict.
     #[must_use]
     pub fn unknown(&self) -> Vec<Unknown> {
         let mut all: Vec<Unknown> = self.unknown.values().cloned().collect();
@@ -112,39 +112,39 @@ impl Objects {
         all
     }
 
-    /// Adds something that is not understood, or counts it if it is known.
-    pub fn note(&mut self, unknown: Unknown) {
+    /// Records an item that is not understood, or increases its count if it is already recorded.
+    pub fn add_unknown(&mut self, unknown: Unknown) {
         let key = (unknown.reason, unknown.subject.clone());
         let Unknown {
             count,
             changes_verdict,
             ..
         } = unknown;
-        let known = self.unknown.entry(key).or_insert(Unknown {
+        let entry = self.unknown.entry(key).or_insert(Unknown {
             count: 0,
             ..unknown
         });
-        known.count = known.count.saturating_add(count);
-        known.changes_verdict |= changes_verdict;
+        entry.count = entry.count.saturating_add(count);
+        entry.changes_verdict |= changes_verdict;
     }
 
-    /// Notes that the objects of a kind could not be listed. Pods show the effect of Rollouts and
-    /// ScaledObjects, so the verdict does not depend on those. A verdict states which optional kinds it lacks.
-    pub fn deny(&mut self, kind: Kind) {
+    /// Records that the objects of a kind could not be listed. Pods show the effect of Rollouts and ScaledObjects, so
+    /// the verdict does not depend on those. A verdict states which optional kinds are missing.
+    pub fn record_denied(&mut self, kind: Kind) {
         if kind.is_optional() {
             return;
         }
-        self.note(Unknown {
+        self.add_unknown(Unknown {
             changes_verdict: !matches!(kind, Kind::Rollout | Kind::ScaledObject),
             ..Unknown::new(UnknownReason::DeniedList, kind.resource(), "")
         });
     }
 
-    /// Notes that only these namespaces were listed, if there are any.
+    /// Records that only these namespaces were listed, unless the list is empty.
     pub fn limit_to_namespaces(&mut self, namespaces: &[String]) {
         if !namespaces.is_empty() {
             let cause = format!("the listing is limited to {}", namespaces.join(", "));
-            self.note(Unknown::new(
+            self.add_unknown(Unknown::new(
                 UnknownReason::DeniedList,
                 "the pods of other namespaces",
                 &cause,
@@ -162,32 +162,32 @@ impl Objects {
 
     /// The file of an object that [`Self::read_file`] has added, and its line in that file.
     #[must_use]
-    pub fn place(&self, line: usize) -> Option<(&str, usize)> {
-        let begun = self.files.partition_point(|(before, _)| *before < line);
-        let (before, name) = self.files[..begun].last()?;
+    pub fn position(&self, line: usize) -> Option<(&str, usize)> {
+        let started = self.files.partition_point(|(before, _)| *before < line);
+        let (before, name) = self.files[..started].last()?;
         Some((name, line - before))
     }
 
     /// The value of a flag in the first pod that has it: see [`Pod::flags`].
     #[must_use]
     pub fn flag(&self, name: &str) -> Option<&str> {
-        let mut running = self.pods.values().filter(|pod| !pod.has_ended);
+        let mut running = self.pods.values().filter(|pod| !pod.is_finished);
         running
             .find_map(|pod| pod.flags.get(name))
             .map(String::as_str)
     }
 
-    /// No objects yet. Lines count on after those of `self`, so that [`Self::place`] still works
+    /// Returns an empty set whose line numbers continue after those of `self`, so that [`Self::position`] still works
     /// after [`Self::merge`].
     #[must_use]
-    pub fn continued(&self) -> Self {
+    pub fn continuation(&self) -> Self {
         Self {
             last_line: self.last_line,
             ..Self::default()
         }
     }
 
-    /// Applies other objects on top of these. That does not make the list of any kind complete.
+    /// Applies other objects on top of these. This does not mark the list of any kind as complete.
     pub fn merge(&mut self, later: Self) {
         self.nodes.extend(later.nodes);
         self.pods.extend(later.pods);
@@ -217,7 +217,10 @@ impl Objects {
         self.files
             .extend(files.filter(|(before, _)| *before >= self.last_line));
         self.last_line = self.last_line.max(later.last_line);
-        later.unknown.into_values().for_each(|it| self.note(it));
+        later
+            .unknown
+            .into_values()
+            .for_each(|it| self.add_unknown(it));
         self.link_rollouts();
     }
 
@@ -227,8 +230,8 @@ impl Objects {
         }
     }
 
-    /// Completes a spec with its settings, and replaces it by an equal one that is known.
-    fn share(&mut self, spec: &mut Arc<PodSpec>, settings: &[u8]) {
+    /// Adds the settings to a spec, and replaces the spec with a shared equal one if there is one.
+    fn intern_spec(&mut self, spec: &mut Arc<PodSpec>, settings: &[u8]) {
         if self.last_settings.0 != settings {
             self.last_settings = (settings.to_vec(), Arc::new(Settings::read(settings)));
         }

@@ -13,30 +13,30 @@ use std::sync::Arc;
 /// A pod.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Pod {
-    /// Where it begins in the input.
+    /// The line at which it starts in the input.
     pub line: usize,
-    /// Its name ends with a random suffix.
+    /// Whether its name ends with a random suffix.
     pub has_generated_name: bool,
     /// Its controller.
     pub owner: Option<OwnerReference>,
     /// The node that it is bound to.
     pub node: Option<String>,
-    /// Its rules, shared with equal pods.
+    /// Its spec, which equal pods share.
     pub spec: Arc<PodSpec>,
-    /// It has succeeded or failed, and takes no room.
-    pub has_ended: bool,
-    /// It is being deleted.
+    /// Whether it has succeeded or failed, and so uses no capacity.
+    pub is_finished: bool,
+    /// Whether it is being deleted.
     pub is_terminating: bool,
-    /// Its condition `Ready` holds.
+    /// Whether its `Ready` condition is true.
     pub is_ready: bool,
-    /// From its binding until it last became ready; none if a container has restarted since.
-    pub start: Option<Span>,
-    /// When its kubelet accepted it, or else when it was bound, in seconds of the calendar.
+    /// The time from its binding until it last became ready, or `None` if a container has restarted since.
+    pub startup_time: Option<Span>,
+    /// When its kubelet accepted it, or else when it was bound, in seconds since March of the year 0.
     pub started_at: Option<u64>,
-    /// If it is the controller manager, the scheduler, the API server or the Cluster Autoscaler: its
-    /// modeled flags, without dashes. The values of `nodes` are joined by commas.
+    /// The modeled flags, without dashes, if the pod is the controller manager, the scheduler, the API server or the
+    /// Cluster Autoscaler. The values of `nodes` are joined by commas.
     pub flags: Labels,
-    /// Why no node can run it, if it belongs to a change that is laid over a dump.
+    /// Why no node can run it, if it belongs to a change that is applied on top of a dump.
     pub unplaced: Option<String>,
 }
 
@@ -50,15 +50,15 @@ struct PodStatus {
     init_container_statuses: Vec<ContainerStatus>,
 }
 
-/// One Pod. Its `spec.template` is what the scheduler knows of it without other objects;
+/// Parses one Pod. Its `spec.template` has only the scheduling rules that need no other objects;
 /// [`Objects::resolve`](crate::Objects::resolve) adds its volumes and namespaces.
 ///
 /// # Errors
-/// The JSON is no Pod.
+/// If the JSON is not a Pod.
 pub fn pod_from_json(json: &[u8]) -> Result<Pod, ReadError> {
-    let raw = RawObject::alone("Pod", json);
+    let raw = RawObject::standalone("Pod", json);
     let filtered = filter(&raw, raw.kind)?;
-    let (_, mut pod) = Pod::read(&raw.with(&filtered.json), &filtered.unknown)?;
+    let (_, mut pod) = Pod::read(&raw.with_json(&filtered.json), &filtered.unknown)?;
     // This pod exists, so admission has accepted it.
     Arc::make_mut(&mut pod.spec).violations = Violations::default();
     Ok(pod)
@@ -91,10 +91,10 @@ impl Pod {
             spec: Arc::new(spec),
             flags,
             unplaced: None,
-            has_ended: matches!(status.phase.as_str(), "Succeeded" | "Failed"),
+            is_finished: matches!(status.phase.as_str(), "Succeeded" | "Failed"),
             is_terminating,
-            is_ready: status.conditions.holds("Ready"),
-            start: status.start(),
+            is_ready: status.conditions.is_true("Ready"),
+            startup_time: status.startup_time(),
             started_at: status.started_at(),
         };
         Ok((name, pod))
@@ -106,7 +106,7 @@ impl PodStatus {
         seconds(&self.start_time).or_else(|| self.conditions.since("PodScheduled"))
     }
 
-    fn start(&self) -> Option<Span> {
+    fn startup_time(&self) -> Option<Span> {
         let mut containers = self.container_statuses.iter();
         if containers.any(|container| container.restart_count > 0) {
             return None;

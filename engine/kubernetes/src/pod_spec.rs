@@ -35,51 +35,51 @@ const KNOWN_SCHEDULERS: [&str; 4] = [
     FARGATE,
 ];
 
-/// The rules of a pod.
+/// The modeled fields of a pod's spec.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct PodSpec {
-    /// What the scheduler knows of it without other objects.
+    /// The scheduling rules that need no other objects.
     pub template: PodTemplate,
     /// The claims that it mounts.
     pub claims: Vec<String>,
-    /// The storage class of each volume that is made for it and ends with it; none for the default.
+    /// The StorageClass of each generic ephemeral volume, or `None` for the default class.
     pub ephemeral_classes: Vec<Option<String>>,
-    /// The name of a volume in the spec itself that only one node can attach.
+    /// The name of an inline volume that only one node can attach.
     pub inline_disk: Option<String>,
-    /// The node that a template names, so that no scheduler is asked.
+    /// The `nodeName` of a template, which bypasses the scheduler.
     pub pinned_node: Option<String>,
     /// Its `terminationGracePeriodSeconds`.
     pub grace: Span,
-    /// How long its probes wait before they first ask.
+    /// The longest initial delay of its startup and readiness probes.
     pub probe_delay: Span,
     /// Rules that the scheduler does not know, as in "it has scheduling gates".
     pub unknown_rules: Vec<String>,
-    /// One of those rules is a toleration, which the template therefore lacks.
+    /// Whether one of the unknown rules is a toleration, which is therefore missing from the template.
     pub has_unknown_toleration: bool,
     /// Its modeled annotations.
     pub annotations: Labels,
     /// Its containers, without init containers.
     pub containers: Vec<ContainerImage>,
-    /// Its `restartPolicy` is `Never` or `OnFailure`.
+    /// Whether its `restartPolicy` is `Never` or `OnFailure`.
     pub runs_once: bool,
-    /// The paths of its node in which it can keep data.
+    /// The host paths in which it can store data.
     pub host_paths: Vec<String>,
-    /// The names of the network file systems in the spec itself, whose location is unknown.
+    /// The names of the inline network file systems, whose location is unknown.
     pub shared_volumes: Vec<String>,
-    /// The servers of the NFS volumes among these, by the name of the volume.
+    /// The server of each NFS volume in `shared_volumes`, by the name of the volume.
     pub nfs_servers: Vec<(String, String)>,
     /// The registries from which its node pulls its images.
     pub pulls: Vec<ImagePull>,
-    /// It does not use the cluster's DNS.
+    /// Whether it does not use the cluster's DNS.
     pub has_own_dns: bool,
     pub(crate) settings: Arc<Settings>,
-    /// AWS Fargate creates a node for it.
+    /// Whether AWS Fargate creates a node for it.
     pub is_fargate: bool,
     pub(crate) resources: PodResources,
     pub(crate) violations: Violations,
     /// Its priority class, if admission has not put the value into the spec yet.
     pub(crate) unresolved_priority: Option<Option<String>>,
-    /// Each `namespaceSelector` that is not empty, by the number of its term.
+    /// Each non-empty `namespaceSelector`, with the index of its term.
     pub(crate) namespace_selectors: Vec<(usize, LabelSelector)>,
 }
 
@@ -156,9 +156,9 @@ impl RawPodSpec {
         spec.template.node_selector = self.node_selector;
         let spread = self.topology_spread_constraints.into_iter();
         spec.template.spread = spread.map(RawSpread::into_constraint).collect();
-        self.affinity.put_into(&mut spec);
+        self.affinity.apply_to(&mut spec);
         for volume in self.volumes {
-            volume.put_into(&mut spec);
+            volume.apply_to(&mut spec);
         }
         spec
     }

@@ -42,7 +42,7 @@ impl Quantity {
     }
 }
 
-/// A quantity in thousandths, rounded up; none if it is invalid.
+/// Parses a quantity into thousandths, rounded up. Returns `None` if it is invalid.
 #[must_use]
 pub fn thousandths(text: &str) -> Option<u128> {
     Quantity::parse(text).map(|it| it.0)
@@ -88,7 +88,7 @@ impl Quantities {
         self.0.iter().map(|(name, it)| (name.as_str(), it.0))
     }
 
-    /// Those that have a new name.
+    /// The quantities for which `new_name` returns a name, under that name.
     pub(crate) fn renamed(&self, new_name: fn(&str) -> Option<&str>) -> Self {
         let renamed = self
             .0
@@ -101,12 +101,12 @@ impl Quantities {
         self.merge(other, u128::saturating_add);
     }
 
-    /// Takes the larger of each.
+    /// Raises each quantity to at least its value in `other`.
     pub(crate) fn raise_to(&mut self, other: &Self) {
         self.merge(other, u128::max);
     }
 
-    /// Takes those that are missing.
+    /// Adds the quantities of `other` that are missing here.
     pub(crate) fn fill_from(&mut self, other: &Self) {
         self.merge(other, |own, _| own);
     }
@@ -122,7 +122,7 @@ impl Quantities {
         }
     }
 
-    /// In the scheduler's units, rounded up.
+    /// Converts to the scheduler's units, rounding up.
     pub(crate) fn into_list(self) -> ResourceList {
         let amounts = self.0.into_iter().map(|(name, Quantity(thousandths))| {
             let amount = if name == ResourceList::CPU {

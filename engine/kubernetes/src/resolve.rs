@@ -1,4 +1,4 @@
-//! What the scheduler takes from other objects for a pod: priority, namespaces and volumes.
+//! Resolves the parts of a pod's scheduling rules that depend on other objects: priority, namespaces and volumes.
 
 use crate::kind::Kind;
 use crate::metadata::Name;
@@ -11,7 +11,7 @@ use quorate_placement::{LabelSelector, Labels, Namespaces};
 const NAMESPACE_NAME: &str = "kubernetes.io/metadata.name";
 
 impl Objects {
-    /// A spec whose template is complete. What the objects do not say is among its unknown rules.
+    /// Returns the spec with a complete template. Anything that the objects do not determine becomes an unknown rule.
     #[must_use]
     pub fn resolve(&self, spec: &PodSpec) -> PodSpec {
         let mut spec = spec.clone();
@@ -28,7 +28,7 @@ impl Objects {
         self.volumes.get(self.claims.get(claim)?.volume.as_ref()?)
     }
 
-    /// Whether a selector selects a namespace; none if that depends on labels that are not known.
+    /// Whether a selector selects a namespace, or `None` if that depends on unknown labels.
     #[must_use]
     pub fn selects_namespace(&self, selector: &LabelSelector, namespace: &str) -> Option<bool> {
         let known = self.namespaces.get(namespace);
@@ -76,7 +76,7 @@ impl Objects {
         for (number, selector) in std::mem::take(&mut spec.namespace_selectors) {
             let namespaces = &mut terms[number].namespaces;
             if !self.kinds.contains(&Kind::Namespace) {
-                // As anti-affinity, the term then keeps away all pods that it might.
+                // For anti-affinity, the term then excludes every pod that it might select.
                 *namespaces = Namespaces::All;
                 let rule = "its affinity selects namespaces, but the Namespace objects are missing";
                 spec.unknown_rules.push(rule.to_owned());

@@ -1,6 +1,6 @@
 //! How requests from outside reach Services: Ingresses and HTTPRoutes, with their classes and Gateways.
 //!
-//! Each version and each implementation has its own variations, so what has another shape counts as absent.
+//! Each version and each implementation has its own variations, so a field with an unexpected shape counts as absent.
 
 use crate::cursor::items;
 use crate::metadata::Name;
@@ -10,33 +10,33 @@ use serde_json::Value;
 /// An Ingress or an HTTPRoute.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Route {
-    /// Where it begins in the input.
+    /// The line at which it starts in the input.
     pub line: usize,
     /// Its modeled annotations.
     pub annotations: Labels,
-    /// What serves it.
+    /// The IngressClass or the Gateways that serve the route.
     pub parents: Vec<RouteParent>,
-    /// Each of its hosts with each of the backends of that host.
+    /// One rule for each pair of a host and one of its backends.
     pub rules: Vec<RouteRule>,
 }
 
-/// What serves a route.
+/// An IngressClass or a Gateway that serves a route.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RouteParent {
-    /// The controller of this IngressClass; none for the default.
+    /// The controller of this IngressClass, or of the default class for `None`.
     Class(Option<String>),
     /// This Gateway.
     Gateway(Name),
 }
 
-/// Where some requests go.
+/// Routes the matching requests to a Service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RouteRule {
-    /// Their host name; none for any.
+    /// The host name to match, or `None` for any host.
     pub host: Option<String>,
-    /// The beginning of their paths.
+    /// The path prefix to match.
     pub path: String,
-    /// Their backend.
+    /// The backend Service.
     pub service: Name,
 }
 
@@ -45,16 +45,16 @@ pub struct RouteRule {
 pub struct IngressClass {
     /// Its controller: `k8s.io/ingress-nginx`.
     pub controller: String,
-    /// The release that has installed it.
+    /// The release that installed it.
     pub instance: Option<String>,
-    /// It serves the Ingresses without a class.
+    /// Whether it serves the Ingresses without a class.
     pub is_default: bool,
 }
 
 /// A Gateway.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Gateway {
-    /// Where it begins in the input.
+    /// The line at which it starts in the input.
     pub line: usize,
     /// The name of its GatewayClass.
     pub class: String,

@@ -60,7 +60,7 @@ fn values_of(bytes: &[u8]) -> Vec<String> {
         .filter_map(YamlNode::text)
         .map(str::to_owned)
         .collect();
-    // Helm's parser quotes a password that it takes for an alias or a tag.
+    // Helm's parser prints a password in its error if it mistakes it for an alias or a tag.
     if yaml::mappings(bytes).is_none() {
         let text = String::from_utf8_lossy(bytes);
         let lines = text.lines().filter(|it| !it.trim_start().starts_with('#'));
@@ -82,7 +82,7 @@ pub fn object_secrets(bytes: &[u8]) -> Vec<String> {
     found
 }
 
-/// A file in which Secrets have only their names. Other documents keep their text and their lines.
+/// Reduces the Secrets in a file to their names. Other documents keep their text and their line numbers.
 #[must_use]
 pub fn without_secret_data(text: &str) -> String {
     let documents = text.split("\n---").enumerate().map(|(at, document)| {

@@ -16,9 +16,9 @@ const TOPOLOGY_ANNOTATIONS: [&str; 2] = [
 /// A Service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Service {
-    /// Where it begins in the input.
+    /// The line at which it starts in the input.
     pub line: usize,
-    /// Selects its backends; none if something else names them.
+    /// The selector of its backends, or `None` if they are defined in another way.
     pub selector: Option<LabelSelector>,
     /// Its labels.
     pub labels: Labels,
@@ -32,15 +32,15 @@ pub struct Service {
     pub ports: Vec<ServicePort>,
     /// Its cluster IP, if it has one yet.
     pub cluster_ip: Option<String>,
-    /// It has no cluster IP.
+    /// Whether it has no cluster IP.
     pub is_headless: bool,
-    /// The implementation of its load balancer; none for the default.
+    /// The implementation of its load balancer, or `None` for the default.
     pub load_balancer_class: Option<String>,
-    /// Pods reach only the backends on their own node.
+    /// Whether pods reach only the backends on their own node.
     pub is_node_local: bool,
-    /// Its node ports lead only to the backends on the same node.
+    /// Whether its node ports forward only to the backends on the same node.
     pub is_external_traffic_local: bool,
-    /// The backends that it prefers, unless it leaves that to the failover agents' topology hints.
+    /// The backends that it prefers, or `None` if it leaves the choice to the failover agents' topology hints.
     pub distribution: Option<ServiceRouting>,
 }
 
@@ -65,7 +65,7 @@ pub enum ServiceType {
 pub struct ServicePort {
     /// The port that clients use.
     pub port: u16,
-    /// The port on the nodes; none if Kubernetes has yet to choose it.
+    /// The port on the nodes, or `None` if Kubernetes has yet to choose it.
     pub node_port: Option<u16>,
     /// Its protocol.
     pub protocol: Protocol,
@@ -139,13 +139,13 @@ impl Service {
 /// A PodDisruptionBudget.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PodDisruptionBudget {
-    /// Where it begins in the input.
+    /// The line at which it starts in the input.
     pub line: usize,
-    /// Selects its pods; none selects no pod.
+    /// The selector of its pods. `None` selects no pod.
     pub selector: Option<LabelSelector>,
-    /// What it demands.
+    /// Its `minAvailable` or `maxUnavailable`.
     pub rule: BudgetRule,
-    /// The number of its pods that their controllers want, if Kubernetes has counted them.
+    /// The number of pods that their controllers desire, if Kubernetes has counted them.
     pub expected: Option<u32>,
     /// Its labels.
     pub labels: Labels,
@@ -153,7 +153,7 @@ pub struct PodDisruptionBudget {
     pub annotations: Labels,
     /// Its controller.
     pub owner: Option<OwnerReference>,
-    /// A drain can always evict its pods that are not ready.
+    /// Whether a drain can always evict the pods that are not ready.
     pub always_evicts_unhealthy: bool,
 }
 

@@ -7,17 +7,17 @@ use addresses::Address;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// Stands for the namespace of the pod in a host name. No namespace can have this name.
+/// The placeholder for the pod's own namespace in a host name. No namespace can have this name.
 pub(crate) const OWN_NAMESPACE: &str = "-";
 
 /// References between variables could make a value grow exponentially.
-const LONGEST_VALUE: usize = 1 << 16;
+const MAX_VALUE_LEN: usize = 1 << 16;
 
-/// What the configuration of a pod says about the servers that it calls.
+/// The servers that a pod calls, according to its configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Settings {
     pub(crate) addresses: Vec<ConfiguredAddress>,
-    /// The ConfigMaps that it uses, each with the key if it uses only one.
+    /// The ConfigMaps that the pod uses, each with the key if it uses only one.
     pub(crate) config_maps: Vec<(String, Option<String>)>,
 }
 
@@ -42,7 +42,7 @@ fn configured(name: &str, value: &str, evidence: impl Fn() -> String) -> Vec<Con
 }
 
 impl Settings {
-    /// `fields` is a sequence of JSON objects, each with one field of a container or a volume, and followed by a comma.
+    /// `fields` is a sequence of JSON objects, each with one field of a container or a volume, and a trailing comma.
     pub(crate) fn read(fields: &[u8]) -> Self {
         let (mut settings, mut variables) = (Self::default(), BTreeMap::new());
         // Unlike the generic `from_slice`, this parser is optimized in the profiles `dev` and `quick`, too.
@@ -74,7 +74,7 @@ impl Settings {
             variables.insert(name.to_owned(), OWN_NAMESPACE.to_owned());
         } else if let Some(value) = variable["value"].as_str() {
             let value = expand(value, variables);
-            // A saved dump has the evidence as the name.
+            // In a saved dump, the variable's name is already the evidence.
             let evidence = || {
                 if name.contains(' ') {
                     name.to_owned()
@@ -87,7 +87,7 @@ impl Settings {
         }
     }
 
-    /// A short flag is never named, because its value can follow it without a separator.
+    /// The evidence never names a short flag, because its value can follow it without a separator.
     fn add_arguments(&mut self, arguments: &Value, variables: &BTreeMap<String, String>) {
         let is_flag = |text: &str| {
             let name = text.strip_prefix("--").unwrap_or_default();
@@ -127,7 +127,7 @@ fn expand(text: &str, variables: &BTreeMap<String, String>) -> String {
     for part in parts {
         let reference = part
             .split_once(')')
-            .filter(|_| expanded.len() < LONGEST_VALUE);
+            .filter(|_| expanded.len() < MAX_VALUE_LEN);
         match reference.and_then(|(name, rest)| Some((variables.get(name)?, rest))) {
             Some((value, rest)) => expanded.extend([value, rest]),
             None => expanded.extend(["$(", part]),
@@ -156,7 +156,7 @@ impl ConfigMap {
         Some(Self(keys.collect()))
     }
 
-    /// Those of one key, or of all.
+    /// The addresses under one key, or under all keys for `None`.
     pub(crate) fn addresses(&self, key: Option<&str>) -> impl Iterator<Item = &ConfiguredAddress> {
         let keys = self
             .0

@@ -1,6 +1,6 @@
-//! What software needs of its pods: a table of common software, and what users declare.
+//! How many pods software needs: a table of common software, and the users' own declarations.
 //!
-//! Must not know where pods run, nor what a failure does.
+//! Must not know where pods run, or the effects of a failure.
 
 mod declared;
 mod pattern;
@@ -29,8 +29,8 @@ pub struct Software {
     pub name: &'static str,
     /// What the pods are called: `controllers`.
     pub members: &'static str,
-    mark: Mark,
-    /// The row applies only in namespaces that begin with this.
+    matcher: Matcher,
+    /// The row applies only in namespaces that start with this prefix.
     namespaces: &'static str,
     /// If set, the row applies only to pods with, or without, a data volume.
     has_volume: Option<bool>,
@@ -38,22 +38,22 @@ pub struct Software {
     pub cluster_label: Option<&'static str>,
     /// The label by which a Service selects one member of such a cluster.
     pub member_label: Option<&'static str>,
-    /// How it spreads its data, if no pod has all of it.
+    /// How the software shards its data, if no pod has all of it.
     pub shards: Option<Shards>,
     /// How many pods it needs; `None` if that depends on settings that no object shows.
     pub needs: Option<Needed>,
-    /// How long it takes to replace a lost leader: from the loss, or, if it has an `operator`, from
-    /// the moment at which the leader's node becomes NotReady.
+    /// How long it takes to replace a lost leader. The time starts at the loss or, if the software has an `operator`,
+    /// when the leader's node becomes NotReady.
     pub failover: Option<Span>,
     /// The names of the operator's Deployment, if a failover needs the operator.
     pub operator: &'static [&'static str],
-    /// The labels that it sets on running pods.
+    /// The labels that the software sets on running pods.
     pub role_labels: &'static [&'static str],
     /// The loss of its pods is not an outage.
     pub ephemeral: bool,
     /// Its pods have no controller, but an operator replaces each one that is evicted.
     pub is_recreated: bool,
-    /// Its `hostPath` volumes have only logs.
+    /// Its `hostPath` volumes contain only logs.
     pub logs_to_node: bool,
     /// When a node is cordoned, its operator moves the leader away or deletes the budget.
     pub releases_budget: bool,
@@ -63,18 +63,18 @@ pub struct Software {
     pub source: &'static str,
 }
 
-/// Where the replicas of each shard are. No object shows which pods have the same shard.
+/// The placement of each shard's replicas. No object shows which pods have the same shard.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Shards {
-    /// No two replicas of a shard are in the same one of these.
-    pub across: ShardPlace,
-    /// With so many of these places, each shard survives the loss of one.
+    /// No two replicas of a shard are in the same domain of this kind.
+    pub across: ShardDomain,
+    /// With at least this many domains, each shard survives the loss of one domain.
     pub redundant_from: usize,
 }
 
-/// What has at most one replica of a shard.
+/// The kind of domain that has at most one replica of a shard.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ShardPlace {
+pub enum ShardDomain {
     /// A pod.
     Pod,
     /// The pods of one node.
@@ -85,18 +85,18 @@ pub enum ShardPlace {
 
 /// How the pods of a row are recognized.
 #[derive(Debug, PartialEq, Eq)]
-enum Mark {
+enum Matcher {
     /// A label with this value.
     Label(&'static str, &'static str),
     /// A label with any value.
     Key(&'static str),
-    /// A stateful set with this name in a container, in its first image or in a recommended label.
+    /// A stateful workload with this name in a container, in its first image or in a recommended label.
     Named(&'static str),
     /// An owner of this kind.
     Owner(&'static str),
 }
 
-impl Mark {
+impl Matcher {
     fn matches(&self, owner: Option<&OwnerKind>, pod: &PodSpec) -> bool {
         let labels = &pod.template.labels;
         let has = |key: &str, value: &str| labels.get(key).is_some_and(|it| it == value);
@@ -109,7 +109,7 @@ impl Mark {
                     && (has("app.kubernetes.io/name", name)
                         || has("app.kubernetes.io/component", name)
                         || pod.containers.iter().any(|it| it.name == name)
-                        || programs(pod).next() == Some(name))
+                        || image_names(pod).next() == Some(name))
             }
         }
     }
@@ -134,7 +134,7 @@ impl Software {
 }
 
 /// The names of a pod's images, without registry, tag and digest.
-pub fn programs(pod: &PodSpec) -> impl Iterator<Item = &str> {
+pub fn image_names(pod: &PodSpec) -> impl Iterator<Item = &str> {
     let containers = pod.containers.iter();
     containers.filter_map(|it| it.image.rsplit('/').next()?.split([':', '@']).next())
 }
@@ -144,7 +144,7 @@ pub fn recognize(
     owner: Option<&OwnerKind>,
     pod: &PodSpec,
 ) -> impl Iterator<Item = &'static Software> {
-    // Vault's chart keeps the audit log in a volume of its own.
+    // Vault's chart keeps the audit log in a separate volume.
     let has_volume = pod.claims.iter().any(|it| !it.starts_with("audit"));
     // Backup and setup Jobs often have the labels of the software that they work on.
     let is_job = matches!(owner, Some(OwnerKind::Job | OwnerKind::CronJob));
@@ -152,11 +152,11 @@ pub fn recognize(
         (row.ephemeral || !is_job)
             && pod.template.namespace.starts_with(row.namespaces)
             && row.has_volume.is_none_or(|it| it == has_volume)
-            && row.mark.matches(owner, pod)
+            && row.matcher.matches(owner, pod)
     })
 }
 
-/// What is known about a controller: its annotations, those of its template, and then the table.
+/// A controller's requirements: from its annotations, then those of its template, and then the table.
 #[must_use]
 pub fn traits(kind: &OwnerKind, controller: &Controller) -> Declared {
     let mut pod = PodSpec::clone(&controller.pod);
@@ -173,12 +173,12 @@ pub fn traits(kind: &OwnerKind, controller: &Controller) -> Declared {
     known
 }
 
-/// Whether a pod is meant to vanish: by the table, as a one-time task without a controller, or as
-/// a placeholder that reserves capacity until it is preempted.
+/// Whether a pod is meant to disappear: according to the table, as a one-time task without a controller, or as a
+/// placeholder that reserves capacity until it is preempted.
 #[must_use]
 pub fn is_ephemeral(owner: Option<&OwnerKind>, pod: &PodSpec) -> bool {
     let is_task = owner.is_none() && pod.runs_once && pod.claims.is_empty();
-    let is_placeholder = pod.template.priority < 0 && programs(pod).next() == Some("pause");
+    let is_placeholder = pod.template.priority < 0 && image_names(pod).next() == Some("pause");
     is_task || is_placeholder || recognize(owner, pod).any(|row| row.ephemeral)
 }
 
@@ -186,19 +186,19 @@ pub fn is_ephemeral(owner: Option<&OwnerKind>, pod: &PodSpec) -> bool {
 #[must_use]
 pub fn is_data_store(pod: &PodSpec) -> bool {
     let containers = pod.containers.iter().map(|it| it.name.as_str());
-    let mut names = programs(pod).chain(containers);
+    let mut names = image_names(pod).chain(containers);
     names.any(|name| DATA_STORES.split(' ').any(|store| name.contains(store)))
 }
 
-/// Whether the main image of a pod is that of a database, which is neither a cache nor a tool for one.
+/// Whether a pod's main image is a database, as opposed to a cache or a database tool.
 #[must_use]
 pub fn is_database(pod: &PodSpec) -> bool {
     // A service mesh can put its proxy first.
-    let main = programs(pod).find(|it| !matches!(*it, "proxy" | "proxyv2"));
+    let main = image_names(pod).find(|it| !matches!(*it, "proxy" | "proxyv2"));
     let is_version = |text: &str| text.starts_with(|it: char| it.is_ascii_digit());
-    // Red Hat has the version in the name: `postgresql-15`.
+    // Red Hat's images have the version in the name: `postgresql-15`.
     let is_bare = |rest: &str| rest.is_empty() || rest.strip_prefix('-').is_some_and(is_version);
-    // MongoDB's router has the image of the database, and no data.
+    // MongoDB's router uses the database's image, but has no data.
     pod.containers.iter().all(|it| it.name != "mongos")
         && DATABASES.split(' ').any(|name| {
             main.and_then(|it| it.strip_prefix(name))
@@ -206,9 +206,9 @@ pub fn is_database(pod: &PodSpec) -> bool {
         })
 }
 
-/// Whether a pod has a volume that outlasts it.
+/// Whether a pod has a volume that outlives the pod.
 #[must_use]
-pub fn has_lasting_volume(pod: &PodSpec) -> bool {
+pub fn has_persistent_volume(pod: &PodSpec) -> bool {
     let named = [&pod.claims, &pod.shared_volumes, &pod.host_paths];
     pod.inline_disk.is_some() || named.iter().any(|it| !it.is_empty())
 }
@@ -225,16 +225,16 @@ pub fn is_role_label(key: &str) -> bool {
     TABLE.iter().any(|row| row.role_labels.contains(&key))
 }
 
-/// Whether an operator creates a pod again only when the old one is gone, as a StatefulSet does.
+/// Whether an operator recreates a pod only when the old one is gone, as a StatefulSet does.
 #[must_use]
 pub fn replaces_like_stateful_set(owner: &OwnerKind) -> bool {
     matches!(owner, OwnerKind::Other(kind) if STATEFUL_OWNERS.contains(&kind.as_str()))
 }
 
-/// Whether a budget also states how many pods are needed during a failure, or only paces drains.
+/// Whether a budget also states how many pods are needed during a failure, instead of only pacing drains.
 ///
-/// `workloads` has the [`traits`] of those that it selects. Unless they or `is_strict` say otherwise,
-/// only a `minAvailable` does that a user has written for one workload of which nothing is known.
+/// `workloads` has the [`traits`] of the selected workloads. Unless they or `is_strict` say otherwise, a budget is a
+/// requirement only if it is a user-written `minAvailable` for a single workload about which nothing is known.
 #[must_use]
 pub fn is_requirement(
     budget: &PodDisruptionBudget,
@@ -248,6 +248,6 @@ pub fn is_requirement(
     let is_own_minimum = matches!(budget.rule, BudgetRule::MinAvailable(_))
         && budget.owner.is_none()
         && matches!(workloads, [only] if only.needs.is_none() && only.failover.is_none());
-    let is_lasting = workloads.iter().any(|it| it.ephemeral != Some(true));
-    declared.unwrap_or(is_lasting && (is_strict || is_own_minimum))
+    let is_persistent = workloads.iter().any(|it| it.ephemeral != Some(true));
+    declared.unwrap_or(is_persistent && (is_strict || is_own_minimum))
 }

@@ -1,6 +1,6 @@
-//! Splits JSON or YAML into single objects, and holds only one of them in memory.
+//! Splits a JSON or YAML stream into objects, keeping only one object in memory at a time.
 //!
-//! Knows lists and documents, but no other kind of object.
+//! Knows about lists and documents, but about no other kind of object.
 
 mod json;
 mod logs;
@@ -14,24 +14,23 @@ use serde_json::Value;
 use std::io::Read;
 use text::Utf8Text;
 
-/// The largest object, in bytes. etcd stores none above 1.5 MB.
-const OBJECT_BYTES: usize = 32 << 20;
+/// The size limit of one object. etcd stores no object larger than 1.5 MB.
+const MAX_OBJECT_BYTES: usize = 32 << 20;
 
-/// The most lists inside of each other.
-const LIST_DEPTH: usize = 4;
+const MAX_LIST_DEPTH: usize = 4;
 
 /// One object of the input.
 pub(crate) struct RawObject<'a> {
     pub(crate) api_version: &'a str,
     pub(crate) kind: &'a str,
-    /// Where it begins.
+    /// The line on which the object starts.
     pub(crate) line: usize,
     pub(crate) json: &'a [u8],
 }
 
 impl<'a> RawObject<'a> {
-    /// An object that stands in no input.
-    pub(crate) fn alone(kind: &'a str, json: &'a [u8]) -> Self {
+    /// Creates an object that is not part of an input stream.
+    pub(crate) fn standalone(kind: &'a str, json: &'a [u8]) -> Self {
         Self {
             api_version: "v1",
             kind,
@@ -40,14 +39,13 @@ impl<'a> RawObject<'a> {
         }
     }
 
-    /// The same object with another text.
-    pub(crate) fn with(&self, json: &'a [u8]) -> Self {
+    pub(crate) fn with_json(&self, json: &'a [u8]) -> Self {
         Self { json, ..*self }
     }
 
-    /// The fields that a type asks for.
+    /// Deserializes the fields that `T` declares.
     pub(crate) fn parse<T: DeserializeOwned>(&self) -> Result<T, ReadError> {
-        // To Kubernetes a field that is null is missing. Few objects have one that is asked for.
+        // Kubernetes treats a null field as missing. Few objects have a null in a field of `T`.
         serde_json::from_slice(self.json).or_else(|_| {
             let whole = serde_json::from_slice(self.json);
             let mut whole = whole.map_err(|error| ReadError::syntax(self.line, message(&error)))?;
@@ -75,13 +73,13 @@ fn remove_nulls(value: &mut Value) {
     }
 }
 
-/// What a format finds.
+/// A piece of the input, as the JSON or YAML splitter emits it.
 enum Piece<'a> {
-    /// The `items` of a list begin. It has the fields of the list that stand before them.
+    /// The start of a list's `items`, with the list's fields that precede them.
     List(&'a [u8]),
-    /// An item of that list, with its line.
+    /// An item of the current list, with its line.
     Item(usize, &'a [u8]),
-    /// That list ends. It has all fields of the list but the items.
+    /// The end of the current list, with all its fields except `items`.
     ListEnd(&'a [u8]),
     /// A whole document without `items`, with its line.
     Document(usize, &'a [u8]),
@@ -89,20 +87,20 @@ enum Piece<'a> {
 
 type PieceSink<'a> = &'a mut dyn FnMut(Piece<'_>) -> Result<(), ReadError>;
 
-/// Takes the objects of an input.
+/// Receives the objects of an input.
 pub(crate) type ObjectSink<'a> = &'a mut dyn FnMut(&RawObject<'_>) -> Result<(), ReadError>;
 
 /// An API version and a kind.
 pub(crate) type TypeName = (&'static str, &'static str);
 
-/// Finds the type of an object that names none.
-type Guess<'a> = &'a dyn Fn(&[u8]) -> Option<TypeName>;
+/// Infers the type of an object that declares no kind.
+type TypeGuesser<'a> = &'a dyn Fn(&[u8]) -> Option<TypeName>;
 
 /// Passes each object to `sink`, in the order of the input.
 /// Returns whether the input has an object or a list.
 pub(crate) fn each_object(
     input: &mut dyn Read,
-    guess: Guess<'_>,
+    guess: TypeGuesser<'_>,
     sink: ObjectSink<'_>,
 ) -> Result<bool, ReadError> {
     Splitter {
@@ -110,11 +108,11 @@ pub(crate) fn each_object(
         sink,
         outer_lines: Vec::new(),
     }
-    .objects(input)
+    .split(input)
 }
 
-/// Whether the input begins with a list that has fields, even if it ends before the first item does.
-pub(crate) fn begins_with_list(mut input: &[u8]) -> bool {
+/// Whether the input starts with a list that has fields, even if the input is truncated within the first item.
+pub(crate) fn starts_with_list(mut input: &[u8]) -> bool {
     let mut is_list = false;
     let _ = each_piece(&mut input, &mut |piece| {
         is_list = matches!(piece, Piece::List(fields) if fields != b"{}");
@@ -125,7 +123,7 @@ pub(crate) fn begins_with_list(mut input: &[u8]) -> bool {
 
 fn each_piece(input: &mut dyn Read, sink: PieceSink<'_>) -> Result<(), ReadError> {
     let mut text = Utf8Text::new(input)?;
-    if json::begins(text.chunk()?) {
+    if json::is_json(text.chunk()?) {
         json::split(&mut text, sink)
     } else {
         yaml::split(&mut text, sink)
@@ -138,16 +136,16 @@ struct TypeMeta {
 }
 
 impl TypeMeta {
-    fn of(json: &[u8]) -> Option<Self> {
+    fn from_json(json: &[u8]) -> Option<Self> {
         Some(Self {
             kind: text_at(json, &["kind"])?,
             api_version: text_at(json, &["apiVersion"]).unwrap_or_default(),
         })
     }
 
-    /// An API server names the kind only once for a list: `PodList`.
+    /// The type of a list's items. An API server states the kind only on the list, as in `PodList`.
     fn of_items(list: &[u8]) -> Option<Self> {
-        let list = Self::of(list).filter(|it| !it.api_version.is_empty())?;
+        let list = Self::from_json(list).filter(|it| !it.api_version.is_empty())?;
         let kind = list
             .kind
             .strip_suffix("List")
@@ -158,52 +156,54 @@ impl TypeMeta {
 }
 
 struct Splitter<'g, 's> {
-    guess: Guess<'g>,
+    guess: TypeGuesser<'g>,
     sink: ObjectSink<'s>,
-    /// The lines of the items that are lists themselves and enclose the input.
+    /// The lines of the enclosing items that are lists themselves.
     outer_lines: Vec<usize>,
 }
 
 impl Splitter<'_, '_> {
-    fn objects(&mut self, input: &mut dyn Read) -> Result<bool, ReadError> {
-        let (mut of_list, mut has_content) = (None, false);
+    fn split(&mut self, input: &mut dyn Read) -> Result<bool, ReadError> {
+        let (mut item_type, mut has_content) = (None, false);
         // Items without a kind, in a list whose kind may follow them.
-        let mut waiting: Vec<(usize, Vec<u8>)> = Vec::new();
+        let mut untyped: Vec<(usize, Vec<u8>)> = Vec::new();
         let split = each_piece(input, &mut |piece| {
             has_content = true;
             match piece {
-                Piece::List(fields) => of_list = TypeMeta::of_items(fields),
-                Piece::Item(line, json) => match TypeMeta::of(json).as_ref().or(of_list.as_ref()) {
-                    None if json.starts_with(b"{") => waiting.push((line, json.to_vec())),
-                    named => self.object(line, json, named)?,
-                },
+                Piece::List(fields) => item_type = TypeMeta::of_items(fields),
+                Piece::Item(line, json) => {
+                    match TypeMeta::from_json(json).as_ref().or(item_type.as_ref()) {
+                        None if json.starts_with(b"{") => untyped.push((line, json.to_vec())),
+                        named => self.emit_object(line, json, named)?,
+                    }
+                }
                 Piece::ListEnd(fields) => {
                     let named = TypeMeta::of_items(fields);
-                    for (line, json) in waiting.drain(..) {
-                        self.object(line, &json, named.as_ref())?;
+                    for (line, json) in untyped.drain(..) {
+                        self.emit_object(line, &json, named.as_ref())?;
                     }
                 }
                 Piece::Document(line, json) => {
-                    self.object(line, json, TypeMeta::of(json).as_ref())?
+                    self.emit_object(line, json, TypeMeta::from_json(json).as_ref())?
                 }
             }
             Ok(())
         });
-        // As in any other list, the objects before a mistake are passed on.
-        let _ = waiting
+        // As in any other list, the objects before an error are still emitted.
+        let _ = untyped
             .iter()
-            .try_for_each(|(line, json)| self.object(*line, json, None));
+            .try_for_each(|(line, json)| self.emit_object(*line, json, None));
         split.map(|()| has_content)
     }
 
-    fn object(
+    fn emit_object(
         &mut self,
         line: usize,
         mut json: &[u8],
         named: Option<&TypeMeta>,
     ) -> Result<(), ReadError> {
         let line = self.outer_lines.first().copied().unwrap_or(line);
-        // The message of serde would quote the value, which may be a part of a Secret.
+        // serde's error message would quote the value, which may be part of a Secret.
         if !json.starts_with(b"{") {
             return Err(ReadError::syntax(line, NO_OBJECT));
         }
@@ -237,9 +237,9 @@ impl Splitter<'_, '_> {
         }
         match items() {
             None | Some(b"null") => Ok(()),
-            Some([b'[', ..]) if self.outer_lines.len() < LIST_DEPTH => {
+            Some([b'[', ..]) if self.outer_lines.len() < MAX_LIST_DEPTH => {
                 self.outer_lines.push(line);
-                self.objects(&mut json)?;
+                self.split(&mut json)?;
                 self.outer_lines.pop();
                 Ok(())
             }
@@ -250,7 +250,7 @@ impl Splitter<'_, '_> {
 }
 
 fn too_large(line: usize) -> ReadError {
-    let what = format!("an object is larger than {} MiB", OBJECT_BYTES >> 20);
+    let what = format!("an object is larger than {} MiB", MAX_OBJECT_BYTES >> 20);
     ReadError::syntax(line, what)
 }
 

@@ -66,7 +66,7 @@ fn requests_are_the_most_that_a_pod_needs_at_any_time() {
 }
 
 #[test]
-fn container_that_is_being_made_smaller_takes_what_it_has() {
+fn shrinking_container_requests_its_allocated_resources() {
     let status = json!({"containerStatuses": [{"allocatedResources": {"cpu": "2"}}]});
     let pod = json!({"spec": {"containers": [cpu("1")]}, "status": status});
     let pod = pod_from_json(pod.to_string().as_bytes()).unwrap();
@@ -94,7 +94,7 @@ fn ports_tolerations_and_nulls_are_read_as_kubernetes_does() {
 }
 
 #[test]
-fn rules_that_the_scheduler_does_not_know_are_named() {
+fn unsupported_scheduling_rules_are_reported() {
     for (pod, rule) in [
         (
             json!({"schedulerName": "volcano"}),
@@ -131,9 +131,9 @@ fn rules_that_the_scheduler_does_not_know_are_named() {
     ] {
         assert_eq!(Objects::default().resolve(&spec(pod)).unknown_rules, [rule]);
     }
-    let usual =
+    let ordinary =
         json!({"schedulerName": "default-scheduler", "runtimeClassName": "a", "priority": 0});
-    assert!(spec(usual).unknown_rules.is_empty());
+    assert!(spec(ordinary).unknown_rules.is_empty());
 }
 
 const CHART: &str = "
@@ -206,7 +206,7 @@ fn secrets_and_other_kinds_leave_no_trace() {
 }
 
 #[test]
-fn mistake_names_its_object() {
+fn error_names_its_object() {
     let text =
         "\n\n{apiVersion: v1, kind: Node, metadata: {name: a}, status: {capacity: {cpu: 2GB}}}";
     assert_eq!(
@@ -222,7 +222,9 @@ fn start_is_observed_only_without_restarts() {
             |name, time| json!({"type": name, "status": "True", "lastTransitionTime": time});
         let pod = json!({"status": {"containerStatuses": [{"restartCount": restarts}], "conditions": [
             since("PodScheduled", "2026-05-01T10:00:50Z"), since("Ready", "2026-05-01T10:01:07Z")]}});
-        pod_from_json(pod.to_string().as_bytes()).unwrap().start
+        pod_from_json(pod.to_string().as_bytes())
+            .unwrap()
+            .startup_time
     };
     assert_eq!([start(0), start(1)], [Some(Span::from_secs(17)), None]);
 }
@@ -243,7 +245,7 @@ fn pools_of_managed_clusters_are_found() {
 
 #[test]
 fn webhook_rules_match_as_in_the_api_server() {
-    for (operation, resource, scope, asked) in [
+    for (operation, resource, scope, expected) in [
         ("CREATE", "pods", "*", (true, false)),
         ("'*'", "'*'", "*", (true, true)),
         ("'*'", "'*/*'", "Namespaced", (true, false)),
@@ -258,7 +260,11 @@ fn webhook_rules_match_as_in_the_api_server() {
             "apiVersion: admissionregistration.k8s.io/v1\nkind: MutatingWebhookConfiguration";
         let objects = read(&format!("{kind}\nwebhooks: [{{rules: [{rule}]}}]")).unwrap();
         let webhook = &objects.webhooks.values().next().unwrap()[0].scope;
-        assert_eq!((webhook.admits_pods, webhook.admits_nodes), asked, "{rule}");
+        assert_eq!(
+            (webhook.admits_pods, webhook.admits_nodes),
+            expected,
+            "{rule}"
+        );
         assert!(webhook.fails_closed);
     }
 }
@@ -266,21 +272,21 @@ fn webhook_rules_match_as_in_the_api_server() {
 #[test]
 fn percentages_of_budgets_are_rounded_up() {
     assert_eq!(
-        BudgetRule::MinAvailable(PodAmount::Percent(50)).needed_of(7),
+        BudgetRule::MinAvailable(PodAmount::Percent(50)).desired_healthy(7),
         4
     );
     assert_eq!(
-        BudgetRule::MaxUnavailable(PodAmount::Percent(10)).needed_of(3),
+        BudgetRule::MaxUnavailable(PodAmount::Percent(10)).desired_healthy(3),
         2
     );
     assert_eq!(
-        BudgetRule::MaxUnavailable(PodAmount::Count(5)).needed_of(3),
+        BudgetRule::MaxUnavailable(PodAmount::Count(5)).desired_healthy(3),
         0
     );
 }
 
 #[test]
-fn objects_are_told_from_manifests_and_scenarios() {
+fn objects_are_distinguished_from_manifests_and_scenarios() {
     let secret = "apiVersion: v1\nkind: Secret\n---\n";
     let database = "apiVersion: postgresql.cnpg.io/v1\nkind: Cluster\n";
     for objects in [

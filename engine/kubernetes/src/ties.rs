@@ -1,7 +1,7 @@
-//! What ties the objects of a cluster to the cloud that it runs in, and what to do about it before a move.
+//! Finds *ties*: dependencies of a cluster's objects on its current cloud, each with advice for a migration.
 //!
-//! Ties are found while objects are read, because most are in fields that are not kept.
-//! Must not know the new cluster, nor the content of a Secret.
+//! Ties are found while objects are read, because most are in fields that are discarded afterwards. Must not know the
+//! new cluster or the content of a Secret.
 
 mod addresses;
 mod collector;
@@ -44,13 +44,13 @@ pub fn dump_command() -> String {
 pub struct Ties {
     /// The ties, sorted by kind and object.
     pub ties: Vec<Tie>,
-    /// The workloads that act in both clusters during a move.
+    /// The workloads that are active in both clusters during a migration.
     pub runs_twice: Vec<RunsTwice>,
-    /// What could have more ties, as noun phrases.
+    /// The things that were not checked and could have more ties, as noun phrases.
     pub not_checked: Vec<String>,
 }
 
-/// Something that does not work in another cloud as it is.
+/// A dependency on the current cloud, which does not work unchanged in another cloud.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Tie {
     /// The kind of the tie.
@@ -59,26 +59,26 @@ pub struct Tie {
     pub object: String,
     /// The part of the object that is tied.
     pub detail: String,
-    /// What to do about it.
+    /// The recommended action.
     pub action: &'static str,
 }
 
-/// A workload that does its work without receiving traffic.
+/// A workload that is active without receiving traffic, and so runs in both clusters.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct RunsTwice {
     /// The object, such as `CronJob shop/invoices`.
     pub object: String,
-    /// What makes it act.
+    /// The reason why the workload is active.
     pub detail: String,
-    /// What to do about it.
+    /// The recommended action.
     pub action: &'static str,
 }
 
-/// The kinds of ties, beginning with those that concern data.
+/// The kinds of ties. Those that concern data come first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum TieKind {
-    /// Data that stays behind.
+    /// Data that stays in the old cloud.
     Volume,
     /// A StorageClass that needs the old infrastructure, or a reference to one.
     StorageClass,

@@ -1,27 +1,27 @@
-//! What an input contains or lacks that Quorate cannot evaluate.
+//! Unsupported or missing parts of an input, which Quorate cannot evaluate.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// Something that is not understood. It is shown as one sentence without a period.
+/// A part of the input that cannot be evaluated. It is displayed as one sentence without a period.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Unknown {
-    /// What sort of thing it is.
+    /// Why it cannot be evaluated.
     pub reason: UnknownReason,
-    /// The kind, field, resource, file or object. It stays the same from one dump to the next.
+    /// The kind, field, resource, file or object concerned. It is stable from one dump to the next.
     pub subject: String,
-    /// How often it occurs.
+    /// The number of occurrences.
     pub count: usize,
-    /// Its first occurrence, or its cause.
+    /// The first occurrence, or the cause.
     pub example: String,
-    /// Where it first occurs; 0 if that is not in an object.
+    /// The line of the first occurrence, or 0 if it is not in an object.
     pub line: usize,
-    /// No failure is known to be survived while it is there.
+    /// Whether it affects the verdict: while it is present, the cluster is not known to survive any failure.
     pub changes_verdict: bool,
 }
 
-/// Why something is not understood.
+/// Why a part of the input cannot be evaluated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum UnknownReason {
@@ -39,14 +39,14 @@ pub enum UnknownReason {
     UnreadableFile,
     /// An object that is given more than once.
     Duplicate,
-    /// An object that others refer to, but that is not given.
+    /// An object that others refer to, but that is missing from the input.
     Missing,
-    /// An object of an optional kind that does not have the format of its kind.
+    /// An object of an optional kind that does not match the kind's schema.
     Malformed,
 }
 
 impl UnknownReason {
-    /// Its name in reports and baselines.
+    /// The reason's name in reports and baselines.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -64,7 +64,7 @@ impl UnknownReason {
 }
 
 impl Unknown {
-    /// One occurrence that changes the verdict.
+    /// Creates an entry with one occurrence that changes the verdict.
     #[must_use]
     pub fn new(reason: UnknownReason, subject: &str, example: &str) -> Self {
         Self {

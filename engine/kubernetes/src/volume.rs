@@ -1,4 +1,4 @@
-//! Claims, their volumes, and storage classes.
+//! PersistentVolumeClaims, PersistentVolumes and StorageClasses.
 
 use crate::classification::UnknownField;
 use crate::error::ReadError;
@@ -9,7 +9,7 @@ use quorate_placement::{Labels, NodeSelector, NodeSelectorTerm, Operator, Requir
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-/// Parts of the names of CSI drivers that keep data on the cluster's own nodes.
+/// Substrings of the names of CSI drivers that store data on the cluster's own nodes.
 const DRIVERS_ON_NODES: [&str; 7] = [
     "longhorn", "ceph", "linstor", "portworx", "mayastor", "cstor", "jiva",
 ];
@@ -20,16 +20,16 @@ const DEFAULT_CLASS: &str = "storageclass.kubernetes.io/is-default-class";
 #[derive(Debug, Clone, PartialEq, Eq, Default, Deserialize)]
 #[serde(default)]
 pub struct Claim {
-    /// The volume that it is bound to.
+    /// The name of the bound volume.
     #[serde(rename = "volumeName")]
     pub volume: Option<String>,
-    /// Its storage class; none for the default.
+    /// The storage class, or `None` for the default class.
     #[serde(rename = "storageClassName")]
     pub class: Option<String>,
     resources: ClaimResources,
     #[serde(rename = "accessModes")]
     access_modes: Vec<String>,
-    /// With a selector it binds only to a volume that exists.
+    /// A claim with a selector binds only to an existing volume.
     pub(crate) selector: Option<Labels>,
     #[serde(skip)]
     pub(crate) unknown_rule: Option<String>,
@@ -41,18 +41,18 @@ struct ClaimResources {
     requests: Quantities,
 }
 
-fn has_many_nodes(access_modes: &[String]) -> bool {
+fn is_multi_node(access_modes: &[String]) -> bool {
     access_modes.iter().any(|mode| mode.ends_with("Many"))
 }
 
 impl Claim {
-    /// Whether it asks for a volume that pods on several nodes can mount at once.
+    /// Whether the claim requests a volume that pods on several nodes can mount at once.
     #[must_use]
     pub fn is_shared(&self) -> bool {
-        has_many_nodes(&self.access_modes)
+        is_multi_node(&self.access_modes)
     }
 
-    /// The bytes that it asks for.
+    /// The requested size in bytes.
     #[must_use]
     pub fn size(&self) -> u64 {
         self.resources.requests.clone().into_list().get("storage")
@@ -73,22 +73,22 @@ impl Claim {
 pub struct PersistentVolume {
     /// Its CSI driver.
     pub driver: Option<String>,
-    /// The nodes that can reach it; none for all.
+    /// The nodes that can access the volume, or `None` for all nodes.
     pub affinity: Option<NodeSelector>,
-    /// Pods on several nodes can mount it at once.
+    /// Whether pods on several nodes can mount the volume at once.
     pub is_shared: bool,
-    /// If its driver may keep it on the cluster's own nodes: the driver, and the fewest copies that
-    /// the volume has there.
-    pub copies_on_nodes: Option<(String, usize)>,
+    /// The driver and the volume's minimum number of replicas, if the driver may store the volume on the cluster's own
+    /// nodes.
+    pub replicas_on_nodes: Option<(String, usize)>,
     /// The zone of a file store that all nodes can mount, but that is lost with this zone.
     pub zone: Option<String>,
-    /// It is shared, and nothing shows where its server is.
-    pub is_place_assumed: bool,
+    /// Whether the volume is shared and the location of its server is unknown.
+    pub is_location_assumed: bool,
     /// The host of its NFS server.
     pub server: Option<String>,
-    /// It is a directory of whichever node mounts it.
+    /// Whether the volume is a directory on whichever node mounts it.
     pub is_host_path: bool,
-    /// What is not understood about it, as a rule of the pods that mount it.
+    /// An unsupported field of the volume, reported as an unknown rule of the pods that mount it.
     pub unknown_rule: Option<String>,
 }
 
@@ -142,8 +142,8 @@ impl PersistentVolume {
             volume_handle,
         } = spec.csi;
         let is_on_nodes = DRIVERS_ON_NODES.iter().any(|name| driver.contains(name));
-        let copies = attributes.number_of_replicas.parse().unwrap_or(1);
-        let is_shared = has_many_nodes(&spec.access_modes) || spec.nfs.is_some();
+        let replicas = attributes.number_of_replicas.parse().unwrap_or(1);
+        let is_shared = is_multi_node(&spec.access_modes) || spec.nfs.is_some();
         let affinity = spec
             .node_affinity
             .required
@@ -155,13 +155,16 @@ impl PersistentVolume {
             zone: location
                 .filter(|it| it.split('-').count() > 2)
                 .map(str::to_owned),
-            is_place_assumed: is_shared && affinity.is_none() && location.is_none() && !is_on_nodes,
+            is_location_assumed: is_shared
+                && affinity.is_none()
+                && location.is_none()
+                && !is_on_nodes,
             server: spec.nfs.and_then(|it| it.server).or(attributes.server),
             is_host_path: spec.host_path.is_some(),
             unknown_rule: unknown.first().map(|it| it.rule(raw.kind)),
             affinity,
             is_shared,
-            copies_on_nodes: is_on_nodes.then_some((driver, copies)),
+            replicas_on_nodes: is_on_nodes.then_some((driver, replicas)),
         };
         Ok((metadata.name, volume))
     }
@@ -172,7 +175,7 @@ fn filestore_location(handle: &str) -> Option<&str> {
     handle.strip_prefix("modeInstance/")?.split('/').next()
 }
 
-/// Volumes from before CSI name their zones in a label, joined by `__`.
+/// Pre-CSI volumes list their zones in a label, joined by `__`.
 fn zones_of(labels: &Labels) -> Option<NodeSelector> {
     let older = || labels.get("failure-domain.beta.kubernetes.io/zone");
     let zones = labels.get(label::ZONE).or_else(older)?.split("__");
@@ -185,11 +188,11 @@ fn zones_of(labels: &Labels) -> Option<NodeSelector> {
 /// A StorageClass.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StorageClass {
-    /// It is that of claims without a class.
+    /// Whether this class applies to claims that name no class.
     pub is_default: bool,
-    /// It makes a volume where the pod is placed.
+    /// Whether a volume is provisioned where its pod is scheduled (`WaitForFirstConsumer`).
     pub follows_pod: bool,
-    /// Where it can make volumes; none for everywhere.
+    /// Where volumes can be provisioned, or `None` for everywhere.
     pub topology: Option<NodeSelector>,
 }
 

@@ -1,4 +1,4 @@
-//! What API servers call inside the cluster: admission webhooks and aggregated APIs.
+//! Admission webhooks and aggregated APIs: the in-cluster services that API servers call.
 
 use crate::error::ReadError;
 use crate::kind::Kind;
@@ -13,17 +13,17 @@ use serde::de::IgnoredAny;
 /// An admission webhook.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Webhook {
-    /// Where it begins in the input.
+    /// The line on which its configuration starts in the input.
     pub line: usize,
     /// Its name.
     pub name: String,
-    /// The Service that answers; none for a URL.
+    /// The Service that backs the webhook, or `None` if it is called by URL.
     pub service: Option<Name>,
-    /// The requests that it is asked about.
+    /// The requests that the webhook intercepts.
     pub scope: WebhookScope,
-    /// It can change objects.
+    /// Whether the webhook can modify objects.
     pub is_mutating: bool,
-    /// Its rules match the renewal of a Lease.
+    /// Whether its rules match the renewal of a Lease.
     pub admits_leases: bool,
     /// How long the API server waits for its response.
     pub timeout: Span,
@@ -67,7 +67,7 @@ fn admits_leases(rule: &WebhookRule) -> bool {
 }
 
 impl Webhook {
-    /// The name of a configuration, and its webhooks.
+    /// Returns the name of a webhook configuration, and its webhooks.
     pub(crate) fn read(raw: &RawObject<'_>) -> Result<(String, Vec<Self>), ReadError> {
         let configuration: Configuration = raw.parse()?;
         let webhooks = configuration.webhooks.into_iter().map(|webhook| Self {
@@ -92,7 +92,7 @@ impl Webhook {
 /// An APIService.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ApiService {
-    /// The Service that answers; none if the API server does.
+    /// The Service that backs the API, or `None` if the API server serves it.
     pub service: Option<Name>,
 }
 

@@ -1,26 +1,26 @@
-//! Numbers as some countries write them: with a comma, or with a point between thousands.
+//! Numbers as some countries write them: with a decimal comma, or with a point as the thousands separator.
 //!
-//! In manifests a point begins the fraction, and nothing stands between thousands. What was meant is
-//! never guessed: a fix names the ways to write it.
+//! Manifests use a decimal point and no thousands separator. The intended value is never guessed: the fix lists how to
+//! write each interpretation.
 
 use crate::yaml::quote;
 
-/// The fix for a number with a comma: `1,5`. None for all other texts.
+/// The fix for a number with a comma, such as `1,5`. Returns `None` for all other text.
 pub(crate) fn comma_fix(text: &str) -> Option<String> {
-    let (whole, part, unit) = split_at_mark(text, ',')?;
+    let (whole, part, unit) = split_number(text, ',')?;
     Some(fix(whole, part, unit))
 }
 
-/// The fix for a number whose point may stand between thousands: `1.000`. One like `1.125` is a
-/// fraction, and only those that could end without their last 0 are in doubt.
+/// The fix for a number whose point may be a thousands separator, such as `1.000`. Only a number with a trailing 0 is
+/// ambiguous; `1.125` is taken as a fraction.
 pub(crate) fn thousands_fix(text: &str) -> Option<String> {
-    let (whole, part, unit) = split_at_mark(text, '.')?;
+    let (whole, part, unit) = split_number(text, '.')?;
     (has_thousands(whole, part) && part.ends_with('0')).then(|| fix(whole, part, unit))
 }
 
-/// The digits before and after the only mark of a number, and its unit.
-fn split_at_mark(text: &str, mark: char) -> Option<(&str, &str, &str)> {
-    let (whole, rest) = text.trim().split_once(mark)?;
+/// Returns the digits before and after a number's only separator, and its unit.
+fn split_number(text: &str, separator: char) -> Option<(&str, &str, &str)> {
+    let (whole, rest) = text.trim().split_once(separator)?;
     let end = rest.find(|c: char| !c.is_ascii_digit());
     let (part, unit) = rest.split_at(end.unwrap_or(rest.len()));
     let digits = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());

@@ -1,24 +1,24 @@
-//! Findings about a user's input: the place, an explanation and the fix, as values.
+//! Findings about a user's input, as values with a position, an explanation and a fix.
 //!
-//! Rules check typed values and give a place as a [`Path`]; the reader of the text knows line and
-//! column of each path. Nothing here prints.
+//! Rules check typed values and identify a position by its [`Path`]. The parser knows the line and column of each path.
+//! Nothing here prints.
 
 use serde::Serialize;
 use std::fmt;
 
-/// How bad it is.
+/// The severity of a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Severity {
     /// The input cannot be used.
     Error,
-    /// It can be used, but will cause trouble.
+    /// The input can be used, but will cause problems.
     Warning,
     /// Worth knowing.
     Note,
 }
 
-/// A place in a document: `spec.nodePools[2].region`. Empty: the document itself.
+/// A position in a document, such as `spec.nodePools[2].region`. The empty path is the document itself.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Serialize)]
 #[serde(transparent)]
 pub struct Path(String);
@@ -30,7 +30,7 @@ impl Path {
         Self::default()
     }
 
-    /// The place of a field below this one.
+    /// The path of a field below this path.
     #[must_use]
     pub fn field(&self, name: &str) -> Self {
         if self.0.is_empty() {
@@ -40,19 +40,19 @@ impl Path {
         }
     }
 
-    /// The place of an element below this one.
+    /// The path of a list element below this path.
     #[must_use]
     pub fn index(&self, index: usize) -> Self {
         Self(format!("{}[{index}]", self.0))
     }
 
-    /// As text.
+    /// The path as text.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// The place that contains this one; none for the document itself.
+    /// The parent path, or `None` for the document itself.
     #[must_use]
     pub fn parent(&self) -> Option<Self> {
         if self.0.is_empty() {
@@ -74,18 +74,18 @@ impl fmt::Display for Path {
     }
 }
 
-/// Something found in an input, at a path.
+/// An error, warning or note about the value at a path.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Finding {
-    /// How bad it is.
+    /// The severity.
     pub severity: Severity,
     /// A stable name of the rule, in kebab case: `two-providers-give-one`.
     pub code: &'static str,
-    /// Where.
+    /// The path of the value.
     pub path: Path,
     /// What is wrong, in one sentence without a full stop.
     pub message: String,
-    /// Why it matters. Empty where the message says all.
+    /// Why it matters. Empty if the message is enough.
     pub why: String,
     /// What to do about it. Never empty.
     pub fix: String,
@@ -133,59 +133,58 @@ impl Finding {
     }
 }
 
-/// A place in a text.
+/// A range in the source text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize)]
 pub struct TextSpan {
     /// Line, from 1.
     pub line: usize,
     /// Column in characters, from 1.
     pub column: usize,
-    /// Where it begins, in bytes.
+    /// The start offset, in bytes.
     pub start: usize,
-    /// Where it ends, in bytes.
+    /// The end offset, in bytes.
     pub end: usize,
 }
 
-/// Places in the files of one manifest are so many bytes apart: more than any file has.
-pub(crate) const FILE_DISTANCE: usize = 16 << 20;
+/// The byte offset between the spans of consecutive files of one manifest. It exceeds the size of any file.
+pub(crate) const FILE_STRIDE: usize = 16 << 20;
 
 impl TextSpan {
-    /// The same place in the file with this number. A manifest is file 0, and those that it extends follow.
+    /// Moves the span to the file with this number. The manifest is file 0, and the files that it extends follow.
     #[must_use]
     pub(crate) fn in_file(self, number: usize) -> Self {
         Self {
-            start: self.start + number * FILE_DISTANCE,
-            end: self.end + number * FILE_DISTANCE,
+            start: self.start + number * FILE_STRIDE,
+            end: self.end + number * FILE_STRIDE,
             ..self
         }
     }
 
-    /// The number of its file, and the place in that. A manifest is file 0, and those that it extends follow.
+    /// Returns the file number and the span within that file. The manifest is file 0, and its base files follow.
     #[must_use]
     pub fn file(self) -> (usize, Self) {
         let within = Self {
-            start: self.start % FILE_DISTANCE,
-            end: self.end % FILE_DISTANCE,
+            start: self.start % FILE_STRIDE,
+            end: self.end % FILE_STRIDE,
             ..self
         };
-        (self.start / FILE_DISTANCE, within)
+        (self.start / FILE_STRIDE, within)
     }
 }
 
-/// A finding with its place in the text.
+/// A finding with its position in the text.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Diagnostic {
-    /// What was found.
+    /// The finding.
     #[serde(flatten)]
     pub finding: Finding,
-    /// Where it stands.
+    /// The position in the text.
     pub span: TextSpan,
 }
 
-/// Puts diagnostics in the order of the text; at one place the worst comes first. What was found
-/// twice is kept once.
+/// Sorts diagnostics by position, then by severity with the most severe first, and removes duplicates.
 #[must_use]
-pub fn in_order(mut all: Vec<Diagnostic>) -> Vec<Diagnostic> {
+pub fn sort_diagnostics(mut all: Vec<Diagnostic>) -> Vec<Diagnostic> {
     let key = |d: &Diagnostic| (d.span.start, d.finding.severity, d.span.end, d.finding.code);
     all.sort_by(|a, b| {
         let text = a.finding.message.cmp(&b.finding.message);
@@ -195,18 +194,18 @@ pub fn in_order(mut all: Vec<Diagnostic>) -> Vec<Diagnostic> {
     all
 }
 
-/// The longest name, in bytes, for which a nearest one is looked for: it takes quadratic time.
+/// The longest name, in bytes, for which a suggestion is searched. The search takes quadratic time.
 const MAX_NAME: usize = 64;
 
-/// The name in `known` nearest to `wanted`, if one is near enough to be meant.
+/// Returns the name in `known` that is closest to `input`, if it is close enough to be a likely typo.
 #[must_use]
-pub fn nearest<'a>(wanted: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    if wanted.len() > MAX_NAME {
+pub fn nearest<'a>(input: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+    if input.len() > MAX_NAME {
         return None;
     }
-    let distance = |name: &str| strsim::damerau_levenshtein(wanted, name);
+    let distance = |name: &str| strsim::damerau_levenshtein(input, name);
     let best = known.into_iter().map(|name| (distance(name), name)).min()?;
-    (best.0 <= wanted.chars().count().div_ceil(2).min(4)).then_some(best.1)
+    (best.0 <= input.chars().count().div_ceil(2).min(4)).then_some(best.1)
 }
 
 #[cfg(test)]
@@ -238,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn in_order_sorts_by_place_then_severity() {
+    fn diagnostics_are_sorted_by_position_then_severity() {
         let at = |start, severity, code| Diagnostic {
             finding: Finding {
                 severity,
@@ -250,7 +249,7 @@ mod tests {
                 ..TextSpan::default()
             },
         };
-        let sorted = in_order(vec![
+        let sorted = sort_diagnostics(vec![
             at(9, Severity::Error, "c"),
             at(2, Severity::Warning, "b"),
             at(2, Severity::Error, "a"),

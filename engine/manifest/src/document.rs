@@ -1,4 +1,4 @@
-//! Typed documents: from YAML to a value of any type that has a JSON Schema, all mistakes at once.
+//! Typed documents: decodes YAML into any type that has a JSON Schema, and reports all errors at once.
 //!
 //! The type's JSON Schema (derived by schemars) says what the text may contain, and serde decodes
 //! it. Knows nothing of what the documents mean.
@@ -13,7 +13,7 @@ pub use aliases::{ALIAS, resolve_aliases, with_aliases};
 pub use schema::schema;
 pub use shortest::shortest;
 
-use crate::diagnostic::{Diagnostic, Finding, Path, Severity, in_order};
+use crate::diagnostic::{Diagnostic, Finding, Path, Severity, sort_diagnostics};
 use crate::units::{Bytes, Cidr, Cpu, Duration, Money, Percent, PortRange, Rate, UnitError};
 use crate::yaml::{self, YamlNode, YamlValue};
 use schemars::JsonSchema;
@@ -23,7 +23,7 @@ use std::str::FromStr;
 /// How texts of a named schema are written: the name in `$defs`, and a check of a text.
 pub type Format = (&'static str, fn(&str) -> Result<(), UnitError>);
 
-/// The most mistakes that are listed for one document.
+/// The maximum number of diagnostics that are listed for one document.
 pub const MAX_DIAGNOSTICS: usize = 200;
 
 fn parses<T: FromStr<Err = UnitError>>(text: &str) -> Result<(), UnitError> {
@@ -45,7 +45,7 @@ const UNITS: [Format; 8] = [
 /// A decoded document with the tree it came from.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Document<T> {
-    /// What the text says.
+    /// The decoded value.
     pub value: T,
     /// Warnings, in the order of the text.
     pub warnings: Vec<Diagnostic>,
@@ -53,26 +53,26 @@ pub struct Document<T> {
 }
 
 impl<T> Document<T> {
-    /// Gives a finding about the value its place in the text: where its path leaves the text, as
-    /// for a field that is not there, the place of the nearest thing around it.
+    /// Adds the position in the text to a finding about the value. If the path is not in the text, as for a missing
+    /// field, the position is that of the nearest enclosing node.
     #[must_use]
     pub fn locate(&self, finding: Finding) -> Diagnostic {
         locate(&self.root, finding)
     }
 }
 
-/// Gives a finding its place in a tree, or that of the nearest thing around it.
+/// Adds the position of a finding's path in a tree, or of the nearest enclosing node.
 #[must_use]
 pub fn locate(root: &YamlNode, finding: Finding) -> Diagnostic {
     let span = root.locate(&finding.path);
     Diagnostic { finding, span }
 }
 
-/// Reads an input that holds one document. `formats` are those of the type's own text types,
-/// beyond the units.
+/// Reads an input that contains one document. `formats` lists the string formats that the type uses in addition to the
+/// units.
 ///
 /// # Errors
-/// All mistakes, in the order of the text; never empty.
+/// All errors, in text order. The list is never empty.
 pub fn read<T>(bytes: &[u8], formats: &[Format]) -> Result<Document<T>, Vec<Diagnostic>>
 where
     T: DeserializeOwned + JsonSchema,
@@ -87,7 +87,7 @@ where
         });
     }
     let Some(mut root) = parsed.documents.into_iter().next() else {
-        return Err(in_order(parsed.diagnostics));
+        return Err(sort_diagnostics(parsed.diagnostics));
     };
     drop_extensions(&mut root);
     parsed.diagnostics.extend(resolve_aliases::<T>(&mut root));
@@ -99,22 +99,22 @@ where
         }),
         Ok((_, mut more)) | Err(mut more) => {
             parsed.diagnostics.append(&mut more);
-            Err(in_order(parsed.diagnostics))
+            Err(sort_diagnostics(parsed.diagnostics))
         }
     }
 }
 
-/// Removes the fields at the top whose names begin with `x-`. They are there to hold anchors.
+/// Removes the top-level fields whose names start with `x-`. They exist to define anchors.
 pub(crate) fn drop_extensions(root: &mut YamlNode) {
     if let YamlValue::Mapping(entries) = &mut root.value {
         entries.retain(|entry| !entry.key.starts_with("x-"));
     }
 }
 
-/// Reads one document of several: its value, and warnings.
+/// Reads one document of a multi-document input. Returns its value and the warnings.
 ///
 /// # Errors
-/// All mistakes, in the order of the text; never empty.
+/// All errors, in text order. The list is never empty.
 pub fn read_node<T>(
     root: &YamlNode,
     formats: &[Format],
@@ -122,9 +122,9 @@ pub fn read_node<T>(
 where
     T: DeserializeOwned + JsonSchema,
 {
-    let schema = schema::checked_schema::<T>();
+    let schema = schema::cached_schema::<T>();
     let formats: Vec<Format> = UNITS.iter().chain(formats).copied().collect();
-    let found = in_order(validate::validate(&schema, &formats, root));
+    let found = sort_diagnostics(validate::validate(&schema, &formats, root));
     if found.iter().any(|d| d.finding.severity == Severity::Error) {
         return Err(found);
     }
@@ -133,7 +133,7 @@ where
         Err(refusal) => {
             let mut found = found;
             found.push(*refusal);
-            Err(in_order(found))
+            Err(sort_diagnostics(found))
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What a user writes, as typed values: manifests, their units, and every mistake with its place.
+//! User input as typed values: manifests, their units, and every error with its position.
 //!
 //! Pure: bytes come in, values and diagnostics go out. Knows no rule about what makes a good
 //! cluster, and no other crate of Quorate.

@@ -1,6 +1,6 @@
 //! The `Cluster` manifest: its types, its JSON Schema, and reading it from a file's bytes.
 //!
-//! Checks the form only. What makes a good cluster is the business of `quorate-validate`.
+//! Checks only the structure. `quorate-validate` has the rules for a good cluster.
 
 mod compose;
 mod disks;
@@ -11,12 +11,12 @@ mod secrets;
 mod types;
 
 pub use compose::{BaseFile, ManifestSources, UnreadableFile};
-pub use disks::{DiskRoom, replicas_fit};
+pub use disks::{DiskCapacity, replicas_fit};
 pub use load::{ForeignFormat, Loaded, TranslatedCluster, load, load_from, load_with};
 pub use secrets::{has_secret, is_in_secret, list_items};
 pub use types::*;
 
-/// `apiVersion` and `kind` of our own format.
+/// The `apiVersion` and `kind` of Quorate's own format.
 const API_VERSION: &str = "quorate.dev/v1";
 const KIND: &str = "Cluster";
 
@@ -25,7 +25,7 @@ const KIND: &str = "Cluster";
 pub fn schema_of_manifest() -> serde_json::Value {
     let id = "https://quorate.dev/schema/v1/cluster.json";
     let mut schema = crate::document::schema::<Manifest>(id, "Quorate cluster manifest");
-    // These are gone when the files are merged, so they are no fields of the type.
+    // These keys are removed when the files are merged, so they are not fields of the type.
     schema["patternProperties"] = serde_json::json!({
         "^extends$": {
             "description": "The base files that this manifest extends, relative to it. Later files override \

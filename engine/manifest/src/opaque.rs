@@ -3,10 +3,10 @@
 use crate::yaml::{self, YamlNode, YamlValue};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 
-/// Why an input is not the content that it stands for. The message follows the name of the input.
+/// Why an input does not have its real content. The message is printed after the name of the input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Opaque {
-    /// This tool has encrypted it, or one of its values.
+    /// This tool has encrypted the input, or one of its values.
     #[error("is encrypted with {0}; decrypt it first")]
     Encrypted(&'static str),
     /// This tool keeps the content elsewhere.
@@ -16,7 +16,7 @@ pub enum Opaque {
 
 use Opaque::{Encrypted, Placeholder};
 
-/// How an opaque file or value begins. The first [`INLINE`] formats also occur in the middle of a text.
+/// The prefixes of opaque files and values. The first [`INLINE`] formats also occur in the middle of a text.
 const HEADERS: [(&str, Opaque); 10] = [
     ("ENC[AES256_GCM,", Encrypted("SOPS")),
     ("ENC[PKCS7,", Encrypted("eyaml")),
@@ -34,7 +34,7 @@ const HEADERS: [(&str, Opaque); 10] = [
 ];
 const INLINE: usize = 4;
 
-/// The extensions of names whose content is meant to stay encrypted.
+/// The file name extensions for content that is meant to stay encrypted.
 const EXTENSIONS: [&str; 7] = ["age", "asc", "enc", "eyaml", "gpg", "sops", "vault"];
 
 impl Opaque {
@@ -50,7 +50,7 @@ impl Opaque {
         })
     }
 
-    /// Examines only the beginning of a file or a value, which may be in base64.
+    /// Examines only the start of a file or a value, which may be base64-encoded.
     #[must_use]
     pub fn of_header(bytes: &[u8]) -> Option<Self> {
         let bytes = bytes

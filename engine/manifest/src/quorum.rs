@@ -2,7 +2,7 @@
 
 use std::ops::{Add, Div};
 
-/// Voters in a quorum of `voters`: more than half of them. Takes any type of whole numbers.
+/// The quorum size for `voters` voters, which is more than half of them. Accepts any integer type.
 #[must_use]
 pub fn quorum<N>(voters: N) -> N
 where

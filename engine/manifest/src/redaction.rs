@@ -3,15 +3,15 @@
 use base64::prelude::{BASE64_STANDARD_NO_PAD, Engine as _};
 use std::ops::Range;
 
-/// What a text has in place of a secret.
+/// The placeholder for a removed secret.
 pub const REMOVED: &str = "(removed)";
 
 /// A shorter secret is removed only where it is in quotes.
-const SHORTEST_WORD: usize = 4;
-/// A shorter secret is removed only where it is not a part of a word.
-const SHORTEST_PART: usize = 8;
+const MIN_WORD_LEN: usize = 4;
+/// A shorter secret is removed only where it is not part of a longer word.
+const MIN_SUBSTRING_LEN: usize = 8;
 
-/// Replaces each secret by `replacement`, also where it is escaped, wrapped or in base64.
+/// Replaces each secret with `replacement`, even where it is escaped, wrapped or base64-encoded.
 #[must_use]
 pub fn redact(
     text: &str,
@@ -25,7 +25,7 @@ pub fn redact(
             let exact = text.match_indices(&form).map(|(at, _)| at..at + form.len());
             let mut ranges: Vec<_> = exact.collect();
             let (letters, _) = alphanumerics(&form);
-            if letters.len() >= SHORTEST_WORD {
+            if letters.len() >= MIN_WORD_LEN {
                 let found = bare.match_indices(&letters);
                 ranges
                     .extend(found.map(|(at, _)| offsets[at]..offsets[at + letters.len() - 1] + 1));
@@ -49,11 +49,11 @@ pub fn redact(
     result
 }
 
-/// A secret, the passwords in it, and its base64 at each of the three offsets in a longer text.
+/// The forms to search for: the secret, the passwords in it, and its base64 at each of the three alignments.
 fn forms(secret: &str) -> Vec<String> {
     let mut forms = vec![secret.trim().to_owned()];
     forms.extend(named_secrets(secret).into_iter().map(str::to_owned));
-    if secret.len() >= SHORTEST_WORD {
+    if secret.len() >= MIN_WORD_LEN {
         forms.push(BASE64_STANDARD_NO_PAD.encode(secret));
         let rests = (0..3).map(|skipped| &secret.as_bytes()[skipped..]);
         forms.extend(rests.map(|it| BASE64_STANDARD_NO_PAD.encode(&it[..it.len() / 3 * 3])));
@@ -62,12 +62,12 @@ fn forms(secret: &str) -> Vec<String> {
     forms
 }
 
-/// Whether the match of a secret of this length is unlikely to be a coincidence.
+/// Whether a match for a secret of this length is unlikely to be a coincidence.
 fn is_distinct(text: &str, range: &Range<usize>, length: usize) -> bool {
     let (before, after) = (&text[..range.start], &text[range.end..]);
     match length {
-        ..SHORTEST_WORD => before.ends_with(['"', '\'']) && after.starts_with(['"', '\'', '\\']),
-        SHORTEST_WORD..SHORTEST_PART => {
+        ..MIN_WORD_LEN => before.ends_with(['"', '\'']) && after.starts_with(['"', '\'', '\\']),
+        MIN_WORD_LEN..MIN_SUBSTRING_LEN => {
             !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric)
         }
         _ => true,
@@ -76,10 +76,10 @@ fn is_distinct(text: &str, range: &Range<usize>, length: usize) -> bool {
 
 /// The ASCII letters and digits outside escape sequences, and their offsets. Quoting does not change them.
 fn alphanumerics(text: &str) -> (String, Vec<usize>) {
-    let (mut kept, mut offsets, mut at) = (String::new(), Vec::new(), 0);
+    let (mut letters, mut offsets, mut at) = (String::new(), Vec::new(), 0);
     while let Some(rest @ [first, ..]) = text.as_bytes().get(at..) {
         if first.is_ascii_alphanumeric() {
-            kept.push(char::from(*first));
+            letters.push(char::from(*first));
             offsets.push(at);
         }
         let hexadecimal = |digits: Range<usize>| {
@@ -98,7 +98,7 @@ fn alphanumerics(text: &str) -> (String, Vec<usize>) {
             _ => 1,
         };
     }
-    (kept, offsets)
+    (letters, offsets)
 }
 
 /// Whether the name of a field or a variable says that its value is a secret.
@@ -123,7 +123,7 @@ pub fn is_secret_name(name: &str) -> bool {
             .any(|it| name.ends_with(it))
 }
 
-/// The secrets that a text spells out: passwords in URLs, and values as in `PGPASSWORD=VALUE` or `token: VALUE`.
+/// The literal secrets in a text: passwords in URLs, and values as in `PGPASSWORD=VALUE` or `token: VALUE`.
 #[must_use]
 pub fn named_secrets(text: &str) -> Vec<&str> {
     let found = text.match_indices([':', '=']).filter_map(|(at, sign)| {
@@ -152,7 +152,7 @@ pub fn named_secrets(text: &str) -> Vec<&str> {
         !it.starts_with(['$', '`', '{', '\\']) && !["true", "false", "null"].contains(it)
     };
     found
-        .filter(|it| it.len() >= SHORTEST_WORD)
+        .filter(|it| it.len() >= MIN_WORD_LEN)
         .filter(is_literal)
         .collect()
 }

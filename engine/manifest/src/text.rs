@@ -1,10 +1,10 @@
-//! Text from outside: its encoding, and how it is shown to people.
+//! Decodes external text, and formats text for display.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-/// A file as UTF-8, where it is UTF-16 with a byte order mark: PowerShell's `>` and Notepad's
-/// "Unicode" write that. All other bytes stay as they are.
+/// Converts a file to UTF-8 if it is UTF-16 with a byte order mark, as PowerShell's `>` and Notepad's "Unicode" write
+/// it. Any other input is returned unchanged.
 #[must_use]
 pub fn to_utf8(bytes: &[u8]) -> Cow<'_, [u8]> {
     let text = match bytes {
@@ -29,7 +29,7 @@ pub fn is_control(c: char) -> bool {
         || matches!(c, '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
-/// Text without such characters: each becomes `U+FFFD`.
+/// Replaces each character for which [`is_control`] is true with `U+FFFD`.
 #[must_use]
 pub fn plain(text: &str) -> String {
     text.chars()
@@ -46,10 +46,10 @@ pub fn count_text(count: usize, what: &str) -> String {
 /// `a`, `a and b`, `a, b, c and 2 more`.
 #[must_use]
 pub fn list_names(names: &BTreeSet<String>) -> String {
-    const MOST_NAMED: usize = 3;
-    let mut named: Vec<_> = names.iter().take(MOST_NAMED).cloned().collect();
-    if names.len() > MOST_NAMED {
-        named.push(format!("{} more", names.len() - MOST_NAMED));
+    const MAX_LISTED: usize = 3;
+    let mut named: Vec<_> = names.iter().take(MAX_LISTED).cloned().collect();
+    if names.len() > MAX_LISTED {
+        named.push(format!("{} more", names.len() - MAX_LISTED));
     }
     match named.split_last() {
         None => String::new(),

@@ -1,4 +1,4 @@
-//! Time as a value. Nothing here reads a clock: the driver of the engine brings the time.
+//! Time as a value. Nothing here reads a clock: the engine's driver supplies the time.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -31,7 +31,7 @@ impl Time {
 }
 
 impl Span {
-    /// No time at all.
+    /// The zero duration.
     pub const ZERO: Self = Self(0);
 
     /// From nanoseconds.
@@ -76,7 +76,7 @@ impl Span {
         self.0 / 1_000_000_000
     }
 
-    /// `self` times `n`, stopping at the largest span there is.
+    /// Multiplies `self` by `n`, saturating at the largest span.
     #[must_use]
     #[inline]
     pub const fn times(self, n: u64) -> Self {
@@ -122,7 +122,7 @@ impl Sub for Span {
     }
 }
 
-/// `1h02m`, `3m20s`, `12.3s`, `340ms`, `12us`: at most two units, for people.
+/// Formats with at most two units: `1h02m`, `3m20s`, `12.3s`, `340ms`, `12us`.
 impl fmt::Display for Span {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let ms = self.as_ms();

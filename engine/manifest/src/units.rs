@@ -1,6 +1,6 @@
 //! Units as people write them in manifests and scenarios: `60s`, `512Mi`, `500m`, `50/s`, `99.95%`.
 //!
-//! Each unit is an integer inside.
+//! Each unit is stored as an integer.
 
 mod cidr;
 mod clock;
@@ -53,8 +53,8 @@ fn split(text: &str) -> Option<(f64, &str)> {
     (number.is_finite()).then_some((number, text[at..].trim()))
 }
 
-/// The nearest whole number: `4.1s` times a billion is a little less than 4,100,000,000.
-fn whole(number: f64) -> u64 {
+/// Rounds to the nearest integer, because `4.1s` times a billion is slightly less than 4,100,000,000.
+fn round(number: f64) -> u64 {
     libm::round(number) as u64
 }
 
@@ -90,7 +90,7 @@ impl FromStr for Duration {
                 "" if number == 0.0 => 1.0,
                 _ => return Err(fail()),
             };
-            total = total.saturating_add(whole(number * factor));
+            total = total.saturating_add(round(number * factor));
             rest = &unit[end..];
         }
         Ok(Self(Span(total)))
@@ -121,7 +121,7 @@ impl fmt::Display for Duration {
     }
 }
 
-/// CPU in thousandths of a core: `500m`, `2`, `0.5`.
+/// CPU in millicores: `500m`, `2`, `0.5`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct Cpu(pub u64);
 
@@ -129,8 +129,8 @@ impl FromStr for Cpu {
     type Err = UnitError;
     fn from_str(text: &str) -> Result<Self, UnitError> {
         match split(text.trim()) {
-            Some((n, "m")) => Ok(Self(whole(n))),
-            Some((n, "")) => Ok(Self(whole(n * 1_000.0))),
+            Some((n, "m")) => Ok(Self(round(n))),
+            Some((n, "")) => Ok(Self(round(n * 1_000.0))),
             _ => Err(unit_error(text, "a CPU quantity", "`500m` or `2`")),
         }
     }
@@ -171,7 +171,7 @@ impl FromStr for Bytes {
             .iter()
             .find(|(name, _)| *name == unit)
             .ok_or_else(fail)?;
-        Ok(Self(whole(n * *size as f64)))
+        Ok(Self(round(n * *size as f64)))
     }
 }
 
@@ -196,7 +196,7 @@ impl FromStr for Rate {
             Some((n, "/h")) => n * 1_000.0 / 3_600.0,
             _ => return Err(unit_error(text, "a rate", "`50/s` or `3/m`")),
         };
-        Ok(Self(whole(per)))
+        Ok(Self(round(per)))
     }
 }
 
@@ -222,7 +222,7 @@ impl FromStr for Percent {
     type Err = UnitError;
     fn from_str(text: &str) -> Result<Self, UnitError> {
         match split(text.trim()) {
-            Some((n, "%")) if n <= 100.0 => Ok(Self(whole(n * 10_000.0))),
+            Some((n, "%")) if n <= 100.0 => Ok(Self(round(n * 10_000.0))),
             _ => Err(unit_error(text, "a percentage up to 100%", "`99.95%`")),
         }
     }
@@ -234,7 +234,7 @@ impl fmt::Display for Percent {
     }
 }
 
-/// A scalar that YAML may hand over as text or as a bare number.
+/// A scalar that YAML may provide as text or as a bare number.
 #[derive(Deserialize)]
 #[serde(untagged)]
 enum Scalar {

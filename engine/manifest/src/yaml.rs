@@ -1,4 +1,4 @@
-//! YAML as a tree in which every key and value has its place in the text.
+//! YAML as a tree in which every key and value has its position in the text.
 //!
 //! The rules are those of YAML 1.2 and its core schema: `on` is text, `"1"` is text, `1` a number. Merge keys are
 //! those of YAML 1.1.
@@ -16,50 +16,50 @@ mod write;
 pub use build::parse;
 pub use decode::decode;
 pub use scalar::{YamlScalar, in_yaml_1_1};
-pub use write::{document_text, in_line, scalar_text};
+pub use write::{document_text, inline_text, scalar_text};
 
 use crate::diagnostic::{Diagnostic, Finding, Path, TextSpan};
 use crate::text::is_control;
 
 /// The largest input, in bytes. Callers that read a file stop at this size.
 pub const MAX_BYTES: usize = 4 << 20;
-const _: () = assert!(4 * MAX_BYTES <= crate::diagnostic::FILE_DISTANCE);
-/// The most keys and values in one input, counting what aliases stand for each time.
+const _: () = assert!(4 * MAX_BYTES <= crate::diagnostic::FILE_STRIDE);
+/// The maximum number of keys and values in one input. An alias counts with its expansion at each use.
 pub const MAX_NODES: usize = 200_000;
-/// The deepest nesting.
+/// The maximum nesting depth.
 pub const MAX_DEPTH: usize = 64;
-/// The most mistakes that are reported for a text that can be parsed.
-pub const MAX_MISTAKES: usize = 100;
+/// The maximum number of errors that are reported for a text that can be parsed.
+pub const MAX_ERRORS: usize = 100;
 
-/// A value and its place.
+/// A value and its position.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct YamlNode {
-    /// From its first to its last character.
+    /// The span from the node's first to its last character.
     pub span: TextSpan,
-    /// What it is.
+    /// The node's content.
     pub value: YamlValue,
 }
 
-/// What a node is.
+/// The content of a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum YamlValue {
     /// A single value, as text.
     Scalar {
-        /// Without quotes, escapes resolved.
+        /// The text without quotes, and with escapes resolved.
         text: String,
         /// Whether the text alone decides on its type.
         style: YamlStyle,
     },
     /// A list.
     Sequence(Vec<YamlNode>),
-    /// Fields, in the order of the text, and then those of a merge key; no key stands there twice.
+    /// The fields in text order, followed by those from a merge key. Keys are unique.
     Mapping(Vec<YamlEntry>),
 }
 
 /// How a scalar is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum YamlStyle {
-    /// Bare: `1` is a number, `true` a truth value, `~` nothing.
+    /// Unquoted: `1` is a number, `true` is a boolean, and `~` is null.
     Plain,
     /// In quotes, as a block, or tagged `!!str`: always text.
     Quoted,
@@ -70,29 +70,29 @@ pub enum YamlStyle {
 pub struct YamlEntry {
     /// Its name.
     pub key: String,
-    /// Where the name stands.
+    /// The position of the name.
     pub key_span: TextSpan,
     /// Its value.
     pub value: YamlNode,
 }
 
-/// The documents of an input, and what is wrong with it as YAML.
+/// The documents of an input, and its YAML errors.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct ParsedYaml {
-    /// Documents that hold something. Empty where the text could not be read to its end.
+    /// The non-empty documents. There are none if the text could not be parsed to its end.
     pub documents: Vec<YamlNode>,
-    /// Every mistake: with a readable tree, such as a key given twice, or without.
+    /// All errors, both recoverable (such as a duplicate key) and fatal.
     pub diagnostics: Vec<Diagnostic>,
 }
 
 impl YamlNode {
-    /// The value of a field; none if this is no mapping or has no such field.
+    /// The value of a field, or `None` if this is not a mapping or has no such field.
     #[must_use]
     pub fn get(&self, key: &str) -> Option<&YamlNode> {
         self.entry(key).map(|entry| &entry.value)
     }
 
-    /// A field with its name; none if this is no mapping or has no such field.
+    /// The entry of a field, or `None` if this is not a mapping or has no such field.
     #[must_use]
     pub fn entry(&self, key: &str) -> Option<&YamlEntry> {
         let YamlValue::Mapping(entries) = &self.value else {
@@ -101,7 +101,6 @@ impl YamlNode {
         entries.iter().find(|entry| entry.key == key)
     }
 
-    /// The value of a field, to change it.
     pub(crate) fn get_mut(&mut self, key: &str) -> Option<&mut YamlNode> {
         let YamlValue::Mapping(entries) = &mut self.value else {
             return None;
@@ -119,7 +118,7 @@ impl YamlNode {
         Some(entries.remove(at))
     }
 
-    /// The text of a scalar; none for lists and mappings.
+    /// The text of a scalar, or `None` for lists and mappings.
     #[must_use]
     pub fn text(&self) -> Option<&str> {
         match &self.value {
@@ -138,7 +137,7 @@ impl YamlNode {
         }
     }
 
-    /// A scalar by the core schema of YAML 1.2; none for lists and mappings.
+    /// The scalar, typed by the core schema of YAML 1.2, or `None` for lists and mappings.
     #[must_use]
     pub fn scalar(&self) -> Option<YamlScalar<'_>> {
         match &self.value {
@@ -147,8 +146,7 @@ impl YamlNode {
         }
     }
 
-    /// What a message points at: a scalar itself, the first key of a mapping, or the start of a
-    /// list.
+    /// The span that a diagnostic points at: a scalar itself, the first key of a mapping, or the start of a list.
     #[must_use]
     pub fn head(&self) -> TextSpan {
         match &self.value {
@@ -160,20 +158,19 @@ impl YamlNode {
         }
     }
 
-    /// What a message points at for a path. If the path does not exist, its nearest existing
-    /// parent.
+    /// The span that a diagnostic points at for a path. If the path does not exist, uses its nearest existing parent.
     ///
-    /// A key may itself contain dots, so the longest key that fits is taken at each step.
+    /// A key may itself contain dots, so the longest matching key is taken at each step.
     #[must_use]
     pub fn locate(&self, path: &Path) -> TextSpan {
-        let (mut node, mut rest, mut place) = (self, path.as_str(), self.head());
+        let (mut node, mut rest, mut position) = (self, path.as_str(), self.head());
         while let Some((next, span, tail)) = node.step(rest) {
-            (node, rest, place) = (next, tail, span);
+            (node, rest, position) = (next, tail, span);
         }
-        place
+        position
     }
 
-    /// One step along `rest`: the child, what to point at for it, and what remains of the path.
+    /// Follows one segment of `rest`. Returns the child, its span for diagnostics, and the remaining path.
     fn step<'p>(&self, rest: &'p str) -> Option<(&YamlNode, TextSpan, &'p str)> {
         match &self.value {
             YamlValue::Scalar { .. } => None,
@@ -204,7 +201,7 @@ impl YamlNode {
 }
 
 impl YamlEntry {
-    /// What a message points at: a scalar value that is not empty, otherwise the key.
+    /// The span that a diagnostic points at: the value if it is a non-empty scalar, and otherwise the key.
     #[must_use]
     pub fn head(&self) -> TextSpan {
         match &self.value.value {
@@ -218,7 +215,7 @@ impl YamlEntry {
     }
 }
 
-/// The documents of an input, if it has no mistakes and each of them is a mapping.
+/// The documents of an input, if it has no errors and each document is a mapping.
 #[must_use]
 pub fn mappings(bytes: &[u8]) -> Option<Vec<YamlNode>> {
     let parsed = parse(bytes);
@@ -234,7 +231,7 @@ fn first_byte(span: TextSpan) -> TextSpan {
     }
 }
 
-/// A text for messages: in back quotes, shortened, and with control characters as `\n` or `\u{1b}`.
+/// Quotes text for a message: in backticks, truncated, and with control characters as `\u{1b}` or a similar escape.
 #[must_use]
 pub fn quote(text: &str) -> String {
     let mut out = String::from("`");
@@ -253,8 +250,8 @@ pub fn quote(text: &str) -> String {
     out
 }
 
-/// A mistake in the text as such.
-fn mistake(
+/// An error in the YAML itself, which has no path.
+fn yaml_error(
     code: &'static str,
     span: TextSpan,
     message: impl Into<String>,

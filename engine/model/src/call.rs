@@ -1,16 +1,16 @@
-//! One call to the outside and its answer: what every adapter understands.
+//! A call from the engine to a world, and its response: the types that every adapter understands.
 //!
-//! Plain data. Knows neither who decides about a call nor how an adapter carries it out.
+//! Plain data. Knows neither who decides to make a call nor how an adapter executes it.
 
 mod addons;
 mod backups;
 mod budgets;
 mod ca_rotation;
 mod certificates;
-mod consent;
 mod data;
 mod databases;
 mod limits;
+mod permissions;
 mod pod_risks;
 mod pods;
 mod policies;
@@ -27,13 +27,13 @@ pub use ca_rotation::{CaReport, CaRotationStage};
 pub use certificates::{
     CertificateAge, CertificateHash, CertificateReport, ClusterCa, InvalidCertificateHash,
 };
-pub use consent::names_machine;
 pub use data::{
     DataView, StorageNodeView, VolumeReplicaState, VolumeReplicaView, VolumeSystem, VolumeView,
     names_volume,
 };
 pub use databases::{DatabaseView, FAST_FAILOVER, ReplicaState, ReplicaView, RetainedVolumes};
 pub use limits::{AdapterLimits, DRAIN_TIMEOUT};
+pub use permissions::names_machine;
 pub use pod_risks::{PodLoss, PodRisks};
 pub use pods::{NodePods, PodGroup, PodsView};
 pub use policies::UnenforcedPolicies;
@@ -71,13 +71,13 @@ impl fmt::Display for IdempotencyKey {
     }
 }
 
-/// The adapter that carries out a call. Each has its own limits.
+/// The adapter that executes a call. Each adapter has its own limits.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum AdapterId {
     /// A provider's API, by the provider's name in the manifest.
     Provider(Arc<str>),
-    /// Machines, by ssh.
+    /// Machines, reached over SSH.
     #[serde(rename = "hosts")]
     Machines,
     /// The Kubernetes API and etcd.
@@ -97,32 +97,32 @@ impl fmt::Display for AdapterId {
 /// One request to a provider, a machine or the cluster.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Call {
-    /// The adapter that carries it out.
+    /// The adapter that executes the call.
     #[serde(rename = "lane")]
     pub adapter: AdapterId,
-    /// What it does.
+    /// The operation.
     pub verb: Verb,
-    /// For [`Verb::List`] and [`Verb::Read`] this is the cluster itself.
+    /// The resource to act on. For [`Verb::List`] and [`Verb::Read`] this is the cluster itself.
     pub target: ResourceId,
     /// The kind of the target.
     pub kind: Kind,
     /// The desired state of the target, where the verb needs it.
     pub resource: Option<Arc<Resource>>,
-    /// The same for every repetition.
+    /// The idempotency key, which is the same for every retry.
     pub key: IdempotencyKey,
     /// Public addresses of the machines that the resource refers to.
     pub addresses: Vec<(ResourceId, Ipv4Addr)>,
-    /// For [`Kind::Links`]: all peers of the mesh. For a call that issues certificates of a node: its own peer.
-    /// For a volume move: the machines that may get the volumes.
+    /// For [`Kind::Links`], all peers of the mesh. For a call that issues a node's certificates, that node's peer. For
+    /// a volume move, the machines that may receive the volumes.
     #[serde(with = "crate::mesh::as_list")]
     pub peers: PeerTable,
-    /// For a change on a machine: the machine stores it, and reports it from then on.
+    /// For a change on a machine, the state's serial. The machine stores it and includes it in later reports.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub serial: Option<StateSerial>,
 }
 
 impl Call {
-    /// Whether it reads the cluster with [`ClusterView::pods`].
+    /// Whether the call reads the cluster including [`ClusterView::pods`].
     #[must_use]
     pub fn reads_pods(&self) -> bool {
         let part = self.target.as_str().split_once('/').map(|(_, part)| part);
@@ -130,34 +130,34 @@ impl Call {
     }
 }
 
-/// How far a state had come when it changed a machine. A state that does not have this run is older, or
-/// another copy.
+/// Identifies the run of a state that changed a machine. A state that does not contain this run is outdated, or is a
+/// copy that has diverged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StateSerial {
     /// The number of the run.
     pub run: u32,
-    /// The fingerprint of its plan.
+    /// The fingerprint of the run's plan.
     pub plan: u64,
 }
 
-/// What a call does.
+/// The operation of a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Verb {
     /// Provider: list all resources with the cluster's ownership label.
     List,
-    /// Provider: read one resource, until it is as the plan waits for.
+    /// Provider: read one resource, repeatedly until the plan's wait condition is met.
     #[serde(rename = "describe")]
     Await,
-    /// Provider: create it. Machine: install it.
+    /// Provider: create the resource. Machine: install it.
     Create,
-    /// Change it in place to match its spec.
+    /// Change the resource in place to match its spec.
     Update,
-    /// Delete it. If it is absent already, that is success.
+    /// Delete the resource. Succeeds if it is already absent.
     Delete,
     /// Machine: read what is installed and running.
     Probe,
-    /// Cluster: read the members of etcd, the nodes and the copies of data, with their health.
+    /// Cluster: read the etcd members, the nodes and the volume replicas, with their health.
     #[serde(rename = "cluster")]
     Read,
     /// Cluster: run `kubeadm init` for the first control plane.
@@ -166,38 +166,38 @@ pub enum Verb {
     AddLearner,
     /// Cluster: make a learner a voter.
     Promote,
-    /// Cluster: hand leadership to another voter, if this member has it.
+    /// Cluster: transfer leadership to another voter, if this member is the leader.
     MoveLeader,
     /// Cluster: remove a member.
     RemoveMember,
-    /// Cluster: cordon a node and move its pods away.
+    /// Cluster: cordon a node and evict its pods.
     Drain,
-    /// Provider: switch a stopped machine on, with its disks. If it runs already, that is success.
+    /// Provider: power on a stopped machine, with its disks. Succeeds if it is already running.
     Start,
-    /// Provider: reset a machine that runs, as its reset button would. Its disks stay.
+    /// Provider: hard-reset a running machine. Its disks are kept.
     Restart,
-    /// Cluster: tell the replicated storage to move all copies away from a machine, and to put no new
-    /// ones there. It does not wait for that. For a local volume: move it and its pods to another node.
+    /// Cluster: tell the replicated storage to move all replicas off a machine and to schedule no new ones there,
+    /// without waiting for completion. For a local volume, move it and its pods to another node.
     Evacuate,
-    /// Cluster: mark a node as not ready, and delete its pods whose volumes can move. They keep these until they end.
+    /// Cluster: mark a node as not ready and delete its pods with movable volumes, which they keep until terminated.
     Evict,
-    /// Cluster: declare that the evicted pods of a node have ended, so that others get their volumes.
+    /// Cluster: declare that a node's evicted pods have terminated, so that other nodes can attach their volumes.
     Detach,
-    /// Cluster: make a replica elsewhere the primary of each database whose primary is on a machine.
+    /// Cluster: for each database whose primary is on a machine, promote a replica on another machine.
     SwitchOver,
-    /// Cluster: cordon a node, and delete the claims and the pod of one replica of each database there, so that a
-    /// successor is made on another node. It does not wait for that.
+    /// Cluster: remove one replica of each database on a node. Cordons the node and deletes the replica's claims and
+    /// pod, so that a successor is created on another node. Does not wait for the successor.
     Retire,
 }
 
 impl Verb {
-    /// Whether it changes anything. Then the journal announces the call first.
+    /// Whether the verb changes anything. Such a call is recorded in the journal before it is made.
     #[must_use]
     pub fn mutates(self) -> bool {
         !matches!(self, Self::List | Self::Await | Self::Probe | Self::Read)
     }
 
-    /// Its word in the titles of steps.
+    /// Returns the verb as it appears in step titles.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -231,13 +231,13 @@ impl fmt::Display for Verb {
     }
 }
 
-/// The answer to a call.
+/// The response to a call.
 pub type CallResult = Result<Reply, ApiError>;
 
-/// A successful answer.
+/// A successful response.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Reply {
-    /// It is done, or was done before.
+    /// The operation is complete, or was already complete.
     Done,
     /// The resource exists.
     #[serde(rename = "Seen")]
@@ -246,19 +246,19 @@ pub enum Reply {
     Absent,
     /// All resources of the cluster at a provider.
     List(Vec<ProviderResource>),
-    /// What is on a machine. This also answers the creation of a [`Kind::Peer`], with its key, and
-    /// any other change on a machine that has notes for people.
+    /// The state of a machine. Also the response to the creation of a [`Kind::Peer`], where it carries the key, and to
+    /// any other change on a machine that has notes for the user.
     #[serde(rename = "Host")]
     Machine(MachineReport),
     /// The state of etcd and Kubernetes.
     Cluster(ClusterView),
-    /// How long ago a machine had its last WireGuard handshake with each peer. It answers [`Verb::Read`] on a machine.
-    /// The same verb on a [`Kind::LoadBalancer`] is a health check: [`Self::Done`] if it passes, else [`Self::Absent`].
+    /// The time since a machine's last WireGuard handshake with each peer; the response to [`Verb::Read`] on a machine.
+    /// On a [`Kind::LoadBalancer`] that verb is a health check: [`Self::Done`] if it passes, else [`Self::Absent`].
     Handshakes(Vec<(crate::mesh::MeshKey, quorate_manifest::time::Span)>),
 }
 
 impl Reply {
-    /// The same answer with notes for people, where it can carry them.
+    /// Attaches notes for the user, if this kind of response can carry them.
     #[must_use]
     pub fn with_notes(self, notes: Vec<String>) -> Self {
         let notes = notes.into_boxed_slice();
@@ -272,7 +272,7 @@ impl Reply {
         }
     }
 
-    /// Notes for people, a sentence each.
+    /// Returns the notes for the user, one sentence each.
     #[must_use]
     pub fn notes(&self) -> &[String] {
         match self {
@@ -282,18 +282,18 @@ impl Reply {
     }
 }
 
-/// An error that a provider, a machine or the cluster answered.
+/// An error returned by a provider, a machine or the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[serde(from = "StoredApiError", into = "StoredApiError")]
 #[error("{class}: {detail}")]
 pub struct ApiError {
-    /// What the executor does about it.
+    /// The class, which tells the executor what to do.
     pub class: ErrorClass,
-    /// The cause, for people.
+    /// The cause, as a message for the user.
     pub detail: String,
-    /// How long to wait before the next call, if the other side asked for it.
+    /// How long to wait before the next call, if the server requested a delay.
     pub retry_after: Option<Span>,
-    /// The call has transferred more data, and its repetition continues from there.
+    /// Whether the call transferred more data, so that a retry continues from there.
     pub made_progress: bool,
     /// Where the error arose, for the adapter that made the request. It is not stored.
     pub origin: ErrorOrigin,
@@ -361,7 +361,7 @@ impl From<StoredApiError> for ApiError {
 }
 
 impl ApiError {
-    /// An error that asks for no waiting time.
+    /// Creates an error without a retry delay.
     pub fn new(class: ErrorClass, detail: impl Into<String>) -> Self {
         Self {
             class,
@@ -387,11 +387,11 @@ impl ApiError {
 pub enum ErrorClass {
     /// Not done; try again later (rate limit, 5xx, connection refused).
     Retryable,
-    /// Locked by another change, or not ready yet: ask again.
+    /// Locked by another change, or not ready yet; try again.
     Busy,
     /// A resource of this name exists: use it if it has our labels.
     Exists,
-    /// The provider has no machine of this type left there.
+    /// The provider has no machine of this type available in that location.
     Capacity,
     /// The account's quota is used up.
     Quota,
@@ -401,7 +401,7 @@ pub enum ErrorClass {
     Invalid,
     /// The target does not exist.
     NotFound,
-    /// Sent without an answer: it may be done or not. Check before repeating it.
+    /// Sent, but no response arrived, so it may or may not have taken effect. Check before retrying.
     Unknown,
     /// Refused by a guard, or by etcd's own rule.
     Refused,

@@ -1,8 +1,7 @@
-//! Regions, machine types, networks and round trips of providers, from dated files and tables that
-//! are compiled in.
+//! Providers' regions, machine types, networks and round-trip times, from dated files and tables that are compiled in.
 //!
-//! Knows no prices and asks no provider: a name that is not here may still exist. `data/README.md`
-//! of this crate describes the files and their sources.
+//! Knows no prices and queries no provider, so a name that is not listed here may still exist. This crate's
+//! `data/README.md` describes the files and their sources.
 
 mod disks;
 mod distance;
@@ -19,11 +18,11 @@ pub use disks::{
     AWS_BOOT_GIB, DEFAULT_BOOT_GIB, GCP_BOOT_GIB, azure_has_premium_disks, billed_disk_type,
     gcp_disk_type,
 };
-pub use measured::{Distances, place_pair};
+pub use measured::{Distances, location_pair};
 pub use measured_file::{BadRow, COLUMNS, csv_line, read_distances};
 pub use networks::{anchor_range, has_networks, machines_per_network, reserved_ranges};
 pub use retired::successor;
-pub use rtt::{BETWEEN_ZONES, Rtt, RttSource, UNKNOWN_PLACE, WITHIN_ZONE, rtt};
+pub use rtt::{BETWEEN_ZONES, Rtt, RttSource, UNKNOWN_LOCATION, WITHIN_ZONE, rtt};
 pub use zones::ZoneSpread;
 
 use quorate_manifest::manifest::{ProviderKind, Resources};
@@ -36,11 +35,11 @@ use std::sync::LazyLock;
 pub struct Region {
     /// The name in the provider's API.
     pub name: &'static str,
-    /// Its zones by their names in the API; empty where there are none, or none are known.
+    /// The API names of its zones; empty if it has none or none are known.
     pub zones: Vec<&'static str>,
-    /// Degrees north of the city the provider names.
+    /// The latitude of the city that the provider names, in degrees north.
     pub latitude: f64,
-    /// Degrees east of the city the provider names.
+    /// The longitude of that city, in degrees east.
     pub longitude: f64,
 }
 
@@ -80,18 +79,17 @@ static MACHINES: LazyLock<BTreeMap<ProviderKind, BTreeMap<&'static str, Resource
         machines
     });
 
-/// The form of a name in which names are compared: without spaces and in lower case. Azure's
-/// "Germany West Central" is `germanywestcentral` in its API, and no provider has names that differ
-/// by case.
+/// Normalizes a name for comparison: removes spaces and converts it to lower case. Azure's "Germany West Central" is
+/// `germanywestcentral` in its API, and no provider has names that differ only by case.
 #[must_use]
-pub fn normal_name(name: &str) -> String {
+pub fn normalize_name(name: &str) -> String {
     name.chars()
         .filter(|c| *c != ' ')
         .map(|c| c.to_ascii_lowercase())
         .collect()
 }
 
-/// The known regions of a provider, by name; none where the catalogue lacks the provider.
+/// Returns a provider's known regions, sorted by name; empty if the provider is not in the catalogue.
 #[must_use]
 pub fn regions(kind: ProviderKind) -> &'static [Region] {
     REGIONS.get(&kind).map_or(&[], Vec::as_slice)
@@ -101,12 +99,12 @@ pub fn regions(kind: ProviderKind) -> &'static [Region] {
 /// `GRA11`, and the catalog has only the site.
 #[must_use]
 pub fn region(kind: ProviderKind, name: &str) -> Option<&'static Region> {
-    let name = normal_name(name);
+    let name = normalize_name(name);
     let site = name.trim_end_matches(|it: char| kind == ProviderKind::Ovh && it.is_ascii_digit());
     regions(kind).iter().find(|region| region.name == site)
 }
 
-/// The known machine types of a provider; none where the catalogue lacks the provider.
+/// Returns a provider's known machine types; empty if the provider is not in the catalogue.
 pub fn machines(kind: ProviderKind) -> impl Iterator<Item = &'static str> {
     MACHINES
         .get(&kind)
@@ -114,7 +112,7 @@ pub fn machines(kind: ProviderKind) -> impl Iterator<Item = &'static str> {
         .flat_map(|m| m.keys().copied())
 }
 
-/// What a machine type holds, before anything is reserved for the system.
+/// Returns the CPU and memory of a machine type, before any system reservations.
 #[must_use]
 pub fn machine(kind: ProviderKind, name: &str) -> Option<Resources> {
     if kind == ProviderKind::Oci && name.contains(".Flex") {
@@ -130,11 +128,11 @@ pub fn machine(kind: ProviderKind, name: &str) -> Option<Resources> {
         .copied()
 }
 
-/// Ethernet's largest packet, in bytes (RFC 894).
+/// Ethernet's MTU, in bytes (RFC 894).
 const ETHERNET_MTU: u16 = 1_500;
 
-/// The largest packet, in bytes, that every path between machines of these providers carries over
-/// the Internet. Google documents 1460 for its networks; elsewhere it is Ethernet's.
+/// Returns the smallest MTU, in bytes, of the Internet paths between machines of these providers. Google documents 1460
+/// for its networks; all others use Ethernet's MTU.
 #[must_use]
 pub fn public_mtu(kinds: impl Iterator<Item = ProviderKind>) -> u16 {
     let public = |kind| match kind {
@@ -144,8 +142,8 @@ pub fn public_mtu(kinds: impl Iterator<Item = ProviderKind>) -> u16 {
     kinds.map(public).min().unwrap_or(ETHERNET_MTU)
 }
 
-/// The largest packet, in bytes, that every path between machines of these providers carries,
-/// including private networks, which connect neighbours. Hetzner's have 1450.
+/// Returns the smallest MTU, in bytes, of all paths between machines of these providers, including the private networks
+/// that connect neighbouring machines. Hetzner's private networks have an MTU of 1450.
 #[must_use]
 pub fn path_mtu(kinds: impl Iterator<Item = ProviderKind> + Clone) -> u16 {
     let private = |kind| match kind {
@@ -201,7 +199,7 @@ mod tests {
             for pair in regions.windows(2) {
                 assert!(pair[0].name < pair[1].name, "{kind:?} {}", pair[1].name);
             }
-            assert!(regions.iter().all(|r| normal_name(r.name) == r.name));
+            assert!(regions.iter().all(|r| normalize_name(r.name) == r.name));
             assert!(regions.iter().all(|r| r.latitude.abs() <= 90.0));
         }
     }

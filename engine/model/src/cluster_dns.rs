@@ -1,16 +1,16 @@
-//! Names inside the cluster, which CoreDNS answers: where its pods are.
+//! Where the pods of CoreDNS, which resolves names inside the cluster, run.
 //!
-//! Does not know how they get there.
+//! Does not know how those pods are deployed.
 
 use quorate_manifest::manifest::{Kubernetes, Manifest};
 
-/// The minor release of Kubernetes since which nodes can prefer their own pod of a service
-/// (kubernetes/enhancements#3015). 1.34 has it switched on, too, so an upgrade to 1.35 can use it
-/// before its end.
+/// The first minor release of Kubernetes in which a Service can prefer endpoints on the client's own node
+/// (kubernetes/enhancements#3015). The feature is also enabled in 1.34, so an upgrade to 1.35 can use it before the
+/// upgrade has finished.
 const PREFERS_SAME_NODE: u32 = 35;
 
-/// Whether every node has a pod of CoreDNS, which its other pods ask first. In older releases both
-/// pods are on the first control plane, where kubeadm starts them.
+/// Whether every node has a CoreDNS pod, which the node's other pods query first. In older releases, both CoreDNS pods
+/// run on the first control plane node, where kubeadm starts them.
 #[must_use]
 pub fn is_on_each_node(manifest: &Manifest) -> bool {
     let kubernetes = manifest.spec.kubernetes.as_ref();

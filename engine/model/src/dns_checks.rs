@@ -1,4 +1,4 @@
-//! What the health check of a DNS record asks a load balancer. The DNS adapters and the simulator use these rules.
+//! How the health check of a DNS record probes a load balancer. The DNS adapters and the simulator use these rules.
 //!
 //! A request to one listener decides whether an address is healthy. A load balancer can also publish a *rank*, where
 //! lower is better. [`record_filter`] combines the two.
@@ -11,10 +11,10 @@ pub const RANK_PORT: u16 = 7447;
 /// The HTTP response header that contains the rank.
 pub const RANK_HEADER: &str = "quorate-rank";
 
-/// What an avoided load balancer adds to its rank.
+/// The penalty that an avoided load balancer adds to its rank.
 pub const RANK_IF_AVOIDED: u8 = 1;
 
-/// What each listener without a healthy backend adds. It weighs more, because an avoided load balancer still serves.
+/// The penalty for each listener without a healthy backend. It is higher, as an avoided load balancer still serves.
 pub const RANK_PER_EMPTY_LISTENER: u8 = 2;
 
 /// Returns the load balancer of a record and the listener that its health check uses, unless it has no TCP listener.
@@ -25,7 +25,7 @@ pub fn checked_listener<'a>(
 ) -> Option<(&'a LoadBalancer, &'a LbRole)> {
     let mut balancers = spec.load_balancers.iter();
     let balancer = balancers.find(|it| it.name == dns.load_balancer)?;
-    let listeners = balancer.roles.iter().filter(|it| it.protocol.is_tcp());
+    let listeners = balancer.listeners.iter().filter(|it| it.protocol.is_tcp());
     // A listener with an old cluster comes first, because it serves even while this cluster is down. API servers are
     // next, because they report their own readiness. A listener for Services is closed until a Service claims it.
     let order = |it: &&LbRole| (it.old_cluster.is_none(), it.kind != LbKind::Api, it.service);
@@ -35,7 +35,7 @@ pub fn checked_listener<'a>(
 /// Returns whether the health check of a record reads the ranks of its addresses.
 #[must_use]
 pub fn reads_rank(spec: &Cluster, dns: &Dns) -> bool {
-    let mut listeners = spec.load_balancers.iter().flat_map(|it| &it.roles);
+    let mut listeners = spec.load_balancers.iter().flat_map(|it| &it.listeners);
     spec.avoids_degraded()
         && dns.health_check.is_some_and(|it| !it.by_provider)
         && spec.checks_addresses(&dns.provider)
@@ -49,7 +49,7 @@ pub(crate) fn publishes_rank(spec: &Cluster, balancer: &LoadBalancer) -> bool {
     records.any(|dns| dns.load_balancer == balancer.name && reads_rank(spec, dns))
 }
 
-/// What the checks know about an address.
+/// The results of the health checks for one address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct AddressState {
     /// Whether it fails its health check.

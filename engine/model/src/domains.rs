@@ -1,9 +1,9 @@
-//! What fails together: the one list of failure domains for validation, reports and the standard suite.
+//! Failure domains: the single list that validation, reports and the standard suite share.
 //!
-//! The domains are every node, zone, region and provider, every shared group, every DNS service, and all
-//! spot machines together. Accounts at one vendor share its regions and zones, which are then domains beside
-//! those of each account. Two domains may contain the same nodes: their failure rates differ. Knows neither
-//! probabilities nor what a loss does.
+//! The domains are every node, zone, region and provider, every shared group, every DNS service, and all spot machines
+//! together. Accounts at the same vendor share its regions and zones, which are then domains in addition to those of
+//! each account. Two domains may contain the same nodes, because their failure rates differ. This module knows neither
+//! probabilities nor the impact of a loss.
 
 mod area;
 mod private_networks;
@@ -15,7 +15,7 @@ pub use area::{LostServices, OutageArea, SupportService};
 pub use private_networks::{networks_without_jump_node, pool_network};
 pub use relay_nodes::{MeshRelayNode, mesh_relay_nodes};
 
-use crate::catalog::normal_name;
+use crate::catalog::normalize_name;
 use crate::topology::{Node, Topology};
 use quorate_manifest::manifest::{Cluster, Domain, ProviderKind};
 use quorate_manifest::text::list_names;
@@ -23,21 +23,21 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Things that fail together.
+/// A set of nodes and services that can fail together.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct FailureDomain {
     /// Its kind.
     pub kind: DomainKind,
-    /// `htz`, `aws/eu-central-1/eu-central-1a`, `shop/rack/1`; `htz+htz2/fsn1` for a region of two accounts.
+    /// Such as `htz`, `aws/eu-central-1/eu-central-1a`, `shop/rack/1`, or `htz+htz2/fsn1` for two accounts' region.
     pub name: String,
     /// Its nodes, as indices of [`Topology::nodes`].
     pub nodes: BTreeSet<usize>,
     /// Providers whose DNS service fails with it.
     pub dns: BTreeSet<String>,
-    /// What else of the cluster is there.
+    /// The cluster's support services that fail with it.
     #[serde(skip)]
     pub services: LostServices,
-    /// The parts of providers that it consists of. None for nodes, spot machines and DNS services.
+    /// The providers, regions or zones that it consists of. Empty for nodes, spot machines and DNS services.
     #[serde(skip)]
     pub areas: BTreeSet<OutageArea>,
 }
@@ -63,13 +63,13 @@ pub enum DomainKind {
 }
 
 impl DomainKind {
-    /// Whether it is a provider or lies within one.
+    /// Whether the domain is a provider or lies within one.
     #[must_use]
-    pub fn is_place(self) -> bool {
+    pub fn is_location(self) -> bool {
         self >= Self::Provider
     }
 
-    /// The word that reports use.
+    /// Returns the term that reports use for this kind.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -98,20 +98,20 @@ impl From<Domain> for DomainKind {
 impl FailureDomain {
     /// Whether it is a region or a zone in which several accounts have nodes.
     #[must_use]
-    pub fn is_shared_place(&self) -> bool {
-        self.kind.is_place() && self.areas.len() > 1
+    pub fn is_shared_location(&self) -> bool {
+        self.kind.is_location() && self.areas.len() > 1
     }
 
-    /// Whether the same is lost with both.
+    /// Whether both domains contain the same nodes, DNS services and support services.
     #[must_use]
-    pub fn takes_the_same(&self, other: &Self) -> bool {
+    pub fn has_same_losses(&self, other: &Self) -> bool {
         (&self.nodes, &self.dns, &self.services) == (&other.nodes, &other.dns, &other.services)
     }
 }
 
-/// Where a node is.
+/// The location of a node.
 pub struct NodeLocation<'a> {
-    /// The name of its own domain.
+    /// The name of the node's own failure domain.
     pub name: String,
     /// Index of its pool.
     pub pool: usize,
@@ -124,7 +124,7 @@ pub struct NodeLocation<'a> {
 /// All domains of a cluster, the largest first, then by name.
 #[must_use]
 pub fn failure_domains(topology: &Topology) -> Vec<FailureDomain> {
-    fn place(node: &Node) -> NodeLocation<'_> {
+    fn location(node: &Node) -> NodeLocation<'_> {
         NodeLocation {
             name: node.domain(Domain::Node),
             pool: node.pool,
@@ -132,38 +132,38 @@ pub fn failure_domains(topology: &Topology) -> Vec<FailureDomain> {
             zone: &node.zone,
         }
     }
-    let places: Vec<NodeLocation<'_>> = topology.nodes.iter().map(place).collect();
-    domains_of(&topology.manifest.spec, &places)
+    let locations: Vec<NodeLocation<'_>> = topology.nodes.iter().map(location).collect();
+    domains_of(&topology.manifest.spec, &locations)
 }
 
-/// The same for some nodes of a manifest that may have mistakes.
+/// Like [`failure_domains`], for the given nodes of a manifest that may not be valid.
 pub fn domains_of(spec: &Cluster, nodes: &[NodeLocation<'_>]) -> Vec<FailureDomain> {
-    let mut found = DomainList::default();
+    let mut list = DomainList::default();
     for (at, node) in nodes.iter().enumerate() {
         let provider = &spec.node_pools[node.pool].provider;
-        found.add(DomainKind::Node, node.name.clone(), [at], None);
+        list.add(DomainKind::Node, node.name.clone(), [at], None);
         for (kind, region, zone) in [
             (DomainKind::Provider, None, None),
             (DomainKind::Region, Some(node.region), None),
             (DomainKind::Zone, Some(node.region), Some(node.zone)),
         ] {
             let area = OutageArea::new(provider, region, zone);
-            found.add(kind, area.to_string(), [at], Some(area));
+            list.add(kind, area.to_string(), [at], Some(area));
         }
     }
     let pool = |at: &usize| &spec.node_pools[nodes[*at].pool];
     let spot: Vec<usize> = (0..nodes.len()).filter(|at| pool(at).spot).collect();
     if !spot.is_empty() {
         let name = list_names(&spot.iter().map(|at| pool(at).name.clone()).collect());
-        found.add(DomainKind::Spot, name, spot, None);
+        list.add(DomainKind::Spot, name, spot, None);
     }
     for dns in &spec.dns {
-        let service = found.add(DomainKind::Dns, dns.provider.clone(), [], None);
+        let service = list.add(DomainKind::Dns, dns.provider.clone(), [], None);
         service.dns.insert(dns.provider.clone());
     }
-    found.add_groups(spec);
-    found.add_shared_places(spec);
-    let mut domains: Vec<FailureDomain> = found.0.into_values().collect();
+    list.add_groups(spec);
+    list.add_shared_locations(spec);
+    let mut domains: Vec<FailureDomain> = list.0.into_values().collect();
     for domain in &mut domains {
         let names = spec.dns.iter().map(|dns| &dns.provider);
         let lost = names.filter(|provider| domain.areas.iter().any(|it| it.is_all_of(provider)));
@@ -177,7 +177,7 @@ pub fn domains_of(spec: &Cluster, nodes: &[NodeLocation<'_>]) -> Vec<FailureDoma
 struct DomainList(BTreeMap<(DomainKind, String), FailureDomain>);
 
 impl DomainList {
-    /// Adds to a domain, which may be new.
+    /// Adds nodes and areas to a domain, and creates the domain if necessary.
     fn add(
         &mut self,
         kind: DomainKind,
@@ -210,19 +210,19 @@ impl DomainList {
         }
     }
 
-    /// AWS gives each account its own names for the zones of a region. Equal names count as one zone all the
-    /// same: that is the worse case.
-    fn add_shared_places(&mut self, spec: &Cluster) {
+    /// Adds the regions and zones that several accounts at one vendor share. AWS gives each account its own zone names;
+    /// equal names still count as one zone, because that is the worse case.
+    fn add_shared_locations(&mut self, spec: &Cluster) {
         let mut sites: BTreeMap<_, Vec<FailureDomain>> = BTreeMap::new();
         let is_part =
             |it: &&FailureDomain| matches!(it.kind, DomainKind::Region | DomainKind::Zone);
         for domain in self.0.values().filter(is_part) {
             let area = domain.areas.first().expect("a place is an area");
             let provider = spec.providers.iter().find(|it| it.name == area.provider);
-            // Users name the regions of their own machines as they like.
+            // Users choose the region names of their own machines freely, so equal names mean nothing.
             let is_own = |kind| matches!(kind, ProviderKind::Static | ProviderKind::Libvirt);
             if let Some(provider) = provider.filter(|it| !is_own(it.kind)) {
-                let place = [&area.region, &area.zone].map(|it| it.as_deref().map(normal_name));
+                let place = [&area.region, &area.zone].map(|it| it.as_deref().map(normalize_name));
                 let site = sites.entry((provider.kind, &provider.endpoint, place));
                 site.or_default().push(domain.clone());
             }

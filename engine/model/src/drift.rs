@@ -1,6 +1,6 @@
 //! Drift: differences between a resource at its provider and the spec it was created from.
 //!
-//! Compares fields as text, and the rules of firewalls one by one.
+//! Fields are compared as text, and firewall rules are compared one by one.
 
 use crate::call::ProviderResource;
 use crate::resource::{FirewallRules, ResourceSpec};
@@ -10,21 +10,23 @@ use std::fmt;
 /// One field that differs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Drift {
-    /// The field of the spec; of a firewall, the rule.
+    /// The name of the spec's field or, for a firewall, of the rule.
     pub field: String,
-    /// As the manifest wants it.
-    pub wanted: String,
-    /// As the provider shows it.
-    pub seen: String,
+    /// The value in the manifest.
+    #[serde(rename = "wanted")]
+    pub desired: String,
+    /// The value that the provider reports.
+    #[serde(rename = "seen")]
+    pub observed: String,
 }
 
-/// `public_ports is [22], should be [80]`.
+/// Formats as `public_ports is [22], should be [80]`.
 impl fmt::Display for Drift {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
             "{} is {}, should be {}",
-            self.field, self.seen, self.wanted
+            self.field, self.observed, self.desired
         )
     }
 }
@@ -32,64 +34,64 @@ impl fmt::Display for Drift {
 /// The name of the field with the rules of a firewall, as [`FirewallRules::to_text`] writes them.
 pub const RULES: &str = "rules";
 
-/// The fields in which a resource differs from its spec, in order of name. Fields that the provider
-/// does not show are ignored, and so is a further machine type that the spec allows.
+/// Returns the fields in which a resource differs from its spec, sorted by name. Ignores fields that the provider does
+/// not report, and an alternative machine type that the spec allows.
 ///
 /// # Panics
 /// Never: a spec is plain data.
 #[must_use]
 pub fn drift(spec: &ResourceSpec, resource: &ProviderResource) -> Vec<Drift> {
-    if let Some((wanted, seen)) = rules(spec, resource) {
-        let differences = wanted.differences(&seen);
-        let drift = differences.map(|(rule, wanted, seen)| Drift {
+    if let Some((desired, observed)) = rules(spec, resource) {
+        let differences = desired.differences(&observed);
+        let drift = differences.map(|(rule, desired, observed)| Drift {
             field: rule.to_owned(),
-            wanted,
-            seen,
+            desired,
+            observed,
         });
         return drift.collect();
     }
-    let wanted = serde_json::to_value(spec).expect("a spec is plain data");
+    let desired = serde_json::to_value(spec).expect("a spec is plain data");
     let text = |value: &serde_json::Value| match value {
         serde_json::Value::String(text) => text.clone(),
         other => other.to_string(),
     };
     let further_types = spec.creation().map_or(&[][..], |it| &it.further_types);
-    let differs = |(field, seen): (&String, &String)| {
-        let wanted = text(wanted.get(field)?);
-        let is_allowed = field == "machine_type" && further_types.contains(seen);
-        (wanted != *seen && !is_allowed).then(|| Drift {
+    let differs = |(field, observed): (&String, &String)| {
+        let desired = text(desired.get(field)?);
+        let is_allowed = field == "machine_type" && further_types.contains(observed);
+        (desired != *observed && !is_allowed).then(|| Drift {
             field: field.clone(),
-            wanted,
-            seen: seen.clone(),
+            desired,
+            observed: observed.clone(),
         })
     };
     resource.fields.iter().filter_map(differs).collect()
 }
 
-/// Whether a firewall lets in less than its spec and nothing else. A port that was closed at the provider
-/// was closed for a reason, so it stays closed.
+/// Whether a firewall allows a strict subset of what its spec allows. Someone who closed a port at the provider had a
+/// reason, so the port stays closed.
 #[must_use]
-pub fn is_only_closed(spec: &ResourceSpec, resource: &ProviderResource) -> bool {
+pub fn is_stricter_than_spec(spec: &ResourceSpec, resource: &ProviderResource) -> bool {
     let rules = rules(spec, resource);
-    rules.is_some_and(|(wanted, seen)| seen != wanted && seen.is_within(&wanted))
+    rules.is_some_and(|(desired, observed)| observed != desired && observed.is_within(&desired))
 }
 
-/// The TCP ports, as `tcp 22`, that a firewall has open on all machines, and its spec has not.
+/// Returns the TCP ports, such as `tcp 22`, that a firewall has open on all machines but its spec does not.
 #[must_use]
-pub fn closed_ports(spec: &ResourceSpec, resource: &ProviderResource) -> Vec<String> {
+pub fn ports_to_close(spec: &ResourceSpec, resource: &ProviderResource) -> Vec<String> {
     let rules = rules(spec, resource);
-    rules.map_or_else(Vec::new, |(wanted, seen)| {
-        seen.tcp_ports_missing_in(&wanted)
+    rules.map_or_else(Vec::new, |(desired, observed)| {
+        observed.tcp_ports_missing_in(&desired)
     })
 }
 
-/// The rules of a firewall as its spec has them and as its provider shows them, if it does.
+/// Returns a firewall's desired and observed rules, if the provider reports them.
 fn rules(
     spec: &ResourceSpec,
     resource: &ProviderResource,
 ) -> Option<(FirewallRules, FirewallRules)> {
-    let seen = resource.fields.get(RULES)?;
-    FirewallRules::of(spec).zip(FirewallRules::from_text(seen))
+    let observed = resource.fields.get(RULES)?;
+    FirewallRules::of(spec).zip(FirewallRules::from_text(observed))
 }
 
 #[cfg(test)]
@@ -116,7 +118,7 @@ mod tests {
             ("colour", "red"),
         ];
         let fields = shown.map(|(name, value)| (name.to_owned(), value.to_owned()));
-        let seen = ProviderResource {
+        let observed = ProviderResource {
             id: ResourceId::new("shop/firewall.a/fsn1"),
             kind: Kind::Firewall,
             provider_id: String::new(),
@@ -128,12 +130,15 @@ mod tests {
             host_key: None,
             fields: fields.into(),
         };
-        let found: Vec<_> = drift(&spec, &seen).iter().map(Drift::to_string).collect();
+        let found: Vec<_> = drift(&spec, &observed)
+            .iter()
+            .map(Drift::to_string)
+            .collect();
         assert_eq!(found, ["public_ports is [80,443,8080], should be [80,443]"]);
     }
 
     #[test]
-    fn closed_ports_of_a_firewall_are_told_from_opened_ones() {
+    fn closed_ports_of_a_firewall_are_distinguished_from_opened_ones() {
         let open = |port: &u16| OpenPort {
             port: *port,
             protocol: Default::default(),
@@ -150,7 +155,7 @@ mod tests {
                 ports: ports.iter().map(open).collect(),
             }],
         };
-        let wanted = spec(&[80, 443]);
+        let desired = spec(&[80, 443]);
         let closed = "tcp 80 of load balancers is closed, should be open to all";
         let opened = "tcp 8080 of load balancers is open to all, should be closed";
         let cases: [(&[u16], bool, &[&str]); 4] = [
@@ -161,11 +166,11 @@ mod tests {
         ];
         for (ports, only_closed, expected) in cases {
             let shown = FirewallRules::of(&spec(ports)).unwrap().to_text();
-            let seen = ProviderResource {
+            let observed = ProviderResource {
                 id: ResourceId::new("shop/firewall.a/fsn1"),
                 kind: Kind::Firewall,
                 provider_id: String::new(),
-                fingerprint: wanted.fingerprint(),
+                fingerprint: desired.fingerprint(),
                 state: MachineState::Running,
                 address: None,
                 private: None,
@@ -173,9 +178,16 @@ mod tests {
                 host_key: None,
                 fields: [(RULES.to_owned(), shown)].into(),
             };
-            let found: Vec<_> = drift(&wanted, &seen).iter().map(Drift::to_string).collect();
+            let found: Vec<_> = drift(&desired, &observed)
+                .iter()
+                .map(Drift::to_string)
+                .collect();
             assert_eq!(found, expected, "{ports:?}");
-            assert_eq!(is_only_closed(&wanted, &seen), only_closed, "{ports:?}");
+            assert_eq!(
+                is_stricter_than_spec(&desired, &observed),
+                only_closed,
+                "{ports:?}"
+            );
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Versions of etcd, and which rules they have.
+//! Versions of etcd, and the rules that differ between them.
 
 use quorate_manifest::manifest::Manifest;
 use serde::{Deserialize, Serialize};
@@ -16,26 +16,25 @@ pub struct EtcdVersion {
     pub patch: u16,
 }
 
-/// When etcd accepts a new member while another one is not connected.
+/// The condition under which etcd accepts a new member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum AddRule {
     /// Every voter must be connected.
     EveryVoter,
-    /// A quorum must be connected, counting the new member as a voter that is not. A single voter
-    /// may always add one.
+    /// A quorum must be connected, with the new member counted as a disconnected voter. A single voter may always add a
+    /// member.
     Counted,
 }
 
-/// A text that is not a released version of etcd.
+/// The error for text that is not a released version of etcd.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("`{0}` is not a released version such as 3.5.24")]
 pub struct InvalidEtcdVersion(pub String);
 
-/// The etcd version that kubeadm installs, by Kubernetes minor version 1.x. 29 to 37:
-/// `SupportedEtcdVersion` in kubeadm's `app/constants/constants.go` of late patch releases (read).
-/// 20 to 28: the first release of the minor version (general knowledge); later ones follow the same
-/// rules.
+/// The etcd version that kubeadm installs, by Kubernetes minor version. For 1.29 to 1.37 it was read from
+/// `SupportedEtcdVersion` in kubeadm's `app/constants/constants.go` of late patch releases. For 1.20 to 1.28 it is that
+/// of the first patch release (general knowledge); the etcd of later patch releases has the same rules.
 const BY_KUBERNETES_MINOR: [(u16, EtcdVersion); 18] = [
     (20, EtcdVersion::new(3, 4, 13)),
     (21, EtcdVersion::new(3, 4, 13)),
@@ -57,15 +56,15 @@ const BY_KUBERNETES_MINOR: [(u16, EtcdVersion); 18] = [
     (37, EtcdVersion::new(3, 7, 0)),
 ];
 
-/// The oldest etcd that runs in kubeadm's pod, from a Kubernetes minor version 1.x on (Kubernetes'
-/// release notes): 31 checks its health by paths of 3.5.11, 36 starts it with a flag of 3.6.
+/// The oldest etcd that runs in kubeadm's static pod, from a Kubernetes minor version on (Kubernetes' release notes).
+/// 1.31 probes health endpoints that etcd 3.5.11 added, and 1.36 passes a flag that etcd 3.6 added.
 const OLDEST_SUPPORTED: [(u32, EtcdVersion); 2] = [
     (31, EtcdVersion::new(3, 5, 11)),
     (36, EtcdVersion::new(3, 6, 0)),
 ];
 
 impl EtcdVersion {
-    /// The newest version that a known Kubernetes installs.
+    /// The newest version that a known Kubernetes release installs.
     pub const NEWEST: Self = BY_KUBERNETES_MINOR[BY_KUBERNETES_MINOR.len() - 1].1;
 
     /// A version from its parts.
@@ -78,8 +77,8 @@ impl EtcdVersion {
         }
     }
 
-    /// The version that kubeadm installs with a Kubernetes version, such as `1.34` or `v1.34.2`.
-    /// For unknown minor versions the nearest known one counts, as in kubeadm itself.
+    /// Returns the version that kubeadm installs with a Kubernetes version, such as `1.34` or `v1.34.2`. An unknown
+    /// minor version falls back to the nearest known one, as in kubeadm itself.
     ///
     /// # Errors
     /// If the text is not a version.
@@ -100,10 +99,9 @@ impl EtcdVersion {
         Ok(row.1)
     }
 
-    /// The oldest version that runs with a minor version of Kubernetes, the 34 of 1.34.2. None:
-    /// any.
+    /// Returns the oldest etcd that a Kubernetes minor version (the 34 of 1.34.2) supports, or `None` if any works.
     #[must_use]
-    pub fn oldest_under(kubernetes_minor: u32) -> Option<Self> {
+    pub fn oldest_supported(kubernetes_minor: u32) -> Option<Self> {
         let mut rows = OLDEST_SUPPORTED.iter().rev();
         let row = rows.find(|(since, _)| *since <= kubernetes_minor);
         row.map(|(_, oldest)| *oldest)
@@ -165,8 +163,8 @@ impl fmt::Display for EtcdVersion {
     }
 }
 
-/// The etcd version of a manifest's cluster: the given one, or the one that kubeadm installs.
-/// Without Kubernetes there is no etcd, and any version will do.
+/// Returns the etcd version of a manifest's cluster: the configured one, or the one that kubeadm installs. A cluster
+/// without Kubernetes has no etcd, so the result is then arbitrary.
 #[must_use]
 pub fn etcd_version(manifest: &Manifest) -> EtcdVersion {
     let Some(kubernetes) = &manifest.spec.kubernetes else {
@@ -239,7 +237,7 @@ mod tests {
             assert_eq!(version.pre_vote_default(), pre_vote, "{kubernetes}");
         }
         for (minor, oldest) in [(30, None), (31, Some("3.5.11")), (36, Some("3.6.0"))] {
-            let found = EtcdVersion::oldest_under(minor).map(|version| version.to_string());
+            let found = EtcdVersion::oldest_supported(minor).map(|version| version.to_string());
             assert_eq!(found.as_deref(), oldest, "1.{minor}");
         }
         assert!(EtcdVersion::for_kubernetes("2.1").is_err());

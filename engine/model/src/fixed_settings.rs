@@ -1,8 +1,7 @@
-//! Settings that a cluster keeps for its whole life.
+//! Settings that cannot be changed after a cluster is created.
 //!
-//! Compares a manifest with that of the living cluster, or with what the cluster shows itself.
-//! `kubeadm` reads its settings again at each upgrade: a change would do nothing at first, and harm
-//! later.
+//! Compares a manifest with the running cluster's manifest, or with what the cluster itself reports. `kubeadm` rereads
+//! its settings at each upgrade, so a change would have no effect at first and cause damage later.
 
 mod networks;
 mod renames;
@@ -15,160 +14,163 @@ use crate::mesh::MeshPeer;
 use crate::observation::Observation;
 use ipnet::Ipv4Net;
 use quorate_manifest::manifest::{CniName, Manifest, StorageEngine};
-use renames::{renamed_cluster, renamed_name_providers, renamed_pools};
+use renames::{renamed_cluster, renamed_dns_providers, renamed_pools};
 use std::fmt;
 
-/// A setting that a manifest changes, and that the living cluster has to keep.
+/// A setting that a manifest changes although the running cluster must keep it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FixedSetting {
-    /// Its place in the manifest.
+    /// Its path in the manifest.
     pub field: &'static str,
-    /// Its value in the living cluster.
-    pub living: String,
+    /// Its value in the running cluster.
+    pub running: String,
     /// Its value in the manifest.
-    pub wanted: String,
-    /// What the user can do, if that is not a second cluster.
-    way_out: Option<String>,
+    pub desired: String,
+    /// The remedy, if there is a better one than creating a second cluster.
+    remedy: Option<String>,
 }
 
 impl FixedSetting {
-    /// What the user can do.
+    /// Returns the remedy to show to the user.
     #[must_use]
     pub fn fix(&self) -> String {
-        let Self { living, wanted, .. } = self;
-        self.way_out.clone().unwrap_or_else(|| {
+        let Self {
+            running, desired, ..
+        } = self;
+        self.remedy.clone().unwrap_or_else(|| {
             format!(
-                "set it back to {living}; for {wanted}, create a second cluster with another name and \
+                "set it back to {running}; for {desired}, create a second cluster with another name and \
                  move the workloads there"
             )
         })
     }
 }
 
-/// `spec.mesh.cidr is 10.88.0.0/16 in the living cluster and cannot become 10.99.0.0/16`.
+/// Formats as `spec.mesh.cidr is 10.88.0.0/16 in the running cluster and cannot be changed to 10.99.0.0/16`.
 impl fmt::Display for FixedSetting {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self {
             field,
-            living,
-            wanted,
+            running,
+            desired,
             ..
         } = self;
         write!(
             f,
-            "{field} is {living} in the running cluster and cannot be changed to {wanted}"
+            "{field} is {running} in the running cluster and cannot be changed to {desired}"
         )
     }
 }
 
-/// The settings that a manifest changes, although a cluster of the manifest `living` has to keep
-/// them.
+/// Returns the fixed settings in which the `desired` manifest differs from the `running` cluster's manifest.
 #[must_use]
-pub fn changed_fixed_settings(living: &Manifest, wanted: &Manifest) -> Vec<FixedSetting> {
-    let network = living.spec.kubernetes.as_ref().map(ClusterNetwork::of);
-    let mut settings = changed_network(network.as_ref(), wanted);
-    settings.extend(renamed_cluster(&living.metadata.name, wanted));
-    let storage = living.spec.storage.as_ref();
+pub fn changed_fixed_settings(running: &Manifest, desired: &Manifest) -> Vec<FixedSetting> {
+    let network = running.spec.kubernetes.as_ref().map(ClusterNetwork::of);
+    let mut settings = changed_network(network.as_ref(), desired);
+    settings.extend(renamed_cluster(&running.metadata.name, desired));
+    let storage = running.spec.storage.as_ref();
     settings.extend(changed_storage(
         storage.map(|storage| storage.engine),
-        wanted,
+        desired,
     ));
-    if !mesh_keeps_addresses(living, wanted) {
-        let range = living.spec.mesh.cidr.trunc().to_string();
-        settings.push(changed_mesh(range, wanted));
+    if !mesh_keeps_addresses(running, desired) {
+        let range = running.spec.mesh.cidr.trunc().to_string();
+        settings.push(changed_mesh(range, desired));
     }
     settings
 }
 
-/// The same for a cluster whose manifest is unknown, such as an adopted one: its own objects show
-/// its network, and its machines their mesh addresses.
+/// Like [`changed_fixed_settings`], for a cluster whose manifest is unknown, such as an adopted one. The network is
+/// read from the cluster's objects, and the mesh addresses from its machines.
 #[must_use]
-pub fn changed_observed_settings(observed: &Observation, wanted: &Manifest) -> Vec<FixedSetting> {
+pub fn changed_observed_settings(observed: &Observation, desired: &Manifest) -> Vec<FixedSetting> {
     let network = observed.cluster().and_then(|view| view.network.as_ref());
-    let mut settings = changed_network(network, wanted);
+    let mut settings = changed_network(network, desired);
     let engine = observed.cluster().and_then(|view| view.data.engine);
-    settings.extend(changed_storage(engine, wanted));
-    settings.extend(networks::switched_observed_networks(observed, wanted));
+    settings.extend(changed_storage(engine, desired));
+    settings.extend(networks::switched_observed_networks(observed, desired));
     let mut machines = observed.history.prepared.iter();
     let cluster = machines.find_map(|id| id.as_str().split('/').next());
-    match cluster.and_then(|living| renamed_cluster(living, wanted)) {
+    match cluster.and_then(|running| renamed_cluster(running, desired)) {
         Some(refusal) => settings.push(refusal),
         None => {
-            settings.extend(renamed_pools(observed, wanted));
-            settings.extend(renamed_name_providers(observed, wanted));
+            settings.extend(renamed_pools(observed, desired));
+            settings.extend(renamed_dns_providers(observed, desired));
         }
     }
     let mut peers = observed.history.peers.values();
-    if let Some(peer) = peers.find(|peer| !keeps_address(peer, wanted)) {
+    if let Some(peer) = peers.find(|peer| !keeps_address(peer, desired)) {
         let range = format!("a range with {}", peer.address);
-        settings.push(changed_mesh(range, wanted));
+        settings.push(changed_mesh(range, desired));
     }
     settings
 }
 
-fn changed_network(living: Option<&ClusterNetwork>, wanted: &Manifest) -> Vec<FixedSetting> {
-    let Some((living, wanted)) = living.zip(wanted.spec.kubernetes.as_ref()) else {
+fn changed_network(running: Option<&ClusterNetwork>, desired: &Manifest) -> Vec<FixedSetting> {
+    let Some((running, desired)) = running.zip(desired.spec.kubernetes.as_ref()) else {
         return Vec::new();
     };
     let range = |range: Ipv4Net| range.trunc().to_string();
     let settings = [
         (
             "spec.kubernetes.podCidr",
-            living.pods.map(range),
-            range(wanted.pod_cidr),
+            running.pods.map(range),
+            range(desired.pod_cidr),
         ),
         (
             "spec.kubernetes.serviceCidr",
-            living.services.map(range),
-            range(wanted.service_cidr),
+            running.services.map(range),
+            range(desired.service_cidr),
         ),
         (
             "spec.kubernetes.cni.name",
-            living.plugin.map(|name| name.to_string()),
-            wanted.cni.name.to_string(),
+            running.plugin.map(|name| name.to_string()),
+            desired.cni.name.to_string(),
         ),
     ];
-    let known = settings.into_iter().filter_map(|(field, living, wanted)| {
-        Some(FixedSetting {
-            field,
-            living: living?,
-            wanted,
-            way_out: None,
-        })
-    });
+    let known = settings
+        .into_iter()
+        .filter_map(|(field, running, desired)| {
+            Some(FixedSetting {
+                field,
+                running: running?,
+                desired,
+                remedy: None,
+            })
+        });
     known
-        .filter(|setting| setting.living != setting.wanted)
+        .filter(|setting| setting.running != setting.desired)
         .collect()
 }
 
-/// Nothing moves volumes from one storage system to another, and both would claim the default class.
-fn changed_storage(living: Option<StorageEngine>, wanted: &Manifest) -> Option<FixedSetting> {
+/// The engine is fixed: nothing moves volumes between storage systems, and both would claim the default class.
+fn changed_storage(running: Option<StorageEngine>, desired: &Manifest) -> Option<FixedSetting> {
     let name = |engine| match engine {
         StorageEngine::Longhorn => "longhorn".to_owned(),
         StorageEngine::RookCeph => "rook-ceph".to_owned(),
     };
-    let (living, wanted) = (living?, wanted.spec.storage.as_ref()?.engine);
-    (living != wanted).then(|| FixedSetting {
+    let (running, desired) = (running?, desired.spec.storage.as_ref()?.engine);
+    (running != desired).then(|| FixedSetting {
         field: "spec.storage.engine",
-        living: name(living),
-        wanted: name(wanted),
-        way_out: None,
+        running: name(running),
+        desired: name(desired),
+        remedy: None,
     })
 }
 
-fn changed_mesh(living: String, wanted: &Manifest) -> FixedSetting {
+fn changed_mesh(running: String, desired: &Manifest) -> FixedSetting {
     FixedSetting {
         field: "spec.mesh.cidr",
-        living,
-        wanted: wanted.spec.mesh.cidr.trunc().to_string(),
-        way_out: None,
+        running,
+        desired: desired.spec.mesh.cidr.trunc().to_string(),
+        remedy: None,
     }
 }
 
 /// Whether a machine and its pods can keep their addresses.
-fn keeps_address(peer: &MeshPeer, wanted: &Manifest) -> bool {
-    let mesh = wanted.spec.mesh.cidr;
-    let numbered = peer.pods.zip(wanted.spec.kubernetes.as_ref());
+fn keeps_address(peer: &MeshPeer, desired: &Manifest) -> bool {
+    let mesh = desired.spec.mesh.cidr;
+    let numbered = peer.pods.zip(desired.spec.kubernetes.as_ref());
     let same_pods = numbered.is_none_or(|(pods, kubernetes)| {
         let range = kubernetes.pod_cidr;
         !range.contains(&pods) || pod_subnet(mesh, range, peer.address) == pods
@@ -176,11 +178,11 @@ fn keeps_address(peer: &MeshPeer, wanted: &Manifest) -> bool {
     mesh.contains(&peer.address) && same_pods
 }
 
-/// Whether the mesh's new range contains the old one, so that every node can keep its address. The
-/// plugin `bridge` numbers the addresses of pods from the begin of the range.
-fn mesh_keeps_addresses(living: &Manifest, wanted: &Manifest) -> bool {
-    let (old, new) = (living.spec.mesh.cidr, wanted.spec.mesh.cidr);
-    let kubernetes = living.spec.kubernetes.as_ref();
+/// Whether the new mesh range contains the old one, so that every node can keep its address. With the `bridge` plugin
+/// it must also start at the same address, because pod addresses are numbered from there.
+fn mesh_keeps_addresses(running: &Manifest, desired: &Manifest) -> bool {
+    let (old, new) = (running.spec.mesh.cidr, desired.spec.mesh.cidr);
+    let kubernetes = running.spec.kubernetes.as_ref();
     let numbered = kubernetes.is_some_and(|kubernetes| kubernetes.cni.name == CniName::Bridge);
     new.contains(&old) && (!numbered || new.network() == old.network())
 }

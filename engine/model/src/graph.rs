@@ -1,6 +1,6 @@
-//! The desired resources, and which must exist before which. All dependencies are defined here.
+//! The desired resources and the dependencies between them. All dependencies are defined here.
 //!
-//! Does not know what exists already: the planner compares.
+//! Does not know what already exists; the planner makes that comparison.
 
 mod access;
 mod addons;
@@ -23,7 +23,7 @@ pub use load_balancing::forwards;
 pub use metadata::pool_node_metadata;
 pub use names::{api_name, certificate_names, internal_api_name, record_id, record_ids};
 pub use networks::{
-    MESH_OVERHEAD, MachinesByRegion, PROVIDER_NETWORK, mesh_mtu, most_machines, pod_subnet,
+    MESH_OVERHEAD, MachinesByRegion, PROVIDER_NETWORK, max_machines, mesh_mtu, pod_subnet,
     provider_network, uses_existing_subnets,
 };
 pub use subnets::{RegionDemand, machines_in, region_ranges};
@@ -46,7 +46,7 @@ pub const API_PROXY_PORT: u16 = 7443;
 /// The desired resources of a cluster. Clones share them.
 #[derive(Debug, Clone)]
 pub struct Desired {
-    /// The topology they follow from.
+    /// The topology from which the resources are derived.
     pub topology: Arc<Topology>,
     resources: Arc<ResourceGraph>,
 }
@@ -60,7 +60,7 @@ struct ResourceGraph {
 #[derive(Debug)]
 struct DesiredResource {
     resource: Arc<Resource>,
-    /// The fingerprint of its spec, once it was asked for: every plan compares it.
+    /// The fingerprint of the spec, cached on first use because every plan compares it.
     fingerprint: OnceLock<u64>,
 }
 
@@ -68,7 +68,7 @@ impl Desired {
     /// Builds the graph of a topology.
     ///
     /// # Panics
-    /// If resources need each other in a circle.
+    /// If the dependencies form a cycle.
     #[must_use]
     pub fn of(topology: Arc<Topology>) -> Self {
         let resources = GraphBuilder::new(&topology).build();
@@ -96,7 +96,7 @@ impl Desired {
         }
     }
 
-    /// Whether both share their resources, which makes them equal.
+    /// Whether both values share the same allocation of resources, which implies that they are equal.
     pub fn is_same(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.resources, &other.resources)
     }
@@ -107,13 +107,13 @@ impl Desired {
         all.map(|desired| &desired.resource)
     }
 
-    /// One resource.
+    /// Returns the resource with this id.
     #[must_use]
     pub fn get(&self, id: &ResourceId) -> Option<&Arc<Resource>> {
         self.find(id).map(|desired| &desired.resource)
     }
 
-    /// One resource, with the fingerprint of its spec.
+    /// Returns the resource with this id, and the fingerprint of its spec.
     #[must_use]
     pub fn with_fingerprint(&self, id: &ResourceId) -> Option<(&Arc<Resource>, u64)> {
         let desired = self.find(id)?;
@@ -127,9 +127,9 @@ impl Desired {
         by_id.get(id).map(|index| &graph[*index])
     }
 
-    /// The resources that must exist before it, in order of id.
+    /// Returns the resources that must exist before `id`, sorted by id.
     #[must_use]
-    pub fn needs(&self, id: &ResourceId) -> Vec<&ResourceId> {
+    pub fn dependencies(&self, id: &ResourceId) -> Vec<&ResourceId> {
         let ResourceGraph { graph, by_id } = &*self.resources;
         let Some(index) = by_id.get(id) else {
             return Vec::new();

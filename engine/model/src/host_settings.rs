@@ -1,7 +1,7 @@
 //! The registries, packages, files, sysctls and kernel modules of a node pool, as a list that can be compared.
 //!
-//! The list only names local files and credentials. The adapter for machines compares their content, so that
-//! neither a secret nor its hash reaches a plan or the state.
+//! The list contains only the names of local files and credentials. The machines adapter compares their content, so
+//! that neither a secret nor its hash reaches a plan or the state.
 
 use crate::random::hash_name;
 use crate::resource::NodeSettings;
@@ -10,7 +10,7 @@ use quorate_manifest::manifest::{
 };
 use quorate_manifest::text::plain;
 
-/// A machine reports this setting from the start of an update until it has succeeded.
+/// A machine reports this setting from the start of an update until the update has succeeded.
 const UNFINISHED: &str = "update";
 
 const REGISTRIES: &str = "registries.";
@@ -85,7 +85,7 @@ pub fn pool_registries<'a>(manifest: &'a Manifest, pool: &NodePool) -> &'a [Imag
     kubernetes.map_or(&[][..], |it| &it.registries)
 }
 
-/// The local files and the credentials that are needed to set up a machine, each as text.
+/// Lists the local files and the credentials that are needed to set up a machine.
 #[must_use]
 pub fn local_sources(manifest: &Manifest) -> Vec<String> {
     let files = manifest.spec.node_pools.iter().flat_map(|it| &it.files);
@@ -130,6 +130,9 @@ pub fn is_unfinished(reported: &NodeSettings) -> bool {
 #[must_use]
 pub fn differ_harmlessly(one: &NodeSettings, other: &NodeSettings) -> bool {
     let (one, other) = (one.to_string(), other.to_string());
-    let counts = |line: &&str| !line.starts_with(REGISTRIES) && !line.starts_with(VOLUME_BACKUPS);
-    one.lines().filter(counts).eq(other.lines().filter(counts))
+    let is_relevant =
+        |line: &&str| !line.starts_with(REGISTRIES) && !line.starts_with(VOLUME_BACKUPS);
+    one.lines()
+        .filter(is_relevant)
+        .eq(other.lines().filter(is_relevant))
 }

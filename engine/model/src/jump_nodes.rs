@@ -48,7 +48,7 @@ pub fn is_in_private_pool(manifest: &Manifest, machine: &ResourceId) -> bool {
     pools.any(|pool| pool.name == machine.pool() && pool.is_private())
 }
 
-/// Returns the addresses that calls to these peers carry. Only a private machine has its private address there.
+/// Returns the addresses that calls to these peers carry: the public one, or the private one of a private machine.
 #[must_use]
 pub fn ssh_addresses(peers: &[MeshPeer]) -> Vec<(ResourceId, Ipv4Addr)> {
     let address = |peer: &MeshPeer| peer.public.or(peer.private.filter(|_| is_private(peer)));
@@ -88,10 +88,11 @@ pub fn routes<'a>(
 ) -> Vec<SshRoute> {
     let public = machines.into_iter();
     let public = public.filter(|it| it.is_public && it.machine != target.machine);
-    let (near, mut far): (Vec<_>, Vec<_>) = public.partition(|it| it.underlay == target.underlay);
-    far.retain(|it| it.mesh.is_some());
+    let (same_network, mut other_networks): (Vec<_>, Vec<_>) =
+        public.partition(|it| it.underlay == target.underlay);
+    other_networks.retain(|it| it.mesh.is_some());
     let mut counts = BTreeMap::<&str, usize>::new();
-    far.sort_by_cached_key(|&site| {
+    other_networks.sort_by_cached_key(|&site| {
         let provider = site.underlay.split('/').next().unwrap_or_default();
         *counts
             .entry(provider)
@@ -105,12 +106,17 @@ pub fn routes<'a>(
             address: address?,
         })
     };
-    let near = near.into_iter();
-    let near = near.map(|it| route(RouteKind::PrivateNetwork, Some(it), target.private));
-    let far = far.into_iter();
-    let far = far.map(|it| route(RouteKind::Mesh, Some(it), target.mesh));
+    let same_network = same_network.into_iter();
+    let same_network =
+        same_network.map(|it| route(RouteKind::PrivateNetwork, Some(it), target.private));
+    let other_networks = other_networks.into_iter();
+    let other_networks = other_networks.map(|it| route(RouteKind::Mesh, Some(it), target.mesh));
     let direct = route(RouteKind::Direct, None, target.private);
-    near.chain(far).chain([direct]).flatten().collect()
+    same_network
+        .chain(other_networks)
+        .chain([direct])
+        .flatten()
+        .collect()
 }
 
 #[cfg(test)]
@@ -127,7 +133,7 @@ mod tests {
         }
     }
 
-    fn described(target: &MachineSite, machines: &[MachineSite]) -> Vec<String> {
+    fn describe_routes(target: &MachineSite, machines: &[MachineSite]) -> Vec<String> {
         let text = |route: &SshRoute| match &route.jump_node {
             Some(jump_node) => format!("{jump_node} {}", route.address),
             None => route.address.to_string(),
@@ -153,7 +159,7 @@ mod tests {
             "shop/b/1 10.88.0.5",
             "10.20.0.5",
         ];
-        assert_eq!(described(&target, &machines), expected);
+        assert_eq!(describe_routes(&target, &machines), expected);
     }
 
     #[test]
@@ -163,7 +169,7 @@ mod tests {
         let far = site("far", "b/1", true);
         let expected = ["shop/near/1 10.20.0.5", "10.20.0.5"];
         let machines = [near.clone(), outside(far.clone())];
-        assert_eq!(described(&target, &machines), expected);
-        assert_eq!(described(&outside(target), &[near, far]), expected);
+        assert_eq!(describe_routes(&target, &machines), expected);
+        assert_eq!(describe_routes(&outside(target), &[near, far]), expected);
     }
 }

@@ -1,4 +1,4 @@
-//! What follows from a manifest for every kubelet and its Node: settings and instance type.
+//! The kubelet settings and the Node's instance type label, as derived from a manifest.
 
 use quorate_manifest::manifest::Kubernetes;
 use serde_json::Value;
@@ -11,7 +11,7 @@ pub const INSTANCE_TYPE: &str = "node.kubernetes.io/instance-type";
 const SERVER_TLS_BOOTSTRAP: &str = "serverTLSBootstrap";
 const MAX_LABEL_LENGTH: usize = 63;
 
-/// The user's settings of all kubelets, and those that other fields imply.
+/// Returns the user's kubelet settings, plus those that other fields of the manifest imply.
 #[must_use]
 pub fn kubelet_settings(kubernetes: &Kubernetes) -> BTreeMap<String, Value> {
     let mut settings = kubernetes.kubelet.clone();
@@ -29,7 +29,7 @@ pub fn requests_serving_certificates(kubernetes: &Kubernetes) -> bool {
         && !settings.contains_key("tlsCertFile")
 }
 
-/// A machine type as a valid label value, if anything is left of it. OpenStack allows any text as a flavor's name.
+/// Converts a machine type to a valid label value, or `None` if that is empty. OpenStack flavor names can be any text.
 #[must_use]
 pub fn instance_type(machine_type: &str) -> Option<String> {
     let allowed = |c: char| {
@@ -48,10 +48,10 @@ pub fn instance_type(machine_type: &str) -> Option<String> {
     (!value.is_empty()).then(|| value.to_owned())
 }
 
-/// A region or zone as a label value. The names of OCI's availability domains contain a colon.
+/// Converts a region or zone to a label value. The names of OCI's availability domains contain a colon.
 #[must_use]
-pub fn place_label(place: &str) -> String {
-    place.replace(':', "-")
+pub fn location_label(location: &str) -> String {
+    location.replace(':', "-")
 }
 
 #[cfg(test)]

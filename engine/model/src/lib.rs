@@ -1,4 +1,4 @@
-//! What a cluster consists of: resources, calls, observations, topology and failure domains.
+//! The model of a cluster: resources, calls, observations, topology and failure domains.
 //!
 //! Adapters depend on this crate. It does not know how a change is planned or executed.
 
@@ -15,9 +15,9 @@ pub mod host_settings;
 pub mod jump_nodes;
 pub mod kubelet;
 pub mod locality;
+mod location_labels;
 pub mod mesh;
 pub mod observation;
-mod place_labels;
 pub mod random;
 pub mod resource;
 pub mod scheduling;

@@ -2,8 +2,8 @@
 //!
 //! This module does not know Services or their endpoints.
 
-use crate::kubelet::place_label;
-use crate::place_labels::{PROVIDER, with_storage_labels};
+use crate::kubelet::location_label;
+use crate::location_labels::{PROVIDER, with_storage_labels};
 use crate::topology::{Node, Topology};
 use quorate_manifest::manifest::{
     CniName, Kubernetes, LbKind, Manifest, PREFER_SAME_NODE_MINOR, Role,
@@ -27,7 +27,11 @@ pub fn caller_shares(topology: &Topology) -> BTreeMap<&str, u32> {
     let mut shares = node_shares(workers());
     for balancer in &topology.manifest.spec.load_balancers {
         let entries = node_shares(topology.load_balancer_nodes(balancer));
-        for listener in balancer.roles.iter().filter(|it| it.kind != LbKind::Api) {
+        for listener in balancer
+            .listeners
+            .iter()
+            .filter(|it| it.kind != LbKind::Api)
+        {
             let pools = &listener.target_pools;
             let targets = node_shares(workers().filter(|node| {
                 pools.is_empty() || pools.iter().any(|it| it == topology.pool_name(node))
@@ -53,7 +57,7 @@ fn node_shares<'a>(nodes: impl Iterator<Item = &'a Node>) -> BTreeMap<&'a str, u
     shares
 }
 
-/// A provider can get all traffic of its own load balancers. It also gets a part of what other providers do not
+/// A provider can receive all traffic of its own load balancers, plus a part of the traffic that other providers do not
 /// [reserve for their own targets](crate::resource::LocalBackends::reserved_per_mille).
 fn ingress_share(
     provider: &str,
@@ -62,12 +66,12 @@ fn ingress_share(
 ) -> u64 {
     let targets_at = |it: &str| targets.get(it).copied().unwrap_or(0);
     let own = targets_at(provider);
-    let kept = |targets: u64| targets * ALL_CALLERS / (ALL_CALLERS - targets).max(1);
+    let reserved = |targets: u64| targets * ALL_CALLERS / (ALL_CALLERS - targets).max(1);
     let parts = entries.iter().map(|(entry, share)| {
         if *entry == provider && own > 0 {
             *share
         } else {
-            share.saturating_sub(kept(targets_at(entry))) * own / ALL_CALLERS
+            share.saturating_sub(reserved(targets_at(entry))) * own / ALL_CALLERS
         }
     });
     parts.sum()
@@ -101,7 +105,7 @@ impl HintedNode {
     #[must_use]
     pub fn at(manifest: &Manifest, name: String, [provider, region, zone]: [&str; 3]) -> Self {
         let labels = [(PROVIDER, provider), (REGION, region), (ZONE, zone)];
-        let labels = labels.map(|(key, value)| (key.to_owned(), place_label(value)));
+        let labels = labels.map(|(key, value)| (key.to_owned(), location_label(value)));
         let zone = with_storage_labels(manifest, labels.into()).remove(ZONE);
         Self {
             name,
@@ -143,13 +147,13 @@ impl HintNames {
 pub enum HintObstacle {
     /// The Kubernetes version has no hints for nodes.
     Version,
-    /// Cilium routes the connections of pods itself, and ignores hints that a Service has not asked for.
+    /// Cilium routes the connections of pods itself, and ignores hints that a Service has not requested.
     Cilium,
     /// The names of this provider do not fit into a hint.
     TooManyNames(String),
 }
 
-/// Returns the obstacle in a cluster with these nodes, if there is one.
+/// Returns why a cluster with these nodes cannot use topology hints, if it cannot.
 #[must_use]
 pub fn hint_obstacle(manifest: &Manifest, nodes: &[HintedNode]) -> Option<HintObstacle> {
     let kubernetes = manifest.spec.kubernetes.as_ref();

@@ -1,4 +1,4 @@
-//! The mesh: its peers, and the tunnels that follow from them.
+//! The mesh: its peers, and the tunnels that are derived from them.
 //!
 //! Pure. Knows neither WireGuard's packets nor how a machine is configured.
 
@@ -26,21 +26,20 @@ pub struct MeshPeer {
     pub machine: ResourceId,
     /// Its public key.
     pub key: MeshKey,
-    /// Its mesh address, which it keeps forever.
+    /// Its mesh address, which never changes.
     pub address: Ipv4Addr,
     /// The UDP port on which it listens.
     pub port: u16,
-    /// The network below the mesh. Peers of the same underlay reach each other at their private
-    /// addresses: it is a provider's network in one region, or the provider's name for static
-    /// hosts.
+    /// The network that the mesh runs on: a provider's network in one region, or the provider's name for existing
+    /// hosts. Peers in the same underlay reach each other at their private addresses.
     pub underlay: String,
-    /// It is behind a NAT. Peers of other underlays cannot connect to it.
+    /// Whether it is behind a NAT, so that peers in other underlays cannot connect to it.
     pub dial_out: bool,
     /// Its public address: on its interface, or by 1:1 NAT.
     pub public: Option<Ipv4Addr>,
     /// Its address in the underlay.
     pub private: Option<Ipv4Addr>,
-    /// Addresses of its pods, which other peers reach through it.
+    /// Its pod subnet, which other peers reach through it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pods: Option<Ipv4Net>,
 }
@@ -62,7 +61,7 @@ impl MeshPeer {
         parts.map_or(&self.underlay, |(provider, _)| provider)
     }
 
-    /// The peer of this spec. None if the spec is not a [`ResourceSpec::Peer`].
+    /// Creates a peer from a spec. Returns `None` if the spec is not a [`ResourceSpec::Peer`].
     #[must_use]
     pub fn new(
         machine: &ResourceId,
@@ -95,7 +94,7 @@ impl MeshPeer {
         })
     }
 
-    /// Whether its underlay is a provider's network in a region, and not that of the user's own servers.
+    /// Whether its underlay is a provider's network in a region, and not a network of existing hosts.
     #[must_use]
     pub fn is_at_provider(&self) -> bool {
         self.underlay.contains('/')
@@ -110,19 +109,20 @@ impl MeshPeer {
         hash_name(&serde_json::to_string(self).expect("a peer is plain data"))
     }
 
-    /// All addresses that are reached through it.
+    /// Returns all networks that are routed to this peer.
     fn networks(&self) -> impl Iterator<Item = Ipv4Net> {
         std::iter::once(Ipv4Net::from(self.address)).chain(self.pods)
     }
 
-    /// Whether one of the two can connect to the other. If not, they need a hub.
+    /// Whether either peer can connect to the other. If not, they need a relay node.
     #[must_use]
     pub fn has_tunnel_to(&self, other: &Self) -> bool {
         self.endpoint(other).is_some() || other.endpoint(self).is_some()
     }
 
-    /// The endpoint at which `from` connects to it. None if it has to connect first. An existing host
-    /// behind a NAT can be reached only from behind the same NAT, and a private machine from its whole network.
+    /// Returns the endpoint at which `from` connects to this peer, or `None` if this peer must connect first. An
+    /// existing host behind a NAT is reachable only from behind the same NAT; a private machine is reachable from its
+    /// whole network.
     fn endpoint(&self, from: &Self) -> Option<SocketAddrV4> {
         let neighbours = self.underlay == from.underlay
             && (from.dial_out || !self.dial_out || self.uses_subnet_nat());
@@ -133,7 +133,7 @@ impl MeshPeer {
     }
 }
 
-/// The fingerprint of a machine's links: it changes with their spec and with any peer.
+/// Returns the fingerprint of a machine's links, which changes with their spec and with any peer.
 #[must_use]
 pub fn links_fingerprint(spec: u64, table: u64, machine: &ResourceId) -> u64 {
     mix(spec ^ mix(table ^ machine.stable_hash()))

@@ -1,6 +1,6 @@
-//! What was last observed of providers, machines and the cluster. It may be outdated.
+//! The last observed state of providers, machines and the cluster. It may be outdated.
 //!
-//! An error is part of an observation: it never means that something is absent.
+//! Errors are part of an observation, and an error never means that a resource is absent.
 
 mod as_desired;
 mod assumed_data;
@@ -24,47 +24,47 @@ use std::net::Ipv4Addr;
 /// One complete observation.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
 pub struct Observation {
-    /// The list of each provider, or its error, by the provider's name.
+    /// Each provider's list of resources, or its error, keyed by the provider's name.
     pub providers: BTreeMap<String, Result<Vec<ProviderResource>, ApiError>>,
-    /// The report of each machine that was asked, or its error.
+    /// The report of each machine that was queried, or its error.
     #[serde(with = "pairs")]
     #[serde(rename = "hosts")]
     pub machines: BTreeMap<ResourceId, Result<MachineReport, ApiError>>,
     /// The state of the cluster, or its error; none if there is no cluster yet.
     pub cluster: Option<Result<ClusterView, ApiError>>,
-    /// Other signs of life of machines that have not answered twice in a row.
+    /// Other signs of life of machines that have failed to respond twice in a row.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub life_signs: BTreeMap<ResourceId, LifeSign>,
-    /// What the journal adds.
+    /// Additional facts from the journal.
     pub history: History,
 }
 
-/// A sign of life that needs neither ssh nor Kubernetes. The most recent one is the least.
+/// A sign of life that needs neither SSH nor Kubernetes. More recent signs sort first.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LifeSign {
-    /// Its load balancer accepts connections.
+    /// The machine's load balancer accepts connections.
     HealthCheck,
-    /// A peer has had a WireGuard handshake with it, so long ago.
+    /// A peer had a WireGuard handshake with the machine this long ago.
     Handshake(Span),
-    /// The machine may have one of these signs, but they could not be read, for this reason.
+    /// The signs of life could not be read, for the given reason, so the machine may have one.
     Unknown(String),
 }
 
-/// What the journal knows, and an observation cannot show.
+/// Facts that the journal records and that cannot be observed.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct History {
-    /// Machines that were prepared. If one does not answer, it is not just new.
+    /// Machines that were prepared. If such a machine is unreachable, that is not because it is still new.
     pub prepared: BTreeSet<ResourceId>,
-    /// Machines that have shown no sign of life for too long.
+    /// Machines that have shown no sign of life for longer than the repair timeout.
     pub lost: BTreeSet<ResourceId>,
-    /// Machines that have not answered for half of that time, and what was done about them.
+    /// Machines that have been unreachable for half of the repair timeout, with the status of their restart.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub revivals: BTreeMap<ResourceId, Revival>,
-    /// Stopped machines that their provider has lately refused to start, with its reason.
+    /// Stopped machines that their provider has recently refused to start, with the provider's reason.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub refused_starts: BTreeMap<ResourceId, String>,
-    /// Add-ons that have failed, and are not tried again for now.
+    /// Add-ons that have failed, and are not retried for now.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub failed_addons: BTreeMap<ResourceId, AddonFailure>,
     /// The run in which the renewal of each kubelet serving certificate last failed.
@@ -80,12 +80,12 @@ pub struct History {
     /// The machine on which `kubeadm init` was started.
     #[serde(rename = "founder")]
     pub first_control_plane: Option<ResourceId>,
-    /// `kubeadm init` has certainly succeeded, and must never run again.
+    /// Whether `kubeadm init` is known to have succeeded. It must then never run again.
     #[serde(rename = "founded")]
     pub initialised: bool,
 }
 
-/// Why an add-on is not tried again with the same spec.
+/// A failure that stops an add-on from being retried with the same spec.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AddonFailure {
     /// The fingerprint of that spec.
@@ -94,25 +94,25 @@ pub struct AddonFailure {
     pub reason: String,
 }
 
-/// How far the attempt has come to bring a silent machine back with its disks.
+/// The status of the attempt to recover an unreachable machine, with its disks, by restarting it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Revival {
-    /// It is time to restart it.
+    /// The machine is due for a restart.
     Due,
-    /// It was started or restarted, and may still be booting.
+    /// The machine was started or restarted, and may still be booting.
     Booting,
-    /// Its restart has not helped, or the provider does not allow one.
+    /// The restart did not help, or the provider does not allow a restart.
     Failed,
 }
 
-/// Static hosts by the address that they had before. Hosts are numbered by their order in the
-/// manifest, so a changed order gives them other numbers.
+/// Existing hosts, keyed by their recorded addresses. Hosts are numbered by their position in the manifest, so
+/// reordering them changes their ids.
 #[derive(Debug, Default)]
 pub struct HostAddresses<'a>(BTreeMap<Ipv4Addr, Vec<&'a ResourceId>>);
 
 impl<'a> HostAddresses<'a> {
-    /// The static hosts that were prepared.
+    /// Indexes the existing hosts that were prepared.
     #[must_use]
     pub fn of(history: &'a History) -> Self {
         let mut hosts = Self::default();
@@ -124,7 +124,7 @@ impl<'a> HostAddresses<'a> {
         hosts
     }
 
-    /// Another static host that had this address.
+    /// Returns a host other than `machine` that is recorded with this address.
     #[must_use]
     pub fn other_at(&self, machine: &ResourceId, address: &str) -> Option<&'a ResourceId> {
         let address: Ipv4Addr = address.parse().ok()?;
@@ -133,7 +133,7 @@ impl<'a> HostAddresses<'a> {
     }
 }
 
-/// Writes maps as lists of pairs, because keys of JSON objects are always text.
+/// Serializes maps as lists of pairs, because the keys of JSON objects must be strings.
 mod pairs {
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
     use std::collections::BTreeMap;
@@ -157,14 +157,14 @@ mod pairs {
     }
 }
 
-/// What a provider says about one resource.
+/// A provider's view of one resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProviderView<'a> {
-    /// It lists the resource.
+    /// The provider lists the resource.
     Listed(&'a ProviderResource),
-    /// It does not list the resource.
+    /// The provider does not list the resource.
     Absent,
-    /// It did not answer.
+    /// The provider's list could not be read.
     Unreachable(&'a ApiError),
 }
 
@@ -184,13 +184,13 @@ impl Observation {
         })
     }
 
-    /// Providers that gave no list, each with its error.
+    /// Returns the providers whose list could not be read, each with its error.
     pub fn unreachable_providers(&self) -> impl Iterator<Item = (&str, &ApiError)> {
         let providers = self.providers.iter();
         providers.filter_map(|(name, list)| Some((name.as_str(), list.as_ref().err()?)))
     }
 
-    /// What a provider says about one resource. None if the provider was not asked.
+    /// Returns a provider's view of one resource, or `None` if the provider was not queried.
     #[must_use]
     pub fn provider_view(&self, provider: &str, id: &ResourceId) -> Option<ProviderView<'_>> {
         Some(match self.providers.get(provider)? {
@@ -202,20 +202,20 @@ impl Observation {
         })
     }
 
-    /// The state of the cluster, if it answered.
+    /// Returns the state of the cluster, if it responded.
     #[must_use]
     pub fn cluster(&self) -> Option<&ClusterView> {
         self.cluster.as_ref()?.as_ref().ok()
     }
 
-    /// Whether a machine answered.
+    /// Whether a machine responded.
     #[must_use]
-    pub fn answers(&self, machine: &ResourceId) -> bool {
+    pub fn responds(&self, machine: &ResourceId) -> bool {
         matches!(self.machines.get(machine), Some(Ok(_)))
     }
 
-    /// Why Quorate cannot log in to a machine, if the cause is not the machine's silence: the login is refused, the host
-    /// key has changed, or ssh fails on this computer.
+    /// Returns the error if logging in failed for a reason other than an unreachable machine: the login was refused,
+    /// the host key has changed, or SSH fails on this computer.
     #[must_use]
     pub fn login_error(&self, machine: &ResourceId) -> Option<&ApiError> {
         let error = self.machines.get(machine)?.as_ref().err();
@@ -224,7 +224,7 @@ impl Observation {
 
     /// The machines on which the cluster reports a ready node or a healthy etcd member.
     #[must_use]
-    pub fn working_machines(&self) -> BTreeSet<&ResourceId> {
+    pub fn healthy_machines(&self) -> BTreeSet<&ResourceId> {
         let Some(cluster) = self.cluster() else {
             return BTreeSet::new();
         };
@@ -236,11 +236,11 @@ impl Observation {
             .collect()
     }
 
-    /// Whether a machine does not answer, and its provider shows that it does not run. Kubernetes goes on
-    /// showing its node as ready for most of a minute.
+    /// Whether a machine is unreachable and its provider reports it as not running. Kubernetes still reports such a
+    /// node as ready for most of a minute.
     #[must_use]
     pub fn is_off(&self, machine: &ResourceId) -> bool {
-        if self.answers(machine) {
+        if self.responds(machine) {
             return false;
         }
         match self.listed().find(|(_, listed)| listed.id == *machine) {
@@ -251,18 +251,18 @@ impl Observation {
         }
     }
 
-    /// Whether prepared machines run at a provider, and none of them answers.
+    /// Whether a provider has running, prepared machines, and all of them are unreachable.
     #[must_use]
-    pub fn is_silent_at(&self, provider: &str) -> bool {
+    pub fn is_all_unreachable_at(&self, provider: &str) -> bool {
         let listed = self.providers.get(provider).into_iter().flatten().flatten();
         let running = listed.filter(|it| it.state == MachineState::Running);
         let mut prepared = running
             .filter(|it| self.history.prepared.contains(&it.id))
             .peekable();
-        prepared.peek().is_some() && !prepared.any(|machine| self.answers(&machine.id))
+        prepared.peek().is_some() && !prepared.any(|machine| self.responds(&machine.id))
     }
 
-    /// The fingerprint of what is installed on a machine.
+    /// Returns the fingerprint of the spec of this kind that is installed on a machine.
     #[must_use]
     pub fn installed(&self, machine: &ResourceId, kind: Kind) -> Option<u64> {
         let Some(Ok(report)) = self.machines.get(machine) else {
@@ -275,12 +275,12 @@ impl Observation {
             .map(|(_, fingerprint)| *fingerprint)
     }
 
-    /// The certificates of all control planes together. None if no machine reports any.
+    /// Returns the combined certificate report of all control plane nodes, or `None` if no machine reports one.
     #[must_use]
     pub fn certificates(&self) -> Option<CertificateReport> {
         let reports = self.machines.values().flatten();
         let reports = reports.filter_map(|report| report.certificates);
-        reports.reduce(CertificateReport::and)
+        reports.reduce(CertificateReport::merge)
     }
 
     /// Public addresses of machines.

@@ -1,9 +1,8 @@
 //! Seeded random numbers: each is a function of seed, entity, purpose and counter.
 //!
-//! Every entity and purpose has a stream of its own. So removing a fault or adding an entity
-//! changes no other random number: failing runs can be made smaller, and two topologies compared
-//! with the same seed. Floating point goes through `libm`, so that results are equal on every
-//! machine.
+//! Every combination of entity and purpose has its own stream, so removing a fault or adding an entity changes no other
+//! random number. This allows failing runs to be minimized, and two topologies to be compared with the same seed.
+//! Floating-point functions use `libm`, so that results are identical on every machine.
 
 use quorate_manifest::time::Span;
 use rand::{Rng, TryRng};
@@ -13,10 +12,10 @@ use std::convert::Infallible;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Seed(pub u64);
 
-/// The random generator of one stream. It is cheap to make and to copy.
+/// The random generator of one stream. It is cheap to create and to clone.
 #[derive(Debug, Clone)]
 pub struct SeededRng {
-    /// The key of the stream, and [`GOLDEN`] for each number that was drawn.
+    /// The stream's key, plus [`GOLDEN`] for each number drawn so far.
     state: u64,
 }
 
@@ -32,14 +31,14 @@ pub const fn mix(mut x: u64) -> u64 {
     x ^ (x >> 31)
 }
 
-/// A number below `limit`, by the highest of these random bits; 0 if `limit` is 0. Its bias is below `limit / 2^64`.
+/// Maps random bits to a number below `limit` (0 if `limit` is 0), using the high bits. Bias: below `limit / 2^64`.
 #[must_use]
 #[inline]
 pub fn below(bits: u64, limit: u64) -> u64 {
     ((u128::from(bits) * u128::from(limit)) >> 64) as u64
 }
 
-/// A stable 64-bit hash of a name: FNV-1a, then [`mix`]. Not safe against chosen names.
+/// A stable 64-bit hash of a name: FNV-1a, then [`mix`]. It does not resist deliberate collisions.
 #[must_use]
 pub const fn hash_name(name: &str) -> u64 {
     let bytes = name.as_bytes();
@@ -84,7 +83,7 @@ impl Seed {
         self.stream_of(hash_name(entity), purpose)
     }
 
-    /// The same for an entity with a number.
+    /// Like [`Self::stream`], for an entity that is identified by a number.
     #[must_use]
     pub fn stream_of(self, entity: u64, purpose: &str) -> SeededRng {
         let key = mix(self.0 ^ GOLDEN).wrapping_add(mix(entity.wrapping_add(GOLDEN)));
@@ -108,8 +107,7 @@ impl SeededRng {
         (self.bits() >> 11) as f64 * (1.0 / (1u64 << 53) as f64)
     }
 
-    /// True with probability `p`. It uses up a number even if `p` is 0, so that streams stay
-    /// aligned.
+    /// Returns true with probability `p`. Draws a number even if `p` is 0, so that streams stay aligned.
     #[inline]
     pub fn chance(&mut self, p: f64) -> bool {
         self.unit() < p
@@ -141,7 +139,7 @@ impl SeededRng {
     /// The larger of [`Self::normal`] and `floor`. A high floor saves most of the calculation.
     pub fn normal_at_least(&mut self, floor: f64) -> f64 {
         let (distance, angle) = (self.unit(), self.unit());
-        // The radius is below the floor then, because -ln(1 - x) is at most x / sqrt(1 - x).
+        // Under this condition the radius is below the floor, because -ln(1 - x) is at most x / sqrt(1 - x).
         let square = floor * floor;
         if floor > 1.0 && 4.0 * distance * distance < square * square * (1.0 - distance) {
             return floor;

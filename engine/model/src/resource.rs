@@ -39,14 +39,14 @@ pub struct Resource {
     pub spec: ResourceSpec,
 }
 
-/// A provider at which volumes can stay local. They are fast there, and lost if the provider is
-/// lost.
+/// A provider at which volumes can keep all their replicas. Such volumes are fast, but are lost with the provider.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LocalVolumes {
     /// The provider's name.
     pub provider: String,
-    /// The number of copies of such a volume, limited by the nodes there.
-    pub copies: u32,
+    /// The number of replicas of such a volume, limited by the number of nodes at the provider.
+    #[serde(rename = "copies")]
+    pub replicas: u32,
     /// The name of Longhorn's StorageClass, if the manifest sets one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub class: Option<String>,
@@ -55,37 +55,38 @@ pub struct LocalVolumes {
 /// One forwarded port of a load balancer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ForwardedPort {
-    /// The load balancer and its role in the manifest, such as `web/https`.
-    pub role: String,
-    /// Its backends are API servers, not workers.
+    /// The names of the load balancer and its listener, such as `web/https`.
+    #[serde(rename = "role")]
+    pub listener: String,
+    /// Whether the backends are API servers rather than workers.
     pub api: bool,
     /// The port for clients.
     pub port: u16,
     /// The port of the backends.
     pub target_port: u16,
-    /// The machines behind it.
+    /// The machines to which traffic is forwarded.
     pub backends: Vec<ProxyBackend>,
     /// The health check of the backends.
     pub check: BackendCheck,
-    /// Backends get the client's address by the PROXY protocol.
+    /// Whether backends get the client's address through the PROXY protocol.
     #[serde(default)]
     pub proxy_protocol: bool,
-    /// A client always gets the same backend.
+    /// Whether a client always gets the same backend.
     #[serde(default)]
     pub sticky: bool,
     /// TCP or UDP.
     #[serde(default, skip_serializing_if = "Protocol::is_tcp")]
     pub protocol: Protocol,
-    /// It is open only while a Service of type LoadBalancer has it, and leads to that one's node port.
+    /// Whether the port is open only while a LoadBalancer Service claims it, and forwards to that Service's node port.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub service: bool,
-    /// These backends get traffic only while no other one works.
+    /// The backends that get traffic only while no other backend is healthy.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub avoided: Vec<Ipv4Addr>,
-    /// The cluster that gets the connections that have not been shifted to the backends.
+    /// During a migration, the cluster that gets the connections that have not been shifted to the backends yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_cluster: Option<OldCluster>,
-    /// How it chooses among its healthy backends.
+    /// How the load balancer chooses among the healthy backends.
     #[serde(default, skip_serializing_if = "Steering::is_default")]
     pub steering: Steering,
 }
@@ -107,7 +108,7 @@ impl ForwardedPort {
             && self.old_cluster.is_none()
     }
 
-    /// Whether the failover agent of the load balancer sets it up.
+    /// Whether the load balancer's failover agent configures this port.
     #[must_use]
     pub fn needs_agent(&self) -> bool {
         self.service || !self.protocol.is_tcp()
@@ -119,12 +120,12 @@ impl ForwardedPort {
 pub struct ServiceBalancer {
     /// Its name in the manifest.
     pub name: String,
-    /// The ports that Services may take.
+    /// The ports that Services may claim.
     pub ports: Vec<(u16, Protocol)>,
-    /// Those that only one Service may take, with its `namespace/name`.
+    /// The ports that are reserved for one Service, each with that Service's `namespace/name`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reserved: Vec<((u16, Protocol), String)>,
-    /// The mesh addresses of the machines to which clients are to connect.
+    /// The mesh addresses of the machines to which clients should connect.
     pub machines: Vec<Ipv4Addr>,
 }
 
@@ -138,17 +139,17 @@ pub struct HintDuty {
     pub agents: Vec<Ipv4Addr>,
 }
 
-/// What only some failover agents do. All addresses are those of the mesh.
+/// The duties that only some failover agents have. All addresses are mesh addresses.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AgentDuties {
-    /// A witness evicts the stateless pods of lost nodes that have this default toleration, in seconds.
+    /// If set, a witness evicts those stateless pods of lost nodes that have this default toleration, in seconds.
     pub evicts: Option<u64>,
-    /// A witness withdraws the pods of these machines, although they answer.
+    /// A witness removes the pods of these machines from the endpoints, although the machines respond.
     pub avoided: Vec<Ipv4Addr>,
-    /// A control plane gives the ports of these to Services.
+    /// A control plane node assigns the ports of these load balancers to Services.
     pub balancers: Vec<ServiceBalancer>,
-    /// A load balancer asks these control planes which Service has which port.
+    /// A load balancer queries these control plane nodes for the assignment of ports to Services.
     pub controllers: Vec<Ipv4Addr>,
     /// A node marks the probes for its pods, so that kube-router lets them pass.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -171,14 +172,14 @@ pub struct AgentDuties {
 }
 
 impl AgentDuties {
-    /// Whether there are none.
+    /// Whether the agent has none of these duties.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 }
 
-/// A machine that gets forwarded traffic, through the mesh.
+/// A machine that receives forwarded traffic through the mesh.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProxyBackend {
     /// The machine.

@@ -1,7 +1,7 @@
-//! A manifest in the scheduler's terms: a workload as a pod template, a pool's machine as a node.
+//! Translates a manifest into the scheduler's terms: a workload to a pod template, and a pool's machine to a node.
 //!
-//! Validation, reports, the simulated world and the objects for real clusters all start from here.
-//! Must not know where pods are.
+//! Validation, reports, the simulated world and the objects for real clusters all use this translation. It must not
+//! know where pods are placed.
 
 mod allocatable;
 mod builtin_pods;
@@ -13,14 +13,13 @@ mod taints;
 #[cfg(test)]
 mod tests;
 
-pub use crate::place_labels::{
+pub use crate::location_labels::{
     EVICTION_ZONE, NAME, PROVIDER, WORKER, spread_key, storage_key, with_storage_labels,
 };
 pub use allocatable::allocatable;
 pub use allocatable::ephemeral_storage;
 pub use movable::{
-    PodFacts, STORAGE_NAMESPACES, StoragePod, ends_with_its_node, is_disposable_volume,
-    is_safe_to_evict,
+    PodFacts, STORAGE_NAMESPACES, StoragePod, is_disposable_volume, is_node_bound, is_safe_to_evict,
 };
 pub use nodes::pool_size;
 pub use nodes::{NodeSite, pool_node, topology_node};

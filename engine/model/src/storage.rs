@@ -1,5 +1,5 @@
-//! Replicated storage: which release fits which Kubernetes, at which providers volumes can stay
-//! local, and which of Ceph's monitors has to move.
+//! Replicated storage: which release supports which Kubernetes version, at which providers volumes can stay local, and
+//! which Ceph monitor has to move.
 //!
 //! Does not know what a release consists of.
 
@@ -8,7 +8,7 @@ use quorate_manifest::manifest::{Domain, Manifest, Role, StorageEngine};
 use quorate_manifest::time::Span;
 use std::ops::RangeInclusive;
 
-/// Releases that work, each with its minor versions of Kubernetes.
+/// Supported releases, each with the minor versions of Kubernetes that it is used for.
 type Releases = &'static [(RangeInclusive<u32>, &'static str)];
 
 /// From `kubeVersion` of the charts; 1.11.3 from longhorn/longhorn#13576. The project names no
@@ -30,8 +30,8 @@ fn releases(engine: StorageEngine) -> Releases {
     }
 }
 
-/// The release for a minor version of Kubernetes, the 35 of 1.35.2, and whether it supports that
-/// version. If none does, it is the nearest release.
+/// Returns the release for a minor version of Kubernetes (the 35 of 1.35.2), and whether it supports that version. If
+/// no release does, returns the nearest one.
 #[must_use]
 pub fn release(engine: StorageEngine, minor: u32) -> (&'static str, bool) {
     let all = releases(engine);
@@ -40,14 +40,14 @@ pub fn release(engine: StorageEngine, minor: u32) -> (&'static str, bool) {
     (release, minors.contains(&minor))
 }
 
-/// The release of clusters that do not name one: they were created when there was only this one.
+/// Returns the release of clusters that name none: they were created when this was the only release.
 #[must_use]
 pub fn first_release(engine: StorageEngine) -> &'static str {
     releases(engine)[0].1
 }
 
-/// Providers at which volumes can stay local, in the manifest's order: those with workers. Ceph can
-/// do it only if it spreads copies over providers.
+/// Returns the providers at which volumes can stay local, in the manifest's order: those with workers. Ceph supports
+/// this only if it spreads replicas over providers.
 #[must_use]
 pub fn local_volumes(manifest: &Manifest) -> Vec<LocalVolumes> {
     let Some(storage) = &manifest.spec.storage else {
@@ -62,43 +62,47 @@ pub fn local_volumes(manifest: &Manifest) -> Vec<LocalVolumes> {
             continue;
         }
         let nodes = pool.node_range().0 as u32;
-        match found.iter_mut().find(|near| near.provider == pool.provider) {
-            Some(near) => near.copies = near.copies.saturating_add(nodes),
+        match found
+            .iter_mut()
+            .find(|local| local.provider == pool.provider)
+        {
+            Some(local) => local.replicas = local.replicas.saturating_add(nodes),
             None => found.push(LocalVolumes {
                 provider: pool.provider.clone(),
-                copies: nodes,
+                replicas: nodes,
                 class: None,
             }),
         }
     }
-    for near in &mut found {
-        near.copies = storage.replicas.min(near.copies.max(1));
+    for local in &mut found {
+        local.replicas = storage.replicas.min(local.replicas.max(1));
         let provider = manifest
             .spec
             .providers
             .iter()
-            .find(|it| it.name == near.provider);
-        near.class = provider.and_then(|it| it.storage_class.clone());
+            .find(|it| it.name == local.provider);
+        local.class = provider.and_then(|it| it.storage_class.clone());
     }
     found
 }
 
 /// The name of Longhorn's StorageClass for the volumes at one provider.
 #[must_use]
-pub fn longhorn_class(near: &LocalVolumes) -> String {
-    near.class
+pub fn longhorn_class(local: &LocalVolumes) -> String {
+    local
+        .class
         .clone()
-        .unwrap_or_else(|| format!("longhorn-{}", near.provider))
+        .unwrap_or_else(|| format!("longhorn-{}", local.provider))
 }
 
-/// No monitor of Ceph is moved until the youngest one has this age. Kubernetes' scheduler chooses the
-/// new node, so this also limits the attempts if it does not choose the expected one.
-pub const MONITOR_REST: Span = Span::from_secs(15 * 60);
+/// No Ceph monitor is moved until the youngest one has reached this age. Kubernetes' scheduler chooses the new node, so
+/// this also limits the rate of attempts if it does not choose the expected one.
+pub const MONITOR_COOLDOWN: Span = Span::from_secs(15 * 60);
 
-/// The index of the monitor of Ceph that should move: the youngest one that shares its failure domain
-/// with another, if a free node is in a domain without any. `monitors` has their domains, oldest first.
+/// Returns the index of the Ceph monitor to move: the youngest one that shares its failure domain with another,
+/// provided that a free node is in a domain without a monitor. `monitors` lists their domains, oldest first.
 ///
-/// Rook replaces a monitor that is away for ten minutes, and never moves it back.
+/// Rook replaces a monitor that has been down for ten minutes, and never moves it back.
 #[must_use]
 pub fn monitor_to_move<D: PartialEq>(
     monitors: &[D],

@@ -1,10 +1,9 @@
 //! etcd's heartbeat interval and election timeout, computed from the round trips between control
 //! planes.
 //!
-//! The rules are etcd's own (etcd.io, "Tuning"): the heartbeat is 0.5 to 1.5 times the longest
-//! round trip between members; the election timeout is at least ten round trips and ten heartbeats,
-//! and at most 50 s. etcd's defaults stay if they are good enough. kubeadm's configuration and the
-//! simulator both use the result.
+//! The rules are etcd's own (etcd.io, "Tuning"): the heartbeat is 0.5 to 1.5 times the longest round trip between
+//! members; the election timeout is at least ten round trips and ten heartbeats, and at most 50 s. etcd's defaults are
+//! kept if they suffice. kubeadm's configuration and the simulator both use the result.
 
 use crate::catalog::{self, Distances};
 use quorate_manifest::manifest::{EtcdSettings, Manifest, Role};
@@ -19,7 +18,7 @@ pub const ELECTION: Span = Span::from_ms(1_000);
 pub const ELECTION_MAX: Span = Span::from_secs(50);
 /// The shortest election timeout that etcd accepts, in heartbeats.
 pub const HEARTBEATS_PER_ELECTION: u64 = 5;
-/// The shortest election timeout by etcd's tuning guide, in round trips and in heartbeats.
+/// The shortest election timeout that etcd's tuning guide recommends, in round trips and in heartbeats.
 pub const ROUND_TRIPS_PER_ELECTION: u64 = 10;
 /// Computed values are multiples of this.
 const STEP_MS: u64 = 50;
@@ -31,7 +30,7 @@ pub struct LongestRoundTrip {
     pub rtt: Span,
     /// The pools at both ends.
     pub between: [String; 2],
-    /// The user has measured it.
+    /// Whether the user measured it.
     pub measured: bool,
 }
 
@@ -42,10 +41,10 @@ pub struct EtcdTiming {
     pub heartbeat: Span,
     /// The election timeout.
     pub election: Span,
-    /// The round trip it was computed from; none if all control planes are in one place.
+    /// The round trip that the values were computed from; `None` if all control plane nodes are in one location.
     pub farthest: Option<LongestRoundTrip>,
-    /// The manifest fixes neither value.
-    pub free: bool,
+    /// Whether the manifest sets neither value.
+    pub is_automatic: bool,
 }
 
 impl EtcdTiming {
@@ -66,7 +65,7 @@ impl EtcdTiming {
             heartbeat,
             election,
             farthest,
-            free: fixed == (None, None),
+            is_automatic: fixed == (None, None),
         }
     }
 
@@ -90,7 +89,7 @@ impl EtcdTiming {
             let known = if far.measured { "measured" } else { "expected" };
             format!("{} {known} between {a} and {b}", far.rtt)
         });
-        let why = match (self.free, self.is_default(), far) {
+        let why = match (self.is_automatic, self.is_default(), far) {
             (false, _, None) => "set in the manifest".to_owned(),
             (false, _, Some(far)) => format!("set in the manifest, with {far}"),
             (true, true, None) => "etcd's defaults".to_owned(),
@@ -102,26 +101,26 @@ impl EtcdTiming {
     }
 }
 
-/// The longest round trip between any two places where nodes of a role are, and the pools there.
-/// The round trip inside one place counts only where it was measured.
+/// Returns the longest round trip between any two locations with nodes of a role, and the pools there. The round trip
+/// within one location counts only if it was measured.
 #[must_use]
 pub fn longest_round_trip(manifest: &Manifest, role: Role) -> Option<LongestRoundTrip> {
     let spec = &manifest.spec;
-    let mut places = BTreeMap::new();
+    let mut locations = BTreeMap::new();
     for pool in spec.node_pools.iter().filter(|p| p.roles.contains(&role)) {
         let Some(provider) = spec.providers.iter().find(|p| p.name == pool.provider) else {
             continue;
         };
         let region = pool.region.as_deref().unwrap_or(&pool.provider);
-        let here = places
+        let here = locations
             .entry((provider.kind, region))
             .or_insert((pool.name.as_str(), 0));
         here.1 += pool.node_range().1;
     }
     let measured = Distances::of(&spec.distances);
     let mut longest: Option<LongestRoundTrip> = None;
-    for (i, (b, (b_pool, nodes))) in places.iter().enumerate() {
-        for (a, (a_pool, _)) in places.iter().take(i + 1) {
+    for (i, (b, (b_pool, nodes))) in locations.iter().enumerate() {
+        for (a, (a_pool, _)) in locations.iter().take(i + 1) {
             let own = measured.measured(*a, *b);
             if a == b && (own.is_none() || *nodes < 2) {
                 continue;
@@ -145,10 +144,10 @@ pub fn timing_for(rtt: Span) -> (Span, Span) {
     solve(rtt, (None, None))
 }
 
-/// Computes the values that are not fixed.
+/// Computes the heartbeat interval and the election timeout, except those that are `fixed`.
 fn solve(rtt: Span, fixed: (Option<Span>, Option<Span>)) -> (Span, Span) {
     let longest = Span(ELECTION_MAX.0 / ROUND_TRIPS_PER_ELECTION);
-    let wanted = round_up(rtt.max(HEARTBEAT)).min(longest);
+    let ideal = round_up(rtt.max(HEARTBEAT)).min(longest);
     let election = |heartbeat: Span| {
         let least = heartbeat
             .times(ROUND_TRIPS_PER_ELECTION)
@@ -163,10 +162,10 @@ fn solve(rtt: Span, fixed: (Option<Span>, Option<Span>)) -> (Span, Span) {
             let tenth = whole_ms(Span(election.0 / ROUND_TRIPS_PER_ELECTION));
             let fifth = whole_ms(Span(election.0 / HEARTBEATS_PER_ELECTION));
             let enough = tenth.times(2) >= rtt;
-            let most = if enough { tenth } else { fifth };
-            (wanted.min(most).max(Span::from_ms(1)), election)
+            let limit = if enough { tenth } else { fifth };
+            (ideal.min(limit).max(Span::from_ms(1)), election)
         }
-        (None, None) => (wanted, election(wanted)),
+        (None, None) => (ideal, election(ideal)),
     }
 }
 

@@ -1,7 +1,6 @@
-//! Resolves the manifest: which nodes there should be, where, and with which mesh addresses.
+//! Resolves a manifest to the desired nodes, with their locations and mesh addresses.
 //!
-//! A pure function of the manifest and [`TopologyInputs`]. It knows only what these say about
-//! existing machines.
+//! This is a pure function of the manifest and [`TopologyInputs`], which are all that it knows about existing machines.
 
 mod addresses;
 mod nodes;
@@ -15,7 +14,7 @@ pub use nodes::{static_host, static_hosts};
 use crate::resource::ResourceId;
 use addresses::AddressAllocator;
 use ipnet::Ipv4Net;
-use nodes::PoolPlace;
+use nodes::PoolLayout;
 use quorate_manifest::manifest::{
     Domain, LoadBalancer, Manifest, NodePool, ProviderKind, Resources, Role,
 };
@@ -36,19 +35,19 @@ pub struct Node {
     pub provider: String,
     /// The provider's type.
     pub provider_kind: ProviderKind,
-    /// The provider's region; for static hosts without one, the provider's name.
+    /// The provider's region; for existing hosts without a region, the provider's name.
     pub region: String,
     /// The provider's zone; the region if no zone is known.
     pub zone: String,
     /// Its roles.
     pub roles: Vec<Role>,
-    /// Its CPU, memory and disk, if the manifest or the catalogue says.
+    /// Its CPU, memory and disk, if known from the manifest or the catalogue.
     pub capacity: Option<Resources>,
-    /// Its mesh address, which it keeps forever.
+    /// Its mesh address, which never changes.
     pub mesh_address: Ipv4Addr,
-    /// It is behind a NAT, so other machines cannot connect to it.
+    /// Whether it is behind a NAT, so that other machines cannot connect to it.
     pub behind_nat: bool,
-    /// The address of a static host; none for machines that we create.
+    /// The address of an existing host; `None` for machines that Quorate creates.
     pub existing: Option<String>,
 }
 
@@ -68,7 +67,7 @@ impl Node {
         }
     }
 
-    /// The name of its failure domain, unique in the cluster.
+    /// Returns the name of its failure domain at the given level, which is unique in the cluster.
     #[must_use]
     pub fn domain(&self, domain: Domain) -> String {
         match domain {
@@ -91,18 +90,18 @@ pub struct Topology {
     pub allocated: Vec<(ResourceId, Ipv4Addr)>,
     /// The ranges of existing networks.
     pub networks: BTreeMap<ResourceId, Ipv4Net>,
-    /// Machines that go on without a packet filter.
+    /// Machines that stay without a packet filter for now.
     pub unfiltered: BTreeSet<ResourceId>,
 }
 
-/// What decides, besides the manifest, which nodes there should be.
+/// The inputs other than the manifest that determine the desired nodes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct TopologyInputs {
-    /// Existing machines: they keep their numbers.
+    /// Existing machines, which keep their numbers.
     pub existing: BTreeSet<ResourceId>,
-    /// Those of them that are gone or have failed for good. They are the first to go if a pool has too many.
+    /// The existing machines that are gone or have failed permanently. A pool with too many removes them first.
     pub gone: BTreeSet<ResourceId>,
-    /// Machines that have to be replaced: their numbers are not used again.
+    /// Machines that must be replaced. Their numbers are not reused.
     pub retired: BTreeSet<ResourceId>,
     /// Sizes of autoscaled pools, by name. Other pools have their minimum size.
     pub sizes: BTreeMap<String, u32>,
@@ -110,21 +109,21 @@ pub struct TopologyInputs {
     pub surge: BTreeMap<String, u32>,
     /// Mesh addresses that are assigned already.
     pub addresses: BTreeMap<ResourceId, Ipv4Addr>,
-    /// The ranges of existing networks: no provider changes them.
+    /// The ranges of existing networks, which no provider can change.
     pub networks: BTreeMap<ResourceId, Ipv4Net>,
-    /// Machines of a release without packet filters, which get their first one by a plan that a person
-    /// reads.
+    /// Machines that were set up by a release without packet filters. They get their first filter only through a plan
+    /// that a user reviews.
     pub unfiltered: BTreeSet<ResourceId>,
 }
 
 impl TopologyInputs {
-    /// The size of a pool without static hosts and surge nodes.
+    /// Returns the size of a pool, not counting existing hosts or surge nodes.
     #[must_use]
     pub fn size_of(&self, pool: &NodePool) -> u32 {
         match pool.autoscale {
             Some(bounds) => {
-                let asked = self.sizes.get(&pool.name).copied().unwrap_or(bounds.min);
-                asked.clamp(bounds.min, bounds.max)
+                let requested = self.sizes.get(&pool.name).copied().unwrap_or(bounds.min);
+                requested.clamp(bounds.min, bounds.max)
             }
             None => pool.count.unwrap_or(0),
         }
@@ -139,7 +138,7 @@ pub struct MeshFull {
     pub cidr: String,
     /// The node that needs an address.
     pub node: ResourceId,
-    /// What the user can do.
+    /// The remedy to show to the user.
     pub fix: String,
 }
 
@@ -161,21 +160,21 @@ impl Topology {
     /// If the mesh has fewer addresses than there are nodes.
     ///
     /// # Panics
-    /// If the manifest refers to an unknown provider: it has to be validated before.
+    /// If the manifest refers to an unknown provider. Validate it first.
     pub fn resolve(manifest: &Arc<Manifest>, inputs: &TopologyInputs) -> Result<Self, MeshFull> {
         let mut addresses = AddressAllocator::new(manifest, inputs);
         let mut nodes = Vec::new();
         for index in 0..manifest.spec.node_pools.len() {
-            let place = PoolPlace::new(manifest, index);
-            for (number, host) in place.numbers(inputs) {
-                nodes.push(place.node(number, host, &mut addresses)?);
+            let layout = PoolLayout::new(manifest, index);
+            for (number, host) in layout.numbers(inputs) {
+                nodes.push(layout.node(number, host, &mut addresses)?);
             }
         }
         nodes.sort_by(|a, b| a.id.cmp(&b.id));
         Ok(Self {
             manifest: Arc::clone(manifest),
             nodes,
-            allocated: addresses.fresh,
+            allocated: addresses.allocated,
             networks: inputs.networks.clone(),
             unfiltered: inputs.unfiltered.clone(),
         })

@@ -1,4 +1,4 @@
-//! What a node reads and writes in the cluster, as typed values.
+//! Typed access to the cluster objects that a node reads and writes.
 
 use crate::kubeconfig::Kubeconfig;
 use crate::node::{NodeResult, NodeSession, first_lines};
@@ -11,22 +11,22 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// For so many seconds a procedure relies on the quorum guard's decision.
+/// How long a procedure may rely on the quorum guard's decision, in seconds.
 const GUARD_VALID_S: u64 = 10;
 
 /// The node's own API server.
 pub(crate) const LOCAL_URL: &str = "https://127.0.0.1:6443";
 
-/// The node's proxy to all API servers.
+/// Returns the URL of the node's proxy to all API servers.
 pub(crate) fn proxy_url() -> String {
     format!("https://127.0.0.1:{API_PROXY_PORT}")
 }
 
-/// What a node has read of an object.
+/// The result of reading an object.
 pub(crate) enum Lookup<T> {
     Found(T),
     Missing,
-    /// With the cause.
+    /// The read failed, for the given reason.
     Unknown(String),
 }
 
@@ -46,7 +46,7 @@ pub(crate) struct ObjectMetadata {
 }
 
 impl ObjectMetadata {
-    /// Empty if it is not set.
+    /// Returns an annotation's value, or an empty string if it is not set.
     pub(crate) fn annotation(&self, name: &str) -> &str {
         self.annotations.get(name).map_or("", String::as_str)
     }
@@ -79,60 +79,60 @@ impl Condition {
     }
 }
 
-/// The configuration that kubeadm keeps in the cluster.
+/// The `ClusterConfiguration` that kubeadm stores in the cluster.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(crate) struct KeptConfig {
+pub(crate) struct StoredConfig {
     pub(crate) kubernetes_version: String,
-    api_server: KeptComponent,
-    controller_manager: KeptComponent,
-    etcd: KeptEtcd,
-    /// That of its ConfigMap.
+    api_server: StoredComponent,
+    controller_manager: StoredComponent,
+    etcd: StoredEtcd,
+    /// The metadata of the ConfigMap that contains it.
     #[serde(skip)]
     pub(crate) metadata: ObjectMetadata,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct KeptEtcd {
-    local: KeptComponent,
+struct StoredEtcd {
+    local: StoredComponent,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct KeptComponent {
+struct StoredComponent {
     #[serde(rename = "certSANs")]
     names: Vec<String>,
     #[serde(rename = "extraArgs")]
-    arguments: Option<KeptArguments>,
+    arguments: Option<StoredArguments>,
 }
 
-/// A list since v1beta4, and a map before.
+/// A list since v1beta4, and a map in earlier versions.
 #[derive(Deserialize)]
 #[serde(untagged)]
-enum KeptArguments {
-    List(Vec<KeptArgument>),
+enum StoredArguments {
+    List(Vec<StoredArgument>),
     Map(BTreeMap<String, String>),
 }
 
 #[derive(Deserialize)]
-struct KeptArgument {
+struct StoredArgument {
     name: String,
     value: String,
 }
 
-impl KeptComponent {
+impl StoredComponent {
     fn argument(&self, name: &str) -> Option<&str> {
         let value = match self.arguments.as_ref()? {
-            KeptArguments::List(all) => &all.iter().find(|it| it.name == name)?.value,
-            KeptArguments::Map(all) => all.get(name)?,
+            StoredArguments::List(all) => &all.iter().find(|it| it.name == name)?.value,
+            StoredArguments::Map(all) => all.get(name)?,
         };
         Some(value)
     }
 }
 
-impl KeptConfig {
-    /// The names in the certificates of API servers.
+impl StoredConfig {
+    /// Returns the SANs of the API servers' certificates.
     pub(crate) fn names(&self) -> &[String] {
         &self.api_server.names
     }
@@ -141,7 +141,7 @@ impl KeptConfig {
         self.etcd.local.argument(name)
     }
 
-    /// Whether controller managers sign with [`paths::SIGNER`]. They accept no file with two certificates.
+    /// Whether controller managers sign with [`paths::SIGNER`], because they reject a file with two certificates.
     pub(crate) fn signs_with_own_file(&self) -> bool {
         let file = self
             .controller_manager
@@ -158,7 +158,7 @@ pub(crate) fn kubeadm_map() -> ClusterObject {
     system_map("kubeadm-config")
 }
 
-/// What nodes read first when they join.
+/// The ConfigMap that nodes read first when they join.
 pub(crate) fn cluster_info() -> ClusterObject {
     ClusterObject::new("configmaps", "kube-public", "cluster-info")
 }
@@ -178,7 +178,7 @@ pub(crate) async fn get<T: DeserializeOwned>(
     })
 }
 
-/// A ConfigMap; none if the cluster does not have it.
+/// Reads a ConfigMap. Returns `None` if it does not exist.
 pub(crate) async fn config_map(
     node: &mut NodeSession<'_>,
     object: ClusterObject,
@@ -204,7 +204,7 @@ pub(crate) async fn patch(
     node.require(step, &what).await.map(drop)
 }
 
-/// Sets an annotation of kubeadm's ConfigMap, where Quorate keeps what holds for all nodes.
+/// Sets an annotation on kubeadm's ConfigMap, where Quorate stores facts that apply to all nodes.
 pub(crate) async fn annotate_cluster(
     node: &mut NodeSession<'_>,
     name: &str,
@@ -215,12 +215,12 @@ pub(crate) async fn annotate_cluster(
 }
 
 /// Whether the API server on this node is ready.
-pub(crate) async fn answers(node: &mut NodeSession<'_>) -> NodeResult<bool> {
-    answers_by(node, ApiRoute::Local).await
+pub(crate) async fn is_ready(node: &mut NodeSession<'_>) -> NodeResult<bool> {
+    is_ready_via(node, ApiRoute::Local).await
 }
 
 /// Whether an API server is ready on this route.
-pub(crate) async fn answers_by(node: &mut NodeSession<'_>, route: ApiRoute) -> NodeResult<bool> {
+pub(crate) async fn is_ready_via(node: &mut NodeSession<'_>, route: ApiRoute) -> NodeResult<bool> {
     if node.files().text(paths::ADMIN_CONF).is_none() {
         return Ok(false);
     }
@@ -228,32 +228,32 @@ pub(crate) async fn answers_by(node: &mut NodeSession<'_>, route: ApiRoute) -> N
     Ok(response.await?.output.trim() == "ok")
 }
 
-/// Whether it gets ready within so many seconds.
-pub(crate) async fn answers_within(node: &mut NodeSession<'_>, seconds: u64) -> NodeResult<bool> {
+/// Whether the local API server becomes ready within `seconds`.
+pub(crate) async fn is_ready_within(node: &mut NodeSession<'_>, seconds: u64) -> NodeResult<bool> {
     let deadline = node.deadline(seconds);
-    while !answers(node).await? {
-        if !node.waits(deadline).await? {
+    while !is_ready(node).await? {
+        if !node.try_pause(deadline).await? {
             return Ok(false);
         }
     }
     Ok(true)
 }
 
-/// Waits until it is ready. `when` ends the error's sentence.
+/// Waits until the local API server is ready. `when` is appended to the error message.
 pub(crate) async fn await_response(
     node: &mut NodeSession<'_>,
     seconds: u64,
     when: &str,
 ) -> NodeResult {
-    if answers_within(node, seconds).await? {
+    if is_ready_within(node, seconds).await? {
         return Ok(());
     }
     let why = format!("the API server on this machine does not respond{when}");
     node.fail(ErrorClass::Retryable, why)
 }
 
-/// The same before etcd is restarted. If the API was away for long, the quorum may have just returned with a member
-/// fewer, so the call ends, and the quorum guard decides again before the next one.
+/// Like [`await_response`], for use before an etcd restart. After a long wait, the quorum may have only just returned
+/// with one member fewer, so the call fails and the quorum guard decides again before the retry.
 pub(crate) async fn await_response_under_guard(
     node: &mut NodeSession<'_>,
     seconds: u64,
@@ -267,41 +267,41 @@ pub(crate) async fn await_response_under_guard(
     Ok(())
 }
 
-/// None if it cannot be read.
-pub(crate) async fn find_kept_config(
+/// Reads kubeadm's stored configuration. Returns `None` if it cannot be read.
+pub(crate) async fn find_stored_config(
     node: &mut NodeSession<'_>,
     route: ApiRoute,
-) -> NodeResult<Option<KeptConfig>> {
+) -> NodeResult<Option<StoredConfig>> {
     let map = get::<ConfigMap>(node, route, kubeadm_map()).await?.found();
     Ok(map.and_then(|map| {
-        let kept: KeptConfig = yaml::parse(map.data.get("ClusterConfiguration")?)?;
+        let stored: StoredConfig = yaml::parse(map.data.get("ClusterConfiguration")?)?;
         let metadata = map.metadata;
-        (!kept.kubernetes_version.is_empty()).then_some(KeptConfig { metadata, ..kept })
+        (!stored.kubernetes_version.is_empty()).then_some(StoredConfig { metadata, ..stored })
     }))
 }
 
-/// Reads it within so many seconds.
-pub(crate) async fn await_kept_config(
+/// Reads kubeadm's stored configuration, retrying for up to `seconds`.
+pub(crate) async fn await_stored_config(
     node: &mut NodeSession<'_>,
     route: ApiRoute,
     seconds: u64,
-) -> NodeResult<KeptConfig> {
+) -> NodeResult<StoredConfig> {
     let deadline = node.deadline(seconds);
     loop {
-        if let Some(kept) = find_kept_config(node, route).await? {
-            return Ok(kept);
+        if let Some(stored) = find_stored_config(node, route).await? {
+            return Ok(stored);
         }
         let why = "cannot read kubeadm's configuration in the cluster";
-        node.wait(deadline, why).await?;
+        node.pause_or_fail(deadline, why).await?;
     }
 }
 
-/// Reads it from the API server on this node.
-pub(crate) async fn kept_config(node: &mut NodeSession<'_>) -> NodeResult<KeptConfig> {
-    await_kept_config(node, ApiRoute::Local, 0).await
+/// Reads kubeadm's stored configuration from the local API server.
+pub(crate) async fn stored_config(node: &mut NodeSession<'_>) -> NodeResult<StoredConfig> {
+    await_stored_config(node, ApiRoute::Local, 0).await
 }
 
-/// Changes the kubeconfig with which nodes begin a join.
+/// Changes the kubeconfig in `cluster-info`, with which nodes start a join.
 pub(crate) async fn change_cluster_info(
     node: &mut NodeSession<'_>,
     change: impl Fn(Kubeconfig) -> Kubeconfig,
@@ -323,11 +323,11 @@ pub(crate) async fn change_cluster_info(
             }
         }
         let why = "cannot update the ConfigMap cluster-info, which nodes need to join";
-        node.wait(deadline, why).await?;
+        node.pause_or_fail(deadline, why).await?;
     }
 }
 
-/// A kubeconfig of the node's facts.
+/// Parses a kubeconfig from the files that have been read from the node.
 pub(crate) fn kubeconfig(node: &NodeSession<'_>, path: &str) -> NodeResult<Kubeconfig> {
     match node.files().text(path).and_then(Kubeconfig::parse) {
         Some(config) => Ok(config),

@@ -1,10 +1,10 @@
-//! New certificate authorities on a node. The planner decides when: a step begins when every node has taken the one
-//! before. A step is complete when the node has noted it, and until then it can be repeated.
+//! Rotates the certificate authorities (CAs) on a node. The planner starts a step once every node has taken the
+//! previous one. A step is complete when the node has recorded it, and can be repeated until then.
 
 use crate::certificates::{self, READERS};
 use crate::credentials::{self, IssuedCertificate};
 use crate::files::FileChange;
-use crate::node::{Finished, NodeResult, NodeSession, Turn};
+use crate::node::{Finished, LockMode, NodeResult, NodeSession};
 use crate::paths::{self, CA_ROTATION_STAGE as STAGE, NEXT_CAS as NEXT};
 use crate::static_pod::Component;
 use crate::step::{ApiRoute, ClientCertificate, ClusterRequest, KubeadmCommand, NodeStep};
@@ -12,40 +12,40 @@ use crate::{api, kubeadm, kubelet, pem, proxy, serving_certificate};
 use quorate_model::call::ErrorClass;
 use quorate_model::resource::CaRotationStep;
 
-/// Paths below kubeadm's folder of certificates, each with its PEM.
+/// Paths relative to kubeadm's certificate directory, each with its PEM content.
 pub type CaFiles<'a> = [(&'a str, &'a str)];
 
-/// The authorities, by their paths without `.crt` and `.key`.
-const AUTHORITIES: [&str; 3] = ["ca", "etcd/ca", "front-proxy-ca"];
+/// The paths of the CAs, without `.crt` and `.key`.
+const CA_NAMES: [&str; 3] = ["ca", "etcd/ca", "front-proxy-ca"];
 
-/// Replaces a folder, so that it never has a part of its files.
-fn write_folder(node: &mut NodeSession<'_>, folder: &str, files: &CaFiles<'_>) {
-    let part = format!("{folder}.part");
+/// Replaces a directory through a rename, so that it never contains only some of its files.
+fn write_dir(node: &mut NodeSession<'_>, dir: &str, files: &CaFiles<'_>) {
+    let part = format!("{dir}.part");
     node.change(FileChange::Remove(part.clone()));
     for (name, text) in files {
         node.write(&format!("{part}/{name}"), *text);
     }
-    node.change(FileChange::Remove(folder.to_owned()));
-    node.change(FileChange::Move(part, folder.to_owned()));
+    node.change(FileChange::Remove(dir.to_owned()));
+    node.change(FileChange::Move(part, dir.to_owned()));
 }
 
-/// Stores the authorities of an earlier cluster, which the next init on this machine uses.
+/// Stores the CAs of an earlier cluster, which the next `kubeadm init` on this machine uses.
 ///
 /// # Errors
-/// Those of the driver.
+/// Any error of the driver.
 pub async fn put_cas(mut node: NodeSession<'_>, files: &CaFiles<'_>) -> NodeResult<Finished> {
-    node.begin("store the certificate authorities", Turn::Shared)
+    node.start("store the certificate authorities", LockMode::Shared)
         .await?;
-    write_folder(&mut node, paths::OLD_CAS, files);
+    write_dir(&mut node, paths::OLD_CAS, files);
     node.finish(()).await
 }
 
-/// Makes new authorities on a control plane, once. Nothing trusts them yet.
+/// Generates new CAs on a control plane node, unless it already has them. Nothing trusts them yet.
 ///
 /// # Errors
 /// kubeadm has failed.
 pub async fn generate_cas(mut node: NodeSession<'_>) -> NodeResult<Finished> {
-    node.begin_on_control_plane("generate certificate authorities", Turn::Alone)
+    node.start_on_control_plane("generate certificate authorities", LockMode::Exclusive)
         .await?;
     let certificate = format!("{NEXT}/ca.crt");
     node.read_texts(vec![certificate.clone()]).await?;
@@ -65,8 +65,8 @@ pub async fn generate_cas(mut node: NodeSession<'_>) -> NodeResult<Finished> {
     node.finish(()).await
 }
 
-/// Takes a step after that: the node trusts the new authorities beside the old ones, uses them, or forgets the old
-/// ones. A worker gets only the certificate of Kubernetes' authority, and to use it a certificate for its `kubelet`.
+/// Takes one of the steps after generation: trust the new CAs too, use them, or stop trusting the old ones. A worker
+/// gets only the Kubernetes CA certificate and, in the `Use` step, a new client certificate for its `kubelet`.
 ///
 /// # Errors
 /// kubeadm has failed, or a pod or the kubelet does not come back.
@@ -76,7 +76,7 @@ pub async fn rotate_cas(
     new: &CaFiles<'_>,
     kubelet: Option<IssuedCertificate>,
 ) -> NodeResult<Finished> {
-    node.begin("replace the certificate authorities", Turn::Alone)
+    node.start("replace the certificate authorities", LockMode::Exclusive)
         .await?;
     let result = take_step(&mut node, step, new, kubelet).await;
     proxy::finish(node, result).await
@@ -94,7 +94,7 @@ async fn take_step(
         CaRotationStep::Forget => None,
         CaRotationStep::Make => unreachable!("another procedure makes them"),
     };
-    if !store_next(node, new).await? || Some(node.files().mark(STAGE)) == reached {
+    if !store_next(node, new).await? || Some(node.files().trimmed_text(STAGE)) == reached {
         return Ok(());
     }
     let is_control_plane = node.has_pod(Component::ApiServer);
@@ -133,7 +133,7 @@ async fn take_step(
         return Ok(());
     }
     if is_control_plane {
-        // Each API server adds its authorities to this ConfigMap, and removes none.
+        // Each API server adds its CAs to this ConfigMap, and never removes any.
         let map = api::system_map("extension-apiserver-authentication");
         let response = node
             .step(NodeStep::Api(ApiRoute::Local, ClusterRequest::Delete(map)))
@@ -148,31 +148,31 @@ async fn take_step(
     Ok(())
 }
 
-/// Stores the new authorities beside those in use. False if the node trusts only them already.
+/// Stores the new CAs beside those in use. Returns false if the node already trusts only the new ones.
 async fn store_next(node: &mut NodeSession<'_>, new: &CaFiles<'_>) -> NodeResult<bool> {
     let mut paths: Vec<_> = new
         .iter()
         .map(|(name, _)| format!("{NEXT}/{name}"))
         .collect();
-    paths.extend(AUTHORITIES.map(|name| format!("{}/{name}.crt", paths::PKI)));
+    paths.extend(CA_NAMES.map(|name| format!("{}/{name}.crt", paths::PKI)));
     node.read_texts(paths).await?;
     let files = node.files();
-    let wanted = pem::certificates(file(new, "ca.crt").unwrap_or_default());
+    let desired = pem::certificates(file(new, "ca.crt").unwrap_or_default());
     let is_replacing = files.exists(NEXT) || files.exists(STAGE);
-    if !is_replacing && pem::certificates(files.mark(paths::CA)) == wanted {
+    if !is_replacing && pem::certificates(files.trimmed_text(paths::CA)) == desired {
         return Ok(false);
     }
     let stored = files.text(&format!("{NEXT}/ca.crt")).map(pem::certificates);
-    let is_other = stored.as_ref().is_some_and(|it| *it != wanted);
-    let is_whole = new
+    let is_other = stored.as_ref().is_some_and(|it| *it != desired);
+    let is_complete = new
         .iter()
         .all(|(name, _)| files.text(&format!("{NEXT}/{name}")).is_some());
     if is_other || !files.exists(STAGE) {
         node.write(STAGE, "known\n");
     }
-    // The control plane that has made them may have the only copy, which must not be missing for a moment.
-    if is_other || !is_whole {
-        write_folder(node, NEXT, new);
+    // The node that generated the CAs may have the only copy, which must never be missing, even briefly.
+    if is_other || !is_complete {
+        write_dir(node, NEXT, new);
     }
     Ok(true)
 }
@@ -181,7 +181,7 @@ fn file<'a>(files: &CaFiles<'a>, name: &str) -> Option<&'a str> {
     files.iter().find(|it| it.0 == name).map(|it| it.1)
 }
 
-/// Lets the controller manager here sign with a file of its own, and those of control planes that join.
+/// Makes the controller manager sign with a separate certificate file, here and on control planes that join later.
 async fn sign_with_own_file(node: &mut NodeSession<'_>) -> NodeResult {
     const FLAG: &str = "cluster-signing-cert-file";
     if !node.files().exists(paths::SIGNER) {
@@ -192,25 +192,25 @@ async fn sign_with_own_file(node: &mut NodeSession<'_>) -> NodeResult {
         pod.set_flag(FLAG, paths::SIGNER);
         node.write(&Component::ControllerManager.path(), pod.to_string());
     }
-    if !api::kept_config(node).await?.signs_with_own_file() {
+    if !api::stored_config(node).await?.signs_with_own_file() {
         kubeadm::upload_config(node, None).await?;
     }
     Ok(())
 }
 
 fn write_signer(node: &mut NodeSession<'_>) {
-    let signer = pem::first(node.files().mark(paths::CA));
+    let signer = pem::first(node.files().trimmed_text(paths::CA));
     node.write(paths::SIGNER, signer);
 }
 
-/// The authority that signs comes first in each file, because kubeadm uses that one.
+/// Writes the CA files for a step. The signing CA comes first in each file, because kubeadm uses the first one.
 fn write_cas(node: &mut NodeSession<'_>, step: CaRotationStep, new: &CaFiles<'_>) {
-    for name in AUTHORITIES {
+    for name in CA_NAMES {
         let Some(certificate) = file(new, &format!("{name}.crt")) else {
             continue;
         };
         let path = format!("{}/{name}.crt", paths::PKI);
-        let old = pem::certificates(node.files().mark(&path));
+        let old = pem::certificates(node.files().trimmed_text(&path));
         let new_one = pem::certificates(certificate);
         let trusted = match step {
             CaRotationStep::Make | CaRotationStep::Trust => [old, new_one].concat(),
@@ -229,39 +229,36 @@ fn write_cas(node: &mut NodeSession<'_>, step: CaRotationStep, new: &CaFiles<'_>
     }
 }
 
-/// Returns a new certificate for its kubelet, if this step needs one.
+/// Applies a step to the control plane components. Returns a new kubelet certificate if the step needs one.
 async fn update_control_plane(
     node: &mut NodeSession<'_>,
     step: CaRotationStep,
 ) -> NodeResult<Option<IssuedCertificate>> {
     write_signer(node);
     let mut issued = None;
-    // A member of etcd reads the authorities that it trusts when it starts, and its certificates for each connection.
-    let mut turns = READERS.to_vec();
+    // etcd reads its trusted CAs only at startup, but rereads its own certificates for each connection.
+    let mut batches = READERS.to_vec();
     if step == CaRotationStep::Use {
         certificates::renew(node).await?;
         let client = ClientCertificate::of_kubelet(&node.name());
         issued = Some(credentials::issue(node, client).await?);
     } else {
-        turns.insert(0, &[Component::Etcd]);
+        batches.insert(0, &[Component::Etcd]);
     }
-    certificates::restart_pods(node, &turns, true).await?;
+    certificates::restart_pods(node, &batches, true).await?;
     // Nodes that join trust what this control plane trusts.
     let trusted = node.files().text(paths::CA).unwrap_or_default().to_owned();
     api::change_cluster_info(node, |it| it.with_cas(&trusted)).await?;
     Ok(issued)
 }
 
-/// Gives the kubelet a certificate and its key. Later ones it gets by itself.
+/// Installs a client certificate and key for the kubelet, which obtains later ones itself.
 fn store_kubelet_certificate(node: &mut NodeSession<'_>, issued: &IssuedCertificate) {
-    let folder = paths::KUBELET_PKI;
-    let file = format!(
-        "{folder}/kubelet-client-{}.pem",
-        node.now().0 / 1_000_000_000
-    );
+    let dir = paths::KUBELET_PKI;
+    let file = format!("{dir}/kubelet-client-{}.pem", node.now().0 / 1_000_000_000);
     node.write(&file, format!("{}{}", issued.certificate, issued.key));
     node.change(FileChange::Link(
-        format!("{folder}/kubelet-client-current.pem"),
+        format!("{dir}/kubelet-client-current.pem"),
         file,
     ));
 }

@@ -1,4 +1,4 @@
-//! Answers the engine's calls that need procedures: chooses them, and brings what one node needs of another.
+//! Handles the engine's calls that need node procedures: chooses the procedures, and carries data between nodes.
 //!
 //! The real world and the simulated one run this code, each with its own [`ClusterDriver`].
 
@@ -23,14 +23,14 @@ use quorate_model::graph::pool_node_metadata;
 use quorate_model::resource::{Kind, NodeMetadata, ResourceId, ResourceSpec};
 use std::net::Ipv4Addr;
 
-/// How long a procedure may take: init and join, and all other changes. That is less than the engine waits (600 s and
-/// 300 s), because an error says more than a missing answer.
+/// The timeouts of init and join, and of all other changes. They are shorter than the engine's (600 s and 300 s),
+/// because an error is more informative than a missing response.
 const JOIN_TIMEOUT: Span = Span::from_secs(570);
 const CHANGE_TIMEOUT: Span = Span::from_secs(280);
-/// The same for one that only reads, or makes a few requests to a near API server.
+/// The timeout of a procedure that only reads, or makes a few requests to a nearby API server.
 pub const SHORT_TIMEOUT: Span = Span::from_secs(90);
 
-/// Whether [`answer_call`] is for this call.
+/// Whether [`handle_call`] handles this call.
 #[must_use]
 pub fn needs_procedures(call: &Call) -> bool {
     let target = &call.target;
@@ -48,11 +48,11 @@ pub fn needs_procedures(call: &Call) -> bool {
     }
 }
 
-/// Answers a call. The caller may drop the future at any time: the next call continues.
+/// Handles a call. The caller may drop the future at any time; the next call continues the work.
 ///
 /// # Errors
-/// Those of the procedures and of the driver.
-pub fn answer_call<'a>(
+/// Any error of the procedures or the driver.
+pub fn handle_call<'a>(
     cluster: &'a dyn ClusterDriver,
     manifest: &'a Manifest,
     call: &'a Call,
@@ -63,10 +63,10 @@ pub fn answer_call<'a>(
         call,
         machine: call.target.machine(),
     };
-    Box::pin(async move { work.answer().await })
+    Box::pin(async move { work.handle().await })
 }
 
-/// One call, while it is answered.
+/// A call that is being handled.
 struct NodeCall<'a> {
     cluster: &'a dyn ClusterDriver,
     manifest: &'a Manifest,
@@ -75,7 +75,7 @@ struct NodeCall<'a> {
 }
 
 impl<'a> NodeCall<'a> {
-    async fn answer(&self) -> CallResult {
+    async fn handle(&self) -> CallResult {
         let (verb, target) = (self.call.verb, &self.call.target);
         if let Some(step) = target.ca_rotation_step() {
             return Box::pin(self.rotate_cas(step)).await;
@@ -104,11 +104,16 @@ impl<'a> NodeCall<'a> {
             }
             (
                 Verb::Create | Verb::Update,
-                Some(ResourceSpec::ControlPlane { address, place, .. }),
-            ) => Box::pin(self.control_plane(*address, place)).await,
-            (Verb::Create | Verb::Update, Some(ResourceSpec::Worker { address, place, .. })) => {
-                Box::pin(self.worker(*address, place)).await
-            }
+                Some(ResourceSpec::ControlPlane {
+                    address, metadata, ..
+                }),
+            ) => Box::pin(self.control_plane(*address, metadata)).await,
+            (
+                Verb::Create | Verb::Update,
+                Some(ResourceSpec::Worker {
+                    address, metadata, ..
+                }),
+            ) => Box::pin(self.worker(*address, metadata)).await,
             (Verb::Update, Some(ResourceSpec::Machine { machine_type, .. })) => {
                 let identify = ClusterStep::Identify(machine_type.clone());
                 self.cluster.step(identify).await.map(|()| Reply::Done)
@@ -120,7 +125,7 @@ impl<'a> NodeCall<'a> {
         }
     }
 
-    /// The node of its machine, for one procedure.
+    /// Opens a session with the call's machine, for one procedure.
     fn node(&self, timeout: Span) -> NodeResult<NodeSession<'a>> {
         self.cluster.node(&self.machine, timeout)
     }
@@ -133,8 +138,8 @@ impl<'a> NodeCall<'a> {
     /// Runs `kubeadm init`, which starts the first member of etcd and the first API server.
     async fn init(&self, address: Ipv4Addr, (heartbeat_ms, election_ms): (u32, u32)) -> CallResult {
         let config = KubeadmConfig::of(self.manifest)?;
-        let metadata = self.first_metadata();
-        let place = self.registration(address, &metadata);
+        let metadata = self.initial_metadata();
+        let registration = self.registration(address, &metadata);
         let values = LocalValues {
             address: address.to_string(),
             heartbeat_ms,
@@ -146,27 +151,27 @@ impl<'a> NodeCall<'a> {
         files.extend(keys::first_key(&config));
         files.push(ServerFile::defaults());
         let node = self.node(JOIN_TIMEOUT)?;
-        let done = init::init(node, &place, &values, &files, self.fingerprint()).await?;
+        let done = init::init(node, &registration, &values, &files, self.fingerprint()).await?;
         let pin = ClusterStep::PinCas(done.value);
         self.cluster.step(pin).await?;
         Ok(Reply::Done.with_notes(done.notes))
     }
 
-    /// Updates a control plane to its spec: version, settings, names in its certificate, labels.
+    /// Updates a control plane node to its spec: version, settings, certificate SANs and labels.
     async fn control_plane(&self, address: Ipv4Addr, metadata: &NodeMetadata) -> CallResult {
         let config = KubeadmConfig::of(self.manifest)?;
-        let place = self.registration(address, metadata);
+        let registration = self.registration(address, metadata);
         let mut files = config.server_files();
         files.extend(self.missing_keys(&config).await?);
         let node = self.node(CHANGE_TIMEOUT)?;
-        control_plane::update_control_plane(node, &place, &files).await?;
-        // A new control plane has joined with the keys of the others.
+        control_plane::update_control_plane(node, &registration, &files).await?;
+        // A new control plane node has already received the others' keys during its join.
         if self.call.verb == Verb::Update {
             self.offer_serving_certificate(address).await;
             self.settle_keys(&config).await?;
         }
         self.cluster.step(ClusterStep::InstallAddons).await?;
-        // New nodes need the network plugin more urgently.
+        // A new node needs the network plugin first, so its serving certificate comes second.
         if self.call.verb == Verb::Create {
             self.offer_serving_certificate(address).await;
         }
@@ -175,8 +180,8 @@ impl<'a> NodeCall<'a> {
 
     /// Joins a worker, or updates it to its spec.
     async fn worker(&self, address: Ipv4Addr, metadata: &NodeMetadata) -> CallResult {
-        let labelled = self.cluster.storage_place(metadata).await?;
-        // A control plane is a node already.
+        let labelled = self.cluster.with_storage_labels(metadata).await?;
+        // A control plane node has already joined.
         if !self.is_control_plane() {
             self.join_worker(&self.registration(address, &labelled))
                 .await?;
@@ -185,7 +190,7 @@ impl<'a> NodeCall<'a> {
         worker::update_worker(node, worker::region_and_zone(&labelled)).await?;
         self.offer_serving_certificate(address).await;
         if self.call.verb == Verb::Create {
-            self.cluster.step(ClusterStep::AwaitTakesPods).await?;
+            self.cluster.step(ClusterStep::AwaitSchedulable).await?;
         }
         self.finish_node(NodeRole::Worker, metadata).await
     }
@@ -196,8 +201,8 @@ impl<'a> NodeCall<'a> {
         Ok(Reply::Done)
     }
 
-    /// Renews the certificates that kubeadm has issued on a machine, over ssh alone: the API may not answer because
-    /// they have ended. The key for encryption at rest is replaced with them.
+    /// Renews the certificates that kubeadm issued on a machine. Uses only SSH, because the API may be unavailable if
+    /// they have expired. Also rotates the key for encryption at rest.
     async fn renew_certificates(&self) -> CallResult {
         let config = KubeadmConfig::of(self.manifest)?;
         let node = self.node(CHANGE_TIMEOUT)?;
@@ -215,13 +220,17 @@ impl<'a> NodeCall<'a> {
         Ok(Reply::Done)
     }
 
-    fn registration<'b>(&self, address: Ipv4Addr, of: &'b NodeMetadata) -> NodeRegistration<'b> {
+    fn registration<'b>(
+        &self,
+        address: Ipv4Addr,
+        metadata: &'b NodeMetadata,
+    ) -> NodeRegistration<'b> {
         NodeRegistration {
             name: node_name(&self.machine),
             provider_id: self.machine.provider_id(),
             address: address.to_string(),
-            labels: &of.labels,
-            taints: &of.taints,
+            labels: &metadata.labels,
+            taints: &metadata.taints,
         }
     }
 
@@ -235,9 +244,9 @@ impl<'a> NodeCall<'a> {
         pool.is_some_and(|pool| pool.roles.contains(&Role::ControlPlane))
     }
 
-    /// Labels and taints with which a new control plane registers. The call that initialises or joins it is about its
-    /// member of etcd, and has only the name of the pool. The rest follows with its spec.
-    fn first_metadata(&self) -> NodeMetadata {
+    /// Returns the labels and taints with which a new control plane node registers. The init or join call has only the
+    /// etcd member's spec, so they come from the pool. The rest is set later, from the control plane's spec.
+    fn initial_metadata(&self) -> NodeMetadata {
         match self.pool() {
             Some(pool) => pool_node_metadata(pool, []),
             None => NodeMetadata {

@@ -1,64 +1,64 @@
-//! The certificates of a control plane: their renewal, and other names in that of its API server.
+//! The certificates of a control plane node: their renewal, and changes to the SANs of its API server.
 
 use crate::config::NodeRegistration;
 use crate::files::FileChange;
-use crate::node::{Finished, NodeResult, NodeSession, Turn};
+use crate::node::{Finished, LockMode, NodeResult, NodeSession};
 use crate::static_pod::Component;
 use crate::step::KubeadmCommand;
 use crate::{api, kubeadm, paths, pods, proxy};
 use quorate_model::call::IdempotencyKey;
 
-/// The pods that read their certificates only when they start. Those of one list restart together.
+/// The pods that read their certificates only at startup. The pods in each inner list restart together.
 pub(crate) const READERS: [&[Component]; 2] = [
     &[Component::ApiServer],
     &[Component::ControllerManager, Component::Scheduler],
 ];
 
-/// Renews the certificates of a control plane, and restarts its static pods, but not etcd: that reads the files again
-/// for each connection. So no quorum is needed, and members whose certificates had ended find each other again. It
-/// works without the API, which nobody can use once they have ended. A repetition with the same key does nothing.
+/// Renews a control plane node's certificates and restarts its static pods, except etcd, which rereads the files for
+/// each connection. So no quorum is needed, and members with expired certificates reconnect. Works without the API,
+/// which is unusable after they have expired. A retry with the same idempotency key does nothing.
 ///
 /// # Errors
-/// kubeadm has failed, or a pod does not get ready.
+/// kubeadm fails, or a pod does not become ready.
 pub async fn renew_certificates(
     mut node: NodeSession<'_>,
     key: IdempotencyKey,
 ) -> NodeResult<Finished> {
-    node.begin_on_control_plane("renew the certificates", Turn::Alone)
+    node.start_on_control_plane("renew the certificates", LockMode::Exclusive)
         .await?;
     let result = renew_once(&mut node, &key.to_string()).await;
     proxy::finish(node, result).await
 }
 
 async fn renew_once(node: &mut NodeSession<'_>, key: &str) -> NodeResult {
-    if node.files().mark(paths::RENEWED) != key {
+    if node.files().trimmed_text(paths::RENEWED) != key {
         install_new_certificate(node);
-        // The API server of an interrupted renewal may be restarting, and must not restart again unwatched.
+        // After an interrupted renewal the API server may still be restarting, and must not restart again unmonitored.
         let timeout = if node.files().exists(paths::RENEWING) {
             30
         } else {
             0
         };
-        let serves = api::answers_within(node, timeout).await?;
+        let was_ready = api::is_ready_within(node, timeout).await?;
         // Until this file is removed, the machine reports that its certificates have to be renewed.
         node.write(paths::RENEWING, "");
         renew(node).await?;
-        restart_pods(node, &READERS, serves).await?;
+        restart_pods(node, &READERS, was_ready).await?;
         node.write(paths::RENEWED, format!("{key}\n"));
     }
     node.remove(paths::RENEWING);
     Ok(())
 }
 
-/// Issues the certificates again. kubeadm reads its configuration from the cluster if that answers, else it uses its
-/// defaults.
+/// Reissues the certificates. kubeadm reads its configuration from the cluster if the API responds, and otherwise uses
+/// its defaults.
 pub(crate) async fn renew(node: &mut NodeSession<'_>) -> NodeResult {
     let renewal = kubeadm::running_command(node, KubeadmCommand::RenewCertificates)?;
     renewal.at(node, api::LOCAL_URL)?.run(node).await?;
     trust_in_kubeconfigs(node).await
 }
 
-/// Lets the kubeconfigs trust the same authorities as the rest of the node. kubeadm puts only the first one into those
+/// Makes the kubeconfigs trust the same CAs as the rest of the node, because kubeadm puts only the first CA into those
 /// that it renews.
 pub(crate) async fn trust_in_kubeconfigs(node: &mut NodeSession<'_>) -> NodeResult {
     let names = [
@@ -83,50 +83,51 @@ pub(crate) async fn trust_in_kubeconfigs(node: &mut NodeSession<'_>) -> NodeResu
     Ok(())
 }
 
-/// Restarts static pods that have not read the node's certificates as they are. `serves`: the API server has answered
-/// before. If it has not, nobody can say when the pods are ready.
+/// Restarts the static pods that have not read the current certificates. `was_ready` says whether the API server
+/// responded beforehand; if it did not, there is no way to tell when the pods are ready.
 pub(crate) async fn restart_pods(
     node: &mut NodeSession<'_>,
-    turns: &[&[Component]],
-    serves: bool,
+    batches: &[&[Component]],
+    was_ready: bool,
 ) -> NodeResult {
     let patterns = ["*.crt", "etcd/*.crt"].map(|it| format!("{}/{it}", paths::PKI));
     node.read_texts(patterns.into()).await?;
     let all = node.files().texts_in(paths::PKI);
     let all = all.filter(|(name, _)| name.ends_with(".crt") && !name.starts_with("next"));
-    let mark = pods::mark_of(&all.map(|(_, text)| text).collect::<String>());
-    proxy::set_aside(node).await?;
+    let marker = pods::marker_for(&all.map(|(_, text)| text).collect::<String>());
+    proxy::disable_own_server(node).await?;
     let deadline = node.deadline(220);
-    for turn in turns {
-        for component in *turn {
+    for batch in batches {
+        for component in *batch {
             let pod = node.pod(*component)?;
-            pods::write(node, *component, pod, &mark);
+            pods::write(node, *component, pod, &marker);
         }
-        for component in turn.iter().filter(|_| serves) {
-            pods::await_restart(node, *component, &mark, deadline, "its new certificates").await?;
+        for component in batch.iter().filter(|_| was_ready) {
+            pods::await_restart(node, *component, &marker, deadline, "its new certificates")
+                .await?;
         }
     }
-    if serves {
+    if was_ready {
         return pods::serve_again(node).await;
     }
-    proxy::take_back(node).await?;
-    if !api::answers_within(node, 30).await? {
+    proxy::enable_own_server(node).await?;
+    if !api::is_ready_within(node, 30).await? {
         node.note(
             "an API server will respond again once a majority of the control plane nodes have \
              new certificates",
         );
         return Ok(());
     }
-    // It may have been starting, and answers for the last time. The next control plane must not restart with it.
+    // This may be the last response of an old API server. The next control plane node must not restart with it.
     let deadline = node.deadline(60);
-    for component in turns.concat() {
-        pods::runs_before(node, component, &mark, deadline).await?;
+    for component in batches.concat() {
+        pods::is_ready_before(node, component, &marker, deadline).await?;
     }
     Ok(())
 }
 
-/// Puts a new certificate of the API server and its key in place. It does not start with a key that belongs to
-/// another certificate, so procedures begin with this.
+/// Moves a pending API server certificate and its key into place. The API server does not start with a mismatched key,
+/// so procedures do this first.
 pub(crate) fn install_new_certificate(node: &mut NodeSession<'_>) {
     for name in ["apiserver.key", "apiserver.crt"] {
         let new = format!("{}/{name}", paths::NEW_CERTIFICATE);
@@ -137,25 +138,25 @@ pub(crate) fn install_new_certificate(node: &mut NodeSession<'_>) {
     node.remove(paths::NEW_CERTIFICATE);
 }
 
-/// Gives the API server a certificate with the manifest's names, if it has others.
+/// Reissues the API server's certificate if its SANs differ from the manifest's.
 pub(crate) async fn update_names(
     node: &mut NodeSession<'_>,
-    place: &NodeRegistration<'_>,
+    registration: &NodeRegistration<'_>,
 ) -> NodeResult {
     let names = kubeadm::lines(&node.config().names());
     if node.files().text(paths::NAMES) == Some(&names) {
         return Ok(());
     }
-    // From now on nobody knows which names it has, and the machine differs from every spec.
-    if node.files().exists(paths::CONTROL_PLANE_MARK) {
-        node.write(paths::CONTROL_PLANE_MARK, "0\n");
+    // From here on the certificate's SANs are unknown, so the machine must not match any spec.
+    if node.files().exists(paths::CONTROL_PLANE_MARKER) {
+        node.write(paths::CONTROL_PLANE_MARKER, "0\n");
     }
     node.write(paths::NAMES, "");
-    // It is made beside the old one, which stays in use until then.
-    let folder = format!("{}.part", paths::NEW_CERTIFICATE);
-    let authority = ["ca.crt", "ca.key"].map(|name| (name, format!("{folder}/{name}")));
-    node.change(FileChange::Remove(folder.clone()));
-    for (name, copy) in &authority {
+    // The new certificate is created in a separate directory, while the old one stays in use.
+    let dir = format!("{}.part", paths::NEW_CERTIFICATE);
+    let ca_files = ["ca.crt", "ca.key"].map(|name| (name, format!("{dir}/{name}")));
+    node.change(FileChange::Remove(dir.clone()));
+    for (name, copy) in &ca_files {
         node.change(FileChange::Copy(
             format!("{}/{name}", paths::PKI),
             copy.clone(),
@@ -164,14 +165,14 @@ pub(crate) async fn update_names(
     let values = kubeadm::current_values(node).await?;
     let config = node
         .config()
-        .with_certificates_in(&folder)
-        .init(place, &values);
+        .with_certificates_in(&dir)
+        .init(registration, &values);
     let make = kubeadm::command(node, KubeadmCommand::MakeCertificate("apiserver"));
-    let made = make
+    let command = make
         .with_config(config)
-        .then(authority.map(|(_, it)| FileChange::Remove(it)));
-    let whole = FileChange::Move(folder, paths::NEW_CERTIFICATE.to_owned());
-    made.then([whole]).run(node).await?;
+        .then(ca_files.map(|(_, it)| FileChange::Remove(it)));
+    let publish = FileChange::Move(dir, paths::NEW_CERTIFICATE.to_owned());
+    command.then([publish]).run(node).await?;
     install_new_certificate(node);
     restart_pods(node, &READERS[..1], true).await?;
     node.write(paths::NAMES, names);

@@ -1,4 +1,4 @@
-//! Makes kubeadm's configuration from the manifest: for `init`, for `join`, and for single phases.
+//! Generates kubeadm's configuration from the manifest: for `init`, for `join`, and for single phases.
 //!
 //! A pure function from manifest and node to text. The text is JSON, which is valid YAML.
 //! Differences between releases are in `release.rs`.
@@ -23,11 +23,11 @@ use std::fmt;
 /// Port of the API server on control planes.
 const API_PORT: u16 = 6443;
 
-/// How long an API server continues to serve after SIGTERM. Load balancers check twice a second,
-/// and act on the second equal answer (`quorate-hosts`).
+/// How long an API server continues to serve after SIGTERM. Load balancers check twice a second, and act on the second
+/// consecutive equal result (`quorate-hosts`).
 const SHUTDOWN_DELAY: &str = "5s";
 
-/// The longest time in which it ends its watches after that. Without this argument they keep the server
+/// The maximum time that the API server then takes to close its watches. Without this argument, they keep the server
 /// alive until the kubelet kills it, 30 s after SIGTERM.
 const WATCH_GRACE_PERIOD: &str = "15s";
 
@@ -55,13 +55,13 @@ pub struct NodeRegistration<'a> {
     pub provider_id: String,
     /// Its mesh address.
     pub address: String,
-    /// Its labels. Those that a kubelet may not set are left out.
+    /// Its labels. Those that a kubelet may not set are omitted from the configuration.
     pub labels: &'a [(String, String)],
     /// Its taints.
     pub taints: &'a [Taint],
 }
 
-/// Credentials for a join. They are in memory only until the join has ended.
+/// Credentials for a join. They exist only in memory, until the join has finished.
 #[derive(Clone, PartialEq, Eq)]
 pub struct JoinCredentials {
     /// A bootstrap token.
@@ -80,23 +80,23 @@ impl fmt::Debug for JoinCredentials {
     }
 }
 
-/// Makes the configuration for one cluster.
+/// Generates kubeadm's configuration for one cluster.
 #[derive(Debug, Clone)]
 pub struct KubeadmConfig<'a> {
     manifest: &'a Manifest,
     settings: &'a Kubernetes,
     release: KubernetesRelease,
-    /// Whether the cluster has defaults of our own besides kubeadm's: those that the CIS benchmark
-    /// asks for.
+    /// Whether the cluster has Quorate's defaults in addition to kubeadm's: the settings that the CIS benchmark
+    /// requires.
     hardened: bool,
-    /// Whether its defaults are of the second generation, which denies `externalIPs`.
+    /// Whether the cluster has the second generation of those defaults, which denies `externalIPs`.
     denies_external_ips: bool,
-    certificates: Option<String>,
+    certificates_dir: Option<String>,
     absent_addons: Vec<&'static str>,
 }
 
 impl<'a> KubeadmConfig<'a> {
-    /// For this manifest.
+    /// Creates the generator for a manifest.
     ///
     /// # Errors
     /// `Invalid`: the manifest has no Kubernetes, or an invalid version.
@@ -112,39 +112,39 @@ impl<'a> KubeadmConfig<'a> {
             release,
             hardened: true,
             denies_external_ips: true,
-            certificates: None,
+            certificates_dir: None,
             absent_addons: Vec::new(),
         })
     }
 
-    /// A cluster keeps the defaults with which it was initialised. `mark` is the content of [`ServerFile::defaults`] on
-    /// its control plane nodes; without one it has kubeadm's.
+    /// Selects the defaults with which the cluster was initialised, which it keeps. `marker` is the content of
+    /// [`ServerFile::defaults`] on its control plane nodes; without that file the cluster has kubeadm's defaults.
     #[must_use]
-    pub fn with_defaults_of(self, mark: Option<&str>) -> Self {
+    pub fn with_defaults_of(self, marker: Option<&str>) -> Self {
         Self {
-            hardened: mark.is_some(),
-            denies_external_ips: mark.is_some_and(|it| it.trim() != "1"),
+            hardened: marker.is_some(),
+            denies_external_ips: marker.is_some_and(|it| it.trim() != "1"),
             ..self
         }
     }
 
-    /// With certificates in another folder than kubeadm's.
-    pub(crate) fn with_certificates_in(mut self, folder: &str) -> Self {
-        self.certificates = Some(folder.to_owned());
+    /// Uses a certificate directory other than kubeadm's default.
+    pub(crate) fn with_certificates_in(mut self, dir: &str) -> Self {
+        self.certificates_dir = Some(dir.to_owned());
         self
     }
 
-    /// With these add-ons turned off: `dns`, `proxy`.
+    /// Disables these add-ons: `dns`, `proxy`.
     pub(crate) fn without_addons(mut self, names: Vec<&'static str>) -> Self {
         self.absent_addons = names;
         self
     }
 
-    pub(crate) fn brings_images(&self) -> bool {
-        brings_images(self.settings)
+    pub(crate) fn has_bundled_images(&self) -> bool {
+        has_bundled_images(self.settings)
     }
 
-    /// The release in the manifest: `v1.35.2`.
+    /// Returns the manifest's release tag, such as `v1.35.2`.
     #[must_use]
     pub fn version(&self) -> &str {
         self.release.tag()
@@ -160,46 +160,46 @@ impl<'a> KubeadmConfig<'a> {
         &self.release
     }
 
-    /// Names and addresses in the certificates of API servers.
+    /// Returns the SANs of the API servers' certificates.
     pub fn names(&self) -> Vec<String> {
         certificate_names(self.manifest, self.settings)
     }
 
-    /// For the first control plane.
-    pub fn init(&self, place: &NodeRegistration<'_>, live: &LocalValues) -> String {
+    /// Returns the configuration for `kubeadm init` on the first control plane node.
+    pub fn init(&self, node: &NodeRegistration<'_>, values: &LocalValues) -> String {
         let mut init = self.kubeadm("InitConfiguration");
-        // kubeadm insists on a token. No node uses it, because every join gets its own.
+        // kubeadm requires a token. No node uses it, because every join gets its own.
         init.insert("bootstrapTokens".into(), json!([{"ttl": "5m0s"}]));
-        init.insert("localAPIEndpoint".into(), endpoint(&live.address));
-        init.insert("nodeRegistration".into(), self.registration(place));
+        init.insert("localAPIEndpoint".into(), endpoint(&values.address));
+        init.insert("nodeRegistration".into(), self.registration(node));
         if let Some(timeouts) = self.release.timeouts() {
             init.insert("timeouts".into(), timeouts);
         }
-        let mut documents = vec![init, self.cluster(live), self.kubelet()];
+        let mut documents = vec![init, self.cluster(values), self.kubelet()];
         documents.extend(self.kube_proxy());
         to_text(documents)
     }
 
-    /// For single phases of `kubeadm init` on a control plane.
-    pub fn phase(&self, live: &LocalValues) -> String {
+    /// Returns the configuration for single phases of `kubeadm init` on a control plane node.
+    pub fn phase(&self, values: &LocalValues) -> String {
         let mut init = self.kubeadm("InitConfiguration");
-        init.insert("localAPIEndpoint".into(), endpoint(&live.address));
-        to_text([init, self.cluster(live)])
+        init.insert("localAPIEndpoint".into(), endpoint(&values.address));
+        to_text([init, self.cluster(values)])
     }
 
-    /// For the upload of the certificates that control planes share.
-    pub(crate) fn upload(&self, live: &LocalValues, key: &str) -> String {
+    /// Returns the configuration for uploading the certificates that control plane nodes share.
+    pub(crate) fn upload(&self, values: &LocalValues, key: &str) -> String {
         let mut init = self.kubeadm("InitConfiguration");
         init.insert("certificateKey".into(), json!(key));
-        init.insert("localAPIEndpoint".into(), endpoint(&live.address));
-        to_text([init, self.cluster(live)])
+        init.insert("localAPIEndpoint".into(), endpoint(&values.address));
+        to_text([init, self.cluster(values)])
     }
 
-    /// For a join through an API server at `endpoint_`. The node becomes a control plane if
-    /// `credentials` has a certificate key.
+    /// Returns the configuration for a join through the API server at `endpoint_`. The node joins as a control plane
+    /// node if `credentials` has a certificate key.
     pub fn join(
         &self,
-        place: &NodeRegistration<'_>,
+        node: &NodeRegistration<'_>,
         credentials: &JoinCredentials,
         endpoint_: &str,
     ) -> String {
@@ -216,13 +216,13 @@ impl<'a> KubeadmConfig<'a> {
         }
         join.insert("discovery".into(), discovery.into());
         let registration = match credentials.certificate_key {
-            Some(_) => self.tainted_registration(place),
-            None => self.registration(place),
+            Some(_) => self.tainted_registration(node),
+            None => self.registration(node),
         };
         join.insert("nodeRegistration".into(), registration);
         if let Some(key) = &credentials.certificate_key {
             let control_plane = json!({
-                "localAPIEndpoint": endpoint(&place.address),
+                "localAPIEndpoint": endpoint(&node.address),
                 "certificateKey": key,
             });
             join.insert("controlPlane".into(), control_plane);
@@ -233,16 +233,16 @@ impl<'a> KubeadmConfig<'a> {
         to_text([join])
     }
 
-    fn cluster(&self, live: &LocalValues) -> Map<String, Value> {
+    fn cluster(&self, values: &LocalValues) -> Map<String, Value> {
         let (settings, release) = (self.settings, &self.release);
         let mut cluster = self.kubeadm("ClusterConfiguration");
         let mut put = |name: &str, value: Value| {
             cluster.insert(name.to_owned(), value);
         };
-        put("kubernetesVersion", json!(live.version));
+        put("kubernetesVersion", json!(values.version));
         put("clusterName", json!(self.manifest.metadata.name));
-        if let Some(folder) = &self.certificates {
-            put("certificatesDir", json!(folder));
+        if let Some(dir) = &self.certificates_dir {
+            put("certificatesDir", json!(dir));
         }
         for addon in &self.absent_addons {
             put(addon, json!({"disabled": true}));
@@ -258,7 +258,7 @@ impl<'a> KubeadmConfig<'a> {
         });
         put("networking", networking);
         put("apiServer", self.api_server());
-        if let Some(manager) = self.controller_manager(live.has_signer) {
+        if let Some(manager) = self.controller_manager(values.has_signer) {
             put("controllerManager", manager);
         }
         if let Some(scheduler) = self.scheduler() {
@@ -270,18 +270,18 @@ impl<'a> KubeadmConfig<'a> {
             etcd.insert("imageTag".into(), json!(format!("{version}-0")));
         }
         let mut arguments = vec![
-            ("heartbeat-interval", live.heartbeat_ms.to_string()),
-            ("election-timeout", live.election_ms.to_string()),
-            // The API proxy of the machine asks for the member's health there.
+            ("heartbeat-interval", values.heartbeat_ms.to_string()),
+            ("election-timeout", values.election_ms.to_string()),
+            // The machine's API proxy checks the member's health at this URL.
             ("listen-metrics-urls", "http://127.0.0.1:2381".to_owned()),
         ];
         if !etcd_version(self.manifest).pre_vote_default() {
-            // Without it, every member that comes back forces a new election.
+            // Without PreVote, every member that reconnects forces a new election.
             arguments.push(("pre-vote", "true".to_owned()));
         }
         etcd.insert("extraArgs".into(), release.arguments(&arguments));
         put("etcd", json!({"local": etcd}));
-        if let Some(features) = release.features() {
+        if let Some(features) = release.feature_gates() {
             put("featureGates", features);
         }
         cluster
@@ -304,9 +304,9 @@ impl<'a> KubeadmConfig<'a> {
     }
 }
 
-/// Whether the images of Kubernetes come with its packages. Otherwise machines pull them from a registry.
+/// Whether Kubernetes' images are bundled with its packages. Otherwise machines pull them from a registry.
 #[must_use]
-pub fn brings_images(settings: &Kubernetes) -> bool {
+pub fn has_bundled_images(settings: &Kubernetes) -> bool {
     !matches!(
         settings.packages,
         None | Some(Packages::Repository(_) | Packages::Binaries(_))

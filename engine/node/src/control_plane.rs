@@ -1,7 +1,7 @@
-//! Procedures of a control plane that exists: its update to the spec, the timing of its etcd, and its end.
+//! Procedures for an existing control plane node: updating it, changing etcd's timing, and stopping its API server.
 
 use crate::config::{NodeRegistration, ServerFile};
-use crate::node::{Finished, NodeResult, NodeSession, Turn};
+use crate::node::{Finished, LockMode, NodeResult, NodeSession};
 use crate::static_pod::Component;
 use crate::step::{ApiRoute, NodeStep};
 use crate::{
@@ -9,26 +9,26 @@ use crate::{
 };
 use quorate_model::call::ErrorClass;
 
-/// Updates a control plane to the manifest: release, settings, and the names in its certificate. `files` are those
-/// that its API server reads.
+/// Updates a control plane node to the manifest's release, settings and certificate SANs. `files` are the files that
+/// its API server reads.
 ///
 /// # Errors
-/// `Invalid`: a component does not start with the settings and has its old ones again, or the change would destroy
-/// the cluster. `Busy`: the release is not installed yet.
+/// `Invalid`: a component did not start with the new settings and was rolled back, or the change would destroy the
+/// cluster. `Busy`: the release is not installed yet.
 pub async fn update_control_plane(
     mut node: NodeSession<'_>,
-    place: &NodeRegistration<'_>,
+    registration: &NodeRegistration<'_>,
     files: &[ServerFile],
 ) -> NodeResult<Finished> {
-    node.begin_on_control_plane("update the control plane", Turn::Alone)
+    node.start_on_control_plane("update the control plane", LockMode::Exclusive)
         .await?;
-    let result = update(&mut node, place, files).await;
+    let result = update(&mut node, registration, files).await;
     proxy::finish(node, result).await
 }
 
 async fn update(
     node: &mut NodeSession<'_>,
-    place: &NodeRegistration<'_>,
+    registration: &NodeRegistration<'_>,
     files: &[ServerFile],
 ) -> NodeResult {
     kubeadm::check_programs(node).await?;
@@ -39,36 +39,37 @@ async fn update(
     api::await_response_under_guard(node, 120).await?;
     check_encryption(node)?;
     settings::write_server_files(node, files).await?;
-    finish_interrupted(node, place).await?;
+    finish_interrupted(node, registration).await?;
 
-    let mut kept = api::kept_config(node).await?;
-    // The same file on all control planes, because they share kubeadm's configuration.
-    if kept.signs_with_own_file() && !node.files().exists(paths::SIGNER) {
-        let signer = pem::first(node.files().mark(paths::CA));
+    let mut stored = api::stored_config(node).await?;
+    // All control plane nodes need this file, because they share kubeadm's configuration.
+    if stored.signs_with_own_file() && !node.files().exists(paths::SIGNER) {
+        let signer = pem::first(node.files().trimmed_text(paths::CA));
         node.write(paths::SIGNER, signer);
     }
-    upgrade::upgrade(node, place, &kept).await?;
+    upgrade::upgrade(node, registration, &stored).await?;
     proxy::use_own_server(node).await?;
     kubelet::upgrade(node).await?;
-    proxy::lead_kube_proxy_through(node).await?;
-    settings::update_control_plane(node, place).await?;
+    proxy::route_kube_proxy(node).await?;
+    settings::update_control_plane(node, registration).await?;
     settings::remove_unused_files(node);
-    certificates::update_names(node, place).await?;
+    certificates::update_names(node, registration).await?;
     let names = node.config().names();
-    if kept.names() != names {
-        // An upload may have brought them meanwhile.
-        kept = api::kept_config(node).await?;
+    if stored.names() != names {
+        // An upload in the meantime may already have stored the new names.
+        stored = api::stored_config(node).await?;
     }
-    if kept.names() != names {
-        kubeadm::upload_config(node, Some(place)).await?;
+    if stored.names() != names {
+        kubeadm::upload_config(node, Some(registration)).await?;
     }
     kubelet::await_ready(node).await
 }
 
-/// Refuses a manifest with which the API server could not read its Secrets any more.
+/// Refuses a manifest with which the API server could no longer read its Secrets.
 fn check_encryption(node: &NodeSession<'_>) -> NodeResult {
     let files = node.files();
-    let is_encrypted = files.exists(paths::KEYS) && files.mark(paths::ENCRYPTED) != "identity";
+    let is_encrypted =
+        files.exists(paths::KEYS) && files.trimmed_text(paths::ENCRYPTED) != "identity";
     if is_encrypted && !node.config().reads_keys() {
         let why = "Secrets in etcd are encrypted, and the API server needs the keys: apply \
                    `apiServer.encryption: {provider: identity}` first";
@@ -80,21 +81,21 @@ fn check_encryption(node: &NodeSession<'_>) -> NodeResult {
 /// Finishes an init or a join that was interrupted after everything had started.
 async fn finish_interrupted(
     node: &mut NodeSession<'_>,
-    place: &NodeRegistration<'_>,
+    registration: &NodeRegistration<'_>,
 ) -> NodeResult {
-    match node.files().mark(paths::BEGUN) {
-        init::BEGUN => {
+    match node.files().trimmed_text(paths::PROGRESS_MARKER) {
+        init::STARTED => {
             // kubeadm stores its configuration only near the end.
-            let kept = api::find_kept_config(node, ApiRoute::Local).await?;
-            let version = kept.map_or_else(|| node.release(), |it| it.kubernetes_version);
+            let stored = api::find_stored_config(node, ApiRoute::Local).await?;
+            let version = stored.map_or_else(|| node.release(), |it| it.kubernetes_version);
             let values = kubeadm::local_values(node, &version)?;
-            init::run_kubeadm(node, place, &values, true).await
+            init::run_kubeadm(node, registration, &values, true).await
         }
-        join::BEGUN => {
+        join::STARTED => {
             join::mark_in_cluster(node).await?;
-            let kept = api::await_kept_config(node, ApiRoute::Local, 60).await?;
-            kubeadm::store_names(node, &kept);
-            node.write(paths::BEGUN, join::DONE);
+            let stored = api::await_stored_config(node, ApiRoute::Local, 60).await?;
+            kubeadm::store_names(node, &stored);
+            node.write(paths::PROGRESS_MARKER, join::DONE);
             Ok(())
         }
         _ => Ok(()),
@@ -110,15 +111,16 @@ pub async fn change_etcd_timing(
     timing: (u32, u32),
     fingerprint: u64,
 ) -> NodeResult<Finished> {
-    node.begin("change etcd's timing", Turn::Alone).await?;
+    node.start("change etcd's timing", LockMode::Exclusive)
+        .await?;
     let result = set_timing(&mut node, timing, fingerprint).await;
     proxy::finish(node, result).await
 }
 
-/// The mark of etcd's static pod with this timing. Machines store it, and a later release continues an interrupted change
-/// by it, so the hashed text must not change.
-fn timing_mark((heartbeat_ms, election_ms): (u32, u32)) -> String {
-    pods::mark_of(&format!("({heartbeat_ms}, {election_ms})"))
+/// Returns the marker of etcd's static pod with this timing. Machines store it, and a later release uses it to resume
+/// an interrupted change, so the hashed text must not change.
+fn timing_marker((heartbeat_ms, election_ms): (u32, u32)) -> String {
+    pods::marker_for(&format!("({heartbeat_ms}, {election_ms})"))
 }
 
 async fn set_timing(
@@ -140,43 +142,43 @@ async fn set_timing(
     for (name, ms) in &flags {
         new.set_flag(name, ms);
     }
-    let mark = timing_mark(timing);
+    let marker = timing_marker(timing);
     if new != old {
         kubelet::require_running(node).await?;
-        // From now on the machine differs from every spec.
-        node.write(paths::MEMBER_MARK, "0\n");
-        proxy::set_aside(node).await?;
-        pods::write(node, Component::Etcd, new, &mark);
+        // From here on the machine must not match any spec.
+        node.write(paths::MEMBER_MARKER, "0\n");
+        proxy::disable_own_server(node).await?;
+        pods::write(node, Component::Etcd, new, &marker);
     }
-    // Also after an interruption: the next member must not restart before this one is back.
-    if node.pod(Component::Etcd)?.mark() == Some(&mark) {
+    // Wait even after an interruption: the next member must not restart before this one is back.
+    if node.pod(Component::Etcd)?.restart_marker() == Some(&marker) {
         let deadline = node.deadline(180);
-        pods::await_restart(node, Component::Etcd, &mark, deadline, "its new timing").await?;
+        pods::await_restart(node, Component::Etcd, &marker, deadline, "its new timing").await?;
     }
     api::await_response(node, 60, "").await?;
     proxy::use_own_server(node).await?;
-    let kept = api::kept_config(node).await?;
+    let stored = api::stored_config(node).await?;
     if flags
         .iter()
-        .any(|(name, ms)| kept.etcd_argument(name) != Some(ms))
+        .any(|(name, ms)| stored.etcd_argument(name) != Some(ms))
     {
         kubeadm::upload_config(node, None).await?;
     }
-    node.write_fingerprint(paths::MEMBER_MARK, fingerprint);
+    node.write_fingerprint(paths::MEMBER_MARKER, fingerprint);
     Ok(())
 }
 
-/// Ends the API server of a control plane whose member of etcd was removed. It would keep its connections and let
-/// their requests wait: kubelets could not renew their leases, and their nodes would not be ready.
+/// Stops the API server of a control plane node whose etcd member was removed. It would otherwise keep its connections
+/// and let requests hang, so that kubelets could not renew their leases and nodes would become NotReady.
 ///
 /// # Errors
-/// Those of the driver.
+/// Any error of the driver.
 pub async fn stop_api_server(mut node: NodeSession<'_>) -> NodeResult<Finished> {
-    node.begin("stop the API server", Turn::Shared).await?;
+    node.start("stop the API server", LockMode::Shared).await?;
     if node.has_pod(Component::ApiServer) {
         let pod = node.pod(Component::ApiServer)?;
         node.remove(&Component::ApiServer.path());
-        // The kubelet would let it wait for these requests.
+        // Kill it, because the kubelet would let it wait for those hanging requests.
         if let Some(address) = pod.flag("advertise-address") {
             node.step(NodeStep::KillApiServer(address.to_owned()))
                 .await?;
@@ -190,7 +192,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn timing_mark_is_that_of_earlier_releases() {
-        assert_eq!(timing_mark((100, 1000)), "7caee265dc3e4a41");
+    fn timing_marker_is_that_of_earlier_releases() {
+        assert_eq!(timing_marker((100, 1000)), "7caee265dc3e4a41");
     }
 }

@@ -1,16 +1,16 @@
-//! Credentials that a control plane makes for others: for a join, and for a client. It stores none of them.
+//! Credentials that a control plane node creates for a joining node or for a client. It stores none of them.
 //!
-//! What a machine prints is data: only what has the expected form gets to another machine.
+//! A machine's output is untrusted: only values of the expected form are passed on to another machine.
 
 use crate::api::{self, ConfigMap};
 use crate::config::{JoinCredentials, ServerFile};
 use crate::kubeconfig::Kubeconfig;
-use crate::node::{Finished, NodeResult, NodeRole, NodeSession, Turn};
+use crate::node::{Finished, LockMode, NodeResult, NodeRole, NodeSession};
 use crate::step::{ApiRoute, ClientCertificate, KubeadmCommand};
 use crate::{encryption, join, kubeadm, paths, pem};
 use quorate_model::call::ErrorClass;
 
-/// More files than an API server reads, and more bytes than one of them has.
+/// Upper bounds on the number of files that an API server reads, and on the size of each.
 const MAX_FILES: usize = 16;
 const MAX_FILE_BYTES: usize = 1 << 20;
 
@@ -22,42 +22,42 @@ pub struct IssuedCertificate {
     pub key: String,
 }
 
-/// Makes the credentials for the join of a node, which are valid for half an hour. A control plane also gets the files
-/// that API servers read, with the keys for encryption at rest. `ca_cert_hash` does not come from the machine, which
-/// must not choose the cluster that another one joins.
+/// Creates a node's join credentials, which are valid for half an hour. A control plane node also gets the files that
+/// API servers read, including the encryption keys. `ca_cert_hash` is passed in, because this machine must not choose
+/// the cluster that another one joins.
 ///
 /// # Errors
 /// The API server here is not ready, or kubeadm has failed.
-pub async fn invite(
+pub async fn create_join_credentials(
     mut node: NodeSession<'_>,
     joining: &str,
     role: NodeRole,
     ca_cert_hash: String,
 ) -> NodeResult<Finished<JoinCredentials>> {
-    node.begin_on_control_plane("create credentials for a join", Turn::Shared)
+    node.start_on_control_plane("create credentials for a join", LockMode::Shared)
         .await?;
     kubeadm::check_programs(&mut node).await?;
-    if !api::answers(&mut node).await? {
+    if !api::is_ready(&mut node).await? {
         let why = "the API server on this machine is not ready";
         return node.fail(ErrorClass::Retryable, why);
     }
     let (mut certificate_key, mut files) = (None, Vec::new());
     if role == NodeRole::ControlPlane {
-        let kept = api::kept_config(&mut node).await?;
+        let stored = api::stored_config(&mut node).await?;
         let bytes = encryption::random_bytes(&mut node).await?;
         let key = bytes
             .iter()
             .map(|it| format!("{it:02x}"))
             .collect::<Vec<_>>()
             .concat();
-        let values = kubeadm::local_values(&node, &kept.kubernetes_version)?;
+        let values = kubeadm::local_values(&node, &stored.kubernetes_version)?;
         let upload = kubeadm::command(&node, KubeadmCommand::UploadCertificates);
         let upload = upload.with_config(node.config().upload(&values, &key));
         upload.at(&node, api::LOCAL_URL)?.run(&mut node).await?;
         certificate_key = Some(key);
         files = server_files(&mut node).await?;
-        if kept.signs_with_own_file() {
-            let signer = pem::first(node.files().mark(paths::CA));
+        if stored.signs_with_own_file() {
+            let signer = pem::first(node.files().trimmed_text(paths::CA));
             files.push(ServerFile::new(join::SIGNER_FILE, signer));
         }
     }
@@ -91,7 +91,7 @@ async fn create_token(node: &mut NodeSession<'_>, joining: &str) -> NodeResult<S
         let why = "kubeadm printed no valid credentials for a join";
         return node.fail(ErrorClass::Retryable, why);
     };
-    // A controller signs cluster-info for each token. Without the signature kubeadm would try again only after 5 s.
+    // A controller signs cluster-info for each token. If the signature is missing, kubeadm retries only after 5 s.
     let (signature, deadline) = (format!("jws-kubeconfig-{}", &token[..6]), node.deadline(10));
     loop {
         let info = api::get::<ConfigMap>(node, ApiRoute::Local, api::cluster_info()).await?;
@@ -101,7 +101,7 @@ async fn create_token(node: &mut NodeSession<'_>, joining: &str) -> NodeResult<S
         {
             break;
         }
-        if !node.waits(deadline).await? {
+        if !node.try_pause(deadline).await? {
             node.note(format!(
                 "the cluster has not signed cluster-info for the token of {joining} yet"
             ));
@@ -114,12 +114,12 @@ async fn create_token(node: &mut NodeSession<'_>, joining: &str) -> NodeResult<S
 /// Issues a certificate for a client.
 ///
 /// # Errors
-/// The machine is no control plane, or kubeadm has failed.
+/// The machine is not a control plane node, or kubeadm fails.
 pub async fn issue_certificate(
     mut node: NodeSession<'_>,
     client: ClientCertificate,
 ) -> NodeResult<Finished<IssuedCertificate>> {
-    node.begin_on_control_plane("issue a certificate", Turn::Shared)
+    node.start_on_control_plane("issue a certificate", LockMode::Shared)
         .await?;
     let issued = issue(&mut node, client).await?;
     node.finish(issued).await
@@ -141,22 +141,23 @@ pub(crate) async fn issue(
     }
 }
 
-fn is_simple(byte: u8) -> bool {
+fn is_lower_alphanumeric(byte: u8) -> bool {
     byte.is_ascii_lowercase() || byte.is_ascii_digit()
 }
 
-/// Whether the name of a file cannot lead to another folder.
+/// Whether a file name is simple enough that it cannot escape its directory.
 fn is_plain_name(name: &str) -> bool {
     let mut bytes = name.bytes();
-    bytes.next().is_some_and(is_simple)
-        && bytes.all(|byte| is_simple(byte) || matches!(byte, b'-' | b'.'))
+    bytes.next().is_some_and(is_lower_alphanumeric)
+        && bytes.all(|byte| is_lower_alphanumeric(byte) || matches!(byte, b'-' | b'.'))
         && name.len() <= 64
 }
 
 /// Whether a text has the form `abcdef.0123456789abcdef`.
 fn is_bootstrap_token(text: &str) -> bool {
     text.split_once('.').is_some_and(|(id, secret)| {
-        (id.len(), secret.len()) == (6, 16) && id.bytes().chain(secret.bytes()).all(is_simple)
+        (id.len(), secret.len()) == (6, 16)
+            && id.bytes().chain(secret.bytes()).all(is_lower_alphanumeric)
     })
 }
 

@@ -1,7 +1,7 @@
-//! The keys for encryption at rest on one control plane. Does not know in which order control planes get them.
+//! The encryption-at-rest keys on one control plane node. Does not know the order in which nodes get them.
 
 use crate::files::FileChange;
-use crate::node::{Finished, NodeResult, NodeSession, Turn};
+use crate::node::{Finished, LockMode, NodeResult, NodeSession};
 use crate::paths;
 use crate::static_pod::Component;
 use crate::step::{ApiRoute, ClusterRequest, NodeStep};
@@ -12,19 +12,19 @@ use sha2::{Digest as _, Sha256};
 
 const TITLE: &str = "set up encryption at rest";
 
-/// In a file with keys, the name of one that the machine makes: `key` and the seconds of its creation.
+/// The placeholder for the name of a key that the machine generates: `key` and its creation time in seconds.
 pub const NEW_KEY_NAME: &str = "@NAME@";
-/// Its secret.
+/// The placeholder for that key's secret.
 pub const NEW_KEY_SECRET: &str = "@SECRET@";
 
-/// Where an API server has its keys.
+/// Where an API server gets its encryption keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum KeySource {
     /// The file that Quorate writes.
     Quorate,
     /// A file of the user's own, which Quorate does not touch.
     User,
-    /// It has none.
+    /// The API server has no keys.
     Nothing,
 }
 
@@ -33,15 +33,15 @@ pub enum KeySource {
 pub struct NodeKeys {
     /// Which file its API server reads.
     pub source: KeySource,
-    /// The file that Quorate writes. It stays after the encryption has ended.
+    /// The content of the file that Quorate writes. The file remains after encryption is turned off.
     pub file: Option<String>,
-    /// The SHA-256 of the file that the API server has read last, if it was asked. It looks once a minute.
+    /// The SHA-256 of the file that the API server last loaded, if it was queried. It checks the file once a minute.
     pub in_use: Option<String>,
-    /// With what all Secrets were written, as far as this machine knows: the name of a key, or `identity`.
+    /// The name of the key with which all Secrets were written, or `identity`, as far as this machine knows.
     pub encrypted_with: Option<String>,
 }
 
-/// The hash of a text as an API server names that of its file with keys.
+/// Returns the SHA-256 of a text, in the form in which an API server reports the hash of its key file.
 #[must_use]
 pub fn sha256(text: &str) -> String {
     format!("{:x}", Sha256::digest(text))
@@ -63,7 +63,7 @@ pub(crate) fn needs_key(file: &str) -> bool {
     file.contains(NEW_KEY_SECRET)
 }
 
-/// A file with a key of this machine in the place of the placeholders.
+/// Returns `file` with the placeholders replaced by a key that this machine generates.
 pub(crate) async fn with_new_key(node: &mut NodeSession<'_>, file: &str) -> NodeResult<String> {
     if !needs_key(file) {
         return Ok(file.to_owned());
@@ -75,19 +75,19 @@ pub(crate) async fn with_new_key(node: &mut NodeSession<'_>, file: &str) -> Node
         .replace(NEW_KEY_SECRET, &secret))
 }
 
-/// Reads the keys of a control plane. Without `asks_server` its API server need not run.
+/// Reads the keys of a control plane node. Unless `query_server` is set, its API server need not be running.
 ///
 /// # Errors
-/// Those of the driver.
+/// Any error of the driver.
 pub async fn read_keys(
     mut node: NodeSession<'_>,
-    asks_server: bool,
+    query_server: bool,
 ) -> NodeResult<Finished<NodeKeys>> {
-    node.begin(TITLE, Turn::Shared).await?;
+    node.start(TITLE, LockMode::Shared).await?;
     let mut in_use = None;
     if node.files().exists(paths::KEYS) {
         node.read_texts(vec![paths::KEYS.to_owned()]).await?;
-        if asks_server {
+        if query_server {
             let metric = node
                 .step(NodeStep::Api(ApiRoute::Local, ClusterRequest::KeysInUse))
                 .await?;
@@ -104,8 +104,8 @@ pub async fn read_keys(
         Some(None) => KeySource::Nothing,
     };
     let file = node.files().texts.get(paths::KEYS).cloned();
-    let mark = node.files().mark(paths::ENCRYPTED);
-    let encrypted_with = (file.is_some() && !mark.is_empty()).then(|| mark.to_owned());
+    let marker = node.files().trimmed_text(paths::ENCRYPTED);
+    let encrypted_with = (file.is_some() && !marker.is_empty()).then(|| marker.to_owned());
     node.finish(NodeKeys {
         source,
         file,
@@ -118,47 +118,47 @@ pub async fn read_keys(
 /// Replaces the keys. The API server reads them within a minute.
 ///
 /// # Errors
-/// Those of the driver.
+/// Any error of the driver.
 pub async fn write_keys(mut node: NodeSession<'_>, file: &str) -> NodeResult<Finished> {
-    node.begin_without_facts(TITLE);
+    node.start_without_facts(TITLE);
     let file = with_new_key(&mut node, file).await?;
     node.write(paths::KEYS, file);
     node.finish(()).await
 }
 
-/// Writes all Secrets again, which the API server does with the key `first`.
+/// Rewrites all Secrets, which the API server encrypts with the key named `first`.
 ///
 /// # Errors
 /// A Secret cannot be written.
 pub async fn rewrite_secrets(mut node: NodeSession<'_>, first: &str) -> NodeResult<Finished> {
-    node.begin_without_facts(TITLE);
+    node.start_without_facts(TITLE);
     let rewrite = NodeStep::Api(ApiRoute::Local, ClusterRequest::RewriteSecrets);
     node.require(rewrite, "rewrite all Secrets").await?;
     mark_keys(node, first).await
 }
 
-/// Notes with which key all Secrets are written.
+/// Records that all Secrets are written with the key named `first`.
 ///
 /// # Errors
-/// Those of the driver.
+/// Any error of the driver.
 pub async fn mark_keys(mut node: NodeSession<'_>, first: &str) -> NodeResult<Finished> {
-    node.begin_without_facts(TITLE);
+    node.start_without_facts(TITLE);
     node.write(paths::ENCRYPTED, format!("{first}\n"));
     node.finish(()).await
 }
 
-/// Writes the keys for a snapshot that will be restored, whose Secrets may have other keys than those of today. Without
-/// the note about Secrets, every key stays until all of them are written again.
+/// Writes the keys for a snapshot that will be restored, whose Secrets may use other keys than the current ones.
+/// Without the marker of the key in use, every key is kept until all Secrets have been rewritten.
 ///
 /// # Errors
-/// Those of the driver.
+/// Any error of the driver.
 pub async fn restore_keys(
     mut node: NodeSession<'_>,
     file: &str,
     is_encrypted: bool,
 ) -> NodeResult<Finished> {
-    node.begin(TITLE, Turn::Shared).await?;
-    if is_encrypted || node.files().mark(paths::ENCRYPTED) != "identity" {
+    node.start(TITLE, LockMode::Shared).await?;
+    if is_encrypted || node.files().trimmed_text(paths::ENCRYPTED) != "identity" {
         node.change(FileChange::Remove(paths::ENCRYPTED.to_owned()));
     }
     write_keys(node, file).await

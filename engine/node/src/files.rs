@@ -1,10 +1,10 @@
-//! The files of a node, as far as they were read, and their changes.
+//! A node's files, as far as they have been read, and changes to them.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
-/// A change of a node's files. All but [`Self::MoveData`] and the removal of a folder happen in one step. Missing
-/// folders are made.
+/// A change to a node's files. All changes are atomic except [`Self::MoveData`] and the removal of a directory. Missing
+/// parent directories are created.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FileChange {
     /// Writes a file.
@@ -13,20 +13,20 @@ pub enum FileChange {
         path: String,
         /// Its content, which may be secret.
         text: String,
-        /// Whether other users than root may read it.
+        /// Whether users other than root may read it.
         is_public: bool,
     },
     /// Copies the first file to the second.
     Copy(String, String),
-    /// Renames the first file or folder to the second.
+    /// Renames the first file or directory to the second.
     Move(String, String),
-    /// Moves a folder, also to another file system. An interruption may leave both.
+    /// Moves a directory, possibly to another file system. An interruption may leave both copies.
     MoveData(String, String),
     /// Makes the first path a symbolic link to the second.
     Link(String, String),
-    /// Makes a folder that only root may enter, if it is missing.
-    MakeFolder(String),
-    /// Removes a file or a folder, if it exists.
+    /// Creates a directory that only root may access, if it is missing.
+    CreateDir(String),
+    /// Removes a file or a directory, if it exists.
     Remove(String),
     /// Waits until all changes so far are on the disk.
     Sync,
@@ -46,29 +46,28 @@ impl FileChange {
 /// Files by their paths.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NodeFiles {
-    /// Those whose content is known.
+    /// The files whose content is known.
     pub texts: BTreeMap<String, String>,
-    /// Other files and folders that exist; a link has its target.
+    /// Other files and directories that exist, with the target of each symbolic link.
     pub names: BTreeMap<String, Option<String>>,
 }
 
-/// The rest of a path that is `top` or below it: empty, or with a leading slash.
+/// If `path` is `top` or lies below it, returns the remainder, which is empty or starts with a slash.
 fn below<'a>(path: &'a str, top: &str) -> Option<&'a str> {
     let rest = path.strip_prefix(top);
     rest.filter(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
-/// The entries whose paths begin with a text.
-fn beginning_with<'a, T>(
+fn with_prefix<'a, T>(
     all: &'a BTreeMap<String, T>,
-    begin: &'a str,
+    prefix: &'a str,
 ) -> impl Iterator<Item = (&'a String, &'a T)> {
-    let from = all.range::<str, _>((Bound::Included(begin), Bound::Unbounded));
-    from.take_while(move |(path, _)| path.starts_with(begin))
+    let from = all.range::<str, _>((Bound::Included(prefix), Bound::Unbounded));
+    from.take_while(move |(path, _)| path.starts_with(prefix))
 }
 
 fn has_below<T>(all: &BTreeMap<String, T>, top: &str) -> bool {
-    beginning_with(all, top).any(|(path, _)| below(path, top).is_some())
+    with_prefix(all, top).any(|(path, _)| below(path, top).is_some())
 }
 
 /// The part of a pattern before its first `*`.
@@ -76,21 +75,21 @@ fn fixed_part(pattern: &str) -> &str {
     pattern.split('*').next().unwrap_or_default()
 }
 
-fn remove_fitting<T>(all: &mut BTreeMap<String, T>, pattern: &str) {
+fn remove_matching<T>(all: &mut BTreeMap<String, T>, pattern: &str) {
     if pattern.contains('*') {
-        let begin = fixed_part(pattern);
-        all.retain(|path, _| !(path.starts_with(begin) && NodeFiles::fits(pattern, path)));
+        let prefix = fixed_part(pattern);
+        all.retain(|path, _| !(path.starts_with(prefix) && NodeFiles::matches_glob(pattern, path)));
     } else {
         all.remove(pattern);
     }
 }
 
 impl NodeFiles {
-    /// Whether a path fits a pattern of the shell, with at most one `*` in each of its parts.
-    fn fits(pattern: &str, path: &str) -> bool {
+    /// Whether a path matches a shell glob pattern that has at most one `*` in each segment.
+    fn matches_glob(pattern: &str, path: &str) -> bool {
         let fits = |(pattern, name): (&str, &str)| match pattern.split_once('*') {
-            Some((begin, end)) => {
-                let rest = name.strip_prefix(begin);
+            Some((prefix, end)) => {
+                let rest = name.strip_prefix(prefix);
                 rest.is_some_and(|rest| rest.ends_with(end)) && !name.starts_with('.')
             }
             None => pattern == name,
@@ -106,63 +105,64 @@ impl NodeFiles {
         (!text.is_empty()).then_some(text)
     }
 
-    /// The content of a file without its last line breaks; empty if it is missing.
+    /// Returns the content of a file without trailing newlines; empty if the file is missing.
     #[must_use]
-    pub fn mark(&self, path: &str) -> &str {
+    pub fn trimmed_text(&self, path: &str) -> &str {
         self.text(path).unwrap_or_default().trim_end_matches('\n')
     }
 
-    /// Whether there is such a file or folder.
+    /// Whether the file or directory exists.
     #[must_use]
     pub fn exists(&self, path: &str) -> bool {
         has_below(&self.texts, path) || has_below(&self.names, path)
     }
 
-    /// The paths of all files and folders.
+    /// Returns the paths of all files and directories.
     pub fn paths(&self) -> impl Iterator<Item = &str> {
         let all = self.texts.keys().chain(self.names.keys());
         all.map(String::as_str)
     }
 
-    /// Names and contents of the files at any depth of a folder.
-    pub fn texts_in<'a>(&'a self, folder: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
-        beginning_with(&self.texts, folder).filter_map(move |(path, text)| {
-            Some((below(path, folder)?.strip_prefix('/')?, text.as_str()))
+    /// Returns the relative paths and contents of all files below a directory.
+    pub fn texts_in<'a>(&'a self, dir: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
+        with_prefix(&self.texts, dir).filter_map(move |(path, text)| {
+            Some((below(path, dir)?.strip_prefix('/')?, text.as_str()))
         })
     }
 
-    /// Replaces what is known of the paths that fit these patterns.
+    /// Replaces all entries that match `patterns` with those that were just `read`.
     pub(crate) fn update<'a>(&mut self, patterns: impl Iterator<Item = &'a String>, read: Self) {
         if *self == Self::default() {
             *self = read;
             return;
         }
         for pattern in patterns {
-            remove_fitting(&mut self.texts, pattern);
-            remove_fitting(&mut self.names, pattern);
+            remove_matching(&mut self.texts, pattern);
+            remove_matching(&mut self.names, pattern);
         }
         self.texts.extend(read.texts);
         self.names.extend(read.names);
     }
 
-    /// What [`crate::NodeStep::Read`] finds among these files.
+    /// Returns what [`crate::NodeStep::Read`] would find among these files.
     #[must_use]
     pub fn select(&self, texts: &[String], names: &[String]) -> Self {
         let mut found = Self::default();
         for pattern in texts {
-            let all = beginning_with(&self.texts, fixed_part(pattern));
-            let fitting = all.filter(|(path, _)| *path == pattern || Self::fits(pattern, path));
-            let copies = fitting.map(|(path, text)| (path.clone(), text.clone()));
+            let all = with_prefix(&self.texts, fixed_part(pattern));
+            let matching =
+                all.filter(|(path, _)| *path == pattern || Self::matches_glob(pattern, path));
+            let copies = matching.map(|(path, text)| (path.clone(), text.clone()));
             found.texts.extend(copies);
         }
         for pattern in names {
-            let begin = fixed_part(pattern);
-            let files = beginning_with(&self.texts, begin).map(|it| it.0);
-            for path in files.chain(beginning_with(&self.names, begin).map(|it| it.0)) {
-                // A folder exists by the files in it.
+            let prefix = fixed_part(pattern);
+            let files = with_prefix(&self.texts, prefix).map(|it| it.0);
+            for path in files.chain(with_prefix(&self.names, prefix).map(|it| it.0)) {
+                // A directory exists if it contains files.
                 let end = path.match_indices('/').nth(pattern.matches('/').count());
                 let top = end.map_or(&path[..], |(at, _)| &path[..at]);
-                if top == pattern || Self::fits(pattern, top) {
+                if top == pattern || Self::matches_glob(pattern, top) {
                     let target = self.names.get(top).cloned().flatten();
                     found.names.insert(top.to_owned(), target);
                 }
@@ -171,7 +171,7 @@ impl NodeFiles {
         found
     }
 
-    /// Makes a change in memory.
+    /// Applies a change in memory.
     pub fn apply(&mut self, change: &FileChange) {
         match change {
             FileChange::Write { path, text, .. } => {
@@ -187,23 +187,25 @@ impl NodeFiles {
             FileChange::Move(from, to) | FileChange::MoveData(from, to) => {
                 self.take(to);
                 let moved = self.take(from);
-                let place = |path: String| format!("{to}{}", &path[from.len()..]);
+                let new_path = |path: String| format!("{to}{}", &path[from.len()..]);
                 let texts = moved.texts.into_iter();
-                self.texts.extend(texts.map(|(path, it)| (place(path), it)));
+                self.texts
+                    .extend(texts.map(|(path, it)| (new_path(path), it)));
                 let names = moved.names.into_iter();
-                self.names.extend(names.map(|(path, it)| (place(path), it)));
+                self.names
+                    .extend(names.map(|(path, it)| (new_path(path), it)));
             }
             FileChange::Link(path, target) => {
                 self.take(path);
                 self.names.insert(path.clone(), Some(target.clone()));
             }
-            FileChange::MakeFolder(path) => drop(self.names.insert(path.clone(), None)),
+            FileChange::CreateDir(path) => drop(self.names.insert(path.clone(), None)),
             FileChange::Remove(path) => drop(self.take(path)),
             FileChange::Sync => {}
         }
     }
 
-    /// Takes a file or folder out.
+    /// Removes a file or directory, and returns the removed entries.
     fn take(&mut self, top: &str) -> Self {
         let is_taken = |path: &String| below(path, top).is_some();
         Self {
@@ -218,7 +220,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn patterns_fit_as_in_the_shell() {
+    fn patterns_match_as_in_the_shell() {
         for (pattern, path, fits) in [
             ("/a/*.crt", "/a/ca.crt", true),
             ("/a/*.crt", "/a/etcd/ca.crt", false),
@@ -227,12 +229,16 @@ mod tests {
             ("/a/ab*ba", "/a/aba", false),
             ("/a/b", "/a/bc", false),
         ] {
-            assert_eq!(NodeFiles::fits(pattern, path), fits, "{pattern} {path}");
+            assert_eq!(
+                NodeFiles::matches_glob(pattern, path),
+                fits,
+                "{pattern} {path}"
+            );
         }
     }
 
     #[test]
-    fn a_folder_moves_with_its_files_and_without_its_neighbours() {
+    fn a_directory_moves_with_its_files_and_without_its_neighbours() {
         let mut files = NodeFiles::default();
         for path in ["/next.part/a", "/next.partly", "/next/old"] {
             files.apply(&FileChange::write(path, "x"));

@@ -2,30 +2,30 @@
 
 use crate::config::{LocalValues, NodeRegistration, ServerFile};
 use crate::files::FileChange;
-use crate::node::{Finished, NodeResult, NodeRole, NodeSession, Turn, first_lines};
+use crate::node::{Finished, LockMode, NodeResult, NodeRole, NodeSession, first_lines};
 use crate::static_pod::Component;
 use crate::step::{KubeadmCommand, NodeStep};
 use crate::{api, kubeadm, kubelet, paths, proxy, settings};
 use quorate_model::call::ErrorClass;
 
-/// The mark of an init that has not ended.
-pub(crate) const BEGUN: &str = "init";
+/// The content of the progress marker while an init is unfinished.
+pub(crate) const STARTED: &str = "init";
 
-/// The certificate authorities of a new cluster, as PEM. Later answers of machines are compared with them.
+/// The CAs of a new cluster, as PEM. Later responses from machines are compared with them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InitialCas {
-    /// That of Kubernetes.
+    /// The Kubernetes CA.
     pub kubernetes: String,
-    /// That of etcd.
+    /// The etcd CA.
     pub etcd: String,
 }
 
-/// Runs `kubeadm init`, or continues an interrupted one. One that has ended is never undone. `files` are those that the
-/// API server reads, and `fingerprint` is that of the member's spec.
+/// Runs `kubeadm init`, or resumes an interrupted one. A finished init is never undone. `files` are the files that the
+/// API server reads, and `fingerprint` is that of the etcd member's spec.
 ///
 /// # Errors
-/// `Exists`: the machine has another Kubernetes. `Busy`: the release is not installed yet. `Invalid`: kubeadm refuses
-/// the machine or the settings.
+/// `Exists`: the machine has another Kubernetes installation. `Busy`: the release is not installed yet. `Invalid`:
+/// kubeadm rejects the machine or the settings.
 pub async fn init(
     mut node: NodeSession<'_>,
     registration: &NodeRegistration<'_>,
@@ -33,23 +33,25 @@ pub async fn init(
     files: &[ServerFile],
     fingerprint: u64,
 ) -> NodeResult<Finished<InitialCas>> {
-    node.begin("initialize the cluster", Turn::Alone).await?;
+    node.start("initialize the cluster", LockMode::Exclusive)
+        .await?;
     kubeadm::check_programs(&mut node).await?;
     kubeadm::check_unused(&node)?;
-    let begun = node.files().mark(paths::BEGUN).to_owned();
-    if begun.is_empty() || begun == BEGUN {
+    let progress = node.files().trimmed_text(paths::PROGRESS_MARKER).to_owned();
+    if progress.is_empty() || progress == STARTED {
         let has_started =
             node.has_pod(Component::Etcd) && node.files().text(paths::KUBELET_CONF).is_some();
-        let continues = begun == BEGUN && has_started && api::answers_within(&mut node, 60).await?;
-        if !continues {
-            if begun == BEGUN {
+        let is_resuming =
+            progress == STARTED && has_started && api::is_ready_within(&mut node, 60).await?;
+        if !is_resuming {
+            if progress == STARTED {
                 kubeadm::reset(&mut node).await?;
             }
             kubelet::select_release(&mut node).await?;
         }
-        node.write(paths::BEGUN, format!("{BEGUN}\n"));
+        node.write(paths::PROGRESS_MARKER, format!("{STARTED}\n"));
         settings::write_server_files(&mut node, files).await?;
-        run_kubeadm(&mut node, registration, values, continues).await?;
+        run_kubeadm(&mut node, registration, values, is_resuming).await?;
     }
     node.remove(paths::OLD_CAS);
     api::await_response(
@@ -58,30 +60,31 @@ pub async fn init(
         ", although the cluster was initialized here",
     )
     .await?;
-    kubelet::lead_through_proxy(&mut node).await?;
-    proxy::lead_kube_proxy_through(&mut node).await?;
-    // Nodes that join use their proxy from the beginning then, which saves a restart of the kubelet.
+    kubelet::route_through_proxy(&mut node).await?;
+    proxy::route_kube_proxy(&mut node).await?;
+    // Joining nodes then use their own proxy from the start, which saves a restart of the kubelet.
     api::change_cluster_info(&mut node, |it| it.with_server(&api::proxy_url())).await?;
-    if settings::are_any(&node) {
-        settings::mark_cluster(&mut node).await?;
+    if settings::are_configured(&node) {
+        settings::record_in_cluster(&mut node).await?;
     }
     settings::store(&mut node, NodeRole::ControlPlane);
-    // Last, because it says that all of the above is done.
-    node.write_fingerprint(paths::MEMBER_MARK, fingerprint);
-    let [kubernetes, etcd] = [paths::CA, paths::ETCD_CA].map(|it| node.files().mark(it).to_owned());
+    // Written last, because it records that all of the above is done.
+    node.write_fingerprint(paths::MEMBER_MARKER, fingerprint);
+    let [kubernetes, etcd] =
+        [paths::CA, paths::ETCD_CA].map(|it| node.files().trimmed_text(it).to_owned());
     node.finish(InitialCas { kubernetes, etcd }).await
 }
 
-/// `continues`: the API server of an interrupted init runs already.
+/// Runs `kubeadm init`. `is_resuming` is true if the API server of an interrupted init is already running.
 pub(crate) async fn run_kubeadm(
     node: &mut NodeSession<'_>,
     registration: &NodeRegistration<'_>,
     values: &LocalValues,
-    continues: bool,
+    is_resuming: bool,
 ) -> NodeResult {
     let config = node.config().init(registration, values);
-    let mut skipped = Vec::from_iter(continues.then_some("preflight"));
-    if node.config().brings_images() && lacks_coredns(node, &config).await? {
+    let mut skipped = Vec::from_iter(is_resuming.then_some("preflight"));
+    if node.config().has_bundled_images() && lacks_coredns(node, &config).await? {
         node.note("the packages have no image of CoreDNS, so the cluster has no DNS service");
         skipped.push("addon/coredns");
     }
@@ -89,7 +92,7 @@ pub(crate) async fn run_kubeadm(
     let names = FileChange::write(paths::NAMES, kubeadm::lines(&node.config().names()));
     let init = kubeadm::command(node, KubeadmCommand::Init(skipped)).with_config(config);
     let init = init.then(Some(names).filter(|_| !node.files().exists(paths::NAMES)));
-    let done = FileChange::write(paths::BEGUN, format!("{BEGUN} done\n"));
+    let done = FileChange::write(paths::PROGRESS_MARKER, format!("{STARTED} done\n"));
     let used = FileChange::Remove(paths::OLD_CAS.to_owned());
     init.then([done, used]).run(node).await.map(drop)
 }
@@ -97,19 +100,19 @@ pub(crate) async fn run_kubeadm(
 /// Whether the machine has no image of CoreDNS. Other missing images are an error.
 async fn lacks_coredns(node: &mut NodeSession<'_>, config: &str) -> NodeResult<bool> {
     let list = kubeadm::command(node, KubeadmCommand::ListImages).with_config(config.to_owned());
-    let wanted = list.attempt(node).await?;
-    if wanted.has_failed {
-        let words = first_lines(wanted.errors.lines(), 3);
+    let required = list.attempt(node).await?;
+    if required.has_failed {
+        let words = first_lines(required.errors.lines(), 3);
         let why = format!("kubeadm rejects the settings in spec.kubernetes: {words}");
         return node.fail(ErrorClass::Invalid, why);
     }
-    let there = node
+    let present = node
         .require(NodeStep::ListImages, "list the images")
         .await?;
-    let missing = wanted
+    let missing = required
         .output
         .lines()
-        .filter(|it| !there.lines().any(|other| other == *it));
+        .filter(|it| !present.lines().any(|other| other == *it));
     let is = |image: &str, name: &str| {
         [":", "@"]
             .iter()
@@ -129,15 +132,15 @@ async fn lacks_coredns(node: &mut NodeSession<'_>, config: &str) -> NodeResult<b
     Ok(!dns.is_empty())
 }
 
-/// Those of an earlier cluster, if this one is recovered from its snapshot. kubeadm makes only what is missing.
+/// Installs an earlier cluster's CAs, if this one is recovered from its snapshot. kubeadm adds only missing ones.
 async fn use_old_cas(node: &mut NodeSession<'_>) -> NodeResult {
-    let folder = paths::OLD_CAS;
-    if !node.files().exists(folder) {
+    let dir = paths::OLD_CAS;
+    if !node.files().exists(dir) {
         return Ok(());
     }
-    let patterns = ["*", "etcd/*"].map(|it| format!("{folder}/{it}"));
+    let patterns = ["*", "etcd/*"].map(|it| format!("{dir}/{it}"));
     node.read_texts(patterns.into()).await?;
-    let files = node.files().texts_in(folder);
+    let files = node.files().texts_in(dir);
     let files = files.map(|(name, text)| FileChange::write(format!("{}/{name}", paths::PKI), text));
     for change in files.collect::<Vec<_>>() {
         node.change(change);

@@ -3,7 +3,7 @@
 use crate::config::ServerFile;
 use crate::config::{JoinCredentials, NodeRegistration};
 use crate::files::FileChange;
-use crate::node::{Finished, NodeResult, NodeRole, NodeSession, Turn};
+use crate::node::{Finished, LockMode, NodeResult, NodeRole, NodeSession};
 use crate::static_pod::Component;
 use crate::step::{ApiRoute, ClusterObject, KubeadmCommand, NodeStep};
 use crate::{api, kubeadm, kubelet, paths, pem, settings, worker};
@@ -11,22 +11,22 @@ use quorate_model::call::ErrorClass;
 use quorate_model::graph::API_PROXY_PORT;
 use serde_json::json;
 
-/// The mark of a join that has not ended.
-pub(crate) const BEGUN: &str = "join";
-/// The content of the same file afterwards.
+/// The content of the progress marker while a join is unfinished.
+pub(crate) const STARTED: &str = "join";
+/// The content of the progress marker after a join.
 pub(crate) const DONE: &str = "join done\n";
 
-/// The name under which the certificate of [`paths::SIGNER`] comes with the files of API servers.
+/// The name under which the certificate of [`paths::SIGNER`] is transferred with the API server's files.
 pub(crate) const SIGNER_FILE: &str = "signer.crt";
 
-/// The progress of a machine that becomes a node.
+/// The progress of a machine's join.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum JoinState {
     /// Nothing has started.
-    NotBegun,
+    NotStarted,
     /// A join was interrupted, and has to start again.
     Interrupted,
-    /// Everything runs, but kubeadm has not ended.
+    /// Everything is running, but kubeadm has not finished.
     Running,
     /// The machine is a node.
     Joined,
@@ -36,43 +36,43 @@ impl JoinState {
     /// Whether kubeadm has to run, which needs credentials.
     #[must_use]
     pub fn needs_credentials(self) -> bool {
-        matches!(self, Self::NotBegun | Self::Interrupted)
+        matches!(self, Self::NotStarted | Self::Interrupted)
     }
 }
 
-/// Finds out how far the join of a machine is, after the end of a kubeadm that still runs.
+/// Determines the progress of a machine's join, after waiting for any kubeadm that is still running.
 ///
 /// # Errors
-/// `Exists`: the machine has another Kubernetes. `Busy`: the release is not installed yet. `Retryable`: a worker cannot
-/// ask the cluster.
+/// `Exists`: the machine has another Kubernetes installation. `Busy`: the release is not installed yet. `Retryable`: a
+/// worker cannot reach the cluster.
 pub async fn join_state(
     mut node: NodeSession<'_>,
     role: NodeRole,
 ) -> NodeResult<Finished<JoinState>> {
-    node.begin("read the state of the node", Turn::Alone)
+    node.start("read the state of the node", LockMode::Exclusive)
         .await?;
     kubeadm::check_programs(&mut node).await?;
     kubeadm::check_unused(&node)?;
     let has_credentials = node.files().text(paths::KUBELET_CONF).is_some();
-    let (if_working, timeout) = match node.files().mark(paths::BEGUN) {
-        "" => return node.finish(JoinState::NotBegun).await,
-        begun if begun.ends_with(" done") => (JoinState::Joined, 20),
+    let (if_working, timeout) = match node.files().trimmed_text(paths::PROGRESS_MARKER) {
+        "" => return node.finish(JoinState::NotStarted).await,
+        progress if progress.ends_with(" done") => (JoinState::Joined, 20),
         _ => (JoinState::Running, if has_credentials { 30 } else { 0 }),
     };
     let deadline = node.deadline(timeout);
-    while !works(&mut node, role).await? {
-        if node.waits(deadline).await? {
+    while !is_working(&mut node, role).await? {
+        if node.try_pause(deadline).await? {
             continue;
         }
-        // Its pods may be serving, and another join would end them.
+        // The node's pods may be serving, and joining again would stop them.
         if role == NodeRole::Worker
             && has_credentials
-            && let Some(why) = kubelet::why_cut_off(&mut node).await?
+            && let Some(why) = kubelet::api_connection_error(&mut node).await?
         {
             let why = format!("the node has joined, but reaches no API server: {why}");
             return node.fail(ErrorClass::Retryable, why);
         }
-        if works(&mut node, role).await? {
+        if is_working(&mut node, role).await? {
             break;
         }
         return node.finish(JoinState::Interrupted).await;
@@ -83,15 +83,15 @@ pub async fn join_state(
     node.finish(if_working).await
 }
 
-async fn works(node: &mut NodeSession<'_>, role: NodeRole) -> NodeResult<bool> {
+async fn is_working(node: &mut NodeSession<'_>, role: NodeRole) -> NodeResult<bool> {
     match role {
-        NodeRole::ControlPlane => Ok(node.has_pod(Component::Etcd) && api::answers(node).await?),
+        NodeRole::ControlPlane => Ok(node.has_pod(Component::Etcd) && api::is_ready(node).await?),
         NodeRole::Worker => kubelet::is_registered(node).await,
     }
 }
 
-/// Joins a machine, from the state that [`join_state`] has found. With credentials it runs kubeadm, after the reset of
-/// an interrupted join. `member` is the fingerprint of the spec of a control plane's member; a worker has none.
+/// Joins a machine, continuing from the state that [`join_state`] found. With credentials, it resets an interrupted
+/// join and runs kubeadm. `member` is the fingerprint of the etcd member's spec; a worker has none.
 ///
 /// # Errors
 /// As [`join_state`]. `Invalid`: kubeadm refuses the machine or the settings.
@@ -102,41 +102,41 @@ pub async fn join(
     member: Option<u64>,
 ) -> NodeResult<Finished> {
     let role = member.map_or(NodeRole::Worker, |_| NodeRole::ControlPlane);
-    node.begin("join the cluster", Turn::Alone).await?;
+    node.start("join the cluster", LockMode::Exclusive).await?;
     kubeadm::check_programs(&mut node).await?;
     kubeadm::check_unused(&node)?;
     if let Some(credentials) = credentials {
         run_kubeadm(&mut node, registration, credentials, role).await?;
-    } else if node.files().mark(paths::BEGUN) == BEGUN {
+    } else if node.files().trimmed_text(paths::PROGRESS_MARKER) == STARTED {
         mark_in_cluster(&mut node).await?;
-        node.write(paths::BEGUN, DONE);
+        node.write(paths::PROGRESS_MARKER, DONE);
     }
     remove_drop_in(&mut node).await?;
     note_two_cas(&mut node);
-    worker::make_pod_folder(&mut node);
-    kubelet::lead_through_proxy(&mut node).await?;
-    let kept = match role {
-        // Any API server: the next member does not have to wait for the one on this machine.
+    worker::create_pod_dir(&mut node);
+    kubelet::route_through_proxy(&mut node).await?;
+    let stored = match role {
+        // Use any API server, so that the next member need not wait for the one on this machine.
         NodeRole::ControlPlane => {
-            Some(api::await_kept_config(&mut node, ApiRoute::Proxy, 120).await?)
+            Some(api::await_stored_config(&mut node, ApiRoute::Proxy, 120).await?)
         }
-        NodeRole::Worker if settings::are_any(&node) => {
-            api::find_kept_config(&mut node, ApiRoute::Kubelet).await?
+        NodeRole::Worker if settings::are_configured(&node) => {
+            api::find_stored_config(&mut node, ApiRoute::Kubelet).await?
         }
         NodeRole::Worker => None,
     };
-    let is_new = !node.files().exists(role.mark());
+    let is_new = !node.files().exists(role.marker_path());
     if is_new
-        && kept
+        && stored
             .as_ref()
-            .is_some_and(|it| settings::cluster_has_them(&node, it))
+            .is_some_and(|it| settings::cluster_is_current(&node, it))
     {
         settings::store(&mut node, role);
     }
-    if let Some((kept, fingerprint)) = kept.zip(member) {
-        kubeadm::store_names(&mut node, &kept);
-        // Last, because it says that all of the above is done.
-        node.write_fingerprint(paths::MEMBER_MARK, fingerprint);
+    if let Some((stored, fingerprint)) = stored.zip(member) {
+        kubeadm::store_names(&mut node, &stored);
+        // Written last, because it records that all of the above is done.
+        node.write_fingerprint(paths::MEMBER_MARKER, fingerprint);
     } else {
         kubelet::await_ready(&mut node).await?;
     }
@@ -149,15 +149,15 @@ async fn run_kubeadm(
     credentials: &JoinCredentials,
     role: NodeRole,
 ) -> NodeResult {
-    if node.files().exists(paths::BEGUN) {
-        // An interrupted reset must not pass for a node that has joined.
-        node.write(paths::BEGUN, format!("{BEGUN}\n"));
+    if node.files().exists(paths::PROGRESS_MARKER) {
+        // An interrupted reset must not be mistaken for a node that has joined.
+        node.write(paths::PROGRESS_MARKER, format!("{STARTED}\n"));
         kubeadm::reset(node).await?;
     }
     kubelet::select_release(node).await?;
-    node.write(paths::BEGUN, format!("{BEGUN}\n"));
+    node.write(paths::PROGRESS_MARKER, format!("{STARTED}\n"));
     if role == NodeRole::ControlPlane {
-        // The files of the control plane that lets it in fit kubeadm's configuration in the cluster.
+        // The files from the node that issued the credentials match kubeadm's configuration in the cluster.
         let theirs = credentials.files.iter().cloned();
         let (signer, mut files): (Vec<_>, Vec<_>) = theirs.partition(|it| it.name == SIGNER_FILE);
         files.extend(
@@ -180,18 +180,18 @@ async fn run_kubeadm(
         join.arguments.push(skip.to_owned());
     }
     let joined = join
-        .then([FileChange::write(paths::BEGUN, DONE)])
+        .then([FileChange::write(paths::PROGRESS_MARKER, DONE)])
         .run(node)
         .await;
-    if joined.is_err() && !node.is_cut_off() {
+    if joined.is_err() && !node.has_lost_response() {
         remove_drop_in(node).await?;
     }
     joined.map(drop)
 }
 
-/// Lets the kubelet of a control plane ask for its certificate through the proxy. kubeadm would send it to the local
-/// API server, which starts later, and its retries would take up to 20 s more. kubeadm writes that file, reloads
-/// systemd and starts the kubelet in one run, so only systemd can step in.
+/// Returns a systemd drop-in that makes a control plane's kubelet request its certificate through the proxy. kubeadm
+/// would point it at the local API server, which starts later, and retries would add up to 20 s. kubeadm writes that
+/// kubeconfig, reloads systemd and starts the kubelet in one run, so only systemd can intervene.
 fn drop_in() -> String {
     format!(
         "[Service]\nExecStartPre=-/bin/sed -i \"s|server: .*|server: {}|\" {}/bootstrap-kubelet.conf\n",
@@ -209,15 +209,15 @@ async fn remove_drop_in(node: &mut NodeSession<'_>) -> NodeResult {
     Ok(())
 }
 
-/// Notes that the node has joined while the certificate authorities are replaced.
+/// Records it if the node has joined during a CA rotation.
 fn note_two_cas(node: &mut NodeSession<'_>) {
-    let trusted = pem::certificates(node.files().mark(paths::CA));
+    let trusted = pem::certificates(node.files().trimmed_text(paths::CA));
     if trusted.len() > 1 && !node.files().exists(paths::CA_ROTATION_STAGE) {
         node.write(paths::CA_ROTATION_STAGE, "known\n");
     }
 }
 
-/// Does what kubeadm does last: sets its annotation and its labels. Taints follow with the spec.
+/// Performs kubeadm's last step, which sets the node's annotation and labels. Taints are set later, from the spec.
 pub(crate) async fn mark_in_cluster(node: &mut NodeSession<'_>) -> NodeResult {
     let (object, config) = (ClusterObject::node(&node.name()), node.config());
     let socket = json!({"kubeadm.alpha.kubernetes.io/cri-socket": config.release().runtime()});
@@ -230,7 +230,7 @@ pub(crate) async fn mark_in_cluster(node: &mut NodeSession<'_>) -> NodeResult {
         "node-role.kubernetes.io/control-plane": "",
         "node.kubernetes.io/exclude-from-external-load-balancers": "",
     });
-    if config.release().has_masters() {
+    if config.release().has_master_label() {
         labels["node-role.kubernetes.io/master"] = json!("");
     }
     let change = json!({"metadata": {"labels": labels}});

@@ -1,7 +1,7 @@
-//! The file with the keys for encryption at rest, and the order in which API servers get other keys.
+//! The key file for encryption at rest, and the order in which API servers switch to new keys.
 //!
-//! No API server may meet a Secret whose key it lacks. So a key is known everywhere before anybody
-//! writes with it.
+//! An API server must never encounter a Secret whose key it does not have. So every API server gets a key before any of
+//! them encrypts with it.
 
 use crate::config::{KEY_FILE, ServerFile};
 use crate::encryption::{NEW_KEY_NAME, NEW_KEY_SECRET};
@@ -9,10 +9,10 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use std::fmt;
 
-/// So many keys stay readable, because older snapshots of etcd need them.
-const KEPT: usize = 3;
+/// The minimum number of keys that are kept for decryption, because older etcd snapshots need them.
+const KEYS_TO_KEEP: usize = 3;
 
-/// A key, as the API server names it: `key` and the seconds of its creation.
+/// An encryption key. Its name is `key` followed by its creation time in seconds.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct EncryptionKey {
     name: String,
@@ -26,7 +26,7 @@ impl fmt::Debug for EncryptionKey {
 }
 
 impl EncryptionKey {
-    /// The machine that gets it makes the key.
+    /// Returns a placeholder, which the receiving machine replaces with a key that it generates.
     pub(crate) fn new() -> Self {
         Self {
             name: NEW_KEY_NAME.to_owned(),
@@ -34,36 +34,36 @@ impl EncryptionKey {
         }
     }
 
-    /// When it was made, in seconds since the Unix epoch.
-    pub(crate) fn made_s(&self) -> Option<u64> {
+    /// Returns the key's creation time, in seconds since the Unix epoch.
+    pub(crate) fn created_s(&self) -> Option<u64> {
         self.name.strip_prefix("key")?.parse().ok()
     }
 
-    /// Whether Secrets that name this key are encrypted with it.
+    /// Whether the key has this name, which is how encrypted Secrets refer to it.
     #[must_use]
     pub fn is_named(&self, name: &str) -> bool {
         self.name == name
     }
 
-    /// Whether it has the form of a key that a machine has made.
+    /// Whether the key has the form of one that a machine has generated.
     #[must_use]
     pub fn is_valid(&self) -> bool {
         let secret = STANDARD.decode(&self.secret);
-        self.made_s().is_some() && secret.is_ok_and(|bytes| bytes.len() == 32)
+        self.created_s().is_some() && secret.is_ok_and(|bytes| bytes.len() == 32)
     }
 }
 
 /// The configuration of an API server for encryption at rest.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeyFile {
-    /// Whether Secrets are written in clear. They can be read either way.
+    /// Whether Secrets are written as plaintext. They can be read in either form.
     pub in_clear: bool,
-    /// The first one encrypts; all can decrypt.
+    /// The first key encrypts; all keys can decrypt.
     pub keys: Vec<EncryptionKey>,
 }
 
 impl KeyFile {
-    /// Reads the text that [`fmt::Display`] writes, with another or no key in the end.
+    /// Parses the text that [`fmt::Display`] writes. Returns `None` if it has no key, or a malformed one.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let mut names = Vec::new();
@@ -80,14 +80,14 @@ impl KeyFile {
             secret: secret.clone(),
         });
         let plain = |text: &String| !text.is_empty() && !text.contains(char::is_whitespace);
-        let whole = names.len() == secrets.len() && names.iter().chain(&secrets).all(plain);
-        (whole && !names.is_empty()).then(|| Self {
+        let is_complete = names.len() == secrets.len() && names.iter().chain(&secrets).all(plain);
+        (is_complete && !names.is_empty()).then(|| Self {
             in_clear: providers.next() == Some("- identity: {}"),
             keys: keys.collect(),
         })
     }
 
-    /// With what Secrets are written: the name of a key, or `identity`.
+    /// Returns the name of the key with which Secrets are written, or `identity`.
     pub(crate) fn first(&self) -> &str {
         match self.keys.first() {
             Some(key) if !self.in_clear => &key.name,
@@ -122,27 +122,27 @@ impl fmt::Display for KeyFile {
 /// Encryption at rest on one control plane.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct KeyFileState {
-    /// Its keys. None: it has no encryption yet.
+    /// Its key file; `None` if it has no encryption yet.
     pub(crate) file: Option<KeyFile>,
-    /// Whether its API server has read the file as it is.
+    /// Whether its API server has loaded the current file.
     pub(crate) in_use: bool,
-    /// With what all Secrets were written, as far as this machine knows: see [`KeyFile::first`].
+    /// The key with which all Secrets were written, as far as this machine knows: see [`KeyFile::first`].
     pub(crate) encrypted_with: Option<String>,
 }
 
-/// The next step towards the newest key on all control planes. Those of other machines have their
-/// places in the list.
+/// The next step in switching all control plane nodes to the newest key. Nodes are identified by their index in the
+/// list of states.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum KeyStep {
-    /// Nothing is left, or the update of another control plane continues.
+    /// Nothing is left to do, or the update of another control plane node will continue the work.
     Done,
     /// An API server has not read its file yet.
     Wait,
-    /// These get another file.
+    /// Write these files to these nodes.
     Write(Vec<(usize, KeyFile)>),
-    /// All Secrets have to be written again, with this first key.
+    /// Rewrite all Secrets with this key.
     Rewrite(String),
-    /// These do not know yet that this has been done.
+    /// Record on these nodes that all Secrets have been rewritten with this key.
     Mark(Vec<usize>, String),
 }
 
@@ -159,37 +159,37 @@ pub(crate) fn next_step(states: &[KeyFileState], in_clear: bool) -> KeyStep {
     newest.sort_unstable();
     newest.dedup();
     newest.reverse();
-    // If a rewrite has failed, Secrets may need a key that is older than those.
-    let in_need = |key: &EncryptionKey| {
-        let mut marks = states.iter().map(|state| &state.encrypted_with);
-        marks.any(|mark| mark.as_ref().is_none_or(|name| *name == key.name))
+    // If a rewrite has failed, Secrets may still need a key that is older than those normally kept.
+    let is_needed = |key: &EncryptionKey| {
+        let mut markers = states.iter().map(|state| &state.encrypted_with);
+        markers.any(|marker| marker.as_ref().is_none_or(|name| *name == key.name))
     };
-    let oldest = newest.iter().rposition(in_need).map_or(0, |at| at + 1);
-    newest.truncate(oldest.max(KEPT));
-    let lacking = files.iter().enumerate().filter_map(|(at, file)| {
+    let oldest = newest.iter().rposition(is_needed).map_or(0, |at| at + 1);
+    newest.truncate(oldest.max(KEYS_TO_KEEP));
+    let incomplete = files.iter().enumerate().filter_map(|(at, file)| {
         let unknown = newest.iter().filter(|key| !file.keys.contains(key));
         let unknown: Vec<_> = unknown.cloned().collect();
         let mut file = KeyFile::clone(file);
         file.keys.extend(unknown.iter().cloned());
         (!unknown.is_empty()).then_some((at, file))
     });
-    let lacking: Vec<_> = lacking.collect();
-    if !lacking.is_empty() {
-        return KeyStep::Write(lacking);
+    let incomplete: Vec<_> = incomplete.collect();
+    if !incomplete.is_empty() {
+        return KeyStep::Write(incomplete);
     }
-    let wanted = KeyFile {
+    let desired = KeyFile {
         in_clear,
         keys: newest,
     };
     let others = files
         .iter()
         .enumerate()
-        .filter(|(_, file)| ***file != wanted);
-    let others: Vec<_> = others.map(|(at, _)| (at, wanted.clone())).collect();
+        .filter(|(_, file)| ***file != desired);
+    let others: Vec<_> = others.map(|(at, _)| (at, desired.clone())).collect();
     if !others.is_empty() {
         return KeyStep::Write(others);
     }
-    let first = wanted.first();
+    let first = desired.first();
     let unmarked = states.iter().enumerate();
     let unmarked = unmarked.filter(|(_, state)| state.encrypted_with.as_deref() != Some(first));
     let unmarked: Vec<_> = unmarked.map(|(at, _)| at).collect();

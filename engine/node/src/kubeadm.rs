@@ -2,7 +2,7 @@
 
 mod errors;
 
-use crate::api::{self, KeptConfig};
+use crate::api::{self, StoredConfig};
 use crate::config::{KubeadmConfig, LocalValues, NodeRegistration};
 use crate::files::FileChange;
 use crate::node::{NodeResult, NodeSession, first_lines};
@@ -21,7 +21,7 @@ pub(crate) async fn check_programs(node: &mut NodeSession<'_>) -> NodeResult {
             return node.fail(ErrorClass::Busy, why);
         }
     }
-    // Its version was checked when it was unpacked.
+    // The version of Quorate's own kubeadm was checked when it was unpacked.
     if has(node, "kubeadm") {
         return Ok(());
     }
@@ -44,7 +44,7 @@ pub(crate) fn check_unused(node: &NodeSession<'_>) -> NodeResult {
         paths::ETCD_MEMBER,
     ];
     let trace = traces.into_iter().find(|it| node.files().exists(it));
-    match trace.filter(|_| !node.files().exists(paths::BEGUN)) {
+    match trace.filter(|_| !node.files().exists(paths::PROGRESS_MARKER)) {
         Some(trace) => node.fail(
             ErrorClass::Exists,
             format!(
@@ -56,7 +56,7 @@ pub(crate) fn check_unused(node: &NodeSession<'_>) -> NodeResult {
     }
 }
 
-/// A run of the release that the manifest asks for.
+/// Prepares a run of the kubeadm of the manifest's release.
 pub(crate) fn command(node: &NodeSession<'_>, command: KubeadmCommand) -> KubeadmRun {
     let release = node.release();
     KubeadmRun {
@@ -65,11 +65,11 @@ pub(crate) fn command(node: &NodeSession<'_>, command: KubeadmCommand) -> Kubead
         release,
         config: None,
         kubeconfig: None,
-        then: Vec::new(),
+        on_success: Vec::new(),
     }
 }
 
-/// A run of the release that the control plane has. Another one may be wanted and not be installed yet.
+/// Prepares a run of the kubeadm of the running release, because the desired one may not be installed yet.
 pub(crate) fn running_command(
     node: &NodeSession<'_>,
     command: KubeadmCommand,
@@ -111,7 +111,7 @@ fn arguments(command: &KubeadmCommand, config: &KubeadmConfig<'_>, release: &str
         Command::Issue(client) => {
             all.push(format!("--client-name={}", client.name));
             all.extend(list("org", client.groups.join(",")));
-            all.push(format!("--validity-period={}s", client.valid.as_secs()));
+            all.push(format!("--validity-period={}s", client.validity.as_secs()));
         }
         Command::Init(skipped) => all.extend(list("skip-phases", skipped.join(","))),
         Command::Reset => all.push(config.release().runtime().to_owned()),
@@ -139,7 +139,7 @@ impl KubeadmRun {
         self
     }
 
-    /// As the administrator, at the API server with this URL.
+    /// Runs with the administrator's credentials, against the API server at `url`.
     pub(crate) fn at(mut self, node: &NodeSession<'_>, url: &str) -> NodeResult<Self> {
         let admin = api::kubeconfig(node, paths::ADMIN_CONF)?;
         self.kubeconfig = Some(admin.with_server(url).to_string());
@@ -147,11 +147,11 @@ impl KubeadmRun {
     }
 
     pub(crate) fn then(mut self, changes: impl IntoIterator<Item = FileChange>) -> Self {
-        self.then.extend(changes);
+        self.on_success.extend(changes);
         self
     }
 
-    /// Runs it, and reads the facts again that it may have changed.
+    /// Runs kubeadm, and rereads the facts that it may have changed.
     pub(crate) async fn attempt(self, node: &mut NodeSession<'_>) -> NodeResult<NodeResponse> {
         let changes_node = self.command.changes_node();
         let response = node.step(NodeStep::Kubeadm(self)).await?;
@@ -161,11 +161,11 @@ impl KubeadmRun {
         Ok(response)
     }
 
-    /// The same where it has to succeed. Returns its output.
+    /// Like [`Self::attempt`], but returns an error if kubeadm fails. Returns its output.
     pub(crate) async fn run(self, node: &mut NodeSession<'_>) -> NodeResult<String> {
         let command = self.command.clone();
         let response = self.attempt(node).await?;
-        // The output of the others may be secret.
+        // The output of commands that do not change the node may be secret.
         let log = if command.changes_node() {
             &response.output
         } else {
@@ -173,14 +173,14 @@ impl KubeadmRun {
         };
         let is_worker = !node.has_pod(Component::ApiServer);
         if response.has_failed && !errors::is_harmless(&command, is_worker, log) {
-            let (class, why) = errors::explain(log, node.config().brings_images());
+            let (class, why) = errors::explain(log, node.config().has_bundled_images());
             return node.fail(class, why);
         }
         Ok(response.output)
     }
 }
 
-/// The values of kubeadm's configuration that a control plane has now, in a cluster of this version.
+/// Returns a control plane node's current values for kubeadm's configuration, with the given cluster version.
 pub(crate) fn local_values(node: &NodeSession<'_>, version: &str) -> NodeResult<LocalValues> {
     let (server, etcd) = (node.pod(Component::ApiServer)?, node.pod(Component::Etcd)?);
     let ms = |name: &str| etcd.flag(name)?.parse().ok();
@@ -196,18 +196,18 @@ pub(crate) fn local_values(node: &NodeSession<'_>, version: &str) -> NodeResult<
     })
 }
 
-/// The same with the version that the cluster has.
+/// Like [`local_values`], with the version that is stored in the cluster.
 pub(crate) async fn current_values(node: &mut NodeSession<'_>) -> NodeResult<LocalValues> {
-    let kept = api::kept_config(node).await?;
-    local_values(node, &kept.kubernetes_version)
+    let stored = api::stored_config(node).await?;
+    local_values(node, &stored.kubernetes_version)
 }
 
-/// Stores the manifest's configuration in the cluster, from which later joins and upgrades take theirs.
+/// Stores the manifest's configuration in the cluster, where later joins and upgrades read it.
 pub(crate) async fn upload_config(
     node: &mut NodeSession<'_>,
-    place: Option<&NodeRegistration<'_>>,
+    registration: Option<&NodeRegistration<'_>>,
 ) -> NodeResult {
-    // Init has left CoreDNS out, or somebody has removed an add-on. An upgrade would install it otherwise.
+    // Init may have skipped CoreDNS, or a user may have removed an add-on. An upgrade must not install it again.
     let mut absent = Vec::new();
     if node.config().release().installs_missing_addons() {
         for (addon, map) in [("dns", "coredns"), ("proxy", "kube-proxy")] {
@@ -217,8 +217,8 @@ pub(crate) async fn upload_config(
     }
     let values = current_values(node).await?;
     let config = node.config().without_addons(absent);
-    let config = match place {
-        Some(place) => config.init(place, &values),
+    let config = match registration {
+        Some(registration) => config.init(registration, &values),
         None => config.phase(&values),
     };
     let upload = command(node, KubeadmCommand::UploadConfig).with_config(config);
@@ -242,8 +242,8 @@ pub(crate) async fn reset(node: &mut NodeSession<'_>) -> NodeResult {
         paths::RENEWING,
         paths::SETTINGS,
         paths::SETTINGS_CHANGING,
-        paths::PODS_BEFORE,
-        paths::KUBELET_BEFORE,
+        paths::PODS_BACKUP,
+        paths::KUBELET_BACKUP,
         paths::UPGRADING,
         paths::CA_ROTATION_STAGE,
     ] {
@@ -252,14 +252,14 @@ pub(crate) async fn reset(node: &mut NodeSession<'_>) -> NodeResult {
     Ok(())
 }
 
-/// Stores the names in a new certificate, which kubeadm has taken from its configuration in the cluster.
-pub(crate) fn store_names(node: &mut NodeSession<'_>, kept: &KeptConfig) {
+/// Records the SANs of a new certificate, which kubeadm has taken from its configuration in the cluster.
+pub(crate) fn store_names(node: &mut NodeSession<'_>, stored: &StoredConfig) {
     if !node.files().exists(paths::NAMES) {
-        node.write(paths::NAMES, lines(kept.names()));
+        node.write(paths::NAMES, lines(stored.names()));
     }
 }
 
-/// A text with one of these a line.
+/// Joins strings into a text with one on each line.
 pub(crate) fn lines(all: &[String]) -> String {
     all.iter().flat_map(|line| [line, "\n"]).collect()
 }

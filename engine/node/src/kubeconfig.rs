@@ -1,4 +1,4 @@
-//! A kubeconfig as a value. What Quorate does not know of it stays as it is.
+//! A parsed kubeconfig. Fields that Quorate does not know are preserved.
 
 use crate::yaml;
 use base64::Engine as _;
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::fmt;
 
-/// A kubeconfig. Displayed, it is YAML, with its keys.
+/// A kubeconfig. Its `Display` form is YAML, and includes the private keys.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Kubeconfig {
     clusters: Vec<NamedCluster>,
@@ -33,7 +33,7 @@ struct ClusterEntry {
 }
 
 impl Kubeconfig {
-    /// None if the text is no kubeconfig.
+    /// Parses a kubeconfig. Returns `None` if the text is not one.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         yaml::parse(text).filter(|config: &Self| !config.clusters.is_empty())
@@ -45,7 +45,7 @@ impl Kubeconfig {
         &self.clusters[0].cluster.server
     }
 
-    /// The same with another API server.
+    /// Replaces the URL of the API server.
     #[must_use]
     pub fn with_server(mut self, url: &str) -> Self {
         for named in &mut self.clusters {
@@ -54,9 +54,9 @@ impl Kubeconfig {
         self
     }
 
-    /// The authorities that it has in itself, as PEM.
+    /// Returns the embedded CA certificates, as PEM.
     #[must_use]
-    pub fn authorities(&self) -> Option<String> {
+    pub fn cas(&self) -> Option<String> {
         decoded(
             self.clusters[0]
                 .cluster
@@ -65,7 +65,7 @@ impl Kubeconfig {
         )
     }
 
-    /// The same with other authorities. One that names a file stays as it is.
+    /// Replaces the embedded CA certificates. An entry that refers to a CA file is unchanged.
     #[must_use]
     pub fn with_cas(mut self, pem: &str) -> Self {
         let clusters = self.clusters.iter_mut();
@@ -75,7 +75,7 @@ impl Kubeconfig {
         self
     }
 
-    /// The certificate of its first user and its key, as PEM.
+    /// Returns the first user's certificate and key, as PEM.
     #[must_use]
     pub fn client(&self) -> Option<(String, String)> {
         let user = self.rest.get("users")?.get(0)?.get("user")?;

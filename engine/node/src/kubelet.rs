@@ -1,4 +1,4 @@
-//! The kubelet of a node: its release, its way to the API, its settings, and what it reports.
+//! The kubelet of a node: its release, its route to the API, its settings, and the status that it reports.
 
 use crate::api::{self, Condition, Lookup};
 use crate::files::FileChange;
@@ -13,7 +13,7 @@ use serde::Deserialize;
 /// How long a restarted kubelet may need to report, in seconds.
 const TIMEOUT_S: u64 = 60;
 
-/// After this time the node gives the kubelet its old settings by itself.
+/// After this time, the node restores the kubelet's old settings by itself.
 const FAILSAFE: Span = Span::from_secs(TIMEOUT_S + 90);
 
 #[derive(Default, Deserialize)]
@@ -47,8 +47,8 @@ pub(crate) async fn is_registered(node: &mut NodeSession<'_>) -> NodeResult<bool
     Ok(has_credentials && status(node).await?.found().is_some())
 }
 
-/// Comes before etcd gets another pod. A kubelet that hangs would restart it when it works again, which may be when
-/// the other members cannot do without it. One with another address for its health is not asked.
+/// Checks that the kubelet is running before etcd's static pod is changed. A hung kubelet would restart etcd on
+/// recovery, possibly when the quorum needs this member. Skipped if the kubelet has a custom health endpoint.
 pub(crate) async fn require_running(node: &mut NodeSession<'_>) -> NodeResult {
     let config = node.config();
     let mut settings = config.settings().kubelet.keys();
@@ -58,13 +58,13 @@ pub(crate) async fn require_running(node: &mut NodeSession<'_>) -> NodeResult {
     let deadline = node.deadline(20);
     while node.step(NodeStep::ProbeKubelet).await?.has_failed {
         let why = "the kubelet does not respond, but is needed to restart etcd";
-        node.wait(deadline, why).await?;
+        node.pause_or_fail(deadline, why).await?;
     }
     Ok(())
 }
 
-/// The cause if no API server answers this node. None if one does, also with a refusal.
-pub(crate) async fn why_cut_off(node: &mut NodeSession<'_>) -> NodeResult<Option<String>> {
+/// Returns why the node reaches no API server, or `None` if one responds, even with a refusal.
+pub(crate) async fn api_connection_error(node: &mut NodeSession<'_>) -> NodeResult<Option<String>> {
     const SIGNS: [&str; 7] = [
         "refused",
         "reset by peer",
@@ -80,7 +80,7 @@ pub(crate) async fn why_cut_off(node: &mut NodeSession<'_>) -> NodeResult<Option
     })
 }
 
-/// Waits until the node is ready, or lacks only a network plugin that is installed once it exists.
+/// Waits until the node is ready, or is missing only the network plugin, which is installed after the node exists.
 pub(crate) async fn await_ready(node: &mut NodeSession<'_>) -> NodeResult {
     const SECONDS: u64 = 120;
     let plugin_follows = node.config().settings().cni.name != CniName::Bridge;
@@ -102,7 +102,7 @@ pub(crate) async fn await_ready(node: &mut NodeSession<'_>) -> NodeResult {
         }
         let wait = NodeStep::Api(ApiRoute::Kubelet, ClusterRequest::AwaitReady(node.name()));
         if node.step(wait).await?.has_failed {
-            node.waits(deadline).await?;
+            node.try_pause(deadline).await?;
         }
     }
 }
@@ -126,7 +126,7 @@ pub(crate) async fn select_release(node: &mut NodeSession<'_>) -> NodeResult {
         .cloned()
         .flatten();
     if node.files().exists(&program) && link.as_ref() != Some(&program) {
-        // Its unit may be new, too. The link comes last, because it says that this is done.
+        // The systemd unit may be new too. The link is changed last, because it records that this is done.
         node.require(NodeStep::ReloadUnits, "reload systemd")
             .await?;
         node.change(FileChange::Link(paths::KUBELET_LINK.to_owned(), program));
@@ -134,7 +134,7 @@ pub(crate) async fn select_release(node: &mut NodeSession<'_>) -> NodeResult {
     Ok(())
 }
 
-/// Returns the node's time before the restart.
+/// Restarts the kubelet. Returns the node's time before the restart.
 async fn restart(node: &mut NodeSession<'_>, kill: bool) -> NodeResult<String> {
     let step = NodeStep::RestartKubelet { kill };
     let time = node.require(step, "restart the kubelet").await?;
@@ -142,9 +142,9 @@ async fn restart(node: &mut NodeSession<'_>, kill: bool) -> NodeResult<String> {
     Ok(time.trim().to_owned())
 }
 
-/// Restarts it. Returns whether it has reported to the API since.
+/// Restarts the kubelet, and returns whether it then reports its status to the API.
 pub(crate) async fn reports_after_restart(node: &mut NodeSession<'_>) -> NodeResult<bool> {
-    // Reports have whole seconds, and the last one before the restart must not count.
+    // Timestamps have whole seconds, and the last report before the restart must not count.
     node.step(NodeStep::Pause(Span::from_secs(1))).await?;
     let since = restart(node, false).await?;
     let deadline = node.deadline(TIMEOUT_S);
@@ -154,14 +154,14 @@ pub(crate) async fn reports_after_restart(node: &mut NodeSession<'_>) -> NodeRes
         if ready.is_some_and(|it| it.last_heartbeat_time >= since) {
             return Ok(true);
         }
-        if !node.waits(deadline).await? {
+        if !node.try_pause(deadline).await? {
             return Ok(false);
         }
     }
 }
 
-/// Lets the kubelet use the node's proxy, so that it needs neither a load balancer nor DNS.
-pub(crate) async fn lead_through_proxy(node: &mut NodeSession<'_>) -> NodeResult {
+/// Points the kubelet at the node's own API proxy, so that it needs neither a load balancer nor DNS.
+pub(crate) async fn route_through_proxy(node: &mut NodeSession<'_>) -> NodeResult {
     let config = api::kubeconfig(node, paths::KUBELET_CONF)?;
     if config.server() != api::proxy_url() {
         node.write(paths::KUBELET_OUTDATED, "");
@@ -174,13 +174,13 @@ pub(crate) async fn lead_through_proxy(node: &mut NodeSession<'_>) -> NodeResult
     Ok(())
 }
 
-/// The release of the running kubelet; empty if the API does not say.
+/// Returns the release of the running kubelet; empty if the API does not report it.
 pub(crate) async fn release(node: &mut NodeSession<'_>) -> NodeResult<String> {
     let found = status(node).await?.found().unwrap_or_default();
     Ok(found.status.node_info.kubelet_version)
 }
 
-/// Changes the arguments of the kubelet's next start. `change` returns none to drop one.
+/// Changes the arguments for the kubelet's next start. `change` returns `None` to drop an argument.
 pub(crate) fn change_arguments(
     node: &mut NodeSession<'_>,
     change: impl Fn(&str) -> Option<String>,
@@ -203,7 +203,7 @@ pub(crate) fn change_arguments(
     }
 }
 
-/// Lets the kubelet run the manifest's release, through the node's proxy.
+/// Upgrades the kubelet to the manifest's release, and points it at the node's proxy.
 pub(crate) async fn upgrade(node: &mut NodeSession<'_>) -> NodeResult {
     // A worker may have skipped the release of kubeadm that removes this argument.
     if node.config().release().refuses_pod_infra_image() {
@@ -211,7 +211,7 @@ pub(crate) async fn upgrade(node: &mut NodeSession<'_>) -> NodeResult {
         change_arguments(node, |it| (!is_obsolete(it)).then(|| it.to_owned()));
     }
     select_release(node).await?;
-    lead_through_proxy(node).await?;
+    route_through_proxy(node).await?;
     if release(node).await? == node.release() {
         return Ok(());
     }
@@ -223,56 +223,56 @@ pub(crate) async fn upgrade(node: &mut NodeSession<'_>) -> NodeResult {
             return Ok(());
         }
         let why = format!("after its restart the kubelet still has version {found}");
-        node.wait(deadline, &why).await?;
+        node.pause_or_fail(deadline, &why).await?;
     }
 }
 
-fn reversion() -> FileChange {
-    let (kept, config) = (paths::KUBELET_BEFORE, paths::KUBELET_CONFIG);
-    FileChange::Copy(kept.to_owned(), config.to_owned())
+fn rollback_change() -> FileChange {
+    let (backup, config) = (paths::KUBELET_BACKUP, paths::KUBELET_CONFIG);
+    FileChange::Copy(backup.to_owned(), config.to_owned())
 }
 
-/// Takes an unfinished change of settings back: nobody knows which ones the kubelet has read, and whether it runs.
+/// Rolls back an unfinished settings change, after which the kubelet's settings and health are unknown.
 pub(crate) async fn revert(node: &mut NodeSession<'_>) -> NodeResult {
-    if node.files().exists(paths::KUBELET_BEFORE) {
-        node.change(reversion());
-        // Else its report could come so late that it passes for one with the next settings.
+    if node.files().exists(paths::KUBELET_BACKUP) {
+        node.change(rollback_change());
+        // Wait for the report, because a late one could be mistaken for a report with the next settings.
         reports_after_restart(node).await?;
-        node.remove(paths::KUBELET_BEFORE);
+        node.remove(paths::KUBELET_BACKUP);
     }
     node.send_changes().await
 }
 
-/// Gives the kubelet the settings that the cluster has for all nodes, and restarts it if they differ. Its pods continue.
+/// Applies the cluster's kubelet settings, and restarts the kubelet if they have changed. Its pods keep running.
 pub(crate) async fn update_settings(node: &mut NodeSession<'_>) -> NodeResult {
-    let (kept, config) = (paths::KUBELET_BEFORE, paths::KUBELET_CONFIG);
+    let (backup, config) = (paths::KUBELET_BACKUP, paths::KUBELET_CONFIG);
     let failsafe = NodeStep::Failsafe {
         name: "kubelet",
         after: FAILSAFE,
-        condition: kept.to_owned(),
+        condition: backup.to_owned(),
         steps: vec![
-            NodeStep::Change(vec![reversion()]),
+            NodeStep::Change(vec![rollback_change()]),
             NodeStep::RestartKubelet { kill: false },
-            NodeStep::Change(vec![FileChange::Remove(kept.to_owned())]),
+            NodeStep::Change(vec![FileChange::Remove(backup.to_owned())]),
         ],
     };
     node.step(failsafe).await?;
     if node.files().exists(config) {
-        node.change(FileChange::Copy(config.to_owned(), kept.to_owned()));
+        node.change(FileChange::Copy(config.to_owned(), backup.to_owned()));
     }
     let mut fetch = kubeadm::command(node, KubeadmCommand::FetchKubeletConfig);
     if node.files().text(paths::ADMIN_CONF).is_some() {
         fetch = fetch.at(node, &api::proxy_url())?;
     }
     let fetched = fetch.run(node).await;
-    if node.is_cut_off() {
+    if node.has_lost_response() {
         return fetched.map(drop);
     }
-    node.read_texts(vec![kept.to_owned(), config.to_owned()])
+    node.read_texts(vec![backup.to_owned(), config.to_owned()])
         .await?;
-    let is_same = node.files().text(kept) == node.files().text(config);
+    let is_same = node.files().text(backup) == node.files().text(config);
     if is_same || fetched.is_ok() && reports_after_restart(node).await? {
-        node.remove(kept);
+        node.remove(backup);
         node.send_changes().await?;
         return fetched.map(drop);
     }

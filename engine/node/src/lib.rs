@@ -1,12 +1,12 @@
-//! The procedures of a Kubernetes node: init, join, upgrade, settings, certificates, authorities, keys for encryption,
-//! the restore of etcd, and reboots. [`answer_call`] chooses those that a call of the engine needs.
+//! The procedures of a Kubernetes node: init, join, upgrade, settings, certificates, CAs, encryption keys, etcd
+//! restore, and reboots. [`handle_call`] chooses the procedures for a call from the engine.
 //!
-//! A procedure reads the facts of its node, and asks a [`NodeDriver`] for one [`NodeStep`] after the other. Its next
-//! step follows from the answers so far, and from nothing else: it has no clock, no entropy and no runtime, and `async`
-//! only lets it read from top to bottom. It remembers nothing beyond its end. So after an interruption at any step it
-//! begins again, and the node's files say what is left to do.
+//! A procedure reads its node's facts, and then asks a [`NodeDriver`] to execute one [`NodeStep`] at a time. Each step
+//! depends only on the responses so far: a procedure has no clock, entropy or runtime, and is `async` only so that it
+//! reads from top to bottom. It keeps no state after it returns. After an interruption at any step it starts again, and
+//! the node's files show what is left to do.
 //!
-//! Must not know how a step reaches a machine, nor whose turn it is.
+//! Must not know how a step reaches a machine, nor in which order nodes are changed.
 
 mod api;
 mod ca_rotation;
@@ -43,16 +43,16 @@ mod yaml;
 
 pub use ca_rotation::{CaFiles, generate_cas, put_cas, rotate_cas};
 pub use calls::{
-    ClusterDriver, ClusterStep, SHORT_TIMEOUT, ServingControlPlane, answer_call, key_file,
+    ClusterDriver, ClusterStep, SHORT_TIMEOUT, ServingControlPlane, handle_call, key_file,
     needs_procedures,
 };
 pub use certificates::renew_certificates;
 pub use config::{
     JoinCredentials, KEY_FILE, KubeadmConfig, LocalValues, NodeRegistration, ServerFile,
-    brings_images,
+    has_bundled_images,
 };
 pub use control_plane::{change_etcd_timing, stop_api_server, update_control_plane};
-pub use credentials::{IssuedCertificate, invite, issue_certificate};
+pub use credentials::{IssuedCertificate, create_join_credentials, issue_certificate};
 pub use encryption::{
     KeySource, NEW_KEY_NAME, NEW_KEY_SECRET, NodeKeys, mark_keys, read_keys, restore_keys,
     rewrite_secrets, sha256, write_keys,
@@ -63,7 +63,7 @@ pub use join::{JoinState, join, join_state};
 pub use key_file::{EncryptionKey, KeyFile};
 pub use kubeconfig::Kubeconfig;
 pub use node::{Finished, NodeResult, NodeRole, NodeSession, mark_node, node_name};
-pub use reboot::{MaintenanceStage, begin_maintenance, end_maintenance, maintenance_stage};
+pub use reboot::{MaintenanceStage, finish_maintenance, maintenance_stage, start_maintenance};
 pub use restore::{
     EtcdPaths, EtcdRestoreSource, RestoreAction, RestoreStep, StoppedMember, restore, restore_plan,
     survey,

@@ -1,4 +1,4 @@
-//! A node while one procedure works on it: its facts, the changes that wait to be sent, and the time.
+//! The session of one procedure with a node: the facts read from it, the pending file changes, and its time.
 //!
 //! Must not know any procedure.
 
@@ -12,14 +12,14 @@ use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;
 
-/// Between two looks at something that is awaited.
+/// The polling interval while waiting for a condition.
 const POLL: Span = Span::from_ms(500);
 
-/// The files that procedures begin with, besides the static pods.
+/// The files whose content procedures read first, besides the static pod manifests.
 const TEXTS: [&str; 16] = [
-    paths::BEGUN,
+    paths::PROGRESS_MARKER,
     paths::DEFAULTS,
-    paths::MEMBER_MARK,
+    paths::MEMBER_MARKER,
     paths::NAMES,
     paths::RENEWED,
     paths::UPGRADING,
@@ -35,14 +35,14 @@ const TEXTS: [&str; 16] = [
     paths::KUBELET_FLAGS,
 ];
 
-/// Of these it only matters whether they exist.
+/// The paths for which procedures only check whether they exist.
 const NAMES: [&str; 19] = [
     paths::OWNER,
-    paths::CONTROL_PLANE_MARK,
-    paths::WORKER_MARK,
+    paths::CONTROL_PLANE_MARKER,
+    paths::WORKER_MARKER,
     paths::RENEWING,
     paths::SETTINGS_CHANGING,
-    paths::KUBELET_BEFORE,
+    paths::KUBELET_BACKUP,
     paths::OLD_CAS,
     paths::MANIFESTS,
     "/etc/kubernetes/quorate/*",
@@ -61,69 +61,69 @@ const NAMES: [&str; 19] = [
 /// The result of a procedure, or of a part of it.
 pub type NodeResult<T = ()> = Result<T, ApiError>;
 
-/// The end of a procedure.
+/// The outcome of a successful procedure.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Finished<T = ()> {
-    /// What it has found.
+    /// The procedure's result.
     pub value: T,
-    /// What people should know.
+    /// Notes for the user.
     pub notes: Vec<String>,
 }
 
 /// The role of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NodeRole {
-    /// It has a member of etcd and an API server.
+    /// The node runs an etcd member and an API server.
     ControlPlane,
-    /// It has a kubelet only.
+    /// The node runs only a kubelet.
     Worker,
 }
 
 impl NodeRole {
-    /// The file with the fingerprint of the spec that a node has in this role.
+    /// Returns the path of the marker file with the fingerprint of the node's spec for this role.
     #[must_use]
-    pub fn mark(self) -> &'static str {
+    pub fn marker_path(self) -> &'static str {
         match self {
-            Self::ControlPlane => paths::CONTROL_PLANE_MARK,
-            Self::Worker => paths::WORKER_MARK,
+            Self::ControlPlane => paths::CONTROL_PLANE_MARKER,
+            Self::Worker => paths::WORKER_MARKER,
         }
     }
 }
 
-/// Whether a procedure has the node to itself.
+/// Whether a procedure needs exclusive access to the node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Turn {
-    Alone,
-    /// It leaves alone what others work on.
+pub(crate) enum LockMode {
+    Exclusive,
+    /// The procedure does not touch what other procedures work on.
     Shared,
 }
 
-/// The name of a machine's node and of its member of etcd: `shop-htz-cp-1` for `shop/htz-cp/1`. Providers use the same
+/// Returns the name of a machine's node and etcd member: `shop-htz-cp-1` for `shop/htz-cp/1`. Providers use the same
 /// name.
 #[must_use]
 pub fn node_name(machine: &ResourceId) -> String {
     machine.as_str().replace('/', "-")
 }
 
-/// A node, for one procedure.
+/// A session with a node, for one procedure.
 pub struct NodeSession<'a> {
     driver: Box<dyn NodeDriver + 'a>,
     config: KubeadmConfig<'a>,
     machine: ResourceId,
     name: String,
     title: &'static str,
-    /// What was read, with the changes since.
+    /// The files that were read, with later changes applied.
     files: NodeFiles,
-    /// They are sent together before the next other step, which saves round trips.
+    /// Pending changes. They are sent as one batch before the next step, which saves round trips.
     changes: Vec<FileChange>,
     now: Time,
     notes: Vec<String>,
-    is_cut_off: bool,
+    has_lost_response: bool,
     pub(crate) another_join_follows: bool,
 }
 
 impl<'a> NodeSession<'a> {
-    /// The node of a machine.
+    /// Creates a session with a machine.
     ///
     /// # Errors
     /// As [`KubeadmConfig::of`].
@@ -142,23 +142,23 @@ impl<'a> NodeSession<'a> {
             changes: Vec::new(),
             now: Time::ZERO,
             notes: Vec::new(),
-            is_cut_off: false,
+            has_lost_response: false,
             another_join_follows: false,
         })
     }
 
-    /// If another control plane node joins next, this join ends when its etcd member votes. The other components
-    /// start meanwhile. The last join always waits for all components, so that no old node is removed before that.
+    /// If another control plane node joins next, this join returns once its etcd member is a voter, while the other
+    /// components are still starting. The last join waits for all of them, so that no old node is removed too early.
     #[must_use]
     pub fn before_another_join(mut self, follows: bool) -> Self {
         self.another_join_follows = follows;
         self
     }
 
-    /// Reads the facts that most procedures need.
-    pub(crate) async fn begin(&mut self, title: &'static str, turn: Turn) -> NodeResult {
+    /// Starts a procedure, and reads the facts that most procedures need.
+    pub(crate) async fn start(&mut self, title: &'static str, mode: LockMode) -> NodeResult {
         self.title = title;
-        let lock = (turn == Turn::Alone).then(|| paths::RUN.to_owned());
+        let lock = (mode == LockMode::Exclusive).then(|| paths::RUN.to_owned());
         self.read_facts(lock).await?;
         if !self.files.exists(paths::OWNER) {
             return self.fail(ErrorClass::Retryable, "the machine is not prepared");
@@ -166,13 +166,13 @@ impl<'a> NodeSession<'a> {
         Ok(())
     }
 
-    /// The same for a procedure that needs a control plane.
-    pub(crate) async fn begin_on_control_plane(
+    /// Like [`Self::start`], for a procedure that needs a control plane node.
+    pub(crate) async fn start_on_control_plane(
         &mut self,
         title: &'static str,
-        turn: Turn,
+        mode: LockMode,
     ) -> NodeResult {
-        self.begin(title, turn).await?;
+        self.start(title, mode).await?;
         if !self.has_pod(Component::ApiServer) {
             return self.fail(
                 ErrorClass::Retryable,
@@ -182,12 +182,12 @@ impl<'a> NodeSession<'a> {
         Ok(())
     }
 
-    /// Begins a procedure that reads other facts.
-    pub(crate) fn begin_without_facts(&mut self, title: &'static str) {
+    /// Starts a procedure without reading the common facts.
+    pub(crate) fn start_without_facts(&mut self, title: &'static str) {
         self.title = title;
     }
 
-    /// Reads the same facts again, after a program has changed them.
+    /// Reads the common facts. Call it again after a program has changed them.
     pub(crate) async fn read_facts(&mut self, lock: Option<String>) -> NodeResult {
         let pods = Component::ALL.map(Component::path);
         let texts = TEXTS.map(str::to_owned).into_iter().chain(pods).collect();
@@ -213,13 +213,13 @@ impl<'a> NodeSession<'a> {
         Ok(())
     }
 
-    /// Takes a step, after the changes that wait.
+    /// Sends the pending changes, and then executes a step.
     pub(crate) async fn step(&mut self, step: NodeStep) -> NodeResult<NodeResponse> {
         self.send_changes().await?;
         self.send(&step).await
     }
 
-    /// The same for a command that has to succeed. `what` follows "cannot" in the error.
+    /// Like [`Self::step`], for a command that must succeed. `what` follows "cannot" in the error message.
     pub(crate) async fn require(&mut self, step: NodeStep, what: &str) -> NodeResult<String> {
         let response = self.step(step).await?;
         if response.has_failed {
@@ -229,7 +229,7 @@ impl<'a> NodeSession<'a> {
         Ok(response.output)
     }
 
-    /// Sends the changes that wait. An error of the procedure would drop them, as an interruption does.
+    /// Sends the pending changes. If the procedure fails before this, they are dropped, as in an interruption.
     pub(crate) async fn send_changes(&mut self) -> NodeResult {
         if !self.changes.is_empty() {
             let changes = NodeStep::Change(std::mem::take(&mut self.changes));
@@ -240,24 +240,24 @@ impl<'a> NodeSession<'a> {
 
     async fn send(&mut self, step: &NodeStep) -> NodeResult<NodeResponse> {
         let response = self.driver.step(self.title, step).await;
-        self.is_cut_off |= response.is_err();
+        self.has_lost_response |= response.is_err();
         self.now = response.as_ref().map_or(self.now, |it| it.at);
         response
     }
 
-    /// Whether a step has had no answer. It may still be running.
-    pub(crate) fn is_cut_off(&self) -> bool {
-        self.is_cut_off
+    /// Whether a step got no response, and so may still be running.
+    pub(crate) fn has_lost_response(&self) -> bool {
+        self.has_lost_response
     }
 
-    /// Ends the procedure.
+    /// Sends the pending changes, and finishes the procedure.
     pub(crate) async fn finish<T>(mut self, value: T) -> NodeResult<Finished<T>> {
         self.send_changes().await?;
         let notes = self.notes;
         Ok(Finished { value, notes })
     }
 
-    /// An error that names machine and procedure.
+    /// Returns an error whose message names the machine and the procedure.
     pub(crate) fn fail<T>(&self, class: ErrorClass, why: impl std::fmt::Display) -> NodeResult<T> {
         let message = format!("{}: {}: {why}", self.machine, self.title);
         Err(ApiError::new(class, message))
@@ -274,13 +274,13 @@ impl<'a> NodeSession<'a> {
         self.now
     }
 
-    /// The end of a wait that begins now.
+    /// Returns the time `seconds` from now.
     pub(crate) fn deadline(&self, seconds: u64) -> Time {
         self.now + Span::from_secs(seconds)
     }
 
-    /// Pauses before another look. False if the deadline has passed.
-    pub(crate) async fn waits(&mut self, deadline: Time) -> NodeResult<bool> {
+    /// Pauses for one polling interval. Returns false instead if the deadline has passed.
+    pub(crate) async fn try_pause(&mut self, deadline: Time) -> NodeResult<bool> {
         if self.now >= deadline {
             return Ok(false);
         }
@@ -288,9 +288,9 @@ impl<'a> NodeSession<'a> {
         Ok(true)
     }
 
-    /// The same where it is an error that the deadline has passed.
-    pub(crate) async fn wait(&mut self, deadline: Time, otherwise: &str) -> NodeResult {
-        if self.waits(deadline).await? {
+    /// Like [`Self::try_pause`], but fails with the message `otherwise` if the deadline has passed.
+    pub(crate) async fn pause_or_fail(&mut self, deadline: Time, otherwise: &str) -> NodeResult {
+        if self.try_pause(deadline).await? {
             return Ok(());
         }
         self.fail(ErrorClass::Retryable, otherwise)
@@ -300,13 +300,13 @@ impl<'a> NodeSession<'a> {
         self.name.clone()
     }
 
-    /// kubeadm's configuration for this cluster, which keeps the defaults with which it was initialised.
+    /// Returns kubeadm's configuration for this cluster, with the defaults that the cluster was initialised with.
     pub(crate) fn config(&self) -> KubeadmConfig<'a> {
-        let mark = self.files.text(paths::DEFAULTS);
-        self.config.clone().with_defaults_of(mark)
+        let marker = self.files.text(paths::DEFAULTS);
+        self.config.clone().with_defaults_of(marker)
     }
 
-    /// The release that the manifest asks for: `v1.35.2`.
+    /// Returns the manifest's release, such as `v1.35.2`.
     pub(crate) fn release(&self) -> String {
         self.config.release().tag().to_owned()
     }
@@ -343,43 +343,43 @@ impl<'a> NodeSession<'a> {
         }
     }
 
-    /// Removes a file of the facts, if it exists.
+    /// Removes a file, if the facts show that it exists.
     pub(crate) fn remove(&mut self, path: &str) {
         if self.files.exists(path) {
             self.change(FileChange::Remove(path.to_owned()));
         }
     }
 
-    /// Stores the fingerprint of a spec, which says that the node has it.
+    /// Stores the fingerprint of a spec, which records that the spec is applied to the node.
     pub(crate) fn write_fingerprint(&mut self, path: &str, fingerprint: u64) {
         self.write(path, format!("{fingerprint:016x}\n"));
     }
 }
 
-/// Marks that a node has the spec of a role.
+/// Records on a node that the spec of a role is applied.
 ///
 /// # Errors
-/// Those of the driver.
+/// Any error of the driver.
 pub async fn mark_node(
     mut node: NodeSession<'_>,
     role: NodeRole,
     fingerprint: u64,
 ) -> NodeResult<Finished> {
-    node.begin_without_facts("mark the node");
-    node.write_fingerprint(role.mark(), fingerprint);
+    node.start_without_facts("mark the node");
+    node.write_fingerprint(role.marker_path(), fingerprint);
     node.finish(()).await
 }
 
-/// The first different lines, up to 300 characters each, as one line for a message.
-pub(crate) fn first_lines<'a>(lines: impl IntoIterator<Item = &'a str>, most: usize) -> String {
-    let mut kept: Vec<String> = Vec::new();
+/// Joins the first `limit` distinct lines, up to 300 characters each, into one line for a message.
+pub(crate) fn first_lines<'a>(lines: impl IntoIterator<Item = &'a str>, limit: usize) -> String {
+    let mut distinct: Vec<String> = Vec::new();
     for line in lines {
         let line: String = line.trim().chars().take(300).collect();
-        if kept.len() < most && !line.is_empty() && !kept.contains(&line) {
-            kept.push(line);
+        if distinct.len() < limit && !line.is_empty() && !distinct.contains(&line) {
+            distinct.push(line);
         }
     }
-    kept.join(" ")
+    distinct.join(" ")
 }
 
 /// The last line of a log that has one of these lowercase words, for a message.

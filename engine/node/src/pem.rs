@@ -10,7 +10,7 @@ pub(crate) fn certificates(text: &str) -> Vec<String> {
     bodies.map(|it| it.split_whitespace().collect()).collect()
 }
 
-/// Such certificates as PEM, each once.
+/// Encodes certificates from [`certificates`] as PEM, without duplicates.
 pub(crate) fn text(certificates: &[String]) -> String {
     let mut lines = Vec::new();
     for (at, body) in certificates.iter().enumerate() {
@@ -24,7 +24,7 @@ pub(crate) fn text(certificates: &[String]) -> String {
     lines.iter().flat_map(|line| [&**line, "\n"]).collect()
 }
 
-/// The first certificate of a text.
+/// Returns the first certificate of a text, as PEM.
 pub(crate) fn first(all: &str) -> String {
     text(certificates(all).get(..1).unwrap_or_default())
 }

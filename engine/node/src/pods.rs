@@ -1,4 +1,4 @@
-//! Restarts and replaces the static pods of a control plane, while other API servers answer.
+//! Restarts and replaces the static pods of a control plane node, while other API servers serve.
 
 use crate::api::{self, Condition, ObjectMetadata};
 use crate::files::FileChange;
@@ -15,10 +15,10 @@ use serde::de::IgnoredAny;
 /// How long a pod with new settings may need to get ready, in seconds.
 const TIMEOUT_S: u64 = 100;
 
-/// After this time the node brings the old pod back by itself. A last look may wait for two timeouts.
+/// After this time, the node restores the old pod by itself. The last check may take two request timeouts.
 const FAILSAFE: Span = Span::from_secs(TIMEOUT_S + 50);
 
-/// What the kubelet reports of a static pod.
+/// The mirror pod in which the kubelet reports a static pod's status.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct MirrorPod {
@@ -45,20 +45,24 @@ struct MirrorState {
     running: Option<IgnoredAny>,
 }
 
-/// A mark that differs for each text.
-pub(crate) fn mark_of(text: &str) -> String {
+/// Returns a restart marker that is the hash of `text`.
+pub(crate) fn marker_for(text: &str) -> String {
     format!("{:016x}", hash_name(text))
 }
 
-/// Whether a static pod runs with this mark, and is ready. The kubelet's first probe comes only after 10 to 20 s, so
-/// the pod is also asked directly. Before the new container runs, the old one would answer that.
-async fn runs(node: &mut NodeSession<'_>, component: Component, mark: &str) -> NodeResult<bool> {
+/// Whether a static pod is running with this marker, and is ready. The kubelet's first probe comes only after 10 to 20
+/// s, so the pod is also probed directly, but not before the new container runs: the old one would respond.
+async fn is_ready(
+    node: &mut NodeSession<'_>,
+    component: Component,
+    marker: &str,
+) -> NodeResult<bool> {
     let name = format!("{}-{}", component.name(), node.name());
     let object = ClusterObject::new("pods", "kube-system", &name);
     let pod = api::get::<MirrorPod>(node, ApiRoute::Proxy, object).await?;
     let Some(pod) = pod
         .found()
-        .filter(|it| it.metadata.annotation(MARK) == mark)
+        .filter(|it| it.metadata.annotation(MARK) == marker)
     else {
         return Ok(false);
     };
@@ -70,38 +74,43 @@ async fn runs(node: &mut NodeSession<'_>, component: Component, mark: &str) -> N
     Ok(has_started && !node.step(NodeStep::Probe(component)).await?.has_failed)
 }
 
-/// Whether that is so before a deadline.
-pub(crate) async fn runs_before(
+/// Whether the pod becomes ready with this marker before the deadline.
+pub(crate) async fn is_ready_before(
     node: &mut NodeSession<'_>,
     component: Component,
-    mark: &str,
+    marker: &str,
     deadline: Time,
 ) -> NodeResult<bool> {
-    while !runs(node, component, mark).await? {
-        if !node.waits(deadline).await? {
+    while !is_ready(node, component, marker).await? {
+        if !node.try_pause(deadline).await? {
             return Ok(false);
         }
     }
     Ok(true)
 }
 
-/// Lets the kubelet restart a static pod, unless it has this mark already.
-pub(crate) fn write(node: &mut NodeSession<'_>, component: Component, pod: StaticPod, mark: &str) {
-    let pod = pod.with_mark(Some(mark));
+/// Writes a static pod with this marker, which makes the kubelet restart it unless the manifest is unchanged.
+pub(crate) fn write(
+    node: &mut NodeSession<'_>,
+    component: Component,
+    pod: StaticPod,
+    marker: &str,
+) {
+    let pod = pod.with_restart_marker(Some(marker));
     if node.pod(component).ok().as_ref() != Some(&pod) {
         node.write(&component.path(), pod.to_string());
     }
 }
 
-/// Waits until a pod has restarted with a mark. `with` says what is new.
+/// Waits until a pod has restarted with a marker. `with` describes what is new, for the error message.
 pub(crate) async fn await_restart(
     node: &mut NodeSession<'_>,
     component: Component,
-    mark: &str,
+    marker: &str,
     deadline: Time,
     with: &str,
 ) -> NodeResult {
-    if runs_before(node, component, mark, deadline).await? {
+    if is_ready_before(node, component, marker, deadline).await? {
         return Ok(());
     }
     let name = component.name();
@@ -115,34 +124,38 @@ pub(crate) async fn serve_again(node: &mut NodeSession<'_>) -> NodeResult {
     proxy::use_own_server(node).await
 }
 
-/// Replaces a static pod if it differs. If the new one does not get ready, the old one returns.
+/// Replaces a static pod if it differs. If the new pod does not become ready, the old one is restored.
 pub(crate) async fn replace(
     node: &mut NodeSession<'_>,
     component: Component,
     new: StaticPod,
 ) -> NodeResult {
     let old = node.pod(component)?;
-    if new.clone().with_mark(old.mark()) == old {
+    if new.clone().with_restart_marker(old.restart_marker()) == old {
         return Ok(());
     }
     if component == Component::ApiServer {
-        proxy::set_aside(node).await?;
+        proxy::disable_own_server(node).await?;
     }
-    let kept = component.path_in(paths::PODS_BEFORE);
+    let backup = component.path_in(paths::PODS_BACKUP);
     let failsafe = NodeStep::Failsafe {
         name: component.name(),
         after: FAILSAFE,
-        condition: kept.clone(),
-        steps: vec![NodeStep::Change(reversion(component).into())],
+        condition: backup.clone(),
+        steps: vec![NodeStep::Change(rollback_changes(component).into())],
     };
     node.step(failsafe).await?;
-    node.change(FileChange::Copy(component.path(), kept.clone()));
-    // With the old mark in it, so that the pod of an earlier attempt is not taken for the new one.
-    let mark = mark_of(&new.clone().with_mark(old.mark()).to_string());
-    write(node, component, new, &mark);
+    node.change(FileChange::Copy(component.path(), backup.clone()));
+    // The hash includes the old marker, so that the pod of an earlier attempt is not mistaken for the new one.
+    let marker = marker_for(
+        &new.clone()
+            .with_restart_marker(old.restart_marker())
+            .to_string(),
+    );
+    write(node, component, new, &marker);
     let deadline = node.deadline(TIMEOUT_S);
-    if runs_before(node, component, &mark, deadline).await? {
-        node.remove(&kept);
+    if is_ready_before(node, component, &marker, deadline).await? {
+        node.remove(&backup);
         return node.send_changes().await;
     }
     let log = node.step(NodeStep::Log(Some(component))).await?.output;
@@ -156,34 +169,34 @@ pub(crate) async fn replace(
     node.fail(ErrorClass::Invalid, why)
 }
 
-fn reversion(component: Component) -> [FileChange; 2] {
-    let kept = component.path_in(paths::PODS_BEFORE);
+fn rollback_changes(component: Component) -> [FileChange; 2] {
+    let backup = component.path_in(paths::PODS_BACKUP);
     [
-        FileChange::Copy(kept.clone(), component.path()),
-        FileChange::Remove(kept),
+        FileChange::Copy(backup.clone(), component.path()),
+        FileChange::Remove(backup),
     ]
 }
 
 async fn revert(node: &mut NodeSession<'_>, component: Component) -> NodeResult {
-    for change in reversion(component) {
+    for change in rollback_changes(component) {
         node.change(change);
     }
     node.send_changes().await
 }
 
-/// Takes an interrupted replacement back, so that an API server that does not start cannot prevent its repair.
+/// Rolls back an interrupted replacement, so that an API server that does not start cannot prevent its own repair.
 pub(crate) async fn revert_interrupted(node: &mut NodeSession<'_>) -> NodeResult {
     for component in Component::KUBERNETES {
-        if !node.files().exists(&component.path_in(paths::PODS_BEFORE)) {
+        if !node.files().exists(&component.path_in(paths::PODS_BACKUP)) {
             continue;
         }
         if component == Component::ApiServer {
-            proxy::set_aside(node).await?;
+            proxy::disable_own_server(node).await?;
         }
         revert(node, component).await?;
         let old = node.pod(component)?;
-        let (mark, deadline) = (old.mark().unwrap_or_default(), node.deadline(120));
-        await_restart(node, component, mark, deadline, "its old settings").await?;
+        let (marker, deadline) = (old.restart_marker().unwrap_or_default(), node.deadline(120));
+        await_restart(node, component, marker, deadline, "its old settings").await?;
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! The node's proxy to the API servers: whether it uses the node's own one, and who uses it.
+//! The node's proxy to the API servers: taking the local server out of rotation, and routing kube-proxy through it.
 
 use crate::api;
 use crate::kubeconfig::Kubeconfig;
@@ -9,16 +9,16 @@ use crate::step::{ApiRoute, ClusterRequest, NodeStep};
 use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
-/// An API server returns to the proxy by itself after this time, which is longer than a call lasts.
-const LONGEST_ASIDE: Span = Span::from_secs(300);
+/// The failsafe puts an API server back into rotation after this time, which is longer than any call.
+const FAILSAFE_DELAY: Span = Span::from_secs(300);
 
-/// By default, load balancers and other nodes ask at least once a second.
-const NOTICED: Span = Span::from_secs(1);
+/// By default, load balancers and other nodes run a health check at least once a second.
+const HEALTH_CHECK_INTERVAL: Span = Span::from_secs(1);
 
-/// kube-proxy's ConfigMap has this annotation while its pods have not been told to read it again.
+/// kube-proxy's ConfigMap has this annotation while its pods still need a restart to read it again.
 const RESTART_DUE: &str = "quorate.dev/restart";
 
-/// The proxy's name for the API server on this node; none if that is its only one.
+/// Returns the proxy's name for the local API server, or `None` if the proxy has no other server.
 fn own_server(node: &NodeSession<'_>) -> Option<String> {
     let pod = node.pod(Component::ApiServer).ok()?;
     let own = format!("{}:6443", pod.flag("advertise-address")?);
@@ -34,40 +34,40 @@ fn own_server(node: &NodeSession<'_>) -> Option<String> {
     (servers.len() > 1 && node.files().exists(paths::PROXY_SOCKET)).then(|| (*name).to_owned())
 }
 
-/// Keeps clients away from the API server on this node. While its etcd restarts, that server lets all requests wait:
-/// also those of the kubelet, which has to start etcd, and of kubeadm, which waits for the kubelet. If no other
-/// server answers, it stays in use.
-pub(crate) async fn set_aside(node: &mut NodeSession<'_>) -> NodeResult {
+/// Takes the local API server out of rotation. While its etcd restarts, that server stalls all requests, including
+/// those of the kubelet, which has to start etcd, and of kubeadm, which waits for the kubelet. If no other server
+/// responds, the local one stays in use.
+pub(crate) async fn disable_own_server(node: &mut NodeSession<'_>) -> NodeResult {
     let Some(server) = own_server(node) else {
         return Ok(());
     };
     let failsafe = NodeStep::Failsafe {
         name: "proxy",
-        after: LONGEST_ASIDE,
+        after: FAILSAFE_DELAY,
         condition: paths::PROXY_SOCKET.to_owned(),
-        steps: vec![NodeStep::UseServer(server.clone())],
+        steps: vec![NodeStep::EnableServer(server.clone())],
     };
     node.step(failsafe).await?;
-    if node.step(NodeStep::SetAside(server)).await?.has_failed {
+    if node.step(NodeStep::DisableServer(server)).await?.has_failed {
         return Ok(());
     }
-    node.step(NodeStep::Pause(NOTICED)).await?;
+    node.step(NodeStep::Pause(HEALTH_CHECK_INTERVAL)).await?;
     // The proxy also lists control plane nodes that have not joined yet.
     let deadline = node.deadline(5);
-    while !api::answers_by(node, ApiRoute::Proxy).await? {
-        if !node.waits(deadline).await? {
-            return take_back(node).await.map(drop);
+    while !api::is_ready_via(node, ApiRoute::Proxy).await? {
+        if !node.try_pause(deadline).await? {
+            return enable_own_server(node).await.map(drop);
         }
     }
     Ok(())
 }
 
-/// Lets them come back. Returns whether the proxy finds the server healthy, or has no say.
-pub(crate) async fn take_back(node: &mut NodeSession<'_>) -> NodeResult<bool> {
+/// Puts the local API server back into rotation. Returns whether the proxy reports it as up, or cannot report on it.
+pub(crate) async fn enable_own_server(node: &mut NodeSession<'_>) -> NodeResult<bool> {
     let Some(server) = own_server(node) else {
         return Ok(true);
     };
-    let response = node.step(NodeStep::UseServer(server.clone())).await?;
+    let response = node.step(NodeStep::EnableServer(server.clone())).await?;
     // The status is the 18th field (HAProxy's management guide, 9.1).
     let is_up = |line: &str| {
         let fields: Vec<_> = line.split(',').collect();
@@ -79,26 +79,26 @@ pub(crate) async fn take_back(node: &mut NodeSession<'_>) -> NodeResult<bool> {
 /// Waits until the proxy uses the node's own API server, so that the kubelet is never newer than its API server.
 pub(crate) async fn use_own_server(node: &mut NodeSession<'_>) -> NodeResult {
     let deadline = node.deadline(20);
-    while !take_back(node).await? {
+    while !enable_own_server(node).await? {
         let why = "this machine's proxy does not use the local API server";
-        node.wait(deadline, why).await?;
+        node.pause_or_fail(deadline, why).await?;
     }
     Ok(())
 }
 
-/// Ends a procedure that may have set the API server aside. After a step without an answer kubeadm may still be
-/// working, so the failsafe takes it back.
+/// Finishes a procedure that may have taken the API server out of rotation. After a step without a response, kubeadm
+/// may still be running, so the failsafe puts the server back.
 pub(crate) async fn finish(mut node: NodeSession<'_>, result: NodeResult) -> NodeResult<Finished> {
-    if result.is_err() && !node.is_cut_off() {
-        // The first error says more.
-        drop(take_back(&mut node).await);
+    if result.is_err() && !node.has_lost_response() {
+        // The first error is more informative.
+        drop(enable_own_server(&mut node).await);
     }
     result?;
     node.finish(()).await
 }
 
-/// Lets kube-proxy use the proxy of each node, and restarts its pods if it has not. Some clusters have no kube-proxy.
-pub(crate) async fn lead_kube_proxy_through(node: &mut NodeSession<'_>) -> NodeResult {
+/// Points kube-proxy at each node's proxy, and restarts its pods if needed. Some clusters have no kube-proxy.
+pub(crate) async fn route_kube_proxy(node: &mut NodeSession<'_>) -> NodeResult {
     const FILE: &str = "kubeconfig.conf";
     let object = api::system_map("kube-proxy");
     let Some(map) = api::config_map(node, object.clone()).await? else {

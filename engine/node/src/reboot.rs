@@ -1,6 +1,6 @@
-//! Security updates and the reboot of a machine. Does not know whether it may reboot now: the caller has drained it.
+//! Security updates and reboots. Does not know whether a reboot is safe now: the caller has drained the machine.
 //!
-//! The machine notes in which boot it has begun, so that it reboots once, however often this is repeated.
+//! The machine records the boot in which maintenance started, so that repeated calls reboot it only once.
 
 use crate::files::FileChange;
 use crate::node::{Finished, NodeResult, NodeSession};
@@ -8,34 +8,34 @@ use crate::paths::{self, REBOOTING};
 use crate::step::{NodeStep, SystemStep};
 use quorate_model::call::ErrorClass;
 
-/// The second word of the mark, between the boot and a digest of the packages before the updates.
+/// The marker's second word, between the boot ID and a digest of the packages before the updates.
 const INSTALLS: &str = "installs";
 const REBOOTS: &str = "reboots";
 
-/// How far the maintenance of a machine is.
+/// The progress of a machine's maintenance.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum MaintenanceStage {
-    /// It needs none.
+    /// No maintenance is needed.
     Idle,
-    /// It lacks updates, or asks for a reboot.
+    /// The machine is missing updates, or requires a reboot.
     Due,
-    /// It installs updates, or is about to reboot.
-    Begun,
-    /// It has rebooted since, and its kernel has this id for the boot.
+    /// The machine is installing updates, or is about to reboot.
+    Started,
+    /// The machine has rebooted, and has this kernel boot ID.
     Rebooted(String),
 }
 
-/// What [`SystemStep::Look`] prints.
+/// The output of [`SystemStep::ReadFacts`].
 struct SystemFacts {
-    /// The kernel's id of the boot. After a slash follows what differs between two boots of a container.
+    /// The kernel's boot ID, followed by a slash and a value that differs between two boots of a container.
     boot: String,
     packages: String,
-    asks_for_reboot: bool,
-    lacks_updates: bool,
+    requires_reboot: bool,
+    has_pending_updates: bool,
 }
 
-async fn look(node: &mut NodeSession<'_>) -> NodeResult<SystemFacts> {
-    let look = NodeStep::System(SystemStep::Look);
+async fn read_facts(node: &mut NodeSession<'_>) -> NodeResult<SystemFacts> {
+    let look = NodeStep::System(SystemStep::ReadFacts);
     let line = node.require(look, "read the state of the system").await?;
     let [boot, packages, asks, updates] = line.split_whitespace().collect::<Vec<_>>()[..] else {
         let why = "the machine did not report the state of its operating system";
@@ -44,60 +44,60 @@ async fn look(node: &mut NodeSession<'_>) -> NodeResult<SystemFacts> {
     Ok(SystemFacts {
         boot: boot.to_owned(),
         packages: packages.to_owned(),
-        asks_for_reboot: asks == "yes",
-        lacks_updates: updates != "0",
+        requires_reboot: asks == "yes",
+        has_pending_updates: updates != "0",
     })
 }
 
 fn stage(node: &NodeSession<'_>, facts: &SystemFacts) -> MaintenanceStage {
-    match node.files().mark(REBOOTING).split(' ').next() {
-        Some(boot) if boot == facts.boot => MaintenanceStage::Begun,
+    match node.files().trimmed_text(REBOOTING).split(' ').next() {
+        Some(boot) if boot == facts.boot => MaintenanceStage::Started,
         _ if node.files().exists(REBOOTING) => {
             let boot_id = facts.boot.split('/').next().unwrap_or_default();
             MaintenanceStage::Rebooted(boot_id.to_owned())
         }
-        _ if facts.asks_for_reboot || facts.lacks_updates => MaintenanceStage::Due,
+        _ if facts.requires_reboot || facts.has_pending_updates => MaintenanceStage::Due,
         _ => MaintenanceStage::Idle,
     }
 }
 
-async fn read_mark(node: &mut NodeSession<'_>, lock: Option<&str>) -> NodeResult {
+async fn read_marker(node: &mut NodeSession<'_>, lock: Option<&str>) -> NodeResult {
     let lock = lock.map(str::to_owned);
     node.read(lock, vec![REBOOTING.to_owned()], Vec::new())
         .await
 }
 
-/// Finds out how far it is.
+/// Reads the progress of the machine's maintenance.
 ///
 /// # Errors
-/// Those of the driver.
+/// Returns the driver's errors.
 pub async fn maintenance_stage(
     mut node: NodeSession<'_>,
 ) -> NodeResult<Finished<MaintenanceStage>> {
-    node.begin_without_facts("read the state of its maintenance");
-    read_mark(&mut node, None).await?;
-    let facts = look(&mut node).await?;
+    node.start_without_facts("read the state of its maintenance");
+    read_marker(&mut node, None).await?;
+    let facts = read_facts(&mut node).await?;
     let stage = stage(&node, &facts);
     node.finish(stage).await
 }
 
-/// Installs security updates if `installs` says so, and reboots the machine if it needs that.
+/// Installs security updates if `installs` is true, and reboots the machine if necessary.
 ///
 /// # Errors
-/// `Busy`: another program has the packages. Others are those of the driver.
-pub async fn begin_maintenance(
+/// `Busy` if another program holds the package lock. Other errors come from the driver.
+pub async fn start_maintenance(
     mut node: NodeSession<'_>,
     installs: bool,
 ) -> NodeResult<Finished<MaintenanceStage>> {
-    node.begin_without_facts("update and reboot the machine");
-    read_mark(&mut node, Some(paths::RUN)).await?;
-    let mut facts = look(&mut node).await?;
+    node.start_without_facts("update and reboot the machine");
+    read_marker(&mut node, Some(paths::RUN)).await?;
+    let mut facts = read_facts(&mut node).await?;
     let boot = facts.boot.clone();
     if !node.files().exists(REBOOTING) {
         node.write(REBOOTING, format!("{boot} {INSTALLS} {}\n", facts.packages));
     }
-    let mark = node.files().mark(REBOOTING).to_owned();
-    if let Some(before) = mark.strip_prefix(&format!("{boot} {INSTALLS} ")) {
+    let marker = node.files().trimmed_text(REBOOTING).to_owned();
+    if let Some(old_packages) = marker.strip_prefix(&format!("{boot} {INSTALLS} ")) {
         if installs {
             let install = node.step(NodeStep::System(SystemStep::InstallUpdates));
             if install.await?.has_failed {
@@ -105,28 +105,28 @@ pub async fn begin_maintenance(
                     "security updates are not installed; the machine tries again in a few hours";
                 node.note(note);
             }
-            facts = look(&mut node).await?;
+            facts = read_facts(&mut node).await?;
         }
-        if before == facts.packages && !facts.asks_for_reboot {
+        if old_packages == facts.packages && !facts.requires_reboot {
             node.remove(REBOOTING);
         } else {
-            node.write(REBOOTING, format!("{boot} {REBOOTS} {before}\n"));
+            node.write(REBOOTING, format!("{boot} {REBOOTS} {old_packages}\n"));
         }
     }
     let stage = stage(&node, &facts);
-    if stage == MaintenanceStage::Begun {
+    if stage == MaintenanceStage::Started {
         node.require(NodeStep::System(SystemStep::Reboot), "reboot")
             .await?;
     }
     node.finish(stage).await
 }
 
-/// Notes that the machine works again.
+/// Records that the machine is back in service.
 ///
 /// # Errors
-/// Those of the driver.
-pub async fn end_maintenance(mut node: NodeSession<'_>) -> NodeResult<Finished> {
-    node.begin_without_facts("end the maintenance");
+/// Returns the driver's errors.
+pub async fn finish_maintenance(mut node: NodeSession<'_>) -> NodeResult<Finished> {
+    node.start_without_facts("end the maintenance");
     node.change(FileChange::Remove(REBOOTING.to_owned()));
     node.finish(()).await
 }

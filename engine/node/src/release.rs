@@ -3,7 +3,6 @@
 use quorate_model::call::{ApiError, ErrorClass};
 use serde_json::{Value, json};
 
-/// A release of Kubernetes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct KubernetesRelease {
     minor: u32,
@@ -15,7 +14,7 @@ pub(crate) struct KubernetesRelease {
 enum KubeadmApiVersion {
     /// Since 1.15.
     V1beta2,
-    /// Since 1.22, the last release that reads the version before without a warning.
+    /// Since 1.22, the last release that reads the previous API version without a warning.
     V1beta3,
     /// Since 1.31: extra arguments are lists, and timeouts have their own section.
     V1beta4,
@@ -25,10 +24,10 @@ enum KubeadmApiVersion {
 const OLDEST: u32 = 15;
 
 impl KubernetesRelease {
-    /// From `1.35.2`, with or without a leading `v`.
+    /// Parses a version such as `1.35.2`, with or without a leading `v`.
     ///
     /// # Errors
-    /// `Invalid`: not a version, or one that is too old.
+    /// `Invalid` if the text is not a version, or the version is too old.
     pub(crate) fn parse(version: &str) -> Result<Self, ApiError> {
         let invalid = |why: &str| {
             let message = format!("spec.kubernetes.version: `{version}` {why}");
@@ -58,7 +57,7 @@ impl KubernetesRelease {
         &self.text
     }
 
-    fn dialect(&self) -> KubeadmApiVersion {
+    fn config_version(&self) -> KubeadmApiVersion {
         match self.minor {
             0..22 => KubeadmApiVersion::V1beta2,
             22..31 => KubeadmApiVersion::V1beta3,
@@ -68,16 +67,16 @@ impl KubernetesRelease {
 
     /// The API version of kubeadm's own documents.
     pub(crate) fn api_version(&self) -> &'static str {
-        match self.dialect() {
+        match self.config_version() {
             KubeadmApiVersion::V1beta2 => "kubeadm.k8s.io/v1beta2",
             KubeadmApiVersion::V1beta3 => "kubeadm.k8s.io/v1beta3",
             KubeadmApiVersion::V1beta4 => "kubeadm.k8s.io/v1beta4",
         }
     }
 
-    /// Arguments of a component.
+    /// Formats a component's extra arguments for this API version.
     pub(crate) fn arguments(&self, arguments: &[(&str, String)]) -> Value {
-        match self.dialect() {
+        match self.config_version() {
             KubeadmApiVersion::V1beta2 | KubeadmApiVersion::V1beta3 => arguments
                 .iter()
                 .map(|(name, value)| ((*name).to_owned(), json!(value)))
@@ -99,30 +98,30 @@ impl KubernetesRelease {
         }
     }
 
-    /// Feature gates to turn on: a new member of etcd is a learner until it has caught up (alpha in
-    /// 1.27, on since 1.29, locked in 1.32).
-    pub(crate) fn features(&self) -> Option<Value> {
+    /// The feature gates to enable: a new etcd member is a learner until it has caught up (alpha in 1.27, enabled by
+    /// default since 1.29, locked in 1.32).
+    pub(crate) fn feature_gates(&self) -> Option<Value> {
         matches!(self.minor, 27 | 28).then(|| json!({"EtcdLearnerMode": true}))
     }
 
-    /// Whether its kubelet waits for the end of a static pod before it starts the new version
-    /// (since 1.23, Kubernetes' pull request 104743). Without that, a server that continues to
-    /// serve blocks the port of its successor, which then starts 10 to 20 s late.
-    pub(crate) fn replaces_in_turn(&self) -> bool {
+    /// Whether the kubelet waits for a static pod to exit before it starts the new version (since 1.23, Kubernetes pull
+    /// request 104743). Otherwise, a server that is still serving blocks the port of its successor, which then starts
+    /// 10 to 20 s late.
+    pub(crate) fn awaits_pod_exit(&self) -> bool {
         self.minor >= 23
     }
 
-    /// Whether its API server can end watches when it shuts down (since 1.27).
+    /// Whether the API server can terminate watches when it shuts down (since 1.27).
     pub(crate) fn ends_watches(&self) -> bool {
         self.minor >= 27
     }
 
-    /// Whether its control planes have the label `node-role.kubernetes.io/master`, too (until 1.23).
-    pub(crate) fn has_masters(&self) -> bool {
+    /// Whether control plane nodes also have the label `node-role.kubernetes.io/master` (until 1.23).
+    pub(crate) fn has_master_label(&self) -> bool {
         self.minor < 24
     }
 
-    /// Whether an upgrade to it installs add-ons that the cluster lacks, unless they are turned off (since 1.32).
+    /// Whether an upgrade to this release installs missing add-ons, unless they are disabled (since 1.32).
     pub(crate) fn installs_missing_addons(&self) -> bool {
         self.minor >= 32
     }
@@ -132,17 +131,16 @@ impl KubernetesRelease {
         self.minor >= 33
     }
 
-    /// Whether its kubelet does not start with `--pod-infra-container-image`, which has had no effect since 1.27.
+    /// Whether the kubelet refuses to start with `--pod-infra-container-image`, which has had no effect since 1.27.
     pub(crate) fn refuses_pod_infra_image(&self) -> bool {
         self.minor >= 35
     }
 
-    /// Timeouts for slow connections, if the documents for `init` and `join` have them. Raises the
-    /// limits for requests to the API (1 min) and to etcd (2 min, in which a learner has to catch
-    /// up). The defaults for the kubelet and the components (4 min), for discovery and for the
-    /// kubelet's credentials (5 min) stay.
+    /// Timeouts for slow connections, if the `init` and `join` documents support them. Raises the limits for requests
+    /// to the API (1 min) and to etcd (2 min, in which a learner has to catch up). Keeps the defaults for the kubelet
+    /// and the components (4 min), and for discovery and the kubelet's credentials (5 min).
     pub(crate) fn timeouts(&self) -> Option<Value> {
-        (self.dialect() == KubeadmApiVersion::V1beta4).then(|| {
+        (self.config_version() == KubeadmApiVersion::V1beta4).then(|| {
             json!({
                 "controlPlaneComponentHealthCheck": "4m0s",
                 "discovery": "5m0s",
@@ -154,14 +152,14 @@ impl KubernetesRelease {
         })
     }
 
-    /// The same in older releases, which have it in the API server's section.
+    /// The component timeout for older releases, which set it in the API server's section.
     pub(crate) fn component_timeout(&self) -> Option<&'static str> {
-        (self.dialect() != KubeadmApiVersion::V1beta4).then_some("4m0s")
+        (self.config_version() != KubeadmApiVersion::V1beta4).then_some("4m0s")
     }
 
-    /// The same in older releases, for discovery.
+    /// The discovery timeout for older releases.
     pub(crate) fn discovery_timeout(&self) -> Option<&'static str> {
-        (self.dialect() != KubeadmApiVersion::V1beta4).then_some("5m0s")
+        (self.config_version() != KubeadmApiVersion::V1beta4).then_some("5m0s")
     }
 }
 

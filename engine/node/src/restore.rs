@@ -1,4 +1,4 @@
-//! One machine's part in restoring etcd after the loss of its quorum. Old data are never deleted.
+//! One machine's part in restoring etcd after a loss of quorum. Old data is never deleted.
 
 mod plan;
 
@@ -14,18 +14,18 @@ use quorate_model::call::ErrorClass;
 use serde::Deserialize;
 use std::path::PathBuf;
 
-/// What one machine does.
+/// A restore action on one machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RestoreAction {
-    /// Upload the snapshot and check it there.
+    /// Upload the snapshot and verify it on the machine.
     Upload(PathBuf),
     /// Use the data on the machine's disk instead of a snapshot.
     CopyDisk,
-    /// Make the data of a cluster with one member, beside the existing data.
+    /// Create the data of a single-member cluster, next to the existing data.
     Prepare,
-    /// Stop API server and etcd, and keep their manifests.
+    /// Stop the API server and etcd, and save their manifests.
     Stop,
-    /// Replace the old data by the prepared ones, and keep the old data.
+    /// Replace the old data with the prepared data, and keep the old data.
     Replace,
     /// Start etcd and the API server.
     Start,
@@ -33,30 +33,30 @@ pub enum RestoreAction {
     MoveAside,
 }
 
-/// The folders of a restoration on a machine.
+/// The directories that a restore uses on a machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EtcdPaths {
     /// The manifests of static pods.
     pub manifests: String,
     /// The member's data.
     pub member: String,
-    /// Its own folder, with its marks and the old data.
-    pub keep: String,
+    /// The restore's working directory, which contains its markers and the old data.
+    pub work_dir: String,
 }
 
 impl EtcdPaths {
-    /// The paths that kubeadm uses, for the restoration `id`.
+    /// Returns the paths that kubeadm uses, for the restore `id`.
     #[must_use]
     pub fn of(id: &str) -> Self {
         Self {
             manifests: paths::MANIFESTS.to_owned(),
             member: paths::ETCD_MEMBER.to_owned(),
-            keep: format!("{}/{id}", paths::RESTORE),
+            work_dir: format!("{}/{id}", paths::RESTORE),
         }
     }
 
-    fn kept(&self, name: &str) -> String {
-        format!("{}/{name}", self.keep)
+    fn work_file(&self, name: &str) -> String {
+        format!("{}/{name}", self.work_dir)
     }
 
     fn database(&self) -> String {
@@ -64,20 +64,20 @@ impl EtcdPaths {
     }
 }
 
-/// The files and folders in [`EtcdPaths::keep`].
+/// The files and directories in [`EtcdPaths::work_dir`].
 const SNAPSHOT: &str = "snapshot.db";
 const NEW_DATA: &str = "new";
 const NEW_MEMBER: &str = "new/member";
 const OLD_MEMBER: &str = "member-before";
-/// Marks: the snapshot is a member's database, the old data have made room, and the ends of four actions.
-const TAKEN: &str = "taken";
+/// Markers: the snapshot is a copy of a member's database; the old data was moved away; four actions have finished.
+const COPIED: &str = "taken";
 const CLEARED: &str = "cleared";
 const PREPARED: &str = "prepared";
 const ASIDE: &str = "aside";
 const RESTORED: &str = "restored";
 const STARTED: &str = "started";
 
-/// The API server stops first, so that nothing is written any more.
+/// The API server stops first, so that there are no further writes.
 const PODS: [Component; 2] = [Component::ApiServer, Component::Etcd];
 
 struct Restoration<'a, 'b> {
@@ -85,10 +85,10 @@ struct Restoration<'a, 'b> {
     paths: &'b EtcdPaths,
 }
 
-/// Takes one action. Each can be repeated, also after later ones. `peer` is the URL at which members reach this one.
+/// Executes one action. Each action can be repeated, even after later ones. `peer` is this member's peer URL.
 ///
 /// # Errors
-/// `Busy`: etcd has not stopped yet. `Invalid`: the snapshot is damaged, or there are no data.
+/// `Busy` if etcd has not stopped yet. `Invalid` if the snapshot is damaged, or there is no data.
 pub async fn restore(
     node: NodeSession<'_>,
     paths: &EtcdPaths,
@@ -104,82 +104,84 @@ pub async fn restore(
         RestoreAction::Start => "start etcd",
         RestoreAction::MoveAside => "move the etcd data aside",
     };
-    let mut here = Restoration::begin(node, paths, title).await?;
+    let mut restoration = Restoration::open(node, paths, title).await?;
     match action {
-        RestoreAction::Upload(file) => here.upload(file.clone()).await?,
-        RestoreAction::CopyDisk => here.copy_disk().await?,
-        RestoreAction::Prepare => here.prepare(peer).await?,
-        RestoreAction::Stop => here.stop().await?,
-        RestoreAction::Replace => here.replace().await?,
-        RestoreAction::Start => here.start(peer)?,
-        RestoreAction::MoveAside => here.move_aside().await?,
+        RestoreAction::Upload(file) => restoration.upload(file.clone()).await?,
+        RestoreAction::CopyDisk => restoration.copy_disk().await?,
+        RestoreAction::Prepare => restoration.prepare(peer).await?,
+        RestoreAction::Stop => restoration.stop().await?,
+        RestoreAction::Replace => restoration.replace().await?,
+        RestoreAction::Start => restoration.start(peer)?,
+        RestoreAction::MoveAside => restoration.move_aside().await?,
     }
-    here.node.finish(()).await
+    restoration.node.finish(()).await
 }
 
-/// A member of etcd that does not run.
+/// An etcd member that is not running.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 pub struct StoppedMember {
-    /// The revision of its data, if it has any and etcd's tool is there to read it.
+    /// The revision of the member's data, if it has data and etcd's tool is available to read it.
     pub revision: Option<u64>,
 }
 
-/// Finds out what is left of a machine's member: none if it runs. Changes only its own folder.
+/// Inspects a machine's stopped member, or returns `None` if it is running. Changes only the working directory.
 ///
 /// # Errors
-/// Those of the driver.
+/// Returns the driver's errors.
 pub async fn survey(
     node: NodeSession<'_>,
     paths: &EtcdPaths,
 ) -> NodeResult<Finished<Option<StoppedMember>>> {
-    let mut here = Restoration::begin(node, paths, "read the etcd data").await?;
+    let mut restoration = Restoration::open(node, paths, "read the etcd data").await?;
     let mut member = Some(StoppedMember::default());
-    if !here.is_stopped().await? {
+    if !restoration.is_stopped().await? {
         member = None;
-    } else if here.node.files().exists(&paths.database()) {
-        let copy = paths.kept("look.db");
-        here.node
+    } else if restoration.node.files().exists(&paths.database()) {
+        let copy = paths.work_file("look.db");
+        restoration
+            .node
             .change(FileChange::Copy(paths.database(), copy.clone()));
-        let status = here.tool(&["status", &copy, "-w", "json"]).await?.output;
-        here.node.remove(&copy);
+        let status = restoration
+            .run_tool(&["status", &copy, "-w", "json"])
+            .await?
+            .output;
+        restoration.node.remove(&copy);
         member = status
             .lines()
             .find_map(|it| serde_json::from_str(it).ok())
             .or(member);
     }
-    here.node.finish(member).await
+    restoration.node.finish(member).await
 }
 
 impl<'a, 'b> Restoration<'a, 'b> {
-    async fn begin(
+    async fn open(
         mut node: NodeSession<'a>,
         paths: &'b EtcdPaths,
         title: &'static str,
     ) -> NodeResult<Self> {
-        node.begin_without_facts(title);
-        let folders = [&paths.manifests, &paths.keep];
-        let pods = folders
-            .iter()
-            .flat_map(|folder| PODS.map(|it| it.path_in(folder)));
+        node.start_without_facts(title);
+        let dirs = [&paths.manifests, &paths.work_dir];
+        let pods = dirs.iter().flat_map(|dir| PODS.map(|it| it.path_in(dir)));
         let pods = pods.collect();
         let names = vec![
-            paths.kept("*"),
-            paths.kept(NEW_MEMBER),
+            paths.work_file("*"),
+            paths.work_file(NEW_MEMBER),
             paths.member.clone(),
             paths.database(),
         ];
-        node.read(Some(paths.keep.clone()), pods, names).await?;
+        node.read(Some(paths.work_dir.clone()), pods, names).await?;
         Ok(Self { node, paths })
     }
 
     fn has(&self, name: &str) -> bool {
-        self.node.files().exists(&self.paths.kept(name))
+        self.node.files().exists(&self.paths.work_file(name))
     }
 
-    /// All changes so far are on the disk before the mark says so.
-    fn mark(&mut self, name: &str) {
+    /// Syncs all changes so far to disk, and then writes the marker.
+    fn write_marker(&mut self, name: &str) {
         self.node.change(FileChange::Sync);
-        self.node.write(&self.paths.kept(name), "yes\n");
+        self.node.write(&self.paths.work_file(name), "yes\n");
     }
 
     async fn is_stopped(&mut self) -> NodeResult<bool> {
@@ -187,30 +189,31 @@ impl<'a, 'b> Restoration<'a, 'b> {
         Ok(!self.node.step(step).await?.has_failed)
     }
 
-    /// Waits so many seconds for it.
+    /// Waits up to `seconds` for etcd to stop.
     async fn require_stopped(&mut self, seconds: u64) -> NodeResult {
         let deadline = self.node.deadline(seconds);
         while !self.is_stopped().await? {
-            if !self.node.waits(deadline).await? {
+            if !self.node.try_pause(deadline).await? {
                 return self.node.fail(ErrorClass::Busy, "etcd is still running");
             }
         }
         Ok(())
     }
 
-    async fn tool(&mut self, arguments: &[&str]) -> NodeResult<NodeResponse> {
-        let pods = [&self.paths.manifests, &self.paths.keep].map(|it| Component::Etcd.path_in(it));
+    async fn run_tool(&mut self, arguments: &[&str]) -> NodeResult<NodeResponse> {
+        let pods =
+            [&self.paths.manifests, &self.paths.work_dir].map(|it| Component::Etcd.path_in(it));
         let pod = pods.iter().find_map(|path| self.node.pod_at(path).ok());
         let step = EtcdStep::Tool {
             image: pod.map(|it| it.image().to_owned()),
-            folder: self.paths.keep.clone(),
+            dir: self.paths.work_dir.clone(),
             arguments: arguments.iter().map(|it| (*it).to_owned()).collect(),
         };
         self.node.step(NodeStep::Etcd(step)).await
     }
 
     async fn upload(&mut self, file: PathBuf) -> NodeResult {
-        let upload = EtcdStep::Upload(file, self.paths.kept(SNAPSHOT));
+        let upload = EtcdStep::Upload(file, self.paths.work_file(SNAPSHOT));
         if self.node.step(NodeStep::Etcd(upload)).await?.has_failed {
             let why = "the snapshot is damaged: its checksum does not match";
             return self.node.fail(ErrorClass::Invalid, why);
@@ -230,8 +233,8 @@ impl<'a, 'b> Restoration<'a, 'b> {
                 .fail(ErrorClass::Invalid, "this machine has no etcd data");
         }
         self.node
-            .change(FileChange::Copy(database, self.paths.kept(SNAPSHOT)));
-        self.mark(TAKEN);
+            .change(FileChange::Copy(database, self.paths.work_file(SNAPSHOT)));
+        self.write_marker(COPIED);
         Ok(())
     }
 
@@ -244,38 +247,38 @@ impl<'a, 'b> Restoration<'a, 'b> {
                 .node
                 .fail(ErrorClass::Retryable, "the snapshot was not uploaded yet");
         }
-        let (data, name) = (self.paths.kept(NEW_DATA), self.node.name());
+        let (data, name) = (self.paths.work_file(NEW_DATA), self.node.name());
         self.node.remove(&data);
-        let id = self.paths.keep.rsplit('/').next().unwrap_or_default();
+        let id = self.paths.work_dir.rsplit('/').next().unwrap_or_default();
         let mut arguments = vec![
             "restore".to_owned(),
-            self.paths.kept(SNAPSHOT),
+            self.paths.work_file(SNAPSHOT),
             format!("--data-dir={data}"),
             format!("--name={name}"),
             format!("--initial-cluster={name}={peer}"),
             format!("--initial-advertise-peer-urls={peer}"),
             format!("--initial-cluster-token=restored-{id}"),
-            // The database of a member has no checksum at its end.
-            format!("--skip-hash-check={}", self.has(TAKEN)),
+            // A member's database has no trailing checksum.
+            format!("--skip-hash-check={}", self.has(COPIED)),
         ];
-        // Clients that watch the API continue at the last revision they know, and would miss all changes until the
-        // restored data reach it. Since 3.4.27 and 3.5.10 these can start at a higher one.
-        let help = self.tool(&["restore", "--help"]).await?;
+        // Clients that watch the API resume at the last revision they know, and would miss all changes until the
+        // restored data reaches it. Since 3.4.27 and 3.5.10, restored data can start at a higher revision.
+        let help = self.run_tool(&["restore", "--help"]).await?;
         if (help.output + &help.errors).contains("--bump-revision") {
             arguments.extend(["--bump-revision=1000000000", "--mark-compacted"].map(str::to_owned));
         }
         let arguments: Vec<_> = arguments.iter().map(String::as_str).collect();
-        let response = self.tool(&arguments).await?;
+        let response = self.run_tool(&arguments).await?;
         if response.has_failed {
-            let words = first_lines(response.errors.lines().rev(), 3);
-            let why = format!("etcd's tool cannot restore the data: {words}");
+            let details = first_lines(response.errors.lines().rev(), 3);
+            let why = format!("etcd's tool cannot restore the data: {details}");
             return self.node.fail(ErrorClass::Retryable, why);
         }
-        self.mark(PREPARED);
+        self.write_marker(PREPARED);
         Ok(())
     }
 
-    /// The kubelet stops a pod without a manifest.
+    /// Removes the manifests, which makes the kubelet stop the pods.
     async fn stop(&mut self) -> NodeResult {
         if self.has(STARTED) || self.has(ASIDE) {
             return Ok(());
@@ -283,8 +286,8 @@ impl<'a, 'b> Restoration<'a, 'b> {
         for pod in PODS {
             let manifest = pod.path_in(&self.paths.manifests);
             if self.node.files().exists(&manifest) {
-                let kept = pod.path_in(&self.paths.keep);
-                self.node.change(FileChange::Copy(manifest.clone(), kept));
+                let saved = pod.path_in(&self.paths.work_dir);
+                self.node.change(FileChange::Copy(manifest.clone(), saved));
                 self.node.remove(&manifest);
             }
         }
@@ -293,13 +296,16 @@ impl<'a, 'b> Restoration<'a, 'b> {
 
     async fn keep_old_data(&mut self) -> NodeResult {
         self.require_stopped(0).await?;
-        let mut kept = self.paths.kept(OLD_MEMBER);
+        let mut destination = self.paths.work_file(OLD_MEMBER);
         if self.has(OLD_MEMBER) {
-            kept = format!("{kept}-{}", self.node.now().since(Time::ZERO).as_ms());
+            destination = format!(
+                "{destination}-{}",
+                self.node.now().since(Time::ZERO).as_ms()
+            );
         }
         if self.node.files().exists(&self.paths.member) {
             self.node
-                .change(FileChange::MoveData(self.paths.member.clone(), kept));
+                .change(FileChange::MoveData(self.paths.member.clone(), destination));
         }
         Ok(())
     }
@@ -307,7 +313,7 @@ impl<'a, 'b> Restoration<'a, 'b> {
     async fn move_aside(&mut self) -> NodeResult {
         if !self.has(ASIDE) {
             self.keep_old_data().await?;
-            self.mark(ASIDE);
+            self.write_marker(ASIDE);
         }
         Ok(())
     }
@@ -323,23 +329,23 @@ impl<'a, 'b> Restoration<'a, 'b> {
             if self.has(NEW_MEMBER) {
                 if !self.has(CLEARED) {
                     self.keep_old_data().await?;
-                    self.mark(CLEARED);
+                    self.write_marker(CLEARED);
                 }
-                // Else they have arrived, and what is left of their source may be incomplete.
+                // Otherwise the new data is already in place, and what remains at its source may be incomplete.
                 if !self.node.files().exists(&self.paths.member) {
-                    let new = self.paths.kept(NEW_MEMBER);
+                    let new = self.paths.work_file(NEW_MEMBER);
                     self.node
                         .change(FileChange::MoveData(new, self.paths.member.clone()));
                 }
             }
-            self.mark(RESTORED);
+            self.write_marker(RESTORED);
         }
-        self.node.remove(&self.paths.kept(NEW_DATA));
-        self.node.remove(&self.paths.kept(SNAPSHOT));
+        self.node.remove(&self.paths.work_file(NEW_DATA));
+        self.node.remove(&self.paths.work_file(SNAPSHOT));
         Ok(())
     }
 
-    /// etcd starts first, because an API server without etcd would end.
+    /// etcd starts first, because an API server without etcd would exit.
     fn start(&mut self, peer: &str) -> NodeResult {
         if self.has(STARTED) {
             return Ok(());
@@ -349,7 +355,7 @@ impl<'a, 'b> Restoration<'a, 'b> {
                 .node
                 .fail(ErrorClass::Retryable, "the data has not been restored yet");
         }
-        let [server, etcd] = PODS.map(|it| it.path_in(&self.paths.keep));
+        let [server, etcd] = PODS.map(|it| it.path_in(&self.paths.work_dir));
         if self.node.files().exists(&etcd) {
             let mut pod = self.node.pod_at(&etcd)?;
             pod.set_flag("initial-cluster", &format!("{}={peer}", self.node.name()));
@@ -366,7 +372,7 @@ impl<'a, 'b> Restoration<'a, 'b> {
             self.node.change(FileChange::Copy(server.clone(), manifest));
             self.node.remove(&server);
         }
-        self.mark(STARTED);
+        self.write_marker(STARTED);
         Ok(())
     }
 }

@@ -1,8 +1,8 @@
-//! The serving certificate of a kubelet on its node. Its file has the private key, too, and is never read.
+//! A kubelet's serving certificate on its node. The file also contains the private key, and is never read.
 
 use crate::files::FileChange;
 use crate::kubelet;
-use crate::node::{NodeResult, NodeSession, Turn};
+use crate::node::{LockMode, NodeResult, NodeSession};
 use crate::paths::KUBELET_SERVING_CERTIFICATE as LINK;
 use quorate_model::call::ErrorClass;
 
@@ -12,10 +12,13 @@ pub(crate) async fn current(node: &mut NodeSession<'_>) -> NodeResult<Option<Str
     Ok(node.files().names.get(LINK).cloned().flatten())
 }
 
-/// Restarts the kubelet with the certificate in `file`. Without one, it requests a new one. Its pods keep running.
+/// Restarts the kubelet with the certificate in `file`. With `None`, it requests a new one. Pods keep running.
 pub(crate) async fn restart_with(mut node: NodeSession<'_>, file: Option<String>) -> NodeResult {
-    node.begin("renew the kubelet's serving certificate", Turn::Alone)
-        .await?;
+    node.start(
+        "renew the kubelet's serving certificate",
+        LockMode::Exclusive,
+    )
+    .await?;
     node.change(match file {
         Some(file) => FileChange::Link(LINK.to_owned(), file),
         None => FileChange::Remove(LINK.to_owned()),

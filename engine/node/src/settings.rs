@@ -1,6 +1,6 @@
-//! Brings the manifest's settings to a node, and those that hold for all nodes to the cluster.
+//! Applies the manifest's settings to a node, and the settings that all nodes share to the cluster.
 
-use crate::api::{self, KeptConfig};
+use crate::api::{self, StoredConfig};
 use crate::config::{NodeRegistration, ServerFile};
 use crate::files::FileChange;
 use crate::node::{NodeResult, NodeRole, NodeSession};
@@ -9,14 +9,14 @@ use crate::step::KubeadmCommand;
 use crate::{encryption, kubeadm, kubelet, paths, pods, proxy};
 use quorate_model::resource::NodeSettings;
 
-/// The annotation of kubeadm's ConfigMap with a hash of the settings that the cluster has.
-const CLUSTER_MARK: &str = "quorate.dev/settings";
+/// The annotation on kubeadm's ConfigMap that stores a hash of the cluster's current settings.
+const HASH_ANNOTATION: &str = "quorate.dev/settings";
 
-/// Its value while nobody knows.
+/// The annotation's value while the cluster's settings are unknown.
 const CHANGING: &str = "changing";
 
-/// The manifest's settings for a role, one a line.
-fn wanted(node: &NodeSession<'_>, role: NodeRole) -> String {
+/// The manifest's settings for a role, one per line.
+fn desired(node: &NodeSession<'_>, role: NodeRole) -> String {
     let config = node.config();
     let settings = match role {
         NodeRole::ControlPlane => NodeSettings::of_control_plane(config.settings()),
@@ -25,55 +25,54 @@ fn wanted(node: &NodeSession<'_>, role: NodeRole) -> String {
     settings.to_string()
 }
 
-/// The mark of the manifest's settings; empty if it has none.
-fn wanted_mark(node: &NodeSession<'_>) -> String {
-    let all = wanted(node, NodeRole::ControlPlane);
+/// The hash of the manifest's settings, or an empty string if it has none.
+fn desired_hash(node: &NodeSession<'_>) -> String {
+    let all = desired(node, NodeRole::ControlPlane);
     if all.is_empty() {
         all
     } else {
-        pods::mark_of(&all)
+        pods::marker_for(&all)
     }
 }
 
-/// Whether the manifest has settings.
-pub(crate) fn are_any(node: &NodeSession<'_>) -> bool {
-    !wanted_mark(node).is_empty()
+pub(crate) fn are_configured(node: &NodeSession<'_>) -> bool {
+    !desired_hash(node).is_empty()
 }
 
 /// Whether the cluster has the manifest's settings, so that a node which joins gets them.
-pub(crate) fn cluster_has_them(node: &NodeSession<'_>, kept: &KeptConfig) -> bool {
-    kept.metadata.annotation(CLUSTER_MARK) == wanted_mark(node)
+pub(crate) fn cluster_is_current(node: &NodeSession<'_>, stored: &StoredConfig) -> bool {
+    stored.metadata.annotation(HASH_ANNOTATION) == desired_hash(node)
 }
 
-/// Notes that it has them.
-pub(crate) async fn mark_cluster(node: &mut NodeSession<'_>) -> NodeResult {
-    let mark = wanted_mark(node);
-    api::annotate_cluster(node, CLUSTER_MARK, &mark).await
+/// Records that the cluster has the manifest's settings.
+pub(crate) async fn record_in_cluster(node: &mut NodeSession<'_>) -> NodeResult {
+    let hash = desired_hash(node);
+    api::annotate_cluster(node, HASH_ANNOTATION, &hash).await
 }
 
-/// Notes that the node has them.
+/// Records that the node has the manifest's settings.
 pub(crate) fn store(node: &mut NodeSession<'_>, role: NodeRole) {
-    let settings = wanted(node, role);
+    let settings = desired(node, role);
     node.write(paths::SETTINGS, format!("{}\n", settings.trim_end()));
     node.remove(paths::SETTINGS_CHANGING);
 }
 
-/// Begins a change if the node's settings differ, or are unknown. Until its end the machine reports that it differs
-/// from every spec, also from the old one.
-fn begin(node: &mut NodeSession<'_>, role: NodeRole) -> bool {
-    let is_same = node.files().mark(paths::SETTINGS) == wanted(node, role).trim_end();
+/// Starts a change if the node's settings differ or are unknown. Until the change finishes, the machine reports that it
+/// differs from every spec, including the old one.
+fn start_change(node: &mut NodeSession<'_>, role: NodeRole) -> bool {
+    let is_same = node.files().trimmed_text(paths::SETTINGS) == desired(node, role).trim_end();
     if is_same && !node.files().exists(paths::SETTINGS_CHANGING) {
         return false;
     }
-    if node.files().exists(role.mark()) {
-        node.write(role.mark(), "0\n");
+    if node.files().exists(role.marker_path()) {
+        node.write(role.marker_path(), "0\n");
     }
     node.write(paths::SETTINGS_CHANGING, "");
     true
 }
 
 pub(crate) async fn update_worker(node: &mut NodeSession<'_>) -> NodeResult {
-    if begin(node, NodeRole::Worker) {
+    if start_change(node, NodeRole::Worker) {
         kubelet::update_settings(node).await?;
         store(node, NodeRole::Worker);
     }
@@ -84,22 +83,22 @@ pub(crate) async fn update_control_plane(
     node: &mut NodeSession<'_>,
     registration: &NodeRegistration<'_>,
 ) -> NodeResult {
-    let of_kube_proxy = |all: &str| -> Vec<String> {
+    let kube_proxy_lines = |all: &str| -> Vec<String> {
         let lines = all.lines().filter(|line| line.starts_with("kubeProxy."));
         lines.map(str::to_owned).collect()
     };
     let changes_kube_proxy = node.files().exists(paths::SETTINGS_CHANGING)
-        || of_kube_proxy(node.files().mark(paths::SETTINGS))
-            != of_kube_proxy(&wanted(node, NodeRole::ControlPlane));
-    if !begin(node, NodeRole::ControlPlane) {
+        || kube_proxy_lines(node.files().trimmed_text(paths::SETTINGS))
+            != kube_proxy_lines(&desired(node, NodeRole::ControlPlane));
+    if !start_change(node, NodeRole::ControlPlane) {
         return Ok(());
     }
     let values = kubeadm::current_values(node).await?;
     let config = node.config().init(registration, &values);
     replace_pods(node, &config).await?;
-    let kept = api::kept_config(node).await?;
-    if !cluster_has_them(node, &kept) {
-        let is_unknown = kept.metadata.annotation(CLUSTER_MARK) == CHANGING;
+    let stored = api::stored_config(node).await?;
+    if !cluster_is_current(node, &stored) {
+        let is_unknown = stored.metadata.annotation(HASH_ANNOTATION) == CHANGING;
         upload(
             node,
             registration,
@@ -113,20 +112,19 @@ pub(crate) async fn update_control_plane(
     Ok(())
 }
 
-/// Lets kubeadm make the static pods anew, and replaces those that differ, one after the other.
+/// Has kubeadm render the static pods again, and replaces those that differ, one at a time.
 async fn replace_pods(node: &mut NodeSession<'_>, config: &str) -> NodeResult {
-    let folder = paths::RENDERED_PODS;
-    node.change(FileChange::Remove(folder.to_owned()));
-    node.change(FileChange::MakeFolder(folder.to_owned()));
+    let dir = paths::RENDERED_PODS;
+    node.change(FileChange::Remove(dir.to_owned()));
+    node.change(FileChange::CreateDir(dir.to_owned()));
     let render = kubeadm::command(node, KubeadmCommand::RenderPods);
     render.with_config(config.to_owned()).run(node).await?;
-    node.read_texts(vec![format!("{folder}/kube-*.yaml")])
-        .await?;
+    node.read_texts(vec![format!("{dir}/kube-*.yaml")]).await?;
     let mut rendered = Vec::new();
     for component in Component::KUBERNETES {
-        rendered.push((component, node.pod_at(&component.path_in(folder))?));
+        rendered.push((component, node.pod_at(&component.path_in(dir))?));
     }
-    node.remove(folder);
+    node.remove(dir);
     for (component, pod) in rendered {
         pods::replace(node, component, pod).await?;
     }
@@ -140,8 +138,8 @@ async fn upload(
     config: &str,
     changes_kube_proxy: bool,
 ) -> NodeResult {
-    // Else the old mark would stand beside new settings, and a return to the old manifest would change nothing.
-    api::annotate_cluster(node, CLUSTER_MARK, CHANGING).await?;
+    // Otherwise the old hash could remain with the new settings, and reverting the manifest would change nothing.
+    api::annotate_cluster(node, HASH_ANNOTATION, CHANGING).await?;
     kubeadm::upload_config(node, Some(registration)).await?;
     let phase = |node: &NodeSession<'_>, command| {
         let run = kubeadm::command(node, command).with_config(config.to_owned());
@@ -153,14 +151,14 @@ async fn upload(
     if changes_kube_proxy && api::config_map(node, kube_proxy).await?.is_some() {
         let install = phase(node, KubeadmCommand::InstallKubeProxy)?;
         install.run(node).await?;
-        // kubeadm has written the API's name into its kubeconfig, so this restarts the pods.
-        proxy::lead_kube_proxy_through(node).await?;
+        // kubeadm has written the API's host name into kube-proxy's kubeconfig, so this restarts the pods.
+        proxy::route_kube_proxy(node).await?;
     }
-    mark_cluster(node).await
+    record_in_cluster(node).await
 }
 
-/// Writes files that the API server reads. One that needs a new key is made only once, because what is encrypted with
-/// a lost key is lost, too.
+/// Writes files that the API server reads. A file that needs a new key is created only once, because losing a key loses
+/// all data that is encrypted with it.
 pub(crate) async fn write_server_files(
     node: &mut NodeSession<'_>,
     files: &[ServerFile],
@@ -175,17 +173,17 @@ pub(crate) async fn write_server_files(
     Ok(())
 }
 
-/// Whether the name of a file has a hash of its content.
+/// Whether a file's name contains a hash of its content.
 fn has_hash(name: &str) -> bool {
     let stem = name.rsplit_once('.').map_or("", |(stem, _)| stem);
     stem.rsplit_once('-')
         .is_some_and(|(_, hash)| hash.len() == 16)
 }
 
-/// Removes such files if the API server no longer reads them.
+/// Removes the files with a hash in their name that the API server no longer reads.
 pub(crate) fn remove_unused_files(node: &mut NodeSession<'_>) {
     let files = node.files();
-    let pod = files.mark(&Component::ApiServer.path());
+    let pod = files.trimmed_text(&Component::ApiServer.path());
     let all = files
         .paths()
         .filter(|it| it.starts_with(paths::SERVER_FILES));

@@ -1,4 +1,4 @@
-//! The manifest of a static pod as a value. What Quorate does not know of it stays as it is.
+//! The parsed manifest of a static pod. Fields that Quorate does not know are preserved.
 
 use crate::{paths, yaml};
 use serde::{Deserialize, Serialize};
@@ -12,7 +12,7 @@ pub(crate) const MARK: &str = "quorate.dev/certificate";
 /// A static pod of a control plane.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Component {
-    /// The member of etcd.
+    /// The etcd member.
     Etcd,
     /// The API server.
     ApiServer,
@@ -23,7 +23,7 @@ pub enum Component {
 }
 
 impl Component {
-    /// All, in the order in which they need each other.
+    /// All components, in dependency order.
     pub const ALL: [Self; 4] = [
         Self::Etcd,
         Self::ApiServer,
@@ -31,10 +31,10 @@ impl Component {
         Self::Scheduler,
     ];
 
-    /// Those that have the release of Kubernetes.
+    /// The components that are versioned with Kubernetes.
     pub const KUBERNETES: [Self; 3] = [Self::ApiServer, Self::ControllerManager, Self::Scheduler];
 
-    /// The name of its program, its container and its manifest.
+    /// The name of the component's binary, container and manifest.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -45,20 +45,20 @@ impl Component {
         }
     }
 
-    /// Its manifest.
+    /// The path of the component's manifest.
     #[must_use]
     pub fn path(self) -> String {
         self.path_in(paths::MANIFESTS)
     }
 
-    /// A file of the same name in another folder.
+    /// The path of a manifest with the same name in `dir`.
     #[must_use]
-    pub fn path_in(self, folder: &str) -> String {
-        format!("{folder}/{}.yaml", self.name())
+    pub fn path_in(self, dir: &str) -> String {
+        format!("{dir}/{}.yaml", self.name())
     }
 }
 
-/// The manifest of a static pod with at least one container. Displayed, it is YAML.
+/// The manifest of a static pod with at least one container. Its `Display` output is YAML.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StaticPod {
     #[serde(default)]
@@ -93,19 +93,19 @@ struct PodContainer {
 }
 
 impl StaticPod {
-    /// None if the text is no pod.
+    /// Returns `None` if the text is not a pod manifest.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         yaml::parse(text).filter(|pod: &Self| !pod.spec.containers.is_empty())
     }
 
-    /// The image of its first container.
+    /// The image of the first container.
     #[must_use]
     pub fn image(&self) -> &str {
         &self.spec.containers[0].image
     }
 
-    /// The tag of that image: `v1.35.2`.
+    /// The tag of the first container's image, such as `v1.35.2`.
     #[must_use]
     pub fn tag(&self) -> &str {
         image_tag(self.image())
@@ -118,7 +118,7 @@ impl StaticPod {
         command.find_map(|word| flag_value(word, name))
     }
 
-    /// Sets an argument. A new one stands where kubeadm has it, which sorts them.
+    /// Sets an argument. A new argument is inserted in sorted order, as kubeadm does.
     pub fn set_flag(&mut self, name: &str, value: &str) {
         let (command, word) = (
             &mut self.spec.containers[0].command,
@@ -132,18 +132,18 @@ impl StaticPod {
         command.insert(old.or(later).unwrap_or(command.len()), word);
     }
 
-    /// The mark of its last restart by Quorate.
+    /// The value of the annotation with which Quorate last restarted the pod.
     #[must_use]
-    pub fn mark(&self) -> Option<&str> {
+    pub fn restart_marker(&self) -> Option<&str> {
         self.metadata.annotations.get(MARK).map(String::as_str)
     }
 
-    /// The same pod with another mark, or without one.
+    /// Returns the pod with the restart marker set or removed.
     #[must_use]
-    pub fn with_mark(mut self, mark: Option<&str>) -> Self {
+    pub fn with_restart_marker(mut self, marker: Option<&str>) -> Self {
         let annotations = &mut self.metadata.annotations;
-        match mark {
-            Some(mark) => annotations.insert(MARK.to_owned(), mark.to_owned()),
+        match marker {
+            Some(marker) => annotations.insert(MARK.to_owned(), marker.to_owned()),
             None => annotations.remove(MARK),
         };
         self
@@ -173,7 +173,7 @@ pub(crate) fn image_tag(image: &str) -> &str {
 mod tests {
     use super::*;
 
-    /// In the form in which kubeadm writes.
+    /// A manifest in the format that kubeadm writes.
     const POD: &str = "\
 apiVersion: v1
 kind: Pod
@@ -218,9 +218,9 @@ status: {}
         assert_eq!(pod.to_string(), POD.replace("1000\n", changed));
     }
 
-    /// Go reads YAML 1.1, and the kubelet ignores a pod with a number or a boolean in the place of a text.
+    /// Go parses YAML 1.1, and the kubelet ignores a pod that has a number or a boolean where a string is expected.
     #[test]
-    fn texts_that_look_like_other_values_are_quoted() {
+    fn strings_that_look_like_other_types_are_quoted() {
         for mark in [
             "1234567890123456",
             "0000000000000017",
@@ -235,7 +235,9 @@ status: {}
             "2026-12-29",
             "a: b #c",
         ] {
-            let pod = StaticPod::parse(POD).unwrap().with_mark(Some(mark));
+            let pod = StaticPod::parse(POD)
+                .unwrap()
+                .with_restart_marker(Some(mark));
             let text = pod.to_string();
             assert!(!text.contains(&format!("{MARK}: {mark}\n")), "{mark}");
             assert_eq!(StaticPod::parse(&text), Some(pod));
@@ -243,7 +245,7 @@ status: {}
     }
 
     #[test]
-    fn other_texts_are_no_pods() {
+    fn text_that_is_not_a_pod_is_rejected() {
         for text in ["", "\0\0", "spec: {containers: []}", "a: [", "api"] {
             assert_eq!(StaticPod::parse(text), None, "{text}");
         }

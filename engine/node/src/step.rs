@@ -1,4 +1,4 @@
-//! What a procedure asks of a node, and what the node answers.
+//! The steps that a procedure sends to a node, and the node's responses.
 
 use crate::files::{FileChange, NodeFiles};
 use crate::static_pod::Component;
@@ -8,48 +8,48 @@ use serde_json::Value;
 use std::path::PathBuf;
 use std::pin::Pin;
 
-/// An answer that is under way.
+/// The future of a response.
 pub type Pending<'a, T = ()> = Pin<Box<dyn Future<Output = Result<T, ApiError>> + Send + 'a>>;
 
-/// Carries out the steps of one procedure on one node.
+/// Executes the steps of one procedure on one node.
 pub trait NodeDriver: Send {
-    /// Carries out a step. `title` says what the procedure does, for messages. After an error nobody knows how
-    /// much of the step was done, and the procedure ends. A command that fails is no such error.
+    /// Executes a step. `title` describes the procedure, for messages. After an error it is unknown how much of the
+    /// step was done, and the procedure stops. A command that fails does not count as an error.
     fn step<'a>(&'a mut self, title: &'static str, step: &'a NodeStep)
     -> Pending<'a, NodeResponse>;
 }
 
-/// What a step has found.
+/// The result of a step.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NodeResponse {
-    /// Its end, since the Unix epoch.
+    /// When the step finished, since the Unix epoch.
     pub at: Time,
-    /// Whether its command has failed.
+    /// Whether the step's command failed.
     pub has_failed: bool,
     /// The standard output of the command, which may be secret.
     pub output: String,
-    /// Its standard error, without tokens and keys.
+    /// The command's standard error, with tokens and keys removed.
     pub errors: String,
-    /// What [`NodeStep::Read`] has found.
+    /// The result of [`NodeStep::Read`].
     pub files: NodeFiles,
 }
 
-/// One thing that happens on a node.
+/// One operation on a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum NodeStep {
-    /// Reads files, by patterns of the shell.
+    /// Reads the files that match shell patterns.
     Read {
-        /// A folder with a lock. This step and all later ones wait until nothing else has it: neither another
-        /// procedure, nor what is left of an interrupted one.
+        /// A directory with a lock. This step and all later ones wait until the lock is held neither by another
+        /// procedure nor by the leftover processes of an interrupted one.
         lock: Option<String>,
         /// The files whose content is needed.
         texts: Vec<String>,
-        /// Files and folders of which it only matters that they exist, and where links lead.
+        /// Files and directories for which only their existence and link targets are needed.
         names: Vec<String>,
     },
     /// Changes files, in this order.
     Change(Vec<FileChange>),
-    /// Lets time pass.
+    /// Sleeps for this duration.
     Pause(Span),
     /// Runs kubeadm.
     Kubeadm(KubeadmRun),
@@ -57,73 +57,73 @@ pub enum NodeStep {
     Api(ApiRoute, ClusterRequest),
     /// Fails unless a static pod passes kubeadm's probe, at its default port.
     Probe(Component),
-    /// Fails unless the kubelet says at its default port that it is healthy.
+    /// Fails unless the kubelet reports on its default port that it is healthy.
     ProbeKubelet,
-    /// Prints the end of the log of a static pod, or else of the kubelet.
+    /// Prints the tail of a static pod's log, or of the kubelet's log for `None`.
     Log(Option<Component>),
-    /// Prints the node's time as Kubernetes writes it, and restarts the kubelet.
+    /// Prints the node's time in Kubernetes' format, and restarts the kubelet.
     RestartKubelet {
-        /// With SIGKILL, which does it no harm. A kubelet that has just started ignores SIGTERM for five seconds.
+        /// Whether to use SIGKILL, which is safe. A kubelet that has just started ignores SIGTERM for five seconds.
         kill: bool,
     },
-    /// Lets systemd read its units again.
+    /// Makes systemd reload its units.
     ReloadUnits,
-    /// Takes the API server of this name out of the node's proxy, which load balancers and other nodes notice, and
-    /// closes the proxy's connections to it.
-    SetAside(String),
-    /// Takes it back, and prints the proxy's statistics.
-    UseServer(String),
+    /// Takes the named API server out of the node's proxy, and closes the proxy's connections to it. Load balancers and
+    /// other nodes detect this.
+    DisableServer(String),
+    /// Puts the named API server back into the proxy, and prints the proxy's statistics.
+    EnableServer(String),
     /// Kills the API server that has this address.
     KillApiServer(String),
-    /// Leaves steps on the node that it takes by itself, in case that Quorate does not return. A reboot cancels them.
+    /// Schedules steps that the node runs by itself if Quorate does not return. A reboot cancels them.
     Failsafe {
-        /// It replaces an earlier one of this name.
+        /// The failsafe's name. It replaces an earlier failsafe with the same name.
         name: &'static str,
-        /// When they are taken.
+        /// The delay before the steps run.
         after: Span,
-        /// They are taken only if this file exists then.
+        /// The steps run only if this file exists at that time.
         condition: String,
-        /// What it does.
+        /// The steps to run.
         steps: Vec<NodeStep>,
     },
     /// Fails unless there is a program of this name.
     FindProgram(&'static str),
-    /// Prints the images of the container runtime, one a line.
+    /// Prints the images of the container runtime, one per line.
     ListImages,
-    /// Prints the base64 of 32 random bytes.
+    /// Prints 32 random bytes in base64.
     Random,
-    /// Works on the data of etcd.
+    /// Operates on etcd's data.
     Etcd(EtcdStep),
-    /// Works on the operating system.
+    /// Operates on the operating system.
     System(SystemStep),
 }
 
-/// Work on the operating system.
+/// A step that concerns the operating system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SystemStep {
-    /// Prints four words: the identity of this boot, a digest of the installed packages, `yes` if programs run with
-    /// files that updates have replaced, and the number of security updates that the machine lacks.
-    Look,
+    /// Prints four words: the boot ID, a digest of the installed packages, `yes` if running programs use files that
+    /// updates have replaced, and the number of pending security updates.
+    ReadFacts,
     /// Installs security updates.
     InstallUpdates,
-    /// Reboots the machine, after the answer.
+    /// Responds, and then reboots the machine.
     Reboot,
 }
 
-/// Work on the data of a member of etcd.
+/// A step that concerns the data of an etcd member.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum EtcdStep {
     /// Fails while etcd has the database at this path open.
     IsStopped(String),
-    /// Stores a snapshot of Quorate's own machine at a path. Fails if its checksum does not match.
+    /// Uploads a snapshot from the machine that runs Quorate to a path. Fails if its checksum does not match.
     Upload(PathBuf, String),
     /// Runs `etcdutl snapshot`.
     Tool {
-        /// The image of the member, for a machine without the program.
+        /// The member's image, for a machine that does not have the binary.
         image: Option<String>,
-        /// The only folder that it needs.
-        folder: String,
-        /// What follows `snapshot`.
+        /// The only directory that the tool needs.
+        dir: String,
+        /// The arguments after `snapshot`.
         arguments: Vec<String>,
     },
 }
@@ -131,18 +131,18 @@ pub enum EtcdStep {
 /// One run of kubeadm.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KubeadmRun {
-    /// What it does.
+    /// The purpose of the run.
     pub command: KubeadmCommand,
-    /// The release whose program is used, if that is installed.
+    /// The release whose kubeadm binary is used, if it is installed.
     pub release: String,
-    /// Its arguments, without those for the next two files.
+    /// The arguments, except `--config` and `--kubeconfig`.
     pub arguments: Vec<String>,
     /// The content of `--config`, which may be secret.
     pub config: Option<String>,
     /// The content of `--kubeconfig`.
     pub kubeconfig: Option<String>,
-    /// What the node changes when kubeadm has succeeded, even if nobody waits for it any more.
-    pub then: Vec<FileChange>,
+    /// The changes that the node makes after kubeadm succeeds, even if the caller is no longer waiting.
+    pub on_success: Vec<FileChange>,
 }
 
 /// A certificate for a client of the API.
@@ -150,65 +150,65 @@ pub struct KubeadmRun {
 pub struct ClientCertificate {
     /// The user.
     pub name: String,
-    /// Its groups.
+    /// The user's groups.
     pub groups: Vec<String>,
-    /// How long it is valid.
-    pub valid: Span,
+    /// The validity period.
+    pub validity: Span,
 }
 
 impl ClientCertificate {
-    /// The one with which the kubelet of a node reports to the API servers.
+    /// Returns the certificate with which a node's kubelet authenticates to the API servers.
     #[must_use]
     pub fn of_kubelet(node: &str) -> Self {
         Self {
             name: format!("system:node:{node}"),
             groups: vec!["system:nodes".to_owned()],
-            valid: Span::from_secs(365 * 24 * 3_600),
+            validity: Span::from_secs(365 * 24 * 3_600),
         }
     }
 }
 
-/// What kubeadm is run for.
+/// The purpose of a kubeadm run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum KubeadmCommand {
-    /// Prints its release.
+    /// Prints kubeadm's version.
     Version,
     /// Prints the images of a configuration.
     ListImages,
-    /// Prints a command with a token for the join of this node.
+    /// Prints a join command with a token for this node.
     CreateToken(String),
-    /// Stores the certificates that control planes share in the cluster, encrypted.
+    /// Stores the shared control plane certificates in the cluster, encrypted.
     UploadCertificates,
     /// Prints a kubeconfig with a new certificate.
     Issue(ClientCertificate),
-    /// Initialises the cluster, without these phases.
+    /// Initialises the cluster, skipping these phases.
     Init(Vec<&'static str>),
     /// Joins the cluster.
     Join,
-    /// Undoes an init or a join. Members of etcd are removed by other calls.
+    /// Undoes an init or a join. etcd members are removed by other calls.
     Reset,
-    /// Upgrades the first control plane and the cluster.
+    /// Upgrades the first control plane node and the cluster.
     UpgradeCluster,
     /// Upgrades another node.
     UpgradeNode,
-    /// Stores its configuration in the cluster.
+    /// Stores kubeadm's configuration in the cluster.
     UploadConfig,
     /// Stores the settings of all kubelets in the cluster.
     UploadKubeletConfig,
-    /// Gives the kubelet here these settings.
+    /// Fetches the stored kubelet settings for this node's kubelet.
     FetchKubeletConfig,
     /// Writes the objects of kube-proxy.
     InstallKubeProxy,
     /// Writes the static pods of a configuration, without etcd's, to [`crate::paths::RENDERED_PODS`].
     RenderPods,
-    /// Makes the certificate or the authority of this name.
+    /// Creates the certificate or CA with this name.
     MakeCertificate(&'static str),
-    /// Issues the certificates of this control plane again.
+    /// Renews the certificates of this control plane node.
     RenewCertificates,
 }
 
 impl KubeadmCommand {
-    /// Whether it changes the node. It then runs to its end even if nobody waits for it, and its output is its log.
+    /// Whether the command changes the node. If so, it finishes even without a waiting caller, and its output is a log.
     #[must_use]
     pub fn changes_node(&self) -> bool {
         !matches!(
@@ -225,18 +225,18 @@ impl KubeadmCommand {
 /// How a node reaches the API.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ApiRoute {
-    /// As the administrator, at its own API server.
+    /// As the administrator, at the node's own API server.
     Local,
-    /// As the administrator, through its proxy to all API servers.
+    /// As the administrator, through the node's proxy to all API servers.
     Proxy,
-    /// With the kubeconfig of its kubelet.
+    /// With the kubeconfig of the node's kubelet.
     Kubelet,
 }
 
-/// An object of Kubernetes.
+/// A reference to a Kubernetes object.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ClusterObject {
-    /// Its resource: `configmaps`.
+    /// The resource type, such as `configmaps`.
     pub resource: String,
     /// Its namespace, if it has one.
     pub namespace: Option<String>,
@@ -245,7 +245,7 @@ pub struct ClusterObject {
 }
 
 impl ClusterObject {
-    /// One in a namespace.
+    /// Returns a reference to a namespaced object.
     #[must_use]
     pub fn new(resource: &str, namespace: &str, name: &str) -> Self {
         Self {
@@ -255,7 +255,7 @@ impl ClusterObject {
         }
     }
 
-    /// A node.
+    /// Returns a reference to a Node.
     #[must_use]
     pub fn node(name: &str) -> Self {
         Self {
@@ -265,7 +265,7 @@ impl ClusterObject {
     }
 }
 
-/// A request to Kubernetes. One for an object that is missing fails, with `(NotFound)` in its errors.
+/// A request to Kubernetes. A request for a missing object fails with `(NotFound)` on standard error.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ClusterRequest {
     /// Prints `ok` if the API server is ready.
@@ -276,20 +276,20 @@ pub enum ClusterRequest {
     Patch(ClusterObject, Value),
     /// Deletes an object of the core group.
     Delete(ClusterObject),
-    /// Waits up to three seconds until this node is ready. Polling would use half a processor.
+    /// Waits up to three seconds for this node to be ready. Polling would use half a CPU core.
     AwaitReady(String),
     /// Restarts the pods of kube-proxy, node by node.
     RestartKubeProxy,
-    /// Prints the images of all members of etcd, one a line.
+    /// Prints the images of all etcd members, one per line.
     ListEtcdImages,
     /// Prints a line for each Deployment, DaemonSet and StatefulSet: kind, namespace, name, and the annotation
     /// `quorate.dev/authorities` of its pods. Ceph's OSDs and monitors are left out: each is a Deployment of its own,
     /// so all would stop together, and none uses the API.
     ListWorkloads,
-    /// The same for pods, with the kind of their owner, and at the end their phase and `creationTimestamp`.
+    /// Prints the same columns for pods, with their owner's kind, followed by their phase and `creationTimestamp`.
     ListPods,
-    /// Prints the metric by which the API server names the keys for encryption that it has read (since 1.34).
+    /// Prints the metric in which the API server reports the encryption keys that it has loaded (since 1.34).
     KeysInUse,
-    /// Writes every Secret again as it is. Who changes or deletes one meanwhile has done the same.
+    /// Rewrites every Secret unchanged. A concurrent update or deletion of a Secret serves the same purpose.
     RewriteSecrets,
 }

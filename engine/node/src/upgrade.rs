@@ -1,6 +1,6 @@
-//! Upgrades the static pods of a control plane to the manifest's release, and with the first one the cluster.
+//! Upgrades a control plane node's static pods to the manifest's release. The first node also upgrades the cluster.
 
-use crate::api::{self, KeptConfig};
+use crate::api::{self, StoredConfig};
 use crate::config::NodeRegistration;
 use crate::files::FileChange;
 use crate::node::{NodeResult, NodeSession};
@@ -9,16 +9,16 @@ use crate::step::{ApiRoute, ClusterRequest, KubeadmCommand, NodeStep};
 use crate::{kubeadm, kubelet, paths, proxy};
 use quorate_model::call::ErrorClass;
 
-/// The first patch release of etcd 3.5 from which 3.6 is safe. 3.6 reads data about members that 3.5 writes but does
-/// not use. Before this one, all members that joined as learners stay learners in these data, and 3.6 does not start
-/// with more than one learner (etcd's issues 19557 and 20793).
+/// The first patch release of etcd 3.5 from which an upgrade to 3.6 is safe. 3.6 reads membership data that 3.5 writes
+/// but does not use. In earlier releases, all members that joined as learners remain learners in this data, and 3.6
+/// does not start with more than one learner (etcd issues 19557 and 20793).
 const SAFE_ETCD_3_5: u32 = 24;
 
-/// Does nothing if they have it.
+/// Does nothing if the pods and the cluster already have the manifest's release.
 pub(crate) async fn upgrade(
     node: &mut NodeSession<'_>,
     registration: &NodeRegistration<'_>,
-    kept: &KeptConfig,
+    stored: &StoredConfig,
 ) -> NodeResult {
     let release = node.release();
     let mut has_old_pod = false;
@@ -26,29 +26,30 @@ pub(crate) async fn upgrade(
         has_old_pod |= node.pod(component)?.tag() != release;
     }
     // `upgrade apply` changes the version in the cluster before it is done, and `upgrade node` would not do the rest.
-    let command =
-        if kept.kubernetes_version != release || node.files().mark(paths::UPGRADING) == "apply" {
-            check_etcd(node, registration, &kept.kubernetes_version).await?;
-            // kubeadm makes the new pods from its configuration in the cluster. So that needs the current settings, in an
-            // API version that the new release reads.
-            kubeadm::upload_config(node, Some(registration)).await?;
-            node.write(paths::UPGRADING, "apply\n");
-            KubeadmCommand::UpgradeCluster
-        } else if has_old_pod || node.files().exists(paths::UPGRADING) {
-            node.write(paths::UPGRADING, "");
-            KubeadmCommand::UpgradeNode
-        } else {
-            return Ok(());
-        };
+    let command = if stored.kubernetes_version != release
+        || node.files().trimmed_text(paths::UPGRADING) == "apply"
+    {
+        check_etcd(node, registration, &stored.kubernetes_version).await?;
+        // kubeadm renders the new pods from its configuration in the cluster, which therefore needs the current
+        // settings, in an API version that the new release reads.
+        kubeadm::upload_config(node, Some(registration)).await?;
+        node.write(paths::UPGRADING, "apply\n");
+        KubeadmCommand::UpgradeCluster
+    } else if has_old_pod || node.files().exists(paths::UPGRADING) {
+        node.write(paths::UPGRADING, "");
+        KubeadmCommand::UpgradeNode
+    } else {
+        return Ok(());
+    };
     kubelet::require_running(node).await?;
-    proxy::set_aside(node).await?;
+    proxy::disable_own_server(node).await?;
     let upgrade = kubeadm::command(node, command).at(node, &api::proxy_url())?;
     let done = FileChange::Remove(paths::UPGRADING.to_owned());
     upgrade.then([done]).run(node).await?;
     api::await_response(node, 120, " after the upgrade").await
 }
 
-/// Minor and patch version of an image of etcd 3.
+/// The minor and patch version of an etcd 3 image.
 fn etcd_version(image: &str) -> Option<(u32, u32)> {
     let tag = image_tag(image)
         .trim_start_matches('v')

@@ -1,23 +1,23 @@
-//! The procedure that moves local volumes to another node: from the facts of a move to its next action.
+//! The procedure that moves local volumes to another node. It derives the next action from the facts of a move.
 //!
 //! No claim is ever deleted, so no controller can recreate one with an empty volume. Instead, each PersistentVolume is
 //! replaced by one of the same name. While the copy is completed, the volumes are *fenced*: no node matches their
 //! affinity, so no pod can start with either copy. The procedure never changes or deletes the source directory.
 //!
-//! A driver stores the [`MoveState`] in the cluster, and asks again after each action. Every action can be repeated.
+//! A driver stores the [`MoveState`] in the cluster, and calls again after each action. Every action can be repeated.
 
 use quorate_model::call::MovePhase;
 use serde::{Deserialize, Serialize};
 
-/// What a move has to remember.
+/// The persistent state of a move.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct MoveState {
-    /// Its phase.
+    /// The current phase.
     pub phase: MovePhase,
-    /// How often the pods were allowed to run on the source again. The copy of an earlier round lacks their writes.
+    /// How often the pods were allowed to run on the source again. A copy from an earlier round misses their writes.
     pub round: u32,
-    /// It takes volumes back to the node that they came from.
+    /// Whether the move returns volumes to the node that they came from.
     pub is_return: bool,
 }
 
@@ -43,20 +43,20 @@ pub enum MoveNode {
     Gone,
 }
 
-/// What a driver has observed right before it asks.
+/// What a driver has observed just before it requests the next action.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MoveFacts {
     /// The node that the volumes come from.
     pub source: MoveNode,
-    /// The node that gets them.
+    /// The node that the volumes move to.
     pub target: MoveNode,
-    /// The manifest has the source again.
+    /// The source node is in the manifest again.
     pub source_stays: bool,
-    /// The manifest has the target, the pods can run there, and no claim was deleted.
+    /// The target is in the manifest, the pods can run there, and no claim was deleted.
     pub is_feasible: bool,
     /// `spec.volumes.mayLose` names the target.
     pub may_lose_target: bool,
-    /// None while the volumes differ, or one of them is not bound to its claim.
+    /// `None` while the volumes have different bindings, or one of them is not bound to its claim.
     pub binding: Option<VolumeBinding>,
     /// A pod that uses the volumes is on a node, and has not terminated.
     pub has_scheduled_pods: bool,
@@ -64,11 +64,11 @@ pub struct MoveFacts {
     pub eviction_obstacle: Option<String>,
     /// Why the pods of the volumes are not Ready.
     pub not_ready: Option<String>,
-    /// The result of [`MoveAction::Copy`] in the current state, if it has ended.
+    /// The result of [`MoveAction::Copy`] in the current state, if it has finished.
     pub copy: Option<Result<(), String>>,
 }
 
-/// What a driver has to do next.
+/// The driver's next action.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum MoveAction {
     /// Store this state.
@@ -82,13 +82,13 @@ pub enum MoveAction {
     /// Evict the scheduled pods.
     Evict,
     /// End the move with the volumes on the source. The copy on the target is deleted only if the source is Ready.
-    /// A return that ends in this way restores the record of the move that it was to undo.
+    /// Cancelling a return restores the record of the move that the return was meant to undo.
     Cancel,
     /// Replace the move with one in the opposite direction, into new directories.
     Return,
     /// Delete the record, which releases the copy on the source.
     Finish,
-    /// Ask again later.
+    /// Try again later.
     Wait(String),
     /// Fail the step, because waiting would only delay repairs.
     Fail(String),
@@ -192,8 +192,8 @@ impl MoveState {
     }
 
     fn can_continue(self, facts: &MoveFacts) -> bool {
-        let is_wanted = self.is_return || !facts.source_stays;
-        is_wanted && facts.is_feasible && [facts.source, facts.target] == [MoveNode::Ready; 2]
+        let is_desired = self.is_return || !facts.source_stays;
+        is_desired && facts.is_feasible && [facts.source, facts.target] == [MoveNode::Ready; 2]
     }
 
     fn enter(self, phase: MovePhase) -> MoveAction {

@@ -1,9 +1,9 @@
-//! Restarts the pods of all workloads, because a pod reads the certificate authorities that it trusts when it starts.
+//! Restarts the pods of all workloads, because a pod reads its trusted CAs only when it starts.
 
 mod old_pods;
 
 use crate::api::{self, ConfigMap};
-use crate::node::{Finished, NodeResult, NodeSession, Turn};
+use crate::node::{Finished, LockMode, NodeResult, NodeSession};
 use crate::pem;
 use crate::step::{ApiRoute, ClusterObject, ClusterRequest, NodeStep};
 use old_pods::{OldPods, WORKLOADS};
@@ -11,34 +11,36 @@ use quorate_manifest::time::{Span, Time};
 use quorate_model::call::ErrorClass;
 use serde_json::json;
 
-/// The annotation of kubeadm's ConfigMap that says since when pods restart for a mark: `MARK-SECONDS`, and
-/// `MARK-SECONDS-done` at the end.
+/// The annotation on kubeadm's ConfigMap that records when the restart for a marker started: `MARKER-SECONDS`, and
+/// `MARKER-SECONDS-done` once it has finished.
 const PROGRESS: &str = "quorate.dev/pods";
 
-/// How long one call waits for pods, in seconds. The next one continues.
+/// How long one call waits for pods, in seconds. The next call continues to wait.
 const TIMEOUT_S: u64 = 240;
 
-/// Workloads restart as their own settings say. Those that cannot, and the pods of operators, are given up after this time.
-const LONGEST: Span = Span::from_secs(900);
+/// Workloads restart by their own update strategy. After this time, stop waiting for them and for operators' pods.
+const MAX_WAIT: Span = Span::from_secs(900);
 
 const POLL: Span = Span::from_secs(5);
 
-/// Restarts them once for a new authority of Kubernetes, through a control plane. `mark` stands for that authority.
+/// Restarts all workloads once for a new Kubernetes CA, through a control plane node. `marker` identifies the CA.
 ///
 /// # Errors
-/// `Busy`: pods still restart, or would not get the authority yet.
+/// `Busy` if pods are still restarting, or would not receive the CA yet.
 pub async fn restart_workloads(
     mut node: NodeSession<'_>,
-    authority: &str,
-    mark: &str,
+    ca: &str,
+    marker: &str,
 ) -> NodeResult<Finished> {
-    node.begin_on_control_plane("restart all workloads", Turn::Shared)
+    node.start_on_control_plane("restart all workloads", LockMode::Shared)
         .await?;
     let deadline = node.deadline(TIMEOUT_S);
-    let kept = api::kept_config(&mut node).await?;
-    let progress = kept.metadata.annotation(PROGRESS).split_once('-');
-    let progress = progress.filter(|(known, _)| *known == mark).map(|it| it.1);
-    // Earlier releases have kept no time.
+    let stored = api::stored_config(&mut node).await?;
+    let progress = stored.metadata.annotation(PROGRESS).split_once('-');
+    let progress = progress
+        .filter(|(known, _)| *known == marker)
+        .map(|it| it.1);
+    // Earlier releases did not record a time.
     if progress == Some("done") {
         return node.finish(()).await;
     }
@@ -46,55 +48,55 @@ pub async fn restart_workloads(
     let since = match finished.or(progress).and_then(|it| it.parse::<u32>().ok()) {
         Some(seconds) => u64::from(seconds),
         None => {
-            await_published(&mut node, authority).await?;
+            await_published(&mut node, ca).await?;
             let seconds = node.now().since(Time::ZERO).as_secs();
-            api::annotate_cluster(&mut node, PROGRESS, &format!("{mark}-{seconds}")).await?;
+            api::annotate_cluster(&mut node, PROGRESS, &format!("{marker}-{seconds}")).await?;
             seconds
         }
     };
-    let end = Time::ZERO + Span::from_secs(since) + LONGEST;
+    let end = Time::ZERO + Span::from_secs(since) + MAX_WAIT;
     let old = loop {
         if finished.is_none() {
-            restart_unmarked(&mut node, mark).await?;
+            restart_unmarked(&mut node, marker).await?;
         }
-        let old = OldPods::of(
+        let old = OldPods::parse(
             &list(&mut node, ClusterRequest::ListPods).await?,
-            mark,
+            marker,
             since,
         );
-        let awaited = old
-            .awaited()
+        let wait_reason = old
+            .wait_reason()
             .filter(|_| finished.is_none() && node.now() <= end);
-        match awaited {
+        match wait_reason {
             None => break old,
             Some(why) if node.now() >= deadline => return node.fail(ErrorClass::Busy, why),
             Some(_) => node.step(NodeStep::Pause(POLL)).await?,
         };
     };
-    // Every call names them, because an earlier one may have ended before its notes were shown.
+    // Every call reports these pods, because an earlier call may have exited before its notes were shown.
     for note in old.notes() {
         node.note(note);
     }
     if finished.is_none() {
-        api::annotate_cluster(&mut node, PROGRESS, &format!("{mark}-{since}-done")).await?;
+        api::annotate_cluster(&mut node, PROGRESS, &format!("{marker}-{since}-done")).await?;
     }
     node.finish(()).await
 }
 
-/// Waits until the controller manager gives the authority to pods.
-async fn await_published(node: &mut NodeSession<'_>, authority: &str) -> NodeResult {
-    let (wanted, deadline) = (pem::certificates(authority), node.deadline(60));
+/// Waits until the controller manager publishes the CA to pods.
+async fn await_published(node: &mut NodeSession<'_>, ca: &str) -> NodeResult {
+    let (expected, deadline) = (pem::certificates(ca), node.deadline(60));
     loop {
         let map = api::get::<ConfigMap>(node, ApiRoute::Local, api::system_map("kube-root-ca.crt"));
-        let given = map
+        let published = map
             .await?
             .found()
             .and_then(|mut it| it.data.remove("ca.crt"));
-        let given = pem::certificates(&given.unwrap_or_default());
-        if wanted.iter().all(|it| given.contains(it)) {
+        let published = pem::certificates(&published.unwrap_or_default());
+        if expected.iter().all(|it| published.contains(it)) {
             return Ok(());
         }
-        if !node.waits(deadline).await? {
+        if !node.try_pause(deadline).await? {
             let why = "the cluster does not give the new certificate authorities to pods yet";
             return node.fail(ErrorClass::Busy, why);
         }
@@ -106,16 +108,16 @@ async fn list(node: &mut NodeSession<'_>, request: ClusterRequest) -> NodeResult
     node.require(list, "read the cluster's workloads").await
 }
 
-/// Marks the pod templates of all workloads that lack the mark, which restarts their pods.
-async fn restart_unmarked(node: &mut NodeSession<'_>, mark: &str) -> NodeResult {
+/// Adds the marker to each workload's pod template that does not have it, which restarts the pods.
+async fn restart_unmarked(node: &mut NodeSession<'_>, marker: &str) -> NodeResult {
     for line in list(node, ClusterRequest::ListWorkloads).await?.lines() {
         let (kind, namespace, name) = match line.split(' ').collect::<Vec<_>>()[..] {
-            [kind, namespace, name, has] if WORKLOADS.contains(&kind) && has != mark => {
+            [kind, namespace, name, current] if WORKLOADS.contains(&kind) && current != marker => {
                 (kind, namespace, name)
             }
             _ => continue,
         };
-        let metadata = json!({"annotations": {"quorate.dev/authorities": mark}});
+        let metadata = json!({"annotations": {"quorate.dev/authorities": marker}});
         let change = json!({"spec": {"template": {"metadata": metadata}}});
         let request = ClusterRequest::Patch(ClusterObject::new(kind, namespace, name), change);
         let patched = node.step(NodeStep::Api(ApiRoute::Local, request)).await?;

@@ -4,16 +4,16 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-/// None if the text is no such value.
+/// Returns `None` if the text is not a valid `T`.
 pub(crate) fn parse<T: DeserializeOwned>(text: &str) -> Option<T> {
-    // JSON is YAML, and its own parser is many times faster.
+    // JSON is valid YAML, and the JSON parser is many times faster.
     if let Ok(value) = serde_json::from_str(text) {
         return Some(value);
     }
     serde_json::from_value(serde_saphyr::from_str::<Value>(text).ok()?).ok()
 }
 
-/// With sorted keys and each scalar on one line, as kubeadm has it: people and scripts search these files.
+/// Serializes with sorted keys and each scalar on one line, as kubeadm does: people and scripts search these files.
 pub(crate) fn text(value: &impl Serialize) -> String {
     let mut value = serde_json::to_value(value).expect("plain data");
     value.sort_all_objects();

@@ -1,5 +1,5 @@
-//! The crate's side of `ci/interop/scheduler/run`. For each line with a cluster it prints a line that says where its
-//! pods are, and how many pods of each workload wait after the loss, for several seeds.
+//! This crate's side of `ci/interop/scheduler/run`. For each input line with a cluster, prints a line with the
+//! placement of its pods and, for several seeds, the number of pending pods of each workload after the loss.
 
 use quorate_placement::{Cluster, Node, NodeId, NodeState, Pod, PodTemplate};
 use serde::Deserialize;
@@ -10,10 +10,10 @@ const SEEDS: u64 = 200;
 #[derive(Deserialize)]
 struct Case {
     nodes: Vec<Node>,
-    /// Templates with their replicas.
+    /// Templates with their replica counts.
     workloads: Vec<(PodTemplate, usize)>,
     lost: Vec<usize>,
-    /// The lost nodes are deleted, and not only unreachable.
+    /// Whether the lost nodes are deleted instead of only unreachable.
     deleted: bool,
 }
 
@@ -23,12 +23,12 @@ struct Case {
 )]
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     for line in std::io::stdin().lines() {
-        println!("{}", judge(serde_json::from_str(&line?)?));
+        println!("{}", evaluate(serde_json::from_str(&line?)?));
     }
     Ok(())
 }
 
-fn judge(case: Case) -> Value {
+fn evaluate(case: Case) -> Value {
     let mut cluster = Cluster::default();
     for node in case.nodes {
         cluster.add_node(node);
@@ -38,8 +38,8 @@ fn judge(case: Case) -> Value {
         let template = cluster.add_template(template);
         pods.extend((0..replicas).map(|id| Pod { template, id }));
     }
-    let before = cluster.schedule(pods, 0);
-    let mut queue = before.pending;
+    let initial = cluster.schedule(pods, 0);
+    let mut queue = initial.pending;
     for node in case.lost.into_iter().map(NodeId) {
         let state = if case.deleted {
             NodeState::Deleted
@@ -62,7 +62,7 @@ fn judge(case: Case) -> Value {
         waiting
     });
     let waiting: Vec<_> = waiting.collect();
-    let bound = before.bound.iter();
+    let bound = initial.bound.iter();
     json!({
         "bound": Vec::from_iter(bound.map(|(pod, node)| [pod.template.0, node.0])),
         "queue": Vec::from_iter(queue.iter().map(|pod| pod.template.0)),

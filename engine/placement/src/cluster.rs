@@ -1,7 +1,7 @@
 //! Nodes with the pods that are bound to them.
 //!
-//! Every change keeps the sums of requests and the counts for selectors up to date, so placing a
-//! pod takes time by the number of nodes, and not by that of pods.
+//! Every change keeps the sums of requests and the counts for selectors up to date, so the time to place a pod depends
+//! on the number of nodes, and not on the number of pods.
 
 mod add_template;
 mod catalog;
@@ -12,7 +12,7 @@ mod headroom;
 mod node_rules;
 mod pod_groups;
 mod preempt;
-mod questions;
+mod queries;
 mod queue;
 mod running_sums;
 mod score;
@@ -21,7 +21,7 @@ mod tie_break;
 mod topology;
 mod trial;
 
-pub use preempt::{Preemption, Standing};
+pub use preempt::{Preemption, Protection};
 pub use queue::ScheduledPods;
 
 use crate::node::Node;
@@ -32,11 +32,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use trial::Undo;
 
-/// The number of a node, in order of addition from 0.
+/// The index of a node, in order of addition from 0.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct NodeId(pub usize);
 
-/// The number of a template, in order of addition from 0.
+/// The index of a template, in order of addition from 0.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TemplateId(pub usize);
 
@@ -45,7 +45,7 @@ pub struct TemplateId(pub usize);
 pub struct Pod {
     /// Its template.
     pub template: TemplateId,
-    /// The caller's number for it, unique among the pods of its template.
+    /// The caller's ID for the pod, unique among the pods of its template.
     pub id: usize,
 }
 
@@ -54,23 +54,23 @@ pub struct Pod {
 pub struct BoundPod {
     /// The pod.
     pub pod: Pod,
-    /// It is being deleted: it counts for requests and affinity, but not for spread constraints.
+    /// Whether the pod is being deleted. It then counts for requests and affinity, but not for spread constraints.
     pub terminating: bool,
 }
 
-/// What has become of a node.
+/// The state of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NodeState {
-    /// It is as its [`Node`] says.
+    /// The node is as its [`Node`] describes it.
     Present,
-    /// It also has the taints of a silent node. Its domain still counts for a spread constraint that
+    /// The node also has the taints of an unreachable node. Its domain still counts for a spread constraint that
     /// ignores taints.
     Unreachable,
-    /// Its object is deleted: neither it nor its pods count.
+    /// The Node object is deleted: neither the node nor its pods count.
     Deleted,
 }
 
-/// The pods on one node that a counter counts.
+/// The number of pods on one node that match a counter.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct PodCount {
     all: u32,
@@ -82,19 +82,19 @@ struct PodCount {
 pub struct Cluster {
     catalog: Arc<Catalog>,
     states: Vec<NodeState>,
-    /// By node, the oldest first.
+    /// The pods of each node, oldest first.
     pods: Vec<Vec<BoundPod>>,
-    /// By resource, then by node.
+    /// Indexed by resource, then by node.
     requested: Vec<Vec<u64>>,
-    /// CPU and memory by node as scores count them: with a default for pods that request none.
+    /// Each node's requested CPU and memory for scoring, with a default for pods that request none.
     scored: Vec<[u64; 2]>,
-    /// By counter, then by node.
+    /// Indexed by counter, then by node.
     counts: Vec<BTreeMap<usize, PodCount>>,
-    /// By counter; see [`Self::expect_many_pods`].
+    /// Indexed by counter; see [`Self::expect_many_pods`].
     sums: BTreeMap<usize, Vec<RunningSums>>,
-    /// The most nodes to score for a pod; none: as many as kube-scheduler does.
+    /// The maximum number of nodes to score for a pod. `None` scores as many as kube-scheduler does.
     sample: Option<usize>,
-    /// What takes back the changes of running trials.
+    /// The undo log of the running trials.
     undo: Option<Vec<Undo>>,
 }
 
@@ -122,17 +122,17 @@ impl Cluster {
 
     /// Changes the state of a node. Its pods stay.
     pub fn set_state(&mut self, node: NodeId, state: NodeState) {
-        let before = std::mem::replace(&mut self.states[node.0], state);
+        let previous = std::mem::replace(&mut self.states[node.0], state);
         self.recount(node.0);
-        self.record(Undo::State(node, before));
+        self.record(Undo::State(node, previous));
     }
 
-    /// Adds a template, also an equal one.
+    /// Adds a template, even if an equal one exists.
     pub fn add_template(&mut self, template: PodTemplate) -> TemplateId {
         let id = Arc::make_mut(&mut self.catalog).add_template(template);
         self.grow_sums();
         let known = self.counts.len();
-        let counters = self.catalog.groups.counters();
+        let counters = self.catalog.groups.counter_count();
         self.counts.resize(counters, BTreeMap::new());
         for counter in known..counters {
             self.count_bound_pods(counter);
@@ -140,7 +140,7 @@ impl Cluster {
         TemplateId(id)
     }
 
-    /// Puts a pod on a node, whether it fits or not.
+    /// Binds a pod to a node, whether it fits or not.
     pub fn bind(&mut self, pod: Pod, node: NodeId) {
         let bound = BoundPod {
             pod,
@@ -149,18 +149,18 @@ impl Cluster {
         self.insert(node, self.pods[node.0].len(), bound);
     }
 
-    /// Takes a pod from its node.
+    /// Removes a pod from its node.
     ///
     /// # Panics
-    /// If it is not there.
+    /// If the pod is not on the node.
     pub fn unbind(&mut self, pod: Pod, node: NodeId) {
         self.remove(node, self.position(pod, node));
     }
 
-    /// Marks a pod as being deleted. On an unreachable node it stays so until the node is deleted.
+    /// Marks a pod as terminating. On an unreachable node it remains terminating until the node is deleted.
     ///
     /// # Panics
-    /// If it is not there.
+    /// If the pod is not on the node.
     pub fn terminate(&mut self, pod: Pod, node: NodeId) {
         let at = self.position(pod, node);
         self.remove(node, at);
@@ -192,18 +192,18 @@ impl Cluster {
         &self.catalog.templates[template.0].source
     }
 
-    /// All templates, in the order of their numbers.
+    /// All templates, in the order of their IDs.
     pub fn templates(&self) -> impl Iterator<Item = &Arc<PodTemplate>> {
         self.catalog.templates.iter().map(|it| &it.source)
     }
 
-    /// The pods on a node, the oldest first.
+    /// The pods on a node, oldest first.
     #[must_use]
     pub fn pods_on(&self, node: NodeId) -> &[BoundPod] {
         &self.pods[node.0]
     }
 
-    /// The catalog, for a change of its nodes. Running sums do not follow such a change.
+    /// Returns the catalog for changing its nodes. Clears the running sums, which such a change invalidates.
     fn nodes_mut(&mut self) -> &mut Catalog {
         self.sums.clear();
         Arc::make_mut(&mut self.catalog)
@@ -216,18 +216,18 @@ impl Cluster {
 
     fn insert(&mut self, node: NodeId, at: usize, bound: BoundPod) {
         self.pods[node.0].insert(at, bound);
-        self.sum_up(node.0, bound, u64::wrapping_add, 1);
+        self.update_sums(node.0, bound, u64::wrapping_add, 1);
         self.record(Undo::Inserted(node, at));
     }
 
     fn remove(&mut self, node: NodeId, at: usize) {
         let bound = self.pods[node.0].remove(at);
-        self.sum_up(node.0, bound, u64::wrapping_sub, -1);
+        self.update_sums(node.0, bound, u64::wrapping_sub, -1);
         self.record(Undo::Removed(node, at, bound));
     }
 
     /// Adds a pod to all sums and counts, or subtracts it.
-    fn sum_up(&mut self, node: usize, bound: BoundPod, apply: fn(u64, u64) -> u64, step: i32) {
+    fn update_sums(&mut self, node: usize, bound: BoundPod, apply: fn(u64, u64) -> u64, step: i32) {
         let template = &self.catalog.templates[bound.pod.template.0];
         for (resource, amount) in &template.requests {
             let sum = &mut self.requested[*resource][node];
@@ -244,7 +244,7 @@ impl Cluster {
         }
     }
 
-    /// Fills a new counter, whose selector may find pods that are bound already.
+    /// Initialises a new counter, whose selector may match pods that are already bound.
     fn count_bound_pods(&mut self, counter: usize) {
         let groups = &self.catalog.groups;
         if !groups.counts_older_templates(counter) {
@@ -259,7 +259,7 @@ impl Cluster {
         }
     }
 
-    /// Makes room for new nodes and resources.
+    /// Extends the sums for new nodes and resources.
     fn grow_sums(&mut self) {
         let resources = self.catalog.resources.len();
         self.requested.resize(resources, Vec::new());

@@ -11,9 +11,9 @@ pub const REGION: &str = "topology.kubernetes.io/region";
 pub const ARCH: &str = "kubernetes.io/arch";
 /// The operating system of a node.
 pub const OS: &str = "kubernetes.io/os";
-/// The label and the taint of control planes.
+/// The label and the taint of control plane nodes.
 pub const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
-/// The taint of a node whose kubelet is silent.
+/// The taint of a node whose kubelet is unreachable.
 pub const UNREACHABLE: &str = "node.kubernetes.io/unreachable";
 /// The taint of a node whose kubelet reports that it is not ready.
 pub const NOT_READY: &str = "node.kubernetes.io/not-ready";

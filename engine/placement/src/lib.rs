@@ -1,9 +1,8 @@
 //! The scheduler: places pods on nodes by the filters, scores and preemption of kube-scheduler's
 //! default profile.
 //!
-//! [`Node`] and [`PodTemplate`] are plain values. A [`Cluster`] has the nodes and the pods that are
-//! bound to them. Of equally good nodes, a seed chooses one. Must not know time, controllers, or
-//! what makes a node fail.
+//! [`Node`] and [`PodTemplate`] are plain values. A [`Cluster`] has the nodes and the pods that are bound to them. A
+//! seed breaks ties between equally good nodes. Must not know time, controllers, or what makes a node fail.
 
 mod cluster;
 pub mod label;
@@ -18,7 +17,7 @@ mod taint;
 mod tests;
 
 pub use cluster::{
-    BoundPod, Cluster, NodeId, NodeState, Pod, Preemption, ScheduledPods, Standing, TemplateId,
+    BoundPod, Cluster, NodeId, NodeState, Pod, Preemption, Protection, ScheduledPods, TemplateId,
 };
 pub use node::Node;
 pub use pod::{

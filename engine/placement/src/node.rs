@@ -1,4 +1,4 @@
-//! What the scheduler knows of a node.
+//! A node as the scheduler sees it.
 
 use crate::resources::ResourceList;
 use crate::selector::Labels;
@@ -11,12 +11,12 @@ use serde::{Deserialize, Serialize};
 pub struct Node {
     /// Its name.
     pub name: String,
-    /// Its labels, also those for its name, its place and its architecture.
+    /// Its labels, including those for its name, location and architecture.
     pub labels: Labels,
     /// Its taints.
     pub taints: Vec<Taint>,
-    /// What its pods may request in all. Without [`ResourceList::PODS`] it takes no pod.
+    /// The total that its pods may request. Without [`ResourceList::PODS`], the node takes no pods.
     pub allocatable: ResourceList,
-    /// It is cordoned.
+    /// Whether the node is cordoned.
     pub unschedulable: bool,
 }

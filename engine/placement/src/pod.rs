@@ -1,4 +1,4 @@
-//! What the scheduler knows of a pod. Equal pods share one template.
+//! A pod as the scheduler sees it. Equal pods share one template.
 
 use crate::label;
 use crate::resources::ResourceList;
@@ -7,7 +7,7 @@ use crate::taint::{Taint, TaintEffect, Toleration};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// The fields of a pod that decide on its node.
+/// The fields of a pod that affect scheduling.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct PodTemplate {
@@ -23,43 +23,44 @@ pub struct PodTemplate {
     pub node_affinity: Option<NodeSelector>,
     /// Preferred node affinity.
     pub preferred_nodes: Vec<Weighted<NodeSelectorTerm>>,
-    /// Pods that it wants to be near.
+    /// Inter-pod affinity.
     pub pod_affinity: PodAffinity,
-    /// Pods that it wants to be away from.
+    /// Inter-pod anti-affinity.
     pub pod_anti_affinity: PodAffinity,
     /// Its tolerations.
     pub tolerations: Vec<Toleration>,
     /// Its topology spread constraints.
     pub spread: Vec<SpreadConstraint>,
-    /// The selector of its ReplicaSet or StatefulSet. A pod without constraints of its own prefers
-    /// nodes and zones with few of these pods.
+    /// The selector of the pod's ReplicaSet or StatefulSet. A pod without spread constraints of its own prefers nodes
+    /// and zones with few matching pods.
     pub owner_selector: Option<LabelSelector>,
-    /// Ports that it takes on its node.
+    /// The ports that the pod binds on its node.
     pub host_ports: Vec<HostPort>,
     /// The value of its priority class.
     pub priority: i32,
-    /// Its `preemptionPolicy` is `Never`.
+    /// Whether the `preemptionPolicy` is `Never`.
     pub never_preempts: bool,
     /// The node affinity of each volume that is bound to its claims.
     pub volume_affinity: Vec<NodeSelector>,
-    /// It belongs to a DaemonSet, so no other node replaces its own.
+    /// Whether the pod belongs to a DaemonSet, and so is never recreated on another node.
     pub is_daemon: bool,
 }
 
 impl PodTemplate {
-    /// The same for a DaemonSet, with the tolerations that its controller adds.
+    /// Turns this into a DaemonSet's template, with the tolerations that the DaemonSet controller adds.
     #[must_use]
     pub fn of_daemon_set(mut self) -> Self {
-        let stays = [label::NOT_READY, label::UNREACHABLE];
-        let stays = stays.map(|key| Toleration::exists(key, TaintEffect::NoExecute));
-        let starts = [
+        let no_execute = [label::NOT_READY, label::UNREACHABLE];
+        let no_execute = no_execute.map(|key| Toleration::exists(key, TaintEffect::NoExecute));
+        let no_schedule = [
             "node.kubernetes.io/disk-pressure",
             "node.kubernetes.io/memory-pressure",
             "node.kubernetes.io/pid-pressure",
             label::UNSCHEDULABLE,
         ];
-        let starts = starts.map(|key| Toleration::exists(key, TaintEffect::NoSchedule));
-        self.tolerations.extend(stays.into_iter().chain(starts));
+        let no_schedule = no_schedule.map(|key| Toleration::exists(key, TaintEffect::NoSchedule));
+        self.tolerations
+            .extend(no_execute.into_iter().chain(no_schedule));
         self.is_daemon = true;
         self
     }
@@ -90,7 +91,7 @@ impl PodTemplate {
 pub struct Weighted<T> {
     /// From 1 to 100.
     pub weight: u32,
-    /// What is preferred.
+    /// The preferred term.
     pub term: T,
 }
 
@@ -98,25 +99,25 @@ pub struct Weighted<T> {
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(default)]
 pub struct PodAffinity {
-    /// Terms that have to hold.
+    /// Terms that must be satisfied.
     pub required: Vec<PodAffinityTerm>,
     /// Terms that count for the score.
     pub preferred: Vec<Weighted<PodAffinityTerm>>,
 }
 
-/// Other pods, and what counts as near them.
+/// Selects other pods, and defines which nodes count as near them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct PodAffinityTerm {
-    /// The pods; none selects no pod.
+    /// The selector of the other pods. `None` selects no pod.
     pub selector: Option<LabelSelector>,
-    /// Their namespaces.
+    /// The namespaces of the other pods.
     pub namespaces: Namespaces,
     /// Nodes with the same value of this label are near each other.
     pub topology_key: String,
-    /// Labels in which the other pods equal this one.
+    /// Label keys for which the other pods must have the same value as this pod.
     pub match_label_keys: Vec<String>,
-    /// Labels in which they differ from it.
+    /// Label keys for which the other pods must not have this pod's value.
     pub mismatch_label_keys: Vec<String>,
 }
 
@@ -124,12 +125,12 @@ pub struct PodAffinityTerm {
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Namespaces {
-    /// That of the pod with the term.
+    /// The namespace of the pod that has the term.
     #[default]
     Own,
-    /// Those that the term lists, and those that its `namespaceSelector` selects.
+    /// The namespaces that the term lists, and those that its `namespaceSelector` selects.
     Named(BTreeSet<String>),
-    /// All, as with an empty `namespaceSelector`.
+    /// All namespaces, as with an empty `namespaceSelector`.
     All,
 }
 
@@ -137,21 +138,21 @@ pub enum Namespaces {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct SpreadConstraint {
-    /// How many more pods a domain may have than the one with the fewest.
+    /// How many more pods a domain may have than the domain with the fewest.
     pub max_skew: u32,
     /// The label whose values are the domains.
     pub topology_key: String,
-    /// Whether it is a filter or a preference.
+    /// Whether the constraint is a filter or a preference.
     pub when_unsatisfiable: WhenUnsatisfiable,
-    /// The pods that count, in the pod's own namespace; none selects no pod.
+    /// The pods that count, in the pod's own namespace. `None` selects no pod.
     pub selector: Option<LabelSelector>,
-    /// With fewer domains than this, the fewest pods of a domain count as 0.
+    /// With fewer domains than this, the global minimum is 0.
     pub min_domains: u32,
-    /// Whether only nodes count that the pod's selector and node affinity allow.
+    /// Whether to count only the nodes that the pod's node selector and node affinity allow.
     pub node_affinity_policy: InclusionPolicy,
-    /// Whether only nodes count whose taints the pod tolerates.
+    /// Whether to count only the nodes whose taints the pod tolerates.
     pub node_taints_policy: InclusionPolicy,
-    /// Labels in which the pods that count equal this one.
+    /// Label keys for which the counted pods must have the same value as this pod.
     pub match_label_keys: Vec<String>,
 }
 
@@ -170,21 +171,21 @@ impl Default for SpreadConstraint {
     }
 }
 
-/// What becomes of a pod that would exceed the skew.
+/// What happens to a pod that would exceed the skew.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum WhenUnsatisfiable {
-    /// It waits.
+    /// The pod stays pending.
     DoNotSchedule,
-    /// It is placed.
+    /// The pod is scheduled.
     ScheduleAnyway,
 }
 
 /// Whether a spread constraint leaves out nodes that the pod cannot use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum InclusionPolicy {
-    /// It leaves them out.
+    /// Such nodes are excluded.
     Honor,
-    /// It counts them.
+    /// Such nodes are counted.
     Ignore,
 }
 
@@ -192,11 +193,11 @@ pub enum InclusionPolicy {
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(default)]
 pub struct HostPort {
-    /// Its number.
+    /// The port number.
     pub port: u16,
     /// Its protocol.
     pub protocol: Protocol,
-    /// The address; none for all, as with `0.0.0.0`.
+    /// The host address, or `None` for all addresses, as with `0.0.0.0`.
     pub ip: Option<String>,
 }
 

@@ -1,42 +1,42 @@
-//! Why a pod waits, counted by nodes as kube-scheduler does.
+//! Why a pod is pending, with the number of nodes for each reason, as kube-scheduler reports it.
 
 use crate::label;
 use crate::resources::ResourceList;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// Why a node does not take a pod. In the order of the filters: the first that fails is the reason.
+/// Why a node refuses a pod. The variants are in filter order, and the first filter that fails gives the reason.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Reason {
-    /// It is cordoned.
+    /// The node is cordoned.
     Cordoned,
     /// The pod does not tolerate the taint with this key.
     Taint(String),
-    /// The pod's node selector or node affinity excludes it.
+    /// The pod's node selector or node affinity excludes the node.
     NodeAffinity,
     /// A host port of the pod is taken.
     HostPort,
-    /// It has too little of this resource left. A node can lack several.
+    /// The node has too little of this resource left. A node can be short of several resources.
     Insufficient(String),
-    /// A volume of the pod cannot be attached there.
+    /// A volume of the pod cannot be attached to the node.
     VolumeAffinity,
-    /// It lacks this label, which a spread constraint needs.
+    /// The node is missing this label, which a spread constraint needs.
     MissingTopologyKey(String),
     /// The pod would exceed the skew over this label.
     Spread(String),
-    /// It is not near the pods that the pod needs.
+    /// The node does not satisfy the pod's affinity.
     PodAffinity,
-    /// It is near pods that the pod avoids.
+    /// The node does not satisfy the pod's anti-affinity.
     PodAntiAffinity,
-    /// It is near pods that avoid the pod.
+    /// The node does not satisfy the anti-affinity of existing pods.
     AntiAffinityOfOthers,
 }
 
 impl Reason {
-    /// What is said of one node, or of several.
-    fn predicate(&self, is_one: bool) -> String {
-        let verb = |one, many| if is_one { one } else { many };
+    /// The reason as a verb phrase about one node, or about several.
+    fn predicate(&self, is_singular: bool) -> String {
+        let verb = |one, many| if is_singular { one } else { many };
         let (is, has, lacks) = (
             verb("is", "are"),
             verb("has", "have"),
@@ -73,9 +73,9 @@ pub struct Unschedulable {
 }
 
 impl Unschedulable {
-    /// What is said of a single node: "lacks CPU and lacks memory".
+    /// Describes the reasons for a single node: "lacks CPU and lacks memory".
     #[must_use]
-    pub fn of_one_node(&self) -> String {
+    pub fn describe_one_node(&self) -> String {
         let reasons = self.reasons.iter().map(|it| it.0.predicate(true));
         reasons.collect::<Vec<_>>().join(" and ")
     }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// CPU in thousandths of a core, and every other resource in its unit: bytes, pods, GPUs.
+/// CPU in millicores, and every other resource in its own unit: bytes, pods, GPUs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct ResourceList(pub BTreeMap<String, u64>);
@@ -15,17 +15,17 @@ impl ResourceList {
     pub const MEMORY: &str = "memory";
     /// The name of the space for logs, writable layers and `emptyDir` volumes.
     pub const EPHEMERAL_STORAGE: &str = "ephemeral-storage";
-    /// The name of a node's limit of pods.
+    /// The name of a node's pod limit.
     pub const PODS: &str = "pods";
 
-    /// CPU in thousandths of a core, and memory in bytes.
+    /// Creates a list with CPU in millicores and memory in bytes.
     #[must_use]
     pub fn new(cpu: u64, memory: u64) -> Self {
         let list = Self::default().with(Self::CPU, cpu);
         list.with(Self::MEMORY, memory)
     }
 
-    /// The same list with this amount of a resource.
+    /// Returns the list with a resource set to this amount.
     #[must_use]
     pub fn with(mut self, name: &str, amount: u64) -> Self {
         self.0.insert(name.to_owned(), amount);

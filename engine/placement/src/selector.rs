@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 /// The labels of a pod or a node.
 pub type Labels = BTreeMap<String, String>;
 
-/// How a requirement compares.
+/// The comparison operator of a requirement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Operator {
     /// The label has one of the values.
     In,
     /// The label is missing, or has none of the values.
     NotIn,
-    /// The label is there.
+    /// The label exists.
     Exists,
     /// The label is missing.
     DoesNotExist,
@@ -30,13 +30,13 @@ pub struct Requirement {
     pub key: String,
     /// The comparison.
     pub operator: Operator,
-    /// What the label is compared with.
+    /// The values that the label is compared with.
     #[serde(default)]
     pub values: Vec<String>,
 }
 
 impl Requirement {
-    /// The label has this value.
+    /// Requires the label `key` to have this value.
     #[must_use]
     pub fn equals(key: &str, value: &str) -> Self {
         Self {
@@ -67,7 +67,7 @@ impl Requirement {
     }
 }
 
-/// Selects pods whose labels meet all conditions. An empty one selects all.
+/// Selects pods whose labels meet all conditions. An empty selector selects all pods.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct LabelSelector {
@@ -98,7 +98,7 @@ impl LabelSelector {
         self.match_labels.is_empty() && self.match_expressions.is_empty()
     }
 
-    /// Adds a condition for each of these keys that a pod has, with the pod's own value.
+    /// For each of `keys` that is in the pod's `own` labels, adds a condition with the pod's value.
     pub(crate) fn with_own_values(mut self, keys: &[String], own: &Labels, how: Operator) -> Self {
         let values = keys.iter().filter_map(|key| own.get_key_value(key));
         let conditions = values.map(|(key, value)| Requirement {
@@ -110,7 +110,7 @@ impl LabelSelector {
     }
 }
 
-/// Selects nodes that meet all conditions. An empty one selects none.
+/// Selects nodes that meet all conditions. An empty term selects no node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct NodeSelectorTerm {
@@ -139,7 +139,7 @@ impl NodeSelectorTerm {
     }
 }
 
-/// Selects nodes that one of its terms selects.
+/// Selects nodes that match any of its terms.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct NodeSelector {
@@ -164,7 +164,7 @@ impl NodeSelector {
     }
 }
 
-pub(crate) fn has_all(labels: &Labels, wanted: &Labels) -> bool {
-    let mut wanted = wanted.iter();
-    wanted.all(|(key, value)| labels.get(key) == Some(value))
+pub(crate) fn has_all(labels: &Labels, required: &Labels) -> bool {
+    let mut required = required.iter();
+    required.all(|(key, value)| labels.get(key) == Some(value))
 }

@@ -6,11 +6,11 @@ use std::fmt;
 /// What a taint does to pods that do not tolerate it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum TaintEffect {
-    /// No new pod is placed there.
+    /// No new pod is scheduled on the node.
     NoSchedule,
     /// Other nodes are preferred.
     PreferNoSchedule,
-    /// No new pod is placed there, and running ones are evicted.
+    /// No new pod is scheduled on the node, and running pods are evicted.
     NoExecute,
 }
 
@@ -22,7 +22,7 @@ pub struct Taint {
     /// Its value, which may be empty.
     #[serde(default)]
     pub value: String,
-    /// What it does.
+    /// Its effect.
     pub effect: TaintEffect,
 }
 
@@ -37,7 +37,7 @@ impl Taint {
         }
     }
 
-    /// Whether one of these tolerations matches it.
+    /// Whether one of these tolerations matches the taint.
     #[must_use]
     pub fn is_tolerated(&self, tolerations: &[Toleration]) -> bool {
         tolerations.iter().any(|it| it.tolerates(self))
@@ -52,17 +52,17 @@ impl fmt::Display for Taint {
     }
 }
 
-/// A toleration. The default one tolerates every taint.
+/// A toleration. The default value tolerates every taint.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Toleration {
-    /// The key of the taint; none for any.
+    /// The taint's key, or `None` for any key.
     pub key: Option<String>,
-    /// Its value, for the operator `Equal`; none for any, as with `Exists`.
+    /// The taint's value for the operator `Equal`, or `None` for any value, as with `Exists`.
     pub value: Option<String>,
-    /// Its effect; none for any.
+    /// The taint's effect, or `None` for any effect.
     pub effect: Option<TaintEffect>,
-    /// How long a running pod stays on a node with such a NoExecute taint; none: for ever.
+    /// How long a running pod stays on a node with a matching NoExecute taint. `None` means forever.
     pub seconds: Option<u64>,
 }
 

@@ -52,7 +52,7 @@ fn pods(template: TemplateId, count: usize) -> impl Iterator<Item = Pod> {
     (0..count).map(move |id| Pod { template, id })
 }
 
-/// Schedules so many pods of a new template.
+/// Schedules `count` pods of a new template.
 fn deploy(cluster: &mut Cluster, template: PodTemplate, count: usize) -> ScheduledPods {
     let template = cluster.add_template(template);
     cluster.schedule(pods(template, count), 1)
@@ -67,7 +67,7 @@ fn put(cluster: &mut Cluster, template: PodTemplate, nodes: &[usize]) -> Vec<Pod
     pods(template, nodes.len()).collect()
 }
 
-/// The names of the nodes that take a pod now.
+/// The names of the nodes on which a pod of this template fits now.
 fn fitting(cluster: &mut Cluster, template: PodTemplate) -> String {
     let template = cluster.add_template(template);
     let nodes = cluster.nodes();

@@ -1,9 +1,8 @@
-//! An independent check of every plan, before anything is done.
+//! The plan check: an independent validation of every plan before it is executed.
 //!
-//! It shares no rule with the planner, and does not know why a step is there. It follows the steps
-//! in order, and asks the quorum guard about each membership change, and the guard for copies about each
-//! step that takes a machine away. A problem is a bug of ours or
-//! a change since the observation. Either way the plan is not carried out.
+//! The check shares no rule with the planner, and does not know why a step exists. It walks the steps in order, and
+//! consults the quorum guard about each membership change and the data guard about each step that takes a machine down.
+//! A problem means either a bug in Quorate or a change since the observation. In both cases the plan is not executed.
 
 mod addons;
 mod ca_rotation;
@@ -27,12 +26,12 @@ use quorate_model::resource::{Kind, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-/// A reason not to carry out a plan.
+/// A reason not to execute a plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
     /// Index of the step.
     pub step: usize,
-    /// What is wrong with it.
+    /// What is wrong with the step.
     pub text: String,
 }
 
@@ -42,7 +41,7 @@ impl fmt::Display for Problem {
     }
 }
 
-/// All problems of a plan. Without any, it may be carried out.
+/// Returns all problems of a plan. The plan may be executed only if there are none.
 #[must_use]
 pub fn check(
     plan: &Plan,
@@ -53,13 +52,17 @@ pub fn check(
     let mut check = PlanCheck {
         plan,
         observed,
-        by_resource: index(plan),
+        by_resource: index_steps(plan),
         listed: observed
             .listed()
             .map(|(_, observed)| &observed.id)
             .collect(),
-        held: plan.held.iter().map(|held| &held.resource).collect(),
-        nodes: ready_nodes(observed),
+        blocked: plan
+            .blocked
+            .iter()
+            .map(|blocked| &blocked.resource)
+            .collect(),
+        ready_nodes: ready_nodes(observed),
         problems: Vec::new(),
     };
     for (at, step) in plan.steps.iter().enumerate() {
@@ -73,19 +76,19 @@ pub fn check(
         check.renewal(at, step);
         check.reboot(at, step);
         check.rollouts(at, step);
-        check.authorities(at, step);
+        check.ca_rotation(at, step);
         check.serving(at, step);
         check.writers(at, step);
         check.addons(at, step);
     }
     check.membership(version, policy);
-    check.copies();
+    check.data_safety();
     check.problems
 }
 
 type StepIndex<'a> = BTreeMap<&'a ResourceId, Vec<usize>>;
 
-fn index(plan: &Plan) -> StepIndex<'_> {
+fn index_steps(plan: &Plan) -> StepIndex<'_> {
     let mut index = StepIndex::new();
     for (at, step) in plan.steps.iter().enumerate() {
         index.entry(&step.resource).or_default().push(at);
@@ -105,10 +108,9 @@ struct PlanCheck<'a> {
     by_resource: StepIndex<'a>,
     /// Resources that any provider lists.
     listed: BTreeSet<&'a ResourceId>,
-    /// Resources that the plan leaves alone.
-    held: BTreeSet<&'a ResourceId>,
-    /// Ready nodes, by machine.
-    nodes: BTreeMap<&'a ResourceId, &'a NodeView>,
+    /// Resources that the plan lists as blocked.
+    blocked: BTreeSet<&'a ResourceId>,
+    ready_nodes: BTreeMap<&'a ResourceId, &'a NodeView>,
     problems: Vec<Problem>,
 }
 
@@ -120,7 +122,7 @@ impl PlanCheck<'_> {
         });
     }
 
-    /// A step waits only for earlier ones.
+    /// A step may depend only on earlier steps.
     fn order(&mut self, at: usize, step: &Step) {
         let late = step
             .after
@@ -132,25 +134,26 @@ impl PlanCheck<'_> {
         }
     }
 
-    /// No change is made twice. An update may follow another one that has succeeded, with another spec.
+    /// No change is planned twice. An update may follow an earlier update if it depends on it and has a different spec.
     fn duplicates(&mut self, at: usize, step: &Step) {
-        let same = |other: &usize| {
+        let is_duplicate = |other: &usize| {
             let earlier = &self.plan.steps[*other];
             let follows = step.verb == Verb::Update
                 && earlier.desired != step.desired
                 && step.after.contains(&(*other as u32));
             *other < at && earlier.verb == step.verb && !follows
         };
-        let twice = step.verb.mutates() && self.by_resource[&step.resource].iter().any(same);
+        let twice =
+            step.verb.mutates() && self.by_resource[&step.resource].iter().any(is_duplicate);
         if twice {
             self.report(at, format!("{} is in the plan twice", step.title()));
         }
     }
 
-    /// Whatever is installed on a machine has what it needs there, before or by this plan.
+    /// Each component on a machine has its prerequisite, which either exists already or is created by an earlier step.
     fn prerequisites(&mut self, at: usize, step: &Step) {
         let machine = step.resource.machine();
-        let need = match (step.verb, step.kind) {
+        let needed = match (step.verb, step.kind) {
             (Verb::Create, Kind::Host) => (machine.clone(), Kind::Machine),
             (Verb::Create, Kind::Peer) => (machine.child("host"), Kind::Host),
             (Verb::Create, Kind::Links) => (machine.child("peer"), Kind::Peer),
@@ -159,14 +162,14 @@ impl PlanCheck<'_> {
                 Kind::Worker | Kind::LoadBalancer | Kind::FailoverAgent | Kind::Standby,
             )
             | (Verb::AddLearner | Verb::Init, _) => (machine.child("links"), Kind::Links),
-            // The packages of another version come before anything that uses them.
+            // A new version's packages must be installed before any step uses them.
             (
                 Verb::Update | Verb::MoveLeader | Verb::Drain,
                 Kind::ControlPlane | Kind::Worker | Kind::EtcdMember,
             ) => (machine.child("host"), Kind::Host),
             _ => return,
         };
-        let makes = |index: &usize| {
+        let provides = |index: &usize| {
             matches!(
                 self.plan.steps[*index].verb,
                 Verb::Create | Verb::Await | Verb::Update
@@ -174,54 +177,57 @@ impl PlanCheck<'_> {
         };
         let planned: Vec<usize> = self
             .by_resource
-            .get(&need.0)
-            .map(|steps| steps.iter().copied().filter(makes).collect())
+            .get(&needed.0)
+            .map(|steps| steps.iter().copied().filter(provides).collect())
             .unwrap_or_default();
         if planned.is_empty() {
-            let exists = match need.1 {
+            let exists = match needed.1 {
                 // If the machine is missing, its adapter reports that, and nothing is lost.
                 Kind::Machine => true,
-                // etcd and the API carry these out, also while the machine itself does not answer.
+                // These steps go through etcd and the Kubernetes API, so they work on an unreachable machine.
                 _ if matches!(step.verb, Verb::MoveLeader | Verb::Drain) => true,
                 kind => self.observed.installed(&machine, kind).is_some(),
             };
             if !exists {
                 self.report(
                     at,
-                    format!("{} needs {}, which no step creates", step.title(), need.0),
+                    format!("{} needs {}, which no step creates", step.title(), needed.0),
                 );
             }
-        } else if !planned.iter().all(|dep| self.requires(at, *dep)) {
-            self.report(at, format!("{} does not wait for {}", step.title(), need.0));
+        } else if !planned.iter().all(|dep| self.depends_on(at, *dep)) {
+            self.report(
+                at,
+                format!("{} does not wait for {}", step.title(), needed.0),
+            );
         }
     }
 
-    /// Whether `step` can begin only after `earlier` has succeeded.
-    fn requires(&self, step: usize, earlier: usize) -> bool {
-        let mut open = vec![step];
-        let mut known = BTreeSet::new();
-        while let Some(next) = open.pop() {
+    /// Whether `step` depends on the success of `earlier`, directly or transitively.
+    fn depends_on(&self, step: usize, earlier: usize) -> bool {
+        let mut pending = vec![step];
+        let mut visited = BTreeSet::new();
+        while let Some(next) = pending.pop() {
             for dep in &self.plan.steps[next].after {
                 let dep = *dep as usize;
                 if dep == earlier {
                     return true;
                 }
-                if dep > earlier && known.insert(dep) {
-                    open.push(dep);
+                if dep > earlier && visited.insert(dep) {
+                    pending.push(dep);
                 }
             }
         }
         false
     }
 
-    /// All steps that have succeeded when this one begins.
-    fn required_by(&self, step: usize) -> BTreeSet<usize> {
-        let (mut open, mut known) = (vec![step], BTreeSet::new());
-        while let Some(next) = open.pop() {
+    /// Returns all steps that must have succeeded before `step` starts.
+    fn dependencies(&self, step: usize) -> BTreeSet<usize> {
+        let (mut pending, mut visited) = (vec![step], BTreeSet::new());
+        while let Some(next) = pending.pop() {
             let before = self.plan.steps[next].after.iter().map(|it| *it as usize);
-            open.extend(before.filter(|before| known.insert(*before)));
+            pending.extend(before.filter(|before| visited.insert(*before)));
         }
-        known
+        visited
     }
 
     /// A machine is deleted or reset only after its etcd member is removed, and after a drain if its
@@ -247,7 +253,7 @@ impl PlanCheck<'_> {
         {
             self.must_follow(at, Verb::RemoveMember, &machine.child("etcd"));
         }
-        let node = self.nodes.get(machine).copied().map(node_id);
+        let node = self.ready_nodes.get(machine).copied().map(node_id);
         if let Some(node) = node.filter(|_| !self.observed.is_off(machine)) {
             self.must_follow(at, Verb::Drain, &node);
         }
@@ -255,20 +261,20 @@ impl PlanCheck<'_> {
 
     fn must_follow(&mut self, at: usize, verb: Verb, id: &ResourceId) {
         let steps = self.by_resource.get(id).cloned().unwrap_or_default();
-        // A drain with a spec leaves the pods that tolerate its taints.
-        let is_whole = |step: &Step| step.verb != Verb::Drain || step.desired.is_none();
+        // A drain with a spec is partial: it does not evict the pods that tolerate the spec's taints.
+        let is_full = |step: &Step| step.verb != Verb::Drain || step.desired.is_none();
         let found = steps.into_iter().find(|index| {
             let step = &self.plan.steps[*index];
-            step.verb == verb && is_whole(step)
+            step.verb == verb && is_full(step)
         });
-        if !found.is_some_and(|index| self.requires(at, index)) {
+        if !found.is_some_and(|index| self.depends_on(at, index)) {
             let title = self.plan.steps[at].title();
             self.report(at, format!("{title} does not wait for {verb} {id}"));
         }
     }
 
-    /// No step uses a provider that did not answer, or changes a machine that is left alone. Its links and its
-    /// API proxy may change: while it stays, it has to reach new machines.
+    /// No step uses a provider that did not respond, or changes a blocked machine. The exceptions are the machine's
+    /// links and API proxy, because it has to reach new machines for as long as it stays in the cluster.
     fn targets(&mut self, at: usize, step: &Step) {
         if let AdapterId::Provider(name) = &step.adapter
             && let Some(Err(error)) = self.observed.providers.get(&**name)
@@ -282,7 +288,7 @@ impl PlanCheck<'_> {
         let host = step.resource.machine();
         let changes = step.adapter == AdapterId::Machines
             && !matches!(step.kind, Kind::Links | Kind::ApiProxy);
-        if changes && self.held.contains(&host) {
+        if changes && self.blocked.contains(&host) {
             self.report(
                 at,
                 format!("{} changes {host}, which is blocked", step.title()),
@@ -291,7 +297,7 @@ impl PlanCheck<'_> {
     }
 }
 
-/// The resource that stands for a node of Kubernetes.
+/// Returns the ID of the resource that represents a Kubernetes node.
 fn node_id(node: &NodeView) -> ResourceId {
     let role = if node.control_plane {
         "control-plane"

@@ -1,7 +1,7 @@
-//! The contract of [`crate::seam`] as assertions. Every driver puts one [`Contract`] between itself
-//! and the engine, so that the simulated and the real run keep the same rules.
+//! The contract of [`crate::seam`] as assertions. Every driver puts a [`Contract`] between itself and the engine, so
+//! that simulated and real runs follow the same rules.
 //!
-//! Sees events and effects only: neither the engine's state nor how a driver carries effects out.
+//! It sees only events and effects, and knows neither the engine's state nor how a driver executes effects.
 
 use crate::journal::JournalEntry;
 use crate::seam::{Effect, Event, Notice};
@@ -10,25 +10,25 @@ use quorate_model::call::{Call, CallId, IdempotencyKey, Verb};
 use quorate_model::resource::ResourceId;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Events that an engine may need within [`BUDGET_PERIOD`] without converging. It needs a few for
-/// each step, and a plan for 1,000 nodes has about 6,000 steps.
+/// The maximum number of events that an engine may handle within [`BUDGET_PERIOD`] without converging. Each step takes
+/// a few events, and a plan for 1,000 nodes has about 6,000 steps.
 pub const EVENT_BUDGET: u64 = 1_000_000;
 
-/// The budget is renewed after this time: an engine that waits for a repair may do so for weeks.
+/// The budget is renewed after this time, because an engine may wait weeks for a repair.
 pub const BUDGET_PERIOD: Span = Span::from_secs(3_600);
 
-/// The engine used up its budget of events: it asks to be woken again and again, and gets nowhere.
-/// A driver must tell it nothing more and end the run.
+/// The engine has used up its event budget: it keeps requesting wake-ups without making progress. The driver must send
+/// it no more events, and end the run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the engine makes no progress: {events} events within {period} without converging")]
 pub struct NoProgress {
     /// The budget that was used up.
     pub events: u64,
-    /// The time since it was last renewed.
+    /// The time since the budget was last renewed.
     pub period: Span,
 }
 
-/// What the contract has to remember of one engine, from its start to its end.
+/// The state needed to check the contract over the lifetime of one engine.
 #[derive(Debug, Clone)]
 pub struct Contract {
     now: Time,
@@ -36,9 +36,8 @@ pub struct Contract {
     done: bool,
     /// The number of the last call; 0 before the first.
     last_call: u64,
-    /// Calls without an answer.
-    open: BTreeSet<CallId>,
-    /// What the journal says last about each resource: an announced call, or none.
+    pending_calls: BTreeSet<CallId>,
+    /// For each resource, the call that its latest journal entry announces, or `None` if that call has finished.
     announced: BTreeMap<ResourceId, Option<(Verb, IdempotencyKey)>>,
     budget: u64,
     /// Events since the budget was renewed.
@@ -53,7 +52,7 @@ impl Default for Contract {
 }
 
 impl Contract {
-    /// A contract for an engine that has not started, with another budget than [`EVENT_BUDGET`].
+    /// Creates a contract for an engine that has not started, with a budget other than [`EVENT_BUDGET`].
     #[must_use]
     pub fn with_budget(budget: u64) -> Self {
         Self {
@@ -61,7 +60,7 @@ impl Contract {
             started: false,
             done: false,
             last_call: 0,
-            open: BTreeSet::new(),
+            pending_calls: BTreeSet::new(),
             announced: BTreeMap::new(),
             budget,
             events: 0,
@@ -69,23 +68,23 @@ impl Contract {
         }
     }
 
-    /// Checks the driver's half, before the engine is told of an event.
+    /// Checks the driver's side of the contract, before an event is passed to the engine.
     ///
     /// # Errors
-    /// When the budget is used up: the engine must not be told, and the run ends.
+    /// If the budget is used up. The event must then not be passed to the engine, and the run ends.
     ///
     /// # Panics
-    /// Where the driver breaks the contract.
-    pub fn before(&mut self, now: Time, event: &Event) -> Result<(), NoProgress> {
+    /// If the driver breaks the contract.
+    pub fn check_event(&mut self, now: Time, event: &Event) -> Result<(), NoProgress> {
         assert!(now >= self.now, "time does not go back");
         assert!(!self.done, "an engine that is done is told nothing more");
         if !std::mem::replace(&mut self.started, true) {
             self.renewed_at = now;
         }
         self.now = now;
-        if let Event::Answer { call, .. } = event {
+        if let Event::Response { call, .. } = event {
             assert!(
-                self.open.remove(call),
+                self.pending_calls.remove(call),
                 "call {} is answered exactly once",
                 call.0
             );
@@ -103,23 +102,26 @@ impl Contract {
         Ok(())
     }
 
-    /// Checks the engine's half: its effects after that event can be carried out.
+    /// Checks the engine's side of the contract: the effects that it returned for the event can be executed.
     ///
     /// # Panics
-    /// Where the engine breaks the contract.
-    pub fn after(&mut self, effects: &[Effect]) {
+    /// If the engine breaks the contract.
+    pub fn check_effects(&mut self, effects: &[Effect]) {
         for effect in effects {
             assert!(!self.done, "an engine that is done wants nothing more");
             match effect {
                 Effect::Record(entry) => self.record(entry),
-                Effect::Call { id, call, deadline } => self.call(*id, call, *deadline),
+                Effect::Call { id, call, deadline } => self.check_call(*id, call, *deadline),
                 Effect::WakeAt(at) => {
                     assert!(*at >= self.now, "a wake-up is never in the past");
                 }
                 Effect::Notify(Notice::Converged) => self.renew_budget(),
                 Effect::Notify(_) => {}
                 Effect::Done(_) => {
-                    assert!(self.open.is_empty(), "an engine ends with its last answer");
+                    assert!(
+                        self.pending_calls.is_empty(),
+                        "an engine ends with its last answer"
+                    );
                     self.done = true;
                 }
             }
@@ -131,17 +133,17 @@ impl Contract {
         self.renewed_at = self.now;
     }
 
-    fn call(&mut self, id: CallId, call: &Call, deadline: Time) {
-        let title = || format!("{} {}", call.verb, call.target);
+    fn check_call(&mut self, id: CallId, check_call: &Call, deadline: Time) {
+        let title = || format!("{} {}", check_call.verb, check_call.target);
         assert!(deadline > self.now, "a call has time: {}", title());
         assert!(id.0 > self.last_call, "calls are numbered: {}", title());
         assert!(
-            self.is_announced(call),
+            self.is_announced(check_call),
             "{} was called before it was recorded",
             title()
         );
         self.last_call = id.0;
-        self.open.insert(id);
+        self.pending_calls.insert(id);
     }
 
     fn record(&mut self, entry: &JournalEntry) {
@@ -174,19 +176,18 @@ impl Contract {
         self.announced.insert(resource.clone(), announced);
     }
 
-    /// Rule 1: the journal announces a mutating call before it is made, as its last entry about
-    /// that resource. Entries of an earlier engine do not count: a repeated call is announced
-    /// again.
+    /// Rule 1: a mutating call is made only if the journal's latest entry about its resource announces it. Entries of
+    /// an earlier engine do not count, so a repeated call is announced again.
     fn is_announced(&self, call: &Call) -> bool {
         let last = self.announced.get(&call.target).copied().flatten();
         !call.verb.mutates() || last == Some((call.verb, call.key))
     }
 }
 
-/// Asserts that an engine in [`crate::engine::Mode::Observe`] changes neither journal nor world.
+/// Asserts that an engine in [`crate::engine::Mode::Observe`] changes neither the journal nor the world.
 ///
 /// # Panics
-/// Where it does.
+/// If an effect records a journal entry or makes a mutating call.
 pub fn assert_changes_nothing(effects: &[Effect]) {
     for effect in effects {
         let changes = match effect {

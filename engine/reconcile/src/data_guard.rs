@@ -1,8 +1,8 @@
-//! The guard for copies of data: may this machine be drained, rebooted or destroyed now?
+//! The data guard: decides whether a machine may be drained, rebooted or destroyed now.
 //!
-//! One pure rule, [`DataGuard::allow`]. The planner and the check apply it to the states along a plan,
-//! and the executor to a new observation before each such step. It knows neither Longhorn nor Ceph,
-//! only volumes with copies ([`DataView`]), and does not know why a step exists.
+//! It is one pure rule, [`DataGuard::allow`]. The planner and the check apply it to each intermediate state of a plan,
+//! and the executor applies it to a new observation before each such step. It knows neither Longhorn nor Ceph, only
+//! volumes with replicas ([`DataView`]), and does not know why a step exists.
 
 pub(crate) mod databases;
 mod refusal;
@@ -14,7 +14,7 @@ mod volume_groups;
 pub(crate) mod tests;
 
 pub use refusal::{DataRefusal, describe_volume};
-pub use rules::Accepted;
+pub use rules::AcceptedImpact;
 pub use tolerance::DataTolerance;
 
 use quorate_model::call::{ClusterView, DataView, VolumeReplicaState, VolumeSystem, VolumeView};
@@ -23,61 +23,61 @@ use quorate_model::resource::ResourceId;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What a step does to the copies on its machine.
+/// What a step does to the volume replicas on its machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Disruption {
-    /// They are out of service for a while: a drain or a reboot.
+    /// The replicas are temporarily out of service, because of a drain or a reboot.
     Interrupt,
-    /// They move to other machines, so that this one can go.
+    /// The replicas move to other machines, so that this machine can be removed.
     Evacuate,
-    /// They are gone for good: the machine is deleted or reset, or a step prepares that.
+    /// The replicas are lost permanently: the machine is deleted or reset, or the step prepares for that.
     Destroy,
-    /// The replicated storage gives them up, because their machine no longer exists.
+    /// The replicated storage drops the replicas, because their machine no longer exists.
     Forget,
-    /// The primaries of databases among them become replicas.
+    /// Database primaries on the machine are demoted to replicas.
     SwitchOver,
-    /// The replicas of databases among them are given up, and made anew on other machines.
+    /// Database replicas on the machine are removed, and recreated on other machines.
     Retire,
 }
 
-/// How far the copies on a machine serve.
+/// The availability of the replicas on a machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Service {
-    /// It works.
+enum Availability {
+    /// The machine is running.
     Up,
-    /// It works, but its pods are being evicted or were: a copy may stop at any moment.
+    /// The machine is running, but its pods are being evicted or were evicted, so a replica may stop at any moment.
     Drained,
-    /// It does not work, and still has its disks.
+    /// The machine is not running, but still has its disks.
     Down,
-    /// It has no copies any more.
+    /// The machine no longer has any replicas.
     Emptied,
 }
 
-/// The copies of a cluster's data at one moment: as observed, or as steps of a plan will leave them.
+/// The state of a cluster's volume replicas at one moment: as observed, or as the steps of a plan will leave it.
 #[derive(Debug, Clone)]
 pub struct DataGuard<'a> {
     data: &'a DataView,
-    /// The volumes with a copy on each machine, as indices.
+    /// For each machine, the indices of the volumes that have a replica on it.
     volumes_on: BTreeMap<&'a ResourceId, Vec<usize>>,
     /// Machines that are not [`Service::Up`].
-    impaired: BTreeMap<ResourceId, Service>,
-    /// For each volume: good copies that evacuations will have made, on machines that the storage chooses.
-    moved: Vec<u32>,
-    /// Machines whose replicas of databases will have successors that have caught up.
+    impaired: BTreeMap<ResourceId, Availability>,
+    /// For each volume, the healthy replicas that evacuations will have created on machines that the storage chooses.
+    new_replicas: Vec<u32>,
+    /// Machines whose database replicas will have been replaced by replicas that have caught up.
     replaced: BTreeSet<ResourceId>,
     /// The groups of local volumes that will have moved to other machines.
     moved_groups: BTreeSet<ResourceId>,
 }
 
 impl<'a> DataGuard<'a> {
-    /// The copies as the cluster shows them.
+    /// Creates a guard for the replicas as the cluster reports them.
     #[must_use]
     pub fn of(cluster: &'a ClusterView) -> Self {
         let data = &cluster.data;
         let mut volumes_on: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for (index, volume) in data.volumes.iter().enumerate() {
-            for replica in &volume.copies {
+            for replica in &volume.replicas {
                 volumes_on.entry(&replica.machine).or_default().push(index);
             }
         }
@@ -85,25 +85,25 @@ impl<'a> DataGuard<'a> {
             volumes_on.entry(&node.machine).or_default();
         }
         let impaired = cluster.nodes.iter().filter_map(|node| {
-            let service = match (node.ready, node.drained) {
+            let availability = match (node.ready, node.drained) {
                 (true, false) => return None,
-                (true, true) => Service::Drained,
-                (false, _) => Service::Down,
+                (true, true) => Availability::Drained,
+                (false, _) => Availability::Down,
             };
-            Some((node.machine.clone(), service))
+            Some((node.machine.clone(), availability))
         });
         Self {
             data,
             volumes_on,
             impaired: impaired.collect(),
-            moved: vec![0; data.volumes.len()],
+            new_replicas: vec![0; data.volumes.len()],
             replaced: BTreeSet::new(),
             moved_groups: BTreeSet::new(),
         }
     }
 
-    /// The same with what providers add: they show a machine as stopped or gone long before Kubernetes
-    /// misses it. None if the cluster did not answer.
+    /// Like [`Self::of`], but also uses the providers' lists, which show a machine as stopped or gone long before
+    /// Kubernetes notices. Returns `None` if the cluster did not respond.
     #[must_use]
     pub fn observed(observed: &'a Observation) -> Option<Self> {
         let mut data_guard = Self::of(observed.cluster()?);
@@ -111,26 +111,26 @@ impl<'a> DataGuard<'a> {
         let off: Vec<_> = machines
             .filter(|machine| observed.is_off(machine))
             .collect();
-        data_guard.distrust(off);
+        data_guard.assume_down(off);
         Some(data_guard)
     }
 
-    /// What the cluster showed.
+    /// The data that the cluster reported.
     #[must_use]
     pub fn data(&self) -> &'a DataView {
         self.data
     }
 
-    /// The volumes with a copy on a machine.
+    /// The volumes with a replica on a machine.
     pub fn volumes_on(&self, machine: &ResourceId) -> impl Iterator<Item = &'a VolumeView> {
-        self.indexed_on(machine).map(|(_, volume)| volume)
+        self.indexed_volumes_on(machine).map(|(_, volume)| volume)
     }
 
-    /// Whether such a step on this machine has to take turns with those on other machines. Volumes on
-    /// one node do not depend on each other, so an interruption concerns them only as replicas of a
-    /// database. And a machine that no longer exists takes nothing from the others.
+    /// Whether this disruption of the machine must not overlap with disruptions of other machines. Local volumes are
+    /// independent of each other, so an interruption matters to them only if they are database replicas. A machine that
+    /// no longer exists has no effect on the others.
     #[must_use]
-    pub fn is_concerned(&self, machine: &ResourceId, disruption: Disruption) -> bool {
+    pub fn must_serialize(&self, machine: &ResourceId, disruption: Disruption) -> bool {
         if disruption == Disruption::Forget {
             return false;
         }
@@ -142,127 +142,143 @@ impl<'a> DataGuard<'a> {
             || self.databases_on(machine).next().is_some()
     }
 
-    /// Whether a machine works, and Quorate has cordoned its node.
+    /// Whether a machine is running and Quorate has cordoned its node.
     #[must_use]
     pub fn is_drained(&self, machine: &ResourceId) -> bool {
-        self.service(machine) == Service::Drained
+        self.availability(machine) == Availability::Drained
     }
 
-    /// Notes that a step has done this to a machine.
+    /// Records that a step has caused this disruption on a machine.
     pub fn disrupt(&mut self, machine: &ResourceId, disruption: Disruption) {
-        let service = match (disruption, self.service(machine)) {
-            (_, Service::Emptied)
-            | (Disruption::Interrupt, Service::Down)
+        let availability = match (disruption, self.availability(machine)) {
+            (_, Availability::Emptied)
+            | (Disruption::Interrupt, Availability::Down)
             | (Disruption::SwitchOver, _) => return,
             (Disruption::Retire, _) => {
                 self.replaced.insert(machine.clone());
                 return;
             }
-            (Disruption::Interrupt, Service::Up | Service::Drained) => Service::Drained,
-            (Disruption::Destroy | Disruption::Forget, _) => Service::Emptied,
+            (Disruption::Interrupt, Availability::Up | Availability::Drained) => {
+                Availability::Drained
+            }
+            (Disruption::Destroy | Disruption::Forget, _) => Availability::Emptied,
             (Disruption::Evacuate, _) => {
-                let movable = self.indexed_on(machine);
+                let movable = self.indexed_volumes_on(machine);
                 let movable = movable.filter(|(_, volume)| volume.system != VolumeSystem::Local);
-                let made: Vec<_> = movable
+                let created: Vec<_> = movable
                     .map(|(index, volume)| {
-                        let good = self.count(index, Some(machine), VolumeReplicaState::Good);
+                        let good =
+                            self.count_replicas(index, Some(machine), VolumeReplicaState::Good);
                         let source = self.has_source(index, machine);
                         (
                             index,
-                            volume.wanted.saturating_sub(good) * u32::from(source),
+                            volume.desired.saturating_sub(good) * u32::from(source),
                         )
                     })
                     .collect();
-                for (index, replicas) in made {
-                    self.moved[index] += replicas;
+                for (index, replicas) in created {
+                    self.new_replicas[index] += replicas;
                 }
                 return;
             }
         };
-        self.impaired.insert(machine.clone(), service);
+        self.impaired.insert(machine.clone(), availability);
     }
 
-    /// Notes that a drained machine is back at work.
+    /// Records that a drained machine is back in service.
     pub fn resume(&mut self, machine: &ResourceId) {
-        if self.service(machine) == Service::Drained {
+        if self.availability(machine) == Availability::Drained {
             self.impaired.remove(machine);
         }
     }
 
-    /// Notes that nothing may rely on the copies of these machines, whatever the cluster showed.
-    pub fn distrust<'m>(&mut self, machines: impl IntoIterator<Item = &'m ResourceId>) {
+    /// Treats these machines as down, so that nothing relies on their replicas, whatever the cluster reported.
+    pub fn assume_down<'m>(&mut self, machines: impl IntoIterator<Item = &'m ResourceId>) {
         for machine in machines {
-            self.impaired.insert(machine.clone(), Service::Down);
+            self.impaired.insert(machine.clone(), Availability::Down);
         }
     }
 
-    fn service(&self, machine: &ResourceId) -> Service {
-        self.impaired.get(machine).copied().unwrap_or(Service::Up)
+    fn availability(&self, machine: &ResourceId) -> Availability {
+        self.impaired
+            .get(machine)
+            .copied()
+            .unwrap_or(Availability::Up)
     }
 
-    /// Whether the storage could not be read, and may have anything on this machine.
+    /// Whether the storage could not be read, and so may have any replica on this machine.
     fn may_hide_replicas(&self, machine: &ResourceId) -> bool {
         self.data.unread.is_some() && self.data.node(machine).is_some()
     }
 
-    fn indexed_on(&self, machine: &ResourceId) -> impl Iterator<Item = (usize, &'a VolumeView)> {
-        let has_volume_replicas = self.service(machine) != Service::Emptied;
+    fn indexed_volumes_on(
+        &self,
+        machine: &ResourceId,
+    ) -> impl Iterator<Item = (usize, &'a VolumeView)> {
+        let has_volume_replicas = self.availability(machine) != Availability::Emptied;
         let indices = self.volumes_on.get(machine).filter(|_| has_volume_replicas);
         let volumes = &self.data.volumes;
         let indices = indices.into_iter().flatten();
         indices.map(move |index| (*index, &volumes[*index]))
     }
 
-    /// Whether the copy of a volume on this machine serves it now, or may.
+    /// Whether the volume's replica on this machine is serving now, or may be.
     fn serves(&self, volume: &VolumeView, machine: &ResourceId) -> bool {
         let mut own = volume
-            .copies
+            .replicas
             .iter()
             .filter(|replica| replica.machine == *machine);
-        own.any(|replica| match (self.service(machine), replica.state) {
-            (Service::Up, VolumeReplicaState::Good | VolumeReplicaState::Unknown)
-            | (Service::Drained, VolumeReplicaState::Good) => true,
-            (_, VolumeReplicaState::Rebuilding)
-            | (Service::Drained, VolumeReplicaState::Unknown)
-            | (Service::Down | Service::Emptied, _) => false,
-        })
+        own.any(
+            |replica| match (self.availability(machine), replica.state) {
+                (Availability::Up, VolumeReplicaState::Good | VolumeReplicaState::Unknown)
+                | (Availability::Drained, VolumeReplicaState::Good) => true,
+                (_, VolumeReplicaState::Rebuilding)
+                | (Availability::Drained, VolumeReplicaState::Unknown)
+                | (Availability::Down | Availability::Emptied, _) => false,
+            },
+        )
     }
 
-    /// Whether the storage has a copy of a volume from which it can make others, for an evacuation of
-    /// this machine.
+    /// Whether the storage has a replica of the volume to copy from when this machine is evacuated.
     fn has_source(&self, index: usize, machine: &ResourceId) -> bool {
         self.serves(&self.data.volumes[index], machine) || self.survives(index, machine)
     }
 
-    /// Whether a volume has a good copy on another machine that works. A drain leaves its disk as it is.
+    /// Whether a volume has a healthy replica on another running machine. A drained machine's disks still count.
     fn survives(&self, index: usize, machine: &ResourceId) -> bool {
-        let mut replicas = self.data.volumes[index].copies.iter();
-        self.moved[index] > 0
+        let mut replicas = self.data.volumes[index].replicas.iter();
+        self.new_replicas[index] > 0
             || replicas.any(|replica| {
                 let works = matches!(
-                    self.service(&replica.machine),
-                    Service::Up | Service::Drained
+                    self.availability(&replica.machine),
+                    Availability::Up | Availability::Drained
                 );
                 works && replica.state == VolumeReplicaState::Good && replica.machine != *machine
             })
     }
 
-    /// The copies of a volume in this state on machines that work, without the one on `besides`.
+    /// Counts a volume's replicas in this state on running machines, excluding the replica on `except`.
     ///
-    /// Drained machines count only for a step on another drained one. Otherwise two of them could
-    /// wait for each other for ever.
-    fn count(&self, index: usize, besides: Option<&ResourceId>, state: VolumeReplicaState) -> u32 {
-        let drained_count = besides.is_some_and(|own| self.service(own) == Service::Drained);
-        let replicas = self.data.volumes[index].copies.iter();
+    /// Drained machines count only for a step on another drained machine. Otherwise two drained machines could wait for
+    /// each other forever.
+    fn count_replicas(
+        &self,
+        index: usize,
+        except: Option<&ResourceId>,
+        state: VolumeReplicaState,
+    ) -> u32 {
+        let counts_drained =
+            except.is_some_and(|own| self.availability(own) == Availability::Drained);
+        let replicas = self.data.volumes[index].replicas.iter();
         let counted = replicas.filter(|replica| {
-            let works = match self.service(&replica.machine) {
-                Service::Up => true,
-                Service::Drained => drained_count,
-                Service::Down | Service::Emptied => false,
+            let works = match self.availability(&replica.machine) {
+                Availability::Up => true,
+                Availability::Drained => counts_drained,
+                Availability::Down | Availability::Emptied => false,
             };
-            works && replica.state == state && Some(&replica.machine) != besides
+            works && replica.state == state && Some(&replica.machine) != except
         });
-        let moved = self.moved[index] * u32::from(state == VolumeReplicaState::Good);
+        let moved = self.new_replicas[index] * u32::from(state == VolumeReplicaState::Good);
         counted.count() as u32 + moved
     }
 }

@@ -1,20 +1,18 @@
-//! The engine as a value: it observes, plans, checks the plan, carries it out, and observes again.
+//! The engine as a value: it observes, plans, checks the plan, executes it, and observes again.
 //!
-//! `handle(now, event) -> effects`, under the contract of [`crate::seam`]. The same code runs in a
-//! simulation and against real machines. A crash loses only this value: a new engine made from the
-//! journal continues.
+//! Its interface is `handle(now, event) -> effects`, under the contract of [`crate::seam`]. The same code runs in
+//! simulations and against real machines. A crash loses only this value, and a new engine continues from the journal.
 //!
-//! Reading order: `task` (what it is to do), this file (the loop), `observe` (from answers to an
-//! observation), `decide` (from an observation to a plan), `rounds` (what follows a plan),
-//! `journal_updates` (what the journal learns from an observation), `resolve` (which machines there
-//! should be), `scale` and `surge` (sizes of pools), `unreachable_machines` and `life_signs` (machines that do not
-//! answer), `addon_attempts` (add-ons that fail), `denials` (calls that a policy denies), `tag_updates`.
-//! `adopt`, `forget` and `unreachable_providers` answer commands about the last observation, and `preview` plans
-//! for one from elsewhere.
-//! `fixed_settings` names what no plan can change, and `first_firewalls` what a service must not
-//! close. `safeguards` has the guards against slips of people: `mismatch` (another account or state),
-//! `removals` (what a manifest takes away), `settling` (a file that is being written) and `accepted` (the manifest
-//! of a standby).
+//! Reading order: `task` (the engine's job), this file (the loop), `observe` (from responses to an observation),
+//! `decide` (from an observation to a plan), `rounds` (what follows a plan), `journal_updates` (journal entries derived
+//! from an observation), `resolve` (the desired machines), `scale` and `surge` (pool sizes), `unreachable_machines` and
+//! `life_signs` (machines that do not respond), `addon_attempts` (failing add-ons), `denials` (calls that a policy
+//! denies), `tag_updates`.
+//! - `adopt`, `forget` and `unreachable_providers` serve commands from the last observation, and `preview` plans for an
+//!   observation made elsewhere.
+//! - `fixed_settings` refuses changes of immutable settings, and `first_firewalls` keeps a service from closing ports.
+//! - `safeguards` guards against human error: `mismatch` (the wrong account or state), `removals` (what a manifest
+//!   removes), `settling` (a file that is still being written) and `accepted` (a standby's manifest).
 
 mod accepted;
 mod addon_attempts;
@@ -22,7 +20,7 @@ mod adopt;
 mod candidate;
 mod decide;
 mod denials;
-mod earlier;
+mod earlier_manifests;
 mod first_firewalls;
 mod fixed_settings;
 mod forget;
@@ -45,7 +43,7 @@ mod unreachable_machines;
 mod unreachable_providers;
 
 pub use accepted::{Acceptance, RecordedRun, last_accepted};
-pub use earlier::earlier_states;
+pub use earlier_manifests::earlier_states;
 pub use forget::{ForgetRefusal, forget_machine};
 pub use mismatch::StateMismatch;
 pub use preview::Preview;
@@ -78,23 +76,23 @@ use std::sync::Arc;
 use tag_updates::TagUpdates;
 use unreachable_machines::UnreachableMachines;
 
-/// Makes a cluster as desired, and keeps it so.
+/// Brings a cluster to its desired state, and keeps it there.
 #[derive(Debug, Clone)]
 pub struct Engine {
     task: Task,
     journal: JournalState,
     phase: EnginePhase,
     next_call: CallId,
-    silent: UnreachableMachines,
+    unreachable: UnreachableMachines,
     scaling: Scaling,
     addons: AddonAttempts,
     denials: Denials,
     tags: TagUpdates,
     /// The run in which the renewal of each kubelet serving certificate last failed.
     failed_renewals: BTreeMap<ResourceId, u32>,
-    /// Consecutive rounds that left something undone.
-    rounds: u32,
-    /// What the last round left undone.
+    /// The number of consecutive rounds that left work undone.
+    failed_rounds: u32,
+    /// The work that the last round left undone, with the errors.
     undone: Vec<(String, ApiError)>,
     cancelled: bool,
     /// Resources that should exist at providers, as last resolved.
@@ -102,20 +100,20 @@ pub struct Engine {
     resolved: ResolvedCluster,
     /// The last complete observation.
     observation: Option<Observation>,
-    /// The plan for it, if it had no steps, and the desired cluster then.
+    /// The plan for the last observation if it had no steps, with the desired state that it was made for.
     idle_plan: Option<(Desired, Plan)>,
-    /// The fingerprint of the last completed plan, and how often it was completed in a row since the
-    /// last convergence.
+    /// The fingerprint of the last completed plan, and how many times in a row it has completed since the last
+    /// convergence.
     last_plan: Option<(u64, u32)>,
-    /// A created resource was not listed, and the engine has observed again in case the list was
-    /// late.
+    /// Whether the engine has already observed again because a created resource was missing from its provider's list,
+    /// which may lag.
     list_checked_again: bool,
-    /// Where the last observation contradicts the journal.
+    /// The points in which the last observation contradicts the journal.
     mismatches: Vec<StateMismatch>,
-    /// Removals that were announced, and since when. After a crash the notice begins again.
-    announced: Option<(BTreeSet<ResourceId>, Time)>,
+    /// The announced removals, and the time of the announcement. After a crash the notice period restarts.
+    announced_removals: Option<(BTreeSet<ResourceId>, Time)>,
     /// How many surge nodes this engine has added to each pool since the last convergence.
-    surged: BTreeMap<String, u32>,
+    surge_counts: BTreeMap<String, u32>,
 }
 
 #[derive(Debug, Clone)]
@@ -128,7 +126,7 @@ enum EnginePhase {
 }
 
 impl Engine {
-    /// An engine that continues from a journal. The journal of a new cluster is empty.
+    /// Creates an engine that continues from a journal. The journal of a new cluster is empty.
     #[must_use]
     pub fn new(task: Task, journal: &[JournalEntry]) -> Self {
         Self {
@@ -136,13 +134,13 @@ impl Engine {
             journal: JournalState::replay(journal),
             phase: EnginePhase::New,
             next_call: CallId(1),
-            silent: UnreachableMachines::default(),
+            unreachable: UnreachableMachines::default(),
             scaling: Scaling::default(),
             addons: AddonAttempts::default(),
             denials: Denials::default(),
             tags: TagUpdates::default(),
             failed_renewals: BTreeMap::new(),
-            rounds: 0,
+            failed_rounds: 0,
             undone: Vec::new(),
             cancelled: false,
             expected: BTreeSet::new(),
@@ -152,12 +150,12 @@ impl Engine {
             last_plan: None,
             list_checked_again: false,
             mismatches: Vec::new(),
-            announced: None,
-            surged: BTreeMap::new(),
+            announced_removals: None,
+            surge_counts: BTreeMap::new(),
         }
     }
 
-    /// Sets another manifest, from the next observation on.
+    /// Replaces the manifest, with effect from the next observation.
     pub fn set_manifest(&mut self, manifest: Arc<Manifest>) {
         self.scaling.manifest_changed();
         if manifest != self.task.manifest {
@@ -186,23 +184,23 @@ impl Engine {
         self.observation.as_ref()
     }
 
-    /// Whether a plan is being carried out.
+    /// Whether a plan is being executed.
     #[must_use]
     pub fn is_changing(&self) -> bool {
         matches!(self.phase, EnginePhase::Changing(_))
     }
 
-    /// Handles one event. Its effects are appended to `out`, to be carried out in order.
+    /// Handles one event, and appends its effects to `out`. The driver must execute them in order.
     ///
     /// # Panics
-    /// Where the driver breaks the contract of the seam.
+    /// If the driver breaks the contract of [`crate::seam`].
     pub fn handle(&mut self, now: Time, event: Event, out: &mut Vec<Effect>) {
         match event {
             Event::Start => self.start(now, out),
             Event::Cancel => self.cancel(now, out),
-            Event::Wake => self.input(now, ExecutorInput::Wake, out),
-            Event::Answer { call, outcome } => {
-                self.input(now, ExecutorInput::Answer { call, outcome }, out);
+            Event::Wake => self.handle_input(now, ExecutorInput::Wake, out),
+            Event::Response { call, outcome } => {
+                self.handle_input(now, ExecutorInput::Response { call, outcome }, out);
             }
         }
     }
@@ -221,18 +219,18 @@ impl Engine {
             }
         }
         // A resource created just before a crash may not be listed yet.
-        let in_doubt = self
+        let was_creating = self
             .journal
             .in_flight
             .values()
             .any(|verb| *verb == Verb::Create);
-        let settle = if in_doubt {
+        let settle = if was_creating {
             self.task.limits.longest_settle()
         } else {
             Span::ZERO
         };
         self.rest(now + settle, out);
-        self.input(now, ExecutorInput::Wake, out);
+        self.handle_input(now, ExecutorInput::Wake, out);
     }
 
     fn cancel(&mut self, now: Time, out: &mut Vec<Effect>) {
@@ -242,14 +240,14 @@ impl Engine {
                 self.finish(EngineExit::Cancelled, out)
             }
             EnginePhase::Observing(_) | EnginePhase::Changing(_) => {
-                self.input(now, ExecutorInput::Cancel, out)
+                self.handle_input(now, ExecutorInput::Cancel, out)
             }
             EnginePhase::Ended => {}
         }
     }
 
-    /// Passes an input to the running executor, and continues when that has ended.
-    fn input(&mut self, now: Time, input: ExecutorInput, out: &mut Vec<Effect>) {
+    /// Passes an input to the running executor, and moves to the next phase when the executor has finished.
+    fn handle_input(&mut self, now: Time, handle_input: ExecutorInput, out: &mut Vec<Effect>) {
         match &mut self.phase {
             EnginePhase::New => panic!("an engine starts before it gets other events"),
             EnginePhase::Ended => {}
@@ -259,14 +257,15 @@ impl Engine {
                 }
             }
             EnginePhase::Observing(run) => {
-                run.executor.handle(now, input, &mut self.journal, out);
+                run.executor
+                    .handle(now, handle_input, &mut self.journal, out);
                 if run.executor.finished().is_some() {
-                    self.observation_answered(now, out);
+                    self.advance_observation(now, out);
                 }
             }
             EnginePhase::Changing(executor) => {
                 let first = out.len();
-                executor.handle(now, input, &mut self.journal, out);
+                executor.handle(now, handle_input, &mut self.journal, out);
                 if self.task.safeguards.is_some() {
                     mismatch::add_serial(&mut out[first..], &self.journal);
                 }

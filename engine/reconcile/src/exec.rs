@@ -1,13 +1,12 @@
-//! The executor carries out one plan, as a value: `handle(now, input) -> effects`.
+//! The executor runs one plan. It is a value with the interface `handle(now, input) -> effects`.
 //!
-//! It starts each step as soon as the steps before it allow, keeps every adapter within its limits,
-//! retries by error class, asks the guards before each membership change and before it takes a machine
-//! away, and records each
-//! change before it makes the call. It does not decide what should be done, and knows no provider.
+//! It starts each step as soon as its dependencies allow, keeps every adapter within its limits, retries by error
+//! class, consults the guards before each membership change and before it takes a machine down, and records each change
+//! before it makes the call. It does not decide what should be done, and knows no provider.
 //!
-//! Reading order: `stage` (the stages of a step), `schedule` (when a step starts), `launch` (from
-//! the queue to a call), `answer` (from an answer to the next stage), with `retry`, `confirm` and `data`,
-//! and `finish` (how steps and the plan end).
+//! Reading order: `stage` (the stages of a step), `schedule` (when a step starts), `launch` (from the queue to a call),
+//! `response` (from a response to the next stage) with `retry`, `confirm` and `data`, and `finish` (how steps and the
+//! plan finish).
 
 mod adapter_queue;
 mod addons;
@@ -46,10 +45,10 @@ use stage::{StepStage, StepState};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// What an executor needs to start.
+/// The inputs for a new executor.
 #[derive(Debug, Clone)]
 pub struct ExecutorSetup {
-    /// The plan to carry out.
+    /// The plan to execute.
     pub plan: Arc<Plan>,
     /// Limits and retries.
     pub limits: RunLimits,
@@ -57,34 +56,34 @@ pub struct ExecutorSetup {
     pub addresses: BTreeMap<ResourceId, MachineAddresses>,
     /// The seed for the jitter of retries.
     pub seed: Seed,
-    /// The number of the run: one above [`JournalState::runs`]. A plan that only reads is not
-    /// recorded, and the next one has the same number.
+    /// The number of the run, one above [`JournalState::runs`]. A read-only plan is not recorded, so the next plan has
+    /// the same number.
     pub run: u32,
     /// The id of the first call. Ids continue from one executor to the next: see
     /// [`Executor::next_call`].
     pub first_call: CallId,
 }
 
-/// What the engine tells an executor.
+/// An input from the engine to an executor.
 #[derive(Debug, Clone)]
 #[expect(clippy::large_enum_variant, reason = "most values are responses")]
 pub enum ExecutorInput {
-    /// Start, once.
-    Begin,
-    /// A call was answered.
-    Answer {
-        /// The answered call.
+    /// Start the plan. Sent exactly once.
+    Start,
+    /// A call has returned.
+    Response {
+        /// The ID of the call.
         call: CallId,
-        /// The answer.
+        /// The call's result.
         outcome: CallResult,
     },
-    /// The time of a wake-up has come. Additional wake-ups do no harm.
+    /// A requested wake-up is due. Spurious wake-ups are harmless.
     Wake,
-    /// Start no more calls, and end after the last answer.
+    /// Start no more calls, and finish after the last response.
     Cancel,
 }
 
-/// Carries out one plan. Steps are named by their index in it.
+/// Executes one plan. Steps are identified by their index in the plan.
 #[derive(Debug, Clone)]
 pub struct Executor {
     plan: Arc<Plan>,
@@ -93,43 +92,43 @@ pub struct Executor {
     run: u32,
     next_call: CallId,
     addresses: AddressBook,
-    begun: bool,
+    started: bool,
     cancelled: bool,
-    /// The start of the run is in the journal.
+    /// Whether the start of the run is in the journal.
     recorded: bool,
-    /// Fingerprint of the mesh when the plan began. Links without a change were made from it.
-    mesh_before: Option<u64>,
+    /// The fingerprint of the mesh when the plan started. Links that the plan leaves unchanged were made from it.
+    initial_mesh: Option<u64>,
     steps: Vec<StepState>,
-    /// The steps for mesh links, in order, and those of them that are done.
-    links: Vec<u32>,
-    links_made: BTreeSet<u32>,
+    /// The indices of the steps for mesh links, in order, and the subset that is done.
+    link_steps: Vec<u32>,
+    done_link_steps: BTreeSet<u32>,
     adapters: Vec<AdapterQueue>,
     /// Index of the adapter through which the guards read the cluster.
     cluster_adapter: u32,
     in_flight: BTreeMap<CallId, u32>,
     timers: BTreeSet<(Time, u32, StepTimer)>,
-    /// The step that may change the membership now. There is one at a time.
-    turn: Option<u32>,
-    turn_queue: BTreeSet<QueuePosition>,
+    /// The step that holds the membership slot. Only that step may change etcd's membership.
+    slot_holder: Option<u32>,
+    slot_queue: BTreeSet<QueuePosition>,
     disrupted: DisruptedMachines,
-    /// A wait for data ends early while a machine is broken.
+    /// Whether a wait for data ends early while a machine is broken.
     yields_to_repairs: bool,
-    /// Machines that are not waited for while their provider is sold out.
-    optional: BTreeSet<ResourceId>,
-    /// Steps that fail without a call, because a policy has recently denied it.
+    /// Machines that the plan does not wait for if their provider is out of capacity.
+    optional_machines: BTreeSet<ResourceId>,
+    /// Steps that fail without a call, because a policy has recently denied that call.
     denied: BTreeMap<u32, ApiError>,
-    /// When a step in the cluster first used up its time. The plan is out of date since then.
+    /// When a cluster step first timed out. The plan is stale from then on.
     stale_since: Option<Time>,
-    /// The next wake-up that was asked for.
-    wake: Option<Time>,
-    /// The number of steps that have not ended.
-    open: u32,
+    /// The next wake-up that was requested.
+    next_wake: Option<Time>,
+    /// The number of steps that have not finished.
+    unfinished: u32,
     replies: BTreeMap<u32, Reply>,
     summary: PlanSummary,
-    ended: bool,
+    is_finished: bool,
 }
 
-/// Why a step has a timer. At the same time, `Resume` comes before `Deadline`.
+/// Why a step has a timer. If both are due at the same time, `Resume` fires before `Deadline`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum StepTimer {
     Resume,
@@ -156,10 +155,10 @@ impl EventContext<'_> {
 }
 
 impl Executor {
-    /// An executor that has not started.
+    /// Creates an executor that has not started.
     ///
     /// # Panics
-    /// If the plan is invalid: a step depends on a later one, or has no time.
+    /// If the plan is invalid: a step depends on a later step, or has a deadline of zero.
     #[must_use]
     pub fn new(setup: ExecutorSetup) -> Self {
         let mut adapters = AdapterQueues::default();
@@ -170,48 +169,48 @@ impl Executor {
             assert!(step.deadline.0 > 0, "a step has time: {}", step.title());
             let adapter = adapters.index(&step.adapter, &setup.limits);
             steps.push(StepState::new(missing, adapter));
-            connect(&mut steps, index, step);
+            link_dependencies(&mut steps, index, step);
         }
         measure_remaining(&mut steps, &setup.plan);
         let indices = 0..steps.len() as u32;
-        let planned = |step: &u32| setup.plan.steps[*step as usize].kind == Kind::Links;
+        let is_link_step = |step: &u32| setup.plan.steps[*step as usize].kind == Kind::Links;
         Self {
-            links: indices.filter(planned).collect(),
-            links_made: BTreeSet::new(),
-            open: steps.len() as u32,
+            link_steps: indices.filter(is_link_step).collect(),
+            done_link_steps: BTreeSet::new(),
+            unfinished: steps.len() as u32,
             plan: setup.plan,
             limits: setup.limits,
             seed: setup.seed,
             run: setup.run,
             next_call: setup.first_call,
             addresses: AddressBook(setup.addresses),
-            begun: false,
+            started: false,
             cancelled: false,
             recorded: false,
-            mesh_before: None,
+            initial_mesh: None,
             steps,
             adapters: adapters.into_list(),
             cluster_adapter,
             in_flight: BTreeMap::new(),
             timers: BTreeSet::new(),
-            turn: None,
-            turn_queue: BTreeSet::new(),
+            slot_holder: None,
+            slot_queue: BTreeSet::new(),
             disrupted: DisruptedMachines::default(),
             yields_to_repairs: false,
-            optional: BTreeSet::new(),
+            optional_machines: BTreeSet::new(),
             denied: BTreeMap::new(),
             stale_since: None,
-            wake: None,
+            next_wake: None,
             replies: BTreeMap::new(),
             summary: PlanSummary::default(),
-            ended: false,
+            is_finished: false,
         }
     }
 
-    /// Handles one input. Its effects are appended to `out`, to be carried out in order.
+    /// Handles one input, and appends its effects to `out`. The caller must execute them in order.
     ///
     /// # Panics
-    /// If an unknown call is answered, or the executor is started twice.
+    /// If a response is for an unknown call, or the executor is started twice.
     pub fn handle(
         &mut self,
         now: Time,
@@ -221,23 +220,23 @@ impl Executor {
     ) {
         let mut context = EventContext { now, journal, out };
         match input {
-            ExecutorInput::Begin => self.begin(&mut context),
-            ExecutorInput::Answer { call, outcome } => {
+            ExecutorInput::Start => self.start(&mut context),
+            ExecutorInput::Response { call, outcome } => {
                 let step = self.in_flight.remove(&call);
                 let step = step.unwrap_or_else(|| panic!("call {} is in flight", call.0));
-                self.answer(step, outcome, &mut context);
+                self.handle_response(step, outcome, &mut context);
             }
             ExecutorInput::Wake => {
-                if self.wake.is_some_and(|wake| wake <= now) {
-                    self.wake = None;
+                if self.next_wake.is_some_and(|wake| wake <= now) {
+                    self.next_wake = None;
                 }
             }
             ExecutorInput::Cancel => self.cancel(&mut context),
         }
-        if self.begun {
+        if self.started {
             self.fire_timers(&mut context);
             self.start_calls(&mut context);
-            self.end_plan(&mut context);
+            self.finish_or_wake(&mut context);
         }
     }
 
@@ -247,10 +246,10 @@ impl Executor {
         &self.plan
     }
 
-    /// The result, once every step has ended.
+    /// The result, once every step has finished.
     #[must_use]
     pub fn finished(&self) -> Option<&PlanSummary> {
-        self.ended.then_some(&self.summary)
+        self.is_finished.then_some(&self.summary)
     }
 
     /// The id for the first call of the next executor.
@@ -264,7 +263,7 @@ impl Executor {
         &self.plan.steps[step as usize]
     }
 
-    /// Whether a step reads the cluster and asks a guard before its own call.
+    /// Whether a step reads the cluster and consults a guard before its own call.
     fn is_guarded(&self, step: &Step) -> bool {
         step.change.is_some() || self.needs_data_guard(step)
     }
@@ -278,21 +277,21 @@ impl Executor {
     }
 }
 
-/// Tells the steps before this one that it waits for them.
-fn connect(steps: &mut [StepState], index: usize, step: &Step) {
-    let mut all = BTreeSet::new();
-    for (nth, before) in step.after.iter().chain(&step.settled).enumerate() {
-        let earlier = (*before as usize) < index;
+/// Registers a step with each of the earlier steps that it waits for.
+fn link_dependencies(steps: &mut [StepState], index: usize, step: &Step) {
+    let mut seen = BTreeSet::new();
+    for (nth, dependency) in step.after.iter().chain(&step.settled).enumerate() {
+        let earlier = (*dependency as usize) < index;
         assert!(
-            earlier && all.insert(*before),
+            earlier && seen.insert(*dependency),
             "a step depends on earlier ones, each once: {}",
             step.title()
         );
-        let before = &mut steps[*before as usize];
+        let dependency = &mut steps[*dependency as usize];
         let list = if nth < step.after.len() {
-            &mut before.dependants
+            &mut dependency.dependants
         } else {
-            &mut before.followers
+            &mut dependency.followers
         };
         list.push(index as u32);
     }

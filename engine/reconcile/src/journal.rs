@@ -1,8 +1,8 @@
 //! The journal: the only data that must survive a crash.
 //!
-//! A change is written here before it is made. [`JournalState`] is what all entries together say; a
-//! running engine updates it entry by entry, and a restarted one replays the whole journal. Knows
-//! neither how entries are stored nor what a run is for.
+//! A change is written here before it is made. [`JournalState`] is the result of applying all entries: a running engine
+//! updates it entry by entry, and a restarted engine replays the whole journal. This module knows neither how entries
+//! are stored nor what a run is for.
 
 mod protection;
 mod state;
@@ -45,7 +45,7 @@ pub enum JournalEntry {
         /// The address.
         address: Ipv4Addr,
     },
-    /// A mesh peer is new, or has another key or address.
+    /// A mesh peer is new, or its key or address has changed.
     #[serde(rename = "met")]
     PeerUpdated {
         /// The peer as it is now.
@@ -68,29 +68,29 @@ pub enum JournalEntry {
     },
     /// The cluster was destroyed completely.
     Destroyed,
-    /// The cluster's certificate authorities were observed for the first time, or have replaced the
-    /// old ones everywhere. From now on, answers of machines that show others are refused.
+    /// The cluster's CAs were observed for the first time, or have replaced the old ones everywhere. From now on,
+    /// responses from machines that present other CAs are rejected.
     CaPinned {
-        /// The certificate authorities.
+        /// The pinned CAs.
         ca: ClusterCa,
     },
-    /// The cluster has new certificate authorities, and will use them. Until they are pinned, it may show
-    /// both.
+    /// The cluster has new CAs, and is going to use them. Until they are pinned, it may present the old or the new
+    /// ones.
     CaAnnounced {
-        /// The new certificate authorities.
+        /// The new CAs.
         ca: ClusterCa,
     },
-    /// A user declared that the cluster has new certificate authorities. The next ones are pinned.
+    /// A user declared that the cluster has new CAs. The next CAs that are observed get pinned.
     CaForgotten,
-    /// The machines of an adopted cluster know runs of the lost state. They count as this one's.
+    /// The machines of an adopted cluster have recorded runs of the lost state. They now count as runs of this state.
     RunsAdopted {
-        /// The number of the last one.
+        /// The number of the last adopted run.
         last: u32,
         /// A random number that makes later idempotency keys differ from those of the lost state.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         key_salt: Option<u64>,
     },
-    /// A user declared that resources are gone, whose provider lists nothing any more.
+    /// A user declared that the resources of a provider that no longer lists anything are gone.
     Vanished {
         /// The resources.
         resources: BTreeSet<ResourceId>,
@@ -100,9 +100,9 @@ pub enum JournalEntry {
         /// What is protected now.
         protection: Protection,
     },
-    /// Removals were confirmed, or announced for long enough; or they are done, or no longer wanted.
+    /// The allowed removals have changed: some were confirmed, passed their notice period, finished or were reverted.
     RemovalsAllowed {
-        /// All machines, members of etcd and names that plans may remove now.
+        /// All machines, etcd members and DNS records that plans may now remove.
         resources: BTreeSet<ResourceId>,
     },
     /// A mutating call is about to start.
@@ -115,12 +115,12 @@ pub enum JournalEntry {
         resource: ResourceId,
         /// What the call does.
         verb: Verb,
-        /// Its idempotency key.
+        /// The call's idempotency key.
         key: IdempotencyKey,
         /// The number of the attempt, from 1.
         attempt: u32,
     },
-    /// A mutating call was answered.
+    /// A mutating call has returned.
     Finished {
         /// The run.
         run: u32,
@@ -130,11 +130,11 @@ pub enum JournalEntry {
         resource: ResourceId,
         /// What the call does.
         verb: Verb,
-        /// Whether it succeeded.
+        /// The call's result.
         outcome: Result<(), ApiError>,
     },
-    /// A change without a known result has succeeded, as an observation shows. Or an adopted
-    /// cluster has the resource.
+    /// An observation shows that a change with an unknown result has succeeded, or that an adopted cluster has the
+    /// resource.
     #[serde(rename = "adopted")]
     Confirmed {
         /// The resource.
@@ -142,13 +142,13 @@ pub enum JournalEntry {
         /// What the call does.
         verb: Verb,
     },
-    /// A plan has ended.
+    /// A plan has finished.
     RunEnded {
         /// The run.
         run: u32,
         /// Steps that succeeded.
         done: u32,
-        /// Steps that failed for good.
+        /// Steps that failed permanently.
         failed: u32,
         /// Steps that were not tried, because an earlier one failed or the run was cancelled.
         skipped: u32,
@@ -156,7 +156,7 @@ pub enum JournalEntry {
 }
 
 impl JournalEntry {
-    /// Names the entry for people: `finished create shop/cp/1`.
+    /// A short description for users, such as `finished create shop/cp/1`.
     #[must_use]
     pub fn title(&self) -> String {
         match self {

@@ -1,7 +1,7 @@
 //! The procedure that moves data and traffic between an existing cluster and this one.
 //!
-//! Its whole state is the journal and the share, and it reaches everything through a [`MigrationWorld`]. So real
-//! migrations and simulated rehearsals run this same code. It knows neither databases nor HAProxy.
+//! Its whole state is the journal and the traffic share, and all its actions go through a [`MigrationWorld`]. So real
+//! migrations and simulated rehearsals run the same code. It knows neither databases nor HAProxy.
 //!
 //! Reading order: `world`, `record` (the phases), `switchover` (their transitions), `data_set`, `shift`.
 
@@ -20,7 +20,7 @@ pub use world::{
 use quorate_manifest::manifest::Migration;
 use quorate_model::traffic::ClusterSide;
 
-/// What a user asks for.
+/// The goal that a user requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MigrationGoal {
     /// The new cluster gets this percentage of new connections. Its data sets become writable before its share rises.
@@ -29,8 +29,8 @@ pub enum MigrationGoal {
     Data(ClusterSide),
 }
 
-/// Reaches the goal from wherever an earlier process has stopped. With `accept_changes`, an unfinished switchover
-/// continues although its commands have changed.
+/// Reaches the goal, continuing from wherever an earlier process stopped. With `accept_changes`, an unfinished
+/// switchover continues even if its commands have changed.
 pub fn migrate(
     world: &mut dyn MigrationWorld,
     settings: &Migration,
@@ -38,12 +38,12 @@ pub fn migrate(
     accept_changes: bool,
 ) -> MigrationResult<()> {
     match goal {
-        MigrationGoal::Share(0) => shift::go_back(world, settings),
+        MigrationGoal::Share(0) => shift::roll_back(world, settings),
         MigrationGoal::Share(percent) => {
-            let began = world.now();
+            let started = world.now();
             // Writes may be paused, so this does not wait for the load balancers.
             switchover::resume(world, settings, ClusterSide::New, accept_changes)?;
-            shift::shift(world, settings, percent, began)
+            shift::shift(world, settings, percent, started)
         }
         MigrationGoal::Data(to) => {
             switchover::resume(world, settings, to, accept_changes)?;

@@ -1,6 +1,6 @@
 //! Plans: steps in topological order, each with its reason.
 //!
-//! `build` makes the plan towards a desired state, `destroy` the one that removes a cluster.
+//! `build` makes the plan that reaches a desired state, and `destroy` makes the plan that removes a cluster.
 
 mod adapters;
 mod build;

@@ -1,8 +1,8 @@
-//! The quorum guard: may this change of etcd's membership be made now?
+//! The quorum guard: decides whether a change of etcd's membership may be made now.
 //!
-//! [`allow_change`] asks etcd's own rules first, then our policy, which goes further. The check of
-//! a plan and the executor call it; the simulated etcd uses [`etcd_rules_allow`] alone. It does not
-//! know how the membership was read, nor what the caller does about a refusal.
+//! [`allow_change`] applies etcd's own rules first, then Quorate's stricter policy. The plan check and the executor
+//! call it; the simulated etcd uses only [`etcd_rules_allow`]. The guard knows neither how the membership was read nor
+//! how the caller handles a refusal.
 
 mod change;
 mod refusal;
@@ -20,31 +20,30 @@ use quorate_model::call::MemberView;
 use quorate_model::etcd_version::EtcdVersion;
 use serde::{Deserialize, Serialize};
 
-/// What we require beyond etcd's rules.
+/// Quorate's requirements in addition to etcd's rules.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Policy {
-    /// Members that the manifest declares.
+    /// The number of members that the manifest declares.
     pub declared: u32,
     /// The manifest asks for fewer members than there are, so removals may go below `declared`.
     pub scale_down: bool,
-    /// Go against this policy, never against etcd's own rules.
+    /// Overrides this policy, but never etcd's own rules.
     pub force: bool,
 }
 
-/// A change that may be made.
+/// The result of a change that the guard allows.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Allowed {
-    /// The failure tolerance after it. A learner that becomes a voter counts as healthy only if it
-    /// is healthy now.
+    /// The failure tolerance after the change. A promoted learner counts as healthy only if it is healthy now.
     pub after: FailureTolerance,
-    /// The refusal of our policy, if it was forced.
+    /// The policy's refusal, if `force` overrode one.
     pub forced: Option<MembershipRefusal>,
 }
 
-/// Whether a change may be made to these members.
+/// Checks whether a change may be made to these members.
 ///
 /// # Errors
-/// Why not, and what would help.
+/// The reason for the refusal, with a remedy.
 pub fn allow_change(
     change: &MemberChange,
     members: &[MemberView],
@@ -67,22 +66,22 @@ pub fn allow_change(
     }
 }
 
-/// Our policy, for a change that etcd itself would accept.
+/// Applies Quorate's policy to a change that etcd itself would accept.
 fn policy_allows(
     change: &MemberChange,
     members: &[MemberView],
     policy: &Policy,
 ) -> Result<(), MembershipRefusal> {
     let after = FailureTolerance::after(change, members);
-    // For a new learner etcd's own rules are enough: from two voters on they keep a quorum with the
-    // new member counted as missing, and a single voter has no other way to grow.
+    // For a new learner, etcd's own rules suffice. With two or more voters, they require a quorum even with the new
+    // member counted as down; a single voter has no other way to grow.
     let Some(member) = change.member(members) else {
         return Ok(());
     };
     match change {
         MemberChange::AddLearner(_) | MemberChange::MoveLeader(_) => Ok(()),
         MemberChange::Promote(id) if member.learner && !member.healthy => {
-            Err(MembershipRefusal::LearnerAway {
+            Err(MembershipRefusal::LearnerUnhealthy {
                 machine: id.clone(),
                 voters_after: after.voters,
                 healthy: after.healthy,
@@ -91,13 +90,13 @@ fn policy_allows(
         }
         MemberChange::Promote(_) => Ok(()),
         MemberChange::Remove(_) if member.learner => Ok(()),
-        MemberChange::Remove(_) => may_leave(member, members, policy),
+        MemberChange::Remove(_) => may_remove_voter(member, members, policy),
         MemberChange::Restart(_) => may_restart(member, members),
     }
 }
 
-/// While a voter restarts, the others must keep a quorum. One or two voters cannot do that, so they
-/// may always restart.
+/// While a voter restarts, the others must keep a quorum. That is impossible with one or two voters, so those may
+/// always restart.
 fn may_restart(member: &MemberView, members: &[MemberView]) -> Result<(), MembershipRefusal> {
     let now = FailureTolerance::of(members);
     let needed = quorum(now.voters);
@@ -112,8 +111,8 @@ fn may_restart(member: &MemberView, members: &[MemberView]) -> Result<(), Member
     })
 }
 
-/// A voter may leave if it does not lead, the others keep a quorum, and enough voters remain.
-fn may_leave(
+/// A voter may be removed if it is not the leader, the others keep a quorum, and enough voters remain.
+fn may_remove_voter(
     member: &MemberView,
     members: &[MemberView],
     policy: &Policy,
@@ -121,7 +120,7 @@ fn may_leave(
     let machine = member.machine.clone();
     let after = FailureTolerance::after(&MemberChange::Remove(machine.clone()), members);
     if member.leader {
-        return Err(MembershipRefusal::Leads { machine });
+        return Err(MembershipRefusal::IsLeader { machine });
     }
     let needed = quorum(after.voters);
     if after.healthy < needed {
@@ -132,8 +131,8 @@ fn may_leave(
             needed,
         });
     }
-    // The declared size limits only the removal of healthy voters. Removing a dead one never lowers
-    // the failure tolerance, and until all dead ones are removed etcd up to 3.5.29 adds no new one.
+    // The declared size limits only the removal of healthy voters. Removing a dead voter never lowers the failure
+    // tolerance, and etcd up to 3.5.29 adds no member until all dead voters are removed.
     if member.healthy && after.voters + 1 < policy.declared && !policy.scale_down {
         return Err(MembershipRefusal::BelowDeclared {
             machine,

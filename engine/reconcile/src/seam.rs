@@ -5,16 +5,15 @@
 //! A driver is a short loop around `handle(now, event) -> effects`. Both sides may rely on these
 //! rules, and every driver asserts them with [`crate::contract::Contract`]:
 //!
-//! 1. Effects are carried out in order, and an [`Effect::Call`] starts only when every
-//!    [`Effect::Record`] before it is durable.
-//! 2. Every call gets exactly one [`Event::Answer`], at the latest at its deadline, then with
-//!    `ErrorClass::Unknown`. A repeated call carries the same `IdempotencyKey`, and its work is
-//!    done once.
-//! 3. Time and randomness come in as arguments. `now` never goes back, and an [`Effect::WakeAt`] is
-//!    never in the past.
-//! 4. The engine has a budget of events. When it is used up the driver ends the run and says so: an
-//!    engine that always asks to be woken at once never hangs a run.
-//! 5. After a crash the journal is all there is: a new engine made from it goes on.
+//! 1. Effects are executed in order, and an [`Effect::Call`] starts only when every [`Effect::Record`] before it is
+//!    durable.
+//! 2. Every call gets exactly one [`Event::Response`]. If there is none by its deadline, the response is
+//!    `ErrorClass::Unknown`. A repeated call carries the same `IdempotencyKey`, and its work is done once.
+//! 3. Time and randomness are passed in as arguments. `now` never goes back, and an [`Effect::WakeAt`] is never in the
+//!    past.
+//! 4. The engine has a budget of events. When it is used up, the driver ends the run and reports that, so an engine
+//!    that always asks to be woken immediately cannot hang a run.
+//! 5. Only the journal survives a crash, and a new engine continues from it.
 
 use crate::journal::JournalEntry;
 use quorate_manifest::time::{Span, Time};
@@ -22,62 +21,63 @@ use quorate_model::call::{ApiError, Call, CallId, CallResult};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// What the driver tells the engine.
+/// An input from the driver to the engine.
 #[derive(Debug, Clone)]
 #[expect(clippy::large_enum_variant, reason = "most values are responses")]
 pub enum Event {
     /// Start, or start again after a crash.
     Start,
-    /// A call was answered.
-    Answer {
-        /// The answered call.
+    /// A call has returned.
+    Response {
+        /// The id of the call.
         call: CallId,
-        /// The answer.
+        /// The result of the call.
         outcome: CallResult,
     },
-    /// The time of an [`Effect::WakeAt`] has come. Additional wake-ups do no harm.
+    /// The time of an [`Effect::WakeAt`] has come. Spurious wake-ups are harmless.
     Wake,
-    /// Start no more calls; wait for those that run.
+    /// Start no more calls, and wait for those in flight.
     Cancel,
 }
 
-/// What the engine asks the driver to do.
+/// A request from the engine to the driver.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Effect {
     /// Write this to the journal, durably.
     Record(JournalEntry),
     /// Make this call, once every entry recorded before it is durable.
     Call {
-        /// The answer carries the same id.
+        /// The response carries the same id.
         id: CallId,
         /// The request.
         call: Arc<Call>,
-        /// The latest time for an answer.
+        /// The latest time for a response.
         deadline: Time,
     },
     /// Send [`Event::Wake`] at this time.
     WakeAt(Time),
-    /// Tell people and the trace what the engine decided.
+    /// Report a decision of the engine to the user and to the trace.
     Notify(Notice),
     /// The engine has nothing more to do.
     Done(EngineExit),
 }
 
-/// What the engine decided and why, for people and the trace.
+/// A decision of the engine and its reason, for users and for the trace.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Notice {
     /// The engine has observed everything and made a plan.
     Planned {
         /// The number of steps.
         steps: u32,
-        /// Resources that the plan leaves alone, and why.
-        held: Vec<String>,
+        /// The blocked resources, with the reasons.
+        #[serde(rename = "held")]
+        blocked: Vec<String>,
     },
-    /// A step has begun.
+    /// A step has started.
     Started {
         /// Its title, such as `create shop/htz-cp/1`.
         step: String,
-        /// Its index in the plan. Titles can repeat. Traces do not have it.
+        /// Its index in the plan, because titles can repeat. Not stored in traces.
         #[serde(skip)]
         index: u32,
     },
@@ -88,7 +88,7 @@ pub enum Notice {
         /// Its index in the plan.
         #[serde(skip)]
         index: u32,
-        /// The time since it began.
+        /// The time since the step started.
         took: Span,
     },
     /// A step will be retried.
@@ -101,10 +101,10 @@ pub enum Notice {
         /// The cause.
         #[serde(rename = "fault")]
         error: ApiError,
-        /// The time until then.
+        /// The delay before the retry.
         after: Span,
     },
-    /// A step waits for data: for copies that move or are rebuilt, or for the storage to work.
+    /// A step is waiting for volume replicas to move or be rebuilt, or for the storage system to become usable.
     Waiting {
         /// Its title.
         step: String,
@@ -114,8 +114,8 @@ pub enum Notice {
         /// What it waits for, and how much is left.
         reason: String,
     },
-    /// A step has used up its time while data were moving, a machine is broken, a member of etcd has returned, or an
-    /// add-on is not ready yet. That is no failure: the next plan goes on from what it observes.
+    /// A step is left to the next plan, which continues from a new observation. This is not a failure: the step timed
+    /// out while data was moving, a machine is broken, an etcd member has returned, or an add-on is not ready yet.
     Postponed {
         /// Its title.
         step: String,
@@ -123,14 +123,14 @@ pub enum Notice {
         #[serde(skip)]
         index: u32,
     },
-    /// A membership change goes against our policy, because the user forced it.
+    /// A membership change violates Quorate's policy, and is made because the user forced it.
     Forced {
-        /// Its title.
+        /// The step's title.
         step: String,
-        /// The quorum guard's reason against it.
+        /// The quorum guard's reason for refusing the change.
         refusal: String,
     },
-    /// A step has failed for good.
+    /// A step has failed permanently.
     Failed {
         /// Its title.
         step: String,
@@ -143,7 +143,7 @@ pub enum Notice {
     },
     /// Everything is as desired.
     Converged,
-    /// An autoscaled pool gets another size.
+    /// An autoscaled pool is resized.
     Scaled {
         /// Its name.
         pool: String,
@@ -152,21 +152,22 @@ pub enum Notice {
         /// The cause.
         reason: String,
     },
-    /// Pods wait, and no autoscaled pool can help them.
+    /// Pods are pending, and no autoscaled pool can provide nodes for them.
     NotScaled {
         /// Which pods, and the cause for each pool.
         why: String,
     },
-    /// The independent check found problems, so the plan is not carried out.
+    /// The plan check found problems, so the plan is not executed.
     Refused {
         /// The problems.
         problems: Vec<String>,
     },
-    /// The engine has observed everything, and changes nothing in this round.
-    Withheld {
-        /// What it waits for.
+    /// The engine has observed everything, but is not allowed to change anything in this round.
+    #[serde(rename = "Withheld")]
+    AwaitingApproval {
+        /// What the engine is waiting for.
         cause: WaitReason,
-        /// The same for people, with what they can do.
+        /// The cause as a message for users, with a remedy.
         why: String,
     },
 }
@@ -175,26 +176,26 @@ pub enum Notice {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum WaitReason {
-    /// Machines know a state that is not this one.
+    /// The machines are managed from a different Quorate state.
     OtherState,
     /// The manifest says `paused`.
     Pause,
-    /// The plan removes protected machines, and no person has confirmed it.
+    /// The plan removes protected machines, and no user has confirmed it.
     Confirmation,
-    /// The plan removes machines, and begins after this time.
+    /// The plan removes machines, and starts only after this notice period.
     Notice(Span),
 }
 
-/// How an engine ended.
+/// How an engine exited.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum EngineExit {
-    /// Everything is as desired; or the engine was only to observe, and has.
+    /// Everything is as desired, or an observe-only engine has completed its observation.
     Converged,
-    /// Some steps failed for good, and the others are done. Titles with their errors.
+    /// Some steps failed permanently, and the others are done. Contains the failed steps' titles and errors.
     Incomplete(Vec<(String, ApiError)>),
     /// Cancelled on request.
     Cancelled,
-    /// The plan that the user agreed to is outdated, so nothing was done.
+    /// The plan that the user approved is outdated, so nothing was done.
     Stale {
         /// Fingerprint of the plan that was shown.
         shown: u64,

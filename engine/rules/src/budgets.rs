@@ -5,7 +5,7 @@
 use quorate_manifest::manifest::{BudgetRule, Workload, WorkloadBudget};
 use std::collections::BTreeMap;
 
-/// A PodDisruptionBudget whose pods have been counted.
+/// The status of a PodDisruptionBudget.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct BudgetStatus {
     /// `expectedPods`.
@@ -16,7 +16,7 @@ pub struct BudgetStatus {
     pub needed: usize,
     /// `disruptionsAllowed`.
     pub allowed: usize,
-    /// Its `unhealthyPodEvictionPolicy` is `AlwaysAllow`.
+    /// Whether the `unhealthyPodEvictionPolicy` is `AlwaysAllow`.
     pub always_evicts_unhealthy: bool,
 }
 
@@ -24,7 +24,7 @@ impl BudgetStatus {
     /// The status that the disruption controller writes.
     #[must_use]
     pub fn of(rule: BudgetRule, expected: usize, healthy: usize) -> Self {
-        let needed = rule.needed_of(expected);
+        let needed = rule.desired_healthy(expected);
         Self {
             expected,
             healthy,
@@ -34,7 +34,7 @@ impl BudgetStatus {
         }
     }
 
-    /// Whether it allows no disruption even if all its pods are healthy.
+    /// Whether the budget allows no disruption even if all its pods are healthy.
     #[must_use]
     pub fn never_allows(&self) -> bool {
         self.needed > 0 && self.needed >= self.expected
@@ -44,11 +44,11 @@ impl BudgetStatus {
 /// The state of a pod that is to be evicted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PodHealth {
-    /// It is pending, finished or terminating, so no budget protects it.
+    /// The pod is pending, finished or terminating, so no budget protects it.
     NotRunning,
-    /// It is running, but not ready.
+    /// The pod is running, but not ready.
     NotReady,
-    /// It is ready.
+    /// The pod is ready.
     Ready,
 }
 
@@ -94,7 +94,7 @@ pub struct DesignBudget {
 }
 
 impl DesignBudget {
-    /// Its status while this number of its pods is ready.
+    /// Returns the budget's status when `healthy` of its pods are ready.
     #[must_use]
     pub fn status(&self, healthy: usize) -> BudgetStatus {
         BudgetStatus {
@@ -104,7 +104,7 @@ impl DesignBudget {
     }
 }
 
-/// Each budget of these workloads once, in order of name.
+/// Returns the distinct budgets of these workloads, sorted by name.
 #[must_use]
 pub fn design_budgets(workloads: &[Workload]) -> Vec<DesignBudget> {
     let mut all = BTreeMap::new();

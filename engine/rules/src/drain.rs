@@ -1,13 +1,13 @@
 //! Which pods a drain evicts, and which it leaves on their node.
 
-/// What a drain needs to know about a pod.
+/// The properties of a pod that matter for a drain.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct DrainedPod {
-    /// It belongs to a DaemonSet, whose controller would recreate it on the cordoned node.
+    /// The pod belongs to a DaemonSet, whose controller would recreate it on the cordoned node.
     pub is_daemon: bool,
-    /// It is a static pod, which cannot be deleted through the API.
+    /// The pod is a static pod, which cannot be deleted through the API.
     pub is_static: bool,
-    /// It has succeeded or failed.
+    /// The pod has succeeded or failed.
     pub is_finished: bool,
 }
 

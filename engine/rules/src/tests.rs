@@ -33,7 +33,7 @@ fn flags_override_the_timers() {
     let kubernetes = json!({"version": "1.31.0", "controllerManager": {"extraArgs": {
         "node-monitor-period": "2s", "node-eviction-rate": "0.5", "unhealthy-zone-threshold": "0.7"}}});
     let mut timers = Timers::of(&from_value(kubernetes).unwrap());
-    assert_eq!(timers.noticed(), Span::from_secs(42));
+    assert_eq!(timers.detection_time(), Span::from_secs(42));
     assert_eq!(zone(3, 5).taint_interval(&timers), Some(Span::from_secs(2)));
     timers.set("node-eviction-rate", "0").unwrap();
     assert_eq!(zone(1, 5).taint_interval(&timers), None);

@@ -9,7 +9,7 @@ use quorate_placement::{Taint, TaintEffect, Toleration, label};
 pub(crate) const NEVER: Span = Span::from_secs(365 * 86_400);
 
 /// A simulated control loop with a shorter period would take too long to run.
-const SHORTEST_PERIOD: Span = Span::from_ms(100);
+const MIN_PERIOD: Span = Span::from_ms(100);
 
 /// Timers and thresholds of the controller manager and the API server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub struct Timers {
     pub toleration: Span,
     /// The time between two NoExecute taints in a zone: the inverse of `--node-eviction-rate`.
     pub eviction: Span,
-    /// The same in a large zone that is partly disrupted: `--secondary-node-eviction-rate`.
+    /// The time between two such taints in a large, partly disrupted zone: see `--secondary-node-eviction-rate`.
     pub secondary_eviction: Span,
     /// `--leader-elect-lease-duration`.
     pub leader_lease: Span,
@@ -102,11 +102,11 @@ impl Timers {
     /// Applies one of [`Self::FLAGS`].
     ///
     /// # Errors
-    /// If the flag is another one, or its value is invalid.
+    /// If the flag is unknown, or its value is invalid.
     pub fn set(&mut self, flag: &str, value: &str) -> Result<(), String> {
-        let invalid = |wanted: &str| format!("`{flag}` must be {wanted}, but it is `{value}`");
+        let invalid = |expected: &str| format!("`{flag}` must be {expected}, but it is `{value}`");
         let time = || match value.parse() {
-            Ok(Duration(span)) => Ok(span.clamp(SHORTEST_PERIOD, NEVER)),
+            Ok(Duration(span)) => Ok(span.clamp(MIN_PERIOD, NEVER)),
             Err(_) => Err(invalid("a duration such as `40s`")),
         };
         let count = || value.parse::<u32>().map_err(|_| invalid("a whole number"));
@@ -134,27 +134,27 @@ impl Timers {
         Ok(())
     }
 
-    /// The longest time until a lost node is not ready, and its pods leave their Services.
+    /// The longest time until a lost node is not ready, and its pods are removed from the endpoints of their Services.
     #[must_use]
-    pub fn noticed(&self) -> Span {
+    pub fn detection_time(&self) -> Span {
         self.grace + self.monitor
     }
 
-    /// The time until another controller manager leads: the lease, and two attempts to acquire it.
+    /// The time until another controller manager is the leader: the lease, and two attempts to acquire it.
     #[must_use]
-    pub fn new_leader(&self) -> Span {
+    pub fn leader_failover_time(&self) -> Span {
         self.leader_lease + self.leader_retry.times(2)
     }
 
     /// The time from the deletion of a Node until its pods are deleted.
     #[must_use]
-    pub fn orphans_deleted(&self) -> Span {
+    pub fn orphan_deletion_time(&self) -> Span {
         self.pod_gc + self.pod_gc_quarantine
     }
 
     /// How long a pod stays on a node that is tainted as unreachable, or `None` if it stays forever.
     #[must_use]
-    pub fn stays(&self, tolerations: &[Toleration]) -> Option<Span> {
+    pub fn toleration_time(&self, tolerations: &[Toleration]) -> Option<Span> {
         match unreachable_toleration(tolerations) {
             Some(own) => Some(Span::from_secs(own.seconds?.min(u32::MAX.into()))),
             None => Some(self.toleration),

@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 /// The limits of the backoff in client-go's default rate limiter for controllers.
 const FIRST_RETRY: Span = Span::from_ms(5);
-const LONGEST_RETRY: Span = Span::from_secs(1_000);
+const MAX_RETRY: Span = Span::from_secs(1_000);
 
 /// An entry of a webhook's `rules`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
@@ -14,7 +14,7 @@ const LONGEST_RETRY: Span = Span::from_secs(1_000);
 pub struct WebhookRule {
     /// The API groups. The core group is the empty string.
     pub api_groups: Vec<String>,
-    /// Their versions.
+    /// The API versions.
     pub api_versions: Vec<String>,
     /// Operations such as `CREATE`.
     pub operations: Vec<String>,
@@ -25,11 +25,11 @@ pub struct WebhookRule {
 }
 
 impl WebhookRule {
-    /// Whether it matches an operation on `pods`, `nodes`, or a subresource such as `pods/binding`.
+    /// Whether the rule matches an operation on `pods`, `nodes`, or a subresource such as `pods/binding`.
     #[must_use]
     pub fn matches(&self, operation: &str, resource: &str) -> bool {
-        let fits = |pattern: &str, wanted: &str| pattern == "*" || pattern == wanted;
-        let has = |list: &[String], wanted| list.iter().any(|pattern| fits(pattern, wanted));
+        let fits = |pattern: &str, value: &str| pattern == "*" || pattern == value;
+        let has = |list: &[String], value| list.iter().any(|pattern| fits(pattern, value));
         let (main, sub) = resource.split_once('/').unwrap_or((resource, ""));
         let has_resource = self.resources.iter().any(|pattern| {
             let pattern = pattern.split_once('/').unwrap_or((pattern, ""));
@@ -47,20 +47,20 @@ impl WebhookRule {
     }
 }
 
-/// The requests that a webhook admits, as far as the replacement of a lost pod depends on them.
+/// The requests that a webhook intercepts, as far as the replacement of a lost pod depends on them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct WebhookScope {
-    /// While it does not respond, these requests are refused.
+    /// Whether these requests are refused while the webhook does not respond.
     pub fails_closed: bool,
-    /// It is called when a pod is created, bound or deleted.
+    /// Whether the webhook is called when a pod is created, bound or deleted.
     pub admits_pods: bool,
-    /// It is called when a node is updated, for example with a taint.
+    /// Whether the webhook is called when a node is updated, for example with a taint.
     pub admits_nodes: bool,
-    /// It has `matchConditions`, which can exempt any request.
+    /// Whether the webhook has `matchConditions`, which can exempt any request.
     pub has_conditions: bool,
-    /// The namespaces that it is called for.
+    /// The namespaces that the webhook is called for.
     pub namespace_selector: LabelSelector,
-    /// The objects that it is called for.
+    /// The objects that the webhook is called for.
     pub object_selector: LabelSelector,
 }
 
@@ -104,21 +104,20 @@ impl WebhookScope {
     }
 }
 
-/// How long a controller waits after a refused request that follows this number of earlier failures.
+/// How long a controller waits after a refused request, given the number of earlier failures.
 #[must_use]
 pub fn retry_delay(failures: u32) -> Span {
-    FIRST_RETRY.times(1 << failures.min(32)).min(LONGEST_RETRY)
+    FIRST_RETRY.times(1 << failures.min(32)).min(MAX_RETRY)
 }
 
-/// The time from a controller's first attempt to its first successful one, if requests are refused
-/// for this long.
+/// The time from a controller's first attempt to its first success, if requests are refused for `refused_for`.
 #[must_use]
 pub fn next_retry(refused_for: Span) -> Span {
     let (mut waited, mut failures) = (0, 0);
-    while waited < refused_for.0 && retry_delay(failures) < LONGEST_RETRY {
+    while waited < refused_for.0 && retry_delay(failures) < MAX_RETRY {
         waited += retry_delay(failures).0;
         failures += 1;
     }
     let rest = refused_for.0.saturating_sub(waited);
-    Span(waited) + LONGEST_RETRY.times(rest.div_ceil(LONGEST_RETRY.0))
+    Span(waited) + MAX_RETRY.times(rest.div_ceil(MAX_RETRY.0))
 }

@@ -5,14 +5,14 @@ use crate::timers::{NEVER, Timers};
 use quorate_manifest::time::Span;
 
 /// A zone with fewer lost nodes is never partly disrupted. No flag changes this.
-const FEWEST_LOST: usize = 3;
+const MIN_LOST: usize = 3;
 
 /// The nodes of one zone.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ZoneHealth {
-    /// The number of all its nodes.
+    /// The total number of nodes.
     pub nodes: usize,
-    /// How many of them are not ready.
+    /// The number of nodes that are not ready.
     pub not_ready: usize,
 }
 
@@ -34,7 +34,7 @@ impl ZoneHealth {
         let Self { nodes, not_ready } = self;
         if nodes > 0 && not_ready >= nodes {
             ZoneDisruption::Full
-        } else if not_ready >= FEWEST_LOST && not_ready * 100 >= nodes * timers.unhealthy_percent {
+        } else if not_ready >= MIN_LOST && not_ready * 100 >= nodes * timers.unhealthy_percent {
             ZoneDisruption::Partial
         } else {
             ZoneDisruption::Normal

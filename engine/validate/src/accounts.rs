@@ -1,4 +1,4 @@
-//! The settings for a company's cloud account: which providers support them, and whether they are complete.
+//! Validates the settings for a company's cloud account: whether the provider supports them and they are complete.
 
 mod resource_ids;
 mod tags;
@@ -33,7 +33,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
     for (path, pool) in view.pools() {
         if let Some(provider) = view.provider(&pool.provider) {
-            pool_settings(&path, pool, provider, found);
+            check_pool_settings(&path, pool, provider, found);
         }
     }
 }
@@ -63,7 +63,8 @@ fn unsupported_fields(path: &Path, provider: &Provider, found: &mut Vec<Finding>
     }
 }
 
-/// A misspelled region would get a new network and the provider's disk key, so that is an error.
+/// Reports settings for a region without pools. A misspelling is an error, because the real region would get a new
+/// network and the provider's disk key.
 fn unused_region(
     view: ManifestView<'_>,
     path: &Path,
@@ -87,7 +88,12 @@ fn unused_region(
     )
 }
 
-fn pool_settings(path: &Path, pool: &NodePool, provider: &Provider, found: &mut Vec<Finding>) {
+fn check_pool_settings(
+    path: &Path,
+    pool: &NodePool,
+    provider: &Provider,
+    found: &mut Vec<Finding>,
+) {
     if !provider.kind.has_region_settings() {
         if pool.secure_boot {
             found.push(unsupported(path, "secureBoot", THREE_CLOUDS));

@@ -1,11 +1,11 @@
-//! The user's add-ons: each has a name of its own, and either files or one exact chart.
+//! Validates the user's add-ons: each needs a unique name, and either files or one chart with an exact version.
 
-use super::names::{LABEL_MAX, label, unique_names};
+use super::names::{LABEL_MAX, check_label, check_unique};
 use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{Addon, Builtin, HelmChart};
 
-/// The longest name of a Helm release.
+/// The maximum length of a Helm release name.
 const NAME_MAX: usize = 53;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
@@ -18,10 +18,10 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 .fix("remove `addons`"),
         );
     }
-    unique_names(list.clone(), addons, "add-on", |it| it.name.as_str(), found);
+    check_unique(list.clone(), addons, "add-on", |it| it.name.as_str(), found);
     for (path, addon) in with_paths(list, addons) {
-        label(&path.field("name"), "add-on", &addon.name, NAME_MAX, found);
-        label(
+        check_label(&path.field("name"), "add-on", &addon.name, NAME_MAX, found);
+        check_label(
             &path.field("namespace"),
             "namespace",
             addon.namespace(),
@@ -103,7 +103,7 @@ fn invalid_chart(path: &Path, chart: &HelmChart) -> Option<Finding> {
             "this is not the name of a chart",
             "write only the chart's own name, without its repository",
         ),
-        (None, Some(_), Some(_), Some(version)) if is_exact(version) => None,
+        (None, Some(_), Some(_), Some(version)) if is_exact_version(version) => None,
         (None, Some(_), Some(_), _) => error(
             &path.field("version"),
             "this chart has no exact version",
@@ -129,7 +129,7 @@ fn is_chart_name(name: &str) -> bool {
 }
 
 /// Helm treats everything but a full semantic version as a range.
-fn is_exact(version: &str) -> bool {
+fn is_exact_version(version: &str) -> bool {
     let numbers = version.trim_start_matches('v').split(['-', '+']).next();
     let numbers: Vec<&str> = numbers.unwrap_or_default().split('.').collect();
     numbers.len() == 3

@@ -1,6 +1,6 @@
-//! Address ranges: private, without overlaps, and large enough.
+//! Validates that address ranges are private, do not overlap, and are large enough.
 //!
-//! Assigns no address: the topology does.
+//! Addresses are assigned by the topology, not here.
 
 pub(crate) mod node_ranges;
 mod overlaps;
@@ -11,38 +11,38 @@ mod vendors;
 
 use super::view::{ManifestView, with_paths};
 use ipnet::Ipv4Net;
-use overlaps::{hosts, overlap};
+use overlaps::{check_hosts, check_overlap};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_model::catalog::has_networks;
-use sizes::{bridge, mesh, pods, provider_network, services};
+use sizes::{check_bridge, check_mesh, check_pods, check_provider_network, check_services};
 
 struct AddressRange {
     path: Path,
-    what: String,
+    description: String,
     net: Ipv4Net,
-    /// Routed inside one provider only, so that two of them may be equal.
-    local: bool,
+    /// Whether the range is routed only inside one provider. Two such ranges may overlap.
+    is_local: bool,
 }
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let ranges = ranges(view);
     for range in &ranges {
-        network_address(range, found);
+        check_range(range, found);
     }
     for (i, b) in ranges.iter().enumerate() {
         for a in &ranges[..i] {
-            overlap(a, b, &ranges, found);
+            check_overlap(a, b, &ranges, found);
         }
     }
-    hosts(view, &ranges, found);
-    mesh(view, found);
-    pods(view, found);
+    check_hosts(view, &ranges, found);
+    check_mesh(view, found);
+    check_pods(view, found);
     node_ranges::validate(view, found);
-    bridge(view, found);
-    services(view, found);
+    check_bridge(view, found);
+    check_services(view, found);
     for (path, provider) in with_paths(view.spec_path("providers"), &view.spec.providers) {
         if has_networks(provider.kind) {
-            provider_network(view, &path, provider, found);
+            check_provider_network(view, &path, provider, found);
         }
     }
     vendors::validate(view, found);
@@ -52,9 +52,9 @@ fn ranges(view: ManifestView<'_>) -> Vec<AddressRange> {
     let (spec, kubernetes) = (view.spec, view.spec_path("kubernetes"));
     let range = |path: Path, what: &str, net| AddressRange {
         path,
-        what: what.to_owned(),
+        description: what.to_owned(),
         net,
-        local: false,
+        is_local: false,
     };
     let mut ranges = vec![range(
         view.spec_path("mesh").field("cidr"),
@@ -72,16 +72,16 @@ fn ranges(view: ManifestView<'_>) -> Vec<AddressRange> {
         if let Some(net) = provider.network_cidr {
             ranges.push(AddressRange {
                 path: path.field("networkCidr"),
-                what: format!("the network of `{}`", provider.name),
+                description: format!("the network of `{}`", provider.name),
                 net,
-                local: true,
+                is_local: true,
             });
         }
     }
     ranges
 }
 
-fn network_address(range: &AddressRange, found: &mut Vec<Finding>) {
+fn check_range(range: &AddressRange, found: &mut Vec<Finding>) {
     let (net, path) = (range.net, &range.path);
     if net.addr() != net.network() {
         let message = format!("{net} does not begin with the first address of its range");
@@ -99,7 +99,7 @@ fn network_address(range: &AddressRange, found: &mut Vec<Finding>) {
     ];
     let private = private.map(|net| net.parse::<Ipv4Net>().expect("constants are ranges"));
     if !private.iter().any(|home| home.contains(&net.trunc())) {
-        let message = format!("{net} for {} is not private", range.what);
+        let message = format!("{net} for {} is not private", range.description);
         found.push(
             Finding::warning("cidr-not-private", path, message)
                 .why("nodes could not reach the Internet hosts that use these addresses")

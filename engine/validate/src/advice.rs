@@ -1,8 +1,8 @@
-//! Follows the advice of every finding: afterwards the finding is gone, and no new error has taken its place.
+//! Tests that following each finding's advice removes the finding and causes no new error.
 //!
-//! A line of `advice.txt` has a code, words of its advice, and the edits that follow them. Words after `=` are the whole
-//! advice. An edit sets a path below `spec` to JSON, to a text, or to `@` and a path of the shipped manifest; `null` removes
-//! it. A line without edits is for advice that allows the manifest to stay as it is.
+//! A line of `advice.txt` has a code, an excerpt of its advice, and the edits that follow the advice. An excerpt that
+//! starts with `=` is the whole advice. An edit sets a path below `spec` to JSON, to text, or to `@` and a path in the
+//! shipped manifest; `null` removes the field. A line without edits is for advice that requires no change.
 
 use super::rule_cases::{RuleCase, all_cases, case, edit, shipped_manifest};
 use super::validate;
@@ -41,7 +41,7 @@ fn follow(mut document: Value, edits: &str, shipped: &Value) -> Value {
     document
 }
 
-/// Mistakes that get other advice than the cases of their rules.
+/// Errors that get different advice than the regular cases of their rules.
 fn variants() -> Vec<RuleCase> {
     let two_providers = || case("two-providers-give-one", "/spec/nodePools/2", Value::Null);
     vec![
@@ -151,7 +151,10 @@ fn every_advice_helps() {
     {
         let document = case.document(&shipped);
         let found = findings(&document);
-        let own = found.iter().find(|it| Some(it.code) == case.first).cloned();
+        let own = found
+            .iter()
+            .find(|it| Some(it.code) == case.primary_code)
+            .cloned();
         advised.extend(own.map(|own| (own, found, document)));
     }
     let shipped = serde_json::to_value(shipped).expect("manifests are data");
@@ -161,14 +164,14 @@ fn every_advice_helps() {
         let [code, words, edits] = line.split('|').map(str::trim).collect::<Vec<_>>()[..] else {
             panic!("{line}: three columns")
         };
-        let says = |fix: &str| {
+        let matches_advice = |fix: &str| {
             words
                 .strip_prefix('=')
                 .map_or(fix.contains(words), |all| fix == all)
         };
         let case = advised
             .iter()
-            .find(|it| it.0.code == code && says(&it.0.fix));
+            .find(|it| it.0.code == code && matches_advice(&it.0.fix));
         let (own, before, document) = case.unwrap_or_else(|| panic!("{line}: no such advice"));
         unfollowed.remove(&kind_of(own));
         let mut after = findings(&follow(document.clone(), edits, &shipped));

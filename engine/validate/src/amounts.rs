@@ -1,35 +1,35 @@
-//! Amounts of memory and disk so small that their unit must be missing: `memory: 64` is 64 bytes.
+//! Reports amounts of memory and disk that are so small that their unit must be missing: `memory: 64` is 64 bytes.
 //!
-//! An amount of 0 is checked where it stands.
+//! An amount of 0 is checked by the rules for its own field.
 
 use super::view::{ManifestView, error_or_warning, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::units::Bytes;
 
-/// Fewer bytes than this are no machine's memory or disk.
+/// No machine has less memory or disk than this.
 const BYTES_MIN: u64 = 1_000_000;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, pool) in view.pools() {
         if let Some(capacity) = pool.capacity {
             let path = path.field("capacity").field("memory");
-            unit(&path, capacity.memory, true, found);
+            check_unit(&path, capacity.memory, true, found);
         }
         for (path, disk) in with_paths(path.field("disks"), &pool.disks) {
-            unit(&path.field("size"), disk.size, true, found);
+            check_unit(&path.field("size"), disk.size, true, found);
         }
     }
     for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
         let memory = path.field("requests").field("memory");
-        unit(&memory, workload.requests.memory, false, found);
+        check_unit(&memory, workload.requests.memory, false, found);
         if let Some(data) = workload.data {
-            unit(&path.field("data").field("size"), data.size, false, found);
+            check_unit(&path.field("data").field("size"), data.size, false, found);
         }
     }
 }
 
-/// `hard`: no such amount exists; otherwise it is only improbable.
-fn unit(path: &Path, amount: Bytes, hard: bool, found: &mut Vec<Finding>) {
+/// With `is_error`, such a small amount is impossible; otherwise it is only improbable, and gets a warning.
+fn check_unit(path: &Path, amount: Bytes, is_error: bool, found: &mut Vec<Finding>) {
     if amount.0 == 0 || amount.0 >= BYTES_MIN {
         return;
     }
@@ -37,7 +37,7 @@ fn unit(path: &Path, amount: Bytes, hard: bool, found: &mut Vec<Finding>) {
     let number = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
     let message = format!("`{text}` is only {} bytes", amount.0);
     found.push(
-        error_or_warning(hard, "unit-missing", path, message)
+        error_or_warning(is_error, "unit-missing", path, message)
             .why("a number without a unit is a number of bytes")
             .fix(format!("add the unit: `{number}Gi` or `{number}Mi`")),
     );
@@ -74,7 +74,7 @@ pub(crate) mod tests {
     fn fix_has_the_number_with_a_unit() {
         let mut found = Vec::new();
         let path = quorate_manifest::diagnostic::Path::root().field("memory");
-        super::unit(&path, quorate_manifest::units::Bytes(64), true, &mut found);
+        super::check_unit(&path, quorate_manifest::units::Bytes(64), true, &mut found);
         assert_eq!(found[0].message, "`64` is only 64 bytes");
         assert_eq!(found[0].fix, "add the unit: `64Gi` or `64Mi`");
     }

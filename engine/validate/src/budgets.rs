@@ -1,4 +1,4 @@
-//! PodDisruptionBudgets that let no drain finish.
+//! Reports PodDisruptionBudgets that block every drain.
 
 use super::replication::CLOUDNATIVE_PG;
 use super::view::{ManifestView, with_paths};
@@ -13,13 +13,16 @@ const STUCK: &str =
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let all = design_budgets(&view.spec.workloads);
     let workloads = with_paths(view.spec_path("workloads"), &view.spec.workloads);
-    for (at, (path, workload)) in workloads.enumerate() {
-        let own: Vec<_> = all.iter().filter(|it| it.workloads.contains(&at)).collect();
+    for (index, (path, workload)) in workloads.enumerate() {
+        let own: Vec<_> = all
+            .iter()
+            .filter(|it| it.workloads.contains(&index))
+            .collect();
         let healthy: Vec<BudgetStatus> = own.iter().map(|it| it.status(it.expected)).collect();
         let path = path.field("minAvailable");
         let refusal = eviction_refusal(PodHealth::Ready, &healthy);
         if workload.object.is_none() {
-            found.extend(of_entry(&path, workload, refusal.is_some()));
+            found.extend(min_available_finding(&path, workload, refusal.is_some()));
         } else if refusal == Some(EvictionRefusal::Overlap) {
             let names: Vec<&str> = own.iter().map(|it| it.budget.name.as_str()).collect();
             let message = format!(
@@ -33,7 +36,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                     .fix("change their selectors so that each pod matches only one"),
             );
         } else if let (Some(_), [only]) = (refusal, own.as_slice())
-            && only.workloads[0] == at
+            && only.workloads[0] == index
         {
             let (name, rule) = (&only.budget.name, only.budget.rule);
             let pods = count_text(only.expected, "pod");
@@ -53,12 +56,12 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-fn of_entry(path: &Path, workload: &Workload, blocks: bool) -> Option<Finding> {
-    let kept = workload.min_available.filter(|kept| *kept > 0)?;
+fn min_available_finding(path: &Path, workload: &Workload, blocks: bool) -> Option<Finding> {
+    let minimum = workload.min_available.filter(|minimum| *minimum > 0)?;
     let (name, replicas) = (&workload.name, workload.replicas);
-    if kept > replicas {
+    if minimum > replicas {
         let pods = count_text(replicas as usize, "pod");
-        let message = format!("`{name}` has {pods}, and `minAvailable` is {kept}");
+        let message = format!("`{name}` has {pods}, and `minAvailable` is {minimum}");
         return Some(
             Finding::error("budget-exceeds-replicas", path, message)
                 .why("this PodDisruptionBudget can never be met, so no node could be drained")
@@ -73,7 +76,7 @@ fn of_entry(path: &Path, workload: &Workload, blocks: bool) -> Option<Finding> {
             .why(STUCK)
             .fix(format!(
                 "set minAvailable to {}, or raise replicas",
-                kept - 1
+                minimum - 1
             ))
     })
 }

@@ -1,4 +1,4 @@
-//! Built-in add-ons: the settings that they cannot work with.
+//! Reports settings that conflict with built-in add-ons.
 
 use super::view::ManifestView;
 use quorate_manifest::diagnostic::Finding;

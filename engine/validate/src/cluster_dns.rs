@@ -1,4 +1,4 @@
-//! Names inside the cluster: whether they depend on one machine.
+//! Warns if cluster DNS depends on a single node.
 
 use super::view::ManifestView;
 use quorate_manifest::diagnostic::Finding;

@@ -1,5 +1,5 @@
-//! Settings of API server, controller manager and scheduler: what would stop a component, or what other
-//! parts of the cluster decide.
+//! Validates the settings of the API server, controller manager and scheduler: values that would keep a component from
+//! starting, and values that other parts of the cluster determine.
 
 mod api_server;
 mod arguments;
@@ -36,6 +36,6 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         arguments::validate(kubernetes.minor(), name, arguments, &path, found);
         volumes::validate(volumes, &path.field("extraVolumes"), found);
     }
-    arguments::dns_domain(kubernetes, &path, found);
+    arguments::check_dns_domain(kubernetes, &path, found);
     api_server::validate(kubernetes, &path.field("apiServer"), found);
 }

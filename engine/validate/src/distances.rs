@@ -1,17 +1,17 @@
-//! Measured distances: each pair of places once, and never 0.
+//! Validates measured distances: each pair of locations appears once, and no round-trip time is 0.
 //!
-//! Places without a pool are allowed: one file of measurements serves many manifests.
+//! Locations without a pool are allowed, because one file of measurements serves many manifests.
 
 use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::time::Span;
-use quorate_model::catalog::place_pair;
+use quorate_model::catalog::location_pair;
 use std::collections::BTreeSet;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let mut known = BTreeSet::new();
     for (path, distance) in with_paths(view.spec_path("distances"), &view.spec.distances) {
-        if !known.insert(place_pair(distance)) {
+        if !known.insert(location_pair(distance)) {
             let [a, b] = &distance.between;
             let message = format!(
                 "the distance between {} and {} is given twice",
@@ -66,7 +66,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn distances_of_unused_places_are_accepted() {
+    fn distances_of_unused_locations_are_accepted() {
         let rows = json!([row("fsn1", "hel1", "23ms"), row("fsn1", "fsn1", "400us")]);
         assert_codes(vec![RuleCase::clean(AT, rows)]);
     }

@@ -1,4 +1,4 @@
-//! DNS: TTLs, health checks, how long clients may get a dead address, and whether one outage takes
+//! Validates DNS: TTLs, health checks, how long clients may get a failed address, and whether one outage takes down
 //! both a zone and its load balancers.
 
 use super::view::{ManifestView, provider_names, with_paths};
@@ -7,17 +7,17 @@ use quorate_manifest::manifest::{Dns, Domain, ProviderKind};
 use quorate_manifest::time::Span;
 use quorate_manifest::units::Duration;
 
-/// The longest TTL that makes sense for addresses that may die; RFC 8767 caps caches at a week.
+/// The longest sensible TTL for addresses that may fail; RFC 8767 caps caching at a week.
 const TTL_MAX: Span = Span::from_secs(7 * 86_400);
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     if view.spec.kubernetes.is_none() {
-        return; // refused as a whole
+        return; // another rule rejects the whole section
     }
     for (path, dns) in with_paths(view.spec_path("dns"), &view.spec.dns) {
-        ttl(view, &path.field("ttl"), dns, found);
-        health_check(view, &path, dns, found);
-        shared_failure(view, &path.field("provider"), dns, found);
+        check_ttl(view, &path.field("ttl"), dns, found);
+        validate_health_check(view, &path, dns, found);
+        check_shared_failure(view, &path.field("provider"), dns, found);
     }
     for (path, balancer) in with_paths(view.spec_path("loadBalancers"), &view.spec.load_balancers) {
         if !view
@@ -41,7 +41,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-fn ttl(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Vec<Finding>) {
+fn check_ttl(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Vec<Finding>) {
     let ttl = dns.ttl.0;
     if ttl < Span::from_secs(1) || ttl > TTL_MAX || !ttl.0.is_multiple_of(1_000_000_000) {
         found.push(
@@ -68,7 +68,7 @@ fn ttl(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Vec<Finding>)
     }
 }
 
-/// A vendor's name, the shortest TTL in seconds that it accepts, and its rule.
+/// The vendor's name, the shortest TTL in seconds that it accepts, and its rule as text.
 fn shortest_ttl(kind: ProviderKind) -> Option<(&'static str, u64, &'static str)> {
     match kind {
         ProviderKind::Cloudflare => {
@@ -84,8 +84,8 @@ fn shortest_ttl(kind: ProviderKind) -> Option<(&'static str, u64, &'static str)>
     }
 }
 
-fn health_check(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Vec<Finding>) {
-    let checks = view.spec.checks_addresses(&dns.provider);
+fn validate_health_check(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Vec<Finding>) {
+    let has_checks = view.spec.checks_addresses(&dns.provider);
     let Some(check) = dns.health_check else {
         let message = format!(
             "`{}` has no health check, so clients keep getting the addresses of failed nodes",
@@ -97,7 +97,7 @@ fn health_check(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Vec<
                     "when one of n load balancer nodes fails, one in n connections waits for its \
                      timeout, up to 131 s on Linux",
                 )
-                .fix(if checks {
+                .fix(if has_checks {
                     "add `healthCheck: { interval: 10s, threshold: 3 }`"
                 } else {
                     "host it at a provider of type `builtin`, and add `healthCheck: { interval: \
@@ -117,7 +117,7 @@ fn health_check(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Vec<
         return;
     }
     found.extend(super::provider_checks::finding(view, path, dns));
-    if !checks {
+    if !has_checks {
         let message = format!(
             "the health check of `{}` has no effect: `{}` does not check addresses",
             dns.full_name(),
@@ -133,14 +133,14 @@ fn health_check(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Vec<
         );
         return;
     }
-    let notice = check.interval.0.times(check.threshold.into());
-    let exposure = notice + dns.ttl.0;
+    let detection = check.interval.0.times(check.threshold.into());
+    let exposure = detection + dns.ttl.0;
     if let Some(rto) = view.spec.resilience.rto
         && exposure > rto.0
     {
         let message = format!(
             "clients may get a failed address for {exposure}, but the RTO is {rto}: the health \
-             check needs {notice}, and the TTL is {}",
+             check needs {detection}, and the TTL is {}",
             dns.ttl
         );
         found.push(
@@ -154,8 +154,8 @@ fn health_check(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Vec<
     }
 }
 
-/// Whether the provider that hosts the zone also hosts the load balancer that the zone points to.
-fn shared_failure(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Vec<Finding>) {
+/// Warns if the zone's provider also hosts the load balancer that the zone points to, or shares its failure group.
+fn check_shared_failure(view: ManifestView<'_>, path: &Path, dns: &Dns, found: &mut Vec<Finding>) {
     let (Some(zone_provider), Some(balancer)) = (
         view.provider(&dns.provider),
         view.spec

@@ -1,4 +1,4 @@
-//! Names in DNS: their syntax, each given once at a provider, and no wildcards where there are none.
+//! Validates DNS names: their syntax, uniqueness at each provider, and wildcards at providers that support none.
 
 use super::names::{LABEL_MAX, is_label};
 use super::view::{ManifestView, with_paths};
@@ -11,13 +11,13 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (entry, dns) in with_paths(view.spec_path("dns"), &view.spec.dns) {
         let others = entry.field("alternativeNames");
         let others = (0..dns.alternative_names.len()).map(|number| others.index(number));
-        let places = std::iter::once(entry.field("hostname")).chain(others);
-        for (path, full) in places.zip(dns.full_names()) {
-            dns_name(&path, &full, found);
+        let paths = std::iter::once(entry.field("hostname")).chain(others);
+        for (path, full) in paths.zip(dns.full_names()) {
+            check_dns_name(&path, &full, found);
             if let Some(provider) = view.provider(&dns.provider) {
-                wildcard(&path, &full, provider.kind, found);
+                check_wildcard(&path, &full, provider.kind, found);
             }
-            // Two providers may have the same name: one of them takes over from the other.
+            // Two providers may serve the same name, so that one can take over from the other.
             if !seen.insert((&dns.provider, full.clone())) {
                 found.push(
                     Finding::error(
@@ -36,17 +36,17 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// What our own name server and our updates of others have no records for.
-fn wildcard(path: &Path, full: &str, kind: ProviderKind, found: &mut Vec<Finding>) {
+/// Rejects wildcards for Quorate's own name server and for its RFC 2136 updates, which support none.
+fn check_wildcard(path: &Path, name: &str, kind: ProviderKind, found: &mut Vec<Finding>) {
     let why = match kind {
         ProviderKind::Builtin => "`quorate dns serve` responds only for hostnames that are listed",
         ProviderKind::Rfc2136 => {
             "Quorate's RFC 2136 updates only create records for hostnames that are listed"
         }
-        _ => return, // these services have wildcards
+        _ => return, // these services support wildcards
     };
-    if full.starts_with("*.") {
-        let message = format!("`{full}` is a wildcard, which this provider does not support");
+    if name.starts_with("*.") {
+        let message = format!("`{name}` is a wildcard, which this provider does not support");
         found.push(
             Finding::error("dns-wildcard", path, message)
                 .why(why)
@@ -55,13 +55,13 @@ fn wildcard(path: &Path, full: &str, kind: ProviderKind, found: &mut Vec<Finding
     }
 }
 
-/// RFC 1035: labels of at most 63 characters, 253 in all; `*` may stand first.
-pub(super) fn dns_name(path: &Path, full: &str, found: &mut Vec<Finding>) {
-    let body = full.strip_prefix("*.").unwrap_or(full);
+/// RFC 1035: labels of at most 63 characters, and 253 in total. The first label may be `*`.
+pub(super) fn check_dns_name(path: &Path, name: &str, found: &mut Vec<Finding>) {
+    let body = name.strip_prefix("*.").unwrap_or(name);
     let good = |part: &str| is_label(part) && part.len() <= LABEL_MAX;
-    if full.len() > 253 || !body.split('.').all(good) {
+    if name.len() > 253 || !body.split('.').all(good) {
         found.push(
-            Finding::error("bad-dns-name", path, format!("`{full}` is not a DNS name"))
+            Finding::error("bad-dns-name", path, format!("`{name}` is not a DNS name"))
                 .why(
                     "each part must be a DNS label of at most 63 characters, and the whole name \
                      can have at most 253",

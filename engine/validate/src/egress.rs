@@ -1,4 +1,4 @@
-//! The proxy of machines: an address that their programs can use, without a secret.
+//! Validates the machines' HTTP proxy: its address must be usable by their programs and contain no credentials.
 
 use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::Finding;
@@ -47,9 +47,9 @@ fn is_proxy_address(text: &str) -> bool {
     rest.is_some_and(|rest| is_made_of(rest.trim_end_matches('/'), ".-_:[]"))
 }
 
-/// Whether a text has only letters, digits and these signs, and is not empty.
-pub(super) fn is_made_of(text: &str, signs: &str) -> bool {
-    let allowed = |c: char| c.is_ascii_alphanumeric() || signs.contains(c);
+/// Whether `text` is not empty and has only letters, digits and the characters of `symbols`.
+pub(super) fn is_made_of(text: &str, symbols: &str) -> bool {
+    let allowed = |c: char| c.is_ascii_alphanumeric() || symbols.contains(c);
     !text.is_empty() && text.chars().all(allowed)
 }
 

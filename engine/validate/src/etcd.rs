@@ -1,7 +1,7 @@
-//! etcd's version, and its timing against the round trips between members.
+//! Validates etcd's version, and checks its timing against the round-trip times between members.
 //!
-//! `timing` calculates what the manifest leaves open; the rules here report the result, and check
-//! what the manifest fixes.
+//! `timing` calculates the values that the manifest leaves unset. The rules here report the result, and check the
+//! values that the manifest sets.
 
 mod snapshots;
 
@@ -15,9 +15,9 @@ use quorate_model::timing::{
     ELECTION_MAX, EtcdTiming, HEARTBEATS_PER_ELECTION, ROUND_TRIPS_PER_ELECTION, timing_for,
 };
 
-/// The newest minor whose rules for changes of members are known.
+/// The newest minor version whose rules for membership changes are known.
 const NEWEST_KNOWN: (u16, u16) = (3, 7);
-/// OpenShift 4.20 asks for less than this between etcd peers.
+/// OpenShift 4.20 requires a round-trip time below this between etcd peers.
 const ADVISED_RTT_MAX: Span = Span::from_ms(50);
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
@@ -25,16 +25,21 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let Some(kubernetes) = &view.spec.kubernetes else {
         return;
     };
-    version(view, kubernetes, &path, found);
-    timing(view, &kubernetes.etcd, &path, found);
+    check_version(view, kubernetes, &path, found);
+    check_timing(view, &kubernetes.etcd, &path, found);
     snapshots::validate(&kubernetes.etcd, &path, found);
 }
 
-fn timing(view: ManifestView<'_>, etcd: &EtcdSettings, path: &Path, found: &mut Vec<Finding>) {
-    let whole = |given: Option<Duration>| {
+fn check_timing(
+    view: ManifestView<'_>,
+    etcd: &EtcdSettings,
+    path: &Path,
+    found: &mut Vec<Finding>,
+) {
+    let is_whole_ms = |given: Option<Duration>| {
         given.is_none_or(|given| given.0.0 > 0 && given.0.0.is_multiple_of(1_000_000))
     };
-    if !whole(etcd.heartbeat) || !whole(etcd.election) {
+    if !is_whole_ms(etcd.heartbeat) || !is_whole_ms(etcd.election) {
         found.push(
             Finding::error(
                 "etcd-timing-not-whole",
@@ -46,12 +51,12 @@ fn timing(view: ManifestView<'_>, etcd: &EtcdSettings, path: &Path, found: &mut 
         return;
     }
     let timing = EtcdTiming::of(view.manifest);
-    limits(&timing, path, found);
-    distance(view, &timing, path, found);
+    check_limits(&timing, path, found);
+    check_round_trips(view, &timing, path, found);
 }
 
-/// Values with which etcd does not start.
-fn limits(timing: &EtcdTiming, path: &Path, found: &mut Vec<Finding>) {
+/// Reports timing values with which etcd does not start.
+fn check_limits(timing: &EtcdTiming, path: &Path, found: &mut Vec<Finding>) {
     let (heartbeat, election) = (timing.heartbeat, timing.election);
     if election < heartbeat.times(HEARTBEATS_PER_ELECTION) {
         let message = format!(
@@ -84,8 +89,13 @@ fn limits(timing: &EtcdTiming, path: &Path, found: &mut Vec<Finding>) {
     }
 }
 
-/// Values against the round trips between members.
-fn distance(view: ManifestView<'_>, timing: &EtcdTiming, path: &Path, found: &mut Vec<Finding>) {
+/// Checks the timing values against the round-trip times between members.
+fn check_round_trips(
+    view: ManifestView<'_>,
+    timing: &EtcdTiming,
+    path: &Path,
+    found: &mut Vec<Finding>,
+) {
     let (heartbeat, election) = (timing.heartbeat, timing.election);
     let Some(far) = &timing.farthest else {
         return;
@@ -93,7 +103,7 @@ fn distance(view: ManifestView<'_>, timing: &EtcdTiming, path: &Path, found: &mu
     let rtt = far.rtt;
     let between = format!("between {} and {}", far.between[0], far.between[1]);
     let (advised_heartbeat, advised_election) = timing_for(rtt);
-    if timing.free && !timing.is_default() {
+    if timing.is_automatic && !timing.is_default() {
         found.push(
             Finding::note("etcd-timing-solved", path, timing.reason())
                 .why(
@@ -155,12 +165,17 @@ fn quoted_duration(span: Span) -> String {
     format!("`{}`", Duration(span))
 }
 
-fn version(view: ManifestView<'_>, kubernetes: &Kubernetes, path: &Path, found: &mut Vec<Finding>) {
+fn check_version(
+    view: ManifestView<'_>,
+    kubernetes: &Kubernetes,
+    path: &Path,
+    found: &mut Vec<Finding>,
+) {
     let Some(version) = &kubernetes.etcd.version else {
         return;
     };
     let path = path.field("version");
-    let Ok(known) = version.parse::<EtcdVersion>() else {
+    let Ok(parsed) = version.parse::<EtcdVersion>() else {
         let message = format!("`{version}` is not a released version of etcd");
         found.push(Finding::error("etcd-version-form", &path, message).fix(
             "write three numbers, like `3.6.11`, or remove it to use kubeadm's default \
@@ -168,8 +183,8 @@ fn version(view: ManifestView<'_>, kubernetes: &Kubernetes, path: &Path, found: 
         ));
         return;
     };
-    let oldest = kubernetes.minor().and_then(EtcdVersion::oldest_under);
-    if let Some(oldest) = oldest.filter(|oldest| known < *oldest) {
+    let oldest = kubernetes.minor().and_then(EtcdVersion::oldest_supported);
+    if let Some(oldest) = oldest.filter(|oldest| parsed < *oldest) {
         let message = format!(
             "etcd {version} does not work with Kubernetes {}",
             kubernetes.version
@@ -181,7 +196,7 @@ fn version(view: ManifestView<'_>, kubernetes: &Kubernetes, path: &Path, found: 
                     "use {oldest} or later, or remove it to use kubeadm's default version"
                 )),
         );
-    } else if (known.major, known.minor) > NEWEST_KNOWN || (known.major, known.minor) < (3, 4) {
+    } else if (parsed.major, parsed.minor) > NEWEST_KNOWN || (parsed.major, parsed.minor) < (3, 4) {
         let message = format!("etcd {version} is not known");
         found.push(
             Finding::warning("etcd-version-unsupported", &path, message)
@@ -191,14 +206,14 @@ fn version(view: ManifestView<'_>, kubernetes: &Kubernetes, path: &Path, found: 
                 )
                 .fix("use 3.5, 3.6 or 3.7, or remove it to use kubeadm's default version"),
         );
-    } else if (known.major, known.minor) < (3, 5) {
+    } else if (parsed.major, parsed.minor) < (3, 5) {
         let message = format!("etcd {version} no longer gets fixes");
         found.push(
             Finding::warning("etcd-version-unsupported", &path, message)
                 .why("the etcd project maintains 3.5 and later")
                 .fix("use 3.5 or later, or remove it to use kubeadm's default version"),
         );
-    } else if known.strict_add_rule() == AddRule::EveryVoter && view.must_survive(Domain::Node) {
+    } else if parsed.strict_add_rule() == AddRule::EveryVoter && view.must_survive(Domain::Node) {
         let message = format!("etcd {version} adds a member only while all others are healthy");
         found.push(
             Finding::note("etcd-adds-only-when-whole", &path, message)
@@ -284,7 +299,7 @@ pub(crate) mod tests {
         ]);
     }
 
-    /// The advice must not lead to the next warning.
+    /// Following the advice must not cause another warning.
     #[test]
     fn advised_timing_is_enough_for_the_round_trip() {
         let mut manifest = shipped_manifest("three-clouds.yaml");

@@ -1,14 +1,14 @@
-//! Failover agents that could not do their work.
+//! Reports settings with which failover agents cannot work.
 
 use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::{Manifest, Role};
 
-/// Each witness pings every machine five times a second, and each agent that misses one asks all witnesses.
-pub const MOST_FAILOVER_MACHINES: u64 = 250;
+/// Each witness pings every machine five times a second, and each agent that loses a peer queries all witnesses.
+pub const MAX_FAILOVER_MACHINES: u64 = 250;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    avoided_providers(view, found);
+    check_avoided_providers(view, found);
     if view
         .spec
         .failover
@@ -19,7 +19,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         let finding = Finding::error("failover-without-witnesses", &path, message);
         found.push(finding.fix("remove `pods`, or remove `endpoints: false`"));
     }
-    let Some(failover) = view.spec.failover.filter(|it| it.endpoints || it.detours) else {
+    let Some(failover) = view.spec.failover.filter(|it| it.endpoints || it.relays) else {
         return;
     };
     let path = view.spec_path("failover");
@@ -37,9 +37,9 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         );
     }
     let machines: u64 = view.pools().map(|(_, pool)| pool.node_range().1).sum();
-    if machines > MOST_FAILOVER_MACHINES {
+    if machines > MAX_FAILOVER_MACHINES {
         let message = format!(
-            "failover supports at most {MOST_FAILOVER_MACHINES} machines, but the pools can have \
+            "failover supports at most {MAX_FAILOVER_MACHINES} machines, but the pools can have \
              {machines}"
         );
         found.push(
@@ -53,7 +53,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-fn avoided_providers(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+fn check_avoided_providers(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let providers = with_paths(view.spec_path("providers"), &view.spec.providers);
     for (path, provider) in providers.filter(|(_, it)| it.avoid) {
         let why = if view.spec.failover.is_some_and(|it| it.endpoints) {
@@ -69,23 +69,23 @@ fn avoided_providers(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// What `spec.failover` would gain a cluster that could have it, and does not mention it.
+/// Returns a hint about the benefits of `spec.failover` if the cluster could use it but does not set it.
 #[must_use]
 pub fn failover_hint(manifest: &Manifest) -> Option<&'static str> {
     let (spec, pools) = (&manifest.spec, manifest.spec.node_pools.iter());
     let machines: u64 = pools.clone().map(|pool| pool.node_range().1).sum();
     let control_planes = pools.filter(|pool| pool.roles.contains(&Role::ControlPlane));
     let witnesses: u64 = control_planes.map(|pool| pool.node_range().0).sum();
-    (spec.failover.is_none() && witnesses >= 3 && machines <= MOST_FAILOVER_MACHINES).then_some(
+    (spec.failover.is_none() && witnesses >= 3 && machines <= MAX_FAILOVER_MACHINES).then_some(
         "with `failover: { pods: true }` in `spec`, requests avoid a lost node in seconds \
          instead of a minute, and its stateless pods move five minutes sooner",
     )
 }
 
-/// The same for `failover.volumes`.
+/// Returns a hint about the benefits of `failover.volumes` if the cluster has storage but does not enable it.
 #[must_use]
 pub fn volumes_hint(manifest: &Manifest) -> Option<&'static str> {
-    (manifest.spec.storage.is_some() && !manifest.spec.moves_volumes_with_proof()).then_some(
+    (manifest.spec.storage.is_some() && !manifest.spec.moves_volumes_with_fencing()).then_some(
         "with `volumes: true` in `spec.failover`, a volume moves off a powered-off machine \
          within two minutes, but never while its old pod may still write; without it, a network \
          partition can lose writes",

@@ -1,4 +1,4 @@
-//! The packages, files, sysctls and kernel modules of node pools: well formed, and none that the cluster manages.
+//! Validates the packages, files, sysctls and kernel modules of pools: well formed, and not managed by the cluster.
 
 use super::egress::is_made_of;
 use super::view::{ManifestView, with_paths};
@@ -9,12 +9,12 @@ use std::collections::{BTreeMap, BTreeSet};
 const INVALID: &str = "host-setting-invalid";
 const OWNED: &str = "host-setting-owned";
 
-/// The beginnings of paths that Quorate, kubeadm or the kernel write.
+/// The prefixes of paths that Quorate, kubeadm or the kernel write.
 const OWNED_PATHS: &str = "/dev/ /proc/ /run/ /sys/ /etc/quorate/ /opt/quorate/ /var/lib/quorate \
     /var/lib/etcd/ /var/lib/containerd/ /var/lib/kubelet/pki/ /var/lib/kubelet/pods/ /etc/kubernetes/pki/ \
     /etc/kubernetes/quorate/ /etc/systemd/system/quorate- /etc/ssh/ssh_host_";
 
-/// Single files that they write.
+/// Individual files that the cluster or the system manages.
 const OWNED_FILES: &str = "/etc/hosts /etc/fstab /etc/containerd/config.toml /var/lib/kubelet/config.yaml \
     /var/lib/kubelet/kubeadm-flags.env /etc/systemd/system/kubelet.service \
     /etc/systemd/system/kubelet.service.d/10-kubeadm.conf /etc/kubernetes/admin.conf /etc/kubernetes/kubelet.conf \
@@ -40,13 +40,17 @@ const OWNED_SYSCTLS: [(&str, &str); 6] = [
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, pool) in view.pools() {
-        names(&path, pool, found);
+        check_names(&path, pool, found);
         for (name, value) in &pool.sysctls {
-            found.extend(sysctl(&path.field("sysctls"), name, &value.to_string()));
+            found.extend(check_sysctl(
+                &path.field("sysctls"),
+                name,
+                &value.to_string(),
+            ));
         }
         let mut paths = BTreeSet::new();
         for (path, entry) in with_paths(path.field("files"), &pool.files) {
-            file(&path, entry, found);
+            check_file(&path, entry, found);
             let content = path.field("content");
             let sysctls = boot_sysctls(entry).into_iter();
             found.extend(sysctls.filter_map(|(name, value)| owned_sysctl(&content, &name, value)));
@@ -76,14 +80,14 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-fn names(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
-    for (field, what, names, signs) in [
+fn check_names(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
+    for (field, what, names, symbols) in [
         ("packages", "package", &pool.packages, ".+-_"),
         ("kernelModules", "kernel module", &pool.kernel_modules, "-_"),
     ] {
         for (path, name) in with_paths(path.field(field), names) {
             // apt removes a package whose name is followed by a hyphen.
-            if !is_made_of(name, signs) || name.starts_with(['-', '.']) || name.ends_with('-') {
+            if !is_made_of(name, symbols) || name.starts_with(['-', '.']) || name.ends_with('-') {
                 found.push(
                     Finding::error(INVALID, &path, format!("`{name}` is not a {what} name"))
                         .why("each entry is used as a single name, and no shell expands it")
@@ -94,7 +98,7 @@ fn names(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
     }
 }
 
-fn sysctl(path: &Path, name: &str, value: &str) -> Option<Finding> {
+fn check_sysctl(path: &Path, name: &str, value: &str) -> Option<Finding> {
     // A slash stands for a dot in the name of an interface.
     let is_name = name.split(['.', '/']).all(|part| is_made_of(part, "-_"))
         && name.split_once('.').is_some_and(|it| !it.0.contains('/'));
@@ -117,7 +121,7 @@ fn owned_sysctl(path: &Path, name: &str, value: &str) -> Option<Finding> {
     })
 }
 
-/// The sysctls of a file that a machine reads after Quorate's own when it boots.
+/// Returns the sysctls in `file` if a booting machine applies it after Quorate's own sysctl file.
 fn boot_sysctls(file: &HostFile) -> BTreeMap<String, &str> {
     let is_later = file
         .path
@@ -151,25 +155,25 @@ fn logs_in_as_root(view: ManifestView<'_>, pool: &NodePool) -> bool {
     }
 }
 
-fn file(path: &Path, file: &HostFile, found: &mut Vec<Finding>) {
+fn check_file(path: &Path, check_file: &HostFile, found: &mut Vec<Finding>) {
     let is_part = |part: &str| is_made_of(part, ".-_+@:=,~") && part != "." && part != "..";
-    let below_root = file.path.strip_prefix('/');
+    let below_root = check_file.path.strip_prefix('/');
     if !below_root.is_some_and(|it| it.split('/').all(is_part)) {
-        let message = format!("`{}` is not a plain absolute file path", file.path);
+        let message = format!("`{}` is not a plain absolute file path", check_file.path);
         found.push(
             Finding::error(INVALID, &path.field("path"), message)
                 .why("its parts can contain only ASCII letters, digits and `.-_+@:=,~`, and cannot be `..`")
                 .fix("write it like `/etc/motd`"),
         );
     }
-    if file.content.is_some() == file.from.is_some() {
+    if check_file.content.is_some() == check_file.from.is_some() {
         found.push(
             Finding::error(INVALID, path, "the file needs exactly one source")
                 .why("its content comes either from the manifest or from a local file")
                 .fix("set either `content` or `from`"),
         );
     }
-    let mode = file.permissions();
+    let mode = check_file.permissions();
     if !(3..=4).contains(&mode.len()) || !mode.chars().all(|it| it.is_digit(8)) {
         found.push(
             Finding::error(
@@ -185,7 +189,7 @@ fn file(path: &Path, file: &HostFile, found: &mut Vec<Finding>) {
 
 fn is_owned(view: ManifestView<'_>, path: &str) -> bool {
     let mut registries = view.spec.kubernetes.iter().flat_map(|it| &it.registries);
-    // A file cannot take the place of a directory either.
+    // A file must not replace a parent directory of a managed path either.
     let directory = format!("{path}/");
     let mut owned = OWNED_PATHS.split(' ').chain(OWNED_FILES.split(' '));
     OWNED_PATHS.split(' ').any(|it| path.starts_with(it))
@@ -202,45 +206,45 @@ pub(crate) mod tests {
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         let at = |field: &str| format!("/spec/nodePools/0/{field}");
-        let wrong = |code, field: &str, value| case(code, &at(field), value).with_error();
+        let invalid = |code, field: &str, value| case(code, &at(field), value).with_error();
         let file = |path: &str| json!({"path": path, "content": ""});
         let text = |path: &str, content: &str| json!([{"path": path, "content": content}]);
         let sshd = |content| text("/etc/ssh/sshd_config.d/cis.conf", content);
         let no_forwarding = "# CIS\r\n-net/ipv4/ip_forward=0\r\n";
         vec![
-            wrong(INVALID, "packages", json!(["htop jq"])),
-            wrong(INVALID, "packages", json!(["containerd-"])),
-            wrong(INVALID, "kernelModules", json!(["-r"])),
-            wrong(INVALID, "sysctls", json!({"swappiness": 1})),
-            wrong(INVALID, "sysctls", json!({"vm.//.x": 1})),
-            wrong(OWNED, "sysctls", json!({"net.ipv4.ip_forward": 0})),
-            wrong(INVALID, "files", json!([file("motd")])),
-            wrong(INVALID, "files", json!([file("/etc/../etc/hosts")])),
-            wrong(INVALID, "files", json!([file("/a"), file("/a")])),
-            wrong(INVALID, "files", json!([{"path": "/a"}])),
-            wrong(
+            invalid(INVALID, "packages", json!(["htop jq"])),
+            invalid(INVALID, "packages", json!(["containerd-"])),
+            invalid(INVALID, "kernelModules", json!(["-r"])),
+            invalid(INVALID, "sysctls", json!({"swappiness": 1})),
+            invalid(INVALID, "sysctls", json!({"vm.//.x": 1})),
+            invalid(OWNED, "sysctls", json!({"net.ipv4.ip_forward": 0})),
+            invalid(INVALID, "files", json!([file("motd")])),
+            invalid(INVALID, "files", json!([file("/etc/../etc/hosts")])),
+            invalid(INVALID, "files", json!([file("/a"), file("/a")])),
+            invalid(INVALID, "files", json!([{"path": "/a"}])),
+            invalid(
                 INVALID,
                 "files",
                 json!([{"path": "/a", "from": "a", "mode": "u+x"}]),
             ),
-            wrong(
+            invalid(
                 OWNED,
                 "files",
                 json!([file("/var/lib/etcd/member/snap/db")]),
             ),
-            wrong(OWNED, "files", json!([file("/etc/hosts")])),
-            wrong(
+            invalid(OWNED, "files", json!([file("/etc/hosts")])),
+            invalid(
                 OWNED,
                 "files",
                 text("/etc/kubernetes/quorate/encryption.yaml", ""),
             ),
-            wrong(OWNED, "files", text("/etc/kubernetes/pki", "")),
-            wrong(
+            invalid(OWNED, "files", text("/etc/kubernetes/pki", "")),
+            invalid(
                 OWNED,
                 "files",
                 text("/etc/sysctl.d/99-cis.conf", no_forwarding),
             ),
-            wrong(OWNED, "files", sshd("PermitRootLogin\tNo")),
+            invalid(OWNED, "files", sshd("PermitRootLogin\tNo")),
             RuleCase::clean(
                 &at("files"),
                 text("/etc/sysctl.d/10-cis.conf", no_forwarding),

@@ -1,4 +1,4 @@
-//! Settings of kubelets and kube-proxy with which they do not start, or that do something else than it seems.
+//! Reports kubelet and kube-proxy settings that keep the component from starting, or that have a surprising effect.
 //!
 //! Knows only common fields.
 
@@ -7,16 +7,16 @@ use quorate_manifest::diagnostic::{Finding, Path};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// Fields with whole numbers: the smallest and the largest value.
-const NUMBERS: [(&str, i64, i64); 4] = [
+/// Integer fields, with their minimum and maximum.
+const INTEGER_FIELDS: [(&str, i64, i64); 4] = [
     ("imageGCHighThresholdPercent", 0, 100),
     ("imageGCLowThresholdPercent", 0, 100),
     ("maxPods", 0, i32::MAX as i64),
     ("containerLogMaxFiles", 2, i32::MAX as i64),
 ];
 
-/// Fields with maps whose values are text, even if they are numbers.
-const MAPS_OF_TEXT: [&str; 6] = [
+/// Map fields whose values must be strings, even if they look like numbers.
+const STRING_MAPS: [&str; 6] = [
     "evictionHard",
     "evictionSoft",
     "evictionSoftGracePeriod",
@@ -25,10 +25,10 @@ const MAPS_OF_TEXT: [&str; 6] = [
     "systemReserved",
 ];
 
-/// The modes of kube-proxy on Linux; the empty one stands for the default.
+/// The modes of kube-proxy on Linux; the empty string selects the default.
 const PROXY_MODES: [&str; 4] = ["", "iptables", "ipvs", "nftables"];
 
-/// The settings of one component, and their place.
+/// The settings of one component, and their path in the manifest.
 struct Settings<'a> {
     fields: &'a BTreeMap<String, Value>,
     path: Path,
@@ -38,18 +38,18 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let Some(kubernetes) = &view.spec.kubernetes else {
         return;
     };
-    let of = |name, fields| Settings {
+    let settings_of = |name, fields| Settings {
         fields,
         path: view.spec_path("kubernetes").field(name),
     };
-    let kubelet = of("kubelet", &kubernetes.kubelet);
-    let proxy = of("kubeProxy", &kubernetes.kube_proxy);
+    let kubelet = settings_of("kubelet", &kubernetes.kubelet);
+    let proxy = settings_of("kubeProxy", &kubernetes.kube_proxy);
     for settings in [&kubelet, &proxy] {
-        flags_as_fields(settings, found);
+        check_flag_names(settings, found);
     }
-    forms(&kubelet, found);
-    pairs(&kubelet, found);
-    evictions(&kubelet, found);
+    check_types(&kubelet, found);
+    check_related_fields(&kubelet, found);
+    check_evictions(&kubelet, found);
     let mode = proxy.fields.get("mode").and_then(Value::as_str);
     if let Some(mode) = mode.filter(|mode| !PROXY_MODES.contains(mode)) {
         let message = format!("kube-proxy has no mode `{mode}`");
@@ -78,8 +78,8 @@ impl Settings<'_> {
     }
 }
 
-/// No field has a dash in its name, and flags of the same meaning do.
-fn flags_as_fields(settings: &Settings<'_>, found: &mut Vec<Finding>) {
+/// Warns of keys that are written like flags. Flags have dashes in their names, and configuration fields never do.
+fn check_flag_names(settings: &Settings<'_>, found: &mut Vec<Finding>) {
     for name in settings.fields.keys().filter(|name| name.contains('-')) {
         let message = format!(
             "`{name}` is written like a command-line flag, and is not a configuration field"
@@ -92,17 +92,17 @@ fn flags_as_fields(settings: &Settings<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-fn forms(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
-    for (field, least, most) in NUMBERS {
+fn check_types(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
+    for (field, min, max) in INTEGER_FIELDS {
         let given = kubelet.fields.get(field).filter(|value| !value.is_null());
-        let fits = |number: i64| (least..=most).contains(&number);
+        let fits = |number: i64| (min..=max).contains(&number);
         if let Some(value) = given.filter(|value| !value.as_i64().is_some_and(fits)) {
             let message = format!("`{field}` cannot be {value}");
-            let fix = format!("write a number from {least} to {most}, without quotes");
+            let fix = format!("write a number from {min} to {max}, without quotes");
             found.push(kubelet.refused(field, message, fix));
         }
     }
-    for field in MAPS_OF_TEXT {
+    for field in STRING_MAPS {
         for (key, value) in kubelet.entries(field).filter(|(_, it)| it.is_number()) {
             let message = format!("`{key}` of `{field}` is a number, but must be a string");
             found.push(kubelet.refused(field, message, format!("write `\"{value}\"`")));
@@ -110,15 +110,15 @@ fn forms(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// Fields that limit or need each other.
-fn pairs(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
+/// Checks fields that limit or require each other.
+fn check_related_fields(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
     let [high, low] = ["imageGCHighThresholdPercent", "imageGCLowThresholdPercent"];
-    let (most, least) = (kubelet.number(high), kubelet.number(low));
-    let given = if most.is_some() { high } else { low };
-    let (most, least) = (most.unwrap_or(85), least.unwrap_or(80));
-    if least >= most {
+    let (start, stop) = (kubelet.number(high), kubelet.number(low));
+    let given = if start.is_some() { high } else { low };
+    let (start, stop) = (start.unwrap_or(85), stop.unwrap_or(80));
+    if stop >= start {
         let message = format!(
-            "image garbage collection would start at {most} % disk usage and stop at {least} %"
+            "image garbage collection would start at {start} % disk usage and stop at {stop} %"
         );
         let fix = format!("set `{low}` below `{high}`");
         found.push(kubelet.refused(given, message, fix));
@@ -143,7 +143,7 @@ fn pairs(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-fn evictions(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
+fn check_evictions(kubelet: &Settings<'_>, found: &mut Vec<Finding>) {
     let has = |field, signal: &str| kubelet.entries(field).any(|(key, _)| key == signal);
     let periods = "evictionSoftGracePeriod";
     for (signal, value) in kubelet.entries("evictionSoft") {
@@ -204,7 +204,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn usual_settings_have_no_finding() {
+    fn common_settings_have_no_finding() {
         let settings = json!({
             "imageGCHighThresholdPercent": 70,
             "imageGCLowThresholdPercent": 60,

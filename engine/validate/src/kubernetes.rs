@@ -1,4 +1,4 @@
-//! The Kubernetes version: its form and whether it is supported. Without Kubernetes: what needs it.
+//! Validates the Kubernetes version and package source. If there is no Kubernetes, reports the fields that need it.
 
 use super::view::ManifestView;
 use quorate_manifest::diagnostic::Finding;
@@ -10,15 +10,15 @@ use quorate_model::etcd_version::EtcdVersion;
 const SUPPORTED_MINORS: std::ops::RangeInclusive<u32> = 35..=37;
 
 /// The newest patch release of the oldest minor version that Kubernetes maintains.
-const USUAL_KUBERNETES: &str = "1.35.12";
+const SUGGESTED_VERSION: &str = "1.35.12";
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let Some(version) = view.spec.kubernetes.as_ref().map(|k| &k.version) else {
-        return without_kubernetes(view, found);
+        return check_without_kubernetes(view, found);
     };
-    archive_checksum(view, found);
-    repository_fingerprint(view, found);
-    mirrors_of_binaries(view, found);
+    check_archive_checksum(view, found);
+    check_repository_fingerprint(view, found);
+    check_binary_mirrors(view, found);
     let path = view.spec_path("kubernetes").field("version");
     let Some((major, minor, patch)) = version_parts(version) else {
         found.push(
@@ -30,13 +30,13 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             .why("packages and images are chosen by the exact version")
             .fix(format!(
                 "write three numbers, like `{}`",
-                whole_version(version)
+                suggest_version(version)
             )),
         );
         return;
     };
     let plain = format!("{major}.{minor}.{patch}");
-    if version.trim_start_matches('v') != plain && !has_own_packages(view) {
+    if version.trim_start_matches('v') != plain && !has_custom_packages(view) {
         let message = format!("the Kubernetes project has no packages of `{version}`");
         found.push(
             Finding::warning("kubernetes-version-without-packages", &path, message)
@@ -80,20 +80,20 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// A version that exists, as near to a malformed one as possible.
-fn whole_version(written: &str) -> String {
+/// Returns an existing version that is as close as possible to the malformed one.
+fn suggest_version(written: &str) -> String {
     match version_parts(&format!("{written}.0")) {
         Some((1, minor, _))
             if minor > *SUPPORTED_MINORS.start() && SUPPORTED_MINORS.contains(&minor) =>
         {
             format!("1.{minor}.0")
         }
-        _ => USUAL_KUBERNETES.to_owned(),
+        _ => SUGGESTED_VERSION.to_owned(),
     }
 }
 
-/// Whether packages come from somewhere else than the project's repository.
-fn has_own_packages(view: ManifestView<'_>) -> bool {
+/// Whether packages come from a source other than the Kubernetes project's repository.
+fn has_custom_packages(view: ManifestView<'_>) -> bool {
     let kubernetes = view.spec.kubernetes.as_ref();
     match kubernetes.and_then(|k| k.packages.as_ref()) {
         Some(Packages::Repository(repository)) => repository.url.is_some(),
@@ -101,8 +101,7 @@ fn has_own_packages(view: ManifestView<'_>) -> bool {
     }
 }
 
-/// The checksum of an archive of packages.
-fn archive_checksum(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+fn check_archive_checksum(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let kubernetes = view.spec.kubernetes.as_ref();
     let Some(Packages::Archive(archive)) = kubernetes.and_then(|k| k.packages.as_ref()) else {
         return;
@@ -123,8 +122,7 @@ fn archive_checksum(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// The fingerprint of the key of a package repository.
-fn repository_fingerprint(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+fn check_repository_fingerprint(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let kubernetes = view.spec.kubernetes.as_ref();
     let Some(Packages::Repository(repository)) = kubernetes.and_then(|k| k.packages.as_ref())
     else {
@@ -145,8 +143,7 @@ fn repository_fingerprint(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// The servers of the release binaries.
-fn mirrors_of_binaries(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+fn check_binary_mirrors(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let kubernetes = view.spec.kubernetes.as_ref();
     let Some(Packages::Binaries(mirrors)) = kubernetes.and_then(|k| k.packages.as_ref()) else {
         return;
@@ -170,8 +167,8 @@ fn mirrors_of_binaries(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// Parts of a manifest that need Kubernetes.
-fn without_kubernetes(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+/// Reports the parts of a manifest that require Kubernetes.
+fn check_without_kubernetes(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let spec = view.spec;
     let parts = [
         (
@@ -194,12 +191,12 @@ fn without_kubernetes(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     ];
     let parts = parts.into_iter().filter(|(_, _, given)| *given);
     let parts = parts.map(|(field, what, _)| (view.spec_path(field), what.to_owned()));
-    let growing = view.pools().filter(|(_, pool)| pool.autoscale.is_some());
-    let growing = growing.map(|(path, pool)| {
+    let autoscaled = view.pools().filter(|(_, pool)| pool.autoscale.is_some());
+    let autoscaled = autoscaled.map(|(path, pool)| {
         let what = format!("autoscaling of `{}`", pool.name);
         (path.field("autoscale"), what)
     });
-    for (path, what) in parts.chain(growing) {
+    for (path, what) in parts.chain(autoscaled) {
         let message = format!("Kubernetes is required for {what}");
         found.push(
             Finding::error("needs-kubernetes", &path, message)
@@ -209,7 +206,7 @@ fn without_kubernetes(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// `1.35.2` or `v1.35.2`, with or without a pre-release or build part (semver 2.0).
+/// Parses `1.35.2` or `v1.35.2`, with or without a pre-release or build part (semver 2.0).
 pub(super) fn version_parts(version: &str) -> Option<(u32, u32, u32)> {
     let bare = version.strip_prefix('v').unwrap_or(version);
     let core = bare.split(['-', '+']).next()?;
@@ -274,7 +271,7 @@ pub(crate) mod tests {
 
     #[test]
     fn advice_for_a_short_version_is_a_supported_one_of_that_minor() {
-        let advised = ["1.35", "v1.36", "1.12", "latest"].map(super::whole_version);
+        let advised = ["1.35", "v1.36", "1.12", "latest"].map(super::suggest_version);
         assert_eq!(advised, ["1.35.12", "1.36.0", "1.35.12", "1.35.12"]);
     }
 
@@ -285,14 +282,14 @@ pub(crate) mod tests {
 
     #[test]
     fn unsupported_version_is_old_or_unknown() {
-        for (version, said) in [
+        for (version, message) in [
             ("1.34.9", "Kubernetes 1.34.9 is no longer supported"),
             ("1.38.0", "Kubernetes 1.38.0 is not known"),
         ] {
             let mut manifest = shipped_manifest("three-clouds.yaml");
             let kubernetes = manifest.spec.kubernetes.as_mut().expect("given");
             kubernetes.version = version.to_owned();
-            assert_eq!(validate(&manifest)[0].message, said);
+            assert_eq!(validate(&manifest)[0].message, message);
         }
     }
 
@@ -315,7 +312,7 @@ pub(crate) mod tests {
         }
     }
 
-    /// Three places without Kubernetes, joined by a mesh.
+    /// A manifest with three locations that are joined by a mesh, without Kubernetes.
     fn mesh_only() -> Value {
         json!({
             "apiVersion": "quorate.dev/v1", "kind": "Cluster", "metadata": {"name": "home"},
@@ -340,13 +337,13 @@ pub(crate) mod tests {
         })
     }
 
-    fn found(document: Value) -> Vec<quorate_manifest::diagnostic::Finding> {
+    fn findings(document: Value) -> Vec<quorate_manifest::diagnostic::Finding> {
         validate(&serde_json::from_value(document).expect("a manifest"))
     }
 
     #[test]
     fn mesh_only_manifest_gives_only_notes() {
-        let found = found(mesh_only());
+        let found = findings(mesh_only());
         let bad: Vec<_> = found
             .iter()
             .filter(|f| f.severity != Severity::Note)
@@ -378,13 +375,13 @@ pub(crate) mod tests {
         let pool = pool.expect("an object");
         pool.remove("count");
         pool.insert("autoscale".to_owned(), json!({"min": 0, "max": 3}));
-        let found = found(document);
-        let said: Vec<_> = found
+        let found = findings(document);
+        let reported: Vec<_> = found
             .iter()
             .filter(|finding| finding.severity != Severity::Note)
             .map(|finding| (finding.code, finding.path.as_str()))
             .collect();
-        let places = [
+        let paths = [
             "spec.loadBalancers",
             "spec.dns",
             "spec.storage",
@@ -393,8 +390,8 @@ pub(crate) mod tests {
             "spec.nodePools[1].autoscale",
         ];
         assert_eq!(
-            said,
-            places.map(|place| ("needs-kubernetes", place)),
+            reported,
+            paths.map(|place| ("needs-kubernetes", place)),
             "{found:#?}"
         );
     }

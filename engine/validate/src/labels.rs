@@ -1,4 +1,4 @@
-//! Labels, annotations and taints of nodes: what Kubernetes refuses.
+//! Reports node labels, annotations and taints that Kubernetes would reject.
 
 use super::names::{LABEL_MAX, is_label};
 use super::view::{ManifestView, with_paths};
@@ -8,17 +8,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, pool) in view.pools() {
-        label_syntax(&path.field("labels"), &pool.labels, true, found);
-        label_syntax(&path.field("annotations"), &pool.annotations, false, found);
-        taints(path.field("taints"), pool, found);
+        check_syntax(&path.field("labels"), &pool.labels, true, found);
+        check_syntax(&path.field("annotations"), &pool.annotations, false, found);
+        check_taints(path.field("taints"), pool, found);
     }
 }
 
-fn taints(list: Path, pool: &NodePool, found: &mut Vec<Finding>) {
+fn check_taints(list: Path, pool: &NodePool, found: &mut Vec<Finding>) {
     let mut seen = BTreeSet::new();
     for (path, taint) in with_paths(list, &pool.taints) {
         let one = BTreeMap::from([(taint.key.clone(), taint.value.clone())]);
-        label_syntax(&path, &one, true, found);
+        check_syntax(&path, &one, true, found);
         let effect = format!("{:?}", taint.effect);
         if !seen.insert((taint.key.as_str(), effect.clone())) {
             let message = format!(
@@ -47,15 +47,15 @@ pub(super) fn is_valid_label(key: &str, value: &str) -> bool {
     name(last) && prefixed && (value.is_empty() || name(value))
 }
 
-/// Checks the keys of labels, annotations or taints, and with `values` also their values.
-fn label_syntax(
+/// Checks the keys of labels, annotations or taints. With `check_values`, also checks their values.
+fn check_syntax(
     path: &Path,
     map: &BTreeMap<String, String>,
-    values: bool,
+    check_values: bool,
     found: &mut Vec<Finding>,
 ) {
     for (key, value) in map {
-        if !is_valid_label(key, if values { value } else { "" }) {
+        if !is_valid_label(key, if check_values { value } else { "" }) {
             let message = format!("Kubernetes refuses `{key}: {value}`");
             found.push(
                 Finding::error("bad-label", path, message)

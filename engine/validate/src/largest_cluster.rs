@@ -1,4 +1,4 @@
-//! The cluster with every pool at its largest size, for questions to the scheduler. Reports nothing.
+//! The cluster with every pool at its maximum size, for queries to the scheduler. Reports no findings itself.
 
 use super::view::ManifestView;
 use quorate_manifest::manifest::{NodePool, Role, Workload};
@@ -6,15 +6,15 @@ use quorate_model::scheduling::{NodeSite, pod_template, pool_node};
 use quorate_placement::{Cluster, NodeId, NodeState, Pod, PodTemplate, TemplateId};
 use std::num::NonZeroUsize;
 
-/// Kubernetes supports so many nodes and pods (kubernetes.io, "Considerations for large clusters").
-const MOST_NODES: u64 = 5_000;
-const MOST_PODS: usize = 150_000;
-/// So many nodes of a pool reach all its zones.
-const MOST_ZONES: u64 = 6;
-/// The question is whether pods fit, and not where they fit best.
-const SCORED: NonZeroUsize = NonZeroUsize::new(16).unwrap();
+/// The numbers of nodes and pods that Kubernetes supports (kubernetes.io, "Considerations for large clusters").
+const MAX_NODES: u64 = 5_000;
+const MAX_PODS: usize = 150_000;
+/// This many nodes of a pool are enough to cover all its zones.
+const MAX_ZONES: u64 = 6;
+/// Scoring a few nodes is enough: it matters only whether pods fit, not where they fit best.
+const SCORED_NODES: NonZeroUsize = NonZeroUsize::new(16).unwrap();
 
-/// Empty nodes.
+/// The nodes of all pools at their maximum size, initially without pods.
 #[derive(Clone)]
 pub(super) struct LargestCluster<'a> {
     view: ManifestView<'a>,
@@ -24,8 +24,8 @@ pub(super) struct LargestCluster<'a> {
 }
 
 impl<'a> LargestCluster<'a> {
-    /// None if there is no workload, no worker, a worker of unknown size, or more nodes than Kubernetes
-    /// supports. A pool gets no more nodes than there are pods.
+    /// Returns `None` if there is no workload, no worker, a worker of unknown size, or more nodes than Kubernetes
+    /// supports. A pool gets no more nodes than there are pods, or than `MAX_ZONES` if that is more.
     pub(super) fn of(view: ManifestView<'a>) -> Option<Self> {
         let workers = || view.pools_with_role(Role::Worker);
         let is_known = workers().all(|pool| view.node_capacity(pool).is_some());
@@ -33,18 +33,16 @@ impl<'a> LargestCluster<'a> {
         let pods = workloads
             .map(|it| u64::from(it.replicas))
             .reduce(|a, b| a + b)?;
-        let size = |pool: &NodePool| pool.node_range().1.min(pods.max(MOST_ZONES));
+        let size = |pool: &NodePool| pool.node_range().1.min(pods.max(MAX_ZONES));
         let is_node = |role: &Role| *role != Role::LoadBalancer;
         let all = view.spec.node_pools.iter();
         let all = all.filter(|pool| pool.roles.iter().any(is_node));
-        if !is_known
-            || workers().next().is_none()
-            || all.clone().map(size).sum::<u64>() > MOST_NODES
+        if !is_known || workers().next().is_none() || all.clone().map(size).sum::<u64>() > MAX_NODES
         {
             return None;
         }
         let (mut cluster, mut pools) = (Cluster::default(), Vec::new());
-        cluster.score_at_most(SCORED);
+        cluster.score_at_most(SCORED_NODES);
         for pool in all {
             let region = pool.region.as_ref().unwrap_or(&pool.provider);
             let zones = view.nodes_by_zone(pool, size(pool)).into_iter();
@@ -67,8 +65,8 @@ impl<'a> LargestCluster<'a> {
         })
     }
 
-    /// Adds the template of a workload, with only so many of its spread constraints.
-    pub(super) fn add(&mut self, workload: &Workload, constraints: usize) -> TemplateId {
+    /// Adds the pod template of a workload, keeping only its first `constraints` spread constraints.
+    pub(super) fn add_workload(&mut self, workload: &Workload, constraints: usize) -> TemplateId {
         let mut template = PodTemplate {
             owner_selector: None,
             ..pod_template(self.view.manifest, workload)
@@ -82,24 +80,24 @@ impl<'a> LargestCluster<'a> {
         self.cluster.nodes().map(|node| (node, self.pools[node.0]))
     }
 
-    /// The nodes on which labels and taints let a pod.
+    /// The nodes whose labels and taints allow the pod.
     pub(super) fn eligible(&self, pod: TemplateId) -> impl Iterator<Item = (NodeId, &'a NodePool)> {
         let nodes = self.nodes();
         nodes.filter(move |(node, _)| self.cluster.is_eligible(pod, *node))
     }
 
-    /// A pool that may be empty does not grow for pods that it cannot run.
+    /// Deletes the nodes that cannot run the pod from pools that may be empty. Such a pool would not scale up for it.
     pub(super) fn delete_unused_nodes(&mut self, pod: TemplateId) {
         for (node, pool) in self.nodes().collect::<Vec<_>>() {
             let is_usable =
-                self.cluster.is_eligible(pod, node) && self.cluster.room_for(pod, node) > 0;
+                self.cluster.is_eligible(pod, node) && self.cluster.capacity_for(pod, node) > 0;
             if pool.node_range().0 == 0 && !is_usable {
                 self.cluster.set_state(node, NodeState::Deleted);
             }
         }
     }
 
-    /// If not all of these pods get a node in the empty cluster: how many do, and why the next one does not.
+    /// If the pods do not all fit in the empty cluster, returns how many do and why the next one does not.
     pub(super) fn shortfall_alone(
         &self,
         pod: PodTemplate,
@@ -112,12 +110,12 @@ impl<'a> LargestCluster<'a> {
         Some((bound, alone.cluster.explain(template).to_string()))
     }
 
-    /// Binds pods of a template.
+    /// Binds `replicas` pods of a template to nodes.
     ///
     /// # Errors
-    /// How many of them got a node, if not all did.
+    /// The number of pods that were bound, if not all were.
     pub(super) fn bind(&mut self, template: TemplateId, replicas: u32) -> Result<(), usize> {
-        for id in 0..MOST_PODS.min(replicas as usize) {
+        for id in 0..MAX_PODS.min(replicas as usize) {
             let pod = Pod { template, id };
             let node = self.cluster.best_node(pod, 1).ok_or(id)?;
             self.cluster.bind(pod, node);

@@ -1,7 +1,7 @@
-//! The rules over a manifest: every mistake that its types cannot rule out, all at once.
+//! Validates a manifest: reports, all at once, every error that its types cannot rule out.
 //!
-//! Each rule is a pure function that adds findings with a place, a reason and a fix. `references`
-//! reports an unknown name once, and all other rules ignore it. Knows no text, lines or files.
+//! Each rule is a pure function that adds findings with a path, a reason and a fix. `references` reports an unknown
+//! name once, and all other rules ignore it. This crate knows no source text, lines or files.
 
 mod accounts;
 mod addons;
@@ -59,11 +59,11 @@ mod two_losses;
 mod view;
 mod volume_backups;
 mod volumes;
+mod workload_capacity;
 mod workload_nodes;
-mod workload_room;
 mod workloads;
 
-pub use failover::{MOST_FAILOVER_MACHINES, failover_hint, volumes_hint};
+pub use failover::{MAX_FAILOVER_MACHINES, failover_hint, volumes_hint};
 pub use locality::locality_hint;
 pub use machine_types::ASSUMED_CAPACITY;
 pub use replication::CLOUDNATIVE_PG;
@@ -72,7 +72,7 @@ use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::plain;
 
-/// Every code that [`validate`] may give, by rule, in the order in which the rules run.
+/// Every code that [`validate`] can report, grouped by rule, in the order in which the rules run.
 pub const CODES: &[&str] = &[
     // names
     "name-not-a-dns-label",
@@ -376,11 +376,11 @@ pub const CODES: &[&str] = &[
     "volume-on-tainted-node",
 ];
 
-/// Checks a manifest against all rules and gives the findings in the order of the rules.
+/// Checks a manifest against all rules, and returns the findings in the order of the rules.
 ///
-/// A manifest with errors cannot be used; with warnings and notes it can. A part that is in one
-/// place only is an error if the cluster must survive the loss of that place
-/// (`spec.resilience.survive`), and a warning otherwise.
+/// A manifest with errors cannot be used; one with only warnings and notes can. A component in a single failure domain
+/// is an error if the cluster must survive the loss of that domain (`spec.resilience.survive`), and a warning
+/// otherwise.
 #[must_use]
 pub fn validate(manifest: &Manifest) -> Vec<Finding> {
     let view = view::ManifestView::new(manifest);
@@ -437,7 +437,7 @@ pub fn validate(manifest: &Manifest) -> Vec<Finding> {
     }
     for finding in &mut found {
         assert!(CODES.contains(&finding.code), "{} is listed", finding.code);
-        // They show names that the user wrote.
+        // These texts quote names that the user wrote, so they are sanitized.
         for text in [&mut finding.message, &mut finding.why, &mut finding.fix] {
             *text = plain(text);
         }

@@ -1,5 +1,5 @@
-//! Counts, rates, sizes and durations far beyond real use. They are typing mistakes, and a simulation of
-//! them would overflow, exhaust the memory or never end. The rules for scenarios use the same limits.
+//! Rejects counts, rates, sizes and durations far beyond real use. They are typos, and a simulation of them would
+//! overflow, exhaust the memory or never finish. The rules for scenarios use the same limits.
 
 use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
@@ -8,23 +8,23 @@ use quorate_manifest::time::Span;
 use quorate_manifest::units::{Bytes, Cpu, Duration, Rate};
 use std::fmt::Display;
 
-/// The code of a value above its limit.
+/// The finding code for a value above its limit.
 pub const TOO_LARGE: &str = "too-large";
 
 /// More nodes than any published Kubernetes cluster has.
 pub const NODES_MAX: u64 = 20_000;
 /// The most pods that Kubernetes supports in a cluster.
 pub const PODS_MAX: u64 = 150_000;
-/// The longest round trip.
+/// The maximum round-trip time.
 pub const RTT_MAX: Duration = Duration(Span::from_secs(60));
-/// The longest that anything waits for an answer.
+/// The maximum time that anything waits for a response.
 pub const WAIT_MAX: Duration = Duration(Span::from_secs(86_400));
-/// The longest of all durations: 100 years.
+/// The maximum of any duration: 100 years.
 pub const DURATION_MAX: Duration = Duration(WAIT_MAX.0.times(36_500));
 
 const RATE_MAX: Rate = Rate(100_000_000 * 1_000);
 const CPU_MAX: Cpu = Cpu(100_000 * 1_000);
-/// For memory, and for one answer or write.
+/// The limit for memory, and for the size of one response or write.
 const MEMORY_MAX: Bytes = Bytes(256 << 40);
 const DISK_MAX: Bytes = Bytes(1 << 50);
 /// The most block storage volumes that Exoscale attaches to an instance.
@@ -36,7 +36,7 @@ const BACKEND_CHECK_MIN: Duration = Duration(Span::from_ms(10));
 pub struct LimitCheck<'a>(pub &'a mut Vec<Finding>);
 
 impl LimitCheck<'_> {
-    /// The value of `field` under `path`, if it is given, must not be above `most`.
+    /// Checks that the value of `field` under `path`, if it is set, is not above `most`.
     pub fn at_most<T: PartialOrd + Display>(
         &mut self,
         (path, field): (&Path, &str),
@@ -50,16 +50,16 @@ impl LimitCheck<'_> {
         }
     }
 
-    /// The `interval` under `path` must not be below `least`. Zero is checked where it stands.
-    pub fn interval(&mut self, path: &Path, value: Duration, least: Duration) {
-        if value.0 > Span::ZERO && value < least {
+    /// Checks that the `interval` under `path` is not below `min`. Zero is checked by the field's own rules.
+    pub fn interval(&mut self, path: &Path, value: Duration, min: Duration) {
+        if value.0 > Span::ZERO && value < min {
             let message = format!("every {value} is too often");
             let finding = Finding::error("too-often", &path.field("interval"), message);
-            self.0.push(finding.fix(format!("write at least {least}")));
+            self.0.push(finding.fix(format!("write at least {min}")));
         }
     }
 
-    /// What several values add up to must not be above `most`. `what` follows the number.
+    /// Checks that a sum of several values is not above `most`. `what` follows the number in the message.
     pub fn total(&mut self, path: &Path, (sum, what): (u64, &str), most: u64) {
         if sum > most {
             let message = format!("{sum} {what} are too many");
@@ -76,7 +76,7 @@ impl LimitCheck<'_> {
     fn pools(&mut self, view: ManifestView<'_>) {
         let mut nodes = 0;
         for (path, pool) in view.pools() {
-            // One pool that is too large has an error of its own.
+            // A single pool that is too large gets its own error.
             nodes += Some(pool.node_range().1)
                 .filter(|most| *most <= NODES_MAX)
                 .unwrap_or(0);

@@ -1,4 +1,4 @@
-//! Load balancers: their pools, their targets, and whether clients have access after one loss.
+//! Validates load balancers: their pools, their targets, and whether clients keep access after one failure.
 
 use super::view::{ManifestView, domain_name, error_or_warning, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
@@ -6,27 +6,32 @@ use quorate_manifest::manifest::{Domain, LbKind, LbRole, LoadBalancer, NodePool,
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     if view.spec.kubernetes.is_none() {
-        return; // refused as a whole
+        return; // another rule rejects the whole section
     }
     let balancers = &view.spec.load_balancers;
     for (path, balancer) in with_paths(view.spec_path("loadBalancers"), balancers) {
-        pools(view, &path, balancer, found);
-        if balancer.roles.is_empty() {
+        check_pools(view, &path, balancer, found);
+        if balancer.listeners.is_empty() {
             let message = format!("`{}` has no listeners", balancer.name);
             found.push(
                 Finding::error("load-balancer-without-roles", &path, message)
                     .fix("add a listener, or remove the load balancer"),
             );
         }
-        for (path, role) in with_paths(path.field("roles"), &balancer.roles) {
-            targets(view, &path, role, found);
+        for (path, listener) in with_paths(path.field("roles"), &balancer.listeners) {
+            check_targets(view, &path, listener, found);
         }
-        backend_check(&path.field("healthCheck"), balancer, found);
+        validate_health_check(&path.field("healthCheck"), balancer, found);
     }
-    api(view, found);
+    check_api(view, found);
 }
 
-fn pools(view: ManifestView<'_>, path: &Path, balancer: &LoadBalancer, found: &mut Vec<Finding>) {
+fn check_pools(
+    view: ManifestView<'_>,
+    path: &Path,
+    balancer: &LoadBalancer,
+    found: &mut Vec<Finding>,
+) {
     let path = path.field("pools");
     for (path, name) in with_paths(path.clone(), &balancer.pools) {
         if view
@@ -64,19 +69,19 @@ fn pools(view: ManifestView<'_>, path: &Path, balancer: &LoadBalancer, found: &m
                 .fix("name pools with the role load-balancer, at two providers or more"),
         );
     } else if count == 1 {
-        let hard = view.must_survive(Domain::Node);
+        let is_error = view.must_survive(Domain::Node);
         let message = format!("`{}` runs on a single node", balancer.name);
         found.push(
-            error_or_warning(hard, "load-balancer-single-node", &path, message)
+            error_or_warning(is_error, "load-balancer-single-node", &path, message)
                 .why("clients have no access when that machine fails")
                 .fix("add a second load-balancer pool in another provider"),
         );
-    } else if view.place_count(pools.iter().copied(), domain) == 1 {
-        let hard = view.spec.resilience.survive.is_some();
+    } else if view.domain_count(pools.iter().copied(), domain) == 1 {
+        let is_error = view.spec.resilience.survive.is_some();
         let what = domain_name(domain);
         let message = format!("`{}` runs in one {what} only", balancer.name);
         found.push(
-            error_or_warning(hard, "load-balancer-in-one-place", &path, message)
+            error_or_warning(is_error, "load-balancer-in-one-place", &path, message)
                 .why(format!(
                     "clients have no access when that {what} fails, however many nodes there are"
                 ))
@@ -85,8 +90,8 @@ fn pools(view: ManifestView<'_>, path: &Path, balancer: &LoadBalancer, found: &m
     }
 }
 
-fn targets(view: ManifestView<'_>, path: &Path, role: &LbRole, found: &mut Vec<Finding>) {
-    let (wanted, code, what) = match role.kind {
+fn check_targets(view: ManifestView<'_>, path: &Path, listener: &LbRole, found: &mut Vec<Finding>) {
+    let (required, code, what) = match listener.kind {
         LbKind::Api => (
             Role::ControlPlane,
             "api-target-not-control-plane",
@@ -98,10 +103,10 @@ fn targets(view: ManifestView<'_>, path: &Path, role: &LbRole, found: &mut Vec<F
             "runs no workloads",
         ),
     };
-    for (path, name) in with_paths(path.field("targetPools"), &role.target_pools) {
+    for (path, name) in with_paths(path.field("targetPools"), &listener.target_pools) {
         if view
             .pool(name)
-            .is_some_and(|pool| !pool.roles.contains(&wanted))
+            .is_some_and(|pool| !pool.roles.contains(&required))
         {
             found.push(
                 Finding::error(code, &path, format!("`{name}` {what}"))
@@ -114,8 +119,8 @@ fn targets(view: ManifestView<'_>, path: &Path, role: &LbRole, found: &mut Vec<F
         }
     }
     let has_no_nodes = |name: &String| view.pool(name).is_some_and(|pool| pool.count == Some(0));
-    let fix = match role.target_pools.as_slice() {
-        [] if view.pools_with_role(wanted).next().is_none() => {
+    let fix = match listener.target_pools.as_slice() {
+        [] if view.pools_with_role(required).next().is_none() => {
             "add a pool with the role control-plane (for api) or worker (for ingress)"
         }
         names @ [_, ..] if names.iter().all(has_no_nodes) => {
@@ -123,11 +128,11 @@ fn targets(view: ManifestView<'_>, path: &Path, role: &LbRole, found: &mut Vec<F
         }
         _ => return,
     };
-    let message = format!("`{}` has no backend", role.name);
+    let message = format!("`{}` has no backend", listener.name);
     found.push(Finding::error("role-without-targets", path, message).fix(fix));
 }
 
-fn backend_check(path: &Path, balancer: &LoadBalancer, found: &mut Vec<Finding>) {
+fn validate_health_check(path: &Path, balancer: &LoadBalancer, found: &mut Vec<Finding>) {
     let check = balancer.health_check;
     let spans = [check.interval, check.timeout, check.connect_timeout];
     if spans.iter().any(|d| d.0.0 == 0) || check.fall == 0 || check.rise == 0 {
@@ -143,10 +148,10 @@ fn backend_check(path: &Path, balancer: &LoadBalancer, found: &mut Vec<Finding>)
     }
 }
 
-/// API servers need one load balancer if there are several of them, and never two.
-fn api(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+/// Several API servers need one load balancer, and never two.
+fn check_api(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let balancers = &view.spec.load_balancers;
-    let has_api = |b: &LoadBalancer| b.roles.iter().any(|r| r.kind == LbKind::Api);
+    let has_api = |b: &LoadBalancer| b.listeners.iter().any(|r| r.kind == LbKind::Api);
     let for_api: Vec<_> = with_paths(view.spec_path("loadBalancers"), balancers)
         .filter(|(_, balancer)| has_api(balancer))
         .collect();
@@ -155,11 +160,11 @@ fn api(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         .map(|p| p.node_range().0)
         .sum();
     if for_api.is_empty() && members > 1 {
-        let hard = view.must_survive(Domain::Node);
+        let is_error = view.must_survive(Domain::Node);
         let message = format!("{members} API servers have no load balancer");
         found.push(
             error_or_warning(
-                hard,
+                is_error,
                 "api-without-load-balancer",
                 &view.spec_path("loadBalancers"),
                 message,

@@ -1,6 +1,6 @@
 //! Reports clusters in which Services cannot prefer the provider of the caller.
 
-use super::failover::MOST_FAILOVER_MACHINES;
+use super::failover::MAX_FAILOVER_MACHINES;
 use super::view::{ManifestView, provider_names};
 use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::{Manifest, PREFER_SAME_NODE_MINOR, Role};
@@ -44,13 +44,13 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     );
 }
 
-/// Assumes that each pool has its largest size.
+/// Returns the reason why topology hints cannot work, assuming that each pool is at its maximum size.
 fn obstacle(view: ManifestView<'_>) -> Option<HintObstacle> {
     let (pools, mut nodes) = (view.spec.node_pools.iter(), Vec::new());
     for pool in pools.filter(|it| it.roles.iter().any(|role| *role != Role::LoadBalancer)) {
         let region = pool.region.as_deref().unwrap_or(&pool.provider);
         for (zone, count) in view.nodes_by_zone(pool, pool.node_range().1) {
-            let place = [
+            let location = [
                 pool.provider.as_str(),
                 region,
                 if zone.is_empty() { region } else { zone },
@@ -59,7 +59,7 @@ fn obstacle(view: ManifestView<'_>) -> Option<HintObstacle> {
                 nodes.push(HintedNode::at(
                     view.manifest,
                     nodes.len().to_string(),
-                    place,
+                    location,
                 ));
             }
         }
@@ -74,7 +74,7 @@ pub fn locality_hint(manifest: &Manifest) -> Option<&'static str> {
     let machines: u64 = view.pools().map(|(_, pool)| pool.node_range().1).sum();
     let helps = view.spec.traffic_distribution.is_none()
         && provider_names(view.pools_with_role(Role::Worker)).len() > 1
-        && machines <= MOST_FAILOVER_MACHINES
+        && machines <= MAX_FAILOVER_MACHINES
         && obstacle(view).is_none();
     helps.then_some(
         "with `trafficDistribution: PreferSameProvider` in `spec`, load balancers and Services \

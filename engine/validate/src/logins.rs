@@ -1,9 +1,9 @@
-//! Logins to machines: the keys that may log in, and the keys by which hosts are recognised.
+//! Validates SSH keys: the authorized keys, and the host keys that identify existing hosts.
 
 use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
 
-/// The beginnings of all key types that OpenSSH knows.
+/// The prefixes of all key types that OpenSSH knows.
 const KEY_TYPES: [&str; 4] = ["ssh-", "ecdsa-sha2-", "sk-ssh-", "sk-ecdsa-"];
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
@@ -33,17 +33,17 @@ fn require_key(path: &Path, line: &str, found: &mut Vec<Finding>) {
     );
 }
 
-/// Whether a line of `authorized_keys` or of a `.pub` file has a key. Options may stand before it, and
-/// a comment behind it.
+/// Whether a line of `authorized_keys` or of a `.pub` file has a key. Options may precede the key, and a comment may
+/// follow it.
 fn is_public_key(line: &str) -> bool {
     let words: Vec<&str> = line.split(' ').collect();
-    let digit = |b: u8| b.is_ascii_alphanumeric() || b"+/=".contains(&b);
+    let is_base64 = |b: u8| b.is_ascii_alphanumeric() || b"+/=".contains(&b);
     let is_key = |pair: &[&str]| {
         let [kind, key] = pair else { return false };
         // The data begins with the length of the type's name, in four bytes.
         KEY_TYPES.iter().any(|known| kind.starts_with(known))
             && key.starts_with("AAAA")
-            && key.bytes().all(digit)
+            && key.bytes().all(is_base64)
     };
     !line.contains(char::is_control) && words.windows(2).any(is_key)
 }

@@ -1,4 +1,4 @@
-//! Machine types: whether they are known and still sold, and what they hold.
+//! Validates machine types: whether they are known and still sold, and whether their capacity is known.
 //!
 //! A type that is not in the catalogue may still exist, so it gives a warning and never an error.
 
@@ -15,10 +15,10 @@ const PARTLY_LISTED: [ProviderKind; 4] = [
     ProviderKind::Verda,
 ];
 
-/// What simulations and reports take a node of unknown size to have.
+/// The capacity that simulations and reports assume for a node of unknown size.
 pub const ASSUMED_CAPACITY: &str = "2 CPUs and 4Gi of memory";
 
-/// The families that Hetzner sells only in these regions.
+/// Hetzner's machine families with limited availability, and the only regions in which they are sold.
 const HETZNER_EUROPE: ([&str; 2], [&str; 3]) = (["cax", "cx"], ["fsn1", "hel1", "nbg1"]);
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
@@ -27,16 +27,22 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             continue;
         };
         if let Some(name) = &pool.machine_type {
-            named(&path.field("machineType"), pool, kind, name, found);
+            check_name(&path.field("machineType"), pool, kind, name, found);
         }
         for (path, name) in with_paths(path.field("machineTypes"), &pool.machine_types) {
-            named(&path, pool, kind, name, found);
+            check_name(&path, pool, kind, name, found);
         }
-        capacity(view, &path, pool, kind, found);
+        check_capacity(view, &path, pool, kind, found);
     }
 }
 
-fn named(path: &Path, pool: &NodePool, kind: ProviderKind, name: &str, found: &mut Vec<Finding>) {
+fn check_name(
+    path: &Path,
+    pool: &NodePool,
+    kind: ProviderKind,
+    name: &str,
+    found: &mut Vec<Finding>,
+) {
     let region = pool.region.as_deref().unwrap_or_default();
     if let Some(successor) = catalog::successor(kind, name, region) {
         let message = format!("`{}` no longer sells `{name}`", pool.provider);
@@ -47,17 +53,18 @@ fn named(path: &Path, pool: &NodePool, kind: ProviderKind, name: &str, found: &m
         );
         return;
     }
-    if let Some(same) = catalog::machines(kind).find(|known| known.eq_ignore_ascii_case(name)) {
-        // Only Azure's API takes names in any letters.
-        if same != name && kind != ProviderKind::Azure {
-            let message = format!("the machine type `{name}` is called `{same}`");
+    if let Some(canonical) = catalog::machines(kind).find(|known| known.eq_ignore_ascii_case(name))
+    {
+        // Only Azure's API ignores the case of names.
+        if canonical != name && kind != ProviderKind::Azure {
+            let message = format!("the machine type `{name}` is called `{canonical}`");
             found.push(
                 Finding::warning("machine-type-in-capitals", path, message)
                     .why("creating machines may fail")
-                    .fix(format!("write `{same}`")),
+                    .fix(format!("write `{canonical}`")),
             );
         }
-        found.extend(sold_elsewhere(path, kind, same, region));
+        found.extend(not_sold_in_region(path, kind, canonical, region));
         return;
     }
     if kind == ProviderKind::Oci && name.contains(".Flex") && catalog::machine(kind, name).is_none()
@@ -93,7 +100,12 @@ fn named(path: &Path, pool: &NodePool, kind: ProviderKind, name: &str, found: &m
     );
 }
 
-fn sold_elsewhere(path: &Path, kind: ProviderKind, name: &str, region: &str) -> Option<Finding> {
+fn not_sold_in_region(
+    path: &Path,
+    kind: ProviderKind,
+    name: &str,
+    region: &str,
+) -> Option<Finding> {
     let (families, regions) = HETZNER_EUROPE;
     let region = catalog::region(kind, region)?.name;
     let is_limited = kind == ProviderKind::Hetzner && families.contains(&family(name));
@@ -106,13 +118,13 @@ fn sold_elsewhere(path: &Path, kind: ProviderKind, name: &str, region: &str) -> 
     })
 }
 
-/// The letters that a name begins with: `cx23` and `cax21` have different processors.
+/// The leading letters of a name, which identify its family: `cx23` and `cax21` have different processors.
 fn family(name: &str) -> &str {
     let end = name.find(|c: char| c.is_ascii_digit());
     &name[..end.unwrap_or(name.len())]
 }
 
-fn capacity(
+fn check_capacity(
     view: ManifestView<'_>,
     path: &Path,
     pool: &NodePool,
@@ -176,10 +188,10 @@ pub(crate) mod tests {
         use quorate_model::scheduling::allocatable;
         let manifest = shipped_manifest("three-clouds.yaml");
         let words: Vec<&str> = super::ASSUMED_CAPACITY.split(' ').collect();
-        let said = serde_json::from_value(json!({"cpu": words[0], "memory": words[3]})).unwrap();
+        let stated = serde_json::from_value(json!({"cpu": words[0], "memory": words[3]})).unwrap();
         assert_eq!(
             allocatable(&manifest, None),
-            allocatable(&manifest, Some(said))
+            allocatable(&manifest, Some(stated))
         );
     }
 

@@ -1,4 +1,4 @@
-//! The maintenance window: it opens for some time, and names each day once.
+//! Validates the maintenance window: its duration, and that no day is listed twice.
 
 use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::Finding;
@@ -13,7 +13,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let (window, path) = (&maintenance.window, view.spec_path("maintenance"));
     let path = path.field("window");
     let duration = window.duration.0;
-    if duration < Span::from_secs(60) || duration > MaintenanceWindow::LONGEST {
+    if duration < Span::from_secs(60) || duration > MaintenanceWindow::MAX_DURATION {
         let message = format!(
             "a maintenance window cannot be open for {}",
             window.duration

@@ -1,6 +1,6 @@
-//! Keepalives of the mesh, and machines behind NAT.
+//! Validates the mesh's keepalives, and machines behind NAT.
 //!
-//! Addresses, ports and MTU of the mesh have rules of their own in this crate.
+//! The mesh's addresses, ports and MTU are validated in other modules of this crate.
 
 mod machines;
 mod private_pools;
@@ -12,10 +12,10 @@ use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::NodePool;
 use quorate_manifest::time::Span;
 
-/// WireGuard counts keepalives in 16 bits of seconds.
+/// WireGuard stores the keepalive interval as a 16-bit number of seconds.
 const KEEPALIVE_MAX: Span = Span::from_secs(65_535);
-/// NATs forget UDP after 30 s in practice (WireGuard's documentation asks for 25 s), although
-/// RFC 4787 wants two minutes.
+/// NATs drop UDP mappings after 30 s in practice (WireGuard's documentation recommends a keepalive of 25 s), although
+/// RFC 4787 requires two minutes.
 const NAT_TIMEOUT: Span = Span::from_secs(30);
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {

@@ -1,4 +1,4 @@
-//! The steps, time limits and data sets of a migration.
+//! Validates the steps, timeouts and data sets of a migration.
 
 use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
@@ -29,17 +29,17 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             .fix("write a list such as `[10%, 50%]`"),
         );
     }
-    for (field, value, least) in [
+    for (field, value, min) in [
         ("interval", migration.interval, 1),
         ("drainTimeout", migration.drain_timeout, 0),
         ("commandTimeout", migration.command_timeout, 1),
         ("catchUpTimeout", migration.catch_up_timeout, 1),
     ] {
-        if !(Span::from_secs(least)..=Span::from_secs(3_600)).contains(&value.0) {
+        if !(Span::from_secs(min)..=Span::from_secs(3_600)).contains(&value.0) {
             found.push(
                 Finding::error(INVALID, &path(field), format!("{field} cannot be {value}"))
                     .why("each step needs time, and the state is locked until the last one ends")
-                    .fix(format!("choose a duration between {least}s and 1h")),
+                    .fix(format!("choose a duration between {min}s and 1h")),
             );
         }
     }
@@ -56,11 +56,11 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                     .fix("give each data set a unique name"),
             );
         }
-        commands(&path.field("commands"), set, found);
+        check_commands(&path.field("commands"), set, found);
     }
 }
 
-fn commands(path: &Path, set: &MigratedDataSet, found: &mut Vec<Finding>) {
+fn check_commands(path: &Path, set: &MigratedDataSet, found: &mut Vec<Finding>) {
     let commands = &set.commands;
     for (field, command) in [
         ("writable", Some(&commands.writable)),

@@ -1,4 +1,4 @@
-//! Fixed MTUs: whether packets of the mesh fit the networks below it, and those of pods the mesh.
+//! Validates fixed MTUs: mesh packets must fit the underlying networks, and pod packets must fit the mesh.
 
 use super::view::ManifestView;
 use quorate_manifest::diagnostic::Finding;
@@ -8,7 +8,7 @@ use quorate_model::graph::MESH_OVERHEAD;
 
 /// VXLAN's overhead over IPv4, which all three plugins use by default (RFC 7348).
 const VXLAN_OVERHEAD: u16 = 50;
-/// Every IPv6 link must carry it (RFC 8200), and it passes where path MTU discovery is blocked.
+/// Every IPv6 link must support this MTU (RFC 8200), so it works even where path MTU discovery is blocked.
 const MTU_MIN: u16 = 1_280;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
@@ -51,12 +51,12 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let path = view.spec_path("kubernetes").field("cni").field("mtu");
     let plugin = view.spec.kubernetes.as_ref().map(|k| k.cni.name);
     let overhead = match plugin {
-        // The mesh routes to the pods themselves.
+        // The mesh routes to pods directly, without encapsulation.
         Some(CniName::Bridge) => 0,
         Some(CniName::Cilium | CniName::Calico | CniName::Flannel) | None => VXLAN_OVERHEAD,
     };
-    let most = mesh.saturating_sub(overhead);
-    if cni > most {
+    let max = mesh.saturating_sub(overhead);
+    if cni > max {
         let taken = match overhead {
             0 => String::new(),
             _ => format!(", and VXLAN uses {overhead} bytes of it"),
@@ -68,7 +68,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                     "large packets between pods on different nodes are dropped, so connections \
                      hang",
                 )
-                .fix(format!("write `mtu: auto`, or at most {most}")),
+                .fix(format!("write `mtu: auto`, or at most {max}")),
         );
     } else if cni < MTU_MIN - overhead && view.pools_with_role(Role::Worker).next().is_some() {
         let message =
@@ -77,7 +77,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             Finding::error("cni-mtu-too-small", &path, message)
                 .why("each packet wastes more on headers")
                 .fix(format!(
-                    "write `mtu: auto`, or {} to {most}",
+                    "write `mtu: auto`, or {} to {max}",
                     MTU_MIN - overhead
                 )),
         );
@@ -94,7 +94,7 @@ pub(crate) mod tests {
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         vec![
-            // gcp has 1460, so 1380 is the most; hetzner's private networks carry 1370 whole.
+            // gcp's MTU is 1460, so 1380 is the maximum; hetzner's private networks carry 1370 unfragmented.
             case("mesh-mtu-too-large", MESH, json!(1381)).with_error(),
             case("mesh-mtu-too-large", MESH, json!(1380)).with_warning(),
             case("mesh-mtu-too-small", MESH, json!(1279)),
@@ -110,7 +110,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn bridge_takes_nothing_of_the_mesh() {
+    fn bridge_adds_no_overhead() {
         let mut manifest = shipped_manifest("three-clouds.yaml");
         let kubernetes = manifest.spec.kubernetes.as_mut().expect("given");
         kubernetes.cni.name = super::CniName::Bridge;

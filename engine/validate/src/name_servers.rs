@@ -1,7 +1,7 @@
-//! Several name servers of one provider: the same zones in several places.
+//! Validates a provider's `nameServers`, which serve the same zones from several locations.
 
-use super::dns_names::dns_name;
-use super::names::unique_names;
+use super::dns_names::check_dns_name;
+use super::names::check_unique;
 use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{Provider, ProviderKind};
@@ -12,18 +12,18 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             continue;
         }
         let (list, servers) = (path.field("nameServers"), &provider.name_servers);
-        unique_names(list.clone(), servers, "name server", |one| &one.name, found);
+        check_unique(list.clone(), servers, "name server", |one| &one.name, found);
         let directory = "directory of a name server";
-        unique_names(list.clone(), servers, directory, |one| &one.endpoint, found);
+        check_unique(list.clone(), servers, directory, |one| &one.endpoint, found);
         for (path, server) in with_paths(list.clone(), servers) {
-            dns_name(&path.field("name"), &server.name, found);
+            check_dns_name(&path.field("name"), &server.name, found);
         }
-        misplaced(&list, provider, found);
-        missing_addresses(view, &list, provider, found);
+        check_misplaced(&list, provider, found);
+        check_addresses(view, &list, provider, found);
     }
 }
 
-fn misplaced(list: &Path, provider: &Provider, found: &mut Vec<Finding>) {
+fn check_misplaced(list: &Path, provider: &Provider, found: &mut Vec<Finding>) {
     let (text, fix) = match (provider.kind, &provider.endpoint) {
         (ProviderKind::Builtin, None) => return,
         (ProviderKind::Builtin, Some(_)) => (
@@ -39,20 +39,20 @@ fn misplaced(list: &Path, provider: &Provider, found: &mut Vec<Finding>) {
     found.push(Finding::error("name-servers-misplaced", list, message).fix(fix));
 }
 
-/// Resolvers cannot look up a server's name in a zone that only this server answers for, so the
-/// parent zone needs its address.
-fn missing_addresses(
+/// Resolvers cannot look up a name server's host name in a zone that only this server serves, so the parent zone needs
+/// its address (a glue record).
+fn check_addresses(
     view: ManifestView<'_>,
     list: &Path,
     provider: &Provider,
     found: &mut Vec<Finding>,
 ) {
-    let kept = view.spec.dns.iter().filter(|d| d.provider == provider.name);
-    let zones: Vec<&str> = kept.map(|dns| dns.zone.as_str()).collect();
+    let hosted = view.spec.dns.iter().filter(|d| d.provider == provider.name);
+    let zones: Vec<&str> = hosted.map(|dns| dns.zone.as_str()).collect();
     for (path, server) in with_paths(list.clone(), &provider.name_servers) {
         let inside = |zone: &&&str| {
-            let above = server.name.strip_suffix(**zone);
-            above.is_some_and(|above| above.is_empty() || above.ends_with('.'))
+            let prefix = server.name.strip_suffix(**zone);
+            prefix.is_some_and(|prefix| prefix.is_empty() || prefix.ends_with('.'))
         };
         if let Some(zone) = zones.iter().find(inside)
             && server.address.is_none()
@@ -85,7 +85,7 @@ pub(crate) mod tests {
     }
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let ours = |case: RuleCase| case.and_set("/spec/providers/3/type", json!("builtin"));
+        let builtin = |case: RuleCase| case.and_set("/spec/providers/3/type", json!("builtin"));
         let twice = json!([{"name": "ns1.example.net", "endpoint": "/a"},
                            {"name": "ns2.example.net", "endpoint": "/a"}]);
         let secret =
@@ -93,15 +93,15 @@ pub(crate) mod tests {
         let inside = json!([{"name": "ns1.example.com", "endpoint": "/etc/quorate/dns"}]);
         let no_name = json!([{"name": "192.0.2.1:53", "endpoint": "/a"}]);
         vec![
-            ours(case("bad-dns-name", LIST, no_name)),
-            ours(case("duplicate-name", LIST, twice)),
-            ours(case("endpoint-with-secret", LIST, secret)).with_error(),
+            builtin(case("bad-dns-name", LIST, no_name)),
+            builtin(case("duplicate-name", LIST, twice)),
+            builtin(case("endpoint-with-secret", LIST, secret)).with_error(),
             case("name-servers-misplaced", LIST, one()).with_error(),
-            ours(case("name-servers-misplaced", LIST, one()))
+            builtin(case("name-servers-misplaced", LIST, one()))
                 .and_set("/spec/providers/3/endpoint", json!("/etc/quorate/dns"))
                 .with_error(),
-            ours(case("name-server-without-address", LIST, inside)).with_error(),
-            ours(RuleCase::clean(LIST, one())),
+            builtin(case("name-server-without-address", LIST, inside)).with_error(),
+            builtin(RuleCase::clean(LIST, one())),
         ]
     }
 

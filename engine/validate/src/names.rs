@@ -1,54 +1,50 @@
-//! Names: characters, length, and uniqueness.
+//! Validates names: their characters, length and uniqueness.
 //!
-//! `references` checks whether the names that others refer to exist, `dns_names` names in DNS, and
-//! `labels` what nodes get.
+//! `references` checks that referenced names exist, `dns_names` checks DNS names, and `labels` checks node labels.
 
 use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
-/// Longest cluster name.
-const CLUSTER_MAX: usize = 28;
-/// Longest pool name.
-const POOL_MAX: usize = 20;
-/// Longest provider name.
-const PROVIDER_MAX: usize = 15;
-/// Longest DNS label (RFC 1035, section 2.3.4), and so the longest name of a node.
+const CLUSTER_NAME_MAX: usize = 28;
+const POOL_NAME_MAX: usize = 20;
+const PROVIDER_NAME_MAX: usize = 15;
+/// The maximum length of a DNS label (RFC 1035, section 2.3.4), and therefore of a node's name.
 pub(super) const LABEL_MAX: usize = 63;
 
-// A node is called after cluster, pool and a number: within these limits it is short enough.
-const _: () = assert!(CLUSTER_MAX + 1 + POOL_MAX + 1 + "4294967295".len() <= LABEL_MAX);
+// A node's name consists of the cluster name, the pool name and a number, and must fit in a DNS label.
+const _: () = assert!(CLUSTER_NAME_MAX + 1 + POOL_NAME_MAX + 1 + "4294967295".len() <= LABEL_MAX);
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let spec = view.spec;
     let cluster = Path::root().field("metadata").field("name");
-    label(
+    check_label(
         &cluster,
         "cluster",
         &view.manifest.metadata.name,
-        CLUSTER_MAX,
+        CLUSTER_NAME_MAX,
         found,
     );
-    valid_names(
+    check_names(
         view.spec_path("providers"),
         &spec.providers,
         "provider",
-        PROVIDER_MAX,
+        PROVIDER_NAME_MAX,
         |p| &p.name,
         found,
     );
-    valid_names(
+    check_names(
         view.spec_path("nodePools"),
         &spec.node_pools,
         "pool",
-        POOL_MAX,
+        POOL_NAME_MAX,
         |p| &p.name,
         found,
     );
-    storage_classes(view, found);
-    load_balancers(view, found);
-    valid_names(
+    check_storage_classes(view, found);
+    check_load_balancers(view, found);
+    check_names(
         view.spec_path("workloads"),
         &spec.workloads,
         "workload",
@@ -56,11 +52,11 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         |w| &w.name,
         found,
     );
-    hosts(view, found);
+    check_hosts(view, found);
 }
 
 /// Two StorageClasses with one name would overwrite each other.
-fn storage_classes(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+fn check_storage_classes(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let providers = &view.spec.providers;
     let unnamed = providers.iter().filter(|it| it.storage_class.is_none());
     let mut taken: BTreeSet<_> = unnamed.map(|it| format!("longhorn-{}", it.name)).collect();
@@ -70,7 +66,7 @@ fn storage_classes(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             continue;
         };
         let path = path.field("storageClass");
-        label(&path, "StorageClass", name, LABEL_MAX, found);
+        check_label(&path, "StorageClass", name, LABEL_MAX, found);
         if !taken.insert(name.clone()) {
             let message = format!("another StorageClass has the name `{name}`");
             let finding =
@@ -80,10 +76,10 @@ fn storage_classes(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-fn load_balancers(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+fn check_load_balancers(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let spec = view.spec;
     let balancers = view.spec_path("loadBalancers");
-    valid_names(
+    check_names(
         balancers.clone(),
         &spec.load_balancers,
         "load balancer",
@@ -92,26 +88,26 @@ fn load_balancers(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         found,
     );
     for (path, balancer) in with_paths(balancers, &spec.load_balancers) {
-        valid_names(
+        check_names(
             path.field("roles"),
-            &balancer.roles,
+            &balancer.listeners,
             "listener",
             LABEL_MAX,
             |r| &r.name,
             found,
         );
-        unique_names(
+        check_unique(
             path.field("pools"),
             &balancer.pools,
             "pool",
             String::as_str,
             found,
         );
-        for (role_path, role) in with_paths(path.field("roles"), &balancer.roles) {
-            let pools = role_path.field("targetPools");
-            unique_names(
+        for (listener_path, listener) in with_paths(path.field("roles"), &balancer.listeners) {
+            let pools = listener_path.field("targetPools");
+            check_unique(
                 pools,
-                &role.target_pools,
+                &listener.target_pools,
                 "target pool",
                 String::as_str,
                 found,
@@ -120,7 +116,7 @@ fn load_balancers(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-fn valid_names<T>(
+fn check_names<T>(
     list: Path,
     items: &[T],
     what: &str,
@@ -129,18 +125,24 @@ fn valid_names<T>(
     found: &mut Vec<Finding>,
 ) {
     for (path, item) in with_paths(list.clone(), items) {
-        label(&path.field("name"), what, name(item), max, found);
+        check_label(&path.field("name"), what, name(item), max, found);
     }
-    unique_names(list, items, what, |item| name(item).as_str(), found);
+    check_unique(list, items, what, |item| name(item).as_str(), found);
 }
 
-/// Whether a text has the characters of a DNS label; does not check its length.
+/// Whether `text` has the syntax of a DNS label. Does not check its length.
 pub(super) fn is_label(text: &str) -> bool {
     let inner = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
     !text.is_empty() && text.chars().all(inner) && !text.starts_with('-') && !text.ends_with('-')
 }
 
-pub(super) fn label(path: &Path, what: &str, name: &str, max: usize, found: &mut Vec<Finding>) {
+pub(super) fn check_label(
+    path: &Path,
+    what: &str,
+    name: &str,
+    max: usize,
+    found: &mut Vec<Finding>,
+) {
     if !is_label(name) {
         let message = format!("`{name}` cannot be the name of a {what}");
         found.push(
@@ -149,7 +151,7 @@ pub(super) fn label(path: &Path, what: &str, name: &str, max: usize, found: &mut
                     "names become parts of host names: use lower-case letters, digits, and hyphens \
                      between them",
                 )
-                .fix(match suggestion(name) {
+                .fix(match suggest_label(name) {
                     Some(better) => format!("write `{better}`"),
                     None => "write a name like `web-1`".to_owned(),
                 }),
@@ -167,19 +169,19 @@ pub(super) fn label(path: &Path, what: &str, name: &str, max: usize, found: &mut
     }
 }
 
-/// The valid label that is nearest to a text; none if nothing is left of it.
-fn suggestion(text: &str) -> Option<String> {
-    let small = text.to_ascii_lowercase();
-    let kept = small.replace(['_', ' ', '.', '/'], "-");
-    let kept: String = kept
+/// The valid label that is closest to `text`, or `None` if no valid characters remain.
+fn suggest_label(text: &str) -> Option<String> {
+    let lowercase = text.to_ascii_lowercase();
+    let cleaned = lowercase.replace(['_', ' ', '.', '/'], "-");
+    let cleaned: String = cleaned
         .chars()
         .filter(|c| c.is_ascii_alphanumeric() || *c == '-')
         .collect();
-    let kept = kept.trim_matches('-');
-    is_label(kept).then(|| kept.to_owned())
+    let cleaned = cleaned.trim_matches('-');
+    is_label(cleaned).then(|| cleaned.to_owned())
 }
 
-pub(super) fn unique_names<T>(
+pub(super) fn check_unique<T>(
     list: Path,
     items: &[T],
     what: &str,
@@ -200,8 +202,8 @@ pub(super) fn unique_names<T>(
     }
 }
 
-/// Whether a text is an IPv4 address or a host name. A text of numbers must be an address, and
-/// a range like `10.0.0.11-13` is none.
+/// Whether `text` is an IPv4 address or a host name. All-numeric text must be an address, and a range like
+/// `10.0.0.11-13` is neither.
 pub(super) fn is_host(text: &str) -> bool {
     let numeric = |part: &str| part.bytes().all(|b| b.is_ascii_digit());
     if text.split('.').all(numeric) {
@@ -216,7 +218,7 @@ pub(super) fn is_host(text: &str) -> bool {
     text.len() <= 253 && text.split('.').all(part)
 }
 
-fn hosts(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+fn check_hosts(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let (mut logins, mut addresses) = (BTreeSet::new(), BTreeSet::new());
     for (path, pool) in view.pools() {
         let mut numbers = BTreeSet::new();
@@ -236,7 +238,7 @@ fn hosts(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             let address = host.address.parse::<Ipv4Addr>();
             if address.is_ok_and(|it| !addresses.insert(it)) || is_same_login {
                 let message = format!("the host {} is in the cluster twice", host.address);
-                // With another port, the plan blocks such a host and manages the rest of the cluster.
+                // If the port differs, the plan blocks only this host and manages the rest of the cluster.
                 let finding = if is_same_login {
                     Finding::error("duplicate-host", &path.field("address"), message)
                 } else {
@@ -331,7 +333,7 @@ pub(crate) mod tests {
 
     #[test]
     fn suggestion_gives_a_dns_label() {
-        assert_eq!(super::suggestion("My_Shop "), Some("my-shop".to_owned()));
-        assert_eq!(super::suggestion("__"), None);
+        assert_eq!(super::suggest_label("My_Shop "), Some("my-shop".to_owned()));
+        assert_eq!(super::suggest_label("__"), None);
     }
 }

@@ -1,4 +1,4 @@
-//! What workloads call for their answers: names that exist, and no circle.
+//! Validates the dependencies of workloads (`needs`): each name must exist, and there must be no cycle.
 
 use super::view::{ManifestView, suggest_name, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
@@ -10,15 +10,15 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (at, (path, workload)) in with_paths(view.spec_path("workloads"), all).enumerate() {
         let path = path.field("needs");
         for (path, name) in with_paths(path.clone(), &workload.needs) {
-            known_name(&path, name, all, found);
+            check_name(&path, name, all, found);
         }
         if !workload.needs.is_empty() {
-            circle(&path, at, all, found);
+            check_cycle(&path, at, all, found);
         }
     }
 }
 
-fn known_name(path: &Path, name: &str, all: &[Workload], found: &mut Vec<Finding>) {
+fn check_name(path: &Path, name: &str, all: &[Workload], found: &mut Vec<Finding>) {
     let exists = all.iter().any(|workload| workload.name == name);
     match (WorkloadNeed::of(name), exists) {
         (WorkloadNeed::Workload(_), true) => {}
@@ -42,16 +42,16 @@ fn known_name(path: &Path, name: &str, all: &[Workload], found: &mut Vec<Finding
     }
 }
 
-/// Reports a circle once, at its first workload.
-fn circle(path: &Path, at: usize, all: &[Workload], found: &mut Vec<Finding>) {
-    let Some(way) = way_back(all, at) else {
+/// Reports a cycle once, at its first workload.
+fn check_cycle(path: &Path, index: usize, all: &[Workload], found: &mut Vec<Finding>) {
+    let Some(cycle) = find_cycle(all, index) else {
         return;
     };
-    if way.iter().any(|other| *other < at) {
+    if cycle.iter().any(|other| *other < index) {
         return;
     }
-    let ends = way.iter().chain([&at]);
-    let names: Vec<&str> = ends.map(|at| all[*at].name.as_str()).collect();
+    let ends = cycle.iter().chain([&index]);
+    let names: Vec<&str> = ends.map(|index| all[*index].name.as_str()).collect();
     let message = format!(
         "`{}` has a circular dependency: {}",
         names[0],
@@ -64,18 +64,18 @@ fn circle(path: &Path, at: usize, all: &[Workload], found: &mut Vec<Finding>) {
     );
 }
 
-/// The workloads from one over what they need back to itself.
-fn way_back(all: &[Workload], start: usize) -> Option<Vec<usize>> {
+/// Returns the workloads on a dependency path from `start` back to itself.
+fn find_cycle(all: &[Workload], start: usize) -> Option<Vec<usize>> {
     let mut seen = BTreeSet::new();
-    let mut open = vec![vec![start]];
-    while let Some(way) = open.pop() {
-        for name in &all[way[way.len() - 1]].needs {
+    let mut stack = vec![vec![start]];
+    while let Some(path) = stack.pop() {
+        for name in &all[path[path.len() - 1]].needs {
             let next = all.iter().position(|workload| workload.name == *name);
             match next {
-                Some(next) if next == start => return Some(way),
+                Some(next) if next == start => return Some(path),
                 Some(next) if seen.insert(next) => {
-                    let further = way.iter().copied().chain([next]);
-                    open.push(further.collect());
+                    let further = path.iter().copied().chain([next]);
+                    stack.push(further.collect());
                 }
                 Some(_) | None => {}
             }
@@ -110,7 +110,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn circle_is_reported_once_with_its_way() {
+    fn cycle_is_reported_once_with_its_path() {
         let mut manifest = shipped_manifest("three-clouds.yaml");
         let workloads = &mut manifest.spec.workloads;
         workloads[0].needs = vec!["orders".to_owned()];

@@ -1,4 +1,4 @@
-//! Listeners that also forward to an old cluster. Their values become part of HAProxy's configuration.
+//! Validates listeners that also forward to an old cluster. Their values become part of HAProxy's configuration.
 
 use super::names::is_host;
 use super::ports::require_port;
@@ -10,46 +10,46 @@ use std::net::IpAddr;
 const INVALID: &str = "old-cluster-invalid";
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let mut listeners = view.spec.load_balancers.iter().flat_map(|it| &it.roles);
+    let mut listeners = view.spec.load_balancers.iter().flat_map(|it| &it.listeners);
     let migrates = listeners.any(|it| it.old_cluster.is_some() && can_forward(it));
     for (path, balancer) in with_paths(view.spec_path("loadBalancers"), &view.spec.load_balancers) {
-        for (path, role) in with_paths(path.field("roles"), &balancer.roles) {
-            let Some(old) = &role.old_cluster else {
-                if migrates && role.kind == LbKind::Ingress {
-                    found.push(missing(&path, balancer, role));
+        for (path, listener) in with_paths(path.field("roles"), &balancer.listeners) {
+            let Some(old) = &listener.old_cluster else {
+                if migrates && listener.kind == LbKind::Ingress {
+                    found.push(missing_warning(&path, balancer, listener));
                 }
                 continue;
             };
-            let (path, before) = (path.field("oldCluster"), found.len());
-            found.extend(unsupported(&path, role));
+            let (path, found_before) = (path.field("oldCluster"), found.len());
+            found.extend(unsupported(&path, listener));
             require_port(&path.field("port"), old.port.unwrap_or(1), found);
-            let same_port = old.port.is_none_or(|port| port == role.port);
+            let same_port = old.port.is_none_or(|port| port == listener.port);
             let own = own_addresses(view, balancer, same_port);
-            addresses(&path.field("addresses"), old, &own, found);
-            health_check(&path, old, found);
-            if found.len() == before {
-                found.push(in_use(&path, balancer, role));
+            check_addresses(&path.field("addresses"), old, &own, found);
+            validate_health_check(&path, old, found);
+            if found.len() == found_before {
+                found.push(in_use_warning(&path, balancer, listener));
             }
         }
     }
 }
 
-fn in_use(path: &Path, balancer: &LoadBalancer, role: &LbRole) -> Finding {
+fn in_use_warning(path: &Path, balancer: &LoadBalancer, listener: &LbRole) -> Finding {
     let message = format!(
         "`{}/{}` forwards to the old cluster; `quorate traffic status` shows the share",
-        balancer.name, role.name
+        balancer.name, listener.name
     );
     Finding::warning("old-cluster-in-use", path, message)
         .why("simulated failures and reports assume that this cluster already gets all traffic")
         .fix("remove `oldCluster` after `quorate traffic shift` has reached 100%")
 }
 
-fn missing(path: &Path, balancer: &LoadBalancer, role: &LbRole) -> Finding {
+fn missing_warning(path: &Path, balancer: &LoadBalancer, listener: &LbRole) -> Finding {
     let message = format!(
         "`{}/{}` has no `oldCluster`, so it sends all connections to this cluster",
-        balancer.name, role.name
+        balancer.name, listener.name
     );
-    let fix = if can_forward(role) {
+    let fix = if can_forward(listener) {
         "add `oldCluster` to this listener if the old cluster serves its clients"
     } else {
         "this listener cannot forward to an old cluster, so move its clients only after the shift"
@@ -59,33 +59,35 @@ fn missing(path: &Path, balancer: &LoadBalancer, role: &LbRole) -> Finding {
         .fix(fix)
 }
 
-fn can_forward(role: &LbRole) -> bool {
-    obstacle(role).is_none()
+fn can_forward(listener: &LbRole) -> bool {
+    obstacle(listener).is_none()
 }
 
-fn unsupported(path: &Path, role: &LbRole) -> Option<Finding> {
-    let (message, fix) = obstacle(role)?;
+fn unsupported(path: &Path, listener: &LbRole) -> Option<Finding> {
+    let (message, fix) = obstacle(listener)?;
     Some(Finding::error("old-cluster-unsupported", path, message).fix(fix))
 }
 
 /// Why a listener cannot have `oldCluster`, and the fix.
-fn obstacle(role: &LbRole) -> Option<(&'static str, &'static str)> {
-    Some(if role.kind == LbKind::Api || !role.protocol.is_tcp() {
-        (
-            "only a TCP listener of the kind `ingress` can forward to an old cluster",
-            "remove `oldCluster` from this listener",
-        )
-    } else if role.service {
-        (
-            "a listener for Services cannot forward to an old cluster, because it closes without its Service",
-            "during the migration, remove `service` and set `targetPort` to the Service's node port",
-        )
-    } else {
-        return None;
-    })
+fn obstacle(listener: &LbRole) -> Option<(&'static str, &'static str)> {
+    Some(
+        if listener.kind == LbKind::Api || !listener.protocol.is_tcp() {
+            (
+                "only a TCP listener of the kind `ingress` can forward to an old cluster",
+                "remove `oldCluster` from this listener",
+            )
+        } else if listener.service {
+            (
+                "a listener for Services cannot forward to an old cluster, because it closes without its Service",
+                "during the migration, remove `service` and set `targetPort` to the Service's node port",
+            )
+        } else {
+            return None;
+        },
+    )
 }
 
-/// The addresses that lead to this cluster. An existing host can serve the old one at another port.
+/// The addresses that lead back to this cluster. An existing host may serve the old cluster on another port.
 fn own_addresses(view: ManifestView<'_>, balancer: &LoadBalancer, same_port: bool) -> Vec<String> {
     let records = view.spec.dns.iter();
     let mut own: Vec<String> = records.flat_map(|dns| dns.full_names()).collect();
@@ -98,7 +100,7 @@ fn own_addresses(view: ManifestView<'_>, balancer: &LoadBalancer, same_port: boo
     own
 }
 
-fn addresses(path: &Path, old: &OldCluster, own: &[String], found: &mut Vec<Finding>) {
+fn check_addresses(path: &Path, old: &OldCluster, own: &[String], found: &mut Vec<Finding>) {
     let fix = "write the old cluster's own address, like `203.0.113.7` or `lb.example.net`, and its port in `port`";
     if old.addresses.is_empty() {
         found.push(Finding::error(INVALID, path, "the old cluster has no address").fix(fix));
@@ -119,9 +121,9 @@ fn addresses(path: &Path, old: &OldCluster, own: &[String], found: &mut Vec<Find
     }
 }
 
-fn health_check(path: &Path, old: &OldCluster, found: &mut Vec<Finding>) {
+fn validate_health_check(path: &Path, old: &OldCluster, found: &mut Vec<Finding>) {
     let is_allowed = |c: char| c.is_ascii_graphic() && !"'\"\\#".contains(c);
-    let mistake = match &old.health_path {
+    let error = match &old.health_path {
         Some(text) if !text.starts_with('/') || !text.chars().all(is_allowed) => Some((
             path.field("healthPath"),
             format!("`{text}` is not the path of a URL"),
@@ -132,7 +134,7 @@ fn health_check(path: &Path, old: &OldCluster, found: &mut Vec<Finding>) {
         )),
         _ => None,
     };
-    if let Some((path, message)) = mistake {
+    if let Some((path, message)) = error {
         let fix = "write `healthPath` like `/healthz`, with special characters percent-encoded";
         found.push(Finding::error(INVALID, &path, message).fix(fix));
     }

@@ -1,11 +1,11 @@
-//! The place of `quorate run`, and the providers of buckets.
+//! Validates the locations of `quorate run` and its standbys, and the providers of buckets.
 
 use super::view::{ManifestView, suggest_name, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{Domain, Role};
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    standbys(view, found);
+    check_standbys(view, found);
     for (path, name) in named_providers(view) {
         if view.provider(name).is_none() {
             let known = view.spec.providers.iter().map(|it| it.name.as_str());
@@ -24,11 +24,11 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         found.push(finding.fix("add a location: `at: [{ provider: NAME }]`"));
     }
     let mut control_planes = view.pools_with_role(Role::ControlPlane).peekable();
-    if let Some(keeper) = view.spec.backup_provider()
+    if let Some(provider) = view.spec.backup_provider()
         && control_planes.peek().is_some()
-        && control_planes.all(|pool| pool.provider == keeper)
+        && control_planes.all(|pool| pool.provider == provider)
     {
-        let message = format!("`{keeper}` hosts all etcd members and also their backups");
+        let message = format!("`{provider}` hosts all etcd members and also their backups");
         found.push(
             Finding::warning("backup-shares-fate", &backup_path(view), message)
                 .why("if that provider fails, the backups are unreachable too")
@@ -37,7 +37,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-fn standbys(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+fn check_standbys(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let Some(names) = view.spec.standbys.as_ref().map(|it| &it.pools) else {
         return;
     };
@@ -60,7 +60,7 @@ fn standbys(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         found.push(finding.fix("name another pool, such as a control plane pool"));
     }
     let pools: Option<Vec<_>> = names.iter().map(|name| view.pool(name)).collect();
-    if pools.is_some_and(|it| view.place_count(it.into_iter(), Domain::Provider) < 2) {
+    if pools.is_some_and(|it| view.domain_count(it.into_iter(), Domain::Provider) < 2) {
         let message = "no standby is left after the loss of one provider";
         let finding = Finding::warning("standbys-in-one-place", &list, message);
         found.push(finding.fix("name pools at several providers"));
@@ -83,7 +83,7 @@ fn backup_path(view: ManifestView<'_>) -> Path {
     etcd.field("backup").field("provider")
 }
 
-/// The providers of the orchestrator and of buckets, each with the place that names it.
+/// The providers of the orchestrator and of buckets, each with the path of the field that names it.
 pub(super) fn named_providers(view: ManifestView<'_>) -> Vec<(Path, &str)> {
     let backup = view.spec.backup_provider();
     let mut named = Vec::from_iter(backup.map(|name| (backup_path(view), name)));
@@ -93,8 +93,10 @@ pub(super) fn named_providers(view: ManifestView<'_>) -> Vec<(Path, &str)> {
     }
     if let Some(orchestrator) = &view.spec.orchestrator {
         let path = view.spec_path("orchestrator");
-        let places = with_paths(path.field("at"), &orchestrator.at);
-        named.extend(places.map(|(at, place)| (at.field("provider"), place.provider.as_str())));
+        let locations = with_paths(path.field("at"), &orchestrator.at);
+        named.extend(
+            locations.map(|(at, location)| (at.field("provider"), location.provider.as_str())),
+        );
         let bucket = orchestrator.bucket.as_deref();
         named.extend(bucket.map(|name| (path.field("bucket"), name)));
     }
@@ -106,7 +108,7 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::{Value, json};
 
-    const PLACES: &str = "/spec/orchestrator";
+    const ORCHESTRATOR: &str = "/spec/orchestrator";
     const BACKUP: &str = "/spec/kubernetes/etcd/backup";
 
     fn backup_at(provider: &str) -> Value {
@@ -128,15 +130,15 @@ pub(crate) mod tests {
             standbys("standby-pool-unfit", &["control-htz"; 2]).with("standbys-in-one-place"),
             standbys("standby-on-worker", &["control-aws", "workers-htz"]).with_warning(),
             standbys("unknown-pool", &["control-htz", "none"]),
-            case("orchestrator-nowhere", PLACES, json!({"at": []})),
+            case("orchestrator-nowhere", ORCHESTRATOR, json!({"at": []})),
             case(
                 "unknown-provider",
-                PLACES,
+                ORCHESTRATOR,
                 json!({"at": [{"provider": "hzt"}]}),
             ),
             case(
                 "unknown-provider",
-                PLACES,
+                ORCHESTRATOR,
                 json!({"at": at_htz, "bucket": "s3"}),
             ),
             case("unknown-provider", BACKUP, backup_at("s3")),

@@ -1,6 +1,6 @@
-//! Node pools: how many nodes, of what, for which roles.
+//! Validates node pools: their size, machines and roles.
 //!
-//! Does not check whether region and machine type exist, nor where control planes are.
+//! Does not check whether the region and machine type exist, or where control plane nodes are placed.
 
 mod gpus;
 mod size;
@@ -11,33 +11,33 @@ pub(crate) mod tests;
 use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{NodePool, ProviderKind, Role};
-use size::size;
+use size::check_size;
 use std::collections::BTreeSet;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, pool) in view.pools() {
-        size(&path, pool, found);
-        roles(&path, pool, view.spec.kubernetes.is_some(), found);
+        check_size(&path, pool, found);
+        check_roles(&path, pool, view.spec.kubernetes.is_some(), found);
         if let Some(kind) = view.kind(pool) {
             found.extend(gpus::problem(kind, &path, pool));
             if kind == ProviderKind::Static {
-                static_pool(&path, pool, found);
+                check_static_pool(&path, pool, found);
             } else if kind.has_machines() {
-                machine_pool(&path, pool, found);
+                check_machine_pool(&path, pool, found);
                 found.extend(system_disk::problem(view, &path, pool));
             }
         }
-        zero_amounts(&path, pool, found);
+        check_zero_amounts(&path, pool, found);
     }
     if view.spec.kubernetes.is_none() {
         return;
     }
-    let whole = view.spec_path("nodePools");
+    let list = view.spec_path("nodePools");
     if view.pools_with_role(Role::ControlPlane).next().is_none() {
         found.push(
             Finding::error(
                 "no-control-plane",
-                &whole,
+                &list,
                 "no node has the role control-plane",
             )
             .why("without API servers and etcd there is no cluster")
@@ -49,16 +49,16 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
     if view.pools_with_role(Role::Worker).next().is_none() {
         found.push(
-            Finding::warning("no-worker", &whole, "no node has the role worker")
+            Finding::warning("no-worker", &list, "no node has the role worker")
                 .why("control plane nodes are tainted, so no workload could run")
                 .fix("add a pool with the role worker"),
         );
     }
 }
 
-fn roles(path: &Path, pool: &NodePool, kubernetes: bool, found: &mut Vec<Finding>) {
+fn check_roles(path: &Path, pool: &NodePool, has_kubernetes: bool, found: &mut Vec<Finding>) {
     let path = path.field("roles");
-    if !kubernetes && !pool.roles.is_empty() {
+    if !has_kubernetes && !pool.roles.is_empty() {
         let message = format!(
             "`{}` has roles, and there is no `spec.kubernetes`",
             pool.name
@@ -68,7 +68,7 @@ fn roles(path: &Path, pool: &NodePool, kubernetes: bool, found: &mut Vec<Finding
                 .why("without `spec.kubernetes`, Quorate only connects machines with a mesh")
                 .fix("remove the roles, or add `spec.kubernetes`"),
         );
-    } else if kubernetes && pool.roles.is_empty() {
+    } else if has_kubernetes && pool.roles.is_empty() {
         found.push(
             Finding::error(
                 "roles-missing",
@@ -113,7 +113,7 @@ fn roles(path: &Path, pool: &NodePool, kubernetes: bool, found: &mut Vec<Finding
     }
 }
 
-fn machine_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
+fn check_machine_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
     if !pool.hosts.is_empty() {
         let message = format!(
             "`{}` creates its machines and cannot use `hosts`",
@@ -152,7 +152,7 @@ fn machine_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
     }
 }
 
-fn static_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
+fn check_static_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
     if pool.hosts.is_empty() && (pool.count.is_some() || pool.autoscale.is_some()) {
         let message = format!(
             "`{}` is static, so `hosts` must list its machines",
@@ -164,7 +164,7 @@ fn static_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
                 .fix("write `hosts: [{ address: 203.0.113.11 }]` instead of a node count"),
         );
     }
-    let idle = [
+    let ignored = [
         ("machineType", pool.machine_type.is_some()),
         ("machineTypes", !pool.machine_types.is_empty()),
         ("zones", !pool.zones.is_empty()),
@@ -172,7 +172,7 @@ fn static_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
         ("spot", pool.spot),
         ("systemDisk", pool.system_disk.is_some()),
     ];
-    for (field, given) in idle {
+    for (field, given) in ignored {
         if given {
             let message = format!("`{field}` has no effect on existing hosts");
             found.push(
@@ -200,7 +200,7 @@ fn static_pool(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
     }
 }
 
-fn zero_amounts(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
+fn check_zero_amounts(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
     for (path, disk) in with_paths(path.field("disks"), &pool.disks) {
         require_positive(
             &path.field("size"),
@@ -226,7 +226,7 @@ fn zero_amounts(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
     }
 }
 
-/// Reports a quantity that must be more than 0 and is not.
+/// Reports an error if `amount` is 0.
 pub(super) fn require_positive(path: &Path, what: &str, amount: u64, found: &mut Vec<Finding>) {
     if amount == 0 {
         found.push(Finding::error("zero", path, what).fix("write a value above 0"));

@@ -1,4 +1,4 @@
-//! Ports: in range, and used by one program only on each node.
+//! Validates ports: each must be in range, and used by only one program on a node.
 
 use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
@@ -6,7 +6,7 @@ use quorate_manifest::manifest::{Kubernetes, LbKind, LbRole, NodePool, Protocol,
 use quorate_model::graph::{FAILOVER_PORT, SERVICES_PORT, component_ports};
 use std::collections::BTreeMap;
 
-/// Where kubeadm's API servers listen.
+/// The port on which kubeadm's API servers listen.
 const API_SERVER_PORT: u16 = 6_443;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
@@ -24,14 +24,14 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         }
     }
     for (path, balancer) in with_paths(view.spec_path("loadBalancers"), &spec.load_balancers) {
-        for (path, role) in with_paths(path.field("roles"), &balancer.roles) {
-            require_port(&path.field("port"), role.port, found);
+        for (path, listener) in with_paths(path.field("roles"), &balancer.listeners) {
+            require_port(&path.field("port"), listener.port, found);
             require_port(
                 &path.field("targetPort"),
-                role.target_port.unwrap_or(1),
+                listener.target_port.unwrap_or(1),
                 found,
             );
-            protocol(&path, role, found);
+            check_listener(&path, listener, found);
         }
     }
     for (path, dns) in with_paths(view.spec_path("dns"), &spec.dns) {
@@ -40,7 +40,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             .iter()
             .filter(|it| it.name == dns.load_balancer);
         let first = balancers
-            .flat_map(|it| &it.roles)
+            .flat_map(|it| &it.listeners)
             .map(|it| it.protocol)
             .min();
         if dns.health_check.is_some() && first == Some(Protocol::Udp) {
@@ -53,7 +53,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         }
     }
     for pool in &spec.node_pools {
-        port_clashes(view, pool, found);
+        check_port_clashes(view, pool, found);
     }
 }
 
@@ -66,9 +66,9 @@ pub(super) fn require_port(path: &Path, port: u16, found: &mut Vec<Finding>) {
     }
 }
 
-fn protocol(path: &Path, role: &LbRole, found: &mut Vec<Finding>) {
-    let is_api = role.kind == LbKind::Api;
-    if role.protocol == Protocol::Udp && (is_api || role.proxy_protocol) {
+fn check_listener(path: &Path, listener: &LbRole, found: &mut Vec<Finding>) {
+    let is_api = listener.kind == LbKind::Api;
+    if listener.protocol == Protocol::Udp && (is_api || listener.proxy_protocol) {
         let (message, fix) = if is_api {
             ("API servers need TCP", "remove `protocol`")
         } else {
@@ -78,20 +78,19 @@ fn protocol(path: &Path, role: &LbRole, found: &mut Vec<Finding>) {
             Finding::error("load-balancer-over-udp", &path.field("protocol"), message).fix(fix),
         );
     }
-    if role.service && (is_api || role.target_port.is_some()) {
+    if listener.service && (is_api || listener.target_port.is_some()) {
         let message = "the Service that uses this port determines its backends";
         let finding = Finding::error("service-port-with-target", &path.field("service"), message);
         found.push(finding.fix("use `kind: ingress` without `targetPort`, or remove `service`"));
     }
-    if let Some(reserved) = &role.reserved_for {
+    if let Some(reserved) = &listener.reserved_for {
         let is_name = |it: &str| {
             let is_allowed = |b: u8| matches!(b, b'a'..=b'z' | b'0'..=b'9' | b'-');
             !it.is_empty() && it.bytes().all(is_allowed)
         };
         let parts = reserved.split_once('/');
-        let mistake = if parts.is_some_and(|(namespace, name)| is_name(namespace) && is_name(name))
-        {
-            (!role.service).then(|| {
+        let error = if parts.is_some_and(|(namespace, name)| is_name(namespace) && is_name(name)) {
+            (!listener.service).then(|| {
                 (
                     "no Service can use the port of this listener".to_owned(),
                     "add `service: true` and remove `targetPort`, or remove `reservedFor`",
@@ -103,7 +102,7 @@ fn protocol(path: &Path, role: &LbRole, found: &mut Vec<Finding>) {
                 "write it like `gateway/traefik`",
             ))
         };
-        found.extend(mistake.map(|(message, fix)| {
+        found.extend(error.map(|(message, fix)| {
             Finding::error(
                 "port-reservation-invalid",
                 &path.field("reservedFor"),
@@ -112,10 +111,10 @@ fn protocol(path: &Path, role: &LbRole, found: &mut Vec<Finding>) {
             .fix(fix)
         }));
     }
-    if role.kind == LbKind::Ingress {
+    if listener.kind == LbKind::Ingress {
         return;
     }
-    if role.proxy_protocol {
+    if listener.proxy_protocol {
         let path = path.field("proxyProtocol");
         found.push(
             Finding::error(
@@ -127,7 +126,7 @@ fn protocol(path: &Path, role: &LbRole, found: &mut Vec<Finding>) {
             .fix("remove proxyProtocol from this listener"),
         );
     }
-    let target = role.target_port.unwrap_or(role.port);
+    let target = listener.target_port.unwrap_or(listener.port);
     if target != API_SERVER_PORT && target != 0 {
         let message = format!("API servers listen on {API_SERVER_PORT}, not on {target}");
         found.push(
@@ -138,8 +137,8 @@ fn protocol(path: &Path, role: &LbRole, found: &mut Vec<Finding>) {
     }
 }
 
-/// What listens on ports of a pool's nodes apart from load balancers. `ssh_port`: that of machines
-/// that providers create.
+/// The programs other than load balancers that listen on a pool's nodes, by port. `ssh_port` is the SSH port of
+/// machines that providers create.
 fn ports_in_use(
     kubernetes: Option<&Kubernetes>,
     pool: &NodePool,
@@ -162,19 +161,19 @@ fn ports_in_use(
     let components = kubernetes.map(|kubernetes| component_ports(kubernetes, pool));
     for part in components.into_iter().flatten() {
         let ports = part.ports.first..=part.ports.last;
-        taken.extend(ports.map(|port| ((port, part.protocol), format!("`{}`", part.of))));
+        taken.extend(ports.map(|port| ((port, part.protocol), format!("`{}`", part.component))));
     }
     taken
 }
 
-fn port_clashes(view: ManifestView<'_>, pool: &NodePool, found: &mut Vec<Finding>) {
+fn check_port_clashes(view: ManifestView<'_>, pool: &NodePool, found: &mut Vec<Finding>) {
     let kubernetes = view.spec.kubernetes.as_ref();
     let mut taken = ports_in_use(kubernetes, pool, view.spec.ssh.port);
     taken.insert((view.spec.mesh.port, Protocol::Udp), "the mesh".to_owned());
-    let mut roles = view.spec.load_balancers.iter().flat_map(|it| &it.roles);
+    let mut listeners = view.spec.load_balancers.iter().flat_map(|it| &it.listeners);
     for (port, is_used) in [
         (FAILOVER_PORT, view.spec.has_agents()),
-        (SERVICES_PORT, roles.any(|it| it.service)),
+        (SERVICES_PORT, listeners.any(|it| it.service)),
     ] {
         taken.extend(is_used.then(|| ((port, Protocol::Tcp), "the failover agent".to_owned())));
     }
@@ -182,9 +181,9 @@ fn port_clashes(view: ManifestView<'_>, pool: &NodePool, found: &mut Vec<Finding
         if !balancer.pools.contains(&pool.name) {
             continue;
         }
-        for (path, role) in with_paths(path.field("roles"), &balancer.roles) {
-            let who = format!("`{}/{}`", balancer.name, role.name);
-            if let Some(other) = taken.insert((role.port, role.protocol), who.clone())
+        for (path, listener) in with_paths(path.field("roles"), &balancer.listeners) {
+            let who = format!("`{}/{}`", balancer.name, listener.name);
+            if let Some(other) = taken.insert((listener.port, listener.protocol), who.clone())
                 && other != who
                 && !found
                     .iter()
@@ -192,7 +191,7 @@ fn port_clashes(view: ManifestView<'_>, pool: &NodePool, found: &mut Vec<Finding
             {
                 let message = format!(
                     "port {} is already used by {other} on the nodes of `{}`",
-                    role.port, pool.name
+                    listener.port, pool.name
                 );
                 found.push(
                     Finding::error("port-clash", &path.field("port"), message)
@@ -264,7 +263,7 @@ pub(crate) mod tests {
     #[test]
     fn ports_of_nodes_clash_only_on_workers() {
         let path = "/spec/loadBalancers/1/roles/-";
-        // Those of kubelet and kube-proxy.
+        // The ports of the kubelet and of kube-proxy.
         for port in [10_250, 10_256] {
             let role = json!({"name": "odd", "kind": "ingress", "port": port});
             let worker = ("/spec/nodePools/6/roles/-", json!("worker"));

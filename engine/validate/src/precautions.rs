@@ -1,4 +1,4 @@
-//! Settings that work today, but lose data or cause an outage later unless another setting accompanies them.
+//! Warns of settings that work today, but lose data or cause an outage later unless another setting is added.
 
 use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::Finding;
@@ -6,7 +6,7 @@ use quorate_manifest::manifest::{EncryptionProvider, Role};
 use quorate_manifest::time::Span;
 use serde_json::Value;
 
-/// The values that the kubelet requires, and that differ from the defaults of Linux.
+/// The sysctls that the kubelet requires and that differ from the defaults of Linux.
 const KUBELET_SYSCTLS: [(&str, &str); 3] = [
     ("vm.overcommit_memory", "1"),
     ("kernel.panic", "10"),
@@ -112,7 +112,7 @@ fn missing_kubelet_sysctls(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 
 fn unreserved_ports(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, balancer) in with_paths(view.spec_path("loadBalancers"), &view.spec.load_balancers) {
-        for (path, listener) in with_paths(path.field("roles"), &balancer.roles) {
+        for (path, listener) in with_paths(path.field("roles"), &balancer.listeners) {
             let is_free = listener.service && listener.reserved_for.is_none();
             if is_free && CONTESTED_PORTS.contains(&listener.port) {
                 let message = format!(

@@ -1,4 +1,4 @@
-//! Workloads that prefer a provider: whether the one pod that has to be elsewhere fits there.
+//! For workloads that prefer a provider, checks that the one pod that must run at another provider fits there.
 
 use super::largest_cluster::LargestCluster;
 use super::view::{ManifestView, with_paths};
@@ -11,7 +11,7 @@ pub(super) fn validate(
     found: &mut Vec<Finding>,
 ) {
     for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
-        if workload.one_elsewhere().is_none() || fits_elsewhere(&mut largest, workload) {
+        if workload.preference_spread().is_none() || fits_elsewhere(&mut largest, workload) {
             continue;
         }
         let name = &workload.name;
@@ -32,16 +32,16 @@ pub(super) fn validate(
     }
 }
 
-/// Whether another provider has room for a pod. If none has workers, no rule keeps pods away.
+/// Whether another provider has capacity for a pod. If no other has workers, no rule forces a pod there.
 fn fits_elsewhere(largest: &mut LargestCluster<'_>, workload: &Workload) -> bool {
     let preferred = workload.prefer.as_ref().map(|prefer| &prefer.provider);
-    let template = largest.add(workload, 0);
+    let template = largest.add_workload(workload, 0);
     let others = || {
         largest
             .eligible(template)
             .filter(|(_, pool)| Some(&pool.provider) != preferred)
     };
-    others().any(|(node, _)| largest.cluster.room_for(template, node) > 0)
+    others().any(|(node, _)| largest.cluster.capacity_for(template, node) > 0)
         || others().all(|(_, pool)| pool.node_range().0 == 0)
 }
 
@@ -74,7 +74,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn preferences_with_room_elsewhere_are_accepted() {
+    fn preferences_with_capacity_elsewhere_are_accepted() {
         let rack = || RuleCase::clean(PREFER, json!({"provider": "rack"})).and_set(CPU, json!(9));
         let anywhere = json!({"across": "provider", "whenUnsatisfiable": "ScheduleAnyway"});
         assert_codes(vec![

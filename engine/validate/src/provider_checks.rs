@@ -1,4 +1,4 @@
-//! Health checks of names that the DNS provider makes itself: where they exist, and their limits.
+//! Validates health checks that the DNS provider runs itself: which providers support them, and their limits.
 
 use super::view::ManifestView;
 use quorate_manifest::diagnostic::{Finding, Path};
@@ -9,9 +9,9 @@ use quorate_manifest::time::Span;
 const INTERVALS: [Span; 2] = [Span::from_secs(10), Span::from_secs(30)];
 
 /// The largest `FailureThreshold` of Route 53.
-const MOST_FAILURES: u8 = 10;
+const MAX_FAILURES: u8 = 10;
 
-/// Why the provider cannot make the health check of these names.
+/// Returns an error if the provider cannot run the health check of this DNS entry.
 pub(super) fn finding(view: ManifestView<'_>, path: &Path, dns: &Dns) -> Option<Finding> {
     let check = dns.health_check.filter(|check| check.by_provider)?;
     let (message, fix) = if view.provider(&dns.provider)?.kind != ProviderKind::Aws {
@@ -22,7 +22,7 @@ pub(super) fn finding(view: ManifestView<'_>, path: &Path, dns: &Dns) -> Option<
             ),
             "remove `byProvider`, or host the zone at a provider of type `aws`",
         )
-    } else if !INTERVALS.contains(&check.interval.0) || check.threshold > MOST_FAILURES {
+    } else if !INTERVALS.contains(&check.interval.0) || check.threshold > MAX_FAILURES {
         (
             "Route 53 has no health check with this interval and threshold".to_owned(),
             "choose an `interval` of 10s or 30s, and a `threshold` up to 10",

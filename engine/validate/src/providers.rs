@@ -1,4 +1,4 @@
-//! Providers: what each can do, where it is reached, and its credentials.
+//! Validates providers: their capabilities, endpoints and credentials.
 
 use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
@@ -7,8 +7,8 @@ use quorate_model::catalog;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, provider) in with_paths(view.spec_path("providers"), &view.spec.providers) {
-        credentials(&path, provider, found);
-        endpoint(&path, provider, found);
+        check_credentials(&path, provider, found);
+        check_endpoint(&path, provider, found);
         let mut pools = view.spec.node_pools.iter();
         let used = pools.any(|pool| pool.provider == provider.name);
         let kind = provider.kind;
@@ -19,7 +19,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 Finding::note("provider-not-in-catalogue", &path, message)
                     .why(format!(
                         "its round-trip time to every other provider is assumed to be {}",
-                        catalog::UNKNOWN_PLACE.rtt
+                        catalog::UNKNOWN_LOCATION.rtt
                     ))
                     .fix(
                         "no change is needed; measure the round-trip times before you rely on a \
@@ -32,7 +32,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         let Some(kind) = view.kind(pool) else {
             continue;
         };
-        found.extend(spot(&path, pool, kind));
+        found.extend(spot_not_offered(&path, pool, kind));
         if !kind.has_machines() {
             let message = format!(
                 "`{}` hosts DNS zones only and has no machines",
@@ -61,7 +61,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
 }
 
 /// Existing hosts, control plane nodes and load balancers have their own findings about `spot`.
-fn spot(path: &Path, pool: &NodePool, kind: ProviderKind) -> Option<Finding> {
+fn spot_not_offered(path: &Path, pool: &NodePool, kind: ProviderKind) -> Option<Finding> {
     let only_workers = pool.roles.iter().all(|role| *role == Role::Worker);
     let lacks_spot = !kind.has_spot() && kind != ProviderKind::Static;
     (pool.spot && only_workers && lacks_spot).then(|| {
@@ -72,7 +72,7 @@ fn spot(path: &Path, pool: &NodePool, kind: ProviderKind) -> Option<Finding> {
     })
 }
 
-/// What happens if a provider names no credentials. None: it needs none.
+/// The consequence if a provider has no credentials, or `None` if this kind needs none.
 fn without_credentials(kind: ProviderKind) -> Option<&'static str> {
     use ProviderKind as Kind;
     match kind {
@@ -98,14 +98,14 @@ fn without_credentials(kind: ProviderKind) -> Option<&'static str> {
     }
 }
 
-fn credentials(path: &Path, provider: &Provider, found: &mut Vec<Finding>) {
+fn check_credentials(path: &Path, provider: &Provider, found: &mut Vec<Finding>) {
     if let Some(why) = without_credentials(provider.kind)
         && provider.credentials.is_none()
         && provider.profile.is_none()
     {
         let message = format!("`{}` specifies no credentials", provider.name);
         let finding = match provider.kind {
-            // The usual login at these vendors is not one variable that a manifest could name.
+            // The normal login at these vendors is not a single variable that a manifest could name.
             ProviderKind::Aws
             | ProviderKind::Azure
             | ProviderKind::Gcp
@@ -140,7 +140,7 @@ fn credentials(path: &Path, provider: &Provider, found: &mut Vec<Finding>) {
     }
 }
 
-fn endpoint(path: &Path, provider: &Provider, found: &mut Vec<Finding>) {
+fn check_endpoint(path: &Path, provider: &Provider, found: &mut Vec<Finding>) {
     if provider.kind == ProviderKind::Rfc2136 && provider.endpoint.is_none() {
         let message = format!(
             "`{}` does not specify which name server accepts updates",
@@ -167,8 +167,7 @@ fn endpoint(path: &Path, provider: &Provider, found: &mut Vec<Finding>) {
     }
 }
 
-/// Whether an address has more than a user's name before its host (RFC 3986, 3.2.1), or a key
-/// among its queries.
+/// Whether a URL has a password before its host (RFC 3986, 3.2.1), or a key among its query parameters.
 fn has_secret(endpoint: &str) -> bool {
     let rest = endpoint
         .split_once("://")

@@ -1,8 +1,8 @@
-//! Where etcd members are: whether a quorum remains after the loss of any one place.
+//! Validates the placement of etcd members: a quorum must remain after the loss of any one failure domain.
 //!
-//! With n members, a quorum remains if `n - most in one place >= n / 2 + 1` (integer division). Two
-//! places can never satisfy this, because one of them holds at least half. Knows nothing of plans:
-//! the quorum guard checks those.
+//! With n members, a quorum remains if `n - most in one domain >= n / 2 + 1` (integer division). Two domains can never
+//! satisfy this, because one of them has at least half of the members. Plans are not checked here, but by the quorum
+//! guard.
 
 use super::view::{ManifestView, domain_name, error_or_warning, join_with_and};
 use quorate_manifest::diagnostic::{Finding, Path};
@@ -11,7 +11,7 @@ use quorate_manifest::quorum::quorum;
 use quorate_model::domains::{DomainKind, FailureDomain, NodeLocation, domains_of};
 use std::collections::BTreeMap;
 
-/// etcd's documentation, "FAQ": more members than seven cost write latency and buy nothing.
+/// According to etcd's FAQ, more than seven members increase write latency and bring no benefit.
 const VOTERS_MAX: u64 = 7;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
@@ -23,25 +23,25 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         return;
     }
     let path = view.spec_path("nodePools");
-    voter_count(&path, voters, found);
+    check_voter_count(&path, voters, found);
     let domains = MemberDomains::of(view);
-    placement(view, &domains, voters, found);
-    shared_causes(view, &domains, voters, found);
+    check_placement(view, &domains, voters, found);
+    check_shared_domains(view, &domains, voters, found);
 }
 
-/// The failure domains, each with the number of its members of etcd.
+/// The failure domains, each with its number of etcd members.
 struct MemberDomains(Vec<(FailureDomain, u64)>);
 
 impl MemberDomains {
-    /// The members of a pool in one zone stand as one node: a manifest may ask for billions.
+    /// A pool's members in one zone are represented as one node, because a manifest may declare billions.
     fn of(view: ManifestView<'_>) -> Self {
-        let (mut places, mut counts) = (Vec::new(), Vec::new());
+        let (mut locations, mut counts) = (Vec::new(), Vec::new());
         let pools = view.spec.node_pools.iter().enumerate();
         for (at, pool) in pools.filter(|(_, pool)| pool.roles.contains(&Role::ControlPlane)) {
             let zones = view.nodes_by_zone(pool, pool.node_range().0).into_iter();
             for (zone, count) in zones.filter(|(_, count)| *count > 0) {
                 counts.push(count);
-                places.push(NodeLocation {
+                locations.push(NodeLocation {
                     name: "a node".to_owned(),
                     pool: at,
                     region: pool.region.as_deref().unwrap_or_default(),
@@ -49,7 +49,7 @@ impl MemberDomains {
                 });
             }
         }
-        let counted = domains_of(view.spec, &places).into_iter().map(|domain| {
+        let counted = domains_of(view.spec, &locations).into_iter().map(|domain| {
             let members = match domain.kind {
                 DomainKind::Node => 1,
                 _ => domain.nodes.iter().map(|at| counts[*at]).sum(),
@@ -59,18 +59,18 @@ impl MemberDomains {
         Self(counted.collect())
     }
 
-    /// The members in each place of one account.
-    fn by_place(&self, domain: Domain) -> BTreeMap<&str, u64> {
+    /// The number of members in each failure domain of this kind, omitting domains that several accounts share.
+    fn by_domain(&self, domain: Domain) -> BTreeMap<&str, u64> {
         let all = self.0.iter();
-        let places = all.filter(|(it, _)| it.kind == domain.into() && !it.is_shared_place());
+        let places = all.filter(|(it, _)| it.kind == domain.into() && !it.is_shared_location());
         places.map(|(it, members)| (&*it.name, *members)).collect()
     }
 }
 
-fn voter_count(path: &Path, voters: u64, found: &mut Vec<Finding>) {
+fn check_voter_count(path: &Path, voters: u64, found: &mut Vec<Finding>) {
     if voters.is_multiple_of(2) {
-        let (less, more) = (voters - 1, voters + 1);
-        let message = format!("{voters} etcd members are no safer than {less}");
+        let (fewer, more) = (voters - 1, voters + 1);
+        let message = format!("{voters} etcd members are no safer than {fewer}");
         found.push(
             Finding::warning("even-voters", path, message)
                 .why(format!(
@@ -79,7 +79,7 @@ fn voter_count(path: &Path, voters: u64, found: &mut Vec<Finding>) {
                     voters - quorum(voters),
                     quorum(voters)
                 ))
-                .fix(format!("use {less} or {more} members")),
+                .fix(format!("use {fewer} or {more} members")),
         );
     }
     if voters > VOTERS_MAX {
@@ -95,34 +95,34 @@ fn voter_count(path: &Path, voters: u64, found: &mut Vec<Finding>) {
     }
 }
 
-fn placement(
+fn check_placement(
     view: ManifestView<'_>,
     domains: &MemberDomains,
     voters: u64,
     found: &mut Vec<Finding>,
 ) {
     let path = &view.spec_path("nodePools");
-    let wanted = view.spec.resilience.survive;
-    let domain = wanted.unwrap_or(Domain::Provider);
-    // Less may be required, but users may believe that two providers are redundant.
-    if !loss_of_domain(domains, path, domain, wanted.is_some(), voters, found)
+    let required = view.spec.resilience.survive;
+    let domain = required.unwrap_or(Domain::Provider);
+    // The manifest may require less, but users may wrongly believe that two providers give redundancy.
+    if !check_domain_loss(domains, path, domain, required.is_some(), voters, found)
         && domain < Domain::Provider
-        && domains.by_place(Domain::Provider).len() == 2
+        && domains.by_domain(Domain::Provider).len() == 2
     {
-        loss_of_domain(domains, path, Domain::Provider, false, voters, found);
+        check_domain_loss(domains, path, Domain::Provider, false, voters, found);
     }
 }
 
-/// Reports what the loss of one `domain` leaves; false if there is nothing to report.
-fn loss_of_domain(
+/// Reports if the loss of one `domain` endangers the quorum. Returns whether a finding was added.
+fn check_domain_loss(
     domains: &MemberDomains,
     path: &Path,
     domain: Domain,
-    hard: bool,
+    is_error: bool,
     voters: u64,
     found: &mut Vec<Finding>,
 ) -> bool {
-    let places = domains.by_place(domain);
+    let places = domains.by_domain(domain);
     let most = places
         .values()
         .copied()
@@ -147,14 +147,14 @@ fn loss_of_domain(
             "two providers are no safer than one: the loss of {worst} leaves {left} of {voters} \
              etcd members ({spread}), and a quorum is {needed}"
         );
-        error_or_warning(hard, "two-providers-give-one", path, message)
+        error_or_warning(is_error, "two-providers-give-one", path, message)
             .why("with two providers, one of them always holds at least half of the members")
             .fix(third_provider_fix(worst, most, left))
     } else {
         let message = format!(
             "the loss of {worst} leaves {left} of {voters} etcd members, and a quorum is {needed}"
         );
-        error_or_warning(hard, "majority-in-one-location", path, message)
+        error_or_warning(is_error, "majority-in-one-location", path, message)
             .why(format!(
                 "without a quorum etcd accepts no writes, so no {what} may hold so many members"
             ))
@@ -174,7 +174,7 @@ fn loss_of_domain(
     true
 }
 
-/// Leads to an odd number of members, of which each provider holds a minority.
+/// Advice that leads to an odd number of members, of which each provider has a minority.
 fn third_provider_fix(worst: &str, most: u64, left: u64) -> String {
     let kept = most.midpoint(left);
     let add = format!(
@@ -207,41 +207,41 @@ fn no_failure_tolerance(
     );
 }
 
-/// What several providers share, if it holds so many members that no quorum remains.
-fn shared_causes(
+/// Reports a failure domain that several providers share, if its loss leaves no quorum.
+fn check_shared_domains(
     view: ManifestView<'_>,
     domains: &MemberDomains,
     voters: u64,
     found: &mut Vec<Finding>,
 ) {
     let path = view.spec_path("providers");
-    let with_members = domains.by_place(Domain::Provider);
-    let largest_place = view
+    let with_members = domains.by_domain(Domain::Provider);
+    let largest_kind = view
         .spec
         .resilience
         .survive
         .map_or(DomainKind::Region, |survive| {
             DomainKind::from(survive).max(DomainKind::Region)
         });
-    for (domain, held) in &domains.0 {
+    for (domain, members) in &domains.0 {
         let providers = domain.areas.iter().map(|area| area.provider.as_str());
-        let holding = providers.clone().filter(|it| with_members.contains_key(it));
-        if holding.count() < 2 || voters - held >= quorum(voters) {
+        let hosting = providers.clone().filter(|it| with_members.contains_key(it));
+        if hosting.count() < 2 || voters - members >= quorum(voters) {
             continue;
         }
         let (name, providers) = (&domain.name, join_with_and(providers));
-        let holds = format!("holds {held} of {voters} etcd members");
+        let holds = format!("holds {members} of {voters} etcd members");
         if domain.kind == DomainKind::Group {
             let message = format!("the failure group `{name}` ({providers}) {holds}");
-            let hard = view.must_survive(Domain::Provider);
+            let is_error = view.must_survive(Domain::Provider);
             let why = "the providers of a failure group can fail at the same time, and then there is \
                        no quorum";
             found.push(
-                error_or_warning(hard, "failure-group-holds-majority", &path, message)
+                error_or_warning(is_error, "failure-group-holds-majority", &path, message)
                     .why(why)
                     .fix("move a member to a provider outside of the group"),
             );
-        } else if domain.kind == largest_place {
+        } else if domain.kind == largest_kind {
             let word = domain.kind.word();
             let message = format!("{providers} share the {word} {name}, which {holds}");
             found.push(
@@ -314,7 +314,7 @@ pub(crate) mod tests {
             ))
             .and_set(SURVIVE, json!("node"))
             .with_warning(),
-            // All in one zone, as Hetzner has one per region, while one zone may be lost.
+            // The cluster must survive the loss of a zone, but all members are in one: Hetzner has one per region.
             case("majority-in-one-location", SURVIVE, json!("zone"))
                 .and_set("/spec/nodePools/0/count", json!(3))
                 .and_set("/spec/nodePools/1", Value::Null)

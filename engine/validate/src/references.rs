@@ -1,4 +1,4 @@
-//! References by name: each must name something that is declared. Reports unused parts, too.
+//! Validates references by name: each must refer to a declared item. Also reports unused providers and pools.
 
 use super::view::{ManifestView, provider_names, suggest_name, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
@@ -7,16 +7,21 @@ use quorate_manifest::manifest::{LbKind, Role};
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let spec = view.spec;
     for (path, pool) in view.pools() {
-        provider(view, &path.field("provider"), &pool.provider, found);
+        check_provider(view, &path.field("provider"), &pool.provider, found);
     }
     for (path, balancer) in with_paths(view.spec_path("loadBalancers"), &spec.load_balancers) {
-        pools(view, path.field("pools"), &balancer.pools, found);
-        for (path, role) in with_paths(path.field("roles"), &balancer.roles) {
-            pools(view, path.field("targetPools"), &role.target_pools, found);
+        check_pools(view, path.field("pools"), &balancer.pools, found);
+        for (path, listener) in with_paths(path.field("roles"), &balancer.listeners) {
+            check_pools(
+                view,
+                path.field("targetPools"),
+                &listener.target_pools,
+                found,
+            );
         }
     }
     for (path, dns) in with_paths(view.spec_path("dns"), &spec.dns) {
-        provider(view, &path.field("provider"), &dns.provider, found);
+        check_provider(view, &path.field("provider"), &dns.provider, found);
         if !spec
             .load_balancers
             .iter()
@@ -34,18 +39,18 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         }
     }
     if let Some(standbys) = &spec.standbys {
-        pools(
+        check_pools(
             view,
             view.spec_path("standbys").field("pools"),
             &standbys.pools,
             found,
         );
     }
-    workloads(view, found);
-    unused(view, found);
+    check_workloads(view, found);
+    check_unused(view, found);
 }
 
-fn provider(view: ManifestView<'_>, path: &Path, name: &str, found: &mut Vec<Finding>) {
+fn check_provider(view: ManifestView<'_>, path: &Path, name: &str, found: &mut Vec<Finding>) {
     if view.provider(name).is_none() {
         let known = view.spec.providers.iter().map(|p| p.name.as_str());
         let fix = suggest_name(name, known, "declare it in spec.providers");
@@ -54,7 +59,7 @@ fn provider(view: ManifestView<'_>, path: &Path, name: &str, found: &mut Vec<Fin
     }
 }
 
-fn pools(view: ManifestView<'_>, list: Path, names: &[String], found: &mut Vec<Finding>) {
+fn check_pools(view: ManifestView<'_>, list: Path, names: &[String], found: &mut Vec<Finding>) {
     for (path, name) in with_paths(list, names) {
         if view.pool(name).is_none() {
             let known = view.spec.node_pools.iter().map(|p| p.name.as_str());
@@ -65,20 +70,20 @@ fn pools(view: ManifestView<'_>, list: Path, names: &[String], found: &mut Vec<F
     }
 }
 
-fn workloads(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+fn check_workloads(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let balancers = &view.spec.load_balancers;
-    let ways: Vec<String> = balancers
+    let ingresses: Vec<String> = balancers
         .iter()
-        .flat_map(|b| b.roles.iter().map(move |r| (b, r)))
-        .filter(|(_, role)| role.kind == LbKind::Ingress)
-        .map(|(b, role)| format!("{}/{}", b.name, role.name))
+        .flat_map(|b| b.listeners.iter().map(move |r| (b, r)))
+        .filter(|(_, listener)| listener.kind == LbKind::Ingress)
+        .map(|(b, listener)| format!("{}/{}", b.name, listener.name))
         .collect();
-    let homes = provider_names(view.pools_with_role(Role::Worker));
+    let with_workers = provider_names(view.pools_with_role(Role::Worker));
     for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
         if let Some(traffic) = &workload.traffic
-            && !ways.contains(&traffic.through)
+            && !ingresses.contains(&traffic.through)
         {
-            let known = ways.iter().map(String::as_str);
+            let known = ingresses.iter().map(String::as_str);
             let fix = suggest_name(
                 &traffic.through,
                 known,
@@ -100,9 +105,9 @@ fn workloads(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         }
         if let Some(prefer) = &workload.prefer {
             let path = path.field("prefer").field("provider");
-            provider(view, &path, &prefer.provider, found);
+            check_provider(view, &path, &prefer.provider, found);
             if view.provider(&prefer.provider).is_some()
-                && !homes.contains(prefer.provider.as_str())
+                && !with_workers.contains(prefer.provider.as_str())
             {
                 let message = format!("there are no worker nodes at `{}`", prefer.provider);
                 found.push(
@@ -110,7 +115,7 @@ fn workloads(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                         .why("the preference can have no effect")
                         .fix(suggest_name(
                             &prefer.provider,
-                            homes.iter().copied(),
+                            with_workers.iter().copied(),
                             "add worker nodes there",
                         )),
                 );
@@ -119,7 +124,7 @@ fn workloads(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-fn unused(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+fn check_unused(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let spec = view.spec;
     for (path, provider) in with_paths(view.spec_path("providers"), &spec.providers) {
         let for_pools = spec.node_pools.iter().any(|p| p.provider == provider.name);

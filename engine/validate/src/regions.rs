@@ -1,4 +1,4 @@
-//! Regions and zones: whether they are known, and each region is written in one way.
+//! Validates regions and zones: whether they are known, and whether each region is spelled consistently.
 //!
 //! A name that is not in the catalogue may still exist, so it gives a warning and never an error.
 
@@ -8,7 +8,7 @@ use quorate_manifest::manifest::{NodePool, ProviderKind};
 use quorate_model::catalog;
 use std::collections::BTreeMap;
 
-/// How a region is written, and where first.
+/// The spellings of one region, each with the path of its first use.
 type Spellings<'a> = BTreeMap<&'a str, Path>;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
@@ -16,8 +16,8 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, pool) in view.pools() {
         let kind = view.kind(pool).filter(|kind| kind.has_machines());
         if let (Some(kind), Some(name)) = (kind, pool.region.as_deref()) {
-            known(&path, pool, kind, name, found);
-            let mut normal = catalog::normal_name(name);
+            check_known(&path, pool, kind, name, found);
+            let mut normal = catalog::normalize_name(name);
             if kind == ProviderKind::Verda {
                 normal.make_ascii_uppercase();
             }
@@ -27,15 +27,15 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         }
     }
     for ((provider, kind, normal), spellings) in &regions {
-        one_spelling(provider, normal, spellings, found);
+        check_spellings(provider, normal, spellings, found);
         if spellings.len() == 1 {
-            in_capitals(provider, *kind, normal, spellings, found);
+            check_api_spelling(provider, *kind, normal, spellings, found);
         }
     }
 }
 
-/// A known region that is always written in another way than in the provider's API.
-fn in_capitals(
+/// Warns of a known region that is consistently spelled differently than in the provider's API.
+fn check_api_spelling(
     provider: &str,
     kind: ProviderKind,
     normal: &str,
@@ -57,8 +57,13 @@ fn in_capitals(
     }
 }
 
-/// Names are compared as they are written, so `NBG1` beside `nbg1` counts as a second place.
-fn one_spelling(provider: &str, normal: &str, spellings: &Spellings<'_>, found: &mut Vec<Finding>) {
+/// Names are compared literally, so `NBG1` and `nbg1` count as two regions.
+fn check_spellings(
+    provider: &str,
+    normal: &str,
+    spellings: &Spellings<'_>,
+    found: &mut Vec<Finding>,
+) {
     if spellings.len() < 2 {
         return;
     }
@@ -78,7 +83,13 @@ fn one_spelling(provider: &str, normal: &str, spellings: &Spellings<'_>, found: 
     }
 }
 
-fn known(path: &Path, pool: &NodePool, kind: ProviderKind, name: &str, found: &mut Vec<Finding>) {
+fn check_known(
+    path: &Path,
+    pool: &NodePool,
+    kind: ProviderKind,
+    name: &str,
+    found: &mut Vec<Finding>,
+) {
     let known = catalog::regions(kind);
     match catalog::region(kind, name) {
         None if known.is_empty() => {}
@@ -99,7 +110,7 @@ fn known(path: &Path, pool: &NodePool, kind: ProviderKind, name: &str, found: &m
             );
         }
         Some(region) => {
-            // At Azure, the name of the region asks for machines without a zone.
+            // At Azure, using the region's name as the zone requests machines without a zone.
             let is_zone = |zone: &&String| kind != ProviderKind::Azure || *zone != name;
             let named = pool
                 .zone

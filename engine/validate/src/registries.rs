@@ -1,4 +1,4 @@
-//! Image registries: names and URLs that containerd can use, without a secret.
+//! Validates image registries: containerd must be able to use their names and URLs, which must contain no secret.
 
 use super::egress::is_made_of;
 use super::view::{ManifestView, with_paths};
@@ -15,13 +15,13 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let list = view.spec_path("kubernetes").field("registries");
     let (mut names, mut logins) = (BTreeSet::new(), BTreeMap::new());
     for (path, registry) in with_paths(list, &kubernetes.registries) {
-        found.extend(name(&path.field("name"), registry));
+        found.extend(invalid_name(&path.field("name"), registry));
         if !names.insert(&registry.name) {
             found.push(listed_twice(&path, "registry"));
         }
         let mut urls = BTreeSet::new();
         for (path, mirror) in with_paths(path.field("mirrors"), &registry.mirrors) {
-            found.extend(url(&path.field("url"), mirror));
+            found.extend(invalid_url(&path.field("url"), mirror));
             if !urls.insert(mirror.url.trim_end_matches('/')) {
                 found.push(listed_twice(&path, "mirror"));
             }
@@ -44,7 +44,7 @@ fn listed_twice(path: &Path, what: &str) -> Finding {
         .fix("merge the two entries")
 }
 
-fn name(path: &Path, registry: &ImageRegistry) -> Option<Finding> {
+fn invalid_name(path: &Path, registry: &ImageRegistry) -> Option<Finding> {
     let name = registry.name.as_str();
     let is_alias = ["index.docker.io", "hub.docker.com"].contains(&name);
     let is_registry = is_host(name) && (name.contains(['.', ':']) || name == "localhost");
@@ -56,7 +56,7 @@ fn name(path: &Path, registry: &ImageRegistry) -> Option<Finding> {
 }
 
 /// The messages do not repeat the URL, because it may contain a password.
-fn url(path: &Path, mirror: &RegistryMirror) -> Option<Finding> {
+fn invalid_url(path: &Path, mirror: &RegistryMirror) -> Option<Finding> {
     if mirror.url.contains('@') {
         return Some(
             Finding::error(CODE, path, "the mirror's URL contains credentials")
@@ -87,20 +87,20 @@ pub(crate) mod tests {
 
     pub(crate) fn cases() -> Vec<RuleCase> {
         let at = "/spec/kubernetes/registries";
-        let wrong = |registries| case(super::CODE, at, registries).with_error();
+        let invalid = |registries| case(super::CODE, at, registries).with_error();
         let mirror = |url: &str| json!([{"name": "docker.io", "mirrors": [{"url": url}]}]);
         let login = json!({"url": "https://ghcr.io/v2/cache", "credentials": {"env": "A"}});
         vec![
-            wrong(json!([{"name": "https://docker.io"}])),
-            wrong(json!([{"name": ".."}])),
-            wrong(json!([{"name": "*"}])),
-            wrong(json!([{"name": "index.docker.io"}])),
-            wrong(json!([{"name": "ghcr.io"}, {"name": "ghcr.io"}])),
-            wrong(json!([{"name": "ghcr.io", "mirrors": [login, login]}])),
-            wrong(json!([{"name": "ghcr.io", "mirrors": [login], "credentials": {"env": "B"}}])),
-            wrong(mirror("mirror.example.com")),
-            wrong(mirror("https://mirror.example.com/\"]")),
-            wrong(mirror("https://ana:secret@mirror.example.com")),
+            invalid(json!([{"name": "https://docker.io"}])),
+            invalid(json!([{"name": ".."}])),
+            invalid(json!([{"name": "*"}])),
+            invalid(json!([{"name": "index.docker.io"}])),
+            invalid(json!([{"name": "ghcr.io"}, {"name": "ghcr.io"}])),
+            invalid(json!([{"name": "ghcr.io", "mirrors": [login, login]}])),
+            invalid(json!([{"name": "ghcr.io", "mirrors": [login], "credentials": {"env": "B"}}])),
+            invalid(mirror("mirror.example.com")),
+            invalid(mirror("https://mirror.example.com/\"]")),
+            invalid(mirror("https://ana:secret@mirror.example.com")),
             RuleCase::clean(at, mirror("http://192.0.2.1:5000/v2/hub/")),
         ]
     }

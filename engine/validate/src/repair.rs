@@ -1,4 +1,4 @@
-//! Limits of repair that call every failure an outage, or none.
+//! Warns of repair limits under which every failure counts as an outage, or no failure does.
 
 use super::view::ManifestView;
 use quorate_manifest::diagnostic::Finding;

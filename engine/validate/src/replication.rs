@@ -1,11 +1,11 @@
-//! Databases that replicate late: a replica to take over, and the objectives that lag and failover
-//! allow.
+//! Validates replicated databases: they need a replica that can take over, and their lag and failover time must meet
+//! the RPO and the RTO.
 
 use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::Workload;
 
-/// The kind of the only object that shows how its database replicates.
+/// The only kind of object from which Quorate can read how a database replicates.
 pub const CLOUDNATIVE_PG: &str = "Cluster.postgresql.cnpg.io";
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
@@ -100,7 +100,7 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::{Value, json};
 
-    const PLACE: &str = "/spec/workloads/1/data/replication";
+    const REPLICATION: &str = "/spec/workloads/1/data/replication";
 
     fn replication(lag: &str, failover: &str) -> Value {
         json!({"lag": lag, "failover": failover})
@@ -111,17 +111,17 @@ pub(crate) mod tests {
         vec![
             case(
                 "replication-exceeds-rpo",
-                PLACE,
+                REPLICATION,
                 replication("200ms", "30s"),
             ),
             case(
                 "replication-slower-than-rto",
-                PLACE,
+                REPLICATION,
                 replication("0s", "16m"),
             ),
             case(
                 "replication-without-replica",
-                PLACE,
+                REPLICATION,
                 replication("0s", "30s"),
             )
             .and_set("/spec/workloads/1/replicas", json!(1))
@@ -131,14 +131,14 @@ pub(crate) mod tests {
                 "/spec/workloads/1/operator",
                 json!("none"),
             ),
-            case("operator-unknown", PLACE, replication("0s", "30s"))
+            case("operator-unknown", REPLICATION, replication("0s", "30s"))
                 .and_set("/spec/workloads/1/operator", json!("none")),
             case(
                 "operator-missing",
-                PLACE,
+                REPLICATION,
                 json!({"lag": "0s", "failover": "30s", "fastFailover": true}),
             ),
-            RuleCase::clean(PLACE, replication("200ms", "15m")).and_set(rpo, json!("200ms")),
+            RuleCase::clean(REPLICATION, replication("200ms", "15m")).and_set(rpo, json!("200ms")),
         ]
     }
 

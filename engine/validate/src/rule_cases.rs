@@ -1,4 +1,4 @@
-//! Mistakes made on purpose: the shipped manifest, one edit, and the codes that must be found.
+//! Test cases for the rules: each edits the shipped manifest, and lists the codes that must be reported.
 
 use super::{CODES, validate};
 use quorate_manifest::diagnostic::Severity;
@@ -6,36 +6,36 @@ use quorate_manifest::manifest::{Manifest, load};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-/// Edits of the shipped manifest, and the codes that they must give.
+/// Edits of the shipped manifest, and the codes that they must cause.
 pub(super) struct RuleCase {
     edits: Vec<(String, Value)>,
     codes: BTreeSet<&'static str>,
-    pub(super) first: Option<&'static str>,
+    pub(super) primary_code: Option<&'static str>,
     severity: Option<Severity>,
 }
 
-/// One edit that leads to one code. `null` removes what is there; a last `-` appends.
+/// One edit that causes one code. A `null` value removes the field, and a path that ends in `-` appends to a list.
 pub(super) fn case(code: &'static str, path: &str, value: Value) -> RuleCase {
     RuleCase {
         edits: vec![(path.to_owned(), value)],
         codes: BTreeSet::from([code]),
-        first: Some(code),
+        primary_code: Some(code),
         severity: None,
     }
 }
 
 impl RuleCase {
-    /// One edit that gives no finding.
+    /// One edit that causes no finding.
     pub(super) fn clean(path: &str, value: Value) -> Self {
         Self {
             edits: vec![(path.to_owned(), value)],
             codes: BTreeSet::new(),
-            first: None,
+            primary_code: None,
             severity: None,
         }
     }
 
-    /// A manifest after the edits.
+    /// Returns `manifest` as JSON, with the edits applied.
     pub(super) fn document(&self, manifest: &Manifest) -> Value {
         let mut document = serde_json::to_value(manifest).expect("manifests are data");
         for (path, value) in &self.edits {
@@ -44,25 +44,25 @@ impl RuleCase {
         document
     }
 
-    /// Another edit.
+    /// Adds another edit.
     pub(super) fn and_set(mut self, path: &str, value: Value) -> Self {
         self.edits.push((path.to_owned(), value));
         self
     }
 
-    /// Another code that must be found.
+    /// Expects another code.
     pub(super) fn with(mut self, code: &'static str) -> Self {
         self.codes.insert(code);
         self
     }
 
-    /// What is found must be an error.
+    /// Expects the findings with the primary code to be errors.
     pub(super) fn with_error(mut self) -> Self {
         self.severity = Some(Severity::Error);
         self
     }
 
-    /// What is found must be no worse than a warning.
+    /// Expects the findings with the primary code to be warnings.
     pub(super) fn with_warning(mut self) -> Self {
         self.severity = Some(Severity::Warning);
         self
@@ -92,7 +92,7 @@ pub(super) fn assert_codes(cases: Vec<RuleCase>) {
                 "{finding:?}"
             );
             assert!(finding.path.as_str().starts_with(['s', 'm']), "{finding:?}");
-            if Some(finding.code) == case.first {
+            if Some(finding.code) == case.primary_code {
                 let severity = case.severity.unwrap_or(finding.severity);
                 assert_eq!(finding.severity, severity, "{what}");
             }
@@ -121,7 +121,7 @@ pub(super) fn edit(document: &mut Value, path: &str, value: Value) {
     }
 }
 
-/// A manifest of the repository.
+/// Loads an example manifest from the repository.
 pub(super) fn shipped_manifest(file: &str) -> Manifest {
     let text = match file {
         "three-clouds.yaml" => include_str!("../../../scenarios/manifests/three-clouds.yaml"),
@@ -132,8 +132,10 @@ pub(super) fn shipped_manifest(file: &str) -> Manifest {
         _ => panic!("{file} is not shipped"),
     };
     let loaded = load(text.as_bytes(), None);
-    let said = format!("{:#?}", loaded.diagnostics);
-    loaded.manifest.unwrap_or_else(|| panic!("{file}: {said}"))
+    let problems = format!("{:#?}", loaded.diagnostics);
+    loaded
+        .manifest
+        .unwrap_or_else(|| panic!("{file}: {problems}"))
 }
 
 #[test]
@@ -141,7 +143,6 @@ fn three_clouds_manifest_has_no_findings() {
     assert_eq!(validate(&shipped_manifest("three-clouds.yaml")), []);
 }
 
-/// The cases of all rules.
 pub(super) fn all_cases() -> Vec<RuleCase> {
     let cases = [
         super::names::tests::cases(),
@@ -205,7 +206,10 @@ pub(super) fn all_cases() -> Vec<RuleCase> {
 
 #[test]
 fn each_code_has_a_case() {
-    let tried: BTreeSet<_> = all_cases().iter().filter_map(|case| case.first).collect();
+    let tried: BTreeSet<_> = all_cases()
+        .iter()
+        .filter_map(|case| case.primary_code)
+        .collect();
     let listed: BTreeSet<_> = CODES.iter().copied().collect();
     assert_eq!(tried, listed);
     assert_eq!(CODES.len(), listed.len(), "each code is listed once");

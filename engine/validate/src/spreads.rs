@@ -1,7 +1,7 @@
-//! What workloads need besides capacity: topology spread and plausible growth.
+//! Validates the topology spread of workloads, and that their growth is plausible.
 //!
-//! Each workload is scheduled alone, with every pool at its largest size: what is accepted may still
-//! not fit beside the others.
+//! Each workload is scheduled alone, with every pool at its maximum size, so an accepted workload may still not fit
+//! alongside the others.
 
 use super::largest_cluster::LargestCluster;
 use super::view::{ManifestView, domain_name, with_paths};
@@ -11,7 +11,7 @@ use quorate_model::scheduling::{pod_template, spread_key};
 use quorate_placement::{self as placement, InclusionPolicy};
 use std::collections::BTreeSet;
 
-/// More than this each month is more than 100 times as much after a year.
+/// A higher monthly growth multiplies to more than 100 times in a year.
 const GROWTH_MAX_PERCENT: u64 = 47;
 
 pub(super) fn validate(
@@ -20,7 +20,7 @@ pub(super) fn validate(
     found: &mut Vec<Finding>,
 ) {
     for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
-        growth(&path, workload, found);
+        check_growth(&path, workload, found);
         if workload.object.is_some() {
             found.extend(largest.and_then(|it| object_spread(view, it, &path, workload)));
         } else if let Some(spread) = workload.spread {
@@ -33,13 +33,13 @@ pub(super) fn validate(
                 found,
             );
             if let Some(largest) = largest.filter(|_| skew > 0) {
-                topology_spread(view, largest.clone(), &path, workload, spread, found);
+                check_spread(view, largest.clone(), &path, workload, spread, found);
             }
         }
     }
 }
 
-/// Whether the strict constraints of an object leave pods pending that would otherwise have a node.
+/// Reports an object whose `DoNotSchedule` constraints leave pods pending that could otherwise be scheduled.
 fn object_spread(
     view: ManifestView<'_>,
     largest: &LargestCluster<'_>,
@@ -76,7 +76,7 @@ fn never_met(path: &Path, workload: &Workload, total: usize, why: &str) -> Findi
         .why(format!("the other pods stay pending: {why}"))
 }
 
-fn growth(path: &Path, workload: &Workload, found: &mut Vec<Finding>) {
+fn check_growth(path: &Path, workload: &Workload, found: &mut Vec<Finding>) {
     let Some(growth) = workload.growth else {
         return;
     };
@@ -92,7 +92,7 @@ fn growth(path: &Path, workload: &Workload, found: &mut Vec<Finding>) {
     }
 }
 
-fn topology_spread(
+fn check_spread(
     view: ManifestView<'_>,
     mut largest: LargestCluster<'_>,
     path: &Path,
@@ -101,14 +101,14 @@ fn topology_spread(
     found: &mut Vec<Finding>,
 ) {
     let what = domain_name(spread.across);
-    let template = largest.add(workload, 1);
+    let template = largest.add_workload(workload, 1);
     let key = spread_key(view.manifest, spread.across);
     let nodes: Vec<_> = largest.eligible(template).collect();
-    let places = nodes
+    let domains = nodes
         .iter()
         .map(|(node, _)| largest.cluster.node(*node).labels.get(key));
-    let places: BTreeSet<_> = places.collect();
-    if places.len() == 1 && workload.replicas > 1 {
+    let domains: BTreeSet<_> = domains.collect();
+    if domains.len() == 1 && workload.replicas > 1 {
         let message = format!(
             "the pods of `{}` cannot be spread: all worker nodes are in one {what}",
             workload.name

@@ -1,5 +1,5 @@
-//! Replicated storage: enough places for its copies, spread as widely as the cluster must survive,
-//! and within the round trips that writes allow.
+//! Validates replicated storage: there must be enough failure domains for its replicas, the spread must cover the
+//! failure that the cluster must survive, and round-trip times must be short enough for writes.
 
 pub(crate) mod ceph;
 pub(crate) mod replicas;
@@ -13,39 +13,44 @@ use quorate_manifest::time::Span;
 use quorate_model::storage::release;
 use quorate_model::timing::longest_round_trip;
 
-/// Above it, mounts of Longhorn volumes were seen to fail (Claudie's documentation on clusters
+/// Above this round-trip time, mounts of Longhorn volumes have been seen to fail (Claudie's documentation on clusters
 /// that span clouds).
 const RTT_MAX: Span = Span::from_ms(100);
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     if view.spec.kubernetes.is_none() {
-        return; // refused as a whole
+        return; // another rule rejects the whole section
     }
     replicas::validate(view, found);
     if let Some(storage) = &view.spec.storage {
-        places(view, storage, found);
-        workers::taints(view, storage, found);
+        check_domains(view, storage, found);
+        workers::check_taints(view, storage, found);
         ceph::validate(view, storage, found);
-        tested_release(view, storage, found);
-        distance(view, found);
+        check_release(view, storage, found);
+        check_round_trips(view, found);
     }
-    workers::spot(view, found);
+    workers::check_spot(view, found);
     sizes::validate(view, found);
 }
 
-/// Whether the volumes of a workload cannot work, or break an objective, with places for so many copies.
-fn is_too_few(view: ManifestView<'_>, storage: &Storage, workload: &Workload, places: u64) -> bool {
+/// Whether a workload's volumes cannot work, or miss an objective, if only `domains` domains can store replicas.
+fn lacks_domains(
+    view: ManifestView<'_>,
+    storage: &Storage,
+    workload: &Workload,
+    domains: u64,
+) -> bool {
     let resilience = &view.spec.resilience;
     let needed = u64::from(storage.replicas_to_write());
-    let stops = resilience.survive.is_some() && places <= needed;
-    let loses = resilience.rpo.is_some() && places <= 1;
-    // A database's other pods may have their copies elsewhere.
+    let stops = resilience.survive.is_some() && domains <= needed;
+    let loses = resilience.rpo.is_some() && domains <= 1;
+    // A database's other pods may have their volumes elsewhere.
     let alone = !workload.is_database() || storage.replicas > 1;
     let is_stored = workload.is_stateful() && !view.spec.has_local_volumes(workload);
-    is_stored && (places < needed || (alone && (stops || loses)))
+    is_stored && (domains < needed || (alone && (stops || loses)))
 }
 
-fn places(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
+fn check_domains(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
     let path = view.spec_path("storage");
     super::pools::require_positive(
         &path.field("replicas"),
@@ -54,7 +59,7 @@ fn places(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
         found,
     );
     let workers = || view.pools_with_role(Role::Worker);
-    let domains = view.place_count(workers(), storage.spread);
+    let domains = view.domain_count(workers(), storage.spread);
     if u64::from(storage.replicas) > domains {
         let what = domain_name(storage.spread);
         let message = format!(
@@ -78,19 +83,19 @@ fn places(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
     if let Some(survive) = view.spec.resilience.survive
         && storage.spread < survive
     {
-        let (spread, wanted) = (domain_name(storage.spread), domain_name(survive));
+        let (spread, required) = (domain_name(storage.spread), domain_name(survive));
         let message = format!(
-            "replicas are spread by {spread}, but the cluster must survive the loss of a {wanted}"
+            "replicas are spread by {spread}, but the cluster must survive the loss of a {required}"
         );
         found.push(
             Finding::error("storage-spread-too-narrow", &path.field("spread"), message)
-                .why(format!("all replicas of a volume may be in one {wanted}"))
-                .fix(format!("set `spread: {wanted}`")),
+                .why(format!("all replicas of a volume may be in one {required}"))
+                .fix(format!("set `spread: {required}`")),
         );
     }
 }
 
-fn tested_release(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
+fn check_release(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
     let kubernetes = view.spec.kubernetes.as_ref();
     let minor = kubernetes.and_then(Kubernetes::minor);
     let Some(minor) = minor.filter(|_| storage.manifest.is_none()) else {
@@ -118,7 +123,7 @@ fn tested_release(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Fin
     }
 }
 
-fn distance(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+fn check_round_trips(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     if let Some(far) = longest_round_trip(view.manifest, Role::Worker)
         && far.rtt > RTT_MAX
     {

@@ -1,6 +1,6 @@
-//! Labels of pools by which Rook or Kubernetes place nodes, beside those that Quorate sets itself.
+//! Validates the pool labels from which Rook or Kubernetes derive a node's topology, besides those that Quorate sets.
 //!
-//! All findings are warnings: Rook goes on if the cluster has OSDs already.
+//! All findings are warnings, because Rook continues if the cluster already has OSDs.
 
 use super::view::ManifestView;
 use quorate_manifest::diagnostic::{Finding, Path};
@@ -8,11 +8,11 @@ use quorate_manifest::manifest::{Domain, NodePool, Role, Storage, StorageEngine}
 use quorate_rules::{Timers, ZoneHealth};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Rook's levels below a zone, the largest first. Their labels are `topology.rook.io/LEVEL`.
+/// Rook's topology levels below a zone, largest first. Their labels are `topology.rook.io/LEVEL`.
 const ROOK_LEVELS: [&str; 7] = ["datacenter", "room", "pod", "pdu", "row", "rack", "chassis"];
 
-/// Kubernetes' controller for nodes reads this label before `topology.kubernetes.io/zone`.
-const OLD_ZONE: &str = "failure-domain.beta.kubernetes.io/zone";
+/// Kubernetes' node lifecycle controller prefers this label to `topology.kubernetes.io/zone`.
+const LEGACY_ZONE: &str = "failure-domain.beta.kubernetes.io/zone";
 
 /// The nodes of a pool in one zone.
 struct ZoneNodes<'a> {
@@ -40,7 +40,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 )
         }));
     }
-    // For Longhorn, Quorate sets that label itself.
+    // For Longhorn, Quorate sets the legacy zone label itself.
     let is_set = |it: &Storage| it.engine == StorageEngine::Longhorn && it.spread > Domain::Zone;
     if !storage.is_some_and(is_set) {
         let timers = view.spec.kubernetes.as_ref().map(Timers::of);
@@ -71,7 +71,7 @@ fn zone_nodes(view: ManifestView<'_>) -> Vec<ZoneNodes<'_>> {
     all
 }
 
-/// The first thing that Rook's `CheckTopologyConflicts` refuses, with the place of its pool.
+/// The first conflict that Rook's `CheckTopologyConflicts` would reject, with the path of its pool.
 fn rook_conflict<'a>(all: &'a [ZoneNodes<'_>]) -> Option<(&'a Path, String)> {
     let mut levels = BTreeMap::<&str, &str>::new();
     for nodes in all {
@@ -108,13 +108,13 @@ fn rook_conflict<'a>(all: &'a [ZoneNodes<'_>]) -> Option<(&'a Path, String)> {
     None
 }
 
-/// A label that joins zones makes the loss of one of them look like a partial one.
+/// A label that merges zones makes the loss of one zone look like a partial outage, which stops evictions.
 fn stopped_evictions(all: &[ZoneNodes<'_>], timers: &Timers) -> Option<Finding> {
     let labelled = all
         .iter()
-        .filter(|it| it.pool.labels.contains_key(OLD_ZONE));
+        .filter(|it| it.pool.labels.contains_key(LEGACY_ZONE));
     let label = |nodes: &ZoneNodes<'_>| {
-        let own = nodes.pool.labels.get(OLD_ZONE).map(String::as_str);
+        let own = nodes.pool.labels.get(LEGACY_ZONE).map(String::as_str);
         format!("{}/{}", nodes.region, own.unwrap_or(nodes.zone))
     };
     let mut seen = BTreeSet::new();
@@ -123,15 +123,15 @@ fn stopped_evictions(all: &[ZoneNodes<'_>], timers: &Timers) -> Option<Finding> 
         for nodes in all.iter().filter(|nodes| label(nodes) == label(first)) {
             *zones.entry(nodes.zone).or_default() += nodes.nodes;
         }
-        let joined: u64 = zones.values().sum();
+        let merged: u64 = zones.values().sum();
         let (zone, lost) = zones.into_iter().max_by_key(|(_, nodes)| *nodes)?;
         let health = ZoneHealth {
-            nodes: joined as usize,
+            nodes: merged as usize,
             not_ready: lost as usize,
         };
         if health.taint_interval(timers).is_none() {
             let message = format!(
-                "the label `{OLD_ZONE}` groups {joined} nodes into one zone, and {lost} of them \
+                "the label `{LEGACY_ZONE}` groups {merged} nodes into one zone, and {lost} of them \
                  are lost with {zone}"
             );
             let path = first.path.field("labels");
@@ -149,7 +149,7 @@ fn stopped_evictions(all: &[ZoneNodes<'_>], timers: &Timers) -> Option<Finding> 
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use super::OLD_ZONE;
+    use super::LEGACY_ZONE;
     use crate::rule_cases::{RuleCase, assert_codes, case};
     use serde_json::{Value, json};
 
@@ -167,10 +167,10 @@ pub(crate) mod tests {
         json!({"topology.rook.io/rack": name})
     }
 
-    /// So many workers in one zone of aws, and its control plane in another, with one label.
+    /// `workers` workers in one zone of aws and its control plane in another, all with the same legacy zone label.
     fn joined(one: RuleCase, workers: u32) -> RuleCase {
         ceph(one)
-            .and_set("/spec/nodePools/1/labels", json!({OLD_ZONE: "all"}))
+            .and_set("/spec/nodePools/1/labels", json!({LEGACY_ZONE: "all"}))
             .and_set("/spec/nodePools/5/zone", json!("eu-central-1c"))
             .and_set("/spec/nodePools/5/autoscale/min", json!(workers))
     }
@@ -178,13 +178,13 @@ pub(crate) mod tests {
     pub(crate) fn cases() -> Vec<RuleCase> {
         let refused = |path, labels| ceph(case("label-refused-by-rook", path, labels));
         let twice = json!({"topology.rook.io/rack": "a", "topology.rook.io/row": "a"});
-        let stops = case("label-stops-evictions", AWS, json!({OLD_ZONE: "all"}));
+        let stops = case("label-stops-evictions", AWS, json!({LEGACY_ZONE: "all"}));
         vec![
             refused(RACK, rack("")).with_warning(),
             refused(RACK, twice),
             refused(RACK, rack("htz")),
             refused(RACK, rack("r1")).and_set(AWS, rack("r1")),
-            // The nodes of the pool take turns in the zones.
+            // The pool's nodes are distributed round-robin over the zones.
             refused(AWS, rack("r1")).and_set("/spec/nodePools/5/autoscale/min", json!(2)),
             joined(stops, 3).with_warning(),
         ]
@@ -199,9 +199,9 @@ pub(crate) mod tests {
     fn labels_without_a_conflict_are_accepted() {
         assert_codes(vec![
             ceph(RuleCase::clean(RACK, rack("r1"))).and_set(AWS, rack("r2")),
-            // Longhorn does not read them.
+            // Longhorn ignores Rook's labels.
             RuleCase::clean(RACK, rack("")),
-            joined(RuleCase::clean(AWS, json!({OLD_ZONE: "all"})), 2),
+            joined(RuleCase::clean(AWS, json!({LEGACY_ZONE: "all"})), 2),
         ]);
     }
 }

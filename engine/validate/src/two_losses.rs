@@ -1,5 +1,5 @@
-//! Whether a quorum of etcd remains after the loss of any two places at once, if the cluster must survive
-//! that. `quorate report` judges everything else.
+//! Checks that an etcd quorum remains after the loss of any two failure domains at once, if the manifest requires that.
+//! `quorate report` evaluates everything else.
 
 use super::view::{ManifestView, domain_name};
 use quorate_manifest::diagnostic::Finding;
@@ -15,10 +15,10 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let lost: u64 = match domain {
         Domain::Node => voters.min(2),
         Domain::Zone | Domain::Region | Domain::Provider => {
-            let places = view.nodes_by_place(control_planes(), domain);
-            let mut held: Vec<u64> = places.into_values().collect();
-            held.sort_unstable();
-            held.iter().rev().take(2).sum()
+            let domains = view.nodes_by_domain(control_planes(), domain);
+            let mut members: Vec<u64> = domains.into_values().collect();
+            members.sort_unstable();
+            members.iter().rev().take(2).sum()
         }
     };
     let (left, needed) = (voters - lost, quorum(voters));

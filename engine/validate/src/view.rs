@@ -1,6 +1,6 @@
-//! A manifest with the lookups that rules share: by name, by role, by place.
+//! A manifest with the lookups that rules share: by name, by role and by failure domain.
 //!
-//! Reports nothing. An unknown name gives `None`, and `references` reports it.
+//! Reports no findings. An unknown name yields `None`, and `references` reports it.
 
 use quorate_manifest::diagnostic::{Finding, Path, Severity};
 use quorate_manifest::manifest::{
@@ -9,7 +9,6 @@ use quorate_manifest::manifest::{
 use quorate_model::catalog::{self, ZoneSpread};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A manifest with its lookups.
 #[derive(Clone, Copy)]
 pub(super) struct ManifestView<'a> {
     pub(super) manifest: &'a Manifest,
@@ -24,7 +23,7 @@ impl<'a> ManifestView<'a> {
         }
     }
 
-    /// The place of a field of `spec`.
+    /// The path of a field of `spec`.
     pub(super) fn spec_path(self, field: &str) -> Path {
         Path::root().field("spec").field(field)
     }
@@ -55,47 +54,47 @@ impl<'a> ManifestView<'a> {
         self.spec.node_pools.iter().filter(|pool| pool.takes_pods())
     }
 
-    /// The pools on whose nodes copies of volumes can be.
-    pub(super) fn pools_storing(self) -> impl Iterator<Item = &'a NodePool> {
+    /// The pools whose nodes can store volume replicas.
+    pub(super) fn storage_pools(self) -> impl Iterator<Item = &'a NodePool> {
         let pools = self.spec.node_pools.iter();
         pools.filter(move |pool| self.spec.stores_volumes(pool))
     }
 
-    /// Whether the loss of any one `domain` must be survived.
+    /// Whether the cluster must survive the loss of any one `domain`.
     pub(super) fn must_survive(self, domain: Domain) -> bool {
         self.spec.resilience.survive.is_some_and(|d| d >= domain)
     }
 
-    /// How many nodes the pools have in each place of a domain, at their smallest size. For the
-    /// domain `node` there is one place, because all nodes are alike.
-    pub(super) fn nodes_by_place(
+    /// The number of nodes in each failure domain of this kind, with the pools at their minimum size. `Domain::Node`
+    /// yields a single entry, because all nodes are alike.
+    pub(super) fn nodes_by_domain(
         self,
         pools: impl Iterator<Item = &'a NodePool>,
         domain: Domain,
     ) -> BTreeMap<String, u64> {
-        self.nodes_by_place_with(pools, domain, |pool| pool.node_range().0)
+        self.nodes_by_domain_with(pools, domain, |pool| pool.node_range().0)
     }
 
-    /// The same for other sizes of the pools.
-    pub(super) fn nodes_by_place_with(
+    /// Like `nodes_by_domain`, with the size of each pool given by `size`.
+    pub(super) fn nodes_by_domain_with(
         self,
         pools: impl Iterator<Item = &'a NodePool>,
         domain: Domain,
         size: impl Fn(&NodePool) -> u64,
     ) -> BTreeMap<String, u64> {
-        let mut census = BTreeMap::new();
+        let mut counts = BTreeMap::new();
         for pool in pools {
             let nodes = size(pool);
             let region = pool.region.as_deref().unwrap_or("");
             match domain {
-                Domain::Provider => add_nodes(&mut census, pool.provider.clone(), nodes),
+                Domain::Provider => add_nodes(&mut counts, pool.provider.clone(), nodes),
                 Domain::Region => {
-                    add_nodes(&mut census, format!("{}/{region}", pool.provider), nodes)
+                    add_nodes(&mut counts, format!("{}/{region}", pool.provider), nodes)
                 }
                 Domain::Zone => {
                     for (zone, count) in self.nodes_by_zone(pool, nodes) {
                         add_nodes(
-                            &mut census,
+                            &mut counts,
                             format!("{}/{region}/{zone}", pool.provider),
                             count,
                         );
@@ -103,25 +102,25 @@ impl<'a> ManifestView<'a> {
                 }
                 Domain::Node => {
                     if nodes > 0 {
-                        census.insert("a node".to_owned(), 1);
+                        counts.insert("a node".to_owned(), 1);
                     }
                 }
             }
         }
-        census
+        counts
     }
 
-    /// In how many places of a domain the pools have nodes, at their smallest size.
-    pub(super) fn place_count(
+    /// The number of failure domains of this kind in which the pools have nodes at their minimum size.
+    pub(super) fn domain_count(
         self,
         pools: impl Iterator<Item = &'a NodePool>,
         domain: Domain,
     ) -> u64 {
-        self.place_count_with(pools, domain, |pool| pool.node_range().0)
+        self.domain_count_with(pools, domain, |pool| pool.node_range().0)
     }
 
-    /// The same for other sizes of the pools.
-    pub(super) fn place_count_with(
+    /// Like `domain_count`, with the size of each pool given by `size`.
+    pub(super) fn domain_count_with(
         self,
         pools: impl Iterator<Item = &'a NodePool>,
         domain: Domain,
@@ -130,19 +129,18 @@ impl<'a> ManifestView<'a> {
         match domain {
             Domain::Node => pools.map(size).sum(),
             Domain::Zone | Domain::Region | Domain::Provider => {
-                self.nodes_by_place_with(pools, domain, size).len() as u64
+                self.nodes_by_domain_with(pools, domain, size).len() as u64
             }
         }
     }
 
-    /// What a node of a pool can hold; none if that is not known.
+    /// The CPU and memory of a pool's nodes, or `None` if they are unknown.
     pub(super) fn node_capacity(self, pool: &NodePool) -> Option<Resources> {
         let by_type = || catalog::machine(self.kind(pool)?, pool.machine_type.as_deref()?);
         pool.capacity.or_else(by_type)
     }
 
-    /// How many of a pool's nodes are in each zone. Zones that are not known count as one without a
-    /// name.
+    /// The number of a pool's nodes in each zone. If the zones are unknown, all nodes are in one zone named "".
     pub(super) fn nodes_by_zone(self, pool: &'a NodePool, nodes: u64) -> BTreeMap<&'a str, u64> {
         if let Some(zone) = &pool.zone {
             return BTreeMap::from([(zone.as_str(), nodes)]);
@@ -160,13 +158,13 @@ impl<'a> ManifestView<'a> {
     }
 }
 
-fn add_nodes(census: &mut BTreeMap<String, u64>, place: String, count: u64) {
+fn add_nodes(counts: &mut BTreeMap<String, u64>, domain: String, count: u64) {
     if count > 0 {
-        *census.entry(place).or_default() += count;
+        *counts.entry(domain).or_default() += count;
     }
 }
 
-/// A domain as manifests write it.
+/// The name of a domain in manifests.
 pub(super) fn domain_name(domain: Domain) -> &'static str {
     match domain {
         Domain::Node => "node",
@@ -176,32 +174,31 @@ pub(super) fn domain_name(domain: Domain) -> &'static str {
     }
 }
 
-/// The elements of a list with their places.
+/// Pairs each element of a list with its path.
 pub(super) fn with_paths<T>(list: Path, items: &[T]) -> impl Iterator<Item = (Path, &T)> {
     let paths = (0..).map(move |i| list.index(i));
     paths.zip(items)
 }
 
-/// The providers of pools, each once.
+/// The distinct providers of the pools.
 pub(super) fn provider_names<'a>(pools: impl Iterator<Item = &'a NodePool>) -> BTreeSet<&'a str> {
     pools.map(|pool| pool.provider.as_str()).collect()
 }
 
-/// An error where it is `hard`, a warning where it is not.
 pub(super) fn error_or_warning(
-    hard: bool,
+    is_error: bool,
     code: &'static str,
     path: &Path,
     message: impl Into<String>,
 ) -> Finding {
     let mut finding = Finding::warning(code, path, message);
-    if hard {
+    if is_error {
         finding.severity = Severity::Error;
     }
     finding
 }
 
-/// `a, b and c`.
+/// Joins items as `a, b and c`.
 pub(super) fn join_with_and<T: ToString>(items: impl IntoIterator<Item = T>) -> String {
     let mut names: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
     let last = names.pop().unwrap_or_default();
@@ -212,19 +209,19 @@ pub(super) fn join_with_and<T: ToString>(items: impl IntoIterator<Item = T>) -> 
     }
 }
 
-/// The fix for an unknown name: the nearest known one, or all known ones.
+/// The fix for an unknown name: suggests the closest known name, or lists all known names.
 pub(super) fn suggest_name<'a>(
-    wanted: &str,
+    unknown: &str,
     known: impl IntoIterator<Item = &'a str>,
-    declare: &str,
+    fallback: &str,
 ) -> String {
     let known: Vec<&str> = known.into_iter().collect();
-    if let Some(near) = quorate_manifest::diagnostic::nearest(wanted, known.iter().copied()) {
-        return format!("write `{near}` if you mean that one; otherwise {declare}");
+    if let Some(closest) = quorate_manifest::diagnostic::nearest(unknown, known.iter().copied()) {
+        return format!("write `{closest}` if you mean that one; otherwise {fallback}");
     }
     match known.len() {
-        0 => format!("none is declared yet: {declare}"),
-        1..=12 => format!("choose one of {}; otherwise {declare}", known.join(", ")),
-        n => format!("check the name: none of the {n} known ones is similar; otherwise {declare}"),
+        0 => format!("none is declared yet: {fallback}"),
+        1..=12 => format!("choose one of {}; otherwise {fallback}", known.join(", ")),
+        n => format!("check the name: none of the {n} known ones is similar; otherwise {fallback}"),
     }
 }

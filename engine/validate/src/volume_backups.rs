@@ -1,4 +1,4 @@
-//! Volume backups: a destination that nodes can use, and a schedule that keeps something.
+//! Validates volume backups: nodes must be able to use the destination, and the schedule must keep a backup.
 
 use super::egress::is_made_of;
 use super::view::{ManifestView, with_paths};
@@ -124,17 +124,17 @@ pub(crate) mod tests {
     }
 
     pub(crate) fn cases() -> Vec<RuleCase> {
-        let wrong = |field, value| case(INVALID, AT, with(field, value)).with_error();
+        let invalid = |field, value| case(INVALID, AT, with(field, value)).with_error();
         vec![
-            wrong("to", json!("s3://")),
-            wrong("to", json!("s3://b/../c")),
-            wrong("to", json!("s3://b?profile=mine")),
-            wrong("to", json!("s3://b?endpoint=https://ana:secret@store.test")),
-            wrong("password", json!({"secret": "shop/password"})),
-            wrong("every", json!("59s")),
-            wrong("keep", json!(0)),
-            wrong("exclude", json!(["*"])),
-            wrong("exclude", json!(["shop/[a-z]*"])),
+            invalid("to", json!("s3://")),
+            invalid("to", json!("s3://b/../c")),
+            invalid("to", json!("s3://b?profile=mine")),
+            invalid("to", json!("s3://b?endpoint=https://ana:secret@store.test")),
+            invalid("password", json!({"secret": "shop/password"})),
+            invalid("every", json!("59s")),
+            invalid("keep", json!(0)),
+            invalid("exclude", json!(["*"])),
+            invalid("exclude", json!(["shop/[a-z]*"])),
             case(
                 PLAIN_HTTP,
                 AT,

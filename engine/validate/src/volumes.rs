@@ -1,6 +1,6 @@
-//! The exceptions to the guard for copies: entries that can name nothing, or more than their author means.
+//! Validates the exceptions to the data guard: reports entries that can match nothing, or more than intended.
 //!
-//! Does not know which claims exist. A pool that the manifest lacks may still have machines.
+//! Does not know which claims exist. A pool that is missing from the manifest may still have machines.
 
 use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path, nearest};
@@ -8,23 +8,23 @@ use quorate_manifest::diagnostic::{Finding, Path, nearest};
 const FORMS: &str = "write a machine like `workers/2`, a PersistentVolumeClaim like `shop/data-db-0`, a prefix \
      like `shop/cache-*`, or the name of a PersistentVolume or a Ceph pool";
 
-/// What an entry names.
+/// The kind of thing that an entry refers to.
 enum Entry<'a> {
-    /// A machine of this pool, with this number.
+    /// A machine, given by its pool and number.
     Machine(&'a str, &'a str),
     /// One or more claims.
     Claims,
-    /// A PersistentVolume or a pool of Ceph.
+    /// A PersistentVolume or a Ceph pool.
     Volume,
 }
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let consent = &view.spec.volumes;
+    let permissions = &view.spec.volumes;
     let lists = [
-        ("mayLose", &consent.may_lose, true),
-        ("mayInterrupt", &consent.may_interrupt, false),
+        ("mayLose", &permissions.may_lose, true),
+        ("mayInterrupt", &permissions.may_interrupt, false),
     ];
-    for (field, names, loses) in lists {
+    for (field, names, allows_loss) in lists {
         for (path, name) in with_paths(view.spec_path("volumes").field(field), names) {
             found.extend(match parse(name, &view.manifest.metadata.name) {
                 Err(why) => {
@@ -36,14 +36,14 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                     Some(finding.why(why).fix(FORMS))
                 }
                 Ok(Entry::Machine(pool, number)) => misspelt_pool(view, &path, pool, number)
-                    .or_else(|| loses.then(|| given_up_machine(&path, name))),
+                    .or_else(|| allows_loss.then(|| unprotected_machine(&path, name))),
                 Ok(Entry::Claims | Entry::Volume) => whole_pool(view, &path, name),
             });
         }
     }
 }
 
-/// What an entry names, or why it names nothing.
+/// Parses an entry, or returns why it cannot match anything.
 fn parse<'a>(name: &'a str, cluster: &str) -> Result<Entry<'a>, String> {
     let is_number = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
     let parts: Vec<&str> = name.split('/').collect();
@@ -76,18 +76,18 @@ fn parse<'a>(name: &'a str, cluster: &str) -> Result<Entry<'a>, String> {
 
 fn misspelt_pool(view: ManifestView<'_>, path: &Path, pool: &str, number: &str) -> Option<Finding> {
     let pools = view.spec.node_pools.iter().map(|pool| pool.name.as_str());
-    let near = nearest(pool, pools).filter(|near| *near != pool)?;
+    let closest = nearest(pool, pools).filter(|closest| *closest != pool)?;
     let message = format!("the manifest has no pool `{pool}`");
     let finding = Finding::warning("volume-of-unknown-pool", path, message)
         .why("the entry only applies to a machine that remains from a removed pool")
         .fix(format!(
-            "write `{near}/{number}` if you mean that one; otherwise remove the entry when the \
+            "write `{closest}/{number}` if you mean that one; otherwise remove the entry when the \
              machine is gone"
         ));
     Some(finding)
 }
 
-fn given_up_machine(path: &Path, name: &str) -> Finding {
+fn unprotected_machine(path: &Path, name: &str) -> Finding {
     let message = format!("Quorate may destroy all data on any machine called `{name}`");
     Finding::warning("volumes-of-machine-given-up", path, message)
         .why("a future machine may get the same name, and its data would not be protected either")
@@ -97,7 +97,7 @@ fn given_up_machine(path: &Path, name: &str) -> Finding {
         )
 }
 
-/// `workers` and `workers/*` look like all machines of a pool. A namespace may have that name, too.
+/// `workers` and `workers/*` look as if they meant all machines of a pool, but a namespace may have that name too.
 fn whole_pool(view: ManifestView<'_>, path: &Path, name: &str) -> Option<Finding> {
     let pool = &view.pool(name.strip_suffix("/*").unwrap_or(name))?.name;
     let message = format!("`{name}` does not name the machines of the pool `{pool}`");

@@ -1,4 +1,4 @@
-//! The fields by which a workload chooses its nodes: tolerations, priority, extended resources.
+//! Validates the fields that select a workload's nodes: tolerations, priority and extended resources.
 
 use super::view::{ManifestView, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
@@ -7,17 +7,17 @@ use quorate_model::scheduling::{NodeSite, pod_template, pool_node};
 use quorate_placement::Cluster;
 use std::collections::BTreeMap;
 
-/// Higher priorities are those of Kubernetes' own classes.
+/// Higher priorities are reserved for Kubernetes' own PriorityClasses.
 const HIGHEST_PRIORITY: i32 = 1_000_000_000;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, pool) in view.pools() {
-        resource_names(&path, &pool.extended_resources, found);
+        check_resource_names(&path, &pool.extended_resources, found);
     }
     for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
-        resource_names(&path, &workload.extended_resources, found);
-        tolerations(&path, workload, found);
-        volumes(view, &path, workload, found);
+        check_resource_names(&path, &workload.extended_resources, found);
+        check_tolerations(&path, workload, found);
+        check_volumes(view, &path, workload, found);
         if workload.priority > Some(HIGHEST_PRIORITY) {
             let message = "this priority is reserved for Kubernetes";
             found.push(
@@ -28,7 +28,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-fn resource_names(path: &Path, resources: &BTreeMap<String, u64>, found: &mut Vec<Finding>) {
+fn check_resource_names(path: &Path, resources: &BTreeMap<String, u64>, found: &mut Vec<Finding>) {
     for name in resources.keys().filter(|name| !name.contains('/')) {
         let message = format!("`{name}` is not the name of an extended resource");
         found.push(
@@ -42,7 +42,7 @@ fn resource_names(path: &Path, resources: &BTreeMap<String, u64>, found: &mut Ve
     }
 }
 
-fn tolerations(path: &Path, workload: &Workload, found: &mut Vec<Finding>) {
+fn check_tolerations(path: &Path, workload: &Workload, found: &mut Vec<Finding>) {
     for (path, toleration) in with_paths(path.field("tolerations"), &workload.tolerations) {
         let key = &toleration.key;
         let has_value = !toleration.value.is_empty();
@@ -63,8 +63,13 @@ fn tolerations(path: &Path, workload: &Workload, found: &mut Vec<Finding>) {
     }
 }
 
-/// Volumes are only on workers without a taint, because the storage's own pods tolerate none.
-fn volumes(view: ManifestView<'_>, path: &Path, workload: &Workload, found: &mut Vec<Finding>) {
+/// Volumes can be only on untainted workers, because the storage system's own pods tolerate no taints.
+fn check_volumes(
+    view: ManifestView<'_>,
+    path: &Path,
+    workload: &Workload,
+    found: &mut Vec<Finding>,
+) {
     let mut template = pod_template(view.manifest, workload);
     if !workload.is_stateful() || template.tolerations.is_empty() {
         return;

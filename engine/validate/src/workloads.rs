@@ -1,4 +1,4 @@
-//! Workloads: their pods and their traffic, and whether workers remain for them after a loss.
+//! Validates workloads: their pods and traffic, and whether workers remain for them after a failure.
 
 use super::largest_cluster::LargestCluster;
 use super::view::{ManifestView, domain_name, error_or_warning, with_paths};
@@ -10,7 +10,7 @@ use quorate_rules::Timers;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let Some(kubernetes) = &view.spec.kubernetes else {
-        return; // refused as a whole
+        return; // another rule rejects the whole section
     };
     for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
         let size = workload.data.map_or(1, |data| data.size.0);
@@ -30,7 +30,7 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             rate,
             found,
         );
-        traffic_capacity(&path, workload, &view.spec.workloads, found);
+        check_traffic(&path, workload, &view.spec.workloads, found);
         let path = path.field("replicas");
         if workload.replicas == 0 {
             found.push(
@@ -69,9 +69,9 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     super::workload_nodes::validate(view, found);
     super::needs::validate(view, found);
     super::replication::validate(view, found);
-    worker_places(view, found);
+    check_worker_domains(view, found);
     if let Some(largest) = largest {
-        super::workload_room::validate(view, largest, found);
+        super::workload_capacity::validate(view, largest, found);
     }
 }
 
@@ -82,20 +82,20 @@ fn is_ephemeral(workload: &Workload) -> bool {
         .any(|it| it.needs == Some(PodsNeeded::Count(0)))
 }
 
-/// Whether all pods together answer all requests, those of other workloads included.
-fn traffic_capacity(path: &Path, workload: &Workload, all: &[Workload], found: &mut Vec<Finding>) {
+/// Checks that all pods together can serve all requests, including those from other workloads.
+fn check_traffic(path: &Path, workload: &Workload, all: &[Workload], found: &mut Vec<Finding>) {
     let Some(traffic) = workload.limited_traffic(all) else {
         return;
     };
     let path = path.field("traffic").field("perPod");
     let each = traffic.per_pod.map_or(1, |each| each.0);
     super::pools::require_positive(&path, "the request rate per pod is 0", each, found);
-    let Some(most) = traffic.capacity(workload.replicas) else {
+    let Some(capacity) = traffic.capacity(workload.replicas) else {
         return;
     };
-    if each > 0 && workload.replicas > 0 && most < traffic.rate {
+    if each > 0 && workload.replicas > 0 && capacity < traffic.rate {
         let message = format!(
-            "`{}` receives requests at {}, but with {} it can serve only {most}",
+            "`{}` receives requests at {}, but with {} it can serve only {capacity}",
             workload.name,
             traffic.rate,
             count_text(workload.replicas as usize, "pod")
@@ -111,15 +111,15 @@ fn traffic_capacity(path: &Path, workload: &Workload, all: &[Workload], found: &
     }
 }
 
-/// Whether workers remain after the loss that the cluster must survive.
-fn worker_places(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+/// Checks that workers remain after the failure that the cluster must survive.
+fn check_worker_domains(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let domain = view.spec.resilience.survive.unwrap_or(Domain::Provider);
-    if view.place_count(view.pools_with_role(Role::Worker), domain) == 1 {
+    if view.domain_count(view.pools_with_role(Role::Worker), domain) == 1 {
         let what = domain_name(domain);
-        let hard = view.spec.resilience.survive.is_some();
+        let is_error = view.spec.resilience.survive.is_some();
         let message = format!("all worker nodes are in one {what}");
         let spreads = |pool: &&NodePool| {
-            view.place_count_with([*pool].into_iter(), domain, |it| it.node_range().1.min(2)) > 1
+            view.domain_count_with([*pool].into_iter(), domain, |it| it.node_range().1.min(2)) > 1
         };
         let fix = match view.pools_with_role(Role::Worker).find(spreads) {
             Some(pool) => format!("raise autoscale.min of `{}` to 2 or more", pool.name),
@@ -127,7 +127,7 @@ fn worker_places(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         };
         found.push(
             error_or_warning(
-                hard,
+                is_error,
                 "workers-in-one-place",
                 &view.spec_path("nodePools"),
                 message,
@@ -153,7 +153,7 @@ pub(crate) mod tests {
             case("zero", &web("traffic/perPod"), json!("0/s")),
             case("traffic-exceeds-pods", &web("traffic/perPod"), json!("6/s")),
             RuleCase::clean(&web("traffic/perPod"), json!("7/s")),
-            // `orders` passes its 5 requests on.
+            // `orders` forwards its 5 requests per second to `web`.
             case("traffic-exceeds-pods", &web("traffic/perPod"), json!("7/s"))
                 .and_set("/spec/workloads/1/needs", json!(["web"]))
                 .and_set(
@@ -180,8 +180,8 @@ pub(crate) mod tests {
                 &web("requests/memory"),
                 json!("65Gi"),
             ),
-            // After reservations, the rack holds 56 pods of half a core, htz 28 and aws up to 42; orders
-            // take the room of 4.
+            // After reservations, the rack fits 56 pods of half a core, htz 28 and aws up to 42; `orders` uses the
+            // capacity of 4 such pods.
             case("workloads-exceed-capacity", &web("replicas"), json!(123)),
             case("capacity-short-after-loss", &web("replicas"), json!(67)),
         ]
@@ -209,10 +209,10 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn lost_pods_with_local_volumes_need_no_room_at_other_providers() {
+    fn lost_pods_with_local_volumes_need_no_capacity_at_other_providers() {
         for (local, is_short) in [(false, true), (true, false)] {
             let mut manifest = shipped_manifest("three-clouds.yaml");
-            // The rack has room for eight pods, and the other providers for eight together.
+            // The rack has capacity for eight pods, and the other providers for eight in total.
             let db = json!({"name": "db", "replicas": 12, "requests": {"cpu": "3500m", "memory": "1Gi"},
                 "data": {"size": "1Gi", "local": local}});
             manifest.spec.node_pools[4].machine_type = Some("cx33".to_owned());

@@ -1,4 +1,4 @@
-//! Describes a manifest's cluster to the evaluator of `quorate_impact`, which also judges dumps. The failure table
+//! Describes a manifest's cluster to the evaluator of `quorate_impact`, which also evaluates dumps. The failure table
 //! and simulated runs both use it, each with its own placement of the pods.
 
 use quorate_impact::evaluator::{Behavior, BlockingWebhook, Evaluator, Replacement, VolumeMove};
@@ -8,9 +8,9 @@ use quorate_rules::ZoneHealth;
 use quorate_world::kube::KubeSettings;
 use std::collections::BTreeMap;
 
-/// How the cluster reacts by itself: no Node is deleted, and no pool grows. Losses may name the first `nodes`
-/// nodes, even deleted ones. `workload_of` gives the index of a template's workload, and `running_pods` the pods of the
-/// workload at an index.
+/// Models how the cluster reacts without an orchestrator: no Node is deleted, and no pool grows. Losses may name the
+/// first `nodes` nodes, even deleted ones. `workload_of` returns the index of a template's workload, and `running_pods`
+/// returns the pods of the workload at an index.
 pub fn evaluator(
     manifest: &Manifest,
     cluster: &placement::Cluster,
@@ -23,8 +23,9 @@ pub fn evaluator(
     // Zones are identified by their labels, whatever their provider.
     let zone_of = (0..nodes).map(NodeId).map(|node| {
         (cluster.state(node) != NodeState::Deleted).then(|| {
-            let place = [label::REGION, label::ZONE].map(|key| cluster.node(node).labels.get(key));
-            let zone = *numbers.entry(place).or_insert(zones.len());
+            let location =
+                [label::REGION, label::ZONE].map(|key| cluster.node(node).labels.get(key));
+            let zone = *numbers.entry(location).or_insert(zones.len());
             zones.resize(numbers.len(), ZoneHealth::default());
             zones[zone].nodes += 1;
             zone
@@ -40,8 +41,9 @@ pub fn evaluator(
         };
         let is_evicted_early = spec.evicts_early() && workload.is_evicted_early();
         Behavior {
-            stays: (workload.own_toleration()).or(timers.stays(&template.tolerations)),
-            evicted_early: is_evicted_early.then_some(timers.noticed()),
+            toleration: (workload.own_toleration())
+                .or(timers.toleration_time(&template.tolerations)),
+            evicted_early: is_evicted_early.then_some(timers.detection_time()),
             replacement: replacement(spec, workload),
             volume: volume_move(spec, workload, &settings),
             grace: settings.stop,
@@ -54,17 +56,17 @@ pub fn evaluator(
         zone_of: zone_of.collect(),
         zones,
         behaviors: behaviors.collect(),
-        gates: gates(&spec.workloads, &owners, running_pods),
+        webhooks: blocking_webhooks(&spec.workloads, &owners, running_pods),
         ..Evaluator::default()
     }
 }
 
-/// Whether the pods of a workload stay on a lost node. Kubernetes replaces no pod of a StatefulSet that may still
-/// run; only Longhorn deletes such pods itself.
+/// Whether the pods of a workload stay on a lost node. Kubernetes does not replace a StatefulSet's pod that may still
+/// be running; only Longhorn deletes such pods itself.
 #[must_use]
 pub fn pods_stay(spec: &Cluster, workload: &Workload) -> bool {
     let is_forced = spec.moves_volumes_by_force() && !spec.has_local_volumes(workload);
-    workload.stays_without_data() || (workload.is_stateful() && !is_forced)
+    workload.is_stateful_set_without_data() || (workload.is_stateful() && !is_forced)
 }
 
 fn replacement(spec: &Cluster, workload: &Workload) -> Replacement {
@@ -90,8 +92,8 @@ fn volume_move(spec: &Cluster, workload: &Workload, settings: &KubeSettings) -> 
     }
 }
 
-/// `owners` has the workload of each template.
-fn gates(
+/// The webhooks that can block the creation of pods. `owners` has the workload of each template.
+fn blocking_webhooks(
     workloads: &[Workload],
     owners: &[Option<&Workload>],
     running_pods: impl Fn(usize) -> Vec<Pod>,

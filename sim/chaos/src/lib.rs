@@ -1,4 +1,4 @@
-//! Plays scenarios in the simulated world: runs and their outcomes, the standard suite, searches, and their results.
+//! Runs scenarios in the simulated world: runs and their outcomes, the standard suite, searches, and their results.
 
 pub mod evaluator;
 pub mod outcome;

@@ -17,27 +17,27 @@ use std::fmt;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Verdict {
-    /// It holds.
+    /// The expectation is met.
     Pass,
     /// No client could write, as designed.
     UnavailableByDesign,
-    /// It was not measured or not injected, for a reason.
+    /// It was not measured or not injected, for a stated reason.
     Skipped,
-    /// A service level was missed, or something happened too often.
+    /// A service level objective was missed, or an event happened too often.
     FailSlo,
-    /// It did not recover in time.
+    /// The cluster did not recover in time.
     FailLiveness,
     /// An invariant was broken.
     FailSafety,
     /// The run proves nothing: a fault was never injected, there was no steady state, or clients sent too
     /// few requests.
     Invalid,
-    /// Two runs of one seed differ: a bug of ours.
+    /// Two runs with the same seed differ, which is a bug in Quorate.
     Nondeterministic,
 }
 
 impl Verdict {
-    /// Whether a campaign may pass with it.
+    /// Whether a campaign can pass with this verdict.
     #[must_use]
     pub fn is_acceptable(self) -> bool {
         matches!(self, Self::Pass | Self::UnavailableByDesign | Self::Skipped)
@@ -70,43 +70,43 @@ pub struct RunOutcome {
     pub verdict: Verdict,
     /// The hash chain over everything that happened: 16 hexadecimal digits.
     pub trace_hash: String,
-    /// Events simulated.
+    /// The number of simulated events.
     pub events: u64,
-    /// Time simulated, from the first event to the last.
+    /// The simulated time from the first event to the last.
     #[serde(rename = "simulated_ms", with = "span_ms")]
     pub simulated: Span,
-    /// Safety invariants first, then what the scenario expects, in its order.
+    /// The safety invariants first, then the scenario's expectations in their order.
     pub expectations: Vec<ExpectationOutcome>,
     /// How long each fault made requests of each population fail.
     pub recoveries: Vec<ClientRecovery>,
     /// Requests of each population, from the first phase to the last.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub clients: Vec<ClientRequests>,
-    /// Every parameter that was drawn for this run, in order.
+    /// Every parameter that was drawn at random for this run, in order.
     pub parameters: Vec<(String, String)>,
-    /// States of `sometimes` assertions that it reached.
+    /// The states of `sometimes` assertions that the run reached.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub reached: BTreeSet<Sometimes>,
-    /// Why it missed an expectation, and what the failure table says to it.
+    /// Why the run missed an expectation, and how it compares with the failure table.
     #[serde(flatten)]
     pub diagnosis: RunDiagnosis,
-    /// The timeline, for people.
+    /// The human-readable timeline.
     #[serde(skip)]
     pub notes: Vec<TimelineNote>,
-    /// For plots.
+    /// The data for plots.
     #[serde(skip)]
     pub series: RunSeries,
 }
 
 impl RunOutcome {
-    /// The first expectation with the verdict of the run; none if the verdict has another reason.
+    /// The first expectation that has the run's verdict, or `None` if the verdict has another cause.
     #[must_use]
     pub fn decisive(&self) -> Option<&ExpectationOutcome> {
         let mut expectations = self.expectations.iter();
         expectations.find(|outcome| outcome.verdict == self.verdict)
     }
 
-    /// The expectation that it fails by or, if it passes, the first that is missed and not required.
+    /// The expectation that fails the run or, if the run passes, the first missed expectation that is not required.
     #[must_use]
     pub fn missed(&self) -> Option<&ExpectationOutcome> {
         if self.verdict.is_acceptable() {
@@ -117,7 +117,7 @@ impl RunOutcome {
     }
 }
 
-/// A span in whole milliseconds.
+/// Serializes a span as whole milliseconds.
 mod span_ms {
     use quorate_manifest::time::Span;
     use serde::{Deserialize as _, Deserializer, Serializer};
@@ -132,7 +132,7 @@ mod span_ms {
     }
 }
 
-/// An instant in whole milliseconds since the start.
+/// Serializes an instant as whole milliseconds since the start.
 mod time_ms {
     use super::span_ms;
     use quorate_manifest::time::{Span, Time};
@@ -150,22 +150,22 @@ mod time_ms {
 /// The outcome of one expectation.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ExpectationOutcome {
-    /// Its name: `availability of shoppers >= 99.9%`.
+    /// Its name, such as `availability of shoppers >= 99.9%`.
     pub name: String,
     /// Its verdict.
     pub verdict: Verdict,
-    /// Details of the measurement, for people.
+    /// Human-readable details of the measurement.
     pub detail: String,
     /// The measured value in milliseconds, millionths or as a count, for distributions over seeds.
     pub value: Option<u64>,
     /// The unit of `value`.
     pub unit: MeasureUnit,
-    /// What reports have to treat specially. JSON does not have it, so [`crate::results::read_report`] restores it.
+    /// Marks outcomes that reports treat specially. Not in JSON, so [`crate::results::read_report`] restores it.
     #[serde(skip)]
     pub kind: OutcomeKind,
 }
 
-/// The outcomes that reports and baselines tell apart.
+/// The kinds of outcomes that reports and baselines distinguish.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum OutcomeKind {
     /// None of the following.
@@ -183,11 +183,11 @@ pub enum OutcomeKind {
     FaultNotInjected,
 }
 
-/// How the detail of an expectation begins that is missed and not required.
+/// The prefix of the detail of an expectation that is missed but not required.
 const EXCUSED: &str = "missed, which fails no run";
 
 impl ExpectationOutcome {
-    /// The same miss, if the expectation is not required.
+    /// Converts a miss into the outcome of an expectation that is not required.
     #[must_use]
     pub fn excused(self) -> Self {
         Self {
@@ -201,7 +201,7 @@ impl ExpectationOutcome {
         }
     }
 
-    /// Whether it is missed, and not required.
+    /// Whether the expectation is missed, but not required.
     #[must_use]
     pub fn is_excused(&self) -> bool {
         self.kind == OutcomeKind::Excused
@@ -216,9 +216,9 @@ pub enum MeasureUnit {
     Ms,
     /// Millionths.
     Share,
-    /// A number of things.
+    /// A count.
     Count,
-    /// There is no value: it holds or not.
+    /// There is no value: the expectation is either met or not.
     None,
 }
 
@@ -227,11 +227,12 @@ pub enum MeasureUnit {
 pub struct ClientRecovery {
     /// The fault, as in the timeline.
     pub fault: String,
-    /// When it began.
+    /// When the fault started.
     #[serde(rename = "at_ms", with = "time_ms")]
     pub at: Time,
     /// The population.
-    pub of: String,
+    #[serde(rename = "of")]
+    pub population: String,
     /// From the fault to the end of the last failed request; zero if none failed.
     #[serde(rename = "recovery_ms", with = "span_ms")]
     pub recovery: Span,
@@ -243,17 +244,18 @@ pub struct ClientRecovery {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClientRequests {
     /// The population.
-    pub of: String,
-    /// Requests that ended.
+    #[serde(rename = "of")]
+    pub population: String,
+    /// Requests that finished.
     pub requests: u64,
-    /// Those that failed.
+    /// Requests that failed.
     pub failed: u64,
 }
 
 /// The states of a run over time, for plots.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct RunSeries {
-    /// When the run began and ended, on its own clock.
+    /// When the run started and ended, on its own clock.
     pub span: (Time, Time),
     /// Phases.
     pub phases: Vec<TimelineBar>,
@@ -265,15 +267,15 @@ pub struct RunSeries {
     pub quorum: Vec<(Time, u32, u32)>,
     /// Each population's successes and failures, by bucket.
     pub success: Vec<SuccessSeries>,
-    /// What each fault cost, in the order of `faults`.
+    /// The cost of each fault, in the order of `faults`.
     pub costs: Vec<FaultCost>,
     /// The cluster in each second, if the scenario was [recorded](crate::run::PreparedScenario::recorded).
     pub recording: Option<Box<RunRecording>>,
 }
 
 impl RunSeries {
-    /// How many more voters of etcd could fail at the worst moment without the loss of its quorum; below
-    /// zero, so many were missing. None without etcd.
+    /// The lowest failure tolerance of etcd during the run: how many more voters could have failed without losing the
+    /// quorum. A negative value is the number of missing voters. `None` without etcd.
     #[must_use]
     pub fn least_failure_tolerance(&self) -> Option<i64> {
         let healthy = self.quorum.iter();
@@ -283,27 +285,26 @@ impl RunSeries {
     }
 }
 
-/// The effects of a fault as times. None: the event did not happen.
+/// The effects of a fault, as durations. `None` means that the event did not happen.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FaultCost {
-    /// Index of its phase.
+    /// The index of the fault's phase.
     pub phase: usize,
-    /// Its index in the phase.
+    /// The fault's index in that phase.
     pub fault: usize,
-    /// What it hit, and how.
+    /// The fault's targets and effect.
     pub label: String,
-    /// From the fault to the next leader of etcd that a quorum follows.
+    /// From the fault to the next etcd leader that a quorum follows.
     pub election: Option<Span>,
     /// From the fault until a node is NotReady, for each such node.
     pub not_ready: Vec<Span>,
-    /// From its end until a node is Ready again, for each such node.
+    /// From the fault's end until a node is Ready again, for each such node.
     pub ready: Vec<Span>,
-    /// From the fault until a pod is ready in place of one that it took, for each such pod, with
-    /// the name of its workload.
+    /// From the fault until a lost pod's replacement is ready, for each such pod, with the name of its workload.
     pub replacement_pods: Vec<(String, Span)>,
-    /// From its end until all members of etcd are healthy again.
+    /// From the fault's end until all etcd members are healthy again.
     pub members_healthy: Option<Span>,
-    /// Its effect on each population of clients.
+    /// The fault's effect on each population of clients.
     pub clients: Vec<ClientImpact>,
 }
 
@@ -311,24 +312,24 @@ pub struct FaultCost {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClientImpact {
     /// The population.
-    pub of: String,
-    /// From the fault to the first success of a request that began after it.
+    pub population: String,
+    /// From the fault to the first success of a request that started after it.
     pub first_success: Option<Span>,
-    /// From the fault to the end of the last request that failed while it lasted; zero if none failed.
+    /// From the fault to the end of the last request that failed during the fault; zero if none failed.
     pub recovery: Span,
-    /// From the fault's end to the last request that failed after it: a machine that returns may make
-    /// requests fail, too. None if the fault did not end.
+    /// From the fault's end to the last request that failed after it, because a returning machine can also make
+    /// requests fail. `None` if the fault did not end.
     pub recovery_after_end: Option<Span>,
-    /// Requests that failed while it lasted.
+    /// Requests that failed during the fault.
     pub failed: u64,
 }
 
-/// A stretch of time with a name.
+/// A named time interval.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TimelineBar {
     /// Its name.
     pub label: String,
-    /// Its beginning.
+    /// Its start.
     pub from: Time,
     /// Its end.
     pub to: Time,
@@ -339,13 +340,13 @@ pub struct TimelineBar {
 pub struct SuccessSeries {
     /// The population.
     pub name: String,
-    /// Width of a bucket.
+    /// The width of a bucket.
     pub bucket: Span,
     /// Successes and failures of requests that ended in each bucket, from the start of the series.
     pub counts: Vec<(u32, u32)>,
 }
 
-/// A measured value for people: `18.2s`, `99.91%`, `3`.
+/// Formats a measured value for display: `18.2s`, `99.91%`, `3`.
 #[must_use]
 pub fn value_text(value: u64, unit: MeasureUnit) -> String {
     match unit {

@@ -1,5 +1,5 @@
 //! Rehearses a migration: the real procedure moves to the new cluster and back in a model, once for each failure at
-//! each of its steps. The model judges a run by what its clients see, and shares no rule with the procedure.
+//! each step. The model evaluates a run by what its clients see, and shares no rule with the procedure.
 //!
 //! A run fails if both sides are writable, an acknowledged write is lost, writes stay paused, traffic moves before the
 //! data, an unhealthy cluster keeps its share, or the migration cannot be completed after a repair. Pauses assume 100
@@ -24,7 +24,7 @@ use quorate_reconcile::migration::{
 };
 use serde::Serialize;
 
-/// The time until a process that was killed runs again.
+/// The time until a killed process runs again.
 const RESTART: Span = Span::from_ms(500);
 /// Longer intervals and drains only repeat the same read, so they are shortened to this.
 const LONGEST_WATCH: Span = Span::from_secs(2);
@@ -56,7 +56,7 @@ pub struct RehearsalRun {
 }
 
 impl Rehearsal {
-    /// What a rehearsal does not show.
+    /// The limits of a rehearsal, as text for reports.
     pub const LIMITS: &str = "The rehearsal runs Quorate's procedure against a model in which each command takes \
         100 ms. It does not run your commands or your applications.";
 
@@ -81,7 +81,7 @@ impl Rehearsal {
         }
     }
 
-    /// Each failure with its runs, its failed runs, and its longest pause of writes in milliseconds.
+    /// For each failure: its text, the numbers of runs and of failed runs, and the longest write pause in milliseconds.
     #[must_use]
     pub fn by_failure(&self) -> Vec<(&str, usize, usize, u64)> {
         let groups = self.runs.chunk_by(|a, b| a.failure == b.failure);
@@ -127,7 +127,7 @@ pub fn rehearse(manifest: &Manifest) -> Option<Rehearsal> {
 /// The procedure under test.
 type Procedure = dyn Fn(&mut Model, &Migration, MigrationGoal) -> MigrationResult<()>;
 
-/// A run without a failure finds the steps. The other runs follow, grouped by their failure.
+/// Does one run without a failure to find the steps. The other runs follow, grouped by their failure.
 fn all_runs(
     mut settings: Migration,
     listeners: &[String],
@@ -147,25 +147,26 @@ fn all_runs(
         .iter()
         .all(|it| it.commands.follow.is_some());
     goals.extend(can_return.then_some(MigrationGoal::Data(Old)));
-    let play = move |fault: Option<(usize, Fault)>| {
+    let simulate = move |fault: Option<(usize, Fault)>| {
         let mut model = Model::new(&settings, listeners, fault);
         let reverses = fault.is_some_and(|it| it.1 == Fault::KilledAndReversed);
         for goal in &goals {
-            pursue(&mut model, &settings, *goal, reverses, procedure);
+            run_to_goal(&mut model, &settings, *goal, reverses, procedure);
         }
-        // Commands that are still under way take effect.
+        // Commands that are still in flight take effect.
         model.sleep(settings.command_timeout.0);
         model.check_service();
         model
     };
-    let steps = play(None).steps;
+    let steps = simulate(None).steps;
     let mut faults = vec![None];
     for fault in Fault::ALL {
-        let fitting = (0..steps.len()).filter(|at| fault.fits(steps[*at].0, has_data, has_traffic));
+        let fitting =
+            (0..steps.len()).filter(|at| fault.applies_to(steps[*at].0, has_data, has_traffic));
         faults.extend(fitting.map(|at| Some((at, fault))));
     }
     faults.into_iter().map(move |fault| {
-        let model = play(fault);
+        let model = simulate(fault);
         let pauses = model.databases.values().map(|it| it.longest_pause.as_ms());
         RehearsalRun {
             step: fault.map_or_else(
@@ -184,8 +185,8 @@ fn all_runs(
     })
 }
 
-/// Acts as an operator does: runs the command, and after a failure repairs the cause and runs it again.
-fn pursue(
+/// Acts as an operator would: runs the command and, after a failure, repairs the cause and runs it again.
+fn run_to_goal(
     model: &mut Model,
     settings: &Migration,
     goal: MigrationGoal,
@@ -201,14 +202,14 @@ fn pursue(
             } else {
                 Old
             };
-            // It is refused if the data has no way back. Clients have to be served in either case.
+            // The procedure refuses if the data cannot be switched back. Clients must be served in either case.
             drop(procedure(model, settings, MigrationGoal::Data(side)));
             model.check_service();
         }
         result = procedure(model, settings, goal);
     }
     model.check_service();
-    // Without a failure, a repair would hide a defect of the procedure.
+    // Repair only after an injected failure, because a repair would otherwise hide a defect of the procedure.
     if result.is_err() && model.planned.is_some() {
         model.repair();
         result = procedure(model, settings, goal);

@@ -1,6 +1,6 @@
 //! The results of finished runs, as text for people and for programs.
 //!
-//! Does not know who asked for the text, nor where it goes.
+//! Does not know who requested the text, or where it is written.
 
 mod failure_impact;
 mod failures;
@@ -26,10 +26,10 @@ mod unknown;
 #[cfg(test)]
 mod sample;
 
-pub use failure_impact::{FailureImpact, HitClients};
+pub use failure_impact::{AffectedClients, FailureImpact};
 pub use gate::CampaignGate;
 pub use headline::headline;
-pub use merge::{InvalidReport, UnfitShards, merge, read_report};
+pub use merge::{InvalidReport, ShardMismatch, merge, read_report};
 pub use page::page;
 pub use review::{EarlierResult, review_blocks, unknown_blocks};
 pub use search::never_reached;
@@ -52,37 +52,36 @@ use quorate_manifest::text::plain;
 pub struct ChaosCampaign {
     /// The version of the program that ran it.
     pub version: String,
-    /// Which part of the runs these are, if others are made elsewhere.
+    /// The shard that these runs belong to, if other runs are made elsewhere.
     pub shard: Option<CampaignShard>,
-    /// One for each scenario, in the order they were asked for.
+    /// One entry for each scenario, in the requested order.
     pub suites: Vec<ScenarioRuns>,
 }
 
 /// The runs of one scenario.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct ScenarioRuns {
-    /// The file of the scenario or, for a standard suite, of the manifest, as it was given: replay commands
-    /// name it.
+    /// The scenario's file or, for a standard suite, the manifest's file, as the user gave it. Replay commands name it.
     pub file: String,
     /// The scenario's name.
     pub scenario: String,
-    /// What it shows, in one sentence.
+    /// A one-sentence description of the scenario.
     pub title: String,
     /// Fingerprint of the cluster's manifest.
     pub manifest: u64,
-    /// The directory of measured data, where one was given.
+    /// The directory of measured data, if one was given.
     pub data: Option<String>,
-    /// What is asked of the cluster, if the scenario is a failure of a manifest's standard suite.
+    /// The requirements on the cluster, if the scenario is a failure of a manifest's standard suite.
     pub demand: Option<FailureDemand>,
-    /// In order of seed. Their notes and series may have been dropped.
+    /// The runs, in order of seed. Their notes and series may have been dropped.
     pub runs: Vec<RunOutcome>,
-    /// Predicted and measured times; empty where nothing was measured.
+    /// Predicted and measured times; empty if nothing was measured.
     pub times: Vec<predicted_times::PredictedTime>,
     /// Runs that reports show in full, with notes and series: see [`seeds_to_show`].
-    pub shown: Vec<RunOutcome>,
-    /// Each run has faults of its own, because they search for failures.
+    pub detailed_runs: Vec<RunOutcome>,
+    /// Whether this is a search, in which each run has its own random faults.
     pub is_search: bool,
-    /// Failures that were cut down to what they need.
+    /// Failures that were shrunk to the faults that they need.
     pub shrunk: Vec<ShrunkFailure>,
 }
 
@@ -97,7 +96,7 @@ impl ChaosCampaign {
 }
 
 impl ScenarioRuns {
-    /// Its title or, without one, its name.
+    /// The scenario's title or, if it has none, its name.
     #[must_use]
     pub fn heading(&self) -> &str {
         match self.title.as_str() {
@@ -106,7 +105,7 @@ impl ScenarioRuns {
         }
     }
 
-    /// The first of the worst runs; none if all of them are acceptable.
+    /// The first run with the worst verdict, or `None` if all runs are acceptable.
     #[must_use]
     pub fn failed_run(&self) -> Option<&RunOutcome> {
         let worst = self.runs.iter().map(|run| run.verdict).max()?;
@@ -114,15 +113,15 @@ impl ScenarioRuns {
         runs.find(|run| run.verdict == worst && !worst.is_acceptable())
     }
 
-    /// The same or, if all are acceptable, the first that missed what is not required.
+    /// Like `failed_run` but, if all runs are acceptable, the first run that missed an optional expectation.
     #[must_use]
     pub fn missed_run(&self) -> Option<&RunOutcome> {
         let missed = || self.runs.iter().find(|run| run.missed().is_some());
         self.failed_run().or_else(missed)
     }
 
-    /// The runs that show what does not hold: the first of the worst ones. In a search each run has faults of
-    /// its own, so there it is the first that fails in each way.
+    /// The runs that reports show as failures: the first run with the worst verdict or, in a search, where each run has
+    /// its own faults, the first run of each kind of failure.
     #[must_use]
     pub fn failed_runs(&self) -> Vec<&RunOutcome> {
         let worst = self.failed_run();
@@ -134,19 +133,19 @@ impl ScenarioRuns {
             .map(|(_, seed)| seed)
             .collect();
         let is_shown = |run: &&RunOutcome| {
-            // The worst one is in none of these ways if two runs of its seed differ.
+            // The worst run belongs to none of these kinds if it is nondeterministic.
             first.contains(&run.seed) || worst.is_some_and(|worst| worst.seed == run.seed)
         };
         self.runs.iter().filter(is_shown).collect()
     }
 
-    /// The command that shows a run again.
+    /// The command that replays a run.
     #[must_use]
     pub fn replay(&self, seed: u64) -> String {
-        // A run of a search, or in another world than the model, says so among its parameters.
+        // A run of a search, or in a world other than the model, records that in its parameters.
         let run = self.runs.iter().find(|run| run.seed == seed);
         let parameters = run.map_or(&[][..], |run| &run.parameters);
-        let parameter = |wanted: &str| parameters.iter().find(|(name, _)| name == wanted);
+        let parameter = |expected: &str| parameters.iter().find(|(name, _)| name == expected);
         let mut command = format!("quorate replay {}", shell_word(&self.file));
         match parameter("swarm") {
             Some((_, swarm)) => command.push_str(&format!(" --swarm-seed {}", shell_word(swarm))),
@@ -178,7 +177,7 @@ pub fn seeds_to_show(runs: &[RunOutcome]) -> Vec<u64> {
     seeds
 }
 
-/// One word of a POSIX shell, quoted where needed.
+/// Formats text as one POSIX shell word, with quotes if needed.
 #[must_use]
 pub fn shell_word(text: &str) -> String {
     let text = plain(text);
@@ -190,7 +189,7 @@ pub fn shell_word(text: &str) -> String {
     }
 }
 
-/// Scenarios with a file of their own: those of standard suites share a table.
+/// The scenarios that have their own file. Those of a standard suite share a table instead.
 fn own_scenarios(campaign: &ChaosCampaign) -> impl Iterator<Item = &ScenarioRuns> {
     let all = campaign.suites.iter();
     all.filter(|suite| suite.demand.is_none())
@@ -219,7 +218,7 @@ mod tests {
         let failure = ScenarioRuns {
             scenario: "names-cf".to_owned(),
             demand: Some(FailureDemand {
-                asked: false,
+                must_survive: false,
                 within: Span::ZERO,
             }),
             ..suite("shop.yaml")
@@ -244,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn failed_runs_of_a_search_have_each_way_to_fail() {
+    fn failed_runs_of_a_search_cover_each_kind_of_failure() {
         let runs = [
             (1, Verdict::Pass),
             (2, Verdict::FailLiveness),

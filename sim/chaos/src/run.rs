@@ -1,8 +1,8 @@
 //! One run: a scenario and a seed, from an empty world to a verdict.
 //!
-//! Every world plays scenarios by the same `timeline`, gives the same `evidence` and gets its
-//! verdicts from the same `conclude`. The `model` is the simulated world: pure, so the same scenario
-//! and seed give the same [`RunOutcome`] on any machine.
+//! Every world runs scenarios by the same `timeline`, produces the same `evidence`, and gets its verdicts from the same
+//! `conclude`. The `model` is the simulated world. It is pure, so the same scenario and seed give the same
+//! [`RunOutcome`] on any machine.
 
 mod assumptions;
 mod cause;
@@ -25,15 +25,13 @@ pub use clients::{client_retries, client_systems};
 pub use conclude::{RunFacts, check, conclude, validity};
 pub(crate) use evaluate::{allowance, name as expectation_name};
 pub use evaluate::{expectation_of, find_outcome};
-pub use evidence::{
-    ClientEvidence, InjectedFault, PlayedPhase, RunEvidence, SkippedFault, unsteady,
-};
+pub use evidence::{ClientEvidence, InjectedFault, PhaseRun, RunEvidence, SkippedFault, unsteady};
 pub use model::StartedWorld;
 pub(crate) use model::longer_caching;
 pub use timeline::{DueFault, ScenarioTimeline, TimelineStep};
 pub use validate::validate;
 pub(crate) use validate::{can_be_simulated, is_valid_with};
-pub(crate) use worst_nodes::MOST_NODES;
+pub(crate) use worst_nodes::MAX_WORST_NODES;
 
 use crate::outcome::RunOutcome;
 use crate::scenario::Scenario;
@@ -50,7 +48,7 @@ pub struct PreparedScenario {
     manifest: Arc<Manifest>,
     /// Manifests that changes refer to, by path.
     changed_manifests: BTreeMap<String, Arc<Manifest>>,
-    /// Codes of what checking the manifest found.
+    /// The codes of the findings from validating the manifest.
     finding_codes: Vec<&'static str>,
     start: Arc<StartSettings>,
     is_recorded: bool,
@@ -58,11 +56,11 @@ pub struct PreparedScenario {
 }
 
 impl PreparedScenario {
-    /// Makes a scenario ready. `manifests` holds every manifest it names, by the path it gives.
-    /// Mistakes in the scenario are [`validate`]'s to find, before.
+    /// Prepares a scenario. `manifests` contains every manifest that it names, by the path that it gives. Call
+    /// [`validate`] first to find errors in the scenario.
     ///
     /// # Panics
-    /// If a manifest is missing that the scenario names.
+    /// If a manifest that the scenario names is missing.
     #[must_use]
     pub fn new(scenario: Scenario, manifests: &BTreeMap<String, Manifest>) -> Self {
         let get = |path: &String| {
@@ -90,7 +88,7 @@ impl PreparedScenario {
         }
     }
 
-    /// The same, whose runs have a [recording](quorate_world::recording) in their series. Nothing else differs.
+    /// Adds a [recording](quorate_world::recording) to the series of each run. Nothing else changes.
     #[must_use]
     pub fn recorded(self) -> Self {
         Self {
@@ -99,10 +97,10 @@ impl PreparedScenario {
         }
     }
 
-    /// The same, whose runs name the workloads [at risk](crate::outcome::RunDiagnosis::at_risk). Nothing else differs.
+    /// Makes each run name the workloads [at risk](crate::outcome::RunDiagnosis::at_risk). Nothing else changes.
     #[must_use]
     pub fn with_risks(self) -> Self {
-        // In a planned change, the pods have left a machine before it is lost.
+        // In a planned change, the pods have left a machine before it is removed.
         let finds_risks = self.scenario.phases.iter().all(|it| it.changes.is_empty());
         Self {
             finds_risks,
@@ -116,7 +114,7 @@ impl PreparedScenario {
         &self.scenario
     }
 
-    /// Every manifest that it refers to, by path.
+    /// Every manifest that the scenario refers to, by path.
     #[must_use]
     pub fn manifests(&self) -> BTreeMap<String, Manifest> {
         let own = (&self.scenario.manifest, &self.manifest);
@@ -125,7 +123,7 @@ impl PreparedScenario {
         all.collect()
     }
 
-    /// Runs it with a seed.
+    /// Runs the scenario with a seed.
     #[must_use]
     pub fn run(&self, seed: u64) -> RunOutcome {
         self.run_in(self.start(seed))
@@ -137,18 +135,18 @@ impl PreparedScenario {
         StartedWorld::new(&self.start, seed)
     }
 
-    /// Whether both say the same about the time before their first phase. Then each can run in the
-    /// worlds of the other.
+    /// Whether both scenarios have the same setup before their first phase, so that each can run in a world that the
+    /// other has started.
     #[must_use]
     pub fn starts_like(&self, other: &Self) -> bool {
         self.start == other.start
     }
 
-    /// Runs it in a world that it or a scenario that [starts like it](Self::starts_like) has started. The
+    /// Runs the scenario in a world that it, or a scenario that [starts like it](Self::starts_like), has started. The
     /// outcome is the same as that of [`Self::run`] with the seed of that world.
     ///
     /// # Panics
-    /// If the world is that of a scenario that starts otherwise.
+    /// If the world was started by a scenario with a different setup.
     #[must_use]
     pub fn run_in(&self, world: StartedWorld) -> RunOutcome {
         assert!(

@@ -1,4 +1,4 @@
-//! Scenarios: a manifest, clients, faults over time, and what is expected. Data, no code.
+//! Scenarios as plain data: a manifest, clients, faults over time, and expectations.
 
 mod change;
 mod clients;

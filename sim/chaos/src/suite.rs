@@ -1,7 +1,7 @@
-//! The standard suite: the failures that every cluster meets, as scenarios made from its manifest.
+//! The standard suite: the failures that every cluster encounters, as scenarios derived from its manifest.
 //!
-//! A pure function of the manifest. Clients are those of its workloads and entry points, and `resilience` says what they may
-//! notice. Each scenario is one that a user could have written. Only the choice of seeds knows verdicts.
+//! The suite is a pure function of the manifest: clients come from its workloads and entry points, and `resilience`
+//! limits what they may notice. A user could have written each scenario. Only the choice of seeds depends on verdicts.
 
 mod cause;
 mod clients;
@@ -41,42 +41,42 @@ use scenario::ScenarioParts;
 use serde_json::{Map, Value};
 use std::sync::Arc;
 
-/// The runs of a whole suite by default, if each failure needs all its seeds.
+/// The default number of runs of a whole suite, if each failure needs all its seeds.
 const RUNS: usize = 1_300;
 
-/// The bounds for the number of seeds in the scenario of a failure.
+/// The minimum and maximum number of seeds per failure.
 const SEEDS: (usize, usize) = (10, 100);
 
 /// A failure of the suite.
 #[derive(Debug, Clone, PartialEq)]
 pub struct SuiteFailure {
-    /// The scenario that plays it, which has its name.
+    /// The scenario that simulates the failure, and has the same name.
     pub scenario: Scenario,
-    /// What the manifest asks of its cluster then.
+    /// What the manifest requires of the cluster during the failure.
     pub demand: FailureDemand,
     /// The scenario as a person would write it, without defaults.
     document: Map<String, Value>,
 }
 
 impl SuiteFailure {
-    /// The scenario as YAML, for a file that a person changes. Ends with a line break.
+    /// Renders the scenario as editable YAML, with a trailing newline.
     #[must_use]
     pub fn text(&self) -> String {
         document_text(&self.document)
     }
 }
 
-/// What a manifest asks of its cluster in a failure.
+/// What a manifest requires of its cluster during a failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FailureDemand {
-    /// Users have to be served again while the failure lasts. The others are played to show what they
-    /// do: only the return has to succeed.
-    pub asked: bool,
-    /// In this time.
+    /// Whether users must be served again while the failure lasts. If false, the failure is simulated only to show its
+    /// impact, and only the recovery after it must succeed.
+    pub must_survive: bool,
+    /// The time within which users must be served again.
     pub within: Span,
 }
 
-/// The cluster in which runs begin. In its manifest, the minimum of each autoscaled pool is its size then.
+/// Returns the topology at the start of a run. Its manifest has each autoscaled pool's initial size as the minimum.
 fn settled_topology(manifest: &Arc<Manifest>) -> Result<Topology, MeshFull> {
     let inputs = settled_inputs(manifest);
     let mut settled = Manifest::clone(manifest);
@@ -88,8 +88,8 @@ fn settled_topology(manifest: &Arc<Manifest>) -> Result<Topology, MeshFull> {
     Topology::resolve(&Arc::new(settled), &inputs)
 }
 
-/// The suite of a valid manifest, which the scenarios name by `path`. Empty without Kubernetes: nothing
-/// serves users then.
+/// Returns the suite of a valid manifest, which the scenarios refer to as `path`. The suite is empty without
+/// Kubernetes, because nothing serves users then.
 ///
 /// # Errors
 /// If the mesh has fewer addresses than there are nodes.
@@ -119,7 +119,7 @@ pub fn suite(manifest: &Arc<Manifest>, path: &str) -> Result<Vec<SuiteFailure>, 
         clients: clients::clients_with_load(manifest),
         objectives,
         seeds,
-        repair: scenario::REPAIR + storage::catching_up(&manifest.spec),
+        repair: scenario::REPAIR_LIMIT + storage::catch_up_time(&manifest.spec),
     };
     let mut all: Vec<_> = failures.iter().map(|it| parts.scenario_of(it)).collect();
     // The clients of resolvers that ignore the TTL keep using a load balancer that still accepts connections.

@@ -1,19 +1,19 @@
 //! A search for failures: runs with random faults, changes and variations of one manifest.
 //!
-//! A run has three phases. First anything may fail, and only safety counts. Then all works again but one
-//! failure domain that the cluster can do without, and clients have to be served. At last everything works,
-//! and the cluster has to become as desired.
+//! A run has three phases. In the first, anything may fail, and only safety is checked. In the second, everything works
+//! again except one failure domain that the cluster can survive losing, and clients must be served. In the third,
+//! everything works, and the cluster must converge.
 //!
-//! There are nine kinds of worlds. In the second the cluster is in the middle of an operation in every run, such as an
-//! upgrade or a move to new machines, and faults aim at what that needs. In the third few faults come together, at one
-//! moment of an operation. In the fourth workers fail while they are replaced, upgraded or rebooted, and their data
-//! move. In the fifth the procedures of nodes are interrupted between two of their changes. In the sixth workers fail
-//! while a database on local volumes moves. The seventh has safeguards and standbys, and an operator who makes mistakes.
-//! In the eighth workers fail while other local volumes are copied. The last one repeats the first three in a company's
-//! account, with existing subnets and private workers.
-//! If the cluster avoids degraded providers, half of the runs in the first kind have partial failures.
+//! There are nine kinds of worlds. The first has only the basic faults; if the cluster avoids degraded providers, half
+//! of its runs have partial failures. In the second, every run has an operation, such as an upgrade or a move to new
+//! machines, and faults target what it depends on. In the third, a few faults coincide at one moment of an operation.
+//! In the fourth, workers fail while they are replaced, upgraded or rebooted and their data moves. In the fifth, node
+//! procedures are interrupted between two changes. In the sixth, workers fail while a database on local volumes moves.
+//! The seventh has safeguards, standbys and an operator who makes mistakes. In the eighth, workers fail while other
+//! local volumes are copied. The ninth repeats the first three in a company account, with existing subnets and private
+//! workers.
 //!
-//! All of it is a function of the manifest and a [`SwarmSeed`]. Knows no world, thread or file.
+//! Everything is a function of the manifest and a [`SwarmSeed`]. This module knows no `SimWorld`, thread or file.
 
 mod block;
 mod corpus;
@@ -50,98 +50,96 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// One world in so many is empty: its cluster is built under faults.
-const EMPTY_WORLDS: u64 = 6;
+/// One in this many worlds starts empty, and its cluster is built under faults.
+const EMPTY_WORLD_ONE_IN: u64 = 6;
 
-/// Worlds that change have the numbers above this one, which no search reaches by counting.
+/// Worlds with an operation in every run are numbered above this value, which no search reaches by counting.
 const CHANGING_WORLDS: u64 = 1_000_000_000;
 
-/// Of these, the worlds whose faults come at one moment have the numbers above this one.
+/// Worlds whose faults coincide at one moment of the operation are numbered above this value.
 const MOMENT_WORLDS: u64 = 2_000_000_000;
 
-/// The worlds whose faults aim at workers and their data have the numbers above this one.
+/// Worlds whose faults target workers and their data are numbered above this value.
 const STORAGE_WORLDS: u64 = 3_000_000_000;
 
-/// The worlds whose faults aim at procedures have the numbers above this one.
+/// Worlds whose faults interrupt procedures are numbered above this value.
 const PROCEDURE_WORLDS: u64 = 4_000_000_000;
 
-/// The worlds with a database on local volumes have the numbers above this one.
+/// Worlds with a database on local volumes are numbered above this value.
 const DATABASE_WORLDS: u64 = 5_000_000_000;
 
-/// The worlds with an operator have the numbers above this one.
+/// Worlds with an operator are numbered above this value.
 const OPERATOR_WORLDS: u64 = 6_000_000_000;
 
-/// The worlds with local volumes that are copied have the numbers above this one.
+/// Worlds in which local volumes are copied are numbered above this value.
 const VOLUME_WORLDS: u64 = 7_000_000_000;
 
-/// The worlds with existing subnets have the numbers above this one. The remainder gives their faults and changes.
+/// Worlds with existing subnets are numbered above this value. The remainder selects their faults and changes.
 const SUBNET_WORLDS: u64 = 8_000_000_000;
 
-/// The cluster of a block of runs, before its faults. Equal numbers give equal worlds.
+/// The cluster that a block of runs shares, before any faults. The same number always gives the same world.
 #[derive(Debug, Clone)]
 pub struct SwarmWorld {
     number: u64,
-    /// By which scenarios name the manifest.
+    /// The path by which scenarios refer to the manifest.
     path: String,
     topology: Topology,
     clients: Vec<Value>,
-    /// The largest domain of which it can lose any one.
+    /// The largest kind of failure domain whose loss the cluster survives.
     survives: Option<Domain>,
-    /// The cluster exists when the first phase begins.
+    /// Whether the cluster exists when the first phase starts.
     is_built: bool,
-    /// Manifests that its runs may apply, by name.
-    next: BTreeMap<String, Manifest>,
+    /// The manifests that runs in this world may apply, by name.
+    next_manifests: BTreeMap<String, Manifest>,
 }
 
-/// Whether providers use existing subnets in the world with this number.
 fn has_existing_subnets(world: u64) -> bool {
     world > SUBNET_WORLDS
 }
 
-/// The number of the world without existing subnets that is of the same kind.
-fn plain(world: u64) -> u64 {
+/// Returns the number of the corresponding world without existing subnets.
+fn base_number(world: u64) -> u64 {
     world % SUBNET_WORLDS
 }
 
 /// Whether every run of the world with this number has an operation.
 fn is_changing(world: u64) -> bool {
-    plain(world) > CHANGING_WORLDS
+    base_number(world) > CHANGING_WORLDS
 }
 
-/// Whether the faults of a run come at one moment in the world with this number.
+/// Whether the faults of each run coincide at one moment in this world.
 fn has_moments(world: u64) -> bool {
-    plain(world) > MOMENT_WORLDS && plain(world) <= STORAGE_WORLDS
+    base_number(world) > MOMENT_WORLDS && base_number(world) <= STORAGE_WORLDS
 }
 
-/// Whether the faults of a run aim at workers and their data in the world with this number.
-fn aims_at_storage(world: u64) -> bool {
-    plain(world) > STORAGE_WORLDS && !aims_at_procedures(world) && !has_operator(world)
+/// Whether faults target workers and their data in this world.
+fn targets_storage(world: u64) -> bool {
+    base_number(world) > STORAGE_WORLDS && !targets_procedures(world) && !has_operator(world)
 }
 
-/// Whether procedures are interrupted in the world with this number.
-fn aims_at_procedures(world: u64) -> bool {
-    plain(world) > PROCEDURE_WORLDS && plain(world) <= DATABASE_WORLDS
+fn targets_procedures(world: u64) -> bool {
+    base_number(world) > PROCEDURE_WORLDS && base_number(world) <= DATABASE_WORLDS
 }
 
 /// Whether data on local volumes moves in the world with this number.
 fn moves_local_data(world: u64) -> bool {
-    plain(world) > DATABASE_WORLDS && !has_operator(world)
+    base_number(world) > DATABASE_WORLDS && !has_operator(world)
 }
 
 /// Whether an operator makes mistakes in the world with this number.
 fn has_operator(world: u64) -> bool {
-    plain(world) > OPERATOR_WORLDS && plain(world) <= VOLUME_WORLDS
+    base_number(world) > OPERATOR_WORLDS && base_number(world) <= VOLUME_WORLDS
 }
 
 impl SwarmWorld {
-    /// The world with this number, of a valid manifest. Its scenarios name the manifest by `path`.
+    /// Creates the world with this number from a valid manifest, which its scenarios refer to as `path`.
     ///
     /// # Errors
     /// If the mesh has fewer addresses than there are nodes.
     pub fn new(manifest: &Arc<Manifest>, path: &str, number: u64) -> Result<Self, MeshFull> {
         let inputs = TopologyInputs::default();
-        let own = || Topology::resolve(manifest, &inputs);
-        let adapted = if plain(number) > VOLUME_WORLDS {
+        let unvaried = || Topology::resolve(manifest, &inputs);
+        let adapted = if base_number(number) > VOLUME_WORLDS {
             local_volumes::with_local_volumes(manifest)
         } else if moves_local_data(number) {
             databases::with_local_database(manifest, number)
@@ -153,25 +151,27 @@ impl SwarmWorld {
             Manifest::clone(manifest)
         };
         let varied = Arc::new(topology::varied(&adapted, number));
-        let topology = Topology::resolve(&varied, &inputs).or_else(|_| own())?;
+        let topology = Topology::resolve(&varied, &inputs).or_else(|_| unvaried())?;
         let mut rng = Seed(number).stream("world", "swarm-start");
         let has_cluster = manifest.spec.kubernetes.is_some();
         let changes = is_changing(number);
-        let is_built = rng.below(EMPTY_WORLDS) > 0 || !has_cluster || changes;
-        let mut next = BTreeMap::new();
+        let is_built = rng.below(EMPTY_WORLD_ONE_IN) > 0 || !has_cluster || changes;
+        let mut next_manifests = BTreeMap::new();
         if changes {
-            next = operations::next_manifests(&topology.manifest, number);
+            next_manifests = operations::next_manifests(&topology.manifest, number);
         }
-        if plain(number) > MOMENT_WORLDS && !has_operator(number) {
-            next.extend(routines::next_manifests(&topology.manifest));
+        if base_number(number) > MOMENT_WORLDS && !has_operator(number) {
+            next_manifests.extend(routines::next_manifests(&topology.manifest));
         }
-        if aims_at_procedures(number) {
-            next.extend(procedures::next_manifests(&topology.manifest));
+        if targets_procedures(number) {
+            next_manifests.extend(procedures::next_manifests(&topology.manifest));
         }
         if changes && has_existing_subnets(number) {
-            next.extend(existing_subnets::with_other_addresses(&topology.manifest));
+            next_manifests.extend(existing_subnets::with_other_addresses(&topology.manifest));
         }
-        next.retain(|_, next| data_fit::can_follow(&topology.manifest, next));
+        next_manifests.retain(|_, next_manifests| {
+            data_fit::can_move_data(&topology.manifest, next_manifests)
+        });
         Ok(Self {
             number,
             path: path.to_owned(),
@@ -181,27 +181,27 @@ impl SwarmWorld {
                 Vec::new()
             },
             survives: rest::survived_domain(&topology.manifest),
-            next,
+            next_manifests,
             topology,
             is_built,
         })
     }
 
-    /// Its manifest.
+    /// Returns the manifest that runs start with.
     #[must_use]
     pub fn manifest(&self) -> &Manifest {
         &self.topology.manifest
     }
 
-    /// All manifests that its scenarios name.
+    /// Returns all manifests that the world's scenarios refer to.
     #[must_use]
     pub fn manifests(&self) -> BTreeMap<String, Manifest> {
-        let mut all = self.next.clone();
+        let mut all = self.next_manifests.clone();
         all.insert(self.path.clone(), self.manifest().clone());
         all
     }
 
-    /// The scenario of a run in this world. To be run with the number of the world as its seed.
+    /// Returns the scenario of a run in this world. It must be run with the world's number as its seed.
     #[must_use]
     pub fn scenario(&self, seed: &SwarmSeed) -> Scenario {
         let mut plan = SwarmPlan::draw(self, seed.faults);

@@ -1,19 +1,19 @@
-//! Chooses the losses of a dump, and sums up their results.
+//! Selects the losses to evaluate for a dump, and aggregates their results.
 
+use crate::assessor::{Detail, LossAssessor};
 use crate::control_plane::{rate_limits, timers};
 use crate::domain::{LossDomain, LossKind, domains, spans_providers};
 use crate::drains::blocked_drains;
-use crate::judge::{Detail, Judge};
 use crate::model::Model;
 use crate::notes::{assumptions, cautions, unknowns};
 use crate::options::LossOptions;
-use crate::result::{Assessment, LossResult, LossVerdict, NodePlace, NotUnderstood};
+use crate::result::{Assessment, LossResult, LossVerdict, NodeLayout, NotUnderstood};
 use crate::upgrade::Upgrades;
 use quorate_kubernetes::Objects;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-/// Tries the loss of each node, zone, region, provider and pool and of all spot nodes, and each pool's upgrade.
+/// Evaluates the loss of each node, zone, region, provider and pool and of all spot nodes, and each pool's upgrade.
 #[must_use]
 pub fn assess(objects: &Objects, options: &LossOptions) -> Assessment {
     assess_in(Detail::Full, objects, options)
@@ -23,27 +23,27 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
     let (model, mut cluster) = Model::of(objects);
     let (timers, invalid_flags) = timers(&model);
     let (rate_limits, invalid_limits) = rate_limits(&model);
-    let judge = Judge::new(&model, &mut cluster, options, timers, rate_limits, detail);
+    let assessor = LossAssessor::new(&model, &mut cluster, options, timers, rate_limits, detail);
     let blocked_drains = blocked_drains(&model);
-    let upgrades = Upgrades::new(&judge, &blocked_drains);
+    let upgrades = Upgrades::new(&assessor, &blocked_drains);
     let only: BTreeSet<&String> = options.only.iter().collect();
     let mut unknowns = [unknowns(&model), invalid_flags, invalid_limits].concat();
     let mut losses = Vec::new();
-    let needs = &judge.subjects.needs;
+    let needs = &assessor.subjects.needs;
     unknowns.extend_from_slice(&needs.unknowns);
     for kind in LossKind::ALL {
         let all = domains(&model, kind);
-        unknowns.extend(untried(kind, &all, options));
+        unknowns.extend(missing_domain(kind, &all, options));
         for domain in all
             .iter()
             .filter(|it| only.is_empty() || only.contains(&it.name()))
         {
             let required = is_required(&model, domain, &all, options);
             let mut result = match kind {
-                LossKind::Upgrade => upgrades.of(&mut cluster, domain),
-                // The loss of the only region, zone or pool says nothing.
+                LossKind::Upgrade => upgrades.evaluate(&mut cluster, domain),
+                // The loss of the only region, zone or pool is not informative.
                 _ if !required && all.len() == 1 && kind != LossKind::Spot => continue,
-                _ => judge.lose(&mut cluster, domain),
+                _ => assessor.assess(&mut cluster, domain),
             };
             needs.graph.propagate(&mut result, options.rto);
             losses.push(LossResult { required, ..result });
@@ -54,16 +54,16 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
             it.required && it.cause().is_some(),
             it.verdict,
             it.kind,
-            it.harm(),
+            it.severity(),
         ))
     });
     unknowns.sort_by_key(|it| !it.changes_verdict);
     let verdicts = losses.iter().filter(|it| it.required).map(|it| it.verdict);
     let is_unknown = losses.is_empty() || unknowns.iter().any(|it| it.changes_verdict);
-    let verdicts = verdicts.chain(is_unknown.then_some(LossVerdict::NotJudged));
-    let is_managed = judge.control_plane.servers.is_empty();
+    let verdicts = verdicts.chain(is_unknown.then_some(LossVerdict::Unknown));
+    let is_managed = assessor.control_plane.servers.is_empty();
     Assessment {
-        verdict: verdicts.max().unwrap_or(LossVerdict::Holds),
+        verdict: verdicts.max().unwrap_or(LossVerdict::Survives),
         nodes: model.nodes.len(),
         pods: model.pods.len(),
         rto_seconds: options.rto.as_secs(),
@@ -75,7 +75,7 @@ pub(crate) fn assess_in(detail: Detail, objects: &Objects, options: &LossOptions
         .concat(),
         unmatched: needs.cautions.clone(),
         assumptions: [
-            assumptions(&model, &judge.evaluator, options, is_managed),
+            assumptions(&model, &assessor.evaluator, options, is_managed),
             needs.notes.clone(),
             needs.graph.notes.clone(),
             Vec::from_iter(objects.assumptions.iter().cloned()),
@@ -97,27 +97,31 @@ fn is_required(
     all: &[LossDomain<'_>],
     options: &LossOptions,
 ) -> bool {
-    // Beside real zones, the nodes of a fault domain are judged with each of those.
+    // If there are real zones, the nodes of a fault domain are evaluated with each of those zones.
     if domain.is_fault_domain && all.iter().any(LossDomain::is_zone) {
         return false;
     }
     // Several providers can use one name for a region or zone. Losing all of these is more than losing a provider.
     let is_shared = spans_providers(domain.nodes.iter().map(|it| model.nodes[*it]));
-    let mut asked = options
+    let mut requested = options
         .survive
         .iter()
         .filter(|it| !is_shared || **it != LossKind::Provider);
     match domain.kind {
-        kind if !options.survive.is_empty() => asked.any(|it| it.includes(kind)),
+        kind if !options.survive.is_empty() => requested.any(|it| it.includes(kind)),
         LossKind::Zone => all.iter().filter(|it| !it.nodes.is_empty()).count() > 1,
         kind => kind == LossKind::Node,
     }
 }
 
-/// A required kind of domain that no label names cannot be tried.
-fn untried(kind: LossKind, all: &[LossDomain<'_>], options: &LossOptions) -> Option<NotUnderstood> {
-    let is_asked = kind == LossKind::Node || options.survive.contains(&kind);
-    if !is_asked
+/// Reports a required kind of domain that cannot be evaluated, because no node label identifies one.
+fn missing_domain(
+    kind: LossKind,
+    all: &[LossDomain<'_>],
+    options: &LossOptions,
+) -> Option<NotUnderstood> {
+    let is_requested = kind == LossKind::Node || options.survive.contains(&kind);
+    if !is_requested
         || all
             .iter()
             .any(|it| !it.is_fault_domain && !it.nodes.is_empty())
@@ -136,13 +140,13 @@ fn untried(kind: LossKind, all: &[LossDomain<'_>], options: &LossOptions) -> Opt
     ))
 }
 
-fn layout(model: &Model<'_>) -> Vec<NodePlace> {
+fn layout(model: &Model<'_>) -> Vec<NodeLayout> {
     let title = |pod: &usize| model.workloads[model.pods[*pod].workload].title.clone();
     let places = model
         .nodes
         .iter()
         .zip(&model.pods_on)
-        .map(|(node, pods)| NodePlace {
+        .map(|(node, pods)| NodeLayout {
             name: node.placement.name.clone(),
             zone: node.zone().map(str::to_owned),
             pool: node.pool().map(str::to_owned),

@@ -1,6 +1,6 @@
 //! The findings that a team has accepted, so that a check fails only on what is new or worse.
 //!
-//! Knows neither dumps nor manifests: both describe their results as [`GateFinding`]s.
+//! This module knows neither dumps nor manifests: both describe their results as [`GateFinding`]s.
 
 mod comparison;
 mod file;
@@ -22,25 +22,25 @@ pub const NOT_UNDERSTOOD: &str = "not-understood";
 /// Something that fails a check unless a baseline accepts it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct GateFinding {
-    /// What is affected, without the name of a node or a generated pod: `Deployment shop/web`.
+    /// The affected object, without the name of a node or of a generated pod: `Deployment shop/web`.
     pub subject: String,
     /// The kind of failure, without the name of a node: `zone`.
     pub failure: String,
-    /// How bad it is.
+    /// How badly the subject is affected.
     #[serde(rename = "recovery")]
-    pub harm: Harm,
+    pub recovery: Recovery,
 }
 
-/// When something recovers. The worst is the greatest.
+/// How a subject recovers from a failure, ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Harm {
-    /// That is not known.
+pub enum Recovery {
+    /// The recovery is unknown.
     Unknown,
-    /// After this time.
+    /// The subject recovers after this many seconds.
     Seconds(u64),
-    /// It misses an availability objective: this share of the requests succeeds.
+    /// The subject misses an availability objective, and only this share of the requests succeeds.
     Availability(Reverse<Percent>),
-    /// It does not recover, or it fails in a way that has no time.
+    /// The subject does not recover, or fails in a way that has no recovery time.
     Never,
 }
 
@@ -50,28 +50,28 @@ pub struct Baseline {
     /// The comment lines at the top of the file.
     comments: Vec<String>,
     entries: Vec<Entry>,
-    /// What it calls the subjects whose names change.
+    /// The stable name of each subject whose name changes between runs.
     stable_subjects: BTreeMap<String, String>,
 }
 
-/// An accepted finding. Its harm is the worst that is accepted.
+/// An accepted finding. Its `recovery` is the worst that is accepted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 struct Entry {
     #[serde(flatten)]
     finding: GateFinding,
     /// Without a reason, the entry accepts nothing.
     reason: String,
-    /// The comment lines above it.
+    /// The comment lines above the entry.
     #[serde(skip)]
     comments: Vec<String>,
 }
 
-/// What a run has looked for. An entry about anything else is neither stale nor removed.
+/// What a run has evaluated. An entry outside this scope is neither stale nor removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GateScope {
-    /// All failures were evaluated, for all workloads.
+    /// Whether all failures were evaluated, for all workloads.
     pub is_complete: bool,
-    /// Everything that is not understood is among the findings.
+    /// Whether the findings include all input that is not understood.
     pub has_unknowns: bool,
 }
 
@@ -81,7 +81,7 @@ impl GateScope {
     }
 }
 
-impl Harm {
+impl Recovery {
     /// An unknown recovery may be better or worse than any time, so neither covers the other.
     fn covers(self, other: Self) -> bool {
         match (self, other) {
@@ -92,7 +92,7 @@ impl Harm {
         }
     }
 
-    /// A tenth more time or failed requests, rounded up, because they vary from one day to the next.
+    /// Adds 10% to the time or to the failed requests and rounds up, because both vary from day to day.
     fn with_margin(self) -> Self {
         match self {
             Self::Seconds(seconds) => {
@@ -112,7 +112,7 @@ impl Harm {
 }
 
 /// Exact to the second, so that a file means the same after it is written again.
-impl fmt::Display for Harm {
+impl fmt::Display for Recovery {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
             Self::Unknown => f.write_str("unknown"),
@@ -127,7 +127,7 @@ impl fmt::Display for Harm {
     }
 }
 
-impl Serialize for Harm {
+impl Serialize for Recovery {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_str(self)
     }
@@ -139,7 +139,7 @@ impl GateFinding {
     }
 
     fn covers(&self, other: &Self) -> bool {
-        self.key() == other.key() && self.harm.covers(other.harm)
+        self.key() == other.key() && self.recovery.covers(other.recovery)
     }
 }
 
@@ -153,8 +153,8 @@ impl Baseline {
         }
     }
 
-    /// The same baseline for a run whose subjects have these stable names. An entry with the other
-    /// name counts for the stable one; if it is stale, it keeps the name that it has in the file.
+    /// Returns the baseline for a run whose subjects have these stable names. An entry under the original name is
+    /// renamed to the stable name, unless it is stale.
     #[must_use]
     pub fn with_stable_subjects(
         mut self,
@@ -190,42 +190,42 @@ impl Baseline {
         GateFinding {
             subject: subject.unwrap_or(&finding.subject).clone(),
             failure: finding.failure.clone(),
-            harm: finding.harm,
+            recovery: finding.recovery,
         }
     }
 
-    /// The findings with stable subjects in the order of their keys, without those that a worse one covers.
+    /// Returns the findings with stable subjects, sorted by key, without those that a worse finding covers.
     fn worst_of(&self, findings: &[GateFinding]) -> Vec<GateFinding> {
         let mut all = Vec::from_iter(findings.iter().map(|it| self.stable(it)));
-        all.sort_by(|one, other| (one.key(), other.harm).cmp(&(other.key(), one.harm)));
+        all.sort_by(|one, other| (one.key(), other.recovery).cmp(&(other.key(), one.recovery)));
         all.dedup_by(|next, kept| kept.covers(next));
         all
     }
 
-    /// The entries with the subject and the failure of a finding.
+    /// Returns the entries that have the same subject and failure as `finding`.
     fn entries_of(&self, finding: &GateFinding) -> &[Entry] {
         let (all, key) = (&self.entries, finding.key());
         let start = all.partition_point(|it| it.finding.key() < key);
         &all[start..all.partition_point(|it| it.finding.key() <= key)]
     }
 
-    /// The baseline that lists these findings. Entries keep their reasons; those without one get `reason`.
+    /// Returns a baseline that lists these findings. Entries keep their reasons; those without one get `reason`.
     #[must_use]
     pub fn updated(&self, findings: &[GateFinding], scope: GateScope, reason: &str) -> Self {
         let findings = self.worst_of(findings);
         let entries = findings.iter().map(|finding| {
             let known = self.entries_of(finding);
             let covering = known.iter().find(|it| it.finding.covers(finding));
-            let harm = match covering.map(|it| it.finding.harm) {
-                // A limit that still fits may have been chosen by hand.
-                Some(limit) if limit != Harm::Never || !scope.is_complete => limit,
-                _ => finding.harm.with_margin(),
+            let recovery = match covering.map(|it| it.finding.recovery) {
+                // Keep a limit that still covers the finding, because it may have been chosen by hand.
+                Some(limit) if limit != Recovery::Never || !scope.is_complete => limit,
+                _ => finding.recovery.with_margin(),
             };
             let old = covering.or(known.last());
             let kept = old.map(|it| it.reason.as_str()).filter(|it| !it.is_empty());
             Entry {
                 finding: GateFinding {
-                    harm,
+                    recovery,
                     ..finding.clone()
                 },
                 reason: kept.unwrap_or(reason.trim()).to_owned(),

@@ -1,20 +1,20 @@
-//! What the controllers and volumes of a dump's pods do after a loss, in the evaluator's terms.
+//! Translates how the controllers and volumes of a dump's pods behave after a loss into the evaluator's types.
 
 use crate::domain::{LossDomain, LossKind};
-use crate::evaluator::{Behavior, CauseKind, Fate, Replacement, VolumeMove};
+use crate::evaluator::{Behavior, CauseKind, PodOutcome, Replacement, VolumeMove};
 use crate::model::{Model, ModelPod};
 use crate::needs::demand;
 use quorate_kubernetes::software::{recognize, replaces_like_stateful_set};
 use quorate_kubernetes::{JobRetry, OwnerKind};
 use quorate_manifest::time::Span;
-use quorate_placement::{Pod, Standing};
+use quorate_placement::{Pod, Protection};
 use quorate_rules::Timers;
 use std::collections::BTreeMap;
 
 /// The assumed time until Fargate has a node for a pod.
 pub(crate) const FARGATE_START: Span = Span::from_secs(90);
 
-/// The behavior of each template. `drivers` has the CSI driver of each attacher.
+/// Returns the behavior of each pod template. `drivers` has the CSI driver of each attacher.
 pub(crate) fn behaviors(model: &Model<'_>, timers: &Timers, drivers: &[&str]) -> Vec<Behavior> {
     let blind_spot = model.blind_spot();
     let flag = model.objects.flag("disable-force-detach-on-timeout");
@@ -22,7 +22,7 @@ pub(crate) fn behaviors(model: &Model<'_>, timers: &Timers, drivers: &[&str]) ->
         None | Some("false") => VolumeMove::ForceDetach,
         Some(_) => VolumeMove::Stuck,
     };
-    let of = |id: &usize| {
+    let behavior_of = |id: &usize| {
         let (pod, spec) = (&model.pods[*id], model.spec(*id));
         let disk = model.volumes(*id).find(|(_, volume)| !volume.is_shared);
         let disk = disk.map(|it| it.0).or(spec.inline_disk.as_ref());
@@ -33,7 +33,7 @@ pub(crate) fn behaviors(model: &Model<'_>, timers: &Timers, drivers: &[&str]) ->
         });
         let rule = spec.unknown_rules.first().map(String::as_str);
         Behavior {
-            stays: timers.stays(&spec.template.tolerations),
+            toleration: timers.toleration_time(&spec.template.tolerations),
             evicted_early: None,
             replacement: replacement(pod),
             volume: disk.cloned().map_or(VolumeMove::Immediate, attached),
@@ -41,12 +41,14 @@ pub(crate) fn behaviors(model: &Model<'_>, timers: &Timers, drivers: &[&str]) ->
             grace: spec.grace,
             min_ready: pod.controller.map_or(Span::ZERO, |it| it.min_ready),
             start: model.workloads[pod.workload].start,
-            unknown_rule: rule.or_else(|| pod.controller?.doubt()).map(str::to_owned),
-            doubt: doubt(model, *id).or(blind_spot.map(str::to_owned)),
-            own_node: model.nodes[pod.node].is_fargate().then_some(FARGATE_START),
+            unknown_rule: rule
+                .or_else(|| pod.controller?.unknown_rule())
+                .map(str::to_owned),
+            uncertainty: uncertainty(model, *id).or(blind_spot.map(str::to_owned)),
+            own_node_start: model.nodes[pod.node].is_fargate().then_some(FARGATE_START),
         }
     };
-    model.first_pods.iter().map(of).collect()
+    model.first_pods.iter().map(behavior_of).collect()
 }
 
 fn replacement(pod: &ModelPod<'_>) -> Replacement {
@@ -74,7 +76,7 @@ fn replacement(pod: &ModelPod<'_>) -> Replacement {
         Some(OwnerKind::StatefulSet) => on_deletion("a StatefulSet"),
         Some(OwnerKind::Job) => match pod.controller.map(|job| job.retry) {
             Some(JobRetry::Within(_)) => Replacement::OnEviction,
-            Some(JobRetry::AfterEnd) => on_deletion("the Job"),
+            Some(JobRetry::AfterTermination) => on_deletion("the Job"),
             None => Replacement::Unknown("the dump lacks its Job".to_owned()),
         },
         Some(kind) if replaces_like_stateful_set(kind) => on_deletion("its operator"),
@@ -84,8 +86,8 @@ fn replacement(pod: &ModelPod<'_>) -> Replacement {
     }
 }
 
-/// Why a replacement may not work although it has a node.
-fn doubt(model: &Model<'_>, id: usize) -> Option<String> {
+/// Returns the reason why a replacement pod may not work although it has a node.
+fn uncertainty(model: &Model<'_>, id: usize) -> Option<String> {
     let pod = &model.pods[id];
     let claim = model
         .volumes(id)
@@ -101,10 +103,11 @@ fn doubt(model: &Model<'_>, id: usize) -> Option<String> {
     let job = pod
         .controller
         .filter(|_| pod.owner_kind() == Some(&OwnerKind::Job))?;
-    (job.retry == JobRetry::AfterEnd).then(|| "the lost pod may make the Job fail".to_owned())
+    (job.retry == JobRetry::AfterTermination)
+        .then(|| "the lost pod may make the Job fail".to_owned())
 }
 
-/// The place of a pod in a StatefulSet that creates its pods in order, which is the default.
+/// Returns the ordinal of a pod, if its StatefulSet creates pods in order, which is the default.
 fn ordinal(pod: &ModelPod<'_>) -> Option<u32> {
     pod.owner_kind()
         .filter(|it| **it == OwnerKind::StatefulSet)?;
@@ -118,7 +121,7 @@ pub(crate) fn ordinals(model: &Model<'_>) -> BTreeMap<Pod, (usize, u32)> {
         .collect()
 }
 
-pub(crate) fn standings(model: &Model<'_>) -> BTreeMap<Pod, Standing> {
+pub(crate) fn standings(model: &Model<'_>) -> BTreeMap<Pod, Protection> {
     let mut budgets = vec![None; model.pods.len()];
     for (number, (name, budget)) in model.objects.budgets.iter().enumerate() {
         let (pods, needed) = demand(model, name, budget);
@@ -129,13 +132,17 @@ pub(crate) fn standings(model: &Model<'_>) -> BTreeMap<Pod, Standing> {
     }
     let all = budgets.into_iter().enumerate().map(|(id, budget)| {
         let started = model.pods[id].object.started_at.unwrap_or(0);
-        (model.scheduled(id), Standing { started, budget })
+        (model.scheduled(id), Protection { started, budget })
     });
     all.collect()
 }
 
-/// What keeps a lost pod from recovering because of the other pods of its workload or its platform.
-pub(crate) fn obstacle(model: &Model<'_>, domain: &LossDomain<'_>, id: usize) -> Option<Fate> {
+/// Returns the outcome of a lost pod if the other pods of its workload, or its platform, may prevent its recovery.
+pub(crate) fn obstacle(
+    model: &Model<'_>,
+    domain: &LossDomain<'_>,
+    id: usize,
+) -> Option<PodOutcome> {
     let pod = &model.pods[id];
     let siblings = || {
         model.workloads[pod.workload]
@@ -148,14 +155,14 @@ pub(crate) fn obstacle(model: &Model<'_>, domain: &LossDomain<'_>, id: usize) ->
         && siblings().filter(|it| domain.has(it.node)).count() > limit as usize
     {
         let why = "the Job fails because it reaches its `backoffLimit`";
-        return Some(Fate::Never(CauseKind::NotReplaced, why.to_owned()));
+        return Some(PodOutcome::Never(CauseKind::NotReplaced, why.to_owned()));
     }
     if let Some(own) = ordinal(pod) {
         let first = pod.controller.map_or(0, |it| it.first_ordinal);
         let ready = siblings().filter(|it| it.serves && ordinal(it).is_some_and(|it| it < own));
         if ready.count() < own.saturating_sub(first) as usize {
             let why = "its StatefulSet first waits for an earlier pod, which is not ready";
-            return Some(Fate::Likely(Span::ZERO, why.to_owned()));
+            return Some(PodOutcome::Likely(Span::ZERO, why.to_owned()));
         }
     }
     let is_fargate = |node: usize| model.nodes[node].is_fargate();
@@ -167,9 +174,9 @@ pub(crate) fn obstacle(model: &Model<'_>, domain: &LossDomain<'_>, id: usize) ->
     }
     Some(match domain.kind {
         LossKind::Region | LossKind::Provider => {
-            Fate::Never(CauseKind::Unschedulable, "no node is left".to_owned())
+            PodOutcome::Never(CauseKind::Unschedulable, "no node is left".to_owned())
         }
-        _ => Fate::Likely(
+        _ => PodOutcome::Likely(
             Span::ZERO,
             "the dump shows no Fargate node in another zone".to_owned(),
         ),

@@ -1,8 +1,8 @@
-//! What a dump shows of its cloud: who deletes the Nodes of lost machines, and who adds nodes.
+//! Infers from a dump which controllers delete the Nodes of lost machines, and which autoscalers add nodes.
 
 mod shapes;
 
-pub(crate) use shapes::twin;
+pub(crate) use shapes::shape_like;
 
 use crate::evaluator::{GrowingPool, NodeShape};
 use crate::model::Model;
@@ -13,10 +13,10 @@ use std::collections::BTreeMap;
 
 /// The assumed time until a node that Karpenter requests is ready.
 pub(crate) const KARPENTER_START: Span = Span::from_secs(120);
-/// The same for a node group. The FAQ of the Cluster Autoscaler gives 3 to 4 minutes for GCE.
+/// The assumed time until a node of a node group is ready. The Cluster Autoscaler FAQ gives 3 to 4 minutes for GCE.
 pub(crate) const GROUP_START: Span = Span::from_secs(240);
 
-/// The schemes of provider IDs whose cloud controller deletes the Node of a machine that is gone.
+/// The provider ID schemes whose cloud controller deletes the Node of a machine that no longer exists.
 const CLOUDS: [&str; 10] = [
     "aws:",
     "gce:",
@@ -30,7 +30,7 @@ const CLOUDS: [&str; 10] = [
     "ocid1.",
 ];
 const KARPENTER_LABELS: [&str; 2] = ["karpenter.sh/nodepool", "karpenter.sh/provisioner-name"];
-/// The labels of node groups that the cloud keeps at their size.
+/// The labels of managed node groups, which the cloud keeps at their desired size.
 const MANAGED_LABELS: [&str; 3] = [
     "eks.amazonaws.com/nodegroup",
     "alpha.eksctl.io/nodegroup-name",
@@ -42,7 +42,7 @@ pub(crate) fn is_in_cloud(node: &Node) -> bool {
     CLOUDS.iter().any(|scheme| id.starts_with(scheme))
 }
 
-pub(crate) fn is_of_karpenter(node: &Node) -> bool {
+pub(crate) fn is_karpenter_node(node: &Node) -> bool {
     has_label(node, &KARPENTER_LABELS)
 }
 
@@ -51,7 +51,7 @@ fn has_label(node: &Node, keys: &[&str]) -> bool {
         .any(|key| node.placement.labels.contains_key(*key))
 }
 
-/// The ready pods of a controller, or `None` if it does not run in the cluster.
+/// Returns the ready pods of a controller, or `None` if the controller does not run in the cluster.
 pub(crate) fn controller_pods(model: &Model<'_>, program: &str) -> Option<Vec<Pod>> {
     let workloads = model.workloads.iter().filter(|workload| {
         let labels = workload
@@ -77,14 +77,14 @@ pub(crate) fn controller_pods(model: &Model<'_>, program: &str) -> Option<Vec<Po
     Some(pods.into_iter().map(|id| model.scheduled(id)).collect())
 }
 
-/// The pools that can add nodes, as far as the dump has evidence of that.
+/// Returns the pools that can add nodes, according to the evidence in the dump.
 pub(crate) fn growing_pools(model: &Model<'_>) -> Vec<GrowingPool> {
     let karpenter = controller_pods(model, "karpenter");
     let autoscaler = controller_pods(model, "cluster-autoscaler");
-    let sizes = largest_sizes(model);
+    let sizes = max_sizes(model);
     let mut groups = BTreeMap::<_, Vec<usize>>::new();
     for (id, node) in model.nodes.iter().enumerate() {
-        let group = group_of(node, &sizes).filter(|_| !is_of_karpenter(node));
+        let group = group_of(node, &sizes).filter(|_| !is_karpenter_node(node));
         if !node.is_fargate() && (node.pool().is_some() || group.is_some()) {
             groups.entry((node.pool(), group)).or_default().push(id);
         }
@@ -97,10 +97,10 @@ pub(crate) fn growing_pools(model: &Model<'_>) -> Vec<GrowingPool> {
             needs_healthy_cluster: true,
             ..node_group(model, &nodes)
         };
-        if is_of_karpenter(first) {
+        if is_karpenter_node(first) {
             let object = name.and_then(|name| model.objects.node_pools.get(name));
             pools.push(GrowingPool {
-                shapes: shapes::of_karpenter(model, &nodes, object),
+                shapes: shapes::for_karpenter(model, &nodes, object),
                 limits: object.map(|it| it.limits.clone()).unwrap_or_default(),
                 autoscaler: karpenter.clone(),
                 provisioning: KARPENTER_START,
@@ -108,12 +108,12 @@ pub(crate) fn growing_pools(model: &Model<'_>) -> Vec<GrowingPool> {
                 ..node_group(model, &nodes)
             });
         } else if first.placement.name.starts_with("gk3-") {
-            // GKE Autopilot names its nodes so, and creates node pools in every zone as needed.
+            // GKE Autopilot uses this prefix for node names, and creates node pools in every zone as needed.
             let shapes = shapes::in_every_zone(model, &nodes);
             pools.push(GrowingPool { shapes, ..scaled() });
         } else if let Some(group) = group {
             let max_nodes = Some(sizes[group]);
-            pools.push(doubted(
+            pools.push(with_uncertainty(
                 GrowingPool {
                     max_nodes,
                     ..scaled()
@@ -125,8 +125,8 @@ pub(crate) fn growing_pools(model: &Model<'_>) -> Vec<GrowingPool> {
                 pools.extend(replacing_groups(model, &nodes));
             }
             if autoscaler.is_some() {
-                let doubt = "it needs a new node, and the dump does not show the maximum size of the node group";
-                pools.push(doubted(scaled(), Some(doubt)));
+                let uncertainty = "it needs a new node, and the dump does not show the maximum size of the node group";
+                pools.push(with_uncertainty(scaled(), Some(uncertainty)));
             }
         }
     }
@@ -145,14 +145,14 @@ fn node_group(model: &Model<'_>, nodes: &[usize]) -> GrowingPool {
     }
 }
 
-fn doubted(mut pool: GrowingPool, why: Option<&str>) -> GrowingPool {
-    for NodeShape { doubt, .. } in &mut pool.shapes {
-        *doubt = why.map(str::to_owned);
+fn with_uncertainty(mut pool: GrowingPool, why: Option<&str>) -> GrowingPool {
+    for NodeShape { uncertainty, .. } in &mut pool.shapes {
+        *uncertainty = why.map(str::to_owned);
     }
     pool
 }
 
-/// Without an autoscaler, a managed group only replaces the machines that are gone, in their zones.
+/// Without an autoscaler, a managed group only replaces deleted machines, each in its own zone.
 fn replacing_groups(model: &Model<'_>, nodes: &[usize]) -> Vec<GrowingPool> {
     let mut by_zone = BTreeMap::<_, Vec<usize>>::new();
     for id in nodes {
@@ -169,7 +169,7 @@ fn replacing_groups(model: &Model<'_>, nodes: &[usize]) -> Vec<GrowingPool> {
 }
 
 /// The maximum size of each group of the Cluster Autoscaler, from its status or its `--nodes` flags.
-fn largest_sizes<'a>(model: &Model<'a>) -> BTreeMap<&'a str, usize> {
+fn max_sizes<'a>(model: &Model<'a>) -> BTreeMap<&'a str, usize> {
     let flags = model.objects.flag("nodes").unwrap_or_default().split(',');
     let flags = flags.filter_map(|flag| {
         Some((
@@ -185,20 +185,20 @@ fn largest_sizes<'a>(model: &Model<'a>) -> BTreeMap<&'a str, usize> {
     flags.chain(status).collect()
 }
 
-/// A doubt if the limit for the whole cluster can be reached before those of the groups.
+/// Returns a reason for uncertainty if the cluster-wide node limit can be reached before the limits of the groups.
 fn total_limit(model: &Model<'_>, sizes: &BTreeMap<&str, usize>) -> Option<&'static str> {
     let limit: usize = model.objects.flag("max-nodes-total")?.parse().ok()?;
-    let most = sizes
+    let total = sizes
         .values()
         .fold(model.nodes.len(), |sum, it| sum.saturating_add(*it));
-    (1..most)
+    (1..total)
         .contains(&limit)
         .then_some("it needs a new node, which `--max-nodes-total` may not allow")
 }
 
-/// GKE and AKS name a node after its group. EKS names a group `eks-POOL-UUID`.
+/// Finds a node's group. GKE and AKS name a node after its group, and EKS names a group `eks-POOL-UUID`.
 fn group_of<'a>(node: &Node, sizes: &BTreeMap<&'a str, usize>) -> Option<&'a str> {
-    const UUID: usize = 36;
+    const UUID_LEN: usize = 36;
     let matching = sizes.keys().copied().filter(|group| {
         let name = group.rsplit('/').next().unwrap_or(group);
         let prefix = name
@@ -213,7 +213,7 @@ fn group_of<'a>(node: &Node, sizes: &BTreeMap<&'a str, usize>) -> Option<&'a str
         prefix.is_some_and(|it| node.placement.name.starts_with(it))
             || node
                 .pool()
-                .is_some_and(|pool| name == pool || of_eks(pool) == Some(UUID))
+                .is_some_and(|pool| name == pool || of_eks(pool) == Some(UUID_LEN))
     });
     matching.max_by_key(|group| group.len())
 }

@@ -1,4 +1,4 @@
-//! The control plane, if the dump shows it: its timers and rate limits, and whether it outlasts a loss.
+//! The control plane, if the dump shows it: its timers and rate limits, and whether it survives a loss.
 
 use crate::domain::LossDomain;
 use crate::evaluator::{CauseKind, RateLimit, RateLimits};
@@ -8,13 +8,13 @@ use quorate_manifest::quorum::quorum;
 use quorate_manifest::time::Span;
 use quorate_rules::Timers;
 
-/// The subject of its hits.
+/// The subject of hits on the control plane.
 pub(crate) const CONTROL_PLANE: &str = "the control plane";
 
-/// The subject of the hits that only stop its controllers.
+/// The subject of hits that stop only the control plane's controllers.
 pub(crate) const CONTROLLER_MANAGER: &str = "the controller manager";
 
-/// Whether nothing replaces pods while this subject is down.
+/// Whether no pod is replaced while this subject is down.
 pub(crate) fn is_control_plane(subject: &str) -> bool {
     [CONTROL_PLANE, CONTROLLER_MANAGER].contains(&subject)
 }
@@ -25,7 +25,7 @@ const ETCD_LABELS: [(&str, &str); 2] = [("component", "etcd"), ("k8s-app", "etcd
 pub(crate) struct ControlPlane {
     /// The nodes with API servers.
     pub(crate) servers: Vec<usize>,
-    /// The nodes with members of etcd, each with whether its member works.
+    /// The nodes with etcd members, each with whether its member is healthy.
     members: Vec<(usize, bool)>,
 }
 
@@ -53,7 +53,7 @@ impl ControlPlane {
         }
     }
 
-    /// What is wrong with it after a loss. Unless that is only not known, nothing replaces pods.
+    /// Returns the hit on the control plane after a loss, if any. Unless its cause is unknown, no pod is replaced.
     pub(crate) fn hit(&self, model: &Model<'_>, lost: &LossDomain<'_>) -> Option<Hit> {
         let mut own = self
             .servers
@@ -85,11 +85,11 @@ impl ControlPlane {
         } else {
             return None;
         };
-        Some(Hit::lasting(CONTROL_PLANE.to_owned(), line, kind, cause))
+        Some(Hit::persistent(CONTROL_PLANE.to_owned(), line, kind, cause))
     }
 }
 
-/// The defaults of the cluster's version with the flags of its control plane, and the invalid flags.
+/// Returns the timers (the version's defaults, overridden by control plane flags) and the invalid flags.
 pub(crate) fn timers(model: &Model<'_>) -> (Timers, Vec<NotUnderstood>) {
     let minor = model.nodes.iter().filter_map(|node| node.minor).max();
     let mut timers = Timers::of_minor(minor.unwrap_or(u32::MAX));
@@ -101,7 +101,7 @@ pub(crate) fn timers(model: &Model<'_>) -> (Timers, Vec<NotUnderstood>) {
     (timers, invalid)
 }
 
-/// The default rate limits with the flags of the control plane, and the invalid flags.
+/// Returns the rate limits (the defaults, overridden by control plane flags) and the invalid flags.
 pub(crate) fn rate_limits(model: &Model<'_>) -> (RateLimits, Vec<NotUnderstood>) {
     let (mut limits, mut invalid) = (RateLimits::default(), Vec::new());
     for (component, limit) in [
@@ -109,7 +109,7 @@ pub(crate) fn rate_limits(model: &Model<'_>) -> (RateLimits, Vec<NotUnderstood>)
         ("kube-scheduler", &mut limits.scheduler),
     ] {
         let mut pods = model.objects.pods.iter();
-        let pod = pods.find(|(name, pod)| name.name.starts_with(component) && !pod.has_ended);
+        let pod = pods.find(|(name, pod)| name.name.starts_with(component) && !pod.is_finished);
         for (flag, value) in pod.into_iter().flat_map(|it| &it.1.flags) {
             if set_limit(limit, flag, value).is_none() {
                 let error =
@@ -121,7 +121,7 @@ pub(crate) fn rate_limits(model: &Model<'_>) -> (RateLimits, Vec<NotUnderstood>)
     (limits, invalid)
 }
 
-/// `None` if the flag is one of a rate limit, and its value is invalid.
+/// Applies a rate limit flag, and ignores other flags. Returns `None` if the value is invalid.
 fn set_limit(limit: &mut RateLimit, flag: &str, value: &str) -> Option<()> {
     /// A lower rate could make sums of times overflow.
     const LOWEST_QPS: f64 = 0.01;

@@ -1,11 +1,11 @@
-//! The results that come from the dependency graph, as JSON shows them.
+//! The results of the dependency graph, as they appear in JSON.
 
 use serde::Serialize;
 
-/// The most dependents of one workload that a result names.
+/// The maximum number of dependents of one workload that a result names.
 const NAMED_DEPENDENTS: usize = 20;
 
-/// How one thing depends on another.
+/// The kind of a dependency.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Relation {
@@ -19,66 +19,66 @@ pub enum Relation {
     Calls,
     /// A workload looks up names in cluster DNS.
     Dns,
-    /// A server has a volume of a workload.
+    /// A storage server holds a volume of a workload.
     Storage,
 }
 
-/// How well a dependency is known. The best is the greatest.
+/// How certain a dependency is, in ascending order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Certainty {
-    /// It is for telemetry, and has no effect.
+    /// The dependency is only for telemetry, and has no effect.
     Optional,
-    /// It causes warnings.
+    /// The dependency causes only warnings.
     Inferred,
-    /// It decides verdicts.
+    /// The dependency decides verdicts.
     Certain,
 }
 
 /// An edge of the graph.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Dependency {
-    /// The workload or the entry point that has it.
+    /// The workload or entry point that has the dependency.
     pub from: String,
-    /// Its kind.
+    /// The kind of the dependency.
     pub relation: Relation,
     /// The Service or the workload that is needed.
     pub to: String,
-    /// How well it is known.
+    /// How certain the dependency is.
     pub certainty: Certainty,
-    /// The object or the setting that shows it.
+    /// The object or setting that shows the dependency.
     pub evidence: String,
 }
 
 /// One dependency in a chain.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ChainStep {
-    /// How the step before it depends on it.
+    /// How the previous step depends on this one.
     pub relation: Relation,
-    /// What is needed.
+    /// The subject that is needed.
     pub subject: String,
-    /// The Service through which it is reached.
+    /// The Service through which the subject is reached.
     pub service: Option<String>,
     /// The object or the setting that shows the dependency; may be empty.
     pub evidence: String,
 }
 
-/// The workloads that are down because of another one.
+/// The workloads that are down because of another workload.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Dependents {
-    /// What they need.
+    /// The workload that they depend on.
     pub cause: String,
-    /// The first of those that certainly need it.
+    /// The first workloads that certainly depend on `cause`.
     pub certain: Vec<String>,
-    /// The first of those that are inferred to need it.
+    /// The first workloads that are inferred to depend on `cause`.
     pub inferred: Vec<String>,
-    /// The number of all of them.
+    /// The total number of dependents.
     pub count: usize,
 }
 
 impl Dependents {
-    /// The entry for a cause, which is added if it is missing.
-    pub(crate) fn of<'a>(all: &'a mut Vec<Self>, cause: &str) -> &'a mut Self {
+    /// Returns the entry for a cause, and adds it if it is missing.
+    pub(crate) fn entry<'a>(all: &'a mut Vec<Self>, cause: &str) -> &'a mut Self {
         let at = all
             .iter()
             .position(|it| it.cause == cause)
@@ -106,7 +106,7 @@ impl Dependents {
 }
 
 impl Relation {
-    /// The verb between the two things.
+    /// Returns the verb that describes the relation in a sentence.
     pub(crate) fn verb(self) -> &'static str {
         match self {
             Self::Routes => "routes to",
@@ -119,7 +119,7 @@ impl Relation {
     }
 }
 
-/// `web needs postgres, whose volume is on a1`. `what` continues a sentence about the end of the chain.
+/// Renders a chain as `web needs postgres, whose volume is on a1`. `what` is the predicate for its last subject.
 pub(crate) fn chain_clause(chain: &[ChainStep], what: &str, volume_node: Option<&str>) -> String {
     let names = chain.iter().map(|step| {
         let name = step.subject.rsplit('/').next().unwrap_or_default();

@@ -1,12 +1,12 @@
-//! The nodes that can be lost together.
+//! Loss domains: sets of nodes that can be lost together.
 
 use crate::model::Model;
 use quorate_kubernetes::Node;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// What a loss takes from an existing cluster. Unlike a manifest's failure domains, these follow from node labels, and
-/// include pools and their upgrades.
+/// The kind of loss in an existing cluster. Unlike a manifest's failure domains, these are derived from node labels,
+/// and include pools and their upgrades.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LossKind {
@@ -30,16 +30,16 @@ pub enum LossKind {
 #[derive(Clone)]
 pub(crate) struct LossDomain<'a> {
     pub(crate) kind: LossKind,
-    /// `eu-west-1a`.
+    /// The name of the domain, such as `eu-west-1a`.
     pub(crate) label: &'a str,
-    /// Its ready nodes, in ascending order.
+    /// The domain's ready nodes, in ascending order.
     pub(crate) nodes: Vec<usize>,
-    /// Its zone label is the number of an Azure fault domain.
+    /// Whether the zone label is the number of an Azure fault domain.
     pub(crate) is_fault_domain: bool,
 }
 
 impl LossKind {
-    /// All of them, the largest first.
+    /// All kinds, largest first.
     pub const ALL: [Self; 7] = [
         Self::Provider,
         Self::Region,
@@ -50,7 +50,7 @@ impl LossKind {
         Self::Upgrade,
     ];
 
-    /// Its name.
+    /// Returns the name of the kind.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -64,7 +64,7 @@ impl LossKind {
         }
     }
 
-    /// Whether a cluster that has to survive this kind has to survive the other one, too.
+    /// Whether a cluster that must survive this kind of loss must also survive `other`.
     pub(crate) fn includes(self, other: Self) -> bool {
         self == other
             || matches!(
@@ -80,8 +80,8 @@ impl LossKind {
         format!("{}-{label}", self.word())
     }
 
-    /// The domain of this kind that a node is in.
-    pub(crate) fn of(self, node: &Node) -> Option<&str> {
+    /// Returns the label of the node's domain of this kind.
+    pub(crate) fn label_of(self, node: &Node) -> Option<&str> {
         match self {
             Self::Node => Some(&node.placement.name),
             Self::Pool | Self::Upgrade => node.pool(),
@@ -98,7 +98,7 @@ impl LossDomain<'_> {
         self.kind.loss_name(self.label)
     }
 
-    /// `zone eu-west-1a`.
+    /// Returns a description such as `zone eu-west-1a`.
     pub(crate) fn description(&self) -> String {
         let label = self.label;
         match self.kind {
@@ -120,7 +120,7 @@ impl LossDomain<'_> {
         self.nodes.binary_search(&node).is_ok()
     }
 
-    /// Whether it is a real zone with nodes.
+    /// Whether this is a real zone with nodes.
     pub(crate) fn is_zone(&self) -> bool {
         self.kind == LossKind::Zone && !self.is_fault_domain && !self.nodes.is_empty()
     }
@@ -133,11 +133,11 @@ pub(crate) fn spans_providers<'a>(nodes: impl Iterator<Item = &'a Node>) -> bool
     providers.any(|other| Some(other) != first)
 }
 
-/// The domains of a kind. A zone may have only a file store.
+/// Returns the domains of a kind. A zone may have no node, but only a file store.
 pub(crate) fn domains<'a>(model: &Model<'a>, kind: LossKind) -> Vec<LossDomain<'a>> {
     let mut found = BTreeMap::<&str, Vec<usize>>::new();
     for (id, node) in model.nodes.iter().enumerate() {
-        if let Some(label) = kind.of(node).filter(|_| node.is_ready) {
+        if let Some(label) = kind.label_of(node).filter(|_| node.is_ready) {
             found.entry(label).or_default().push(id);
         }
     }

@@ -1,4 +1,4 @@
-//! Budgets that refuse every eviction, so that their nodes cannot be drained.
+//! Finds PodDisruptionBudgets that refuse every eviction, so that the nodes of their pods cannot be drained.
 
 use crate::model::Model;
 use crate::needs::demand;
@@ -69,7 +69,7 @@ pub(crate) fn is_evicted(model: &Model<'_>, pod: usize) -> bool {
     pod.is_evicted()
 }
 
-/// Whether an operator takes the only pod of a budget out of it when the pod's node is cordoned.
+/// Whether an operator removes a budget's only pod from that budget when the pod's node is cordoned.
 fn is_released(model: &Model<'_>, budget: &PodDisruptionBudget, id: usize) -> bool {
     let (pod, spec) = (&model.pods[id], model.spec(id));
     let workload = &model.workloads[pod.workload];

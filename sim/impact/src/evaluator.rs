@@ -1,4 +1,4 @@
-//! What a loss does to pods: eviction, replacement, scheduling, new nodes and webhooks.
+//! Evaluates the effect of a loss on pods: eviction, replacement, scheduling, new nodes and webhooks.
 //!
 //! The analysis of a dump and the failure table of a design both call [`Evaluator::evaluate`]. Must
 //! not know Kubernetes' objects or manifests.
@@ -6,41 +6,41 @@
 mod awaited;
 mod blocked;
 mod eviction;
-mod fate;
 mod growth;
 mod input;
 mod outcome;
+mod pod_outcome;
 mod rate_limits;
 mod scheduling;
 mod token_bucket;
 mod waits;
 
-pub use fate::{CauseKind, Fate};
 pub use input::{
     Attacher, Behavior, BlockedPod, BlockingWebhook, Evaluator, GrowingPool, Loss, NodeShape,
     Registry, Replacement, Support, VolumeMove,
 };
 pub use outcome::{LossOutcome, RecoveryPhases};
+pub use pod_outcome::{CauseKind, PodOutcome};
 pub use token_bucket::{RateLimit, RateLimits};
 
 use quorate_placement::{Cluster, Pod};
 
 impl Evaluator {
-    /// Changes the cluster as the loss does. Evicted pods stay on their lost nodes as terminating.
+    /// Applies a loss to the cluster. Evicted pods stay on their lost nodes as terminating.
     pub fn evaluate(&self, cluster: &mut Cluster, loss: &Loss<'_>) -> LossOutcome {
         let mut outcome = LossOutcome::default();
-        eviction::take_away(cluster, loss);
+        eviction::mark_nodes_lost(cluster, loss);
         self.unblock(cluster, loss, &mut outcome);
         let mut pods = self.evict(cluster, loss, &mut outcome);
         if self.loses_a_webhook(&outcome) {
-            // A pod that a webhook refuses for good is never created, so it takes no room.
+            // A pod that a webhook refuses permanently is never created, so it uses no capacity.
             let tried = cluster
                 .trial_with_new_nodes(|it| self.replace(it, loss, pods.clone(), outcome.clone()));
-            for (pod, fate) in tried.fates {
-                if matches!(fate, Fate::Never(CauseKind::Webhook, _))
+            for (pod, pod_outcome) in tried.pod_outcomes {
+                if matches!(pod_outcome, PodOutcome::Never(CauseKind::Webhook, _))
                     && outcome.new_pods.remove(&pod).is_some()
                 {
-                    outcome.worsen(pod, fate);
+                    outcome.worsen(pod, pod_outcome);
                 }
             }
             pods.retain(|pod| outcome.new_pods.contains_key(pod));
@@ -61,8 +61,8 @@ impl Evaluator {
             self.explain_pending(cluster, &mut outcome);
             self.throttle(cluster, loss, &mut outcome);
         }
-        for (pod, fate) in &loss.doomed {
-            outcome.worsen(*pod, fate.clone());
+        for (pod, pod_outcome) in &loss.doomed {
+            outcome.worsen(*pod, pod_outcome.clone());
         }
         self.add_waits(&mut outcome);
         outcome

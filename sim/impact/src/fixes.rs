@@ -1,13 +1,13 @@
-//! Finds a patch for each workload that does not survive, and keeps only those that pass a trial.
+//! Finds a patch for each workload that does not survive, and keeps only the patches that pass a trial.
 //!
-//! Patches are tried in batches on top of those that have passed, so all of them work together.
+//! Patches are tried in batches on top of those that have already passed, so all of them work together.
 
 mod candidates;
 mod node;
 mod patch;
+mod subjects;
 mod template;
 mod trial;
-mod wanted;
 mod workload;
 mod yaml;
 
@@ -26,53 +26,53 @@ use std::collections::VecDeque;
 use trial::{FixTrials, Trial};
 use workload::Candidate;
 
-/// The pods that all trials together may evaluate, which bounds their time.
-const EFFORT: usize = 50_000;
-const FEWEST_TRIALS: usize = 2;
-const MOST_TRIALS: usize = 60;
+/// The total number of pods that all trials may evaluate, which bounds their running time.
+const POD_BUDGET: usize = 50_000;
+const MIN_TRIALS: usize = 2;
+const MAX_TRIALS: usize = 60;
 
-/// With fewer trials than this, all go to the patches of the subjects that fail.
+/// With fewer trials than this, all trials are spent on patches for the subjects that fail.
 const AMPLE_TRIALS: usize = 10;
 
-/// The most kinds of nodes that are tried as an additional node.
+/// The maximum number of node kinds to try as an additional node.
 const NODE_TRIALS: usize = 3;
 
-/// What makes a workload survive all required failures.
+/// A change that makes a workload survive all required failures.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Fix {
-    /// The subject of its hits.
+    /// The subject of the hits that the fix addresses.
     pub subject: String,
     /// What the patches do, or why there are none, in whole sentences.
     pub summary: String,
-    /// Empty if no patch has passed a trial, or if the fix is another node.
+    /// Empty if no patch has passed a trial, or if the fix is an additional node.
     pub patches: Vec<Patch>,
     /// The longest downtime with the patches.
     pub back_after_seconds: Option<u64>,
 }
 
 /// A subject, and the candidates that have not failed yet.
-struct Open {
+struct PendingFix {
     fix: Fix,
     candidates: VecDeque<Candidate>,
-    /// It recovers in time already, and is to stay up.
+    /// Whether the subject already recovers in time, but must stay up because others depend on it.
     is_shared: bool,
-    lacks_room: bool,
+    needs_capacity: bool,
 }
 
-/// One fix for each subject that does not survive a required loss, and the patches that keep those up on which
-/// others depend. `found` is the assessment of these objects with these options.
+/// Returns one fix for each subject that does not survive a required loss, and patches that keep up the subjects on
+/// which others depend. `assessment` must be that of these objects with these options.
 #[must_use]
-pub fn fixes(objects: &Objects, options: &LossOptions, found: &Assessment) -> Vec<Fix> {
-    let limit = (EFFORT / found.pods.max(1)).clamp(FEWEST_TRIALS, MOST_TRIALS);
-    let failing = wanted::wanted(found, limit >= AMPLE_TRIALS);
+pub fn fixes(objects: &Objects, options: &LossOptions, assessment: &Assessment) -> Vec<Fix> {
+    let limit = (POD_BUDGET / assessment.pods.max(1)).clamp(MIN_TRIALS, MAX_TRIALS);
+    let failing = subjects::hits_to_fix(assessment, limit >= AMPLE_TRIALS);
     if failing.is_empty() {
         return Vec::new();
     }
-    let finder = Finder::new(objects, options, found);
-    let open = failing.into_iter().map(|hit| {
+    let finder = Finder::new(objects, options, assessment);
+    let pending = failing.into_iter().map(|hit| {
         let candidates = VecDeque::from(finder.candidates(hit));
         let summary = finder.advice(hit, !candidates.is_empty());
-        Open {
+        PendingFix {
             fix: Fix {
                 subject: hit.subject.clone(),
                 summary,
@@ -80,33 +80,34 @@ pub fn fixes(objects: &Objects, options: &LossOptions, found: &Assessment) -> Ve
                 back_after_seconds: None,
             },
             candidates,
-            is_shared: hit.verdict == LossVerdict::Holds,
-            lacks_room: hit.cause_kind == CauseKind::Unschedulable,
+            is_shared: hit.verdict == LossVerdict::Survives,
+            needs_capacity: hit.cause_kind == CauseKind::Unschedulable,
         }
     });
-    let mut open: Vec<Open> = open.collect();
-    let tries_node = limit >= AMPLE_TRIALS && open.iter().any(|it| it.lacks_room);
-    if tries_node || open.iter().any(|it| !it.candidates.is_empty()) {
-        let mut trials = FixTrials::new(objects, options, found);
+    let mut pending: Vec<PendingFix> = pending.collect();
+    let tries_node = limit >= AMPLE_TRIALS && pending.iter().any(|it| it.needs_capacity);
+    if tries_node || pending.iter().any(|it| !it.candidates.is_empty()) {
+        let mut trials = FixTrials::new(objects, options, assessment);
         if tries_node {
-            add_node(&mut open, &mut trials, objects);
+            add_node(&mut pending, &mut trials, objects);
         }
-        search(&mut open, trials, limit);
+        search(&mut pending, trials, limit);
     }
-    open.retain(|it| !it.is_shared || !it.fix.patches.is_empty());
-    for untried in open.iter_mut().filter(|it| !it.candidates.is_empty()) {
+    pending.retain(|it| !it.is_shared || !it.fix.patches.is_empty());
+    for untried in pending.iter_mut().filter(|it| !it.candidates.is_empty()) {
         untried.fix.summary = "The search for a patch reached its limit. Fix or ignore other workloads, and run the check again.".to_owned();
     }
-    open.into_iter().map(|it| it.fix).collect()
+    pending.into_iter().map(|it| it.fix).collect()
 }
 
 /// Adds the node that fixes the most subjects, if any does.
-fn add_node(open: &mut [Open], trials: &mut FixTrials<'_>, objects: &Objects) {
+fn add_node(pending: &mut [PendingFix], trials: &mut FixTrials<'_>, objects: &Objects) {
     let samples = node::samples(objects).into_iter().take(NODE_TRIALS);
     let results = samples.map(|sample| {
         let trial = trials.run_with_node(sample);
         (
-            open.iter()
+            pending
+                .iter()
                 .filter(|it| it.downtime(&trial).is_some())
                 .count(),
             sample,
@@ -119,36 +120,36 @@ fn add_node(open: &mut [Open], trials: &mut FixTrials<'_>, objects: &Objects) {
             summary: node::summary(sample),
             patches: Vec::new(),
         };
-        for one in open {
+        for one in pending {
             if let Some(seconds) = one.downtime(&trial) {
-                one.close(Some(candidate.clone()), seconds, false);
+                one.resolve(Some(candidate.clone()), seconds, false);
             }
         }
         trials.accept(trial);
     }
 }
 
-fn search(open: &mut [Open], mut trials: FixTrials<'_>, mut limit: usize) {
-    let all = Vec::from_iter(0..open.len());
-    let is_small = open.iter().map(|it| it.candidates.len()).sum::<usize>() <= limit;
+fn search(pending: &mut [PendingFix], mut trials: FixTrials<'_>, mut limit: usize) {
+    let all = Vec::from_iter(0..pending.len());
+    let is_small = pending.iter().map(|it| it.candidates.len()).sum::<usize>() <= limit;
     let size = if is_small { 1 } else { all.len() };
     let mut batches: VecDeque<Vec<usize>> = all.chunks(size).map(<[usize]>::to_vec).collect();
     while let Some(mut batch) = batches.pop_front().filter(|_| limit > 0) {
-        batch.retain(|it| !open[*it].candidates.is_empty());
+        batch.retain(|it| !pending[*it].candidates.is_empty());
         if batch.is_empty() {
             continue;
         }
         limit -= 1;
         let patches = batch
             .iter()
-            .flat_map(|it| open[*it].candidates[0].patches.clone());
+            .flat_map(|it| pending[*it].candidates[0].patches.clone());
         let trial = trials.run(patches.collect());
         let (helped, failed): (Vec<usize>, Vec<usize>) = batch
             .iter()
-            .partition(|it| open[**it].downtime(&trial).is_some());
+            .partition(|it| pending[**it].downtime(&trial).is_some());
         if failed.is_empty() && trial.is_harmless {
-            let alone = (batch.len() == 1).then(|| open[batch[0]].candidates[0].clone());
-            for (at, one) in open.iter_mut().enumerate() {
+            let alone = (batch.len() == 1).then(|| pending[batch[0]].candidates[0].clone());
+            for (at, one) in pending.iter_mut().enumerate() {
                 // A patch can also fix other subjects, as that of a webhook does.
                 let candidate = if batch.contains(&at) {
                     one.candidates.pop_front()
@@ -156,7 +157,7 @@ fn search(open: &mut [Open], mut trials: FixTrials<'_>, mut limit: usize) {
                     alone.clone()
                 };
                 if let Some(seconds) = one.downtime(&trial) {
-                    one.close(candidate, seconds, trial.adds_nodes);
+                    one.resolve(candidate, seconds, trial.adds_nodes);
                 }
             }
             trials.accept(trial);
@@ -170,7 +171,7 @@ fn search(open: &mut [Open], mut trials: FixTrials<'_>, mut limit: usize) {
                 (failed, helped)
             };
             for at in &rejected {
-                open[*at].candidates.pop_front();
+                pending[*at].candidates.pop_front();
             }
             batches.push_front(rejected);
             batches.push_front(again);
@@ -178,15 +179,15 @@ fn search(open: &mut [Open], mut trials: FixTrials<'_>, mut limit: usize) {
     }
 }
 
-impl Open {
-    /// Its longest downtime in a trial, if that has fixed it.
+impl PendingFix {
+    /// Returns the subject's longest downtime in a trial, if the trial has fixed it.
     fn downtime(&self, trial: &Trial) -> Option<u64> {
         trial
             .downtime(&self.fix.subject)
             .filter(|it| !self.is_shared || *it == 0)
     }
 
-    fn close(&mut self, candidate: Option<Candidate>, seconds: u64, adds_nodes: bool) {
+    fn resolve(&mut self, candidate: Option<Candidate>, seconds: u64, adds_nodes: bool) {
         self.candidates.clear();
         if self.fix.back_after_seconds.replace(seconds).is_some() {
             return;

@@ -1,8 +1,8 @@
-//! Turns the fates of pods into what a loss does to workloads.
+//! Turns the outcomes of pods into hits: the effects of a loss on workloads.
 
 use crate::control_plane::is_control_plane;
 use crate::domain::LossDomain;
-use crate::evaluator::{CauseKind, Fate, LossOutcome};
+use crate::evaluator::{CauseKind, LossOutcome, PodOutcome};
 use crate::model::Model;
 use crate::needs::{Need, Needs};
 use crate::options::LossOptions;
@@ -12,26 +12,26 @@ use quorate_manifest::time::Span;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The needs that are judged.
+/// The needs against which a loss is evaluated.
 pub(crate) struct Subjects<'m, 'a> {
     model: &'m Model<'a>,
     pub(crate) needs: Needs,
     rto: Span,
-    /// The lowest priority of their pods. A pod with a higher one may preempt them.
+    /// The lowest priority among the pods of all needs. A pod with a higher priority may preempt them.
     pub(crate) lowest_priority: i32,
-    /// Needs with a volume on the cluster's own nodes: its driver, and its fewest replicas.
+    /// The needs with a volume stored on the cluster's nodes, each with the driver and its lowest replica count.
     on_nodes: Vec<(usize, &'a (String, usize))>,
 }
 
 impl<'m, 'a> Subjects<'m, 'a> {
     pub(crate) fn new(model: &'m Model<'a>, options: &LossOptions) -> Self {
         let needs = Needs::of(model, options);
-        let judged = || needs.all.iter().enumerate();
-        let priorities = judged()
+        let evaluated = || needs.all.iter().enumerate();
+        let priorities = evaluated()
             .flat_map(|it| &it.1.pods)
             .map(|pod| model.spec(*pod).template.priority);
         let lowest_priority = priorities.min().unwrap_or(i32::MAX);
-        let on_nodes = judged()
+        let on_nodes = evaluated()
             .filter_map(|(id, need)| Some((id, fewest_replicas(model, &need.pods)?)))
             .collect();
         Self {
@@ -46,46 +46,51 @@ impl<'m, 'a> Subjects<'m, 'a> {
     fn touched(&self, pods: impl Iterator<Item = usize>) -> impl Iterator<Item = &Need> {
         let ids = pods
             .flat_map(|pod| &self.needs.of_pod[pod])
-            .chain(&self.needs.always);
+            .chain(&self.needs.always_unmet);
         let ids: BTreeSet<usize> = ids.copied().collect();
         ids.into_iter().map(|id| &self.needs.all[id])
     }
 
-    /// The needs that are hit if none of these pods, which are in ascending order, comes back.
-    pub(crate) fn at_risk(&self, lost: &[usize], noticed: Span) -> Vec<&Need> {
-        let never = Fate::Never(CauseKind::Unschedulable, String::new());
-        let fate_of = |pod: usize| lost.binary_search(&pod).ok().map(|_| &never);
+    /// Returns the needs that are hit if none of the `lost` pods recovers. `lost` must be in ascending order.
+    pub(crate) fn at_risk(&self, lost: &[usize], not_ready_after: Span) -> Vec<&Need> {
+        let never = PodOutcome::Never(CauseKind::Unschedulable, String::new());
+        let outcome_of = |pod: usize| lost.binary_search(&pod).ok().map(|_| &never);
         let touched = self.touched(lost.iter().copied());
         touched
-            .filter(|need| noticed > self.rto_of(need) || need.outage(&fate_of, noticed).is_some())
+            .filter(|need| {
+                not_ready_after > self.rto_of(need)
+                    || need.outage(&outcome_of, not_ready_after).is_some()
+            })
             .collect()
     }
 
-    pub(crate) fn hits(&self, outcome: &LossOutcome, noticed: Span) -> Vec<Hit> {
-        let fate_of = |pod: usize| outcome.fates.get(&self.model.scheduled(pod));
-        let touched = self.touched(outcome.fates.keys().map(|pod| pod.id));
+    pub(crate) fn hits(&self, outcome: &LossOutcome, not_ready_after: Span) -> Vec<Hit> {
+        let outcome_of = |pod: usize| outcome.pod_outcomes.get(&self.model.scheduled(pod));
+        let touched = self.touched(outcome.pod_outcomes.keys().map(|pod| pod.id));
         let mut hits = Vec::new();
         for need in touched {
-            if let Some(outage) = need.outage(&fate_of, noticed) {
-                hits.push(self.hit(need, &outage.what, &outage.fate, outcome));
+            if let Some(outage) = need.outage(&outcome_of, not_ready_after) {
+                hits.push(self.hit(need, &outage.what, &outage.outcome, outcome));
             }
-            if noticed > self.rto_of(need) && need.pods.iter().any(|it| fate_of(*it).is_some()) {
+            if not_ready_after > self.rto_of(need)
+                && need.pods.iter().any(|it| outcome_of(*it).is_some())
+            {
                 let what = "sends some requests to lost pods";
                 hits.push(Hit {
                     is_partial: true,
-                    ..self.hit(need, what, &Fate::Back(noticed), outcome)
+                    ..self.hit(need, what, &PodOutcome::Recovers(not_ready_after), outcome)
                 });
             }
         }
         hits
     }
 
-    /// Whether so many lost nodes may have all replicas of a volume.
+    /// Whether this many lost nodes may hold all replicas of a volume.
     pub(crate) fn may_lose_data(&self, nodes: usize) -> bool {
         !self.storage_hits(nodes, &LossOutcome::default()).is_empty()
     }
 
-    /// The needs that may have all replicas of a volume on so many lost nodes.
+    /// Returns hits for the needs that may have all replicas of a volume on this many lost nodes.
     pub(crate) fn storage_hits(&self, nodes: usize, outcome: &LossOutcome) -> Vec<Hit> {
         let hits = self
             .on_nodes
@@ -96,7 +101,7 @@ impl<'m, 'a> Subjects<'m, 'a> {
                 self.hit(
                     &self.needs.all[*need],
                     "may lose its volume",
-                    &Fate::Unknown(why),
+                    &PodOutcome::Unknown(why),
                     outcome,
                 )
             });
@@ -107,39 +112,45 @@ impl<'m, 'a> Subjects<'m, 'a> {
         need.rto.unwrap_or(self.rto)
     }
 
-    pub(crate) fn hit(&self, need: &Need, what: &str, fate: &Fate, outcome: &LossOutcome) -> Hit {
-        use LossVerdict::{DoesNotHold, Holds, NotJudged};
+    pub(crate) fn hit(
+        &self,
+        need: &Need,
+        what: &str,
+        pod_outcome: &PodOutcome,
+        outcome: &LossOutcome,
+    ) -> Hit {
+        use LossVerdict::{DoesNotSurvive, Survives, Unknown};
         let rto = self.rto_of(need);
-        let (verdict, cause_kind, why) = match fate {
-            Fate::Back(after) | Fate::Likely(after, _) if *after > rto => (
-                DoesNotHold,
+        let (verdict, cause_kind, why) = match pod_outcome {
+            PodOutcome::Recovers(after) | PodOutcome::Likely(after, _) if *after > rto => (
+                DoesNotSurvive,
                 CauseKind::RecoveryTime,
                 format!(" and recovers after {after}, later than {rto}"),
             ),
-            Fate::Back(after) => (
-                Holds,
+            PodOutcome::Recovers(after) => (
+                Survives,
                 CauseKind::RecoveryTime,
                 format!(" and recovers after {after}"),
             ),
-            Fate::Likely(after, doubt) => (
-                NotJudged,
+            PodOutcome::Likely(after, uncertainty) => (
+                Unknown,
                 CauseKind::Unknown,
-                format!(" and may recover after {after}, but {doubt}"),
+                format!(" and may recover after {after}, but {uncertainty}"),
             ),
-            Fate::Unknown(why) => (NotJudged, CauseKind::Unknown, format!("; {why}")),
-            Fate::Never(kind, why) => (DoesNotHold, *kind, format!(": {why}")),
+            PodOutcome::Unknown(why) => (Unknown, CauseKind::Unknown, format!("; {why}")),
+            PodOutcome::Never(kind, why) => (DoesNotSurvive, *kind, format!(": {why}")),
         };
         let lost = || {
             need.pods
                 .iter()
-                .filter_map(|pod| outcome.fates.get(&self.model.scheduled(*pod)))
+                .filter_map(|pod| outcome.pod_outcomes.get(&self.model.scheduled(*pod)))
         };
         let pods = need.pods.len();
         Hit {
             subject: need.subject.clone(),
             line: need.line,
             verdict,
-            back_after_seconds: fate.time().map(Span::as_secs),
+            back_after_seconds: pod_outcome.time().map(Span::as_secs),
             cause: format!("{} {what}{why}", need.subject),
             cause_kind,
             pods,
@@ -150,9 +161,9 @@ impl<'m, 'a> Subjects<'m, 'a> {
             phases: need.pods.iter().find_map(|id| {
                 let pod = self.model.scheduled(*id);
                 outcome
-                    .fates
+                    .pod_outcomes
                     .get(&pod)
-                    .filter(|it| it.time() == fate.time())?;
+                    .filter(|it| it.time() == pod_outcome.time())?;
                 outcome.phases(
                     pod,
                     self.model.workloads[self.model.pods[*id].workload].start,
@@ -188,15 +199,15 @@ impl<'m, 'a> Subjects<'m, 'a> {
 }
 
 impl LossResult {
-    /// A loss that hits nothing.
-    pub(crate) fn harmless(domain: &LossDomain<'_>, seed: u64) -> Self {
+    /// Creates the result of a loss without hits.
+    pub(crate) fn without_hits(domain: &LossDomain<'_>, seed: u64) -> Self {
         Self {
             name: domain.name(),
             title: domain.title(),
             domain: domain.description(),
             kind: domain.kind,
             required: false,
-            verdict: LossVerdict::Holds,
+            verdict: LossVerdict::Survives,
             seed,
             hits: Vec::new(),
             hosts: Vec::new(),
@@ -209,7 +220,7 @@ impl LossResult {
         }
     }
 
-    /// Adds hits, and keeps the worst one of each subject.
+    /// Adds hits, and keeps the worst hit of each subject.
     pub(crate) fn add_hits(&mut self, hits: impl IntoIterator<Item = Hit>) {
         self.hits.extend(hits);
         self.hits.sort_by_key(|hit| {
@@ -220,12 +231,16 @@ impl LossResult {
         self.verdict = self
             .hits
             .first()
-            .map_or(LossVerdict::Holds, |hit| hit.verdict);
+            .map_or(LossVerdict::Survives, |hit| hit.verdict);
     }
 }
 
-/// Adds to each hit what the other case does to its subject, if that differs.
-pub(crate) fn note_other(result: &mut LossResult, other: &LossResult, lost_nodes: LostNodes) {
+/// Records in each hit the subject's result under the other `LostNodes` case, if that result differs.
+pub(crate) fn record_other_case(
+    result: &mut LossResult,
+    other: &LossResult,
+    lost_nodes: LostNodes,
+) {
     let essence = |hit: &Hit| (hit.verdict, hit.back_after_seconds);
     let others: BTreeMap<_, _> = other
         .hits
@@ -234,7 +249,7 @@ pub(crate) fn note_other(result: &mut LossResult, other: &LossResult, lost_nodes
         .collect();
     for hit in &mut result.hits {
         let found = others.get(&hit.subject).copied();
-        let (verdict, back_after_seconds) = found.unwrap_or((LossVerdict::Holds, Some(0)));
+        let (verdict, back_after_seconds) = found.unwrap_or((LossVerdict::Survives, Some(0)));
         if (verdict, back_after_seconds) != essence(hit) {
             hit.otherwise = Some(OtherResult {
                 lost_nodes,

@@ -1,10 +1,10 @@
-//! What the loss of each node, zone, region and pool does to a cluster that exists.
+//! Evaluates the impact of losing each node, zone, region and pool of an existing cluster.
 //!
-//! [`assess`] starts from where the pods are, and places only the lost ones again. What it cannot
-//! know is "not judged", and never "holds". Must not know manifests, nor where the objects come from.
+//! [`assess`] starts from the current placement of the pods, and reschedules only the lost ones. Missing information
+//! gives the verdict "unknown", never "survives". Must not know manifests, nor where the objects come from.
 
-mod answer;
 mod assess;
+mod assessor;
 mod baseline;
 mod behavior;
 mod cloud;
@@ -15,7 +15,6 @@ mod drains;
 pub mod evaluator;
 mod fixes;
 mod hits;
-mod judge;
 mod model;
 mod needs;
 mod notes;
@@ -23,6 +22,7 @@ mod options;
 mod overlay;
 mod pending;
 mod portable;
+mod report;
 mod result;
 mod upgrade;
 mod volume_limits;
@@ -32,13 +32,9 @@ mod webhooks;
 #[cfg(test)]
 mod tests;
 
-pub use answer::{
-    Answer, Check, HostAnswer, Impact, PageUse, WorkloadAnswer, comment, junit, metrics, opening,
-    page, summary,
-};
 pub use assess::assess;
 pub use baseline::{
-    Baseline, BaselineError, Comparison, GateFinding, GateScope, Harm, NOT_UNDERSTOOD,
+    Baseline, BaselineError, Comparison, GateFinding, GateScope, NOT_UNDERSTOOD, Recovery,
 };
 pub use dependency::{Certainty, ChainStep, Dependency, Dependents, Relation};
 pub use domain::LossKind;
@@ -50,7 +46,11 @@ pub use overlay::{Overlaid, overlay};
 pub use portable::{
     DATABASE_ROLE, GPU, NodeGroup, ObjectKey, PortableDatabase, PortableWorkloads, SurvivedLosses,
 };
+pub use report::{
+    Check, HostReport, Impact, ImpactReport, PageUse, WorkloadReport, comment, junit, metrics,
+    opening, page, summary,
+};
 pub use result::{
-    Assessment, BlockedDrain, Hit, HostOutage, LossResult, LossVerdict, LostNodes, NodePlace,
+    Assessment, BlockedDrain, Hit, HostOutage, LossResult, LossVerdict, LostNodes, NodeLayout,
     NotUnderstood, OtherResult, WaitingPods,
 };

@@ -1,4 +1,4 @@
-//! The cluster of a dump: its pods with their workloads, on the scheduler's nodes.
+//! The model of a dump's cluster: its pods and their workloads, placed on the scheduler's nodes.
 
 use crate::volume_limits::VolumeLimits;
 use quorate_kubernetes::{
@@ -10,23 +10,23 @@ use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
-/// The start of pods of which none shows its own, besides the delay of their probes.
-pub(crate) const USUAL_START: Span = Span::from_secs(30);
+/// The assumed startup time, excluding probe delays, if no pod of a workload shows its own.
+pub(crate) const DEFAULT_START: Span = Span::from_secs(30);
 
-/// A pod that became ready later than this after its binding has been ready before.
+/// A pod that became ready later than this after its binding is assumed to have been ready once before.
 const LONGEST_START: Span = Span::from_secs(3_600);
 
-/// The fewest nodes that kube-scheduler compares for a pod. Beyond 200 nodes it compares more, which
-/// would make the time grow with the square of the cluster.
+/// The minimum number of nodes that kube-scheduler scores for a pod. Beyond 200 nodes it scores more, which would make
+/// the running time quadratic in the size of the cluster.
 const SCORED_NODES: NonZeroUsize = NonZeroUsize::new(100).unwrap();
 
 pub(crate) struct Model<'a> {
     pub(crate) objects: &'a Objects,
     pub(crate) nodes: Vec<&'a Node>,
-    /// Those that take room, in the order of their names.
+    /// The pods that use capacity on a node, sorted by name.
     pub(crate) pods: Vec<ModelPod<'a>>,
     pub(crate) pods_on: Vec<Vec<usize>>,
-    /// By the scheduler's number of the template.
+    /// The spec of each template, indexed by the scheduler's template ID.
     pub(crate) specs: Vec<PodSpec>,
     /// The first pod of each template.
     pub(crate) first_pods: Vec<usize>,
@@ -42,24 +42,24 @@ pub(crate) struct ModelPod<'a> {
     pub(crate) node: usize,
     pub(crate) template: TemplateId,
     pub(crate) workload: usize,
-    /// It is ready, on a ready node, and not being deleted.
+    /// Whether the pod is ready, on a ready node, and not being deleted.
     pub(crate) serves: bool,
-    /// The controller that has created it.
+    /// The controller that created the pod.
     pub(crate) controller: Option<&'a Controller>,
 }
 
 pub(crate) struct ModelWorkload<'a> {
-    /// `Deployment shop/web`.
+    /// The kind and name, such as `Deployment shop/web`.
     pub(crate) title: String,
-    /// The kind in that title.
+    /// The kind as it appears in `title`.
     pub(crate) kind_name: String,
     pub(crate) name: Name,
-    /// None for a pod without a controller.
+    /// `None` for a pod without a controller.
     pub(crate) kind: Option<OwnerKind>,
     pub(crate) line: usize,
     pub(crate) object: Option<&'a Controller>,
     pub(crate) pods: Vec<usize>,
-    /// How long a new pod takes to get ready.
+    /// How long a new pod takes to become ready.
     pub(crate) start: Span,
 }
 
@@ -73,7 +73,7 @@ impl<'a> Model<'a> {
             specs: Vec::new(),
             first_pods: Vec::new(),
             workloads: Vec::new(),
-            volume_limits: VolumeLimits::of(objects),
+            volume_limits: VolumeLimits::new(objects),
             labelled: BTreeMap::new(),
         };
         let mut cluster = Cluster::default();
@@ -96,7 +96,7 @@ impl<'a> Model<'a> {
             }
         }
         for workload in &mut model.workloads {
-            workload.start = start(workload.pods.iter().map(|id| model.pods[*id].object));
+            workload.start = median_start(workload.pods.iter().map(|id| model.pods[*id].object));
         }
         (model, cluster)
     }
@@ -105,7 +105,7 @@ impl<'a> Model<'a> {
         let objects = self.objects;
         let nodes: BTreeMap<&String, usize> = objects.nodes.keys().zip(0..).collect();
         let (mut workloads, mut templates) = (BTreeMap::new(), BTreeMap::new());
-        for (name, pod) in objects.pods.iter().filter(|(_, pod)| !pod.has_ended) {
+        for (name, pod) in objects.pods.iter().filter(|(_, pod)| !pod.is_finished) {
             let (controller, key) = owners(objects, name, pod);
             let workload = *workloads.entry(key).or_insert_with_key(|key| {
                 self.workloads
@@ -124,7 +124,7 @@ impl<'a> Model<'a> {
                 let mut spec = objects.resolve(&pod.spec);
                 spec.template.owner_selector = controller.and_then(|it| it.selector.clone());
                 if self.workloads[workload].kind == Some(OwnerKind::DaemonSet) {
-                    // It names the pod's node. No such pod is placed again.
+                    // The affinity names the pod's own node, and DaemonSet pods are never rescheduled.
                     spec.template.node_affinity = None;
                     spec.template.is_daemon = true;
                 }
@@ -161,7 +161,7 @@ impl<'a> Model<'a> {
         &self.specs[self.pods[pod].template.0]
     }
 
-    /// The claims of a pod that are bound, with their volumes.
+    /// Returns the bound claims of a pod, with their volumes.
     pub(crate) fn volumes(
         &self,
         pod: usize,
@@ -171,7 +171,7 @@ impl<'a> Model<'a> {
         claims.filter_map(move |claim| Some((claim, objects.volume_of(&name.sibling(claim))?)))
     }
 
-    /// The pods of a namespace that a selector selects, without those that are being deleted.
+    /// Returns the pods of a namespace that match a selector, except those that are being deleted.
     pub(crate) fn select(&self, namespace: &str, selector: &LabelSelector) -> Vec<usize> {
         let labels = selector.match_labels.iter();
         let with = labels.map(|(key, value)| self.labelled.get(&(namespace, &**key, &**value)));
@@ -201,9 +201,9 @@ impl<'a> Model<'a> {
             .collect()
     }
 
-    /// Whether the whole command has made the dump. Every cluster has APIServices, and hardly
-    /// another command asks for them together with webhooks.
-    pub(crate) fn is_whole(&self) -> bool {
+    /// Whether the dump was made with the complete dump command. Every cluster has APIServices, and hardly any other
+    /// command requests them together with webhooks.
+    pub(crate) fn is_complete(&self) -> bool {
         let has = |kind| self.objects.kinds.contains(&kind);
         let webhooks = [
             Kind::MutatingWebhookConfiguration,
@@ -214,7 +214,7 @@ impl<'a> Model<'a> {
             && (webhooks.into_iter().any(has) || always_there.into_iter().all(has))
     }
 
-    /// Whether the dump seems to be made without `--all-namespaces`. A new cluster has pods only in
+    /// Whether the dump seems to have been made without `--all-namespaces`. A new cluster has pods only in
     /// `kube-system`, but it also has a Service in `default`.
     pub(crate) fn has_one_namespace(&self) -> bool {
         let Some(first) = self.objects.pods.keys().next() else {
@@ -222,15 +222,15 @@ impl<'a> Model<'a> {
         };
         let is_alike = |name: &Name| name.namespace == first.namespace;
         let is_new = first.namespace == "kube-system"
-            && self.is_whole()
+            && self.is_complete()
             && !self.objects.services.keys().all(is_alike);
         self.objects.pods.keys().all(is_alike) && !is_new
     }
 
-    /// Why it is not known whether a new pod starts, whatever its own rules are.
+    /// Returns why the dump cannot show whether any new pod starts, regardless of the pod's own rules.
     pub(crate) fn blind_spot(&self) -> Option<&'static str> {
         let has = |kind| self.objects.kinds.contains(&kind);
-        let has_webhooks = self.is_whole()
+        let has_webhooks = self.is_complete()
             || has(Kind::MutatingWebhookConfiguration) && has(Kind::ValidatingWebhookConfiguration);
         if self.has_one_namespace() {
             Some("the dump has the pods of one namespace only, so the free capacity is unknown")
@@ -252,7 +252,7 @@ impl ModelPod<'_> {
 
 pub(crate) type WorkloadKey = (Option<OwnerKind>, Name);
 
-/// The controller of a pod, and its workload: a Deployment in place of its ReplicaSets.
+/// Returns a pod's controller and its workload, which is the Deployment for a pod of one of its ReplicaSets.
 #[must_use]
 pub fn owners<'a>(
     objects: &'a Objects,
@@ -298,14 +298,14 @@ impl<'a> ModelWorkload<'a> {
             line: object.map_or(line, |it| it.line),
             object,
             pods: Vec::new(),
-            start: USUAL_START,
+            start: DEFAULT_START,
         }
     }
 }
 
-/// The median of the starts that pods show.
-fn start<'a>(pods: impl Iterator<Item = &'a Pod> + Clone) -> Span {
-    let seen = pods.clone().filter_map(|pod| pod.start);
+/// Returns the median of the startup times that the pods show.
+fn median_start<'a>(pods: impl Iterator<Item = &'a Pod> + Clone) -> Span {
+    let seen = pods.clone().filter_map(|pod| pod.startup_time);
     let mut seen: Vec<Span> = seen.filter(|it| *it <= LONGEST_START).collect();
     seen.sort_unstable();
     let delay = pods
@@ -314,5 +314,5 @@ fn start<'a>(pods: impl Iterator<Item = &'a Pod> + Clone) -> Span {
         .unwrap_or(Span::ZERO);
     seen.get(seen.len() / 2)
         .copied()
-        .unwrap_or(USUAL_START + delay)
+        .unwrap_or(DEFAULT_START + delay)
 }

@@ -1,4 +1,4 @@
-//! What needs how many of which pods: workloads, clusters of known software, Services and budgets.
+//! Needs: how many of which pods each workload, cluster of known software, Service and budget requires.
 
 mod data;
 mod dependencies;
@@ -35,25 +35,25 @@ use outage::OutageRule;
 use patterns::{Ignored, Unmatched};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The most workloads that a note names.
-const NAMED: usize = 5;
+/// The maximum number of workloads that a note names.
+const MAX_NAMED: usize = 5;
 
 #[derive(Default)]
 pub(crate) struct Needs {
     pub(crate) all: Vec<Need>,
-    /// By pod.
+    /// For each pod, the indexes of the needs that include it.
     pub(crate) of_pod: Vec<Vec<usize>>,
-    /// Those that are not met even if they lose no pod.
-    pub(crate) always: Vec<usize>,
+    /// The needs that are unmet even if no pod is lost.
+    pub(crate) always_unmet: Vec<usize>,
     /// Workloads without a ready pod.
     pub(crate) down_already: Vec<String>,
-    /// Patterns that match nothing.
+    /// Warnings about patterns that match nothing.
     pub(crate) cautions: Vec<String>,
-    /// The requirements among these, which a check can refuse.
+    /// The unmatched patterns that are requirements, which can fail a check.
     pub(crate) unknowns: Vec<NotUnderstood>,
-    /// By the title of a workload, what a baseline calls it, if that differs.
+    /// The name of each workload in a baseline, by its title, if the two differ.
     pub(crate) stable_subjects: BTreeMap<String, String>,
-    /// What is assumed about the workloads.
+    /// The assumptions about the workloads.
     pub(crate) notes: Vec<String>,
     pub(crate) graph: Graph,
 }
@@ -73,7 +73,7 @@ impl Needs {
         };
         let mut covered = BTreeSet::new();
         for group in groups.all.iter().filter(|it| !it.is_ignored) {
-            if let Some(need) = group.mistake() {
+            if let Some(need) = group.declaration_error() {
                 needs.add(need);
             }
             if !group.is_needed {
@@ -109,7 +109,7 @@ impl Needs {
 
     fn add(&mut self, need: Need) {
         if matches!(need.rule, OutageRule::Unmet(_)) {
-            self.always.push(self.all.len());
+            self.always_unmet.push(self.all.len());
         }
         for pod in &need.pods {
             self.of_pod[*pod].push(self.all.len());
@@ -119,23 +119,23 @@ impl Needs {
 }
 
 fn notes(model: &Model<'_>, groups: &Groups, options: &LossOptions) -> Vec<String> {
-    let judged = || groups.all.iter().filter(|it| !it.is_ignored);
-    let assumed = judged().filter_map(|it| Some((it.software?.name, it.software?.assumes?)));
+    let evaluated = || groups.all.iter().filter(|it| !it.is_ignored);
+    let assumed = evaluated().filter_map(|it| Some((it.software?.name, it.software?.assumes?)));
     let assumed = BTreeSet::from_iter(assumed).into_iter();
     let mut notes: Vec<String> = assumed
         .map(|(name, what)| format!("For {name}, Quorate assumes that {what}."))
         .collect();
-    if judged().any(|it| it.is_cluster()) {
+    if evaluated().any(|it| it.is_cluster()) {
         notes.push("Clients of replicated software do not depend on a Service that selects only standbys or one particular member.".to_owned());
     }
-    let names: Vec<String> = judged()
+    let names: Vec<String> = evaluated()
         .filter(|it| it.is_ephemeral)
         .map(|it| it.title())
         .collect();
     if !names.is_empty() {
         notes.push(format!(
             "The loss of these ephemeral workloads is not an outage: {}.",
-            some_of(names.iter().map(String::as_str), NAMED)
+            some_of(names.iter().map(String::as_str), MAX_NAMED)
         ));
     }
     if !options.strict_budgets && !model.objects.budgets.is_empty() {

@@ -1,20 +1,20 @@
-//! What a reader has to know besides the results: what the dump lacks, and what is assumed.
+//! The notes that accompany the results: what is missing from the dump, and what is assumed.
 
 use crate::behavior::FARGATE_START;
-use crate::cloud::{GROUP_START, KARPENTER_START, is_in_cloud, is_of_karpenter};
+use crate::cloud::{GROUP_START, KARPENTER_START, is_in_cloud, is_karpenter_node};
 use crate::domain::spans_providers;
 use crate::evaluator::Evaluator;
-use crate::model::{Model, USUAL_START};
+use crate::model::{DEFAULT_START, Model};
 use crate::options::LossOptions;
 use crate::result::{LossResult, LostNodes, NotUnderstood};
 use quorate_kubernetes::{Kind, Node, ServiceResolver};
 use quorate_manifest::text::count_text;
 use std::collections::BTreeSet;
 
-/// `a, b and 3 more`.
-pub(crate) fn some_of<'a>(names: impl ExactSizeIterator<Item = &'a str>, shown: usize) -> String {
-    let more = names.len().saturating_sub(shown);
-    let text = names.take(shown).collect::<Vec<_>>().join(", ");
+/// Lists the first `limit` names and counts the rest: `a, b and 3 more`.
+pub(crate) fn some_of<'a>(names: impl ExactSizeIterator<Item = &'a str>, limit: usize) -> String {
+    let more = names.len().saturating_sub(limit);
+    let text = names.take(limit).collect::<Vec<_>>().join(", ");
     if more == 0 {
         text
     } else {
@@ -36,7 +36,7 @@ pub(crate) fn unknowns(model: &Model<'_>) -> Vec<NotUnderstood> {
         };
         NotUnderstood::decisive("other namespaces".to_owned(), why)
     });
-    let running = model.objects.pods.values().filter(|it| !it.has_ended);
+    let running = model.objects.pods.values().filter(|it| !it.is_finished);
     let nodes = running.filter_map(|it| it.node.as_ref());
     let elsewhere = nodes
         .filter(|it| !model.objects.nodes.contains_key(*it))
@@ -64,8 +64,8 @@ pub(crate) fn cautions(
         .iter()
         .filter(|it| !it.is_optional() && !objects.kinds.contains(it));
     let missing: Vec<&str> = missing.map(|it| it.resource()).collect();
-    // After the whole command, a kind is missing only because the cluster has no such object.
-    if !missing.is_empty() && !model.is_whole() {
+    // If the complete dump command was used, a kind is missing only because the cluster has no such object.
+    if !missing.is_empty() && !model.is_complete() {
         let missing = missing.join(", ");
         all.push(format!(
             "The dump has no {missing}. If the cluster has some, use: {command}"
@@ -86,7 +86,7 @@ pub(crate) fn cautions(
     let pools = model
         .nodes
         .iter()
-        .filter(|it| is_of_karpenter(it))
+        .filter(|it| is_karpenter_node(it))
         .filter_map(|it| it.pool());
     let pools: BTreeSet<&str> = pools
         .filter(|it| !objects.node_pools.contains_key(*it))
@@ -156,7 +156,10 @@ pub(crate) fn assumptions(
     options: &LossOptions,
     is_managed: bool,
 ) -> Vec<String> {
-    let (noticed, toleration) = (evaluator.timers.noticed(), evaluator.timers.toleration);
+    let (noticed, toleration) = (
+        evaluator.timers.detection_time(),
+        evaluator.timers.toleration,
+    );
     let mut all = about_cloud(model, evaluator, options);
     all.extend([
         format!(
@@ -170,7 +173,7 @@ pub(crate) fn assumptions(
         ),
         format!(
             "A new pod needs the median startup time of its workload's pods. If the dump does \
-             not show that time, it needs {USUAL_START} plus the initial delay of its probes."
+             not show that time, it needs {DEFAULT_START} plus the initial delay of its probes."
         ),
         "Load, and CronJobs between their runs, are not evaluated. A workload needs no Service that only a Secret or its image names."
             .to_owned(),
@@ -252,7 +255,7 @@ fn about_shared_volumes(model: &Model<'_>) -> Option<String> {
         };
         let claims = model
             .volumes(*id)
-            .filter(|it| it.1.is_place_assumed && is_outside(it.1.server.as_ref()));
+            .filter(|it| it.1.is_location_assumed && is_outside(it.1.server.as_ref()));
         let server = |volume: &String| {
             spec.nfs_servers
                 .iter()

@@ -1,4 +1,4 @@
-//! What a user asks of a cluster.
+//! The user's options for the assessment of a cluster.
 
 use crate::domain::LossKind;
 use crate::result::LostNodes;
@@ -7,26 +7,26 @@ use quorate_manifest::manifest::Resilience;
 use quorate_manifest::time::Span;
 use std::ops::RangeInclusive;
 
-/// What is asked of a cluster.
+/// The requirements for a cluster, and the losses to evaluate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LossOptions {
-    /// What it has to survive; if empty, a node, and a zone if it has several.
+    /// The kinds of loss that the cluster must survive. If empty: a node, and a zone if the cluster has several.
     pub survive: Vec<LossKind>,
-    /// How soon everything has to be back.
+    /// The recovery time objective.
     pub rto: Span,
     /// The seeds of the scheduler's choices; at least one.
     pub seeds: RangeInclusive<u64>,
     /// Patterns for the namespaces and workloads that may be down.
     pub ignored: Vec<String>,
-    /// The names of the losses to try; if empty, all.
+    /// The names of the losses to evaluate. If empty, all are evaluated.
     pub only: Vec<String>,
-    /// What the user's file says about workloads.
+    /// The requirements for workloads from the user's file.
     pub requirements: Requirements,
-    /// What becomes of lost Nodes. By default, those of a cloud are deleted.
+    /// Whether lost Node objects are kept or deleted. By default, the Nodes of a cloud are deleted.
     pub lost_nodes: Option<LostNodes>,
-    /// The percentage of each workload's pods that has to be back.
+    /// The percentage of each workload's pods that must recover.
     pub min_available: Option<u32>,
-    /// Each PodDisruptionBudget has to be met after a loss, too.
+    /// Whether each PodDisruptionBudget must also be met after a loss.
     pub strict_budgets: bool,
 }
 

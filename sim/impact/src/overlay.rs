@@ -1,4 +1,4 @@
-//! Lays the rendered objects of a change over a dump, as `kubectl apply` and the controllers would.
+//! Overlays the rendered objects of a change on a dump, as `kubectl apply` and the controllers would apply them.
 
 mod place;
 mod pods;
@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The kind and the name of a controller.
 pub(crate) type ControllerKey = (OwnerKind, Name);
 
-/// What an overlay has done, and what it has left out.
+/// A summary of what an overlay has changed, and of what it could not evaluate.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Overlaid {
     sentences: Vec<String>,
@@ -26,13 +26,13 @@ pub struct Overlaid {
 }
 
 impl Overlaid {
-    /// Adds it to the assessment of the changed dump.
-    pub fn add_to(&self, found: &mut Assessment) {
-        found.cautions.extend_from_slice(&self.sentences);
-        found.unknowns.extend_from_slice(&self.unknowns);
-        found.unknowns.sort_by_key(|it| !it.changes_verdict);
+    /// Adds the summary to the assessment of the changed dump.
+    pub fn add_to(&self, assessment: &mut Assessment) {
+        assessment.cautions.extend_from_slice(&self.sentences);
+        assessment.unknowns.extend_from_slice(&self.unknowns);
+        assessment.unknowns.sort_by_key(|it| !it.changes_verdict);
         if self.unknowns.iter().any(|it| it.changes_verdict) {
-            found.verdict = found.verdict.max(LossVerdict::NotJudged);
+            assessment.verdict = assessment.verdict.max(LossVerdict::Unknown);
         }
     }
 }
@@ -125,7 +125,7 @@ fn follow_workload_refs(dump: &Objects, changed: &mut BTreeMap<ControllerKey, Co
     changed.extend(rollouts);
 }
 
-/// `kubectl apply` leaves what controllers have written.
+/// Keeps the fields that controllers have written, as `kubectl apply` does.
 fn keep_live_fields(dump: &Objects, change: &mut Objects) {
     change
         .claims
@@ -145,7 +145,7 @@ pub(crate) fn roll_out(
     let namespaces: BTreeSet<String> = changed.keys().map(|it| it.1.namespace.clone()).collect();
     let mut old_pods = BTreeMap::<_, Vec<Name>>::new();
     for (name, pod) in &objects.pods {
-        if !pod.has_ended && namespaces.contains(&name.namespace) {
+        if !pod.is_finished && namespaces.contains(&name.namespace) {
             old_pods
                 .entry(owners(objects, name, pod).1)
                 .or_default()
@@ -190,14 +190,15 @@ pub(crate) fn roll_out(
     added
 }
 
-/// The name of the autoscaler that sets the replicas of a workload.
+/// Returns the name of the autoscaler that sets the replicas of a workload.
 pub(crate) fn autoscaler_of<'a>(
     objects: &'a Objects,
     (kind, name): &ControllerKey,
 ) -> Option<&'a Name> {
-    let near = objects.autoscalers.range(name.sibling("")..);
-    let mut near = near.take_while(|it| it.0.namespace == name.namespace);
-    near.find(|(_, it)| it.target.kind == *kind && it.target.name == name.name)
+    let autoscalers = objects.autoscalers.range(name.sibling("")..);
+    let mut autoscalers = autoscalers.take_while(|it| it.0.namespace == name.namespace);
+    autoscalers
+        .find(|(_, it)| it.target.kind == *kind && it.target.name == name.name)
         .map(|it| it.0)
 }
 

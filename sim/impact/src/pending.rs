@@ -7,7 +7,7 @@ use quorate_placement::{self as placement, Cluster, LabelSelector, WhenUnsatisfi
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Adds these pods and their templates, numbered after those of the model.
+/// Adds the blocked pods and their templates, numbered after those of the model.
 pub(crate) fn add_blocked(model: &Model<'_>, cluster: &mut Cluster, evaluator: &mut Evaluator) {
     let mut known = BTreeMap::new();
     let pods = model
@@ -27,7 +27,7 @@ pub(crate) fn add_blocked(model: &Model<'_>, cluster: &mut Cluster, evaluator: &
                     ..Behavior::default()
                 });
                 let mut siblings = siblings(model, name, object);
-                // A pod with its own volume does not have the data of another one.
+                // A pod with its own volume does not have a sibling's data.
                 if !spec.claims.is_empty() || !spec.unknown_rules.is_empty() {
                     siblings.clear();
                 }
@@ -35,7 +35,7 @@ pub(crate) fn add_blocked(model: &Model<'_>, cluster: &mut Cluster, evaluator: &
                     template: cluster.add_template(spec.template),
                     id,
                 };
-                // If it fits already, the dump does not show what it waits for.
+                // If the pod already fits, the dump does not show what it is waiting for.
                 cluster
                     .best_node(pod, 0)
                     .is_none()
@@ -52,11 +52,11 @@ fn may_wait_for_spread(pod: &Pod) -> bool {
     let mut spread = pod.spec.template.spread.iter();
     pod.node.is_none()
         && pod.unplaced.is_none()
-        && !(pod.has_ended || pod.is_terminating)
+        && !(pod.is_finished || pod.is_terminating)
         && spread.any(|it| it.when_unsatisfiable == WhenUnsatisfiable::DoNotSchedule)
 }
 
-/// The ready pods of the same controller that no Service or budget selects without this pod.
+/// Returns the ready pods of the same controller, except those in a Service or budget that does not select `pod`.
 fn siblings(model: &Model<'_>, name: &Name, pod: &Pod) -> Vec<placement::Pod> {
     let services = model
         .objects

@@ -28,16 +28,16 @@ const WITHOUT_REQUESTS: &str = "May need more room, because they lack CPU or mem
 /// The kind, namespace and name of an object.
 pub type ObjectKey = [String; 3];
 
-/// A workload whose pods each store all data, and that replaces a lost primary.
+/// A workload in which each pod stores all data, and a lost primary is replaced.
 #[derive(Debug, Clone)]
 pub struct PortableDatabase {
     /// How long a failover takes.
     pub failover: Span,
-    /// The workload that performs it, unless the pods do that themselves.
+    /// The workload that performs the failover, unless the pods do that themselves.
     pub operator: Option<ObjectKey>,
 }
 
-/// What moves to another cluster.
+/// The workloads and related objects that move to another cluster.
 #[derive(Debug, Clone, Default)]
 pub struct PortableWorkloads {
     /// The objects for `workloadsFrom`.
@@ -54,9 +54,9 @@ pub struct PortableWorkloads {
     pub old_capacity: Resources,
     /// The number of zones in which the old cluster has nodes.
     pub old_zones: usize,
-    /// How the objects differ from the user's own, who has to make the same changes, with the workloads for each.
+    /// The changes that were made to the user's objects and that the user must also make, each with its workloads.
     pub changes: BTreeMap<&'static str, BTreeSet<String>>,
-    /// What was left out or assumed, with the objects that this applies to.
+    /// Notes on what was omitted or assumed, each with the objects that it applies to.
     pub notes: BTreeMap<&'static str, BTreeSet<String>>,
 }
 
@@ -86,7 +86,7 @@ impl PortableWorkloads {
         }
         if objects.nodes.values().any(is_in_cloud) {
             for workload in &mut moving {
-                if let Some(change) = replicas::outlive_node(workload) {
+                if let Some(change) = replicas::survive_node_loss(workload) {
                     portable.change(change, &workload.name);
                 }
             }
@@ -115,7 +115,7 @@ impl PortableWorkloads {
         self.notes.get(WITHOUT_REQUESTS).map_or(0, BTreeSet::len)
     }
 
-    /// Returns the key of each workload's object.
+    /// Adds an object for each workload, and returns their keys.
     fn add_workloads(
         &mut self,
         objects: &Objects,
@@ -166,7 +166,7 @@ impl PortableWorkloads {
     }
 
     fn note_assumptions(&mut self, workload: &MovingWorkload<'_>, group: &NodeGroup) {
-        let lacks_requests = matches!(workload::requests(workload.spec), (0, _) | (_, 0));
+        let has_no_requests = matches!(workload::requests(workload.spec), (0, _) | (_, 0));
         for (applies, note) in [
             (group.has_gpus, "Assumed to run on any NVIDIA GPU"),
             (
@@ -174,7 +174,7 @@ impl PortableWorkloads {
                 "Sized for their current replicas (see --max-replicas)",
             ),
             (workload.is_task(), "Counted as if they ran all the time"),
-            (lacks_requests, WITHOUT_REQUESTS),
+            (has_no_requests, WITHOUT_REQUESTS),
         ] {
             if applies {
                 self.note(note, &workload.name);
@@ -182,7 +182,7 @@ impl PortableWorkloads {
         }
     }
 
-    /// Returns the operators that are missing.
+    /// Records the databases, and returns the operators that are missing.
     fn add_databases(&mut self, all: &[MovingWorkload<'_>], keys: &[ObjectKey]) -> Vec<Unknown> {
         let mut missing = Vec::new();
         for (workload, key) in all.iter().zip(keys) {

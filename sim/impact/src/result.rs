@@ -1,4 +1,4 @@
-//! The results, as JSON shows them.
+//! The results of an assessment, as they appear in JSON.
 
 use crate::dependency::{ChainStep, Dependency, Dependents};
 use crate::domain::LossKind;
@@ -6,40 +6,40 @@ use crate::evaluator::{CauseKind, RecoveryPhases};
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// All that is found about a cluster.
+/// All results for one cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Assessment {
     /// The worst verdict of the losses that the cluster has to survive.
     pub verdict: LossVerdict,
     /// The number of nodes.
     pub nodes: usize,
-    /// The number of pods that are bound to them.
+    /// The number of pods that are bound to these nodes.
     pub pods: usize,
-    /// How soon workloads have to be back.
+    /// The recovery time objective.
     pub rto_seconds: u64,
-    /// The worst first.
+    /// The result of each loss, worst first.
     pub losses: Vec<LossResult>,
     /// The host names of Ingresses and HTTPRoutes, and the Services of type LoadBalancer.
     pub hosts: Vec<String>,
-    /// What these and the workloads need to serve, except cluster DNS.
+    /// The dependencies of the hosts and the workloads, except cluster DNS.
     pub dependencies: Vec<Dependency>,
     /// Budgets that allow no eviction.
     pub blocked_drains: Vec<BlockedDrain>,
-    /// What the input lacks, and what is down already.
+    /// Warnings about what is missing from the input, and about what is already down.
     pub cautions: Vec<String>,
     /// The cautions about patterns that match nothing.
     #[serde(skip)]
     pub unmatched: Vec<String>,
-    /// What the input cannot say.
+    /// The assumptions about what the input cannot show.
     pub assumptions: Vec<String>,
-    /// What is not understood, with every reason for an unknown verdict that is not a hit.
+    /// The input that is not understood, including every reason for an unknown verdict that is not a hit.
     pub unknowns: Vec<NotUnderstood>,
-    /// What a baseline calls the workloads whose names change, or that are members of a group.
+    /// The baseline subjects of the workloads whose names change, or that are members of a group.
     #[serde(skip)]
     pub stable_subjects: BTreeMap<String, String>,
-    /// The nodes, in the order of their names.
+    /// The nodes, sorted by name.
     #[serde(skip)]
-    pub layout: Vec<NodePlace>,
+    pub layout: Vec<NodeLayout>,
 }
 
 /// Something in the input, or missing from it, that cannot be evaluated.
@@ -47,68 +47,71 @@ pub struct Assessment {
 pub struct NotUnderstood {
     /// A key that stays the same from one dump to the next.
     pub subject: String,
-    /// One sentence without a period.
+    /// The reason, as one sentence without a period.
     pub why: String,
-    /// Where it stands in the input, or 0.
+    /// The line in the input, or 0.
     pub line: usize,
-    /// It makes the verdict unknown at best.
+    /// Whether this makes the verdict unknown at best.
     pub changes_verdict: bool,
 }
 
-/// Where a node is.
+/// The location of a node, and its pods.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NodePlace {
-    /// Its name.
+pub struct NodeLayout {
+    /// The node's name.
     pub name: String,
-    /// Its zone.
+    /// The node's zone.
     pub zone: Option<String>,
-    /// Its pool.
+    /// The node's pool.
     pub pool: Option<String>,
-    /// It is Ready.
+    /// Whether the node is Ready.
     pub is_ready: bool,
-    /// The number of its pods.
+    /// The number of pods on the node.
     pub pods: usize,
-    /// The workload of each of them.
+    /// The workload of each of these pods.
     pub workloads: Vec<String>,
 }
 
-/// Whether a cluster survives a loss. The worst is the greatest.
+/// Whether a cluster survives a loss, ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LossVerdict {
-    /// Everything has the pods that it needs in time.
-    Holds,
-    /// It depends on something that is not known.
-    NotJudged,
+    /// Every subject has the pods that it needs in time.
+    #[serde(rename = "holds")]
+    Survives,
+    /// The verdict depends on something that is not known.
+    #[serde(rename = "not-judged")]
+    Unknown,
     /// Something stays down for too long.
-    DoesNotHold,
+    #[serde(rename = "does-not-hold")]
+    DoesNotSurvive,
 }
 
-/// One loss, with the worst of its seeds.
+/// The result of one loss, with the worst of its seeds.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct LossResult {
-    /// For `--failure`: `zone-eu-west-1a`.
+    /// The name for `--failure`, such as `zone-eu-west-1a`.
     pub name: String,
-    /// For people: `zone eu-west-1a lost`.
+    /// The title for people, such as `zone eu-west-1a lost`.
     pub title: String,
     /// The failure domain in that title: `zone eu-west-1a`.
     #[serde(skip)]
     pub(crate) domain: String,
-    /// What is lost.
+    /// The kind of loss.
     pub kind: LossKind,
-    /// The cluster has to survive it.
+    /// Whether the cluster must survive this loss.
     pub required: bool,
-    /// That of its worst hit.
+    /// The verdict of the worst hit.
     pub verdict: LossVerdict,
     /// The seed of this result.
     pub seed: u64,
-    /// What has too few pods for some time, the worst first.
+    /// The subjects that have too few pods for some time, worst first.
     pub hits: Vec<Hit>,
-    /// The entry points that these take down.
+    /// The entry points that the hits take down.
     pub hosts: Vec<HostOutage>,
-    /// The workloads that these take down.
+    /// The workloads that the hits take down.
     pub dependents: Vec<Dependents>,
-    /// Replacements that no node takes.
+    /// The replacement pods that fit on no node.
     pub waiting: Vec<WaitingPods>,
     /// Claims whose volume no other node can reach.
     pub stranded_claims: Vec<String>,
@@ -126,63 +129,63 @@ pub struct LossResult {
 pub struct HostOutage {
     /// `shop.example.com`, or `LoadBalancer shop/web`.
     pub host: String,
-    /// Whether it is back in time.
+    /// Whether the host recovers in time.
     pub verdict: LossVerdict,
-    /// The chain has an inferred dependency, so the outage does not fail the check.
+    /// Whether the chain has an inferred dependency, so that the outage does not fail the check.
     pub is_inferred: bool,
-    /// Some of its requests keep succeeding.
+    /// Whether some requests to the host keep succeeding.
     pub is_partial: bool,
-    /// When it is back at the latest; none if it does not come back, or if no time is known.
+    /// The latest recovery time, or `None` if the host does not recover or no time is known.
     pub back_after_seconds: Option<u64>,
     /// The chain in one clause.
     pub because: String,
-    /// What it needs, down to what has lost its pods.
+    /// The host's dependencies, down to the subject that has lost its pods.
     pub chain: Vec<ChainStep>,
-    /// What happens to the end of the chain.
+    /// What happens to the last subject of the chain.
     pub cause: String,
 }
 
-/// Something that is down.
+/// The outage of one subject during a loss.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Hit {
-    /// What it is: `Deployment shop/web`.
+    /// The kind and name, such as `Deployment shop/web`.
     pub subject: String,
-    /// Where it stands in the input.
+    /// The subject's line in the input.
     pub line: usize,
-    /// Whether it is back in time.
+    /// Whether the subject recovers in time.
     pub verdict: LossVerdict,
-    /// When it is back at the latest; none if it does not come back, or if no time is known.
+    /// The latest recovery time, or `None` if the subject does not recover or no time is known.
     pub back_after_seconds: Option<u64>,
-    /// Why, in one sentence.
+    /// The cause, in one sentence.
     pub cause: String,
     /// The kind of cause.
     pub cause_kind: CauseKind,
-    /// Its ready pods before the loss; 0 for the control plane and for a blocked drain.
+    /// The number of ready pods before the loss; 0 for the control plane and for a blocked drain.
     pub pods: usize,
-    /// Those that keep running.
+    /// The number of pods that keep running.
     pub pods_left: usize,
-    /// Those together with the replacements that become ready.
+    /// `pods_left` plus the replacements that become ready.
     pub pods_at_end: usize,
-    /// It is down, or unknown, even if nothing is lost.
+    /// Whether the subject is down, or its state unknown, even if nothing is lost.
     pub without_failure: bool,
-    /// The result if the lost Nodes are treated in the other way, where that differs.
+    /// The result under the other [`LostNodes`] case, if it differs.
     pub otherwise: Option<OtherResult>,
-    /// The parts of its recovery time, if one replacement pod decides it.
+    /// The parts of the recovery time, if one replacement pod decides it.
     pub phases: Option<RecoveryPhases>,
-    /// What it needs, if it is down only because of that.
+    /// The dependency that is down, if the subject is down only because of it.
     pub origin: Option<String>,
-    /// What happens to it, without the reason: `loses its only pod`.
+    /// What happens to the subject, without the reason: `loses its only pod`.
     #[serde(skip)]
     pub(crate) what: String,
-    /// It keeps enough pods, and fails only the requests that reach lost ones until Kubernetes has marked those.
+    /// Whether the subject keeps enough pods, and only requests to lost pods fail until those are marked not ready.
     #[serde(skip)]
     pub(crate) is_partial: bool,
-    /// It counts only through what depends on it.
+    /// Whether the hit matters only through the subject's dependents.
     #[serde(skip)]
     pub(crate) is_hidden: bool,
 }
 
-/// What becomes of the Node objects of lost nodes.
+/// What happens to the Node objects of lost nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LostNodes {
@@ -193,10 +196,10 @@ pub enum LostNodes {
 }
 
 impl LostNodes {
-    /// Both.
+    /// Both cases.
     pub const ALL: [Self; 2] = [Self::Deleted, Self::Kept];
 
-    /// Its name.
+    /// Returns the name of the case.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -206,45 +209,45 @@ impl LostNodes {
     }
 }
 
-/// The result of a hit in the case that does not decide the verdict.
+/// The result of a hit in the [`LostNodes`] case that does not decide the verdict.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct OtherResult {
     /// The case.
     pub lost_nodes: LostNodes,
-    /// Whether it is back in time then.
+    /// Whether the subject recovers in time in this case.
     pub verdict: LossVerdict,
-    /// When it is back then.
+    /// The recovery time in this case.
     pub back_after_seconds: Option<u64>,
 }
 
-/// Pods of one workload without a node.
+/// The pending pods of one workload.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct WaitingPods {
     /// The workload.
     pub workload: String,
-    /// Their number.
+    /// The number of pending pods.
     pub pods: usize,
     /// The number of all pods of the workload that had a node.
     pub of: usize,
-    /// What the scheduler says.
+    /// The scheduler's reason.
     pub why: String,
 }
 
-/// A budget under which a drain never ends.
+/// A PodDisruptionBudget under which a drain never finishes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct BlockedDrain {
     /// The budget.
     pub budget: String,
-    /// Where it stands in the input.
+    /// The budget's line in the input.
     pub line: usize,
     /// The nodes that cannot be drained.
     pub nodes: Vec<String>,
-    /// Why.
+    /// Why the budget refuses evictions.
     pub why: String,
 }
 
 impl NotUnderstood {
-    /// Something about the whole input that makes the verdict unknown.
+    /// Creates an entry about the whole input that makes the verdict unknown.
     pub(crate) fn decisive(subject: String, why: String) -> Self {
         Self {
             subject,
@@ -256,15 +259,15 @@ impl NotUnderstood {
 }
 
 impl LossResult {
-    /// Why it does not hold, or is not judged.
+    /// Returns the hit because of which the loss is not survived or its verdict is unknown.
     #[must_use]
     pub fn cause(&self) -> Option<&Hit> {
         self.hits
             .first()
-            .filter(|hit| hit.verdict != LossVerdict::Holds)
+            .filter(|hit| hit.verdict != LossVerdict::Survives)
     }
 
-    /// The entry points and the workloads that are down because of a subject.
+    /// Returns the entry points and the workloads that are down because of a subject.
     pub(crate) fn taken_down_by(&self, subject: &str) -> (Vec<&HostOutage>, Option<&Dependents>) {
         let hosts = self
             .hosts
@@ -276,8 +279,8 @@ impl LossResult {
         )
     }
 
-    /// Orders results by how bad they are.
-    pub(crate) fn harm(&self) -> (LossVerdict, Option<u64>, usize, usize) {
+    /// A sort key that is greater for worse results.
+    pub(crate) fn severity(&self) -> (LossVerdict, Option<u64>, usize, usize) {
         let longest = self.hits.first().map(Hit::seconds);
         let waiting = self.waiting.iter().map(|it| it.pods).sum();
         (self.verdict, longest, self.hits.len(), waiting)
@@ -285,14 +288,14 @@ impl LossResult {
 }
 
 impl Hit {
-    /// Something without pods of its own that does not recover.
-    pub(crate) fn lasting(subject: String, line: usize, kind: CauseKind, cause: String) -> Self {
+    /// Creates a hit for a subject that has no pods of its own and does not recover.
+    pub(crate) fn persistent(subject: String, line: usize, kind: CauseKind, cause: String) -> Self {
         Self {
             subject,
             line,
             verdict: match kind {
-                CauseKind::Unknown => LossVerdict::NotJudged,
-                _ => LossVerdict::DoesNotHold,
+                CauseKind::Unknown => LossVerdict::Unknown,
+                _ => LossVerdict::DoesNotSurvive,
             },
             back_after_seconds: None,
             cause,

@@ -3,7 +3,7 @@ mod order;
 mod rate_limits;
 mod scope;
 
-use super::LossVerdict::{DoesNotHold, Holds, NotJudged};
+use super::LossVerdict::{DoesNotSurvive, Survives, Unknown};
 use super::*;
 use quorate_kubernetes::Objects;
 use quorate_placement::label;
@@ -19,7 +19,7 @@ fn node(name: &str) -> Value {
         "status": {"allocatable": {"cpu": 4, "pods": 110}, "conditions": ready}})
 }
 
-/// A pod of a ReplicaSet, with a namespace of its own.
+/// A pod of a ReplicaSet, in its own namespace.
 fn pod(app: &str, node: &str, mut spec: Value) -> Value {
     let ready: Value = serde_json::from_str(READY).unwrap();
     let owner =
@@ -64,7 +64,7 @@ fn assessed(all: &[Value]) -> Assessment {
     assessed_with(all, |_| ())
 }
 
-/// These objects with the nodes a1, a2 and b1, and all that makes a dump complete.
+/// Returns these objects with the nodes `a1`, `a2` and `b1`, and everything that makes a dump complete.
 fn complete(more: &[Value]) -> Vec<Value> {
     let mut all = ["a1", "a2", "b1"].map(node).to_vec();
     all.extend([
@@ -88,25 +88,30 @@ fn expect<'a>(
     cause: &str,
 ) -> &'a LossResult {
     let loss = found.losses.iter().find(|loss| loss.name == name).unwrap();
-    let is_told = loss.hits.iter().any(|hit| hit.cause.contains(cause));
-    assert!(loss.verdict == verdict && is_told, "{loss:#?}");
+    let has_cause = loss.hits.iter().any(|hit| hit.cause.contains(cause));
+    assert!(loss.verdict == verdict && has_cause, "{loss:#?}");
     loss
 }
 
 #[test]
-fn pod_is_back_after_notice_taint_toleration_and_start() {
+fn pod_recovers_after_detection_taint_toleration_and_startup() {
     let found = cluster(&[pod("web", "a1", json!({}))]);
-    expect(&found, "node-a1", Holds, "recovers after 6m25s");
-    expect(&found, "zone-a", Holds, "recovers after 6m35s");
-    assert_eq!(found.verdict, Holds);
+    expect(&found, "node-a1", Survives, "recovers after 6m25s");
+    expect(&found, "zone-a", Survives, "recovers after 6m35s");
+    assert_eq!(found.verdict, Survives);
     let stays = |seconds: Value| {
         let own = json!({"tolerations": [{"operator": "Exists", "tolerationSeconds": seconds}]});
         cluster(&[pod("web", "a1", own)])
     };
-    expect(&stays(Value::Null), "node-a1", DoesNotHold, "indefinitely");
+    expect(
+        &stays(Value::Null),
+        "node-a1",
+        DoesNotSurvive,
+        "indefinitely",
+    );
     let long = json!({"key": label::UNREACHABLE, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 900});
     let found = cluster(&[pod("web", "a1", json!({"tolerations": [long]}))]);
-    expect(&found, "node-a1", DoesNotHold, "16m25s, later than 10m");
+    expect(&found, "node-a1", DoesNotSurvive, "16m25s, later than 10m");
 }
 
 #[test]
@@ -115,16 +120,16 @@ fn only_known_controllers_replace_a_pod() {
         (
             "apps/v1",
             "StatefulSet",
-            DoesNotHold,
+            DoesNotSurvive,
             "until the lost Node is deleted",
         ),
         (
             "example.com/v1",
             "StatefulSet",
-            NotJudged,
+            Unknown,
             "StatefulSet.example.com",
         ),
-        ("batch/v1", "Job", NotJudged, "lacks its Job"),
+        ("batch/v1", "Job", Unknown, "lacks its Job"),
     ] {
         let mut db = pod("db", "a1", json!({}));
         db["metadata"]["ownerReferences"] =
@@ -154,22 +159,22 @@ fn volume_stays_attached_and_is_stranded_with_its_zone() {
         json!({"volumes": [{"persistentVolumeClaim": {"claimName": "db"}}]}),
     );
     let found = cluster(&[volume.clone(), claim.clone(), db.clone()]);
-    expect(&found, "node-a1", DoesNotHold, "stays attached");
+    expect(&found, "node-a1", DoesNotSurvive, "stays attached");
     assert_eq!(
-        expect(&found, "zone-a", DoesNotHold, "no other node").stranded_claims,
+        expect(&found, "zone-a", DoesNotSurvive, "no other node").stranded_claims,
         ["db/db"]
     );
     volume["spec"]["csi"] = json!({"driver": "driver.longhorn.io"});
     expect(
         &cluster(&[volume, claim, db]),
         "node-b1",
-        NotJudged,
+        Unknown,
         "longhorn",
     );
 }
 
 #[test]
-fn replacement_needs_room_or_preempts() {
+fn replacement_needs_capacity_or_preempts() {
     let with = |priority| {
         cluster(&[
             pod("web", "a1", cpu(3, priority)),
@@ -178,13 +183,13 @@ fn replacement_needs_room_or_preempts() {
     };
     let found = with(0);
     assert_eq!(
-        expect(&found, "zone-a", DoesNotHold, "1 lacks CPU").waiting[0].pods,
+        expect(&found, "zone-a", DoesNotSurvive, "1 lacks CPU").waiting[0].pods,
         1
     );
     expect(
         &with(9),
         "zone-a",
-        DoesNotHold,
+        DoesNotSurvive,
         "low/low loses its only pod: it is preempted",
     );
 }
@@ -195,7 +200,7 @@ fn lost_zone_still_counts_for_a_spread_and_a_budget_raises_the_need() {
     let spread = json!({"topologySpreadConstraints": [{"maxSkew": 1, "topologyKey": label::ZONE,
         "whenUnsatisfiable": "DoNotSchedule", "labelSelector": selector}]});
     let mut all = vec![pod("web", "a1", spread.clone()), pod("web", "b1", spread)];
-    assert_eq!(cluster(&all).verdict, Holds);
+    assert_eq!(cluster(&all).verdict, Survives);
     all.push(object(
         "policy/v1",
         "PodDisruptionBudget",
@@ -206,7 +211,7 @@ fn lost_zone_still_counts_for_a_spread_and_a_budget_raises_the_need() {
     expect(
         &found,
         "zone-a",
-        DoesNotHold,
+        DoesNotSurvive,
         "would violate its topology spread",
     );
     assert_eq!(found.blocked_drains[0].nodes, ["a1", "b1"]);
@@ -215,14 +220,14 @@ fn lost_zone_still_counts_for_a_spread_and_a_budget_raises_the_need() {
 #[test]
 fn partly_lost_zone_evicts_nothing() {
     let mut all = ["a3", "a4"].map(node).to_vec();
-    for silent in &mut all {
-        silent["status"]["conditions"] = json!([]);
+    for unreachable in &mut all {
+        unreachable["status"]["conditions"] = json!([]);
     }
     all.push(pod("web", "a1", json!({})));
     expect(
         &cluster(&all),
         "node-a1",
-        DoesNotHold,
+        DoesNotSurvive,
         "while 3 of the 4 nodes",
     );
 }
@@ -248,48 +253,48 @@ fn lost_webhook_that_fails_closed_keeps_pods_waiting() {
     };
     let closed = with("failurePolicy", "Fail".into());
     assert_eq!(
-        expect(&closed, "node-a1", DoesNotHold, "h fails closed").lost_webhooks,
+        expect(&closed, "node-a1", DoesNotSurvive, "h fails closed").lost_webhooks,
         ["webhook h"]
     );
     expect(
         &with("failurePolicy", "Ignore".into()),
         "node-a1",
-        Holds,
+        Survives,
         "6m25s",
     );
     let only_web = with("objectSelector", json!({"matchLabels": {"app": "web"}}));
     expect(
         &only_web,
         "node-a1",
-        Holds,
+        Survives,
         "web/web loses its only pod and recovers after 7m05s",
     );
     expect(
         &with("namespaceSelector", json!({"matchLabels": {"a": "b"}})),
         "node-a1",
-        NotJudged,
+        Unknown,
         "webhook h",
     );
     expect(
         &with("matchConditions", json!([{}])),
         "node-a1",
-        NotJudged,
+        Unknown,
         "webhook h",
     );
 }
 
 #[test]
-fn what_is_not_known_never_holds() {
+fn what_is_not_known_never_counts_as_survived() {
     let found = cluster(&[pod("web", "a1", json!({"schedulerName": "volcano"}))]);
-    expect(&found, "node-a1", NotJudged, "the scheduler volcano");
+    expect(&found, "node-a1", Unknown, "the scheduler volcano");
     let mut all = vec![node("a1"), node("a2"), pod("web", "a1", json!({}))];
-    expect(&assessed(&all), "node-a1", NotJudged, "one namespace");
+    expect(&assessed(&all), "node-a1", Unknown, "one namespace");
     all.push(pod("other", "a2", json!({})));
     let found = assessed(&all);
     expect(
         &found,
         "node-a1",
-        NotJudged,
+        Unknown,
         "after 6m25s, but the dump lacks webhook configurations",
     );
     assert!(found.cautions[0].contains("kubectl get nodes,pods,"));
@@ -302,14 +307,18 @@ fn etcd_needs_its_quorum() {
         member["metadata"]["labels"]["node-role.kubernetes.io/etcd"] = "".into();
     }
     let found = cluster(&all);
-    expect(&found, "zone-a", DoesNotHold, "etcd keeps 1 of 3");
+    expect(&found, "zone-a", DoesNotSurvive, "etcd keeps 1 of 3");
     assert!(
-        opening(&Answer::new(&found, "dump"))
+        opening(&ImpactReport::new(&found, "dump"))
             .about_steps
             .contains("control plane nodes")
     );
     assert_eq!(
-        found.losses.iter().filter(|it| it.verdict != Holds).count(),
+        found
+            .losses
+            .iter()
+            .filter(|it| it.verdict != Survives)
+            .count(),
         1
     );
 }
@@ -317,10 +326,10 @@ fn etcd_needs_its_quorum() {
 #[test]
 fn names_stay_text_in_every_output() {
     let found = cluster(&[pod("<b>\u{1b}\"", "a1", json!({"schedulerName": "a"}))]);
-    let page = page(&Answer::new(&found, "dump"), "1", PageUse::Web);
+    let page = page(&ImpactReport::new(&found, "dump"), "1", PageUse::Web);
     for text in [
-        junit(&Answer::new(&found, "dump")),
-        quorate_pages::html_with_opening(&page, &opening(&Answer::new(&found, "dump"))),
+        junit(&ImpactReport::new(&found, "dump")),
+        quorate_pages::html_with_opening(&page, &opening(&ImpactReport::new(&found, "dump"))),
         quorate_pages::markdown(&page),
     ] {
         assert!(
@@ -329,21 +338,21 @@ fn names_stay_text_in_every_output() {
         );
     }
     let text = quorate_pages::terminal::summary(
-        &summary(&Answer::new(&found, "dump")),
+        &summary(&ImpactReport::new(&found, "dump")),
         quorate_pages::terminal::Width::Unlimited,
     );
     assert!(text.contains("<b>\u{fffd}") && !text.contains('\u{1b}'));
 }
 
 #[test]
-fn pod_that_an_operator_may_create_takes_room() {
+fn pod_that_an_operator_may_create_uses_capacity() {
     let mut db = pod("db", "a1", cpu(3, 1));
     db["metadata"]["ownerReferences"][0]["apiVersion"] = "example.com/v1".into();
     let found = cluster(&[db, pod("web", "a2", cpu(3, 0))]);
     expect(
         &found,
         "zone-a",
-        DoesNotHold,
+        DoesNotSurvive,
         "web/web loses its only pod: no node can run",
     );
 }
@@ -353,15 +362,16 @@ fn opening_names_a_workload_once_for_its_node_and_its_zone() {
     let stays = json!({"tolerations": [{"operator": "Exists"}]});
     let found = cluster(&[pod("web", "a1", stays)]);
     let verdict = "The cluster does not survive 2 of 5 required failures.";
-    assert_eq!(summary(&Answer::new(&found, "dump")).verdict, verdict);
-    let opening = opening(&Answer::new(&found, "dump"));
+    assert_eq!(summary(&ImpactReport::new(&found, "dump")).verdict, verdict);
+    let opening = opening(&ImpactReport::new(&found, "dump"));
     assert_eq!(opening.answers[1].figure, "Does not recover");
     assert_eq!(opening.steps.len(), 1);
 }
 
 fn advises(found: &Assessment, words: &str) -> bool {
     let width = quorate_pages::terminal::Width::Unlimited;
-    quorate_pages::terminal::summary(&summary(&Answer::new(found, "dump")), width).contains(words)
+    quorate_pages::terminal::summary(&summary(&ImpactReport::new(found, "dump")), width)
+        .contains(words)
 }
 
 #[test]
@@ -373,7 +383,7 @@ fn advice_to_add_or_spread_replicas_helps() {
     };
     assert!(advises(&on(&["a1"]), "Add replicas"));
     assert!(advises(&on(&["a1", "a2"]), "or spread them"));
-    assert_eq!(on(&["a1", "b1"]).verdict, Holds);
+    assert_eq!(on(&["a1", "b1"]).verdict, Survives);
 }
 
 #[test]
@@ -386,5 +396,5 @@ fn advice_to_spread_the_control_plane_helps() {
         cluster(&all)
     };
     assert!(advises(&on(["a3", "a4", "b2"]), "spread the control plane"));
-    assert_eq!(on(["a3", "b2", "c1"]).verdict, Holds);
+    assert_eq!(on(["a3", "b2", "c1"]).verdict, Survives);
 }

@@ -1,52 +1,52 @@
-//! The rolling upgrade of a pool: for each node in turn, an equal one is added, and the old one is
-//! drained and deleted.
+//! The rolling upgrade of a pool: for each node in turn, an identical node is added, and the old node is drained and
+//! deleted.
 
 mod overlap;
 #[cfg(test)]
 mod tests;
 
+use crate::assessor::LossAssessor;
 use crate::behavior::obstacle;
-use crate::cloud::twin;
+use crate::cloud::shape_like;
 use crate::domain::LossDomain;
 use crate::drains::is_evicted;
-use crate::evaluator::{CauseKind, Fate, Loss, LossOutcome, Replacement};
-use crate::judge::Judge;
+use crate::evaluator::{CauseKind, Loss, LossOutcome, PodOutcome, Replacement};
 use crate::needs::demand;
 use crate::result::{BlockedDrain, Hit, LossResult};
-use crate::volumes::strand;
+use crate::volumes::mark_stranded_claims;
 use quorate_kubernetes::{Name, OwnerKind};
 use quorate_manifest::time::Span;
 use quorate_placement::{Cluster, Pod};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A PodDisruptionBudget as it paces a drain.
-struct Pace<'a> {
+/// A PodDisruptionBudget, reduced to how it limits a drain.
+struct DrainBudget<'a> {
     name: &'a Name,
     line: usize,
-    /// Its ready pods.
+    /// The ready pods that the budget selects.
     pods: Vec<usize>,
-    /// How many of them may be down at once. A budget that allows none is a blocked drain already.
+    /// How many pods may be down at once, at least 1. A budget that allows none is already reported as a blocked drain.
     allowed: usize,
-    /// It allows none, so at most an operator releases its pods, when others are ready to take over.
+    /// The budget allows no eviction, so only an operator can release its pods, once others are ready to take over.
     is_exhausted: bool,
 }
 
 pub(crate) struct Upgrades<'j, 'm, 'a> {
-    judge: &'j Judge<'m, 'a>,
+    judge: &'j LossAssessor<'m, 'a>,
     blocked: &'j [BlockedDrain],
-    budgets: Vec<Pace<'a>>,
-    /// By pod, the index of its budget.
+    budgets: Vec<DrainBudget<'a>>,
+    /// Maps each pod to the index of its budget.
     budget_of: BTreeMap<usize, usize>,
 }
 
 impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
-    pub(crate) fn new(judge: &'j Judge<'m, 'a>, blocked: &'j [BlockedDrain]) -> Self {
+    pub(crate) fn new(judge: &'j LossAssessor<'m, 'a>, blocked: &'j [BlockedDrain]) -> Self {
         let model = judge.model;
         let budgets = model.objects.budgets.iter().map(|(name, budget)| {
             let (pods, needed) = demand(model, name, budget);
             let pods = model.serving(&pods);
             let allowed = pods.len().saturating_sub(needed).max(1);
-            Pace {
+            DrainBudget {
                 name,
                 line: budget.line,
                 is_exhausted: pods.len() <= needed,
@@ -67,58 +67,59 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
         }
     }
 
-    pub(crate) fn of(&self, cluster: &mut Cluster, pool: &LossDomain<'_>) -> LossResult {
+    pub(crate) fn evaluate(&self, cluster: &mut Cluster, pool: &LossDomain<'_>) -> LossResult {
         let (model, subjects) = (self.judge.model, &self.judge.subjects);
-        let mut result = LossResult::harmless(pool, *self.judge.options.seeds.start());
-        let (mut hits, mut lasting, mut stranded) =
+        let mut result = LossResult::without_hits(pool, *self.judge.options.seeds.start());
+        let (mut hits, mut persistent, mut stranded) =
             (Vec::new(), LossOutcome::default(), BTreeSet::new());
         let mut evicted = BTreeMap::new();
         for node in &pool.nodes {
             for pods in self.batches(*node) {
                 let mut outcome = cluster.trial_with_new_nodes(|cluster| {
                     let mut outcome = self.drain(cluster, pool, *node, &pods);
-                    stranded.extend(strand(model, cluster, &mut outcome));
+                    stranded.extend(mark_stranded_claims(model, cluster, &mut outcome));
                     outcome
                 });
                 hits.extend(subjects.hits(&outcome, Span::ZERO));
-                let fate_of = |id: &usize| outcome.fates.get(&model.scheduled(*id)).cloned();
-                evicted.extend(pods.iter().filter_map(|id| Some((*id, fate_of(id)?))));
+                let outcome_of =
+                    |id: &usize| outcome.pod_outcomes.get(&model.scheduled(*id)).cloned();
+                evicted.extend(pods.iter().filter_map(|id| Some((*id, outcome_of(id)?))));
                 outcome
-                    .fates
-                    .retain(|_, fate| !matches!(fate, Fate::Back(_)));
-                lasting.fates.extend(outcome.fates);
-                lasting.waiting.extend(outcome.waiting);
+                    .pod_outcomes
+                    .retain(|_, pod_outcome| !matches!(pod_outcome, PodOutcome::Recovers(_)));
+                persistent.pod_outcomes.extend(outcome.pod_outcomes);
+                persistent.waiting.extend(outcome.waiting);
             }
         }
-        // The pods that may not come back add up from node to node.
-        hits.extend(subjects.hits(&lasting, Span::ZERO));
+        // Pods that may not recover accumulate from one drain to the next.
+        hits.extend(subjects.hits(&persistent, Span::ZERO));
         hits.extend(self.overlaps(pool, &evicted));
-        hits.extend(self.blocking_budgets(pool, &lasting));
+        hits.extend(self.blocking_budgets(pool, &persistent));
         result.add_hits(hits);
-        result.waiting = subjects.waiting(&lasting);
+        result.waiting = subjects.waiting(&persistent);
         result.stranded_claims = stranded.into_iter().collect();
         result
     }
 
-    /// The pods of a node that its budgets let go together. Pods that surely move to the new node,
-    /// and that nothing misses meanwhile, are left out.
+    /// Groups a node's pods into batches that their budgets allow to be evicted together. Omits pods that are certain
+    /// to move to the new node and that nothing depends on in the meantime.
     fn batches(&self, node: usize) -> Vec<Vec<usize>> {
         let (judge, model) = (self.judge, self.judge.model);
         let (mut batches, mut evicted) = (BTreeMap::<usize, Vec<usize>>::new(), BTreeMap::new());
         for id in &model.pods_on[node] {
             if is_evicted(model, *id) {
-                let turn = self.budget_of.get(id).map_or(0, |budget| {
+                let batch = self.budget_of.get(id).map_or(0, |budget| {
                     let count = evicted.entry(budget).or_insert(0);
                     *count += 1;
                     (*count - 1) / self.budgets[*budget].allowed
                 });
-                batches.entry(turn).or_default().push(*id);
+                batches.entry(batch).or_default().push(*id);
             }
         }
-        let mut gates = judge.evaluator.gates.iter();
+        let mut gates = judge.evaluator.webhooks.iter();
         let is_gate_down = gates.any(|it| it.pods.as_ref().is_none_or(Vec::is_empty));
         for pods in batches.values_mut() {
-            if !is_gate_down && judge.lost_gate_pods(pods).next().is_none() {
+            if !is_gate_down && judge.lost_awaited_pods(pods).next().is_none() {
                 let at_risk = judge.subjects.at_risk(pods, Span::ZERO);
                 pods.retain(|id| {
                     !self.surely_moves(*id) || at_risk.iter().any(|it| it.pods.contains(id))
@@ -137,7 +138,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
         behavior.replacement == Replacement::OnEviction
             && model.pods[id].owner_kind() != Some(&OwnerKind::Job)
             && behavior.unknown_rule.is_none()
-            && behavior.doubt.is_none()
+            && behavior.uncertainty.is_none()
             && pod.volume_affinity.is_empty()
             && pod.node_selector.is_empty()
             && pod.node_affinity.is_none()
@@ -151,10 +152,10 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
         pods: &[usize],
     ) -> LossOutcome {
         let model = self.judge.model;
-        let new = twin(model, node).add_to(cluster, 0);
+        let new = shape_like(model, node).add_to(cluster, 0);
         let others = model.pods_on[node].iter().filter(|it| !pods.contains(it));
         let spared: Vec<Pod> = others.map(|it| model.scheduled(*it)).collect();
-        // The other pods of the node end up on the new one, where affinity finds them.
+        // The node's other pods end up on the new node, where pod affinity can match them.
         for pod in &spared {
             if cluster.pods_on(new).iter().all(|it| it.pod != *pod) {
                 cluster.bind(*pod, new);
@@ -163,14 +164,19 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
         let obstacles = pods
             .iter()
             .filter_map(|id| Some((model.scheduled(*id), obstacle(model, pool, *id)?)));
-        // A pod that the new node does not take may be tied to old nodes, which all go.
+        // A pod that is not eligible for the new node may be tied to the old nodes, all of which are replaced.
         let tied = pods.iter().map(|id| model.scheduled(*id)).filter(|pod| {
             let mut staying = cluster.nodes().filter(|it| !pool.has(it.0));
             !cluster.is_eligible(pod.template, new)
                 && !staying.any(|it| cluster.is_eligible(pod.template, it))
         });
         let why = "it can run only on nodes that the upgrade replaces";
-        let tied = tied.map(|pod| (pod, Fate::Never(CauseKind::Unschedulable, why.to_owned())));
+        let tied = tied.map(|pod| {
+            (
+                pod,
+                PodOutcome::Never(CauseKind::Unschedulable, why.to_owned()),
+            )
+        });
         let loss = Loss {
             nodes: &[node],
             is_drain: true,
@@ -183,7 +189,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
     }
 
     /// The budgets that allow no eviction, now or after some of their pods have stayed down.
-    fn blocking_budgets(&self, pool: &LossDomain<'_>, lasting: &LossOutcome) -> Vec<Hit> {
+    fn blocking_budgets(&self, pool: &LossDomain<'_>, persistent: &LossOutcome) -> Vec<Hit> {
         let model = self.judge.model;
         let blocked: BTreeMap<&str, &BlockedDrain> =
             self.blocked.iter().map(|it| (&*it.budget, it)).collect();
@@ -195,8 +201,8 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
         let hits = self.budgets.iter().filter_map(|budget| {
             let is_down = |id: &&usize| {
                 matches!(
-                    lasting.fates.get(&model.scheduled(**id)),
-                    Some(Fate::Never(..))
+                    persistent.pod_outcomes.get(&model.scheduled(**id)),
+                    Some(PodOutcome::Never(..))
                 )
             };
             let drained = budget
@@ -214,7 +220,7 @@ impl<'j, 'm, 'a> Upgrades<'j, 'm, 'a> {
             };
             let subject = format!("PodDisruptionBudget {}", budget.name);
             let cause = format!("{subject} blocks the upgrade: {why}");
-            Some(Hit::lasting(
+            Some(Hit::persistent(
                 subject,
                 budget.line,
                 CauseKind::DrainBlocked,

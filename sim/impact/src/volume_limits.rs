@@ -1,10 +1,10 @@
-//! The most volumes that a node can attach. For the scheduler's model they are a resource for each CSI driver.
+//! The limits on volumes attached to a node. The scheduler model treats them as one resource per CSI driver.
 
 use quorate_kubernetes::{Name, Objects, PodSpec};
 use quorate_placement::{Node, PodTemplate};
 use std::collections::BTreeSet;
 
-/// More than any node attaches, and small enough for sums over all nodes.
+/// More than any node can attach, but small enough to be summed over all nodes.
 const UNLIMITED: u64 = 1 << 20;
 
 pub(crate) struct VolumeLimits<'a> {
@@ -18,7 +18,7 @@ fn resource(driver: &str) -> String {
 }
 
 impl<'a> VolumeLimits<'a> {
-    pub(crate) fn of(objects: &'a Objects) -> Self {
+    pub(crate) fn new(objects: &'a Objects) -> Self {
         let drivers = objects.volume_limits.values().flat_map(|it| it.keys());
         Self {
             objects,
@@ -26,7 +26,7 @@ impl<'a> VolumeLimits<'a> {
         }
     }
 
-    /// A node with the limits of the node that has this name.
+    /// Returns `node` with the volume limits of the node named `like`.
     pub(crate) fn node(&self, mut node: Node, like: &str) -> Node {
         let own = self.objects.volume_limits.get(like);
         for driver in &self.drivers {
@@ -38,7 +38,7 @@ impl<'a> VolumeLimits<'a> {
         node
     }
 
-    /// The template of a pod with its volumes. One that pods share counts once for each node, and is left out.
+    /// Returns the pod's template with its volumes as requests. Omits shared volumes, which count only once per node.
     pub(crate) fn template(&self, spec: &PodSpec) -> PodTemplate {
         let mut template = spec.template.clone();
         for claim in &spec.claims {

@@ -1,13 +1,16 @@
-//! The volumes of a dump that a loss takes, or may take, out of reach.
+//! The volumes of a dump that a loss makes, or may make, unreachable.
 
 use crate::domain::{LossDomain, LossKind};
-use crate::evaluator::{CauseKind, Fate, LossOutcome};
+use crate::evaluator::{CauseKind, LossOutcome, PodOutcome};
 use crate::model::Model;
 use quorate_placement::{Cluster, NodeState, Pod};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The pods that mount a file store in a lost zone, wherever they run.
-pub(crate) fn without_file_store(model: &Model<'_>, domain: &LossDomain<'_>) -> Vec<(Pod, Fate)> {
+pub(crate) fn without_file_store(
+    model: &Model<'_>,
+    domain: &LossDomain<'_>,
+) -> Vec<(Pod, PodOutcome)> {
     if domain.kind < LossKind::Zone {
         return Vec::new();
     }
@@ -27,19 +30,26 @@ pub(crate) fn without_file_store(model: &Model<'_>, domain: &LossDomain<'_>) -> 
             .volumes(id)
             .find(|it| it.1.zone.as_deref().is_some_and(is_lost))?;
         let why = format!("the file store of its volume {claim} is in the lost zone");
-        Some((model.scheduled(id), Fate::Never(CauseKind::VolumeLost, why)))
+        Some((
+            model.scheduled(id),
+            PodOutcome::Never(CauseKind::VolumeLost, why),
+        ))
     });
     pods.collect()
 }
 
-/// Returns the claims of lost pods that no remaining node can reach, and makes them the cause.
-pub(crate) fn strand(
+/// Returns the claims of lost pods that no remaining node can reach, and records them as the cause in `outcome`.
+pub(crate) fn mark_stranded_claims(
     model: &Model<'_>,
     cluster: &Cluster,
     outcome: &mut LossOutcome,
 ) -> BTreeSet<String> {
     let (mut stranded, mut reachable) = (BTreeSet::new(), BTreeMap::new());
-    for (pod, fate) in outcome.fates.iter_mut().filter(|it| it.1.time().is_none()) {
+    for (pod, pod_outcome) in outcome
+        .pod_outcomes
+        .iter_mut()
+        .filter(|it| it.1.time().is_none())
+    {
         for (claim, volume) in model.volumes(pod.id) {
             let Some(affinity) = &volume.affinity else {
                 continue;
@@ -55,29 +65,29 @@ pub(crate) fn strand(
                 continue;
             }
             stranded.insert(model.pods[pod.id].name.sibling(claim).to_string());
-            if !matches!(fate, Fate::Never(CauseKind::ControlPlane, _)) {
+            if !matches!(pod_outcome, PodOutcome::Never(CauseKind::ControlPlane, _)) {
                 let why = format!("no other node can reach its volume {claim}");
-                *fate = Fate::Never(CauseKind::VolumeLost, why);
+                *pod_outcome = PodOutcome::Never(CauseKind::VolumeLost, why);
             }
         }
     }
     stranded
 }
 
-/// Of the volumes that these pods keep on the cluster's own nodes, the one with the fewest replicas:
-/// its driver, and their number.
+/// Among the volumes of `pods` that are stored on the cluster's own nodes, finds the one with the fewest replicas.
+/// Returns its driver and replica count.
 pub(crate) fn fewest_replicas<'a>(
     model: &Model<'a>,
     pods: &[usize],
 ) -> Option<&'a (String, usize)> {
     let volumes = pods.iter().flat_map(|pod| model.volumes(*pod));
     volumes
-        .filter_map(|it| it.1.copies_on_nodes.as_ref())
+        .filter_map(|it| it.1.replicas_on_nodes.as_ref())
         .min_by_key(|it| it.1)
 }
 
-/// By CSI driver, the ready pods that attach its volumes. No object links the two, so a workload with
-/// an attacher belongs to the driver whose name appears in its own name or in its images.
+/// Maps each CSI driver to the ready pods that attach its volumes. No object links the two, so a workload with an
+/// attacher belongs to the driver whose name appears in the workload's name or images.
 pub(crate) fn attachers<'a>(model: &Model<'a>) -> BTreeMap<&'a str, Vec<Pod>> {
     let drivers = model
         .objects

@@ -1,4 +1,4 @@
-//! The webhooks and APIServices that pods of the cluster answer.
+//! The webhooks and APIServices that are served by pods in the cluster.
 
 mod leases;
 
@@ -12,13 +12,13 @@ use quorate_kubernetes::{Kind, Name, Webhook};
 use quorate_placement::{Pod, TemplateId};
 
 pub(crate) struct Hook<'a> {
-    /// `webhook policy.example.com`.
+    /// For example, `webhook policy.example.com`.
     pub(crate) title: String,
-    /// The pods that answer; none if the dump has no Services.
+    /// The pods that serve the hook. `None` if the dump has no Services.
     pods: Option<Vec<Pod>>,
     /// None for an APIService.
     webhook: Option<&'a Webhook>,
-    /// The agents through which the API server reaches it, if the cluster has such.
+    /// The Konnectivity agents through which the API server reaches the hook, if the cluster has any.
     tunnel: Option<Support>,
 }
 
@@ -32,7 +32,7 @@ pub(crate) fn hooks<'a>(model: &Model<'a>) -> Vec<Hook<'a>> {
     });
     let hook = |title: String, service: Option<&Name>, webhook| {
         let pods = match objects.services.get(service?) {
-            // Without a selector it leads out of the cluster.
+            // A Service without a selector points outside the cluster.
             Some(found) => Some(model.select(&service?.namespace, found.selector.as_ref()?)),
             None => objects.kinds.contains(&Kind::Service).then(Vec::new),
         };
@@ -64,13 +64,13 @@ pub(crate) fn hooks<'a>(model: &Model<'a>) -> Vec<Hook<'a>> {
 }
 
 impl Hook<'_> {
-    /// Whether it had pods, and loses all of them.
+    /// Whether the hook had pods and loses all of them.
     pub(crate) fn is_lost(&self, outcome: &LossOutcome) -> bool {
         let pods = self.pods.as_deref().unwrap_or_default();
         !pods.is_empty() && outcome.recovery(pods, 1).is_some()
     }
 
-    /// What it blocks while it is down, if anything.
+    /// Returns the pods and nodes that the webhook blocks while it is down, if any.
     pub(crate) fn gate(&self, model: &Model<'_>, graph: &Graph) -> Option<BlockingWebhook> {
         let scope = Some(&self.webhook?.scope).filter(|it| it.fails_closed)?;
         let mut supports =

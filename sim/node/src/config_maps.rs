@@ -13,28 +13,28 @@ pub struct StoredConfigMap {
     pub data: BTreeMap<String, String>,
 }
 
-/// What kubeadm and Quorate keep in a cluster.
+/// The objects that kubeadm and Quorate store in a cluster.
 #[derive(Debug, Clone, Default)]
 pub struct ClusterObjects {
-    /// By name.
+    /// The ConfigMaps, by name.
     pub maps: BTreeMap<String, StoredConfigMap>,
-    /// The release of its add-ons, which an upgrade changes last.
+    /// The release of the cluster's add-ons, which an upgrade changes last.
     pub addons: String,
-    /// The certificates and keys that control planes share, by their paths.
+    /// The certificates and keys that control plane nodes share, by path.
     pub(crate) shared: BTreeMap<String, String>,
-    /// What the pods of kube-proxy have read.
+    /// The ConfigMap data that the kube-proxy pods last read.
     kube_proxy: BTreeMap<String, String>,
 }
 
 impl ClusterObjects {
-    /// Empty if it is missing.
+    /// A value in a ConfigMap, or an empty string if it is missing.
     #[must_use]
     pub fn value(&self, map: &str, key: &str) -> &str {
         let value = self.maps.get(map).and_then(|it| it.data.get(key));
         value.map_or("", String::as_str)
     }
 
-    /// Sets a value in a ConfigMap, which is made if it is missing.
+    /// Sets a value in a ConfigMap, and creates the ConfigMap if it is missing.
     pub fn set(&mut self, map: &str, key: &str, value: impl Into<String>) {
         let data = &mut self.maps.entry(map.to_owned()).or_default().data;
         data.insert(key.to_owned(), value.into());
@@ -47,14 +47,14 @@ impl ClusterObjects {
         serde_json::from_str(text).unwrap_or_default()
     }
 
-    /// Whether the pods of kube-proxy have not read their ConfigMap as it is.
+    /// Whether the kube-proxy pods have not read the current version of their ConfigMap.
     #[must_use]
     pub fn is_kube_proxy_outdated(&self) -> bool {
         let map = self.maps.get("kube-proxy");
         map.is_some_and(|it| it.data != self.kube_proxy)
     }
 
-    /// None if the object is missing. Changes of other objects than ConfigMaps have no effect here.
+    /// Returns `None` if the object is missing. Changes to objects other than ConfigMaps have no effect here.
     pub(crate) fn write(&mut self, request: &ClusterRequest) -> Option<()> {
         match request {
             ClusterRequest::Patch(object, patch) if object.resource == "configmaps" => {

@@ -1,4 +1,4 @@
-//! What a node needs of the rest of the world, and what it reports to it.
+//! A node's interface to the rest of the world: its queries and its effects.
 
 use crate::config_maps::ClusterObjects;
 use quorate_manifest::time::{Span, Time};
@@ -10,46 +10,46 @@ pub trait NodeEnv {
     fn now(&self) -> Time;
     /// The time on the calendar.
     fn date(&self) -> Time;
-    /// How long work takes this time that usually takes so long.
-    fn duration(&mut self, usual: Span) -> Span;
+    /// A random duration for work that normally takes `typical`.
+    fn duration(&mut self, typical: Span) -> Span;
     /// The objects of the cluster.
     fn objects(&self) -> &ClusterObjects;
-    /// The same, to change them.
+    /// Mutable access to the objects of the cluster.
     fn objects_mut(&mut self) -> &mut ClusterObjects;
-    /// False while a fault keeps the kubelet from its work.
+    /// False while a fault keeps the kubelet from working.
     fn kubelet_runs(&self) -> bool;
-    /// Whether the process of etcd is there. It may outlast the signal to end.
+    /// Whether the etcd process exists. It may outlive its termination signal.
     fn etcd_runs(&self) -> bool;
     /// Whether a static pod that has started is ready.
     fn is_ready(&self, component: Component) -> bool;
-    /// Whether a process refuses these settings.
+    /// Whether a process rejects these settings.
     fn refuses(&self, settings: &str) -> bool;
-    /// Whether a write to the API would succeed on this way.
+    /// Whether a write to the API would succeed over this route.
     fn reaches_api(&self, route: ApiRoute) -> bool;
-    /// What the node is in etcd.
+    /// The node's membership in etcd.
     fn membership(&self) -> NodeMembership;
     /// Whether all members of etcd are healthy.
     fn are_members_healthy(&self) -> bool;
-    /// Whether the cluster takes the node for ready; none if it does not know it.
+    /// Whether the cluster considers the node Ready, or `None` if it is not registered.
     fn node_is_ready(&self) -> Option<bool>;
-    /// A word that stands for a certificate authority which is made now.
-    fn name_authority(&self) -> String;
-    /// Reports what matters to the rest of the world.
+    /// A word that identifies a certificate authority that is created now.
+    fn new_ca_name(&self) -> String;
+    /// Reports an effect to the rest of the world.
     fn changed(&mut self, effect: NodeEffect);
 }
 
-/// What a node is in etcd.
+/// A node's membership in etcd.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NodeMembership {
-    /// No member.
+    /// Not a member.
     Outside,
     /// A member without a vote.
     Learner,
-    /// A member with one.
+    /// A voting member.
     Voter,
 }
 
-/// What happens on a node and matters elsewhere.
+/// An event on a node that affects the rest of the world.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum NodeEffect {
     /// Its etcd is about to start without data, as a new cluster.
@@ -61,42 +61,42 @@ pub enum NodeEffect {
     },
     /// Its etcd is about to start with restored data for the first time.
     OpensRestoredData,
-    /// The manifest of its running etcd has changed. Nobody can hold the restart back from now on.
+    /// The manifest of its running etcd has changed. From now on, the restart cannot be prevented.
     OrdersEtcdRestart,
     /// A static pod starts.
     PodStarts(Component),
-    /// A static pod is told to end.
+    /// A static pod is told to terminate.
     PodEnds(Component, PodEnd),
-    /// The kubelet starts with another release than before.
+    /// The kubelet starts with a different release than before.
     KubeletUpgrades {
         /// The old release.
         from: String,
-        /// The new one.
+        /// The new release.
         to: String,
     },
     /// The kubelet registers the node.
     Registers,
-    /// Proxies and load balancers keep away from its API server, or use it again.
+    /// Its API server is taken out of rotation at proxies and load balancers (`true`), or put back.
     Aside(bool),
     /// kubeadm has issued the certificates of its control plane.
     IssuesCertificates,
-    /// kubeadm asks etcd to add a learner here. It asks again until that is done.
+    /// kubeadm requests that etcd add this node as a learner, and retries until it succeeds.
     AddsLearner,
-    /// The same for the promotion of the learner.
+    /// kubeadm requests the promotion of the learner, and retries until it succeeds.
     PromotesLearner,
-    /// kubeadm undoes an init or a join, and the data of etcd go with that.
+    /// kubeadm undoes an init or a join, which deletes etcd's data.
     Resets,
-    /// The machine shuts down, to boot again.
+    /// The machine shuts down for a reboot.
     Reboots,
 }
 
-/// Why a static pod ends.
+/// Why a static pod terminates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PodEnd {
-    /// In order, because its manifest has changed.
+    /// Gracefully, because its manifest has changed.
     Replaced,
-    /// In order, because its manifest is gone.
+    /// Gracefully, because its manifest was removed.
     Removed,
-    /// At once.
+    /// Immediately.
     Killed,
 }

@@ -12,7 +12,7 @@ mod serving_certificate;
 mod status;
 mod steps;
 
-pub use pki::authorities_pem;
+pub use pki::cas_pem;
 pub use status::NodeTrust;
 
 use crate::env::{NodeEffect, NodeEnv};
@@ -26,7 +26,7 @@ use std::collections::BTreeMap;
 /// This file exists while programs run with files that updates have replaced.
 const REBOOT_REQUIRED: &str = "/run/reboot-required";
 
-/// A machine that Quorate has prepared. All of it is plain data.
+/// A machine that Quorate has prepared. Its whole state is plain data.
 #[derive(Debug, Clone)]
 pub struct SimNode {
     pub(crate) name: String,
@@ -79,7 +79,7 @@ impl SimNode {
         node
     }
 
-    /// Installs a release of Kubernetes beside the others.
+    /// Installs a Kubernetes release alongside any others.
     pub fn install(&mut self, release: &str) {
         for name in ["kubeadm", "kubelet", "kubectl"] {
             self.put(&paths::program(release, name), "program");
@@ -138,9 +138,9 @@ impl SimNode {
         self.processes.has_new_keys |= path == paths::KEYS;
     }
 
-    /// Begins a step. [`Self::advance`] returns its result with this `id`. With `waits_for_lock`, the step waits until
-    /// a running kubeadm has ended.
-    pub fn begin(&mut self, now: Time, id: u64, waits_for_lock: bool, step: NodeStep) {
+    /// Starts a step. [`Self::advance`] returns its result with this `id`. With `waits_for_lock`, the step waits until
+    /// a running kubeadm has exited.
+    pub fn start_step(&mut self, now: Time, id: u64, waits_for_lock: bool, step: NodeStep) {
         let mut phases = Vec::from_iter(waits_for_lock.then_some(Phase::Lock));
         self.plan(step, &mut phases);
         self.jobs.push(Job::new(Some(id), now, phases));
@@ -163,7 +163,7 @@ impl SimNode {
         (is_next && job.phases.front()?.is_change()).then_some(PendingChange { is_detached })
     }
 
-    /// Does the next piece of work that is due. If that ends a step, returns its id and its result.
+    /// Does the next piece of work that is due. If that finishes a step, returns the step's id and result.
     pub fn advance(&mut self, env: &mut dyn NodeEnv) -> Option<(u64, NodeResult<NodeResponse>)> {
         let now = env.now();
         if self.processes.due().is_some_and(|at| at <= now) {
@@ -171,12 +171,12 @@ impl SimNode {
             return None;
         }
         let Some(at) = self.jobs.iter().position(|job| job.due <= now) else {
-            self.release_failsafe(now);
+            self.start_due_failsafe(now);
             return None;
         };
         let mut job = self.jobs.remove(at);
         let Some(phase) = job.phases.pop_front() else {
-            return Some((job.id?, Ok(job.answer)));
+            return Some((job.id?, Ok(job.response)));
         };
         match self.perform(env, &mut job, phase) {
             PhaseOutcome::Next(after) => (job.due, job.since) = (now + after, now + after),
@@ -186,9 +186,9 @@ impl SimNode {
             }
             PhaseOutcome::Failed(why) => {
                 job.phases.clear();
-                job.answer.has_failed = true;
-                job.answer.output.clone_from(&why);
-                job.answer.errors = why;
+                job.response.has_failed = true;
+                job.response.output.clone_from(&why);
+                job.response.errors = why;
             }
             PhaseOutcome::Refused(error) => return Some((job.id?, Err(error))),
         }
@@ -196,7 +196,7 @@ impl SimNode {
         None
     }
 
-    fn release_failsafe(&mut self, now: Time) {
+    fn start_due_failsafe(&mut self, now: Time) {
         let Some((_, due)) = self.failsafes.extract_if(.., |_, it| it.due <= now).next() else {
             return;
         };
@@ -215,7 +215,7 @@ impl SimNode {
         ids
     }
 
-    /// Ends all processes, and returns the ids of the steps that get no response.
+    /// Stops all processes, and returns the ids of the steps that get no response.
     pub fn power_off(&mut self, env: &mut dyn NodeEnv) -> Vec<u64> {
         self.apply(&FileChange::Remove("/run".to_owned()));
         if self.files.exists(paths::PROXY_CONFIG) {
@@ -224,7 +224,7 @@ impl SimNode {
         self.boots += 1;
         self.failsafes.clear();
         self.set_aside(env, false);
-        self.end_processes(env.now());
+        self.stop_processes(env.now());
         self.jobs.drain(..).filter_map(|job| job.id).collect()
     }
 
@@ -234,7 +234,7 @@ impl SimNode {
         }
     }
 
-    /// Whether a step or kubeadm is under way.
+    /// Whether a step or kubeadm is running.
     #[must_use]
     pub fn is_busy(&self) -> bool {
         !self.jobs.is_empty()

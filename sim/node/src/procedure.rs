@@ -1,6 +1,6 @@
-//! Runs the procedures of `quorate-node` as a state machine: an answer goes in, and the next request comes out.
+//! Runs the procedures of `quorate-node` as a state machine: a response goes in, and the next request comes out.
 //!
-//! A future cannot be cloned. But a procedure depends only on its answers, so a clone plays them again.
+//! A future cannot be cloned, but a procedure depends only on its responses, so a clone replays them.
 
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::{Span, Time};
@@ -15,85 +15,85 @@ use std::net::Ipv4Addr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 
-/// How often a person tries a step of a restore, and how long they wait in between.
+/// How often an operator tries a step of a restore, and how long they wait in between.
 const ATTEMPTS: u32 = 4;
 const ATTEMPT_PAUSE: Span = Span::from_secs(30);
 
-/// What the procedures are run for.
+/// The task for which procedures are run.
 #[derive(Debug)]
 pub enum Work {
     /// A call of the engine.
     Call(Arc<Call>),
-    /// The end of the API server on a machine whose member of etcd was removed.
+    /// Stopping the API server on a machine whose etcd member was removed.
     StopApiServer(ResourceId),
-    /// The restoration with this id. Each step has the mesh address of its machine.
+    /// The etcd restore with this id. Each step has the mesh address of its machine.
     Restore(String, Vec<(RestoreStep, Ipv4Addr)>),
 }
 
-/// What they ask of the world: see [`ClusterDriver`].
+/// A procedure's request to the world: see [`ClusterDriver`].
 #[derive(Debug, Clone)]
 pub enum Request {
     /// A step on a node.
     Node {
-        /// Its machine.
+        /// The node's machine.
         machine: ResourceId,
         /// The step.
         step: NodeStep,
-        /// Whether the procedure needs the node for itself.
+        /// Whether the procedure needs exclusive access to the node.
         locks: bool,
     },
     /// A step of the orchestrator.
     Step(ClusterStep),
     /// The members of etcd.
     Members,
-    /// Another control plane that serves.
+    /// Another control plane node that is serving.
     OtherControlPlane,
-    /// The newest authorities.
-    NewestAuthorities,
-    /// Whether the node is ready since the boot with this id.
+    /// The newest CAs.
+    NewestCas,
+    /// Whether the node has been Ready since the boot with this ID.
     IsReadySince(String),
 }
 
-/// The answer to each of these, in the same order.
+/// The response to a `Request`. The variants are in the same order.
 #[derive(Debug, Clone)]
 pub enum Response {
-    /// That of a node.
+    /// The response of a node.
     Node(NodeResponse),
     /// The step is done.
     Done,
     /// The members.
     Members(Vec<MemberView>),
-    /// The machine of the control plane.
+    /// The machine of the control plane node.
     Machine(ResourceId),
-    /// The files of the authorities.
+    /// The files of the CAs.
     Files(Vec<(&'static str, String)>),
-    /// Whether it is.
-    Holds(bool),
+    /// Whether the node is Ready.
+    IsReady(bool),
 }
 
-/// What comes after an answer.
+/// The next action of a procedure after a response.
 #[derive(Debug)]
 pub enum ProcedureProgress {
-    /// Another request.
-    Asks(Request),
-    /// The end.
-    Ends(CallResult),
+    /// It makes another request.
+    Requests(Request),
+    /// It finishes with this result.
+    Finishes(CallResult),
 }
 
-/// Procedures under way.
+/// A running procedure.
 pub struct SimProcedure {
     manifest: Arc<Manifest>,
     work: Arc<Work>,
-    begun: Time,
-    /// The answers so far, with their dates.
-    answers: Vec<(Time, NodeResult<Response>)>,
-    /// None before the beginning, and in a clone. The lock only lets threads share a world that they clone.
+    started_at: Time,
+    /// The responses so far, with their dates.
+    responses: Vec<(Time, NodeResult<Response>)>,
+    /// `None` before the start, and in a clone. The mutex exists only so that threads can share a world to clone it.
     running: Mutex<Option<Running>>,
 }
 
 struct Running {
     future: Pending<'static, Reply>,
-    line: Line,
+    channel: Channel,
 }
 
 impl Clone for SimProcedure {
@@ -101,8 +101,8 @@ impl Clone for SimProcedure {
         Self {
             manifest: Arc::clone(&self.manifest),
             work: Arc::clone(&self.work),
-            begun: self.begun,
-            answers: self.answers.clone(),
+            started_at: self.started_at,
+            responses: self.responses.clone(),
             running: Mutex::default(),
         }
     }
@@ -110,19 +110,19 @@ impl Clone for SimProcedure {
 
 impl fmt::Debug for SimProcedure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:?} after {} answers", self.work, self.answers.len())
+        write!(f, "{:?} after {} answers", self.work, self.responses.len())
     }
 }
 
 impl SimProcedure {
-    /// Begins on this date.
+    /// Starts the procedure on this date.
     #[must_use]
-    pub fn begin(manifest: Arc<Manifest>, work: Work, date: Time) -> (Self, ProcedureProgress) {
+    pub fn start(manifest: Arc<Manifest>, work: Work, date: Time) -> (Self, ProcedureProgress) {
         let mut procedure = Self {
             manifest,
             work: Arc::new(work),
-            begun: date,
-            answers: Vec::new(),
+            started_at: date,
+            responses: Vec::new(),
             running: Mutex::default(),
         };
         let (running, progress) = procedure.replay();
@@ -130,41 +130,41 @@ impl SimProcedure {
         (procedure, progress)
     }
 
-    /// Takes the answer to its last request.
-    pub fn answer(&mut self, date: Time, answer: NodeResult<Response>) -> ProcedureProgress {
+    /// Passes in the response to the last request.
+    pub fn respond(&mut self, date: Time, respond: NodeResult<Response>) -> ProcedureProgress {
         let running = self
             .running
             .get_mut()
             .unwrap_or_else(PoisonError::into_inner);
         let mut running = running.take().unwrap_or_else(|| self.replay().0);
-        self.answers.push((date, answer.clone()));
-        let progress = running.answer(date, answer);
+        self.responses.push((date, respond.clone()));
+        let progress = running.respond(date, respond);
         self.running = Mutex::new(Some(running));
         progress
     }
 
     fn replay(&self) -> (Running, ProcedureProgress) {
-        let line = Line::default();
-        line.lock().date = self.begun;
+        let channel = Channel::default();
+        channel.lock().date = self.started_at;
         let cluster = SimCluster {
-            line: line.clone(),
+            channel: channel.clone(),
             manifest: Arc::clone(&self.manifest),
         };
         let work = Arc::clone(&self.work);
-        let future = Box::pin(async move { cluster.carry_out(&work).await });
-        let mut running = Running { future, line };
+        let future = Box::pin(async move { cluster.execute(&work).await });
+        let mut running = Running { future, channel };
         let mut progress = running.poll();
-        for (date, answer) in &self.answers {
-            progress = running.answer(*date, answer.clone());
+        for (date, response) in &self.responses {
+            progress = running.respond(*date, response.clone());
         }
         (running, progress)
     }
 }
 
 impl Running {
-    fn answer(&mut self, date: Time, answer: NodeResult<Response>) -> ProcedureProgress {
-        let mut exchange = self.line.lock();
-        (exchange.date, exchange.answer) = (date, Some(answer));
+    fn respond(&mut self, date: Time, respond: NodeResult<Response>) -> ProcedureProgress {
+        let mut exchange = self.channel.lock();
+        (exchange.date, exchange.response) = (date, Some(respond));
         drop(exchange);
         self.poll()
     }
@@ -172,10 +172,10 @@ impl Running {
     fn poll(&mut self) -> ProcedureProgress {
         let mut context = Context::from_waker(Waker::noop());
         match self.future.as_mut().poll(&mut context) {
-            Poll::Ready(result) => ProcedureProgress::Ends(result),
+            Poll::Ready(result) => ProcedureProgress::Finishes(result),
             Poll::Pending => {
-                let request = self.line.lock().request.take();
-                ProcedureProgress::Asks(
+                let request = self.channel.lock().request.take();
+                ProcedureProgress::Requests(
                     request.expect("a procedure waits for nothing but its driver"),
                 )
             }
@@ -183,32 +183,36 @@ impl Running {
     }
 }
 
-/// What passes between a procedure and the world.
+/// The slots through which a procedure and the world exchange requests and responses.
 #[derive(Default)]
 struct Exchange {
     request: Option<Request>,
-    answer: Option<NodeResult<Response>>,
-    /// That of the last answer.
+    response: Option<NodeResult<Response>>,
+    /// The date of the last response.
     date: Time,
 }
 
 #[derive(Clone, Default)]
-struct Line(Arc<Mutex<Exchange>>);
+struct Channel(Arc<Mutex<Exchange>>);
 
-impl Line {
+impl Channel {
     fn lock(&self) -> MutexGuard<'_, Exchange> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// `read` takes the value out of the response.
-    fn ask<T>(&self, request: Request, read: fn(Response) -> Option<T>) -> Pending<'_, T>
+    /// Sends a request, and waits for its response. `read` extracts the value from the response.
+    fn request<T>(&self, request: Request, read: fn(Response) -> Option<T>) -> Pending<'_, T>
     where
         T: 'static,
     {
         Box::pin(async move {
             self.lock().request = Some(request);
-            let poll =
-                |_: &mut Context<'_>| self.lock().answer.take().map_or(Poll::Pending, Poll::Ready);
+            let poll = |_: &mut Context<'_>| {
+                self.lock()
+                    .response
+                    .take()
+                    .map_or(Poll::Pending, Poll::Ready)
+            };
             let response = std::future::poll_fn(poll).await?;
             Ok(read(response).expect("a response fits its request"))
         })
@@ -216,14 +220,14 @@ impl Line {
 }
 
 struct SimCluster {
-    line: Line,
+    channel: Channel,
     manifest: Arc<Manifest>,
 }
 
 impl SimCluster {
-    async fn carry_out(&self, work: &Work) -> CallResult {
+    async fn execute(&self, work: &Work) -> CallResult {
         match work {
-            Work::Call(call) => return quorate_node::answer_call(self, &self.manifest, call).await,
+            Work::Call(call) => return quorate_node::handle_call(self, &self.manifest, call).await,
             Work::StopApiServer(machine) => {
                 let stop = quorate_node::stop_api_server(self.node(machine, SHORT_TIMEOUT)?);
                 // The machine is often dead.
@@ -238,12 +242,12 @@ impl SimCluster {
         Ok(Reply::Done)
     }
 
-    /// After an interruption a person runs the command again, which continues with the same step.
+    /// After an interruption, an operator reruns the command, which continues with the same step.
     async fn restore(&self, id: &str, step: &RestoreStep, mesh: Ipv4Addr) -> NodeResult {
         let mut attempts = 1;
         loop {
             let node = self.node(&step.machine, step.timeout())?;
-            match Box::pin(step.take(node, id, mesh)).await {
+            match Box::pin(step.execute(node, id, mesh)).await {
                 Err(error) if error.class != ErrorClass::Invalid && attempts < ATTEMPTS => {
                     attempts += 1;
                     self.step(ClusterStep::Pause(ATTEMPT_PAUSE)).await?;
@@ -254,7 +258,7 @@ impl SimCluster {
     }
 }
 
-/// The function that takes the value out of a response of one kind.
+/// A closure that extracts the value from a response of one kind.
 macro_rules! value_of {
     ($kind:ident) => {
         |response| match response {
@@ -267,32 +271,32 @@ macro_rules! value_of {
 impl ClusterDriver for SimCluster {
     fn node(&self, machine: &ResourceId, timeout: Span) -> NodeResult<NodeSession<'_>> {
         let driver = SimNodeDriver {
-            line: &self.line,
+            channel: &self.channel,
             machine: machine.clone(),
             locks: false,
             timeout,
-            begun: self.now(),
+            started_at: self.now(),
         };
         NodeSession::new(driver, &self.manifest, machine)
     }
 
     fn now(&self) -> Time {
-        self.line.lock().date
+        self.channel.lock().date
     }
 
     fn step(&self, step: ClusterStep) -> Pending<'_> {
-        self.line.ask(Request::Step(step), |_| Some(()))
+        self.channel.request(Request::Step(step), |_| Some(()))
     }
 
     fn members(&self) -> Pending<'_, Vec<MemberView>> {
-        self.line.ask(Request::Members, value_of!(Members))
+        self.channel.request(Request::Members, value_of!(Members))
     }
 
     fn other_control_plane(&self) -> Pending<'_, ServingControlPlane> {
         Box::pin(async {
             let machine = self
-                .line
-                .ask(Request::OtherControlPlane, value_of!(Machine));
+                .channel
+                .request(Request::OtherControlPlane, value_of!(Machine));
             Ok(ServingControlPlane {
                 machine: machine.await?,
                 ca_cert_hash: "sha256:0".to_owned(),
@@ -301,29 +305,29 @@ impl ClusterDriver for SimCluster {
     }
 
     fn newest_cas(&self) -> Pending<'_, Vec<(&'static str, String)>> {
-        self.line.ask(Request::NewestAuthorities, value_of!(Files))
+        self.channel.request(Request::NewestCas, value_of!(Files))
     }
 
-    /// The simulated storage takes the places of nodes from the manifest.
-    fn storage_place<'a>(&'a self, metadata: &'a NodeMetadata) -> Pending<'a, NodeMetadata> {
+    /// The simulated storage takes the locations of nodes from the manifest.
+    fn with_storage_labels<'a>(&'a self, metadata: &'a NodeMetadata) -> Pending<'a, NodeMetadata> {
         Box::pin(std::future::ready(Ok(metadata.clone())))
     }
 
     fn is_ready_since<'a>(&'a self, boot_id: &'a str) -> Pending<'a, bool> {
         let request = Request::IsReadySince(boot_id.to_owned());
-        self.line.ask(request, value_of!(Holds))
+        self.channel.request(request, value_of!(IsReady))
     }
 
-    fn checked(&self, issued: IssuedCertificate) -> NodeResult<IssuedCertificate> {
+    fn validate_certificate(&self, issued: IssuedCertificate) -> NodeResult<IssuedCertificate> {
         Ok(issued)
     }
 }
 
 struct SimNodeDriver<'a> {
-    line: &'a Line,
+    channel: &'a Channel,
     machine: ResourceId,
     locks: bool,
-    begun: Time,
+    started_at: Time,
     timeout: Span,
 }
 
@@ -335,7 +339,7 @@ impl NodeDriver for SimNodeDriver<'_> {
     ) -> Pending<'a, NodeResponse> {
         self.locks |= matches!(step, NodeStep::Read { lock: Some(_), .. });
         Box::pin(async move {
-            if self.line.lock().date.since(self.begun) > self.timeout {
+            if self.channel.lock().date.since(self.started_at) > self.timeout {
                 let (machine, seconds) = (&self.machine, self.timeout.as_secs());
                 let why = format!("{machine}: {title}: timed out after {seconds} s");
                 return Err(ApiError::new(ErrorClass::Busy, why));
@@ -345,9 +349,9 @@ impl NodeDriver for SimNodeDriver<'_> {
                 step: step.clone(),
                 locks: self.locks,
             };
-            let mut answer = self.line.ask(request, value_of!(Node)).await?;
-            answer.at = self.line.lock().date;
-            Ok(answer)
+            let mut response = self.channel.request(request, value_of!(Node)).await?;
+            response.at = self.channel.lock().date;
+            Ok(response)
         })
     }
 }

@@ -1,5 +1,5 @@
-//! Prints the page of a report made by hand, to be looked at and checked in a browser:
-//! `cargo run -p quorate-pages --example sample-page > page.html`.
+//! Prints the page of a hand-written sample report, for inspection in a browser: `cargo run -p quorate-pages --example
+//! sample-page > page.html`.
 
 #[path = "../tests/page/sample/mod.rs"]
 mod sample;

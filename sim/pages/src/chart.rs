@@ -1,6 +1,6 @@
-//! Charts as SVG: what all kinds share. Colours are classes of the page's style sheet.
+//! Code shared by all kinds of SVG chart. Colours are classes in the page's style sheet.
 //!
-//! Text has the reader's fonts, so its widths are estimates.
+//! Text is rendered in the reader's fonts, so text widths are estimates.
 
 mod axis;
 mod bars;
@@ -18,27 +18,27 @@ pub(crate) use timeline::clock;
 /// Width of a chart, in pixels; timelines are wider.
 const WIDTH: f64 = 860.0;
 
-/// Width of a letter, at most, in pixels.
-const LETTER: f64 = 6.8;
+/// The maximum width of a character, in pixels.
+const CHAR_WIDTH: f64 = 6.8;
 
-/// Colours of parts and lines; `page.css` has as many. Only lines may need the first one again: their
-/// names stand beside them.
+/// The number of series colours, as in `page.css`. Only line charts may reuse a colour, because each line is labelled
+/// directly.
 const SHADES: usize = PARTS_MAX;
 
-/// A drawing.
+/// A rendered chart.
 pub(crate) struct Picture {
-    /// What is inside of the `<svg>`.
-    pub(crate) inside: Markup,
-    /// In pixels.
+    /// The content of the `<svg>` element.
+    pub(crate) content: Markup,
+    /// Width and height, in pixels.
     pub(crate) size: (f64, f64),
 }
 
-/// The class of a series' colour, by its number.
+/// Returns the CSS class for the colour of the series with this index.
 pub(crate) fn shade(at: usize) -> String {
     format!("shade{}", at % SHADES)
 }
 
-/// None where there is nothing to draw, or where the drawing is a map.
+/// Renders a chart. Returns `None` if there is nothing to draw, or if the drawing is a map.
 pub(crate) fn picture(drawing: &ChartDrawing) -> Option<Picture> {
     match drawing {
         ChartDrawing::Bars { unit, bars, .. } => bars::picture(unit, bars),
@@ -49,15 +49,15 @@ pub(crate) fn picture(drawing: &ChartDrawing) -> Option<Picture> {
     }
 }
 
-/// A length in pixels, to a tenth.
+/// Formats a length in pixels with at most one decimal.
 pub(crate) fn px(length: f64) -> String {
     let text = format!("{length:.1}");
     text.strip_suffix(".0").map(str::to_owned).unwrap_or(text)
 }
 
-/// The width of a text, at most.
+/// Returns an upper bound on the width of `text`.
 fn text_width(text: &str) -> f64 {
-    text.chars().count() as f64 * LETTER
+    text.chars().count() as f64 * CHAR_WIDTH
 }
 
 #[cfg(test)]
@@ -118,7 +118,7 @@ mod tests {
             parts: vec!["all".to_owned()],
             bars: vec![("</text><a>\u{1b}".to_owned(), vec![1.0])],
         };
-        let inside = picture(&bars).unwrap().inside.into_string();
+        let inside = picture(&bars).unwrap().content.into_string();
         assert!(
             inside.contains("&lt;/text&gt;&lt;a&gt;\u{fffd}"),
             "{inside}"

@@ -1,22 +1,22 @@
-//! The data of a chart as a table: shown beside each chart, and instead of it in text.
+//! A chart's data as a table. It is shown beside each chart, and replaces the chart in text output.
 //!
 //! Does not know how charts are drawn.
 
 use crate::chart::clock;
 use crate::number::{amount, number};
 use crate::page::{
-    ChartDrawing, ChartRow, ChartTimeline, ChartTrack, MapPlace, PageChart, PageTable, TableCell,
+    ChartDrawing, ChartRow, ChartTimeline, ChartTrack, MapDomain, PageChart, PageTable, TableCell,
     TableColumn,
 };
 
-/// Rows of a table beside a curve or a timeline; the CSV file has all.
-const ROWS: usize = 40;
+/// The row limit of the table for a line chart or a timeline. The CSV file has all rows.
+const MAX_ROWS: usize = 40;
 
 /// A line's name and its points.
 type NamedLine = (String, Vec<(f64, f64)>);
 
 impl PageChart {
-    /// Its data.
+    /// Returns the chart's data as a table.
     #[must_use]
     pub fn table(&self) -> PageTable {
         match &self.drawing {
@@ -28,22 +28,22 @@ impl PageChart {
         }
     }
 
-    /// Its data, in as many rows as people read.
+    /// Like `table`, but limits line charts and timelines to `MAX_ROWS` rows.
     pub(crate) fn short_table(&self) -> PageTable {
         let mut table = self.table();
-        let all = table.rows.len();
-        if all <= ROWS {
+        let total = table.rows.len();
+        if total <= MAX_ROWS {
             return table;
         }
         match &self.drawing {
             ChartDrawing::Lines { .. } => {
-                let kept = (0..ROWS).map(|at| at * (all - 1) / (ROWS - 1));
+                let kept = (0..MAX_ROWS).map(|at| at * (total - 1) / (MAX_ROWS - 1));
                 table.rows = kept.map(|at| table.rows[at].clone()).collect();
-                table.caption = format!("{} ({ROWS} of {all} points)", table.caption);
+                table.caption = format!("{} ({MAX_ROWS} of {total} points)", table.caption);
             }
             ChartDrawing::Timeline(_) => {
-                table.rows.truncate(ROWS);
-                table.caption = format!("{} (the first {ROWS} of {all} rows)", table.caption);
+                table.rows.truncate(MAX_ROWS);
+                table.caption = format!("{} (the first {MAX_ROWS} of {total} rows)", table.caption);
             }
             ChartDrawing::Bars { .. } | ChartDrawing::Points { .. } | ChartDrawing::Map(_) => {}
         }
@@ -54,8 +54,8 @@ impl PageChart {
         let mut columns = vec![TableColumn::words("Name")];
         let headed = |part: &String| TableColumn::figures(format!("{part} ({unit})"));
         columns.extend(parts.iter().map(headed));
-        let summed = parts.len() > 1;
-        columns.extend(summed.then(|| TableColumn::figures(format!("All ({unit})"))));
+        let has_sum = parts.len() > 1;
+        columns.extend(has_sum.then(|| TableColumn::figures(format!("All ({unit})"))));
         let mut table = PageTable::new(self.id.clone(), &self.caption, columns);
         let figure = |value: f64| TableCell {
             text: amount(value),
@@ -64,7 +64,7 @@ impl PageChart {
         for (name, values) in bars {
             let mut row = vec![TableCell::text(name)];
             row.extend(values.iter().copied().map(figure));
-            row.extend(summed.then(|| figure(values.iter().sum())));
+            row.extend(has_sum.then(|| figure(values.iter().sum())));
             table.push(row);
         }
         table
@@ -126,7 +126,7 @@ impl PageChart {
         table
     }
 
-    fn places(&self, places: &[MapPlace]) -> PageTable {
+    fn places(&self, places: &[MapDomain]) -> PageTable {
         let columns = [
             TableColumn::words("Place").shown_as("Failure domain"),
             TableColumn::words("What it is").shown_as("Type"),
@@ -134,13 +134,13 @@ impl PageChart {
         ];
         let mut table = PageTable::new(self.id.clone(), &self.caption, columns.to_vec());
         for place in places {
-            list(&mut table, "", place);
+            push_place(&mut table, "", place);
         }
         table
     }
 }
 
-/// A row for each time a row of the timeline changes: what, from when, until when.
+/// Returns the label, start time and end time of each change in a timeline row.
 fn changes(row: &ChartRow, end: f64) -> Vec<(String, f64, f64)> {
     match &row.track {
         ChartTrack::Bars(bars) => bars
@@ -161,18 +161,18 @@ fn changes(row: &ChartRow, end: f64) -> Vec<(String, f64, f64)> {
     }
 }
 
-fn list(table: &mut PageTable, above: &str, place: &MapPlace) {
-    let path = match above {
+fn push_place(table: &mut PageTable, parent_path: &str, place: &MapDomain) {
+    let path = match parent_path {
         "" => place.name.clone(),
-        above => format!("{above} › {}", place.name),
+        parent_path => format!("{parent_path} › {}", place.name),
     };
     table.push(vec![
         TableCell::text(&path),
         TableCell::text(&place.kind),
         TableCell::text(place.marks.join(", ")),
     ]);
-    for inner in &place.within {
-        list(table, &path, inner);
+    for inner in &place.children {
+        push_place(table, &path, inner);
     }
 }
 
@@ -237,7 +237,7 @@ mod tests {
             log_y: false,
         });
         let (all, short) = (chart.table(), chart.short_table());
-        assert_eq!((all.rows.len(), short.rows.len()), (1_000, ROWS));
+        assert_eq!((all.rows.len(), short.rows.len()), (1_000, MAX_ROWS));
         assert_eq!(short.rows[0], all.rows[0]);
         assert_eq!(short.rows.last(), all.rows.last());
         assert!(
@@ -249,17 +249,17 @@ mod tests {
 
     #[test]
     fn map_table_has_paths() {
-        let node = MapPlace {
+        let node = MapDomain {
             name: "n1".to_owned(),
             kind: "node".to_owned(),
             marks: vec!["etcd".to_owned(), "worker".to_owned()],
-            within: Vec::new(),
+            children: Vec::new(),
         };
-        let zone = MapPlace {
+        let zone = MapDomain {
             name: "z".to_owned(),
             kind: "zone".to_owned(),
             marks: Vec::new(),
-            within: vec![node],
+            children: vec![node],
         };
         let table = chart(ChartDrawing::Map(vec![zone])).table();
         assert_eq!(texts(&table), ["z|zone|", "z › n1|node|etcd, worker"]);

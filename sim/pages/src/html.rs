@@ -1,8 +1,8 @@
-//! One self-contained page: it loads nothing, is complete without its script, and is readable in light,
-//! in dark, on paper, by keyboard and by screen reader.
+//! A self-contained HTML page. It loads nothing, is complete without its script, and is readable in light and dark
+//! mode, in print, by keyboard and with a screen reader.
 //!
-//! All text goes through `maud`, which escapes it. Only our own style sheet and script are written as
-//! they are, and the page's policy lets a browser use nothing else, by their fingerprints.
+//! All text goes through `maud`, which escapes it. Only our own style sheet and script are written unescaped. The
+//! page's Content Security Policy allows these two by their hashes, and nothing else.
 
 mod answer;
 mod chain;
@@ -27,39 +27,39 @@ const STYLE: &str = concat!(
 );
 const SCRIPT: &str = concat!(include_str!("html/sort.js"), include_str!("html/player.js"));
 
-/// Fingerprints of both. A test compares them, so that no build needs a hash function for them.
+/// The hashes of `STYLE` and `SCRIPT`. A test checks them, so that the build needs no hash function.
 const STYLE_SHA256: &str = "1/vQa2cl/rPTMNTBw1fAPvwDEDpaV6yGmrqX3PwHFPA=";
 const SCRIPT_SHA256: &str = "NKJErkiEKb/Yl7F2WToUig8wovniDgHGba6E4WKTOgU=";
 
-/// The whole page.
+/// Renders the page as an HTML document.
 ///
 /// # Panics
-/// If short names are not unique, or a row is incomplete.
+/// If ids are not unique, or a row is incomplete.
 #[must_use]
 pub fn html(page: &Page) -> String {
     document(page, None, true)
 }
 
-/// The same without the list of all results, for a page whose first section sums it up.
+/// Like [`html()`], but without the "At a glance" list, for a page whose first section is a summary.
 ///
 /// # Panics
-/// If short names are not unique, or a row is incomplete.
+/// If ids are not unique, or a row is incomplete.
 #[must_use]
 pub fn html_without_glance(page: &Page) -> String {
     document(page, None, false)
 }
 
-/// The whole page, which begins with an answer and a picture.
+/// Like [`html()`], but starts with a summary and a picture of the cluster.
 ///
 /// # Panics
-/// If short names are not unique, or a row is incomplete.
+/// If ids are not unique, or a row is incomplete.
 #[must_use]
 pub fn html_with_opening(page: &Page, opening: &PageOpening) -> String {
     document(page, Some(opening), true)
 }
 
 fn document(page: &Page, opening: Option<&PageOpening>, has_glance: bool) -> String {
-    page.assert_sound();
+    page.assert_valid();
     let markup = html! {
         (DOCTYPE)
         html lang="en" {
@@ -81,13 +81,13 @@ fn document(page: &Page, opening: Option<&PageOpening>, has_glance: bool) -> Str
                 (navigation(page, opening))
                 main #content tabindex="-1" {
                     @if let Some(opening) = opening {
-                        (answer::answer(opening))
+                        (answer::summary_section(opening))
                         @if !opening.runs.is_empty() { (player::player(opening)) }
                     }
                     @if has_glance { (glance(page)) }
                     @for one in &page.sections { (section(one)) }
                 }
-                (made_of(page))
+                (inputs_footer(page))
                 script { (PreEscaped(SCRIPT)) }
             }
         }
@@ -95,7 +95,7 @@ fn document(page: &Page, opening: Option<&PageOpening>, has_glance: bool) -> Str
     markup.into_string()
 }
 
-/// Nothing may be used but our own style sheet and script, whatever a name says.
+/// The Content Security Policy. It allows only our own style sheet and script, whatever the page's texts contain.
 fn policy() -> String {
     format!(
         "default-src 'none'; style-src 'sha256-{STYLE_SHA256}'; script-src \
@@ -182,13 +182,13 @@ fn block(block: &PageBlock) -> Markup {
     }
 }
 
-fn made_of(page: &Page) -> Markup {
+fn inputs_footer(page: &Page) -> Markup {
     html! {
         footer aria-labelledby="made-of" {
             h2 #made-of { "Inputs" }
             dl {
                 dt { "quorate" } dd { (plain(&page.version)) }
-                @for (name, what) in &page.made_of {
+                @for (name, what) in &page.inputs {
                     dt { (plain(name)) } dd { (text::linked(what)) }
                 }
             }
@@ -205,8 +205,8 @@ mod tests {
 
     #[test]
     fn policy_has_the_fingerprints_of_style_and_script() {
-        let print = |text: &str| STANDARD.encode(Sha256::digest(text));
-        let (style, script) = (print(STYLE), print(SCRIPT));
+        let fingerprint = |text: &str| STANDARD.encode(Sha256::digest(text));
+        let (style, script) = (fingerprint(STYLE), fingerprint(SCRIPT));
         assert_eq!(STYLE_SHA256, style, "copy the right one to STYLE_SHA256");
         assert_eq!(SCRIPT_SHA256, script, "copy the right one to SCRIPT_SHA256");
     }

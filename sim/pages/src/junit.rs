@@ -50,7 +50,7 @@ pub enum JunitResult {
 /// Where the document has line breaks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum JunitLayout {
-    /// Every element begins a line.
+    /// Every element starts a new line.
     LinePerElement,
     /// The elements of a case follow it on the same line.
     LinePerCase,
@@ -75,7 +75,7 @@ pub fn junit_xml(suites: &[JunitSuite], layout: JunitLayout) -> String {
 
 fn counts<'a>(cases: impl Iterator<Item = &'a JunitCase>) -> String {
     let results: Vec<_> = cases.map(|case| case.result).collect();
-    let count = |wanted: JunitResult| results.iter().filter(|it| **it == wanted).count();
+    let count = |expected: JunitResult| results.iter().filter(|it| **it == expected).count();
     format!(
         r#"tests="{}" failures="{}" errors="{}" skipped="{}""#,
         results.len(),

@@ -1,7 +1,7 @@
-//! Reports as pages: sections of text, tables and charts, written in any form.
+//! Reports as pages: sections of text, tables and charts that can be written in several formats.
 //!
-//! Whoever has results makes a [`Page`] of them; [`html()`], [`markdown()`], [`csv()`] and
-//! [`terminal`] write it. Knows neither what the figures mean nor where the text goes.
+//! A caller builds a [`Page`] from its results; [`html()`], [`markdown()`], [`csv()`] and [`terminal`] write it. This
+//! crate knows neither what the figures mean nor where the output goes.
 
 mod chart;
 mod chart_data;
@@ -24,7 +24,7 @@ pub use opening::{
 };
 pub use page::{
     ChainLink, ChartBar, ChartColor, ChartDrawing, ChartLevel, ChartRow, ChartTimeline, ChartTrack,
-    MapPlace, Page, PageBlock, PageChart, PageSection, PageTable, TableCell, TableColumn, Tone,
+    MapDomain, Page, PageBlock, PageChart, PageSection, PageTable, TableCell, TableColumn, Tone,
 };
 #[cfg(feature = "csv")]
 pub use sheets::csv;

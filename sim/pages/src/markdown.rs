@@ -1,9 +1,9 @@
-//! A report as Markdown, in GitHub's dialect: charts are tables of their data.
+//! Renders a report as GitHub Flavored Markdown. Charts become tables of their data.
 //!
-//! Text from manifests cannot become markup: characters with a meaning are escaped.
+//! Special characters are escaped, so text from manifests cannot become markup.
 
 use crate::page::{
-    ChartDrawing, MapPlace, Page, PageBlock, PageChart, PageSection, PageTable, TableCell,
+    ChartDrawing, MapDomain, Page, PageBlock, PageChart, PageSection, PageTable, TableCell,
     TableColumn,
 };
 use crate::terminal::cell_text;
@@ -11,34 +11,34 @@ use crate::text::plain_lines;
 use quorate_manifest::text::plain;
 use std::fmt::Write as _;
 
-/// The whole report. Ends with a line break.
+/// Renders the whole report. The output ends with a line break.
 ///
 /// # Panics
-/// If short names are not unique, or a row is incomplete.
+/// If ids are not unique, or a row is incomplete.
 #[must_use]
 pub fn markdown(page: &Page) -> String {
-    page.assert_sound();
-    let mut out = format!("# {}\n", inline(&page.title));
+    page.assert_valid();
+    let mut out = format!("# {}\n", escape(&page.title));
     paragraph(&mut out, &page.subtitle);
     for one in &page.sections {
         section(&mut out, one);
     }
     out.push_str("\n## Inputs\n\n");
-    let _ = writeln!(out, "- quorate {}", inline(&page.version));
-    for (name, what) in &page.made_of {
-        let _ = writeln!(out, "- {}: {}", inline(name), inline(what));
+    let _ = writeln!(out, "- quorate {}", escape(&page.version));
+    for (name, what) in &page.inputs {
+        let _ = writeln!(out, "- {}: {}", escape(name), escape(what));
     }
     out
 }
 
-/// A comment for a pull request: the headline on one line, and then the blocks, with details folded.
-/// Ends with a line break.
+/// Renders a pull request comment: the headline on one line, and then the blocks, with details collapsed. The output
+/// ends with a line break.
 #[must_use]
 pub fn markdown_comment(headline: &str, all: &[PageBlock]) -> String {
-    let mut out = format!("**{}**\n", inline(headline));
+    let mut out = format!("**{}**\n", escape(headline));
     for block in all {
         if let PageBlock::Details(name, inner) = block {
-            // The name is HTML, in which only entities escape. It must mention nobody, either.
+            // The name is HTML, where only entities can escape. It must also not trigger a mention.
             let name = maud::html! { (plain(name)) }.into_string();
             let name = name.replace('#', "#&#8288;").replace('@', "@&#8288;");
             let name = name.replace('!', "!&#8288;");
@@ -53,7 +53,7 @@ pub fn markdown_comment(headline: &str, all: &[PageBlock]) -> String {
 }
 
 fn section(out: &mut String, section: &PageSection) {
-    let _ = writeln!(out, "\n## {}", inline(&section.title));
+    let _ = writeln!(out, "\n## {}", escape(&section.title));
     paragraph(out, &section.lead);
     blocks(out, &section.blocks);
 }
@@ -62,11 +62,11 @@ fn blocks(out: &mut String, all: &[PageBlock]) {
     for block in all {
         match block {
             PageBlock::Heading(text) => {
-                let _ = writeln!(out, "\n### {}", inline(text));
+                let _ = writeln!(out, "\n### {}", escape(text));
             }
             PageBlock::Text(text) => paragraph(out, text),
             PageBlock::Caution(text) => {
-                let _ = writeln!(out, "\n> **Caution:** {}", inline(text));
+                let _ = writeln!(out, "\n> **Caution:** {}", escape(text));
             }
             PageBlock::Code(text) => fenced(out, text),
             PageBlock::Table(one) => table(out, one),
@@ -74,18 +74,18 @@ fn blocks(out: &mut String, all: &[PageBlock]) {
             PageBlock::Chain(links) => {
                 out.push('\n');
                 for link in links {
-                    let _ = writeln!(out, "- {}", inline(&link.line()));
+                    let _ = writeln!(out, "- {}", escape(&link.line()));
                 }
             }
             PageBlock::Details(name, inner) => {
-                let _ = writeln!(out, "\n### {}", inline(name));
+                let _ = writeln!(out, "\n### {}", escape(name));
                 blocks(out, inner);
             }
         }
     }
 }
 
-/// Code in a fence that is longer than any in it.
+/// Writes a code block whose fence is longer than any run of backticks in `text`.
 fn fenced(out: &mut String, text: &str) {
     let text = plain_lines(text);
     let mut fence = "```".to_owned();
@@ -97,14 +97,14 @@ fn fenced(out: &mut String, text: &str) {
 
 fn paragraph(out: &mut String, text: &str) {
     if !text.is_empty() {
-        let _ = writeln!(out, "\n{}", inline(text));
+        let _ = writeln!(out, "\n{}", escape(text));
     }
 }
 
 fn chart(out: &mut String, chart: &PageChart) {
     match &chart.drawing {
         ChartDrawing::Map(places) => {
-            let _ = writeln!(out, "\n**{}**\n", inline(&chart.caption));
+            let _ = writeln!(out, "\n**{}**\n", escape(&chart.caption));
             for one in places {
                 place(out, 0, one);
             }
@@ -113,40 +113,40 @@ fn chart(out: &mut String, chart: &PageChart) {
     }
 }
 
-fn place(out: &mut String, depth: usize, one: &MapPlace) {
+fn place(out: &mut String, depth: usize, one: &MapDomain) {
     let indent = "  ".repeat(depth);
-    let _ = write!(out, "{indent}- {} {}", inline(&one.kind), inline(&one.name));
+    let _ = write!(out, "{indent}- {} {}", escape(&one.kind), escape(&one.name));
     if !one.marks.is_empty() {
-        let _ = write!(out, ": {}", inline(&one.marks.join(", ")));
+        let _ = write!(out, ": {}", escape(&one.marks.join(", ")));
     }
     out.push('\n');
-    for inner in &one.within {
+    for inner in &one.children {
         place(out, depth + 1, inner);
     }
 }
 
 fn table(out: &mut String, table: &PageTable) {
     if !table.caption.is_empty() {
-        let _ = writeln!(out, "\n**{}**", inline(&table.caption));
+        let _ = writeln!(out, "\n**{}**", escape(&table.caption));
     }
     out.push('\n');
     let row = |cells: Vec<String>| format!("| {} |\n", cells.join(" | "));
-    let heads = table.columns.iter().map(|column| inline(&column.title));
+    let heads = table.columns.iter().map(|column| escape(&column.title));
     out.push_str(&row(heads.collect()));
     let rule = |column: &TableColumn| if column.numeric { "---:" } else { "---" }.to_owned();
     out.push_str(&row(table.columns.iter().map(rule).collect()));
     for cells in &table.rows {
         out.push_str(&row(cells
             .iter()
-            .map(|cell: &TableCell| inline(&cell_text(cell)))
+            .map(|cell: &TableCell| escape(&cell_text(cell)))
             .collect()));
     }
 }
 
-/// Text that stays text: nothing in it starts emphasis, a link with a title, a tag, an entity, a
-/// column or, at its beginning, a heading, a quote, a list or a command of GitLab. It mentions nobody and
-/// no issue. Only simple words in backticks become code.
-fn inline(text: &str) -> String {
+/// Escapes text so that it cannot start emphasis, a titled link, a tag, an entity or a table column, nor, at the start
+/// of a line, a heading, a quote, a list or a GitLab command. The result mentions no user and references no issue. Only
+/// simple words in backticks become code.
+fn escape(text: &str) -> String {
     let text = plain(text);
     let text = text.trim();
     let mut out = String::new();
@@ -161,32 +161,33 @@ fn inline(text: &str) -> String {
             out.push(c);
             continue;
         }
-        let inside = |at: usize| letters.get(at).is_some_and(|c| c.is_alphanumeric());
-        let means = match c {
+        let is_alphanumeric_at = |at: usize| letters.get(at).is_some_and(|c| c.is_alphanumeric());
+        let is_special = match c {
             '\\' | '`' | '*' | '[' | ']' | '<' | '>' | '|' | '~' | '&' | '$' => true,
-            '_' => at == 0 || !inside(at - 1) || !inside(at + 1),
+            '_' => at == 0 || !is_alphanumeric_at(at - 1) || !is_alphanumeric_at(at + 1),
             '#' | '+' | '-' | '=' | '/' => at == 0,
             '.' | ')' => {
                 number > 0 && at == number && letters.get(at + 1).is_none_or(|c| *c == ' ')
             }
             _ => false,
         };
-        if means {
+        if is_special {
             out.push('\\');
         }
         out.push(c);
-        // GitHub and GitLab look for these after escapes are resolved. A word joiner is invisible.
+        // GitHub and GitLab detect references after resolving escapes, so insert an invisible word joiner.
         let number_follows = letters.get(at + 1).is_some_and(char::is_ascii_digit);
-        let refers = (c == '@' && inside(at + 1)) || (matches!(c, '#' | '!') && number_follows);
-        if refers && !is_in_url(&out) {
+        let is_reference =
+            (c == '@' && is_alphanumeric_at(at + 1)) || (matches!(c, '#' | '!') && number_follows);
+        if is_reference && !is_in_url(&out) {
             out.push_str("&#8288;");
         }
     }
     out
 }
 
-/// The length of the code at the beginning, with its backticks; 0 if there is none. Its characters would be
-/// harmless outside of code, too.
+/// Returns the length of the code span at the start of `letters`, including its backticks, or 0 if there is none.
+/// Accepts only characters that would also be harmless outside code.
 fn code_length(letters: &[char]) -> usize {
     let ['`', rest @ ..] = letters else { return 0 };
     let is_simple = |c: &&char| c.is_ascii_alphanumeric() || " -_./:=,%".contains(**c);
@@ -197,7 +198,7 @@ fn code_length(letters: &[char]) -> usize {
     }
 }
 
-/// Whether the last word is a URL. That stays a link: reports name their sources so.
+/// Whether the last word is a URL. URLs must remain links, because reports cite their sources with them.
 fn is_in_url(text: &str) -> bool {
     let word = text.rsplit(' ').next().unwrap_or_default();
     word.starts_with("https://") || word.starts_with("http://")
@@ -208,7 +209,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn inline_escapes_markup() {
+    fn escape_neutralizes_markup() {
         let cases = [
             ("shop/htz-cp/1", "shop/htz-cp/1"),
             ("a_b_c", "a_b_c"),
@@ -236,7 +237,7 @@ mod tests {
             ("  a", "a"),
         ];
         for (text, expected) in cases {
-            assert_eq!(inline(text), expected);
+            assert_eq!(escape(text), expected);
         }
     }
 

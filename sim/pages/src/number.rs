@@ -1,6 +1,6 @@
-//! Numbers for people: few digits, thousands separated, large and small ones as powers of ten.
+//! Human-readable numbers: few digits, thousands separators, and powers of ten for very large or small values.
 
-/// A figure to four digits; whole numbers keep all of theirs: `0.9987`, `12.5`, `1,234`, `2.5×10⁻⁷`.
+/// Formats four significant digits, but keeps all integer digits: `0.9987`, `12.5`, `1,234`, `2.5×10⁻⁷`.
 pub(crate) fn number(value: f64) -> String {
     let size = value.abs();
     if !value.is_finite() {
@@ -17,7 +17,7 @@ pub(crate) fn number(value: f64) -> String {
         return "0".to_owned();
     }
     if !(1e-4..1e12).contains(&size) {
-        return power(value);
+        return scientific(value);
     }
     let digits = libm::floor(libm::log10(size)) as i32;
     let decimals = usize::try_from(3 - digits).unwrap_or_default();
@@ -26,10 +26,10 @@ pub(crate) fn number(value: f64) -> String {
     let part = part.trim_end_matches('0');
     let sign = if value < 0.0 { "−" } else { "" };
     let point = if part.is_empty() { "" } else { "." };
-    format!("{sign}{}{point}{part}", grouped(whole))
+    format!("{sign}{}{point}{part}", group_thousands(whole))
 }
 
-/// The size of a bar, such as minutes or euros: nobody needs the digits of a negligible one.
+/// Formats the length of a bar, such as minutes or euros. A negligible amount becomes `< 0.001`.
 pub(crate) fn amount(value: f64) -> String {
     if value > 0.0 && value < 1e-3 {
         "< 0.001".to_owned()
@@ -38,8 +38,8 @@ pub(crate) fn amount(value: f64) -> String {
     }
 }
 
-/// `1234567` as `1,234,567`.
-fn grouped(whole: &str) -> String {
+/// Formats `1234567` as `1,234,567`.
+fn group_thousands(whole: &str) -> String {
     let mut out = String::new();
     for (at, digit) in whole.chars().enumerate() {
         if at > 0 && (whole.len() - at).is_multiple_of(3) {
@@ -50,8 +50,8 @@ fn grouped(whole: &str) -> String {
     out
 }
 
-/// `2.5×10⁻⁷`, and `10⁻⁷` for a power of ten itself.
-fn power(value: f64) -> String {
+/// Formats a value as `2.5×10⁻⁷`, or as `10⁻⁷` if it is a power of ten.
+fn scientific(value: f64) -> String {
     let text = format!("{value:.3e}").replace('-', "−");
     let (mantissa, exponent) = text.split_once('e').expect("scientific notation has an e");
     let mantissa = mantissa.trim_end_matches('0').trim_end_matches('.');

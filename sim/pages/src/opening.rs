@@ -1,55 +1,55 @@
-//! What a web page shows before its sections: the answer, and a picture of the cluster in its failures.
+//! The part of an HTML page before its sections: a summary, and a picture of the cluster during its failures.
 //!
-//! Other forms do not have it. Knows no form.
+//! Other output formats have no opening. This module does not know how the opening is rendered.
 
 use crate::page::{ChainLink, TableCell, Tone};
 use std::ops::Range;
 
-/// The beginning of a page.
+/// The summary and picture at the top of a page.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct PageOpening {
-    /// The few figures that everybody asks for.
+    /// The headline figures.
     pub answers: Vec<PageAnswer>,
     /// Objectives, each with the tone of its result.
     pub objectives: Vec<TableCell>,
     /// The worst outages, each as a sentence and the chain that causes it.
     pub chains: Vec<(String, Vec<ChainLink>)>,
-    /// What the answers leave out.
+    /// The limitations of the headline figures.
     pub cautions: Vec<String>,
-    /// What to do first, the most important first.
+    /// Recommended actions, most important first.
     pub steps: Vec<FirstStep>,
-    /// A sentence below the steps, or in their place.
+    /// A sentence that is shown below the steps, or instead of them.
     pub about_steps: String,
-    /// Runs that the picture can show. It begins with the first; without any there is no picture.
+    /// The runs that the picture can show, starting with the first. If there are none, there is no picture.
     pub runs: Vec<PictureRun>,
-    /// Where the runs come from.
+    /// A sentence that says where the runs come from.
     pub about_runs: String,
     /// The runs are calculated and have no requests. Their strips show when a workload is available.
     pub is_calculated: bool,
 }
 
-/// A question with its answer.
+/// A headline figure, as a question with its answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PageAnswer {
     /// The question, in two or three words.
     pub question: String,
-    /// The answer, in large letters.
+    /// The answer, shown in large type.
     pub figure: String,
-    /// How good it is.
+    /// How good the answer is.
     pub tone: Tone,
-    /// Sentences that belong to it.
+    /// Sentences that explain the answer.
     pub details: Vec<String>,
 }
 
-/// Something to do.
+/// A recommended action.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FirstStep {
-    /// What, in the imperative.
+    /// The action, in the imperative.
     pub what: String,
-    /// Why.
+    /// The reason for the action.
     pub why: String,
-    /// Where in the user's file; may be empty.
-    pub place: String,
+    /// The position in the user's file; may be empty.
+    pub position: String,
     /// Commands that make the change; may be empty.
     pub commands: Vec<String>,
 }
@@ -57,42 +57,42 @@ pub struct FirstStep {
 /// A run, second by second.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PictureRun {
-    /// What fails.
+    /// The name of the failure.
     pub title: String,
-    /// Its result in a few words. Runs with the same one should follow each other.
+    /// The result in a few words. Runs with the same verdict should be adjacent.
     pub verdict: TableCell,
     /// How long users wait.
     pub wait: String,
     /// The result and its cause, in sentences.
     pub story: String,
-    /// The command that shows the run again.
+    /// The command that reproduces the run.
     pub command: String,
-    /// Its last second.
+    /// The last second of the run.
     pub length: u32,
     /// The second that is shown first.
     pub first_shown: u32,
-    /// Seconds that the time axis names.
+    /// Labelled seconds on the time axis.
     pub marks: Vec<(u32, String)>,
-    /// Groups of users, with the percentage of successes in each second. None: not known.
+    /// For each group of users, the percentage of successful requests in each second. `None` means unknown.
     pub success: Vec<(String, Vec<Option<u8>>)>,
-    /// What the picture shows, and in which seconds.
+    /// The items of the picture, each with the seconds in which it is visible.
     pub items: Vec<(PictureItem, Range<u32>)>,
-    /// What happened in words, in order.
+    /// The events in order, each with its second and a description.
     pub events: Vec<(u32, String)>,
 }
 
-/// Something in the picture.
+/// An item in the picture.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct PictureItem {
-    /// Where it is.
+    /// The part of the picture that contains the item.
     pub slot: PictureSlot,
-    /// What it is.
+    /// The kind of item.
     pub shape: ItemShape,
-    /// Its name.
+    /// The item's name.
     pub label: String,
-    /// How it is.
+    /// The item's health.
     pub look: ItemLook,
-    /// The same in words; may be empty if it works.
+    /// The health in words; may be empty if the item works.
     pub state: String,
 }
 
@@ -103,7 +103,7 @@ pub enum PictureSlot {
     Name {
         /// The name.
         name: String,
-        /// Who answers for it.
+        /// The DNS provider that serves the name.
         provider: String,
     },
     /// A machine.
@@ -119,36 +119,36 @@ pub enum PictureSlot {
     Unplaced,
     /// The list of workloads.
     Workloads,
-    /// The list of what is wrong.
+    /// The list of current problems.
     Trouble,
 }
 
-/// The kind of an item, in the order in which they are drawn.
+/// The kind of an item. Kinds are drawn in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ItemShape {
-    /// The state of its name or machine, or a line of a list.
+    /// The state of the slot's DNS name or machine, or a line of a list.
     State,
-    /// A role of a load balancer, or the address of one.
+    /// A load balancer's listener, or a load balancer's address.
     Entry,
-    /// A member of etcd.
+    /// An etcd member.
     Member,
     /// Pods.
     Pod,
-    /// Copies of data.
-    Copy,
+    /// Replicas of data.
+    Replica,
 }
 
-/// How an item is, the worst first.
+/// The health of an item, ordered from worst to best.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ItemLook {
-    /// It is lost or down.
+    /// The item is lost or down.
     Lost,
-    /// It waits, or works with less than it should have.
+    /// The item is waiting or degraded.
     Waits,
-    /// Nobody knows, or it is not judged.
+    /// The item's health is unknown or was not evaluated.
     Unknown,
-    /// It works, and is new in this place.
+    /// The item works, and has moved to this slot.
     Moved,
-    /// It works.
+    /// The item works.
     Works,
 }

@@ -1,13 +1,13 @@
-//! The page model: what a report shows, in any form.
+//! The page model: the content of a report, independent of the output format.
 //!
-//! Knows no form: each has a file of its own.
+//! Each output format has its own module, and this module knows none of them.
 
 mod chart;
 mod table;
 
 pub(crate) use chart::PARTS_MAX;
 pub use chart::{
-    ChartBar, ChartColor, ChartDrawing, ChartLevel, ChartRow, ChartTimeline, ChartTrack, MapPlace,
+    ChartBar, ChartColor, ChartDrawing, ChartLevel, ChartRow, ChartTimeline, ChartTrack, MapDomain,
     PageChart,
 };
 pub use table::{PageTable, TableCell, TableColumn};
@@ -18,16 +18,16 @@ use std::collections::BTreeSet;
 /// A whole report, ready to be written.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Page {
-    /// What kind of report it is: `Planning report`, `Chaos campaign`.
+    /// The kind of report, such as `Planning report` or `Chaos campaign`.
     pub kind: String,
-    /// What it is about: the cluster's name, or the result in a few words.
+    /// The subject: the cluster's name, or the result in a few words.
     pub title: String,
     /// One line below the title.
     pub subtitle: String,
     /// The program's version.
     pub version: String,
-    /// What the report was made from: manifests with their fingerprints, the seed, dates of the data.
-    pub made_of: Vec<(String, String)>,
+    /// The report's inputs: manifests with their fingerprints, the seed, and the dates of the data.
+    pub inputs: Vec<(String, String)>,
     /// Its sections, in order.
     pub sections: Vec<PageSection>,
 }
@@ -35,7 +35,7 @@ pub struct Page {
 /// One section of a report.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PageSection {
-    /// A short name that links and files use: `failures`, `price`.
+    /// A short name for links and file names, such as `failures` or `price`.
     pub id: Cow<'static, str>,
     /// Its heading.
     pub title: String,
@@ -43,7 +43,7 @@ pub struct PageSection {
     pub lead: String,
     /// How good the result is.
     pub tone: Tone,
-    /// What it shows, in order.
+    /// The section's content, in order.
     pub blocks: Vec<PageBlock>,
 }
 
@@ -54,24 +54,24 @@ pub enum PageBlock {
     Heading(String),
     /// A paragraph.
     Text(String),
-    /// What the reader has to know to use the figures: a limit, a missing price, old data.
+    /// A limitation that the reader must know to use the figures, such as a missing price or old data.
     Caution(String),
-    /// Something to copy as it is: a patch, a command.
+    /// Text to copy verbatim, such as a patch or a command.
     Code(String),
     /// A table.
     Table(PageTable),
     /// A chart.
     Chart(PageChart),
-    /// Items of which each depends on the next, or leads to it.
+    /// A sequence in which each item depends on the next, or leads to it.
     Chain(Vec<ChainLink>),
-    /// Something few readers need: its name, and what a page shows after a click.
+    /// Content that few readers need: a title, and the blocks that an HTML page shows after a click.
     Details(String, Vec<PageBlock>),
 }
 
 /// One item of a chain.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ChainLink {
-    /// How the item before it depends on it, such as `calls`; empty for the first.
+    /// How the previous item depends on this one, such as `calls`; empty for the first item.
     pub relation: String,
     /// Its name.
     pub name: String,
@@ -82,7 +82,7 @@ pub struct ChainLink {
 }
 
 impl ChainLink {
-    /// The link as one line, for forms without pictures.
+    /// Returns the link as one line, for text formats.
     pub(crate) fn line(&self) -> String {
         let Self { relation, name, .. } = self;
         let line = if relation.is_empty() {
@@ -106,7 +106,7 @@ pub enum Tone {
     Plain,
     /// As it should be.
     Good,
-    /// It works, with less than there should be.
+    /// Working, but degraded.
     Warn,
     /// It does not work.
     Bad,
@@ -125,21 +125,21 @@ impl Page {
         let blocks = self
             .sections
             .iter()
-            .flat_map(|section| all(&section.blocks));
+            .flat_map(|section| flatten_details(&section.blocks));
         blocks.filter_map(|block| match block {
             PageBlock::Chart(chart) => Some(chart),
             _ => None,
         })
     }
 
-    /// Every form relies on this.
+    /// Asserts the invariants that every output format relies on.
     ///
     /// # Panics
-    /// If a short name is malformed or not unique, a row is incomplete, or a bar has too many parts.
-    pub(crate) fn assert_sound(&self) {
-        unique("section", self.sections.iter().map(|section| &*section.id));
-        unique("table", self.tables().map(|table| &*table.id));
-        unique("chart", self.charts().map(|chart| &*chart.id));
+    /// If an id is malformed or not unique, a row is incomplete, or a bar has too many parts.
+    pub(crate) fn assert_valid(&self) {
+        assert_unique_ids("section", self.sections.iter().map(|section| &*section.id));
+        assert_unique_ids("table", self.tables().map(|table| &*table.id));
+        assert_unique_ids("chart", self.charts().map(|chart| &*chart.id));
         for table in self.tables() {
             for row in &table.rows {
                 table.assert_complete(row);
@@ -156,25 +156,25 @@ impl Page {
     }
 }
 
-/// Blocks with those inside of details.
-fn all(blocks: &[PageBlock]) -> Vec<&PageBlock> {
+/// Returns the blocks, with each `Details` replaced by its content.
+fn flatten_details(blocks: &[PageBlock]) -> Vec<&PageBlock> {
     let mut found = Vec::new();
     for block in blocks {
         match block {
-            PageBlock::Details(_, inner) => found.extend(all(inner)),
+            PageBlock::Details(_, inner) => found.extend(flatten_details(inner)),
             other => found.push(other),
         }
     }
     found
 }
 
-/// Short names become links and names of files.
-fn unique<'a>(what: &str, ids: impl Iterator<Item = &'a str>) {
+/// Ids must be well-formed and unique, because they become links and file names.
+fn assert_unique_ids<'a>(what: &str, ids: impl Iterator<Item = &'a str>) {
     let mut seen = BTreeSet::new();
     for id in ids {
-        let short = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
+        let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
         assert!(
-            !id.is_empty() && id.chars().all(short),
+            !id.is_empty() && id.chars().all(is_allowed),
             "the short name {id:?} of a {what} has lower case, digits and hyphens only"
         );
         assert!(seen.insert(id), "the {what} name {id} is unique");
@@ -182,7 +182,7 @@ fn unique<'a>(what: &str, ids: impl Iterator<Item = &'a str>) {
 }
 
 impl Tone {
-    /// Stands before the text; empty for [`Tone::Plain`].
+    /// The sign that precedes the text; empty for [`Tone::Plain`].
     #[must_use]
     pub fn sign(self) -> &'static str {
         match self {
@@ -194,7 +194,7 @@ impl Tone {
         }
     }
 
-    /// The same for screen readers; empty for [`Tone::Plain`].
+    /// The word that replaces the sign for screen readers; empty for [`Tone::Plain`].
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -210,7 +210,7 @@ impl Tone {
 impl PageSection {
     /// Its tables, in order.
     pub fn tables(&self) -> impl Iterator<Item = &PageTable> {
-        all(&self.blocks)
+        flatten_details(&self.blocks)
             .into_iter()
             .filter_map(|block| match block {
                 PageBlock::Table(table) => Some(table),

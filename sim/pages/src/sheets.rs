@@ -1,26 +1,24 @@
-//! A file of comma-separated values for every table and chart, by RFC 4180: for spreadsheets and
-//! programs.
+//! Renders each table and chart as a CSV file (RFC 4180), for spreadsheets and programs.
 //!
-//! A cell with a value is written as that value, with all its digits, so that nothing is rounded
-//! twice; any other as its text. A tone has no column of its own: it follows from what is there.
-//! What a value needs beside it has columns after all others, because rows may differ in it:
-//! `NAME: unit`, and `NAME: at least`, which says `yes` for a lower bound.
+//! A cell with a value is written as that value with all its digits, so that nothing is rounded twice. Any other cell
+//! is written as its text. A tone gets no column, because it follows from the data. Notes on a value can differ between
+//! rows, so they get columns after all others: `NAME: unit`, and `NAME: at least`, which is `yes` for a lower bound.
 //!
-//! Spreadsheets take text that begins with `=`, `+`, `-`, `@`, a tab or a line break for a formula,
-//! and names come from manifests. The rule: such text, also behind spaces and in its full-width
-//! forms, gets an apostrophe before it, which spreadsheets do not show. Values are written by us and
-//! stay as they are, negative ones too.
+//! Spreadsheets interpret text that starts with `=`, `+`, `-`, `@`, a tab or a line break as a formula, and names come
+//! from manifests. Such text, also after leading spaces or with full-width characters, is therefore prefixed with an
+//! apostrophe, which spreadsheets do not show. Values are formatted by this module and are never prefixed, even if they
+//! are negative.
 
 use crate::page::{Page, PageTable, TableCell, TableColumn};
 use quorate_manifest::text::plain;
 
-/// The name and the text of each file: of tables as they are called, of charts with `-chart`.
+/// Returns the name and content of each file. A table's file is named after its id; a chart's name adds `-chart`.
 ///
 /// # Panics
-/// If short names are not unique, or a row is incomplete.
+/// If ids are not unique, or a row is incomplete.
 #[must_use]
 pub fn csv(page: &Page) -> Vec<(String, String)> {
-    page.assert_sound();
+    page.assert_valid();
     let tables = page
         .tables()
         .map(|table| (table.id.to_string(), sheet(table)));
@@ -38,7 +36,7 @@ pub fn csv(page: &Page) -> Vec<(String, String)> {
     files
 }
 
-/// What a value needs beside it: the name in the heading, and the text for a cell.
+/// The note columns: the suffix of the heading, and a function that returns a cell's note.
 const NOTES: [(&str, NoteOf); 2] = [("unit", unit), ("at least", lower_bound)];
 
 type NoteOf = fn(&TableCell) -> &str;
@@ -63,14 +61,19 @@ fn sheet(table: &PageTable) -> String {
             }
         }
     }
-    let titles = table.columns.iter().map(|column| guarded(heading(column)));
+    let titles = table
+        .columns
+        .iter()
+        .map(|column| escape_formula(heading(column)));
     let more = notes.iter().map(|(at, name, _)| {
         let title = heading(&table.columns[*at]);
-        guarded(&format!("{title}: {name}"))
+        escape_formula(&format!("{title}: {name}"))
     });
     let head: Vec<String> = titles.chain(more).collect();
     let rows = table.rows.iter().map(|row| {
-        let more = notes.iter().map(|(at, _, text)| guarded(text(&row[*at])));
+        let more = notes
+            .iter()
+            .map(|(at, _, text)| escape_formula(text(&row[*at])));
         row.iter().map(raw).chain(more).collect()
     });
     for record in std::iter::once(head).chain(rows) {
@@ -88,17 +91,17 @@ fn heading(column: &TableColumn) -> &str {
 
 fn raw(cell: &TableCell) -> String {
     match cell.value.filter(|value| value.is_finite()) {
-        // The sum turns a negative zero into zero.
+        // Adding zero turns a negative zero into zero.
         Some(value) => (value + 0.0).to_string(),
-        // A dash only keeps the eye in its row.
+        // A dash is only a visual placeholder.
         None if cell.text == "-" => String::new(),
-        None => guarded(cell.csv_text.as_ref().unwrap_or(&cell.text)),
+        None => escape_formula(cell.csv_text.as_ref().unwrap_or(&cell.text)),
     }
 }
 
-fn guarded(text: &str) -> String {
-    let begins = |c: char| "=+-@＝＋－＠\t\r\n".contains(c);
-    let formula = text.trim_start_matches(' ').starts_with(begins);
+fn escape_formula(text: &str) -> String {
+    let starts_formula = |c: char| "=+-@＝＋－＠\t\r\n".contains(c);
+    let formula = text.trim_start_matches(' ').starts_with(starts_formula);
     let guard = if formula { "'" } else { "" };
     format!("{guard}{}", plain(text))
 }
@@ -116,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn guarded_keeps_formulas_from_running() {
+    fn escape_formula_keeps_formulas_from_running() {
         let cases = [
             ("=cmd()", "'=cmd()"),
             ("  =cmd()", "'  =cmd()"),
@@ -131,7 +134,7 @@ mod tests {
             ("", ""),
         ];
         for (text, guarded_text) in cases {
-            assert_eq!(guarded(text), guarded_text, "{text:?}");
+            assert_eq!(escape_formula(text), guarded_text, "{text:?}");
         }
     }
 

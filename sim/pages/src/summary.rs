@@ -1,4 +1,4 @@
-//! The short form of a report: its verdict, and what a reader has to know first.
+//! The short form of a report: its verdict and its most important findings.
 
 use crate::page::PageBlock;
 
@@ -7,16 +7,16 @@ use crate::page::PageBlock;
 pub struct Summary {
     /// The answer, in one sentence.
     pub verdict: String,
-    /// What follows it, the most important first. A terminal has an empty line between two groups.
+    /// The content after the verdict, most important first. A terminal shows an empty line between groups.
     pub groups: Vec<Vec<PageBlock>>,
 }
 
-/// At most `most` of these blocks, and then the number of the others.
+/// Returns the first `limit` blocks, followed by the number of omitted blocks, if any.
 #[must_use]
-pub fn first_blocks(blocks: impl IntoIterator<Item = PageBlock>, most: usize) -> Vec<PageBlock> {
+pub fn first_blocks(blocks: impl IntoIterator<Item = PageBlock>, limit: usize) -> Vec<PageBlock> {
     let mut blocks: Vec<PageBlock> = blocks.into_iter().collect();
-    if let more @ 1.. = blocks.len().saturating_sub(most) {
-        blocks.truncate(most);
+    if let more @ 1.. = blocks.len().saturating_sub(limit) {
+        blocks.truncate(limit);
         blocks.push(PageBlock::Text(format!("and {more} more; use --full")));
     }
     blocks

@@ -1,7 +1,7 @@
 //! Pages and tables as text for a terminal, for any width.
 //!
-//! Widths are those of a terminal's cells, so letters of any script are aligned. Uses no colour, and
-//! does not know whether there is a terminal: the caller gives the width.
+//! Widths are measured in terminal cells, so text in any script is aligned. This module uses no colour, and does not
+//! know whether there is a terminal: the caller gives the width.
 
 mod layout;
 mod screen;
@@ -14,17 +14,17 @@ pub use wrap::wrapped;
 use crate::page::{Page, PageBlock, PageSection, PageTable, TableCell};
 use crate::summary::Summary;
 use crate::text::plain_lines;
-use layout::written;
+use layout::render_table;
 use quorate_manifest::text::plain;
 use std::fmt::Write as _;
 
-/// Columns of a paragraph, at most: longer lines are hard to read.
-const PARAGRAPH: usize = 100;
+/// The maximum width of a paragraph, because longer lines are hard to read.
+const MAX_PARAGRAPH_WIDTH: usize = 100;
 
 /// The indentation below a title.
-const GAP: usize = 2;
+const INDENT: usize = 2;
 
-/// The verdict, on one line for scripts, and the groups below it. Ends with a line break.
+/// Renders the verdict, on one line for scripts, and the groups below it. The output ends with a line break.
 #[must_use]
 pub fn summary(summary: &Summary, width: Width) -> String {
     let mut out = format!("{}\n", plain(&summary.verdict));
@@ -42,49 +42,49 @@ pub fn summary(summary: &Summary, width: Width) -> String {
     out
 }
 
-/// A paragraph whose later lines are indented.
+/// Writes a paragraph with a hanging indent.
 fn item(out: &mut String, text: &str, width: Width) {
     let mut lines = String::new();
-    paragraph(&mut lines, GAP, text, width);
+    paragraph(&mut lines, INDENT, text, width);
     out.push_str(lines.trim_start());
 }
 
-/// The verdict, and then all sections of a page and its inputs. Ends with a line break.
+/// Renders the verdict, all sections of a page, and its inputs. The output ends with a line break.
 ///
 /// # Panics
-/// If short names are not unique, or a row is incomplete.
+/// If ids are not unique, or a row is incomplete.
 #[must_use]
-pub fn whole(verdict: &str, page: &Page, width: Width) -> String {
-    page.assert_sound();
+pub fn full_report(verdict: &str, page: &Page, width: Width) -> String {
+    page.assert_valid();
     let mut out = format!("{}\n", plain(verdict));
     paragraph(&mut out, 0, &page.subtitle, width);
     for one in &page.sections {
         out.push('\n');
         out.push_str(&section(one, width));
     }
-    let made: Vec<String> = page
-        .made_of
+    let inputs: Vec<String> = page
+        .inputs
         .iter()
         .map(|(name, what)| format!("{name} {what}"))
         .collect();
     out.push('\n');
-    let made = format!("quorate {} · {}", page.version, made.join(" · "));
-    paragraph(&mut out, 0, &made, width);
+    let inputs = format!("quorate {} · {}", page.version, inputs.join(" · "));
+    paragraph(&mut out, 0, &inputs, width);
     out
 }
 
-fn signed(section: &PageSection) -> String {
+fn lead_with_sign(section: &PageSection) -> String {
     match section.tone.sign() {
         "" => section.lead.clone(),
         sign => format!("{sign} {}", section.lead),
     }
 }
 
-/// A whole section with its tables; of charts the data. Ends with a line break.
+/// Renders a section with its tables, and with the data of its charts. The output ends with a line break.
 #[must_use]
 pub fn section(section: &PageSection, width: Width) -> String {
     let mut out = format!("{}\n", plain(&section.title));
-    paragraph(&mut out, GAP, &signed(section), width);
+    paragraph(&mut out, INDENT, &lead_with_sign(section), width);
     blocks(&mut out, &section.blocks, width);
     out
 }
@@ -93,8 +93,8 @@ fn blocks(out: &mut String, all: &[PageBlock], width: Width) {
     for block in all {
         out.push('\n');
         match block {
-            PageBlock::Heading(text) | PageBlock::Text(text) => paragraph(out, GAP, text, width),
-            PageBlock::Caution(text) => paragraph(out, GAP, &format!("! {text}"), width),
+            PageBlock::Heading(text) | PageBlock::Text(text) => paragraph(out, INDENT, text, width),
+            PageBlock::Caution(text) => paragraph(out, INDENT, &format!("! {text}"), width),
             PageBlock::Code(text) => {
                 for line in plain_lines(text).lines() {
                     let _ = writeln!(out, "    {line}");
@@ -104,11 +104,11 @@ fn blocks(out: &mut String, all: &[PageBlock], width: Width) {
             PageBlock::Chart(chart) => captioned(out, &chart.short_table(), width),
             PageBlock::Chain(links) => {
                 for link in links {
-                    paragraph(out, 2 * GAP, &link.line(), width);
+                    paragraph(out, 2 * INDENT, &link.line(), width);
                 }
             }
             PageBlock::Details(name, inner) => {
-                paragraph(out, GAP, name, width);
+                paragraph(out, INDENT, name, width);
                 blocks(out, inner, width);
             }
         }
@@ -116,17 +116,17 @@ fn blocks(out: &mut String, all: &[PageBlock], width: Width) {
 }
 
 fn captioned(out: &mut String, table: &PageTable, width: Width) {
-    paragraph(out, GAP, &table.caption, width);
-    out.push_str(&written(table, width, GAP));
+    paragraph(out, INDENT, &table.caption, width);
+    out.push_str(&render_table(table, width, INDENT));
 }
 
-/// A table without its caption. Ends with a line break.
+/// Renders a table without its caption. The output ends with a line break.
 ///
 /// # Panics
 /// If a row is incomplete.
 #[must_use]
 pub fn table(table: &PageTable, width: Width) -> String {
-    written(table, width, 0)
+    render_table(table, width, 0)
 }
 
 /// A cell's text with the sign of its tone.
@@ -144,7 +144,10 @@ fn paragraph(out: &mut String, indent: usize, text: &str, width: Width) {
     if text.is_empty() {
         return;
     }
-    let columns = width.columns().unwrap_or(PARAGRAPH).min(PARAGRAPH);
+    let columns = width
+        .columns()
+        .unwrap_or(MAX_PARAGRAPH_WIDTH)
+        .min(MAX_PARAGRAPH_WIDTH);
     for line in wrapped(&plain(text), columns.saturating_sub(indent)) {
         let _ = writeln!(out, "{:indent$}{line}", "");
     }
@@ -156,7 +159,7 @@ mod tests {
     use crate::page::{TableColumn, Tone};
 
     #[test]
-    fn summary_begins_with_its_verdict() {
+    fn summary_starts_with_its_verdict() {
         let caution = PageBlock::Caution("one two three".to_owned());
         let made = Summary {
             verdict: "It fails.".to_owned(),

@@ -1,8 +1,8 @@
-//! Text for people, whoever wrote it.
+//! Sanitizes untrusted text for display.
 
 use quorate_manifest::text::plain;
 
-/// Text of several lines, each as [`plain`] makes it.
+/// Applies [`plain`] to each line of a text, and keeps the line breaks.
 pub(crate) fn plain_lines(text: &str) -> String {
     let lines: Vec<String> = text.lines().map(plain).collect();
     lines.join("\n")

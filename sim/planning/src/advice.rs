@@ -1,11 +1,10 @@
 //! Advice: the cheapest change of the manifest that meets its objectives, and the price of more
 //! availability.
 //!
-//! A beam search. `moves` lists the possible changes of a manifest, each as a JSON Patch (RFC
-//! 6902); every design is evaluated with the same failure table, availability and price as the
-//! report. The search keeps only the best few designs at each depth, so its result is the best that
-//! was found, not the best possible. Each proposal has been validated, planned, checked, and tried
-//! against the whole standard suite.
+//! This is a beam search. `moves` lists the possible changes to a manifest, each as a JSON Patch (RFC 6902). Every
+//! design is evaluated with the same failure table, availability and price as the report. The search keeps only the
+//! best few designs at each depth, so its result is the best that was found, not the best possible. Each proposal has
+//! been validated, planned, checked, and simulated with the whole standard suite.
 
 mod candidates;
 mod changed_part;
@@ -18,7 +17,7 @@ mod trial;
 pub use candidates::{CandidateChange, longer_changes, single_changes};
 pub use moves::provider_limits;
 pub use patch::{PatchOperation, apply};
-pub use trial::{FailurePlayer, SuiteTrial};
+pub use trial::{FailureRunner, SuiteTrial};
 
 use crate::data::{Currency, PlanningData};
 use crate::design::Design;
@@ -34,18 +33,18 @@ use std::sync::Arc;
 /// How far the search goes.
 #[derive(Debug, Clone, Copy)]
 pub struct SearchLimits {
-    /// Changes in one proposal; more only while each brings it nearer to missed objectives.
+    /// The maximum number of changes in a proposal, unless each further change brings it closer to missed objectives.
     pub depth: usize,
-    /// Designs that are changed further, at each depth.
+    /// The number of designs that are expanded at each depth.
     pub width: usize,
-    /// Designs that are evaluated, in all.
+    /// The maximum total number of designs to evaluate.
     pub designs: usize,
 }
 
 impl SearchLimits {
-    /// Limits for a design: large ones take longer to evaluate.
+    /// Returns the limits for a design. They are lower for large designs, which take longer to evaluate.
     #[must_use]
-    pub fn of(design: &Design) -> Self {
+    pub fn for_design(design: &Design) -> Self {
         let designs = match design.nodes().len() {
             0..=20 => 400,
             21..=50 => 200,
@@ -90,7 +89,8 @@ pub struct DesignFigures {
     pub monthly: f64,
     /// How much more that is than for the manifest as it is. None if something without a price was
     /// added: the price is unknown then, and the design is not compared by it.
-    pub more: Option<f64>,
+    #[serde(rename = "more")]
+    pub extra_cost: Option<f64>,
     /// Items without a price.
     pub unpriced: usize,
     /// Their names, machine types first.
@@ -106,10 +106,10 @@ pub struct DesignFigures {
 }
 
 impl DesignFigures {
-    /// What the change costs: `+12.00 EUR a month`, `price unknown for g5.xlarge in eu-west-3`.
+    /// Describes the change's cost: `+12.00 EUR a month`, or `price unknown for g5.xlarge in eu-west-3`.
     #[must_use]
-    pub fn more_text(&self, currency: Currency) -> String {
-        match (self.more, &self.missing_in_more) {
+    pub fn extra_cost_text(&self, currency: Currency) -> String {
+        match (self.extra_cost, &self.missing_in_more) {
             (Some(more), None) => format!("{more:+.2} {currency} a month"),
             (Some(more), Some(names)) => {
                 format!("{more:+.2} {currency} a month, not counting what it saves on {names}")
@@ -162,29 +162,32 @@ pub fn advice(
     search.explore(&start, limits, progress);
     let proposals = search.proposals(&start, progress);
     Advice {
-        now: start.point,
-        reachable: search.tried.iter().any(|tried| tried.point.missed == 0),
+        now: start.figures,
+        reachable: search
+            .candidates
+            .iter()
+            .any(|tried| tried.figures.missed == 0),
         proposals,
-        front: pareto_front(&search.tried),
-        looked_at: search.tried.len(),
+        front: pareto_front(&search.candidates),
+        looked_at: search.candidates.len(),
         provider_limits: provider_limits(manifest, data),
         currency: search.options.currency,
     }
 }
 
-/// Designs that no other beats in both figures. Those with an unknown price are left out.
+/// The designs that no other beats in both price and availability. Designs with an unknown price are omitted.
 fn pareto_front(tried: &[CandidateDesign]) -> Vec<DesignFigures> {
-    let mut points: Vec<&DesignFigures> = tried.iter().map(|tried| &tried.point).collect();
-    points.retain(|point| point.more.is_some());
+    let mut points: Vec<&DesignFigures> = tried.iter().map(|tried| &tried.figures).collect();
+    points.retain(|point| point.extra_cost.is_some());
     points.sort_by(|a, b| {
         let by_price = a.monthly.total_cmp(&b.monthly);
         by_price.then(a.minutes_per_year.total_cmp(&b.minutes_per_year))
     });
-    let mut least = f64::INFINITY;
+    let mut best_minutes = f64::INFINITY;
     let mut front = Vec::new();
     for point in points {
-        if point.minutes_per_year < least {
-            least = point.minutes_per_year;
+        if point.minutes_per_year < best_minutes {
+            best_minutes = point.minutes_per_year;
             front.push(point.clone());
         }
     }

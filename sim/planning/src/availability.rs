@@ -1,11 +1,10 @@
-//! How available a design is, how sure that is, and which assumptions matter.
+//! The availability of a design, its uncertainty, and the assumptions that affect it most.
 //!
-//! Every failure domain is an event with a failure rate and a distribution of outage lengths
-//! (`rates`, from assumptions and published `incidents`). Every subject, such as the API or a
-//! workload, is a formula over these events (`subjects`, and `workload_losses` from the failure
-//! table), which `reliability` solves. Here the assumptions are varied over their ranges, one by one
-//! and all together. Domains fail independently of each other; a shared cause has to be a domain of
-//! its own.
+//! Every failure domain is an event with a failure rate and a distribution of outage lengths (`rates`, from assumptions
+//! and published `incidents`). Every subject, such as the API or a workload, is a formula over these events
+//! (`subjects`, and `workload_losses` from the failure table), which `reliability` solves. This module varies the
+//! assumptions over their ranges, one at a time and all together. Domains fail independently, so a shared cause has to
+//! be a domain of its own.
 
 mod assumed_values;
 mod claim;
@@ -43,7 +42,7 @@ use subjects::DesignFormulas;
 /// How much to calculate.
 #[derive(Debug, Clone)]
 pub struct AvailabilityOptions {
-    /// The seed of everything that is drawn.
+    /// The seed for all random sampling.
     pub seed: u64,
     /// Sets of assumptions to draw; fewer if diagrams are large.
     pub samples: u32,
@@ -53,13 +52,13 @@ pub struct AvailabilityOptions {
     pub sensitivity: bool,
     /// Limits of exact solutions.
     pub limits: SolverLimits,
-    /// For each workload, in the manifest's order: domains whose loss alone takes it down, as
-    /// [`workload_losses()`] gives them. Without them only places for pods are counted.
+    /// For each workload, in manifest order, the domains whose loss alone takes it down, as returned by
+    /// [`workload_losses()`]. Without them, only the nodes on which pods can run are counted.
     pub workload_losses: Vec<Option<Vec<FailureEventId>>>,
-    /// When workloads are down, by name, instead of the default: event n is the n-th domain of the
-    /// design.
+    /// Formulas that replace the default for when a workload is down, by workload name. Event n is the n-th domain of
+    /// the design.
     pub workloads: Vec<(String, FailureFormula)>,
-    /// The same for lost volumes, by name of their workload.
+    /// Like `workloads`, for the loss of volumes, by the name of their workload.
     pub volumes: Vec<(String, FailureFormula)>,
 }
 
@@ -81,7 +80,7 @@ impl Default for AvailabilityOptions {
 /// Calculates the availability of a design.
 ///
 /// # Panics
-/// If `data` lacks an assumption of the built-in tables.
+/// If an assumption of the built-in tables is missing from `data`.
 #[must_use]
 pub fn availability(
     design: &Design,
@@ -93,10 +92,10 @@ pub fn availability(
     let rates: Vec<f64> = classes.all.iter().map(|c| c.per_year(&assumed)).collect();
     let events = rates::events(design, &classes, &rates, &assumed);
     let order = event_order(design);
-    let fails = |domain: usize| classes.of[domain].is_some();
-    let parts = DesignFormulas::of(design, fails, &options.workload_losses);
-    let asked = subjects::subjects(&parts, &options.workloads, &options.volumes);
-    let formulas: Vec<&FailureFormula> = asked.iter().map(|asked| &asked.down).collect();
+    let fails = |domain: usize| classes.by_domain[domain].is_some();
+    let parts = DesignFormulas::new(design, fails, &options.workload_losses);
+    let queries = subjects::subjects(&parts, &options.workloads, &options.volumes);
+    let formulas: Vec<&FailureFormula> = queries.iter().map(|queries| &queries.down).collect();
     let study = AvailabilityStudy {
         design,
         assumed,
@@ -106,18 +105,18 @@ pub fn availability(
         order,
         options,
     };
-    let (samples, mut ranges) = study.ranges(asked.len());
-    let mut swings = if options.sensitivity {
-        study.assumption_effects(asked.len())
+    let (samples, mut ranges) = study.ranges(queries.len());
+    let mut effects = if options.sensitivity {
+        study.assumption_effects(queries.len())
     } else {
-        vec![Vec::new(); asked.len()]
+        vec![Vec::new(); queries.len()]
     };
-    let window_years = incidents::window(data);
+    let window_years = incidents::window_years(data);
     let unseen = claim::unseen_share(window_years, study.assumed.value("unseen.outage"));
-    let subjects = asked.into_iter().enumerate().map(|(at, asked)| {
+    let subjects = queries.into_iter().enumerate().map(|(at, queries)| {
         let range = ranges[at].take();
-        let sensitivity = std::mem::take(&mut swings[at]);
-        let mut subject = study.subject(at, asked, range, unseen);
+        let sensitivity = std::mem::take(&mut effects[at]);
+        let mut subject = study.subject(at, queries, range, unseen);
         subject.sensitivity = sensitivity;
         subject
     });
@@ -149,7 +148,7 @@ fn event_order(design: &Design) -> Vec<FailureEventId> {
     let path = |at: usize| {
         let domain = &design.domains[at];
         let node = domain.nodes.first().map(|node| &design.nodes()[*node]);
-        let parts = node.filter(|_| domain.kind.is_place()).map(|node| {
+        let parts = node.filter(|_| domain.kind.is_location()).map(|node| {
             let depth = domain.kind as usize - DomainKind::Provider as usize;
             let parts = [&node.provider, &node.region, &node.zone].map(String::as_str);
             let within = parts.into_iter().take(depth + 1).map(str::to_owned);

@@ -1,7 +1,7 @@
-//! What still fits: now, without each failure domain, and until when with a growing load.
+//! What still fits: now, after the loss of each failure domain, and as the load grows.
 //!
-//! All of it is found by placing pods, never by sums: free room that is too small for a pod does
-//! not count. Knows neither prices nor probabilities.
+//! All results come from placing pods, never from sums, so free capacity that is too small for a pod does not count.
+//! This module knows neither prices nor probabilities.
 
 mod burst;
 mod growth;
@@ -52,10 +52,10 @@ pub struct NamedLoss {
     pub name: String,
 }
 
-/// Places the pods of a design.
+/// Calculates the capacity of a design by placing its pods.
 ///
 /// # Errors
-/// If the mesh has fewer addresses than nodes with growing pools at their largest.
+/// If the mesh has too few addresses for the nodes when autoscaled pools are at their maximum size.
 pub fn capacity(design: &Design) -> Result<Capacity, MeshFull> {
     let workloads = design.manifest.spec.workloads.iter();
     Ok(Capacity {
@@ -68,7 +68,7 @@ pub fn capacity(design: &Design) -> Result<Capacity, MeshFull> {
 }
 
 impl Capacity {
-    /// The section of a report.
+    /// Renders the capacity as a section of a report.
     #[must_use]
     pub fn section(&self) -> PageSection {
         section::section(self)
@@ -76,15 +76,15 @@ impl Capacity {
 }
 
 /// Domains with nodes that can run pods, by index.
-fn worker_domains(design: &Design, site: &SchedulerInput) -> Vec<usize> {
-    let takes = |at: &usize| {
+fn worker_domains(design: &Design, input: &SchedulerInput) -> Vec<usize> {
+    let runs_pods = |at: &usize| {
         let mut nodes = design.domains[*at].nodes.iter();
-        nodes.any(|node| site.nodes[*node].is_usable)
+        nodes.any(|node| input.nodes[*node].is_usable)
     };
-    (0..design.domains.len()).filter(takes).collect()
+    (0..design.domains.len()).filter(runs_pods).collect()
 }
 
-fn without(design: &Design, domain: usize) -> NamedLoss {
+fn named_loss(design: &Design, domain: usize) -> NamedLoss {
     let domain = &design.domains[domain];
     NamedLoss {
         kind: domain.kind.word().to_owned(),

@@ -1,9 +1,8 @@
-//! The change from one manifest to another: its risk, how long it takes, and what running both
-//! costs.
+//! The change from one manifest to another: its risk, its duration, and the cost of running both sets of machines.
 //!
-//! The plan is the one that `quorate plan` shows for a healthy cluster of the old manifest.
-//! `plan_risk` follows etcd's members along the steps, and `data` the volumes; `simulated` carries the
-//! plan out in the simulated world with live traffic.
+//! The plan is the one that `quorate plan` shows for a healthy cluster of the old manifest. `plan_risk` tracks the etcd
+//! members through the steps, and `data` tracks the volumes. `simulated` executes the plan in the simulated world with
+//! live traffic.
 
 mod cells;
 mod data;
@@ -49,7 +48,8 @@ pub struct ChangeForecast {
     /// Steps that change something, in the plan's order.
     pub steps: Vec<ForecastStep>,
     /// Blocked changes, with their reasons.
-    pub held: Vec<String>,
+    #[serde(rename = "held")]
+    pub blocked: Vec<String>,
     /// Why the change is refused: settings that cannot change in a running cluster, and failed safety checks of
     /// the plan. Empty if it is not refused.
     pub problems: Vec<String>,
@@ -59,7 +59,8 @@ pub struct ChangeForecast {
     #[serde(rename = "least_slack")]
     pub least_failure_tolerance: Option<i64>,
     /// Minutes in which the loss of one more member would stop etcd.
-    pub bare_minutes: f64,
+    #[serde(rename = "bare_minutes")]
+    pub zero_tolerance_minutes: f64,
     /// The probability that etcd loses its quorum during the change, by the assumed failure rates.
     pub quorum_risk: f64,
     /// What it does to the data of workloads.
@@ -93,9 +94,11 @@ pub struct ForecastStep {
     /// Why it is needed.
     pub reason: String,
     /// When it starts, in minutes from the start of the plan, if all steps take their typical time.
-    pub begins: f64,
+    #[serde(rename = "begins")]
+    pub start_minutes: f64,
     /// How long it takes, in minutes.
-    pub lasts: f64,
+    #[serde(rename = "lasts")]
+    pub duration_minutes: f64,
     /// Whether it can be undone.
     pub reversible: String,
     /// How many etcd members may fail while it runs.
@@ -115,7 +118,7 @@ impl ChangeForecast {
         self.steps.iter().filter(|step| step.is_irreversible())
     }
 
-    /// What went wrong in the simulated world, as a sentence.
+    /// Describes in a sentence what went wrong in the simulated runs, if anything.
     #[must_use]
     pub fn trouble(&self) -> Option<String> {
         let SimulatedChange {
@@ -144,7 +147,7 @@ impl ForecastStep {
     }
 }
 
-/// Forecasts a change; `seeds` runs of it are simulated.
+/// Forecasts a change, and simulates `seeds` runs of it.
 ///
 /// # Errors
 /// If a mesh has fewer addresses than there are nodes.
@@ -163,15 +166,15 @@ pub fn forecast_change(
         design: planned,
     } = planned_change(&before, new)?;
     let designs = [&before, &planned];
-    let walked = plan_risk::plan_risk(&plan, &designs, &rates(&designs, data));
+    let risk = plan_risk::plan_risk(&plan, &designs, &rates(&designs, data));
     let after = design_after(&before, new)?;
     let currency = data.terms.currency;
     let month = |design: &Design| normal_month(design, data, currency);
     let (old_month, new_month) = (month(&before), month(&after));
-    let both = old_month.beside(&new_month, data, currency);
+    let both = old_month.combined_with(&new_month, data, currency);
     let more = both.more_than(&old_month);
     let unpriced = (old_month.unknown.len(), new_month.unknown.len());
-    // The simulated world does not know what is refused.
+    // Do not simulate a refused change, because the simulated world does not know the refusal rules.
     let seeds = if problems.is_empty() { seeds } else { 0 };
     let expected = critical_path(&plan.steps);
     let hours = expected.0 as f64 / 3.6e12;
@@ -182,17 +185,17 @@ pub fn forecast_change(
     Ok(ChangeForecast {
         overview,
         prerequisite: prerequisite(&before, new),
-        steps: walked.steps,
-        held: plan
-            .held
+        steps: risk.steps,
+        blocked: plan
+            .blocked
             .iter()
-            .map(|held| format!("{}: {}", held.resource, held.reason))
+            .map(|blocked| format!("{}: {}", blocked.resource, blocked.reason))
             .collect(),
         problems,
         expected_minutes: hours * 60.0,
-        least_failure_tolerance: walked.least_failure_tolerance,
-        bare_minutes: walked.bare_minutes,
-        quorum_risk: walked.risk,
+        least_failure_tolerance: risk.least_failure_tolerance,
+        zero_tolerance_minutes: risk.zero_tolerance_minutes,
+        quorum_risk: risk.risk,
         double_running: (both.total - old_month.total).max(0.0) * hours / MONTH_HOURS,
         double_running_known: plan.steps.is_empty() || more.is_some(),
         monthly: (old_month.total, new_month.total),
@@ -217,13 +220,13 @@ fn prerequisite(before: &Design, new: &Manifest) -> Option<String> {
     })
 }
 
-/// Failures a year of each failure domain of each design.
+/// The failures per year of each failure domain of each design.
 fn rates(designs: &[&Design], data: &PlanningData) -> Vec<Vec<f64>> {
-    let of = |design: &&Design| {
+    let rates_of = |design: &&Design| {
         let events = availability::failure_events(design, data);
         events.iter().map(|event| event.rate.per_year).collect()
     };
-    designs.iter().map(of).collect()
+    designs.iter().map(rates_of).collect()
 }
 
 fn minutes(span: Span) -> f64 {

@@ -1,7 +1,7 @@
 //! Compares designs with the same data and the same random events.
 //!
-//! Random streams are named after what they decide, so parts that both designs have in common meet
-//! the same events, and a difference comes from the designs.
+//! Random streams are named after what they decide, so parts that both designs share get the same events, and any
+//! difference comes from the designs.
 
 mod columns;
 mod headlines;
@@ -46,7 +46,7 @@ pub fn section(a: &PlanningReport, b: &PlanningReport, names: [&str; 2]) -> Page
     PageSection::new("comparison", "Comparison", lead, blocks)
 }
 
-/// Its tables with only what differs, for readers of a change.
+/// The comparison's tables, reduced to the rows that differ, for the report of a change.
 pub(crate) fn differences(
     a: &PlanningReport,
     b: &PlanningReport,
@@ -54,7 +54,7 @@ pub(crate) fn differences(
 ) -> Vec<PageBlock> {
     let mut figures = figures(a, b);
     let missing = a.price.normal.missing_in_difference(&b.price.normal);
-    // Equal known parts do not make two prices equal.
+    // Two prices with unknown parts may differ even if their known parts are equal.
     let unknown = |figure: &ComparedFigure| missing.is_some() && figure.incomplete != [false; 2];
     figures.retain(|figure| figure.texts[0] != figure.texts[1] || unknown(figure));
     let mut losses = losses_table(a, b, names);
@@ -64,23 +64,23 @@ pub(crate) fn differences(
     blocks.map(PageBlock::Table).collect()
 }
 
-/// A figure of both designs; less is better.
+/// A figure of both designs. Lower is better.
 struct ComparedFigure {
-    what: TableCell,
+    label: TableCell,
     values: [Option<f64>; 2],
     texts: [String; 2],
     /// Whether a part of each value is not known.
     incomplete: [bool; 2],
     /// The unit of the values; empty for counts.
     unit: String,
-    /// The index of the better one, if they differ.
+    /// The index of the better value, if the values differ.
     better: Option<usize>,
-    /// Stands instead of the difference if a value is missing.
-    without: &'static str,
+    /// The text shown instead of the difference if a value is missing.
+    placeholder: &'static str,
 }
 
 impl ComparedFigure {
-    fn new(what: TableCell, values: [Option<f64>; 2], text: impl Fn(f64) -> String) -> Self {
+    fn new(label: TableCell, values: [Option<f64>; 2], text: impl Fn(f64) -> String) -> Self {
         let better = match values {
             [Some(a), Some(b)] if a < b => Some(0),
             [Some(a), Some(b)] if b < a => Some(1),
@@ -88,13 +88,13 @@ impl ComparedFigure {
         };
         let texts = values.map(|value| value.map_or("-".to_owned(), &text));
         Self {
-            what,
+            label,
             values,
             texts,
             incomplete: [false; 2],
             unit: String::new(),
             better,
-            without: "-",
+            placeholder: "-",
         }
     }
 
@@ -184,8 +184,7 @@ fn downtimes(both: [&PlanningReport; 2]) -> Vec<ComparedFigure> {
     figures
 }
 
-/// The month's price. Where the designs differ in what has no price, neither is called better and
-/// there is no difference.
+/// The monthly price. If the designs differ in unpriced items, neither is marked as better and no difference is shown.
 fn monthly(both: [&PlanningReport; 2]) -> ComparedFigure {
     let [a, b] = both.map(|report| &report.price.normal);
     let comparable = a.more_than(b).is_some() && b.more_than(a).is_some();
@@ -197,7 +196,7 @@ fn monthly(both: [&PlanningReport; 2]) -> ComparedFigure {
     ComparedFigure {
         texts: [a, b].map(|month| format!("{:.2}", month.total)),
         incomplete: [a, b].map(|month| !month.unknown.is_empty()),
-        without: "price unknown",
+        placeholder: "price unknown",
         ..price.in_unit(currency.to_string())
     }
 }
@@ -235,11 +234,11 @@ fn figures_table(figures: &[ComparedFigure], names: [&str; 2]) -> PageTable {
             [Some(a), Some(b)] => {
                 TableCell::figure(b - a, format!("{:+.2}", b - a)).in_unit(figure.unit.clone())
             }
-            _ => TableCell::text(figure.without),
+            _ => TableCell::text(figure.placeholder),
         };
         let better = figure.better.map_or("neither", |side| names[side]);
         table.push(vec![
-            figure.what.clone(),
+            figure.label.clone(),
             cell(0),
             cell(1),
             difference,
@@ -259,19 +258,23 @@ fn losses_table(a: &PlanningReport, b: &PlanningReport, names: [&str; 2]) -> Pag
     let mut table = PageTable::new("comparison-losses", "The impact of every loss", columns);
     let mut seen = BTreeSet::new();
     for row in a.failures.domains.iter().chain(&b.failures.domains) {
-        let key = (row.of[0].kind, row.of[0].name.clone());
+        let key = (row.domains[0].kind, row.domains[0].name.clone());
         if !seen.insert(key.clone()) {
             continue;
         }
-        let of = |report: &PlanningReport| {
+        let impact_in = |report: &PlanningReport| {
             let mut rows = report.failures.domains.iter();
-            let found = rows.find(|row| row.of[0].covers(key.0, &key.1));
+            let found = rows.find(|row| row.domains[0].covers(key.0, &key.1));
             found.map_or(
                 TableCell::text("is not in it").shown_as("not in this design"),
                 impact_cell,
             )
         };
-        table.push(vec![name_cell(&loss_name(&row.of)), of(a), of(b)]);
+        table.push(vec![
+            name_cell(&loss_name(&row.domains)),
+            impact_in(a),
+            impact_in(b),
+        ]);
     }
     table
 }

@@ -1,10 +1,9 @@
 //! The data of a report: prices, published outages, and assumptions, each row with its source and
 //! date.
 //!
-//! The tables are compiled in; rows of the user's files replace ours. Every row has a date, and
-//! reports warn of old ones. Reading order: `table` (the files, and rows as text), `read` (the rows
-//! of a file, also as spreadsheets write it), `values` (rows as values), `machines` (their
-//! built-in prices), `age`.
+//! The tables are compiled in, and rows in the user's files replace built-in rows. Every row has a date, and reports
+//! warn about old rows. Reading order: `table` (the files, and rows as text), `read` (parsing a file, including
+//! spreadsheet formats), `values` (rows as values), `machines` (built-in machine prices), `age`.
 
 mod age;
 mod calendar;
@@ -33,7 +32,7 @@ pub use terms::ProviderTerms;
 pub use vendor::{VendorList, vendor_rows};
 
 use quorate_manifest::manifest::ProviderKind;
-use quorate_model::catalog::normal_name;
+use quorate_model::catalog::normalize_name;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -44,7 +43,7 @@ use std::collections::BTreeMap;
 #[schemars(rename = "Date")]
 pub struct DataDate(pub String);
 
-/// Hours of a month as providers count them: 365 days of 24 hours, divided by 12.
+/// The hours in a month as providers count them: 365 days of 24 hours, divided by 12.
 pub const MONTH_HOURS: f64 = 730.0;
 
 /// A GiB in GB (10⁹ bytes).
@@ -223,7 +222,7 @@ pub struct OtherPrice {
 }
 
 impl OtherPrice {
-    /// The cell `item` for disks of a type, or of any type: `disk/P10`, `disk`.
+    /// The `item` cell for a disk type (`disk/P10`), or for any disk (`disk`).
     #[must_use]
     pub fn disk_item(disk_type: Option<&str>) -> String {
         disk_type.map_or_else(|| "disk".to_owned(), |name| format!("disk/{name}"))
@@ -278,16 +277,16 @@ impl PlanningData {
         DataTables::built_in().data()
     }
 
-    /// The built-in tables with a user's files, by name and text: their rows replace those with the
-    /// same key.
+    /// Loads the built-in tables and the user's files, given by name and text. A user's row replaces the built-in row
+    /// with the same key.
     ///
     /// # Errors
     /// Every error of every file, in order.
-    pub fn with(files: &[(String, String)]) -> Result<Self, Vec<DataError>> {
-        Ok(DataTables::with(files)?.data())
+    pub fn with_files(files: &[(String, String)]) -> Result<Self, Vec<DataError>> {
+        Ok(DataTables::with_files(files)?.data())
     }
 
-    /// A parameter of an estimate.
+    /// Returns the assumption with this key.
     ///
     /// # Panics
     /// If there is none with this name. Files replace rows and never remove any.
@@ -297,7 +296,7 @@ impl PlanningData {
         found.unwrap_or_else(|| panic!("the table of assumptions has a row `{key}`"))
     }
 
-    /// The price of an item, the region's own if there is one.
+    /// Returns the price of an item, preferring the region's own price.
     #[must_use]
     pub fn other_price(
         &self,
@@ -306,7 +305,7 @@ impl PlanningData {
         disk_type: Option<&str>,
         region: Option<&str>,
     ) -> Option<&OtherPrice> {
-        let name = |text: Option<&str>| text.map(normal_name);
+        let name = |text: Option<&str>| text.map(normalize_name);
         let (disk_type, region) = (name(disk_type), name(region));
         let rows = self.others.iter().filter(|row| {
             row.provider == kind
@@ -324,7 +323,7 @@ impl PlanningData {
         listed.or((currency == Currency::Eur).then_some(1.0))
     }
 
-    /// An amount in another currency, by the rates of the table.
+    /// Converts an amount to another currency, using the rates in the table.
     ///
     /// # Panics
     /// If one of the currencies has no rate.

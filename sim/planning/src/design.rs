@@ -1,6 +1,6 @@
-//! A manifest for planning: its nodes and failure domains.
+//! A design: a manifest resolved for planning, with its nodes and failure domains.
 //!
-//! Knows neither probabilities nor prices.
+//! This module knows neither probabilities nor prices.
 
 mod daemon_sets;
 mod entry_points;
@@ -25,23 +25,23 @@ pub struct Design {
     pub topology: Topology,
     /// Distances between regions: the user's measurements, or else the catalogue.
     pub distances: Distances,
-    /// The largest first: shared groups, DNS services, spot machines, providers, regions, zones,
-    /// nodes; then by name.
+    /// The failure domains, largest kind first: shared groups, DNS services, spot machines, providers, regions, zones,
+    /// nodes. Each kind is ordered by name.
     pub domains: Vec<FailureDomain>,
-    /// The nodes that carry the packets of others behind NAT.
-    pub hubs: Vec<MeshRelayNode>,
-    /// The volumes that are there already, if it is what a change leaves.
-    pub kept: KeptVolumes,
+    /// The relay nodes, which forward packets between nodes behind NAT.
+    pub relay_nodes: Vec<MeshRelayNode>,
+    /// The existing local volumes, if the design is the result of a change.
+    pub kept_volumes: KeptVolumes,
     /// The nodes that the autoscaler has added for pending pods.
     pub added_nodes: Vec<usize>,
 }
 
-/// Local volumes that a running cluster has before it gets a design. Their pods run nowhere else.
+/// The local volumes that a running cluster already has when a design is applied. Their pods cannot run elsewhere.
 #[derive(Debug, Clone, Default)]
 pub struct KeptVolumes {
-    /// The node of each, by index of its workload and number of its pod.
+    /// The node of each volume, keyed by the index of its workload and the ordinal of its pod.
     pub pods: BTreeMap<(usize, usize), usize>,
-    /// The nodes that the cluster had before: these volumes could be on any of them as well.
+    /// The nodes that the cluster had before. The volumes could equally be on any of them.
     pub old_nodes: BTreeSet<usize>,
 }
 
@@ -62,7 +62,7 @@ impl Design {
         Ok(design)
     }
 
-    /// The same with these sizes of growing pools, by name of the pool.
+    /// Resolves a manifest with the given sizes of autoscaled pools, by pool name.
     ///
     /// # Errors
     /// If the mesh has fewer addresses than there are nodes.
@@ -70,22 +70,22 @@ impl Design {
         manifest: &Arc<Manifest>,
         sizes: BTreeMap<String, u32>,
     ) -> Result<Self, MeshFull> {
-        let roster = TopologyInputs {
+        let inputs = TopologyInputs {
             sizes,
             ..TopologyInputs::default()
         };
-        Ok(Self::of_topology(Topology::resolve(manifest, &roster)?))
+        Ok(Self::of_topology(Topology::resolve(manifest, &inputs)?))
     }
 
-    /// The same for nodes that are resolved already, such as those that a plan leads to.
+    /// Creates a design from a resolved topology, such as the result of a plan.
     #[must_use]
     pub fn of_topology(topology: Topology) -> Self {
         Self {
             manifest: daemon_sets::with_sized_daemon_sets(&topology),
             distances: Distances::of(&topology.manifest.spec.distances),
             domains: failure_domains(&topology),
-            hubs: mesh_relay_nodes(&topology),
-            kept: KeptVolumes::default(),
+            relay_nodes: mesh_relay_nodes(&topology),
+            kept_volumes: KeptVolumes::default(),
             added_nodes: Vec::new(),
             topology,
         }
@@ -144,9 +144,9 @@ pub struct LostParts {
 }
 
 impl LostParts {
-    /// Whether a node is left.
+    /// Whether `node` is not lost.
     #[must_use]
-    pub fn leaves(&self, node: usize) -> bool {
+    pub fn spares(&self, node: usize) -> bool {
         !self.nodes.contains(&node)
     }
 }

@@ -1,8 +1,8 @@
-//! What distance costs: latency of requests, databases, etcd, the API and volumes, and throughput of the mesh.
+//! The cost of distance: the latency of requests, databases, etcd, the API and volumes, and the mesh's throughput.
 //!
-//! Calculated from the round trips of the catalogue, each marked as measured or estimated, and a
-//! few assumptions. These are lower limits: queues, packet loss and busy disks are not included.
-//! Reading order: `regions`, `etcd` (commits, and the API), `storage`, `databases`, `requests`, `mesh`.
+//! The figures come from the catalogue's round-trip times, each marked as measured or estimated, and from a few
+//! assumptions. They are lower bounds, because they exclude queueing, packet loss and busy disks. Reading order:
+//! `regions`, `etcd` (commits and the API), `storage`, `databases`, `requests`, `mesh`.
 
 mod cells;
 mod databases;
@@ -31,7 +31,8 @@ use serde::Serialize;
 #[schemars(rename = "Distance")]
 pub struct DistanceCosts {
     /// Regions with machines, by name.
-    pub places: Vec<String>,
+    #[serde(rename = "places")]
+    pub regions: Vec<String>,
     /// The round trip between any two of them, row by row. Within a region: the longest between its
     /// machines.
     pub round_trips: Vec<Vec<Latency>>,
@@ -75,7 +76,7 @@ impl Latency {
         }
     }
 
-    /// This latency and an assumed one.
+    /// Adds an assumed latency of `ms`.
     pub(crate) fn plus(self, ms: f64) -> Self {
         Self {
             ms: self.ms + ms,
@@ -92,7 +93,7 @@ impl Latency {
         })
     }
 
-    /// By length; of equal ones the measured first.
+    /// Orders by latency, with a measured latency before an equal estimate.
     pub(crate) fn order(&self, other: &Self) -> std::cmp::Ordering {
         let by_length = self.ms.total_cmp(&other.ms);
         by_length.then(other.measured.cmp(&self.measured))
@@ -113,7 +114,7 @@ pub fn distance(design: &Design, data: &PlanningData) -> DistanceCosts {
     let placement = PodPlacement::scheduled(design, &LostParts::default());
     let storage = storage::write_latencies(design, data);
     DistanceCosts {
-        places: places.iter().map(regions::ProviderRegion::name).collect(),
+        regions: places.iter().map(regions::ProviderRegion::name).collect(),
         round_trips: regions::round_trip_matrix(design, &places),
         etcd: etcd::etcd_latency(design, data),
         api: etcd::api_latencies(design, data),

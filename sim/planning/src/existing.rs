@@ -2,7 +2,7 @@
 
 use crate::data::{Currency, PlanningData};
 use crate::price::{MonthPrice, existing_month, missing_sentence, price_cell};
-use quorate_impact::{Answer, LossKind, LossVerdict};
+use quorate_impact::{ImpactReport, LossKind, LossVerdict};
 use quorate_kubernetes::Objects;
 use quorate_manifest::text::count_text;
 use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn};
@@ -57,7 +57,7 @@ pub struct ExistingCluster {
 impl ExistingCluster {
     /// Returns the verdict, the failures that the cluster survives, and its recovery time.
     pub(crate) fn answers(&self) -> [TableCell; 3] {
-        let answers = quorate_impact::opening(&Answer::new(&self.cluster, "")).answers;
+        let answers = quorate_impact::opening(&ImpactReport::new(&self.cluster, "")).answers;
         let (required, recovery) = (&answers[0], &answers[1]);
         let kinds = [
             LossKind::Node,
@@ -69,14 +69,14 @@ impl ExistingCluster {
         let survived = kinds.filter_map(|kind| {
             let losses = || self.cluster.losses.iter().filter(|it| it.kind == kind);
             let survived = losses()
-                .filter(|it| it.verdict == LossVerdict::Holds)
+                .filter(|it| it.verdict == LossVerdict::Survives)
                 .count();
             let all = count_text(losses().count(), &format!("{} failure", kind.word()));
             losses().next().map(|_| format!("{survived} of {all}"))
         });
         [
             TableCell::text(match self.cluster.verdict {
-                LossVerdict::NotJudged => "has an unknown verdict".to_owned(),
+                LossVerdict::Unknown => "has an unknown verdict".to_owned(),
                 _ => format!("survives {} required failures", required.figure),
             }),
             TableCell::text(survived.collect::<Vec<_>>().join(", ")).toned(required.tone),

@@ -1,7 +1,7 @@
 //! The failure table: the impact of losing each failure domain, and of losing two.
 //!
-//! Every domain has a row. A pair has a row if it takes something down that neither domain takes
-//! down alone. A loss lasts long enough for every reaction, and nothing comes back by itself.
+//! Every domain has a row. A pair has a row if it takes something down that neither domain takes down alone. A loss is
+//! assumed to last long enough for every reaction, and nothing that is lost comes back by itself.
 
 mod actions;
 mod any_two;
@@ -30,7 +30,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-pub(crate) use loss_name::{loss_name, name_cell, shown_name};
+pub(crate) use loss_name::{display_name, loss_name, name_cell};
 pub(crate) use recovery_table::{duration_text, recovery_cell};
 pub(crate) use section::parts_down;
 
@@ -39,7 +39,8 @@ pub(crate) use section::parts_down;
 #[schemars(rename = "Failures")]
 pub struct FailureTable {
     /// The state of the cluster without any failure.
-    pub whole: ClusterImpact,
+    #[serde(rename = "whole")]
+    pub intact: ClusterImpact,
     /// A row for each domain, the largest first. Nodes with the same impact share a row.
     pub domains: Vec<LossRow>,
     /// Pairs with more impact than both domains alone.
@@ -56,7 +57,8 @@ pub struct FailureTable {
 #[schemars(rename = "Row")]
 pub struct LossRow {
     /// The lost domains: one or two.
-    pub of: Vec<NamedDomain>,
+    #[serde(rename = "of")]
+    pub domains: Vec<NamedDomain>,
     /// The number of lost nodes.
     pub nodes: usize,
     /// The impact on the cluster.
@@ -139,8 +141,8 @@ pub struct WorkloadImpact {
     #[serde(rename = "entered")]
     pub reachable: bool,
     /// Its dependencies that are down: workloads, `api`, `etcd`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub lacks: Vec<String>,
+    #[serde(rename = "lacks", default, skip_serializing_if = "Vec::is_empty")]
+    pub missing_needs: Vec<String>,
     /// Its replication, if it is a database and a pod is lost: that one may have been the primary.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failover: Option<Replication>,
@@ -167,7 +169,8 @@ pub struct VolumeImpact {
     /// unknown, so they count as down.
     pub until_rebuilt: bool,
     /// Volumes for which no disk has room, whatever is lost.
-    pub without_room: u32,
+    #[serde(rename = "without_room")]
+    pub without_capacity: u32,
     /// Volumes without a replica: lost if the domain never comes back.
     pub gone: u32,
     /// Whether data are lost with them. A database keeps its data while one of its volumes is left.
@@ -178,7 +181,7 @@ pub struct VolumeImpact {
 }
 
 impl ClusterImpact {
-    /// Whether etcd accepts writes: without them Kubernetes does not react to anything.
+    /// Whether etcd accepts writes. Without writes, Kubernetes does not react to anything.
     #[must_use]
     pub fn has_quorum(&self) -> bool {
         self.etcd
@@ -188,7 +191,7 @@ impl ClusterImpact {
     /// The databases that may have lost their primary, by name.
     pub fn failovers(&self) -> impl Iterator<Item = (&str, Replication)> {
         let workloads = self.workloads.iter();
-        workloads.filter_map(|served| Some((served.workload.as_str(), served.failover?)))
+        workloads.filter_map(|impact| Some((impact.workload.as_str(), impact.failover?)))
     }
 
     /// The worst impact on any part.
@@ -200,8 +203,8 @@ impl ClusterImpact {
             .iter()
             .chain(&self.ingress)
             .map(|entry| entry.level);
-        let workloads = self.workloads.iter().map(|served| served.level);
-        let volumes = self.volumes.iter().map(|kept| kept.level);
+        let workloads = self.workloads.iter().map(|impact| impact.level);
+        let volumes = self.volumes.iter().map(|volume| volume.level);
         let all = etcd
             .into_iter()
             .chain(self.cluster_dns)
@@ -214,7 +217,7 @@ impl ClusterImpact {
 }
 
 impl NamedDomain {
-    /// Whether the row is about this domain, too.
+    /// Whether this entry also stands for the given domain.
     #[must_use]
     pub fn covers(&self, kind: DomainKind, name: &str) -> bool {
         let same = self
@@ -227,13 +230,13 @@ impl NamedDomain {
 }
 
 impl FailureTable {
-    /// The rows of the domains of some kinds. A row stands for all domains with the same nodes: a provider may have
-    /// one zone only.
-    pub(crate) fn rows_of(&self, counts: impl Fn(DomainKind) -> bool) -> Vec<&LossRow> {
+    /// The rows of the domains whose kind satisfies `is_included`. A row stands for all domains with the same nodes,
+    /// such as a provider and its only zone.
+    pub(crate) fn rows_of(&self, is_included: impl Fn(DomainKind) -> bool) -> Vec<&LossRow> {
         let rows = self.domains.iter().filter(|row| {
-            let of = &row.of[0];
-            let kinds = of.same.iter().map(|(kind, _)| *kind);
-            kinds.chain([of.kind]).any(&counts)
+            let domain = &row.domains[0];
+            let kinds = domain.same.iter().map(|(kind, _)| *kind);
+            kinds.chain([domain.kind]).any(&is_included)
         });
         rows.collect()
     }
@@ -241,7 +244,7 @@ impl FailureTable {
     /// The row of a domain.
     #[must_use]
     pub fn row_of(&self, domain: &FailureDomain) -> Option<&LossRow> {
-        let of = |row: &&LossRow| row.of[0].covers(domain.kind, &domain.name);
-        self.domains.iter().find(of)
+        let matches_domain = |row: &&LossRow| row.domains[0].covers(domain.kind, &domain.name);
+        self.domains.iter().find(matches_domain)
     }
 }

@@ -1,8 +1,8 @@
 //! Planning reports: what a design survives, at what capacity and at what cost.
 //!
-//! Pure, like the engine and the simulation: a manifest and dated data go in, a
-//! [`report::PlanningReport`] comes out. Reading order: `data` (the assumptions and their sources),
-//! `design` (a manifest as a set of failure domains), one module for each section, `report` (all of them).
+//! This crate is pure, like the engine and the simulation: it turns a manifest and dated data into a
+//! [`report::PlanningReport`]. Reading order: `data` (the assumptions and their sources), `design` (a manifest as a set
+//! of failure domains), one module for each section, `report` (all sections together).
 
 pub mod advice;
 pub mod availability;

@@ -1,6 +1,6 @@
 //! The objectives of a manifest, compared with what its design achieves.
 //!
-//! An objective that cannot be judged is not met, and its result says why.
+//! An objective that cannot be evaluated is not met, and its result says why.
 
 mod recovery;
 mod two_losses;
@@ -18,36 +18,37 @@ use quorate_model::domains::DomainKind;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// The shortfall of an objective that is missed by more than any figure says.
-const UNLIMITED: f64 = 10.0;
+/// The shortfall of a missed objective for which no figure can be calculated.
+const UNQUANTIFIED_SHORTFALL: f64 = 10.0;
 
 /// An objective, and whether the design meets it.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 #[schemars(rename = "Objective")]
 pub struct ObjectiveResult {
     /// `survive the loss of any provider`.
-    pub asked: String,
+    #[serde(rename = "asked")]
+    pub objective: String,
     /// Whether it is met.
     pub met: bool,
     /// What the design achieves instead, and which loss is the worst.
-    pub given: String,
+    #[serde(rename = "given")]
+    pub achieved: String,
     /// How far it is missed, for the search: 0 if it is met.
     #[serde(skip)]
     pub shortfall: f64,
 }
 
-/// Evaluates the objectives of `spec.resilience` about losses. Only losses of domains up to the
-/// size in `survive` count; by default, of nodes. For `rpo` the loss of all spot machines counts, too:
-/// they never come back.
+/// Evaluates the loss objectives of `spec.resilience`. Only domains up to the size in `survive` count, by default
+/// nodes. For `rpo`, the loss of all spot machines also counts, because they never come back.
 #[must_use]
 pub fn loss_objectives(design: &Design, failures: &FailureTable) -> Vec<ObjectiveResult> {
     let resilience = &design.manifest.spec.resilience;
     let up_to = resilience.survive.unwrap_or(Domain::Node);
-    let survived = |kind| kind >= DomainKind::from(up_to);
-    let rows = failures.rows_of(survived);
+    let must_survive = |kind| kind >= DomainKind::from(up_to);
+    let rows = failures.rows_of(must_survive);
     let mut objectives = Vec::new();
     if resilience.survive.is_some() {
-        objectives.push(survival_result(up_to, &failures.whole, &rows));
+        objectives.push(survival_result(up_to, &failures.intact, &rows));
     }
     objectives.extend(failures.any_two.as_ref().map(two_losses::two_losses_result));
     if let Some(rto) = resilience.rto {
@@ -56,7 +57,7 @@ pub fn loss_objectives(design: &Design, failures: &FailureTable) -> Vec<Objectiv
     }
     if let Some(rpo) = resilience.rpo {
         let limit = rpo.0.0 as f64 / 1e9;
-        let rows = failures.rows_of(|kind| survived(kind) || kind == DomainKind::Spot);
+        let rows = failures.rows_of(|kind| must_survive(kind) || kind == DomainKind::Spot);
         objectives.push(data_loss_result(&rpo.to_string(), limit, &rows));
     }
     objectives
@@ -78,27 +79,27 @@ pub fn availability_objective(
     design: &Design,
     availability: &Availability,
 ) -> Option<ObjectiveResult> {
-    let asked = design.manifest.spec.resilience.availability?;
+    let target = design.manifest.spec.resilience.availability?;
     let Some(worst) = least_available(availability) else {
         return Some(ObjectiveResult {
-            asked: format!("be available {asked} of the time"),
+            objective: format!("be available {target} of the time"),
             met: false,
-            given: "the verdict is unknown: the manifest has no API, ingress or workload"
+            achieved: "the verdict is unknown: the manifest has no API, ingress or workload"
                 .to_owned(),
-            shortfall: UNLIMITED,
+            shortfall: UNQUANTIFIED_SHORTFALL,
         });
     };
-    let allowed = 1.0 - asked.fraction();
+    let allowed = 1.0 - target.fraction();
     let met = worst.unavailability <= allowed;
     Some(ObjectiveResult {
-        asked: format!("be available {asked} of the time"),
+        objective: format!("be available {target} of the time"),
         met,
         shortfall: if met {
             0.0
         } else {
             libm::log10(worst.unavailability / allowed.max(1e-9))
         },
-        given: format!(
+        achieved: format!(
             "{}: the mean downtime is {:.0} min per year, and {:.0} min are allowed",
             worst.title(),
             worst.minutes_per_year,
@@ -107,7 +108,7 @@ pub fn availability_objective(
     })
 }
 
-fn survival_result(domain: Domain, whole: &ClusterImpact, rows: &[&LossRow]) -> ObjectiveResult {
+fn survival_result(domain: Domain, intact: &ClusterImpact, rows: &[&LossRow]) -> ObjectiveResult {
     let word = DomainKind::from(domain).word();
     let fatal = rows
         .iter()
@@ -117,65 +118,68 @@ fn survival_result(domain: Domain, whole: &ClusterImpact, rows: &[&LossRow]) -> 
         .map(|row| 1.0 + missing_parts(&row.impact))
         .sum();
     let fatal: Vec<String> = fatal
-        .map(|row| crate::failures::loss_name(&row.of))
+        .map(|row| crate::failures::loss_name(&row.domains))
         .collect();
     ObjectiveResult {
-        asked: format!("survive the loss of any one {word}"),
+        objective: format!("survive the loss of any one {word}"),
         met: fatal.is_empty(),
         shortfall,
-        given: if fatal.is_empty() {
+        achieved: if fatal.is_empty() {
             format!("none of {} losses causes an outage", rows.len())
-        } else if whole.level() == ImpactLevel::Down {
-            format!("down even without a loss: {}", parts_down(whole).join(", "))
+        } else if intact.level() == ImpactLevel::Down {
+            format!(
+                "down even without a loss: {}",
+                parts_down(intact).join(", ")
+            )
         } else {
             format!("these losses cause an outage: {}", fatal.join(", "))
         },
     }
 }
 
-/// How much is missing after a loss, in entry points and workloads: the search needs to see each step that helps.
+/// Measures the entry points and pods that are missing after a loss, so that the search notices every improvement.
 fn missing_parts(impact: &ClusterImpact) -> f64 {
     let entries = impact.api.iter().chain(&impact.ingress);
     let entries = entries
         .filter(|entry| entry.level == ImpactLevel::Down)
         .count();
-    let pods = impact.workloads.iter().map(|served| {
-        f64::from(served.needs.saturating_sub(served.placed)) / f64::from(served.needs.max(1))
+    let pods = impact.workloads.iter().map(|workload| {
+        f64::from(workload.needs.saturating_sub(workload.placed)) / f64::from(workload.needs.max(1))
     });
     entries as f64 + pods.sum::<f64>()
 }
 
-/// Backups of volumes do not count, because no simulation confirms them. etcd's snapshots do.
-fn data_loss_result(asked: &str, limit: f64, rows: &[&LossRow]) -> ObjectiveResult {
-    let asked = format!("lose no more than {asked} of data");
+/// Volume backups do not count, because no simulation confirms them. etcd snapshots do count.
+fn data_loss_result(objective: &str, limit: f64, rows: &[&LossRow]) -> ObjectiveResult {
+    let objective = format!("lose no more than {objective} of data");
     let mut volumes = rows.iter().flat_map(|row| &row.impact.volumes);
-    if let Some(kept) = volumes.find(|kept| kept.without_room > 0) {
+    if let Some(volume) = volumes.find(|volume| volume.without_capacity > 0) {
         return ObjectiveResult {
-            asked,
+            objective,
             met: false,
-            given: format!(
+            achieved: format!(
                 "the verdict is unknown: volumes of {} do not fit on any disk",
-                kept.workload
+                volume.workload
             ),
-            shortfall: UNLIMITED,
+            shortfall: UNQUANTIFIED_SHORTFALL,
         };
     }
     let lossy = rows.iter().filter(|row| {
-        let volumes = row.impact.volumes.iter().any(|kept| kept.data_lost);
+        let volumes = row.impact.volumes.iter().any(|volume| volume.data_lost);
         let etcd = row.recovery.etcd_data;
         let beyond = |data: LostEtcdData| data.writes.is_none_or(|writes| writes.p99 > limit);
         let mut failovers = row.impact.failovers();
-        let late = failovers.any(|(_, replication)| replication.lag.0.0 as f64 / 1e9 > limit);
-        volumes || late || etcd.is_some_and(beyond)
+        let lags = failovers.any(|(_, replication)| replication.lag.0.0 as f64 / 1e9 > limit);
+        volumes || lags || etcd.is_some_and(beyond)
     });
     let lossy: Vec<String> = lossy
-        .map(|row| crate::failures::loss_name(&row.of))
+        .map(|row| crate::failures::loss_name(&row.domains))
         .collect();
     ObjectiveResult {
-        asked,
+        objective,
         met: lossy.is_empty(),
         shortfall: lossy.len() as f64,
-        given: if !lossy.is_empty() {
+        achieved: if !lossy.is_empty() {
             format!(
                 "more data is lost if one of these fails permanently: {}",
                 lossy.join(", ")

@@ -1,7 +1,7 @@
-//! The beginning of a web page about one manifest: the answer, what to do first, and runs for the picture.
+//! The opening of an HTML page about one manifest: the headline figures, first steps, and runs for the picture.
 //!
-//! This file has the opening of a standard suite; that of a report is in `report/opening.rs`. Reading order: `run`
-//! (a failure with its verdict), `items` (a recording as parts of the picture), `steps`, `cost`.
+//! This file builds the opening of a standard suite; `report/opening.rs` builds that of a report. Reading order: `run`
+//! (a failure with its verdict), `items` (a recording as items of the picture), `steps`, `cost`.
 
 mod cost;
 mod items;
@@ -23,11 +23,11 @@ use quorate_pages::{PageAnswer, PageOpening, Tone};
 use quorate_world::recording::SUCCESS_WINDOW_S;
 use std::sync::Arc;
 
-/// The first question.
+/// The title of the first headline figure.
 pub(crate) const SURVIVES: &str = "Survives";
 
-/// The answer to a question that the runs or tables cannot decide.
-pub(crate) const NOT_JUDGED: &str = "Unknown";
+/// The figure that is shown if the runs or tables cannot decide a question.
+pub(crate) const UNKNOWN: &str = "Unknown";
 
 /// The opening for the runs of a standard suite. Without `data` the price is not known.
 #[must_use]
@@ -41,7 +41,7 @@ pub fn suite_opening(
     let priced =
         (design.zip(data)).map(|(it, data)| (price(&it, data, &PriceOptions::of(data)), data));
     let answers = [survival(&failures), downtime(&failures)];
-    let mut answers = answers.map(|it| doubted(it, manifest)).to_vec();
+    let mut answers = answers.map(|it| with_uncertainty(it, manifest)).to_vec();
     answers.push(cost_answer(priced.as_ref().map(|(it, data)| (it, *data))));
     let steps = first_steps(manifest, &failures, None, None);
     PageOpening {
@@ -61,8 +61,8 @@ pub fn suite_opening(
     }
 }
 
-/// A good answer is not known to be so while some input has no verdict.
-pub(crate) fn doubted(mut answer: PageAnswer, manifest: &Manifest) -> PageAnswer {
+/// Downgrades a good answer to unknown if some input of the manifest has no verdict.
+pub(crate) fn with_uncertainty(mut answer: PageAnswer, manifest: &Manifest) -> PageAnswer {
     if answer.tone == Tone::Good
         && let Some(unknown) = unknowns::without_verdict(manifest)
     {
@@ -74,7 +74,7 @@ pub(crate) fn doubted(mut answer: PageAnswer, manifest: &Manifest) -> PageAnswer
     answer
 }
 
-/// What stands below the steps. `command` can search for advice.
+/// The sentence below the steps. `command` is the subcommand that can search for advice.
 pub(crate) fn about_steps(is_empty: bool, command: &str) -> String {
     if is_empty {
         "No necessary change was found.".to_owned()
@@ -85,7 +85,7 @@ pub(crate) fn about_steps(is_empty: bool, command: &str) -> String {
     }
 }
 
-/// How to read the strips.
+/// The sentence that explains the strip charts.
 pub(crate) fn about_strips() -> String {
     format!(
         "Each bar shows the requests of a run in intervals of {SUCCESS_WINDOW_S} seconds: \
@@ -93,8 +93,8 @@ pub(crate) fn about_strips() -> String {
     )
 }
 
-/// `a; b; and 3 more`.
-pub(crate) fn some_of(names: &[impl AsRef<str>]) -> String {
+/// Lists the first names and counts the rest: `a; b; c; and 3 more`.
+pub(crate) fn short_list(names: &[impl AsRef<str>]) -> String {
     const NAMED: usize = 3;
     let named: Vec<&str> = names.iter().take(NAMED).map(AsRef::as_ref).collect();
     match names.len() - named.len() {
@@ -103,48 +103,52 @@ pub(crate) fn some_of(names: &[impl AsRef<str>]) -> String {
     }
 }
 
-/// A text with a capital first letter.
+/// Capitalises the first letter of a text.
 pub(crate) fn capitalised(text: &str) -> String {
     let mut letters = text.chars();
     let first = letters.next().into_iter().flat_map(char::to_uppercase);
     first.chain(letters).collect()
 }
 
-/// A text as a sentence of its own.
+/// Turns a text into a sentence, with a capital letter and a full stop.
 pub(crate) fn sentence(text: &str) -> String {
     format!("{}.", capitalised(text))
 }
 
 fn survival(failures: &[RecordedFailure<'_>]) -> PageAnswer {
-    let titles = |is_such: fn(&RecordedFailure<'_>) -> bool| -> Vec<&str> {
-        let such = failures.iter().filter(|it| is_such(it));
+    let titles = |is_included: fn(&RecordedFailure<'_>) -> bool| -> Vec<&str> {
+        let such = failures.iter().filter(|it| is_included(it));
         such.map(|it| it.runs.heading()).collect()
     };
-    let open = titles(|it| !it.is_judged());
-    let failed = titles(|it| it.is_judged() && !it.impact.verdict.is_acceptable());
-    let unasked = titles(|it| it.impact.verdict.is_acceptable() && !it.impact.holds);
+    let unknown = titles(|it| !it.is_conclusive());
+    let failed = titles(|it| it.is_conclusive() && !it.impact.verdict.is_acceptable());
+    let not_required = titles(|it| it.impact.verdict.is_acceptable() && !it.impact.survives);
     let lists = [
         ("Not survived", &failed),
-        ("Unknown", &open),
-        ("Not survived, but not required", &unasked),
+        ("Unknown", &unknown),
+        ("Not survived, but not required", &not_required),
     ];
     let lists = lists.into_iter().filter(|(_, titles)| !titles.is_empty());
-    let held = titles(|it| it.impact.holds).len();
+    let survived = titles(|it| it.impact.survives).len();
     PageAnswer {
         question: SURVIVES.to_owned(),
-        figure: if open.len() == failures.len() {
-            NOT_JUDGED.to_owned()
+        figure: if unknown.len() == failures.len() {
+            UNKNOWN.to_owned()
         } else {
-            format!("{held} of {}", count_text(failures.len(), "failure"))
+            format!("{survived} of {}", count_text(failures.len(), "failure"))
         },
-        tone: match (failed.is_empty(), open.is_empty(), unasked.is_empty()) {
+        tone: match (
+            failed.is_empty(),
+            unknown.is_empty(),
+            not_required.is_empty(),
+        ) {
             (false, _, _) => Tone::Bad,
             (_, false, _) => Tone::Unknown,
             (_, _, false) => Tone::Warn,
             (true, true, true) => Tone::Good,
         },
         details: lists
-            .map(|(what, titles)| format!("{what}: {}.", some_of(titles)))
+            .map(|(what, titles)| format!("{what}: {}.", short_list(titles)))
             .collect(),
     }
 }
@@ -157,13 +161,13 @@ fn downtime(failures: &[RecordedFailure<'_>]) -> PageAnswer {
         tone,
         details,
     };
-    let asked = || failures.iter().filter(|it| it.impact.asked);
-    let times = asked().filter(|it| it.is_judged());
+    let required = || failures.iter().filter(|it| it.impact.is_required);
+    let times = required().filter(|it| it.is_conclusive());
     let times = times.filter_map(|it| Some((it, it.errors_ms()?)));
     let Some((worst, ms)) = times.min_by_key(|(_, ms)| std::cmp::Reverse(*ms)) else {
         let why =
             "No valid run has measured the requests in a failure that the cluster has to survive.";
-        return answer(NOT_JUDGED.to_owned(), Tone::Unknown, vec![why.to_owned()]);
+        return answer(UNKNOWN.to_owned(), Tone::Unknown, vec![why.to_owned()]);
     };
     let mut details = vec![match ms {
         0 => "No request fails during any required failure.".to_owned(),
@@ -174,16 +178,16 @@ fn downtime(failures: &[RecordedFailure<'_>]) -> PageAnswer {
     }];
     if failures
         .iter()
-        .any(|it| !it.impact.asked && !it.impact.holds)
+        .any(|it| !it.impact.is_required && !it.impact.survives)
     {
         details.push("Only required failures are counted.".to_owned());
     }
     let tone = if ms > worst.impact.within_ms {
         Tone::Bad
-    } else if asked().any(|it| !it.is_judged()) {
+    } else if required().any(|it| !it.is_conclusive()) {
         details.push("The verdict is unknown for some failures.".to_owned());
         Tone::Unknown
-    } else if asked().any(|it| !it.impact.holds) {
+    } else if required().any(|it| !it.impact.survives) {
         details.push("The cluster does not survive some failures for another reason.".to_owned());
         Tone::Warn
     } else {

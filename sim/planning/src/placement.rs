@@ -1,18 +1,18 @@
-//! Places pods and copies of volumes, after the scheduler's rules: at the begin, and after a loss.
+//! Places pods and volume replicas according to the scheduler's rules: initially, and after a loss.
 //!
-//! `quorate_placement` chooses the nodes, and `quorate_impact` decides what a loss does to pods. As in
-//! Kubernetes, running pods are not moved; `packing` answers whether everything would fit if they
-//! were. Knows no probabilities.
+//! `quorate_placement` chooses the nodes, and `quorate_impact` decides what a loss does to pods. As in Kubernetes,
+//! running pods are not moved; `packing` determines whether everything would fit if they were. This module knows no
+//! probabilities.
 
 mod aftermath;
 mod ceph;
+mod free_capacity;
 mod input;
 mod loss_trial;
 mod luck;
 mod orders;
 mod packing;
 mod replica_nodes;
-mod room;
 mod taint_order;
 mod volumes;
 
@@ -22,12 +22,12 @@ pub(crate) mod tests;
 pub(crate) use aftermath::Aftermath;
 use ceph::CephAfterLoss;
 pub use ceph::RemainingMonitors;
+pub(crate) use free_capacity::FreeCapacity;
 pub(crate) use input::SchedulerInput;
 pub(crate) use loss_trial::LossTrial;
 use loss_trial::lose_nodes;
-pub(crate) use luck::{Luck, OtherPlaces};
+pub(crate) use luck::{Luck, OtherPlacements};
 pub use packing::{PackingResult, SEARCH_STEPS, SearchResult};
-pub(crate) use room::FreeRoom;
 pub use taint_order::TaintOrder;
 pub use volumes::{PlacedVolume, VolumeRebuild, VolumeReplicas, VolumeState};
 
@@ -42,14 +42,14 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Breaks ties between nodes. No result is to depend on it: see `luck`.
+/// The seed that breaks ties between nodes. No result should depend on it; see `luck`.
 const SEED: u64 = 1;
 
 /// The nodes of all pods and volumes.
 #[derive(Debug, Clone, Serialize)]
 pub struct PodPlacement {
-    /// The node of each pod, by workload and by number; none: it is pending, or stays on a
-    /// lost node. A pod's volume has the same number.
+    /// The node of each pod, by workload and ordinal. `None` if the pod is pending, or stays on a lost node. A pod's
+    /// volume has the same ordinal.
     pub pods: Vec<Vec<Option<usize>>>,
     /// Volumes of pods with data, in order of their pods.
     pub volumes: Vec<PlacedVolume>,
@@ -62,10 +62,10 @@ pub struct PodPlacement {
     queue: Vec<Pod>,
     #[serde(skip)]
     cluster: Cluster,
-    /// Empty in a placement without volumes, which only answers whether pods fit.
+    /// Empty in a placement without volumes, which only determines whether pods fit.
     #[serde(skip)]
     evaluator: Arc<Evaluator>,
-    /// What is left of Ceph, if that is the storage.
+    /// The state of Ceph, if it is the storage engine.
     #[serde(skip)]
     ceph: Option<CephAfterLoss>,
 }
@@ -75,7 +75,8 @@ pub struct PodPlacement {
 #[schemars(rename = "Tally")]
 pub struct PodCounts {
     /// Pods that the workload should have.
-    pub asked: u32,
+    #[serde(rename = "asked")]
+    pub desired: u32,
     /// Pods on a node, with their data.
     pub running: u32,
     /// Pods on a node whose volume cannot be written.
@@ -84,7 +85,7 @@ pub struct PodCounts {
     pub pending: u32,
 }
 
-/// The design with growing pools at their largest size. Its nodes have other indices.
+/// The design with autoscaled pools at their maximum size. Its nodes have different indices.
 ///
 /// # Errors
 /// If the mesh has fewer addresses than there are nodes.
@@ -95,16 +96,16 @@ pub fn at_maximum(design: &Design) -> Result<Design, MeshFull> {
 }
 
 impl PodPlacement {
-    /// Places all pods on the remaining nodes, from nothing but the volumes that the design keeps.
+    /// Places all pods on the remaining nodes, starting from an empty cluster with only the design's kept volumes.
     ///
     /// # Panics
-    /// If the design has another shape than its manifest.
+    /// If the design does not match its manifest.
     #[must_use]
     pub fn scheduled(design: &Design, lost: &LostParts) -> Self {
         let mut placement = Self::empty(SchedulerInput::of(design), lost);
-        let kept = &design.kept.pods;
+        let kept = &design.kept_volumes.pods;
         (placement.queue).retain(|pod| !kept.contains_key(&(pod.template.0, pod.id)));
-        for ((workload, id), node) in kept.iter().filter(|(_, node)| lost.leaves(**node)) {
+        for ((workload, id), node) in kept.iter().filter(|(_, node)| lost.spares(**node)) {
             let (template, id) = (TemplateId(*workload), *id);
             placement.cluster.bind(Pod { template, id }, NodeId(*node));
             placement.pods[*workload][id] = Some(*node);
@@ -121,28 +122,30 @@ impl PodPlacement {
         placement
     }
 
-    /// Places all pods on the remaining nodes, from nothing, without volumes.
-    pub(crate) fn scheduled_without_volumes(site: Arc<SchedulerInput>, lost: &LostParts) -> Self {
-        let mut made = Self::empty(site, lost);
-        made.deploy();
-        made
+    /// Places all pods on the remaining nodes of an empty cluster, and ignores volumes.
+    pub(crate) fn scheduled_without_volumes(input: Arc<SchedulerInput>, lost: &LostParts) -> Self {
+        let mut placement = Self::empty(input, lost);
+        placement.deploy();
+        placement
     }
 
-    /// All pods pending.
-    pub(crate) fn empty(site: Arc<SchedulerInput>, lost: &LostParts) -> Self {
-        let mut cluster = site.empty.clone();
+    /// A placement in which all pods are pending.
+    pub(crate) fn empty(input: Arc<SchedulerInput>, lost: &LostParts) -> Self {
+        let mut cluster = input.empty.clone();
         lose_nodes(&mut cluster, lost.nodes.iter().copied());
-        let queue = site.requests.iter().enumerate().flat_map(|(at, ask)| {
+        let queue = input.requests.iter().enumerate().flat_map(|(at, request)| {
             let template = TemplateId(at);
-            (0..ask.replicas as usize).map(move |id| Pod { template, id })
+            (0..request.replicas as usize).map(move |id| Pod { template, id })
         });
-        let asks = site.requests.iter();
+        let requests = input.requests.iter();
         Self {
             queue: queue.collect(),
-            pods: asks.map(|ask| vec![None; ask.replicas as usize]).collect(),
+            pods: requests
+                .map(|request| vec![None; request.replicas as usize])
+                .collect(),
             volumes: Vec::new(),
             lost: lost.clone(),
-            input: site,
+            input,
             cluster,
             evaluator: Arc::default(),
             ceph: None,
@@ -161,8 +164,8 @@ impl PodPlacement {
         next
     }
 
-    /// Schedules the pods for the first time. Pools that have grown are only just large enough, so
-    /// their pods may fit only as the autoscaler has packed them.
+    /// Schedules the pods for the first time. Autoscaled pools are only just large enough, so their pods may fit only
+    /// in the way that the autoscaler packed them.
     fn deploy(&mut self) {
         let input = Arc::clone(&self.input);
         let empty = (!input.added_nodes.is_empty()).then(|| self.clone());
@@ -176,7 +179,7 @@ impl PodPlacement {
         }
         let daemons: Vec<Pod> = grown
             .queue
-            .extract_if(.., |pod| !input.needs_room(*pod))
+            .extract_if(.., |pod| !input.needs_node(*pod))
             .collect();
         grown.schedule(Vec::new(), SEED);
         grown.queue.extend(daemons);
@@ -192,14 +195,15 @@ impl PodPlacement {
         }
     }
 
-    /// Binds each pending pod to the first of these nodes that takes it.
+    /// Binds each pending pod to the first of `nodes` on which it fits.
     fn fill(&mut self, nodes: impl Iterator<Item = NodeId> + Clone) {
         self.queue.retain(|pod| {
             let cluster = &self.cluster;
-            let mut with_room = nodes
+            let mut with_capacity = nodes
                 .clone()
-                .filter(|it| cluster.room_for(pod.template, *it) > 0);
-            let Some(node) = with_room.find(|it| cluster.fits(pod.template, *it).is_ok()) else {
+                .filter(|it| cluster.capacity_for(pod.template, *it) > 0);
+            let Some(node) = with_capacity.find(|it| cluster.fits(pod.template, *it).is_ok())
+            else {
                 return true;
             };
             self.cluster.bind(*pod, node);
@@ -209,7 +213,7 @@ impl PodPlacement {
         self.schedule(Vec::new(), SEED);
     }
 
-    /// Schedules the pending pods, and then these.
+    /// Schedules the pending pods, and then `pods`.
     fn schedule(&mut self, pods: Vec<Pod>, seed: u64) {
         let waiting = std::mem::take(&mut self.queue);
         let scheduled = self.cluster.schedule(waiting.into_iter().chain(pods), seed);
@@ -220,11 +224,11 @@ impl PodPlacement {
             self.pods[pod.template.0][pod.id] = Some(node.0);
         }
         self.queue = scheduled.pending;
-        self.queue.retain(|pod| self.input.needs_room(*pod));
+        self.queue.retain(|pod| self.input.needs_node(*pod));
     }
 
-    pub(crate) fn room(&self) -> FreeRoom<'_> {
-        FreeRoom {
+    pub(crate) fn free_capacity(&self) -> FreeCapacity<'_> {
+        FreeCapacity {
             input: &self.input,
             cluster: &self.cluster,
         }
@@ -235,7 +239,7 @@ impl PodPlacement {
     pub fn pod_counts(&self, workload: usize) -> PodCounts {
         let mut counts = PodCounts::default();
         for number in 0..self.pods[workload].len() {
-            counts.asked += 1;
+            counts.desired += 1;
             let placed = self.pods[workload][number].is_some();
             match (placed, self.is_running(workload, number)) {
                 (false, _) => counts.pending += 1,
@@ -260,7 +264,7 @@ impl PodPlacement {
         pods.filter(move |pod| self.is_running(workload, pod.id))
     }
 
-    /// The number of pods on these nodes, by workload.
+    /// The number of pods on the lost nodes, by workload.
     pub(crate) fn pods_on(&self, lost: &LostParts) -> Vec<usize> {
         let mut pods = vec![0; self.pods.len()];
         for bound in lost

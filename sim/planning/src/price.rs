@@ -1,10 +1,9 @@
-//! The price of a design: of a normal month, of a month with a failover, and what has no price.
+//! The price of a design: a normal month, a month with a failover, and the items that have no price.
 //!
-//! Totals are "at least": items without a price are listed and never counted as zero. Discounts,
-//! taxes, support and staff are not included. Reading order: `flows` (the traffic), `tariff` (its
-//! price), `disks`, `bill` (everything else), `month` (a normal month, and one without a provider),
-//! `side_by_side` (a month of two designs), `unpriced` (what unknown prices leave known),
-//! `missing` (their names), `section`.
+//! Totals are lower bounds: items without a price are listed, and never counted as zero. Discounts, taxes, support and
+//! staff are not included. Reading order: `flows` (the traffic), `tariff` (its price), `disks`, `bill` (everything
+//! else), `month` (a normal month, and one without a provider), `side_by_side` (a month of two designs), `unpriced`
+//! (what can be concluded despite unknown prices), `missing` (their names), `section`.
 
 mod agents;
 mod bill;
@@ -50,10 +49,9 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct PriceOptions {
     /// The currency for the sum of several currencies.
     pub currency: Currency,
-    /// Hours in which the provider is lost in the failover month; none: the assumption
-    /// `failover.hours`.
+    /// The hours for which the provider is lost in the failover month. `None` uses the assumption `failover.hours`.
     pub failover_hours: Option<f64>,
-    /// The day from which ages count: rows older than 180 days are listed. None: no row is.
+    /// Today's date, for listing rows that are older than 180 days. With `None`, no rows are listed.
     pub today: Option<DataDate>,
 }
 
@@ -195,7 +193,7 @@ impl PriceGroup {
         Self::Egress,
     ];
 
-    /// The words that reports use.
+    /// The group's name in reports.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -255,7 +253,7 @@ impl UnknownPrice {
 impl MonthPrice {
     /// The sum of a group's known prices at a provider, in one currency.
     #[must_use]
-    pub fn of(
+    pub fn group_total(
         &self,
         provider: &str,
         group: PriceGroup,
@@ -263,8 +261,8 @@ impl MonthPrice {
         currency: Currency,
     ) -> f64 {
         let lines = self.lines.iter();
-        let fit = lines.filter(|line| line.provider == provider && line.group == group);
-        let amounts = fit.filter_map(|line| Some((line.amount?, line.currency?)));
+        let matching = lines.filter(|line| line.provider == provider && line.group == group);
+        let amounts = matching.filter_map(|line| Some((line.amount?, line.currency?)));
         amounts
             .map(|(amount, from)| data.exchange(amount, from, currency))
             .sum()
@@ -279,7 +277,7 @@ pub fn price(design: &Design, data: &PlanningData, options: &PriceOptions) -> De
         .unwrap_or(data.assumption("failover.hours").value)
         .clamp(0.0, crate::data::MONTH_HOURS);
     let normal = normal_month(design, data, options.currency);
-    let failover = month::dearest_failover(design, data, options.currency, hours);
+    let failover = month::most_expensive_failover(design, data, options.currency, hours);
     let mut used = BTreeSet::new();
     let months = [Some(&normal), failover.as_ref().map(|one| &one.month)];
     for line in months.iter().flatten().flat_map(|month| &month.lines) {

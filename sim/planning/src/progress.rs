@@ -1,4 +1,4 @@
-//! How a long calculation tells its caller about its progress.
+//! Progress reporting for long calculations.
 
-/// Told about progress: the current part, and how much of it is done.
+/// A progress callback. It receives the current part and how much of that part is done.
 pub type ReportProgress<'a> = dyn FnMut(&str, usize, usize) + 'a;

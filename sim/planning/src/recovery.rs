@@ -1,9 +1,9 @@
-//! How long the cluster needs to recover from a loss, and which data is lost for good.
+//! How long the cluster needs to recover from a loss, and which data is permanently lost.
 //!
-//! Each part is simulated thousands of times by the rules of the simulated world: etcd's leader by
-//! the etcd model itself, the rest by its timers (health checks, TTLs, leases, tolerations). That
-//! takes milliseconds. Effects of the parts on each other are not included; `quorate report
-//! --simulate` shows the whole simulated world beside these results.
+//! Each part is simulated thousands of times by the rules of the simulated world: etcd's leader election by the etcd
+//! model, the rest by the world's timers (health checks, TTLs, leases, tolerations). That takes milliseconds.
+//! Interactions between the parts are not included; `quorate report --simulate` shows the results of a full simulation
+//! beside these.
 
 mod client_access;
 mod data;
@@ -20,8 +20,8 @@ use quorate_model::random::Seed;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// Simulated losses for each row of the table. 20 of them are above the 99th percentile.
-pub const LOSSES: usize = 2_000;
+/// The number of simulated losses for each table row. 20 of them are above the 99th percentile.
+pub const LOSS_SAMPLES: usize = 2_000;
 
 /// The distribution of a time over all instants at which the loss may happen, in seconds.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, JsonSchema)]
@@ -36,11 +36,11 @@ pub struct RecoveryTimes {
 }
 
 impl RecoveryTimes {
-    /// From samples in any order; none without samples.
+    /// Computes the percentiles of unsorted samples. Returns `None` if there are no samples.
     #[must_use]
     pub fn of(mut samples: Vec<Span>) -> Option<Self> {
-        // The nearest rank: always one of the samples.
-        let mut at = |share: f64| {
+        // The nearest-rank method, so the result is always one of the samples.
+        let mut percentile = |share: f64| {
             let rank = libm::ceil(share * samples.len() as f64) as usize;
             let below = rank.saturating_sub(1);
             if below >= samples.len() {
@@ -50,13 +50,13 @@ impl RecoveryTimes {
             Some(span.0 as f64 / 1e9)
         };
         Some(Self {
-            p50: at(0.5)?,
-            p90: at(0.9)?,
-            p99: at(0.99)?,
+            p50: percentile(0.5)?,
+            p90: percentile(0.9)?,
+            p99: percentile(0.99)?,
         })
     }
 
-    /// The distribution of whichever ends later, for times that are long in the same losses.
+    /// Returns the distribution of the later of two times, assuming that both are long in the same losses.
     fn at_least(self, other: Self) -> Self {
         Self {
             p50: self.p50.max(other.p50),
@@ -65,13 +65,13 @@ impl RecoveryTimes {
         }
     }
 
-    /// The distribution if this time follows.
-    fn and_then(self, more: Span) -> Self {
-        let more = more.0 as f64 / 1e9;
+    /// Returns the distribution shifted by a fixed delay.
+    fn delayed_by(self, delay: Span) -> Self {
+        let delay = delay.0 as f64 / 1e9;
         Self {
-            p50: self.p50 + more,
-            p90: self.p90 + more,
-            p99: self.p99 + more,
+            p50: self.p50 + delay,
+            p90: self.p90 + delay,
+            p99: self.p99 + delay,
         }
     }
 }
@@ -106,19 +106,18 @@ pub struct LossRecovery {
 /// A pod that moved from a lost node to another one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DisplacedPod {
-    /// How long its replacement waits once the loss is noticed: for the eviction, its volume,
-    /// webhooks and probes.
+    /// How long its replacement waits after the loss is detected: for the eviction, its volume, webhooks and probes.
     pub delay: Span,
-    /// The node whose taint it waits for.
+    /// The node that must be tainted before the pod is evicted.
     pub tainted_node: Option<usize>,
-    /// When failover agents evict it if it holds an operator's Lease, even if its node is still Ready.
+    /// If the pod holds an operator's Lease: when failover agents evict it, even if its node is still Ready.
     pub lease_expires: Option<Span>,
 }
 
-/// A workload that the loss leaves fewer pods than it needs.
+/// A workload that has fewer pods than it needs after the loss.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InterruptedWorkload {
-    /// How many of `pods` have to be ready until it works again.
+    /// How many of `pods` must be ready before the workload is available again.
     pub missing: usize,
     /// Its pods that move.
     pub pods: Vec<DisplacedPod>,
@@ -127,40 +126,40 @@ pub struct InterruptedWorkload {
 /// A database in which a replica has to take over.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LostPrimary {
-    /// The time that this takes.
+    /// The duration of the failover.
     pub failover: Span,
-    /// If an operator does it, that time begins when the operator works and knows of the loss.
+    /// The operator that promotes the replica, if any. `failover` starts once it runs and knows of the loss.
     pub operator: Option<PromotingOperator>,
 }
 
-/// The operator of a database in a loss.
+/// A database's operator during a loss.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PromotingOperator {
-    /// Failover agents tell it of the loss, and not only Kubernetes.
-    pub is_told_early: bool,
-    /// Until its Lease is free again. Zero unless one of its pods is lost, which may have been its leader.
+    /// Whether the operator learns of the loss from failover agents, and not only from Kubernetes.
+    pub is_notified_early: bool,
+    /// The time until its Lease is free. Zero unless one of its pods is lost, which may have been its leader.
     pub takeover: Span,
     /// Its workload, if too few pods are left.
     pub interrupted: Option<InterruptedWorkload>,
 }
 
-/// What a loss does to pods.
+/// The impact of a loss on pods.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct PodLosses {
-    /// The order of taints that the delays of pods assume.
+    /// The order in which the pods' delays assume that nodes are tainted.
     pub taints: TaintOrder,
-    /// All pods that move; empty if their recovery time is not asked for.
+    /// All pods that move; empty if their recovery time is not requested.
     pub displaced: Vec<DisplacedPod>,
     /// Workloads with too few pods.
     pub interrupted: Vec<InterruptedWorkload>,
     /// The databases that lost a pod, which may have been the primary.
     pub failovers: Vec<LostPrimary>,
-    /// CoreDNS, if it has too few pods. None: it does not come back, or there is none.
+    /// CoreDNS, if it has too few pods. `None` if it does not recover or does not exist.
     pub cluster_dns: Option<Vec<InterruptedWorkload>>,
 }
 
-/// Simulates the loss of `lost` at random instants. The random events depend only on `seed` and
-/// `name`, so the same loss in another design has the same ones.
+/// Simulates the loss of `lost` at random instants. The random events depend only on `seed` and `name`, so they are the
+/// same for the same loss in another design.
 #[must_use]
 pub fn recovery(
     design: &Design,
@@ -173,41 +172,43 @@ pub fn recovery(
     let leader = elections.leader_loss(design, lost, seed);
     let leader_lost = leader.share;
     let mut rng = seed.stream(name, "leader is lost");
-    let gaps: Vec<_> = (0..LOSSES).map(|_| leader.draw(&mut rng)).collect();
-    let gone = pods::detection_times(design, lost, leader_lost, seed, name);
-    let gone = gone.as_deref();
-    // The last pods of a Service stay in it.
-    let withdrawn = gone.filter(|_| losses.interrupted.is_empty());
-    let withdrawn = withdrawn.and_then(|_| pods::withdrawal_times(design, &gaps));
-    let avoided = withdrawn.as_deref().or(gone);
+    let gaps: Vec<_> = (0..LOSS_SAMPLES).map(|_| leader.draw(&mut rng)).collect();
+    let detected = pods::detection_times(design, lost, leader_lost, seed, name);
+    let detected = detected.as_deref();
+    // A Service's last pods are not removed from its endpoints.
+    let endpoints_removed = detected.filter(|_| losses.interrupted.is_empty());
+    let endpoints_removed =
+        endpoints_removed.and_then(|_| pods::endpoint_removal_times(design, &gaps));
+    let avoided = endpoints_removed.as_deref().or(detected);
     let until_ready = |interrupted: &[InterruptedWorkload]| {
-        pods::workload_recovery(design, &losses.taints, gone, interrupted, seed, name)
+        pods::workload_recovery(design, &losses.taints, detected, interrupted, seed, name)
     };
     let until_primary = |database: &LostPrimary| {
-        let begin = match &database.operator {
+        let start = match &database.operator {
             Some(operator) => {
-                let early = pods::marking_times(design, &gaps).filter(|_| operator.is_told_early);
-                let known = RecoveryTimes::of(early.or(gone.map(<[Span]>::to_vec))?)?;
+                let early =
+                    pods::marking_times(design, &gaps).filter(|_| operator.is_notified_early);
+                let known = RecoveryTimes::of(early.or(detected.map(<[Span]>::to_vec))?)?;
                 known
                     .at_least(RecoveryTimes::of(vec![operator.takeover])?)
                     .at_least(until_ready(operator.interrupted.as_slice())?)
             }
             None => RecoveryTimes::of(vec![Span::ZERO])?,
         };
-        Some(begin.and_then(database.failover))
+        Some(start.delayed_by(database.failover))
     };
     LossRecovery {
         leader_lost,
         leader: RecoveryTimes::of(gaps.iter().copied().flatten().collect()),
         write: client_access::first_write(design, lost, &gaps, seed, name),
         clean: client_access::ingress_recovery(design, lost, avoided, seed, name),
-        names: client_access::name_recovery(design, lost, seed, name),
+        names: client_access::dns_recovery(design, lost, seed, name),
         cluster_dns: losses.cluster_dns.as_deref().and_then(until_ready),
         workloads: until_ready(&losses.interrupted).and_then(|ready| {
             let mut databases = losses.failovers.iter();
             databases.try_fold(ready, |times, it| Some(times.at_least(until_primary(it)?)))
         }),
-        pods: pods::pod_recovery(design, gone, &losses.displaced, seed, name),
+        pods: pods::pod_recovery(design, detected, &losses.displaced, seed, name),
         etcd_data: data::lost_etcd_data(design, lost, name, seed),
     }
 }

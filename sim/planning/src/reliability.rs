@@ -1,11 +1,10 @@
 //! Exact availability of repairable systems.
 //!
-//! Events fail and are repaired independently of each other. A formula says which combinations of
-//! failed events bring something down; a shared cause is an event that occurs in several places.
-//! Knows no cluster: `availability` makes the formulas. Reading order: `diagram` (a formula as a
-//! decision diagram), `forest` (probabilities and importances), `cut_sets`, `solve` (all results
-//! for one formula), `bounds` (for formulas that are too large for a diagram), `outage_lengths` and
-//! `simulation` (how long outages last).
+//! Events fail and are repaired independently of each other. A formula says which combinations of failed events cause
+//! an outage; a common cause is an event that occurs several times in it. This module knows no cluster: `availability`
+//! builds the formulas. Reading order: `diagram` (a formula as a decision diagram), `forest` (probabilities and
+//! importances), `cut_sets`, `solve` (all results for one formula), `bounds` (for formulas that are too large for a
+//! diagram), `outage_lengths` and `simulation` (how long outages last).
 
 mod arena;
 mod bounds;
@@ -57,18 +56,18 @@ pub struct FailureRepairRate {
     pub mean_minutes: f64,
 }
 
-/// Minutes of a year of 365.25 days.
+/// The number of minutes in a year of 365.25 days.
 pub const YEAR_MINUTES: f64 = 525_960.0;
 
 impl FailureRepairRate {
-    /// The share of time it does not work: mean outage over mean outage plus mean time to failure.
+    /// Returns the share of time that the event is failed: MTTR / (MTTR + MTTF).
     #[must_use]
     pub fn unavailability(self) -> f64 {
         let down = self.per_year * self.mean_minutes / YEAR_MINUTES;
         down / (1.0 + down)
     }
 
-    /// Failures in a calendar year: the failure intensity.
+    /// Returns the failure intensity: the number of failures in a calendar year.
     #[must_use]
     pub fn intensity(self) -> f64 {
         self.per_year * (1.0 - self.unavailability())
@@ -90,16 +89,16 @@ pub enum FailureFormula {
 }
 
 impl FailureFormula {
-    /// Whether the formula holds when exactly these events have failed.
+    /// Returns whether the formula is true when exactly these events have failed.
     ///
     /// # Panics
     /// If `failed` has no entry for one of its events.
     #[must_use]
-    pub fn holds(&self, failed: &[bool]) -> bool {
+    pub fn is_true(&self, failed: &[bool]) -> bool {
         match self {
             Self::Event(event) => failed[event.0],
-            Self::Any(parts) => parts.iter().any(|part| part.holds(failed)),
-            Self::All(parts) => parts.iter().all(|part| part.holds(failed)),
+            Self::Any(parts) => parts.iter().any(|part| part.is_true(failed)),
+            Self::All(parts) => parts.iter().all(|part| part.is_true(failed)),
             Self::AtLeast(count, parts) => {
                 let mut missing = *count as usize;
                 let mut left = parts.len();
@@ -107,7 +106,7 @@ impl FailureFormula {
                     if missing == 0 || missing > left {
                         break;
                     }
-                    missing -= usize::from(part.holds(failed));
+                    missing -= usize::from(part.is_true(failed));
                     left -= 1;
                 }
                 missing == 0
@@ -115,7 +114,7 @@ impl FailureFormula {
         }
     }
 
-    /// The number of events and connectives in it.
+    /// Returns the number of events and connectives in the formula.
     #[must_use]
     pub fn size(&self) -> usize {
         match self {

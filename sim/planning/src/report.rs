@@ -24,7 +24,7 @@ pub use opening::LossesToRecord;
 use quorate_manifest::manifest::{Manifest, UnknownInput};
 use quorate_model::random::{Seed, hash_name};
 use quorate_model::topology::MeshFull;
-use quorate_pages::MapPlace;
+use quorate_pages::MapDomain;
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::sync::Arc;
@@ -32,9 +32,9 @@ use std::sync::Arc;
 /// Options of a report.
 #[derive(Debug, Clone)]
 pub struct ReportOptions {
-    /// The seed of all simulations. Two designs that are compared have the same.
+    /// The seed of all simulations. Designs that are compared use the same seed.
     pub seed: u64,
-    /// The day from which the age of data counts.
+    /// The date against which the age of data is measured.
     pub today: DataDate,
     /// Whether to search for better designs.
     pub advice: bool,
@@ -55,7 +55,8 @@ pub struct PlanningReport {
     /// The objectives of the manifest.
     pub objectives: Vec<ObjectiveResult>,
     /// One sentence for each workload whose verdict is unknown.
-    pub not_judged: Vec<String>,
+    #[serde(rename = "not_judged")]
+    pub unknown_verdicts: Vec<String>,
     /// The other input that is not understood, each with `key`, `message`, `affectsVerdict`, `file` and `line`.
     #[schemars(with = "Vec<serde_json::Map<String, serde_json::Value>>")]
     pub unknown: Vec<UnknownInput>,
@@ -80,12 +81,12 @@ pub struct PlanningReport {
     #[serde(skip)]
     data: PlanningData,
     #[serde(skip)]
-    map: Vec<MapPlace>,
+    map: Vec<MapDomain>,
     #[serde(skip)]
     manifest: Arc<Manifest>,
 }
 
-/// Makes a report.
+/// Builds the report for a manifest.
 ///
 /// # Errors
 /// If the mesh has fewer addresses than there are nodes.
@@ -95,11 +96,11 @@ pub fn report(
     options: &ReportOptions,
     progress: &mut ReportProgress<'_>,
 ) -> Result<PlanningReport, MeshFull> {
-    report_of(Design::of(manifest)?, data, options, progress)
+    build_report(Design::of(manifest)?, data, options, progress)
 }
 
-/// Makes the report of a cluster that has run as `old` and is changed to `new`. Its local volumes are where the
-/// change leaves them.
+/// Builds the report for a cluster that ran as `old` and is changed to `new`. Its local volumes stay where the change
+/// leaves them.
 ///
 /// # Errors
 /// If a mesh has fewer addresses than there are nodes.
@@ -109,7 +110,7 @@ pub fn report_after_change(
     options: &ReportOptions,
     progress: &mut ReportProgress<'_>,
 ) -> Result<PlanningReport, MeshFull> {
-    report_of(
+    build_report(
         design_after(&Design::of(old)?, new)?,
         data,
         options,
@@ -117,7 +118,7 @@ pub fn report_after_change(
     )
 }
 
-fn report_of(
+fn build_report(
     design: Design,
     data: &PlanningData,
     options: &ReportOptions,
@@ -128,24 +129,24 @@ fn report_of(
     let failures = failure_table(&design, seed, &mut |done, all| {
         progress("failures", done, all)
     });
-    let proofs = simulated_losses(&design, &failures, options, progress);
+    let simulated = simulated_losses(&design, &failures, options, progress);
     progress("availability", 0, 1);
-    let asked = availability::AvailabilityOptions {
+    let availability_options = availability::AvailabilityOptions {
         seed: options.seed,
         workload_losses: availability::workload_losses(&design, &failures),
         ..availability::AvailabilityOptions::default()
     };
-    let availability = availability(&design, data, &asked);
+    let availability = availability(&design, data, &availability_options);
     progress("capacity", 0, 1);
     let capacity = capacity(&design)?;
-    let priced = PriceOptions {
+    let price_options = PriceOptions {
         today: Some(options.today.clone()),
         ..PriceOptions::of(data)
     };
     let mut objectives = objectives::loss_objectives(&design, &failures);
     objectives.extend(objectives::availability_objective(&design, &availability));
     let text = serde_json::to_string(manifest.as_ref()).expect("a manifest is plain data");
-    let limits = advice::SearchLimits::of(&design);
+    let limits = advice::SearchLimits::for_design(&design);
     let searched = options
         .advice
         .then(|| advice(manifest, data, options.seed, limits, progress));
@@ -154,16 +155,16 @@ fn report_of(
         fingerprint: format!("{:016x}", hash_name(&text)),
         seed: options.seed,
         objectives,
-        not_judged: (manifest.spec.workloads.iter())
-            .filter_map(|it| it.not_judged())
+        unknown_verdicts: (manifest.spec.workloads.iter())
+            .filter_map(|it| it.unknown_verdict())
             .collect(),
         unknown: manifest.spec.unknown.clone(),
         failures,
-        simulated_losses: proofs,
+        simulated_losses: simulated,
         availability,
         capacity,
         distance: distance(&design, data),
-        price: price(&design, data, &priced),
+        price: price(&design, data, &price_options),
         volume_backups: estimate_backups(&design, data),
         advice: searched,
         data: data.clone(),
@@ -182,19 +183,19 @@ fn simulated_losses(
     if !options.simulate {
         return Vec::new();
     }
-    if !design.kept.pods.is_empty() {
-        // The simulated cluster is a new one, so it is compared with the table of a new one.
+    if !design.kept_volumes.pods.is_empty() {
+        // The simulation creates a new cluster, so it is compared with the failure table of a new cluster.
         let new = Design::of(&design.manifest).expect("it has as many nodes");
         let table = failure_table(&new, Seed(options.seed), &mut |_, _| ());
         return simulated_losses(&new, &table, options, progress);
     }
-    let all = design.domains.len();
+    let total = design.domains.len();
     let mut cluster = IntactCluster::with_seed(options.seed);
     let domains = design.domains.iter().enumerate();
-    let proven = domains.filter_map(|(at, domain)| {
-        progress("simulated losses", at, all);
+    let losses = domains.filter_map(|(at, domain)| {
+        progress("simulated losses", at, total);
         let row = failures.row_of(domain)?;
         Some(simulate_loss(&design.manifest, domain, row, &mut cluster))
     });
-    proven.collect()
+    losses.collect()
 }

@@ -1,5 +1,5 @@
-//! What a reviewer of a manifest asks first, for the manifest and an earlier one: how many members of etcd may
-//! fail, and what a month costs.
+//! Compares a manifest with an earlier version on the figures that a reviewer wants first: how many etcd members may
+//! fail, and the monthly cost.
 
 use crate::data::{Currency, PlanningData};
 use crate::design::Design;
@@ -13,45 +13,45 @@ use quorate_model::topology::MeshFull;
 use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
 use std::sync::Arc;
 
-/// A design by the figures of its review.
+/// The figures of one design in a review.
 struct ReviewedDesign {
     machines: usize,
-    /// Members of etcd.
+    /// The number of etcd members.
     members: usize,
-    /// How many of them may fail; below zero, so many are missing.
+    /// How many members may fail. If negative, that many are missing for a quorum.
     tolerance: i64,
-    /// The same after the loss of the provider that has most of them.
+    /// The tolerance after the loss of the provider that has the most members.
     without_provider: i64,
     month: MonthPrice,
 }
 
-/// The section of a valid manifest. `at` numbers the manifests of a page.
+/// Builds the review section for a valid manifest. `index` is the manifest's position on the page.
 ///
 /// # Errors
 /// If a mesh has fewer addresses than there are nodes.
 pub fn section(
-    at: usize,
-    before: Option<&Arc<Manifest>>,
-    now: &Arc<Manifest>,
+    index: usize,
+    previous: Option<&Arc<Manifest>>,
+    current: &Arc<Manifest>,
     data: &PlanningData,
 ) -> Result<PageSection, MeshFull> {
     let options = PriceOptions::of(data);
-    let now = ReviewedDesign::of(now, data, &options)?;
-    let before = before.map(|before| ReviewedDesign::of(before, data, &options));
-    let before = before.transpose()?;
-    let months = [&before.as_ref().unwrap_or(&now).month, &now.month];
-    let change = before
+    let current = ReviewedDesign::of(current, data, &options)?;
+    let previous = previous.map(|previous| ReviewedDesign::of(previous, data, &options));
+    let previous = previous.transpose()?;
+    let months = [&previous.as_ref().unwrap_or(&current).month, &current.month];
+    let change = previous
         .as_ref()
         .map(|_| difference(months, options.currency));
     let lead = change.unwrap_or_default() + &missing_sentence(missing_in_either(months).as_deref());
     let lead = lead.trim_start().to_owned();
     let mut columns = vec![TableColumn::words("figure")];
-    columns.extend(before.iter().map(|_| TableColumn::figures("before")));
+    columns.extend(previous.iter().map(|_| TableColumn::figures("before")));
     columns.push(TableColumn::figures("now"));
     let caption = "Failure tolerance is the number of further etcd members that can fail before the quorum \
          is lost";
-    let mut table = PageTable::new(format!("design-{at}"), caption, columns);
-    let designs: Vec<&ReviewedDesign> = before.iter().chain([&now]).collect();
+    let mut table = PageTable::new(format!("design-{index}"), caption, columns);
+    let designs: Vec<&ReviewedDesign> = previous.iter().chain([&current]).collect();
     let mut row = |what: &str, cell: &dyn Fn(&ReviewedDesign) -> TableCell| {
         let cells = designs.iter().map(|design| cell(design));
         table.push(
@@ -74,24 +74,24 @@ pub fn section(
     });
     let blocks = vec![PageBlock::Table(table)];
     Ok(PageSection::new(
-        format!("design-{at}"),
+        format!("design-{index}"),
         "Quorum and price",
         lead,
         blocks,
     ))
 }
 
-/// What the second month costs more than the first.
-fn difference([before, now]: [&MonthPrice; 2], currency: Currency) -> String {
-    let Some(more) = now.more_than(before) else {
+/// Describes how the monthly cost changes from the first month to the second.
+fn difference([previous, current]: [&MonthPrice; 2], currency: Currency) -> String {
+    let Some(increase) = current.more_than(previous) else {
         return "The effect on the monthly cost is unknown.".to_owned();
     };
-    let known = match more {
+    let known = match increase {
         -0.005..0.005 => "The monthly cost is unchanged".to_owned(),
-        ..0.0 => format!("The monthly cost falls by {:.2} {currency}", -more),
-        _ => format!("The monthly cost rises by {more:.2} {currency}"),
+        ..0.0 => format!("The monthly cost falls by {:.2} {currency}", -increase),
+        _ => format!("The monthly cost rises by {increase:.2} {currency}"),
     };
-    match now.missing_in_difference(before) {
+    match current.missing_in_difference(previous) {
         Some(names) => format!("{known}, not counting the savings on {names}."),
         None => format!("{known}."),
     }
@@ -167,7 +167,7 @@ mod tests {
         };
         assert_eq!(row("etcd members"), ["3", "3"]);
         assert_eq!(row("failure tolerance"), ["✓ 1", "✓ 1"]);
-        // Two of three members stood at one provider.
+        // Before the change, two of the three members were at one provider.
         let lost = row("failure tolerance after the loss of a provider");
         assert_eq!(lost, ["✗ -1", "! 0"]);
         assert_ne!(row("monthly cost")[0], row("monthly cost")[1]);

@@ -26,7 +26,7 @@ pub(crate) struct RequestRoutes<'a> {
     design: &'a Design,
     placement: &'a PodPlacement,
     locations: Vec<NodeLocation<'a>>,
-    /// The share of calls that the agents expect from each provider, if they write topology hints.
+    /// The share of calls that the agents expect from each provider, if the agents write topology hints.
     caller_shares: Option<BTreeMap<&'a str, u32>>,
     /// The ports that each node forwards as a load balancer.
     ports: Vec<Vec<ForwardedPort>>,
@@ -37,7 +37,7 @@ impl<'a> RequestRoutes<'a> {
         let (topology, nodes) = (&design.topology, design.nodes());
         let workers = design
             .nodes_with_role(Role::Worker)
-            .filter(|at| placement.lost.leaves(*at));
+            .filter(|at| placement.lost.spares(*at));
         let remaining: BTreeSet<&str> = workers.map(|at| nodes[at].provider.as_str()).collect();
         let shares = || shares_without(&caller_shares(topology), |it| !remaining.contains(it));
         Self {
@@ -89,11 +89,11 @@ impl<'a> RequestRoutes<'a> {
         let traffic = spec.workloads[workload].traffic.as_ref()?;
         let (balancer, listener) = traffic.through.split_once('/')?;
         let balancer = spec.load_balancers.iter().find(|it| it.name == balancer)?;
-        let listener = balancer.roles.iter().find(|it| it.name == listener)?;
+        let listener = balancer.listeners.iter().find(|it| it.name == listener)?;
         let (mut backends, endpoints) = (design.backends(listener), self.external(workload));
-        backends.retain(|at| lost.leaves(*at) && !endpoints.used_by(*at).is_empty());
+        backends.retain(|at| lost.spares(*at) && !endpoints.used_by(*at).is_empty());
         let mut entries = design.known_load_balancers(balancer);
-        entries.retain(|at| lost.leaves(*at));
+        entries.retain(|at| lost.spares(*at));
         let rate = traffic.rate.0 as f64 / 1_000.0 / entries.len() as f64;
         let hops = entries.into_iter().flat_map(|entry| {
             let shares = self.backend_shares(entry, &traffic.through, &backends);
@@ -115,7 +115,7 @@ impl<'a> RequestRoutes<'a> {
         let nodes = self.design.nodes();
         let mut local = backends.to_vec();
         local.retain(|at| nodes[*at].provider == nodes[entry].provider);
-        let port = self.ports[entry].iter().find(|it| it.role == listener);
+        let port = self.ports[entry].iter().find(|it| it.listener == listener);
         let reserved = port
             .and_then(ForwardedPort::local_backends)
             .map_or(0.0, |it| {

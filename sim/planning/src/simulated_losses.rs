@@ -1,8 +1,8 @@
-//! Checks rows of the failure table: the same loss is simulated as a scenario.
+//! Checks rows of the failure table by simulating the same loss as a scenario.
 //!
-//! The loss lasts until everything has reacted, and then for some more minutes in which the results
-//! are measured. Clients use every entry point and workload. The orchestrator repairs nothing
-//! meanwhile, because the failure table counts without it, too.
+//! The loss lasts until everything has reacted, and then for a few more minutes in which the results are measured.
+//! Clients use every entry point and workload. The orchestrator repairs nothing in that time, because the failure table
+//! also assumes no repairs.
 
 mod responses;
 mod volumes;
@@ -17,7 +17,7 @@ use quorate_chaos::suite::outage_faults;
 use quorate_manifest::manifest::{LbKind, Manifest, NodePool};
 use quorate_manifest::text::count_text;
 use quorate_model::domains::{DomainKind, FailureDomain};
-use responses::expected_answers;
+use responses::expected_responses;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -41,14 +41,14 @@ pub struct SimulatedLoss {
     pub write_s: Option<f64>,
 }
 
-/// A simulated cluster before its losses. It is built for the first one, and each loss hits a copy.
+/// A simulated cluster before any loss. It is built for the first loss, and each loss runs on a clone.
 pub struct IntactCluster {
     seed: u64,
     world: Option<StartedWorld>,
 }
 
 impl IntactCluster {
-    /// The cluster that the first loss is simulated for.
+    /// Creates a cluster that is built when the first loss is simulated.
     #[must_use]
     pub fn with_seed(seed: u64) -> Self {
         Self { seed, world: None }
@@ -67,11 +67,11 @@ pub fn simulate_loss(
     cluster: &mut IntactCluster,
 ) -> SimulatedLoss {
     let (scenario, run) = run_loss_scenario(manifest, domain, cluster);
-    let mut seen = LossComparison {
+    let mut comparison = LossComparison {
         manifest,
         scenario: &scenario,
         run: &run,
-        proof: SimulatedLoss {
+        result: SimulatedLoss {
             of: format!("{} {}", domain.kind.word(), domain.name),
             claims: 0,
             differences: Vec::new(),
@@ -83,93 +83,99 @@ pub fn simulate_loss(
         let invalid = run
             .expectations
             .iter()
-            .filter(|held| held.verdict == Verdict::Invalid);
-        let why: Vec<&str> = invalid.map(|held| held.detail.as_str()).collect();
-        seen.compare_claim("the run", true, false, &why.join("; "));
-        return seen.proof;
+            .filter(|outcome| outcome.verdict == Verdict::Invalid);
+        let why: Vec<&str> = invalid.map(|outcome| outcome.detail.as_str()).collect();
+        comparison.compare_claim("the run", true, false, &why.join("; "));
+        return comparison.result;
     }
-    seen.compare(row, is_uncertain(manifest, domain, &row.impact));
+    comparison.compare(row, is_uncertain(manifest, domain, &row.impact));
     let cost = run.series.costs.first();
-    let felt = cost.and_then(|cost| cost.clients.iter().find(|felt| felt.of == API));
+    let api_clients = cost.and_then(|cost| {
+        cost.clients
+            .iter()
+            .find(|api_clients| api_clients.population == API_WRITERS)
+    });
     let seconds = |span: quorate_manifest::time::Span| span.0 as f64 / 1e9;
     SimulatedLoss {
         leader_s: cost.and_then(|cost| cost.election).map(seconds),
-        write_s: felt.and_then(|felt| felt.first_success).map(seconds),
-        ..seen.proof
+        write_s: api_clients
+            .and_then(|api_clients| api_clients.first_success)
+            .map(seconds),
+        ..comparison.result
     }
 }
 
-/// The population that writes through the API.
-const API: &str = "writers";
+/// The name of the client population that writes through the API.
+const API_WRITERS: &str = "writers";
 
-/// A destroyed machine never comes back.
-const DESTROYED: &str = "node.destroy";
+/// The fault that destroys a machine permanently.
+const DESTROY_FAULT: &str = "node.destroy";
 
 struct LossComparison<'a> {
     manifest: &'a Manifest,
     scenario: &'a Scenario,
     run: &'a RunOutcome,
-    proof: SimulatedLoss,
+    result: SimulatedLoss,
 }
 
 impl LossComparison<'_> {
-    fn compare_claim(&mut self, what: &str, claimed: bool, seen: bool, detail: &str) {
-        self.proof.claims += 1;
-        if claimed != seen {
-            let of = &self.proof.of;
+    fn compare_claim(&mut self, what: &str, predicted: bool, observed: bool, detail: &str) {
+        self.result.claims += 1;
+        if predicted != observed {
+            let of = &self.result.of;
             let word = |yes| if yes { "yes" } else { "no" };
-            self.proof.differences.push(format!(
+            self.result.differences.push(format!(
                 "{of}: {what}: {} in the failure table, {} in simulation ({detail})",
-                word(claimed),
-                word(seen)
+                word(predicted),
+                word(observed)
             ));
         }
     }
 
-    /// What the scenario measured while the loss lasted.
+    /// Returns the value that the scenario measured during the loss.
     fn measured_value(&self, measure: ScenarioMeasure, of: &str) -> Option<u64> {
-        let held = find_outcome(self.run, self.scenario, measure, Some(of))?;
-        assert!(held.value.is_some(), "{measure:?} of {of} was measured");
-        held.value
+        let outcome = find_outcome(self.run, self.scenario, measure, Some(of))?;
+        assert!(outcome.value.is_some(), "{measure:?} of {of} was measured");
+        outcome.value
     }
 
     fn compare(&mut self, row: &LossRow, is_storage_uncertain: bool) {
-        let (impact, all) = (&row.impact, &self.manifest.spec.workloads);
-        if let Some(writes) = self.measured_value(ScenarioMeasure::Availability, API) {
+        let (impact, workloads) = (&row.impact, &self.manifest.spec.workloads);
+        if let Some(writes) = self.measured_value(ScenarioMeasure::Availability, API_WRITERS) {
             let level = impact.api.iter().map(|entry| entry.level).min();
             let serves = level.is_some_and(|level| level != ImpactLevel::Down);
             self.compare_claim("API writes", serves, writes > 980_000, &share_text(writes));
         }
         for (at, served) in impact.workloads.iter().enumerate() {
             let name = &served.workload;
-            if is_storage_uncertain && uses_volumes(all, at) {
+            if is_storage_uncertain && uses_volumes(workloads, at) {
                 continue;
             }
             if let Some(requests) =
                 self.measured_value(ScenarioMeasure::Availability, &population_of(name))
-                && let Some((serves, enough)) = expected_answers(all, impact, at)
+                && let Some((serves, threshold)) = expected_responses(workloads, impact, at)
             {
                 let pods = count_text(served.placed as usize, "pod");
                 let detail = format!("{}, {pods}", share_text(requests));
                 self.compare_claim(
                     &format!("{name} responds"),
                     serves,
-                    requests > enough,
+                    requests > threshold,
                     &detail,
                 );
             }
             if !impact.has_quorum() {
-                continue; // nobody moves a pod, and nobody can say which are ready
+                continue; // without a quorum, no pod is moved and readiness is unknown
             }
             if served.placed < served.replicas && served.placed_at_best >= served.replicas {
-                continue; // it hangs on the order in which nodes are found dead
+                continue; // the result depends on the order in which dead nodes are detected
             }
             if let Some(missing) = self.measured_value(ScenarioMeasure::PodsMissing, name) {
-                let whole = served.placed >= served.replicas;
+                let has_all_pods = served.placed >= served.replicas;
                 let detail = format!("{} of {} placed", served.placed, served.replicas);
                 self.compare_claim(
                     &format!("{name} has all pods"),
-                    whole,
+                    has_all_pods,
                     missing == 0,
                     &detail,
                 );
@@ -192,9 +198,9 @@ fn run_loss_scenario(
     cluster: &mut IntactCluster,
 ) -> (Scenario, RunOutcome) {
     let faults = faults(manifest, domain);
-    // A destroyed machine stays so; every other fault ends with its phase and begins again.
-    let mut on = faults.clone();
-    on.retain(|fault| fault["do"] != DESTROYED);
+    // A destroyed machine stays destroyed. Every other fault ends with its phase, so it is injected again.
+    let mut repeated = faults.clone();
+    repeated.retain(|fault| fault["do"] != DESTROY_FAULT);
     let clients = clients(manifest);
     let served = clients.iter().map(
         |of| json!({"measure": "availability", "of": of["name"], "in": "lasting", "atLeast": "0%"}),
@@ -207,7 +213,7 @@ fn run_loss_scenario(
         "apiVersion": "quorate.dev/v1", "kind": "Scenario", "name": "loss", "manifest": "cluster",
         "clients": clients, "orchestrator": {"heals": false},
         "phases": [{"name": "reacting", "for": "25m", "faults": faults},
-                   {"name": "lasting", "for": "5m", "faults": on}],
+                   {"name": "lasting", "for": "5m", "faults": repeated}],
         "expect": expect,
     });
     let scenario: Scenario = serde_json::from_value(text).expect("a valid scenario");
@@ -224,13 +230,13 @@ fn clients(manifest: &Manifest) -> Vec<Value> {
     let mut clients = Vec::new();
     for balancer in &manifest.spec.load_balancers {
         for role in balancer
-            .roles
+            .listeners
             .iter()
             .filter(|role| role.kind == LbKind::Api)
             .take(1)
         {
             clients.push(
-                json!({"name": API, "through": format!("{}/{}", balancer.name, role.name),
+                json!({"name": API_WRITERS, "through": format!("{}/{}", balancer.name, role.name),
                 "rate": "2/s", "asks": "write", "connectTimeout": "3s"}),
             );
         }
@@ -241,7 +247,7 @@ fn clients(manifest: &Manifest) -> Vec<Value> {
         let Some(traffic) = &workload.traffic else {
             continue;
         };
-        // A few requests are enough where pods answer any number.
+        // A few requests are enough if the pods can serve any rate.
         let rate = if workload.reaches_limit(workloads) {
             traffic.rate.to_string()
         } else {
@@ -262,19 +268,23 @@ fn faults(manifest: &Manifest, domain: &FailureDomain) -> Vec<Value> {
             let parts: Vec<&str> = domain.name.split('/').collect();
             let name = format!("{}/{}", parts[1], parts[2]);
             let pools = &manifest.spec.node_pools;
-            let own = pools
+            let is_existing_host = pools
                 .iter()
                 .any(|pool| pool.name == parts[1] && !pool.hosts.is_empty());
-            // Existing machines are not destroyed, and one without power would boot between the
-            // phases, so it is paused.
-            let verb = if own { "node.pause" } else { DESTROYED };
+            // Existing hosts cannot be destroyed, and a host that lost power would boot between the phases, so it is
+            // paused.
+            let verb = if is_existing_host {
+                "node.pause"
+            } else {
+                DESTROY_FAULT
+            };
             vec![json!({"do": verb, "where": {"name": name}})]
         }
         DomainKind::Spot => {
             let pools = manifest.spec.node_pools.iter().enumerate();
             let spot = pools.filter(|(at, pool)| pool.spot && design.pool_size(*at) > 0);
             let all = |pool: &NodePool| json!({"pool": pool.name, "pick": "all"});
-            spot.map(|(_, pool)| json!({"do": DESTROYED, "where": all(pool)}))
+            spot.map(|(_, pool)| json!({"do": DESTROY_FAULT, "where": all(pool)}))
                 .collect()
         }
         _ => outage_faults(&design.topology, domain),

@@ -26,11 +26,11 @@ use search::PoolSearch;
 use std::collections::BTreeSet;
 use trial::{PoolChoice, PoolTrial};
 
-/// How often pools are enlarged because the pods of other groups take their room.
+/// The maximum number of times that pools are enlarged because pods of other groups use their capacity.
 const GROWTH_ROUNDS: usize = 12;
 
-/// Returns the worker pools, without names and images, for each node group of `portable`. Returns `None` if too
-/// few failure domains have a machine with room for the local volumes.
+/// Returns the worker pools, without names and images, for each node group of `portable`. Returns `None` if too few
+/// failure domains offer a machine with enough space for the local volumes.
 ///
 /// `manifest` has the imported workloads. Each entry of `domains` is a failure domain whose loss has to be
 /// survived, with a pool for each of its regions. With a single entry, the loss of a node is survived instead,
@@ -53,21 +53,23 @@ pub fn worker_pools(
     );
     let mut searches = Vec::new();
     for (at, group) in portable.groups.iter().enumerate() {
-        let mut own = all.clone();
-        own.retain(|it| group_of(it).unwrap_or(0) == at);
+        let mut group_workloads = all.clone();
+        group_workloads.retain(|it| group_of(it).unwrap_or(0) == at);
         // The first group stores the volumes of all groups.
         let stores = at == 0 && manifest.spec.storage.is_some();
         let stored = if stores { all.as_slice() } else { &[] };
-        let mut offers = group_offers(manifest, group, &own, domains, data)?;
+        let mut offers = group_offers(manifest, group, &group_workloads, domains, data)?;
         // A pod that no machine can run must not keep the others from getting nodes. The verdict names it.
-        own.retain(|it| {
+        group_workloads.retain(|it| {
             let alone = GroupDemand::of(manifest, &[*it], &[]);
-            offers.iter().any(|offer| alone.fits_on(&offer.room))
+            offers.iter().any(|offer| alone.fits_on(&offer.allocatable))
         });
-        let demand = GroupDemand::of(manifest, &own, stored);
-        offers.retain(|it| demand.fits_on(&it.room) && (at == 0 || !own.is_empty()));
+        let demand = GroupDemand::of(manifest, &group_workloads, stored);
+        offers.retain(|it| {
+            demand.fits_on(&it.allocatable) && (at == 0 || !group_workloads.is_empty())
+        });
         searches.push(PoolSearch::new(
-            PoolTrial::new(manifest, &own, survive),
+            PoolTrial::new(manifest, &group_workloads, survive),
             demand,
             offers,
         ));
@@ -98,7 +100,7 @@ pub fn worker_pools(
     )
 }
 
-/// Returns the offers for the nodes that run `workloads`, unless too few have room for their local volumes.
+/// Returns the offers for the nodes that run `workloads`, or `None` if too few have space for the local volumes.
 fn group_offers(
     manifest: &Manifest,
     group: &NodeGroup,
@@ -118,8 +120,8 @@ fn group_offers(
         domains.len().min(STORING_DOMAINS)
     };
     // In a single failure domain, the pods are spread over nodes.
-    let places = Some(storing(&all)).filter(|it| *it > 1);
-    demand.local_bytes = local_bytes(&local, places.unwrap_or(STORING_DOMAINS));
+    let domain_count = Some(storing(&all)).filter(|it| *it > 1);
+    demand.local_bytes = local_bytes(&local, domain_count.unwrap_or(STORING_DOMAINS));
     let large = offers::offers(manifest, group, &demand, domains, data);
     (storing(&large) == storing(&all)).then_some(large)
 }

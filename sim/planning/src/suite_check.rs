@@ -1,8 +1,8 @@
-//! Compares runs of the standard suite with the failure table. Two models that share little have to agree on
-//! what a loss takes down; where they do not, one of them is wrong, and the user is told.
+//! Compares runs of the standard suite with the failure table. The two models share little code and must agree on what
+//! a loss takes down. If they differ, one of them is wrong, and the difference is reported to the user.
 //!
-//! Compares only what is down for good, not times. Leaves out what depends on where pods and copies happened
-//! to be.
+//! Only persistent outages are compared, not times. Results that depend on the placement of pods and volume replicas
+//! are skipped.
 
 use crate::design::Design;
 use crate::failures::impact::{EntryPointImpact, ImpactLevel};
@@ -19,26 +19,26 @@ use quorate_world::obstacle::ObstacleKind;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The failure table of a manifest, for its runs.
+/// A manifest's failure table, against which its runs are checked.
 pub struct SuiteCheck {
     design: Design,
     table: FailureTable,
 }
 
-/// What the table says of one part of a cluster.
+/// The table's prediction for one part of a cluster.
 struct TableClaim {
     part: ObstacleKind,
-    /// None: that depends on luck.
+    /// `None` if the outcome depends on chance.
     is_down: Option<bool>,
 }
 
 impl SuiteCheck {
-    /// Makes the table of a valid manifest.
+    /// Computes the failure table of a valid manifest.
     ///
     /// # Errors
     /// If the mesh has fewer addresses than there are nodes.
     pub fn of(manifest: &Manifest) -> Result<Self, MeshFull> {
-        // Without objectives the table has no times, which take longest.
+        // Without objectives the table skips recovery times, which are the slowest part to compute.
         let mut bare = manifest.clone();
         bare.spec.resilience = Resilience::default();
         let design = Design::of(&Arc::new(bare))?;
@@ -47,31 +47,35 @@ impl SuiteCheck {
         Ok(Self { design, table })
     }
 
-    /// Adds the differences to a run, and whether it needed the orchestrator. A required failure that would
-    /// hold against the table proves nothing. Returns the number of claims that were compared.
+    /// Records in `run` how it differs from the table, and whether it needed the orchestrator. A required failure that
+    /// passes despite a difference becomes invalid. Returns the number of predictions that were compared.
     pub fn compare(&self, run: &mut RunOutcome, demand: FailureDemand) -> usize {
-        let Some(seen) = run.diagnosis.aftermath.as_deref() else {
+        let Some(aftermath) = run.diagnosis.aftermath.as_deref() else {
             return 0;
         };
-        let Some(row) = lost_domain(&self.design, seen).and_then(|it| self.table.row_of(it)) else {
+        let Some(row) = lost_domain(&self.design, aftermath).and_then(|it| self.table.row_of(it))
+        else {
             return 0;
         };
-        let before = self.claims(&self.table.whole, seen);
+        let intact = self.claims(&self.table.intact, aftermath);
         let (mut compared, mut differences) = (0, Vec::new());
-        for (claim, before) in self.claims(&row.impact, seen).into_iter().zip(before) {
-            let Some(is_down) = claim.is_down.filter(|_| before.is_down == Some(false)) else {
+        for (claim, intact) in self.claims(&row.impact, aftermath).into_iter().zip(intact) {
+            let Some(is_down) = claim.is_down.filter(|_| intact.is_down == Some(false)) else {
                 continue;
             };
             compared += 1;
-            let (part, came_back) = (part_name(&claim.part), !seen.down.contains(&claim.part));
-            match (is_down, seen.is_repaired) {
-                (true, true) => run.diagnosis.needs_orchestrator |= came_back,
-                (true, false) if came_back => {
+            let (part, recovered) = (
+                part_name(&claim.part),
+                !aftermath.down.contains(&claim.part),
+            );
+            match (is_down, aftermath.is_repaired) {
+                (true, true) => run.diagnosis.needs_orchestrator |= recovered,
+                (true, false) if recovered => {
                     differences.push(format!(
                         "{part} is down according to the failure table, but works in the run"
                     ));
                 }
-                (false, false) if seen.lasting.contains(&claim.part) => {
+                (false, false) if aftermath.persistent.contains(&claim.part) => {
                     differences.push(format!(
                         "{part} works according to the failure table, but stays down in the run"
                     ));
@@ -79,7 +83,7 @@ impl SuiteCheck {
                 _ => {}
             }
         }
-        if demand.asked && run.verdict.is_acceptable() && !differences.is_empty() {
+        if demand.must_survive && run.verdict.is_acceptable() && !differences.is_empty() {
             let detail = format!("a bug in Quorate: {}", differences.join("; "));
             run.verdict = Verdict::Invalid;
             run.expectations
@@ -89,19 +93,19 @@ impl SuiteCheck {
         compared
     }
 
-    /// The same parts for every impact, in the same order.
-    fn claims(&self, impact: &ClusterImpact, seen: &LossAftermath) -> Vec<TableClaim> {
+    /// Returns the table's predictions. They cover the same parts in the same order for every impact.
+    fn claims(&self, impact: &ClusterImpact, aftermath: &LossAftermath) -> Vec<TableClaim> {
         let claim = |part, is_down| TableClaim { part, is_down };
         let mut claims = vec![claim(ObstacleKind::Leader, Some(!impact.has_quorum()))];
         let entries = impact.api.iter().chain(&impact.ingress);
-        for entry in entries.filter(|entry| seen.entries.contains(&entry.name)) {
+        for entry in entries.filter(|entry| aftermath.entries.contains(&entry.name)) {
             claims.push(claim(
                 ObstacleKind::Entry(entry.name.clone()),
                 is_cut_off(entry),
             ));
         }
-        // The autoscaler of a run may pack pods in another way, or add one more node.
-        let has_same_room = self.design.added_nodes.is_empty();
+        // In a run, the autoscaler may pack pods differently or add one more node.
+        let has_same_capacity = self.design.added_nodes.is_empty();
         for (workload, served) in self
             .design
             .manifest
@@ -112,9 +116,10 @@ impl SuiteCheck {
         {
             let [at_worst, at_best] =
                 [served.placed, served.placed_at_best].map(|it| it < served.needs);
-            // Without a quorum pods stay where they happen to be, and so do those with volumes.
-            let stays = workload.is_stateful() || workload.stays_without_data();
-            let is_certain = at_worst == at_best && has_same_room && impact.has_quorum() && !stays;
+            // Pods keep their arbitrary placement if there is no quorum, or if they have volumes.
+            let stays = workload.is_stateful() || workload.is_stateful_set_without_data();
+            let is_certain =
+                at_worst == at_best && has_same_capacity && impact.has_quorum() && !stays;
             let is_down = Some(at_worst).filter(|_| is_certain && workload.replicas > 0);
             claims.push(claim(ObstacleKind::Pods(workload.name.clone()), is_down));
         }
@@ -122,27 +127,31 @@ impl SuiteCheck {
     }
 }
 
-/// The domain that a run has lost first; none if its loss is no domain.
+/// Returns the failure domain of a run's first loss, or `None` if that loss matches no domain.
 pub(crate) fn lost_domain<'a>(
     design: &'a Design,
-    seen: &LossAftermath,
+    aftermath: &LossAftermath,
 ) -> Option<&'a FailureDomain> {
     let nodes = design.nodes().iter().enumerate();
     let lost = nodes.filter(|(_, node)| {
         let label = format!("{}/{}", design.topology.pool_name(node), node.number);
-        seen.machines.contains(&label)
+        aftermath.machines.contains(&label)
     });
     let lost: BTreeSet<usize> = lost.map(|(at, _)| at).collect();
     let mut domains = design.domains.iter();
-    domains.find(|it| it.nodes == lost && lost.len() == seen.machines.len() && it.dns == seen.names)
+    domains.find(|it| {
+        it.nodes == lost
+            && lost.len() == aftermath.machines.len()
+            && it.dns == aftermath.dns_providers
+    })
 }
 
-/// None if an entry point is down for another reason: no quorum, or a lost hub.
+/// Returns `None` if the entry point is down for another reason: no quorum, or a lost relay node.
 fn is_cut_off(entry: &EntryPointImpact) -> Option<bool> {
     let parts = [
         Some(entry.backends),
         entry.load_balancers,
-        Some(entry.names),
+        Some(entry.dns_records),
     ];
     let is_cut_off = parts
         .into_iter()

@@ -16,8 +16,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const DAY_SECONDS: f64 = 86_400.0;
 /// The keys of the assumptions.
-const CHANGE: &str = "backup.change";
-const RATE: &str = "backup.rate";
+const CHANGE_KEY: &str = "backup.change";
+const RATE_KEY: &str = "backup.rate";
 
 /// Estimates for the backups of local volumes. A figure is null if it is unknown.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
@@ -48,14 +48,14 @@ pub struct BackupEstimate {
 
 /// A volume that is backed up.
 struct Volume<'a> {
-    /// None if its pod fits on no node.
+    /// `None` if the volume's pod fits on no node.
     node: Option<&'a Node>,
     gb: f64,
-    /// What one backup uploads.
+    /// The GB that one backup uploads.
     changed_gb: f64,
 }
 
-/// Returns none if the manifest schedules no backups.
+/// Estimates the volume backups of a design. Returns `None` if the manifest schedules no backups.
 #[must_use]
 pub fn estimate_backups(design: &Design, data: &PlanningData) -> Option<BackupEstimate> {
     let settings = design.manifest.spec.volume_backups.as_ref()?;
@@ -71,7 +71,9 @@ pub fn estimate_backups(design: &Design, data: &PlanningData) -> Option<BackupEs
         currency: data.terms.currency,
         fails_with: bucket.as_ref().map(|it| it.fails_with(design)),
         not_counted: BTreeSet::new(),
-        used: [CHANGE, RATE].map(|key| data.assumption(key).used()).into(),
+        used: [CHANGE_KEY, RATE_KEY]
+            .map(|key| data.assumption(key).used())
+            .into(),
     };
     let volumes = estimate.find_volumes(design, settings, data);
     if !volumes.is_empty() {
@@ -100,7 +102,7 @@ impl BackupEstimate {
             // Rates are in thousandths per second.
             let writes = set.writes.map_or(0.0, |it| it.0 as f64 / 1e3);
             let written = writes * set.bytes_per_write().0 as f64 / 1e9;
-            let per_second = written.max(gb * data.assumption(CHANGE).value / DAY_SECONDS);
+            let per_second = written.max(gb * data.assumption(CHANGE_KEY).value / DAY_SECONDS);
             let (namespace, name) = workload
                 .name
                 .split_once('/')
@@ -129,10 +131,10 @@ impl BackupEstimate {
         settings: &VolumeBackups,
         data: &PlanningData,
     ) {
-        let seconds = |gb: f64| gb * 8_000.0 / data.assumption(RATE).value;
+        let seconds = |gb: f64| gb * 8_000.0 / data.assumption(RATE_KEY).value;
         let per_day = (DAY_SECONDS / self.interval_seconds).max(1.0);
         let recent = f64::from(settings.keep);
-        // The recent backups include the daily ones of their days.
+        // The recent backups also count as the daily backups of the days that they cover.
         let daily = (f64::from(settings.keep_daily) - recent / per_day).max(0.0);
         let stored = volumes.iter().map(|it| {
             it.gb

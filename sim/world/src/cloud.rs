@@ -1,12 +1,11 @@
-//! The simulated clouds: they answer calls to providers' APIs and to machines.
+//! The simulated clouds: they respond to calls to providers' APIs and to machines.
 //!
-//! A state machine like the engine: calls and events come in, answers and changes go out through
-//! [`CloudEnv`]. A request travels, is carried out at one instant, and its answer travels back;
-//! each of the three can fail. Must not know etcd, Kubernetes or packets: it tells the world which
-//! machines are up and what is installed on them, and the world does the rest.
+//! A state machine like the engine: calls and events come in, and responses and changes go out through [`CloudEnv`]. A
+//! request travels, is executed at one instant, and its response travels back; each of these three stages can fail.
+//! Must not know etcd, Kubernetes or packets: it tells the world which machines are up and what is installed on them,
+//! and the world does the rest.
 //!
-//! The driver keeps the deadlines of calls: an answer that would arrive at its deadline or later is
-//! dropped here.
+//! The driver enforces the deadlines of calls. A response that would arrive at its deadline or later is dropped here.
 
 mod api;
 mod creation;
@@ -25,7 +24,7 @@ pub use env::{CloudEffect, CloudEnv, CloudEvent, CloudNote, SshFault};
 pub use faults::{ApiOutage, CloudFault, CloudFaultId, FaultScope};
 pub use limit::{CountedRequests, RequestBucket, RequestLimit};
 pub use machine::MachineFact;
-pub use profile::{Idempotency, LognormalTime, ProviderProfile, containers, profile};
+pub use profile::{Idempotency, LognormalTime, ProviderProfile, profile, uses_containers};
 pub use resources::MachinePower;
 pub use truth::{CallerResult, OwnedResource};
 
@@ -46,26 +45,26 @@ pub struct SimAccount {
     pub name: String,
     /// The kind of provider.
     pub kind: ProviderKind,
-    /// The most machines it may have; `None`: no limit.
+    /// The maximum number of machines, or `None` for no limit.
     pub quota: Option<u32>,
-    /// Its machines are containers on one host, which boot faster.
+    /// Whether the account's machines are containers on one host, which boot faster.
     pub containers: bool,
 }
 
 #[derive(Debug, Clone)]
-struct OpenAccount {
+struct AccountState {
     account: SimAccount,
     profile: &'static ProviderProfile,
     buckets: Vec<RequestBucket>,
     /// The bucket of a request limit that a fault imposes.
     imposed_bucket: Option<RequestBucket>,
-    /// Requests are refused until then, because a limit was exceeded.
+    /// Requests are refused until this time, because a limit was exceeded.
     refused_until: Time,
-    /// Machines that exist in any state, as a quota counts them.
+    /// The number of machines in any state, as a quota counts them.
     machines: u32,
 }
 
-impl OpenAccount {
+impl AccountState {
     fn new(account: SimAccount) -> Self {
         let profile = profile(account.kind, account.containers);
         Self {
@@ -84,7 +83,7 @@ impl OpenAccount {
     }
 }
 
-/// A request under way.
+/// A request in flight.
 #[derive(Debug, Clone)]
 struct CloudRequest {
     /// `None` after the orchestrator died.
@@ -94,13 +93,13 @@ struct CloudRequest {
     rng: SeededRng,
     /// Half a round trip.
     one_way: Span,
-    /// The answer, once there is one.
+    /// The response, once it is known.
     outcome: Option<CallResult>,
-    /// The request never arrived: the caller notices that itself, so this answer cannot be lost.
-    local: bool,
-    /// A fault will lose the answer.
-    lost: bool,
-    /// The machine that works on it, and the number of its boot.
+    /// The request never arrived. The caller detects that locally, so this response cannot be lost.
+    failed_locally: bool,
+    /// Whether a fault will drop the response.
+    loses_response: bool,
+    /// The serial number of the machine that executes the request, and its boot count.
     machine: Option<(usize, u32)>,
 }
 
@@ -108,17 +107,17 @@ struct CloudRequest {
 #[derive(Debug, Clone)]
 pub struct SimCloud {
     seed: Seed,
-    accounts: Vec<OpenAccount>,
+    accounts: Vec<AccountState>,
     resources: SimResources,
     faults: CloudFaults,
     requests: BTreeMap<u64, Box<CloudRequest>>,
-    requests_made: u64,
-    /// Requests so far by adapter, resource and verb: each gets random draws of its own.
-    asked: BTreeMap<(u64, u64, Verb), u64>,
-    request_ends: BTreeMap<(AdapterId, Verb, CallerResult), u64>,
+    request_count: u64,
+    /// The number of requests by adapter, resource and verb, so that each request gets its own random stream.
+    requests_by_target: BTreeMap<(u64, u64, Verb), u64>,
+    request_results: BTreeMap<(AdapterId, Verb, CallerResult), u64>,
 }
 
-/// The adapters give up a TCP connection after this time.
+/// The adapters' timeout for opening a TCP connection.
 pub const CONNECT_TIMEOUT: Span = Span::from_secs(10);
 
 impl SimCloud {
@@ -127,13 +126,13 @@ impl SimCloud {
     pub fn new(seed: Seed, accounts: impl IntoIterator<Item = SimAccount>) -> Self {
         Self {
             seed,
-            accounts: accounts.into_iter().map(OpenAccount::new).collect(),
+            accounts: accounts.into_iter().map(AccountState::new).collect(),
             resources: SimResources::default(),
             faults: CloudFaults::default(),
             requests: BTreeMap::new(),
-            requests_made: 0,
-            asked: BTreeMap::new(),
-            request_ends: BTreeMap::new(),
+            request_count: 0,
+            requests_by_target: BTreeMap::new(),
+            request_results: BTreeMap::new(),
         }
     }
 
@@ -142,25 +141,28 @@ impl SimCloud {
         if self
             .accounts
             .iter()
-            .all(|open| open.account.name != account.name)
+            .all(|state| state.account.name != account.name)
         {
-            self.accounts.push(OpenAccount::new(account));
+            self.accounts.push(AccountState::new(account));
         }
     }
 
-    /// Takes a call to a provider or to a machine. [`CloudEnv::answer`] gets the answer before the
-    /// deadline, or never; then the driver answers [`ErrorClass::Unknown`].
+    /// Accepts a call to a provider or to a machine. [`CloudEnv::respond`] gets the response before the deadline or
+    /// never; in the latter case the driver responds with [`ErrorClass::Unknown`].
     ///
     /// # Panics
     /// If the call is for the cluster's adapter, or for an unknown provider.
     pub fn call(&mut self, env: &mut dyn CloudEnv, id: CallId, call: Arc<Call>, deadline: Time) {
         assert!(deadline >= env.now(), "the deadline of {id:?} is over");
         let (adapter, target) = (adapter_number(&call.adapter), call.target.stable_hash());
-        let nth = self.asked.entry((adapter, target, call.verb)).or_insert(0);
+        let nth = self
+            .requests_by_target
+            .entry((adapter, target, call.verb))
+            .or_insert(0);
         *nth += 1;
         let entity = mix(mix(adapter ^ target) ^ ((call.verb as u64) << 48) ^ *nth);
-        let number = self.requests_made;
-        self.requests_made += 1;
+        let number = self.request_count;
+        self.request_count += 1;
         let request = CloudRequest {
             caller: Some(id),
             call: Arc::clone(&call),
@@ -168,8 +170,8 @@ impl SimCloud {
             rng: self.seed.stream_of(entity, "call"),
             one_way: Span::from_ms(1),
             outcome: None,
-            local: false,
-            lost: false,
+            failed_locally: false,
+            loses_response: false,
             machine: None,
         };
         self.requests.insert(number, Box::new(request));
@@ -190,30 +192,30 @@ impl SimCloud {
                 let call = Arc::clone(&self.requests[&number].call);
                 match &call.adapter {
                     AdapterId::Provider(name) => self.arrive(env, number, name),
-                    AdapterId::Machines => self.begin_work(env, number),
+                    AdapterId::Machines => self.start_work(env, number),
                     AdapterId::Cluster => unreachable!("refused by Cloud::call"),
                 }
             }
             CloudEvent::WorkDone(number) => self.end_work(env, number),
             CloudEvent::Reply(number) => self.deliver(env, number),
-            CloudEvent::Built(serial) => self.built(env, serial as usize),
-            CloudEvent::Booted(serial, boot) => self.booted(env, serial as usize, boot),
-            CloudEvent::Deleted(serial) => self.deleted(env, serial as usize),
+            CloudEvent::Built(serial) => self.on_built(env, serial as usize),
+            CloudEvent::Booted(serial, boot) => self.on_booted(env, serial as usize, boot),
+            CloudEvent::Deleted(serial) => self.on_deleted(env, serial as usize),
             CloudEvent::Published(serial, revision) => {
-                self.published(env, serial as usize, revision);
+                self.on_published(env, serial as usize, revision);
             }
             CloudEvent::Reclaim(serial) => self.remove_machine(env, serial as usize),
         }
     }
 
-    /// The orchestrator died: the clouds still carry its requests out, and drop the answers.
+    /// Handles the orchestrator's death: the clouds still execute its requests, but drop the responses.
     pub fn drop_callers(&mut self) {
         for request in self.requests.values_mut() {
             request.caller = None;
         }
     }
 
-    /// Begins a fault.
+    /// Starts a fault.
     ///
     /// # Panics
     /// If there is no such provider.
@@ -223,16 +225,16 @@ impl SimCloud {
         scope: FaultScope,
         fault: CloudFault,
     ) -> CloudFaultId {
-        self.account(&scope.provider);
+        self.account_index(&scope.provider);
         env.note(CloudNote::Fault {
             scope: scope.clone(),
             fault,
-            on: true,
+            is_active: true,
         });
-        self.faults.begin(scope, fault)
+        self.faults.start(scope, fault)
     }
 
-    /// Ends a fault; false if it had ended already.
+    /// Ends a fault. Returns false if it had already ended.
     pub fn end_fault(&mut self, env: &mut dyn CloudEnv, id: CloudFaultId) -> bool {
         let Some((scope, fault)) = self.faults.end(id) else {
             return false;
@@ -240,30 +242,30 @@ impl SimCloud {
         env.note(CloudNote::Fault {
             scope: scope.clone(),
             fault,
-            on: false,
+            is_active: false,
         });
         true
     }
 
-    /// How many requests or machines a fault has hit so far.
+    /// The number of requests or machines that a fault has affected so far.
     #[must_use]
     pub fn fault_hits(&self, id: CloudFaultId) -> u64 {
         self.faults.hits(id)
     }
 
-    fn account(&self, name: &str) -> usize {
+    fn account_index(&self, name: &str) -> usize {
         let found = self.accounts.iter().position(|o| o.account.name == name);
         found.unwrap_or_else(|| panic!("no provider is called {name}"))
     }
 
-    /// Random draws for one resource; `nth` distinguishes resources that had the same id in turn.
+    /// The random stream for one resource. `nth` distinguishes successive resources with the same id.
     fn rng(&self, account: usize, id: &ResourceId, nth: u64, purpose: &str) -> SeededRng {
         let provider = hash_name(&self.accounts[account].account.name);
         self.seed
             .stream_of(mix(mix(provider ^ id.stable_hash()) ^ nth), purpose)
     }
 
-    /// Sends the answer to a request back; it arrives after `delay`.
+    /// Sends the response to a request, which arrives after `delay`.
     fn reply(&mut self, env: &mut dyn CloudEnv, number: u64, delay: Span, outcome: CallResult) {
         let request = self.requests.get_mut(&number).expect("it is under way");
         assert!(request.outcome.is_none(), "one answer for each request");
@@ -271,45 +273,45 @@ impl SimCloud {
         env.after(delay.max(Span::from_ms(1)), CloudEvent::Reply(number));
     }
 
-    /// The request was never received: the caller notices that after `delay`.
+    /// Fails a request that was never received. The caller detects this after `delay`.
     fn fail(&mut self, env: &mut dyn CloudEnv, number: u64, delay: Span, detail: &str) {
         let request = self.requests.get_mut(&number).expect("it is under way");
-        request.local = true;
+        request.failed_locally = true;
         let error = ApiError::new(ErrorClass::Retryable, detail);
         self.reply(env, number, delay, Err(error));
     }
 
-    /// The caller gets no answer to this request.
-    fn lose(&mut self, env: &mut dyn CloudEnv, number: u64, done: bool) {
+    /// Drops a request without a response to the caller.
+    fn lose(&mut self, env: &mut dyn CloudEnv, number: u64, was_executed: bool) {
         let request = self.requests.remove(&number).expect("it is under way");
-        self.count(&request.call, CallerResult::Unheard);
+        self.count(&request.call, CallerResult::NoResponse);
         let call = request.call;
-        env.note(CloudNote::Lost { call, done });
+        env.note(CloudNote::Lost { call, was_executed });
     }
 
     fn deliver(&mut self, env: &mut dyn CloudEnv, number: u64) {
         let request = &self.requests[&number];
-        let (call, local) = (Arc::clone(&request.call), request.local);
+        let (call, failed_locally) = (Arc::clone(&request.call), request.failed_locally);
         let late = env.now() >= request.deadline;
-        let done = matches!(request.outcome, Some(Ok(_)));
-        let unheard = late || request.lost || (!local && self.cut_off(&call));
-        let heard = self.requests[&number].caller.filter(|_| !unheard);
-        let Some(caller) = heard else {
-            return self.lose(env, number, done);
+        let was_executed = matches!(request.outcome, Some(Ok(_)));
+        let is_lost = late || request.loses_response || (!failed_locally && self.is_cut_off(&call));
+        let recipient = self.requests[&number].caller.filter(|_| !is_lost);
+        let Some(caller) = recipient else {
+            return self.lose(env, number, was_executed);
         };
         let request = self.requests.remove(&number).expect("it is under way");
         let outcome = request.outcome.expect("an answer travels");
-        let ended = match &outcome {
-            Ok(_) => CallerResult::Answered,
+        let result = match &outcome {
+            Ok(_) => CallerResult::Succeeded,
             Err(error) => CallerResult::Failed(error.class),
         };
-        self.count(&request.call, ended);
-        env.answer(caller, outcome);
+        self.count(&request.call, result);
+        env.respond(caller, outcome);
     }
 
-    fn count(&mut self, call: &Call, ended: CallerResult) {
-        let key = (call.adapter.clone(), call.verb, ended);
-        *self.request_ends.entry(key).or_insert(0) += 1;
+    fn count(&mut self, call: &Call, result: CallerResult) {
+        let key = (call.adapter.clone(), call.verb, result);
+        *self.request_results.entry(key).or_insert(0) += 1;
     }
 }
 

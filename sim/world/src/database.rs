@@ -1,28 +1,28 @@
-//! A database whose replicas follow late: its primary acknowledges a write before they have it.
+//! A database with asynchronous replication: its primary acknowledges a write before the replicas have it.
 //!
-//! A lock in the Kubernetes API says which copy is the primary (Patroni, "DCS failsafe mode": without the
-//! lock a primary is demoted at once). If it loses the lock for long enough, a replica takes over, and
-//! the writes that no replica has yet are lost. The old primary still has them and cannot follow the new
-//! one: it gets all data again, as GitHub's did after 43 s without a connection (post-incident analysis of
-//! 2018-10-21; the repair took a day). A replica that was away fetches what it missed.
+//! A lock in the Kubernetes API determines which replica is the primary (Patroni, "DCS failsafe mode": without the lock
+//! a primary is demoted at once). If the primary loses the lock for long enough, a replica takes over, and the writes
+//! that no replica has yet are lost. The old primary still has those writes, so it cannot follow the new primary and
+//! must fetch all data again, as GitHub's did after 43 s without a connection (post-incident analysis of 2018-10-21;
+//! the repair took a day). A replica that was disconnected fetches the writes that it missed.
 //!
-//! A primary that is shut down in order, as in a drain, first sends all its writes to a replica (PostgreSQL,
-//! "Streaming Replication Protocol") and then releases the lock. This switchover loses nothing. Must not know
-//! pods, machines or networks.
+//! A primary that is shut down gracefully, as in a drain, first sends all its writes to a replica (PostgreSQL,
+//! "Streaming Replication Protocol") and then releases the lock. This switchover loses nothing. Must not know pods,
+//! machines or networks.
 
 use quorate_manifest::manifest::{Replication, Workload};
 use quorate_manifest::time::{Span, Time};
 use quorate_manifest::units::Rate;
 
-/// How long a pod may take to end: Kubernetes' default of `terminationGracePeriodSeconds`.
+/// How long a pod may take to terminate: Kubernetes' default `terminationGracePeriodSeconds`.
 const GRACE_PERIOD: Span = Span::from_secs(30);
 
 /// How long writes stop in a switchover by an operator, as measured with CloudNativePG: it shuts the primary down,
 /// promotes a replica and moves the Service.
 const OPERATOR_SWITCHOVER: Span = Span::from_secs(9);
 
-/// Until another pod of an operator may lead after the loss of its leader: the Lease, and controller-runtime's retry
-/// period.
+/// The time until another pod of an operator can become the leader after the old leader is lost: the Lease duration
+/// plus controller-runtime's retry period.
 #[must_use]
 pub fn operator_takeover(replication: &Replication) -> Span {
     let lease = replication.operator_lease;
@@ -32,17 +32,17 @@ pub fn operator_takeover(replication: &Replication) -> Span {
 /// The settings of a database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DatabaseSettings {
-    /// How far replicas are behind.
+    /// The replication lag.
     pub lag: Span,
-    /// How long the primary must be lost until a replica takes over.
+    /// How long the primary must be lost before a replica takes over.
     pub failover: Span,
     /// How long a switchover takes after the replica has all writes.
     pub switchover: Span,
     /// The size of the data set, in bytes.
     pub size: u64,
-    /// Writes; `None`: some, nobody knows how many.
+    /// The write rate. `None` means that there are writes, but their number is unknown.
     pub writes: Option<Rate>,
-    /// What a write weighs, in bytes.
+    /// The size of one write, in bytes.
     pub write_size: u64,
 }
 
@@ -62,7 +62,7 @@ impl DatabaseSettings {
         })
     }
 
-    /// How many writes were acknowledged in this time. They come at equal intervals.
+    /// Returns the number of writes acknowledged in this period. Writes arrive at equal intervals.
     fn writes_between(&self, from: Time, to: Time) -> Option<u64> {
         let rate = u128::from(self.writes?.0);
         // Rates are in thousandths per second.
@@ -71,30 +71,29 @@ impl DatabaseSettings {
     }
 }
 
-/// What a copy lacks of the primary's data.
+/// The part of the primary's data that a replica is missing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum MissingData {
-    /// Nothing but what is on its way.
+    /// Nothing except the writes in flight.
     Nothing,
-    /// The writes since it was away.
+    /// The writes since the replica was disconnected.
     Since(Time),
-    /// It has to get everything.
     Everything,
 }
 
 #[derive(Debug, Clone, Copy)]
 struct DatabaseReplica {
     missing: MissingData,
-    /// When it will have fetched that.
-    whole_at: Option<Time>,
+    /// When the replica will have fetched the missing data.
+    synced_at: Option<Time>,
 }
 
-/// A replica has taken over.
+/// The promotion of a replica to primary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DatabaseFailover {
     /// The new primary.
     pub to: usize,
-    /// Acknowledged writes that it lacks; `None`: nobody knows how many.
+    /// The number of acknowledged writes that the new primary is missing, or `None` if it is unknown.
     pub lost: Option<u64>,
 }
 
@@ -103,23 +102,23 @@ pub struct DatabaseFailover {
 pub struct DatabaseHistory {
     /// Acknowledged writes that were lost, with the time of the failover.
     pub lost_writes: Vec<(Time, u64)>,
-    /// Whether all copies are whole, with an entry for each change.
-    pub whole: Vec<(Time, bool)>,
-    /// When they will be whole again, if nothing else happens. `None`: they are, or a copy is lost.
-    pub whole_by: Option<Time>,
+    /// Whether all replicas are in sync, with an entry for each change.
+    pub in_sync: Vec<(Time, bool)>,
+    /// When all replicas will be in sync if nothing else happens. `None` if they already are, or if a replica is lost.
+    pub in_sync_by: Option<Time>,
 }
 
-/// A database with its copies, numbered from 0.
+/// A database with its replicas, numbered from 0.
 #[derive(Debug, Clone)]
 pub struct SimDatabase {
     settings: DatabaseSettings,
-    copies: Vec<DatabaseReplica>,
+    replicas: Vec<DatabaseReplica>,
     primary: Option<usize>,
-    /// Since when the primary is without its lock.
+    /// When the primary lost its lock.
     lost_since: Option<Time>,
-    /// When its operator last could not have known of a loss, or could not have acted.
+    /// The last time at which the operator could not have detected a loss, or could not have acted.
     unattended_at: Time,
-    /// The primary was shut down in order: the replica that takes over, and when it has all writes.
+    /// After a graceful shutdown of the primary: the replica that takes over, and when it will have all writes.
     switchover: Option<(usize, Time)>,
     history: DatabaseHistory,
 }
@@ -130,7 +129,7 @@ impl SimDatabase {
     pub fn new(settings: DatabaseSettings) -> Self {
         Self {
             settings,
-            copies: Vec::new(),
+            replicas: Vec::new(),
             primary: None,
             lost_since: None,
             unattended_at: Time::ZERO,
@@ -139,15 +138,15 @@ impl SimDatabase {
         }
     }
 
-    /// The primary, which may be lost; `None` before the first start. At first it is copy 0.
+    /// The primary, which may be lost, or `None` before the first start. Initially it is replica 0.
     #[must_use]
     pub fn primary(&self) -> Option<usize> {
         self.primary
     }
 
-    /// Whether the primary takes requests.
+    /// Whether the primary accepts requests.
     #[must_use]
-    pub fn serves(&self) -> bool {
+    pub fn is_serving(&self) -> bool {
         self.primary.is_some() && self.lost_since.is_none()
     }
 
@@ -163,76 +162,78 @@ impl SimDatabase {
         &self.history
     }
 
-    /// Whether a copy had all data when it was last observed.
+    /// Whether a replica had all data when it was last observed.
     #[must_use]
-    pub fn is_whole(&self, at: usize) -> bool {
-        (self.copies.get(at)).is_some_and(|copy| copy.missing == MissingData::Nothing)
+    pub fn is_in_sync(&self, index: usize) -> bool {
+        (self.replicas.get(index)).is_some_and(|replica| replica.missing == MissingData::Nothing)
     }
 
-    /// Whether a replica is fetching data that it lacks.
+    /// Whether a replica is fetching missing data.
     #[must_use]
-    pub fn is_fetching(&self, at: usize) -> bool {
-        (self.copies.get(at)).is_some_and(|copy| copy.whole_at.is_some())
+    pub fn is_fetching(&self, index: usize) -> bool {
+        (self.replicas.get(index)).is_some_and(|replica| replica.synced_at.is_some())
     }
 
-    /// The primary stops taking writes, and this replica takes over as soon as it has all of them.
+    /// Starts a switchover: the primary stops accepting writes, and `next` takes over as soon as it has all of them.
     pub fn switch_over(&mut self, now: Time, next: usize) {
-        if self.serves() && self.is_whole(next) {
-            self.begin_switchover(now, next, now);
+        if self.is_serving() && self.is_in_sync(next) {
+            self.start_switchover(now, next, now);
         }
     }
 
-    /// The operator that promotes replicas does not run, or sees a primary that is ready. The time until a
-    /// failover begins again.
+    /// Records that the operator that promotes replicas is not running, or sees a ready primary. This restarts the
+    /// failover timer.
     pub fn note_unattended(&mut self, now: Time) {
         self.unattended_at = now;
     }
 
-    /// A replica has lost its volume, and has to get all data again.
-    pub fn empty_copy(&mut self, at: usize) {
-        if let Some(emptied) = self.copies.get_mut(at) {
-            *emptied = copy(MissingData::Everything);
+    /// Records that a replica has lost its volume, and must fetch all data again.
+    pub fn empty_replica(&mut self, index: usize) {
+        if let Some(emptied) = self.replicas.get_mut(index) {
+            *emptied = replica_missing(MissingData::Everything);
         }
     }
 
-    /// A replica has an old volume again, which lacks the writes since this time.
-    pub fn restore_copy(&mut self, at: usize, since: Time) {
-        if let Some(restored) = self.copies.get_mut(at) {
-            *restored = copy(MissingData::Since(since));
+    /// Records that a replica has an old volume again, which is missing the writes since this time.
+    pub fn restore_replica(&mut self, index: usize, since: Time) {
+        if let Some(restored) = self.replicas.get_mut(index) {
+            *restored = replica_missing(MissingData::Since(since));
         }
     }
 
-    /// The primary, which was just observed, is told to end. The replica that has all its writes first takes over
-    /// then. If none has them within the grace period, the end counts as a loss of the primary.
+    /// Shuts down the primary, which must just have been observed. The first replica to have all its writes then takes
+    /// over. If no replica has them within the grace period, the shutdown counts as a loss of the primary.
     pub fn shut_down_primary(&mut self, now: Time) {
         let replicas = self
-            .copies
+            .replicas
             .iter()
             .enumerate()
-            .filter(|(at, _)| Some(*at) != self.primary);
-        let whole = replicas.filter_map(|(at, copy)| Some((copy.whole_by(now)?, at)));
-        let first = whole
+            .filter(|(index, _)| Some(*index) != self.primary);
+        let synced = replicas.filter_map(|(index, replica)| Some((replica.synced_by(now)?, index)));
+        let first = synced
             .min()
-            .filter(|(whole, _)| *whole <= now + GRACE_PERIOD);
-        if let Some((whole, next)) = first.filter(|_| self.serves()) {
-            self.begin_switchover(now, next, whole);
+            .filter(|(synced, _)| *synced <= now + GRACE_PERIOD);
+        if let Some((synced, next)) = first.filter(|_| self.is_serving()) {
+            self.start_switchover(now, next, synced);
         }
     }
 
-    /// `whole`: when the replica has caught up.
-    fn begin_switchover(&mut self, now: Time, next: usize, whole: Time) {
+    fn start_switchover(&mut self, now: Time, next: usize, synced_at: Time) {
         self.lost_since = Some(now);
-        self.switchover = Some((next, whole + self.settings.lag + self.settings.switchover));
+        self.switchover = Some((
+            next,
+            synced_at + self.settings.lag + self.settings.switchover,
+        ));
     }
 
-    /// To be called at short intervals. `connected` tells for each copy whether it runs and could hold the
-    /// lock, `wanted` is the number of copies that there should be, and `transfer` the time that so many
-    /// bytes take from one copy to another.
+    /// Advances the model; call it at short intervals. `connected` says for each replica whether it is running and
+    /// could hold the lock, `desired` is the desired number of replicas, and `transfer` gives the time to send a number
+    /// of bytes from one replica to another.
     pub fn observe(
         &mut self,
         now: Time,
         connected: &[bool],
-        wanted: usize,
+        desired: usize,
         transfer: impl Fn(usize, usize, u64) -> Span,
     ) -> Option<DatabaseFailover> {
         if self.primary.is_none() {
@@ -240,21 +241,28 @@ impl SimDatabase {
                 return None;
             }
             self.primary = Some(0);
-            let whole = copy(MissingData::Nothing);
-            self.copies = vec![whole; wanted.max(connected.len())];
+            let in_sync = replica_missing(MissingData::Nothing);
+            self.replicas = vec![in_sync; desired.max(connected.len())];
         }
-        let known = self.copies.len().max(connected.len());
-        self.copies.resize(known, copy(MissingData::Everything));
-        let is_connected = |copy: usize| connected.get(copy).copied().unwrap_or(false);
+        let known = self.replicas.len().max(connected.len());
+        self.replicas
+            .resize(known, replica_missing(MissingData::Everything));
+        let is_connected = |replica: usize| connected.get(replica).copied().unwrap_or(false);
         let failover = self.replace_primary(now, is_connected);
         let primary = self.primary?;
-        for at in (0..self.copies.len()).filter(|at| *at != primary) {
+        for index in (0..self.replicas.len()).filter(|index| *index != primary) {
             let settings = self.settings;
-            let source = is_connected(at) && is_connected(primary);
-            let takes = |bytes| transfer(primary, at, bytes);
-            self.copies[at].follow(now, &settings, is_connected(at), source, takes);
+            let has_source = is_connected(index) && is_connected(primary);
+            let transfer_time = |bytes| transfer(primary, index, bytes);
+            self.replicas[index].follow(
+                now,
+                &settings,
+                is_connected(index),
+                has_source,
+                transfer_time,
+            );
         }
-        self.note_whole(now, wanted);
+        self.record_sync_state(now, desired);
         failover
     }
 
@@ -270,7 +278,7 @@ impl SimDatabase {
             }
             self.switchover = None;
             if is_connected(next) {
-                self.copies[next] = copy(MissingData::Nothing);
+                self.replicas[next] = replica_missing(MissingData::Nothing);
                 (self.primary, self.lost_since) = (Some(next), None);
                 return Some(DatabaseFailover {
                     to: next,
@@ -286,14 +294,14 @@ impl SimDatabase {
         if now.since(since.max(self.unattended_at)) < self.settings.failover {
             return None;
         }
-        let is_whole = |at: &usize| self.copies[*at].missing == MissingData::Nothing;
-        let next = (0..self.copies.len()).find(|at| is_connected(*at) && is_whole(at))?;
+        let is_in_sync = |at: &usize| self.replicas[*at].missing == MissingData::Nothing;
+        let next = (0..self.replicas.len()).find(|at| is_connected(*at) && is_in_sync(at))?;
         let behind = Time(since.0.saturating_sub(self.settings.lag.0));
         let lost = match self.settings.lag {
             Span::ZERO => Some(0),
             _ => self.settings.writes_between(behind, since),
         };
-        self.copies[old] = copy(match lost {
+        self.replicas[old] = replica_missing(match lost {
             Some(0) => MissingData::Since(since),
             Some(_) | None => MissingData::Everything,
         });
@@ -303,52 +311,52 @@ impl SimDatabase {
         Some(DatabaseFailover { to: next, lost })
     }
 
-    fn note_whole(&mut self, now: Time, wanted: usize) {
+    fn record_sync_state(&mut self, now: Time, desired: usize) {
         let mut times: Vec<Time> = self
-            .copies
+            .replicas
             .iter()
-            .filter_map(|copy| copy.whole_by(now))
+            .filter_map(|replica| replica.synced_by(now))
             .collect();
         times.sort_unstable();
-        let last = wanted.checked_sub(1).and_then(|last| times.get(last));
-        let whole_by = last.copied().filter(|_| self.lost_since.is_none());
-        let whole = whole_by.is_some_and(|at| at <= now);
-        self.history.whole_by = whole_by.filter(|_| !whole);
-        if self.history.whole.last().map(|(_, known)| *known) != Some(whole) {
-            self.history.whole.push((now, whole));
+        let last = desired.checked_sub(1).and_then(|last| times.get(last));
+        let in_sync_by = last.copied().filter(|_| self.lost_since.is_none());
+        let in_sync = in_sync_by.is_some_and(|at| at <= now);
+        self.history.in_sync_by = in_sync_by.filter(|_| !in_sync);
+        if self.history.in_sync.last().map(|(_, known)| *known) != Some(in_sync) {
+            self.history.in_sync.push((now, in_sync));
         }
     }
 }
 
-fn copy(missing: MissingData) -> DatabaseReplica {
+fn replica_missing(missing: MissingData) -> DatabaseReplica {
     DatabaseReplica {
         missing,
-        whole_at: None,
+        synced_at: None,
     }
 }
 
 impl DatabaseReplica {
-    /// When it lacks nothing; `None` while it fetches nothing.
-    fn whole_by(&self, now: Time) -> Option<Time> {
+    /// When the replica will have all data. `None` while it is missing data and not fetching it.
+    fn synced_by(&self, now: Time) -> Option<Time> {
         match self.missing {
             MissingData::Nothing => Some(now),
-            MissingData::Since(_) | MissingData::Everything => self.whole_at,
+            MissingData::Since(_) | MissingData::Everything => self.synced_at,
         }
     }
 
-    /// A replica follows the primary if it is connected; `source`: the primary is, too.
+    /// Lets a connected replica follow the primary. `has_source` is true if the primary is also connected.
     fn follow(
         &mut self,
         now: Time,
         settings: &DatabaseSettings,
         connected: bool,
-        source: bool,
-        takes: impl Fn(u64) -> Span,
+        has_source: bool,
+        transfer_time: impl Fn(u64) -> Span,
     ) {
         let bytes = match self.missing {
             MissingData::Nothing if connected => return,
             MissingData::Nothing => {
-                *self = copy(MissingData::Since(now));
+                *self = replica_missing(MissingData::Since(now));
                 return;
             }
             MissingData::Since(since) => {
@@ -358,12 +366,12 @@ impl DatabaseReplica {
             }
             MissingData::Everything => settings.size,
         };
-        match self.whole_at {
-            _ if !source => self.whole_at = None,
-            None => self.whole_at = Some(now + takes(bytes)),
-            Some(at) if at <= now => *self = copy(MissingData::Nothing),
-            // The connection may have been slow only when the copy began.
-            Some(at) => self.whole_at = Some(at.min(now + takes(bytes))),
+        match self.synced_at {
+            _ if !has_source => self.synced_at = None,
+            None => self.synced_at = Some(now + transfer_time(bytes)),
+            Some(at) if at <= now => *self = replica_missing(MissingData::Nothing),
+            // The connection may have been slow only when the transfer started.
+            Some(at) => self.synced_at = Some(at.min(now + transfer_time(bytes))),
         }
     }
 }

@@ -1,8 +1,8 @@
 //! The failover agents of all machines: the code of [`quorate_failover`], with simulated pings, reports and ballots.
 //!
 //! All agents tick together, at multiples of [`TICK`]. They count ticks and have no clock, so they can sleep while
-//! nothing new can happen, until the world wakes them. Like real ones, witnesses act on each other's reports without
-//! waiting for a tick. Must not know how the network carries a packet.
+//! nothing can change, until the world wakes them. Like real witnesses, simulated ones act on each other's reports
+//! without waiting for a tick. Must not know how the network carries a packet.
 
 mod agent;
 mod env;
@@ -19,46 +19,47 @@ use std::net::Ipv4Addr;
 /// The time between two ticks.
 pub const TICK: Span = Span::from_ms(TICK_MS);
 
-/// Until the witnesses agree on a loss.
+/// The time until the witnesses agree that a machine is lost.
 pub const DETECTION: Span = Span::from_ms(DETECTION_TICKS * TICK_MS);
 
-/// Random measurements can start an avoidance late, so the agents watch them for this long before they sleep.
+/// Random measurements can trigger an avoidance late, so agents stay awake for this many ticks while they vary.
 const UNSTEADY_TICKS: u64 = 600;
 
-/// The time until the next tick. A fault does not move the ticks, so it comes at any point between two.
+/// The time until the next tick. Faults do not shift the ticks, so a fault can occur at any point between two ticks.
 #[must_use]
 pub fn until_tick(now: Time) -> Span {
     Span(TICK.0 - now.since(Time::ZERO).0 % TICK.0)
 }
 
-/// All agents.
+/// The failover agents of all machines.
 #[derive(Debug, Clone, Default)]
 pub struct SimFailover {
     agents: BTreeMap<EndpointId, SimAgent>,
-    /// Ticks since the last news; none while they sleep.
-    calm: Option<u64>,
-    /// The world has asked to wake them at this time.
+    /// The ticks since the last change; `None` while the agents sleep.
+    quiet_ticks: Option<u64>,
+    /// The time for which the world has scheduled a wake-up.
     alarm: Time,
     agreed: SimAvoidance,
 }
 
 impl SimFailover {
-    /// Starts the agent of a machine, or changes what it knows. A peer has its address, its endpoint, and whether
-    /// there is a tunnel to it.
+    /// Starts the agent of a machine, or updates its settings and peers. Each peer is given as its address, its
+    /// endpoint, and whether there is a tunnel to it.
     pub fn configure(
         &mut self,
         machine: EndpointId,
         settings: FailoverSettings,
         peers: &[(Ipv4Addr, EndpointId, bool)],
     ) {
-        let own = self.agents.entry(machine);
-        own.or_insert_with(|| SimAgent::new(machine, settings.clone()))
+        let sim_agent = self.agents.entry(machine);
+        sim_agent
+            .or_insert_with(|| SimAgent::new(machine, settings.clone()))
             .configure(settings, peers);
     }
 
-    /// Tells an agent the relay node of its mesh links for each machine without a tunnel.
-    pub fn set_usual_relays(&mut self, machine: EndpointId, relays: Vec<(Ipv4Addr, Ipv4Addr)>) {
-        self.agent_mut(machine).agent.set_usual_relays(relays);
+    /// Tells an agent which relay node its mesh links use by default for each machine without a tunnel.
+    pub fn set_default_relays(&mut self, machine: EndpointId, relays: Vec<(Ipv4Addr, Ipv4Addr)>) {
+        self.agent_mut(machine).agent.set_default_relays(relays);
     }
 
     /// The machine that an agent knows at an address.
@@ -72,40 +73,40 @@ impl SimFailover {
         self.agents[&machine].peers.values().copied()
     }
 
-    /// Tells a witness the number of ready pods on each node. It pings a pod on each of these nodes.
+    /// Tells a witness the number of ready pods on each node. The witness pings a pod on each of these nodes.
     pub fn set_pods(&mut self, witness: EndpointId, nodes: &BTreeMap<EndpointId, u32>) {
         self.agent_mut(witness).set_pods(nodes);
     }
 
-    /// Ends the agent of a machine. Returns whether it avoided a machine.
+    /// Stops the agent of a machine. Returns whether the agent was avoiding any machine.
     pub fn stop(&mut self, machine: EndpointId) -> bool {
         self.agents
             .remove(&machine)
             .is_some_and(|it| !it.avoidance.machines.is_empty())
     }
 
-    /// Something may have changed. Returns whether the agents slept, and now need a tick.
+    /// Wakes the agents, because something may have changed. Returns whether they were asleep and now need a tick.
     pub fn wake(&mut self) -> bool {
-        !self.agents.is_empty() && self.calm.replace(0).is_none()
+        !self.agents.is_empty() && self.quiet_ticks.replace(0).is_none()
     }
 
-    /// Whether they need another tick.
+    /// Whether the agents need another tick.
     #[must_use]
     pub fn is_awake(&self) -> bool {
-        self.calm.is_some()
+        self.quiet_ticks.is_some()
     }
 
-    /// Whether the world or a decision may have changed since the last tick began.
+    /// Whether the world or a decision may have changed since the last tick started.
     #[must_use]
-    pub fn has_news(&self) -> bool {
-        self.calm == Some(0)
+    pub fn has_changes(&self) -> bool {
+        self.quiet_ticks == Some(0)
     }
 
-    /// When to wake the agents for their next decision or one of the `deadlines`. Returns `None` if there is no such time,
-    /// or if an earlier result already wakes them in time.
+    /// When to wake the agents for their next decision or one of the `deadlines`. Returns `None` if there is no such
+    /// time, or if an alarm that is already scheduled wakes them in time.
     pub fn next_alarm(&mut self, env: &impl FailoverEnv, deadlines: Vec<Time>) -> Option<Time> {
         let now = env.now();
-        let running = self.agents.values().filter(|it| env.runs(it.machine));
+        let running = self.agents.values().filter(|it| env.is_running(it.machine));
         let returns =
             running.filter_map(|it| Some(now + TICK.times(it.agent.ticks_until_return()?)));
         let first = returns.chain(deadlines).filter(|it| *it > now).min();
@@ -113,58 +114,61 @@ impl SimFailover {
         Some(self.alarm)
     }
 
-    /// One tick of all agents whose machines run.
+    /// Ticks all agents whose machines are running.
     pub fn tick(&mut self, env: &mut impl FailoverEnv) -> Vec<FailoverNote> {
         self.agents.values_mut().for_each(|it| it.catch_up(env));
         let machines: Vec<EndpointId> = self
             .agents
             .keys()
             .copied()
-            .filter(|it| env.runs(*it))
+            .filter(|it| env.is_running(*it))
             .collect();
-        let (mut notes, mut needed) = (Vec::new(), 0);
-        let mut calm = self.calm.unwrap_or(0) + 1;
+        let (mut notes, mut settling_ticks) = (Vec::new(), 0);
+        let mut quiet_ticks = self.quiet_ticks.unwrap_or(0) + 1;
         for machine in machines {
             self.exchange(env, machine);
-            let own = self.agent_mut(machine);
-            if own.note_decisions(&mut notes) {
-                calm = 0;
+            let sim_agent = self.agent_mut(machine);
+            if sim_agent.note_decisions(&mut notes) {
+                quiet_ticks = 0;
             }
-            let has_all = || own.peers.values().all(|peer| env.runs(*peer));
-            if env.is_disturbed() || !has_all() || !own.agent.is_at_rest() {
-                needed = needed.max(own.agent.settling_ticks());
+            let all_peers_run = || sim_agent.peers.values().all(|peer| env.is_running(*peer));
+            if env.is_disturbed() || !all_peers_run() || !sim_agent.agent.is_at_rest() {
+                settling_ticks = settling_ticks.max(sim_agent.agent.settling_ticks());
             }
         }
-        if needed > 0 && self.agreed.machines.is_empty() && env.is_unsteady() {
-            needed = needed.max(UNSTEADY_TICKS);
+        if settling_ticks > 0 && self.agreed.machines.is_empty() && env.is_unsteady() {
+            settling_ticks = settling_ticks.max(UNSTEADY_TICKS);
         }
-        self.calm = (calm < needed).then_some(calm);
+        self.quiet_ticks = (quiet_ticks < settling_ticks).then_some(quiet_ticks);
         notes
     }
 
-    /// The time until a witness gets the report of another one, if that is before the next tick.
+    /// The time until a witness receives another witness's report, if that is before the next tick.
     #[must_use]
     pub fn until_report(&self, env: &impl FailoverEnv) -> Option<Span> {
-        let witnesses = self.witnesses().filter(|it| env.runs(*it));
-        let arrivals = witnesses.map(|it| &self.agents[&it]).flat_map(|own| {
-            let sender = |from: &Ipv4Addr| self.agents.get(own.peers.get(from)?);
-            own.responses.iter().filter(move |(_, from, response)| {
-                matches!(response, Response::Report(_))
-                    && sender(from).is_some_and(|it| it.agent.is_witness())
-            })
+        let witnesses = self.witnesses().filter(|it| env.is_running(*it));
+        let arrivals = witnesses.map(|it| &self.agents[&it]).flat_map(|sim_agent| {
+            let sender = |from: &Ipv4Addr| self.agents.get(sim_agent.peers.get(from)?);
+            sim_agent
+                .responses
+                .iter()
+                .filter(move |(_, from, response)| {
+                    matches!(response, Response::Report(_))
+                        && sender(from).is_some_and(|it| it.agent.is_witness())
+                })
         });
         let first = arrivals.map(|it| it.0.max(env.now())).min()?;
         Some(first.since(env.now())).filter(|it| *it < until_tick(env.now()))
     }
 
-    /// Between two ticks, the witnesses take what has arrived.
-    pub fn take_reports(&mut self, env: &impl FailoverEnv) -> Vec<FailoverNote> {
+    /// Delivers the responses that have arrived at witnesses between two ticks.
+    pub fn deliver_reports(&mut self, env: &impl FailoverEnv) -> Vec<FailoverNote> {
         let mut notes = Vec::new();
-        for (machine, own) in &mut self.agents {
-            if own.agent.is_witness() && env.runs(*machine) {
-                own.take_responses(env.now());
-                if own.note_decisions(&mut notes) {
-                    self.calm = self.calm.map(|_| 0);
+        for (machine, sim_agent) in &mut self.agents {
+            if sim_agent.agent.is_witness() && env.is_running(*machine) {
+                sim_agent.deliver_responses(env.now());
+                if sim_agent.note_decisions(&mut notes) {
+                    self.quiet_ticks = self.quiet_ticks.map(|_| 0);
                 }
             }
         }
@@ -179,9 +183,9 @@ impl SimFailover {
 
     fn exchange(&mut self, env: &mut impl FailoverEnv, machine: EndpointId) {
         let messages = self.agent_mut(machine).tick(env);
-        let questions = messages.questions.into_iter().map(|to| (to, false));
+        let requests = messages.queries.into_iter().map(|to| (to, false));
         let polls = messages.polls.into_iter().map(|to| (to, true));
-        for (to, is_poll) in questions.chain(polls) {
+        for (to, is_poll) in requests.chain(polls) {
             if let Some((at, response)) = self.request(env, machine, to, is_poll) {
                 self.agent_mut(machine).responses.push((at, to, response));
             }
@@ -196,18 +200,18 @@ impl SimFailover {
         to: Ipv4Addr,
         is_poll: bool,
     ) -> Option<(Time, Response)> {
-        let own = &self.agents[&machine];
-        let (address, other) = (own.address, own.peers[&to]);
-        let mut takes = env.ping((machine, other), PingKind::Routed, false)?;
-        let asked = self.agents.get_mut(&other)?;
+        let sim_agent = &self.agents[&machine];
+        let (address, other) = (sim_agent.address, sim_agent.peers[&to]);
+        let mut latency = env.ping((machine, other), PingKind::Routed, false)?;
+        let responder = self.agents.get_mut(&other)?;
         let response = if is_poll {
-            Response::Ballot(Box::new(asked.agent.polled(address)?.clone()))
+            Response::Ballot(Box::new(responder.agent.handle_poll(address)?.clone()))
         } else {
             // The first round trip was TCP's handshake.
-            takes += env.ping((machine, other), PingKind::Routed, false)?;
-            Response::Report(asked.agent.answer())
+            latency += env.ping((machine, other), PingKind::Routed, false)?;
+            Response::Report(responder.agent.handle_query())
         };
-        Some((env.now().max(asked.busy_until) + takes, response))
+        Some((env.now().max(responder.busy_until) + latency, response))
     }
 
     /// The machines whose agents are witnesses.
@@ -222,16 +226,17 @@ impl SimFailover {
         !self.agents[&machine].lost.is_empty()
     }
 
-    /// What an agent knows of all machines, including its own.
+    /// The health of every machine, including its own, as an agent sees it.
     #[must_use]
     pub fn states(&self, machine: EndpointId) -> BTreeMap<EndpointId, PeerHealth> {
-        let own = &self.agents[&machine];
-        own.machines()
-            .map(|(address, it)| (it, own.agent.state_of(address)))
+        let sim_agent = &self.agents[&machine];
+        sim_agent
+            .machines()
+            .map(|(address, it)| (it, sim_agent.agent.state_of(address)))
             .collect()
     }
 
-    /// What an agent avoids.
+    /// The provider and machines that an agent avoids.
     #[must_use]
     pub fn avoidance(&self, machine: EndpointId) -> &SimAvoidance {
         &self.agents[&machine].avoidance
@@ -252,19 +257,19 @@ impl SimFailover {
 
     /// Updates [`Self::agreed()`], and returns its previous value if it has changed.
     pub fn update_agreed(&mut self, env: &impl FailoverEnv) -> Option<SimAvoidance> {
-        let running = self.witnesses().filter(|it| env.runs(*it));
+        let running = self.witnesses().filter(|it| env.is_running(*it));
         let all: Vec<_> = running.map(|it| self.avoidance(it)).collect();
-        let most = |test: &dyn Fn(&SimAvoidance) -> bool| {
+        let majority = |test: &dyn Fn(&SimAvoidance) -> bool| {
             2 * all.iter().filter(|it| test(it)).count() > all.len()
         };
         let mut providers = all.iter().filter_map(|it| it.provider.as_ref());
         let machines = all.iter().flat_map(|it| it.machines.iter().copied());
         let agreed = SimAvoidance {
             provider: providers
-                .find(|name| most(&|it| it.provider.as_ref() == Some(name)))
+                .find(|name| majority(&|it| it.provider.as_ref() == Some(name)))
                 .cloned(),
             machines: machines
-                .filter(|machine| most(&|it| it.machines.contains(machine)))
+                .filter(|machine| majority(&|it| it.machines.contains(machine)))
                 .collect(),
             is_draining: false,
         };

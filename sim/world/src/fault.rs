@@ -1,10 +1,10 @@
-//! Faults, as every world takes them. These types define how they are decoded, and their JSON Schema.
+//! The fault types that every world accepts. They define how faults are decoded, and their JSON Schema.
 //!
-//! A world reads what a fault does and whom it hits. When it begins and ends is up to the caller.
+//! A world reads a fault's effect and target. The caller decides when the fault starts and ends.
 
 mod target;
 
-pub use target::{FaultTarget, TargetCandidate, TargetPick, retain_places};
+pub use target::{FaultTarget, TargetCandidate, TargetPick, retain_positions};
 
 use quorate_manifest::manifest::Role;
 use quorate_manifest::units::{Duration, Percent, Rate};
@@ -104,23 +104,23 @@ fn is_false(value: &bool) -> bool {
 }
 
 impl Fault {
-    /// The place that names its random draws, for the fault with this number in a phase.
+    /// The position that keys the fault's random draws: `drawn_as`, or else `phase/number`.
     #[must_use]
-    pub fn draw_place(&self, phase: usize, number: usize) -> String {
+    pub fn draw_position(&self, phase: usize, number: usize) -> String {
         let own = || format!("{phase}/{number}");
         self.drawn_as.clone().unwrap_or_else(own)
     }
 
-    /// Whether an outage takes down the provider's control plane, and its data plane.
+    /// Whether an outage takes down the provider's control plane, and whether it takes down its data plane.
     #[must_use]
     pub fn planes_down(&self) -> (bool, bool) {
         let down = |plane| self.planes.is_empty() || self.planes.contains(&plane);
         (down(ProviderPlane::Control), down(ProviderPlane::Data))
     }
 
-    /// Whether its effect lasts until it ends.
+    /// Whether the fault's effect persists until the fault ends, instead of happening once.
     #[must_use]
-    pub fn lasts(&self) -> bool {
+    pub fn is_persistent(&self) -> bool {
         !matches!(
             self.verb,
             FaultVerb::ProcessKill
@@ -134,10 +134,9 @@ impl Fault {
         )
     }
 
-    /// Whether it can make nodes NotReady. Nodes need no DNS and no load balancer to reach API
-    /// servers.
+    /// Whether the fault can make nodes NotReady. Nodes need neither DNS nor a load balancer to reach API servers.
     #[must_use]
-    pub fn reaches_nodes(&self) -> bool {
+    pub fn affects_node_readiness(&self) -> bool {
         match self.verb {
             FaultVerb::ApiThrottle
             | FaultVerb::ApiError
@@ -316,9 +315,9 @@ pub enum FaultVerb {
 }
 
 impl FaultVerb {
-    /// Whether it is something that the operator does.
+    /// Whether the fault is an action of the operator.
     #[must_use]
-    pub fn is_of_operator(self) -> bool {
+    pub fn is_operator_action(self) -> bool {
         matches!(
             self,
             Self::DropPool | Self::WrongAccount | Self::Interrupt | Self::Apply | Self::OldState
@@ -351,10 +350,10 @@ pub enum FaultProcess {
 }
 
 impl FaultProcess {
-    /// The length of a table by process.
+    /// The number of variants, which is the length of a per-process table.
     pub(crate) const COUNT: usize = Self::NameServer as usize + 1;
 
-    /// Whether machines with this role run it.
+    /// Whether machines with this role run the process.
     #[must_use]
     pub fn runs_on(self, role: Role) -> bool {
         match self {
@@ -365,7 +364,7 @@ impl FaultProcess {
         }
     }
 
-    /// Whether it has a certificate of its own. Load balancers forward TLS without ending it.
+    /// Whether the process has its own certificate. Load balancers forward TLS without terminating it.
     #[must_use]
     pub fn has_certificate(self) -> bool {
         match self {
@@ -374,7 +373,7 @@ impl FaultProcess {
         }
     }
 
-    /// Its name in scenarios.
+    /// The name of the process in scenarios.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {

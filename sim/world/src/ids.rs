@@ -1,7 +1,6 @@
-//! Numbers by which the models name the same thing. Each kind has its own type, so that one cannot be
-//! passed for another.
+//! Numeric IDs that the models share. Each kind has its own type, so that IDs cannot be mixed up.
 
-/// Defines a number that is an index of lists, and a part of keys for random draws.
+/// Defines an ID that serves as a list index and as part of the keys for random draws.
 macro_rules! id {
     ($(#[$doc:meta])* $name:ident) => {
         $(#[$doc])*
@@ -9,7 +8,7 @@ macro_rules! id {
         pub struct $name(pub u16);
 
         impl $name {
-            /// The one at this index of a list.
+            /// The ID for this list index.
             #[inline]
             #[must_use]
             pub const fn at(index: usize) -> Self {
@@ -34,13 +33,13 @@ macro_rules! id {
 }
 
 id! {
-    /// An endpoint of the network. Most are machines, and a machine that replaces another one has a new
-    /// number. The others are the orchestrator, sites of clients, and DNS providers.
+    /// An endpoint of the network. Most are machines, and a replacement machine gets a new ID. The others are the
+    /// orchestrator, client sites, and DNS providers.
     EndpointId
 }
 
 id! {
-    /// A role of a load balancer: one of the ports that it forwards.
+    /// A listener of a load balancer: one of the ports that it forwards.
     ListenerId
 }
 

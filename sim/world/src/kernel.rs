@@ -1,4 +1,4 @@
-//! The base of the simulated world: virtual time, frequent draws, and the hash chain of a run.
+//! The foundation of the simulated world: virtual time, fast random draws, and the hash chain of a run.
 //!
 //! Must not know what the events mean.
 
@@ -26,10 +26,10 @@ impl Default for HashChain {
 }
 
 impl HashChain {
-    /// Adds an event: what happened, and when.
+    /// Adds an event and its time.
     #[inline]
-    pub fn add(&mut self, what: u64, when: u64) {
-        let word = what.wrapping_mul(0xD6E8_FEB8_6659_FD93) ^ when.rotate_left(32);
+    pub fn add(&mut self, event: u64, time: u64) {
+        let word = event.wrapping_mul(0xD6E8_FEB8_6659_FD93) ^ time.rotate_left(32);
         // A bijection, so different words give different states. `hash` mixes the bits fully.
         let product = (self.state ^ word).wrapping_mul(0x94D0_49BB_1331_11EB);
         self.state = product ^ product >> 32;

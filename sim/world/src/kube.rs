@@ -1,9 +1,9 @@
 //! Kubernetes' control loops in virtual time: node leases and node lifecycle, leader election,
 //! replicas, scheduler, volumes, drain, endpoints.
 //!
-//! A [`KubeEnv`] says which machines run, and who can write to the API now. Must not know etcd,
-//! networks or providers; a container runs or not, and does no work. All queries for a request take
-//! constant time; only a change of pods scans pods.
+//! A [`KubeEnv`] reports which machines are running, and who can write to the API now. Must not know etcd, networks or
+//! providers; a container is either running or not, and does no work. All queries for a request take constant time;
+//! only a change of pods scans the pods.
 
 mod admission;
 mod budgets;
@@ -63,7 +63,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use workload::WorkloadState;
 
-/// Work that waits for controllers and scheduler.
+/// Work that is waiting for the controllers and the scheduler.
 #[derive(Debug, Clone, Copy, Default)]
 struct PendingWork {
     replicas: bool,
@@ -86,29 +86,29 @@ pub struct SimKube {
     workloads: Vec<WorkloadState>,
     /// The workloads of each PodDisruptionBudget that was read from an object.
     shared_budgets: BTreeMap<String, Vec<WorkloadId>>,
-    /// One of the workloads is a DaemonSet.
+    /// Whether any workload is a DaemonSet.
     has_daemons: bool,
     pods: BTreeMap<PodId, PodState>,
     next_pod: u32,
     pending: BTreeSet<PodId>,
     leases: [LeaderLease; 2],
     endpoints: Arc<EndpointTable>,
-    /// The places of nodes, for topology hints.
-    places: Vec<routing::NodePlace>,
+    /// The locations of nodes, for topology hints.
+    locations: Vec<routing::NodeLocation>,
     /// The expected share of calls from each provider, if the failover agents set topology hints.
     caller_shares: Option<BTreeMap<String, u32>>,
     /// The avoided provider whose load balancers may still have clients.
     draining_provider: Option<String>,
     /// Failover agents keep the pods of these machines out of the endpoints.
     avoided: BTreeSet<EndpointId>,
-    /// The same for machines that they avoid automatically.
+    /// Like `avoided`, for machines that the agents avoid automatically.
     degraded: BTreeSet<EndpointId>,
-    /// The machine and the volume of each pod whose container has started, until its kubelet or machine ends it.
+    /// The machine and the volume of each pod whose container has started, until its kubelet or machine stops it.
     mounts: BTreeMap<PodId, (EndpointId, WorkloadId, u32)>,
     work: PendingWork,
-    ticking: bool,
+    timers_started: bool,
     drains: BTreeMap<EndpointId, RunningDrain>,
-    drains_begun: u32,
+    drains_started: u32,
     /// See [`Self::take_port_change`].
     has_port_change: bool,
 }
@@ -132,16 +132,16 @@ impl SimKube {
             pending: BTreeSet::new(),
             leases: [LeaderLease::default(); 2],
             endpoints: Arc::default(),
-            places: Vec::new(),
+            locations: Vec::new(),
             caller_shares: None,
             draining_provider: None,
             avoided: BTreeSet::new(),
             degraded: BTreeSet::new(),
             mounts: BTreeMap::new(),
             work: PendingWork::default(),
-            ticking: false,
+            timers_started: false,
             drains: BTreeMap::new(),
-            drains_begun: 0,
+            drains_started: 0,
             has_port_change: false,
         }
     }
@@ -155,7 +155,7 @@ impl SimKube {
             KubeEvent::Sync => self.on_sync(g),
             KubeEvent::Recreate => self.work.replicas = true,
             KubeEvent::Publish => self.on_publish(g),
-            KubeEvent::Withdrawn => self.update_proxies(g),
+            KubeEvent::EndpointsRemoved => self.update_proxies(g),
             KubeEvent::Taint { zone } => self.on_taint(g, zone),
             KubeEvent::Evict { pod, epoch } => self.on_evict(g, pod, epoch),
             KubeEvent::Untolerated { pod } => self.on_untolerated(g, pod),
@@ -172,7 +172,7 @@ impl SimKube {
         self.queue_follow_ups(g);
     }
 
-    /// To be called after each change: schedules the work that follows, and reports changed counts.
+    /// Schedules follow-up work and reports changed counts. Call this after each change.
     fn queue_follow_ups<G: KubeEnv>(&mut self, g: &mut G) {
         if (self.work.replicas || self.work.schedule) && !self.work.sync_queued {
             self.work.sync_queued = true;
@@ -185,10 +185,10 @@ impl SimKube {
         self.note_counts(g.now());
     }
 
-    /// The controller manager handles replicas, the scheduler pending pods. Work of a component
-    /// without a leader waits until the next election.
+    /// The controller manager reconciles replicas, and the scheduler places pending pods. If a component has no leader,
+    /// its work waits until the next election.
     fn on_sync<G: KubeEnv>(&mut self, g: &mut G) {
-        // A change of nodes wakes the scheduler, and concerns DaemonSets too.
+        // A node change wakes the scheduler, and also affects DaemonSets.
         self.work.replicas |= self.work.schedule && self.has_daemons;
         if self.work.replicas && self.component_works(g, ElectedComponent::ControllerManager) {
             self.work.replicas = false;
@@ -198,16 +198,16 @@ impl SimKube {
             self.work.schedule = false;
             self.schedule_pending(g);
         }
-        // Without a leader the work stays, and `sync_queued` stays set, so that only the election
-        // schedules the next pass.
+        // Without a leader the work remains pending and `sync_queued` stays set, so that only the election schedules
+        // the next pass.
         self.work.sync_queued = self.work.replicas || self.work.schedule;
     }
 
-    fn ticks<G: KubeEnv>(&mut self, g: &mut G) {
-        if self.ticking {
+    fn start_timers<G: KubeEnv>(&mut self, g: &mut G) {
+        if self.timers_started {
             return;
         }
-        self.ticking = true;
+        self.timers_started = true;
         let mut phase = self.seed.stream("kube", "phase");
         let monitor = phase.between(Span::ZERO, self.settings.timers.monitor);
         let election = phase.between(Span::ZERO, self.settings.timers.leader_retry);
@@ -219,19 +219,19 @@ impl SimKube {
         self.nodes.get(usize::from(machine))?.as_ref()
     }
 
-    /// The caller may change its ports or containers, so this counts for [`Self::take_port_change`].
+    /// The caller may change the node's ports or containers, so this counts for [`Self::take_port_change`].
     fn node_mut(&mut self, machine: EndpointId) -> Option<&mut KubeNodeState> {
         self.has_port_change = true;
         self.node_status_mut(machine)
     }
 
-    /// For the frequent changes of its lease and its conditions only.
+    /// Like `node_mut`, but only for the frequent changes of a node's lease and conditions.
     fn node_status_mut(&mut self, machine: EndpointId) -> Option<&mut KubeNodeState> {
         self.nodes.get_mut(usize::from(machine))?.as_mut()
     }
 
     /// Machines that have a Node object.
-    fn node_numbers(&self) -> Vec<EndpointId> {
+    fn node_machines(&self) -> Vec<EndpointId> {
         let present = |(machine, node): (usize, &Option<KubeNodeState>)| {
             node.as_ref()
                 .filter(|node| !node.removed)
@@ -242,7 +242,7 @@ impl SimKube {
         machines
     }
 
-    /// Whether a kubelet runs and reaches the API: then it carries out changes at once.
+    /// Whether a kubelet is running and reaches the API, in which case it applies changes at once.
     fn kubelet_sees_api<G: KubeEnv>(&self, g: &mut G, machine: EndpointId) -> bool {
         self.node(machine).is_some_and(|node| !node.removed)
             && g.machine_runs(machine)

@@ -1,15 +1,15 @@
-//! The simulated network: how long a packet takes from one endpoint to another now.
+//! The simulated network: how long a packet currently takes from one endpoint to another.
 //!
-//! Between any two endpoints there is a link in each direction, with delay, jitter, loss and faults.
-//! Its state at the time of sending decides about a packet. Must not know what packets carry, nor
-//! whether a process listens at the other end.
+//! Between any two endpoints there is a link in each direction, with delay, jitter, loss and faults. A packet's outcome
+//! depends on the link's state when the packet is sent. Must not know what packets carry, nor whether a process listens
+//! at the other end.
 
 mod connections;
 mod faults;
 mod flow;
-mod hubs;
 mod mesh;
 mod paths;
+mod relay_nodes;
 mod relays;
 mod tcp;
 
@@ -27,56 +27,55 @@ use quorate_model::random::{Seed, SeededRng, below, hash_name, mix};
 use std::collections::BTreeMap;
 use tcp::{MAX_DELAY, RTO_MIN};
 
-/// The place of an endpoint.
+/// The location of an endpoint.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct EndpointPlace {
+pub struct EndpointLocation {
     /// The provider instance; empty for an endpoint outside the cluster's providers.
     pub provider: String,
     /// The kind of provider.
     pub kind: ProviderKind,
-    /// Its region.
+    /// The region.
     pub region: String,
-    /// Its zone.
+    /// The zone.
     pub zone: String,
 }
 
-/// An end of links. [`SimNet::add`] numbers endpoints from 0.
+/// An endpoint of the network. [`SimNet::add`] numbers endpoints from 0.
 #[derive(Debug, Clone)]
 pub struct NetEndpoint {
     /// A name that is the same in every run: it keys the random streams.
     pub name: String,
-    /// Its place; `None` for an endpoint with a given `distance`.
-    pub place: Option<EndpointPlace>,
-    /// For endpoints without a place: the round trip to any other endpoint.
+    /// The endpoint's location; `None` if it has a fixed `distance` instead.
+    pub location: Option<EndpointLocation>,
+    /// For endpoints without a location: the round-trip time to any other endpoint.
     pub distance: Span,
-    /// It is part of the mesh: packets to other peers go through tunnels.
+    /// Whether the endpoint is part of the mesh, so that packets to other peers go through tunnels.
     pub meshed: bool,
-    /// It accepts no connections from outside.
+    /// Whether the endpoint accepts no inbound connections.
     pub behind_nat: bool,
 }
 
 impl NetEndpoint {
-    /// Whether it is a machine that was created without a public address.
+    /// Whether this is a machine that was created without a public address.
     #[must_use]
     #[inline]
     pub fn is_private(&self) -> bool {
-        let is_created = |place: &EndpointPlace| place.kind != ProviderKind::Static;
-        self.behind_nat && self.place.as_ref().is_some_and(is_created)
+        let is_created = |location: &EndpointLocation| location.kind != ProviderKind::Static;
+        self.behind_nat && self.location.as_ref().is_some_and(is_created)
     }
 }
 
-/// No link: no packet was sent from there to here.
+/// The link index for a pair of endpoints between which no packet was sent yet.
 const NO_LINK: u32 = u32::MAX;
 
-/// What the network keeps of an endpoint.
+/// The network's data for one endpoint.
 #[derive(Debug, Clone)]
 struct EndpointLinks {
-    /// The number of its place in [`PathLengths`].
-    place: usize,
-    /// The hash of its name.
-    name: u64,
-    /// The index of its link to each other endpoint, or [`NO_LINK`]. Shorter if the last endpoints
-    /// have none.
+    /// The index of the endpoint's location in [`PathLengths`].
+    location: usize,
+    name_hash: u64,
+    /// The index of the link to each other endpoint, or [`NO_LINK`]. The list is shorter if the last endpoints have no
+    /// link.
     to: Vec<u32>,
 }
 
@@ -85,20 +84,20 @@ struct EndpointLinks {
 struct NetLink {
     path: paths::PathLength,
     draws: SeededRng,
-    /// The [`SimNet::version`] in which it was found to be direct, open and without a fault.
-    plain_in: u64,
+    /// The [`SimNet::version`] in which the link was found to be *plain*: direct, open and without a fault.
+    plain_version: u64,
     /// The path of the link in the other direction.
     back: paths::PathLength,
-    /// The version in which both were found to be so.
-    both_plain_in: u64,
+    /// The version in which both directions were found to be plain.
+    both_plain_version: u64,
 }
 
-/// A link and its way back, both direct, open and without a fault.
+/// A link and its reverse link, both direct, open and without a fault.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct PlainTrip<'a>(&'a NetLink);
 
 impl PlainTrip<'_> {
-    /// Its time for these random bits. The first two quarters of them decide about one jitter each.
+    /// The round-trip time for these random bits. The first two quarters of the bits determine one jitter each.
     #[inline(always)]
     pub(crate) fn time(self, bits: u64) -> Span {
         let NetLink { path, back, .. } = self.0;
@@ -106,7 +105,7 @@ impl PlainTrip<'_> {
         Span(path.delay.0 + back.delay.0 + jitters)
     }
 
-    /// None takes longer.
+    /// An upper bound for the round-trip time.
     #[inline(always)]
     pub(crate) fn longest(self) -> Span {
         let NetLink { path, back, .. } = self.0;
@@ -114,8 +113,7 @@ impl PlainTrip<'_> {
     }
 }
 
-/// The network. Two endpoints have a link once a packet was sent: most pairs of a large cluster
-/// never have one.
+/// The network. A link is created when its first packet is sent, because most pairs of a large cluster never need one.
 #[derive(Debug, Clone)]
 pub struct SimNet {
     seed: Seed,
@@ -124,14 +122,14 @@ pub struct SimNet {
     links_of: Vec<EndpointLinks>,
     links: Vec<NetLink>,
     faults: NetFaults,
-    /// Cuts that ended, while handshakes of the mesh may still be under way after them.
+    /// Cuts that have ended, but whose mesh handshakes may still be in progress.
     reopened: Vec<FaultyLinks>,
-    /// Then the last of these handshakes is over.
+    /// The time at which the last of these handshakes completes.
     handshakes_until: Time,
-    hubs: hubs::NatRelays,
-    /// The hub of each detour, by sender and receiver.
+    relay_nodes: relay_nodes::NatRelays,
+    /// The relay node of each failover relay, by sender and receiver.
     relays: BTreeMap<(EndpointId, EndpointId), EndpointId>,
-    /// Counts the changes of faults, hubs and relays, from 1.
+    /// Counts the changes of faults, relay nodes and relays, starting at 1.
     version: u64,
     /// See [`Self::take_change`].
     has_changed: bool,
@@ -152,33 +150,36 @@ impl SimNet {
             faults: NetFaults::default(),
             reopened: Vec::new(),
             handshakes_until: Time::ZERO,
-            hubs: hubs::NatRelays::default(),
+            relay_nodes: relay_nodes::NatRelays::default(),
             relays: BTreeMap::new(),
             version: 1,
             has_changed: false,
         }
     }
 
-    /// No link is known to be plain any more.
-    fn change(&mut self) {
+    /// Increments the version, so that no link is known to be plain any more.
+    fn invalidate_links(&mut self) {
         self.version += 1;
         self.has_changed = true;
     }
 
-    /// Whether faults, hubs or relays may have changed since the last call.
+    /// Whether faults, relay nodes or relays may have changed since the last call.
     #[inline]
     pub(crate) fn take_change(&mut self) -> bool {
         std::mem::take(&mut self.has_changed)
     }
 
-    /// Sets a measured round trip between the machines of two providers, or within one.
+    /// Sets a measured round-trip time between the machines of two providers, or within one provider.
     ///
     /// # Panics
-    /// After the first fault.
+    /// If a fault has already been injected.
     pub fn set_measured_rtt(&mut self, between: (&str, &str), rtt: Span) {
-        assert!(self.faults.never_any(), "paths are measured before faults");
+        assert!(
+            self.faults.never_had_faults(),
+            "paths are measured before faults"
+        );
         self.paths.set_measured_rtt(between, rtt);
-        // All links begin anew.
+        // Discard all links, so that they are recreated with the new paths.
         self.links.clear();
         self.links_of.iter_mut().for_each(|links| links.to.clear());
     }
@@ -189,13 +190,13 @@ impl SimNet {
         self.paths.stretch_permille()
     }
 
-    /// Adds an endpoint that is on no side of the faults that are on.
+    /// Adds an endpoint that is on neither side of any active fault.
     pub fn add(&mut self, endpoint: NetEndpoint) -> EndpointId {
         self.add_under_faults(endpoint, |_| [false; 2])
     }
 
-    /// Adds an endpoint. `sides` tells for each fault that is on whether the endpoint is among those that its
-    /// links lead from, and to.
+    /// Adds an endpoint. For each active fault, `sides` returns whether the endpoint is among its senders, and whether
+    /// it is among its receivers.
     pub fn add_under_faults(
         &mut self,
         endpoint: NetEndpoint,
@@ -203,8 +204,8 @@ impl SimNet {
     ) -> EndpointId {
         self.faults.add_endpoint(sides);
         self.links_of.push(EndpointLinks {
-            place: self.paths.place_of(&endpoint),
-            name: hash_name(&endpoint.name),
+            location: self.paths.location_index(&endpoint),
+            name_hash: hash_name(&endpoint.name),
             to: Vec::new(),
         });
         self.endpoints.push(endpoint);
@@ -217,7 +218,7 @@ impl SimNet {
         &self.endpoints[usize::from(number)]
     }
 
-    /// All endpoints, in order of number.
+    /// All endpoints, ordered by number.
     pub fn endpoints(&self) -> impl Iterator<Item = (EndpointId, &NetEndpoint)> {
         self.endpoints
             .iter()
@@ -225,8 +226,8 @@ impl SimNet {
             .map(|(number, endpoint)| (EndpointId::at(number), endpoint))
     }
 
-    /// How long a packet takes that is sent now; `None` if it never arrives. TCP sends a lost
-    /// packet again, which only adds delay.
+    /// The latency of a packet that is sent now; `None` if it never arrives. TCP retransmits a lost packet, which only
+    /// adds delay.
     #[inline(always)]
     pub fn packet_delay(&mut self, now: Time, from: EndpointId, to: EndpointId) -> Option<Span> {
         let Some(index) = self.plain_link(from, to) else {
@@ -236,44 +237,44 @@ impl SimNet {
         Some(Span(path.delay.0 + draws.below(path.jitter.0 + 1)))
     }
 
-    /// The same for a packet and its answer.
+    /// Like [`Self::packet_delay`], for a packet and its response.
     #[inline(always)]
     pub fn round_trip(&mut self, now: Time, from: EndpointId, to: EndpointId) -> Option<Span> {
         let link = self
             .link_index(from, to)
             .and_then(|index| self.links.get_mut(index));
-        let Some(link) = link.filter(|link| link.both_plain_in == self.version) else {
+        let Some(link) = link.filter(|link| link.both_plain_version == self.version) else {
             return self.routed_round_trip(now, from, to);
         };
         let bits = link.draws.bits();
         Some(PlainTrip(link).time(bits))
     }
 
-    /// The round trip between two endpoints, if it is known that no fault, hub or detour has a part in it.
+    /// The round trip between two endpoints, if it is known to involve no fault, relay node or relay.
     #[inline(always)]
     pub(crate) fn plain_trip(&self, from: EndpointId, to: EndpointId) -> Option<PlainTrip<'_>> {
         let link = self.links.get(self.link_index(from, to)?)?;
-        (link.both_plain_in == self.version).then_some(PlainTrip(link))
+        (link.both_plain_version == self.version).then_some(PlainTrip(link))
     }
 
     #[inline(never)]
     fn routed_round_trip(&mut self, now: Time, from: EndpointId, to: EndpointId) -> Option<Span> {
-        let there = self.packet_delay(now, from, to);
-        let back = self.packet_delay(now, to, from);
+        let outbound = self.packet_delay(now, from, to);
+        let inbound = self.packet_delay(now, to, from);
         if let (Some(link), Some(_)) = (self.plain_link(from, to), self.plain_link(to, from)) {
-            self.links[link].both_plain_in = self.version;
+            self.links[link].both_plain_version = self.version;
         }
-        Some(there? + back?)
+        Some(outbound? + inbound?)
     }
 
     /// The index of a link that is known to be direct, open and without a fault. Most packets take such a link.
     #[inline(always)]
     fn plain_link(&self, from: EndpointId, to: EndpointId) -> Option<usize> {
         let index = self.link_index(from, to)?;
-        (self.links.get(index)?.plain_in == self.version).then_some(index)
+        (self.links.get(index)?.plain_version == self.version).then_some(index)
     }
 
-    /// None, or beyond all links, if there is no such link.
+    /// The index of a link. If there is no such link, returns `None` or an index that is out of range.
     #[inline(always)]
     fn link_index(&self, from: EndpointId, to: EndpointId) -> Option<usize> {
         Some(*self.links_of[usize::from(from)].to.get(usize::from(to))? as usize)
@@ -282,16 +283,16 @@ impl SimNet {
     #[inline(never)]
     fn routed_delay(&mut self, now: Time, from: EndpointId, to: EndpointId) -> Option<Span> {
         if self.is_relayed(from, to) {
-            let hub = self.open_relay(now, from, to)?;
-            return Some(self.direct_delay(now, from, hub)? + self.direct_delay(now, hub, to)?);
+            let relay = self.open_relay(now, from, to)?;
+            return Some(self.direct_delay(now, from, relay)? + self.direct_delay(now, relay, to)?);
         }
         match self.relay_node_between(from, to) {
-            Some(hub) => self.delay_through(now, [from, hub, to]),
+            Some(relay) => self.delay_through(now, [from, relay, to]),
             None => {
                 let delay = self.direct_delay(now, from, to)?;
                 let (from, to) = (usize::from(from), usize::from(to));
-                if !self.faults.hit(from, to) {
-                    self.link(from, to).plain_in = self.version;
+                if !self.faults.affects(from, to) {
+                    self.link(from, to).plain_version = self.version;
                 }
                 Some(delay)
             }
@@ -303,7 +304,7 @@ impl SimNet {
         if !self.passes(now, from, to) {
             return None;
         }
-        let effect = self.faults.on(from, to);
+        let effect = self.faults.added_delay(from, to);
         let loss = self.faults.loss(from, to, SMALL_PACKET);
         let NetLink { path, draws, .. } = self.link(from, to);
         let jitter = draws.below((path.jitter + effect.jitter).0 + 1);
@@ -321,42 +322,45 @@ impl SimNet {
         Some(delay)
     }
 
-    /// Whether a TCP connection in this direction has stalled because no acknowledgement comes
-    /// back: after its retransmission timeout it only repeats its oldest segment (RFC 6298, 5.4;
-    /// RFC 5681, 3.1: the window is one segment then).
+    /// Whether a TCP connection in this direction has stalled because no acknowledgement comes back. After its
+    /// retransmission timeout, it only retransmits its oldest segment (RFC 6298, 5.4; RFC 5681, 3.1: the window is then
+    /// one segment).
     #[must_use]
     #[inline(always)]
     pub fn is_stalled(&self, now: Time, from: EndpointId, to: EndpointId) -> bool {
-        let is_calm = self.faults.is_empty() && !self.has_relays();
-        !is_calm && self.plain_link(to, from).is_none() && self.lacks_acks(now, from, to)
+        let is_undisturbed = self.faults.is_empty() && !self.has_relays();
+        !is_undisturbed
+            && self.plain_link(to, from).is_none()
+            && self.acks_are_missing(now, from, to)
     }
 
     #[inline(never)]
-    fn lacks_acks(&self, now: Time, from: EndpointId, to: EndpointId) -> bool {
+    fn acks_are_missing(&self, now: Time, from: EndpointId, to: EndpointId) -> bool {
         if self.is_relayed(from, to) {
             return self.open_relay(now, to, from).is_none();
         }
         let (from, to) = (usize::from(to), usize::from(from));
-        if !self.faults.cut(from, to) {
+        if !self.faults.is_cut(from, to) {
             return false;
         }
-        let back = self.path(from, to).delay + self.faults.on(from, to).add;
+        let back = self.path(from, to).delay + self.faults.added_delay(from, to).add;
         now.since(self.faults.history(from, to).cut_at) >= RTO_MIN + back + back
     }
 
-    /// Whether packets pass in this direction, without drawing anything.
+    /// Whether packets pass in this direction. Draws no random numbers.
     #[must_use]
     #[inline]
     pub fn is_open(&self, now: Time, from: EndpointId, to: EndpointId) -> bool {
         self.plain_link(from, to).is_some() || self.has_open_route(now, from, to)
     }
 
-    /// The same for both directions.
+    /// Like [`Self::is_open`], for both directions.
     #[must_use]
     #[inline(always)]
     pub fn is_open_both_ways(&self, now: Time, a: EndpointId, b: EndpointId) -> bool {
-        let is_calm = !self.is_disturbed(now) && !self.has_relays() && !self.has_hubs();
-        is_calm || self.has_open_routes(now, a, b)
+        let is_undisturbed =
+            !self.is_disturbed(now) && !self.has_relays() && !self.has_relay_nodes();
+        is_undisturbed || self.has_open_routes(now, a, b)
     }
 
     #[inline(never)]
@@ -370,7 +374,7 @@ impl SimNet {
             return self.open_relay(now, from, to).is_some();
         }
         match self.relay_node_between(from, to) {
-            Some(hub) => self.is_open_through(now, [from, hub, to]),
+            Some(relay) => self.is_open_through(now, [from, relay, to]),
             None => self.is_directly_open(now, from, to),
         }
     }
@@ -380,23 +384,24 @@ impl SimNet {
         !self.is_disturbed(now) || self.passes(now, usize::from(from), usize::from(to))
     }
 
-    /// Whether a fault cuts a link between two endpoints, and no detour may lead around it.
+    /// Whether a fault cuts a link between two endpoints, and no relay may bypass it.
     #[must_use]
     pub fn are_cut_apart(&self, a: EndpointId, b: EndpointId) -> bool {
         let (a, b) = (usize::from(a), usize::from(b));
-        !self.has_relays() && (self.faults.cut(a, b) || self.faults.cut(b, a))
+        !self.has_relays() && (self.faults.is_cut(a, b) || self.faults.is_cut(b, a))
     }
 
-    /// The round trip between two endpoints in this run, without jitter and faults.
+    /// The round-trip time between two endpoints in this run, with the fixed delay of faults but without jitter or
+    /// loss.
     #[must_use]
     pub fn base_rtt(&self, a: EndpointId, b: EndpointId) -> Span {
         let (a, b) = (usize::from(a), usize::from(b));
-        let one_way = |from, to| self.path(from, to).delay + self.faults.on(from, to).add;
+        let one_way = |from, to| self.path(from, to).delay + self.faults.added_delay(from, to).add;
         one_way(a, b) + one_way(b, a)
     }
 
-    /// Begins a fault on the links from some endpoints to others; `both_ways`: and back. Returns its
-    /// number and how many links it hits.
+    /// Starts a fault on the links from some endpoints to others, and with `both_ways` also on the reverse links.
+    /// Returns the fault's ID and the number of affected links.
     pub fn inject_fault(
         &mut self,
         now: Time,
@@ -407,14 +412,14 @@ impl SimNet {
     ) -> (NetFaultId, usize) {
         let links = FaultyLinks::of(&self.endpoints, from, to, both_ways);
         let count = links.count();
-        self.change();
-        (self.faults.begin(now, effect, links), count)
+        self.invalidate_links();
+        (self.faults.start(now, effect, links), count)
     }
 
     /// Ends a fault. A mesh path that opens again needs a handshake first if its session has
     /// expired. Returns when the last path is usable.
     pub fn end_fault(&mut self, now: Time, id: NetFaultId) -> Time {
-        self.change();
+        self.invalidate_links();
         if self.handshakes_until <= now {
             self.reopened.clear();
         }
@@ -424,7 +429,7 @@ impl SimNet {
         self.handshakes_until
     }
 
-    /// When the last of these links is usable after its last cut.
+    /// When the last of these links becomes usable after its latest cut.
     fn last_handshake(&self, links: &FaultyLinks) -> Time {
         let size = self.endpoints.len();
         let meshed = (0..size).filter(|at| self.endpoints[*at].meshed);
@@ -460,16 +465,16 @@ impl SimNet {
         !self.faults.is_empty() || now < self.handshakes_until
     }
 
-    /// Whether packets pass while there is a fault, or handshakes are under way.
+    /// Whether packets pass on a direct link, given the active faults and the handshakes in progress.
     fn passes(&self, now: Time, from: usize, to: usize) -> bool {
-        let open = !self.faults.cut(from, to);
+        let open = !self.faults.is_cut(from, to);
         open && (now >= self.handshakes_until || now >= self.usable_from(from, to))
     }
 
     #[inline]
     fn path(&self, from: usize, to: usize) -> paths::PathLength {
         self.paths
-            .between(self.links_of[from].place, self.links_of[to].place)
+            .between(self.links_of[from].location, self.links_of[to].location)
     }
 
     #[inline]
@@ -482,14 +487,14 @@ impl SimNet {
 
     #[cold]
     fn new_link(&mut self, from: usize, to: usize) -> u32 {
-        let key = mix(self.links_of[from].name).wrapping_add(self.links_of[to].name);
+        let key = mix(self.links_of[from].name_hash).wrapping_add(self.links_of[to].name_hash);
         let index = self.links.len() as u32;
         self.links.push(NetLink {
             path: self.path(from, to),
             draws: self.seed.stream_of(key, "link"),
-            plain_in: 0,
+            plain_version: 0,
             back: self.path(to, from),
-            both_plain_in: 0,
+            both_plain_version: 0,
         });
         let links = &mut self.links_of[from].to;
         if links.len() <= to {

@@ -1,101 +1,101 @@
-//! What keeps a cluster from its work for a while. Verdicts and their causes are made of these values.
+//! Obstacles: conditions that keep a cluster from serving for a while. Verdicts and their causes are built from them.
 
 use quorate_manifest::diagnostic::Path;
 use quorate_manifest::time::{Span, Time};
 
-/// What does not work.
+/// The part of the cluster that does not work.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ObstacleKind {
-    /// Clients of this role of a load balancer find no name, no load balancer or no backend.
+    /// Clients of this load balancer listener find no DNS record, no load balancer or no backend.
     Entry(String),
     /// etcd has no leader.
     Leader,
     /// This workload has fewer pods than it needs, or no primary.
     Pods(String),
-    /// The disruption budget of this workload holds up a drain.
+    /// The disruption budget of this workload blocks a drain.
     Drain(String),
-    /// Workers do not reach each other.
+    /// Workers cannot reach each other.
     Network,
     /// Kubernetes still sends requests to lost pods of this workload.
     LostPods(String),
-    /// Clients of this role may be given the address of a load balancer that is lost or cut off.
+    /// Clients of this listener may be given the address of a load balancer that is lost or cut off.
     LostAddress(String),
 }
 
 impl ObstacleKind {
-    /// Whether a part of the cluster is down with it. With the others it only works badly.
+    /// Whether this kind takes a part of the cluster down. The other kinds only degrade it.
     #[must_use]
     pub fn is_outage(&self) -> bool {
         matches!(self, Self::Entry(_) | Self::Leader | Self::Pods(_))
     }
 }
 
-/// Something that does not work now.
+/// A condition that currently keeps a part of the cluster from working.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Obstacle {
-    /// What it is.
+    /// The kind of the obstacle.
     pub kind: ObstacleKind,
-    /// What has happened, for people.
+    /// A human-readable description of what has happened.
     pub text: String,
-    /// What it waits for, for people; empty if there is nothing to add.
+    /// A human-readable description of what recovery is waiting for; empty if there is nothing to add.
     pub wait: String,
-    /// The part of the manifest that allows it.
-    pub place: Path,
-    /// It does not end until something returns or the orchestrator acts.
-    pub is_lasting: bool,
+    /// The part of the manifest that makes the obstacle possible.
+    pub path: Path,
+    /// Whether the obstacle persists until a failed part returns or the orchestrator acts.
+    pub is_persistent: bool,
 }
 
 impl Obstacle {
     /// An obstacle that may end by itself.
     #[must_use]
-    pub fn new(kind: ObstacleKind, text: String, place: Path) -> Self {
+    pub fn new(kind: ObstacleKind, text: String, path: Path) -> Self {
         Self {
             kind,
             text,
             wait: String::new(),
-            place,
-            is_lasting: false,
+            path,
+            is_persistent: false,
         }
     }
 
-    /// The same, until something returns or the orchestrator acts.
+    /// Marks the obstacle as persisting until a failed part returns or the orchestrator acts.
     #[must_use]
-    pub fn lasting(self) -> Self {
+    pub fn persistent(self) -> Self {
         Self {
-            is_lasting: true,
+            is_persistent: true,
             ..self
         }
     }
 }
 
-/// An obstacle with its time. One that outlasts a phase has another episode in the next one.
+/// An obstacle and the period in which it existed. If it outlasts a phase, it gets a new episode in the next phase.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ObstacleEpisode {
-    /// As it was seen last.
+    /// The obstacle as it was last seen.
     pub obstacle: Obstacle,
-    /// When it was seen first.
+    /// When the obstacle was first seen.
     pub from: Time,
-    /// When it was over, or its phase ended.
+    /// When the obstacle was resolved, or its phase ended.
     pub to: Time,
-    /// It was over before its phase ended.
+    /// Whether the obstacle was resolved before its phase ended.
     pub is_over: bool,
 }
 
 impl ObstacleEpisode {
-    /// How long it lasted.
+    /// The duration of the episode.
     #[must_use]
     pub fn length(&self) -> Span {
         self.to.since(self.from)
     }
 }
 
-/// The place of a field of a manifest's `spec`.
+/// The path of a field in a manifest's `spec`.
 #[must_use]
 pub fn spec_path(field: &str) -> Path {
     Path::root().field("spec").field(field)
 }
 
-/// `a`, `a and b`, `a, b and c`, `a, b and 5 more`.
+/// Formats a short list of names: `a`, `a and b`, `a, b and c`, `a, b and 5 more`.
 #[must_use]
 pub fn some_names<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
     let names: Vec<T> = names.into_iter().collect();
@@ -108,7 +108,7 @@ pub fn some_names<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
     }
 }
 
-/// `a is lost`, `a and b are lost`.
+/// Formats `a is lost` or `a and b are lost`.
 #[must_use]
 pub fn are_lost(names: &[&str]) -> String {
     let verb = if names.len() == 1 { "is" } else { "are" };

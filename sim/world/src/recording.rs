@@ -1,6 +1,6 @@
-//! The cluster in each second of a run, for pictures: where machines, pods and copies were, and in which state.
+//! The cluster in each second of a run, for pictures: the location and state of machines, pods and volume replicas.
 //!
-//! Plain values. A recording only reads the world, so it is no part of the trace.
+//! These are plain values. Recording only reads the world, so it is not part of the trace.
 
 use crate::ids::EndpointId;
 use crate::kube::PodProgress;
@@ -8,53 +8,53 @@ use quorate_model::call::VolumeReplicaState;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// The success of clients is that of the requests which began in so many seconds before.
+/// The clients' success rate covers the requests that started within this many preceding seconds.
 pub const SUCCESS_WINDOW_S: usize = 5;
 
-/// A run. Times are whole seconds; second 0 is the moment before the first phase.
+/// The recording of a run. Times are whole seconds; second 0 is the moment before the first phase.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct RunRecording {
     /// The last second.
     pub length: u32,
-    /// Every machine that there has been, by the number that facts use.
+    /// Every machine that has existed, by the ID that facts use.
     pub machines: BTreeMap<EndpointId, RecordedMachine>,
-    /// What was so, and in which seconds.
+    /// Each fact with the seconds in which it was true.
     pub facts: Vec<(ClusterFact, Range<u32>)>,
-    /// For each population of clients and each second, the percentage of requests that succeeded, rounded
-    /// down. None: there was no request.
+    /// For each population of clients and each second, the percentage of requests that succeeded, rounded down. `None`
+    /// means that there was no request.
     pub success: Vec<(String, Vec<Option<u8>>)>,
 }
 
-/// A machine and its place.
+/// A machine and its location.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecordedMachine {
-    /// `pool/number`. A machine that replaces another one has the same.
+    /// `pool/number`. A replacement machine has the same label as its predecessor.
     pub label: String,
-    /// Its provider.
+    /// The machine's provider.
     pub provider: String,
-    /// Its zone.
+    /// The machine's zone.
     pub zone: String,
 }
 
-/// Something that is so for a while.
+/// A fact about the cluster that is true for some period.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ClusterFact {
     /// The state of a machine.
     Machine(EndpointId, RecordedMachineState),
-    /// A machine has a member of etcd.
+    /// A machine has an etcd member.
     Member(EndpointId, MemberState),
-    /// A machine forwards a role of a load balancer.
+    /// A machine forwards a listener of a load balancer.
     Forward {
         /// The machine.
         machine: EndpointId,
-        /// `balancer/role`.
-        role: String,
-        /// Whether it counts a backend as up. None: the machine is lost.
+        /// `balancer/listener`.
+        listener: String,
+        /// Whether the machine considers any backend up; `None` if the machine is lost.
         has_backend: Option<bool>,
     },
-    /// So many pods of one kind.
+    /// The number of pods with the same properties.
     Pods(RecordedPod, u32),
-    /// So many copies of one kind.
+    /// The number of volume replicas with the same properties.
     VolumeReplicas(RecordedReplica, u32),
     /// A DNS name at one provider.
     Name {
@@ -62,80 +62,80 @@ pub enum ClusterFact {
         name: String,
         /// The provider.
         provider: String,
-        /// The machines whose addresses it gives, and whether each is lost. None: no name server answers.
+        /// The machines that the name resolves to, and whether each is lost; `None` if no name server responds.
         addresses: Option<Vec<(EndpointId, bool)>>,
     },
-    /// How well a workload works.
+    /// The health of a workload.
     Workload {
-        /// Its name.
+        /// The workload's name.
         name: String,
-        /// Pods that are ready, on machines that are not lost.
+        /// The number of ready pods on machines that are not lost.
         working: u32,
-        /// Pods that it should have.
+        /// The desired number of pods.
         desired: u32,
-        /// What is down, so that it gives no answer: its own name, or that of something it needs.
-        lacks: Option<String>,
+        /// If the workload cannot respond, the name of what is down: the workload itself or a dependency.
+        down: Option<String>,
     },
-    /// What is in the way, in words, and whether a part of the cluster is down with it.
+    /// The description of an obstacle, and whether it is an outage.
     Obstacle(String, bool),
 }
 
-/// The true state of a machine, with what Kubernetes knows of it.
+/// The true state of a machine, combined with what Kubernetes knows about it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RecordedMachineState {
-    /// It runs, and is a Ready node or a load balancer.
+    /// The machine is running, and is a Ready node or a load balancer.
     Works,
-    /// It runs, and has no work yet or any more.
+    /// The machine is running, but is not in service yet or any more.
     Idle,
-    /// It runs, and its node is not Ready.
+    /// The machine is running, but its node is not Ready.
     NotReady,
-    /// Its node takes no new pods.
+    /// The machine's node accepts no new pods.
     Cordoned,
-    /// It is lost, and its node is still Ready.
+    /// The machine is lost, but its node is still Ready.
     LostUnnoticed,
-    /// It is off, paused, or cut off with its provider.
+    /// The machine is off, paused, or cut off along with its provider.
     Lost,
-    /// It does not exist any more.
+    /// The machine no longer exists.
     Deleted,
 }
 
-/// The state of a member of etcd.
+/// The state of an etcd member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum MemberState {
-    /// It leads, and a quorum follows it.
+    /// The leader, which a quorum follows.
     Leader,
-    /// It is a voter, and etcd has a leader.
+    /// A voter, while etcd has a leader.
     Voter,
-    /// It is a voter, and etcd has no leader.
+    /// A voter, while etcd has no leader.
     Leaderless,
-    /// It does not vote yet.
+    /// A member that does not vote yet.
     Learner,
-    /// Its process or its machine does not run.
+    /// The member's process or machine is not running.
     Lost,
 }
 
-/// All that tells pods apart.
+/// The properties that distinguish pods in a recording.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RecordedPod {
-    /// Its workload.
+    /// The pod's workload.
     pub workload: String,
-    /// None: it has no node.
+    /// The pod's machine; `None` if it has no node.
     pub machine: Option<EndpointId>,
-    /// How far it is. None: its machine is lost.
+    /// The pod's lifecycle stage; `None` if its machine is lost.
     pub progress: Option<PodProgress>,
-    /// It was created during the run.
+    /// Whether the pod was created during the run.
     pub is_new: bool,
-    /// It is the primary of a database.
+    /// Whether the pod is the primary of a database.
     pub is_primary: bool,
 }
 
-/// All that tells copies of volumes apart.
+/// The properties that distinguish volume replicas in a recording.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RecordedReplica {
-    /// The workload whose data it has, or the part of Ceph.
+    /// The workload whose data the replica has, or the part of Ceph.
     pub owner: String,
-    /// Its machine.
+    /// The replica's machine.
     pub machine: EndpointId,
-    /// What the storage says of it. None: its machine is lost.
+    /// The state that the storage system reports; `None` if the machine is lost.
     pub state: Option<VolumeReplicaState>,
 }

@@ -1,11 +1,10 @@
-//! How pods answer requests: one after the other, and with what their workload needs.
+//! How pods serve requests: one at a time, and by calling their workload's dependencies.
 //!
-//! When its turn comes, a request takes up a pod's time, even if nobody waits for the answer any more:
-//! that makes an overload last. Then the pod sends a request to everything that its workload needs, one
-//! after the other; waiting for these costs it no time. Their names are always answered, because every
-//! node has its own CoreDNS (since Kubernetes 1.35; older releases are simulated alike). Pods have no
-//! probes: an overloaded one is neither restarted nor avoided. `bench/load` compares the queues with real
-//! servers. Must not know clients, networks, etcd or Kubernetes: see [`ServingEnv`].
+//! A queued request consumes a pod's time even if nobody waits for the response any more, which makes an overload
+//! persist. The pod then calls each dependency of its workload in sequence; waiting for them does not occupy the pod.
+//! Their names always resolve, because every node has its own CoreDNS (since Kubernetes 1.35; older releases are
+//! simulated the same way). Pods have no probes: an overloaded pod is neither restarted nor avoided. `bench/load`
+//! compares the queues with real servers. Must not know clients, networks, etcd or Kubernetes: see [`ServingEnv`].
 
 mod env;
 mod queue;
@@ -21,38 +20,38 @@ use queue::PodQueue;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::mix;
 
-/// The mean time that a pod works on a request, unless it answers fewer than that allows.
+/// The mean time that a pod works on a request, unless its throughput limit implies a longer time.
 pub const WORK: Span = Span::from_ms(10);
 
-/// A pod that waits for the API or for etcd asks again after this time.
-const ASK_AGAIN: Span = Span::from_ms(250);
+/// A pod that waits for the API or for etcd retries after this time.
+const RETRY_INTERVAL: Span = Span::from_ms(250);
 
-/// How the pods of a workload answer.
+/// How the pods of a workload serve requests.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct ServingSettings {
-    /// How long a request takes up a pod; `None`: a pod answers any number at once.
-    pub turn: Option<Span>,
-    /// What each answer needs, in order.
+    /// How long a request occupies a pod; `None` if a pod serves any number of requests at once.
+    pub slot_time: Option<Span>,
+    /// The dependencies that each request calls, in order.
     pub needs: Vec<ServingNeed>,
 }
 
-/// What an answer needs.
+/// A dependency that a pod calls to serve a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ServingNeed {
     /// A read of the Kubernetes API.
     Api,
     /// A read of etcd.
     Etcd,
-    /// An answer of this workload.
+    /// A call to this workload.
     Workload(u16),
 }
 
-/// Who waits for an answer.
+/// The party that waits for a response.
 #[derive(Debug, Clone, Copy)]
 enum RequestSender {
     /// A client, with the number of its request.
     Client(u64),
-    /// A pod that needs it for the request in this slot.
+    /// A pod that is serving the request in this slot.
     Pod(u32),
 }
 
@@ -64,31 +63,31 @@ struct PodRequest {
     pod: ServingPod,
     /// The sender's machine.
     from: EndpointId,
-    /// From the pod back to the sender.
+    /// The latency from the pod back to the sender.
     back: Span,
-    /// Random; chooses the pods that this one sends requests to.
+    /// Random bits that choose the pods that this pod calls.
     pick: u64,
-    /// How many needs are met.
-    met: usize,
-    /// When the last of them was.
+    /// The number of dependency calls that have completed.
+    needs_met: usize,
+    /// When the last dependency call completed.
     since: Time,
-    /// The answer, once it is on its way back.
-    answer: Option<bool>,
+    /// Whether the request succeeded, once the response is on its way back.
+    response: Option<bool>,
 }
 
-/// All pods that have a limit or need something.
+/// All pods that have a throughput limit or dependencies.
 #[derive(Debug, Clone, Default)]
 pub struct SimServing {
-    /// Settings by workload; `None`: its pods answer at once.
+    /// The settings of each workload; `None` if its pods respond without queueing.
     workloads: Vec<Option<ServingSettings>>,
-    /// By number of pod.
+    /// Indexed by pod number.
     queues: Vec<PodQueue>,
     requests: Vec<PodRequest>,
     free: Vec<u32>,
 }
 
 impl SimServing {
-    /// Sets how the pods of a workload answer.
+    /// Sets how the pods of a workload serve requests.
     pub fn set_workload(&mut self, workload: u16, settings: ServingSettings) {
         let at = usize::from(workload);
         if self.workloads.len() <= at {
@@ -104,8 +103,8 @@ impl SimServing {
         settings.is_some_and(Option::is_some)
     }
 
-    /// A client's request has reached a machine that leads to the workload. [`ServingEnv::answer`] ends
-    /// it, or nothing does. `pick` decides about the pod.
+    /// Serves a client's request that has reached a machine that forwards to the workload. The request completes with
+    /// [`ServingEnv::respond`], or never. `pick` chooses the pod.
     pub fn serve<G: ServingEnv>(
         &mut self,
         env: &mut G,
@@ -118,22 +117,22 @@ impl SimServing {
         self.send(env, sender, from, workload, pick);
     }
 
-    /// A step of a request is over.
+    /// Handles the completion of one step of a request.
     pub fn handle<G: ServingEnv>(&mut self, env: &mut G, event: ServingEvent) {
         let slot = event.0;
         let request = self.requests[slot as usize];
-        match (env.container(request.pod, request.from), request.answer) {
-            (ContainerState::Runs, None) => self.meet_next_need(env, slot),
-            (ContainerState::Runs, Some(ok)) => {
+        match (env.container(request.pod, request.from), request.response) {
+            (ContainerState::Running, None) => self.meet_next_need(env, slot),
+            (ContainerState::Running, Some(ok)) => {
                 self.free.push(slot);
                 self.reply(env, request.sender, ok);
             }
-            // The kernel resets its connections.
+            // The kernel resets the container's connections.
             (ContainerState::Gone, _) => {
                 self.free.push(slot);
                 self.reply(env, request.sender, false);
             }
-            (ContainerState::Silent, _) => self.abandon(RequestSender::Pod(slot)),
+            (ContainerState::Unreachable, _) => self.abandon(RequestSender::Pod(slot)),
         }
     }
 
@@ -149,39 +148,43 @@ impl SimServing {
             RequestSender::Client(_) => RequestOrigin::NodePort,
             RequestSender::Pod(_) => RequestOrigin::Pod,
         };
-        let (pod, there, back) = match env.route(from, origin, workload, pick) {
-            RequestRoute::To { pod, there, back } => (pod, there, back),
+        let (pod, outbound, inbound) = match env.route(from, origin, workload, pick) {
+            RequestRoute::To {
+                pod,
+                outbound,
+                inbound,
+            } => (pod, outbound, inbound),
             RequestRoute::Refused => return self.reply(env, sender, false),
-            RequestRoute::Silent => return self.abandon(sender),
+            RequestRoute::Unreachable => return self.abandon(sender),
         };
         let settings = self.workloads.get(usize::from(workload));
         let settings = settings.and_then(Option::as_ref);
         let needs_nothing = settings.is_none_or(|settings| settings.needs.is_empty());
-        let turn = settings.and_then(|settings| settings.turn);
-        let mean = turn.map(|turn| turn.max(WORK));
+        let slot_time = settings.and_then(|settings| settings.slot_time);
+        let mean = slot_time.map(|slot_time| slot_time.max(WORK));
         let work = env.work(pod.machine, mean);
-        let waits = match turn {
+        let queue_wait = match slot_time {
             None => Some(Span::ZERO),
-            Some(turn) => self.queue(pod).join(env.now(), pod.start, turn, work),
+            Some(slot_time) => self.queue(pod).join(env.now(), pod.start, slot_time, work),
         };
-        // The kernel drops connections to a full queue, and the sender repeats them in vain.
-        let Some(waits) = waits else {
+        // The kernel drops connections to a full queue, and the sender retries them in vain.
+        let Some(queue_wait) = queue_wait else {
             return self.abandon(sender);
         };
-        let done = waits.max(there) + work;
+        let done = queue_wait.max(outbound) + work;
         let slot = self.insert(PodRequest {
             sender,
             workload,
             pod,
             from,
-            back,
+            back: inbound,
             pick,
-            met: 0,
+            needs_met: 0,
             since: env.now() + done,
-            answer: needs_nothing.then_some(true),
+            response: needs_nothing.then_some(true),
         });
-        let way = if needs_nothing { back } else { Span::ZERO };
-        env.after(done + way, ServingEvent(slot));
+        let return_trip = if needs_nothing { inbound } else { Span::ZERO };
+        env.after(done + return_trip, ServingEvent(slot));
     }
 
     fn queue(&mut self, pod: ServingPod) -> &mut PodQueue {
@@ -204,51 +207,51 @@ impl SimServing {
     fn meet_next_need<G: ServingEnv>(&mut self, env: &mut G, slot: u32) {
         let request = self.requests[slot as usize];
         let settings = self.workloads[usize::from(request.workload)].as_ref();
-        let need = settings.expect("it needs something").needs[request.met];
+        let need = settings.expect("it needs something").needs[request.needs_met];
         let from = request.pod.machine;
-        let pick = mix(request.pick.wrapping_add(request.met as u64 + 1));
+        let pick = mix(request.pick.wrapping_add(request.needs_met as u64 + 1));
         if let ServingNeed::Workload(workload) = need {
             return self.send(env, RequestSender::Pod(slot), from, workload, pick);
         }
         match env.read(from, need, pick, env.now().since(request.since)) {
             ReadState::After(takes) => self.need_met(env, slot, takes),
-            ReadState::Waits => env.after(ASK_AGAIN, ServingEvent(slot)),
+            ReadState::Waits => env.after(RETRY_INTERVAL, ServingEvent(slot)),
             ReadState::Fails => self.fail(env, slot),
         }
     }
 
-    /// A need will be met after this time.
+    /// Records that a dependency call will complete after this time.
     fn need_met<G: ServingEnv>(&mut self, env: &mut G, slot: u32, after: Span) {
         let request = &mut self.requests[slot as usize];
-        request.met += 1;
+        request.needs_met += 1;
         request.since = env.now() + after;
         let settings = self.workloads[usize::from(request.workload)].as_ref();
         let all = settings.expect("it needs something").needs.len();
-        let mut takes = after;
-        if request.met == all {
-            request.answer = Some(true);
-            takes += request.back;
+        let mut delay = after;
+        if request.needs_met == all {
+            request.response = Some(true);
+            delay += request.back;
         }
-        env.after(takes, ServingEvent(slot));
+        env.after(delay, ServingEvent(slot));
     }
 
-    /// The pod answers with an error.
+    /// Makes the pod respond with an error.
     fn fail<G: ServingEnv>(&mut self, env: &mut G, slot: u32) {
         let request = &mut self.requests[slot as usize];
-        request.answer = Some(false);
+        request.response = Some(false);
         env.after(request.back, ServingEvent(slot));
     }
 
-    /// The answer has reached the sender.
+    /// Delivers a response to the sender.
     fn reply<G: ServingEnv>(&mut self, env: &mut G, sender: RequestSender, ok: bool) {
         match (sender, ok) {
-            (RequestSender::Client(request), _) => env.answer(request, ok),
+            (RequestSender::Client(request), _) => env.respond(request, ok),
             (RequestSender::Pod(slot), true) => self.need_met(env, slot, Span::ZERO),
             (RequestSender::Pod(slot), false) => self.fail(env, slot),
         }
     }
 
-    /// Nothing answers the sender, so it answers nobody either: in the end a client gives up.
+    /// Drops a request that gets no response, and all requests that wait for it. The client eventually times out.
     fn abandon(&mut self, mut sender: RequestSender) {
         while let RequestSender::Pod(slot) = sender {
             self.free.push(slot);

@@ -1,7 +1,7 @@
-//! `sometimes` assertions: states that some run of a search has to reach. Where none did, the search says
-//! little about them.
+//! `sometimes` assertions: states that some run of a search has to reach. If no run reaches a state, the search says
+//! little about it.
 //!
-//! Must not know how a world notices them: `world/monitor/sometimes.rs` does.
+//! Must not know how a world detects them: `world/monitor/sometimes.rs` does that.
 
 use serde::{Deserialize, Serialize};
 
@@ -21,26 +21,28 @@ pub enum Sometimes {
     VoterAdded,
     /// A member is removed.
     MemberRemoved,
-    /// The orchestrator is killed between the intent of a change and its answer.
-    OrchestratorKilledBeforeAnswer,
-    /// A change gets no answer: it may be made or not.
-    ChangeWithoutAnswer,
-    /// A provider has no machines left while a lost one is replaced.
+    /// The orchestrator is killed after it records the intent of a change and before the response arrives.
+    #[serde(rename = "orchestrator-killed-before-answer")]
+    OrchestratorKilledBeforeResponse,
+    /// A change gets no response, so it may or may not have been made.
+    #[serde(rename = "change-without-answer")]
+    ChangeWithoutResponse,
+    /// A provider is out of capacity while a lost machine is replaced.
     StockOutInReplacement,
-    /// A node is lost while its pods are led away.
+    /// A node is lost while it is drained.
     NodeLostInDrain,
     /// A load balancer has no backend left.
     NoBackendLeft,
-    /// A volume takes no writes.
+    /// A volume is not writable.
     VolumeUnwritable,
     /// A machine is lost while the storage copies data.
     MachineLostInRebuild,
-    /// The orchestrator dies or a node reboots right before a change of a procedure.
+    /// The orchestrator dies or a node reboots just before a procedure makes a change.
     ProcedureInterrupted,
 }
 
 impl Sometimes {
-    /// All of them.
+    /// All states.
     pub const ALL: [Self; 14] = [
         Self::LeaderLostInMembershipChange,
         Self::LearnerLost,
@@ -48,8 +50,8 @@ impl Sometimes {
         Self::MembershipChangeRefused,
         Self::VoterAdded,
         Self::MemberRemoved,
-        Self::OrchestratorKilledBeforeAnswer,
-        Self::ChangeWithoutAnswer,
+        Self::OrchestratorKilledBeforeResponse,
+        Self::ChangeWithoutResponse,
         Self::StockOutInReplacement,
         Self::NodeLostInDrain,
         Self::NoBackendLeft,
@@ -58,7 +60,7 @@ impl Sometimes {
         Self::ProcedureInterrupted,
     ];
 
-    /// What happens, for people.
+    /// A human-readable description of the state.
     #[must_use]
     pub fn text(self) -> &'static str {
         match self {
@@ -70,10 +72,10 @@ impl Sometimes {
             Self::MembershipChangeRefused => "a membership change is refused as unsafe",
             Self::VoterAdded => "a new etcd member becomes a voter",
             Self::MemberRemoved => "an etcd member is removed",
-            Self::OrchestratorKilledBeforeAnswer => {
+            Self::OrchestratorKilledBeforeResponse => {
                 "Quorate is killed after it records a change and before the response arrives"
             }
-            Self::ChangeWithoutAnswer => "a change gets no response, so its outcome is unknown",
+            Self::ChangeWithoutResponse => "a change gets no response, so its outcome is unknown",
             Self::StockOutInReplacement => {
                 "a provider is out of capacity while a lost machine is replaced"
             }

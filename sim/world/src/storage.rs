@@ -1,12 +1,11 @@
-//! Volumes and their copies on the disks of machines: Longhorn, Ceph, and volumes on one node.
+//! Volumes and their replicas on the disks of machines: Longhorn, Ceph, and local volumes.
 //!
-//! The model looks at the world at short intervals ([`SimStorage::observe`]). It notices copies that are
-//! away, makes new ones, and says which volumes take writes. Must not know pods, providers or the
-//! orchestrator.
+//! The model polls the world at short intervals ([`SimStorage::observe`]). It detects unreachable replicas, creates new
+//! ones, and reports which volumes are writable. Must not know pods, providers or the orchestrator.
 //!
-//! Left out: the seconds in which writes wait for a copy that has just failed, Ceph's moves to new disks
-//! that nobody asked for, and the disruption budgets of the storage itself. Without those a run shows what
-//! the orchestrator's guard does alone.
+//! Left out: the seconds in which writes wait for a replica that has just failed, Ceph's automatic rebalancing to new
+//! disks, and the storage system's own disruption budgets. Without those budgets, a run shows what the orchestrator's
+//! guard achieves alone.
 
 mod ceph;
 mod env;
@@ -29,7 +28,7 @@ pub(crate) use losses::volume_name;
 pub use losses::{DiskLoss, LostData};
 pub(crate) use moves::{MoveEnd, SimMove};
 pub use nodes::{COPY_RATE, StorageNodeSpec};
-pub use replicas::COMPARED;
+pub use replicas::COMPARE_SPEEDUP;
 
 use crate::ids::EndpointId;
 use ceph::SimCeph;
@@ -47,13 +46,13 @@ pub const INTERVAL: Span = Span::from_secs(2);
 /// The replicated storage that is installed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct StoragePool {
-    /// The system.
+    /// The storage system.
     pub engine: StorageEngine,
-    /// The copies of each new volume.
+    /// The number of replicas of each new volume.
     pub replicas: u32,
-    /// Copies are kept apart by this domain.
+    /// The failure domain over which replicas are spread.
     pub spread: Domain,
-    /// The fingerprint of its resource.
+    /// The fingerprint of the storage resource.
     pub fingerprint: u64,
 }
 
@@ -66,29 +65,29 @@ pub struct SimStorage {
     volumes: BTreeMap<VolumeId, SimVolume>,
     /// The volumes of removed database replicas, each with its machine.
     retained: BTreeMap<(VolumeId, EndpointId), SimVolume>,
-    /// The moves of local volumes that have begun.
+    /// The moves of local volumes that have started.
     pub(crate) moves: BTreeMap<VolumeId, SimMove>,
-    /// The machines that volumes have left whose pods have not been Ready since.
-    pub(crate) previous_copies: BTreeSet<(VolumeId, EndpointId)>,
+    /// The machines that volumes were moved away from, until the volume's pod has been Ready again.
+    pub(crate) previous_replicas: BTreeSet<(VolumeId, EndpointId)>,
     ceph: SimCeph,
-    /// None: the user provides local volumes, at any time.
+    /// The built-in provisioner. With `None`, the user provides local volumes, which are available at any time.
     provisioner: Option<Provisioner>,
     is_active: bool,
 }
 
 impl SimStorage {
-    /// Installs the replicated storage, or changes its settings. Ceph's pool never gets fewer copies.
+    /// Installs the replicated storage, or changes its settings. Ceph's pool never gets fewer replicas.
     pub fn install(&mut self, pool: StoragePool) {
         let ceph = self
             .pool
             .filter(|old| old.engine == StorageEngine::RookCeph);
         let replicas = ceph.map_or(0, |old| old.replicas).max(pool.replicas);
         self.pool = Some(StoragePool { replicas, ..pool });
-        self.nodes.serve(pool.engine, pool.spread);
+        self.nodes.list_all(pool.engine, pool.spread);
         self.is_active = true;
     }
 
-    /// The cluster begins anew, without the replicated storage and its volumes.
+    /// Removes the replicated storage and its volumes, because the cluster is rebuilt from scratch.
     pub fn uninstall(&mut self) {
         (self.pool, self.ceph) = (None, SimCeph::default());
         self.nodes.unlist();
@@ -102,8 +101,8 @@ impl SimStorage {
         self.pool
     }
 
-    /// The pods of a workload claim volumes from now on: of the replicated storage if that is installed, unless
-    /// they are local.
+    /// Makes the pods of a workload claim volumes from now on. The volumes come from the replicated storage if it is
+    /// installed, unless they are local.
     pub fn add_workload(&mut self, number: u16, name: &str, data: DataSet) {
         let template = VolumeTemplate {
             workload: name.to_owned(),
@@ -114,13 +113,13 @@ impl SimStorage {
         self.is_active = true;
     }
 
-    /// Whether it has to observe the world. That never ends.
+    /// Whether the model has to observe the world. Once true, this stays true.
     #[must_use]
     pub fn is_active(&self) -> bool {
         self.is_active
     }
 
-    /// The numbers of the workloads with volumes.
+    /// The numbers of the workloads that have volumes.
     pub fn workloads(&self) -> impl Iterator<Item = u16> {
         self.templates.keys().copied()
     }
@@ -131,26 +130,26 @@ impl SimStorage {
         self.volumes.get(&id).is_some_and(|it| it.is_writable)
     }
 
-    /// The name of a volume's claim, as a StatefulSet gives it.
+    /// The name of a volume's claim, as a StatefulSet generates it.
     #[must_use]
-    pub fn claim(&self, id: VolumeId) -> String {
+    pub fn claim_name(&self, id: VolumeId) -> String {
         let workload = &self.templates[&id.workload].workload;
         format!("default/data-{workload}-{}", id.slot)
     }
 
-    /// To be called before [`Self::observe`] if the cluster has the built-in provisioner of local volumes, with the
-    /// nodes that its pod prefers first.
+    /// Call this before [`Self::observe`] if the cluster has the built-in provisioner of local volumes. `nodes` are
+    /// ordered by the preference of the provisioner's pod.
     pub fn observe_provisioner(&mut self, env: &impl StorageEnv, nodes: &[EndpointId]) {
         self.provisioner.get_or_insert_default().observe(env, nodes);
     }
 
-    /// Whether the built-in provisioner was ever observed. It stays when it leaves the manifest.
+    /// Whether the built-in provisioner was ever observed. It remains after it is removed from the manifest.
     #[must_use]
     pub fn has_provisioner(&self) -> bool {
         self.provisioner.is_some()
     }
 
-    /// To be called once in each [`INTERVAL`], with all volumes that pods have ever claimed.
+    /// Call this once per [`INTERVAL`], with all volumes that pods have ever claimed.
     pub fn observe(&mut self, env: &impl StorageEnv, uses: &[VolumeUse]) -> Vec<StorageNote> {
         let mut notes = Vec::new();
         self.nodes.observe(env);
@@ -171,7 +170,7 @@ impl SimStorage {
         notes
     }
 
-    /// Bytes that are being copied, or wait for their turn.
+    /// The bytes that are being copied, or are queued for copying.
     #[must_use]
     pub fn bytes_to_copy(&self) -> u64 {
         let sets = all_sets(&self.volumes, &self.ceph);

@@ -1,4 +1,4 @@
-//! The lines in which a world tells what happens in it.
+//! The timeline: the lines in which a world reports its events.
 
 use quorate_manifest::time::{Span, Time};
 use serde::Serialize;
@@ -7,13 +7,13 @@ use std::fmt;
 /// One line of the timeline.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct TimelineNote {
-    /// When.
+    /// The time of the event.
     pub at: Time,
-    /// Its track.
+    /// The source of the line.
     pub track: TimelineTrack,
-    /// What happened.
+    /// The description of the event.
     pub text: String,
-    /// The same as a value, for the lines that verdicts and reports select.
+    /// The event as a value, for the lines that verdicts and reports select.
     #[serde(skip)]
     pub event: Option<TimelineEvent>,
 }
@@ -51,9 +51,9 @@ impl TimelineEvent {
 pub enum TimelineTrack {
     /// The scenario: phases.
     Phase,
-    /// The day, after quiet time was skipped.
+    /// The date, after idle time was skipped.
     Date,
-    /// Faults and their end, changes made on purpose.
+    /// The start and end of faults, and deliberate changes.
     Fault,
     /// etcd.
     Etcd,
@@ -88,7 +88,7 @@ impl fmt::Display for TimelineTrack {
     }
 }
 
-/// A length of time for people: in whole days from two on.
+/// Formats a duration for people, in whole days if it is two days or longer.
 #[must_use]
 pub fn long_span(span: Span) -> String {
     match span.as_secs() / 86_400 {

@@ -1,8 +1,8 @@
 //! Traffic: clients, their resolvers, DNS round robin, load balancers and backends.
 //!
-//! A request resolves a name, connects to one address after the other, reaches a backend and
-//! returns an answer. Each part is a state machine in virtual time; network, machines and services
-//! come through [`TrafficEnv`]. Must not know clouds, etcd or Kubernetes.
+//! A request resolves a host name, tries one address after the other, reaches a backend and returns a response. Each
+//! part is a state machine in virtual time; network, machines and services are reached through [`TrafficEnv`]. Must not
+//! know clouds, etcd or Kubernetes.
 //!
 //! ```text
 //! clients ── resolver ── name servers        checks: name servers ── load balancer ── backend
@@ -37,8 +37,8 @@ pub use connect::{ClientOs, HappyEyeballs};
 pub use dns::{DnsProbe, RecordSettings};
 pub use env::{
     AddressRef, BackendRef, HealthProbe, HealthResponse, MachineService, PathEnd, PathState,
-    RequestId, RequestKind, RequestWay, ServeResult, ServedRequest, TrafficEnv, TrafficEvent,
-    TrafficNote, UnclearPart, WayTimes,
+    PathTimes, RequestId, RequestKind, RequestPath, ServeResult, ServedRequest, TrafficEnv,
+    TrafficEvent, TrafficNote, UncertainPart,
 };
 pub use forward::ForwardSettings;
 pub use resolver::ResolverSettings;
@@ -62,11 +62,11 @@ pub(crate) struct FrontEnd {
     dns: SimDns,
     resolvers: ResolverGroups,
     load_balancers: LoadBalancerSet,
-    /// The environment may change without a call of [`SimTraffic::changed`].
+    /// Whether the environment may change without a call of [`SimTraffic::changed`].
     polling: bool,
     /// Counts calls of [`SimTraffic::changed`].
     version: u32,
-    /// The time of the last one.
+    /// The time of the last such call.
     changed_at: Time,
 }
 
@@ -88,14 +88,14 @@ pub struct SimTraffic {
     populations: Vec<PopulationState>,
     journeys: Vec<RequestJourney>,
     free: Vec<u32>,
-    /// Requests that succeed, if nothing changes, and when.
-    answers: VecDeque<(RequestId, Time)>,
-    /// See [`Self::ways_changed`].
-    has_other_ways: bool,
+    /// Requests that will succeed unless something changes, with their response times.
+    responses: VecDeque<(RequestId, Time)>,
+    /// See [`Self::paths_changed`].
+    has_new_paths: bool,
 }
 
 impl SimTraffic {
-    /// A model without clients. It polls its environment: see [`Self::set_polling`].
+    /// Creates a model without clients. It polls its environment: see [`Self::set_polling`].
     #[must_use]
     pub fn new(seed: Seed) -> Self {
         Self {
@@ -111,42 +111,42 @@ impl SimTraffic {
             populations: Vec::new(),
             journeys: Vec::new(),
             free: Vec::new(),
-            answers: VecDeque::new(),
-            has_other_ways: false,
+            responses: VecDeque::new(),
+            has_new_paths: false,
         }
     }
 
-    /// Sets how a load balancer forwards a role. One that forwards it already reloads: it considers
-    /// every backend as up until a check with the new settings fails.
+    /// Sets how a load balancer forwards a listener. If it already forwards the listener, it reloads, and considers
+    /// every backend up until a check with the new settings fails.
     pub fn set_forward(
         &mut self,
         env: &mut impl TrafficEnv,
         load_balancer: EndpointId,
-        role: ListenerId,
+        listener: ListenerId,
         settings: ForwardSettings,
     ) {
         let load_balancers = &mut self.front_end.load_balancers;
-        load_balancers.set_forward(load_balancer, role, settings);
-        let here = (load_balancer, role);
-        load_balancers.wake_checks(env, |at| (at.load_balancer, at.role) == here);
+        load_balancers.set_forward(load_balancer, listener, settings);
+        let here = (load_balancer, listener);
+        load_balancers.wake_checks(env, |at| (at.load_balancer, at.listener) == here);
     }
 
-    /// Sets the backends of a role. Removed backends get no new connections and keep the existing
-    /// ones; new backends get connections at once, and their first check within an interval.
+    /// Sets the backends of a listener. Removed backends get no new connections but keep their existing ones. New
+    /// backends get connections at once, and their first check within one interval.
     ///
     /// # Panics
-    /// If the load balancer does not forward the role.
+    /// If the load balancer does not forward the listener.
     pub fn set_backends(
         &mut self,
         env: &mut impl TrafficEnv,
         load_balancer: EndpointId,
-        role: ListenerId,
+        listener: ListenerId,
         machines: &[EndpointId],
     ) {
         let load_balancers = &mut self.front_end.load_balancers;
-        let new = load_balancers.set_backends(load_balancer, role, machines);
+        let new = load_balancers.set_backends(load_balancer, listener, machines);
         for at in new {
-            let key = [at.load_balancer.0, at.role.0, at.slot, at.serial];
+            let key = [at.load_balancer.0, at.listener.0, at.slot, at.serial];
             let key = key.iter().fold(0, |key, part| key << 16 | u64::from(*part));
             let purpose = if at.with_etcd {
                 "traffic-check-phase-whole"
@@ -154,29 +154,31 @@ impl SimTraffic {
                 "traffic-check-phase"
             };
             let mut stream = self.seed.stream_of(key, purpose);
-            let backends = load_balancers.watched(at);
+            let backends = load_balancers.backend_list(at);
             let interval = backends.map_or(Span::ZERO, |backends| backends.settings.interval);
             let phase = Span(stream.below(interval.0));
             env.after(phase, TrafficEvent::Check(at));
         }
     }
 
-    /// Sets how a load balancer chooses among the healthy backends of a role.
+    /// Sets how a load balancer chooses among the healthy backends of a listener.
     pub fn steer(
         &mut self,
         load_balancer: EndpointId,
-        role: ListenerId,
+        listener: ListenerId,
         steering: &BackendSteering,
     ) {
         self.front_end
             .load_balancers
-            .steer(load_balancer, role, steering);
+            .steer(load_balancer, listener, steering);
     }
 
-    /// Whether a load balancer considers a backend of the role as up.
+    /// Whether a load balancer considers any backend of the listener up.
     #[must_use]
-    pub fn has_live_backend(&self, load_balancer: EndpointId, role: ListenerId) -> bool {
-        self.front_end.load_balancers.has_live(load_balancer, role)
+    pub fn has_live_backend(&self, load_balancer: EndpointId, listener: ListenerId) -> bool {
+        self.front_end
+            .load_balancers
+            .has_live(load_balancer, listener)
     }
 
     /// Removes a load balancer's configuration. The world stops its process.
@@ -184,34 +186,33 @@ impl SimTraffic {
         self.front_end.load_balancers.remove(load_balancer);
     }
 
-    /// The number of requests under way.
+    /// The number of requests in flight.
     #[must_use]
     pub fn open_requests(&self) -> usize {
-        let ahead = self.populations.iter().map(|it| it.ahead.under_way());
+        let ahead = self.populations.iter().map(|it| it.ahead.in_flight());
         self.journeys.len() - self.free.len() + ahead.sum::<usize>()
     }
 
-    /// Whether to poll the environment for changes. Without polling, the caller must call
-    /// [`Self::changed`] at each change of a path, a process or its health. Then health checks that
-    /// could only confirm the known state are skipped, and so is the second check of an answer's
-    /// path: see [`Self::count_requests`].
-    pub fn set_polling(&mut self, env: &mut impl TrafficEnv, watchful: bool) {
-        self.front_end.polling = watchful;
+    /// Sets whether to poll the environment for changes. Without polling, the caller must call [`Self::changed`] at
+    /// each change of a path, a process or its health. The model then skips health checks that could only confirm the
+    /// known state, and the second check of a response's path: see [`Self::count_requests`].
+    pub fn set_polling(&mut self, env: &mut impl TrafficEnv, polling: bool) {
+        self.front_end.polling = polling;
         self.changed(env);
     }
 
-    /// A path, a process or its health has changed.
+    /// Tells the model that a path, a process or its health has changed.
     pub fn changed(&mut self, env: &mut impl TrafficEnv) {
-        self.watch_answers(env);
+        self.schedule_responses(env);
         self.front_end.version = self.front_end.version.wrapping_add(1);
         self.front_end.changed_at = env.now();
         self.front_end.load_balancers.wake_checks(env, |_| true);
     }
 
-    /// A machine has lost its state (power, reboot, deletion): connections through it get no
-    /// answer, and a reset once it is back. Includes [`Self::changed`].
+    /// Tells the model that a machine has lost its state (power loss, reboot, deletion). Connections through it get no
+    /// response, and a reset once it is back. Includes [`Self::changed`].
     pub fn machine_lost(&mut self, env: &mut impl TrafficEnv, machine: EndpointId) {
-        self.watch_answers(env);
+        self.schedule_responses(env);
         for journey in self.journeys.iter_mut().filter(|journey| journey.is_open) {
             journey.machine_lost(machine);
         }
@@ -224,10 +225,10 @@ impl SimTraffic {
         self.changed(env);
     }
 
-    /// A load balancer or a backend has died on a running machine, whose kernel resets its
+    /// Tells the model that a load balancer or a backend has died on a running machine, whose kernel resets its
     /// connections. Includes [`Self::changed`].
     pub fn process_died(&mut self, env: &mut impl TrafficEnv, machine: EndpointId) {
-        self.watch_answers(env);
+        self.schedule_responses(env);
         for slot in 0..self.journeys.len() {
             let journey = &self.journeys[slot];
             if !journey.is_open || !journey.is_carried_by(machine) {
@@ -242,18 +243,17 @@ impl SimTraffic {
                 self.finish(env, slot as u32, Err(RequestError::Reset));
             }
         }
-        // Connections that were kept open, and those that notice it later.
+        // This handles keep-alive connections, and connections that notice the failure later.
         self.machine_lost(env, machine);
     }
 
-    /// A load balancer's process has restarted: it considers every backend as up until a check
-    /// fails.
+    /// Tells the model that a load balancer's process has restarted. It considers every backend up until a check fails.
     pub fn load_balancer_restarted(&mut self, load_balancer: EndpointId) {
         self.front_end.load_balancers.restarted(load_balancer);
     }
 
-    /// Answers a request for which [`TrafficEnv::serve`] returned [`ServeResult::Later`]. False if
-    /// its client no longer waits.
+    /// Completes a request for which [`TrafficEnv::serve`] returned [`ServeResult::Later`]. Returns false if its client
+    /// is no longer waiting.
     pub fn served(&mut self, env: &mut impl TrafficEnv, request: RequestId, ok: bool) -> bool {
         let journey = &mut self.journeys[request.slot as usize];
         if !journey.is_open || journey.id != request {
@@ -278,15 +278,21 @@ impl SimTraffic {
                     self.advance(env, request.slot);
                 }
             }
-            TrafficEvent::Retry { request } => self.begin_retry(env, request),
+            TrafficEvent::Retry { request } => self.start_retry(env, request),
             TrafficEvent::Check(at) => {
-                let restful = !self.front_end.polling;
-                let fell = self.front_end.load_balancers.check(env, at, restful);
-                self.close_sessions(env, at, fell);
+                let may_pause = !self.front_end.polling;
+                let went_down = self.front_end.load_balancers.check(env, at, may_pause);
+                self.close_sessions(env, at, went_down);
             }
-            TrafficEvent::Checked { backend, silent } => {
-                let fell = self.front_end.load_balancers.checked(env, backend, silent);
-                self.close_sessions(env, backend, fell);
+            TrafficEvent::Checked {
+                backend,
+                was_pending,
+            } => {
+                let went_down = self
+                    .front_end
+                    .load_balancers
+                    .checked(env, backend, was_pending);
+                self.close_sessions(env, backend, went_down);
             }
             TrafficEvent::DnsCheck(at) => {
                 let FrontEnd {

@@ -1,13 +1,13 @@
 //! The simulated world: clouds, network, etcd, Kubernetes, storage, load balancers and clients around one
 //! queue, and the orchestrator's engine.
 //!
-//! Each model owns its state. Only this file and `routes` have the whole world, and they pass things on.
+//! Each model owns its state. Only this file and `routes` have the whole world, and they only relay between models.
 //!
-//! Reading order: this file (the loop), `events` (what it handles), `shared` (state that all models
-//! use), `shared::calendar` (dates, and skipped time), `env` (what each model needs of the others), `view` (what
-//! questions read), `routes` (effects of one model on the others), `nodes` (files and static pods), `cluster`
-//! (procedures and etcd for the orchestrator), `driver` (the driver of the engine), `monitor` (measurements and invariants), `faults`
-//! (what each fault does). Must not know phases or expectations of a scenario.
+//! Reading order: this file (the loop), `events` (what the loop handles), `shared` (state that all models use),
+//! `shared::calendar` (dates and skipped time), `env` (what each model needs from the others), `view` (what queries
+//! read), `routes` (effects of one model on the others), `nodes` (files and static pods), `cluster` (procedures and
+//! etcd for the orchestrator), `driver` (the engine's driver), `monitor` (measurements and invariants), `faults` (what
+//! each fault does). Must not know a scenario's phases or expectations.
 
 mod api_servers;
 mod clients;
@@ -81,14 +81,14 @@ use std::sync::Arc;
 use tally::EventTally;
 use writes::ApiWrites;
 
-/// The simulated world of one run. A clone goes on as the original would.
+/// The simulated world of one run. A clone continues exactly as the original would.
 #[derive(Clone)]
 pub struct SimWorld {
     shared: SharedState,
     cloud: SimCloud,
     etcd: Option<SimEtcd>,
     kube: SimKube,
-    /// Pods that have a limit or need something.
+    /// Pods that have a throughput limit or dependencies.
     serving: SimServing,
     databases: WorldDatabases,
     traffic: SimTraffic,
@@ -98,9 +98,9 @@ pub struct SimWorld {
     cluster: SimCluster,
     nodes: SimNodes,
     load_balancers: SimLoadBalancers,
-    roles: Listeners,
+    listeners: Listeners,
     populations: Populations,
-    names: DnsRecords,
+    dns_records: DnsRecords,
     name_servers: SimNameServers,
     reads: ApiReads,
     writes: ApiWrites,
@@ -197,28 +197,28 @@ impl SimWorld {
         self.traffic.count_requests(self.shared.now());
     }
 
-    /// Takes back requests that began ahead of the clock, if their ways may have changed.
+    /// Rolls back the requests that were computed ahead of the clock, if their paths may have changed.
     #[inline(always)]
     fn revise_requests(&mut self) {
         if self.kube.take_port_change()
             | self.shared.net.take_change()
-            | self.traffic.must_take_back()
+            | self.traffic.must_roll_back()
         {
-            self.with_traffic(|traffic, env| traffic.take_back(env));
+            self.with_traffic(|traffic, env| traffic.roll_back(env));
         }
     }
 
-    /// Skips time in which nothing happens. The clock stands still.
+    /// Skips time in which nothing happens. The date advances, but the clock stands still.
     ///
     /// # Panics
-    /// If something happens by itself in this time.
+    /// If something would happen by itself during that time.
     pub fn skip_time(&mut self, span: Span) {
         self.shared.skip_time(span);
         self.with_cluster(|cluster, env| cluster.snapshot_after_skip(env));
     }
 
-    /// Most events are those of etcd. Its frequent kinds have arms of their own, in which the compiler knows the kind: so
-    /// that is found once, and not again for the tally, the hash and the model.
+    /// Most events are etcd's. Their frequent kinds have their own arms, in which the compiler knows the kind, so it is
+    /// matched only once, and not again for the tally, the hash and the model.
     #[inline(always)]
     fn handle_event(&mut self, event: &WorldEvent) {
         match *event {
@@ -275,7 +275,7 @@ impl SimWorld {
                 // Endpoints have changed, or a node is gone with its node ports.
                 if matches!(
                     event,
-                    KubeEvent::Publish | KubeEvent::Withdrawn | KubeEvent::Collect { .. }
+                    KubeEvent::Publish | KubeEvent::EndpointsRemoved | KubeEvent::Collect { .. }
                 ) {
                     self.paths_changed();
                 }
@@ -283,7 +283,7 @@ impl SimWorld {
             WorldEvent::Control(event) => self.on_control(event),
             WorldEvent::Boot(endpoint, boot) => self.on_boot(endpoint, boot),
             WorldEvent::Node(endpoint) => drop(self.with_node(endpoint, |_, _| ())),
-            WorldEvent::ApiEnds(endpoint) => self.end_api_without_member(endpoint),
+            WorldEvent::ApiDown(endpoint) => self.kill_api_without_member(endpoint),
             WorldEvent::ApiUp(endpoint, boot) => {
                 let machine = self.shared.machine(endpoint);
                 if machine.is_some_and(|machine| machine.boot == boot) {
@@ -301,7 +301,7 @@ impl SimWorld {
             WorldEvent::MembersConnected => self.observer().observe_etcd(),
             WorldEvent::ReadExpires(request) => {
                 if self.reads.expire(request) {
-                    self.answer(request, false);
+                    self.respond(request, false);
                 }
             }
             WorldEvent::Serving(event) => {
@@ -317,47 +317,47 @@ impl SimWorld {
             WorldEvent::FailoverTick => self.tick_failover(),
             WorldEvent::FailoverReport => self.take_failover_reports(),
             WorldEvent::ObserveStorage => self.observe_storage(),
-            WorldEvent::WritePassedOn(request, endpoint) => {
+            WorldEvent::WriteForwarded(request, endpoint) => {
                 let etcd = self.etcd.as_mut();
                 if !self
                     .writes
                     .propose(&mut self.shared, etcd, request, endpoint)
                 {
-                    self.answer(request, false);
+                    self.respond(request, false);
                 }
             }
-            WorldEvent::WriteAnswered(request) => self.answer(request, true),
+            WorldEvent::WriteApplied(request) => self.respond(request, true),
         }
     }
 
-    /// Passes the effects of models on to the others, until none is left.
+    /// Passes the effects of each model on to the others, until none is left.
     fn deliver_outbox(&mut self) {
-        while let Some(cross) = self.shared.outbox.pop_front() {
-            match cross {
+        while let Some(model_effect) = self.shared.outbox.pop_front() {
+            match model_effect {
                 ModelEffect::Etcd(note) => self.on_etcd(note),
                 ModelEffect::Traffic(note) => {
-                    self.observer().traffic_is_noted(&note);
+                    self.observer().on_traffic_note(&note);
                     self.on_traffic(note);
                 }
                 ModelEffect::Kube(note) => self.on_kube(note),
                 ModelEffect::Cloud(change) => self.on_change(change),
                 ModelEffect::Node(endpoint, effect) => self.on_node(endpoint, effect),
-                ModelEffect::StepEnded(call, answer) => {
-                    self.with_cluster(|cluster, env| cluster.step_ended(env, call, *answer));
+                ModelEffect::StepFinished(call, response) => {
+                    self.with_cluster(|cluster, env| cluster.step_ended(env, call, *response));
                 }
                 ModelEffect::Interrupted { endpoint, reboots } => self.interrupt(endpoint, reboots),
                 ModelEffect::TrustChanged(endpoint) => self.observer().check_trust(endpoint),
-                ModelEffect::Answer { call, outcome } => self.on_answer(call, *outcome),
+                ModelEffect::Response { call, outcome } => self.on_response(call, *outcome),
                 ModelEffect::Write { request, endpoint } => {
                     let etcd = self.etcd.as_mut();
-                    if !self.writes.begin(&mut self.shared, etcd, request, endpoint) {
-                        self.answer(request, false);
+                    if !self.writes.start(&mut self.shared, etcd, request, endpoint) {
+                        self.respond(request, false);
                     }
                 }
                 ModelEffect::Read { request, endpoint } => {
                     let etcd = self.etcd.as_ref();
                     if !self.reads.wait(&mut self.shared, etcd, request, endpoint) {
-                        self.answer(request, false);
+                        self.respond(request, false);
                     }
                 }
                 ModelEffect::Serve {
@@ -366,7 +366,7 @@ impl SimWorld {
                     workload,
                     connection,
                 } => self.serve(request, connection, endpoint, workload),
-                ModelEffect::Served { request, ok } => self.answer(request, ok),
+                ModelEffect::Served { request, ok } => self.respond(request, ok),
                 ModelEffect::Drained { endpoint, outcome } => {
                     self.with_cluster(|cluster, env| cluster.drained(env, endpoint, outcome))
                 }
@@ -381,12 +381,12 @@ impl SimWorld {
         }
     }
 
-    /// Paths, processes or health may have changed: tells the traffic model, and answers reads that
-    /// have waited for that.
+    /// Tells the traffic model that paths, processes or health may have changed, and completes the reads that were
+    /// waiting for such a change.
     fn paths_changed(&mut self) {
         self.with_traffic(|traffic, env| traffic.changed(env));
-        for request in self.reads.take_answered(&self.shared, self.etcd.as_ref()) {
-            self.answer(request, true);
+        for request in self.reads.take_ready(&self.shared, self.etcd.as_ref()) {
+            self.respond(request, true);
         }
         self.wake_failover();
     }

@@ -1,9 +1,9 @@
-//! Copies of etcd's snapshots in an object store: each with the keys of the cluster, compressed, and
+//! Backups of etcd snapshots in an object store. Each backup includes the cluster's keys, and is compressed and
 //! encrypted to the user's own keys.
 //!
-//! Nothing but standard formats: `age -d -i key.txt COPY | tar xz` opens one without Quorate. This
-//! crate does not know what a snapshot is, nor which keys belong to it. Reading order: this file (the
-//! bucket), `stored` (which cluster a backup belongs to), `seal` (what is in it).
+//! Backups use only standard formats: `age -d -i key.txt BACKUP | tar xz` opens one without Quorate. This crate does
+//! not know what a snapshot is, or which keys belong to it. Reading order: this file (the bucket), `stored` (which
+//! cluster a backup belongs to), `seal` (a backup's contents).
 
 mod seal;
 mod stored;
@@ -15,51 +15,51 @@ use quorate_bucket::{BucketUrl, ObjectError, ObjectStore as _, S3Bucket};
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// Why a copy cannot be stored or opened.
+/// Why a backup cannot be stored or opened.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
     /// The bucket cannot be used.
     #[error("{place}: {source}")]
     Objects {
-        /// Where.
+        /// The URL of the bucket.
         place: String,
-        /// Why.
+        /// The object store's error.
         source: ObjectError,
     },
-    /// A file on this machine cannot be used.
+    /// A local file cannot be used.
     #[error("{path}: {source}")]
     File {
-        /// Which one.
+        /// The path of the file.
         path: PathBuf,
-        /// Why.
+        /// The I/O error.
         source: io::Error,
     },
-    /// It is not a public key of age.
+    /// A recipient is not an age public key.
     #[error("`{0}` is not an age public key: `age-keygen` prints one, in the form `age1...`")]
     Recipient(String),
-    /// The private key does not open the copy, or the copy is damaged.
+    /// The private key cannot decrypt the backup, or the backup is damaged.
     #[error("{name} cannot be opened: {why}")]
-    Sealed {
-        /// Which copy.
+    Unreadable {
+        /// The name of the backup.
         name: String,
-        /// Why.
+        /// The cause.
         why: String,
     },
 }
 
-/// The copies in a bucket of all clusters with one name.
+/// A bucket's backups of all clusters that share one name.
 #[derive(Debug)]
 pub struct BackupBucket {
     bucket: S3Bucket,
-    place: BucketUrl,
+    url: BucketUrl,
     cluster: String,
 }
 
 impl BackupBucket {
-    /// Uses AWS's environment variables, and sends nothing yet.
+    /// Opens the bucket with the credentials in AWS's environment variables. Sends no request.
     ///
     /// # Errors
-    /// If one of them is missing or wrong.
+    /// If a variable is missing or invalid.
     pub fn open(place: &BucketUrl, cluster: &str) -> Result<Self, BackupError> {
         let bucket = S3Bucket::from_env(place).map_err(|source| BackupError::Objects {
             place: place.to_string(),
@@ -67,31 +67,31 @@ impl BackupBucket {
         })?;
         Ok(Self {
             bucket,
-            place: place.clone(),
+            url: place.clone(),
             cluster: cluster.to_owned(),
         })
     }
 
-    fn failed(&self, source: ObjectError) -> BackupError {
-        let place = self.place.to_string();
+    fn bucket_error(&self, source: ObjectError) -> BackupError {
+        let place = self.url.to_string();
         BackupError::Objects { place, source }
     }
 
-    /// The copies of all clusters with this name. Those of one cluster are together, oldest first.
+    /// Lists the backups of all clusters with this name, grouped by cluster, oldest first.
     ///
     /// # Errors
-    /// If the bucket does not answer.
+    /// If the bucket does not respond.
     pub async fn list(&self) -> Result<Vec<StoredBackup>, BackupError> {
-        let keys = self.bucket.list(&stored::folder(&self.cluster)).await;
-        let keys = keys.map_err(|error| self.failed(error))?;
-        Ok(StoredBackup::all_at(&self.cluster, &keys))
+        let keys = self.bucket.list(&stored::key_prefix(&self.cluster)).await;
+        let keys = keys.map_err(|error| self.bucket_error(error))?;
+        Ok(StoredBackup::from_keys(&self.cluster, &keys))
     }
 
-    /// Stores a copy of a snapshot with the files that belong to it, and deletes all but the newest
-    /// `keep` copies of the cluster with this `uid`. `name` sorts after those of older snapshots.
+    /// Stores a backup of a snapshot and its secret files, then deletes all but the newest `keep` backups of the
+    /// cluster with this `uid`. `name` must sort after the names of older snapshots.
     ///
     /// # Errors
-    /// If the snapshot cannot be read, or the bucket does not take it.
+    /// If the snapshot cannot be read, or the bucket rejects the upload.
     ///
     /// # Panics
     /// If `keep` is 0.
@@ -100,51 +100,51 @@ impl BackupBucket {
         uid: u64,
         name: &str,
         snapshot: &Path,
-        beside: Vec<SecretFile>,
+        secrets: Vec<SecretFile>,
         recipients: &Recipients,
         keep: usize,
     ) -> Result<(), BackupError> {
         assert!(keep > 0, "the new copy is kept");
-        let sealed = seal::seal(name, snapshot, beside, recipients).await?;
-        let copy = StoredBackup {
+        let sealed = seal::seal(name, snapshot, secrets, recipients).await?;
+        let backup = StoredBackup {
             uid: Some(uid),
             name: name.to_owned(),
         };
-        let key = copy.key(&self.cluster);
+        let key = backup.key(&self.cluster);
         let put = self.bucket.put_file(&key, sealed.path()).await;
-        put.map_err(|error| self.failed(error))?;
+        put.map_err(|error| self.bucket_error(error))?;
         for old in stored::surplus(self.list().await?, uid, keep) {
             let deleted = self.bucket.delete(&old.key(&self.cluster)).await;
-            deleted.map_err(|error| self.failed(error))?;
+            deleted.map_err(|error| self.bucket_error(error))?;
         }
         Ok(())
     }
 
-    /// Downloads a copy and decrypts it with a file of age's private keys. The snapshot gets its old
-    /// name in `folder`; the other files stay in memory.
+    /// Downloads a backup and decrypts it with `identity`, a file of age private keys. The snapshot is written to `dir`
+    /// under its original name. The secret files stay in memory.
     ///
     /// # Errors
-    /// If the copy does not exist, no key fits, or it is damaged.
+    /// If the backup does not exist, no key matches, or the backup is damaged.
     pub async fn fetch(
         &self,
-        copy: &StoredBackup,
+        backup: &StoredBackup,
         identity: &Path,
-        folder: &Path,
+        dir: &Path,
     ) -> Result<OpenedBackup, BackupError> {
-        let local = |source| BackupError::File {
-            path: folder.to_owned(),
+        let file_error = |source| BackupError::File {
+            path: dir.to_owned(),
             source,
         };
-        let (name, key) = (&copy.name, copy.key(&self.cluster));
-        let download = tempfile::tempdir_in(folder).map_err(local)?;
+        let (name, key) = (&backup.name, backup.key(&self.cluster));
+        let download = tempfile::tempdir_in(dir).map_err(file_error)?;
         let sealed = download.path().join("copy.age");
-        let got = self.bucket.get_file(&key, &sealed).await;
-        if !got.map_err(|error| self.failed(error))? {
-            return Err(BackupError::Sealed {
+        let exists = self.bucket.get_file(&key, &sealed).await;
+        if !exists.map_err(|error| self.bucket_error(error))? {
+            return Err(BackupError::Unreadable {
                 name: name.to_owned(),
-                why: format!("it is not in {}", self.place),
+                why: format!("it is not in {}", self.url),
             });
         }
-        seal::open(name, &sealed, identity, folder).await
+        seal::open(name, &sealed, identity, dir).await
     }
 }

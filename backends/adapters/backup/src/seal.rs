@@ -1,5 +1,5 @@
-//! One copy: a tar archive with a snapshot and a few small files, compressed by gzip and encrypted by
-//! age.
+//! The format of a backup: a tar archive with a snapshot and a few small secret files, compressed with gzip and
+//! encrypted with age.
 
 use crate::BackupError;
 use age::x25519;
@@ -15,12 +15,12 @@ use tempfile::NamedTempFile;
 use tokio::task::spawn_blocking;
 use zeroize::Zeroizing;
 
-/// The folder of the small files in the archive.
-const BESIDE: &str = "pki/";
+/// The directory of the secret files in the archive.
+const SECRETS_DIR: &str = "pki/";
 /// Larger than any certificate or key.
 const SECRET_BYTES_MAX: u64 = 64 << 10;
 
-/// The public keys that a copy is encrypted to.
+/// The public keys that a backup is encrypted to.
 #[derive(Clone)]
 pub struct Recipients(Vec<x25519::Recipient>);
 
@@ -31,10 +31,10 @@ impl fmt::Debug for Recipients {
 }
 
 impl Recipients {
-    /// Reads public keys, `age1...`.
+    /// Parses public keys of the form `age1...`.
     ///
     /// # Errors
-    /// If there is none, or one is invalid.
+    /// If `keys` is empty or a key is invalid.
     pub fn parse(keys: &[String]) -> Result<Self, BackupError> {
         let parse = |key: &String| {
             let read = x25519::Recipient::from_str(key.trim());
@@ -49,11 +49,11 @@ impl Recipients {
     }
 }
 
-/// A small file beside the snapshot.
+/// A small file, such as a key, that is stored with the snapshot.
 pub struct SecretFile {
-    /// Its path, such as `etcd/ca.key`.
+    /// The relative path, such as `etcd/ca.key`.
     pub path: String,
-    /// Its contents.
+    /// The file's contents.
     pub contents: Zeroizing<Vec<u8>>,
 }
 
@@ -63,25 +63,25 @@ impl fmt::Debug for SecretFile {
     }
 }
 
-/// What was in a copy.
+/// The contents of a decrypted backup.
 #[derive(Debug)]
 pub struct OpenedBackup {
-    /// The file with the snapshot.
+    /// The path of the extracted snapshot.
     pub snapshot: PathBuf,
-    /// The files beside it.
-    pub beside: Vec<SecretFile>,
+    /// The secret files that were stored with the snapshot.
+    pub secrets: Vec<SecretFile>,
 }
 
-/// Writes a copy into a temporary file.
+/// Writes an encrypted backup to a temporary file.
 pub(crate) async fn seal(
     name: &str,
     snapshot: &Path,
-    beside: Vec<SecretFile>,
+    secrets: Vec<SecretFile>,
     recipients: &Recipients,
 ) -> Result<NamedTempFile, BackupError> {
     let (name, path, recipients) = (name.to_owned(), snapshot.to_owned(), recipients.clone());
     let work = spawn_blocking(move || {
-        let sealed = write(&name, &path, &beside, &recipients);
+        let sealed = write(&name, &path, &secrets, &recipients);
         sealed.map_err(|source| BackupError::File { path, source })
     });
     work.await.expect("writing does not panic")
@@ -90,7 +90,7 @@ pub(crate) async fn seal(
 fn write(
     name: &str,
     snapshot: &Path,
-    beside: &[SecretFile],
+    secrets: &[SecretFile],
     recipients: &Recipients,
 ) -> io::Result<NamedTempFile> {
     let sealed = NamedTempFile::new()?;
@@ -100,34 +100,34 @@ fn write(
     let mut archive = tar::Builder::new(GzEncoder::new(encrypted, Compression::default()));
     let file = File::open(snapshot)?;
     let length = file.metadata()?.len();
-    archive.append_data(&mut head(length), name, file.take(length))?;
-    for secret in beside {
+    archive.append_data(&mut tar_header(length), name, file.take(length))?;
+    for secret in secrets {
         let contents = &secret.contents[..];
-        let path = format!("{BESIDE}{}", secret.path);
-        archive.append_data(&mut head(contents.len() as u64), path, contents)?;
+        let path = format!("{SECRETS_DIR}{}", secret.path);
+        archive.append_data(&mut tar_header(contents.len() as u64), path, contents)?;
     }
     archive.into_inner()?.finish()?.finish()?;
     sealed.as_file().sync_all()?;
     Ok(sealed)
 }
 
-fn head(length: u64) -> tar::Header {
+fn tar_header(length: u64) -> tar::Header {
     let mut head = tar::Header::new_gnu();
     head.set_size(length);
     head.set_mode(0o600);
     head
 }
 
-/// Reads a copy: the snapshot into a new file of this name in `folder`, the others into memory.
+/// Decrypts a backup. Extracts the snapshot to a new file `name` in `dir`, and the secret files into memory.
 pub(crate) async fn open(
     name: &str,
     sealed: &Path,
     identity: &Path,
-    folder: &Path,
+    dir: &Path,
 ) -> Result<OpenedBackup, BackupError> {
     let (name, sealed) = (name.to_owned(), sealed.to_owned());
-    let (identity, folder) = (identity.to_owned(), folder.to_owned());
-    let work = spawn_blocking(move || read(&name, &sealed, &identity, &folder));
+    let (identity, dir) = (identity.to_owned(), dir.to_owned());
+    let work = spawn_blocking(move || read(&name, &sealed, &identity, &dir));
     work.await.expect("reading does not panic")
 }
 
@@ -135,41 +135,41 @@ fn read(
     name: &str,
     sealed: &Path,
     identity: &Path,
-    folder: &Path,
+    dir: &Path,
 ) -> Result<OpenedBackup, BackupError> {
-    let of_file = |path: &Path, source| BackupError::File {
+    let file_error = |path: &Path, source| BackupError::File {
         path: path.to_owned(),
         source,
     };
-    let damaged = |why: String| BackupError::Sealed {
+    let damaged = |why: String| BackupError::Unreadable {
         name: name.to_owned(),
         why,
     };
-    let keys = File::open(identity).map_err(|error| of_file(identity, error))?;
+    let keys = File::open(identity).map_err(|error| file_error(identity, error))?;
     let keys = age::IdentityFile::from_buffer(BufReader::new(keys));
-    let keys = keys.map_err(|error| of_file(identity, error))?;
+    let keys = keys.map_err(|error| file_error(identity, error))?;
     let keys = keys.into_identities().map_err(|e| damaged(e.to_string()))?;
-    let file = File::open(sealed).map_err(|error| of_file(sealed, error))?;
+    let file = File::open(sealed).map_err(|error| file_error(sealed, error))?;
     let decryptor = age::Decryptor::new_buffered(BufReader::new(file));
     let decryptor = decryptor.map_err(|error| damaged(error.to_string()))?;
     let opened = decryptor.decrypt(keys.iter().map(|key| &**key as &dyn age::Identity));
     let opened = opened.map_err(|error| damaged(error.to_string()))?;
-    // An error removes it: nobody should find a part of the cluster's data there.
-    let mut new = NamedTempFile::new_in(folder).map_err(|error| of_file(folder, error))?;
+    // The temporary file is removed on error, so that no partial cluster data is left behind.
+    let mut new = NamedTempFile::new_in(dir).map_err(|error| file_error(dir, error))?;
     let unpacked = unpack(name, opened, new.as_file_mut());
-    let Some(beside) = unpacked.map_err(|error| damaged(error.to_string()))? else {
+    let Some(secrets) = unpacked.map_err(|error| damaged(error.to_string()))? else {
         return Err(damaged("it has no snapshot".to_owned()));
     };
-    let snapshot = folder.join(name);
-    let kept = new.persist(&snapshot);
-    kept.map_err(|error| of_file(&snapshot, error.error))?;
-    Ok(OpenedBackup { snapshot, beside })
+    let snapshot = dir.join(name);
+    let persisted = new.persist(&snapshot);
+    persisted.map_err(|error| file_error(&snapshot, error.error))?;
+    Ok(OpenedBackup { snapshot, secrets })
 }
 
-/// Returns the files beside the snapshot; none if there is no snapshot.
+/// Writes the snapshot to `to` and returns the secret files, or `None` if the archive has no snapshot.
 fn unpack(name: &str, opened: impl Read, to: &mut File) -> io::Result<Option<Vec<SecretFile>>> {
     let mut archive = tar::Archive::new(GzDecoder::new(opened));
-    let (mut found, mut beside) = (false, Vec::new());
+    let (mut found, mut secrets) = (false, Vec::new());
     for entry in archive.entries()? {
         let mut entry = entry?;
         let path = entry.path()?.to_string_lossy().into_owned();
@@ -177,17 +177,17 @@ fn unpack(name: &str, opened: impl Read, to: &mut File) -> io::Result<Option<Vec
             io::copy(&mut entry, to)?;
             to.sync_all()?;
             found = true;
-        } else if let Some(path) = path.strip_prefix(BESIDE) {
+        } else if let Some(path) = path.strip_prefix(SECRETS_DIR) {
             if entry.size() > SECRET_BYTES_MAX {
                 return Err(io::Error::other(format!("{path} is too large")));
             }
             let mut contents = Zeroizing::new(Vec::new());
             entry.read_to_end(&mut contents)?;
             let path = path.to_owned();
-            beside.push(SecretFile { path, contents });
+            secrets.push(SecretFile { path, contents });
         }
     }
-    Ok(found.then_some(beside))
+    Ok(found.then_some(secrets))
 }
 
 #[cfg(test)]
@@ -196,10 +196,10 @@ mod tests {
     use age::secrecy::ExposeSecret as _;
     use std::fs;
 
-    /// A file with a new private key, and its public key.
-    fn key(folder: &Path, name: &str) -> (PathBuf, String) {
+    /// Writes a new private key to a file, and returns its path and the public key.
+    fn key(dir: &Path, name: &str) -> (PathBuf, String) {
         let key = x25519::Identity::generate();
-        let path = folder.join(name);
+        let path = dir.join(name);
         let text = format!("# a comment\n{}\n", key.to_string().expose_secret());
         fs::write(&path, text).unwrap();
         (path, key.to_public().to_string())
@@ -207,12 +207,12 @@ mod tests {
 
     #[tokio::test]
     async fn open_needs_one_of_the_keys_that_seal_was_given() {
-        let folder = tempfile::tempdir().unwrap();
-        let (one, public_one) = key(folder.path(), "one.txt");
-        let (two, public_two) = key(folder.path(), "two.txt");
-        let (other, _) = key(folder.path(), "other.txt");
+        let dir = tempfile::tempdir().unwrap();
+        let (one, public_one) = key(dir.path(), "one.txt");
+        let (two, public_two) = key(dir.path(), "two.txt");
+        let (other, _) = key(dir.path(), "other.txt");
         let database: Vec<u8> = (0..300_000_u32).map(|n| (n / 7) as u8).collect();
-        let snapshot = folder.path().join("source.db");
+        let snapshot = dir.path().join("source.db");
         fs::write(&snapshot, &database).unwrap();
         let recipients = Recipients::parse(&[public_one, public_two]).unwrap();
         let secret = || SecretFile {
@@ -225,28 +225,31 @@ mod tests {
         assert!(bytes.starts_with(b"age-encryption.org/v1\n"));
         assert!(bytes.len() < database.len(), "it is compressed");
         for identity in [&one, &two] {
-            let opened = open("shop.db", sealed.path(), identity, folder.path());
+            let opened = open("shop.db", sealed.path(), identity, dir.path());
             let opened = opened.await.unwrap();
-            assert_eq!(opened.snapshot, folder.path().join("shop.db"));
+            assert_eq!(opened.snapshot, dir.path().join("shop.db"));
             assert!(fs::read(&opened.snapshot).unwrap() == database);
-            let [found] = &opened.beside[..] else {
+            let [found] = &opened.secrets[..] else {
                 panic!("one file is beside it: {opened:?}")
             };
             assert_eq!(found.path, "etcd/ca.key");
             assert_eq!(found.contents, secret().contents);
         }
-        let refused = open("shop.db", sealed.path(), &other, folder.path()).await;
-        assert!(matches!(refused, Err(BackupError::Sealed { .. })));
+        let refused = open("shop.db", sealed.path(), &other, dir.path()).await;
+        assert!(matches!(refused, Err(BackupError::Unreadable { .. })));
         fs::write(sealed.path(), &bytes[..bytes.len() - 9]).unwrap();
-        let cut = open("shop.db", sealed.path(), &one, folder.path()).await;
-        assert!(matches!(cut, Err(BackupError::Sealed { .. })), "{cut:?}");
+        let cut = open("shop.db", sealed.path(), &one, dir.path()).await;
+        assert!(
+            matches!(cut, Err(BackupError::Unreadable { .. })),
+            "{cut:?}"
+        );
     }
 
     #[tokio::test]
-    async fn open_leaves_no_part_of_a_damaged_copy() {
-        let folder = tempfile::tempdir().unwrap();
-        let (identity, public) = key(folder.path(), "key.txt");
-        // What cannot be compressed: the first parts of the copy are intact.
+    async fn open_leaves_no_part_of_a_damaged_backup() {
+        let dir = tempfile::tempdir().unwrap();
+        let (identity, public) = key(dir.path(), "key.txt");
+        // Use incompressible data, so that the first chunks of the backup stay intact.
         let mut number = 1_u64;
         let noise = std::iter::repeat_with(|| {
             number = number
@@ -254,16 +257,19 @@ mod tests {
                 .wrapping_add(1);
             (number >> 56) as u8
         });
-        let snapshot = folder.path().join("source.db");
+        let snapshot = dir.path().join("source.db");
         fs::write(&snapshot, noise.take(300_000).collect::<Vec<u8>>()).unwrap();
         let recipients = Recipients::parse(&[public]).unwrap();
         let sealed = seal("shop.db", &snapshot, Vec::new(), &recipients);
         let sealed = sealed.await.unwrap();
         let bytes = fs::read(sealed.path()).unwrap();
         fs::write(sealed.path(), &bytes[..bytes.len() - 9]).unwrap();
-        let cut = open("shop.db", sealed.path(), &identity, folder.path()).await;
-        assert!(matches!(cut, Err(BackupError::Sealed { .. })), "{cut:?}");
-        let left = fs::read_dir(folder.path()).unwrap().count();
+        let cut = open("shop.db", sealed.path(), &identity, dir.path()).await;
+        assert!(
+            matches!(cut, Err(BackupError::Unreadable { .. })),
+            "{cut:?}"
+        );
+        let left = fs::read_dir(dir.path()).unwrap().count();
         assert_eq!(left, 2, "the key and the source");
     }
 

@@ -1,65 +1,67 @@
-//! Whose a copy is: its key in the bucket is `backup/CLUSTER/UID/SNAPSHOT.tar.gz.age`.
+//! Identifies a backup's cluster by its object key, `backup/CLUSTER/UID/SNAPSHOT.tar.gz.age`.
 //!
-//! Several clusters can have one name, such as production and its rehearsal. Earlier releases left out
-//! the uid, so nobody can tell whose their copies are.
+//! Several clusters can share a name, such as production and its rehearsal. Earlier releases omitted the UID, so their
+//! backups cannot be attributed to a cluster.
 
-/// Everything under it belongs to backups, so it can share a bucket with a state.
-const FOLDER: &str = "backup";
+/// All backups are stored under this prefix, so they can share a bucket with a state.
+const ROOT: &str = "backup";
 const SUFFIX: &str = ".tar.gz.age";
 
-/// A copy in a bucket. Sorted by cluster, then by time.
+/// A backup in a bucket. Backups sort by cluster, then by time.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct StoredBackup {
-    /// The identity of its cluster; none for a copy of an earlier release.
+    /// The UID of the cluster, or `None` for a backup from an earlier release.
     pub uid: Option<u64>,
-    /// The name of the snapshot's file, which has its time.
+    /// The file name of the snapshot, which includes its timestamp.
     pub name: String,
 }
 
-/// The beginning of the keys of all clusters with this name.
-pub(crate) fn folder(cluster: &str) -> String {
-    format!("{FOLDER}/{cluster}/")
+/// Returns the key prefix of all clusters with this name.
+pub(crate) fn key_prefix(cluster: &str) -> String {
+    format!("{ROOT}/{cluster}/")
 }
 
 impl StoredBackup {
     pub(crate) fn key(&self, cluster: &str) -> String {
         let uid = self.uid.map_or(String::new(), |uid| format!("{uid:016x}/"));
-        format!("{}{uid}{}{SUFFIX}", folder(cluster), self.name)
+        format!("{}{uid}{}{SUFFIX}", key_prefix(cluster), self.name)
     }
 
-    /// The copies among these keys, sorted.
-    pub(crate) fn all_at(cluster: &str, keys: &[String]) -> Vec<Self> {
-        let copies = keys.iter().filter_map(|key| Self::at(cluster, key));
-        let mut copies: Vec<_> = copies.collect();
-        copies.sort();
-        copies
+    /// Returns the backups among `keys`, sorted.
+    pub(crate) fn from_keys(cluster: &str, keys: &[String]) -> Vec<Self> {
+        let backups = keys.iter().filter_map(|key| Self::from_key(cluster, key));
+        let mut backups: Vec<_> = backups.collect();
+        backups.sort();
+        backups
     }
 
-    fn at(cluster: &str, key: &str) -> Option<Self> {
-        let rest = key.strip_prefix(&folder(cluster))?.strip_suffix(SUFFIX)?;
+    fn from_key(cluster: &str, key: &str) -> Option<Self> {
+        let rest = key
+            .strip_prefix(&key_prefix(cluster))?
+            .strip_suffix(SUFFIX)?;
         let (uid, name) = match rest.split_once('/') {
             Some((uid, name)) => (Some(u64::from_str_radix(uid, 16).ok()?), name),
             None => (None, rest),
         };
         let name = name.to_owned();
-        let copy = Self { uid, name };
-        // The name becomes that of a file.
-        (!copy.name.contains('/') && copy.key(cluster) == key).then_some(copy)
+        let backup = Self { uid, name };
+        // The name is later used as a file name.
+        (!backup.name.contains('/') && backup.key(cluster) == key).then_some(backup)
     }
 }
 
-/// Which of these sorted copies the cluster with this uid deletes: its own, but for the newest `keep`.
-pub(crate) fn surplus(mut copies: Vec<StoredBackup>, uid: u64, keep: usize) -> Vec<StoredBackup> {
-    copies.retain(|copy| copy.uid == Some(uid));
-    copies.truncate(copies.len().saturating_sub(keep));
-    copies
+/// Returns the sorted `backups` that the cluster with `uid` deletes: its own, except the newest `keep`.
+pub(crate) fn surplus(mut backups: Vec<StoredBackup>, uid: u64, keep: usize) -> Vec<StoredBackup> {
+    backups.retain(|backup| backup.uid == Some(uid));
+    backups.truncate(backups.len().saturating_sub(keep));
+    backups
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// The first two are keys as earlier releases wrote them.
+    /// The first two keys have the format of earlier releases.
     const KEYS: [&str; 10] = [
         "backup/shop/shop-20261101T000000000Z-r1.db.tar.gz.age",
         "backup/shop/shop-20261102T000000000Z-r2.db.tar.gz.age",
@@ -73,28 +75,28 @@ mod tests {
         "backup/shop-2/0000000000000007/shop-2-20261101T000000000Z-r1.db.tar.gz.age",
     ];
 
-    fn copies() -> Vec<StoredBackup> {
+    fn backups() -> Vec<StoredBackup> {
         let mut keys = KEYS.map(str::to_owned);
         keys.sort();
-        StoredBackup::all_at("shop", &keys)
+        StoredBackup::from_keys("shop", &keys)
     }
 
-    fn keys(copies: &[StoredBackup]) -> Vec<String> {
-        copies.iter().map(|copy| copy.key("shop")).collect()
+    fn keys(backups: &[StoredBackup]) -> Vec<String> {
+        backups.iter().map(|backup| backup.key("shop")).collect()
     }
 
     #[test]
-    fn keys_with_and_without_a_uid_are_copies() {
-        assert_eq!(keys(&copies()), KEYS[..6]);
-        let uids: Vec<_> = copies().iter().map(|copy| copy.uid).collect();
+    fn keys_with_and_without_a_uid_are_backups() {
+        assert_eq!(keys(&backups()), KEYS[..6]);
+        let uids: Vec<_> = backups().iter().map(|backup| backup.uid).collect();
         assert_eq!(uids, [None, None, Some(7), Some(7), Some(0xab), Some(0xab)]);
     }
 
     #[test]
-    fn cluster_deletes_only_its_own_copies() {
-        assert_eq!(keys(&surplus(copies(), 7, 1)), [KEYS[2]]);
-        assert_eq!(keys(&surplus(copies(), 0xab, 1)), [KEYS[4]]);
-        assert_eq!(surplus(copies(), 7, 2), []);
-        assert_eq!(surplus(copies(), 8, 1), []);
+    fn cluster_deletes_only_its_own_backups() {
+        assert_eq!(keys(&surplus(backups(), 7, 1)), [KEYS[2]]);
+        assert_eq!(keys(&surplus(backups(), 0xab, 1)), [KEYS[4]]);
+        assert_eq!(surplus(backups(), 7, 2), []);
+        assert_eq!(surplus(backups(), 8, 1), []);
     }
 }

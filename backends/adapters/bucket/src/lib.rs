@@ -1,8 +1,7 @@
-//! Objects in a bucket: what the shared state and the copies of etcd's snapshots need of an object
-//! store.
+//! The object store operations that the shared state and the etcd backups need.
 //!
-//! Does not know what the objects are. Reading order: this file (the trait), `url` (`s3://…`),
-//! `s3` (requests), `response` (errors and lists).
+//! This crate does not know what the objects contain. Reading order: this file (the trait), `url` (`s3://…`), `s3`
+//! (requests), `response` (errors and lists).
 
 mod response;
 mod s3;
@@ -13,36 +12,36 @@ pub use url::{BucketUrl, InvalidBucketUrl};
 
 use async_trait::async_trait;
 
-/// Why an object store did not do what it was asked for.
+/// Why a request to an object store failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ObjectError {
-    /// No answer, or one that says nothing about the object. The request may have been carried out,
-    /// and can be repeated.
+    /// There was no response, or the response says nothing about the object. The request may have been executed, and
+    /// can be retried.
     #[error("{0}")]
-    Unanswered(String),
-    /// A repetition would be refused as well.
+    Transient(String),
+    /// The request was refused, and a retry would be refused too.
     #[error("{0}")]
     Refused(String),
 }
 
-/// An object store. Every request is one try: the caller decides about repetitions. Only a download that has
-/// begun resumes by itself. A request that makes no progress fails.
+/// An object store. Each request is a single attempt, and the caller decides whether to retry. Only a download that has
+/// already started resumes automatically. A request that makes no progress fails.
 ///
-/// A read has to show every write that was answered before the read began, as S3 does.
+/// A read must reflect every write that was acknowledged before the read started, as in S3.
 #[async_trait]
 pub trait ObjectStore: Send + Sync {
-    /// Creates an object. Returns false, and changes nothing, if there is one with this key.
+    /// Creates an object. Returns `false` and changes nothing if the key already exists.
     async fn create(&self, key: &str, bytes: &[u8]) -> Result<bool, ObjectError>;
 
     /// Creates or replaces an object.
     async fn put(&self, key: &str, bytes: &[u8]) -> Result<(), ObjectError>;
 
-    /// Reads an object; none if there is none.
+    /// Reads an object, or returns `None` if it does not exist.
     async fn get(&self, key: &str) -> Result<Option<Vec<u8>>, ObjectError>;
 
-    /// All keys that begin with `prefix`, sorted.
+    /// Returns all keys that start with `prefix`, sorted.
     async fn list(&self, prefix: &str) -> Result<Vec<String>, ObjectError>;
 
-    /// Deletes an object, if there is one.
+    /// Deletes an object if it exists.
     async fn delete(&self, key: &str) -> Result<(), ObjectError>;
 }

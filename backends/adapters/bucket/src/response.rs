@@ -1,22 +1,22 @@
-//! What a bucket's answers say: its errors, and pages of lists. Both are XML.
+//! Parses a bucket's XML responses: errors, and pages of key lists.
 
 use crate::ObjectError;
 use quick_xml::events::Event;
 use quick_xml::{Reader, XmlVersion};
 use std::error::Error;
 
-/// Texts of elements, in the order of the document.
-fn texts(document: &str) -> Vec<(String, String)> {
+/// Returns the name and text of each element, in document order.
+fn element_texts(document: &str) -> Vec<(String, String)> {
     let mut reader = Reader::from_str(document);
-    let (mut at, mut found) = (String::new(), Vec::new());
+    let (mut element_name, mut found) = (String::new(), Vec::new());
     loop {
         match reader.read_event() {
-            Ok(Event::Start(start)) => start.name().0.clone_into(&mut at),
+            Ok(Event::Start(start)) => start.name().0.clone_into(&mut element_name),
             Ok(Event::Text(text)) => {
                 let text = text.xml_content(XmlVersion::Explicit1_0);
                 let text = text.trim();
                 if !text.is_empty() {
-                    found.push((at.clone(), text.to_owned()));
+                    found.push((element_name.clone(), text.to_owned()));
                 }
             }
             Ok(Event::Eof) | Err(_) => return found,
@@ -30,67 +30,67 @@ fn first<'a>(texts: &'a [(String, String)], name: &str) -> Option<&'a str> {
     named.next().map(|(_, text)| text.as_str())
 }
 
-/// A page of a list.
+/// One page of a key list.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct KeyPage {
     pub(crate) keys: Vec<String>,
-    /// Asks for the next page; none after the last one.
-    pub(crate) next: Option<String>,
+    /// The continuation token for the next page, or `None` on the last page.
+    pub(crate) next_token: Option<String>,
 }
 
 impl KeyPage {
-    /// None if the text is not a list.
+    /// Returns `None` if the document is not a key list.
     pub(crate) fn parse(document: &str) -> Option<Self> {
         if !document.contains("<ListBucketResult") {
             return None;
         }
-        let texts = texts(document);
+        let texts = element_texts(document);
         let more = first(&texts, "IsTruncated") == Some("true");
-        let next = first(&texts, "NextContinuationToken").filter(|_| more);
-        let next = next.map(str::to_owned);
+        let next_token = first(&texts, "NextContinuationToken").filter(|_| more);
+        let next_token = next_token.map(str::to_owned);
         let keys = texts.into_iter().filter(|(name, _)| name == "Key");
         Some(Self {
             keys: keys.map(|(_, key)| key).collect(),
-            next,
+            next_token,
         })
     }
 }
 
-/// The code of a refusal, such as `NoSuchKey`.
+/// Returns the error code in a response body, such as `NoSuchKey`.
 pub(crate) fn code(body: &str) -> Option<String> {
     element(body, "Code")
 }
 
 /// The text of the first element with this name.
 pub(crate) fn element(body: &str, name: &str) -> Option<String> {
-    first(&texts(body), name).map(str::to_owned)
+    first(&element_texts(body), name).map(str::to_owned)
 }
 
-/// The error for a status that is not a success.
-pub(crate) fn refusal(what: &str, status: u16, body: &str) -> ObjectError {
-    let texts = texts(body);
+/// Converts an unsuccessful response to an error.
+pub(crate) fn status_error(what: &str, status: u16, body: &str) -> ObjectError {
+    let texts = element_texts(body);
     let mut text = format!("{what}: the object store returned {status}");
     for part in ["Code", "Message"] {
-        if let Some(said) = first(&texts, part) {
-            text.push_str(&format!(": {said}"));
+        if let Some(detail) = first(&texts, part) {
+            text.push_str(&format!(": {detail}"));
         }
     }
     // S3 reports a damaged or stalled upload with status 400, and a failure to join its parts with 200.
     if let Some("BadDigest" | "RequestTimeout" | "InternalError" | "SlowDown") =
         first(&texts, "Code")
     {
-        return ObjectError::Unanswered(text);
+        return ObjectError::Transient(text);
     }
-    // 409: another request for the same object was under way. 501: the store lacks a feature.
+    // 409: another request for the same object was in progress. 501: the store does not implement a feature.
     match status {
         501 => ObjectError::Refused(text),
-        408 | 409 | 425 | 429 | 500.. => ObjectError::Unanswered(text),
+        408 | 409 | 425 | 429 | 500.. => ObjectError::Transient(text),
         _ => ObjectError::Refused(text),
     }
 }
 
-/// The error for a request without an answer. The URL has the signature, so it is left out.
-pub(crate) fn unanswered(what: &str, error: reqwest::Error) -> ObjectError {
+/// Converts the error of a request that got no response. Omits the URL, because it contains the signature.
+pub(crate) fn transport_error(what: &str, error: reqwest::Error) -> ObjectError {
     let error = error.without_url();
     let mut text = format!("{what}: {error}");
     let mut next = error.source();
@@ -98,7 +98,7 @@ pub(crate) fn unanswered(what: &str, error: reqwest::Error) -> ObjectError {
         text.push_str(&format!(": {cause}"));
         next = cause.source();
     }
-    ObjectError::Unanswered(text)
+    ObjectError::Transient(text)
 }
 
 #[cfg(test)]
@@ -120,15 +120,15 @@ mod tests {
         for more in [true, false] {
             let read = KeyPage::parse(&page(more)).unwrap();
             assert_eq!(read.keys, keys);
-            assert_eq!(read.next.as_deref(), more.then_some("1/a="));
+            assert_eq!(read.next_token.as_deref(), more.then_some("1/a="));
         }
         assert_eq!(KeyPage::parse("<html>"), None);
     }
 
     #[test]
-    fn refusal_tells_the_reason_and_whether_to_try_again() {
+    fn status_error_has_the_reason_and_whether_to_retry() {
         let body = "<Error><Code>AccessDenied</Code><Message>No.</Message></Error>";
-        let refused = refusal("GET a", 403, body);
+        let refused = status_error("GET a", 403, body);
         let text = "GET a: the object store returned 403: AccessDenied: No.";
         assert_eq!(refused, ObjectError::Refused(text.to_owned()));
         for (status, again) in [
@@ -138,9 +138,9 @@ mod tests {
             (501, false),
             (503, true),
         ] {
-            let error = refusal("GET a", status, "");
+            let error = status_error("GET a", status, "");
             assert_eq!(
-                matches!(error, ObjectError::Unanswered(_)),
+                matches!(error, ObjectError::Transient(_)),
                 again,
                 "{status}"
             );

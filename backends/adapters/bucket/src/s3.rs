@@ -1,8 +1,7 @@
-//! A bucket that speaks S3's protocol.
+//! A client for an S3-compatible bucket.
 //!
-//! Reading order: this file (what can be done with objects), `request` (one signed request and its
-//! answer), `upload` and `download` (transfers that resume),
-//! `connect` (where the bucket is, and whose credentials are used).
+//! Reading order: this file (the object operations), `request` (one signed request and its response), `upload` and
+//! `download` (resumable transfers), `connect` (the bucket's endpoint and credentials).
 
 mod body;
 mod connect;
@@ -11,14 +10,14 @@ mod request;
 mod retry;
 mod upload;
 
-use crate::response::{KeyPage, refusal};
+use crate::response::{KeyPage, status_error};
 use crate::{ObjectError, ObjectStore};
 use async_trait::async_trait;
 use body::UploadBody;
 use download::ObjectDownload;
 use md5::{Digest as _, Md5};
 use quorate_vendor_http::aws::AwsSignature;
-use request::{S3Request, error_of, text, too_long};
+use request::{S3Request, error_of, read_text, too_long};
 use reqwest::header::IF_NONE_MATCH;
 use reqwest::{Client, Method, StatusCode, Url};
 use retry::with_retries;
@@ -28,14 +27,14 @@ use tokio::fs::File;
 use tokio::io::AsyncWriteExt as _;
 use upload::{BucketUpload, PART_BYTES};
 
-/// Stops a list that never ends.
+/// Guards against a list that never ends.
 const PAGES_MAX: usize = 10_000;
-/// The most that is read into memory: one object, or all pages of a list.
+/// The maximum number of bytes that are read into memory for one object, or for all pages of a list.
 const MEMORY_BYTES_MAX: u64 = 1 << 30;
-/// The most that is written into a file: more than any snapshot of etcd.
+/// The maximum number of bytes that are written to a file. It exceeds the size of any etcd snapshot.
 const FILE_BYTES_MAX: u64 = 20 << 30;
 
-/// A place in a bucket, with its credentials.
+/// A key prefix in a bucket, with the credentials to access it.
 pub struct S3Bucket {
     client: Client,
     /// The URL of the bucket, which ends with a slash.
@@ -51,10 +50,10 @@ impl fmt::Debug for S3Bucket {
 }
 
 impl S3Bucket {
-    /// Uploads a file, and replaces an existing object.
+    /// Uploads a file, replacing any existing object.
     ///
     /// # Errors
-    /// If the file cannot be read, or as for every request.
+    /// If the file cannot be read or a request fails.
     pub async fn put_file(&self, key: &str, path: &Path) -> Result<(), ObjectError> {
         let upload = BucketUpload {
             bucket: self,
@@ -65,10 +64,10 @@ impl S3Bucket {
         Box::pin(upload.run()).await
     }
 
-    /// Downloads an object into a new file. Returns false if there is none.
+    /// Downloads an object into a new file. Returns `false` if the object does not exist.
     ///
     /// # Errors
-    /// If the file cannot be written, or as for every request. Then a part of it may be there.
+    /// If the file cannot be written or a request fails. A partial file may then remain.
     pub async fn get_file(&self, key: &str, path: &Path) -> Result<bool, ObjectError> {
         let unwritable = |error| ObjectError::Refused(format!("{}: {error}", path.display()));
         let start = || ObjectDownload::start(self, key, FILE_BYTES_MAX);
@@ -83,18 +82,18 @@ impl S3Bucket {
         Ok(true)
     }
 
-    /// Returns false if the object exists, and was to be created.
-    async fn write(&self, key: &str, creates: bool, bytes: &[u8]) -> Result<bool, ObjectError> {
+    /// Returns `false` if `create_only` is set and the object already exists.
+    async fn write(&self, key: &str, create_only: bool, bytes: &[u8]) -> Result<bool, ObjectError> {
         let mut request = S3Request::new(Method::PUT, key)
             .checksum(Md5::new_with_prefix(bytes))
             .body(UploadBody::of_bytes(bytes));
-        if creates {
+        if create_only {
             request = request.header(IF_NONE_MATCH, "*");
         }
         let response = self.send(request).await?;
         match response.status() {
             StatusCode::OK => Ok(true),
-            StatusCode::PRECONDITION_FAILED if creates => Ok(false),
+            StatusCode::PRECONDITION_FAILED if create_only => Ok(false),
             _ => Err(error_of(key, response).await),
         }
     }
@@ -122,26 +121,26 @@ impl ObjectStore for S3Bucket {
     }
 
     async fn list(&self, prefix: &str) -> Result<Vec<String>, ObjectError> {
-        let whole = format!("{}{prefix}", self.prefix);
+        let full_prefix = format!("{}{prefix}", self.prefix);
         let (mut keys, mut next, mut bytes) = (Vec::new(), None::<String>, 0);
         for _ in 0..PAGES_MAX {
             let mut query = Vec::new();
             if let Some(next) = &next {
                 query.push(("continuation-token", next.as_str()));
             }
-            query.extend([("list-type", "2"), ("prefix", whole.as_str())]);
+            query.extend([("list-type", "2"), ("prefix", full_prefix.as_str())]);
             let response = self.send(S3Request::list(&query)).await?;
             let status = response.status();
-            let body = text(prefix, response).await?;
+            let body = read_text(prefix, response).await?;
             bytes += body.len() as u64;
             if bytes > MEMORY_BYTES_MAX {
                 return Err(too_long(prefix, MEMORY_BYTES_MAX));
             }
             let page = KeyPage::parse(&body).filter(|_| status.is_success());
-            let page = page.ok_or_else(|| refusal(prefix, status.as_u16(), &body))?;
+            let page = page.ok_or_else(|| status_error(prefix, status.as_u16(), &body))?;
             let ours = page.keys.iter();
             keys.extend(ours.filter_map(|key| Some(key.strip_prefix(&self.prefix)?.to_owned())));
-            next = page.next;
+            next = page.next_token;
             if next.is_none() {
                 keys.sort();
                 return Ok(keys);

@@ -1,26 +1,26 @@
-//! `s3://BUCKET/PREFIX`, and after a `?` what this bucket does not share with others.
+//! Bucket URLs: `s3://BUCKET/PREFIX`, optionally followed by `?` and settings that apply only to this bucket.
 
 use std::fmt;
 use std::path::Path;
 
 const SCHEME: &str = "s3://";
 
-/// A place in a bucket.
+/// A bucket and a key prefix in it, with optional connection settings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BucketUrl {
     /// The name of the bucket.
     pub bucket: String,
-    /// The beginning of all keys there, without a slash at its end; may be empty.
+    /// The prefix of all keys, without a trailing slash. May be empty.
     pub prefix: String,
-    /// The URL of the object store, in place of the one in the environment.
+    /// The URL of the object store. Overrides the endpoint in the environment.
     pub endpoint: Option<String>,
-    /// The region, likewise.
+    /// The region. Overrides the region in the environment.
     pub region: Option<String>,
-    /// The profile with the access key, in the files of AWS's tools.
+    /// The profile in the AWS configuration files that provides the access key.
     pub profile: Option<String>,
 }
 
-/// A text that is not such a URL.
+/// The error for a string that is not a valid bucket URL.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "`{0}` is not a valid bucket URL: write `s3://BUCKET/PREFIX` with letters, digits, `-`, `_` \
@@ -30,41 +30,41 @@ pub struct BucketUrl {
 pub struct InvalidBucketUrl(String);
 
 impl BucketUrl {
-    /// Whether a path of the command line is meant as a place in a bucket. A shell or a path library
-    /// may have removed one of the slashes.
+    /// Returns whether a command-line path is meant as a bucket URL. A shell or a path library may have removed one of
+    /// the two slashes.
     #[must_use]
-    pub fn is_meant(path: &Path) -> bool {
+    pub fn is_bucket_path(path: &Path) -> bool {
         path.to_str().is_some_and(|text| text.starts_with("s3:/"))
     }
 
-    /// Reads a URL.
+    /// Parses a bucket URL.
     ///
     /// # Errors
-    /// If it is none.
+    /// If `text` is not a valid bucket URL.
     pub fn parse(text: &str) -> Result<Self, InvalidBucketUrl> {
-        let wrong = || InvalidBucketUrl(text.to_owned());
-        let rest = text.strip_prefix(SCHEME).ok_or_else(wrong)?;
+        let invalid = || InvalidBucketUrl(text.to_owned());
+        let rest = text.strip_prefix(SCHEME).ok_or_else(invalid)?;
         let (rest, options) = rest.split_once('?').unwrap_or((rest, ""));
         let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
         let prefix = prefix.trim_end_matches('/');
-        let plain = |text: &str| {
+        let is_plain = |text: &str| {
             let allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
             !text.is_empty() && text != "." && text != ".." && text.bytes().all(allowed)
         };
-        let fits = plain(bucket) && (prefix.is_empty() || prefix.split('/').all(plain));
-        let place = fits.then(|| Self {
+        let is_valid = is_plain(bucket) && (prefix.is_empty() || prefix.split('/').all(is_plain));
+        let url = is_valid.then(|| Self {
             bucket: bucket.to_owned(),
             prefix: prefix.to_owned(),
             endpoint: None,
             region: None,
             profile: None,
         });
-        let place = place.and_then(|place| place.with_options(options));
-        place.ok_or_else(wrong)
+        let url = url.and_then(|url| url.with_options(options));
+        url.ok_or_else(invalid)
     }
 
-    /// None if an option is unknown, empty or given twice. No value has an `@`: the URL is printed, so it
-    /// must not contain a password.
+    /// Returns `None` if an option is unknown, empty or repeated. Values may not contain `@`, because the URL is
+    /// printed and so must not include a password.
     fn with_options(mut self, options: &str) -> Option<Self> {
         for option in options.split_terminator('&') {
             let (name, value) = option.split_once('=')?;
@@ -75,8 +75,8 @@ impl BucketUrl {
                 _ => return None,
             };
             let allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.:/[]".contains(&byte);
-            let fits = !value.is_empty() && value.bytes().all(allowed);
-            if !fits || slot.replace(value.to_owned()).is_some() {
+            let is_valid = !value.is_empty() && value.bytes().all(allowed);
+            if !is_valid || slot.replace(value.to_owned()).is_some() {
                 return None;
             }
         }
@@ -89,15 +89,15 @@ impl fmt::Display for BucketUrl {
         let Self { bucket, prefix, .. } = self;
         let slash = if prefix.is_empty() { "" } else { "/" };
         write!(f, "{SCHEME}{bucket}{slash}{prefix}")?;
-        let mut before = '?';
+        let mut separator = '?';
         for (name, value) in [
             ("endpoint", &self.endpoint),
             ("region", &self.region),
             ("profile", &self.profile),
         ] {
             if let Some(value) = value {
-                write!(f, "{before}{name}={value}")?;
-                before = '&';
+                write!(f, "{separator}{name}={value}")?;
+                separator = '&';
             }
         }
         Ok(())
@@ -142,11 +142,11 @@ mod tests {
         ] {
             assert!(BucketUrl::parse(text).is_err(), "{text}");
         }
-        let said = BucketUrl::parse("b/shop").unwrap_err().to_string();
-        let forms = said.split('`').filter(|it| it.contains("://"));
+        let message = BucketUrl::parse("b/shop").unwrap_err().to_string();
+        let forms = message.split('`').filter(|it| it.contains("://"));
         let advised = BucketUrl::parse(&forms.collect::<String>()).unwrap();
         assert_eq!(advised.profile.as_deref(), Some("NAME"));
-        assert!(BucketUrl::is_meant(Path::new("s3:/b/shop")));
-        assert!(!BucketUrl::is_meant(Path::new("states/s3")));
+        assert!(BucketUrl::is_bucket_path(Path::new("s3:/b/shop")));
+        assert!(!BucketUrl::is_bucket_path(Path::new("states/s3")));
     }
 }

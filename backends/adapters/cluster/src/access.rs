@@ -1,22 +1,22 @@
-//! Access to a cluster: finds a control plane that answers, reads the administrator's credentials
-//! there and keeps them in memory only, and opens tunnels to the API server and etcd.
+//! Access to a cluster: finds a control plane node that responds, reads the administrator's credentials from it into
+//! memory only, and opens tunnels to the API server and etcd.
 //!
 //! Does not know what the requests are about.
 
-mod authorities;
 mod background;
+mod cas;
 mod clients;
 pub(crate) mod concurrent;
 mod credentials;
 mod known;
 mod local_api;
+mod node_locks;
 mod pem;
 mod route;
-mod turns;
 mod volume_memory;
 
-pub use authorities::ClusterAuthorities;
 use background::BackgroundTasks;
+pub use cas::ClusterCas;
 pub(crate) use clients::ApiCredentials;
 #[cfg(test)]
 pub(crate) use credentials::tests::test_credentials;
@@ -24,9 +24,9 @@ pub(crate) use credentials::{ClientCredentials, ClusterCredentials};
 use known::KnownCa;
 pub use known::KnownCluster;
 pub(crate) use local_api::LocalApi;
+pub(crate) use node_locks::NodeLocks;
 pub(crate) use pem::Certificates;
 pub(crate) use route::{ControlPlaneRoute, OpenGateways};
-pub(crate) use turns::NodeTurns;
 use volume_memory::VolumeMemory;
 
 use crate::addons::DryRuns;
@@ -43,12 +43,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::sync::OnceCell;
 
-/// The addresses of machines, as a call has them. They are public, except for private machines.
+/// The machines' addresses, as passed with a call. They are public, except for those of private machines.
 pub(crate) type PublicAddresses = [(ResourceId, Ipv4Addr)];
 
-/// How long a route is used without a new check.
+/// How long a cached route is used without being checked again.
 const ROUTE_LIFETIME: Duration = Duration::from_secs(5);
-/// The limit for a cheap request.
+/// The timeout of a cheap request.
 const PING_TIMEOUT: Duration = Duration::from_secs(2);
 /// The addresses of etcd and of the API server on every control plane.
 const LOCAL_ETCD: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 2379);
@@ -57,45 +57,45 @@ const LOCAL_API: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 6443);
 /// Access to one cluster.
 pub struct ClusterAccess<R> {
     hosts: Arc<MachineAdapter<R>>,
-    /// The same adapter, for background tasks.
+    /// The same adapter as `hosts`, for background tasks.
     detached: Arc<dyn DetachedJobs>,
     pub(crate) manifest: Arc<Manifest>,
     pub(crate) snapshots: Option<SnapshotDir>,
-    /// The most bytes that any attempt has downloaded of the snapshot before a membership change.
+    /// The most bytes that any attempt has downloaded of the snapshot that precedes a membership change.
     pub(crate) snapshot_progress: Arc<AtomicU64>,
-    /// Changes of etcd's membership that were tried, with the member's id.
-    pub(crate) tried: Mutex<BTreeSet<(Verb, u64)>>,
-    /// The cluster's network, once it is read.
+    /// The etcd membership changes that have been attempted, with the member's ID.
+    pub(crate) attempted_changes: Mutex<BTreeSet<(Verb, u64)>>,
+    /// The cluster's network, once it has been read.
     pub(crate) network: OnceCell<ClusterNetwork>,
-    pub(crate) turns: NodeTurns,
+    pub(crate) node_locks: NodeLocks,
     /// The add-ons that are being applied, and the snapshot before a membership change.
     pub(crate) background: BackgroundTasks,
     pub(crate) dry_runs: DryRuns,
     pub(crate) volume_memory: VolumeMemory,
     known: KnownCluster,
-    /// The cluster's certificate authorities, once they are known.
+    /// The cluster's CAs, once they are known.
     ca: Mutex<KnownCa>,
     cache: Mutex<AccessCache>,
 }
 
-/// Kept between calls; all of it can be found out again.
+/// State that is cached between calls. All of it can be rediscovered.
 #[derive(Default)]
 struct AccessCache {
     route: Option<(ControlPlaneRoute, Instant)>,
-    last: Option<ResourceId>,
-    /// Machines with a bad network. Their etcd member and API server respond locally, but reads through them time out.
+    last_machine: Option<ResourceId>,
+    /// Machines with a degraded network: their etcd and API server respond locally, but reads through them time out.
     degraded: BTreeSet<ResourceId>,
     tunnels: BTreeMap<(ResourceId, SocketAddrV4), Arc<SshTunnel>>,
     healthy_since: HealthySince,
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Access through these machines.
+    /// Creates access to the cluster through `hosts`.
     pub fn new(hosts: Arc<MachineAdapter<R>>, manifest: Arc<Manifest>) -> Self
     where
         R: 'static,
     {
-        // Fails if the process has a provider already, which is then used.
+        // Fails if the process already has a TLS provider, which is then used.
         drop(rustls::crypto::ring::default_provider().install_default());
         Self {
             detached: Arc::<MachineAdapter<R>>::clone(&hosts),
@@ -103,9 +103,9 @@ impl<R: JobRunner> ClusterAccess<R> {
             manifest,
             snapshots: None,
             snapshot_progress: Arc::default(),
-            tried: Mutex::default(),
+            attempted_changes: Mutex::default(),
             network: OnceCell::new(),
-            turns: NodeTurns::default(),
+            node_locks: NodeLocks::default(),
             background: BackgroundTasks::default(),
             dry_runs: DryRuns::default(),
             volume_memory: VolumeMemory::default(),
@@ -115,10 +115,10 @@ impl<R: JobRunner> ClusterAccess<R> {
         }
     }
 
-    /// Compares the answers of machines with what the state says.
+    /// Sets the recorded facts against which the machines' responses are verified.
     #[must_use]
     pub fn with_known(mut self, known: KnownCluster) -> Self {
-        self.ca = Mutex::new(KnownCa::of(&known));
+        self.ca = Mutex::new(KnownCa::from_state(&known));
         self.known = known;
         self
     }
@@ -135,8 +135,8 @@ impl<R: JobRunner> ClusterAccess<R> {
         &self.hosts
     }
 
-    /// Runs a job on a machine. The future is on the heap: many calls have several of them, one in another, and
-    /// a thread's stack is small.
+    /// Runs a job on a machine. The future is boxed, because many calls nest several of them and a thread's stack is
+    /// small.
     pub(crate) async fn run(
         &self,
         machine: &ResourceId,
@@ -146,12 +146,12 @@ impl<R: JobRunner> ClusterAccess<R> {
         Box::pin(self.hosts.run(machine, addresses, job)).await
     }
 
-    /// Runs jobs on a machine without borrowing this value.
+    /// Returns a handle that runs jobs on a machine without borrowing `self`.
     pub(crate) fn jobs_on(&self, machine: &ResourceId, addresses: &PublicAddresses) -> NodeJobs {
-        Arc::clone(&self.detached).on(machine.clone(), addresses.to_vec())
+        Arc::clone(&self.detached).jobs_on(machine.clone(), addresses.to_vec())
     }
 
-    /// The status of a control plane's etcd member, whether or not it knows a leader.
+    /// Returns the status of a control plane node's etcd member, whether or not it has a leader.
     pub(crate) async fn status_at(
         &self,
         machine: &ResourceId,
@@ -164,14 +164,14 @@ impl<R: JobRunner> ClusterAccess<R> {
     /// A client of the Kubernetes API.
     ///
     /// # Errors
-    /// As [`Self::route`], and `Retryable` if no API server answers.
+    /// As [`Self::route`], and `Retryable` if no API server responds.
     pub(crate) async fn api(&self, addresses: &PublicAddresses) -> Result<kube::Client, ApiError> {
         let mut route = self.route(addresses, None).await?;
-        if !route.api {
+        if !route.api_responds {
             self.lock_cache().route = None;
             route = self.route(addresses, None).await?;
         }
-        if !route.api {
+        if !route.api_responds {
             self.lock_cache().route = None;
             return Err(ApiError::new(
                 ErrorClass::Retryable,
@@ -190,8 +190,8 @@ impl<R: JobRunner> ClusterAccess<R> {
         self.gateway(route, addresses, LOCAL_ETCD).await
     }
 
-    /// Passes a result on. After an error that may come from the route, the next request looks for
-    /// another.
+    /// Returns `outcome` unchanged. If it is an error that the route may have caused, the next request searches for a
+    /// new route.
     pub(crate) fn forget_route_on_error<T>(
         &self,
         outcome: Result<T, ApiError>,
@@ -214,34 +214,34 @@ impl<R: JobRunner> ClusterAccess<R> {
 
     /// See [`crate::ClusterAdapter::set_degraded`].
     pub(crate) fn set_degraded(&self, machines: BTreeSet<ResourceId>) -> bool {
-        let mut kept = self.lock_cache();
-        let is_affected = match &kept.last {
+        let mut cache = self.lock_cache();
+        let is_affected = match &cache.last_machine {
             Some(last) => machines.contains(last),
             None => machines
                 .iter()
                 .any(|it| self.has_role(it, Role::ControlPlane)),
         };
         if is_affected {
-            kept.route = None;
+            cache.route = None;
         }
-        kept.degraded = machines;
+        cache.degraded = machines;
         is_affected
     }
 
-    /// Whether any machine is known to have a bad network.
+    /// Whether any machine is known to have a degraded network.
     pub(crate) fn has_degraded(&self) -> bool {
         !self.lock_cache().degraded.is_empty()
     }
 
-    /// Forgets route and tunnels.
+    /// Drops the cached route and tunnels.
     pub(crate) fn forget_route(&self) {
-        let mut kept = self.lock_cache();
-        kept.route = None;
-        kept.tunnels.clear();
+        let mut cache = self.lock_cache();
+        cache.route = None;
+        cache.tunnels.clear();
     }
 
-    /// An open tunnel. Existing ones are used again, because the shared ssh connection keeps each
-    /// forwarded port until it closes.
+    /// Returns an open tunnel. Existing tunnels are reused, because the shared SSH connection keeps each forwarded port
+    /// until it closes.
     async fn tunnel(
         &self,
         machine: &ResourceId,
@@ -249,8 +249,8 @@ impl<R: JobRunner> ClusterAccess<R> {
         to: SocketAddrV4,
     ) -> Result<Arc<SshTunnel>, ApiError> {
         let key = (machine.clone(), to);
-        let there = self.lock_cache().tunnels.get(&key).cloned();
-        if let Some(tunnel) = there
+        let cached = self.lock_cache().tunnels.get(&key).cloned();
+        if let Some(tunnel) = cached
             && tokio::net::UnixStream::connect(tunnel.socket())
                 .await
                 .is_ok()
@@ -266,23 +266,27 @@ impl<R: JobRunner> ClusterAccess<R> {
         self.cache.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Works on the health of etcd's members.
-    pub(crate) fn with_healthy_since<T>(&self, look: impl FnOnce(&mut HealthySince) -> T) -> T {
-        look(&mut self.lock_cache().healthy_since)
+    /// Runs `update` on the record of how long each etcd member has been healthy.
+    pub(crate) fn with_healthy_since<T>(&self, update: impl FnOnce(&mut HealthySince) -> T) -> T {
+        update(&mut self.lock_cache().healthy_since)
     }
 
     /// Machines with an address that are control planes in the manifest.
     pub(crate) fn control_planes<'a>(&self, addresses: &'a PublicAddresses) -> Vec<&'a ResourceId> {
-        let ours = |id: &&ResourceId| self.has_role(id, Role::ControlPlane);
-        addresses.iter().map(|(id, _)| id).filter(ours).collect()
+        let is_control_plane = |id: &&ResourceId| self.has_role(id, Role::ControlPlane);
+        addresses
+            .iter()
+            .map(|(id, _)| id)
+            .filter(is_control_plane)
+            .collect()
     }
 
-    /// Whether the manifest gives a role to a machine's pool.
+    /// Whether the machine's pool has `role` in the manifest.
     pub(crate) fn has_role(&self, machine: &ResourceId, role: Role) -> bool {
         let pool = machine.as_str().split('/').nth(1);
         let pools = &self.manifest.spec.node_pools;
-        let mut able = pools.iter().filter(|pool| pool.roles.contains(&role));
-        able.any(|able| Some(able.name.as_str()) == pool)
+        let mut with_role = pools.iter().filter(|pool| pool.roles.contains(&role));
+        with_role.any(|with_role| Some(with_role.name.as_str()) == pool)
     }
 
     /// The name of the cluster.

@@ -1,9 +1,9 @@
 //! Cluster add-ons: installs the network plugin, replicated storage, and the add-ons of the manifest, and spreads CoreDNS.
 //!
-//! The modules below make the objects, in pure functions. This file applies them and marks what is
+//! The submodules build the objects in pure functions. This file applies them, and writes a marker for what is
 //! installed.
 
-mod addon_mark;
+mod addon_marker;
 mod apply;
 mod builtin;
 mod chart;
@@ -20,7 +20,7 @@ mod install;
 mod installed;
 mod longhorn;
 mod manifest_text;
-mod mark;
+mod marker;
 pub(crate) mod node_labels;
 mod readiness;
 mod redaction;
@@ -38,8 +38,8 @@ pub use downloads::{check_chart, check_download};
 pub(crate) use dry_runs::DryRuns;
 pub use helm::check_helm;
 pub(crate) use install::{ADDON_WAIT, AddonCall};
-pub(crate) use mark::{STORAGE_MARK, marked_fingerprint};
-pub use releases::{lacks_network_manifest, preflight};
+pub(crate) use marker::{STORAGE_MARKER, marked_fingerprint};
+pub use releases::{is_network_manifest_missing, preflight};
 pub(crate) use rook::{
     EVACUATING, NAMESPACE as CEPH_NAMESPACE, POOL as CEPH_POOL, class_of as ceph_class_of,
     provider_of as ceph_provider_of, replicated as ceph_replicated,
@@ -57,19 +57,19 @@ use quorate_model::resource::ResourceSpec;
 use quorate_model::storage::local_volumes;
 use serde_json::{Value, json};
 
-/// Quorate's objects for the replicated storage: storage classes, and for Ceph cluster and pools.
-/// The release of the project is not among them.
+/// Returns Quorate's own objects for replicated storage: StorageClasses and, for Ceph, the cluster and pools. The
+/// upstream release's objects are not included.
 #[must_use]
 pub fn storage(manifest: &Manifest) -> Vec<Value> {
     let Some(storage) = &manifest.spec.storage else {
         return Vec::new();
     };
-    let near = local_volumes(manifest);
+    let local = local_volumes(manifest);
     match storage.engine {
-        StorageEngine::Longhorn => longhorn::classes(&near),
+        StorageEngine::Longhorn => longhorn::classes(&local),
         StorageEngine::RookCeph => {
             let version = releases::default_release(manifest, storage.engine);
-            rook::cluster(&near, storage.replicas, storage.spread, version)
+            rook::cluster(&local, storage.replicas, storage.spread, version)
         }
     }
 }
@@ -93,8 +93,8 @@ impl<R: JobRunner> ClusterAccess<R> {
             let client = self.api(addresses).await?;
             let maps =
                 ResourceClient::<ConfigMap>::namespaced(&client, "kube-system", REQUEST_TIMEOUT);
-            let there = maps.find(cni::CILIUM).await?;
-            let data = there.and_then(|map| map.data).unwrap_or_default();
+            let installed = maps.find(cni::CILIUM).await?;
+            let data = installed.and_then(|map| map.data).unwrap_or_default();
             if let Some(cidr) = data.get(cni::CILIUM_POOL) {
                 *pool = json!(cidr);
             }
@@ -103,7 +103,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         self.apply_objects(addresses, &objects).await
     }
 
-    /// Installs or updates the replicated storage, and marks that at the end.
+    /// Installs or updates the replicated storage, and writes its marker last.
     ///
     /// # Errors
     /// As [`Self::install_network`]; also `Invalid` if the manifest is older than the installed
@@ -120,7 +120,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         self.forget_route_on_error(installed::keep_installed(&client, &mut objects).await)?;
         self.forget_route_on_error(Box::pin(self.label_for_storage(&call.addresses)).await)?;
         controllers::spread(&self.manifest, &mut objects);
-        objects.push(mark::storage_mark(spec.fingerprint(), &release));
+        objects.push(marker::storage_marker(spec.fingerprint(), &release));
         self.forget_route_on_error(self.apply_objects(&call.addresses, &objects).await)?;
         Ok(Reply::Done)
     }

@@ -1,5 +1,5 @@
-//! Nodes in the Kubernetes API: observe, label, drain and delete them; the cluster's network; and the
-//! tokens of joins.
+//! Observes, labels, drains and deletes nodes through the Kubernetes API. Also covers the cluster's network and join
+//! tokens.
 
 mod addons;
 mod budgets;
@@ -18,11 +18,11 @@ mod pod_losses;
 mod pod_state;
 mod pods;
 mod policies;
+mod rebalance;
 mod reboot;
 mod redundancy;
 mod replicas;
 mod resource_client;
-mod returns;
 mod serving_certificates;
 mod taints;
 mod takes_pods;
@@ -32,12 +32,12 @@ pub(crate) use drain::{evict, try_eviction};
 pub(crate) use error::{api_error, unless_missing, with_timeout};
 pub(crate) use exec::{ExecTarget, exec};
 pub(crate) use node_state::{
-    CONTROL_PLANE, DRAINED, internal_addresses, is_control_plane, is_schedulable, node_ready,
-    unschedulable,
+    CONTROL_PLANE, DRAINED, internal_addresses, is_control_plane, is_cordoned, is_schedulable,
+    node_ready,
 };
 pub(crate) use observe::Scope;
 pub(crate) use pages::{PAGE_OBJECTS, PAGE_TIMEOUT, PageMetadata, Pages, pods_on};
-pub(crate) use pod_state::{has_ended, is_evictable, is_ready, is_terminating, milli, node_of};
+pub(crate) use pod_state::{is_evictable, is_finished, is_ready, is_terminating, milli, node_of};
 pub(crate) use pods::to_json;
 pub use replicas::WorkloadReplicas;
 pub(crate) use replicas::workload_replicas;

@@ -1,7 +1,7 @@
 //! Compares the classification of kinds and fields with Kubernetes' API description.
 //!
-//! k8s-openapi is generated from that description. These tests read its source, which Cargo has
-//! unpacked to build this crate, because that has every supported version and a build has only one.
+//! k8s-openapi is generated from that description. These tests read its source, which Cargo has unpacked to build this
+//! crate, because the source has every supported version and a build has only one.
 
 use quorate_kubernetes::{Class, Kind, class_of_field, class_of_kind};
 use std::collections::BTreeSet;
@@ -63,7 +63,7 @@ fn every_built_in_kind_is_classified() {
     assert!(kinds.is_empty(), "add to kinds.txt: {kinds:?}");
 }
 
-/// The fields of a type such as `api::core::v1::Pod`, each with its own type if that is one of the API.
+/// The fields of a type such as `api::core::v1::Pod`, each with its own type if that is an API type.
 fn fields_of(version: &Path, name: &str) -> Vec<(String, Option<String>)> {
     let (module, name) = name.rsplit_once("::").unwrap();
     let directory = version.join(module.replace("::", "/"));
@@ -99,8 +99,8 @@ fn every_field_of_pods_workloads_services_and_volumes_is_classified() {
                 format!("api::{group}::v1::{}", kind.name()),
             )
         });
-        let mut open = Vec::from(roots);
-        while let Some((kind, parent, name)) = open.pop() {
+        let mut pending = Vec::from(roots);
+        while let Some((kind, parent, name)) = pending.pop() {
             for (field, inner) in types
                 .entry(name)
                 .or_insert_with_key(|name| fields_of(&version, name))
@@ -108,7 +108,7 @@ fn every_field_of_pods_workloads_services_and_volumes_is_classified() {
                 let path = format!("{parent}.{field}");
                 let class = class_of_field(kind, &path.split('.').skip(1).collect::<Vec<_>>());
                 if let (Some(Class::Modeled), Some(inner)) = (class, inner) {
-                    open.push((kind, path.clone(), inner.clone()));
+                    pending.push((kind, path.clone(), inner.clone()));
                 }
                 missing.extend(class.is_none().then(|| path.clone()));
                 seen.insert(path);

@@ -13,14 +13,17 @@ pub(crate) type DetachedJob = BoxFuture<'static, Result<JobOutput, ApiError>>;
 /// Runs jobs on one machine.
 pub(crate) type NodeJobs = Box<dyn Fn(MachineJob<'static>) -> DetachedJob + Send + Sync>;
 
-/// An adapter for machines, without the type of its runner.
+/// A machine adapter with the type of its runner erased.
 pub(crate) trait DetachedJobs: Send + Sync {
-    fn on(self: Arc<Self>, machine: ResourceId, addresses: Vec<(ResourceId, Ipv4Addr)>)
-    -> NodeJobs;
+    fn jobs_on(
+        self: Arc<Self>,
+        machine: ResourceId,
+        addresses: Vec<(ResourceId, Ipv4Addr)>,
+    ) -> NodeJobs;
 }
 
 impl<R: JobRunner + 'static> DetachedJobs for MachineAdapter<R> {
-    fn on(
+    fn jobs_on(
         self: Arc<Self>,
         machine: ResourceId,
         addresses: Vec<(ResourceId, Ipv4Addr)>,

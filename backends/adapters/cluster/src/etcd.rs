@@ -26,7 +26,7 @@ pub use survey::{SurveyedMachine, SurvivingMember};
 
 use std::time::Duration;
 
-/// The limit for reading the status of a member.
+/// The timeout for reading the status of a member.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[cfg(test)]

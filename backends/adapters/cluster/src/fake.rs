@@ -16,7 +16,7 @@ pub(crate) fn access(lab: &Arc<FakeMachines>) -> ClusterAccess<FakeRunner> {
     ClusterAccess::new(machine_adapter(lab), manifest())
 }
 
-/// An API server that also answers as the etcd member of control plane 1, and access through it.
+/// An API server that also responds as the etcd member of control plane node 1, and access through it.
 pub(crate) async fn serve_api(manifest: Manifest) -> (FakeApi, ClusterAccess<FakeRunner>) {
     let (api, hosts) = serve_control_plane().await;
     (api, ClusterAccess::new(hosts, Arc::new(manifest)))
@@ -30,7 +30,8 @@ pub(crate) async fn serve_api_with_etcd() -> (TestEtcd, FakeApi, ClusterAccess<F
     let mut lab = FakeMachines::default();
     let member = SocketAddr::from((etcd.address(1), 2379));
     lab.routes.insert((control_plane(1), here(2379)), member);
-    lab.routes.insert((control_plane(1), here(6443)), api.at);
+    lab.routes
+        .insert((control_plane(1), here(6443)), api.address);
     lab.credentials
         .insert(control_plane(1), credentials(&etcd.pki));
     (etcd, api, access(&Arc::new(lab)))

@@ -9,7 +9,7 @@ pub use snapshot_keys::{EncryptionKeys, RestoredKeys, UnreadableSecrets, check_k
 pub use user::{InvalidUser, UserCertificate};
 
 use crate::access::{ClientCredentials, OpenGateways};
-use crate::node::{calendar, duration};
+use crate::node::{duration, wall_clock};
 use crate::{ClusterAccess, ClusterAdapter};
 use quorate_hosts::JobRunner;
 use quorate_manifest::time::{Span, Time};
@@ -29,14 +29,14 @@ const PLUGIN_TIMEOUT: Duration = Duration::from_secs(2);
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 
 impl<R: JobRunner> ClusterAdapter<R> {
-    /// Answers a call that needs procedures.
+    /// Handles a call that needs procedures.
     pub(crate) async fn run_procedures(&self, call: &Call) -> CallResult {
         let cluster = RealCluster {
             access: &self.access,
             call,
             machine: call.target.machine(),
         };
-        let response = quorate_node::answer_call(&cluster, &self.manifest, call);
+        let response = quorate_node::handle_call(&cluster, &self.manifest, call);
         if call.verb != Verb::AddLearner {
             return response.await;
         }
@@ -46,15 +46,15 @@ impl<R: JobRunner> ClusterAdapter<R> {
         }
     }
 
-    /// Observes etcd again and again. A member counts as healthy 5 s after it was first seen,
-    /// so an early observation saves the next join from waiting.
+    /// Observes etcd repeatedly. A member counts as healthy 5 s after it was first seen, so an early observation saves
+    /// the next join from waiting.
     async fn watch(&self, call: &Call) {
         let mut gateways = OpenGateways::default();
         loop {
             tokio::time::sleep(WATCH_INTERVAL).await;
             let noted = self.access.note_members(&call.addresses, &gateways).await;
             if noted.is_err() {
-                // The next observation repeats it over new connections.
+                // Retry over new connections in the next observation.
                 gateways = OpenGateways::default();
             }
         }
@@ -72,7 +72,7 @@ impl<R: JobRunner> RealCluster<'_, R> {
     async fn install_addons(&self) -> NodeResult {
         self.access.install_network(&self.call.addresses).await?;
         match self.access.install_cluster_dns(&self.call.addresses).await {
-            // Its new pods need longer to start. The next observation of the cluster shows that.
+            // CoreDNS's new pods need longer to start. The next observation of the cluster reports their state.
             Err(error) if error.class == ErrorClass::Busy => Ok(()),
             done => done,
         }
@@ -85,7 +85,7 @@ impl<R: JobRunner> ClusterDriver for RealCluster<'_, R> {
     }
 
     fn now(&self) -> Time {
-        calendar()
+        wall_clock()
     }
 
     fn step(&self, step: ClusterStep) -> Pending<'_> {
@@ -95,17 +95,17 @@ impl<R: JobRunner> ClusterDriver for RealCluster<'_, R> {
                 ClusterStep::Pause(span) => tokio::time::sleep(duration(*span)).await,
                 ClusterStep::PinCas(found) => access.set_initial_ca(found)?,
                 ClusterStep::ForgetCredentials => access.forget_route(),
-                ClusterStep::RemoveVoteless => access.remove_voteless(addresses, machine).await?,
+                ClusterStep::RemoveNonVoter => access.remove_non_voter(addresses, machine).await?,
                 ClusterStep::SnapshotBeforeJoin => {
                     access.snapshot_before_join(addresses, machine).await;
                 }
                 ClusterStep::DeleteToken(token) => access.delete_token(addresses, token).await,
                 ClusterStep::InstallAddons => self.install_addons().await?,
-                ClusterStep::AwaitTakesPods => {
-                    let wait = access.await_takes_pods(addresses, machine, PLUGIN_TIMEOUT);
+                ClusterStep::AwaitSchedulable => {
+                    let wait = access.await_schedulable(addresses, machine, PLUGIN_TIMEOUT);
                     wait.await?;
                 }
-                ClusterStep::Label(place) => access.label(addresses, machine, place).await?,
+                ClusterStep::Label(metadata) => access.label(addresses, machine, metadata).await?,
                 ClusterStep::Identify(machine_type) => {
                     access.identify(addresses, machine, machine_type).await?;
                 }
@@ -147,8 +147,8 @@ impl<R: JobRunner> ClusterDriver for RealCluster<'_, R> {
         })
     }
 
-    fn storage_place<'a>(&'a self, metadata: &'a NodeMetadata) -> Pending<'a, NodeMetadata> {
-        Box::pin(self.access.storage_place(&self.call.addresses, metadata))
+    fn with_storage_labels<'a>(&'a self, metadata: &'a NodeMetadata) -> Pending<'a, NodeMetadata> {
+        Box::pin(self.access.storage_metadata(&self.call.addresses, metadata))
     }
 
     fn is_ready_since<'a>(&'a self, boot_id: &'a str) -> Pending<'a, bool> {
@@ -159,8 +159,8 @@ impl<R: JobRunner> ClusterDriver for RealCluster<'_, R> {
         )
     }
 
-    fn checked(&self, issued: IssuedCertificate) -> NodeResult<IssuedCertificate> {
-        let checked = ClientCredentials::of(issued)?;
+    fn validate_certificate(&self, issued: IssuedCertificate) -> NodeResult<IssuedCertificate> {
+        let checked = ClientCredentials::from_issued(issued)?;
         Ok(IssuedCertificate {
             certificate: checked.certificate.pem(),
             key: checked.key.as_str().to_owned(),

@@ -1,9 +1,9 @@
-//! The adapter for a Kubernetes cluster: kubeadm on the machines, members of etcd, nodes, network
-//! plugin, cluster DNS and storage.
+//! The adapter for a Kubernetes cluster: kubeadm on the machines, etcd members, nodes, the network plugin, cluster DNS
+//! and storage.
 //!
-//! It answers the engine's calls for the cluster, one request and one answer each. API servers and
-//! etcd are reached through an ssh tunnel to a control plane, so Quorate can run anywhere. The
-//! engine decides when to call, in which order, and what to do about an error.
+//! It handles the engine's calls for the cluster, each with one request and one response. API servers and etcd are
+//! reached through an SSH tunnel to a control plane node, so Quorate can run anywhere. The engine decides when to call,
+//! in which order, and what to do about an error.
 //!
 //! Responses of machines are treated only as data. Those over SSH, from etcd and from providers have a size limit;
 //! those from the Kubernetes API have only a time limit.
@@ -26,7 +26,7 @@ mod root_cause;
 mod storage;
 pub mod workloads;
 
-pub use access::{ClusterAccess, ClusterAuthorities, KnownCluster};
+pub use access::{ClusterAccess, ClusterCas, KnownCluster};
 pub use api::WorkloadReplicas;
 pub use etcd::{
     RestoreProgress, SnapshotDamage, SnapshotDir, StoredSnapshot, SurveyedMachine, SurvivingMember,
@@ -55,14 +55,13 @@ use std::sync::Arc;
 pub struct ClusterSettings {
     /// The user's manifest.
     pub manifest: Arc<Manifest>,
-    /// The directory for a snapshot of etcd before each change of its membership; none: no
-    /// snapshots.
+    /// The directory for the etcd snapshot before each membership change. `None` disables these snapshots.
     pub snapshots: Option<SnapshotDir>,
-    /// What the state says about the cluster.
+    /// The facts that the state records about the cluster.
     pub known: KnownCluster,
 }
 
-/// Answers the engine's calls about one Kubernetes cluster.
+/// Handles the engine's calls for one Kubernetes cluster.
 pub struct ClusterAdapter<R = SshRunner> {
     manifest: Arc<Manifest>,
     access: ClusterAccess<R>,
@@ -89,8 +88,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
     /// Takes a snapshot of etcd.
     ///
     /// # Errors
-    /// `Retryable`: no control plane answers, or the snapshot is damaged. `Invalid`: it cannot be
-    /// written.
+    /// `Retryable`: no control plane node responds, or the snapshot is corrupt. `Invalid`: the file cannot be written.
     pub async fn snapshot(
         &self,
         addresses: &[(ResourceId, Ipv4Addr)],
@@ -99,33 +97,29 @@ impl<R: JobRunner> ClusterAdapter<R> {
         self.access.snapshot(addresses, to).await
     }
 
-    /// Reads the keys of the cluster's certificate authorities and service accounts.
+    /// Reads the cluster's CAs with their keys, and its service account key.
     ///
     /// # Errors
-    /// `Retryable`: no control plane answers, or one of the files is invalid. Others as for machines.
-    pub async fn authorities(
+    /// `Retryable`: no control plane node responds, or one of the files is invalid. Others as for machines.
+    pub async fn read_cas(
         &self,
         addresses: &[(ResourceId, Ipv4Addr)],
-    ) -> Result<ClusterAuthorities, ApiError> {
-        self.access.authorities(addresses).await
+    ) -> Result<ClusterCas, ApiError> {
+        self.access.read_cas(addresses).await
     }
 
-    /// Lets `kubeadm init` on the machine of this call use the authorities of an earlier cluster.
+    /// Installs the CAs of an earlier cluster on the call's machine, for `kubeadm init` to use.
     ///
     /// # Errors
     /// As for machines.
-    pub async fn put_cas(
-        &self,
-        call: &Call,
-        authorities: &ClusterAuthorities,
-    ) -> Result<(), ApiError> {
-        let files: Vec<_> = authorities.files().collect();
+    pub async fn put_cas(&self, call: &Call, cas: &ClusterCas) -> Result<(), ApiError> {
+        let files: Vec<_> = cas.files().collect();
         let machine = call.target.machine();
         let node = self.access.node(&machine, &call.addresses, SHORT_TIMEOUT)?;
         quorate_node::put_cas(node, &files).await.map(drop)
     }
 
-    /// Finds out what is left of etcd on each control plane.
+    /// Finds out what is left of etcd on each control plane node.
     pub async fn survey(
         &self,
         addresses: &[(ResourceId, Ipv4Addr)],
@@ -162,13 +156,12 @@ impl<R: JobRunner> ClusterAdapter<R> {
         VolumeBackupClient { access, addresses }
     }
 
-    /// Whether an API server answers.
-    pub async fn api_answers(&self, addresses: &[(ResourceId, Ipv4Addr)]) -> bool {
+    /// Whether an API server responds.
+    pub async fn api_responds(&self, addresses: &[(ResourceId, Ipv4Addr)]) -> bool {
         self.access.api(addresses).await.is_ok()
     }
 
-    /// Carries out one step of the restoration `id`. `mesh` is the mesh address of the step's
-    /// machine.
+    /// Executes one step of the restore `id`. `mesh` is the mesh address of the step's machine.
     ///
     /// # Errors
     /// `Busy`: etcd has not stopped yet. `Invalid`: the snapshot is damaged. Others as for
@@ -183,20 +176,18 @@ impl<R: JobRunner> ClusterAdapter<R> {
         self.access.restore(addresses, step, id, mesh).await
     }
 
-    /// Whether a call for machines belongs here: a worker that joins needs credentials of the
-    /// cluster.
+    /// Whether this adapter handles a call for a machine, because a joining worker needs the cluster's credentials.
     #[must_use]
     pub fn handles_worker(call: &Call) -> bool {
         call.kind == Kind::Worker && matches!(call.verb, Verb::Create | Verb::Update)
     }
 
-    /// Answers a call for the cluster, and those of [`Self::handles_worker`]. The caller may drop
-    /// the future at any time. kubeadm on a machine then runs to its end, and the next call continues.
+    /// Handles a call for the cluster, or one that [`Self::handles_worker`] accepts. The caller may drop the future at
+    /// any time. kubeadm on a machine then runs to completion, and the next call continues from there.
     ///
     /// # Errors
-    /// `Retryable`: no control plane answers. `Busy`: a disruption budget, a machine or the storage
-    /// is not ready. `Refused`: etcd refuses the change. `Unknown`: the connection broke during a change.
-    /// Others as for machines.
+    /// `Retryable`: no control plane node responds. `Busy`: a disruption budget, a machine or the storage is not ready.
+    /// `Refused`: etcd refuses the change. `Unknown`: the connection broke during a change. Others as for machines.
     pub async fn call(&self, call: &Call) -> CallResult {
         let machine = call.target.machine();
         if quorate_node::needs_procedures(call) {

@@ -1,4 +1,4 @@
-//! Lists objects of any cluster that kubectl would find. It sends nothing but GET.
+//! Lists the objects of any cluster that kubectl would find. Sends only GET requests.
 //!
 //! Does not know what the objects mean: the caller names the lists, and gets their pages as text.
 
@@ -11,7 +11,7 @@ pub use error::ListingError;
 pub use kubeconfig::KubeconfigSearch;
 
 use crate::api::{PAGE_OBJECTS, PageMetadata};
-use error::failed;
+use error::listing_error;
 use hyper_util::client::proxy::matcher::Intercept;
 use kube::api::ListParams;
 use kube::core::Request;
@@ -19,10 +19,10 @@ use kube::{Client, Config};
 use serde::Deserialize;
 use std::time::Duration;
 
-/// An API server ends a request after a minute by itself.
+/// An API server times out a request after a minute by itself.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(90);
 
-/// A connection that only lists.
+/// A read-only connection to a cluster.
 pub struct ClusterListing {
     client: Client,
     context: String,
@@ -67,14 +67,14 @@ impl ClusterListing {
         &self.context
     }
 
-    /// Passes each page of a list, such as `/api/v1/pods`, to `take`. A single object is one page.
+    /// Passes each page of a list, such as `/api/v1/pods`, to `on_page`. A single object is one page.
     ///
     /// # Errors
-    /// Those of the server, and of `take`. `Denied` and `NotFound` only if no page was passed.
+    /// Any error of the server or of `on_page`. `Denied` and `NotFound` occur only before the first page.
     pub async fn list<E: std::error::Error>(
         &mut self,
         path: &str,
-        take: &mut dyn FnMut(&[u8]) -> Result<(), E>,
+        on_page: &mut dyn FnMut(&[u8]) -> Result<(), E>,
     ) -> Result<(), ListingError> {
         let mut params = ListParams::default().limit(PAGE_OBJECTS);
         loop {
@@ -88,7 +88,7 @@ impl ClusterListing {
             };
             let page: ListPage = serde_json::from_str(&text)
                 .map_err(|_| ListingError::Failed("the response is not a list".to_owned()))?;
-            take(text.as_bytes()).map_err(|error| ListingError::Failed(error.to_string()))?;
+            on_page(text.as_bytes()).map_err(|error| ListingError::Failed(error.to_string()))?;
             let next = page.metadata.next;
             if next.is_empty() {
                 return Ok(());
@@ -105,7 +105,7 @@ impl ClusterListing {
     /// Gets a document that is not a list of objects, such as the resources of an API group.
     ///
     /// # Errors
-    /// Those of the server.
+    /// Any error of the server.
     pub async fn document(&mut self, path: &str) -> Result<String, ListingError> {
         self.page(path, &ListParams::default()).await
     }
@@ -113,7 +113,7 @@ impl ClusterListing {
     async fn page(&mut self, path: &str, params: &ListParams) -> Result<String, ListingError> {
         let request = Request::new(path).list(params);
         let request = request.map_err(|error| ListingError::Failed(error.to_string()))?;
-        // Not the response: pods may have passwords in their environment.
+        // Never log the response: pods may have passwords in their environment.
         tracing::debug!("GET {path}");
         loop {
             let response = self.client.request_text(request.clone());
@@ -129,12 +129,16 @@ impl ClusterListing {
                     self.client = log_in(&self.config, self.proxy.as_ref()).await?;
                 }
                 (Err(error @ kube::Error::Service(_)), Some(proxy)) => {
-                    let why = format!("{} (through the proxy {})", failed(error), proxy.uri());
+                    let why = format!(
+                        "{} (through the proxy {})",
+                        listing_error(error),
+                        proxy.uri()
+                    );
                     return Err(ListingError::Failed(why));
                 }
                 (response, _) => {
                     self.was_accepted = true;
-                    return response.map_err(failed);
+                    return response.map_err(listing_error);
                 }
             }
         }

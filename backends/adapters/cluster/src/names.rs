@@ -2,15 +2,15 @@
 
 use quorate_model::resource::ResourceId;
 
-/// The machine of a node; none if the node's name is not one that Quorate gives.
+/// Returns the machine of a node, or `None` if the node's name does not follow Quorate's naming scheme.
 #[must_use]
 pub(crate) fn machine_of_node(cluster: &str, node: &str) -> Option<ResourceId> {
     let (pool, number) = node
         .strip_prefix(cluster)?
         .strip_prefix('-')?
         .rsplit_once('-')?;
-    let whole = !pool.is_empty() && !number.starts_with('0');
-    let number: u32 = number.parse().ok().filter(|_| whole)?;
+    let is_valid = !pool.is_empty() && !number.starts_with('0');
+    let number: u32 = number.parse().ok().filter(|_| is_valid)?;
     Some(ResourceId::new(format!("{cluster}/{pool}/{number}")))
 }
 

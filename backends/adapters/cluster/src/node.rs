@@ -1,9 +1,9 @@
-//! Carries out the steps of a node's procedures over ssh: one job for each step, except for reads of the API.
+//! Executes the steps of a node's procedures over SSH: one job for each step, except for reads of the API.
 //!
 //! Must not know any procedure.
 
-mod answer;
 mod api_reads;
+mod response;
 mod script;
 
 use crate::ClusterAccess;
@@ -27,28 +27,28 @@ struct SshNode<'a, R> {
     addresses: &'a PublicAddresses,
     script: StepScript,
     reads: ApiReads,
-    /// Its turn, once it has asked for the lock.
-    turn: Option<OwnedMutexGuard<()>>,
-    /// Its beginning, by the steady clock and by the calendar.
-    begun: (Instant, Time),
-    patience: Duration,
+    /// The machine's in-process lock, once the procedure has requested the lock.
+    lock_guard: Option<OwnedMutexGuard<()>>,
+    /// The procedure's start, by the monotonic clock and by the wall clock.
+    started: (Instant, Time),
+    timeout: Duration,
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// The node of a machine, for one procedure. That ends as busy at its first step after `patience`.
+    /// Opens a session on a machine for one procedure, which fails with `Busy` at its first step after `timeout`.
     pub(crate) fn node<'a>(
         &'a self,
         machine: &ResourceId,
         addresses: &'a PublicAddresses,
-        patience: Span,
+        timeout: Span,
     ) -> Result<NodeSession<'a>, ApiError> {
-        let driver = SshNode::new(self, machine, addresses, patience);
+        let driver = SshNode::new(self, machine, addresses, timeout);
         NodeSession::new(driver, &self.manifest, machine)
     }
 }
 
 /// The time since the Unix epoch.
-pub(crate) fn calendar() -> Time {
+pub(crate) fn wall_clock() -> Time {
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     Time::ZERO + span(now.unwrap_or_default())
 }
@@ -66,7 +66,7 @@ impl<'a, R: JobRunner> SshNode<'a, R> {
         access: &'a ClusterAccess<R>,
         machine: &ResourceId,
         addresses: &'a PublicAddresses,
-        patience: Span,
+        timeout: Span,
     ) -> Self {
         let kubernetes = access.manifest.spec.kubernetes.as_ref();
         Self {
@@ -75,52 +75,52 @@ impl<'a, R: JobRunner> SshNode<'a, R> {
             addresses,
             script: StepScript::new(kubernetes.map_or("", |it| &it.version), paths::RUN),
             reads: ApiReads::default(),
-            turn: None,
-            begun: (Instant::now(), calendar()),
-            patience: duration(patience),
+            lock_guard: None,
+            started: (Instant::now(), wall_clock()),
+            timeout: duration(timeout),
         }
     }
 
-    async fn carry_out(
+    async fn execute(
         &mut self,
         title: &'static str,
         step: &NodeStep,
     ) -> Result<NodeResponse, ApiError> {
         if let NodeStep::Read {
-            lock: Some(folder), ..
+            lock: Some(dir), ..
         } = step
         {
-            self.script.hold(folder);
-            self.turn = None;
-            self.turn = Some(self.access.turns.take(&self.machine).await);
+            self.script.hold(dir);
+            self.lock_guard = None;
+            self.lock_guard = Some(self.access.node_locks.lock(&self.machine).await);
         }
         if let NodeStep::Etcd(EtcdStep::Upload(file, to)) = step {
-            let (hosts, begun) = (self.access.machines(), Instant::now());
+            let (hosts, started) = (self.access.machines(), Instant::now());
             Box::pin(hosts.upload(&self.machine, self.addresses, file, to)).await?;
-            // A transfer may take any time, as long as it makes progress.
-            self.patience += begun.elapsed();
+            // An upload does not count towards the timeout: it may take any time, as long as it makes progress.
+            self.timeout += started.elapsed();
         }
-        let Some(left) = self.patience.checked_sub(self.begun.0.elapsed()) else {
-            let (machine, seconds) = (&self.machine, self.patience.as_secs());
+        let Some(remaining) = self.timeout.checked_sub(self.started.0.elapsed()) else {
+            let (machine, seconds) = (&self.machine, self.timeout.as_secs());
             let why = format!("{machine}: {title}: timed out after {seconds} s");
             return Err(ApiError::new(ErrorClass::Busy, why));
         };
-        let mut answer = NodeResponse::default();
+        let mut result = NodeResponse::default();
         let read = self
             .reads
             .output(self.access, &self.machine, self.addresses, step);
         if let Some(output) = read.await {
-            answer.output = output;
+            result.output = output;
         } else if let NodeStep::Pause(pause) = step {
             tokio::time::sleep(duration(*pause)).await;
         } else if let NodeStep::System(step) = step {
-            answer = self.on_system(*step).await?;
+            result = self.on_system(*step).await?;
         } else {
-            let job = self.script.job(title, step, left);
+            let job = self.script.job(title, step, remaining);
             let mut output = self.access.run(&self.machine, self.addresses, job).await?;
-            let read = answer::read(step, &output.stdout);
+            let read = response::parse(step, &output.stdout);
             output.stdout.zeroize();
-            answer = read.ok_or_else(|| {
+            result = read.ok_or_else(|| {
                 let why = format!(
                     "{}: {title}: cannot read the machine's response",
                     self.machine
@@ -128,22 +128,24 @@ impl<'a, R: JobRunner> SshNode<'a, R> {
                 ApiError::new(ErrorClass::Retryable, why)
             })?;
         }
-        answer.at = self.begun.1 + span(self.begun.0.elapsed());
-        Ok(answer)
+        result.at = self.started.1 + span(self.started.0.elapsed());
+        Ok(result)
     }
 
-    /// Packages belong to the adapter for machines.
+    /// Delegates package management to the machine adapter.
     async fn on_system(&self, step: SystemStep) -> Result<NodeResponse, ApiError> {
         let (hosts, machine, addresses) = (self.access.machines(), &self.machine, self.addresses);
-        let mut answer = NodeResponse::default();
+        let mut response = NodeResponse::default();
         match step {
-            SystemStep::Look => answer.output = hosts.system_facts(machine, addresses).await?,
+            SystemStep::ReadFacts => {
+                response.output = hosts.system_facts(machine, addresses).await?
+            }
             SystemStep::InstallUpdates => {
-                answer.has_failed = !hosts.install_updates(machine, addresses).await?;
+                response.has_failed = !hosts.install_updates(machine, addresses).await?;
             }
             SystemStep::Reboot => hosts.reboot(machine, addresses).await?,
         }
-        Ok(answer)
+        Ok(response)
     }
 }
 
@@ -154,8 +156,8 @@ impl<R: JobRunner> NodeDriver for SshNode<'_, R> {
         step: &'a NodeStep,
     ) -> Pending<'a, NodeResponse> {
         Box::pin(async move {
-            let response = self.carry_out(title, step).await;
-            self.reads.note(step, response.as_ref().ok());
+            let response = self.execute(title, step).await;
+            self.reads.track(step, response.as_ref().ok());
             response
         })
     }

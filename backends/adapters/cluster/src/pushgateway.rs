@@ -20,8 +20,8 @@ pub enum PushError {
     Refused(StatusCode),
 }
 
-/// Replaces all metrics of a group, so that those of deleted workloads disappear. If the URL names
-/// no group, it is that of the job `quorate`.
+/// Replaces all metrics of a group, so that those of deleted workloads disappear. If the URL names no group, uses the
+/// group of the job `quorate`.
 ///
 /// # Errors
 /// The metrics were not stored.
@@ -41,7 +41,7 @@ pub async fn push_metrics(url: &str, text: &str) -> Result<(), PushError> {
     // A redirect to a login page would look like a success.
     let mut client = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none());
     if url.scheme() == "http" {
-        // An image may have no root certificates to load.
+        // A container image may have no root certificates to load.
         client = client.tls_certs_only([]);
     }
     let unreachable = |error: reqwest::Error| PushError::Unreachable(error.without_url());

@@ -1,4 +1,4 @@
-//! The innermost cause of an error, which says more than the messages of the libraries around it.
+//! Finds the innermost cause of an error, which is more informative than the messages that libraries wrap it in.
 
 use std::error::Error;
 

@@ -1,7 +1,7 @@
-//! Where the data of a cluster are, and how a machine leaves its replicated storage.
+//! Locates a cluster's data, and removes machines from its replicated storage.
 //!
-//! Reads whatever is installed, and tells it in the engine's terms. Does not decide whether a machine
-//! may leave: the engine's guard does. [`crate::addons`] installs the storage.
+//! Reads whatever is installed, and converts it to the engine's types. The engine's data guard decides whether a
+//! machine may be removed. [`crate::addons`] installs the storage.
 
 pub(crate) mod backups;
 mod binding;
@@ -10,7 +10,7 @@ mod databases;
 mod local;
 mod longhorn;
 mod moves;
-mod places;
+mod node_lookup;
 mod requests;
 mod scheduler;
 mod volumes;
@@ -26,13 +26,13 @@ use crate::access::PublicAddresses;
 use crate::api::Pages;
 use backups::view::DatabaseBackups;
 use ceph::Ceph;
-use databases::{DatabaseAnswers, Databases};
+use databases::{DatabaseResponses, Databases};
 use k8s_openapi::api::core::v1::{Node, PersistentVolume, Pod};
 use kube::api::ListParams;
 use kube::{Client, ResourceExt as _};
 use longhorn::Longhorn;
-use moves::MoveAnswers;
-use places::Places;
+use moves::MoveResponses;
+use node_lookup::NodeLookup;
 use quorate_hosts::JobRunner;
 use quorate_manifest::manifest::{Role, StorageEngine};
 use quorate_model::call::{
@@ -44,34 +44,34 @@ use requests::ApiRequests;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// The limit for all requests of an observation, which has 15 s with the search for a control plane.
+/// The timeout for all requests of an observation, which has 15 s including the search for a control plane node.
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
-/// The limit for all requests of a change, whose call has 60 s.
+/// The timeout for all requests of a change, whose call has 60 s.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(50);
 
-/// The answers of a cluster about its data.
-pub(crate) struct StorageAnswers {
+/// A cluster's responses about its data.
+pub(crate) struct StorageResponses {
     volumes: Vec<PersistentVolume>,
-    databases: DatabaseAnswers,
+    databases: DatabaseResponses,
     database_backups: DatabaseBackups,
-    moves: MoveAnswers,
+    moves: MoveResponses,
     restoring: BTreeSet<String>,
-    /// None if it is not installed.
+    /// `None` if Longhorn is not installed.
     longhorn: Result<Option<Longhorn>, ApiError>,
     ceph: Result<Vec<Ceph>, ApiError>,
 }
 
-/// Asks for volumes, databases and both storage systems at the same time.
+/// Reads volumes, databases and both storage systems concurrently.
 ///
 /// # Errors
 /// Only if the PersistentVolumes or the objects of databases cannot be listed.
-pub(crate) async fn read(client: &Client) -> Result<StorageAnswers, ApiError> {
+pub(crate) async fn read(client: &Client) -> Result<StorageResponses, ApiError> {
     let requests = ApiRequests::new(client, READ_TIMEOUT);
     let local = async {
         let volumes = volumes::list(&requests).await?;
         let (databases, moves) = tokio::try_join!(
-            DatabaseAnswers::read(&requests, &volumes),
-            MoveAnswers::read(&requests, &volumes),
+            DatabaseResponses::read(&requests, &volumes),
+            MoveResponses::read(&requests, &volumes),
         )?;
         Ok::<_, ApiError>((volumes, databases, moves))
     };
@@ -83,7 +83,7 @@ pub(crate) async fn read(client: &Client) -> Result<StorageAnswers, ApiError> {
     );
     let (volumes, databases, moves) = volumes?;
     let database_backups = Box::pin(DatabaseBackups::read(&requests, &volumes)).await;
-    Ok(StorageAnswers {
+    Ok(StorageResponses {
         database_backups,
         volumes,
         databases,
@@ -96,58 +96,58 @@ pub(crate) async fn read(client: &Client) -> Result<StorageAnswers, ApiError> {
 
 async fn volumes_and_databases(
     requests: &ApiRequests,
-) -> Result<(Vec<PersistentVolume>, DatabaseAnswers), ApiError> {
+) -> Result<(Vec<PersistentVolume>, DatabaseResponses), ApiError> {
     let volumes = volumes::list(requests).await?;
-    let databases = DatabaseAnswers::read(requests, &volumes).await?;
+    let databases = DatabaseResponses::read(requests, &volumes).await?;
     Ok((volumes, databases))
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// The data of the cluster, from its answers.
+    /// Builds the view of the cluster's data from its responses.
     pub(crate) fn data_view(
         &self,
-        responses: &StorageAnswers,
+        responses: &StorageResponses,
         nodes: &[Node],
         pods: &[Pod],
         addresses: &PublicAddresses,
     ) -> DataView {
-        let places = Places::new(self.cluster(), nodes);
+        let lookup = NodeLookup::new(self.cluster(), nodes);
         let volumes = &responses.volumes;
         let unlisted = |engine, error: &ApiError| {
-            // Even a machine without a node may have copies.
+            // Even a machine without a node may have replicas.
             let machines = addresses.iter().map(|(machine, _)| machine);
             let machines = machines.filter(|machine| self.may_have_been_worker(machine));
             let cause = format!("the objects of {engine} cannot be listed: {}", error.detail);
-            unread(cause, machines.cloned().chain(places.workers()))
+            unreadable_view(cause, machines.cloned().chain(lookup.workers()))
         };
         let mut systems = Vec::new();
         match &responses.longhorn {
-            Ok(found) => systems.extend(found.iter().map(|it| it.view(&places, volumes, pods))),
+            Ok(found) => systems.extend(found.iter().map(|it| it.view(&lookup, volumes, pods))),
             Err(error) => systems.push(unlisted("Longhorn", error)),
         }
         match &responses.ceph {
-            Ok(found) => systems.extend(found.iter().map(|it| it.view(&places, volumes))),
+            Ok(found) => systems.extend(found.iter().map(|it| it.view(&lookup, volumes))),
             Err(error) => systems.push(unlisted("Rook", error)),
         }
-        let wanted = self.manifest.spec.storage.as_ref().map(|it| it.engine);
-        let mut view = merge(systems, wanted);
-        let mut local = local::volumes(&places, volumes, pods);
-        let databases = Databases::new(&responses.databases, &places, pods, volumes, &local);
+        let desired = self.manifest.spec.storage.as_ref().map(|it| it.engine);
+        let mut view = merge(systems, desired);
+        let mut local = local::volumes(&lookup, volumes, pods);
+        let databases = Databases::new(&responses.databases, &lookup, pods, volumes, &local);
         let remnants = volumes
             .iter()
-            .filter(|it| databases.is_remnant(it, &places));
+            .filter(|it| databases.is_remnant(it, &lookup));
         let remnants: Vec<_> = remnants.map(|volume| volume.name_any()).collect();
         local.retain(|volume| !remnants.contains(&volume.name));
         view.databases = databases.views();
         view.bytes_to_copy += responses.databases.bytes_to_copy();
-        if self.manifest.spec.moves_volumes_with_proof() {
-            view.writers = writers::by_machine(&places, pods, &local);
+        if self.manifest.spec.moves_volumes_with_fencing() {
+            view.writers = writers::by_machine(&lookup, pods, &local);
         }
-        view.stranded = local::stranded(&places, volumes, pods);
+        view.stranded = local::stranded(&lookup, volumes, pods);
         view.volumes.extend(local);
         responses
             .moves
-            .add_groups(&mut view, &self.manifest, &places, (pods, volumes));
+            .add_groups(&mut view, &self.manifest, &lookup, (pods, volumes));
         view.volumes
             .sort_by(|a, b| (a.system, &a.name).cmp(&(b.system, &b.name)));
         let of_databases = &responses.database_backups;
@@ -157,10 +157,10 @@ impl<R: JobRunner> ClusterAccess<R> {
         view
     }
 
-    /// The same with the usage of local volumes. During a failure, the observation does not wait for that.
+    /// Like [`Self::data_view`], plus the usage of local volumes. The measurement is skipped during a failure.
     pub(crate) async fn measured_data_view(
         &self,
-        responses: &StorageAnswers,
+        responses: &StorageResponses,
         nodes: &[Node],
         pods: &[Pod],
         addresses: &PublicAddresses,
@@ -177,20 +177,20 @@ impl<R: JobRunner> ClusterAccess<R> {
         view
     }
 
-    /// Whether a machine is a worker, or of a pool that the manifest no longer has.
+    /// Whether a machine is a worker, or belongs to a pool that the manifest no longer has.
     fn may_have_been_worker(&self, machine: &ResourceId) -> bool {
         let has = |role| self.has_role(machine, role);
         has(Role::Worker) || !(has(Role::ControlPlane) || has(Role::LoadBalancer))
     }
 
-    /// Evacuates a machine, undoes that, takes its volumes, moves its primaries, gives up its replicas, or makes the
-    /// storage forget it. Each can be repeated.
+    /// Evacuates a machine or undoes that, takes its volumes, moves its primaries, removes its database replicas, or
+    /// removes it from the storage system. Each operation is idempotent.
     ///
     /// # Errors
     /// `Busy`: the storage cannot do it yet. `Refused`: a database cannot spare a replica. Others as for the API.
     pub(crate) async fn change_storage_node(&self, call: &Call) -> CallResult {
         if call.target.is_monitor() || call.target.is_rook_operator() {
-            return Box::pin(self.look_after_ceph(call)).await;
+            return Box::pin(self.maintain_ceph(call)).await;
         }
         let client = self.api(&call.addresses).await?;
         if let Some(volume) = call.target.moved_volume() {
@@ -211,27 +211,27 @@ impl<R: JobRunner> ClusterAccess<R> {
 
     async fn change_databases(&self, requests: &ApiRequests, call: &Call) -> Result<(), ApiError> {
         let machine = &call.target.machine();
-        // Pods are read before claims. A successor's pod without its claims would look like the pod that has to go.
+        // Read pods before claims, or a successor's pod without its claims would look like the pod to be removed.
         let (nodes, pods) = tokio::try_join!(
             Pages::nodes(&requests.client),
             Pages::pods(&requests.client, ListParams::default()),
         )?;
         let (volumes, responses) = volumes_and_databases(requests).await?;
-        let places = Places::new(self.cluster(), &nodes);
-        let local = local::volumes(&places, &volumes, &pods);
-        let databases = Databases::new(&responses, &places, &pods, &volumes, &local);
+        let lookup = NodeLookup::new(self.cluster(), &nodes);
+        let local = local::volumes(&lookup, &volumes, &pods);
+        let databases = Databases::new(&responses, &lookup, &pods, &volumes, &local);
         if call.target == machine.retained_volumes() {
             return databases.release(requests, machine).await;
         }
         if call.verb == Verb::Update {
-            return databases.roll_back(requests, &places, machine).await;
+            return databases.roll_back(requests, &lookup, machine).await;
         }
         if call.verb == Verb::Retire {
-            (self.check_replica_space(&databases, &places, machine, &call.addresses)).await?;
-            return databases.retire(requests, &places, machine).await;
+            (self.check_replica_space(&databases, &lookup, machine, &call.addresses)).await?;
+            return databases.retire(requests, &lookup, machine).await;
         }
         let is_kept = |machine: &ResourceId| self.has_role(machine, Role::Worker);
-        (databases.switch_over(requests, &places, machine, is_kept)).await
+        (databases.switch_over(requests, &lookup, machine, is_kept)).await
     }
 
     async fn change(&self, requests: &ApiRequests, verb: Verb, node: &str) -> Result<(), ApiError> {
@@ -244,8 +244,8 @@ impl<R: JobRunner> ClusterAccess<R> {
             Box::pin(Longhorn::read(requests)),
             Box::pin(Ceph::read(requests)),
         )?;
-        let places = Places::new(self.cluster(), &nodes);
-        if verb == Verb::Delete && places.node(node).is_some() {
+        let lookup = NodeLookup::new(self.cluster(), &nodes);
+        if verb == Verb::Delete && lookup.node(node).is_some() {
             let message = format!(
                 "{node} is still a Kubernetes node, so it cannot be removed from the storage \
                  system"
@@ -260,7 +260,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             }
         }
         for ceph in &ceph {
-            let change = ceph.change(requests, &self.manifest, &places, &volumes, node);
+            let change = ceph.change(requests, &self.manifest, &lookup, &volumes, node);
             match verb {
                 Verb::Evacuate => Box::pin(change.evacuate()).await?,
                 Verb::Delete => Box::pin(change.forget()).await?,
@@ -271,8 +271,8 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 }
 
-/// The view of a storage that could not be read, and may use these machines.
-fn unread(cause: String, machines: impl Iterator<Item = ResourceId>) -> DataView {
+/// The view of a storage system that could not be read and may use `machines`.
+fn unreadable_view(cause: String, machines: impl Iterator<Item = ResourceId>) -> DataView {
     let node = |machine| StorageNodeView {
         machine,
         evacuating: false,
@@ -286,9 +286,9 @@ fn unread(cause: String, machines: impl Iterator<Item = ResourceId>) -> DataView
     }
 }
 
-/// One view of all installed systems. It is named after the `wanted` one, if that is among them.
-fn merge(mut systems: Vec<DataView>, wanted: Option<StorageEngine>) -> DataView {
-    systems.sort_by_key(|system| (system.engine.is_none(), system.engine != wanted));
+/// Merges the views of all installed systems. The result names the `desired` engine, if that is among them.
+fn merge(mut systems: Vec<DataView>, desired: Option<StorageEngine>) -> DataView {
+    systems.sort_by_key(|system| (system.engine.is_none(), system.engine != desired));
     let mut systems = systems.into_iter();
     let mut view = systems.next().unwrap_or_default();
     for other in systems {

@@ -13,13 +13,13 @@ use quorate_manifest::manifest::{Manifest, Workload};
 use quorate_model::scheduling::NAME;
 use serde_json::{Value, json};
 
-/// The priority classes, and for each workload its placement and its PodDisruptionBudget. One with
-/// data counts as a StatefulSet, any other as a Deployment. One that was read from its object has all that.
+/// Returns the PriorityClasses, and each workload's placement and PodDisruptionBudget. A stateful workload becomes a
+/// StatefulSet, any other a Deployment. Workloads read from a Kubernetes object already have these and are skipped.
 #[must_use]
 pub fn workloads(manifest: &Manifest) -> Vec<Value> {
-    let each = |workload: &Workload| {
+    let objects_of = |workload: &Workload| {
         let budget = disruption_budget(manifest, workload);
-        std::iter::once(part(manifest, workload)).chain(budget)
+        std::iter::once(partial_object(manifest, workload)).chain(budget)
     };
     let mut classes = Vec::new();
     for class in manifest.spec.workloads.iter().filter_map(priority_class) {
@@ -32,11 +32,11 @@ pub fn workloads(manifest: &Manifest) -> Vec<Value> {
         .workloads
         .iter()
         .filter(|it| it.object.is_none());
-    let parts = described.flat_map(each);
+    let parts = described.flat_map(objects_of);
     classes.into_iter().chain(parts).collect()
 }
 
-fn part(manifest: &Manifest, workload: &Workload) -> Value {
+fn partial_object(manifest: &Manifest, workload: &Workload) -> Value {
     let kind = if workload.is_stateful() {
         "StatefulSet"
     } else {

@@ -5,7 +5,7 @@
 mod region;
 mod word;
 
-pub use region::{firewall_id, network_id, part_of_network, region_of};
+pub use region::{firewall_id, network_id, network_part_labels, region_of};
 pub use word::{decode_word, encode_word};
 
 use crate::Owner;
@@ -30,7 +30,7 @@ pub const FINGERPRINT: &str = "quorate.dev/fingerprint";
 /// The idempotency key of the call that created it: 16 hexadecimal digits.
 pub const KEY: &str = "quorate.dev/key";
 
-/// The public half of a machine's host key.
+/// A machine's public host key.
 pub const HOST_KEY: &str = "quorate.dev/host-key";
 /// The name of a machine's firewall.
 pub const FIREWALL: &str = "quorate.dev/firewall";
@@ -50,14 +50,14 @@ pub struct OwnershipLabels {
     pub id: ResourceId,
     /// The kind of the resource.
     pub kind: Kind,
-    /// Of the spec it was created from.
+    /// The fingerprint of the spec that the resource was created from.
     pub fingerprint: u64,
-    /// Of the call that created it.
+    /// The idempotency key of the call that created the resource.
     pub key: IdempotencyKey,
 }
 
 impl OwnershipLabels {
-    /// As names and values.
+    /// Returns the labels as a map from name to value.
     #[must_use]
     pub fn to_map(&self) -> BTreeMap<String, String> {
         let kind = serde_json::to_value(self.kind).expect("a kind is plain data");
@@ -77,7 +77,7 @@ impl OwnershipLabels {
             .collect()
     }
 
-    /// `None` if a label is missing or malformed.
+    /// Parses the labels. Returns `None` if a label is missing or malformed.
     #[must_use]
     pub fn from_map(pairs: &BTreeMap<String, String>) -> Option<Self> {
         let hex = |name| u64::from_str_radix(pairs.get(name)?, 16).ok();
@@ -105,34 +105,34 @@ pub fn role_label(role: Role) -> &'static str {
     }
 }
 
-/// The beginnings of firewalls' ids: of a region's, and of those for single roles beside it. Short,
-/// because an id has to fit into a label.
+/// The ID prefixes of a region's firewall and of the additional per-role firewalls. They are short, because an ID has
+/// to fit into a label.
 const REGION_FIREWALL: &str = "/firewall.";
 const ROLE_FIREWALLS: [(Role, &str); 2] = [
     (Role::ControlPlane, "/firewall-cp."),
     (Role::LoadBalancer, "/firewall-lb."),
 ];
 
-/// The id of the firewall for machines with one role, beside that of their region.
+/// Returns the ID of the additional firewall for machines with `role`. `region` is the ID of the region's firewall.
 ///
 /// # Panics
 /// If machines with this role have no ports of their own.
 #[must_use]
 pub fn role_firewall(region: &ResourceId, role: Role) -> ResourceId {
     let mut known = ROLE_FIREWALLS.iter();
-    let (_, begin) = known
+    let (_, prefix) = known
         .find(|(known, _)| *known == role)
         .unwrap_or_else(|| panic!("there is no firewall for {role:?}"));
-    ResourceId::new(region.as_str().replacen(REGION_FIREWALL, begin, 1))
+    ResourceId::new(region.as_str().replacen(REGION_FIREWALL, prefix, 1))
 }
 
-/// The firewall of the region, and the role, if this is the id of a firewall for one role.
+/// If `id` is a per-role firewall, returns the ID of the region's firewall and the role.
 #[must_use]
 pub fn role_of_firewall(id: &ResourceId) -> Option<(ResourceId, Role)> {
     let path = id.as_str();
     let mut known = ROLE_FIREWALLS.iter();
-    let (role, begin) = known.find(|(_, begin)| path.contains(begin))?;
-    let region = ResourceId::new(path.replacen(begin, REGION_FIREWALL, 1));
+    let (role, prefix) = known.find(|(_, prefix)| path.contains(prefix))?;
+    let region = ResourceId::new(path.replacen(prefix, REGION_FIREWALL, 1));
     Some((region, *role))
 }
 
@@ -151,7 +151,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn firewalls_of_roles_are_told_from_those_of_regions() {
+    fn role_firewalls_are_distinguished_from_region_firewalls() {
         let region = ResourceId::new("shop/firewall.htz/fsn1");
         assert_eq!(role_of_firewall(&region), None);
         for role in [Role::ControlPlane, Role::LoadBalancer] {

@@ -20,10 +20,10 @@ use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
 
-/// A future on the heap, for traits.
+/// A boxed future, for use in traits.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
-/// Tells people what has happened, in one sentence.
+/// Reports an event to the user, in one sentence.
 pub type NoteHandler = Arc<dyn Fn(&str) + Send + Sync>;
 
 /// The owner of resources: a cluster, by name and identity, and one of its provider instances.
@@ -32,34 +32,34 @@ pub type NoteHandler = Arc<dyn Fn(&str) + Send + Sync>;
 pub struct Owner {
     /// The cluster's name.
     pub cluster: String,
-    /// The cluster's identity, drawn at its initialisation and kept in its journal.
+    /// The cluster's identity, generated at random when it is initialised and stored in its journal.
     pub uid: u64,
     /// The provider instance, by its name in the manifest.
     pub provider: String,
 }
 
-/// One provider instance of one cluster, with all that its adapter needs.
+/// One provider instance of one cluster, with everything that its adapter needs.
 #[derive(Debug, Clone)]
 pub struct ProviderInstance {
     /// The owner of everything that the adapter creates.
     pub owner: Owner,
-    /// The instance as in the manifest.
+    /// The instance's entry in the manifest.
     pub provider: manifest::Provider,
-    /// The regions in which the cluster may have machines, by this and earlier manifests. Empty if none
-    /// is known.
+    /// The regions in which the cluster may have machines, according to this and earlier manifests. Empty if none is
+    /// known.
     pub regions: BTreeSet<String>,
     /// The cluster's own address ranges, each with its manifest field. See [`Self::ranges_of`].
     pub cluster_ranges: Vec<(&'static str, Cidr)>,
     /// A token or key, if the provider needs one.
     pub secret: Option<Secret>,
-    /// The user for logins to machines.
+    /// The user name for SSH logins to machines.
     pub ssh_user: String,
     /// Public keys that may log in, as lines of `authorized_keys`.
     pub ssh_keys: Vec<String>,
 }
 
 impl ProviderInstance {
-    /// An instance of a cluster, without regions and login keys.
+    /// Creates an instance without regions or SSH keys.
     #[must_use]
     pub fn new(
         cluster: &str,
@@ -104,8 +104,8 @@ pub struct PreflightProblem {
 }
 
 impl PreflightProblem {
-    /// The fix if the provider gave no answer, or none that can be used.
-    pub const NO_ANSWER_FIX: &'static str =
+    /// The fix for when the provider sent no usable response.
+    pub const NO_RESPONSE_FIX: &'static str =
         "check that this machine can reach the endpoint, and run again";
 
     /// The fix if a policy of the account denies a request.
@@ -116,9 +116,9 @@ impl PreflightProblem {
 /// The result of the checks that run before anything is created.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct PreflightReport {
-    /// What would fail.
+    /// The problems that would make a step fail.
     pub problems: Vec<PreflightProblem>,
-    /// What could not be checked, and why. A note blocks nothing.
+    /// The checks that could not run, with the reason. Notes do not block anything.
     pub notes: Vec<String>,
     /// One of the problems is a missing response, so the same checks may succeed a moment later.
     pub is_retryable: bool,
@@ -133,7 +133,7 @@ impl PreflightReport {
     }
 
     /// Notes that `subject` could not be checked.
-    pub fn unchecked(&mut self, subject: &str, reason: &str) {
+    pub fn note_unchecked(&mut self, subject: &str, reason: &str) {
         let note = format!("could not check {subject}: {reason}");
         if !self.notes.contains(&note) {
             self.notes.push(note);
@@ -150,21 +150,21 @@ impl From<Vec<PreflightProblem>> for PreflightReport {
     }
 }
 
-/// Carries out the engine's calls at one provider instance.
+/// Executes the engine's calls at one provider instance.
 pub trait ProviderAdapter: Send + Sync {
-    /// Sends one request and returns its answer: list, describe, create, update, start, restart or
-    /// delete. The engine may drop the future at any time, for example at the deadline.
+    /// Sends one request (list, describe, create, update, start, restart or delete) and returns its response. The
+    /// engine may drop the future at any time, for example at the deadline.
     fn call<'a>(&'a self, call: &'a Call) -> BoxFuture<'a, CallResult>;
 
     /// Finds problems with these resources before any of them is created: no connection, no
     /// permission, an unknown image, too few addresses. Changes nothing.
-    fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport>;
+    fn preflight<'a>(&'a self, desired: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport>;
 
-    /// All clusters that have resources there. Used to adopt a cluster whose state was lost.
+    /// Lists all clusters that have resources at this provider. Used to adopt a cluster whose state was lost.
     fn owners(&self) -> BoxFuture<'_, Result<Vec<Owner>, quorate_model::call::ApiError>>;
 
-    /// The account, project or subscription of the login, such as `project shop`. It stays the same when the account is
-    /// renamed. None if the API does not tell it.
+    /// Identifies the account, project or subscription of the credentials, such as `project shop`. The value does not
+    /// change when the account is renamed. `None` if the API does not report it.
     fn account(&self) -> BoxFuture<'_, Result<Option<String>, quorate_model::call::ApiError>> {
         Box::pin(std::future::ready(Ok(None)))
     }
@@ -175,13 +175,13 @@ pub trait ProviderAdapter: Send + Sync {
         Box::pin(std::future::ready(Ok(Vec::new())))
     }
 
-    /// What a service does there beside the engine's calls, such as health checks. It ends when the
-    /// future is dropped. Calls that begin after this one know of it.
+    /// Runs a service's background work at this provider, such as health checks, until the future is dropped. Calls
+    /// that start after this one take that work into account.
     fn watch(self: Arc<Self>, _note: NoteHandler) -> BoxFuture<'static, ()> {
         Box::pin(std::future::ready(()))
     }
 
-    /// How many calls the provider allows, if that is known.
+    /// Returns the provider's limits on calls, if they are known.
     fn limit(&self) -> Option<AdapterLimits> {
         None
     }

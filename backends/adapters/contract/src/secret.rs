@@ -7,12 +7,12 @@ use std::fmt;
 pub struct Secret(String);
 
 impl Secret {
-    /// From plain text.
+    /// Wraps plain text.
     pub fn new(text: impl Into<String>) -> Self {
         Self(text.into())
     }
 
-    /// The text itself, for the one place that sends it.
+    /// Returns the plain text. Call this only where the secret is sent.
     #[must_use]
     pub fn reveal(&self) -> &str {
         &self.0

@@ -1,7 +1,7 @@
 //! The address for ssh in a URI: `user@host:port`.
 //!
-//! It is split here because OpenSSH's client takes IPv6 addresses without the brackets of a URI,
-//! and refuses brackets in both of its own forms (9.2).
+//! The address is split here because OpenSSH's client (9.2) expects IPv6 addresses without a URI's brackets, and
+//! rejects brackets in both of its own address forms.
 
 /// Arguments for ssh.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,14 +36,14 @@ impl SshAddress {
         };
         let port = port.map(str::parse).transpose().ok()?;
         // ssh would read a name that starts with a hyphen as an option.
-        let sane = |part: &str, more: &str| {
+        let is_safe = |part: &str, extra_chars: &str| {
             let plain =
-                |c: char| c.is_ascii_alphanumeric() || "._-".contains(c) || more.contains(c);
+                |c: char| c.is_ascii_alphanumeric() || "._-".contains(c) || extra_chars.contains(c);
             !part.is_empty() && !part.starts_with('-') && part.chars().all(plain)
         };
-        let whole = sane(host, ":%") && user.is_none_or(|user| sane(user, ""));
+        let is_valid = is_safe(host, ":%") && user.is_none_or(|user| is_safe(user, ""));
         let host = user.map_or_else(|| host.to_owned(), |user| format!("{user}@{host}"));
-        whole.then_some(Self { host, port })
+        is_valid.then_some(Self { host, port })
     }
 }
 

@@ -1,4 +1,4 @@
-//! What all adapters share: reading a call's record set, and reporting an existing one to the engine.
+//! Code that all DNS adapters share: reading the record set of a call, and reporting an existing one to the engine.
 
 use crate::OWNER_PREFIX;
 use crate::name_error::NameError;
@@ -11,14 +11,14 @@ use quorate_name_server::config::parse_fqdn;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
-/// The label with the addresses that a record set was made with: another value means that it was
-/// changed outside of quorate.
-pub(crate) const ADDRESSES: &str = "quorate.dev/addresses";
+/// The label that records the addresses with which a record set was written. If the actual addresses differ, the record
+/// set was changed outside Quorate.
+pub(crate) const ADDRESSES_LABEL: &str = "quorate.dev/addresses";
 
-/// The name of the TXT record that names the owner of `name`.
+/// Returns the name of the TXT record that identifies the owner of `name`.
 ///
 /// # Errors
-/// It would be too long.
+/// If the resulting name would be too long.
 pub(crate) fn owner_record_name(name: &Name) -> Result<Name, NameError> {
     name.prepend_label(OWNER_PREFIX).map_err(|_| too_long(name))
 }
@@ -27,14 +27,14 @@ pub(crate) fn too_long(name: &Name) -> NameError {
     NameError::TooLong(without_last_dot(name))
 }
 
-/// As manifests and most APIs write it.
+/// Formats a name without its trailing dot, as manifests and most APIs do.
 pub(crate) fn without_last_dot(name: &Name) -> String {
     name.to_ascii().trim_end_matches('.').to_owned()
 }
 
-/// The record set that a call asks for.
+/// The desired state of a record set, as a call specifies it.
 #[derive(Debug, Clone)]
-pub(crate) struct WantedRecordSet {
+pub(crate) struct DesiredRecordSet {
     pub(crate) zone: Name,
     pub(crate) name: Name,
     pub(crate) ttl_s: u32,
@@ -43,15 +43,15 @@ pub(crate) struct WantedRecordSet {
     pub(crate) labels: OwnershipLabels,
 }
 
-/// An error for a call that a name server cannot carry out.
+/// Returns the error for a call that a name server cannot execute.
 pub(crate) fn invalid(text: impl Into<String>) -> ApiError {
     ApiError::new(ErrorClass::Invalid, text)
 }
 
-/// Zone and name of a record set, at a provider without wildcards.
+/// Returns the zone and name of a record set, for a provider that does not support wildcards.
 ///
 /// # Errors
-/// Another kind of resource, or an invalid name.
+/// If the resource is not a record set, or its name is invalid.
 pub(crate) fn zone_and_name(resource: &Resource) -> Result<(Name, Name), NameError> {
     let (origin, name) = zone_and_any_name(resource)?;
     if name.is_wildcard() {
@@ -60,10 +60,10 @@ pub(crate) fn zone_and_name(resource: &Resource) -> Result<(Name, Name), NameErr
     Ok((origin, name))
 }
 
-/// Zone and name of a record set. The name may be a wildcard.
+/// Returns the zone and name of a record set. The name may be a wildcard.
 ///
 /// # Errors
-/// Another kind of resource, or an invalid name.
+/// If the resource is not a record set, or its name is invalid.
 pub(crate) fn zone_and_any_name(resource: &Resource) -> Result<(Name, Name), NameError> {
     let ResourceSpec::RecordSet { zone, name, .. } = &resource.spec else {
         return Err(NameError::OtherKind(resource.spec.kind()));
@@ -74,36 +74,36 @@ pub(crate) fn zone_and_any_name(resource: &Resource) -> Result<(Name, Name), Nam
         name: name.clone(),
         zone: zone.clone(),
     })?;
-    let marked = owner
+    let is_reserved = owner
         .iter()
         .next()
         .is_some_and(|label| label.starts_with(OWNER_PREFIX.as_bytes()));
-    if marked {
+    if is_reserved {
         return Err(NameError::Reserved(name.clone()));
     }
     Ok((origin, owner))
 }
 
-/// The record set that a call asks for, at a provider without wildcards.
+/// Returns the desired record set of a call, for a provider that does not support wildcards.
 ///
 /// # Errors
-/// Another kind of resource, an invalid name, or no machine with an address yet.
-pub(crate) fn wanted_record_set(call: &Call, owner: &Owner) -> Result<WantedRecordSet, ApiError> {
-    let wanted = wanted_any_record_set(call, owner)?;
+/// If the resource is not a record set, its name is invalid, or no machine has an address yet.
+pub(crate) fn desired_record_set(call: &Call, owner: &Owner) -> Result<DesiredRecordSet, ApiError> {
+    let desired = desired_any_record_set(call, owner)?;
     if let Some(resource) = &call.resource {
         zone_and_name(resource)?;
     }
-    Ok(wanted)
+    Ok(desired)
 }
 
-/// The record set that a call asks for. Its name may be a wildcard.
+/// Returns the desired record set of a call. Its name may be a wildcard.
 ///
 /// # Errors
-/// Another kind of resource, an invalid name, or no machine with an address yet.
-pub(crate) fn wanted_any_record_set(
+/// If the resource is not a record set, its name is invalid, or no machine has an address yet.
+pub(crate) fn desired_any_record_set(
     call: &Call,
     owner: &Owner,
-) -> Result<WantedRecordSet, ApiError> {
+) -> Result<DesiredRecordSet, ApiError> {
     let resource = call.resource.as_ref();
     let resource = resource.ok_or_else(|| invalid(format!("{} without a spec", call.verb)))?;
     let (zone, name) = zone_and_any_name(resource)?;
@@ -116,13 +116,13 @@ pub(crate) fn wanted_any_record_set(
     else {
         panic!("zone_and_any_name refuses other kinds");
     };
-    let known = |id| call.addresses.iter().find(|(of, _)| of == id);
+    let address_of = |id| call.addresses.iter().find(|(of, _)| of == id);
     let mut addresses: Vec<_> = machines
         .iter()
-        .filter_map(known)
+        .filter_map(address_of)
         .map(|(_, at)| *at)
         .collect();
-    // A record set has each value once (RFC 2181, section 5).
+    // A record set must not contain duplicate values (RFC 2181, section 5).
     addresses.sort_unstable();
     addresses.dedup();
     if addresses.is_empty() {
@@ -136,7 +136,7 @@ pub(crate) fn wanted_any_record_set(
         fingerprint: resource.spec.fingerprint_with(&call.addresses),
         key: call.key,
     };
-    Ok(WantedRecordSet {
+    Ok(DesiredRecordSet {
         zone,
         name,
         ttl_s: *ttl_s,
@@ -146,21 +146,24 @@ pub(crate) fn wanted_any_record_set(
     })
 }
 
-pub(crate) fn owner_labels(wanted: &WantedRecordSet) -> BTreeMap<String, String> {
-    let mut pairs = wanted.labels.to_map();
-    pairs.insert(ADDRESSES.to_owned(), joined(&wanted.addresses));
+pub(crate) fn owner_labels(desired: &DesiredRecordSet) -> BTreeMap<String, String> {
+    let mut pairs = desired.labels.to_map();
+    pairs.insert(
+        ADDRESSES_LABEL.to_owned(),
+        join_addresses(&desired.addresses),
+    );
     pairs
 }
 
-/// The addresses that a record set was made with, from its labels.
-pub(crate) fn made_with(labels: &BTreeMap<String, String>) -> BTreeSet<Ipv4Addr> {
-    let all = labels.get(ADDRESSES).map_or("", String::as_str);
+/// Returns the addresses with which a record set was written, according to its labels.
+pub(crate) fn recorded_addresses(labels: &BTreeMap<String, String>) -> BTreeSet<Ipv4Addr> {
+    let all = labels.get(ADDRESSES_LABEL).map_or("", String::as_str);
     all.split(',')
         .filter_map(|text| text.parse().ok())
         .collect()
 }
 
-fn joined(addresses: &[Ipv4Addr]) -> String {
+fn join_addresses(addresses: &[Ipv4Addr]) -> String {
     let mut sorted = addresses.to_vec();
     sorted.sort_unstable();
     let texts: Vec<_> = sorted.iter().map(Ipv4Addr::to_string).collect();
@@ -172,15 +175,15 @@ fn joined(addresses: &[Ipv4Addr]) -> String {
 pub(crate) struct OwnedRecordSet {
     pub(crate) zone: Name,
     pub(crate) name: Name,
-    /// None if its addresses were removed outside of quorate.
+    /// `None` if the address records were removed outside Quorate.
     pub(crate) ttl_s: Option<u32>,
     pub(crate) addresses: Vec<Ipv4Addr>,
-    pub(crate) pairs: BTreeMap<String, String>,
+    pub(crate) raw_labels: BTreeMap<String, String>,
     pub(crate) labels: OwnershipLabels,
 }
 
 impl OwnedRecordSet {
-    /// As the engine observes it.
+    /// Converts the record set to the resource that the engine observes.
     pub(crate) fn observed(&self) -> ProviderResource {
         let mut fields = BTreeMap::new();
         fields.insert("zone".to_owned(), without_last_dot(&self.zone));
@@ -188,15 +191,19 @@ impl OwnedRecordSet {
         if let Some(ttl_s) = self.ttl_s {
             fields.insert("ttl_s".to_owned(), ttl_s.to_string());
         }
-        let as_created = self.pairs.get(ADDRESSES);
-        let as_made = as_created.is_some_and(|as_created| *as_created == joined(&self.addresses));
+        let recorded = self.raw_labels.get(ADDRESSES_LABEL);
+        let is_unchanged =
+            recorded.is_some_and(|recorded| *recorded == join_addresses(&self.addresses));
         ProviderResource {
             id: self.labels.id.clone(),
             kind: Kind::RecordSet,
             provider_id: without_last_dot(&self.name),
-            // Other addresses than it was made with: 0 matches no spec, so the next plan repairs
-            // it.
-            fingerprint: if as_made { self.labels.fingerprint } else { 0 },
+            // If the addresses were changed, report 0, which matches no spec, so that the next plan repairs them.
+            fingerprint: if is_unchanged {
+                self.labels.fingerprint
+            } else {
+                0
+            },
             state: MachineState::Running,
             address: None,
             private: None,

@@ -1,14 +1,13 @@
 //! Record sets in Quorate's own name servers: a provider that edits their configuration files.
 //!
-//! Each name server reads one file, `zones.json`, in a local directory or in one that is reached by
-//! ssh. Our records in it carry labels; everything else, including other clusters' records, is
-//! kept. The file is replaced as a whole and under a lock, so name servers and other clusters never
-//! read half of it.
+//! Each name server reads one file, `zones.json`, in a directory that is local or reached over SSH. Our records in the
+//! file carry labels. Everything else, including other clusters' records, is preserved. The file is replaced as a whole
+//! and under a lock, so name servers and other clusters never read a partial file.
 //!
-//! Several name servers get the same records. One that does not answer delays no other: the next
-//! observation after its return finds what it missed, and the next plan repairs it.
+//! All name servers get the same records. An unreachable server does not delay the others. Once it is back, the next
+//! observation finds the changes that it missed, and the next plan repairs them.
 //!
-//! Does not know which program serves the files.
+//! This module does not know which program serves the files.
 
 mod apex;
 mod editor;
@@ -20,7 +19,7 @@ mod store;
 
 pub use health_checks::{checks_at, health_checks};
 
-use crate::adapter::{unsupported_verb, wanted_record_set};
+use crate::adapter::{desired_record_set, unsupported_verb};
 use apex::ApexRecords;
 use editor::{RecordEditor, find_zone};
 use quorate_adapter_contract::{
@@ -34,29 +33,29 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use store::{EndpointError, ZoneStore};
 
-/// A provider for the files of one or several name servers.
+/// The adapter that edits the files of one or more name servers.
 #[derive(Debug)]
 pub struct Builtin {
     servers: ZoneStores,
-    ours: Arc<RecordEditor>,
+    editor: Arc<RecordEditor>,
 }
 
 impl Builtin {
-    /// For one directory (`endpoint`) or those of several name servers (`nameServers`). `checks`:
-    /// the health check of each name; see [`health_checks`].
+    /// Creates an adapter for one directory (`endpoint`) or for the directories of several name servers
+    /// (`nameServers`). `probes` has the health check of each host name; see [`health_checks`].
     ///
     /// # Errors
-    /// No directory is configured, or an invalid one.
+    /// If no directory is configured, or a directory is invalid.
     pub fn new(
-        site: ProviderInstance,
+        instance: ProviderInstance,
         probes: BTreeMap<String, HealthCheck>,
     ) -> Result<Self, PreflightProblem> {
-        let provider = &site.provider;
-        let several = provider.name_servers.iter().map(|server| &server.endpoint);
-        let all: Vec<_> = provider.endpoint.iter().chain(several).collect();
-        let stores = match all[..] {
+        let provider = &instance.provider;
+        let server_endpoints = provider.name_servers.iter().map(|server| &server.endpoint);
+        let endpoints: Vec<_> = provider.endpoint.iter().chain(server_endpoints).collect();
+        let stores = match endpoints[..] {
             [] => Err(EndpointError::Missing),
-            _ => all.iter().map(|it| ZoneStore::new(it)).collect(),
+            _ => endpoints.iter().map(|it| ZoneStore::new(it)).collect(),
         };
         let stores = stores.map_err(|why| PreflightProblem {
             what: format!("provider {}: {why}", provider.name),
@@ -66,25 +65,26 @@ impl Builtin {
         })?;
         Ok(Self {
             servers: ZoneStores::new(stores),
-            ours: Arc::new(RecordEditor {
+            editor: Arc::new(RecordEditor {
                 apex: ApexRecords::new(&provider.name_servers),
-                owner: site.owner,
+                owner: instance.owner,
                 probes,
             }),
         })
     }
 
-    /// All our record sets. One that differs between name servers gets the fingerprint 0, so that
-    /// the next plan repairs it.
-    async fn seen(&self) -> Result<BTreeMap<ResourceId, ProviderResource>, ApiError> {
-        let ours = Arc::clone(&self.ours);
-        let all = move |store: &ZoneStore| Ok(ours.owned(&store.read()?));
-        let results = self.servers.each(all).await?;
-        let ids: BTreeSet<&ResourceId> = results.answers.iter().flat_map(BTreeMap::keys).collect();
+    /// Returns all our record sets. A record set that differs between name servers gets the fingerprint 0, so that the
+    /// next plan repairs it.
+    async fn observe(&self) -> Result<BTreeMap<ResourceId, ProviderResource>, ApiError> {
+        let editor = Arc::clone(&self.editor);
+        let read_owned = move |store: &ZoneStore| Ok(editor.owned(&store.read()?));
+        let results = self.servers.run_on_all(read_owned).await?;
+        let ids: BTreeSet<&ResourceId> =
+            results.responses.iter().flat_map(BTreeMap::keys).collect();
         let merged = ids.into_iter().filter_map(|id| {
-            let mut records = results.answers.iter().map(|answer| answer.get(id));
-            let first = results.answers.iter().find_map(|answer| answer.get(id))?;
-            let mut seen = first.seen.clone();
+            let mut records = results.responses.iter().map(|answer| answer.get(id));
+            let first = results.responses.iter().find_map(|answer| answer.get(id))?;
+            let mut seen = first.observed.clone();
             if !results.errors.is_empty() || records.any(|record| record != Some(first)) {
                 seen.fingerprint = 0;
             }
@@ -93,54 +93,54 @@ impl Builtin {
         Ok(merged.collect())
     }
 
-    /// Writes a record set at every name server.
+    /// Writes a record set to every name server.
     async fn put(&self, call: &Call) -> CallResult {
-        let wanted = wanted_record_set(call, &self.ours.owner)?;
-        let mut files = self.servers.each(ZoneStore::read).await?.answers;
-        let mut there = files.iter().map(|file| self.ours.owned(file));
-        if call.verb == Verb::Update && !there.any(|all| all.contains_key(&call.target)) {
+        let desired = desired_record_set(call, &self.editor.owner)?;
+        let mut files = self.servers.run_on_all(ZoneStore::read).await?.responses;
+        let mut existing = files.iter().map(|file| self.editor.owned(file));
+        if call.verb == Verb::Update && !existing.any(|all| all.contains_key(&call.target)) {
             let text = format!(
                 "{} does not exist, or belongs to another owner",
-                wanted.name
+                desired.name
             );
             return Err(ApiError::new(ErrorClass::NotFound, text));
         }
-        // A name server without the zone gets all of it, including other clusters' records.
-        let like = files.iter().find_map(|file| find_zone(file, &wanted.zone));
-        let like = like.cloned();
-        let mut made = None;
-        // A name that is taken at one name server is written at none.
+        // A name server that does not have the zone gets a full copy, including other clusters' records.
+        let template = files.iter().find_map(|file| find_zone(file, &desired.zone));
+        let template = template.cloned();
+        let mut written = None;
+        // Try the change on every file first: if the name is taken at any name server, nothing is written.
         for file in &mut files {
-            made = Some(self.ours.put(file, &wanted, like.as_ref())?);
+            written = Some(self.editor.put(file, &desired, template.as_ref())?);
         }
-        let ours = Arc::clone(&self.ours);
+        let editor = Arc::clone(&self.editor);
         let write = move |store: &ZoneStore| {
-            store.change(|file| ours.put(file, &wanted, like.as_ref()).map(drop))
+            store.change(|file| editor.put(file, &desired, template.as_ref()).map(drop))
         };
-        self.servers.each(write).await?.into_result()?;
-        Ok(match made {
+        self.servers.run_on_all(write).await?.into_result()?;
+        Ok(match written {
             Some(seen) if call.verb == Verb::Create => Reply::Exists(seen),
             Some(_) | None => Reply::Done,
         })
     }
 
     async fn delete(&self, id: &ResourceId) -> CallResult {
-        let (ours, id) = (Arc::clone(&self.ours), id.clone());
-        let take_out = move |store: &ZoneStore| {
+        let (editor, id) = (Arc::clone(&self.editor), id.clone());
+        let remove = move |store: &ZoneStore| {
             store.change(|file| {
-                ours.remove(file, &id, None);
+                editor.remove(file, &id, None);
                 Ok(())
             })
         };
-        self.servers.each(take_out).await?.into_result()?;
+        self.servers.run_on_all(remove).await?.into_result()?;
         Ok(Reply::Done)
     }
 
-    async fn answer(&self, call: &Call) -> CallResult {
+    async fn execute(&self, call: &Call) -> CallResult {
         match call.verb {
-            Verb::List => Ok(Reply::List(self.seen().await?.into_values().collect())),
+            Verb::List => Ok(Reply::List(self.observe().await?.into_values().collect())),
             Verb::Await => {
-                let found = self.seen().await?.remove(&call.target);
+                let found = self.observe().await?.remove(&call.target);
                 Ok(found.map_or(Reply::Absent, Reply::Exists))
             }
             Verb::Create | Verb::Update => self.put(call).await,
@@ -151,9 +151,9 @@ impl Builtin {
 
     async fn preflight_problems(
         &self,
-        wanted: &[Arc<Resource>],
+        desired: &[Arc<Resource>],
     ) -> Result<Vec<PreflightProblem>, ApiError> {
-        let (ours, wanted) = (Arc::clone(&self.ours), wanted.to_vec());
+        let (editor, desired) = (Arc::clone(&self.editor), desired.to_vec());
         let check = move |store: &ZoneStore| {
             store.check_writable()?;
             match store.read() {
@@ -161,13 +161,13 @@ impl Builtin {
                     what: error.detail,
                     fix: "correct that file".to_owned(),
                 }]),
-                file => Ok(ours.conflicts(&file?, &wanted, &store.to_string())),
+                file => Ok(editor.conflicts(&file?, &desired, &store.to_string())),
             }
         };
-        let results = self.servers.each(check).await?;
+        let results = self.servers.run_on_all(check).await?;
         let errors = results.errors.iter().map(unusable_directory);
         Ok(results
-            .answers
+            .responses
             .into_iter()
             .flatten()
             .chain(errors)
@@ -184,14 +184,14 @@ fn unusable_directory(error: &ApiError) -> PreflightProblem {
 
 impl ProviderAdapter for Builtin {
     fn call<'a>(&'a self, call: &'a Call) -> BoxFuture<'a, CallResult> {
-        Box::pin(self.answer(call))
+        Box::pin(self.execute(call))
     }
 
-    fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
+    fn preflight<'a>(&'a self, desired: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
         Box::pin(async move {
-            let found = self.preflight_problems(wanted).await;
+            let found = self.preflight_problems(desired).await;
             let mut problems = found.unwrap_or_else(|error| vec![unusable_directory(&error)]);
-            problems.extend(self.ours.invalid_names(wanted));
+            problems.extend(self.editor.invalid_names(desired));
             problems.into()
         })
     }
@@ -199,8 +199,8 @@ impl ProviderAdapter for Builtin {
     fn owners(&self) -> BoxFuture<'_, Result<Vec<Owner>, ApiError>> {
         Box::pin(async {
             let owners = |store: &ZoneStore| Ok(editor::owners(&store.read()?));
-            let results = self.servers.each(owners).await?;
-            let all: BTreeSet<_> = results.answers.into_iter().flatten().collect();
+            let results = self.servers.run_on_all(owners).await?;
+            let all: BTreeSet<_> = results.responses.into_iter().flatten().collect();
             Ok(all.into_iter().collect())
         })
     }

@@ -1,10 +1,10 @@
-//! Names at providers with an HTTP API: Route 53, Cloudflare, Google, Azure, Hetzner, DigitalOcean,
-//! Exoscale and OCI.
+//! DNS records at providers with an HTTP API: Route 53, Cloudflare, Google, Azure, Hetzner, DigitalOcean, Exoscale and
+//! OCI.
 //!
-//! A provider is one file that implements [`HostedZoneApi`] and has a `HostedAccess`; [`HostedAdapter`]
-//! does the rest. As in [`crate::rfc2136`], the TXT record `_quorate.www.example.com` names the owner of
-//! `www.example.com`. No API changes both at once, so the TXT record is made first and deleted last: what
-//! an interrupted call leaves is still known as ours, and the next call completes it.
+//! Each provider is one file that implements [`HostedZoneApi`] and defines a `HostedAccess`; [`HostedAdapter`] does the
+//! rest. As in [`crate::rfc2136`], the TXT record `_quorate.www.example.com` identifies the owner of `www.example.com`.
+//! No API changes both at once, so the TXT record is created first and deleted last. The records that an interrupted
+//! call leaves behind are thus still recognized as ours, and the next call completes them.
 
 mod adapter;
 mod aws;
@@ -51,69 +51,68 @@ use std::sync::Arc;
 /// A zone at a provider.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HostedZone {
-    /// The provider's id of it; its name, if it has no other.
+    /// The provider's ID for the zone, or the zone's name if the provider assigns no ID.
     pub id: String,
-    /// Its name, in lower case and without a last dot.
+    /// The zone's name, in lower case and without a trailing dot.
     pub name: String,
 }
 
 /// All records of one name and type.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HostedRecordSet {
-    /// The whole name, in lower case and without a last dot.
+    /// The fully qualified name, in lower case and without a trailing dot.
     pub name: String,
     /// `A`, `TXT`, `CNAME`, ...
     pub kind: String,
-    /// Seconds for which resolvers may cache it.
+    /// How long resolvers may cache the record set, in seconds.
     pub ttl_s: u32,
-    /// One value for each record. That of a TXT record is its whole text, without quotes; it may have
-    /// more than 255 characters, which the API then gets in parts: see [`quoted`].
+    /// One value for each record. A TXT value is the whole text, without quotes. If it has more than 255 characters, it
+    /// is sent to the API in parts; see [`quoted`].
     pub values: Vec<String>,
-    /// The ids of the single records, in the same order, where the provider has any. At a provider with health
-    /// checks: the ids of these.
+    /// The IDs of the individual records in the same order, if the provider assigns any. For a provider with health
+    /// checks, these are the IDs of the checks. For Azure, the only ID is the set's ETag.
     pub ids: Vec<String>,
 }
 
-/// A health check that a provider makes.
+/// A health check that a provider runs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HostedCheck {
-    /// The provider's id of it.
+    /// The provider's ID for the check.
     pub id: String,
-    /// The text that it was created with.
+    /// The reference string with which the check was created.
     pub reference: String,
 }
 
-/// The API of one provider. Its errors have the class that [`quorate_vendor_http::http::ApiClient`] gives
-/// them.
+/// The DNS API of one provider. Its errors are classified by [`quorate_vendor_http::http::ApiClient`].
 pub trait HostedZoneApi: Send + Sync + 'static {
-    /// For messages: `Route 53`.
+    /// The provider's name for messages, such as `Route 53`.
     const PROVIDER: &'static str;
 
-    /// The longest text of a TXT record.
+    /// The maximum length of a TXT record's text.
     const TEXT_MAX: usize = 1_000;
 
-    /// The public zone with this name, or none.
+    /// Returns the public zone with this name, if it exists.
     fn zone(&self, name: &str)
     -> impl Future<Output = Result<Option<HostedZone>, ApiError>> + Send;
 
-    /// All record sets of a zone; with a `name`, at least those of this name.
+    /// Returns all record sets of a zone. If `name` is given, the result may be limited to the sets with that name.
     fn record_sets(
         &self,
         zone: &HostedZone,
         name: Option<&str>,
     ) -> impl Future<Output = Result<Vec<HostedRecordSet>, ApiError>> + Send;
 
-    /// Whether [`Self::create_zone`] is there.
+    /// Whether [`Self::create_zone`] is implemented.
     const CREATES_ZONES: bool = false;
 
-    /// Creates a public zone. If there is one: class exists.
+    /// Creates a public zone. Fails with [`ErrorClass::Exists`] if the zone already exists.
     fn create_zone(&self, name: &str) -> impl Future<Output = Result<(), ApiError>> + Send {
         let text = format!("{name}: Quorate cannot create zones at {}", Self::PROVIDER);
         async move { Err(ApiError::new(ErrorClass::Invalid, text)) }
     }
 
-    /// The names of the name servers that the provider gives to a zone, in lower case and without a last
-    /// dot.
+    /// Returns the host names of the name servers that the provider assigns to a zone, in lower case and without a
+    /// trailing dot.
     fn name_servers(
         &self,
         zone: &HostedZone,
@@ -123,21 +122,21 @@ pub trait HostedZoneApi: Send + Sync + 'static {
             let sets = self.record_sets(zone, Some(name)).await?.into_iter();
             let own = sets.filter(|set| set.kind == "NS" && set.name == name);
             let names = own.flat_map(|set| set.values);
-            let plain = |name: String| name.trim_end_matches('.').to_ascii_lowercase();
-            Ok(names.map(plain).collect())
+            let normalize = |name: String| name.trim_end_matches('.').to_ascii_lowercase();
+            Ok(names.map(normalize).collect())
         }
     }
 
-    /// Creates a record set. If there is one of this name and type: class exists, where the provider
-    /// tells it.
+    /// Creates a record set. Fails with [`ErrorClass::Exists`] if the provider reports that a set with this name and
+    /// type already exists.
     fn create(
         &self,
         zone: &HostedZone,
         set: &HostedRecordSet,
     ) -> impl Future<Output = Result<(), ApiError>> + Send;
 
-    /// Gives a record set, `old` as it was read, the TTL and values of `new`. If the provider changes
-    /// single records: new ones first, so that the name always has an answer.
+    /// Gives the record set `old`, as it was read, the TTL and values of `new`. A provider that changes individual
+    /// records must add the new records first, so that the name always resolves.
     fn replace(
         &self,
         zone: &HostedZone,
@@ -145,15 +144,15 @@ pub trait HostedZoneApi: Send + Sync + 'static {
         new: &HostedRecordSet,
     ) -> impl Future<Output = Result<(), ApiError>> + Send;
 
-    /// Whether the provider checks addresses itself, if their records name a health check.
+    /// Whether the provider itself checks the addresses of records that refer to a health check.
     const HAS_CHECKS: bool = false;
 
-    /// All health checks of the account.
+    /// Returns all health checks of the account.
     fn health_checks(&self) -> impl Future<Output = Result<Vec<HostedCheck>, ApiError>> + Send {
         async { Ok(Vec::new()) }
     }
 
-    /// Creates a health check with a reference that no other one ever had, and returns its id.
+    /// Creates a health check, and returns its ID. The reference must never have been used for another check.
     fn create_health_check(
         &self,
         _reference: &str,
@@ -166,13 +165,13 @@ pub trait HostedZoneApi: Send + Sync + 'static {
         async move { Err(ApiError::new(ErrorClass::Invalid, text)) }
     }
 
-    /// Deletes a health check. A missing one is an error of class not found.
+    /// Deletes a health check. Fails with [`ErrorClass::NotFound`] if it does not exist.
     fn delete_health_check(&self, id: &str) -> impl Future<Output = Result<(), ApiError>> + Send {
         let text = format!("{} has no health check {id}", Self::PROVIDER);
         async move { Err(ApiError::new(ErrorClass::NotFound, text)) }
     }
 
-    /// Deletes a record set, as it was read. A missing one is an error of class not found.
+    /// Deletes a record set as it was read. Fails with [`ErrorClass::NotFound`] if it does not exist.
     fn delete(
         &self,
         zone: &HostedZone,
@@ -186,29 +185,29 @@ type OpenDns = fn(
     ClusterZones,
 ) -> Result<Arc<dyn ProviderAdapter>, PreflightProblem>;
 
-/// How names at one provider are reached.
+/// How to reach one provider's DNS API.
 struct HostedAccess {
-    /// Opens the adapter for names, with an endpoint if one is given; none if there is no adapter yet.
+    /// Opens the DNS adapter, with an optional endpoint. `None` if the provider has no DNS adapter yet.
     open: Option<OpenDns>,
-    /// Environment variables with the address of the API for names. The first one that is set counts.
-    endpoint: &'static [&'static str],
+    /// The environment variables that may hold the address of the DNS API. The first one that is set is used.
+    endpoint_vars: &'static [&'static str],
 }
 
 impl HostedAccess {
-    /// For a provider without an adapter for names.
+    /// For a provider without a DNS adapter.
     const NONE: Self = Self {
         open: None,
-        endpoint: &[],
+        endpoint_vars: &[],
     };
 }
 
-/// The adapter for the names of a provider, for its `HostedAccess`.
+/// Wraps a provider's DNS API in an adapter, for use in its `HostedAccess`.
 fn hosted_adapter<A: HostedZoneApi>(
     api: A,
-    site: &ProviderInstance,
+    instance: &ProviderInstance,
     zones: ClusterZones,
 ) -> Arc<dyn ProviderAdapter> {
-    Arc::new(HostedAdapter::new(api, site.owner.clone(), zones))
+    Arc::new(HostedAdapter::new(api, instance.owner.clone(), zones))
 }
 
 fn access(kind: ProviderKind) -> HostedAccess {
@@ -242,31 +241,31 @@ pub fn is_supported(kind: ProviderKind) -> bool {
 /// machines, and refuses a type that has no adapter.
 ///
 /// # Errors
-/// The provider's type has no adapter, its credentials are missing, or an endpoint is not a URL.
+/// If the provider's type has no adapter, its credentials are missing, or an endpoint is not a URL.
 pub fn open(
-    site: ProviderInstance,
+    instance: ProviderInstance,
     user: &UserEnvironment,
     zones: ClusterZones,
     open_machines: impl FnOnce(ProviderInstance) -> Result<Arc<dyn ProviderAdapter>, PreflightProblem>,
 ) -> Result<Arc<dyn ProviderAdapter>, PreflightProblem> {
-    let kind = site.provider.kind;
+    let kind = instance.provider.kind;
     let access = access(kind);
-    // An account for machines alone needs no permission for names.
-    let wanted = zones.all().next().is_some() || !kind.has_machines();
-    let names = match access.open.filter(|_| wanted) {
+    // An account that is used only for machines needs no DNS permissions.
+    let needs_dns = zones.all().next().is_some() || !kind.has_machines();
+    let dns = match access.open.filter(|_| needs_dns) {
         Some(open) => {
-            let given = site.provider.endpoint.clone();
-            let endpoint = given.or_else(|| user.first(access.endpoint));
-            Some(open(&site, endpoint, zones)?)
+            let given = instance.provider.endpoint.clone();
+            let endpoint = given.or_else(|| user.first_var(access.endpoint_vars));
+            Some(open(&instance, endpoint, zones)?)
         }
         None => None,
     };
-    match names {
-        Some(names) if !kind.has_machines() => Ok(names),
-        names => {
-            let machines = open_machines(site)?;
-            let adapter: Arc<dyn ProviderAdapter> = match names {
-                Some(names) => Arc::new(MachinesAndDns::new(machines, names)),
+    match dns {
+        Some(dns) if !kind.has_machines() => Ok(dns),
+        dns => {
+            let machines = open_machines(instance)?;
+            let adapter: Arc<dyn ProviderAdapter> = match dns {
+                Some(dns) => Arc::new(MachinesAndDns::new(machines, dns)),
                 None => machines,
             };
             Ok(adapter)

@@ -1,11 +1,11 @@
-//! Why a record set cannot have its name, and how to fix that.
+//! Why a record set's name is unusable, and how to fix it.
 
 use crate::OWNER_PREFIX;
 use quorate_adapter_contract::PreflightProblem;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::Kind;
 
-/// A mistake in the manifest. No change at the provider helps.
+/// An error in the manifest, which no change at the provider can fix.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum NameError {
     #[error("a DNS provider cannot manage a {0}")]

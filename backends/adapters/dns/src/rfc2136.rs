@@ -1,11 +1,11 @@
 //! Record sets in other name servers, by dynamic updates (RFC 2136) with TSIG (RFC 8945).
 //!
-//! The TXT record `_quorate.www.example.com` names the owner of `www.example.com`. One message
-//! changes both; the server applies it completely or not at all, and only if the TXT record has not
-//! changed since it was read. The same message updates `_quorate-index.example.com`, a TXT record
-//! set with all names, so that no zone transfers have to be allowed.
+//! The TXT record `_quorate.www.example.com` identifies the owner of `www.example.com`. One message changes both. The
+//! server applies it atomically, and only if the TXT record has not changed since it was read. The same message updates
+//! `_quorate-index.example.com`, a TXT record set that lists all names, so that the server does not have to allow zone
+//! transfers.
 //!
-//! Does not know which program the server is, and neither waits nor retries.
+//! This module does not know which software the server runs, and neither waits nor retries.
 
 mod connection;
 mod key;
@@ -15,7 +15,7 @@ mod update;
 
 pub use key::{TsigKey, TsigKeyError};
 
-use crate::adapter::{WantedRecordSet, owner_record_name, unsupported_verb, wanted_record_set};
+use crate::adapter::{DesiredRecordSet, desired_record_set, owner_record_name, unsupported_verb};
 use connection::UpdateConnection;
 use hickory_proto::op::ResponseCode;
 use hickory_proto::rr::{Name, RData, RecordType};
@@ -32,33 +32,33 @@ use std::sync::Arc;
 use std::time::Duration;
 use update::parse_owner_record;
 
-/// The time limit of one exchange: name servers answer in milliseconds.
+/// The time limit for one exchange. Name servers respond within milliseconds.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 const PORT: u16 = 53;
 
-/// A provider for a name server that accepts updates.
+/// The adapter for a name server that accepts dynamic updates.
 #[derive(Debug, Clone)]
 pub struct Rfc2136 {
     server: String,
     key: Option<TsigKey>,
     zones: Vec<Name>,
-    /// Zones that may have names from before.
+    /// The zones of earlier manifests, which may still contain our records.
     former_zones: Vec<Name>,
     owner: Owner,
     timeout: Duration,
 }
 
 impl Rfc2136 {
-    /// For a name server (`endpoint`: `HOST` or `HOST:PORT`) and a key (the secret in the form of
-    /// dig's `-y`: `hmac-sha256:NAME:SECRET`; without a key, updates are not signed). `zones`: the
-    /// zones of the manifest's records.
+    /// Creates an adapter for the name server in `endpoint` (`HOST` or `HOST:PORT`). The secret is a key in the form of
+    /// dig's `-y`, `hmac-sha256:NAME:SECRET`; without it, updates are not signed. `zones` are the zones of the
+    /// manifest's records.
     ///
     /// # Errors
-    /// No server is configured, or the key or a zone is invalid.
-    pub fn new(site: ProviderInstance, zones: &[String]) -> Result<Self, PreflightProblem> {
-        let name = &site.provider.name;
-        let server = site
+    /// If no server is configured, or the key or a zone is invalid.
+    pub fn new(instance: ProviderInstance, zones: &[String]) -> Result<Self, PreflightProblem> {
+        let name = &instance.provider.name;
+        let server = instance
             .provider
             .endpoint
             .clone()
@@ -69,7 +69,7 @@ impl Rfc2136 {
                 fix: "add `endpoint: ns1.example.com` or `endpoint: 192.0.2.1:53`".to_owned(),
             });
         };
-        let key = site
+        let key = instance
             .secret
             .as_ref()
             .map(|secret| TsigKey::parse(secret.reveal()));
@@ -88,13 +88,13 @@ impl Rfc2136 {
             key,
             zones: zones.iter().map(read).collect::<Result<_, _>>()?,
             former_zones: Vec::new(),
-            owner: site.owner,
+            owner: instance.owner,
             timeout: TIMEOUT,
         })
     }
 
-    /// Also finds names in zones of earlier manifests, so that they can be deleted. The server may
-    /// no longer have such a zone.
+    /// Also searches the zones of earlier manifests, so that their records can be deleted. Such a zone may no longer
+    /// exist on the server.
     #[must_use]
     pub fn with_former_zones(mut self, zones: &[String]) -> Self {
         let zones = zones.iter().filter_map(|zone| parse_fqdn(zone));
@@ -107,7 +107,7 @@ impl Rfc2136 {
     }
 
     async fn list(&self) -> CallResult {
-        let found = self.all().await?;
+        let found = self.all_owned().await?;
         Ok(Reply::List(
             found.iter().map(|(found, _)| found.observed()).collect(),
         ))
@@ -118,81 +118,81 @@ impl Rfc2136 {
         Ok(found.map_or(Reply::Absent, |(found, _)| Reply::Exists(found.observed())))
     }
 
-    async fn create(&self, wanted: &WantedRecordSet) -> CallResult {
-        let mut line = self.connect().await?;
-        let made = line.update(update::create(wanted)?).await?;
-        let standing = self
-            .ownership(&mut line, &wanted.zone, &wanted.name)
+    async fn create(&self, desired: &DesiredRecordSet) -> CallResult {
+        let mut conn = self.connect().await?;
+        let code = conn.update(update::create(desired)?).await?;
+        let ownership = self
+            .ownership(&mut conn, &desired.zone, &desired.name)
             .await?;
-        match (made, standing) {
-            (_, NameOwnership::Ours(found, _)) if found.labels.id == wanted.labels.id => {
+        match (code, ownership) {
+            (_, NameOwnership::Ours(found, _)) if found.labels.id == desired.labels.id => {
                 Ok(Reply::Exists(found.observed()))
             }
             (ResponseCode::NoError, _) => {
-                let text = format!("{} was created, and has been removed since", wanted.name);
+                let text = format!("{} was created, and has been removed since", desired.name);
                 Err(ApiError::new(ErrorClass::Retryable, text))
             }
-            (_, NameOwnership::Ours(..) | NameOwnership::Theirs | NameOwnership::Unmarked) => {
+            (_, NameOwnership::Ours(..) | NameOwnership::Theirs | NameOwnership::Unowned) => {
                 let text = format!(
                     "{} already exists and belongs to another owner",
-                    wanted.name
+                    desired.name
                 );
                 Err(ApiError::new(ErrorClass::Exists, text))
             }
         }
     }
 
-    async fn replace(&self, wanted: &WantedRecordSet) -> CallResult {
-        let mut line = self.connect().await?;
-        let standing = self
-            .ownership(&mut line, &wanted.zone, &wanted.name)
+    async fn replace(&self, desired: &DesiredRecordSet) -> CallResult {
+        let mut conn = self.connect().await?;
+        let ownership = self
+            .ownership(&mut conn, &desired.zone, &desired.name)
             .await?;
-        let NameOwnership::Ours(found, mark) = standing else {
+        let NameOwnership::Ours(found, owner_txt) = ownership else {
             let text = format!(
                 "{} does not exist, or belongs to another owner",
-                wanted.name
+                desired.name
             );
             return Err(ApiError::new(ErrorClass::NotFound, text));
         };
-        if found.labels.id != wanted.labels.id {
-            let text = format!("{} already belongs to {}", wanted.name, found.labels.id);
+        if found.labels.id != desired.labels.id {
+            let text = format!("{} already belongs to {}", desired.name, found.labels.id);
             return Err(ApiError::new(ErrorClass::Exists, text));
         }
-        done(
-            line.update(update::replace(wanted, &mark)?).await?,
-            &wanted.name,
+        update_result(
+            conn.update(update::replace(desired, &owner_txt)?).await?,
+            &desired.name,
         )
     }
 
     async fn delete(&self, call: &Call) -> CallResult {
         let found = self.find(&call.target, call.resource.as_deref()).await?;
-        let Some((found, mark)) = found else {
+        let Some((found, owner_txt)) = found else {
             return Ok(Reply::Done);
         };
-        let mut line = self.connect().await?;
-        done(
-            line.update(update::delete(&found, &mark)?).await?,
+        let mut conn = self.connect().await?;
+        update_result(
+            conn.update(update::delete(&found, &owner_txt)?).await?,
             &found.name,
         )
     }
 
-    async fn answer(&self, call: &Call) -> CallResult {
+    async fn execute(&self, call: &Call) -> CallResult {
         match call.verb {
             Verb::List => self.list().await,
             Verb::Await => self.describe(call).await,
-            Verb::Create => self.create(&wanted_record_set(call, &self.owner)?).await,
-            Verb::Update => self.replace(&wanted_record_set(call, &self.owner)?).await,
+            Verb::Create => self.create(&desired_record_set(call, &self.owner)?).await,
+            Verb::Update => self.replace(&desired_record_set(call, &self.owner)?).await,
             Verb::Delete => self.delete(call).await,
             verb => Err(unsupported_verb(verb)),
         }
     }
 }
 
-/// Translates the response to an update whose conditions were just read.
-fn done(code: ResponseCode, name: &Name) -> CallResult {
+/// Converts the response to an update whose prerequisites were just read.
+fn update_result(code: ResponseCode, name: &Name) -> CallResult {
     match code {
         ResponseCode::NoError => Ok(Reply::Done),
-        // Another program changed it meanwhile; the next observation sees the result.
+        // Another program changed the records in the meantime. The next observation will show the result.
         _ => Err(ApiError::new(
             ErrorClass::Retryable,
             format!("{name} was changed concurrently by another program ({code})"),
@@ -200,10 +200,10 @@ fn done(code: ResponseCode, name: &Name) -> CallResult {
     }
 }
 
-/// The name servers of a zone, as a resolver (`HOST` or `HOST:PORT`) knows them.
+/// Queries a resolver (`HOST` or `HOST:PORT`) for the name servers of a zone.
 pub(crate) async fn name_servers(resolver: &str, zone: &Name) -> Result<Vec<Name>, ApiError> {
-    let mut line = UpdateConnection::open(&with_port(resolver), None, TIMEOUT).await?;
-    let records = line.read(zone, RecordType::NS).await?.into_iter();
+    let mut conn = UpdateConnection::open(&with_port(resolver), None, TIMEOUT).await?;
+    let records = conn.read(zone, RecordType::NS).await?.into_iter();
     let names = records.filter_map(|record| match record.data {
         RData::NS(server) => Some(server.0.to_lowercase()),
         _ => None,
@@ -225,17 +225,17 @@ fn with_port(server: &str) -> String {
 
 impl ProviderAdapter for Rfc2136 {
     fn call<'a>(&'a self, call: &'a Call) -> BoxFuture<'a, CallResult> {
-        Box::pin(self.answer(call))
+        Box::pin(self.execute(call))
     }
 
-    fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
+    fn preflight<'a>(&'a self, desired: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
         Box::pin(async move {
             let problem = |error: ApiError| PreflightProblem {
                 what: format!("{}: {error}", self.server),
                 fix: "check that the server is reachable and that the key may update the zone"
                     .to_owned(),
             };
-            match self.preflight_problems(wanted).await {
+            match self.preflight_problems(desired).await {
                 Ok(problems) => problems.into(),
                 Err(error) => vec![problem(error)].into(),
             }
@@ -244,16 +244,16 @@ impl ProviderAdapter for Rfc2136 {
 
     fn owners(&self) -> BoxFuture<'_, Result<Vec<Owner>, ApiError>> {
         Box::pin(async move {
-            let mut line = self.connect().await?;
+            let mut conn = self.connect().await?;
             let mut owners = BTreeSet::new();
             for zone in &self.zones {
-                for name in Self::index(&mut line, zone).await? {
-                    let marks = line
+                for name in Self::index(&mut conn, zone).await? {
+                    let owner_txts = conn
                         .read(&owner_record_name(&name)?, RecordType::TXT)
                         .await?;
-                    let labels = marks
+                    let labels = owner_txts
                         .iter()
-                        .filter_map(|mark| parse_owner_record(&mark.data));
+                        .filter_map(|owner_txt| parse_owner_record(&owner_txt.data));
                     let labels = labels.filter_map(|pairs| OwnershipLabels::from_map(&pairs));
                     owners.extend(labels.map(|labels| labels.owner));
                 }

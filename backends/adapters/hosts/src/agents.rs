@@ -16,19 +16,19 @@ use quorate_model::resource::{ResourceId, ResourceSpec};
 use std::net::Ipv4Addr;
 
 impl<R: JobRunner> MachineAdapter<R> {
-    /// The programs that it can install on machines.
+    /// The programs that the adapter can install on machines.
     pub fn programs(&self) -> &NodePrograms {
         &self.programs
     }
 
-    /// Sets whether it observes the versions of agents. A standby does not, because its own agents may be the old ones.
+    /// Sets whether agent versions are observed. A standby disables this, because its own agents may be outdated.
     #[must_use]
     pub fn with_agent_updates(mut self, updates_agents: bool) -> Self {
         self.updates_agents = updates_agents;
         self
     }
 
-    /// The agents in the output of `scripts/probe.sh`.
+    /// Returns the versions of the agents in the output of `scripts/probe.sh`.
     pub(crate) async fn agent_versions(&self, probe: &JobOutput) -> Vec<AgentVersion> {
         let mut versions = Vec::new();
         let uname = probe.value("architecture").unwrap_or_default();
@@ -55,21 +55,26 @@ impl<R: JobRunner> MachineAdapter<R> {
         versions
     }
 
-    /// Replaces the outdated agents of a machine. The failover agent is first, because its failure interrupts no traffic.
-    pub(crate) async fn update_agents(&self, call: &Call, at: &RemoteMachine<'_, R>) -> CallResult {
+    /// Replaces a machine's outdated agents, starting with the failover agent, whose failure interrupts no traffic.
+    pub(crate) async fn update_agents(
+        &self,
+        call: &Call,
+        remote: &RemoteMachine<'_, R>,
+    ) -> CallResult {
         if let Some(failover) = &call.resource {
-            self.install_failover(at, &failover.spec, true).await?;
+            self.install_failover(remote, &failover.spec, true).await?;
         }
         let parts = [PROGRAMS, MESH_DOWN, MACHINE_HEALTH, UPDATE_MESH_AGENT];
         let job = MachineJob::changing("update the mesh agent", &parts, PREPARE_LIMIT);
-        self.run_with_program(at, job, ProgramRole::Agent).await?;
+        self.run_with_program(remote, job, ProgramRole::Agent)
+            .await?;
         Ok(Reply::Done)
     }
 
-    /// The agent reads the spec as its settings. Without `updates_binary`, a working agent keeps its binary.
+    /// Installs the agent with `spec` as its settings. A working agent keeps its binary unless `updates_binary` is set.
     pub(crate) async fn install_failover(
         &self,
-        at: &RemoteMachine<'_, R>,
+        remote: &RemoteMachine<'_, R>,
         spec: &ResourceSpec,
         updates_binary: bool,
     ) -> CallResult {
@@ -98,14 +103,14 @@ impl<R: JobRunner> MachineAdapter<R> {
             .with("Q_USES_API", flag(uses_api))
             .with("Q_SERVICES", flag(!duties.controllers.is_empty()))
             .with("Q_PRINT", format!("{:016x}", spec.fingerprint()));
-        self.run_with_program(at, with_settings(job, spec), ProgramRole::Agent)
+        self.run_with_program(remote, with_settings(job, spec), ProgramRole::Agent)
             .await?;
         Ok(Reply::Done)
     }
 
-    /// Tells the failover agent of a machine which machines traffic avoids, and keeps its other settings. Returns false
-    /// if the machine is no witness, or if its agent has to be replaced first, which a plan does on one witness at a time.
-    /// A plan that wants other settings finds the difference, and corrects it.
+    /// Tells a machine's failover agent which machines traffic should avoid, and keeps its other settings. Returns
+    /// false if the machine is not a witness, or if its agent must be replaced first, which a plan does one witness at
+    /// a time. A later plan with different settings detects the difference and corrects it.
     ///
     /// # Errors
     /// As [`Self::call`].
@@ -115,18 +120,18 @@ impl<R: JobRunner> MachineAdapter<R> {
         addresses: &[(ResourceId, Ipv4Addr)],
         avoided: &[Ipv4Addr],
     ) -> Result<bool, ApiError> {
-        let at = self.machine(machine, addresses)?;
+        let remote = self.machine(machine, addresses)?;
         let job = MachineJob::reading(
             "read the failover agent's settings",
             &[READ_FAILOVER],
             LIMIT,
         );
-        let Some(spec) = with_avoided(&at.run(job).await?.stdout, avoided) else {
+        let Some(spec) = with_avoided(&remote.run(job).await?.stdout, avoided) else {
             return Ok(false);
         };
         let title = "change the failover agent's settings";
         let job = MachineJob::changing(title, &[TELL_FAILOVER], LIMIT);
-        let output = at.run(with_settings(job, &spec)).await?;
+        let output = remote.run(with_settings(job, &spec)).await?;
         Ok(output.value("wants").is_none())
     }
 }
@@ -137,7 +142,7 @@ fn with_settings<'a>(job: MachineJob<'a>, spec: &ResourceSpec) -> MachineJob<'a>
         .with("Q_PORT", FAILOVER_PORT.to_string())
 }
 
-/// The stored settings of a witness, with other avoided machines.
+/// Returns the stored settings with the avoided machines replaced, or `None` if they are not a witness's.
 fn with_avoided(settings: &str, avoided: &[Ipv4Addr]) -> Option<ResourceSpec> {
     let mut spec = serde_json::from_str(settings).ok()?;
     match &mut spec {
@@ -165,7 +170,7 @@ mod tests {
         let spec = |own, avoided| ResourceSpec::FailoverAgent {
             address: at(own),
             witnesses: vec![at(1), at(2)],
-            hubs: vec![at(3)],
+            relay_nodes: vec![at(3)],
             duties: AgentDuties {
                 evicts: Some(300),
                 avoided,

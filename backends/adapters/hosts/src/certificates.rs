@@ -1,4 +1,4 @@
-//! Interprets what `scripts/probe.sh` prints about the certificates of a control plane and of a kubelet.
+//! Parses the output of `scripts/probe.sh` about the certificates of a control plane node and of a kubelet.
 //!
 //! A certificate that cannot be read is left out: kubeadm reports it when it renews the others.
 
@@ -12,7 +12,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 const MAX_CERTIFICATES: usize = 32;
 const MAX_BYTES: usize = 32 << 10;
 
-/// The report about all certificates. None without any.
+/// Returns one combined report for all certificates, or `None` if there are no certificates.
 pub(crate) fn parse_certificates(probe: &str, now: SystemTime) -> Option<CertificateReport> {
     let now_s = seconds(now);
     let facts = |name: &'static str| {
@@ -22,10 +22,10 @@ pub(crate) fn parse_certificates(probe: &str, now: SystemTime) -> Option<Certifi
     };
     let certificate = |line: &str| {
         let (file, text) = line.split_once(' ')?;
-        let der = decoded(text)?;
+        let der = decode_certificate(text)?;
         let fields = CertificateFields::read(&der)?;
-        // kubeadm gives each certificate the beginning of its authority, so the time of the file
-        // says when it was issued.
+        // kubeadm gives each certificate the `notBefore` of its CA, so the file's modification time shows when the
+        // certificate was issued.
         let mut written = facts("written ").filter_map(|line| line.rsplit_once(' '));
         let written = written.find(|(of, _)| *of == file);
         let written_s: Option<u64> = written.and_then(|(_, at)| at.parse().ok());
@@ -33,12 +33,14 @@ pub(crate) fn parse_certificates(probe: &str, now: SystemTime) -> Option<Certifi
         Some(CertificateReport::new(issued_s, fields.not_after_s, now_s))
     };
     let all = facts("certificate ").take(MAX_CERTIFICATES);
-    let report = all.filter_map(certificate).reduce(CertificateReport::and)?;
-    let says = |fact: &str| probe.lines().any(|line| line == fact);
-    let age = if says("exchange interrupted") {
+    let report = all
+        .filter_map(certificate)
+        .reduce(CertificateReport::merge)?;
+    let has_fact = |fact: &str| probe.lines().any(|line| line == fact);
+    let age = if has_fact("exchange interrupted") {
         // The API server does not start with a key that belongs to another certificate.
         CertificateAge::Expired
-    } else if says("renewal interrupted") {
+    } else if has_fact("renewal interrupted") {
         // Processes still use the old certificates.
         report.age.max(CertificateAge::Due)
     } else {
@@ -47,12 +49,12 @@ pub(crate) fn parse_certificates(probe: &str, now: SystemTime) -> Option<Certifi
     Some(CertificateReport { age, ..report })
 }
 
-/// The age of the kubelet's serving certificate, if it requests one. One that is missing or damaged counts as expired.
+/// Returns the age of the kubelet's serving certificate, if it requests one. Missing or damaged counts as expired.
 pub(crate) fn kubelet_age(probe: &str, now: SystemTime) -> Option<CertificateAge> {
     let text = probe
         .lines()
         .find_map(|line| line.strip_prefix("kubelet-certificate"))?;
-    let fields = decoded(text.trim()).and_then(|der| CertificateFields::read(&der));
+    let fields = decode_certificate(text.trim()).and_then(|der| CertificateFields::read(&der));
     Some(fields.map_or(CertificateAge::Expired, |it| {
         CertificateReport::new(it.not_before_s, it.not_after_s, seconds(now)).age
     }))
@@ -63,9 +65,8 @@ fn seconds(time: SystemTime) -> u64 {
         .map_or(0, |since| since.as_secs())
 }
 
-/// The DER of a certificate. Kubeconfigs have it as the base64 of PEM, other files as PEM, of which
-/// only the base64 is printed.
-pub(crate) fn decoded(text: &str) -> Option<Vec<u8>> {
+/// Decodes a certificate to DER. `text` is base64-encoded PEM from a kubeconfig, or the base64 body of a PEM file.
+pub(crate) fn decode_certificate(text: &str) -> Option<Vec<u8>> {
     if text.len() > MAX_BYTES {
         return None;
     }

@@ -1,11 +1,11 @@
-//! Which containerd fits a release of Kubernetes. `scripts/container_runtime.sh` compares it with the
-//! one on a machine.
+//! The containerd versions that suit each Kubernetes release. `scripts/container_runtime.sh` compares them with the
+//! version on a machine.
 
 use quorate_manifest::manifest::major_minor;
 
-/// The oldest tested version of each series of containerd, by minor version of Kubernetes 1. From
-/// the table "Kubernetes Support" in containerd's `RELEASES.md` of 2.4.3. Newer releases of
-/// Kubernetes have at least the needs of the last row.
+/// The oldest tested version of each containerd series, by minor version of Kubernetes 1. Source: the table "Kubernetes
+/// Support" in `RELEASES.md` of containerd 2.4.3. Newer Kubernetes releases require at least the versions in the last
+/// row.
 const TESTED: [(u32, &str); 4] = [
     (34, "1.6.39 1.7.28 2.0.6 2.1.3"),
     (35, "1.7.28 2.1.5 2.2.0"),
@@ -13,21 +13,21 @@ const TESTED: [(u32, &str); 4] = [
     (37, "2.3.0 2.4.0"),
 ];
 
-/// The first minor version whose kubelet does not start with an older containerd, because that does
-/// not tell it the cgroup driver (KEP-4033).
+/// The first Kubernetes minor version whose kubelet requires this containerd version. Older containerd versions do not
+/// report the cgroup driver (KEP-4033).
 const REQUIRED: (u32, &str) = (38, "2.0.0");
 
 /// Versions of containerd for a release of Kubernetes, as arguments of the script.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct ContainerdVersions {
-    /// The oldest with which kubelet starts; empty: any.
+    /// The oldest version with which the kubelet starts. Empty if any version works.
     pub(crate) required: &'static str,
-    /// The oldest tested ones, in order; empty: not known.
+    /// The oldest tested version of each series, in ascending order. Empty if unknown.
     pub(crate) tested: &'static str,
 }
 
 impl ContainerdVersions {
-    /// For a release such as `1.35.2`.
+    /// Returns the versions for a Kubernetes release such as `1.35.2`.
     pub(crate) fn for_kubernetes(version: &str) -> Self {
         let minor = major_minor(version).map_or(0, |(_, minor)| minor);
         let mut rows = TESTED.iter().rev();

@@ -1,6 +1,6 @@
 //! Delivers a program to machines. It is uploaded once, and the machines copy it from each other over SSH.
 //!
-//! SSH works before the mesh exists, which a machine without the kernel's WireGuard needs, and opens no new port. Each
+//! SSH opens no new port, and works before the mesh exists, which a machine without kernel WireGuard requires. Each
 //! machine serves one other machine at a time, so the number of copies doubles in each round.
 
 mod sources;
@@ -13,7 +13,7 @@ use crate::scripts::{ACCESS, COPY_PROGRAM, OFFER_PROGRAM};
 use crate::transfer::{REPORT_INTERVAL, unfinished};
 use crate::{JobOutput, JobRunner, LIMIT, MachineAdapter, MachineJob};
 use quorate_model::call::{ApiError, ErrorClass};
-use sources::{DeliveryTurn, Reservation};
+use sources::{DeliveryAction, Reservation};
 use ssh_key::rand_core::OsRng;
 use ssh_key::{Algorithm, LineEnding, PrivateKey};
 use std::time::Duration;
@@ -21,14 +21,14 @@ use tokio::time::{Instant, sleep};
 
 const POLL: Duration = Duration::from_millis(100);
 
-/// One program on its way to machines.
+/// The delivery of one program to machines.
 struct Delivery<'a> {
     program: &'a NodeProgram,
     title: &'static str,
-    /// The compressed program on machines: see `scripts/programs.sh`.
+    /// The path of the compressed program on machines. See `scripts/programs.sh`.
     path: String,
-    /// When the call reports its progress.
-    until: Instant,
+    /// The time at which the call returns to report its progress.
+    report_at: Instant,
 }
 
 enum CopyResult {
@@ -38,17 +38,17 @@ enum CopyResult {
 }
 
 impl<R: JobRunner> MachineAdapter<R> {
-    /// Runs a job that has `scripts/programs.sh`. If it requests its program, delivers that, and runs the job again.
+    /// Runs a job that includes `scripts/programs.sh`. If the job requests its program, delivers it and reruns the job.
     pub(crate) async fn run_with_program(
         &self,
-        at: &RemoteMachine<'_, R>,
+        remote: &RemoteMachine<'_, R>,
         job: MachineJob<'_>,
         role: ProgramRole,
     ) -> Result<JobOutput, ApiError> {
         let job = job
             .with("Q_ROLE", role.name().to_owned())
             .with("Q_PROGRAMS", self.programs.checksums(role).await?);
-        let output = at.run_with_packages(job.clone()).await?;
+        let output = remote.run_with_packages(job.clone()).await?;
         let Some(uname) = output.value("wants program") else {
             return Ok(output);
         };
@@ -64,14 +64,14 @@ impl<R: JobRunner> MachineAdapter<R> {
                 role.name(),
                 program.digest().await?
             ),
-            until: Instant::now() + REPORT_INTERVAL,
+            report_at: Instant::now() + REPORT_INTERVAL,
         };
-        self.deliver(at, &delivery).await?;
-        let output = at.run_with_packages(job).await?;
+        self.deliver(remote, &delivery).await?;
+        let output = remote.run_with_packages(job).await?;
         if output.value("wants program").is_some() {
             let message = format!(
                 "{}: the delivered {} is missing again",
-                at.machine,
+                remote.machine,
                 role.name()
             );
             return Err(ApiError::new(ErrorClass::Retryable, message));
@@ -81,32 +81,32 @@ impl<R: JobRunner> MachineAdapter<R> {
 
     async fn deliver(
         &self,
-        at: &RemoteMachine<'_, R>,
+        remote: &RemoteMachine<'_, R>,
         delivery: &Delivery<'_>,
     ) -> Result<(), ApiError> {
         let (sources, path) = (&self.program_sources, delivery.path.as_str());
-        let progress = sources.request(at, path);
+        let progress = sources.request(remote, path);
         loop {
-            match sources.next_turn(at, path) {
-                DeliveryTurn::Done => return Ok(()),
-                DeliveryTurn::Wait => sleep(POLL).await,
-                DeliveryTurn::UploadTo(target) => {
-                    self.upload_program(at, &target, delivery).await?
+            match sources.next_action(remote, path) {
+                DeliveryAction::Done => return Ok(()),
+                DeliveryAction::Wait => sleep(POLL).await,
+                DeliveryAction::UploadTo(target) => {
+                    self.upload_program(remote, &target, delivery).await?
                 }
-                DeliveryTurn::CopyFrom(source) => {
-                    match self.copy_program(at, &source, delivery).await? {
-                        CopyResult::Complete => sources.add(at, path),
+                DeliveryAction::CopyFrom(source) => {
+                    match self.copy_program(remote, &source, delivery).await? {
+                        CopyResult::Complete => sources.add(remote, path),
                         CopyResult::Unfinished => sources.note_progress(),
                         CopyResult::Failed(why) => {
-                            if sources.copy_failed(at, &source.machine) {
+                            if sources.copy_failed(remote, &source.machine) {
                                 let source = &source.machine;
-                                at.note(format!("it cannot copy Quorate's program from {source} over SSH, so it gets its own upload: {why}"));
+                                remote.note(format!("it cannot copy Quorate's program from {source} over SSH, so it gets its own upload: {why}"));
                             }
                         }
                     }
                 }
             }
-            if Instant::now() >= delivery.until {
+            if Instant::now() >= delivery.report_at {
                 return Err(ApiError {
                     made_progress: sources.progress() != progress,
                     ..unfinished("the program is being transferred to the machines".to_owned())
@@ -115,10 +115,10 @@ impl<R: JobRunner> MachineAdapter<R> {
         }
     }
 
-    /// The target is another machine if an upload to that one is unfinished.
+    /// Uploads the program to `target`, which is another machine if an upload to that machine is unfinished.
     async fn upload_program(
         &self,
-        at: &RemoteMachine<'_, R>,
+        remote: &RemoteMachine<'_, R>,
         target: &Reservation<'_>,
         delivery: &Delivery<'_>,
     ) -> Result<(), ApiError> {
@@ -129,7 +129,7 @@ impl<R: JobRunner> MachineAdapter<R> {
                 delivery.title,
                 archive,
                 &delivery.path,
-                Some(delivery.until),
+                Some(delivery.report_at),
             )
             .await
         {
@@ -140,7 +140,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             }
             Err(error) => {
                 self.program_sources.forget(&to.machine);
-                if to.machine == at.machine {
+                if to.machine == remote.machine {
                     return Err(error);
                 }
             }
@@ -148,10 +148,10 @@ impl<R: JobRunner> MachineAdapter<R> {
         Ok(())
     }
 
-    /// The source accepts a new key during the copy, and only for reading this program.
+    /// Copies the program from `source`, which accepts a temporary key that can only read this program.
     async fn copy_program(
         &self,
-        at: &RemoteMachine<'_, R>,
+        remote: &RemoteMachine<'_, R>,
         source: &Reservation<'_>,
         delivery: &Delivery<'_>,
     ) -> Result<CopyResult, ApiError> {
@@ -183,9 +183,9 @@ impl<R: JobRunner> MachineAdapter<R> {
             .with("Q_MESH_PORT", value("port"))
             .with("Q_HOST", source.destination.address.clone())
             .with("Q_PORT", port.unwrap_or_else(|| value("port")));
-        let output = at.run(job).await;
+        let output = remote.run(job).await;
         if let Err(error) = from.run(offer(String::new())).await {
-            at.note(format!(
+            remote.note(format!(
                 "a transfer key was not removed, and expires in two hours: {}",
                 error.detail
             ));

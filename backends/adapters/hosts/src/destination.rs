@@ -11,10 +11,10 @@ use std::path::PathBuf;
 pub struct SshDestination {
     /// An address, a host name, or an alias from the user's ssh configuration.
     pub address: String,
-    /// The TCP port; none: from the user's ssh configuration, else 22.
+    /// The TCP port. Defaults to the user's ssh configuration, or else 22.
     pub port: Option<u16>,
-    /// The remote user. Users other than root need `sudo` without a password. None: from the user's
-    /// ssh configuration, else the local user name.
+    /// The remote user. Users other than root need `sudo` without a password. Defaults to the user's ssh configuration,
+    /// or else the local user name.
     pub user: Option<String>,
     /// The private key.
     pub key: SshIdentity,
@@ -36,12 +36,11 @@ impl fmt::Display for SshDestination {
 /// The private key for a login.
 #[derive(Clone, PartialEq, Eq)]
 pub enum SshIdentity {
-    /// All that `ssh` finds itself: agent, hardware keys and configured files.
+    /// Any key that `ssh` finds by itself: the agent, hardware keys and configured files.
     Agent,
     /// A file. A key with a passphrase has to be in the agent.
     File(PathBuf),
-    /// The text of a private key. It is in a temporary file only while a connection is being
-    /// opened.
+    /// The text of a private key. It is written to a temporary file only while a connection is being opened.
     Text(String),
 }
 
@@ -58,18 +57,18 @@ impl fmt::Debug for SshIdentity {
 /// A public machine through which a private one is reached.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JumpNode {
-    /// The machine, whose own host key applies to this hop.
+    /// The jump node's machine, whose host key applies to this hop.
     pub machine: ResourceId,
-    /// Its own address, port, user and key.
+    /// The jump node's address, port, user and key.
     pub destination: SshDestination,
 }
 
-/// One way to reach a private machine.
+/// A route to a private machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MachineRoute {
     /// The network of the last hop.
     pub kind: RouteKind,
-    /// None for the direct route.
+    /// The jump node, or `None` for the direct route.
     pub jump_node: Option<JumpNode>,
     /// The address of the private machine on this route.
     pub address: Ipv4Addr,
@@ -84,17 +83,16 @@ impl fmt::Display for MachineRoute {
     }
 }
 
-/// Finds out how machines are reached.
+/// Resolves machines to SSH destinations.
 pub trait SshDestinations: Send + Sync {
-    /// How a machine is reached. `addresses` are the addresses that came with the call.
-    /// None: it is not known.
+    /// Returns the SSH destination of a machine, or `None` if it is unknown. `addresses` come from the call.
     fn destination(
         &self,
         machine: &ResourceId,
         addresses: &[(ResourceId, Ipv4Addr)],
     ) -> Option<SshDestination>;
 
-    /// The routes to a private machine, the preferred one first. Other machines have none.
+    /// Returns the routes to a private machine in order of preference. Other machines have no routes.
     fn routes(&self, _: &ResourceId) -> Vec<MachineRoute> {
         Vec::new()
     }

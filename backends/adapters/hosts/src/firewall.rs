@@ -1,7 +1,7 @@
-//! The host firewall of a machine: the chains of its own table, in the words of nft.
+//! The host firewall of a machine: the chains of Quorate's nftables table.
 //!
-//! Makes text from a spec. Does not know how it is loaded. The ports of ssh are `$ssh`, because only
-//! the machine knows them.
+//! Renders text from a spec, and does not know how the text is loaded. The ssh ports appear as `$ssh`, because only the
+//! machine knows them.
 
 use quorate_manifest::manifest::{CniName, Protocol};
 use quorate_model::resource::{HostFirewall, MachineAccess};
@@ -20,14 +20,14 @@ const POD_INTERFACES: [&str; 9] = [
     "cilium_*",
 ];
 
-/// The chains for a machine whose mesh uses this port; empty if nothing is to be closed. All machines have
-/// the same rules for what is open, and differ in what is dropped after them.
+/// Renders the chains for a machine whose mesh uses this port, or nothing if no traffic is to be dropped. All machines
+/// have the same accept rules, and differ in the drop rules that follow.
 ///
-/// Packets are filtered before addresses are translated: the port of a service on a node leads to a
-/// pod, which may be on another machine. `set_access.sh` moves the `fib` rule where the provider has no firewall.
+/// Packets are filtered before NAT, because a Service's port on a node leads to a pod that may be on another machine.
+/// `set_access.sh` moves the `fib` rule if the provider has no firewall.
 #[must_use]
 pub(crate) fn firewall_rules(mesh_port: u16, access: &MachineAccess) -> String {
-    let Some(dropped) = dropped(&access.filter) else {
+    let Some(drops) = drop_rules(&access.filter) else {
         return String::new();
     };
     let mut text = "table inet quorate {
@@ -38,32 +38,36 @@ pub(crate) fn firewall_rules(mesh_port: u16, access: &MachineAccess) -> String {
         iifname \"quorate0\" accept
 "
     .to_owned();
-    let mut put = |line: &str| writeln!(text, "        {line}").expect("text grows");
+    let mut add_rule = |line: &str| writeln!(text, "        {line}").expect("text grows");
     for interface in POD_INTERFACES {
-        put(&format!("iifname \"{interface}\" accept"));
+        add_rule(&format!("iifname \"{interface}\" accept"));
     }
-    put("ct state established,related accept");
-    put("meta l4proto { icmp, ipv6-icmp } accept");
-    // Answers of DHCP servers.
-    put("udp sport 67 udp dport 68 accept");
-    put("udp sport 547 udp dport 546 accept");
-    put(&format!("udp dport {mesh_port} accept"));
-    put(&accept(Protocol::Tcp, "$ssh", &access.ssh));
+    add_rule("ct state established,related accept");
+    add_rule("meta l4proto { icmp, ipv6-icmp } accept");
+    // Responses from DHCP servers.
+    add_rule("udp sport 67 udp dport 68 accept");
+    add_rule("udp sport 547 udp dport 546 accept");
+    add_rule(&format!("udp dport {mesh_port} accept"));
+    add_rule(&accept_rule(Protocol::Tcp, "$ssh", &access.ssh));
     for open in &access.ports {
-        put(&accept(open.protocol, &open.port.to_string(), &open.from));
+        add_rule(&accept_rule(
+            open.protocol,
+            &open.port.to_string(),
+            &open.from,
+        ));
     }
     for port in &access.public_ports {
-        put(&format!("tcp dport {port} accept"));
-        put(&format!("udp dport {port} accept"));
+        add_rule(&format!("tcp dport {port} accept"));
+        add_rule(&format!("udp dport {port} accept"));
     }
-    for rule in &dropped {
-        put(rule);
+    for rule in &drops {
+        add_rule(rule);
     }
     text.push_str("    }\n");
-    // On the user's own servers others may need it.
+    // On the user's own servers, other software may need the metadata address.
     if access.filter == HostFirewall::Closed && !access.metadata {
-        // What the machine itself asks is not forwarded. At Google Cloud the metadata service is also the
-        // resolver, which CoreDNS needs. Azure has a second one for its agent, beside its resolver.
+        // The machine's own requests skip the forward hook. At Google Cloud the metadata service is also the resolver,
+        // which CoreDNS needs. Azure has a second service for its agent, at the address of its resolver.
         text.push_str(
             "    chain metadata {
         type filter hook forward priority -10; policy accept;
@@ -79,9 +83,9 @@ pub(crate) fn firewall_rules(mesh_port: u16, access: &MachineAccess) -> String {
     text
 }
 
-/// The interfaces of mesh and pods, as ufw and firewalld name them; none if the user manages the machine's
+/// Returns the mesh and pod interfaces in the syntax of ufw and firewalld. Empty if the user manages the machine's
 /// firewall.
-pub(crate) fn inside_interfaces(access: &MachineAccess, cni: Option<CniName>) -> &'static str {
+pub(crate) fn internal_interfaces(access: &MachineAccess, cni: Option<CniName>) -> &'static str {
     match (&access.filter, cni) {
         (HostFirewall::Off | HostFirewall::Later, _) => "",
         (_, None | Some(CniName::Bridge)) => "quorate+",
@@ -91,7 +95,7 @@ pub(crate) fn inside_interfaces(access: &MachineAccess, cni: Option<CniName>) ->
     }
 }
 
-/// The ports at which clients reach a machine, for people.
+/// Formats the ports at which clients reach a machine, for display.
 pub(crate) fn client_ports(access: &MachineAccess) -> String {
     let own = access
         .ports
@@ -101,8 +105,8 @@ pub(crate) fn client_ports(access: &MachineAccess) -> String {
     own.chain(public).collect::<Vec<_>>().join(", ")
 }
 
-/// The rules for what no other rule lets in; none if that is nothing.
-fn dropped(filter: &HostFirewall) -> Option<Vec<String>> {
+/// Returns the drop rules for traffic that no earlier rule accepts, or `None` if nothing is dropped.
+fn drop_rules(filter: &HostFirewall) -> Option<Vec<String>> {
     let rules: Vec<_> = match filter {
         HostFirewall::Closed => vec!["drop".to_owned()],
         HostFirewall::Only(ports) => {
@@ -116,8 +120,8 @@ fn dropped(filter: &HostFirewall) -> Option<Vec<String>> {
     (!rules.is_empty()).then_some(rules)
 }
 
-/// The rule that opens ports to blocks of addresses; without any, to all.
-fn accept(protocol: Protocol, ports: &str, from: &[impl ToString]) -> String {
+/// Returns the rule that opens ports to the CIDR blocks in `from`, or to everyone if `from` is empty.
+fn accept_rule(protocol: Protocol, ports: &str, from: &[impl ToString]) -> String {
     let protocol = protocol.name();
     let blocks: Vec<_> = from.iter().map(ToString::to_string).collect();
     if blocks.is_empty() {
@@ -202,9 +206,9 @@ mod tests {
         }
     }
 
-    /// A node between a pod and a server, each in a network namespace. `$1` are the node's rules. Prints the ports
-    /// at which the pod reaches the server: one that is dropped says nothing, and others refuse at once.
-    const POD_ASKS: &str = r#"
+    /// Puts a node between a pod and a server, each in a network namespace. `$1` has the node's rules. Prints the ports
+    /// at which the pod reaches the server: a dropped connection times out, and others are refused at once.
+    const PROBE_FROM_POD: &str = r#"
         mount -t tmpfs test /run
         echo 1 >/proc/sys/net/ipv4/ip_forward
         for end in pod:198.51.100 server:192.0.2; do
@@ -235,19 +239,19 @@ mod tests {
             quorate_testing::skip("needs root, nftables, iproute2 and curl");
             return;
         }
-        // The server of this test stands in for the service.
+        // This test's server stands in for the metadata service.
         let rules = firewall_rules(51_820, &MachineAccess::default());
         let rules = rules
             .replace("169.254.169.254", "192.0.2.254")
             .replace("$ssh", "22");
-        let output = isolated(POD_ASKS, &rules).unwrap();
+        let output = isolated(PROBE_FROM_POD, &rules).unwrap();
         assert_eq!(output.stdout, b"53\n", "{output:?}");
     }
 
     #[test]
     fn own_servers_drop_only_ports_of_the_cluster() {
         let ports = |of: &str, protocol, ports: &str| ClusterPorts {
-            of: of.to_owned(),
+            component: of.to_owned(),
             protocol,
             ports: ports.parse().unwrap(),
         };
@@ -261,7 +265,7 @@ mod tests {
         let text = firewall_rules(51_820, &own);
         let last = "tcp dport 2379-2380 drop\n        udp dport 8472 drop\n    }\n}";
         assert!(text.ends_with(last), "{text}");
-        // What is open is the same as on a closed machine.
+        // The accept rules are the same as on a closed machine.
         let closed = firewall_rules(51_820, &MachineAccess::default());
         let (open, _) = text.split_once("        tcp dport 2379").unwrap();
         assert!(closed.starts_with(open), "{closed}");

@@ -1,14 +1,14 @@
-//! Configurations of HAProxy: here for load balancers, in `api_proxy` for the proxy on every node that
-//! leads to the API servers.
+//! HAProxy configurations for load balancers. `api_proxy` has the configuration of each node's proxy to the API
+//! servers.
 //!
-//! Makes text from specs. Does not know how HAProxy is installed and started. Needs HAProxy 2.4 or
-//! newer (Debian 12, Ubuntu 22.04, RHEL 9).
+//! Renders text from specs. Does not know how HAProxy is installed and started. Needs HAProxy 2.4 or newer (Debian 12,
+//! Ubuntu 22.04, RHEL 9).
 //!
-//! A frontend is called after its backend and its port, because HAProxy 3.3 and newer reject a
-//! frontend and a backend of one name.
+//! A frontend is named after its backend and its port, because HAProxy 3.3 and newer reject a frontend and a backend
+//! with the same name.
 //!
-//! A configuration calls API servers `whole` that are ready, and uses `ailing` while only some of
-//! them are. These words are in files on machines, so they stay.
+//! In a configuration, `whole` means the API servers that are ready, and `ailing` means that only some are ready. These
+//! names cannot change, because they are in files on machines.
 
 mod api_proxy;
 mod old_cluster;
@@ -24,19 +24,18 @@ use quorate_model::resource::{ForwardedPort, ProxyBackend};
 use serde::{Deserialize, Serialize};
 use std::fmt::Write as _;
 
-/// Time between checks while the state of a server may be changing. A short one is part of what
-/// reduced the disturbance after the loss of a control plane from 4.7 s to 2.5 s (median, three
-/// nodes).
+/// Time between checks while the state of a server may be changing. A short interval helped to reduce the disruption
+/// after the loss of a control plane node from 4.7 s to 2.5 s (median, three nodes).
 const FAST_INTERVAL: Span = Span::from_ms(200);
 
 /// Time between checks of a server that is down.
 const DOWN_INTERVAL: Span = Span::from_secs(1);
 
-/// Where an API server says whether it is ready. It uses only the etcd member on its own machine:
-/// if that is dead, the server accepts connections, but all requests fail.
+/// The readiness endpoint of an API server. The server uses only the etcd member on its own machine: if that member is
+/// down, the server accepts connections, but all requests fail.
 ///
-/// An answer costs a TLS handshake and a linearizable read of etcd. So only the server's own node
-/// asks, and publishes the answer over plain HTTP.
+/// Each check costs a TLS handshake and a linearizable read from etcd. So only the server's own node checks, and
+/// publishes the result over plain HTTP.
 pub const READYZ_PATH: &str = "/readyz";
 
 /// TCP port in the mesh at which a control plane publishes its readiness.
@@ -56,17 +55,17 @@ pub(crate) fn load_balancer(forwards: &[ForwardedPort]) -> String {
     text
 }
 
-/// What a Service can ask of its port, and a role cannot.
+/// Options that a Service can set for its port, but a listener cannot.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct ServiceOptions {
-    /// The port at which a node says whether it has a pod, if it forwards to no other node.
+    /// The port at which a node reports whether it has a pod of the Service, if nodes do not forward to each other.
     pub health_port: Option<u16>,
-    /// Only these clients may connect; none: all.
+    /// The clients that may connect. `None` allows all clients.
     pub sources: Option<Vec<IpNet>>,
 }
 
-/// The configuration for the TCP ports that Services have. It has a HAProxy of its own, so that a new Service
-/// does not reload the one in front of the API.
+/// The configuration for the TCP ports of Services. A separate HAProxy process runs it, so that a new Service does not
+/// reload the process in front of the API.
 pub(crate) fn services(ports: &[(ForwardedPort, ServiceOptions)]) -> String {
     let mut text = common_config("services", 20_000);
     steering::check_agent(&mut text, ports.iter().map(|it| &it.0));
@@ -78,9 +77,8 @@ pub(crate) fn services(ports: &[(ForwardedPort, ServiceOptions)]) -> String {
 
 fn port_config(text: &mut String, forward: &ForwardedPort, options: &ServiceOptions) {
     let (name, port) = (backend_name(forward), forward.port);
-    // One socket for each family: a common one would show IPv4 clients with IPv6 addresses,
-    // also in the PROXY protocol. The install script removes the second one if the machine has
-    // no IPv6.
+    // One socket per address family: a dual-stack socket would show IPv4 clients with IPv6 addresses, also in the PROXY
+    // protocol. The install script removes the second socket if the machine has no IPv6.
     *text += &format!(
         "\nfrontend {name}:{port}\n    bind 0.0.0.0:{port}\n    bind [::]:{port} v6only\n"
     );
@@ -95,19 +93,19 @@ fn port_config(text: &mut String, forward: &ForwardedPort, options: &ServiceOpti
         Some(old) => old_cluster::route(text, &name, forward, old),
         None => writeln!(text, "    default_backend {name}").expect("text grows"),
     }
-    let backs: &[_] = match (forward.api, options.health_port) {
+    let kinds: &[_] = match (forward.api, options.health_port) {
         (true, _) => &[("", BackendKind::Alive), ("-whole", BackendKind::Ready)],
         (false, Some(port)) => &[("", BackendKind::WithPods(port))],
         (false, None) => &[("", BackendKind::Other)],
     };
-    for (suffix, back) in backs {
+    for (suffix, kind) in kinds {
         backend_header(text, &format!("{name}{suffix}"), forward.sticky);
         if let Some(old) = &forward.old_cluster {
             old_cluster::http_check(text, port, old, forward.proxy_protocol);
         }
-        backend_checks(text, &forward.check, *back, forward.proxy_protocol);
+        backend_checks(text, &forward.check, *kind, forward.proxy_protocol);
         let is_avoided = |it: &ProxyBackend| forward.avoided.contains(&it.address);
-        if *back == BackendKind::Alive {
+        if *kind == BackendKind::Alive {
             let mut preferred = forward.backends.clone();
             preferred.retain(|it| !is_avoided(it));
             let ailing = format!("nbsrv({name}-whole) lt {}", preferred.len());
@@ -117,15 +115,15 @@ fn port_config(text: &mut String, forward: &ForwardedPort, options: &ServiceOpti
             text.push_str("    option allbackups\n");
         }
         for backend in &forward.backends {
-            let more = if is_avoided(backend) { " backup" } else { "" };
-            server_line(text, backend, forward.target_port, more);
+            let extra_options = if is_avoided(backend) { " backup" } else { "" };
+            server_line(text, backend, forward.target_port, extra_options);
         }
     }
-    steering::backends(text, forward, backs[0].1);
+    steering::backends(text, forward, kinds[0].1);
 }
 
 fn backend_name(forward: &ForwardedPort) -> String {
-    forward.role.replace('/', "-")
+    forward.listener.replace('/', "-")
 }
 
 fn backend_header(text: &mut String, name: &str, sticky: bool) {
@@ -139,13 +137,12 @@ fn backend_header(text: &mut String, name: &str, sticky: bool) {
     });
 }
 
-/// While only some API servers are ready (`ailing`), new connections go to those. If all or none
-/// are ready, as during an election of etcd's leader, connections are distributed as usual. So an
-/// election breaks no connection, and a server with a dead etcd gets no new one.
+/// While only some API servers are ready (`ailing`), new connections go to the ready ones. If all or none are ready, as
+/// during an etcd leader election, connections are distributed normally. So an election breaks no connection, and a
+/// server whose etcd member is down gets no new connections.
 ///
-/// A separate backend checks readiness and carries no connections, so that a server that is not
-/// ready keeps its connections. The first rules pick a random server; the others apply if that is
-/// not ready.
+/// A separate backend checks readiness and carries no connections, so that a server that is not ready keeps its
+/// connections. The first rules pick a random server; the others apply if that server is not ready.
 fn prefer_ready(text: &mut String, name: &str, ailing: &str, servers: &[ProxyBackend]) {
     writeln!(text, "    acl ailing {ailing}").expect("text grows");
     let rule = |server: &ProxyBackend| {
@@ -153,8 +150,8 @@ fn prefer_ready(text: &mut String, name: &str, ailing: &str, servers: &[ProxyBac
         format!("    use-server {server} if ailing {{ srv_is_up({name}-whole/{server}) }}")
     };
     for (index, server) in servers.iter().enumerate() {
-        let left = servers.len() - index;
-        writeln!(text, "{} {{ rand({left}) eq 0 }}", rule(server)).expect("text grows");
+        let remaining = servers.len() - index;
+        writeln!(text, "{} {{ rand({remaining}) eq 0 }}", rule(server)).expect("text grows");
     }
     for server in servers {
         writeln!(text, "{}", rule(server)).expect("text grows");
@@ -164,25 +161,25 @@ fn prefer_ready(text: &mut String, name: &str, ailing: &str, servers: &[ProxyBac
 /// The kind of servers in a backend, which decides how they are checked.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum BackendKind {
-    /// API servers that accept connections. Their readiness is not checked here, because a server
-    /// that shuts down still answers its open requests.
+    /// API servers that accept connections. Their readiness is not checked here, because a server that is shutting down
+    /// still responds to its open requests.
     Alive,
-    /// API servers that are ready, as their own nodes publish it.
+    /// API servers that their own nodes report as ready.
     Ready,
-    /// Nodes with a pod of the Service, as they say at this port.
+    /// Nodes that report at this port that they have a pod of the Service.
     WithPods(u16),
     Other,
 }
 
-/// The common part of both configurations. After a reload the old process lives as long as it has
-/// connections, but no longer checks its servers. Keepalives then detect a dead server within 10 s,
-/// and after five minutes the remaining connections are closed.
-fn common_config(name: &str, most: u32) -> String {
+/// The part that all configurations share. After a reload the old process lives as long as it has connections, but no
+/// longer checks its servers. Keepalives then detect a dead server within 10 s, and after five minutes the remaining
+/// connections are closed.
+fn common_config(name: &str, max_connections: u32) -> String {
     format!(
         "\
 global
     log stdout format raw daemon notice
-    maxconn {most}
+    maxconn {max_connections}
     no strict-limits
     user haproxy
     group haproxy
@@ -215,45 +212,45 @@ defaults
 fn backend_checks(
     text: &mut String,
     check: &BackendCheck,
-    back: BackendKind,
+    kind: BackendKind,
     proxy_protocol: bool,
 ) {
     let ms = |span: Span| format!("{}ms", span.as_ms().max(1));
     let interval = check.interval.0;
-    let mut put = |line: String| writeln!(text, "    {line}").expect("text grows");
-    put(format!("timeout connect {}", ms(check.connect_timeout.0)));
-    put(format!("timeout check {}", ms(check.timeout.0)));
-    // A node publishes a change only after two equal checks.
-    let (fall, rise) = match back {
+    let mut add_line = |line: String| writeln!(text, "    {line}").expect("text grows");
+    add_line(format!("timeout connect {}", ms(check.connect_timeout.0)));
+    add_line(format!("timeout check {}", ms(check.timeout.0)));
+    // A node publishes a change only after two checks with the same result.
+    let (fall, rise) = match kind {
         BackendKind::Ready => (1, 1),
         BackendKind::Alive | BackendKind::WithPods(_) | BackendKind::Other => {
             (check.fall.max(1), check.rise.max(1))
         }
     };
-    let more = match back {
+    let options = match kind {
         BackendKind::Alive => " on-marked-down shutdown-sessions".to_owned(),
         BackendKind::Ready => {
-            put(format!("option httpchk GET {READYZ_PATH}"));
-            put("http-check expect status 200".to_owned());
+            add_line(format!("option httpchk GET {READYZ_PATH}"));
+            add_line("http-check expect status 200".to_owned());
             format!(" port {READINESS_PORT}")
         }
-        // A check at a port of its own has no header of the PROXY protocol.
+        // A check on a separate port sends no PROXY protocol header.
         BackendKind::WithPods(port) => {
-            put("option httpchk GET /healthz".to_owned());
+            add_line("option httpchk GET /healthz".to_owned());
             format!(" port {port}")
         }
         BackendKind::Other => String::new(),
     };
-    let times = format!(
+    let timing = format!(
         "inter {} fastinter {} downinter {} fall {fall} rise {rise}",
         ms(interval),
         ms(interval.min(FAST_INTERVAL)),
         ms(interval.max(DOWN_INTERVAL)),
     );
-    let told = if proxy_protocol { " send-proxy-v2" } else { "" };
+    let send_proxy = if proxy_protocol { " send-proxy-v2" } else { "" };
     // A machine that acknowledges nothing for 10 s is dead.
-    put(format!(
-        "default-server check {times} tcp-ut 10s{more}{told}"
+    add_line(format!(
+        "default-server check {timing} tcp-ut 10s{options}{send_proxy}"
     ));
 }
 
@@ -261,13 +258,13 @@ fn server_name(backend: &ProxyBackend) -> String {
     backend.machine.as_str().replace(['/', '.'], "-")
 }
 
-fn server_line(text: &mut String, backend: &ProxyBackend, port: u16, more: &str) {
+fn server_line(text: &mut String, backend: &ProxyBackend, port: u16, options: &str) {
     let name = server_name(backend);
     let address = backend.address;
     // The hash uses this id, so it has to be the same on every load balancer. It is a positive
     // signed 32-bit number; all addresses of a mesh are in one half of the address space.
     let id = (address.to_bits() & 0x7fff_ffff).max(1);
-    writeln!(text, "    server {name} {address}:{port} id {id}{more}").expect("text grows");
+    writeln!(text, "    server {name} {address}:{port} id {id}{options}").expect("text grows");
 }
 
 #[cfg(test)]

@@ -1,5 +1,5 @@
-//! Measures the mesh from one machine: handshakes, small packets, and packets that fill the MTU. The same job reads
-//! what the failover agent and the load balancer of that machine know.
+//! Measures the mesh from one machine: handshakes, small packets, and packets that fill the MTU. The same job reads the
+//! status of that machine's failover agent and load balancer.
 //!
 //! Does not decide what counts as healthy.
 
@@ -17,7 +17,7 @@ use std::time::Duration;
 const HEALTH: &str = include_str!("../scripts/health.sh");
 const SERVING: &str = include_str!("../scripts/serving.sh");
 
-/// A machine with more peers sends fewer pings to each, so that the test does not cause loss itself.
+/// With more peers than this, a machine sends fewer pings to each, so that the test itself causes no packet loss.
 const FEW_PEERS: usize = 32;
 
 /// Bytes of an IPv4 header without options and an ICMP echo header (RFC 791, RFC 792).
@@ -28,16 +28,16 @@ const PING_OVERHEAD: u16 = 28;
 pub struct LinkHealth {
     /// The peer's machine.
     pub machine: ResourceId,
-    /// The time since the last handshake. None: there was none, or the two peers use a relay node. A
-    /// tunnel in use has a handshake every 2 minutes; an idle one has not.
+    /// The time since the last handshake. `None` if there was no handshake, or if the two peers use a relay node. A
+    /// tunnel in use has a handshake every 2 minutes; an idle tunnel does not.
     pub handshake_age: Option<Duration>,
-    /// Bytes received from it.
+    /// Bytes received from the peer.
     pub rx: u64,
-    /// Bytes sent to it.
+    /// Bytes sent to the peer.
     pub tx: u64,
-    /// Whether it answers small packets; none if the machine has no `ping`.
+    /// Whether the peer replies to small pings. `None` if the machine has no `ping`.
     pub ping_ok: Option<bool>,
-    /// Whether it answers packets that fill the mesh's MTU and must not be fragmented.
+    /// Whether the peer replies to pings that fill the mesh's MTU and must not be fragmented.
     pub ping_large_ok: Option<bool>,
     /// The average round trip of small packets.
     pub rtt: Option<Duration>,
@@ -45,10 +45,10 @@ pub struct LinkHealth {
     pub min_rtt: Option<Duration>,
     /// The number of small pings that were sent.
     pub pings_sent: u32,
-    /// The number of those that got no reply.
+    /// The number of small pings that got no reply.
     pub pings_lost: u32,
-    /// The relay node, if the failover agent routes around their tunnel. Between NATs, any relay node will do.
-    pub detour: Option<ResourceId>,
+    /// The relay node, if the failover agent routes around the direct tunnel. Between NATs, any relay node works.
+    pub relay: Option<ResourceId>,
 }
 
 impl LinkHealth {
@@ -66,7 +66,7 @@ impl LinkHealth {
             min_rtt: None,
             pings_sent: 0,
             pings_lost: 0,
-            detour: None,
+            relay: None,
         }
     }
 }
@@ -74,20 +74,19 @@ impl LinkHealth {
 /// The network as one machine sees it.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct NetworkReport {
-    /// Its peers.
+    /// The state of the machine's peers.
     pub links: Vec<LinkHealth>,
-    /// The status of its failover agent as JSON. None if no agent runs, or if the agent is too old to write one.
+    /// The failover agent's status as JSON. `None` if no agent runs, or if the agent is too old to write a status.
     pub agent_status: Option<String>,
     /// The number of healthy servers in each HAProxy backend that could be read.
     pub backends: BTreeMap<String, u32>,
 }
 
 impl<R: JobRunner> MachineAdapter<R> {
-    /// Measures the peers of `machine`. `mtu` is the mesh's, in bytes. Takes about 2 s if a peer
-    /// does not answer.
+    /// Measures the peers of `machine`. `mtu` is the mesh's MTU, in bytes. Takes about 2 s if a peer does not reply.
     ///
     /// # Errors
-    /// If the machine does not answer or has no mesh peer.
+    /// If the machine does not respond or has no mesh peer.
     pub async fn mesh_health(
         &self,
         machine: &ResourceId,
@@ -111,7 +110,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         mtu: u16,
         addresses: &[(ResourceId, Ipv4Addr)],
     ) -> Result<NetworkReport, ApiError> {
-        let at = self.machine(machine, addresses)?;
+        let remote = self.machine(machine, addresses)?;
         let is_other = |peer: &&MeshPeer| peer.machine != *machine;
         let peers: Vec<_> = peers.iter().filter(is_other).collect();
         let pinged = pinged.iter().filter(is_other);
@@ -126,7 +125,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             .with("Q_INTERVAL", interval.to_owned())
             .with("Q_RUN", "/run".to_owned())
             .with("Q_LARGE", mtu.saturating_sub(PING_OVERHEAD).to_string());
-        let output = at.run(job).await?;
+        let output = remote.run(job).await?;
         let links = peers
             .iter()
             .map(|peer| peer_health(peer, &peers, &output.stdout));
@@ -154,18 +153,18 @@ fn peer_health(peer: &MeshPeer, all: &[&MeshPeer], output: &str) -> LinkHealth {
     let live = facts("live-peer")
         .filter_map(links::parse_active_peer)
         .find(|live| live.key == key);
-    let shaken = live
+    let handshake_s = live
         .as_ref()
         .map(|live| live.handshake_s)
         .filter(|at| *at > 0);
-    let age = now.zip(shaken).map(|(now, at)| now.saturating_sub(at));
+    let age = now.zip(handshake_s).map(|(now, at)| now.saturating_sub(at));
     let address = peer.address.to_string();
     let mut ping = facts("ping").map(|line| line.split(' ').collect::<Vec<_>>());
-    // The address, small pings, their replies, replies to large pings, and the minimum and average round trip.
+    // The fields: address, small pings sent, their replies, replies to large pings, minimum and average round trip.
     let ping = ping.find(|words| words.len() == 6 && words[0] == address);
-    let count = |place: usize| ping.as_ref()?[place].parse::<u16>().ok().map(u32::from);
-    let time = |place: usize| {
-        let ms: f64 = ping.as_ref()?[place].parse().ok()?;
+    let count = |index: usize| ping.as_ref()?[index].parse::<u16>().ok().map(u32::from);
+    let time = |index: usize| {
+        let ms: f64 = ping.as_ref()?[index].parse().ok()?;
         Duration::try_from_secs_f64(ms / 1000.0).ok()
     };
     let pings_sent = count(1).unwrap_or(0);
@@ -174,11 +173,11 @@ fn peer_health(peer: &MeshPeer, all: &[&MeshPeer], output: &str) -> LinkHealth {
     let relay_node =
         relay_node.and_then(|relay_node| all.iter().find(|it| it.address == *relay_node));
     LinkHealth {
-        detour: relay_node.map(|relay_node| relay_node.machine.clone()),
+        relay: relay_node.map(|relay_node| relay_node.machine.clone()),
         machine: peer.machine.clone(),
         handshake_age: age.map(Duration::from_secs),
-        rx: live.as_ref().map_or(0, |live| live.received),
-        tx: live.as_ref().map_or(0, |live| live.sent),
+        rx: live.as_ref().map_or(0, |live| live.received_bytes),
+        tx: live.as_ref().map_or(0, |live| live.sent_bytes),
         ping_ok: count(2).map(|replies| replies > 0),
         ping_large_ok: count(3).map(|replies| replies > 0),
         min_rtt: time(4),
@@ -219,20 +218,23 @@ mod tests {
             MeshKey([2; 32]),
             MeshKey([3; 32]),
         );
-        let well = peer_health(&peer(2), &[&peer(4)], &output);
-        assert_eq!(well.handshake_age, Some(Duration::from_secs(30)));
-        assert_eq!((well.rx, well.tx), (7, 8));
+        let healthy = peer_health(&peer(2), &[&peer(4)], &output);
+        assert_eq!(healthy.handshake_age, Some(Duration::from_secs(30)));
+        assert_eq!((healthy.rx, healthy.tx), (7, 8));
         assert_eq!(
-            (well.ping_ok, well.ping_large_ok),
+            (healthy.ping_ok, healthy.ping_large_ok),
             (Some(true), Some(false))
         );
-        assert_eq!(well.rtt, Some(Duration::from_micros(512)));
-        assert_eq!(well.min_rtt, Some(Duration::from_micros(250)));
-        assert_eq!((well.pings_sent, well.pings_lost), (20, 6));
-        let silent = peer_health(&peer(3), &[&peer(4)], &output);
-        assert_eq!((silent.handshake_age, silent.rtt), (None, None));
-        assert_eq!((silent.ping_ok, silent.tx), (Some(false), 9));
-        assert_eq!((well.detour, silent.detour), (Some(peer(4).machine), None));
+        assert_eq!(healthy.rtt, Some(Duration::from_micros(512)));
+        assert_eq!(healthy.min_rtt, Some(Duration::from_micros(250)));
+        assert_eq!((healthy.pings_sent, healthy.pings_lost), (20, 6));
+        let unreachable = peer_health(&peer(3), &[&peer(4)], &output);
+        assert_eq!((unreachable.handshake_age, unreachable.rtt), (None, None));
+        assert_eq!((unreachable.ping_ok, unreachable.tx), (Some(false), 9));
+        assert_eq!(
+            (healthy.relay, unreachable.relay),
+            (Some(peer(4).machine), None)
+        );
         let unseen = peer_health(&peer(4), &[&peer(4)], &output);
         assert_eq!((unseen.ping_ok, unseen.rx), (None, 0));
     }

@@ -1,4 +1,4 @@
-//! Pinned ssh host keys: a machine has to show the same key every time.
+//! Pinned ssh host keys: a machine must present the same key every time.
 //!
 //! Does not know where a key comes from (from the provider, or from the first connection) or where
 //! it is stored.
@@ -12,18 +12,18 @@ use std::sync::{Mutex, PoisonError};
 
 /// Stores pinned host keys.
 pub trait HostKeyStore: Send + Sync {
-    /// The pinned key of a machine, in the format of OpenSSH's public key files
-    /// (`ssh-ed25519 AAAA...`). None: the first key that the machine shows is accepted and pinned.
+    /// Returns the pinned key of a machine, in the format of OpenSSH's public key files (`ssh-ed25519 AAAA...`). If
+    /// there is none, the first key that the machine presents is accepted and pinned.
     fn get(&self, machine: &ResourceId) -> Option<String>;
 
-    /// Pins the key that a machine has shown at the first connection.
+    /// Pins the key that a machine presented at the first connection.
     ///
     /// # Errors
-    /// Why the key cannot be stored. The machine is not used then.
+    /// If the key cannot be stored. The machine is then not used.
     fn put(&self, machine: &ResourceId, key: &str) -> io::Result<()>;
 
-    /// Keys of which a machine without a pin has to show one at the first connection. Empty: any key is
-    /// accepted.
+    /// Returns the keys that a machine without a pinned key may present at the first connection. If the list is empty,
+    /// any key is accepted.
     fn known(&self, _: &ResourceId, _: &SshDestination) -> Vec<String> {
         Vec::new()
     }
@@ -46,7 +46,7 @@ impl HostKeyStore for MemoryHostKeys {
     }
 }
 
-/// A pin that is no key.
+/// A pinned key that is not a valid public key.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the pinned host key of {machine} is not an OpenSSH public key: `{pin}`")]
 pub(crate) struct InvalidHostKey {
@@ -59,15 +59,14 @@ pub(crate) struct InvalidHostKey {
 pub(crate) enum AcceptedKeys {
     /// Any key, which is then pinned.
     Any,
-    /// The pinned one.
+    /// Only the pinned key.
     Pinned(String),
-    /// One of these, which is then pinned.
+    /// One of these keys, which is then pinned.
     Known(Vec<String>),
 }
 
 impl AcceptedKeys {
-    /// Those of a machine.
-    pub(crate) fn of(
+    pub(crate) fn for_machine(
         store: &dyn HostKeyStore,
         machine: &ResourceId,
         destination: &SshDestination,
@@ -81,10 +80,10 @@ impl AcceptedKeys {
         }
     }
 
-    /// A file of known hosts with these keys.
+    /// Renders a `known_hosts` file with these keys.
     ///
     /// # Errors
-    /// If one is not a public key.
+    /// If a key is not a valid public key.
     pub(crate) fn known_hosts(&self, machine: &ResourceId) -> Result<String, InvalidHostKey> {
         match self {
             Self::Any => Ok(String::new()),
@@ -94,8 +93,8 @@ impl AcceptedKeys {
     }
 }
 
-/// The name of a machine in the file of known hosts. It is not an address, because a machine keeps
-/// its key when its address changes.
+/// The name of a machine in the `known_hosts` file. It is not an address, because a machine keeps its key when its
+/// address changes.
 pub(crate) fn host_key_alias(machine: &ResourceId) -> String {
     machine.as_str().replace('/', "_")
 }
@@ -106,23 +105,23 @@ fn parse_key(key: &str) -> Option<PublicKey> {
     PublicKey::from_openssh(&words.join(" ")).ok()
 }
 
-/// A key without its comment, if it is one.
+/// Returns a key without its comment, or `None` if the text is not a key.
 pub(crate) fn plain_key(key: &str) -> Option<String> {
     parse_key(key)?.to_openssh().ok()
 }
 
-/// A file of known hosts with one key.
+/// Renders a `known_hosts` file with one key.
 fn known_hosts(machine: &ResourceId, pin: &str) -> Result<String, InvalidHostKey> {
-    let wrong = || InvalidHostKey {
+    let invalid = || InvalidHostKey {
         machine: machine.clone(),
         pin: pin.to_owned(),
     };
-    let key = parse_key(pin).ok_or_else(wrong)?;
-    let text = key.to_openssh().map_err(|_| wrong())?;
+    let key = parse_key(pin).ok_or_else(invalid)?;
+    let text = key.to_openssh().map_err(|_| invalid())?;
     Ok(format!("{} {text}\n", host_key_alias(machine)))
 }
 
-/// Options with which OpenSSH accepts only this key, and needs no file. If the pin is no key, it accepts none.
+/// Returns options that make OpenSSH accept only this key, without a file. If `pin` is invalid, no key is accepted.
 pub(crate) fn pinning_options(machine: &ResourceId, pin: &str) -> Vec<String> {
     let line = known_hosts(machine, pin).unwrap_or_default();
     vec![
@@ -134,7 +133,7 @@ pub(crate) fn pinning_options(machine: &ResourceId, pin: &str) -> Vec<String> {
     ]
 }
 
-/// The key that ssh wrote into the file of known hosts at the first connection.
+/// Returns the key that ssh wrote to the `known_hosts` file at the first connection.
 pub(crate) fn learned_key(machine: &ResourceId, known_hosts: &str) -> Option<String> {
     let alias = host_key_alias(machine);
     let mut lines = known_hosts.lines().filter_map(|line| line.split_once(' '));

@@ -4,7 +4,7 @@ mod files;
 mod redaction;
 mod trial;
 
-pub use files::{ContentError, expanded, read_login, read_password};
+pub use files::{ContentError, expand_home, read_login, read_password};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -23,8 +23,8 @@ use trial::SettingsTrial;
 pub struct HostSettingsSource {
     /// The manifest with the pools and registries.
     pub manifest: Arc<Manifest>,
-    /// Whether a machine is outdated if it differs from local files and credentials. A standby does not compare
-    /// them, because its own copies may be the old ones.
+    /// Whether a machine counts as outdated if it differs from local files and credentials. A standby does not compare
+    /// them, because its own copies may be outdated.
     pub compares_local_files: bool,
 }
 
@@ -34,7 +34,7 @@ impl HostSettingsSource {
         pools.find(|pool| pool.name == machine.pool())
     }
 
-    /// The jobs that give a machine these settings.
+    /// Returns the jobs that apply these settings to a machine.
     ///
     /// # Errors
     /// `Invalid`: a local file or a login cannot be read, or the manifest has other settings.
@@ -73,7 +73,7 @@ impl HostSettingsSource {
         Ok(SettingsTrial::new(arguments, timeout))
     }
 
-    /// The settings in the output of a probe. One whose files have other content on the machine is marked so.
+    /// Parses the settings in a probe's output, and marks those whose files have different content on the machine.
     pub(crate) fn report(&self, machine: &ResourceId, probe: &str) -> NodeSettings {
         let lines = probe.lines().filter(|it| !it.contains(char::is_control));
         let lines = lines.filter_map(|line| line.strip_prefix("host-setting "));
@@ -81,10 +81,10 @@ impl HostSettingsSource {
         let Some(pool) = self.pool(machine) else {
             return stored;
         };
-        let wanted = host_settings(&self.manifest, pool);
+        let desired = host_settings(&self.manifest, pool);
         let outdated: Vec<_> = managed_files(&self.manifest, pool)
             .iter()
-            .filter(|it| stored.get(&it.key) == wanted.get(&it.key) && self.differs(it, probe))
+            .filter(|it| stored.get(&it.key) == desired.get(&it.key) && self.differs(it, probe))
             .map(|it| format!("{} (other content)", it.key))
             .collect();
         let mut lines: Vec<&str> = lines.collect();
@@ -92,7 +92,7 @@ impl HostSettingsSource {
         NodeSettings::parse(lines)
     }
 
-    /// What cannot be read here does not differ; [`unreadable_sources`] names it.
+    /// A file whose local source cannot be read counts as unchanged; [`unreadable_sources`] reports it.
     fn differs(&self, file: &ManagedFile<'_>, probe: &str) -> bool {
         (self.compares_local_files || file.is_inline())
             && file.content().is_ok_and(|content| {
@@ -102,7 +102,7 @@ impl HostSettingsSource {
     }
 }
 
-/// Why local files or credentials of these pools cannot be used, one sentence for each.
+/// Returns one message for each local file or credential of these pools that cannot be used.
 pub fn unreadable_sources<'a>(
     manifest: &'a Manifest,
     pools: impl IntoIterator<Item = &'a NodePool>,

@@ -22,9 +22,9 @@ use std::time::Duration;
 const RESET_LIMIT: Duration = Duration::from_secs(180);
 
 impl<R: JobRunner> MachineAdapter<R> {
-    pub(crate) async fn install(&self, call: &Call, at: &RemoteMachine<'_, R>) -> CallResult {
+    pub(crate) async fn install(&self, call: &Call, remote: &RemoteMachine<'_, R>) -> CallResult {
         if call.target.is_agents() {
-            return self.update_agents(call, at).await;
+            return self.update_agents(call, remote).await;
         }
         let Some(resource) = &call.resource else {
             let message = format!("{} {}: the call has no spec", call.verb, call.target);
@@ -33,7 +33,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         let fingerprint = resource.spec.fingerprint();
         match &resource.spec {
             ResourceSpec::Host { .. } => {
-                let prepared = self.prepare(at, &resource.spec, fingerprint).await;
+                let prepared = self.prepare(remote, &resource.spec, fingerprint).await;
                 prepared.map_err(|error| self.preparation_error(call, error))?;
                 Ok(Reply::Done)
             }
@@ -41,21 +41,22 @@ impl<R: JobRunner> MachineAdapter<R> {
                 let source = self.host_settings.as_ref();
                 let source = source.ok_or_else(|| unsupported_call(call))?;
                 source
-                    .trial(&at.machine, settings, self.trial)?
-                    .run(at)
+                    .trial(&remote.machine, settings, self.trial_timeout)?
+                    .run(remote)
                     .await
-                    .map_err(|error| source.redacted(&at.machine, error))?;
+                    .map_err(|error| source.redacted(&remote.machine, error))?;
                 Ok(Reply::Done)
             }
             ResourceSpec::LoadBalancer { forwards } => {
                 let config = haproxy::load_balancer(forwards);
-                let of_agent: Vec<_> = forwards.iter().filter(|it| it.needs_agent()).collect();
-                let of_agent = serde_json::to_string(&of_agent).expect("a spec is plain data");
+                let agent_ports: Vec<_> = forwards.iter().filter(|it| it.needs_agent()).collect();
+                let agent_ports =
+                    serde_json::to_string(&agent_ports).expect("a spec is plain data");
                 let mut job = install_haproxy("balancer", fingerprint, config, String::new())
-                    .with("Q_FORWARDS", of_agent)
-                    .with("Q_PUBLIC", at.destination.address.clone());
+                    .with("Q_FORWARDS", agent_ports)
+                    .with("Q_PUBLIC", remote.destination.address.clone());
                 job.arguments.extend(self.share_arguments(forwards).await);
-                at.run_with_packages(job).await?;
+                remote.run_with_packages(job).await?;
                 Ok(Reply::Done)
             }
             ResourceSpec::ApiProxy {
@@ -63,20 +64,23 @@ impl<R: JobRunner> MachineAdapter<R> {
                 port,
                 servers,
             } => {
-                let config = haproxy::api_proxy(&at.machine, *port, servers);
+                let config = haproxy::api_proxy(&remote.machine, *port, servers);
                 let internal = internal_api_name(&self.cluster);
-                let names = haproxy::hosts_lines(&at.machine, name, &internal, servers);
-                at.run_with_packages(install_haproxy("api-proxy", fingerprint, config, names))
+                let names = haproxy::hosts_lines(&remote.machine, name, &internal, servers);
+                remote
+                    .run_with_packages(install_haproxy("api-proxy", fingerprint, config, names))
                     .await?;
                 Ok(Reply::Done)
             }
-            ResourceSpec::Peer { .. } => self.install_peer(at, &resource.spec, fingerprint).await,
-            ResourceSpec::FailoverAgent { .. } => {
-                self.install_failover(at, &resource.spec, false).await
+            ResourceSpec::Peer { .. } => {
+                self.install_peer(remote, &resource.spec, fingerprint).await
             }
-            ResourceSpec::Standby { .. } => self.install_standby(at, fingerprint).await,
+            ResourceSpec::FailoverAgent { .. } => {
+                self.install_failover(remote, &resource.spec, false).await
+            }
+            ResourceSpec::Standby { .. } => self.install_standby(remote, fingerprint).await,
             ResourceSpec::Links { keepalive_s } => {
-                set_links(call, at, *keepalive_s, fingerprint).await
+                set_links(call, remote, *keepalive_s, fingerprint).await
             }
             ResourceSpec::Network { .. }
             | ResourceSpec::Firewall { .. }
@@ -97,7 +101,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         if !is_late || call.verb != Verb::Create || error.class != ErrorClass::Auth {
             return error;
         }
-        // The usual advice for another host key is to forget the pinned one, which would be wrong here.
+        // The default advice for a changed host key is to forget the pinned key, which would be wrong here.
         let cause = error.without_advice();
         let message = format!("the first boot script has not finished, or has failed: {cause}");
         ApiError::new(ErrorClass::Retryable, message)
@@ -106,13 +110,13 @@ impl<R: JobRunner> MachineAdapter<R> {
     /// Prepares a machine for the mesh, and for Kubernetes if it will be a node.
     async fn prepare(
         &self,
-        at: &RemoteMachine<'_, R>,
+        remote: &RemoteMachine<'_, R>,
         spec: &ResourceSpec,
         fingerprint: u64,
     ) -> Result<(), ApiError> {
         let ResourceSpec::Host {
             kubernetes,
-            plane,
+            is_control_plane,
             pods,
             iscsi,
             egress,
@@ -130,23 +134,23 @@ impl<R: JobRunner> MachineAdapter<R> {
             ];
             let job = MachineJob::changing("prepare the machine", &parts, PREPARE_LIMIT)
                 .with("Q_PRINT", format!("{fingerprint:016x}"));
-            return at
+            return remote
                 .run_with_packages(with_egress(job, egress))
                 .await
                 .map(drop);
         }
         let node = kubernetes::NodeRequirements {
             version: kubernetes,
-            control_plane: *plane,
+            control_plane: *is_control_plane,
             pods: pods.as_ref(),
             iscsi: *iscsi,
-            rbd: self.ceph_pools.iter().any(|it| it == at.machine.pool()),
+            rbd: self.ceph_pools.iter().any(|it| it == remote.machine.pool()),
             egress,
         };
-        kubernetes::prepare(at, &self.release, &node, fingerprint).await
+        kubernetes::prepare(remote, &self.release, &node, fingerprint).await
     }
 
-    pub(crate) async fn remove(&self, call: &Call, at: &RemoteMachine<'_, R>) -> CallResult {
+    pub(crate) async fn remove(&self, call: &Call, remote: &RemoteMachine<'_, R>) -> CallResult {
         let job = match call.kind {
             Kind::Host => {
                 let parts = [
@@ -195,7 +199,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             | Kind::ClusterDns
             | Kind::StorageNode => return Err(unsupported_call(call)),
         };
-        at.run(job).await?;
+        remote.run(job).await?;
         Ok(Reply::Done)
     }
 }
@@ -203,32 +207,32 @@ impl<R: JobRunner> MachineAdapter<R> {
 /// Sets the peers of a machine.
 async fn set_links<R: JobRunner>(
     call: &Call,
-    at: &RemoteMachine<'_, R>,
+    remote: &RemoteMachine<'_, R>,
     keepalive_s: u16,
     fingerprint: u64,
 ) -> CallResult {
     let table = &call.peers;
-    let Some(own) = table.get(&at.machine) else {
+    let Some(own) = table.get(&remote.machine) else {
         let message = format!("{}: the machine is not a peer of the mesh yet", call.target);
         return Err(ApiError::new(ErrorClass::Busy, message));
     };
     let mut others = table.values().filter(|peer| peer.machine != own.machine);
     let has_neighbours = own.is_at_provider() && others.any(|peer| peer.underlay == own.underlay);
     let private = own.private.filter(|_| has_neighbours);
-    let fingerprint = links_fingerprint(fingerprint, table.fingerprint(), &at.machine);
-    let list = links::write_links(&tunnels(&at.machine, table), keepalive_s, fingerprint);
+    let fingerprint = links_fingerprint(fingerprint, table.fingerprint(), &remote.machine);
+    let list = links::write_links(&tunnels(&remote.machine, table), keepalive_s, fingerprint);
     let job = MachineJob::changing("set the mesh links", &[MESH_UP, SET_LINKS], LIMIT)
         .with("Q_LINKS", list)
-        .with("Q_PUBLIC", at.destination.address.clone())
+        .with("Q_PUBLIC", remote.destination.address.clone())
         .with(
             "Q_PRIVATE",
             private.map(|it| it.to_string()).unwrap_or_default(),
         );
-    at.run(job).await?;
+    remote.run(job).await?;
     Ok(Reply::Done)
 }
 
-/// The script with which a machine gives its own HAProxy for Services these ports. `owner` is its mark.
+/// Returns the script that sets the ports of a machine's HAProxy for Services. `owner` is the machine's owner marker.
 #[must_use]
 pub fn services_script(owner: &str, ports: &[(ForwardedPort, haproxy::ServiceOptions)]) -> String {
     let job = match ports {
@@ -238,19 +242,19 @@ pub fn services_script(owner: &str, ports: &[(ForwardedPort, haproxy::ServiceOpt
     job.with("Q_OWNER", owner.to_owned()).text()
 }
 
-/// Installs a HAProxy, or changes its configuration.
+/// Returns the job that installs a HAProxy instance, or changes its configuration.
 fn install_haproxy(
     name: &str,
     fingerprint: u64,
     config: String,
-    names: String,
+    hosts_lines: String,
 ) -> MachineJob<'static> {
     let parts = [PACKAGES, HAPROXY_LIB, OLD_CLUSTER, INSTALL_HAPROXY];
     MachineJob::changing("configure HAProxy", &parts, PREPARE_LIMIT)
         .with("Q_PROXY", name.to_owned())
         .with("Q_PRINT", format!("{fingerprint:016x}"))
         .with("Q_CONFIG", config)
-        .with("Q_HOSTS", names)
+        .with("Q_HOSTS", hosts_lines)
 }
 
 fn remove_haproxy(name: &str) -> MachineJob<'static> {

@@ -1,6 +1,6 @@
 //! A job: a shell script with its arguments and limits, and its output.
 //!
-//! Makes the text for the shell. Does not know how that reaches a machine.
+//! Renders the text for the shell. Does not know how that text reaches a machine.
 
 use crate::destination::SshDestination;
 use crate::socket_directory;
@@ -17,17 +17,17 @@ const COMMON: &str = include_str!("../scripts/common.sh");
 /// A script to run on a machine.
 #[derive(Debug, Clone)]
 pub struct MachineJob<'a> {
-    /// For people, such as `set up the mesh peer`.
+    /// A description for users, such as `set up the mesh peer`.
     pub title: &'static str,
     /// The script in POSIX sh, in parts.
     pub parts: Vec<&'static str>,
     /// Variables of the script; their names start with `Q_`.
     pub arguments: Vec<(&'static str, String)>,
-    /// The file for its standard input; none: empty.
+    /// The file for the script's standard input. With `None`, the input is empty.
     pub input: Option<&'a Path>,
-    /// The machine kills it after this time.
+    /// The machine kills the job after this time.
     pub limit: Duration,
-    /// Whether it changes the machine. If so, its result is unknown when the connection breaks.
+    /// Whether the job changes the machine. If so, its outcome is unknown when the connection breaks.
     pub mutates: bool,
 }
 
@@ -63,8 +63,8 @@ impl MachineJob<'_> {
         self
     }
 
-    /// The text for the shell: one function, which the last line calls. So an incomplete text does
-    /// nothing, and commands cannot read the rest of the script as their input.
+    /// Renders the script as one function, which the last line calls. So a truncated script does nothing, and commands
+    /// cannot read the rest of the script as their input.
     #[must_use]
     pub fn text(&self) -> String {
         let mut text = String::with_capacity(16 << 10);
@@ -103,7 +103,7 @@ pub(crate) fn standalone_script(parts: &[&str]) -> String {
     text
 }
 
-/// A value as one word of POSIX sh.
+/// Quotes a value as one word of POSIX sh.
 #[must_use]
 pub fn shell_quoted(value: &str) -> String {
     format!("'{}'", value.replace('\'', r"'\''"))
@@ -119,13 +119,13 @@ pub struct JobOutput {
 }
 
 impl JobOutput {
-    /// The rest of the first line of standard output that starts with these words.
+    /// Returns the rest of the first line of standard output that starts with `name` and a space.
     pub(crate) fn value(&self, name: &str) -> Option<&str> {
         let mut lines = self.stdout.lines();
         lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(' '))
     }
 
-    /// Notes for people: the lines of standard error that start with `note: `.
+    /// Notes for users: the lines of standard error that start with `note: `.
     #[must_use]
     pub fn notes(&self) -> Vec<String> {
         let lines = self.stderr.lines();
@@ -139,15 +139,15 @@ pub trait JobRunner: Send + Sync {
     /// Runs a job. The caller may drop the future at any time.
     ///
     /// # Errors
-    /// The class says what to do; the message names machine and address.
+    /// The error's class tells the caller what to do; its message names the machine and the address.
     fn run(
         &self,
         machine: &ResourceId,
-        reach: &SshDestination,
+        destination: &SshDestination,
         job: &MachineJob<'_>,
     ) -> impl Future<Output = Result<JobOutput, ApiError>> + Send;
 
-    /// Makes the next job log in anew. Jobs that are running keep their connection.
+    /// Makes the next job open a new connection. Running jobs keep their connection.
     fn disconnect(&self, _machine: &ResourceId) -> impl Future<Output = ()> + Send {
         std::future::ready(())
     }
@@ -159,7 +159,7 @@ pub trait JobRunner: Send + Sync {
     fn tunnel(
         &self,
         machine: &ResourceId,
-        reach: &SshDestination,
+        destination: &SshDestination,
         to: SocketAddrV4,
     ) -> impl Future<Output = Result<SshTunnel, ApiError>> + Send;
 }
@@ -167,23 +167,23 @@ pub trait JobRunner: Send + Sync {
 /// A tunnel through a machine, open until this value is dropped.
 #[derive(Debug)]
 pub struct SshTunnel {
-    folder: tempfile::TempDir,
+    dir: tempfile::TempDir,
 }
 
 impl SshTunnel {
-    /// Creates a private folder for the socket. The caller has to listen on that.
+    /// Creates a private directory for the socket. The caller must listen on the socket.
     ///
     /// # Errors
-    /// If the folder cannot be created.
+    /// If the directory cannot be created.
     pub fn new() -> std::io::Result<Self> {
-        let folder = socket_directory::create("quorate-tunnel-")?;
-        Ok(Self { folder })
+        let dir = socket_directory::create("quorate-tunnel-")?;
+        Ok(Self { dir })
     }
 
-    /// The Unix socket at this end.
+    /// The Unix socket at the local end of the tunnel.
     #[must_use]
     pub fn socket(&self) -> PathBuf {
-        self.folder.path().join("socket")
+        self.dir.path().join("socket")
     }
 }
 
@@ -245,9 +245,9 @@ mod tests {
 
     #[test]
     fn machine_scripts_parse_as_posix_sh() {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts");
+        let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts");
         let mut count = 0;
-        for entry in folder.read_dir().expect("scripts are there") {
+        for entry in dir.read_dir().expect("scripts are there") {
             let path = entry.expect("an entry").path();
             let status = Command::new("sh").arg("-n").arg(&path).status();
             assert!(

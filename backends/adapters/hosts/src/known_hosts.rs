@@ -1,15 +1,15 @@
-//! Asks the user's own ssh which host keys it knows for a destination.
+//! Queries the user's own ssh for the host keys that it knows for a destination.
 
 use crate::destination::SshDestination;
 use crate::host_keys::plain_key;
 use std::process::{Command, Stdio};
 
-/// How a user gets rid of the key of a machine that was reinstalled.
+/// Tells a user how to remove the key of a reinstalled machine.
 pub(crate) const REMOVE_OLD_KEY: &str = "remove the old key from your `known_hosts` (`ssh-keygen -R ADDRESS`, \
     or `ssh-keygen -R '[ADDRESS]:PORT'` if the port is not 22)";
 
-/// The host keys that the user's `known_hosts` has for a destination, so that a host that `ssh` refuses
-/// on the command line is refused here, too. None if their ssh configuration turns that check off.
+/// Returns the keys that the user's `known_hosts` has for a destination, so that a host that `ssh` refuses on the
+/// command line is also refused here. Empty if the user's ssh configuration disables host key checking.
 #[must_use]
 pub fn keys_known_to_user(destination: &SshDestination) -> Vec<String> {
     let mut ssh = Command::new("ssh");
@@ -29,25 +29,25 @@ fn known_keys(config: &str) -> Vec<String> {
     let Some(known) = KnownHost::parse(config) else {
         return Vec::new();
     };
-    let look = |file: &&str| {
+    let look_up = |file: &&str| {
         let mut keygen = Command::new("ssh-keygen");
         output(keygen.args(["-F", known.name.as_str(), "-f", *file]))
     };
-    let found = known.files.iter().filter_map(look);
+    let found = known.files.iter().filter_map(look_up);
     found.flat_map(|lines| plain_keys(&lines)).collect()
 }
 
-/// The output of a program that succeeds.
+/// Returns the standard output of a program, if it succeeds.
 fn output(program: &mut Command) -> Option<String> {
-    let ended = program.stdin(Stdio::null()).output().ok()?;
-    let text = String::from_utf8_lossy(&ended.stdout).into_owned();
-    ended.status.success().then_some(text)
+    let result = program.stdin(Stdio::null()).output().ok()?;
+    let text = String::from_utf8_lossy(&result.stdout).into_owned();
+    result.status.success().then_some(text)
 }
 
 /// Where ssh looks for a host's key.
 #[derive(Debug, PartialEq, Eq)]
 struct KnownHost<'a> {
-    /// As it is written in the files.
+    /// The host's name as it is written in the files.
     name: String,
     files: Vec<&'a str>,
 }
@@ -75,7 +75,7 @@ impl<'a> KnownHost<'a> {
     }
 }
 
-/// The keys in the output of `ssh-keygen -F`, without those of authorities and revoked ones.
+/// Returns the keys in the output of `ssh-keygen -F`, except CA keys and revoked keys.
 fn plain_keys(lines: &str) -> Vec<String> {
     let lines = lines.lines().filter(|line| !line.starts_with(['#', '@']));
     let keys = lines.filter_map(|line| line.split_once(' '));
@@ -99,8 +99,8 @@ mod tests {
         assert_eq!(known.name, "[192.0.2.7]:2222");
         let files = ["/root/a", "/root/b", "/etc/ssh/ssh_known_hosts"];
         assert_eq!(known.files, files);
-        let usual = config.replace("2222", "22");
-        assert_eq!(name(&usual).as_deref(), Some("192.0.2.7"));
+        let default_port = config.replace("2222", "22");
+        assert_eq!(name(&default_port).as_deref(), Some("192.0.2.7"));
         let alias = format!("{config}hostkeyalias box\n");
         assert_eq!(name(&alias).as_deref(), Some("box"));
         assert_eq!(name(&config.replace(" ask", " false")), None);
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn plain_keys_leaves_out_authorities_and_revoked_keys() {
+    fn plain_keys_leaves_out_cas_and_revoked_keys() {
         let found = format!(
             "# Host 192.0.2.7 found: line 1\n|1|uGLR=|wrmN= {KEY} a comment\n\
              # Host 192.0.2.7 found: line 2 REVOKED\n@revoked * {KEY}\n\
@@ -124,8 +124,8 @@ mod tests {
             quorate_testing::skip("needs ssh-keygen in the PATH");
             return;
         }
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("known_hosts").display().to_string();
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("known_hosts").display().to_string();
         std::fs::write(&file, format!("192.0.2.7 {KEY}\n[192.0.2.7]:2222 {KEY}\n")).unwrap();
         let mut commands = REMOVE_OLD_KEY.split('`').filter(|it| it.contains(" -R "));
         for port in ["22", "2222"] {

@@ -19,45 +19,46 @@ use quorate_model::resource::PodBridge;
 pub(crate) struct ReleaseSettings {
     /// The source of the packages.
     pub(crate) source: PackageSource,
-    /// The registry of Kubernetes' own images; empty: kubeadm's default.
+    /// The registry of Kubernetes' own images. Empty for kubeadm's default.
     pub(crate) registry: String,
 }
 
-/// What a machine has to be prepared for.
 pub(crate) struct NodeRequirements<'a> {
     pub(crate) version: &'a str,
-    /// Whether it will be a control plane.
     pub(crate) control_plane: bool,
-    /// The pod network, if Quorate sets that up itself.
+    /// The pod network, if Quorate sets it up itself.
     pub(crate) pods: Option<&'a PodBridge>,
-    /// Whether it mounts volumes over iSCSI.
+    /// Whether the node mounts volumes over iSCSI.
     pub(crate) iscsi: bool,
-    /// Whether it mounts volumes of Ceph.
+    /// Whether the node mounts Ceph volumes.
     pub(crate) rbd: bool,
     pub(crate) egress: &'a Egress,
 }
 
 /// Prepares a machine, and uploads packages if it requests them.
 pub(crate) async fn prepare<R: JobRunner>(
-    at: &RemoteMachine<'_, R>,
+    remote: &RemoteMachine<'_, R>,
     release: &ReleaseSettings,
     node: &NodeRequirements<'_>,
     fingerprint: u64,
 ) -> Result<(), ApiError> {
     let NodeRequirements {
         version,
-        control_plane: plane,
+        control_plane: is_control_plane,
         pods,
         iscsi,
         rbd,
         egress,
     } = *node;
     let version = exact_version(version).ok_or_else(|| {
-        let message = format!("{}: `{version}` is not a release of Kubernetes", at.machine);
+        let message = format!(
+            "{}: `{version}` is not a release of Kubernetes",
+            remote.machine
+        );
         ApiError::new(ErrorClass::Invalid, message)
     })?;
     let containerd = ContainerdVersions::for_kubernetes(version);
-    let (source, from) = release.source.script_arguments(plane).await?;
+    let (source, from) = release.source.script_arguments(is_control_plane).await?;
     let binaries = release.source.binaries();
     let mut parts = vec![
         PACKAGES,
@@ -94,18 +95,20 @@ pub(crate) async fn prepare<R: JobRunner>(
         )
         .with("Q_ISCSI", if iscsi { "yes" } else { "" }.to_owned());
     let job = with_egress(job, egress);
-    let output = at.run_with_packages(job.clone()).await?;
-    if !upload::RELEASE.is_made_in(&output) {
+    let output = remote.run_with_packages(job.clone()).await?;
+    if !upload::RELEASE.appears_in(&output) {
         return Ok(());
     }
-    let packages = release.source.packages(plane);
-    at.upload_packages(upload::RELEASE, packages, from).await?;
-    at.reject_repeated_request(upload::RELEASE, at.run_with_packages(job).await?)?;
+    let packages = release.source.packages(is_control_plane);
+    remote
+        .upload_packages(upload::RELEASE, packages, from)
+        .await?;
+    remote.reject_repeated_request(upload::RELEASE, remote.run_with_packages(job).await?)?;
     Ok(())
 }
 
-/// A full version without the `v`; none for a partial one, and for anything that could be a path or
-/// pattern.
+/// Returns a full version without the `v`. Returns `None` for a partial version, and for anything that could be a path
+/// or a pattern.
 pub(crate) fn exact_version(version: &str) -> Option<&str> {
     let bare = version.strip_prefix('v').unwrap_or(version);
     let core = bare.split(['-', '+']).next()?;
@@ -120,9 +123,9 @@ fn pod_ranges(pods: &PodBridge) -> String {
     format!("{} {}", pods.subnet, pods.all)
 }
 
-/// The configuration of the pod network, in version 0.4.0 of the Container Network Interface, which
-/// all current versions of containerd and the plugins read. The plugin does not masquerade, because
-/// it would do that between nodes, too.
+/// Renders the pod network's configuration in version 0.4.0 of the Container Network Interface, which all current
+/// versions of containerd and the plugins read. The plugin does not masquerade, because it would also masquerade
+/// traffic between nodes.
 fn cni_config(pods: &PodBridge) -> String {
     let (subnet, mtu) = (pods.subnet, pods.mtu);
     format!(

@@ -1,13 +1,12 @@
 //! The adapter for machines: prepares them over ssh, joins them to the mesh, installs HAProxy, and
 //! observes what is installed.
 //!
-//! It answers the engine's calls for [`AdapterId::Machines`](quorate_model::call::AdapterId), one
-//! request and one answer each. The work on a machine is done by POSIX sh scripts in `scripts/`.
-//! This crate chooses the script and its arguments, and interprets the output. The engine decides
-//! when to call and what to do about an error.
+//! It handles the engine's calls for [`AdapterId::Machines`](quorate_model::call::AdapterId), each with one request and
+//! one response. The work on a machine is done by POSIX sh scripts in `scripts/`. This crate chooses the script and its
+//! arguments, and interprets the output. The engine decides when to call and what to do about an error.
 
 mod agents;
-mod authorities;
+mod cas;
 mod certificates;
 mod containerd;
 mod delivery;
@@ -22,8 +21,8 @@ mod install;
 mod job;
 mod known_hosts;
 mod kubernetes;
-mod life_signs;
 mod links;
+mod liveness;
 mod local_file;
 mod machine;
 mod maintenance;
@@ -53,7 +52,7 @@ pub use haproxy::{READINESS_PORT, READYZ_PATH, ServiceOptions, WEIGHTS_ADDRESS};
 pub use health::{LinkHealth, NetworkReport};
 pub use host_keys::{HostKeyStore, MemoryHostKeys, key_fingerprint};
 pub use host_settings::{
-    ContentError, HostSettingsSource, expanded, read_login, read_password, unreadable_sources,
+    ContentError, HostSettingsSource, expand_home, read_login, read_password, unreadable_sources,
 };
 pub use install::services_script;
 pub use job::{JobOutput, JobRunner, MachineJob, SshTunnel, shell_quoted};
@@ -89,7 +88,7 @@ const LIMIT: Duration = Duration::from_secs(45);
 
 /// Settings of a [`MachineAdapter`].
 pub struct MachineSettings {
-    /// The name of the cluster. Its machines are marked with name and identity.
+    /// The name of the cluster. The owner marker on each machine contains this name and the identity.
     pub cluster: String,
     /// The identity of the cluster.
     pub uid: u64,
@@ -99,7 +98,7 @@ pub struct MachineSettings {
     pub host_keys: Arc<dyn HostKeyStore>,
     /// The value of `--agent`: see [`programs`].
     pub agent_binary: Option<PathBuf>,
-    /// Where the packages of Kubernetes come from; none: the package repository of the project.
+    /// The source of the Kubernetes packages. Defaults to the Kubernetes project's package repository.
     pub packages: Option<Packages>,
     /// The registry of Kubernetes' images, if not kubeadm's default.
     pub image_repository: Option<String>,
@@ -109,7 +108,7 @@ pub struct MachineSettings {
     pub timeouts: SshTimeouts,
 }
 
-/// Answers the engine's calls about the machines of one cluster.
+/// Handles the engine's calls for the machines of one cluster.
 pub struct MachineAdapter<R = SshRunner> {
     runner: R,
     cluster: String,
@@ -121,13 +120,13 @@ pub struct MachineAdapter<R = SshRunner> {
     updates_agents: bool,
     release: ReleaseSettings,
     /// See [`SshTimeouts::trial`].
-    trial: Duration,
+    trial_timeout: Duration,
     /// Packages for the machines' distributions, if the user keeps them on this computer.
     distribution: Option<packages::PackageTar>,
     /// See [`Self::with_maintenance`].
     maintenance: Option<Maintenance>,
-    /// See [`Self::with_authorities_after`].
-    authorities_after: Option<Date>,
+    /// See [`Self::with_cas_issued_after`].
+    cas_issued_after: Option<Date>,
     /// See [`Self::with_network_plugin`].
     cni: Option<CniName>,
     /// See [`Self::with_ceph_pools`].
@@ -156,7 +155,7 @@ impl MachineAdapter {
         Self::with_runner(runner, settings)
     }
 
-    /// Prefers a fast key exchange to a post-quantum one. Use it only for calls that carry no secret.
+    /// Prefers a fast key exchange to a post-quantum one. Use this only for calls that carry no secret.
     #[must_use]
     pub fn with_fast_login(mut self) -> Self {
         self.runner.fast_login = true;
@@ -165,8 +164,8 @@ impl MachineAdapter {
 }
 
 impl<R: JobRunner> MachineAdapter<R> {
-    /// An adapter with another way to run jobs. The parallelism and the time limits of
-    /// `settings` are not used then.
+    /// Creates an adapter with a custom job runner. The parallelism and the time limits of `settings` are then not
+    /// used.
     pub fn with_runner(runner: R, settings: MachineSettings) -> Self {
         let distribution = match &settings.packages {
             Some(Packages::Directory(path)) => packages::PackageTar::distribution(Path::new(path)),
@@ -175,7 +174,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         Self {
             distribution,
             maintenance: None,
-            authorities_after: None,
+            cas_issued_after: None,
             cni: None,
             ceph_pools: Vec::new(),
             late_login_pools: Vec::new(),
@@ -190,7 +189,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             destinations: settings.destinations,
             programs: programs::NodePrograms::find(settings.agent_binary.as_deref()),
             updates_agents: true,
-            trial: settings.timeouts.trial,
+            trial_timeout: settings.timeouts.trial,
             release: ReleaseSettings {
                 source: PackageSource::from_manifest(settings.packages.as_ref()),
                 registry: settings.image_repository.unwrap_or_default(),
@@ -198,58 +197,57 @@ impl<R: JobRunner> MachineAdapter<R> {
         }
     }
 
-    /// Lets nodes report that certificate authorities from before this date have to be replaced.
+    /// Makes nodes report that CAs issued before this date must be replaced.
     #[must_use]
-    pub fn with_authorities_after(mut self, date: Option<Date>) -> Self {
-        self.authorities_after = date;
+    pub fn with_cas_issued_after(mut self, date: Option<Date>) -> Self {
+        self.cas_issued_after = date;
         self
     }
 
-    /// Checks that the machines of these node pools can mount Ceph's volumes. It is not in their spec, so
-    /// that existing machines keep their fingerprints.
+    /// Enables a check that the machines of these node pools can mount Ceph volumes. The requirement is not in their
+    /// spec, so that existing machines keep their fingerprints.
     #[must_use]
     pub fn with_ceph_pools(mut self, pools: Vec<String>) -> Self {
         self.ceph_pools = pools;
         self
     }
 
-    /// New machines of these node pools accept connections before a script has installed their host key and login.
-    /// Their preparation is retried if the login fails. Another host key is never accepted.
+    /// Sets the node pools whose new machines accept connections before a script has installed their host key and
+    /// login. Their preparation is retried if the login fails. A different host key is never accepted.
     #[must_use]
     pub fn with_late_login_pools(mut self, pools: Vec<String>) -> Self {
         self.late_login_pools = pools;
         self
     }
 
-    /// Lets it apply and observe host settings.
+    /// Lets the adapter apply and observe host settings.
     #[must_use]
     pub fn with_host_settings(mut self, source: HostSettingsSource) -> Self {
         self.host_settings = Some(source);
         self
     }
 
-    /// Lets the pods of this plugin through other firewalls on machines.
+    /// Allows the pod traffic of this network plugin through other firewalls on the machines.
     #[must_use]
     pub fn with_network_plugin(mut self, cni: Option<CniName>) -> Self {
         self.cni = cni;
         self
     }
 
-    /// Answers a call. The caller may drop the future at any time. The script on the machine then
-    /// runs to its end, and a repeated call waits for it.
+    /// Executes a call. The caller may drop the future at any time. The script on the machine then runs to completion,
+    /// and a repeated call waits for it.
     ///
     /// # Errors
-    /// `Auth`: the login is refused, or the host key has changed. `Busy`: the machine is booting,
-    /// or another run works on it. `Exists`: the machine belongs to another cluster. `Invalid`: a
-    /// repetition would fail, too. `Quota`: the disk is full. `Unknown`: the connection broke
-    /// during a change. `Retryable`: everything else.
+    /// `Auth`: the login is refused, or the host key has changed. `Busy`: the machine is booting, or another run is
+    /// working on it. `Exists`: the machine belongs to another cluster. `Invalid`: a retry would also fail. `Quota`:
+    /// the disk is full. `Unknown`: the connection broke during a change. `Retryable`: everything else.
     pub async fn call(&self, call: &Call) -> CallResult {
         let machine = call.target.machine();
-        let at = RemoteMachine {
+        let remote = RemoteMachine {
             serial: call.serial,
             ..self.machine(&machine, &call.addresses)?
         };
-        self.shares.forget_replaced(&machine, &at.destination);
+        self.shares.forget_replaced(&machine, &remote.destination);
         match call.verb {
             Verb::Probe => {
                 let parts = [
@@ -261,25 +259,25 @@ impl<R: JobRunner> MachineAdapter<R> {
                     PROBE,
                 ];
                 let job = MachineJob::reading("observe the machine", &parts, LIMIT)
-                    .with("Q_UPDATES", self.wanted_updates().to_owned())
+                    .with("Q_UPDATES", self.desired_updates().to_owned())
                     .with(
                         "Q_STANDBY",
                         self.standbys.iter().map(StandbySetup::expected).collect(),
                     );
                 self.program_sources.forget(&machine);
-                let output = at.run(job).await?;
-                let mut report = probe::parse_probe(&output.stdout, &at.owner);
+                let output = remote.run(job).await?;
+                let mut report = probe::parse_probe(&output.stdout, &remote.owner);
                 if report.marked {
-                    self.shares.observe(&at, &output.stdout, &mut report);
-                    self.program_sources.observe(&at, &output.stdout);
+                    self.shares.observe(&remote, &output.stdout, &mut report);
+                    self.program_sources.observe(&remote, &output.stdout);
                     report.software.agents = self.agent_versions(&output).await;
                     report.software.uses_relays = output.value("detour").is_some();
                     let now = SystemTime::now();
                     report.certificates = certificates::parse_certificates(&output.stdout, now);
                     report.is_renewing = output.value("renewal").is_some();
                     report.kubelet_certificate = certificates::kubelet_age(&output.stdout, now);
-                    let after = self.authorities_after;
-                    report.authorities = authorities::parse_authorities(&output.stdout, after, now);
+                    let after = self.cas_issued_after;
+                    report.cas = cas::parse_cas(&output.stdout, after, now);
                     report.maintenance = self.maintenance_report(&output.stdout);
                     if let Some(source) = &self.host_settings {
                         *report.host_settings = source.report(&machine, &output.stdout);
@@ -287,12 +285,16 @@ impl<R: JobRunner> MachineAdapter<R> {
                 }
                 Ok(Reply::Machine(report))
             }
-            Verb::Create | Verb::Update => {
-                Ok(self.install(call, &at).await?.with_notes(at.into_notes()))
-            }
-            Verb::Delete => Ok(self.remove(call, &at).await?.with_notes(at.into_notes())),
-            Verb::Read if call.kind == Kind::LoadBalancer => life_signs::health_check(call).await,
-            Verb::Read => life_signs::handshakes(&at).await,
+            Verb::Create | Verb::Update => Ok(self
+                .install(call, &remote)
+                .await?
+                .with_notes(remote.into_notes())),
+            Verb::Delete => Ok(self
+                .remove(call, &remote)
+                .await?
+                .with_notes(remote.into_notes())),
+            Verb::Read if call.kind == Kind::LoadBalancer => liveness::health_check(call).await,
+            Verb::Read => liveness::handshakes(&remote).await,
             Verb::List
             | Verb::Await
             | Verb::Init
@@ -311,8 +313,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         }
     }
 
-    /// The identity of the cluster that a machine belongs to; none if it belongs to no cluster with
-    /// this name.
+    /// Returns the identity of the cluster that owns a machine, or `None` if no cluster with this name owns it.
     ///
     /// # Errors
     /// As [`Self::call`].
@@ -326,8 +327,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         Ok(probe::cluster_identity(&output.stdout, &self.cluster))
     }
 
-    /// Runs a job of another crate on a machine of the cluster. The script finds the owner's mark
-    /// in `Q_OWNER`.
+    /// Runs a job from another crate on a machine of the cluster. The script gets the owner marker in `Q_OWNER`.
     ///
     /// # Errors
     /// As [`Self::call`].
@@ -340,7 +340,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         self.machine(machine, addresses)?.run(job).await
     }
 
-    /// Installs the distribution's package with the name of a program, unless the machine has that program.
+    /// Installs the distribution's package that is named after a program, unless the machine already has the program.
     ///
     /// # Errors
     /// As [`Self::call`].
@@ -368,8 +368,8 @@ impl<R: JobRunner> MachineAdapter<R> {
         addresses: &[(ResourceId, Ipv4Addr)],
         to: SocketAddrV4,
     ) -> Result<SshTunnel, ApiError> {
-        let at = self.machine(machine, addresses)?;
-        self.runner.tunnel(machine, &at.destination, to).await
+        let remote = self.machine(machine, addresses)?;
+        self.runner.tunnel(machine, &remote.destination, to).await
     }
 
     fn machine(

@@ -1,7 +1,7 @@
 //! The list of mesh peers that is stored on a machine.
 //!
-//! The first line has fingerprints. Each other line has a peer: public key, endpoint or `-`,
-//! seconds between keepalives or `off`, and the addresses behind it.
+//! The first line has fingerprints. Each other line describes a peer: public key, endpoint or `-`, seconds between
+//! keepalives or `off`, and its allowed IPs.
 
 use quorate_model::mesh::MeshTunnel;
 use quorate_model::random::hash_name;
@@ -12,15 +12,15 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) struct LinkPeer {
     /// Seconds, or `off`.
     pub(crate) keepalive: String,
-    /// The networks behind it, as text.
+    /// The peer's allowed IPs, as text.
     pub(crate) allowed: BTreeSet<String>,
 }
 
 /// Peers by public key.
 pub(crate) type LinkPeers = BTreeMap<String, LinkPeer>;
 
-/// The text of the list. The first line has the fingerprint of the spec, and a digest of the other
-/// lines, which reveals changes by hand.
+/// Renders the list. The first line has the fingerprint of the spec, and a digest of the other lines, which reveals
+/// manual changes.
 pub(crate) fn write_links(tunnels: &[MeshTunnel], keepalive_s: u16, fingerprint: u64) -> String {
     let mut body = String::new();
     for tunnel in tunnels {
@@ -40,7 +40,7 @@ pub(crate) fn write_links(tunnels: &[MeshTunnel], keepalive_s: u16, fingerprint:
     format!("# {fingerprint:016x} {:016x}{body}", hash_name(&body))
 }
 
-/// Fingerprint and peers of a stored list; none if it was changed by hand.
+/// Parses the fingerprint and the peers of a stored list. Returns `None` if the list was edited manually.
 pub(crate) fn read_links(list: &str) -> Option<(u64, LinkPeers)> {
     let head = list.lines().next()?;
     let body = &list[head.len()..];
@@ -63,15 +63,13 @@ pub(crate) fn read_links(list: &str) -> Option<(u64, LinkPeers)> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ActivePeer {
     pub(crate) key: String,
-    /// Whether it has a preshared key. Quorate sets none, so such a peer cannot be reached.
+    /// Whether the peer has a preshared key. Quorate sets none, so such a peer cannot be reached.
     pub(crate) preshared: bool,
     pub(crate) peer: LinkPeer,
-    /// The last handshake, in seconds since the Unix epoch; 0: none.
+    /// The time of the last handshake, in seconds since the Unix epoch, or 0 if there was none.
     pub(crate) handshake_s: u64,
-    /// Bytes.
-    pub(crate) received: u64,
-    /// Bytes.
-    pub(crate) sent: u64,
+    pub(crate) received_bytes: u64,
+    pub(crate) sent_bytes: u64,
 }
 
 /// Reads a line: key, preshared key, endpoint, addresses, last handshake, bytes received, bytes
@@ -100,8 +98,8 @@ pub(crate) fn parse_active_peer(line: &str) -> Option<ActivePeer> {
             allowed: allowed.map(str::to_owned).collect(),
         },
         handshake_s: handshake.parse().ok()?,
-        received: received.parse().ok()?,
-        sent: sent.parse().ok()?,
+        received_bytes: received.parse().ok()?,
+        sent_bytes: sent.parse().ok()?,
     })
 }
 
@@ -166,7 +164,7 @@ mod tests {
             "KEY=\t(none)\t192.0.2.1:51820\t10.88.0.1/32,10.88.0.9/32\t1700000000\t3\t4\toff";
         let live = parse_active_peer(line).unwrap();
         assert_eq!(
-            (live.handshake_s, live.received, live.sent),
+            (live.handshake_s, live.received_bytes, live.sent_bytes),
             (1_700_000_000, 3, 4)
         );
         assert_eq!(live.peer.allowed.len(), 2);

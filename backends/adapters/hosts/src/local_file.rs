@@ -34,10 +34,14 @@ impl LocalFile {
         run_blocking(&name, move || Self::read(File::open(path)?)).await
     }
 
-    pub(crate) async fn chunk(&self, offset: u64, most: u64) -> Result<NamedTempFile, ApiError> {
+    pub(crate) async fn chunk(
+        &self,
+        offset: u64,
+        max_bytes: u64,
+    ) -> Result<NamedTempFile, ApiError> {
         let (file, length) = (
             Arc::clone(&self.file),
-            most.min(self.size.saturating_sub(offset)),
+            max_bytes.min(self.size.saturating_sub(offset)),
         );
         let copy = move || {
             let (mut bytes, mut chunk) = (vec![0; length as usize], NamedTempFile::new()?);
@@ -47,7 +51,7 @@ impl LocalFile {
         run_blocking("a chunk of the upload", copy).await
     }
 
-    /// The time limit of a job that reads the whole file on a busy machine, at 5 MB/s.
+    /// The time limit for a job that reads the whole file on a busy machine, assuming 5 MB/s.
     pub(crate) fn job_limit(&self) -> Duration {
         LIMIT + Duration::from_secs(self.size / 5_000_000)
     }
@@ -64,7 +68,8 @@ pub(crate) async fn run_blocking<T: Send + 'static>(
     what: &str,
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> Result<T, ApiError> {
-    let done = tokio::task::spawn_blocking(work).await;
-    let done = done.unwrap_or_else(|error| Err(error.into()));
-    done.map_err(|error| ApiError::new(ErrorClass::Invalid, format!("cannot read {what}: {error}")))
+    let result = tokio::task::spawn_blocking(work).await;
+    let result = result.unwrap_or_else(|error| Err(error.into()));
+    result
+        .map_err(|error| ApiError::new(ErrorClass::Invalid, format!("cannot read {what}: {error}")))
 }

@@ -1,4 +1,4 @@
-//! One machine during a call: runs jobs on it and collects their notes for people.
+//! One machine during a call: runs jobs on it and collects their notes for the user.
 
 use crate::packages::PackageTar;
 use crate::{JobOutput, JobRunner, MachineJob, SshDestination};
@@ -11,13 +11,13 @@ pub(crate) struct RemoteMachine<'a, R> {
     pub(crate) runner: &'a R,
     pub(crate) machine: ResourceId,
     pub(crate) destination: SshDestination,
-    /// The mark of a machine that belongs to this cluster.
+    /// The owner marker of a machine that belongs to this cluster.
     pub(crate) owner: String,
-    /// What its jobs leave on it.
+    /// The serial that jobs record on the machine.
     pub(crate) serial: Option<StateSerial>,
     /// See [`MachineAdapter`].
     pub(crate) distribution: Option<&'a PackageTar>,
-    /// Notes for people from the jobs so far.
+    /// The notes for the user that the jobs have printed so far.
     pub(crate) notes: Mutex<Vec<String>>,
 }
 

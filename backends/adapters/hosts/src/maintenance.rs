@@ -11,14 +11,14 @@ use std::time::{SystemTime, UNIX_EPOCH};
 const PARTS: [&str; 3] = [PACKAGES, UPDATES, MAINTAIN];
 
 impl<R: JobRunner> MachineAdapter<R> {
-    /// Lets machines report what maintenance they wait for, and when this window opens.
+    /// Makes machines report their pending maintenance, and when this maintenance window opens.
     #[must_use]
     pub fn with_maintenance(mut self, maintenance: Option<Maintenance>) -> Self {
         self.maintenance = maintenance;
         self
     }
 
-    /// The line that says how the operating system is: see `scripts/maintain.sh`.
+    /// Returns the line that describes the state of the operating system. See `scripts/maintain.sh`.
     ///
     /// # Errors
     /// As [`Self::call`].
@@ -31,7 +31,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         self.maintain(machine, addresses, job, "look").await
     }
 
-    /// Installs security updates. False if the package manager has failed.
+    /// Installs security updates. Returns false if the package manager failed.
     ///
     /// # Errors
     /// As [`Self::call`].
@@ -45,7 +45,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         Ok(output.lines().last() == Some("installed"))
     }
 
-    /// Reboots a machine, after its answer.
+    /// Reboots a machine. The machine responds before it reboots.
     ///
     /// # Errors
     /// As [`Self::call`].
@@ -55,8 +55,8 @@ impl<R: JobRunner> MachineAdapter<R> {
         addresses: &[(ResourceId, Ipv4Addr)],
     ) -> Result<(), ApiError> {
         let job = MachineJob::changing("reboot the machine", &PARTS, LIMIT);
-        let begun = self.maintain(machine, addresses, job, "reboot").await;
-        begun.map(drop)
+        let started = self.maintain(machine, addresses, job, "reboot").await;
+        started.map(drop)
     }
 
     async fn maintain(
@@ -64,16 +64,16 @@ impl<R: JobRunner> MachineAdapter<R> {
         machine: &ResourceId,
         addresses: &[(ResourceId, Ipv4Addr)],
         job: MachineJob<'_>,
-        what: &str,
+        action: &str,
     ) -> Result<String, ApiError> {
         let job = job
-            .with("Q_DO", what.to_owned())
-            .with("Q_UPDATES", self.wanted_updates().to_owned());
+            .with("Q_DO", action.to_owned())
+            .with("Q_UPDATES", self.desired_updates().to_owned());
         Ok(self.run(machine, addresses, job).await?.stdout)
     }
 
     /// The value of `Q_UPDATES`; empty without a maintenance window.
-    pub(crate) fn wanted_updates(&self) -> &'static str {
+    pub(crate) fn desired_updates(&self) -> &'static str {
         match self.maintenance.as_ref().map(|known| known.updates) {
             None => "",
             Some(SystemUpdates::None) => "none",
@@ -81,7 +81,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         }
     }
 
-    /// What the output of `scripts/probe.sh` says about maintenance. None if the machine needs none.
+    /// Parses the pending maintenance from the output of `scripts/probe.sh`. Returns `None` if nothing is pending.
     pub(crate) fn maintenance_report(&self, probe: &str) -> Option<MaintenanceReport> {
         let window = &self.maintenance.as_ref()?.window;
         let has = |fact: &str| probe.lines().any(|line| line == fact);
@@ -89,11 +89,11 @@ impl<R: JobRunner> MachineAdapter<R> {
         let report = MaintenanceReport {
             reboot: has("reboot due"),
             updates: updates.and_then(|count| count.parse().ok()).unwrap_or(0),
-            begun: has("reboot begun"),
+            reboot_started: has("reboot begun"),
             opens_s: None,
         };
         (report != MaintenanceReport::default()).then(|| MaintenanceReport {
-            opens_s: window.opens_s(now_s()),
+            opens_s: window.next_opening_s(now_s()),
             ..report
         })
     }

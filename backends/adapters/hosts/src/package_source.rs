@@ -1,4 +1,4 @@
-//! Where nodes get the packages of Kubernetes, and how the scripts are told so.
+//! Where nodes get the Kubernetes packages, and the script arguments that describe this source.
 
 mod check;
 mod key_expiry;
@@ -9,15 +9,14 @@ use quorate_manifest::manifest::{PackageArchive, PackageRepository, Packages, Re
 use quorate_model::call::ApiError;
 use std::path::Path;
 
-/// The package repository of the project, with a folder for each minor version: `v1.35/deb/`,
-/// `v1.35/rpm/`.
+/// The Kubernetes project's package repository, with a directory for each minor version: `v1.35/deb/`, `v1.35/rpm/`.
 const REPOSITORY: &str = "https://pkgs.k8s.io/core:/stable:";
-/// The fingerprint of the key that signs it. The key comes from the same server as the packages, so
-/// without this its signature would prove no more than TLS does.
+/// The fingerprint of the repository's signing key. The key comes from the same server as the packages, so without this
+/// fingerprint a signature would prove no more than TLS does.
 const FINGERPRINT: &str = "DE15B14486CD377B9E876E1A234654DA9A296436";
 
-/// What a node needs beside the release binaries: the folder for an archive's files, its architecture, its SHA-256, and its
-/// path at GitHub. Kubespray records the same checksums.
+/// The archives that a node needs in addition to the release binaries. Each row has the directory for the files, the
+/// architecture, the SHA-256, and the path at GitHub. Kubespray records the same checksums.
 const TOOLS: [[&str; 4]; 4] = [
     [
         "bin",
@@ -45,12 +44,12 @@ const TOOLS: [[&str; 4]; 4] = [
     ],
 ];
 
-/// The release binaries of the project, or mirrors of them.
+/// The Kubernetes project's release binaries, or mirrors of them.
 #[derive(Default)]
 pub(crate) struct Binaries(ReleaseBinaries);
 
 impl Binaries {
-    /// The address that has `release/v1.35.2/bin/linux/amd64/kubelet`.
+    /// The base URL of paths such as `release/v1.35.2/bin/linux/amd64/kubelet`.
     pub(crate) fn url(&self) -> &str {
         url_or(self.0.url.as_deref(), "https://dl.k8s.io")
     }
@@ -58,8 +57,8 @@ impl Binaries {
     /// `Q_TOOLS` of the scripts.
     pub(crate) fn tools(&self) -> String {
         let github = url_or(self.0.github_url.as_deref(), "https://github.com");
-        let line = |[folder, architecture, sum, path]: [&str; 4]| {
-            format!("{folder} {architecture} {sum} {github}/{path}")
+        let line = |[dir, architecture, sum, path]: [&str; 4]| {
+            format!("{dir} {architecture} {sum} {github}/{path}")
         };
         TOOLS.map(line).join("\n")
     }
@@ -74,15 +73,14 @@ pub(crate) enum PackageSource {
     /// A package repository.
     Repository {
         repository: PackageRepository,
-        /// What is used while its key is expired; none if the manifest names the repository.
+        /// Used while the repository's key is expired. `None` if the manifest names the repository.
         fallback: Option<Binaries>,
     },
     /// Plain programs with checksums.
     Binaries(Binaries),
     /// A tar archive.
     Archive(PackageArchive),
-    /// A directory on this computer, as archives with all files and without those for control
-    /// planes.
+    /// A directory on this computer, as two archives: one with all files, and one without the control plane's files.
     Directory {
         all: Box<PackageTar>,
         worker: Box<PackageTar>,
@@ -112,7 +110,7 @@ impl PackageSource {
         }
     }
 
-    /// Where machines download the packages, if they do.
+    /// The URL from which machines download the packages, if they download them.
     pub(crate) fn url(&self) -> Option<&str> {
         match self {
             Self::Repository { repository, .. } => {
@@ -136,14 +134,16 @@ impl PackageSource {
     /// The arguments `Q_SOURCE` and `Q_FROM` of the scripts.
     pub(crate) async fn script_arguments(
         &self,
-        plane: bool,
+        is_control_plane: bool,
     ) -> Result<(&'static str, String), ApiError> {
         let url = self.url().unwrap_or_default().to_owned();
         Ok(match self {
             Self::Repository { .. } => ("repository", url),
             Self::Binaries(_) => ("binaries", url),
             Self::Archive(_) => ("archive", url),
-            Self::Directory { .. } => ("directory", self.packages(plane).digest().await?),
+            Self::Directory { .. } => {
+                ("directory", self.packages(is_control_plane).digest().await?)
+            }
             Self::Preinstalled(path) => ("preinstalled", path.clone()),
         })
     }
@@ -162,9 +162,9 @@ impl PackageSource {
     }
 
     /// The archive to upload to a machine.
-    pub(crate) fn packages(&self, plane: bool) -> &PackageTar {
+    pub(crate) fn packages(&self, is_control_plane: bool) -> &PackageTar {
         match self {
-            Self::Directory { all, .. } if plane => all,
+            Self::Directory { all, .. } if is_control_plane => all,
             Self::Directory { worker, .. } => worker,
             Self::Repository { .. }
             | Self::Binaries(_)

@@ -1,9 +1,9 @@
 //! Makes compressed tar archives from a directory of packages, for machines that cannot download
 //! them.
 //!
-//! An archive is made once, when the first machine requests it. Machines compare its digest to find
-//! out whether they have it. The digest is of the uncompressed tar, so it does not depend on the
-//! compressor. Does not know how an archive gets onto a machine.
+//! An archive is built once, when the first machine requests it. Machines compare its digest to find out whether they
+//! have it. The digest covers the uncompressed tar, so it does not depend on the compressor. Does not know how an
+//! archive gets onto a machine.
 
 pub(crate) mod files;
 
@@ -16,10 +16,10 @@ use std::io::{self, BufWriter};
 use std::path::Path;
 use tokio::sync::Mutex;
 
-/// The folders of a release of Kubernetes.
+/// The subdirectories of a Kubernetes release.
 const RELEASE: &[&str] = &["bin", "cni", "images"];
 
-/// The folders with packages of distributions, as `scripts/packages.sh` expects them.
+/// The subdirectories with distribution packages, as `scripts/packages.sh` expects them.
 const DISTRIBUTION: &[&str] = &["debs", "rpms"];
 
 /// Programs that every node needs, as `scripts/kubernetes_release.sh` checks them.
@@ -27,15 +27,15 @@ const PROGRAMS: [&str; 3] = ["bin/kubeadm", "bin/kubelet", "bin/kubectl"];
 
 /// Programs that are missing in a directory of packages.
 #[must_use]
-pub fn missing_programs(folder: &Path) -> Vec<&'static str> {
-    let there = |program: &&str| folder.join(program).is_file();
-    PROGRAMS.into_iter().filter(|it| !there(it)).collect()
+pub fn missing_programs(dir: &Path) -> Vec<&'static str> {
+    let exists = |program: &&str| dir.join(program).is_file();
+    PROGRAMS.into_iter().filter(|it| !exists(it)).collect()
 }
 
-/// An archive of some folders of a directory.
+/// An archive of some subdirectories of a package directory.
 pub(crate) struct PackageTar {
-    choice: PackageFiles,
-    made: Mutex<BuiltTar>,
+    files: PackageFiles,
+    built: Mutex<BuiltTar>,
 }
 
 #[derive(Default)]
@@ -46,80 +46,80 @@ struct BuiltTar {
 
 impl PackageTar {
     /// A release of Kubernetes.
-    pub(crate) fn release(folder: &Path) -> Self {
-        Self::of(folder, RELEASE)
+    pub(crate) fn release(dir: &Path) -> Self {
+        Self::new(dir, RELEASE)
     }
 
-    /// The same without the images for control planes, which are more than half of it.
-    pub(crate) fn worker(folder: &Path) -> Self {
-        let mut packages = Self::release(folder);
-        packages.choice.includes = |file| !runs_on_control_planes_only(file);
+    /// A release without the control plane's images, which are more than half of its size.
+    pub(crate) fn worker(dir: &Path) -> Self {
+        let mut packages = Self::release(dir);
+        packages.files.includes = |file| !runs_on_control_planes_only(file);
         packages
     }
 
-    /// Packages of distributions, if there are any.
-    pub(crate) fn distribution(folder: &Path) -> Option<Self> {
+    /// The distribution packages, if the directory has any.
+    pub(crate) fn distribution(dir: &Path) -> Option<Self> {
         let mut parts = DISTRIBUTION.iter();
-        let there = parts.any(|part| folder.join(part).is_dir());
-        there.then(|| Self::of(folder, DISTRIBUTION))
+        let exists = parts.any(|part| dir.join(part).is_dir());
+        exists.then(|| Self::new(dir, DISTRIBUTION))
     }
 
-    fn of(folder: &Path, parts: &'static [&'static str]) -> Self {
-        let choice = PackageFiles {
-            folder: folder.to_owned(),
-            folders: parts,
+    fn new(dir: &Path, subdirs: &'static [&'static str]) -> Self {
+        let files = PackageFiles {
+            dir: dir.to_owned(),
+            subdirs,
             includes: |_| true,
         };
         Self {
-            choice,
-            made: Mutex::default(),
+            files,
+            built: Mutex::default(),
         }
     }
 
     /// The SHA-256 of the uncompressed tar, in hexadecimal. The directory is read once.
     pub(crate) async fn digest(&self) -> Result<String, ApiError> {
-        let mut made = self.made.lock().await;
-        if let Some(digest) = &made.digest {
+        let mut built = self.built.lock().await;
+        if let Some(digest) = &built.digest {
             return Ok(digest.clone());
         }
-        let choice = self.choice.clone();
-        let read = move || choice.write(io::sink());
+        let files = self.files.clone();
+        let read = move || files.write(io::sink());
         let (digest, _) = self.run_blocking(read).await?;
-        made.digest = Some(digest.clone());
+        built.digest = Some(digest.clone());
         Ok(digest)
     }
 
     /// The compressed archive.
     pub(crate) async fn tar(&self, digest: &str) -> Result<LocalFile, ApiError> {
-        let mut made = self.made.lock().await;
-        if made.tar.is_none() {
-            let choice = self.choice.clone();
+        let mut built = self.built.lock().await;
+        if built.tar.is_none() {
+            let files = self.files.clone();
             let make = move || {
                 let file = tempfile::tempfile()?;
                 // The fastest level: programs shrink to half, and most images are compressed
                 // already.
                 let gzip = GzEncoder::new(BufWriter::new(file), Compression::fast());
-                let (digest, gzip) = choice.write(gzip)?;
+                let (digest, gzip) = files.write(gzip)?;
                 let file = gzip.finish()?.into_inner();
                 Ok((digest, LocalFile::read(file?)?))
             };
             let (found, file) = self.run_blocking(make).await?;
-            if made.digest.as_ref() != Some(&found) {
-                made.digest = None;
+            if built.digest.as_ref() != Some(&found) {
+                built.digest = None;
                 let message = format!(
                     "{}: a file changed during the upload",
-                    self.choice.folder.display()
+                    self.files.dir.display()
                 );
                 return Err(ApiError::new(ErrorClass::Retryable, message));
             }
-            made.tar = Some(file);
+            built.tar = Some(file);
         }
         assert_eq!(
-            made.digest.as_deref(),
+            built.digest.as_deref(),
             Some(digest),
             "the archive has the digest that the machine got"
         );
-        Ok(made.tar.clone().expect("it was made"))
+        Ok(built.tar.clone().expect("it was made"))
     }
 
     /// Runs slow work on another thread.
@@ -127,7 +127,7 @@ impl PackageTar {
         &self,
         work: impl FnOnce() -> io::Result<T> + Send + 'static,
     ) -> Result<T, ApiError> {
-        let what = format!("the packages in {}", self.choice.folder.display());
+        let what = format!("the packages in {}", self.files.dir.display());
         run_blocking(&what, work).await
     }
 }
@@ -140,10 +140,10 @@ mod tests {
     use std::process::Command;
     use tempfile::TempDir;
 
-    fn folder() -> TempDir {
-        let folder = TempDir::new().unwrap();
+    fn package_dir() -> TempDir {
+        let dir = TempDir::new().unwrap();
         let put = |name: &str, text: &[u8], mode: u32| {
-            let path = folder.path().join(name);
+            let path = dir.path().join(name);
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(&path, text).unwrap();
             fs::set_permissions(&path, fs::Permissions::from_mode(mode)).unwrap();
@@ -153,8 +153,8 @@ mod tests {
         put("images/pause.tar", &[7; 512], 0o600);
         put("images/etcd.tar", &[8; 3 * 512 + 1], 0o644);
         put("MANIFEST", b"not asked for", 0o644);
-        fs::create_dir(folder.path().join("bin/folder")).unwrap();
-        folder
+        fs::create_dir(dir.path().join("bin/folder")).unwrap();
+        dir
     }
 
     fn sha256sum(path: &Path) -> String {
@@ -166,8 +166,8 @@ mod tests {
 
     #[tokio::test]
     async fn package_tar_contains_the_chosen_files() {
-        let folder = folder();
-        let packages = PackageTar::release(folder.path());
+        let dir = package_dir();
+        let packages = PackageTar::release(dir.path());
         let digest = packages.digest().await.unwrap();
         let tar = packages.tar(&digest).await.unwrap();
         let tar = tar.chunk(0, tar.size).await.unwrap().into_temp_path();
@@ -183,10 +183,10 @@ mod tests {
             ("images/pause.tar", 0o644),
             ("images/etcd.tar", 0o644),
         ] {
-            let there = out.path().join(name);
-            let text = fs::read(folder.path().join(name)).unwrap();
-            assert_eq!(fs::read(&there).unwrap(), text, "{name}");
-            let found = fs::metadata(&there).unwrap().permissions().mode() & 0o777;
+            let extracted = out.path().join(name);
+            let text = fs::read(dir.path().join(name)).unwrap();
+            assert_eq!(fs::read(&extracted).unwrap(), text, "{name}");
+            let found = fs::metadata(&extracted).unwrap().permissions().mode() & 0o777;
             assert_eq!(found, mode, "{name}");
         }
         assert!(!out.path().join("MANIFEST").exists());
@@ -194,9 +194,9 @@ mod tests {
 
     #[tokio::test]
     async fn digest_depends_on_file_contents_only() {
-        let [one, two] = [folder(), folder()];
-        let digest = |folder: &TempDir| {
-            let packages = PackageTar::release(folder.path());
+        let [one, two] = [package_dir(), package_dir()];
+        let digest = |dir: &TempDir| {
+            let packages = PackageTar::release(dir.path());
             async move { packages.digest().await.unwrap() }
         };
         let first = digest(&one).await;
@@ -207,10 +207,10 @@ mod tests {
 
     #[tokio::test]
     async fn tar_refuses_files_changed_since_the_digest() {
-        let folder = folder();
-        let packages = PackageTar::release(folder.path());
+        let dir = package_dir();
+        let packages = PackageTar::release(dir.path());
         let digest = packages.digest().await.unwrap();
-        fs::write(folder.path().join("bin/kubeadm"), "#!/bin/zsh").unwrap();
+        fs::write(dir.path().join("bin/kubeadm"), "#!/bin/zsh").unwrap();
         let error = packages.tar(&digest).await.err().unwrap();
         assert_eq!(error.class, ErrorClass::Retryable);
         let digest = packages.digest().await.unwrap();
@@ -219,26 +219,23 @@ mod tests {
 
     #[tokio::test]
     async fn distribution_packages_are_a_separate_tar() {
-        let folder = folder();
-        let digest = PackageTar::release(folder.path()).digest().await.unwrap();
-        assert!(PackageTar::distribution(folder.path()).is_none());
-        fs::create_dir(folder.path().join("debs")).unwrap();
-        fs::write(folder.path().join("debs/socat.deb"), "x").unwrap();
-        let distribution = PackageTar::distribution(folder.path()).unwrap();
+        let dir = package_dir();
+        let digest = PackageTar::release(dir.path()).digest().await.unwrap();
+        assert!(PackageTar::distribution(dir.path()).is_none());
+        fs::create_dir(dir.path().join("debs")).unwrap();
+        fs::write(dir.path().join("debs/socat.deb"), "x").unwrap();
+        let distribution = PackageTar::distribution(dir.path()).unwrap();
         assert_ne!(distribution.digest().await.unwrap(), digest);
-        let again = PackageTar::release(folder.path()).digest().await.unwrap();
+        let again = PackageTar::release(dir.path()).digest().await.unwrap();
         assert_eq!(again, digest, "the release has the same digest");
     }
 
     #[tokio::test]
     async fn digest_names_an_empty_directory() {
-        let folder = TempDir::new().unwrap();
-        let error = PackageTar::release(folder.path())
-            .digest()
-            .await
-            .unwrap_err();
+        let dir = TempDir::new().unwrap();
+        let error = PackageTar::release(dir.path()).digest().await.unwrap_err();
         assert_eq!(error.class, ErrorClass::Invalid);
-        let path = folder.path().to_str().unwrap();
+        let path = dir.path().to_str().unwrap();
         assert!(error.detail.contains(path), "{error}");
     }
 }

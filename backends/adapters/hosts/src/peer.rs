@@ -1,9 +1,9 @@
 //! Sets up the mesh peer of a machine, with its packet filter and the keys that may log in.
 //!
-//! A mistake in the last two could lock Quorate out. So the machine takes them back after a while,
-//! unless a job confirms them over a new connection.
+//! A wrong filter or wrong keys could lock Quorate out. So the machine rolls them back after a timeout, unless a job
+//! confirms them over a new connection.
 
-use crate::firewall::{client_ports, firewall_rules, inside_interfaces};
+use crate::firewall::{client_ports, firewall_rules, internal_interfaces};
 use crate::machine::RemoteMachine;
 use crate::programs::ProgramRole;
 use crate::scripts::{
@@ -17,11 +17,10 @@ use quorate_model::mesh::MeshKey;
 use quorate_model::resource::{HostFirewall, Kind, ResourceSpec};
 use std::time::Duration;
 
-/// The job that sets up a peer.
 fn peer_job(
     spec: &ResourceSpec,
     fingerprint: u64,
-    trial: Duration,
+    trial_timeout: Duration,
     cni: Option<CniName>,
 ) -> MachineJob<'static> {
     let ResourceSpec::Peer {
@@ -45,16 +44,16 @@ fn peer_job(
         INSTALL_PEER,
     ];
     let keys = access.keys.iter().flatten().map(|key| format!("{key}\n"));
-    let yes = |is: bool| if is { "yes".to_owned() } else { String::new() };
-    // At boot, and after a trial, nobody is logged in, so the ports of ssh come from a file, too.
-    let known = "known_ports=$access/ports";
+    let flag = |is: bool| if is { "yes".to_owned() } else { String::new() };
+    // At boot and after a trial nobody is logged in, so the ssh ports are also read from a file.
+    let known_ports = "known_ports=$access/ports";
     let load = [
         ACCESS,
-        known,
+        known_ports,
         "load_filter \"$access/rules\"",
         "note_filter",
     ];
-    let revert = [ACCESS, known, "revert_access \"$1\""];
+    let revert = [ACCESS, known_ports, "revert_access \"$1\""];
     MachineJob::changing("set up the mesh peer", &parts, LIMIT)
         .with("Q_PRINT", format!("{fingerprint:016x}"))
         .with("Q_ADDRESS", address.to_string())
@@ -62,33 +61,35 @@ fn peer_job(
         .with("Q_MTU", mtu.to_string())
         .with("Q_UP", job::standalone_script(&[MESH_UP, "mesh_up"]))
         .with("Q_RULES", firewall_rules(*port, access))
-        .with("Q_INSIDE", inside_interfaces(access, cni).to_owned())
+        .with("Q_INSIDE", internal_interfaces(access, cni).to_owned())
         .with("Q_CLIENTS", client_ports(access))
-        .with("Q_LATER", yes(access.filter == HostFirewall::Later))
+        .with("Q_LATER", flag(access.filter == HostFirewall::Later))
         .with("Q_KEYS", keys.collect())
-        .with("Q_KEYS_SET", yes(access.keys.is_some()))
+        .with("Q_KEYS_SET", flag(access.keys.is_some()))
         .with("Q_LOAD", job::standalone_script(&load))
         .with("Q_REVERT", job::standalone_script(&revert))
-        .with("Q_PATIENCE", trial.as_secs().to_string())
+        .with("Q_PATIENCE", trial_timeout.as_secs().to_string())
 }
 
 impl<R: JobRunner> MachineAdapter<R> {
     /// Sets up the mesh peer, and uploads the mesh agent first if the machine needs it.
     pub(crate) async fn install_peer(
         &self,
-        at: &RemoteMachine<'_, R>,
+        remote: &RemoteMachine<'_, R>,
         spec: &ResourceSpec,
         fingerprint: u64,
     ) -> CallResult {
-        let job = peer_job(spec, fingerprint, self.trial, self.cni);
-        let output = self.run_with_program(at, job, ProgramRole::Agent).await?;
+        let job = peer_job(spec, fingerprint, self.trial_timeout, self.cni);
+        let output = self
+            .run_with_program(remote, job, ProgramRole::Agent)
+            .await?;
         let lines = output.stdout.lines();
         let mut keys = lines.filter_map(|line| line.strip_prefix("key "));
         let key: Option<MeshKey> = keys.next_back().and_then(|key| key.parse().ok());
         let Some(key) = key else {
             let message = format!(
                 "{} ({}): the script printed no public key",
-                at.machine, at.destination
+                remote.machine, remote.destination
             );
             return Err(ApiError::new(ErrorClass::Retryable, message));
         };
@@ -97,7 +98,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             .lines()
             .any(|line| line == "wants confirmation")
         {
-            self.confirm_access(at, fingerprint).await?;
+            self.confirm_access(remote, fingerprint).await?;
         }
         Ok(Reply::Machine(MachineReport {
             installed: vec![(Kind::Peer, fingerprint)],
@@ -106,20 +107,20 @@ impl<R: JobRunner> MachineAdapter<R> {
         }))
     }
 
-    /// Shows the machine that its new packet filter and keys let Quorate in.
+    /// Confirms over a new connection that the machine's new packet filter and keys let Quorate in.
     async fn confirm_access(
         &self,
-        at: &RemoteMachine<'_, R>,
+        remote: &RemoteMachine<'_, R>,
         fingerprint: u64,
     ) -> Result<(), ApiError> {
-        self.runner.disconnect(&at.machine).await;
+        self.runner.disconnect(&remote.machine).await;
         let parts = [ACCESS, SET_ACCESS, CONFIRM_ACCESS];
         let job = MachineJob::changing("confirm the host firewall and the keys", &parts, LIMIT)
             .with("Q_PRINT", format!("{fingerprint:016x}"));
-        let Err(error) = at.run(job).await else {
+        let Err(error) = remote.run(job).await else {
             return Ok(());
         };
-        // There was no connection, or no login.
+        // Only a failed connection or a refused login suggests a lockout.
         if !matches!(error.class, ErrorClass::Retryable | ErrorClass::Auth) {
             return Err(error);
         }
@@ -127,7 +128,7 @@ impl<R: JobRunner> MachineAdapter<R> {
             "Quorate cannot log in with the machine's new host firewall and keys, so the machine \
              rolls them back within {} s: check `spec.firewall.ssh` and \
              `spec.ssh.authorizedKeys`: {}",
-            self.trial.as_secs(),
+            self.trial_timeout.as_secs(),
             error.detail
         );
         Err(ApiError::new(ErrorClass::Invalid, message))

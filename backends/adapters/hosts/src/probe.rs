@@ -8,62 +8,71 @@ use quorate_model::call::{MachineReport, StateSerial};
 use quorate_model::resource::{Kind, NodeSettings};
 use std::collections::BTreeMap;
 
-/// More settings than a manifest has, and longer lines than it leads to, are not from Quorate.
+/// Limits above anything that a manifest produces. Further settings and longer lines are not from Quorate.
 const MAX_SETTINGS: usize = 1_000;
-const SETTING_BYTES: usize = 1_000;
+const MAX_SETTING_BYTES: usize = 1_000;
 
-/// The resources on a machine; none if it is not marked with `owner`.
+/// Parses the resources on a machine. The report is empty unless the machine's owner marker is `owner`.
 pub(crate) fn parse_probe(probe: &str, owner: &str) -> MachineReport {
     let facts = ProbeFacts::read(probe);
-    let mut view = MachineReport::default();
+    let mut report = MachineReport::default();
     if facts.first("owner") != Some(owner) {
-        return view;
+        return report;
     }
-    view.marked = true;
-    view.serial = facts.first("serial").and_then(parse_serial).map(Box::new);
+    report.marked = true;
+    report.serial = facts.first("serial").and_then(parse_serial).map(Box::new);
     if let Some(host) = facts.first("host") {
-        let fingerprint = if facts.kubernetes_is_sound() {
-            host_print(host)
+        let fingerprint = if facts.kubernetes_is_valid() {
+            host_fingerprint(host)
         } else {
             0
         };
-        view.installed.push((Kind::Host, fingerprint));
+        report.installed.push((Kind::Host, fingerprint));
     }
     if let Some(fingerprint) = facts.stored_peer("fingerprint") {
-        let sound = facts.peer_is_sound();
-        view.installed
-            .push((Kind::Peer, if sound { hex(fingerprint) } else { 0 }));
-        view.unfiltered = facts.has("unfiltered");
-        view.mesh_key = facts.first("live-key").and_then(|key| key.parse().ok());
-        view.mesh_address = facts.stored_peer("address").and_then(|at| at.parse().ok());
+        let is_valid = facts.peer_is_valid();
+        report.installed.push((
+            Kind::Peer,
+            if is_valid {
+                parse_fingerprint(fingerprint)
+            } else {
+                0
+            },
+        ));
+        report.unfiltered = facts.has("unfiltered");
+        report.mesh_key = facts.first("live-key").and_then(|key| key.parse().ok());
+        report.mesh_address = facts.stored_peer("address").and_then(|at| at.parse().ok());
     }
     if facts.has("links") {
-        view.installed.push((Kind::Links, facts.links_print()));
+        report
+            .installed
+            .push((Kind::Links, facts.links_fingerprint()));
     }
-    view.installed
+    report
+        .installed
         .extend(facts.all("node").iter().filter_map(|line| parse_node(line)));
-    view.installed.extend(
+    report.installed.extend(
         facts
             .all("proxy")
             .iter()
             .chain(facts.all("agent"))
             .filter_map(|line| parse_service(line)),
     );
-    view.installed.sort_unstable();
-    view.software.reboot_required = facts.all("reboot").contains(&"due");
-    view.software.reload_required = facts
+    report.installed.sort_unstable();
+    report.software.reboot_required = facts.all("reboot").contains(&"due");
+    report.software.reload_required = facts
         .all("reload")
         .iter()
         .map(ToString::to_string)
         .collect();
     let settings = facts.all("setting").iter().copied();
     let settings =
-        settings.filter(|line| line.len() <= SETTING_BYTES && !line.contains(char::is_control));
-    view.settings = NodeSettings::parse(settings.take(MAX_SETTINGS));
-    view
+        settings.filter(|line| line.len() <= MAX_SETTING_BYTES && !line.contains(char::is_control));
+    report.settings = NodeSettings::parse(settings.take(MAX_SETTINGS));
+    report
 }
 
-/// The identity of the cluster that a machine belongs to, if that has this name.
+/// Returns the identity of the cluster that owns a machine, if that cluster has this name.
 pub(crate) fn cluster_identity(probe: &str, cluster: &str) -> Option<u64> {
     let facts = ProbeFacts::read(probe);
     let (name, rest) = facts.first("owner")?.split_once(' ')?;
@@ -73,7 +82,7 @@ pub(crate) fn cluster_identity(probe: &str, cluster: &str) -> Option<u64> {
         .filter(|_| name == cluster)
 }
 
-/// From a line with the number of a run, and the fingerprint of its plan.
+/// Parses a line with the number of a run and the fingerprint of its plan.
 fn parse_serial(fact: &str) -> Option<StateSerial> {
     let (run, plan) = fact.split_once(' ')?;
     Some(StateSerial {
@@ -82,16 +91,16 @@ fn parse_serial(fact: &str) -> Option<StateSerial> {
     })
 }
 
-/// From a line with the fingerprint, and whether the kernel forwards packets.
-fn host_print(fact: &str) -> u64 {
+/// Parses a line with the fingerprint and whether the kernel forwards packets.
+fn host_fingerprint(fact: &str) -> u64 {
     match fact.split_once(' ') {
-        Some((fingerprint, "1")) => hex(fingerprint),
+        Some((fingerprint, "1")) => parse_fingerprint(fingerprint),
         _ => 0,
     }
 }
 
-/// From a line about a part that kubeadm has set up: name, fingerprint, whether kubeadm's file for
-/// it exists, whether kubelet runs.
+/// Parses a line about a component that kubeadm has set up: name, fingerprint, whether kubeadm's file for it exists,
+/// and whether the kubelet is running.
 fn parse_node(line: &str) -> Option<(Kind, u64)> {
     let (name, rest) = line.split_once(' ')?;
     let kind = match name {
@@ -101,14 +110,14 @@ fn parse_node(line: &str) -> Option<(Kind, u64)> {
         _ => return None,
     };
     let fingerprint = match rest.split(' ').collect::<Vec<_>>()[..] {
-        [fingerprint, "yes", "yes"] => hex(fingerprint),
+        [fingerprint, "yes", "yes"] => parse_fingerprint(fingerprint),
         _ => 0,
     };
     Some((kind, fingerprint))
 }
 
-/// From a line about a HAProxy or an agent: name, fingerprint, stored and current digest of its files, whether
-/// it runs.
+/// Parses a line about a HAProxy instance or an agent: name, fingerprint, stored and current digest of its files, and
+/// whether it is running.
 fn parse_service(line: &str) -> Option<(Kind, u64)> {
     let (name, rest) = line.split_once(' ')?;
     let kind = match name {
@@ -119,14 +128,14 @@ fn parse_service(line: &str) -> Option<(Kind, u64)> {
         _ => return None,
     };
     let fingerprint = match rest.split(' ').collect::<Vec<_>>()[..] {
-        [fingerprint, stored, found, "yes"] if stored == found => hex(fingerprint),
+        [fingerprint, stored, found, "yes"] if stored == found => parse_fingerprint(fingerprint),
         _ => 0,
     };
     Some((kind, fingerprint))
 }
 
-/// A fingerprint; 0 for an invalid one.
-fn hex(text: &str) -> u64 {
+/// Parses a fingerprint. Returns 0 if it is invalid.
+fn parse_fingerprint(text: &str) -> u64 {
     u64::from_str_radix(text, 16).unwrap_or(0)
 }
 
@@ -166,30 +175,30 @@ impl<'a> ProbeFacts<'a> {
             .map(|(_, value)| value)
     }
 
-    /// Checks the line with the stored and current digest of the files, and whether kubeadm,
-    /// kubelet and a running containerd are there. A machine without Kubernetes has no such line.
-    fn kubernetes_is_sound(&self) -> bool {
+    /// Checks that the stored and current digests of the files match, and that kubeadm, the kubelet and a running
+    /// containerd are present. True for a machine without Kubernetes, which prints no such line.
+    fn kubernetes_is_valid(&self) -> bool {
         self.first("kubernetes").is_none_or(|fact| {
             let words: Vec<_> = fact.split(' ').collect();
             matches!(words[..], [stored, found, "yes", "yes", "yes"] if stored == found)
         })
     }
 
-    /// Whether the interface has the stored settings, and starts at boot if there is systemd; and
-    /// whether packet filter and keys are as they were confirmed.
-    fn peer_is_sound(&self) -> bool {
-        let connection: Vec<_> = self
+    /// Whether the interface has the stored settings and, under systemd, starts at boot; and whether the packet filter
+    /// and keys are unchanged since they were confirmed.
+    fn peer_is_valid(&self) -> bool {
+        let link_words: Vec<_> = self
             .first("live-link")
             .unwrap_or_default()
             .split_whitespace()
             .collect();
         let after = |word| {
-            connection
+            link_words
                 .iter()
                 .position(|w| *w == word)
-                .and_then(|at| connection.get(at + 1))
+                .and_then(|at| link_words.get(at + 1))
         };
-        let flags = connection
+        let flags = link_words
             .iter()
             .find_map(|w| w.strip_prefix('<')?.strip_suffix('>'));
         let up = flags.is_some_and(|flags| flags.split(',').any(|flag| flag == "UP"));
@@ -206,11 +215,11 @@ impl<'a> ProbeFacts<'a> {
             && self.first("access").is_none_or(|access| access == "yes")
     }
 
-    /// The fingerprint of the stored list, if the interface has exactly its peers and routes, with the
-    /// relays of the failover agent.
-    fn links_print(&self) -> u64 {
+    /// Returns the fingerprint of the stored list if the interface has exactly its peers and routes, taking the
+    /// failover agent's relays into account. Otherwise returns 0.
+    fn links_fingerprint(&self) -> u64 {
         let list = self.all("links").join("\n");
-        let Some((fingerprint, mut wanted)) = links::read_links(&list) else {
+        let Some((fingerprint, mut desired)) = links::read_links(&list) else {
             return 0;
         };
         let live: Option<Vec<ActivePeer>> = self
@@ -221,19 +230,22 @@ impl<'a> ProbeFacts<'a> {
         let Some(live) = live else { return 0 };
         let routes = self.all("live-route");
         let routed = |net: &String| routes.contains(&net.strip_suffix("/32").unwrap_or(net));
-        let is_routed = wanted.values().flat_map(|peer| &peer.allowed).all(routed);
+        let is_routed = desired.values().flat_map(|peer| &peer.allowed).all(routed);
         let relays = self
             .all("detour")
             .iter()
             .filter_map(|line| parse_relay(line));
         let allowed = MeshRoutes::read(&list).map(|routes| routes.allowed(&relays.collect()));
         for (key, allowed) in allowed.into_iter().flatten() {
-            wanted.entry(key).and_modify(|peer| peer.allowed = allowed);
+            desired.entry(key).and_modify(|peer| peer.allowed = allowed);
         }
-        let equal = live.len() == wanted.len()
+        let equal = live.len() == desired.len()
             && self.has("live-key")
             && live.iter().all(|live| {
-                !live.preshared && wanted.get(&live.key).is_some_and(|peer| *peer == live.peer)
+                !live.preshared
+                    && desired
+                        .get(&live.key)
+                        .is_some_and(|peer| *peer == live.peer)
             })
             && is_routed;
         if equal { fingerprint } else { 0 }

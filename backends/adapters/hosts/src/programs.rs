@@ -1,6 +1,6 @@
 //! The programs that machines get: the agent and the standby, each for a CPU architecture.
 //!
-//! `--agent` comes first, then the embedded agents, and then this program itself. Does not know how they reach a machine.
+//! `--agent` takes precedence, then the embedded agents, then this program. Does not know how they reach a machine.
 
 use crate::local_file::{LocalFile, run_blocking, sha256};
 use flate2::Compression;
@@ -31,7 +31,7 @@ pub enum Architecture {
 }
 
 impl Architecture {
-    /// From the output of `uname -m`.
+    /// Parses the output of `uname -m`.
     #[must_use]
     pub fn from_uname(name: &str) -> Option<Self> {
         match name.trim() {
@@ -41,7 +41,7 @@ impl Architecture {
         }
     }
 
-    /// From the field `e_machine` of a program's ELF header.
+    /// Reads the `e_machine` field of a program's ELF header.
     #[must_use]
     pub fn of_program(bytes: &[u8]) -> Option<Self> {
         match bytes.strip_prefix(b"\x7fELF")?.get(14..16)? {
@@ -61,7 +61,7 @@ impl fmt::Display for Architecture {
     }
 }
 
-/// What a machine uses a program for.
+/// The purpose of a program on a machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ProgramRole {
     Agent,
@@ -86,7 +86,7 @@ pub enum MissingProgram {
          and specify that directory with --agent"
     )]
     Agent(String),
-    /// There is no whole program for this architecture.
+    /// There is no full `quorate` binary for this architecture.
     #[error(
         "a standby needs the `quorate` binary of this release for Linux on {0}: put it into a directory, and \
          specify that with --agent"
@@ -103,9 +103,9 @@ impl From<MissingProgram> for ApiError {
     }
 }
 
-/// One program.
+/// A program that can be installed on machines.
 pub struct NodeProgram {
-    /// None for a script or a rare architecture. Every machine then tries it.
+    /// `None` for a script or an unrecognized architecture. Every machine then tries the program.
     architecture: Option<Architecture>,
     is_agent_only: bool,
     content: Arc<ProgramContent>,
@@ -146,14 +146,14 @@ impl NodeProgram {
         ))
     }
 
-    /// Its SHA-256, in hexadecimal.
+    /// The program's SHA-256, in hexadecimal.
     pub(crate) async fn digest(&self) -> Result<&String, ApiError> {
         self.digest.get_or_try_init(|| self.read(sha256)).await
     }
 
     /// The program as a gzip file.
     pub(crate) async fn archive(&self) -> Result<&LocalFile, ApiError> {
-        // The whole program is so large that a higher level would cost more time than it saves.
+        // The full binary is so large that a higher level would cost more time than it saves.
         let level = Compression::new(if self.is_agent_only { 9 } else { 2 });
         let compress = move |program: &mut dyn Read| {
             let mut gzip = GzEncoder::new(tempfile::tempfile()?, level);
@@ -189,20 +189,20 @@ fn has_prefix(path: &Path, prefix: &str) -> bool {
 pub struct NodePrograms(Result<Vec<NodeProgram>, MissingProgram>);
 
 impl NodePrograms {
-    /// `given` is the value of `--agent`. An error is reported only by calls that may install a program.
+    /// Finds the programs. `given` is the value of `--agent`. Only calls that may install a program report an error.
     #[must_use]
     pub fn find(given: Option<&Path>) -> Self {
         let variable = env::var_os("QUORATE_AGENT").filter(|it| !it.is_empty());
         let given = given.map(Path::to_owned).or(variable.map(PathBuf::from));
         let own = EMBEDDED.get().map(|_| Path::new("/proc/self/exe"));
-        Self::of(
+        Self::from_sources(
             given.as_deref(),
             EMBEDDED.get().copied().unwrap_or_default(),
             own,
         )
     }
 
-    fn of(given: Option<&Path>, embedded: &[&'static [u8]], own: Option<&Path>) -> Self {
+    fn from_sources(given: Option<&Path>, embedded: &[&'static [u8]], own: Option<&Path>) -> Self {
         let embedded = embedded.iter();
         let mut all: Vec<_> = embedded
             .map(|it| NodeProgram::new(ProgramContent::Embedded(it), it, true))
@@ -222,7 +222,7 @@ impl NodePrograms {
     /// The agent for machines of an architecture.
     ///
     /// # Errors
-    /// There is none.
+    /// If there is no such agent.
     pub fn agent(&self, architecture: Architecture) -> Result<&NodeProgram, MissingProgram> {
         self.get(ProgramRole::Agent, &architecture.to_string())
     }
@@ -230,7 +230,7 @@ impl NodePrograms {
     /// The program of standbys on machines of an architecture.
     ///
     /// # Errors
-    /// There is none.
+    /// If there is no such program.
     pub fn standby(&self, architecture: Architecture) -> Result<&NodeProgram, MissingProgram> {
         self.get(ProgramRole::Standby, &architecture.to_string())
     }
@@ -265,7 +265,7 @@ impl NodePrograms {
     }
 }
 
-/// A whole program in a directory is meant for standbys, so it does not displace the embedded agents.
+/// Adds the programs of `--agent`. A full binary in a directory is for standbys, so it ranks after the embedded agents.
 fn add_given(all: &mut Vec<NodeProgram>, path: &Path) -> io::Result<()> {
     if !path.is_dir() {
         all.insert(0, NodeProgram::open(path)?);

@@ -11,7 +11,7 @@ mod drive;
 mod phases;
 mod step;
 
-pub use step::{RotationAction, RotationAnswer, RotationEnd, RotationStep};
+pub use step::{RotationAction, RotationOutcome, RotationResponse, RotationStep};
 
 use quorate_model::call::ApiError;
 use quorate_model::mesh::MeshKey;
@@ -22,28 +22,27 @@ use std::time::Duration;
 /// After this time the node restores the old key, unless the new one is confirmed.
 pub const DEAD_MAN_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// How often a peer checks for a handshake with the new key, once a second. WireGuard repeats an
-/// unanswered handshake after 5 s (Rekey-Timeout), so there is time for two attempts.
+/// How many times a peer checks for a handshake with the new key, once a second. WireGuard retries an unanswered
+/// handshake after 5 s (Rekey-Timeout), so there is time for two attempts.
 const HANDSHAKE_CHECKS: u32 = 15;
 
-/// How often to query the key of a node if it is not known.
+/// How many times a node is queried when its key is unknown.
 const KEY_QUERIES: u32 = 4;
 
-/// The phase of a rotation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum RotationPhase {
-    Making,
+    CreatingKey,
     Announcing,
     Switching,
-    /// It is not known whether the node has made this change, so it is asked for its key.
+    /// It is unknown whether the node has made this change, so its key is queried.
     KeyUnknown {
         change: KeyChange,
-        asked: u32,
+        attempt: u32,
         why: ApiError,
     },
     Moving,
     Checking {
-        asked: u32,
+        attempt: u32,
     },
     Confirming,
     Dropping,
@@ -53,7 +52,7 @@ enum RotationPhase {
     RevertingPeers {
         why: ApiError,
     },
-    Ended(RotationEnd),
+    Finished(RotationOutcome),
 }
 
 /// A change of the node's own key.
@@ -74,18 +73,17 @@ pub struct Rotation {
     /// Peers that have the new key.
     announced: BTreeSet<ResourceId>,
     outdated: BTreeMap<ResourceId, ApiError>,
-    /// Peers that have not answered in this phase yet.
-    open: BTreeSet<ResourceId>,
+    /// Peers that have not responded in this phase yet.
+    pending: BTreeSet<ResourceId>,
     /// The first error of the phase.
     error: Option<ApiError>,
     phase: RotationPhase,
 }
 
 impl Rotation {
-    /// Starts the rotation of `node`, which has the key `old` and tunnels to `peers`. Returns the
-    /// first steps, too.
+    /// Starts the rotation of `node`, which has the key `old` and tunnels to `peers`. Also returns the first steps.
     #[must_use]
-    pub fn begin(
+    pub fn start(
         node: &ResourceId,
         old: MeshKey,
         peers: BTreeSet<ResourceId>,
@@ -97,9 +95,9 @@ impl Rotation {
             new: None,
             announced: peers,
             outdated: BTreeMap::new(),
-            open: BTreeSet::new(),
+            pending: BTreeSet::new(),
             error: None,
-            phase: RotationPhase::Making,
+            phase: RotationPhase::CreatingKey,
         };
         let steps = rotation.node_step(RotationAction::MakeKey, Duration::ZERO);
         (rotation, steps)
@@ -111,12 +109,12 @@ impl Rotation {
         self.new
     }
 
-    /// The end of the rotation, if it has ended.
+    /// The outcome of the rotation, if it has finished.
     #[must_use]
-    pub fn end_state(&self) -> Option<&RotationEnd> {
+    pub fn outcome(&self) -> Option<&RotationOutcome> {
         match &self.phase {
-            RotationPhase::Ended(ending) => Some(ending),
-            RotationPhase::Making
+            RotationPhase::Finished(outcome) => Some(outcome),
+            RotationPhase::CreatingKey
             | RotationPhase::Announcing
             | RotationPhase::Switching
             | RotationPhase::KeyUnknown { .. }
@@ -129,68 +127,80 @@ impl Rotation {
         }
     }
 
-    /// Takes the answer to a step, and returns the next steps, which can run at the same time.
-    /// There are none if other answers are missing, or if the rotation has ended.
+    /// Handles the response to a step, and returns the next steps, which can run concurrently. Returns no steps while
+    /// other responses are outstanding, or if the rotation has finished.
     ///
     /// # Panics
-    /// If the step was not open.
-    pub fn handle_answer(
+    /// If the step was not pending.
+    pub fn handle_response(
         &mut self,
         step: &RotationStep,
-        response: Result<RotationAnswer, ApiError>,
+        response: Result<RotationResponse, ApiError>,
     ) -> Vec<RotationStep> {
         let on_node = step.machine == self.node;
         assert!(
-            on_node || self.open.remove(&step.machine),
+            on_node || self.pending.remove(&step.machine),
             "{step:?} is open"
         );
         match (self.phase.clone(), step.action) {
-            (RotationPhase::Making, RotationAction::MakeKey) => self.made(response),
-            (RotationPhase::Announcing, RotationAction::Announce) => self.announced(step, response),
-            (RotationPhase::Switching, RotationAction::Switch) => self.switched(response),
-            (RotationPhase::KeyUnknown { change, asked, why }, RotationAction::QueryKey) => {
-                self.key_queried(change, asked, why, response)
+            (RotationPhase::CreatingKey, RotationAction::MakeKey) => self.on_key_created(response),
+            (RotationPhase::Announcing, RotationAction::Announce) => {
+                self.on_announced(step, response)
             }
-            (RotationPhase::Moving, RotationAction::MoveAddresses) => self.moved(response),
-            (RotationPhase::Checking { asked }, RotationAction::CheckHandshake) => {
-                self.checked(step, asked, response)
+            (RotationPhase::Switching, RotationAction::Switch) => self.on_switched(response),
+            (
+                RotationPhase::KeyUnknown {
+                    change,
+                    attempt,
+                    why,
+                },
+                RotationAction::QueryKey,
+            ) => self.on_key_queried(change, attempt, why, response),
+            (RotationPhase::Moving, RotationAction::MoveAddresses) => self.on_moved(response),
+            (RotationPhase::Checking { attempt }, RotationAction::CheckHandshake) => {
+                self.on_checked(step, attempt, response)
             }
-            (RotationPhase::Confirming, RotationAction::Confirm) => self.confirmed(response),
-            (RotationPhase::Dropping, RotationAction::DropOldKey) => self.dropped(step, response),
-            // If this has failed, the dead man's switch restores the old key.
+            (RotationPhase::Confirming, RotationAction::Confirm) => self.on_confirmed(response),
+            (RotationPhase::Dropping, RotationAction::DropOldKey) => {
+                self.on_dropped(step, response)
+            }
+            // If the revert failed, the dead man's switch restores the old key.
             (RotationPhase::Reverting { why }, RotationAction::Revert) => self.revert_peers(why),
-            // If this has failed, the next update of the peer's links removes the new key.
+            // If the revert failed, the next update of the peer's links removes the new key.
             (RotationPhase::RevertingPeers { why }, RotationAction::RevertPeer) => {
-                self.end_when_peers_reverted(why)
+                self.on_peer_reverted(why)
             }
-            (phase, act) => panic!("{act:?} does not belong to {phase:?}"),
+            (phase, action) => panic!("{action:?} does not belong to {phase:?}"),
         }
     }
 
-    fn end(&mut self, ending: RotationEnd) -> Vec<RotationStep> {
-        assert!(self.open.is_empty(), "all peers have answered at the end");
-        self.phase = RotationPhase::Ended(ending);
+    fn finish(&mut self, outcome: RotationOutcome) -> Vec<RotationStep> {
+        assert!(
+            self.pending.is_empty(),
+            "all peers have answered at the end"
+        );
+        self.phase = RotationPhase::Finished(outcome);
         Vec::new()
     }
 
-    fn node_step(&self, act: RotationAction, wait: Duration) -> Vec<RotationStep> {
+    fn node_step(&self, action: RotationAction, wait: Duration) -> Vec<RotationStep> {
         vec![RotationStep {
             machine: self.node.clone(),
-            action: act,
+            action,
             wait,
         }]
     }
 
-    /// The same action on every peer that has the new key.
-    fn peer_steps(&mut self, act: RotationAction, wait: Duration) -> Vec<RotationStep> {
+    /// Returns a step with this action for every peer that has the new key.
+    fn peer_steps(&mut self, action: RotationAction, wait: Duration) -> Vec<RotationStep> {
         assert!(
-            self.open.is_empty(),
+            self.pending.is_empty(),
             "all peers have answered before the next phase"
         );
-        self.open = self.announced.clone();
-        let step = |at: &ResourceId| RotationStep {
-            machine: at.clone(),
-            action: act,
+        self.pending = self.announced.clone();
+        let step = |peer: &ResourceId| RotationStep {
+            machine: peer.clone(),
+            action,
             wait,
         };
         self.announced.iter().map(step).collect()

@@ -1,5 +1,5 @@
-//! Which tunnel leads to which machine, with and without relays. The failover agent sets this, and an
-//! observation compares the interface with it.
+//! Which tunnel leads to which machine, with and without relays. The failover agent sets these routes, and an
+//! observation compares the interface with them.
 
 use crate::links::read_links;
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,31 +11,31 @@ pub type Relays = BTreeMap<Ipv4Addr, Ipv4Addr>;
 /// WireGuard's allowed addresses, by public key.
 pub type AllowedAddresses = BTreeMap<String, BTreeSet<String>>;
 
-/// A second address of a machine, in a reserved range (RFC 1112). It stays with the direct tunnel during a relay,
-/// so that pings show when the tunnel works again.
+/// Returns a second address of a machine, in a reserved range (RFC 1112). It stays on the direct tunnel while traffic
+/// is relayed, so that pings show when the tunnel works again.
 #[must_use]
 pub fn tunnel_address(machine: Ipv4Addr) -> Ipv4Addr {
     let [_, b, c, d] = machine.octets();
     Ipv4Addr::new(254, b, c, d)
 }
 
-/// From a line of the agent's file: a machine, and its relay node.
+/// Parses a line of the failover agent's file: a machine and its relay node.
 pub(crate) fn parse_relay(line: &str) -> Option<(Ipv4Addr, Ipv4Addr)> {
     let (to, relay_node) = line.split_once(' ')?;
     Some((to.parse().ok()?, relay_node.parse().ok()?))
 }
 
-/// The other machines in the stored links of one.
+/// The routes to the other machines, from a machine's stored list of links.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MeshRoutes(BTreeMap<Ipv4Addr, Route>);
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Route {
-    /// That of the tunnel.
+    /// The public key of the tunnel's peer.
     key: String,
-    /// The tunnel ends at this machine, and not at a relay node between NATs.
+    /// Whether the tunnel ends at this machine rather than at a relay node between NATs.
     is_direct: bool,
-    /// Its own address, and that of its pods.
+    /// The machine's own address and its pod range.
     networks: Vec<String>,
 }
 
@@ -50,7 +50,7 @@ impl MeshRoutes {
         })
     }
 
-    /// None if the list was changed by hand.
+    /// Parses a stored list of links. Returns `None` if it was edited manually.
     #[must_use]
     pub fn read(list: &str) -> Option<Self> {
         read_links(list)?;
@@ -63,12 +63,12 @@ impl MeshRoutes {
                 .split(',')
                 .map(str::to_owned)
                 .collect();
-            // The tunnel's own end is the first, and pods follow their machine.
+            // The tunnel's peer comes first, and each pod range follows the address of its machine.
             let machines = networks.chunk_by(|_, next| !next.ends_with("/32"));
-            for (at, networks) in machines.enumerate() {
+            for (index, networks) in machines.enumerate() {
                 let route = Route {
                     key: key.to_owned(),
-                    is_direct: at == 0,
+                    is_direct: index == 0,
                     networks: networks.to_vec(),
                 };
                 routes.insert(networks[0].strip_suffix("/32")?.parse().ok()?, route);
@@ -77,14 +77,14 @@ impl MeshRoutes {
         Some(Self(routes))
     }
 
-    /// Their mesh addresses, each with whether a tunnel ends there.
+    /// Returns each machine's mesh address, and whether it has a direct tunnel.
     pub fn machines(&self) -> impl Iterator<Item = (Ipv4Addr, bool)> {
         self.0
             .iter()
             .map(|(address, route)| (*address, route.is_direct))
     }
 
-    /// What each tunnel carries.
+    /// Returns the allowed IPs of each tunnel, given the current relays.
     #[must_use]
     pub fn allowed(&self, relays: &Relays) -> AllowedAddresses {
         let mut allowed = AllowedAddresses::new();
@@ -135,10 +135,11 @@ mod tests {
         let stored: AllowedAddresses = stored.map(|(key, peer)| (key, peer.allowed)).collect();
         assert_eq!(routes.allowed(&Relays::new()), stored);
         let allowed = routes.allowed(&[2, 3].map(|n| (address(n), address(4))).into());
-        let of = |n| Vec::from_iter(allowed[&MeshKey([n; 32]).to_string()].clone()).join(" ");
-        assert_eq!(of(3), "254.88.0.3/32");
+        let allowed_ips =
+            |n| Vec::from_iter(allowed[&MeshKey([n; 32]).to_string()].clone()).join(" ");
+        assert_eq!(allowed_ips(3), "254.88.0.3/32");
         assert_eq!(
-            of(4),
+            allowed_ips(4),
             "10.244.2.0/24 10.244.3.0/24 10.88.0.2/32 10.88.0.3/32 10.88.0.4/32"
         );
     }

@@ -14,17 +14,17 @@ use std::time::Duration;
 const RTT: &str = include_str!("../scripts/rtt.sh");
 
 /// How many addresses one machine measures at the same time.
-const AT_ONCE: u32 = 16;
+const CONCURRENCY: u32 = 16;
 /// The longest interval between two samples.
-const SAMPLE: Duration = Duration::from_millis(200);
-/// For the login and the last answers.
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(200);
+/// Extra time for the login and the last replies.
 const MARGIN: Duration = Duration::from_secs(60);
 
 impl<R: JobRunner> MachineAdapter<R> {
-    /// Round trips from `machine` to each of `peers`. Lost packets give no sample.
+    /// Measures the round-trip times from `machine` to each of `peers`. Lost packets give no sample.
     ///
     /// # Errors
-    /// If the machine does not answer, or has no program to measure with.
+    /// If the machine does not respond, or has no program to measure with.
     pub async fn round_trips(
         &self,
         machine: &ResourceId,
@@ -32,15 +32,15 @@ impl<R: JobRunner> MachineAdapter<R> {
         samples: u32,
         addresses: &[(ResourceId, Ipv4Addr)],
     ) -> Result<BTreeMap<Ipv4Addr, Vec<Span>>, ApiError> {
-        let at = self.machine(machine, addresses)?;
+        let remote = self.machine(machine, addresses)?;
         let list: Vec<_> = peers.iter().map(ToString::to_string).collect();
-        let rounds = (peers.len() as u32).div_ceil(AT_ONCE);
-        let limit = SAMPLE * samples * rounds + MARGIN;
+        let rounds = (peers.len() as u32).div_ceil(CONCURRENCY);
+        let limit = SAMPLE_INTERVAL * samples * rounds + MARGIN;
         let job = MachineJob::reading("measure round-trip times", &[RTT], limit)
             .with("Q_PEERS", list.join(" "))
             .with("Q_SAMPLES", samples.to_string())
-            .with("Q_AT_ONCE", AT_ONCE.to_string());
-        let output = at.run(job).await?.stdout;
+            .with("Q_AT_ONCE", CONCURRENCY.to_string());
+        let output = remote.run(job).await?.stdout;
         Ok(output.lines().filter_map(parse_samples).collect())
     }
 }
@@ -60,7 +60,7 @@ fn parse_samples(text: &str) -> Option<(Ipv4Addr, Vec<Span>)> {
 mod tests {
     use super::*;
 
-    /// The output of the script on this computer, where all loopback addresses answer.
+    /// Runs the script on this computer, where all loopback addresses reply.
     fn output(peers: &str, samples: u32) -> String {
         let job = MachineJob::reading("measure", &[RTT], MARGIN)
             .with("Q_PEERS", peers.to_owned())
@@ -78,11 +78,11 @@ mod tests {
     #[test]
     #[ignore = "needs ping"]
     fn rtt_script_reports_every_sample() {
-        let there = std::process::Command::new("ping")
+        let has_ping = std::process::Command::new("ping")
             .arg("-V")
             .output()
             .is_ok();
-        if !there {
+        if !has_ping {
             quorate_testing::skip("apt-get install iputils-ping");
             return;
         }

@@ -1,4 +1,4 @@
-//! The scripts that run on machines, in POSIX sh. The head of each file says what it needs.
+//! The scripts that run on machines, in POSIX sh. The header of each file lists what the script needs.
 
 pub(crate) const PACKAGES: &str = include_str!("../scripts/packages.sh");
 pub(crate) const EGRESS: &str = include_str!("../scripts/egress.sh");

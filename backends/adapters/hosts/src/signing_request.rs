@@ -1,4 +1,4 @@
-//! Reads for whom a PKCS #10 request asks for a certificate.
+//! Reads the names in a PKCS #10 certificate signing request.
 //!
 //! Checks no signature: the API server and the signer do that.
 
@@ -10,8 +10,8 @@ use x509_cert::ext::pkix::SubjectAltName;
 use x509_cert::ext::pkix::name::GeneralName;
 use x509_cert::request::{CertReq, ExtensionReq};
 
-/// The parts of the subject and the alternative names of a request in PEM, sorted: `CN=a`, `DNS:a`, `IP:10.0.0.1`.
-/// `None` if it is not a request, or asks for anything else.
+/// Returns the subject's parts and the alternative names of a PEM request, sorted: `CN=a`, `DNS:a`, `IP:10.0.0.1`.
+/// Returns `None` if the text is not a request, or if it requests anything else.
 #[must_use]
 pub fn requested_names(pem: &[u8]) -> Option<Vec<String>> {
     let request = CertReq::from_pem(pem).ok()?.info;

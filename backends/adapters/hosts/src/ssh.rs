@@ -18,7 +18,7 @@ mod route_history;
 use crate::destination::{SshDestination, SshDestinations};
 use crate::host_keys::{self, AcceptedKeys, HostKeyStore};
 use crate::job::{JobOutput, JobRunner, MachineJob, SshTunnel};
-use connection::{JobEnd, JumpHop, SshConnection};
+use connection::{JobOutcome, JumpHop, SshConnection};
 use master::ConnectError;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;
@@ -33,14 +33,14 @@ use tokio::sync::Semaphore;
 /// Time limits of connections.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SshTimeouts {
-    /// For TCP, banner and key exchange. The login may take as long again.
+    /// The limit for TCP connect, banner and key exchange. Authentication may take the same time again.
     pub connect: Duration,
-    /// The interval of keepalives. After three without an answer the connection counts as dead.
+    /// The interval between keepalives. After three without a reply, the connection counts as dead.
     pub keepalive: Duration,
-    /// An unused connection closes after this time, also if this process has ended.
+    /// An unused connection closes after this time, even if this process has exited.
     pub idle: Duration,
-    /// A machine rolls back a new packet filter, keys and host settings after this time, unless Quorate has logged
-    /// in anew. Longer than several attempts.
+    /// A machine rolls back a new packet filter, keys and host settings after this time, unless Quorate has logged in
+    /// again. It is long enough for several login attempts.
     pub trial: Duration,
 }
 
@@ -55,7 +55,7 @@ impl Default for SshTimeouts {
     }
 }
 
-/// The connection of one machine. Locked while one is being opened, so that there is only one.
+/// The connection to one machine. The slot is locked during a login, so that only one connection is opened.
 type ConnectionSlot = Arc<tokio::sync::Mutex<Option<Arc<SshConnection>>>>;
 
 /// The connections to machines.
@@ -63,13 +63,12 @@ type ConnectionSlot = Arc<tokio::sync::Mutex<Option<Arc<SshConnection>>>>;
 struct ConnectionSlots(Mutex<BTreeMap<ResourceId, ConnectionSlot>>);
 
 impl ConnectionSlots {
-    fn of(&self, machine: &ResourceId) -> ConnectionSlot {
+    fn slot(&self, machine: &ResourceId) -> ConnectionSlot {
         let mut slots = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         Arc::clone(slots.entry(machine.clone()).or_default())
     }
 }
 
-/// Why a login has failed.
 struct LoginFailure {
     error: ApiError,
     cause: Option<ConnectError>,
@@ -81,17 +80,17 @@ pub struct SshRunner {
     timeouts: SshTimeouts,
     /// See [`crate::MachineAdapter::with_fast_login`].
     pub(crate) fast_login: bool,
-    slots: Semaphore,
+    job_permits: Semaphore,
     connections: ConnectionSlots,
     /// Knows the routes to private machines.
     destinations: Option<Arc<dyn SshDestinations>>,
-    /// The connections that carry those to private machines. They run no jobs.
+    /// The connections to jump nodes, which carry the connections to private machines. They run no jobs.
     jump_connections: ConnectionSlots,
     history: RouteHistory,
 }
 
 impl SshRunner {
-    /// At most `parallel` jobs at a time.
+    /// Creates a runner that runs at most `parallel` jobs at a time.
     ///
     /// # Panics
     /// If `parallel` is 0.
@@ -102,7 +101,7 @@ impl SshRunner {
             pins,
             timeouts,
             fast_login: false,
-            slots: Semaphore::new(parallel),
+            job_permits: Semaphore::new(parallel),
             connections: ConnectionSlots::default(),
             destinations: None,
             jump_connections: ConnectionSlots::default(),
@@ -117,13 +116,13 @@ impl SshRunner {
         self
     }
 
-    /// The open connection to a machine, or a new one.
+    /// Returns the open connection to a machine, or opens a new one.
     async fn connection(
         &self,
         machine: &ResourceId,
         destination: &SshDestination,
     ) -> Result<Arc<SshConnection>, ApiError> {
-        let slot = self.connections.of(machine);
+        let slot = self.connections.slot(machine);
         let mut slot = slot.lock().await;
         if let Some(connection) = slot.as_ref()
             && connection.leads_to(destination)
@@ -143,7 +142,7 @@ impl SshRunner {
         Ok(connection)
     }
 
-    /// Opens a new connection, and pins the host key of a machine that has none.
+    /// Opens a new connection, and pins the machine's host key if none is pinned yet.
     async fn log_in(
         &self,
         machine: &ResourceId,
@@ -151,18 +150,18 @@ impl SshRunner {
         timeouts: SshTimeouts,
         hop: Option<JumpHop>,
     ) -> Result<Arc<SshConnection>, LoginFailure> {
-        let begun = Instant::now();
-        let keys = AcceptedKeys::of(&*self.pins, machine, destination);
-        let made =
+        let started = Instant::now();
+        let keys = AcceptedKeys::for_machine(&*self.pins, machine, destination);
+        let result =
             SshConnection::open(machine, destination, &keys, timeouts, self.fast_login, hop).await;
-        let ms = begun.elapsed().as_millis() as u64;
-        let made = made.map_err(|cause| LoginFailure {
+        let ms = started.elapsed().as_millis() as u64;
+        let result = result.map_err(|cause| LoginFailure {
             error: error::connect_error(machine, destination, &cause, &keys),
             cause: Some(cause),
         });
-        let error = made.as_ref().err().map(|it| it.error.detail.as_str());
-        tracing::debug!(%machine, %destination, connected = made.is_ok(), ms, error, "ssh login");
-        let connection = made?;
+        let error = result.as_ref().err().map(|it| it.error.detail.as_str());
+        tracing::debug!(%machine, %destination, connected = result.is_ok(), ms, error, "ssh login");
+        let connection = result?;
         if let Some(key) = connection.new_host_key() {
             self.pins.put(machine, key).map_err(|why| {
                 let message =
@@ -183,8 +182,8 @@ impl SshRunner {
         force_terminal: bool,
     ) -> Result<ExitStatus, ApiError> {
         let connection = self.connection(machine, destination).await?;
-        let ended = connection.attach(command, force_terminal).await;
-        ended.map_err(|error| {
+        let status = connection.attach(command, force_terminal).await;
+        status.map_err(|error| {
             let message = format!("{machine} ({destination}): `ssh` does not start: {error}");
             ApiError::new(ErrorClass::Retryable, message)
         })
@@ -198,11 +197,11 @@ impl SshRunner {
 
     /// Closes a broken connection.
     async fn drop_connection(&self, machine: &ResourceId, connection: &Arc<SshConnection>) {
-        let slot = self.connections.of(machine);
+        let slot = self.connections.slot(machine);
         let mut slot = slot.lock().await;
         if slot
             .as_ref()
-            .is_some_and(|held| Arc::ptr_eq(held, connection))
+            .is_some_and(|current| Arc::ptr_eq(current, connection))
         {
             *slot = None;
         }
@@ -216,11 +215,15 @@ impl JobRunner for SshRunner {
         destination: &SshDestination,
         job: &MachineJob<'_>,
     ) -> Result<JobOutput, ApiError> {
-        let _slot = self.slots.acquire().await.expect("slots are never closed");
-        let begun = Instant::now();
+        let _slot = self
+            .job_permits
+            .acquire()
+            .await
+            .expect("slots are never closed");
+        let started = Instant::now();
         let mut connection = self.connection(machine, destination).await?;
         let mut end = connection.run(destination, job).await;
-        if end == JobEnd::NeverStarted {
+        if end == JobOutcome::NeverStarted {
             // The shared connection was dead, and the job has not started: try a new connection.
             self.drop_connection(machine, &connection).await;
             connection = self.connection(machine, destination).await?;
@@ -228,23 +231,23 @@ impl JobRunner for SshRunner {
         }
         if matches!(
             end,
-            JobEnd::NeverStarted | JobEnd::Lost(_) | JobEnd::Timeout
+            JobOutcome::NeverStarted | JobOutcome::Lost(_) | JobOutcome::Timeout
         ) {
             self.drop_connection(machine, &connection).await;
         }
         let result = error::job_result(machine, destination, job, end);
-        // Neither arguments nor output nor the message of an error: they can have secrets.
+        // Do not log arguments, output or error messages, because they can contain secrets.
         let answer = result
             .as_ref()
             .err()
             .map_or("done".to_owned(), |e| e.class.to_string());
-        let ms = begun.elapsed().as_millis() as u64;
+        let ms = started.elapsed().as_millis() as u64;
         tracing::debug!(%machine, %destination, job = job.title, answer, ms, "ssh job");
         result
     }
 
     async fn disconnect(&self, machine: &ResourceId) {
-        let slot = self.connections.of(machine);
+        let slot = self.connections.slot(machine);
         *slot.lock().await = None;
     }
 
@@ -264,8 +267,8 @@ impl JobRunner for SshRunner {
             // The shared connection may be dead: try a new one.
             self.drop_connection(machine, &connection).await;
             let connection = self.connection(machine, destination).await?;
-            let again = connection.forward(&tunnel.socket(), to).await;
-            again.map_err(|_| refused(why.to_string()))?;
+            let retry = connection.forward(&tunnel.socket(), to).await;
+            retry.map_err(|_| refused(why.to_string()))?;
         }
         tracing::debug!(%machine, %destination, %to, "ssh tunnel");
         Ok(tunnel)

@@ -1,4 +1,4 @@
-//! Installs Quorate on a machine as a standby, with the folder that the user has made for it.
+//! Installs Quorate on a machine as a standby, with the home directory that the user has prepared for it.
 
 use crate::local_file::LocalFile;
 use crate::machine::RemoteMachine;
@@ -16,31 +16,31 @@ use std::io::{self, Write as _};
 use std::path::Path;
 use tokio::time::Instant;
 
-/// Enough for credentials and the files that a manifest names, and too little for a person's home.
-const MOST_BYTES: u64 = 16 << 20;
+/// Enough for credentials and the files that a manifest names, but too small for a person's home directory.
+const MAX_HOME_BYTES: u64 = 16 << 20;
 
-/// A standby makes its own.
+/// Not copied, because a standby creates its own snapshots.
 const SNAPSHOTS: &str = ".quorate";
 
-/// What standbys get.
+/// The configuration and files that are installed on standbys.
 pub struct StandbySetup {
     state: String,
-    /// Their home as a tar, or why it cannot be read.
+    /// The standbys' home directory as a tar, or why it cannot be read.
     home: io::Result<Vec<u8>>,
-    /// Whether this computer has the folder of their home.
-    has_folder: bool,
-    /// It differs if they need an update.
+    /// Whether the standbys' home directory exists on this computer.
+    has_home: bool,
+    /// The release and the digest of the home directory. It changes when standbys need an update.
     identity: String,
     /// Whether standbys with another identity count as outdated.
     is_compared: bool,
 }
 
 impl StandbySetup {
-    /// `state` is the URL of a bucket, and `program` names this release. A standby compares nothing: its own
-    /// files may be the old ones.
+    /// `state` is the URL of a bucket, and `program` names this release. `is_compared` is false on a standby, because
+    /// its own files may be outdated.
     #[must_use]
     pub fn new(state: String, program: &str, home: &Path, is_compared: bool) -> Self {
-        let (mut tar, has_folder) = (tar::Builder::new(Vec::new()), home.exists());
+        let (mut tar, has_home) = (tar::Builder::new(Vec::new()), home.exists());
         let home = append(&mut tar, home, Path::new("")).and_then(|()| tar.into_inner());
         let digest = home
             .as_ref()
@@ -49,12 +49,12 @@ impl StandbySetup {
             identity: format!("{program} {}", digest.unwrap_or_default()),
             state,
             home,
-            has_folder,
+            has_home,
             is_compared,
         }
     }
 
-    /// The beginning of the identity of a standby that needs no update.
+    /// The prefix of the identity of an up-to-date standby.
     pub(crate) fn expected(&self) -> String {
         if self.is_compared {
             self.identity.clone()
@@ -70,26 +70,26 @@ fn archive(tar: &[u8]) -> io::Result<LocalFile> {
     LocalFile::read(gzip.finish()?)
 }
 
-/// Equal files give an equal tar. Links are followed.
-fn append(tar: &mut tar::Builder<Vec<u8>>, folder: &Path, name: &Path) -> io::Result<()> {
-    let named = |path: &Path, error| io::Error::other(format!("{}: {error}", path.display()));
-    let entries = fs::read_dir(folder).map_err(|error| named(folder, error))?;
+/// Appends a directory, following symbolic links. The same files always give the same tar.
+fn append(tar: &mut tar::Builder<Vec<u8>>, dir: &Path, name: &Path) -> io::Result<()> {
+    let with_path = |path: &Path, error| io::Error::other(format!("{}: {error}", path.display()));
+    let entries = fs::read_dir(dir).map_err(|error| with_path(dir, error))?;
     let mut entries = entries
         .map(|it| Ok(it?.file_name()))
         .collect::<io::Result<Vec<_>>>()?;
     entries.sort_unstable();
     for entry in entries.iter().filter(|it| *it != SNAPSHOTS) {
-        let (path, name) = (folder.join(entry), name.join(entry));
-        let about = fs::metadata(&path).map_err(|error| named(&path, error))?;
-        if about.is_dir() {
+        let (path, name) = (dir.join(entry), name.join(entry));
+        let metadata = fs::metadata(&path).map_err(|error| with_path(&path, error))?;
+        if metadata.is_dir() {
             append(tar, &path, &name)?;
-        } else if tar.get_ref().len() as u64 + about.len() > MOST_BYTES {
+        } else if tar.get_ref().len() as u64 + metadata.len() > MAX_HOME_BYTES {
             return Err(io::Error::other(format!(
                 "it has more than {} MiB",
-                MOST_BYTES >> 20
+                MAX_HOME_BYTES >> 20
             )));
-        } else if about.is_file() {
-            let bytes = fs::read(&path).map_err(|error| named(&path, error))?;
+        } else if metadata.is_file() {
+            let bytes = fs::read(&path).map_err(|error| with_path(&path, error))?;
             if let Some(opaque) =
                 Opaque::of(&bytes).filter(|it| !it.is_expected_at(&entry.to_string_lossy()))
             {
@@ -105,18 +105,18 @@ fn append(tar: &mut tar::Builder<Vec<u8>>, folder: &Path, name: &Path) -> io::Re
 }
 
 impl<R: JobRunner> MachineAdapter<R> {
-    /// Lets it install standbys.
+    /// Lets the adapter install standbys.
     #[must_use]
     pub fn with_standbys(mut self, setup: Option<StandbySetup>) -> Self {
         self.standbys = setup;
         self
     }
 
-    /// What standbys get. One that is installed keeps its home if this computer does not have the folder, so that the person
-    /// on call does not need the credentials in it.
+    /// Returns the setup for standbys. An installed standby keeps its home directory if this computer does not have
+    /// that directory, so that the person on call does not need the credentials in it.
     ///
     /// # Errors
-    /// `Invalid`: the state is in no bucket, or their home cannot be read.
+    /// `Invalid`: the state is not in a bucket, or the home directory cannot be read.
     pub fn standby_setup(&self, is_new: bool) -> Result<&StandbySetup, ApiError> {
         let setup = self.standbys.as_ref().ok_or_else(|| {
             ApiError::new(
@@ -125,14 +125,14 @@ impl<R: JobRunner> MachineAdapter<R> {
             )
         })?;
         match &setup.home {
-            Err(error) if is_new || setup.has_folder => Err(unusable_home(error)),
+            Err(error) if is_new || setup.has_home => Err(unusable_home(error)),
             _ => Ok(setup),
         }
     }
 
     pub(crate) async fn install_standby(
         &self,
-        at: &RemoteMachine<'_, R>,
+        remote: &RemoteMachine<'_, R>,
         fingerprint: u64,
     ) -> CallResult {
         let setup = self.standby_setup(false)?;
@@ -148,13 +148,14 @@ impl<R: JobRunner> MachineAdapter<R> {
         .with("Q_HOME", digest.unwrap_or_default())
         .with("Q_STATE", setup.state.clone())
         .with("Q_STANDBY", setup.identity.clone());
-        let install = || self.run_with_program(at, job.clone(), ProgramRole::Standby);
+        let install = || self.run_with_program(remote, job.clone(), ProgramRole::Standby);
         if let Some((to, archive)) = install().await?.value("wants home").zip(archive) {
             let until = Instant::now() + REPORT_INTERVAL;
-            at.upload("upload the standby's home", &archive, to, Some(until))
+            remote
+                .upload("upload the standby's home", &archive, to, Some(until))
                 .await?;
             if install().await?.value("wants home").is_some() {
-                let message = format!("{}: the uploaded home is missing again", at.machine);
+                let message = format!("{}: the uploaded home is missing again", remote.machine);
                 return Err(ApiError::new(ErrorClass::Retryable, message));
             }
         }
@@ -183,7 +184,7 @@ mod tests {
         let first = with(".ssh/key", b"a");
         assert_eq!(with(".quorate/shop/snapshot", b"a"), first);
         assert_ne!(with(".ssh/key", b"b"), first);
-        // Who lacks the folder compares only the release.
+        // Without a usable home directory, only the release is compared.
         assert_eq!(with("film", &vec![0; 17 << 20]), "1.0 ");
         assert_eq!(
             setup().home.unwrap_err().to_string(),

@@ -1,4 +1,4 @@
-//! The jobs that follow from calls, with a runner that returns prepared output.
+//! Tests which jobs each call runs, using a runner that returns prepared output.
 
 mod mesh;
 mod packages;
@@ -49,7 +49,7 @@ fn peer() -> ResourceSpec {
 fn kubernetes(version: &str) -> ResourceSpec {
     ResourceSpec::Host {
         kubernetes: version.to_owned(),
-        plane: false,
+        is_control_plane: false,
         pods: Some(PodBridge {
             subnet: "10.244.7.0/24".parse().unwrap(),
             all: "10.244.0.0/16".parse().unwrap(),
@@ -60,8 +60,8 @@ fn kubernetes(version: &str) -> ResourceSpec {
     }
 }
 
-fn facts() -> Vec<MeshPeer> {
-    let fact = |n: u8| {
+fn mesh_peers() -> Vec<MeshPeer> {
+    let mesh_peer = |n: u8| {
         let destination = At {
             public: Some(Ipv4Addr::new(192, 0, 2, n)),
             private: None,
@@ -69,14 +69,14 @@ fn facts() -> Vec<MeshPeer> {
         let machine = ResourceId::new(format!("shop/w/{n}"));
         MeshPeer::new(&machine, &peer(), MeshKey([n; 32]), destination).unwrap()
     };
-    vec![fact(1), fact(2)]
+    vec![mesh_peer(1), mesh_peer(2)]
 }
 
 #[tokio::test]
 async fn call_sends_the_owner_and_whether_the_job_changes_anything() {
     let host = ResourceSpec::Host {
         kubernetes: String::new(),
-        plane: false,
+        is_control_plane: false,
         pods: None,
         iscsi: false,
         egress: quorate_manifest::manifest::Egress::default(),
@@ -107,45 +107,45 @@ async fn call_sends_the_owner_and_whether_the_job_changes_anything() {
         (Verb::Delete, Kind::Peer, None),
         (Verb::Delete, Kind::Links, None),
     ] {
-        let (hosts, asked) = hosts(&[&key], None, true);
-        let outcome = hosts.call(&call(verb, spec, kind, &facts())).await;
+        let (hosts, jobs) = hosts(&[&key], None, true);
+        let outcome = hosts.call(&call(verb, spec, kind, &mesh_peers())).await;
         assert!(outcome.is_ok(), "{verb} {kind}: {outcome:?}");
-        let asked = asked.lock().unwrap();
-        assert_eq!(asked.len(), 1, "one request, one answer");
+        let jobs = jobs.lock().unwrap();
+        assert_eq!(jobs.len(), 1, "one request, one answer");
         assert_eq!(
-            argument(&asked[0], "Q_OWNER"),
+            argument(&jobs[0], "Q_OWNER"),
             Some("shop 0000000000000007 shop/w/1")
         );
-        assert_eq!(asked[0].mutates, verb != Verb::Probe, "{verb} {kind}");
+        assert_eq!(jobs[0].mutates, verb != Verb::Probe, "{verb} {kind}");
     }
 }
 
 #[tokio::test]
 async fn call_checks_rbd_only_in_the_pools_that_mount_volumes_of_ceph() {
-    for (pool, wanted) in [("w", true), ("other", false)] {
-        let (hosts, asked) = hosts(&[""], None, true);
+    for (pool, expected) in [("w", true), ("other", false)] {
+        let (hosts, jobs) = hosts(&[""], None, true);
         let hosts = hosts.with_ceph_pools(vec![pool.to_owned()]);
         let create = call(Verb::Create, Some(kubernetes("1.35.2")), Kind::Host, &[]);
         assert_eq!(hosts.call(&create).await, Ok(Reply::Done));
-        assert_eq!(asked.lock().unwrap()[0].parts.contains(&RBD), wanted);
+        assert_eq!(jobs.lock().unwrap()[0].parts.contains(&RBD), expected);
     }
 }
 
 #[tokio::test]
 async fn call_prepares_iscsi_only_where_needed() {
-    for wanted in [false, true] {
+    for expected in [false, true] {
         let mut spec = kubernetes("1.35.2");
         if let ResourceSpec::Host { iscsi, .. } = &mut spec {
-            *iscsi = wanted;
+            *iscsi = expected;
         }
-        let (hosts, asked) = hosts(&[""], None, true);
+        let (hosts, jobs) = hosts(&[""], None, true);
         let create = call(Verb::Create, Some(spec), Kind::Host, &[]);
         assert_eq!(hosts.call(&create).await, Ok(Reply::Done));
-        let job = &asked.lock().unwrap()[0];
+        let job = &jobs.lock().unwrap()[0];
         let output = argument(job, "Q_ISCSI").unwrap();
-        assert_eq!(!output.is_empty(), wanted);
+        assert_eq!(!output.is_empty(), expected);
         let parts = &job.parts;
-        assert_eq!(parts.contains(&ISCSI), wanted);
+        assert_eq!(parts.contains(&ISCSI), expected);
         assert_eq!(parts.last(), Some(&MARK_PREPARED), "the mark comes last");
     }
 }
@@ -195,18 +195,18 @@ async fn call_refuses_invalid_requests_without_connecting() {
 #[tokio::test]
 async fn probe_reports_maintenance_only_with_a_window() {
     let probe = "owner shop 0000000000000007 shop/w/1\nreboot due\nupdates 3\n";
-    let look = call(Verb::Probe, None, Kind::Machine, &[]);
+    let observe = call(Verb::Probe, None, Kind::Machine, &[]);
     let maintenance = |days: &[&str], duration: &str| {
         let window = serde_json::json!({"days": days, "start": "00:00", "duration": duration});
         serde_json::from_value(serde_json::json!({"window": window, "updates": "security"})).ok()
     };
-    for (maintenance, wanted, found) in [
+    for (maintenance, expected, found) in [
         (None, "", None),
         (maintenance(&[], "1d"), "security", Some(None)),
         (maintenance(&[], "0s"), "security", Some(Some(()))),
     ] {
-        let (hosts, asked) = hosts(&[probe], None, true);
-        let response = hosts.with_maintenance(maintenance).call(&look).await;
+        let (hosts, jobs) = hosts(&[probe], None, true);
+        let response = hosts.with_maintenance(maintenance).call(&observe).await;
         let Ok(Reply::Machine(report)) = response else {
             panic!("{response:?}")
         };
@@ -214,8 +214,8 @@ async fn probe_reports_maintenance_only_with_a_window() {
         assert_eq!(report.map(|report| report.opens_s.map(drop)), found);
         assert!(report.is_none_or(|report| report.reboot && report.updates == 3));
         assert_eq!(
-            argument(&asked.lock().unwrap()[0], "Q_UPDATES"),
-            Some(wanted)
+            argument(&jobs.lock().unwrap()[0], "Q_UPDATES"),
+            Some(expected)
         );
     }
 }
@@ -230,7 +230,12 @@ async fn a_failed_login_is_retried_only_while_a_first_boot_script_may_still_run(
         let (adapter, _) = hosts(&[], None, true);
         let adapter = adapter.with_late_login_pools(vec![pool.to_owned()]);
         let refusal = ApiError::new(ErrorClass::Auth, "another host key");
-        adapter.runner.says.lock().unwrap().push_back(Err(refusal));
+        adapter
+            .runner
+            .outputs
+            .lock()
+            .unwrap()
+            .push_back(Err(refusal));
         let prepare = call(verb, Some(kubernetes("")), Kind::Host, &[]);
         assert_eq!(adapter.call(&prepare).await.unwrap_err().class, class);
     }

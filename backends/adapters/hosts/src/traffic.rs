@@ -30,12 +30,12 @@ impl<R: JobRunner> MachineAdapter<R> {
         Ok(parse_traffic(machine, &output.stdout)?.share)
     }
 
-    /// Sets the share to 0. If `epoch` is not later than the machine's, the next one is used, so a
-    /// wrong clock cannot prevent the way back. Returns the share in effect.
+    /// Sets the share to 0. If `epoch` is not later than the machine's epoch, the next epoch is used, so that a wrong
+    /// clock cannot prevent a rollback. Returns the share in effect.
     ///
     /// # Errors
     /// As [`Self::set_share`].
-    pub async fn take_back_share(
+    pub async fn roll_back_share(
         &self,
         machine: &ResourceId,
         addresses: &[(ResourceId, Ipv4Addr)],
@@ -65,12 +65,12 @@ impl<R: JobRunner> MachineAdapter<R> {
         parse_traffic(machine, &self.run(machine, addresses, job).await?.stdout)
     }
 
-    /// Ends the connections to a side that has no share, for each listener whose other side has a
-    /// healthy backend. Returns the status afterwards.
+    /// Closes the connections to a side that has no share, for each listener whose other side has a healthy backend.
+    /// Returns the resulting status.
     ///
     /// # Errors
     /// As [`Self::set_share`].
-    pub async fn end_connections(
+    pub async fn close_connections(
         &self,
         machine: &ResourceId,
         addresses: &[(ResourceId, Ipv4Addr)],
@@ -93,7 +93,7 @@ fn share_argument(share: TrafficShare) -> String {
     format!("{} {} {}", share.epoch, share.step, share.percent)
 }
 
-/// Returns the share in a script's output, and the names of the listeners that follow it.
+/// Parses the share in a script's output, and the listener names that follow it on the line.
 fn parse_share(output: &str) -> Option<(TrafficShare, Vec<String>)> {
     let line = output.lines().find_map(|it| it.strip_prefix("share "))?;
     let mut words = line.split(' ');

@@ -24,10 +24,10 @@ const BLOCK: u64 = 16 << 10;
 const FIRST_CHUNK: u64 = 512 << 10;
 const MAX_CHUNK: u64 = 32 << 20;
 
-/// An upload fails after so many failed jobs without progress.
+/// An upload fails after this many failed jobs without progress.
 const ATTEMPTS: u32 = 3;
 
-/// The response of a call whose transfer has advanced, and is not complete.
+/// The response to a call whose transfer has made progress but is not complete.
 pub(crate) fn unfinished(detail: String) -> ApiError {
     ApiError {
         made_progress: true,
@@ -36,7 +36,8 @@ pub(crate) fn unfinished(detail: String) -> ApiError {
 }
 
 impl<R: JobRunner> RemoteMachine<'_, R> {
-    /// Stores a file at an absolute path. After `until`, it ends with [`unfinished`] as soon as it has made progress.
+    /// Stores a file at an absolute path. After `until`, returns [`unfinished`] as soon as the upload has made
+    /// progress.
     pub(crate) async fn upload(
         &self,
         title: &'static str,
@@ -49,27 +50,28 @@ impl<R: JobRunner> RemoteMachine<'_, R> {
             .with("Q_SIZE", file.size.to_string())
             .with("Q_SUM", file.digest.clone())
             .with("Q_BLOCK", BLOCK.to_string());
-        // Without an offset, the next job only asks for it.
-        let (mut offset, mut reached, mut length, mut failures) = (None, None, FIRST_CHUNK, 0);
+        // Without an offset, the next job only queries the offset.
+        let (mut offset, mut max_offset, mut length, mut failures) = (None, None, FIRST_CHUNK, 0);
         let mut has_advanced = false;
         loop {
-            let (begun, sent) = (Instant::now(), offset.take());
-            let error = match self.send_chunk(&job, file, sent, length).await {
+            let (started, sent_offset) = (Instant::now(), offset.take());
+            let error = match self.send_chunk(&job, file, sent_offset, length).await {
                 Ok(None) => return Ok(()),
                 Ok(next) => {
                     offset = next;
                     let message =
                         format!("{}: {title}: the machine has stored no data", self.machine);
-                    (sent.is_some() && next <= sent)
+                    (sent_offset.is_some() && next <= sent_offset)
                         .then(|| ApiError::new(ErrorClass::Retryable, message))
                 }
                 Err(error) => Some(error),
             };
             if let Some(error) = error {
                 failures += 1;
-                let may_pass = matches!(error.class, ErrorClass::Retryable | ErrorClass::Unknown);
-                if failures == ATTEMPTS || !may_pass {
-                    let made_progress = has_advanced && may_pass;
+                let is_transient =
+                    matches!(error.class, ErrorClass::Retryable | ErrorClass::Unknown);
+                if failures == ATTEMPTS || !is_transient {
+                    let made_progress = has_advanced && is_transient;
                     return Err(ApiError {
                         made_progress,
                         ..error
@@ -77,11 +79,11 @@ impl<R: JobRunner> RemoteMachine<'_, R> {
                 }
                 length = (length / 8).max(BLOCK);
                 sleep(Duration::from_secs(failures.into())).await;
-            } else if sent.is_some() {
-                length = next_length(length, begun.elapsed());
+            } else if sent_offset.is_some() {
+                length = next_length(length, started.elapsed());
             }
-            let advanced = offset.filter(|_| reached.is_some() && offset > reached);
-            reached = reached.max(offset);
+            let advanced = offset.filter(|_| max_offset.is_some() && offset > max_offset);
+            max_offset = max_offset.max(offset);
             let Some(stored) = advanced else { continue };
             (failures, has_advanced) = (0, true);
             if until.is_some_and(|until| Instant::now() >= until) {
@@ -126,8 +128,8 @@ impl<R: JobRunner> RemoteMachine<'_, R> {
     }
 }
 
-fn next_length(length: u64, took: Duration) -> u64 {
-    match took.as_secs() {
+fn next_length(length: u64, elapsed: Duration) -> u64 {
+    match elapsed.as_secs() {
         0..3 => (length * 2).min(MAX_CHUNK),
         3..8 => length,
         8.. => (length / 2).max(BLOCK),
@@ -138,7 +140,7 @@ impl<R: JobRunner> MachineAdapter<R> {
     /// Stores a local file at an absolute path on a machine, where only root can read it. There is no time limit.
     ///
     /// # Errors
-    /// As [`Self::call`]. A repetition continues where the upload has stopped.
+    /// As [`Self::call`]. A retry resumes where the upload stopped.
     pub async fn upload(
         &self,
         machine: &ResourceId,
@@ -146,11 +148,11 @@ impl<R: JobRunner> MachineAdapter<R> {
         file: &Path,
         to: &str,
     ) -> Result<(), ApiError> {
-        let (at, file) = (
+        let (remote, file) = (
             self.machine(machine, addresses)?,
             LocalFile::open(file).await?,
         );
-        at.upload("upload a file", &file, to, None).await
+        remote.upload("upload a file", &file, to, None).await
     }
 }
 

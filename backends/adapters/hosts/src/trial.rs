@@ -1,6 +1,6 @@
-//! Checks of a machine that exists only to test an account: they install Kubernetes on it, and reboot it.
+//! Checks on a temporary machine that tests a cloud account. They install Kubernetes on the machine and reboot it.
 //!
-//! Does not know how the machine was made, or what becomes of it.
+//! Does not know how the machine is created or deleted.
 
 use crate::kubernetes::{self, NodeRequirements};
 use crate::machine::RemoteMachine;
@@ -13,33 +13,36 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// How long a machine may be busy with upgrades, or away for a reboot.
-const PATIENCE: Duration = Duration::from_secs(300);
+/// How long a machine may be busy with upgrades, or unreachable during a reboot.
+const TIMEOUT: Duration = Duration::from_secs(300);
 const PAUSE: Duration = Duration::from_secs(3);
 
 /// A machine that is deleted after its checks.
 pub struct TrialMachine<'a, R> {
     adapter: &'a MachineAdapter<R>,
-    at: RemoteMachine<'a, R>,
+    remote: RemoteMachine<'a, R>,
 }
 
 impl<R: JobRunner> MachineAdapter<R> {
-    /// A machine for checks that change it.
+    /// Returns a handle for checks that change the machine.
     ///
     /// # Errors
-    /// Its address is not known.
+    /// If the machine's address is unknown.
     pub fn trial_machine(
         &self,
         machine: &ResourceId,
         addresses: &[(ResourceId, Ipv4Addr)],
     ) -> Result<TrialMachine<'_, R>, ApiError> {
-        let at = self.machine(machine, addresses)?;
-        Ok(TrialMachine { adapter: self, at })
+        let remote = self.machine(machine, addresses)?;
+        Ok(TrialMachine {
+            adapter: self,
+            remote,
+        })
     }
 
-    /// The first name that a machine has to resolve when it is prepared; none if it downloads no Kubernetes.
+    /// The first host name that a machine must resolve during preparation. `None` if it has nothing to download.
     #[must_use]
-    pub fn first_name(&self, egress: &Egress) -> Option<String> {
+    pub fn first_host_name(&self, egress: &Egress) -> Option<String> {
         let url = egress.proxy.as_deref().or(self.release.source.url())?;
         let host = url.split('/').nth(2)?.rsplit('@').next()?;
         host.split(':').next().map(str::to_owned)
@@ -47,7 +50,12 @@ impl<R: JobRunner> MachineAdapter<R> {
 }
 
 impl<R: JobRunner> TrialMachine<'_, R> {
-    async fn run(&self, title: &'static str, check: &str, what: &str) -> Result<String, ApiError> {
+    async fn run(
+        &self,
+        title: &'static str,
+        check: &str,
+        argument: &str,
+    ) -> Result<String, ApiError> {
         let limit = if check == "registry" {
             PREPARE_LIMIT
         } else {
@@ -55,11 +63,11 @@ impl<R: JobRunner> TrialMachine<'_, R> {
         };
         let job = MachineJob::reading(title, &[UPDATES, TRIAL], limit)
             .with("Q_DO", check.to_owned())
-            .with("Q_WHAT", what.to_owned());
-        Ok(self.at.run(job).await?.stdout)
+            .with("Q_WHAT", argument.to_owned());
+        Ok(self.remote.run(job).await?.stdout)
     }
 
-    /// Logs in, and returns the identity of the present boot.
+    /// Logs in, and returns the current boot ID.
     ///
     /// # Errors
     /// As [`MachineAdapter::call`].
@@ -70,27 +78,27 @@ impl<R: JobRunner> TrialMachine<'_, R> {
     /// Checks that an interface has this address.
     ///
     /// # Errors
-    /// None has it.
-    pub async fn has_address(&self, address: Ipv4Addr) -> Result<(), ApiError> {
+    /// If no interface has the address.
+    pub async fn check_address(&self, address: Ipv4Addr) -> Result<(), ApiError> {
         let address = address.to_string();
         self.run("list addresses", "address", &address)
             .await
             .map(drop)
     }
 
-    /// Resolves a name.
+    /// Resolves a host name on the machine.
     ///
     /// # Errors
-    /// There is no answer.
-    pub async fn resolves(&self, name: &str) -> Result<(), ApiError> {
+    /// If the name cannot be resolved.
+    pub async fn resolve(&self, name: &str) -> Result<(), ApiError> {
         self.run("resolve a name", "resolver", name).await.map(drop)
     }
 
-    /// Installs all that a worker needs.
+    /// Installs everything that a worker needs.
     ///
     /// # Errors
     /// As [`MachineAdapter::call`].
-    pub async fn installs(&self, version: &str, egress: &Egress) -> Result<(), ApiError> {
+    pub async fn install(&self, version: &str, egress: &Egress) -> Result<(), ApiError> {
         let node = NodeRequirements {
             version,
             control_plane: false,
@@ -99,11 +107,11 @@ impl<R: JobRunner> TrialMachine<'_, R> {
             rbd: false,
             egress,
         };
-        let end = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
-            match kubernetes::prepare(&self.at, &self.adapter.release, &node, 0).await {
+            match kubernetes::prepare(&self.remote, &self.adapter.release, &node, 0).await {
                 Err(error) if error.made_progress => {}
-                Err(error) if error.class == ErrorClass::Busy && Instant::now() < end => {
+                Err(error) if error.class == ErrorClass::Busy && Instant::now() < deadline => {
                     sleep(PAUSE).await
                 }
                 outcome => return outcome,
@@ -111,31 +119,31 @@ impl<R: JobRunner> TrialMachine<'_, R> {
         }
     }
 
-    /// Pulls the image that every pod needs. After [`Self::installs`].
+    /// Pulls the image that every pod needs. Call it after [`Self::install`].
     ///
     /// # Errors
-    /// The registry does not give it.
-    pub async fn pulls(&self) -> Result<(), ApiError> {
+    /// If the image cannot be pulled.
+    pub async fn pull_image(&self) -> Result<(), ApiError> {
         self.run("pull an image", "registry", "").await.map(drop)
     }
 
     /// Reboots the machine, and logs in again.
     ///
     /// # Errors
-    /// `Auth`: it has come back with another host key, or refuses the login. Others: it has not come back.
-    pub async fn reboots(&self) -> Result<(), ApiError> {
-        let before = self.log_in().await?;
+    /// `Auth`: the machine came back with a different host key, or refuses the login. Others: it did not come back.
+    pub async fn reboot(&self) -> Result<(), ApiError> {
+        let old_boot = self.log_in().await?;
         self.run("reboot", "reboot", "").await?;
-        let end = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             sleep(PAUSE).await;
-            self.at.runner.disconnect(&self.at.machine).await;
+            self.remote.runner.disconnect(&self.remote.machine).await;
             let error = match self.log_in().await {
-                Ok(boot) if boot != before => return Ok(()),
+                Ok(boot) if boot != old_boot => return Ok(()),
                 Ok(_) => ApiError::new(ErrorClass::Retryable, "the machine does not reboot"),
                 Err(error) => error,
             };
-            if error.class == ErrorClass::Auth || Instant::now() >= end {
+            if error.class == ErrorClass::Auth || Instant::now() >= deadline {
                 return Err(error);
             }
         }

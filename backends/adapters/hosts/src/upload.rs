@@ -1,7 +1,7 @@
 //! Uploads packages to machines that request them.
 //!
-//! A script that misses packages prints a request and ends. After the upload it runs again. Does
-//! not know what is in the packages.
+//! A script that needs missing packages prints a request and exits. After the upload it runs again. Does not know what
+//! is in the packages.
 
 use crate::machine::RemoteMachine;
 use crate::packages::PackageTar;
@@ -18,25 +18,25 @@ pub(crate) struct PackageRequest {
     line: &'static str,
     title: &'static str,
     /// Where the script expects the archive, below `/opt/quorate`.
-    to: &'static str,
+    path: &'static str,
 }
 
 /// A release of Kubernetes.
 pub(crate) const RELEASE: PackageRequest = PackageRequest {
     line: "wants packages",
     title: "upload the packages of Kubernetes",
-    to: "kubernetes/carried.tar",
+    path: "kubernetes/carried.tar",
 };
 
 /// Packages of the machine's distribution.
 const DISTRIBUTION: PackageRequest = PackageRequest {
     line: "wants packages of its distribution",
     title: "upload packages of the distribution",
-    to: "packages.tar",
+    path: "packages.tar",
 };
 
 impl PackageRequest {
-    pub(crate) fn is_made_in(self, output: &JobOutput) -> bool {
+    pub(crate) fn appears_in(self, output: &JobOutput) -> bool {
         output.stdout.lines().any(|line| line == self.line)
     }
 }
@@ -54,14 +54,14 @@ impl<R: JobRunner> RemoteMachine<'_, R> {
         let digest = packages.digest().await?;
         let job = job.with("Q_UPLOADED", digest.clone());
         let output = self.run(job.clone()).await?;
-        if !DISTRIBUTION.is_made_in(&output) {
+        if !DISTRIBUTION.appears_in(&output) {
             return Ok(output);
         }
         self.upload_packages(DISTRIBUTION, packages, digest).await?;
         self.reject_repeated_request(DISTRIBUTION, self.run(job).await?)
     }
 
-    /// Uploads an archive to the place where the machine expects it.
+    /// Uploads an archive to the path at which the machine expects it, and unpacks it.
     pub(crate) async fn upload_packages(
         &self,
         request: PackageRequest,
@@ -69,7 +69,7 @@ impl<R: JobRunner> RemoteMachine<'_, R> {
         digest: String,
     ) -> Result<(), ApiError> {
         let tar = packages.tar(&digest).await?;
-        let to = format!("/opt/quorate/{}", request.to);
+        let to = format!("/opt/quorate/{}", request.path);
         let until = Instant::now() + REPORT_INTERVAL;
         self.upload(request.title, &tar, &format!("{to}.gz"), Some(until))
             .await?;
@@ -84,7 +84,7 @@ impl<R: JobRunner> RemoteMachine<'_, R> {
         request: PackageRequest,
         output: JobOutput,
     ) -> Result<JobOutput, ApiError> {
-        if request.is_made_in(&output) {
+        if request.appears_in(&output) {
             let message = format!(
                 "{} ({}): the uploaded packages are missing again",
                 self.machine, self.destination

@@ -51,7 +51,7 @@ pub(crate) fn volumes_password(password: &str) -> String {
     format!("{:x}", Sha256::digest(format!("volumes:{password}")))
 }
 
-/// Makes all backups of a node, and prints its report.
+/// Runs all backups of a node, and prints its report.
 #[must_use]
 pub fn back_up_now() -> MachineJob<'static> {
     MachineJob::changing("back up the volumes", &[RESTIC, RUN_NOW], TRANSFER_LIMIT)
@@ -95,7 +95,7 @@ pub fn list_snapshots(claim: &str) -> MachineJob<'static> {
 }
 
 /// Restores a snapshot into a new directory, which appears only in the second job. If the command is interrupted during
-/// the first one, the next restore of that snapshot uses its download.
+/// the first job, the next restore of that snapshot reuses the download.
 #[must_use]
 pub fn restore_snapshot(claim: &str, snapshot: &str, path: &str) -> [MachineJob<'static>; 2] {
     ["download", "publish"].map(|action| {

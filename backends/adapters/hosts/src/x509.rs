@@ -9,16 +9,16 @@ use x509_cert::time::Time;
 /// Some fields of a certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CertificateFields {
-    /// When it begins to be valid, in seconds since the Unix epoch.
+    /// The start of the validity period, in seconds since the Unix epoch.
     pub not_before_s: u64,
-    /// When it ends.
+    /// The end of the validity period, in seconds since the Unix epoch.
     pub not_after_s: u64,
     /// `SubjectPublicKeyInfo` in DER.
     pub public_key: Vec<u8>,
 }
 
 impl CertificateFields {
-    /// Reads a certificate in DER. None if it is not one.
+    /// Parses a certificate in DER. Returns `None` if it is invalid.
     #[must_use]
     pub fn read(der: &[u8]) -> Option<Self> {
         let fields = Certificate::from_der(der).ok()?.tbs_certificate;
@@ -44,8 +44,8 @@ pub(crate) mod tests {
     use x509_cert::spki::{AlgorithmIdentifierOwned, SubjectPublicKeyInfoOwned};
     use x509_cert::time::Validity;
 
-    /// A certificate that is valid between these seconds since the Unix epoch. Nobody signed it.
-    pub(crate) fn certificate(begin_s: u64, end_s: u64) -> Vec<u8> {
+    /// An unsigned certificate that is valid between these times, in seconds since the Unix epoch.
+    pub(crate) fn certificate(start_s: u64, end_s: u64) -> Vec<u8> {
         let ed25519 = AlgorithmIdentifierOwned {
             oid: ObjectIdentifier::new_unwrap("1.3.101.112"),
             parameters: None,
@@ -58,7 +58,7 @@ pub(crate) mod tests {
             signature: ed25519.clone(),
             issuer: Name::default(),
             validity: Validity {
-                not_before: time(begin_s),
+                not_before: time(start_s),
                 not_after: time(end_s),
             },
             subject: Name::default(),
@@ -80,7 +80,7 @@ pub(crate) mod tests {
 
     #[test]
     fn certificate_fields_have_times_and_key() {
-        // 2026 and 2050: DER writes the times of the two in different forms.
+        // 2026 and 2050: DER encodes times in these two years differently.
         let der = certificate(1_795_162_500, 2_529_705_600);
         let fields = CertificateFields::read(&der).unwrap();
         assert_eq!(fields.not_before_s, 1_795_162_500);

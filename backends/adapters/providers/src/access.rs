@@ -1,33 +1,32 @@
-//! What each vendor declares so that its adapter can be opened.
+//! The functions and settings that each vendor declares for opening its adapter.
 
 use quorate_adapter_contract::{PreflightProblem, ProviderAdapter, ProviderInstance};
 use quorate_model::resource::Resource;
 use quorate_vendor_http::UserEnvironment;
 use std::sync::Arc;
 
-/// An adapter, or why there is none.
-type Opened = Result<Arc<dyn ProviderAdapter>, PreflightProblem>;
+type OpenResult = Result<Arc<dyn ProviderAdapter>, PreflightProblem>;
 
 /// How providers of one type are reached from the user's machine.
 pub(crate) struct VendorAccess {
     /// Opens the adapter. The second argument is an endpoint from outside the manifest.
-    pub(crate) open: fn(ProviderInstance, Option<String>) -> Opened,
-    /// The credentials for the adapter: from the text that the manifest refers to, or, without one, from
-    /// where the vendor's own tools read them.
+    pub(crate) open: fn(ProviderInstance, Option<String>) -> OpenResult,
+    /// Returns the adapter's credentials: from the text that the manifest refers to or, if there is none, from where
+    /// the vendor's own tools read them.
     pub(crate) credentials:
         fn(Option<String>, &UserEnvironment) -> Result<Option<String>, PreflightProblem>,
-    /// Environment variables with the address of the API. The first one that is set counts.
-    pub(crate) endpoint: &'static [&'static str],
-    /// Finds the problems of resources that do not depend on the account.
+    /// Environment variables that can hold the API's address. The first one that is set is used.
+    pub(crate) endpoint_variables: &'static [&'static str],
+    /// Finds those problems of resources that can be detected without the account.
     pub(crate) offline_problems: fn(&ProviderInstance, &[Arc<Resource>]) -> Vec<PreflightProblem>,
 }
 
 impl VendorAccess {
-    /// For types at which no machines are created.
+    /// For provider types that do not create machines.
     pub(crate) const NONE: Self = Self {
         open: |instance, _| Err(creates_no_machines(&instance)),
         credentials: |named, _| Ok(named),
-        endpoint: &[],
+        endpoint_variables: &[],
         offline_problems: |_, _| Vec::new(),
     };
 }

@@ -1,12 +1,12 @@
 //! Amazon EC2: VPCs, security groups and instances, over its Query API of 2016-11-15.
 //!
-//! EC2 has an API for each region, and neither unique names nor collections. So this vendor has its own
-//! requests: `query.rs` sends them, `listing.rs` looks into all regions. Instances are created once by
-//! their client token; a network and a firewall have several parts, and get their fingerprint when they are
-//! complete. cloud-init installs the ssh keys, so the account needs none.
+//! EC2 has one API per region, and neither unique names nor collections, so this vendor makes its own requests:
+//! `query.rs` sends them, and `listing.rs` searches all regions. A client token makes the creation of an instance
+//! idempotent. Networks and firewalls have several parts, and get their fingerprint only when they are complete.
+//! cloud-init installs the SSH keys, so the account needs none.
 //!
-//! Does not know Route 53, which has an adapter for names. Sources: the vendor's service description (that
-//! of its Python client) and the EC2 user guide.
+//! Does not know Route 53, which has its own DNS adapter. Sources: the vendor's service description (from its Python
+//! client) and the EC2 user guide.
 
 mod changes;
 mod dialect;
@@ -43,8 +43,8 @@ use crate::cloud::{
     PowerOptions, TagChange, VendorApi,
 };
 use ipnet::Ipv4Net;
-use listing::Located;
-use memory::Memory;
+use listing::CommonFields;
+use memory::AccountCache;
 use network::{NetworkOrder, Vpc};
 use own_vpc::OwnVpc;
 use query::{AwsClients, Parameters};
@@ -59,31 +59,31 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The adapter to an account at AWS.
+/// The adapter for an AWS account.
 pub type AwsAdapter = CloudAdapter<AwsApi>;
 
-/// AWS's side of the shared adapter.
+/// The AWS-specific part of the shared adapter.
 pub struct AwsApi {
     clients: AwsClients,
     owner: Owner,
     /// The manifest's tags, for the route table that AWS creates with a VPC.
     tags: LabelMap,
-    /// The region that is asked for the list of all.
-    home: String,
+    /// The region that is queried for the list of all regions.
+    home_region: String,
     /// The regions in which the cluster may have machines; empty if none is known.
-    expected: BTreeSet<String>,
-    memory: Memory,
+    expected_regions: BTreeSet<String>,
+    memory: AccountCache,
 }
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
-    offline_problems: |_, wanted| crate::cloud::offline_problems::<AwsApi>(wanted),
+    offline_problems: |_, desired| crate::cloud::offline_problems::<AwsApi>(desired),
     open: |instance, endpoint| Ok(Arc::new(AwsAdapter::new(instance, endpoint)?)),
     credentials,
-    endpoint: &["AWS_ENDPOINT_URL_EC2", "AWS_ENDPOINT_URL"],
+    endpoint_variables: &["AWS_ENDPOINT_URL_EC2", "AWS_ENDPOINT_URL"],
 };
 
 /// Placement groups, which keep the machines of a pool on different hardware.
-const GROUPS: ApiCollection = ApiCollection::new(
+const PLACEMENT_GROUPS: ApiCollection = ApiCollection::new(
     "DescribePlacementGroups",
     "placement groups",
     "placement group",
@@ -95,9 +95,9 @@ const GATEWAYS: ApiCollection = ApiCollection::new(
     "internet gateway",
 );
 
-/// Prefix lengths of the largest and the smallest network: it is divided into eight subnets, and the
-/// smallest of those is a /28.
-const PREFIXES: std::ops::RangeInclusive<u8> = 16..=25;
+/// The prefix lengths of the largest and the smallest network. A network is divided into eight subnets, and a subnet
+/// must be at least a /28.
+const PREFIX_LENGTHS: std::ops::RangeInclusive<u8> = 16..=25;
 
 impl VendorApi for AwsApi {
     const DIALECT: ApiDialect = dialect::DIALECT;
@@ -106,7 +106,7 @@ impl VendorApi for AwsApi {
          AWS_ENDPOINT_URL) is an EC2-compatible API, or leave it out";
     const IMAGE_FIX: &'static str = "specify an image ID (ami-...), its owner and name (099720109477/ubuntu/images/...), or \
          a public parameter (resolve:ssm:/aws/service/...)";
-    /// RunInstances has two turns in a second: the last of so many waits for less than a minute.
+    /// `RunInstances` is limited to two requests per second, so the last of these calls waits for less than a minute.
     const IN_FLIGHT: u32 = 100;
     const PER_PAGE: &'static str = "1000";
     const UNIQUE_NAMES: bool = true;
@@ -122,7 +122,7 @@ impl VendorApi for AwsApi {
         "security groups",
         "security group",
     );
-    const REGION_EXTRAS: &'static [ApiCollection] = &[GROUPS, GATEWAYS];
+    const REGION_EXTRAS: &'static [ApiCollection] = &[PLACEMENT_GROUPS, GATEWAYS];
     const REGIONS: ApiCollection = ApiCollection::new("DescribeRegions", "regions", "region");
 
     fn connect(
@@ -130,17 +130,17 @@ impl VendorApi for AwsApi {
         endpoint: Option<String>,
         timeouts: ApiTimeouts,
     ) -> Result<(Self, ApiClient), PreflightProblem> {
-        let access = AwsAccess::of(instance)?;
-        let home = access.home(&instance.regions).to_owned();
+        let access = AwsAccess::from_instance(instance)?;
+        let home_region = access.home_region(&instance.regions).to_owned();
         let clients = AwsClients::new(access.into_key(), endpoint, timeouts);
-        let client = clients.connect("ec2", &home, Self::DIALECT)?;
+        let client = clients.connect("ec2", &home_region, Self::DIALECT)?;
         let vendor = Self {
             clients,
             owner: instance.owner.clone(),
             tags: instance.provider.tags.clone(),
-            home,
-            expected: instance.regions.clone(),
-            memory: Memory::default(),
+            home_region,
+            expected_regions: instance.regions.clone(),
+            memory: AccountCache::default(),
         };
         Ok((vendor, client))
     }
@@ -150,39 +150,46 @@ impl VendorApi for AwsApi {
     }
 
     async fn account(cloud: &CloudAdapter<Self>) -> Result<Option<String>, ApiError> {
-        let AwsApi { clients, home, .. } = cloud.vendor();
-        Ok(Some(format!("account {}", clients.account(home).await?)))
+        let AwsApi {
+            clients,
+            home_region,
+            ..
+        } = cloud.vendor();
+        Ok(Some(format!(
+            "account {}",
+            clients.account(home_region).await?
+        )))
     }
 
     async fn list_objects(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         query: &[(String, String)],
     ) -> Result<Vec<Value>, ApiError> {
-        if *of == Self::REGIONS {
+        if *collection == Self::REGIONS {
             let names = cloud.vendor().read_regions().await?;
             return Ok(names
                 .into_iter()
                 .map(|name| json!({ "name": name }))
                 .collect());
         }
-        cloud.vendor().list_everywhere(of, query).await
+        cloud.vendor().list_everywhere(collection, query).await
     }
 
     async fn create_object(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         body: &Value,
     ) -> Result<Value, ApiError> {
         let api = cloud.vendor();
         api.memory
             .use_region(body["region"].as_str().unwrap_or_default());
-        match *of {
+        match *collection {
             Self::MACHINES => api.run_instance(body).await,
             Self::NETWORKS => api.create_network(body).await,
             Self::FIREWALLS => api.create_group(body).await,
-            GROUPS => api.create_spread_group(body).await,
-            other => panic!("{} are not created alone", other.many),
+            PLACEMENT_GROUPS => api.create_spread_group(body).await,
+            other => panic!("{} are not created alone", other.plural),
         }
     }
 
@@ -190,37 +197,37 @@ impl VendorApi for AwsApi {
         cloud: &CloudAdapter<Self>,
         change: &ApiChange,
     ) -> Result<Value, ApiError> {
-        cloud.vendor().carry_out(change).await
+        cloud.vendor().execute_change(change).await
     }
 
     async fn delete_object(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         object: &CloudObject,
     ) -> Result<Value, ApiError> {
         let (api, id) = (cloud.vendor(), object.id.as_str());
-        api.memory.deleted(id);
-        let region = &object.read::<Located>()?.region;
-        let (action, name) = match *of {
+        api.memory.record_deleted(id);
+        let region = &object.read::<CommonFields>()?.region;
+        let (action, name) = match *collection {
             Self::MACHINES => ("TerminateInstances", "InstanceId.1"),
             Self::FIREWALLS => ("DeleteSecurityGroup", "GroupId"),
-            GROUPS => ("DeletePlacementGroup", "GroupName"),
+            PLACEMENT_GROUPS => ("DeletePlacementGroup", "GroupName"),
             GATEWAYS => return api.delete_gateway(&object.body).await,
             _ => {
                 return api
-                    .delete_network(&OwnVpc::of(&api.owner, &object.body)?)
+                    .delete_network(&OwnVpc::verify(&api.owner, &object.body)?)
                     .await;
             }
         };
-        let one = Parameters::default().with(name, id);
-        api.clients.change(region, action, &one).await
+        let parameters = Parameters::default().with(name, id);
+        api.clients.change(region, action, &parameters).await
     }
 
     async fn machine_types(
         cloud: &CloudAdapter<Self>,
-        wanted: &[Arc<Resource>],
+        desired: &[Arc<Resource>],
     ) -> Result<Vec<MachineTypeOffer>, ApiError> {
-        machine_types::machine_types(cloud, wanted).await
+        machine_types::machine_types(cloud, desired).await
     }
 
     async fn check_quotas(
@@ -228,17 +235,17 @@ impl VendorApi for AwsApi {
         machines: &[Arc<Resource>],
         report: &mut PreflightReport,
     ) -> Result<(), ApiError> {
-        let machines = machine_types::described(cloud, machines, report).await?;
+        let machines = machine_types::describe_machines(cloud, machines, report).await?;
         free_plan::check(cloud, &machines, report).await;
         quota::check(cloud, &machines, report).await
     }
 
     async fn check_policies(
         cloud: &CloudAdapter<Self>,
-        wanted: &[Arc<Resource>],
+        desired: &[Arc<Resource>],
         report: &mut PreflightReport,
     ) -> Result<(), ApiError> {
-        policies::check(cloud, wanted, report).await
+        policies::check(cloud, desired, report).await
     }
 
     async fn check_launch(
@@ -262,11 +269,14 @@ impl VendorApi for AwsApi {
 
     async fn change_tags(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         object: &CloudObject,
         change: &TagChange,
     ) -> Result<(), ApiError> {
-        cloud.vendor().retag_with_parts(of, object, change).await
+        cloud
+            .vendor()
+            .retag_with_parts(collection, object, change)
+            .await
     }
 
     fn queries(_: &ApiCollection, owner: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {
@@ -282,7 +292,7 @@ impl VendorApi for AwsApi {
     }
 
     fn power(instance: &CloudObject) -> Result<PowerOptions, FieldError> {
-        power::of(instance)
+        power::options(instance)
     }
 
     fn network_cidr(vpc: &CloudObject) -> Result<String, FieldError> {
@@ -290,7 +300,7 @@ impl VendorApi for AwsApi {
     }
 
     fn rules(group: &CloudObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
-        permissions::rules(&group.body).map_err(|error| error.of(&group.name))
+        permissions::rules(&group.body).map_err(|error| error.within(&group.name))
     }
 
     async fn images(
@@ -309,30 +319,35 @@ impl VendorApi for AwsApi {
         Ok(offers)
     }
 
-    /// Networks of one account may have the same range: they do not know each other.
+    /// Networks of one account may have the same range, because they are isolated from each other.
     fn cidr_problem(cidr: Ipv4Net, _: &[Ipv4Net]) -> Option<String> {
-        let fits = PREFIXES.contains(&cidr.prefix_len());
+        let fits = PREFIX_LENGTHS.contains(&cidr.prefix_len());
         (!fits).then(|| "is not between a /16 and a /25".to_owned())
     }
 
     async fn network_body(
         _: &CloudAdapter<Self>,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         region: &str,
         cidr: Ipv4Net,
     ) -> Result<Value, ApiError> {
-        Ok(NetworkOrder::body(wanted.name, region, cidr, wanted.labels))
+        Ok(NetworkOrder::body(
+            desired.name,
+            region,
+            cidr,
+            desired.labels,
+        ))
     }
 
     async fn firewall_body(
         cloud: &CloudAdapter<Self>,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> Result<Value, ApiError> {
-        let ResourceSpec::Firewall { region, .. } = &wanted.resource.spec else {
-            panic!("{} is a firewall", wanted.resource.id);
+        let ResourceSpec::Firewall { region, .. } = &desired.resource.spec else {
+            panic!("{} is a firewall", desired.resource.id);
         };
-        security_groups::body(cloud, wanted, region, rules).await
+        security_groups::body(cloud, desired, region, rules).await
     }
 
     async fn machine_body(
@@ -345,24 +360,24 @@ impl VendorApi for AwsApi {
     async fn network_changes(
         _: &CloudAdapter<Self>,
         vpc: &CloudObject,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         region: &str,
         cidr: Ipv4Net,
     ) -> Result<Vec<ApiChange>, ApiError> {
-        if vpc.all_labels == *wanted.labels {
+        if vpc.all_labels == *desired.labels {
             return Ok(Vec::new());
         }
-        let order = NetworkOrder::body(wanted.name, region, cidr, wanted.labels);
+        let order = NetworkOrder::body(desired.name, region, cidr, desired.labels);
         Ok(vec![changes::network_change(vpc, &order)])
     }
 
     async fn firewall_changes(
         cloud: &CloudAdapter<Self>,
         group: &CloudObject,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> Result<Vec<ApiChange>, ApiError> {
-        Ok(security_groups::changes(cloud, group, wanted, rules)?)
+        Ok(security_groups::changes(cloud, group, desired, rules)?)
     }
 
     fn role_change(
@@ -376,14 +391,14 @@ impl VendorApi for AwsApi {
 
     async fn in_use(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         object: &CloudObject,
     ) -> Result<bool, ApiError> {
-        cloud.vendor().has_users(of, object).await
+        cloud.vendor().is_in_use(collection, object).await
     }
 
-    /// AWS refuses to delete a group that instances have.
+    /// AWS refuses to delete a security group that is attached to instances.
     fn detach_firewall(group: &CloudObject) -> Result<Vec<ApiChange>, FieldError> {
-        Ok(vec![changes::group_exit(group)])
+        Ok(vec![changes::detach_group_change(group)])
     }
 }

@@ -1,8 +1,8 @@
 //! Azure: virtual networks, network security groups and virtual machines, over Azure Resource Manager.
 //!
-//! An object is created by a PUT to its own path, so a repeated creation finds it there. Long operations
-//! continue after the answer; objects show them as their provisioning state, which the engine polls. The
-//! objects of a region are in one resource group.
+//! An object is created by a PUT to its own path, so a repeated creation finds it there. Long-running operations
+//! continue after the response; their progress is the object's provisioning state, which the engine polls. The objects
+//! of a region are in one resource group.
 //!
 //! Sources: the models and operations of the vendor's Python packages (azure-mgmt-compute 39,
 //! azure-mgmt-network 33, azure-mgmt-resource 26, azure-mgmt-policyinsights 1.1),
@@ -46,7 +46,7 @@ use quorate_adapter_contract::{Owner, PreflightProblem, PreflightReport, Provide
 use quorate_manifest::manifest::Role;
 use quorate_model::call::ApiError;
 use quorate_model::resource::{Resource, ResourceId};
-use quorate_vendor_http::azure::{AzureAccount, DIALECT, MANAGER, account_at, credentials};
+use quorate_vendor_http::azure::{AzureAccount, DIALECT, MANAGER_URL, account_at, credentials};
 use quorate_vendor_http::http::{
     ApiClient, ApiDialect, ApiRequestLimit, ApiTimeouts, FieldError, HttpRequest, QueryPairs,
 };
@@ -56,44 +56,44 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The adapter to a subscription at Azure.
+/// The adapter for an Azure subscription.
 pub type AzureAdapter = CloudAdapter<AzureApi>;
 
-/// Azure's side of the shared adapter.
+/// The Azure-specific part of the shared adapter.
 #[derive(Debug)]
 pub struct AzureApi {
     /// `/subscriptions/...`.
-    path: String,
-    /// As lines of `authorized_keys`: the API wants one for each machine.
+    subscription_path: String,
+    /// SSH keys as `authorized_keys` lines. The API requires a key for each machine.
     ssh_keys: Vec<String>,
     types: offers::KnownTypes,
     /// A region's network and firewall are created at the same time, and both write the subnet's security group.
-    subnet_groups: tokio::sync::Mutex<()>,
+    subnet_group_lock: tokio::sync::Mutex<()>,
 }
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
-    offline_problems: |_, wanted| crate::cloud::offline_problems::<AzureApi>(wanted),
+    offline_problems: |_, desired| crate::cloud::offline_problems::<AzureApi>(desired),
     open: |instance, endpoint| Ok(Arc::new(AzureAdapter::new(instance, endpoint)?)),
     credentials,
-    endpoint: &["AZURE_RESOURCE_MANAGER_ENDPOINT"],
+    endpoint_variables: &["AZURE_RESOURCE_MANAGER_ENDPOINT"],
 };
 
 impl AzureApi {
-    /// The path of all objects of a type, such as `Microsoft.Compute/virtualMachines`.
-    fn all(&self, kind: &str) -> String {
-        format!("{}/providers/{kind}", self.path)
+    /// Returns the path that lists all objects of a type, such as `Microsoft.Compute/virtualMachines`.
+    fn collection_path(&self, kind: &str) -> String {
+        format!("{}/providers/{kind}", self.subscription_path)
     }
 }
 
 impl VendorApi for AzureApi {
     const DIALECT: ApiDialect = DIALECT;
-    const ENDPOINT: &'static str = MANAGER;
+    const ENDPOINT: &'static str = MANAGER_URL;
     const ENDPOINT_FIX: &'static str = "check that the provider's `endpoint` (or AZURE_RESOURCE_MANAGER_ENDPOINT) is Azure \
          Resource Manager";
     const IMAGE_FIX: &'static str = "specify an image by its URN as `az vm image list --all` shows it, such as \
          Debian:debian-12:12-gen2:latest, without a purchase plan; or specify the ID of a custom \
          image";
-    // Azure chooses the size of pages.
+    // Azure chooses the page size.
     const PER_PAGE: &'static str = "";
     const UNIQUE_NAMES: bool = true;
     const MACHINES_PER_NETWORK: usize = 65_536;
@@ -125,10 +125,10 @@ impl VendorApi for AzureApi {
         } = account;
         let api = ApiClient::authorized(&endpoint, authorization, Self::DIALECT, timeouts)?;
         let vendor = Self {
-            path: format!("/subscriptions/{subscription}"),
+            subscription_path: format!("/subscriptions/{subscription}"),
             ssh_keys: instance.ssh_keys.clone(),
             types: offers::KnownTypes::default(),
-            subnet_groups: tokio::sync::Mutex::default(),
+            subnet_group_lock: tokio::sync::Mutex::default(),
         };
         Ok((vendor, api))
     }
@@ -138,16 +138,16 @@ impl VendorApi for AzureApi {
     }
 
     async fn account(cloud: &CloudAdapter<Self>) -> Result<Option<String>, ApiError> {
-        let id = cloud.vendor().path.rsplit('/').next();
+        let id = cloud.vendor().subscription_path.rsplit('/').next();
         Ok(id.map(|id| format!("subscription {id}")))
     }
 
     async fn list_objects(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         query: &[(String, String)],
     ) -> Result<Vec<Value>, ApiError> {
-        let mut found = resources::list(cloud, of, query).await?;
+        let mut found = resources::list(cloud, collection, query).await?;
         for object in &mut found {
             tags::respell(object, &cloud.provider().tags);
         }
@@ -156,10 +156,10 @@ impl VendorApi for AzureApi {
 
     async fn create_object(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         body: &Value,
     ) -> Result<Value, ApiError> {
-        resources::create(cloud, of, body).await
+        resources::create(cloud, collection, body).await
     }
 
     async fn send_change(
@@ -170,20 +170,20 @@ impl VendorApi for AzureApi {
             return role_change::change_role(cloud, change).await;
         }
         let ApiChange { method, path, body } = change;
-        // Azure refuses a POST that does not say how long it is.
+        // Azure rejects a POST without a `Content-Length` header.
         let length = body.is_null().then_some(("content-length", "0"));
         arm::change(cloud.api(), method.clone(), path, body, length.as_slice()).await
     }
 
     async fn delete_object(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         object: &CloudObject,
     ) -> Result<Value, ApiError> {
-        if *of == GROUPS {
+        if *collection == GROUPS {
             return groups::delete(cloud, object).await;
         }
-        if *of == Self::NETWORKS || *of == Self::FIREWALLS {
+        if *collection == Self::NETWORKS || *collection == Self::FIREWALLS {
             return groups::delete_member(cloud, object).await;
         }
         arm::change(cloud.api(), Method::DELETE, &object.id, &Value::Null, &[]).await
@@ -191,9 +191,9 @@ impl VendorApi for AzureApi {
 
     async fn machine_types(
         cloud: &CloudAdapter<Self>,
-        wanted: &[Arc<Resource>],
+        desired: &[Arc<Resource>],
     ) -> Result<Vec<MachineTypeOffer>, ApiError> {
-        offers::machine_types(cloud, wanted).await
+        offers::machine_types(cloud, desired).await
     }
 
     async fn check_quotas(
@@ -206,10 +206,10 @@ impl VendorApi for AzureApi {
 
     async fn check_policies(
         cloud: &CloudAdapter<Self>,
-        wanted: &[Arc<Resource>],
+        desired: &[Arc<Resource>],
         report: &mut PreflightReport,
     ) -> Result<(), ApiError> {
-        policies::check(cloud, wanted, report).await
+        policies::check(cloud, desired, report).await
     }
 
     async fn check_launch(
@@ -236,15 +236,19 @@ impl VendorApi for AzureApi {
 
     async fn change_tags(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         object: &CloudObject,
         change: &TagChange,
     ) -> Result<(), ApiError> {
-        retagging::change(cloud, of, object, change).await
+        retagging::change(cloud, collection, object, change).await
     }
 
-    fn queries(of: &ApiCollection, owner: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {
-        vec![resources::query(of, owner, search)]
+    fn queries(
+        collection: &ApiCollection,
+        owner: &Owner,
+        search: ObjectFilter<'_>,
+    ) -> Vec<QueryPairs> {
+        vec![resources::query(collection, owner, search)]
     }
 
     fn labels_of(body: &Value) -> LabelMap {
@@ -256,7 +260,7 @@ impl VendorApi for AzureApi {
     }
 
     fn power(machine: &CloudObject) -> Result<PowerOptions, FieldError> {
-        power::of(machine)
+        power::options(machine)
     }
 
     fn network_cidr(network: &CloudObject) -> Result<String, FieldError> {
@@ -274,7 +278,7 @@ impl VendorApi for AzureApi {
     fn role_rules(
         firewall: &CloudObject,
     ) -> Result<Vec<(Role, BTreeSet<FirewallRule>)>, FieldError> {
-        let all = rules::of_roles(&SecurityGroup::read(&firewall.body)?).into_iter();
+        let all = rules::read_role_rules(&SecurityGroup::read(&firewall.body)?).into_iter();
         Ok(all
             .filter_map(|(role, rules)| Some((role?, rules)))
             .collect())
@@ -292,26 +296,26 @@ impl VendorApi for AzureApi {
         offers::images(cloud, image, regions).await
     }
 
-    /// Networks do not know each other, so their ranges may overlap.
+    /// Networks are isolated from each other, so their ranges may overlap.
     fn cidr_problem(cidr: Ipv4Net, _: &[Ipv4Net]) -> Option<String> {
         (cidr.prefix_len() > networks::LONGEST_PREFIX).then(|| "is smaller than a /29".to_owned())
     }
 
     async fn network_body(
         cloud: &CloudAdapter<Self>,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         region: &str,
         cidr: Ipv4Net,
     ) -> Result<Value, ApiError> {
-        networks::body(cloud, wanted, region, cidr).await
+        networks::body(cloud, desired, region, cidr).await
     }
 
     async fn firewall_body(
         cloud: &CloudAdapter<Self>,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> Result<Value, ApiError> {
-        firewalls::body(cloud, wanted, rules).await
+        firewalls::body(cloud, desired, rules).await
     }
 
     async fn machine_body(
@@ -324,43 +328,41 @@ impl VendorApi for AzureApi {
     async fn network_changes(
         cloud: &CloudAdapter<Self>,
         network: &CloudObject,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         region: &str,
         cidr: Ipv4Net,
     ) -> Result<Vec<ApiChange>, ApiError> {
-        networks::changes(cloud, network, wanted, region, cidr).await
+        networks::changes(cloud, network, desired, region, cidr).await
     }
 
     async fn firewall_changes(
         cloud: &CloudAdapter<Self>,
         firewall: &CloudObject,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> Result<Vec<ApiChange>, ApiError> {
-        firewalls::changes(cloud, firewall, wanted, rules).await
+        firewalls::changes(cloud, firewall, desired, rules).await
     }
 
     fn role_change(
         _: &Owner,
         machine: &CloudObject,
         firewall: &ResourceId,
-        member: bool,
+        is_member: bool,
     ) -> Result<Option<ApiChange>, FieldError> {
-        role_change::role_change(machine, firewall, member)
+        role_change::role_change(machine, firewall, is_member)
     }
 
-    /// The interfaces of machines are behind a firewall until they are gone. What a resource group has is
-    /// looked at when it is deleted.
+    /// A firewall is in use until the interfaces of its machines are deleted. The contents of a resource group are
+    /// checked when the group is deleted.
     async fn in_use(
         _: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         object: &CloudObject,
     ) -> Result<bool, ApiError> {
         let is_group = arm::group_of(&object.id) == object.id;
-        Ok(
-            *of == Self::FIREWALLS
-                && !is_group
-                && SecurityGroup::read(&object.body)?.has_interfaces,
-        )
+        Ok(*collection == Self::FIREWALLS
+            && !is_group
+            && SecurityGroup::read(&object.body)?.has_interfaces)
     }
 }

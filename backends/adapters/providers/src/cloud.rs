@@ -1,20 +1,19 @@
-//! What all clouds over HTTP share: find resources by their ownership labels, create each one once,
-//! leave those of other owners alone, update them to their specs, start and restart machines, and
-//! delete all in the right order.
+//! The adapter that all clouds with an HTTP API share. It finds resources by their ownership labels, creates each one
+//! exactly once, leaves other owners' resources alone, updates resources to their specs, starts and restarts machines,
+//! and deletes resources in the right order.
 //!
-//! A vendor is one file that implements [`VendorApi`]: names, request bodies and their meaning. The
-//! requests themselves are those of a REST API with collections, unless the vendor has its own
-//! `list_objects`, `create_object`, `send_change` and `delete_object`. This module knows no vendor, and
-//! it does not retry: a call is one request, or the few that its answer needs.
+//! Each vendor implements [`VendorApi`], which defines names, request bodies and their meaning. Requests follow the
+//! conventions of a REST API with collections, unless the vendor overrides `list_objects`, `create_object`,
+//! `send_change` and `delete_object`. This module knows no vendor and does not retry: a call makes one request, or the
+//! few that its response needs.
 //!
 //! # Regional extras
 //!
-//! Machines need objects that the engine does not know: ssh keys (a machine without one may get a
-//! password by mail), and at some vendors placement groups or tags. They are found or created when
-//! a machine is created. They carry the labels of their region's network and are deleted just
-//! before it. If somebody deleted the network by hand, the extras that are left are listed in its
-//! place, so that a cleanup finds them. An ssh key that the account has already is reused. In a region
-//! with existing subnets, Quorate has no network, and the extras belong to the firewall instead.
+//! Machines need objects that the engine does not know: SSH keys (a machine without one may get a password by email),
+//! and at some vendors placement groups or tags. These extras are found or created when a machine is created. They
+//! carry the labels of their region's network, and are deleted just before it. If somebody deleted the network by hand,
+//! the remaining extras are listed in its place, so that a cleanup finds them. An SSH key that the account already has
+//! is reused. In a region with existing subnets, Quorate has no network, so the extras belong to the firewall instead.
 
 mod account_check;
 mod api_object;
@@ -46,11 +45,11 @@ pub(crate) mod volumes;
 
 pub use api_object::{CloudObject, ExistingSubnet, LabelMap, TagChange};
 pub use collections::{ApiChange, ApiCollection, ObjectFilter};
-pub use create::ends_creation;
+pub use create::is_final_creation_error;
 pub use date::is_past;
 pub use firewall_rule::{FirewallRule, without_closed};
 pub use machine_view::{ImageOffer, MachineTypeOffer, MachineView, PowerOptions, PowerRequest};
-pub(crate) use offered_zones::place;
+pub(crate) use offered_zones::region_zone_type;
 pub use offered_zones::{OfferedZones, has_planned_zone};
 pub(crate) use offline_check::offline_problems;
 pub use orders::{DesiredObject, MachineOrder};
@@ -77,10 +76,10 @@ use std::fmt;
 use std::sync::Arc;
 use tokio::sync::RwLock;
 
-/// The time between two polls of a machine. They cost little, because many machines share a list.
-const POLL: Span = Span::from_secs(2);
+/// The interval between polls of a machine. Polls are cheap, because many machines share one list request.
+const POLL_INTERVAL: Span = Span::from_secs(2);
 
-/// The adapter to one account at a cloud.
+/// The adapter for one cloud account.
 pub struct CloudAdapter<V> {
     instance: ProviderInstance,
     api: ApiClient,
@@ -88,9 +87,9 @@ pub struct CloudAdapter<V> {
     reads: MachineReads,
     zones: OfferedZones,
     sold_out: SoldOutChoices,
-    /// Some vendors replace all labels of a machine at once, so a change of its tags could undo a change of its
-    /// roles. Updates of single machines share this lock, and changes of roles take it exclusively.
-    machine_labels: RwLock<()>,
+    /// Some vendors replace all labels of a machine at once, so a tag change could undo a role change. Updates of
+    /// single machines share this lock, and role changes take it exclusively.
+    machine_labels_lock: RwLock<()>,
 }
 
 impl<V> fmt::Debug for CloudAdapter<V> {
@@ -101,7 +100,7 @@ impl<V> fmt::Debug for CloudAdapter<V> {
 }
 
 impl<V: VendorApi> CloudAdapter<V> {
-    /// The manifest's endpoint has priority over `endpoint`, and both over the vendor's default.
+    /// Opens the adapter. The manifest's endpoint overrides `endpoint`, which overrides the vendor's default.
     ///
     /// # Errors
     /// The token is missing or malformed, or the endpoint is not a URL.
@@ -112,7 +111,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         Self::with_timeouts(instance, endpoint, ApiTimeouts::default())
     }
 
-    /// The same, with other timeouts.
+    /// Like [`Self::new`], but with custom timeouts.
     ///
     /// # Errors
     /// See [`Self::new`].
@@ -125,28 +124,28 @@ impl<V: VendorApi> CloudAdapter<V> {
         let (vendor, api) = V::connect(&instance, endpoint, timeouts)?;
         Ok(Self {
             instance,
-            api: api.limited(V::rate_limit),
+            api: api.with_rate_limit(V::rate_limit),
             vendor,
             reads: MachineReads::default(),
             zones: OfferedZones::default(),
             sold_out: SoldOutChoices::default(),
-            machine_labels: RwLock::new(()),
+            machine_labels_lock: RwLock::new(()),
         })
     }
 
-    /// For requests that only one vendor needs.
+    /// Returns the client, for vendor-specific requests.
     #[must_use]
     pub fn api(&self) -> &ApiClient {
         &self.api
     }
 
-    /// What the vendor's own part keeps: more clients, names of projects.
+    /// Returns the vendor-specific state, such as additional clients and project names.
     #[must_use]
     pub fn vendor(&self) -> &V {
         &self.vendor
     }
 
-    /// Where machine types are offered, for vendors whose zones differ.
+    /// Returns the zones that offer each machine type, for vendors whose zones differ in that.
     #[must_use]
     pub fn offered_zones(&self) -> &OfferedZones {
         &self.zones
@@ -157,7 +156,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         &self.instance.regions
     }
 
-    /// The provider as in the manifest.
+    /// The provider's entry in the manifest.
     pub(crate) fn provider(&self) -> &Provider {
         &self.instance.provider
     }
@@ -168,8 +167,8 @@ impl<V: VendorApi> CloudAdapter<V> {
         &self.instance.owner
     }
 
-    /// The ownership labels of an object, if it belongs to this cluster and this provider instance.
-    /// Two instances may use the same account.
+    /// Returns an object's ownership labels if it belongs to this cluster and this provider instance. Two instances may
+    /// use the same account.
     pub(crate) fn our_labels<'a>(&self, object: &'a CloudObject) -> Option<&'a OwnershipLabels> {
         let labels = object.ownership.as_ref();
         labels.filter(|labels| labels.owner == self.instance.owner)
@@ -185,13 +184,12 @@ impl<V: VendorApi> CloudAdapter<V> {
         }
     }
 
-    /// The labels for a new object.
     fn new_labels(&self, call: &Call, resource: &Resource) -> LabelMap {
         let labels = self.ownership(call, resource);
         self.with_tags(&collection_of::<V>(labels.kind), labels.to_map())
     }
 
-    /// Returns the labels for an update. They keep all tags, and the key of the creation.
+    /// Returns the labels for an update. All tags and the creation's idempotency key are kept.
     fn updated_labels(&self, call: &Call, resource: &Resource, object: &CloudObject) -> LabelMap {
         let mut ownership = self.ownership(call, resource).to_map();
         ownership.remove(KEY);
@@ -214,28 +212,28 @@ impl<V: VendorApi> CloudAdapter<V> {
         self.check_actions(&response)
     }
 
-    /// A successful answer may contain an action that has failed already.
+    /// Checks for failed actions: a successful response may contain an action that has already failed.
     fn check_actions(&self, response: &Value) -> Result<(), ApiError> {
         match V::failed_action(response) {
-            Some((work, why)) => {
-                let about = format!("{}: {work} failed", V::DIALECT.vendor);
-                Err(self.api.action_error(&why, &about))
+            Some((action, why)) => {
+                let context = format!("{}: {action} failed", V::DIALECT.vendor);
+                Err(self.api.action_error(&why, &context))
             }
             None => Ok(()),
         }
     }
 
-    async fn carry_out(&self, call: &Call) -> CallResult {
+    async fn execute(&self, call: &Call) -> CallResult {
         let (id, kind) = (&call.target, call.kind);
-        let known = matches!(kind, Kind::Network | Kind::Firewall | Kind::Machine);
+        let is_supported = matches!(kind, Kind::Network | Kind::Firewall | Kind::Machine);
         match call.verb {
             Verb::List => self.list().await,
-            Verb::Await if known => self.read(kind, id).await,
-            Verb::Create if known => self.create(call).await,
-            Verb::Update if known => self.update(call).await,
-            Verb::Delete if known => self.delete(call).await,
+            Verb::Await if is_supported => self.read(kind, id).await,
+            Verb::Create if is_supported => self.create(call).await,
+            Verb::Update if is_supported => self.update(call).await,
+            Verb::Delete if is_supported => self.delete(call).await,
             Verb::Start | Verb::Restart if kind == Kind::Machine => {
-                self.switch(call.verb, id).await
+                self.start_or_restart(call.verb, id).await
             }
             verb => {
                 let vendor = V::DIALECT.vendor;
@@ -249,11 +247,11 @@ impl<V: VendorApi> CloudAdapter<V> {
 
 impl<V: VendorApi> ProviderAdapter for CloudAdapter<V> {
     fn call<'a>(&'a self, call: &'a Call) -> BoxFuture<'a, CallResult> {
-        Box::pin(self.carry_out(call))
+        Box::pin(self.execute(call))
     }
 
-    fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
-        Box::pin(self.preflight_report(wanted))
+    fn preflight<'a>(&'a self, desired: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
+        Box::pin(self.preflight_report(desired))
     }
 
     fn owners(&self) -> BoxFuture<'_, Result<Vec<Owner>, ApiError>> {
@@ -268,14 +266,14 @@ impl<V: VendorApi> ProviderAdapter for CloudAdapter<V> {
         Box::pin(V::warnings(self))
     }
 
-    /// Calls need no rate: each of their requests waits for its turn.
+    /// Calls need no rate limit, because each of their requests is rate-limited itself.
     fn limit(&self) -> Option<AdapterLimits> {
         Some(AdapterLimits {
             in_flight: V::IN_FLIGHT,
             burst: 1,
             refill: Span::ZERO,
             settle: V::SETTLE,
-            poll: Some(POLL),
+            poll: Some(POLL_INTERVAL),
         })
     }
 }

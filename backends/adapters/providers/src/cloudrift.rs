@@ -1,7 +1,7 @@
 //! CloudRift: virtual machines with GPUs, without networks and firewalls.
 //!
-//! Names are not unique, and a repeated request rents a second machine. The ownership labels are
-//! encoded in one tag. The API does not return a machine's data center, so that tag has it, too.
+//! Names are not unique, and a repeated request rents a second machine. The ownership labels are encoded in one tag.
+//! The API does not return a machine's data center, so that tag also stores it.
 //!
 //! Sources: the vendor's OpenAPI document 0.61.0, its release notes up to 0.62.0, and the client in
 //! its repository `cloudrift-ai/emmy`.
@@ -36,10 +36,10 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The adapter to a personal account or a team at CloudRift.
+/// The adapter for a personal account or a team at CloudRift.
 pub type CloudRiftAdapter = CloudAdapter<CloudRiftApi>;
 
-/// CloudRift's side of the shared adapter.
+/// The CloudRift-specific part of the shared adapter.
 #[derive(Debug)]
 pub struct CloudRiftApi {
     team: Option<String>,
@@ -47,10 +47,10 @@ pub struct CloudRiftApi {
 }
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
-    offline_problems: |_, wanted| crate::cloud::offline_problems::<CloudRiftApi>(wanted),
+    offline_problems: |_, desired| crate::cloud::offline_problems::<CloudRiftApi>(desired),
     open: |instance, endpoint| Ok(Arc::new(CloudRiftAdapter::new(instance, endpoint)?)),
     credentials: |named, user| Ok(named.or_else(|| login::from_environment(user))),
-    endpoint: &["CLOUDRIFT_API_URL"],
+    endpoint_variables: &["CLOUDRIFT_API_URL"],
 };
 
 impl VendorApi for CloudRiftApi {
@@ -61,7 +61,7 @@ impl VendorApi for CloudRiftApi {
     const IMAGE_FIX: &'static str =
         "use the name of a virtual machine recipe from CloudRift's console, or the URL of an image";
     const UNIQUE_NAMES: bool = false;
-    /// The vendor does not say how late a new machine can be listed, so this is an estimate.
+    /// An estimate, because the vendor does not document how long a new machine can be missing from lists.
     const SETTLE: Span = Span::from_secs(60);
 
     const MACHINES: ApiCollection = ApiCollection::new(rentals::LIST, "instances", "instance");
@@ -80,7 +80,7 @@ impl VendorApi for CloudRiftApi {
         Ok((vendor, api))
     }
 
-    /// Without its team, the same key sees none of the cluster's machines.
+    /// The team identifies the account, because without the team the same key sees none of the cluster's machines.
     async fn account(cloud: &CloudAdapter<Self>) -> Result<Option<String>, ApiError> {
         let id: String = match &cloud.vendor().team {
             Some(team) => team.clone(),
@@ -91,10 +91,10 @@ impl VendorApi for CloudRiftApi {
 
     async fn list_objects(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         _: &[(String, String)],
     ) -> Result<Vec<Value>, ApiError> {
-        if *of == Self::REGIONS {
+        if *collection == Self::REGIONS {
             return Ok(Offers::read(cloud.api()).await?.data_centers());
         }
         let Self { team, rentals, .. } = cloud.vendor();
@@ -187,19 +187,19 @@ impl VendorApi for CloudRiftApi {
         };
         let mut label_map = order.machine.labels.clone();
         label_map.insert(labels::REGION.to_owned(), order.region.to_owned());
-        let place = json!({"instance_type": order.machine_type, "datacenters": [order.region]});
+        let selector = json!({"instance_type": order.machine_type, "datacenters": [order.region]});
         Ok(json!({
             "name": order.machine.name,
             "tags": [labels::encode_word(&label_map), format!("{TYPE_TAG}{}", order.machine_type)],
             "team_id": cloud.vendor().team,
-            "selector": {"ByInstanceTypeAndLocation": place},
+            "selector": {"ByInstanceTypeAndLocation": selector},
             "with_public_ip": true,
             "config": {"VirtualMachine": {
                 "image_url": image.image_url,
                 "cloudinit_url": image.cloudinit_url,
                 "cloudinit_commands": boot_command(order.user_data.reveal()),
-                // Without a key, the vendor's own user would get a password. It gets a key that
-                // nobody has, because Quorate does not manage that user's keys later.
+                // Without a key, the vendor's own user would get a password. Give it a key whose private part is
+                // discarded, because Quorate does not manage that user's keys later.
                 "ssh_key": {"PublicKeys": [HostKey::generate().public]},
             }},
         }))

@@ -5,14 +5,13 @@
 //!
 //! # Labels
 //!
-//! Tags are words and not pairs, and only droplets and firewalls have them. So all labels of an
-//! object form one word ([`labels::encode_word()`]), stored where there is room: in a droplet's
-//! tags, a VPC's description, an ssh key's name. The tags of a firewall select its droplets; it
-//! gets one more for its own labels, which no droplet has. Tags outlive their objects: they belong
-//! to the VPC of their region, which is therefore deleted last.
+//! Tags are single words rather than key-value pairs, and only droplets and firewalls have them. So all labels of an
+//! object are encoded as one word ([`labels::encode_word()`]), which is stored in a droplet's tags, a VPC's description
+//! or an SSH key's name. A firewall's tags select its droplets; it gets one more tag for its own labels, which no
+//! droplet has. Tags outlive their objects, so they belong to their region's VPC, which is therefore deleted last.
 //!
-//! Does not know domains, load balancers and volumes of the same API. Sources: the vendor's OpenAPI
-//! document; its guide to planning a VPC; messages of refusals as users of its clients report them.
+//! Does not know the API's domains, load balancers and volumes. Sources: the vendor's OpenAPI document, its guide to
+//! planning a VPC, and error messages that users of its clients have reported.
 
 mod firewalls;
 mod power;
@@ -49,24 +48,24 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
-use tags::{TAGS, network_labels, shared_tag, tag_behind, tags};
+use tags::{TAGS, firewall_tag, network_labels, shared_tag, tags};
 
-/// The adapter to an account at DigitalOcean.
+/// The adapter for a DigitalOcean account.
 pub type DigitalOceanAdapter = CloudAdapter<DigitalOceanApi>;
 
-/// DigitalOcean's side of the shared adapter.
+/// The DigitalOcean-specific part of the shared adapter.
 #[derive(Debug)]
 pub struct DigitalOceanApi;
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
-    offline_problems: |_, wanted| crate::cloud::offline_problems::<DigitalOceanApi>(wanted),
+    offline_problems: |_, desired| crate::cloud::offline_problems::<DigitalOceanApi>(desired),
     open: |instance, endpoint| Ok(Arc::new(DigitalOceanAdapter::new(instance, endpoint)?)),
     credentials: |named, user| Ok(token(named, user)),
-    endpoint: &["DIGITALOCEAN_API_URL"],
+    endpoint_variables: &["DIGITALOCEAN_API_URL"],
 };
 
 /// Prefix lengths of the largest and the smallest VPC.
-const PREFIXES: std::ops::RangeInclusive<u8> = 16..=28;
+const PREFIX_LENGTHS: std::ops::RangeInclusive<u8> = 16..=28;
 
 const TYPES: ApiCollection = ApiCollection::new("/v2/sizes", "sizes", "size");
 
@@ -100,9 +99,9 @@ impl VendorApi for DigitalOceanApi {
         ))
     }
 
-    /// 5,000 an hour, and 250 a minute: the hourly limit earns 83 of them in the same minute.
+    /// The limits are 5,000 an hour and 250 a minute. The burst leaves space for the 83 that refill within a minute.
     fn rate_limit<'a>(_: &HttpRequest<'a>) -> Option<ApiRequestLimit<'a>> {
-        Some(ApiRequestLimit::of_all(160, Duration::from_millis(720)))
+        Some(ApiRequestLimit::global(160, Duration::from_millis(720)))
     }
 
     async fn account(cloud: &CloudAdapter<Self>) -> Result<Option<String>, ApiError> {
@@ -115,20 +114,20 @@ impl VendorApi for DigitalOceanApi {
             Err(error) if error.class == ErrorClass::Auth => return Ok(None),
             response => response?,
         };
-        // The account itself is the person's, and differs among the members of a team.
+        // Use the team's ID: the account's own ID is personal, and differs among the members of a team.
         Ok(account["team"]["uuid"]
             .as_str()
             .map(|id| format!("team {id}")))
     }
 
-    /// A search by name is fast. A droplet that was renamed is found among all droplets.
-    fn queries(of: &ApiCollection, _: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {
+    /// A search by name is fast. A renamed droplet is found by the second query, which lists all droplets.
+    fn queries(collection: &ApiCollection, _: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {
         let named = |name: &str| vec![("name".to_owned(), name.to_owned())];
         match search {
-            ObjectFilter::Id(id) if *of == Self::MACHINES => {
+            ObjectFilter::Id(id) if *collection == Self::MACHINES => {
                 vec![named(&labels::object_name(id)), QueryPairs::new()]
             }
-            ObjectFilter::Name(name) if *of == Self::MACHINES => vec![named(name)],
+            ObjectFilter::Name(name) if *collection == Self::MACHINES => vec![named(name)],
             _ => vec![QueryPairs::new()],
         }
     }
@@ -147,19 +146,19 @@ impl VendorApi for DigitalOceanApi {
         }
     }
 
-    fn check_listed(of: &ApiCollection, object: &CloudObject) -> Result<(), FieldError> {
+    fn check_listed(collection: &ApiCollection, object: &CloudObject) -> Result<(), FieldError> {
         // Without its ID, the deletion of an object would find nothing and count as done.
-        if *of != TAGS {
+        if *collection != TAGS {
             object.field::<Value>("id")?;
         }
-        match *of {
+        match *collection {
             Self::MACHINES => object.read::<Droplet>().map(drop),
             Self::FIREWALLS => typed_field::<Option<Vec<&str>>>(&object.body, "tags").map(drop),
             _ => Ok(()),
         }
     }
 
-    /// Leaves the image out: the vendor moves an image's name to its successor.
+    /// Omits the image, because the vendor reassigns an image's name to its successor.
     fn machine(droplet: &CloudObject) -> Result<MachineView, FieldError> {
         responses::view(droplet)
     }
@@ -175,7 +174,7 @@ impl VendorApi for DigitalOceanApi {
     }
 
     fn power(droplet: &CloudObject) -> Result<PowerOptions, FieldError> {
-        power::of(droplet)
+        power::options(droplet)
     }
 
     fn network_cidr(vpc: &CloudObject) -> Result<String, FieldError> {
@@ -206,25 +205,25 @@ impl VendorApi for DigitalOceanApi {
         let found = cloud
             .get_one(&format!("/v2/images/{image}"), "image")
             .await?;
-        let read = found.into_iter().map(|image: Image| ImageOffer {
+        let offers = found.into_iter().map(|image: Image| ImageOffer {
             architecture: None,
             ready: image.status == "available",
         });
-        Ok(read.collect())
+        Ok(offers.collect())
     }
 
     fn cidr_problem(cidr: Ipv4Net, others: &[Ipv4Net]) -> Option<String> {
-        if !PREFIXES.contains(&cidr.prefix_len()) {
+        if !PREFIX_LENGTHS.contains(&cidr.prefix_len()) {
             return Some("is not between a /16 and a /28".to_owned());
         }
-        let meets = |other: &Ipv4Net| other.contains(&cidr) || cidr.contains(other);
+        let overlaps = |other: &Ipv4Net| other.contains(&cidr) || cidr.contains(other);
         let reserved = catalog::reserved_ranges(ProviderKind::Digitalocean);
-        if let Some(block) = reserved.iter().find(|block| meets(block)) {
+        if let Some(block) = reserved.iter().find(|block| overlaps(block)) {
             return Some(format!(
                 "overlaps with {block}, which DigitalOcean reserves"
             ));
         }
-        let other = others.iter().find(|other| meets(other))?;
+        let other = others.iter().find(|other| overlaps(other))?;
         Some(format!("overlaps with another VPC of the account, {other}"))
     }
 
@@ -236,28 +235,31 @@ impl VendorApi for DigitalOceanApi {
     /// created first, as the vendor does for the first droplet.
     async fn network_body(
         cloud: &CloudAdapter<Self>,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         region: &str,
         cidr: Ipv4Net,
     ) -> Result<Value, ApiError> {
-        let there = cloud.search(&Self::NETWORKS, ObjectFilter::All).await?;
-        let there = there
+        let existing = cloud.search(&Self::NETWORKS, ObjectFilter::All).await?;
+        let existing = existing
             .iter()
             .map(CloudObject::read)
             .collect::<Result<Vec<Vpc>, _>>()?;
-        if !there.iter().any(|vpc| vpc.default && vpc.region == region) {
+        if !existing
+            .iter()
+            .any(|vpc| vpc.default && vpc.region == region)
+        {
             let body = json!({"name": format!("default-{region}"), "region": region});
             let path = Self::NETWORKS.path;
-            let made = cloud.api().change(Method::POST, path, Some(&body)).await;
-            // Another process created it: the next attempt finds it.
-            made.map_err(|error| match error.class {
+            let result = cloud.api().change(Method::POST, path, Some(&body)).await;
+            // Another process created the default VPC, and the next attempt finds it.
+            result.map_err(|error| match error.class {
                 ErrorClass::Exists => ApiError::new(ErrorClass::Busy, error.detail),
                 _ => error,
             })?;
         }
         Ok(json!({
-            "name": wanted.name,
-            "description": labels::encode_word(wanted.labels),
+            "name": desired.name,
+            "description": labels::encode_word(desired.labels),
             "region": region,
             "ip_range": cidr,
         }))
@@ -265,11 +267,11 @@ impl VendorApi for DigitalOceanApi {
 
     async fn firewall_body(
         cloud: &CloudAdapter<Self>,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> Result<Value, ApiError> {
-        let behind = tag_behind(cloud.owner(), &wanted.resource.id);
-        firewall_request(cloud, wanted, rules, vec![behind]).await
+        let selector_tag = firewall_tag(cloud.owner(), &desired.resource.id);
+        firewall_request(cloud, desired, rules, vec![selector_tag]).await
     }
 
     async fn machine_body(
@@ -307,14 +309,15 @@ impl VendorApi for DigitalOceanApi {
     async fn network_changes(
         _: &CloudAdapter<Self>,
         vpc: &CloudObject,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         _: &str,
         _: Ipv4Net,
     ) -> Result<Vec<ApiChange>, ApiError> {
-        if vpc.all_labels == *wanted.labels {
+        if vpc.all_labels == *desired.labels {
             return Ok(Vec::new());
         }
-        let body = json!({"name": wanted.name, "description": labels::encode_word(wanted.labels)});
+        let body =
+            json!({"name": desired.name, "description": labels::encode_word(desired.labels)});
         Ok(vec![change(Method::PUT, &Self::NETWORKS, &vpc.id, body)])
     }
 
@@ -322,22 +325,22 @@ impl VendorApi for DigitalOceanApi {
     async fn firewall_changes(
         cloud: &CloudAdapter<Self>,
         firewall: &CloudObject,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> Result<Vec<ApiChange>, ApiError> {
-        let shared = tag_behind(cloud.owner(), &wanted.resource.id);
+        let shared = firewall_tag(cloud.owner(), &desired.resource.id);
         let (old, new) = (
             labels::encode_word(&firewall.all_labels),
-            labels::encode_word(wanted.labels),
+            labels::encode_word(desired.labels),
         );
         let Firewall { tags, .. } = firewall.read()?;
         if tags.contains(&shared) && old == new && Self::rules(firewall)? == *rules {
             return Ok(Vec::new());
         }
         let others = tags.into_iter().filter(|tag| *tag != shared && *tag != old);
-        let kept = others.chain([shared.clone()]).collect();
-        let mut body = firewall_request(cloud, wanted, rules, kept).await?;
-        // The API would remove droplets that are left out.
+        let new_tags = others.chain([shared.clone()]).collect();
+        let mut body = firewall_request(cloud, desired, rules, new_tags).await?;
+        // The API would detach droplets that the request omits.
         let droplet_ids: Option<Vec<u64>> = firewall.field("droplet_ids")?;
         body["droplet_ids"] = json!(droplet_ids.unwrap_or_default());
         let mut changes = vec![change(Method::PUT, &Self::FIREWALLS, &firewall.id, body)];
@@ -347,29 +350,33 @@ impl VendorApi for DigitalOceanApi {
         Ok(changes)
     }
 
-    /// A tag applies the firewall. It exists, because the firewall has it.
+    /// Tagging a droplet applies the firewall. The tag exists, because the firewall has it.
     fn role_change(
         owner: &Owner,
         droplet: &CloudObject,
         firewall: &ResourceId,
-        member: bool,
+        is_member: bool,
     ) -> Result<Option<ApiChange>, FieldError> {
-        let behind = tag_behind(owner, firewall);
-        if droplet.read::<Droplet>()?.tags.contains(&behind) == member {
+        let selector_tag = firewall_tag(owner, firewall);
+        if droplet.read::<Droplet>()?.tags.contains(&selector_tag) == is_member {
             return Ok(None);
         }
-        let method = if member { Method::POST } else { Method::DELETE };
-        let one = json!({"resource_id": droplet.id, "resource_type": "droplet"});
-        let body = json!({"resources": [one]});
-        let resources = format!("{behind}/resources");
+        let method = if is_member {
+            Method::POST
+        } else {
+            Method::DELETE
+        };
+        let resource = json!({"resource_id": droplet.id, "resource_type": "droplet"});
+        let body = json!({"resources": [resource]});
+        let resources = format!("{selector_tag}/resources");
         Ok(Some(change(method, &TAGS, &resources, body)))
     }
 
-    /// A VPC stays until its firewall is deleted: its tags are deleted with it, and a firewall
-    /// without tags could not be found any more.
+    /// A VPC is in use until its firewall is deleted: the tags are deleted with the VPC, and a firewall without tags
+    /// could no longer be found.
     async fn in_use(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         object: &CloudObject,
     ) -> Result<bool, ApiError> {
         let labels = object
@@ -377,28 +384,28 @@ impl VendorApi for DigitalOceanApi {
             .as_ref()
             .expect("it was found by its labels");
         let shared = shared_tag(cloud.owner(), labels::region_of(&labels.id));
-        let (path, many) = (Self::MACHINES.path, Self::MACHINES.many);
+        let (path, many) = (Self::MACHINES.path, Self::MACHINES.plural);
         let query = [("tag_name", shared.as_str())];
-        let behind: Vec<Value> = cloud.api().list(path, &query, many).await?;
-        if !behind.is_empty() || *of == Self::FIREWALLS {
-            return Ok(!behind.is_empty());
+        let droplets: Vec<Value> = cloud.api().list(path, &query, many).await?;
+        if !droplets.is_empty() || *collection == Self::FIREWALLS {
+            return Ok(!droplets.is_empty());
         }
         let firewalls = cloud.search(&Self::FIREWALLS, ObjectFilter::All).await?;
-        let before = |firewall: &CloudObject| tags(&firewall.body).any(|tag| tag == shared);
-        Ok(firewalls.iter().any(before))
+        let has_shared_tag = |firewall: &CloudObject| tags(&firewall.body).any(|tag| tag == shared);
+        Ok(firewalls.iter().any(has_shared_tag))
     }
 }
 
-/// The tags that put a new droplet behind the firewalls of its roles, whether or not these exist.
+/// Returns the tags that apply the firewalls of a new droplet's roles, whether or not those firewalls exist.
 fn role_tags(owner: &Owner, order: &MachineOrder<'_>) -> Vec<String> {
     let firewalls = order.role_firewalls().into_iter();
-    firewalls.map(|id| tag_behind(owner, &id)).collect()
+    firewalls.map(|id| firewall_tag(owner, &id)).collect()
 }
 
-fn change(method: Method, of: &ApiCollection, id: &str, body: Value) -> ApiChange {
+fn change(method: Method, collection: &ApiCollection, id: &str, body: Value) -> ApiChange {
     ApiChange {
         method,
-        path: format!("{}/{id}", of.path),
+        path: format!("{}/{id}", collection.path),
         body,
     }
 }

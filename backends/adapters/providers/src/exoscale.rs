@@ -1,7 +1,7 @@
 //! Exoscale: instances, private networks, security groups and block storage, over its API v2.
 //!
-//! An Exoscale zone is a region here. Each change is an operation, for which the adapter waits. Sources:
-//! the vendor's OpenAPI document, its CLI, and its documentation of these products.
+//! An Exoscale zone is a region in Quorate. Each change is an asynchronous operation, which the adapter waits for.
+//! Sources: the vendor's OpenAPI document, its CLI, and its documentation of these products.
 
 mod groups;
 mod instances;
@@ -40,10 +40,10 @@ pub type ExoscaleAdapter = CloudAdapter<ExoscaleApi>;
 type Cloud = ExoscaleAdapter;
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
-    offline_problems: |_, wanted| crate::cloud::offline_problems::<ExoscaleApi>(wanted),
+    offline_problems: |_, desired| crate::cloud::offline_problems::<ExoscaleApi>(desired),
     open: |instance, endpoint| Ok(Arc::new(ExoscaleAdapter::new(instance, endpoint)?)),
     credentials,
-    endpoint: &["EXOSCALE_API_ENDPOINT"],
+    endpoint_variables: &["EXOSCALE_API_ENDPOINT"],
 };
 
 const INSTANCES: ApiCollection = ApiCollection::new("/instance", "instances", "instance");
@@ -84,13 +84,13 @@ impl VendorApi for ExoscaleApi {
 
     async fn account(cloud: &Cloud) -> ApiResult<Option<String>> {
         match cloud.api().get_as("/organization", &[], Some("id")).await {
-            // The role of the key lacks `get-organization`.
+            // The key's role is missing `get-organization`.
             Err(error) if error.class == ErrorClass::Auth => Ok(None),
             found => found.map(|id: String| Some(format!("organization {id}"))),
         }
     }
 
-    /// No query is sent. A list of all our machines only asks for their firewalls, too.
+    /// The query is not sent to the API. It only makes a list of all our machines include their firewalls.
     fn queries(_: &ApiCollection, _: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {
         match search {
             ObjectFilter::Ours => vec![vec![("with".to_owned(), "firewalls".to_owned())]],
@@ -100,23 +100,32 @@ impl VendorApi for ExoscaleApi {
 
     async fn list_objects(
         cloud: &Cloud,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         query: &[(String, String)],
     ) -> ApiResult<Vec<Value>> {
-        match *of {
+        match *collection {
             INSTANCES => instances::list(cloud, !query.is_empty()).await,
-            NETWORKS | VOLUMES => zones::list(cloud, of).await,
-            _ => cloud.api().list(of.path, &[], of.many).await,
+            NETWORKS | VOLUMES => zones::list(cloud, collection).await,
+            _ => {
+                cloud
+                    .api()
+                    .list(collection.path, &[], collection.plural)
+                    .await
+            }
         }
     }
 
-    async fn create_object(cloud: &Cloud, of: &ApiCollection, body: &Value) -> ApiResult<Value> {
-        let object = match *of {
+    async fn create_object(
+        cloud: &Cloud,
+        collection: &ApiCollection,
+        body: &Value,
+    ) -> ApiResult<Value> {
+        let object = match *collection {
             INSTANCES => instances::create(cloud, body).await?,
             GROUPS => groups::create(cloud, body).await?,
-            _ => zones::create(cloud, of, body.clone()).await?.body,
+            _ => zones::create(cloud, collection, body.clone()).await?.body,
         };
-        Ok(json!({(of.one): object}))
+        Ok(json!({(collection.singular): object}))
     }
 
     fn resumes_creation(object: &CloudObject) -> bool {
@@ -126,7 +135,7 @@ impl VendorApi for ExoscaleApi {
     }
 
     fn is_unfinished(machine: &CloudObject) -> bool {
-        machine.body["state"] == "stopped" && machine.body[NETWORKS.many][0].is_null()
+        machine.body["state"] == "stopped" && machine.body[NETWORKS.plural][0].is_null()
     }
 
     async fn send_change(cloud: &Cloud, change: &ApiChange) -> ApiResult<Value> {
@@ -135,24 +144,24 @@ impl VendorApi for ExoscaleApi {
 
     async fn delete_object(
         cloud: &Cloud,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         object: &CloudObject,
     ) -> ApiResult<Value> {
-        if *of == VOLUMES {
+        if *collection == VOLUMES {
             volumes::check_gone(cloud, object).await?;
             return Ok(Value::Null);
         }
-        if *of == GROUPS {
+        if *collection == GROUPS {
             groups::detach_role(cloud, object).await?;
         }
-        zones::send(cloud, &zones::delete(path_of(of, object))).await
+        zones::send(cloud, &zones::delete(path_of(collection, object))).await
     }
 
-    fn show_disks(
+    fn add_disk_fields(
         extras: &[(ApiCollection, CloudObject)],
         listed: &mut [ProviderResource],
     ) -> Result<(), FieldError> {
-        volumes::show::<Self>(extras, listed)
+        volumes::add_fields::<Self>(extras, listed)
     }
 
     async fn mark_disks(cloud: &Cloud, machine: &CloudObject, call: &Call) -> ApiResult<()> {
@@ -164,19 +173,21 @@ impl VendorApi for ExoscaleApi {
     }
 
     /// Security groups have no labels.
-    fn has_tags(of: &ApiCollection) -> bool {
-        *of != GROUPS
+    fn has_tags(collection: &ApiCollection) -> bool {
+        *collection != GROUPS
     }
 
-    /// An instance's volumes belong to its network, and get their tags with it.
+    /// An instance's volumes belong to its network, and are tagged together with the network.
     async fn change_tags(
         cloud: &Cloud,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         object: &CloudObject,
         change: &TagChange,
     ) -> ApiResult<()> {
         let body = json!({"labels": change.applied_to(&object.all_labels)});
-        cloud.send_change(&put(path_of(of, object), body)).await
+        cloud
+            .send_change(&put(path_of(collection, object), body))
+            .await
     }
 
     async fn machine_types(cloud: &Cloud, _: &[Arc<Resource>]) -> ApiResult<Vec<MachineTypeOffer>> {
@@ -231,12 +242,12 @@ impl VendorApi for ExoscaleApi {
     /// The first and the last host address stay free for a router and the DHCP server.
     async fn network_body(
         _: &Cloud,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         zone: &str,
         cidr: Ipv4Net,
     ) -> ApiResult<Value> {
         Ok(json!({
-            "zone": zone, "name": wanted.name, "labels": wanted.labels, "netmask": cidr.netmask(),
+            "zone": zone, "name": desired.name, "labels": desired.labels, "netmask": cidr.netmask(),
             "start-ip": cidr.hosts().nth(1), "end-ip": cidr.hosts().nth_back(1),
         }))
     }
@@ -244,12 +255,12 @@ impl VendorApi for ExoscaleApi {
     async fn network_changes(
         _: &Cloud,
         network: &CloudObject,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         _: &str,
         _: Ipv4Net,
     ) -> ApiResult<Vec<ApiChange>> {
-        let body = json!({"labels": wanted.labels});
-        let differs = network.all_labels != *wanted.labels;
+        let body = json!({"labels": desired.labels});
+        let differs = network.all_labels != *desired.labels;
         let change = differs.then(|| put(path_of(&NETWORKS, network), body));
         Ok(Vec::from_iter(change))
     }
@@ -260,36 +271,41 @@ impl VendorApi for ExoscaleApi {
 
     async fn firewall_body(
         _: &Cloud,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> ApiResult<Value> {
-        Ok(groups::body(wanted, rules))
+        Ok(groups::body(desired, rules))
     }
 
     async fn firewall_changes(
         _: &Cloud,
         group: &CloudObject,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> ApiResult<Vec<ApiChange>> {
-        Ok(groups::changes(group, &groups::body(wanted, rules))?)
+        Ok(groups::changes(group, &groups::body(desired, rules))?)
     }
 
     fn role_change(
         _: &Owner,
         machine: &CloudObject,
         firewall: &ResourceId,
-        member: bool,
+        is_member: bool,
     ) -> Result<Option<ApiChange>, FieldError> {
         let group = typed_field(&machine.body["firewalls"], firewall.as_str())?;
-        Ok(groups::membership(machine, group, member))
+        Ok(groups::membership(machine, group, is_member))
     }
 
-    /// A network also counts as used by our machines in its zone that are not attached yet.
-    async fn in_use(cloud: &Cloud, of: &ApiCollection, object: &CloudObject) -> ApiResult<bool> {
+    /// Our machines in a network's zone count as using the network, even if they are not attached yet.
+    async fn in_use(
+        cloud: &Cloud,
+        collection: &ApiCollection,
+        object: &CloudObject,
+    ) -> ApiResult<bool> {
         Ok(zones::list(cloud, &INSTANCES).await?.iter().any(|it| {
-            let is_near = it["zone"] == zone_of(object) && zones::our_id(cloud, it).is_some();
-            is_near || zones::ids(it, of).contains(&object.id)
+            let is_ours_in_zone =
+                it["zone"] == zone_of(object) && zones::our_id(cloud, it).is_some();
+            is_ours_in_zone || zones::ids(it, collection).contains(&object.id)
         }))
     }
 }
@@ -302,7 +318,7 @@ impl VolumeApi for ExoscaleApi {
         let state: &str = typed_field(&object.body, "state")?;
         let server = object.body["instance"]["id"].as_str().map(str::to_owned);
         if state == "attached" && server.is_none() {
-            return Err(FieldError::missing("instance").of(&object.name));
+            return Err(FieldError::missing("instance").within(&object.name));
         }
         Ok(VolumeView {
             gib: object.body["size"].as_u64(),
@@ -316,12 +332,12 @@ impl VolumeApi for ExoscaleApi {
         path_of(&VOLUMES, volume)
     }
 
-    async fn read_beside(
+    async fn read_in_same_region(
         cloud: &Cloud,
         volume: &CloudObject,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         id: &str,
     ) -> ApiResult<Option<Value>> {
-        unless_missing(zones::get(cloud, zone_of(volume), of, id).await)
+        unless_missing(zones::get(cloud, zone_of(volume), collection, id).await)
     }
 }

@@ -1,8 +1,7 @@
-//! The cloud-init configuration for a machine's first boot: who may log in, the host key of the
-//! machine, and its disk for Longhorn.
+//! The cloud-init configuration for a machine's first boot: its login, its host key and its Longhorn disk.
 //!
-//! Everything else is done over ssh afterwards. The text is JSON, which is valid YAML and needs no
-//! quoting of our own. Knows no provider.
+//! Everything else is done over SSH afterwards. The text is JSON, which is valid YAML and needs no custom quoting. Does
+//! not know any provider.
 
 mod shell;
 
@@ -17,8 +16,8 @@ const LONGHORN_DISK: &str = include_str!("first_boot/longhorn_disk.sh");
 /// A program and its arguments.
 pub type BootCommand = Vec<String>;
 
-/// Returns the commands of a first boot. `image_script` adapts the vendor's image. `longhorn_bytes` is
-/// the size of an additional disk that is to hold Longhorn's volumes.
+/// Returns the commands of a first boot. `image_script` adapts the vendor's image. `longhorn_bytes` is the size of the
+/// additional disk for Longhorn's volumes.
 #[must_use]
 pub fn commands(image_script: Option<&str>, longhorn_bytes: Option<u64>) -> Vec<BootCommand> {
     let shell = |arguments: &[&str]| -> BootCommand {
@@ -39,7 +38,7 @@ pub fn commands(image_script: Option<&str>, longhorn_bytes: Option<u64>) -> Vec<
     image.into_iter().chain(longhorn).collect()
 }
 
-/// The user data of a machine. It contains the private half of the host key.
+/// Returns a machine's user data, which contains the private host key.
 #[must_use]
 pub fn user_data(
     user: &str,
@@ -60,16 +59,15 @@ pub fn user_data(
         "users": [account],
         "disable_root": user != "root",
         "ssh_pwauth": false,
-        // Without it sudo asks the name servers for this machine's name each time, and waits for
-        // them.
+        // Without this setting, every `sudo` waits for a DNS lookup of the machine's own host name.
         "manage_etc_hosts": "localhost",
         "ssh_deletekeys": true,
         "ssh_keys": {
             "ed25519_private": key.private.reveal(),
             "ed25519_public": key.public,
         },
-        // The guest agent in Google's images starts after cloud-init, and would replace that key. Other images
-        // do not read this file.
+        // The guest agent in Google's images starts after cloud-init, and would replace the host key. Other images do
+        // not read this file.
         "write_files": [{
             "path": "/etc/default/instance_configs.cfg",
             "append": true,
@@ -82,7 +80,7 @@ pub fn user_data(
     Secret::new(format!("#cloud-config\n{config}\n"))
 }
 
-/// What [`user_data`] says, for machines without cloud-init.
+/// The settings in [`user_data`], for machines without cloud-init.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct FirstBoot {
     pub(crate) user: String,
@@ -91,19 +89,22 @@ pub(crate) struct FirstBoot {
 }
 
 impl FirstBoot {
-    /// `None` if [`user_data`] did not write the text.
+    /// Parses user data. Returns `None` if [`user_data`] did not write it.
     pub(crate) fn read(text: &str) -> Option<Self> {
         let config = text.strip_prefix("#cloud-config\n")?;
         let config: Value = serde_json::from_str(config).ok()?;
         let account = &config["users"][0];
         let keys = account["ssh_authorized_keys"].as_array()?.iter();
-        let half = |name: &str| config["ssh_keys"][name].as_str();
+        let host_key_part = |name: &str| config["ssh_keys"][name].as_str();
         Some(Self {
             user: account["name"].as_str()?.to_owned(),
             authorized_keys: keys
                 .filter_map(|key| Some(key.as_str()?.to_owned()))
                 .collect(),
-            host_key: HostKey::from_texts(half("ed25519_private")?, half("ed25519_public")?)?,
+            host_key: HostKey::from_texts(
+                host_key_part("ed25519_private")?,
+                host_key_part("ed25519_public")?,
+            )?,
         })
     }
 }
@@ -152,26 +153,26 @@ mod tests {
             serde_json::from_str(text.reveal().split_once('\n').unwrap().1).unwrap();
         let command: Vec<String> = serde_json::from_value(config["runcmd"][0].clone()).unwrap();
         assert_eq!(command[5..], ["/var/lib/longhorn", "/etc/fstab"]);
-        // Functions stand in for the programs that read and change disks.
+        // Shell functions replace the programs that read and change disks.
         let disks = "lsblk() { printf '%s\\n' 'system disk 2048' 'small disk 1024' 'cd rom 2048' \
             'new disk 2048' 'second disk 2048'; }\n\
             wipefs() { [ \"$2\" != system ] || echo gpt; }\n";
-        let folder = tempfile::tempdir().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         for name in ["mkfs.ext4", "mount"] {
             let program = format!("#!/bin/sh\necho {name} \"$@\"\n");
-            quorate_testing::write_program(&folder.path().join(name), &program);
+            quorate_testing::write_program(&dir.path().join(name), &program);
         }
         let output = std::process::Command::new("/bin/sh")
             .args(["-c", &format!("{disks}{}", command[2])])
             .args([&command[3], &command[4], "volumes", "fstab"])
-            .env("PATH", format!("{}:/usr/bin:/bin", folder.path().display()))
-            .current_dir(folder.path())
+            .env("PATH", format!("{}:/usr/bin:/bin", dir.path().display()))
+            .current_dir(dir.path())
             .output();
         assert_eq!(
             String::from_utf8(output.unwrap().stdout).unwrap(),
             "mkfs.ext4 -q -m 0 -L longhorn new\nmount new volumes\n"
         );
-        let fstab = std::fs::read_to_string(folder.path().join("fstab")).unwrap();
+        let fstab = std::fs::read_to_string(dir.path().join("fstab")).unwrap();
         assert_eq!(fstab, "LABEL=longhorn volumes ext4 defaults,nofail 0 2\n");
     }
 }

@@ -1,8 +1,8 @@
 //! Google Cloud: VPC networks, firewall rules and instances of Compute Engine, over its API v1.
 //!
-//! Names are unique in a project, those of instances in a zone, and creations carry a request id. What a
-//! creation starts is an operation, and only its end tells whether there was quota and room: see
-//! `requests.rs`. Addresses are behind 1:1 NAT.
+//! Names are unique within a project (instance names within a zone), and creations carry a request ID. A creation
+//! starts an operation, and only its result shows whether there was enough quota and capacity: see `requests.rs`.
+//! Addresses are behind 1:1 NAT.
 //!
 //! Does not know the order in which resources are created and deleted: see [`crate::cloud`]. Sources: the
 //! vendor's discovery document, and errors as users of its clients report them.
@@ -59,38 +59,37 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::OnceCell;
 
-/// The adapter to a project at Google Cloud.
+/// The adapter for a Google Cloud project.
 pub type GoogleAdapter = CloudAdapter<GoogleApi>;
 
-/// Google Cloud's side of the shared adapter. Its main client is that of the project.
+/// The Google-specific part of the shared adapter. The adapter's main client is scoped to the project.
 #[derive(Debug)]
 pub struct GoogleApi {
     project: String,
-    /// For paths that name their project: images, existing subnets and firewall rules.
-    root: ApiClient,
-    /// For requests that are answered when an operation has ended.
-    patient: ApiClient,
-    /// For the project's organization policies.
-    policies: ApiClient,
+    /// The client for paths that include their project: images, existing subnets and firewall rules.
+    root_client: ApiClient,
+    /// The client for requests that respond only when an operation has finished.
+    long_poll_client: ApiClient,
+    /// The client for the project's organization policies.
+    policy_client: ApiClient,
     /// The host project of a Shared VPC that the manifest no longer names, if the cluster has rules there.
     former_host: OnceCell<Option<String>>,
 }
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
-    offline_problems: |_, wanted| crate::cloud::offline_problems::<GoogleApi>(wanted),
+    offline_problems: |_, desired| crate::cloud::offline_problems::<GoogleApi>(desired),
     open: |instance, endpoint| Ok(Arc::new(GoogleAdapter::new(instance, endpoint)?)),
     credentials,
-    endpoint: &["CLOUDSDK_API_ENDPOINT_OVERRIDES_COMPUTE"],
+    endpoint_variables: &["CLOUDSDK_API_ENDPOINT_OVERRIDES_COMPUTE"],
 };
 
-/// The vendor answers a request that waits for an operation after two minutes at the latest.
-const OPERATION_MAX: Duration = Duration::from_secs(130);
+/// A request that waits for an operation gets its response after at most two minutes.
+const OPERATION_WAIT_TIMEOUT: Duration = Duration::from_secs(130);
 
 /// The prefix length of the smallest subnet.
 const LONGEST_PREFIX: u8 = 29;
 
-/// The end of the API's address.
-const VERSION: &str = "/compute/v1";
+const VERSION_PATH: &str = "/compute/v1";
 
 impl VendorApi for GoogleApi {
     const DIALECT: ApiDialect = DIALECT;
@@ -121,30 +120,30 @@ impl VendorApi for GoogleApi {
             project,
             authorization,
         } = account(instance, endpoint.as_deref(), timeouts)?;
-        let policies = policies::client(instance, endpoint.as_deref(), timeouts)?;
+        let policy_client = policies::client(instance, endpoint.as_deref(), timeouts)?;
         let endpoint = endpoint.unwrap_or_else(|| Self::ENDPOINT.to_owned());
-        let root = format!("{}{VERSION}", host(&endpoint));
-        let own = format!("{root}/projects/{project}");
+        let root = format!("{}{VERSION_PATH}", host(&endpoint));
+        let project_url = format!("{root}/projects/{project}");
         let client = |base: &str, timeouts: ApiTimeouts| {
             ApiClient::authorized(base, Arc::clone(&authorization), DIALECT, timeouts)
         };
-        let patient = ApiTimeouts {
-            whole: timeouts.whole.max(OPERATION_MAX),
+        let long_timeouts = ApiTimeouts {
+            total: timeouts.total.max(OPERATION_WAIT_TIMEOUT),
             ..timeouts
         };
         let vendor = Self {
-            root: client(&root, timeouts)?.limited(Self::rate_limit),
-            patient: client(&root, patient)?,
-            policies,
+            root_client: client(&root, timeouts)?.with_rate_limit(Self::rate_limit),
+            long_poll_client: client(&root, long_timeouts)?,
+            policy_client,
             former_host: OnceCell::new(),
             project,
         };
-        Ok((vendor, client(&own, timeouts)?))
+        Ok((vendor, client(&project_url, timeouts)?))
     }
 
-    /// 1,500 a minute.
+    /// The limit is 1,500 requests a minute.
     fn rate_limit<'a>(_: &HttpRequest<'a>) -> Option<ApiRequestLimit<'a>> {
-        Some(ApiRequestLimit::of_all(1_500, Duration::from_millis(40)))
+        Some(ApiRequestLimit::global(1_500, Duration::from_millis(40)))
     }
 
     async fn account(cloud: &CloudAdapter<Self>) -> Result<Option<String>, ApiError> {
@@ -153,30 +152,30 @@ impl VendorApi for GoogleApi {
 
     async fn list_objects(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         query: &[(String, String)],
     ) -> Result<Vec<Value>, ApiError> {
-        match *of {
+        match *collection {
             Self::MACHINES => machines::machines(cloud, query).await,
             Self::NETWORKS => networks::networks(cloud, query).await,
             UNFINISHED => leftovers::unfinished(cloud, query).await,
             Self::FIREWALLS => firewalls::firewalls(cloud).await,
-            _ => list(cloud.api(), of.path, query, of.many).await,
+            _ => list(cloud.api(), collection.path, query, collection.plural).await,
         }
     }
 
     async fn create_object(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         body: &Value,
     ) -> Result<Value, ApiError> {
-        let made = match *of {
+        let created = match *collection {
             Self::MACHINES => machines::create_machine(cloud, body).await?,
             Self::NETWORKS => networks::create_network(cloud, body).await?,
             Self::FIREWALLS => firewalls::create_firewall(cloud, body).await?,
-            _ => panic!("a {} comes with a network", of.one),
+            _ => panic!("a {} comes with a network", collection.singular),
         };
-        Ok(json!({ of.one: made }))
+        Ok(json!({ collection.singular: created }))
     }
 
     async fn send_change(
@@ -191,17 +190,18 @@ impl VendorApi for GoogleApi {
         }
         let ApiChange { method, path, body } = change;
         let operation = firewalls::send(cloud, method.clone(), path, body).await?;
-        // The labels of a firewall come last, and say that the changes before them were made.
-        requests::complete(cloud, &operation).await?;
+        // Wait for the operation, because a firewall's labels are written last and imply that earlier changes
+        // succeeded.
+        requests::wait_for_success(cloud, &operation).await?;
         Ok(operation)
     }
 
     async fn delete_object(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         object: &CloudObject,
     ) -> Result<Value, ApiError> {
-        match *of {
+        match *collection {
             Self::FIREWALLS => firewalls::delete_firewall(cloud, object).await,
             Self::MACHINES => {
                 let path = path_of(object.field("selfLink")?);
@@ -214,9 +214,9 @@ impl VendorApi for GoogleApi {
 
     async fn machine_types(
         cloud: &CloudAdapter<Self>,
-        wanted: &[Arc<Resource>],
+        desired: &[Arc<Resource>],
     ) -> Result<Vec<MachineTypeOffer>, ApiError> {
-        types::machine_types(cloud, wanted).await
+        types::machine_types(cloud, desired).await
     }
 
     async fn check_quotas(
@@ -232,10 +232,10 @@ impl VendorApi for GoogleApi {
 
     async fn check_policies(
         cloud: &CloudAdapter<Self>,
-        wanted: &[Arc<Resource>],
+        desired: &[Arc<Resource>],
         report: &mut PreflightReport,
     ) -> Result<(), ApiError> {
-        policies::check(cloud, wanted, report).await
+        policies::check(cloud, desired, report).await
     }
 
     async fn read_subnet(
@@ -246,8 +246,8 @@ impl VendorApi for GoogleApi {
         subnets::read_subnet(cloud, region, id).await
     }
 
-    fn has_tags(of: &ApiCollection) -> bool {
-        *of == Self::MACHINES
+    fn has_tags(collection: &ApiCollection) -> bool {
+        *collection == Self::MACHINES
     }
 
     async fn change_tags(
@@ -259,13 +259,17 @@ impl VendorApi for GoogleApi {
         instance_labels::change_labels(cloud, machine, change).await
     }
 
-    /// Machines are found by their labels. A network keeps its name, and so do the rules of a firewall,
-    /// of which only the list of all has every one.
-    fn queries(of: &ApiCollection, owner: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {
+    /// Machines are found by their labels, and networks by their names, which cannot change. Firewalls are not
+    /// filtered, because only the full list has all of a firewall's rules.
+    fn queries(
+        collection: &ApiCollection,
+        owner: &Owner,
+        search: ObjectFilter<'_>,
+    ) -> Vec<QueryPairs> {
         let label =
             |name: &str, value: &str| format!("(labels.{} = \"{value}\")", vendor_label(name));
         let ours = label(labels::UID, &format!("{:016x}", owner.uid));
-        let filter = match (*of, search) {
+        let filter = match (*collection, search) {
             (Self::MACHINES, ObjectFilter::Id(id)) => {
                 let id = id.as_str().replace('/', "_");
                 Some(format!("{ours} {}", label(labels::ID, &id)))
@@ -304,12 +308,12 @@ impl VendorApi for GoogleApi {
     }
 
     fn power(machine: &CloudObject) -> Result<PowerOptions, FieldError> {
-        power::of(machine)
+        power::options(machine)
     }
 
     fn network_cidr(network: &CloudObject) -> Result<String, FieldError> {
         let range = network.read::<Subnet>()?.ip_cidr_range;
-        range.ok_or_else(|| FieldError::missing("ipCidrRange").of(&network.name))
+        range.ok_or_else(|| FieldError::missing("ipCidrRange").within(&network.name))
     }
 
     fn rules(firewall: &CloudObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
@@ -328,27 +332,27 @@ impl VendorApi for GoogleApi {
         images::images(cloud, image).await
     }
 
-    /// Each region has a VPC network of its own, so ranges may overlap.
+    /// Each region has its own VPC network, so ranges may overlap.
     fn cidr_problem(cidr: Ipv4Net, _: &[Ipv4Net]) -> Option<String> {
-        let small = cidr.prefix_len() > LONGEST_PREFIX;
-        small.then(|| format!("is smaller than a /{LONGEST_PREFIX}"))
+        let is_too_small = cidr.prefix_len() > LONGEST_PREFIX;
+        is_too_small.then(|| format!("is smaller than a /{LONGEST_PREFIX}"))
     }
 
     async fn network_body(
         _: &CloudAdapter<Self>,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         region: &str,
         cidr: Ipv4Net,
     ) -> Result<Value, ApiError> {
-        Ok(networks::network_body(wanted, region, cidr))
+        Ok(networks::network_body(desired, region, cidr))
     }
 
     async fn firewall_body(
         cloud: &CloudAdapter<Self>,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> Result<Value, ApiError> {
-        firewalls::firewall_body(cloud, wanted, rules).await
+        firewalls::firewall_body(cloud, desired, rules).await
     }
 
     async fn machine_body(
@@ -358,7 +362,7 @@ impl VendorApi for GoogleApi {
         machine_body::machine_body(cloud, order).await
     }
 
-    /// Nothing of a network can be changed: a missing subnet is made by another creation.
+    /// A network cannot be changed. A missing subnet is created by repeating the creation.
     async fn network_changes(
         _: &CloudAdapter<Self>,
         _: &CloudObject,
@@ -372,25 +376,25 @@ impl VendorApi for GoogleApi {
     async fn firewall_changes(
         cloud: &CloudAdapter<Self>,
         firewall: &CloudObject,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> Result<Vec<ApiChange>, ApiError> {
-        firewalls::firewall_changes(cloud, firewall, wanted, rules).await
+        firewalls::firewall_changes(cloud, firewall, desired, rules).await
     }
 
     fn role_change(
         owner: &Owner,
         machine: &CloudObject,
         firewall: &ResourceId,
-        member: bool,
+        is_member: bool,
     ) -> Result<Option<ApiChange>, FieldError> {
-        machines::role_change(owner, machine, firewall, member)
+        machines::role_change(owner, machine, firewall, is_member)
     }
 
-    /// A network has machines and firewalls; a firewall has the machines of its network and region.
+    /// A network is in use by machines and firewalls. A firewall is in use by the machines of its network and region.
     async fn in_use(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         object: &CloudObject,
     ) -> Result<bool, ApiError> {
         let network: &str = typed_field(&object.body, "network")?;
@@ -400,7 +404,7 @@ impl VendorApi for GoogleApi {
         for machine in cloud.search(&Self::MACHINES, ObjectFilter::Ours).await? {
             has_machines |= machines::is_in(&machine, network, region)?;
         }
-        if has_machines || *of == Self::FIREWALLS {
+        if has_machines || *collection == Self::FIREWALLS {
             return Ok(has_machines);
         }
         let firewalls = cloud.search(&Self::FIREWALLS, ObjectFilter::Ours).await?;

@@ -1,8 +1,8 @@
 //! Hetzner Cloud: networks, firewalls, servers and volumes, over its API v1.
 //!
-//! Names are unique in a project, so creation is idempotent by name, and all objects have labels to
-//! be found by. Creations and deletions continue as actions after the answer; the engine polls
-//! them. Placement groups spread the machines of a pool, at most ten servers each.
+//! Names are unique in a project, so creation is idempotent by name, and all objects can be found by their labels.
+//! Creations and deletions continue as actions after the response, and the engine polls them. Placement groups of at
+//! most ten servers spread the machines of a pool.
 //!
 //! Does not know the DNS zones of the same API, nor the order in which resources are created and
 //! deleted: see [`crate::cloud`]. Sources: the vendor's OpenAPI document, `error.go` of its Go
@@ -44,21 +44,21 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The adapter to a project at Hetzner Cloud.
+/// The adapter for a Hetzner Cloud project.
 pub type HetznerAdapter = CloudAdapter<HetznerApi>;
 
-/// Hetzner Cloud's side of the shared adapter.
+/// The Hetzner-specific part of the shared adapter.
 #[derive(Debug)]
 pub struct HetznerApi;
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
-    offline_problems: |_, wanted| crate::cloud::offline_problems::<HetznerApi>(wanted),
+    offline_problems: |_, desired| crate::cloud::offline_problems::<HetznerApi>(desired),
     open: |instance, endpoint| Ok(Arc::new(HetznerAdapter::new(instance, endpoint)?)),
     credentials: |named, user| Ok(token(named, user)),
-    endpoint: &["HCLOUD_ENDPOINT"],
+    endpoint_variables: &["HCLOUD_ENDPOINT"],
 };
 
-const GROUPS: ApiCollection =
+const PLACEMENT_GROUPS: ApiCollection =
     ApiCollection::new("/placement_groups", "placement_groups", "placement_group");
 
 const VOLUMES: ApiCollection = ApiCollection::new("/volumes", "volumes", "volume");
@@ -81,7 +81,7 @@ impl VendorApi for HetznerApi {
     const NETWORKS: ApiCollection = ApiCollection::new("/networks", "networks", "network");
     const FIREWALLS: ApiCollection = ApiCollection::new("/firewalls", "firewalls", "firewall");
     const KEYS: ApiCollection = ApiCollection::new("/ssh_keys", "ssh_keys", "ssh_key");
-    const REGION_EXTRAS: &'static [ApiCollection] = &[Self::KEYS, GROUPS, VOLUMES];
+    const REGION_EXTRAS: &'static [ApiCollection] = &[Self::KEYS, PLACEMENT_GROUPS, VOLUMES];
     const REGIONS: ApiCollection = ApiCollection::new("/locations", "locations", "location");
 
     fn connect(
@@ -95,27 +95,28 @@ impl VendorApi for HetznerApi {
         ))
     }
 
-    /// A project has 3,600 requests, and earns one each second. Three quarters are left to other programs.
+    /// A project's bucket holds 3,600 requests and refills by one per second. Three quarters are left to other
+    /// programs.
     fn rate_limit<'a>(_: &HttpRequest<'a>) -> Option<ApiRequestLimit<'a>> {
-        Some(ApiRequestLimit::of_all(900, Duration::from_secs(1)))
+        Some(ApiRequestLimit::global(900, Duration::from_secs(1)))
     }
 
     async fn delete_object(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         object: &CloudObject,
     ) -> Result<Value, ApiError> {
-        if *of == VOLUMES {
+        if *collection == VOLUMES {
             return disks::check_gone(cloud, object).await.map(|()| Value::Null);
         }
-        cloud.delete_by_id(of, object).await
+        cloud.delete_by_id(collection, object).await
     }
 
-    fn show_disks(
+    fn add_disk_fields(
         extras: &[(ApiCollection, CloudObject)],
         listed: &mut [ProviderResource],
     ) -> Result<(), FieldError> {
-        disks::show::<Self>(extras, listed)
+        disks::add_fields::<Self>(extras, listed)
     }
 
     async fn mark_disks(
@@ -134,26 +135,32 @@ impl VendorApi for HetznerApi {
         true
     }
 
-    /// A server's volumes belong to its network, and get their tags with it.
+    /// A server's volumes belong to its network, and are tagged together with the network.
     async fn change_tags(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         object: &CloudObject,
         change: &TagChange,
     ) -> Result<(), ApiError> {
         let label_map = change.applied_to(&object.all_labels);
-        cloud.send_change(&put_labels(of, object, &label_map)).await
+        cloud
+            .send_change(&put_labels(collection, object, &label_map))
+            .await
     }
 
     fn queries(_: &ApiCollection, owner: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {
         let selector = match search {
             ObjectFilter::Id(id) => {
                 let text = id.as_str().replace('/', "_");
-                format!("{},{}=={text}", of_cluster(owner), labels::ID)
+                format!("{},{}=={text}", cluster_selector(owner), labels::ID)
             }
             ObjectFilter::Ours => {
                 let provider = &owner.provider;
-                format!("{},{}=={provider}", of_cluster(owner), labels::PROVIDER)
+                format!(
+                    "{},{}=={provider}",
+                    cluster_selector(owner),
+                    labels::PROVIDER
+                )
             }
             ObjectFilter::Owned => labels::UID.to_owned(),
             ObjectFilter::Name(name) => return vec![vec![("name".to_owned(), name.to_owned())]],
@@ -166,8 +173,8 @@ impl VendorApi for HetznerApi {
         serde_json::from_value(body["labels"].clone()).unwrap_or_default()
     }
 
-    fn check_listed(of: &ApiCollection, object: &CloudObject) -> Result<(), FieldError> {
-        responses::check(of, object)
+    fn check_listed(collection: &ApiCollection, object: &CloudObject) -> Result<(), FieldError> {
+        responses::check(collection, object)
     }
 
     fn machine(server: &CloudObject) -> Result<MachineView, FieldError> {
@@ -216,19 +223,19 @@ impl VendorApi for HetznerApi {
 
     async fn network_body(
         cloud: &CloudAdapter<Self>,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         region: &str,
         cidr: Ipv4Net,
     ) -> Result<Value, ApiError> {
-        networks::body(cloud, wanted, region, cidr).await
+        networks::body(cloud, desired, region, cidr).await
     }
 
     async fn firewall_body(
         cloud: &CloudAdapter<Self>,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> Result<Value, ApiError> {
-        Ok(firewalls::body(cloud.owner(), wanted, rules))
+        Ok(firewalls::body(cloud.owner(), desired, rules))
     }
 
     async fn machine_body(
@@ -241,55 +248,56 @@ impl VendorApi for HetznerApi {
     async fn network_changes(
         cloud: &CloudAdapter<Self>,
         network: &CloudObject,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         region: &str,
         cidr: Ipv4Net,
     ) -> Result<Vec<ApiChange>, ApiError> {
-        networks::changes(cloud, network, wanted, region, cidr).await
+        networks::changes(cloud, network, desired, region, cidr).await
     }
 
     async fn firewall_changes(
         cloud: &CloudAdapter<Self>,
         firewall: &CloudObject,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> Result<Vec<ApiChange>, ApiError> {
-        Ok(firewalls::changes(cloud.owner(), firewall, wanted, rules)?)
+        Ok(firewalls::changes(cloud.owner(), firewall, desired, rules)?)
     }
 
     fn role_change(
         _: &Owner,
         server: &CloudObject,
         firewall: &ResourceId,
-        member: bool,
+        is_member: bool,
     ) -> Result<Option<ApiChange>, FieldError> {
-        Ok(servers::role_change(server, firewall, member))
+        Ok(servers::role_change(server, firewall, is_member))
     }
 
-    /// The API would delete a network and detach its servers.
+    /// This check is needed because the API would delete a network in use, and detach its servers.
     async fn in_use(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         object: &CloudObject,
     ) -> Result<bool, ApiError> {
-        // An extra stands in for a network that somebody has deleted.
-        let is_extra = |it: &&OwnershipLabels| *of == Self::NETWORKS && it.fingerprint == 0;
+        // If somebody has deleted the network, `object` is one of its extras.
+        let is_extra = |it: &&OwnershipLabels| *collection == Self::NETWORKS && it.fingerprint == 0;
         if let Some(extra) = object.ownership.as_ref().filter(is_extra) {
             return servers::any_in(cloud, &extra.id).await;
         }
-        let holds = |to: &Application| to.server.is_some() || !to.applied_to_resources.is_empty();
-        Ok(match *of {
+        let has_servers =
+            |to: &Application| to.server.is_some() || !to.applied_to_resources.is_empty();
+        Ok(match *collection {
             Self::NETWORKS => !object.field::<Vec<u64>>("servers")?.is_empty(),
             Self::FIREWALLS => object
                 .field::<Vec<Application>>("applied_to")?
                 .iter()
-                .any(holds),
+                .any(has_servers),
             _ => false,
         })
     }
 
     fn detach_firewall(firewall: &CloudObject) -> Result<Vec<ApiChange>, FieldError> {
-        Ok(Vec::from_iter(firewalls::release(firewall)?))
+        Ok(Vec::from_iter(firewalls::detach_change(firewall)?))
     }
 
     fn failed_action(response: &Value) -> Option<(String, ApiRefusal)> {
@@ -297,33 +305,33 @@ impl VendorApi for HetznerApi {
     }
 }
 
-/// The selector for all objects of a cluster.
-fn of_cluster(owner: &Owner) -> String {
+/// Returns the label selector for all objects of a cluster.
+fn cluster_selector(owner: &Owner) -> String {
     let Owner { cluster, uid, .. } = owner;
     format!("{}=={uid:016x},{}=={cluster}", labels::UID, labels::CLUSTER)
 }
 
-fn action(of: &ApiCollection, object: &CloudObject, name: &str, body: Value) -> ApiChange {
+fn action(collection: &ApiCollection, object: &CloudObject, name: &str, body: Value) -> ApiChange {
     ApiChange {
         method: Method::POST,
-        path: format!("{}/{}/actions/{name}", of.path, object.id),
+        path: format!("{}/{}/actions/{name}", collection.path, object.id),
         body,
     }
 }
 
 fn label_change(
-    of: &ApiCollection,
+    collection: &ApiCollection,
     object: &CloudObject,
-    wanted: DesiredObject<'_>,
+    desired: DesiredObject<'_>,
 ) -> Option<ApiChange> {
-    (object.all_labels != *wanted.labels).then(|| put_labels(of, object, wanted.labels))
+    (object.all_labels != *desired.labels).then(|| put_labels(collection, object, desired.labels))
 }
 
 /// Returns the request that replaces all labels of an object.
-fn put_labels(of: &ApiCollection, object: &CloudObject, label_map: &LabelMap) -> ApiChange {
+fn put_labels(collection: &ApiCollection, object: &CloudObject, label_map: &LabelMap) -> ApiChange {
     ApiChange {
         method: Method::PUT,
-        path: format!("{}/{}", of.path, object.id),
+        path: format!("{}/{}", collection.path, object.id),
         body: json!({"labels": label_map}),
     }
 }

@@ -1,8 +1,7 @@
-//! The ssh host key of a machine. Each machine is created with a new key, so that the first login
-//! can verify it.
+//! A machine's SSH host key. Each machine is created with a new key, so that the first login can verify it.
 //!
-//! The private half goes only into the machine's first boot. The public half stays with the machine
-//! at its provider, as a label if there is no better place.
+//! The private key goes only into the machine's first boot. The public key is stored with the machine at its provider,
+//! as a label if there is no better place.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -14,15 +13,15 @@ use ssh_key::{LineEnding, PrivateKey, PublicKey};
 /// An ssh host key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HostKey {
-    /// As in an OpenSSH private key file.
+    /// The private key, in OpenSSH's file format.
     pub private: Secret,
-    /// As in an OpenSSH public key file: `ssh-ed25519 AAAA...`.
+    /// The public key, in OpenSSH's file format: `ssh-ed25519 AAAA...`.
     pub public: String,
     raw: [u8; 32],
 }
 
 impl HostKey {
-    /// Uses the operating system's random numbers.
+    /// Generates a key from the operating system's random numbers.
     ///
     /// # Panics
     /// If the operating system has no random numbers: no key would be secret then.
@@ -45,7 +44,7 @@ impl HostKey {
         }
     }
 
-    /// From both halves; `None` if the public one is no ed25519 key.
+    /// Creates a key from its private and public text. Returns `None` if the public key is not an Ed25519 key.
     pub(crate) fn from_texts(private: &str, public: &str) -> Option<Self> {
         let read = PublicKey::from_openssh(public).ok()?;
         Some(Self {
@@ -55,15 +54,15 @@ impl HostKey {
         })
     }
 
-    /// The public half as the value of a label: 45 letters, digits, `-` and `_`, with a letter at
-    /// both ends. All vendors allow such values.
+    /// Encodes the public key as a label value: 45 letters, digits, `-` and `_`, with a letter at both ends. All
+    /// vendors allow such values.
     #[must_use]
     pub fn label(&self) -> String {
         format!("k{}k", URL_SAFE_NO_PAD.encode(self.raw))
     }
 }
 
-/// The public key in a label's value, as in an OpenSSH public key file; `None` for other values.
+/// Decodes a label value to a public key in OpenSSH's format. Returns `None` if the value is not a key.
 #[must_use]
 pub fn public_key_from_label(label: &str) -> Option<String> {
     let text = label.strip_prefix('k')?.strip_suffix('k')?;

@@ -1,9 +1,7 @@
-//! Provider adapters for clouds and libvirt: they carry out the engine's calls, one file per
-//! provider.
+//! Provider adapters for clouds and libvirt, which execute the engine's calls. Each provider has one module.
 //!
-//! An adapter sends the request and returns the answer. It never retries or polls: the engine waits, and
-//! the engine decides what an error means. A request waits only for its turn, where the vendor limits their
-//! rate.
+//! An adapter sends a request and returns the response. It never retries or polls: the engine waits, and decides what
+//! an error means. A request waits only for the vendor's rate limit.
 
 mod access;
 pub mod aws;

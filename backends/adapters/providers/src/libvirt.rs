@@ -1,35 +1,31 @@
-//! The adapter to one libvirt host: networks, packet filters and machines.
+//! The adapter for one libvirt host: networks, packet filters and machines.
 //!
 //! It speaks libvirt's own RPC protocol in Rust. The C library is not linked, because a fresh
 //! machine does not have it. The crate `libvirt-pure` rejects `test:` URIs. The output of `virsh`
 //! is not a stable interface, and the state of `test:///default` ends with the process that opened
 //! it.
 //!
-//! The manifest's `endpoint` is the URI: `lxc:///system` creates containers on this host,
-//! `qemu:///system` virtual machines, `test:///default` only simulated states; `qemu+ssh://`
-//! reaches another host. libvirt does not see our own parameters: `pool` (for volumes, `default`),
-//! `roots` (for root file systems, `/var/lib/quorate/roots`), `forward` (`nat`, `open`, `route` or
-//! `isolated` for networks), `firewall` (`nwfilter` or `none`).
+//! The manifest's `endpoint` is the URI: `lxc:///system` creates containers on this host, `qemu:///system` creates
+//! virtual machines, `test:///default` only simulates states, and `qemu+ssh://` reaches another host. Quorate's own URI
+//! parameters are not passed to libvirt: `pool` (for volumes, `default`), `roots` (for root file systems,
+//! `/var/lib/quorate/roots`), `forward` (`nat`, `open`, `route` or `isolated` for networks), `firewall` (`nwfilter` or
+//! `none`).
 //!
-//! - **Ownership** is stored in the `<metadata>` of domains and networks and in the comments of
-//!   filter rules. UUIDs are derived from owner and id, so a definition never replaces a foreign
-//!   one.
-//! - **The definition is created first and deleted last.** A domain exists as long as its files, so
-//!   a crash never leaves files without an owner. During its creation and its deletion it is marked
-//!   as unfinished. If it has that mark, does not run and has no `autostart`, one of them was
-//!   interrupted: a list shows it as failed, so that it is cleaned up, and a read shows it as absent,
-//!   so that its creation is repeated from the start.
-//! - **A domain that a person has paused counts as running**, because a start would end the pause at
-//!   once. If the machine stays silent, the engine's own timeout decides. One that QEMU has paused,
-//!   as it does if the host's disk is full, counts as stopped: it is resumed, and never replaced.
-//! - **Packet filters** are nwfilters in front of each machine (containers need a port with a fixed
-//!   name for them). If the connection has no nwfilter (`test:`), or with `firewall=none`, a
-//!   network that is never started stores the firewall's spec, and **no packet is filtered**. The
-//!   rules of nwfilter for routed traffic act on replies: connections to a closed port fail, but
-//!   single packets get in.
-//! - **Addresses** stay the same for a machine's life. They are a hash of its id, moved to the next
-//!   free address of the network, and stored in the domain. The public and the private address are
-//!   the same.
+//! - **Ownership** is stored in the `<metadata>` of domains and networks and in the comments of filter rules. UUIDs are
+//!   derived from the owner and the ID, so a definition never replaces another owner's.
+//! - **The definition is created first and deleted last.** A domain exists as long as its files do, so a crash never
+//!   leaves files without an owner. During its creation and its deletion, a domain is marked as unfinished. If it has
+//!   that marker, is not running and has no `autostart`, the operation was interrupted. A list then shows it as failed,
+//!   so that it is cleaned up, and a read shows it as absent, so that its creation is repeated from the start.
+//! - **A domain that a person has paused counts as running**, because a start would immediately resume it. If the
+//!   machine stays unreachable, the engine's own timeout applies. A domain that QEMU has paused, for example because
+//!   the host's disk is full, counts as stopped: it is resumed, and never replaced.
+//! - **Packet filters** are nwfilters in front of each machine (for which containers need a port with a fixed name). If
+//!   the connection does not support nwfilter (`test:`), or with `firewall=none`, a network that is never started
+//!   stores the firewall's spec, and **no packet is filtered**. For routed traffic, nwfilter's rules act on replies:
+//!   connections to a closed port fail, but single packets get in.
+//! - **Addresses** stay the same for a machine's life. An address is a hash of the machine's ID, moved to the next free
+//!   address of the network, and stored in the domain. The public and the private address are the same.
 
 mod address;
 mod containers;
@@ -70,10 +66,9 @@ use std::sync::{Arc, PoisonError};
 use tokio::sync::Mutex;
 use uri::{HypervisorDriver, LibvirtUri};
 
-/// The URI if the manifest has none.
 const DEFAULT_ENDPOINT: &str = "qemu:///system";
 
-/// The adapter to one libvirt host.
+/// The adapter for one libvirt host.
 pub struct LibvirtAdapter {
     instance: ProviderInstance,
     target: Result<LibvirtUri, uri::LibvirtUriError>,
@@ -91,7 +86,7 @@ fn error_while(what: &str) -> impl Fn(RpcError) -> ApiError + '_ {
     move |error| error_class::api_error(what, &error)
 }
 
-/// The error for a name that a foreign object has.
+/// Returns the error for a name that another owner's object already has.
 fn name_taken(name: &str, what: &str) -> ApiError {
     let message = format!("there is a {what} called {name} that this cluster did not create");
     ApiError::new(ErrorClass::Exists, message)
@@ -127,22 +122,22 @@ impl LibvirtAdapter {
     }
 
     async fn session_with(&self, target: &LibvirtUri) -> Result<Arc<HypervisorSession>, RpcError> {
-        let mut kept = self.session.lock().await;
-        if let Some(session) = kept.as_ref().filter(|session| !session.must_reconnect()) {
+        let mut current = self.session.lock().await;
+        if let Some(session) = current.as_ref().filter(|session| !session.must_reconnect()) {
             return Ok(Arc::clone(session));
         }
         let session = Arc::new(HypervisorSession::open(target, &self.ssh).await?);
-        *kept = Some(Arc::clone(&session));
+        *current = Some(Arc::clone(&session));
         Ok(session)
     }
 
     fn lock_for(&self, id: &ResourceId) -> Arc<Mutex<()>> {
         // The map is valid after any panic.
-        let mut turns = self.locks.lock().unwrap_or_else(PoisonError::into_inner);
-        Arc::clone(turns.entry(id.clone()).or_default())
+        let mut locks = self.locks.lock().unwrap_or_else(PoisonError::into_inner);
+        Arc::clone(locks.entry(id.clone()).or_default())
     }
 
-    /// Reads, updates and deletions treat a foreign object of the same name as absent.
+    /// Treats another owner's object with the same name as absent, for reads, updates and deletions.
     #[expect(clippy::unused_self, reason = "a method reads better at the call")]
     fn ignore_foreign<T>(&self, found: Result<Option<T>, ApiError>) -> Result<Option<T>, ApiError> {
         match found {
@@ -151,7 +146,7 @@ impl LibvirtAdapter {
         }
     }
 
-    async fn carry_out(&self, call: &Call) -> CallResult {
+    async fn execute(&self, call: &Call) -> CallResult {
         match (call.verb, call.kind) {
             (Verb::List, _) => self.list().await,
             (Verb::Await, Kind::Network) => self.read_network(&call.target).await,
@@ -193,14 +188,14 @@ impl LibvirtAdapter {
         }
     }
 
-    async fn create_or_update(&self, call: &Call, wanted: &Resource) -> CallResult {
+    async fn create_or_update(&self, call: &Call, desired: &Resource) -> CallResult {
         let creates = call.verb == Verb::Create;
         match (call.kind, creates) {
-            (Kind::Network, true) => self.create_network(wanted, call.key).await,
-            (Kind::Network, false) => self.update_network(wanted, call.key).await,
-            (Kind::Firewall, _) => self.put_firewall(wanted, call.key, creates).await,
-            (Kind::Machine, true) => self.create_machine(wanted, call.key).await,
-            (Kind::Machine, false) => self.update_machine(wanted, call.key).await,
+            (Kind::Network, true) => self.create_network(desired, call.key).await,
+            (Kind::Network, false) => self.update_network(desired, call.key).await,
+            (Kind::Firewall, _) => self.put_firewall(desired, call.key, creates).await,
+            (Kind::Machine, true) => self.create_machine(desired, call.key).await,
+            (Kind::Machine, false) => self.update_machine(desired, call.key).await,
             (other, _) => panic!("the caller excludes a {other}"),
         }
     }
@@ -210,40 +205,40 @@ impl LibvirtAdapter {
             let message = format!("{} {}: {why}", call.verb, call.target);
             Err(ApiError::new(ErrorClass::Invalid, message))
         };
-        let Some(wanted) = call.resource.as_deref() else {
+        let Some(desired) = call.resource.as_deref() else {
             return bad("the spec is missing");
         };
-        if wanted.id != call.target || wanted.spec.kind() != call.kind {
+        if desired.id != call.target || desired.spec.kind() != call.kind {
             return bad("the spec belongs to another resource");
         }
-        Ok(wanted)
+        Ok(desired)
     }
 }
 
 impl ProviderAdapter for LibvirtAdapter {
     fn call<'a>(&'a self, call: &'a Call) -> BoxFuture<'a, CallResult> {
-        Box::pin(self.carry_out(call))
+        Box::pin(self.execute(call))
     }
 
-    fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
-        Box::pin(async move { self.preflight_problems(wanted).await.into() })
+    fn preflight<'a>(&'a self, desired: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
+        Box::pin(async move { self.preflight_problems(desired).await.into() })
     }
 
     fn owners(&self) -> BoxFuture<'_, Result<Vec<Owner>, ApiError>> {
         Box::pin(self.all_owners())
     }
 
-    /// A daemon works on five requests of a client at once (`max_client_requests`), and one
-    /// creation needs several. A container is a copy of files and uses this host's processors, so
-    /// the engine creates one at a time, the most needed first.
+    /// A daemon handles five concurrent requests per client (`max_client_requests`), and one creation needs several.
+    /// Creating a container copies files and uses this host's processors, so the engine creates containers one at a
+    /// time, the most urgent first.
     fn limit(&self) -> Option<AdapterLimits> {
-        let copies = matches!(&self.target, Ok(target) if target.driver == HypervisorDriver::Lxc);
-        let in_flight = if copies { 1 } else { 4 };
+        let is_lxc = matches!(&self.target, Ok(target) if target.driver == HypervisorDriver::Lxc);
+        let in_flight = if is_lxc { 1 } else { 4 };
         Some(AdapterLimits {
             in_flight,
             burst: in_flight,
             refill: Span::ZERO,
-            // A cancelled start ends or is undone in this time.
+            // A cancelled start finishes or is undone within this time.
             settle: Span::from_secs(3),
             poll: None,
         })

@@ -1,7 +1,7 @@
 //! Oracle Cloud Infrastructure (OCI): VCNs, network security groups and instances in one compartment.
 //!
-//! All labels of an object are one word in a free-form tag. A VCN or a group needs several requests, and has
-//! the fingerprint 0 until the last one. Source: the vendor's SDK for Python.
+//! An object's ownership labels are encoded as one word in a free-form tag. Creating a VCN or a group takes several
+//! requests; its fingerprint is 0 until the last one. Source: the vendor's SDK for Python.
 
 mod firewalls;
 mod instances;
@@ -39,40 +39,40 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 use tags::TAG;
 
-/// The adapter to a compartment at OCI.
+/// The adapter for an OCI compartment.
 pub type OciAdapter = CloudAdapter<OciApi>;
 
-/// OCI's side of the shared adapter.
+/// The OCI-specific part of the shared cloud adapter.
 pub struct OciApi {
     account: OciAccount,
-    memory: Mutex<OciMemory>,
+    cache: Mutex<OciCache>,
 }
 
 #[derive(Default)]
-struct OciMemory {
-    /// The regions that lists cover.
+struct OciCache {
+    /// The regions in which objects are listed.
     regions: BTreeSet<String>,
     /// The primary VNIC of each instance, and when it was read.
     vnics: BTreeMap<String, (Instant, Value)>,
-    /// The OCID of each of our firewalls, by its resource ID.
+    /// The OCID of each of the cluster's firewalls, by resource ID.
     groups: BTreeMap<String, String>,
     /// The shapes of each region, by name.
     shapes: BTreeMap<String, BTreeMap<String, shapes::Shape>>,
 }
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
-    offline_problems: |_, wanted| crate::cloud::offline_problems::<OciApi>(wanted),
+    offline_problems: |_, desired| crate::cloud::offline_problems::<OciApi>(desired),
     open: |instance, endpoint| Ok(Arc::new(OciAdapter::new(instance, endpoint)?)),
     credentials,
-    endpoint: &["OCI_ENDPOINT"],
+    endpoint_variables: &["OCI_ENDPOINT"],
 };
 
 const VOLUMES: ApiCollection = ApiCollection::new("/volumes", "volumes", "volume");
 
 impl OciAdapter {
-    fn oci_memory(&self) -> MutexGuard<'_, OciMemory> {
-        let memory = self.vendor().memory.lock();
-        memory.unwrap_or_else(PoisonError::into_inner)
+    fn oci_cache(&self) -> MutexGuard<'_, OciCache> {
+        let cache = self.vendor().cache.lock();
+        cache.unwrap_or_else(PoisonError::into_inner)
     }
 
     fn iaas(&self, region: &str) -> ApiResult<Arc<OciService>> {
@@ -104,14 +104,14 @@ impl VendorApi for OciApi {
         timeouts: ApiTimeouts,
     ) -> Result<(Self, ApiClient), PreflightProblem> {
         let account = OciAccount::new(instance, endpoint, timeouts)?;
-        let mut memory = OciMemory::default();
+        let mut cache = OciCache::default();
         if instance.regions.is_empty() {
-            memory.regions.extend(account.region.clone())
+            cache.regions.extend(account.region.clone())
         } else {
-            memory.regions.clone_from(&instance.regions)
+            cache.regions.clone_from(&instance.regions)
         }
-        let (identity, memory) = (account.open("identity", None)?, Mutex::new(memory));
-        Ok((Self { account, memory }, identity.api))
+        let (identity, cache) = (account.open("identity", None)?, Mutex::new(cache));
+        Ok((Self { account, cache }, identity.api))
     }
 
     async fn account(cloud: &OciAdapter) -> ApiResult<Option<String>> {
@@ -119,7 +119,7 @@ impl VendorApi for OciApi {
         Ok(Some(format!("compartment {compartment}")))
     }
 
-    /// Lists cannot filter by tags. The query says which of our objects need details: one, or all.
+    /// List requests cannot filter by tags. The query only selects whether one or all of our objects need details.
     fn queries(_: &ApiCollection, _: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {
         let name = match search {
             ObjectFilter::Id(id) => labels::object_name(id),
@@ -132,22 +132,22 @@ impl VendorApi for OciApi {
 
     async fn list_objects(
         cloud: &OciAdapter,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         query: &[(String, String)],
     ) -> ApiResult<Vec<Value>> {
-        if *of == Self::REGIONS {
+        if *collection == Self::REGIONS {
             return objects::regions(cloud).await;
         }
-        let (regions, mut all) = (cloud.oci_memory().regions.clone(), Vec::new());
+        let (regions, mut all) = (cloud.oci_cache().regions.clone(), Vec::new());
         for region in regions {
-            all.extend(list_in(cloud, of, &region).await?);
+            all.extend(list_in(cloud, collection, &region).await?);
         }
         let mut reads = Vec::new();
         for object in &mut all {
             if let (Some(ours), Some((_, name))) = (cloud.our_labels(object), query.first())
                 && (name.is_empty() || *name == labels::object_name(&ours.id))
             {
-                reads.push(add_details(cloud, of, object));
+                reads.push(add_details(cloud, collection, object));
             }
         }
         try_join_all(reads).await?;
@@ -156,17 +156,17 @@ impl VendorApi for OciApi {
 
     async fn create_object(
         cloud: &OciAdapter,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         order: &Value,
     ) -> ApiResult<Value> {
-        let mut object = objects::find_or_create(cloud, of, order).await?;
+        let mut object = objects::find_or_create(cloud, collection, order).await?;
         if matches!(&object.ownership, Some(it) if it.fingerprint == 0) {
-            let mut changes = match *of {
+            let mut changes = match *collection {
                 Self::NETWORKS => networks::complete(cloud, &object).await?,
                 _ => firewalls::changes(&object, &typed_field::<Vec<_>>(order, "rules")?)?,
             };
             let label_map: LabelMap = typed_field(order, "labels")?;
-            changes.extend(relabel(of, &object, &label_map));
+            changes.extend(relabel(collection, &object, &label_map));
             for change in &changes {
                 let sent = cloud.send_change(change).await;
                 sent.map_err(objects::retry_404)?;
@@ -174,10 +174,10 @@ impl VendorApi for OciApi {
             object.body["freeformTags"][TAG] = labels::encode_word(&label_map).into();
             object.body["rules"] = order["rules"].clone();
         }
-        Ok(json!({ of.one: object.body }))
+        Ok(json!({ collection.singular: object.body }))
     }
 
-    /// The path of a change begins with its region. A change without a path has to wait.
+    /// The change's `path` is prefixed with its region. An empty path means that the instance has no VNIC yet.
     async fn send_change(cloud: &OciAdapter, change: &ApiChange) -> ApiResult<Value> {
         let Some((region, path)) = change.path.split_once(' ') else {
             return Err(ApiError::new(ErrorClass::Busy, "a machine has no VNIC yet"));
@@ -185,26 +185,28 @@ impl VendorApi for OciApi {
         let (api, method) = (cloud.iaas(region)?, change.method.clone());
         let response = api.send(method, path, &change.body).await;
         let is_other = |vnic: &Value| vnic["id"] != path.trim_start_matches("/vnics/");
-        cloud.oci_memory().vnics.retain(|_, it| is_other(&it.1));
+        cloud.oci_cache().vnics.retain(|_, it| is_other(&it.1));
         response
     }
 
     async fn delete_object(
         cloud: &OciAdapter,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         object: &CloudObject,
     ) -> ApiResult<Value> {
-        let mut path = format!("{}/{}", of.path, object.id);
-        match *of {
+        let mut path = format!("{}/{}", collection.path, object.id);
+        match *collection {
             _ if object.body["lifecycleState"] == "TERMINATING" => return Ok(Value::Null),
             // By default, OCI keeps the data volumes and bills them.
             Self::MACHINES => path.push_str("?preserveDataVolumesCreatedAtLaunch=false"),
-            Self::NETWORKS => networks::dismantle(cloud, object).await?,
+            Self::NETWORKS => networks::delete_parts(cloud, object).await?,
             // OCI deletes only empty groups.
             Self::FIREWALLS => {
-                cloud.oci_memory().vnics.clear();
+                cloud.oci_cache().vnics.clear();
                 for instance in cloud.search(&Self::MACHINES, ObjectFilter::Ours).await? {
-                    if let Some(change) = firewalls::membership(&instance, &object.id, false)? {
+                    if let Some(change) =
+                        firewalls::membership_change(&instance, &object.id, false)?
+                    {
                         cloud.send_change(&change).await?;
                     }
                 }
@@ -221,8 +223,8 @@ impl VendorApi for OciApi {
         Self::send_change(cloud, &change(Method::DELETE, object, &path, Value::Null)).await
     }
 
-    /// Adds to each network the volumes whose instance was preempted, or terminated by somebody else.
-    fn show_disks(
+    /// Lists in each network the volumes whose instance was preempted, or terminated outside Quorate.
+    fn add_disk_fields(
         volumes: &[(ApiCollection, CloudObject)],
         listed: &mut [ProviderResource],
     ) -> Result<(), FieldError> {
@@ -243,7 +245,7 @@ impl VendorApi for OciApi {
         Ok(())
     }
 
-    /// A launch request cannot tag a volume, so a volume has its labels in its name.
+    /// A launch request cannot tag a volume, so a volume's labels are encoded in its name.
     fn labels_of(body: &Value) -> LabelMap {
         if body["sizeInMBs"].is_null() && body["sizeInGBs"].is_null() {
             return tags::read(body);
@@ -252,25 +254,25 @@ impl VendorApi for OciApi {
         word.and_then(labels::decode_word).unwrap_or_default()
     }
 
-    fn has_tags(of: &ApiCollection) -> bool {
-        *of != VOLUMES
+    fn has_tags(collection: &ApiCollection) -> bool {
+        *collection != VOLUMES
     }
 
     async fn change_tags(
         cloud: &OciAdapter,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         object: &CloudObject,
         change: &TagChange,
     ) -> ApiResult<()> {
-        networks::update_tags(cloud, of, object, change).await
+        networks::update_tags(cloud, collection, object, change).await
     }
 
-    fn check_listed(of: &ApiCollection, object: &CloudObject) -> Result<(), FieldError> {
-        let with_labels = match *of {
+    fn check_listed(collection: &ApiCollection, object: &CloudObject) -> Result<(), FieldError> {
+        let label_field = match *collection {
             VOLUMES => "displayName",
             _ => "freeformTags",
         };
-        typed_field::<Value>(&object.body, with_labels).map(drop)
+        typed_field::<Value>(&object.body, label_field).map(drop)
     }
 
     fn machine(instance: &CloudObject) -> Result<MachineView, FieldError> {
@@ -298,7 +300,7 @@ impl VendorApi for OciApi {
 
     fn rules(group: &CloudObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
         let all: Vec<Value> = typed_field(&group.body, "rules")?;
-        firewalls::read_all(&all).map(FirewallRule::with_merged_peers)
+        firewalls::parse_rules(&all).map(FirewallRule::with_merged_peers)
     }
 
     async fn machine_types(
@@ -330,24 +332,24 @@ impl VendorApi for OciApi {
         (!fits).then(|| "is not between a /16 and a /30".to_owned())
     }
 
-    /// Rules may name IPv6 ranges only in a VCN with IPv6. The subnet has none.
+    /// Rules may contain IPv6 ranges only if the VCN has IPv6. The subnet has no IPv6 range.
     async fn network_body(
         _: &OciAdapter,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         region: &str,
         cidr: Ipv4Net,
     ) -> ApiResult<Value> {
         let body = json!({"cidrBlocks": [cidr], "isIpv6Enabled": true});
-        Ok(new_body(wanted, region, &body))
+        Ok(new_body(desired, region, &body))
     }
 
     async fn firewall_body(
         _: &OciAdapter,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> ApiResult<Value> {
-        let mut order = new_body(wanted, labels::region_of(&wanted.resource.id), &json!({}));
-        order["rules"] = firewalls::requests(rules).into();
+        let mut order = new_body(desired, labels::region_of(&desired.resource.id), &json!({}));
+        order["rules"] = firewalls::rule_bodies(rules).into();
         Ok(order)
     }
 
@@ -359,11 +361,11 @@ impl VendorApi for OciApi {
     async fn network_changes(
         cloud: &OciAdapter,
         vcn: &CloudObject,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         _: &str,
         _: Ipv4Net,
     ) -> ApiResult<Vec<ApiChange>> {
-        let Some(last) = relabel(&Self::NETWORKS, vcn, wanted.labels) else {
+        let Some(last) = relabel(&Self::NETWORKS, vcn, desired.labels) else {
             return Ok(Vec::new());
         };
         Ok([networks::complete(cloud, vcn).await?, vec![last]].concat())
@@ -372,13 +374,13 @@ impl VendorApi for OciApi {
     async fn firewall_changes(
         cloud: &OciAdapter,
         group: &CloudObject,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> ApiResult<Vec<ApiChange>> {
-        // The members of the group are compared next.
-        cloud.oci_memory().vnics.clear();
-        let mut changes = firewalls::changes(group, &firewalls::requests(rules))?;
-        changes.extend(relabel(&Self::FIREWALLS, group, wanted.labels));
+        // Group membership is compared next, which requires current VNICs.
+        cloud.oci_cache().vnics.clear();
+        let mut changes = firewalls::changes(group, &firewalls::rule_bodies(rules))?;
+        changes.extend(relabel(&Self::FIREWALLS, group, desired.labels));
         Ok(changes)
     }
 
@@ -389,7 +391,7 @@ impl VendorApi for OciApi {
         member: bool,
     ) -> Result<Option<ApiChange>, FieldError> {
         let group = typed_field(&instance.body["groups"], firewall.as_str())?;
-        firewalls::membership(instance, group, member)
+        firewalls::membership_change(instance, group, member)
     }
 
     async fn in_use(cloud: &OciAdapter, _: &ApiCollection, it: &CloudObject) -> ApiResult<bool> {

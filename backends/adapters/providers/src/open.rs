@@ -1,6 +1,6 @@
 //! Chooses the adapter for a provider instance, and finds its credentials.
 //!
-//! What a vendor has of its own is in the `ACCESS` of its module.
+//! The vendor-specific parts are in the `ACCESS` constant of each vendor's module.
 
 use crate::access::VendorAccess;
 use crate::{
@@ -16,15 +16,15 @@ use std::sync::Arc;
 
 const LIBVIRT: VendorAccess = VendorAccess {
     open: |instance, _| Ok(Arc::new(LibvirtAdapter::new(instance))),
-    offline_problems: |instance, wanted| {
-        LibvirtAdapter::new(instance.clone()).offline_problems(wanted)
+    offline_problems: |instance, desired| {
+        LibvirtAdapter::new(instance.clone()).offline_problems(desired)
     },
     ..VendorAccess::NONE
 };
 
-/// It keeps only names: the adapter is in another crate.
+/// Cloudflare only provides DNS, and its adapter is in another crate.
 const CLOUDFLARE: VendorAccess = VendorAccess {
-    credentials: |named, user| Ok(cloudflare::token(named, user)),
+    credentials: |configured, user| Ok(cloudflare::token(configured, user)),
     ..VendorAccess::NONE
 };
 
@@ -46,8 +46,8 @@ fn access(kind: ProviderKind) -> VendorAccess {
     }
 }
 
-/// Opens the adapter to a provider instance. `endpoint` comes from outside the manifest, for
-/// example from HCLOUD_ENDPOINT; the manifest's own endpoint has priority.
+/// Opens the adapter for a provider instance. `endpoint` comes from outside the manifest, for example from
+/// HCLOUD_ENDPOINT; the manifest's endpoint takes precedence.
 ///
 /// # Errors
 /// The provider's type creates no machines, its credentials are missing, or its endpoint is not a URL.
@@ -58,28 +58,28 @@ pub fn open(
     (access(instance.provider.kind).open)(instance, endpoint)
 }
 
-/// Returns the problems that a provider's preflight check finds in every account. Makes no request.
+/// Returns the preflight problems that do not depend on the account. Sends no request.
 #[must_use]
 pub fn offline_problems(
     instance: &ProviderInstance,
-    wanted: &[Arc<Resource>],
+    desired: &[Arc<Resource>],
 ) -> Vec<PreflightProblem> {
-    (access(instance.provider.kind).offline_problems)(instance, wanted)
+    (access(instance.provider.kind).offline_problems)(instance, desired)
 }
 
-/// The credentials of a provider. `named` is the text that the manifest refers to; without it they come
+/// Returns a provider's credentials. `configured` is the text that the manifest refers to. Without it, they are read
 /// from where the vendor's own tools read them, if there are any.
 ///
 /// # Errors
-/// They are incomplete.
+/// The credentials are incomplete.
 pub fn credentials(
     provider: &Provider,
-    named: Option<String>,
+    configured: Option<String>,
     user: &UserEnvironment,
 ) -> Result<Option<Secret>, PreflightProblem> {
-    let found = match (provider.kind, &provider.profile, &named) {
+    let found = match (provider.kind, &provider.profile, &configured) {
         (ProviderKind::Aws, Some(profile), None) => profile_credentials(profile, user).map(Some),
-        _ => (access(provider.kind).credentials)(named, user),
+        _ => (access(provider.kind).credentials)(configured, user),
     };
     match found {
         Ok(text) => Ok(text.map(|text| Secret::new(text.trim()))),
@@ -90,10 +90,10 @@ pub fn credentials(
     }
 }
 
-/// The address of a provider's API, if the user's environment sets one.
+/// Returns the URL of a provider's API, if the user's environment sets one.
 #[must_use]
 pub fn endpoint(kind: ProviderKind, user: &UserEnvironment) -> Option<String> {
-    user.first(access(kind).endpoint)
+    user.first_var(access(kind).endpoint_variables)
 }
 
 #[cfg(test)]
@@ -110,7 +110,7 @@ mod tests {
         ProviderInstance::new("shop", 1, provider, secret.map(Secret::new))
     }
 
-    fn refusal(instance: ProviderInstance, endpoint: Option<&str>) -> PreflightProblem {
+    fn open_error(instance: ProviderInstance, endpoint: Option<&str>) -> PreflightProblem {
         match open(instance, endpoint.map(str::to_owned)) {
             Ok(_) => panic!("it is to be refused"),
             Err(problem) => problem,
@@ -145,14 +145,17 @@ mod tests {
                 .into(),
             home: None,
         };
-        let of = |kind: &str, named: Option<&str>| {
+        let lookup = |kind: &str, configured: Option<&str>| {
             let provider = instance(kind, None, None).provider;
-            credentials(&provider, named.map(str::to_owned), &user).unwrap()
+            credentials(&provider, configured.map(str::to_owned), &user).unwrap()
         };
-        assert_eq!(of("digitalocean", None), Some(Secret::new("first")));
-        assert_eq!(of("digitalocean", Some("own")), Some(Secret::new("own")));
-        assert_eq!(of("hetzner", None), None);
-        assert_eq!(of("cloudflare", None), Some(Secret::new("third")));
+        assert_eq!(lookup("digitalocean", None), Some(Secret::new("first")));
+        assert_eq!(
+            lookup("digitalocean", Some("own")),
+            Some(Secret::new("own"))
+        );
+        assert_eq!(lookup("hetzner", None), None);
+        assert_eq!(lookup("cloudflare", None), Some(Secret::new("third")));
         let found = endpoint(ProviderKind::Hetzner, &user);
         assert_eq!(found.as_deref(), Some("http://127.0.0.1:1"));
         assert_eq!(endpoint(ProviderKind::Digitalocean, &user), None);
@@ -174,11 +177,11 @@ mod tests {
 
     #[test]
     fn open_refuses_a_missing_token_and_an_unencrypted_endpoint() {
-        let missing = refusal(instance("hetzner", None, None), None);
+        let missing = open_error(instance("hetzner", None, None), None);
         assert!(missing.fix.contains("HCLOUD_TOKEN"), "{missing:?}");
-        let blank = refusal(instance("hetzner", Some(" \n"), None), None);
+        let blank = open_error(instance("hetzner", Some(" \n"), None), None);
         assert_eq!(blank, missing);
-        let broken = refusal(instance("hetzner", Some("hunter2\u{1}"), None), None);
+        let broken = open_error(instance("hetzner", Some("hunter2\u{1}"), None), None);
         assert!(!format!("{broken:?}").contains("hunter2"), "{broken:?}");
         let wrong = [
             "http://api.example/v1",
@@ -187,10 +190,10 @@ mod tests {
             "nonsense",
         ];
         for wrong in wrong {
-            let problem = refusal(instance("hetzner", Some("t"), None), Some(wrong));
+            let problem = open_error(instance("hetzner", Some("t"), None), Some(wrong));
             assert!(problem.what.contains(wrong), "{problem:?}");
         }
-        // The manifest's endpoint has priority.
+        // The manifest's endpoint takes precedence.
         let own = instance("hetzner", Some("t"), Some("http://127.0.0.1:9/v1"));
         assert!(open(own, Some("nonsense".to_owned())).is_ok());
     }

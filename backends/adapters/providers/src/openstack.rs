@@ -1,11 +1,11 @@
-//! OpenStack: networks, security groups and servers, by Keystone, Neutron, Nova and Glance.
+//! OpenStack: networks, security groups and servers, managed through Keystone, Neutron, Nova and Glance.
 //!
-//! A provider is one project in one region. No name is unique there and nothing takes an idempotency
-//! key, so every creation looks first, and continues what an earlier attempt began (`creation.rs`).
-//! Machines have a floating address, or one of a public network itself.
+//! A provider is one project in one region. OpenStack has neither unique names nor idempotency keys, so every creation
+//! first looks for the object, and resumes an earlier attempt (`creation.rs`). A machine has either a floating IP or an
+//! address directly on a public network.
 //!
-//! Does not know Designate, Octavia and Cinder. Sources: the API references of the services, and what a
-//! Nova 26 and a Neutron 21 answer.
+//! Does not call Designate, Octavia or Cinder. Sources: the services' API references, and the responses of Nova 26 and
+//! Neutron 21.
 
 mod account;
 mod creation;
@@ -52,26 +52,26 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio::sync::OnceCell;
 
-/// The adapter to a project in one region of an OpenStack cloud.
+/// The adapter for a project in one region of an OpenStack cloud.
 pub type OpenStackAdapter = CloudAdapter<OpenStackApi>;
 
-/// OpenStack's side of the shared adapter.
+/// The OpenStack-specific part of the shared cloud adapter.
 pub struct OpenStackApi {
     account: Account,
     token: Arc<dyn Authorize>,
     timeouts: ApiTimeouts,
-    /// For the key pair of the servers.
+    /// The public key for the servers' key pair.
     ssh_key: Option<String>,
     services: OnceCell<Services>,
-    public: OnceCell<PublicNetwork>,
+    public_network: OnceCell<PublicNetwork>,
 }
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
-    offline_problems: |_, wanted| crate::cloud::offline_problems::<OpenStackApi>(wanted),
+    offline_problems: |_, desired| crate::cloud::offline_problems::<OpenStackApi>(desired),
     open: |instance, endpoint| Ok(Arc::new(OpenStackAdapter::new(instance, endpoint)?)),
     credentials: account::credentials,
-    // OS_AUTH_URL belongs to the account: another one of a clouds.yaml would get its password.
-    endpoint: &[],
+    // OS_AUTH_URL is part of the account. As an override, it would receive the password of a clouds.yaml account.
+    endpoint_variables: &[],
 };
 
 /// The prefix length of the smallest network.
@@ -79,16 +79,16 @@ const LONGEST_PREFIX: u8 = 28;
 
 impl VendorApi for OpenStackApi {
     const DIALECT: ApiDialect = DIALECT;
-    /// Every cloud has its own.
+    /// There is no default: every OpenStack cloud has its own endpoint.
     const ENDPOINT: &'static str = "";
     const ENDPOINT_FIX: &'static str = "check that the provider's `endpoint` (or else `auth_url` in the login's clouds.yaml, or \
          OS_AUTH_URL without one) is the address of Keystone";
     const IMAGE_FIX: &'static str =
         "use an image that `openstack image list` shows, by its name or ID";
-    /// Small clouds answer slowly.
+    /// Small clouds respond slowly.
     const IN_FLIGHT: u32 = 20;
     const PER_PAGE: &'static str = "1000";
-    /// Creations look for the name themselves.
+    /// `create_object` itself checks that the name is free.
     const UNIQUE_NAMES: bool = true;
     const MACHINES_PER_NETWORK: usize = 10_000;
 
@@ -122,12 +122,12 @@ impl VendorApi for OpenStackApi {
             timeouts,
             ssh_key: instance.ssh_keys.iter().find(is_key).cloned(),
             services: OnceCell::new(),
-            public: OnceCell::new(),
+            public_network: OnceCell::new(),
         };
         Ok((vendor, api))
     }
 
-    /// Each cloud has its own limits, most have none.
+    /// Rate limits differ between clouds, and most have none.
     fn rate_limit<'a>(_: &HttpRequest<'a>) -> Option<ApiRequestLimit<'a>> {
         None
     }
@@ -139,7 +139,7 @@ impl VendorApi for OpenStackApi {
 
     async fn list_objects(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         query: &[(String, String)],
     ) -> Result<Vec<Value>, ApiError> {
         let Services {
@@ -148,10 +148,10 @@ impl VendorApi for OpenStackApi {
             network,
             ..
         } = services(cloud).await?;
-        let api = match *of {
+        let api = match *collection {
             Self::REGIONS => return Ok(vec![json!({ "name": region })]),
-            _ if DEPENDENTS.contains(of) => {
-                return dependents::list(cloud, of, !query.is_empty()).await;
+            _ if DEPENDENTS.contains(collection) => {
+                return dependents::list(cloud, collection, !query.is_empty()).await;
             }
             Self::MACHINES => compute,
             _ => network,
@@ -160,17 +160,17 @@ impl VendorApi for OpenStackApi {
             .iter()
             .map(|(name, value)| (name.as_str(), value.as_str()))
             .collect();
-        let mut found: Vec<Value> = api.list(of.path, &query, of.many).await?;
+        let mut found: Vec<Value> = api.list(collection.path, &query, collection.plural).await?;
         found.retain(|object| !LabeledObject::read(object).is_dependent());
         Ok(found)
     }
 
     async fn create_object(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         body: &Value,
     ) -> Result<Value, ApiError> {
-        match *of {
+        match *collection {
             Self::MACHINES => machines::create(cloud, &typed(body)?).await,
             Self::NETWORKS => networks::create(cloud, &typed(body)?).await,
             _ => groups::create(cloud, &typed(body)?).await,
@@ -196,16 +196,18 @@ impl VendorApi for OpenStackApi {
 
     async fn delete_object(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         object: &CloudObject,
     ) -> Result<Value, ApiError> {
-        match *of {
+        match *collection {
             Self::MACHINES => machines::delete(cloud, object).await,
             Self::FIREWALLS => groups::delete(cloud, &object.id).await,
-            _ if DEPENDENTS.contains(of) => dependents::delete(cloud, of, object).await,
+            _ if DEPENDENTS.contains(collection) => {
+                dependents::delete(cloud, collection, object).await
+            }
             _ => {
                 let Services { network, .. } = services(cloud).await?;
-                let path = format!("{}/{}", of.path, object.id);
+                let path = format!("{}/{}", collection.path, object.id);
                 network.change(Method::DELETE, &path, None).await
             }
         }
@@ -237,15 +239,15 @@ impl VendorApi for OpenStackApi {
         Ok(())
     }
 
-    /// A search by name is fast. A server that was renamed is found among all of them.
-    fn queries(of: &ApiCollection, _: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {
+    /// Searching by name is fast. A renamed server is found by listing all servers.
+    fn queries(collection: &ApiCollection, _: &Owner, search: ObjectFilter<'_>) -> Vec<QueryPairs> {
         let named = |name: &str| vec![("name".to_owned(), name.to_owned())];
         match search {
-            ObjectFilter::Id(id) if *of == Self::MACHINES => {
+            ObjectFilter::Id(id) if *collection == Self::MACHINES => {
                 vec![named(&labels::object_name(id)), QueryPairs::new()]
             }
-            // For the deletion of its network.
-            ObjectFilter::Id(id) if DEPENDENTS.contains(of) => vec![named(id.as_str())],
+            // Dependent objects are searched by ID when their network is deleted.
+            ObjectFilter::Id(id) if DEPENDENTS.contains(collection) => vec![named(id.as_str())],
             ObjectFilter::Name(name) => vec![named(name)],
             _ => vec![QueryPairs::new()],
         }
@@ -256,8 +258,8 @@ impl VendorApi for OpenStackApi {
     }
 
     /// Only servers have metadata.
-    fn has_tags(of: &ApiCollection) -> bool {
-        *of == Self::MACHINES
+    fn has_tags(collection: &ApiCollection) -> bool {
+        *collection == Self::MACHINES
     }
 
     async fn change_tags(
@@ -275,11 +277,11 @@ impl VendorApi for OpenStackApi {
         cloud.send_change(&request).await
     }
 
-    /// Without its labels an object would look like one of somebody else.
-    fn check_listed(of: &ApiCollection, object: &CloudObject) -> Result<(), FieldError> {
-        match *of {
+    /// An object that is listed without its labels would appear to belong to another owner.
+    fn check_listed(collection: &ApiCollection, object: &CloudObject) -> Result<(), FieldError> {
+        match *collection {
             Self::MACHINES => typed_field::<LabelMap>(&object.body, "metadata").map(drop),
-            _ if DEPENDENTS.contains(of) => Ok(()),
+            _ if DEPENDENTS.contains(collection) => Ok(()),
             _ => typed_field::<Option<&str>>(&object.body, "description").map(drop),
         }
     }
@@ -289,7 +291,7 @@ impl VendorApi for OpenStackApi {
     }
 
     fn power(server: &CloudObject) -> Result<PowerOptions, FieldError> {
-        Ok(power::of(&server.read()?))
+        Ok(power::options(&server.read()?))
     }
 
     fn network_cidr(network: &CloudObject) -> Result<String, FieldError> {
@@ -319,19 +321,19 @@ impl VendorApi for OpenStackApi {
 
     async fn network_body(
         cloud: &CloudAdapter<Self>,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         region: &str,
         cidr: Ipv4Net,
     ) -> Result<Value, ApiError> {
-        Ok(networks::body(cloud, wanted, region, cidr))
+        Ok(networks::body(cloud, desired, region, cidr))
     }
 
     async fn firewall_body(
         cloud: &CloudAdapter<Self>,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> Result<Value, ApiError> {
-        Ok(groups::body(cloud, wanted, rules))
+        Ok(groups::body(cloud, desired, rules))
     }
 
     async fn machine_body(
@@ -344,11 +346,11 @@ impl VendorApi for OpenStackApi {
     async fn network_changes(
         _: &CloudAdapter<Self>,
         network: &CloudObject,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         _: &str,
         _: Ipv4Net,
     ) -> Result<Vec<ApiChange>, ApiError> {
-        let body = networks::new_description(network, wanted)?;
+        let body = networks::new_description(network, desired)?;
         let change = body.map(|body| ApiChange {
             method: Method::PUT,
             path: format!("{}/{}", Self::NETWORKS.path, network.id),
@@ -360,13 +362,13 @@ impl VendorApi for OpenStackApi {
     async fn firewall_changes(
         _: &CloudAdapter<Self>,
         group: &CloudObject,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         rules: &BTreeSet<FirewallRule>,
     ) -> Result<Vec<ApiChange>, ApiError> {
-        Ok(groups::changes(group, wanted, rules)?)
+        Ok(groups::changes(group, desired, rules)?)
     }
 
-    /// Nova shows the groups of a server by name, and changes them at all its ports.
+    /// Nova lists a server's groups by name, and applies a change to all of the server's ports.
     fn role_change(
         _: &Owner,
         server: &CloudObject,
@@ -390,7 +392,7 @@ impl VendorApi for OpenStackApi {
         }))
     }
 
-    /// Neutron refuses to delete what has ports, but the rest of the region would be gone by then.
+    /// Neutron refuses to delete an object that has ports, but by then the region's other objects would be deleted.
     async fn in_use(
         cloud: &CloudAdapter<Self>,
         _: &ApiCollection,
@@ -399,10 +401,10 @@ impl VendorApi for OpenStackApi {
         let labels = object.ownership.as_ref();
         let region = labels::region_of(&labels.expect("it was found by its labels").id);
         let machines = cloud.search(&Self::MACHINES, ObjectFilter::Ours).await?;
-        let here = |machine: &CloudObject| {
-            let place = machine.all_labels.get(labels::REGION);
-            place.is_some_and(|place| place == region)
+        let is_in_region = |machine: &CloudObject| {
+            let location = machine.all_labels.get(labels::REGION);
+            location.is_some_and(|location| location == region)
         };
-        Ok(machines.iter().any(here))
+        Ok(machines.iter().any(is_in_region))
     }
 }

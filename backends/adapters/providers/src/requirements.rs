@@ -3,17 +3,17 @@
 use quorate_manifest::manifest::ProviderKind;
 use serde::Serialize;
 
-/// What a user has to have before something can be built at a provider.
+/// The credentials and permissions that a user needs to create resources at a provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct ProviderRequirements {
     /// Where credentials are found if the manifest names none.
     pub credentials: &'static str,
-    /// What these credentials have to allow, in the provider's own words.
+    /// The permissions that the credentials must grant, in the provider's own terms.
     pub permissions: &'static [&'static str],
 }
 
 impl ProviderRequirements {
-    /// Returns the requirements of a type.
+    /// Returns the requirements of a provider type.
     #[must_use]
     pub fn of(kind: ProviderKind) -> Self {
         let (credentials, permissions): (_, &[_]) = match kind {

@@ -33,24 +33,24 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio::sync::RwLock;
 
-/// The adapter to a project at Verda.
+/// The adapter for a Verda project.
 pub type VerdaAdapter = CloudAdapter<VerdaApi>;
 
-/// Verda's side of the shared adapter.
+/// The Verda-specific part of the shared cloud adapter.
 #[derive(Debug)]
 pub struct VerdaApi {
     /// The public key that the vendor installs. It lets the user inspect a failed first boot.
     ssh_key: String,
-    /// Creations share this lock. The cleanup takes it exclusively, because their scripts and keys
-    /// look unused.
-    creations: RwLock<()>,
+    /// Creations hold this lock shared. The cleanup holds it exclusively, because the scripts and keys of a creation in
+    /// progress look unused.
+    creation_lock: RwLock<()>,
 }
 
 pub(crate) const ACCESS: VendorAccess = VendorAccess {
-    offline_problems: |_, wanted| crate::cloud::offline_problems::<VerdaApi>(wanted),
+    offline_problems: |_, desired| crate::cloud::offline_problems::<VerdaApi>(desired),
     open: |instance, endpoint| Ok(Arc::new(VerdaAdapter::new(instance, endpoint)?)),
-    credentials: login::find,
-    endpoint: &["VERDA_BASE_URL"],
+    credentials: login::find_credentials,
+    endpoint_variables: &["VERDA_BASE_URL"],
 };
 
 impl VendorApi for VerdaApi {
@@ -72,9 +72,9 @@ impl VendorApi for VerdaApi {
     ) -> Result<(Self, ApiClient), PreflightProblem> {
         let ssh_key = instance.ssh_keys.iter().find_map(|line| plain_key(line));
         let vendor = Self {
-            // If the API accepts none of the user's keys, it gets one that nobody has.
+            // If the API accepts none of the user's keys, use a throwaway key.
             ssh_key: ssh_key.unwrap_or_else(|| HostKey::generate().public),
-            creations: RwLock::new(()),
+            creation_lock: RwLock::new(()),
         };
         Ok((vendor, login::client(instance, endpoint, timeouts)?))
     }
@@ -89,13 +89,13 @@ impl VendorApi for VerdaApi {
 
     async fn list_objects(
         cloud: &VerdaAdapter,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         _: &[(String, String)],
     ) -> Result<Vec<Value>, ApiError> {
-        if *of == Self::MACHINES {
+        if *collection == Self::MACHINES {
             instances::list(cloud).await
         } else {
-            api::list(cloud.api(), of.path, &[]).await
+            api::list(cloud.api(), collection.path, &[]).await
         }
     }
 
@@ -114,12 +114,12 @@ impl VendorApi for VerdaApi {
         instances::create(cloud, body).await
     }
 
-    async fn started(cloud: &VerdaAdapter, machine: &CloudObject) -> Result<(), ApiError> {
+    async fn after_start(cloud: &VerdaAdapter, machine: &CloudObject) -> Result<(), ApiError> {
         boot::remove_scripts(cloud, &machine.name).await
     }
 
     async fn send_change(cloud: &VerdaAdapter, change: &ApiChange) -> Result<Value, ApiError> {
-        instances::act(cloud, &change.body).await
+        instances::send_action(cloud, &change.body).await
     }
 
     async fn delete_object(
@@ -140,7 +140,7 @@ impl VendorApi for VerdaApi {
     }
 
     fn check_listed(_: &ApiCollection, machine: &CloudObject) -> Result<(), FieldError> {
-        // Without its ID, a deletion would find nothing and count as done.
+        // Without the ID, a deletion would find nothing and report success.
         machine.field::<&str>("id")?;
         instances::tags(&machine.body).map(drop)
     }

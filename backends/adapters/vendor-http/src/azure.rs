@@ -7,6 +7,6 @@ mod managed_identity;
 mod policy;
 mod service_principal;
 
-pub use account::{AzureAccount, MANAGER, account, account_at, credentials};
+pub use account::{AzureAccount, MANAGER_URL, account, account_at, credentials};
 pub use dialect::DIALECT;
 pub use policy::{describe_assignment, policy_denial, policy_fix};

@@ -2,8 +2,8 @@
 
 use crate::UserEnvironment;
 
-/// Returns the API token: `named` from the manifest, or else the one in the environment.
+/// Returns the API token: `configured` from the manifest, or else the one in the environment.
 #[must_use]
-pub fn token(named: Option<String>, user: &UserEnvironment) -> Option<String> {
-    named.or_else(|| user.first(&["CLOUDFLARE_API_TOKEN"]))
+pub fn token(configured: Option<String>, user: &UserEnvironment) -> Option<String> {
+    configured.or_else(|| user.first_var(&["CLOUDFLARE_API_TOKEN"]))
 }

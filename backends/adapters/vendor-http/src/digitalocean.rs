@@ -11,10 +11,10 @@ use serde_json::Value;
 /// The default address of the API.
 pub const ENDPOINT: &str = "https://api.digitalocean.com";
 
-/// Returns the API token: `named` from the manifest, or else the one in the environment.
+/// Returns the API token: `configured` from the manifest, or else the one in the environment.
 #[must_use]
-pub fn token(named: Option<String>, user: &UserEnvironment) -> Option<String> {
-    named.or_else(|| user.first(&["DIGITALOCEAN_TOKEN", "DIGITALOCEAN_ACCESS_TOKEN"]))
+pub fn token(configured: Option<String>, user: &UserEnvironment) -> Option<String> {
+    configured.or_else(|| user.first_var(&["DIGITALOCEAN_TOKEN", "DIGITALOCEAN_ACCESS_TOKEN"]))
 }
 
 /// How DigitalOcean reports errors, pages and rate limits.
@@ -22,7 +22,7 @@ pub const DIALECT: ApiDialect = ApiDialect {
     vendor: "DigitalOcean",
     token_fix: "create a token with full access in the control panel (API, Tokens), and set it in the \
          provider's `credentials` or, without that field, in DIGITALOCEAN_TOKEN",
-    answers: ResponseFormat::Json,
+    response_format: ResponseFormat::Json,
     refusal,
     meaning,
     next_page,
@@ -32,7 +32,7 @@ pub const DIALECT: ApiDialect = ApiDialect {
 const DEFAULT_VPC_FIX: &str = "it is the default VPC of its region, which cannot be deleted: make another one the default \
      (doctl vpcs update <id> --default), and run again";
 
-/// Most refusals have a message; some parts of the API list causes instead.
+/// Parses an error response. Most have a message; some parts of the API list causes instead.
 fn refusal(body: &Value) -> Option<ApiRefusal> {
     let code = body["id"].as_str().or_else(|| body["error"].as_str())?;
     let message = body["message"].as_str().map(str::to_owned);
@@ -47,24 +47,24 @@ fn refusal(body: &Value) -> Option<ApiRefusal> {
     })
 }
 
-/// Codes say no more than the HTTP status, so the class comes from the message.
+/// Classifies an error by its message, because the codes only repeat the HTTP status.
 fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
     let message = refusal.message.to_lowercase();
-    let says = |words: &[&str]| words.iter().any(|word| message.contains(word));
-    let class = if says(&["droplet limit"]) {
+    let mentions = |words: &[&str]| words.iter().any(|word| message.contains(word));
+    let class = if mentions(&["droplet limit"]) {
         ErrorClass::Quota
-    } else if refusal.code == "forbidden" && says(&["default"]) {
+    } else if refusal.code == "forbidden" && mentions(&["default"]) {
         return Some(RefusalMeaning::Fix(ErrorClass::Invalid, DEFAULT_VPC_FIX));
-    } else if says(&["pending event", "with members", "key identifiers"]) {
+    } else if mentions(&["pending event", "with members", "key identifiers"]) {
         // An ssh key was deleted with its network between its lookup and its use. The next attempt
         // creates it again.
         ErrorClass::Busy
-    } else if says(&["already powered on"]) {
-        // It has started since it was read. The next attempt finds it running.
+    } else if mentions(&["already powered on"]) {
+        // The droplet has started since it was read. The next attempt finds it running.
         ErrorClass::Busy
-    } else if says(&["already in use", "already exists", "duplicate name"]) {
+    } else if mentions(&["already in use", "already exists", "duplicate name"]) {
         ErrorClass::Exists
-    } else if says(&["size is not available", "region is not available"]) {
+    } else if mentions(&["size is not available", "region is not available"]) {
         ErrorClass::Capacity
     } else {
         return None;
@@ -72,7 +72,6 @@ fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
     Some(RefusalMeaning::Class(class))
 }
 
-/// Each page links to the next one.
 fn next_page(body: &Value) -> Option<QueryPairs> {
     let next = Url::parse(body.pointer("/links/pages/next")?.as_str()?).ok()?;
     let pairs = next.query_pairs();

@@ -1,5 +1,4 @@
-//! What vendors' own tools read on the user's machine: environment variables, and files in the home
-//! directory.
+//! The settings that vendors' own tools read on the user's machine: environment variables and the home directory.
 
 use std::collections::BTreeMap;
 use std::env;
@@ -16,7 +15,7 @@ pub struct UserEnvironment {
 }
 
 impl UserEnvironment {
-    /// That of this process.
+    /// Returns the environment of this process.
     #[must_use]
     pub fn of_process() -> Self {
         let text = |(name, value): (OsString, OsString)| {
@@ -28,10 +27,10 @@ impl UserEnvironment {
         }
     }
 
-    /// The first of these variables that is set. An empty one is not: CI systems set a missing secret to
-    /// nothing.
+    /// Returns the first of these variables that is set. An empty variable counts as unset, because CI systems set a
+    /// missing secret to an empty string.
     #[must_use]
-    pub fn first(&self, names: &[&str]) -> Option<String> {
+    pub fn first_var(&self, names: &[&str]) -> Option<String> {
         let mut values = names.iter().filter_map(|name| self.variables.get(*name));
         values.find(|value| !value.trim().is_empty()).cloned()
     }
@@ -42,7 +41,7 @@ mod tests {
     use super::UserEnvironment;
 
     #[test]
-    fn first_passes_over_empty_variables() {
+    fn first_var_skips_empty_variables() {
         let set = [("A", ""), ("B", " \n"), ("C", "c"), ("D", "d")];
         let user = UserEnvironment {
             variables: set
@@ -51,9 +50,9 @@ mod tests {
             home: None,
         };
         assert_eq!(
-            user.first(&["missing", "A", "B", "C", "D"]).as_deref(),
+            user.first_var(&["missing", "A", "B", "C", "D"]).as_deref(),
             Some("c")
         );
-        assert_eq!(user.first(&["A", "B"]), None);
+        assert_eq!(user.first_var(&["A", "B"]), None);
     }
 }

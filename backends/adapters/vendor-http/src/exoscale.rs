@@ -25,18 +25,18 @@ pub const ENDPOINT: &str = "https://api-ch-gva-2.exoscale.com/v2";
 /// Zones that are known to have an API. The vendor's list decides which zones are valid.
 const ZONES: &str = "at-vie-1 at-vie-2 bg-sof-1 ch-dk-2 ch-gva-2 de-fra-1 de-muc-1 hr-zag-1";
 
-/// The vendor does not document its message for a shortage, so these phrases are assumptions.
+/// The vendor does not document its out-of-capacity message, so these phrases are assumptions.
 const SOLD_OUT: [&str; 3] = ["enough capacity", "insufficient capacity", "no capacity"];
 
-/// How often an operation is polled. This takes about four minutes.
-const POLLS: u64 = 84;
+/// How many times an operation is polled, which takes about four minutes in total.
+const MAX_POLLS: u64 = 84;
 
 /// How Exoscale reports errors.
 pub const DIALECT: ApiDialect = ApiDialect {
     vendor: "Exoscale",
     token_fix: "create an API key in the portal (IAM, Keys), and set `KEY:SECRET` in the provider's \
          `credentials`; without that field, set EXOSCALE_API_KEY and EXOSCALE_API_SECRET, or run `exo config`",
-    answers: ResponseFormat::Json,
+    response_format: ResponseFormat::Json,
     refusal,
     meaning,
     next_page: |_| None,
@@ -65,8 +65,8 @@ fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
     }))
 }
 
-/// Returns the provider's key, and a client for what belongs to no zone. By default, the client uses
-/// a zone of the cluster, so that an outage elsewhere has no effect.
+/// Returns the provider's key, and a client for resources that belong to no zone. By default, the client uses one of
+/// the cluster's zones, so that an outage in another zone has no effect.
 ///
 /// # Errors
 /// The credentials are missing or malformed, or the endpoint is not a URL.
@@ -88,20 +88,20 @@ pub fn connect(
     Ok((key, api))
 }
 
-/// Sends a change, and returns its operation when that has succeeded. A null body is not sent.
+/// Sends a change, waits for its operation to succeed, and returns the operation. A null body is not sent.
 ///
 /// # Errors
 /// The request or the operation failed. The class is unknown if the result cannot be read.
-pub async fn operate(
+pub async fn run_operation(
     api: &ApiClient,
     method: Method,
     path: &str,
     body: &Value,
 ) -> Result<Value, ApiError> {
-    let about = format!("Exoscale: {method} {path} did not complete");
+    let context = format!("Exoscale: {method} {path} did not complete");
     let body = Some(body).filter(|it| !it.is_null());
     let mut operation = api.change(method, path, body).await?;
-    for poll in 0..POLLS {
+    for poll in 0..MAX_POLLS {
         if operation["state"] != "pending" {
             break;
         }
@@ -113,7 +113,7 @@ pub async fn operate(
     }
     match refusal(&operation) {
         _ if operation["state"] == "success" => Ok(operation),
-        Some(cause) if operation["state"] == "failure" => Err(api.action_error(&cause, &about)),
-        _ => Err(ApiError::new(ErrorClass::Unknown, about)),
+        Some(cause) if operation["state"] == "failure" => Err(api.action_error(&cause, &context)),
+        _ => Err(ApiError::new(ErrorClass::Unknown, context)),
     }
 }

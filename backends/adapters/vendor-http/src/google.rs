@@ -11,7 +11,7 @@ pub use credentials::{GoogleAccount, account, account_with_scopes, credentials};
 pub use dialect::{DIALECT, failed_operation};
 pub use lists::{entries, list, pages};
 
-/// An endpoint without the version of Compute Engine or Cloud DNS: a provider has one for both.
+/// Strips the version path of Compute Engine or Cloud DNS from an endpoint: a provider has one endpoint for both.
 #[must_use]
 pub fn host(endpoint: &str) -> &str {
     let host = endpoint.trim_end_matches('/');

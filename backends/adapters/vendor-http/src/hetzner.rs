@@ -10,10 +10,10 @@ use serde_json::Value;
 /// The default address of the API.
 pub const ENDPOINT: &str = "https://api.hetzner.cloud/v1";
 
-/// Returns the API token: `named` from the manifest, or else the one in the environment.
+/// Returns the API token: `configured` from the manifest, or else the one in the environment.
 #[must_use]
-pub fn token(named: Option<String>, user: &UserEnvironment) -> Option<String> {
-    named.or_else(|| user.first(&["HCLOUD_TOKEN"]))
+pub fn token(configured: Option<String>, user: &UserEnvironment) -> Option<String> {
+    configured.or_else(|| user.first_var(&["HCLOUD_TOKEN"]))
 }
 
 /// How Hetzner Cloud reports errors, pages and rate limits.
@@ -21,11 +21,14 @@ pub const DIALECT: ApiDialect = ApiDialect {
     vendor: "Hetzner Cloud",
     token_fix: "create a token with read and write permission in the project (Security, API tokens), \
          and set it in the provider's `credentials` or, without that field, in HCLOUD_TOKEN",
-    answers: ResponseFormat::Json,
+    response_format: ResponseFormat::Json,
     refusal,
     meaning: |refusal| {
         if refusal.message.contains("location disabled") {
-            Some(RefusalMeaning::Fix(ErrorClass::Capacity, CLOSED_FIX))
+            Some(RefusalMeaning::Fix(
+                ErrorClass::Capacity,
+                LOCATION_CLOSED_FIX,
+            ))
         } else {
             meaning(&refusal.code)
         }
@@ -34,8 +37,8 @@ pub const DIALECT: ApiDialect = ApiDialect {
     reset: RateLimitReset::BucketFull,
 };
 
-/// It is `resource_unavailable`, as for a type that is sold out. Locations have been closed for days.
-const CLOSED_FIX: &str = "Hetzner has closed this location for new servers of all types, which can last for days: \
+/// The fix for a closed location, which has the same code as a sold-out type (`resource_unavailable`).
+const LOCATION_CLOSED_FIX: &str = "Hetzner has closed this location for new servers of all types, which can last for days: \
     give the pool another `region`";
 
 const UNPROTECT_FIX: &str = "it is protected from deletion: disable the protection (`hcloud server disable-protection \
@@ -49,13 +52,13 @@ fn refusal(body: &Value) -> Option<ApiRefusal> {
     })
 }
 
-/// The meaning of a code, for every HTTP status. For other codes the status decides.
+/// Classifies an error by its code, regardless of the HTTP status. For other codes, the status decides.
 fn meaning(code: &str) -> Option<RefusalMeaning> {
     use ErrorClass::{Auth, Busy, Capacity, Exists, Invalid, NotFound, Quota, Retryable};
     let class = match code {
         "rate_limit_exceeded" => return Some(RefusalMeaning::Throttled),
         "timeout" | "bad_gateway" | "service_error" | "server_error" | "unknown_error" => {
-            return Some(RefusalMeaning::Broken);
+            return Some(RefusalMeaning::ServerError);
         }
         "protected" => return Some(RefusalMeaning::Fix(Invalid, UNPROTECT_FIX)),
         "unauthorized" | "forbidden" | "token_readonly" => Auth,
@@ -73,19 +76,18 @@ fn meaning(code: &str) -> Option<RefusalMeaning> {
     Some(RefusalMeaning::Class(class))
 }
 
-/// Each page names the next one; the last names none.
 fn next_page(body: &Value) -> Option<QueryPairs> {
     let next = body.pointer("/meta/pagination/next_page")?.as_u64()?;
     Some(vec![("page".to_owned(), next.to_string())])
 }
 
-/// The failed action in a successful answer, and why it failed.
+/// Returns the command and the error of a failed action in a successful response.
 pub fn failed_action(response: &Value) -> Option<(String, ApiRefusal)> {
-    let many = ["actions", "next_actions"].into_iter();
-    let many = many
+    let listed = ["actions", "next_actions"].into_iter();
+    let listed = listed
         .filter_map(|field| response[field].as_array())
         .flatten();
-    let mut all = response.get("action").into_iter().chain(many);
+    let mut all = response.get("action").into_iter().chain(listed);
     all.find_map(|action| {
         let why = refusal(action).filter(|_| action["status"] == "error")?;
         let command = action["command"].as_str().unwrap_or_default();
@@ -99,7 +101,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_closed_location_has_a_way_out() {
+    fn a_closed_location_has_a_remedy() {
         let meaning = |message: &str| {
             let refusal =
                 refusal(&json!({"error": {"code": "resource_unavailable", "message": message}}));
@@ -107,7 +109,7 @@ mod tests {
         };
         assert_eq!(
             meaning("server location disabled"),
-            RefusalMeaning::Fix(ErrorClass::Capacity, CLOSED_FIX)
+            RefusalMeaning::Fix(ErrorClass::Capacity, LOCATION_CLOSED_FIX)
         );
         assert_eq!(
             meaning("error during placement"),
@@ -151,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn refusal_and_next_page_read_answers() {
+    fn refusal_and_next_page_read_responses() {
         let body = json!({"error": {"code": "locked", "message": "is locked", "details": null}});
         let parsed = refusal(&body).unwrap();
         assert_eq!(parsed.to_string(), "is locked (locked)");

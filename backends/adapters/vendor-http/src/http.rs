@@ -1,9 +1,9 @@
-//! The HTTP client for all clouds: JSON, forms and XML, hidden secrets, complete lists, and one error
-//! class for each failure.
+//! The HTTP client for all clouds. It handles JSON, forms and XML, redacts secrets, follows pagination, and gives each
+//! failure an error class.
 //!
-//! An [`ApiDialect`] holds the differences between vendors: refusals, pages and the meaning of
-//! codes. An [`Authorize`] proves who sends a request. The client knows no vendor, and does not retry. It
-//! waits only for a request's turn, where the vendor limits their rate ([`ApiRequestLimit`]).
+//! An [`ApiDialect`] holds the differences between vendors: error formats, pagination and error codes. An [`Authorize`]
+//! authenticates requests. The client is independent of vendors and does not retry. It only delays requests to stay
+//! within a vendor's rate limit ([`ApiRequestLimit`]).
 
 mod authorize;
 mod client_cache;
@@ -19,7 +19,7 @@ mod send;
 mod signature;
 #[cfg(test)]
 mod tests;
-mod turns;
+mod throttle;
 mod typed;
 
 pub use authorize::{Authorize, BearerToken, SecretsInBody, WithHeader};
@@ -33,12 +33,12 @@ pub use request::{ApiBody, HttpRequest};
 pub use response_format::ResponseFormat;
 pub use send::ApiResponse;
 pub(crate) use signature::sign_request;
-pub use turns::ApiRequestLimit;
+pub use throttle::ApiRequestLimit;
 pub use typed::{FieldError, Identified, Named, from_text, or_empty, typed, typed_field};
 
 use quorate_adapter_contract::{PreflightProblem, Secret};
 use quorate_model::call::{ApiError, ErrorClass};
-use request::owned;
+use request::to_query_pairs;
 use reqwest::header::{ACCEPT, HeaderMap, HeaderValue};
 use reqwest::{Client, Method};
 use serde::de::DeserializeOwned;
@@ -47,61 +47,61 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
-use turns::RequestTurns;
+use throttle::RequestThrottle;
 
-/// The outcome of requests to an API.
+/// The result of an API request.
 pub type ApiResult<T> = Result<T, ApiError>;
 
-/// Names and values of a URL's query.
+/// The names and values of a URL's query parameters.
 pub type QueryPairs = Vec<(String, String)>;
 
-/// Finds the rate limit that counts a request; `None` if none is known.
+/// Returns the rate limit that applies to a request, if one is known.
 pub type LimitOfRequest = for<'a> fn(&HttpRequest<'a>) -> Option<ApiRequestLimit<'a>>;
 
-/// More pages than any list of one cluster has: stops an API that never sends a last page.
+/// The page limit, for an API that never sends a last page. No list of one cluster needs as many.
 const PAGES_MAX: usize = 1_000;
 
 /// How the API of one vendor differs from others.
 #[derive(Clone, Copy)]
 pub struct ApiDialect {
-    /// For messages: `Hetzner Cloud`.
+    /// The vendor's name in messages, such as `Hetzner Cloud`.
     pub vendor: &'static str,
     /// How the user gets and sets a valid token.
     pub token_fix: &'static str,
-    /// The format of answers, refusals included.
-    pub answers: ResponseFormat,
-    /// Reads code and message from the body of a refusal. A body in another format is passed as a string.
+    /// The format of responses, including error responses.
+    pub response_format: ResponseFormat,
+    /// Parses the code and the message of an error response. A body in another format is passed as a string.
     pub refusal: fn(&Value) -> Option<ApiRefusal>,
-    /// The meaning of a refusal; `None` if the HTTP status decides.
+    /// Classifies a refusal, or returns `None` to let the HTTP status decide.
     pub meaning: fn(&ApiRefusal) -> Option<RefusalMeaning>,
-    /// The query for the next page, from the body of this one; `None` at the last page. It replaces
-    /// parameters of the same name.
+    /// Returns the query parameters for the page after this body, or `None` on the last page. They replace parameters
+    /// of the same name.
     pub next_page: fn(&Value) -> Option<QueryPairs>,
-    /// The meaning of the rate limit's reset.
+    /// What the reset time in the rate limit headers means.
     pub reset: RateLimitReset,
 }
 
-/// Timeouts of one request, shorter than the engine's deadline. `connect` must be shorter than
-/// `whole`: only then is it known that nothing was sent.
+/// The timeouts of one request, which are shorter than the engine's deadline. `connect` must be shorter than `total`;
+/// only then does a connection timeout show that nothing was sent.
 #[derive(Debug, Clone, Copy)]
 pub struct ApiTimeouts {
-    /// For name resolution, connection and TLS.
+    /// For DNS resolution, connecting and the TLS handshake.
     pub connect: Duration,
-    /// From the start to the last byte of the answer.
-    pub whole: Duration,
-    /// Before that: the wait for the request's turn. Then the vendor may refuse it as one too many. Requests
-    /// that only read wait a quarter of it.
-    pub turn: Duration,
+    /// From the start of the request to the last byte of the response.
+    pub total: Duration,
+    /// The longest wait for a rate limit slot before the request starts; a quarter of this for reads. After that, the
+    /// request is sent anyway, and the vendor may throttle it.
+    pub slot_wait: Duration,
 }
 
 impl Default for ApiTimeouts {
-    /// 10 s to connect, 40 s in all: less than the engine's deadline of 60 s for reads, so that the
-    /// error still names the cause. Creations have five minutes.
+    /// 10 s to connect and 40 s in total. That is less than the engine's deadline of 60 s for reads, so that the error
+    /// still names the cause. The deadline for creations is five minutes.
     fn default() -> Self {
         Self {
             connect: Duration::from_secs(10),
-            whole: Duration::from_secs(40),
-            turn: Duration::from_secs(60),
+            total: Duration::from_secs(40),
+            slot_wait: Duration::from_secs(60),
         }
     }
 }
@@ -109,26 +109,26 @@ impl Default for ApiTimeouts {
 /// A client for one vendor's API, with one endpoint and one account.
 pub struct ApiClient {
     client: Client,
-    base: String,
+    base_url: String,
     authorization: Arc<dyn Authorize>,
     dialect: ApiDialect,
     limit: LimitOfRequest,
-    turns: RequestTurns,
-    longest_turn: Duration,
-    rate: Mutex<Option<ApiRateLimit>>,
+    throttle: RequestThrottle,
+    max_slot_wait: Duration,
+    last_rate_limit: Mutex<Option<ApiRateLimit>>,
 }
 
 impl fmt::Debug for ApiClient {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Api({} at {})", self.dialect.vendor, self.base)
+        write!(f, "Api({} at {})", self.dialect.vendor, self.base_url)
     }
 }
 
 impl ApiClient {
-    /// With a token that never changes. Sends nothing yet.
+    /// Creates a client with a static bearer token. Sends no request.
     ///
     /// # Errors
-    /// The token cannot be a header; or as [`Self::authorized`].
+    /// The token is not a valid header value, or [`Self::authorized`] fails.
     pub fn new(
         endpoint: &str,
         token: Secret,
@@ -142,25 +142,24 @@ impl ApiClient {
         Self::authorized(endpoint, Arc::new(bearer), dialect, timeouts)
     }
 
-    /// With any authorisation. Sends nothing yet.
+    /// Creates a client with any kind of authorization. Sends no request.
     ///
     /// # Errors
-    /// The endpoint is not a URL or would get secrets unencrypted, or this machine has no root
-    /// certificates.
+    /// The endpoint is not a URL or would receive secrets unencrypted, or this machine has no root certificates.
     pub fn authorized(
         endpoint: &str,
         authorization: Arc<dyn Authorize>,
         dialect: ApiDialect,
         timeouts: ApiTimeouts,
     ) -> Result<Self, PreflightProblem> {
-        let base = endpoint.trim_end_matches('/').to_owned();
-        let url = check_endpoint(&base)?;
-        let accept = HeaderValue::from_static(dialect.answers.media());
+        let base_url = endpoint.trim_end_matches('/').to_owned();
+        let url = check_endpoint(&base_url)?;
+        let accept = HeaderValue::from_static(dialect.response_format.media_types());
         let headers = HeaderMap::from_iter([(ACCEPT, accept)]);
         let client = client_builder(&url)
             .default_headers(headers)
             .connect_timeout(timeouts.connect)
-            .timeout(timeouts.whole)
+            .timeout(timeouts.total)
             .build()
             .map_err(|error| PreflightProblem {
                 what: format!(
@@ -171,40 +170,43 @@ impl ApiClient {
             })?;
         Ok(Self {
             client,
-            base,
+            base_url,
             authorization,
             dialect,
             limit: |_| None,
-            turns: RequestTurns::default(),
-            longest_turn: timeouts.turn,
-            rate: Mutex::new(None),
+            throttle: RequestThrottle::default(),
+            max_slot_wait: timeouts.slot_wait,
+            last_rate_limit: Mutex::new(None),
         })
     }
 
-    /// The same client, whose requests wait until the vendor admits them.
+    /// Makes the client delay requests to stay within the rate limits that `limit` returns.
     #[must_use]
-    pub fn limited(self, limit: LimitOfRequest) -> Self {
+    pub fn with_rate_limit(self, limit: LimitOfRequest) -> Self {
         Self { limit, ..self }
     }
 
-    /// The rate limit that the last answer reported.
+    /// Returns the rate limit that a response last reported.
     pub fn rate_limit(&self) -> Option<ApiRateLimit> {
-        *self.rate.lock().unwrap_or_else(PoisonError::into_inner)
+        *self
+            .last_rate_limit
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Reads one object.
     ///
     /// # Errors
-    /// Every class except unknown.
+    /// Any class except `Unknown`.
     pub async fn get(&self, path: &str, query: &[(&str, &str)]) -> Result<Value, ApiError> {
-        let query = owned(query);
+        let query = to_query_pairs(query);
         Ok(self.read(path, &query).await?.body)
     }
 
-    /// The same as a type: the whole answer, or one `field` of it.
+    /// Like [`Self::get`], but deserializes the whole response or one `field` of it.
     ///
     /// # Errors
-    /// Every class except unknown; invalid if it is unreadable.
+    /// Any class except `Unknown`; `Invalid` if the response is unreadable.
     pub async fn get_as<T: DeserializeOwned>(
         &self,
         path: &str,
@@ -212,14 +214,14 @@ impl ApiClient {
         field: Option<&str>,
     ) -> Result<T, ApiError> {
         let response = self.get(path, query).await?;
-        let read = field.map_or_else(|| typed(&response), |field| typed_field(&response, field));
-        read.map_err(|error| self.unreadable(path, error))
+        let parsed = field.map_or_else(|| typed(&response), |field| typed_field(&response, field));
+        parsed.map_err(|error| self.unreadable(path, error))
     }
 
-    /// The error for a response to `GET path` that has a missing or malformed field.
+    /// Returns the error for a response to `GET path` that has a missing or malformed field.
     #[must_use]
     pub fn unreadable(&self, path: &str, error: FieldError) -> ApiError {
-        let error = ApiError::from(error.of(&format!("GET {path}")));
+        let error = ApiError::from(error.within(&format!("GET {path}")));
         let detail = self.detail(&error.detail);
         ApiError { detail, ..error }
     }
@@ -232,10 +234,10 @@ impl ApiClient {
         self.send(request).await
     }
 
-    /// Reads a list with all its pages: `field` of every page.
+    /// Reads all pages of a list, and returns the entries in `field`.
     ///
     /// # Errors
-    /// Every class except unknown; invalid if the list has no end or is unreadable.
+    /// Any class except `Unknown`; `Invalid` if the list has too many pages or is unreadable.
     pub async fn list<T: DeserializeOwned>(
         &self,
         path: &str,
@@ -257,8 +259,8 @@ impl ApiClient {
         field: &str,
         next_page: impl Fn(&ApiResponse) -> Option<QueryPairs>,
     ) -> Result<Vec<T>, ApiError> {
-        let first = owned(query);
-        let (mut all, mut query) = (Vec::new(), first.clone());
+        let initial_query = to_query_pairs(query);
+        let (mut all, mut query) = (Vec::new(), initial_query.clone());
         let mut sent = BTreeSet::from([query.clone()]);
         loop {
             let mut page = self.read(path, &query).await?;
@@ -267,16 +269,17 @@ impl ApiClient {
                 "" => (Some(page.body), "array"),
                 _ => (page.body.get_mut(field).map(Value::take), field),
             };
-            let Some(items) = items.and_then(|items| self.dialect.answers.entries(items)) else {
+            let Some(items) = items.and_then(|items| self.dialect.response_format.entries(items))
+            else {
                 let message = format!("the response to GET {path} has no `{field}`");
                 return Err(ApiError::new(ErrorClass::Invalid, self.detail(&message)));
             };
             for item in items {
-                all.push(typed(&item).map_err(|error| self.unreadable(path, error.of(field)))?);
+                all.push(typed(&item).map_err(|error| self.unreadable(path, error.within(field)))?);
             }
             let Some(next) = next else { return Ok(all) };
-            // What led to this page may have no part in the way to the next one.
-            query.clone_from(&first);
+            // The parameters that selected this page may not apply to the next one.
+            query.clone_from(&initial_query);
             query.retain(|(name, _)| next.iter().all(|(new, _)| new != name));
             query.extend(next);
             if sent.len() >= PAGES_MAX || !sent.insert(query.clone()) {
@@ -286,10 +289,10 @@ impl ApiClient {
         }
     }
 
-    /// Sends a request that changes something.
+    /// Sends a mutating request.
     ///
     /// # Errors
-    /// Every class; unknown if the change may have been made.
+    /// Any class; `Unknown` if the change may have been applied.
     pub async fn change(
         &self,
         method: Method,
@@ -304,14 +307,14 @@ impl ApiClient {
         Ok(self.send(request).await?.body)
     }
 
-    /// The error for a refusal inside a successful answer, as in a failed action.
+    /// Returns the error for a refusal inside a successful response, such as a failed action.
     #[must_use]
-    pub fn action_error(&self, refusal: &ApiRefusal, about: &str) -> ApiError {
+    pub fn action_error(&self, refusal: &ApiRefusal, context: &str) -> ApiError {
         let meaning = (self.dialect.meaning)(refusal);
         // The request was accepted before the action failed.
         let class = meaning.map_or(ErrorClass::Unknown, |meaning| meaning.class(true));
         let fix = meaning.and_then(RefusalMeaning::fix);
         let fix = fix.map_or_else(String::new, |fix| format!("; {fix}"));
-        ApiError::new(class, self.redact(&format!("{about}: {refusal}{fix}")))
+        ApiError::new(class, self.redact(&format!("{context}: {refusal}{fix}")))
     }
 }

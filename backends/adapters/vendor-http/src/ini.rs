@@ -4,20 +4,22 @@ use crate::UserEnvironment;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-/// The names, in lower case, and the values of one section.
+/// The settings of one section, by lower-case name.
 pub type Settings = BTreeMap<String, String>;
 
-/// Reads the file that a variable names, or else one in the home directory. A missing file is empty.
+/// Reads the file that `variable` names, or else `in_home` in the home directory. A missing file is empty.
 #[must_use]
-pub fn file(user: &UserEnvironment, variable: &str, in_home: &str) -> String {
-    let named = user.first(&[variable]).map(|path| expanded(&path, user));
+pub fn read_file(user: &UserEnvironment, variable: &str, in_home: &str) -> String {
+    let named = user
+        .first_var(&[variable])
+        .map(|path| expand_path(&path, user));
     let path = named.or_else(|| Some(user.home.as_ref()?.join(in_home)));
     let bytes = path.and_then(|path| std::fs::read(path).ok());
     String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned()
 }
 
-/// Replaces `$NAME`, `${NAME}` and a leading `~/` in a path.
-pub(crate) fn expanded(path: &str, user: &UserEnvironment) -> PathBuf {
+/// Expands `$NAME`, `${NAME}` and a leading `~/` in a path.
+pub(crate) fn expand_path(path: &str, user: &UserEnvironment) -> PathBuf {
     let mut parts = path.split('$');
     let mut text = parts.next().unwrap_or_default().to_owned();
     for part in parts {
@@ -36,36 +38,39 @@ pub(crate) fn expanded(path: &str, user: &UserEnvironment) -> PathBuf {
     }
 }
 
-/// The settings under the headers that `is_wanted` accepts, with those that `[DEFAULT]` gives to every
-/// section. `None` if there is no such header.
-pub fn section(text: &str, is_wanted: impl Fn(&str) -> bool) -> Option<Settings> {
+/// Returns the settings of the sections whose headers `is_wanted` accepts, including those inherited from `[DEFAULT]`.
+/// Returns `None` if there is no such section.
+pub fn section(text: &str, is_match: impl Fn(&str) -> bool) -> Option<Settings> {
     let (mut own, mut inherited) = (Settings::new(), Settings::new());
     let (mut header, mut exists) = ("", false);
-    // The indentation and the name of the setting that a line with more indentation continues.
+    // The indentation and name of the last setting. A line with deeper indentation continues its value.
     let mut last: Option<(usize, String)> = None;
-    for whole in text.trim_start_matches('\u{feff}').lines() {
-        let line = whole.trim();
+    for raw_line in text.trim_start_matches('\u{feff}').lines() {
+        let line = raw_line.trim();
         if line.is_empty() || line.starts_with(['#', ';']) {
             continue;
         }
-        let depth = whole.len() - whole.trim_start().len();
+        let indent = raw_line.len() - raw_line.trim_start().len();
         let mut others = Settings::new();
         let settings = match header {
             "DEFAULT" => &mut inherited,
-            _ if is_wanted(header) => &mut own,
+            _ if is_match(header) => &mut own,
             _ => &mut others,
         };
-        if let Some((_, name)) = last.as_ref().filter(|(above, _)| depth > *above) {
+        if let Some((_, name)) = last
+            .as_ref()
+            .filter(|(last_indent, _)| indent > *last_indent)
+        {
             let value = settings.entry(name.clone()).or_default();
             value.extend(["\n", line]);
         } else if let Some((inner, _)) = line.strip_prefix('[').and_then(|it| it.rsplit_once(']')) {
             header = inner.trim();
-            exists |= is_wanted(header);
+            exists |= is_match(header);
             last = None;
         } else if let Some((name, value)) = line.split_once(['=', ':']) {
             let name = name.trim().to_ascii_lowercase();
             settings.insert(name.clone(), value.trim().to_owned());
-            last = Some((depth, name));
+            last = Some((indent, name));
         }
     }
     inherited.extend(own);
@@ -83,6 +88,6 @@ mod tests {
             home: Some(PathBuf::from("/home/ann")),
         };
         let expected = PathBuf::from("/home/ann/a/ab/$B");
-        assert_eq!(expanded("~/$A/${A}b/$B", &user), expected);
+        assert_eq!(expand_path("~/$A/${A}b/$B", &user), expected);
     }
 }

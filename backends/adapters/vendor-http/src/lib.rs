@@ -1,8 +1,8 @@
-//! What the adapters for machines, DNS records and buckets share of a vendor: the HTTP client, request signing and
-//! login.
+//! The vendor access that the adapters for machines, DNS records and buckets share: the HTTP client, request signing
+//! and login.
 //!
-//! The module [`http`] knows no vendor. Each vendor's module finds credentials as that vendor's own tools do. It
-//! also describes errors and pagination if several of the vendor's APIs share them.
+//! The module [`http`] is independent of vendors. Each vendor's module finds credentials as that vendor's own tools do.
+//! It also describes errors and pagination if several of the vendor's APIs share them.
 
 pub mod aws;
 pub mod azure;

@@ -19,7 +19,7 @@ use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The domain of the commercial realm. Each service has a host below it in each region.
+/// The domain of the commercial realm. Each service has a subdomain of it in each region.
 pub const ENDPOINT: &str = "https://oraclecloud.com";
 
 /// How OCI reports errors.
@@ -28,7 +28,7 @@ pub const DIALECT: ApiDialect = ApiDialect {
     token_fix: "check the key and its policies in the provider's `credentials` or, without that field, \
                 in ~/.oci/config (OCI_CLI_PROFILE), and that the tenancy is subscribed to the region \
                 (OCI_CLI_REGION); renew a session with `oci session authenticate`",
-    answers: ResponseFormat::Json,
+    response_format: ResponseFormat::Json,
     refusal: |body| {
         let code = body["code"].as_str()?.to_owned();
         let message = body["message"].as_str().unwrap_or_default().to_owned();
@@ -40,7 +40,7 @@ pub const DIALECT: ApiDialect = ApiDialect {
 };
 
 /// OCI publishes no rate limits, so this one is a precaution.
-const LIMIT: ApiRequestLimit<'static> = ApiRequestLimit::of_all(100, Duration::from_millis(100));
+const LIMIT: ApiRequestLimit<'static> = ApiRequestLimit::global(100, Duration::from_millis(100));
 
 fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
     Some(RefusalMeaning::Class(match refusal.code.as_str() {
@@ -109,7 +109,10 @@ impl OciAccount {
             None => format!("{endpoint}/{region}/{version}"),
         };
         let api = ApiClient::authorized(&url, self.signer.clone(), DIALECT, self.timeouts)?;
-        let (api, compartment) = (api.limited(|_| Some(LIMIT)), self.compartment.clone());
+        let (api, compartment) = (
+            api.with_rate_limit(|_| Some(LIMIT)),
+            self.compartment.clone(),
+        );
         Ok(OciService { api, compartment })
     }
 
@@ -133,7 +136,7 @@ pub struct OciService {
     pub compartment: String,
 }
 
-fn never_missing(error: ApiError) -> ApiError {
+fn not_found_as_invalid(error: ApiError) -> ApiError {
     match error.class {
         ErrorClass::NotFound => ApiError {
             class: ErrorClass::Invalid,
@@ -154,7 +157,7 @@ impl OciService {
     ) -> ApiResult<Vec<T>> {
         let next_page = |page: &ApiResponse| page.next_page("opc-next-page", "page");
         let all = self.api.list_with(path, query, field, next_page).await;
-        all.map_err(never_missing)
+        all.map_err(not_found_as_invalid)
     }
 
     /// Lists the objects of the compartment, except the deleted ones that OCI still shows.
@@ -166,10 +169,10 @@ impl OciService {
         Ok(all)
     }
 
-    /// Sends a change. A body that is null is left out.
+    /// Sends a mutating request. A null body is omitted.
     pub async fn send(&self, method: Method, path: &str, body: &Value) -> ApiResult<Value> {
         let body = Some(body).filter(|body| !body.is_null());
         let response = self.api.change(method, path, body).await;
-        response.map_err(never_missing)
+        response.map_err(not_found_as_invalid)
     }
 }

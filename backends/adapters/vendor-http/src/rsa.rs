@@ -15,7 +15,7 @@ pub(crate) fn private_key(text: &str) -> Option<RsaKeyPair> {
     key.or_else(|_| RsaKeyPair::from_der(&der)).ok()
 }
 
-/// Signs a text with SHA-256 and the padding of PKCS #1 v1.5.
+/// Signs a text with SHA-256 and PKCS #1 v1.5 padding.
 pub(crate) fn sign(key: &RsaKeyPair, text: &str) -> Result<Vec<u8>, ApiError> {
     let mut signature = vec![0; key.public().modulus_len()];
     let random = SystemRandom::new();

@@ -1,27 +1,27 @@
-//! XML as a tree, for libvirt's documents and for clouds whose API speaks XML.
+//! An XML tree, for libvirt's documents and for cloud APIs that use XML.
 //!
-//! quick-xml does the escaping. Does not know the meaning of the elements.
+//! quick-xml does the escaping. This module does not interpret the elements.
 
 use quick_xml::events::{BytesEnd, BytesStart, BytesText, Event};
 use quick_xml::{Reader, Writer, XmlVersion};
 
-/// No document nests deeper.
+/// The maximum nesting depth that is parsed.
 const DEPTH_MAX: usize = 100;
 
-/// An element with all that is in it.
+/// An XML element with its attributes, children and text.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct XmlElement {
-    /// With its prefix, if it has one.
+    /// The element's name, including its namespace prefix, if any.
     pub name: String,
-    /// Names and values.
+    /// The names and values of the attributes.
     pub attributes: Vec<(String, String)>,
-    /// The elements directly in it.
+    /// The direct child elements.
     pub children: Vec<XmlElement>,
     /// All text directly in the element, without surrounding white space.
     pub text: String,
 }
 
-/// An empty element.
+/// Creates an empty element.
 #[must_use]
 pub fn element(name: &str) -> XmlElement {
     XmlElement {
@@ -52,19 +52,19 @@ impl XmlElement {
         self
     }
 
-    /// The value of an attribute.
+    /// Returns the value of an attribute.
     #[must_use]
     pub fn get(&self, name: &str) -> Option<&str> {
         let found = self.attributes.iter().find(|(known, _)| known == name);
         found.map(|(_, value)| value.as_str())
     }
 
-    /// All direct children with this name.
-    pub fn all<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a Self> {
+    /// Returns the direct children with this name.
+    pub fn children_named<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a Self> {
         self.children.iter().filter(move |child| child.name == name)
     }
 
-    /// The first descendant on this path of names.
+    /// Returns the first descendant at a slash-separated path of element names.
     #[must_use]
     pub fn at(&self, path: &str) -> Option<&Self> {
         let mut names = path.split('/');
@@ -73,7 +73,7 @@ impl XmlElement {
         })
     }
 
-    /// The document, without a declaration.
+    /// Serializes the element as a document without an XML declaration.
     #[must_use]
     pub fn write(&self) -> String {
         let mut writer = Writer::new(Vec::new());
@@ -101,7 +101,7 @@ impl XmlElement {
             .expect("memory takes it");
     }
 
-    /// `None` if the document is malformed.
+    /// Parses a document, or returns `None` if it is malformed.
     #[must_use]
     pub fn parse(document: &str) -> Option<Self> {
         let mut reader = Reader::from_str(document);
@@ -109,9 +109,9 @@ impl XmlElement {
         loop {
             match reader.read_event().ok()? {
                 Event::Start(_) if open.len() >= DEPTH_MAX => return None,
-                Event::Start(start) => open.push(Self::begin(&start)?),
+                Event::Start(start) => open.push(Self::from_start_tag(&start)?),
                 Event::Empty(start) => {
-                    let whole = Self::begin(&start)?;
+                    let whole = Self::from_start_tag(&start)?;
                     match open.last_mut() {
                         Some(parent) => parent.children.push(whole),
                         None => return Some(whole),
@@ -137,9 +137,9 @@ impl XmlElement {
                     .text
                     .push_str(&text.xml_content(XmlVersion::Explicit1_0)),
                 Event::GeneralRef(name) => {
-                    let known = name.resolve_char_ref().ok()?;
+                    let character = name.resolve_char_ref().ok()?;
                     let whole = format!("&{};", &*name);
-                    let text = match known {
+                    let text = match character {
                         Some(letter) => letter.to_string(),
                         None => quick_xml::escape::unescape(&whole).ok()?.into_owned(),
                     };
@@ -151,7 +151,7 @@ impl XmlElement {
         }
     }
 
-    fn begin(start: &BytesStart<'_>) -> Option<Self> {
+    fn from_start_tag(start: &BytesStart<'_>) -> Option<Self> {
         let mut new = element(start.name().as_ref());
         for attribute in start.attributes() {
             let attribute = attribute.ok()?;
@@ -179,7 +179,7 @@ mod tests {
         assert_eq!(XmlElement::parse(&text), Some(tree.clone()), "{text}");
         assert_eq!(tree.at("os/init").unwrap().text, "/sbin/init");
         assert_eq!(tree.at("os/none"), None);
-        assert_eq!(tree.all("name").count(), 1);
+        assert_eq!(tree.children_named("name").count(), 1);
     }
 
     #[test]

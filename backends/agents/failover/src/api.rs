@@ -16,15 +16,15 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// Quorate renews it with the other certificates of a control plane. Only `identity` can read it.
+/// Quorate renews this file with the other certificates of a control plane node. Only `identity` can read it.
 const ADMIN_KUBECONFIG: &str = "/etc/kubernetes/admin.conf";
 
-/// `identity` writes it, and the agent can only read it.
+/// `identity` writes this file, and the agent can only read it.
 pub(crate) const CREDENTIALS: &str = "/var/lib/quorate/failover-identity.json";
 
-pub(crate) const REQUEST_LIMIT: Duration = Duration::from_secs(7);
+pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(7);
 
-/// The name of a node, and its address in the mesh.
+/// Returns the name of a node and its mesh address.
 pub(crate) fn mesh_node(node: &Node) -> Option<(&str, Ipv4Addr)> {
     let addresses = node.status.as_ref()?.addresses.iter().flatten();
     let mut internal = addresses.filter(|it| it.type_ == "InternalIP");
@@ -42,7 +42,7 @@ pub(crate) fn mesh_addresses(nodes: &[Node]) -> BTreeMap<String, Ipv4Addr> {
         .collect()
 }
 
-/// The API server does not validate every name that an object mentions, and a name becomes part of a URL.
+/// Whether `name` is safe to use in a URL. The API server does not validate every name that an object mentions.
 pub(crate) fn is_object_name(name: &str) -> bool {
     name.starts_with(|it: char| it.is_ascii_alphanumeric())
         && name
@@ -76,7 +76,7 @@ impl ServiceAccountToken {
     }
 }
 
-/// A client with the agent's own identity.
+/// Returns a client with the agent's own identity.
 pub(crate) async fn connect(own: Ipv4Addr) -> io::Result<Client> {
     let ServiceAccountToken { token, ca } = ServiceAccountToken::read()?;
     let cluster = json!({"server": server(own), "certificate-authority-data": BASE64.encode(ca)});
@@ -121,12 +121,15 @@ pub(crate) fn status_code(error: &io::Error) -> Option<u16> {
     }
 }
 
-/// From the API server's cache, which needs no leader of etcd.
-pub(crate) async fn cached<T: DeserializeOwned>(client: &Client, path: &str) -> io::Result<Vec<T>> {
+/// Lists objects from the API server's cache, which works without an etcd leader.
+pub(crate) async fn list_cached<T: DeserializeOwned>(
+    client: &Client,
+    path: &str,
+) -> io::Result<Vec<T>> {
     list(client, &format!("{path}?resourceVersion=0")).await
 }
 
-/// The pods of a node, from the cache.
+/// Lists the pods of a node from the cache.
 pub(crate) async fn pods_on(client: &Client, node: &str) -> io::Result<Vec<Pod>> {
     list(
         client,
@@ -135,7 +138,7 @@ pub(crate) async fn pods_on(client: &Client, node: &str) -> io::Result<Vec<Pod>>
     .await
 }
 
-/// One attempt. Returns whether it has made the change: another control plane may have been faster.
+/// Sends one write request. Returns whether it made the change: another control plane node may have been faster.
 pub(crate) async fn send(
     client: &Client,
     method: Method,
@@ -151,7 +154,7 @@ pub(crate) async fn send(
     let request = request
         .body(body.to_string().into_bytes())
         .map_err(io::Error::other)?;
-    match timeout(REQUEST_LIMIT, client.request_text(request)).await? {
+    match timeout(REQUEST_TIMEOUT, client.request_text(request)).await? {
         Ok(_) => Ok(true),
         Err(kube::Error::Api(status)) if matches!(status.code, 404 | 409) => Ok(false),
         Err(error) => Err(io::Error::other(error)),
@@ -168,7 +171,7 @@ pub(crate) async fn list<T: DeserializeOwned>(client: &Client, url: &str) -> io:
 }
 
 pub(crate) async fn get<T: DeserializeOwned>(client: &Client, url: &str) -> io::Result<T> {
-    answer(client, http::Request::get(url).body(Vec::new())).await
+    request_json(client, http::Request::get(url).body(Vec::new())).await
 }
 
 pub(crate) async fn post<T: DeserializeOwned>(
@@ -177,15 +180,15 @@ pub(crate) async fn post<T: DeserializeOwned>(
     body: &Value,
 ) -> io::Result<T> {
     let request = http::Request::post(url).header(http::header::CONTENT_TYPE, "application/json");
-    answer(client, request.body(body.to_string().into_bytes())).await
+    request_json(client, request.body(body.to_string().into_bytes())).await
 }
 
-async fn answer<T: DeserializeOwned>(
+async fn request_json<T: DeserializeOwned>(
     client: &Client,
     request: http::Result<http::Request<Vec<u8>>>,
 ) -> io::Result<T> {
-    let answer = client.request(request.map_err(io::Error::other)?);
-    timeout(REQUEST_LIMIT, answer)
+    let response = client.request(request.map_err(io::Error::other)?);
+    timeout(REQUEST_TIMEOUT, response)
         .await?
         .map_err(io::Error::other)
 }

@@ -1,12 +1,12 @@
 //! The loop around the agent's decisions.
 
 use crate::connections::{self, DeadEnds};
-use crate::exchange::{self, AgentMessage, Fences, WithdrawnPods};
+use crate::exchange::{self, AgentMessage, Fences, RemovedPods};
 use crate::node_pods::{self, NodePods};
 use crate::ping::Pinger;
 use crate::polls::{Datagram, PollSocket};
 use crate::situation::Situation;
-use crate::system::{ErrorLog, Stored, list, replace_file};
+use crate::system::{ErrorLog, StoredConfig, list, replace_file};
 use crate::{endpoints, evictions, fences, leaders, respread, services, tunnels};
 use quorate_failover::{Avoidance, FailoverAgent, PeerHealth, STATUS_FILE, TICK_MS};
 use quorate_hosts::Relays;
@@ -21,32 +21,32 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval};
 
-/// Between two readings of the stored files.
-const RELOAD: Duration = Duration::from_millis(300);
+/// How often the stored files are read.
+const RELOAD_INTERVAL: Duration = Duration::from_millis(300);
 
-/// So long connections to a machine are reset after it has left the mesh.
-const FAREWELL: Duration = Duration::from_secs(10);
+/// How long connections to a machine are reset after it has left the mesh.
+const RESET_AFTER_REMOVAL: Duration = Duration::from_secs(10);
 
-/// For so long after its start, an agent does not take a machine that it has not missed yet for one that answers.
-const FIRST_PINGS: Duration = Duration::from_secs(2);
+/// For this long after its start, the agent does not assume that a machine without a missed ping is responding.
+const STARTUP_GRACE: Duration = Duration::from_secs(2);
 
-/// Between two writes of the status file.
+/// How often the status file is written.
 const STATUS_INTERVAL: Duration = Duration::from_secs(1);
 
 struct Driver {
     started: Instant,
     agent: FailoverAgent,
-    stored: Stored,
-    /// The same, for the tasks.
-    shared: watch::Sender<Stored>,
-    /// Machines that have left the mesh, and when.
-    removed: BTreeMap<Ipv4Addr, Instant>,
-    /// For the log.
+    stored: StoredConfig,
+    /// Publishes `stored` to the tasks.
+    stored_sender: watch::Sender<StoredConfig>,
+    /// The machines that have left the mesh, and when.
+    removed_machines: BTreeMap<Ipv4Addr, Instant>,
+    /// The lost machines that were last published and logged.
     lost: Vec<Ipv4Addr>,
-    /// What each other witness has said last during the present loss.
-    withdrawn_by_others: BTreeMap<Ipv4Addr, WithdrawnPods>,
-    /// What `endpoints` and `leaders` say.
-    withdrawn: [watch::Receiver<WithdrawnPods>; 2],
+    /// The pods that each other witness last reported as removed from the endpoints, during the current loss.
+    removed_by_others: BTreeMap<Ipv4Addr, RemovedPods>,
+    /// The pods that `endpoints` and `leaders` have removed.
+    removed_pods: [watch::Receiver<RemovedPods>; 2],
     situation: watch::Sender<Situation>,
     avoidance: watch::Sender<Avoidance>,
     relays: watch::Sender<Relays>,
@@ -54,27 +54,34 @@ struct Driver {
     fences: watch::Sender<Fences>,
 }
 
-/// Runs the agent until its process is ended. [`crate::undo`] has to follow.
+/// Runs the agent until its process is stopped. [`crate::undo`] must be called afterwards.
 ///
 /// # Errors
-/// Quorate has not set it up on this machine, or it cannot open its sockets.
+/// If Quorate has not set up the agent on this machine, or the agent cannot open its sockets.
 pub async fn run() -> io::Result<Infallible> {
-    let stored = Stored::read()?;
+    let stored = StoredConfig::read()?;
     let listener = exchange::listen(stored.settings.address, FAILOVER_PORT).await?;
     let pinger = Pinger::open()?;
     let polls = PollSocket::open(stored.settings.address).await?;
     let mut tasks = JoinSet::new();
     let mut driver = Driver::start(stored, &mut tasks);
     let (pods_sender, mut pods) = watch::channel(NodePods::default());
-    tasks.spawn(node_pods::keep(driver.shared.subscribe(), pods_sender));
+    tasks.spawn(node_pods::run_loop(
+        driver.stored_sender.subscribe(),
+        pods_sender,
+    ));
     let mut avoidance = driver.avoidance.subscribe();
-    let [mut ticks, mut reloads, mut statuses] =
-        [Duration::from_millis(TICK_MS), RELOAD, STATUS_INTERVAL].map(|period| {
-            let mut timer = interval(period);
-            timer.set_missed_tick_behavior(MissedTickBehavior::Delay);
-            timer
-        });
-    let (mut questions, mut errors, mut status_errors) =
+    let [mut ticks, mut reloads, mut statuses] = [
+        Duration::from_millis(TICK_MS),
+        RELOAD_INTERVAL,
+        STATUS_INTERVAL,
+    ]
+    .map(|period| {
+        let mut timer = interval(period);
+        timer.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        timer
+    });
+    let (mut queries, mut errors, mut status_errors) =
         (JoinSet::new(), ErrorLog::default(), ErrorLog::default());
     loop {
         tokio::select! {
@@ -82,13 +89,13 @@ pub async fn run() -> io::Result<Infallible> {
                 let messages = driver.agent.tick();
                 pinger.send(&messages, &driver.relays.borrow());
                 polls.poll(&messages.polls);
-                for agent in messages.questions {
-                    questions.spawn(exchange::ask(agent, FAILOVER_PORT));
+                for agent in messages.queries {
+                    queries.spawn(exchange::query(agent, FAILOVER_PORT));
                 }
                 driver.publish();
             }
             _ = reloads.tick() => {
-                let stored = errors.check("read the settings", Stored::read());
+                let stored = errors.check("read the settings", StoredConfig::read());
                 if let Some(stored) = stored.filter(|it| *it != driver.stored) {
                     driver.configure(stored);
                 }
@@ -108,39 +115,39 @@ pub async fn run() -> io::Result<Infallible> {
             }
             reply = pinger.reply() => {
                 let (ping, round_trip) = reply?;
-                driver.agent.replied(ping.machine, ping.kind, ping.sequence, round_trip);
+                driver.agent.record_reply(ping.machine, ping.kind, ping.sequence, round_trip);
             }
             received = polls.receive() => match received? {
-                (from, Datagram::Ballot(ballot)) => driver.agent.ballot_received(*from.ip(), ballot),
+                (from, Datagram::Ballot(ballot)) => driver.agent.record_ballot(*from.ip(), ballot),
                 (from, Datagram::Poll(token)) => {
-                    if let Some(ballot) = driver.agent.polled(*from.ip()) {
+                    if let Some(ballot) = driver.agent.handle_poll(*from.ip()) {
                         polls.respond(from, token, ballot);
                     }
                 }
             },
-            Ok((stream, from)) = listener.accept() => driver.answer(stream, from),
-            Some(answer) = questions.join_next() => {
-                if let Some((from, report)) = answer? {
-                    driver.reported(from, report);
+            Ok((stream, from)) = listener.accept() => driver.respond(stream, from),
+            Some(response) = queries.join_next() => {
+                if let Some((from, report)) = response? {
+                    driver.on_report(from, report);
                 }
             }
-            Some(ended) = tasks.join_next() => return Ok(ended?),
+            Some(result) = tasks.join_next() => return Ok(result?),
         }
     }
 }
 
 impl Driver {
-    fn start(stored: Stored, tasks: &mut JoinSet<Infallible>) -> Self {
-        let (of_endpoints, of_leaders) = (watch::Sender::default(), watch::Sender::default());
+    fn start(stored: StoredConfig, tasks: &mut JoinSet<Infallible>) -> Self {
+        let (from_endpoints, from_leaders) = (watch::Sender::default(), watch::Sender::default());
         let mut driver = Self {
             started: Instant::now(),
             agent: FailoverAgent::new(stored.settings.clone()),
             stored: stored.clone(),
-            shared: watch::Sender::new(stored.clone()),
-            removed: BTreeMap::new(),
+            stored_sender: watch::Sender::new(stored.clone()),
+            removed_machines: BTreeMap::new(),
             lost: Vec::new(),
-            withdrawn_by_others: BTreeMap::new(),
-            withdrawn: [of_endpoints.subscribe(), of_leaders.subscribe()],
+            removed_by_others: BTreeMap::new(),
+            removed_pods: [from_endpoints.subscribe(), from_leaders.subscribe()],
             situation: watch::Sender::default(),
             avoidance: watch::Sender::default(),
             relays: watch::Sender::default(),
@@ -150,64 +157,71 @@ impl Driver {
         let own = stored.settings.address;
         driver.configure(stored);
         driver.publish();
-        let (stored, situation) = (driver.shared.subscribe(), driver.situation.subscribe());
-        tasks.spawn(endpoints::keep(
+        let (stored, situation) = (
+            driver.stored_sender.subscribe(),
+            driver.situation.subscribe(),
+        );
+        tasks.spawn(endpoints::run_loop(
             own,
             stored.clone(),
             situation.clone(),
-            of_endpoints,
+            from_endpoints,
         ));
-        tasks.spawn(leaders::keep(stored.clone(), situation.clone(), of_leaders));
-        tasks.spawn(leaders::switchovers::keep(
+        tasks.spawn(leaders::run_loop(
+            stored.clone(),
+            situation.clone(),
+            from_leaders,
+        ));
+        tasks.spawn(leaders::switchovers::run_loop(
             stored.clone(),
             situation.clone(),
             driver.avoidance.subscribe(),
             driver.fences.clone(),
         ));
-        tasks.spawn(fences::keep(
+        tasks.spawn(fences::run_loop(
             stored.clone(),
             driver.avoidance.subscribe(),
             driver.fences.clone(),
         ));
-        tasks.spawn(respread::keep(stored.clone(), situation.clone()));
-        tasks.spawn(evictions::keep(stored, situation));
-        tasks.spawn(services::keep(
-            driver.shared.subscribe(),
+        tasks.spawn(respread::run_loop(stored.clone(), situation.clone()));
+        tasks.spawn(evictions::run_loop(stored, situation));
+        tasks.spawn(services::run_loop(
+            driver.stored_sender.subscribe(),
             driver.avoidance.subscribe(),
         ));
-        tasks.spawn(tunnels::keep(driver.relays.subscribe()));
-        tasks.spawn(connections::keep(
+        tasks.spawn(tunnels::run_loop(driver.relays.subscribe()));
+        tasks.spawn(connections::run_loop(
             driver.dead_ends.subscribe(),
-            driver.shared.subscribe(),
+            driver.stored_sender.subscribe(),
             driver.avoidance.subscribe(),
         ));
         driver
     }
 
-    fn configure(&mut self, stored: Stored) {
+    fn configure(&mut self, stored: StoredConfig) {
         self.agent.set_settings(stored.settings.clone());
         self.agent.set_peers(stored.routes.machines());
-        let usual_relays = stored.routes.relay_nodes();
+        let default_relays = stored.routes.relay_nodes();
         let returns = stored.duties.returns_to_relay_nodes;
         self.agent
-            .set_usual_relays(usual_relays.filter(|_| returns));
-        let before: Vec<_> = self.peers().map(|it| (it, Instant::now())).collect();
-        self.removed.extend(before);
+            .set_default_relays(default_relays.filter(|_| returns));
+        let previous_peers: Vec<_> = self.peers().map(|it| (it, Instant::now())).collect();
+        self.removed_machines.extend(previous_peers);
         for (address, _) in stored.routes.machines() {
-            self.removed.remove(&address);
+            self.removed_machines.remove(&address);
         }
-        self.shared.send_replace(stored.clone());
+        self.stored_sender.send_replace(stored.clone());
         self.stored = stored;
-        // New links have ended all relays.
+        // Setting new links has removed all relays, so wake the task that sets them.
         self.relays.send_if_modified(|it| !it.is_empty());
     }
 
-    /// Without failover an agent only serves load balancers, once it has taken back what it did before.
+    /// Without failover, an agent only serves load balancers, once it has undone its earlier changes.
     fn has_failover(&self) -> bool {
         let settings = &self.stored.settings;
         !(settings.witnesses.is_empty()
-            && settings.hubs.is_empty()
-            && self.removed.is_empty()
+            && settings.relay_nodes.is_empty()
+            && self.removed_machines.is_empty()
             && self.lost.is_empty()
             && self.situation.borrow().states.is_empty()
             && self.avoidance.borrow().machines.is_empty()
@@ -218,28 +232,29 @@ impl Driver {
         self.stored.routes.machines().map(|(address, _)| address)
     }
 
-    fn answer(&mut self, stream: TcpStream, from: SocketAddr) {
+    fn respond(&mut self, stream: TcpStream, from: SocketAddr) {
         if self.peers().any(|peer| peer == from.ip()) {
             let report = AgentMessage {
-                machines: self.agent.answer(),
-                withdrawn: self.own_withdrawn(),
+                machines: self.agent.handle_query(),
+                removed_pods: self.own_removed_pods(),
                 fences: Some(self.fences.borrow().clone()),
             };
             tokio::spawn(exchange::send(stream, report));
         }
     }
 
-    fn reported(&mut self, from: Ipv4Addr, report: AgentMessage) {
-        self.agent.reported(from, report.machines);
+    fn on_report(&mut self, from: Ipv4Addr, report: AgentMessage) {
+        self.agent.record_report(from, report.machines);
         if self.stored.settings.witnesses.contains(&from) {
-            self.withdrawn_by_others.insert(from, report.withdrawn);
+            self.removed_by_others.insert(from, report.removed_pods);
             self.publish();
         }
     }
 
-    /// Tells the tasks what should be.
+    /// Publishes the desired state to the tasks.
     fn publish(&mut self) {
-        self.removed.retain(|_, since| since.elapsed() < FAREWELL);
+        self.removed_machines
+            .retain(|_, since| since.elapsed() < RESET_AFTER_REMOVAL);
         let agent = &self.agent;
         let lost: Vec<_> = agent.lost().collect();
         if lost != self.lost {
@@ -247,11 +262,11 @@ impl Driver {
             self.lost = lost;
         }
         let has_loss = !self.lost.is_empty();
-        self.withdrawn_by_others
-            .retain(|from, _| has_loss && agent.state_of(*from) == PeerHealth::Answers);
+        self.removed_by_others
+            .retain(|from, _| has_loss && agent.state_of(*from) == PeerHealth::Responds);
         update(&self.situation, self.find_situation());
         update(&self.avoidance, agent.avoidance().clone());
-        update(&self.relays, agent.detours().collect());
+        update(&self.relays, agent.active_relays().collect());
         update(&self.dead_ends, self.find_dead_ends());
     }
 
@@ -259,19 +274,19 @@ impl Driver {
         let (agent, by_manifest) = (&self.agent, &self.stored.duties.avoided);
         let degraded = agent.avoidance();
         let avoided: BTreeSet<_> = degraded.machines.keys().chain(by_manifest).collect();
-        let silent: BTreeSet<_> = agent.silent().collect();
-        let is_new = self.started.elapsed() < FIRST_PINGS;
-        if !agent.is_witness() || (silent.is_empty() && avoided.is_empty() && !is_new) {
+        let unreachable: BTreeSet<_> = agent.unreachable().collect();
+        let is_new = self.started.elapsed() < STARTUP_GRACE;
+        if !agent.is_witness() || (unreachable.is_empty() && avoided.is_empty() && !is_new) {
             return Situation::default();
         }
-        // Each change costs the API server a round of lists. Without a loss, a late ping decides nothing.
+        // Each change costs the API server a round of list requests. Without a loss, a late ping decides nothing.
         let state = |it| {
             if !self.lost.is_empty() {
                 agent.state_of(it)
-            } else if is_new || silent.contains(&it) {
+            } else if is_new || unreachable.contains(&it) {
                 PeerHealth::Unknown
             } else {
-                PeerHealth::Answers
+                PeerHealth::Responds
             }
         };
         let machines = self.peers().chain([self.stored.settings.address]);
@@ -284,9 +299,9 @@ impl Driver {
         }
     }
 
-    fn own_withdrawn(&self) -> WithdrawnPods {
-        let mut all = WithdrawnPods::new();
-        for list in &self.withdrawn {
+    fn own_removed_pods(&self) -> RemovedPods {
+        let mut all = RemovedPods::new();
+        for list in &self.removed_pods {
             for (node, pods) in &*list.borrow() {
                 all.entry(*node).or_default().extend(pods);
             }
@@ -295,15 +310,15 @@ impl Driver {
     }
 
     fn find_dead_ends(&self) -> DeadEnds {
-        let (own, mut ends) = (self.own_withdrawn(), DeadEnds::default());
+        let (own, mut ends) = (self.own_removed_pods(), DeadEnds::default());
         ends.marks_probes = self.stored.duties.marks_probes;
-        ends.gone_machines.extend(self.removed.keys());
+        ends.gone_machines.extend(self.removed_machines.keys());
         for machine in &self.lost {
-            let lists = self.withdrawn_by_others.values().chain([&own]);
+            let lists = self.removed_by_others.values().chain([&own]);
             let pods = lists.filter_map(|it| it.get(machine)).flatten();
             ends.lost.extend(pods.clone().chain([machine]));
             if self.agent.state_of(*machine) == PeerHealth::Gone {
-                // A pod in the host's network has the address of everything else there, such as etcd or Ceph.
+                // A pod in the host's network shares its address with everything else there, such as etcd or Ceph.
                 ends.gone_pods.extend(pods.filter(|pod| *pod != machine));
                 ends.gone_machines.insert(*machine);
             }
@@ -312,7 +327,7 @@ impl Driver {
     }
 }
 
-/// Wakes the receiver only for another value.
+/// Wakes the receivers only if the value has changed.
 fn update<T: PartialEq>(sender: &watch::Sender<T>, value: T) {
     sender.send_if_modified(|known| std::mem::replace(known, value) != *known);
 }

@@ -4,7 +4,7 @@
 
 mod member;
 
-use crate::system::{ErrorLog, Stored};
+use crate::system::{ErrorLog, StoredConfig};
 use member::{Member, Voter};
 use quorate_failover::{
     AgentStatus, EtcdVoter, PeerHealth, STATUS_FILE, TRANSFER_WAIT_MS, etcd_pause_seconds,
@@ -18,15 +18,15 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 const STATUS_POLL: Duration = Duration::from_millis(200);
-/// An older status is that of an agent that hangs.
-const STATUS_LIFE: Duration = Duration::from_secs(5);
+/// An older status comes from an agent that hangs.
+const STATUS_AGE_MAX: Duration = Duration::from_secs(5);
 const LEADER_POLL: Duration = Duration::from_secs(1);
 /// The healthy helpers act one after another, so that their elections do not compete.
-const TURN: Duration = Duration::from_millis(1_500);
+const SLOT_DURATION: Duration = Duration::from_millis(1_500);
 /// How long a candidate has to win. It loses if another member has a longer log.
-const ELECTION: Duration = Duration::from_millis(400);
+const ELECTION_WAIT: Duration = Duration::from_millis(400);
 
-pub(crate) async fn keep() -> Infallible {
+pub(crate) async fn run_loop() -> Infallible {
     let (mut errors, mut attempts) = (ErrorLog::default(), 0);
     loop {
         let Some(status) = read_status().filter(|it| !it.avoidance.machines.is_empty()) else {
@@ -34,10 +34,10 @@ pub(crate) async fn keep() -> Infallible {
             sleep(STATUS_POLL).await;
             continue;
         };
-        let before = attempts;
+        let previous_attempts = attempts;
         errors.check("move the etcd leader", round(&status, &mut attempts).await);
         let pause = Duration::from_secs(etcd_pause_seconds(attempts));
-        sleep(if attempts > before {
+        sleep(if attempts > previous_attempts {
             pause
         } else {
             LEADER_POLL
@@ -49,15 +49,18 @@ pub(crate) async fn keep() -> Infallible {
 fn read_status() -> Option<AgentStatus> {
     let written = std::fs::metadata(STATUS_FILE).ok()?.modified().ok()?;
     let status = serde_json::from_slice(&std::fs::read(STATUS_FILE).ok()?).ok()?;
-    (written.elapsed().unwrap_or_default() < STATUS_LIFE).then_some(status)
+    (written.elapsed().unwrap_or_default() < STATUS_AGE_MAX).then_some(status)
 }
 
-/// Counts an attempt before it asks etcd for a change, so that a pause follows whatever the result is.
+/// Counts an attempt before it requests a change from etcd, so that a pause follows whatever the result is.
 async fn round(status: &AgentStatus, attempts: &mut u32) -> io::Result<()> {
-    let own = Stored::read()?.settings.address;
+    let own = StoredConfig::read()?.settings.address;
     let local = Member::connect(own)?;
     let (leader, members) = (local.status().await?.leader, local.voters().await?);
-    let voters: Vec<_> = members.iter().map(|it| seen(*it, status)).collect();
+    let voters: Vec<_> = members
+        .iter()
+        .map(|it| voter_with_state(*it, status))
+        .collect();
     let Some(leader) = members.into_iter().find(|it| it.id == leader) else {
         return Ok(());
     };
@@ -68,8 +71,8 @@ async fn round(status: &AgentStatus, attempts: &mut u32) -> io::Result<()> {
         *attempts += 1;
         eprintln!("transferring the etcd leadership to {}", successor.address);
         local.transfer_to(successor).await?;
-    } else if let Some(turn) = successors.iter().position(|it| it.address == own) {
-        sleep(Duration::from_millis(TRANSFER_WAIT_MS) + TURN * turn as u32).await;
+    } else if let Some(slot) = successors.iter().position(|it| it.address == own) {
+        sleep(Duration::from_millis(TRANSFER_WAIT_MS) + SLOT_DURATION * slot as u32).await;
         if local.status().await?.follows_no_other_than(leader) {
             let candidates = candidates(leader, voters).await?;
             *attempts += 1;
@@ -79,11 +82,11 @@ async fn round(status: &AgentStatus, attempts: &mut u32) -> io::Result<()> {
     Ok(())
 }
 
-fn seen(member: Voter, status: &AgentStatus) -> EtcdVoter<Voter> {
+fn voter_with_state(member: Voter, status: &AgentStatus) -> EtcdVoter<Voter> {
     let state = match &member.address {
         it if status.avoidance.machines.contains_key(it) => PeerHealth::Avoided,
         it if status.lost.contains_key(it) => PeerHealth::Lost,
-        _ => PeerHealth::Answers,
+        _ => PeerHealth::Responds,
     };
     EtcdVoter {
         member,
@@ -92,11 +95,11 @@ fn seen(member: Voter, status: &AgentStatus) -> EtcdVoter<Voter> {
     }
 }
 
-/// The successors among the members that respond.
+/// Returns the successors among the members that respond.
 async fn candidates(leader: Voter, mut voters: Vec<EtcdVoter<Voter>>) -> io::Result<Vec<Member>> {
     let (mut requests, mut members) = (JoinSet::new(), BTreeMap::new());
     for (at, voter) in voters.iter().enumerate() {
-        if voter.state == PeerHealth::Answers {
+        if voter.state == PeerHealth::Responds {
             let member = Member::connect(voter.member.address)?;
             requests.spawn(async move { (at, member.status().await, member) });
         }
@@ -131,7 +134,7 @@ async fn elect(leader: Voter, candidates: &[Member]) -> io::Result<()> {
         );
         term = status.term_after(term);
         candidate.campaign(&status, leader, term).await?;
-        sleep(ELECTION).await;
+        sleep(ELECTION_WAIT).await;
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Tells the owner of an object what the witnesses have done with it, or why they have not.
+//! Kubernetes Events that tell an object's owner what the witnesses have done with it, or why they have not acted.
 
 use crate::api;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -7,7 +7,7 @@ use quorate_model::random::hash_name;
 use serde_json::{Value, json};
 use std::io;
 
-/// Creates an Event of a type and a reason. Its name follows from its content, so several witnesses create only one.
+/// Creates an Event with a type and a reason. Its name is a hash of its content, so several witnesses create only one.
 pub(crate) async fn record(
     client: &Client,
     object: &Value,

@@ -2,11 +2,11 @@
 
 use crate::api;
 use crate::situation::Situation;
-use crate::system::{ErrorLog, Stored};
+use crate::system::{ErrorLog, StoredConfig};
 use http::Method;
 use k8s_openapi::api::core::v1::{Node, Pod, Toleration, Volume};
 use kube::ResourceExt as _;
-use quorate_failover::{PeerHealth, SeenNode, nodes_to_evict};
+use quorate_failover::{ObservedNode, PeerHealth, nodes_to_evict};
 use serde_json::json;
 use std::convert::Infallible;
 use std::io;
@@ -18,29 +18,32 @@ const UNREACHABLE: &str = "node.kubernetes.io/unreachable";
 const SAFE_TO_EVICT: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict";
 const INTERVAL: Duration = Duration::from_secs(3);
 
-pub(crate) async fn keep(
-    stored: watch::Receiver<Stored>,
+pub(crate) async fn run_loop(
+    stored: watch::Receiver<StoredConfig>,
     situation: watch::Receiver<Situation>,
 ) -> Infallible {
     let (own, mut errors) = (stored.borrow().settings.address, ErrorLog::default());
     loop {
         tokio::time::sleep(INTERVAL).await;
-        let (evicts, now) = (stored.borrow().duties.evicts, situation.borrow().clone());
+        let (evicts, current) = (stored.borrow().duties.evicts, situation.borrow().clone());
         if let Some(toleration) = evicts
-            && now.has(|it| it == PeerHealth::Gone)
+            && current.has(|it| it == PeerHealth::Gone)
         {
-            errors.check("evict pods", round(own, &now, toleration).await);
+            errors.check("evict pods", round(own, &current, toleration).await);
         }
     }
 }
 
-async fn round(own: Ipv4Addr, now: &Situation, toleration: u64) -> io::Result<()> {
+async fn round(own: Ipv4Addr, situation: &Situation, toleration: u64) -> io::Result<()> {
     let client = api::connect(own).await?;
-    let nodes: Vec<Node> = api::cached(&client, "/api/v1/nodes").await?;
-    let seen: Vec<_> = nodes.iter().filter_map(|it| seen(it, now)).collect();
-    // A webhook may refuse one pod.
+    let nodes: Vec<Node> = api::list_cached(&client, "/api/v1/nodes").await?;
+    let states: Vec<_> = nodes
+        .iter()
+        .filter_map(|it| node_state(it, situation))
+        .collect();
+    // A webhook may refuse one pod, which must not stop the other evictions.
     let mut result = Ok(());
-    for node in nodes_to_evict(&seen) {
+    for node in nodes_to_evict(&states) {
         let mut pods = api::pods_on(&client, node).await?;
         pods.retain(|pod| is_stateless(pod, toleration));
         for pod in pods {
@@ -50,7 +53,7 @@ async fn round(own: Ipv4Addr, now: &Situation, toleration: u64) -> io::Result<()
     result
 }
 
-/// It does nothing if the pod has changed since it was read.
+/// Deletes a pod, unless it has changed since it was read.
 pub(crate) async fn evict(client: &kube::Client, pod: &Pod) -> io::Result<()> {
     let (namespace, name) = (pod.namespace().unwrap_or_default(), pod.name_any());
     let path = format!("/api/v1/namespaces/{namespace}/pods/{name}");
@@ -61,21 +64,24 @@ pub(crate) async fn evict(client: &kube::Client, pod: &Pod) -> io::Result<()> {
     Ok(())
 }
 
-pub(crate) fn seen<'a>(node: &'a Node, now: &Situation) -> Option<SeenNode<&'a str>> {
+pub(crate) fn node_state<'a>(
+    node: &'a Node,
+    situation: &Situation,
+) -> Option<ObservedNode<&'a str>> {
     let (name, address) = api::mesh_node(node)?;
     let taints = || node.spec.iter().flat_map(|it| &it.taints).flatten();
-    Some(SeenNode {
+    Some(ObservedNode {
         node: name,
-        state: *now.states.get(&address)?,
+        state: *situation.states.get(&address)?,
         is_unreachable: taints().any(|it| it.key == UNREACHABLE && it.effect == "NoSchedule"),
         takes_pods: taints().all(|it| it.effect == "PreferNoSchedule"),
     })
 }
 
-/// Whether another pod takes its place, it writes nothing that outlasts it, and its author has not said how long
-/// it stays.
+/// Whether another pod will replace this pod, it writes nothing that outlasts it, and its author has not specified how
+/// long it stays on a lost node.
 pub(crate) fn is_stateless(pod: &Pod, default_toleration: u64) -> bool {
-    let is_its_own = |it: &Volume| {
+    let is_ephemeral = |it: &Volume| {
         it.config_map.is_some()
             || it.secret.is_some()
             || it.projected.is_some()
@@ -97,7 +103,7 @@ pub(crate) fn is_stateless(pod: &Pod, default_toleration: u64) -> bool {
             .get(SAFE_TO_EVICT)
             .is_none_or(|it| it != "false")
         && pod.spec.as_ref().is_some_and(|spec| {
-            spec.volumes.iter().flatten().all(is_its_own)
+            spec.volumes.iter().flatten().all(is_ephemeral)
                 && spec.tolerations.iter().flatten().any(is_default)
         })
 }

@@ -1,7 +1,7 @@
-//! Reports between agents: whoever connects gets one as JSON.
+//! Reports between agents: an agent sends its report as JSON to each peer that connects.
 //!
-//! An agent reads only from connections that it has opened itself. Pods send with the address of their node, so
-//! anything else could be a pod's.
+//! An agent reads only from connections that it has opened itself. Pods send with the address of their node, so any
+//! other connection could come from a pod.
 
 use quorate_failover::AgentReport;
 use serde::de::DeserializeOwned;
@@ -14,18 +14,19 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::time::timeout;
 
-/// A later answer is out of date.
-const LIMIT: Duration = Duration::from_millis(900);
-const MOST_BYTES: u64 = 1 << 20;
+/// A later response is out of date.
+const REPORT_TIMEOUT: Duration = Duration::from_millis(900);
+const MAX_REPORT_BYTES: u64 = 1 << 20;
 
-/// The addresses of withdrawn pods, by node.
-pub(crate) type WithdrawnPods = BTreeMap<Ipv4Addr, BTreeSet<Ipv4Addr>>;
+/// The addresses of the pods that were removed from the endpoints, by node.
+pub(crate) type RemovedPods = BTreeMap<Ipv4Addr, BTreeSet<Ipv4Addr>>;
 
-/// Agents of different releases exchange it: add fields only with a default.
+/// Agents of different releases exchange this message, so new fields need a default.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct AgentMessage {
     pub(crate) machines: AgentReport,
-    pub(crate) withdrawn: WithdrawnPods,
+    #[serde(rename = "withdrawn")]
+    pub(crate) removed_pods: RemovedPods,
     #[serde(default)]
     pub(crate) fences: Option<Fences>,
 }
@@ -34,8 +35,9 @@ pub(crate) struct AgentMessage {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Fences {
-    /// The fences that this witness asks for.
-    pub(crate) wanted: BTreeSet<Ipv4Addr>,
+    /// The fences that this witness requests.
+    #[serde(rename = "wanted")]
+    pub(crate) desired: BTreeSet<Ipv4Addr>,
     /// The fences that are in effect on this machine.
     pub(crate) confirmed: BTreeSet<Ipv4Addr>,
 }
@@ -47,18 +49,21 @@ pub(crate) async fn listen(own: Ipv4Addr, port: u16) -> io::Result<TcpListener> 
 
 pub(crate) async fn send(mut to: TcpStream, report: impl Serialize) {
     let text = serde_json::to_vec(&report).expect("a report is plain data");
-    // The other agent asks again.
-    let _ = timeout(LIMIT, to.write_all(&text)).await;
+    // If this fails, the other agent repeats its request.
+    let _ = timeout(REPORT_TIMEOUT, to.write_all(&text)).await;
 }
 
-pub(crate) async fn ask<T: DeserializeOwned>(agent: Ipv4Addr, port: u16) -> Option<(Ipv4Addr, T)> {
+pub(crate) async fn query<T: DeserializeOwned>(
+    agent: Ipv4Addr,
+    port: u16,
+) -> Option<(Ipv4Addr, T)> {
     let mut text = Vec::new();
     let read = async {
         let socket = TcpSocket::new_v4()?;
         socket.bind_device(Some(crate::system::INTERFACE.as_bytes()))?;
         let stream = socket.connect((agent, port).into()).await?;
-        stream.take(MOST_BYTES).read_to_end(&mut text).await
+        stream.take(MAX_REPORT_BYTES).read_to_end(&mut text).await
     };
-    timeout(LIMIT, read).await.ok()?.ok()?;
+    timeout(REPORT_TIMEOUT, read).await.ok()?.ok()?;
     Some((agent, serde_json::from_slice(&text).ok()?))
 }

@@ -6,7 +6,7 @@ use kube::Client;
 use serde_json::Value;
 use std::sync::mpsc;
 
-/// `respond` gets the method and the URL. A number stands for an error with that status.
+/// `respond` gets the method and the URL. If it returns a number, the server responds with that error status.
 pub(crate) async fn serve(
     respond: impl Fn(&str) -> Value + Clone + Send + Sync + 'static,
 ) -> (Client, mpsc::Receiver<(String, Value)>) {

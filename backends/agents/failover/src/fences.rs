@@ -2,9 +2,9 @@
 //!
 //! A node confirms a fence only after it has stopped a packet, because a network plugin can bypass netfilter.
 
-use crate::connections::tracked::{probe, probes_chain, tracked};
+use crate::connections::tracked::{list_tracked, probe, probes_chain};
 use crate::exchange::{self, AgentMessage, Fences};
-use crate::system::{ErrorLog, Stored, list, run};
+use crate::system::{ErrorLog, StoredConfig, list, run};
 use quorate_failover::Avoidance;
 use quorate_model::graph::FAILOVER_PORT;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,25 +18,25 @@ use tokio::time::{Instant, sleep};
 
 const POSTGRES_PORT: u16 = 5432;
 const TABLE: &str = "ip quorate-fences";
-const POLL: Duration = Duration::from_millis(500);
-/// A fence ends after this time unless it is renewed, both in the kernel and when its witness stops responding.
-const LIFE: Duration = Duration::from_secs(15);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// A fence expires after this time unless it is renewed, both in the kernel and when its witness stops responding.
+const FENCE_TTL: Duration = Duration::from_secs(15);
 
-/// The fences of another agent. An agent of an earlier release has none.
-pub(crate) async fn ask(agent: Ipv4Addr) -> Option<(Ipv4Addr, Fences)> {
-    let (_, message) = exchange::ask::<AgentMessage>(agent, FAILOVER_PORT).await?;
+/// Queries the fences of another agent. An agent of an earlier release has none.
+pub(crate) async fn query(agent: Ipv4Addr) -> Option<(Ipv4Addr, Fences)> {
+    let (_, message) = exchange::query::<AgentMessage>(agent, FAILOVER_PORT).await?;
     Some((agent, message.fences?))
 }
 
-pub(crate) async fn keep(
-    stored: watch::Receiver<Stored>,
+pub(crate) async fn run_loop(
+    stored: watch::Receiver<StoredConfig>,
     avoidance: watch::Receiver<Avoidance>,
     fences: watch::Sender<Fences>,
 ) -> Infallible {
     let (mut errors, mut installed) = (ErrorLog::default(), BTreeSet::new());
-    let mut orders = BTreeMap::new();
+    let mut requested = BTreeMap::new();
     loop {
-        sleep(POLL).await;
+        sleep(POLL_INTERVAL).await;
         let (own, avoided) = (
             stored.borrow().settings.address,
             avoidance.borrow().machines.clone(),
@@ -46,17 +46,17 @@ pub(crate) async fn keep(
         }
         let mut witnesses = stored.borrow().settings.witnesses.clone();
         witnesses.retain(|it| *it != own && !avoided.contains_key(it));
-        let responses = JoinSet::from_iter(witnesses.into_iter().map(ask))
+        let responses = JoinSet::from_iter(witnesses.into_iter().map(query))
             .join_all()
             .await;
         for (witness, response) in responses.into_iter().flatten() {
-            orders.insert(witness, (Instant::now(), response.wanted));
+            requested.insert(witness, (Instant::now(), response.desired));
         }
-        orders.retain(|_, (at, _)| at.elapsed() < LIFE);
-        let mut wanted = fences.borrow().wanted.clone();
-        wanted.extend(orders.values().flat_map(|it| &it.1));
+        requested.retain(|_, (at, _)| at.elapsed() < FENCE_TTL);
+        let mut desired = fences.borrow().desired.clone();
+        desired.extend(requested.values().flat_map(|it| &it.1));
         let marks_probes = stored.borrow().duties.marks_probes;
-        let result = enforce(&mut installed, wanted, marks_probes).await;
+        let result = enforce(&mut installed, desired, marks_probes).await;
         let effective = errors.check("fence a database primary", result);
         fences.send_modify(|it| {
             it.confirmed.extend(effective.into_iter().flatten());
@@ -69,34 +69,34 @@ pub(crate) async fn undo() -> io::Result<()> {
     run("nft -f -", &no_rules()).await.map(drop)
 }
 
-/// Returns the fences that have stopped a packet. After an error, none counts as installed.
+/// Returns the fences that have stopped a packet. After an error, no fence counts as installed.
 async fn enforce(
     installed: &mut BTreeSet<Ipv4Addr>,
-    wanted: BTreeSet<Ipv4Addr>,
+    desired: BTreeSet<Ipv4Addr>,
     marks_probes: bool,
 ) -> io::Result<Vec<Ipv4Addr>> {
-    let (before, mut counters) = (std::mem::take(installed), String::new());
-    if !before.is_empty() {
+    let (previous, mut counters) = (std::mem::take(installed), String::new());
+    if !previous.is_empty() {
         counters = run(&format!("nft list chain {TABLE} fenced"), "").await?;
     }
-    if wanted == before {
-        if !wanted.is_empty() {
-            run("nft -f -", &renewal(&wanted)).await?;
+    if desired == previous {
+        if !desired.is_empty() {
+            run("nft -f -", &renewal(&desired)).await?;
         }
-    } else if wanted.is_empty() {
+    } else if desired.is_empty() {
         undo().await?;
     } else {
-        eprintln!("fenced database primaries: [{}]", list(&wanted));
-        run("nft -f -", &rules(&wanted, marks_probes)).await?;
+        eprintln!("fenced database primaries: [{}]", list(&desired));
+        run("nft -f -", &rules(&desired, marks_probes)).await?;
         // A replica that waits in a handshake sends nothing, and would never connect to the new primary.
-        let open = tracked("ESTABLISHED").await?.into_iter();
-        probe(open.filter(|it| wanted.contains(it.server.ip())))?;
+        let open = list_tracked("ESTABLISHED").await?.into_iter();
+        probe(open.filter(|it| desired.contains(it.server.ip())))?;
     }
-    *installed = wanted;
-    Ok(counters.lines().filter_map(effective).collect())
+    *installed = desired;
+    Ok(counters.lines().filter_map(parse_effective_fence).collect())
 }
 
-fn effective(rule: &str) -> Option<Ipv4Addr> {
+fn parse_effective_fence(rule: &str) -> Option<Ipv4Addr> {
     let (address, packets) = rule
         .trim()
         .strip_prefix("ip daddr ")?
@@ -113,16 +113,16 @@ fn renewal(primaries: &BTreeSet<Ipv4Addr>) -> String {
     format!("flush set {TABLE} primaries\nadd element {TABLE} primaries {{ {primaries} }}\n")
 }
 
-/// Resets pass, so that a primary that shuts down does not wait for its replicas. The hook precedes that of
-/// `connections`, which would hide the packets for a lost node from the counters.
+/// TCP resets pass the fence, so that a primary that shuts down does not wait for its replicas. The hook precedes the
+/// hook of `connections`, which would hide the packets for a lost node from the counters.
 fn rules(primaries: &BTreeSet<Ipv4Addr>, marks_probes: bool) -> String {
-    let (no_rules, renewal, life) = (no_rules(), renewal(primaries), LIFE.as_secs());
+    let (no_rules, renewal, ttl) = (no_rules(), renewal(primaries), FENCE_TTL.as_secs());
     let probes = probes_chain(marks_probes);
     let counters = primaries.iter().map(|it| format!("ip daddr {it} counter"));
     let counters = Vec::from_iter(counters).join("\n");
     format!(
         "{no_rules}table {TABLE} {{
-    set primaries {{ type ipv4_addr; timeout {life}s; }}
+    set primaries {{ type ipv4_addr; timeout {ttl}s; }}
     chain fenced {{
         {counters}
         ct status dnat meta l4proto tcp ip daddr set ct original ip daddr tcp dport set ct original proto-dst
@@ -145,7 +145,10 @@ mod tests {
     #[test]
     fn a_fence_is_effective_once_it_has_stopped_a_packet() {
         let rule = |packets| format!("\t\tip daddr 10.244.0.9 counter packets {packets} bytes 0");
-        assert_eq!(effective(&rule(0)), None);
-        assert_eq!(effective(&rule(10)), Some(Ipv4Addr::new(10, 244, 0, 9)));
+        assert_eq!(parse_effective_fence(&rule(0)), None);
+        assert_eq!(
+            parse_effective_fence(&rule(10)),
+            Some(Ipv4Addr::new(10, 244, 0, 9))
+        );
     }
 }

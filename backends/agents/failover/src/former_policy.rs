@@ -2,17 +2,17 @@
 //! kubelets then make these pods ready again.
 
 use crate::api;
-use crate::system::{ErrorLog, Intent, Stored};
+use crate::system::{ErrorLog, StoredConfig, UndoMarker};
 use http::Method;
 use serde_json::json;
 use std::convert::Infallible;
 use std::io;
 use std::time::Duration;
 
-const INTENT: Intent = Intent("/var/lib/quorate/avoided-pods");
+const UNDO_MARKER: UndoMarker = UndoMarker("/var/lib/quorate/avoided-pods");
 const INTERVAL: Duration = Duration::from_secs(15);
 
-pub(crate) async fn keep_deleting() -> Infallible {
+pub(crate) async fn delete_with_retries() -> Infallible {
     let mut errors = ErrorLog::default();
     while errors
         .check("delete the policy for avoided pods", delete().await)
@@ -24,10 +24,10 @@ pub(crate) async fn keep_deleting() -> Infallible {
 }
 
 async fn delete() -> io::Result<()> {
-    if !INTENT.exists() {
+    if !UNDO_MARKER.exists() {
         return Ok(());
     }
-    let client = api::connect_as_admin(Stored::read()?.settings.address).await?;
+    let client = api::connect_as_admin(StoredConfig::read()?.settings.address).await?;
     for plural in [
         "validatingadmissionpolicies",
         "validatingadmissionpolicybindings",
@@ -35,5 +35,5 @@ async fn delete() -> io::Result<()> {
         let path = format!("/apis/admissionregistration.k8s.io/v1/{plural}/quorate-avoided-pods");
         api::send(&client, Method::DELETE, &path, &json!({})).await?;
     }
-    INTENT.remove()
+    UNDO_MARKER.remove()
 }

@@ -13,21 +13,21 @@ pub(crate) enum Health {
     Serves,
     /// The port is closed, or the status is not 200.
     Refuses,
-    Silent,
+    Unreachable,
 }
 
-pub(crate) async fn health(at: SocketAddrV4, path: &str, limit: Duration) -> Health {
-    let ask = async {
-        let (mut stream, mut head) = (TcpStream::connect(at).await?, [0; 12]);
+pub(crate) async fn health(address: SocketAddrV4, path: &str, limit: Duration) -> Health {
+    let request = async {
+        let (mut stream, mut head) = (TcpStream::connect(address).await?, [0; 12]);
         stream
             .write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes())
             .await?;
         stream.read_exact(&mut head).await.map(|_| head)
     };
-    match timeout(limit, ask).await {
+    match timeout(limit, request).await {
         Ok(Ok(head)) if head.ends_with(b" 200") => Health::Serves,
         Ok(Ok(_)) => Health::Refuses,
         Ok(Err(error)) if error.kind() == io::ErrorKind::ConnectionRefused => Health::Refuses,
-        Ok(Err(_)) | Err(_) => Health::Silent,
+        Ok(Err(_)) | Err(_) => Health::Unreachable,
     }
 }

@@ -1,13 +1,13 @@
 //! `quorate failover identity`: the part of the agent on a control plane node that needs the cluster's own keys.
 //!
-//! It keeps the agent's ServiceAccount and ClusterRole, stores a token for the agent, serves the webhook, and moves the
-//! etcd leader. It runs in a unit of its own and listens only on loopback, so the agent, which talks to every machine,
-//! can be confined.
+//! It maintains the agent's ServiceAccount and ClusterRole, stores a token for the agent, serves the webhook, and moves
+//! the etcd leader. It runs in a separate unit and listens only on loopback, so that the agent, which talks to every
+//! machine, can be confined.
 
 use crate::api::{self, ServiceAccountToken};
 use crate::endpoints::webhook;
 use crate::respread::ledger;
-use crate::system::{ErrorLog, Stored};
+use crate::system::{ErrorLog, StoredConfig};
 use crate::writes::{self, ObjectPatch};
 use crate::{etcd_leader, former_policy};
 use kube::Client;
@@ -22,49 +22,55 @@ const NAME: &str = "quorate-failover";
 const NAMESPACE: &str = "kube-system";
 const RBAC: &str = "rbac.authorization.k8s.io";
 
-/// A token outlasts a long loss of etcd's quorum, in which no new one can be made.
-const TOKEN_LIFE: Duration = Duration::from_secs(7 * 24 * 3600);
-/// The API server may be set to grant no more than an hour.
-const RENEWAL: Duration = Duration::from_secs(20 * 60);
-/// Between two tests of the agent's credentials.
-const INTERVAL: Duration = Duration::from_secs(5);
-/// The same while they do not work.
-const RETRY: Duration = Duration::from_secs(1);
+/// A token must outlast a long loss of etcd's quorum, during which no new token can be issued.
+const TOKEN_TTL: Duration = Duration::from_secs(7 * 24 * 3600);
+/// The API server may be configured to issue tokens for at most an hour.
+const RENEWAL_INTERVAL: Duration = Duration::from_secs(20 * 60);
+/// How often the agent's credentials are checked.
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// How often they are checked while they do not work.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Runs until its process is ended.
+/// Runs the identity helper until its process is stopped.
 ///
 /// # Errors
-/// Quorate has not set up an agent on this machine.
-pub async fn keep() -> io::Result<Infallible> {
-    Stored::read()?;
+/// If Quorate has not set up an agent on this machine.
+pub async fn run_loop() -> io::Result<Infallible> {
+    StoredConfig::read()?;
     tokio::select! {
-        never = keep_credentials() => Ok(never),
-        never = webhook::keep() => Ok(never),
-        never = etcd_leader::keep() => Ok(never),
-        never = former_policy::keep_deleting() => Ok(never),
+        never = credentials_loop() => Ok(never),
+        never = webhook::run_loop() => Ok(never),
+        never = etcd_leader::run_loop() => Ok(never),
+        never = former_policy::delete_with_retries() => Ok(never),
     }
 }
 
-async fn keep_credentials() -> Infallible {
-    let (mut errors, mut set_up) = (ErrorLog::default(), None);
+async fn credentials_loop() -> Infallible {
+    let (mut errors, mut last_setup) = (ErrorLog::default(), None);
     loop {
-        let result = round(&mut set_up).await;
+        let result = round(&mut last_setup).await;
         let works = errors
             .check("maintain the agent's Kubernetes identity", result)
             .is_some();
-        sleep(if works { INTERVAL } else { RETRY }).await;
+        sleep(if works {
+            CHECK_INTERVAL
+        } else {
+            RETRY_INTERVAL
+        })
+        .await;
     }
 }
 
-/// `set_up`: when everything was last set up, and whether for a witness.
-async fn round(set_up: &mut Option<(Instant, bool)>) -> io::Result<()> {
-    let stored = Stored::read()?;
+/// `last_setup` records when everything was last set up, and whether that was for a witness.
+async fn round(last_setup: &mut Option<(Instant, bool)>) -> io::Result<()> {
+    let stored = StoredConfig::read()?;
     let own = stored.settings.address;
     // An agent that only sets topology hints needs the same webhook as a witness.
     let is_witness = stored.settings.witnesses.contains(&own) || stored.duties.hints.is_some();
     let ca = std::fs::read_to_string(webhook::CA)?;
-    if set_up.is_some_and(|(at, was_witness)| at.elapsed() < RENEWAL && was_witness == is_witness)
-        && ServiceAccountToken::read().is_ok_and(|it| it.ca == ca)
+    if last_setup.is_some_and(|(at, was_witness)| {
+        at.elapsed() < RENEWAL_INTERVAL && was_witness == is_witness
+    }) && ServiceAccountToken::read().is_ok_and(|it| it.ca == ca)
         && !is_refused(&api::connect(own).await?, is_witness).await
     {
         return Ok(());
@@ -79,13 +85,13 @@ async fn round(set_up: &mut Option<(Instant, bool)>) -> io::Result<()> {
     let token = new_token(&admin).await?;
     ServiceAccountToken { token, ca }.store()?;
     if is_witness {
-        writes::send(admin, vec![ledger::creation()]).await?;
+        writes::send(admin, vec![ledger::creation_patch()]).await?;
     }
-    *set_up = Some((Instant::now(), is_witness));
+    *last_setup = Some((Instant::now(), is_witness));
     Ok(())
 }
 
-/// Whether the API server says that the token, the role or the webhook is gone. Its silence says nothing.
+/// Whether the API server reports that the token, the role or the webhook is gone. No response means false.
 async fn is_refused(agent: &Client, is_witness: bool) -> bool {
     let path = if is_witness {
         webhook::path()
@@ -98,13 +104,13 @@ async fn is_refused(agent: &Client, is_witness: bool) -> bool {
 
 async fn new_token(admin: &Client) -> io::Result<String> {
     let path = format!("/api/v1/namespaces/{NAMESPACE}/serviceaccounts/{NAME}/token");
-    let request = json!({"spec": {"expirationSeconds": TOKEN_LIFE.as_secs()}});
+    let request = json!({"spec": {"expirationSeconds": TOKEN_TTL.as_secs()}});
     let response: Value = api::post(admin, &path, &request).await?;
     let token = response["status"]["token"].as_str().map(str::to_owned);
     token.ok_or_else(|| io::Error::other("the API server has issued no token"))
 }
 
-/// All that the agent may do. It can neither read a Secret nor create a pod, and cannot change its webhook.
+/// Returns all permissions of the agent. It can neither read a Secret nor create a pod, and cannot change its webhook.
 fn rules() -> Vec<Value> {
     let rule = |group: &str, resource: &str, verbs: &[&str]| json!({"apiGroups": [group], "resources": [resource], "verbs": verbs});
     let webhooks = "mutatingwebhookconfigurations";

@@ -1,116 +1,116 @@
 //! A witness lets databases and controllers fail over sooner than Kubernetes would.
 //!
-//! It marks the pods of a node that is gone as not ready if they ask for that with a label, also if a Service has no
-//! other pod. When the Lease of such a pod has expired, it releases the Lease, so that a successor does not wait for it
-//! once more. With `failover.pods` it does the same for a stateless controller, and evicts that. When
-//! CloudNativePG has promoted a successor, it adds that to the Service for writes.
+//! It marks the pods of a node that is gone as not ready if they opt in with a label, even if a Service has no other
+//! pod. When the Lease of such a pod has expired, it releases the Lease, so that a successor does not wait for it
+//! again. With `failover.pods` it does the same for a stateless controller, and evicts its pod. When CloudNativePG has
+//! promoted a successor, it adds the successor to the Service for writes.
 
 mod leases;
 mod primaries;
 pub(crate) mod switchovers;
 mod taints;
 
-use crate::api::{self, cached};
+use crate::api::{self, list_cached};
 use crate::endpoints::webhook;
 use crate::evictions::{self, is_stateless};
-use crate::exchange::WithdrawnPods;
-use crate::readiness::{is_ready, not_ready};
-use crate::situation::{Share, Situation};
-use crate::system::{ErrorLog, Stored};
+use crate::exchange::RemovedPods;
+use crate::readiness::{is_ready, not_ready_patch};
+use crate::situation::{Situation, WorkShare};
+use crate::system::{ErrorLog, StoredConfig};
 use crate::writes::Writer;
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::{Client, ResourceExt as _};
 use leases::LeaseWatch;
-use quorate_failover::{PeerHealth, SeenNode, nodes_to_evict};
+use quorate_failover::{ObservedNode, PeerHealth, nodes_to_evict};
 use quorate_model::call::FAST_FAILOVER;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::io;
 use std::net::Ipv4Addr;
 use std::time::Duration;
-pub(crate) use taints::INTENT;
+pub(crate) use taints::UNDO_MARKER;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
-/// The pause between rounds: short until Kubernetes has noticed the last loss, too.
+/// The pause between rounds, which is short until Kubernetes has also noticed the last loss.
 const PAUSE: Duration = Duration::from_secs(1);
 const LATE_PAUSE: Duration = Duration::from_secs(10);
-const KUBERNETES_NOTICES: Duration = Duration::from_secs(90);
+const KUBERNETES_DETECTION_TIME: Duration = Duration::from_secs(90);
 
-/// So long a round begins writes to pods.
-const PODS_TIME: Duration = Duration::from_secs(2);
+/// How long a round starts new writes to pods.
+const PODS_BUDGET: Duration = Duration::from_secs(2);
 
 struct Witness {
     own: Ipv4Addr,
-    withdrawn: watch::Sender<WithdrawnPods>,
-    /// That of the last round, if it has succeeded.
+    removed_pods: watch::Sender<RemovedPods>,
+    /// The client of the last round, if that round succeeded.
     client: Option<Client>,
     writer: Writer,
-    share: Share,
+    share: WorkShare,
     leases: LeaseWatch,
-    /// Those of the last round.
+    /// The failovers that the last round found.
     failovers: Vec<primaries::DatabaseFailover>,
 }
 
-pub(crate) async fn keep(
-    stored: watch::Receiver<Stored>,
+pub(crate) async fn run_loop(
+    stored: watch::Receiver<StoredConfig>,
     mut situation: watch::Receiver<Situation>,
-    withdrawn: watch::Sender<WithdrawnPods>,
+    removed_pods: watch::Sender<RemovedPods>,
 ) -> Infallible {
-    let mut witness = Witness::new(stored.borrow().settings.address, withdrawn);
+    let mut witness = Witness::new(stored.borrow().settings.address, removed_pods);
     let lost = |now: &Situation| {
         let lost = now.states.iter().filter(|(_, state)| state.is_lost());
         lost.map(|(machine, state)| (*machine, *state))
             .collect::<Vec<_>>()
     };
-    let (mut errors, mut last_news) = (ErrorLog::default(), Instant::now());
+    let (mut errors, mut last_change) = (ErrorLog::default(), Instant::now());
     let mut label_errors = ErrorLog::default();
     loop {
         let (evicts, known) = (stored.borrow().duties.evicts, lost(&situation.borrow()));
-        let begun = Instant::now();
+        let started = Instant::now();
         errors.check(
             "fail over from lost pods",
             witness.round(&situation, evicts).await,
         );
         // A slow API server gets fewer requests.
-        sleep(begun.elapsed().saturating_sub(PAUSE)).await;
-        let is_recent = last_news.elapsed() < KUBERNETES_NOTICES;
-        let news = situation.wait_for(|now| lost(now) != known);
+        sleep(started.elapsed().saturating_sub(PAUSE)).await;
+        let is_recent = last_change.elapsed() < KUBERNETES_DETECTION_TIME;
+        let change = situation.wait_for(|now| lost(now) != known);
         let pause = if is_recent { PAUSE } else { LATE_PAUSE };
-        let news = async { timeout(pause, news).await.is_ok() };
-        let (has_news, labelled) = tokio::join!(news, witness.label_primaries());
+        let change = async { timeout(pause, change).await.is_ok() };
+        let (has_changed, labelled) = tokio::join!(change, witness.label_primaries());
         label_errors.check("label a promoted primary", labelled);
-        if has_news {
-            last_news = Instant::now();
+        if has_changed {
+            last_change = Instant::now();
         }
     }
 }
 
 /// Removes the taints of lost nodes.
 pub(crate) async fn undo(own: Ipv4Addr) -> io::Result<()> {
-    if !INTENT.exists() {
+    if !UNDO_MARKER.exists() {
         return Ok(());
     }
     let client = api::connect(own).await?;
-    let nodes = cached(&client, "/api/v1/nodes").await?;
+    let nodes = list_cached(&client, "/api/v1/nodes").await?;
     taints::remove(&client, &nodes, &Situation::default()).await
 }
 
 impl Witness {
-    fn new(own: Ipv4Addr, withdrawn: watch::Sender<WithdrawnPods>) -> Self {
+    fn new(own: Ipv4Addr, removed_pods: watch::Sender<RemovedPods>) -> Self {
         Self {
             own,
-            withdrawn,
+            removed_pods,
             client: None,
             writer: Writer::default(),
-            share: Share::default(),
+            share: WorkShare::default(),
             leases: LeaseWatch::default(),
             failovers: Vec::new(),
         }
     }
 
-    /// `evicts`: the default toleration of pods, if stateless ones may be evicted.
+    /// `evicts` is the default toleration of pods, if stateless pods may be evicted.
     async fn round(
         &mut self,
         situation: &watch::Receiver<Situation>,
@@ -118,9 +118,9 @@ impl Witness {
     ) -> io::Result<()> {
         let client = self.client.take();
         if !situation.borrow().has(PeerHealth::is_lost) {
-            self.withdrawn.send_replace(WithdrawnPods::new());
+            self.removed_pods.send_replace(RemovedPods::new());
             self.leases = LeaseWatch::default();
-            if !INTENT.exists() {
+            if !UNDO_MARKER.exists() {
                 return Ok(());
             }
         }
@@ -129,23 +129,23 @@ impl Witness {
             None => api::connect(self.own).await?,
         };
         let (nodes, pods, leases) = tokio::try_join!(
-            cached::<Node>(&client, "/api/v1/nodes"),
+            list_cached::<Node>(&client, "/api/v1/nodes"),
             labelled_pods(&client),
             api::list::<Lease>(&client, leases::LIST),
         )?;
-        self.leases.see(leases);
-        let (now, addresses) = (situation.borrow().clone(), api::mesh_addresses(&nodes));
-        let marked = self.mark(&client, &pods, &addresses, &now).await;
-        self.failovers = primaries::failovers(&pods, &addresses, &now, self.own);
-        let mut result = taints::remove(&client, &nodes, &now).await.and(marked);
+        self.leases.observe(leases);
+        let (current, addresses) = (situation.borrow().clone(), api::mesh_addresses(&nodes));
+        let marked = self.mark_pods(&client, &pods, &addresses, &current).await;
+        self.failovers = primaries::failovers(&pods, &addresses, &current, self.own);
+        let mut result = taints::remove(&client, &nodes, &current).await.and(marked);
         let expired = self.leases.expired();
-        if !expired.is_empty() && now.has(|it| it == PeerHealth::Gone) {
+        if !expired.is_empty() && current.has(|it| it == PeerHealth::Gone) {
             self.await_etcd(&client).await;
         }
         for lease in expired {
-            let now = situation.borrow().clone();
-            if now.has(|it| it == PeerHealth::Gone) {
-                match hand_over(&client, &lease, &nodes, &now, evicts).await {
+            let current = situation.borrow().clone();
+            if current.has(|it| it == PeerHealth::Gone) {
+                match hand_over(&client, &lease, &nodes, &current, evicts).await {
                     Ok(()) => self.leases.finish(&lease),
                     Err(error) => result = Err(error),
                 }
@@ -155,14 +155,14 @@ impl Witness {
         result
     }
 
-    /// The lost node may have led etcd. A write that is forwarded to it gets no answer, also after the election, and
-    /// would delay the failover by its whole timeout.
+    /// The lost node may have been the etcd leader. A write that is forwarded to it gets no response, even after the
+    /// election, and would delay the failover by its whole timeout.
     async fn await_etcd(&mut self, client: &Client) {
         // The writes that follow report their own errors.
         let _ = self.writer.await_leader(client, &webhook::path()).await;
     }
 
-    /// Fills the short pause between two rounds.
+    /// Runs during the short pause between two rounds.
     async fn label_primaries(&mut self) -> io::Result<()> {
         let failovers = std::mem::take(&mut self.failovers);
         let Some(client) = &self.client else {
@@ -171,42 +171,42 @@ impl Witness {
         primaries::label(client, failovers, PAUSE).await
     }
 
-    async fn mark(
+    async fn mark_pods(
         &mut self,
         client: &Client,
         pods: &[Pod],
         addresses: &BTreeMap<String, Ipv4Addr>,
-        now: &Situation,
+        situation: &Situation,
     ) -> io::Result<()> {
-        let (mut withdrawn, mut pending) = (WithdrawnPods::new(), Vec::new());
+        let (mut removed_pods, mut pending) = (RemovedPods::new(), Vec::new());
         for pod in pods {
             let node = node_of(pod).and_then(|it| addresses.get(it)).copied();
             let (Some(node), Some(status)) = (node, &pod.status) else {
                 continue;
             };
-            let state = now.state_of(Some(node));
+            let state = situation.state_of(Some(node));
             // An operator would wait for its open connections to the pod.
             let address = status
                 .pod_ip
                 .as_ref()
                 .and_then(|it| it.parse::<Ipv4Addr>().ok());
             if let Some(address) = address.filter(|_| state.is_lost()) {
-                withdrawn.entry(node).or_default().insert(address);
+                removed_pods.entry(node).or_default().insert(address);
             }
             if state == PeerHealth::Gone && is_ready(pod) {
                 let [namespace, uid] = [pod.namespace(), pod.uid()].map(Option::unwrap_or_default);
-                let patch = not_ready(&namespace, &pod.name_any(), &uid);
-                pending.push((now.is_work_of(self.own, &uid), vec![patch]));
+                let patch = not_ready_patch(&namespace, &pod.name_any(), &uid);
+                pending.push((situation.is_assigned_to(self.own, &uid), vec![patch]));
             }
         }
-        self.withdrawn.send_replace(withdrawn);
-        let patches = self.share.take(pending.into_iter());
+        self.removed_pods.send_replace(removed_pods);
+        let patches = self.share.select(pending.into_iter());
         if !patches.is_empty() {
             self.await_etcd(client).await;
         }
         let written = self
             .writer
-            .all(client, patches, Instant::now() + PODS_TIME)
+            .send_all(client, patches, Instant::now() + PODS_BUDGET)
             .await;
         if !written.finished.is_empty() {
             eprintln!(
@@ -218,7 +218,7 @@ impl Witness {
     }
 }
 
-/// The pods that have opted in, from the API server's cache.
+/// Lists the pods that have opted in, from the API server's cache.
 async fn labelled_pods(client: &Client) -> io::Result<Vec<Pod>> {
     let url = format!("/api/v1/pods?resourceVersion=0&labelSelector={FAST_FAILOVER}%3Dtrue");
     api::list(client, &url).await
@@ -231,24 +231,30 @@ fn node_of(pod: &Pod) -> Option<&str> {
 /// What happens to the holder of an expired Lease.
 #[derive(Debug, PartialEq, Eq)]
 enum Handover {
-    /// Nothing.
     Wait,
     Release,
     EvictAndRelease,
 }
 
-fn handover(pod: &Pod, nodes: &[Node], now: &Situation, evicts: Option<u64>) -> Handover {
+fn choose_handover(
+    pod: &Pod,
+    nodes: &[Node],
+    situation: &Situation,
+    evicts: Option<u64>,
+) -> Handover {
     // The expired Lease stands in for Kubernetes' own verdict on the node.
-    let seen = nodes.iter().filter_map(|it| evictions::seen(it, now));
-    let seen = seen.map(|it| SeenNode {
+    let states = nodes
+        .iter()
+        .filter_map(|it| evictions::node_state(it, situation));
+    let states = states.map(|it| ObservedNode {
         is_unreachable: it.is_unreachable || it.state == PeerHealth::Gone,
         ..it
     });
-    let (seen, node): (Vec<_>, _) = (seen.collect(), node_of(pod).unwrap_or_default());
-    let is_gone = seen
+    let (states, node): (Vec<_>, _) = (states.collect(), node_of(pod).unwrap_or_default());
+    let is_gone = states
         .iter()
         .any(|it| it.node == node && it.state == PeerHealth::Gone);
-    if evicts.is_some_and(|it| is_stateless(pod, it)) && nodes_to_evict(&seen).contains(&node) {
+    if evicts.is_some_and(|it| is_stateless(pod, it)) && nodes_to_evict(&states).contains(&node) {
         Handover::EvictAndRelease
     } else if is_gone
         && pod
@@ -266,15 +272,15 @@ async fn hand_over(
     client: &Client,
     lease: &Lease,
     nodes: &[Node],
-    now: &Situation,
+    situation: &Situation,
     evicts: Option<u64>,
 ) -> io::Result<()> {
     let Some(pod) = leases::holder(client, lease).await? else {
         return Ok(());
     };
-    let handover = handover(&pod, nodes, now, evicts);
+    let handover = choose_handover(&pod, nodes, situation, evicts);
     if handover == Handover::EvictAndRelease {
-        taints::add(client, nodes, now).await?;
+        taints::add(client, nodes, situation).await?;
         evictions::evict(client, &pod).await?;
     }
     match handover {
@@ -286,14 +292,14 @@ async fn hand_over(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use PeerHealth::{Answers, Gone, Lost};
+    use PeerHealth::{Gone, Lost, Responds};
     use serde_json::{Value, from_value, json};
     use std::io::{Read as _, Write as _};
     use std::sync::mpsc;
 
-    /// A client of a server that answers each request with this function, and the requests that it has got.
+    /// Returns a client of a server that responds with this function, and the requests that the server has received.
     pub(super) fn api_server(
-        answer: impl Fn(&str) -> Value + Send + 'static,
+        respond: impl Fn(&str) -> Value + Send + 'static,
     ) -> (Client, mpsc::Receiver<String>) {
         let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}", server.local_addr().unwrap());
@@ -303,10 +309,10 @@ mod tests {
                 let mut request = [0; 4096];
                 let length = stream.read(&mut request).unwrap_or_default();
                 let request = String::from_utf8_lossy(&request[..length]).into_owned();
-                let answer = answer(&request);
+                let respond = respond(&request);
                 // The client may have given up a repeated request.
                 drop(sender.send(request));
-                drop(write!(stream, "HTTP/1.0 200 OK\r\n\r\n{answer}"));
+                drop(write!(stream, "HTTP/1.0 200 OK\r\n\r\n{respond}"));
                 drop(stream.shutdown(std::net::Shutdown::Write));
                 drop(stream.read_to_end(&mut Vec::new()));
             }
@@ -317,10 +323,10 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn pods_and_leases_are_written_only_after_etcd_has_answered() {
+    async fn pods_and_leases_are_written_only_after_etcd_has_responded() {
         for (ready, seconds, written) in [("True", 600, "/pods/db-1/"), ("False", 0, "/leases/db ")]
         {
-            let (nodes, now) = taints::tests::nodes(&[Gone, Answers], &json!([]));
+            let (nodes, now) = taints::tests::nodes(&[Gone, Responds], &json!([]));
             let pod = json!({
                 "metadata": {"name": "db-1", "namespace": "shop", "labels": {FAST_FAILOVER: "true"}},
                 "spec": {"nodeName": "node-0"},
@@ -353,31 +359,31 @@ mod tests {
             (
                 "ReplicaSet",
                 "",
-                [Gone, Answers],
+                [Gone, Responds],
                 Some(300),
                 Handover::EvictAndRelease,
             ),
-            ("ReplicaSet", "", [Gone, Answers], None, Handover::Wait),
+            ("ReplicaSet", "", [Gone, Responds], None, Handover::Wait),
             ("ReplicaSet", "", [Gone, Gone], Some(300), Handover::Wait),
             (
                 "ReplicaSet",
                 "true",
-                [Lost, Answers],
+                [Lost, Responds],
                 Some(300),
                 Handover::Wait,
             ),
-            ("Cluster", "", [Gone, Answers], Some(300), Handover::Wait),
+            ("Cluster", "", [Gone, Responds], Some(300), Handover::Wait),
             (
                 "Cluster",
                 "true",
-                [Gone, Answers],
+                [Gone, Responds],
                 Some(300),
                 Handover::Release,
             ),
             (
                 "Cluster",
                 "true",
-                [Answers, Gone],
+                [Responds, Gone],
                 Some(300),
                 Handover::Wait,
             ),
@@ -389,7 +395,7 @@ mod tests {
                 "spec": {"nodeName": "node-0", "tolerations": [toleration]},
             });
             let (nodes, now) = taints::tests::nodes(&states, &json!([]));
-            let found = handover(&from_value(pod).unwrap(), &nodes, &now, evicts);
+            let found = choose_handover(&from_value(pod).unwrap(), &nodes, &now, evicts);
             assert_eq!(found, expected, "{owner} {label} {states:?} {evicts:?}");
         }
     }

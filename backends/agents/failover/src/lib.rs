@@ -1,13 +1,13 @@
 //! The failover agent on a real machine: `quorate failover run`.
 //!
-//! [`quorate_failover`] decides. `driver` gives it ticks, pings and reports, and publishes what should be. Tasks
-//! make that true, each at its own pace, so that nothing slow delays a ping: `tunnels` sets relays, `endpoints`
-//! takes pods out of Services, `connections` ends connections to them, and `evictions` deletes them later. `leaders`
-//! lets databases and controllers fail over sooner. `services` sets up the ports of load balancers that are for
-//! Services or UDP. `identity` is a process of its own, which gives the agent its credentials and runs
-//! `etcd_leader`. `fences` protects the switchover of a database, and `respread` moves pods back after an outage.
+//! [`quorate_failover`] decides. `driver` gives it ticks, pings and reports, and publishes the desired state. Tasks
+//! apply that state, each at its own pace, so that nothing slow delays a ping: `tunnels` sets relays, `endpoints` takes
+//! pods out of Services, `connections` ends connections to them, and `evictions` deletes them later. `leaders` lets
+//! databases and controllers fail over sooner. `services` sets up the load balancer ports for Services and UDP.
+//! `identity` is a separate process, which gives the agent its credentials and runs `etcd_leader`. `fences` protects
+//! the switchover of a database, and `respread` moves pods back after an outage.
 //!
-//! Does not know the manifest or the state: it reads files that `quorate_hosts` stores on the machine.
+//! This crate knows neither the manifest nor the state: it reads files that `quorate_hosts` stores on the machine.
 
 mod api;
 mod checksum;
@@ -37,13 +37,13 @@ mod tunnels;
 mod writes;
 
 pub use driver::run;
-pub use identity::keep as keep_identity;
+pub use identity::run_loop as keep_identity;
 
-/// Takes back what an agent that has ended left on its machine. The last witness also takes back what the witnesses
-/// have changed in the cluster. Pods that were marked as not ready need nothing: their kubelets make them ready again.
+/// Undoes what a stopped agent has left on its machine. The last witness also undoes the witnesses' changes in the
+/// cluster. Pods that were marked as not ready need nothing: their kubelets make them ready again.
 ///
 /// # Errors
-/// `wg`, `ip`, `nft` or the API fails.
+/// If `wg`, `ip`, `nft` or the API fails.
 pub async fn undo() -> std::io::Result<()> {
     let tunnels = tunnels::undo().await;
     let connections = connections::undo().await.and(fences::undo().await);
@@ -54,12 +54,12 @@ async fn undo_in_cluster() -> std::io::Result<()> {
     if !std::path::Path::new(api::CREDENTIALS).exists() {
         return Ok(());
     }
-    let stored = system::Stored::read()?;
+    let stored = system::StoredConfig::read()?;
     let (settings, hints) = (stored.settings, stored.duties.hints);
     let agents = hints.map_or(settings.witnesses, |it| it.agents);
     for witness in agents.iter().filter(|it| **it != settings.address) {
         let port = quorate_model::graph::FAILOVER_PORT;
-        if exchange::ask::<exchange::AgentMessage>(*witness, port)
+        if exchange::query::<exchange::AgentMessage>(*witness, port)
             .await
             .is_some()
         {

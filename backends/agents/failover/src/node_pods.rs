@@ -1,10 +1,10 @@
-//! What a witness needs to know about the pods of each node before it votes: a pod to ping, and how many are ready.
+//! The facts about each node's pods that a witness needs before it votes: a pod to ping, and how many are ready.
 //!
-//! The pod to ping is that of CoreDNS, which runs on every node from Kubernetes 1.35 on. The user's pods are not
+//! The pod to ping is the CoreDNS pod, which runs on every node from Kubernetes 1.35 on. The user's pods are not
 //! pinged, because a new NetworkPolicy for one of them would look like a failure of its node.
 
-use crate::api::{self, cached, list};
-use crate::system::{ErrorLog, Stored};
+use crate::api::{self, list, list_cached};
+use crate::system::{ErrorLog, StoredConfig};
 use k8s_openapi::api::core::v1::Node;
 use k8s_openapi::api::discovery::v1::{Endpoint, EndpointSlice};
 use kube::Client;
@@ -20,13 +20,13 @@ const DNS_SLICES: &str = "/apis/discovery.k8s.io/v1/namespaces/kube-system/endpo
     ?resourceVersion=0&labelSelector=kubernetes.io%2Fservice-name%3Dkube-dns";
 const WORKLOAD_SLICES: &str = "/apis/discovery.k8s.io/v1/endpointslices?resourceVersion=0&fieldSelector=metadata.namespace!%3Dkube-system";
 
-/// A pod that was deleted has to be forgotten before its missing replies lead to a vote, which takes three seconds.
+/// A deleted pod must be dropped before its missing replies lead to a vote, which takes three seconds.
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Nodes and workloads are listed once in this many rounds.
 const ROUNDS_PER_COUNT: u32 = 30;
 
-/// By the mesh address of each node.
+/// The pod to ping and the number of ready pods, by the mesh address of each node.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct NodePods {
     pub(crate) probes: BTreeMap<Ipv4Addr, Ipv4Addr>,
@@ -35,8 +35,8 @@ pub(crate) struct NodePods {
 
 type NodeAddresses = BTreeMap<String, Ipv4Addr>;
 
-pub(crate) async fn keep(
-    stored: watch::Receiver<Stored>,
+pub(crate) async fn run_loop(
+    stored: watch::Receiver<StoredConfig>,
     pods: watch::Sender<NodePods>,
 ) -> Infallible {
     let mut errors = ErrorLog::default();
@@ -59,7 +59,7 @@ pub(crate) async fn keep(
 
 async fn rounds(own: Ipv4Addr, pods: &watch::Sender<NodePods>) -> io::Result<()> {
     let client = api::connect(own).await?;
-    let nodes = api::mesh_addresses(&cached::<Node>(&client, "/api/v1/nodes").await?);
+    let nodes = api::mesh_addresses(&list_cached::<Node>(&client, "/api/v1/nodes").await?);
     let count = async {
         let ready = ready_pods(&list(&client, WORKLOAD_SLICES).await?, &nodes);
         pods.send_modify(|it| it.ready = ready);
@@ -81,7 +81,7 @@ async fn follow_dns_pods(
     Ok(())
 }
 
-/// The addresses of each pod's node and of the pod. The pods of an avoided node are still serving.
+/// Returns the addresses of each serving pod's node and of the pod. The pods of an avoided node are still serving.
 fn serving_pods(slices: &[EndpointSlice], nodes: &NodeAddresses) -> BTreeSet<(Ipv4Addr, Ipv4Addr)> {
     let addresses = |endpoint: &Endpoint| {
         let is_serving = endpoint.conditions.as_ref()?.serving != Some(false);

@@ -30,20 +30,20 @@ pub(crate) struct Ping {
     pub(crate) machine: Ipv4Addr,
     pub(crate) kind: PingKind,
     pub(crate) sequence: u16,
-    /// By [`Pinger::micros`].
+    /// When it was sent, according to [`Pinger::micros`].
     sent: u32,
 }
 
-/// A raw socket has the same calls as a UDP socket.
+/// A raw socket, which supports the same calls as a UDP socket.
 struct EchoSocket {
     socket: UdpSocket,
-    /// A pod learns the token of its pings, so pings to machines have another one.
+    /// A pod learns the token of its pings, so pings to machines use a different token.
     token: Token,
 }
 
 pub(crate) struct Pinger {
     machines: EchoSocket,
-    /// It is not bound to the mesh, because a network plugin may have an interface of its own.
+    /// This socket is not bound to the mesh, because a network plugin may have its own interface.
     pods: EchoSocket,
     started: Instant,
 }
@@ -57,9 +57,9 @@ impl Pinger {
         })
     }
 
-    /// A ping that cannot be sent is one without a reply.
+    /// A ping that cannot be sent counts as a ping without a reply.
     pub(crate) fn send(&self, messages: &AgentMessages, relays: &Relays) {
-        // Each time, because a restart of the mesh makes a new interface.
+        // Bind each time, because a restart of the mesh creates a new interface.
         if SockRef::from(&self.machines.socket)
             .bind_device(Some(INTERFACE.as_bytes()))
             .is_err()
@@ -99,7 +99,7 @@ impl Pinger {
         }
     }
 
-    /// The next ping that gets a reply, with its round trip in microseconds.
+    /// Waits for the next reply, and returns its ping with the round-trip time in microseconds.
     pub(crate) async fn reply(&self) -> io::Result<(Ping, u32)> {
         let is_from_machine =
             |ping: &Ping, sender| sender == ping.machine || sender == tunnel_address(ping.machine);
@@ -151,7 +151,7 @@ fn mesh_mtu() -> Option<usize> {
     text.ok()?.trim().parse().ok()
 }
 
-/// The message is padded to fill an IP packet of `packet_bytes`. Its token begins in the header's identifier.
+/// The message is padded to fill an IP packet of `packet_bytes`. Its token starts in the header's identifier field.
 fn request(token: Token, ping: Ping, packet_bytes: usize) -> Vec<u8> {
     let mut message = [
         &[ECHO_REQUEST, 0, 0, 0][..],
@@ -173,7 +173,7 @@ fn request(token: Token, ping: Ping, packet_bytes: usize) -> Vec<u8> {
     message
 }
 
-/// The ping and the sender of a reply, which begins with its IP header.
+/// Parses a reply, which starts with its IP header, into its ping and its sender.
 fn parse_reply(packet: &[u8], token: Token) -> Option<(Ping, Ipv4Addr)> {
     let (header, message) = packet.split_at_checked(usize::from(packet.first()? & 15) * 4)?;
     let sender: [u8; 4] = header.get(12..16)?.try_into().ok()?;

@@ -38,9 +38,9 @@ impl PollSocket {
         })
     }
 
-    /// A poll that cannot be sent is repeated.
+    /// Errors are ignored, because polls are repeated.
     pub(crate) fn poll(&self, witnesses: &[Ipv4Addr]) {
-        // Each time, because a restart of the mesh makes a new interface.
+        // Bind each time, because a restart of the mesh creates a new interface.
         let is_bound = self.socket.bind_device(Some(INTERFACE.as_bytes())).is_ok();
         for witness in witnesses.iter().filter(|_| is_bound) {
             let _ = self

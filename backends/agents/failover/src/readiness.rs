@@ -1,5 +1,5 @@
-//! Marks a pod of a node that is gone as not ready, as Kubernetes does most of a minute later. Its kubelet takes that
-//! back when it reaches the API server again.
+//! Marks a pod of a node that is gone as not ready, as Kubernetes does almost a minute later. The kubelet reverts this
+//! when it reaches the API server again.
 
 use crate::writes::ObjectPatch;
 use k8s_openapi::api::core::v1::Pod;
@@ -11,8 +11,8 @@ pub(crate) fn is_ready(pod: &Pod) -> bool {
     conditions.any(|it| it.type_ == "Ready" && it.status == "True")
 }
 
-/// The patch is refused for another pod of the same name.
-pub(crate) fn not_ready(namespace: &str, name: &str, uid: &str) -> ObjectPatch {
+/// Returns a patch that the API server refuses for another pod with the same name.
+pub(crate) fn not_ready_patch(namespace: &str, name: &str, uid: &str) -> ObjectPatch {
     let condition = json!({
         "type": "Ready",
         "status": "False",

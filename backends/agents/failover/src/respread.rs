@@ -10,7 +10,7 @@ mod workload;
 
 use crate::api;
 use crate::situation::Situation;
-use crate::system::{ErrorLog, Stored};
+use crate::system::{ErrorLog, StoredConfig};
 use http::Method;
 use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::{Client, ResourceExt as _};
@@ -30,28 +30,28 @@ use workload::{Choice, Workload, key_of};
 const INTERVAL: Duration = Duration::from_secs(5);
 /// A node may have failed this long before a witness records it.
 const DETECTION_SECONDS: i64 = 15;
-/// The result of an eviction is not judged sooner, because its request may still be on its way.
+/// The result of an eviction is not evaluated sooner, because its request may still be in flight.
 const SETTLE_SECONDS: i64 = 10;
 /// An eviction has failed if its Deployment is not fully available again after this time.
 const REPLACEMENT_SECONDS: i64 = 600;
 /// The pause for a Deployment that cannot spare a pod.
 const RETRY_SECONDS: i64 = 30;
 
-pub(crate) async fn keep(
-    stored: watch::Receiver<Stored>,
+pub(crate) async fn run_loop(
+    stored: watch::Receiver<StoredConfig>,
     situation: watch::Receiver<Situation>,
 ) -> Infallible {
     let (own, mut errors) = (stored.borrow().settings.address, ErrorLog::default());
-    let (mut last_trouble, mut recorded) = (Instant::now(), BTreeSet::new());
+    let (mut last_incident, mut recorded) = (Instant::now(), BTreeSet::new());
     let mut gone_since = None;
     loop {
         sleep(INTERVAL).await;
-        let (evicts, now) = (stored.borrow().duties.evicts, situation.borrow().clone());
+        let (evicts, current) = (stored.borrow().duties.evicts, situation.borrow().clone());
         let Some(toleration) = evicts else { continue };
-        if now.has(|it| it.is_lost() || it == PeerHealth::Avoided) {
-            last_trouble = Instant::now();
+        if current.has(|it| it.is_lost() || it == PeerHealth::Avoided) {
+            last_incident = Instant::now();
         }
-        let gone = now.states.iter().filter(|it| *it.1 == PeerHealth::Gone);
+        let gone = current.states.iter().filter(|it| *it.1 == PeerHealth::Gone);
         let gone: BTreeSet<_> = gone.map(|it| *it.0).collect();
         let time = jiff::Timestamp::now().as_second();
         gone_since = gone_since
@@ -63,7 +63,7 @@ pub(crate) async fn keep(
                 if record(&api::connect(own).await?, &gone, since).await? {
                     recorded = gone;
                 }
-            } else if last_trouble.elapsed().as_secs() >= RESPREAD_CALM_SECONDS {
+            } else if last_incident.elapsed().as_secs() >= RESPREAD_CALM_SECONDS {
                 round(&api::connect(own).await?, toleration, time).await?;
             }
             Ok(())
@@ -75,7 +75,7 @@ pub(crate) async fn keep(
 /// Records the Deployments on these machines, whose pods stay listed after an eviction. Returns false after a conflict.
 async fn record(client: &Client, gone: &BTreeSet<Ipv4Addr>, since: i64) -> io::Result<bool> {
     let mut displaced = BTreeMap::<String, Vec<String>>::new();
-    for node in api::cached::<Node>(client, "/api/v1/nodes").await? {
+    for node in api::list_cached::<Node>(client, "/api/v1/nodes").await? {
         if let Some((name, _)) = api::mesh_node(&node).filter(|it| gone.contains(&it.1))
             && let Some(provider) = node.labels().get(PROVIDER)
         {
@@ -96,14 +96,14 @@ async fn record(client: &Client, gone: &BTreeSet<Ipv4Addr>, since: i64) -> io::R
     ledger.store(client).await
 }
 
-/// Judges the last eviction, or else begins at most one.
+/// Evaluates the last eviction, or else starts at most one.
 async fn round(client: &Client, toleration: u64, now: i64) -> io::Result<()> {
     let mut ledger = Ledger::read(client).await?;
     let due = ledger.due(now);
     if due.is_empty() {
         return Ok(());
     }
-    let nodes: Vec<Node> = api::cached(client, "/api/v1/nodes").await?;
+    let nodes: Vec<Node> = api::list_cached(client, "/api/v1/nodes").await?;
     for (key, mut entry) in due {
         let workload = Workload::read(client, &key, &nodes).await?;
         ledger.entries.remove(&key);

@@ -1,9 +1,9 @@
-//! Services of type LoadBalancer, and UDP.
+//! Implements Services of type LoadBalancer, and UDP listeners.
 //!
-//! Each control plane makes a table of which Service has which port (`claims`), and writes their status
-//! (`controller`). All come to the same result, so they need no leader. Each load balancer fetches a table and sets
-//! up HAProxy (`forwarder`) and the kernel (`udp`). It has no credentials for the API. `weights` keeps all listeners
-//! away from avoided machines.
+//! Each control plane node builds a table of which Service has which port (`claims`), and writes the Services' status
+//! (`controller`). All reach the same result, so they need no leader. Each load balancer, which has no API credentials,
+//! fetches a table and sets up HAProxy (`forwarder`) and the kernel (`udp`). `weights` keeps all listeners away from
+//! avoided machines.
 
 mod claims;
 mod controller;
@@ -12,7 +12,7 @@ mod udp;
 mod weights;
 
 use crate::exchange;
-use crate::system::{ErrorLog, Stored};
+use crate::system::{ErrorLog, StoredConfig};
 use quorate_failover::Avoidance;
 use quorate_hosts::ServiceOptions;
 use quorate_manifest::manifest::Protocol;
@@ -26,15 +26,15 @@ use tokio::sync::watch;
 
 type Port = (u16, Protocol);
 
-/// Between two rounds of a controller or a forwarder.
+/// The pause between two rounds of a controller or a forwarder.
 const INTERVAL: Duration = Duration::from_secs(2);
 
-/// Agents of different releases exchange these types, and store the table: add fields only with a default.
+/// Agents of different releases exchange these types and store the table, so new fields need a default.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct ServiceReport {
-    /// Of a control plane, while its API server has a quorum.
+    /// Set by a control plane node while its API server has a quorum.
     table: Option<ServiceTable>,
-    /// Of a load balancer.
+    /// Set by a load balancer.
     entry: Option<EntryPoint>,
 }
 
@@ -45,14 +45,14 @@ struct ServiceTable {
     nodes: BTreeMap<Ipv4Addr, bool>,
 }
 
-/// A port that a Service has.
+/// A port that is assigned to a Service.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct ServicePort {
     balancer: String,
     port: Port,
     node_port: u16,
     sticky: bool,
-    /// In place of that of the role.
+    /// Overrides the listener's setting.
     proxy_protocol: Option<bool>,
     options: ServiceOptions,
 }
@@ -61,36 +61,37 @@ struct ServicePort {
 struct EntryPoint {
     /// The address or name to which clients connect.
     address: String,
-    /// The ports that it forwards, each with its node port.
+    /// The ports that the load balancer forwards, each with its node port.
     open: Vec<(Port, u16)>,
 }
 
-pub(crate) async fn keep(
-    stored: watch::Receiver<Stored>,
+pub(crate) async fn run_loop(
+    stored: watch::Receiver<StoredConfig>,
     avoidance: watch::Receiver<Avoidance>,
 ) -> Infallible {
     let (report, udp) = (watch::Sender::default(), watch::Sender::default());
     let weights = watch::Sender::default();
     tokio::select! {
-        never = controller::keep(&stored, &report) => never,
-        never = forwarder::keep(&stored, &report, &udp) => never,
-        never = udp::keep(udp.subscribe(), weights.subscribe()) => never,
-        never = weights::keep(&stored, &avoidance, &weights) => never,
+        never = controller::run_loop(&stored, &report) => never,
+        never = forwarder::run_loop(&stored, &report, &udp) => never,
+        never = udp::run_loop(udp.subscribe(), weights.subscribe()) => never,
+        never = weights::run_loop(&stored, &avoidance, &weights) => never,
         never = weights::serve(weights.subscribe()) => never,
-        never = answer(&stored, &report) => never,
+        never = serve_reports(&stored, &report) => never,
     }
 }
 
-/// Listens as soon as there is something to tell.
-async fn answer(
-    stored: &watch::Receiver<Stored>,
+/// Serves this agent's report, and starts to listen as soon as there is something to report.
+async fn serve_reports(
+    stored: &watch::Receiver<StoredConfig>,
     report: &watch::Sender<ServiceReport>,
 ) -> Infallible {
     let (own, mut errors) = (stored.borrow().settings.address, ErrorLog::default());
-    let mut news = report.subscribe();
+    let mut updates = report.subscribe();
     loop {
         drop(
-            news.wait_for(|it| it.table.is_some() || it.entry.is_some())
+            updates
+                .wait_for(|it| it.table.is_some() || it.entry.is_some())
                 .await,
         );
         if let Some(listener) = errors.check(
@@ -112,15 +113,16 @@ async fn answer(
     }
 }
 
-/// The reports of those of these machines that answer.
-async fn ask_all(
+/// Returns the reports of the machines that respond, and this agent's own report.
+async fn query_all(
     machines: &[Ipv4Addr],
     own: Ipv4Addr,
     report: &watch::Sender<ServiceReport>,
 ) -> BTreeMap<Ipv4Addr, ServiceReport> {
     let others = machines.iter().filter(|it| **it != own);
-    let asked: tokio::task::JoinSet<_> =
-        others.map(|it| exchange::ask(*it, SERVICES_PORT)).collect();
-    let responses = asked.join_all().await.into_iter().flatten();
+    let queries: tokio::task::JoinSet<_> = others
+        .map(|it| exchange::query(*it, SERVICES_PORT))
+        .collect();
+    let responses = queries.join_all().await.into_iter().flatten();
     responses.chain([(own, report.borrow().clone())]).collect()
 }

@@ -1,4 +1,4 @@
-//! What a witness knows of all machines, and how the witnesses share their work without a leader.
+//! A witness's view of all machines, and how the witnesses share their work without a leader.
 
 use quorate_failover::PeerHealth;
 use quorate_model::random::hash_name;
@@ -7,21 +7,21 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// If the others get nothing done for so long, a witness does their work.
-const STALL: Duration = Duration::from_millis(900);
+/// If the other witnesses make no progress for this long, a witness does their work.
+const STALL_TIMEOUT: Duration = Duration::from_millis(900);
 
-/// It is empty while all machines answer and none is avoided, and on a machine that is no witness.
+/// The health of all machines. Empty while all respond and none is avoided, and on a machine that is not a witness.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Situation {
     pub(crate) states: BTreeMap<Ipv4Addr, PeerHealth>,
     /// The machines of an automatically avoided provider, while clients may still connect to its load balancers.
     pub(crate) draining: BTreeSet<Ipv4Addr>,
-    /// Those that share the work. An avoided witness is not among them.
+    /// The witnesses that share the work. An avoided witness is not among them.
     pub(crate) witnesses: Vec<Ipv4Addr>,
 }
 
 impl Situation {
-    /// Whether any machine is in such a state.
+    /// Whether the state of any machine passes `test`.
     pub(crate) fn has(&self, test: impl Fn(PeerHealth) -> bool) -> bool {
         self.states.values().any(|it| test(*it))
     }
@@ -30,33 +30,35 @@ impl Situation {
     pub(crate) fn state_of(&self, machine: Option<Ipv4Addr>) -> PeerHealth {
         match machine.and_then(|it| self.states.get(&it)) {
             Some(state) => *state,
-            None if self.states.is_empty() => PeerHealth::Answers,
+            None if self.states.is_empty() => PeerHealth::Responds,
             None => PeerHealth::Unknown,
         }
     }
 
-    /// Whether the object of this name is the work of a witness.
-    pub(crate) fn is_work_of(&self, witness: Ipv4Addr, name: &str) -> bool {
-        let turn = hash_name(name).checked_rem(self.witnesses.len() as u64);
-        turn.is_none_or(|turn| self.witnesses[turn as usize] == witness)
+    /// Whether the object with this name is assigned to `witness`.
+    pub(crate) fn is_assigned_to(&self, witness: Ipv4Addr, name: &str) -> bool {
+        let index = hash_name(name).checked_rem(self.witnesses.len() as u64);
+        index.is_none_or(|index| self.witnesses[index as usize] == witness)
     }
 }
 
-/// One witness's part of work that has to be done soon, also if another witness cannot do its part.
+/// One witness's share of urgent work, which must be done even if another witness cannot do its share.
 #[derive(Debug, Default)]
-pub(crate) struct Share {
-    /// How much the others have left, and since when.
-    left: Option<(usize, Instant)>,
+pub(crate) struct WorkShare {
+    /// The number of items that the other witnesses have left, and since when it has been unchanged.
+    others_pending: Option<(usize, Instant)>,
 }
 
-impl Share {
-    /// Takes all pending work, each item with whether it is this witness's. Returns what this witness does now.
-    pub(crate) fn take<T>(&mut self, pending: impl Iterator<Item = (bool, T)>) -> Vec<T> {
+impl WorkShare {
+    /// Selects the items that this witness handles now. Each pending item comes with whether it is assigned to it.
+    pub(crate) fn select<T>(&mut self, pending: impl Iterator<Item = (bool, T)>) -> Vec<T> {
         let (own, others): (Vec<_>, Vec<_>) = pending.partition(|it| it.0);
-        let unchanged = self.left.filter(|(count, _)| *count == others.len());
+        let unchanged = self
+            .others_pending
+            .filter(|(count, _)| *count == others.len());
         let since = unchanged.map_or_else(Instant::now, |(_, since)| since);
-        self.left = (!others.is_empty()).then_some((others.len(), since));
-        let has_stalled = own.is_empty() && since.elapsed() >= STALL;
+        self.others_pending = (!others.is_empty()).then_some((others.len(), since));
+        let has_stalled = own.is_empty() && since.elapsed() >= STALL_TIMEOUT;
         let taken = if has_stalled { others } else { own };
         taken.into_iter().map(|(_, item)| item).collect()
     }
@@ -76,7 +78,7 @@ mod tests {
         let count = |witness: &Ipv4Addr| {
             let names = (0..300).map(|n| format!("web-{n}"));
             names
-                .filter(|it| situation.is_work_of(*witness, it))
+                .filter(|it| situation.is_assigned_to(*witness, it))
                 .count()
         };
         let counts: Vec<_> = witnesses.iter().map(count).collect();
@@ -86,12 +88,16 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_witness_does_the_work_of_others_only_if_they_get_nothing_done() {
-        let mut share = Share::default();
-        // Capital letters are its own.
+        let mut share = WorkShare::default();
+        // Capital letters are this witness's own items.
         for (pending, expected) in [("Abc", "A"), ("b", ""), ("b", "b"), ("", ""), ("d", "")] {
             let items = pending.chars().map(|it| (it.is_uppercase(), it));
-            assert_eq!(String::from_iter(share.take(items)), expected, "{pending}");
-            tokio::time::advance(STALL).await;
+            assert_eq!(
+                String::from_iter(share.select(items)),
+                expected,
+                "{pending}"
+            );
+            tokio::time::advance(STALL_TIMEOUT).await;
         }
     }
 }

@@ -11,28 +11,28 @@ use tokio::process::Command;
 
 pub(crate) const INTERFACE: &str = "quorate0";
 
-const SETTINGS: &str = "/var/lib/quorate/failover.json";
-const LINKS: &str = "/var/lib/quorate/mesh/links";
+const SETTINGS_FILE: &str = "/var/lib/quorate/failover.json";
+const LINKS_FILE: &str = "/var/lib/quorate/mesh/links";
 
 /// A script may wait 10 s for the machine's lock.
-const PROGRAM_LIMIT: Duration = Duration::from_secs(30);
+const PROGRAM_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// What Quorate has stored on the machine.
+/// The configuration that Quorate has stored on the machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Stored {
+pub(crate) struct StoredConfig {
     pub(crate) settings: FailoverSettings,
     pub(crate) duties: AgentDuties,
     pub(crate) routes: MeshRoutes,
 }
 
-impl Stored {
+impl StoredConfig {
     pub(crate) fn read() -> io::Result<Self> {
         #[derive(serde::Deserialize)]
         struct Spec {
             #[serde(default)]
             duties: AgentDuties,
         }
-        let (settings, Spec { duties }) = read(SETTINGS, |text| {
+        let (settings, Spec { duties }) = read(SETTINGS_FILE, |text| {
             serde_json::from_str(text)
                 .ok()
                 .zip(serde_json::from_str(text).ok())
@@ -40,7 +40,7 @@ impl Stored {
         Ok(Self {
             settings,
             duties,
-            routes: read(LINKS, |text| MeshRoutes::read(text.trim_end()))?,
+            routes: read(LINKS_FILE, |text| MeshRoutes::read(text.trim_end()))?,
         })
     }
 }
@@ -51,7 +51,7 @@ pub(crate) fn read<T>(path: &str, parse: impl FnOnce(&str) -> Option<T>) -> io::
     parse(&text).ok_or_else(|| failed("it was changed".to_owned()))
 }
 
-/// Replaces a file, so that a reader never sees a part of it.
+/// Replaces a file atomically.
 pub(crate) fn replace_file(path: &str, text: &str) -> io::Result<()> {
     let new = format!("{path}.new");
     std::fs::write(&new, text)?;
@@ -67,16 +67,16 @@ pub(crate) fn random_token() -> io::Result<Token> {
     Ok(token)
 }
 
-/// A file that exists while this agent may have to take back a change in the cluster, also after a restart.
+/// A marker file that exists while this agent may have to undo a change in the cluster, even after a restart.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Intent(pub(crate) &'static str);
+pub(crate) struct UndoMarker(pub(crate) &'static str);
 
-impl Intent {
+impl UndoMarker {
     pub(crate) fn exists(self) -> bool {
         std::path::Path::new(self.0).exists()
     }
 
-    pub(crate) fn record(self) -> io::Result<()> {
+    pub(crate) fn create(self) -> io::Result<()> {
         if self.exists() {
             Ok(())
         } else {
@@ -89,7 +89,7 @@ impl Intent {
     }
 }
 
-/// Runs a program, without a shell, and returns what it prints. No word of the command has a space.
+/// Runs a program without a shell, and returns its output. The command is split at white space.
 pub(crate) async fn run(command: &str, input: &str) -> io::Result<String> {
     let mut words = command.split_whitespace();
     let program = words.next().expect("a command has a program");
@@ -105,7 +105,7 @@ pub(crate) async fn run(command: &str, input: &str) -> io::Result<String> {
         stdin.write_all(input.as_bytes()).await?;
         child.wait_with_output().await
     };
-    let why = match tokio::time::timeout(PROGRAM_LIMIT, work).await {
+    let why = match tokio::time::timeout(PROGRAM_TIMEOUT, work).await {
         Ok(Ok(output)) if output.status.success() => {
             return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
         }
@@ -116,7 +116,7 @@ pub(crate) async fn run(command: &str, input: &str) -> io::Result<String> {
     Err(io::Error::other(format!("{program}: {}", why.trim())))
 }
 
-/// Logs the errors of work that is repeated, and each only once in a row.
+/// Logs the errors of repeated work, and suppresses consecutive duplicates.
 #[derive(Default)]
 pub(crate) struct ErrorLog(Option<String>);
 
@@ -131,7 +131,7 @@ impl ErrorLog {
     }
 }
 
-/// The items with commas between them.
+/// Joins the items with commas.
 pub(crate) fn list(items: impl IntoIterator<Item = impl ToString>) -> String {
     let items: Vec<_> = items.into_iter().map(|it| it.to_string()).collect();
     items.join(",")

@@ -1,6 +1,6 @@
 //! Sets relays in WireGuard: the addresses of a machine move to the tunnel of its relay node.
 
-use crate::system::{ErrorLog, INTERFACE, Stored, list, replace_file, run};
+use crate::system::{ErrorLog, INTERFACE, StoredConfig, list, replace_file, run};
 use quorate_hosts::{AllowedAddresses, Relays, tunnel_address};
 use std::convert::Infallible;
 use std::io;
@@ -11,37 +11,37 @@ use tokio::sync::watch;
 /// Exists as long as the interface may differ from the stored links. Observations and `quorate status` read it.
 const RELAYS_FILE: &str = "/run/quorate-failover/detours";
 
-/// Marks our routes. They are in the table `local`, because the links own the interface's routes in `main`.
-const OURS: &str = "table local proto 113";
+/// Marks the agent's routes. They are in the table `local`, because the links own the interface's routes in `main`.
+const OWN_ROUTES: &str = "table local proto 113";
 
-/// A restart of the mesh ends all relays, so they are set again after this time.
-const AGAIN: Duration = Duration::from_secs(1);
+/// A restart of the mesh removes all relays, so they are set again at this interval.
+const REAPPLY_INTERVAL: Duration = Duration::from_secs(1);
 
-pub(crate) async fn keep(mut wanted: watch::Receiver<Relays>) -> Infallible {
+pub(crate) async fn run_loop(mut desired: watch::Receiver<Relays>) -> Infallible {
     let mut errors = ErrorLog::default();
     loop {
-        let relays = wanted.borrow_and_update().clone();
+        let relays = desired.borrow_and_update().clone();
         let result = if relays.is_empty() {
             undo().await
         } else {
             set(&relays).await
         };
         errors.check("configure the relays", result);
-        let _ = tokio::time::timeout(AGAIN, wanted.changed()).await;
+        let _ = tokio::time::timeout(REAPPLY_INTERVAL, desired.changed()).await;
     }
 }
 
 async fn set(relays: &Relays) -> io::Result<()> {
-    let stored = Stored::read()?;
+    let stored = StoredConfig::read()?;
     let lines: String = relays
         .iter()
         .map(|(to, relay_node)| format!("{to} {relay_node}\n"))
         .collect();
     replace_file(RELAYS_FILE, &lines)?;
     let own = tunnel_address(stored.settings.address);
-    let mut routes = format!("route replace local {own} dev lo {OURS}\n");
+    let mut routes = format!("route replace local {own} dev lo {OWN_ROUTES}\n");
     for to in relays.keys().copied().map(tunnel_address) {
-        routes += &format!("route replace {to} dev {INTERFACE} src {own} {OURS}\n");
+        routes += &format!("route replace {to} dev {INTERFACE} src {own} {OWN_ROUTES}\n");
     }
     run("ip -batch -", &routes).await?;
     set_allowed(&stored, relays).await
@@ -51,12 +51,12 @@ pub(crate) async fn undo() -> io::Result<()> {
     if !Path::new(RELAYS_FILE).exists() {
         return Ok(());
     }
-    set_allowed(&Stored::read()?, &Relays::new()).await?;
-    run(&format!("ip route flush {OURS}"), "").await?;
+    set_allowed(&StoredConfig::read()?, &Relays::new()).await?;
+    run(&format!("ip route flush {OWN_ROUTES}"), "").await?;
     std::fs::remove_file(RELAYS_FILE)
 }
 
-async fn set_allowed(stored: &Stored, relays: &Relays) -> io::Result<()> {
+async fn set_allowed(stored: &StoredConfig, relays: &Relays) -> io::Result<()> {
     let live = run(&format!("wg show {INTERFACE} allowed-ips"), "").await?;
     let changes = changes(&live, &stored.routes.allowed(relays))?;
     if !changes.is_empty() {
@@ -69,20 +69,20 @@ async fn set_allowed(stored: &Stored, relays: &Relays) -> io::Result<()> {
     Ok(())
 }
 
-/// The arguments of `wg set` for the peers that differ in the output of `wg show allowed-ips`.
-fn changes(live: &str, wanted: &AllowedAddresses) -> io::Result<String> {
+/// Returns the `wg set` arguments for the peers whose addresses differ in the output of `wg show allowed-ips`.
+fn changes(live: &str, desired: &AllowedAddresses) -> io::Result<String> {
     let peer = |line: &str| {
         let mut words = line.split_whitespace().map(str::to_owned);
         Some((words.next()?, words.collect()))
     };
     let live: AllowedAddresses = live.lines().filter_map(peer).collect();
     // Quorate is setting new links, or replacing a key.
-    if !live.keys().eq(wanted.keys()) {
+    if !live.keys().eq(desired.keys()) {
         return Err(io::Error::other(
             "the interface's peers differ from the stored mesh configuration",
         ));
     }
-    let changed = wanted
+    let changed = desired
         .iter()
         .filter(|(key, allowed)| live[*key] != **allowed);
     Ok(changed
@@ -98,14 +98,14 @@ mod tests {
     fn only_peers_that_differ_change_and_none_while_a_key_is_replaced() {
         let peer =
             |key: &str, all: &str| (key.to_owned(), all.split(' ').map(str::to_owned).collect());
-        let wanted = [
+        let desired = [
             peer("A=", "10.88.0.1/32 10.88.0.3/32"),
             peer("B=", "10.88.0.2/32"),
         ]
         .into();
         let live = "B=\t10.88.0.2/32\nA=\t(none)\n";
         let expected = " peer A= allowed-ips 10.88.0.1/32,10.88.0.3/32";
-        assert_eq!(changes(live, &wanted).unwrap(), expected);
-        assert!(changes(&format!("{live}NEW=\t10.88.0.1/32\n"), &wanted).is_err());
+        assert_eq!(changes(live, &desired).unwrap(), expected);
+        assert!(changes(&format!("{live}NEW=\t10.88.0.1/32\n"), &desired).is_err());
     }
 }

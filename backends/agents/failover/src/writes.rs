@@ -1,6 +1,6 @@
-//! Sends many patches, at the pace that the API server can take: the slower it answers, the fewer requests it gets.
+//! Sends many patches at a pace that the API server can handle: the slower it responds, the fewer requests it gets.
 
-use crate::api::{self, REQUEST_LIMIT};
+use crate::api::{self, REQUEST_TIMEOUT};
 use kube::Client;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -9,19 +9,19 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-/// The API server records it with each change, and tells it to webhooks.
+/// The API server records this name with each change, and passes it to webhooks.
 pub(crate) const FIELD_MANAGER: &str = "quorate-failover";
 
-/// When a request is sent while it has no response, in milliseconds. One that went to a lost etcd leader has none for
-/// seconds. Earlier attempts go on, because the cluster may only be slow.
+/// The times at which a request without a response is sent, in milliseconds. A request that went to a lost etcd leader
+/// gets no response for seconds. Earlier attempts continue, because the cluster may only be slow.
 const ATTEMPTS_MS: [u64; 6] = [0, 500, 1_000, 1_500, 2_500, 4_000];
 
-/// How many writes are under way at first, and at most.
-const FIRST_WINDOW: usize = 4;
-const LARGEST_WINDOW: usize = 16;
+/// The initial and the maximum number of writes in flight.
+const INITIAL_WINDOW: usize = 4;
+const MAX_WINDOW: usize = 16;
 
-/// An answer that takes longer halves the number of writes under way.
-const SLOW: Duration = Duration::from_secs(1);
+/// A response that takes longer halves the number of writes in flight.
+const SLOW_RESPONSE: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Clone)]
 pub(crate) struct ObjectPatch {
@@ -33,7 +33,7 @@ pub(crate) struct ObjectPatch {
 const APPLY: &str = "application/apply-patch+yaml";
 
 impl ObjectPatch {
-    /// Creates an object in this collection, or takes over its fields. `body` lacks the kind and the name.
+    /// A server-side apply that creates an object in `collection`, or takes over its fields. Sets its kind and name.
     pub(crate) fn apply(collection: &str, kind: &str, name: &str, mut body: Value) -> Self {
         body["kind"] = kind.into();
         body["metadata"]["name"] = name.into();
@@ -45,15 +45,15 @@ impl ObjectPatch {
     }
 }
 
-/// Patches in their order. If one finds its object changed or deleted, the others are not sent.
+/// Patches in order. If one finds its object changed or deleted, the remaining patches are not sent.
 pub(crate) type PatchSequence = Vec<ObjectPatch>;
 
-/// What has become of a list of sequences.
+/// The outcome of a list of sequences.
 #[derive(Debug, Default)]
-pub(crate) struct Written {
-    /// The indices of those that the API server has accepted, or that were out of date.
+pub(crate) struct WriteOutcome {
+    /// The indices of the sequences that the API server has accepted, or that were out of date.
     pub(crate) finished: Vec<usize>,
-    /// The first failure. It has stopped no other sequence.
+    /// The first error. It did not stop the other sequences.
     pub(crate) error: Option<io::Error>,
 }
 
@@ -66,14 +66,14 @@ pub(crate) struct Writer {
 impl Default for Writer {
     fn default() -> Self {
         Self {
-            window: FIRST_WINDOW,
+            window: INITIAL_WINDOW,
             write_latency: Duration::ZERO,
         }
     }
 }
 
 impl Writer {
-    /// Reads an object from etcd, and not from the API server's cache. When that is answered, etcd has a leader.
+    /// Reads an object from etcd, bypassing the API server's cache. A response shows that etcd has a leader.
     pub(crate) async fn await_leader(&mut self, client: &Client, path: &str) -> io::Result<()> {
         let read =
             async |client: Client, path: String| match api::get::<Value>(&client, &path).await {
@@ -83,14 +83,14 @@ impl Writer {
         self.repeat(|| read(client.clone(), path.to_owned())).await
     }
 
-    /// Begins no sequence after the deadline: the caller then reads the objects again.
-    pub(crate) async fn all(
+    /// Sends the sequences, but starts none after the deadline: the caller then reads the objects again.
+    pub(crate) async fn send_all(
         &mut self,
         client: &Client,
         sequences: Vec<PatchSequence>,
         deadline: Instant,
-    ) -> Written {
-        let write = |at: usize| send(client.clone(), sequences[at].clone());
+    ) -> WriteOutcome {
+        let write = |index: usize| send(client.clone(), sequences[index].clone());
         self.pace(sequences.len(), write, deadline).await
     }
 
@@ -98,14 +98,14 @@ impl Writer {
     where
         F: Future<Output = io::Result<()>> + Send + 'static,
     {
-        let is_known_as_slow = self.window < FIRST_WINDOW;
+        let is_known_as_slow = self.window < INITIAL_WINDOW;
         let delays = &ATTEMPTS_MS[..if is_known_as_slow {
             1
         } else {
             ATTEMPTS_MS.len()
         }];
         let (took, result) = first_response(delays, attempt).await;
-        self.answered(took, &result);
+        self.adjust_window(took, &result);
         result
     }
 
@@ -116,20 +116,20 @@ impl Writer {
         count: usize,
         write: impl Fn(usize) -> F,
         deadline: Instant,
-    ) -> Written
+    ) -> WriteOutcome
     where
         F: Future<Output = io::Result<()>> + Send + 'static,
     {
         let (mut unsent, mut pending) = (BTreeSet::from_iter(0..count), BTreeSet::new());
-        let (mut running, mut written) = (JoinSet::new(), Written::default());
+        let (mut running, mut written) = (JoinSet::new(), WriteOutcome::default());
         loop {
             while pending.len() < self.window
                 && Instant::now() < deadline
-                && let Some(at) = unsent.pop_first()
+                && let Some(index) = unsent.pop_first()
             {
-                let response = timed(write(at));
-                running.spawn(async move { (at, response.await) });
-                pending.insert(at);
+                let response = timed(write(index));
+                running.spawn(async move { (index, response.await) });
+                pending.insert(index);
             }
             let Some(oldest) = pending.first().copied() else {
                 return written;
@@ -138,7 +138,7 @@ impl Writer {
                 sleep(self.write_latency).await;
                 first_response(&ATTEMPTS_MS[1..], || write(oldest)).await
             };
-            let (at, (took, result)) = tokio::select! {
+            let (index, (took, result)) = tokio::select! {
                 biased;
                 Some(response) = running.join_next() => response.expect("a write does not panic"),
                 response = repeated => {
@@ -147,28 +147,28 @@ impl Writer {
                     (oldest, response)
                 }
             };
-            pending.remove(&at);
+            pending.remove(&index);
             if result.is_ok() {
                 self.write_latency = took;
             }
-            self.answered(took, &result);
+            self.adjust_window(took, &result);
             match result {
-                Ok(()) => written.finished.push(at),
+                Ok(()) => written.finished.push(index),
                 Err(error) => drop(written.error.get_or_insert(error)),
             }
         }
     }
 
-    fn answered(&mut self, took: Duration, result: &io::Result<()>) {
-        self.window = if result.is_ok() && took < SLOW {
-            LARGEST_WINDOW.min(self.window + 1)
+    fn adjust_window(&mut self, took: Duration, result: &io::Result<()>) {
+        self.window = if result.is_ok() && took < SLOW_RESPONSE {
+            MAX_WINDOW.min(self.window + 1)
         } else {
             self.window.div_ceil(2)
         };
     }
 }
 
-/// Makes an attempt after each delay, until one has a response. Returns how long that attempt took.
+/// Makes an attempt after each delay, until one gets a response. Returns that attempt's duration and result.
 async fn first_response<F>(delays_ms: &[u64], attempt: impl Fn() -> F) -> (Duration, io::Result<()>)
 where
     F: Future<Output = io::Result<()>> + Send + 'static,
@@ -186,9 +186,9 @@ where
 }
 
 async fn timed<T>(work: impl Future<Output = T>) -> (Duration, T) {
-    let begun = Instant::now();
+    let started = Instant::now();
     let result = work.await;
-    (begun.elapsed(), result)
+    (started.elapsed(), result)
 }
 
 pub(crate) async fn send(client: Client, sequence: PatchSequence) -> io::Result<()> {
@@ -202,7 +202,7 @@ pub(crate) async fn send(client: Client, sequence: PatchSequence) -> io::Result<
             .header(http::header::CONTENT_TYPE, patch.content_type)
             .body(patch.body.to_string().into_bytes());
         let response = client.request_text(request.map_err(io::Error::other)?);
-        match timeout(REQUEST_LIMIT, response).await? {
+        match timeout(REQUEST_TIMEOUT, response).await? {
             Ok(_) => {}
             Err(kube::Error::Api(status)) if matches!(status.code, 404 | 409) => break,
             Err(error) => return Err(io::Error::other(error)),
@@ -227,9 +227,9 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_lost_write_is_repeated_and_a_slow_one_is_awaited() {
         for (election_ms, write_ms, expected_ms) in [(700, 10, 1_010), (0, 900, 900)] {
-            let begun = Instant::now();
+            let started = Instant::now();
             let takes = move || {
-                if begun.elapsed().as_millis() < election_ms {
+                if started.elapsed().as_millis() < election_ms {
                     60_000
                 } else {
                     write_ms
@@ -237,28 +237,28 @@ mod tests {
             };
             let attempt = || write(Arc::default(), takes);
             Writer::default().repeat(attempt).await.unwrap();
-            assert_eq!(begun.elapsed().as_millis(), expected_ms);
+            assert_eq!(started.elapsed().as_millis(), expected_ms);
         }
     }
 
     #[tokio::test(start_paused = true)]
     async fn writes_that_are_dropped_during_a_leadership_transfer_are_sent_again() {
-        let begun = Instant::now();
-        let is_dropped = move || begun.elapsed().as_millis() < 1_200;
+        let started = Instant::now();
+        let is_dropped = move || started.elapsed().as_millis() < 1_200;
         let attempt = |_| {
             write(
                 Arc::default(),
                 move || if is_dropped() { 7_000 } else { 10 },
             )
         };
-        let deadline = begun + Duration::from_secs(8);
+        let deadline = started + Duration::from_secs(8);
         let mut written = Writer::default().pace(6, attempt, deadline).await;
         written.finished.sort_unstable();
         assert_eq!(written.finished, [0, 1, 2, 3, 4, 5]);
-        assert_eq!(begun.elapsed().as_millis(), 1_520);
+        assert_eq!(started.elapsed().as_millis(), 1_520);
     }
 
-    /// Until its first response, a slow API server cannot be told from one whose writes are dropped.
+    /// Until its first response, a slow API server is indistinguishable from one whose writes are dropped.
     #[tokio::test(start_paused = true)]
     async fn a_slow_api_server_gets_one_write_at_a_time_and_only_the_first_is_repeated() {
         for (takes_ms, expected, repeated) in [(20, 1_000..=1_000, 0), (2_000, 10..=14, 3)] {

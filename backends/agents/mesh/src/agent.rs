@@ -1,8 +1,7 @@
 //! The agent as a process: a TUN interface, UDP sockets, the configuration socket, signals.
 //!
-//! Workers carry packets (`worker`); this thread configures, runs timers and stops. One worker
-//! reads, encrypts and sends a packet, so there are no queues between threads. WireGuard itself is
-//! in [`crate::device`].
+//! Workers forward packets (`worker`); this thread handles configuration, timers and shutdown. One worker reads,
+//! encrypts and sends a packet, so there are no queues between threads. WireGuard itself is in [`crate::device`].
 
 mod control;
 mod interface;
@@ -23,7 +22,7 @@ pub const SOCKET_DIR: &str = "/var/run/wireguard";
 /// The overhead over IPv6 is 80 bytes: 1,500 − 80. Also the default of `wg-quick`.
 pub const DEFAULT_MTU: u16 = 1420;
 
-/// The default. One worker serves a peer at a time, so more workers help only with more peers.
+/// The limit of the default worker count. One worker serves a peer at a time, so more help only with more peers.
 const WORKERS_MAX: usize = 8;
 
 /// The settings of an agent.
@@ -31,10 +30,10 @@ const WORKERS_MAX: usize = 8;
 pub struct AgentSettings {
     /// Name of the interface, 15 bytes at most.
     pub interface: String,
-    /// Largest packet of the interface, in bytes.
+    /// The MTU of the interface, in bytes.
     pub mtu: u16,
-    /// Threads that carry packets. By default one for every two cores and 8 at most: the programs
-    /// that send and receive need cores, too.
+    /// The number of threads that forward packets. The default is one for every two cores and at most 8, because the
+    /// programs that send and receive also need cores.
     pub workers: Option<NonZeroUsize>,
     /// Directory of the configuration socket.
     pub socket_dir: PathBuf,
@@ -79,7 +78,7 @@ pub enum AgentError {
     /// No UDP port is available.
     #[error("cannot listen on a UDP port: {0}")]
     Listen(#[source] io::Error),
-    /// Another agent answers on the configuration socket.
+    /// Another agent responds on the configuration socket.
     #[error("{0} is in use: another WireGuard process has an interface with this name")]
     Running(PathBuf),
     /// The configuration socket cannot be created.
@@ -157,9 +156,9 @@ pub fn run(settings: &AgentSettings) -> Result<(), AgentError> {
 async fn start(settings: &AgentSettings) -> Result<(), AgentError> {
     interface::check_name(&settings.interface)?;
     let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
-    let by_default = cores.div_ceil(2).min(WORKERS_MAX);
-    let workers = settings.workers.map_or(by_default, NonZeroUsize::get);
-    // Signals first, so that everything made from here on is removed.
+    let default_workers = cores.div_ceil(2).min(WORKERS_MAX);
+    let workers = settings.workers.map_or(default_workers, NonZeroUsize::get);
+    // Handle signals first, so that everything that is created from here on is removed on shutdown.
     let signals = control::StopSignals::new()?;
     let listener = control::ConfigSocket::bind(settings)?;
     let queues = interface::open(settings, workers)?;
@@ -173,13 +172,13 @@ async fn start(settings: &AgentSettings) -> Result<(), AgentError> {
         sockets: RwLock::new(Arc::new(sockets)),
         started: Instant::now(),
     });
-    let mut crew = WorkerPool::default();
+    let mut pool = WorkerPool::default();
     for (number, queue) in queues.into_iter().enumerate() {
-        crew.spawn(number, queue, &shared)?;
+        pool.spawn(number, queue, &shared)?;
     }
-    let end = control::serve(&shared, &mut crew, &listener, signals).await;
-    let gone = crew.stop();
-    match (end, gone) {
+    let reason = control::serve(&shared, &mut pool, &listener, signals).await;
+    let failure = pool.stop();
+    match (reason, failure) {
         (control::StopReason::Signal, _) => Ok(()),
         (control::StopReason::Worker, Some(Err(source))) if interface::is_removed(&source) => {
             Err(AgentError::Removed(settings.interface.clone()))
@@ -203,7 +202,7 @@ struct WorkerHandle {
 #[derive(Default)]
 struct WorkerPool {
     members: Vec<WorkerHandle>,
-    ended: Vec<oneshot::Receiver<()>>,
+    exits: Vec<oneshot::Receiver<()>>,
 }
 
 impl WorkerPool {
@@ -213,24 +212,24 @@ impl WorkerPool {
         queue: interface::TunQueue,
         shared: &Arc<AgentState>,
     ) -> Result<(), AgentError> {
-        let cannot = AgentError::system;
-        let (wake, writer) = io::pipe().map_err(cannot("cannot create a pipe"))?;
-        let (ends, ended) = oneshot::channel();
+        let system_error = AgentError::system;
+        let (wake, writer) = io::pipe().map_err(system_error("cannot create a pipe"))?;
+        let (exit_sender, exit_receiver) = oneshot::channel();
         let shared = shared.clone();
         let thread = std::thread::Builder::new()
             .name(format!("mesh-{number}"))
             .spawn(move || {
                 let result = worker::PacketWorker::new(number, queue, wake, &shared).run();
                 // Also dropped in a panic, so the controlling thread is always notified.
-                drop(ends);
+                drop(exit_sender);
                 result
             })
-            .map_err(cannot("cannot start a worker thread"))?;
+            .map_err(system_error("cannot start a worker thread"))?;
         self.members.push(WorkerHandle {
             thread,
             wake: writer,
         });
-        self.ended.push(ended);
+        self.exits.push(exit_receiver);
         Ok(())
     }
 
@@ -238,17 +237,17 @@ impl WorkerPool {
     fn notify(&mut self) {
         use io::Write;
         for member in &mut self.members {
-            // A worker that ended cannot read it; `any_ended` reports it.
+            // A worker that has exited cannot read the pipe; `any_exited` reports that.
             let _gone = member.wake.write_all(&[1]);
         }
     }
 
-    /// Returns once any worker has ended.
-    async fn any_ended(&mut self) {
+    /// Waits until any worker has exited.
+    async fn any_exited(&mut self) {
         std::future::poll_fn(|cx| {
             use std::future::Future;
-            let mut ended = self.ended.iter_mut();
-            if ended.any(|ended| std::pin::Pin::new(ended).poll(cx).is_ready()) {
+            let mut exit = self.exits.iter_mut();
+            if exit.any(|exit| std::pin::Pin::new(exit).poll(cx).is_ready()) {
                 std::task::Poll::Ready(())
             } else {
                 std::task::Poll::Pending

@@ -1,6 +1,6 @@
-//! Allowed IPs: the peer of an address, by longest prefix.
+//! Allowed IPs: finds the peer of an address by longest prefix match.
 //!
-//! Does not know what a peer is.
+//! This module does not know what a peer is.
 
 use ip_network::{IpNetwork, Ipv4Network, Ipv6Network};
 use ip_network_table::IpNetworkTable;
@@ -22,13 +22,17 @@ impl<T> Default for AllowedIps<T> {
 impl<T> AllowedIps<T> {
     /// Assigns a network to an owner. Returns the previous owner of exactly this network.
     pub fn insert(&mut self, network: IpNet, owner: T) -> Option<T> {
-        self.table.insert(key(network), owner)
+        self.table.insert(to_table_key(network), owner)
     }
 
-    /// Removes a network if `held` accepts its owner.
-    pub fn remove(&mut self, network: IpNet, held: impl Fn(&T) -> bool) {
-        if self.table.exact_match(key(network)).is_some_and(held) {
-            self.table.remove(key(network));
+    /// Removes a network if `is_owner` accepts its owner.
+    pub fn remove(&mut self, network: IpNet, is_owner: impl Fn(&T) -> bool) {
+        if self
+            .table
+            .exact_match(to_table_key(network))
+            .is_some_and(is_owner)
+        {
+            self.table.remove(to_table_key(network));
         }
     }
 
@@ -43,17 +47,17 @@ impl<T> AllowedIps<T> {
         self.table.longest_match(address).map(|(_, owner)| owner)
     }
 
-    /// All networks whose owner `of` accepts, IPv4 first, each family in order.
+    /// Returns all networks whose owner `is_owner` accepts, sorted, with IPv4 first.
     #[must_use]
-    pub fn networks(&self, of: impl Fn(&T) -> bool) -> Vec<IpNet> {
-        let held = self.table.iter().filter(|(_, owner)| of(owner));
-        let mut networks: Vec<_> = held.map(|(network, _)| plain(network)).collect();
+    pub fn networks(&self, is_owner: impl Fn(&T) -> bool) -> Vec<IpNet> {
+        let owned = self.table.iter().filter(|(_, owner)| is_owner(owner));
+        let mut networks: Vec<_> = owned.map(|(network, _)| to_ip_net(network)).collect();
         networks.sort();
         networks
     }
 }
 
-fn key(network: IpNet) -> IpNetwork {
+fn to_table_key(network: IpNet) -> IpNetwork {
     let valid = "a prefix length that ipnet accepts";
     match network {
         IpNet::V4(net) => Ipv4Network::new_truncate(net.addr(), net.prefix_len())
@@ -65,7 +69,7 @@ fn key(network: IpNet) -> IpNetwork {
     }
 }
 
-fn plain(network: IpNetwork) -> IpNet {
+fn to_ip_net(network: IpNetwork) -> IpNet {
     IpNet::new(network.network_address(), network.netmask()).expect("a valid network")
 }
 

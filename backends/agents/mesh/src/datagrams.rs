@@ -1,8 +1,8 @@
 //! Datagrams to send, arranged so that consecutive ones to one endpoint need one system call.
 //!
-//! UDP segmentation offload takes one buffer and a segment size; only the last datagram may be
-//! shorter. So datagrams are written one after another, and a *train* is as long as this rule
-//! allows. Knows neither sockets nor what datagrams contain.
+//! UDP segmentation offload takes one buffer and a segment size; only the last datagram may be shorter. So datagrams
+//! are written one after another, and a *train* is the longest run that this rule allows. This module knows neither
+//! sockets nor what datagrams contain.
 
 use std::net::{IpAddr, SocketAddr};
 use std::ops::Range;
@@ -17,8 +17,7 @@ const TRAIN_BYTES: usize = 65_507;
 pub struct PeerEndpoint {
     /// The peer's address and port.
     pub remote: SocketAddr,
-    /// Our address that the peer last sent to: on a host with several addresses, answers use the
-    /// same one.
+    /// The local address that the peer last sent to. On a host with several addresses, responses use the same address.
     pub local: Option<IpAddr>,
 }
 
@@ -37,7 +36,7 @@ struct DatagramTrain {
 }
 
 impl DatagramTrain {
-    fn takes(&self, to: PeerEndpoint, len: usize) -> bool {
+    fn can_append(&self, to: PeerEndpoint, len: usize) -> bool {
         let full_segments = self.bytes.len() == self.segment * self.count;
         self.to == to
             && full_segments
@@ -56,8 +55,8 @@ pub struct DatagramBatch {
 }
 
 impl DatagramBatch {
-    /// A buffer of at least `len` bytes for the next datagram.
-    pub(crate) fn room(&mut self, len: usize) -> &mut [u8] {
+    /// Returns a buffer of at least `len` bytes for the next datagram.
+    pub(crate) fn next_buffer(&mut self, len: usize) -> &mut [u8] {
         let end = self.len + len;
         if self.bytes.len() < end {
             self.bytes.resize(end, 0);
@@ -65,7 +64,7 @@ impl DatagramBatch {
         &mut self.bytes[self.len..]
     }
 
-    /// Takes the first `len` bytes of the buffer as a datagram.
+    /// Adds the first `len` bytes of that buffer to the batch as a datagram.
     pub(crate) fn commit(&mut self, to: PeerEndpoint, len: usize) {
         assert!(
             self.len + len <= self.bytes.len(),
@@ -73,7 +72,11 @@ impl DatagramBatch {
         );
         let bytes = self.len..self.len + len;
         self.len = bytes.end;
-        match self.trains.last_mut().filter(|train| train.takes(to, len)) {
+        match self
+            .trains
+            .last_mut()
+            .filter(|train| train.can_append(to, len))
+        {
             Some(train) => {
                 train.bytes.end = bytes.end;
                 train.count += 1;
@@ -88,13 +91,13 @@ impl DatagramBatch {
     }
 
     pub(crate) fn push(&mut self, to: PeerEndpoint, datagram: &[u8]) {
-        self.room(datagram.len())[..datagram.len()].copy_from_slice(datagram);
+        self.next_buffer(datagram.len())[..datagram.len()].copy_from_slice(datagram);
         self.commit(to, datagram.len());
     }
 
     /// The number of bytes to send.
     #[must_use]
-    pub fn waiting(&self) -> usize {
+    pub fn pending_bytes(&self) -> usize {
         self.len
     }
 
@@ -141,7 +144,7 @@ mod tests {
             (&[(1, 9), (1, 9)], &[(1, 18, 9)]),
             // A shorter datagram ends the train.
             (&[(1, 9), (1, 5), (1, 5)], &[(1, 14, 9), (1, 5, 5)]),
-            // A longer datagram begins a new train.
+            // A longer datagram starts a new train.
             (&[(1, 5), (1, 9)], &[(1, 5, 5), (1, 9, 9)]),
             (
                 &[(1, 9), (2, 9), (1, 9)],
@@ -161,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn another_local_address_begins_a_new_train() {
+    fn another_local_address_starts_a_new_train() {
         let mut out = DatagramBatch::default();
         out.push(endpoint(1), &[1; 8]);
         let local = Some(IpAddr::from([192, 0, 2, 9]));
@@ -175,6 +178,6 @@ mod tests {
         let bytes: Vec<_> = out.trains().map(|(_, bytes, _)| bytes.to_vec()).collect();
         assert_eq!(bytes, [[1; 8], [2; 8]]);
         out.clear();
-        assert_eq!((out.waiting(), out.trains().count()), (0, 0));
+        assert_eq!((out.pending_bytes(), out.trains().count()), (0, 0));
     }
 }

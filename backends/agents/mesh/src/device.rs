@@ -1,10 +1,9 @@
 //! A WireGuard device: takes datagrams, packets, time and configuration, and returns datagrams and
 //! packets.
 //!
-//! Knows no socket, interface or thread, and takes the time as an argument. One exception:
-//! boringtun's tunnels read a clock (handshake timers) and random numbers (ephemeral keys) of their
-//! own. The methods for data take `&self` and lock one peer at a time, so that workers share a
-//! device; configuring takes `&mut self`.
+//! The device knows no socket, interface or thread, and takes the time as an argument. The exception is that
+//! boringtun's tunnels read their own clock (handshake timers) and random numbers (ephemeral keys). The data path takes
+//! `&self` and locks one peer at a time, so that workers share a device; configuration takes `&mut self`.
 
 mod configure;
 mod traffic;
@@ -44,8 +43,8 @@ pub struct Device {
 }
 
 impl Device {
-    /// A device without key and peers. `seed` should differ at each start, so that datagrams for an
-    /// earlier device match no session.
+    /// Creates a device without a key or peers. `seed` should differ at each start, so that datagrams for an earlier
+    /// device match no session.
     #[must_use]
     pub fn new(seed: u32) -> Self {
         Self {
@@ -77,7 +76,7 @@ impl Device {
         self.fwmark
     }
 
-    /// Its state, including the private key.
+    /// Returns the device's state, including the private key.
     #[must_use]
     pub fn view(&self) -> DeviceView {
         DeviceView {

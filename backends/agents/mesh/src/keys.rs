@@ -1,6 +1,6 @@
 //! The keys of a peer. A private key is never printed unless its text is requested.
 //!
-//! Does not know where keys are kept.
+//! This module does not know where keys are stored.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -19,10 +19,10 @@ pub struct PrivateKey(StaticSecret);
 pub struct InvalidPrivateKey;
 
 impl PrivateKey {
-    /// A new key from the operating system's random numbers.
+    /// Generates a key from the operating system's random numbers.
     ///
     /// # Errors
-    /// If the operating system provides none.
+    /// If the operating system provides no random numbers.
     pub fn generate() -> Result<Self, getrandom::Error> {
         let mut bytes = [0; 32];
         getrandom::fill(&mut bytes)?;

@@ -4,8 +4,8 @@
 //! datagrams and packets. [`agent::run`] connects it with a TUN interface and UDP sockets, and lets
 //! `wg` configure it.
 //!
-//! Does not know clusters, which peers there should be, or the interface's addresses and routes:
-//! the program that starts the agent configures them, as with every WireGuard.
+//! This crate knows neither clusters, the desired peers, nor the interface's addresses and routes: the program that
+//! starts the agent configures them, as with every WireGuard implementation.
 
 pub mod agent;
 pub mod allowed;

@@ -1,9 +1,9 @@
-//! Segmentation offload: splits large packets of the kernel into packets of the wire's size.
+//! Segmentation offload: splits the kernel's large packets into packets that fit the MTU.
 //!
-//! A TUN interface with offload puts a `virtio_net_hdr` (virtio specification 1.2, section 5.1.6)
-//! before each packet: it says that the packet still needs its checksum, or contains many segments.
-//! Segments are made in place: each header overwrites the end of the previous payload, which has
-//! been used by then, so only headers are copied. Knows no interface and no encryption.
+//! A TUN interface with offload puts a `virtio_net_hdr` (virtio specification 1.2, section 5.1.6) before each packet,
+//! which says whether the packet still needs its checksum, or contains many segments. Segments are built in place: each
+//! header overwrites the end of the previous payload, which has been used by then, so only headers are copied. This
+//! module knows neither the interface nor encryption.
 
 use tun_rs::{VIRTIO_NET_HDR_LEN, VirtioNetHdr, checksum};
 
@@ -38,20 +38,20 @@ pub struct MalformedPacket(&'static str);
 /// The work that the kernel left for a packet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Offload {
-    /// Nothing.
+    /// The packet is complete.
     None,
     /// Compute the checksum from `start` to the end, and store it `offset` bytes after `start`.
     Checksum {
-        /// Where the transport header begins.
+        /// The offset of the transport header.
         start: usize,
-        /// Where its checksum is.
+        /// The offset of the checksum in that header.
         offset: usize,
     },
     /// Split the payload into segments, each with the headers.
     Segments {
         /// `PROTOCOL_TCP` or `PROTOCOL_UDP`.
         protocol: u8,
-        /// Where the transport header begins.
+        /// The offset of the transport header.
         start: usize,
         /// Payload bytes of each segment but the last.
         size: usize,
@@ -62,7 +62,7 @@ impl Offload {
     /// Parses the header before a packet, [`HEADER_BYTES`] long.
     ///
     /// # Errors
-    /// If it is too short, or needs a feature that we did not offer.
+    /// If the header is too short, or needs a feature that the agent did not offer.
     pub fn read(header: &[u8]) -> Result<Self, MalformedPacket> {
         let header =
             VirtioNetHdr::decode(header).map_err(|_| MalformedPacket("the header is too short"))?;
@@ -110,9 +110,9 @@ pub fn split(
             start,
             size,
         } => {
-            let cut = Segmenter::new(packet, protocol, start, size)?;
-            for index in 0..cut.count {
-                each(cut.segment(packet, index));
+            let segmenter = Segmenter::new(packet, protocol, start, size)?;
+            for index in 0..segmenter.count {
+                each(segmenter.segment(packet, index));
             }
         }
     }
@@ -130,7 +130,7 @@ fn finish_checksum(packet: &mut [u8], start: usize, offset: usize) -> Result<(),
         // RFC 768: zero would mean "no checksum".
         sum = u16::MAX;
     }
-    put(packet, at, sum);
+    put_u16(packet, at, sum);
     Ok(())
 }
 
@@ -151,13 +151,13 @@ impl Segmenter {
         start: usize,
         size: usize,
     ) -> Result<Self, MalformedPacket> {
-        let least = match packet.first().map(|byte| byte >> 4) {
+        let ip_header_min = match packet.first().map(|byte| byte >> 4) {
             Some(4) => 20,
             Some(6) => 40,
             _ => return Err(MalformedPacket("neither IPv4 nor IPv6")),
         };
         let transport_min = if protocol == PROTOCOL_TCP { 20 } else { 8 };
-        if start < least || packet.len() < start + transport_min {
+        if start < ip_header_min || packet.len() < start + transport_min {
             return Err(MalformedPacket("the headers are incomplete"));
         }
         // For forwarded packets, the header's `hdr_len` is the first segment's length, so it is not
@@ -199,33 +199,34 @@ impl Segmenter {
         let transport_len = (len - self.start) as u16;
         let addresses = if segment[0] >> 4 == 4 {
             let id = u16::from_be_bytes([segment[4], segment[5]]);
-            put(segment, 2, len as u16);
-            put(segment, 4, id.wrapping_add(index as u16));
-            put(segment, 10, 0);
+            put_u16(segment, 2, len as u16);
+            put_u16(segment, 4, id.wrapping_add(index as u16));
+            put_u16(segment, 10, 0);
             let sum = !checksum(&segment[..self.start], 0);
-            put(segment, 10, sum);
+            put_u16(segment, 10, sum);
             12..20
         } else {
-            put(segment, 4, (len - 40) as u16);
+            put_u16(segment, 4, (len - 40) as u16);
             8..40
         };
-        let field = self.start + self.transport(segment, index, transport_len, to == self.end);
-        put(segment, field, 0);
+        let field =
+            self.start + self.update_transport(segment, index, transport_len, to == self.end);
+        put_u16(segment, field, 0);
         let pseudo = pseudo_header(&segment[addresses], self.protocol, transport_len);
         let mut sum = !checksum(&segment[self.start..], pseudo);
         if sum == 0 && self.protocol == PROTOCOL_UDP {
             sum = u16::MAX;
         }
-        put(segment, field, sum);
+        put_u16(segment, field, sum);
         segment
     }
 
     /// Sets the fields that differ between segments in the transport header; returns the position
     /// of its checksum.
-    fn transport(&self, segment: &mut [u8], index: usize, len: u16, last: bool) -> usize {
+    fn update_transport(&self, segment: &mut [u8], index: usize, len: u16, last: bool) -> usize {
         let start = self.start;
         if self.protocol == PROTOCOL_UDP {
-            put(segment, start + 4, len);
+            put_u16(segment, start + 4, len);
             return UDP_CHECKSUM;
         }
         let field = start + 4..start + 8;
@@ -243,13 +244,13 @@ impl Segmenter {
     }
 }
 
-/// The sum over the pseudo header: source and destination, protocol, length of what follows.
+/// Returns the sum over the pseudo header: source, destination, protocol and transport length.
 pub(crate) fn pseudo_header(addresses: &[u8], protocol: u8, len: u16) -> u64 {
     let rest = u64::from(protocol) + u64::from(len);
     u64::from(checksum(addresses, rest))
 }
 
-pub(crate) fn put(bytes: &mut [u8], at: usize, value: u16) {
+pub(crate) fn put_u16(bytes: &mut [u8], at: usize, value: u16) {
     bytes[at..at + 2].copy_from_slice(&value.to_be_bytes());
 }
 

@@ -5,22 +5,21 @@
 //! of pieces. Segments are joined only if splitting them again gives the same segments, except for
 //! the announced window and IPv4's identification.
 //!
-//! Transport checksums are not verified before joining: the authentication tag of WireGuard's
-//! encryption proves that every byte is what the peer's kernel sent. Linux's own WireGuard marks
-//! checksums as correct for the same reason (`drivers/net/wireguard/receive.c`). Knows neither the
-//! interface nor peers.
+//! Transport checksums are not verified before joining: the authentication tag of WireGuard's encryption proves that
+//! every byte is what the peer's kernel sent. Linux's own WireGuard marks checksums as correct for the same reason
+//! (`drivers/net/wireguard/receive.c`). This module knows neither the interface nor peers.
 
 use crate::offload::{
     GSO_TCP4, GSO_TCP6, HEADER_BYTES, NEEDS_CHECKSUM, PROTOCOL_TCP, TCP_ACK, TCP_CHECKSUM,
-    TCP_FLAGS, TCP_PSH, pseudo_header, put,
+    TCP_FLAGS, TCP_PSH, pseudo_header, put_u16,
 };
 use std::ops::Range;
 use tun_rs::{VirtioNetHdr, checksum};
 
-/// The most pieces of one frame. With the usual MTU of 1,420 bytes, 48 fill the largest packet.
+/// The most pieces of one frame. With the default MTU of 1,420 bytes, 48 fill the largest packet.
 pub const FRAME_PIECES: usize = 64;
-/// A flow's frame is searched among this many newest ones.
-const NEWEST: usize = 16;
+/// The number of most recent frames that are searched for a segment's flow.
+const SEARCH_DEPTH: usize = 16;
 
 /// The fields that decide whether a segment may follow another one.
 #[derive(Clone, Copy)]
@@ -30,8 +29,8 @@ struct TcpSegment {
     payload: usize,
     sequence: u32,
     push: bool,
-    /// Whether it can be joined. If not, it still keeps its position in its flow.
-    joins: bool,
+    /// Whether the segment can be joined. If not, it still keeps its position in its flow.
+    is_joinable: bool,
 }
 
 struct PacketFrame {
@@ -45,7 +44,7 @@ struct PacketFrame {
 struct TcpFlow {
     first: TcpSegment,
     next_sequence: u32,
-    /// Ended by a short or pushed segment.
+    /// Whether a short or pushed segment has ended the frame.
     closed: bool,
 }
 
@@ -59,7 +58,7 @@ pub struct PacketBatch {
 }
 
 impl PacketBatch {
-    /// An empty batch. `join`: whether the interface accepts joined segments.
+    /// Creates an empty batch. `join` says whether the interface accepts joined segments.
     #[must_use]
     pub fn new(join: bool) -> Self {
         Self {
@@ -71,8 +70,8 @@ impl PacketBatch {
         }
     }
 
-    /// A buffer of at least `len` bytes for the next packet.
-    pub(crate) fn room(&mut self, len: usize) -> &mut [u8] {
+    /// Returns a buffer of at least `len` bytes for the next packet.
+    pub(crate) fn next_buffer(&mut self, len: usize) -> &mut [u8] {
         let end = self.len + len;
         if self.bytes.len() < end {
             self.bytes.resize(end, 0);
@@ -80,33 +79,33 @@ impl PacketBatch {
         &mut self.bytes[self.len..]
     }
 
-    /// Takes the first `len` bytes of the buffer as a packet.
+    /// Adds the first `len` bytes of that buffer to the batch as a packet.
     pub(crate) fn commit(&mut self, len: usize) {
         assert!(
             self.len + len <= self.bytes.len(),
             "the packet is in the buffer"
         );
-        let place = self.len..self.len + len;
-        self.len = place.end;
-        let segment = self.join.then(|| segment(&self.bytes[place.clone()]));
+        let range = self.len..self.len + len;
+        self.len = range.end;
+        let segment = self.join.then(|| parse_segment(&self.bytes[range.clone()]));
         let Some(segment) = segment.flatten() else {
-            return self.begin(place, None);
+            return self.start_frame(range, None);
         };
-        let at = place.start;
+        let at = range.start;
         match self.frame_of(at, segment) {
             Some(index) if self.follows(index, at, segment) => self.append(index, at, segment),
             Some(_) | None => {
                 let flow = TcpFlow {
                     first: segment,
                     next_sequence: segment.sequence.wrapping_add(segment.payload as u32),
-                    closed: segment.push || !segment.joins,
+                    closed: segment.push || !segment.is_joinable,
                 };
-                self.begin(place, Some(flow));
+                self.start_frame(range, Some(flow));
             }
         }
     }
 
-    fn begin(&mut self, place: Range<usize>, flow: Option<TcpFlow>) {
+    fn start_frame(&mut self, range: Range<usize>, flow: Option<TcpFlow>) {
         if self.used == self.frames.len() {
             self.frames.push(PacketFrame {
                 pieces: Vec::with_capacity(FRAME_PIECES),
@@ -116,15 +115,15 @@ impl PacketBatch {
         }
         let frame = &mut self.frames[self.used];
         frame.pieces.clear();
-        frame.len = place.len();
-        frame.pieces.push(place);
+        frame.len = range.len();
+        frame.pieces.push(range);
         frame.flow = flow;
         self.used += 1;
     }
 
-    /// The newest frame of the segment's flow: only there can the segment be in order.
+    /// Returns the newest frame of the segment's flow, which is the only one that keeps the segment in order.
     fn frame_of(&self, at: usize, segment: TcpSegment) -> Option<usize> {
-        let oldest = self.used.saturating_sub(NEWEST);
+        let oldest = self.used.saturating_sub(SEARCH_DEPTH);
         let mut newest = (oldest..self.used).rev();
         newest.find(|index| {
             let first = self.frames[*index].pieces[0].start;
@@ -140,7 +139,7 @@ impl PacketBatch {
         };
         let first = frame.pieces[0].start;
         !flow.closed
-            && segment.joins
+            && segment.is_joinable
             && segment.sequence == flow.next_sequence
             && segment.headers == flow.first.headers
             && segment.payload <= flow.first.payload
@@ -199,17 +198,17 @@ fn join_headers(first: &mut [u8], segment: TcpSegment, len: usize) -> VirtioNetH
     let TcpSegment { start, headers, .. } = segment;
     let transport_len = (len - start) as u16;
     let (gso_type, addresses) = if first[0] >> 4 == 4 {
-        put(first, 2, len as u16);
-        put(first, 10, 0);
+        put_u16(first, 2, len as u16);
+        put_u16(first, 10, 0);
         let sum = !checksum(&first[..start], 0);
-        put(first, 10, sum);
+        put_u16(first, 10, sum);
         (GSO_TCP4, 12..20)
     } else {
-        put(first, 4, transport_len);
+        put_u16(first, 4, transport_len);
         (GSO_TCP6, 8..40)
     };
     let pseudo = pseudo_header(&first[addresses], PROTOCOL_TCP, transport_len);
-    put(first, start + TCP_CHECKSUM, checksum(&[], pseudo));
+    put_u16(first, start + TCP_CHECKSUM, checksum(&[], pseudo));
     VirtioNetHdr {
         flags: NEEDS_CHECKSUM,
         gso_type,
@@ -220,9 +219,9 @@ fn join_headers(first: &mut [u8], segment: TcpSegment, len: usize) -> VirtioNetH
     }
 }
 
-/// Parses a packet as a TCP segment: without IP options, extensions and fragments. It can be joined
+/// Parses a packet as a TCP segment without IP options, extension headers or fragmentation. The segment can be joined
 /// if it has a payload, and no flags but ACK and PSH.
-fn segment(packet: &[u8]) -> Option<TcpSegment> {
+fn parse_segment(packet: &[u8]) -> Option<TcpSegment> {
     let version = packet.first()? >> 4;
     let (start, len) = match version {
         4 if packet.len() >= 40 && packet[0] == 0x45 => {
@@ -249,7 +248,7 @@ fn segment(packet: &[u8]) -> Option<TcpSegment> {
         payload: len - headers,
         sequence: u32::from_be_bytes(transport[4..8].try_into().expect("four bytes")),
         push: flags & TCP_PSH != 0,
-        joins: headers < len && flags & !TCP_PSH == TCP_ACK,
+        is_joinable: headers < len && flags & !TCP_PSH == TCP_ACK,
     })
 }
 
@@ -260,7 +259,7 @@ fn same_flow(a: &[u8], b: &[u8], start: usize) -> bool {
     a[0] >> 4 == b[0] >> 4 && a[addresses.clone()] == b[addresses] && a[ports.clone()] == b[ports]
 }
 
-/// Whether all fields are equal that the joined packet has only once.
+/// Whether the headers agree in all fields that the joined packet has only once.
 fn same_headers(a: &[u8], b: &[u8], segment: TcpSegment) -> bool {
     let TcpSegment { start, headers, .. } = segment;
     let network = if start == 20 {
@@ -270,7 +269,7 @@ fn same_headers(a: &[u8], b: &[u8], segment: TcpSegment) -> bool {
         // Traffic class and flow label, hop limit.
         a[..4] == b[..4] && a[7] == b[7]
     };
-    // Acknowledgement, and options behind the fixed header.
+    // The acknowledgement number, and the options after the fixed header.
     let acknowledged = start + 8..start + 12;
     let options = start + 20..headers;
     network && a[acknowledged.clone()] == b[acknowledged] && a[options.clone()] == b[options]

@@ -1,9 +1,8 @@
 //! One peer: its tunnel, its endpoint and its counters.
 //!
-//! boringtun has the tunnel's states and timers ([`Tunn`]), and reads a clock of its own. This file
-//! adds what boringtun leaves to its host: roaming, persistent keepalive, the time of the last
-//! handshake, and sessions that survive a change of the preshared key. Does not know the peer's
-//! allowed IPs.
+//! boringtun implements the tunnel's states and timers ([`Tunn`]), and reads its own clock. This file adds what
+//! boringtun leaves to its host: roaming, persistent keepalive, the time of the last handshake, and sessions that
+//! survive a change of the preshared key. It does not know the peer's allowed IPs.
 
 mod timers;
 
@@ -63,15 +62,15 @@ pub(crate) struct TunnelPeer {
     pub(crate) rx_bytes: u64,
     pub(crate) tx_bytes: u64,
     pub(crate) last_handshake: Option<Duration>,
-    /// The session of our last handshake response: it is established when the peer uses it.
+    /// The session of our last handshake response, which is established once the peer uses it.
     unconfirmed: Option<u32>,
     /// When an authenticated message was last sent or received.
-    last_passed: Duration,
-    /// When the first data was sent after which nothing was received. boringtun compares times only
-    /// at each tick, so it cannot order events between two ticks.
-    unanswered: Option<Duration>,
-    /// When the first data was received after which nothing was sent.
-    owed: Option<Duration>,
+    last_activity: Duration,
+    /// When data was first sent since the last received message. boringtun compares times only at each tick, so it
+    /// cannot order events between two ticks.
+    awaiting_reply_since: Option<Duration>,
+    /// When data was first received since the last sent message.
+    owing_reply_since: Option<Duration>,
 }
 
 impl TunnelPeer {
@@ -88,36 +87,40 @@ impl TunnelPeer {
             tx_bytes: 0,
             last_handshake: None,
             unconfirmed: None,
-            last_passed: Duration::ZERO,
-            unanswered: None,
-            owed: None,
+            last_activity: Duration::ZERO,
+            awaiting_reply_since: None,
+            owing_reply_since: None,
         }
     }
 
-    /// Replaces the tunnel and loses its sessions. Without a device key there is no tunnel.
+    /// Replaces the tunnel and discards its sessions. Without a device key there is no tunnel.
     pub(crate) fn reset_tunnel(&mut self, identity: Option<&DeviceIdentity>, index: u32) {
-        (self.unconfirmed, self.unanswered, self.owed) = (None, None, None);
+        (
+            self.unconfirmed,
+            self.awaiting_reply_since,
+            self.owing_reply_since,
+        ) = (None, None, None);
         self.former = None;
-        self.begin(identity, index);
+        self.create_tunnel(identity, index);
     }
 
-    /// As [`Self::reset_tunnel`], but an established session is used until there is a new one.
+    /// Like [`Self::reset_tunnel`], but an established session is used until there is a new one.
     pub(crate) fn replace_tunnel(&mut self, identity: Option<&DeviceIdentity>, index: u32) {
-        let stands = |tunnel: &Tunn| tunnel.time_since_last_handshake().is_some();
-        if let Some(tunnel) = self.tunnel.take_if(|tunnel| stands(tunnel)) {
+        let has_session = |tunnel: &Tunn| tunnel.time_since_last_handshake().is_some();
+        if let Some(tunnel) = self.tunnel.take_if(|tunnel| has_session(tunnel)) {
             let index = self.index;
             self.former = Some(FormerTunnel { index, tunnel });
         }
-        self.begin(identity, index);
+        self.create_tunnel(identity, index);
     }
 
     /// Whether one of our tunnels has this index.
-    pub(crate) fn listens_under(&self, index: u32) -> bool {
+    pub(crate) fn has_index(&self, index: u32) -> bool {
         let former = self.former.as_ref();
         self.index == index || former.is_some_and(|former| former.index == index)
     }
 
-    fn begin(&mut self, identity: Option<&DeviceIdentity>, index: u32) {
+    fn create_tunnel(&mut self, identity: Option<&DeviceIdentity>, index: u32) {
         self.index = index;
         self.tunnel = identity.map(|identity| {
             let public = PublicKey::from(self.key.0);
@@ -130,57 +133,58 @@ impl TunnelPeer {
 
     /// The tunnel that data is sent through.
     fn data_tunnel(&mut self) -> Option<&mut Tunn> {
-        let stands = |former: &FormerTunnel| former.tunnel.time_since_last_handshake().is_some();
-        self.former = self.former.take().filter(stands);
+        let has_session =
+            |former: &FormerTunnel| former.tunnel.time_since_last_handshake().is_some();
+        self.former = self.former.take().filter(has_session);
         match &mut self.former {
             Some(former) => Some(&mut former.tunnel),
             None => self.tunnel.as_mut(),
         }
     }
 
-    /// Encrypts a packet. Without a session, queues it and begins a handshake.
+    /// Encrypts a packet. Without a session, queues it and starts a handshake.
     pub(crate) fn seal(&mut self, packet: &[u8], now: &ClockReading, out: &mut DatagramBatch) {
         let to = self.endpoint;
         let (Some(tunnel), Some(to)) = (self.data_tunnel(), to) else {
             return;
         };
-        let room = out.room((packet.len() + OVERHEAD_BYTES).max(MESSAGE_BYTES));
-        if let TunnResult::WriteToNetwork(datagram) = tunnel.encapsulate(packet, room) {
+        let buffer = out.next_buffer((packet.len() + OVERHEAD_BYTES).max(MESSAGE_BYTES));
+        if let TunnResult::WriteToNetwork(datagram) = tunnel.encapsulate(packet, buffer) {
             let (kind, len) = (datagram[0], datagram.len());
-            self.expect_answer(kind, len, now);
-            self.sent(to, len, now, out);
+            self.expect_reply(kind, len, now);
+            self.send(to, len, now, out);
         }
     }
 
-    /// Records that a data message was sent, which the peer must answer.
-    fn expect_answer(&mut self, kind: u8, len: usize, now: &ClockReading) {
+    /// Records that a data message was sent, to which the peer must respond.
+    fn expect_reply(&mut self, kind: u8, len: usize, now: &ClockReading) {
         if kind == DATA && len > OVERHEAD_BYTES {
-            self.unanswered.get_or_insert(now.steady);
+            self.awaiting_reply_since.get_or_insert(now.steady);
         }
     }
 
     /// Sends the first `len` bytes of the buffer.
-    fn sent(&mut self, to: PeerEndpoint, len: usize, now: &ClockReading, out: &mut DatagramBatch) {
+    fn send(&mut self, to: PeerEndpoint, len: usize, now: &ClockReading, out: &mut DatagramBatch) {
         self.tx_bytes += len as u64;
-        self.last_passed = now.steady;
-        self.owed = None;
+        self.last_activity = now.steady;
+        self.owing_reply_since = None;
         out.commit(to, len);
     }
 
-    /// Decrypts a datagram whose receiver index or initiator key is this peer's. Passes the packet
-    /// to the host if `behind` accepts its source address.
+    /// Decrypts a datagram whose receiver index or initiator key is this peer's. Passes the packet to the host if
+    /// `is_allowed` accepts its source address.
     pub(crate) fn open(
         &mut self,
         datagram: &[u8],
         from: PeerEndpoint,
         now: &ClockReading,
-        mut behind: impl FnMut(IpAddr) -> bool,
+        mut is_allowed: impl FnMut(IpAddr) -> bool,
         out: (&mut DatagramBatch, &mut PacketBatch),
     ) {
         let (net, host) = out;
         let mut former = self.former.as_mut();
         former = former.filter(|former| receiver(datagram) == Some(former.index));
-        let by_former = former.is_some();
+        let is_for_former = former.is_some();
         let tunnel = match former {
             Some(former) => Some(&mut former.tunnel),
             None => self.tunnel.as_mut(),
@@ -188,9 +192,9 @@ impl TunnelPeer {
         let Some(tunnel) = tunnel else {
             return;
         };
-        let room = host.room(datagram.len().max(MESSAGE_BYTES));
-        let (mut reply, mut flush, mut data) = (None, false, false);
-        match tunnel.decapsulate(Some(from.remote.ip()), datagram, room) {
+        let buffer = host.next_buffer(datagram.len().max(MESSAGE_BYTES));
+        let (mut reply, mut flush, mut is_data) = (None, false, false);
+        match tunnel.decapsulate(Some(from.remote.ip()), datagram, buffer) {
             TunnResult::Err(_) => return,
             TunnResult::Done => flush = true,
             TunnResult::WriteToNetwork(message) => {
@@ -200,30 +204,30 @@ impl TunnelPeer {
                     // Under load, the sender has not proven its address yet.
                     return;
                 }
-                self.owed = None;
+                self.owing_reply_since = None;
                 flush = true;
                 reply = message[4..8].try_into().ok().map(u32::from_le_bytes);
             }
             TunnResult::WriteToTunnelV4(packet, source) => {
                 let len = packet.len();
-                data = true;
-                if behind(source.into()) {
+                is_data = true;
+                if is_allowed(source.into()) {
                     host.commit(len);
                 }
             }
             TunnResult::WriteToTunnelV6(packet, source) => {
                 let len = packet.len();
-                data = true;
-                if behind(source.into()) {
+                is_data = true;
+                if is_allowed(source.into()) {
                     host.commit(len);
                 }
             }
         }
-        self.authenticated(datagram, reply, from, now);
-        if data {
-            self.owed.get_or_insert(now.steady);
+        self.on_authenticated(datagram, reply, from, now);
+        if is_data {
+            self.owing_reply_since.get_or_insert(now.steady);
         }
-        if by_former {
+        if is_for_former {
             // Queued packets wait for the new tunnel.
             return;
         }
@@ -237,7 +241,7 @@ impl TunnelPeer {
     }
 
     /// Updates the peer after an authenticated datagram.
-    fn authenticated(
+    fn on_authenticated(
         &mut self,
         datagram: &[u8],
         reply: Option<u32>,
@@ -247,7 +251,7 @@ impl TunnelPeer {
         self.rx_bytes += datagram.len() as u64;
         match Tunn::parse_incoming_packet(datagram).expect("it was parsed before") {
             Packet::PacketCookieReply(_) => return,
-            // Our response begins a new session, which the peer confirms by using it.
+            // Our response starts a new session, which the peer confirms by using it.
             Packet::HandshakeInit(_) => self.unconfirmed = reply,
             Packet::HandshakeResponse(_) => self.last_handshake = Some(now.wall),
             Packet::PacketData(data) => {
@@ -257,8 +261,8 @@ impl TunnelPeer {
                 }
             }
         }
-        self.last_passed = now.steady;
-        self.unanswered = None;
+        self.last_activity = now.steady;
+        self.awaiting_reply_since = None;
         self.endpoint = Some(from);
     }
 
@@ -267,18 +271,18 @@ impl TunnelPeer {
         loop {
             let tunnel = self.tunnel.as_mut().expect("a tunnel that just answered");
             // Enough for the longest packet of the interface.
-            let room = net.room(usize::from(u16::MAX) + OVERHEAD_BYTES);
-            let TunnResult::WriteToNetwork(datagram) = tunnel.decapsulate(None, &[], room) else {
+            let buffer = net.next_buffer(usize::from(u16::MAX) + OVERHEAD_BYTES);
+            let TunnResult::WriteToNetwork(datagram) = tunnel.decapsulate(None, &[], buffer) else {
                 return;
             };
             let (kind, len) = (datagram[0], datagram.len());
-            self.expect_answer(kind, len, now);
-            self.sent(to, len, now, net);
+            self.expect_reply(kind, len, now);
+            self.send(to, len, now, net);
         }
     }
 }
 
-/// The index of our tunnel in a datagram; an initiation has none.
+/// Returns the index of our tunnel that a datagram addresses. An initiation has none.
 fn receiver(datagram: &[u8]) -> Option<u32> {
     let index = match Tunn::parse_incoming_packet(datagram).ok()? {
         Packet::HandshakeInit(_) => return None,

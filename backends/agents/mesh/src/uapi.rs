@@ -1,9 +1,8 @@
 //! The protocol by which `wg` configures a device: WireGuard's cross-platform userspace API
 //! (<https://www.wireguard.com/xplatform/>).
 //!
-//! A request is lines of `key=value` up to an empty line. It is parsed completely before it is
-//! applied, so a request with a mistake changes nothing. Knows no socket and applies nothing
-//! itself.
+//! A request consists of `key=value` lines up to an empty line. It is parsed completely before it is applied, so an
+//! invalid request changes nothing. This module knows no socket and applies nothing itself.
 
 use crate::keys::{PresharedKey, PrivateKey};
 use ipnet::IpNet;
@@ -12,7 +11,7 @@ use std::fmt::Write;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-/// `EINVAL`: the request has a mistake.
+/// `EINVAL`: the request is invalid.
 pub const ERRNO_INVALID: i32 = 22;
 /// `E2BIG`: the request is too long.
 pub const ERRNO_TOO_LONG: i32 = 7;
@@ -60,14 +59,14 @@ pub struct PeerChange {
     pub keepalive_s: Option<u16>,
     /// Whether its allowed IPs are removed first.
     pub replace_allowed: bool,
-    /// Its allowed IPs: added, or (`false`) removed.
+    /// Changes of its allowed IPs: `true` adds a network, and `false` removes it.
     pub allowed: Vec<(IpNet, bool)>,
 }
 
 impl PeerChange {
     /// A change that only adds the peer.
     #[must_use]
-    pub fn of(key: MeshKey) -> Self {
+    pub fn new(key: MeshKey) -> Self {
         Self {
             key,
             remove: false,
@@ -115,7 +114,7 @@ pub struct PeerView {
     pub allowed: Vec<IpNet>,
 }
 
-/// A mistake in a request. Never contains a value, which may be secret.
+/// An error in a request. It never contains a value, which may be secret.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum UapiError {
     /// Neither `get=1` nor `set=1`.
@@ -135,7 +134,7 @@ pub enum UapiError {
 /// Parses a request without the empty line that ends it.
 ///
 /// # Errors
-/// The first mistake in it.
+/// Returns the first error in the request.
 pub fn parse(text: &str) -> Result<UapiRequest, UapiError> {
     let mut lines = text.lines().enumerate().map(|(at, line)| (at + 1, line));
     match lines.next() {
@@ -150,7 +149,7 @@ pub fn parse(text: &str) -> Result<UapiRequest, UapiError> {
                 match change.peers.last_mut() {
                     _ if key == "public_key" => {
                         let key = MeshKey(parse_hex_key(at, "public_key", value)?);
-                        change.peers.push(PeerChange::of(key));
+                        change.peers.push(PeerChange::new(key));
                     }
                     Some(peer) => peer_line(peer, at, key, value)?,
                     None => device_line(&mut change, at, key, value)?,
@@ -238,33 +237,32 @@ fn parse_number(at: usize, key: &'static str, value: &str) -> Result<u16, UapiEr
 }
 
 fn parse_hex_key(at: usize, key: &'static str, value: &str) -> Result<[u8; 32], UapiError> {
-    let wrong = UapiError::Value(at, key);
+    let invalid = UapiError::Value(at, key);
     let digits = value.as_bytes();
     if digits.len() != 64 {
-        return Err(wrong);
+        return Err(invalid);
     }
     let mut bytes = [0; 32];
     for (byte, pair) in bytes.iter_mut().zip(digits.chunks_exact(2)) {
         let digit = |at: usize| char::from(pair[at]).to_digit(16);
         let (Some(high), Some(low)) = (digit(0), digit(1)) else {
-            return Err(wrong);
+            return Err(invalid);
         };
         *byte = (high << 4 | low) as u8;
     }
     Ok(bytes)
 }
 
-/// The answer to a change: 0, or an error number, which is negative as `wg` (`src/ipc-uapi.h`)
-/// expects it.
+/// Returns the response to a change: 0, or an error number, which is negated as `wg` (`src/ipc-uapi.h`) expects.
 #[must_use]
-pub fn answer(errno: i32) -> String {
+pub fn errno_response(errno: i32) -> String {
     format!("errno={}\n\n", -errno)
 }
 
 impl DeviceView {
-    /// The answer to [`UapiRequest::Get`], including secrets.
+    /// Returns the response to [`UapiRequest::Get`], including secrets.
     #[must_use]
-    pub fn answer(&self) -> String {
+    pub fn to_response(&self) -> String {
         let mut text = String::new();
         let mut line = |key: &str, value: &dyn std::fmt::Display| {
             writeln!(text, "{key}={value}").expect("a string can be written");
@@ -296,7 +294,7 @@ impl DeviceView {
                 line("allowed_ip", network);
             }
         }
-        text + &answer(0)
+        text + &errno_response(0)
     }
 }
 

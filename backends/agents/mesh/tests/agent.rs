@@ -18,7 +18,7 @@ const ROLE: &str = "QUORATE_TEST_ROLE";
 const STREAM_BYTES: usize = 32 << 20;
 const PORT: &str = "51820";
 
-fn missing() -> Option<&'static str> {
+fn missing_prerequisite() -> Option<&'static str> {
     let found = |program: &str, arg: &str| {
         let mut command = Command::new(program);
         let quiet = command.arg(arg).stdout(Stdio::null()).stderr(Stdio::null());
@@ -42,19 +42,19 @@ fn missing() -> Option<&'static str> {
     absent.map(|(_, _, how)| *how)
 }
 
-fn ran(command: &mut Command) -> Output {
+fn run_checked(command: &mut Command) -> Output {
     let output = command.output().expect("the program starts");
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{command:?}: {said}");
+    let printed = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{command:?}: {printed}");
     output
 }
 
 fn ip(args: &str) {
-    ran(Command::new("ip").args(args.split(' ')));
+    run_checked(Command::new("ip").args(args.split(' ')));
 }
 
 fn wg(args: &[&str]) -> String {
-    let output = ran(Command::new("wg").args(args));
+    let output = run_checked(Command::new("wg").args(args));
     String::from_utf8(output.stdout).expect("text")
 }
 
@@ -72,7 +72,7 @@ struct AgentProcess {
 }
 
 impl AgentProcess {
-    fn role(netns: &str, role: &str) -> Child {
+    fn spawn_role(netns: &str, spawn_role: &str) -> Child {
         let program = std::env::current_exe().expect("this program");
         let mut command = Command::new("ip");
         command.args(["netns", "exec", netns]).arg(program);
@@ -83,7 +83,7 @@ impl AgentProcess {
             "--nocapture",
         ]);
         let piped = command
-            .env(ROLE, role)
+            .env(ROLE, spawn_role)
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());
         piped.spawn().expect("a process")
@@ -93,7 +93,7 @@ impl AgentProcess {
     fn start(tag: &str, name: &str) -> Self {
         let netns = format!("quorate-{tag}{}", &name[..1]);
         let interface = format!("q{tag}{name}");
-        let agent = Self::role(&netns, &format!("agent {interface}"));
+        let agent = Self::spawn_role(&netns, &format!("agent {interface}"));
         let key = PrivateKey::generate().expect("entropy");
         let side = Self {
             netns,
@@ -109,12 +109,12 @@ impl AgentProcess {
         socket_of(&self.interface)
     }
 
-    /// Configures it as an administrator would: a file for `wg setconf`, an address, up.
-    fn configure(&self, peer: &Self, address: &str, behind: &str, endpoint: &str) {
+    /// Configures the agent as an administrator would: applies a file with `wg setconf`, adds an address, sets it up.
+    fn configure(&self, peer: &Self, address: &str, allowed_ips: &str, endpoint: &str) {
         let (private, public) = (self.key.secret_text(), peer.key.public());
         let text = format!(
             "[Interface]\nPrivateKey = {private}\nListenPort = {PORT}\n\
-             [Peer]\nPublicKey = {public}\nAllowedIPs = {behind}\n\
+             [Peer]\nPublicKey = {public}\nAllowedIPs = {allowed_ips}\n\
              Endpoint = {endpoint}:{PORT}\n"
         );
         let mut file = tempfile::NamedTempFile::new().expect("a file");
@@ -138,16 +138,16 @@ impl AgentProcess {
         quiet.status().expect("ping").success()
     }
 
-    /// Stops the agent with SIGTERM; its output.
+    /// Stops the agent with SIGTERM, and returns its output.
     fn stop(mut self) -> Output {
         let pid = self.agent.id().to_string();
-        ran(Command::new("kill").args(["-TERM", &pid]));
+        run_checked(Command::new("kill").args(["-TERM", &pid]));
         let _watchdog = quorate_testing::Watchdog::start(&self.agent);
         self.agent.wait().expect("its end");
-        self.ended()
+        self.wait_for_output()
     }
 
-    fn ended(self) -> Output {
+    fn wait_for_output(self) -> Output {
         let _watchdog = quorate_testing::Watchdog::start(&self.agent);
         self.agent.wait_with_output().expect("its output")
     }
@@ -189,7 +189,7 @@ impl NamespaceLab {
         ["a", "b"].map(|name| AgentProcess::start(&self.tag, name))
     }
 
-    /// Removes what is there.
+    /// Removes the lab's processes, namespaces and sockets, if they exist.
     fn remove(&self) {
         for side in ["a", "b"] {
             let netns = format!("quorate-{}{side}", self.tag);
@@ -216,7 +216,7 @@ impl Drop for NamespaceLab {
 
 /// Runs a test in a lab, or says what is missing.
 fn in_lab(test: &str, body: impl FnOnce(&NamespaceLab)) {
-    match missing() {
+    match missing_prerequisite() {
         Some(what) => quorate_testing::skip(format_args!("needs {what}")),
         None => body(&NamespaceLab::new(test)),
     }
@@ -286,14 +286,14 @@ fn two_agents_carry_packets_and_clean_up() {
         let port = wg(&["show", &a.interface, "listen-port"]);
         assert_eq!(port.trim(), PORT);
 
-        let sink = AgentProcess::role(&b.netns, "sink 10.88.0.2:7000");
+        let sink = AgentProcess::spawn_role(&b.netns, "sink 10.88.0.2:7000");
         wait_until("the stream is sent", || {
-            let source = AgentProcess::role(&a.netns, "source 10.88.0.2:7000");
+            let source = AgentProcess::spawn_role(&a.netns, "source 10.88.0.2:7000");
             source.wait_with_output().expect("its end").status.success()
         });
         let sunk = sink.wait_with_output().expect("its end");
-        let said = String::from_utf8_lossy(&sunk.stdout).into_owned();
-        assert!(sunk.status.success(), "{said}");
+        let printed = String::from_utf8_lossy(&sunk.stdout).into_owned();
+        assert!(sunk.status.success(), "{printed}");
 
         let (netns, interface, socket) = (a.netns.clone(), a.interface.clone(), a.socket());
         assert!(a.stop().status.success());
@@ -324,10 +324,10 @@ fn packets_above_the_wire_mtu_arrive_in_fragments() {
             b.configure(&a, "10.88.0.2/24", "10.88.0.1/32", underlay[0]);
             assert!(a.ping("56", "10.88.0.2"), "{underlay:?}");
             assert!(a.ping("1392", "10.88.0.2"), "{underlay:?}");
-            // Also trains of segments.
-            let sink = AgentProcess::role(&b.netns, "sink 10.88.0.2:7000");
+            // Trains of segments must arrive too.
+            let sink = AgentProcess::spawn_role(&b.netns, "sink 10.88.0.2:7000");
             wait_until("the stream is sent", || {
-                let source = AgentProcess::role(&a.netns, "source 10.88.0.2:7000");
+                let source = AgentProcess::spawn_role(&a.netns, "source 10.88.0.2:7000");
                 source.wait_with_output().expect("its end").status.success()
             });
             let sunk = sink.wait_with_output().expect("its end");
@@ -370,10 +370,10 @@ fn set_refuses_a_listen_port_in_use() {
         let mut taken = Command::new("wg");
         let taken = taken.args(["set", &second.interface, "listen-port", PORT, "fwmark", "9"]);
         let refused = taken.output().expect("wg");
-        let said = String::from_utf8_lossy(&refused.stderr).into_owned();
+        let printed = String::from_utf8_lossy(&refused.stderr).into_owned();
         assert!(
-            !refused.status.success() && said.contains("in use"),
-            "{said}"
+            !refused.status.success() && printed.contains("in use"),
+            "{printed}"
         );
         assert_eq!(wg(&["show", &second.interface, "listen-port"]), before);
         assert_eq!(wg(&["show", &second.interface, "fwmark"]).trim(), "off");
@@ -385,7 +385,7 @@ fn set_refuses_a_listen_port_in_use() {
 
 #[test]
 #[ignore = "needs root, /dev/net/tun, ip, wg and ping"]
-fn agent_ends_when_its_interface_is_removed() {
+fn agent_exits_when_its_interface_is_removed() {
     in_lab("d", |lab| {
         let [a, b] = lab.agents();
         ip(&format!("-n {} link delete {}", a.netns, a.interface));
@@ -393,11 +393,11 @@ fn agent_ends_when_its_interface_is_removed() {
         wait_until("the agent ends", || {
             a.agent.try_wait().expect("a child").is_some()
         });
-        let ended = a.ended();
-        let said = String::from_utf8_lossy(&ended.stderr).into_owned();
+        let ended = a.wait_for_output();
+        let printed = String::from_utf8_lossy(&ended.stderr).into_owned();
         assert!(
-            !ended.status.success() && said.contains("Removed"),
-            "{said}"
+            !ended.status.success() && printed.contains("Removed"),
+            "{printed}"
         );
         assert!(!socket.exists());
         assert!(b.stop().status.success());

@@ -1,4 +1,4 @@
-//! One program for all of these tests: each would be linked on its own otherwise.
+//! One binary for all of these tests, because each would otherwise be linked separately.
 
 mod agent;
 mod device;

@@ -1,10 +1,10 @@
-//! The configuration protocol: every key and every mistake; no text makes the parser panic.
+//! The configuration protocol: every key and every error. No text makes the parser panic.
 
 use ipnet::IpNet;
 use proptest::prelude::*;
 use quorate_mesh::keys::{PresharedKey, PrivateKey};
 use quorate_mesh::uapi::{
-    DeviceChange, DeviceView, PeerChange, PeerView, UapiError, UapiRequest, answer, parse,
+    DeviceChange, DeviceView, PeerChange, PeerView, UapiError, UapiRequest, errno_response, parse,
 };
 use quorate_model::mesh::MeshKey;
 use std::time::Duration;
@@ -86,7 +86,7 @@ fn parse_reads_every_device_key() {
 
 #[test]
 fn parse_reads_every_peer_key() {
-    let peer = || PeerChange::of(MeshKey([1; 32]));
+    let peer = || PeerChange::new(MeshKey([1; 32]));
     let with = |change: fn(&mut PeerChange)| {
         let mut peer = peer();
         change(&mut peer);
@@ -146,7 +146,7 @@ fn parse_gives_keys_to_the_preceding_peer() {
 }
 
 #[test]
-fn parse_names_the_line_of_a_mistake() {
+fn parse_names_the_line_of_an_error() {
     use UapiError::{Key, Line, Operation, Value};
     let short = &ONE[1..];
     let odd = format!("{short}g");
@@ -202,14 +202,14 @@ fn parse_names_the_line_of_a_mistake() {
             .replace("PEER", &peer)
             .replace("SHORT", short)
             .replace("ODD", &odd);
-        let mistake = parse(&text).unwrap_err();
-        assert_eq!(mistake, expected, "{text}");
-        assert!(!mistake.to_string().contains(short), "a value is repeated");
+        let error = parse(&text).unwrap_err();
+        assert_eq!(error, expected, "{text}");
+        assert!(!error.to_string().contains(short), "a value is repeated");
     }
 }
 
 #[test]
-fn answer_has_the_format_of_wg() {
+fn response_has_the_format_of_wg() {
     let peer = PeerView {
         key: MeshKey([0xab; 32]),
         preshared_key: None,
@@ -220,7 +220,7 @@ fn answer_has_the_format_of_wg() {
         keepalive_s: 25,
         allowed: vec![net("10.88.0.2/32"), net("fd00::/64")],
     };
-    let silent = PeerView {
+    let unconnected = PeerView {
         key: MeshKey([0xcd; 32]),
         preshared_key: Some(PresharedKey([1; 32])),
         endpoint: None,
@@ -234,7 +234,7 @@ fn answer_has_the_format_of_wg() {
         private_key: Some(PrivateKey::from_bytes([1; 32])),
         listen_port: 51820,
         fwmark: 31,
-        peers: vec![peer, silent],
+        peers: vec![peer, unconnected],
     };
     // The private key is clamped: its first byte 01 becomes 00, its last one 41.
     let private = format!("00{}41", &ONE[2..62]);
@@ -251,8 +251,8 @@ fn answer_has_the_format_of_wg() {
          tx_bytes=0\nrx_bytes=0\npersistent_keepalive_interval=0\n\
          errno=0\n\n"
     );
-    assert_eq!(view.answer(), expected);
-    assert_eq!(answer(98), "errno=-98\n\n");
+    assert_eq!(view.to_response(), expected);
+    assert_eq!(errno_response(98), "errno=-98\n\n");
     // Debug output has no secret.
     let shown = format!("{view:?}");
     assert!(!shown.contains("1, 1, 1"), "{shown}");

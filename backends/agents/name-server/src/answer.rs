@@ -1,6 +1,6 @@
 //! A zone in hickory's catalog: finds records, shuffles them, and leaves out unhealthy addresses.
 //!
-//! A function of the zones, of the health of addresses, and of the next random number. Knows no
+//! An answer is a function of the zones, the health of addresses, and the next random number. This module knows no
 //! packets.
 
 use crate::zone::{DnsZone, DnsZones, NameRecords, ZoneRecordSet};
@@ -18,10 +18,10 @@ use std::borrow::Cow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// The most CNAMEs that are followed: a longer chain is a mistake in the zone.
+/// The most CNAMEs that are followed. A longer chain is an error in the zone.
 const CNAMES_MAX: usize = 8;
 
-/// The increment of SplitMix64, between two draws from one number.
+/// The increment of SplitMix64's state between two draws.
 const SPLITMIX_INCREMENT: u64 = 0x9E37_79B9_7F4A_7C15;
 
 /// The random sequence that gives each answer its order. All zones share it.
@@ -29,9 +29,9 @@ const SPLITMIX_INCREMENT: u64 = 0x9E37_79B9_7F4A_7C15;
 pub struct AnswerOrder(AtomicU64);
 
 impl AnswerOrder {
-    /// A sequence; another seed gives another one.
+    /// Creates a sequence from a seed.
     #[must_use]
-    pub fn from(seed: u64) -> Self {
+    pub fn from_seed(seed: u64) -> Self {
         Self(AtomicU64::new(mix(seed)))
     }
 
@@ -40,7 +40,7 @@ impl AnswerOrder {
     }
 }
 
-/// Puts `count` records into the order that follows from one random number, by swapping pairs.
+/// Shuffles `count` records by swapping pairs. The random number `draw` determines the order.
 pub(crate) fn shuffle(count: usize, draw: u64, mut swap: impl FnMut(usize, usize)) {
     let mut state = draw;
     // Fisher-Yates shuffle. The bias of the remainder is below 2^-50 for realistic sets.
@@ -57,9 +57,9 @@ pub(crate) struct RoundRobin {
     pub(crate) apex: LowerName,
     /// All zones: a CNAME may lead from one to another.
     pub(crate) zones: Arc<DnsZones>,
-    /// By `WatchId`.
+    /// The state of each watched address, indexed by `WatchId`.
     pub(crate) states: Arc<[AddressState]>,
-    /// None: records keep the order of the configuration.
+    /// If `None`, records keep the order of the configuration.
     pub(crate) order: Option<Arc<AnswerOrder>>,
 }
 
@@ -69,15 +69,15 @@ impl RoundRobin {
         zone.expect("the catalog has only existing zones")
     }
 
-    /// Answers a question of class IN. `owner` is the name with the letters' case as in the
-    /// question: resolvers compare it (draft-vixie-dnsext-dns0x20).
+    /// Answers a question of class IN. `owner` is the name in the letter case of the question, because resolvers
+    /// compare the case (draft-vixie-dnsext-dns0x20).
     fn answer(&self, name: &LowerName, owner: &Name, kind: RecordType) -> ZoneAnswer {
         let mut zone = self.zone();
-        let (mut wanted, mut owner) = (Cow::Borrowed(name), Cow::Borrowed(owner));
+        let (mut current_name, mut owner) = (Cow::Borrowed(name), Cow::Borrowed(owner));
         let (states, draw) = (&*self.states, self.order.as_ref().map(|order| order.draw()));
         let mut answer = ZoneAnswer::default();
         for _ in 0..CNAMES_MAX {
-            let Some(node) = zone.nodes.get(&*wanted) else {
+            let Some(node) = zone.nodes.get(&*current_name) else {
                 answer.set_negative(zone, ResponseCode::NXDomain);
                 return answer;
             };
@@ -97,8 +97,8 @@ impl RoundRobin {
                 break;
             };
             owner = Cow::Borrowed(target);
-            wanted = Cow::Owned(LowerName::new(target));
-            match self.zones.innermost(&wanted) {
+            current_name = Cow::Owned(LowerName::new(target));
+            match self.zones.innermost(&current_name) {
                 Some(inside) => zone = inside,
                 // The resolver follows the rest of the chain.
                 None => return answer,
@@ -133,12 +133,12 @@ impl ZoneHandler for RoundRobin {
         &self,
         name: &LowerName,
         kind: RecordType,
-        asked: Option<&RequestInfo<'_>>,
+        info: Option<&RequestInfo<'_>>,
         _options: LookupOptions,
     ) -> LookupControlFlow<AuthLookup> {
-        let owner = asked.map_or(&**name, |asked| &asked.query.original().name);
-        let mut message = match asked {
-            Some(asked) => response_with(Metadata::response_from_request(asked.metadata)),
+        let owner = info.map_or(&**name, |info| &info.query.original().name);
+        let mut message = match info {
+            Some(info) => response_with(Metadata::response_from_request(info.metadata)),
             None => Message::response(0, OpCode::Query),
         };
         let answer = self.answer(name, owner, kind);
@@ -156,14 +156,14 @@ impl ZoneHandler for RoundRobin {
         request: &Request,
         options: LookupOptions,
     ) -> (LookupControlFlow<AuthLookup>, Option<TSigResponseContext>) {
-        let said = match request.request_info() {
-            Ok(asked) => {
-                let (name, kind) = (asked.query.name(), asked.query.query_type());
-                self.lookup(name, kind, Some(&asked), options).await
+        let result = match request.request_info() {
+            Ok(info) => {
+                let (name, kind) = (info.query.name(), info.query.query_type());
+                self.lookup(name, kind, Some(&info), options).await
             }
             Err(error) => LookupControlFlow::Break(Err(error)),
         };
-        (said, None)
+        (result, None)
     }
 
     /// Zones are not signed, so there are no records that prove an absence.
@@ -182,7 +182,6 @@ fn response_with(metadata: Metadata) -> Message {
     message
 }
 
-/// The answer to a question.
 #[derive(Debug)]
 struct ZoneAnswer {
     code: ResponseCode,
@@ -214,7 +213,7 @@ impl ZoneAnswer {
     }
 }
 
-/// ANY gets one record that says that ANY is not answered (RFC 8482, section 4.2).
+/// Returns the single record which says that ANY queries are not answered (RFC 8482, section 4.2).
 fn any_record(node: &NameRecords, owner: &Name) -> Option<Record> {
     let ttl_s = node.sets.values().map(|set| set.ttl_s).min()?;
     let data = RData::HINFO(HINFO::new("RFC8482".to_owned(), String::new()));

@@ -1,31 +1,30 @@
 //! Zones, health and rate limit together: the name server without sockets.
 //!
-//! Queries are answered from [`ServedZones`], which never change; [`Authority`] makes new ones when
-//! the zones or the health of an address change. A simulator uses both in the same way as the
-//! server.
+//! Queries are answered from [`ServedZones`], which is immutable; [`Authority`] builds a new one when the zones or the
+//! health of an address change. A simulator uses both in the same way as the server.
 
 use crate::answer::AnswerOrder;
 use crate::health::{CheckTarget, HealthChange, HealthTracker, HealthVote, TargetHealth};
 use crate::limit::Allowance;
-use crate::message::{AnswerTable, ServedZones, slip};
+use crate::message::{ResponseCache, ServedZones, slip};
 use crate::zone::DnsZones;
 use quorate_manifest::time::Time;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-/// Appends the answer to a packet over UDP; nothing if the rate limit or the protocol forbids one.
-/// `known`: the answers that the calling task remembers.
+/// Appends the response to a UDP packet to `to`, unless the rate limit or the protocol forbids a response. `cache` has
+/// the responses that the calling task has already encoded.
 pub fn answer_packet(
     view: &ServedZones,
-    known: &mut AnswerTable,
+    cache: &mut ResponseCache,
     allowance: Allowance,
     packet: &[u8],
     from: SocketAddr,
     to: &mut Vec<u8>,
 ) {
     match allowance {
-        Allowance::Answer => known.respond(view, packet, from, to),
+        Allowance::Answer => cache.respond(view, packet, from, to),
         Allowance::Slip => to.extend(slip(packet, from).unwrap_or_default()),
         Allowance::Drop => {}
     }
@@ -36,17 +35,17 @@ pub fn answer_packet(
 pub struct Authority {
     zones: Arc<DnsZones>,
     health: HealthTracker,
-    all_sick: BTreeSet<String>,
+    unhealthy_sets: BTreeSet<String>,
     /// Kept when the zones or health change.
     order: Arc<AnswerOrder>,
 }
 
 impl Authority {
-    /// Without zones. `seed` determines the order of answers.
+    /// Creates an authority without zones. `seed` determines the order of answers.
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self {
-            order: Arc::new(AnswerOrder::from(seed)),
+            order: Arc::new(AnswerOrder::from_seed(seed)),
             ..Self::default()
         }
     }
@@ -55,13 +54,13 @@ impl Authority {
     pub fn load(&mut self, zones: Arc<DnsZones>) -> Vec<HealthChange> {
         self.health.watch(&zones.watches);
         self.zones = zones;
-        self.update_all_sick()
+        self.update_unhealthy_sets()
     }
 
     /// Records the result of a check by this instance.
     pub fn observe(&mut self, now: Time, target: &CheckTarget, healthy: bool) -> Vec<HealthChange> {
         let change = self.health.observe(now, target, healthy);
-        self.with_all_sick(change.into_iter().collect())
+        self.with_set_changes(change.into_iter().collect())
     }
 
     /// Records the rank that an address publishes.
@@ -76,20 +75,20 @@ impl Authority {
         peer: &str,
         votes: &[(CheckTarget, HealthVote)],
     ) -> Vec<HealthChange> {
-        let mut notices = Vec::new();
-        for (target, opinion) in votes {
-            notices.extend(self.health.add_peer_vote(now, peer, target, *opinion));
+        let mut changes = Vec::new();
+        for (target, vote) in votes {
+            changes.extend(self.health.add_peer_vote(now, peer, target, *vote));
         }
-        self.with_all_sick(notices)
+        self.with_set_changes(changes)
     }
 
     /// Ignores votes that are too old.
     pub fn expire_votes(&mut self, now: Time) -> Vec<HealthChange> {
-        let notices = self.health.expire_votes(now);
-        self.with_all_sick(notices)
+        let changes = self.health.expire_votes(now);
+        self.with_set_changes(changes)
     }
 
-    /// The zones as queries are answered now.
+    /// Returns a snapshot of the zones and their health, from which queries are answered.
     #[must_use]
     pub fn view(&self) -> ServedZones {
         let states = self.zones.watches.iter().map(|it| self.health.state(it));
@@ -104,46 +103,46 @@ impl Authority {
 
     /// The health of a watched address.
     #[must_use]
-    pub fn condition(&self, now: Time, target: &CheckTarget) -> Option<TargetHealth> {
-        self.health.condition(now, target)
+    pub fn target_health(&self, now: Time, target: &CheckTarget) -> Option<TargetHealth> {
+        self.health.target_health(now, target)
     }
 
     /// Record sets without a healthy address, as `NAME TYPE`.
     #[must_use]
-    pub fn all_sick(&self) -> &BTreeSet<String> {
-        &self.all_sick
+    pub fn unhealthy_sets(&self) -> &BTreeSet<String> {
+        &self.unhealthy_sets
     }
 
-    fn with_all_sick(&mut self, mut notices: Vec<HealthChange>) -> Vec<HealthChange> {
-        if !notices.is_empty() {
-            notices.extend(self.update_all_sick());
+    fn with_set_changes(&mut self, mut changes: Vec<HealthChange>) -> Vec<HealthChange> {
+        if !changes.is_empty() {
+            changes.extend(self.update_unhealthy_sets());
         }
-        notices
+        changes
     }
 
-    /// Reports each record set once when its last address becomes sick, and once when one recovers.
-    fn update_all_sick(&mut self) -> Vec<HealthChange> {
+    /// Reports each record set once when its last address becomes unhealthy, and once when an address recovers.
+    fn update_unhealthy_sets(&mut self) -> Vec<HealthChange> {
         let zones = &self.zones;
-        let mut now = BTreeSet::new();
+        let mut current = BTreeSet::new();
         let nodes = zones.zones.values().flat_map(|zone| &zone.nodes);
         for (name, node) in nodes {
             for (kind, set) in &node.sets {
-                let is_sick =
-                    |watch: crate::zone::WatchId| self.health.is_sick(&zones.watches[watch.0]);
+                let is_unhealthy =
+                    |watch: crate::zone::WatchId| self.health.is_unhealthy(&zones.watches[watch.0]);
                 let mut members = set.members.iter();
-                if members.all(|member| member.watch.is_some_and(is_sick)) {
-                    now.insert(format!("{name} {kind}"));
+                if members.all(|member| member.watch.is_some_and(is_unhealthy)) {
+                    current.insert(format!("{name} {kind}"));
                 }
             }
         }
-        let mut notices = Vec::new();
-        for records in now.difference(&self.all_sick).cloned() {
-            notices.push(HealthChange::AllSick { records });
+        let mut changes = Vec::new();
+        for records in current.difference(&self.unhealthy_sets).cloned() {
+            changes.push(HealthChange::AllSick { records });
         }
-        for records in self.all_sick.difference(&now).cloned() {
-            notices.push(HealthChange::SomeWell { records });
+        for records in self.unhealthy_sets.difference(&current).cloned() {
+            changes.push(HealthChange::SomeWell { records });
         }
-        self.all_sick = now;
-        notices
+        self.unhealthy_sets = current;
+        changes
     }
 }

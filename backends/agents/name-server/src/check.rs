@@ -1,4 +1,4 @@
-//! Health checks: how an address is asked. The asking itself is in `serve`.
+//! The definition of health checks. `serve` runs them.
 
 use quorate_manifest::time::Span;
 use quorate_manifest::units::Duration;
@@ -101,7 +101,7 @@ impl HealthCheck {
         self.interval.0.times(3) + self.timeout.0
     }
 
-    /// Whether a healthy address answers with this status.
+    /// Whether this HTTP status counts as healthy.
     #[must_use]
     pub fn accepts_status(&self, status: u16) -> bool {
         if self.status.is_empty() {
@@ -110,13 +110,13 @@ impl HealthCheck {
         self.status.contains(&status)
     }
 
-    /// The first mistake in it, and its fix.
+    /// Returns the first error in the check, and its fix.
     #[must_use]
     pub fn first_finding(&self) -> Option<(&'static str, &'static str)> {
-        let plain = self.protocol == CheckProtocol::Tcp;
-        let spoken = self.path.is_some() || self.host.is_some() || !self.status.is_empty();
+        let is_tcp = self.protocol == CheckProtocol::Tcp;
+        let has_http_fields = self.path.is_some() || self.host.is_some() || !self.status.is_empty();
         let path = self.path.as_deref().unwrap_or("/");
-        let status = |status: &u16| !(100..600).contains(status);
+        let is_out_of_range = |is_out_of_range: &u16| !(100..600).contains(is_out_of_range);
         if self.port == 0 {
             return Some(("port 0 cannot be checked", "use the load balancer's port"));
         }
@@ -129,7 +129,7 @@ impl HealthCheck {
         if self.threshold == 0 {
             return Some(("the threshold is 0", "use 1 or more"));
         }
-        if plain && spoken {
+        if is_tcp && has_http_fields {
             let fix = "remove `path`, `host` and `status`, or use `http` or `https`";
             return Some(("a tcp check has no path, host or status", fix));
         }
@@ -140,7 +140,7 @@ impl HealthCheck {
         if !path.starts_with('/') || !path.chars().all(visible) {
             return Some(("the path is invalid", "write it like `/readyz`"));
         }
-        if self.status.iter().any(status) {
+        if self.status.iter().any(is_out_of_range) {
             return Some(("a status is out of range", "write numbers from 100 to 599"));
         }
         None
@@ -156,7 +156,7 @@ pub struct CheckTarget {
     pub check: HealthCheck,
 }
 
-/// The name by which other instances know it: the request without its timing.
+/// The name by which other instances know the target: the request without its timing.
 impl fmt::Display for CheckTarget {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let at = SocketAddr::new(self.address, self.check.port);

@@ -1,7 +1,7 @@
 //! The name server's configuration file: its schema, and the conversion to zones.
 //!
-//! JSON or YAML. All mistakes are reported at once, each with its place and its fix. Takes text and
-//! opens no files.
+//! The file is JSON or YAML. All errors are reported at once, each with its position and its fix. This module takes
+//! text and opens no files.
 
 mod record_args;
 mod records;
@@ -122,7 +122,7 @@ pub enum RecordKind {
 }
 
 impl RecordKind {
-    /// As hickory knows it.
+    /// Returns hickory's record type.
     #[must_use]
     pub fn record_type(self) -> RecordType {
         match self {
@@ -137,17 +137,16 @@ impl RecordKind {
     }
 }
 
-/// The TTL where neither record nor zone has one.
-const TTL: Duration = Duration(Span::from_secs(60));
+/// The TTL if neither the record nor the zone has one.
+const DEFAULT_TTL: Duration = Duration(Span::from_secs(60));
 
-/// Short, because names appear while a cluster is created.
+/// Short, because records appear while a cluster is created.
 const NEGATIVE_TTL: Duration = Duration(Span::from_secs(30));
 
 /// The largest TTL, in seconds (RFC 2181, section 8).
 const TTL_MAX_S: u64 = i32::MAX as u64;
 
-/// There are no secondaries, so their times in the SOA record only have to be reasonable
-/// (RIPE-203).
+/// There are no secondary servers, so their timers in the SOA record only have to be reasonable (RIPE-203).
 const REFRESH_S: i32 = 3_600;
 /// See [`REFRESH_S`].
 const RETRY_S: i32 = 600;
@@ -157,7 +156,7 @@ const EXPIRE_S: i32 = 1_209_600;
 /// Parses a configuration and builds its zones.
 ///
 /// # Errors
-/// All mistakes, in the order of the text.
+/// Returns all errors, in the order of the text.
 pub fn load(text: &[u8]) -> Result<(DnsConfig, DnsZones), Vec<Diagnostic>> {
     let read = document::read::<DnsConfig>(text, &[])?;
     let built = build(&read.value);
@@ -170,8 +169,8 @@ pub fn load(text: &[u8]) -> Result<(DnsConfig, DnsZones), Vec<Diagnostic>> {
     }
 }
 
-/// Whether a text is meant as a configuration, also if it has mistakes. Manifests and scenarios have
-/// a `kind`, and none of these fields.
+/// Whether a text is meant as a configuration, even if it has errors. Manifests and scenarios have a `kind`, and none
+/// of these fields.
 #[must_use]
 pub fn is_config(text: &[u8]) -> bool {
     let parsed = yaml::parse(text);
@@ -194,7 +193,7 @@ pub fn json_schema() -> serde_json::Value {
 /// Builds the zones of a configuration.
 ///
 /// # Errors
-/// All mistakes.
+/// Returns all errors.
 pub fn build(file: &DnsConfig) -> Result<DnsZones, Vec<Finding>> {
     let mut builder = ZoneBuilder {
         zones: DnsZones::default(),
@@ -205,7 +204,7 @@ pub fn build(file: &DnsConfig) -> Result<DnsZones, Vec<Finding>> {
         builder.add_finding(&Path::root().field("zones"), text, "add a zone");
     }
     for (index, zone) in file.zones.iter().enumerate() {
-        builder.zone(zone, &Path::root().field("zones").index(index));
+        builder.add_zone(zone, &Path::root().field("zones").index(index));
     }
     if builder.findings.is_empty() {
         Ok(builder.zones)
@@ -225,7 +224,7 @@ impl ZoneBuilder {
         self.findings.push(finding);
     }
 
-    fn zone(&mut self, file: &ZoneConfig, path: &Path) {
+    fn add_zone(&mut self, file: &ZoneConfig, path: &Path) {
         let Some(origin) = parse_fqdn(&file.zone).filter(|origin| !origin.is_root()) else {
             let text = format!("`{}` is not a valid zone name", file.zone);
             return self.add_finding(&path.field("zone"), text, "write it like `example.com`");
@@ -238,10 +237,15 @@ impl ZoneBuilder {
         let Some(mut zone) = self.empty_zone(file, path, origin) else {
             return;
         };
-        self.name_servers(file, path, &mut zone);
+        self.add_name_servers(file, path, &mut zone);
         for (index, record) in file.records.iter().enumerate() {
-            let place = path.field("records").index(index);
-            self.record(&mut zone, file.ttl.unwrap_or(TTL), record, &place);
+            let item_path = path.field("records").index(index);
+            self.add_record_set(
+                &mut zone,
+                file.ttl.unwrap_or(DEFAULT_TTL),
+                record,
+                &item_path,
+            );
         }
         self.validate_cnames(&zone, path);
         self.zones.zones.insert(apex, zone);
@@ -261,7 +265,7 @@ impl ZoneBuilder {
         };
         let first = file.name_servers.first();
         let negative = file.negative_ttl.unwrap_or(NEGATIVE_TTL);
-        let minimum = self.seconds(negative, &path.field("negativeTtl"))?;
+        let minimum = self.ttl_seconds(negative, &path.field("negativeTtl"))?;
         let soa = SOA::new(
             first
                 .and_then(|name| parse_fqdn(name))
@@ -273,7 +277,7 @@ impl ZoneBuilder {
             EXPIRE_S,
             minimum,
         );
-        let soa_ttl_s = self.seconds(file.ttl.unwrap_or(TTL), &path.field("ttl"))?;
+        let soa_ttl_s = self.ttl_seconds(file.ttl.unwrap_or(DEFAULT_TTL), &path.field("ttl"))?;
         let mut zone = DnsZone {
             apex: apex.clone(),
             origin,
@@ -289,15 +293,15 @@ impl ZoneBuilder {
         Some(zone)
     }
 
-    fn name_servers(&mut self, file: &ZoneConfig, path: &Path, zone: &mut DnsZone) {
+    fn add_name_servers(&mut self, file: &ZoneConfig, path: &Path, zone: &mut DnsZone) {
         let mut members = Vec::new();
         for (index, name) in file.name_servers.iter().enumerate() {
             match parse_fqdn(name) {
                 Some(name) => members.push(records::unwatched_value(RData::NS(NS(name)))),
                 None => {
                     let text = format!("`{name}` is not a valid hostname");
-                    let place = path.field("nameServers").index(index);
-                    self.add_finding(&place, text, "write it like `ns1.example.com`");
+                    let item_path = path.field("nameServers").index(index);
+                    self.add_finding(&item_path, text, "write it like `ns1.example.com`");
                 }
             }
         }
@@ -311,7 +315,7 @@ impl ZoneBuilder {
         }
     }
 
-    fn seconds(&mut self, ttl: Duration, path: &Path) -> Option<u32> {
+    fn ttl_seconds(&mut self, ttl: Duration, path: &Path) -> Option<u32> {
         let seconds = ttl.0.as_secs();
         if seconds > TTL_MAX_S {
             let fix = "use at most 2147483647 seconds";
@@ -322,16 +326,17 @@ impl ZoneBuilder {
     }
 }
 
-/// A version computed from the zone's content. The order of records and their labels do not matter.
+/// Computes a serial from the zone's content. The order of records and their labels do not matter.
 fn content_serial(file: &ZoneConfig) -> u32 {
-    let mut said = file.clone();
-    for record in &mut said.records {
+    let mut normalized = file.clone();
+    for record in &mut normalized.records {
         record.labels.clear();
     }
-    said.records
+    normalized
+        .records
         .sort_by(|a, b| (&a.name, a.kind).cmp(&(&b.name, b.kind)));
-    let text = serde_json::to_string(&said).expect("a zone is plain data");
-    // Half of the hash; a serial of 0 is unusual.
+    let text = serde_json::to_string(&normalized).expect("a zone is plain data");
+    // Use half of the hash, and avoid the unusual serial 0.
     (hash_name(&text) as u32).max(1)
 }
 

@@ -1,8 +1,8 @@
-//! Whether addresses are healthy, by the votes of several name servers.
+//! Decides whether addresses are healthy, from the votes of several name servers.
 //!
-//! Each name server checks for itself and changes its vote after a threshold of consecutive
-//! results. An address is sick when more than half of the recent votes say so. Takes time as an
-//! argument, and does not know how addresses are checked or how votes travel.
+//! Each name server runs its own checks, and changes its vote after a threshold of consecutive results. An address is
+//! unhealthy (`unhealthy` in events) when more than half of the recent votes say so. This module takes time as an argument,
+//! and does not know how addresses are checked or how votes are exchanged.
 
 pub use crate::check::CheckTarget;
 
@@ -14,8 +14,8 @@ use std::collections::BTreeMap;
 /// The vote of one name server about one address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HealthVote {
-    /// The check fails.
-    pub sick: bool,
+    /// Whether the check fails.
+    pub unhealthy: bool,
     /// The time of the last check.
     pub at: Time,
 }
@@ -24,31 +24,31 @@ pub struct HealthVote {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(tag = "event", rename_all = "kebab-case")]
 pub enum HealthChange {
-    /// The address is left out of answers.
+    /// The address is unhealthy, and is omitted from answers.
     Sick {
         /// The address and its check.
         target: String,
-        /// Votes that say so, and all recent votes.
+        /// The number of unhealthy votes, and of all recent votes.
         votes: (usize, usize),
     },
-    /// The address is in answers again.
+    /// The address is healthy, and is in answers again.
     Well {
         /// The address and its check.
         target: String,
     },
-    /// The load balancer publishes another rank.
+    /// The load balancer publishes a different rank.
     Ranked {
         /// The address and its check.
         target: String,
         /// The new rank, unless it has stopped publishing one.
         rank: Option<u8>,
     },
-    /// Every address of a record set is sick, so all are in answers.
+    /// Every address of a record set is unhealthy, so all are in answers.
     AllSick {
         /// Its name and type.
         records: String,
     },
-    /// An address of such a record set is healthy again: only healthy ones are in answers.
+    /// An address of such a record set is healthy again, so only healthy addresses are in answers.
     SomeWell {
         /// Its name and type.
         records: String,
@@ -71,7 +71,7 @@ struct WatchedTarget {
     /// Consecutive results that contradict the current vote.
     contradictions: u8,
     others: BTreeMap<String, HealthVote>,
-    sick: bool,
+    unhealthy: bool,
     rank: Option<u8>,
     /// The number of consecutive readings that were lower than `rank`.
     lower_ranks: u8,
@@ -80,11 +80,11 @@ struct WatchedTarget {
 /// The health of an address, for users and other instances.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TargetHealth {
-    /// This instance's vote; none before its first check.
+    /// This instance's vote, or `None` before its first check.
     pub own: Option<HealthVote>,
     /// Whether the address is left out of answers.
-    pub sick: bool,
-    /// Votes that say that it is sick, and all recent votes.
+    pub unhealthy: bool,
+    /// The number of unhealthy votes, and of all recent votes.
     pub votes: (usize, usize),
 }
 
@@ -95,25 +95,25 @@ pub struct HealthTracker {
 }
 
 impl HealthTracker {
-    /// Replaces the watched addresses. The health of known ones is kept; new ones count as healthy.
+    /// Replaces the watched addresses. Known addresses keep their health, and new ones count as healthy.
     pub fn watch<'a>(&mut self, targets: impl IntoIterator<Item = &'a CheckTarget>) {
         let mut known = std::mem::take(&mut self.targets);
         for target in targets {
-            let patient = known.remove(target).unwrap_or_default();
-            self.targets.insert(target.clone(), patient);
+            let watched = known.remove(target).unwrap_or_default();
+            self.targets.insert(target.clone(), watched);
         }
     }
 
-    /// Begins with what another process has found out: the address is sick until checks succeed.
-    pub fn assume_sick(&mut self, now: Time, target: &CheckTarget) {
-        if let Some(patient) = self.targets.get_mut(target)
-            && patient.own.is_none()
+    /// Starts from another process's finding: the address is unhealthy until checks succeed.
+    pub fn assume_unhealthy(&mut self, now: Time, target: &CheckTarget) {
+        if let Some(watched) = self.targets.get_mut(target)
+            && watched.own.is_none()
         {
-            patient.own = Some(HealthVote {
-                sick: true,
+            watched.own = Some(HealthVote {
+                unhealthy: true,
                 at: now,
             });
-            patient.sick = true;
+            watched.unhealthy = true;
         }
     }
 
@@ -124,26 +124,26 @@ impl HealthTracker {
         target: &CheckTarget,
         healthy: bool,
     ) -> Option<HealthChange> {
-        let patient = self.targets.get_mut(target)?;
-        let sick = patient.own.is_some_and(|own| own.sick);
-        patient.contradictions = if healthy == sick {
-            patient.contradictions + 1
+        let watched = self.targets.get_mut(target)?;
+        let unhealthy = watched.own.is_some_and(|own| own.unhealthy);
+        watched.contradictions = if healthy == unhealthy {
+            watched.contradictions + 1
         } else {
             0
         };
-        let turned = patient.contradictions >= target.check.threshold;
-        if turned {
-            patient.contradictions = 0;
+        let has_flipped = watched.contradictions >= target.check.threshold;
+        if has_flipped {
+            watched.contradictions = 0;
         }
         let own = HealthVote {
-            sick: sick != turned,
+            unhealthy: unhealthy != has_flipped,
             at: now,
         };
         assert!(
-            patient.own.is_none_or(|last| last.at <= now),
+            watched.own.is_none_or(|last| last.at <= now),
             "time goes back"
         );
-        patient.own = Some(own);
+        watched.own = Some(own);
         self.count_votes(now, target)
     }
 
@@ -165,13 +165,13 @@ impl HealthTracker {
     #[must_use]
     pub fn state(&self, target: &CheckTarget) -> AddressState {
         AddressState {
-            is_unhealthy: self.is_sick(target),
+            is_unhealthy: self.is_unhealthy(target),
             rank: self.targets.get(target).and_then(|it| it.rank),
         }
     }
 
-    /// Records the vote of another instance, which `peer` identifies. Only its own vote: votes passed on
-    /// would keep themselves alive.
+    /// Records the vote of the instance `peer`. It must be that instance's own vote, because forwarded votes would
+    /// never expire.
     pub fn add_peer_vote(
         &mut self,
         now: Time,
@@ -179,14 +179,14 @@ impl HealthTracker {
         target: &CheckTarget,
         vote: HealthVote,
     ) -> Option<HealthChange> {
-        let patient = self.targets.get_mut(target)?;
+        let watched = self.targets.get_mut(target)?;
         let at = vote.at.min(now);
-        // The votes of peers that have left the configuration expire here.
-        let fresh = target.check.vote_lifetime();
-        patient
+        // The votes of peers that were removed from the configuration expire here.
+        let lifetime = target.check.vote_lifetime();
+        watched
             .others
-            .retain(|_, other| now.since(other.at) <= fresh);
-        patient
+            .retain(|_, other| now.since(other.at) <= lifetime);
+        watched
             .others
             .insert(peer.to_owned(), HealthVote { at, ..vote });
         self.count_votes(now, target)
@@ -195,44 +195,46 @@ impl HealthTracker {
     /// Ignores votes that are too old.
     pub fn expire_votes(&mut self, now: Time) -> Vec<HealthChange> {
         let targets: Vec<_> = self.targets.keys().cloned().collect();
-        let judged = targets
+        let changes = targets
             .iter()
             .filter_map(|target| self.count_votes(now, target));
-        judged.collect()
+        changes.collect()
     }
 
     /// Whether an address is left out of answers.
     #[must_use]
-    pub fn is_sick(&self, target: &CheckTarget) -> bool {
-        self.targets.get(target).is_some_and(|patient| patient.sick)
+    pub fn is_unhealthy(&self, target: &CheckTarget) -> bool {
+        self.targets
+            .get(target)
+            .is_some_and(|watched| watched.unhealthy)
     }
 
     /// The health of an address.
     #[must_use]
-    pub fn condition(&self, now: Time, target: &CheckTarget) -> Option<TargetHealth> {
-        let patient = self.targets.get(target)?;
+    pub fn target_health(&self, now: Time, target: &CheckTarget) -> Option<TargetHealth> {
+        let watched = self.targets.get(target)?;
         Some(TargetHealth {
-            own: patient.own,
-            sick: patient.sick,
-            votes: votes(now, target, patient),
+            own: watched.own,
+            unhealthy: watched.unhealthy,
+            votes: votes(now, target, watched),
         })
     }
 
     fn count_votes(&mut self, now: Time, target: &CheckTarget) -> Option<HealthChange> {
-        let patient = self.targets.get_mut(target)?;
-        let (against, all) = votes(now, target, patient);
+        let watched = self.targets.get_mut(target)?;
+        let (against, all) = votes(now, target, watched);
         // Without recent votes, the last known health is the best estimate.
-        let sick = if all == 0 {
-            patient.sick
+        let unhealthy = if all == 0 {
+            watched.unhealthy
         } else {
             against * 2 > all
         };
-        if sick == patient.sick {
+        if unhealthy == watched.unhealthy {
             return None;
         }
-        patient.sick = sick;
+        watched.unhealthy = unhealthy;
         let name = target.to_string();
-        Some(if sick {
+        Some(if unhealthy {
             HealthChange::Sick {
                 target: name,
                 votes: (against, all),
@@ -243,11 +245,11 @@ impl HealthTracker {
     }
 }
 
-fn votes(now: Time, target: &CheckTarget, patient: &WatchedTarget) -> (usize, usize) {
-    let lately = |opinion: &&HealthVote| now.since(opinion.at) <= target.check.vote_lifetime();
-    let all = patient.own.iter().chain(patient.others.values());
-    let counted: Vec<_> = all.filter(lately).collect();
-    let against = counted.iter().filter(|opinion| opinion.sick).count();
+fn votes(now: Time, target: &CheckTarget, watched: &WatchedTarget) -> (usize, usize) {
+    let is_recent = |vote: &&HealthVote| now.since(vote.at) <= target.check.vote_lifetime();
+    let all = watched.own.iter().chain(watched.others.values());
+    let counted: Vec<_> = all.filter(is_recent).collect();
+    let against = counted.iter().filter(|vote| vote.unhealthy).count();
     (against, counted.len())
 }
 

@@ -1,8 +1,7 @@
-//! Limits UDP answers to each client network, so that the server cannot be used to flood a victim.
+//! Limits UDP responses to each client network, so that the server cannot be used to flood a victim.
 //!
-//! Works like the response rate limiting of BIND and Knot: some of the answers above the limit are
-//! sent truncated, so that real clients retry over TCP. The table has a fixed size. Takes time as
-//! an argument.
+//! It works like the response rate limiting of BIND and Knot: some of the responses above the limit are sent truncated,
+//! so that real clients retry over TCP. The table has a fixed size. Time is an argument.
 
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::mix;
@@ -13,7 +12,7 @@ use std::net::IpAddr;
 /// The size of the table: 1 MiB.
 const BUCKETS: usize = 1 << 16;
 
-/// The number of buckets that a network may use, from the one of its hash.
+/// The number of buckets that a network may use, starting at the bucket of its hash.
 const WAYS: usize = 4;
 
 /// The size of a burst, as time at the allowed rate.
@@ -44,7 +43,7 @@ impl Default for RateLimit {
 pub enum Allowance {
     /// It is answered.
     Answer,
-    /// It is answered truncated.
+    /// It gets a truncated response.
     Slip,
     /// It is not answered.
     Drop,
@@ -53,13 +52,13 @@ pub enum Allowance {
 #[derive(Debug, Clone, Copy, Default)]
 struct NetworkBucket {
     network: u64,
-    /// Answers above the rate since the last one within it.
-    above: u32,
-    /// When the answers so far would have been due at the allowed rate (GCRA, ITU-T I.371).
+    /// The number of queries above the rate since the last query within it.
+    excess: u32,
+    /// When the responses so far would have been due at the allowed rate (GCRA, ITU-T I.371).
     due: Time,
 }
 
-/// The recent answers to each client network.
+/// Tracks the recent responses to each client network.
 #[derive(Debug, Clone)]
 pub struct Limiter {
     rate: RateLimit,
@@ -79,22 +78,22 @@ impl Limiter {
         }
     }
 
-    /// What happens to a query over UDP.
+    /// Counts a query over UDP, and decides what happens to it.
     pub fn allowance(&mut self, now: Time, from: IpAddr) -> Allowance {
         if self.rate.per_second == 0 {
             return Allowance::Answer;
         }
         let network = mix(network(from) ^ self.seed);
-        let (each, slip) = (BURST.0 / u64::from(self.rate.per_second), self.rate.slip);
+        let (interval, slip) = (BURST.0 / u64::from(self.rate.per_second), self.rate.slip);
         let bucket = self.bucket(now, network);
         let due = bucket.due.max(now);
         if due.since(now) < BURST {
-            bucket.above = 0;
-            bucket.due = due + Span(each);
+            bucket.excess = 0;
+            bucket.due = due + Span(interval);
             return Allowance::Answer;
         }
-        bucket.above = bucket.above.wrapping_add(1);
-        if slip != 0 && bucket.above.is_multiple_of(slip) {
+        bucket.excess = bucket.excess.wrapping_add(1);
+        if slip != 0 && bucket.excess.is_multiple_of(slip) {
             Allowance::Slip
         } else {
             Allowance::Drop
@@ -122,7 +121,7 @@ impl Limiter {
     }
 }
 
-/// The network of an address: a client with one address of it may have all.
+/// Returns the network of an address, because a client with one address in a network may have all of them.
 fn network(address: IpAddr) -> u64 {
     match address.to_canonical() {
         IpAddr::V4(address) => u64::from(address.to_bits() >> 8),

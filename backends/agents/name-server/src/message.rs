@@ -1,12 +1,11 @@
-//! Answers packets: each gets a complete DNS message or no answer.
+//! Responds to packets: each gets a complete DNS message or no response.
 //!
-//! hickory-server parses requests, finds the zone and encodes responses. Sockets stay ours, so that
-//! the rate limit sees every packet first and connections are bounded. hickory's own
-//! `Catalog::handle_request` is not used: it drops the authority section beside an alias without a
-//! target (RFC 6604, section 3), and lets clients choose the size of datagrams. The content of an
-//! answer comes from `answer`. Knows neither sockets nor clocks.
+//! hickory-server parses requests, finds the zone and encodes responses. This crate keeps the sockets, so that the rate
+//! limit sees every packet first and connections are bounded. hickory's own `Catalog::handle_request` is not used: it
+//! drops the authority section beside an alias without a target (RFC 6604, section 3), and lets clients choose the size
+//! of datagrams. The content of a response comes from `answer`. This module knows neither sockets nor clocks.
 //!
-//! Over UDP, `table` remembers encoded answers, so that hickory is asked once for each question.
+//! Over UDP, `table` caches encoded responses, so that hickory is called once for each question.
 
 mod encode;
 mod known;
@@ -15,7 +14,7 @@ mod served;
 mod table;
 
 pub use served::ServedZones;
-pub use table::AnswerTable;
+pub use table::ResponseCache;
 
 use async_trait::async_trait;
 use encode::{ResponseSink, encode};
@@ -43,10 +42,10 @@ const HEADER_BYTES: usize = 12;
 /// Length of a question's type and class (RFC 1035, section 4.1.2).
 const QUESTION_TAIL: usize = 4;
 
-/// The transport of a query and its answer.
+/// The transport of a query and its response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Transport {
-    /// UDP: answers may have to be truncated.
+    /// UDP: responses may have to be truncated.
     Udp,
     /// TCP: a length of two bytes precedes each message.
     Tcp,
@@ -60,7 +59,7 @@ impl Transport {
         }
     }
 
-    /// The largest answer, in bytes. `payload`: what a client with EDNS accepts over UDP.
+    /// Returns the largest response in bytes. `payload` is the size that a client with EDNS accepts over UDP.
     fn limit(self, payload: Option<u16>) -> u16 {
         match (self, payload) {
             (Self::Tcp, _) => u16::MAX,
@@ -79,17 +78,17 @@ impl RequestHandler for ServedZones {
     ) -> ResponseInfo {
         let edns = request.edns.as_ref().map(response_edns);
         let none = empty_queries();
-        let (said, queries) = match refusal(request) {
+        let (response, queries) = match refusal(request) {
             Some(ResponseCode::FormErr) => (Err(ResponseCode::FormErr), &none),
             Some(code) => (Err(code), &request.queries),
             None => (self.lookup(request).await, &request.queries),
         };
         let builder = MessageResponseBuilder::new(queries, edns.as_ref());
-        let sent = match &said {
-            Ok(said) => {
-                let (answers, additionals) = (&said.answers, &said.additionals);
-                let soa = &said.authorities;
-                let whole = builder.build(said.metadata, answers, [], soa, additionals);
+        let sent = match &response {
+            Ok(response) => {
+                let (answers, additionals) = (&response.answers, &response.additionals);
+                let soa = &response.authorities;
+                let whole = builder.build(response.metadata, answers, [], soa, additionals);
                 to.send_response(whole).await
             }
             Err(code) => {
@@ -103,7 +102,7 @@ impl RequestHandler for ServedZones {
             }
         };
         sent.unwrap_or_else(|_| {
-            // An answer that cannot be encoded is not sent.
+            // A response that cannot be encoded is not sent.
             let mut metadata = Metadata::response_from_request(&request.metadata);
             metadata.response_code = ResponseCode::ServFail;
             let counts = HeaderCounts::default();
@@ -112,13 +111,13 @@ impl RequestHandler for ServedZones {
     }
 }
 
-/// The error code of a request that needs no look at a zone; none if it is valid.
+/// Returns the error code of a request that is refused without a zone lookup, or `None` if it is valid.
 fn refusal(request: &Request) -> Option<ResponseCode> {
     let [query] = request.queries.queries() else {
         return Some(ResponseCode::FormErr);
     };
-    // The question is copied byte by byte. A compression pointer in it would point into the header,
-    // which differs in the answer.
+    // The question is copied byte by byte. A compression pointer in it would point into the header, which differs in
+    // the response.
     if request.queries.as_bytes().len() != uncompressed_len(&query.original().name) + QUESTION_TAIL
     {
         return Some(ResponseCode::FormErr);
@@ -131,8 +130,8 @@ fn refusal(request: &Request) -> Option<ResponseCode> {
         return Some(ResponseCode::NotAuth);
     }
     let transfer = matches!(query.query_type(), RecordType::AXFR | RecordType::IXFR);
-    let ours = matches!(query.query_class(), DNSClass::IN | DNSClass::ANY);
-    (transfer || !ours).then_some(ResponseCode::Refused)
+    let is_supported_class = matches!(query.query_class(), DNSClass::IN | DNSClass::ANY);
+    (transfer || !is_supported_class).then_some(ResponseCode::Refused)
 }
 
 /// The length of an uncompressed name on the wire. Only the root's text has its last dot.
@@ -147,7 +146,7 @@ fn unknown_key_signature(request: &Request) -> Option<Box<Record<TSIG>>> {
     unknown.sign(&[]).ok()
 }
 
-/// The answer to a packet; none where the protocol demands silence.
+/// Returns the response to a packet, or `None` if the protocol forbids a response.
 #[must_use]
 pub fn respond(
     view: &ServedZones,
@@ -156,26 +155,26 @@ pub fn respond(
     from: SocketAddr,
 ) -> Option<Vec<u8>> {
     let head = query_metadata(packet)?;
-    let error_answer = |code| {
+    let error_response = |code| {
         let none = empty_queries();
         let refused = MessageResponseBuilder::new(&none, None).error_msg(&head, code);
         encode(refused, None, PAYLOAD_WITHOUT_EDNS).ok()
     };
     if head.op_code != OpCode::Query {
-        return Some(error_answer(ResponseCode::NotImp)?.1);
+        return Some(error_response(ResponseCode::NotImp)?.1);
     }
     let Ok(request) = Request::from_bytes(packet.to_vec(), from, transport.protocol()) else {
-        return Some(error_answer(ResponseCode::FormErr)?.1);
+        return Some(error_response(ResponseCode::FormErr)?.1);
     };
     let limit = transport.limit(request.edns.as_ref().map(Edns::max_payload));
-    let goes_back = refusal(&request) != Some(ResponseCode::FormErr);
-    let sink = ResponseSink::new(question(&request).filter(|_| goes_back), limit);
+    let echoes_question = refusal(&request) != Some(ResponseCode::FormErr);
+    let sink = ResponseSink::new(question(&request).filter(|_| echoes_question), limit);
     poll_ready(view.handle_request::<_, TokioTime>(&request, sink.clone()));
     sink.into_bytes()
 }
 
-/// A truncated answer, which makes a real client retry over TCP: for clients above the rate limit.
-/// None for packets that get no answer or an error.
+/// Returns a truncated response for a client above the rate limit, which makes a real client retry over TCP. Returns
+/// `None` for packets that get no response or an error.
 #[must_use]
 pub fn slip(packet: &[u8], from: SocketAddr) -> Option<Vec<u8>> {
     let mut metadata = Metadata::response_from_request(&query_metadata(packet)?);
@@ -195,8 +194,8 @@ pub fn slip(packet: &[u8], from: SocketAddr) -> Option<Vec<u8>> {
     Some(bytes)
 }
 
-/// None for packets that are never answered: less than a header, and responses, so that two servers
-/// cannot answer each other forever.
+/// Returns `None` for packets that never get a response: those shorter than a header, and responses, so that two
+/// servers cannot respond to each other forever.
 fn query_metadata(packet: &[u8]) -> Option<Metadata> {
     let header = Header::read(&mut BinDecoder::new(packet)).ok()?;
     (header.metadata.message_type == MessageType::Query).then_some(header.metadata)
@@ -213,16 +212,16 @@ fn empty_queries() -> Queries {
     Queries::read(&mut BinDecoder::new(&[]), 0).expect("an empty list of questions can be parsed")
 }
 
-/// The EDNS record of an answer. The DO bit is copied (RFC 3225, section 3); nothing is signed.
-fn response_edns(theirs: &Edns) -> Edns {
+/// Returns the EDNS record of a response. The DO bit is copied (RFC 3225, section 3); nothing is signed.
+fn response_edns(request_edns: &Edns) -> Edns {
     let mut edns = Edns::new();
     edns.set_max_payload(PAYLOAD_MAX);
     edns.set_version(0);
-    edns.set_dnssec_ok(theirs.flags().dnssec_ok);
+    edns.set_dnssec_ok(request_edns.flags().dnssec_ok);
     edns
 }
 
-/// hickory's handlers are asynchronous; ours never wait.
+/// Polls a future once. hickory's handlers are asynchronous, but this crate's never wait.
 fn poll_ready<T>(future: impl Future<Output = T>) -> T {
     match pin!(future).poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(done) => done,

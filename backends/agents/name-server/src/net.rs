@@ -1,7 +1,7 @@
 //! The network of the name server: the kernel's, or a simulated one.
 //!
-//! Only what the server needs of sockets. Time needs no trait: a simulator makes tokio's clock
-//! virtual.
+//! Covers only the socket operations that the server needs. Time needs no trait, because a simulator makes tokio's
+//! clock virtual.
 
 mod datagrams;
 mod kernel;
@@ -15,15 +15,15 @@ use tokio::io::{AsyncRead, AsyncWrite};
 
 /// Opens sockets.
 pub trait NetworkStack: Clone + Send + Sync + 'static {
-    /// Its UDP sockets.
+    /// The UDP socket type.
     type Datagrams: DatagramSocket;
-    /// Its TCP listeners.
+    /// The TCP listener type.
     type Listener: StreamListener<Stream = Self::Stream>;
-    /// Its TCP connections.
+    /// The TCP connection type.
     type Stream: AsyncRead + AsyncWrite + Unpin + Send + 'static;
 
-    /// Sockets on one address: one for TCP, and several for UDP that share the clients. Port 0 is
-    /// any free port, the same for all.
+    /// Binds one TCP listener and `workers` UDP sockets, which share the clients, to one address. Port 0 selects a free
+    /// port, the same for all sockets.
     ///
     /// # Errors
     /// The address is in use, or does not belong to this machine.
@@ -48,29 +48,28 @@ pub trait DatagramSocket: Send + Sync + 'static {
     /// The socket is broken.
     fn readable(&self) -> impl Future<Output = io::Result<()>> + Send;
 
-    /// Receives datagrams that have arrived, and returns their number: as many as there are and as
-    /// the network gives at once.
+    /// Receives the pending datagrams, up to the network's batch size, and returns their number.
     ///
     /// # Errors
     /// `WouldBlock` if there is none.
     fn try_receive(&self, into: &mut ReceivedDatagrams) -> io::Result<usize>;
 
-    /// Sends datagrams. Those that cannot be sent now are lost, as they may be on their way.
+    /// Sends datagrams. Any that cannot be sent immediately are dropped, as the network might drop them too.
     fn try_send(&self, datagrams: &OutgoingDatagrams);
 }
 
 /// A TCP listener.
 pub trait StreamListener: Send + Sync + 'static {
-    /// Its connections.
+    /// The TCP connection type.
     type Stream;
 
-    /// The next connection (without Nagle's delay) and its sender.
+    /// Accepts the next connection, with Nagle's algorithm disabled, and returns it with the peer's address.
     ///
     /// # Errors
     /// This connection failed; the next one may succeed.
     fn accept(&self) -> impl Future<Output = io::Result<(Self::Stream, SocketAddr)>> + Send;
 
-    /// The address that it listens on.
+    /// Returns the listening address.
     ///
     /// # Errors
     /// The socket is broken.

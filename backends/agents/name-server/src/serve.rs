@@ -1,7 +1,7 @@
 //! The name server as a process: sockets, clock, health checks and the configuration file.
 //!
-//! Answers and health are decided in the pure half. A new configuration takes effect between two
-//! queries; a broken one is refused, and the old one stays.
+//! The pure modules decide responses and health. A new configuration takes effect between two queries. An invalid one
+//! is rejected, and the old one stays active.
 
 mod checks;
 mod client;
@@ -45,7 +45,7 @@ pub struct DnsServerSettings {
     pub source: ZoneSource,
     /// The HTTP address for zones, health and metrics.
     pub status: Option<SocketAddr>,
-    /// The number of tasks that answer UDP on each address.
+    /// The number of tasks that serve UDP on each address.
     pub workers: usize,
 }
 
@@ -59,13 +59,13 @@ pub enum ZoneSource {
     Given(DnsConfig),
 }
 
-/// What the server reports.
+/// An event that the server reports.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(untagged)]
 pub enum DnsServerEvent {
     /// A configuration was loaded.
     Loaded(ZonesLoaded),
-    /// A new configuration was refused; the old one stays.
+    /// A new configuration was rejected; the old one stays active.
     Refused(ConfigRefused),
     /// The health of an address has changed.
     Health(HealthChange),
@@ -85,7 +85,7 @@ pub struct ZonesLoaded {
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(tag = "event", rename = "refused")]
 pub struct ConfigRefused {
-    /// Its mistakes.
+    /// The errors in the configuration.
     pub problems: Vec<String>,
 }
 
@@ -101,9 +101,9 @@ pub enum DnsServerError {
     /// The configuration cannot be read.
     #[error("{path} cannot be read: {1}", path = .0.display())]
     Unreadable(PathBuf, io::Error),
-    /// The configuration has mistakes.
+    /// The configuration is invalid.
     #[error("the configuration is invalid: {}", .0.join("; "))]
-    Wrong(Vec<String>),
+    InvalidConfig(Vec<String>),
     /// The operating system provides no random numbers.
     #[error("the operating system provides no random numbers: {0}")]
     Entropy(getrandom::Error),
@@ -118,13 +118,13 @@ pub struct DnsServerHandle {
 }
 
 impl DnsServerHandle {
-    /// The addresses that it listens on, over UDP and TCP.
+    /// Returns the UDP and TCP listening addresses.
     #[must_use]
     pub fn addresses(&self) -> &[SocketAddr] {
         &self.addresses
     }
 
-    /// The HTTP address of its status.
+    /// Returns the address of the HTTP status endpoint.
     #[must_use]
     pub fn status(&self) -> Option<SocketAddr> {
         self.status
@@ -135,13 +135,13 @@ impl DnsServerHandle {
         self.shared.reload.notify_one();
     }
 
-    /// The counters since its start.
+    /// Returns the counters since the server started.
     #[must_use]
     pub fn counters(&self) -> &QueryCounters {
         &self.shared.counters
     }
 
-    /// Answers the queries that have arrived, and stops.
+    /// Responds to the pending queries, then stops the server.
     pub async fn stop(mut self) {
         self.shared.stop();
         while self.tasks.join_next().await.is_some() {}
@@ -151,85 +151,85 @@ impl DnsServerHandle {
 /// Starts a name server.
 ///
 /// # Errors
-/// The configuration has mistakes, or an address is in use.
+/// The configuration is invalid, or an address is in use.
 pub async fn serve(
     settings: DnsServerSettings,
-    tell: EventHandler,
+    on_event: EventHandler,
 ) -> Result<DnsServerHandle, DnsServerError> {
     let (text, file) = match settings.source {
         ZoneSource::Given(file) => (None, file),
         ZoneSource::File(path) => {
             let text = std::fs::read(&path);
             let text = text.map_err(|error| DnsServerError::Unreadable(path.clone(), error))?;
-            let (file, _) =
-                config::load(&text).map_err(|all| DnsServerError::Wrong(lines(&all)))?;
+            let (file, _) = config::load(&text)
+                .map_err(|all| DnsServerError::InvalidConfig(format_diagnostics(&all)))?;
             (Some((path, text)), file)
         }
     };
     let mut seed = [0; 8];
     getrandom::fill(&mut seed).map_err(DnsServerError::Entropy)?;
-    let place = ListenSettings {
+    let listen_settings = ListenSettings {
         listen: settings.listen,
         workers: settings.workers,
         seed: u64::from_le_bytes(seed),
     };
-    let mut handle = serve_on(KernelNetwork, place, file, tell).await?;
+    let mut handle = serve_on(KernelNetwork, listen_settings, file, on_event).await?;
     let shared = &handle.shared;
     if let Some(address) = settings.status {
-        let broken = |error| DnsServerError::Listen(address, error);
-        let listener = TcpListener::bind(address).await.map_err(broken)?;
-        handle.status = Some(listener.local_addr().map_err(broken)?);
-        let answering = status::answer(listener, Arc::clone(shared));
-        handle.tasks.spawn(answering);
+        let listen_error = |error| DnsServerError::Listen(address, error);
+        let listener = TcpListener::bind(address).await.map_err(listen_error)?;
+        handle.status = Some(listener.local_addr().map_err(listen_error)?);
+        let status_task = status::serve_status(listener, Arc::clone(shared));
+        handle.tasks.spawn(status_task);
     }
     handle.tasks.spawn(peers::poll_peers(Arc::clone(shared)));
     if let Some((path, text)) = text {
-        let following = reload::watch_file(path, text, Arc::clone(shared));
-        handle.tasks.spawn(following);
+        let reload_task = reload::watch_file(path, text, Arc::clone(shared));
+        handle.tasks.spawn(reload_task);
     }
     Ok(handle)
 }
 
-/// The part of the settings that every network needs.
+/// The settings that apply to every network stack.
 #[derive(Debug, Clone)]
 pub struct ListenSettings {
     /// Addresses for UDP and TCP; port 0 is any free port, the same for both.
     pub listen: Vec<SocketAddr>,
-    /// The number of tasks that answer UDP on each address.
+    /// The number of tasks that serve UDP on each address.
     pub workers: usize,
-    /// The seed of all its random numbers.
+    /// The seed for all of the server's random numbers.
     pub seed: u64,
 }
 
-/// Starts a name server on any network: queries, and health checks over TCP. Peers, the HTTP status
-/// and checks by HTTP need the kernel's network ([`serve`]).
+/// Starts a name server on any network stack, with queries and TCP health checks. Peer polling, the HTTP status and
+/// HTTP checks need the kernel's network ([`serve`]).
 ///
 /// # Errors
-/// The configuration has mistakes, or an address is in use.
+/// The configuration is invalid, or an address is in use.
 pub async fn serve_on<N: NetworkStack>(
     net: N,
-    place: ListenSettings,
+    listen_settings: ListenSettings,
     file: DnsConfig,
-    tell: EventHandler,
+    on_event: EventHandler,
 ) -> Result<DnsServerHandle, DnsServerError> {
     let zones = config::build(&file).map_err(|findings| {
-        let said = |f: &quorate_manifest::diagnostic::Finding| {
+        let format_finding = |f: &quorate_manifest::diagnostic::Finding| {
             format!("{}: {}: {}", f.path, f.message, f.fix)
         };
-        DnsServerError::Wrong(findings.iter().map(said).collect())
+        DnsServerError::InvalidConfig(findings.iter().map(format_finding).collect())
     })?;
-    let shared = Arc::new(DnsServerState::new(place.seed, tell));
+    let shared = Arc::new(DnsServerState::new(listen_settings.seed, on_event));
     let mut tasks = JoinSet::new();
     let mut addresses = Vec::new();
-    for listen in place.listen {
-        let broken = |error| DnsServerError::Listen(listen, error);
-        let bound = net.bind(listen, place.workers.max(1)).await;
-        let (listener, sockets) = bound.map_err(broken)?;
-        addresses.push(listener.local_addr().map_err(broken)?);
+    for listen in listen_settings.listen {
+        let listen_error = |error| DnsServerError::Listen(listen, error);
+        let bound = net.bind(listen, listen_settings.workers.max(1)).await;
+        let (listener, sockets) = bound.map_err(listen_error)?;
+        addresses.push(listener.local_addr().map_err(listen_error)?);
         for socket in sockets {
-            tasks.spawn(udp::answer(socket, Arc::clone(&shared)));
+            tasks.spawn(udp::serve_queries(socket, Arc::clone(&shared)));
         }
-        tasks.spawn(tcp::answer(listener, Arc::clone(&shared)));
+        tasks.spawn(tcp::serve_queries(listener, Arc::clone(&shared)));
     }
     shared.load(file, zones);
     tasks.spawn(checks::watch(net, Arc::clone(&shared)));
@@ -243,7 +243,7 @@ pub async fn serve_on<N: NetworkStack>(
 
 /// Formats diagnostics, one line each.
 #[must_use]
-pub fn lines(all: &[Diagnostic]) -> Vec<String> {
+pub fn format_diagnostics(all: &[Diagnostic]) -> Vec<String> {
     let line = |d: &Diagnostic| {
         let (span, finding) = (&d.span, &d.finding);
         let (at, column) = (span.line, span.column);

@@ -1,13 +1,13 @@
 //! Zones: names, their record sets, and the addresses to watch.
 //!
-//! Plain data that never changes. Knows neither packets nor health.
+//! Plain, immutable data. Knows neither packets nor health.
 
 use crate::health::CheckTarget;
 use hickory_proto::rr::rdata::SOA;
 use hickory_proto::rr::{LowerName, Name, RData, RecordType};
 use std::collections::BTreeMap;
 
-/// The number of a watched address, from 0 over all zones.
+/// The zero-based index of a watched address, across all zones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct WatchId(pub usize);
 
@@ -16,45 +16,45 @@ pub struct WatchId(pub usize);
 pub struct RecordValue {
     /// The record's data.
     pub data: RData,
-    /// The health check that decides whether the address is in answers.
+    /// The health check that decides whether the address is included in responses.
     pub watch: Option<WatchId>,
 }
 
 /// All values of one type at one name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ZoneRecordSet {
-    /// Seconds for which resolvers may cache it.
+    /// Seconds for which resolvers may cache the set.
     pub ttl_s: u32,
-    /// In the order of the configuration; answers shuffle them.
+    /// The values in configuration order. Responses shuffle them.
     pub members: Vec<RecordValue>,
 }
 
 /// All record sets of one name.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NameRecords {
-    /// By type. Empty if only names below this one have records (RFC 4592, section 2.2.2).
+    /// The record sets by type. Empty if only subdomains have records (RFC 4592, section 2.2.2).
     pub sets: BTreeMap<RecordType, ZoneRecordSet>,
 }
 
 /// A zone.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DnsZone {
-    /// Its name.
+    /// The zone's name.
     pub apex: LowerName,
-    /// Its name as hickory encodes it.
+    /// The zone's name as hickory encodes it.
     pub origin: Name,
     /// Start of authority. Its `minimum` limits the caching of negative answers (RFC 2308).
     pub soa: SOA,
     /// Seconds for which resolvers may cache the SOA record itself.
     pub soa_ttl_s: u32,
-    /// All names in it, including the zone itself.
+    /// All names in the zone, including the apex.
     pub nodes: BTreeMap<LowerName, NameRecords>,
 }
 
 /// All zones of a server.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct DnsZones {
-    /// By name.
+    /// The zones by name.
     pub zones: BTreeMap<LowerName, DnsZone>,
     /// The watched addresses, by [`WatchId`].
     pub watches: Vec<CheckTarget>,
@@ -76,7 +76,7 @@ impl DnsZones {
         }
     }
 
-    /// The number of a target, which is added if it is new.
+    /// Returns the ID of `target`, adding the target if it is new.
     pub fn watch(&mut self, target: CheckTarget) -> WatchId {
         let known = self.watches.iter().position(|known| *known == target);
         WatchId(known.unwrap_or_else(|| {
@@ -87,16 +87,16 @@ impl DnsZones {
 }
 
 impl DnsZone {
-    /// Adds a record set, and the names between it and the zone's own.
+    /// Adds a record set, and any missing names between `name` and the apex.
     ///
     /// # Panics
     /// If the name is not in the zone.
     pub fn insert(&mut self, name: &LowerName, kind: RecordType, set: ZoneRecordSet) {
         assert!(self.apex.zone_of(name), "{name} is not in {}", self.apex);
-        let mut above = name.clone();
-        while above != self.apex {
-            above = above.base_name();
-            self.nodes.entry(above.clone()).or_default();
+        let mut ancestor = name.clone();
+        while ancestor != self.apex {
+            ancestor = ancestor.base_name();
+            self.nodes.entry(ancestor.clone()).or_default();
         }
         let node = self.nodes.entry(name.clone()).or_default();
         node.sets.insert(kind, set);

@@ -1,23 +1,22 @@
-//! The driver of the engine in the real world. It knows no provider.
+//! Drives the engine in the real world. Knows no provider.
 //!
-//! The driver hands the engine one event at a time. It writes the engine's journal entries and the
-//! line of the trace in one transaction, and only then carries out the other effects, in order. So
-//! journal and trace always agree, and the journal announces every call before the call is made.
+//! The driver passes the engine one event at a time. It writes the engine's journal entries and the trace line in one
+//! transaction, and only then executes the other effects, in order. So the journal and the trace always agree, and the
+//! journal records every call before the call is made.
 //!
 //! Decisions:
-//! - Each call is a task. At its deadline the driver drops the task, tells the engine
-//!   `unknown outcome: no answer in time`, and ignores a later answer.
-//! - A panic in an adapter is our bug. The driver stops, notes the panic in the run's record and
-//!   passes it on. The journal still has the call as started, so the next run looks for what it may
-//!   have created. To continue would hide the bug behind retries.
-//! - If the state cannot be written, the run ends at once, and so do its calls: another process may
-//!   take over a state in a bucket.
-//! - The first SIGINT or SIGTERM cancels: the engine starts nothing more, and running calls end and
-//!   are recorded. The second one stops the driver at once, and the next run continues from what exists.
+//! - Each call is a task. At its deadline the driver drops the task, reports an unknown outcome to the engine, and
+//!   ignores a late response.
+//! - A panic in an adapter is a bug in Quorate. The driver stops, notes the panic in the run's record and resumes it,
+//!   because continuing would hide the bug behind retries. The journal still lists the call as started, so the next run
+//!   looks for anything that the call may have created.
+//! - If the state cannot be written, the run and its calls stop immediately, because another process may take over a
+//!   state in a bucket.
+//! - The first SIGINT or SIGTERM cancels the run: the engine starts no more calls, and running calls finish and are
+//!   recorded. The second signal stops the driver immediately, and the next run continues from what exists.
 //!
-//! Reading order: this file (how a run starts), `event_loop`, `recorder` (journal and trace),
-//! `adapter` (who answers calls), `running_calls`, `clock`, `observer` (for progress displays),
-//! `signal`.
+//! Reading order: this file (how a run starts), `event_loop`, `recorder` (journal and trace), `adapter` (the functions
+//! that execute calls), `running_calls`, `clock`, `observer` (for progress displays), `signal`.
 
 mod adapter;
 mod clock;
@@ -28,7 +27,7 @@ mod running_calls;
 mod signal;
 
 pub use adapter::{Adapter, Adapters};
-pub use observer::{NoopObserver, RunNews, RunObserver, RunningCall};
+pub use observer::{NoopObserver, RunEvent, RunObserver, RunningCall};
 pub use signal::{StopRequest, StopRequests, hang_up, has_hung_up, process_signals};
 
 use clock::EngineClock;
@@ -39,35 +38,35 @@ use quorate_reconcile::contract::NoProgress;
 use quorate_reconcile::engine::{Engine, Mode, Task};
 use quorate_reconcile::journal::JournalEntry;
 use quorate_reconcile::seam::EngineExit;
-use quorate_state::{StateStore, StoreError, TaskForm};
+use quorate_state::{StateStore, StoreError, StoredTask};
 use recorder::RunWriter;
 use tokio::sync::mpsc;
 
 /// Why the driver stopped before the engine was done.
 #[derive(Debug, thiserror::Error)]
 pub enum DriveError {
-    /// The state cannot be written. The driver started nothing after that.
+    /// The state could not be written. The driver started no further calls.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// Stopped at once on request.
+    /// A repeated stop request stopped the run immediately.
     #[error(
         "stopped immediately{}; run the command again: the next run detects what these calls \
          have changed",
         list_calls(.in_flight)
     )]
     Stopped {
-        /// Titles of the calls that had no answer yet, such as `create shop/cp/1`.
+        /// The titles of the calls that had no response yet, such as `create shop/cp/1`.
         in_flight: Vec<String>,
     },
     /// The manifest needs an adapter that is missing.
     #[error("no adapter for {adapter}: {fix}")]
     NoAdapter {
-        /// Which adapter.
+        /// The missing adapter.
         adapter: AdapterId,
-        /// What to do about it.
+        /// The remedy.
         fix: &'static str,
     },
-    /// The engine asks for events without end.
+    /// The engine keeps requesting events without making progress.
     #[error("{0}. This is a bug in Quorate. The state is intact: run the command again")]
     NoProgress(#[from] NoProgress),
 }
@@ -82,14 +81,13 @@ fn list_calls(in_flight: &[String]) -> String {
 /// The result of a run.
 #[derive(Debug)]
 pub struct RunResult {
-    /// How the engine ended.
-    pub ending: EngineExit,
+    /// How the engine exited.
+    pub exit: EngineExit,
     /// The engine with its last observation.
     pub engine: Engine,
 }
 
-/// Runs a task to its end. The engine is created here from the store's journal, so that the two
-/// agree.
+/// Runs a task to completion. The engine is created here from the store's journal, so that the two agree.
 ///
 /// # Errors
 /// If the state cannot be written, an adapter is missing, or a second signal stopped the run.
@@ -104,13 +102,13 @@ pub async fn drive(
     signals: &mut StopRequests,
 ) -> Result<RunResult, DriveError> {
     check_adapters(&task, adapters)?;
-    let converged_task = TaskForm::of_converged_service(&task);
-    let (form, task) = TaskForm::of(&task);
+    let converged_task = StoredTask::converged_text(&task);
+    let (form, task) = StoredTask::round_trip(&task);
     let mode = task.mode;
     let engine = Engine::new(task, &store.journal()?);
-    let clock = EngineClock::after(store.latest()?);
-    let run = store.begin_run(form, converged_task.as_deref())?;
-    let recorder = RunWriter::of_run(store, run, converged_task);
+    let clock = EngineClock::after(store.latest_trace_time()?);
+    let run = store.start_run(form, converged_task.as_deref())?;
+    let recorder = RunWriter::new(store, run, converged_task);
     let driver = EventLoop::new(engine, mode, clock, Some(recorder), adapters, observer);
     driver.run(signals).await
 }
@@ -145,10 +143,10 @@ pub async fn observe(
 
 fn check_adapters(task: &Task, adapters: &Adapters) -> Result<(), DriveError> {
     let spec = &task.manifest.spec;
-    let asked = spec.providers.iter().filter(|provider| {
+    let unsupported = spec.providers.iter().filter(|provider| {
         provider.kind != ProviderKind::Static && !adapters.providers.contains_key(&*provider.name)
     });
-    if let Some(provider) = asked.into_iter().next() {
+    if let Some(provider) = unsupported.into_iter().next() {
         return Err(DriveError::NoAdapter {
             adapter: AdapterId::Provider(provider.name.as_str().into()),
             fix: "there is no adapter for providers of this type",

@@ -1,13 +1,13 @@
-//! Progress of a plan: the state of each step, collected from what the driver reports.
+//! The progress of a plan: the state of each step, collected from the events that the driver reports.
 //!
-//! Knows nothing about terminals. Steps are told apart by their index in the plan: two that wait can
-//! have the same title.
+//! Knows nothing about terminals. Steps are identified by their index in the plan, because two steps that wait can have
+//! the same title.
 
 mod overdue;
 
 pub use overdue::OverdueStep;
 
-use crate::driver::{RunNews, RunObserver, RunningCall};
+use crate::driver::{RunEvent, RunObserver, RunningCall};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, Call};
 use quorate_reconcile::plan::{Plan, Step};
@@ -16,76 +16,76 @@ use quorate_reconcile::seam::Notice;
 /// The state of a step.
 #[derive(Debug, Clone, PartialEq)]
 pub enum StepProgress {
-    /// It waits for the steps with these titles; an empty list: for its turn.
+    /// The step waits for the steps with these titles, or for a free slot if the list is empty.
     Waiting(Vec<String>),
-    /// It is running.
+    /// The step is running.
     Running {
-        /// Its start.
+        /// When the step started.
         since: Time,
     },
-    /// It failed and will be repeated.
+    /// The step failed and will be retried.
     Retrying {
-        /// Its first start.
+        /// When the first attempt started.
         since: Time,
-        /// What went wrong.
+        /// The error of the last attempt.
         error: ApiError,
-        /// The next attempt.
+        /// When the next attempt starts.
         at: Time,
     },
-    /// It is done.
+    /// The step has succeeded.
     Done {
-        /// How long it took.
+        /// The step's duration.
         took: Span,
     },
-    /// It failed and will not be repeated.
+    /// The step failed and will not be retried.
     Failed(ApiError),
-    /// It is skipped, because the step with this title failed.
+    /// The step is skipped, because the step with this title failed.
     Skipped(String),
 }
 
 /// A step of the plan with its state.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ProgressRow {
-    /// Such as `create shop/cp/1`.
+    /// The step's title, such as `create shop/cp/1`.
     pub title: String,
-    /// Why it is in the plan.
+    /// Why the step is in the plan.
     pub reason: String,
-    /// How long it usually takes.
+    /// The step's typical duration.
     pub expected: Span,
-    /// Its state.
+    /// The step's state.
     pub stage: StepProgress,
 }
 
 #[derive(Debug, Clone)]
 struct TrackedStep {
     step: Step,
-    begun: Option<Time>,
+    started: Option<Time>,
     retry: Option<(ApiError, Time)>,
-    /// The error of its last failed attempt, also while the next one runs.
+    /// The error of the last failed attempt, which is kept while the next attempt runs.
     last_error: Option<ApiError>,
-    /// What it waits for in the storage.
+    /// What the step is waiting for in the storage system or the database.
     data_wait: Option<String>,
-    end: Option<Result<Span, ApiError>>,
+    result: Option<Result<Span, ApiError>>,
 }
 
 /// The plan of the current run.
 #[derive(Debug, Clone, Default)]
 pub struct PlanProgress {
     steps: Vec<TrackedStep>,
-    /// Running calls, reads included.
+    /// The running calls, including reads.
     calls: Vec<RunningCall>,
     plans: u32,
 }
 
 impl PlanProgress {
-    /// The steps in the order of the plan; empty before the engine has made one.
+    /// The steps in plan order. Empty until the engine has made a plan.
     #[must_use]
     pub fn rows(&self) -> Vec<ProgressRow> {
         let rows = self.steps.iter().zip(self.stages());
-        rows.map(|(part, stage)| ProgressRow {
-            title: part.step.title(),
-            reason: part.step.reason.clone(),
-            expected: part.step.expected,
+        rows.map(|(tracked, stage)| ProgressRow {
+            title: tracked.step.title(),
+            reason: tracked.step.reason.clone(),
+            expected: tracked.step.expected,
             stage,
         })
         .collect()
@@ -97,34 +97,36 @@ impl PlanProgress {
         &self.calls
     }
 
-    /// The steps that wait for data or the storage: the title of each, and what it waits for.
+    /// The steps that wait for data or for the storage system, each as its title and the reason.
     pub fn data_waits(&self) -> impl Iterator<Item = (String, &str)> {
-        let open = self.steps.iter().filter(|part| part.end.is_none());
-        open.filter_map(|part| Some((part.step.title(), part.data_wait.as_deref()?)))
+        let unfinished = self.steps.iter().filter(|tracked| tracked.result.is_none());
+        unfinished.filter_map(|tracked| Some((tracked.step.title(), tracked.data_wait.as_deref()?)))
     }
 
-    /// How many plans were started so far.
+    /// The number of plans that have been started.
     #[must_use]
     pub fn plans(&self) -> u32 {
         self.plans
     }
 
-    /// How long the rest usually takes: the longest chain of unfinished steps, each with what is
-    /// left of its usual duration.
+    /// The estimated remaining time: the longest chain of unfinished steps, counting the rest of each step's typical
+    /// duration.
     #[must_use]
     pub fn remaining(&self, now: Time) -> Span {
         let mut ends: Vec<Span> = Vec::with_capacity(self.steps.len());
-        for (part, stage) in self.steps.iter().zip(self.stages()) {
-            let before = part.step.after.iter().chain(&part.step.settled);
-            let start = before.map(|nth| ends[*nth as usize]).max();
-            let spent = part.begun.map_or(Span::ZERO, |begun| now.since(begun));
+        for (tracked, stage) in self.steps.iter().zip(self.stages()) {
+            let dependencies = tracked.step.after.iter().chain(&tracked.step.settled);
+            let start = dependencies.map(|nth| ends[*nth as usize]).max();
+            let spent = tracked
+                .started
+                .map_or(Span::ZERO, |started| now.since(started));
             let own = match stage {
                 StepProgress::Done { .. } | StepProgress::Failed(_) | StepProgress::Skipped(_) => {
                     Span::ZERO
                 }
                 StepProgress::Waiting(_)
                 | StepProgress::Running { .. }
-                | StepProgress::Retrying { .. } => part.step.expected - spent,
+                | StepProgress::Retrying { .. } => tracked.step.expected - spent,
             };
             ends.push(start.unwrap_or_default() + own);
         }
@@ -133,14 +135,14 @@ impl PlanProgress {
 
     fn stages(&self) -> Vec<StepProgress> {
         let mut stages: Vec<StepProgress> = Vec::with_capacity(self.steps.len());
-        for part in &self.steps {
-            stages.push(self.stage(part, &stages));
+        for tracked in &self.steps {
+            stages.push(self.stage(tracked, &stages));
         }
         stages
     }
 
-    fn stage(&self, part: &TrackedStep, before: &[StepProgress]) -> StepProgress {
-        match (&part.end, &part.retry, part.begun) {
+    fn stage(&self, tracked: &TrackedStep, earlier: &[StepProgress]) -> StepProgress {
+        match (&tracked.result, &tracked.retry, tracked.started) {
             (Some(Ok(took)), _, _) => StepProgress::Done { took: *took },
             (Some(Err(error)), _, _) => StepProgress::Failed(error.clone()),
             (None, Some((error, at)), Some(since)) => StepProgress::Retrying {
@@ -149,14 +151,14 @@ impl PlanProgress {
                 at: *at,
             },
             (None, None, Some(since)) => StepProgress::Running { since },
-            (None, _, None) => self.waits(part, before),
+            (None, _, None) => self.pending_stage(tracked, earlier),
         }
     }
 
-    /// The state of a step that has not started: what it waits for, or why it is skipped.
-    fn waits(&self, part: &TrackedStep, before: &[StepProgress]) -> StepProgress {
-        for nth in &part.step.after {
-            match &before[*nth as usize] {
+    /// The state of a step that has not started: waiting for other steps, or skipped because one of them failed.
+    fn pending_stage(&self, tracked: &TrackedStep, earlier: &[StepProgress]) -> StepProgress {
+        for nth in &tracked.step.after {
+            match &earlier[*nth as usize] {
                 StepProgress::Failed(_) => {
                     return StepProgress::Skipped(self.steps[*nth as usize].step.title());
                 }
@@ -167,58 +169,62 @@ impl PlanProgress {
                 | StepProgress::Done { .. } => {}
             }
         }
-        let open = |nth: &&u32| {
-            let stage = &before[**nth as usize];
+        let is_unfinished = |nth: &&u32| {
+            let stage = &earlier[**nth as usize];
             !matches!(
                 stage,
                 StepProgress::Done { .. } | StepProgress::Failed(_) | StepProgress::Skipped(_)
             )
         };
-        let all = part.step.after.iter().chain(&part.step.settled);
+        let all = tracked.step.after.iter().chain(&tracked.step.settled);
         let titles = all
-            .filter(open)
+            .filter(is_unfinished)
             .map(|nth| self.steps[*nth as usize].step.title());
         StepProgress::Waiting(titles.collect())
     }
 
-    fn begin(&mut self, plan: &Plan) {
-        let part = |step: &Step| TrackedStep {
+    fn start_plan(&mut self, plan: &Plan) {
+        let tracked = |step: &Step| TrackedStep {
             step: step.clone(),
-            begun: None,
+            started: None,
             retry: None,
             last_error: None,
             data_wait: None,
-            end: None,
+            result: None,
         };
-        self.steps = plan.steps.iter().map(part).collect();
+        self.steps = plan.steps.iter().map(tracked).collect();
         self.plans += 1;
     }
 
-    /// The step of the plan that a notice is about. None while the engine observes, which has steps of
-    /// its own.
-    fn part(&mut self, index: u32, title: &str) -> Option<&mut TrackedStep> {
-        let part = self.steps.get_mut(index as usize)?;
-        (part.step.title() == title).then_some(part)
+    /// The plan's step that a notice refers to. `None` while the engine observes, because an observation has its own
+    /// steps.
+    fn find_step(&mut self, index: u32, title: &str) -> Option<&mut TrackedStep> {
+        let tracked = self.steps.get_mut(index as usize)?;
+        (tracked.step.title() == title).then_some(tracked)
     }
 
-    /// The step whose call is repeated now. Steps that only let time pass make no calls, and no two
-    /// others have the same title.
+    /// The step that `call` retries. Steps that only wait for time to pass make no calls, and all other steps have
+    /// unique titles.
     fn retried(&mut self, call: &Call) -> Option<&mut TrackedStep> {
-        let mut retrying = self.steps.iter_mut().filter(|part| part.retry.is_some());
-        retrying.find(|part| part.step.verb == call.verb && part.step.resource == call.target)
+        let mut retrying = self
+            .steps
+            .iter_mut()
+            .filter(|tracked| tracked.retry.is_some());
+        retrying
+            .find(|tracked| tracked.step.verb == call.verb && tracked.step.resource == call.target)
     }
 
-    fn notice(&mut self, now: Time, notice: &Notice) {
-        match notice {
+    fn handle_notice(&mut self, now: Time, handle_notice: &Notice) {
+        match handle_notice {
             Notice::Started { step, index } => {
-                if let Some(part) = self.part(*index, step) {
-                    // The engine repeats mesh links when the mesh has changed.
-                    (part.begun, part.retry, part.end) = (Some(now), None, None);
+                if let Some(tracked) = self.find_step(*index, step) {
+                    // The engine runs the steps for mesh links again when the mesh has changed.
+                    (tracked.started, tracked.retry, tracked.result) = (Some(now), None, None);
                 }
             }
             Notice::Finished { step, index, took } => {
-                if let Some(part) = self.part(*index, step) {
-                    (part.retry, part.end) = (None, Some(Ok(*took)));
+                if let Some(tracked) = self.find_step(*index, step) {
+                    (tracked.retry, tracked.result) = (None, Some(Ok(*took)));
                 }
             }
             Notice::Retrying {
@@ -227,15 +233,15 @@ impl PlanProgress {
                 error,
                 after,
             } => {
-                if let Some(part) = self.part(*index, step) {
-                    part.begun = part.begun.or(Some(now));
-                    part.last_error = Some(error.clone());
-                    part.retry = Some((error.clone(), now + *after));
+                if let Some(tracked) = self.find_step(*index, step) {
+                    tracked.started = tracked.started.or(Some(now));
+                    tracked.last_error = Some(error.clone());
+                    tracked.retry = Some((error.clone(), now + *after));
                 }
             }
             Notice::Failed { step, index, error } => {
-                if let Some(part) = self.part(*index, step) {
-                    (part.retry, part.end) = (None, Some(Err(error.clone())));
+                if let Some(tracked) = self.find_step(*index, step) {
+                    (tracked.retry, tracked.result) = (None, Some(Err(error.clone())));
                 }
             }
             Notice::Waiting {
@@ -243,13 +249,13 @@ impl PlanProgress {
                 index,
                 reason,
             } => {
-                if let Some(part) = self.part(*index, step) {
-                    part.data_wait = Some(reason.clone());
+                if let Some(tracked) = self.find_step(*index, step) {
+                    tracked.data_wait = Some(reason.clone());
                 }
             }
             Notice::Postponed { step, index } => {
-                if let Some(part) = self.part(*index, step) {
-                    part.data_wait = None;
+                if let Some(tracked) = self.find_step(*index, step) {
+                    tracked.data_wait = None;
                 }
             }
             Notice::Forced { .. }
@@ -257,42 +263,44 @@ impl PlanProgress {
             | Notice::Converged
             | Notice::Scaled { .. }
             | Notice::NotScaled { .. }
-            | Notice::Withheld { .. }
+            | Notice::AwaitingApproval { .. }
             | Notice::Refused { .. } => {}
         }
     }
 }
 
 impl RunObserver for PlanProgress {
-    fn notify(&mut self, now: Time, news: RunNews<'_>) {
-        match news {
-            RunNews::Plan(plan) => self.begin(plan),
-            RunNews::Notice(notice) => self.notice(now, notice),
-            RunNews::Called(running) => {
-                // The guard has let a step go on.
+    fn notify(&mut self, now: Time, event: RunEvent<'_>) {
+        match event {
+            RunEvent::Plan(plan) => self.start_plan(plan),
+            RunEvent::Notice(notice) => self.handle_notice(now, notice),
+            RunEvent::Called(running) => {
+                // A mutating call shows that the data guard no longer blocks its step.
                 let call = &running.call;
-                let own = |part: &&mut TrackedStep| {
+                let own = |tracked: &&mut TrackedStep| {
                     call.verb.mutates()
-                        && (part.step.verb, &part.step.resource) == (call.verb, &call.target)
+                        && (tracked.step.verb, &tracked.step.resource) == (call.verb, &call.target)
                 };
                 let waiting = self
                     .steps
                     .iter_mut()
-                    .filter(|part| part.data_wait.is_some());
-                waiting.filter(own).for_each(|part| part.data_wait = None);
-                if let Some(part) = self.retried(&running.call) {
-                    part.retry = None;
+                    .filter(|tracked| tracked.data_wait.is_some());
+                waiting
+                    .filter(own)
+                    .for_each(|tracked| tracked.data_wait = None);
+                if let Some(tracked) = self.retried(&running.call) {
+                    tracked.retry = None;
                 }
             }
-            RunNews::InFlight(calls) => {
+            RunEvent::InFlight(calls) => {
                 self.calls = calls.iter().map(|&call| call.clone()).collect()
             }
-            RunNews::Recorded(_) | RunNews::Answered(..) | RunNews::Signal { .. } => {}
+            RunEvent::Recorded(_) | RunEvent::Responded(..) | RunEvent::Signal { .. } => {}
         }
     }
 }
 
-/// Whether a step only reads, judged by its title.
+/// Whether the step with this title only reads.
 pub fn is_read_step(step: &str) -> bool {
     let reads = ["list ", "probe ", "read ", "await "];
     reads.iter().any(|verb| step.starts_with(verb))

@@ -1,8 +1,8 @@
 //! The trace of a run: every event of the engine with its time, and the effects that followed.
 //!
-//! The engine is deterministic, so `replay` can hand the events to a new engine and compare its
-//! effects. Each line of the trace has the event as JSON, a line of text for each effect, and a
-//! checksum over all lines so far, which covers the effects in full.
+//! The engine is deterministic, so `replay` can pass the events to a new engine and compare its effects. Each line of
+//! the trace has the event as JSON, a line of text for each effect, and a checksum of all lines so far, which covers
+//! the complete data of the effects.
 
 mod replay;
 
@@ -15,7 +15,7 @@ use quorate_reconcile::seam::{Effect, Event};
 use quorate_state::{MAX_TRACE_BYTES, TraceLine};
 use serde::{Deserialize, Serialize};
 
-/// An event as a trace stores it.
+/// The serialized form of an event in a trace.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[expect(clippy::large_enum_variant, reason = "most values are responses")]
@@ -30,7 +30,7 @@ impl From<&Event> for EventForm {
     fn from(event: &Event) -> Self {
         match event {
             Event::Start => Self::Start,
-            Event::Answer { call, outcome } => Self::Answer {
+            Event::Response { call, outcome } => Self::Answer {
                 call: *call,
                 outcome: outcome.clone(),
             },
@@ -44,7 +44,7 @@ impl From<EventForm> for Event {
     fn from(form: EventForm) -> Self {
         match form {
             EventForm::Start => Self::Start,
-            EventForm::Answer { call, outcome } => Self::Answer { call, outcome },
+            EventForm::Answer { call, outcome } => Self::Response { call, outcome },
             EventForm::Wake => Self::Wake,
             EventForm::Cancel => Self::Cancel,
         }
@@ -57,29 +57,28 @@ pub(crate) struct TraceRecorder {
     run: u64,
     seq: u64,
     chain: u64,
-    /// Of all lines so far.
+    /// The total size of all lines so far.
     bytes: usize,
-    waiting: Vec<TraceLine>,
+    buffered: Vec<TraceLine>,
 }
 
 impl TraceRecorder {
-    /// For a run that starts.
-    pub(crate) fn of_run(run: u64) -> Self {
+    pub(crate) fn new(run: u64) -> Self {
         Self {
             run,
             seq: 0,
             chain: chain_start(run),
             bytes: 0,
-            waiting: Vec::new(),
+            buffered: Vec::new(),
         }
     }
 
-    /// Adds a line. A trace that gets too long ends with the last line that was written.
-    pub(crate) fn line(&mut self, now: Time, event: &Event, effects: &[Effect]) {
+    /// Adds a line. If the trace exceeds its size limit, it ends with the last line that was already written.
+    pub(crate) fn record(&mut self, now: Time, event: &Event, effects: &[Effect]) {
         if self.bytes > MAX_TRACE_BYTES {
             return;
         }
-        let event = text(&EventForm::from(event));
+        let event = to_json(&EventForm::from(event));
         self.seq += 1;
         self.chain = next_chain(self.chain, now, &event, effects);
         let line = TraceLine {
@@ -91,20 +90,20 @@ impl TraceRecorder {
             chain: format!("{:016x}", self.chain),
         };
         self.bytes += line.bytes();
-        self.waiting.push(line);
+        self.buffered.push(line);
         if self.bytes > MAX_TRACE_BYTES {
-            self.waiting = Vec::new();
+            self.buffered = Vec::new();
         }
     }
 
-    /// Lines that are not written yet.
-    pub(crate) fn waiting(&self) -> &[TraceLine] {
-        &self.waiting
+    /// The lines that have not been written yet.
+    pub(crate) fn buffered(&self) -> &[TraceLine] {
+        &self.buffered
     }
 
-    /// Forgets the lines, because they were written.
-    pub(crate) fn written(&mut self) {
-        self.waiting.clear();
+    /// Discards the buffered lines after they have been written.
+    pub(crate) fn mark_written(&mut self) {
+        self.buffered.clear();
     }
 }
 
@@ -122,31 +121,31 @@ fn next_chain(chain: u64, now: Time, event: &str, effects: &[Effect]) -> u64 {
     hash_name(&line)
 }
 
-fn text(value: &impl Serialize) -> String {
+fn to_json(value: &impl Serialize) -> String {
     serde_json::to_string(value).expect("events and effects are plain data")
 }
 
 /// An effect with all its data, for the checksum.
 fn full_effect(effect: &Effect) -> String {
     match effect {
-        Effect::Call { call, .. } => format!("{} {}", effect_line(effect), text(&**call)),
+        Effect::Call { call, .. } => format!("{} {}", effect_line(effect), to_json(&**call)),
         Effect::Record(_) | Effect::WakeAt(_) | Effect::Notify(_) | Effect::Done(_) => {
             effect_line(effect)
         }
     }
 }
 
-/// An effect in one line, for people. Stored in traces, so old words stay.
+/// Renders an effect as one human-readable line. Traces store this text, so its wording must not change.
 fn effect_line(effect: &Effect) -> String {
     match effect {
-        Effect::Record(entry) => format!("record {}", text(entry)),
+        Effect::Record(entry) => format!("record {}", to_json(entry)),
         Effect::Call { id, call, deadline } => format!(
             "call {} {} {} on {} with key {} until {}",
             id.0, call.verb, call.target, call.adapter, call.key, deadline.0
         ),
         Effect::WakeAt(at) => format!("wake at {}", at.0),
-        Effect::Notify(notice) => format!("say {}", text(notice)),
-        Effect::Done(ending) => format!("done {}", text(ending)),
+        Effect::Notify(notice) => format!("say {}", to_json(notice)),
+        Effect::Done(ending) => format!("done {}", to_json(ending)),
     }
 }
 
@@ -162,14 +161,14 @@ mod tests {
     #[test]
     fn trace_ends_at_its_limit() {
         let error = ApiError::new(ErrorClass::Retryable, "x".repeat(MAX_TRACE_BYTES / 4));
-        let event = Event::Answer {
+        let event = Event::Response {
             call: CallId(1),
             outcome: Err(error),
         };
-        let mut recorder = TraceRecorder::of_run(1);
+        let mut recorder = TraceRecorder::new(1);
         for waiting in [1, 2, 3, 0, 0] {
-            recorder.line(Time(1), &event, &[]);
-            assert_eq!(recorder.waiting().len(), waiting);
+            recorder.record(Time(1), &event, &[]);
+            assert_eq!(recorder.buffered().len(), waiting);
         }
     }
 }

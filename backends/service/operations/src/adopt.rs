@@ -1,5 +1,5 @@
-//! `quorate adopt`: rebuilds a lost state from resources that carry the cluster's marks. Also
-//! detects a lost state for the commands that must not start without it.
+//! `quorate adopt`: rebuilds a lost state from the resources that are marked as the cluster's. Also detects a lost
+//! state for the commands that must not start without it.
 
 use crate::context::ClusterContext;
 use crate::error::OperationError;
@@ -15,19 +15,19 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::task::JoinSet;
 
-/// Identities of clusters, each with a provider or static host that has it.
+/// The UIDs of clusters, each with a provider or static host at which it was found.
 type FoundClusters = BTreeMap<u64, String>;
 
-/// Whether a cluster of this name exists that the state does not know.
-pub fn has_remains(context: &ClusterContext) -> Result<bool, OperationError> {
-    let store = state::read_state(&context.place)?;
+/// Whether a cluster with this name exists that the state does not track.
+pub fn has_untracked_cluster(context: &ClusterContext) -> Result<bool, OperationError> {
+    let store = state::read_state(&context.state_location)?;
     let world = context.open_world(store.as_ref())?;
     let unknown = runtime::until_stopped(context.messages, unknown_clusters(&world, None))?;
     Ok(!unknown.is_empty())
 }
 
-/// Rebuilds the state of the cluster that it finds, and returns its UID. `uid` chooses among several
-/// clusters. With `force`, it continues without unreachable providers and machines.
+/// Finds the cluster, rebuilds its state, and returns its UID. `uid` selects one of several clusters. With `force`,
+/// unreachable providers and machines are skipped.
 pub fn adopt_cluster(
     context: &ClusterContext,
     store: &mut StateStore,
@@ -39,7 +39,7 @@ pub fn adopt_cluster(
     if !journal.created_nothing() {
         let text = format!(
             "the state in {} already tracks the cluster, so there is nothing to adopt",
-            context.place.display()
+            context.state_location.display()
         );
         return Err(OperationError::Failed(text.into()));
     }
@@ -49,7 +49,7 @@ pub fn adopt_cluster(
     if journal.uid != Some(uid) {
         store.append(&[JournalEntry::Initialised { uid }])?;
     }
-    // Machines answer only if the identity is right, so the world is opened again with it.
+    // Machines respond only to the right cluster UID, so the world is reopened with it.
     let world = context.open_world(Some(store))?;
     let engine = runtime::until_stopped(context.messages, world.observe())??;
     let problems = unreachable(engine.observation().expect("the engine has observed"));
@@ -60,10 +60,9 @@ pub fn adopt_cluster(
     Ok(uid)
 }
 
-/// Clusters of this name that exist although the state has created nothing. Either the state is
-/// lost, or another cluster has the same name; a run would neither use nor delete its resources.
-/// With an observation, only providers and hosts that have answered it are asked, because the plan
-/// holds the others.
+/// Reports clusters with this name that exist although the state has created nothing. Either the state is lost, or
+/// another cluster has the same name; a run would neither use nor delete its resources. With an observation, only the
+/// providers and hosts that responded to it are queried, because the plan blocks the others.
 pub async fn unknown_clusters(
     world: &RealWorld,
     seen: Option<&Observation>,
@@ -72,13 +71,13 @@ pub async fn unknown_clusters(
     if !journal.created_nothing() {
         return Vec::new();
     }
-    // An interrupted run may have left nothing but its own marks. An interrupted adoption has no
-    // run, and has to be repeated.
+    // An interrupted run may have left only markers with its own UID. An interrupted adoption has no run, and must be
+    // repeated.
     let own = journal.uid.filter(|_| journal.runs > 0);
     let name = &world.manifest.metadata.name;
-    let problem = |(uid, place): (u64, String)| PreflightProblem {
+    let problem = |(uid, location): (u64, String)| PreflightProblem {
         what: format!(
-            "{place} already has a cluster named {name} (UID {uid:016x}), but this state does \
+            "{location} already has a cluster named {name} (UID {uid:016x}), but this state does \
              not track it"
         ),
         fix: "if that cluster is yours, give its state with `--state DIR`, or rebuild a lost \
@@ -94,8 +93,8 @@ pub async fn unknown_clusters(
     }
 }
 
-/// Finds every identity that has resources under the cluster's name. Skips hosts that do not
-/// answer, and with `force` also such providers.
+/// Finds the UID of every cluster that has resources under this cluster's name. Skips unreachable hosts, and with
+/// `force` also unreachable providers.
 async fn find_clusters(
     world: &RealWorld,
     seen: Option<&Observation>,
@@ -103,14 +102,14 @@ async fn find_clusters(
 ) -> Result<FoundClusters, PreflightProblem> {
     let mut found = FoundClusters::new();
     let cluster = &world.manifest.metadata.name;
-    let mut asked = JoinSet::new();
+    let mut queries = JoinSet::new();
     for (name, adapter) in &world.adapters {
         if seen.is_none_or(|seen| matches!(seen.providers.get(&**name), Some(Ok(_)))) {
             let (name, adapter) = (name.clone(), Arc::clone(adapter));
-            asked.spawn(async move { (retry::owners(&*adapter).await, name) });
+            queries.spawn(async move { (retry::owners(&*adapter).await, name) });
         }
     }
-    while let Some(response) = asked.join_next().await {
+    while let Some(response) = queries.join_next().await {
         let (owners, name) = response.expect("asking does not panic");
         let owners = match owners {
             Ok(owners) => owners,
@@ -128,14 +127,14 @@ async fn find_clusters(
             .filter(|owner| owner.cluster == *cluster && owner.provider == *name);
         found.extend(named.map(|owner| (owner.uid, format!("provider {name}"))));
     }
-    let mut asked = JoinSet::new();
+    let mut queries = JoinSet::new();
     for (machine, _, host) in static_hosts(&world.manifest) {
-        if seen.is_none_or(|seen| seen.answers(&machine)) {
+        if seen.is_none_or(|seen| seen.responds(&machine)) {
             let (hosts, address) = (Arc::clone(&world.hosts), host.address.clone());
-            asked.spawn(async move { (hosts.cluster_identity(&machine).await, address) });
+            queries.spawn(async move { (hosts.cluster_identity(&machine).await, address) });
         }
     }
-    while let Some(response) = asked.join_next().await {
+    while let Some(response) = queries.join_next().await {
         if let (Ok(Some(uid)), address) = response.expect("asking does not panic") {
             found.insert(uid, format!("host {address}"));
         }
@@ -143,28 +142,34 @@ async fn find_clusters(
     Ok(found)
 }
 
-/// Why it is not clear which cluster is adopted.
+/// Why no single cluster can be chosen for adoption.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 enum ClusterChoiceError {
     #[error("no provider and no host has resources of a cluster with this name")]
     NotFound,
-    #[error("no cluster has the UID {asked}; found: {}", listed(.found))]
-    Unknown { asked: String, found: FoundClusters },
+    #[error("no cluster has the UID {requested}; found: {}", listed(.found))]
+    Unknown {
+        requested: String,
+        found: FoundClusters,
+    },
     #[error("several clusters have this name: choose one with `--uid`: {}", listed(.0))]
     Several(FoundClusters),
 }
 
 fn listed(found: &FoundClusters) -> String {
-    let cluster = |(uid, place)| format!("{uid:016x} ({place})");
+    let cluster = |(uid, location)| format!("{uid:016x} ({location})");
     joined(found.iter().map(cluster), ", ")
 }
 
-fn choose_cluster(found: &FoundClusters, asked: Option<&str>) -> Result<u64, ClusterChoiceError> {
-    if let Some(asked) = asked {
-        let uid = u64::from_str_radix(asked, 16).ok();
+fn choose_cluster(
+    found: &FoundClusters,
+    requested: Option<&str>,
+) -> Result<u64, ClusterChoiceError> {
+    if let Some(requested) = requested {
+        let uid = u64::from_str_radix(requested, 16).ok();
         return uid.filter(|uid| found.contains_key(uid)).ok_or_else(|| {
             ClusterChoiceError::Unknown {
-                asked: asked.to_owned(),
+                requested: requested.to_owned(),
                 found: found.clone(),
             }
         });
@@ -176,7 +181,7 @@ fn choose_cluster(found: &FoundClusters, asked: Option<&str>) -> Result<u64, Clu
     }
 }
 
-/// Providers and machines that do not answer, although the new state needs their data.
+/// Reports the providers and machines that are unreachable, although the new state needs their data.
 fn unreachable(seen: &Observation) -> Vec<PreflightProblem> {
     let problem = |what: String| PreflightProblem {
         what,
@@ -220,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn unreachable_names_each_machine_without_an_answer() {
+    fn unreachable_names_each_machine_without_a_response() {
         let fault = ApiError::new(ErrorClass::Retryable, "no route to host");
         let mut seen = Observation::default();
         seen.providers.insert("htz".to_owned(), Ok(Vec::new()));

@@ -10,7 +10,7 @@ use crate::unfinished::{self, WritableData};
 use crate::world::RealWorld;
 use crate::{backup, recover, runtime, state};
 use quorate_adapter_contract::PreflightProblem;
-use quorate_cluster::ClusterAuthorities;
+use quorate_cluster::ClusterCas;
 use quorate_driver::{DriveError, RunObserver, RunResult, drive};
 use quorate_model::observation::Observation;
 use quorate_reconcile::engine::Mode;
@@ -20,23 +20,23 @@ use quorate_state::StateStore;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// What the user has asked for, and agreed to in advance.
+/// The options of an operation, including the approvals that the user has given in advance.
 #[derive(Default)]
 pub struct ApplyOptions {
     /// The fingerprint of a saved plan. No other plan is executed.
     pub saved_plan: Option<u64>,
-    /// Whether to continue without a question.
+    /// Whether to continue without a prompt.
     pub yes: bool,
     /// The code that allows protected removals.
     pub confirmation_code: Option<u64>,
-    /// The providers whose resources the user has given up.
+    /// The providers whose resources the user has declared lost.
     pub lost_providers: Vec<String>,
-    /// Whether a refused login ends the operation. Commands for emergencies continue at the other providers.
+    /// Whether a refused login aborts the operation. Emergency commands instead continue at the other providers.
     pub needs_logins: bool,
     /// Whether to continue despite the quorum guard and an unfinished restore.
     pub force: bool,
-    /// The CAs of a lost cluster. The operation then ends when the first control plane node has them.
-    pub recovered_cas: Option<Arc<ClusterAuthorities>>,
+    /// The CAs of a lost cluster. If set, the operation finishes as soon as the first control plane node has them.
+    pub recovered_cas: Option<Arc<ClusterCas>>,
     /// Whether the cluster exists only for a test, and so needs no mesh test, backup or cleanup of its records.
     pub is_temporary: bool,
 }
@@ -58,10 +58,10 @@ pub trait ApplyFrontend {
     /// Starts to show the progress of the run.
     fn start_progress(&self) -> Self::Progress;
 
-    /// Stops showing it.
-    fn end_progress(&self, progress: &mut Self::Progress);
+    /// Stops showing the progress.
+    fn stop_progress(&self, progress: &mut Self::Progress);
 
-    /// Shows how the run has ended. Its result is that of the operation.
+    /// Shows how the run has finished. The return value becomes the result of the operation.
     fn summarize(
         &self,
         ended: Result<RunResult, DriveError>,
@@ -74,13 +74,13 @@ pub trait ApplyFrontend {
 
 /// Applies or destroys a cluster.
 pub struct ApplyOperation<'a, F> {
-    /// Describes this process to others that want the state.
+    /// Describes this process to other processes that try to lock the state.
     pub command: &'a str,
     /// The cluster.
     pub context: ClusterContext,
     /// Whether the cluster is applied or destroyed.
     pub mode: Mode,
-    /// What the user has asked for.
+    /// The user's options.
     pub options: ApplyOptions,
     /// Shows the operation to the user.
     pub frontend: &'a F,
@@ -91,7 +91,7 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
     pub fn run(&self) -> Result<(), OperationError> {
         let report = |error: OperationError| error.report(self.context.messages);
         let mut store = self.context.lock_state(self.command)?;
-        // A recovered cluster continues the lost one.
+        // A recovered cluster keeps the identity of the lost one.
         if self.options.recovered_cas.is_none() {
             self.prepare_state(&mut store).map_err(report)?;
         }
@@ -99,15 +99,17 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
         runtime::block_on(async { self.execute(&world, &mut store).await.map_err(report) })
     }
 
-    /// Lists the unfinished operations, and fails if one of them forbids this one. A cluster that follows a
-    /// destroyed one gets a new identity.
+    /// Lists the unfinished operations, and fails if one of them blocks this operation. A cluster that is applied after
+    /// a destroy gets a new identity.
     fn prepare_state(&self, store: &mut StateStore) -> Result<(), OperationError> {
         let command_line = |it: &str| self.frontend.command_line(it);
         let operations = unfinished::recorded(store, &self.context.manifest, &command_line);
-        self.context.messages.write(&unfinished::text(&operations));
+        self.context
+            .messages
+            .write(&unfinished::render(&operations));
         if self.mode == Mode::Apply {
             let alternative = "; if the restore cannot be finished, `quorate apply --force-quorum` continues without it";
-            let obstacle = unfinished::obstacle(&operations, alternative);
+            let obstacle = unfinished::blocking_problem(&operations, alternative);
             require_none(Vec::from_iter(obstacle.filter(|_| !self.options.force)))?;
             state::renew_identity(store)?;
         }
@@ -119,7 +121,7 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
         world.safeguards.confirmed = self.options.confirmation_code;
         world.safeguards.lost_providers = self.options.lost_providers.iter().cloned().collect();
         for provider in &self.options.lost_providers {
-            world.logins.give_up(provider);
+            world.logins.allow_any_account(provider);
         }
         if self.mode == Mode::Apply && !world.refusals.is_empty() {
             return Err(OperationError::Problems(world.refusals));
@@ -136,33 +138,33 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
         let signals = &mut runtime::signals()?;
         let confirmation = self.confirm_plan(world, self.writable_data(store));
         let fingerprint = runtime::unless_stopped(messages, signals, confirmation).await??;
-        store.remember_accounts(&world.logins.accounts())?;
+        store.save_accounts(&world.logins.accounts())?;
 
-        let begun = Instant::now();
+        let started = Instant::now();
         let mut progress = frontend.start_progress();
         let task = world.task(self.mode, fingerprint, options.force);
-        let ended = if let Some(cas) = &options.recovered_cas {
+        let finished = if let Some(cas) = &options.recovered_cas {
             recover::drive_until_initialized(task, cas, world, store, &mut progress, signals).await
         } else {
-            drive(task, store, &world.ports, &mut progress, signals).await
+            drive(task, store, &world.driver_adapters, &mut progress, signals).await
         };
-        frontend.end_progress(&mut progress);
+        frontend.stop_progress(&mut progress);
         if options.recovered_cas.is_some() && recover::is_initialized(store) {
             return Ok(());
         }
-        let took = begun.elapsed();
+        let took = started.elapsed();
 
-        let converged = ended.as_ref().ok();
-        let converged = converged.filter(|it| it.ending == EngineExit::Converged);
+        let converged = finished.as_ref().ok();
+        let converged = converged.filter(|it| it.exit == EngineExit::Converged);
         let Some(RunResult { engine, .. }) = converged.filter(|_| !options.is_temporary) else {
-            return frontend.summarize(ended, took, store, &progress, &[]);
+            return frontend.summarize(finished, took, store, &progress, &[]);
         };
         if self.mode == Mode::Destroy {
             unfinished::discard_restores(store, messages);
-            return frontend.summarize(ended, took, store, &progress, &[]);
+            return frontend.summarize(finished, took, store, &progress, &[]);
         }
         let mesh = mesh_health::after_apply(world, engine, signals, messages).await;
-        let result = frontend.summarize(ended, took, store, &progress, &mesh);
+        let result = frontend.summarize(finished, took, store, &progress, &mesh);
         backup::after_apply(world, store, messages).await;
         result
     }
@@ -173,11 +175,11 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
             return None;
         }
         let command_line = |it: &str| self.frontend.command_line(it);
-        WritableData::of(store, &self.context.manifest, &command_line)
+        WritableData::find(store, &self.context.manifest, &command_line)
     }
 }
 
-/// Says that something has changed since the plan was shown.
+/// The problem to report if the manifest or the cluster has changed since the plan was shown.
 pub fn stale_plan(shown: u64, found: u64) -> PreflightProblem {
     PreflightProblem {
         what: format!(

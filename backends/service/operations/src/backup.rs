@@ -1,9 +1,9 @@
-//! Uploads the newest snapshot of etcd to the bucket that the manifest or the command line names, with
-//! the keys that a cluster needs to come back as itself.
+//! Uploads the newest etcd snapshot to the bucket that the manifest or the command line names, together with the keys
+//! that are needed to recover the cluster with its identity.
 
 use crate::messages::Messages;
 use crate::world::RealWorld;
-use crate::{snapshot_folder, state};
+use crate::{snapshot_dir, state};
 use quorate_backup::{BackupBucket, BackupError, Recipients, SecretFile};
 use quorate_bucket::{BucketUrl, InvalidBucketUrl};
 use quorate_cluster::{ClusterAdapter, EncryptionKeys, SnapshotDir};
@@ -33,7 +33,7 @@ pub enum SnapshotError {
     Store(#[from] StoreError),
 }
 
-/// Where backups go, and who can read them.
+/// The destination of a cluster's etcd backups, and the recipients who can decrypt them.
 pub struct EtcdBackups {
     bucket: BackupBucket,
     recipients: Recipients,
@@ -62,11 +62,11 @@ impl EtcdBackups {
         uid: u64,
         messages: Messages,
     ) -> Result<Self, SnapshotError> {
-        let place = BucketUrl::parse(&backups.to)?;
+        let url = BucketUrl::parse(&backups.to)?;
         state::warn_if_unencrypted(&backups.to, messages);
 
         Ok(Self {
-            bucket: BackupBucket::open(&place, cluster)?,
+            bucket: BackupBucket::open(&url, cluster)?,
             recipients: Recipients::parse(&backups.recipients)?,
             // Validation already refuses 0.
             keep: backups.keep.max(1) as usize,
@@ -76,7 +76,7 @@ impl EtcdBackups {
     }
 
     /// The names of this cluster's backups.
-    async fn own(&self) -> Result<Vec<String>, SnapshotError> {
+    async fn list_own(&self) -> Result<Vec<String>, SnapshotError> {
         let all = self.bucket.list().await?;
         let own = all
             .into_iter()
@@ -84,53 +84,56 @@ impl EtcdBackups {
         Ok(own.map(|backup| backup.name).collect())
     }
 
-    /// Uploads the newest snapshot of this directory, unless the bucket has it already. Returns its
-    /// file; none if there is no snapshot.
+    /// Uploads the newest snapshot in a directory, unless the bucket already has it. Returns the snapshot's file, or
+    /// `None` if there is no snapshot.
     pub async fn upload_newest(
         &self,
         cluster: &ClusterAdapter,
         addresses: &[(ResourceId, Ipv4Addr)],
         from: &SnapshotDir,
     ) -> Result<Option<PathBuf>, SnapshotError> {
-        let Some(path) = newest(from, &self.cluster) else {
+        let Some(path) = newest_snapshot(from, &self.cluster) else {
             return Ok(None);
         };
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        if self.own().await?.iter().any(|known| **known == *name) {
+        if self.list_own().await?.iter().any(|known| **known == *name) {
             return Ok(Some(path));
         }
-        let authorities = cluster.authorities(addresses).await?;
+        let cas = cluster.read_cas(addresses).await?;
         let secret = |(path, pem): (&str, &str)| SecretFile {
             path: path.to_owned(),
             contents: Zeroizing::new(pem.as_bytes().to_vec()),
         };
-        let mut beside: Vec<_> = authorities.files().map(secret).collect();
+        let mut secrets: Vec<_> = cas.files().map(secret).collect();
         if let Some(keys) = cluster.keys_of_snapshot(addresses, &path).await? {
-            beside.push(secret((EncryptionKeys::FILE, keys.text().as_str())));
+            secrets.push(secret((EncryptionKeys::FILE, keys.text().as_str())));
         }
         self.bucket
-            .store(self.uid, &name, &path, beside, &self.recipients, self.keep)
+            .store(self.uid, &name, &path, secrets, &self.recipients, self.keep)
             .await?;
         Ok(Some(path))
     }
 }
 
-/// Uploads a snapshot after a successful apply, if the manifest wants backups. It is a new one if the
-/// apply has changed something or the cluster has no backup yet: an older one may be of a cluster that was
-/// incomplete, or was destroyed since.
+/// Uploads a snapshot after a successful apply, if the manifest configures backups. Takes a new snapshot if the apply
+/// has changed something or the cluster has no backup yet, because an older snapshot may be from a cluster that was
+/// incomplete or has since been destroyed.
 pub(crate) async fn after_apply(world: &RealWorld, store: &StateStore, messages: Messages) {
     let done = async {
         let Some(cluster) = &world.cluster else {
             return Ok(());
         };
-        let folder = snapshot_folder::claim(&state::local_dir_of(store), world.uid);
+        let dir = snapshot_dir::claim(&state::local_dir_of(store), world.uid);
         let Some(backups) = EtcdBackups::of(&world.manifest, world.uid, messages)? else {
             return Ok(());
         };
-        let from = SnapshotDir::new(folder, snapshot_folder::kept(&world.manifest));
+        let from = SnapshotDir::new(dir, snapshot_dir::keep_count(&world.manifest));
         let addresses = world.addresses(store);
         let changed = store.journal()?.len() > world.journal.len();
-        if changed || newest(&from, &backups.cluster).is_none() || backups.own().await?.is_empty() {
+        if changed
+            || newest_snapshot(&from, &backups.cluster).is_none()
+            || backups.list_own().await?.is_empty()
+        {
             cluster.snapshot(&addresses, &from).await?;
         }
         backups.upload_newest(cluster, &addresses, &from).await?;
@@ -145,12 +148,12 @@ pub(crate) async fn after_apply(world: &RealWorld, store: &StateStore, messages:
     }
 }
 
-/// What the manifest says about backups.
+/// The manifest's settings for etcd backups.
 pub fn backup_of(manifest: &Manifest) -> Option<&EtcdBackup> {
     manifest.spec.kubernetes.as_ref()?.etcd.backup.as_ref()
 }
 
 /// The newest snapshot in a directory.
-pub fn newest(from: &SnapshotDir, cluster: &str) -> Option<PathBuf> {
+pub fn newest_snapshot(from: &SnapshotDir, cluster: &str) -> Option<PathBuf> {
     from.files_of(cluster).ok()?.pop()
 }

@@ -1,6 +1,6 @@
-//! One archive for a bug report, with the manifest, the status and the logs of all machines.
+//! A support bundle: one archive for a bug report, with the manifest, the status and the logs of all machines.
 //!
-//! It is needed when things are broken, so what cannot be read is named in the archive, and the rest is written.
+//! A bundle is needed when things are broken, so it lists the files that cannot be read and includes the rest.
 
 use crate::context::ClusterContext;
 use crate::error::OperationError;
@@ -20,10 +20,10 @@ use std::io;
 use std::sync::Arc;
 use tokio::task::JoinSet;
 
-/// The name of a file, and its text or why that is missing.
+/// The name of a file, and its text or the reason why it is missing.
 type Part = (String, Result<String, MissingPart>);
 
-/// Why the archive lacks a file.
+/// Why a file is missing from the archive.
 #[derive(Debug, thiserror::Error)]
 enum MissingPart {
     #[error("`quorate status` failed")]
@@ -34,7 +34,7 @@ enum MissingPart {
     Logs(ApiError),
 }
 
-/// The files of an archive, without the secrets that were recognized.
+/// The files of an archive, with all recognized secrets removed.
 pub struct SupportBundle {
     parts: Vec<Part>,
     filter: SecretFilter,
@@ -43,7 +43,7 @@ pub struct SupportBundle {
 }
 
 impl SupportBundle {
-    /// Reads the state and the logs. `status` is missing if the cluster could not be observed.
+    /// Reads the state and the logs. `status` is `None` if the cluster could not be observed.
     pub fn collect(
         context: &ClusterContext,
         machines: &KnownMachines,
@@ -53,7 +53,7 @@ impl SupportBundle {
         let known = provider_secrets(&context.manifest);
         let filter = SecretFilter::new(known.values().map(|it| it.reveal()));
         let document = |name: &str, value: Result<Value, MissingPart>| {
-            let text = value.map(|it| format!("{:#}\n", filter.json(it)));
+            let text = value.map(|it| format!("{:#}\n", filter.redact_json(it)));
             (name.to_owned(), text)
         };
         let mut parts = vec![
@@ -61,10 +61,10 @@ impl SupportBundle {
             document("state.json", state),
             document("status.json", status.ok_or(MissingPart::Status)),
         ];
-        let logs = runtime::until_stopped(context.messages, logs(machines))?;
+        let logs = runtime::until_stopped(context.messages, read_logs(machines))?;
         let logs_read = logs.iter().filter(|(_, text)| text.is_ok()).count();
         let logs = logs.into_iter();
-        parts.extend(logs.map(|(name, text)| (name, text.map(|it| filter.text(&it)))));
+        parts.extend(logs.map(|(name, text)| (name, text.map(|it| filter.redact_text(&it)))));
         Ok(Self {
             parts,
             filter,
@@ -72,7 +72,7 @@ impl SupportBundle {
         })
     }
 
-    /// Compresses the files, and warns of each missing one. `about` is the beginning of `about.txt`.
+    /// Compresses the files, and warns of each missing one. `about` is the start of `about.txt`.
     pub fn into_archive(
         self,
         mut about: String,
@@ -82,7 +82,7 @@ impl SupportBundle {
         let (mut parts, filter) = (self.parts, self.filter);
         for (name, text) in &parts {
             if let Err(why) = text {
-                let line = plain(&filter.text(&format!("{name} is missing: {why}")));
+                let line = plain(&filter.redact_text(&format!("{name} is missing: {why}")));
                 messages.write(&format!("warning: {line}\n"));
                 about.push_str(&format!("{line}\n"));
             }
@@ -92,7 +92,7 @@ impl SupportBundle {
     }
 }
 
-async fn logs(machines: &KnownMachines) -> Vec<Part> {
+async fn read_logs(machines: &KnownMachines) -> Vec<Part> {
     let mut reading = JoinSet::new();
     for id in &machines.ids {
         let (id, hosts) = (id.clone(), Arc::clone(&machines.hosts));

@@ -1,4 +1,4 @@
-//! The engine decides on what the cluster adapter reads from an API server.
+//! Tests of the engine's decisions on data that the cluster adapter reads from an API server.
 
 mod large_cluster;
 mod stateful_set;

@@ -14,8 +14,8 @@ pub struct ClusterContext {
     /// The desired state of the cluster.
     pub manifest: Arc<Manifest>,
     /// The directory or the bucket with the state.
-    pub place: PathBuf,
-    /// The agent for machines, or a directory of agents. The default is the embedded agents.
+    pub state_location: PathBuf,
+    /// The agent program for machines, or a directory of agents. Defaults to the embedded agents.
     pub agent: Option<PathBuf>,
     /// Receives progress and warnings.
     pub messages: Messages,
@@ -27,25 +27,25 @@ impl ClusterContext {
         &self.manifest.metadata.name
     }
 
-    /// Opens the state for changes. `command` describes this process to others.
+    /// Locks and opens the state for writing. `command` describes this process to other processes.
     pub fn lock_state(&self, command: &str) -> Result<StateStore, StoreError> {
-        state::open_state(&self.place, self.name(), command, self.messages)
+        state::open_state(&self.state_location, self.name(), command, self.messages)
     }
 
     /// Opens the state for reading, and fails if the cluster has none.
     pub(crate) fn existing_state(&self) -> Result<StateStore, OperationError> {
-        let (name, place) = (self.name(), self.place.display());
-        let store = state::read_state(&self.place)?;
+        let (name, location) = (self.name(), self.state_location.display());
+        let store = state::read_state(&self.state_location)?;
         store.filter(|it| it.cluster() == name).ok_or_else(|| {
             let why = format!(
-                "{place} has no state of {name}: run `quorate apply` first, or name the state with \
+                "{location} has no state of {name}: run `quorate apply` first, or name the state with \
                  `--state`"
             );
             OperationError::Failed(why.into())
         })
     }
 
-    /// Opens everything that the manifest names.
+    /// Opens the adapters for everything that the manifest names.
     pub fn open_world(&self, store: Option<&StateStore>) -> Result<RealWorld, OperationError> {
         RealWorld::open(&self.manifest, store, self.agent.as_deref())
             .map_err(OperationError::Problems)

@@ -1,14 +1,14 @@
-//! Why an operation ends without its result.
+//! The error type of operations.
 
 use crate::messages::Messages;
 use quorate_adapter_contract::PreflightProblem;
 
-/// Why an operation ends without its result.
+/// Why an operation did not produce its result.
 #[derive(Debug)]
 pub enum OperationError {
-    /// The user has stopped it, or has not confirmed it. This needs no further message.
+    /// The user has stopped the operation, or has not confirmed it. This needs no further message.
     Stopped,
-    /// It has failed, and the cause was already written.
+    /// The operation has failed, and the cause was already written.
     Reported,
     /// Problems that the user can fix.
     Problems(Vec<PreflightProblem>),

@@ -7,7 +7,7 @@ use quorate_cluster::{ClusterListing, KubeconfigSearch, ListingError};
 use quorate_kubernetes::{Kind, Objects, Unknown, UnknownReason};
 use std::collections::BTreeSet;
 
-/// It has the maximum size of each node group. Most clusters do not have it.
+/// The ConfigMap with the maximum size of each node group. Most clusters do not have it.
 const AUTOSCALER_STATUS: &str =
     "/api/v1/namespaces/kube-system/configmaps/cluster-autoscaler-status";
 
@@ -26,8 +26,8 @@ pub enum ObjectsError {
     AutoscalerStatus(ListingError),
 }
 
-/// Adds the objects of a cluster to `objects`, and also returns the name of its context. Without
-/// `namespaces`, it reads all of them. The caller has to validate their names.
+/// Adds the objects of a cluster to `objects`, and also returns the name of the kubeconfig context. If `namespaces` is
+/// empty, reads all namespaces. The caller must validate their names.
 pub async fn read_objects(
     search: &KubeconfigSearch,
     context: Option<&str>,
@@ -47,8 +47,8 @@ pub async fn read_objects(
     let mut take = |mut object: &[u8]| objects.read(&mut object);
     match cluster.list(AUTOSCALER_STATUS, &mut take).await {
         Ok(()) | Err(ListingError::NotFound(_)) => {}
-        // A dump does not have it either.
-        Err(ListingError::Denied(_)) => objects.note(Unknown {
+        // A dump does not include this ConfigMap either, so the verdict is not affected.
+        Err(ListingError::Denied(_)) => objects.add_unknown(Unknown {
             changes_verdict: false,
             ..Unknown::new(
                 UnknownReason::DeniedList,
@@ -98,7 +98,7 @@ async fn list(
                 ""
             };
             messages.line(&format!("warning: {why}{hint}"));
-            objects.deny(kind);
+            objects.record_denied(kind);
             Ok(())
         }
     }

@@ -14,7 +14,7 @@ use quorate_reconcile::journal::JournalState;
 use quorate_state::{StateStore, unix_ms};
 use std::sync::Arc;
 
-/// Forgets a machine and its host key. `force` skips the check whether it still exists.
+/// Forgets a machine and its host key. `force` skips checking whether the machine still exists.
 pub fn forget(
     store: &mut StateStore,
     machine: &ResourceId,
@@ -32,7 +32,7 @@ pub fn forget(
     let entry = forget_machine(&state, seen.as_ref(), machine, reason, unix_ms());
     let entry = entry.map_err(|why| match why {
         ForgetRefusal::UnknownMachine { .. } => OperationError::from(why),
-        ForgetRefusal::Answers { .. }
+        ForgetRefusal::Reachable { .. }
         | ForgetRefusal::Failing { .. }
         | ForgetRefusal::Listed { .. }
         | ForgetRefusal::ProviderUnreachable { .. } => {

@@ -1,4 +1,4 @@
-//! Manifests of earlier runs, from the state.
+//! Reads the manifests of earlier runs from the state.
 
 use quorate_adapter_contract::PreflightProblem;
 use quorate_manifest::manifest::{Dns, Manifest, ProviderKind};
@@ -9,16 +9,17 @@ use quorate_state::{RunRecord, StateStore, StoreError};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// After so many changes that did not end, a plan no longer knows the old values of a machine.
-const RECENT: usize = 5;
+/// The number of distinct manifests to keep. After this many unfinished changes, a plan no longer knows a machine's old
+/// values.
+const MAX_RECENT: usize = 5;
 
-/// Why a state does not give the manifest of its last run.
+/// Why the manifest of a state's last run cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum LastManifestError {
     /// The state cannot be read.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// Another release has stored the manifest in another form.
+    /// Another release has stored the manifest in a different format.
     #[error(
         "this version cannot read the manifest of run {run} ({source}): give it as a file, or \
          apply it again"
@@ -31,8 +32,8 @@ pub enum LastManifestError {
     },
 }
 
-/// The manifest of the last run in a state. Older ones are never used instead, because they may
-/// lack machines that were created later.
+/// The manifest of the last run in a state. Never falls back to an older manifest, which may be missing machines that
+/// were created later.
 pub fn last_manifest(store: &StateStore) -> Result<Option<Manifest>, LastManifestError> {
     let runs = store.runs()?;
     let last = runs.last().map(|run| {
@@ -44,24 +45,28 @@ pub fn last_manifest(store: &StateStore) -> Result<Option<Manifest>, LastManifes
     last.transpose()
 }
 
-/// The manifests of all runs in a state, newest first. They say how to reach hosts that the current
-/// manifest no longer has. Manifests that only an earlier version can read are left out; their
-/// hosts are reached like created machines.
+/// The manifests of all runs in a state, newest first. They describe how to reach hosts that the current manifest no
+/// longer has. Manifests that only an earlier version can read are omitted; their hosts are reached like machines that
+/// a provider has created.
 pub(crate) fn former_manifests(store: &StateStore) -> Result<Vec<Manifest>, StoreError> {
     let runs = store.runs()?;
-    let understood = runs.iter().rev().filter_map(|run| manifest_of(run).ok());
-    Ok(understood.collect())
+    let readable = runs.iter().rev().filter_map(|run| manifest_of(run).ok());
+    Ok(readable.collect())
 }
 
-/// The last of them that differ.
+/// The most recent distinct manifests, newest first.
 pub(crate) fn recent_manifests(store: &StateStore) -> Result<Vec<Arc<Manifest>>, StoreError> {
     let mut manifests = former_manifests(store)?;
     manifests.dedup();
-    Ok(manifests.into_iter().take(RECENT).map(Arc::new).collect())
+    Ok(manifests
+        .into_iter()
+        .take(MAX_RECENT)
+        .map(Arc::new)
+        .collect())
 }
 
-/// DNS entries of earlier manifests with names that still exist. A provider has to know their zones
-/// to find and delete these names.
+/// The DNS entries of earlier manifests whose records still exist. A provider must know their zones to find and delete
+/// these records.
 pub(crate) fn former_records(former: &[Manifest], journal: &JournalState) -> Vec<Dns> {
     let exists = |cluster: &str, dns: &Dns| {
         let mut ids = dns
@@ -69,24 +74,25 @@ pub(crate) fn former_records(former: &[Manifest], journal: &JournalState) -> Vec
             .map(|name| record_id(cluster, &dns.provider, &name));
         ids.any(|id| journal.created.contains(&id))
     };
-    let mut names = Vec::new();
+    let mut records = Vec::new();
     for manifest in former {
         let entries = manifest.spec.dns.iter();
         let existing = entries.filter(|dns| exists(&manifest.metadata.name, dns));
-        names.extend(existing.cloned());
+        records.extend(existing.cloned());
     }
-    names
+    records
 }
 
-/// Providers that keep names of the last manifest, and that the new one lacks: nothing could delete their records.
-/// Older manifests do not count, so that a provider that is gone for good can be given up in two steps.
+/// Reports providers that host DNS records of the last manifest but are missing from the new one, so that nothing could
+/// delete those records. Older manifests are ignored, so that a provider that is permanently gone can be dropped in two
+/// steps.
 pub(crate) fn abandoned_records(
     manifest: &Manifest,
     former: &[Manifest],
     journal: &JournalState,
 ) -> Vec<PreflightProblem> {
-    let names = former_records(former.get(..1).unwrap_or_default(), journal);
-    let mut providers: BTreeSet<_> = names.iter().map(|dns| &dns.provider).collect();
+    let records = former_records(former.get(..1).unwrap_or_default(), journal);
+    let mut providers: BTreeSet<_> = records.iter().map(|dns| &dns.provider).collect();
     // A static provider has no API.
     let usable = || {
         manifest
@@ -109,8 +115,8 @@ pub(crate) fn abandoned_records(
     providers.into_iter().map(problem).collect()
 }
 
-/// The manifest with which `kubeadm init` ran. None if there is no cluster, if it was adopted, or if
-/// only an earlier version can read the manifest.
+/// The manifest with which `kubeadm init` ran. `None` if there is no cluster, if the cluster was adopted, or if only an
+/// earlier version can read the manifest.
 pub(crate) fn initial_manifest(
     store: &StateStore,
     journal: &[JournalEntry],
@@ -185,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn former_names_are_those_that_still_exist() {
+    fn former_records_are_those_that_still_exist() {
         let manifest = |zone: &str| -> Manifest {
             let dns = json!({"provider": "ns", "zone": zone, "hostname": "www",
                              "loadBalancer": "web"});
@@ -212,7 +218,7 @@ mod tests {
                 .what
                 .starts_with("provider ns still has DNS records")
         );
-        // The advice: one run with the provider, and without its entries.
+        // Follow the advice: one run with the provider, but without its entries.
         let mut kept = former[0].clone();
         kept.spec.dns.clear();
         let provider = json!({"name": "ns", "type": "cloudflare"});

@@ -1,7 +1,7 @@
 //! The health of a running cluster, for `quorate status` and the metrics of `quorate run`.
 //!
-//! Reading order: `network` (what the machines report), `incident` and `diagnosis` (the smallest explanation of
-//! that), and `survey` with `outage` (an observation that does not wait for a provider that is down).
+//! Reading order: `network` (the machines' reports), `incident` and `diagnosis` (the smallest set of faults that
+//! explains them), and `survey` with `outage` (an observation that does not wait for a provider that is down).
 
 mod diagnosis;
 mod incident;

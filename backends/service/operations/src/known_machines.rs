@@ -1,5 +1,5 @@
-//! The machines that the state and the manifest know, and ssh to them. No provider is asked, so this works
-//! without their credentials, and while they are down.
+//! The machines that the state and the manifest know, and SSH access to them. No provider is queried, so this works
+//! without the providers' credentials, and while they are down.
 
 use crate::context::ClusterContext;
 use crate::error::OperationError;
@@ -14,10 +14,10 @@ use quorate_state::StateStore;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// How many machines a message names.
-const MOST_NAMES: usize = 20;
+/// The maximum number of machines that a message lists.
+const MAX_NAMES: usize = 20;
 
-/// Why a name means no machine.
+/// Why a name does not identify exactly one machine.
 #[derive(Debug, thiserror::Error)]
 pub enum MachineNameError {
     #[error("{cluster} has no machines")]
@@ -33,22 +33,22 @@ pub enum MachineNameError {
 }
 
 fn first_names(ids: &[ResourceId]) -> String {
-    let more = if ids.len() > MOST_NAMES { ", ..." } else { "" };
-    joined(ids.iter().take(MOST_NAMES), ", ") + more
+    let more = if ids.len() > MAX_NAMES { ", ..." } else { "" };
+    joined(ids.iter().take(MAX_NAMES), ", ") + more
 }
 
 /// The machines of a cluster.
 pub struct KnownMachines {
-    /// Those in the inventory, and the existing hosts of the manifest.
+    /// The machines in the inventory, and the existing hosts of the manifest.
     pub ids: BTreeSet<ResourceId>,
-    /// Reaches them over SSH.
+    /// The adapter that reaches the machines over SSH.
     pub hosts: Arc<MachineAdapter>,
     /// The state, opened for reading.
     pub store: StateStore,
 }
 
 impl KnownMachines {
-    /// Reads them from the state.
+    /// Reads the machines from the state.
     pub fn open(context: &ClusterContext) -> Result<Self, OperationError> {
         Self::open_with(context, |hosts| hosts)
     }
@@ -59,7 +59,7 @@ impl KnownMachines {
     ) -> Result<Self, OperationError> {
         let (manifest, store) = (&context.manifest, context.existing_state()?);
         let (stored, mut problems) = (StoredCluster::read(manifest, Some(&store))?, Vec::new());
-        let hosts = stored.hosts(manifest, Some(&store), None, &mut problems);
+        let hosts = stored.open_hosts(manifest, Some(&store), None, &mut problems);
         for problem in &problems {
             let (what, fix) = (plain(&problem.what), plain(&problem.fix));
             context
@@ -74,18 +74,18 @@ impl KnownMachines {
         })
     }
 
-    /// The machine that a person means: by its id with or without the cluster, its node's name, or its address.
-    pub fn named(&self, name: &str) -> Result<&ResourceId, MachineNameError> {
+    /// Finds a machine by its ID (with or without the cluster's name), its node's name, or its address.
+    pub fn find(&self, name: &str) -> Result<&ResourceId, MachineNameError> {
         let cluster = self.store.cluster();
-        let ways: [&dyn Fn(&ResourceId) -> bool; 3] = [
+        let matchers: [&dyn Fn(&ResourceId) -> bool; 3] = [
             &|id| id.as_str() == name || id.as_str() == format!("{cluster}/{name}"),
             &|id| node_name(id) == name,
             &|id| (self.hosts.login(id)).is_ok_and(|it| it.destination.address == name),
         ];
-        let fitting = |way: &&dyn Fn(&ResourceId) -> bool| -> Vec<_> {
-            self.ids.iter().filter(|id| way(id)).collect()
+        let matching = |matcher: &&dyn Fn(&ResourceId) -> bool| -> Vec<_> {
+            self.ids.iter().filter(|id| matcher(id)).collect()
         };
-        let found = ways.iter().map(fitting).find(|it| !it.is_empty());
+        let found = matchers.iter().map(matching).find(|it| !it.is_empty());
         let (cluster, name) = (cluster.to_owned(), name.to_owned());
         Err(match found {
             Some(found) if found.len() == 1 => return Ok(found[0]),

@@ -1,8 +1,8 @@
 //! Assembles the real world, and runs operations on a real cluster, such as adoption, backup and restore.
 //!
-//! Start with [`world`], which opens the adapters of a manifest, and with [`ClusterContext`]. Most other
-//! modules have the logic of one command. This crate knows no command line and no terminal: it writes
-//! to [`Messages`], and its caller asks the user.
+//! Start with [`world`], which opens the adapters of a manifest, and with [`ClusterContext`]. Most other modules have
+//! the logic of one command. This crate knows no command line and no terminal: it writes to [`Messages`], and leaves
+//! prompts to its caller.
 
 pub mod adopt;
 pub mod apply;
@@ -35,7 +35,7 @@ pub mod round_trips;
 pub mod runtime;
 mod secret_filter;
 pub mod secrets;
-pub mod snapshot_folder;
+pub mod snapshot_dir;
 pub mod state;
 pub mod trial;
 pub mod unfinished;

@@ -15,9 +15,9 @@ use quorate_reconcile::engine::Engine;
 use serde::Serialize;
 use std::time::Duration;
 
-/// A silent peer takes 3 s, and the login a few more. `quorate status` tests slower machines.
+/// An unreachable peer takes 3 s to test, and the login a few more. Slower machines are left to `quorate status`.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
-/// That time is allowed once for each group of this many machines, because SSH sessions are limited.
+/// `CHECK_TIMEOUT` is allowed once for each group of this many machines, because SSH sessions are limited.
 const MACHINES_PER_GROUP: usize = 32;
 
 /// The results of one machine.
@@ -25,18 +25,19 @@ const MACHINES_PER_GROUP: usize = 32;
 pub struct MeshStatus {
     /// The machine that has sent the packets.
     pub machine: ResourceId,
-    /// Peers from which large packets come back.
-    pub well: usize,
-    /// Problems with other peers, in words.
+    /// The number of peers whose tunnels have no problem, even with large packets.
+    #[serde(rename = "well")]
+    pub healthy_peers: usize,
+    /// Descriptions of the problems with the other peers.
     pub trouble: Vec<String>,
-    /// The slowest round trip, in milliseconds.
+    /// The longest round-trip time, in milliseconds.
     pub rtt_ms: Option<f64>,
-    /// The oldest handshake, in seconds.
+    /// The age of the oldest handshake, in seconds.
     pub handshake_s: Option<u64>,
 }
 
-/// Tests the mesh after an apply that converged, because a mesh that is set up may still lose large packets, or
-/// all. Returns nothing if the test takes too long or is stopped.
+/// Tests the mesh after an apply that converged, because a configured mesh may still lose large packets, or all
+/// packets. Returns no results if the test times out or is stopped.
 pub(crate) async fn after_apply(
     world: &RealWorld,
     engine: &Engine,
@@ -58,12 +59,12 @@ pub(crate) async fn after_apply(
     }
 }
 
-/// Tests the mesh from every machine that has answered the observation.
+/// Tests the mesh from every machine that responded to the observation.
 async fn test_all(world: &RealWorld, peers: Vec<MeshPeer>, seen: &Observation) -> Vec<MeshStatus> {
     let mtu = mesh_mtu(&world.manifest);
     let addresses = ssh_addresses(&peers);
-    let asked = peers.iter().filter(|peer| seen.answers(&peer.machine));
-    let questions = asked.map(|peer| {
+    let reachable = peers.iter().filter(|peer| seen.responds(&peer.machine));
+    let requests = reachable.map(|peer| {
         let (hosts, machine) = (world.hosts.clone(), peer.machine.clone());
         let (peers, addresses) = (peers.clone(), addresses.clone());
         tokio::spawn(async move {
@@ -72,8 +73,8 @@ async fn test_all(world: &RealWorld, peers: Vec<MeshPeer>, seen: &Observation) -
         })
     });
     let mut views = Vec::new();
-    for question in questions.collect::<Vec<_>>() {
-        let (machine, health) = question.await.expect("the question does not panic");
+    for request in requests.collect::<Vec<_>>() {
+        let (machine, health) = request.await.expect("the question does not panic");
         views.push(match health {
             Ok(links) => status_of(machine, &links),
             Err(error) => failed_test(machine, &error),
@@ -86,14 +87,14 @@ async fn test_all(world: &RealWorld, peers: Vec<MeshPeer>, seen: &Observation) -
 pub fn failed_test(machine: ResourceId, error: &ApiError) -> MeshStatus {
     MeshStatus {
         machine,
-        well: 0,
+        healthy_peers: 0,
         trouble: vec![error.to_string()],
         rtt_ms: None,
         handshake_s: None,
     }
 }
 
-/// What the pings through a tunnel show to be wrong, if anything.
+/// The symptom that the pings through a tunnel show, if any.
 pub fn cause(link: &LinkHealth) -> Option<Cause> {
     PingTotals::of([link]).cause()
 }
@@ -103,18 +104,18 @@ pub fn status_of(machine: ResourceId, links: &[LinkHealth]) -> MeshStatus {
     let ms = |rtt: Duration| rtt.as_secs_f64() * 1e3;
     let slowest = links.iter().filter_map(|link| link.rtt).max();
     let oldest = links.iter().filter_map(|link| link.handshake_age).max();
-    let trouble: Vec<_> = links.iter().filter_map(trouble).collect();
+    let trouble: Vec<_> = links.iter().filter_map(describe_problem).collect();
     MeshStatus {
         machine,
-        well: links.len() - trouble.len(),
+        healthy_peers: links.len() - trouble.len(),
         trouble,
         rtt_ms: slowest.map(ms),
         handshake_s: oldest.map(|age| age.as_secs()),
     }
 }
 
-/// What is wrong with a tunnel, if anything.
-pub fn trouble(link: &LinkHealth) -> Option<String> {
+/// Describes the problem with a tunnel, if any.
+pub fn describe_problem(link: &LinkHealth) -> Option<String> {
     let what = match cause(link) {
         Some(Cause::Unreachable) => "no packet comes back",
         Some(Cause::Loss) => &format!("{} of {} pings are lost", link.pings_lost, link.pings_sent),
@@ -126,7 +127,7 @@ pub fn trouble(link: &LinkHealth) -> Option<String> {
         None if link.ping_ok.is_none() && link.handshake_age.is_none() => {
             "there was never a handshake"
         }
-        _ => &format!("reached only through {}", link.detour.as_ref()?),
+        _ => &format!("reached only through {}", link.relay.as_ref()?),
     };
     Some(format!("{}: {what}", link.machine))
 }

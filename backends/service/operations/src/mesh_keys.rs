@@ -1,22 +1,22 @@
 //! `quorate mesh rotate`: replaces the key of each machine, one after the other, while the mesh is
 //! in use.
 //!
-//! A machine that gets no handshake with its new key returns to the old one by itself.
+//! A machine that gets no handshake with its new key reverts to the old key by itself.
 
 use crate::context::ClusterContext;
 use crate::error::OperationError;
 use crate::messages::{Messages, joined};
 use crate::world::RealWorld;
 use crate::{observe, rotation_record, runtime, state};
-use quorate_hosts::rotate::RotationEnd;
+use quorate_hosts::rotate::RotationOutcome;
 use quorate_model::jump_nodes::ssh_addresses;
 use quorate_model::mesh::MeshPeer;
 use quorate_model::resource::ResourceId;
 use quorate_reconcile::journal::{JournalEntry, JournalState};
 use quorate_state::{StateStore, StoreError};
 
-/// Rotates the keys of the given machines, or of all if none is given. Returns whether each has a new
-/// key that all others know.
+/// Rotates the keys of the given machines, or of all machines if none is given. Returns whether each machine has a new
+/// key that all its peers know.
 pub fn rotate_all(
     context: &ClusterContext,
     store: &mut StateStore,
@@ -24,7 +24,7 @@ pub fn rotate_all(
 ) -> Result<bool, OperationError> {
     let world = context.open_world(Some(store))?;
     let known = JournalState::replay(&world.journal);
-    let machines = machines(given, &known)?;
+    let machines = select_machines(given, &known)?;
     observe::require_current_state(&world, context.messages)?;
     let dir = state::local_dir_of(store);
     rotation_record::add(&dir, &known, &machines).map_err(|error| {
@@ -63,8 +63,11 @@ enum PeerChoiceError {
     },
 }
 
-/// The given machines, or all.
-fn machines(given: &[String], state: &JournalState) -> Result<Vec<ResourceId>, PeerChoiceError> {
+/// Resolves the given machines, or returns all machines if none is given.
+fn select_machines(
+    given: &[String],
+    state: &JournalState,
+) -> Result<Vec<ResourceId>, PeerChoiceError> {
     if state.peers.is_empty() {
         return Err(PeerChoiceError::NoMesh);
     }
@@ -84,7 +87,7 @@ fn machines(given: &[String], state: &JournalState) -> Result<Vec<ResourceId>, P
     Err(PeerChoiceError::Unknown { unknown, known })
 }
 
-/// Rotates the key of one machine. Returns true if it has a new key and all others know it.
+/// Rotates the key of one machine. Returns whether the machine has a new key that all its peers know.
 async fn rotate(
     world: &RealWorld,
     store: &mut StateStore,
@@ -95,16 +98,21 @@ async fn rotate(
     let state = JournalState::replay(&journal);
     let peers: Vec<MeshPeer> = state.peers.values().cloned().collect();
     let addresses = ssh_addresses(&peers);
-    let (key, well, text) = match world.hosts.rotate(machine, &peers, &addresses).await {
-        RotationEnd::Rotated { key, behind } => {
+    let (key, is_complete, text) = match world.hosts.rotate(machine, &peers, &addresses).await {
+        RotationOutcome::Rotated {
+            key,
+            outdated_peers,
+        } => {
             let mut text = format!("{machine}: has a new key");
-            for (peer, fault) in &behind {
+            for (peer, fault) in &outdated_peers {
                 text.push_str(&format!("; {peer} has not received it yet: {fault}"));
             }
-            (Some(key), behind.is_empty(), text)
+            (Some(key), outdated_peers.is_empty(), text)
         }
-        RotationEnd::Kept { why } => (None, false, format!("{machine}: keeps its old key: {why}")),
-        RotationEnd::Unknown { why, .. } => {
+        RotationOutcome::Kept { why } => {
+            (None, false, format!("{machine}: keeps its old key: {why}"))
+        }
+        RotationOutcome::Unknown { why, .. } => {
             let text = format!(
                 "{machine}: did not respond, so its key is unknown; the next `quorate apply` \
                  reads it: {why}"
@@ -120,5 +128,5 @@ async fn rotate(
         store.append(&[JournalEntry::PeerUpdated { peer }])?;
     }
     messages.line(&text);
-    Ok(well)
+    Ok(is_complete)
 }

@@ -1,10 +1,10 @@
-//! How operations tell the user what they are doing.
+//! The output through which operations report to the user.
 
 use quorate_adapter_contract::PreflightProblem;
 use quorate_manifest::text::plain;
 use std::fmt::Display;
 
-/// Receives progress, warnings and errors. The function gets complete lines, with their line ends.
+/// Receives progress, warnings and errors. The function gets complete lines, including their line breaks.
 #[derive(Debug, Clone, Copy)]
 pub struct Messages(pub fn(&str));
 
@@ -14,7 +14,7 @@ impl Messages {
         (self.0)(text);
     }
 
-    /// Writes one line, whatever characters the text contains.
+    /// Writes `text` as one line, replacing any control characters.
     pub fn line(self, text: &str) {
         self.write(&format!("{}\n", plain(text)));
     }
@@ -44,19 +44,18 @@ impl Messages {
     }
 }
 
-/// A provider's refusal can already end with the fix, which is then printed only once.
+/// A provider's error message may already end with the fix, which is then printed only once.
 fn problem_text(level: &str, PreflightProblem { what, fix }: &PreflightProblem) -> String {
     let what = what.strip_suffix(&format!("; {fix}")).unwrap_or(what);
     format!("{level}: {}\n  fix: {}\n", plain(what), plain(fix))
 }
 
-/// A list for a message.
 pub(crate) fn joined(items: impl IntoIterator<Item: Display>, separator: &str) -> String {
     let items: Vec<_> = items.into_iter().map(|item| item.to_string()).collect();
     items.join(separator)
 }
 
-/// A number of bytes for a message, such as `12.3 MB`.
+/// Formats a number of bytes for a message, such as `12.3 MB`.
 pub fn size(bytes: u64) -> String {
     let (unit, name) = match bytes {
         0..1_000_000 => (1_000, "kB"),

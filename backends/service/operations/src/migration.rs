@@ -17,8 +17,8 @@ use quorate_reconcile::migration::{MigrationError, MigrationGoal, MigrationWorld
 use quorate_state::StoreError;
 use std::path::Path;
 
-/// Reaches the goal if `confirm` agrees. The commands of data sets run in `directory`. The way back needs neither a
-/// confirmation nor the state lock.
+/// Migrates to `goal` if `confirm` returns true. The commands of data sets run in `directory`. A rollback of the
+/// traffic to 0% needs neither a confirmation nor the state lock.
 pub fn run(
     context: &ClusterContext,
     directory: &Path,
@@ -27,10 +27,10 @@ pub fn run(
     confirm: impl FnOnce() -> bool,
 ) -> Result<(), OperationError> {
     let settings = context.manifest.spec.migration.clone().unwrap_or_default();
-    let is_way_back = goal == MigrationGoal::Share(0);
-    let mut driver = MigrationDriver::open(context, directory, !is_way_back)?;
+    let is_rollback = goal == MigrationGoal::Share(0);
+    let mut driver = MigrationDriver::open(context, directory, !is_rollback)?;
     if let MigrationGoal::Share(percent) = goal {
-        driver.shift_goal = (!is_way_back).then_some(percent);
+        driver.shift_goal = (!is_rollback).then_some(percent);
         driver.balancers = Some(Balancers::open(context)?);
     } else if settings.data_sets.is_empty()
         && quorate_reconcile::migration::unfinished(driver.journal()).is_empty()
@@ -38,7 +38,7 @@ pub fn run(
         let why = "the manifest has no data sets: add them to `spec.migration.dataSets`";
         return Err(OperationError::Failed(why.into()));
     }
-    if !is_way_back {
+    if !is_rollback {
         if !confirm() {
             return Err(OperationError::Stopped);
         }
@@ -46,8 +46,8 @@ pub fn run(
     }
     driver.defer_signals()?;
     let result = migrate(&mut driver, &settings, goal, accept_changes);
-    if is_way_back {
-        // If another process has the state, the file and the load balancers keep the share.
+    if is_rollback {
+        // If another process holds the state lock, the share remains in the file and on the load balancers.
         drop(copy_share_to_state(context));
     }
     if result == Err(MigrationError::Stopped) {
@@ -62,10 +62,10 @@ fn copy_share_to_state(context: &ClusterContext) -> Result<(), StoreError> {
     let mut store = context.lock_state("quorate traffic")?;
     let mut record = migration_record::read(&store)?;
     record.share = record.share.max(ShareFile::of(&store, &record).read());
-    store.remember_migration(&record)
+    store.save_migration(&record)
 }
 
-/// Asks the load balancers and the data sets, without the state lock.
+/// Queries the load balancers and the data sets, without taking the state lock.
 pub fn status(
     context: &ClusterContext,
     directory: &Path,
@@ -76,7 +76,7 @@ pub fn status(
     if settings.data_sets.is_empty() || !shifting_pools(&context.manifest).is_empty() {
         driver.balancers = Some(Balancers::open(context)?);
     }
-    let mut open = unfinished::recorded(&driver.store, &context.manifest, command);
-    open.retain(|it| matches!(it.kind, OperationKind::Switchover | OperationKind::Shift));
-    Ok(MigrationStatus::read(&mut driver, &settings, &open)?)
+    let mut pending = unfinished::recorded(&driver.store, &context.manifest, command);
+    pending.retain(|it| matches!(it.kind, OperationKind::Switchover | OperationKind::Shift));
+    Ok(MigrationStatus::read(&mut driver, &settings, &pending)?)
 }

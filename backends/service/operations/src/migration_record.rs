@@ -1,5 +1,5 @@
-//! Where a migration is recorded. The way back cannot wait for the state lock, so the share is also kept in a file
-//! beside the state. The newer of the two shares counts.
+//! Stores the record of a migration. A rollback cannot wait for the state lock, so the share is also kept in a file
+//! beside the state. The newer of the two shares wins.
 
 use crate::state::local_dir_of;
 use quorate_model::traffic::TrafficShare;
@@ -10,7 +10,7 @@ use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::path::PathBuf;
 
-/// The record of the cluster that the state has now. That of a destroyed cluster is ignored.
+/// Reads the migration record of the state's current cluster. The record of a destroyed cluster is ignored.
 pub(crate) fn read(store: &StateStore) -> Result<MigrationRecord, StoreError> {
     let state = JournalState::replay(&store.journal()?);
     let is_gone = state.destroyed && state.created.is_empty();
@@ -22,7 +22,7 @@ pub(crate) fn read(store: &StateStore) -> Result<MigrationRecord, StoreError> {
     })
 }
 
-/// Returns a function that reads the recorded share, and so notices a way back that another process takes later.
+/// Returns a function that reads the recorded share on each call, and so notices a later rollback by another process.
 pub(crate) fn share_reader(
     store: &StateStore,
 ) -> impl Fn() -> Option<TrafficShare> + Send + Sync + use<> {
@@ -45,7 +45,7 @@ impl ShareFile {
         Self(local_dir_of(store).join(name))
     }
 
-    /// Without a readable file, the result is older than every share of the state or of a load balancer.
+    /// If the file is unreadable, returns a share that is older than any in the state or on a load balancer.
     pub(crate) fn read(&self) -> TrafficShare {
         self.try_read().unwrap_or_default()
     }
@@ -77,7 +77,7 @@ mod tests {
     use quorate_reconcile::journal::JournalEntry;
 
     #[test]
-    fn newest_share_counts_and_ends_with_its_cluster() {
+    fn newest_share_wins_and_is_dropped_with_its_cluster() {
         let dir = tempfile::tempdir().unwrap();
         let mut store = StateStore::open(&dir.path().join("state"), "shop", "test").unwrap();
         let share = |epoch, percent| TrafficShare {
@@ -89,7 +89,7 @@ mod tests {
             share: share(1, 10),
             ..read(&store).unwrap()
         };
-        store.remember_migration(&record).unwrap();
+        store.save_migration(&record).unwrap();
         let (reader, file) = (share_reader(&store), ShareFile::of(&store, &record));
         assert_eq!(reader(), Some(share(1, 10)));
         file.write(share(2, 0)).unwrap();

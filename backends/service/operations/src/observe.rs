@@ -1,5 +1,4 @@
-//! One observation of the real world, for commands that change nothing; and whether it is the world of the
-//! state.
+//! Observes the real world once, for commands that change nothing, and checks that it matches the state.
 
 use crate::context::ClusterContext;
 use crate::error::{OperationError, require_none};
@@ -12,7 +11,7 @@ use quorate_driver::DriveError;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_reconcile::engine::{Engine, StateMismatch};
 
-/// How often the world is observed while another process changes it.
+/// The maximum number of observations while another process is changing the world.
 const ATTEMPTS: u32 = 3;
 
 /// Observes the real world, and fails if it contradicts the state.
@@ -22,24 +21,24 @@ pub fn observe(context: &ClusterContext) -> Result<(Engine, RealWorld), Operatio
     Ok((engine, world))
 }
 
-/// The same as [`observe`], with a function that observes the world and returns more about it.
+/// Like [`observe`], with a function that observes the world and returns additional data.
 pub fn observe_with<T>(
     context: &ClusterContext,
     read: impl AsyncFn(&RealWorld) -> Result<(Engine, T), DriveError>,
 ) -> Result<(Engine, RealWorld, T), OperationError> {
-    let open = || context.open_world(state::read_state(&context.place)?.as_ref());
+    let open = || context.open_world(state::read_state(&context.state_location)?.as_ref());
     let mut world = open()?;
     let mut attempts = 1..ATTEMPTS;
     loop {
-        let (engine, more, problems) = until_stopped(context.messages, async {
-            let (engine, more) = read(&world).await?;
+        let (engine, extra, problems) = until_stopped(context.messages, async {
+            let (engine, extra) = read(&world).await?;
             let problems = contradictions(&world, &engine).await;
-            Ok::<_, DriveError>((engine, more, problems))
+            Ok::<_, DriveError>((engine, extra, problems))
         })??;
         if problems.is_empty() {
-            return Ok((engine, world, more));
+            return Ok((engine, world, extra));
         }
-        // These commands take no lock, so the state may have gone on since it was read.
+        // These commands take no lock, so the state may have changed since it was read.
         let entries = world.journal.len();
         world = open()?;
         if world.journal.len() == entries || attempts.next().is_none() {
@@ -48,7 +47,7 @@ pub fn observe_with<T>(
     }
 }
 
-/// Why the state is not that of the observed world: it is lost or old, or an account is another one.
+/// The ways in which the state contradicts the observed world: the state is lost or outdated, or an account differs.
 pub(crate) async fn contradictions(world: &RealWorld, engine: &Engine) -> Vec<PreflightProblem> {
     let unknown = adopt::unknown_clusters(world, engine.observation()).await;
     if !unknown.is_empty() {
@@ -57,7 +56,7 @@ pub(crate) async fn contradictions(world: &RealWorld, engine: &Engine) -> Vec<Pr
     engine.mismatches().iter().map(problem).collect()
 }
 
-/// Ends the command if a provider refuses its login, because the plan would lack that provider. Otherwise names the accounts.
+/// Fails if a provider refuses its login, because the plan would omit that provider. Otherwise prints the accounts.
 pub fn require_logins(
     world: &RealWorld,
     engine: &Engine,
@@ -76,12 +75,12 @@ pub fn require_logins(
         ),
     };
     require_none(refused.map(problem).collect())?;
-    messages.write(&world.logins.text());
+    messages.write(&world.logins.render());
     Ok(())
 }
 
-/// Ends a command that changes machines without a plan, if they know another state. Providers do not
-/// matter to such commands. Returns the engine that has observed.
+/// For commands that change machines without a plan: fails if the machines belong to a different state. Providers do
+/// not matter to such commands. Returns the engine with its observation.
 pub fn require_current_state(
     world: &RealWorld,
     messages: Messages,

@@ -1,7 +1,7 @@
-//! Finds what the adapters refuse in a valid manifest, for `quorate check`.
+//! Finds the parts of a valid manifest that the adapters would reject, for `quorate check`.
 //!
-//! It has no rules of its own: it asks the adapters that `apply` uses. It reads no file and makes no request. The
-//! findings are warnings, because such a manifest can still be simulated.
+//! This module has no rules of its own: it queries the adapters that `apply` uses. It reads no file and makes no
+//! request. The findings are warnings, because such a manifest can still be simulated.
 
 use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_backup::Recipients;
@@ -18,7 +18,7 @@ use quorate_vendor_http::http::check_endpoint;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Returns a warning for each part of a manifest that cannot be applied with any account. The manifest has no errors.
+/// Returns a warning for each part of a valid manifest that cannot be applied with any account.
 pub fn findings(manifest: &Manifest) -> Vec<Finding> {
     let spec = Path::root().field("spec");
     let kubernetes = manifest.spec.kubernetes.iter();
@@ -37,11 +37,11 @@ pub fn findings(manifest: &Manifest) -> Vec<Finding> {
         }
     };
     for (at, provider) in manifest.spec.providers.iter().enumerate() {
-        let wanted = desired
+        let resources = desired
             .resources()
             .filter(|it| it.spec.kind().at_provider() && *it.provider == *provider.name);
         let path = spec.field("providers").index(at);
-        for problem in provider_problems(manifest, provider, wanted.cloned().collect()) {
+        for problem in provider_problems(manifest, provider, resources.cloned().collect()) {
             found.push(warning(&path, &problem.what, &problem.fix));
         }
     }
@@ -56,7 +56,7 @@ fn warning(path: &Path, message: &dyn ToString, fix: &str) -> Finding {
 
 fn kubernetes_findings(kubernetes: &Kubernetes, path: &Path) -> Vec<Finding> {
     let mut found = Vec::new();
-    if quorate_cluster::addons::lacks_network_manifest(kubernetes) {
+    if quorate_cluster::addons::is_network_manifest_missing(kubernetes) {
         found.push(warning(
             &path.field("cni"),
             &"Cilium, the default network plugin, cannot be installed without `cni.manifest`",
@@ -83,7 +83,7 @@ fn kubernetes_findings(kubernetes: &Kubernetes, path: &Path) -> Vec<Finding> {
 fn provider_problems(
     manifest: &Manifest,
     provider: &Provider,
-    mut wanted: Vec<Arc<Resource>>,
+    mut resources: Vec<Arc<Resource>>,
 ) -> Vec<PreflightProblem> {
     let instance = ProviderInstance::new(&manifest.metadata.name, 0, provider.clone(), None);
     let mut problems = Vec::from_iter(match provider.kind {
@@ -96,9 +96,9 @@ fn provider_problems(
             .and_then(|it| check_endpoint(it).err()),
     });
     if hosted::is_supported(provider.kind) {
-        let records = wanted.extract_if(.., |it| it.spec.kind() == Kind::RecordSet);
+        let records = resources.extract_if(.., |it| it.spec.kind() == Kind::RecordSet);
         problems.extend(records.filter_map(|it| hosted::name_problem(&it)));
     }
-    problems.extend(quorate_providers::offline_problems(&instance, &wanted));
+    problems.extend(quorate_providers::offline_problems(&instance, &resources));
     problems
 }

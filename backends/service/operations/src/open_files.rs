@@ -6,11 +6,15 @@
 use nix::sys::resource::{Resource, getrlimit, rlim_t, setrlimit};
 
 /// `OPEN_MAX` of macOS, which can refuse a higher value even if the hard limit is unlimited.
-const WANTED: rlim_t = 10_240;
+const DESIRED_LIMIT: rlim_t = 10_240;
 
 /// Never lowers the limit. A failure is ignored, because small clusters work with the default.
 pub(crate) fn raise_limit() {
     if let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
-        let _ = setrlimit(Resource::RLIMIT_NOFILE, WANTED.min(hard).max(soft), hard);
+        let _ = setrlimit(
+            Resource::RLIMIT_NOFILE,
+            DESIRED_LIMIT.min(hard).max(soft),
+            hard,
+        );
     }
 }

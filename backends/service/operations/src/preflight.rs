@@ -1,4 +1,4 @@
-//! Finds the problems that can be known before the first change, at the providers and on this computer.
+//! Finds the problems that can be detected before the first change, at the providers and on this computer.
 
 mod agents;
 mod checks;
@@ -45,7 +45,7 @@ pub async fn preflight(
             .filter_map(|it| Some((it.verb, it.desired.clone()?)))
             .collect(),
         is_running,
-        applied: world.former.first().filter(|_| is_running),
+        applied: world.former_manifests.first().filter(|_| is_running),
         messages,
         report: PreflightReport::default(),
     };
@@ -87,7 +87,7 @@ pub(crate) async fn check_manifest(
             .extend(desired.resources().map(|it| (Verb::Create, Arc::clone(it)))),
         Err(_) => checks
             .report
-            .unchecked("what the nodes need", "the mesh has too few addresses"),
+            .note_unchecked("what the nodes need", "the mesh has too few addresses"),
     }
     check_locally(checks).await
 }
@@ -99,15 +99,15 @@ async fn check_providers(
     preview: &Preview,
 ) {
     for (name, adapter) in &world.adapters {
-        let here = checks
+        let created = checks
             .created()
             .filter(|it| *it.provider == **name && it.spec.kind().at_provider());
-        let here: Vec<_> = here.cloned().collect();
+        let created: Vec<_> = created.cloned().collect();
         let mut found = PreflightReport::default();
-        if !here.is_empty() {
-            found = retry::preflight(&**adapter, &here).await;
-        } else if let Some((fault, wanted)) = engine.unreachable_provider(name, preview) {
-            found = adapter.preflight(&wanted).await;
+        if !created.is_empty() {
+            found = retry::preflight(&**adapter, &created).await;
+        } else if let Some((fault, desired)) = engine.misconfigured_provider(name, preview) {
+            found = adapter.preflight(&desired).await;
             if found.problems.is_empty() {
                 found.problems.push(PreflightProblem {
                     what: format!("provider {name}: {fault}"),

@@ -1,5 +1,5 @@
-//! `quorate providers test`: asks each provider of a manifest whether it would create what the manifest
-//! wants there. Changes nothing, and one provider's problem hides no other's.
+//! `quorate providers test`: checks whether each provider of a manifest would create the resources that the manifest
+//! declares there. Changes nothing, and a problem at one provider does not hide those of the others.
 
 use crate::context::ClusterContext;
 use crate::error::OperationError;
@@ -33,7 +33,7 @@ pub struct ProviderCheck {
 
 /// Opens and tests the providers.
 pub fn check(context: &ClusterContext) -> Result<ProviderCheck, OperationError> {
-    let store = state::read_state(&context.place)?;
+    let store = state::read_state(&context.state_location)?;
     let opened = OpenedProviders::open(&context.manifest, store.as_ref(), context.agent.as_deref());
     let opened = opened.map_err(OperationError::Problems)?;
     drop(store);
@@ -87,8 +87,8 @@ pub(crate) async fn test_all(manifest: &Arc<Manifest>, opened: OpenedProviders) 
     found
 }
 
-/// Problems with everything that the manifest wants at one provider. What exists there already keeps its
-/// numbers and addresses.
+/// Finds problems with all desired resources at one provider. Resources that already exist keep their numbers and
+/// addresses.
 async fn test_provider(
     manifest: &Arc<Manifest>,
     name: &Arc<str>,
@@ -106,14 +106,14 @@ async fn test_provider(
         serial: None,
     };
     let mut seen = Observation::default();
-    let mut unlisted = None;
+    let mut list_error = None;
     match adapter.call(&list).await {
         Ok(Reply::List(listed)) => drop(seen.providers.insert(name.to_string(), Ok(listed))),
         Ok(other) => panic!("a list answers with a list, not with {other:?}"),
-        Err(error) => unlisted = Some(error),
+        Err(error) => list_error = Some(error),
     }
-    let here = match wanted_at(manifest, name, &seen) {
-        Ok(here) => here,
+    let resources = match desired_at(manifest, name, &seen) {
+        Ok(resources) => resources,
         Err(full) => {
             return vec![PreflightProblem {
                 what: full.cause(),
@@ -122,8 +122,8 @@ async fn test_provider(
             .into();
         }
     };
-    let mut report = adapter.preflight(&here).await;
-    if let Some(error) = unlisted.filter(|_| report.problems.is_empty()) {
+    let mut report = adapter.preflight(&resources).await;
+    if let Some(error) = list_error.filter(|_| report.problems.is_empty()) {
         let fix = if error.class == ErrorClass::Policy {
             PreflightProblem::POLICY_FIX
         } else {
@@ -137,19 +137,19 @@ async fn test_provider(
     report
 }
 
-fn wanted_at(
+fn desired_at(
     manifest: &Arc<Manifest>,
     provider: &str,
     seen: &Observation,
 ) -> Result<Vec<Arc<Resource>>, MeshFull> {
     let desired = resolve_desired(manifest, TopologyInputs::default(), seen)?;
-    let here = desired
+    let resources = desired
         .resources()
         .filter(|resource| resource.provider == provider && resource.spec.kind().at_provider());
-    Ok(here.cloned().collect())
+    Ok(resources.cloned().collect())
 }
 
-/// Logs in to a static host. `login` is the same by hand.
+/// Logs in to a static host. `login` is the equivalent SSH command, for the message.
 async fn test_host(
     hosts: &MachineAdapter,
     machine: &ResourceId,

@@ -1,9 +1,9 @@
-//! `quorate recover`: brings back a cluster of which nothing is left but a backup of etcd in a
-//! bucket. `apply` makes the first control plane, `etcd restore` gives it the data, and `apply` makes the
-//! rest. Then the local volumes are restored.
+//! `quorate recover`: recreates a cluster of which only an etcd backup in a bucket is left. `apply` creates the first
+//! control plane node, `etcd restore` restores the data onto it, and `apply` creates the rest. Then the local volumes
+//! are restored.
 //!
-//! A file remembers which snapshot was chosen and whether it is restored, so the same command
-//! continues after an interruption.
+//! A file records which snapshot was chosen and whether it has been restored, so the same command continues after an
+//! interruption.
 
 mod choice;
 mod error;
@@ -19,13 +19,11 @@ pub(crate) use progress::RecoveryProgress;
 use crate::context::ClusterContext;
 use crate::error::OperationError;
 use crate::restore::{self, RestoreOptions};
-use crate::{snapshot_folder, state};
+use crate::{snapshot_dir, state};
 use choice::BackupRequest;
 use error::RecoverError;
 use quorate_backup::{OpenedBackup, StoredBackup};
-use quorate_cluster::{
-    ClusterAuthorities, EncryptionKeys, RestoreProgress, StoredSnapshot, check_keys,
-};
+use quorate_cluster::{ClusterCas, EncryptionKeys, RestoreProgress, StoredSnapshot, check_keys};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::text::plain;
 use quorate_reconcile::journal::JournalState;
@@ -38,11 +36,11 @@ use std::time::SystemTime;
 /// The command of the run that initializes a recovered cluster.
 pub const RECOVER_COMMAND: &str = "quorate recover";
 
-/// Which backup the user wants, and how to open it.
+/// The options that select a backup and decrypt it.
 pub struct RecoverOptions {
-    /// The URL of the backup bucket. The default is in the manifest.
+    /// The URL of the backup bucket. Defaults to the bucket in the manifest.
     pub from: Option<String>,
-    /// The file with the age identity that decrypts backups. Without it, those of `spec.volumeBackups` are used.
+    /// The file with the age identity that decrypts backups. Without it, the backups of `spec.volumeBackups` are used.
     pub identity: Option<PathBuf>,
     /// The name of the backup. The default is the newest one.
     pub snapshot: Option<String>,
@@ -54,16 +52,16 @@ pub struct RecoverOptions {
 
 /// The commands of which a recovery consists. Each one reads the manifest and opens the state itself.
 pub trait RecoverySteps {
-    /// Adopts what is left of a cluster that the state does not know, if anything is.
+    /// Adopts the remaining resources of a cluster that the state does not track, if there are any.
     fn adopt_remains(&self) -> Result<(), OperationError>;
 
     /// Applies the manifest until the first control plane node runs, with the CAs of the lost cluster.
-    fn create_first_node(&self, cas: ClusterAuthorities) -> Result<(), OperationError>;
+    fn create_first_node(&self, cas: ClusterCas) -> Result<(), OperationError>;
 
-    /// Restores etcd without a question.
+    /// Restores etcd without asking for confirmation.
     fn restore(&self, options: &RestoreOptions) -> Result<(), OperationError>;
 
-    /// Applies the whole manifest without a question.
+    /// Applies the whole manifest without asking for confirmation.
     fn join_others(&self) -> Result<(), OperationError>;
 
     /// The command line that runs this subcommand for the cluster, for use in a message.
@@ -76,32 +74,32 @@ pub fn recover(
     options: &RecoverOptions,
     steps: &impl RecoverySteps,
 ) -> Result<(), OperationError> {
-    let (manifest, place) = (&context.manifest, &context.place);
+    let (manifest, location) = (&context.manifest, &context.state_location);
     if manifest.spec.kubernetes.is_none() {
         return Err(restore::RestoreError::NoKubernetes.into());
     }
     if options.identity.is_none() && manifest.spec.volume_backups.is_none() {
         return Err(RecoverError::NoIdentity.into());
     }
-    let dir = state::local_dir(place, context.name());
+    let dir = state::local_dir(location, context.name());
     let unusable = |error| RecoverError::File(dir.clone(), error);
     make_private_dir(&dir).map_err(unusable)?;
     steps.adopt_remains()?;
-    let known = known_cluster(place)?;
-    let founded = known.initialised;
-    let mut progress = match RecoveryProgress::under_way(&dir).map_err(unusable)? {
-        Some(begun) if founded => begun,
-        None if founded => {
+    let known = known_cluster(location)?;
+    let has_cluster = known.initialised;
+    let mut progress = match RecoveryProgress::load(&dir).map_err(unusable)? {
+        Some(started) if has_cluster => started,
+        None if has_cluster => {
             let exists = RecoverError::ClusterExists {
-                place: place.clone(),
+                place: location.clone(),
                 restore: steps.command_line("etcd restore"),
                 destroy: steps.command_line("destroy"),
             };
             return Err(exists.into());
         }
-        begun => {
-            // A recovery that has begun has given the state an identity of its own.
-            let uid = known.uid.filter(|_| begun.is_none());
+        started => {
+            // A recovery that has already started has given the state its own UID.
+            let uid = known.uid.filter(|_| started.is_none());
             let StoredBackup { uid, name } = choose(options, manifest, uid)?;
             RecoveryProgress {
                 snapshot: name,
@@ -114,7 +112,7 @@ pub fn recover(
         }
     };
     if !progress.restored {
-        restore_data(context, options, steps, &dir, &mut progress, founded)?;
+        restore_data(context, options, steps, &dir, &mut progress, has_cluster)?;
     }
     context.messages.write(if progress.pending_claims().is_empty() {
         "\nJoining the other machines:\n"
@@ -123,22 +121,22 @@ pub fn recover(
     });
     join_and_restore_volumes(context, steps, &dir, &mut progress)?;
     if let Some(claims) = &progress.claims {
-        volumes::conclude(context.messages, claims)?;
+        volumes::report_unrestored(context.messages, claims)?;
     }
     fs::remove_file(RecoveryProgress::file(&dir)).map_err(unusable)?;
     Ok(())
 }
 
-/// Refuses to continue the restore of a recovery by itself, because pods would then start before their volumes are restored.
-/// `recover_command` is the command line that continues the recovery.
+/// Refuses to continue a recovery's etcd restore as a separate command, because pods would then start before their
+/// volumes are restored. `recover_command` is the command line that continues the recovery.
 pub fn refuse_separate_restore(
     context: &ClusterContext,
     recover_command: String,
 ) -> Result<(), OperationError> {
-    let dir = state::local_dir(&context.place, context.name());
+    let dir = state::local_dir(&context.state_location, context.name());
     let unusable = |error| RecoverError::File(dir.clone(), error);
-    if matches!(RestoreProgress::under_way(&dir), Ok(Some(_)))
-        && let Some(progress) = RecoveryProgress::under_way(&dir).map_err(unusable)?
+    if matches!(RestoreProgress::in_progress(&dir), Ok(Some(_)))
+        && let Some(progress) = RecoveryProgress::load(&dir).map_err(unusable)?
         && !progress.disconnected.is_empty()
     {
         return Err(RecoverError::SeparateRestore(recover_command).into());
@@ -156,8 +154,8 @@ fn join_and_restore_volumes(
     if progress.pending_claims().is_empty() || matches!(joined, Err(OperationError::Stopped)) {
         return joined;
     }
-    // An add-on may have failed only because its pods wait for their data. But if nodes are missing, the volumes
-    // would be crowded onto the others.
+    // An add-on may have failed only because its pods wait for their data. But if nodes are missing, all volumes would
+    // be restored onto the remaining nodes.
     if joined.is_err() && !volumes::have_all_workers_joined(context)? {
         return joined;
     }
@@ -165,27 +163,29 @@ fn join_and_restore_volumes(
     joined.or_else(|_| steps.join_others())
 }
 
-/// Makes the first control plane, unless there is one, and restores the snapshot onto it.
+/// Creates the first control plane node, unless it exists, and restores the snapshot onto it.
 fn restore_data(
     context: &ClusterContext,
     options: &RecoverOptions,
     steps: &impl RecoverySteps,
     dir: &Path,
     progress: &mut RecoveryProgress,
-    founded: bool,
+    has_cluster: bool,
 ) -> Result<(), OperationError> {
     let manifest = &context.manifest;
     let unusable = |error| RecoverError::File(dir.to_owned(), error);
     let FetchedBackup {
         snapshot,
-        mut authorities,
+        mut cas,
         keys,
     } = fetch(options, manifest, dir, &progress.backup())?;
-    check_keys(manifest, &snapshot.path, keys.as_ref()).map_err(|why| RecoverError::UnfitKeys {
-        backup: progress.snapshot.clone(),
-        why,
+    check_keys(manifest, &snapshot.path, keys.as_ref()).map_err(|why| {
+        RecoverError::UnusableKeys {
+            backup: progress.snapshot.clone(),
+            why,
+        }
     })?;
-    if !founded {
+    if !has_cluster {
         context.messages.write(&format!(
             "{} will be recreated from the snapshot of {:.0}, revision {} ({}). Everything that \
              was written later is lost.\n",
@@ -194,20 +194,22 @@ fn restore_data(
             snapshot.revision,
             choice::whose(progress.uid)
         ));
-        if authorities.remove_ended(SystemTime::now()) {
+        if cas.remove_expired(SystemTime::now()) {
             context.messages.write(
                 "The CAs in this backup have expired. The cluster gets new CAs, so old \
                  kubeconfigs will not work.\n",
             );
         }
         progress.save(dir).map_err(unusable)?;
-        steps.create_first_node(authorities)?;
+        steps.create_first_node(cas)?;
     }
-    let under_way = RestoreProgress::under_way(dir).map_err(unusable)?.is_some();
-    // A kubelet is disconnected only during the restore, so that one has finished.
+    let under_way = RestoreProgress::in_progress(dir)
+        .map_err(unusable)?
+        .is_some();
+    // A kubelet is disconnected only by the restore, so in that case the restore has already finished.
     if under_way || !volumes::is_first_node_disconnected(context, dir, progress)? {
         steps.restore(&RestoreOptions {
-            // One that is under way knows its snapshot.
+            // A restore that is in progress already knows its snapshot.
             snapshot: (!under_way).then_some(snapshot.path),
             despite_quorum: true,
             encryption_keys: keys,
@@ -221,38 +223,38 @@ fn restore_data(
     Ok(())
 }
 
-/// What the state knows of the cluster; nothing if there is no state.
-fn known_cluster(place: &Path) -> Result<JournalState, StoreError> {
-    let store = state::read_state(place)?;
+/// The journal state of the cluster, which is empty if there is no state.
+fn known_cluster(location: &Path) -> Result<JournalState, StoreError> {
+    let store = state::read_state(location)?;
     let journal = store.map_or(Ok(Vec::new()), |store| store.journal())?;
     Ok(JournalState::replay(&journal))
 }
 
-/// The backup that the user wants. `known` is the identity that the state has.
+/// Selects the backup to restore. `known` is the cluster UID in the state.
 fn choose(
     options: &RecoverOptions,
     manifest: &Manifest,
     known: Option<u64>,
 ) -> Result<StoredBackup, RecoverError> {
     let all = BackupSource::open(options, manifest)?.list();
-    let wish = BackupRequest {
+    let request = BackupRequest {
         cluster: &manifest.metadata.name,
         uid: options.uid,
         snapshot: options.snapshot.as_deref(),
         known,
     };
-    Ok(wish.choose(&all?)?)
+    Ok(request.choose(&all?)?)
 }
 
-/// What a backup has.
+/// The contents of a downloaded backup.
 struct FetchedBackup {
     snapshot: StoredSnapshot,
-    authorities: ClusterAuthorities,
-    /// For encryption at rest, with those that the user gives.
+    cas: ClusterCas,
+    /// The keys for encryption at rest, including those that the user supplies.
     keys: Option<EncryptionKeys>,
 }
 
-/// Downloads and decrypts the backup. The snapshot gets its place among the local ones.
+/// Downloads and decrypts the backup, and stores its snapshot with the local snapshots.
 fn fetch(
     options: &RecoverOptions,
     manifest: &Manifest,
@@ -262,19 +264,21 @@ fn fetch(
     let name = &backup.name;
     let given = options.encryption_keys.as_deref().map(restore::read_keys);
     let given = given.transpose()?;
-    let folder = snapshot_folder::of(dir, backup.uid);
-    make_private_dir(&folder).map_err(|error| RecoverError::File(folder.clone(), error))?;
-    let fetched = BackupSource::open(options, manifest)?.fetch(backup, &folder);
-    let OpenedBackup { snapshot, beside } = fetched?;
-    let authorities = ClusterAuthorities::read(|path| {
-        let file = beside.iter().find(|file| file.path == path);
+    let target_dir = snapshot_dir::path(dir, backup.uid);
+    make_private_dir(&target_dir).map_err(|error| RecoverError::File(target_dir.clone(), error))?;
+    let fetched = BackupSource::open(options, manifest)?.fetch(backup, &target_dir);
+    let OpenedBackup { snapshot, secrets } = fetched?;
+    let cas = ClusterCas::read(|path| {
+        let file = secrets.iter().find(|file| file.path == path);
         file.map(|file| file.contents.clone())
     });
-    let authorities = authorities.map_err(|path| RecoverError::InvalidAuthority {
+    let cas = cas.map_err(|path| RecoverError::InvalidCa {
         backup: name.clone(),
         path: path.to_string(),
     })?;
-    let keys = beside.iter().find(|file| file.path == EncryptionKeys::FILE);
+    let keys = secrets
+        .iter()
+        .find(|file| file.path == EncryptionKeys::FILE);
     let keys = keys.map(|file| {
         let read = EncryptionKeys::parse(&file.contents);
         read.ok_or_else(|| RecoverError::InvalidKeys {
@@ -285,12 +289,12 @@ fn fetch(
     if let Some(given) = given {
         keys.get_or_insert_with(|| given.clone()).add(&given);
     }
-    let stored = StoredSnapshot::at(&manifest.metadata.name, &snapshot);
+    let stored = StoredSnapshot::from_path(&manifest.metadata.name, &snapshot);
     let stored = stored.map_err(|error| RecoverError::File(snapshot.clone(), error))?;
     match &stored.damage {
         None => Ok(FetchedBackup {
             snapshot: stored,
-            authorities,
+            cas,
             keys,
         }),
         Some(why) => Err(RecoverError::Damaged {

@@ -1,8 +1,8 @@
-//! `quorate etcd restore`: restores a lost quorum, and shows every step before it asks.
+//! `quorate etcd restore`: restores a lost quorum, and lists every step before it asks for confirmation.
 //!
-//! The decision is on disk before the first change, and each finished step is recorded there. So
-//! the same command continues after an interruption. `quorate-cluster` changes the machines; the
-//! engine lets the other control planes join again.
+//! The decision is saved to disk before the first change, and each finished step is recorded with it, so the same
+//! command resumes after an interruption. `quorate-cluster` changes the machines; the engine rejoins the other control
+//! plane nodes.
 
 mod choice;
 mod error;
@@ -17,7 +17,7 @@ use crate::context::ClusterContext;
 use crate::error::OperationError;
 use crate::messages::Messages;
 use crate::world::RealWorld;
-use crate::{observe, runtime, snapshot_folder, state};
+use crate::{observe, runtime, snapshot_dir, state};
 use quorate_cluster::{ClusterAdapter, EncryptionKeys, RestoreProgress};
 use quorate_manifest::manifest::{Manifest, Role, StorageEngine};
 use quorate_model::resource::ResourceId;
@@ -29,7 +29,7 @@ use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// What the user asks of a restore.
+/// The user's options for a restore.
 #[derive(Default)]
 pub struct RestoreOptions {
     /// The snapshot to restore. By default, the newest data is chosen.
@@ -39,34 +39,32 @@ pub struct RestoreOptions {
     /// The control plane node onto which a snapshot is restored.
     pub onto: Option<String>,
     /// The unreachable control plane nodes that will never return.
-    pub gone: Vec<String>,
-    /// Whether to restore although the cluster has a quorum.
+    pub lost_nodes: Vec<String>,
+    /// Whether to restore even though the cluster has a quorum.
     pub despite_quorum: bool,
-    /// Keys for encryption at rest that the control plane nodes may lack.
+    /// Keys for encryption at rest that may be missing on the control plane nodes.
     pub encryption_keys: Option<EncryptionKeys>,
     /// Whether to leave the kubelet disconnected from the API server, so that it starts none of the restored pods.
     pub disconnects_kubelet: bool,
 }
 
-/// What a restore works with.
 struct RestoreContext {
     cluster: Arc<ClusterAdapter>,
     addresses: Vec<(ResourceId, Ipv4Addr)>,
-    /// Control planes with their mesh addresses.
-    planes: BTreeMap<ResourceId, Ipv4Addr>,
+    /// The control plane nodes with their mesh addresses.
+    control_planes: BTreeMap<ResourceId, Ipv4Addr>,
     /// Locked until the end, so no other process changes the cluster.
     store: StateStore,
-    /// The directory for the progress.
-    state: PathBuf,
-    /// The folder of the cluster's local snapshots.
-    snapshots: PathBuf,
+    /// The directory of the progress file.
+    state_dir: PathBuf,
+    snapshot_dir: PathBuf,
     name: String,
     storage: Option<StorageEngine>,
     messages: Messages,
 }
 
-/// Restores the quorum, or continues an interrupted restore, and leaves the other control plane nodes
-/// to `apply`. `confirm` gets a question before the first change.
+/// Restores the quorum, or resumes an interrupted restore, and leaves the other control plane nodes to `apply`.
+/// `confirm` is called with a prompt before the first change.
 pub fn restore(
     context: &ClusterContext,
     options: &RestoreOptions,
@@ -86,9 +84,9 @@ pub fn restore(
     let context = RestoreContext {
         cluster,
         addresses: world.addresses(&store),
-        planes: control_planes(manifest, &world),
-        state: state::local_dir_of(&store),
-        snapshots: snapshot_folder::of(&state::local_dir_of(&store), Some(world.uid)),
+        control_planes: control_planes(manifest, &world),
+        state_dir: state::local_dir_of(&store),
+        snapshot_dir: snapshot_dir::path(&state::local_dir_of(&store), Some(world.uid)),
         store,
         name,
         storage: manifest.spec.storage.as_ref().map(|it| it.engine),
@@ -97,10 +95,10 @@ pub fn restore(
     runtime::runtime().block_on(context.restore(options, confirm))
 }
 
-/// The control planes in the mesh, with their mesh addresses.
+/// Returns the control plane nodes in the mesh, with their mesh addresses.
 fn control_planes(manifest: &Manifest, world: &RealWorld) -> BTreeMap<ResourceId, Ipv4Addr> {
     let pools = &manifest.spec.node_pools;
-    let plane = |machine: &ResourceId| {
+    let is_control_plane = |machine: &ResourceId| {
         let pool = machine.as_str().split('/').nth(1);
         let mut pools = pools
             .iter()
@@ -108,7 +106,7 @@ fn control_planes(manifest: &Manifest, world: &RealWorld) -> BTreeMap<ResourceId
         pools.any(|pool| pool.roles.contains(&Role::ControlPlane))
     };
     let peers = world.peers().into_iter();
-    let peers = peers.filter(|peer| plane(&peer.machine));
+    let peers = peers.filter(|peer| is_control_plane(&peer.machine));
     peers.map(|peer| (peer.machine, peer.address)).collect()
 }
 
@@ -118,28 +116,28 @@ impl RestoreContext {
         options: &RestoreOptions,
         confirm: impl FnOnce(&str) -> bool,
     ) -> Result<(), OperationError> {
-        let unusable = |error| RestoreError::File(RestoreProgress::file(&self.state), error);
-        let under_way = RestoreProgress::under_way(&self.state).map_err(unusable)?;
-        let (mut recovery, keys) = match under_way {
-            // It has got its keys.
-            Some(recovery) => (self.resume(options, recovery)?, None),
+        let file_error = |error| RestoreError::File(RestoreProgress::file(&self.state_dir), error);
+        let interrupted = RestoreProgress::in_progress(&self.state_dir).map_err(file_error)?;
+        let (mut progress, keys) = match interrupted {
+            // The keys were copied before the progress was first saved.
+            Some(progress) => (self.resume(options, progress)?, None),
             None => {
-                let recovery = self.decide(options).await?;
+                let progress = self.survey_and_choose(options).await?;
                 let keys = self
-                    .find_keys(&recovery, options.encryption_keys.as_ref())
+                    .find_keys(&progress, options.encryption_keys.as_ref())
                     .await?;
-                (recovery, keys)
+                (progress, keys)
             }
         };
-        let begun = recovery.done > 0;
-        self.messages.write(&script(&recovery));
+        let has_started = progress.done > 0;
+        self.messages.write(&render_steps(&progress));
         if let Some(engine) = self.storage {
-            let limit = restore_limit(engine);
+            let warning = storage_warning(engine);
             self.messages.write(&format!(
-                "{limit} See \"Storage after a restore\" in docs/guides/etcd.md.\n"
+                "{warning} See \"Storage after a restore\" in docs/guides/etcd.md.\n"
             ));
         }
-        let question = if begun {
+        let question = if has_started {
             "Continue the restore?"
         } else {
             "Everything that was written later will be lost permanently. Start the restore?"
@@ -149,11 +147,11 @@ impl RestoreContext {
             return Err(OperationError::Stopped);
         }
         if let Some(keys) = &keys {
-            self.put_keys(&recovery.onto, keys).await?;
+            self.put_keys(&progress.onto, keys).await?;
         }
 
-        recovery.save(&self.state).map_err(unusable)?;
-        for (index, step) in recovery.steps().iter().enumerate().skip(recovery.done) {
+        progress.save(&self.state_dir).map_err(file_error)?;
+        for (index, step) in progress.steps().iter().enumerate().skip(progress.done) {
             self.messages
                 .write(&format!("{:>2}  {step} ...\n", index + 1));
             // A disconnected kubelet does not stop static pods, so etcd has to be stopped first.
@@ -162,47 +160,47 @@ impl RestoreContext {
                 let nodes = [node_name(&step.machine)];
                 client.connect_kubelets(&nodes, false).await?;
             }
-            self.carry_out(&recovery, step).await?;
-            recovery.advance(&self.state).map_err(unusable)?;
+            self.run_step(&progress, step).await?;
+            progress.advance(&self.state_dir).map_err(file_error)?;
         }
-        self.await_service(&recovery).await?;
-        let kept = recovery.close(&self.state).map_err(unusable)?;
+        self.wait_for_api(&progress).await?;
+        let record_file = progress.close(&self.state_dir).map_err(file_error)?;
         self.messages.write(&format!(
             "{} serves the API again, as the only control plane node. The machines keep the old \
              data in {RESTORE}/{}, and {} has a record of the restore\n",
-            recovery.onto,
-            recovery.id,
-            kept.display()
+            progress.onto,
+            progress.id,
+            record_file.display()
         ));
         Ok(())
     }
 
-    /// Continues an interrupted restore as it was decided.
+    /// Resumes an interrupted restore with its original decision.
     fn resume(
         &self,
         options: &RestoreOptions,
-        recovery: RestoreProgress,
+        progress: RestoreProgress,
     ) -> Result<RestoreProgress, RestoreError> {
-        if recovery.cluster != self.name {
-            return Err(RestoreError::OtherCluster(recovery.cluster));
+        if progress.cluster != self.name {
+            return Err(RestoreError::OtherCluster(progress.cluster));
         }
-        if !options_match(options, &recovery) {
+        if !options_match(options, &progress) {
             return Err(RestoreError::AlreadyDecided {
-                onto: recovery.onto,
-                deletable: (recovery.done == 0).then(|| RestoreProgress::file(&self.state)),
+                onto: progress.onto,
+                deletable: (progress.done == 0).then(|| RestoreProgress::file(&self.state_dir)),
             });
         }
         self.messages
             .write("Resuming an interrupted restore with its original options.\n");
-        Ok(recovery)
+        Ok(progress)
     }
 }
 
-/// Whether the options ask for nothing other than the interrupted restore does.
-fn options_match(options: &RestoreOptions, recovery: &RestoreProgress) -> bool {
-    let is_target = |name: Option<&str>| name.is_none_or(|name| name == recovery.onto.as_str());
+/// Whether the options are compatible with the interrupted restore.
+fn options_match(options: &RestoreOptions, progress: &RestoreProgress) -> bool {
+    let is_target = |name: Option<&str>| name.is_none_or(|name| name == progress.onto.as_str());
     let (survivor, onto) = (options.survivor.as_deref(), options.onto.as_deref());
-    match &recovery.source {
+    match &progress.source {
         EtcdRestoreSource::Disk => {
             options.snapshot.is_none() && onto.is_none() && is_target(survivor)
         }
@@ -215,14 +213,14 @@ fn options_match(options: &RestoreOptions, recovery: &RestoreProgress) -> bool {
 }
 
 /// Lists all steps, and marks those that are done.
-fn script(recovery: &RestoreProgress) -> String {
+fn render_steps(progress: &RestoreProgress) -> String {
     let mut text = String::from("\nSteps:\n");
-    for (index, step) in recovery.steps().iter().enumerate() {
-        let done = if index < recovery.done { "done" } else { "" };
+    for (index, step) in progress.steps().iter().enumerate() {
+        let done = if index < progress.done { "done" } else { "" };
         text.push_str(&format!("{:>2}  {done:<4}  {step}\n", index + 1));
     }
-    if !recovery.gone.is_empty() {
-        let gone: Vec<_> = recovery.gone.iter().map(ResourceId::as_str).collect();
+    if !progress.gone.is_empty() {
+        let gone: Vec<_> = progress.gone.iter().map(ResourceId::as_str).collect();
         text.push_str(&format!(
             "These machines must never start again with their old data: {}\n",
             gone.join(", ")
@@ -231,8 +229,8 @@ fn script(recovery: &RestoreProgress) -> String {
     text
 }
 
-/// What a snapshot of etcd does not do for a storage system.
-pub fn restore_limit(engine: StorageEngine) -> String {
+/// Returns a warning about what an etcd snapshot does not restore for a storage engine.
+pub fn storage_warning(engine: StorageEngine) -> String {
     let risk = match engine {
         StorageEngine::Longhorn => {
             "Longhorn may treat a replica as healthy although it failed after the snapshot"

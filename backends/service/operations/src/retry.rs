@@ -1,7 +1,7 @@
-//! What a command asks providers before its first change, asked again if an answer is missing: one lost
-//! answer among many must not end the command.
+//! Retries the requests that a command sends to providers before its first change. One lost response among many must
+//! not fail the command.
 //!
-//! The engine repeats its own calls. Adapters never repeat anything.
+//! The engine retries its own calls. Adapters never retry.
 
 use quorate_adapter_contract::{Owner, PreflightReport, ProviderAdapter};
 use quorate_model::call::{ApiError, ErrorClass};
@@ -18,30 +18,30 @@ const PAUSES: [Duration; 4] = [
     Duration::from_secs(2),
 ];
 
-/// Problems with resources that are to be created.
+/// Returns the problems with the resources that are about to be created.
 pub(crate) async fn preflight(
     adapter: &dyn ProviderAdapter,
-    wanted: &[Arc<Resource>],
+    desired: &[Arc<Resource>],
 ) -> PreflightReport {
     for pause in PAUSES {
-        let found = adapter.preflight(wanted).await;
+        let found = adapter.preflight(desired).await;
         if !found.is_retryable {
             return found;
         }
         sleep(pause).await;
     }
-    adapter.preflight(wanted).await
+    adapter.preflight(desired).await
 }
 
 /// All clusters that have resources at a provider.
 pub(crate) async fn owners(adapter: &dyn ProviderAdapter) -> Result<Vec<Owner>, ApiError> {
     for pause in PAUSES {
-        let answer = adapter.owners().await;
-        let missing = answer
+        let response = adapter.owners().await;
+        let is_retryable = response
             .as_ref()
             .is_err_and(|error| error.class == ErrorClass::Retryable);
-        if !missing {
-            return answer;
+        if !is_retryable {
+            return response;
         }
         sleep(pause).await;
     }
@@ -56,15 +56,15 @@ mod tests {
     use std::future::ready;
     use std::sync::atomic::{AtomicU32, Ordering};
 
-    /// Loses its first answer, and refuses what comes after the second.
+    /// Loses its first response, accepts the second request, and rejects all later ones.
     #[derive(Default)]
-    struct ForgetfulProvider {
-        asked: AtomicU32,
+    struct FlakyProvider {
+        requests: AtomicU32,
     }
 
-    impl ForgetfulProvider {
-        fn answer(&self) -> Result<(), ErrorClass> {
-            match self.asked.fetch_add(1, Ordering::Relaxed) {
+    impl FlakyProvider {
+        fn respond(&self) -> Result<(), ErrorClass> {
+            match self.requests.fetch_add(1, Ordering::Relaxed) {
                 0 => Err(ErrorClass::Retryable),
                 1 => Ok(()),
                 _ => Err(ErrorClass::Auth),
@@ -72,17 +72,20 @@ mod tests {
         }
     }
 
-    impl ProviderAdapter for ForgetfulProvider {
+    impl ProviderAdapter for FlakyProvider {
         fn call<'a>(&'a self, _call: &'a Call) -> BoxFuture<'a, CallResult> {
             panic!("only the engine makes calls")
         }
 
-        fn preflight<'a>(&'a self, _wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
-            let failure = self.answer().err();
+        fn preflight<'a>(
+            &'a self,
+            _desired: &'a [Arc<Resource>],
+        ) -> BoxFuture<'a, PreflightReport> {
+            let failure = self.respond().err();
             let problem = failure.map(|class| PreflightProblem {
                 what: class.to_string(),
                 fix: match class {
-                    ErrorClass::Retryable => PreflightProblem::NO_ANSWER_FIX.to_owned(),
+                    ErrorClass::Retryable => PreflightProblem::NO_RESPONSE_FIX.to_owned(),
                     _ => "give a valid token".to_owned(),
                 },
             });
@@ -94,20 +97,20 @@ mod tests {
         }
 
         fn owners(&self) -> BoxFuture<'_, Result<Vec<Owner>, ApiError>> {
-            let answer = self.answer().map(|()| Vec::new());
-            Box::pin(ready(answer.map_err(|class| ApiError::new(class, ""))))
+            let response = self.respond().map(|()| Vec::new());
+            Box::pin(ready(response.map_err(|class| ApiError::new(class, ""))))
         }
     }
 
     #[tokio::test]
-    async fn missing_answers_are_asked_for_again_and_refusals_are_not() {
-        let provider = ForgetfulProvider::default();
+    async fn lost_responses_are_retried_and_refusals_are_not() {
+        let provider = FlakyProvider::default();
         assert_eq!(preflight(&provider, &[]).await.problems, []);
         assert_eq!(preflight(&provider, &[]).await.problems.len(), 1);
-        assert_eq!(provider.asked.load(Ordering::Relaxed), 3);
-        let provider = ForgetfulProvider::default();
+        assert_eq!(provider.requests.load(Ordering::Relaxed), 3);
+        let provider = FlakyProvider::default();
         assert_eq!(owners(&provider).await, Ok(Vec::new()));
         assert!(owners(&provider).await.is_err());
-        assert_eq!(provider.asked.load(Ordering::Relaxed), 3);
+        assert_eq!(provider.requests.load(Ordering::Relaxed), 3);
     }
 }

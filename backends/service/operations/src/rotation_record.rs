@@ -12,7 +12,7 @@ pub(crate) fn file(dir: &Path) -> PathBuf {
     dir.join("mesh-rotation.json")
 }
 
-/// The machines that still have a listed key. A machine that was replaced or removed has none.
+/// Returns the machines that still use a listed key. A replaced or removed machine does not.
 pub(crate) fn pending(dir: &Path, state: &JournalState) -> io::Result<Vec<ResourceId>> {
     let mut keys: BTreeMap<ResourceId, MeshKey> = match fs::read(file(dir)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => BTreeMap::new(),
@@ -28,9 +28,9 @@ pub(crate) fn add(dir: &Path, state: &JournalState, machines: &[ResourceId]) -> 
     let listed = earlier.iter().chain(machines);
     let keys: BTreeMap<_, _> = listed.map(|id| (id, state.peers[id].key)).collect();
     let new = file(dir).with_extension("new");
-    let mut written = File::create(&new)?;
-    written.write_all(&serde_json::to_vec(&keys)?)?;
-    written.sync_all()?;
+    let mut output = File::create(&new)?;
+    output.write_all(&serde_json::to_vec(&keys)?)?;
+    output.sync_all()?;
     fs::rename(new, file(dir))?;
     File::open(dir)?.sync_all()
 }

@@ -4,7 +4,7 @@ use crate::world::RealWorld;
 use quorate_manifest::manifest::{Distance, Manifest, Place, ProviderKind};
 use quorate_manifest::time::Span;
 use quorate_manifest::units::Duration;
-use quorate_model::catalog::{COLUMNS, csv_line, place_pair};
+use quorate_model::catalog::{COLUMNS, csv_line, location_pair};
 use quorate_model::mesh::MeshPeer;
 use quorate_model::resource::ResourceId;
 use quorate_state::StateStore;
@@ -17,11 +17,11 @@ use tokio::task::JoinSet;
 /// How many machines measure at the same time. More would disturb each other's results.
 const MACHINES_AT_ONCE: usize = 8;
 
-/// A place, as data files name it.
-pub type MeasuredPlace = (ProviderKind, String);
+/// A provider and a region, as data files name them.
+pub type MeasuredLocation = (ProviderKind, String);
 
-/// Samples by pair of places, the smaller one first.
-pub type RttSamples = BTreeMap<(MeasuredPlace, MeasuredPlace), Vec<Span>>;
+/// Samples by pair of locations. The pair is sorted.
+pub type RttSamples = BTreeMap<(MeasuredLocation, MeasuredLocation), Vec<Span>>;
 
 /// A node that is in the mesh.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -31,10 +31,10 @@ pub struct MeasuredNode {
     /// Its address in the mesh.
     pub address: Ipv4Addr,
     /// Its provider and region.
-    pub at: MeasuredPlace,
+    pub location: MeasuredLocation,
 }
 
-/// Nodes whose pool is in the manifest, with their places.
+/// Returns the nodes whose pool is in the manifest, with their locations.
 pub fn nodes(manifest: &Manifest, peers: &[MeshPeer]) -> Vec<MeasuredNode> {
     let spec = &manifest.spec;
     let node = |peer: &MeshPeer| {
@@ -45,7 +45,7 @@ pub fn nodes(manifest: &Manifest, peers: &[MeshPeer]) -> Vec<MeasuredNode> {
         Some(MeasuredNode {
             machine: peer.machine.clone(),
             address: peer.address,
-            at: (provider.kind, region.clone()),
+            location: (provider.kind, region.clone()),
         })
     };
     peers.iter().filter_map(node).collect()
@@ -56,14 +56,14 @@ pub fn nodes(manifest: &Manifest, peers: &[MeshPeer]) -> Vec<MeasuredNode> {
 pub struct RttReplies {
     /// The round-trip times of all machines.
     pub samples: RttSamples,
-    /// Machines that measured nothing, and why.
+    /// The machines whose measurement failed, with the reason.
     pub failed: Vec<(ResourceId, String)>,
-    /// Pairs of machines with missing samples, and how many came back.
+    /// The pairs of machines with missing samples, and the number of samples received.
     pub lost: Vec<(ResourceId, ResourceId, usize)>,
 }
 
-/// Lets each node take this number of samples to every other one.
-pub async fn sampled(
+/// Has each node take `samples` samples to every other node.
+pub async fn measure(
     world: &RealWorld,
     store: &StateStore,
     nodes: &[MeasuredNode],
@@ -92,7 +92,7 @@ pub async fn sampled(
         let node = &nodes[index];
         node_done();
         match response {
-            Ok(response) => found.take(samples, node, nodes, response),
+            Ok(response) => found.add_response(samples, node, nodes, response),
             Err(fault) => found.failed.push((node.machine.clone(), fault.to_string())),
         }
     }
@@ -102,21 +102,21 @@ pub async fn sampled(
 }
 
 impl RttReplies {
-    /// Adds the samples of one node, which was asked for `wanted` of them for each peer.
-    pub fn take(
+    /// Adds the samples of one node. `requested` is the number of samples requested for each peer.
+    pub fn add_response(
         &mut self,
-        wanted: u32,
+        requested: u32,
         from: &MeasuredNode,
         nodes: &[MeasuredNode],
         mut response: BTreeMap<Ipv4Addr, Vec<Span>>,
     ) {
         for to in nodes.iter().filter(|to| to.machine != from.machine) {
             let samples = response.remove(&to.address).unwrap_or_default();
-            if samples.len() < wanted as usize {
+            if samples.len() < requested as usize {
                 let pair = (from.machine.clone(), to.machine.clone(), samples.len());
                 self.lost.push(pair);
             }
-            let mut pair = [from.at.clone(), to.at.clone()];
+            let mut pair = [from.location.clone(), to.location.clone()];
             pair.sort();
             let [a, b] = pair;
             if !samples.is_empty() {
@@ -133,14 +133,14 @@ pub fn quantile(sorted: &[Span], permille: usize) -> Span {
     sorted[rank - 1]
 }
 
-/// One row for each pair of places: the median of both directions, and the mean deviation from it.
+/// Returns one row for each pair of locations: the median of both directions, and the mean deviation from it.
 pub fn rows(samples: &mut RttSamples, date: &str) -> Vec<Distance> {
-    let row = |((a, b), samples): (&(MeasuredPlace, MeasuredPlace), &mut Vec<Span>)| {
+    let row = |((a, b), samples): (&(MeasuredLocation, MeasuredLocation), &mut Vec<Span>)| {
         samples.sort_unstable();
         let median = quantile(samples, 500);
-        let off = samples.iter().map(|sample| sample.0.abs_diff(median.0));
-        let jitter = off.sum::<u64>() / samples.len() as u64;
-        let place = |(kind, region): &MeasuredPlace| Place {
+        let deviations = samples.iter().map(|sample| sample.0.abs_diff(median.0));
+        let jitter = deviations.sum::<u64>() / samples.len() as u64;
+        let place = |(kind, region): &MeasuredLocation| Place {
             kind: *kind,
             region: region.clone(),
         };
@@ -156,10 +156,13 @@ pub fn rows(samples: &mut RttSamples, date: &str) -> Vec<Distance> {
     samples.iter_mut().map(row).collect()
 }
 
-/// The text of the new file: the new rows, and existing rows of other places.
-pub fn file(existing: &[Distance], rows: &[Distance]) -> String {
-    let mut all: BTreeMap<_, _> = existing.iter().map(|row| (place_pair(row), row)).collect();
-    all.extend(rows.iter().map(|row| (place_pair(row), row)));
+/// Renders the new data file: the new rows, and the existing rows of other locations.
+pub fn render_file(existing: &[Distance], rows: &[Distance]) -> String {
+    let mut all: BTreeMap<_, _> = existing
+        .iter()
+        .map(|row| (location_pair(row), row))
+        .collect();
+    all.extend(rows.iter().map(|row| (location_pair(row), row)));
     let lines = all.values().map(|row| format!("{}\n", csv_line(row)));
     format!("{COLUMNS}\n{}", lines.collect::<String>())
 }

@@ -15,8 +15,8 @@ use tokio::signal::unix::{SignalKind, signal};
 /// How long cancelled tasks may take to clean up.
 const CLEAN_UP_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Whether this process was started with SIGHUP ignored, as `nohup` does. A child inherits that, and no safe function
-/// reads it on every system. It has to be evaluated before SIGHUP is blocked or handled.
+/// Whether this process was started with SIGHUP ignored, as by `nohup`. No safe function reads this on every system, so
+/// a child, which inherits it, is tested. Must be evaluated before SIGHUP is blocked or handled.
 static IGNORES_SIGHUP: LazyLock<bool> = LazyLock::new(|| {
     let child = Command::new("/bin/sh")
         .args(["-c", "kill -s HUP $$"])
@@ -24,7 +24,7 @@ static IGNORES_SIGHUP: LazyLock<bool> = LazyLock::new(|| {
     child.is_ok_and(|it| it.status.success())
 });
 
-/// Runs work that only reads, in its own runtime, until it ends or the user stops it.
+/// Runs read-only work in its own runtime, until the work finishes or the user stops it.
 pub fn until_stopped<T>(
     messages: Messages,
     work: impl Future<Output = T>,
@@ -32,7 +32,7 @@ pub fn until_stopped<T>(
     block_on(async { unless_stopped(messages, &mut signals()?, work).await })
 }
 
-/// Runs work that only reads, until it ends or the user stops it. Then the work is dropped at once.
+/// Runs read-only work until it finishes or the user stops it. A stop drops the work immediately.
 pub async fn unless_stopped<T>(
     messages: Messages,
     signals: &mut StopRequests,
@@ -56,7 +56,7 @@ pub fn signals() -> Result<StopRequests, OperationError> {
     })
 }
 
-/// The requests that stop a command: those of every process, and SIGHUP unless the command runs under `nohup`.
+/// Listens for the stop requests of a command: the usual signals, and SIGHUP unless it runs under `nohup`.
 pub fn command_signals() -> io::Result<StopRequests> {
     if !*IGNORES_SIGHUP {
         let mut hangups = signal(SignalKind::hangup())?;
@@ -69,7 +69,7 @@ pub fn command_signals() -> io::Result<StopRequests> {
     process_signals()
 }
 
-/// Runs a future to its end. Does not wait for its blocking threads, such as name lookups.
+/// Runs a future to completion. Does not wait for its blocking threads, such as DNS lookups.
 pub fn block_on<T>(work: impl Future<Output = T>) -> T {
     let runtime = runtime();
     let done = runtime.block_on(work);
@@ -77,10 +77,10 @@ pub fn block_on<T>(work: impl Future<Output = T>) -> T {
     done
 }
 
-/// Keeps Ctrl-C and SIGHUP from child processes. A terminal sends them to all of its processes, so ssh would
-/// end, and with it jobs on machines that Quorate has to wait for. Children inherit the blocked
-/// signals of the thread that starts them. So only one thread receives them, and it starts no
-/// children. A program that unblocks them, as Go programs do, needs its own process group.
+/// Shields child processes from Ctrl-C and SIGHUP. A terminal sends these to all of its processes, so ssh would exit
+/// and abort remote jobs that Quorate has to wait for. Children inherit the signal mask of the thread that starts them,
+/// so only one thread receives the signals, and it starts no children. A program that unblocks them, as Go programs do,
+/// needs its own process group.
 fn keep_terminal_signals_from_children() {
     static RECEIVER: Once = Once::new();
     RECEIVER.call_once(|| {
@@ -118,7 +118,7 @@ mod tests {
             println!("opened {} files", files.len());
             return;
         }
-        // The limit applies to the whole process, so the test runs again in its own.
+        // The limit applies to the whole process, so the test runs again in a child process.
         let output = Command::new("sh")
             .args([
                 "-c",
@@ -137,12 +137,12 @@ mod tests {
     #[test]
     #[cfg(target_os = "linux")]
     fn children_do_not_receive_ctrl_c_or_sighup() {
-        let shown = block_on(async {
+        let outputs = block_on(async {
             let child = || Command::new("cat").arg("/proc/self/status").output();
             let spawned = tokio::spawn(async move { child() }).await;
             [child(), spawned.expect("it does not panic")]
         });
-        for output in shown {
+        for output in outputs {
             let text = String::from_utf8(output.unwrap().stdout).unwrap();
             let blocked = text.lines().find_map(|line| line.strip_prefix("SigBlk:"));
             let blocked = u64::from_str_radix(blocked.unwrap().trim(), 16).unwrap();

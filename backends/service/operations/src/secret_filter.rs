@@ -1,103 +1,104 @@
-//! Removes secrets from text that others will read: the known ones, and all that has the form or the name of one.
+//! Redacts secrets from text that others will read: known values, and anything whose format or name suggests one.
 
 use quorate_manifest::redaction::{REMOVED, is_secret_name, named_secrets, redact};
 use regex::Regex;
 use serde_json::Value;
 
-/// The end of a name whose value is a secret.
-const NAME: &str = r"(?i:passw(?:or)?d|secret|token|authorization|(?:api|access|secret|private|preshared|certificate)[-_ ]?key|key-data)";
+/// Matches the suffix of a name whose value is a secret.
+const SECRET_NAME: &str = r"(?i:passw(?:or)?d|secret|token|authorization|(?:api|access|secret|private|preshared|certificate)[-_ ]?key|key-data)";
 
 /// Shorter values would be found in ordinary words.
-const SHORTEST_KNOWN: usize = 6;
+const KNOWN_LENGTH_MIN: usize = 6;
 
-/// Finds secrets.
 pub(crate) struct SecretFilter {
-    /// A match of each is a secret, but for its first group.
-    forms: Vec<Regex>,
-    name: Regex,
-    known: Vec<String>,
+    /// Each match is a secret, except for its first capture group.
+    patterns: Vec<Regex>,
+    secret_name: Regex,
+    known_secrets: Vec<String>,
 }
 
 impl SecretFilter {
-    /// `credentials` are tokens, or whole files of keys.
+    /// `credentials` are tokens, or the whole contents of key files.
     pub(crate) fn new<'a>(credentials: impl Iterator<Item = &'a str>) -> Self {
         let value = r#"(?:\\?"[^"\n]*"|'[^'\n]*'|[^\s"',;&]+)"#;
-        let forms = [
+        let patterns = [
             // A log may begin or end in the middle of a key.
             r"()-----BEGIN [A-Z ]*PRIVATE KEY-----(?s:.{0,8000}?-----END [A-Z ]*PRIVATE KEY-----)?",
             r"(?m)(^|\s)[A-Za-z0-9+/]{64}$",
             // The user and the password of a URL.
             r"(://)[^/\s]+@",
             r"((?i:bearer|basic) )[A-Za-z0-9._~+/=-]{16,}",
-            &format!(r#"({NAME}\\?["']?[ \t]*[=:][ \t]*)(?:(?i:bearer|basic) )?{value}"#),
-            &format!(r"(--[a-z-]*{NAME} ){value}"),
+            &format!(r#"({SECRET_NAME}\\?["']?[ \t]*[=:][ \t]*)(?:(?i:bearer|basic) )?{value}"#),
+            &format!(r"(--[a-z-]*{SECRET_NAME} ){value}"),
             // The parameters of a signed URL, at AWS, Google and Azure.
             r#"((?:[?&]|\\u0026|&amp;)(?i:(?:x-(?:amz|goog)-)?(?:signature|credential)|sig|awsaccesskeyid)=)[^\s"'&\\]+"#,
-            // A bootstrap token of kubeadm, a JSON Web Token, an identity of age.
+            // A kubeadm bootstrap token, a JSON Web Token, an age identity.
             r"()\b[a-z0-9]{6}\.[a-z0-9]{16}\b",
             r"()\beyJ[A-Za-z0-9_-]{8,}\.[A-Za-z0-9_.-]{8,}",
             r"()AGE-SECRET-KEY-[A-Z0-9]+",
-            // 32 bytes or more in base64. Public keys of WireGuard look the same as private ones.
+            // 32 bytes or more in base64. WireGuard's public keys look the same as its private keys.
             r"()[A-Za-z0-9+/]{43,}={1,2}",
         ];
-        // Without Unicode's classes, megabytes take milliseconds.
-        let compiled = |form: &str| Regex::new(&form.replace(r"\b", r"(?-u:\b)")).expect("valid");
-        let mut known: Vec<_> = credentials.flat_map(parts).collect();
-        known.retain(|it| it.len() >= SHORTEST_KNOWN);
+        // With ASCII word boundaries, megabytes take milliseconds.
+        let compile =
+            |pattern: &str| Regex::new(&pattern.replace(r"\b", r"(?-u:\b)")).expect("valid");
+        let mut known_secrets: Vec<_> = credentials.flat_map(secret_parts).collect();
+        known_secrets.retain(|it| it.len() >= KNOWN_LENGTH_MIN);
         Self {
-            forms: forms.map(compiled).into(),
-            name: compiled(&format!("{NAME}$")),
-            known,
+            patterns: patterns.map(compile).into(),
+            secret_name: compile(&format!("{SECRET_NAME}$")),
+            known_secrets,
         }
     }
 
-    /// Knows the secrets in a shell command, and in the environment that the command inherits.
-    pub(crate) fn of_command(line: &str) -> Self {
+    /// Returns a filter for the secrets in a shell command, and in the environment that the command inherits.
+    pub(crate) fn for_command(line: &str) -> Self {
         let mut filter = Self::new([].into_iter());
         filter
-            .known
+            .known_secrets
             .extend(named_secrets(line).into_iter().map(str::to_owned));
         for (name, value) in std::env::vars_os() {
             let value = value.to_string_lossy();
             if is_secret_name(&name.to_string_lossy()) {
-                filter.known.push(value.into_owned())
+                filter.known_secrets.push(value.into_owned())
             } else {
                 filter
-                    .known
+                    .known_secrets
                     .extend(named_secrets(&value).into_iter().map(str::to_owned))
             }
         }
         filter
     }
 
-    /// The text without secrets, and without characters that control a terminal.
-    pub(crate) fn text(&self, text: &str) -> String {
-        let text = text.replace(|c: char| c.is_control() && c != '\n' && c != '\t', "");
-        let mut text = redact(&text, &self.known, REMOVED);
+    /// Returns the text without secrets and terminal control characters.
+    pub(crate) fn redact_text(&self, redact_text: &str) -> String {
+        let redact_text =
+            redact_text.replace(|c: char| c.is_control() && c != '\n' && c != '\t', "");
+        let mut redact_text = redact(&redact_text, &self.known_secrets, REMOVED);
         let replacement = format!("${{1}}{REMOVED}");
-        for form in &self.forms {
-            text = form.replace_all(&text, &replacement).into_owned();
+        for pattern in &self.patterns {
+            redact_text = pattern.replace_all(&redact_text, &replacement).into_owned();
         }
-        text
+        redact_text
     }
 
-    /// The same for each text in a document, which stays valid.
-    pub(crate) fn json(&self, value: Value) -> Value {
+    /// Redacts each string in a JSON document, which stays valid.
+    pub(crate) fn redact_json(&self, value: Value) -> Value {
         let field = |(name, value): (String, Value)| match value {
-            Value::String(_) if self.name.is_match(&name) => (name, REMOVED.into()),
-            value => (name, self.json(value)),
+            Value::String(_) if self.secret_name.is_match(&name) => (name, REMOVED.into()),
+            value => (name, self.redact_json(value)),
         };
         match value {
-            Value::String(text) => self.text(&text).into(),
-            Value::Array(items) => items.into_iter().map(|it| self.json(it)).collect(),
+            Value::String(text) => self.redact_text(&text).into(),
+            Value::Array(items) => items.into_iter().map(|it| self.redact_json(it)).collect(),
             Value::Object(fields) => fields.into_iter().map(field).collect(),
             Value::Null | Value::Bool(_) | Value::Number(_) => value,
         }
     }
 }
 
-/// Credentials as a whole, and the long words of a file of them.
-fn parts(credentials: &str) -> impl Iterator<Item = String> {
+/// Returns the whole credentials, and the long words in them in case they are a file.
+fn secret_parts(credentials: &str) -> impl Iterator<Item = String> {
     let words = credentials.split(|c: char| c.is_whitespace() || "\"'=:,".contains(c));
     let long = words.filter(|word| word.len() >= 20 && word.contains(|c: char| c.is_ascii_digit()));
     long.chain([credentials.trim()]).map(str::to_owned)
@@ -109,7 +110,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn secrets_go_in_every_form_and_ordinary_lines_stay() {
+    fn secrets_are_redacted_in_every_form_and_ordinary_lines_stay() {
         let file = "[default]\naws_secret_access_key = wJalr7XUtnFEMIK7MDENGbPxRfi\n";
         let filter = SecretFilter::new(["t0ken-of-a-cloud\n", file].into_iter());
         let (body, key) = ("Qk9EWQ00".repeat(8), "k".repeat(43));
@@ -150,20 +151,20 @@ mod tests {
             ),
             ("a\x1b[2Jb", "a[2Jb"),
         ] {
-            assert_eq!(filter.text(line), expected);
+            assert_eq!(filter.redact_text(line), expected);
         }
         let ordinary = "E1228 token is expired: dial tcp 10.88.0.2:6443 https://kubernetes.default/api\n\
                         \t--tls-private-key-file=/etc/kubernetes/pki/apiserver.key größer\n";
-        assert_eq!(filter.text(ordinary), ordinary);
+        assert_eq!(filter.redact_text(ordinary), ordinary);
     }
 
     #[test]
-    fn documents_lose_secrets_by_name_and_by_form() {
+    fn documents_are_redacted_by_name_and_by_pattern() {
         let filter = SecretFilter::new([].into_iter());
         let document =
             json!({"a": [{"oidc-client-secret": "x", "proxy": "http://a:b@c"}], "count": 3});
         assert_eq!(
-            filter.json(document),
+            filter.redact_json(document),
             json!({"a": [{"oidc-client-secret": "(removed)", "proxy": "http://(removed)c"}], "count": 3})
         );
     }

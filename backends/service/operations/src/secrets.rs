@@ -16,13 +16,13 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use values::{SecretValues, problem};
 
-/// The file of this process's manifest, and its contents in case it is a pipe. The manifest itself
-/// does not know its file, because it is stored in the state and used on other machines.
+/// The path of this process's manifest, and its contents in case it is a pipe. `Manifest` does not contain the path,
+/// because it is stored in the state and used on other machines.
 static MANIFEST: Mutex<Option<(PathBuf, Vec<u8>)>> = Mutex::new(None);
 
-/// Sets the manifest file in and beside which Secrets are found. Until then, they are found in the
-/// current directory.
-pub fn look_beside(file: &Path, contents: &[u8]) {
+/// Makes Secret lookups search this manifest file and its directory. Until this is called, they search the current
+/// directory.
+pub fn set_manifest_file(file: &Path, contents: &[u8]) {
     let manifest = (file.to_owned(), contents.to_vec());
     *MANIFEST.lock().unwrap_or_else(PoisonError::into_inner) = Some(manifest);
 }
@@ -34,18 +34,18 @@ pub(crate) fn provider_login(
     user: &UserEnvironment,
 ) -> Result<String, PreflightProblem> {
     let login = read(reference, user).and_then(|it| logins::login(provider.kind, &it, user));
-    login.map_err(|it| about(&format!("provider {}", provider.name), reference, it))
+    login.map_err(|it| with_context(&format!("provider {}", provider.name), reference, it))
 }
 
-/// Returns the private SSH key in a Secret. `whose` names its use in messages.
-pub(crate) fn private_key(reference: &str, whose: &str) -> Result<String, PreflightProblem> {
+/// Returns the private SSH key in a Secret. `owner` names the key's user in messages.
+pub(crate) fn private_key(reference: &str, owner: &str) -> Result<String, PreflightProblem> {
     let key = read(reference, &UserEnvironment::of_process()).and_then(|it| logins::ssh_key(&it));
-    key.map_err(|it| about(whose, reference, it))
+    key.map_err(|it| with_context(owner, reference, it))
 }
 
-fn about(whose: &str, reference: &str, found: PreflightProblem) -> PreflightProblem {
-    let what = format!("{whose}: the Secret {reference} {}", found.what);
-    PreflightProblem { what, ..found }
+fn with_context(owner: &str, reference: &str, cause: PreflightProblem) -> PreflightProblem {
+    let what = format!("{owner}: the Secret {reference} {}", cause.what);
+    PreflightProblem { what, ..cause }
 }
 
 fn read(reference: &str, user: &UserEnvironment) -> Result<SecretValues, PreflightProblem> {
@@ -55,17 +55,17 @@ fn read(reference: &str, user: &UserEnvironment) -> Result<SecretValues, Preflig
             "write `secret: NAMESPACE/NAME`",
         ));
     };
-    let context = user.first(&["QUORATE_SECRETS_CONTEXT"]);
-    let search = match (user.first(&["QUORATE_SECRETS"]), context) {
+    let context = user.first_var(&["QUORATE_SECRETS_CONTEXT"]);
+    let search = match (user.first_var(&["QUORATE_SECRETS"]), context) {
         (Some(_), Some(_)) => {
             let fix = "set only one of QUORATE_SECRETS and QUORATE_SECRETS_CONTEXT";
             return Err(problem("has two sources", fix));
         }
         (None, Some(context)) => return cluster::read(&context, namespace, name),
-        (Some(path), None) => files::SecretFiles::at(quorate_hosts::expanded(&path)),
+        (Some(path), None) => files::SecretFiles::at_path(quorate_hosts::expand_home(&path)),
         (None, None) => match &*MANIFEST.lock().unwrap_or_else(PoisonError::into_inner) {
-            Some((file, contents)) => files::SecretFiles::beside(file, contents),
-            None => files::SecretFiles::at(".".into()),
+            Some((file, contents)) => files::SecretFiles::near_manifest(file, contents),
+            None => files::SecretFiles::at_path(".".into()),
         },
     };
     search.find(namespace, name)

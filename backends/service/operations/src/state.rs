@@ -11,45 +11,48 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::Duration;
 
-/// After this time a living user of a state would have been noticed.
+/// By this time, a lock holder that is still running would have been detected.
 const SLOW_LOCK: Duration = Duration::from_secs(5);
 
-/// The directory with the states of clusters for which the user names no place.
-pub const STATES: &str = ".quorate";
+/// The default parent directory of cluster states.
+pub const DEFAULT_STATES_DIR: &str = ".quorate";
 
-/// The place of a cluster's state: a directory, or a bucket.
+/// Returns the location of a cluster's state: a directory or a bucket.
 pub fn state_dir(given: Option<&Path>, cluster: &str) -> PathBuf {
-    given.map_or_else(|| Path::new(STATES).join(cluster), Path::to_owned)
+    given.map_or_else(
+        || Path::new(DEFAULT_STATES_DIR).join(cluster),
+        Path::to_owned,
+    )
 }
 
-/// The directory of what stays on this machine: beside the state, or where a state without a bucket
-/// would be.
-pub fn local_dir(place: &Path, cluster: &str) -> PathBuf {
-    if !BucketUrl::is_meant(place) {
-        return place.to_owned();
+/// Returns the directory for a cluster's local files: the state directory, or the default one if the state is in a
+/// bucket.
+pub fn local_dir(location: &Path, cluster: &str) -> PathBuf {
+    if !BucketUrl::is_bucket_path(location) {
+        return location.to_owned();
     }
     let dir = state_dir(None, cluster);
-    // If that fails, the first file that is written there says so.
+    // If this fails, the first write to the directory reports the error.
     drop(make_private_dir(&dir));
     dir
 }
 
-/// The same for a state that is open.
+/// Returns [`local_dir`] for an open state.
 pub fn local_dir_of(store: &StateStore) -> PathBuf {
-    let place = store.dir().unwrap_or(store.place());
-    local_dir(place, store.cluster())
+    let location = store.dir().unwrap_or(store.location());
+    local_dir(location, store.cluster())
 }
 
-/// The identity of the cluster that the state at this place knows. None if it cannot be read, too.
-pub fn uid_at(place: &Path) -> Option<u64> {
-    let store = StateStore::open_read_only(place).ok()?;
+/// Returns the cluster UID in the state at `location`, or `None` if it has none or cannot be read.
+pub fn uid_at(location: &Path) -> Option<u64> {
+    let store = StateStore::open_read_only(location).ok()?;
     JournalState::replay(&store.journal().ok()?).uid
 }
 
-/// Warns if this place is a bucket that is reached without encryption.
-pub fn warn_if_unencrypted(place: impl AsRef<Path>, messages: Messages) {
-    let place = BucketUrl::parse(&place.as_ref().to_string_lossy()).ok();
-    if let Some(endpoint) = place.and_then(|place| place.unencrypted_endpoint()) {
+/// Warns if `location` is a bucket with an unencrypted endpoint.
+pub fn warn_if_unencrypted(location: impl AsRef<Path>, messages: Messages) {
+    let location = BucketUrl::parse(&location.as_ref().to_string_lossy()).ok();
+    if let Some(endpoint) = location.and_then(|location| location.unencrypted_endpoint()) {
         messages.write(&format!(
             "warning: signed requests to {} are not encrypted, so others can replay them\n  fix: \
              use `https://`\n",
@@ -58,38 +61,38 @@ pub fn warn_if_unencrypted(place: impl AsRef<Path>, messages: Messages) {
     }
 }
 
-/// Opens the state for changes, and says so if that takes long: the last user of a state in a bucket may
-/// have died, and then its lease has to end first.
+/// Opens the state for writing, and prints a notice if that is slow: the last holder of a state in a bucket may have
+/// crashed, and then its lease must expire first.
 pub fn open_state(
-    place: &Path,
+    location: &Path,
     cluster: &str,
     command: &str,
     messages: Messages,
 ) -> Result<StateStore, StoreError> {
-    warn_if_unencrypted(place, messages);
+    warn_if_unencrypted(location, messages);
     let (opened, waiting) = mpsc::channel::<()>();
-    if BucketUrl::is_meant(place) {
-        let shown = place.display().to_string();
+    if BucketUrl::is_bucket_path(location) {
+        let location_text = location.display().to_string();
         thread::spawn(move || {
             if waiting.recv_timeout(SLOW_LOCK) == Err(RecvTimeoutError::Timeout) {
                 messages.write(&format!(
                     "the lock on {} was not released: if its holder has crashed, this command \
                      takes over within 15 s, and from a standby within 30 s\n",
-                    plain(&shown)
+                    plain(&location_text)
                 ));
             }
         });
     }
-    let store = StateStore::open(place, cluster, command);
+    let store = StateStore::open(location, cluster, command);
     drop(opened);
     store
 }
 
-/// Gives the state of a destroyed cluster another identity. With the old one, the next cluster would take the old
-/// one's snapshots for its own, and delete them as it makes new ones.
+/// Gives the state of a destroyed cluster a new UID. Otherwise the next cluster would treat the old cluster's snapshots
+/// as its own, and prune them as it takes new ones.
 pub fn renew_identity(store: &mut StateStore) -> Result<(), StoreError> {
     let state = JournalState::replay(&store.journal()?);
-    // It may have adopted a cluster since.
+    // The state may have adopted a cluster since the destroy.
     if state.destroyed && state.created.is_empty() {
         let uid = random_u64();
         store.append(&[JournalEntry::Initialised { uid }])?;
@@ -97,7 +100,7 @@ pub fn renew_identity(store: &mut StateStore) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Opens the state for reading. None if there is none yet.
+/// Opens the state for reading. Returns `None` if it does not exist yet.
 pub fn read_state(dir: &Path) -> Result<Option<StateStore>, StoreError> {
     match StateStore::open_read_only(dir) {
         Ok(store) => Ok(Some(store)),
@@ -106,7 +109,7 @@ pub fn read_state(dir: &Path) -> Result<Option<StateStore>, StoreError> {
     }
 }
 
-/// What `state show --json` prints.
+/// Returns the output of `state show --json`.
 pub fn summary(store: &StateStore) -> Result<serde_json::Value, StoreError> {
     let journal = store.journal()?;
     let state = JournalState::replay(&journal);
@@ -114,25 +117,25 @@ pub fn summary(store: &StateStore) -> Result<serde_json::Value, StoreError> {
         "cluster": store.cluster(), "lineage": store.lineage(), "serial": store.serial(),
         "uid": state.uid.map(|uid| format!("{uid:016x}")),
         "runs": store.runs()?, "machines": store.inventory()?, "mesh": state.peers, "ca": state.ca,
-        "forgotten": journal.iter().filter(|entry| is_forgetting(entry)).collect::<Vec<_>>(),
+        "forgotten": journal.iter().filter(|entry| is_forgotten_entry(entry)).collect::<Vec<_>>(),
     }))
 }
 
-fn is_forgetting(entry: &JournalEntry) -> bool {
+fn is_forgotten_entry(entry: &JournalEntry) -> bool {
     matches!(entry, JournalEntry::Forgotten { .. })
 }
 
-/// Opens an existing state for changes, whichever cluster it belongs to.
+/// Opens an existing state for writing, whichever cluster it belongs to.
 pub fn open_existing(
-    place: &Path,
+    location: &Path,
     command: &str,
     messages: Messages,
 ) -> Result<StateStore, StoreError> {
-    let cluster = StateStore::open_read_only(place)?.cluster().to_owned();
-    open_state(place, &cluster, command, messages)
+    let cluster = StateStore::open_read_only(location)?.cluster().to_owned();
+    open_state(location, &cluster, command, messages)
 }
 
-/// Lets the next run pin new certificate authorities. Returns false if the state has none.
+/// Lets the next run pin new CAs. Returns false if the state has none.
 pub fn forget_ca(store: &mut StateStore) -> Result<bool, StoreError> {
     if JournalState::replay(&store.journal()?).ca.is_none() {
         return Ok(false);

@@ -1,8 +1,8 @@
-//! `quorate providers test --create`: proves accounts with one real machine at each provider, and deletes all
-//! of it.
+//! `quorate providers test --create`: tests accounts by creating one real machine at each provider, and then deletes
+//! everything that it created.
 //!
-//! The machines are a cluster of their own, with a random name and a state beside the user's. So the engine
-//! creates and deletes them like all others, and the user's cluster is never touched.
+//! The machines form a separate cluster, with a random name and a state beside the user's. The engine therefore creates
+//! and deletes them like any other machines, and never touches the user's cluster.
 
 mod checks;
 mod design;
@@ -29,14 +29,14 @@ fn problem_text(problem: &PreflightProblem) -> String {
     format!("{}: {}", problem.what, problem.fix)
 }
 
-/// What a test has found.
+/// The results of a test.
 #[derive(Default)]
 pub struct TrialResult {
     /// The checks that have run.
     pub checks: Vec<CheckResult>,
-    /// Steps that have failed, and problems that are no single provider's.
+    /// Failed steps, and problems that are not specific to one provider.
     pub problems: Vec<String>,
-    /// Nothing of the test is left at any provider.
+    /// Whether all resources of the test were deleted.
     pub is_clean: bool,
 }
 
@@ -51,7 +51,7 @@ impl TrialResult {
 
 /// The commands that create and delete the cluster of a test.
 pub trait TrialSteps {
-    /// Applies or destroys a manifest without a question. Also returns the steps that have failed.
+    /// Applies or destroys a manifest without prompting. Also returns the steps that failed.
     fn execute(
         &self,
         mode: Mode,
@@ -66,39 +66,39 @@ pub trait TrialSteps {
 pub struct ProviderTrial<'a> {
     /// The cluster of the test.
     pub cluster: ClusterContext,
-    /// The user's manifest.
-    of: &'a Manifest,
+    user_manifest: &'a Manifest,
 }
 
 impl<'a> ProviderTrial<'a> {
-    /// Designs the test for the user's cluster. None if no provider creates machines.
-    pub fn new(of: &'a ClusterContext) -> Option<Self> {
-        let place = state::local_dir(&of.place, of.name()).join("providers-test");
+    /// Designs the test for the user's cluster. Returns `None` if no provider creates machines.
+    pub fn new(user_cluster: &'a ClusterContext) -> Option<Self> {
+        let state_location = state::local_dir(&user_cluster.state_location, user_cluster.name())
+            .join("providers-test");
         let name = format!("test-{:08x}", random_u64() >> 32);
         let cluster = ClusterContext {
-            manifest: Arc::new(design::trial_manifest(&of.manifest, &name)?),
-            place,
-            agent: of.agent.clone(),
-            messages: of.messages,
+            manifest: Arc::new(design::trial_manifest(&user_cluster.manifest, &name)?),
+            state_location,
+            agent: user_cluster.agent.clone(),
+            messages: user_cluster.messages,
         };
         Some(Self {
             cluster,
-            of: &of.manifest,
+            user_manifest: &user_cluster.manifest,
         })
     }
 
     /// Creates the machines, checks them and deletes them.
     pub fn run(&self, steps: &impl TrialSteps) -> Result<TrialResult, OperationError> {
-        // What a test has left whose computer was switched off.
+        // Delete the leftovers of an earlier test whose computer was switched off.
         if !self.clean_up(steps) {
             return Err(OperationError::Reported);
         }
-        let state = &self.cluster.place;
-        let watchdog = make_private_dir(state).and_then(|()| Watchdog::start(state));
+        let state_dir = &self.cluster.state_location;
+        let watchdog = make_private_dir(state_dir).and_then(|()| Watchdog::start(state_dir));
         let watchdog = watchdog.map_err(|error| {
             let text = format!(
                 "cannot prepare the deletion in {}: {error}",
-                state.display()
+                state_dir.display()
             );
             OperationError::Failed(text.into())
         })?;
@@ -106,7 +106,7 @@ impl<'a> ProviderTrial<'a> {
         let tested = self.test(steps, &mut result);
         let tested = tested.map_err(|error| error.report(self.cluster.messages));
         result.is_clean = self.clean_up(steps);
-        // A hangup also stops the deletion, and nobody sees the advice to repeat it.
+        // A hangup also stops the deletion, and nobody would see the advice to repeat it.
         if result.is_clean || !quorate_driver::has_hung_up() {
             watchdog.dismiss();
         }
@@ -149,8 +149,8 @@ impl<'a> ProviderTrial<'a> {
         if !result.problems.is_empty() || result.checks.iter().any(|it| it.problem.is_some()) {
             return Ok(());
         }
-        let (applied, undone) = steps.execute(Mode::Apply, &self.cluster.manifest);
-        result.problems.extend(undone);
+        let (applied, failed_steps) = steps.execute(Mode::Apply, &self.cluster.manifest);
+        result.problems.extend(failed_steps);
         match applied {
             Err(OperationError::Stopped) => return applied,
             Err(_) if result.problems.is_empty() => result
@@ -169,7 +169,7 @@ impl<'a> ProviderTrial<'a> {
         manifest
             .spec
             .kubernetes
-            .clone_from(&self.of.spec.kubernetes);
+            .clone_from(&self.user_manifest.spec.kubernetes);
         let world = RealWorld::open(
             &Arc::new(manifest),
             Some(&store),
@@ -186,24 +186,25 @@ impl<'a> ProviderTrial<'a> {
         })
     }
 
-    /// Deletes the cluster of the state, and then the state. Whether nothing is left.
+    /// Destroys the test cluster, and then deletes its state. Returns whether nothing is left.
     fn clean_up(&self, steps: &impl TrialSteps) -> bool {
-        let store = state::read_state(&self.cluster.place).map_err(LastManifestError::Store);
+        let store =
+            state::read_state(&self.cluster.state_location).map_err(LastManifestError::Store);
         let last = store.and_then(|store| store.as_ref().map_or(Ok(None), last_manifest));
         let problems = match last {
             Err(error) => vec![error.to_string()],
             Ok(None) => Vec::new(),
             Ok(Some(last)) => match steps.execute(Mode::Destroy, &Arc::new(last)) {
                 (Ok(()), _) => Vec::new(),
-                (_, undone) => undone
+                (_, failed_steps) => failed_steps
                     .into_iter()
                     .chain(["the deletion did not complete".to_owned()])
                     .collect(),
             },
         };
         if problems.is_empty() {
-            // It may not exist.
-            drop(std::fs::remove_dir_all(&self.cluster.place));
+            // The directory may not exist.
+            drop(std::fs::remove_dir_all(&self.cluster.state_location));
             return true;
         }
         self.cluster.messages.problems(&[PreflightProblem {

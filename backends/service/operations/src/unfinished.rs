@@ -1,4 +1,4 @@
-//! Finds every operation that has begun and has not ended, and says how to finish it.
+//! Finds every operation that has started but not finished, and says how to finish it.
 //!
 //! [`recorded`] reads only the state and its directory, so it works while the cluster is down. [`observed`] reads an
 //! observation. Each operation keeps its own record, and no other module interprets it for another command.
@@ -60,13 +60,13 @@ pub enum OperationKind {
 pub struct UnfinishedOperation {
     /// Its kind.
     pub kind: OperationKind,
-    /// True if its record cannot be read, so that it may or may not be unfinished.
+    /// True if its record cannot be read, so it is unknown whether the operation has finished.
     pub unknown: bool,
-    /// How far it has come.
+    /// A description of the operation and its progress.
     pub what: String,
     /// The command that finishes it, if there is one.
     pub command: Option<String>,
-    /// What the user can do.
+    /// The remedy for the user.
     pub fix: String,
     /// Whether `apply` and `run` could destroy data before it is finished.
     pub blocks_changes: bool,
@@ -95,7 +95,7 @@ impl UnfinishedOperation {
         }
     }
 
-    /// One line without the advice.
+    /// Returns a one-line summary without the remedy.
     pub fn summary(&self) -> String {
         let label = if self.unknown {
             "Unknown"
@@ -129,15 +129,18 @@ pub fn recorded(
     all
 }
 
-/// Two lines for each operation. They are not wrapped, so that the commands can be copied.
-pub fn text(operations: &[UnfinishedOperation]) -> String {
+/// Renders two lines for each operation. They are not wrapped, so that the commands can be copied.
+pub fn render(operations: &[UnfinishedOperation]) -> String {
     let lines =
         |it: &UnfinishedOperation| format!("{}\n  fix: {}\n", plain(&it.summary()), plain(&it.fix));
     operations.iter().map(lines).collect()
 }
 
-/// Why no plan may be applied now. `alternative` continues the advice for the calling command.
-pub fn obstacle(operations: &[UnfinishedOperation], alternative: &str) -> Option<PreflightProblem> {
+/// Returns the problem that blocks all plans, if any. `alternative` extends the advice for the calling command.
+pub fn blocking_problem(
+    operations: &[UnfinishedOperation],
+    alternative: &str,
+) -> Option<PreflightProblem> {
     operations.iter().any(|it| it.blocks_changes).then(|| PreflightProblem {
         what: "changes are blocked until etcd is restored, because they could start it with the wrong data".to_owned(),
         fix: format!("follow the advice above{alternative}"),

@@ -1,4 +1,4 @@
-//! `quorate volume`: makes, lists and restores backups of local volumes.
+//! `quorate volume`: creates, lists and restores backups of local volumes.
 
 use crate::context::ClusterContext;
 use crate::error::OperationError;
@@ -10,23 +10,24 @@ use quorate_cluster::{
 use quorate_state::StateStore;
 
 /// The warning about a backup whose files were changing.
-pub const CHANGING: &str = "files changed during the copy, so a database in it may be damaged";
+pub const FILES_CHANGED_WARNING: &str =
+    "files changed during the copy, so a database in it may be damaged";
 
-/// What the user asks of a restore.
+/// The user's options for a volume restore.
 pub struct VolumeRestoreOptions<'a> {
     /// The claims, as `namespace/name`.
     pub claims: &'a [String],
-    /// Whether the claims themselves get the data.
+    /// Whether to restore into the existing claims instead of new ones.
     pub in_place: bool,
     /// The name of the new claim. The default is `NAME-restored`.
     pub to: Option<&'a str>,
     /// The ID of the backup. The default is the newest one.
     pub backup: Option<&'a str>,
-    /// The node that gets the data.
+    /// The node onto which the data is restored.
     pub node: Option<&'a str>,
 }
 
-/// Runs work that gets a client and the UID of the cluster.
+/// Runs `work` with a backup client and the cluster's UID, until it finishes or the user stops it.
 pub(crate) fn with_client<T>(
     context: &ClusterContext,
     store: &StateStore,
@@ -52,7 +53,7 @@ pub(crate) fn with_client<T>(
     })
 }
 
-/// Makes all backups now.
+/// Backs up all volumes now.
 pub fn back_up(context: &ClusterContext) -> Result<Vec<BackupResult>, OperationError> {
     with_client(context, &context.existing_state()?, async |client, _| {
         Ok(client.back_up().await?)
@@ -98,16 +99,16 @@ pub fn restore(
                 )
             };
             messages.line(&format!("Restoring {claim} ..."));
-            let wanted = ClaimRestore {
+            let request = ClaimRestore {
                 claim,
                 backup: options.backup,
                 uid: Some(uid),
                 node: options.node,
             };
-            let restored = client.restore(&wanted, target).await.map_err(|error| {
+            let restored = client.restore(&request, target).await.map_err(|error| {
                 OperationError::Failed(format!("{claim} was not restored: {}", error.detail).into())
             })?;
-            describe(messages, &target_claim, &restored);
+            report_restored(messages, &target_claim, &restored);
             if let Some((node, path)) = &restored.previous {
                 messages.line(&format!(
                     "  Any previous data stays in {path} on {node} until you delete it."
@@ -118,7 +119,7 @@ pub fn restore(
     })
 }
 
-pub(crate) fn describe(messages: Messages, claim: &str, restored: &RestoredClaim) {
+pub(crate) fn report_restored(messages: Messages, claim: &str, restored: &RestoredClaim) {
     let RestoredClaim { backup, node, .. } = restored;
     messages.line(&format!(
         "{claim} has the data of {:.0} (backup {}), on {node}.",
@@ -126,7 +127,7 @@ pub(crate) fn describe(messages: Messages, claim: &str, restored: &RestoredClaim
         backup.short_id()
     ));
     if backup.was_changing() {
-        messages.line(&format!("  warning: {CHANGING}"));
+        messages.line(&format!("  warning: {FILES_CHANGED_WARNING}"));
     }
     for pod in &restored.bare_pods {
         messages.line(&format!(

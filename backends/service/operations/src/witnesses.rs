@@ -1,7 +1,7 @@
-//! Tells the failover agents of the control plane nodes which machines traffic avoids, without an observation.
+//! Tells the failover agents on the control plane nodes which machines traffic must avoid, without an observation.
 //!
-//! It only reads the state, so it also works while `quorate run` has that. Whatever fails here is left to the plan that
-//! follows, which reports it.
+//! This module only reads the state, so it also works while `quorate run` holds the lock. Failures are left to the plan
+//! that follows, which reports them.
 
 use crate::context::ClusterContext;
 use crate::{runtime, state};
@@ -14,17 +14,17 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-/// The plan waits so long for a witness that does not answer. The others do not wait for it.
-const LIMIT: Duration = Duration::from_secs(10);
+/// How long the plan waits for a witness that does not respond. The other witnesses are updated concurrently.
+const WITNESS_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Returns how many witnesses have the news, and how many there are. None if no witness was asked.
-pub fn tell(
+/// Returns the number of updated witnesses and their total number, or `None` if no witness was contacted.
+pub fn send_avoided(
     context: &ClusterContext,
     confirm: impl FnOnce(&str) -> bool,
 ) -> Option<(usize, usize)> {
     let manifest = &context.manifest;
     manifest.spec.failover.filter(|it| it.endpoints)?;
-    let store = state::read_state(&context.place).ok()??;
+    let store = state::read_state(&context.state_location).ok()??;
     let world = context.open_world(Some(&store)).ok()?;
     let (witnesses, avoided) = witnesses_and_avoided(manifest, &world.peers());
     let question =
@@ -32,25 +32,31 @@ pub fn tell(
     if witnesses.is_empty() || !confirm(question) {
         return None;
     }
-    let news = Arc::new((world.addresses(&store), avoided));
+    let update = Arc::new((world.addresses(&store), avoided));
     let responses = runtime::block_on(async {
         let tasks = witnesses.into_iter().map(|machine| {
-            let (hosts, news) = (Arc::clone(&world.hosts), Arc::clone(&news));
-            async move { timeout(LIMIT, hosts.set_avoided(&machine, &news.0, &news.1)).await }
+            let (hosts, update) = (Arc::clone(&world.hosts), Arc::clone(&update));
+            async move {
+                timeout(
+                    WITNESS_TIMEOUT,
+                    hosts.set_avoided(&machine, &update.0, &update.1),
+                )
+                .await
+            }
         });
         tasks.collect::<JoinSet<_>>().join_all().await
     });
-    let told = responses.iter().filter(|it| matches!(it, Ok(Ok(true))));
-    Some((told.count(), responses.len()))
+    let updated = responses.iter().filter(|it| matches!(it, Ok(Ok(true))));
+    Some((updated.count(), responses.len()))
 }
 
-/// The control plane nodes among the machines that exist, and the mesh addresses of those at avoided providers.
+/// Returns the existing control plane nodes, and the mesh addresses of all machines at avoided providers.
 fn witnesses_and_avoided(
     manifest: &Manifest,
     peers: &[MeshPeer],
 ) -> (Vec<ResourceId>, Vec<Ipv4Addr>) {
     let spec = &manifest.spec;
-    let of_pools = |test: &dyn Fn(&NodePool) -> bool| {
+    let peers_in_pools = |test: &dyn Fn(&NodePool) -> bool| {
         let pool = |peer: &MeshPeer| {
             spec.node_pools
                 .iter()
@@ -61,8 +67,8 @@ fn witnesses_and_avoided(
             .filter(|it| pool(it).is_some_and(test))
             .collect::<Vec<_>>()
     };
-    let witnesses = of_pools(&|it| it.roles.contains(&Role::ControlPlane));
-    let avoided = of_pools(&|it| spec.avoids(&it.provider));
+    let witnesses = peers_in_pools(&|it| it.roles.contains(&Role::ControlPlane));
+    let avoided = peers_in_pools(&|it| spec.avoids(&it.provider));
     (
         witnesses.iter().map(|it| it.machine.clone()).collect(),
         avoided.iter().map(|it| it.address).collect(),

@@ -1,4 +1,4 @@
-//! Opens what a run in the real world needs: the state, the adapters and ssh.
+//! Opens everything that a run in the real world needs: the state, the adapters and SSH.
 //!
 //! No other module of the program reads credentials. Each command decides what to do if something
 //! is missing.
@@ -18,7 +18,7 @@ pub(crate) use opened::{OpenedProviders, StoredCluster};
 
 use crate::former_manifests::{initial_manifest, recent_manifests};
 use crate::messages::Messages;
-use crate::{snapshot_folder, state};
+use crate::{snapshot_dir, state};
 use adapters::adapters_for;
 use machine_sites::MachineSites;
 use quorate_adapter_contract::{NoteHandler, PreflightProblem, ProviderAdapter};
@@ -46,7 +46,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
 
-/// How long a prepared machine may be silent before it is replaced.
+/// How long a prepared machine may be unreachable before it is replaced.
 const REPAIR_TIMEOUT: Span = Span::from_secs(600);
 
 /// How often a service logs the warnings about the providers' accounts.
@@ -55,18 +55,18 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(3_600);
 /// How long a provider may take to return these warnings. They must not delay a repair for long.
 const WARNING_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Adapters by the names of their providers.
+/// Adapters by provider name.
 pub(crate) type ProviderAdapters = BTreeMap<Arc<str>, Arc<dyn ProviderAdapter>>;
 
-/// What a run in the real world needs.
+/// The adapters, connections and stored data for a run in the real world.
 pub struct RealWorld {
-    /// The manifest with which it was opened.
+    /// The manifest with which the world was opened.
     pub manifest: Arc<Manifest>,
     pub(crate) adapters: ProviderAdapters,
     /// The account that each provider uses.
     pub logins: Arc<Logins>,
     /// The adapters, in the form that the driver calls.
-    pub ports: Adapters,
+    pub driver_adapters: Adapters,
     /// Reaches machines over SSH.
     pub hosts: Arc<MachineAdapter>,
     sites: Arc<MachineSites>,
@@ -74,14 +74,14 @@ pub struct RealWorld {
     pub cluster: Option<Arc<ClusterAdapter>>,
     /// The journal at the time when the world was opened.
     pub journal: Vec<JournalEntry>,
-    /// What the manifest changes, although the living cluster has to keep it. Commands that plan
-    /// changes refuse such a manifest; others can use it.
+    /// The manifest's changes to settings that are immutable in a running cluster. Commands that plan changes refuse
+    /// such a manifest; other commands can use it.
     pub refusals: Vec<PreflightProblem>,
     /// The safeguards of the engines that run in this world.
     pub safeguards: Safeguards,
-    /// The last manifests of earlier runs, the newest first.
-    pub former: Vec<Arc<Manifest>>,
-    /// The cluster's identity; a new one if the state has none yet.
+    /// The most recent manifests of earlier runs, newest first.
+    pub former_manifests: Vec<Arc<Manifest>>,
+    /// The cluster's UID, newly generated if the state has none yet.
     pub uid: u64,
 }
 
@@ -89,7 +89,7 @@ impl RealWorld {
     /// Opens everything that the manifest names.
     ///
     /// # Errors
-    /// All problems at once.
+    /// Returns all problems at once.
     pub fn open(
         manifest: &Arc<Manifest>,
         store: Option<&StateStore>,
@@ -97,7 +97,7 @@ impl RealWorld {
     ) -> Result<Self, Vec<PreflightProblem>> {
         let opened = OpenedProviders::open(manifest, store, agent)?;
         let OpenedProviders {
-            adapters: each,
+            adapters: opened_adapters,
             logins,
             hosts,
             mut problems,
@@ -107,7 +107,7 @@ impl RealWorld {
             uid,
         } = opened;
         let mut adapters = ProviderAdapters::new();
-        for (name, adapter) in each {
+        for (name, adapter) in opened_adapters {
             match adapter {
                 Ok(adapter) => drop(adapters.insert(name, adapter)),
                 Err(found) => problems.extend(found),
@@ -117,17 +117,15 @@ impl RealWorld {
             return Err(problems);
         }
         let initial = store.map_or(Ok(None), |store| initial_manifest(store, &journal));
-        let initial = initial.map_err(|error| vec![problem(&error)])?;
-        let former = store.map_or(Ok(Vec::new()), recent_manifests);
-        let former = former.map_err(|error| vec![problem(&error)])?;
+        let initial = initial.map_err(|error| vec![store_problem(&error)])?;
+        let former_manifests = store.map_or(Ok(Vec::new()), recent_manifests);
+        let former_manifests = former_manifests.map_err(|error| vec![store_problem(&error)])?;
         let kubernetes = manifest.spec.kubernetes.as_ref();
         let cluster = kubernetes.is_some().then(|| {
-            let folder =
-                store.map(|store| snapshot_folder::of(&state::local_dir_of(store), Some(uid)));
+            let dir = store.map(|store| snapshot_dir::path(&state::local_dir_of(store), Some(uid)));
             let settings = quorate_cluster::ClusterSettings {
                 manifest: Arc::clone(manifest),
-                snapshots: folder
-                    .map(|folder| SnapshotDir::new(folder, snapshot_folder::kept(manifest))),
+                snapshots: dir.map(|dir| SnapshotDir::new(dir, snapshot_dir::keep_count(manifest))),
                 known: KnownCluster {
                     ca: state.ca,
                     next_ca: state.next_ca,
@@ -136,14 +134,15 @@ impl RealWorld {
             };
             Arc::new(ClusterAdapter::new(Arc::clone(&hosts), settings))
         });
-        let mut changed =
-            initial.map_or_else(Vec::new, |living| changed_fixed_settings(&living, manifest));
-        if let Some(last) = former.first() {
+        let mut changed = initial.map_or_else(Vec::new, |running| {
+            changed_fixed_settings(&running, manifest)
+        });
+        if let Some(last) = former_manifests.first() {
             changed.extend(switched_networks(last, manifest, &state.created));
         }
         Ok(Self {
             manifest: Arc::clone(manifest),
-            ports: adapters_for(&adapters, &hosts, cluster.as_ref(), &sites),
+            driver_adapters: adapters_for(&adapters, &hosts, cluster.as_ref(), &sites),
             sites,
             adapters,
             logins,
@@ -151,21 +150,21 @@ impl RealWorld {
             hosts,
             journal,
             safeguards: Safeguards::default(),
-            refusals: refusals(&changed),
-            former,
+            refusals: fixed_setting_problems(&changed),
+            former_manifests,
             uid,
         })
     }
 
-    /// The SSH addresses of machines that the state knows.
+    /// Returns the SSH addresses of the machines in the state.
     pub fn addresses(&self, store: &StateStore) -> Vec<(ResourceId, Ipv4Addr)> {
-        let made = store.inventory().unwrap_or_default();
-        let made = made.into_iter().filter_map(|(id, machine)| {
+        let created = store.inventory().unwrap_or_default();
+        let created = created.into_iter().filter_map(|(id, machine)| {
             let address = machine.public.or(self.sites.private_address(&id))?;
             Some((id, address))
         });
-        let own = ssh_addresses(&self.peers()).into_iter();
-        let all: BTreeMap<_, _> = own.chain(made).collect();
+        let from_peers = ssh_addresses(&self.peers()).into_iter();
+        let all: BTreeMap<_, _> = from_peers.chain(created).collect();
         all.into_iter().collect()
     }
 
@@ -175,7 +174,7 @@ impl RealWorld {
         state.peers.values().cloned().collect()
     }
 
-    /// Begins what providers do beside the engine's calls. It ends when the tasks are dropped.
+    /// Starts the providers' background tasks, which run beside the engine's calls until the set is dropped.
     pub fn watch(&self, messages: Messages) -> JoinSet<()> {
         let note: NoteHandler = Arc::new(move |text: &str| messages.line(text));
         let mut tasks = JoinSet::new();
@@ -202,7 +201,7 @@ impl RealWorld {
     /// Observes this world once.
     pub async fn observe(&self) -> Result<Engine, DriveError> {
         let task = self.task(Mode::Observe, None, false);
-        self.observe_through(task, &self.ports).await
+        self.observe_through(task, &self.driver_adapters).await
     }
 
     pub(crate) async fn observe_through(
@@ -210,16 +209,17 @@ impl RealWorld {
         task: Task,
         adapters: &Adapters,
     ) -> Result<Engine, DriveError> {
-        let ended = quorate_driver::observe(task, &self.journal, adapters, &mut NoopObserver).await;
-        let engine = ended?.engine;
-        if let Some(seen) = engine.observation() {
-            self.logins.accept(seen);
+        let result =
+            quorate_driver::observe(task, &self.journal, adapters, &mut NoopObserver).await;
+        let engine = result?.engine;
+        if let Some(observation) = engine.observation() {
+            self.logins.accept(observation);
         }
         Ok(engine)
     }
 
     /// The task for an engine in this world.
-    pub fn task(&self, mode: Mode, agreed: Option<u64>, force: bool) -> Task {
+    pub fn task(&self, mode: Mode, approved: Option<u64>, force: bool) -> Task {
         let policy = Policy {
             declared: 0,
             scale_down: false,
@@ -241,7 +241,7 @@ impl RealWorld {
             limits,
             seed: Seed(self.uid),
             uid: self.uid,
-            agreed,
+            approved,
             safeguards: Some(self.safeguards.clone()),
         }
     }
@@ -268,7 +268,7 @@ pub(crate) async fn provider_warnings(name: &str, adapter: &dyn ProviderAdapter)
         .collect()
 }
 
-pub(crate) fn refusals(changed: &[FixedSetting]) -> Vec<PreflightProblem> {
+pub(crate) fn fixed_setting_problems(changed: &[FixedSetting]) -> Vec<PreflightProblem> {
     let refusal = changed.iter().map(|setting| PreflightProblem {
         what: setting.to_string(),
         fix: setting.fix(),
@@ -276,7 +276,7 @@ pub(crate) fn refusals(changed: &[FixedSetting]) -> Vec<PreflightProblem> {
     refusal.collect()
 }
 
-fn problem(error: &StoreError) -> PreflightProblem {
+fn store_problem(error: &StoreError) -> PreflightProblem {
     PreflightProblem {
         what: error.to_string(),
         fix: "see `quorate state --help`".to_owned(),

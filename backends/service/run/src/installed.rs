@@ -1,5 +1,5 @@
-//! `quorate standby`: the service without a file. It takes its manifest from the state, and ends when another command
-//! asks for that. Its unit starts it again. A restarted `quorate run` falls back on the same manifest.
+//! `quorate standby`: the service without a manifest file. It reads its manifest from the state, and exits when another
+//! command requests the lock; its unit restarts it. A restarted `quorate run` falls back on the same manifest.
 
 use crate::requests::ServiceRequest;
 use quorate_driver::StopRequest;
@@ -19,10 +19,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc::UnboundedSender;
 
-/// Running steps get so long before the state is given away. The next holder continues them.
-const HANDOVER: Duration = Duration::from_secs(20);
+/// How long running steps may continue before the lock is handed over. The next holder resumes them.
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Why a standby has no manifest to keep.
+/// Why a standby has no manifest to reconcile.
 #[derive(Debug, thiserror::Error)]
 pub enum StandbyError {
     #[error(transparent)]
@@ -47,7 +47,7 @@ pub enum IdleReason {
     /// etcd may still be empty, and a snapshot of it would become the newest backup.
     #[error("the cluster is being recovered")]
     Recovering,
-    /// This reason stops only changes.
+    /// This reason only pauses changes; the standby still runs.
     #[error("the last change was stopped")]
     Stopped,
 }
@@ -64,20 +64,20 @@ impl IdleReason {
     }
 }
 
-/// Returns the manifest to keep, and sees to it that the service stops when another command asks for the state.
+/// Returns the manifest to reconcile, and arranges for the service to stop when another command requests the lock.
 pub(crate) fn take_over(
     store: &StateStore,
     requests: UnboundedSender<ServiceRequest>,
     messages: Messages,
 ) -> Result<Arc<Manifest>, StandbyError> {
-    store.when_wanted(move || {
+    store.on_lock_requested(move || {
         messages.write("another command has requested the state lock\n");
         std::thread::spawn(move || {
             while requests
                 .send(ServiceRequest::Stop(StopRequest::Terminate))
                 .is_ok()
             {
-                std::thread::sleep(HANDOVER);
+                std::thread::sleep(HANDOVER_TIMEOUT);
             }
         });
     });
@@ -85,7 +85,7 @@ pub(crate) fn take_over(
     standby_manifest(store)
 }
 
-/// Says that standbys wait after a stopped `apply`. Empty if they do not.
+/// Returns a note that standbys are waiting after a stopped `apply`, or an empty string if they are not.
 pub fn waiting_note(store: &StateStore) -> String {
     match last_accepted(store) {
         Ok((manifest, Some(why @ IdleReason::Stopped))) if manifest.spec.standbys.is_some() => {
@@ -104,7 +104,7 @@ pub(crate) fn accepted_manifest(store: &StateStore) -> Option<Arc<Manifest>> {
     wait.is_none().then_some(manifest)
 }
 
-/// The last manifest whose plan was allowed to start, and why its run must not be continued.
+/// Returns the last manifest whose plan was allowed to start, and any reason not to continue its run.
 fn last_accepted(store: &StateStore) -> Result<(Arc<Manifest>, Option<IdleReason>), StandbyError> {
     let run = store.last_accepted_run()?;
     let run = run.ok_or(StandbyError::NothingApplied)?;
@@ -113,7 +113,7 @@ fn last_accepted(store: &StateStore) -> Result<(Arc<Manifest>, Option<IdleReason
     Ok((task.manifest, wait))
 }
 
-/// The manifest that a standby keeps. It is paused if the last change was stopped.
+/// Returns the manifest that a standby reconciles. It is paused if the last change was stopped.
 pub fn standby_manifest(store: &StateStore) -> Result<Arc<Manifest>, StandbyError> {
     let runs = store.runs()?;
     let last = runs.last().ok_or(StandbyError::NothingApplied)?;
@@ -139,7 +139,7 @@ pub fn standby_manifest(store: &StateStore) -> Result<Arc<Manifest>, StandbyErro
     Ok(manifest)
 }
 
-/// A standby only keeps what a person has wanted last. A run whose process was lost has no ending.
+/// A standby only reconciles what the user last intended. A run whose process was lost has no `ending`.
 fn reason_to_wait(command: &str, mode: Mode, ending: Option<&str>) -> Option<IdleReason> {
     match (mode, ending.map(serde_json::from_str)) {
         (Mode::Destroy, _) => Some(IdleReason::Destroying),
@@ -161,25 +161,25 @@ pub async fn check_standby(
         return Err(OperationError::Problems(missing));
     }
     let engine = world.observe().await?;
-    match engine.observation().and_then(obstacle) {
+    match engine.observation().and_then(access_problem) {
         None => Ok(()),
         Some(why) => Err(OperationError::Failed(why.into())),
     }
 }
 
-/// What keeps a standby from its work. A part of the providers and machines may be away.
-fn obstacle(seen: &Observation) -> Option<String> {
+/// Returns why a standby could not work. A minority of the providers and machines may be unreachable.
+fn access_problem(observation: &Observation) -> Option<String> {
     fn among<T>(responses: &BTreeMap<impl Display, Result<T, ApiError>>) -> Option<String> {
         let mut errors = responses
             .iter()
-            .filter_map(|(of, it)| Some((of, it.as_ref().err()?)));
-        let are_most = errors.clone().count() > responses.len() / 2;
-        let (of, error) = errors.find(|(_, it)| {
-            are_most || matches!(it.class, ErrorClass::Auth | ErrorClass::Policy)
+            .filter_map(|(name, it)| Some((name, it.as_ref().err()?)));
+        let is_majority = errors.clone().count() > responses.len() / 2;
+        let (name, error) = errors.find(|(_, it)| {
+            is_majority || matches!(it.class, ErrorClass::Auth | ErrorClass::Policy)
         })?;
-        Some(format!("the standby cannot reach {of}: {error}"))
+        Some(format!("the standby cannot reach {name}: {error}"))
     }
-    among(&seen.providers).or_else(|| among(&seen.machines))
+    among(&observation.providers).or_else(|| among(&observation.machines))
 }
 
 #[cfg(test)]
@@ -187,7 +187,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_standby_continues_a_lost_change_but_none_that_was_stopped() {
+    fn standby_continues_a_crashed_change_but_not_a_stopped_one() {
         let keep = Mode::Keep {
             interval: Default::default(),
         };

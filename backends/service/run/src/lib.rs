@@ -1,8 +1,8 @@
-//! The service behind `quorate run` and `quorate standby`, which keeps a cluster as its manifest describes it.
+//! The service behind `quorate run` and `quorate standby`, which continuously reconciles a cluster with its manifest.
 //!
-//! Reading order: `standby` (acquiring the state), `service` (the loop around the driver),
-//! `manifest_choice` (when a changed manifest is used), `installed` (a standby without a file),
-//! `snapshots`, `metrics` and `web`. This crate knows no command line and no terminal.
+//! Reading order: `standby` (acquiring the state), `service` (the loop around the driver), `manifest_choice` (when a
+//! changed manifest is used), `installed` (a standby without a manifest file), `snapshots`, `metrics` and `web`. This
+//! crate knows neither the command line nor the terminal.
 
 mod installed;
 mod manifest_choice;
@@ -18,5 +18,5 @@ mod web;
 
 pub use installed::{check_standby, standby_manifest, waiting_note};
 pub use metrics::example_metrics;
-pub use settings::{ManifestFile, ServiceEnd, ServiceSettings};
+pub use settings::{ManifestFile, ServiceExit, ServiceSettings};
 pub use standby::serve;

@@ -1,9 +1,9 @@
-//! Opens the world for the service. A changed manifest has to pass what `apply` checks before its first step,
-//! and may need a confirmation. Until then the service goes on with the last one, and so do its repairs.
+//! Opens the world for the service. A changed manifest must pass the same preflight checks as in `apply`, and may need
+//! a confirmation. Until then, the service continues with the last manifest, including repairs.
 
 use crate::installed;
 use crate::metrics::ServiceMetrics;
-use crate::requests::TIME_TO_TAKE;
+use crate::requests::RELOAD_DELAY_MAX;
 use crate::settings::ServiceSettings;
 use quorate_adapter_contract::PreflightProblem;
 use quorate_manifest::manifest::Manifest;
@@ -15,23 +15,23 @@ use quorate_reconcile::journal::JournalState;
 use quorate_state::StateStore;
 use std::sync::Arc;
 
-type Opened = Result<RealWorld, Vec<PreflightProblem>>;
+type OpenResult = Result<RealWorld, Vec<PreflightProblem>>;
 
-/// Opens the world with the newest manifest, or else with the last one whose plans were carried out.
+/// Opens the world with the newest manifest, or else with the last manifest whose plans were executed.
 pub(crate) async fn open(
     settings: &ServiceSettings,
     newest: &Arc<Manifest>,
     last: Option<&Arc<Manifest>>,
     store: &StateStore,
     metrics: &ServiceMetrics,
-) -> Opened {
-    metrics.awaits_confirmation(false);
+) -> OpenResult {
+    metrics.set_awaiting_confirmation(false);
     let Some(last) = last else {
         return open_first(settings, newest, store, metrics).await;
     };
     let last = with_pause_of(last, newest);
     if last == *newest {
-        // The last one may come from the state, which lacks the files of add-ons.
+        // `last` may come from the state, which does not contain the files of add-ons.
         return open_with(settings, newest, store).await;
     }
     match open_changed(settings, newest, store, metrics).await {
@@ -41,14 +41,14 @@ pub(crate) async fn open(
     open_with(settings, &last, store).await
 }
 
-/// A service that has carried out no plan yet falls back on the last manifest that the state has accepted. That one
-/// may be unusable here, for example because it names credentials of another computer.
+/// A service that has not executed a plan yet falls back on the last accepted manifest in the state. That manifest may
+/// be unusable here, for example because it names credentials on another computer.
 async fn open_first(
     settings: &ServiceSettings,
     newest: &Arc<Manifest>,
     store: &StateStore,
     metrics: &ServiceMetrics,
-) -> Opened {
+) -> OpenResult {
     let last = installed::accepted_manifest(store).map(|last| with_pause_of(&last, newest));
     if let Some(last) = last
         && last != *newest
@@ -65,12 +65,12 @@ async fn open_first(
     if !problems.is_empty() && JournalState::replay(&world.journal).created_nothing() {
         return Err(problems);
     }
-    // A cluster that exists needs its repairs and snapshots all the same.
+    // An existing cluster still needs its repairs and snapshots.
     settings.messages.problems(&problems);
     Ok(world)
 }
 
-/// A pause takes effect whatever else its manifest says.
+/// Copies `spec.paused` from `newest`: a pause takes effect even if the rest of its manifest is rejected.
 fn with_pause_of(last: &Manifest, newest: &Manifest) -> Arc<Manifest> {
     let mut last = last.clone();
     last.spec.paused = newest.spec.paused;
@@ -86,7 +86,7 @@ fn report_unused(
     settings
         .messages
         .write("the changed manifest is not used: the service continues with the last one\n");
-    metrics.reloaded(false);
+    metrics.record_reload(false);
 }
 
 async fn open_changed(
@@ -94,11 +94,11 @@ async fn open_changed(
     manifest: &Arc<Manifest>,
     store: &StateStore,
     metrics: &ServiceMetrics,
-) -> Opened {
+) -> OpenResult {
     let world = open_with(settings, manifest, store).await?;
     let (mut problems, removals) = try_plan(&world, settings).await;
     if let Some(what) = removals.unconfirmed() {
-        metrics.awaits_confirmation(true);
+        metrics.set_awaiting_confirmation(true);
         let fix = removals.fix_in_manifest();
         problems.push(PreflightProblem { what, fix });
     }
@@ -114,15 +114,15 @@ async fn open_with(
     settings: &ServiceSettings,
     manifest: &Arc<Manifest>,
     store: &StateStore,
-) -> Opened {
+) -> OpenResult {
     let agent = settings.agent.as_deref();
     let mut world = RealWorld::open(manifest, Some(store), agent)?;
     if !world.refusals.is_empty() {
         return Err(world.refusals);
     }
     if settings.removal_delay > 0 {
-        // A change that is taken back in the last second of the notice has to count.
-        world.safeguards.notice = Span::from_secs(settings.removal_delay) + TIME_TO_TAKE;
+        // A change that is reverted in the last second of the notice period must still be cancelled.
+        world.safeguards.notice = Span::from_secs(settings.removal_delay) + RELOAD_DELAY_MAX;
     }
     let unknown = adopt::unknown_clusters(&world, None).await;
     if unknown.is_empty() {
@@ -132,7 +132,7 @@ async fn open_with(
     }
 }
 
-/// What would fail in the first plan, and what it removes. If there can be no plan, the engine says why.
+/// Returns the first plan's preflight problems and removals. If no plan can be made, the engine reports why.
 async fn try_plan(
     world: &RealWorld,
     settings: &ServiceSettings,
@@ -141,16 +141,16 @@ async fn try_plan(
     if let Ok(engine) = world.observe().await
         && let Ok(preview) = engine.preview(Mode::Keep { interval })
     {
-        let seen = engine.observation().expect("the world was observed");
-        for operation in
-            unfinished::observed(seen, &world.manifest, &|it| settings.command_line(it))
-        {
+        let observation = engine.observation().expect("the world was observed");
+        for operation in unfinished::observed(observation, &world.manifest, &|it| {
+            settings.command_line(it)
+        }) {
             match operation.command {
                 Some(_) => messages.line(&format!(
                     "{}; this service continues it",
                     operation.summary()
                 )),
-                None => messages.write(&unfinished::text(&[operation])),
+                None => messages.write(&unfinished::render(&[operation])),
             }
         }
         let problems = preflight::preflight(world, &engine, &preview, messages).await;

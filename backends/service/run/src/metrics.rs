@@ -1,17 +1,17 @@
 //! The metrics of the service.
 //!
-//! Knows their names, but not how they are served. `news` updates them from the news of runs.
+//! This module defines the metrics, but does not serve them. `updates` sets them from the events of a run.
 
 mod access;
 mod data;
 mod example;
 mod network;
-mod news;
+mod updates;
 mod waiting;
 
 pub(crate) use access::StateAccess;
 pub use example::example_metrics;
-pub(crate) use news::NewsWatcher;
+pub(crate) use updates::MetricsObserver;
 
 use access::AccessMetrics;
 use data::DataMetrics;
@@ -31,12 +31,12 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use waiting::WaitingPlanMetric;
 
-/// A little longer than the longest call may take (a drain).
+/// Slightly longer than the longest call, a drain, may take.
 const CALL_TIMEOUT_MAX: Duration = Duration::from_secs(1000);
 
 const CALLS: &str = "Completed API calls, by adapter (`lane`: a provider, `hosts` or `cluster`), `verb` and \
                     `outcome` (`ok` or the error class)";
-const CERTIFICATES_END: &str =
+const CERTIFICATES_EXPIRY: &str =
     "Unix time when the first control plane certificate expires; 0 if not known yet";
 const BLOCKED: &str = "Blocked resources, which the latest plan leaves unchanged";
 const BACKUP_AT: &str =
@@ -54,28 +54,27 @@ struct StepLabels {
     outcome: String,
 }
 
-/// All metrics of the service.
 pub(crate) struct ServiceMetrics {
     registry: Registry,
     calls: Family<CallLabels, Counter>,
-    took: Histogram,
+    call_duration: Histogram,
     in_flight: Gauge,
     steps: Family<StepLabels, Counter>,
-    planned: Gauge,
+    planned_steps: Gauge,
     blocked_resources: Gauge,
     converged: Gauge,
     converged_at: Gauge,
     voters: Gauge,
-    healthy: Gauge,
-    slack: Gauge,
+    healthy_voters: Gauge,
+    spare_voters: Gauge,
     data: DataMetrics,
     pub(crate) network: NetworkMetrics,
     access: AccessMetrics,
     waiting: WaitingPlanMetric,
     nodes: Gauge,
-    ready: Gauge,
-    pending: Gauge,
-    certificates_end: Gauge,
+    ready_nodes: Gauge,
+    pending_pods: Gauge,
+    certificates_expiry: Gauge,
     snapshots: Family<StepLabels, Counter>,
     snapshot_at: Gauge,
     snapshot_age: Gauge,
@@ -83,8 +82,8 @@ pub(crate) struct ServiceMetrics {
     backup_at: Gauge,
     reloads: Family<StepLabels, Counter>,
     interval: Duration,
-    /// When the last news of the run came, and whether the world cannot be opened.
-    last_news: Mutex<(Instant, bool)>,
+    /// When the run last reported an event, and whether the service is blocked from reconciling.
+    last_activity: Mutex<(Instant, bool)>,
 }
 
 impl ServiceMetrics {
@@ -93,9 +92,9 @@ impl ServiceMetrics {
         let mut registry = Registry::with_prefix("quorate");
         let calls = Family::default();
         registry.register("calls", CALLS, calls.clone());
-        let took = Histogram::new(exponential_buckets(0.01, 4.0, 9));
+        let call_duration = Histogram::new(exponential_buckets(0.01, 4.0, 9));
         let help = "Duration of API calls";
-        registry.register_with_unit("call", help, Unit::Seconds, took.clone());
+        registry.register_with_unit("call", help, Unit::Seconds, call_duration.clone());
         let steps = Family::default();
         let help = "Completed steps, by `outcome`: `ok`, `failed`, or `refused` for a whole plan";
         registry.register("steps", help, steps.clone());
@@ -105,87 +104,89 @@ impl ServiceMetrics {
         let snapshots = Family::default();
         let help = "Scheduled etcd snapshots, by `outcome`: `ok` or `failed`";
         registry.register("etcd_snapshots", help, snapshots.clone());
-        let mut new = |name: &str, help: &str| {
+        let mut new_gauge = |name: &str, help: &str| {
             let gauge = Gauge::default();
             registry.register(name, help, gauge.clone());
             gauge
         };
         Self {
-            in_flight: new("calls_in_flight", "API calls in progress"),
-            planned: new("planned_steps", "Steps in the latest plan"),
-            blocked_resources: new("held_resources", BLOCKED),
-            converged: new("converged", "1 if the cluster matches the manifest"),
-            converged_at: new(
+            in_flight: new_gauge("calls_in_flight", "API calls in progress"),
+            planned_steps: new_gauge("planned_steps", "Steps in the latest plan"),
+            blocked_resources: new_gauge("held_resources", BLOCKED),
+            converged: new_gauge("converged", "1 if the cluster matches the manifest"),
+            converged_at: new_gauge(
                 "converged_timestamp_seconds",
                 "Unix time when the cluster last matched the manifest",
             ),
-            voters: new("etcd_voters", "Voting etcd members"),
-            healthy: new("etcd_healthy_voters", "Healthy voting etcd members"),
-            slack: new(
+            voters: new_gauge("etcd_voters", "Voting etcd members"),
+            healthy_voters: new_gauge("etcd_healthy_voters", "Healthy voting etcd members"),
+            spare_voters: new_gauge(
                 "etcd_slack",
                 "Additional etcd members that can fail without loss of quorum",
             ),
-            nodes: new("nodes", "Kubernetes nodes"),
-            ready: new("ready_nodes", "Kubernetes nodes that are Ready"),
-            pending: new("pending_pods", "Pods that do not fit on any node"),
-            certificates_end: new("certificate_expiration_timestamp_seconds", CERTIFICATES_END),
-            snapshot_at: new(
+            nodes: new_gauge("nodes", "Kubernetes nodes"),
+            ready_nodes: new_gauge("ready_nodes", "Kubernetes nodes that are Ready"),
+            pending_pods: new_gauge("pending_pods", "Pods that do not fit on any node"),
+            certificates_expiry: new_gauge(
+                "certificate_expiration_timestamp_seconds",
+                CERTIFICATES_EXPIRY,
+            ),
+            snapshot_at: new_gauge(
                 "etcd_snapshot_timestamp_seconds",
                 "Unix time of the latest etcd snapshot; 0 if there is none",
             ),
-            snapshot_age: new(
+            snapshot_age: new_gauge(
                 "etcd_snapshot_age_seconds",
                 "Age of the latest etcd snapshot; -1 if there is none",
             ),
-            snapshot_bytes: new(
+            snapshot_bytes: new_gauge(
                 "etcd_snapshot_bytes",
                 "Size of the latest scheduled etcd snapshot",
             ),
-            backup_at: new("etcd_backup_timestamp_seconds", BACKUP_AT),
+            backup_at: new_gauge("etcd_backup_timestamp_seconds", BACKUP_AT),
             data: DataMetrics::new(&mut registry),
             network: NetworkMetrics::new(&mut registry),
             access: AccessMetrics::new(&mut registry),
             snapshots,
             waiting: WaitingPlanMetric::new(&mut registry),
             calls,
-            took,
+            call_duration,
             steps,
             reloads,
             interval,
-            last_news: Mutex::new((Instant::now(), false)),
+            last_activity: Mutex::new((Instant::now(), false)),
             registry,
         }
     }
 
-    /// The metrics in the text format of Prometheus.
-    pub(crate) fn text(&self) -> String {
+    /// Renders the metrics in the Prometheus text format.
+    pub(crate) fn render(&self) -> String {
         let at = self.snapshot_at.get();
-        let age = unix(SystemTime::now()) - at;
+        let age = unix_seconds(SystemTime::now()) - at;
         self.snapshot_age.set(if at == 0 { -1 } else { age.max(0) });
         let mut text = String::new();
         encode(&mut text, &self.registry).expect("a string takes any text");
         text
     }
 
-    /// Whether nothing is left to do.
     pub(crate) fn is_converged(&self) -> bool {
         self.converged.get() == 1
     }
 
-    /// Why the service does not do its work, if so.
-    pub(crate) fn stuck(&self) -> Option<String> {
-        if self.access.is_away() {
+    /// Returns why the service is not working, or `None` if it is healthy.
+    pub(crate) fn health_problem(&self) -> Option<String> {
+        if self.access.is_unreachable() {
             return Some("the state bucket is unavailable: see the log".to_owned());
         }
         if self.access.is_standby() {
-            // Waiting is its work.
+            // A standby is healthy while it waits.
             return None;
         }
-        let (last_news, blocked) = *self
-            .last_news
+        let (last_activity, blocked) = *self
+            .last_activity
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        let since = last_news.elapsed();
+        let idle = last_activity.elapsed();
         if blocked {
             return Some("the service cannot start reconciling: see the log".to_owned());
         }
@@ -194,108 +195,106 @@ impl ServiceMetrics {
                 "the machines were last changed from a different state: see the log".to_owned(),
             );
         }
-        let most = self.interval.saturating_mul(3).max(CALL_TIMEOUT_MAX);
-        (since > most)
-            .then(|| format!("the service has made no progress for {} s", since.as_secs()))
+        let idle_max = self.interval.saturating_mul(3).max(CALL_TIMEOUT_MAX);
+        (idle > idle_max)
+            .then(|| format!("the service has made no progress for {} s", idle.as_secs()))
     }
 
-    /// Records whether the service has its state.
-    pub(crate) fn has_access(&self, access: StateAccess) {
-        self.count_news(false);
+    /// Records whether the service holds the state lock.
+    pub(crate) fn set_access(&self, access: StateAccess) {
+        self.record_activity(false);
         self.converged.set(0);
         self.access.set(access);
         self.network.clear();
     }
 
     /// Records that the world cannot be opened.
-    pub(crate) fn blocked(&self) {
-        self.count_news(true);
+    pub(crate) fn record_blocked(&self) {
+        self.record_activity(true);
         self.converged.set(0);
     }
 
-    /// Records that the manifest was read again, and whether it is used.
-    pub(crate) fn reloaded(&self, taken: bool) {
-        let outcome = if taken { "taken" } else { "refused" }.to_owned();
+    /// Records a reload of the manifest, and whether the manifest was accepted.
+    pub(crate) fn record_reload(&self, is_accepted: bool) {
+        let outcome = if is_accepted { "taken" } else { "refused" }.to_owned();
         self.reloads.get_or_create(&StepLabels { outcome }).inc();
     }
 
-    /// Records whether a changed manifest is not used because it needs a confirmation.
-    pub(crate) fn awaits_confirmation(&self, waits: bool) {
-        self.waiting.set_for_manifest(waits);
+    /// Records whether a changed manifest is waiting for a confirmation.
+    pub(crate) fn set_awaiting_confirmation(&self, is_waiting: bool) {
+        self.waiting.set_for_manifest(is_waiting);
     }
 
-    /// Whether a cluster was observed.
-    pub(crate) fn cluster_seen(&self) -> bool {
+    pub(crate) fn has_observed_cluster(&self) -> bool {
         self.voters.get() > 0
     }
 
     /// Records when the newest snapshot was taken.
-    pub(crate) fn has_snapshot(&self, newest: Option<SystemTime>) {
-        self.snapshot_at.set(newest.map_or(0, unix));
+    pub(crate) fn set_snapshot_time(&self, newest: Option<SystemTime>) {
+        self.snapshot_at.set(newest.map_or(0, unix_seconds));
     }
 
     /// Records a scheduled snapshot with its size, or that it failed.
-    pub(crate) fn took_snapshot(&self, bytes: Option<u64>) {
+    pub(crate) fn record_snapshot(&self, bytes: Option<u64>) {
         let outcome = if bytes.is_some() { "ok" } else { "failed" }.to_owned();
         self.snapshots.get_or_create(&StepLabels { outcome }).inc();
         if let Some(bytes) = bytes {
             self.snapshot_bytes.set(bytes as i64);
-            self.snapshot_at.set(unix(SystemTime::now()));
+            self.snapshot_at.set(unix_seconds(SystemTime::now()));
         }
     }
 
     /// Records when the newest snapshot in the bucket was taken.
-    pub(crate) fn has_backup(&self, taken: Option<SystemTime>) {
-        self.backup_at.set(taken.map_or(0, unix));
+    pub(crate) fn set_backup_time(&self, taken: Option<SystemTime>) {
+        self.backup_at.set(taken.map_or(0, unix_seconds));
     }
 
-    fn count_news(&self, blocked: bool) {
-        let mut last_news = self
-            .last_news
+    fn record_activity(&self, blocked: bool) {
+        let mut last_activity = self
+            .last_activity
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        *last_news = (Instant::now(), blocked);
+        *last_activity = (Instant::now(), blocked);
     }
 
-    fn step(&self, outcome: &str) {
+    fn record_step(&self, outcome: &str) {
         let outcome = outcome.to_owned();
         self.steps.get_or_create(&StepLabels { outcome }).inc();
     }
 
-    fn answered(&self, now: Time, flight: &RunningCall, outcome: &CallResult) {
+    fn record_response(&self, now: Time, running: &RunningCall, outcome: &CallResult) {
         let call = CallLabels {
-            lane: flight.call.adapter.to_string(),
-            verb: flight.call.verb.to_string(),
+            lane: running.call.adapter.to_string(),
+            verb: running.call.verb.to_string(),
             outcome: match outcome {
                 Ok(_) => "ok".to_owned(),
-                Err(fault) => fault.class.to_string(),
+                Err(error) => error.class.to_string(),
             },
         };
         self.calls.get_or_create(&call).inc();
-        self.took
-            .observe(now.since(flight.since).as_ms() as f64 / 1e3);
-        self.network.note_response(&flight.call, outcome);
+        self.call_duration
+            .observe(now.since(running.since).as_ms() as f64 / 1e3);
+        self.network.record_response(&running.call, outcome);
         if let Ok(Reply::Cluster(view)) = outcome {
-            self.cluster(view);
+            self.observe_cluster(view);
         }
     }
 
-    fn cluster(&self, view: &ClusterView) {
+    fn observe_cluster(&self, view: &ClusterView) {
         let tolerance = FailureTolerance::of(&view.members);
         self.voters.set(i64::from(tolerance.voters));
-        self.healthy.set(i64::from(tolerance.healthy));
-        self.slack.set(tolerance.spare_voters());
+        self.healthy_voters.set(i64::from(tolerance.healthy));
+        self.spare_voters.set(tolerance.spare_voters());
         self.data.observe(view);
         self.network.observe_pods(view);
         self.nodes.set(view.nodes.len() as i64);
         let ready = view.nodes.iter().filter(|node| node.ready).count();
-        self.ready.set(ready as i64);
-        self.pending.set(i64::from(view.pending_pods));
+        self.ready_nodes.set(ready as i64);
+        self.pending_pods.set(i64::from(view.pending_pods));
     }
 }
 
-/// Seconds since 1970.
-fn unix(at: SystemTime) -> i64 {
+fn unix_seconds(at: SystemTime) -> i64 {
     at.duration_since(UNIX_EPOCH)
         .map_or(0, |since| since.as_secs() as i64)
 }

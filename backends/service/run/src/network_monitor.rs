@@ -1,4 +1,4 @@
-//! Measures the network for the metrics, and keeps requests to Kubernetes away from degraded control plane nodes.
+//! Measures the network for the metrics, and steers Kubernetes requests away from degraded control plane nodes.
 
 use crate::metrics::ServiceMetrics;
 use quorate_manifest::text::plain;
@@ -43,10 +43,10 @@ pub(crate) async fn run(
         if let Some(cluster) = &world.cluster {
             cluster.set_degraded(degraded_machines(&incidents));
         }
-        let before = std::mem::take(&mut logged);
+        let already_logged = std::mem::take(&mut logged);
         for incident in incidents.iter().filter(|it| it.is_active()) {
             let key = (incident.scope.clone(), incident.cause, incident.traffic);
-            if !before.contains(&key) {
+            if !already_logged.contains(&key) {
                 messages.line(&plain(&incident.summary(None)));
             }
             logged.push(key);
@@ -54,7 +54,7 @@ pub(crate) async fn run(
     }
 }
 
-/// The world has only the peers that existed when it was opened.
+/// Reads the peers from the state, because the world has only those that existed when it was opened.
 fn current_peers(state: &Path) -> Result<Vec<MeshPeer>, StoreError> {
     let journal = StateStore::open_read_only(state)?.journal()?;
     Ok(JournalState::replay(&journal)

@@ -1,5 +1,5 @@
-//! Notices that the credentials of a provider were replaced in their file. Temporary keys end, often after an hour,
-//! and the service runs for months.
+//! Detects that a provider's credentials were replaced in their file. Temporary keys expire, often after an hour, and
+//! the service runs for months.
 
 use quorate_adapter_contract::Secret;
 use quorate_manifest::manifest::Manifest;
@@ -13,25 +13,25 @@ const INTERVAL: Duration = Duration::from_secs(5);
 pub(crate) struct KeysInUse(BTreeMap<String, Secret>);
 
 impl KeysInUse {
-    /// Call it before the world is opened, so that no change is missed.
-    pub(crate) fn of(manifest: &Manifest) -> Self {
+    /// Reads the credentials. Call this before opening the world, so that no change is missed.
+    pub(crate) fn read(manifest: &Manifest) -> Self {
         Self(provider_secrets(manifest))
     }
 
-    /// Ends with the name of a provider that has other credentials by now. They have to be the same twice: their
+    /// Waits until a provider's credentials change, and returns its name. Two consecutive reads must agree, because the
     /// file may be half written.
-    pub(crate) async fn replaced(self, manifest: &Manifest) -> String {
-        let mut before = self.0.clone();
+    pub(crate) async fn wait_for_change(self, manifest: &Manifest) -> String {
+        let mut previous = self.0.clone();
         loop {
             tokio::time::sleep(INTERVAL).await;
-            let now = provider_secrets(manifest);
+            let current = provider_secrets(manifest);
             let is_new = |name: &&String| {
-                now.get(*name) != self.0.get(*name) && now.get(*name) == before.get(*name)
+                current.get(*name) != self.0.get(*name) && current.get(*name) == previous.get(*name)
             };
-            if let Some(name) = now.keys().find(is_new) {
+            if let Some(name) = current.keys().find(is_new) {
                 return name.clone();
             }
-            before = now;
+            previous = current;
         }
     }
 }

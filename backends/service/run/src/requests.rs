@@ -10,19 +10,17 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::time::Instant;
 
-/// The time between two reads of the manifest's file.
 const FILE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// At most so long after its last change a file is taken.
-pub(crate) const TIME_TO_TAKE: Span = Span(SettlingFile::QUIET.0 + Span::from_secs(5).0);
+/// The longest time from a file's last change until the service reloads it.
+pub(crate) const RELOAD_DELAY_MAX: Span = Span(SettlingFile::QUIET_PERIOD.0 + Span::from_secs(5).0);
 
-/// A request to the service from outside.
 pub(crate) enum ServiceRequest {
     Stop(StopRequest),
     Reload,
 }
 
-/// Listens for signals, and watches the manifest's file, if there is one, and those that it extends.
+/// Listens for signals, and watches the manifest file, if there is one, and the files that it extends.
 pub(crate) fn watch_requests(
     file: Option<Arc<dyn ManifestFile>>,
     sender: UnboundedSender<ServiceRequest>,
@@ -42,8 +40,8 @@ pub(crate) fn watch_requests(
     Ok(())
 }
 
-/// Asks for a reload when the file has changed and then stopped changing. With SIGHUP its writer says that it is
-/// complete.
+/// Requests a reload once the file has changed and then settled. SIGHUP signals that the file is complete, and requests
+/// a reload immediately.
 async fn watch_file(
     manifest: Arc<dyn ManifestFile>,
     mut hangups: Signal,
@@ -54,13 +52,13 @@ async fn watch_file(
         let read = tokio::task::spawn_blocking(move || manifest.bytes());
         read.await.ok().flatten()
     };
-    let begun = Instant::now();
+    let started = Instant::now();
     let mut file = SettlingFile::new(read().await);
     loop {
         tokio::select! {
             _ = hangups.recv() => file = SettlingFile::new(read().await),
             () = tokio::time::sleep(FILE_CHECK_INTERVAL) => {
-                let now = Time(begun.elapsed().as_nanos() as u64);
+                let now = Time(started.elapsed().as_nanos() as u64);
                 if !file.is_settled(now, read().await) {
                     continue;
                 }

@@ -1,12 +1,12 @@
-//! The service while it has the state.
+//! The service while it holds the state lock.
 //!
-//! It uses the same engine and driver as `apply`. This file adds what a service needs: it reads a
-//! changed manifest, ignores one with mistakes, and starts a new run when that is needed.
+//! It uses the same engine and driver as `apply`. This file adds what a service needs: it reloads a changed manifest,
+//! ignores an invalid one, and starts a new run when necessary.
 
-use crate::metrics::{NewsWatcher, ServiceMetrics};
+use crate::metrics::{MetricsObserver, ServiceMetrics};
 use crate::renewed_keys::KeysInUse;
 use crate::requests::ServiceRequest;
-use crate::settings::{ServiceEnd, ServiceSettings};
+use crate::settings::{ServiceExit, ServiceSettings};
 use crate::{manifest_choice, network_monitor, snapshots};
 use quorate_driver::{DriveError, RunResult, StopRequest, drive};
 use quorate_manifest::manifest::Manifest;
@@ -24,115 +24,116 @@ use std::time::Duration;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::time::Instant;
 
-/// The time between two checks whether a run that should end has nothing left to do.
-const REST_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// How often a run that is due to be restarted is checked for convergence.
+const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
-/// After this time a changed manifest is tried again that could not be used.
+/// How long to wait before retrying a changed manifest that could not be used.
 const RETRY_MANIFEST_AFTER: Duration = Duration::from_secs(300);
 
-/// After this time, a run without changes to make ends and another one begins. The state keeps
-/// traces per run, and only those of the last runs.
+/// After this time, a converged run is restarted. The state stores traces per run, and keeps only those of the latest
+/// runs.
 const TRACE_MAX_AGE: Duration = Duration::from_secs(6 * 3600);
 
-/// The pause before the next try to open the world.
+/// The pause before the next attempt to open the world.
 const REOPEN_INTERVAL: Duration = Duration::from_secs(30);
 
-/// Reads the manifest again. Returns whether it has changed. One with mistakes is ignored.
+/// Reloads the manifest, and returns whether it has changed. An invalid manifest is ignored.
 pub(crate) fn reload(
     settings: &ServiceSettings,
     metrics: &ServiceMetrics,
     manifest: &mut Arc<Manifest>,
 ) -> bool {
-    let refused = |why: &str| {
+    let reject = |why: &str| {
         settings.messages.write(&format!("{why}\n"));
-        metrics.reloaded(false);
+        metrics.record_reload(false);
         false
     };
     let Some(read) = settings.file.as_ref().and_then(|file| file.read()) else {
-        return refused("the manifest has errors: the service continues with the last valid one");
+        return reject("the manifest has errors: the service continues with the last valid one");
     };
     if read.metadata.name != manifest.metadata.name {
-        return refused(
+        return reject(
             "the manifest describes another cluster: the service continues with the last one",
         );
     }
-    metrics.reloaded(true);
-    let other = *read != **manifest;
+    metrics.record_reload(true);
+    let has_changed = *read != **manifest;
     *manifest = read;
-    other
+    has_changed
 }
 
-/// Reconciles a cluster for as long as it has the state.
+/// Reconciles a cluster for as long as it holds the state lock.
 pub(crate) struct ActiveService<'a> {
     pub(crate) settings: &'a ServiceSettings,
     pub(crate) manifest: Arc<Manifest>,
     pub(crate) store: StateStore,
     pub(crate) metrics: Arc<ServiceMetrics>,
     pub(crate) requests: UnboundedReceiver<ServiceRequest>,
-    /// Set if the service has ended because the bucket with its state does not answer.
-    pub(crate) lost: Option<StoreError>,
+    /// Set if the service has stopped because the state bucket does not respond.
+    pub(crate) bucket_error: Option<StoreError>,
 }
 
 /// Why a run of the driver ended.
 enum DriverEnd {
     /// Start again with the current manifest.
-    Again,
-    Exit(ServiceEnd),
+    Restart,
+    Exit(ServiceExit),
 }
 
 impl ActiveService<'_> {
-    pub(crate) async fn keep(&mut self) -> ServiceEnd {
-        let mut carried_out = None;
+    pub(crate) async fn reconcile(&mut self) -> ServiceExit {
+        let mut last_executed = None;
         loop {
-            let open = self.unfinished();
-            if !open.is_empty() {
+            let operations = self.unfinished();
+            if !operations.is_empty() {
                 let messages = self.settings.messages;
-                messages.write(&unfinished::text(&open));
+                messages.write(&unfinished::render(&operations));
                 messages.line("note: this service has the state lock: stop it before you run a command that needs the lock");
             }
-            let keys = KeysInUse::of(&self.manifest);
+            let keys = KeysInUse::read(&self.manifest);
             let opened = tokio::select! {
-                opened = manifest_choice::open(self.settings, &self.manifest, carried_out.as_ref(), &self.store, &self.metrics) => opened,
-                // The next turn of this loop opens the world with the changed manifest.
+                opened = manifest_choice::open(self.settings, &self.manifest, last_executed.as_ref(), &self.store, &self.metrics) => opened,
+                // The next iteration opens the world with the changed manifest.
                 request = self.requests.recv() => match request {
                     Some(ServiceRequest::Reload) => {
                         reload(self.settings, &self.metrics, &mut self.manifest);
                         continue;
                     }
-                    Some(ServiceRequest::Stop(_)) | None => return ServiceEnd::Stopped,
+                    Some(ServiceRequest::Stop(_)) | None => return ServiceExit::Stopped,
                 },
             };
             let world = match opened {
                 Ok(world) => world,
                 Err(problems) => {
                     self.settings.messages.problems(&problems);
-                    self.metrics.blocked();
+                    self.metrics.record_blocked();
                     match self.wait().await {
-                        DriverEnd::Again => continue,
+                        DriverEnd::Restart => continue,
                         DriverEnd::Exit(exit) => return exit,
                     }
                 }
             };
             if let Some(problem) =
-                unfinished::obstacle(&open, ", and then start this service again")
+                unfinished::blocking_problem(&operations, ", and then start this service again")
             {
                 self.settings.messages.problems(&[problem]);
                 match self.wait_while_blocked(&world).await {
-                    DriverEnd::Again => continue,
+                    DriverEnd::Restart => continue,
                     DriverEnd::Exit(exit) => return exit,
                 }
             }
-            // A state that cannot be written also ends the run below, which knows what to do then.
-            if let Err(error) = self.store.remember_accounts(&world.logins.accounts()) {
+            // If the state cannot be written, the run below also fails, and handles the error.
+            if let Err(error) = self.store.save_accounts(&world.logins.accounts()) {
                 self.settings.messages.error(&error);
             }
-            let mut observer = NewsWatcher::new(Arc::clone(&self.metrics), self.settings.messages);
+            let mut observer =
+                MetricsObserver::new(Arc::clone(&self.metrics), self.settings.messages);
             let end = self.drive(&world, keys, &mut observer).await;
             if observer.has_planned() {
-                carried_out = Some(Arc::clone(&world.manifest));
+                last_executed = Some(Arc::clone(&world.manifest));
             }
             match end {
-                DriverEnd::Again => {}
+                DriverEnd::Restart => {}
                 DriverEnd::Exit(exit) => return exit,
             }
         }
@@ -148,24 +149,24 @@ impl ActiveService<'_> {
     async fn wait_while_blocked(&mut self, world: &RealWorld) -> DriverEnd {
         let _watching = world.watch(self.settings.messages);
         while self.unfinished().iter().any(|it| it.blocks_changes) {
-            self.metrics.blocked();
+            self.metrics.record_blocked();
             if let DriverEnd::Exit(exit) = self.wait().await {
                 return DriverEnd::Exit(exit);
             }
         }
-        DriverEnd::Again
+        DriverEnd::Restart
     }
 
     /// Waits until the world may be opened again.
     async fn wait(&mut self) -> DriverEnd {
         tokio::select! {
-            () = tokio::time::sleep(REOPEN_INTERVAL) => DriverEnd::Again,
+            () = tokio::time::sleep(REOPEN_INTERVAL) => DriverEnd::Restart,
             request = self.requests.recv() => match request {
                 Some(ServiceRequest::Reload) => {
                     reload(self.settings, &self.metrics, &mut self.manifest);
-                    DriverEnd::Again
+                    DriverEnd::Restart
                 }
-                Some(ServiceRequest::Stop(_)) | None => DriverEnd::Exit(ServiceEnd::Stopped),
+                Some(ServiceRequest::Stop(_)) | None => DriverEnd::Exit(ServiceExit::Stopped),
             },
         }
     }
@@ -174,7 +175,7 @@ impl ActiveService<'_> {
         &mut self,
         world: &RealWorld,
         keys: KeysInUse,
-        observer: &mut NewsWatcher,
+        observer: &mut MetricsObserver,
     ) -> DriverEnd {
         let interval = Span::from_secs(self.settings.interval);
         let task = Task {
@@ -188,25 +189,31 @@ impl ActiveService<'_> {
         let local = state::local_dir_of(&self.store);
         let (metrics, messages) = (Arc::clone(&self.metrics), self.settings.messages);
         let _watching = world.watch(messages);
-        let ended = {
+        let result = {
             let snapshots = snapshots::take_when_due(world, &state, &local, &metrics, messages);
             let monitor = network_monitor::run(world, &state, &metrics, messages);
             tokio::pin!(snapshots, monitor);
-            let run = drive(task, &mut self.store, &world.ports, observer, &mut signals);
+            let run = drive(
+                task,
+                &mut self.store,
+                &world.driver_adapters,
+                observer,
+                &mut signals,
+            );
             tokio::pin!(run);
-            let renew = tokio::time::sleep(if world.manifest == self.manifest {
+            let restart_timer = tokio::time::sleep(if world.manifest == self.manifest {
                 TRACE_MAX_AGE
             } else {
                 RETRY_MANIFEST_AFTER
             });
-            tokio::pin!(renew);
+            tokio::pin!(restart_timer);
             let newest = Arc::clone(&self.manifest);
-            let replaced = keys.replaced(&newest);
+            let replaced = keys.wait_for_change(&newest);
             tokio::pin!(replaced);
-            let mut renewed = false;
+            let mut is_restarting = false;
             loop {
                 tokio::select! {
-                    ended = &mut run => break ended,
+                    result = &mut run => break result,
                     () = &mut snapshots => unreachable!("taking snapshots never ends"),
                     () = &mut monitor => unreachable!("measuring the network never ends"),
                     request = self.requests.recv() => match request {
@@ -215,51 +222,55 @@ impl ActiveService<'_> {
                             let _ended = stop.send(signal);
                         }
                         Some(ServiceRequest::Reload) => {
-                            let other = reload(self.settings, &self.metrics, &mut self.manifest);
-                            // A second request would stop running steps at once.
-                            if other && !renewed {
-                                renewed = true;
+                            let has_changed = reload(self.settings, &self.metrics, &mut self.manifest);
+                            // A second stop request would abort the running steps.
+                            if has_changed && !is_restarting {
+                                is_restarting = true;
                                 let _ended = stop.send(StopRequest::Terminate);
                             }
                         }
                         None => {}
                     },
-                    provider = &mut replaced, if !renewed && !stopping => {
+                    provider = &mut replaced, if !is_restarting && !stopping => {
                         messages.line(&format!("provider {provider} has new credentials"));
-                        renewed = true;
+                        is_restarting = true;
                         let _ended = stop.send(StopRequest::Terminate);
                     }
-                    () = &mut renew, if !renewed => {
+                    () = &mut restart_timer, if !is_restarting => {
                         if self.metrics.is_converged() {
-                            renewed = true;
+                            is_restarting = true;
                             let _ended = stop.send(StopRequest::Terminate);
                         } else {
-                            renew.as_mut().reset(Instant::now() + REST_CHECK_INTERVAL);
+                            restart_timer.as_mut().reset(Instant::now() + IDLE_CHECK_INTERVAL);
                         }
                     }
                 }
             }
         };
-        self.ended(ended, stopping)
+        self.handle_result(result, stopping)
     }
 
-    fn ended(&mut self, ended: Result<RunResult, DriveError>, stopping: bool) -> DriverEnd {
-        match ended {
+    fn handle_result(
+        &mut self,
+        handle_result: Result<RunResult, DriveError>,
+        is_stopping: bool,
+    ) -> DriverEnd {
+        match handle_result {
             Ok(RunResult {
-                ending: EngineExit::Cancelled,
+                exit: EngineExit::Cancelled,
                 ..
-            }) if !stopping => DriverEnd::Again,
-            Ok(_) => DriverEnd::Exit(ServiceEnd::Stopped),
+            }) if !is_stopping => DriverEnd::Restart,
+            Ok(_) => DriverEnd::Exit(ServiceExit::Stopped),
             Err(DriveError::Stopped { in_flight }) => {
                 self.settings.messages.write(&format!(
                     "stopped immediately; these calls were running: {}\n",
                     plain(&in_flight.join(", "))
                 ));
-                DriverEnd::Exit(ServiceEnd::Interrupted)
+                DriverEnd::Exit(ServiceExit::Interrupted)
             }
-            Err(DriveError::Store(error)) if is_of_bucket(&error) && !stopping => {
-                self.lost = Some(error);
-                DriverEnd::Exit(ServiceEnd::Failed)
+            Err(DriveError::Store(error)) if is_bucket_error(&error) && !is_stopping => {
+                self.bucket_error = Some(error);
+                DriverEnd::Exit(ServiceExit::Failed)
             }
             Err(
                 error @ (DriveError::Store(_)
@@ -270,10 +281,10 @@ impl ActiveService<'_> {
     }
 }
 
-/// Whether this process has lost its bucket, and not the state itself.
-pub(crate) fn is_of_bucket(error: &StoreError) -> bool {
+/// Whether this process has lost access to the bucket, as opposed to an error in the state itself.
+pub(crate) fn is_bucket_error(error: &StoreError) -> bool {
     matches!(
         error,
-        StoreError::LeaseOver { .. } | StoreError::Objects { .. }
+        StoreError::LeaseExpired { .. } | StoreError::ObjectStore { .. }
     )
 }

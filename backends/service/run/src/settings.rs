@@ -1,4 +1,4 @@
-//! What the service gets from its caller, and how it ends.
+//! The settings of the service, and its exit status.
 
 use quorate_manifest::manifest::Manifest;
 use quorate_operations::Messages;
@@ -12,7 +12,7 @@ pub trait ManifestFile: Send + Sync {
     /// Reads and validates the manifest, and reports its findings. None if it has errors.
     fn read(&self) -> Option<Arc<Manifest>>;
 
-    /// The bytes of the file and of all that it extends, to notice a change. None if it cannot be read.
+    /// Returns the bytes of the file and all files that it extends, to detect changes. `None` if it cannot be read.
     fn bytes(&self) -> Option<Vec<u8>>;
 
     /// The command line that runs this subcommand for the cluster, for use in a message.
@@ -48,16 +48,16 @@ impl ServiceSettings {
         }
     }
 
-    /// Logs the error with which the service ends.
-    pub(crate) fn fail(&self, why: &impl Display) -> ServiceEnd {
+    /// Logs the error with which the service exits.
+    pub(crate) fn fail(&self, why: &impl Display) -> ServiceExit {
         self.messages.error(why);
-        ServiceEnd::Failed
+        ServiceExit::Failed
     }
 }
 
-/// How the service has ended. The reason is in its log.
+/// How the service has exited. The reason is in its log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ServiceEnd {
+pub enum ServiceExit {
     /// It was asked to stop, and its running steps have finished.
     Stopped,
     /// It was asked to stop at once, without waiting for its calls.

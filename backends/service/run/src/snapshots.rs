@@ -1,6 +1,6 @@
-//! Takes snapshots of etcd on schedule while the service runs, and copies every new one to a bucket.
+//! Takes scheduled etcd snapshots while the service runs, and uploads each new snapshot to a bucket.
 //!
-//! `quorate-cluster` knows how to take one, and which ones to keep.
+//! `quorate-cluster` takes the snapshots, and decides which ones to keep.
 
 use crate::metrics::ServiceMetrics;
 use quorate_cluster::SnapshotDir;
@@ -9,18 +9,18 @@ use quorate_manifest::text::plain;
 use quorate_model::resource::ResourceId;
 use quorate_operations::backup::{self, EtcdBackups, SnapshotError};
 use quorate_operations::world::RealWorld;
-use quorate_operations::{Messages, snapshot_folder};
+use quorate_operations::{Messages, snapshot_dir};
 use quorate_state::StateStore;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
-/// The time between two checks whether a snapshot is due.
+/// How often to check whether a snapshot is due.
 const DUE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
-/// The pause after a failed snapshot, unless the schedule has a shorter one.
+/// The pause after a failed snapshot, unless the schedule's interval is shorter.
 const RETRY_AFTER: Duration = Duration::from_secs(300);
 
-/// Takes snapshots when they are due, for ever.
+/// Takes snapshots when they are due. Never returns.
 pub(crate) async fn take_when_due(
     world: &RealWorld,
     state: &Path,
@@ -35,33 +35,33 @@ pub(crate) async fn take_when_due(
     };
     let every = Duration::from_nanos(schedule.every.0.0);
     let name = &world.manifest.metadata.name;
-    let folder = snapshot_folder::claim(local_dir, world.uid);
-    let dir = SnapshotDir::new(folder, snapshot_folder::kept(&world.manifest));
-    let mut failed = None;
+    let path = snapshot_dir::claim(local_dir, world.uid);
+    let dir = SnapshotDir::new(path, snapshot_dir::keep_count(&world.manifest));
+    let mut failed_at = None;
     let mut uploads = BackupUploads::new(world, messages);
     loop {
         let newest = dir.newest(name).ok().flatten().map(SystemTime::from);
-        metrics.has_snapshot(newest);
+        metrics.set_snapshot_time(newest);
         let now = SystemTime::now();
         // Without a cluster there is no etcd.
-        if metrics.cluster_seen() && is_due(&schedule, newest, failed, now) {
+        if metrics.has_observed_cluster() && is_due(&schedule, newest, failed_at, now) {
             let taken = match addresses(world, state) {
                 Ok(addresses) => cluster.snapshot(&addresses, &dir).await.map_err(Into::into),
                 Err(why) => Err(why),
             };
-            metrics.took_snapshot(taken.as_ref().ok().map(|taken| taken.bytes));
-            failed = taken.as_ref().err().map(|_| now);
+            metrics.record_snapshot(taken.as_ref().ok().map(|taken| taken.bytes));
+            failed_at = taken.as_ref().err().map(|_| now);
             if let Err(why) = taken {
-                let again = RETRY_AFTER.min(every).as_secs();
+                let retry_secs = RETRY_AFTER.min(every).as_secs();
                 let text = format!(
-                    "the etcd snapshot failed: {}; retrying in {again} s\n",
+                    "the etcd snapshot failed: {}; retrying in {retry_secs} s\n",
                     plain(&why.to_string())
                 );
                 messages.write(&text);
             }
         }
         if let Some(uploads) = &mut uploads
-            && metrics.cluster_seen()
+            && metrics.has_observed_cluster()
         {
             uploads
                 .upload_newest(world, state, &dir, metrics, messages)
@@ -79,22 +79,22 @@ fn addresses(
     Ok(world.addresses(&store))
 }
 
-/// Copies new snapshots, also those that were taken before a change of membership.
+/// Uploads new snapshots, including those that were taken before a membership change.
 struct BackupUploads {
     backups: EtcdBackups,
-    /// The last one that the bucket has.
-    copied: Option<PathBuf>,
-    failed: Option<Instant>,
+    /// The last snapshot that was uploaded.
+    uploaded: Option<PathBuf>,
+    failed_at: Option<Instant>,
 }
 
 impl BackupUploads {
-    /// None if the manifest wants no backups.
+    /// Returns `None` if the manifest configures no backups, or if they cannot be set up.
     fn new(world: &RealWorld, messages: Messages) -> Option<Self> {
         match EtcdBackups::of(&world.manifest, world.uid, messages) {
             Ok(backups) => backups.map(|backups| Self {
                 backups,
-                copied: None,
-                failed: None,
+                uploaded: None,
+                failed_at: None,
             }),
             Err(why) => {
                 let text = format!(
@@ -118,26 +118,26 @@ impl BackupUploads {
         let Some(cluster) = &world.cluster else {
             return;
         };
-        let waits = self.failed.is_some_and(|at| at.elapsed() < RETRY_AFTER);
-        let newest = backup::newest(from, &world.manifest.metadata.name);
-        if waits || newest == self.copied {
+        let is_backing_off = self.failed_at.is_some_and(|at| at.elapsed() < RETRY_AFTER);
+        let newest = backup::newest_snapshot(from, &world.manifest.metadata.name);
+        if is_backing_off || newest == self.uploaded {
             return;
         }
         let taken = from.newest(&world.manifest.metadata.name).ok().flatten();
-        let copied = match addresses(world, state) {
+        let uploaded = match addresses(world, state) {
             Ok(addresses) => self.backups.upload_newest(cluster, &addresses, from).await,
             Err(why) => Err(why),
         };
-        match copied {
-            Ok(copied) => {
-                (self.copied, self.failed) = (copied, None);
-                metrics.has_backup(taken.map(SystemTime::from));
+        match uploaded {
+            Ok(uploaded) => {
+                (self.uploaded, self.failed_at) = (uploaded, None);
+                metrics.set_backup_time(taken.map(SystemTime::from));
             }
             Err(why) => {
-                self.failed = Some(Instant::now());
-                let again = RETRY_AFTER.as_secs();
+                self.failed_at = Some(Instant::now());
+                let retry_secs = RETRY_AFTER.as_secs();
                 messages.write(&format!(
-                    "the etcd backup failed: {}; retrying in {again} s\n",
+                    "the etcd backup failed: {}; retrying in {retry_secs} s\n",
                     plain(&why.to_string())
                 ));
             }
@@ -145,21 +145,20 @@ impl BackupUploads {
     }
 }
 
-/// Whether to take a snapshot now.
 fn is_due(
     schedule: &SnapshotSchedule,
     newest: Option<SystemTime>,
-    failed: Option<SystemTime>,
+    failed_at: Option<SystemTime>,
     now: SystemTime,
 ) -> bool {
     let every = Duration::from_nanos(schedule.every.0.0);
-    // After the clock was set back, the newest snapshot may have a time in the future. That must
-    // not stop new ones for ever.
-    let over = |since: Option<SystemTime>, least: Duration| {
-        since.is_none_or(|since| now.duration_since(since).is_ok_and(|age| age >= least))
+    // After the clock was set back, the newest snapshot may have a time in the future. This must not block new
+    // snapshots forever.
+    let has_elapsed = |since: Option<SystemTime>, interval: Duration| {
+        since.is_none_or(|since| now.duration_since(since).is_ok_and(|age| age >= interval))
             || since.is_some_and(|since| since > now + every)
     };
-    !every.is_zero() && over(newest, every) && over(failed, RETRY_AFTER.min(every))
+    !every.is_zero() && has_elapsed(newest, every) && has_elapsed(failed_at, RETRY_AFTER.min(every))
 }
 
 #[cfg(test)]
@@ -176,7 +175,7 @@ mod tests {
         };
         let now = SystemTime::UNIX_EPOCH + Duration::from_secs(1_795_305_600);
         let ago = |secs| Some(now - Duration::from_secs(secs));
-        for (every, newest, failed, due) in [
+        for (every, newest, failed_at, due) in [
             (3_600, None, None, true),
             (3_600, ago(3_599), None, false),
             (3_600, ago(3_600), None, true),
@@ -188,8 +187,8 @@ mod tests {
             (3_600, Some(now + Duration::from_secs(60)), None, false),
             (3_600, Some(now + Duration::from_secs(3_601)), None, true),
         ] {
-            let found = is_due(&schedule(every), newest, failed, now);
-            assert_eq!(found, due, "{every} {newest:?} {failed:?}");
+            let found = is_due(&schedule(every), newest, failed_at, now);
+            assert_eq!(found, due, "{every} {newest:?} {failed_at:?}");
         }
     }
 }

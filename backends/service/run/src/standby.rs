@@ -1,13 +1,13 @@
-//! The service while it does not have its state: another service has it, or its bucket does not answer.
+//! The service while it does not hold the state lock: another service holds it, or the bucket does not respond.
 //!
-//! A standby waits for ever and serves its metrics. While the bucket is away nobody has the state, so the
-//! standby does the health checks of DNS names: they need no journal, and the bucket may be at the very
-//! provider whose addresses have to leave the names.
+//! A standby waits indefinitely and serves its metrics. While the bucket is unreachable nobody holds the lock, so the
+//! standby runs the health checks of DNS records: they need no journal, and the bucket may be at the very provider
+//! whose addresses have to be removed from the records.
 
 use crate::metrics::{ServiceMetrics, StateAccess};
 use crate::requests::{ServiceRequest, watch_requests};
-use crate::service::{ActiveService, is_of_bucket, reload};
-use crate::settings::{ServiceEnd, ServiceSettings};
+use crate::service::{ActiveService, is_bucket_error, reload};
+use crate::settings::{ServiceExit, ServiceSettings};
 use crate::{installed, web};
 use quorate_bucket::{BucketUrl, ObjectError};
 use quorate_manifest::manifest::Manifest;
@@ -22,11 +22,11 @@ use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 
-/// The pause before the next try to take the state.
+/// The pause before the next attempt to acquire the lock.
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Runs the service whenever it can have the state, until it is stopped.
-pub async fn serve(settings: &ServiceSettings, manifest: Arc<Manifest>) -> ServiceEnd {
+/// Runs the service whenever it can acquire the state lock, until it is stopped.
+pub async fn serve(settings: &ServiceSettings, manifest: Arc<Manifest>) -> ServiceExit {
     let (is_installed, messages) = (settings.file.is_none(), settings.messages);
     let command = if is_installed {
         LockHolder::STANDBY
@@ -40,24 +40,24 @@ pub async fn serve(settings: &ServiceSettings, manifest: Arc<Manifest>) -> Servi
     let mut standby = Standby {
         settings,
         command,
-        place: state::state_dir(settings.state.as_deref(), &manifest.metadata.name),
+        location: state::state_dir(settings.state.as_deref(), &manifest.metadata.name),
         manifest,
         metrics: Arc::new(ServiceMetrics::new(Duration::from_secs(settings.interval))),
         requests,
-        known: None,
-        checks: None,
+        last_state: None,
+        health_checks: None,
         access: None,
     };
-    state::warn_if_unencrypted(&standby.place, messages);
-    // The service that has the state may be on this computer, and have the port until it ends.
+    state::warn_if_unencrypted(&standby.location, messages);
+    // The active service may run on this computer, and occupy the port until it exits.
     let mut listening = web::serve(settings.listen, Arc::clone(&standby.metrics)).await;
-    if let (Ok(address), true) = (&listening, BucketUrl::is_meant(&standby.place)) {
+    if let (Ok(address), true) = (&listening, BucketUrl::is_bucket_path(&standby.location)) {
         messages.line(&format!(
             "acquiring the state lock; health is at http://{address}"
         ));
     }
     loop {
-        let store = match standby.take_state().await {
+        let store = match standby.acquire_state().await {
             Ok(store) => store,
             Err(exit) => return exit,
         };
@@ -78,7 +78,7 @@ pub async fn serve(settings: &ServiceSettings, manifest: Arc<Manifest>) -> Servi
             )),
             Err(error) => return settings.fail(&format!("{}: {error}", settings.listen)),
         }
-        standby = match standby.work(store).await {
+        standby = match standby.run_active(store).await {
             Ok(standby) => standby,
             Err(exit) => return exit,
         };
@@ -88,92 +88,92 @@ pub async fn serve(settings: &ServiceSettings, manifest: Arc<Manifest>) -> Servi
 struct Standby<'a> {
     settings: &'a ServiceSettings,
     command: &'static str,
-    place: PathBuf,
+    location: PathBuf,
     manifest: Arc<Manifest>,
     metrics: Arc<ServiceMetrics>,
     requests: UnboundedReceiver<ServiceRequest>,
-    /// The state as it was last read, if it knew the cluster: health checks need its identity.
-    known: Option<StateStore>,
-    /// The running health checks.
-    checks: Option<JoinSet<()>>,
-    /// None before the first answer.
+    /// The last state that was read and had a cluster UID, which health checks need.
+    last_state: Option<StateStore>,
+    health_checks: Option<JoinSet<()>>,
+    /// `None` until the first attempt to acquire the lock has returned.
     access: Option<StateAccess>,
 }
 
 impl Standby<'_> {
-    /// Keeps the cluster until the bucket is lost. Any other end is that of the process.
-    async fn work(self, store: StateStore) -> Result<Self, ServiceEnd> {
+    /// Reconciles until the bucket becomes unreachable. Any other exit ends the process.
+    async fn run_active(self, store: StateStore) -> Result<Self, ServiceExit> {
         let mut service = ActiveService {
             settings: self.settings,
             manifest: self.manifest,
             store,
             metrics: Arc::clone(&self.metrics),
             requests: self.requests,
-            lost: None,
+            bucket_error: None,
         };
-        let exit = service.keep().await;
-        let lost = service.lost.ok_or(exit)?;
+        let exit = service.reconcile().await;
+        let error = service.bucket_error.ok_or(exit)?;
         let mut standby = Self {
             manifest: service.manifest,
             requests: service.requests,
-            known: Some(service.store.give_up()),
+            last_state: Some(service.store.release()),
             ..self
         };
-        standby.bucket_is_away(&lost);
+        standby.on_bucket_unreachable(&error);
         Ok(standby)
     }
 
-    async fn take_state(&mut self) -> Result<StateStore, ServiceEnd> {
+    async fn acquire_state(&mut self) -> Result<StateStore, ServiceExit> {
         loop {
-            let waits = self.access == Some(StateAccess::Standby) && self.known.is_some();
-            let open = if waits {
-                StateStore::open_after_others
+            let should_wait =
+                self.access == Some(StateAccess::Standby) && self.last_state.is_some();
+            let open = if should_wait {
+                StateStore::open_waiting
             } else {
                 StateStore::open
             };
             let (name, command) = (self.manifest.metadata.name.clone(), self.command);
-            let take = move |place: &Path| {
-                let mut store = open(place, &name, command)?;
+            let take = move |location: &Path| {
+                let mut store = open(location, &name, command)?;
                 if command != LockHolder::STANDBY {
                     state::renew_identity(&mut store)?;
                 }
                 Ok(store)
             };
-            match self.ask(take).await? {
+            match self.on_thread(take).await? {
                 Ok(store) => {
-                    (self.known, self.checks) = (None, None);
-                    self.enter(StateAccess::Own);
+                    (self.last_state, self.health_checks) = (None, None);
+                    self.set_access(StateAccess::Active);
                     return Ok(store);
                 }
                 Err(StoreError::Lock(held @ LockError::Held { .. }))
-                    if BucketUrl::is_meant(&self.place) =>
+                    if BucketUrl::is_bucket_path(&self.location) =>
                 {
-                    self.another_has_it(&held).await?;
+                    self.on_lock_held(&held).await?;
                     continue;
                 }
-                // A refusal at the very start is a mistake in the settings.
+                // A refusal on the first attempt is a configuration error.
                 Err(
-                    error @ StoreError::Objects {
+                    error @ StoreError::ObjectStore {
                         source: ObjectError::Refused(_),
                         ..
                     },
                 ) if self.access.is_none() => return Err(self.settings.fail(&error)),
-                Err(error) if is_of_bucket(&error) => self.bucket_is_away(&error),
+                Err(error) if is_bucket_error(&error) => self.on_bucket_unreachable(&error),
                 Err(error) => return Err(self.settings.fail(&error)),
             }
-            self.until(tokio::time::sleep(RETRY_INTERVAL)).await?;
+            self.wait_for(tokio::time::sleep(RETRY_INTERVAL)).await?;
         }
     }
 
-    async fn another_has_it(&mut self, held: &LockError) -> Result<(), ServiceEnd> {
-        self.checks = None;
+    async fn on_lock_held(&mut self, held: &LockError) -> Result<(), ServiceExit> {
+        self.health_checks = None;
         let has_uid = |store: &StateStore| {
             let journal = store.journal().unwrap_or_default();
             JournalState::replay(&journal).uid.is_some()
         };
-        let read = self.ask(StateStore::open_read_only).await?;
-        self.known = read.ok().filter(has_uid).or(self.known.take());
-        if self.enter(StateAccess::Standby) {
+        let read = self.on_thread(StateStore::open_read_only).await?;
+        self.last_state = read.ok().filter(has_uid).or(self.last_state.take());
+        if self.set_access(StateAccess::Standby) {
             self.settings.messages.line(&held.to_string());
             self.settings
                 .messages
@@ -182,31 +182,33 @@ impl Standby<'_> {
         Ok(())
     }
 
-    fn bucket_is_away(&mut self, error: &StoreError) {
-        if !self.enter(StateAccess::Away) {
+    fn on_bucket_unreachable(&mut self, error: &StoreError) {
+        if !self.set_access(StateAccess::Unreachable) {
             return;
         }
         let why = match error {
-            StoreError::LeaseOver { place } => format!("{} does not respond", place.display()),
+            StoreError::LeaseExpired { location } => {
+                format!("{} does not respond", location.display())
+            }
             other => other.to_string(),
         };
         self.settings
             .messages
             .line(&format!("{why}. This service changes nothing, and waits"));
-        self.start_checks();
+        self.start_health_checks();
     }
 
-    fn start_checks(&mut self) {
-        let Some(known) = &self.known else {
+    fn start_health_checks(&mut self) {
+        let Some(last_state) = &self.last_state else {
             return self
                 .settings
                 .messages
                 .line("health checks of DNS records start after the state has been read");
         };
         let agent = self.settings.agent.as_deref();
-        match RealWorld::open(&self.manifest, Some(known), agent) {
+        match RealWorld::open(&self.manifest, Some(last_state), agent) {
             Ok(world) => {
-                self.checks = Some(world.watch(self.settings.messages));
+                self.health_checks = Some(world.watch(self.settings.messages));
                 self.settings
                     .messages
                     .line("health checks of DNS records continue");
@@ -215,37 +217,37 @@ impl Standby<'_> {
         }
     }
 
-    /// Returns whether that is new.
-    fn enter(&mut self, access: StateAccess) -> bool {
-        self.metrics.has_access(access);
+    /// Records the access, and returns whether it has changed.
+    fn set_access(&mut self, access: StateAccess) -> bool {
+        self.metrics.set_access(access);
         self.access.replace(access) != Some(access)
     }
 
-    /// Asks for the state in a thread that the end of the process does not wait for.
-    async fn ask<T: Send + 'static>(
+    /// Accesses the state on a detached thread, so that the process can exit without waiting for it.
+    async fn on_thread<T: Send + 'static>(
         &mut self,
-        question: impl FnOnce(&Path) -> T + Send + 'static,
-    ) -> Result<T, ServiceEnd> {
-        let (place, (response, answered)) = (self.place.clone(), oneshot::channel());
-        std::thread::spawn(move || drop(response.send(question(&place))));
-        let response = self.until(answered).await?;
+        request: impl FnOnce(&Path) -> T + Send + 'static,
+    ) -> Result<T, ServiceExit> {
+        let (location, (response, receiver)) = (self.location.clone(), oneshot::channel());
+        std::thread::spawn(move || drop(response.send(request(&location))));
+        let response = self.wait_for(receiver).await?;
         Ok(response.expect("opening a state does not panic"))
     }
 
-    /// Waits for work, and follows signals and the manifest meanwhile.
-    async fn until<T>(&mut self, work: impl Future<Output = T>) -> Result<T, ServiceEnd> {
+    /// Waits for `work`, and meanwhile handles signals and manifest reloads.
+    async fn wait_for<T>(&mut self, work: impl Future<Output = T>) -> Result<T, ServiceExit> {
         tokio::pin!(work);
         loop {
             tokio::select! {
                 biased;
                 request = self.requests.recv() => match request {
                     Some(ServiceRequest::Reload) => {
-                        let other = reload(self.settings, &self.metrics, &mut self.manifest);
-                        if other && self.access == Some(StateAccess::Away) {
-                            self.start_checks();
+                        let has_changed = reload(self.settings, &self.metrics, &mut self.manifest);
+                        if has_changed && self.access == Some(StateAccess::Unreachable) {
+                            self.start_health_checks();
                         }
                     }
-                    Some(ServiceRequest::Stop(_)) | None => return Err(ServiceEnd::Stopped),
+                    Some(ServiceRequest::Stop(_)) | None => return Err(ServiceExit::Stopped),
                 },
                 done = &mut work => return Ok(done),
             }

@@ -14,7 +14,7 @@ use tokio::net::TcpListener;
 /// The text format that Prometheus reads.
 const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-/// Serves in the background until the process ends. Returns the address.
+/// Serves in the background until the process exits. Returns the bound address.
 pub(crate) async fn serve(
     address: SocketAddr,
     metrics: Arc<ServiceMetrics>,
@@ -31,11 +31,11 @@ pub(crate) async fn serve(
 }
 
 async fn text(State(metrics): State<Arc<ServiceMetrics>>) -> impl IntoResponse {
-    ([(CONTENT_TYPE, OPENMETRICS)], metrics.text())
+    ([(CONTENT_TYPE, OPENMETRICS)], metrics.render())
 }
 
 async fn health(State(metrics): State<Arc<ServiceMetrics>>) -> impl IntoResponse {
-    match metrics.stuck() {
+    match metrics.health_problem() {
         None => (StatusCode::OK, "ok\n".to_owned()),
         Some(why) => (StatusCode::SERVICE_UNAVAILABLE, format!("{why}\n")),
     }

@@ -1,8 +1,8 @@
-//! Reads from the state which run has the last accepted manifest. The engine has the rule.
+//! Finds the run with the last accepted manifest in the state. The engine defines the rule.
 
 use crate::lock::LockHolder;
 use crate::store::{RunRecord, StateStore, StoreError};
-use crate::task::TaskForm;
+use crate::task::StoredTask;
 use quorate_reconcile::engine::{Acceptance, RecordedRun, last_accepted};
 use quorate_reconcile::seam::EngineExit;
 
@@ -14,24 +14,24 @@ impl StateStore {
     /// If the state cannot be read.
     pub fn last_accepted_run(&self) -> Result<Option<RunRecord>, StoreError> {
         let mut runs = self.runs()?;
-        let recorded: Vec<_> = runs.iter().map(recorded).collect();
-        let at = last_accepted(&recorded, &self.journal()?);
-        Ok(at.map(|at| runs.swap_remove(at)))
+        let recorded: Vec<_> = runs.iter().map(to_recorded_run).collect();
+        let index = last_accepted(&recorded, &self.journal()?);
+        Ok(index.map(|index| runs.swap_remove(index)))
     }
 }
 
-fn recorded(run: &RunRecord) -> RecordedRun {
+fn to_recorded_run(run: &RunRecord) -> RecordedRun {
     let ending = run.ending.as_deref().map(serde_json::from_str);
     let is_stale = matches!(ending, Some(Ok(EngineExit::Stale { .. })));
     let acceptance = if is_stale || run.command == LockHolder::STANDBY {
         Acceptance::Never
-    } else if TaskForm::is_of_unconverged_service(&run.task) {
+    } else if StoredTask::is_unconverged_service(&run.task) {
         Acceptance::OncePlanStarts
     } else {
         Acceptance::Accepted
     };
     RecordedRun {
-        journal: run.journal as usize,
+        journal_start: run.journal as usize,
         acceptance,
     }
 }

@@ -1,8 +1,8 @@
 //! The state of a cluster: its journal, its runs and its inventory, in a directory or in a bucket.
 //!
-//! Reading order: `store` (what survives a crash), `lock` (one process at a time), `shared` (a state
-//! in a bucket), `task` (what a run was asked to do), `accepted` (which run has the manifest to keep).
-//! This crate does not run the engine.
+//! Reading order: `store` (what survives a crash), `lock` (one process at a time), `shared` (a state in a bucket),
+//! `task` (the task of a run), `accepted` (which run has the manifest to reconcile). This crate does not run the
+//! engine.
 
 mod accepted;
 mod entropy;
@@ -18,4 +18,4 @@ pub use store::{
     PROGRAM, PinSource, PinnedKey, PinnedKeys, RunRecord, RunUpdate, StateDocument, StateStore,
     StoreError, TraceLine, make_private_dir, unix_ms,
 };
-pub use task::TaskForm;
+pub use task::StoredTask;

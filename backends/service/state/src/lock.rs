@@ -1,7 +1,7 @@
 //! The lock of a state directory, which one process at a time can hold.
 //!
-//! It is a lock of the operating system (`flock`), which ends with the process, also after SIGKILL
-//! or a power cut. The text in the file is for people only. Does not know what is in the directory.
+//! The operating system releases this lock (`flock`) when the process exits, even after SIGKILL or a power failure. The
+//! text in the file is only informational. This module does not know the directory's contents.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -11,7 +11,6 @@ use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// In the state directory.
 const LOCK_FILE: &str = "lock";
 
 /// The process that holds a lock, as it describes itself.
@@ -21,9 +20,9 @@ pub struct LockHolder {
     pub pid: u32,
     /// Its command, such as `quorate apply`.
     pub command: String,
-    /// Since when, in seconds since the Unix epoch.
+    /// When it acquired the lock, in seconds since the Unix epoch.
     pub since_s: u64,
-    /// Its computer, for a state that several share.
+    /// Its host name, for a state that several computers share.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub host: Option<String>,
 }
@@ -32,15 +31,15 @@ impl LockHolder {
     /// The command of the service that reconciles continuously.
     pub const SERVICE: &str = "quorate run";
 
-    /// The command of a standby on a machine. It gives a state in a bucket to any other one that asks.
+    /// The command of a standby on a machine. A standby hands the lock over to any other command that requests it.
     pub const STANDBY: &str = "quorate standby";
 
     pub(crate) fn is_standby(&self) -> bool {
         self.command == Self::STANDBY
     }
 
-    /// This process, on this computer.
-    pub(crate) fn of_this_process(command: &str) -> Self {
+    /// Describes this process, without a host name.
+    pub(crate) fn for_this_process(command: &str) -> Self {
         Self {
             pid: std::process::id(),
             command: command.to_owned(),
@@ -60,10 +59,10 @@ impl fmt::Display for LockHolder {
     }
 }
 
-/// Why a lock cannot be taken.
+/// Why a lock cannot be acquired.
 #[derive(Debug, thiserror::Error)]
 pub enum LockError {
-    /// Another process has it.
+    /// Another process holds the lock.
     #[error(
         "{path} is in use by {}: wait until it ends, or stop it (it finishes its running calls)",
         holder_name(.holder)
@@ -71,7 +70,7 @@ pub enum LockError {
     Held {
         /// The lock file.
         path: PathBuf,
-        /// The process that has it; none if the file does not say.
+        /// The holder, or `None` if the file does not name it.
         holder: Option<LockHolder>,
     },
     /// The file cannot be opened or locked.
@@ -81,7 +80,7 @@ pub enum LockError {
     Io {
         /// The lock file.
         path: PathBuf,
-        /// Why.
+        /// The underlying error.
         source: io::Error,
     },
 }
@@ -91,7 +90,7 @@ fn holder_name(holder: &Option<LockHolder>) -> String {
     holder.as_ref().map_or_else(unknown, ToString::to_string)
 }
 
-/// A lock that this process holds until it drops this value or ends.
+/// A lock that this process holds until it drops this value or exits.
 #[derive(Debug)]
 pub struct StateLock {
     path: PathBuf,
@@ -100,27 +99,27 @@ pub struct StateLock {
 }
 
 impl StateLock {
-    /// Takes the lock of an existing directory without waiting. `command` is shown to others who
-    /// want the lock. It has no arguments, because they may contain secrets.
+    /// Acquires the lock of an existing directory without waiting. `command` is shown to other processes that try to
+    /// acquire it, and omits the arguments because they may contain secrets.
     ///
     /// # Errors
     /// If another process holds the lock, or the file cannot be opened or locked.
     pub fn take(dir: &Path, command: &str) -> Result<Self, LockError> {
         let path = dir.join(LOCK_FILE);
-        let wrong = |source| LockError::Io {
+        let io_error = |source| LockError::Io {
             path: path.clone(),
             source,
         };
-        let mut file = open(&path).map_err(wrong)?;
+        let mut file = open(&path).map_err(io_error)?;
         match file.try_lock() {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => {
-                let holder = read(&mut file);
+                let holder = read_holder(&mut file);
                 return Err(LockError::Held { path, holder });
             }
             Err(TryLockError::Error(source)) => return Err(LockError::Io { path, source }),
         }
-        let holder = LockHolder::of_this_process(command);
+        let holder = LockHolder::for_this_process(command);
         let text = serde_json::to_string(&holder).expect("a holder is plain data");
         let lock = Self { path, file, holder };
         if !lock.is_valid() {
@@ -128,7 +127,7 @@ impl StateLock {
             return Self::take(dir, command);
         }
         let mut lock = lock;
-        let written = write(&mut lock.file, &text);
+        let written = write_text(&mut lock.file, &text);
         written.map_err(|source| LockError::Io {
             path: lock.path.clone(),
             source,
@@ -142,10 +141,14 @@ impl StateLock {
         &self.holder
     }
 
-    /// Whether it still protects the directory. `unlock --force` takes the lock away.
+    /// Whether the lock still protects the directory. `unlock --force` invalidates it.
     #[must_use]
     pub fn is_valid(&self) -> bool {
-        let inode = |of: io::Result<fs::Metadata>| of.map(|of| (of.dev(), of.ino())).ok();
+        let inode = |metadata: io::Result<fs::Metadata>| {
+            metadata
+                .map(|metadata| (metadata.dev(), metadata.ino()))
+                .ok()
+        };
         let own = inode(self.file.metadata());
         own.is_some() && own == inode(fs::metadata(&self.path))
     }
@@ -153,8 +156,8 @@ impl StateLock {
 
 impl Drop for StateLock {
     fn drop(&mut self) {
-        // The text is only for people. Closing the file is not enough: a child process that another
-        // thread is just starting has a copy of it, which would keep the lock.
+        // The text is only informational. Closing the file is not enough: a child process that another thread is just
+        // starting has a copy of the descriptor, which would keep the lock.
         let _ = self.file.set_len(0);
         let _ = self.file.unlock();
     }
@@ -163,9 +166,9 @@ impl Drop for StateLock {
 /// The result of [`unlock`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum UnlockResult {
-    /// No process held the lock. Has the last holder if that died without removing its text.
+    /// No process held the lock. Contains the last holder if it died without clearing the file.
     Free(Option<LockHolder>),
-    /// The lock was taken from its holder. That still runs, and its next write fails.
+    /// The lock was taken from its holder, which is still running and whose next write fails.
     Forced(Option<LockHolder>),
 }
 
@@ -192,16 +195,15 @@ impl fmt::Display for UnlockResult {
     }
 }
 
-/// Unlocks a directory. If the holder has ended, there is nothing to do. With `force` the lock is
-/// taken from a running process: the lock file is removed, and the store refuses that process's
-/// next write.
+/// Unlocks a directory. If the holder has exited, there is nothing to do. With `force`, the lock is taken from a
+/// running process: the lock file is removed, and the store refuses that process's next write.
 ///
 /// # Errors
 /// If a running process holds the lock and `force` is false, or the file cannot be opened or
 /// locked.
 pub fn unlock(dir: &Path, force: bool) -> Result<UnlockResult, LockError> {
     let path = dir.join(LOCK_FILE);
-    let wrong = |source| LockError::Io {
+    let io_error = |source| LockError::Io {
         path: path.clone(),
         source,
     };
@@ -210,19 +212,19 @@ pub fn unlock(dir: &Path, force: bool) -> Result<UnlockResult, LockError> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             return Ok(UnlockResult::Free(None));
         }
-        Err(source) => return Err(wrong(source)),
+        Err(source) => return Err(io_error(source)),
     };
     match file.try_lock() {
-        Ok(()) => Ok(UnlockResult::Free(read(&mut file))),
+        Ok(()) => Ok(UnlockResult::Free(read_holder(&mut file))),
         Err(TryLockError::WouldBlock) => {
-            let holder = read(&mut file);
+            let holder = read_holder(&mut file);
             if !force {
                 return Err(LockError::Held { path, holder });
             }
-            fs::remove_file(&path).map_err(wrong)?;
+            fs::remove_file(&path).map_err(io_error)?;
             Ok(UnlockResult::Forced(holder))
         }
-        Err(TryLockError::Error(source)) => Err(wrong(source)),
+        Err(TryLockError::Error(source)) => Err(io_error(source)),
     }
 }
 
@@ -236,14 +238,14 @@ fn open(path: &Path) -> io::Result<File> {
         .open(path)
 }
 
-fn read(file: &mut File) -> Option<LockHolder> {
+fn read_holder(file: &mut File) -> Option<LockHolder> {
     let mut text = String::new();
     file.rewind().ok()?;
     file.read_to_string(&mut text).ok()?;
     serde_json::from_str(&text).ok()
 }
 
-fn write(file: &mut File, text: &str) -> io::Result<()> {
+fn write_text(file: &mut File, text: &str) -> io::Result<()> {
     file.set_len(0)?;
     file.rewind()?;
     file.write_all(text.as_bytes())?;
@@ -268,11 +270,11 @@ mod tests {
             panic!("the lock is taken");
         };
         assert_eq!(holder.as_ref(), Some(first.holder()));
-        let told = StateLock::take(dir.path(), "x").unwrap_err().to_string();
+        let message = StateLock::take(dir.path(), "x").unwrap_err().to_string();
         let pid = std::process::id().to_string();
         assert!(
-            told.contains("quorate apply") && told.contains(&pid),
-            "{told}"
+            message.contains("quorate apply") && message.contains(&pid),
+            "{message}"
         );
         drop(first);
         StateLock::take(dir.path(), "quorate plan").expect("the first process has released it");
@@ -289,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn unlock_takes_the_lock_of_a_living_process_only_by_force() {
+    fn unlock_takes_the_lock_of_a_running_process_only_by_force() {
         let dir = tempfile::tempdir().unwrap();
         assert_eq!(unlock(dir.path(), false).unwrap(), UnlockResult::Free(None));
         let lock = StateLock::take(dir.path(), "quorate apply").unwrap();
@@ -309,7 +311,7 @@ mod tests {
             "the end of the old lock does not release the new one"
         );
         assert_eq!(
-            read(&mut open(&dir.path().join(LOCK_FILE)).unwrap()),
+            read_holder(&mut open(&dir.path().join(LOCK_FILE)).unwrap()),
             Some(second.holder().clone())
         );
         drop(second);

@@ -1,14 +1,14 @@
-//! A state that several people share: its SQLite file is in an object store, and a process that uses
-//! it works with a copy in a temporary directory.
+//! A state that several people share: its SQLite file is in an object store, and each process works on a copy in a
+//! temporary directory.
 //!
-//! Every transaction is in the object store before the engine makes a call that follows from it. The
-//! log there is also the lock. Reading order: this file, `log` (the protocol), `lease` (who may act),
-//! `record` (the format), `requests` (their time limits).
+//! Every transaction is in the object store before the engine makes a call that depends on it. The log in the store is
+//! also the lock. Reading order: this file, `log` (the protocol), `lease` (who may act), `record` (the format),
+//! `background` (timeouts and retries).
 
+mod background;
 mod lease;
 mod log;
 mod record;
-mod requests;
 
 pub(crate) use lease::Lease;
 pub(crate) use log::{IfHeld, LogError};
@@ -32,8 +32,8 @@ use tokio::task::JoinHandle;
 pub(crate) struct BucketState {
     log: SharedLog,
     lease: Arc<Lease>,
-    alive: JoinHandle<()>,
-    requests: Background,
+    heartbeats: JoinHandle<()>,
+    background: Background,
 }
 
 impl std::fmt::Debug for BucketState {
@@ -43,56 +43,54 @@ impl std::fmt::Debug for BucketState {
 }
 
 impl BucketState {
-    /// Locks the state at this place. If its last holder has died, this waits for the end of its lease.
-    pub(crate) fn take(place: &Path, command: &str, if_held: IfHeld) -> Result<Self, LogError> {
-        let requests = Background::start();
-        let mut log = open_log(place)?;
+    /// Locks the state at `location`. If its last holder has died, this waits for the lease to expire.
+    pub(crate) fn take(location: &Path, command: &str, if_held: IfHeld) -> Result<Self, LogError> {
+        let background = Background::start();
+        let mut log = open_log(location)?;
         let host = nix::unistd::gethostname().ok();
         let holder = LockHolder {
             host: host.map(|host| host.to_string_lossy().into_owned()),
-            ..LockHolder::of_this_process(command)
+            ..LockHolder::for_this_process(command)
         };
         let writer = format!("{:016x}", random_u64());
-        let lease = Arc::new(requests.wait(log.take(&writer, &holder, if_held))?);
-        let alive = requests.spawn(log.keep_alive(Arc::clone(&lease)));
+        let lease = Arc::new(background.wait(log.take(&writer, &holder, if_held))?);
+        let heartbeats = background.spawn(log.keep_alive(Arc::clone(&lease)));
         Ok(Self {
             log,
             lease,
-            alive,
-            requests,
+            heartbeats,
+            background,
         })
     }
 
-    /// Writes the state's file; returns false, and writes none, if there is no state yet.
+    /// Writes the state's file to `path`. Returns false and writes nothing if there is no state yet.
     pub(crate) fn write_copy(&self, path: &Path) -> io::Result<bool> {
         write_copy(&self.log, path)
     }
 
-    /// Makes a changed file durable for all, before anything that follows from it is done.
+    /// Stores the file's changes in the bucket. Must complete before any action that depends on them.
     pub(crate) fn save(&mut self, path: &Path) -> Result<(), SaveError> {
         let file = fs::read(path).map_err(SaveError::Copy)?;
         if file == self.log.file() {
             return Ok(());
         }
         let appended = self.log.append(file, &self.lease);
-        Ok(self.requests.wait(appended)?)
+        Ok(self.background.wait(appended)?)
     }
 
-    /// The holder before this process.
-    pub(crate) fn before(&self) -> Option<&LockHolder> {
-        self.log.before()
+    pub(crate) fn previous_holder(&self) -> Option<&LockHolder> {
+        self.log.previous_holder()
     }
 
-    /// Calls this when another process asks for the lock.
-    pub(crate) fn when_wanted(&self, then: impl FnOnce() + Send + 'static) {
-        let wanted = self.log.wanted();
-        drop(self.requests.spawn(async {
-            wanted.await;
-            then();
+    /// Calls `callback` when another process requests the lock.
+    pub(crate) fn on_lock_requested(&self, callback: impl FnOnce() + Send + 'static) {
+        let requested = self.log.lock_requested();
+        drop(self.background.spawn(async {
+            requested.await;
+            callback();
         }));
     }
 
-    /// The right to act.
     pub(crate) fn lease(&self) -> &Arc<Lease> {
         &self.lease
     }
@@ -109,27 +107,27 @@ pub(crate) enum SaveError {
 
 impl Drop for BucketState {
     fn drop(&mut self) {
-        // After its end, the others have to wait for requests that may be under way.
+        // After an expired lease, do not release: other processes must wait for requests that may be in flight.
         let valid = self.lease.is_valid();
         self.lease.end();
-        self.alive.abort();
+        self.heartbeats.abort();
         if valid {
-            self.requests.wait(self.log.release());
+            self.background.wait(self.log.release());
         }
     }
 }
 
-/// Copies the state at this place into a temporary directory, for reading. None if there is none.
-pub(crate) fn copy(place: &Path, name: &str) -> Result<Option<TempDir>, SaveError> {
-    let mut log = open_log(place)?;
+/// Copies the state at `location` into a temporary directory, for reading. Returns `None` if there is no state.
+pub(crate) fn copy(location: &Path, name: &str) -> Result<Option<TempDir>, SaveError> {
+    let mut log = open_log(location)?;
     Background::start().wait(log.catch_up())?;
-    let dir = new_dir().map_err(SaveError::Copy)?;
-    let there = write_copy(&log, &dir.path().join(name)).map_err(SaveError::Copy)?;
-    Ok(there.then_some(dir))
+    let dir = new_temp_dir().map_err(SaveError::Copy)?;
+    let exists = write_copy(&log, &dir.path().join(name)).map_err(SaveError::Copy)?;
+    Ok(exists.then_some(dir))
 }
 
-/// A directory that only this user can read, and that ends with the process.
-pub(crate) fn new_dir() -> io::Result<TempDir> {
+/// Creates a temporary directory that only this user can read.
+pub(crate) fn new_temp_dir() -> io::Result<TempDir> {
     tempfile::Builder::new().prefix("quorate-state-").tempdir()
 }
 
@@ -141,15 +139,15 @@ fn write_copy(log: &SharedLog, path: &Path) -> io::Result<bool> {
     Ok(true)
 }
 
-fn open_log(place: &Path) -> Result<SharedLog, LogError> {
-    let url = BucketUrl::parse(&place.to_string_lossy());
+fn open_log(location: &Path) -> Result<SharedLog, LogError> {
+    let url = BucketUrl::parse(&location.to_string_lossy());
     let url = url.map_err(|error| ObjectError::Refused(error.to_string()))?;
     let objects: Arc<dyn ObjectStore> = Arc::new(S3Bucket::from_env(&url)?);
     Ok(SharedLog::new(objects, boot_clock()))
 }
 
-/// A thread for requests. It shows signs of life also while the process waits for something else.
-/// None only while it is dropped.
+/// A thread for requests, which sends heartbeats even while the process waits for something else. The runtime is `None`
+/// only during `drop`.
 struct Background(Option<Runtime>);
 
 impl Background {
@@ -168,8 +166,8 @@ impl Background {
         self.runtime().spawn(work)
     }
 
-    /// Waits for a request, also inside another runtime: as with a file, the caller goes on when its
-    /// write is durable.
+    /// Blocks on a request, even inside another runtime: as with a file, the caller continues once its write is
+    /// durable.
     fn wait<T: Send>(&self, work: impl Future<Output = T> + Send) -> T {
         let runtime = self.runtime();
         thread::scope(|scope| {
@@ -182,7 +180,7 @@ impl Background {
 impl Drop for Background {
     fn drop(&mut self) {
         if let Some(runtime) = self.0.take() {
-            // Does not block, so it may be dropped inside another runtime.
+            // This does not block, so the value may be dropped inside another runtime.
             runtime.shutdown_background();
         }
     }

@@ -1,15 +1,15 @@
 //! The state store: one SQLite file in a directory of its own. It knows nothing about the driver.
 //!
-//! A write is durable when the call returns. SQLite uses a rollback journal with
-//! `synchronous=EXTRA`, which also syncs the removal of that journal, the commit. A write-ahead log
-//! would be faster, but the state would be in two files, and people would copy only one. Every
-//! write transaction raises the serial, and fails if another process has written since.
+//! A write is durable when the call returns. SQLite uses a rollback journal with `synchronous=EXTRA`, which also syncs
+//! the removal of that journal, which is the commit. A write-ahead log would be faster, but the state would be in two
+//! files, and people would copy only one. Every write transaction increments the serial, and fails if another process
+//! has written in the meantime.
 //!
-//! The store makes its file readable for the owner only. It refuses a directory that others can
-//! write to, and does not change it, because it may be a shared one such as `/tmp`.
+//! The store makes its file readable only by the owner. It refuses a directory that others can write to, and does not
+//! change its mode, because it may be a shared directory such as `/tmp`.
 //!
-//! Reading order: this file (opening), `place` (directories and buckets), `transaction` (writing),
-//! `schema`, `journal`, `inventory`, `pins`, `runs`, `document` (export and import).
+//! Reading order: this file (opening), `location` (directories and buckets), `transaction` (writing), `schema`,
+//! `journal`, `inventory`, `pins`, `runs`, `document` (export and import).
 
 mod accounts;
 mod chain;
@@ -17,9 +17,9 @@ mod document;
 mod error;
 mod inventory;
 mod journal;
+mod location;
 mod migration;
 mod pins;
-mod place;
 mod run_update;
 mod runs;
 mod schema;
@@ -29,8 +29,8 @@ pub use accounts::Accounts;
 pub use document::StateDocument;
 pub use error::StoreError;
 pub use inventory::{Inventory, MachineFacts, MachineObservation};
+pub use location::make_private_dir;
 pub use pins::{HostKeyChanged, PinSource, PinnedKey, PinnedKeys};
-pub use place::make_private_dir;
 pub use run_update::RunUpdate;
 pub use runs::{MAX_TRACE_BYTES, PROGRAM, RunRecord, TraceLine, unix_ms};
 
@@ -40,7 +40,7 @@ use crate::lock::StateLock;
 use crate::shared::{BucketState, IfHeld};
 use chain::JournalTip;
 use error::ErrorContext;
-use place::{LockedDir, require_private};
+use location::{LockedDir, require_private};
 use quorate_bucket::BucketUrl;
 use quorate_reconcile::journal::JournalEntry;
 use rusqlite::{Connection, OpenFlags};
@@ -54,13 +54,12 @@ use tempfile::TempDir;
 /// The database in the state directory.
 const STATE_FILE: &str = "state.db";
 
-/// Held while this process uses the file. SQLite has POSIX locks, which end for the whole process
-/// when any of its descriptors of the file is closed. So no thread may read the header during
-/// another thread's transaction.
-static GATE: Mutex<()> = Mutex::new(());
+/// Held while this process uses the file. SQLite uses POSIX locks, which the whole process loses when any of its
+/// descriptors of the file is closed. So no thread may read the header during another thread's transaction.
+static FILE_MUTEX: Mutex<()> = Mutex::new(());
 
-fn gate() -> MutexGuard<'static, ()> {
-    GATE.lock().unwrap_or_else(PoisonError::into_inner)
+fn lock_file() -> MutexGuard<'static, ()> {
+    FILE_MUTEX.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// How long a write waits for a reader.
@@ -71,92 +70,87 @@ const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
 pub struct StateStore {
     connection: Connection,
     path: PathBuf,
-    /// The state's place as users know it: the file, or a bucket.
-    place: PathBuf,
-    /// None for a store that only reads.
+    /// The state's location as users know it: the file, or a bucket.
+    location: PathBuf,
+    /// `None` for a read-only store.
     lock: Option<StateLock>,
     cluster: String,
     lineage: String,
     serial: u64,
     tip: JournalTip,
     pins: PinnedKeys,
-    /// The state in a bucket of which the file is a copy.
+    /// The state in a bucket, if the file is a copy of it.
     shared: Option<BucketState>,
-    /// The directory of the copy.
+    /// The temporary directory of that copy.
     _copy: Option<TempDir>,
 }
 
 impl StateStore {
-    /// Opens the state of `cluster` for this process alone, and creates it if there is none. Its place
-    /// is a directory, or a bucket as `s3://BUCKET/PREFIX`. `command` describes this process to
-    /// others, such as `quorate apply`.
+    /// Opens the state of `cluster` exclusively, and creates it if there is none. `location` is a directory, or a
+    /// bucket as `s3://BUCKET/PREFIX`. `command` describes this process to others, such as `quorate apply`.
     ///
     /// # Errors
-    /// If another process has it, the directory cannot be used, or the state is damaged, of another
-    /// cluster or of a newer version. Then nothing was changed.
-    pub fn open(place: &Path, cluster: &str, command: &str) -> Result<Self, StoreError> {
-        let locked = Self::prepare(place, command, IfHeld::Refuse)?;
-        Self::open_locked(locked, place, cluster)
+    /// If another process holds the lock, the directory cannot be used, or the state is damaged, belongs to another
+    /// cluster or has a newer version. In these cases nothing was changed.
+    pub fn open(location: &Path, cluster: &str, command: &str) -> Result<Self, StoreError> {
+        let locked = Self::lock_location(location, command, IfHeld::Refuse)?;
+        Self::open_locked(locked, location, cluster)
     }
 
-    /// As [`Self::open`], but if another process uses a state in a bucket, this waits until that one
-    /// ends or dies.
+    /// Like [`Self::open`], but if another process holds a state in a bucket, waits until that process releases it or
+    /// dies.
     ///
     /// # Errors
     /// As with [`Self::open`].
-    pub fn open_after_others(
-        place: &Path,
-        cluster: &str,
-        command: &str,
-    ) -> Result<Self, StoreError> {
-        let locked = Self::prepare(place, command, IfHeld::Wait)?;
-        Self::open_locked(locked, place, cluster)
+    pub fn open_waiting(location: &Path, cluster: &str, command: &str) -> Result<Self, StoreError> {
+        let locked = Self::lock_location(location, command, IfHeld::Wait)?;
+        Self::open_locked(locked, location, cluster)
     }
 
-    fn open_locked(locked: LockedDir, place: &Path, cluster: &str) -> Result<Self, StoreError> {
+    fn open_locked(locked: LockedDir, location: &Path, cluster: &str) -> Result<Self, StoreError> {
         let path = locked.dir.join(STATE_FILE);
         if !path
             .try_exists()
             .map_err(|e| StoreError::io(&path, "look for", e))?
         {
-            create(&locked.dir, &schema::NewState::of(cluster))?;
+            create(&locked.dir, &schema::NewState::generate(cluster))?;
         }
-        let store = Self::of_locked(locked, place)?;
+        let store = Self::from_locked(locked, location)?;
         if store.cluster != cluster {
             return Err(StoreError::OtherCluster {
-                path: store.place.clone(),
+                path: store.location.clone(),
                 found: store.cluster.clone(),
-                wanted: cluster.to_owned(),
+                expected: cluster.to_owned(),
             });
         }
         Ok(store)
     }
 
-    /// Opens an existing state for reading, also while another process writes. A state of an older
-    /// version is migrated first, which needs the lock.
+    /// Opens an existing state for reading, even while another process writes. A state of an older version is migrated
+    /// first, which needs the lock.
     ///
     /// # Errors
     /// If there is no state, or as with [`Self::open`].
-    pub fn open_read_only(place: &Path) -> Result<Self, StoreError> {
-        if BucketUrl::is_meant(place) {
-            return Self::open_copy(place);
+    pub fn open_read_only(location: &Path) -> Result<Self, StoreError> {
+        if BucketUrl::is_bucket_path(location) {
+            return Self::open_copy(location);
         }
-        let path = place.join(STATE_FILE);
+        let path = location.join(STATE_FILE);
         if !path
             .try_exists()
             .map_err(|e| StoreError::io(&path, "look for", e))?
         {
             return Err(StoreError::Absent { path });
         }
-        require_private(place)?;
+        require_private(location)?;
         if schema::version_of(&path)? < schema::VERSION {
-            let locked = Self::prepare(place, "quorate state", IfHeld::Refuse)?;
-            drop(Self::of_locked(locked, place)?);
+            let locked = Self::lock_location(location, "quorate state", IfHeld::Refuse)?;
+            drop(Self::from_locked(locked, location)?);
         }
-        Self::of_file(path, None)
+        Self::from_file(path, None)
     }
 
-    fn of_file(path: PathBuf, lock: Option<StateLock>) -> Result<Self, StoreError> {
+    fn from_file(path: PathBuf, lock: Option<StateLock>) -> Result<Self, StoreError> {
         schema::version_of(&path)?;
         if lock.is_some() {
             fs::set_permissions(&path, Permissions::from_mode(0o600))
@@ -172,7 +166,7 @@ impl StateStore {
         journal::verify_order(&connection, &path)?;
         let mut store = Self {
             connection,
-            place: path.clone(),
+            location: path.clone(),
             path,
             lock,
             cluster: meta.cluster,
@@ -183,11 +177,11 @@ impl StateStore {
             shared: None,
             _copy: None,
         };
-        store.pins = PinnedKeys::of(&store.inventory()?);
+        store.pins = PinnedKeys::from_inventory(&store.inventory()?);
         Ok(store)
     }
 
-    /// The file. For a state in a bucket it is a copy, which ends with this value.
+    /// The path of the file. For a state in a bucket, it is a copy that is deleted when this value is dropped.
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.path
@@ -199,7 +193,7 @@ impl StateStore {
         &self.cluster
     }
 
-    /// Random, and kept by export and import: states with different lineages are unrelated.
+    /// A random ID that export and import preserve. States with different lineages are unrelated.
     #[must_use]
     pub fn lineage(&self) -> &str {
         &self.lineage
@@ -211,20 +205,20 @@ impl StateStore {
         self.serial
     }
 
-    /// The command that opened the state; empty for a store that only reads.
+    /// The command that opened the state, or an empty string for a read-only store.
     #[must_use]
     pub fn command(&self) -> &str {
         let lock = self.lock.as_ref();
         lock.map_or("", |lock| lock.holder().command.as_str())
     }
 
-    /// Makes all entries durable, or none.
+    /// Appends the entries durably and atomically.
     ///
     /// # Errors
     /// If they cannot be written, or another process has written since.
     pub fn append(&mut self, entries: &[JournalEntry]) -> Result<(), StoreError> {
-        self.write("append to the journal of", |writing| {
-            writing.append(entries)
+        self.write("append to the journal of", |transaction| {
+            transaction.append(entries)
         })
     }
 
@@ -238,10 +232,10 @@ impl StateStore {
 }
 
 /// Creates the file under another name and renames it when it is complete.
-fn create(dir: &Path, birth: &schema::NewState) -> Result<(), StoreError> {
-    let (path, fresh) = (dir.join(STATE_FILE), dir.join("state.db.new"));
+fn create(dir: &Path, new_state: &schema::NewState) -> Result<(), StoreError> {
+    let (path, temporary) = (dir.join(STATE_FILE), dir.join("state.db.new"));
     let io = |error| StoreError::io(&path, "make", error);
-    for leftover in [fresh.clone(), dir.join("state.db.new-journal")] {
+    for leftover in [temporary.clone(), dir.join("state.db.new-journal")] {
         match fs::remove_file(&leftover) {
             Err(error) if error.kind() != std::io::ErrorKind::NotFound => return Err(io(error)),
             Ok(()) | Err(_) => {}
@@ -251,26 +245,26 @@ fn create(dir: &Path, birth: &schema::NewState) -> Result<(), StoreError> {
         .write(true)
         .create_new(true)
         .mode(0o600)
-        .open(&fresh);
+        .open(&temporary);
     drop(file.map_err(io)?);
-    let mut connection = connect(&fresh, true)?;
-    schema::create(&mut connection, &fresh, birth)?;
+    let mut connection = connect(&temporary, true)?;
+    schema::create(&mut connection, &temporary, new_state)?;
     drop(connection);
-    fs::rename(&fresh, &path).map_err(io)?;
+    fs::rename(&temporary, &path).map_err(io)?;
     fs::File::open(dir)
         .and_then(|dir| dir.sync_all())
         .map_err(io)
 }
 
-fn connect(path: &Path, writes: bool) -> Result<Connection, StoreError> {
-    let at = ErrorContext::new(path, "open");
+fn connect(path: &Path, is_writable: bool) -> Result<Connection, StoreError> {
+    let context = ErrorContext::new(path, "open");
     let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
     let open = || {
         let connection = Connection::open_with_flags(path, flags)?;
         connection.busy_timeout(BUSY_TIMEOUT)?;
         let foreign = "PRAGMA foreign_keys = ON; PRAGMA trusted_schema = OFF;";
         connection.execute_batch(foreign)?;
-        connection.execute_batch(if writes {
+        connection.execute_batch(if is_writable {
             "PRAGMA synchronous = EXTRA; PRAGMA fullfsync = ON;"
         } else {
             // Opened for writing, because SQLite may have to roll back an interrupted transaction.
@@ -278,5 +272,5 @@ fn connect(path: &Path, writes: bool) -> Result<Connection, StoreError> {
         })?;
         Ok(connection)
     };
-    open().map_err(|error| at.sql(error))
+    open().map_err(|error| context.sql(error))
 }

@@ -1,6 +1,6 @@
-//! A task as the record of a run stores it, so that a replay can create the same engine.
+//! The form in which a run's record stores its task, so that a replay can create the same engine.
 //!
-//! The driver itself uses the task after writing and reading it, so that both are equal.
+//! The driver itself uses the task after a round trip through this form, so that a run and its replay are equal.
 
 use crate::store::RunRecord;
 use quorate_manifest::manifest::Manifest;
@@ -17,25 +17,25 @@ use std::sync::Arc;
 
 /// A stored task.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct TaskForm {
+pub struct StoredTask {
     manifest: Arc<Manifest>,
-    mode: ModeForm,
+    mode: StoredMode,
     #[serde(rename = "patience")]
     repair_timeout: Span,
-    limits: LimitsForm,
+    limits: StoredLimits,
     seed: u64,
     uid: u64,
     agreed: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     safeguards: Option<Safeguards>,
-    /// A service has found that the cluster matches the manifest. The journal has no entry for an empty plan.
+    /// Whether a service has found that the cluster matches the manifest. The journal has no entry for an empty plan.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     converged: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-enum ModeForm {
+enum StoredMode {
     Apply,
     Keep {
         interval: Span,
@@ -46,17 +46,17 @@ enum ModeForm {
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-struct LimitsForm {
+struct StoredLimits {
     etcd: EtcdVersion,
     declared: u32,
     scale_down: bool,
     force: bool,
     #[serde(rename = "lanes")]
-    adapters: Vec<(AdapterId, AdapterLimitsForm)>,
-    provider: AdapterLimitsForm,
+    adapters: Vec<(AdapterId, StoredAdapterLimits)>,
+    provider: StoredAdapterLimits,
     #[serde(rename = "hosts")]
-    machines: AdapterLimitsForm,
-    cluster: AdapterLimitsForm,
+    machines: StoredAdapterLimits,
+    cluster: StoredAdapterLimits,
     attempts: u32,
     /// Zero in traces of older releases, which had no such limit.
     #[serde(default)]
@@ -70,7 +70,7 @@ struct LimitsForm {
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-struct AdapterLimitsForm {
+struct StoredAdapterLimits {
     in_flight: u32,
     burst: u32,
     refill: Span,
@@ -80,36 +80,36 @@ struct AdapterLimitsForm {
 }
 
 impl RunRecord {
-    /// What it was to do.
+    /// Parses the run's task.
     ///
     /// # Errors
-    /// If another release has stored that in another form.
+    /// If another release has stored the task in a different format.
     pub fn read_task(&self) -> Result<Task, serde_json::Error> {
-        TaskForm::task(&self.task)
+        StoredTask::parse_task(&self.task)
     }
 }
 
-impl TaskForm {
-    /// The text of a task, and the task that is read from that text.
-    pub fn of(task: &Task) -> (String, Task) {
+impl StoredTask {
+    /// Returns the text of a task, and the task that is parsed from that text.
+    pub fn round_trip(task: &Task) -> (String, Task) {
         let text = Self::new(task, false).text();
-        let again = Self::task(&text).expect("what was written can be read");
-        (text, again)
+        let parsed = Self::parse_task(&text).expect("what was written can be read");
+        (text, parsed)
     }
 
-    /// The text that a service stores when the cluster matches its manifest. None for other tasks.
-    pub fn of_converged_service(task: &Task) -> Option<String> {
+    /// Returns the text that a service stores once the cluster matches its manifest, or `None` for other tasks.
+    pub fn converged_text(task: &Task) -> Option<String> {
         matches!(task.mode, Mode::Keep { .. }).then(|| Self::new(task, true).text())
     }
 
     /// Whether this is the task of a service that has not recorded a convergence. False if it cannot be read.
-    pub(crate) fn is_of_unconverged_service(text: &str) -> bool {
+    pub(crate) fn is_unconverged_service(text: &str) -> bool {
         let form = serde_json::from_str::<Self>(text);
-        form.is_ok_and(|form| matches!(form.mode, ModeForm::Keep { .. }) && !form.converged)
+        form.is_ok_and(|form| matches!(form.mode, StoredMode::Keep { .. }) && !form.converged)
     }
 
     fn new(task: &Task, converged: bool) -> Self {
-        // Destructured, so that the compiler demands a new field here, too.
+        // Destructured, so that a new field of `Task` is a compile error here.
         let Task {
             manifest,
             mode,
@@ -117,22 +117,22 @@ impl TaskForm {
             limits,
             seed,
             uid,
-            agreed,
+            approved,
             safeguards,
         } = task;
         Self {
             manifest: Arc::clone(manifest),
             mode: match *mode {
-                Mode::Apply => ModeForm::Apply,
-                Mode::Keep { interval } => ModeForm::Keep { interval },
-                Mode::Destroy => ModeForm::Destroy,
-                Mode::Observe => ModeForm::Observe,
+                Mode::Apply => StoredMode::Apply,
+                Mode::Keep { interval } => StoredMode::Keep { interval },
+                Mode::Destroy => StoredMode::Destroy,
+                Mode::Observe => StoredMode::Observe,
             },
             repair_timeout: *repair_timeout,
-            limits: LimitsForm::of(limits),
+            limits: StoredLimits::from_limits(limits),
             seed: seed.0,
             uid: *uid,
-            agreed: *agreed,
+            agreed: *approved,
             safeguards: safeguards.clone(),
             converged,
         }
@@ -142,29 +142,28 @@ impl TaskForm {
         serde_json::to_string(self).expect("a task is plain data")
     }
 
-    /// Reads a task from its text.
-    fn task(text: &str) -> Result<Task, serde_json::Error> {
+    fn parse_task(text: &str) -> Result<Task, serde_json::Error> {
         let form: Self = serde_json::from_str(text)?;
         Ok(Task {
             manifest: form.manifest,
             mode: match form.mode {
-                ModeForm::Apply => Mode::Apply,
-                ModeForm::Keep { interval } => Mode::Keep { interval },
-                ModeForm::Destroy => Mode::Destroy,
-                ModeForm::Observe => Mode::Observe,
+                StoredMode::Apply => Mode::Apply,
+                StoredMode::Keep { interval } => Mode::Keep { interval },
+                StoredMode::Destroy => Mode::Destroy,
+                StoredMode::Observe => Mode::Observe,
             },
             repair_timeout: form.repair_timeout,
-            limits: form.limits.limits(),
+            limits: form.limits.into_limits(),
             seed: Seed(form.seed),
             uid: form.uid,
-            agreed: form.agreed,
+            approved: form.agreed,
             safeguards: form.safeguards,
         })
     }
 }
 
-impl LimitsForm {
-    fn of(limits: &RunLimits) -> Self {
+impl StoredLimits {
+    fn from_limits(limits: &RunLimits) -> Self {
         let RunLimits {
             guard,
             adapters,
@@ -187,7 +186,7 @@ impl LimitsForm {
             force,
         } = *policy;
         let form = |(adapter, limit): (&AdapterId, &AdapterLimits)| {
-            (adapter.clone(), AdapterLimitsForm::of(*limit))
+            (adapter.clone(), StoredAdapterLimits::from_limits(*limit))
         };
         Self {
             etcd: *version,
@@ -195,9 +194,9 @@ impl LimitsForm {
             scale_down,
             force,
             adapters: adapters.iter().map(form).collect(),
-            provider: AdapterLimitsForm::of(*provider),
-            machines: AdapterLimitsForm::of(*machines),
-            cluster: AdapterLimitsForm::of(*cluster),
+            provider: StoredAdapterLimits::from_limits(*provider),
+            machines: StoredAdapterLimits::from_limits(*machines),
+            cluster: StoredAdapterLimits::from_limits(*cluster),
             attempts: *attempts,
             boot: *boot,
             backoff_base: *backoff_base,
@@ -209,22 +208,23 @@ impl LimitsForm {
         }
     }
 
-    fn limits(self) -> RunLimits {
+    fn into_limits(self) -> RunLimits {
         let policy = Policy {
             declared: self.declared,
             scale_down: self.scale_down,
             force: self.force,
         };
-        let limit = |(adapter, form): (AdapterId, AdapterLimitsForm)| (adapter, form.limit());
+        let limit =
+            |(adapter, form): (AdapterId, StoredAdapterLimits)| (adapter, form.into_limits());
         RunLimits {
             guard: QuorumRules {
                 version: self.etcd,
                 policy,
             },
             adapters: self.adapters.into_iter().map(limit).collect(),
-            provider: self.provider.limit(),
-            machines: self.machines.limit(),
-            cluster: self.cluster.limit(),
+            provider: self.provider.into_limits(),
+            machines: self.machines.into_limits(),
+            cluster: self.cluster.into_limits(),
             attempts: self.attempts,
             boot: self.boot,
             backoff_base: self.backoff_base,
@@ -237,8 +237,8 @@ impl LimitsForm {
     }
 }
 
-impl AdapterLimitsForm {
-    fn of(limit: AdapterLimits) -> Self {
+impl StoredAdapterLimits {
+    fn from_limits(limit: AdapterLimits) -> Self {
         let AdapterLimits {
             in_flight,
             burst,
@@ -255,7 +255,7 @@ impl AdapterLimitsForm {
         }
     }
 
-    fn limit(self) -> AdapterLimits {
+    fn into_limits(self) -> AdapterLimits {
         AdapterLimits {
             in_flight: self.in_flight,
             burst: self.burst,

@@ -1,4 +1,4 @@
-//! What a drill does to one machine, and what undoes it. Data only: an injector carries it out.
+//! The actions that a drill performs on one machine, and the actions that undo them. An injector executes both.
 
 use quorate_manifest::time::Span;
 use quorate_model::resource::ResourceId;
@@ -6,106 +6,107 @@ use quorate_world::fault::FaultProcess;
 use serde::{Deserialize, Serialize};
 use std::net::Ipv4Addr;
 
-/// A machine of libvirt on this host.
+/// A libvirt domain on this host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LocalDomain {
     /// The URI of libvirt's driver.
     pub uri: String,
-    /// Its name there.
+    /// The domain's name in libvirt.
     pub name: String,
-    /// It is a container: this host sees its processes.
+    /// Whether the domain is a container, whose processes are visible on this host.
     pub container: bool,
 }
 
-/// A process of this host. The kernel reuses numbers; its start tells it from a later process.
+/// A process on this host. The kernel reuses PIDs, so the start time distinguishes it from a later process.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostProcess {
-    /// Its number.
+    /// The process ID.
     pub pid: u32,
-    /// When it started, in clock ticks since the host booted (`proc_pid_stat(5)`, field 22).
-    pub began: u64,
+    /// The start time, in clock ticks since the host booted (`proc_pid_stat(5)`, field 22).
+    #[serde(rename = "began")]
+    pub start_time: u64,
 }
 
 /// The packets that are dropped at one machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum BlockedTraffic {
-    /// All but ssh.
+    /// All packets except SSH.
     Everything,
-    /// From and to these addresses.
+    /// Packets from and to these addresses.
     Both(Vec<Ipv4Addr>),
-    /// From these addresses.
+    /// Packets from these addresses.
     From(Vec<Ipv4Addr>),
 }
 
-/// A fault of one machine.
+/// A fault to inject on one machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DrillAction {
-    /// Its power is cut.
+    /// Cuts the machine's power.
     PowerCut(LocalDomain),
-    /// Its power is cut, and it starts again at once.
+    /// Cuts the machine's power, and starts it again immediately.
     Reset(LocalDomain),
-    /// Its own operating system restarts it.
+    /// Reboots the machine through its operating system.
     Reboot(ResourceId),
-    /// It is paused.
+    /// Pauses the machine.
     Pause(LocalDomain),
-    /// Packets are dropped.
+    /// Drops packets.
     Block {
-        /// Where.
+        /// The target machine.
         at: MachineNetwork,
-        /// Names the block, unique on all machines for all drills.
+        /// Identifies the block. Unique across all machines and drills.
         key: String,
-        /// Which packets.
+        /// The packets to drop.
         traffic: BlockedTraffic,
-        /// It ends by itself after this time, even if this process is dead.
+        /// The block expires after this time, even if this process has died.
         expires_after: Span,
     },
-    /// Packets that it sends are delayed or lost.
+    /// Delays or drops packets that the machine sends.
     Delay {
-        /// Where.
+        /// The target machine.
         at: MachineNetwork,
-        /// Names the delay, as above.
+        /// Identifies the delay. Unique across all machines and drills.
         key: String,
-        /// The address of the network interface.
-        own: Ipv4Addr,
-        /// To these addresses; if none are given, to all but ssh.
-        towards: Vec<Ipv4Addr>,
+        /// The address of the machine's network interface.
+        own_address: Ipv4Addr,
+        /// The affected destinations. If empty, all traffic except SSH is affected.
+        destinations: Vec<Ipv4Addr>,
         /// Arguments of `tc-netem(8)`.
         netem: String,
-        /// It ends by itself after this time.
+        /// The delay expires after this time.
         expires_after: Span,
     },
-    /// A process of this host is paused.
+    /// Pauses a process on this host.
     PauseHostProcess(HostProcess),
-    /// A process is killed by SIGKILL.
+    /// Kills a process with SIGKILL.
     KillProcess {
-        /// Where.
+        /// The target machine.
         at: MachineNetwork,
-        /// Which.
+        /// The process to kill.
         process: FaultProcess,
     },
-    /// A process is paused.
+    /// Pauses a process.
     PauseProcess {
-        /// Where.
+        /// The target machine.
         at: MachineNetwork,
-        /// Which.
+        /// The process to pause.
         process: FaultProcess,
-        /// Names the pause, as above.
+        /// Identifies the pause. Unique across all machines and drills.
         key: String,
-        /// It is resumed by itself after this time.
+        /// The process is resumed automatically after this time.
         expires_after: Span,
     },
 }
 
-/// A machine, and how to run a command in its network.
+/// A machine, and how to run a command in its network namespace.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MachineNetwork {
-    /// Which.
+    /// The machine's ID.
     pub machine: ResourceId,
-    /// Its container on this host, if it is one: commands enter its network without ssh.
+    /// The machine's container on this host, if any. Commands then enter its network namespace without SSH.
     pub container: Option<LocalDomain>,
 }
 
-/// What undoes a fault. Undo lists of earlier releases have the same texts.
+/// An action that undoes a fault. The serialized names are those that earlier releases wrote to undo lists.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "do", rename_all = "kebab-case")]
 pub enum UndoAction {
@@ -115,55 +116,56 @@ pub enum UndoAction {
     /// Resumes a machine.
     #[serde(rename = "resume")]
     ResumeMachine(LocalDomain),
-    /// Waits until a machine answers.
+    /// Waits until a machine responds.
     #[serde(rename = "await")]
     AwaitMachine {
-        /// Which.
+        /// The machine to wait for.
         machine: ResourceId,
     },
-    /// Ends a block.
+    /// Removes a packet block.
     #[serde(rename = "raze")]
     Unblock {
-        /// Where.
+        /// The target machine.
         at: MachineNetwork,
-        /// Which.
+        /// The key of the block.
         key: String,
     },
-    /// Ends a delay.
+    /// Removes a delay.
     #[serde(rename = "mend")]
     Undelay {
-        /// Where.
+        /// The target machine.
         at: MachineNetwork,
-        /// Which.
+        /// The key of the delay.
         key: String,
-        /// The address of the network interface.
-        own: Ipv4Addr,
+        /// The address of the machine's network interface.
+        #[serde(rename = "own")]
+        own_address: Ipv4Addr,
     },
-    /// Resumes a process of this host.
+    /// Resumes a process on this host.
     #[serde(rename = "thaw")]
     ResumeHostProcess(HostProcess),
-    /// Waits until a process runs.
+    /// Waits until a process is running.
     #[serde(rename = "back")]
     AwaitProcess {
-        /// Where.
+        /// The target machine.
         at: MachineNetwork,
-        /// Which.
+        /// The process to wait for.
         process: FaultProcess,
     },
     /// Resumes a process.
     #[serde(rename = "go")]
     ResumeProcess {
-        /// Where.
+        /// The target machine.
         at: MachineNetwork,
-        /// Which.
+        /// The process to resume.
         process: FaultProcess,
-        /// Names its pause.
+        /// The key of the pause.
         key: String,
     },
 }
 
 impl DrillAction {
-    /// What undoes it.
+    /// Returns the action that undoes this fault.
     #[must_use]
     pub fn undo(&self) -> UndoAction {
         match self {
@@ -178,10 +180,15 @@ impl DrillAction {
                 at: at.clone(),
                 key: key.clone(),
             },
-            Self::Delay { at, key, own, .. } => UndoAction::Undelay {
+            Self::Delay {
+                at,
+                key,
+                own_address,
+                ..
+            } => UndoAction::Undelay {
                 at: at.clone(),
                 key: key.clone(),
-                own: *own,
+                own_address: *own_address,
             },
             Self::PauseHostProcess(process) => UndoAction::ResumeHostProcess(process.clone()),
             Self::KillProcess { at, process } => UndoAction::AwaitProcess {
@@ -198,9 +205,9 @@ impl DrillAction {
         }
     }
 
-    /// Whether it is over without being undone.
+    /// Returns whether the fault ends by itself, without being undone.
     #[must_use]
-    pub fn ends_at_once(&self) -> bool {
+    pub fn is_one_shot(&self) -> bool {
         matches!(self, Self::Reset(_) | Self::Reboot(_))
     }
 }

@@ -1,9 +1,9 @@
-//! Clients of a scenario that send requests to a real cluster: at random times whether or not earlier ones
-//! were answered, and over a new connection each.
+//! The clients of a scenario, which send requests to a real cluster. Requests start at random times, regardless of
+//! earlier responses, and each uses a new connection.
 //!
-//! Each population uses the DNS name of its load balancer, and once more each entry point alone, which
-//! shows the one that fails. If the name does not resolve on this host, each request tries the addresses
-//! in a random order, as round-robin DNS returns them.
+//! Each population uses its load balancer's DNS name, and is duplicated for each entry point, to show which one fails.
+//! If the name does not resolve on this host, each request tries the addresses in a random order, as round-robin DNS
+//! would return them.
 
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::{Seed, shuffle};
@@ -18,36 +18,36 @@ use tokio::task::JoinSet;
 /// The kind of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DrillRequestKind {
-    /// An object of the API is read.
+    /// Reads an object from the Kubernetes API.
     Read,
-    /// An object of the API is changed.
+    /// Changes an object in the Kubernetes API.
     Write,
-    /// A workload behind its entry point.
+    /// Sends a request to a workload through its entry point.
     Ingress,
 }
 
-/// Clients with the same entry points.
+/// A group of clients that use the same entry points.
 #[derive(Debug, Clone)]
 pub struct DrillPopulation {
-    /// Its name in the scenario, or `name@pool/number` for a single entry point.
+    /// The population's name in the scenario, or `name@pool/number` for a single entry point.
     pub name: String,
-    /// What they request.
+    /// The kind of request that the clients send.
     pub kind: DrillRequestKind,
     /// The DNS name and port, if clients use one and it resolves on this host.
-    pub by_name: Option<(String, u16)>,
-    /// Entry points.
-    pub entries: Vec<SocketAddr>,
-    /// Mean between two requests.
+    pub dns_endpoint: Option<(String, u16)>,
+    /// The addresses of the entry points.
+    pub entry_points: Vec<SocketAddr>,
+    /// The mean time between two requests.
     pub interval: Span,
-    /// How long an attempt to connect to one address may take.
-    pub connect_within: Duration,
-    /// How long a request may take altogether; with retries, each attempt.
+    /// The timeout for connecting to one address.
+    pub connect_timeout: Duration,
+    /// The total timeout of a request or, with retries, of each attempt.
     pub timeout: Duration,
-    /// What clients do after a failed attempt.
+    /// How clients retry after a failed attempt.
     pub retries: RetrySettings,
 }
 
-/// How many writes these clients are expected to send in this time.
+/// Returns how many writes these populations are expected to send in `time`.
 #[must_use]
 pub fn expected_writes(populations: &[DrillPopulation], time: Span) -> u64 {
     let writers = populations
@@ -58,41 +58,41 @@ pub fn expected_writes(populations: &[DrillPopulation], time: Span) -> u64 {
         .sum()
 }
 
-/// The clock of everything that is recorded.
+/// The clock for all timestamps that a drill records.
 #[derive(Debug, Clone, Copy)]
 pub struct DrillClock(Instant);
 
 impl DrillClock {
-    /// It starts at zero.
+    /// Starts a clock at zero.
     #[must_use]
     pub fn start() -> Self {
         Self(tokio::time::Instant::now().into_std())
     }
 
-    /// Its time at an instant.
+    /// Converts an instant to the clock's time.
     #[must_use]
     pub fn at(self, instant: Instant) -> Time {
-        let passed = instant.saturating_duration_since(self.0);
-        Time(passed.as_nanos() as u64)
+        let elapsed = instant.saturating_duration_since(self.0);
+        Time(elapsed.as_nanos() as u64)
     }
 
-    /// Its time now.
+    /// Returns the clock's current time.
     #[must_use]
     pub fn now(self) -> Time {
         self.at(tokio::time::Instant::now().into_std())
     }
 }
 
-/// A request that has ended.
+/// A completed request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DrillRequest {
     /// The index of its population.
     pub population: usize,
-    /// Its number in the population, from 0.
+    /// Its sequence number in the population, starting at 0.
     pub number: u64,
-    /// When it began.
+    /// When the request started.
     pub start: Time,
-    /// When its client had the result.
+    /// When the client received the result.
     pub end: Time,
     /// Its result.
     pub outcome: Result<(), RequestError>,
@@ -100,8 +100,7 @@ pub struct DrillRequest {
 
 /// Sends requests.
 pub trait RequestSender: Send + Sync + 'static {
-    /// Sends one request to the first of these addresses that accepts a connection. The caller limits
-    /// its time.
+    /// Sends one request to the first address in `order` that accepts a connection. The caller enforces the timeout.
     fn send(
         &self,
         population: &DrillPopulation,
@@ -109,13 +108,13 @@ pub trait RequestSender: Send + Sync + 'static {
         order: &[SocketAddr],
     ) -> impl Future<Output = Result<(), RequestError>> + Send;
 
-    /// Refusals so far: when, and the population with the answer's text.
+    /// Returns the error responses so far, each with its time and a text that names the population and the error.
     fn refusals(&self) -> Vec<(Instant, String)> {
         Vec::new()
     }
 }
 
-/// Requests that have ended, in the order of their ends.
+/// The completed requests of all clients.
 #[derive(Debug, Clone, Default)]
 pub struct ClientRequestLog(Arc<Mutex<Vec<DrillRequest>>>);
 
@@ -127,7 +126,7 @@ impl ClientRequestLog {
             .push(request);
     }
 
-    /// All of them, so far.
+    /// Returns all requests so far, ordered by their end times.
     #[must_use]
     pub fn all(&self) -> Vec<DrillRequest> {
         let mut all = self
@@ -140,7 +139,7 @@ impl ClientRequestLog {
     }
 }
 
-/// All populations send requests until `stop` is true; then the last answers are awaited.
+/// Sends the requests of all populations until `stop` is true, then waits for the outstanding responses.
 pub async fn run_clients<A: RequestSender>(
     sender: &Arc<A>,
     populations: &Arc<Vec<DrillPopulation>>,
@@ -154,13 +153,13 @@ pub async fn run_clients<A: RequestSender>(
         let (sender, populations) = (Arc::clone(sender), Arc::clone(populations));
         let (log, stop) = (log.clone(), stop.clone());
         senders.spawn(async move {
-            population(&sender, &populations, number, seed, clock, &log, stop).await;
+            run_population(&sender, &populations, number, seed, clock, &log, stop).await;
         });
     }
     while senders.join_next().await.is_some() {}
 }
 
-async fn population<A: RequestSender>(
+async fn run_population<A: RequestSender>(
     sender: &Arc<A>,
     populations: &Arc<Vec<DrillPopulation>>,
     index: usize,
@@ -170,20 +169,20 @@ async fn population<A: RequestSender>(
     mut stop: watch::Receiver<bool>,
 ) {
     let clients = &populations[index];
-    let mut gaps = Seed(seed).stream(&clients.name, "arrivals");
-    let mut orders = Seed(seed).stream(&clients.name, "addresses");
-    let mut pauses = Seed(seed).stream(&clients.name, "pauses");
+    let mut arrival_rng = Seed(seed).stream(&clients.name, "arrivals");
+    let mut order_rng = Seed(seed).stream(&clients.name, "addresses");
+    let mut pause_rng = Seed(seed).stream(&clients.name, "pauses");
     let mut requests = JoinSet::new();
     let mut next = tokio::time::Instant::now();
     for number in 0.. {
-        next += Duration::from_nanos(gaps.exponential(clients.interval).0);
+        next += Duration::from_nanos(arrival_rng.exponential(clients.interval).0);
         tokio::select! {
             () = tokio::time::sleep_until(next) => {}
-            _ = stop.wait_for(|over| *over) => break,
+            _ = stop.wait_for(|stopped| *stopped) => break,
         }
-        let mut order = clients.entries.clone();
-        shuffle(&mut order, &mut orders);
-        let pause_seed = pauses.bits();
+        let mut order = clients.entry_points.clone();
+        shuffle(&mut order, &mut order_rng);
+        let pause_seed = pause_rng.bits();
         let (sender, populations, log) = (Arc::clone(sender), Arc::clone(populations), log.clone());
         requests.spawn(async move {
             let clients = &populations[index];
@@ -214,14 +213,14 @@ async fn population<A: RequestSender>(
     while requests.join_next().await.is_some() {}
 }
 
-/// Clients that use a name resolve it for each attempt.
+/// Makes one attempt. Clients that use a DNS name resolve it each time.
 async fn send_once<A: RequestSender>(
     sender: &A,
     clients: &DrillPopulation,
     number: u64,
     order: &[SocketAddr],
 ) -> Result<(), RequestError> {
-    let Some((name, port)) = &clients.by_name else {
+    let Some((name, port)) = &clients.dns_endpoint else {
         return sender.send(clients, number, order).await;
     };
     let found = tokio::net::lookup_host((name.as_str(), *port)).await;
@@ -233,7 +232,7 @@ async fn send_once<A: RequestSender>(
 pub(crate) mod tests {
     use super::*;
 
-    /// Answers at once, unless told otherwise.
+    /// Responds immediately, or never while `down` is set.
     #[derive(Debug, Default)]
     pub(crate) struct FakeSender {
         pub(crate) down: Arc<std::sync::atomic::AtomicBool>,
@@ -255,9 +254,9 @@ pub(crate) mod tests {
 
     /// Refuses each request once.
     #[derive(Debug, Default)]
-    struct ReluctantSender(Mutex<std::collections::BTreeSet<u64>>);
+    struct RefuseOnceSender(Mutex<std::collections::BTreeSet<u64>>);
 
-    impl RequestSender for ReluctantSender {
+    impl RequestSender for RefuseOnceSender {
         async fn send(
             &self,
             _: &DrillPopulation,
@@ -275,20 +274,20 @@ pub(crate) mod tests {
     #[tokio::test(start_paused = true)]
     async fn run_clients_sends_failed_requests_again() {
         for (times, good) in [(0, false), (1, true)] {
-            let sender = Arc::new(ReluctantSender::default());
+            let sender = Arc::new(RefuseOnceSender::default());
             let mut clients = population("p", 50);
             clients.retries = RetrySettings {
                 times,
                 backoff: Span::from_secs(1),
             };
             let all = Arc::new(vec![clients]);
-            let (over, stop) = watch::channel(false);
+            let (stopped, stop) = watch::channel(false);
             let log = ClientRequestLog::default();
             let clock = DrillClock::start();
             let sent = run_clients(&sender, &all, 1, clock, &log, &stop);
             let script = async {
                 tokio::time::sleep(Duration::from_secs(1)).await;
-                over.send(true).unwrap();
+                stopped.send(true).unwrap();
             };
             tokio::join!(sent, script);
             let all = log.all();
@@ -301,24 +300,24 @@ pub(crate) mod tests {
         DrillPopulation {
             name: name.to_owned(),
             kind: DrillRequestKind::Write,
-            by_name: None,
-            entries: (1..=3)
+            dns_endpoint: None,
+            entry_points: (1..=3)
                 .map(|n| SocketAddr::from(([192, 0, 2, n], 6443)))
                 .collect(),
             interval: Span::from_ms(1_000 / rate_per_s),
-            connect_within: Duration::from_secs(1),
+            connect_timeout: Duration::from_secs(1),
             timeout: Duration::from_millis(150),
             retries: RetrySettings::default(),
         }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn run_clients_keeps_the_rate_when_no_server_answers() {
+    async fn run_clients_keeps_the_rate_when_no_server_responds() {
         let fake = FakeSender::default();
         let down = Arc::clone(&fake.down);
         let sender = Arc::new(fake);
         let all = Arc::new(vec![population("p", 50)]);
-        let (over, stop) = watch::channel(false);
+        let (stopped, stop) = watch::channel(false);
         let log = ClientRequestLog::default();
         let clock = DrillClock::start();
         let sent = run_clients(&sender, &all, 1, clock, &log, &stop);
@@ -326,7 +325,7 @@ pub(crate) mod tests {
             tokio::time::sleep(Duration::from_secs(1)).await;
             down.store(true, std::sync::atomic::Ordering::Relaxed);
             tokio::time::sleep(Duration::from_secs(1)).await;
-            over.send(true).unwrap();
+            stopped.send(true).unwrap();
         };
         tokio::join!(sent, script);
         let all = log.all();

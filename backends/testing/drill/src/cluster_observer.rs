@@ -1,4 +1,4 @@
-//! Observes a real cluster: members of etcd through ssh tunnels, and nodes through the API.
+//! Observes a real cluster: etcd members through SSH tunnels, and nodes through the Kubernetes API.
 
 use crate::cluster_api::ClusterApi;
 use crate::http::{KubeApiRequest, TlsError, tls_config};
@@ -13,38 +13,38 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Mutex;
 
-/// How long a member may take to answer.
+/// How long an etcd member may take to respond.
 const RESPONSE_TIMEOUT: Duration = Duration::from_millis(400);
 
-/// The largest status of a member, in bytes. A real one has some hundred.
+/// The maximum size of a member's status, in bytes. A real status has a few hundred.
 const STATUS_MAX: usize = 64 << 10;
 
-/// After this many requests without an answer the tunnel is renewed. A busy machine misses one, and a new
-/// tunnel takes longer than an election.
+/// The tunnel is reopened after this many requests without a response. A busy machine can miss a single request, and
+/// opening a tunnel takes longer than an election.
 const MISSES_MAX: u32 = 3;
 
-/// How long a new tunnel may take. Its member is not observed meanwhile.
+/// The timeout for opening a tunnel. Its member is not observed in the meantime.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Why a member of etcd cannot be asked.
+/// Why an etcd member cannot be queried.
 #[derive(Debug, thiserror::Error)]
 pub enum MemberError {
-    /// Its machine cannot be reached.
+    /// The member's machine is unreachable.
     #[error(transparent)]
     Ssh(#[from] ApiError),
-    /// This machine lacks the files for a client.
+    /// This machine is missing the client certificate files.
     #[error("{0}: it has no etcd certificates")]
     NoCertificates(ResourceId),
-    /// These files are wrong.
+    /// The certificate files are invalid.
     #[error(transparent)]
     Tls(#[from] TlsError),
-    /// No client can be made.
+    /// The HTTP client cannot be created.
     #[error(transparent)]
     Client(#[from] reqwest::Error),
-    /// The member on this machine is silent.
+    /// The member on this machine does not respond.
     #[error("{0}: its etcd member does not respond")]
-    NoAnswer(ResourceId),
-    /// Its status lacks the version.
+    NoResponse(ResourceId),
+    /// The member's status has no version.
     #[error("no version")]
     NoVersion,
 }
@@ -53,14 +53,14 @@ pub enum MemberError {
 pub struct SshObserver<R = SshRunner> {
     hosts: Arc<MachineAdapter<R>>,
     api: Arc<ClusterApi>,
-    connections: BTreeMap<ResourceId, Mutex<Option<WatcherConnection>>>,
+    connections: BTreeMap<ResourceId, Mutex<Option<MemberConnection>>>,
 }
 
-/// A tunnel to a member, with a client.
-struct WatcherConnection {
+/// A tunnel to an etcd member, and a client that uses it.
+struct MemberConnection {
     _tunnel: SshTunnel,
     client: reqwest::Client,
-    /// Requests since the last answer.
+    /// The number of requests since the last response.
     missed: u32,
 }
 
@@ -80,7 +80,7 @@ impl<R: JobRunner + 'static> SshObserver<R> {
         }
     }
 
-    async fn connection(&self, machine: &ResourceId) -> Result<WatcherConnection, MemberError> {
+    async fn connect(&self, machine: &ResourceId) -> Result<MemberConnection, MemberError> {
         let at = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 2379);
         let tunnel = self.hosts.tunnel(machine, &[], at).await?;
         let script = "cd /etc/kubernetes/pki/etcd\nfor file in ca.crt healthcheck-client.crt \
@@ -95,28 +95,28 @@ impl<R: JobRunner + 'static> SshObserver<R> {
         };
         let output = self.hosts.run(machine, &[], job).await?;
         let parts: Vec<&str> = output.stdout.split("\n--\n").collect();
-        let [authority, certificate, key, ..] = parts[..] else {
+        let [ca, certificate, key, ..] = parts[..] else {
             return Err(MemberError::NoCertificates(machine.clone()));
         };
-        let config = tls_config(authority.as_bytes(), certificate.as_bytes(), key.as_bytes())?;
+        let config = tls_config(ca.as_bytes(), certificate.as_bytes(), key.as_bytes())?;
         let client = reqwest::Client::builder()
             .tls_backend_preconfigured(config)
             .unix_socket(tunnel.socket())
             .timeout(RESPONSE_TIMEOUT)
             .build()?;
-        Ok(WatcherConnection {
+        Ok(MemberConnection {
             _tunnel: tunnel,
             client,
             missed: 0,
         })
     }
 
-    /// The version of the member on a machine.
+    /// Returns the etcd version of the member on a machine.
     ///
     /// # Errors
-    /// Why it does not answer.
+    /// The member cannot be queried.
     pub async fn version(&self, machine: &ResourceId) -> Result<String, MemberError> {
-        let connection = self.connection(machine).await?;
+        let connection = self.connect(machine).await?;
         let mut missed = 0;
         let value = loop {
             match status(&connection.client).await {
@@ -124,7 +124,7 @@ impl<R: JobRunner + 'static> SshObserver<R> {
                 text => break text,
             }
         };
-        let value = value.ok_or_else(|| MemberError::NoAnswer(machine.clone()))?;
+        let value = value.ok_or_else(|| MemberError::NoResponse(machine.clone()))?;
         value["version"]
             .as_str()
             .map(str::to_owned)
@@ -134,14 +134,14 @@ impl<R: JobRunner + 'static> SshObserver<R> {
 
 async fn status(client: &reqwest::Client) -> Option<serde_json::Value> {
     let sent = client.post("https://127.0.0.1:2379/v3/maintenance/status");
-    let answer = sent.body("{}").send().await.ok()?;
-    read_status(answer).await
+    let response = sent.body("{}").send().await.ok()?;
+    read_status(response).await
 }
 
-async fn read_status(answer: reqwest::Response) -> Option<serde_json::Value> {
-    let mut answer = answer.error_for_status().ok()?;
+async fn read_status(response: reqwest::Response) -> Option<serde_json::Value> {
+    let mut response = response.error_for_status().ok()?;
     let mut body = Vec::new();
-    while let Some(part) = answer.chunk().await.ok()? {
+    while let Some(part) = response.chunk().await.ok()? {
         body.extend(part);
         if body.len() > STATUS_MAX {
             return None;
@@ -150,7 +150,7 @@ async fn read_status(answer: reqwest::Response) -> Option<serde_json::Value> {
     serde_json::from_slice(&body).ok()
 }
 
-/// A number from etcd's gateway, which writes 64-bit numbers as text.
+/// Parses a number from etcd's gRPC gateway, which writes 64-bit numbers as strings.
 fn number(value: &serde_json::Value) -> u64 {
     let text = value.as_str().and_then(|text| text.parse().ok());
     text.or_else(|| value.as_u64()).unwrap_or(0)
@@ -160,21 +160,21 @@ impl<R: JobRunner + 'static> ClusterObserver for SshObserver<R> {
     async fn member(&self, machine: &ResourceId) -> Option<ObservedMember> {
         let mut connection = self.connections.get(machine)?.lock().await;
         if connection.is_none() {
-            *connection = tokio::time::timeout(CONNECT_TIMEOUT, self.connection(machine))
+            *connection = tokio::time::timeout(CONNECT_TIMEOUT, self.connect(machine))
                 .await
                 .ok()?
                 .ok();
         }
-        let known = connection.as_mut()?;
-        let Some(value) = status(&known.client).await else {
+        let active = connection.as_mut()?;
+        let Some(value) = status(&active.client).await else {
             // Either the member or the tunnel is down.
-            known.missed += 1;
-            if known.missed == MISSES_MAX {
+            active.missed += 1;
+            if active.missed == MISSES_MAX {
                 *connection = None;
             }
             return None;
         };
-        known.missed = 0;
+        active.missed = 0;
         Some(ObservedMember {
             id: number(&value["header"]["member_id"]),
             leader: number(&value["leader"]),
@@ -187,12 +187,12 @@ impl<R: JobRunner + 'static> ClusterObserver for SshObserver<R> {
     }
 
     async fn nodes(&self) -> Option<BTreeMap<String, bool>> {
-        let ask = KubeApiRequest {
+        let request = KubeApiRequest {
             method: "GET",
             path: "/api/v1/nodes",
             body: None,
         };
-        let (200, body) = self.api.request(&ask).await.ok()? else {
+        let (200, body) = self.api.request(&request).await.ok()? else {
             return None;
         };
         let value: serde_json::Value = serde_json::from_slice(&body).ok()?;
@@ -220,9 +220,9 @@ mod tests {
         tokio::spawn(async move {
             let (mut stream, _) = listener.accept().await.unwrap();
             assert!(stream.read(&mut [0; 4096]).await.unwrap() > 0, "a request");
-            let answer = format!("HTTP/1.1 200 OK\r\n\r\n{{}}{}", " ".repeat(spaces));
-            // The other side may have had enough.
-            drop(stream.write_all(answer.as_bytes()).await);
+            let response = format!("HTTP/1.1 200 OK\r\n\r\n{{}}{}", " ".repeat(spaces));
+            // The client may have stopped reading.
+            drop(stream.write_all(response.as_bytes()).await);
         });
         let client = reqwest::Client::builder().no_proxy().build().unwrap();
         read_status(client.get(url).send().await.unwrap()).await

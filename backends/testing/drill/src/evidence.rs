@@ -1,5 +1,4 @@
-//! The evidence of a drill: what the observer and the clients recorded, as the simulator's rules want
-//! it.
+//! Converts what a drill's observer and clients recorded into evidence that the simulator's rules can evaluate.
 
 use crate::clients::{DrillPopulation, DrillRequest, DrillRequestKind};
 use crate::observer::DrillObservations;
@@ -15,33 +14,33 @@ use quorate_world::traffic::RequestStats;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// How a drill ended.
+/// The outcome of a drill.
 #[derive(Debug, Clone)]
 pub struct DrillOutcome {
-    /// For reports.
+    /// The verdict and measurements, for reports.
     pub run: RunOutcome,
-    /// What it was evaluated from.
+    /// The evidence from which `run` was evaluated.
     pub evidence: RunEvidence,
-    /// The median time of good requests before the first phase.
+    /// The median latency of successful requests before the first phase.
     pub steady_latency: Option<Span>,
 }
 
-/// Everything that was recorded of a drill.
+/// Everything that was recorded during a drill.
 #[derive(Debug, Default)]
 pub(crate) struct DrillRecord {
     pub(crate) seed: u64,
-    /// Phases and faults; the rest is added at the end.
+    /// Has the phases and faults; `conclude` adds the rest.
     pub(crate) evidence: RunEvidence,
     /// Reasons why the drill proves nothing.
-    pub(crate) invalid: Vec<String>,
+    pub(crate) invalid_reasons: Vec<String>,
     pub(crate) notes: Vec<TimelineNote>,
     pub(crate) parameters: Vec<(String, String)>,
     pub(crate) populations: Arc<Vec<DrillPopulation>>,
     pub(crate) requests: Vec<DrillRequest>,
-    /// Answers that clients got instead of the expected ones.
+    /// The unexpected responses that clients received.
     pub(crate) refusals: Vec<(Time, String)>,
     pub(crate) observations: DrillObservations,
-    /// Acknowledged writes that were missing at the end; none if they could not be read.
+    /// The number of acknowledged writes that were missing at the end, or `None` if they could not be read.
     pub(crate) lost_writes: Option<u64>,
 }
 
@@ -66,7 +65,7 @@ impl DrillRecord {
             writable: self.observations.writable,
             ..self.evidence
         };
-        // The hash of a drill only identifies it: no other run is the same.
+        // A drill's hash only identifies the run, which cannot be repeated.
         let text: String = notes.iter().map(|note| format!("{note:?}")).collect();
         let facts = RunFacts {
             seed: self.seed,
@@ -84,19 +83,19 @@ impl DrillRecord {
         }
     }
 
-    /// Requests of each population, with a mark at each fault.
+    /// Returns the request statistics of each population, with a marker at each fault.
     fn clients(&self) -> Vec<ClientEvidence> {
-        let mut marked = RequestStats::default();
+        let mut template = RequestStats::default();
         for fault in &self.evidence.injected {
-            marked.mark(fault.from);
+            template.mark(fault.from);
         }
         for phase in &self.evidence.phases {
-            marked.begin_part(phase.from);
+            template.begin_part(phase.from);
         }
         let population = |clients: &DrillPopulation| ClientEvidence {
             name: clients.name.clone(),
             writes: clients.kind == DrillRequestKind::Write,
-            requests: marked.clone(),
+            requests: template.clone(),
         };
         let mut clients: Vec<ClientEvidence> = self.populations.iter().map(population).collect();
         for request in &self.requests {
@@ -107,20 +106,20 @@ impl DrillRecord {
     }
 
     fn checks(&self, scenario: &Scenario) -> Vec<ExpectationOutcome> {
-        let skipped = |one: &SkippedFault| {
-            let phase = &scenario.phases[one.phase].name;
-            let verdict = if one.failed {
+        let skipped = |fault: &SkippedFault| {
+            let phase = &scenario.phases[fault.phase].name;
+            let verdict = if fault.failed {
                 Verdict::Invalid
             } else {
                 Verdict::Skipped
             };
-            let name = format!("{} in \"{phase}\" is injected", one.what);
+            let name = format!("{} in \"{phase}\" is injected", fault.what);
             ExpectationOutcome {
                 kind: OutcomeKind::FaultNotInjected,
-                ..check(name, verdict, one.reason.clone())
+                ..check(name, verdict, fault.reason.clone())
             }
         };
-        let mut invalid = self.invalid.clone();
+        let mut invalid = self.invalid_reasons.clone();
         if self.evidence.injected.is_empty() && !self.evidence.skipped.is_empty() {
             invalid.push("no fault was injected, so the drill proves nothing".to_owned());
         }
@@ -130,7 +129,7 @@ impl DrillRecord {
             .collect()
     }
 
-    /// Why an expectation was not measured; none if it was.
+    /// Returns why an expectation was not measured, or `None` if it was.
     fn not_measured(&self, scenario: &Scenario, expected: &Expectation) -> Option<String> {
         let no_etcd = self.observations.known_members().is_empty();
         let no_etcd = no_etcd.then(|| "no etcd member responded".to_owned());
@@ -139,17 +138,17 @@ impl DrillRecord {
             ScenarioMeasure::Availability
             | ScenarioMeasure::Latency
             | ScenarioMeasure::Recovery => {
-                let of = expected.of.as_ref()?;
+                let population = expected.of.as_ref()?;
                 let mut clients = self.populations.iter();
-                if !clients.any(|clients| clients.name == *of) {
-                    return Some(format!("{of} sent no requests"));
+                if !clients.any(|clients| clients.name == *population) {
+                    return Some(format!("{population} sent no requests"));
                 }
-                let is_meant = |fault: &InjectedFault| {
+                let is_in_phase = |fault: &InjectedFault| {
                     phase.is_none_or(|phase| scenario.phases[fault.phase].name == phase)
                 };
-                let hurts = self.evidence.injected.iter().any(is_meant);
+                let has_fault = self.evidence.injected.iter().any(is_in_phase);
                 let needs_fault = expected.measure == ScenarioMeasure::Recovery;
-                return if needs_fault && !hurts {
+                return if needs_fault && !has_fault {
                     self.evidence.skipped_in(scenario, phase)
                 } else {
                     None
@@ -182,16 +181,16 @@ impl DrillRecord {
             }
             ScenarioMeasure::WorkersApart => "a drill sends no traffic between pods",
             ScenarioMeasure::PodsMissing => {
-                let of = expected.of.as_ref()?;
-                let is_known = self.observations.pods_missing.contains_key(of);
+                let population = expected.of.as_ref()?;
+                let is_known = self.observations.pods_missing.contains_key(population);
                 return (!is_known)
-                    .then(|| format!("the cluster has no Deployment or StatefulSet {of}"));
+                    .then(|| format!("the cluster has no Deployment or StatefulSet {population}"));
             }
         };
         Some(reason.to_owned())
     }
 
-    /// Notes of faults, etcd, nodes and clients, in order of time.
+    /// Returns the notes about faults, etcd, nodes and clients, in chronological order.
     fn all_notes(&mut self) -> Vec<TimelineNote> {
         let mut notes = std::mem::take(&mut self.notes);
         notes.extend(refusal_notes(std::mem::take(&mut self.refusals)));
@@ -212,28 +211,28 @@ impl DrillRecord {
     }
 }
 
-/// The median time of good requests that began and ended before `until`.
+/// Returns the median latency of the successful requests that finished by `until`.
 fn median_latency(requests: &[DrillRequest], until: Time) -> Option<Span> {
-    let good = requests
+    let successful = requests
         .iter()
         .filter(|r| r.outcome.is_ok() && r.end <= until);
-    let mut took: Vec<Span> = good.map(|r| r.end.since(r.start)).collect();
-    took.sort_unstable();
-    took.get(took.len() / 2).copied()
+    let mut latencies: Vec<Span> = successful.map(|r| r.end.since(r.start)).collect();
+    latencies.sort_unstable();
+    latencies.get(latencies.len() / 2).copied()
 }
 
-/// Notes of answers that clients did not expect: equal texts of one second make one note.
-fn refusal_notes(all: Vec<(Time, String)>) -> Vec<TimelineNote> {
+/// Converts unexpected responses to notes. Identical texts in the same second are merged into one note.
+fn refusal_notes(refusals: Vec<(Time, String)>) -> Vec<TimelineNote> {
     let mut texts: BTreeMap<(u64, String), (Time, u32)> = BTreeMap::new();
-    for (at, text) in all {
+    for (at, text) in refusals {
         let second = at.0 / Span::from_secs(1).0;
         texts.entry((second, text)).or_insert((at, 0)).1 += 1;
     }
-    let counted = |((_, text), (at, count))| match count {
+    let to_note = |((_, text), (at, count))| match count {
         1 => note(at, TimelineTrack::Client, text),
         count => note(at, TimelineTrack::Client, format!("{text} ({count} times)")),
     };
-    texts.into_iter().map(counted).collect()
+    texts.into_iter().map(to_note).collect()
 }
 
 pub(crate) fn note(at: Time, track: TimelineTrack, text: impl Into<String>) -> TimelineNote {
@@ -251,12 +250,12 @@ mod tests {
 
     #[test]
     fn refusal_notes_merges_equal_texts_of_one_second() {
-        let said = |ms: u64, text: &str| (Time(ms * 1_000_000), text.to_owned());
+        let refusal = |ms: u64, text: &str| (Time(ms * 1_000_000), text.to_owned());
         let all = [
-            said(2_900, "a"),
-            said(1_100, "a"),
-            said(1_200, "b"),
-            said(1_900, "a"),
+            refusal(2_900, "a"),
+            refusal(1_100, "a"),
+            refusal(1_200, "b"),
+            refusal(1_900, "a"),
         ];
         let notes = refusal_notes(all.into());
         let texts: Vec<_> = notes

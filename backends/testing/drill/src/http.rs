@@ -1,6 +1,6 @@
-//! HTTP requests over a new connection each, with the credentials of the cluster's administrator.
+//! HTTP requests with the cluster administrator's credentials. Each request uses a new connection.
 //!
-//! This is HTTP/1.0 by hand, so that every stage of a request has its own time-out and its own error.
+//! HTTP/1.0 is implemented directly, so that every stage of a request has its own timeout and its own error.
 
 mod credentials;
 
@@ -16,24 +16,24 @@ use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
-/// Longer answers of an API server are refused.
-const ANSWER_MAX: u64 = 64 << 20;
+/// The maximum size of an API server's response, in bytes.
+const RESPONSE_MAX: u64 = 64 << 20;
 
 impl AdminCredentials {
-    /// Sends one request to an API server. Returns the status and the body of the answer.
+    /// Sends one request to an API server. Returns the status and the body of the response.
     ///
     /// # Errors
-    /// The stage that failed. The caller limits its time.
+    /// The error names the stage that failed. The caller enforces the total timeout.
     pub async fn send(
         &self,
-        to: &[SocketAddr],
-        connect_within: Duration,
-        ask: &KubeApiRequest<'_>,
+        addresses: &[SocketAddr],
+        connect_timeout: Duration,
+        request: &KubeApiRequest<'_>,
     ) -> Result<(u16, Vec<u8>), RequestError> {
-        let stream = connect(to, connect_within).await?;
+        let stream = connect(addresses, connect_timeout).await?;
         let connector = TlsConnector::from(Arc::clone(&self.tls));
-        let stream = connector.connect(self.name.clone(), stream).await;
-        exchange(stream.map_err(|_| RequestError::Reset)?, &ask.text()).await
+        let stream = connector.connect(self.server_name.clone(), stream).await;
+        exchange(stream.map_err(|_| RequestError::Reset)?, &request.to_http()).await
     }
 }
 
@@ -42,19 +42,19 @@ impl AdminCredentials {
 pub struct KubeApiRequest<'a> {
     /// `GET`, `PATCH`, `POST` or `DELETE`.
     pub method: &'a str,
-    /// With the query.
+    /// The path, including the query.
     pub path: &'a str,
-    /// With its media type, if there is one.
+    /// The media type and the content of the body, if there is one.
     pub body: Option<(&'a str, String)>,
 }
 
 impl KubeApiRequest<'_> {
-    /// Its method and its path, for messages.
+    /// Returns the method and the path, for messages.
     pub(crate) fn title(&self) -> String {
         format!("{} {}", self.method, self.path)
     }
 
-    fn text(&self) -> String {
+    fn to_http(&self) -> String {
         let (method, path) = (self.method, self.path);
         let mut text = format!(
             "{method} {path} HTTP/1.0\r\nHost: kubernetes\r\nAccept: application/json\r\n\
@@ -73,14 +73,17 @@ impl KubeApiRequest<'_> {
     }
 }
 
-/// Connects to the first address that accepts, in order, as clients do.
+/// Connects to the first address that accepts a connection, trying them in order as clients do.
 ///
 /// # Errors
-/// Why the last address failed.
-pub async fn connect(to: &[SocketAddr], within: Duration) -> Result<TcpStream, RequestError> {
-    let mut last = RequestError::Dns;
-    for address in to {
-        last = match tokio::time::timeout(within, TcpStream::connect(address)).await {
+/// All addresses failed. The error is that of the last one.
+pub async fn connect(
+    addresses: &[SocketAddr],
+    timeout: Duration,
+) -> Result<TcpStream, RequestError> {
+    let mut last_error = RequestError::Dns;
+    for address in addresses {
+        last_error = match tokio::time::timeout(timeout, TcpStream::connect(address)).await {
             Ok(Ok(stream)) => return Ok(stream),
             Ok(Err(error)) if error.kind() == io::ErrorKind::ConnectionRefused => {
                 RequestError::Refused
@@ -88,13 +91,13 @@ pub async fn connect(to: &[SocketAddr], within: Duration) -> Result<TcpStream, R
             Ok(Err(_)) | Err(_) => RequestError::ConnectTimeout,
         };
     }
-    Err(last)
+    Err(last_error)
 }
 
-/// Sends a request and reads its answer to the end.
+/// Sends a request and reads the whole response.
 ///
 /// # Errors
-/// `Reset` if the connection broke, or if the answer is not HTTP.
+/// `Reset` if the connection broke, or if the response is not HTTP.
 pub async fn exchange(
     mut stream: impl AsyncRead + AsyncWrite + Unpin,
     request: &str,
@@ -102,27 +105,27 @@ pub async fn exchange(
     let sent = stream.write_all(request.as_bytes()).await;
     sent.map_err(|_| RequestError::Reset)?;
     stream.flush().await.map_err(|_| RequestError::Reset)?;
-    let mut answer = Vec::new();
+    let mut response = Vec::new();
     let read = (&mut stream)
-        .take(ANSWER_MAX)
-        .read_to_end(&mut answer)
+        .take(RESPONSE_MAX)
+        .read_to_end(&mut response)
         .await;
-    // Some servers close without a TLS alert: the answer is complete if its length is right.
+    // Some servers close without a TLS alert. The response is still complete if it has the right length.
     if let Err(error) = read
         && error.kind() != io::ErrorKind::UnexpectedEof
     {
         return Err(RequestError::Reset);
     }
-    parse(&answer).ok_or(RequestError::Reset)
+    parse(&response).ok_or(RequestError::Reset)
 }
 
-fn parse(answer: &[u8]) -> Option<(u16, Vec<u8>)> {
-    let end = answer.windows(4).position(|four| four == b"\r\n\r\n")?;
-    let head = std::str::from_utf8(&answer[..end]).ok()?;
+fn parse(response: &[u8]) -> Option<(u16, Vec<u8>)> {
+    let end = response.windows(4).position(|four| four == b"\r\n\r\n")?;
+    let head = std::str::from_utf8(&response[..end]).ok()?;
     let mut lines = head.split("\r\n");
     let status = lines.next()?.strip_prefix("HTTP/1.")?;
     let status = status.split(' ').nth(1)?.parse().ok()?;
-    let body = &answer[end + 4..];
+    let body = &response[end + 4..];
     let fields: BTreeMap<String, &str> = lines
         .filter_map(|line| line.split_once(':'))
         .map(|(name, value)| (name.to_ascii_lowercase(), value.trim()))
@@ -138,7 +141,7 @@ mod tests {
     use tokio::net::TcpListener;
 
     #[test]
-    fn parse_refuses_a_truncated_answer() {
+    fn parse_refuses_a_truncated_response() {
         let whole = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}";
         assert_eq!(parse(whole), Some((200, b"{}".to_vec())));
         assert_eq!(parse(&whole[..whole.len() - 1]), None);
@@ -156,12 +159,12 @@ mod tests {
         let good = listener.local_addr().unwrap();
         let nobody = quorate_testing::Loopback::reserve();
         let bad = nobody.port(443);
-        let within = Duration::from_secs(60);
-        assert!(connect(&[bad, good], within).await.is_ok());
+        let timeout = Duration::from_secs(60);
+        assert!(connect(&[bad, good], timeout).await.is_ok());
         assert_eq!(
-            connect(&[bad], within).await.unwrap_err(),
+            connect(&[bad], timeout).await.unwrap_err(),
             RequestError::Refused
         );
-        assert_eq!(connect(&[], within).await.unwrap_err(), RequestError::Dns);
+        assert_eq!(connect(&[], timeout).await.unwrap_err(), RequestError::Dns);
     }
 }

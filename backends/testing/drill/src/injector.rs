@@ -1,5 +1,5 @@
-//! Injects faults safely: what undoes a fault is on disk before the fault begins, and everything on that
-//! list is undone however the drill ends.
+//! Injects faults safely: a fault's undo action is written to the undo list on disk before the fault starts, and
+//! everything on that list is undone regardless of how the drill finishes.
 
 use crate::action::{DrillAction, UndoAction};
 use crate::action_error::ActionError;
@@ -13,70 +13,70 @@ use tokio::task::{JoinError, JoinSet};
 /// Why a fault was not injected.
 #[derive(Debug, thiserror::Error)]
 pub enum InjectError {
-    /// This machine does not support it: the fault is skipped.
+    /// The machine does not support the fault, so it is skipped.
     #[error(transparent)]
     Unsupported(ActionError),
-    /// It was tried, and failed.
+    /// The injection was attempted and failed.
     #[error(transparent)]
     Failed(#[from] ActionError),
 }
 
 impl InjectError {
-    /// What went wrong, whether or not the fault is skipped for it.
+    /// Returns the underlying error of either variant.
     pub(crate) fn into_cause(self) -> ActionError {
         let (Self::Unsupported(cause) | Self::Failed(cause)) = self;
         cause
     }
 }
 
-/// Injects and undoes faults. Both calls may be dropped at any instant, and repeated.
+/// Injects and undoes faults. Both methods may be cancelled at any point, and repeated.
 pub trait FaultInjector: Send + Sync + 'static {
-    /// Injects a fault. Returns when it took effect: the death of a machine, not the return of the
-    /// command that killed it.
+    /// Injects a fault, and returns the instant at which it took effect: when the machine died, for example, not when
+    /// the command that killed it returned.
     ///
     /// # Errors
-    /// See [`InjectError`]. Parts of it may have to be undone nevertheless.
+    /// See [`InjectError`]. The fault may be partly injected, and then still has to be undone.
     fn inject(
         &self,
         action: &DrillAction,
     ) -> impl Future<Output = Result<Instant, InjectError>> + Send;
 
-    /// Undoes a fault. Does nothing if it was never injected, or was undone before.
+    /// Undoes a fault. Does nothing if it was never injected, or is already undone.
     ///
     /// # Errors
-    /// Why it could not.
+    /// The fault could not be undone.
     fn undo(&self, undo: &UndoAction) -> impl Future<Output = Result<(), ActionError>> + Send;
 }
 
-/// The list of what is still to be undone, shared.
+/// The undo list, shared between tasks.
 pub type SharedUndoList = Arc<Mutex<UndoList>>;
 
 /// Actions that were injected together.
 #[derive(Debug)]
 pub struct InjectedActions {
-    /// When the first of them took effect.
-    pub from: Instant,
-    /// What undoes them, by number in the undo list.
+    /// When the first action took effect.
+    pub started_at: Instant,
+    /// The undo actions, each with its number in the undo list.
     pub undo: Vec<(u64, UndoAction)>,
 }
 
-/// Injects all actions at once, with the undo list on disk before.
+/// Writes the undo actions to disk, then injects all actions concurrently.
 ///
 /// # Errors
-/// Why one of them failed; then all are undone.
+/// An action failed. All actions are then undone.
 pub async fn inject<H: FaultInjector>(
     injector: &Arc<H>,
     undo_list: &SharedUndoList,
     actions: &[DrillAction],
 ) -> Result<InjectedActions, InjectError> {
     assert!(!actions.is_empty(), "a planned fault has actions");
-    let mut open = Vec::new();
+    let mut pending = Vec::new();
     {
         let mut list = undo_list.lock().await;
         for action in actions {
             let undo = action.undo();
             let number = list.add(&undo).map_err(ActionError::UndoList)?;
-            open.push((number, undo));
+            pending.push((number, undo));
         }
     }
     let mut calls = JoinSet::new();
@@ -84,16 +84,16 @@ pub async fn inject<H: FaultInjector>(
         let (injector, action) = (Arc::clone(injector), action.clone());
         calls.spawn(async move { injector.inject(&action).await });
     }
-    let mut first: Option<Instant> = None;
+    let mut earliest: Option<Instant> = None;
     let mut error = None;
-    while let Some(ended) = calls.join_next().await {
-        match ended.expect("an injector does not panic") {
-            Ok(at) => first = Some(first.map_or(at, |known| known.min(at))),
+    while let Some(joined) = calls.join_next().await {
+        match joined.expect("an injector does not panic") {
+            Ok(at) => earliest = Some(earliest.map_or(at, |known| known.min(at))),
             Err(other) => error = Some(error.unwrap_or(other)),
         }
     }
     if let Some(error) = error {
-        let errors = undo(injector, undo_list, &open).await;
+        let errors = undo(injector, undo_list, &pending).await;
         return Err(if errors.is_empty() {
             error
         } else {
@@ -101,25 +101,25 @@ pub async fn inject<H: FaultInjector>(
         });
     }
     Ok(InjectedActions {
-        from: first.expect("there is an action, and none failed"),
-        undo: open,
+        started_at: earliest.expect("there is an action, and none failed"),
+        undo: pending,
     })
 }
 
-/// Undoes actions, the latest first. Returns the errors; what failed stays on the list.
+/// Undoes actions concurrently, starting with the latest. Returns the errors; failed actions stay on the undo list.
 pub async fn undo<H: FaultInjector>(
     injector: &Arc<H>,
     undo_list: &SharedUndoList,
-    open: &[(u64, UndoAction)],
+    pending: &[(u64, UndoAction)],
 ) -> Vec<ActionError> {
     let mut calls = JoinSet::new();
-    for (number, undo) in open.iter().rev().cloned() {
+    for (number, undo) in pending.iter().rev().cloned() {
         let injector = Arc::clone(injector);
         calls.spawn(async move { (number, injector.undo(&undo).await) });
     }
     let mut errors = Vec::new();
-    while let Some(ended) = calls.join_next().await {
-        match ended {
+    while let Some(joined) = calls.join_next().await {
+        match joined {
             Ok((number, Ok(()))) => {
                 if let Err(error) = undo_list.lock().await.remove(number) {
                     errors.push(error.into());
@@ -137,45 +137,45 @@ pub async fn undo_all<H: FaultInjector>(
     injector: &Arc<H>,
     undo_list: &SharedUndoList,
 ) -> Vec<ActionError> {
-    let open = undo_list.lock().await.pending();
-    undo(injector, undo_list, &open).await
+    let pending = undo_list.lock().await.pending();
+    undo(injector, undo_list, &pending).await
 }
 
-/// How guarded work ended.
+/// How the work that [`guarded`] ran has finished.
 #[derive(Debug)]
-pub enum GuardedEnd<T> {
-    /// It returned.
+pub enum GuardedOutcome<T> {
+    /// The work returned this value.
     Done(T),
-    /// It was asked to stop.
+    /// The work was stopped on request.
     Stopped,
-    /// It panicked: a bug of ours.
+    /// The work panicked, which is a bug in Quorate.
     Panicked(JoinError),
 }
 
-/// Runs work that injects faults, until it returns, panics or `stop` is ready. Then everything on the
-/// list is undone. Returns the errors of that, too.
+/// Runs work that injects faults until it returns or panics, or `stop` completes. Then undoes everything on the undo
+/// list. Returns the outcome and the errors of undoing.
 pub async fn guarded<H: FaultInjector, T: Send + 'static>(
     injector: &Arc<H>,
     undo_list: &SharedUndoList,
     work: impl Future<Output = T> + Send + 'static,
     stop: impl Future<Output = ()>,
-) -> (GuardedEnd<T>, Vec<ActionError>) {
+) -> (GuardedOutcome<T>, Vec<ActionError>) {
     let mut work = tokio::spawn(work);
-    let ended = tokio::select! {
-        ended = &mut work => Some(ended),
+    let outcome = tokio::select! {
+        outcome = &mut work => Some(outcome),
         () = stop => None,
     };
-    let ended = match ended {
-        Some(Ok(value)) => GuardedEnd::Done(value),
-        Some(Err(panic)) => GuardedEnd::Panicked(panic),
+    let outcome = match outcome {
+        Some(Ok(value)) => GuardedOutcome::Done(value),
+        Some(Err(panic)) => GuardedOutcome::Panicked(panic),
         None => {
             work.abort();
-            // It may add to the list until it has ended.
+            // Wait for the task, which may add to the undo list until it has exited.
             let _ = work.await;
-            GuardedEnd::Stopped
+            GuardedOutcome::Stopped
         }
     };
-    (ended, undo_all(injector, undo_list).await)
+    (outcome, undo_all(injector, undo_list).await)
 }
 
 #[cfg(test)]
@@ -190,11 +190,11 @@ pub(crate) mod tests {
     #[derive(Debug, Default)]
     pub(crate) struct FakeInjector {
         pub(crate) off: std::sync::Mutex<BTreeSet<String>>,
-        /// The machine that it refuses to stop.
+        /// The machine that the injector refuses to stop.
         pub(crate) spared: Option<String>,
-        /// The machine that it cannot start.
-        pub(crate) lost: Option<String>,
-        /// The state directory: its undo list must have a machine before it stops.
+        /// The machine that the injector cannot start.
+        pub(crate) unstartable: Option<String>,
+        /// The state directory, whose undo list must contain a machine before that machine is stopped.
         pub(crate) state: Option<std::path::PathBuf>,
     }
 
@@ -231,7 +231,7 @@ pub(crate) mod tests {
             let UndoAction::StartMachine(domain) = undo else {
                 return Ok(());
             };
-            if self.lost.as_ref() == Some(&domain.name) {
+            if self.unstartable.as_ref() == Some(&domain.name) {
                 return Err(ActionError::DoesNotStart(domain.name.clone()));
             }
             self.off.lock().unwrap().remove(&domain.name);
@@ -280,7 +280,7 @@ pub(crate) mod tests {
             let dir = tempfile::tempdir().unwrap();
             let list = undo_list(dir.path());
             let injector = Arc::new(FakeInjector::default());
-            let (begun, told) = tokio::sync::oneshot::channel();
+            let (started_tx, started_rx) = tokio::sync::oneshot::channel();
             let work = {
                 let (injector, list) = (Arc::clone(&injector), Arc::clone(&list));
                 async move {
@@ -288,7 +288,7 @@ pub(crate) mod tests {
                         .await
                         .unwrap();
                     assert_eq!(injector.off().len(), 2);
-                    begun.send(()).unwrap();
+                    started_tx.send(()).unwrap();
                     assert!(end != "panic", "a bug");
                     if end == "stop" {
                         tokio::time::sleep(Duration::from_secs(600)).await;
@@ -296,16 +296,16 @@ pub(crate) mod tests {
                 }
             };
             let stop = async {
-                told.await.unwrap();
+                started_rx.await.unwrap();
                 if end != "stop" {
                     std::future::pending::<()>().await;
                 }
             };
-            let (ended, errors) = guarded(&injector, &list, work, stop).await;
-            match (end, &ended) {
-                ("done", GuardedEnd::Done(()))
-                | ("panic", GuardedEnd::Panicked(_))
-                | ("stop", GuardedEnd::Stopped) => {}
+            let (outcome, errors) = guarded(&injector, &list, work, stop).await;
+            match (end, &outcome) {
+                ("done", GuardedOutcome::Done(()))
+                | ("panic", GuardedOutcome::Panicked(_))
+                | ("stop", GuardedOutcome::Stopped) => {}
                 (_, other) => panic!("{end}: {other:?}"),
             }
             assert!(errors.is_empty(), "{errors:?}");
@@ -319,7 +319,7 @@ pub(crate) mod tests {
         let dir = tempfile::tempdir().unwrap();
         let list = undo_list(dir.path());
         let mut fake = FakeInjector {
-            lost: Some("a".to_owned()),
+            unstartable: Some("a".to_owned()),
             ..FakeInjector::default()
         };
         let injector = Arc::new(fake);
@@ -332,7 +332,7 @@ pub(crate) mod tests {
         let list = undo_list(dir.path());
         assert_eq!(list.lock().await.pending().len(), 1);
         fake = Arc::into_inner(injector).unwrap();
-        fake.lost = None;
+        fake.unstartable = None;
         let injector = Arc::new(fake);
         assert!(undo_all(&injector, &list).await.is_empty());
         assert!(injector.off().is_empty());

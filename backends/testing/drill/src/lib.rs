@@ -1,8 +1,8 @@
 //! Drills: scenarios on real machines, with the targets and verdicts of the simulator.
 //!
-//! Reading order: `targets` (the machines), `action` (a fault of one machine, and what undoes it), `plan`
-//! (from a fault of a scenario to actions), `undo_list` and `injector` (injected safely), `machines` (an
-//! injector for real machines), `clients` and `observer` (what is measured), `run` and `evidence`.
+//! Reading order: `targets` (the machines), `action` (a fault on one machine, and its undo action), `plan` (from a
+//! scenario's fault to actions), `undo_list` and `injector` (safe injection), `machines` (the injector for real
+//! machines), `clients` and `observer` (measurements), `run` and `evidence`.
 //!
 //! This crate must not decide which machines may be touched: its caller does.
 

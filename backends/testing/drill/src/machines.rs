@@ -1,7 +1,7 @@
-//! Injects faults on real machines: power by `virsh` and signals on this host, all others by scripts.
+//! Injects faults on real machines: power faults with `virsh` and signals on this host, all others with scripts.
 //!
-//! Scripts run over ssh; for a container of this host they run in its network, so that a block needs no
-//! program inside. Of `virsh` only verbs and exit codes are used, as a person would.
+//! Scripts run over SSH or, for a container on this host, in its network namespace, so that a block needs no program
+//! inside the container. `virsh` is run as a command, as an administrator would run it.
 
 mod host_process;
 mod scripts;
@@ -24,9 +24,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 pub use host_process::process_of;
-pub use virsh::owned;
+pub use virsh::is_owned;
 
-/// How long a machine may take to boot: a container takes seconds, a machine of a cloud a minute.
+/// How long a machine may take to boot. A container takes seconds, a cloud machine about a minute.
 const MACHINE_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// How long a process may take to start: kubelet backs off for up to five minutes after repeated
@@ -36,14 +36,14 @@ const PROCESS_TIMEOUT: Duration = Duration::from_secs(360);
 /// Injects faults on real machines.
 pub struct MachineInjector<R = SshRunner> {
     hosts: Arc<MachineAdapter<R>>,
-    /// Ports of sshd, which are never blocked.
+    /// The SSH ports, which are never blocked.
     ssh_ports: Vec<u16>,
     /// See [`Self::with_private_machines`].
-    private: Vec<Ipv4Addr>,
+    private_addresses: Vec<Ipv4Addr>,
 }
 
 impl<R: JobRunner + 'static> MachineInjector<R> {
-    /// `ssh_port` stays open, and so does port 22.
+    /// Creates an injector that never blocks `ssh_port` or port 22.
     #[must_use]
     pub fn new(hosts: Arc<MachineAdapter<R>>, ssh_port: u16) -> Self {
         let mut ssh_ports = vec![22, ssh_port];
@@ -51,7 +51,7 @@ impl<R: JobRunner + 'static> MachineInjector<R> {
         Self {
             hosts,
             ssh_ports,
-            private: Vec::new(),
+            private_addresses: Vec::new(),
         }
     }
 
@@ -59,37 +59,37 @@ impl<R: JobRunner + 'static> MachineInjector<R> {
     /// private machines can be injected and undone.
     #[must_use]
     pub fn with_private_machines(mut self, addresses: Vec<Ipv4Addr>) -> Self {
-        self.private = addresses;
+        self.private_addresses = addresses;
         self
     }
 
-    /// Faults of drills that are not undone on a machine; empty if there are none.
+    /// Lists the drill faults that are still in effect on a machine. The text is empty if there are none.
     ///
     /// # Errors
-    /// If it does not answer.
+    /// The machine does not respond.
     pub async fn leftovers(&self, machine: &ResourceId) -> Result<String, ApiError> {
         let job = job("find faults that are not undone", LEFTOVERS);
         let output = self.hosts.run(machine, &[], job).await?;
         Ok(output.stdout.trim().to_owned())
     }
 
-    /// Runs a script in a machine's network.
+    /// Runs a script in a machine's network namespace.
     async fn run(&self, at: &MachineNetwork, job: MachineJob<'_>) -> Result<(), InjectError> {
         if let Some(domain) = &at.container {
             let pid = virsh::pid(domain).await?;
             let job = job.with("Q_INSIDE", "1".to_owned());
-            // Processes are found inside the container; packet filters need its network only.
-            let whole = job.parts.contains(&FIND_PROCESS);
-            return run_in_container(pid, whole, &job).await;
+            // Finding a process needs the container's PID and mount namespaces; packet filters need only its network.
+            let all_namespaces = job.parts.contains(&FIND_PROCESS);
+            return run_in_container(pid, all_namespaces, &job).await;
         }
-        let done = self.hosts.run(&at.machine, &[], job).await;
-        done.map(|_| ()).map_err(|error| match error.class {
+        let result = self.hosts.run(&at.machine, &[], job).await;
+        result.map(|_| ()).map_err(|error| match error.class {
             ErrorClass::Invalid => InjectError::Unsupported(error.into()),
             _ => InjectError::Failed(error.into()),
         })
     }
 
-    /// Runs a script. Returns when it had done its work.
+    /// Runs a script, and returns the instant at which it finished.
     async fn run_and_time(
         &self,
         at: &MachineNetwork,
@@ -99,43 +99,43 @@ impl<R: JobRunner + 'static> MachineInjector<R> {
         Ok(Instant::now())
     }
 
-    /// Undoes something in a machine's network. A machine that is off has nothing to undo.
+    /// Runs an undo script in a machine's network namespace. A container that is off has nothing to undo.
     async fn undo_in_network(
         &self,
         at: &MachineNetwork,
         job: MachineJob<'_>,
     ) -> Result<(), ActionError> {
         if let Some(domain) = &at.container
-            && !virsh::runs(domain).await?
+            && !virsh::is_running(domain).await?
         {
             return Ok(());
         }
         self.run(at, job).await.map_err(InjectError::into_cause)
     }
 
-    /// Waits until a process runs. A machine that is off starts it when it boots.
+    /// Waits until a process is running. A machine that is off starts the process when it boots.
     async fn await_process(
         &self,
         at: &MachineNetwork,
         process: FaultProcess,
     ) -> Result<(), ActionError> {
-        let begun = Instant::now();
+        let started = Instant::now();
         loop {
             let job = process_job("check whether a process runs", PROCESS_RUNS, process);
             match self.undo_in_network(at, job).await {
                 Ok(()) => return Ok(()),
-                Err(error) if begun.elapsed() > PROCESS_TIMEOUT => return Err(error),
+                Err(error) if started.elapsed() > PROCESS_TIMEOUT => return Err(error),
                 Err(_) => tokio::time::sleep(Duration::from_secs(1)).await,
             }
         }
     }
 
     async fn await_machine(&self, machine: &ResourceId) -> Result<(), ActionError> {
-        let begun = Instant::now();
+        let started = Instant::now();
         loop {
             match self.leftovers(machine).await {
                 Ok(_) => return Ok(()),
-                Err(error) if begun.elapsed() > MACHINE_TIMEOUT => return Err(error.into()),
+                Err(error) if started.elapsed() > MACHINE_TIMEOUT => return Err(error.into()),
                 Err(_) => tokio::time::sleep(Duration::from_secs(1)).await,
             }
         }
@@ -150,12 +150,12 @@ async fn reset(domain: &LocalDomain) -> Result<Instant, ActionError> {
 }
 
 impl<R: JobRunner + 'static> FaultInjector for MachineInjector<R> {
-    async fn inject(&self, act: &DrillAction) -> Result<Instant, InjectError> {
-        match act {
+    async fn inject(&self, action: &DrillAction) -> Result<Instant, InjectError> {
+        match action {
             DrillAction::PowerCut(domain) => Ok(virsh::power_cut(domain).await?),
             DrillAction::Reset(domain) => Ok(reset(domain).await?),
             DrillAction::Reboot(machine) => {
-                // Later than the answer, which would be lost otherwise.
+                // Delay the reboot until after the SSH response, which would be lost otherwise.
                 let script = "(sleep 1; systemctl reboot || reboot) </dev/null >/dev/null 2>&1 &";
                 let done = self.hosts.run(machine, &[], job("reboot", script));
                 done.await.map_err(ActionError::Ssh)?;
@@ -173,25 +173,25 @@ impl<R: JobRunner + 'static> FaultInjector for MachineInjector<R> {
                     .with("Q_SECONDS", expires_after.as_secs().to_string())
                     .with(
                         "Q_RULES",
-                        nft_rules(key, traffic, &self.ssh_ports, &self.private),
+                        nft_rules(key, traffic, &self.ssh_ports, &self.private_addresses),
                     );
                 self.run_and_time(at, job).await
             }
             DrillAction::Delay {
                 at,
                 key,
-                own,
-                towards,
+                own_address,
+                destinations,
                 netem,
                 expires_after,
             } => {
                 let job = job("delay packets", DELAY)
                     .with("Q_KEY", key.clone())
                     .with("Q_SECONDS", expires_after.as_secs().to_string())
-                    .with("Q_OWN", own.to_string())
+                    .with("Q_OWN", own_address.to_string())
                     .with("Q_NETEM", netem.clone())
-                    .with("Q_TOWARDS", words(towards))
-                    .with("Q_PRIVATE", words(&self.private))
+                    .with("Q_TOWARDS", words(destinations))
+                    .with("Q_PRIVATE", words(&self.private_addresses))
                     .with("Q_SSH", words(&self.ssh_ports));
                 self.run_and_time(at, job).await
             }
@@ -226,10 +226,14 @@ impl<R: JobRunner + 'static> FaultInjector for MachineInjector<R> {
                 let job = job("stop dropping packets", UNBLOCK).with("Q_KEY", key.clone());
                 self.undo_in_network(at, job).await
             }
-            UndoAction::Undelay { at, key, own } => {
+            UndoAction::Undelay {
+                at,
+                key,
+                own_address,
+            } => {
                 let job = job("end the delay", UNDELAY)
                     .with("Q_KEY", key.clone())
-                    .with("Q_OWN", own.to_string());
+                    .with("Q_OWN", own_address.to_string());
                 self.undo_in_network(at, job).await
             }
             UndoAction::AwaitProcess { at, process } => self.await_process(at, *process).await,
@@ -239,8 +243,8 @@ impl<R: JobRunner + 'static> FaultInjector for MachineInjector<R> {
                 self.undo_in_network(at, job).await
             }
             UndoAction::ResumeHostProcess(process) => match process_of(process.pid) {
-                Some(known) if known == *process => signal(process, "CONT").await,
-                // It has ended; another process may have its number.
+                Some(current) if current == *process => signal(process, "CONT").await,
+                // The process has exited, and another one may have its PID.
                 Some(_) | None => Ok(()),
             },
         }

@@ -1,7 +1,7 @@
-//! The leader of etcd and the readiness of nodes and pods, observed from outside during a drill.
+//! The etcd leader and the readiness of nodes and pods, observed from outside the cluster during a drill.
 //!
-//! A member leads as soon as a quorum, itself included, says so. A member that a fault has silenced does
-//! not lead from that instant on, even if others still follow it.
+//! A member is the leader as soon as a quorum, including itself, reports it as the leader. A member that a fault has
+//! made unreachable stops being the leader at that instant, even if others still follow it.
 
 use crate::clients::DrillClock;
 use crate::targets::DrillTargets;
@@ -16,74 +16,74 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::task::JoinSet;
 
-/// Between two requests to a member.
+/// The interval between requests to an etcd member.
 const MEMBER_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The same while there is no leader: an election is seen up to this much too late.
+/// The interval while there is no leader. An election is observed at most this much too late.
 const ELECTION_INTERVAL: Duration = Duration::from_millis(10);
 
-/// The same if no fault aims at a member. The requests are load that the prediction does not have.
-const SPARED_INTERVAL: Duration = Duration::from_millis(500);
+/// The interval if no fault targets an etcd member, because the requests add load that the prediction omits.
+const UNTARGETED_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Between two requests for nodes or pods, whose conditions are seconds late anyway.
+/// The interval between requests for nodes or pods, whose conditions lag by seconds anyway.
 const NODE_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Older answers of a member do not count.
-const ANSWER_LIFETIME: Span = Span::from_secs(1);
+/// A member's responses are ignored once they are older than this.
+const RESPONSE_LIFETIME: Span = Span::from_secs(1);
 
-/// The answer of an etcd member.
+/// The status that an etcd member reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ObservedMember {
-    /// Its id.
+    /// The member's ID.
     pub id: u64,
-    /// The id of the member that it follows; zero: none.
+    /// The ID of the leader that the member follows, or zero if there is none.
     pub leader: u64,
-    /// Its term.
+    /// The member's Raft term.
     pub term: u64,
 }
 
 /// Observes a cluster.
 pub trait ClusterObserver: Send + Sync + 'static {
-    /// The answer of the member on a machine, if it answers.
+    /// Returns the status of the etcd member on a machine, if it responds.
     fn member(&self, machine: &ResourceId) -> impl Future<Output = Option<ObservedMember>> + Send;
 
-    /// Which nodes are Ready, if the API answers.
+    /// Returns whether each node is Ready, if the API responds.
     fn nodes(&self) -> impl Future<Output = Option<BTreeMap<String, bool>>> + Send;
 
-    /// How many pods of a workload are not ready, if the API answers and has the workload.
+    /// Returns how many pods of a workload are not ready, if the API responds and has the workload.
     fn missing_pods(&self, workload: &Workload) -> impl Future<Output = Option<u32>> + Send;
 }
 
-/// What was observed, in order of time.
+/// The observations of a drill, as changes in chronological order.
 #[derive(Debug, Clone, Default)]
 pub struct DrillObservations {
     /// The label of the leader's machine, if a quorum follows one.
     pub leader: Vec<(Time, Option<String>)>,
-    /// Members and healthy members.
+    /// The number of members, and the number of healthy members.
     pub quorum: Vec<(Time, u32, u32)>,
-    /// When a leader was elected, also if it was the same one again.
+    /// The times at which a leader was elected, including re-elections of the same member.
     pub elections: Vec<Time>,
     /// Labels of machines whose nodes became Ready or NotReady.
     pub readiness: Vec<(Time, String, bool)>,
-    /// Whether a write could succeed: the API answers from here, and a quorum follows a leader.
+    /// Whether a write could succeed: the API responds to this host, and a quorum follows a leader.
     pub writable: Vec<(Time, bool)>,
     /// How many pods were not ready, by workload.
     pub pods_missing: BTreeMap<String, Vec<(Time, u32)>>,
-    members: BTreeMap<ResourceId, LastAnswer>,
+    members: BTreeMap<ResourceId, MemberRecord>,
     ready: BTreeMap<String, bool>,
-    silenced: Vec<ResourceId>,
-    last: Option<(u64, u64)>,
+    unreachable: Vec<ResourceId>,
+    last_leader_term: Option<(u64, u64)>,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
-struct LastAnswer {
-    /// Kept for good: ids do not change.
+struct MemberRecord {
+    /// Never cleared, because a member's ID does not change.
     id: Option<u64>,
-    answer: Option<(Time, ObservedMember)>,
+    response: Option<(Time, ObservedMember)>,
 }
 
 impl DrillObservations {
-    /// The machine of the leader.
+    /// Returns the machine of the current leader.
     #[must_use]
     pub fn leader(&self, targets: &DrillTargets) -> Option<ResourceId> {
         let label = self.leader.last()?.1.as_ref()?;
@@ -94,48 +94,48 @@ impl DrillObservations {
         found.map(|member| member.id.clone())
     }
 
-    /// Machines whose member answered at least once.
+    /// Returns the machines whose member has responded at least once.
     #[must_use]
     pub fn known_members(&self) -> Vec<ResourceId> {
-        let met = self.members.iter().filter(|(_, known)| known.id.is_some());
-        met.map(|(machine, _)| machine.clone()).collect()
+        let responded = self.members.iter().filter(|(_, known)| known.id.is_some());
+        responded.map(|(machine, _)| machine.clone()).collect()
     }
 
-    /// A member answered, or did not.
-    pub fn member_answered(
+    /// Records a member's response, or that it did not respond.
+    pub fn record_member(
         &mut self,
         at: Time,
         machine: &ResourceId,
-        answer: Option<ObservedMember>,
+        response: Option<ObservedMember>,
         targets: &DrillTargets,
     ) {
-        let known = self.members.entry(machine.clone()).or_default();
-        known.id = answer.map(|status| status.id).or(known.id);
-        known.answer = answer.map(|status| (at, status));
+        let record = self.members.entry(machine.clone()).or_default();
+        record.id = response.map(|status| status.id).or(record.id);
+        record.response = response.map(|status| (at, status));
         self.update(at, targets);
     }
 
-    /// From now on answers of these machines do not count.
-    pub fn silence(&mut self, at: Time, machines: &[ResourceId], targets: &DrillTargets) {
-        self.silenced.extend_from_slice(machines);
+    /// Ignores the responses of these machines from now on.
+    pub fn mark_unreachable(&mut self, at: Time, machines: &[ResourceId], targets: &DrillTargets) {
+        self.unreachable.extend_from_slice(machines);
         self.update(at, targets);
     }
 
-    /// Answers of these machines count again.
-    pub fn unsilence(&mut self, at: Time, machines: &[ResourceId], targets: &DrillTargets) {
+    /// Stops ignoring the responses of these machines.
+    pub fn mark_reachable(&mut self, at: Time, machines: &[ResourceId], targets: &DrillTargets) {
         for machine in machines {
-            let place = self.silenced.iter().position(|known| known == machine);
-            self.silenced.remove(place.expect("it was silenced"));
-            // Its last answer is from before the fault.
+            let index = self.unreachable.iter().position(|known| known == machine);
+            self.unreachable.remove(index.expect("it was silenced"));
+            // The machine's last response is from before the fault.
             if let Some(known) = self.members.get_mut(machine) {
-                known.answer = None;
+                known.response = None;
             }
         }
         self.update(at, targets);
     }
 
-    /// The API answered with the states of nodes.
-    pub fn nodes_answered(
+    /// Records the readiness of nodes, as the API reported it.
+    pub fn record_nodes(
         &mut self,
         at: Time,
         nodes: &BTreeMap<String, bool>,
@@ -151,31 +151,31 @@ impl DrillObservations {
         }
     }
 
-    /// The API answered with the number of a workload's pods that are not ready.
-    pub fn pods_answered(&mut self, at: Time, workload: &str, missing: u32) {
-        let known = self.pods_missing.entry(workload.to_owned()).or_default();
-        if known.last().map(|(_, count)| *count) != Some(missing) {
-            known.push((at, missing));
+    /// Records the number of a workload's pods that are not ready.
+    pub fn record_pods(&mut self, at: Time, workload: &str, missing: u32) {
+        let history = self.pods_missing.entry(workload.to_owned()).or_default();
+        if history.last().map(|(_, count)| *count) != Some(missing) {
+            history.push((at, missing));
         }
     }
 
-    /// The API answered a request through its entry points, or did not.
-    pub fn api_answered(&mut self, at: Time, answered: bool) {
+    /// Records whether the API responded to a request through its entry points.
+    pub fn record_api(&mut self, at: Time, responded: bool) {
         let leader = self.leader.last();
-        let writable = answered && leader.is_some_and(|(_, leader)| leader.is_some());
+        let writable = responded && leader.is_some_and(|(_, leader)| leader.is_some());
         if self.writable.last().map(|(_, known)| *known) != Some(writable) {
             self.writable.push((at, writable));
         }
     }
 
     fn update(&mut self, at: Time, targets: &DrillTargets) {
-        let answers: BTreeMap<&ResourceId, ObservedMember> = self
+        let responses: BTreeMap<&ResourceId, ObservedMember> = self
             .members
             .iter()
-            .filter(|(machine, _)| !self.silenced.contains(machine))
+            .filter(|(machine, _)| !self.unreachable.contains(machine))
             .filter_map(|(machine, known)| {
-                let (when, status) = known.answer?;
-                (at.since(when) <= ANSWER_LIFETIME).then_some((machine, status))
+                let (when, status) = known.response?;
+                (at.since(when) <= RESPONSE_LIFETIME).then_some((machine, status))
             })
             .collect();
         let voters = self
@@ -183,30 +183,31 @@ impl DrillObservations {
             .values()
             .filter(|known| known.id.is_some())
             .count() as u32;
-        let leads = answers.iter().find(|(_, own)| {
-            let follows =
-                |other: &&ObservedMember| other.leader == own.id && other.term == own.term;
-            let behind = answers.values().filter(follows).count() as u32;
-            own.leader == own.id && behind >= quorum(voters.max(1))
+        let elected = responses.iter().find(|(_, candidate)| {
+            let follows = |other: &&ObservedMember| {
+                other.leader == candidate.id && other.term == candidate.term
+            };
+            let followers = responses.values().filter(follows).count() as u32;
+            candidate.leader == candidate.id && followers >= quorum(voters.max(1))
         });
-        let found = leads.map(|(machine, status)| ((*machine).clone(), *status));
+        let found = elected.map(|(machine, status)| ((*machine).clone(), *status));
         let label = found.as_ref().and_then(|(machine, _)| targets.get(machine));
         let label = label.map(|member| member.label.clone());
         if let Some((_, status)) = found {
-            let now = (status.id, status.term);
-            if self.last.is_some_and(|last| last != now) {
+            let current = (status.id, status.term);
+            if self.last_leader_term.is_some_and(|last| last != current) {
                 self.elections.push(at);
-                // An election can begin and end between two answers. It had a time without a leader, too.
+                // An election can start and finish between two responses. It still had a period without a leader.
                 if self.leader.last().is_some_and(|(_, known)| known.is_some()) {
                     self.leader.push((at, None));
                 }
             }
-            self.last = Some(now);
+            self.last_leader_term = Some(current);
         }
         if self.leader.last().map(|(_, known)| known) != Some(&label) {
             self.leader.push((at, label));
         }
-        let healthy = answers.len() as u32;
+        let healthy = responses.len() as u32;
         let known = self
             .quorum
             .last()
@@ -222,13 +223,13 @@ impl DrillObservations {
 pub struct SharedObservations(Arc<Mutex<DrillObservations>>);
 
 impl SharedObservations {
-    /// What was observed so far.
+    /// Locks and returns the observations so far.
     pub fn lock(&self) -> MutexGuard<'_, DrillObservations> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// Observes the pods of workloads until it is dropped.
+/// Observes the pods of workloads until the future is dropped.
 pub async fn observe_pods(
     observer: &impl ClusterObserver,
     workloads: &[Workload],
@@ -239,14 +240,14 @@ pub async fn observe_pods(
         for workload in workloads {
             if let Some(missing) = observer.missing_pods(workload).await {
                 let mut observations = observations.lock();
-                observations.pods_answered(clock.now(), &workload.name, missing);
+                observations.record_pods(clock.now(), &workload.name, missing);
             }
         }
         tokio::time::sleep(NODE_INTERVAL).await;
     }
 }
 
-/// Observes etcd and nodes until it is dropped.
+/// Observes etcd and the nodes until the future is dropped.
 pub async fn observe<E: ClusterObserver>(
     observer: &Arc<E>,
     targets: &Arc<DrillTargets>,
@@ -255,10 +256,13 @@ pub async fn observe<E: ClusterObserver>(
     observations: &SharedObservations,
 ) {
     let spares_members = |target| {
-        let hit = targets.matching(target);
-        !hit.is_empty() && hit.iter().all(|it| !it.roles.contains(&Role::ControlPlane))
+        let matched = targets.matching(target);
+        !matched.is_empty()
+            && matched
+                .iter()
+                .all(|it| !it.roles.contains(&Role::ControlPlane))
     };
-    let are_spared = scenario
+    let no_member_targeted = scenario
         .phases
         .iter()
         .flat_map(|it| &it.faults)
@@ -273,16 +277,16 @@ pub async fn observe<E: ClusterObserver>(
         let machine = member.id.clone();
         tasks.spawn(async move {
             loop {
-                let answer = observer.member(&machine).await;
+                let response = observer.member(&machine).await;
                 let electing = {
                     let mut observations = observations.lock();
-                    observations.member_answered(clock.now(), &machine, answer, &targets);
-                    answer.is_some() && observations.leader(&targets).is_none()
+                    observations.record_member(clock.now(), &machine, response, &targets);
+                    response.is_some() && observations.leader(&targets).is_none()
                 };
                 let pause = if electing {
                     ELECTION_INTERVAL
-                } else if are_spared {
-                    SPARED_INTERVAL
+                } else if no_member_targeted {
+                    UNTARGETED_INTERVAL
                 } else {
                     MEMBER_INTERVAL
                 };
@@ -300,9 +304,9 @@ pub async fn observe<E: ClusterObserver>(
             let nodes = observer.nodes().await;
             {
                 let mut observations = observations.lock();
-                observations.api_answered(clock.now(), nodes.is_some());
+                observations.record_api(clock.now(), nodes.is_some());
                 if let Some(nodes) = nodes {
-                    observations.nodes_answered(clock.now(), &nodes, &targets);
+                    observations.record_nodes(clock.now(), &nodes, &targets);
                 }
             }
             tokio::time::sleep(NODE_INTERVAL).await;

@@ -1,5 +1,5 @@
-//! From a fault of a scenario to an action on each machine, or to the reason why a drill cannot inject
-//! it. Pure; targets and sides of a partition follow the rules of the simulator.
+//! Converts a scenario's fault to an action on each machine, or to the reason why a drill cannot inject it. Pure;
+//! targets and the sides of a partition follow the simulator's rules.
 
 mod network;
 mod processes;
@@ -11,79 +11,79 @@ use quorate_model::random::SeededRng;
 use quorate_model::resource::ResourceId;
 use quorate_world::fault::{Fault, FaultTarget, FaultVerb};
 
-/// Blocks, delays and pauses end by themselves this long after they should have been undone.
+/// Blocks, delays and pauses expire by themselves this long after they should have been undone.
 const EXPIRY_MARGIN: Span = Span::from_secs(30);
 
 /// Why a drill cannot inject a fault.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PlanError {
-    /// Its target is empty.
+    /// No machine matches the fault's target.
     #[error("no machine matches its target now")]
     NoTarget,
-    /// The place of an outage is empty.
+    /// The location of an outage has no machines.
     #[error("the cluster has no machines there")]
-    EmptyPlace,
-    /// Its target is a workload.
+    EmptyLocation,
+    /// The fault targets a workload.
     #[error("only a simulation can target a workload: use `quorate chaos`")]
-    AimsAtWorkload,
-    /// Real machines have no such fault.
+    TargetsWorkload,
+    /// The fault cannot be injected on real machines.
     #[error("this fault can only be simulated: use `quorate chaos`")]
     OnlySimulated,
-    /// It is a fault of a provider's API.
+    /// The fault affects a provider's API.
     #[error("it affects only an orchestrator, and a drill runs none; `quorate chaos` injects it")]
     ApiFault,
-    /// It is an outage of a provider's API alone.
+    /// The outage affects only a provider's API.
     #[error("an outage of its API affects only an orchestrator, and a drill runs none")]
     ApiOutage,
-    /// It is a fault of the orchestrator.
+    /// The fault affects the orchestrator.
     #[error("a drill runs no orchestrator")]
     NoOrchestrator,
-    /// It destroys a machine.
+    /// The fault destroys a machine.
     #[error("it cannot be undone")]
     Irreversible,
-    /// The machine with this label has a power switch that a drill cannot reach.
+    /// A drill cannot cut the power of the machine with this label.
     #[error("{0} is not a libvirt machine on this host, so a drill cannot power it off")]
     NoPowerCut(String),
-    /// The machine with this label cannot be paused from here.
+    /// The machine with this label cannot be paused from this host.
     #[error("{0} is not a libvirt machine on this host, so a drill cannot pause it")]
     NoPause(String),
     /// The machine with this label has no address.
     #[error("the address of {0} is not known")]
     NoAddress(String),
-    /// No name server was named.
+    /// No name server process was specified.
     #[error("this fault needs the process ID of a name server: pass `--dns-pid PID`")]
     NoNameServer,
-    /// It kills a name server.
+    /// The fault kills a name server.
     #[error("a drill does not kill a name server on this host, because it cannot restart it")]
     KillsNameServer,
 }
 
-/// What is known when a fault is due.
+/// The information that is available when a fault is due.
 pub struct FaultContext<'a> {
     /// The machines of the cluster.
     pub targets: &'a DrillTargets,
     /// The leader of etcd, if there is one.
     pub leader: Option<&'a ResourceId>,
-    /// Name servers of ours on this host.
+    /// Quorate's name server processes on this host.
     pub name_servers: &'a [HostProcess],
     /// How long the fault lasts.
     pub duration: Span,
-    /// Names this fault on all machines: letters, digits and `_`.
+    /// Identifies the fault on all machines. Consists of letters, digits and `_`.
     pub key: String,
 }
 
 /// A fault that can be injected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PlannedFault {
-    /// For the timeline, with the words of the simulator.
+    /// The description for the timeline, in the simulator's wording.
     pub label: String,
-    /// One for each machine or process.
+    /// One action for each machine or process.
     pub actions: Vec<DrillAction>,
-    /// Machines that cannot lead etcd while it lasts: they are off, paused or cut off.
-    pub silenced: Vec<ResourceId>,
+    /// The machines that cannot lead etcd during the fault, because they are off, paused or isolated.
+    pub unreachable: Vec<ResourceId>,
 }
 
-/// The name of a fault in scenarios.
+/// Returns the name that a fault has in scenarios.
 #[must_use]
 pub fn fault_name(verb: FaultVerb) -> String {
     let text = serde_json::to_string(&verb).expect("a verb is plain data");
@@ -93,7 +93,7 @@ pub fn fault_name(verb: FaultVerb) -> String {
 /// Plans a fault.
 ///
 /// # Errors
-/// Why a drill cannot inject it, for the report.
+/// A drill cannot inject the fault. The reason goes into the report.
 pub fn plan(
     fault: &Fault,
     context: &FaultContext<'_>,
@@ -101,7 +101,7 @@ pub fn plan(
 ) -> Result<PlannedFault, PlanError> {
     let mut targets = fault.between.iter().chain(&fault.target);
     if targets.any(|target| target.workload.is_some()) {
-        return Err(PlanError::AimsAtWorkload);
+        return Err(PlanError::TargetsWorkload);
     }
     match fault.verb {
         FaultVerb::ProviderOutage => plan_outage(fault, context),
@@ -164,30 +164,30 @@ fn plan_machines(
         (None, _) => Err(PlanError::NoPause(machine.label.clone())),
     };
     let actions = machines.iter().map(action).collect::<Result<_, _>>()?;
-    let what = match fault.verb {
+    let description = match fault.verb {
         FaultVerb::NodeKill => "power cut",
         FaultVerb::NodePause => "paused",
         _ => "reboots",
     };
     Ok(PlannedFault {
-        label: format!("{}: {what}", labels(&machines)),
+        label: format!("{}: {description}", labels(&machines)),
         actions,
-        silenced: ids(&machines),
+        unreachable: ids(&machines),
     })
 }
 
 fn plan_outage(fault: &Fault, context: &FaultContext<'_>) -> Result<PlannedFault, PlanError> {
     let target = fault.target.clone().unwrap_or_default();
-    concerns_data(fault)?;
-    let place = FaultTarget {
+    require_data_plane(fault)?;
+    let location = FaultTarget {
         provider: target.provider.clone(),
         region: target.region.clone(),
         zone: target.zone.clone(),
         ..Default::default()
     };
-    let machines = context.targets.matching(&place);
+    let machines = context.targets.matching(&location);
     if machines.is_empty() {
-        return Err(PlanError::EmptyPlace);
+        return Err(PlanError::EmptyLocation);
     }
     let mut scope = target.provider.unwrap_or_default();
     for part in [target.region, target.zone].into_iter().flatten() {
@@ -199,18 +199,18 @@ fn plan_outage(fault: &Fault, context: &FaultContext<'_>) -> Result<PlannedFault
             .iter()
             .map(|machine| network::block(machine, BlockedTraffic::Everything, context))
             .collect(),
-        silenced: ids(&machines),
+        unreachable: ids(&machines),
     })
 }
 
-/// Whether an outage takes down more than the provider's API.
-fn concerns_data(fault: &Fault) -> Result<(), PlanError> {
+/// Fails unless an outage takes down more than the provider's API.
+fn require_data_plane(fault: &Fault) -> Result<(), PlanError> {
     let (_, data) = fault.planes_down();
     data.then_some(()).ok_or(PlanError::ApiOutage)
 }
 
 fn plan_dns(fault: &Fault, context: &FaultContext<'_>) -> Result<PlannedFault, PlanError> {
-    concerns_data(fault)?;
+    require_data_plane(fault)?;
     if context.name_servers.is_empty() {
         return Err(PlanError::NoNameServer);
     }
@@ -226,7 +226,7 @@ fn plan_dns(fault: &Fault, context: &FaultContext<'_>) -> Result<PlannedFault, P
             .cloned()
             .map(DrillAction::PauseHostProcess)
             .collect(),
-        silenced: Vec::new(),
+        unreachable: Vec::new(),
     })
 }
 

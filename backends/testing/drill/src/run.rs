@@ -1,7 +1,7 @@
-//! A drill: clients send requests and an observer watches the cluster, while faults of the scenario's
+//! Runs one drill: clients send requests and an observer watches the cluster, while the faults of the scenario's
 //! timeline are injected and undone.
 //!
-//! Must run under `injector::guarded`, which undoes everything if a drill ends early.
+//! Must run under `injector::guarded`, which undoes all faults if the drill exits early.
 
 mod faults;
 
@@ -13,7 +13,7 @@ use crate::evidence::{DrillOutcome, DrillRecord};
 use crate::injector::{FaultInjector, SharedUndoList};
 use crate::observer::{ClusterObserver, SharedObservations, observe, observe_pods};
 use crate::targets::DrillTargets;
-use faults::DrillPlayer;
+use faults::TimelineRunner;
 use quorate_chaos::run::{ScenarioTimeline, unsteady};
 use quorate_chaos::scenario::Scenario;
 use quorate_manifest::manifest::Workload;
@@ -24,11 +24,11 @@ use std::time::Duration;
 
 /// Everything that a drill needs.
 pub struct DrillRun<H, E, A> {
-    /// What is played.
+    /// The scenario to run.
     pub scenario: Scenario,
     /// The machines of the cluster.
     pub targets: Arc<DrillTargets>,
-    /// The workloads of its manifest.
+    /// The workloads of the cluster's manifest.
     pub workloads: Vec<Workload>,
     /// Injects and undoes faults.
     pub injector: Arc<H>,
@@ -36,43 +36,40 @@ pub struct DrillRun<H, E, A> {
     pub observer: Arc<E>,
     /// Sends requests.
     pub sender: Arc<A>,
-    /// Clients whose requests are sent.
+    /// The client populations whose requests are sent.
     pub populations: Arc<Vec<DrillPopulation>>,
-    /// What is still to be undone.
+    /// The faults that still have to be undone.
     pub undo_list: SharedUndoList,
-    /// Name servers of ours on this host.
+    /// Quorate's name server processes on this host.
     pub name_servers: Vec<HostProcess>,
-    /// The seed of targets and arrivals.
+    /// The seed for the choice of targets and for the arrival times of requests.
     pub seed: u64,
-    /// Names this drill on all machines: letters and digits.
+    /// Identifies this drill on all machines. Consists of letters and digits.
     pub key: String,
     /// How long clients are observed before the first phase.
     pub warm_up: Span,
-    /// For the report.
+    /// Names and values that the report lists as the run's parameters.
     pub parameters: Vec<(String, String)>,
 }
 
 impl<H: FaultInjector, E: ClusterObserver, A: RequestSender> DrillRun<H, E, A> {
-    /// Plays the scenario. `lost_writes` counts at the end the acknowledged writes that are missing.
-    pub async fn play(
-        &self,
-        lost_writes: impl Future<Output = Option<u64>> + Send,
-    ) -> DrillOutcome {
+    /// Runs the scenario. `lost_writes` is awaited at the end, and counts the acknowledged writes that are missing.
+    pub async fn run(&self, lost_writes: impl Future<Output = Option<u64>> + Send) -> DrillOutcome {
         let clock = DrillClock::start();
         let observations = SharedObservations::default();
         let log = ClientRequestLog::default();
-        let (over, stop) = tokio::sync::watch::channel(false);
-        let mut player = DrillPlayer::new(self, clock, observations.clone());
-        let played = async {
+        let (stop_tx, stop) = tokio::sync::watch::channel(false);
+        let mut runner = TimelineRunner::new(self, clock, observations.clone());
+        let phases = async {
             tokio::time::sleep(Duration::from_nanos(self.warm_up.0)).await;
-            player.record.invalid = self.unsteady_clients(&log.all());
-            player.record.evidence.zero = clock.now();
-            if player.record.invalid.is_empty() {
-                player
-                    .play(ScenarioTimeline::new(&self.scenario, self.seed))
+            runner.record.invalid_reasons = self.unsteady_clients(&log.all());
+            runner.record.evidence.zero = clock.now();
+            if runner.record.invalid_reasons.is_empty() {
+                runner
+                    .run(ScenarioTimeline::new(&self.scenario, self.seed))
                     .await;
             }
-            over.send_replace(true);
+            stop_tx.send_replace(true);
         };
         let requests = run_clients(
             &self.sender,
@@ -82,7 +79,7 @@ impl<H: FaultInjector, E: ClusterObserver, A: RequestSender> DrillRun<H, E, A> {
             &log,
             &stop,
         );
-        let observed = async {
+        let observers = async {
             tokio::join!(
                 observe(
                     &self.observer,
@@ -95,8 +92,8 @@ impl<H: FaultInjector, E: ClusterObserver, A: RequestSender> DrillRun<H, E, A> {
             )
         };
         tokio::select! {
-            _ = async { tokio::join!(played, requests) } => {}
-            _ = observed => unreachable!("the observer runs until it is dropped"),
+            _ = async { tokio::join!(phases, requests) } => {}
+            _ = observers => unreachable!("the observer runs until it is dropped"),
         }
         let refusals = self.sender.refusals().into_iter();
         let refusals = refusals.map(|(at, text)| (clock.at(at), text)).collect();
@@ -109,28 +106,31 @@ impl<H: FaultInjector, E: ClusterObserver, A: RequestSender> DrillRun<H, E, A> {
             refusals,
             observations,
             lost_writes: lost_writes.await,
-            ..player.record
+            ..runner.record
         };
         record.conclude(&self.scenario)
     }
 
-    /// Why clients are not in a steady state.
+    /// Returns the reason for each population that has not reached a steady state.
     fn unsteady_clients(&self, requests: &[DrillRequest]) -> Vec<String> {
-        // The first requests meet cold caches.
+        // Skip the first requests, which hit cold caches.
         let from = Time(self.warm_up.0 / 4);
-        let steady = |(number, clients): (usize, &DrillPopulation)| {
-            let own =
+        let check_population = |(number, clients): (usize, &DrillPopulation)| {
+            let is_counted =
                 |request: &&DrillRequest| request.population == number && request.start >= from;
-            let outcomes = requests.iter().filter(own).map(|request| request.outcome);
-            let (ok, ended) = outcomes.fold((0, 0), |(ok, ended), outcome| {
-                (ok + u64::from(outcome.is_ok()), ended + 1)
+            let outcomes = requests
+                .iter()
+                .filter(is_counted)
+                .map(|request| request.outcome);
+            let (ok, total) = outcomes.fold((0, 0), |(ok, total), outcome| {
+                (ok + u64::from(outcome.is_ok()), total + 1)
             });
-            unsteady(&clients.name, ok, ended)
+            unsteady(&clients.name, ok, total)
         };
         self.populations
             .iter()
             .enumerate()
-            .filter_map(steady)
+            .filter_map(check_population)
             .collect()
     }
 }

@@ -1,4 +1,4 @@
-//! Runs the drills one after the other, each between checks of the cluster's health.
+//! Runs drills one after another, and checks the cluster's health before and after each.
 
 mod entry_points;
 mod error;
@@ -21,7 +21,7 @@ use crate::clients;
 use crate::cluster_api::{ClusterApi, ClusterApiError};
 use crate::cluster_observer::SshObserver;
 use crate::http::AdminCredentials;
-use crate::injector::{GuardedEnd, SharedUndoList, guarded};
+use crate::injector::{GuardedOutcome, SharedUndoList, guarded};
 use crate::machines::{MachineInjector, process_of};
 use crate::run::DrillRun;
 use health::{check_machines, wait_until_healthy};
@@ -41,26 +41,26 @@ use undo::{undo_former_drill, undo_list};
 pub struct DrillResults {
     /// The outcome of each drill that has finished.
     pub runs: Vec<RunOutcome>,
-    /// How the series has ended.
+    /// How the series finished.
     pub end: SeriesEnd,
-    /// The version of etcd.
-    pub version: Option<String>,
+    /// The cluster's etcd version.
+    pub etcd_version: Option<String>,
     /// The round-trip times, for a prediction.
-    pub paths: MeasuredRoundTrips,
+    pub round_trips: MeasuredRoundTrips,
 }
 
-/// How a series of drills ended.
+/// How a series of drills finished.
 #[derive(Debug, PartialEq, Eq)]
 pub enum SeriesEnd<E = SeriesError> {
     /// All drills were run.
     Complete,
-    /// The user stopped it.
+    /// The user stopped the series.
     Stopped,
-    /// A drill failed, or left something on machines.
+    /// A drill failed, or left faults on machines.
     Failed(E),
 }
 
-/// Runs drills until one fails or returns nothing, because the user stopped it. Returns the results so far.
+/// Runs drills until one fails, or returns `None` because the user stopped it. Returns the results so far.
 async fn repeat<T, E>(
     count: u64,
     mut drill: impl AsyncFnMut(u64) -> Result<Option<T>, E>,
@@ -80,35 +80,36 @@ async fn repeat<T, E>(
 pub async fn run_all<S>(
     settings: &SeriesSettings<'_>,
     scenario: &Scenario,
-    ready: &PreparedDrill,
+    prepared: &PreparedDrill,
     mut signals: UnboundedReceiver<S>,
 ) -> Result<DrillResults, SeriesError> {
-    ensure_permitted(ready, settings).await?;
-    let undo_list = undo_list(&ready.dir)?;
-    undo_former_drill(ready, &undo_list).await?;
-    let dns = dns(settings.dns_pids)?;
+    ensure_permitted(prepared, settings).await?;
+    let undo_list = undo_list(&prepared.dir)?;
+    undo_former_drill(prepared, &undo_list).await?;
+    let name_servers = name_server_processes(settings.dns_pids)?;
     let kubeconfig = settings.kubeconfig.ok_or(SeriesError::NoKubeconfig)?;
     let admin = AdminCredentials::read(kubeconfig)?;
-    let (populations, how) =
-        entry_points::populations(scenario, &ready.manifest, &ready.targets).await?;
+    let (populations, client_notes) =
+        entry_points::populations(scenario, &prepared.manifest, &prepared.targets).await?;
     let key = format!("{:x}", std::process::id());
-    let api_addresses = entry_points::api(&ready.manifest, &ready.targets);
+    let api_addresses = entry_points::api_addresses(&prepared.manifest, &prepared.targets);
     let writes = clients::expected_writes(&populations, total_duration(settings, scenario));
     let api = ClusterApi::new(admin, api_addresses.clone(), key.clone(), writes);
     let api = Arc::new(api);
-    let planes = ready.targets.with_role(Role::ControlPlane);
-    let members: Vec<ResourceId> = planes.map(|member| member.id.clone()).collect();
-    let hosts = Arc::clone(&ready.world.hosts);
+    let control_planes = prepared.targets.with_role(Role::ControlPlane);
+    let members: Vec<ResourceId> = control_planes.map(|member| member.id.clone()).collect();
+    let hosts = Arc::clone(&prepared.world.hosts);
     let observer = Arc::new(SshObserver::new(hosts, Arc::clone(&api), &members));
-    // Machines may still have to recover from faults that were undone just now.
+    // Machines may still be recovering from faults that were just undone.
     wait_until_healthy(&observer, &members).await?;
-    let version = match members.first() {
+    let etcd_version = match members.first() {
         Some(first) => Some(observer.version(first).await?),
         None => None,
     };
     prepare_namespace(&api).await?;
-    let mut paths =
-        round_trips::measure_round_trips(&ready.world.hosts, &ready.targets, &api_addresses).await;
+    let mut round_trips =
+        round_trips::measure_round_trips(&prepared.world.hosts, &prepared.targets, &api_addresses)
+            .await;
     let populations = Arc::new(populations);
     let (runs, end) = repeat(settings.repeat, async |number| {
         tokio::select! {
@@ -117,59 +118,59 @@ pub async fn run_all<S>(
         }
         let drill = DrillRun {
             scenario: scenario.clone(),
-            targets: Arc::clone(&ready.targets),
-            workloads: ready.manifest.spec.workloads.clone(),
-            injector: Arc::clone(&ready.injector),
+            targets: Arc::clone(&prepared.targets),
+            workloads: prepared.manifest.spec.workloads.clone(),
+            injector: Arc::clone(&prepared.injector),
             observer: Arc::clone(&observer),
             sender: Arc::clone(&api),
             populations: Arc::clone(&populations),
             undo_list: Arc::clone(&undo_list),
-            name_servers: dns.clone(),
+            name_servers: name_servers.clone(),
             seed: settings.seed + number,
             key: format!("{key}_{number}"),
-            warm_up: Span::from_secs(settings.settle),
-            parameters: parameters(version.as_deref(), &how, &paths),
+            warm_up: Span::from_secs(settings.warm_up_s),
+            parameters: parameters(etcd_version.as_deref(), &client_notes, &round_trips),
         };
-        let done = run_drill(ready, &undo_list, drill, &api, &mut signals).await?;
-        Ok(done.map(|(mut run, steady)| {
+        let finished = run_drill(prepared, &undo_list, drill, &api, &mut signals).await?;
+        Ok(finished.map(|(mut run, steady)| {
             let name = |span: Span| ("a request without faults".to_owned(), span.to_string());
             run.parameters.extend(steady.map(name));
-            paths.request = steady.or(paths.request);
+            round_trips.request_latency = steady.or(round_trips.request_latency);
             run
         }))
     })
     .await;
-    clean_up(ready, &api).await;
+    clean_up(prepared, &api).await;
     Ok(DrillResults {
         runs,
-        end: checked(end, ready).await,
-        version,
-        paths,
+        end: check_after_series(end, prepared).await,
+        etcd_version,
+        round_trips,
     })
 }
 
-/// The end of a series, unless a check of the machines finds that something is left on them.
-async fn checked(end: SeriesEnd, ready: &PreparedDrill) -> SeriesEnd {
+/// Returns `end`, or a failure if a check of the machines finds leftover faults.
+async fn check_after_series(end: SeriesEnd, prepared: &PreparedDrill) -> SeriesEnd {
     match end {
         SeriesEnd::Failed(_) => end,
-        SeriesEnd::Complete | SeriesEnd::Stopped => match check_machines(ready).await {
+        SeriesEnd::Complete | SeriesEnd::Stopped => match check_machines(prepared).await {
             Ok(()) => end,
             Err(error) => SeriesEnd::Failed(error),
         },
     }
 }
 
-/// How long clients send requests, in all drills together.
+/// Returns how long clients send requests, summed over all drills.
 fn total_duration(settings: &SeriesSettings<'_>, scenario: &Scenario) -> Span {
     let phases = scenario.phases.iter();
     let phases: u64 = phases.map(|phase| phase.duration.0.0).sum();
-    Span(settings.repeat * (Span::from_secs(settings.settle).0 + phases))
+    Span(settings.repeat * (Span::from_secs(settings.warm_up_s).0 + phases))
 }
 
-async fn clean_up(ready: &PreparedDrill, api: &ClusterApi) {
+async fn clean_up(prepared: &PreparedDrill, api: &ClusterApi) {
     if let Err(error) = api.clean().await {
         let text = plain(&error.to_string());
-        (ready.log)(&format!(
+        (prepared.log)(&format!(
             "warning: the namespace of the drill could not be deleted: {text}\n"
         ));
     }
@@ -177,18 +178,22 @@ async fn clean_up(ready: &PreparedDrill, api: &ClusterApi) {
 
 fn parameters(
     version: Option<&str>,
-    how: &[String],
+    client_notes: &[String],
     paths: &MeasuredRoundTrips,
 ) -> Vec<(String, String)> {
     let mut all = vec![("on".to_owned(), "real machines".to_owned())];
     all.extend(version.map(|version| ("etcd".to_owned(), version.to_owned())));
-    all.extend(how.iter().map(|text| ("clients".to_owned(), text.clone())));
-    all.extend(paths.between.iter().map(|path| {
-        let [near, far] = &path.between;
-        (format!("round trip {near} - {far}"), path.rtt.0.to_string())
+    all.extend(
+        client_notes
+            .iter()
+            .map(|text| ("clients".to_owned(), text.clone())),
+    );
+    all.extend(paths.between_providers.iter().map(|path| {
+        let [a, b] = &path.between;
+        (format!("round trip {a} - {b}"), path.rtt.0.to_string())
     }));
-    let here = paths.here.map(|here| here.to_string());
-    all.extend(here.map(|here| ("round trip from here to entry points".to_owned(), here)));
+    let local = paths.to_entry_points.map(|local| local.to_string());
+    all.extend(local.map(|local| ("round trip from here to entry points".to_owned(), local)));
     all.push((
         "orchestrator".to_owned(),
         "none was run by the drill".to_owned(),
@@ -196,10 +201,10 @@ fn parameters(
     all
 }
 
-/// Runs one drill and undoes its faults. Returns its outcome and how long a request took before the
-/// first fault, or None if the user stopped the drill.
+/// Runs one drill and undoes its faults. Returns its outcome and the request latency before the first fault, or `None`
+/// if the user stopped the drill.
 async fn run_drill<S>(
-    ready: &PreparedDrill,
+    prepared: &PreparedDrill,
     undo_list: &SharedUndoList,
     drill: DrillRun<MachineInjector, SshObserver, ClusterApi>,
     api: &Arc<ClusterApi>,
@@ -207,37 +212,37 @@ async fn run_drill<S>(
 ) -> Result<Option<(RunOutcome, Option<Span>)>, SeriesError> {
     let api = Arc::clone(api);
     let work = async move {
-        let outcome = drill.play(api.lost_writes()).await;
+        let outcome = drill.run(api.lost_writes()).await;
         (outcome.run, outcome.steady_latency)
     };
     let stop = async {
         signals.recv().await;
     };
-    let (ended, left) = guarded(&ready.injector, undo_list, work, stop).await;
-    if !left.is_empty() {
-        return Err(SeriesError::NotUndone(left));
+    let (result, undo_errors) = guarded(&prepared.injector, undo_list, work, stop).await;
+    if !undo_errors.is_empty() {
+        return Err(SeriesError::NotUndone(undo_errors));
     }
-    match ended {
-        GuardedEnd::Done(done) => Ok(Some(done)),
-        GuardedEnd::Stopped => Ok(None),
-        GuardedEnd::Panicked(panic) => Err(SeriesError::Panicked(panic)),
+    match result {
+        GuardedOutcome::Done(done) => Ok(Some(done)),
+        GuardedOutcome::Stopped => Ok(None),
+        GuardedOutcome::Panicked(panic) => Err(SeriesError::Panicked(panic)),
     }
 }
 
-/// Creates the namespace. Tries again while Kubernetes still deletes that of an earlier drill.
+/// Creates the namespace. Retries while Kubernetes is still deleting the namespace of an earlier drill.
 async fn prepare_namespace(api: &ClusterApi) -> Result<(), ClusterApiError> {
-    let begun = Instant::now();
+    let started = Instant::now();
     loop {
         match api.prepare().await {
-            Err(_) if begun.elapsed() < Duration::from_secs(60) => {
+            Err(_) if started.elapsed() < Duration::from_secs(60) => {
                 tokio::time::sleep(Duration::from_secs(1)).await;
             }
-            ended => return ended,
+            result => return result,
         }
     }
 }
 
-fn dns(pids: &[u32]) -> Result<Vec<HostProcess>, SeriesError> {
+fn name_server_processes(pids: &[u32]) -> Result<Vec<HostProcess>, SeriesError> {
     if cfg!(not(target_os = "linux")) && !pids.is_empty() {
         return Err(SeriesError::NeedsLinux("`--dns-pid`"));
     }

@@ -1,5 +1,5 @@
-//! The machines of a cluster with their places, roles and addresses, and which of them a target means.
-//! Must not know faults.
+//! The machines of a cluster with their locations, roles and addresses, and which of them a fault's target selects.
+//! Must not depend on the kinds of faults.
 
 use crate::action::LocalDomain;
 use quorate_manifest::manifest::{LoadBalancer, Manifest, Role};
@@ -11,16 +11,16 @@ use quorate_world::fault::{FaultTarget, TargetCandidate};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-/// A machine that exists.
+/// An existing machine of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DrillMachine {
-    /// Its id.
+    /// The machine's resource ID.
     pub id: ResourceId,
-    /// `pool/number`, its name in reports.
+    /// The machine's name in reports: `pool/number`.
     pub label: String,
     /// The name of its Kubernetes node.
     pub node: String,
-    /// Its pool.
+    /// The name of its node pool.
     pub pool: String,
     /// The provider instance's name.
     pub provider: String,
@@ -30,35 +30,35 @@ pub struct DrillMachine {
     pub zone: String,
     /// Its roles.
     pub roles: Vec<Role>,
-    /// Labels of its pool.
+    /// The labels of its node pool.
     pub labels: BTreeMap<String, String>,
-    /// For clients and ssh.
+    /// The public address, for clients and SSH.
     pub public: Option<Ipv4Addr>,
-    /// In the provider's private network.
+    /// The address in the provider's private network.
     pub private: Option<Ipv4Addr>,
-    /// In the mesh.
+    /// The address in the mesh.
     pub mesh: Ipv4Addr,
-    /// Its domain, if libvirt on this host runs it.
+    /// The libvirt domain, if libvirt on this host runs the machine.
     pub domain: Option<LocalDomain>,
 }
 
-/// All machines of a cluster, in order of id.
+/// All machines of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DrillTargets {
-    /// In order of id.
+    /// The machines, ordered by ID.
     pub machines: Vec<DrillMachine>,
 }
 
 impl DrillTargets {
-    /// The machines of a topology, with their last observed addresses.
+    /// Lists the machines of a topology, with their last observed addresses.
     #[must_use]
     pub fn new(topology: &Topology, inventory: &Inventory) -> Self {
         let pools = &topology.manifest.spec.node_pools;
-        let member = |node: &quorate_model::topology::Node| {
+        let machine = |node: &quorate_model::topology::Node| {
             let facts = inventory.get(&node.id);
             let name = node.id.as_str().replace('/', "-");
             let libvirt = local_libvirt(&topology.manifest, &node.provider);
-            let given = node.existing.as_ref().and_then(|text| text.parse().ok());
+            let configured = node.existing.as_ref().and_then(|text| text.parse().ok());
             DrillMachine {
                 id: node.id.clone(),
                 label: label(&node.id),
@@ -69,7 +69,7 @@ impl DrillTargets {
                 zone: node.zone.clone(),
                 roles: node.roles.clone(),
                 labels: pools[node.pool].labels.clone(),
-                public: facts.and_then(|it| it.public).or(given),
+                public: facts.and_then(|it| it.public).or(configured),
                 private: facts.and_then(|it| it.private),
                 mesh: node.mesh_address,
                 domain: libvirt.map(|(uri, container)| LocalDomain {
@@ -80,38 +80,38 @@ impl DrillTargets {
             }
         };
         Self {
-            machines: topology.nodes.iter().map(member).collect(),
+            machines: topology.nodes.iter().map(machine).collect(),
         }
     }
 
-    /// A machine.
+    /// Returns the machine with this ID.
     #[must_use]
     pub fn get(&self, id: &ResourceId) -> Option<&DrillMachine> {
-        self.machines.iter().find(|member| member.id == *id)
+        self.machines.iter().find(|machine| machine.id == *id)
     }
 
-    /// The machine of a Kubernetes node.
+    /// Returns the machine of a Kubernetes node.
     #[must_use]
     pub fn by_node_name(&self, node: &str) -> Option<&DrillMachine> {
-        self.machines.iter().find(|member| member.node == node)
+        self.machines.iter().find(|machine| machine.node == node)
     }
 
-    /// Machines with a role.
+    /// Returns the machines that have a role.
     pub fn with_role(&self, role: Role) -> impl Iterator<Item = &DrillMachine> {
-        let has = move |member: &&DrillMachine| member.roles.contains(&role);
-        self.machines.iter().filter(has)
+        let has_role = move |machine: &&DrillMachine| machine.roles.contains(&role);
+        self.machines.iter().filter(has_role)
     }
 
-    /// Machines of a load balancer.
-    pub fn carriers<'a>(
+    /// Returns the machines of a load balancer.
+    pub fn balancer_machines<'a>(
         &'a self,
         balancer: &'a LoadBalancer,
     ) -> impl Iterator<Item = &'a DrillMachine> + 'a {
-        let carries = |member: &&DrillMachine| balancer.pools.contains(&member.pool);
-        self.machines.iter().filter(carries)
+        let is_in_pools = |machine: &&DrillMachine| balancer.pools.contains(&machine.pool);
+        self.machines.iter().filter(is_in_pools)
     }
 
-    /// Machines that match a target, however many it picks.
+    /// Returns all machines that match a target, regardless of how many the target picks.
     #[must_use]
     pub fn matching(&self, target: &FaultTarget) -> Vec<&DrillMachine> {
         let matches = |machine: &&DrillMachine| {
@@ -128,7 +128,7 @@ impl DrillTargets {
         self.machines.iter().filter(matches).collect()
     }
 
-    /// Machines that a target means, in order of id.
+    /// Returns the machines that a target selects, ordered by ID.
     #[must_use]
     pub fn pick(
         &self,
@@ -139,30 +139,30 @@ impl DrillTargets {
         self.pick_other_than(&[], target, leader, rng)
     }
 
-    /// Picks from the machines that match a target, without these.
+    /// Like [`Self::pick`], but never selects the `excluded` machines.
     #[must_use]
     pub fn pick_other_than(
         &self,
-        taken: &[&DrillMachine],
+        excluded: &[&DrillMachine],
         target: &FaultTarget,
         leader: Option<&ResourceId>,
         rng: &mut SeededRng,
     ) -> Vec<&DrillMachine> {
         let mut matching = self.matching(target);
-        matching.retain(|machine| !taken.contains(machine));
+        matching.retain(|machine| !excluded.contains(machine));
         let is_leader = |machine: &&DrillMachine| Some(&machine.id) == leader;
         target.pick.pick(matching, is_leader, rng)
     }
 }
 
-/// `pool/number` of a machine.
+/// Returns a machine's label, `pool/number`.
 fn label(machine: &ResourceId) -> String {
     let text = machine.as_str();
     let rest = text.split_once('/').map_or(text, |(_, rest)| rest);
     rest.to_owned()
 }
 
-/// If a provider is libvirt on this host: the URI of its driver, and whether its machines are containers.
+/// If the provider is libvirt on this host, returns its driver's URI and whether its machines are containers.
 #[must_use]
 pub fn local_libvirt(manifest: &Manifest, provider: &str) -> Option<(String, bool)> {
     use quorate_manifest::manifest::ProviderKind;
@@ -178,17 +178,18 @@ pub fn local_libvirt(manifest: &Manifest, provider: &str) -> Option<(String, boo
     let (front, query) = endpoint.split_once('?').unwrap_or((endpoint, ""));
     let (scheme, rest) = front.split_once("://")?;
     let (driver, transport) = scheme.split_once('+').unwrap_or((scheme, "unix"));
-    let here = transport == "unix" && rest.starts_with('/');
-    if !here || !matches!(driver, "lxc" | "qemu") {
+    let is_local = transport == "unix" && rest.starts_with('/');
+    if !is_local || !matches!(driver, "lxc" | "qemu") {
         return None;
     }
-    // libvirt does not know our own parameters.
+    // Remove Quorate's own parameters, which libvirt does not know.
     let ours = ["pool=", "roots=", "forward=", "firewall="];
-    let kept = |pair: &&str| !pair.is_empty() && !ours.iter().any(|name| pair.starts_with(name));
-    let kept: Vec<&str> = query.split('&').filter(kept).collect();
+    let for_libvirt =
+        |pair: &&str| !pair.is_empty() && !ours.iter().any(|name| pair.starts_with(name));
+    let for_libvirt: Vec<&str> = query.split('&').filter(for_libvirt).collect();
     let mut uri = format!("{driver}://{rest}");
-    if !kept.is_empty() {
-        uri = format!("{driver}+unix://{rest}?{}", kept.join("&"));
+    if !for_libvirt.is_empty() {
+        uri = format!("{driver}+unix://{rest}?{}", for_libvirt.join("&"));
     }
     Some((uri, driver == "lxc"))
 }
@@ -222,7 +223,7 @@ pub(crate) mod tests {
         }
     }
 
-    /// A control plane and a load balancer at each of three providers, and a worker.
+    /// A control plane node and a load balancer at each of three providers, and one worker.
     pub(crate) fn targets() -> DrillTargets {
         let cp = &[Role::ControlPlane];
         let lb = &[Role::LoadBalancer];

@@ -1,8 +1,8 @@
-//! The list of what is still to be undone: on disk before a fault begins, so that the next drill finds it
-//! even after SIGKILL.
+//! The list of faults that still have to be undone. An entry is on disk before its fault starts, so that the next drill
+//! finds it even after SIGKILL.
 //!
-//! One line of JSON for each entry, and one when it is undone. An incomplete line means that the fault
-//! never began. The file is empty when nothing is left to undo. One drill at a time holds it.
+//! The file has one JSON line for each entry, and another when the entry is undone. An incomplete line means that the
+//! fault never started. The file is empty when nothing is left to undo. Only one drill at a time locks it.
 
 use crate::action::UndoAction;
 use serde::{Deserialize, Serialize};
@@ -11,58 +11,64 @@ use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{self, Read as _, Seek as _, Write as _};
 use std::path::{Path, PathBuf};
 
-/// The list's name in the state directory of a cluster.
-const NAME: &str = "drill-undo.jsonl";
+/// The list's file name in the state directory of a cluster.
+const FILE_NAME: &str = "drill-undo.jsonl";
 
 #[derive(Serialize, Deserialize)]
 #[serde(untagged)]
 enum UndoLine {
-    Pending { number: u64, undo: UndoAction },
-    Done { kept: u64 },
+    Pending {
+        number: u64,
+        undo: UndoAction,
+    },
+    Done {
+        #[serde(rename = "kept")]
+        undone: u64,
+    },
 }
 
-/// Why the list cannot be used.
+/// Why the undo list cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum UndoListError {
-    /// Another drill uses it.
+    /// Another drill has locked the list.
     #[error("{path}: another drill is running on this cluster", path = path.display())]
     Locked {
-        /// The list.
+        /// The path of the list.
         path: PathBuf,
     },
-    /// A line is not from a drill.
+    /// A line is not a valid entry.
     #[error("{path}, line {line}: {why}; nothing was undone", path = path.display())]
     Unreadable {
-        /// The list.
+        /// The path of the list.
         path: PathBuf,
-        /// Its number, from 1.
+        /// The line number, starting at 1.
         line: usize,
-        /// What is wrong.
+        /// The parser's error.
         why: String,
     },
-    /// It cannot be read or written.
+    /// The file cannot be read or written.
     #[error("{path}: {source}", path = path.display())]
     Disk {
-        /// The list.
+        /// The path of the list.
         path: PathBuf,
-        /// Why.
+        /// The I/O error.
         source: io::Error,
     },
 }
 
-/// What is still to be undone.
+/// The faults that still have to be undone.
 #[derive(Debug)]
 pub struct UndoList {
     path: PathBuf,
     file: File,
-    open: BTreeMap<u64, UndoAction>,
-    next: u64,
+    pending: BTreeMap<u64, UndoAction>,
+    next_number: u64,
 }
 
 impl Drop for UndoList {
     fn drop(&mut self) {
-        // A child process that another thread is just starting has a copy of the file, which would
-        // keep the lock.
+        // Unlock explicitly: a child process that another thread is just starting has a copy of the file descriptor,
+        // which would keep the lock.
         let _ = self.file.unlock();
     }
 }
@@ -73,77 +79,80 @@ impl UndoList {
     /// # Errors
     /// See [`UndoListError`].
     pub fn open(state: &Path) -> Result<Self, UndoListError> {
-        let path = state.join(NAME);
-        let disk = |source| UndoListError::Disk {
+        let path = state.join(FILE_NAME);
+        let disk_error = |source| UndoListError::Disk {
             path: path.clone(),
             source,
         };
         let mut options = OpenOptions::new();
         options.read(true).append(true).create(true);
-        let mut file = options.open(&path).map_err(disk)?;
+        let mut file = options.open(&path).map_err(disk_error)?;
         match file.try_lock() {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => return Err(UndoListError::Locked { path }),
-            Err(TryLockError::Error(source)) => return Err(disk(source)),
+            Err(TryLockError::Error(source)) => return Err(disk_error(source)),
         }
-        // The file's name must be durable, too.
+        // The file's directory entry must be durable too.
         File::open(state)
             .and_then(|dir| dir.sync_all())
-            .map_err(disk)?;
+            .map_err(disk_error)?;
         let mut text = String::new();
-        file.read_to_string(&mut text).map_err(disk)?;
-        let (open, next) = read(&path, &text)?;
-        if open.is_empty() {
-            // Other commands take any content for an unfinished drill.
-            file.set_len(0).map_err(disk)?;
+        file.read_to_string(&mut text).map_err(disk_error)?;
+        let (pending, next_number) = parse_entries(&path, &text)?;
+        if pending.is_empty() {
+            // Other commands treat any content as an unfinished drill.
+            file.set_len(0).map_err(disk_error)?;
         } else if !text.ends_with('\n') {
-            // The next entry needs a line of its own.
-            file.write_all(b"\n").map_err(disk)?;
+            // Terminate the incomplete line, so that the next entry starts on a new one.
+            file.write_all(b"\n").map_err(disk_error)?;
         }
         Ok(Self {
             path,
             file,
-            open,
-            next,
+            pending,
+            next_number,
         })
     }
 
-    /// What is still to be undone, the latest first.
+    /// Returns the entries that still have to be undone, latest first.
     #[must_use]
     pub fn pending(&self) -> Vec<(u64, UndoAction)> {
-        let all = self.open.iter().rev();
+        let all = self.pending.iter().rev();
         all.map(|(number, undo)| (*number, undo.clone())).collect()
     }
 
-    /// Adds an entry; it is durable when this returns.
+    /// Adds an entry, which is durable when this returns. Returns its number.
     ///
     /// # Errors
-    /// If it is not durable: then the fault must not begin.
+    /// The entry is not durable. The fault must then not be started.
     pub fn add(&mut self, undo: &UndoAction) -> Result<u64, UndoListError> {
-        let number = self.next;
+        let number = self.next_number;
         self.write(&UndoLine::Pending {
             number,
             undo: undo.clone(),
         })?;
-        self.next += 1;
-        self.open.insert(number, undo.clone());
+        self.next_number += 1;
+        self.pending.insert(number, undo.clone());
         Ok(number)
     }
 
-    /// Removes an entry that is undone.
+    /// Removes an entry that has been undone.
     ///
     /// # Errors
-    /// If that cannot be written: it will be undone again, which does no harm.
+    /// The removal cannot be written. The entry will then be undone again, which is harmless.
     ///
     /// # Panics
     /// If there is no such entry.
     pub fn remove(&mut self, number: u64) -> Result<(), UndoListError> {
-        assert!(self.open.contains_key(&number), "{number} is on the list");
-        self.write(&UndoLine::Done { kept: number })?;
-        self.open.remove(&number);
-        if self.open.is_empty() {
+        assert!(
+            self.pending.contains_key(&number),
+            "{number} is on the list"
+        );
+        self.write(&UndoLine::Done { undone: number })?;
+        self.pending.remove(&number);
+        if self.pending.is_empty() {
             let emptied = self.file.set_len(0).and_then(|()| self.file.rewind());
-            emptied.map_err(|source| self.disk(source))?;
+            emptied.map_err(|source| self.disk_error(source))?;
         }
         Ok(())
     }
@@ -153,10 +162,10 @@ impl UndoList {
         text.push('\n');
         let written = self.file.write_all(text.as_bytes());
         let written = written.and_then(|()| self.file.sync_all());
-        written.map_err(|source| self.disk(source))
+        written.map_err(|source| self.disk_error(source))
     }
 
-    fn disk(&self, source: io::Error) -> UndoListError {
+    fn disk_error(&self, source: io::Error) -> UndoListError {
         UndoListError::Disk {
             path: self.path.clone(),
             source,
@@ -164,20 +173,23 @@ impl UndoList {
     }
 }
 
-fn read(path: &Path, text: &str) -> Result<(BTreeMap<u64, UndoAction>, u64), UndoListError> {
-    let mut open = BTreeMap::new();
+fn parse_entries(
+    path: &Path,
+    text: &str,
+) -> Result<(BTreeMap<u64, UndoAction>, u64), UndoListError> {
+    let mut pending = BTreeMap::new();
     let mut next = 0;
-    let whole = text.rfind('\n').map_or(0, |end| end + 1);
-    for (index, line) in text[..whole].lines().enumerate() {
+    let complete_len = text.rfind('\n').map_or(0, |end| end + 1);
+    for (index, line) in text[..complete_len].lines().enumerate() {
         match serde_json::from_str(line) {
             Ok(UndoLine::Pending { number, undo }) => {
                 next = next.max(number + 1);
-                open.insert(number, undo);
+                pending.insert(number, undo);
             }
-            Ok(UndoLine::Done { kept }) => {
-                open.remove(&kept);
+            Ok(UndoLine::Done { undone }) => {
+                pending.remove(&undone);
             }
-            // An incomplete line, which the next drill ended after a crash.
+            // An incomplete line from a crash, which the next drill terminated with a newline.
             Err(error) if error.is_eof() => {}
             Err(error) => {
                 return Err(UndoListError::Unreadable {
@@ -188,7 +200,7 @@ fn read(path: &Path, text: &str) -> Result<(BTreeMap<u64, UndoAction>, u64), Und
             }
         }
     }
-    Ok((open, next))
+    Ok((pending, next))
 }
 
 #[cfg(test)]
@@ -220,7 +232,10 @@ mod tests {
         let mut list = UndoList::open(dir.path()).unwrap();
         assert_eq!(list.pending(), [(first, start("a"))]);
         list.remove(first).unwrap();
-        assert_eq!(std::fs::read_to_string(dir.path().join(NAME)).unwrap(), "");
+        assert_eq!(
+            std::fs::read_to_string(dir.path().join(FILE_NAME)).unwrap(),
+            ""
+        );
         let third = list.add(&start("c")).unwrap();
         assert!(third > second, "numbers are not given twice");
     }
@@ -228,7 +243,7 @@ mod tests {
     #[test]
     fn open_ignores_a_truncated_last_line() {
         let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join(NAME);
+        let path = dir.path().join(FILE_NAME);
         let mut list = UndoList::open(dir.path()).unwrap();
         list.add(&start("a")).unwrap();
         drop(list);
@@ -265,14 +280,14 @@ mod tests {
         let line = |(number, undo)| format!("{{\"number\":{number},\"undo\":{{{undo}}}}}\n");
         let text: String = lines.map(line).collect();
         let dir = tempfile::tempdir().unwrap();
-        std::fs::write(dir.path().join(NAME), &text).unwrap();
+        std::fs::write(dir.path().join(FILE_NAME), &text).unwrap();
         let mut list = UndoList::open(dir.path()).unwrap();
         let pending: Vec<UndoAction> = list.pending().into_iter().map(|(_, undo)| undo).collect();
         assert_eq!(pending.len(), undo.len());
         for action in pending.iter().rev() {
             list.add(action).unwrap();
         }
-        let written = std::fs::read_to_string(dir.path().join(NAME)).unwrap();
+        let written = std::fs::read_to_string(dir.path().join(FILE_NAME)).unwrap();
         let (old, new) = written.split_at(text.len());
         let undo = |line: &str| line.split_once(',').unwrap().1.to_owned();
         let (old, new) = (old.lines().map(undo), new.lines().map(undo));
@@ -295,7 +310,10 @@ mod tests {
             return;
         };
         let mut list = UndoList::open(Path::new(&dir)).unwrap();
-        let undo = UndoAction::ResumeHostProcess(HostProcess { pid: 1, began: 2 });
+        let undo = UndoAction::ResumeHostProcess(HostProcess {
+            pid: 1,
+            start_time: 2,
+        });
         list.add(&undo).unwrap();
         std::fs::write(Path::new(&dir).join("added"), "").unwrap();
         std::thread::sleep(std::time::Duration::from_secs(60));
@@ -319,7 +337,10 @@ mod tests {
         child.kill().unwrap();
         child.wait().unwrap();
         let list = UndoList::open(dir.path()).unwrap();
-        let undo = UndoAction::ResumeHostProcess(HostProcess { pid: 1, began: 2 });
+        let undo = UndoAction::ResumeHostProcess(HostProcess {
+            pid: 1,
+            start_time: 2,
+        });
         assert_eq!(list.pending(), [(0, undo)]);
     }
 }

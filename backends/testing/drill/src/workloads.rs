@@ -1,26 +1,26 @@
-//! The pods of the manifest's workloads, as a real API server counts them.
+//! Counts the pods of the manifest's workloads, as a real API server reports them.
 
 use crate::cluster_api::ClusterApi;
 use crate::http::KubeApiRequest;
 use quorate_manifest::manifest::Workload;
 use serde_json::Value;
 
-/// How many of the pods that a workload should have are not ready. None if the API does not answer,
-/// or if the workload is not deployed.
+/// Returns how many of a workload's desired pods are not ready, or `None` if the API does not respond or the workload
+/// is not deployed.
 pub(crate) async fn missing_pods(api: &ClusterApi, workload: &Workload) -> Option<u32> {
-    let ask = KubeApiRequest {
+    let request = KubeApiRequest {
         method: "GET",
-        path: &path(workload),
+        path: &list_path(workload),
         body: None,
     };
-    match api.request(&ask).await.ok()? {
-        (200, list) => missing_in(&list),
+    match api.request(&request).await.ok()? {
+        (200, list) => count_missing(&list),
         _ => None,
     }
 }
 
-/// The objects of all namespaces that have the kind and the name which `quorate objects` prints.
-fn path(workload: &Workload) -> String {
+/// Returns the path that lists, in all namespaces, the objects with the kind and name that `quorate objects` prints.
+fn list_path(workload: &Workload) -> String {
     let object = workload.object.as_ref();
     let kind = if object.map_or(workload.is_stateful(), |it| it.kind == "StatefulSet") {
         "statefulsets"
@@ -31,10 +31,10 @@ fn path(workload: &Workload) -> String {
     format!("/apis/apps/v1/{kind}?fieldSelector=metadata.name%3D{name}")
 }
 
-fn missing_in(list: &[u8]) -> Option<u32> {
+fn count_missing(list: &[u8]) -> Option<u32> {
     let list: Value = serde_json::from_slice(list).ok()?;
     let missing = |object: &Value| {
-        // The API leaves out a count of zero.
+        // The API omits a count of zero.
         let ready = object["status"]["readyReplicas"].as_u64().unwrap_or(0);
         let desired = object["spec"]["replicas"].as_u64().unwrap_or(0);
         desired.saturating_sub(ready)
@@ -58,7 +58,11 @@ mod tests {
             {"spec": {"replicas": 2}, "status": {}},
             {"spec": {"replicas": 1}, "status": {"readyReplicas": 2}}
         ]}"#;
-        assert_eq!(missing_in(list), Some(3));
-        assert_eq!(missing_in(br#"{"items": []}"#), None, "it is not deployed");
+        assert_eq!(count_missing(list), Some(3));
+        assert_eq!(
+            count_missing(br#"{"items": []}"#),
+            None,
+            "it is not deployed"
+        );
     }
 }

@@ -1,7 +1,7 @@
-//! The part of a fake account that all vendors share: a token, rate limits, a seeded random
-//! generator, a count of created objects, and lists that may be out of date.
+//! The part of a fake account that all vendors share: a token, rate limits, a seeded random generator, counts of
+//! created objects, and eventually consistent lists.
 //!
-//! Does not know a vendor's error messages: those are the model's.
+//! The vendor's error messages are in the vendor's model, not here.
 
 use crate::FakeCloudSettings;
 use crate::clock::ScaledCalendar;
@@ -27,7 +27,7 @@ pub(crate) struct VendorContext<'a> {
 }
 
 impl<'a> VendorContext<'a> {
-    /// What the request alone says about the objects that faults select.
+    /// Returns the fault target with the fields that the request alone determines: its method and path.
     pub(crate) fn target(&self) -> VendorFaultTarget<'a> {
         VendorFaultTarget {
             method: &self.request.method,
@@ -36,43 +36,43 @@ impl<'a> VendorContext<'a> {
         }
     }
 
-    /// How long work takes that usually takes so long: a fault may make it slower.
-    pub(crate) fn slowed(&mut self, lasts: Span) -> Span {
+    /// Returns the actual duration of work that normally takes `duration`, which a fault may slow down.
+    pub(crate) fn slowed(&mut self, duration: Span) -> Span {
         let slow = self.faults.slow_factor(self.now, self.target());
-        Span((lasts.0 as f64 * slow) as u64)
+        Span((duration.0 as f64 * slow) as u64)
     }
 }
 
-/// Why a request is refused before the vendor's own rules.
+/// Why a request is refused before the vendor's own rules apply.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum DeniedRequest {
-    /// It has no token.
+    /// The request has no token.
     MissingToken,
     /// The token is not the account's.
     WrongToken,
-    /// There were too many requests for this limit.
+    /// The request exceeds this rate limit.
     RateLimited(RequestLimit),
-    /// The API itself fails: a status, and the vendor's error code if the fault sets it.
+    /// A fault makes the API fail with this status and, if the fault sets one, this vendor error code.
     Failed(u16, Option<String>),
 }
 
-/// Why a valid request for a machine fails.
+/// Why a valid request to create a machine fails.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum MachineShortage {
-    /// The account has reached its limit.
+    /// The account has reached its machine quota.
     Quota,
-    /// The vendor has no such machine left; with the error code if the fault sets it.
+    /// The vendor has no capacity for the machine. Has the error code, if the fault sets one.
     SoldOut(Option<String>),
 }
 
-/// The nth address of a range for machines. Behind the last one the first is given again.
+/// Returns the nth machine address of a range. After the last address, it wraps around to the first.
 pub(crate) fn nth_address(range: Ipv4Net, nth: u64) -> Ipv4Addr {
-    // Without the network's own address, the gateway and the broadcast address.
+    // Exclude the network address, the gateway and the broadcast address.
     let count = (1_u64 << (32 - range.prefix_len())) - 3;
     Ipv4Addr::from(u32::from(range.network()) + 2 + (nth % count) as u32)
 }
 
-/// Whether a limit counts requests with this method. Requests for DNS records go to other accounts.
+/// Returns whether a limit counts requests with this method. Requests for DNS records go to other accounts.
 fn counts(limit: RequestLimit, method: &str) -> bool {
     match limit.counted {
         CountedRequests::Any => true,
@@ -93,12 +93,12 @@ pub(crate) struct FakeAccount {
     seed: Seed,
     /// The only valid token; without it, any token is valid.
     pub(crate) token: Option<String>,
-    /// Answers report the first one.
+    /// The token buckets of the rate limits. Response headers report the first one.
     buckets: Vec<RequestBucket>,
-    /// Answers report when one more request is allowed, and not when the bucket is full.
+    /// Whether responses report when the next request is allowed, instead of when the bucket is full.
     reports_next_request: bool,
-    made: BTreeMap<(String, String), u64>,
-    /// Deleted objects that lists still show: until when, in which collection, and their JSON.
+    creation_counts: BTreeMap<(String, String), u64>,
+    /// Deleted objects that lists still show, each with the time until which it is shown, its collection and its JSON.
     stale_entries: Vec<(Time, &'static str, Value)>,
 }
 
@@ -109,30 +109,30 @@ impl FakeAccount {
         kind: ProviderKind,
     ) -> Self {
         let profile = profile(kind, false);
-        let own = settings.limit.map(|(burst, interval)| {
+        let configured = settings.rate_limit.map(|(burst, interval)| {
             vec![RequestLimit {
                 counted: CountedRequests::Any,
                 burst,
                 interval,
             }]
         });
-        let limits = own.unwrap_or_else(|| profile.limits.to_vec());
+        let limits = configured.unwrap_or_else(|| profile.limits.to_vec());
         Self {
             calendar,
             profile,
-            quota: settings.machines,
+            quota: settings.machine_quota,
             addresses: settings.addresses,
             seed: Seed(settings.seed),
             token: settings.token.clone(),
             buckets: limits.into_iter().map(RequestBucket::new).collect(),
             reports_next_request: kind == ProviderKind::Digitalocean,
-            made: BTreeMap::new(),
+            creation_counts: BTreeMap::new(),
             stale_entries: Vec::new(),
         }
     }
 
-    /// Accepts or refuses a request with this token, or with the one that its signature proves. Every
-    /// request with a valid token counts towards the limits for its method.
+    /// Accepts or refuses a request. `token` is its token, or the key that signed it. Every request with a valid token
+    /// counts towards the limits for its method.
     pub(crate) fn admit(
         &mut self,
         context: &VendorContext<'_>,
@@ -145,15 +145,15 @@ impl FakeAccount {
             (Some(given), Some(token)) if given != token => return Err(DeniedRequest::WrongToken),
             (Some(_), _) => {}
         }
-        let takes_part = |bucket: &RequestBucket| counts(bucket.limit(), &request.method);
-        let mut full = self.buckets.iter().filter(|bucket| takes_part(bucket));
-        let full = full.find(|bucket| bucket.wait(now, 1, 1) > Span::ZERO);
+        let applies = |bucket: &RequestBucket| counts(bucket.limit(), &request.method);
+        let mut exhausted = self.buckets.iter().filter(|bucket| applies(bucket));
+        let exhausted = exhausted.find(|bucket| bucket.wait(now, 1, 1) > Span::ZERO);
         let throttled = interference.throttled.map(|_| &self.buckets[0]);
-        if let Some(bucket) = full.or(throttled) {
+        if let Some(bucket) = exhausted.or(throttled) {
             return Err(DeniedRequest::RateLimited(bucket.limit()));
         }
         let buckets = self.buckets.iter_mut();
-        for bucket in buckets.filter(|bucket| takes_part(bucket)) {
+        for bucket in buckets.filter(|bucket| applies(bucket)) {
             bucket.take(now, 1, 1);
         }
         match &interference.failed {
@@ -162,7 +162,7 @@ impl FakeAccount {
         }
     }
 
-    /// Adds the headers about the rate limit.
+    /// Adds the rate limit headers to a response.
     pub(crate) fn with_rate_limit(
         &self,
         context: &VendorContext<'_>,
@@ -176,13 +176,13 @@ impl FakeAccount {
             bucket.full_at()
         };
         let reset = reset.max(now + throttled.unwrap_or_default());
-        let left = match throttled {
+        let remaining = match throttled {
             Some(_) => 0,
-            None => bucket.left(now),
+            None => bucket.remaining(now),
         };
         response.headers.extend([
             ("ratelimit-limit", bucket.limit().burst.to_string()),
-            ("ratelimit-remaining", left.to_string()),
+            ("ratelimit-remaining", remaining.to_string()),
             (
                 "ratelimit-reset",
                 self.calendar.unix_seconds(reset).to_string(),
@@ -203,27 +203,29 @@ impl FakeAccount {
         response.headers.push(("retry-after", seconds.to_string()));
     }
 
-    /// The gateway of public addresses: the first one of the range.
+    /// Returns the gateway of the public addresses, which is the first host address of the range.
     pub(crate) fn public_gateway(&self) -> Ipv4Addr {
         Ipv4Addr::from(u32::from(self.addresses.network()) + 1)
     }
 
-    /// The nth public address, for a machine.
+    /// Returns the nth public address for a machine.
     pub(crate) fn public_address(&self, nth: u64) -> Ipv4Addr {
         nth_address(self.addresses, nth)
     }
 
-    /// A generator for the nth object of a name, so that earlier objects do not change its numbers.
+    /// Returns a random generator for the nth object with this kind and name, so that other objects do not affect it.
     pub(crate) fn rng(&self, kind: &str, name: &str, purpose: &str) -> SeededRng {
-        let nth = self.made.get(&(kind.to_owned(), name.to_owned()));
+        let nth = self
+            .creation_counts
+            .get(&(kind.to_owned(), name.to_owned()));
         let entity = mix(hash_name(kind) ^ mix(hash_name(name))) ^ nth.copied().unwrap_or(0);
         self.seed.stream_of(entity, purpose)
     }
 
     /// Counts a created object.
-    pub(crate) fn count(&mut self, kind: &str, name: &str) {
+    pub(crate) fn count_creation(&mut self, kind: &str, name: &str) {
         let key = (kind.to_owned(), name.to_owned());
-        *self.made.entry(key).or_insert(0) += 1;
+        *self.creation_counts.entry(key).or_insert(0) += 1;
     }
 
     /// Counts a created object, and returns the time from which lists show it.
@@ -233,34 +235,34 @@ impl FakeAccount {
         kind: &str,
         name: &str,
     ) -> Time {
-        self.count(kind, name);
+        self.count_creation(kind, name);
         context.now + self.lag(context, kind, name, "listed")
     }
 
-    /// How often each object was created, by kind and name.
-    pub(crate) fn made(&self) -> &BTreeMap<(String, String), u64> {
-        &self.made
+    /// Returns how many times each object was created, by kind and name.
+    pub(crate) fn creation_counts(&self) -> &BTreeMap<(String, String), u64> {
+        &self.creation_counts
     }
 
-    /// Why the account cannot have one more machine than the `have` it has.
+    /// Returns why the account cannot have another machine in addition to the `existing` ones, if it cannot.
     pub(crate) fn shortage(
         &self,
         context: &mut VendorContext<'_>,
         target: VendorFaultTarget<'_>,
-        have: u32,
+        existing: u32,
     ) -> Option<MachineShortage> {
-        let short = |fault: &VendorFault| fault.limit.is_none_or(|limit| have >= limit);
+        let is_reached = |fault: &VendorFault| fault.limit.is_none_or(|limit| existing >= limit);
         let (now, faults) = (context.now, &mut context.faults);
-        let over = self.quota.is_some_and(|quota| have >= quota);
-        let quota = faults.strikes_if(now, VendorFaultVerb::Quota, target, short);
-        if over || quota.is_some() {
+        let is_at_quota = self.quota.is_some_and(|quota| existing >= quota);
+        let quota = faults.trigger_if(now, VendorFaultVerb::Quota, target, is_reached);
+        if is_at_quota || quota.is_some() {
             return Some(MachineShortage::Quota);
         }
-        let sold_out = faults.strikes(now, VendorFaultVerb::StockOut, target)?;
+        let sold_out = faults.trigger(now, VendorFaultVerb::StockOut, target)?;
         Some(MachineShortage::SoldOut(sold_out.code.clone()))
     }
 
-    /// How long the creation of a machine takes, and whether it succeeds.
+    /// Returns how long the creation of a machine takes, and whether it succeeds.
     pub(crate) fn build_time(
         &self,
         context: &mut VendorContext<'_>,
@@ -270,14 +272,14 @@ impl FakeAccount {
     ) -> (Span, bool) {
         let mut rng = self.rng(kind, name, "build");
         let slow = context.faults.slow_factor(context.now, target);
-        let lasts = Span((self.profile.build.draw(&mut rng).0 as f64 * slow) as u64);
+        let duration = Span((self.profile.build.draw(&mut rng).0 as f64 * slow) as u64);
         let failed = context
             .faults
-            .strikes(context.now, VendorFaultVerb::FailedBuild, target);
-        (lasts, failed.is_none())
+            .trigger(context.now, VendorFaultVerb::FailedBuild, target);
+        (duration, failed.is_none())
     }
 
-    /// How long the deletion of a machine takes.
+    /// Returns how long the deletion of a machine takes.
     pub(crate) fn deletion_time(
         &self,
         context: &mut VendorContext<'_>,
@@ -288,7 +290,7 @@ impl FakeAccount {
         context.slowed(self.profile.delete.draw(&mut rng))
     }
 
-    /// The delay until lists show a change of this object.
+    /// Returns the delay until lists show a change of this object.
     pub(crate) fn lag(
         &self,
         context: &mut VendorContext<'_>,
@@ -300,45 +302,45 @@ impl FakeAccount {
         let target = context.target();
         let stale = context
             .faults
-            .strikes(context.now, VendorFaultVerb::StaleList, target);
-        let most = match stale {
+            .trigger(context.now, VendorFaultVerb::StaleList, target);
+        let max_lag = match stale {
             Some(fault) => fault.lag.map_or(Span::from_secs(10), |lag| lag.0),
             None => self.profile.lag,
         };
-        rng.between(Span::ZERO, most)
+        rng.between(Span::ZERO, max_lag)
     }
 
-    /// Keeps a deleted object in lists for a while. `of` is its kind and the plural.
+    /// Keeps a deleted object in the lists of `collection` for a while.
     pub(crate) fn keep_listed(
         &mut self,
         context: &mut VendorContext<'_>,
         kind: &'static str,
         collection: &'static str,
         name: &str,
-        shown: Value,
+        json: Value,
     ) {
         let linger = self.lag(context, kind, name, "linger");
-        self.list_until(context.now + linger, collection, shown);
+        self.list_until(context.now + linger, collection, json);
     }
 
-    pub(crate) fn list_until(&mut self, until: Time, plural: &'static str, shown: Value) {
-        self.stale_entries.push((until, plural, shown));
+    pub(crate) fn list_until(&mut self, until: Time, collection: &'static str, json: Value) {
+        self.stale_entries.push((until, collection, json));
     }
 
-    /// What a list shows now: without objects that are too new, and with deleted ones that it still
-    /// has. Each object comes with the time from which lists show it.
+    /// Returns what a list shows now: objects that are too new are omitted, and recently deleted ones are included.
+    /// Each object in `all` comes with the time from which lists show it.
     pub(crate) fn listed(
         &self,
         context: &VendorContext<'_>,
-        plural: &str,
+        collection: &str,
         all: impl Iterator<Item = (Time, Value)>,
     ) -> Vec<Value> {
-        let seen = all.filter(|(listed, _)| *listed <= context.now);
+        let visible = all.filter(|(listed, _)| *listed <= context.now);
         let stale = self.stale_entries.iter();
-        let stale = stale.filter(|(until, of, _)| *of == plural && context.now < *until);
-        let mut shown: Vec<Value> = seen.map(|(_, value)| value).collect();
-        shown.extend(stale.map(|(_, _, value)| value.clone()));
-        shown.sort_by_key(|value| value["id"].as_u64());
-        shown
+        let stale = stale.filter(|(until, of, _)| *of == collection && context.now < *until);
+        let mut json: Vec<Value> = visible.map(|(_, value)| value).collect();
+        json.extend(stale.map(|(_, _, value)| value.clone()));
+        json.sort_by_key(|value| value["id"].as_u64());
+        json
     }
 }

@@ -1,13 +1,12 @@
-//! A model of Amazon EC2's Query API (2016-11-15) in two regions, and of the public parameters that lead to
-//! images.
+//! A model of Amazon EC2's Query API (2016-11-15) in a few regions, and of the public Systems Manager parameters that
+//! name images.
 //!
-//! Parameters and answers are those of the vendor's service description; error codes, client tokens and
-//! what refuses a deletion are from the EC2 user guide; delays are from the provider's profile. New networks
-//! and instances are in lists only after some time. A request's region and key are those of its
-//! signature, which is not verified.
+//! Parameters and responses follow the vendor's service description; error codes, client tokens and the dependencies
+//! that block a deletion follow the EC2 user guide; delays come from the provider's profile. New networks and instances
+//! appear in lists only after a delay. A request's region and key come from its signature, which is not verified.
 //!
-//! Missing: volumes and their quotas, several instances in one request, key pairs, elastic addresses,
-//! network interfaces of their own, pages, and IAM's permissions. Route 53 is another service.
+//! Not modeled: volumes and their quotas, several instances in one request, key pairs, Elastic IPs, standalone network
+//! interfaces, pagination, and IAM permissions. Route 53 is a separate service.
 
 mod account_limits;
 mod catalog;
@@ -36,7 +35,7 @@ use limits::ActionLimits;
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
-use store::{Ec2Store, GATEWAY, GROUP, INSTANCE, ROUTES, SPREAD, SUBNET, VPC, select};
+use store::{Ec2Store, GATEWAY, GROUP, INSTANCE, PLACEMENT_GROUP, ROUTES, SUBNET, VPC, select};
 
 pub(crate) const API: ServedApi = ServedApi {
     version: "",
@@ -50,14 +49,14 @@ pub(crate) const API: ServedApi = ServedApi {
     model: |settings, calendar| Box::new(FakeAws::new(settings, calendar)),
 };
 
-/// An account has no limit for all requests together: see `limits.rs`.
+/// Disables the account-wide rate limit, because EC2 limits each action separately: see `limits.rs`.
 const NO_LIMIT: (u32, Span) = (u32::MAX, Span(1));
 
-/// The header with the action of a request in the JSON protocol.
-const TARGET: &str = "x-amz-target";
+/// The header that names the action of a request in the JSON protocol.
+const TARGET_HEADER: &str = "x-amz-target";
 
 /// Faults and the log give dry runs their own path, so that a fault for an action affects only real requests.
-const DRY_RUN: &str = "/DryRun";
+const DRY_RUN_PREFIX: &str = "/DryRun";
 
 pub(crate) struct FakeAws {
     account: FakeAccount,
@@ -65,21 +64,21 @@ pub(crate) struct FakeAws {
     free_plan: bool,
     landing_zone: bool,
     regions: &'static [&'static str],
-    /// None if the settings have a limit of their own.
+    /// The rate limits of the actions, or `None` if the settings specify a limit.
     limits: Option<ActionLimits>,
 }
 
-/// What the signature of a request says.
+/// The access key and the region in a request's signature.
 struct Credential<'a> {
     key: &'a str,
     region: &'a str,
 }
 
 impl<'a> Credential<'a> {
-    /// `AWS4-HMAC-SHA256 Credential=KEY/DATE/REGION/SERVICE/aws4_request, ...`
+    /// Parses the header `AWS4-HMAC-SHA256 Credential=KEY/DATE/REGION/SERVICE/aws4_request, ...`.
     fn of(request: &'a VendorRequest) -> Option<Self> {
-        let proof = request.headers.get("authorization")?;
-        let (_, scope) = proof.split_once("Credential=")?;
+        let header = request.headers.get("authorization")?;
+        let (_, scope) = header.split_once("Credential=")?;
         let mut parts = scope.split(',').next()?.rsplitn(5, '/').skip(2);
         let (region, _date, key) = (parts.next()?, parts.next()?, parts.next()?);
         Some(Self { key, region })
@@ -88,9 +87,9 @@ impl<'a> Credential<'a> {
 
 impl FakeAws {
     pub(crate) fn new(settings: &FakeCloudSettings, calendar: ScaledCalendar) -> Self {
-        let own_limit = settings.limit.is_some();
+        let has_custom_limit = settings.rate_limit.is_some();
         let settings = FakeCloudSettings {
-            limit: settings.limit.or(Some(NO_LIMIT)),
+            rate_limit: settings.rate_limit.or(Some(NO_LIMIT)),
             ..settings.clone()
         };
         let mut store = Ec2Store::new(settings.addresses);
@@ -103,7 +102,7 @@ impl FakeAws {
             landing_zone: settings.landing_zone,
             store,
             regions: &catalog::REGIONS[..settings.regions.min(catalog::REGIONS.len())],
-            limits: (!own_limit).then(ActionLimits::default),
+            limits: (!has_custom_limit).then(ActionLimits::default),
         }
     }
 
@@ -115,7 +114,7 @@ impl FakeAws {
     ) -> Ec2Result<Value> {
         if !self.regions.contains(&region) {
             let message = "AWS was not able to validate the provided access credentials";
-            return Err(Ec2Refusal::of(401, "AuthFailure", message));
+            return Err(Ec2Refusal::with_status(401, "AuthFailure", message));
         }
         if action == "GetCallerIdentity" {
             let (account, arn) = ("123456789012", "arn:aws:iam::123456789012:user/quorate");
@@ -130,7 +129,7 @@ impl FakeAws {
         if let Some(kind) = action.strip_prefix("Describe") {
             return self.describe(context.now, region, kind, &form);
         }
-        let id = |name: &str| form.need(name).map(str::to_owned);
+        let id = |name: &str| form.require(name).map(str::to_owned);
         match action {
             "CreateVpc" => self.create_vpc(context, region, &form),
             "DeleteVpc" => self.delete_vpc(region, &id("VpcId")?),
@@ -144,8 +143,8 @@ impl FakeAws {
             "ReplaceRoute" => self.put_route(region, &form, true),
             "CreateSecurityGroup" => self.create_group(context, region, &form),
             "DeleteSecurityGroup" => self.delete_group(region, &id("GroupId")?),
-            "CreatePlacementGroup" => self.create_spread(context, region, &form),
-            "DeletePlacementGroup" => self.delete_spread(region, &id("GroupName")?),
+            "CreatePlacementGroup" => self.create_placement_group(context, region, &form),
+            "DeletePlacementGroup" => self.delete_placement_group(region, &id("GroupName")?),
             "RunInstances" => self.run_instances(context, region, &form),
             "TerminateInstances" => self.terminate(context, region, &form),
             "StopInstances" => self.stop_instances(context, region, &form),
@@ -188,7 +187,7 @@ impl FakeAws {
                 };
                 ("imagesSet", select(all, form)?)
             }
-            "ImageAttribute" => return catalog::uefi_data(region, form.need("ImageId")?),
+            "ImageAttribute" => return catalog::uefi_data(region, form.require("ImageId")?),
             "VpcBlockPublicAccessOptions" => return Ok(self.block_public_access_options()),
             "Tags" => ("tagSet", self.all_tags(region)),
             "Instances" => {
@@ -201,35 +200,35 @@ impl FakeAws {
             "InternetGateways" => ("internetGatewaySet", list(GATEWAY)?),
             "RouteTables" => ("routeTableSet", list(ROUTES)?),
             "SecurityGroups" => ("securityGroupInfo", list(GROUP)?),
-            _ => ("placementGroupSet", list(SPREAD)?),
+            _ => ("placementGroupSet", list(PLACEMENT_GROUP)?),
         };
         Ok(json!({ field: found }))
     }
 }
 
-/// AWS's answer to a request that is refused before its action.
+/// Returns AWS's error for a request that is refused before its action runs.
 fn refusal(denied: DeniedRequest) -> Ec2Refusal {
     match denied {
         DeniedRequest::MissingToken | DeniedRequest::WrongToken => {
             let message = "AWS was not able to validate the provided access credentials";
-            Ec2Refusal::of(401, "AuthFailure", message)
+            Ec2Refusal::with_status(401, "AuthFailure", message)
         }
         DeniedRequest::RateLimited(_) => {
-            Ec2Refusal::of(503, "RequestLimitExceeded", "Request limit exceeded.")
+            Ec2Refusal::with_status(503, "RequestLimitExceeded", "Request limit exceeded.")
         }
         DeniedRequest::Failed(status, code) => {
-            let usual = if status == 503 {
+            let default_code = if status == 503 {
                 "Unavailable"
             } else {
                 "InternalError"
             };
-            let code = code.as_deref().unwrap_or(usual);
-            Ec2Refusal::of(status, code, "An internal error has occurred")
+            let code = code.as_deref().unwrap_or(default_code);
+            Ec2Refusal::with_status(status, code, "An internal error has occurred")
         }
     }
 }
 
-/// The public parameter that a request to Systems Manager names.
+/// Returns the public parameter that a request to Systems Manager names.
 fn parameter(region: &str, body: &[u8]) -> Ec2Result<Value> {
     let body: Value = serde_json::from_slice(body).unwrap_or_default();
     let name = body["Name"].as_str().unwrap_or_default();
@@ -247,35 +246,41 @@ impl VendorModel for FakeAws {
         &self.account
     }
 
-    /// All requests have the same path: faults and the log name their actions.
+    /// All EC2 requests have the same path, so faults and the log use the action as the path.
     fn path_of(&self, request: &VendorRequest) -> Option<String> {
-        let target = request.headers.get(TARGET);
+        let target = request.headers.get(TARGET_HEADER);
         let target = target.and_then(|target| Some(target.rsplit_once('.')?.1.to_owned()));
         let form = Form::read(&request.body);
         let action = target.as_deref().or(form.get("Action"))?;
-        let prefix = if form.is_dry_run() { DRY_RUN } else { "" };
+        let prefix = if form.is_dry_run() {
+            DRY_RUN_PREFIX
+        } else {
+            ""
+        };
         Some(format!("{prefix}/{action}"))
     }
 
     fn advance(&mut self, now: Time) {
-        self.store.pass(now);
+        self.store.advance(now);
     }
 
     fn respond(&mut self, context: &mut VendorContext<'_>) -> VendorResponse {
         let request = context.request;
-        let proof = Credential::of(request);
-        let region = proof.as_ref().map_or("", |proof| proof.region);
-        let key = proof.as_ref().map(|proof| proof.key);
+        let credential = Credential::of(request);
+        let region = credential
+            .as_ref()
+            .map_or("", |credential| credential.region);
+        let key = credential.as_ref().map(|credential| credential.key);
         let action = request
             .path
-            .trim_start_matches(DRY_RUN)
+            .trim_start_matches(DRY_RUN_PREFIX)
             .trim_start_matches('/');
         let admitted = self.account.admit(context, key);
         let admitted = admitted.and_then(|()| match &mut self.limits {
             Some(limits) => limits.admit(context.now, region, action),
             None => Ok(()),
         });
-        let as_json = request.headers.contains_key(TARGET);
+        let as_json = request.headers.contains_key(TARGET_HEADER);
         let outcome = admitted.map_err(refusal).and_then(|()| {
             if !as_json {
                 self.route(context, region, action)
@@ -294,12 +299,12 @@ impl VendorModel for FakeAws {
                 let document = xml(&format!("{action}Response"), &body);
                 VendorResponse::new(200, Value::String(document))
             }
-            Err(refused) => refused.answer(as_json),
+            Err(refused) => refused.into_response(as_json),
         }
     }
 
-    fn things(&self) -> Vec<FakeCloudObject> {
-        self.store.things()
+    fn cloud_objects(&self) -> Vec<FakeCloudObject> {
+        self.store.cloud_objects()
     }
 
     fn machines(&self) -> Vec<SimulatedMachine> {

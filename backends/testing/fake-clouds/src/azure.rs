@@ -1,11 +1,11 @@
 //! A model of Azure Resource Manager as of November 2026: resource groups, networks and virtual machines.
 //!
-//! Field names are those of the vendor's Python packages, codes and messages those of reports by users of
-//! its clients, and delays are from the provider's profile. An object is created and changed by a PUT to its
-//! path. What takes time shows a provisioning state, and answers name an operation that can be asked.
-//! Time passes only with requests. The same server hands out tokens.
+//! Field names follow the vendor's Python packages, error codes and messages follow reports by users of its clients,
+//! and delays come from the provider's profile. A PUT to an object's path creates or changes it. Slow work shows a
+//! provisioning state, and its response names an operation that can be polled. Time advances only with requests. The
+//! same server issues tokens.
 //!
-//! Missing: images of one's own, load balancers and scale sets.
+//! Not modeled: custom images, load balancers and scale sets.
 
 mod catalog;
 mod company;
@@ -74,9 +74,9 @@ impl FakeAzure {
         }
     }
 
-    /// The headers that say where clients ask how far some work is, and when. `path` is that below the
+    /// Returns the headers that tell a client where and when to poll an operation. `path` is relative to the
     /// subscription.
-    fn progress(
+    fn polling_headers(
         &self,
         context: &VendorContext<'_>,
         header: &'static str,
@@ -97,17 +97,17 @@ impl VendorModel for FakeAzure {
     }
 
     fn advance(&mut self, now: Time) {
-        self.store.pass(now);
+        self.store.advance(now);
     }
 
     fn respond(&mut self, context: &mut VendorContext<'_>) -> VendorResponse {
-        let secret = token::wanted(context.request);
-        let given = secret.as_deref().or_else(|| context.request.bearer());
-        match (self.account.admit(context, given), secret) {
+        let secret = token::client_secret(context.request);
+        let credential = secret.as_deref().or_else(|| context.request.bearer());
+        match (self.account.admit(context, credential), secret) {
             (Ok(()), None) => self.route(context).unwrap_or_else(refusal::response),
-            (Ok(()), Some(secret)) => token::issued(&secret),
+            (Ok(()), Some(secret)) => token::token_response(&secret),
             (Err(DeniedRequest::MissingToken | DeniedRequest::WrongToken), Some(_)) => {
-                token::refused()
+                token::invalid_client()
             }
             (Err(cause), _) => {
                 let mut response = refusal::response(refusal::denied(cause.clone()));
@@ -120,8 +120,8 @@ impl VendorModel for FakeAzure {
         }
     }
 
-    fn things(&self) -> Vec<FakeCloudObject> {
-        self.store.things()
+    fn cloud_objects(&self) -> Vec<FakeCloudObject> {
+        self.store.cloud_objects()
     }
 
     fn machines(&self) -> Vec<SimulatedMachine> {

@@ -1,7 +1,7 @@
-//! Virtual time: real time multiplied by a factor, plus jumps that tests make.
+//! Virtual time: real time multiplied by a factor, plus any time that tests skip.
 //!
-//! The only file that reads a clock. Models get the time as an argument, and a [`ScaledCalendar`]
-//! to write it for clients.
+//! This is the only file that reads a clock. Models get the time as an argument, and a [`ScaledCalendar`] to convert it
+//! for clients.
 
 use jiff::Timestamp;
 use quorate_manifest::time::{Span, Time};
@@ -46,7 +46,7 @@ impl ScaledClock {
             .expect("no thread panics with the clock") += span;
     }
 
-    /// The real duration of a virtual span.
+    /// Returns the real duration of a virtual span.
     pub(crate) fn real(&self, span: Span) -> Duration {
         Duration::from_nanos((span.0 as f64 / self.speed) as u64)
     }
@@ -62,8 +62,8 @@ impl ScaledClock {
     }
 }
 
-/// Writes virtual times for clients, which compare them with their own clock: `speed` virtual
-/// seconds are one real second.
+/// Converts virtual times for clients, which compare them with their own clock: `speed` virtual seconds are one real
+/// second.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct ScaledCalendar {
     /// Nanoseconds since the Unix epoch at [`Time::ZERO`].
@@ -72,17 +72,17 @@ pub(crate) struct ScaledCalendar {
 }
 
 impl ScaledCalendar {
-    /// Seconds since the Unix epoch, rounded up.
+    /// Returns a Unix timestamp in seconds, rounded up.
     pub(crate) fn unix_seconds(self, at: Time) -> u64 {
         (self.zero_ns + (at.0 as f64 / self.speed) as u64).div_ceil(1_000_000_000)
     }
 
-    /// A wait in whole seconds of the client's clock, at least one: the value of `Retry-After`.
+    /// Converts a wait to whole seconds of the client's clock, at least one, for `Retry-After`.
     pub(crate) fn client_seconds(self, now: Time, wait: Span) -> u64 {
         (self.unix_seconds(now + wait) - self.unix_seconds(now)).max(1)
     }
 
-    /// As in RFC 3339, in UTC, with whole seconds.
+    /// Returns an RFC 3339 timestamp in UTC, with whole seconds.
     pub(crate) fn timestamp(self, at: Time) -> String {
         let ns = self.zero_ns + (at.0 as f64 / self.speed) as u64;
         let second = Timestamp::from_second((ns / 1_000_000_000) as i64);

@@ -1,13 +1,13 @@
 //! A fake cloud as a whole: the vendor's model, the active faults, and a log of requests.
 //!
-//! A state machine: requests and times come in, answers go out. Knows no socket and no clock.
+//! A state machine that takes requests and times, and returns responses. It uses no socket and no clock.
 
 use crate::account::{FakeAccount, VendorContext};
 use crate::clock::ScaledCalendar;
 use crate::faults::{VendorFaultTarget, VendorFaultVerb, VendorFaults};
 use crate::machines::SimulatedMachine;
 use crate::wire::{RequestFaults, VendorRequest, VendorResponse};
-use crate::{FakeCloudObject, FakeCloudSettings, LoggedEnd, LoggedRequest};
+use crate::{FakeCloudObject, FakeCloudSettings, LoggedRequest, RequestOutcome};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::{Seed, hash_name, mix};
 use std::collections::BTreeMap;
@@ -15,25 +15,25 @@ use std::collections::BTreeMap;
 /// The model of one vendor's API.
 pub(crate) trait VendorModel: Send {
     fn account(&self) -> &FakeAccount;
-    /// What faults and the log call a request's path, if that is another.
+    /// Returns the path that faults and the log use for a request, if it differs from the HTTP path.
     fn path_of(&self, _request: &VendorRequest) -> Option<String> {
         None
     }
-    /// How long the vendor holds a request back before it carries it out: one that waits for other work.
-    fn holds(&self, _now: Time, _request: &VendorRequest) -> Span {
+    /// Returns how long the vendor queues a request that has to wait for other work, before executing it.
+    fn queue_time(&self, _now: Time, _request: &VendorRequest) -> Span {
         Span::ZERO
     }
-    /// Completes the work that has ended by now. The methods below require this call before them.
+    /// Completes the work that is due by now. Must be called before any of the methods below.
     fn advance(&mut self, _now: Time) {}
     /// Admits a request and executes it.
     fn respond(&mut self, context: &mut VendorContext<'_>) -> VendorResponse;
-    /// All objects, in the order of their creation.
-    fn things(&self) -> Vec<FakeCloudObject>;
-    /// The servers for which machines run, if there is a host for them.
+    /// Returns all objects, in the order of their creation.
+    fn cloud_objects(&self) -> Vec<FakeCloudObject>;
+    /// Returns the servers for which machines are run, if a host for them is available.
     fn machines(&self) -> Vec<SimulatedMachine> {
         Vec::new()
     }
-    /// The complete state of the company's network and its machine, if the account has them.
+    /// Returns the complete state of the company's network and its machine, if the account has them.
     fn company_objects(&self) -> serde_json::Value {
         serde_json::Value::Null
     }
@@ -46,7 +46,7 @@ impl dyn VendorModel {
         self
     }
 
-    pub(crate) fn answer(
+    pub(crate) fn handle_request(
         &mut self,
         now: Time,
         request: &VendorRequest,
@@ -78,18 +78,18 @@ impl FakeCloudObject {
     }
 }
 
-/// Makes the model of a vendor's API.
+/// Creates the model of a vendor's API.
 type NewModel = fn(&FakeCloudSettings, ScaledCalendar) -> Box<dyn VendorModel>;
 
 /// How one vendor's API is served.
 pub(crate) struct ServedApi {
-    /// The API's version, with which every path begins. The server removes it.
+    /// The API version that prefixes every path. The server strips it.
     pub(crate) version: &'static str,
-    /// The path of an endpoint. Some clients add the version themselves.
+    /// The path of the endpoint URL. It omits the version if the vendor's clients add that themselves.
     pub(crate) base: &'static str,
-    /// Shell variables for the vendor's clients, from an endpoint and a token.
+    /// Returns the shell variables for the vendor's clients, given an endpoint and a token.
     pub(crate) exports: fn(&str, &str) -> String,
-    /// Makes the model.
+    /// Creates the model.
     pub(crate) model: NewModel,
 }
 
@@ -100,15 +100,15 @@ pub(crate) fn new_vendor_model(
     (settings.vendor.api().model)(settings, calendar)
 }
 
-/// What the client gets.
+/// What the client receives for a request.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum ResponseDelivery {
-    /// An answer.
-    Answered(VendorResponse),
-    /// A closed connection.
+    /// A response.
+    Response(VendorResponse),
+    /// The connection is closed without a response.
     Cut,
-    /// Nothing, for a long time.
-    Silence,
+    /// No response arrives for a long time.
+    NoResponse,
 }
 
 /// Changes the body of a successful response to a request for a path.
@@ -118,7 +118,7 @@ pub(crate) struct FakeCloudModel {
     seed: Seed,
     pub(crate) vendor: Box<dyn VendorModel>,
     pub(crate) faults: VendorFaults,
-    repeats: BTreeMap<u64, u64>,
+    request_counts: BTreeMap<u64, u64>,
     pub(crate) requests: Vec<LoggedRequest>,
     pub(crate) edit: Option<ResponseEdit>,
 }
@@ -129,68 +129,75 @@ impl FakeCloudModel {
             seed,
             vendor,
             faults,
-            repeats: BTreeMap::new(),
+            request_counts: BTreeMap::new(),
             requests: Vec::new(),
             edit: None,
         }
     }
 
-    /// The time that a request or its answer needs on the network.
+    /// Returns the one-way network latency for a request or its response.
     pub(crate) fn travel_time(&mut self, request: &VendorRequest) -> Span {
-        let what = hash_name(&request.method) ^ mix(hash_name(&request.path));
-        let nth = self.repeats.entry(what).or_insert(0);
+        let request_hash = hash_name(&request.method) ^ mix(hash_name(&request.path));
+        let nth = self.request_counts.entry(request_hash).or_insert(0);
         *nth += 1;
-        let mut rng = self.seed.stream_of(mix(what) ^ *nth, "travel");
+        let mut rng = self.seed.stream_of(mix(request_hash) ^ *nth, "travel");
         Span(self.vendor.account().profile.request.draw(&mut rng).0 / 2)
     }
 
-    /// Carries out a request, as far as the faults allow.
+    /// Executes a request as far as the faults allow, and logs it.
     pub(crate) fn receive(&mut self, now: Time, request: &VendorRequest) -> ResponseDelivery {
-        let (fate, ended) = self.decide(now, request);
+        let (delivery, outcome) = self.decide(now, request);
         self.requests.push(LoggedRequest {
             at: now,
             method: request.method.clone(),
             path: request.path.clone(),
-            ended,
+            outcome,
         });
-        fate
+        delivery
     }
 
-    fn decide(&mut self, now: Time, request: &VendorRequest) -> (ResponseDelivery, LoggedEnd) {
+    fn decide(&mut self, now: Time, request: &VendorRequest) -> (ResponseDelivery, RequestOutcome) {
         let target = VendorFaultTarget {
             method: &request.method,
             path: &request.path,
             ..VendorFaultTarget::default()
         };
         let mut interference = RequestFaults::default();
-        if let Some(outage) = self.faults.strikes(now, VendorFaultVerb::Outage, target) {
+        if let Some(outage) = self.faults.trigger(now, VendorFaultVerb::Outage, target) {
             let Some(status) = outage.status else {
-                return (ResponseDelivery::Silence, LoggedEnd::Ignored);
+                return (ResponseDelivery::NoResponse, RequestOutcome::Ignored);
             };
             interference.failed = Some((status, outage.code.clone()));
         }
         let lost = self.faults.lost_reply(now, target);
         if lost == Some(false) {
-            return (ResponseDelivery::Cut, LoggedEnd::Dropped);
+            return (ResponseDelivery::Cut, RequestOutcome::Dropped);
         }
-        interference.throttled = self.faults.throttled(now, target);
+        interference.throttled = self.faults.throttle_wait(now, target);
         if interference.failed.is_none()
-            && let Some(error) = self.faults.strikes(now, VendorFaultVerb::Error, target)
+            && let Some(error) = self.faults.trigger(now, VendorFaultVerb::Error, target)
         {
             interference.failed = Some((error.status.unwrap_or(500), error.code.clone()));
         }
         let faults = &mut self.faults;
-        let mut answer = self.vendor.answer(now, request, faults, &interference);
-        if let (..300, Some(edit), Some(body)) = (answer.status, &mut self.edit, &mut answer.body) {
+        let mut response = self
+            .vendor
+            .handle_request(now, request, faults, &interference);
+        if let (..300, Some(edit), Some(body)) =
+            (response.status, &mut self.edit, &mut response.body)
+        {
             edit(&request.path, body);
         }
         if lost == Some(true) {
-            return (ResponseDelivery::Cut, LoggedEnd::Unheard(answer.status));
+            return (
+                ResponseDelivery::Cut,
+                RequestOutcome::ResponseLost(response.status),
+            );
         }
-        let status = answer.status;
+        let status = response.status;
         (
-            ResponseDelivery::Answered(answer),
-            LoggedEnd::Answered(status),
+            ResponseDelivery::Response(response),
+            RequestOutcome::Responded(status),
         )
     }
 }

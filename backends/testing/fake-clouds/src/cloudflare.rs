@@ -1,9 +1,9 @@
-//! A model of Cloudflare's API v4 as far as DNS goes: zones and their records.
+//! A model of the DNS part of Cloudflare's API v4: zones and their records.
 //!
-//! Messages and codes are from recorded answers and from reports of its clients' users. An account begins
-//! without zones; `POST /zones` creates one, which is active at once.
+//! Messages and codes come from recorded responses and from reports by users of its clients. An account starts without
+//! zones; `POST /zones` creates one, which is active immediately.
 //!
-//! Missing: proxied records and everything that is not DNS.
+//! Not modeled: proxied records, and everything other than DNS.
 
 mod records;
 mod responses;
@@ -18,7 +18,7 @@ use crate::{FakeCloudObject, FakeCloudSettings};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::Time;
 use records::DnsRecord;
-use responses::{CloudflareRefusal, CloudflareResult, listed, success};
+use responses::{CloudflareRefusal, CloudflareResult, paginate, success};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -41,11 +41,11 @@ struct DnsZone {
 
 pub(crate) struct FakeCloudflare {
     account: FakeAccount,
-    ids: u64,
+    last_id: u64,
     zones: BTreeMap<u64, DnsZone>,
 }
 
-/// Ids are 32 hexadecimal digits.
+/// Formats an ID as 32 hexadecimal digits.
 fn id_text(id: u64) -> String {
     format!("{id:032x}")
 }
@@ -55,7 +55,7 @@ fn id_of(text: &str) -> Option<u64> {
     (id_text(id) == text).then_some(id)
 }
 
-/// The vendor's message for a refused request.
+/// Returns the vendor's error for a denied request.
 fn refusal(denied: DeniedRequest) -> CloudflareRefusal {
     match denied {
         DeniedRequest::MissingToken => CloudflareRefusal::new(400, 6003, "Invalid request headers"),
@@ -75,14 +75,14 @@ impl FakeCloudflare {
     fn new(settings: &FakeCloudSettings, calendar: ScaledCalendar) -> Self {
         Self {
             account: FakeAccount::new(settings, calendar, ProviderKind::Cloudflare),
-            ids: 0,
+            last_id: 0,
             zones: BTreeMap::new(),
         }
     }
 
     fn next_id(&mut self) -> u64 {
-        self.ids += 1;
-        self.ids
+        self.last_id += 1;
+        self.last_id
     }
 
     fn route(&mut self, now: Time, request: &VendorRequest) -> CloudflareResult<VendorResponse> {
@@ -90,14 +90,14 @@ impl FakeCloudflare {
         match (request.method.as_str(), parts.as_slice()) {
             ("GET", ["accounts"]) => {
                 let account = json!({"id": id_text(0), "name": "simulated", "type": "standard"});
-                listed(request, ZONES_PER_PAGE, vec![account])
+                paginate(request, ZONES_PER_PAGE, vec![account])
             }
             ("GET", ["zones"]) => {
                 let name = request.parameter("name");
                 let zones = self.zones.iter();
                 let zones = zones.filter(|(_, zone)| name.is_none_or(|name| zone.name == name));
-                let zones = zones.map(|(id, zone)| zone.shown(*id));
-                listed(request, ZONES_PER_PAGE, zones.collect())
+                let zones = zones.map(|(id, zone)| zone.to_json(*id));
+                paginate(request, ZONES_PER_PAGE, zones.collect())
             }
             ("POST", ["zones"]) => self.create_zone(&request.body),
             (method, ["zones", zone, rest @ ..]) => {
@@ -105,12 +105,12 @@ impl FakeCloudflare {
                 let why = "Invalid zone identifier";
                 let id = known.ok_or_else(|| CloudflareRefusal::new(404, 1001, why))?;
                 match (method, rest) {
-                    ("GET", []) => Ok(success(&self.zones[&id].shown(id))),
+                    ("GET", []) => Ok(success(&self.zones[&id].to_json(id))),
                     ("DELETE", []) => {
                         self.zones.remove(&id);
                         Ok(success(&json!({"id": id_text(id)})))
                     }
-                    (_, ["dns_records", rest @ ..]) => self.on_records(now, request, id, rest),
+                    (_, ["dns_records", rest @ ..]) => self.handle_records(now, request, id, rest),
                     (_, _) => Err(CloudflareRefusal::no_route()),
                 }
             }
@@ -134,19 +134,19 @@ impl FakeCloudflare {
             return Err(CloudflareRefusal::new(400, 1061, why));
         }
         let id = self.next_id();
-        self.account.count("zone", name);
+        self.account.count_creation("zone", name);
         let zone = DnsZone {
             name: name.to_ascii_lowercase(),
             records: BTreeMap::new(),
         };
-        let shown = zone.shown(id);
+        let shown = zone.to_json(id);
         self.zones.insert(id, zone);
         Ok(success(&shown))
     }
 }
 
 impl DnsZone {
-    fn shown(&self, id: u64) -> Value {
+    fn to_json(&self, id: u64) -> Value {
         json!({
             "id": id_text(id),
             "name": self.name,
@@ -168,19 +168,19 @@ impl VendorModel for FakeCloudflare {
         let admitted = self.account.admit(context, context.request.bearer());
         let outcome = admitted.map_err(refusal);
         let outcome = outcome.and_then(|()| self.route(context.now, context.request));
-        let response = outcome.unwrap_or_else(CloudflareRefusal::answer);
+        let response = outcome.unwrap_or_else(CloudflareRefusal::into_response);
         self.account.with_rate_limit(context, response)
     }
 
-    fn things(&self) -> Vec<FakeCloudObject> {
-        let thing = FakeCloudObject::named;
+    fn cloud_objects(&self) -> Vec<FakeCloudObject> {
+        let object = FakeCloudObject::named;
         let mut all = Vec::new();
         for (id, zone) in &self.zones {
-            all.push(thing("zone", *id, &zone.name));
+            all.push(object("zone", *id, &zone.name));
             let records = zone.records.iter();
-            all.extend(records.map(|(id, record)| thing("dns_record", *id, &record.name)));
+            all.extend(records.map(|(id, record)| object("dns_record", *id, &record.name)));
         }
-        all.sort_by_key(|thing| thing.id);
+        all.sort_by_key(|object| object.id);
         all
     }
 }

@@ -1,7 +1,7 @@
 //! A model of CloudRift's API 0.62.0, from its OpenAPI document 0.61.0 and the later release notes.
 //!
-//! The vendor documents no error messages, so those here are our own. The key is a personal one
-//! that belongs to every team. Containers, volumes, reservations and billing are not modeled.
+//! The vendor documents no error messages, so the ones here are invented. The API key is a personal key whose user
+//! belongs to every team. Containers, volumes, reservations and billing are not modeled.
 
 mod catalog;
 mod instances;
@@ -36,7 +36,7 @@ const VERSION: &str = "2026-10-12";
 
 struct FakeCloudRift;
 
-/// Returns the data of a request, which has to follow a supported version.
+/// Returns the `data` of a request, which must have a supported `version`.
 fn data_of(request: &VendorRequest) -> VendorResult<Value> {
     let body: Map<String, Value> = serde_json::from_slice(&request.body).unwrap_or_default();
     if !body.keys().eq(["version", "data"]) {
@@ -80,7 +80,7 @@ impl JsonVendor for FakeCloudRift {
             | "/instances/resume"
             | "/instances/reset"
             | "/instances/terminate" => {
-                instances::act(store, context, &data_of(request)?)?;
+                instances::apply_action(store, context, &data_of(request)?)?;
                 json!({})
             }
             _ => return Err(VendorRefusal::new(404, "not found")),
@@ -95,9 +95,9 @@ impl JsonVendor for FakeCloudRift {
         json!(refusal.message)
     }
 
-    fn thing(&self, object: &JsonObject) -> Option<FakeCloudObject> {
+    fn describe(&self, object: &JsonObject) -> Option<FakeCloudObject> {
         let terminated = matches!(object.text("status"), "Deactivating" | "Inactive");
-        (!terminated).then(|| object.thing("status", "tags"))
+        (!terminated).then(|| object.describe("status", "tags"))
     }
 
     fn machines(&self, store: &JsonStore) -> Vec<SimulatedMachine> {

@@ -1,6 +1,4 @@
-//! TCP connections that the server can close without an answer, for lost replies.
-//!
-//! Knows nothing of HTTP.
+//! TCP connections that the server can close without a response, to simulate lost responses. Independent of HTTP.
 
 use axum::extract::connect_info::Connected;
 use axum::serve::{IncomingStream, Listener};
@@ -18,7 +16,7 @@ use tokio::net::{TcpListener, TcpStream};
 pub(crate) struct ConnectionCutter(Arc<AtomicBool>);
 
 impl ConnectionCutter {
-    /// The next write fails, and that closes the connection.
+    /// Makes the next write fail, which closes the connection.
     pub(crate) fn cut(&self) {
         self.0.store(true, Ordering::Release);
     }
@@ -39,7 +37,7 @@ impl Listener for CuttableListener {
 
     async fn accept(&mut self) -> (CuttableStream, SocketAddr) {
         let (stream, peer) = Listener::accept(&mut self.0).await;
-        // Small answers should be sent at once. If the option fails, they are only slower.
+        // Send small responses immediately. If setting the option fails, they are only slower.
         let _ = stream.set_nodelay(true);
         let cut = Arc::new(AtomicBool::new(false));
         (CuttableStream { stream, cut }, peer)

@@ -1,11 +1,11 @@
 //! A model of DigitalOcean's API v2 as of August 2026.
 //!
-//! Types and limits are from the vendor's OpenAPI document, messages from reports of its clients'
-//! users, and delays from the provider's profile. Whatever takes time is an action, and changes a
-//! droplet at its end. Time passes only with requests.
+//! Types and limits come from the vendor's OpenAPI document, messages from reports by users of its clients, and delays
+//! from the provider's profile. Any slow work is an action, which changes a droplet when it completes. Time advances
+//! only with requests.
 //!
-//! Missing: domains, load balancers, volumes, reserved addresses, snapshots and own images,
-//! backups, autoscale pools, several droplets in one request.
+//! Not modeled: domains, load balancers, volumes, reserved IPs, snapshots and custom images, backups, autoscale pools,
+//! and several droplets in one request.
 
 mod actions;
 mod catalog;
@@ -61,7 +61,7 @@ impl VendorModel for FakeDigitalOcean {
     }
 
     fn advance(&mut self, now: Time) {
-        self.pass(now);
+        self.complete_due_actions(now);
     }
 
     fn respond(&mut self, context: &mut VendorContext<'_>) -> VendorResponse {
@@ -72,8 +72,8 @@ impl VendorModel for FakeDigitalOcean {
         self.account.with_rate_limit(context, response)
     }
 
-    fn things(&self) -> Vec<FakeCloudObject> {
-        self.store.things()
+    fn cloud_objects(&self) -> Vec<FakeCloudObject> {
+        self.store.describe_objects()
     }
 
     fn machines(&self) -> Vec<SimulatedMachine> {

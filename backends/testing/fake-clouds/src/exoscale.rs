@@ -1,8 +1,8 @@
 //! A model of Exoscale's API v2, from the vendor's OpenAPI document and documentation.
 //!
-//! `/v2` is the zone `ch-gva-2`, and `GET /zone` lists an endpoint for each zone. The token is the secret
-//! of every API key. An operation ends before its first poll, even if its instance is still starting or
-//! stopping. The vendor does not document its error messages, so those of this model are assumptions.
+//! `/v2` serves the zone `ch-gva-2`, and `GET /zone` lists an endpoint for each zone. The token is the secret of every
+//! API key. An operation finishes before its first poll, even if its instance is still starting or stopping. The vendor
+//! does not document its error messages, so the messages of this model are assumptions.
 
 mod catalog;
 mod instances;
@@ -52,7 +52,7 @@ struct FakeExoscale {
 struct Scope<'a> {
     kind: &'static str,
     zone: &'a str,
-    /// What contains the collection: a zone, a domain, or nothing.
+    /// The collection's parent: a zone, a domain, or empty.
     parent: &'a str,
     fields: JsonFields,
 }
@@ -62,11 +62,11 @@ impl Scope<'_> {
     fn reference(&self, field: &str) -> VendorResult<String> {
         match self.fields.object(field)? {
             Some(object) => Ok(object.text("id")?.to_owned()),
-            None => self.fields.wrong(field, "is missing"),
+            None => self.fields.reject(field, "is missing"),
         }
     }
 
-    /// Copies the given fields of the request into a body.
+    /// Copies the named fields of the request into `body`.
     fn copy(&self, names: &[&str], body: &mut Value) {
         for name in names {
             if let Some(value) = self.fields.get(name) {
@@ -96,7 +96,7 @@ fn items(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
 }
 
-/// Returns a list in a body, which the API omits until it has an item.
+/// Returns a list in a body for modification, and creates it if necessary: the API omits it until it has an item.
 fn items_mut(list: &mut Value) -> &mut Vec<Value> {
     if list.is_null() {
         *list = json!([]);
@@ -120,7 +120,7 @@ impl FakeExoscale {
         let zone = zone.map_or("ch-gva-2", |it| it.0);
         let method = request.method.as_str();
         let parts: Vec<&str> = request.path.split(['/', ':']).skip(1).collect();
-        let (kind, many, parent, rest) = match parts.as_slice() {
+        let (kind, plural, parent, rest) = match parts.as_slice() {
             [INSTANCE, rest @ ..] => (INSTANCE, "instances", zone, rest),
             [NETWORK, rest @ ..] => (NETWORK, "private-networks", zone, rest),
             [VOLUME, rest @ ..] => (VOLUME, "block-storage-volumes", zone, rest),
@@ -142,16 +142,16 @@ impl FakeExoscale {
             fields,
         };
         let id = JsonStore::uuid((1 << 32) + self.operations.len() as u64);
-        let changed = match (method, rest) {
-            ("GET", []) => return Ok(json!({many: objects::list(store, context.now, &scope)})),
+        let changed_id = match (method, rest) {
+            ("GET", []) => return Ok(json!({plural: objects::list(store, context.now, &scope)})),
             ("GET", [object]) => return Ok(find(store, kind, parent, object)?.body.clone()),
             ("POST", []) if kind == INSTANCE => instances::create(store, context, &scope)?,
             ("POST", []) => objects::create(store, context, &scope)?,
             (_, [object, rest @ ..]) => {
                 let found = find(store, kind, parent, object)?;
                 match (method, kind, rest) {
-                    ("PUT", INSTANCE, [verb]) => instances::power(found, context, verb)?,
-                    ("PUT", _, [verb]) => instances::link(store, &scope, object, verb)?,
+                    ("PUT", INSTANCE, [verb]) => instances::set_power(found, context, verb)?,
+                    ("PUT", _, [verb]) => instances::attach_or_detach(store, &scope, object, verb)?,
                     ("PUT", INSTANCE | NETWORK | VOLUME | RECORD, []) => {
                         scope.copy(&["name", "labels", "content", "ttl"], &mut found.body);
                     }
@@ -167,7 +167,7 @@ impl FakeExoscale {
             _ => return Err(not_found()),
         };
         let operation =
-            |state: &str| json!({"id": id, "state": state, "reference": {"id": changed}});
+            |state: &str| json!({"id": id, "state": state, "reference": {"id": changed_id}});
         self.operations.insert(id.clone(), operation("success"));
         Ok(operation("pending"))
     }
@@ -217,13 +217,13 @@ impl JsonVendor for FakeExoscale {
     }
 
     /// The security groups of an instance are shown among its labels.
-    fn thing(&self, object: &JsonObject) -> Option<FakeCloudObject> {
-        let mut thing = object.thing("state", "labels");
+    fn describe(&self, object: &JsonObject) -> Option<FakeCloudObject> {
+        let mut description = object.describe("state", "labels");
         for group in items(&object.body["security-groups"]) {
             let id = group["id"].as_str()?.to_owned();
-            thing.labels.insert(id, GROUP.to_owned());
+            description.labels.insert(id, GROUP.to_owned());
         }
-        Some(thing)
+        Some(description)
     }
 
     fn machines(&self, store: &JsonStore) -> Vec<SimulatedMachine> {

@@ -1,7 +1,7 @@
-//! The faults of a fake cloud, as files and requests describe them: those of scenarios, and some
-//! that only exist for HTTP requests.
+//! The faults of a fake cloud, as files and control requests describe them. They include the provider faults of
+//! scenarios, and some that only apply to HTTP requests.
 //!
-//! Knows no vendor. `active.rs` decides which request a fault strikes.
+//! Does not know any vendor. `active.rs` decides which requests a fault affects.
 
 mod active;
 #[cfg(test)]
@@ -34,7 +34,7 @@ pub struct VendorFault {
     pub verb: VendorFaultVerb,
     /// Only for machines in this place.
     #[serde(default, rename = "where")]
-    pub place: VendorFaultPlace,
+    pub location: VendorFaultPlace,
     /// Only for these requests.
     #[serde(default)]
     pub requests: VendorFaultRequests,
@@ -43,7 +43,7 @@ pub struct VendorFault {
     pub at: Duration,
     /// How long it lasts; by default until it is removed.
     #[serde(default, rename = "for", skip_serializing_if = "Option::is_none")]
-    pub lasts: Option<Duration>,
+    pub duration: Option<Duration>,
     /// The probability that the fault occurs; by default it always does.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub share: Option<Percent>,
@@ -75,15 +75,15 @@ pub struct VendorFault {
 }
 
 impl VendorFault {
-    /// A fault that always strikes, everywhere, until it is removed.
+    /// Creates a fault that affects every request in every location until it is removed.
     #[must_use]
     pub fn new(verb: VendorFaultVerb) -> Self {
         Self {
             verb,
-            place: VendorFaultPlace::default(),
+            location: VendorFaultPlace::default(),
             requests: VendorFaultRequests::default(),
             at: Duration::default(),
-            lasts: None,
+            duration: None,
             share: None,
             times: None,
             rate: None,
@@ -165,12 +165,12 @@ pub struct VendorFaultRequests {
 /// Reads faults from YAML or JSON.
 ///
 /// # Errors
-/// All mistakes, in the order of the text.
+/// Returns all errors, in the order of the text.
 pub fn read(bytes: &[u8]) -> Result<Vec<VendorFault>, Vec<Diagnostic>> {
     document::read::<VendorFaultFile>(bytes, &[]).map(|document| document.value.faults)
 }
 
-/// The id of a fault, given by the server.
+/// The ID of a fault, assigned by the server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct VendorFaultId(pub u32);

@@ -1,6 +1,6 @@
 //! The fields of a request's body, validated as they are read.
 //!
-//! Unknown fields are ignored, as the vendors do. The vendor's model writes the error messages.
+//! Unknown fields are ignored, as they are by the real vendors. Each vendor's model writes the error messages.
 
 use crate::wire::{VendorRefusal, VendorResult};
 use ipnet::Ipv4Net;
@@ -31,10 +31,10 @@ impl<E: FieldErrors> RequestFields<E> {
             Ok(Value::Object(map)) => map,
             Ok(_) | Err(_) => return Err(E::malformed()),
         };
-        Ok(Self::within(map, String::new()))
+        Ok(Self::with_prefix(map, String::new()))
     }
 
-    fn within(map: Map<String, Value>, prefix: String) -> Self {
+    fn with_prefix(map: Map<String, Value>, prefix: String) -> Self {
         Self {
             map,
             prefix,
@@ -42,28 +42,27 @@ impl<E: FieldErrors> RequestFields<E> {
         }
     }
 
-    /// The field's path, for messages.
-    pub(crate) fn full(&self, name: &str) -> String {
+    pub(crate) fn field_path(&self, name: &str) -> String {
         format!("{}{name}", self.prefix)
     }
 
-    pub(crate) fn wrong<T>(&self, name: &str, why: &str) -> VendorResult<T> {
-        Err(E::invalid(&self.full(name), why))
+    pub(crate) fn reject<T>(&self, name: &str, why: &str) -> VendorResult<T> {
+        Err(E::invalid(&self.field_path(name), why))
     }
 
-    /// `None` if the field is missing or null.
+    /// Returns `None` if the field is missing or null.
     pub(crate) fn get(&self, name: &str) -> Option<&Value> {
         self.map.get(name).filter(|value| !value.is_null())
     }
 
-    fn must<T>(&self, name: &str, found: Option<T>) -> VendorResult<T> {
-        found.map_or_else(|| self.wrong(name, "is missing"), Ok)
+    fn require<T>(&self, name: &str, found: Option<T>) -> VendorResult<T> {
+        found.map_or_else(|| self.reject(name, "is missing"), Ok)
     }
 
-    fn typed<'a, T>(
+    fn get_as<'a, T>(
         &'a self,
         name: &str,
-        what: &str,
+        type_error: &str,
         read: impl Fn(&'a Value) -> Option<T>,
     ) -> VendorResult<Option<T>> {
         let Some(value) = self.get(name) else {
@@ -71,41 +70,40 @@ impl<E: FieldErrors> RequestFields<E> {
         };
         match read(value) {
             Some(read) => Ok(Some(read)),
-            None => self.wrong(name, what),
+            None => self.reject(name, type_error),
         }
     }
 
     pub(crate) fn maybe_text(&self, name: &str) -> VendorResult<Option<&str>> {
-        self.typed(name, "must be a string", Value::as_str)
+        self.get_as(name, "must be a string", Value::as_str)
     }
 
     pub(crate) fn text(&self, name: &str) -> VendorResult<&str> {
         self.maybe_text(name)
-            .and_then(|found| self.must(name, found))
+            .and_then(|found| self.require(name, found))
     }
 
     pub(crate) fn maybe_number(&self, name: &str) -> VendorResult<Option<u64>> {
-        self.typed(name, "must be an integer", Value::as_u64)
+        self.get_as(name, "must be an integer", Value::as_u64)
     }
 
     pub(crate) fn number(&self, name: &str) -> VendorResult<u64> {
         self.maybe_number(name)
-            .and_then(|found| self.must(name, found))
+            .and_then(|found| self.require(name, found))
     }
 
     pub(crate) fn flag(&self, name: &str, default: bool) -> VendorResult<bool> {
-        let found = self.typed(name, "must be a boolean", Value::as_bool)?;
+        let found = self.get_as(name, "must be a boolean", Value::as_bool)?;
         Ok(found.unwrap_or(default))
     }
 
     pub(crate) fn list(&self, name: &str) -> VendorResult<&[Value]> {
-        let found = self.typed(name, "must be an array", Value::as_array)?;
+        let found = self.get_as(name, "must be an array", Value::as_array)?;
         Ok(found.map_or(&[], Vec::as_slice))
     }
 
-    /// A required array.
-    pub(crate) fn given_list(&self, name: &str) -> VendorResult<&[Value]> {
-        self.must(name, self.get(name))?;
+    pub(crate) fn required_list(&self, name: &str) -> VendorResult<&[Value]> {
+        self.require(name, self.get(name))?;
         self.list(name)
     }
 
@@ -113,7 +111,7 @@ impl<E: FieldErrors> RequestFields<E> {
         let each = self.list(name)?.iter().map(|value| {
             value
                 .as_u64()
-                .map_or_else(|| self.wrong(name, "must hold integers"), Ok)
+                .map_or_else(|| self.reject(name, "must hold integers"), Ok)
         });
         each.collect()
     }
@@ -121,24 +119,24 @@ impl<E: FieldErrors> RequestFields<E> {
     pub(crate) fn texts(&self, name: &str) -> VendorResult<Vec<String>> {
         let each = self.list(name)?.iter().map(|value| match value.as_str() {
             Some(text) => Ok(text.to_owned()),
-            None => self.wrong(name, "must hold strings"),
+            None => self.reject(name, "must hold strings"),
         });
         each.collect()
     }
 
     pub(crate) fn object(&self, name: &str) -> VendorResult<Option<Self>> {
-        let found = self.typed(name, "must be an object", Value::as_object)?;
-        Ok(found.map(|map| Self::within(map.clone(), format!("{}.", self.full(name)))))
+        let found = self.get_as(name, "must be an object", Value::as_object)?;
+        Ok(found.map(|map| Self::with_prefix(map.clone(), format!("{}.", self.field_path(name)))))
     }
 
     pub(crate) fn objects(&self, name: &str) -> VendorResult<Vec<Self>> {
         let each = self.list(name)?.iter().enumerate();
-        let each = each.map(|(at, value)| match value {
+        let each = each.map(|(index, value)| match value {
             Value::Object(map) => {
-                let prefix = format!("{}.{at}.", self.full(name));
-                Ok(Self::within(map.clone(), prefix))
+                let prefix = format!("{}.{index}.", self.field_path(name));
+                Ok(Self::with_prefix(map.clone(), prefix))
             }
-            _ => self.wrong(name, "must hold objects"),
+            _ => self.reject(name, "must hold objects"),
         });
         each.collect()
     }
@@ -149,7 +147,7 @@ impl<E: FieldErrors> RequestFields<E> {
         };
         match text.parse() {
             Ok(address) => Ok(Some(address)),
-            Err(_) => self.wrong(name, "must be an IPv4 address"),
+            Err(_) => self.reject(name, "must be an IPv4 address"),
         }
     }
 
@@ -158,35 +156,35 @@ impl<E: FieldErrors> RequestFields<E> {
             return Ok(None);
         };
         let Ok(block) = text.parse::<Ipv4Net>() else {
-            return self.wrong(name, "must be an IPv4 network in CIDR notation");
+            return self.reject(name, "must be an IPv4 network in CIDR notation");
         };
         if block.trunc() != block {
             let why = format!(
                 "{block} is not the start of the cidr block {}",
                 block.trunc()
             );
-            return self.wrong(name, &why);
+            return self.reject(name, &why);
         }
         Ok(Some(block))
     }
 
     pub(crate) fn block(&self, name: &str) -> VendorResult<Ipv4Net> {
         self.maybe_block(name)
-            .and_then(|found| self.must(name, found))
+            .and_then(|found| self.require(name, found))
     }
 
-    /// A name of up to `longest` characters, with any characters.
-    pub(crate) fn name(&self, longest: usize) -> VendorResult<String> {
+    /// Reads the field `name`, which must have 1 to `max_length` characters of any kind.
+    pub(crate) fn name(&self, max_length: usize) -> VendorResult<String> {
         let name = self.text("name")?;
-        if name.is_empty() || name.chars().count() > longest {
-            let why = format!("must have 1 to {longest} characters");
-            return self.wrong("name", &why);
+        if name.is_empty() || name.chars().count() > max_length {
+            let why = format!("must have 1 to {max_length} characters");
+            return self.reject("name", &why);
         }
         Ok(name.to_owned())
     }
 }
 
-/// Whether a text is a port or a range like `1024-5000`.
+/// Returns whether `text` is a port or a range like `1024-5000`.
 pub(crate) fn is_port_range(text: &str) -> bool {
     let (low, high) = text.split_once('-').unwrap_or((text, text));
     match (low.parse::<u16>(), high.parse::<u16>()) {

@@ -1,14 +1,13 @@
 //! A model of Google's Compute Engine API v1 as of November 2026, for one project with any name.
 //!
-//! Fields and patterns are from the vendor's discovery document, errors from reports of its clients'
-//! users, and delays from the provider's profile. Every change is an operation: it goes on after the
-//! answer, and only its end tells whether there was quota and room. A request with the id of an earlier
-//! one gets that one's operation.
+//! Fields and patterns are from the vendor's discovery document, errors from reports by users of its clients, and
+//! delays from the provider's profile. Every change is an operation that continues after the response; a lack of quota
+//! or capacity only shows in its result. A request that repeats an earlier request's ID gets that request's operation.
 //!
 //! The only other project is the host of the company's Shared VPC: see `company.rs`.
 //!
-//! Missing: disks and addresses of their own, routes, instance groups, load balancers, snapshots, own
-//! images, IAM.
+//! Not modelled: standalone disks and addresses, routes, instance groups, load balancers, snapshots, custom images,
+//! IAM.
 
 mod catalog;
 mod change;
@@ -52,7 +51,7 @@ pub(crate) const API: ServedApi = ServedApi {
 pub(crate) struct FakeGoogle {
     account: FakeAccount,
     store: GoogleStore,
-    /// What the OAuth server gives.
+    /// The access token that the OAuth server issues.
     token: String,
     /// The project is a service project of the company's Shared VPC.
     has_shared_vpc: bool,
@@ -82,18 +81,18 @@ impl VendorModel for FakeGoogle {
         &self.account
     }
 
-    fn holds(&self, now: Time, request: &VendorRequest) -> Span {
-        self.waits_for(now, request)
+    fn queue_time(&self, now: Time, request: &VendorRequest) -> Span {
+        self.wait_time(now, request)
     }
 
     fn advance(&mut self, now: Time) {
-        self.pass(now);
+        self.complete_operations(now);
     }
 
-    /// No header tells a client the limit.
+    /// The response has no rate limit headers.
     fn respond(&mut self, context: &mut VendorContext<'_>) -> VendorResponse {
         if context.request.path == "/token" {
-            return self.give_token(context.request);
+            return self.issue_token(context.request);
         }
         let admitted = self.account.admit(context, context.request.bearer());
         let outcome = admitted.map_err(refusal::denied);
@@ -101,8 +100,8 @@ impl VendorModel for FakeGoogle {
         outcome.unwrap_or_else(refusal::response)
     }
 
-    fn things(&self) -> Vec<FakeCloudObject> {
-        self.store.things()
+    fn cloud_objects(&self) -> Vec<FakeCloudObject> {
+        self.store.describe_objects()
     }
 
     fn machines(&self) -> Vec<SimulatedMachine> {

@@ -1,11 +1,11 @@
 //! A model of Hetzner Cloud's API as of October 2026.
 //!
-//! Types, error codes and limits are from the API reference, and delays from the provider's
-//! profile. A request changes objects at once; whatever takes time is an action, which changes them
-//! again at its end. Time passes only with requests.
+//! Types, error codes and limits are from the API reference, and delays from the provider's profile. A request changes
+//! objects immediately. Work that takes time is an action, which changes the objects again when it finishes. Time
+//! advances only with requests.
 //!
-//! Missing: changes of volumes, load balancers, floating IPs, certificates, zones, own images, rescue
-//! systems, metrics.
+//! Not modelled: changes of volumes, load balancers, floating IPs, certificates, zones, custom images, rescue systems,
+//! metrics.
 
 mod actions;
 mod addresses;
@@ -67,11 +67,11 @@ impl VendorModel for FakeHetzner {
     }
 
     fn advance(&mut self, now: Time) {
-        self.pass(now);
+        self.process_due_events(now);
     }
 
     fn respond(&mut self, context: &mut VendorContext<'_>) -> VendorResponse {
-        let admitted = if route::known(&context.request.path) {
+        let admitted = if route::is_known_path(&context.request.path) {
             let admitted = self.account.admit(context, context.request.bearer());
             admitted.map_err(refusal::denied)
         } else {
@@ -82,8 +82,8 @@ impl VendorModel for FakeHetzner {
         self.account.with_rate_limit(context, response)
     }
 
-    fn things(&self) -> Vec<FakeCloudObject> {
-        self.store.things()
+    fn cloud_objects(&self) -> Vec<FakeCloudObject> {
+        self.store.describe_objects()
     }
 
     fn machines(&self) -> Vec<SimulatedMachine> {

@@ -1,6 +1,6 @@
 //! The common parts of models that store each object as the JSON that their API returns.
 //!
-//! A vendor implements [`JsonVendor`]. This module admits its requests and advances its objects in time.
+//! A vendor implements [`JsonVendor`]. This module admits requests, and applies pending changes as time passes.
 
 use crate::account::{DeniedRequest, FakeAccount, MachineShortage, VendorContext};
 use crate::clock::ScaledCalendar;
@@ -44,18 +44,18 @@ fn denied(cause: DeniedRequest, login_status: u16) -> VendorRefusal {
 #[derive(Debug, Clone)]
 pub(crate) struct JsonObject {
     pub(crate) kind: &'static str,
-    /// Unique among all kinds.
+    /// A sequence number, unique across all kinds.
     pub(crate) number: u64,
     /// The ID in the API. It is a UUID, unless the vendor replaces it.
     pub(crate) id: String,
     pub(crate) name: String,
-    /// What the API returns.
+    /// The JSON that the API returns.
     pub(crate) body: Value,
-    /// What the API does not return.
+    /// Internal state that the API does not return.
     pub(crate) hidden: Value,
     /// Lists show the object from this time on.
-    pub(crate) listed: Time,
-    /// At this time, these fields replace those of the body. Null deletes the object.
+    pub(crate) listed_from: Time,
+    /// A scheduled change: its time, and the fields to replace in the body. `Null` instead deletes the object.
     pub(crate) pending: Option<(Time, Value)>,
 }
 
@@ -65,11 +65,11 @@ impl JsonObject {
         self.body[field].as_str().unwrap_or_default()
     }
 
-    /// Describes the object for tests, given the names of its fields for the state and the labels.
-    pub(crate) fn thing(&self, state: &str, labels: &str) -> FakeCloudObject {
+    /// Describes the object for tests, given the names of the body's fields for the state and the labels.
+    pub(crate) fn describe(&self, state_field: &str, labels_field: &str) -> FakeCloudObject {
         FakeCloudObject {
-            labels: serde_json::from_value(self.body[labels].clone()).unwrap_or_default(),
-            state: self.text(state).to_owned(),
+            labels: serde_json::from_value(self.body[labels_field].clone()).unwrap_or_default(),
+            state: self.text(state_field).to_owned(),
             user_data: self.hidden["user_data"].as_str().map(str::to_owned),
             ..FakeCloudObject::named(self.kind, self.number, &self.name)
         }
@@ -85,7 +85,6 @@ pub(crate) struct JsonStore {
 }
 
 impl JsonStore {
-    /// Returns the UUID for a number.
     pub(crate) fn uuid(number: u64) -> String {
         format!("0b1ec700-0000-4000-8000-{number:012x}")
     }
@@ -101,7 +100,7 @@ impl JsonStore {
         self.count += 1;
         let id = Self::uuid(self.count);
         body["id"] = id.as_str().into();
-        let listed = self.account.register(context, kind, name);
+        let listed_from = self.account.register(context, kind, name);
         self.objects.push(JsonObject {
             kind,
             number: self.count,
@@ -109,7 +108,7 @@ impl JsonStore {
             name: name.to_owned(),
             body,
             hidden: Value::Null,
-            listed,
+            listed_from,
             pending: None,
         });
         self.objects.last_mut().expect("it was just added")
@@ -125,7 +124,7 @@ impl JsonStore {
         now: Time,
         kind: &'a str,
     ) -> impl Iterator<Item = &'a JsonObject> {
-        self.all(kind).filter(move |it| it.listed <= now)
+        self.all(kind).filter(move |it| it.listed_from <= now)
     }
 
     fn position(&self, kind: &str, id: &str) -> VendorResult<usize> {
@@ -148,14 +147,14 @@ impl JsonStore {
         Ok(self.objects.remove(position))
     }
 
-    /// Applies quotas and faults to a new machine, in an account that has `have` machines. Returns
-    /// when its build ends, and whether it succeeds.
+    /// Applies quotas and faults to a new machine, in an account that already has `machine_count` machines. Returns
+    /// when the build finishes, and whether it succeeds.
     pub(crate) fn build(
         &self,
         context: &mut VendorContext<'_>,
         [region, zone, machine_type]: [&str; 3],
         name: &str,
-        have: usize,
+        machine_count: usize,
     ) -> Result<(Time, bool), MachineShortage> {
         let target = VendorFaultTarget {
             region,
@@ -163,11 +162,11 @@ impl JsonStore {
             machine_type,
             ..context.target()
         };
-        if let Some(shortage) = self.account.shortage(context, target, have as u32) {
+        if let Some(shortage) = self.account.shortage(context, target, machine_count as u32) {
             return Err(shortage);
         }
-        let (lasts, succeeds) = self.account.build_time(context, target, "machine", name);
-        Ok((context.now + lasts, succeeds))
+        let (duration, succeeds) = self.account.build_time(context, target, "machine", name);
+        Ok((context.now + duration, succeeds))
     }
 
     /// Applies the pending changes that are due, and returns the objects that they delete.
@@ -192,9 +191,9 @@ impl JsonStore {
     }
 }
 
-/// The vendor's own part of a model.
+/// The vendor-specific part of a model.
 pub(crate) trait JsonVendor: Send {
-    /// Returns the token that a request has or proves, which has to equal [`FakeAccount::token`].
+    /// Returns the token that a request carries or proves by its signature. It must equal [`FakeAccount::token`].
     fn token(&self, account: &FakeAccount, now: Time, request: &VendorRequest) -> Option<String>;
 
     /// Returns the status for missing or wrong credentials.
@@ -211,14 +210,14 @@ pub(crate) trait JsonVendor: Send {
 
     fn error_body(&self, refusal: &VendorRefusal) -> Value;
 
-    /// Describes an object for tests; `None` leaves it out.
-    fn thing(&self, object: &JsonObject) -> Option<FakeCloudObject>;
+    /// Describes an object for tests, or returns `None` to omit it.
+    fn describe(&self, object: &JsonObject) -> Option<FakeCloudObject>;
 
     /// See [`VendorModel::machines`].
     fn machines(&self, store: &JsonStore) -> Vec<SimulatedMachine>;
 
     /// Cleans up after a pending deletion has completed.
-    fn deleted(&mut self, _store: &mut JsonStore, _object: &JsonObject) {}
+    fn on_deleted(&mut self, _store: &mut JsonStore, _object: &JsonObject) {}
 
     /// See [`VendorModel::path_of`].
     fn path_of(&self, _request: &VendorRequest) -> Option<String> {
@@ -257,7 +256,7 @@ impl VendorModel for JsonCloud {
 
     fn advance(&mut self, now: Time) {
         for object in self.store.advance(now) {
-            self.vendor.deleted(&mut self.store, &object);
+            self.vendor.on_deleted(&mut self.store, &object);
         }
     }
 
@@ -279,9 +278,9 @@ impl VendorModel for JsonCloud {
         })
     }
 
-    fn things(&self) -> Vec<FakeCloudObject> {
+    fn cloud_objects(&self) -> Vec<FakeCloudObject> {
         let objects = self.store.objects.iter();
-        objects.filter_map(|it| self.vendor.thing(it)).collect()
+        objects.filter_map(|it| self.vendor.describe(it)).collect()
     }
 
     fn machines(&self) -> Vec<SimulatedMachine> {

@@ -1,11 +1,11 @@
 //! Fake clouds: local servers that speak the vendors' APIs, for tests and rehearsals.
 //!
-//! Adapters and the vendors' own clients use them as they use the real clouds. Their delays come
-//! from the profiles of [`quorate_world::cloud`], their answers follow the vendors' documentation.
-//! Each vendor's model is a state machine without a clock; this crate adds a socket, a clock of any
-//! speed, and faults with the names that scenarios use.
+//! Adapters and the vendors' own clients use them like the real clouds. Delays come from the profiles in
+//! [`quorate_world::cloud`], and responses follow the vendors' documentation. Each vendor's model is a state machine
+//! without a clock; this crate adds a socket, a clock of adjustable speed, and faults with the names that scenarios
+//! use.
 //!
-//! They prove nothing about the vendors: only documented behaviour is modelled.
+//! The fakes prove nothing about the real vendors: only documented behaviour is modelled.
 
 mod account;
 mod aws;
@@ -47,36 +47,35 @@ use std::net::Ipv4Addr;
 /// The settings of a fake cloud.
 #[derive(Debug, Clone, PartialEq)]
 pub struct FakeCloudSettings {
-    /// The vendor whose API it speaks.
+    /// The vendor whose API is served.
     pub vendor: CloudVendor,
-    /// The only valid token; without it, any token is valid.
+    /// The only valid token. With `None`, any token is valid.
     pub token: Option<String>,
-    /// How many times faster than real time it runs.
+    /// How many times faster than real time the clock runs.
     pub speed: f64,
     /// The seed of all random choices, such as delays and losses.
     pub seed: u64,
-    /// How many requests are allowed at once, and the time until one more is; by default the
-    /// vendor's own limit.
-    pub limit: Option<(u32, Span)>,
-    /// The maximum number of machines; by default none.
-    pub machines: Option<u32>,
+    /// The burst of allowed requests, and the interval after which one more is allowed; by default the vendor's limit.
+    pub rate_limit: Option<(u32, Span)>,
+    /// The maximum number of machines; by default unlimited.
+    pub machine_quota: Option<u32>,
     /// Whether an AWS account is on the Free plan, which allows only some instance types.
     pub free_plan: bool,
     /// Whether an account at AWS, Azure or Google Cloud has a company's network, with NAT and a machine in it.
     pub existing_network: bool,
     /// Whether such an account enforces the policies of the vendor's reference landing zone.
     pub landing_zone: bool,
-    /// The most regions that an AWS account has; by default all that are simulated.
+    /// The maximum number of regions of an AWS account; by default all simulated regions.
     pub regions: usize,
-    /// Where the public addresses of machines come from. By default they are on loopback, so that
-    /// nobody reaches another host by them.
+    /// The range of the machines' public addresses. By default it is on loopback, so that these addresses never reach
+    /// another host.
     pub addresses: Ipv4Net,
     /// Faults that are active from the start.
     pub faults: Vec<VendorFault>,
 }
 
 impl FakeCloudSettings {
-    /// The vendor's defaults, in real time.
+    /// Returns the vendor's default settings, with a clock that runs in real time.
     #[must_use]
     pub fn new(vendor: CloudVendor) -> Self {
         Self {
@@ -84,8 +83,8 @@ impl FakeCloudSettings {
             token: None,
             speed: 1.0,
             seed: 1,
-            limit: None,
-            machines: None,
+            rate_limit: None,
+            machine_quota: None,
             free_plan: false,
             existing_network: false,
             landing_zone: false,
@@ -96,7 +95,7 @@ impl FakeCloudSettings {
     }
 }
 
-/// The vendors. [`serve`] refuses those without a model.
+/// The vendors whose APIs [`serve`] simulates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CloudVendor {
     /// Hetzner Cloud, as of October 2026.
@@ -124,19 +123,18 @@ pub enum CloudVendor {
 }
 
 impl CloudVendor {
-    /// Its own part of loopback: the machines of two vendors have different addresses.
+    /// The vendor's own part of the loopback range, so that machines of different vendors have different addresses.
     fn loopback(self) -> Ipv4Net {
         Ipv4Net::new_assert(Ipv4Addr::new(127, 16 + self as u8, 0, 0), 16)
     }
 
-    /// Its own part of the range for benchmarks (RFC 2544), which is not routed on the Internet: public
-    /// addresses for machines on one computer.
+    /// The vendor's own part of the benchmarking range (RFC 2544), which is not routed on the Internet. It provides
+    /// public addresses for machines that run on one computer.
     #[must_use]
     pub fn machine_addresses(self) -> Ipv4Net {
         Ipv4Net::new_assert(Ipv4Addr::new(198, 18, 16 * (1 + self as u8), 0), 20)
     }
 
-    /// What its module says about its API.
     fn api(self) -> cloud::ServedApi {
         match self {
             Self::Hetzner => hetzner::API,
@@ -157,15 +155,15 @@ impl CloudVendor {
 /// An object in a fake cloud.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FakeCloudObject {
-    /// The vendor's word in the singular: `server`, `network`.
+    /// The vendor's name for the kind, in the singular, such as `server` or `network`.
     pub kind: String,
-    /// The vendor's id; for vendors with UUIDs, the number from which the UUID is derived.
+    /// The vendor's ID; for vendors with UUIDs, the number from which the UUID is derived.
     pub id: u64,
     /// The name at the vendor.
     pub name: String,
-    /// Its labels or tags.
+    /// The object's labels or tags.
     pub labels: BTreeMap<String, String>,
-    /// The vendor's word for its state; empty for objects without one.
+    /// The vendor's name for the object's state; empty if the object has no state.
     pub state: String,
     /// Addresses in private networks.
     pub private: Vec<Ipv4Addr>,
@@ -180,21 +178,21 @@ pub struct LoggedRequest {
     pub at: Time,
     /// `GET`, `POST`, ...
     pub method: String,
-    /// Without the API's version and the query.
+    /// The path, without the API's version and the query.
     pub path: String,
-    /// How it ended.
-    pub ended: LoggedEnd,
+    /// What happened to the request.
+    pub outcome: RequestOutcome,
 }
 
-/// How a request ended.
+/// The outcome of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum LoggedEnd {
-    /// Answered with this status.
-    Answered(u16),
-    /// Carried out with this status, but the answer was lost.
-    Unheard(u16),
-    /// Not carried out; the connection was closed.
+pub enum RequestOutcome {
+    /// The server responded with this status.
+    Responded(u16),
+    /// The request was executed with this status, but the response was lost.
+    ResponseLost(u16),
+    /// The request was not executed, and the connection was closed.
     Dropped,
-    /// Not carried out and not answered.
+    /// The request was not executed, and got no response.
     Ignored,
 }

@@ -1,7 +1,7 @@
-//! Machines behind a simulated cloud. A [`MachineHost`] starts one for each server that the vendor's model
-//! has, and stops it when the server is gone.
+//! The machines behind a simulated cloud. A [`MachineHost`] starts a machine for each server in the vendor's model, and
+//! stops the machine when the server is deleted.
 //!
-//! Knows neither the vendors nor a hypervisor. Power actions of the API do not reach the machines.
+//! Knows neither the vendors nor a hypervisor. The API's power actions do not affect the machines.
 
 use crate::FakeCloudObject;
 use ipnet::Ipv4Net;
@@ -14,7 +14,7 @@ use std::pin::Pin;
 /// An address in a private network of a cloud.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PrivateAddress {
-    /// The network's id at the vendor.
+    /// The network's ID at the vendor.
     pub network: String,
     /// The network's range. Its first address is the gateway.
     pub range: Ipv4Net,
@@ -22,59 +22,59 @@ pub struct PrivateAddress {
     pub address: Ipv4Addr,
 }
 
-/// A server as its vendor connects it.
+/// A server, with the networks and disks that its vendor attaches.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SimulatedMachine {
-    /// Its id at the vendor, which no other server ever has.
+    /// The server's ID at the vendor, which is never reused.
     pub id: String,
-    /// Its name at the vendor.
+    /// The server's name at the vendor.
     pub name: String,
-    /// The address at which others reach it.
+    /// The public address.
     pub public: Option<Ipv4Addr>,
-    /// Its interface has only the private address, and the vendor translates the public one (1:1 NAT).
+    /// Whether the interface has only the private address, and the vendor translates the public address (1:1 NAT).
     pub nat: bool,
-    /// Its private networks.
+    /// The addresses in private networks.
     pub private: Vec<PrivateAddress>,
-    /// The GiB of its boot disk, if the request has a size.
+    /// The size of the boot disk in GiB, if the request specifies it.
     pub system_disk_gib: Option<u64>,
-    /// The GiB of its additional disks that are deleted with it; at Hetzner, of its attached volumes.
-    /// A host need not make them.
+    /// The sizes in GiB of the additional disks that are deleted with the server; at Hetzner, of the attached volumes.
+    /// A host does not have to create these disks.
     pub disks_gib: Vec<u64>,
     /// The user data for cloud-init.
     pub user_data: String,
 }
 
 impl SimulatedMachine {
-    /// A machine behind 1:1 NAT. `public` is its address, `network` the name and the range of its private
-    /// network, as answers write them.
+    /// Creates a machine behind 1:1 NAT. `public` is its public address, and `network` and `range` describe its private
+    /// network, all in the form that responses use.
     pub(crate) fn behind_nat(
-        thing: FakeCloudObject,
+        object: FakeCloudObject,
         public: &Value,
         network: &str,
         range: &Value,
         disks_gib: Vec<u64>,
     ) -> Self {
         let range = range.as_str().and_then(|range| range.parse().ok());
-        let private = thing.private.first().zip(range);
+        let private = object.private.first().zip(range);
         let private = private.map(|(address, range)| PrivateAddress {
             network: network.to_owned(),
             range,
             address: *address,
         });
         Self {
-            id: thing.id.to_string(),
+            id: object.id.to_string(),
             public: public.as_str().and_then(|address| address.parse().ok()),
             nat: true,
             private: private.into_iter().collect(),
             system_disk_gib: None,
             disks_gib,
-            name: thing.name,
-            user_data: thing.user_data.unwrap_or_default(),
+            name: object.name,
+            user_data: object.user_data.unwrap_or_default(),
         }
     }
 }
 
-/// What a host does with a machine. It reports failures itself: the API of a cloud does not know them.
+/// A host's work on a machine. The host reports failures itself, because the cloud's API does not know of them.
 pub type MachineTask<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
 
 /// Runs the machines of one simulated cloud.
@@ -83,27 +83,27 @@ pub trait MachineHost: Send + Sync {
     fn addresses(&self) -> Ipv4Net;
     /// Starts a machine.
     fn start<'a>(&'a self, machine: &'a SimulatedMachine) -> MachineTask<'a>;
-    /// Stops the machine with this id, and deletes its disk.
+    /// Stops the machine with this ID, and deletes its disk.
     fn stop<'a>(&'a self, id: &'a str) -> MachineTask<'a>;
 }
 
-/// The next change that makes the host's machines those of the cloud.
+/// A change that brings the host's machines closer to the cloud's servers.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum MachineChange {
     Start(SimulatedMachine),
     Stop(String),
 }
 
-/// Deleted servers come first: they need memory that new ones may lack.
+/// Stops the machines of deleted servers first, because new machines may need their memory.
 pub(crate) fn next_change(
-    wanted: Vec<SimulatedMachine>,
+    desired: Vec<SimulatedMachine>,
     running: &BTreeSet<String>,
 ) -> Option<MachineChange> {
-    let gone = |id: &&String| !wanted.iter().any(|machine| machine.id == **id);
-    if let Some(id) = running.iter().find(gone) {
+    let is_deleted = |id: &&String| !desired.iter().any(|machine| machine.id == **id);
+    if let Some(id) = running.iter().find(is_deleted) {
         return Some(MachineChange::Stop(id.clone()));
     }
-    let new = wanted
+    let new = desired
         .into_iter()
         .find(|machine| !running.contains(&machine.id));
     new.map(MachineChange::Start)

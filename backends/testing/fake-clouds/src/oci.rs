@@ -1,9 +1,9 @@
 //! A model of Oracle Cloud Infrastructure: compute, networking, block volumes, limits and DNS.
 //!
-//! One address serves all regions: a path is `/REGION/VERSION/...`. Faults and the log see only the rest, with
-//! the action of a power request as its last part. Sources: the vendor's SDK for Python, and "API Errors".
+//! One address serves all regions: a path is `/REGION/VERSION/...`. Faults and the log see the path without that
+//! prefix, and with the action of a power request appended. Sources: the vendor's SDK for Python, and "API Errors".
 //!
-//! Missing: policies, entity tags, work requests, boot volumes, and VNICs other than the primary one.
+//! Not modelled: policies, entity tags, work requests, boot volumes, and VNICs other than the primary one.
 
 mod catalog;
 mod dns;
@@ -46,13 +46,13 @@ pub(crate) const API: ServedApi = ServedApi {
 const STATE: &str = "lifecycleState";
 const GROUP: &str = "networkSecurityGroup";
 
-/// The kinds of objects. Each has a collection whose name ends with `s`.
+/// The kinds of objects. The name of a kind's collection is the kind with an `s` appended.
 const KINDS: &str = "instance vnic vnicAttachment volume volumeAttachment vcn subnet internetGateway \
     routeTable securityList networkSecurityGroup";
 
 #[derive(Default)]
 struct FakeOci {
-    /// The OCID that each retry token has created.
+    /// The OCID of the object that each retry token created.
     tokens: BTreeMap<String, String>,
     /// Terminated instances, which lists still show.
     terminated: Vec<JsonObject>,
@@ -105,24 +105,24 @@ impl OciCall<'_, '_> {
         object
     }
 
-    fn is_here(&self, id: &str) -> bool {
+    fn is_in_region(&self, id: &str) -> bool {
         id.split('.').nth(3) == Some(self.region)
     }
 
     fn get(&mut self, kind: &str, id: &str) -> VendorResult<&mut JsonObject> {
-        let id = if self.is_here(id) { id } else { "" };
+        let id = if self.is_in_region(id) { id } else { "" };
         self.store.get_mut(kind, id)
     }
 
-    /// Copies these fields of the request.
-    fn given(&self, names: &str) -> Value {
-        let given = names
+    /// Returns a copy of these fields of the request. `names` is separated by spaces.
+    fn copy_fields(&self, names: &str) -> Value {
+        let fields = names
             .split(' ')
             .filter_map(|name| Some((name, self.body.get(name)?.clone())));
-        given.collect()
+        fields.collect()
     }
 
-    fn required(&self, name: &str) -> VendorResult<&str> {
+    fn required_parameter(&self, name: &str) -> VendorResult<&str> {
         let missing =
             || VendorRefusal::coded(400, "MissingParameter", format!("{name} is missing"));
         self.context.request.parameter(name).ok_or_else(missing)
@@ -135,11 +135,11 @@ impl OciCall<'_, '_> {
             all.retain(|it| {
                 request
                     .parameter(name)
-                    .is_none_or(|wanted| it[name] == wanted)
+                    .is_none_or(|value| it[name] == value)
             });
         }
         let number = |name| request.parameter(name)?.parse::<usize>().ok();
-        // Small pages make clients follow the header.
+        // Small pages force clients to follow the `opc-next-page` header.
         let (start, size) = (
             number("page").unwrap_or(0),
             number("limit").unwrap_or(25).clamp(1, 25),
@@ -160,8 +160,8 @@ impl FakeOci {
         let token = call.context.request.headers.get("opc-retry-token").cloned();
         if let Some(id) = token.as_ref().and_then(|token| self.tokens.get(token)) {
             let message = "The token's object was deleted.";
-            let gone = VendorRefusal::coded(409, "InvalidatedRetryToken", message);
-            let object = call.get(kind, id).map_err(|_| gone)?;
+            let invalidated = VendorRefusal::coded(409, "InvalidatedRetryToken", message);
+            let object = call.get(kind, id).map_err(|_| invalidated)?;
             return Ok(object.body.clone());
         }
         let tags = call.body["freeformTags"]
@@ -172,7 +172,7 @@ impl FakeOci {
             !key.contains(['.', ' ']) && value.as_str().is_some_and(|it| it.len() <= 256)
         };
         if tags.len() > 10 || !tags.iter().all(is_valid) {
-            return call.fields.wrong("freeformTags", "are not valid");
+            return call.fields.reject("freeformTags", "are not valid");
         }
         let created = match kind {
             "instance" => call.launch()?,
@@ -185,7 +185,7 @@ impl FakeOci {
         Ok(created)
     }
 
-    fn on_objects(
+    fn route_objects(
         &mut self,
         call: &mut OciCall<'_, '_>,
         kind: &'static str,
@@ -194,14 +194,14 @@ impl FakeOci {
         let request = call.context.request;
         let body = match (request.method.as_str(), kind, rest) {
             ("GET", _, []) => {
-                call.required("compartmentId")?;
+                call.required_parameter("compartmentId")?;
                 let all = self
                     .terminated
                     .iter()
                     .chain(call.store.listed(call.context.now, kind));
-                let here = all.filter(|it| it.kind == kind && call.is_here(&it.id));
+                let in_region = all.filter(|it| it.kind == kind && call.is_in_region(&it.id));
                 let filters = "compartmentId displayName lifecycleState vcnId instanceId";
-                return Ok(call.page(here.map(|it| it.body.clone()).collect(), filters));
+                return Ok(call.page(in_region.map(|it| it.body.clone()).collect(), filters));
             }
             ("GET", _, [id]) => match self.terminated.iter().find(|it| it.id == *id) {
                 Some(instance) => instance.body.clone(),
@@ -212,7 +212,7 @@ impl FakeOci {
                 return Ok(call.page(rules, "direction"));
             }
             ("POST", _, []) => self.create(call, kind)?,
-            ("POST", "instance", [id, action]) => call.switch(id, action)?,
+            ("POST", "instance", [id, action]) => call.change_power(id, action)?,
             ("POST", GROUP, [id, "actions", "addSecurityRules"]) => call.add_rules(id)?,
             ("POST", GROUP, [id, "actions", "removeSecurityRules"]) => call.remove_rules(id)?,
             ("PUT", _, [id]) => call.update(kind, id)?,
@@ -221,7 +221,7 @@ impl FakeOci {
             _ => return Err(no_operation()),
         };
         Ok(match body {
-            Value::Null => VendorResponse::nothing(),
+            Value::Null => VendorResponse::no_content(),
             body => VendorResponse::new(200, body),
         })
     }
@@ -277,7 +277,7 @@ impl JsonVendor for FakeOci {
         let parts: Vec<&str> = request.path.split('/').skip(1).collect();
         let collection = parts.first().and_then(|it| it.strip_suffix('s'));
         match KINDS.split(' ').find(|kind| Some(*kind) == collection) {
-            Some(kind) => self.on_objects(&mut call, kind, &parts[1..]),
+            Some(kind) => self.route_objects(&mut call, kind, &parts[1..]),
             None if collection == Some("zone") => self.dns.route(&call, &parts[1..]),
             None if request.method == "GET" => call.catalog(&parts),
             None => Err(no_operation()),
@@ -285,7 +285,7 @@ impl JsonVendor for FakeOci {
     }
 
     fn error_body(&self, refusal: &VendorRefusal) -> Value {
-        let usual = match refusal.status {
+        let default_code = match refusal.status {
             400 => "InvalidParameter",
             401 => "NotAuthenticated",
             403 => "NotAuthorized",
@@ -295,24 +295,24 @@ impl JsonVendor for FakeOci {
             503 => "ServiceUnavailable",
             _ => "InternalError",
         };
-        json!({"code": refusal.code.as_deref().unwrap_or(usual), "message": refusal.message})
+        json!({"code": refusal.code.as_deref().unwrap_or(default_code), "message": refusal.message})
     }
 
-    /// The labels of an instance include its groups.
-    fn thing(&self, object: &JsonObject) -> Option<FakeCloudObject> {
-        let mut thing = object.thing(STATE, "freeformTags");
+    /// The labels of an instance include its network security groups.
+    fn describe(&self, object: &JsonObject) -> Option<FakeCloudObject> {
+        let mut description = object.describe(STATE, "freeformTags");
         let vnic = &object.hidden["vnic"];
         let groups = items(&vnic["nsgIds"]).iter().filter_map(Value::as_str);
-        thing
+        description
             .labels
             .extend(groups.map(|id| (id.to_owned(), String::new())));
-        thing.private = Vec::from_iter(text(vnic, "privateIp").parse().ok());
-        Some(thing)
+        description.private = Vec::from_iter(text(vnic, "privateIp").parse().ok());
+        Some(description)
     }
 
     fn machines(&self, store: &JsonStore) -> Vec<SimulatedMachine> {
         let machines = store.all("instance").filter_map(|instance| {
-            let (hidden, thing) = (&instance.hidden, self.thing(instance)?);
+            let (hidden, description) = (&instance.hidden, self.describe(instance)?);
             let subnet = store
                 .get("subnet", text(&hidden["vnic"], "subnetId"))
                 .ok()?;
@@ -323,13 +323,19 @@ impl JsonVendor for FakeOci {
             let network = subnet.number.to_string();
             Some(SimulatedMachine {
                 system_disk_gib: instance.body["sourceDetails"]["bootVolumeSizeInGBs"].as_u64(),
-                ..SimulatedMachine::behind_nat(thing, public, &network, range, disks.collect())
+                ..SimulatedMachine::behind_nat(
+                    description,
+                    public,
+                    &network,
+                    range,
+                    disks.collect(),
+                )
             })
         });
         machines.collect()
     }
 
-    fn deleted(&mut self, store: &mut JsonStore, instance: &JsonObject) {
+    fn on_deleted(&mut self, store: &mut JsonStore, instance: &JsonObject) {
         let hidden = &instance.hidden;
         let mut parts = vec![&hidden["vnic"]["id"]];
         if hidden["delete_volumes"] == true {

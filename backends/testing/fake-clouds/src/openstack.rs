@@ -1,10 +1,10 @@
-//! A model of an OpenStack cloud, as Keystone 22, Neutron 21, Nova 26 and Glance 25 answer. All services
-//! share one address: `/identity`, `/network`, `/compute` and `/image`.
+//! A model of an OpenStack cloud with Keystone 22, Neutron 21, Nova 26 and Glance 25. All services share one address,
+//! under `/identity`, `/network`, `/compute` and `/image`.
 //!
-//! Names are not unique, and nothing takes an idempotency key. A server that finds no host ends in an
-//! error after it was accepted. The cloud has one region with an external network.
+//! Names are not unique, and no request takes an idempotency key. A server for which there is no host is accepted, and
+//! then goes into an error state. The cloud has one region with an external network.
 //!
-//! Missing: volumes, load balancers, names, pages, and what only administrators may do.
+//! Not modelled: volumes, load balancers, DNS, pagination, and operations for administrators.
 
 mod catalog;
 mod create;
@@ -49,21 +49,21 @@ pub(crate) const API: ServedApi = ServedApi {
     model: |settings, calendar| Box::new(FakeOpenStack::new(settings, calendar)),
 };
 
-/// Requests at once, and the time until one more: more than any client sends. Clouds have no limit unless
-/// their operator sets one.
-const LIMIT: (u32, Span) = (10_000, Span::from_ms(1));
+/// The default rate limit, as a burst and a refill interval. It exceeds what any client sends, because OpenStack clouds
+/// have no limit unless their operator sets one.
+const DEFAULT_RATE_LIMIT: (u32, Span) = (10_000, Span::from_ms(1));
 
 pub(crate) struct FakeOpenStack {
     account: FakeAccount,
     store: OpenStackStore,
-    /// Passwords, by the tokens that were issued for them.
+    /// The password for which each token was issued.
     tokens: BTreeMap<String, String>,
 }
 
 impl FakeOpenStack {
     pub(crate) fn new(settings: &FakeCloudSettings, calendar: ScaledCalendar) -> Self {
         let settings = FakeCloudSettings {
-            limit: settings.limit.or(Some(LIMIT)),
+            rate_limit: settings.rate_limit.or(Some(DEFAULT_RATE_LIMIT)),
             ..settings.clone()
         };
         Self {
@@ -79,14 +79,14 @@ impl FakeOpenStack {
         service: OpenStackService,
     ) -> VendorResult<VendorResponse> {
         let request = context.request;
-        // The service and the version stand first.
+        // Skip the service and the version.
         let parts: Vec<&str> = request.path.split('/').skip(3).collect();
         let method = request.method.as_str();
         match service {
-            OpenStackService::Identity => self.on_identity(context, method, &parts),
-            OpenStackService::Network => self.on_network(context, method, &parts),
-            OpenStackService::Compute => self.on_compute(context, method, &parts),
-            OpenStackService::Image => self.on_images(request, method, &parts),
+            OpenStackService::Identity => self.route_identity(context, method, &parts),
+            OpenStackService::Network => self.route_network(context, method, &parts),
+            OpenStackService::Compute => self.route_compute(context, method, &parts),
+            OpenStackService::Image => self.route_images(request, method, &parts),
         }
     }
 }
@@ -97,12 +97,12 @@ impl VendorModel for FakeOpenStack {
     }
 
     fn advance(&mut self, now: Time) {
-        self.pass(now);
+        self.complete_tasks(now);
     }
 
     fn respond(&mut self, context: &mut VendorContext<'_>) -> VendorResponse {
         let request = context.request;
-        let Some(service) = OpenStackService::of(&request.path) else {
+        let Some(service) = OpenStackService::from_path(&request.path) else {
             let unknown = VendorRefusal::new(404, "Not Found");
             return refusal::response(unknown, OpenStackService::Identity);
         };
@@ -120,13 +120,13 @@ impl VendorModel for FakeOpenStack {
         let mut response = outcome.unwrap_or_else(|refused| refusal::response(refused, service));
         if response.status == 429 {
             self.account
-                .add_retry_after(context, LIMIT.1, &mut response);
+                .add_retry_after(context, DEFAULT_RATE_LIMIT.1, &mut response);
         }
         response
     }
 
-    fn things(&self) -> Vec<FakeCloudObject> {
-        self.store.things()
+    fn cloud_objects(&self) -> Vec<FakeCloudObject> {
+        self.store.describe_objects()
     }
 
     fn machines(&self) -> Vec<SimulatedMachine> {

@@ -1,14 +1,14 @@
 //! The HTTP server of a fake cloud, and its handle for tests.
 //!
-//! Knows no vendor. Paths under `/_quorate/` belong to the server itself and need no token, because
-//! it listens only on loopback.
+//! Does not know any vendor. Paths under `/_quorate/` control the server itself. They need no token, because the server
+//! listens only on loopback.
 //!
-//! | request | does |
+//! | request | effect |
 //! |---|---|
-//! | `GET /_quorate/faults` | lists the active faults, with the number of their strikes |
-//! | `POST /_quorate/faults` | adds the faults in the body (YAML or JSON); answers their ids |
+//! | `GET /_quorate/faults` | lists the active faults, with how often each was triggered |
+//! | `POST /_quorate/faults` | adds the faults in the body (YAML or JSON), and returns their IDs |
 //! | `DELETE /_quorate/faults` | removes all faults |
-//! | `DELETE /_quorate/faults/{id}` | removes one |
+//! | `DELETE /_quorate/faults/{id}` | removes one fault |
 //! | `GET /_quorate/requests` | counts the requests to the vendor's API |
 //! | `GET /_quorate/things` | lists all objects |
 //! | `GET /_quorate/company` | shows the company's network and its machine, if the account has them |
@@ -29,7 +29,7 @@ use axum::body::{Body, Bytes, to_bytes};
 use axum::extract::{ConnectInfo, Query, State};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Uri, header};
 use axum::response::Response;
-use quorate_manifest::time::{Span, Time};
+use quorate_manifest::time::Span;
 use quorate_model::random::Seed;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -41,7 +41,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
 /// No vendor accepts longer bodies.
-const BODY_BYTES: usize = 1 << 20;
+const MAX_BODY_BYTES: usize = 1 << 20;
 
 /// How long a connection hangs during an outage, in virtual time.
 const OUTAGE_HANG: Span = Span::from_secs(600);
@@ -65,14 +65,14 @@ pub struct FakeCloud {
     shared: Arc<FakeCloudState>,
     close: watch::Sender<bool>,
     task: JoinHandle<io::Result<()>>,
-    /// Starts and stops machines, if there is a host for them.
+    /// The task that starts and stops machines, if there is a host for them.
     machines: Option<JoinHandle<()>>,
 }
 
-/// Serves a fake cloud whose servers are machines of a host. Their public addresses are the host's.
+/// Serves a fake cloud whose servers run as machines on `host`, with public addresses from the host's range.
 ///
 /// # Errors
-/// As [`serve`].
+/// The same as for [`serve`].
 pub async fn serve_with_machines(
     listener: TcpListener,
     settings: FakeCloudSettings,
@@ -83,7 +83,7 @@ pub async fn serve_with_machines(
         ..settings
     };
     let mut cloud = serve(listener, settings).await?;
-    let follow = machines::follow(Arc::clone(&cloud.shared), host);
+    let follow = machines::sync_machines(Arc::clone(&cloud.shared), host);
     cloud.machines = Some(tokio::spawn(follow));
     Ok(cloud)
 }
@@ -91,22 +91,21 @@ pub async fn serve_with_machines(
 /// Serves a fake cloud until its handle is dropped.
 ///
 /// # Errors
-/// The listener is not on loopback: everybody who can connect may change the faults. Or the vendor
-/// cannot be simulated yet.
+/// Fails if the listener is not on loopback, because anyone who can connect may change the faults.
 ///
 /// # Panics
 /// If the speed is not above zero.
 pub async fn serve(listener: TcpListener, settings: FakeCloudSettings) -> io::Result<FakeCloud> {
     let address = listener.local_addr()?;
     if !address.ip().is_loopback() {
-        let what = format!("{address} is not a loopback address: listen on 127.0.0.1");
-        return Err(io::Error::new(io::ErrorKind::InvalidInput, what));
+        let message = format!("{address} is not a loopback address: listen on 127.0.0.1");
+        return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
     }
     let clock = ScaledClock::new(settings.speed);
     let seed = Seed(settings.seed);
     let mut faults = VendorFaults::new(seed);
     for fault in &settings.faults {
-        faults.begin(clock.now(), fault.clone());
+        faults.inject(clock.now(), fault.clone());
     }
     let vendor = new_vendor_model(&settings, clock.calendar());
     let (close, closing) = watch::channel(false);
@@ -117,7 +116,7 @@ pub async fn serve(listener: TcpListener, settings: FakeCloudSettings) -> io::Re
         closing: closing.clone(),
     });
     let router = Router::new()
-        .fallback(receive)
+        .fallback(handle_request)
         .with_state(Arc::clone(&shared))
         .into_make_service_with_connect_info::<ConnectionCutter>();
     let served =
@@ -132,7 +131,7 @@ pub async fn serve(listener: TcpListener, settings: FakeCloudSettings) -> io::Re
     })
 }
 
-/// Ends when the handle is dropped or stops the server.
+/// Completes when the handle is dropped or stops the server.
 async fn closed(mut closing: watch::Receiver<bool>) {
     // An error means that the handle was dropped.
     let _ = closing.wait_for(|closing| *closing).await;
@@ -151,17 +150,17 @@ impl FakeCloud {
         format!("http://{}{}", self.address, self.shared.vendor.api().base)
     }
 
-    /// Shell variables with which the vendor's own clients use this server, as after `export`.
+    /// Returns the shell variables that point the vendor's own clients at this server, as arguments for `export`.
     #[must_use]
     pub fn exports(&self, token: &str) -> String {
         (self.shared.vendor.api().exports)(&self.endpoint(), token)
     }
 
-    /// All objects, in the order of their creation, also those that are being deleted.
+    /// Returns all objects in the order of their creation, including those that are being deleted.
     #[must_use]
-    pub fn things(&self) -> Vec<FakeCloudObject> {
+    pub fn objects(&self) -> Vec<FakeCloudObject> {
         let now = self.shared.clock.now();
-        self.shared.world().vendor.at(now).things()
+        self.shared.world().vendor.at(now).cloud_objects()
     }
 
     /// The servers for which a host runs machines.
@@ -178,10 +177,15 @@ impl FakeCloud {
         self.shared.world().vendor.at(now).company_objects()
     }
 
-    /// How often each object was created, by kind and name.
+    /// Returns how often each object was created, by kind and name.
     #[must_use]
-    pub fn made(&self) -> BTreeMap<(String, String), u64> {
-        self.shared.world().vendor.account().made().clone()
+    pub fn creation_counts(&self) -> BTreeMap<(String, String), u64> {
+        self.shared
+            .world()
+            .vendor
+            .account()
+            .creation_counts()
+            .clone()
     }
 
     /// All requests so far, in order.
@@ -190,38 +194,38 @@ impl FakeCloud {
         self.shared.world().requests.clone()
     }
 
-    /// Changes the bodies of all later successful responses, as a change of the vendor's API would. `edit` gets
-    /// the path of the request, and replaces an earlier one. An XML document is a string.
+    /// Modifies the bodies of all later successful responses, to simulate a change of the vendor's API. `edit` receives
+    /// the request's path, and replaces any earlier function. An XML document is passed as a string.
     pub fn edit_responses(&self, edit: impl FnMut(&str, &mut Value) + Send + 'static) {
         self.shared.world().edit = Some(Box::new(edit));
     }
 
     /// Adds a fault.
-    pub fn begin(&self, fault: VendorFault) -> VendorFaultId {
+    pub fn inject(&self, fault: VendorFault) -> VendorFaultId {
         let now = self.shared.clock.now();
-        self.shared.world().faults.begin(now, fault)
+        self.shared.world().faults.inject(now, fault)
     }
 
-    /// Removes a fault; false if it has ended already.
-    pub fn end(&self, id: VendorFaultId) -> bool {
-        self.shared.world().faults.end(id)
+    /// Removes a fault. Returns false if it was already removed.
+    pub fn remove_fault(&self, id: VendorFaultId) -> bool {
+        self.shared.world().faults.remove(id)
     }
 
-    /// How often a fault struck, also after its end.
+    /// Returns how often a fault was triggered, even after its removal.
     #[must_use]
     pub fn hits(&self, id: VendorFaultId) -> u32 {
         self.shared.world().faults.hits(id)
     }
 
-    /// Jumps ahead: pending actions that end by then are complete.
+    /// Advances the clock, which completes the pending actions that are due by then.
     pub fn skip(&self, span: Span) {
         self.shared.clock.skip(span);
     }
 
-    /// Stops the server and its machines, and waits for their end. Open connections are closed.
+    /// Stops the server and its machines, and waits until they have stopped. Open connections are closed.
     ///
     /// # Errors
-    /// The server's socket failed before.
+    /// The server's socket had already failed.
     pub async fn stop(self) -> io::Result<()> {
         // An error means that the server has stopped already.
         let _ = self.close.send(true);
@@ -240,30 +244,29 @@ impl FakeCloud {
     }
 }
 
-/// Receives all requests.
-async fn receive(
+async fn handle_request(
     State(shared): State<Arc<FakeCloudState>>,
-    ConnectInfo(scissors): ConnectInfo<ConnectionCutter>,
+    ConnectInfo(cutter): ConnectInfo<ConnectionCutter>,
     request: axum::extract::Request,
 ) -> Response {
     let (parts, body) = request.into_parts();
-    let Ok(body) = to_bytes(body, BODY_BYTES).await else {
-        return response(&VendorResponse {
+    let Ok(body) = to_bytes(body, MAX_BODY_BYTES).await else {
+        return to_http(&VendorResponse {
             status: 413,
             headers: Vec::new(),
             body: None,
         });
     };
     let path = parts.uri.path();
-    if let Some(ours) = path.strip_prefix("/_quorate/") {
-        return response(&control::control(
+    if let Some(control_path) = path.strip_prefix("/_quorate/") {
+        return to_http(&control::control(
             &shared,
             parts.method.as_str(),
-            ours,
+            control_path,
             &body,
         ));
     }
-    let mut request = read(
+    let mut request = to_vendor_request(
         &shared,
         parts.method.as_str(),
         &parts.uri,
@@ -273,24 +276,27 @@ async fn receive(
     if let Some(path) = shared.world().vendor.path_of(&request) {
         request.path = path;
     }
-    let leg = shared.world().travel_time(&request);
-    tokio::time::sleep(shared.clock.real(leg)).await;
-    let held = shared.world().vendor.holds(shared.clock.now(), &request);
-    if held > Span::ZERO {
-        tokio::time::sleep(shared.clock.real(held)).await;
+    let latency = shared.world().travel_time(&request);
+    tokio::time::sleep(shared.clock.real(latency)).await;
+    let delay = shared
+        .world()
+        .vendor
+        .queue_time(shared.clock.now(), &request);
+    if delay > Span::ZERO {
+        tokio::time::sleep(shared.clock.real(delay)).await;
     }
-    let fate = {
+    let delivery = {
         let mut world = shared.world();
         let now = shared.clock.now();
         world.receive(now, &request)
     };
-    match fate {
-        ResponseDelivery::Answered(answer) => {
-            tokio::time::sleep(shared.clock.real(leg)).await;
-            return response(&answer);
+    match delivery {
+        ResponseDelivery::Response(reply) => {
+            tokio::time::sleep(shared.clock.real(latency)).await;
+            return to_http(&reply);
         }
-        ResponseDelivery::Cut => tokio::time::sleep(shared.clock.real(leg)).await,
-        ResponseDelivery::Silence => {
+        ResponseDelivery::Cut => tokio::time::sleep(shared.clock.real(latency)).await,
+        ResponseDelivery::NoResponse => {
             let mut closing = shared.closing.clone();
             tokio::select! {
                 () = tokio::time::sleep(shared.clock.real(OUTAGE_HANG)) => {}
@@ -298,11 +304,11 @@ async fn receive(
             }
         }
     }
-    scissors.cut();
+    cutter.cut();
     Response::new(Body::empty())
 }
 
-fn read(
+fn to_vendor_request(
     shared: &FakeCloudState,
     method: &str,
     uri: &Uri,
@@ -328,20 +334,19 @@ fn read(
     }
 }
 
-fn response(answer: &VendorResponse) -> Response {
-    let (body, media) = match &answer.body {
+fn to_http(reply: &VendorResponse) -> Response {
+    let (body, media) = match &reply.body {
         None => (Body::empty(), None),
         Some(Value::String(xml)) => (Body::from(xml.clone()), Some("text/xml")),
         Some(json) => (Body::from(json.to_string()), Some("application/json")),
     };
     let mut response = Response::new(body);
-    *response.status_mut() =
-        StatusCode::from_u16(answer.status).expect("a status has three digits");
+    *response.status_mut() = StatusCode::from_u16(reply.status).expect("a status has three digits");
     let headers = response.headers_mut();
     if let Some(media) = media {
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media));
     }
-    for (name, value) in &answer.headers {
+    for (name, value) in &reply.headers {
         let value = HeaderValue::from_str(value).expect("headers are plain text");
         headers.insert(HeaderName::from_static(name), value);
     }

@@ -1,4 +1,4 @@
-//! A vendor's model without sockets, for its tests: each test sets the time.
+//! Runs a vendor's model without sockets, for unit tests. Each test sets the time.
 
 use crate::FakeCloudSettings;
 use crate::clock::ScaledCalendar;
@@ -32,7 +32,7 @@ impl VendorTestAccount {
         self.now += Span::from_secs(secs);
     }
 
-    pub(crate) fn raw(
+    pub(crate) fn send(
         &mut self,
         method: &str,
         path: &str,
@@ -51,29 +51,29 @@ impl VendorTestAccount {
                 .collect(),
             body,
         };
-        let calm = RequestFaults::default();
+        let no_faults = RequestFaults::default();
         self.cloud
-            .answer(self.now, &request, &mut self.faults, &calm)
+            .handle_request(self.now, &request, &mut self.faults, &no_faults)
     }
 
-    pub(crate) fn ask(&mut self, method: &str, path: &str, body: &Value) -> (u16, Value) {
+    pub(crate) fn request(&mut self, method: &str, path: &str, body: &Value) -> (u16, Value) {
         let body = match body {
             Value::Null => Vec::new(),
             body => body.to_string().into_bytes(),
         };
-        let response = self.raw(method, path, Some("token"), body);
+        let response = self.send(method, path, Some("token"), body);
         (response.status, response.body.unwrap_or_default())
     }
 
     pub(crate) fn get(&mut self, path: &str) -> Value {
-        let (status, body) = self.ask("GET", path, &Value::Null);
+        let (status, body) = self.request("GET", path, &Value::Null);
         assert_eq!(status, 200, "GET {path}: {body}");
         body
     }
 
-    /// Creates an object and returns the whole answer.
-    pub(crate) fn make(&mut self, path: &str, body: &Value) -> Value {
-        let (status, response) = self.ask("POST", path, body);
+    /// Creates an object and returns the response's body.
+    pub(crate) fn create(&mut self, path: &str, body: &Value) -> Value {
+        let (status, response) = self.request("POST", path, body);
         assert!((201..=202).contains(&status), "POST {path}: {response}");
         response
     }

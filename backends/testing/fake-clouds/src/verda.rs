@@ -1,7 +1,7 @@
 //! A model of Verda's API v1, from the vendor's SDKs for Go and Python.
 //!
-//! The balance is constant: 1,000 USD, or zero if the account may have no machines. A quota is reported
-//! as insufficient funds. Missing: clusters, containers, hibernation, changes of tags, and actions on volumes.
+//! The balance is constant: 1,000 USD, or zero if the machine quota is zero. An exceeded quota is reported as
+//! insufficient funds. Not modelled: clusters, containers, hibernation, changes of tags, and actions on volumes.
 
 mod instances;
 mod offers;
@@ -33,7 +33,7 @@ const TOKEN_PREFIX: &str = "access-";
 
 struct FakeVerda;
 
-/// A creation returns the ID as plain text.
+/// The response to a creation has the ID as plain text.
 fn created(status: u16, id: &str) -> VendorResponse {
     let mut response = VendorResponse::new(status, json!(id));
     response
@@ -45,7 +45,7 @@ fn created(status: u16, id: &str) -> VendorResponse {
 fn login(fields: &JsonFields) -> VendorResult<VendorResponse> {
     fields.text("client_id")?;
     if fields.text("grant_type")? != "client_credentials" {
-        return fields.wrong("grant_type", "is not supported");
+        return fields.reject("grant_type", "is not supported");
     }
     let token = format!("{TOKEN_PREFIX}{}", fields.text("client_secret")?);
     let body = json!({
@@ -90,14 +90,16 @@ fn read(store: &JsonStore, context: &VendorContext<'_>, path: &[&str]) -> Vendor
         ["instance-availability"] => offers::availability(context),
         ["volume-types"] => offers::volume_types(),
         ["volumes", "trash"] => list(VOLUME, true),
-        [of] => list(kind_of(of)?, false),
-        [of @ ("instances" | "volumes"), id] => store.get(kind_of(of)?, id)?.body.clone(),
-        [of, id] => Value::Array(vec![store.get(kind_of(of)?, id)?.body.clone()]),
+        [collection] => list(kind_of(collection)?, false),
+        [collection @ ("instances" | "volumes"), id] => {
+            store.get(kind_of(collection)?, id)?.body.clone()
+        }
+        [collection, id] => Value::Array(vec![store.get(kind_of(collection)?, id)?.body.clone()]),
         _ => return Err(unknown_path()),
     })
 }
 
-/// Returns one page of a list. The vendor does not document the order, so it is that of the creation.
+/// Returns one page of a list, in the order of creation. The vendor does not document the order.
 fn page(request: &VendorRequest, all: &Value) -> VendorResult<VendorResponse> {
     let number = |name, default| {
         request
@@ -111,8 +113,8 @@ fn page(request: &VendorRequest, all: &Value) -> VendorResult<VendorResponse> {
         ));
     };
     let all = all.as_array().map_or(&[][..], Vec::as_slice);
-    let shown = all.chunks(size).nth(page - 1).unwrap_or_default();
-    let mut response = VendorResponse::new(200, json!(shown));
+    let items = all.chunks(size).nth(page - 1).unwrap_or_default();
+    let mut response = VendorResponse::new(200, json!(items));
     response
         .headers
         .push(("x-total-count", all.len().to_string()));
@@ -152,22 +154,22 @@ impl JsonVendor for FakeVerda {
                 202,
                 &instances::create_volume(store, context, &fields()?)?,
             )),
-            ("POST", [of]) => {
-                let (kind, fields) = (kind_of(of)?, fields()?);
+            ("POST", [collection]) => {
+                let (kind, fields) = (kind_of(collection)?, fields()?);
                 let (name, content) = (fields.text("name")?, fields.text(kind)?);
                 let body = json!({"name": name, kind: content});
                 Ok(created(201, &store.add(context, kind, name, body).id))
             }
-            ("DELETE", [of @ ("scripts" | "ssh-keys" | "sshkeys"), id]) => {
-                store.remove(kind_of(of)?, id)?;
-                Ok(VendorResponse::nothing())
+            ("DELETE", [collection @ ("scripts" | "ssh-keys" | "sshkeys"), id]) => {
+                store.remove(kind_of(collection)?, id)?;
+                Ok(VendorResponse::no_content())
             }
             _ => Err(unknown_path()),
         }
     }
 
     fn error_body(&self, refusal: &VendorRefusal) -> Value {
-        let usual = match refusal.status {
+        let default_code = match refusal.status {
             400 => "invalid_request",
             401 => "unauthorized_request",
             402 => "insufficient_funds",
@@ -177,13 +179,13 @@ impl JsonVendor for FakeVerda {
             503 => "service_unavailable",
             _ => "server_error",
         };
-        json!({"code": refusal.code.as_deref().unwrap_or(usual), "message": refusal.message})
+        json!({"code": refusal.code.as_deref().unwrap_or(default_code), "message": refusal.message})
     }
 
-    fn thing(&self, object: &JsonObject) -> Option<FakeCloudObject> {
+    fn describe(&self, object: &JsonObject) -> Option<FakeCloudObject> {
         Some(FakeCloudObject {
             labels: serde_json::from_value(object.hidden["labels"].clone()).unwrap_or_default(),
-            ..object.thing("status", "")
+            ..object.describe("status", "")
         })
     }
 

@@ -1,6 +1,6 @@
-//! HTTP requests and answers in the form that all models use.
+//! HTTP requests and responses in the form that all models use.
 //!
-//! Knows no socket.
+//! Does not know sockets.
 
 use quorate_manifest::time::Span;
 use serde_json::Value;
@@ -12,9 +12,9 @@ pub(crate) struct VendorRequest {
     pub(crate) method: String,
     /// Starts with a slash, without the API's version.
     pub(crate) path: String,
-    /// In their order; a name may be repeated.
+    /// The parameters in their original order. A name may be repeated.
     pub(crate) query: Vec<(String, String)>,
-    /// By names in lower case. As in HTTP/2, `:path` has the path and the query as they were sent.
+    /// Keyed by lower-case name. As in HTTP/2, `:path` has the path and the query as they were sent.
     pub(crate) headers: BTreeMap<String, String>,
     /// Not validated yet.
     pub(crate) body: Vec<u8>,
@@ -41,7 +41,6 @@ impl VendorRequest {
 
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct VendorResponse {
-    /// HTTP status.
     pub(crate) status: u16,
     /// Additional headers.
     pub(crate) headers: Vec<(&'static str, String)>,
@@ -58,8 +57,7 @@ impl VendorResponse {
         }
     }
 
-    /// A 204.
-    pub(crate) fn nothing() -> Self {
+    pub(crate) fn no_content() -> Self {
         Self {
             status: 204,
             headers: Vec::new(),
@@ -72,10 +70,10 @@ impl VendorResponse {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct VendorRefusal {
     pub(crate) status: u16,
-    /// The vendor's error code. Without it, the model uses the usual code for the status.
+    /// The vendor's error code. With `None`, the model uses the default code for the status.
     pub(crate) code: Option<String>,
     pub(crate) message: String,
-    /// Further content of the vendor's error format. Boxed, so that results stay small.
+    /// Additional content for the vendor's error format. It is boxed to keep results small.
     pub(crate) details: Option<Box<Value>>,
 }
 
@@ -118,7 +116,7 @@ pub(crate) struct ListPage {
 }
 
 impl ListPage {
-    /// `invalid` makes the vendor's error from the name of a parameter and the reason.
+    /// `invalid` builds the vendor's error from the name of a parameter and the reason.
     pub(crate) fn select(
         request: &VendorRequest,
         (default_size, max_size): (usize, usize),
@@ -146,11 +144,11 @@ impl ListPage {
     }
 }
 
-/// What faults do to a request before the vendor's own rules.
+/// The effects of faults on a request, which apply before the vendor's own rules.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct RequestFaults {
-    /// Refused as one request too many; allowed again after this time.
+    /// The request is rate-limited, and is allowed again after this time.
     pub(crate) throttled: Option<Span>,
-    /// Fails with this status, and with the vendor's error code if the fault sets it.
+    /// The request fails with this status, and with the vendor's error code if the fault sets one.
     pub(crate) failed: Option<(u16, Option<String>)>,
 }

@@ -1,6 +1,5 @@
-//! An API server with TLS that keeps objects in memory. It supports get, list, merge, apply,
-//! delete, evict, exec and dry runs of create. Objects under the paths of etcd's gateway make it answer
-//! as a member of etcd, too.
+//! A fake API server with TLS that keeps objects in memory. It supports get, list, merge, apply, delete, evict, exec
+//! and dry runs of create. With objects under the paths of etcd's gateway, it also responds as an etcd member.
 
 mod exec;
 mod list;
@@ -31,34 +30,34 @@ use tokio_rustls::server::TlsStream;
 pub struct FakeObjects {
     /// Each object, by the path at which it is served.
     pub objects: BTreeMap<String, Value>,
-    /// Method, path and query.
-    pub asked: Vec<String>,
-    /// Bodies of all requests but `GET`.
+    /// The method, path and query of each received request.
+    pub requests: Vec<String>,
+    /// The bodies of all requests except `GET`.
     pub bodies: Vec<Value>,
-    /// Names of pods that a disruption budget protects.
-    pub guarded: Vec<String>,
+    /// The names of pods that a PodDisruptionBudget protects from eviction.
+    pub protected_pods: Vec<String>,
     /// Names of objects that an admission webhook refuses.
     pub denied: Vec<String>,
-    /// Whether to behave as a release before 1.22.
-    pub old: bool,
+    /// Whether to behave as Kubernetes before 1.22.
+    pub is_before_1_22: bool,
     /// The API groups whose custom resources are defined.
     pub groups: Vec<&'static str>,
     /// Collections that cannot be listed.
-    pub broken: Vec<&'static str>,
-    /// If there are any, the compressed pages of all pods. They take less memory than as many objects.
+    pub unlistable: Vec<&'static str>,
+    /// If not empty, the compressed pages of the list of all pods. They take less memory than the same pods as objects.
     pub pod_pages: Vec<Vec<u8>>,
-    /// What commands in pods do, by their words without options. Others succeed and print nothing.
+    /// The results of commands in pods, by command line without options. Other commands succeed and print nothing.
     pub programs: BTreeMap<String, FakeProgram>,
     /// The commands that were run, without options.
-    pub ran: Vec<String>,
+    pub commands: Vec<String>,
 }
 
 /// The running server.
 #[derive(Clone)]
 pub struct FakeApi {
-    /// The loopback address on which it listens.
-    pub at: SocketAddr,
-    /// What it serves and what it has received.
+    /// The loopback address on which the server listens.
+    pub address: SocketAddr,
+    /// The objects that the server serves, and the requests that it has received.
     pub store: Arc<Mutex<FakeObjects>>,
 }
 
@@ -103,13 +102,13 @@ impl FakeApi {
             .with_single_cert(chain, key)
             .unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let at = listener.local_addr().unwrap();
+        let address = listener.local_addr().unwrap();
         let api = Self {
-            at,
+            address,
             store: Arc::default(),
         };
         let router = Router::new()
-            .fallback(answer)
+            .fallback(handle_request)
             .with_state(Arc::clone(&api.store));
         let listener = TlsTestListener(listener, TlsAcceptor::from(Arc::new(config)));
         tokio::spawn(async move { axum::serve(listener, router).await });
@@ -145,8 +144,8 @@ impl FakeApi {
         self.put(&format!("/api/v1/nodes/{name}"), node);
     }
 
-    /// Adds a pod on a node, with more fields.
-    pub fn pod(&self, name: &str, node: &str, more: Value) {
+    /// Adds a pod on a node. `overrides` is merged into it.
+    pub fn pod(&self, name: &str, node: &str, overrides: Value) {
         let mut pod = json!({
             "apiVersion": "v1", "kind": "Pod",
             "metadata": {"name": name, "namespace": "default"},
@@ -155,26 +154,26 @@ impl FakeApi {
             }]},
             "status": {"phase": "Running"},
         });
-        merge(&mut pod, &more);
+        merge(&mut pod, &overrides);
         self.put(&format!("/api/v1/namespaces/default/pods/{name}"), pod);
     }
 }
 
 type FakeObjectsState = State<Arc<Mutex<FakeObjects>>>;
 
-async fn answer(State(store): FakeObjectsState, request: Parts, body: Bytes) -> Response {
+async fn handle_request(State(store): FakeObjectsState, request: Parts, body: Bytes) -> Response {
     let mut store = store.lock().unwrap();
     let (method, uri) = (request.method.clone(), request.uri.clone());
-    store.asked.push(format!("{method} {uri}"));
+    store.requests.push(format!("{method} {uri}"));
     let path = uri.path().to_owned();
     let body: Value = serde_json::from_slice(&body).unwrap_or(Value::Null);
     if method != Method::GET {
         store.bodies.push(body.clone());
     }
-    let kind = request
+    let content_type = request
         .headers
         .get("content-type")
-        .and_then(|kind| kind.to_str().ok());
+        .and_then(|content_type| content_type.to_str().ok());
     match method {
         Method::GET if path.ends_with("/exec") => exec(&mut store, request),
         Method::GET if path == "/api/v1/pods" && !store.pod_pages.is_empty() => {
@@ -192,7 +191,7 @@ async fn answer(State(store): FakeObjectsState, request: Parts, body: Bytes) -> 
                 None => Json(body).into_response(),
             }
         }
-        Method::PATCH => patch(&mut store, &path, kind.unwrap_or_default(), &body),
+        Method::PATCH => patch(&mut store, &path, content_type.unwrap_or_default(), &body),
         Method::DELETE if denied(&store, &path).is_some() => denied(&store, &path).unwrap(),
         Method::DELETE => match store.objects.remove(&path) {
             Some(object) => Json(object).into_response(),
@@ -211,7 +210,11 @@ fn get(store: &FakeObjects, path: &str, query: &str) -> Response {
         .into_response();
     }
     if path == "/api/v1" {
-        let version = if store.old { "v1beta1" } else { "v1" };
+        let version = if store.is_before_1_22 {
+            "v1beta1"
+        } else {
+            "v1"
+        };
         let plain = |name: &str, kind: &str, namespaced: bool| {
             json!({"name": name, "singularName": "", "namespaced": namespaced, "kind": kind,
                 "verbs": ["get", "patch"]})
@@ -236,17 +239,21 @@ fn get(store: &FakeObjects, path: &str, query: &str) -> Response {
 }
 
 fn evict(store: &mut FakeObjects, path: &str, body: &Value) -> Response {
-    let wanted = if store.old {
+    let expected = if store.is_before_1_22 {
         "policy/v1beta1"
     } else {
         "policy/v1"
     };
-    if body["apiVersion"] != wanted {
+    if body["apiVersion"] != expected {
         return status(400, "BadRequest", "no kind \"Eviction\" is registered");
     }
     let pod = path.trim_end_matches("/eviction");
     let name = pod.rsplit('/').next().unwrap_or_default();
-    if store.guarded.iter().any(|guarded| guarded == name) {
+    if store
+        .protected_pods
+        .iter()
+        .any(|protected| protected == name)
+    {
         let text = "Cannot evict pod as it would violate the pod's disruption budget.";
         let cause = format!("The disruption budget {name}-pdb needs 2 healthy pods and has 2");
         return (
@@ -282,10 +289,13 @@ fn denied(store: &FakeObjects, path: &str) -> Option<Response> {
     denied.then(|| status(400, "BadRequest", message))
 }
 
-fn patch(store: &mut FakeObjects, path: &str, kind: &str, body: &Value) -> Response {
-    if kind == "application/apply-patch+yaml" {
-        let there = store.objects.get(path).map(|there| &there["parameters"]);
-        if body["kind"] == "StorageClass" && there.is_some_and(|it| *it != body["parameters"]) {
+fn patch(store: &mut FakeObjects, path: &str, content_type: &str, body: &Value) -> Response {
+    if content_type == "application/apply-patch+yaml" {
+        let existing = store
+            .objects
+            .get(path)
+            .map(|existing| &existing["parameters"]);
+        if body["kind"] == "StorageClass" && existing.is_some_and(|it| *it != body["parameters"]) {
             let message = "is invalid: parameters: Forbidden: updates to parameters are forbidden.";
             return status(422, "Invalid", message);
         }
@@ -298,8 +308,8 @@ fn patch(store: &mut FakeObjects, path: &str, kind: &str, body: &Value) -> Respo
     let Some(object) = store.objects.get_mut(path) else {
         return status(404, "NotFound", path);
     };
-    let asked = &body["metadata"]["resourceVersion"];
-    if !asked.is_null() && *asked != object["metadata"]["resourceVersion"] {
+    let version = &body["metadata"]["resourceVersion"];
+    if !version.is_null() && *version != object["metadata"]["resourceVersion"] {
         return status(409, "Conflict", "the object has been modified");
     }
     merge(object, body);
@@ -314,7 +324,7 @@ fn status(code: u16, reason: &str, message: &str) -> Response {
     (StatusCode::from_u16(code).unwrap(), Json(body)).into_response()
 }
 
-/// JSON Merge Patch (RFC 7386).
+/// Applies a JSON Merge Patch (RFC 7386).
 pub fn merge(into: &mut Value, patch: &Value) {
     let (Some(fields), true) = (patch.as_object(), into.is_object()) else {
         *into = patch.clone();

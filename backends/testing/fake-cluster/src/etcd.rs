@@ -9,37 +9,37 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
-/// A certificate authority, and one certificate for all members and clients.
+/// A CA, and one certificate for all members and clients.
 pub struct TestPki {
-    folder: TempDir,
+    dir: TempDir,
 }
 
 impl TestPki {
-    /// Creates both. The certificate is also valid for these addresses.
+    /// Creates the CA and the certificate, which is also valid for these addresses.
     pub fn new(addresses: &[Ipv4Addr]) -> Self {
-        let folder = tempfile::Builder::new()
+        let dir = tempfile::Builder::new()
             .prefix("quorate-pki-")
             .tempdir()
             .unwrap();
         let issued = quorate_testing::certificates::issue(addresses);
         for (file, text) in [
-            ("ca.crt", issued.authority),
+            ("ca.crt", issued.ca),
             ("node.crt", issued.certificate),
             ("node.key", issued.key),
         ] {
-            fs::write(folder.path().join(file), text).unwrap();
+            fs::write(dir.path().join(file), text).unwrap();
         }
-        Self { folder }
+        Self { dir }
     }
 
     /// The temporary directory with the certificates and keys.
     pub fn path(&self) -> &Path {
-        self.folder.path()
+        self.dir.path()
     }
 
     /// The content of a file in that directory, such as `ca.crt`.
     pub fn text(&self, file: &str) -> String {
-        fs::read_to_string(self.folder.path().join(file)).unwrap()
+        fs::read_to_string(self.dir.path().join(file)).unwrap()
     }
 }
 
@@ -50,16 +50,16 @@ static CLUSTERS: AtomicU32 = AtomicU32::new(0);
 pub struct TestEtcd {
     /// The certificates of members and clients.
     pub pki: TestPki,
-    folder: TempDir,
+    dir: TempDir,
     net: (u8, u8),
     _reserved: TcpListener,
     processes: Vec<(u32, Child)>,
 }
 
-/// Loopback addresses that no other cluster has, also none of a test that was killed: the two numbers
-/// in the middle, and what reserves them.
+/// Reserves a loopback /24 that no other cluster uses, not even one left by a killed test. Returns its two middle
+/// octets, and the socket that reserves it.
 fn reserve_network() -> ((u8, u8), TcpListener) {
-    // Clusters begin at different numbers, so that few have to be tried.
+    // Clusters start at different numbers, so that few networks have to be tried.
     let first = std::process::id() + CLUSTERS.fetch_add(1, Ordering::Relaxed);
     for number in first..first + 25_000 {
         let (high, low) = ((number % 100) as u8 + 100, (number / 100 % 250) as u8);
@@ -74,7 +74,7 @@ fn reserve_network() -> ((u8, u8), TcpListener) {
 }
 
 impl TestEtcd {
-    /// Whether etcd is installed. If not, the test is reported as skipped.
+    /// Returns whether etcd is installed, and otherwise reports the test as skipped.
     pub fn is_available() -> bool {
         let runs = |program| Command::new(program).arg("version").output().is_ok();
         let installed = runs("etcd") && runs("etcdctl");
@@ -92,7 +92,7 @@ impl TestEtcd {
             .collect();
         let mut etcd = Self {
             pki: TestPki::new(&all),
-            folder: tempfile::Builder::new()
+            dir: tempfile::Builder::new()
                 .prefix("quorate-etcd-")
                 .tempdir()
                 .unwrap(),
@@ -117,17 +117,17 @@ impl TestEtcd {
         format!("https://{}:{port}", self.address(member))
     }
 
-    /// Starts a member that knows these members.
+    /// Starts a member with this `--initial-cluster-state`, and with `members` as its initial cluster.
     pub fn start(&mut self, member: u32, state: &str, members: &[u32]) {
         let pki = |file: &str| self.pki.path().join(file).display().to_string();
         let (client, peer) = (self.url(member, 2379), self.url(member, 2380));
         let name = |n: &u32| format!("shop-cp-{n}={}", self.url(*n, 2380));
         let cluster = members.iter().map(name).collect::<Vec<_>>().join(",");
-        let log = fs::File::create(self.folder.path().join(format!("log{member}"))).unwrap();
+        let log = fs::File::create(self.dir.path().join(format!("log{member}"))).unwrap();
         let mut etcd = Command::new("etcd");
         etcd.args(["--name", &format!("shop-cp-{member}")])
             .arg("--data-dir")
-            .arg(self.folder.path().join(member.to_string()))
+            .arg(self.dir.path().join(member.to_string()))
             .args([
                 "--listen-client-urls",
                 &client,
@@ -173,8 +173,8 @@ impl TestEtcd {
     }
 
     /// The data directory of a member.
-    pub fn data(&self, member: u32) -> String {
-        self.folder
+    pub fn data_dir(&self, member: u32) -> String {
+        self.dir
             .path()
             .join(member.to_string())
             .display()
@@ -187,7 +187,7 @@ impl TestEtcd {
             .processes
             .extract_if(.., |(number, _)| *number == member)
         {
-            end(process);
+            terminate(process);
         }
     }
 
@@ -218,28 +218,28 @@ impl TestEtcd {
     pub fn add_learner(&self, member: u32) {
         let url = format!("--peer-urls={}", self.url(member, 2380));
         let name = format!("shop-cp-{member}");
-        let limit = Instant::now() + Duration::from_secs(60);
+        let deadline = Instant::now() + Duration::from_secs(60);
         // etcd accepts a new member only when all others have been healthy for 5 s.
         loop {
             match self.ctl(1, &["member", "add", &name, "--learner", &url]) {
                 Ok(_) => return self.await_applied(),
-                Err(why) => assert!(Instant::now() < limit, "{why}"),
+                Err(why) => assert!(Instant::now() < deadline, "{why}"),
             }
             std::thread::sleep(Duration::from_millis(300));
         }
     }
 
-    /// Waits until every running voter has applied what is committed. Before 3.5, etcd answers a change of its
-    /// membership when one member has applied it, and the others list their own members without asking a quorum.
+    /// Waits until every running voter has applied all committed entries. Before 3.5, etcd responds to a membership
+    /// change as soon as one member has applied it, and members list the membership without consulting a quorum.
     pub fn await_applied(&self) {
-        let limit = Instant::now() + Duration::from_secs(60);
+        let deadline = Instant::now() + Duration::from_secs(60);
         for (member, _) in &self.processes {
-            // A linearizable read waits for that. A learner refuses it.
+            // A linearizable read waits until the entries are applied. A learner refuses such a read.
             while let Err(why) = self.ctl(*member, &["get", "q"]) {
                 if why.contains("not supported for learner") {
                     break;
                 }
-                assert!(Instant::now() < limit, "{why}");
+                assert!(Instant::now() < deadline, "{why}");
                 std::thread::sleep(Duration::from_millis(100));
             }
         }
@@ -247,9 +247,9 @@ impl TestEtcd {
 
     /// Waits until a member accepts writes.
     pub fn await_leader(&self, member: u32) {
-        let limit = Instant::now() + Duration::from_secs(60);
+        let deadline = Instant::now() + Duration::from_secs(60);
         while let Err(why) = self.ctl(member, &["put", "q", "1"]) {
-            assert!(Instant::now() < limit, "{why}");
+            assert!(Instant::now() < deadline, "{why}");
             std::thread::sleep(Duration::from_millis(100));
         }
     }
@@ -275,7 +275,7 @@ impl TestEtcd {
     }
 }
 
-fn end(mut process: Child) {
+fn terminate(mut process: Child) {
     process.kill().unwrap();
     process.wait().unwrap();
 }
@@ -283,7 +283,7 @@ fn end(mut process: Child) {
 impl Drop for TestEtcd {
     fn drop(&mut self) {
         for (_, process) in self.processes.drain(..) {
-            end(process);
+            terminate(process);
         }
     }
 }

@@ -7,14 +7,14 @@ use serde_json::{Value, json};
 use std::io::Write as _;
 
 /// How many pods [`fill`] puts on each node.
-pub const PODS_OF_NODE: usize = 50;
+pub const PODS_PER_NODE: usize = 50;
 /// How many of those pods share one PodDisruptionBudget.
-pub const PODS_OF_WORKLOAD: usize = 25;
+pub const PODS_PER_WORKLOAD: usize = 25;
 /// The page size that kubectl and the cluster adapter request.
-const PAGE_OBJECTS: usize = 500;
+const PAGE_SIZE: usize = 500;
 
-/// A pod of about 8 kB, with words in capitals for what differs between pods.
-fn pod_pattern() -> String {
+/// A template for a pod of about 8 kB. Words in capitals are placeholders for what differs between pods.
+fn pod_template() -> String {
     let variable =
         |at| json!({"name": format!("SETTING_{at}"), "value": format!("value-{at}-of-appAPP")});
     let field = |at| {
@@ -56,7 +56,7 @@ fn pod_pattern() -> String {
     .to_string()
 }
 
-/// Fills the server with nodes, pods, and a budget for each workload. That of `app0` lets no pod go.
+/// Fills the server with nodes, pods, and a PodDisruptionBudget per workload. The budget of `app0` allows no eviction.
 pub fn fill(api: &FakeApi, nodes: usize) {
     for node in 1..=nodes {
         let (name, path) = (
@@ -68,8 +68,8 @@ pub fn fill(api: &FakeApi, nodes: usize) {
         object["status"]["allocatable"]["pods"] = json!("110");
         api.put(&path, object);
     }
-    let pods = nodes * PODS_OF_NODE;
-    for app in 0..pods / PODS_OF_WORKLOAD {
+    let pods = nodes * PODS_PER_NODE;
+    for app in 0..pods / PODS_PER_WORKLOAD {
         let budget = json!({
             "metadata": {"name": format!("app{app}"), "namespace": "default"},
             "spec": {"selector": {"matchLabels": {"app": format!("app{app}")}}},
@@ -80,11 +80,11 @@ pub fn fill(api: &FakeApi, nodes: usize) {
             budget,
         );
     }
-    let (pattern, size) = (pod_pattern(), PAGE_OBJECTS);
-    let pod = |at: usize| {
-        let pod = pattern.replace("APP", &(at / PODS_OF_WORKLOAD).to_string());
-        let pod = pod.replace("NODE", &(at % nodes + 1).to_string());
-        pod.replace("UID", &format!("{:016x}", mix(at as u64)))
+    let (template, size) = (pod_template(), PAGE_SIZE);
+    let pod = |index: usize| {
+        let pod = template.replace("APP", &(index / PODS_PER_WORKLOAD).to_string());
+        let pod = pod.replace("NODE", &(index % nodes + 1).to_string());
+        pod.replace("UID", &format!("{:016x}", mix(index as u64)))
     };
     let page = |number: usize| {
         let end = pods.min((number + 1) * size);

@@ -1,4 +1,4 @@
-//! Machines without ssh, whose tunnels lead to servers on this computer.
+//! Machines without SSH, whose tunnels lead to servers on this computer.
 
 use crate::{FakeApi, TestPki, control_plane};
 use base64::Engine as _;
@@ -15,19 +15,19 @@ use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::sync::{Arc, Mutex};
 use tokio::net::{TcpStream, UnixListener};
 
-/// The machines and their answers.
+/// The machines and their responses.
 #[derive(Default)]
 pub struct FakeMachines {
     /// The output of the job that reads credentials, by machine.
     pub credentials: BTreeMap<ResourceId, String>,
     /// The output of other jobs, by title.
     pub output: BTreeMap<&'static str, String>,
-    /// Where a tunnel from a machine to an address leads. Others lead to the address itself.
+    /// The target of a tunnel, by machine and address. Other tunnels lead to the requested address itself.
     pub routes: BTreeMap<(ResourceId, SocketAddrV4), SocketAddr>,
-    /// Machines that do not answer.
+    /// Machines that do not respond.
     pub dead: Mutex<BTreeSet<ResourceId>>,
     /// Machines on which a job was started, in order.
-    pub asked: Mutex<Vec<ResourceId>>,
+    pub job_machines: Mutex<Vec<ResourceId>>,
 }
 
 impl FakeMachines {
@@ -36,14 +36,14 @@ impl FakeMachines {
         self.dead.lock().unwrap().insert(machine.clone());
     }
 
-    async fn reach(&self, machine: &ResourceId) {
+    async fn hang_if_dead(&self, machine: &ResourceId) {
         if self.dead.lock().unwrap().contains(machine) {
             std::future::pending::<()>().await;
         }
     }
 }
 
-/// Runs jobs on the machines, which the test can still change.
+/// Runs jobs on the fake machines, which the test can still modify.
 #[derive(Clone)]
 pub struct FakeRunner(pub Arc<FakeMachines>);
 
@@ -54,8 +54,8 @@ impl JobRunner for FakeRunner {
         _: &SshDestination,
         job: &MachineJob<'_>,
     ) -> Result<JobOutput, ApiError> {
-        self.0.asked.lock().unwrap().push(machine.clone());
-        self.0.reach(machine).await;
+        self.0.job_machines.lock().unwrap().push(machine.clone());
+        self.0.hang_if_dead(machine).await;
         let other = self.0.output.get(job.title);
         let output = other.or_else(|| self.0.credentials.get(machine));
         let stdout = output.ok_or_else(|| {
@@ -74,16 +74,16 @@ impl JobRunner for FakeRunner {
         _: &SshDestination,
         to: SocketAddrV4,
     ) -> Result<SshTunnel, ApiError> {
-        self.0.reach(machine).await;
+        self.0.hang_if_dead(machine).await;
         let route = self.0.routes.get(&(machine.clone(), to)).copied();
         let to = route.unwrap_or(SocketAddr::V4(to));
         let tunnel = SshTunnel::new().unwrap();
         let listener = UnixListener::bind(tunnel.socket()).unwrap();
         tokio::spawn(async move {
-            while let Ok((mut near, _)) = listener.accept().await {
+            while let Ok((mut client, _)) = listener.accept().await {
                 tokio::spawn(async move {
-                    if let Ok(mut far) = TcpStream::connect(to).await {
-                        drop(tokio::io::copy_bidirectional(&mut near, &mut far).await);
+                    if let Ok(mut server) = TcpStream::connect(to).await {
+                        drop(tokio::io::copy_bidirectional(&mut client, &mut server).await);
                     }
                 });
             }
@@ -105,7 +105,7 @@ impl HostKeyStore for NoHostKeys {
 }
 
 /// The adapter for these machines.
-pub fn machine_adapter(lab: &Arc<FakeMachines>) -> Arc<MachineAdapter<FakeRunner>> {
+pub fn machine_adapter(machines: &Arc<FakeMachines>) -> Arc<MachineAdapter<FakeRunner>> {
     let settings = MachineSettings {
         cluster: "shop".to_owned(),
         uid: 7,
@@ -124,30 +124,36 @@ pub fn machine_adapter(lab: &Arc<FakeMachines>) -> Arc<MachineAdapter<FakeRunner
         parallel: 4,
         timeouts: SshTimeouts::default(),
     };
-    let hosts = MachineAdapter::with_runner(FakeRunner(Arc::clone(lab)), settings);
+    let hosts = MachineAdapter::with_runner(FakeRunner(Arc::clone(machines)), settings);
     Arc::new(hosts)
 }
 
-/// An API server that also answers as the etcd member of control plane 1, and machines that lead to it.
+/// Starts an API server that also responds as the etcd member of control plane 1, with tunnels that lead to it.
 pub async fn serve_control_plane() -> (FakeApi, Arc<MachineAdapter<FakeRunner>>) {
     serve_machines(FakeMachines::default()).await
 }
 
-/// The same with machines that also have these responses.
-pub async fn serve_machines(mut lab: FakeMachines) -> (FakeApi, Arc<MachineAdapter<FakeRunner>>) {
+/// Like [`serve_control_plane`], but the machines also have the responses in `machines`.
+pub async fn serve_machines(
+    mut machines: FakeMachines,
+) -> (FakeApi, Arc<MachineAdapter<FakeRunner>>) {
     let pki = TestPki::new(&[]);
     let api = FakeApi::serve(&pki).await;
     let member = json!({"header": {"member_id": "7"}, "leader": "7"});
     api.put("/v3/maintenance/status", member);
     for port in [2379, 6443] {
-        let here = SocketAddrV4::new(Ipv4Addr::LOCALHOST, port);
-        lab.routes.insert((control_plane(1), here), api.at);
+        let local = SocketAddrV4::new(Ipv4Addr::LOCALHOST, port);
+        machines
+            .routes
+            .insert((control_plane(1), local), api.address);
     }
-    lab.credentials.insert(control_plane(1), credentials(&pki));
-    (api, machine_adapter(&Arc::new(lab)))
+    machines
+        .credentials
+        .insert(control_plane(1), credentials(&pki));
+    (api, machine_adapter(&Arc::new(machines)))
 }
 
-/// The output of the job that reads credentials, on a control plane.
+/// Returns the output of the job that reads the credentials of a control plane node.
 pub fn credentials(pki: &TestPki) -> String {
     let (ca, certificate, key) = (
         pki.text("ca.crt"),

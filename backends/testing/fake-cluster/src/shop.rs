@@ -34,12 +34,12 @@ spec:
     )
 }
 
-/// `shop/cp/1` for 1.
+/// Returns the ID of a control plane machine, such as `shop/cp/1`.
 pub fn control_plane(number: u32) -> ResourceId {
     ResourceId::new(format!("shop/cp/{number}"))
 }
 
-/// A call for the cluster that has the addresses of these machines.
+/// Returns a call to the cluster adapter that has the addresses of the `known` machines.
 pub fn call(verb: Verb, machine: &ResourceId, known: &[ResourceId]) -> Call {
     let address = |id: &ResourceId| (id.clone(), Ipv4Addr::new(192, 0, 2, 1));
     Call {

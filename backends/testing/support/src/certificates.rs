@@ -9,11 +9,11 @@ use std::time::{Duration, SystemTime};
 
 const HOUR: Duration = Duration::from_secs(3600);
 
-/// A new certificate authority, and a certificate that it has issued, in PEM format.
+/// A new CA, and a certificate that it has issued, in PEM format.
 #[derive(Debug)]
-pub struct Issued {
-    /// The certificate of the authority.
-    pub authority: String,
+pub struct IssuedCertificate {
+    /// The CA's certificate.
+    pub ca: String,
     /// A certificate for servers, and for clients in the group `system:masters`.
     pub certificate: String,
     /// The private key of that certificate, as PKCS #8.
@@ -25,10 +25,10 @@ pub struct Issued {
 /// # Panics
 /// If the operating system provides no entropy.
 #[must_use]
-pub fn issue(addresses: &[Ipv4Addr]) -> Issued {
-    let mut authority = parameters(None, "ca");
-    authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-    let authority = CertifiedIssuer::self_signed(authority, new_key()).expect("the CA is valid");
+pub fn issue(addresses: &[Ipv4Addr]) -> IssuedCertificate {
+    let mut ca = parameters(None, "ca");
+    ca.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    let ca = CertifiedIssuer::self_signed(ca, new_key()).expect("the CA is valid");
 
     let mut node = parameters(Some("system:masters"), "node");
     node.subject_alt_names = ["DNS:kubernetes", "DNS:localhost", "IP:127.0.0.1"]
@@ -42,9 +42,9 @@ pub fn issue(addresses: &[Ipv4Addr]) -> Issued {
     ];
     node.use_authority_key_identifier_extension = true;
     let key = new_key();
-    let certificate = node.signed_by(&key, &authority).expect("the CA signs");
-    Issued {
-        authority: authority.pem(),
+    let certificate = node.signed_by(&key, &ca).expect("the CA signs");
+    IssuedCertificate {
+        ca: ca.pem(),
         certificate: certificate.pem(),
         key: key.serialize_pem(),
     }

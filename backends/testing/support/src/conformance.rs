@@ -1,11 +1,10 @@
-//! One conformance suite for all provider adapters: simulated clouds, libvirt, static hosts and
-//! real clouds get the same calls and must give the same answers.
+//! One conformance suite for all provider adapters: simulated clouds, libvirt, static hosts and real clouds get the
+//! same calls and must give the same responses.
 //!
-//! It polls as the engine does, and knows no provider: all differences are in the
-//! [`ConformanceSample`].
+//! The suite polls as the engine does, and knows no provider: all differences are in the [`ConformanceSample`].
 
-mod emptiness;
-mod life;
+mod empty_account;
+mod lifecycle;
 mod power;
 mod refusals;
 #[cfg(test)]
@@ -22,33 +21,32 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// Switches a machine off, as a person would. The suite repeats it until the machine is shown as stopped.
+/// Powers a machine off, as a user would. The suite repeats this until the machine is shown as stopped.
 pub type SwitchOff = Box<dyn Fn(&ProviderResource) -> BoxFuture<'static, ()> + Send + Sync>;
 
-/// What the suite uses at one provider.
+/// The resources and settings that the suite uses at one provider.
 pub struct ConformanceSample<'a> {
-    /// The cluster's own id: the target of a list call.
+    /// The cluster's own ID, which is the target of a list call.
     pub cluster: ResourceId,
-    /// The owner of what the adapter creates.
+    /// The owner of the resources that the adapter creates.
     pub owner: Owner,
-    /// How calls name the adapter.
-    pub lane: AdapterId,
+    /// The adapter's ID in calls.
+    pub adapter_id: AdapterId,
     /// The resources to create, in order: a network before its machines.
     pub resources: Vec<Arc<Resource>>,
     /// Changed specs of some resources, for updates in place.
     pub updates: Vec<Arc<Resource>>,
-    /// Resources that others need: a deletion must fail with [`ErrorClass::Busy`] and change
-    /// nothing.
+    /// Resources that others depend on. Deleting one must fail with [`ErrorClass::Busy`] and change nothing.
     pub in_use: Vec<ResourceId>,
     /// Resources that the provider must refuse, with the expected error class.
     pub refused: Vec<(Arc<Resource>, ErrorClass)>,
-    /// An adapter for another owner in the same account, and resources of the same names.
+    /// An adapter for another owner in the same account, and resources with the same names.
     pub other_owner: Option<(&'a dyn ProviderAdapter, Vec<Arc<Resource>>)>,
-    /// Without it, only machines that run are started.
+    /// With `None`, the suite tests starts only on running machines.
     pub switch_off: Option<SwitchOff>,
     /// Public addresses of machines that the resources refer to.
     pub addresses: Vec<(ResourceId, Ipv4Addr)>,
-    /// Tokens and private keys, which no answer may contain.
+    /// Tokens and private keys, which no response may contain.
     pub secrets: Vec<String>,
     /// How long a resource may take to start or to disappear.
     pub timeout: Duration,
@@ -56,41 +54,39 @@ pub struct ConformanceSample<'a> {
     pub poll: Duration,
 }
 
-/// Takes all resources of the sample through their whole life. Returns one sentence for each rule
-/// that the adapter broke, so an empty list means success. Afterwards nothing of the suite is left,
-/// unless the deletion itself failed.
+/// Takes all resources of the sample through their lifecycle. Returns one message for each rule that the adapter
+/// violated, so an empty list means success. Afterwards the suite's resources are gone, unless a deletion failed.
 pub async fn conform(provider: &dyn ProviderAdapter, sample: ConformanceSample<'_>) -> Vec<String> {
     conform_simulated(provider, sample, &|| {}).await
 }
 
-/// The same at a simulated cloud. `skip` moves its clock forward, and is called before a check is
-/// repeated: what takes minutes there needs no real time.
+/// Like [`conform`], for a simulated cloud. `skip` advances the cloud's clock and is called before each repeated check,
+/// so that simulated minutes need no real time.
 pub async fn conform_simulated(
     provider: &dyn ProviderAdapter,
     sample: ConformanceSample<'_>,
     skip: &(dyn Fn() + Send + Sync),
 ) -> Vec<String> {
-    let mut trial = ConformanceRun {
+    let mut run = ConformanceRun {
         sample,
         skip,
         failures: Vec::new(),
         next_key: 0x5eed_0001,
     };
-    trial.starts_empty(provider).await;
-    trial.leaves_other_owners_alone(provider).await;
-    let made = trial.creation(provider).await;
-    trial.listing(provider, &made).await;
-    trial.updates(provider, &made).await;
-    trial.starts_and_restarts(provider).await;
-    trial.refusals(provider).await;
-    trial.deletion(provider).await;
-    trial.cannot_switch(provider, "is gone").await;
-    trial.leaves_nothing_behind(provider).await;
-    trial.failures
+    run.starts_empty(provider).await;
+    run.leaves_other_owners_alone(provider).await;
+    let created = run.check_creation(provider).await;
+    run.check_listing(provider, &created).await;
+    run.check_updates(provider, &created).await;
+    run.starts_and_restarts(provider).await;
+    run.check_refusals(provider).await;
+    run.check_deletion(provider).await;
+    run.check_cannot_start(provider, "is gone").await;
+    run.leaves_nothing_behind(provider).await;
+    run.failures
 }
 
-/// The class of a refusal.
-fn class(outcome: &CallResult) -> Option<ErrorClass> {
+fn error_class(outcome: &CallResult) -> Option<ErrorClass> {
     outcome.as_ref().err().map(|error| error.class)
 }
 
@@ -102,18 +98,18 @@ struct ConformanceRun<'a> {
 }
 
 impl ConformanceRun<'_> {
-    fn expect(&mut self, holds: bool, what: impl FnOnce() -> String) {
-        if !holds {
-            self.failures.push(what());
+    fn expect(&mut self, is_met: bool, message: impl FnOnce() -> String) {
+        if !is_met {
+            self.failures.push(message());
         }
     }
 
-    fn key(&mut self) -> IdempotencyKey {
+    fn new_key(&mut self) -> IdempotencyKey {
         self.next_key += 1;
         IdempotencyKey(self.next_key)
     }
 
-    async fn ask(
+    async fn request(
         &mut self,
         provider: &dyn ProviderAdapter,
         verb: Verb,
@@ -121,7 +117,7 @@ impl ConformanceRun<'_> {
         key: IdempotencyKey,
     ) -> CallResult {
         let call = Call {
-            adapter: self.sample.lane.clone(),
+            adapter: self.sample.adapter_id.clone(),
             verb,
             target: resource.id.clone(),
             kind: resource.spec.kind(),
@@ -144,15 +140,19 @@ impl ConformanceRun<'_> {
         outcome
     }
 
-    async fn read(&mut self, provider: &dyn ProviderAdapter, of: &Arc<Resource>) -> CallResult {
-        let key = self.key();
-        self.ask(provider, Verb::Await, of, key).await
+    async fn read(
+        &mut self,
+        provider: &dyn ProviderAdapter,
+        resource: &Arc<Resource>,
+    ) -> CallResult {
+        let key = self.new_key();
+        self.request(provider, Verb::Await, resource, key).await
     }
 
     async fn list(&mut self, provider: &dyn ProviderAdapter) -> Vec<ProviderResource> {
-        let key = self.key();
+        let key = self.new_key();
         let call = Call {
-            adapter: self.sample.lane.clone(),
+            adapter: self.sample.adapter_id.clone(),
             verb: Verb::List,
             target: self.sample.cluster.clone(),
             kind: quorate_model::resource::Kind::Machine,
@@ -177,13 +177,13 @@ impl ConformanceRun<'_> {
         tokio::time::sleep(self.sample.poll).await;
     }
 
-    /// Polls until the resource is ready. `None` and a recorded failure if it takes too long.
+    /// Polls until the resource is running. After the timeout, records a failure and returns `None`.
     async fn until_running(
         &mut self,
         provider: &dyn ProviderAdapter,
         resource: &Arc<Resource>,
     ) -> Option<ProviderResource> {
-        let since = Instant::now();
+        let start = Instant::now();
         loop {
             let outcome = self.read(provider, resource).await;
             if let Ok(Reply::Exists(observed)) = &outcome
@@ -191,7 +191,7 @@ impl ConformanceRun<'_> {
             {
                 return Some(observed.clone());
             }
-            if since.elapsed() >= self.sample.timeout {
+            if start.elapsed() >= self.sample.timeout {
                 let id = &resource.id;
                 self.failures
                     .push(format!("{id} does not start: {outcome:?}"));
@@ -201,16 +201,16 @@ impl ConformanceRun<'_> {
         }
     }
 
-    /// Deletes the resource and polls until it is gone. Records a failure if it stays.
-    async fn until_gone(&mut self, provider: &dyn ProviderAdapter, resource: &Arc<Resource>) {
-        let (since, key) = (Instant::now(), self.key());
+    /// Deletes the resource and polls until it is gone. After the timeout, records a failure.
+    async fn delete_and_wait(&mut self, provider: &dyn ProviderAdapter, resource: &Arc<Resource>) {
+        let (start, key) = (Instant::now(), self.new_key());
         loop {
-            let deleted = self.ask(provider, Verb::Delete, resource, key).await;
+            let deleted = self.request(provider, Verb::Delete, resource, key).await;
             let observed = self.read(provider, resource).await;
             if deleted == Ok(Reply::Done) && observed == Ok(Reply::Absent) {
                 return;
             }
-            if since.elapsed() >= self.sample.timeout {
+            if start.elapsed() >= self.sample.timeout {
                 self.failures.push(format!(
                     "{} was deleted ({deleted:?}) and still exists: {observed:?}",
                     resource.id

@@ -1,5 +1,4 @@
-//! Requests and answers against Google's own descriptions of its APIs, the discovery documents in the
-//! folder `$QUORATE_SPECS/google`.
+//! Validates requests and responses against Google's discovery documents, which are in `$QUORATE_SPECS/google`.
 
 use serde_json::Value;
 use std::path::{Path, PathBuf};
@@ -11,12 +10,12 @@ pub struct Discovery {
     methods: Vec<Value>,
 }
 
-/// A request to an API, or the answer to it.
+/// A request to an API, or its response.
 #[derive(Debug, Clone, Copy)]
 pub struct Exchange<'a> {
     /// The HTTP method, such as `GET`.
     pub method: &'a str,
-    /// Below the API's service path, without a leading slash.
+    /// The path relative to the API's service path, without a leading slash.
     pub path: &'a str,
     /// The names of the URL's parameters.
     pub query: &'a [&'a str],
@@ -25,20 +24,20 @@ pub struct Exchange<'a> {
 }
 
 impl Discovery {
-    /// Reads a document, which may be compressed; none and a message without `$QUORATE_SPECS`.
+    /// Reads a document, which may be compressed. Without `$QUORATE_SPECS`, reports a skipped test and returns `None`.
     pub fn open(file: &str) -> Option<Self> {
-        let Some(folder) = std::env::var_os("QUORATE_SPECS") else {
+        let Some(dir) = std::env::var_os("QUORATE_SPECS") else {
             crate::skip(crate::NO_SPECS);
             return None;
         };
-        let document = read(&PathBuf::from(folder).join("google").join(file));
+        let document = read(&PathBuf::from(dir).join("google").join(file));
         let mut methods = Vec::new();
         collect(&document, &mut methods);
         Some(Self { document, methods })
     }
 
-    /// The mistakes in a request.
-    pub fn request_mistakes(&self, request: Exchange<'_>) -> Vec<String> {
+    /// Returns the errors in a request.
+    pub fn request_errors(&self, request: Exchange<'_>) -> Vec<String> {
         let Exchange { method, path, .. } = request;
         let Some(known) = self.method(request) else {
             return vec![format!("there is no {method} {path}")];
@@ -54,27 +53,27 @@ impl Discovery {
             (Value::Null, Value::Null) => {}
             (Value::Null, _) => found.push(format!("{method} {path} takes no body")),
             (schema, body) => {
-                let check = Check {
+                let check = SchemaValidator {
                     document: &self.document,
-                    request: known["id"].as_str(),
+                    method_id: known["id"].as_str(),
                 };
-                check.value(schema, body, "body", &mut found);
+                check.check_value(schema, body, "body", &mut found);
             }
         }
         found
     }
 
-    /// The mistakes in an answer to a request, given as its body.
-    pub fn answer_mistakes(&self, answer: Exchange<'_>) -> Vec<String> {
-        let Some(known) = self.method(answer) else {
-            return vec![format!("there is no {} {}", answer.method, answer.path)];
+    /// Returns the errors in a response, which is given as the request with the response's body.
+    pub fn response_errors(&self, response: Exchange<'_>) -> Vec<String> {
+        let Some(known) = self.method(response) else {
+            return vec![format!("there is no {} {}", response.method, response.path)];
         };
-        let check = Check {
+        let check = SchemaValidator {
             document: &self.document,
-            request: None,
+            method_id: None,
         };
         let mut found = Vec::new();
-        check.value(&known["response"], answer.body, "answer", &mut found);
+        check.check_value(&known["response"], response.body, "answer", &mut found);
         found
     }
 
@@ -87,9 +86,10 @@ impl Discovery {
                 && ours.clone().count() == theirs.clone().count()
                 && ours.zip(theirs).all(same)
         };
-        // A fixed part is more exact than a parameter.
-        let fixed = |known: &&Value| known["path"].as_str().map(|it| it.matches('{').count());
-        self.methods.iter().filter(fits).min_by_key(fixed)
+        // Prefer the template with the fewest parameters, because a fixed segment is more specific.
+        let parameter_count =
+            |known: &&Value| known["path"].as_str().map(|it| it.matches('{').count());
+        self.methods.iter().filter(fits).min_by_key(parameter_count)
     }
 }
 
@@ -112,15 +112,20 @@ fn collect(resource: &Value, methods: &mut Vec<Value>) {
     }
 }
 
-/// Compares values with schemas.
-struct Check<'a> {
+struct SchemaValidator<'a> {
     document: &'a Value,
-    /// The id of the method to which the value is sent; none for answers.
-    request: Option<&'a str>,
+    /// The ID of the method to which the value is sent; `None` for responses.
+    method_id: Option<&'a str>,
 }
 
-impl Check<'_> {
-    fn value(&self, schema: &Value, value: &Value, at: &str, found: &mut Vec<String>) {
+impl SchemaValidator<'_> {
+    fn check_value(
+        &self,
+        schema: &Value,
+        check_value: &Value,
+        path: &str,
+        found: &mut Vec<String>,
+    ) {
         let schema = match schema["$ref"].as_str() {
             Some(name) => &self.document["schemas"][name],
             None => schema,
@@ -128,46 +133,46 @@ impl Check<'_> {
         let long = ["int64", "uint64"]
             .map(Value::from)
             .contains(&schema["format"]);
-        match (schema["type"].as_str().unwrap_or_default(), value) {
-            ("object", Value::Object(_)) => self.object(schema, value, at, found),
+        match (schema["type"].as_str().unwrap_or_default(), check_value) {
+            ("object", Value::Object(_)) => self.check_object(schema, check_value, path, found),
             ("array", Value::Array(entries)) => {
                 for (index, entry) in entries.iter().enumerate() {
-                    self.value(&schema["items"], entry, &format!("{at}.{index}"), found);
+                    self.check_value(&schema["items"], entry, &format!("{path}.{index}"), found);
                 }
             }
             ("string", Value::String(text)) => {
                 let known = schema["enum"].as_array();
-                if known.is_some_and(|known| !known.contains(value)) {
-                    found.push(format!("{at} cannot be {text}"));
+                if known.is_some_and(|known| !known.contains(check_value)) {
+                    found.push(format!("{path} cannot be {text}"));
                 }
             }
-            // Numbers of 64 bits are strings.
+            // 64-bit integers have the type `string`.
             ("string", Value::Number(_)) if long => {}
             ("integer", Value::Number(number)) if !number.is_f64() => {}
             ("number", Value::Number(_)) | ("boolean", Value::Bool(_)) | ("any", _) => {}
-            (kind, _) => found.push(format!("{at} is no {kind}: {value}")),
+            (kind, _) => found.push(format!("{path} is no {kind}: {check_value}")),
         }
     }
 
-    fn object(&self, schema: &Value, value: &Value, at: &str, found: &mut Vec<String>) {
+    fn check_object(&self, schema: &Value, value: &Value, path: &str, found: &mut Vec<String>) {
         let properties = &schema["properties"];
         for (name, field) in value.as_object().into_iter().flatten() {
             let known = properties.get(name);
             let Some(known) = known.or_else(|| schema.get("additionalProperties")) else {
-                found.push(format!("{at} has no field {name}"));
+                found.push(format!("{path} has no field {name}"));
                 continue;
             };
-            if self.request.is_some() && known["readOnly"] == true {
-                found.push(format!("{at}.{name} is set by the vendor alone"));
+            if self.method_id.is_some() && known["readOnly"] == true {
+                found.push(format!("{path}.{name} is set by the vendor alone"));
             }
-            self.value(known, field, &format!("{at}.{name}"), found);
+            self.check_value(known, field, &format!("{path}.{name}"), found);
         }
-        let Some(method) = self.request else { return };
+        let Some(method) = self.method_id else { return };
         for (name, known) in properties.as_object().into_iter().flatten() {
             let required = known["annotations"]["required"].as_array();
             let required = required.is_some_and(|all| all.iter().any(|it| *it == method));
             if required && value[name].is_null() {
-                found.push(format!("{at} needs the field {name}"));
+                found.push(format!("{path} needs the field {name}"));
             }
         }
     }

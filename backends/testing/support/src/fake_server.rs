@@ -1,5 +1,5 @@
-//! An HTTP server for tests. It answers, closes the connection, hangs or stops in the middle, as a
-//! test wants, and records all requests.
+//! An HTTP server for tests. As the test decides, it responds, closes the connection, hangs, or stops in the middle of
+//! a response. It records all requests.
 
 use reqwest::Url;
 use serde_json::Value;
@@ -24,26 +24,26 @@ pub struct ReceivedRequest {
     pub query: BTreeMap<String, String>,
     /// The headers, with names in lowercase.
     pub headers: BTreeMap<String, String>,
-    /// Null if it is no JSON.
+    /// The body as JSON, or `Null` if it is not JSON.
     pub body: Value,
     /// The body as text.
     pub text: String,
-    /// The unchanged body.
+    /// The raw body.
     pub bytes: Vec<u8>,
 }
 
 /// What the server does with a request.
 pub enum FakeReaction {
-    /// Status, headers, body.
-    Answer(u16, Vec<(&'static str, String)>, String),
-    /// Status, and a body that need not be text.
+    /// Responds with this status, these headers and this body.
+    Respond(u16, Vec<(&'static str, String)>, String),
+    /// Responds with this status and a binary body.
     Binary(u16, Vec<u8>),
-    /// Closes the connection without an answer.
+    /// Closes the connection without a response.
     Cut,
-    /// Never answers.
+    /// Never responds.
     Hang,
-    /// Closes the connection in the middle of an answer.
-    Half,
+    /// Closes the connection in the middle of a response.
+    Truncate,
 }
 
 impl FakeReaction {
@@ -54,14 +54,14 @@ impl FakeReaction {
 
     /// Responds with a text and no extra headers.
     pub fn text(status: u16, body: impl Into<String>) -> Self {
-        Self::Answer(status, Vec::new(), body.into())
+        Self::Respond(status, Vec::new(), body.into())
     }
 }
 
 type FakeServerLog = Arc<Mutex<Vec<ReceivedRequest>>>;
 type FakeServerHandler = dyn Fn(&ReceivedRequest) -> FakeReaction + Send + Sync;
 
-/// Runs until it is dropped.
+/// The server, which runs until it is dropped.
 pub struct FakeHttpServer {
     /// The loopback address on which the server listens.
     pub address: SocketAddr,
@@ -109,11 +109,11 @@ impl FakeHttpServer {
         let listener = TcpListener::bind(address).await.unwrap();
         let address = listener.local_addr().unwrap();
         let (log, handler) = (FakeServerLog::default(), Arc::new(handler));
-        let heard = Arc::clone(&log);
+        let shared_log = Arc::clone(&log);
         let task = tokio::spawn(async move {
-            while let Ok((line, _)) = listener.accept().await {
-                let (heard, handler) = (Arc::clone(&heard), Arc::clone(&handler));
-                tokio::spawn(async move { serve(line, &heard, &*handler).await });
+            while let Ok((stream, _)) = listener.accept().await {
+                let (shared_log, handler) = (Arc::clone(&shared_log), Arc::clone(&handler));
+                tokio::spawn(async move { serve(stream, &shared_log, &*handler).await });
             }
         });
         Self { address, log, task }
@@ -136,23 +136,23 @@ impl FakeHttpServer {
 }
 
 /// Serves one request per connection.
-async fn serve(mut line: TcpStream, heard: &FakeServerLog, handler: &FakeServerHandler) {
-    let Some(request) = read(&mut line).await else {
+async fn serve(mut stream: TcpStream, log: &FakeServerLog, handler: &FakeServerHandler) {
+    let Some(request) = read(&mut stream).await else {
         return;
     };
-    heard.lock().unwrap().push(request.clone());
+    log.lock().unwrap().push(request.clone());
     let (status, headers, body) = match handler(&request) {
-        FakeReaction::Answer(status, headers, body) => (status, headers, body.into_bytes()),
+        FakeReaction::Respond(status, headers, body) => (status, headers, body.into_bytes()),
         FakeReaction::Binary(status, body) => (status, Vec::new(), body),
         FakeReaction::Cut => return,
         FakeReaction::Hang => {
-            // Until the client closes the connection.
-            let _ = line.read(&mut [0; 1]).await;
+            // Wait until the client closes the connection.
+            let _ = stream.read(&mut [0; 1]).await;
             return;
         }
-        FakeReaction::Half => {
+        FakeReaction::Truncate => {
             let half = b"HTTP/1.1 200 OK\r\ncontent-length: 400\r\n\r\n{\"servers\": [";
-            let _ = line.write_all(half).await;
+            let _ = stream.write_all(half).await;
             return;
         }
     };
@@ -161,16 +161,16 @@ async fn serve(mut line: TcpStream, heard: &FakeServerLog, handler: &FakeServerH
         text.push_str(&format!("{name}: {value}\r\n"));
     }
     text.push_str(&format!("content-length: {}\r\n\r\n", body.len()));
-    let _ = line.write_all(&[text.into_bytes(), body].concat()).await;
+    let _ = stream.write_all(&[text.into_bytes(), body].concat()).await;
 }
 
-async fn read(line: &mut TcpStream) -> Option<ReceivedRequest> {
+async fn read(stream: &mut TcpStream) -> Option<ReceivedRequest> {
     let mut bytes = Vec::new();
     let head = loop {
         if let Some(end) = bytes.windows(4).position(|window| window == b"\r\n\r\n") {
             break end;
         }
-        if line.read_buf(&mut bytes).await.ok()? == 0 {
+        if stream.read_buf(&mut bytes).await.ok()? == 0 {
             return None;
         }
     };
@@ -186,7 +186,7 @@ async fn read(line: &mut TcpStream) -> Option<ReceivedRequest> {
     let length = headers.get("content-length");
     let length: usize = length.map_or(0, |length| length.parse().unwrap());
     while bytes.len() < head + 4 + length {
-        if line.read_buf(&mut bytes).await.ok()? == 0 {
+        if stream.read_buf(&mut bytes).await.ok()? == 0 {
             return None;
         }
     }
@@ -229,19 +229,19 @@ pub fn forward_unchanged(request: &ReceivedRequest, to: SocketAddr) -> FakeReact
         .lines()
         .find_map(|line| line.strip_prefix("x-subject-token: "));
     let header = token.map(|token| ("x-subject-token", token.to_owned()));
-    FakeReaction::Answer(status, header.into_iter().collect(), body)
+    FakeReaction::Respond(status, header.into_iter().collect(), body)
 }
 
-/// Sends the text of a request, and returns status, head and body of the answer. Blocks the thread until then.
+/// Sends a raw request, and returns the status, head and body of the response. Blocks the thread until then.
 pub fn exchange(request: &str, to: SocketAddr) -> (u16, String, String) {
-    let mut line = std::net::TcpStream::connect(to).unwrap();
-    // When a test ends, its runtime stops the server and then waits for this thread.
+    let mut stream = std::net::TcpStream::connect(to).unwrap();
+    // A timeout is needed: when a test ends, its runtime stops the server and then waits for this thread.
     let limit = std::time::Duration::from_secs(30);
-    line.set_read_timeout(Some(limit)).unwrap();
-    line.write_all(request.as_bytes()).unwrap();
-    let mut answer = String::new();
-    line.read_to_string(&mut answer).unwrap();
-    let (head, body) = answer.split_once("\r\n\r\n").unwrap();
+    stream.set_read_timeout(Some(limit)).unwrap();
+    stream.write_all(request.as_bytes()).unwrap();
+    let mut response = String::new();
+    stream.read_to_string(&mut response).unwrap();
+    let (head, body) = response.split_once("\r\n\r\n").unwrap();
     let status = head.split(' ').nth(1).unwrap().parse().unwrap();
     (status, head.to_owned(), body.to_owned())
 }

@@ -1,5 +1,5 @@
-//! What tests of several crates need from the machine they run on: programs that stand in for
-//! others, addresses that no other test uses, time, and a way to report what is missing.
+//! Helpers that tests of several crates share: stand-in programs, reserved loopback addresses, timeouts, and reports of
+//! skipped tests.
 //!
 //! The feature `http-server` adds an HTTP server, and `certificates` adds certificates. `vendor-apis` adds checks
 //! against the vendors' API descriptions, and the conformance suite of provider adapters. Only that feature depends on
@@ -32,15 +32,15 @@ use std::time::{Duration, Instant};
 /// An RSA private key in PEM format that protects nothing.
 pub const RSA_KEY: &str = include_str!("rsa_key.pem");
 
-/// How long a condition may take on a machine that is busy with other tests.
+/// How long a test waits for a condition, on a machine that may be busy with other tests.
 const TIMEOUT: Duration = Duration::from_secs(180);
 
-/// The port that reserves an address; outside the range that Linux gives to clients.
+/// The port that reserves an address. It is outside Linux's range of ephemeral ports.
 const RESERVING_PORT: u16 = 20_999;
 
-/// Makes an executable file of a script, and the folders above it. A child process writes it: what
-/// this process has open for writing can be inherited by a child that another thread starts, and
-/// Linux runs no file that is open for writing ("text file busy").
+/// Writes a script as an executable file, and creates its parent directories. A child process does the writing: a file
+/// that this process has open for writing can be inherited by a child that another thread starts, and Linux does not
+/// execute a file that is open for writing ("text file busy").
 ///
 /// # Panics
 /// If the file cannot be written.
@@ -49,7 +49,7 @@ pub fn write_program(path: &Path, script: &str) {
     run_shell(write, path, script.as_ref());
 }
 
-/// Copies a program, in a child process for the same reason.
+/// Copies a program in a child process, for the same reason as [`write_program`].
 ///
 /// # Panics
 /// If it cannot be copied.
@@ -68,8 +68,8 @@ fn run_shell(script: &str, path: &Path, argument: &OsStr) {
     assert!(status.success(), "{} cannot be written", path.display());
 }
 
-/// A loopback address that no other test uses until it is dropped. A server may take any port of it
-/// (but 20999), and where no server is started, connections are refused.
+/// A loopback address that no other test uses until this value is dropped. A server may bind any of its ports except
+/// 20999; connections to ports without a server are refused.
 #[derive(Debug)]
 pub struct Loopback {
     ip: Ipv4Addr,
@@ -80,10 +80,10 @@ impl Loopback {
     /// Reserves an address.
     ///
     /// # Panics
-    /// If all of 127.1.0.0/16 are taken.
+    /// If all addresses of 127.1.0.0/16 are reserved.
     #[must_use]
     pub fn reserve() -> Self {
-        // Tests begin at different addresses, so that few have to be tried.
+        // Tests start at different addresses, so that few addresses have to be tried.
         let first = std::process::id() as u16;
         for offset in 0..=u16::MAX {
             let [high, low] = first.wrapping_add(offset).to_be_bytes();
@@ -104,7 +104,7 @@ impl Loopback {
         self.ip
     }
 
-    /// The address with a port: below 32768, which Linux gives to no client.
+    /// Returns the address with a port. The port must be below 32768, where Linux's ephemeral ports start.
     #[must_use]
     pub fn port(&self, port: u16) -> SocketAddr {
         assert!(port < 32_768 && port != RESERVING_PORT, "port {port}");
@@ -112,20 +112,20 @@ impl Loopback {
     }
 }
 
-/// Waits until a condition holds. `what` names it, for the test that waits in vain.
+/// Waits until a condition is true. `what` names the condition in the panic message.
 ///
 /// # Panics
-/// If it does not hold within ten minutes.
-pub fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
+/// If the condition is not true within three minutes.
+pub fn wait_until(what: &str, mut condition: impl FnMut() -> bool) {
     let deadline = Deadline::start(what);
-    while !holds() {
+    while !condition() {
         deadline.check();
         std::thread::sleep(Duration::from_millis(20));
     }
 }
 
-/// The limit of a blocking wait for a child process or its output. Unless it is dropped within ten minutes,
-/// it kills the process, which ends the wait, and the test fails.
+/// A timeout for a blocking wait on a child process or its output. Unless the watchdog is dropped within ten minutes,
+/// it kills the process, which ends the wait, and fails the test.
 #[derive(Debug)]
 #[must_use = "it watches only until it is dropped"]
 pub struct Watchdog {
@@ -159,7 +159,7 @@ impl Watchdog {
 
 impl Drop for Watchdog {
     fn drop(&mut self) {
-        // After the timeout nobody listens.
+        // After the timeout, the receiver is gone.
         let _ = self.dropped.send(());
         let thread = self.has_killed.take();
         let has_killed = thread.is_some_and(|it| it.join().unwrap_or(true));
@@ -170,29 +170,35 @@ impl Drop for Watchdog {
     }
 }
 
-/// The limit of a loop that cannot use [`wait_until`], such as an asynchronous one.
+/// A timeout for a loop that cannot use [`wait_until`], such as an asynchronous loop.
 #[derive(Debug)]
 pub struct Deadline<'a> {
     what: &'a str,
-    begun: Instant,
+    started_at: Instant,
 }
 
 impl<'a> Deadline<'a> {
     /// Starts to wait. `what` names the condition.
     #[must_use]
     pub fn start(what: &'a str) -> Self {
-        let begun = Instant::now();
-        Self { what, begun }
+        let started = Instant::now();
+        Self {
+            what,
+            started_at: started,
+        }
     }
 
-    /// Ends the test if it has waited too long.
+    /// Fails the test if it has waited too long.
     ///
     /// # Panics
     /// After three minutes.
     #[track_caller]
     pub fn check(&self) {
-        let Self { what, begun } = self;
-        let in_time = begun.elapsed() < TIMEOUT;
+        let Self {
+            what,
+            started_at: started,
+        } = self;
+        let in_time = started.elapsed() < TIMEOUT;
         assert!(in_time, "after three minutes, not yet: {what}");
     }
 }
@@ -203,8 +209,8 @@ mod tests {
     use std::net::TcpStream;
 
     #[test]
-    fn write_program_makes_what_runs_while_other_threads_start_processes() {
-        let folder = std::env::temp_dir().join(format!("quorate-testing-{}", std::process::id()));
+    fn written_programs_run_while_other_threads_start_processes() {
+        let dir = std::env::temp_dir().join(format!("quorate-testing-{}", std::process::id()));
         let running = std::sync::atomic::AtomicBool::new(true);
         std::thread::scope(|scope| {
             scope.spawn(|| {
@@ -213,14 +219,14 @@ mod tests {
                 }
             });
             for number in 0..200 {
-                let path = folder.join(format!("bin/{number}"));
+                let path = dir.join(format!("bin/{number}"));
                 write_program(&path, "#!/bin/sh\necho \"it's $1\"");
                 let output = Command::new(&path).arg("so").output();
                 assert_eq!(output.expect("it runs").stdout, b"it's so\n");
             }
             running.store(false, std::sync::atomic::Ordering::Relaxed);
         });
-        std::fs::remove_dir_all(folder).unwrap();
+        std::fs::remove_dir_all(dir).unwrap();
     }
 
     #[test]

@@ -1,12 +1,12 @@
-//! Reads the API samples of Nova's own tests, which are in the folder `$QUORATE_SPECS/openstack`.
+//! Reads the API samples of Nova's own tests, which are in the directory `$QUORATE_SPECS/openstack`.
 
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
 
-/// A sample, with a value for each of its variables.
-pub fn sample(folder: &Path, name: &str) -> Value {
-    let path = folder
+/// Reads a sample, and fills in a value for each of its variables.
+pub fn sample(dir: &Path, name: &str) -> Value {
+    let path = dir
         .join("nova-samples-servers")
         .join(format!("{name}.json.tpl"));
     let text = fs::read_to_string(&path);

@@ -1,20 +1,18 @@
-//! Validates our requests against the vendors' OpenAPI 3.0 documents, which are in the folder
-//! `$QUORATE_SPECS`.
+//! Validates the adapters' requests against the vendors' OpenAPI 3.0 documents, which are in `$QUORATE_SPECS`.
 //!
-//! The documents allow unknown fields. In our requests they would be mistakes, so they are refused
-//! here.
+//! The documents allow unknown fields. In an adapter's request they would be errors, so this module refuses them.
 
 use crate::fake_server::ReceivedRequest;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
-/// The folder of a vendor's files; `None` and a message if it is not set.
-pub fn specs_folder(vendor: &str) -> Option<PathBuf> {
-    let folder = std::env::var_os("QUORATE_SPECS");
-    if folder.is_none() {
+/// Returns the directory of a vendor's files. Without `$QUORATE_SPECS`, reports a skipped test and returns `None`.
+pub fn specs_dir(vendor: &str) -> Option<PathBuf> {
+    let dir = std::env::var_os("QUORATE_SPECS");
+    if dir.is_none() {
         crate::skip(crate::NO_SPECS);
     }
-    Some(PathBuf::from(folder?).join(vendor))
+    Some(PathBuf::from(dir?).join(vendor))
 }
 
 /// Reads a JSON file, and panics if that fails.
@@ -24,14 +22,14 @@ pub fn read(path: &Path) -> Value {
     serde_json::from_str(&text).unwrap()
 }
 
-/// An id, a UUID, a slug, a tag or a domain, and no fixed part of a path.
+/// Returns whether a path segment is an ID, a UUID, a slug, a tag or a domain, rather than a fixed segment.
 fn is_id(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_digit()) || text.contains(['-', ':', '.'])
 }
 
-/// An OpenAPI schema as JSON Schema that refuses unknown fields.
-fn strict(schema: &Value, document: &Value) -> Value {
-    let mut out = plain(schema, document);
+/// Converts an OpenAPI schema to a JSON Schema that refuses unknown fields.
+fn to_strict_schema(schema: &Value, document: &Value) -> Value {
+    let mut out = to_json_schema(schema, document);
     if let Value::Object(map) = &mut out
         && ["properties", "allOf", "anyOf", "oneOf"]
             .iter()
@@ -43,7 +41,7 @@ fn strict(schema: &Value, document: &Value) -> Value {
     out
 }
 
-/// Follows a reference; returns any other value itself.
+/// Follows a `$ref`, and returns any other value unchanged.
 pub fn resolved<'a>(value: &'a Value, document: &'a Value) -> &'a Value {
     let Some(reference) = value["$ref"].as_str() else {
         return value;
@@ -52,8 +50,8 @@ pub fn resolved<'a>(value: &'a Value, document: &'a Value) -> &'a Value {
     resolved(target.unwrap_or_else(|| panic!("{reference}")), document)
 }
 
-/// The same for a part of a schema: resolves references and replaces `nullable`.
-pub fn plain(schema: &Value, document: &Value) -> Value {
+/// Converts an OpenAPI schema to JSON Schema. Only its nested schemas refuse unknown fields.
+pub fn to_json_schema(schema: &Value, document: &Value) -> Value {
     let schema = resolved(schema, document);
     let Value::Object(map) = schema else {
         return schema.clone();
@@ -64,13 +62,14 @@ pub fn plain(schema: &Value, document: &Value) -> Value {
             "example" | "default" | "deprecated" | "nullable" | "format" | "title" => continue,
             "properties" => {
                 let fields = value.as_object().unwrap().iter();
-                let fields = fields.map(|(name, it)| (name.clone(), strict(it, document)));
+                let fields =
+                    fields.map(|(name, it)| (name.clone(), to_strict_schema(it, document)));
                 Value::Object(fields.collect())
             }
-            "items" | "additionalProperties" => strict(value, document),
+            "items" | "additionalProperties" => to_strict_schema(value, document),
             "allOf" | "anyOf" | "oneOf" => {
                 let all = value.as_array().unwrap().iter();
-                all.map(|it| plain(it, document)).collect()
+                all.map(|it| to_json_schema(it, document)).collect()
             }
             _ => value.clone(),
         };
@@ -83,7 +82,7 @@ pub fn plain(schema: &Value, document: &Value) -> Value {
     }
 }
 
-/// The mistakes in a request to a [`crate::fake_server::FakeHttpServer`].
+/// Returns the schema violations in a request to a [`crate::fake_server::FakeHttpServer`].
 pub fn violations(request: &ReceivedRequest, document: &Value) -> Vec<String> {
     let path = request
         .path
@@ -119,7 +118,7 @@ pub fn violations(request: &ReceivedRequest, document: &Value) -> Vec<String> {
         (Value::Null, Value::Null) => {}
         (Value::Null, _) => found.push(format!("{method} {path} takes no body")),
         (schema, body) => {
-            let validator = jsonschema::validator_for(&strict(schema, document)).unwrap();
+            let validator = jsonschema::validator_for(&to_strict_schema(schema, document)).unwrap();
             let errors = validator.iter_errors(body);
             found.extend(errors.map(|e| format!("{method} {path}: {} {e}", e.instance_path())));
         }

@@ -1,9 +1,9 @@
-//! The one way for a test to say that it has not run. `ci/checks/skips` counts the lines that it prints.
+//! The only way for a test to report that it was skipped. `ci/checks/skips` counts the lines that this module prints.
 
 use std::fmt::Display;
 use std::io::Write;
 
-/// The reason of all tests that compare with the vendors' API descriptions.
+/// The reason for skipping the tests that need the vendors' API descriptions.
 pub const NO_SPECS: &str =
     "needs the vendors' documents in QUORATE_SPECS, which ci/vendors/specs downloads";
 
@@ -20,10 +20,10 @@ pub fn skip(reason: impl Display) {
     written.expect("the skip is reported");
 }
 
-/// Like [`skip`], for a test that the command `lane` runs after it has set up what the test needs.
-/// `NO_SKIPS` allows such a skip.
-pub fn skip_outside(lane: &str, reason: &str) {
-    skip(format_args!("{reason} (runs in {lane})"));
+/// Like [`skip`], for a test that runs under `command`, which sets up what the test needs. `NO_SKIPS` allows such a
+/// skip.
+pub fn skip_outside(command: &str, reason: &str) {
+    skip(format_args!("{reason} (runs in {command})"));
 }
 
 fn line(test: &str, reason: &str) -> String {

@@ -1,7 +1,7 @@
-//! A host of clients. Requests arrive at random times whether or not earlier ones were answered; each
-//! resolves the name and tries one address after the other.
+//! A host that runs clients. Requests arrive at random times, whether or not earlier requests have completed. Each
+//! request resolves the host name and tries one address after the other.
 
-use crate::load_balancer::{ANSWER, REQUEST};
+use crate::load_balancer::{REQUEST, RESPONSE};
 use crate::log::{WireLog, WireRequest, now};
 use crate::resolver::WireResolvers;
 use quorate_manifest::time::Span;
@@ -15,13 +15,13 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::{Instant, sleep_until, timeout};
 use turmoil::net::TcpStream;
 
-/// A population with the settings of its host.
+/// A client population, with the settings of its host.
 pub(crate) struct WirePopulation {
     pub(crate) index: usize,
     pub(crate) name: String,
     /// The port of the load balancers.
     pub(crate) port: u16,
-    /// The mean between two requests.
+    /// The mean time between two requests.
     pub(crate) interval: Span,
     /// Operating systems and their weights.
     pub(crate) systems: Vec<(ClientOs, u32)>,
@@ -29,7 +29,7 @@ pub(crate) struct WirePopulation {
     pub(crate) connect_timeout: Option<Span>,
     /// How long a request may take.
     pub(crate) timeout: Span,
-    /// No request begins later.
+    /// No request starts after this time.
     pub(crate) until: Span,
 }
 
@@ -44,13 +44,13 @@ pub(crate) async fn run_clients(
     seed: Seed,
     log: WireLog,
 ) -> turmoil::Result {
-    let began = Instant::now();
-    let over = began + duration(population.until);
+    let start = Instant::now();
+    let end = start + duration(population.until);
     let mut gaps = seed.stream(&population.name, "arrivals");
-    let mut next = began;
+    let mut next = start;
     for number in 0_u64.. {
         next += duration(gaps.exponential(population.interval));
-        if next >= over {
+        if next >= end {
             break;
         }
         sleep_until(next).await;
@@ -70,9 +70,9 @@ async fn run_request(
 ) {
     let start = now();
     let os = draw_system(&population.systems, &mut rng);
-    let asked = send_request(&population, &resolvers, os, &mut rng);
-    let outcome = timeout(duration(population.timeout), asked).await;
-    log.request(WireRequest {
+    let request = send_request(&population, &resolvers, os, &mut rng);
+    let outcome = timeout(duration(population.timeout), request).await;
+    log.record_request(WireRequest {
         population: population.index,
         start,
         end: now(),
@@ -128,9 +128,9 @@ async fn connect(address: Ipv4Addr, port: u16, limit: Duration) -> Result<TcpStr
 
 async fn exchange(mut stream: TcpStream) -> Result<(), RequestError> {
     let sent = stream.write_all(REQUEST).await;
-    let mut answer = [0; ANSWER.len()];
-    match (sent, stream.read_exact(&mut answer).await) {
-        (Ok(()), Ok(_)) if &answer == ANSWER => Ok(()),
+    let mut response = [0; RESPONSE.len()];
+    match (sent, stream.read_exact(&mut response).await) {
+        (Ok(()), Ok(_)) if &response == RESPONSE => Ok(()),
         (Ok(()), Ok(_)) => Err(RequestError::Error),
         (_, Err(error)) if error.kind() == ErrorKind::UnexpectedEof => Err(RequestError::NoBackend),
         (Err(_), _) | (_, Err(_)) => Err(RequestError::Reset),

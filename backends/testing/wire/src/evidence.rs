@@ -1,4 +1,4 @@
-//! The evidence of a run on the wire.
+//! Builds the evidence and the outcome of a run in the `wire` world.
 
 use crate::WARM_UP;
 use crate::hosts::WireHosts;
@@ -11,7 +11,7 @@ use quorate_manifest::time::{Span, Time};
 use quorate_model::random::Seed;
 use quorate_world::traffic::RequestStats;
 
-/// Completes the evidence by what hosts logged.
+/// Completes the evidence with the hosts' log, and returns the run's outcome.
 pub(crate) fn conclude(
     scenario: &Scenario,
     hosts: &WireHosts,
@@ -30,7 +30,7 @@ pub(crate) fn conclude(
             .collect(),
         ..evidence
     };
-    let invalid = invalid(scenario, &evidence);
+    let invalid = invalid_reasons(scenario, &evidence);
     let facts = RunFacts {
         seed: seed.0,
         trace_hash: log.chain.hash(),
@@ -58,7 +58,7 @@ fn clients(
         }
         ClientEvidence {
             name: clients.name.clone(),
-            writes: false, // they only connect: there is no API behind load balancers
+            writes: false, // The clients only connect: there is no API behind the load balancers.
             requests,
         }
     };
@@ -83,9 +83,9 @@ fn parameters(hosts: &WireHosts) -> Vec<(String, String)> {
     parameters.map(owned).into()
 }
 
-/// Reasons why the run proves nothing.
-fn invalid(scenario: &Scenario, evidence: &RunEvidence) -> Vec<String> {
-    // Caches are cold in the first half.
+/// Returns the reasons why the run proves nothing.
+fn invalid_reasons(scenario: &Scenario, evidence: &RunEvidence) -> Vec<String> {
+    // Caches are cold in the first half of the warm-up.
     let from = Time(evidence.zero.0 - WARM_UP.0 / 2);
     let steady = |clients: &ClientEvidence| {
         let (ok, ended) = clients.requests.between(from, evidence.zero);

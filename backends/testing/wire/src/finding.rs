@@ -2,7 +2,7 @@
 
 use quorate_manifest::diagnostic::{Finding, Path};
 
-/// The code of all findings.
+/// The code of all findings of this crate.
 const CODE: &str = "not-on-the-wire";
 
 pub(crate) fn unsupported(at: &Path, message: impl Into<String>, fix: &str) -> Finding {

@@ -1,7 +1,7 @@
 //! The hosts of a scenario with their addresses, and the zones that name servers serve.
 //!
-//! There are two name servers for each DNS provider, each load balancer that clients use, and one host
-//! for each population. Must not know sockets or time.
+//! The hosts are two name servers for each DNS provider, each load balancer machine that clients use, and one host for
+//! each client population. Must not know sockets or time.
 
 use crate::finding::unsupported;
 use quorate_chaos::scenario::Scenario;
@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-/// Name servers of a provider: a zone has at least two (RFC 1034, section 4.1).
+/// The number of name servers per provider. A zone has at least two (RFC 1034, section 4.1).
 const NAME_SERVERS: usize = 2;
 
 /// More hosts make runs too slow: turmoil checks every link on every tick.
@@ -31,32 +31,32 @@ pub(crate) struct NameServerHost {
     /// `provider/number`.
     pub(crate) name: String,
     pub(crate) provider: String,
-    pub(crate) at: Ipv4Addr,
+    pub(crate) address: Ipv4Addr,
 }
 
-/// A host that is a load balancer.
+/// A host that runs a load balancer.
 #[derive(Debug, Clone)]
 pub(crate) struct LoadBalancerHost {
-    /// Its machine.
+    /// The ID of its machine.
     pub(crate) id: ResourceId,
-    pub(crate) at: Ipv4Addr,
-    /// Its services, by number.
+    pub(crate) address: Ipv4Addr,
+    /// The indexes of its services.
     pub(crate) services: Vec<usize>,
 }
 
-/// A port of load balancers with its backends.
+/// A load balancer's listener with its backends.
 #[derive(Debug, Clone)]
 pub(crate) struct WireService {
-    /// `balancer/role`.
+    /// `balancer/listener`.
     pub(crate) name: String,
     pub(crate) port: u16,
     pub(crate) backends: Vec<ResourceId>,
 }
 
-/// A host of clients.
+/// A host that runs clients.
 #[derive(Debug, Clone)]
 pub(crate) struct ClientHost {
-    pub(crate) at: Ipv4Addr,
+    pub(crate) address: Ipv4Addr,
     pub(crate) service: usize,
     /// The provider of the DNS name that clients use.
     pub(crate) provider: String,
@@ -68,8 +68,8 @@ pub(crate) struct ClientHost {
 pub(crate) struct WireHosts {
     pub(crate) topology: Topology,
     pub(crate) name_servers: Vec<NameServerHost>,
-    /// Zones of the name servers, by provider.
-    pub(crate) files: BTreeMap<String, DnsConfig>,
+    /// The configuration of the name servers, by provider.
+    pub(crate) dns_configs: BTreeMap<String, DnsConfig>,
     pub(crate) load_balancers: Vec<LoadBalancerHost>,
     pub(crate) services: Vec<WireService>,
     /// In the order of the scenario's populations.
@@ -77,7 +77,7 @@ pub(crate) struct WireHosts {
 }
 
 impl WireHosts {
-    /// Refuses a scenario if a host or a name is missing.
+    /// Refuses a scenario whose clients have no TCP listener or no DNS name, or that needs too many hosts.
     pub(crate) fn new(scenario: &Scenario, manifest: &Manifest) -> Result<Self, Box<Finding>> {
         let manifest = Arc::new(manifest.clone());
         let topology =
@@ -91,7 +91,7 @@ impl WireHosts {
         let mut hosts = Self {
             topology,
             name_servers: Vec::new(),
-            files: BTreeMap::new(),
+            dns_configs: BTreeMap::new(),
             load_balancers: Vec::new(),
             services: Vec::new(),
             clients: Vec::new(),
@@ -99,14 +99,15 @@ impl WireHosts {
         for (index, clients) in scenario.clients.iter().enumerate() {
             let at = Path::root().field("clients").index(index).field("through");
             let refused = |why: &str, fix: &str| Box::new(unsupported(&at, why, fix));
-            let (balancer, role) = clients.through.split_once('/').unwrap_or_default();
-            let (balancer, role) = find_role(&manifest, balancer, role).ok_or_else(|| {
-                refused(
-                    "there is no such load balancer listener",
-                    "name a `balancer/role`",
-                )
-            })?;
-            if role.protocol != manifest::Protocol::Tcp {
+            let (balancer, listener) = clients.through.split_once('/').unwrap_or_default();
+            let (balancer, listener) =
+                find_listener(&manifest, balancer, listener).ok_or_else(|| {
+                    refused(
+                        "there is no such load balancer listener",
+                        "name a `balancer/role`",
+                    )
+                })?;
+            if listener.protocol != manifest::Protocol::Tcp {
                 return Err(refused(
                     "`--world wire` supports only TCP clients",
                     "choose a listener with protocol TCP",
@@ -123,13 +124,13 @@ impl WireHosts {
                     "give it one in `spec.dns`",
                 )
             })?;
-            let service = hosts.add_service(balancer, role);
+            let service = hosts.add_service(balancer, listener);
             let check = dns.health_check;
             let check = check.filter(|_| manifest.spec.checks_addresses(&dns.provider));
-            hosts.add_name(dns, balancer, check);
+            hosts.add_record(dns, balancer, check);
             let number = u8::try_from(index + 1).unwrap_or(u8::MAX);
             hosts.clients.push(ClientHost {
-                at: Ipv4Addr::new(203, 0, 113, number),
+                address: Ipv4Addr::new(203, 0, 113, number),
                 service,
                 provider: dns.provider.clone(),
                 hostname: format!("{}.", dns.full_name()),
@@ -151,21 +152,21 @@ impl WireHosts {
         Ok(hosts)
     }
 
-    /// Adds a service with its load balancers, once. Returns its number.
-    fn add_service(&mut self, balancer: &LoadBalancer, role: &LbRole) -> usize {
-        let name = format!("{}/{}", balancer.name, role.name);
+    /// Adds a service and its load balancers, unless it already exists. Returns its index.
+    fn add_service(&mut self, balancer: &LoadBalancer, listener: &LbRole) -> usize {
+        let name = format!("{}/{}", balancer.name, listener.name);
         if let Some(known) = self.services.iter().position(|known| known.name == name) {
             return known;
         }
         let number = self.services.len();
         let is_backend = |node: &&Node| {
             let pool = self.topology.pool_name(node);
-            let is_chosen = role.target_pools.iter().any(|wanted| wanted == pool);
-            let has_role = match role.kind {
+            let is_chosen = listener.target_pools.iter().any(|target| target == pool);
+            let has_role = match listener.kind {
                 LbKind::Api => node.has_role(Role::ControlPlane),
                 LbKind::Ingress => node.has_role(Role::Worker),
             };
-            if role.target_pools.is_empty() {
+            if listener.target_pools.is_empty() {
                 has_role
             } else {
                 is_chosen
@@ -174,7 +175,7 @@ impl WireHosts {
         let backends = self.topology.nodes.iter().filter(is_backend);
         self.services.push(WireService {
             name,
-            port: role.port,
+            port: listener.port,
             backends: backends.map(|node| node.id.clone()).collect(),
         });
         let machines: Vec<ResourceId> = self
@@ -189,7 +190,7 @@ impl WireHosts {
                     let last = u8::try_from(self.load_balancers.len() + 1).unwrap_or(u8::MAX);
                     self.load_balancers.push(LoadBalancerHost {
                         id,
-                        at: Ipv4Addr::new(198, 51, 100, last),
+                        address: Ipv4Addr::new(198, 51, 100, last),
                         services: vec![number],
                     });
                 }
@@ -198,29 +199,34 @@ impl WireHosts {
         number
     }
 
-    /// Adds a name to its zone, once.
-    fn add_name(&mut self, dns: &Dns, balancer: &LoadBalancer, check: Option<DnsCheck>) {
-        let of = |node: &Node| self.load_balancers.iter().find(|known| known.id == node.id);
-        let carriers = self.topology.load_balancer_nodes(balancer).filter_map(of);
-        let values: Vec<String> = carriers.map(|known| known.at.to_string()).collect();
-        let port = balancer.roles.first().map(|role| role.port);
-        let check = check.zip(port).map(|(asked, port)| HealthCheck {
-            interval: asked.interval,
-            timeout: asked.timeout,
-            threshold: asked.threshold,
+    /// Adds a DNS record to its zone, unless it already exists.
+    fn add_record(&mut self, dns: &Dns, balancer: &LoadBalancer, check: Option<DnsCheck>) {
+        let host_of = |node: &Node| self.load_balancers.iter().find(|known| known.id == node.id);
+        let balancer_hosts = self
+            .topology
+            .load_balancer_nodes(balancer)
+            .filter_map(host_of);
+        let values: Vec<String> = balancer_hosts
+            .map(|known| known.address.to_string())
+            .collect();
+        let port = balancer.listeners.first().map(|role| role.port);
+        let check = check.zip(port).map(|(settings, port)| HealthCheck {
+            interval: settings.interval,
+            timeout: settings.timeout,
+            threshold: settings.threshold,
             ..HealthCheck::new(CheckProtocol::Tcp, port)
         });
-        if !self.files.contains_key(&dns.provider) {
+        if !self.dns_configs.contains_key(&dns.provider) {
             for number in 1..=NAME_SERVERS {
                 let last = u8::try_from(self.name_servers.len() + 1).unwrap_or(u8::MAX);
                 self.name_servers.push(NameServerHost {
                     name: format!("{}/{number}", dns.provider),
                     provider: dns.provider.clone(),
-                    at: Ipv4Addr::new(192, 0, 2, last),
+                    address: Ipv4Addr::new(192, 0, 2, last),
                 });
             }
         }
-        let file = self.files.entry(dns.provider.clone()).or_default();
+        let config = self.dns_configs.entry(dns.provider.clone()).or_default();
         let record = RecordSetConfig {
             name: dns.hostname.clone(),
             kind: RecordKind::A,
@@ -229,15 +235,15 @@ impl WireHosts {
             check,
             labels: BTreeMap::new(),
         };
-        let zone = match file.zones.iter().position(|zone| zone.zone == dns.zone) {
-            Some(known) => &mut file.zones[known],
+        let zone = match config.zones.iter().position(|zone| zone.zone == dns.zone) {
+            Some(known) => &mut config.zones[known],
             None => {
                 let zone = dns.zone.clone();
-                file.zones.push(ZoneConfig {
+                config.zones.push(ZoneConfig {
                     zone,
                     ..ZoneConfig::default()
                 });
-                file.zones.last_mut().expect("it was just added")
+                config.zones.last_mut().expect("it was just added")
             }
         };
         if !zone.records.iter().any(|known| known.name == record.name) {
@@ -245,12 +251,12 @@ impl WireHosts {
         }
     }
 
-    /// Machines by the name of their check.
-    pub(crate) fn labels(&self) -> BTreeMap<String, String> {
+    /// Returns the label of each load balancer machine, by the target of its health check.
+    pub(crate) fn check_labels(&self) -> BTreeMap<String, String> {
         let mut labels = BTreeMap::new();
         for balancer in &self.load_balancers {
             for service in &self.services {
-                let target = format!("tcp://{}:{}", balancer.at, service.port);
+                let target = format!("tcp://{}:{}", balancer.address, service.port);
                 labels.insert(target, label(&balancer.id).to_owned());
             }
         }
@@ -261,7 +267,7 @@ impl WireHosts {
         self.name_servers.len() + self.load_balancers.len() + self.clients.len()
     }
 
-    /// Machines that a target means, in order of id.
+    /// Returns the machines that a fault's target selects, in the order of their IDs.
     pub(crate) fn pick_machines(&self, target: &FaultTarget, rng: &mut SeededRng) -> Vec<&Node> {
         let pools = &self.topology.manifest.spec.node_pools;
         let matches = |node: &&Node| {
@@ -279,30 +285,34 @@ impl WireHosts {
         target.pick.pick(matching, |_| false, rng)
     }
 
-    /// Name servers of a target's provider.
+    /// Returns the name servers of the target's provider that the target selects.
     pub(crate) fn pick_name_servers(
         &self,
         target: &FaultTarget,
         rng: &mut SeededRng,
     ) -> Vec<&NameServerHost> {
-        let of = |server: &&NameServerHost| Some(&server.provider) == target.provider.as_ref();
-        let matching = self.name_servers.iter().filter(of).collect();
+        let is_match =
+            |server: &&NameServerHost| Some(&server.provider) == target.provider.as_ref();
+        let matching = self.name_servers.iter().filter(is_match).collect();
         target.pick.pick(matching, |_| false, rng)
     }
 }
 
-fn find_role<'a>(
+fn find_listener<'a>(
     manifest: &'a Manifest,
     balancer: &str,
-    role: &str,
+    listener: &str,
 ) -> Option<(&'a LoadBalancer, &'a LbRole)> {
     let balancers = &manifest.spec.load_balancers;
     let balancer = balancers.iter().find(|known| known.name == balancer)?;
-    let role = balancer.roles.iter().find(|known| known.name == role)?;
-    Some((balancer, role))
+    let listener = balancer
+        .listeners
+        .iter()
+        .find(|known| known.name == listener)?;
+    Some((balancer, listener))
 }
 
-/// `pool/number` of a machine.
+/// Returns a machine's label, `pool/number`.
 pub(crate) fn label(machine: &ResourceId) -> &str {
     let text = machine.as_str();
     text.split_once('/').map_or(text, |(_, rest)| rest)

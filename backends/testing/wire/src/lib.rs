@@ -1,17 +1,17 @@
-//! The world `wire`: our real name server, its checks and its answers, in a simulated network.
+//! The `wire` world: Quorate's real name server, with its health checks and responses, in a simulated network.
 //!
-//! Hosts of turmoil play a scenario: name servers run the code of `quorate dns serve` over
-//! [`net::WireNetwork`] instead of the kernel's sockets, load balancers accept connections, and clients
-//! send DNS queries and connect to one address after the other. Verdicts come from `quorate_chaos::run`.
+//! A scenario runs on turmoil's hosts. Name servers run the code of `quorate dns serve` over [`net::WireNetwork`]
+//! instead of the kernel's sockets, load balancers accept connections, and clients send DNS queries and connect to one
+//! address after the other. Verdicts come from `quorate_chaos::run`.
 //!
-//! This world has no orchestrator, no etcd and no Kubernetes; no TLS and no HTTP; and no packet loss,
-//! because turmoil breaks a connection where TCP would send again. [`find_unsupported`] refuses
-//! scenarios that need them; expectations that need them are skipped.
+//! This world has no orchestrator, etcd, Kubernetes, TLS or HTTP. It has no packet loss either, because turmoil breaks
+//! a connection where TCP would retransmit. [`find_unsupported`] refuses scenarios that need any of these, and
+//! expectations that need them are skipped.
 //!
-//! The hosted code uses tokio's clock, tasks and sockets, which turmoil makes virtual: hence a crate of
-//! its own, outside `ci/checks/purity`. A run is a function of its seed all the same: seeds and epoch are set,
-//! nothing reads the system's clock or entropy, and every `select!` of the hosted code is biased,
-//! because tokio's random choice has a seed under `tokio_unstable` only.
+//! The hosted code uses tokio's clock, tasks and sockets, which turmoil virtualizes, so this is a separate crate
+//! outside `ci/checks/purity`. A run still depends only on its seed: the seeds and the epoch are fixed, nothing reads
+//! the system's clock or entropy, and every `select!` in the hosted code is biased, because tokio's random choice can
+//! only be seeded under `tokio_unstable`.
 
 mod client;
 mod evidence;
@@ -44,10 +44,10 @@ pub struct WireScenario {
 }
 
 impl WireScenario {
-    /// `manifest` is the one that the scenario names.
+    /// Prepares a scenario. `manifest` is the manifest that the scenario names.
     ///
     /// # Panics
-    /// If [`find_unsupported`] has findings: check that first.
+    /// If [`find_unsupported`] returns findings, so call it first.
     #[must_use]
     pub fn new(scenario: Scenario, manifest: &Manifest) -> Self {
         let found = find_unsupported(&scenario, manifest);
@@ -59,10 +59,10 @@ impl WireScenario {
         }
     }
 
-    /// Runs it with a seed.
+    /// Runs the scenario with a seed.
     ///
     /// # Panics
-    /// If a host ends by itself: that is a bug of ours.
+    /// If a host exits by itself, which is a bug in Quorate.
     #[must_use]
     pub fn run(&self, seed: u64) -> RunOutcome {
         run::WireRun::new(&self.scenario, &self.hosts, seed).run()

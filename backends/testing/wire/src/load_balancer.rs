@@ -1,18 +1,16 @@
-//! A load balancer for clients and health checks: it accepts connections and answers requests. Without
-//! a backend it closes connections at once, as HAProxy does for TCP.
+//! A load balancer for clients and health checks, which accepts connections and responds to requests. Without a
+//! backend, it closes connections immediately, as HAProxy does for TCP.
 //!
-//! Backends are not hosts: the run sets whether one is up.
+//! Backends are not hosts: the run sets a flag for whether any backend is up.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use turmoil::net::{TcpListener, TcpStream};
 
-/// What a client sends.
 pub(crate) const REQUEST: &[u8; 4] = b"ask\n";
 
-/// What it gets.
-pub(crate) const ANSWER: &[u8; 4] = b"yes\n";
+pub(crate) const RESPONSE: &[u8; 4] = b"yes\n";
 
 /// Whether a service has a backend that is up.
 pub(crate) type HasBackend = Arc<AtomicBool>;
@@ -39,7 +37,7 @@ async fn serve(mut stream: TcpStream) {
     let mut request = [0; REQUEST.len()];
     // A health check sends nothing and closes.
     if stream.read_exact(&mut request).await.is_ok() && &request == REQUEST {
-        // The client may have closed meanwhile.
-        let _ = stream.write_all(ANSWER).await;
+        // The client may already have closed the connection.
+        let _ = stream.write_all(RESPONSE).await;
     }
 }

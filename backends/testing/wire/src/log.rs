@@ -1,6 +1,6 @@
-//! The events of all hosts in their order, and the hash chain over them.
+//! The events of all hosts in order, and the hash chain over them.
 //!
-//! One thread runs all hosts in turn, so the order is a function of the seed.
+//! One thread runs all hosts one after the other, so the order depends only on the seed.
 
 use quorate_manifest::time::Time;
 use quorate_model::random::hash_name;
@@ -9,7 +9,7 @@ use quorate_world::timeline::{TimelineNote, TimelineTrack};
 use quorate_world::traffic::RequestError;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// A request that has ended.
+/// A finished request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct WireRequest {
     pub(crate) population: usize,
@@ -25,11 +25,11 @@ pub(crate) struct WireLogEntries {
     pub(crate) notes: Vec<TimelineNote>,
 }
 
-/// Shared by all hosts of a run.
+/// The log that all hosts of a run share.
 #[derive(Clone, Default)]
 pub(crate) struct WireLog(Arc<Mutex<WireLogEntries>>);
 
-/// The time of the run, for code on a host.
+/// Returns the simulated time. Only code on a host may call this.
 pub(crate) fn now() -> Time {
     let elapsed = turmoil::sim_elapsed().expect("it is called on hosts only");
     Time(elapsed.as_nanos() as u64)
@@ -52,8 +52,8 @@ impl WireLog {
         });
     }
 
-    /// Adds a DNS message to the hash, byte by byte.
-    pub(crate) fn message(&self, at: Time, packet: &[u8]) {
+    /// Adds the bytes of a DNS message to the hash.
+    pub(crate) fn hash_message(&self, at: Time, packet: &[u8]) {
         let mut entries = self.entries();
         for word in packet.chunks(8) {
             let mut bytes = [0; 8];
@@ -62,13 +62,15 @@ impl WireLog {
         }
     }
 
-    /// Adds a request that has ended.
-    pub(crate) fn request(&self, request: WireRequest) {
+    pub(crate) fn record_request(&self, record_request: WireRequest) {
         let mut entries = self.entries();
-        let code = request.outcome.err().map_or(0, |cause| 1 + cause as u64);
-        let what = (request.population as u64) << 8 | code;
-        entries.chain.add(what, request.start.0);
-        entries.chain.add(what, request.end.0);
-        entries.requests.push(request);
+        let code = record_request
+            .outcome
+            .err()
+            .map_or(0, |cause| 1 + cause as u64);
+        let event = (record_request.population as u64) << 8 | code;
+        entries.chain.add(event, record_request.start.0);
+        entries.chain.add(event, record_request.end.0);
+        entries.requests.push(record_request);
     }
 }

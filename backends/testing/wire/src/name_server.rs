@@ -10,16 +10,15 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-/// Where name servers listen.
 pub(crate) const PORT: u16 = 53;
 
-/// Machines by the name of their check.
+/// The label of each machine, by the target of its health check.
 pub(crate) type CheckLabels = Arc<BTreeMap<String, String>>;
 
 /// Serves the zones as long as the host runs.
 pub(crate) async fn run_name_server(
     name: String,
-    file: DnsConfig,
+    config: DnsConfig,
     seed: u64,
     labels: CheckLabels,
     log: WireLog,
@@ -34,11 +33,11 @@ pub(crate) async fn run_name_server(
         workers: 1,
         seed,
     };
-    let _server = serve_on(WireNetwork, settings, file, Arc::new(note)).await?;
+    let _server = serve_on(WireNetwork, settings, config, Arc::new(note)).await?;
     std::future::pending().await
 }
 
-/// The text of an event in the timeline. It is part of the trace hash.
+/// Returns the text of an event for the timeline. The text is part of the trace hash.
 fn note_text(
     name: &str,
     event: &DnsServerEvent,

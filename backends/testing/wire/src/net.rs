@@ -1,4 +1,4 @@
-//! turmoil's sockets for the name server, instead of the kernel's. Must not know DNS.
+//! Gives the name server turmoil's sockets instead of the kernel's. Must not know DNS.
 
 use quorate_name_server::net::{
     DatagramSocket, NetworkStack, OutgoingDatagrams, ReceivedDatagrams, StreamListener,
@@ -28,7 +28,7 @@ impl NetworkStack for WireNetwork {
         _workers: usize,
     ) -> io::Result<(WireTcpListener, Vec<WireUdpSocket>)> {
         let listener = TcpListener::bind(at).await?;
-        // One socket: there is one thread, and no kernel to spread clients.
+        // One socket is enough: there is one thread, and no kernel to distribute clients over sockets.
         let socket = UdpSocket::bind(listener.local_addr()?).await?;
         Ok((WireTcpListener(listener), vec![WireUdpSocket(socket)]))
     }

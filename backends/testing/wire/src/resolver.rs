@@ -1,7 +1,7 @@
-//! Resolvers of a population: they cache answers and send real DNS messages to the name servers.
+//! The resolvers of a client population, which cache answers and send real DNS messages to the name servers.
 //!
-//! Their number, time-outs and the share that keeps answers for too long are those of the traffic model
-//! (`ResolverSettings`), so that the two worlds differ in the name servers only.
+//! Their number, their timeouts and the share that caches answers beyond their TTL come from the traffic model
+//! (`ResolverSettings`), so that the two worlds differ only in their name servers.
 
 use crate::log::{WireLog, now};
 use hickory_proto::op::{Edns, Message, MessageType, OpCode, Query, ResponseCode};
@@ -14,17 +14,17 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use turmoil::net::UdpSocket;
 
-/// The largest answer that is asked for (DNS Flag Day 2020).
-const PAYLOAD: u16 = 1_232;
+/// The maximum response size that queries advertise (DNS Flag Day 2020).
+const MAX_PAYLOAD: u16 = 1_232;
 
 #[derive(Debug, Clone, Default)]
 struct ResolverCache {
-    /// It keeps answers for longer than their TTL.
-    extends: bool,
+    /// Whether the resolver caches answers beyond their TTL.
+    extends_ttl: bool,
     addresses: Vec<Ipv4Addr>,
     expires: Time,
-    /// It sends no query before, because no name server answered.
-    dead_until: Time,
+    /// The resolver sends no query before this time, because no name server responded.
+    retry_at: Time,
 }
 
 /// All resolvers of a population.
@@ -48,7 +48,7 @@ impl WireResolvers {
         let settings = ResolverSettings::default();
         let mut extending = seed.stream(population, "resolver-extends-ttl");
         let cache = |_| ResolverCache {
-            extends: !strict_ttl && extending.chance(settings.extending_share),
+            extends_ttl: !strict_ttl && extending.chance(settings.extending_share),
             ..ResolverCache::default()
         };
         Arc::new(Self {
@@ -60,79 +60,79 @@ impl WireResolvers {
         })
     }
 
-    /// The addresses of the name from a random resolver; none if no name server answers.
+    /// Resolves the host name at a random resolver. Returns `None` if no name server responds.
     pub(crate) async fn look_up(&self, rng: &mut SeededRng) -> Option<Vec<Ipv4Addr>> {
-        let which = rng.below(u64::from(self.settings.resolvers)) as usize;
+        let index = rng.below(u64::from(self.settings.resolvers)) as usize;
         let first = rng.below(self.servers.len() as u64) as usize;
-        let known = self.with(which, |cache| cache.clone());
-        if now() < known.expires {
-            return Some(known.addresses);
+        let cached = self.with_cache(index, |cache| cache.clone());
+        if now() < cached.expires {
+            return Some(cached.addresses);
         }
-        if now() < known.dead_until {
+        if now() < cached.retry_at {
             return None;
         }
         for attempt in 0..usize::from(self.settings.attempts) {
             let server = self.servers[(first + attempt) % self.servers.len()];
-            let within = Duration::from_nanos(self.settings.query_timeout.0);
-            let asked = tokio::time::timeout(within, self.ask(server, rng.bits() as u16));
-            let Ok(Some((addresses, ttl))) = asked.await else {
+            let timeout = Duration::from_nanos(self.settings.query_timeout.0);
+            let response = tokio::time::timeout(timeout, self.query(server, rng.bits() as u16));
+            let Ok(Some((addresses, ttl))) = response.await else {
                 continue;
             };
-            let kept = if known.extends {
+            let lifetime = if cached.extends_ttl {
                 ttl.max(self.settings.extended_ttl)
             } else {
                 ttl
             };
-            self.with(which, |cache| {
+            self.with_cache(index, |cache| {
                 cache.addresses.clone_from(&addresses);
-                cache.expires = now() + kept.max(self.settings.ttl_floor);
-                cache.dead_until = Time::ZERO;
+                cache.expires = now() + lifetime.max(self.settings.ttl_floor);
+                cache.retry_at = Time::ZERO;
             });
             return Some(addresses);
         }
         let failure_ttl = self.settings.failure_ttl;
-        self.with(which, |cache| cache.dead_until = now() + failure_ttl);
+        self.with_cache(index, |cache| cache.retry_at = now() + failure_ttl);
         None
     }
 
-    fn with<T>(&self, which: usize, change: impl FnOnce(&mut ResolverCache) -> T) -> T {
+    fn with_cache<T>(&self, index: usize, change: impl FnOnce(&mut ResolverCache) -> T) -> T {
         let mut caches = self.caches.lock().unwrap_or_else(PoisonError::into_inner);
-        change(&mut caches[which])
+        change(&mut caches[index])
     }
 
-    /// One query; none if the answer has no addresses.
-    async fn ask(&self, server: SocketAddr, id: u16) -> Option<(Vec<Ipv4Addr>, Span)> {
+    /// Sends one query. Returns `None` if the response has no addresses.
+    async fn query(&self, server: SocketAddr, id: u16) -> Option<(Vec<Ipv4Addr>, Span)> {
         let mut query = Message::new(id, MessageType::Query, OpCode::Query);
         query.add_query(Query::query(self.name.clone(), RecordType::A));
         let mut edns = Edns::new();
-        edns.set_max_payload(PAYLOAD);
+        edns.set_max_payload(MAX_PAYLOAD);
         query.edns = Some(edns);
         let query = query.to_vec().expect("the query is well-formed");
         let socket = UdpSocket::bind(("0.0.0.0", 0)).await.ok()?;
         socket.send_to(&query, server).await.ok()?;
-        let mut packet = [0; PAYLOAD as usize];
+        let mut packet = [0; MAX_PAYLOAD as usize];
         loop {
             let (length, from) = socket.recv_from(&mut packet).await.ok()?;
-            let answer = Message::from_vec(&packet[..length]).ok()?;
-            if from == server && answer.metadata.id == id {
-                self.log.message(now(), &packet[..length]);
-                return read(&answer);
+            let response = Message::from_vec(&packet[..length]).ok()?;
+            if from == server && response.metadata.id == id {
+                self.log.hash_message(now(), &packet[..length]);
+                return parse_addresses(&response);
             }
         }
     }
 }
 
-/// Addresses with their TTL.
-fn read(answer: &Message) -> Option<(Vec<Ipv4Addr>, Span)> {
-    if answer.metadata.response_code != ResponseCode::NoError || answer.metadata.truncation {
+/// Returns the addresses in a response, with their lowest TTL.
+fn parse_addresses(response: &Message) -> Option<(Vec<Ipv4Addr>, Span)> {
+    if response.metadata.response_code != ResponseCode::NoError || response.metadata.truncation {
         return None;
     }
     let mut addresses = Vec::new();
-    for record in &answer.answers {
+    for record in &response.answers {
         if let RData::A(address) = &record.data {
             addresses.push(address.0);
         }
     }
-    let ttl_s = answer.answers.iter().map(|record| record.ttl).min()?;
+    let ttl_s = response.answers.iter().map(|record| record.ttl).min()?;
     (!addresses.is_empty()).then(|| (addresses, Span::from_secs(u64::from(ttl_s))))
 }

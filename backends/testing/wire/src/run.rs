@@ -1,4 +1,4 @@
-//! A run: hosts are set up, and faults of the scenario's timeline hold links and stop hosts.
+//! One run: sets up the hosts, and injects the faults of the scenario's timeline, which hold links and stop hosts.
 
 mod faults;
 pub(crate) mod setup;
@@ -21,16 +21,15 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use turmoil::Sim;
 
-/// One run.
 pub(crate) struct WireRun<'a> {
     scenario: &'a Arc<Scenario>,
     hosts: &'a WireHosts,
     seed: Seed,
     sim: Sim<'static>,
     log: WireLog,
-    /// By service.
+    /// Indexed by service.
     has_backend: Vec<HasBackend>,
-    /// For each link and host, how many faults hold or stop it.
+    /// The number of active faults that affect each link, host and machine.
     held_links: BTreeMap<(IpAddr, IpAddr), u32>,
     stopped_hosts: BTreeMap<IpAddr, u32>,
     dead_machines: BTreeMap<ResourceId, u32>,
@@ -45,7 +44,7 @@ impl WireRun<'_> {
             zero: self.now(),
             ..RunEvidence::default()
         };
-        self.play(&mut evidence);
+        self.run_timeline(&mut evidence);
         let clients = self.scenario.clients.iter();
         let longest = clients.map(|clients| clients.timeout.0).max();
         let end = self.now() + longest.unwrap_or_default() + Span::from_secs(1);
@@ -62,18 +61,18 @@ impl WireRun<'_> {
         )
     }
 
-    fn play(&mut self, evidence: &mut RunEvidence) {
+    fn run_timeline(&mut self, evidence: &mut RunEvidence) {
         let scenario = Arc::clone(self.scenario);
         let mut timeline = ScenarioTimeline::new(&scenario, self.seed.0);
         while let Some(step) = timeline.next(self.now()) {
             match step {
-                TimelineStep::BeginPhase(phase) => {
+                TimelineStep::StartPhase(phase) => {
                     let name = phase.name.clone();
                     self.log.note(self.now(), TimelineTrack::Phase, name);
                 }
                 TimelineStep::RunUntil(time) => self.run_until(time),
                 TimelineStep::EndFault(number) => self.end_fault(number),
-                TimelineStep::BeginFault(due) => self.begin_fault(due, &mut timeline),
+                TimelineStep::StartFault(due) => self.start_fault(due, &mut timeline),
                 TimelineStep::MakeChange(_) | TimelineStep::CheckCondition(..) => {
                     unreachable!("such scenarios are refused before")
                 }
@@ -83,8 +82,8 @@ impl WireRun<'_> {
         evidence.injected = timeline.into_injected();
     }
 
-    fn begin_fault(&mut self, mut due: DueFault<'_>, timeline: &mut ScenarioTimeline<'_>) {
-        let Some(fault) = self.plan(due.fault, &mut due.rng) else {
+    fn start_fault(&mut self, mut due: DueFault<'_>, timeline: &mut ScenarioTimeline<'_>) {
+        let Some(fault) = self.plan_fault(due.fault, &mut due.rng) else {
             return;
         };
         let now = self.now();

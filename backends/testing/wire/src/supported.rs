@@ -1,4 +1,4 @@
-//! Whether this world supports a scenario, and what is missing if not.
+//! Checks whether this world supports a scenario, and reports the parts that it does not support.
 
 use crate::finding::unsupported;
 use crate::hosts::WireHosts;
@@ -7,8 +7,8 @@ use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::Manifest;
 use quorate_world::fault::{Fault, FaultVerb, ProviderPlane, TargetPick};
 
-/// What a scenario needs and this world lacks, each with its place. Validate the scenario itself
-/// before, by [`quorate_chaos::run::validate`].
+/// Returns a finding, with its position, for each part of a scenario that this world does not support. Validate the
+/// scenario first with [`quorate_chaos::run::validate`].
 #[must_use]
 pub fn find_unsupported(scenario: &Scenario, manifest: &Manifest) -> Vec<Finding> {
     let root = Path::root();
@@ -87,7 +87,7 @@ fn unsupported_in_phase(phase: &ScenarioPhase, at: &Path, found: &mut Vec<Findin
     }
 }
 
-/// Why a fault is unsupported, and what to do.
+/// Returns why a fault is unsupported, and the remedy.
 fn unsupported_fault(fault: &Fault) -> Option<(&'static str, &'static str)> {
     let reason = match fault.verb {
         FaultVerb::ProviderOutage | FaultVerb::DnsOutage

@@ -1,5 +1,5 @@
-//! Scenarios on the wire: what clients feel of each fault, that a seed gives one run, and that the
-//! model and the real name server agree.
+//! Tests the `wire` world: how each fault affects clients, that a seed determines a run, and that the model agrees with
+//! the real name server.
 
 use quorate_chaos::outcome::{RunOutcome, Verdict};
 use quorate_chaos::scenario::{Scenario, ScenarioStart};
@@ -23,7 +23,7 @@ fn manifest() -> Manifest {
         .unwrap_or_else(|| panic!("{:#?}", loaded.diagnostics))
 }
 
-/// A scenario of one population, `app`: its fields, phases and expectations.
+/// Builds a scenario with the single client population `app` from its fields, the phases and the expectations.
 fn scenario(clients: &str, phases: &str, expect: &str) -> Scenario {
     let text = format!(
         "{{apiVersion: quorate.dev/v1, kind: Scenario, name: try, manifest: {MANIFEST},
@@ -40,13 +40,16 @@ fn on_the_wire(scenario: &Scenario, seed: u64) -> RunOutcome {
     WireScenario::new(scenario.clone(), &manifest()).run(seed)
 }
 
-fn told<'a>(run: &'a RunOutcome, text: &str) -> Vec<(Time, &'a str)> {
+fn notes_with<'a>(run: &'a RunOutcome, text: &str) -> Vec<(Time, &'a str)> {
     let fitting = run.notes.iter().filter(|note| note.text.contains(text));
     fitting.map(|note| (note.at, note.text.as_str())).collect()
 }
 
 fn verdicts(run: &RunOutcome) -> Vec<Verdict> {
-    run.expectations.iter().map(|held| held.verdict).collect()
+    run.expectations
+        .iter()
+        .map(|expectation| expectation.verdict)
+        .collect()
 }
 
 const CLIENTS: &str = "rate: 20/s, connectTimeout: 3s, timeout: 10s";
@@ -65,7 +68,7 @@ fn name_servers_drop_a_killed_load_balancer_and_add_it_again() {
         [Verdict::Pass, Verdict::Pass, skipped, skipped],
         "{run:#?}"
     );
-    let drops = told(&run, "drops lb-gcp/1");
+    let drops = notes_with(&run, "drops lb-gcp/1");
     assert_eq!(
         drops.len(),
         2,
@@ -73,15 +76,20 @@ fn name_servers_drop_a_killed_load_balancer_and_add_it_again() {
         run.notes
     );
     for (at, _) in &drops {
-        // Two intervals and a time-out at least, one interval more at most; the fault is at 10 s.
+        // At least two intervals and a timeout, and at most one more interval. The fault starts at 10 s.
         let after = at.since(Time::ZERO + Span::from_secs(10));
         assert!(
             after >= Span::from_secs(20) && after <= Span::from_secs(33),
             "{after}"
         );
     }
-    assert_eq!(told(&run, "returns lb-gcp/1").len(), 2, "{:#?}", run.notes);
-    // A second attempt costs three seconds and no failure.
+    assert_eq!(
+        notes_with(&run, "returns lb-gcp/1").len(),
+        2,
+        "{:#?}",
+        run.notes
+    );
+    // A second attempt takes three seconds, but does not fail.
     assert_eq!(run.recoveries.len(), 1);
 }
 
@@ -112,14 +120,19 @@ fn dns_outage_fails_requests_only_if_every_name_server_is_down() {
 }
 
 #[test]
-fn name_servers_answer_with_all_addresses_if_every_check_fails() {
+fn name_servers_return_all_addresses_if_every_check_fails() {
     let phases = "{name: sick, for: 2m, faults: [{do: node.pause, where: {role: worker}}]},
                   {name: well, for: 2m}";
     let expect = "{measure: availability, of: app, in: sick, atMost: 5%},
                   {measure: availability, of: app, in: well, atLeast: 98%}";
     let run = on_the_wire(&scenario(CLIENTS, phases, expect), 4);
     assert_eq!(verdicts(&run), [Verdict::Pass, Verdict::Pass], "{run:#?}");
-    assert_eq!(told(&run, "none is healthy").len(), 2, "{:#?}", run.notes);
+    assert_eq!(
+        notes_with(&run, "none is healthy").len(),
+        2,
+        "{:#?}",
+        run.notes
+    );
 }
 
 #[test]
@@ -132,32 +145,34 @@ fn run_is_a_function_of_its_seed() {
     assert_ne!(first.trace_hash, on_the_wire(&scenario, 8).trace_hash);
 }
 
-/// From the fault until the address has left the answers: of the last name server, if several.
-fn left(run: &RunOutcome, text: &str, fault: Span) -> Span {
-    let last = told(run, text).into_iter().map(|(at, _)| at).max();
+/// Returns the time from the fault until the last name server has removed the address from its answers.
+fn removal_time(run: &RunOutcome, text: &str, fault: Span) -> Span {
+    let last = notes_with(run, text).into_iter().map(|(at, _)| at).max();
     last.unwrap_or_else(|| panic!("{text}: {:#?}", run.notes))
         .since(Time::ZERO + fault)
 }
 
-/// Of all requests, in millionths.
-fn failed(run: &RunOutcome) -> i64 {
-    let held = run
+/// Returns the share of failed requests in parts per million.
+fn failed_ppm(run: &RunOutcome) -> i64 {
+    let expectation = run
         .expectations
         .iter()
-        .find(|held| held.name.starts_with("availability"));
-    1_000_000 - held.and_then(|held| held.value).expect("it is measured") as i64
+        .find(|expectation| expectation.name.starts_with("availability"));
+    1_000_000
+        - expectation
+            .and_then(|expectation| expectation.value)
+            .expect("it is measured") as i64
 }
 
 #[test]
 fn model_and_wire_agree_on_a_killed_load_balancer() {
-    // No application time-out: what clients feel is a third of them waiting, until DNS and caches
-    // have forgotten the address.
+    // Without a connect timeout, a third of the clients wait until DNS and the caches have dropped the address.
     let clients = "rate: 20/s, systems: {linux: 100%}, timeout: 10s";
     let expect = "{measure: availability, of: app, atLeast: 0%}";
     let manifests = BTreeMap::from([(MANIFEST.to_owned(), manifest())]);
     let (mut modelled, mut real) = (Vec::new(), Vec::new());
-    // Caches fill at the beginning of a run and expire a minute later, all at about the same time:
-    // faults fall on every quarter of that minute.
+    // Caches fill at the start of a run, and all expire about a minute later, so inject a fault in each quarter of that
+    // minute.
     for (seed, at_s) in [(1, 10), (2, 25), (3, 40), (4, 55)] {
         let phases = format!(
             "{{name: lost, for: 6m,
@@ -169,8 +184,14 @@ fn model_and_wire_agree_on_a_killed_load_balancer() {
             quorate_chaos::run::PreparedScenario::new(scenario.clone(), &manifests).run(seed);
         let wire = on_the_wire(&scenario, seed);
         let drops = "DNS removes lb-gcp/1 from shop.example.com";
-        let of_model = (left(&model, drops, fault).as_ms(), failed(&model));
-        let of_wire = (left(&wire, "drops lb-gcp/1", fault).as_ms(), failed(&wire));
+        let of_model = (
+            removal_time(&model, drops, fault).as_ms(),
+            failed_ppm(&model),
+        );
+        let of_wire = (
+            removal_time(&wire, "drops lb-gcp/1", fault).as_ms(),
+            failed_ppm(&wire),
+        );
         eprintln!("seed {seed}: left after ms, failed ppm: model {of_model:?}, wire {of_wire:?}");
         modelled.push(of_model);
         real.push(of_wire);
@@ -184,12 +205,12 @@ fn model_and_wire_agree_on_a_killed_load_balancer() {
         )
     };
     let (model, wire) = (mean(&modelled), mean(&real));
-    // The start of a check is random within its interval of ten seconds.
+    // A check starts at a random time within its interval of ten seconds.
     assert!(
         (model.0 - wire.0).abs() <= 10_000,
         "left: model {model:?}, wire {wire:?}"
     );
-    // Two of a hundred requests, of some seven that fail.
+    // Allow a difference of 2 percentage points; about 7% of the requests fail.
     assert!(
         (model.1 - wire.1).abs() <= 20_000,
         "failed: model {model:?}, wire {wire:?}"
@@ -265,7 +286,7 @@ fn find_unsupported_names_each_reason() {
     assert!(found[0].message.contains("14 hosts"), "{found:#?}");
 }
 
-/// The first finding has the advice, and none is left in `followed`.
+/// Asserts that the first finding has the advice, and that the scenario `followed` has no findings.
 fn assert_helps(wrong: &Scenario, its_manifest: &Manifest, advice: &str, followed: &Scenario) {
     let found = find_unsupported(wrong, its_manifest);
     assert!(found[0].fix.contains(advice), "{advice}: {found:#?}");
@@ -304,9 +325,9 @@ fn advice_on_unsupported_fields_helps() {
 #[test]
 fn advice_on_the_start_and_on_clients_helps() {
     let right = scenario(CLIENTS, "{name: p, for: 1m}", "");
-    let helps = |advice: &str, mistake: fn(&mut Scenario, &mut Manifest)| {
+    let helps = |advice: &str, make_invalid: fn(&mut Scenario, &mut Manifest)| {
         let (mut scenario, mut manifest) = (right.clone(), manifest());
-        mistake(&mut scenario, &mut manifest);
+        make_invalid(&mut scenario, &mut manifest);
         assert_helps(&scenario, &manifest, advice, &right);
     };
     helps("`start: built`", |it, _| it.start = ScenarioStart::Empty);
@@ -317,6 +338,6 @@ fn advice_on_the_start_and_on_clients_helps() {
     helps("`balancer/role`", |it, _| it.clients[0].through.clear());
     helps("give it one in `spec.dns`", |_, it| it.spec.dns.truncate(1));
     helps("protocol TCP", |_, it| {
-        it.spec.load_balancers[1].roles[0].protocol = manifest::Protocol::Udp;
+        it.spec.load_balancers[1].listeners[0].protocol = manifest::Protocol::Udp;
     });
 }

@@ -1,9 +1,9 @@
-//! The manifests behind a summary, and the one before the change: their quorum and price, and whether the
-//! failures that do not hold did so before.
+//! Compares a summary's manifests with the base manifest: their quorum and price, and whether the failures that are not
+//! survived were survived before the change.
 
 use crate::args::ChaosArgs;
 use crate::campaign::{bar, jobs};
-use crate::chaos::judged::JudgedCampaign;
+use crate::chaos::gated::GatedCampaign;
 use crate::exit::Exit;
 use crate::input;
 use crate::input::measured_data::MeasuredData;
@@ -18,83 +18,87 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-/// The manifests whose clusters are tried.
+/// The manifests whose clusters are tested.
 pub(super) struct ReviewedDesigns {
-    /// With their files.
-    now: Vec<(String, Arc<Manifest>)>,
-    /// Only beside a single one.
-    before: Option<Arc<Manifest>>,
+    /// Each manifest with its file name.
+    current: Vec<(String, Arc<Manifest>)>,
+    /// The manifest before the change. It is only set if there is exactly one current manifest.
+    base: Option<Arc<Manifest>>,
     data: PlanningData,
 }
 
 impl ReviewedDesigns {
-    /// Reads the manifest before the change, and the prices. `clusters` may name a file several times.
+    /// Reads the base manifest and the prices. `clusters` may name a file several times.
     pub(super) fn new(args: &ChaosArgs, clusters: &[(&str, &Arc<Manifest>)]) -> Result<Self, Exit> {
-        let mut now: Vec<(String, Arc<Manifest>)> = Vec::new();
+        let mut current: Vec<(String, Arc<Manifest>)> = Vec::new();
         for &(file, manifest) in clusters {
-            if now.iter().all(|(known, _)| known != file) {
-                now.push((file.to_owned(), Arc::clone(manifest)));
+            if current.iter().all(|(known, _)| known != file) {
+                current.push((file.to_owned(), Arc::clone(manifest)));
             }
         }
-        let before = match &args.base {
+        let base = match &args.base {
             None => None,
-            Some(_) if now.len() != 1 => {
+            Some(_) if current.len() != 1 => {
                 terminal::error("`--base` needs exactly one manifest to compare with");
                 return Err(Exit::Usage);
             }
-            Some(file) => manifest_before(file, args)?,
+            Some(file) => read_base_manifest(file, args)?,
         };
         let data = data::load_with(args.data.as_deref(), &args.terms)?;
-        Ok(Self { now, before, data })
+        Ok(Self {
+            current,
+            base,
+            data,
+        })
     }
 
-    /// The summary. It has only its first line if the manifest is unchanged and no scenario or search fails.
-    pub(super) fn markdown(&self, judged: &JudgedCampaign, args: &ChaosArgs) -> String {
-        let JudgedCampaign {
+    /// Renders the summary. Results are omitted if the manifest is unchanged and no scenario or search fails.
+    pub(super) fn markdown(&self, gated: &GatedCampaign, args: &ChaosArgs) -> String {
+        let GatedCampaign {
             campaign,
             gate,
             comparison,
-        } = judged;
-        let mut first = gate.headline(campaign);
+        } = gated;
+        let mut headline = gate.headline(campaign);
         let campaign = gate.decisive(campaign);
-        let now = self.now.first().map(|(_, manifest)| manifest);
-        let is_unchanged = self.before.is_some() && self.before.as_ref() == now;
+        let current = self.current.first().map(|(_, manifest)| manifest);
+        let is_unchanged = self.base.is_some() && self.base.as_ref() == current;
         // Scenarios are not compared with earlier ones, so the change may have broken them.
         let mut scenarios = campaign.suites.iter().filter(|it| it.demand.is_none());
         if is_unchanged && scenarios.all(|it| it.failed_run().is_none()) {
-            first.push_str(" The manifest is unchanged.");
+            headline.push_str(" The manifest is unchanged.");
             if !campaign.verdict().is_acceptable() {
-                first.push_str(" See the job log for the causes.");
+                headline.push_str(" See the job log for the causes.");
             }
             let mut blocks = unknown_blocks(campaign, gate);
             if !comparison.is_unchanged() {
                 blocks.extend(comparison.blocks());
             }
-            return markdown_comment(&first, &blocks);
+            return markdown_comment(&headline, &blocks);
         }
-        if args.base.is_some() && self.before.is_none() {
-            first.push_str(" The base manifest has errors, so it was not compared.");
+        if args.base.is_some() && self.base.is_none() {
+            headline.push_str(" The base manifest has errors, so it was not compared.");
         }
-        let mut blocks = super::results::blocks(judged, || self.before(campaign, args));
-        if self.before.is_some() || !comparison.is_unchanged() {
+        let mut blocks = super::results::blocks(gated, || self.base_results(campaign, args));
+        if self.base.is_some() || !comparison.is_unchanged() {
             blocks.extend(self.quorum_and_price());
         }
-        markdown_comment(&first, &blocks)
+        markdown_comment(&headline, &blocks)
     }
 
-    /// What became of each failing failure with the manifest before the change, by the name of its scenario. Runs
-    /// of a search are not repeated: their faults fit their own manifest.
-    fn before(
+    /// Reruns each failure that is not survived on the base manifest, and returns the results by scenario name. Search
+    /// runs are not repeated, because their faults are specific to their own manifest.
+    fn base_results(
         &self,
         campaign: &ChaosCampaign,
         args: &ChaosArgs,
     ) -> BTreeMap<String, EarlierResult> {
-        let Some(before) = &self.before else {
+        let Some(base) = &self.base else {
             return BTreeMap::new();
         };
         let failed = campaign.suites.iter();
         let failed = failed.filter(|suite| suite.demand.is_some() && suite.failed_run().is_some());
-        let result = |held| match held {
+        let result = |survived| match survived {
             Some(true) => EarlierResult::Survived,
             Some(false) => EarlierResult::NotSurvived,
             None => EarlierResult::Absent,
@@ -104,21 +108,20 @@ impl ReviewedDesigns {
         let mut found = BTreeMap::new();
         for runs in failed {
             bar.set_message(format!("{} before the change", plain(&runs.title)));
-            let held = suite::holds_with(before, runs, jobs(args));
-            found.insert(runs.scenario.clone(), result(held));
+            let survived = suite::survives_with(base, runs, jobs(args));
+            found.insert(runs.scenario.clone(), result(survived));
             bar.inc(1);
         }
         bar.finish_and_clear();
         found
     }
 
-    /// Quorum and price of each manifest.
     fn quorum_and_price(&self) -> Vec<PageBlock> {
-        let before = self.before.as_ref();
-        let designs = self.now.iter().enumerate();
-        // The mesh of every manifest has room: its suite was made.
+        let base = self.base.as_ref();
+        let designs = self.current.iter().enumerate();
+        // This cannot fail: each manifest's suite was built, so its mesh has enough addresses.
         let sections = designs.filter_map(|(at, (file, now))| {
-            let section = review::section(at, before, now, &self.data).ok()?;
+            let section = review::section(at, base, now, &self.data).ok()?;
             let title = format!("{} of {file}", section.title);
             Some([
                 PageBlock::Text(section.lead),
@@ -129,15 +132,15 @@ impl ReviewedDesigns {
     }
 }
 
-/// Reads the manifest before the change. None if it has errors: the change may be there to mend them.
-fn manifest_before(file: &Path, args: &ChaosArgs) -> Result<Option<Arc<Manifest>>, Exit> {
+/// Reads the manifest before the change. Returns `None` if it has errors, because the change may fix them.
+fn read_base_manifest(file: &Path, args: &ChaosArgs) -> Result<Option<Arc<Manifest>>, Exit> {
     let measured = MeasuredData::read(args.data.as_deref());
     let read = measured.and_then(|measured| {
         input::manifest(
             file,
             args.cluster.as_deref(),
             &measured,
-            input::ManifestPurpose::Try,
+            input::ManifestPurpose::Evaluate,
         )
     });
     match read {
@@ -145,7 +148,7 @@ fn manifest_before(file: &Path, args: &ChaosArgs) -> Result<Option<Arc<Manifest>
         Err(checked) if checked.bytes.is_empty() => Err(prepare::refuse(&[checked])),
         Err(checked) => {
             let name = plain(&checked.name);
-            let text = diagnostics::rendered(&[checked], terminal::stderr_coloured());
+            let text = diagnostics::render(&[checked], terminal::stderr_coloured());
             terminal::eprint(&format!(
                 "{text}{name} has errors, so nothing is compared with it\n"
             ));

@@ -1,6 +1,6 @@
-//! What does not hold, as findings at the lines that cause it.
+//! Converts failed runs into findings at the source lines that cause them.
 
-use crate::chaos::judged::JudgedCampaign;
+use crate::chaos::gated::GatedCampaign;
 use crate::input::{CheckedInput, include};
 use crate::sarif::SarifResult;
 use quorate_chaos::outcome::RunOutcome;
@@ -14,7 +14,7 @@ use quorate_manifest::diagnostic::{Diagnostic, Finding, Path, Severity, TextSpan
 use quorate_manifest::document;
 use std::sync::Arc;
 
-/// The errors of files that cannot run.
+/// Returns the errors of invalid input files.
 pub(super) fn errors(checked: &[CheckedInput]) -> Vec<SarifResult> {
     let mut results = Vec::new();
     for file in checked {
@@ -32,8 +32,8 @@ pub(super) fn errors(checked: &[CheckedInput]) -> Vec<SarifResult> {
     results
 }
 
-/// Each scenario that does not hold, by its worst run, and each way in which a search fails. `files` has all
-/// that the campaign is made of.
+/// Returns a finding for the worst run of each failing scenario, and for each kind of failure in a search. `files` has
+/// all input files of the campaign.
 pub(super) fn failures(
     campaign: &ChaosCampaign,
     files: &[CheckedInput],
@@ -61,22 +61,22 @@ pub(super) fn failures(
     results
 }
 
-/// Each unknown input that no baseline accepts, at its object. It is an error if it fails the check.
-pub(super) fn unknown(judged: &JudgedCampaign, files: &[CheckedInput]) -> Vec<SarifResult> {
-    let all = judged.campaign.unknown_inputs().into_iter();
-    let open = all.filter(|(_, it)| !judged.gate.accepted.contains(&it.key));
-    let results = open.map(|(file, input)| {
+/// Returns a finding at each unknown input that no baseline accepts. It is an error if it fails the check.
+pub(super) fn unknown(gated: &GatedCampaign, files: &[CheckedInput]) -> Vec<SarifResult> {
+    let all = gated.campaign.unknown_inputs().into_iter();
+    let unaccepted = all.filter(|(_, it)| !gated.gate.accepted.contains(&it.key));
+    let results = unaccepted.map(|(file, input)| {
         let mut finding =
             Finding::warning("input-not-understood", &Path::root(), input.message.clone());
-        if judged.gate.refused.contains(&input.key) {
+        if gated.gate.refused.contains(&input.key) {
             finding.severity = Severity::Error;
         }
         // The objects of a scenario belong to its manifest, which is another file.
         let nearest = files.iter().filter(|it| it.name == file).chain(files);
-        let own = nearest
+        let included = nearest
             .flat_map(|it| &it.included)
             .find(|it| it.name == input.file && it.is_on_disk());
-        let (file, line) = own.map_or((file, 1), |it| (it.path.as_str(), input.line.max(1)));
+        let (file, line) = included.map_or((file, 1), |it| (it.path.as_str(), input.line.max(1)));
         let span = TextSpan {
             line,
             column: 1,
@@ -92,7 +92,7 @@ pub(super) fn unknown(judged: &JudgedCampaign, files: &[CheckedInput]) -> Vec<Sa
     results.collect()
 }
 
-/// The scenario; for a run of a search the way in which it fails.
+/// Returns a finding's stable identity: the scenario name and, for a search run, the kind of failure.
 fn identity(suite: &ScenarioRuns, run: &RunOutcome) -> String {
     match FailureKind::of(run) {
         Some(kind) if suite.is_search => format!("{}: {}", suite.scenario, kind.expectation),
@@ -100,8 +100,8 @@ fn identity(suite: &ScenarioRuns, run: &RunOutcome) -> String {
     }
 }
 
-/// A failure of a manifest's suite, at the part of the manifest that lets users notice it. If that is a
-/// workload with an object, it is at the object, and comes with the path of that file.
+/// Locates a failure of the standard suite at the part of the manifest that causes the outage. If that part is an
+/// imported workload, the diagnostic points to its object, and the path of the object's file is returned too.
 fn failure<'a>(
     suite: &ScenarioRuns,
     run: &RunOutcome,
@@ -114,7 +114,7 @@ fn failure<'a>(
     }
     let cause = run.diagnosis.cause.as_ref();
     let place = match (
-        cause.and_then(|it| it.place.as_ref()),
+        cause.and_then(|it| it.path.as_ref()),
         loaded.manifest.clone(),
     ) {
         (Some(place), _) => Path::root().field(place),
@@ -136,7 +136,7 @@ fn failure<'a>(
     let workload = (loaded.manifest.as_ref()).and_then(|it| workload_at(it, place.as_str()));
     let object_file = workload.and_then(|(_, workload)| {
         let object = workload.object.as_ref()?;
-        let own = file
+        let included = file
             .included
             .iter()
             .find(|it| it.name == object.file && it.is_on_disk())?;
@@ -144,12 +144,12 @@ fn failure<'a>(
         if let Some(template) = &object.template {
             diagnostic.finding.why = format!("Helm rendered this object from {template}");
         }
-        Some(&own.path)
+        Some(&included.path)
     });
     (object_file, diagnostic)
 }
 
-/// A run with random faults, at the cluster as a whole: no part of the manifest explains it.
+/// Locates a run with random faults at the whole `spec`, because no single part of the manifest explains it.
 fn random_failure(
     suite: &ScenarioRuns,
     run: &RunOutcome,
@@ -161,11 +161,11 @@ fn random_failure(
     loaded.locate(finding("random-run-failed", &place, suite, run))
 }
 
-/// A scenario, at the expectation that does not hold.
+/// Locates a scenario's failure at the expectation that failed.
 fn expectation(suite: &ScenarioRuns, run: &RunOutcome, file: &CheckedInput) -> Diagnostic {
     let at = |place: &Path| finding("expectation-failed", place, suite, run);
     let Ok(document) = document::read::<Scenario>(&file.bytes, &[]) else {
-        // The file became a manifest after its shards were run.
+        // The file was replaced by a manifest after the shards ran.
         return file.load(None).locate(at(&Path::root()));
     };
     let outcome = run.decisive();

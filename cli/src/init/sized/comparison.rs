@@ -1,4 +1,4 @@
-//! What the old cluster survives, and the design does not.
+//! Finds the losses that the old cluster survives but the design does not.
 
 use crate::init::design::StarterCluster;
 use quorate_impact::SurvivedLosses;
@@ -9,7 +9,7 @@ use quorate_model::domains::DomainKind;
 use quorate_planning::sizing::SizingVerdict;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Returns a sentence for each kind of loss after which the design is worse.
+/// Returns a sentence for each kind of loss that the design handles worse than the old cluster.
 pub(super) fn weaknesses(
     cluster: &StarterCluster,
     verdict: &SizingVerdict,

@@ -1,4 +1,4 @@
-//! The first line that `quorate init --from` prints: what the design survives, and on which conditions.
+//! The first line that `quorate init --from` prints: what the design survives, and under which conditions.
 
 use crate::init::design::StarterCluster;
 use quorate_impact::PortableWorkloads;
@@ -13,7 +13,7 @@ pub(super) fn workers(manifest: &Manifest) -> impl Iterator<Item = &NodePool> {
     pools.filter(|it| it.roles.contains(&Role::Worker))
 }
 
-/// The CPU and memory of all worker nodes.
+/// Returns the total CPU and memory of all worker nodes.
 pub(super) fn capacity(manifest: &Manifest) -> Resources {
     let mut all = Resources::default();
     for pool in workers(manifest) {
@@ -30,7 +30,7 @@ pub(super) fn size_text(size: Resources) -> String {
     format!("{cpus} and {gib:.0} GiB")
 }
 
-/// The sentences that follow the verdict, if it relies on the user, or the design may be weaker than the old cluster.
+/// Returns the sentences after the verdict: what the user must provide, and where the design may be weaker than before.
 pub(super) fn conditions(
     cluster: &StarterCluster,
     manifest: &Manifest,

@@ -1,11 +1,11 @@
-//! Offers the regions of a starter cluster to the search, and writes the pools that it has found.
+//! Offers the regions of a starter cluster to the sizing search, and writes the resulting pools.
 
-use crate::init::answers::each_once;
+use crate::init::answers::distinct;
 use crate::init::design::StarterCluster;
-use crate::init::places::{StarterPlace, further_types};
+use crate::init::locations::{StarterLocation, fallback_types};
 use quorate_impact::{DATABASE_ROLE, NodeGroup};
 use quorate_manifest::manifest::{Domain, Manifest, NodePool, ProviderKind, Role};
-use quorate_manifest::yaml::in_line;
+use quorate_manifest::yaml::inline_text;
 use quorate_planning::data::{Currency, PlanningData};
 use quorate_planning::sizing::SMALLEST_HOST;
 use serde_json::json;
@@ -18,13 +18,13 @@ const FIELDS: &str = "provider region machineType image count roles labels taint
 /// Sorts the providers by price, because the first ones get the control plane nodes and the load balancers.
 pub(super) fn prefer_cheap_providers(cluster: &mut StarterCluster, data: &PlanningData) {
     let (providers, size) = (
-        each_once(cluster.places.iter().map(|it| it.kind)).len(),
+        distinct(cluster.locations.iter().map(|it| it.kind)).len(),
         cluster.size,
     );
-    cluster.places[..providers].sort_by_key(|place| {
+    cluster.locations[..providers].sort_by_key(|location| {
         let row = data
             .machines
-            .find(place.kind, &place.region, place.machine_type(size));
+            .find(location.kind, &location.region, location.machine_type(size));
         row.map_or(u64::MAX, |it| {
             (data.exchange(it.monthly, it.currency, Currency::Eur) * 100.0) as u64
         })
@@ -48,15 +48,15 @@ pub(super) fn domains(
     survive: Domain,
 ) -> Vec<Vec<NodePool>> {
     let mut domains = BTreeMap::<String, Vec<NodePool>>::new();
-    for place in &cluster.places {
+    for location in &cluster.locations {
         let domain = match survive {
-            Domain::Provider => place.kind.to_string(),
-            Domain::Region => place.region.clone(),
+            Domain::Provider => location.kind.to_string(),
+            Domain::Region => location.region.clone(),
             Domain::Zone | Domain::Node => String::new(),
         };
         domains.entry(domain).or_default().push(NodePool {
-            provider: place.kind.to_string(),
-            region: Some(place.region.clone()),
+            provider: location.kind.to_string(),
+            region: Some(location.region.clone()),
             roles: vec![Role::Worker],
             ..NodePool::default()
         });
@@ -71,16 +71,20 @@ pub(super) fn domains(
     domains.into_values().collect()
 }
 
-/// Replaces the worker nodes of a cluster by these pools, and removes the regions that have no machines.
+/// Replaces a cluster's worker nodes with these pools, and removes the regions that have no machines.
 pub(super) fn adopt(cluster: &mut StarterCluster, groups: &[NodeGroup], pools: &[Vec<NodePool>]) {
-    let is_in = |pool: &NodePool, place: &StarterPlace| pool.region.as_ref() == Some(&place.region);
+    let is_in = |pool: &NodePool, location: &StarterLocation| {
+        pool.region.as_ref() == Some(&location.region)
+    };
     let needed = cluster.control_planes.max(cluster.load_balancers) as usize;
-    let mut optional = cluster.places.split_off(needed.min(cluster.places.len()));
+    let mut optional = cluster
+        .locations
+        .split_off(needed.min(cluster.locations.len()));
     let dns = cluster.zone.as_ref().map(|it| it.1);
-    optional.retain(|place| {
-        dns == Some(place.kind) || pools.iter().flatten().any(|it| is_in(it, place))
+    optional.retain(|location| {
+        dns == Some(location.kind) || pools.iter().flatten().any(|it| is_in(it, location))
     });
-    cluster.places.extend(optional);
+    cluster.locations.extend(optional);
     let mut text = String::new();
     for (at, (group, pools)) in groups.iter().zip(pools).enumerate() {
         let role = match at {
@@ -89,10 +93,10 @@ pub(super) fn adopt(cluster: &mut StarterCluster, groups: &[NodeGroup], pools: &
             _ if group.labels.contains_key(DATABASE_ROLE) => format!("db{at}"),
             _ => format!("pool{at}"),
         };
-        for place in &cluster.places {
-            if let Some(pool) = pools.iter().find(|it| is_in(it, place)) {
-                let _ = writeln!(text, "    - name: {}", cluster.pool_name(&role, place));
-                write_fields(&mut text, pool, image(place, group));
+        for location in &cluster.locations {
+            if let Some(pool) = pools.iter().find(|it| is_in(it, location)) {
+                let _ = writeln!(text, "    - name: {}", cluster.pool_name(&role, location));
+                write_fields(&mut text, pool, image(location, group));
             }
         }
     }
@@ -109,10 +113,10 @@ pub(super) fn adopt(cluster: &mut StarterCluster, groups: &[NodeGroup], pools: &
     }
 }
 
-fn image(place: &StarterPlace, group: &NodeGroup) -> String {
-    match place.kind {
-        ProviderKind::Azure if group.is_arm => place.image.replace(":server:", ":server-arm64:"),
-        _ => place.image.replace("amd64", group.architecture()),
+fn image(location: &StarterLocation, group: &NodeGroup) -> String {
+    match location.kind {
+        ProviderKind::Azure if group.is_arm => location.image.replace(":server:", ":server-arm64:"),
+        _ => location.image.replace("amd64", group.architecture()),
     }
 }
 
@@ -120,12 +124,12 @@ fn write_fields(text: &mut String, pool: &NodePool, image: String) {
     let mut fields = json!(pool);
     fields["image"] = image.into();
     for name in FIELDS.split(' ') {
-        let value = in_line(&fields[name]);
+        let value = inline_text(&fields[name]);
         if !matches!(value.as_str(), "null" | "[]" | "{}") {
             let _ = writeln!(text, "      {name}: {value}");
         }
         if name == "machineType" {
-            text.push_str(&further_types(&value));
+            text.push_str(&fallback_types(&value));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What `quorate init --from` prints: the verdict, the pools, what needs attention, and the ties to the old cloud.
+//! The output of `quorate init --from`: the verdict, the pools, what needs attention, and the ties to the old cloud.
 
 use super::headline::{capacity, conditions, size_text, verdict_text, workers};
 use crate::args::InitArgs;
@@ -11,10 +11,10 @@ use quorate_manifest::text::{list_names, plain};
 use quorate_planning::sizing::SizingVerdict;
 use std::collections::BTreeSet;
 
-/// The most lines before the ties, without `--full`.
-const MOST_LINES: usize = 14;
+/// The maximum number of lines before the ties, without `--full`.
+const MAX_LINES: usize = 14;
 
-/// `weaknesses` follow the verdict.
+/// Renders the summary. `weaknesses` are printed directly after the verdict.
 pub(super) fn text(
     weaknesses: &[String],
     cluster: &StarterCluster,
@@ -75,8 +75,8 @@ pub(super) fn text(
     }
     lines.extend(limits(cluster, manifest, portable, args.full));
     lines.extend(portable.notes.iter().map(|(note, names)| list(note, names)));
-    if !args.full && lines.len() > MOST_LINES {
-        let hidden = lines.split_off(MOST_LINES - 1).len();
+    if !args.full && lines.len() > MAX_LINES {
+        let hidden = lines.split_off(MAX_LINES - 1).len();
         lines.push(format!("Use --full to see {hidden} more lines."));
     }
     format!(
@@ -96,7 +96,7 @@ fn titled(title: &str, names: &BTreeSet<String>, full: bool) -> String {
     }
 }
 
-/// The limits of the cluster itself.
+/// Describes the limitations of the cluster itself.
 fn limits(
     cluster: &StarterCluster,
     manifest: &Manifest,
@@ -120,12 +120,12 @@ fn limits(
     if cluster.survives() != Some("provider") {
         lines.extend(
             cluster
-                .promise()
+                .survival_lines()
                 .into_iter()
                 .skip(usize::from(cluster.survives().is_some())),
         );
     }
-    if cluster.load_balancers == 0 && !cluster.places.is_empty() {
+    if cluster.load_balancers == 0 && !cluster.locations.is_empty() {
         lines.push("Use --zone to add load balancers. Without them, you cannot shift traffic to the cluster,".to_owned());
         lines.push(
             "and `quorate chaos` does not require it to survive the loss of a provider.".to_owned(),
@@ -133,8 +133,8 @@ fn limits(
     }
     let unsized_disks = workers(manifest).filter(|it| {
         let local = spec.workloads.iter().any(|it| spec.has_local_volumes(it));
-        (spec.storage.is_some() && spec.volume_room(it).bytes().is_none())
-            || (local && spec.local_room(it).bytes().is_none())
+        (spec.storage.is_some() && spec.volume_capacity(it).bytes().is_none())
+            || (local && spec.local_capacity(it).bytes().is_none())
     });
     let unsized_disks: BTreeSet<String> = unsized_disks.map(|it| it.name.clone()).collect();
     if !unsized_disks.is_empty() {

@@ -1,4 +1,4 @@
-//! From a dump to a manifest, its workloads and the summary.
+//! Tests the conversion of a dump into a manifest, its workloads and the summary.
 
 mod platforms;
 mod replicas;
@@ -167,7 +167,7 @@ fn webhook_that_can_block_itself_changes_the_verdict() {
 }
 
 #[test]
-fn design_without_load_balancers_says_what_it_lacks() {
+fn design_without_load_balancers_says_what_is_missing() {
     let files = design_at("hetzner,aws,gcp", &list(&[web(2, json!({}))]), "").0;
     assert!(!files.manifest.contains("resilience:"));
     says(&files, "Use --zone to add load balancers.");

@@ -1,10 +1,10 @@
-//! Writes the workloads file, and the entries of `workloads` for what its objects cannot say.
+//! Writes the workloads file, and the `workloads` entries for what its objects cannot express.
 
 use quorate_impact::{ObjectKey, PortableWorkloads};
 use quorate_manifest::manifest::{Manifest, Workload};
 use quorate_manifest::text::plain;
 use quorate_manifest::units::Duration;
-use quorate_manifest::yaml::{document_text, in_line};
+use quorate_manifest::yaml::{document_text, inline_text};
 use quorate_planning::sizing::object_key;
 use std::fmt::Write as _;
 
@@ -28,13 +28,13 @@ pub(super) fn file(portable: &PortableWorkloads) -> String {
     documents.fold(text, |text, it| text + "---\n" + &document_text(it))
 }
 
-/// Returns an entry for each replicated database. `manifest` has the imported workloads, and so their names.
+/// Returns an entry for each replicated database. The names come from the imported workloads in `manifest`.
 pub(super) fn database_entries(manifest: &Manifest, portable: &PortableWorkloads) -> String {
     let find = |key: &ObjectKey| {
         let mut all = manifest.spec.workloads.iter();
         all.find(|it| object_key(it).as_ref() == Some(key))
     };
-    let name = |workload: &Workload| in_line(&workload.name.as_str().into());
+    let name = |workload: &Workload| inline_text(&workload.name.as_str().into());
     let mut text = String::new();
     for (key, database) in &portable.databases {
         let Some((workload, data)) = find(key).and_then(|it| Some((it, it.data?))) else {

@@ -18,8 +18,8 @@ const WEB: &str = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web}\
 fn an_edit_of_the_file_of_a_builtin_addon_is_a_change() {
     use quorate_manifest::manifest::Builtin;
     use quorate_model::graph::builtin::inputs;
-    let folder = tempfile::tempdir().unwrap();
-    let [file, release] = ["shop.yaml", "release.yaml"].map(|it| folder.path().join(it));
+    let dir = tempfile::tempdir().unwrap();
+    let [file, release] = ["shop.yaml", "release.yaml"].map(|it| dir.path().join(it));
     let field = format!("1.34.3, localStorage: {{manifest: {}}}", json!(release));
     let spec = BASE
         .split_once("  addons")
@@ -54,10 +54,10 @@ fn an_edit_of_the_file_of_a_builtin_addon_is_a_change() {
 
 #[test]
 fn addons_are_digested_and_simulated_but_never_stored() {
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::create_dir(folder.path().join("base")).unwrap();
-    let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
-    let (file, data) = (folder.path().join("shop.yaml"), MeasuredData::default());
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::create_dir(dir.path().join("base")).unwrap();
+    let write = |name: &str, text: &str| std::fs::write(dir.path().join(name), text).unwrap();
+    let (file, data) = (dir.path().join("shop.yaml"), MeasuredData::default());
     let read = |purpose| {
         input::manifest(&file, None, &data, purpose)
             .ok()
@@ -69,11 +69,11 @@ fn addons_are_digested_and_simulated_but_never_stored() {
         read(ManifestPurpose::Build).is_some(),
         "a missing file stops no repair"
     );
-    assert!(read(ManifestPurpose::Try).is_none());
+    assert!(read(ManifestPurpose::Evaluate).is_none());
 
     write("base/web.yaml", WEB);
     assert_eq!(
-        read(ManifestPurpose::Try).unwrap().spec.workloads[0].name,
+        read(ManifestPurpose::Evaluate).unwrap().spec.workloads[0].name,
         "web"
     );
 
@@ -108,13 +108,13 @@ fn addons_are_digested_and_simulated_but_never_stored() {
 
 #[test]
 fn ignored_files_change_only_the_legacy_digest() {
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::create_dir(folder.path().join("templates")).unwrap();
-    let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::create_dir(dir.path().join("templates")).unwrap();
+    let write = |name: &str, text: &str| std::fs::write(dir.path().join(name), text).unwrap();
     let read = || {
         let mut addon =
             serde_json::from_value(json!({"name": "app", "chart": {"path": "."}})).unwrap();
-        read_addon(&mut addon, folder.path()).unwrap();
+        read_addon(&mut addon, dir.path()).unwrap();
         addon
     };
     write(
@@ -128,11 +128,11 @@ fn ignored_files_change_only_the_legacy_digest() {
 
     write("README.md", "a\n");
     let digest = read().legacy_digest;
-    // A release that did not read `.helmignore` has planned this digest.
+    // An earlier release, which did not read `.helmignore`, planned this digest.
     let legacy = quorate_model::resource::AddonSpec::of(&Addon { digest, ..read() });
     assert_eq!(legacy.digest, "d47d163740e3cfd1");
 
-    // The lock file of Emacs is a dangling link.
-    std::os::unix::fs::symlink("nobody", folder.path().join("templates/.#all.yaml")).unwrap();
+    // Emacs uses a dangling symbolic link as its lock file.
+    std::os::unix::fs::symlink("nobody", dir.path().join("templates/.#all.yaml")).unwrap();
     assert_eq!(read().digest, before.digest);
 }

@@ -1,4 +1,4 @@
-//! Reads the objects in a directory or an archive, such as a support bundle, among its logs and other files.
+//! Reads the objects in a directory or an archive, such as a support bundle, and skips its logs and other files.
 
 use super::{Cause, Stream};
 use crate::input::object_files::NOT_RENDERED;
@@ -10,12 +10,12 @@ use std::path::{Component, Path};
 
 pub(super) struct Bundle<'a> {
     objects: &'a mut Objects,
-    whole: InputFile<'a>,
+    source: InputFile<'a>,
 }
 
 impl<'a> Bundle<'a> {
-    pub(super) fn new(objects: &'a mut Objects, whole: InputFile<'a>) -> Self {
-        Self { objects, whole }
+    pub(super) fn new(objects: &'a mut Objects, source: InputFile<'a>) -> Self {
+        Self { objects, source }
     }
 
     /// Reads the files in the order of their paths.
@@ -37,7 +37,7 @@ impl<'a> Bundle<'a> {
             }
         }
         if files.is_empty() {
-            self.skip(self.whole.name, "it contains no JSON or YAML file");
+            self.skip(self.source.name, "it contains no JSON or YAML file");
         }
         files.sort();
         for path in files {
@@ -51,7 +51,7 @@ impl<'a> Bundle<'a> {
         Ok(())
     }
 
-    /// Extracts nothing to the disk.
+    /// Reads a tar archive without extracting it to disk.
     pub(super) fn read_archive(&mut self, input: impl Read) -> Result<(), Cause> {
         let mut archive = tar::Archive::new(input);
         for entry in archive.entries()? {
@@ -63,36 +63,36 @@ impl<'a> Bundle<'a> {
                 self.read_member(&path, Ok(entry));
             }
         }
-        // The checksum of gzip is at the very end.
+        // Read to the end, where gzip has its checksum.
         io::copy(&mut archive.into_inner(), &mut io::sink())?;
         Ok(())
     }
 
     fn read_member(&mut self, path: &Path, input: io::Result<impl Read>) {
-        let name = Path::new(self.whole.name).join(path).display().to_string();
+        let name = Path::new(self.source.name).join(path).display().to_string();
         let stream = match input.and_then(Stream::new).and_then(Stream::decompressed) {
             Ok(stream) => stream,
             Err(error) => return self.skip(&name, &error.to_string()),
         };
-        let text = String::from_utf8_lossy(&stream.beginning);
+        let text = String::from_utf8_lossy(&stream.head);
         // This is how troubleshoot.sh records that it could not list a kind.
         if let Some(kind) = stem(path).strip_suffix("-errors").and_then(Kind::named) {
             if text.contains('"') {
-                self.objects.deny(kind);
+                self.objects.record_denied(kind);
             }
             return;
         }
         let kind = kind_of(path);
         let has_objects = kind.is_some() || text.lines().any(|it| it.starts_with("kind:"));
-        if is_own_file(&stream.beginning) {
+        if is_own_file(&stream.head) {
             return self.skip_other_content(&name);
         }
         let file = InputFile {
             name: &name,
             kind,
-            ..self.whole
+            ..self.source
         };
-        match self.objects.read_file(&file, &mut stream.whole()) {
+        match self.objects.read_file(&file, &mut stream.into_reader()) {
             Ok(()) => {}
             Err(error) if error.is_other_content() && !has_objects => {
                 self.skip_other_content(&name)
@@ -103,12 +103,12 @@ impl<'a> Bundle<'a> {
 
     fn skip(&mut self, name: &str, cause: &str) {
         let unknown = Unknown::new(UnknownReason::UnreadableFile, name, cause);
-        self.objects.note(unknown);
+        self.objects.add_unknown(unknown);
     }
 
     fn skip_other_content(&mut self, name: &str) {
         let subject = "files without Kubernetes objects";
-        self.objects.note(Unknown {
+        self.objects.add_unknown(Unknown {
             changes_verdict: false,
             ..Unknown::new(UnknownReason::UnreadableFile, subject, name)
         });
@@ -125,7 +125,7 @@ fn may_have_objects(path: &Path) -> bool {
     [".json", ".yaml", ".yml"]
         .iter()
         .any(|it| name.ends_with(it))
-        // Sonobuoy lists its tests under `items`, so they look like a list that is cut off.
+        // Sonobuoy lists its tests under `items`, so its results would look like a truncated List.
         && !path.ends_with("sonobuoy_results.yaml")
 }
 
@@ -133,10 +133,10 @@ fn stem(path: &Path) -> &str {
     path.file_stem().and_then(OsStr::to_str).unwrap_or_default()
 }
 
-/// The kind in a path such as `pods/NAMESPACE.json`, `NAMESPACE/pods.json` or `pod/NAMESPACE/NAME.json`.
+/// Infers the kind from a path such as `pods/NAMESPACE.json`, `NAMESPACE/pods.json` or `pod/NAMESPACE/NAME.json`.
 pub(super) fn kind_of(path: &Path) -> Option<Kind> {
     let directory = |up| path.ancestors().nth(up)?.file_name()?.to_str();
-    // A directory `namespaces` has objects of all kinds.
+    // A directory named `namespaces` contains objects of all kinds.
     let of_directory = |up| Kind::named(directory(up)?).filter(|it| *it != Kind::Namespace);
     let nearest = of_directory(1).or_else(|| Kind::named(stem(path)));
     nearest.or_else(|| of_directory(2).filter(|it| it.is_namespaced()))

@@ -1,7 +1,7 @@
 use super::*;
 use flate2::{Compression, write::GzEncoder};
 
-/// As older versions of troubleshoot.sh write them: arrays of objects without a kind.
+/// A bundle as older versions of troubleshoot.sh write it: arrays of objects without a kind.
 const BUNDLE: [(&str, &str); 10] = [
     (
         "cluster-resources/nodes.json",
@@ -74,7 +74,7 @@ fn several_files_are_one_dump_unless_one_is_something_else() {
     let root = tempfile::tempdir().unwrap();
     let [nodes, pods] = [0, 1].map(|at| write(root.path(), BUNDLE[at].0, BUNDLE[at].1));
     let objects = read(&[pods.clone(), nodes.clone()]).unwrap();
-    let place = objects.place(objects.nodes["a"].line);
+    let place = objects.position(objects.nodes["a"].line);
     assert_eq!(
         (objects.pods.len(), place),
         (1, Some((nodes.to_str().unwrap(), 1)))
@@ -101,7 +101,7 @@ fn saved_dump_gets_the_same_assessment() {
     };
     let shop = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios/dumps/shop.yaml");
     let mut original = dump(&[shop], Objects::sanitizing()).unwrap().1.unwrap();
-    original.deny(quorate_kubernetes::Kind::Job);
+    original.record_denied(quorate_kubernetes::Kind::Job);
     let root = tempfile::tempdir().unwrap();
     let saved = read(&[write(root.path(), "saved.json", original.sanitized())]).unwrap();
     assert!(assessment(&saved).contains("shop/orders"));

@@ -19,14 +19,13 @@ pub(super) async fn confirm(deletes: bool) -> bool {
     line.is_some_and(|line| means_yes(&line, deletes))
 }
 
-/// Asks about something that cannot be undone: only the full word `yes` confirms it.
-pub(crate) fn confirm_in_full(question: &str) -> bool {
+/// Asks the user to confirm an irreversible action. Only the full word `yes` is accepted.
+pub(crate) fn confirm_irreversible(question: &str) -> bool {
     ask(question).is_some_and(|line| means_yes(&line, true))
 }
 
-/// Asks about something that can be undone.
 #[cfg(feature = "reports")]
-pub(crate) fn agrees(question: &str) -> bool {
+pub(crate) fn confirm_reversible(question: &str) -> bool {
     ask(question).is_some_and(|line| means_yes(&line, false))
 }
 
@@ -43,7 +42,7 @@ fn ask(question: &str) -> Option<String> {
     Some(line)
 }
 
-/// Deleting needs the full word `yes`.
+/// A deletion requires the full word `yes`.
 fn means_yes(line: &str, deletes: bool) -> bool {
     match line.trim() {
         "yes" => true,

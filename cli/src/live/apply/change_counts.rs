@@ -1,7 +1,6 @@
-//! Counts what a run created, changed and deleted, and collects notes about machines, for its
-//! summary.
+//! Counts the resources that a run created, changed and deleted, and collects notes about machines for its summary.
 
-use quorate_driver::RunNews;
+use quorate_driver::RunEvent;
 use quorate_manifest::text::plain;
 use quorate_model::call::Verb;
 use quorate_model::resource::{Kind, ResourceId};
@@ -10,7 +9,6 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
-/// What a run did with a resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum ChangeKind {
     Created,
@@ -19,14 +17,14 @@ enum ChangeKind {
 }
 
 impl ChangeKind {
-    /// Each with its word in texts and its field in JSON.
+    /// Each kind with its label in text output and its field name in JSON.
     const ALL: [(Self, &str, &str); 3] = [
         (Self::Created, "created", "made"),
         (Self::Changed, "changed", "changed"),
         (Self::Deleted, "deleted", "removed"),
     ];
 
-    /// None for calls that only read, or prepare another change.
+    /// Returns `None` for calls that only read, or that prepare another change.
     fn of_call(verb: Verb) -> Option<Self> {
         match verb {
             Verb::Create | Verb::Init | Verb::AddLearner => Some(Self::Created),
@@ -48,32 +46,32 @@ impl ChangeKind {
     }
 }
 
-/// Counts changes while a run is observed.
+/// The changes counted from a run's events.
 #[derive(Debug, Default)]
 pub(super) struct ChangeCounts {
-    /// Resources that this run changes. The journal may also confirm others, which are not counted.
+    /// The kind of each resource that this run changes. The journal may confirm other resources, which are not counted.
     kinds: BTreeMap<ResourceId, Kind>,
     changes: BTreeMap<(ChangeKind, Kind), BTreeSet<ResourceId>>,
-    /// Each note with its machines.
+    /// The machines to which each note applies.
     notes: BTreeMap<String, BTreeSet<ResourceId>>,
 }
 
 impl ChangeCounts {
-    pub(super) fn count_news(&mut self, news: RunNews<'_>) {
-        match news {
-            RunNews::Called(flight) if flight.call.verb.mutates() => {
+    pub(super) fn count_event(&mut self, event: RunEvent<'_>) {
+        match event {
+            RunEvent::Called(flight) if flight.call.verb.mutates() => {
                 let call = &flight.call;
                 let is_mesh_agent = call.target.is_agents() && call.resource.is_none();
                 let kind = if is_mesh_agent { Kind::Peer } else { call.kind };
                 self.kinds.insert(call.target.clone(), kind);
             }
-            RunNews::Answered(flight, Ok(reply)) => {
+            RunEvent::Responded(flight, Ok(reply)) => {
                 for note in reply.notes() {
                     let machines = self.notes.entry(note.clone()).or_default();
                     machines.insert(flight.call.target.machine());
                 }
             }
-            RunNews::Recorded(
+            RunEvent::Recorded(
                 JournalEntry::Finished {
                     resource,
                     verb,
@@ -98,17 +96,16 @@ impl ChangeCounts {
         {
             return;
         }
-        let those = self.changes.entry((change, *kind)).or_default();
-        those.insert(resource.clone());
+        let resources = self.changes.entry((change, *kind)).or_default();
+        resources.insert(resource.clone());
     }
 
-    /// Lines for a terminal.
     pub(super) fn text(&self) -> String {
         let mut text = String::new();
         for (change, word, _) in ChangeKind::ALL {
-            let here = self.changes.iter().filter(|((of, _), _)| *of == change);
-            let counts: Vec<_> = here
-                .map(|((_, kind), ids)| count(*kind, ids.len()))
+            let entries = self.changes.iter().filter(|((of, _), _)| *of == change);
+            let counts: Vec<_> = entries
+                .map(|((_, kind), ids)| format_count(*kind, ids.len()))
                 .collect();
             if !counts.is_empty() {
                 let _ = writeln!(text, "  {word}: {}", counts.join(", "));
@@ -125,12 +122,11 @@ impl ChangeCounts {
         text
     }
 
-    /// The same as JSON.
     pub(super) fn json(&self) -> Value {
         let mut all = json!({});
         for (change, _, field) in ChangeKind::ALL {
-            let here = self.changes.iter().filter(|((of, _), _)| *of == change);
-            let counts = here.map(|((_, kind), ids)| (kind.to_string(), ids.len().into()));
+            let entries = self.changes.iter().filter(|((of, _), _)| *of == change);
+            let counts = entries.map(|((_, kind), ids)| (kind.to_string(), ids.len().into()));
             all[field] = Value::Object(counts.collect());
         }
         let notes = self.notes.iter();
@@ -140,12 +136,15 @@ impl ChangeCounts {
     }
 }
 
-fn count(kind: Kind, count: usize) -> String {
-    match (kind, count) {
-        (Kind::Links, _) => format!("{kind} of {}", self::count(Kind::Machine, count)),
+fn format_count(kind: Kind, format_count: usize) -> String {
+    match (kind, format_count) {
+        (Kind::Links, _) => format!(
+            "{kind} of {}",
+            self::format_count(Kind::Machine, format_count)
+        ),
         (_, 1) => format!("1 {kind}"),
-        (Kind::ApiProxy, _) => format!("{count} API proxies"),
-        _ => format!("{count} {kind}s"),
+        (Kind::ApiProxy, _) => format!("{format_count} API proxies"),
+        _ => format!("{format_count} {kind}s"),
     }
 }
 
@@ -158,7 +157,7 @@ mod tests {
     use quorate_model::mesh::PeerTable;
     use std::sync::Arc;
 
-    fn counts_of(
+    fn count_call(
         counts: &mut ChangeCounts,
         verb: Verb,
         target: &str,
@@ -176,16 +175,16 @@ mod tests {
             peers: PeerTable::default(),
             serial: None,
         };
-        let flight = RunningCall {
+        let running_call = RunningCall {
             id: CallId(1),
             call: Arc::new(call),
             since: Time(0),
             deadline: Time(0),
             expected: Span::ZERO,
         };
-        counts.count_news(RunNews::Called(&flight));
-        counts.count_news(RunNews::Answered(&flight, outcome));
-        counts.count_news(RunNews::Recorded(&JournalEntry::Finished {
+        counts.count_event(RunEvent::Called(&running_call));
+        counts.count_event(RunEvent::Responded(&running_call, outcome));
+        counts.count_event(RunEvent::Recorded(&JournalEntry::Finished {
             run: 1,
             step: 0,
             resource: ResourceId::new(target),
@@ -215,9 +214,9 @@ mod tests {
             (Verb::Delete, "shop/w/4", Kind::Machine, &Ok(Reply::Done)),
             (Verb::Delete, "shop/w/5", Kind::Machine, &Ok(Reply::Done)),
         ] {
-            counts_of(&mut counts, verb, target, kind, outcome);
+            count_call(&mut counts, verb, target, kind, outcome);
         }
-        counts.count_news(RunNews::Recorded(&JournalEntry::Confirmed {
+        counts.count_event(RunEvent::Recorded(&JournalEntry::Confirmed {
             resource: ResourceId::new("shop/w/9"),
             verb: Verb::Create,
         }));

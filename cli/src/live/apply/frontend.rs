@@ -1,8 +1,8 @@
-//! Shows `apply` and `destroy` at the terminal: the plan, the question, the progress and the summary.
+//! The terminal frontend of `apply` and `destroy`: the plan, the confirmation prompt, the progress and the summary.
 
 use super::progress::ProgressDisplay;
 use super::{ApplyRequest, ask, mesh, summary};
-use crate::live::status::data::degraded;
+use crate::live::status::data::degraded_note;
 use crate::live::unfinished::command_line;
 use crate::live::{result_of, unready_nodes};
 use crate::{plan, terminal};
@@ -23,15 +23,15 @@ impl ApplyFrontend for ApplyRequest<'_> {
     type Progress = ProgressDisplay;
 
     fn command_line(&self, subcommand: &str) -> String {
-        match self.given {
+        match self.cluster_args {
             Some(given) => command_line(given, subcommand),
             None => format!("quorate {subcommand} MANIFEST --state DIR"),
         }
     }
 
     fn show_plan(&self, world: &RealWorld, plan: &Plan, observed: &Observation) {
-        if !self.json && self.undone.is_none() {
-            let (manifest, former) = (&world.manifest, &world.former);
+        if !self.json && self.failed_steps.is_none() {
+            let (manifest, former) = (&world.manifest, &world.former_manifests);
             let text = plan::plan_text(manifest, former, plan.clone(), observed, self.full);
             terminal::eprint(&text);
         }
@@ -46,30 +46,31 @@ impl ApplyFrontend for ApplyRequest<'_> {
         ProgressDisplay::new(self.progress && !self.json)
     }
 
-    fn end_progress(&self, progress: &mut ProgressDisplay) {
+    fn stop_progress(&self, progress: &mut ProgressDisplay) {
         progress.end();
     }
 
     fn summarize(
         &self,
-        ended: Result<RunResult, DriveError>,
-        took: Duration,
+        result: Result<RunResult, DriveError>,
+        elapsed: Duration,
         store: &StateStore,
         progress: &ProgressDisplay,
         mesh: &[MeshStatus],
     ) -> Result<(), OperationError> {
-        if let (Some(undone), Ok(ended)) = (self.undone, &ended) {
-            if let EngineExit::Incomplete(steps) = &ended.ending {
+        if let (Some(failed_steps), Ok(result)) = (self.failed_steps, &result) {
+            if let EngineExit::Incomplete(steps) = &result.exit {
                 let lines = steps.iter().map(|(step, error)| format!("{step}: {error}"));
-                undone.replace(lines.collect());
+                failed_steps.replace(lines.collect());
             }
-            return result_of(summary::exit_of(&ended.ending));
+            return result_of(summary::exit_of(&result.exit));
         }
-        let converged = ended.as_ref().ok();
-        let converged = converged.filter(|it| it.ending == EngineExit::Converged);
-        let seen = converged.and_then(|it| it.engine.observation());
-        let notes = seen.map(|seen| unready_nodes::text(seen) + &degraded(seen));
-        let exit = summary::print_summary(self, ended, took, store, &progress.counts, mesh);
+        let converged = result.as_ref().ok();
+        let converged = converged.filter(|it| it.exit == EngineExit::Converged);
+        let observation = converged.and_then(|it| it.engine.observation());
+        let notes = observation
+            .map(|observation| unready_nodes::text(observation) + &degraded_note(observation));
+        let exit = summary::print_summary(self, result, elapsed, store, &progress.counts, mesh);
         if !self.json {
             terminal::eprint(&mesh::warnings(mesh, self.manifest.spec.mesh.port));
             terminal::eprint(&notes.unwrap_or_default());
@@ -84,7 +85,7 @@ impl ApplyRequest<'_> {
         unfinished::recorded(store, &self.manifest, &|it| self.command_line(it))
     }
 
-    pub(super) fn observed_operations(&self, seen: &Observation) -> Vec<UnfinishedOperation> {
-        unfinished::observed(seen, &self.manifest, &|it| self.command_line(it))
+    pub(super) fn observed_operations(&self, observed: &Observation) -> Vec<UnfinishedOperation> {
+        unfinished::observed(observed, &self.manifest, &|it| self.command_line(it))
     }
 }

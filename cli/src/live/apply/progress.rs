@@ -1,12 +1,11 @@
-//! Prints the progress of a run: a line for each finished step, retry and error. A terminal also
-//! shows the running steps below, updated every second. A log gets a line after each minute of
-//! silence.
+//! Prints the progress of a run: a line for each finished step, retry and error. A terminal also shows the running
+//! steps below these lines, updated every second. A log gets a progress line after each minute without output.
 
 use super::change_counts::ChangeCounts;
 use super::{progress_text, summary};
 use crate::terminal;
 use indicatif::{ProgressBar, ProgressStyle};
-use quorate_driver::{PlanProgress, RunNews, RunObserver, is_read_step};
+use quorate_driver::{PlanProgress, RunEvent, RunObserver, is_read_step};
 use quorate_manifest::text::plain;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, ErrorClass};
@@ -16,71 +15,69 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::task::AbortHandle;
 
-/// After this time of silence a log gets a line, because some CI services end jobs without output.
+/// After this long without output, a log gets a progress line, because some CI services kill jobs that print nothing.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Shows a run, and counts what it does.
+/// Displays a run's progress and counts its changes.
 pub(super) struct ProgressDisplay {
-    /// None if progress is not shown.
-    shown: Option<(Arc<Mutex<ProgressBoard>>, AbortHandle)>,
+    /// The board and the handle of the task that refreshes it. `None` if progress is not shown.
+    board: Option<(Arc<Mutex<ProgressBoard>>, AbortHandle)>,
     pub(super) counts: ChangeCounts,
 }
 
 impl ProgressDisplay {
     /// # Panics
     /// Outside a tokio runtime.
-    pub(super) fn new(visible: bool) -> Self {
-        let shown = visible.then(|| {
-            let shown = Arc::new(Mutex::new(ProgressBoard::new()));
-            let ticking = Arc::clone(&shown);
+    pub(super) fn new(is_visible: bool) -> Self {
+        let board = is_visible.then(|| {
+            let board = Arc::new(Mutex::new(ProgressBoard::new()));
+            let ticking = Arc::clone(&board);
             let ticks = tokio::spawn(async move {
                 loop {
                     tokio::time::sleep(Duration::from_secs(1)).await;
                     lock(&ticking).tick();
                 }
             });
-            (shown, ticks.abort_handle())
+            (board, ticks.abort_handle())
         });
         Self {
-            shown,
+            board,
             counts: ChangeCounts::default(),
         }
     }
 
     /// Removes the running steps from the terminal.
     pub(super) fn end(&mut self) {
-        if let Some((shown, ticks)) = self.shown.take() {
+        if let Some((board, ticks)) = self.board.take() {
             ticks.abort();
-            if let Some(bar) = lock(&shown).bar.take() {
+            if let Some(bar) = lock(&board).bar.take() {
                 bar.finish_and_clear();
             }
         }
     }
 }
 
-fn lock(shown: &Mutex<ProgressBoard>) -> std::sync::MutexGuard<'_, ProgressBoard> {
-    shown.lock().unwrap_or_else(PoisonError::into_inner)
+fn lock(board: &Mutex<ProgressBoard>) -> std::sync::MutexGuard<'_, ProgressBoard> {
+    board.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl RunObserver for ProgressDisplay {
-    fn notify(&mut self, now: Time, news: RunNews<'_>) {
-        self.counts.count_news(news);
-        if let Some((shown, _)) = &self.shown {
-            lock(shown).notify(now, news);
+    fn notify(&mut self, now: Time, event: RunEvent<'_>) {
+        self.counts.count_event(event);
+        if let Some((board, _)) = &self.board {
+            lock(board).notify(now, event);
         }
     }
 }
 
 struct ProgressBoard {
-    /// None if the output is a log.
+    /// `None` if the output is a log.
     bar: Option<ProgressBar>,
-    board: PlanProgress,
-    /// When the run began, and when its last news came: by the engine's clock and by ours.
-    last_news: Option<(Time, Time, Instant)>,
-    /// When the last line was printed.
-    printed: Instant,
-    /// The advice that was printed.
-    advised: BTreeSet<&'static str>,
+    progress: PlanProgress,
+    /// The start of the run and the time of its last event on the engine's clock, then that event's time on our clock.
+    last_event: Option<(Time, Time, Instant)>,
+    last_printed_at: Instant,
+    printed_advice: BTreeSet<&'static str>,
 }
 
 impl ProgressBoard {
@@ -93,31 +90,31 @@ impl ProgressBoard {
         });
         Self {
             bar,
-            board: PlanProgress::default(),
-            last_news: None,
-            printed: Instant::now(),
-            advised: BTreeSet::new(),
+            progress: PlanProgress::default(),
+            last_event: None,
+            last_printed_at: Instant::now(),
+            printed_advice: BTreeSet::new(),
         }
     }
 
     fn tick(&mut self) {
-        let Some((began, at, here)) = self.last_news else {
+        let Some((started_at, event_time, event_instant)) = self.last_event else {
             return;
         };
-        let now = at + Span(here.elapsed().as_nanos() as u64);
+        let now = event_time + Span(event_instant.elapsed().as_nanos() as u64);
         if let Some(bar) = &self.bar {
-            let seconds = now.since(began).as_secs();
+            let seconds = now.since(started_at).as_secs();
             // Aligned with the lines above.
-            let lines = progress_text::progress_lines(&self.board, now, 11);
+            let lines = progress_text::progress_lines(&self.progress, now, 11);
             bar.set_message(format!("{seconds:>7} s  {lines}"));
-        } else if self.printed.elapsed() >= LOG_INTERVAL {
-            self.print_line(now, &progress_text::progress_line(&self.board, now));
+        } else if self.last_printed_at.elapsed() >= LOG_INTERVAL {
+            self.print_line(now, &progress_text::progress_line(&self.progress, now));
         }
     }
 
     fn print_line(&mut self, now: Time, text: &str) {
         let since = self
-            .last_news
+            .last_event
             .map_or(Span::ZERO, |(began, ..)| now.since(began));
         let seconds = since.as_ms() as f64 / 1e3;
         let line = format!("{seconds:>7.1} s  {}", plain(text));
@@ -125,16 +122,16 @@ impl ProgressBoard {
             Some(bar) => bar.println(line),
             None => terminal::eprint(&format!("{line}\n")),
         }
-        self.printed = Instant::now();
+        self.last_printed_at = Instant::now();
     }
 
-    fn notify(&mut self, now: Time, news: RunNews<'_>) {
-        let began = self.last_news.map_or(now, |(began, ..)| began);
-        self.last_news = Some((began, now, Instant::now()));
-        self.board.notify(now, news);
-        match news {
-            RunNews::Notice(notice) => self.notice(now, notice),
-            RunNews::Signal { signal, first } => {
+    fn notify(&mut self, now: Time, event: RunEvent<'_>) {
+        let started_at = self.last_event.map_or(now, |(started_at, ..)| started_at);
+        self.last_event = Some((started_at, now, Instant::now()));
+        self.progress.notify(now, event);
+        match event {
+            RunEvent::Notice(notice) => self.print_notice(now, notice),
+            RunEvent::Signal { signal, first } => {
                 let what = if signal == quorate_driver::StopRequest::Hangup {
                     "no new steps start, and running steps finish"
                 } else if first {
@@ -145,31 +142,31 @@ impl ProgressBoard {
                 };
                 self.print_line(now, &format!("{signal}: {what}"));
             }
-            RunNews::Plan(plan) => {
+            RunEvent::Plan(plan) => {
                 for warning in &plan.warnings {
                     self.print_line(now, &format!("warning: {warning}"));
                 }
             }
-            RunNews::Recorded(_)
-            | RunNews::Called(_)
-            | RunNews::Answered(..)
-            | RunNews::InFlight(_) => {}
+            RunEvent::Recorded(_)
+            | RunEvent::Called(_)
+            | RunEvent::Responded(..)
+            | RunEvent::InFlight(_) => {}
         }
     }
 
     /// Prints each piece of advice once, because the summary may be more than an hour away.
     fn advise(&mut self, now: Time, error: &ApiError) {
         let advice = summary::advice(error);
-        if self.advised.insert(advice) {
+        if self.printed_advice.insert(advice) {
             self.print_line(now, &format!("fix: {advice}"));
         }
     }
 
-    fn notice(&mut self, now: Time, notice: &Notice) {
-        match notice {
-            Notice::Planned { held, .. } => {
-                for held in held {
-                    self.print_line(now, &format!("blocked: {held}"));
+    fn print_notice(&mut self, now: Time, print_notice: &Notice) {
+        match print_notice {
+            Notice::Planned { blocked, .. } => {
+                for blocked in blocked {
+                    self.print_line(now, &format!("blocked: {blocked}"));
                 }
             }
             Notice::Started { .. } | Notice::Converged => {}
@@ -209,7 +206,9 @@ impl ProgressBoard {
             Notice::Scaled { pool, size, reason } => {
                 self.print_line(now, &format!("{pool} is scaled to {size} nodes: {reason}"));
             }
-            Notice::NotScaled { why } | Notice::Withheld { why, .. } => self.print_line(now, why),
+            Notice::NotScaled { why } | Notice::AwaitingApproval { why, .. } => {
+                self.print_line(now, why)
+            }
             Notice::Refused { problems } => {
                 let list = problems.join("; ");
                 self.print_line(now, &format!("the plan is refused: {list}"));

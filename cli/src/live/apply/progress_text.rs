@@ -1,19 +1,19 @@
-//! Describes progress in words: how much of the plan is done, what runs, and what waits for what.
+//! Describes progress as text: how much of the plan is done, which calls are running, and why steps are waiting.
 //!
-//! Depends only on the progress and a time. Knows no terminal.
+//! The text depends only on the progress and a time. This module does not know the terminal.
 
 use quorate_driver::{OverdueStep, PlanProgress, StepProgress, is_read_step};
 use quorate_manifest::text::plain;
 use quorate_manifest::time::{Span, Time};
 use std::fmt::Write as _;
 
-/// How many running calls are named. Further ones are only counted.
+/// The maximum number of running calls to list. The rest are only counted.
 const CALLS_SHOWN: usize = 6;
 
-/// How many waiting steps are named: those that come first.
+/// The maximum number of waiting steps to list, starting with the first.
 const WAITING_SHOWN: usize = 3;
 
-/// A line about the plan, and below it one for each running call and for the next steps.
+/// Renders a line for the plan, followed by a line for each running call and for each of the next steps.
 pub(super) fn progress_lines(board: &PlanProgress, now: Time, indent: usize) -> String {
     let mut text = plan_progress(board, now);
     for step in board.overdue(now).take(WAITING_SHOWN) {
@@ -22,8 +22,8 @@ pub(super) fn progress_lines(board: &PlanProgress, now: Time, indent: usize) -> 
     let mut list: Vec<(String, String)> = Vec::new();
     for call in board.calls().iter().take(CALLS_SHOWN) {
         let since = Span::from_secs(now.since(call.since).as_secs());
-        let usual = format!("{since} of about {}", call.expected);
-        list.push((call.title(), usual));
+        let timing = format!("{since} of about {}", call.expected);
+        list.push((call.title(), timing));
     }
     let more = board.calls().len().saturating_sub(CALLS_SHOWN);
     if more > 0 {
@@ -34,19 +34,19 @@ pub(super) fn progress_lines(board: &PlanProgress, now: Time, indent: usize) -> 
     list.extend(waiting_steps(board, now));
     let lengths = list.iter().map(|(title, _)| title.chars().count());
     let width = lengths.max().unwrap_or_default();
-    for (title, what) in list {
-        let line = format!("{:indent$}{title:<width$}  {what}", "");
+    for (title, detail) in list {
+        let line = format!("{:indent$}{title:<width$}  {detail}", "");
         let _ = write!(text, "\n{}", plain(line.trim_end()));
     }
     text
 }
 
-/// The same in one line, for logs.
+/// Renders the progress on one line, for logs.
 pub(super) fn progress_line(board: &PlanProgress, now: Time) -> String {
     let (calls, mut text) = (board.calls(), plan_progress(board, now));
     for (nth, call) in calls.iter().take(WAITING_SHOWN).enumerate() {
-        let before = if nth == 0 { "; running: " } else { ", " };
-        let _ = write!(text, "{before}{}", call.title());
+        let separator = if nth == 0 { "; running: " } else { ", " };
+        let _ = write!(text, "{separator}{}", call.title());
     }
     if calls.len() > WAITING_SHOWN {
         let _ = write!(text, " and {} more", calls.len() - WAITING_SHOWN);
@@ -71,7 +71,7 @@ fn overdue_text(step: &OverdueStep) -> String {
     text
 }
 
-/// `12 of 40 steps done, about 3m left`. Without an estimate while a step is overdue.
+/// Renders a line such as `12 of 40 steps done, about 3m left`. Omits the estimate while a step is overdue.
 fn plan_progress(board: &PlanProgress, now: Time) -> String {
     let rows = board.rows();
     if rows.is_empty() {
@@ -82,19 +82,19 @@ fn plan_progress(board: &PlanProgress, now: Time) -> String {
     let mut text = format!("{done} of {} steps done", rows.len());
     let left = board.remaining(now);
     if left > Span::ZERO && board.overdue(now).next().is_none() {
-        let _ = write!(text, ", about {} left", rounded(left));
+        let _ = write!(text, ", about {} left", round_up(left));
     }
     text
 }
 
 /// Rounds an estimate up, so that it does not change every second.
-fn rounded(span: Span) -> Span {
+fn round_up(span: Span) -> Span {
     let seconds = span.as_secs().max(1);
     let step = if seconds > 90 { 60 } else { 10 };
     Span::from_secs(seconds.div_ceil(step) * step)
 }
 
-/// The first steps that wait, each with what it waits for.
+/// Returns the titles of the first waiting steps, each with the reason that it waits.
 fn waiting_steps(board: &PlanProgress, now: Time) -> Vec<(String, String)> {
     let rows = board.rows().into_iter();
     let changes = rows.filter(|row| !is_read_step(&row.title));
@@ -119,7 +119,7 @@ fn waiting_steps(board: &PlanProgress, now: Time) -> Vec<(String, String)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_driver::{RunNews, RunObserver as _, RunningCall};
+    use quorate_driver::{RunEvent, RunObserver as _, RunningCall};
     use quorate_manifest::manifest::load;
     use quorate_model::call::{ApiError, Call, CallId, ErrorClass, IdempotencyKey};
     use quorate_model::mesh::PeerTable;
@@ -146,8 +146,8 @@ spec:
         Time(0) + Span::from_secs(seconds)
     }
 
-    /// A plan whose first step has just made its call, and the title of that step.
-    fn begun() -> (PlanProgress, String) {
+    /// Returns the progress of a plan whose first step has just made its call, and the title of that step.
+    fn started_plan() -> (PlanProgress, String) {
         let manifest = Arc::new(load(MANIFEST.as_bytes(), None).manifest.unwrap());
         let seen = Observation::default();
         let plan = plan(
@@ -157,10 +157,10 @@ spec:
         let mut board = PlanProgress::default();
         assert_eq!(progress_lines(&board, at(0), 4), "observing the cluster");
 
-        board.notify(at(0), RunNews::Plan(&plan));
+        board.notify(at(0), RunEvent::Plan(&plan));
         let first = &plan.steps[0];
         let (step, index) = (first.title(), 0);
-        board.notify(at(0), RunNews::Notice(&Notice::Started { step, index }));
+        board.notify(at(0), RunEvent::Notice(&Notice::Started { step, index }));
         let call = RunningCall {
             id: CallId(1),
             call: Arc::new(Call {
@@ -178,20 +178,20 @@ spec:
             deadline: at(600),
             expected: first.expected,
         };
-        board.notify(at(0), RunNews::InFlight(&[&call]));
+        board.notify(at(0), RunEvent::InFlight(&[&call]));
         (board, first.title())
     }
 
     #[test]
     fn overdue_step_says_what_it_waits_for_in_place_of_an_estimate() {
-        let (mut board, step) = begun();
+        let (mut board, step) = started_plan();
         let retrying = Notice::Retrying {
             step,
             index: 0,
             error: ApiError::new(ErrorClass::Busy, "cloud-init is still running"),
             after: Span::from_secs(5),
         };
-        board.notify(at(20), RunNews::Notice(&retrying));
+        board.notify(at(20), RunEvent::Notice(&retrying));
         assert!(progress_line(&board, at(180)).contains(" left"));
         let overdue = "create shop/w/1/host is overdue (8m, usually 1m30s) and waits for a response from \
                        the machine; its last error: busy: cloud-init is still running";
@@ -203,13 +203,13 @@ spec:
             progress_lines(&board, at(480), 0).lines().nth(1),
             Some(overdue)
         );
-        board.notify(at(480), RunNews::InFlight(&[]));
+        board.notify(at(480), RunEvent::InFlight(&[]));
         assert!(progress_line(&board, at(480)).contains("waits for its next attempt; its last"));
     }
 
     #[test]
     fn progress_shows_running_and_waiting_steps_and_the_time_left() {
-        let (mut board, step) = begun();
+        let (mut board, step) = started_plan();
         assert_eq!(
             progress_lines(&board, at(5), 4),
             "0 of 6 steps done, about 2m left\n    \
@@ -226,7 +226,7 @@ spec:
         let (index, reason) = (0, "2 GiB left to copy".to_owned());
         board.notify(
             at(6),
-            RunNews::Notice(&Notice::Waiting {
+            RunEvent::Notice(&Notice::Waiting {
                 step,
                 index,
                 reason,
@@ -244,7 +244,7 @@ spec:
             (91, "2m"),
             (300, "5m"),
         ] {
-            assert_eq!(rounded(Span::from_secs(exact)).to_string(), expected);
+            assert_eq!(round_up(Span::from_secs(exact)).to_string(), expected);
         }
     }
 }

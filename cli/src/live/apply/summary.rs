@@ -21,17 +21,16 @@ use std::fmt::Write as _;
 use std::path::Path;
 use std::time::Duration;
 
-/// Prints how a run ended.
 pub(super) fn print_summary(
-    wanted: &ApplyRequest<'_>,
-    ended: Result<RunResult, DriveError>,
-    took: Duration,
+    request: &ApplyRequest<'_>,
+    result: Result<RunResult, DriveError>,
+    elapsed: Duration,
     store: &StateStore,
     counts: &ChangeCounts,
     mesh: &[MeshStatus],
 ) -> Exit {
-    let RunResult { ending, engine, .. } = match ended {
-        Ok(ended) => ended,
+    let RunResult { exit, engine, .. } = match result {
+        Ok(result) => result,
         Err(error) => {
             terminal::eprint(&counts.text());
             terminal::eprint(&format!("error: {}\n", plain(&error.to_string())));
@@ -43,26 +42,32 @@ pub(super) fn print_summary(
             };
         }
     };
-    let mut open = wanted.recorded_operations(store);
-    if wanted.json {
+    let mut operations = request.recorded_operations(store);
+    if request.json {
         if let Some(seen) = engine
             .observation()
-            .filter(|_| ending != EngineExit::Converged)
+            .filter(|_| exit != EngineExit::Converged)
         {
-            open.extend(wanted.observed_operations(seen));
+            operations.extend(request.observed_operations(seen));
         }
         let mut text = counts.json();
-        text["unfinished"] = json!(open);
-        text["ending"] = json!(ending);
-        text["seconds"] = json!(took.as_secs_f64());
+        text["unfinished"] = json!(operations);
+        text["ending"] = json!(exit);
+        text["seconds"] = json!(elapsed.as_secs_f64());
         text["mesh"] = json!(mesh);
         terminal::print(&format!("{text:#}\n"));
     } else {
-        terminal::eprint(&text(wanted, &ending, took, store.place(), &counts.text()));
+        terminal::eprint(&summary_text(
+            request,
+            &exit,
+            elapsed,
+            store.location(),
+            &counts.text(),
+        ));
         // The first lines may have scrolled away.
-        terminal::eprint(&unfinished::text(&open));
+        terminal::eprint(&unfinished::render(&operations));
     }
-    exit_of(&ending)
+    exit_of(&exit)
 }
 
 pub(super) fn exit_of(ending: &EngineExit) -> Exit {
@@ -77,37 +82,37 @@ pub(super) fn exit_of(ending: &EngineExit) -> Exit {
     }
 }
 
-fn text(
-    wanted: &ApplyRequest<'_>,
+fn summary_text(
+    request: &ApplyRequest<'_>,
     ending: &EngineExit,
-    took: Duration,
+    elapsed: Duration,
     state: &Path,
     changes: &str,
 ) -> String {
-    let took = took.as_secs_f64();
+    let elapsed = elapsed.as_secs_f64();
     match ending {
-        EngineExit::Converged if wanted.mode == Mode::Destroy => format!(
-            "\nDestroyed in {took:.1} s: nothing of the cluster is left at any provider.\n{changes}"
+        EngineExit::Converged if request.mode == Mode::Destroy => format!(
+            "\nDestroyed in {elapsed:.1} s: nothing of the cluster is left at any provider.\n{changes}"
         ),
         EngineExit::Converged => format!(
-            "\nDone in {took:.1} s: the cluster matches the manifest.\n{changes}{}The state is in \
+            "\nDone in {elapsed:.1} s: the cluster matches the manifest.\n{changes}{}The state is in \
              {}. Keep it: Quorate needs it to change or delete the cluster.\n",
-            next_commands(wanted, state),
+            next_commands(request, state),
             state.display()
         ),
-        EngineExit::Incomplete(undone) => {
+        EngineExit::Incomplete(failures) => {
             let mut out = format!(
-                "\nIncomplete after {took:.1} s: all steps are done except those listed below.\n{changes}"
+                "\nIncomplete after {elapsed:.1} s: all steps are done except those listed below.\n{changes}"
             );
-            let what = if wanted.mode == Mode::Destroy {
+            let what = if request.mode == Mode::Destroy {
                 "not deleted"
             } else {
                 "not done"
             };
-            for (steps, fault) in by_policy(undone) {
-                let (steps, fault_text) = (list_names(&steps), plain(&fault.to_string()));
+            for (steps, error) in group_by_policy(failures) {
+                let (steps, fault_text) = (list_names(&steps), plain(&error.to_string()));
                 let _ = writeln!(out, "  {what}: {}: {fault_text}", plain(&steps));
-                let _ = writeln!(out, "    fix: {}", advice(fault));
+                let _ = writeln!(out, "    fix: {}", advice(error));
             }
             out.push_str("Then run the same command again: it continues from there.\n");
             out
@@ -120,20 +125,20 @@ fn text(
     }
 }
 
-/// Combines the steps that the same policy has denied. Every other failure stays alone.
-fn by_policy(undone: &[(String, ApiError)]) -> Vec<(BTreeSet<String>, &ApiError)> {
+/// Groups the steps that the same policy has denied. Every other failure forms its own group.
+fn group_by_policy(failures: &[(String, ApiError)]) -> Vec<(BTreeSet<String>, &ApiError)> {
     let mut groups: Vec<(BTreeSet<String>, &ApiError)> = Vec::new();
-    for (step, fault) in undone {
-        match groups.iter_mut().find(|it| is_same_denial(it.1, fault)) {
+    for (step, error) in failures {
+        match groups.iter_mut().find(|it| is_same_denial(it.1, error)) {
             Some((steps, _)) => steps.extend([step.clone()]),
-            None => groups.push((BTreeSet::from([step.clone()]), fault)),
+            None => groups.push((BTreeSet::from([step.clone()]), error)),
         }
     }
     groups
 }
 
-/// Providers give a policy no uniform ID, so their messages are compared with each other. Those of one policy differ
-/// only in the names of machines and the IDs of requests, which contain digits.
+/// Providers have no uniform policy ID, so this compares their error messages. Messages from the same policy differ
+/// only in machine names and request IDs, both of which contain digits.
 fn is_same_denial(one: &ApiError, other: &ApiError) -> bool {
     fn words(error: &ApiError) -> impl Iterator<Item = &str> {
         let words = error.detail.split_whitespace();
@@ -142,18 +147,21 @@ fn is_same_denial(one: &ApiError, other: &ApiError) -> bool {
     [one.class, other.class] == [ErrorClass::Policy; 2] && words(one).eq(words(other))
 }
 
-/// The usual next commands. Each stands at the end of its line, so that it is easy to copy.
-fn next_commands(wanted: &ApplyRequest<'_>, state: &Path) -> String {
+/// Lists the commands that users typically run next. Each ends its line, so that it is easy to copy.
+fn next_commands(request: &ApplyRequest<'_>, state: &Path) -> String {
     let mut lines = Vec::new();
-    if let Some(given) = wanted.given.filter(|given| given.file != Path::new("-")) {
-        lines.push(("check machines and mesh:", given.command("status")));
-        if wanted.manifest.spec.kubernetes.is_some() {
-            lines.push(("credentials for kubectl:", given.command("kubeconfig")));
+    if let Some(args) = request
+        .cluster_args
+        .filter(|args| args.file != Path::new("-"))
+    {
+        lines.push(("check machines and mesh:", args.command("status")));
+        if request.manifest.spec.kubernetes.is_some() {
+            lines.push(("credentials for kubectl:", args.command("kubeconfig")));
         }
-        lines.push(("delete everything:", given.command("destroy")));
+        lines.push(("delete everything:", args.command("destroy")));
     } else {
         // A manifest from a pipe cannot be read again, but the state has it.
-        let dir = if BucketUrl::is_meant(state) {
+        let dir = if BucketUrl::is_bucket_path(state) {
             state
         } else {
             state.parent().unwrap_or(state)
@@ -171,9 +179,9 @@ fn next_commands(wanted: &ApplyRequest<'_>, state: &Path) -> String {
     format!("Next:\n{}", lines.collect::<String>())
 }
 
-/// What the user can do about each class of errors.
-pub(super) fn advice(fault: &ApiError) -> &'static str {
-    match fault.class {
+/// Returns the remedy for the error's class.
+pub(super) fn advice(error: &ApiError) -> &'static str {
+    match error.class {
         ErrorClass::Retryable | ErrorClass::Unknown => {
             "check that the provider or machine is up and can be reached from here"
         }
@@ -208,15 +216,16 @@ mod tests {
 
     #[test]
     fn each_policy_is_named_once_and_other_failures_stay_apart() {
-        let undone = [
+        let failures = [
             ("a", ErrorClass::Policy, "shop-w-1: no public addresses"),
             ("b", ErrorClass::Policy, "shop-w-2: a tag is missing"),
             ("c", ErrorClass::Policy, "shop-cp-1: no public addresses"),
             ("d", ErrorClass::Quota, "no more servers"),
             ("e", ErrorClass::Quota, "no more servers"),
         ];
-        let undone = undone.map(|(step, class, why)| (step.to_owned(), ApiError::new(class, why)));
-        let groups = by_policy(&undone);
+        let failures =
+            failures.map(|(step, class, why)| (step.to_owned(), ApiError::new(class, why)));
+        let groups = group_by_policy(&failures);
         let steps: Vec<_> = groups.iter().map(|(steps, _)| list_names(steps)).collect();
         assert_eq!(steps, ["a and c", "b", "d", "e"]);
     }

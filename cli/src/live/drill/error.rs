@@ -1,4 +1,4 @@
-//! Why `quorate drill` does not begin, or ends early.
+//! The errors that prevent `quorate drill` from starting, or stop it early.
 
 use crate::live::STDERR;
 use quorate_drill::series::SeriesError;
@@ -7,10 +7,10 @@ use quorate_state::StoreError;
 use std::io;
 use std::path::PathBuf;
 
-/// Why `quorate drill` fails, apart from the verdict of a drill.
+/// An error of `quorate drill`, as opposed to a drill's failing verdict.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum DrillError {
-    /// Findings or problems were printed, and nothing is left to say.
+    /// The findings or problems have already been printed.
     #[error("see the errors above")]
     Reported,
     #[error(transparent)]
@@ -30,7 +30,7 @@ pub(super) enum DrillError {
 }
 
 impl DrillError {
-    /// Prints why the cluster cannot be opened.
+    /// Prints the error that occurred while opening the cluster.
     pub(super) fn report(error: OperationError) -> Self {
         error.report(STDERR);
         Self::Reported

@@ -1,4 +1,4 @@
-//! Reports of a drill: those of `quorate chaos`, with measured times beside predicted ones.
+//! The reports of a drill. They match those of `quorate chaos`, and show measured times next to predicted times.
 
 use super::error::DrillError;
 use crate::args::DrillArgs as Args;
@@ -20,8 +20,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
-/// The files of the requested reports. They are opened before the drill, so that it does not run in
-/// vain.
+/// The files for the requested reports. They are opened before the drill, so that an unwritable path wastes no run.
 pub(super) struct DrillReportFiles {
     json: Option<(PathBuf, File)>,
     junit: Option<(PathBuf, File)>,
@@ -76,11 +75,11 @@ fn campaign(
     times: Vec<PredictedTime>,
 ) -> ChaosCampaign {
     let prepared = scenario_world::prepare(input);
-    let worth = seeds_to_show(&runs);
-    let shown = worth
+    let seeds = seeds_to_show(&runs);
+    let detailed_runs = seeds
         .iter()
         .filter_map(|seed| runs.iter().find(|run| run.seed == *seed));
-    let shown = shown.cloned().collect();
+    let detailed_runs = detailed_runs.cloned().collect();
     ChaosCampaign {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         shard: None,
@@ -93,18 +92,18 @@ fn campaign(
             demand: prepared.demand,
             runs,
             times,
-            shown,
+            detailed_runs,
             ..ScenarioRuns::default()
         }],
     }
 }
 
-/// Runs the scenario in the simulator, with etcd's version and round trips as measured, without an
-/// orchestrator, and with additional clients at each entry point.
+/// Runs the scenario in the simulator, using the measured etcd version and round-trip times, with no orchestrator and
+/// with additional clients at each entry point.
 pub(super) fn predict(
     input: &ScenarioInput,
     version: Option<&str>,
-    paths: &MeasuredRoundTrips,
+    round_trips: &MeasuredRoundTrips,
     args: &Args,
 ) -> Vec<RunOutcome> {
     let scenario = &input.document.value;
@@ -127,15 +126,15 @@ pub(super) fn predict(
         Some(rest.to_owned())
     };
     let labels: Vec<String> = topology.nodes.iter().filter_map(label).collect();
-    let mirrored = series::scenario_for_simulator(scenario, &manifest, &labels, paths);
+    let mirrored = series::scenario_for_simulator(scenario, &manifest, &labels, round_trips);
     let prepared = PreparedScenario::new(mirrored, &manifests);
     simulate(&prepared, args.predict)
 }
 
-/// Runs seeds 1 to `seeds`, and keeps only what the faults of each run cost.
+/// Runs seeds 1 to `seeds`. Of each run's notes and series, keeps only the costs of its faults.
 fn simulate(prepared: &PreparedScenario, seeds: u64) -> Vec<RunOutcome> {
     let next = AtomicU64::new(1);
-    let done: Mutex<Vec<RunOutcome>> = Mutex::new(Vec::new());
+    let outcomes: Mutex<Vec<RunOutcome>> = Mutex::new(Vec::new());
     let jobs = std::thread::available_parallelism().map_or(1, usize::from);
     std::thread::scope(|scope| {
         for _ in 0..jobs {
@@ -155,12 +154,12 @@ fn simulate(prepared: &PreparedScenario, seeds: u64) -> Vec<RunOutcome> {
                         series,
                         ..run
                     };
-                    done.lock().expect("no run panicked").push(run);
+                    outcomes.lock().expect("no run panicked").push(run);
                 }
             });
         }
     });
-    let mut runs = done.into_inner().expect("no run panicked");
+    let mut runs = outcomes.into_inner().expect("no run panicked");
     runs.sort_by_key(|run| run.seed);
     runs
 }
@@ -198,7 +197,11 @@ mod tests {
         let first = &scenario.clients[0].name;
         let alone = format!("{first}@");
         for cost in costs {
-            let felt: Vec<&str> = cost.clients.iter().map(|felt| felt.of.as_str()).collect();
+            let felt: Vec<&str> = cost
+                .clients
+                .iter()
+                .map(|felt| felt.population.as_str())
+                .collect();
             assert!(felt.contains(&first.as_str()), "{felt:?}");
             assert!(felt.iter().any(|of| of.starts_with(&alone)), "{felt:?}");
         }

@@ -1,7 +1,7 @@
-//! Undoes the faults that an earlier drill has left.
+//! Undoes the faults that an earlier drill left behind.
 
 use super::error::DrillError;
-use super::scenario;
+use super::read_scenario;
 use crate::args::DrillArgs as Args;
 use crate::exit::Exit;
 use crate::live::context_of;
@@ -12,14 +12,13 @@ use quorate_operations::{last_manifest, runtime};
 use quorate_state::StateStore;
 use std::sync::Arc;
 
-/// Undoes the faults that an earlier drill has left, and does nothing else.
 pub(super) fn undo_only(args: &Args) -> Result<Exit, DrillError> {
     let dir = args.live.state.as_deref();
     let manifest = match (&args.file, &args.manifest, dir) {
         (_, Some(file), _) => read_manifest(file, None, args.live.data.as_deref())
             .map_err(|_| DrillError::Reported)?,
         (Some(file), ..) => {
-            let input = scenario(args, file)?;
+            let input = read_scenario(args, file)?;
             Arc::new(input.manifests[&input.document.value.manifest].clone())
         }
         (None, None, Some(dir)) => {
@@ -30,9 +29,9 @@ pub(super) fn undo_only(args: &Args) -> Result<Exit, DrillError> {
         (None, None, None) => return Err(DrillError::NoScenario),
     };
     let context = context_of(&manifest, &args.live);
-    let ready = PreparedDrill::open_for_undo(&context).map_err(DrillError::report)?;
+    let drill = PreparedDrill::open_for_undo(&context).map_err(DrillError::report)?;
     runtime::runtime().block_on(async {
-        let count = series::undo_leftovers(&ready, args.kubeconfig.as_deref()).await?;
+        let count = series::undo_leftovers(&drill, args.kubeconfig.as_deref()).await?;
         terminal::print(&format!(
             "{count} faults undone; no faults remain on any machine\n"
         ));

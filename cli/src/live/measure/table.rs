@@ -7,11 +7,11 @@ use quorate_model::catalog::rtt;
 use quorate_operations::round_trips::{RttReplies, quantile};
 use quorate_pages::PageTable;
 
-/// Measured round trips, compared with the catalogue's.
-pub(super) fn table(rows: &[Distance], found: &mut RttReplies) -> String {
+/// Renders the measured round-trip times next to the values that the catalog expects.
+pub(super) fn table(rows: &[Distance], replies: &mut RttReplies) -> String {
     let lines = rows
         .iter()
-        .zip(found.samples.values())
+        .zip(replies.samples.values())
         .map(|(row, samples)| {
             let [a, b] = &row.between;
             let expected = rtt((a.kind, &a.region), (b.kind, &b.region)).rtt;
@@ -31,9 +31,9 @@ pub(super) fn table(rows: &[Distance], found: &mut RttReplies) -> String {
     } else {
         quorate_pages::terminal::table(&table, terminal::list_width())
     };
-    for (from, to, came) in &found.lost {
+    for (from, to, received) in &replies.lost {
         text.push_str(&format!(
-            "{from} -> {to}: only {came} samples were received\n"
+            "{from} -> {to}: only {received} samples were received\n"
         ));
     }
     text

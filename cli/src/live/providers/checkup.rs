@@ -13,8 +13,8 @@ use quorate_pages::PageTable;
 use serde_json::{Value, json};
 
 /// Tests the providers, and prints the result.
-pub(crate) fn run(wanted: &ClusterArgs, as_json: bool) -> Exit {
-    let Ok(context) = read_context(wanted) else {
+pub(crate) fn run(args: &ClusterArgs, as_json: bool) -> Exit {
+    let Ok(context) = read_context(args) else {
         return Exit::Failed;
     };
     let ProviderCheck {
@@ -27,7 +27,7 @@ pub(crate) fn run(wanted: &ClusterArgs, as_json: bool) -> Exit {
     };
     let manifest = context.manifest;
     if as_json {
-        terminal::print(&report(&manifest, &logins, &found, &common));
+        terminal::print(&json_report(&manifest, &logins, &found, &common));
     } else {
         terminal::print(&summary(&manifest, &logins, &found));
         STDERR.notes(&common.notes);
@@ -36,8 +36,13 @@ pub(crate) fn run(wanted: &ClusterArgs, as_json: bool) -> Exit {
                 STDERR.line(&format!("note: provider {name}: {note}"));
             }
         }
-        let each = found.values().flat_map(|it| &it.problems);
-        let all: Vec<_> = common.problems.iter().chain(each).cloned().collect();
+        let per_provider = found.values().flat_map(|it| &it.problems);
+        let all: Vec<_> = common
+            .problems
+            .iter()
+            .chain(per_provider)
+            .cloned()
+            .collect();
         STDERR.problems(&all);
     }
     if common.problems.is_empty() && found.values().all(|it| it.problems.is_empty()) {
@@ -47,13 +52,13 @@ pub(crate) fn run(wanted: &ClusterArgs, as_json: bool) -> Exit {
     }
 }
 
-fn report(
+fn json_report(
     manifest: &Manifest,
     logins: &Logins,
     found: &FoundProblems,
     common: &PreflightReport,
 ) -> String {
-    let shown = |problems: &[PreflightProblem]| -> Vec<Value> {
+    let to_json = |problems: &[PreflightProblem]| -> Vec<Value> {
         let each = problems.iter();
         each.map(|problem| json!({ "what": problem.what, "fix": problem.fix }))
             .collect()
@@ -65,14 +70,14 @@ fn report(
             "name": provider.name,
             "type": provider.kind,
             "account": account,
-            "problems": shown(&found.problems),
+            "problems": to_json(&found.problems),
             "notes": found.notes,
         })
     });
     let report = json!({
         "cluster": manifest.metadata.name,
         "providers": providers.collect::<Vec<Value>>(),
-        "problems": shown(&common.problems),
+        "problems": to_json(&common.problems),
         "notes": common.notes,
     });
     format!("{report:#}\n")
@@ -88,5 +93,5 @@ fn summary(manifest: &Manifest, logins: &Logins, found: &FoundProblems) -> Strin
         [provider.name.clone(), provider.kind.to_string(), result]
     });
     let table = PageTable::of_words(["provider", "type", "result"], rows);
-    quorate_pages::terminal::table(&table, terminal::width()) + &logins.text()
+    quorate_pages::terminal::table(&table, terminal::width()) + &logins.render()
 }

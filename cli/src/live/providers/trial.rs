@@ -1,4 +1,4 @@
-//! `quorate providers test --create`: announces the test machines, asks, and prints the result.
+//! `quorate providers test --create`: lists the test machines, asks for confirmation, and prints the result.
 
 mod result;
 
@@ -25,11 +25,11 @@ pub(crate) fn run(args: &ProvidersTestArgs, as_json: bool) -> Exit {
     };
     let manifest = &trial.cluster.manifest;
     terminal::eprint(&announcement(manifest));
-    if !args.yes && !ask::confirm_in_full("Create them?") {
+    if !args.yes && !ask::confirm_irreversible("Create them?") {
         terminal::eprint("Nothing was changed.\n");
         return Exit::Stopped;
     }
-    let result = match trial.run(&Commands(&trial.cluster)) {
+    let result = match trial.run(&TerminalSteps(&trial.cluster)) {
         Ok(result) => result,
         Err(error) => return fail(error),
     };
@@ -54,7 +54,7 @@ pub(crate) fn run(args: &ProvidersTestArgs, as_json: bool) -> Exit {
     }
 }
 
-/// What will be created, and what that costs.
+/// Describes the resources that the test will create, and their cost.
 fn announcement(manifest: &Arc<Manifest>) -> String {
     let spec = &manifest.spec;
     let machines = spec.node_pools.iter().map(|pool| {
@@ -81,24 +81,28 @@ fn announcement(manifest: &Arc<Manifest>) -> String {
     )
 }
 
-/// Runs `apply` and `destroy` for the cluster of the test, with progress at the terminal.
-struct Commands<'a>(&'a ClusterContext);
+/// Runs `apply` and `destroy` for the test cluster, and shows their progress in the terminal.
+struct TerminalSteps<'a>(&'a ClusterContext);
 
-impl TrialSteps for Commands<'_> {
+impl TrialSteps for TerminalSteps<'_> {
     fn execute(
         &self,
         mode: Mode,
         manifest: &Arc<Manifest>,
     ) -> (Result<(), OperationError>, Vec<String>) {
-        let context = context_at(manifest, Some(&self.0.place), self.0.agent.as_deref());
-        let (exit, undone) = apply::unasked(trial::COMMAND, mode, context);
-        (result_of(exit), undone)
+        let context = context_at(
+            manifest,
+            Some(&self.0.state_location),
+            self.0.agent.as_deref(),
+        );
+        let (exit, failed_steps) = apply::run_temporary(trial::COMMAND, mode, context);
+        (result_of(exit), failed_steps)
     }
 
     fn destroy_command(&self) -> String {
         format!(
             "quorate destroy --state {}",
-            shell_word(&self.0.place.to_string_lossy())
+            shell_word(&self.0.state_location.to_string_lossy())
         )
     }
 }

@@ -35,25 +35,25 @@ pub(super) fn print(args: &RunArgs) -> Exit {
         words.extend(path.map(|path| format!("--{option}={path}")));
     }
     words.extend(cluster.as_ref().map(|name| format!("--cluster={name}")));
-    let here = std::env::current_dir().unwrap_or_else(|_| "/".into());
+    let working_dir = std::env::current_dir().unwrap_or_else(|_| "/".into());
     let service = format!(
         "WorkingDirectory={}\n# Only Quorate gets the signal, so running ssh sessions can finish.\n\
          KillMode=mixed\nTimeoutStopSec=960\n\
          Restart=on-failure\nRestartSec=10\nUMask=0077\n\
          # Credentials that the manifest takes from the environment.\n\
          EnvironmentFile=-/etc/quorate/environment\n{}",
-        here.display(),
-        rights(state.as_deref().unwrap_or(Path::new(".quorate")))
+        working_dir.display(),
+        sandbox_settings(state.as_deref().unwrap_or(Path::new(".quorate")))
     );
     systemd_unit::print("Quorate keeps a Kubernetes cluster", &words, &service)
 }
 
-/// Limits the service to the rights of the state's owner, who can write to the state only.
-fn rights(state: &Path) -> String {
+/// Returns the unit settings that run the service as the state's owner, with write access to the state only.
+fn sandbox_settings(state: &Path) -> String {
     let state = std::path::absolute(state).unwrap_or_else(|_| state.to_owned());
     // systemd does not start a service whose writable directory does not exist yet.
-    let mut there = state.ancestors().filter(|path| path.is_dir());
-    let writable = there.next().unwrap_or(Path::new("/"));
+    let mut existing_dirs = state.ancestors().filter(|path| path.is_dir());
+    let writable = existing_dirs.next().unwrap_or(Path::new("/"));
     let owner = std::fs::metadata(writable).map_or(0, |found| found.uid());
     let user = match owner {
         0 => String::new(),
@@ -72,25 +72,25 @@ mod tests {
 
     #[test]
     fn service_writes_to_the_state_only() {
-        let folder = tempfile::tempdir().unwrap();
-        let state = folder.path().join("a b");
+        let dir = tempfile::tempdir().unwrap();
+        let state = dir.path().join("a b");
         std::fs::create_dir(&state).unwrap();
         let owner = std::fs::metadata(&state).unwrap().uid();
         for (state, writable) in [
             (state.clone(), format!("\"{}\"", state.display())),
             // The service creates a state that does not exist yet.
             (
-                folder.path().join("new/shop"),
-                folder.path().display().to_string(),
+                dir.path().join("new/shop"),
+                dir.path().display().to_string(),
             ),
         ] {
-            let rights = rights(&state);
-            let lines: Vec<_> = rights.lines().collect();
-            assert!(lines.contains(&"ProtectSystem=strict"), "{rights}");
+            let settings = sandbox_settings(&state);
+            let lines: Vec<_> = settings.lines().collect();
+            assert!(lines.contains(&"ProtectSystem=strict"), "{settings}");
             let line = format!("ReadWritePaths={writable}");
-            assert!(lines.contains(&line.as_str()), "{rights}");
+            assert!(lines.contains(&line.as_str()), "{settings}");
             let user = format!("User={owner}");
-            assert_eq!(lines.contains(&user.as_str()), owner != 0, "{rights}");
+            assert_eq!(lines.contains(&user.as_str()), owner != 0, "{settings}");
         }
     }
 }

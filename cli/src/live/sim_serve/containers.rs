@@ -1,4 +1,4 @@
-//! The machines of a simulated cloud as containers of this computer's libvirt.
+//! Runs the machines of a simulated cloud as containers in the local libvirt.
 
 use crate::args::SimServeArgs;
 use crate::terminal;
@@ -20,7 +20,7 @@ const SPECIAL_IMAGES: [(CloudVendor, ProviderKind); 3] = [
     (CloudVendor::CloudRift, ProviderKind::Cloudrift),
 ];
 
-/// A libvirt that reports its failures on stderr.
+/// A libvirt container host that reports its errors on stderr.
 pub(super) struct Containers {
     libvirt: ContainerHost,
     addresses: Ipv4Net,
@@ -34,10 +34,10 @@ fn report(result: Result<(), ApiError>) {
 }
 
 impl Containers {
-    /// `None` if the command line asks for no machines.
+    /// Returns `None` if the command line requests no machines.
     ///
     /// # Errors
-    /// The machines cannot be made here.
+    /// The containers cannot be created on this computer.
     pub(super) async fn open(
         args: &SimServeArgs,
         vendor: CloudVendor,
@@ -58,7 +58,7 @@ impl Containers {
         }))
     }
 
-    /// Removes what the machines have in common.
+    /// Removes the resources that the machines share.
     pub(super) async fn clear(&self) {
         report(self.libvirt.clear().await);
     }

@@ -1,16 +1,16 @@
-//! The claims that have neither a replica nor a recent backup, and the backups that fail.
+//! Warns about claims that have neither a replica nor a recent backup, and about failed backups.
 
 use super::notes::Notes;
 use quorate_model::call::{BackupGap, BackupsView};
 use std::collections::BTreeMap;
 
-pub(super) fn note(notes: &mut Notes, backups: &BackupsView) {
-    for (why, subjects) in grouped(&backups.failures) {
+pub(super) fn add_notes(notes: &mut Notes, backups: &BackupsView) {
+    for (why, subjects) in group_by_value(&backups.failures) {
         notes
             .warnings
             .push(format!("The last backup of {subjects} failed: {why}"));
     }
-    for (gap, claims) in grouped(&backups.unprotected) {
+    for (gap, claims) in group_by_value(&backups.unprotected) {
         notes.warnings.push(format!(
             "No replica and no recent backup: {claims}. {}",
             advice(*gap)
@@ -29,8 +29,8 @@ pub(super) fn note(notes: &mut Notes, backups: &BackupsView) {
     }
 }
 
-/// The names that have each value.
-fn grouped<T: Ord>(values: &BTreeMap<String, T>) -> impl Iterator<Item = (&T, String)> {
+/// Groups the names by their value, and joins each group with commas.
+fn group_by_value<T: Ord>(values: &BTreeMap<String, T>) -> impl Iterator<Item = (&T, String)> {
     let mut groups: BTreeMap<_, Vec<&str>> = BTreeMap::new();
     for (name, value) in values {
         groups.entry(value).or_default().push(name);
@@ -67,7 +67,7 @@ mod tests {
             "failures": {"a/three": "the disk is full", "etcd": "the disk is full"},
         });
         let mut notes = Notes::default();
-        note(&mut notes, &serde_json::from_value(view).unwrap());
+        add_notes(&mut notes, &serde_json::from_value(view).unwrap());
         assert_eq!(
             notes.warnings,
             [

@@ -1,4 +1,4 @@
-//! When the certificates of each control plane end and the authorities behind them, and what happens about it.
+//! Reports when the control plane certificates and their CAs expire, and whether they are due for renewal.
 
 use super::notes::Notes;
 use crate::calendar;
@@ -9,7 +9,7 @@ use quorate_model::resource::ResourceId;
 use quorate_pages::PageTable;
 use serde::Serialize;
 
-/// The certificates of one control plane.
+/// The certificates of one control plane node.
 #[derive(Debug, Serialize)]
 pub(super) struct CertificateStatus {
     machine: ResourceId,
@@ -17,9 +17,9 @@ pub(super) struct CertificateStatus {
     certificates: CertificateReport,
 }
 
-/// The certificates of every control plane that has answered.
-pub(super) fn views(seen: &Observation) -> Vec<CertificateStatus> {
-    let reports = seen.machines.iter().filter_map(|(machine, report)| {
+/// Returns the certificates of every control plane node that has responded.
+pub(super) fn statuses(observed: &Observation) -> Vec<CertificateStatus> {
+    let reports = observed.machines.iter().filter_map(|(machine, report)| {
         let certificates = report.as_ref().ok()?.certificates?;
         let machine = machine.clone();
         Some(CertificateStatus {
@@ -30,38 +30,38 @@ pub(super) fn views(seen: &Observation) -> Vec<CertificateStatus> {
     reports.collect()
 }
 
-/// Adds whether certificates and CAs are valid, judged by those that expire first.
-pub(super) fn note(notes: &mut Notes, seen: &Observation) {
-    let reports = || seen.machines.values().flatten();
-    let own = reports().filter_map(|it| it.certificates);
-    let own = own.map(|it| (it.expires_s, it.age)).min();
-    let cas = reports().filter_map(|it| it.authorities);
+/// Adds notes on the validity of the certificates and the CAs, based on the earliest expiry of each.
+pub(super) fn add_notes(notes: &mut Notes, observed: &Observation) {
+    let reports = || observed.machines.values().flatten();
+    let leaf_certs = reports().filter_map(|it| it.certificates);
+    let leaf_certs = leaf_certs.map(|it| (it.expires_s, it.age)).min();
+    let cas = reports().filter_map(|it| it.cas);
     let cas = cas.map(|it| (it.expires_s, it.age)).min();
-    for (short, long, first) in [
-        ("certificates", "Control plane certificates", own),
+    for (short, long, earliest) in [
+        ("certificates", "Control plane certificates", leaf_certs),
         ("CAs", "The cluster's CAs", cas),
     ] {
-        let Some((expires_s, age)) = first else {
+        let Some((expires_s, age)) = earliest else {
             continue;
         };
-        let end = calendar::minute(expires_s.saturating_mul(1_000));
+        let expiry = calendar::format_minute(expires_s.saturating_mul(1_000));
         match age {
-            CertificateAge::Fresh => notes.fine.push(short.to_owned()),
+            CertificateAge::Fresh => notes.healthy.push(short.to_owned()),
             CertificateAge::Due => {
-                let warning = format!("{long} expire on {end}, and are due for renewal.");
+                let warning = format!("{long} expire on {expiry}, and are due for renewal.");
                 notes.warnings.push(warning);
             }
-            CertificateAge::Expired => notes.problems.push(format!("{long} expired on {end}.")),
+            CertificateAge::Expired => notes.problems.push(format!("{long} expired on {expiry}.")),
         }
     }
 }
 
-/// A row for each control plane; empty without any.
-pub(super) fn text(views: &[CertificateStatus]) -> String {
-    if views.is_empty() {
+/// Renders a row for each control plane node, or an empty string if there are none.
+pub(super) fn text(statuses: &[CertificateStatus]) -> String {
+    if statuses.is_empty() {
         return String::new();
     }
-    let rows = views.iter().map(|view| {
+    let rows = statuses.iter().map(|view| {
         let CertificateReport { expires_s, age } = view.certificates;
         let renewal = match age {
             CertificateAge::Fresh => "not needed yet",
@@ -70,7 +70,7 @@ pub(super) fn text(views: &[CertificateStatus]) -> String {
         };
         [
             view.machine.to_string(),
-            calendar::minute(expires_s.saturating_mul(1_000)),
+            calendar::format_minute(expires_s.saturating_mul(1_000)),
             renewal.to_owned(),
         ]
     });
@@ -79,21 +79,21 @@ pub(super) fn text(views: &[CertificateStatus]) -> String {
     format!("{text}\n")
 }
 
-/// A sentence about the certificate authorities; empty if no node has answered.
-pub(super) fn ca_text(seen: &Observation) -> String {
-    let reports = seen.machines.values();
-    let reports = reports.filter_map(|report| report.as_ref().ok()?.authorities);
+/// Renders a sentence about the CAs, or an empty string if no node has responded.
+pub(super) fn ca_text(observed: &Observation) -> String {
+    let reports = observed.machines.values();
+    let reports = reports.filter_map(|report| report.as_ref().ok()?.cas);
     let Some(expires_s) = reports.clone().map(|report| report.expires_s).min() else {
         return String::new();
     };
-    let end = calendar::minute(expires_s.saturating_mul(1_000));
+    let expiry = calendar::format_minute(expires_s.saturating_mul(1_000));
     let mut stages = reports.map(|report| report.stage);
-    let also = if stages.any(|stage| stage != CaRotationStage::Alone) {
+    let rotation = if stages.any(|stage| stage != CaRotationStage::Alone) {
         ", and are being rotated"
     } else {
         ""
     };
-    format!("The certificate authorities expire on {end}{also}.\n\n")
+    format!("The certificate authorities expire on {expiry}{rotation}.\n\n")
 }
 
 #[cfg(test)]
@@ -102,9 +102,9 @@ mod tests {
     use quorate_model::call::{CaReport, MachineReport};
 
     #[test]
-    fn authorities_have_the_end_of_the_first_one() {
-        let mut seen = Observation::default();
-        assert_eq!(ca_text(&seen), "");
+    fn ca_text_shows_the_earliest_expiry() {
+        let mut observed = Observation::default();
+        assert_eq!(ca_text(&observed), "");
         for (machine, expires_s, stage, also) in [
             ("shop/cp/1", 1_861_920_000, CaRotationStage::Alone, "."),
             (
@@ -115,7 +115,7 @@ mod tests {
             ),
         ] {
             let report = MachineReport {
-                authorities: Some(CaReport {
+                cas: Some(CaReport {
                     issued_s: 0,
                     expires_s,
                     age: CertificateAge::Fresh,
@@ -123,8 +123,10 @@ mod tests {
                 }),
                 ..MachineReport::default()
             };
-            seen.machines.insert(ResourceId::new(machine), Ok(report));
-            let text = ca_text(&seen);
+            observed
+                .machines
+                .insert(ResourceId::new(machine), Ok(report));
+            let text = ca_text(&observed);
             let end = format!("expire on 2029-01-01 00:00 UTC{also}\n\n");
             assert!(text.ends_with(&end), "{text}");
         }
@@ -132,17 +134,19 @@ mod tests {
 
     #[test]
     fn certificates_have_a_row_for_each_control_plane() {
-        let mut seen = Observation::default();
-        assert_eq!(text(&views(&seen)), "");
+        let mut observed = Observation::default();
+        assert_eq!(text(&statuses(&observed)), "");
         for (machine, age) in [("shop/cp/1", Some(CertificateAge::Due)), ("shop/w/1", None)] {
             let expires_s = 1_861_920_000;
             let report = MachineReport {
                 certificates: age.map(|age| CertificateReport { expires_s, age }),
                 ..MachineReport::default()
             };
-            seen.machines.insert(ResourceId::new(machine), Ok(report));
+            observed
+                .machines
+                .insert(ResourceId::new(machine), Ok(report));
         }
-        let views = views(&seen);
+        let views = statuses(&observed);
         let text = text(&views);
         assert!(text.contains("2029-01-01 00:00 UTC"), "{text}");
         assert!(!text.contains("shop/w/1"), "{text}");

@@ -1,16 +1,19 @@
-//! Which nodes answer names inside the cluster.
+//! Reports the nodes on which cluster DNS is not ready.
 
 use super::notes::Notes;
 use quorate_model::observation::Observation;
 use quorate_model::resource::ResourceId;
 
-/// Adds the state of CoreDNS, unless the cluster has none, or was not observed.
-pub(super) fn note(
+/// Adds a note on the state of CoreDNS, unless the cluster has no CoreDNS or was not observed.
+pub(super) fn add_notes(
     notes: &mut Notes,
-    seen: &Observation,
+    observed: &Observation,
     is_explained: impl Fn(&ResourceId) -> bool,
 ) {
-    let cluster = seen.cluster.as_ref().and_then(|view| view.as_ref().ok());
+    let cluster = observed
+        .cluster
+        .as_ref()
+        .and_then(|view| view.as_ref().ok());
     let Some((cluster, dns)) = cluster.and_then(|view| Some((view, view.dns.as_ref()?))) else {
         return;
     };
@@ -20,7 +23,7 @@ pub(super) fn note(
     let without: Vec<&str> = without.iter().map(|node| node.as_str()).collect();
     match without.as_slice() {
         [] if !explained.is_empty() => {}
-        [] => notes.fine.push("cluster DNS".to_owned()),
+        [] => notes.healthy.push("cluster DNS".to_owned()),
         _ => notes.problems.push(format!(
             "Cluster DNS is not ready on {}.",
             without.join(", ")
@@ -49,7 +52,7 @@ mod tests {
             missing: Default::default(),
             evicting_taints: Vec::new(),
         };
-        let said = |ready: Option<usize>| {
+        let notes_for = |ready: Option<usize>| {
             let view = ClusterView {
                 nodes: machines.iter().map(node).collect(),
                 dns: ready.map(|ready| ClusterDns {
@@ -58,16 +61,19 @@ mod tests {
                 }),
                 ..ClusterView::default()
             };
-            let seen = Observation {
+            let observed = Observation {
                 cluster: Some(Ok(view)),
                 ..Observation::default()
             };
             let mut notes = Notes::default();
-            note(&mut notes, &seen, |_| false);
-            [notes.fine.concat(), notes.problems.concat()]
+            add_notes(&mut notes, &observed, |_| false);
+            [notes.healthy.concat(), notes.problems.concat()]
         };
-        assert_eq!(said(None), ["", ""]);
-        assert_eq!(said(Some(2)), ["cluster DNS", ""]);
-        assert_eq!(said(Some(1)), ["", "Cluster DNS is not ready on shop/w/1."]);
+        assert_eq!(notes_for(None), ["", ""]);
+        assert_eq!(notes_for(Some(2)), ["cluster DNS", ""]);
+        assert_eq!(
+            notes_for(Some(1)),
+            ["", "Cluster DNS is not ready on shop/w/1."]
+        );
     }
 }

@@ -1,4 +1,4 @@
-//! The failure tolerance of etcd and of the data, and what the storage is doing.
+//! Reports the failure tolerance of etcd and of the data, and ongoing storage operations.
 
 use super::notes::Notes;
 use quorate_manifest::text::list_names;
@@ -12,23 +12,23 @@ use quorate_reconcile::quorum::FailureTolerance;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Adds nothing if the cluster was not observed.
-pub(super) fn note(notes: &mut Notes, seen: &Observation) {
-    let Some((cluster, copies)) = seen.cluster().zip(DataGuard::observed(seen)) else {
+pub(super) fn add_notes(notes: &mut Notes, observed: &Observation) {
+    let Some((cluster, guard)) = observed.cluster().zip(DataGuard::observed(observed)) else {
         return;
     };
-    let data = copies.data();
+    let data = guard.data();
     let etcd = FailureTolerance::of(&cluster.members);
     if etcd.healthy < etcd.voters || etcd.spare_voters() < 0 {
         notes.problems.push(format!("etcd: {etcd}"));
     } else {
-        notes.fine.push(format!("etcd {etcd}"));
+        notes.healthy.push(format!("etcd {etcd}"));
     }
-    if let Some(tolerance) = copies.tolerance() {
-        let line = format!("Data: {}", tolerance.in_words());
-        if tolerance.good < tolerance.wanted || tolerance.writable < 0 {
+    if let Some(tolerance) = guard.tolerance() {
+        let line = format!("Data: {}", tolerance.describe());
+        if tolerance.good < tolerance.desired || tolerance.writable < 0 {
             notes.problems.push(line);
         } else if data.unread.is_none() {
-            notes.fine.push(format!("data {tolerance}"));
+            notes.healthy.push(format!("data {tolerance}"));
             notes.details.push(line);
         }
     }
@@ -43,29 +43,29 @@ pub(super) fn note(notes: &mut Notes, seen: &Observation) {
             .push(format!("The storage cannot provision volumes: {cause}"));
     }
     for node in data.nodes.iter().filter(|node| node.evacuating) {
-        let left = copies.evacuation_left(&node.machine);
-        let left = left.unwrap_or_else(|| "all replicas have moved".to_owned());
+        let remaining = guard.pending_evacuation(&node.machine);
+        let remaining = remaining.unwrap_or_else(|| "all replicas have moved".to_owned());
         notes
             .warnings
-            .push(format!("{} is being evacuated: {left}", node.machine));
+            .push(format!("{} is being evacuated: {remaining}", node.machine));
     }
     for node in cluster.nodes.iter().filter(|it| !it.ready) {
         if let Some(claims) = data.writers.get(&node.machine) {
             let (machine, claims) = (&node.machine, list_names(claims));
             notes.problems.push(format!(
                 "Volumes blocked on {machine}: {claims}. {}",
-                awaited_proof(seen, machine)
+                fencing_message(observed, machine)
             ));
         }
     }
-    notes.problems.extend(losses(seen));
-    super::backups::note(notes, &data.backups);
-    super::databases::note(notes, &copies);
+    notes.problems.extend(lost_volume_lines(observed));
+    super::backups::add_notes(notes, &data.backups);
+    super::databases::add_notes(notes, &guard);
     note_local_volumes(notes, data);
 }
 
-fn losses(seen: &Observation) -> impl Iterator<Item = String> {
-    let lost = lost_volumes(seen).into_iter();
+fn lost_volume_lines(observed: &Observation) -> impl Iterator<Item = String> {
+    let lost = lost_volumes(observed).into_iter();
     lost.map(|it| format!("Lost local volumes on {}: {}.", it.resource, it.reason))
 }
 
@@ -76,9 +76,9 @@ fn note_local_volumes(notes: &mut Notes, data: &DataView) {
         .iter()
         .filter(|volume| volume.system == VolumeSystem::Local)
     {
-        for copy in &volume.copies {
+        for replica in &volume.replicas {
             local
-                .entry(&copy.machine)
+                .entry(&replica.machine)
                 .or_default()
                 .extend(describe_volume(volume));
         }
@@ -91,18 +91,18 @@ fn note_local_volumes(notes: &mut Notes, data: &DataView) {
     }
 }
 
-/// What the volumes on a node that is not ready wait for.
-fn awaited_proof(seen: &Observation, machine: &ResourceId) -> String {
+/// Explains which proof of fencing the volumes on a node that is not ready are waiting for.
+fn fencing_message(observed: &Observation, machine: &ResourceId) -> String {
     let next = "the next plan of `quorate run` or `apply` moves the volumes";
-    let why = match seen.listed().find(|(_, it)| it.id == *machine) {
-        _ if seen.answers(machine) => {
+    let why = match observed.listed().find(|(_, it)| it.id == *machine) {
+        _ if observed.responds(machine) => {
             "it is still running. Repair its kubelet or network, or power it off".to_owned()
         }
         Some((provider, it)) if it.powered_off => {
             return format!("{provider} confirms that the machine is off: {next}.");
         }
         Some((provider, _)) => format!("{provider} does not show it as off. Power it off there"),
-        None if seen.is_off(machine) => return format!("The machine is gone: {next}."),
+        None if observed.is_off(machine) => return format!("The machine is gone: {next}."),
         None => "no provider reports its state. If you know that it is off, taint its Node with \
                  node.kubernetes.io/out-of-service=nodeshutdown:NoExecute until it is back"
             .to_owned(),
@@ -110,15 +110,15 @@ fn awaited_proof(seen: &Observation, machine: &ResourceId) -> String {
     format!("They cannot move until the node is fenced: {why}.")
 }
 
-/// A note for the end of `apply`, if a volume is lost or lacks copies.
-pub(crate) fn degraded(seen: &Observation) -> String {
-    let tolerance = DataGuard::observed(seen).and_then(|copies| copies.tolerance());
-    let degraded = tolerance.filter(|tolerance| tolerance.good < tolerance.wanted);
-    let lost: String = losses(seen)
+/// Returns a note for the end of `apply` if a volume is lost or is missing replicas.
+pub(crate) fn degraded_note(observed: &Observation) -> String {
+    let tolerance = DataGuard::observed(observed).and_then(|guard| guard.tolerance());
+    let degraded = tolerance.filter(|tolerance| tolerance.good < tolerance.desired);
+    let lost: String = lost_volume_lines(observed)
         .map(|it| plain(&it).to_string() + "\n\n")
         .collect();
     lost + &degraded.map_or_else(String::new, |tolerance| {
-        let words = tolerance.in_words();
+        let words = tolerance.describe();
         format!("Data: {}.\n  The storage rebuilds the missing replicas automatically; `quorate status` shows them.\n\n", plain(&words))
     })
 }
@@ -131,28 +131,30 @@ mod tests {
     #[test]
     fn status_says_which_proof_is_missing() {
         let machine = ResourceId::new("shop/w/1");
-        let mut seen = Observation::default();
-        assert!(awaited_proof(&seen, &machine).contains("out-of-service"));
+        let mut observed = Observation::default();
+        assert!(fencing_message(&observed, &machine).contains("out-of-service"));
         for (off, words) in [
             (false, "htz does not show it as off"),
             (true, "htz confirms"),
         ] {
             let listed = json!([{"id": machine, "kind": "machine", "external": "1", "fingerprint": 0,
                                  "state": "stopped", "powered_off": off}]);
-            seen.providers.insert(
+            observed.providers.insert(
                 "htz".to_owned(),
                 Ok(serde_json::from_value(listed).unwrap()),
             );
-            assert!(awaited_proof(&seen, &machine).contains(words));
+            assert!(fencing_message(&observed, &machine).contains(words));
         }
-        seen.machines
+        observed
+            .machines
             .insert(machine.clone(), Ok(Default::default()));
-        assert!(awaited_proof(&seen, &machine).contains("it is still running"));
+        assert!(fencing_message(&observed, &machine).contains("it is still running"));
     }
 
     #[test]
     fn status_shows_the_weakest_volume_and_local_ones() {
-        let copy = |number, state| json!({"machine": format!("shop/w/{number}"), "state": state});
+        let replica =
+            |number, state| json!({"machine": format!("shop/w/{number}"), "state": state});
         let view = json!({
             "members": [{"machine": "shop/cp/1", "learner": false, "started": true, "healthy": true, "leader": true}],
             "nodes": [], "pending_pods": 0, "storage": null,
@@ -160,24 +162,27 @@ mod tests {
                 "nodes": [{"machine": "shop/w/1", "evacuating": true}],
                 "volumes": [
                     {"system": "local", "name": "pv", "claims": ["db/data-0"], "bytes": 0, "wanted": 1, "needed": 0,
-                     "copies": [copy(2, "good")]},
+                     "copies": [replica(2, "good")]},
                     {"system": "ceph", "name": "replicated", "claims": [], "bytes": 0, "wanted": 3, "needed": 2,
-                     "copies": [copy(1, "good"), copy(2, "good"), copy(3, "unknown")]},
+                     "copies": [replica(1, "good"), replica(2, "good"), replica(3, "unknown")]},
                 ],
             },
         });
-        let mut seen = Observation {
+        let mut observed = Observation {
             cluster: Some(Ok(serde_json::from_value(view).unwrap())),
             ..Observation::default()
         };
-        seen.history.prepared.insert(ResourceId::new("shop/w/2"));
-        let said = |seen: &Observation| {
+        observed
+            .history
+            .prepared
+            .insert(ResourceId::new("shop/w/2"));
+        let notes_for = |observed: &Observation| {
             let mut notes = Notes::default();
-            note(&mut notes, seen);
-            [notes.fine, notes.problems, notes.warnings, notes.details].map(|it| it.concat())
+            add_notes(&mut notes, observed);
+            [notes.healthy, notes.problems, notes.warnings, notes.details].map(|it| it.concat())
         };
         assert_eq!(
-            said(&seen),
+            notes_for(&observed),
             [
                 "etcd 1/1, tolerates 0",
                 "Data: 2/3, tolerates 0 (the replicas of Ceph's pool replicated; the data survives the loss of 1 machine)",
@@ -185,11 +190,11 @@ mod tests {
                 "Volumes stored only on shop/w/2: db/data-0",
             ]
         );
-        assert!(degraded(&seen).starts_with("Data: 2/3, tolerates 0"));
-        assert_eq!(said(&Observation::default()), [""; 4]);
+        assert!(degraded_note(&observed).starts_with("Data: 2/3, tolerates 0"));
+        assert_eq!(notes_for(&Observation::default()), [""; 4]);
 
-        seen.history.created.insert(ResourceId::new("shop/w/2"));
+        observed.history.created.insert(ResourceId::new("shop/w/2"));
         let lost = "on shop/w/2: the machine is gone, with the data of db/data-0";
-        assert!(said(&seen)[1].contains(lost) && degraded(&seen).contains(lost));
+        assert!(notes_for(&observed)[1].contains(lost) && degraded_note(&observed).contains(lost));
     }
 }

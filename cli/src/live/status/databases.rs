@@ -1,10 +1,10 @@
-//! Databases on local volumes that lack an up-to-date replica.
+//! Reports databases on local volumes that are missing an up-to-date replica.
 
 use super::notes::Notes;
 use quorate_reconcile::data_guard::DataGuard;
 
-/// A database is a problem if Quorate has removed the replica that it lacks, and otherwise a warning.
-pub(super) fn note(notes: &mut Notes, guard: &DataGuard<'_>) {
+/// A missing replica is a problem if Quorate removed it, and otherwise a warning.
+pub(super) fn add_notes(notes: &mut Notes, guard: &DataGuard<'_>) {
     for database in &guard.data().databases {
         let Some(reason) = database.why_incomplete(&|_| true) else {
             continue;
@@ -44,7 +44,7 @@ mod tests {
         });
         let view = json!({"members": [], "nodes": [], "pending_pods": 0, "storage": null, "data": {"databases": [database]}});
         let mut notes = Notes::default();
-        note(
+        add_notes(
             &mut notes,
             &DataGuard::of(&serde_json::from_value(view).unwrap()),
         );

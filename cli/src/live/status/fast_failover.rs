@@ -5,7 +5,7 @@ use quorate_model::call::{ClusterView, DatabaseView, FAST_FAILOVER};
 use quorate_model::topology::Topology;
 
 /// Adds nothing without failover agents, because the label then has no effect.
-pub(super) fn note(notes: &mut Notes, topology: &Topology, cluster: &ClusterView) {
+pub(super) fn add_notes(notes: &mut Notes, topology: &Topology, cluster: &ClusterView) {
     if !topology
         .manifest
         .spec
@@ -32,10 +32,12 @@ fn warning(database: &DatabaseView, topology: &Topology) -> Option<String> {
         let replicas = database.replicas.iter();
         let nodes = replicas.filter_map(|it| topology.node(&it.machine));
         let providers: Vec<_> = nodes.map(|node| &node.provider).collect();
-        // If one provider has all replicas, none is promoted while it is cut off.
-        let enough = database.needed as usize..providers.len();
+        // If one provider has all replicas, no replica is promoted while that provider is cut off.
+        let risky_counts = database.needed as usize..providers.len();
         let count = |provider| providers.iter().filter(|it| *it == provider).count();
-        let provider = providers.iter().find(|it| enough.contains(&count(*it)))?;
+        let provider = providers
+            .iter()
+            .find(|it| risky_counts.contains(&count(*it)))?;
         format!(
             "its replicas at {provider} can acknowledge them on their own. Run each replica at a different provider"
         )
@@ -69,7 +71,7 @@ mod tests {
         cluster.data.databases = vec![serde_json::from_value(database).unwrap()];
         cluster.pod_risks.fast_failover.insert(labeled.to_owned());
         let mut notes = Notes::default();
-        note(&mut notes, &topology, &cluster);
+        add_notes(&mut notes, &topology, &cluster);
         notes
     }
 

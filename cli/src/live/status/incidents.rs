@@ -1,4 +1,4 @@
-//! The faults with which the status begins, and the symptoms that they explain.
+//! The incidents that open the status, and the symptoms that they explain.
 
 use super::Status;
 use super::notes::Notes;
@@ -9,10 +9,10 @@ use quorate_model::resource::ResourceId;
 use quorate_operations::health::{Cause, Incident, IncidentScope, TrafficResponse};
 use serde_json::{Value, json};
 
-/// More faults would not leave room for the rest of the summary.
+/// More incidents would leave no space for the rest of the summary.
 const MAX_SHOWN: usize = 3;
 
-/// Returns a line for each fault. The lines are not wrapped, so that a script can read the first one.
+/// Returns a line for each incident. The lines are not wrapped, so that a script can read the first line.
 pub(super) fn text(status: &Status, full: bool) -> String {
     let all = status.health.incidents.iter();
     let mut lines: Vec<_> = all.map(|it| summary(status, it) + "\n").collect();
@@ -33,20 +33,20 @@ pub(super) fn json(status: &Status) -> Vec<Value> {
 }
 
 fn summary(status: &Status, incident: &Incident) -> String {
-    let now = calendar::minute(status.observed_ms);
-    let start = incident
-        .age_s
-        .map(|age| calendar::minute(status.observed_ms.saturating_sub(age.saturating_mul(1000))));
+    let now = calendar::format_minute(status.observed_ms);
+    let start = incident.age_s.map(|age| {
+        calendar::format_minute(status.observed_ms.saturating_sub(age.saturating_mul(1000)))
+    });
     let since = start.as_deref().map(|start| match start.split_once(' ') {
         Some((day, time)) if now.starts_with(day) => time,
         _ => start,
     });
-    // One machine says little about its provider, unless the provider's API fails, too.
+    // A single failed machine does not implicate its provider, unless the provider's API also fails.
     let mut incident = incident.clone();
     if let (IncidentScope::Provider(name), Some(only)) =
         (&incident.scope, incident.machines.first())
         && incident.machines.len() == 1
-        && !matches!(status.seen.providers.get(name), Some(Err(_)))
+        && !matches!(status.observed.providers.get(name), Some(Err(_)))
     {
         incident.scope = IncidentScope::Node(only.clone());
     }
@@ -57,19 +57,19 @@ fn active(status: &Status) -> impl Iterator<Item = &Incident> {
     status.health.incidents.iter().filter(|it| it.is_active())
 }
 
-/// The cause of the fault that includes a machine.
+/// Returns the cause of the active incident that includes `machine`.
 pub(super) fn cause_at(status: &Status, machine: &ResourceId) -> Option<Cause> {
     active(status)
         .find(|it| it.machines.contains(machine))
         .map(|it| it.cause)
 }
 
-/// Whether a whole provider or one of its regions is at fault.
+/// Returns whether an active incident affects the whole provider or one of its regions.
 pub(super) fn affects_provider(status: &Status, provider: &str) -> bool {
     active(status).any(|it| matches!(&it.scope, IncidentScope::Provider(name) | IncidentScope::Region(name, _) if name == provider))
 }
 
-/// The tunnels of a machine that no known fault affects.
+/// Returns the tunnels of `machine` that no active incident affects.
 pub(super) fn unexplained_links<'a>(
     status: &'a Status,
     machine: &'a ResourceId,
@@ -81,19 +81,22 @@ pub(super) fn unexplained_links<'a>(
     })
 }
 
-/// Adds what to do about each fault.
-pub(super) fn note(notes: &mut Notes, status: &Status) {
+/// Adds the remedy for each active incident.
+pub(super) fn add_notes(notes: &mut Notes, status: &Status) {
     let spec = &status.desired.topology.manifest.spec;
     for incident in active(status) {
-        let is_used = matches!(
+        let may_get_traffic = matches!(
             incident.traffic,
             TrafficResponse::NoFailover | TrafficResponse::Undecided | TrafficResponse::Unknown
         );
-        let responds = incident.machines.iter().all(|it| status.seen.answers(it));
+        let responds = incident
+            .machines
+            .iter()
+            .all(|it| status.observed.responds(it));
         let fix = match (&incident.scope, incident.cause) {
             (_, Cause::LargePackets) => "if large packets stay lost, set a smaller `mesh.mtu` (1280 works nearly everywhere) and apply again".to_owned(),
             (_, Cause::Pods) => "check `net.ipv4.ip_forward`, the packet filter and the network plugin there".to_owned(),
-            (IncidentScope::Provider(name), _) if is_used && spec.kubernetes.is_some() => format!(
+            (IncidentScope::Provider(name), _) if may_get_traffic && spec.kubernetes.is_some() => format!(
                 "check the status page of {name}; `quorate traffic avoid` moves traffic to the other providers"
             ),
             (IncidentScope::Provider(name) | IncidentScope::Region(name, _), _) => format!("check the status page of {name}"),
@@ -101,10 +104,10 @@ pub(super) fn note(notes: &mut Notes, status: &Status) {
             _ => "check the status pages of the providers".to_owned(),
         };
         // A closed port is likely only if the tunnels have never worked.
-        let is_new = responds
+        let never_worked = responds
             && matches!(incident.cause, Cause::Unreachable | Cause::Relayed)
             && !had_handshake(status, incident);
-        let fix = if is_new {
+        let fix = if never_worked {
             format!("allow UDP port {} between all machines", spec.mesh.port)
         } else {
             fix

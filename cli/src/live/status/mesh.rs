@@ -1,4 +1,4 @@
-//! The results of the mesh test, in words and as a table.
+//! Renders the results of the mesh test as notes and as a table.
 
 use super::notes::Notes;
 use super::{Status, incidents};
@@ -8,7 +8,7 @@ use quorate_operations::health::{Cause, NetworkView};
 use quorate_operations::mesh_health::{self, MeshStatus};
 use quorate_pages::PageTable;
 
-/// What to do about problems with a mesh on this port.
+/// Returns the remedy for problems in a mesh that uses `port`.
 pub(crate) fn fix(port: u16) -> String {
     format!(
         "allow UDP port {port} between all machines; if only large packets are lost, set a smaller \
@@ -16,9 +16,12 @@ pub(crate) fn fix(port: u16) -> String {
     )
 }
 
-/// The results of the machines that have responded to the observation.
-pub(super) fn results(network: &NetworkView, seen: &Observation) -> Vec<MeshStatus> {
-    let reports = network.reports.iter().filter(|(id, _)| seen.answers(id));
+/// Returns the test results of the machines that responded to the observation.
+pub(super) fn results(network: &NetworkView, observed: &Observation) -> Vec<MeshStatus> {
+    let reports = network
+        .reports
+        .iter()
+        .filter(|(id, _)| observed.responds(id));
     let results = reports.map(|(id, report)| match report {
         Ok(report) => mesh_health::status_of(id.clone(), &report.links),
         Err(error) => mesh_health::failed_test(id.clone(), error),
@@ -26,26 +29,26 @@ pub(super) fn results(network: &NetworkView, seen: &Observation) -> Vec<MeshStat
     results.collect()
 }
 
-/// Adds that the mesh works, or what to do. The problems that no incident explains are listed with the nodes.
-pub(super) fn note(notes: &mut Notes, status: &Status) {
-    let (views, health) = (&status.mesh, &status.health);
-    let mut links = views
+/// Adds a note that the mesh works, or a remedy. Problems that no incident explains are listed with the nodes.
+pub(super) fn add_notes(notes: &mut Notes, status: &Status) {
+    let (statuses, health) = (&status.mesh, &status.health);
+    let mut links = statuses
         .iter()
         .flat_map(|it| incidents::unexplained_links(status, &it.machine));
     // Neither a firewall nor the MTU causes loss or delay.
     if links.any(|it| {
-        mesh_health::trouble(it).is_some()
+        mesh_health::describe_problem(it).is_some()
             && !matches!(mesh_health::cause(it), Some(Cause::Loss | Cause::Delay))
     }) {
         notes
             .fixes
             .push(fix(status.desired.topology.manifest.spec.mesh.port));
-    } else if !views.is_empty() && is_fully_connected(views) && health.incidents.is_empty() {
-        notes.fine.push("mesh".to_owned());
+    } else if !statuses.is_empty() && is_fully_connected(statuses) && health.incidents.is_empty() {
+        notes.healthy.push("mesh".to_owned());
     }
     let machines = health.network.machines.keys();
-    let skipped =
-        machines.filter(|it| status.seen.answers(it) && !health.network.reports.contains_key(*it));
+    let skipped = machines
+        .filter(|it| status.observed.responds(it) && !health.network.reports.contains_key(*it));
     if let skipped @ 1.. = skipped.count() {
         notes.warnings.push(format!(
             "to save time, the mesh was not tested from {skipped} of the machines."
@@ -53,15 +56,15 @@ pub(super) fn note(notes: &mut Notes, status: &Status) {
     }
 }
 
-/// A row for each machine.
-pub(super) fn text(views: &[MeshStatus]) -> String {
-    let rows = views.iter().map(|view| {
-        let all = view.well + view.trouble.len();
+/// Renders a table with a row for each machine.
+pub(super) fn text(statuses: &[MeshStatus]) -> String {
+    let rows = statuses.iter().map(|view| {
+        let total = view.healthy_peers + view.trouble.len();
         let rtt = view.rtt_ms.map(|rtt| format!("{rtt:.1} ms"));
         let age = view.handshake_s.map(|age| format!("{age} s"));
         [
             view.machine.to_string(),
-            format!("{} of {all}", view.well),
+            format!("{} of {total}", view.healthy_peers),
             rtt.unwrap_or_default(),
             age.unwrap_or_default(),
             view.trouble.join("; "),
@@ -74,8 +77,8 @@ pub(super) fn text(views: &[MeshStatus]) -> String {
 }
 
 /// Whether every machine reaches every other.
-pub(super) fn is_fully_connected(views: &[MeshStatus]) -> bool {
-    views.iter().all(|view| view.trouble.is_empty())
+pub(super) fn is_fully_connected(statuses: &[MeshStatus]) -> bool {
+    statuses.iter().all(|view| view.trouble.is_empty())
 }
 
 #[cfg(test)]
@@ -85,12 +88,12 @@ mod tests {
     use quorate_model::resource::ResourceId;
     use std::time::Duration;
 
-    fn link(small: Option<bool>, large: Option<bool>, shaken: bool) -> LinkHealth {
+    fn link(small: Option<bool>, large: Option<bool>, had_handshake: bool) -> LinkHealth {
         LinkHealth {
             machine: ResourceId::new("shop/w/2"),
-            handshake_age: shaken.then_some(Duration::from_secs(7)),
+            handshake_age: had_handshake.then_some(Duration::from_secs(7)),
             rx: 0,
-            detour: None,
+            relay: None,
             tx: 0,
             ping_ok: small,
             ping_large_ok: large,
@@ -109,7 +112,7 @@ mod tests {
             (link(Some(true), Some(false), true), Some("MTU")),
             (
                 LinkHealth {
-                    detour: Some(ResourceId::new("shop/lb/1")),
+                    relay: Some(ResourceId::new("shop/lb/1")),
                     ..link(Some(true), Some(true), true)
                 },
                 Some("only through shop/lb/1"),
@@ -124,7 +127,7 @@ mod tests {
             (link(None, None, true), None),
             (link(None, None, false), Some("handshake")),
         ] {
-            let found = mesh_health::trouble(&link);
+            let found = mesh_health::describe_problem(&link);
             assert_eq!(found.is_some(), expected.is_some(), "{link:?}");
             let text = found.unwrap_or_default();
             assert!(text.contains(expected.unwrap_or_default()), "{text}");
@@ -134,7 +137,7 @@ mod tests {
             link(Some(false), None, false),
         ];
         let view = mesh_health::status_of(ResourceId::new("shop/w/1"), &links);
-        assert_eq!((view.well, view.handshake_s), (1, Some(7)));
+        assert_eq!((view.healthy_peers, view.handshake_s), (1, Some(7)));
         assert!(!is_fully_connected(std::slice::from_ref(&view)));
         let text = text(&[view]);
         assert!(text.contains("1 of 2   1.5 ms"), "{text}");

@@ -4,10 +4,10 @@ use quorate_manifest::manifest::Kubernetes;
 use quorate_manifest::text::plain;
 use quorate_model::call::ClusterView;
 
-/// None if there are no policies, or if all nodes enforce them.
+/// Returns `None` if there are no policies, or if all nodes enforce them.
 pub(super) fn warning(kubernetes: Option<&Kubernetes>, cluster: &ClusterView) -> Option<String> {
-    let (kubernetes, found) = (kubernetes?, cluster.unenforced_policies.as_ref()?);
-    let policies = match &found.unknown {
+    let (kubernetes, unenforced) = (kubernetes?, cluster.unenforced_policies.as_ref()?);
+    let policies = match &unenforced.unknown {
         Some(why) => format!(
             "the cluster may have NetworkPolicies (they cannot be listed: {})",
             plain(why)
@@ -20,7 +20,7 @@ pub(super) fn warning(kubernetes: Option<&Kubernetes>, cluster: &ClusterView) ->
              then set `spec.kubernetes.networkPolicy: {{}}` and apply."
         ));
     }
-    let machines: Vec<&str> = found.machines.iter().map(|it| it.as_str()).collect();
+    let machines: Vec<&str> = unenforced.machines.iter().map(|it| it.as_str()).collect();
     Some(format!(
         "{policies}, but no ready pod enforces them on {}.",
         machines.join(", ")

@@ -16,30 +16,33 @@ use std::collections::BTreeMap;
 pub(super) struct StatusRow {
     pub(super) resource: ResourceId,
     pub(super) kind: Kind,
-    /// Its state in a few words.
+    /// The resource's state in a few words.
     pub(super) seen: ObservedState,
-    /// What differs from the manifest, field by field.
+    /// The fields that differ from the manifest.
     pub(super) drift: Vec<Drift>,
-    /// Whether it needs no change.
+    /// Whether the resource needs no change.
     pub(super) fine: bool,
 }
 
-/// All resources at providers and on machines, in the order of their ids.
-pub(super) fn rows(desired: &Desired, seen: &Observation) -> Vec<StatusRow> {
-    let listed: BTreeMap<_, _> = seen.listed().map(|(_, thing)| (&thing.id, thing)).collect();
-    let wanted = desired.resources().filter(|resource| {
+/// Returns a row for each resource at a provider or on a machine, sorted by ID.
+pub(super) fn rows(desired: &Desired, observed: &Observation) -> Vec<StatusRow> {
+    let listed: BTreeMap<_, _> = observed
+        .listed()
+        .map(|(_, actual)| (&actual.id, actual))
+        .collect();
+    let desired_resources = desired.resources().filter(|resource| {
         let kind = resource.spec.kind();
         kind.at_provider() || kind.on_machine().is_some()
     });
-    let mut rows: Vec<StatusRow> = wanted
-        .map(|resource| row(resource, desired, seen))
+    let mut rows: Vec<StatusRow> = desired_resources
+        .map(|resource| row(resource, desired, observed))
         .collect();
     let surplus = listed
         .values()
-        .filter(|thing| desired.get(&thing.id).is_none());
-    rows.extend(surplus.map(|thing| StatusRow {
-        resource: thing.id.clone(),
-        kind: thing.kind,
+        .filter(|actual| desired.get(&actual.id).is_none());
+    rows.extend(surplus.map(|actual| StatusRow {
+        resource: actual.id.clone(),
+        kind: actual.kind,
         seen: ResourceState::Surplus.into(),
         drift: Vec::new(),
         fine: false,
@@ -48,14 +51,14 @@ pub(super) fn rows(desired: &Desired, seen: &Observation) -> Vec<StatusRow> {
     rows
 }
 
-fn row(resource: &Resource, desired: &Desired, seen: &Observation) -> StatusRow {
+fn row(resource: &Resource, desired: &Desired, observation: &Observation) -> StatusRow {
     let kind = resource.spec.kind();
     let (observed, drift) = if kind.at_provider() {
-        at_provider(resource, seen)
+        at_provider(resource, observation)
     } else {
         let machine = desired.get(&resource.id.machine());
         let provider = machine.map_or(&resource.provider, |machine| &machine.provider);
-        (on_machine(resource, provider, seen), Vec::new())
+        (on_machine(resource, provider, observation), Vec::new())
     };
     StatusRow {
         resource: resource.id.clone(),
@@ -69,28 +72,28 @@ fn row(resource: &Resource, desired: &Desired, seen: &Observation) -> StatusRow 
 fn at_provider(resource: &Resource, seen: &Observation) -> (ObservedState, Vec<Drift>) {
     match seen.provider_view(&resource.provider, &resource.id) {
         None => (ResourceState::UserProvided.into(), Vec::new()),
-        Some(ProviderView::Unreachable(fault)) => {
-            (ResourceState::Unobserved.because(fault), Vec::new())
+        Some(ProviderView::Unreachable(error)) => {
+            (ResourceState::Unobserved.because(error), Vec::new())
         }
         Some(ProviderView::Absent) => (ResourceState::Absent.into(), Vec::new()),
-        Some(ProviderView::Listed(thing)) => {
-            let mut drift = drift(&resource.spec, thing);
-            let is_current = thing.fingerprint == resource.spec.fingerprint();
+        Some(ProviderView::Listed(actual)) => {
+            let mut drift = drift(&resource.spec, actual);
+            let is_current = actual.fingerprint == resource.spec.fingerprint();
             if drift.is_empty() && !is_current && resource.spec.refers_to().is_empty() {
                 drift.push(Drift {
                     field: "spec".to_owned(),
-                    wanted: format!("{:016x}", resource.spec.fingerprint()),
-                    seen: format!("{:016x}", thing.fingerprint),
+                    desired: format!("{:016x}", resource.spec.fingerprint()),
+                    observed: format!("{:016x}", actual.fingerprint),
                 });
             }
-            let state = match thing.state {
-                MachineState::Running if thing.kind == Kind::Machine => ResourceState::Running,
+            let state = match actual.state {
+                MachineState::Running if actual.kind == Kind::Machine => ResourceState::Running,
                 MachineState::Running => ResourceState::Exists,
                 MachineState::Building => ResourceState::Creating,
                 MachineState::Stopped => ResourceState::Stopped,
                 MachineState::Error => ResourceState::Broken,
             };
-            let observed = thing
+            let observed = actual
                 .address
                 .map_or_else(|| state.into(), |it| state.at(it));
             (observed, drift)
@@ -98,7 +101,7 @@ fn at_provider(resource: &Resource, seen: &Observation) -> (ObservedState, Vec<D
     }
 }
 
-/// `provider` is that of the resource's machine.
+/// `provider` is the provider of the resource's machine.
 fn on_machine(resource: &Resource, provider: &str, seen: &Observation) -> ObservedState {
     let machine = resource.id.machine();
     let view = seen.provider_view(provider, &machine);
@@ -107,8 +110,8 @@ fn on_machine(resource: &Resource, provider: &str, seen: &Observation) -> Observ
             ResourceState::Unknown.because(format!("the API of {provider} does not answer"))
         }
         None => ResourceState::MachineAbsent.into(),
-        Some(Err(fault)) => {
-            ResourceState::Unknown.because(format!("its machine does not answer: {fault}"))
+        Some(Err(error)) => {
+            ResourceState::Unknown.because(format!("its machine does not answer: {error}"))
         }
         Some(Ok(_)) => match seen.installed(&machine, resource.spec.kind()) {
             None => ResourceState::Absent.into(),
@@ -120,7 +123,7 @@ fn on_machine(resource: &Resource, provider: &str, seen: &Observation) -> Observ
     }
 }
 
-/// A table of these rows.
+/// Renders `rows` as a table.
 pub(super) fn text(rows: &[StatusRow]) -> String {
     let lines = rows.iter().flat_map(|row| {
         let first = [
@@ -142,7 +145,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_silent_provider_does_not_mean_that_machines_are_gone() {
+    fn unreachable_provider_does_not_mean_that_machines_are_gone() {
         use quorate_model::call::{ApiError, ErrorClass};
         let spec = serde_json::json!({"kind": "host", "kubernetes": ""});
         let host = Resource {
@@ -150,13 +153,13 @@ mod tests {
             provider: "htz".to_owned(),
             spec: serde_json::from_value(spec).unwrap(),
         };
-        let silent = Err(ApiError::new(ErrorClass::Retryable, "503"));
-        for (answer, expected) in [
-            (silent, "unknown: the API of htz does not answer"),
+        let unreachable = Err(ApiError::new(ErrorClass::Retryable, "503"));
+        for (response, expected) in [
+            (unreachable, "unknown: the API of htz does not answer"),
             (Ok(Vec::new()), "unknown: its machine does not exist"),
         ] {
             let mut seen = Observation::default();
-            seen.providers.insert("htz".to_owned(), answer);
+            seen.providers.insert("htz".to_owned(), response);
             assert_eq!(on_machine(&host, "htz", &seen).to_string(), expected);
         }
     }

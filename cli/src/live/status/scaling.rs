@@ -1,8 +1,8 @@
-//! What the autoscaler leaves as it is.
+//! Reports why the autoscaler does not add or remove nodes.
 
 use quorate_reconcile::engine::ScalingStatus;
 
-/// A line for each workload that no pool can help, and for each idle node that stays.
+/// Returns a line for each workload that no pool can take, and for each idle node that is not removed.
 pub(super) fn lines(status: &ScalingStatus) -> Vec<String> {
     let waiting = status.waiting.iter().map(ToString::to_string);
     let kept = status.kept.iter();

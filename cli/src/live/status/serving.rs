@@ -1,4 +1,4 @@
-//! Whether clients are served: listeners, the pods of workloads, and the primaries of databases.
+//! Reports whether clients are served: the listeners, the pods of workloads, and the primaries of databases.
 
 use super::notes::Notes;
 use super::{Status, incidents};
@@ -7,37 +7,37 @@ use quorate_manifest::text::{count_text, list_names};
 use quorate_model::call::ClusterView;
 use quorate_operations::health::{Cause, ListenerState, ListenerStatus};
 
-/// The number of workloads that a line of the summary names.
+/// The maximum number of workloads that one summary line lists.
 const MAX_NAMED: usize = 4;
 
-/// During an incident, what still works is as important as what does not, so it gets its own lines.
-pub(super) fn note(notes: &mut Notes, status: &Status, full: bool) {
+/// During an incident, the parts that still work matter as much as the failures, so they get their own lines.
+pub(super) fn add_notes(notes: &mut Notes, status: &Status, full: bool) {
     let has_incident = status.health.incidents.iter().any(|it| it.is_active());
     for listener in &status.health.listeners {
         note_listener(notes, listener, has_incident);
     }
-    let most = if full { usize::MAX } else { MAX_NAMED };
+    let max_named = if full { usize::MAX } else { MAX_NAMED };
     match &status.health.workloads {
         Some(Ok(all)) => {
-            let mut lacking: Vec<_> = all.iter().filter(|it| it.ready < it.desired).collect();
-            lacking.sort_by_key(|it| it.ready);
-            let lacking: Vec<_> = lacking
+            let mut short_of_pods: Vec<_> = all.iter().filter(|it| it.ready < it.desired).collect();
+            short_of_pods.sort_by_key(|it| it.ready);
+            let short_of_pods: Vec<_> = short_of_pods
                 .iter()
                 .map(|it| format!("{} ({} of {} ready)", it.name, it.ready, it.desired))
                 .collect();
-            if !lacking.is_empty() {
+            if !short_of_pods.is_empty() {
                 notes.problems.push(format!(
                     "Workloads that lack pods: {}.",
-                    first_names(&lacking, most)
+                    first_names(&short_of_pods, max_named)
                 ));
             }
             if has_stale_readiness(status) {
                 notes.problems.push("Kubernetes has not noticed the unreachable nodes yet, and may count their pods as ready.".to_owned());
-            } else if lacking.is_empty() && !all.is_empty() {
-                notes.fine.push(count_text(all.len(), "workload"));
+            } else if short_of_pods.is_empty() && !all.is_empty() {
+                notes.healthy.push(count_text(all.len(), "workload"));
             }
         }
-        Some(Err(error)) if status.seen.cluster().is_some() => {
+        Some(Err(error)) if status.observed.cluster().is_some() => {
             notes
                 .problems
                 .push(format!("It is unknown which workloads lack pods: {error}"));
@@ -48,23 +48,28 @@ pub(super) fn note(notes: &mut Notes, status: &Status, full: bool) {
             .push("It is unknown which workloads lack pods.".to_owned()),
         None => {}
     }
-    if let Some(cluster) = status.seen.cluster() {
+    if let Some(cluster) = status.observed.cluster() {
         note_primaries(notes, status, cluster);
         let lost = cluster.pod_risks.lost_redundancy.iter();
         let lost: Vec<_> = lost
             .map(|(name, empty)| format!("{name} (no pod at {})", list_names(empty)))
             .collect();
         if !lost.is_empty() {
-            notes
-                .problems
-                .push(format!("Lost redundancy: {}.", first_names(&lost, most)));
+            notes.problems.push(format!(
+                "Lost redundancy: {}.",
+                first_names(&lost, max_named)
+            ));
             notes.fixes.push("if pods do not spread again, give their Deployment a topology spread constraint for `quorate.dev/provider` and restart it".to_owned());
         }
     }
 }
 
 fn has_stale_readiness(status: &Status) -> bool {
-    let mut nodes = status.seen.cluster().into_iter().flat_map(|it| &it.nodes);
+    let mut nodes = status
+        .observed
+        .cluster()
+        .into_iter()
+        .flat_map(|it| &it.nodes);
     nodes.any(|it| it.ready && incidents::cause_at(status, &it.machine) == Some(Cause::Unreachable))
 }
 
@@ -76,11 +81,11 @@ fn note_listener(notes: &mut Notes, listener: &ListenerStatus, has_incident: boo
             .filter(|it| **it == state)
             .count()
     };
-    let (name, all) = (&listener.name, listener.machines.len());
+    let (name, total) = (&listener.name, listener.machines.len());
     let (serving, unknown) = (count(ListenerState::Serving), count(ListenerState::Unknown));
-    let (list, line) = if serving == all && !has_incident {
-        (&mut notes.fine, format!("listener {name}"))
-    } else if serving == all {
+    let (list, line) = if serving == total && !has_incident {
+        (&mut notes.healthy, format!("listener {name}"))
+    } else if serving == total {
         (&mut notes.problems, format!("Listener {name} serves."))
     } else if serving > 0 {
         let rest = match unknown {
@@ -89,7 +94,7 @@ fn note_listener(notes: &mut Notes, listener: &ListenerStatus, has_incident: boo
         };
         (
             &mut notes.problems,
-            format!("Listener {name} serves at {serving} of {all} load balancers{rest}."),
+            format!("Listener {name} serves at {serving} of {total} load balancers{rest}."),
         )
     } else if unknown > 0 {
         let unread = count_text(unknown, "load balancer");

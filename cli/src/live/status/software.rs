@@ -1,4 +1,4 @@
-//! Outdated agents, and updates of the operating system that have not taken effect.
+//! Reports outdated agents, and operating system updates that have not taken effect.
 
 use super::notes::Notes;
 use crate::plan::lists::by_reason;
@@ -6,9 +6,14 @@ use quorate_manifest::manifest::Manifest;
 use quorate_model::call::SoftwareReport;
 use quorate_model::observation::Observation;
 
-pub(super) fn note(notes: &mut Notes, seen: &Observation, manifest: &Manifest, full: bool) {
+pub(super) fn add_notes(
+    notes: &mut Notes,
+    observed: &Observation,
+    manifest: &Manifest,
+    full: bool,
+) {
     let (mut warnings, mut versions) = (Vec::new(), Vec::new());
-    for (machine, report) in &seen.machines {
+    for (machine, report) in &observed.machines {
         let Ok(report) = report else { continue };
         let of_machine = |text| (text, machine.to_string());
         let texts = warnings_of(&report.software, manifest);

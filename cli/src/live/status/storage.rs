@@ -1,16 +1,16 @@
-//! Risks of the replicated storage that the number of copies does not show.
+//! Reports risks of the replicated storage that the number of replicas does not reveal.
 
 use super::notes::Notes;
 use quorate_manifest::manifest::{Domain, Role};
 use quorate_manifest::text::list_names;
 use quorate_model::call::{DataView, VolumeReplicaState, VolumeSystem};
-use quorate_model::storage::MONITOR_REST;
+use quorate_model::storage::MONITOR_COOLDOWN;
 use quorate_model::topology::Topology;
-use quorate_operations::restore::restore_limit;
+use quorate_operations::restore::storage_warning;
 use std::collections::BTreeSet;
 
 /// Adds nothing without replicated storage.
-pub(super) fn note(notes: &mut Notes, topology: &Topology, data: &DataView) {
+pub(super) fn add_notes(notes: &mut Notes, topology: &Topology, data: &DataView) {
     notes.warnings.extend(crowded_monitors(topology, data));
     let (pools, claims) = (
         &data.details.single_replica_pools,
@@ -36,10 +36,10 @@ pub(super) fn note(notes: &mut Notes, topology: &Topology, data: &DataView) {
         .any(|it| it.system != VolumeSystem::Local);
     notes
         .details
-        .extend(data.engine.filter(|_| has_volumes).map(restore_limit));
+        .extend(data.engine.filter(|_| has_volumes).map(storage_warning));
 }
 
-/// Names the provider, region or zone that has a majority of Ceph's monitors, if there are workers elsewhere.
+/// Warns if a provider, region or zone has a majority of Ceph's monitors although there are workers elsewhere.
 fn crowded_monitors(topology: &Topology, data: &DataView) -> Option<String> {
     let mut volumes = data.volumes.iter();
     let monitors = volumes.find(|it| it.system == VolumeSystem::CephMonitors)?;
@@ -48,19 +48,19 @@ fn crowded_monitors(topology: &Topology, data: &DataView) -> Option<String> {
         (Domain::Region, "region"),
         (Domain::Zone, "zone"),
     ];
-    let (level, what) = levels.into_iter().find(|(level, _)| {
-        let places = topology.with_role(Role::Worker).map(|it| it.domain(*level));
-        places.collect::<BTreeSet<_>>().len() > 1
+    let (level, level_name) = levels.into_iter().find(|(level, _)| {
+        let domains = topology.with_role(Role::Worker).map(|it| it.domain(*level));
+        domains.collect::<BTreeSet<_>>().len() > 1
     })?;
     let members = monitors
-        .copies
+        .replicas
         .iter()
         .filter(|it| it.state != VolumeReplicaState::Rebuilding);
-    let places: Vec<_> = members
+    let domains: Vec<_> = members
         .map(|it| topology.node(&it.machine).map(|node| node.domain(level)))
         .collect();
-    let count = |place| places.iter().flatten().filter(|it| *it == place).count();
-    let place = places
+    let count = |domain| domains.iter().flatten().filter(|it| *it == domain).count();
+    let domain = domains
         .iter()
         .flatten()
         .find(|it| count(*it) >= monitors.needed as usize)?;
@@ -69,13 +69,13 @@ fn crowded_monitors(topology: &Topology, data: &DataView) -> Option<String> {
         None => format!(
             "A monitor can move once all monitors have run for {} minutes, and a worker node is ready in a \
              failure domain of `storage.spread` that has no monitor",
-            MONITOR_REST.as_secs() / 60
+            MONITOR_COOLDOWN.as_secs() / 60
         ),
     };
     Some(format!(
-        "Ceph does not survive the loss of the {what} {place}, which has {} of its {} monitors. {remedy}.",
-        count(place),
-        places.len()
+        "Ceph does not survive the loss of the {level_name} {domain}, which has {} of its {} monitors. {remedy}.",
+        count(domain),
+        domains.len()
     ))
 }
 
@@ -88,19 +88,19 @@ mod tests {
     use serde_json::{Value, json};
     use std::sync::Arc;
 
-    /// The lines for six workers in three zones of one region, with monitors on these workers.
-    fn said(monitors: [u32; 3], details: Value) -> Vec<String> {
+    /// Returns the notes for six workers in three zones of one region, with monitors on the given workers.
+    fn notes_for(monitors: [u32; 3], details: Value) -> Vec<String> {
         let text = include_str!("../../../../scenarios/manifests/ceph-zones.yaml");
         let mut manifest = load(text.as_bytes(), None).manifest.unwrap();
         manifest.spec.node_pools[1].count = Some(6);
         let topology = Topology::resolve(&Arc::new(manifest), &TopologyInputs::default()).unwrap();
-        let copy =
+        let replica =
             |number| json!({"machine": topology.id(&format!("workers/{number}")), "state": "good"});
         let data = json!({"engine": "rook-ceph", "details": details, "volumes": [
             {"system": "ceph-monitors", "name": "monitors", "claims": [], "bytes": 0, "wanted": 3,
-             "needed": 2, "copies": monitors.map(copy)}]});
+             "needed": 2, "copies": monitors.map(replica)}]});
         let mut notes = Notes::default();
-        note(
+        add_notes(
             &mut notes,
             &topology,
             &serde_json::from_value(data).unwrap(),
@@ -110,9 +110,9 @@ mod tests {
 
     #[test]
     fn status_names_the_zone_with_a_majority_of_the_monitors() {
-        let limit = restore_limit(StorageEngine::RookCeph);
-        assert_eq!(said([1, 2, 3], json!({})), [limit]);
-        let crowded = said([2, 3, 5], json!({"monitor_to_move": "shop/workers/5"}));
+        let limit = storage_warning(StorageEngine::RookCeph);
+        assert_eq!(notes_for([1, 2, 3], json!({})), [limit]);
+        let crowded = notes_for([2, 3, 5], json!({"monitor_to_move": "shop/workers/5"}));
         assert_eq!(
             crowded[0],
             "Ceph does not survive the loss of the zone aws/eu-central-1/eu-central-1b, which has 2 of \
@@ -124,7 +124,7 @@ mod tests {
     fn status_names_pools_with_one_replica_and_shared_claims() {
         let details =
             json!({"single_replica_pools": ["replicated-az"], "shared_claims": ["web/files"]});
-        let lines = said([1, 2, 3], details);
+        let lines = notes_for([1, 2, 3], details);
         assert!(
             lines[0].contains("one replica: replicated-az."),
             "{lines:?}"
@@ -136,6 +136,6 @@ mod tests {
         // With more replicas, or after its deletion, the pool is not in the view.
         assert!(lines[0].contains("more replicas, or delete"), "{lines:?}");
         let followed = json!({"shared_claims": ["web/files"]});
-        assert_eq!(said([1, 2, 3], followed), lines[1..]);
+        assert_eq!(notes_for([1, 2, 3], followed), lines[1..]);
     }
 }

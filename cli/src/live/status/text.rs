@@ -1,4 +1,4 @@
-//! The status for people: the incidents, the verdict, what is wrong and what to do, what is fine, and the tables.
+//! The human-readable status: the incidents, the verdict, problems and remedies, the healthy parts, and the tables.
 
 use super::notes::Notes;
 use super::{
@@ -17,23 +17,23 @@ use quorate_pages::terminal::Width;
 use quorate_reconcile::quorum::FailureTolerance;
 use std::fmt::Write as _;
 
-/// What the command line asks for. With either table, nothing else is left out.
+/// The output options from the command line. If either table is requested, no note is omitted.
 pub(super) struct View {
     pub(super) nodes: bool,
     pub(super) resources: bool,
     pub(super) width: Width,
     /// The command that shows the steps.
     pub(super) plan: String,
-    /// The command that runs them.
+    /// The command that runs the steps.
     pub(super) apply: String,
 }
 
-/// `standbys` says why they wait, or is empty.
+/// Renders the status. `standbys` explains why the standbys are waiting, or is empty.
 pub(super) fn text(status: &Status, standbys: &str, view: &View) -> String {
     let full = view.nodes || view.resources;
-    let mut notes = notes(status, full);
+    let mut notes = collect_notes(status, full);
     if !standbys.is_empty() {
-        // First, because none of the other problems is repaired meanwhile.
+        // This comes first, because no other problem is repaired while the standbys wait.
         notes.problems.insert(0, standbys.to_owned());
     }
     let name = plain(status.desired.topology.name());
@@ -41,8 +41,8 @@ pub(super) fn text(status: &Status, standbys: &str, view: &View) -> String {
     let _ = writeln!(out, "Cluster {name} {}.", verdict(status, &notes));
     out.push_str(&notes.list(full, view.width));
     out.push_str(&next_command(status, &notes, view));
-    if !notes.fine.is_empty() {
-        let fine = format!("OK: {}.", notes.fine.join("; "));
+    if !notes.healthy.is_empty() {
+        let fine = format!("OK: {}.", notes.healthy.join("; "));
         out.push_str(&item(&fine, 0, view.width));
     }
     if !full {
@@ -58,15 +58,17 @@ pub(super) fn text(status: &Status, standbys: &str, view: &View) -> String {
     if view.resources && !status.mesh.is_empty() {
         out.push_str(&mesh::text(&status.mesh));
     }
-    out.push_str(&certificates::text(&certificates::views(&status.seen)));
-    out.push_str(&certificates::ca_text(&status.seen));
+    out.push_str(&certificates::text(&certificates::statuses(
+        &status.observed,
+    )));
+    out.push_str(&certificates::ca_text(&status.observed));
     out.extend(notes.details.iter().map(|it| item(it, 0, view.width)));
     format!("{}\n", out.trim_end())
 }
 
 /// Returns the advice for providers that could not be observed.
 fn provider_fixes(status: &Status) -> Vec<String> {
-    let unreachable = status.seen.unreachable_providers();
+    let unreachable = status.observed.unreachable_providers();
     let (denied, others): (Vec<_>, Vec<_>) =
         unreachable.partition(|(_, error)| error.class == ErrorClass::Policy);
     let mut fixes = Vec::new();
@@ -82,39 +84,39 @@ fn provider_fixes(status: &Status) -> Vec<String> {
     fixes
 }
 
-fn notes(status: &Status, full: bool) -> Notes {
-    let (seen, topology) = (&status.seen, &status.desired.topology);
+fn collect_notes(status: &Status, full: bool) -> Notes {
+    let (observed, topology) = (&status.observed, &status.desired.topology);
     let mut notes = Notes::default();
-    incidents::note(&mut notes, status);
-    serving::note(&mut notes, status, full);
-    for (name, error) in seen.unreachable_providers() {
+    incidents::add_notes(&mut notes, status);
+    serving::add_notes(&mut notes, status, full);
+    for (name, error) in observed.unreachable_providers() {
         let problem = format!("provider {name} could not be observed: {error}");
         notes.problems.push(problem);
     }
     notes.fixes.extend(provider_fixes(status));
-    if let Some(Err(error)) = &seen.cluster {
+    if let Some(Err(error)) = &observed.cluster {
         let problem = format!("Kubernetes could not be observed: {error}");
         notes.problems.push(problem);
     }
-    data::note(&mut notes, seen);
-    certificates::note(&mut notes, seen);
-    let unready = unready_nodes::text(seen);
+    data::add_notes(&mut notes, observed);
+    certificates::add_notes(&mut notes, observed);
+    let unready = unready_nodes::text(observed);
     let is_explained =
         |machine: &ResourceId| !full && incidents::cause_at(status, machine).is_some();
-    let mut registered = seen.cluster().into_iter().flat_map(|it| &it.nodes);
+    let mut registered = observed.cluster().into_iter().flat_map(|it| &it.nodes);
     if registered.any(|it| !it.ready && !is_explained(&it.machine)) {
         notes.problems.push(unready.replace('\n', " "));
     }
-    nodes::note(&mut notes, status, full);
-    mesh::note(&mut notes, status);
-    cluster_dns::note(&mut notes, seen, is_explained);
-    software::note(&mut notes, seen, &topology.manifest, full);
-    for line in unchanged(&status.plan.held, full) {
+    nodes::add_notes(&mut notes, status, full);
+    mesh::add_notes(&mut notes, status);
+    cluster_dns::add_notes(&mut notes, observed, is_explained);
+    software::add_notes(&mut notes, observed, &topology.manifest, full);
+    for line in unchanged(&status.plan.blocked, full) {
         notes.problems.push(format!("blocked: {line}"));
     }
-    if let Some(cluster) = seen.cluster() {
-        storage::note(&mut notes, topology, &cluster.data);
-        fast_failover::note(&mut notes, topology, cluster);
+    if let Some(cluster) = observed.cluster() {
+        storage::add_notes(&mut notes, topology, &cluster.data);
+        fast_failover::add_notes(&mut notes, topology, cluster);
         let kubernetes = topology.manifest.spec.kubernetes.as_ref();
         notes
             .warnings
@@ -122,7 +124,7 @@ fn notes(status: &Status, full: bool) -> Notes {
     }
     notes
         .warnings
-        .extend(disks::warnings(&topology.manifest, seen));
+        .extend(disks::warnings(&topology.manifest, observed));
     notes
         .warnings
         .extend_from_slice(&status.health.account_warnings);
@@ -130,21 +132,23 @@ fn notes(status: &Status, full: bool) -> Notes {
     notes
 }
 
-/// The first line, after the cluster's name.
+/// Returns the part of the verdict line that follows the cluster's name.
 fn verdict(status: &Status, notes: &Notes) -> String {
-    let seen = &status.seen;
-    let is_blind = seen.unreachable_providers().next().is_some();
-    let has_begun = !seen.history.created.is_empty()
-        || !seen.history.prepared.is_empty()
-        || seen.listed().next().is_some();
-    let etcd = seen.cluster().map(|it| FailureTolerance::of(&it.members));
-    let state = if !has_begun && !is_blind && !status.plan.is_empty() {
+    let observed = &status.observed;
+    let is_provider_unreachable = observed.unreachable_providers().next().is_some();
+    let has_started = !observed.history.created.is_empty()
+        || !observed.history.prepared.is_empty()
+        || observed.listed().next().is_some();
+    let etcd = observed
+        .cluster()
+        .map(|it| FailureTolerance::of(&it.members));
+    let state = if !has_started && !is_provider_unreachable && !status.plan.is_empty() {
         return "has not been created yet".to_owned();
-    } else if has_begun && !was_set_up(status) {
+    } else if has_started && !was_set_up(status) {
         "was never finished"
     } else if etcd.is_some_and(|it| it.spare_voters() < 0) {
         "has no etcd quorum"
-    } else if is_blind || matches!(seen.cluster, Some(Err(_))) {
+    } else if is_provider_unreachable || matches!(observed.cluster, Some(Err(_))) {
         "could not be fully observed"
     } else if !status.unfinished.is_empty()
         || !notes.problems.is_empty()
@@ -164,16 +168,16 @@ fn verdict(status: &Status, notes: &Notes) -> String {
 
 /// Whether Kubernetes was ever initialized. Without Kubernetes: whether a machine has joined the mesh.
 fn was_set_up(status: &Status) -> bool {
-    let (history, topology) = (&status.seen.history, &status.desired.topology);
+    let (history, topology) = (&status.observed.history, &status.desired.topology);
     if topology.manifest.spec.kubernetes.is_some() {
-        return history.initialised || status.seen.cluster().is_some();
+        return history.initialised || status.observed.cluster().is_some();
     }
     let mut prepared = history.prepared.iter();
     topology.nodes.is_empty() || prepared.any(|id| history.peers.get(id).is_some())
 }
 
 fn next_command(status: &Status, notes: &Notes, view: &View) -> String {
-    let (steps, blocked) = (status.plan.steps.len(), status.plan.held.len());
+    let (steps, blocked) = (status.plan.steps.len(), status.plan.blocked.len());
     let mut line = match (steps, blocked) {
         (0, 0)
             if notes.problems.is_empty()

@@ -1,4 +1,4 @@
-//! Load balancers: the ports that they forward, their machines, and their names in DNS.
+//! Claudie's load balancers: the ports that they forward, their machines, and their DNS records.
 
 use super::or_default;
 use quorate_manifest::manifest::Protocol;
@@ -37,7 +37,7 @@ pub(crate) struct ClaudieLbRole {
 }
 
 impl ClaudieLbRole {
-    /// Whether it can lead anywhere.
+    /// Whether the role can be forwarded. A UDP role for the API servers cannot.
     pub(crate) fn is_forwarded(&self) -> bool {
         self.protocol.is_tcp() || !self.is_api()
     }

@@ -1,4 +1,4 @@
-//! Node pools: machines to be made, and machines that exist.
+//! Claudie's node pools: dynamic pools of machines to create, and static pools of existing machines.
 
 use super::or_default;
 use super::provider::SecretRef;
@@ -98,7 +98,7 @@ pub(crate) struct MachineSpec {
 }
 
 impl MachineSpec {
-    /// How many GPUs are asked for: the older field counts where the newer one does not.
+    /// The number of requested GPUs. The older field applies if the newer one is missing or 0.
     pub(crate) fn gpus(&self) -> i32 {
         let newer = self.nvidia_gpu_count.filter(|count| *count != 0);
         newer.or(self.nvidia_gpu).unwrap_or(0)

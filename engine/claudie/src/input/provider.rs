@@ -1,4 +1,4 @@
-//! Accounts at clouds, and what Claudie can do at each type of provider.
+//! Claudie's cloud accounts, and what Claudie supports for each type of provider.
 
 use quorate_manifest::manifest::ProviderKind;
 use schemars::JsonSchema;
@@ -35,7 +35,7 @@ pub(crate) enum ProviderType {
 }
 
 impl ProviderType {
-    /// The same in our manifest, which has the same names.
+    /// The corresponding kind in Quorate's manifest, which has the same name.
     pub(crate) fn kind(self) -> ProviderKind {
         match self {
             Self::Gcp => ProviderKind::Gcp,
@@ -52,7 +52,7 @@ impl ProviderType {
         }
     }
 
-    /// Whether Claudie can create spot machines there.
+    /// Whether Claudie can create spot machines at this provider.
     pub(crate) fn has_spot(self) -> bool {
         match self {
             Self::Gcp | Self::Verda | Self::Aws | Self::Azure | Self::Oci => true,
@@ -61,7 +61,7 @@ impl ProviderType {
         }
     }
 
-    /// Whether Claudie can host DNS zones there.
+    /// Whether Claudie can host DNS zones at this provider.
     pub(crate) fn has_dns(self) -> bool {
         match self {
             Self::Gcp | Self::Aws | Self::Azure | Self::Oci | Self::Cloudflare => true,
@@ -70,7 +70,7 @@ impl ProviderType {
         }
     }
 
-    /// Whether Claudie has DNS health checks there; at Cloudflare they are a paid add-on.
+    /// Whether Claudie has DNS health checks at this provider; at Cloudflare they are a paid add-on.
     pub(crate) fn has_dns_checks(self) -> bool {
         match self {
             Self::Aws | Self::Azure | Self::Gcp | Self::Oci | Self::Cloudflare => true,

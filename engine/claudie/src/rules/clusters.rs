@@ -1,4 +1,4 @@
-//! Kubernetes clusters, and which of them may share a pool.
+//! Validates Kubernetes clusters, and that static pools are not shared.
 
 use super::super::collector::FindingCollector;
 use super::super::input::ClaudieCluster;
@@ -8,14 +8,14 @@ use quorate_manifest::units::Cidr;
 use quorate_manifest::yaml::quote;
 use std::collections::BTreeMap;
 
-/// The longest name of a cluster.
+/// The maximum length of a cluster's name.
 const NAME_MAX: usize = 28;
-/// The most clusters in a document.
+/// The maximum number of clusters in a document.
 const CLUSTERS_MAX: usize = 100;
 /// The Kubernetes versions that Claudie v0.16 supports.
 const SUPPORTED_MINORS: std::ops::RangeInclusive<u32> = 34..=36;
 
-pub(super) fn clusters(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'_>) {
+pub(super) fn check_clusters(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'_>) {
     let base = clusters_path();
     let clusters = &index.input.spec.kubernetes.clusters;
     if clusters.len() > CLUSTERS_MAX {
@@ -31,7 +31,7 @@ pub(super) fn clusters(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'
             .enumerate()
             .map(|(n, c)| (&*c.name, base.index(n).field("name")))
     };
-    report.unique("cluster", names());
+    report.check_unique("cluster", names());
     let mut folded: BTreeMap<String, &str> = BTreeMap::new();
     for (name, path) in names() {
         let first = folded.entry(name.to_lowercase()).or_insert(name);
@@ -53,7 +53,7 @@ fn validate_cluster(
     report: &mut FindingCollector<'_>,
 ) {
     report.validate_name(&path.field("name"), &cluster.name, NAME_MAX);
-    version(&cluster.version, &path.field("version"), report);
+    check_version(&cluster.version, &path.field("version"), report);
     if let Err(error) = cluster.network.parse::<Cidr>() {
         let (message, fix) = (error.message.as_str(), error.fix.as_str());
         report.error("claudie-network", &path.field("network"), message, fix);
@@ -76,8 +76,8 @@ fn validate_cluster(
     }
 }
 
-/// `v1.35.2-rc.1+build`: the leading `v`, the pre-release and the build may be absent.
-fn version(text: &str, path: &Path, report: &mut FindingCollector<'_>) {
+/// Checks a version such as `v1.35.2-rc.1+build`. The leading `v`, the pre-release and the build are optional.
+fn check_version(text: &str, path: &Path, report: &mut FindingCollector<'_>) {
     let bare = text.strip_prefix('v').unwrap_or(text);
     let numbers = bare.split(['-', '+']).next().unwrap_or_default();
     let parts: Vec<Option<u32>> = numbers.split('.').map(|part| part.parse().ok()).collect();
@@ -101,13 +101,16 @@ fn version(text: &str, path: &Path, report: &mut FindingCollector<'_>) {
     }
 }
 
-/// Who uses a static pool: machines that exist can be only in one place.
+/// The user of a static pool. Existing machines can serve only one purpose.
 enum StaticPoolUser {
     Kubernetes,
     LoadBalancer,
 }
 
-pub(super) fn shared_static_pools(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'_>) {
+pub(super) fn check_shared_static_pools(
+    index: &ClaudieIndex<'_>,
+    report: &mut FindingCollector<'_>,
+) {
     let spec = &index.input.spec;
     let mut uses = Vec::new();
     for (number, cluster) in spec.kubernetes.clusters.iter().enumerate() {
@@ -117,16 +120,16 @@ pub(super) fn shared_static_pools(index: &ClaudieIndex<'_>, report: &mut Finding
             ("compute", &cluster.pools.compute),
         ];
         for (name, list) in lists {
-            let places = list.iter().enumerate();
+            let entries = list.iter().enumerate();
             uses.extend(
-                places.map(|(n, p)| (p, pools.field(name).index(n), StaticPoolUser::Kubernetes)),
+                entries.map(|(n, p)| (p, pools.field(name).index(n), StaticPoolUser::Kubernetes)),
             );
         }
     }
     for (number, balancer) in spec.load_balancers.clusters.iter().enumerate() {
         let pools = load_balancers_path().index(number).field("pools");
-        let places = balancer.pools.iter().enumerate();
-        uses.extend(places.map(|(n, p)| (p, pools.index(n), StaticPoolUser::LoadBalancer)));
+        let entries = balancer.pools.iter().enumerate();
+        uses.extend(entries.map(|(n, p)| (p, pools.index(n), StaticPoolUser::LoadBalancer)));
     }
     let mut first: BTreeMap<&str, (Path, StaticPoolUser)> = BTreeMap::new();
     for (name, path, user) in uses {

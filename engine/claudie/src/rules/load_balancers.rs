@@ -1,4 +1,4 @@
-//! Load balancers: their roles, machines and names in DNS.
+//! Validates load balancers: their roles, machines and DNS records.
 
 use super::super::API_PORT;
 use super::super::collector::FindingCollector;
@@ -8,14 +8,14 @@ use quorate_manifest::diagnostic::Path;
 use quorate_manifest::yaml::quote;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The longest name of a load balancer.
+/// The maximum length of a load balancer's name.
 const NAME_MAX: usize = 28;
-/// The most roles of one.
+/// The maximum number of roles of one load balancer.
 const ROLES_MAX: usize = 1_018;
 /// Ports that Claudie reserves.
 const RESERVED_PORTS: std::ops::RangeInclusive<i32> = 64_512..=65_535;
 
-pub(super) fn roles(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'_>) {
+pub(super) fn check_roles(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'_>) {
     let base = roles_path();
     let roles = &index.input.spec.load_balancers.roles;
     for (number, role) in roles.iter().enumerate() {
@@ -61,18 +61,18 @@ pub(super) fn roles(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'_>)
         index.validate_references(report, &targets, &role.target_pools);
     }
     let names = roles.iter().enumerate();
-    report.unique(
+    report.check_unique(
         "role",
         names.map(|(n, role)| (&*role.name, base.index(n).field("name"))),
     );
 }
 
-pub(super) fn clusters(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'_>) {
+pub(super) fn check_clusters(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'_>) {
     let base = load_balancers_path();
     let balancers = &index.input.spec.load_balancers.clusters;
     let names = balancers.iter().enumerate();
     let names = names.map(|(n, b)| (&*b.name, base.index(n).field("name")));
-    report.unique("load balancer", names);
+    report.check_unique("load balancer", names);
     let mut api: BTreeMap<&str, Path> = BTreeMap::new();
     let mut hosts = Vec::new();
     for (number, balancer) in balancers.iter().enumerate() {
@@ -103,13 +103,13 @@ pub(super) fn clusters(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'
         .into_iter()
         .map(|(h, zone, path)| (format!("{h}.{zone}"), path))
         .collect();
-    report.unique(
+    report.check_unique(
         "DNS name",
         names.iter().map(|(name, path)| (&**name, path.clone())),
     );
 }
 
-/// Checks one load balancer and gives its roles, as far as they are defined.
+/// Checks one load balancer, and returns those of its roles that are defined.
 fn validate_load_balancer<'i>(
     index: &ClaudieIndex<'i>,
     balancer: &'i LbCluster,
@@ -164,9 +164,9 @@ fn validate_load_balancer<'i>(
         }
     }
     index.validate_references(report, &path.field("pools"), &balancer.pools);
-    machines(index, balancer, path, report);
+    check_machines(index, balancer, path, report);
     let api = roles.iter().any(|role| role.is_api());
-    dns(index, balancer.dns.as_ref(), api, path, report);
+    check_dns(index, balancer.dns.as_ref(), api, path, report);
     roles
 }
 
@@ -233,8 +233,8 @@ fn defined_roles<'i>(
     found
 }
 
-/// Machines that are there at the start.
-fn machines(
+/// Warns of a load balancer without pools, or with an autoscaled pool, which would stay at its minimum size.
+fn check_machines(
     index: &ClaudieIndex<'_>,
     balancer: &LbCluster,
     path: &Path,
@@ -262,10 +262,10 @@ fn machines(
     }
 }
 
-fn dns(
+fn check_dns(
     index: &ClaudieIndex<'_>,
     dns: Option<&LbDns>,
-    api: bool,
+    serves_api: bool,
     path: &Path,
     report: &mut FindingCollector<'_>,
 ) {
@@ -299,7 +299,7 @@ fn dns(
     for (number, name) in dns.alternative_names.iter().enumerate() {
         report.require_text(&at.index(number), name);
     }
-    if api && !dns.alternative_names.is_empty() {
+    if serves_api && !dns.alternative_names.is_empty() {
         let message = "Claudie would refuse alternative names for a load balancer of API servers";
         let fix = "remove them, or give ingress a load balancer of its own";
         report.warning("claudie-dns", &at, message, fix);

@@ -1,4 +1,4 @@
-//! Providers and node pools.
+//! Validates providers and node pools.
 
 use super::super::collector::FindingCollector;
 use super::super::input::{ClaudieTaint, DynamicPool, InputManifest, ProviderType, StaticPool};
@@ -9,18 +9,18 @@ use quorate_manifest::yaml::quote;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-/// The longest name of a provider that Claudie can use.
+/// The maximum length of a provider's name in Claudie.
 const PROVIDER_NAME_MAX: usize = 15;
-/// The longest name of a pool.
+/// The maximum length of a pool's name in Claudie.
 const POOL_NAME_MAX: usize = 14;
-/// The largest pool.
+/// The maximum number of nodes in a pool.
 const NODES_MAX: i32 = 255;
-/// The smallest additional disk, in GB.
+/// The minimum size of an additional disk, in GB.
 const DISK_GB_MIN: i32 = 50;
-/// All annotations of a node together, in bytes.
+/// The maximum total size of a node's annotations.
 const ANNOTATION_BYTES_MAX: usize = 262_144;
 
-pub(super) fn providers(input: &InputManifest, report: &mut FindingCollector<'_>) {
+pub(super) fn check_providers(input: &InputManifest, report: &mut FindingCollector<'_>) {
     let base = providers_path();
     for (index, provider) in input.spec.providers.iter().enumerate() {
         let path = base.index(index);
@@ -33,19 +33,19 @@ pub(super) fn providers(input: &InputManifest, report: &mut FindingCollector<'_>
         }
     }
     let names = input.spec.providers.iter().enumerate();
-    report.unique(
+    report.check_unique(
         "provider",
         names.map(|(n, p)| (p.name.as_str(), base.index(n).field("name"))),
     );
 }
 
-pub(super) fn pools(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'_>) {
+pub(super) fn check_pools(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'_>) {
     let base = Path::root().field("spec").field("nodePools");
     let spec = &index.input.spec;
     let dynamic = spec.node_pools.dynamic.iter().enumerate();
-    let fixed = spec.node_pools.fixed.iter().enumerate();
+    let statics = spec.node_pools.fixed.iter().enumerate();
     let names = dynamic.map(|(n, pool)| (pool.name.as_str(), base.field("dynamic").index(n)));
-    let names = names.chain(fixed.map(|(n, p)| (p.name.as_str(), base.field("static").index(n))));
+    let names = names.chain(statics.map(|(n, p)| (p.name.as_str(), base.field("static").index(n))));
     let names: Vec<_> = names
         .map(|(name, path)| (name, path.field("name")))
         .collect();
@@ -68,13 +68,13 @@ pub(super) fn pools(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'_>)
             report.error("claudie-unused-pool", path, message, fix);
         }
     }
-    report.unique("node pool", names);
+    report.check_unique("node pool", names);
     for (number, pool) in spec.node_pools.dynamic.iter().enumerate() {
-        dynamic_pool(index, pool, &base.field("dynamic").index(number), report);
+        check_dynamic_pool(index, pool, &base.field("dynamic").index(number), report);
     }
     let mut addresses = BTreeMap::new();
     for (number, pool) in spec.node_pools.fixed.iter().enumerate() {
-        static_pool(
+        check_static_pool(
             pool,
             &base.field("static").index(number),
             &mut addresses,
@@ -83,7 +83,7 @@ pub(super) fn pools(index: &ClaudieIndex<'_>, report: &mut FindingCollector<'_>)
     }
 }
 
-fn dynamic_pool(
+fn check_dynamic_pool(
     index: &ClaudieIndex<'_>,
     pool: &DynamicPool,
     path: &Path,
@@ -105,7 +105,7 @@ fn dynamic_pool(
     report.require_text(&spec.field("region"), &pool.provider_spec.region);
     report.require_text(&path.field("serverType"), &pool.server_type);
     report.require_text(&path.field("image"), &pool.image);
-    size(pool, path, report);
+    check_size(pool, path, report);
     if pool
         .storage_disk_size
         .is_some_and(|gb| gb != 0 && gb < DISK_GB_MIN)
@@ -114,14 +114,14 @@ fn dynamic_pool(
         let fix = format!("write 0 for no disk, or at least {DISK_GB_MIN}");
         report.error("claudie-disk", &path.field("storageDiskSize"), message, fix);
     }
-    machine(pool, kind, path, report);
+    check_machine_spec(pool, kind, path, report);
     if let Some(kind) = kind {
-        provider_fits(index, pool, kind, path, report);
+        check_provider_support(index, pool, kind, path, report);
     }
-    labels_and_taints(&pool.labels, &pool.taints, path, report);
+    check_labels_and_taints(&pool.labels, &pool.taints, path, report);
 }
 
-fn provider_fits(
+fn check_provider_support(
     index: &ClaudieIndex<'_>,
     pool: &DynamicPool,
     kind: ProviderType,
@@ -154,8 +154,8 @@ fn provider_fits(
     }
 }
 
-/// Exactly one of `count` and `autoscaler`; a count of zero is absent.
-fn size(pool: &DynamicPool, path: &Path, report: &mut FindingCollector<'_>) {
+/// Requires exactly one of `count` and `autoscaler`. A count of zero is treated as missing.
+fn check_size(pool: &DynamicPool, path: &Path, report: &mut FindingCollector<'_>) {
     let count = pool.count.filter(|count| *count != 0);
     match (count, pool.autoscaler) {
         (Some(_), Some(_)) => {
@@ -190,7 +190,7 @@ fn size(pool: &DynamicPool, path: &Path, report: &mut FindingCollector<'_>) {
     }
 }
 
-fn machine(
+fn check_machine_spec(
     pool: &DynamicPool,
     kind: Option<ProviderType>,
     path: &Path,
@@ -237,7 +237,7 @@ fn machine(
     }
 }
 
-fn static_pool<'i>(
+fn check_static_pool<'i>(
     pool: &'i StaticPool,
     path: &Path,
     addresses: &mut BTreeMap<&'i str, Path>,
@@ -287,7 +287,7 @@ fn static_pool<'i>(
             "write 22, or the port that sshd listens on",
         );
     }
-    labels_and_taints(&pool.labels, &pool.taints, path, report);
+    check_labels_and_taints(&pool.labels, &pool.taints, path, report);
     let at = path.field("annotations");
     for key in pool.annotations.keys() {
         if let Some(error) = names::key_error(&key.to_lowercase()) {
@@ -315,8 +315,7 @@ fn static_pool<'i>(
     }
 }
 
-/// Labels and taints.
-fn labels_and_taints(
+fn check_labels_and_taints(
     labels: &BTreeMap<String, String>,
     taints: &[ClaudieTaint],
     path: &Path,
@@ -330,14 +329,14 @@ fn labels_and_taints(
     let taints = taints.iter().enumerate();
     let all = keys
         .chain(taints.map(|(n, taint)| (&taint.key, &taint.value, path.field("taints").index(n))));
-    for (key, value, place) in all {
+    for (key, value, at) in all {
         if let Some(error) = names::key_error(key) {
             let message = format!("{} is not a valid key: {error}", quote(key));
-            report.error("claudie-label", &place, message, syntax);
+            report.error("claudie-label", &at, message, syntax);
         }
         if !names::is_value(value) {
             let message = format!("{} is not a valid value of a label or taint", quote(value));
-            report.error("claudie-label", &place, message, syntax);
+            report.error("claudie-label", &at, message, syntax);
         }
     }
 }

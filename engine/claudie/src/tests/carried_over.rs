@@ -1,4 +1,4 @@
-//! The settings that a real cluster needs from the translation.
+//! Tests that the translation carries over the settings that a real cluster needs.
 
 use super::SMALL;
 use crate::load;

@@ -1,10 +1,10 @@
-//! The pings by which a witness measures the quality of its paths. All times are ticks.
+//! The pings with which a witness measures the quality of its paths. All times are in ticks.
 //!
 //! Loss and delay come from the pings that also detect lost machines. While traffic is relayed, the direct tunnel is
 //! measured, because that shows when the relay can end.
 
 use super::reachability::Reports;
-use super::{AgentMessages, FailoverAgent, GONE, PING_INTERVAL, rank};
+use super::{AgentMessages, FailoverAgent, GONE_AFTER, PING_INTERVAL, rank};
 use crate::quality::PairedCheck;
 use crate::witness::{Evidence, MachineEvidence};
 use std::collections::BTreeMap;
@@ -19,9 +19,9 @@ const POD_PING_INTERVAL: u64 = 10;
 pub enum PingKind {
     /// A small ping that takes the same path as all other packets.
     Routed,
-    /// A small ping through the direct tunnel, in spite of a relay.
+    /// A small ping through the direct tunnel, although other traffic is relayed.
     Direct,
-    /// A ping of the mesh's MTU. It also takes the direct tunnel in spite of a relay.
+    /// A ping of the mesh's MTU. It takes the direct tunnel even if other traffic is relayed.
     Large,
     /// A small ping to a pod on the machine.
     Pod,
@@ -32,7 +32,7 @@ impl FailoverAgent {
     pub fn set_probe_pods(&mut self, pods: &BTreeMap<Ipv4Addr, Ipv4Addr>) {
         for (node, peer) in &mut self.peers {
             let pod = pods.get(node).copied();
-            // A new pod does not repair its node.
+            // A failed check stays failed when the pod changes, because a new pod does not repair its node.
             if pod != peer.probe_pod && (pod.is_none() || !peer.quality.pod.has_failed()) {
                 peer.quality.pod = PairedCheck::default();
             }
@@ -45,8 +45,8 @@ impl FailoverAgent {
         self.ready_pods = pods;
     }
 
-    /// A ping has got its reply. `sequence` is that of its [`AgentMessages`].
-    pub fn replied(
+    /// Records the reply to a ping. `sequence` is that of the ping's [`AgentMessages`].
+    pub fn record_reply(
         &mut self,
         machine: Ipv4Addr,
         kind: PingKind,
@@ -56,15 +56,15 @@ impl FailoverAgent {
         let Some(peer) = self.peers.get_mut(&machine) else {
             return;
         };
-        match (kind, &mut peer.detour) {
-            (PingKind::Routed, _) => peer.path.answered(),
-            (PingKind::Direct, Some(relay)) => relay.direct.answered(),
+        match (kind, &mut peer.relay) {
+            (PingKind::Routed, _) => peer.path.record_reply(),
+            (PingKind::Direct, Some(relay)) => relay.direct.record_reply(),
             (PingKind::Direct, None) => {}
-            (PingKind::Large, _) => peer.quality.large_packets.replied(),
-            (PingKind::Pod, _) => peer.quality.pod.replied(),
+            (PingKind::Large, _) => peer.quality.large_packets.record_reply(),
+            (PingKind::Pod, _) => peer.quality.pod.record_reply(),
         }
         if kind == peer.measured_kind() {
-            peer.quality.replied(sequence, round_trip_micros);
+            peer.quality.record_reply(sequence, round_trip_micros);
         }
     }
 
@@ -80,30 +80,30 @@ impl FailoverAgent {
             };
             let quality = &mut peer.quality;
             if pings.binary_search(address).is_ok() {
-                quality.sent(sequence);
+                quality.record_ping(sequence);
             }
-            if peer.path.silence() >= GONE {
+            if peer.path.unreachable_for() >= GONE_AFTER {
                 // After a reboot, the pod has a new address, which the API server may not know yet.
                 (quality.pod, quality.large_packets) = Default::default();
             }
-            if !is_regular || peer.path.is_silent() {
+            if !is_regular || peer.path.is_unreachable() {
                 continue;
             }
             let is_due = |check: PairedCheck, interval| {
                 let is_new = !check.has_succeeded && !check.has_failed();
-                let has_turn =
+                let is_own_slot =
                     (ticks + rank([own, *address]) % interval) % interval < PING_INTERVAL;
-                checks_all || check.is_undecided() || is_new || has_turn
+                checks_all || check.is_undecided() || is_new || is_own_slot
             };
             if peer.has_tunnel && is_due(quality.large_packets, LARGE_PING_INTERVAL) {
-                quality.large_packets.sent(sequence);
+                quality.large_packets.record_ping(sequence);
                 messages.large_pings.push(*address);
             }
             if let Some(pod) = peer
                 .probe_pod
                 .filter(|_| is_due(quality.pod, POD_PING_INTERVAL))
             {
-                quality.pod.sent(sequence);
+                quality.pod.record_ping(sequence);
                 messages.pod_pings.push((*address, pod));
             }
         }
@@ -115,9 +115,9 @@ impl FailoverAgent {
             let evidence = MachineEvidence {
                 quality: &peer.quality,
                 is_lost: self.reachability(*address, &reports).is_lost(),
-                is_unreachable: peer.path.silence() >= GONE,
+                is_long_unreachable: peer.path.unreachable_for() >= GONE_AFTER,
                 polls: peer.polls_until > self.ticks,
-                returned: peer.returned,
+                returned_at: peer.returned_at,
             };
             (*address, evidence)
         });

@@ -1,16 +1,16 @@
-//! Decides from the reports of witnesses and relay nodes whether a silent machine is lost.
+//! Decides from the reports of witnesses and relay nodes whether an unreachable machine is lost.
 
-use super::{AgentReport, FailoverAgent, GONE, PeerHealth};
+use super::{AgentReport, FailoverAgent, GONE_AFTER, PeerHealth};
 use crate::ballot::Symptom;
-use crate::path::SILENT;
+use crate::path::UNREACHABLE_AFTER;
 use std::cell::OnceCell;
 use std::net::Ipv4Addr;
 
-/// The reports of witnesses and relay nodes, each with its age. They are looked up once for all silent machines.
+/// The reports of witnesses and relay nodes, each with its age. They are looked up once for all unreachable machines.
 pub(super) type Reports<'a> = OnceCell<[Vec<&'a (AgentReport, u32)>; 2]>;
 
 impl FailoverAgent {
-    /// What it knows of a machine.
+    /// Returns the agent's assessment of a machine.
     #[must_use]
     pub fn state_of(&self, machine: Ipv4Addr) -> PeerHealth {
         self.with_avoidance(machine, self.reachability(machine, &Reports::new()))
@@ -24,9 +24,9 @@ impl FailoverAgent {
     /// The machines that are lost or gone, each with its state.
     pub fn lost_states(&self) -> impl Iterator<Item = (Ipv4Addr, PeerHealth)> {
         let reports = Reports::new();
-        let silent = self.peers.iter().filter(|(_, it)| it.path.is_silent());
-        silent.filter_map(move |(machine, peer)| {
-            let state = self.agreed_state(*machine, peer.path.silence(), &reports);
+        let unreachable = self.peers.iter().filter(|(_, it)| it.path.is_unreachable());
+        unreachable.filter_map(move |(machine, peer)| {
+            let state = self.agreed_state(*machine, peer.path.unreachable_for(), &reports);
             let state = self.with_avoidance(*machine, state);
             state.is_lost().then_some((*machine, state))
         })
@@ -40,43 +40,43 @@ impl FailoverAgent {
         }
     }
 
-    /// The state of a machine, whether or not traffic avoids it.
+    /// Returns the state of a machine, ignoring whether traffic avoids it.
     pub(super) fn reachability<'a>(
         &'a self,
         machine: Ipv4Addr,
         reports: &Reports<'a>,
     ) -> PeerHealth {
         match self.peers.get(&machine) {
-            Some(peer) if peer.path.is_silent() => {
-                self.agreed_state(machine, peer.path.silence(), reports)
+            Some(peer) if peer.path.is_unreachable() => {
+                self.agreed_state(machine, peer.path.unreachable_for(), reports)
             }
-            Some(peer) if !peer.path.is_overdue() => PeerHealth::Answers,
-            None if machine == self.settings.address => PeerHealth::Answers,
+            Some(peer) if !peer.path.is_overdue() => PeerHealth::Responds,
+            None if machine == self.settings.address => PeerHealth::Responds,
             Some(_) | None => PeerHealth::Unknown,
         }
     }
 
-    /// The state of a machine that has not replied to this agent for `silence` ticks.
+    /// Returns the state of a machine that has not replied to this agent for `unreachable_for` ticks.
     fn agreed_state<'a>(
         &'a self,
         machine: Ipv4Addr,
-        silence: u32,
+        unreachable_for: u32,
         reports: &Reports<'a>,
     ) -> PeerHealth {
         let [of_witnesses, of_relay_nodes] = reports.get_or_init(|| {
-            [&self.settings.witnesses, &self.settings.hubs].map(|senders| {
+            [&self.settings.witnesses, &self.settings.relay_nodes].map(|senders| {
                 let peers = senders.iter().filter_map(|it| self.peers.get(it));
                 peers.filter_map(|it| it.report.as_ref()).collect()
             })
         });
-        // An older report is about an earlier silence.
-        let current = |it: &&'a (AgentReport, u32)| (it.1 <= silence).then_some(&it.0);
+        // An older report describes an earlier outage.
+        let current = |it: &&'a (AgentReport, u32)| (it.1 <= unreachable_for).then_some(&it.0);
         let others = of_witnesses.iter().filter_map(current);
-        let silences = others.filter_map(|it| it.silent.get(&machine).copied());
-        let (mut silent_votes, mut gone_votes) = (0, 0);
-        for ticks in silences.chain(self.is_witness().then_some(silence)) {
-            silent_votes += usize::from(ticks >= SILENT);
-            gone_votes += usize::from(ticks >= GONE);
+        let durations = others.filter_map(|it| it.unreachable.get(&machine).copied());
+        let (mut lost_votes, mut gone_votes) = (0, 0);
+        for ticks in durations.chain(self.is_witness().then_some(unreachable_for)) {
+            lost_votes += usize::from(ticks >= UNREACHABLE_AFTER);
+            gone_votes += usize::from(ticks >= GONE_AFTER);
         }
         let majority = self.settings.majority();
         let mut all = of_witnesses
@@ -85,7 +85,7 @@ impl FailoverAgent {
             .filter_map(current);
         if gone_votes >= majority && !all.any(|it| it.reaches.contains(&machine)) {
             PeerHealth::Gone
-        } else if silent_votes >= majority {
+        } else if lost_votes >= majority {
             PeerHealth::Lost
         } else {
             PeerHealth::Unknown

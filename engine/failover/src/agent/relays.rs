@@ -1,47 +1,47 @@
-//! Detours: two machines that have lost each other send through a hub that reaches both. All times are ticks.
+//! Relays: two machines that cannot reach each other send through a node that reaches both. All times are in ticks.
 //!
-//! WireGuard takes an address from one peer only, so a detour works only if both ends choose the same hub. They
-//! cannot talk, but they have the same reports and the same order of hubs. While they differ, both see silence and
-//! choose again. A path that is degraded, but not silent, is relayed by the order of a witness.
+//! WireGuard accepts an address from only one peer, so a relay works only if both ends choose the same relay node. They
+//! cannot communicate, but they have the same reports and rank the nodes alike. While their choices differ, both get no
+//! replies and choose again. A path that is degraded but not down is relayed on a witness's order.
 //!
-//! Two machines behind different NATs have no tunnel, but a usual relay node. They return to it when its reports show
+//! Two machines behind different NATs have no tunnel, but a default relay node. They return to it when its reports show
 //! that it reaches both again.
 
-use super::{FailoverAgent, LATE_QUESTION_INTERVAL, Peer, REPORT_LIFE, rank};
+use super::{FailoverAgent, Peer, REPORT_TTL, SLOW_QUERY_INTERVAL, rank};
 use crate::ballot::Symptom;
-use crate::path::{PathWatch, SILENT, next_return};
+use crate::path::{PathWatch, UNREACHABLE_AFTER, next_return};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
-/// After so long a silence a detour is chosen.
-const PATIENCE: u32 = 20;
+/// After this many ticks without a reply, choose a relay.
+const RELAY_AFTER: u32 = 20;
 
-/// A detour that stays silent is kept so long, and then the usual way gets [`PATIENCE`] again: the other end may have
-/// no agent. This is the longer time, so that the attempts of both ends overlap.
-const ATTEMPT: u32 = 40;
+/// How long to try a relay that gets no replies. The default route then gets [`RELAY_AFTER`] ticks again, because the
+/// other end may have no agent. This is the longer of the two periods, so that both ends' attempts overlap.
+const ATTEMPT_DURATION: u32 = 40;
 
-/// The direct tunnel has to work so long before traffic returns to it.
-const PROVEN: u32 = 50;
+/// The direct tunnel must work for this long before traffic returns to it.
+const RETURN_AFTER: u32 = 50;
 
 #[derive(Debug, Clone)]
 pub(super) struct RelayRoute {
-    pub(super) hub: Ipv4Addr,
-    /// The path to which traffic returns: the direct tunnel, or the usual relay node.
+    pub(super) relay_node: Ipv4Addr,
+    /// The path to which traffic returns: the direct tunnel, or the default relay node.
     pub(super) direct: PathWatch,
-    /// The tick at which it began, if a witness has ordered it.
-    ordered: Option<u64>,
-    /// When the usual relay node was replaced, as long as its reports have shown no failure. Then they cannot show a
-    /// recovery either, so traffic returns late.
+    /// The tick at which the relay started, if a witness ordered it.
+    ordered_at: Option<u64>,
+    /// When the default relay node was replaced, if its reports have shown no failure since. They then cannot show a
+    /// recovery either, so the return of traffic is delayed.
     unexplained_since: Option<u64>,
 }
 
 impl RelayRoute {
-    fn new(hub: Ipv4Addr, ordered: Option<u64>) -> Self {
+    fn new(relay_node: Ipv4Addr, ordered_at: Option<u64>) -> Self {
         let direct = PathWatch::default();
         Self {
-            hub,
+            relay_node,
             direct,
-            ordered,
+            ordered_at,
             unexplained_since: None,
         }
     }
@@ -49,73 +49,73 @@ impl RelayRoute {
 
 impl Peer {
     fn ordered_since(&self) -> Option<u64> {
-        self.detour.as_ref()?.ordered
+        self.relay.as_ref()?.ordered_at
     }
 
     /// The earliest tick at which traffic may leave its current relay node.
     pub(super) fn earliest_return(&self) -> u64 {
-        let unexplained = self.detour.as_ref().and_then(|it| it.unexplained_since);
-        next_return(self.relay_ended.max(unexplained))
+        let unexplained = self.relay.as_ref().and_then(|it| it.unexplained_since);
+        next_return(self.relay_ended_at.max(unexplained))
     }
 
-    /// Its usual relay node, while this agent has chosen another one.
+    /// Returns the peer's default relay node while this agent uses a different one.
     fn awaited_relay_node(&self) -> Option<Ipv4Addr> {
-        let is_replaced = self.detour.is_some() && self.ordered_since().is_none();
-        self.usual_relay.filter(|_| is_replaced)
+        let is_replaced = self.relay.is_some() && self.ordered_since().is_none();
+        self.default_relay.filter(|_| is_replaced)
     }
 
-    /// Whether the detours of others can lead to it through this machine. Not if it has just returned: the others
-    /// will hear it themselves.
+    /// Whether others can use this machine as a relay to the peer. False if the peer has only just become reachable,
+    /// because the others are then about to reach it themselves.
     pub(super) fn can_be_relayed_to(&self) -> bool {
-        self.has_tunnel && self.detour.is_none() && self.path.has_worked_for(PATIENCE)
+        self.has_tunnel && self.relay.is_none() && self.path.has_worked_for(RELAY_AFTER)
     }
 }
 
 impl FailoverAgent {
-    /// The machines to which traffic takes a detour, each with the hub.
-    pub fn detours(&self) -> impl Iterator<Item = (Ipv4Addr, Ipv4Addr)> {
+    /// Returns the machines whose traffic is relayed, each with its relay node.
+    pub fn active_relays(&self) -> impl Iterator<Item = (Ipv4Addr, Ipv4Addr)> {
         let peers = self.peers.iter();
-        peers.filter_map(|(address, peer)| Some((*address, peer.detour.as_ref()?.hub)))
+        peers.filter_map(|(address, peer)| Some((*address, peer.relay.as_ref()?.relay_node)))
     }
 
     /// Sets the relay node that the mesh links use for each machine without a tunnel. Call it after
-    /// [`Self::set_peers`]. Traffic to any other machine without a tunnel stays on its detour.
-    pub fn set_usual_relays(&mut self, relays: impl IntoIterator<Item = (Ipv4Addr, Ipv4Addr)>) {
+    /// [`Self::set_peers`]. Traffic to any other machine without a tunnel stays on its current relay.
+    pub fn set_default_relays(&mut self, relays: impl IntoIterator<Item = (Ipv4Addr, Ipv4Addr)>) {
         let relays: BTreeMap<_, _> = relays.into_iter().collect();
         for (address, peer) in &mut self.peers {
-            peer.usual_relay = relays.get(address).copied();
+            peer.default_relay = relays.get(address).copied();
         }
     }
 
-    /// The usual relay nodes to ask at this tick whether they work again.
+    /// Returns the default relay nodes to query in this tick, to find out whether they work again.
     pub(super) fn awaited_relay_nodes(&self) -> BTreeSet<Ipv4Addr> {
-        if !self.ticks.is_multiple_of(LATE_QUESTION_INTERVAL) {
+        if !self.ticks.is_multiple_of(SLOW_QUERY_INTERVAL) {
             return BTreeSet::new();
         }
         let peers = self.peers.values();
         peers.filter_map(Peer::awaited_relay_node).collect()
     }
 
-    /// Whether a relay node has reported within so many ticks that it reaches this machine and another one.
-    fn reaches_both(&self, hub: Ipv4Addr, to: Ipv4Addr, max_age: u32) -> bool {
-        let (own, report) = (self.settings.address, self.report_of(hub, max_age));
+    /// Whether a relay node has reported, within `max_age` ticks, that it reaches both this machine and `to`.
+    fn reaches_both(&self, relay_node: Ipv4Addr, to: Ipv4Addr, max_age: u32) -> bool {
+        let (own, report) = (self.settings.address, self.report_of(relay_node, max_age));
         report.is_some_and(|it| it.reaches.contains(&own) && it.reaches.contains(&to))
     }
 
-    /// Treats the report of a usual relay node like the reply to a ping through a direct tunnel.
-    fn watch_usual_relays(&mut self) {
+    /// Treats the report of a default relay node like the reply to a ping through a direct tunnel.
+    fn watch_default_relays(&mut self) {
         let reports = self.peers.iter().filter_map(|(to, peer)| {
-            let hub = peer.awaited_relay_node()?;
-            Some((*to, self.reaches_both(hub, *to, REPORT_LIFE)))
+            let relay_node = peer.awaited_relay_node()?;
+            Some((*to, self.reaches_both(relay_node, *to, REPORT_TTL)))
         });
         for (to, works) in reports.collect::<Vec<_>>() {
-            let detour = self.peers.get_mut(&to).and_then(|it| it.detour.as_mut());
-            let detour = detour.expect("it was just listed");
+            let relay = self.peers.get_mut(&to).and_then(|it| it.relay.as_mut());
+            let relay = relay.expect("it was just listed");
             if works {
-                detour.direct.answered();
+                relay.direct.record_reply();
             } else {
-                detour.direct.pinged();
-                detour.unexplained_since = None;
+                relay.direct.record_ping();
+                relay.unexplained_since = None;
             }
         }
     }
@@ -132,9 +132,11 @@ impl FailoverAgent {
                 .into_iter()
                 .flat_map(|it| self.settings.machines_at(it))
             {
-                let hubs = order.relay_nodes.iter().copied();
-                let hubs = hubs.filter(|it| self.peers.contains_key(it));
-                relays.extend(shared_choice(own, *to, hubs).map(|hub| (*to, hub)));
+                let relay_nodes = order.relay_nodes.iter().copied();
+                let relay_nodes = relay_nodes.filter(|it| self.peers.contains_key(it));
+                relays.extend(
+                    shared_choice(own, *to, relay_nodes).map(|relay_node| (*to, relay_node)),
+                );
             }
         }
         relays
@@ -143,82 +145,92 @@ impl FailoverAgent {
     fn follow_relay_orders(&mut self) {
         let ordered = self.ordered_relays();
         for (address, peer) in &mut self.peers {
-            let (hub, since) = (ordered.get(address), peer.ordered_since());
-            let has_failed = since.is_some_and(|it| self.ticks >= it + u64::from(PATIENCE))
-                && peer.path.silence() >= PATIENCE;
-            peer.ignores_order = hub.is_some() && (peer.ignores_order || has_failed);
-            match hub.filter(|_| !peer.ignores_order) {
-                Some(hub) => peer.detour = Some(RelayRoute::new(*hub, since.or(Some(self.ticks)))),
-                None if since.is_some() => peer.detour = None,
+            let (relay_node, since) = (ordered.get(address), peer.ordered_since());
+            let has_failed = since.is_some_and(|it| self.ticks >= it + u64::from(RELAY_AFTER))
+                && peer.path.unreachable_for() >= RELAY_AFTER;
+            peer.ignores_order = relay_node.is_some() && (peer.ignores_order || has_failed);
+            match relay_node.filter(|_| !peer.ignores_order) {
+                Some(relay_node) => {
+                    peer.relay = Some(RelayRoute::new(*relay_node, since.or(Some(self.ticks))))
+                }
+                None if since.is_some() => peer.relay = None,
                 None => {}
             }
         }
     }
 
-    /// Begins and ends detours. Returns the tunnels to ping: at each tick, so that both ends return within one.
+    /// Starts and stops relays. Returns the direct tunnels to ping: every tick, so both ends return within a tick.
     pub(super) fn review_relays(&mut self) -> Vec<Ipv4Addr> {
         self.follow_relay_orders();
         let unordered = self
             .peers
             .iter()
             .filter(|(_, it)| it.ordered_since().is_none());
-        let silences = unordered.map(|(at, it)| (*at, it.path.silence()));
-        let silent = silences.filter(|(_, silence)| *silence >= PATIENCE);
-        let chosen = silent.map(|(to, silence)| (to, self.relay_node_for(to, silence)));
+        let durations = unordered.map(|(at, it)| (*at, it.path.unreachable_for()));
+        let unreachable = durations.filter(|(_, unreachable_for)| *unreachable_for >= RELAY_AFTER);
+        let chosen =
+            unreachable.map(|(to, unreachable_for)| (to, self.relay_node_for(to, unreachable_for)));
         let (mut pings, now) = (Vec::new(), self.now());
-        for (to, hub) in chosen.collect::<Vec<_>>() {
+        for (to, relay_node) in chosen.collect::<Vec<_>>() {
             let peer = self.peers.get_mut(&to).expect("it was just listed");
-            peer.detour = hub.map(|hub| RelayRoute {
-                unexplained_since: peer.usual_relay.map(|_| now),
-                ..RelayRoute::new(hub, None)
+            peer.relay = relay_node.map(|relay_node| RelayRoute {
+                unexplained_since: peer.default_relay.map(|_| now),
+                ..RelayRoute::new(relay_node, None)
             });
         }
         for (address, peer) in &mut self.peers {
-            // A detour through the usual relay node changes nothing.
-            peer.detour
-                .take_if(|it| it.ordered.is_none() && Some(it.hub) == peer.usual_relay);
+            // A relay through the default relay node changes nothing.
+            peer.relay
+                .take_if(|it| it.ordered_at.is_none() && Some(it.relay_node) == peer.default_relay);
             let may_return = now >= peer.earliest_return();
-            let ended = peer.detour.take_if(|detour| {
-                detour.direct.tick();
-                // A busy machine counts more slowly, so the other end may have returned already.
-                let follows = peer.path.is_overdue() && detour.direct.has_worked_for(0);
-                let is_proven = detour.direct.has_worked_for(PROVEN) && may_return;
-                follows || is_proven || self.settings.hubs.is_empty()
+            let ended = peer.relay.take_if(|relay| {
+                relay.direct.tick();
+                // A busy machine gets fewer ticks, so the other end may have returned already.
+                let follows = peer.path.is_overdue() && relay.direct.has_worked_for(0);
+                let is_proven = relay.direct.has_worked_for(RETURN_AFTER) && may_return;
+                follows || is_proven || self.settings.relay_nodes.is_empty()
             });
-            // A report does not prove that its relay node forwards packets, so such returns are always limited.
+            // A report does not prove that its relay node forwards packets, so such returns are always rate-limited.
             let is_limited =
-                self.settings.degradation.avoids_degraded || peer.usual_relay.is_some();
+                self.settings.degradation.avoids_degraded || peer.default_relay.is_some();
             if ended.is_some() && is_limited {
-                peer.relay_ended = Some(now);
+                peer.relay_ended_at = Some(now);
             }
-            if let Some(detour) = peer.detour.as_mut().filter(|_| peer.has_tunnel) {
-                detour.direct.pinged();
+            if let Some(relay) = peer.relay.as_mut().filter(|_| peer.has_tunnel) {
+                relay.direct.record_ping();
                 pings.push(*address);
             }
         }
-        self.watch_usual_relays();
+        self.watch_default_relays();
         pings
     }
 
-    fn relay_node_for(&self, to: Ipv4Addr, silence: u32) -> Option<Ipv4Addr> {
+    fn relay_node_for(&self, to: Ipv4Addr, unreachable_for: u32) -> Option<Ipv4Addr> {
         let own = self.settings.address;
-        // All paths of such a machine lose packets, so a relay would be no better.
+        // If either end loses packets on all its paths, a relay would be no better.
         let loses_packets = |it: &Ipv4Addr| self.avoidance.machines.get(it) == Some(&Symptom::Loss);
         let is_futile = self.peers[&to].has_tunnel && (loses_packets(&own) || loses_packets(&to));
-        if is_futile || silence % (PATIENCE + ATTEMPT) < PATIENCE {
+        if is_futile || unreachable_for % (RELAY_AFTER + ATTEMPT_DURATION) < RELAY_AFTER {
             return None;
         }
-        // Under heavy loss, a path is often silent by chance, but not until the second attempt.
+        // Under heavy loss, a path often misses replies by chance, but rarely until the second attempt.
         let is_lossy = |(address, peer): (_, &Peer)| {
-            peer.path.is_lossy() && peer.detour.is_none() && !loses_packets(address)
+            peer.path.is_lossy() && peer.relay.is_none() && !loses_packets(address)
         };
-        if silence < PATIENCE + ATTEMPT && self.peers.iter().any(is_lossy) {
+        if unreachable_for < RELAY_AFTER + ATTEMPT_DURATION && self.peers.iter().any(is_lossy) {
             return None;
         }
-        // A hub needs as long as this agent to miss a machine that is lost for all.
-        let reaches_both = |hub: &Ipv4Addr| self.reaches_both(*hub, to, silence - SILENT);
-        let hubs = self.settings.hubs.iter().copied().filter(reaches_both);
-        shared_choice(own, to, hubs)
+        // Use only reports that are recent enough: a relay node takes as long as this agent to notice a lost machine.
+        let reaches_both = |relay_node: &Ipv4Addr| {
+            self.reaches_both(*relay_node, to, unreachable_for - UNREACHABLE_AFTER)
+        };
+        let relay_nodes = self
+            .settings
+            .relay_nodes
+            .iter()
+            .copied()
+            .filter(reaches_both);
+        shared_choice(own, to, relay_nodes)
     }
 }
 
@@ -226,7 +238,7 @@ impl FailoverAgent {
 fn shared_choice(
     own: Ipv4Addr,
     to: Ipv4Addr,
-    hubs: impl Iterator<Item = Ipv4Addr>,
+    relay_nodes: impl Iterator<Item = Ipv4Addr>,
 ) -> Option<Ipv4Addr> {
-    hubs.min_by_key(|hub| rank([own.min(to), own.max(to), *hub]))
+    relay_nodes.min_by_key(|relay_node| rank([own.min(to), own.max(to), *relay_node]))
 }

@@ -13,7 +13,8 @@ struct LinkFault {
     drops_large: bool,
 }
 
-/// Agents on a network in which only pings can be delayed. Machine `n` is at provider `n % 3`; 0 to 2 are witnesses, and 3 to 8 hubs.
+/// Agents on a network in which only pings can be delayed. Machine `n` is at provider `n % 3`. Machines 0 to 2 are
+/// witnesses, and 3 to 8 are relay nodes.
 struct Mesh {
     agents: Vec<FailoverAgent>,
     /// Pairs without a path, the smaller number first.
@@ -23,7 +24,7 @@ struct Mesh {
     faults: BTreeMap<(u8, u8), LinkFault>,
     /// Nodes that do not forward packets to their pods.
     not_forwarding: BTreeSet<u8>,
-    /// The replies on their way to each agent, with their arrival and their round trip in ticks.
+    /// The replies in flight to each agent, with their arrival time and their round trip in ticks.
     replies: Vec<Vec<(u64, Ipv4Addr, PingKind, u64)>>,
     loss_percent: u64,
     random: u64,
@@ -44,7 +45,7 @@ impl Mesh {
             let mut agent = FailoverAgent::new(FailoverSettings {
                 address: address(own),
                 witnesses: (0..witnesses).map(address).collect(),
-                hubs: (3..9).map(address).collect(),
+                relay_nodes: (3..9).map(address).collect(),
                 degradation: DegradationSettings::default(),
             });
             let others = (0..size).filter(|it| *it != own);
@@ -90,37 +91,39 @@ impl Mesh {
         !self.cut.contains(&(a.min(b), a.max(b)))
     }
 
-    fn hubs(&self, a: u8, b: u8) -> [Option<u8>; 2] {
+    fn relay_nodes(&self, a: u8, b: u8) -> [Option<u8>; 2] {
         [(a, b), (b, a)].map(|(from, to)| {
             let peer = &self.agents[usize::from(from)].peers[&address(to)];
-            peer.detour.as_ref().map(|it| number(it.hub))
+            peer.relay.as_ref().map(|it| number(it.relay_node))
         })
     }
 
-    /// As WireGuard decides.
+    /// Whether packets get through, according to WireGuard's routing.
     fn connects(&self, a: u8, b: u8) -> bool {
-        let is_direct = |a, b| self.hubs(a, b) == [None; 2] && self.has_path(a, b);
-        match self.hubs(a, b) {
-            [Some(hub), Some(other)] if hub == other => is_direct(a, hub) && is_direct(hub, b),
+        let is_direct = |a, b| self.relay_nodes(a, b) == [None; 2] && self.has_path(a, b);
+        match self.relay_nodes(a, b) {
+            [Some(relay), Some(other)] if relay == other => {
+                is_direct(a, relay) && is_direct(relay, b)
+            }
             _ => is_direct(a, b),
         }
     }
 
-    fn is_whole(&self) -> bool {
+    fn is_fully_connected(&self) -> bool {
         self.pairs().all(|(a, b)| self.connects(a, b))
     }
 
     /// The ticks until a reply arrives, if it does.
     fn round_trip(&mut self, a: u8, b: u8, kind: PingKind) -> Option<u64> {
         self.sent += 1;
-        let [hub, other_hub] = self.hubs(a, b);
-        let is_direct = hub.is_some() && matches!(kind, PingKind::Direct | PingKind::Large);
+        let [relay, other_relay] = self.relay_nodes(a, b);
+        let is_direct = relay.is_some() && matches!(kind, PingKind::Direct | PingKind::Large);
         let has_route = if is_direct {
-            self.has_path(a, b) && other_hub.is_some()
+            self.has_path(a, b) && other_relay.is_some()
         } else {
             self.connects(a, b) && self.draw(100).min(self.draw(100)) >= self.loss_percent
         };
-        let via = hub.filter(|_| !is_direct).unwrap_or(a);
+        let via = relay.filter(|_| !is_direct).unwrap_or(a);
         let mut ticks = 0;
         for link in [(a, via), (via, b), (b, via), (via, a)] {
             if let Some(fault) = self.faults.get(&link).copied() {
@@ -164,7 +167,7 @@ impl Mesh {
             }
         }
         for (_, from, kind, ticks) in self.replies[at].extract_if(.., |it| it.0 <= now) {
-            self.agents[at].replied(
+            self.agents[at].record_reply(
                 from,
                 kind,
                 (now - ticks) as u16,
@@ -174,16 +177,16 @@ impl Mesh {
         for to in messages.polls {
             if self.reaches_agent(own, to)
                 && let Some(ballot) = self.agents[usize::from(number(to))]
-                    .polled(address(own))
+                    .handle_poll(address(own))
                     .cloned()
             {
-                self.agents[at].ballot_received(to, ballot);
+                self.agents[at].record_ballot(to, ballot);
             }
         }
-        for to in messages.questions {
+        for to in messages.queries {
             if self.reaches_agent(own, to) {
-                let report = self.agents[usize::from(number(to))].answer();
-                self.agents[at].reported(to, report);
+                let report = self.agents[usize::from(number(to))].handle_query();
+                self.agents[at].record_report(to, report);
             }
         }
     }
@@ -198,10 +201,10 @@ impl Mesh {
         }
     }
 
-    fn always(&mut self, ticks: u64, holds: impl Fn(&Self) -> bool) {
+    fn always(&mut self, ticks: u64, condition: impl Fn(&Self) -> bool) {
         for tick in 0..ticks {
             self.run(1);
-            assert!(holds(self), "at tick {tick}");
+            assert!(condition(self), "at tick {tick}");
         }
     }
 
@@ -213,8 +216,10 @@ impl Mesh {
         self.agents.iter().all(|it| it.lost().next().is_none())
     }
 
-    fn has_no_detour(&self) -> bool {
-        self.agents.iter().all(|it| it.detours().next().is_none())
+    fn has_no_relay(&self) -> bool {
+        self.agents
+            .iter()
+            .all(|it| it.active_relays().next().is_none())
     }
 }
 
@@ -225,15 +230,15 @@ fn a_provider_is_lost_for_the_majority_only_and_returns() {
     mesh.run(DETECTION_TICKS);
     assert_eq!(mesh.agents[1].state_of(address(9)), PeerHealth::Lost);
     mesh.always(300, |mesh| {
-        mesh.lost(1) == [0, 3, 6, 9] && mesh.lost(0).is_empty() && mesh.has_no_detour()
+        mesh.lost(1) == [0, 3, 6, 9] && mesh.lost(0).is_empty() && mesh.has_no_relay()
     });
     mesh.cut.clear();
     mesh.run(5);
-    mesh.always(100, |mesh| mesh.none_is_lost() && mesh.has_no_detour());
+    mesh.always(100, |mesh| mesh.none_is_lost() && mesh.has_no_relay());
 }
 
 #[test]
-fn all_of_a_large_cluster_give_up_one_node_within_three_seconds() {
+fn all_agents_of_a_large_cluster_consider_a_node_gone_within_three_seconds() {
     let mut mesh = Mesh::new(60, 3);
     mesh.cut(|a, _| a == 59);
     mesh.run(30);
@@ -252,7 +257,7 @@ fn one_witness_or_half_of_them_decide_nothing() {
 }
 
 #[test]
-fn a_report_of_an_earlier_silence_does_not_count() {
+fn a_report_of_an_earlier_outage_does_not_count() {
     let mut mesh = Mesh::new(12, 3);
     mesh.cut(|a, _| a == 11);
     mesh.run(15);
@@ -281,7 +286,7 @@ fn an_hour_with_lost_packets_and_pausing_agents_moves_nothing() {
     mesh.loss_percent = 2;
     for _ in 0..1_200 {
         mesh.stopped = BTreeSet::from([mesh.draw(9) as u8, mesh.draw(9) as u8]);
-        mesh.always(30, |mesh| mesh.none_is_lost() && mesh.has_no_detour());
+        mesh.always(30, |mesh| mesh.none_is_lost() && mesh.has_no_relay());
     }
 }
 
@@ -300,15 +305,15 @@ fn two_providers_meet_through_the_third_and_return_together() {
     let mut mesh = Mesh::new(12, 3);
     mesh.cut(|a, b| (a % 3, b % 3) == (0, 1));
     mesh.always(45, Mesh::none_is_lost);
-    mesh.always(300, Mesh::is_whole);
-    let hubs: BTreeSet<_> = mesh
+    mesh.always(300, Mesh::is_fully_connected);
+    let relay_nodes: BTreeSet<_> = mesh
         .pairs()
-        .filter_map(|(a, b)| mesh.hubs(a, b)[0])
+        .filter_map(|(a, b)| mesh.relay_nodes(a, b)[0])
         .collect();
-    assert_eq!(hubs, BTreeSet::from([5, 8]), "both share the load");
+    assert_eq!(relay_nodes, BTreeSet::from([5, 8]), "both share the load");
     mesh.cut.clear();
-    mesh.always(55, Mesh::is_whole);
-    assert!(mesh.has_no_detour());
+    mesh.always(55, Mesh::is_fully_connected);
+    assert!(mesh.has_no_relay());
 }
 
 #[test]
@@ -325,7 +330,7 @@ fn an_agent_that_gets_fewer_ticks_follows_the_return_of_the_other() {
             mesh.tick(10);
             apart += u32::from(!mesh.connects(9, 10));
         }
-        assert!(apart <= 5 && mesh.has_no_detour(), "{slowness}: {apart}");
+        assert!(apart <= 5 && mesh.has_no_relay(), "{slowness}: {apart}");
     }
 }
 
@@ -336,14 +341,14 @@ fn a_flapping_path_is_not_used() {
     mesh.run(60);
     for _ in 0..10 {
         let cut = std::mem::take(&mut mesh.cut);
-        mesh.always(30, Mesh::is_whole);
+        mesh.always(30, Mesh::is_fully_connected);
         mesh.cut = cut;
-        mesh.always(10, Mesh::is_whole);
+        mesh.always(10, Mesh::is_fully_connected);
     }
 }
 
 #[test]
-fn a_detour_does_not_cut_off_a_machine_without_an_agent() {
+fn a_relay_does_not_cut_off_a_machine_without_an_agent() {
     for lasts in (30..120).step_by(7) {
         let mut mesh = Mesh::new(12, 3);
         mesh.stopped.insert(10);
@@ -351,12 +356,12 @@ fn a_detour_does_not_cut_off_a_machine_without_an_agent() {
         mesh.run(lasts);
         mesh.cut.clear();
         mesh.run(41);
-        mesh.always(100, Mesh::is_whole);
+        mesh.always(100, Mesh::is_fully_connected);
     }
 }
 
 #[test]
-fn after_random_cuts_all_that_a_hub_reaches_are_connected() {
+fn after_random_cuts_all_that_a_relay_node_reaches_are_connected() {
     for seed in 0..40 {
         let mut mesh = Mesh::new(10, 3);
         mesh.random = seed;
@@ -368,8 +373,8 @@ fn after_random_cuts_all_that_a_hub_reaches_are_connected() {
         }
         mesh.run(250);
         for (a, b) in mesh.pairs() {
-            let has_hub = (3..9).any(|hub| mesh.has_path(a, hub) && mesh.has_path(hub, b));
-            let can = has_hub || mesh.has_path(a, b);
+            let has_relay = (3..9).any(|relay| mesh.has_path(a, relay) && mesh.has_path(relay, b));
+            let can = has_relay || mesh.has_path(a, b);
             assert_eq!(mesh.connects(a, b), can, "seed {seed}: {a} and {b}");
         }
         mesh.cut.clear();

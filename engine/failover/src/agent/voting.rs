@@ -1,43 +1,43 @@
-//! Every agent polls the ballots of the witnesses and counts them, so the result needs neither a leader nor etcd, and
-//! reaches the machines of a degraded provider, too. All times are ticks.
+//! Every agent polls the witnesses' ballots and counts them itself, so the result needs neither a leader nor etcd, and
+//! also reaches the machines of a degraded provider. All times are in ticks.
 
 use super::{FailoverAgent, PeerHealth, rank};
 use crate::ballot::{Avoidance, Ballot, RelayOrder, tally};
 use crate::path::{next_return, seconds};
 use crate::quality::INTERVAL;
 use crate::status::AgentStatus;
-use crate::witness::ACTIVE;
+use crate::witness::ACTIVE_DURATION;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
-/// The time between polls, and the same while a ballot may change soon.
+/// The interval between polls: normally, and while a ballot may change soon.
 const POLL_INTERVAL: u64 = 10;
 const ALERT_POLL_INTERVAL: u64 = 2;
 
 /// A witness that has just started measures for this long before it votes.
 const WARM_UP: u64 = 70;
 
-/// A ballot counts for this long, which covers a restart of its witness.
-const BALLOT_LIFE: u64 = 150;
+/// How long a ballot is valid. This covers a restart of its witness.
+const BALLOT_TTL: u64 = 150;
 
 impl FailoverAgent {
-    /// What traffic avoids by a decision of the witnesses.
+    /// Returns the machines and the provider that the witnesses have decided to avoid.
     #[must_use]
     pub fn avoidance(&self) -> &Avoidance {
         &self.avoidance
     }
 
     /// Responds to the poll of another agent.
-    pub fn polled(&mut self, by: Ipv4Addr) -> Option<&Ballot> {
-        self.peers.get_mut(&by)?.polls_until = self.ticks + BALLOT_LIFE;
+    pub fn handle_poll(&mut self, from: Ipv4Addr) -> Option<&Ballot> {
+        self.peers.get_mut(&from)?.polls_until = self.ticks + BALLOT_TTL;
         self.own_ballot()
     }
 
-    /// A witness has responded to a poll. Its ballot counts from the next tick.
-    pub fn ballot_received(&mut self, from: Ipv4Addr, ballot: Ballot) {
+    /// Records a witness's response to a poll. The ballot counts from the next tick.
+    pub fn record_ballot(&mut self, from: Ipv4Addr, ballot: Ballot) {
         let known = self.ballots.get(&from).and_then(|it| it.0.tick);
         // A much lower tick means that the witness has restarted.
-        let is_overtaken = |(known, new): (u64, u64)| new < known && known - new < BALLOT_LIFE;
+        let is_overtaken = |(known, new): (u64, u64)| new < known && known - new < BALLOT_TTL;
         if !known.zip(ballot.tick).is_some_and(is_overtaken) {
             self.ballots.insert(from, (ballot, self.ticks));
         }
@@ -72,7 +72,7 @@ impl FailoverAgent {
         } else {
             POLL_INTERVAL
         };
-        let has_turn = self.ticks % interval == rank([self.settings.address]) % interval;
+        let is_own_slot = self.ticks % interval == rank([self.settings.address]) % interval;
         let is_overdue = |witness| {
             self.ballots
                 .get(witness)
@@ -80,7 +80,7 @@ impl FailoverAgent {
         };
         let witnesses = self.settings.witnesses.iter();
         witnesses
-            .filter(|it| (has_turn || is_overdue(*it)) && self.peers.contains_key(it))
+            .filter(|it| (is_own_slot || is_overdue(*it)) && self.peers.contains_key(it))
             .copied()
             .collect()
     }
@@ -107,22 +107,22 @@ impl FailoverAgent {
         }
     }
 
-    /// Records which machines have returned to service, and returns whether one has left it.
+    /// Records which machines have returned to service, and returns whether any has gone out of service.
     fn record_returns(&mut self) -> bool {
         let changes = self.peers.iter().filter_map(|(address, peer)| {
             let is_in_service = match self.state_of(*address) {
                 PeerHealth::Unknown => return None,
-                state => state == PeerHealth::Answers,
+                state => state == PeerHealth::Responds,
             };
             // A new machine is unreachable until it has joined the mesh.
-            let has_joined = peer.quality.usual_round_trip.is_some();
+            let has_joined = peer.quality.baseline_round_trip.is_some();
             (has_joined && is_in_service == peer.is_out_of_service).then_some(*address)
         });
         let (changes, now, mut has_left) = (changes.collect::<Vec<_>>(), self.now(), false);
         for address in changes {
             let peer = self.peers.get_mut(&address).expect("it was just listed");
             if peer.is_out_of_service {
-                peer.returned = Some(now);
+                peer.returned_at = Some(now);
             }
             peer.is_out_of_service = !peer.is_out_of_service;
             has_left |= peer.is_out_of_service;
@@ -135,7 +135,7 @@ impl FailoverAgent {
         self.ballots.retain(|witness, (_, received)| {
             settings.degradation.avoids_degraded
                 && settings.witnesses.contains(witness)
-                && ticks < *received + BALLOT_LIFE
+                && ticks < *received + BALLOT_TTL
         });
         let has_vote = |it: &&Ballot| it.provider.is_some() || !it.machines.is_empty();
         let mut ballots: Vec<_> = self.all_ballots().filter(has_vote).collect();
@@ -153,37 +153,37 @@ impl FailoverAgent {
         );
     }
 
-    /// Lets time pass in which no path has changed. A simulation calls this instead of ticking.
+    /// Skips ticks in which no path changes. A simulation calls this instead of [`Self::tick`].
     pub fn skip(&mut self, ticks: u64) {
         self.witness.skip(self.now(), ticks);
         self.skipped += ticks;
         for (_, peer) in &mut self.peers {
-            if ticks > ACTIVE && peer.quality.recent().gaps == 0.0 {
+            if ticks > ACTIVE_DURATION && peer.quality.recent().gaps == 0.0 {
                 peer.quality.long_term.gaps = 0.0;
             }
         }
     }
 
-    /// The ticks until its next decision if no path changes, such as the return of a machine that has recovered.
+    /// Returns the ticks until the next decision if no path changes, such as the return of a recovered machine.
     #[must_use]
     pub fn ticks_until_return(&self) -> Option<u64> {
         let now = self.now();
-        let relayed = self.peers.values().filter(|it| it.detour.is_some());
+        let relayed = self.peers.values().filter(|it| it.relay.is_some());
         let relays = relayed.map(|it| it.earliest_return());
         let out_of_service = self.peers.values().filter(|it| it.is_out_of_service);
-        let machines = out_of_service.map(|it| next_return(it.returned));
+        let machines = out_of_service.map(|it| next_return(it.returned_at));
         let deadlines = self.witness.deadlines(now).chain(relays).chain(machines);
         deadlines.filter(|it| *it > now).min().map(|it| it - now)
     }
 
-    /// Its measurements and decisions.
+    /// Returns the agent's measurements and decisions.
     #[must_use]
     pub fn status(&self) -> AgentStatus {
         let measured = self
             .settings
             .measures()
             .then(|| self.witness.status(&self.evidence()));
-        let silence = |machine| seconds(self.peers[&machine].path.silence().into());
+        let unreachable_for = |machine| seconds(self.peers[&machine].path.unreachable_for().into());
         AgentStatus {
             provider: self
                 .settings
@@ -191,7 +191,7 @@ impl FailoverAgent {
                 .map(str::to_owned),
             avoidance: self.avoidance.clone(),
             relays: self.relay_orders().into_iter().cloned().collect(),
-            lost: self.lost().map(|it| (it, silence(it))).collect(),
+            lost: self.lost().map(|it| (it, unreachable_for(it))).collect(),
             ..measured.unwrap_or_default()
         }
     }
@@ -208,7 +208,7 @@ mod tests {
         let mut agent = FailoverAgent::new(FailoverSettings {
             address: Ipv4Addr::new(10, 88, 0, 2),
             witnesses: vec![witness],
-            hubs: Vec::new(),
+            relay_nodes: Vec::new(),
             degradation: DegradationSettings::default(),
         });
         for (received, kept) in [(1_000, 1_000), (995, 1_000), (70, 70)] {
@@ -216,7 +216,7 @@ mod tests {
                 tick: Some(received),
                 ..Ballot::default()
             };
-            agent.ballot_received(witness, ballot);
+            agent.record_ballot(witness, ballot);
             assert_eq!(agent.ballots[&witness].0.tick, Some(kept));
         }
     }

@@ -1,4 +1,4 @@
-//! A witness's measurements at one moment, summed up for each provider.
+//! A witness's measurements at one moment, aggregated by provider.
 
 use crate::ballot::Symptom;
 use crate::quality::{PathQuality, Replies};
@@ -6,21 +6,21 @@ use crate::settings::FailoverSettings;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-/// A provider loses packets if at least this share of pings gets no reply, in at least this many gaps.
+/// A provider counts as losing packets if at least this share of pings gets no reply, in at least this many gaps.
 const PROVIDER_LOSS: f32 = 0.1;
 const PROVIDER_GAPS: f32 = 7.0;
 
 /// What a witness knows about another machine.
 pub(crate) struct MachineEvidence<'a> {
     pub(crate) quality: &'a PathQuality,
-    /// A majority of the witnesses gets no reply.
+    /// Whether a majority of the witnesses gets no reply.
     pub(crate) is_lost: bool,
-    /// This witness has had no reply for several seconds.
-    pub(crate) is_unreachable: bool,
-    /// Its agent polls ballots, and so follows relay orders.
+    /// Whether this witness has had no reply for several seconds.
+    pub(crate) is_long_unreachable: bool,
+    /// Whether its agent polls ballots, and so follows relay orders.
     pub(crate) polls: bool,
     /// The time at which it last returned to service.
-    pub(crate) returned: Option<u64>,
+    pub(crate) returned_at: Option<u64>,
 }
 
 pub(crate) struct Evidence<'a> {
@@ -28,7 +28,7 @@ pub(crate) struct Evidence<'a> {
     pub(crate) machines: BTreeMap<Ipv4Addr, MachineEvidence<'a>>,
     /// The number of ready pods on each node.
     pub(crate) ready_pods: &'a BTreeMap<Ipv4Addr, u32>,
-    /// In ticks.
+    /// The current time, in ticks.
     pub(crate) now: u64,
 }
 
@@ -47,7 +47,7 @@ impl<'a> Evidence<'a> {
         machines.filter_map(|it| self.machines.get(it))
     }
 
-    /// Whether a test holds for more than half of a provider's machines. It does not hold for the witness itself.
+    /// Whether `test` is true for more than half of a provider's machines. It counts as false for the witness itself.
     pub(super) fn most_at(
         &self,
         provider: &str,
@@ -66,7 +66,7 @@ impl<'a> Evidence<'a> {
     }
 
     pub(super) fn machine_symptom(&self, machine: &MachineEvidence<'_>) -> Option<Symptom> {
-        let flaps = machine.is_lost && self.now < crate::path::next_return(machine.returned);
+        let flaps = machine.is_lost && self.now < crate::path::next_return(machine.returned_at);
         machine
             .quality
             .symptom()
@@ -109,7 +109,11 @@ impl<'a> Evidence<'a> {
         for (node, pods) in self.ready_pods {
             if is_avoided(*node) {
                 avoided += pods;
-            } else if self.machines.get(node).is_some_and(|it| it.is_unreachable) {
+            } else if self
+                .machines
+                .get(node)
+                .is_some_and(|it| it.is_long_unreachable)
+            {
                 continue;
             }
             all += pods;

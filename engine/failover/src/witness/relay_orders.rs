@@ -1,20 +1,20 @@
 //! Relays around a degraded path between two providers.
 //!
-//! Both ends of a tunnel have to switch together, and their own measurements of loss would differ. So one witness
-//! decides for each pair of providers: the first one that is at either of them.
+//! Both ends of a tunnel must switch together, and their own measurements of loss would differ. So one witness decides
+//! for each pair of providers: the first witness that is located at either of them.
 
 use super::{Evidence, Witness};
 use crate::ballot::{Ballot, LinkHealth, RelayOrder, Symptom};
 use std::net::Ipv4Addr;
 
-/// The ticks from a symptom to its relay. All agents are polling often by then.
+/// How long a symptom must persist before a relay is ordered, in ticks. All agents are polling often by then.
 const CONFIRMATION: u64 = 20;
 
-/// This keeps ballots small.
+/// The limit keeps ballots small.
 const MAX_RELAY_NODES: usize = 4;
 
 impl Witness {
-    /// Starts and ends the relays that this witness decides. `others` has the ballots of the other witnesses.
+    /// Starts and stops the relays that this witness decides on. `others` has the other witnesses' ballots.
     pub(super) fn order_relays(&mut self, evidence: &Evidence<'_>, others: &[(Ipv4Addr, &Ballot)]) {
         let settings = evidence.settings;
         let repeated = others.iter().flat_map(|(_, it)| &it.relays);
@@ -84,11 +84,11 @@ impl Witness {
     }
 
     fn can_relay(&self, evidence: &Evidence<'_>, machine: Ipv4Addr) -> bool {
-        evidence.settings.hubs.contains(&machine)
+        evidence.settings.relay_nodes.contains(&machine)
             && evidence
                 .machines
                 .get(&machine)
-                .is_some_and(|it| !it.is_lost && !it.is_unreachable)
+                .is_some_and(|it| !it.is_lost && !it.is_long_unreachable)
             && !self.machines.is_active(&machine, evidence.now)
     }
 

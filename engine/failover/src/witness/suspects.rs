@@ -1,4 +1,4 @@
-//! The machines or providers that have had a symptom, until traffic may return to them. All times are ticks.
+//! Tracks machines or providers that have shown a symptom, until traffic may return to them. All times are in ticks.
 
 use crate::ballot::Symptom;
 use crate::path::{next_return, seconds};
@@ -6,11 +6,11 @@ use crate::status::Degradation;
 use std::borrow::Borrow;
 use std::collections::BTreeMap;
 
-/// A symptom has to be absent for this long before traffic returns.
+/// A symptom must be absent for this long before traffic returns.
 const RECOVERY: u64 = 600;
 
 /// A symptom counts as active for this long, because it can be absent from a measurement by chance.
-pub(crate) const ACTIVE: u64 = 100;
+pub(crate) const ACTIVE_DURATION: u64 = 100;
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Suspicion {
@@ -23,11 +23,11 @@ pub(super) struct Suspicion {
 
 impl Suspicion {
     pub(super) fn is_active(&self, now: u64) -> bool {
-        now < self.last_seen + ACTIVE
+        now < self.last_seen + ACTIVE_DURATION
     }
 
-    /// Whether the symptom is present, and appeared at least `ticks` ago. That gives a fault which affects all paths
-    /// the time to show on the other paths. Flapping needs no confirmation, because a majority has seen it.
+    /// Whether the symptom is present and appeared at least `ticks` ago. The delay lets a fault that affects all paths
+    /// appear on the other paths too. Flapping needs no confirmation, because a majority has already seen it.
     pub(super) fn is_confirmed(&self, now: u64, ticks: u64) -> bool {
         self.last_seen == now && (now >= self.since + ticks || self.symptom == Symptom::Flapping)
     }
@@ -52,7 +52,7 @@ impl<K> Default for Suspects<K> {
 }
 
 impl<K: Ord> Suspects<K> {
-    /// Records a symptom of something that last returned to service at `returned`.
+    /// Records a symptom of a machine or provider that last returned to service at `returned`.
     pub(super) fn record(&mut self, key: K, symptom: Symptom, now: u64, returned: Option<u64>) {
         let earlier = self.0.get(&key).filter(|it| it.is_active(now));
         let suspicion = Suspicion {
@@ -71,7 +71,7 @@ impl<K: Ord> Suspects<K> {
         self.0.get(key).is_some_and(|it| it.is_active(now))
     }
 
-    /// Time has passed in which every active symptom has continued.
+    /// Skips `ticks` during which every active symptom has persisted.
     pub(super) fn prolong(&mut self, now: u64, ticks: u64) {
         for suspicion in self.0.values_mut().filter(|it| it.is_active(now)) {
             suspicion.last_seen += ticks;

@@ -11,29 +11,29 @@ use serde_json::Value;
 pub(crate) struct Filtered {
     pub(crate) json: Vec<u8>,
     pub(crate) unknown: Vec<UnknownField>,
-    /// What is assumed about the fields that were left out.
+    /// The assumptions about the fields that were left out.
     pub(crate) assumptions: Vec<&'static str>,
-    /// The fields that configure containers, each as an object of its own. They are never saved.
+    /// The fields that configure containers, each as a separate object. They are never saved.
     pub(crate) settings: Vec<u8>,
 }
 
 /// A field that makes a verdict unknown.
 pub(crate) struct UnknownField {
-    /// `spec.containers.resources.claims`.
+    /// The field's path, such as `spec.containers.resources.claims`.
     pub(crate) path: String,
-    /// None if the table does not list it.
+    /// `None` if the table does not list the field.
     message: Option<&'static str>,
 }
 
 impl UnknownField {
-    /// What it says about a pod that depends on an object of this kind.
+    /// The unknown rule that this field causes for a pod that depends on an object of this kind.
     pub(crate) fn rule(&self, kind: &str) -> String {
         let unlisted = || format!("its {kind} has the unknown field `{}`", self.path);
         self.message.map_or_else(unlisted, str::to_owned)
     }
 }
 
-/// Filters an object by a type of the table.
+/// Filters an object, using the table's section for `type_name`.
 pub(crate) fn filter(raw: &RawObject<'_>, type_name: &str) -> Result<Filtered, ReadError> {
     let section = FIELDS.section(type_name);
     let section = section.expect("the table has every modeled kind");
@@ -52,7 +52,7 @@ pub(crate) fn filter(raw: &RawObject<'_>, type_name: &str) -> Result<Filtered, R
     }
 }
 
-/// Charts print empty values for what they do not use.
+/// Helm charts render empty values for the fields that they do not use.
 fn is_empty(value: &[u8]) -> bool {
     matches!(value, b"[]" | b"{}" | b"\"\"")
 }
@@ -65,7 +65,7 @@ struct Filter<'a> {
 }
 
 impl<'a> Filter<'a> {
-    /// Copies an object whose opening brace is written.
+    /// Copies an object whose opening brace has already been written.
     fn fields(&mut self, section: &Section) -> Option<()> {
         let mut has_more = self.cursor.open(b'{', b'}')?;
         while has_more {
@@ -133,7 +133,7 @@ impl<'a> Filter<'a> {
         Some(())
     }
 
-    /// A value that is not an object is left to the reader, which names the mistake.
+    /// Copies a value that is not an object unchanged, so that the decoder reports the error.
     fn object(&mut self, section: &Section) -> Option<()> {
         if self.cursor.peek()? != b'{' {
             self.out.json.extend_from_slice(self.cursor.value()?);

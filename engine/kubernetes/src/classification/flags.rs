@@ -1,8 +1,8 @@
-//! The few flags of a command line that change how Kubernetes reacts to a failure.
+//! The few command-line flags that change how Kubernetes reacts to a failure.
 
 use quorate_rules::Timers;
 
-/// Those besides the timers. The last two belong to the Cluster Autoscaler.
+/// The modeled flags other than the timers. The last two belong to the Cluster Autoscaler.
 const OTHERS: [&str; 5] = [
     "disable-force-detach-on-timeout",
     "kube-api-burst",
@@ -35,7 +35,7 @@ pub(super) fn modeled(json: &[u8]) -> Vec<String> {
     flags
 }
 
-/// `MIN:MAX:NAME`. Other programs use `--nodes` for addresses, which can contain passwords.
+/// Whether a value is `MIN:MAX:NAME`. Other programs use `--nodes` for addresses, which can contain passwords.
 fn is_node_group(value: &str) -> bool {
     let sizes = value.split(':').take(2);
     sizes.filter(|it| it.parse::<u32>().is_ok()).count() == 2

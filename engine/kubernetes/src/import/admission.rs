@@ -1,6 +1,6 @@
-//! What can keep a new pod from being created: webhooks, ResourceQuotas and the manifest's Pod Security Standard.
+//! Obstacles to creating a pod: webhooks, ResourceQuotas and the manifest's Pod Security Standard.
 
-use super::found::{ImportFindings, warning};
+use super::findings::{ImportFindings, warning};
 use super::source::ImportSource;
 use super::unknown::not_understood;
 use crate::objects::Objects;
@@ -22,7 +22,7 @@ impl<'a> ClusterWebhook<'a> {
         let resolved = closed.filter_map(|webhook| {
             let name = webhook.service.as_ref()?;
             let selector = match objects.services.get(name) {
-                // A Service without a selector leads out of the cluster.
+                // A Service without a selector points outside the cluster.
                 Some(service) => Some(service.selector.as_ref()?),
                 None => None,
             };
@@ -43,7 +43,7 @@ impl<'a> ClusterWebhook<'a> {
         })
     }
 
-    /// The dependency, if this controller is known to create no pod while the webhook is down.
+    /// The dependency on this webhook, if the controller is known to create no pods while the webhook is down.
     pub(super) fn of_source(
         &self,
         objects: &Objects,
@@ -56,7 +56,7 @@ impl<'a> ClusterWebhook<'a> {
         })
     }
 
-    /// Names the webhook if some of its effects are not simulated.
+    /// Reports the webhook if some of its effects are not simulated.
     pub(super) fn validate(
         &self,
         manifest: &Manifest,
@@ -64,21 +64,21 @@ impl<'a> ClusterWebhook<'a> {
         found: &mut ImportFindings<'_>,
     ) {
         let running = sources.iter().filter(|it| it.is_running());
-        let answers: Vec<_> = running.map(|it| self.blocks(found.objects, it)).collect();
+        let blocked: Vec<_> = running.map(|it| self.blocks(found.objects, it)).collect();
         let has_entries = manifest.spec.workloads.iter().any(|it| it.object.is_none());
         let accept = "check this by hand, and accept it in the baseline of `quorate chaos`";
         let (why, fix) = if self.webhook.scope.admits_nodes {
             ("it also admits changes of nodes", accept)
-        } else if !has_entries && answers.iter().all(|it| *it == Some(false)) {
+        } else if !has_entries && blocked.iter().all(|it| *it == Some(false)) {
             return;
         } else if self.backends.is_empty() {
             (
                 "no workload in the files serves it",
                 "add its Service and its workload to the files",
             )
-        } else if answers.contains(&None) && self.webhook.scope.has_conditions {
+        } else if blocked.contains(&None) && self.webhook.scope.has_conditions {
             ("it has `matchConditions`", accept)
-        } else if answers.contains(&None) {
+        } else if blocked.contains(&None) {
             (
                 "it selects namespaces whose labels are unknown",
                 "add the Namespace objects to the files",
@@ -95,7 +95,7 @@ impl<'a> ClusterWebhook<'a> {
         let message = format!(
             "an outage of the webhook {name} may block more pods than are simulated: {why}"
         );
-        found.doubt(
+        found.add_unknown(
             format!("webhook/{name}"),
             self.webhook.line,
             not_understood(message, fix),
@@ -103,7 +103,7 @@ impl<'a> ClusterWebhook<'a> {
     }
 }
 
-/// Names the ResourceQuotas that do not admit all pods of their namespace.
+/// Reports the ResourceQuotas that do not admit all pods of their namespace.
 pub(super) fn quotas(manifest: &Manifest, found: &mut ImportFindings<'_>) {
     let objects = found.objects;
     for (name, quota) in &objects.quotas {
@@ -129,7 +129,7 @@ pub(super) fn quotas(manifest: &Manifest, found: &mut ImportFindings<'_>) {
                 "the workloads request more {resource} than the ResourceQuota {name} allows, so it may reject pods"
             );
             let finding = not_understood(message, "raise the quota, or lower the requests");
-            found.doubt(format!("quota/{name}"), quota.line, finding);
+            found.add_unknown(format!("quota/{name}"), quota.line, finding);
         }
     }
 }
@@ -157,7 +157,7 @@ pub(super) fn pod_security(
         let finding = warning("pod-security-violated", message)
             .why("existing pods keep running, but no pod can be created or replaced")
             .fix(format!("add `{namespace}` to kubernetes.apiServer.podSecurity.exemptNamespaces, or change the pod template"));
-        found.doubt(
+        found.add_unknown(
             format!("pod-security/{title}"),
             source.controller.line,
             finding,

@@ -1,6 +1,6 @@
-//! PodDisruptionBudgets with all their pods, and what else holds up a drain.
+//! PodDisruptionBudgets with all their pods, and other obstacles to a drain.
 
-use super::found::{ImportFindings, warning};
+use super::findings::{ImportFindings, warning};
 use super::source::ImportSource;
 use super::unknown::not_understood;
 use crate::metadata::Name;
@@ -15,12 +15,12 @@ use quorate_model::call::DRAIN_TIMEOUT;
 pub(super) struct SourceBudget<'a> {
     name: &'a Name,
     budget: &'a PodDisruptionBudget,
-    /// It selects the pods of other controllers, too.
+    /// Whether it also selects the pods of other controllers.
     is_shared: bool,
-    /// It has to be met in a failure, too, and not only in a drain.
+    /// Whether it must also be met during a failure, and not only during a drain.
     pub(super) is_required: bool,
-    /// The pods of this controller that have to stay while all others are healthy.
-    pub(super) kept: u32,
+    /// The number of this controller's pods that must stay available while all other selected pods are healthy.
+    pub(super) min_available: u32,
 }
 
 impl<'a> SourceBudget<'a> {
@@ -48,13 +48,17 @@ impl<'a> SourceBudget<'a> {
                 .collect();
             let pods: usize = members.map(|it| it.replicas as usize).sum();
             let others = pods - source.replicas as usize;
-            let kept = budget.rule.needed_of(pods).min(pods).saturating_sub(others);
+            let min_available = budget
+                .rule
+                .desired_healthy(pods)
+                .min(pods)
+                .saturating_sub(others);
             Self {
                 name,
                 budget,
                 is_required: is_requirement(budget, &declared, false),
                 is_shared: others > 0,
-                kept: kept as u32,
+                min_available: min_available as u32,
             }
         });
         own.collect()
@@ -69,7 +73,7 @@ impl<'a> SourceBudget<'a> {
     }
 }
 
-/// The simulation requires pods of each workload, so it cannot require a sum over several.
+/// Reports a required budget that several workloads share. The simulation can only require pods per workload.
 pub(super) fn shared_requirement(
     source: &ImportSource<'_>,
     sources: &[ImportSource<'_>],
@@ -85,7 +89,7 @@ pub(super) fn shared_requirement(
             message,
             "replace `quorate.dev/budget` with `quorate.dev/needs`",
         );
-        found.doubt(
+        found.add_unknown(
             format!("shared-budget/{}", source.title()),
             it.budget.line,
             finding,
@@ -107,7 +111,7 @@ pub(super) fn grace_period(source: &ImportSource<'_>, found: &mut ImportFindings
     let finding = warning("grace-exceeds-drain", message)
         .why("an upgrade or a replacement of the node fails if a pod uses that time, which simulated pods do not")
         .fix(format!("set terminationGracePeriodSeconds to less than {}", limit.as_secs()));
-    found.doubt(
+    found.add_unknown(
         format!("grace-period/{title}"),
         source.controller.line,
         finding,

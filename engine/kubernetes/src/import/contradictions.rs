@@ -1,6 +1,6 @@
-//! What an entry of `workloads` says differently than its object.
+//! Finds the fields of a `workloads` entry that contradict its object.
 
-use super::found::entry_path;
+use super::findings::entry_path;
 use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::{DataSet, Resources, Spread, WhenUnsatisfiable, Workload};
 use quorate_manifest::text::count_text;
@@ -9,7 +9,7 @@ use quorate_manifest::time::Span;
 /// A field of an entry, and what its object has instead, as in `has 1 replica`.
 type Contradiction = (&'static str, String);
 
-/// A warning for each field of the entry at this index that `merged` did not take from it.
+/// A warning for each field of the entry at index `at` that `merged` did not take from the entry.
 pub(super) fn findings(entry: &Workload, at: usize, merged: &Workload) -> Vec<Finding> {
     let Some(object) = &merged.object else {
         return Vec::new();
@@ -17,8 +17,8 @@ pub(super) fn findings(entry: &Workload, at: usize, merged: &Workload) -> Vec<Fi
     let data = entry.data.zip(merged.data);
     let of_data = data
         .into_iter()
-        .flat_map(|(said, real)| of_data(said, real));
-    let all = of_pods(entry, merged).into_iter().chain(of_data);
+        .flat_map(|(declared, actual)| data_contradictions(declared, actual));
+    let all = pod_contradictions(entry, merged).into_iter().chain(of_data);
     let findings = all.map(|(field, instead)| {
         let path = field
             .split('.')
@@ -34,25 +34,25 @@ pub(super) fn findings(entry: &Workload, at: usize, merged: &Workload) -> Vec<Fi
     findings.collect()
 }
 
-fn found<const N: usize>(all: [(&'static str, bool, String); N]) -> Vec<Contradiction> {
+fn differing_fields<const N: usize>(all: [(&'static str, bool, String); N]) -> Vec<Contradiction> {
     let differing = all.into_iter().filter(|(_, differs, _)| *differs);
     differing
         .map(|(field, _, instead)| (field, instead))
         .collect()
 }
 
-fn of_pods(entry: &Workload, merged: &Workload) -> Vec<Contradiction> {
+fn pod_contradictions(entry: &Workload, merged: &Workload) -> Vec<Contradiction> {
     let Some(pod) = merged.object.as_ref().map(|it| &it.pod) else {
         return Vec::new();
     };
     let Resources { cpu, memory } = merged.requests;
     let mut extended = entry.extended_resources.iter();
     let is_strict = |it: Spread| it.when_unsatisfiable == WhenUnsatisfiable::DoNotSchedule;
-    let is_as_wide = |said: Spread| {
-        let mut real = merged.spread.into_iter();
-        real.any(|it| it.across >= said.across && (is_strict(it) || !is_strict(said)))
+    let is_as_wide = |declared: Spread| {
+        let mut actual = merged.spread.into_iter();
+        actual.any(|it| it.across >= declared.across && (is_strict(it) || !is_strict(declared)))
     };
-    found([
+    differing_fields([
         (
             "replicas",
             ![1, merged.replicas].contains(&entry.replicas),
@@ -101,45 +101,45 @@ fn of_pods(entry: &Workload, merged: &Workload) -> Vec<Contradiction> {
     ])
 }
 
-fn of_data(said: DataSet, real: DataSet) -> Vec<Contradiction> {
-    let mut all = found([
+fn data_contradictions(declared: DataSet, actual: DataSet) -> Vec<Contradiction> {
+    let mut all = differing_fields([
         (
             "data.size",
-            ![0, real.size.0].contains(&said.size.0),
-            format!("has {} for each pod", real.size),
+            ![0, actual.size.0].contains(&declared.size.0),
+            format!("has {} for each pod", actual.size),
         ),
         (
             "data.local",
-            said.local && !real.local,
+            declared.local && !actual.local,
             "does not name the StorageClass of `localStorage`".to_owned(),
         ),
         (
             "data.replication",
-            said.replication.is_some() && real.replication.is_none(),
+            declared.replication.is_some() && actual.replication.is_none(),
             "has no standby".to_owned(),
         ),
     ]);
-    if let Some((said, real)) = said.replication.zip(real.replication) {
-        let mode = match real.lag.0 {
+    if let Some((declared, actual)) = declared.replication.zip(actual.replication) {
+        let mode = match actual.lag.0 {
             Span::ZERO => "synchronously",
             _ => "asynchronously",
         };
-        let lacks_label = said.fast_failover && !real.fast_failover;
-        all.extend(found([
+        let is_label_missing = declared.fast_failover && !actual.fast_failover;
+        all.extend(differing_fields([
             (
                 "data.replication.lag",
-                said.lag != real.lag,
+                declared.lag != actual.lag,
                 format!("replicates {mode}"),
             ),
             (
                 "data.replication.fastFailover",
-                lacks_label,
+                is_label_missing,
                 "does not give its pods that label".to_owned(),
             ),
             (
                 "data.replication.failover",
-                !lacks_label && said.failover != real.failover,
-                format!("delays a failover by {}", real.failover),
+                !is_label_missing && declared.failover != actual.failover,
+                format!("delays a failover by {}", actual.failover),
             ),
         ]));
     }

@@ -1,6 +1,6 @@
-//! DaemonSets: they take their part of every node, and can be workloads that others need.
+//! DaemonSets reserve resources on every node, and can be workloads that other workloads depend on.
 
-use super::found::ImportFindings;
+use super::findings::ImportFindings;
 use super::source::ImportSource;
 use super::unknown::not_understood;
 use quorate_manifest::manifest::{Manifest, Resources, Role, Workload};
@@ -14,14 +14,14 @@ use std::sync::Arc;
 /// Where a DaemonSet has pods.
 #[derive(Default)]
 pub(super) struct Coverage {
-    /// It has pods, but not in every worker pool.
+    /// The DaemonSet has pods, but not in every worker pool.
     pub(super) is_confined: bool,
-    /// It is limited to pools that have no node until they grow.
+    /// The DaemonSet is limited to pools that have no nodes until they scale up.
     pub(super) waits_for_nodes: bool,
 }
 
-/// Makes a DaemonSet a workload with one pod on each of its nodes, when pools have their least size.
-/// These pods request nothing, because every node has set their part aside, and no pool grows for them.
+/// Turns a DaemonSet into a workload with one pod on each of its nodes, with all pools at their minimum size. These
+/// pods request nothing, because every node already reserves their resources. No pool scales up for them.
 pub(super) fn one_pod_on_each_node(manifest: &Manifest, workload: &mut Workload) -> Coverage {
     let Some(object) = workload.object.as_mut().map(Arc::make_mut) else {
         return Coverage::default();
@@ -53,8 +53,8 @@ pub(super) fn one_pod_on_each_node(manifest: &Manifest, workload: &mut Workload)
         }
     }
     let pod = Arc::make_mut(&mut object.pod);
-    // These decide whether a taint that a later manifest adds evicts its pods.
-    let lasting = pod.tolerations.iter().filter(|it| {
+    // These tolerations decide whether the pods are evicted by a taint that a later manifest adds.
+    let persistent = pod.tolerations.iter().filter(|it| {
         let is_of_condition = it
             .key
             .iter()
@@ -64,7 +64,7 @@ pub(super) fn one_pod_on_each_node(manifest: &Manifest, workload: &mut Workload)
                 .effect
                 .is_none_or(|effect| effect == TaintEffect::NoExecute)
     });
-    tolerations.extend(lasting.map(|it| Toleration {
+    tolerations.extend(persistent.map(|it| Toleration {
         effect: Some(TaintEffect::NoExecute),
         ..it.clone()
     }));
@@ -84,13 +84,13 @@ pub(super) fn one_pod_on_each_node(manifest: &Manifest, workload: &mut Workload)
     }
 }
 
-/// Names a DaemonSet that takes traffic, but has no pod to evaluate.
-pub(super) fn without_nodes(source: &ImportSource<'_>, found: &mut ImportFindings<'_>) {
+/// Reports a DaemonSet that receives traffic, but has no pod to evaluate.
+pub(super) fn report_no_nodes(source: &ImportSource<'_>, found: &mut ImportFindings<'_>) {
     let title = source.title();
     let message =
         format!("the {title} runs only in node pools with `min: 0`, so it is not evaluated");
     let fix = "set `autoscale.min` of one of these node pools to at least 1";
-    found.doubt(
+    found.add_unknown(
         format!("nodes/{title}"),
         source.controller.line,
         not_understood(message, fix),

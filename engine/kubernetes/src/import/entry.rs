@@ -1,43 +1,43 @@
-//! An entry of `workloads` with the name of an object: it adds what the object does not say.
+//! A `workloads` entry with the name of an object, which adds what the object does not specify.
 
 use super::contradictions;
-use super::found::entry_path;
+use super::findings::entry_path;
 use super::source::ImportSource;
 use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::{DataSet, Resources, Workload};
 
-/// Replaces an entry by the workload of its object, with what the entry adds.
+/// Replaces an entry with the workload of its object, extended by the entry's fields.
 pub(super) fn add_to(
     entry: &mut Workload,
-    read: Workload,
+    imported: Workload,
     source: &ImportSource<'_>,
-    found: &mut Vec<Finding>,
+    findings: &mut Vec<Finding>,
 ) {
     let Some(at) = source.entry else {
         return;
     };
-    // Entries used to be the only description of a Cluster of CloudNativePG, so they may repeat it.
+    // An entry used to be the only way to describe a CloudNativePG Cluster, so it may repeat the object's fields.
     let repeated = if source.is_postgres() {
         Vec::new()
     } else {
-        repeated_fields(entry, at, &read, source)
+        repeated_fields(entry, at, &imported, source)
     };
-    let merged = merged(entry, read, source.is_postgres());
+    let merged = merge(entry, imported, source.is_postgres());
     if repeated.is_empty() {
-        found.extend(contradictions::findings(entry, at, &merged))
+        findings.extend(contradictions::findings(entry, at, &merged))
     } else {
-        found.extend(repeated)
+        findings.extend(repeated)
     }
     *entry = merged;
 }
 
-/// `knows_replication`: the object shows how it replicates, and `read` has all of the entry that agrees with that.
-fn merged(entry: &Workload, read: Workload, knows_replication: bool) -> Workload {
-    let (replication, operator, least) = if knows_replication {
+/// With `knows_replication`, the object defines its replication, and `imported` has the entry's compatible values.
+fn merge(entry: &Workload, imported: Workload, knows_replication: bool) -> Workload {
+    let (replication, operator, minimum) = if knows_replication {
         (
-            read.data.and_then(|it| it.replication),
-            read.operator.clone(),
-            read.needed_pods(&[]),
+            imported.data.and_then(|it| it.replication),
+            imported.operator.clone(),
+            imported.needed_pods(&[]),
         )
     } else {
         (
@@ -46,9 +46,11 @@ fn merged(entry: &Workload, read: Workload, knows_replication: bool) -> Workload
             0,
         )
     };
-    let min_available = entry.min_available.filter(|it| least <= 1 || *it >= least);
+    let min_available = entry
+        .min_available
+        .filter(|it| minimum <= 1 || *it >= minimum);
     Workload {
-        data: read.data.map(|own| DataSet {
+        data: imported.data.map(|own| DataSet {
             size: own.size,
             local: own.local,
             replication,
@@ -57,23 +59,23 @@ fn merged(entry: &Workload, read: Workload, knows_replication: bool) -> Workload
         traffic: entry.traffic.clone(),
         needs: entry.needs.clone(),
         operator,
-        min_available: min_available.or(read.min_available),
+        min_available: min_available.or(imported.min_available),
         call_size: entry.call_size,
         growth: entry.growth,
-        ..read
+        ..imported
     }
 }
 
 fn repeated_fields(
     entry: &Workload,
     at: usize,
-    read: &Workload,
+    imported: &Workload,
     source: &ImportSource<'_>,
 ) -> Vec<Finding> {
-    let Some(object) = &read.object else {
+    let Some(object) = &imported.object else {
         return Vec::new();
     };
-    let said = [
+    let fields = [
         (
             "replicas",
             entry.replicas != 1 && !source.leaves_replicas_open(),
@@ -87,11 +89,11 @@ fn repeated_fields(
         ("spread", entry.spread.is_some()),
         (
             "data",
-            entry.data.is_some() && read.data.is_none() && object.unknown_rule.is_none(),
+            entry.data.is_some() && imported.data.is_none() && object.unknown_rule.is_none(),
         ),
     ];
-    let said = said.into_iter().filter(|(_, is_said)| *is_said);
-    let findings = said.map(|(field, _)| {
+    let fields = fields.into_iter().filter(|(_, is_set)| *is_set);
+    let findings = fields.map(|(field, _)| {
         let message = format!(
             "`{field}` of `{}` is already defined by its object ({object})",
             entry.name

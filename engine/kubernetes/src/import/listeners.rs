@@ -1,6 +1,6 @@
 //! Compares the ports of Services with the listeners of the manifest's load balancers.
 
-use super::found::{ImportFindings, warning};
+use super::findings::{ImportFindings, warning};
 use super::services::is_backend;
 use super::source::ImportSource;
 use crate::metadata::Name;
@@ -12,14 +12,14 @@ const CLASS_PREFIX: &str = "quorate.dev/";
 
 struct IngressListener<'a> {
     balancer: &'a str,
-    role: &'a LbRole,
-    /// The Service that gets its port.
+    spec: &'a LbRole,
+    /// The Service that gets the listener's port.
     owner: Option<&'a Name>,
 }
 
 impl IngressListener<'_> {
     fn protocol(&self) -> Protocol {
-        if self.role.protocol.is_tcp() {
+        if self.spec.protocol.is_tcp() {
             Protocol::Tcp
         } else {
             Protocol::Udp
@@ -27,21 +27,21 @@ impl IngressListener<'_> {
     }
 
     fn target(&self) -> u16 {
-        self.role.target_port.unwrap_or(self.role.port)
+        self.spec.target_port.unwrap_or(self.spec.port)
     }
 
     fn forwards_to(&self, port: &ServicePort) -> bool {
-        !self.role.service
+        !self.spec.service
             && port.node_port == Some(self.target())
             && port.protocol == self.protocol()
     }
 
     fn offers(&self, name: &Name, service: &Service, port: &ServicePort) -> bool {
         let class = service.load_balancer_class.as_deref();
-        self.role.service
-            && (self.role.port, self.protocol()) == (port.port, port.protocol)
+        self.spec.service
+            && (self.spec.port, self.protocol()) == (port.port, port.protocol)
             && self
-                .role
+                .spec
                 .reserved_for
                 .as_ref()
                 .is_none_or(|it| *it == name.to_string())
@@ -57,18 +57,18 @@ pub(super) fn validate(
     let objects = found.objects;
     let mut listeners = Vec::new();
     for balancer in &manifest.spec.load_balancers {
-        let roles = balancer
-            .roles
+        let specs = balancer
+            .listeners
             .iter()
             .filter(|it| it.kind == LbKind::Ingress);
-        listeners.extend(roles.map(|role| IngressListener {
+        listeners.extend(specs.map(|spec| IngressListener {
             balancer: &balancer.name,
-            role,
+            spec,
             owner: None,
         }));
     }
-    // Listeners and Services that have no choice are assigned first.
-    listeners.sort_by_key(|it| it.role.reserved_for.is_none());
+    // Listeners and Services that are restricted to one counterpart are assigned first.
+    listeners.sort_by_key(|it| it.spec.reserved_for.is_none());
     let mut services: Vec<_> = objects.services.iter().collect();
     services.sort_by_key(|(_, it)| it.load_balancer_class.is_none());
     for (name, service) in services {
@@ -80,7 +80,7 @@ pub(super) fn validate(
         }
     }
     for listener in &listeners {
-        backend(manifest, listener, sources, found);
+        check_backend(manifest, listener, sources, found);
     }
 }
 
@@ -108,7 +108,7 @@ fn claim_ports<'a>(
                 let finding = warning("service-without-listener", message)
                     .why("only the Service that is created first gets the port")
                     .fix("change the port or the type of one of them");
-                found.at(service.line, finding);
+                found.add(service.line, finding);
             }
             Some(free) => *free = Some(name),
             None if is_forwarded => {}
@@ -123,12 +123,12 @@ fn claim_ports<'a>(
         let finding = warning("service-without-listener", message)
             .why("a Service of type LoadBalancer gets no address for a port that the manifest does not open")
             .fix("add a listener with that port and `service: true`, or change the type of the Service");
-        found.at(service.line, finding);
+        found.add(service.line, finding);
     }
 }
 
-/// A workload that is not exposed outside the cluster may be behind an ingress controller that is not in the files.
-fn backend(
+/// Skips workloads that are not exposed: they may be behind an ingress controller that is not in the files.
+fn check_backend(
     manifest: &Manifest,
     listener: &IngressListener<'_>,
     sources: &[ImportSource<'_>],
@@ -141,11 +141,11 @@ fn backend(
         .flat_map(|it| &it.controller.pod.template.host_ports);
     if listener.owner.is_some()
         || ports.any(|it| listener.forwards_to(it))
-        || (!listener.role.service && host_ports.any(|it| it.port == target))
+        || (!listener.spec.service && host_ports.any(|it| it.port == target))
     {
         return;
     }
-    let through = format!("{}/{}", listener.balancer, listener.role.name);
+    let through = format!("{}/{}", listener.balancer, listener.spec.name);
     let exposed = sources.iter().find(|source| {
         let traffic = source
             .entry
@@ -158,11 +158,11 @@ fn backend(
                 || open.any(|(name, it)| is_backend(source, name, it)))
     });
     let Some(source) = exposed else { return };
-    let (gap, fix) = if listener.role.service {
+    let (gap, fix) = if listener.spec.service {
         (
             format!(
                 "no Service in the files gets its port {}",
-                listener.role.port
+                listener.spec.port
             ),
             "request that port in a Service of type LoadBalancer",
         )
@@ -176,7 +176,7 @@ fn backend(
         "`{}` receives traffic through `{through}`, but {gap}",
         source.workload
     );
-    found.doubt(
+    found.add_unknown(
         format!("listener/{through}"),
         source.controller.line,
         warning("listener-without-backend", message).fix(fix),

@@ -1,6 +1,6 @@
-//! How many pods a workload needs, by annotations and the table of known software.
+//! How many pods a workload needs, according to its annotations and the table of known software.
 
-use super::found::{ImportFindings, sources_path};
+use super::findings::{ImportFindings, sources_path};
 use super::source::ImportSource;
 use super::unknown::not_understood;
 use crate::software::{Declared, Needed, is_stateful, traits};
@@ -9,7 +9,7 @@ use quorate_manifest::manifest::{Manifest, PodsNeeded, Resilience, Workload};
 use quorate_manifest::units::Duration;
 use quorate_rules::Timers;
 
-/// None if the usual rule for workloads applies.
+/// Returns `None` if the default rule for workloads applies.
 pub(super) fn pods(
     source: &ImportSource<'_>,
     declared: &Declared,
@@ -27,7 +27,7 @@ pub(super) fn pods(
     })
 }
 
-/// Says which workloads are only assumed to need more than half of their pods.
+/// Reports the workloads that are only assumed to need more than half of their pods.
 pub(super) fn assumption(manifest: &Manifest, sources: &[ImportSource<'_>]) -> Option<Finding> {
     let assumed = sources.iter().filter(|source| {
         let declared = traits(source.kind, source.controller);
@@ -46,7 +46,7 @@ pub(super) fn assumption(manifest: &Manifest, sources: &[ImportSource<'_>]) -> O
     Some(Finding::note("majority-assumed", &sources_path(), message).fix(fix))
 }
 
-/// Names the times that the simulation does not use, if they could change the verdict.
+/// Reports the durations that the simulation does not use, if they could change the verdict.
 pub(super) fn validate_times(
     manifest: &Manifest,
     source: &ImportSource<'_>,
@@ -69,23 +69,23 @@ pub(super) fn validate_times(
         );
         let fix = "set `resilience.rto` to the same time, or test the workload in a scenario";
         found
-            .doubt(format!("rto/{title}"), line, not_understood(message, fix))
+            .add_unknown(format!("rto/{title}"), line, not_understood(message, fix))
             .affects_verdict = own < rto;
     }
-    let noticed = spec
+    let detection = spec
         .kubernetes
         .as_ref()
         .map(Timers::of)
         .unwrap_or_default()
-        .noticed();
-    let slow = declared.failover.filter(|it| *it + noticed > rto);
+        .detection_time();
+    let slow = declared.failover.filter(|it| *it + detection > rto);
     if let Some(failover) = slow.filter(|_| workload.replicas > 1 && !workload.is_database()) {
         let message = format!(
             "the {title} needs {} for a failover, which may exceed the RTO and is not simulated",
             Duration(failover)
         );
         let fix = "set `data.replication` in its entry in `workloads`, or raise `resilience.rto`";
-        found.doubt(
+        found.add_unknown(
             format!("failover/{title}"),
             line,
             not_understood(message, fix),

@@ -1,4 +1,4 @@
-//! A Cluster of CloudNativePG as a database: how it replicates, how soon it fails over, and how many pods it needs.
+//! Models a CloudNativePG Cluster as a database: its replication, its failover time, and how many pods it needs.
 
 mod reading;
 mod spec;
@@ -17,10 +17,10 @@ use spec::{ClusterSpec, Commit};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The lag of asynchronous standbys, unless the manifest has one. No object shows it.
+/// The lag of asynchronous standbys, unless the manifest specifies it. No object shows the lag.
 const ASSUMED_LAG: Span = Span::from_secs(1);
-/// With fast failover: until the witnesses mark a lost primary as not ready, and from then until writes work again.
-const FAST_NOTICE: Span = Span::from_secs(3);
+/// With fast failover: the time until the witnesses mark a lost primary as not ready, and then until writes resume.
+const FAST_DETECTION: Span = Span::from_secs(3);
 const FAST_PROMOTION: Span = Span::from_secs(14);
 
 /// The specs of the Clusters in the files.
@@ -28,7 +28,7 @@ const FAST_PROMOTION: Span = Span::from_secs(14);
 pub(super) struct PostgresClusters(BTreeMap<Name, ClusterSpec>);
 
 impl PostgresClusters {
-    /// Adds what a Cluster says beyond its pods and claims. Leaves the workloads of other sources as they are.
+    /// Adds a Cluster's settings other than its pods and claims. Does not change the workloads of other sources.
     pub(super) fn complete(
         &self,
         workload: &mut Workload,
@@ -68,7 +68,7 @@ impl PostgresClusters {
     }
 }
 
-/// The workload of CloudNativePG's operator, if the files have it.
+/// The workload of CloudNativePG's operator, if it is in the files.
 fn operator_of(source: &ImportSource<'_>, sources: &[ImportSource<'_>]) -> Option<String> {
     let software = recognize(Some(source.kind), &source.controller.pod).next()?;
     let mut deployments = sources
@@ -78,7 +78,7 @@ fn operator_of(source: &ImportSource<'_>, sources: &[ImportSource<'_>]) -> Optio
     operator.map(|it| it.workload.clone())
 }
 
-/// Takes from `described` only the times that the object leaves open.
+/// Takes from `described` only the durations that the object does not determine.
 fn replication(
     manifest: &Manifest,
     source: &ImportSource<'_>,
@@ -92,7 +92,7 @@ fn replication(
     let delay = Span::from_secs(spec.failover_delay.into());
     let failover = match described.filter(|_| has_label || !claims_label) {
         Some(described) => described.failover.0.max(delay),
-        None => usual_failover(manifest, source, has_label, has_operator) + delay,
+        None => default_failover(manifest, source, has_label, has_operator) + delay,
     };
     let lag = described.map(|it| it.lag.0).filter(|it| *it > Span::ZERO);
     Replication {
@@ -106,8 +106,8 @@ fn replication(
     }
 }
 
-/// With an operator, the simulation adds the time until the primary is not ready. Without one, this time includes it.
-fn usual_failover(
+/// Includes the time to detect a lost primary only without an operator. With one, the simulation adds that time.
+fn default_failover(
     manifest: &Manifest,
     source: &ImportSource<'_>,
     has_label: bool,
@@ -127,12 +127,12 @@ fn usual_failover(
     let timers = manifest.spec.kubernetes.as_ref().map(Timers::of);
     match (has_operator, is_fast) {
         (true, _) => promotion,
-        (false, true) => FAST_NOTICE + promotion,
-        (false, false) => timers.unwrap_or_default().noticed() + promotion,
+        (false, true) => FAST_DETECTION + promotion,
+        (false, false) => timers.unwrap_or_default().detection_time() + promotion,
     }
 }
 
-/// The effect of the operator's budgets: one instance goes at a time, and a primary only after a switchover.
+/// The effect of the operator's budgets: one instance is evicted at a time, and a primary only after a switchover.
 fn budget(name: &Name, instances: u32) -> WorkloadBudget {
     let (name, rule) = match instances {
         0 | 1 => (

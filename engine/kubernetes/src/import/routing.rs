@@ -54,7 +54,7 @@ fn with_policy(service: &Service, is_local: bool) -> Option<ServiceRouting> {
     }
 }
 
-/// If several Services differ, no traffic is assumed to stay local.
+/// The routing that all Services share. If they differ, no traffic is assumed to stay local.
 fn common(mut all: impl Iterator<Item = Option<ServiceRouting>>) -> Option<ServiceRouting> {
     let first = all.next()?;
     if all.all(|other| other == first) {

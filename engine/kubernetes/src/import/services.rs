@@ -1,6 +1,6 @@
 //! The workloads behind Services, so that `needs` can name a Service.
 
-use super::found::{ImportFindings, warning};
+use super::findings::{ImportFindings, warning};
 use super::source::{ImportSource, is_reserved};
 use crate::metadata::{Name, OwnerKind};
 use crate::service::Service;
@@ -8,7 +8,7 @@ use crate::software::is_role_label;
 use quorate_manifest::manifest::Manifest;
 use std::collections::BTreeMap;
 
-/// Whether a Service selects some pod of a controller, also by labels that pods only get at run time.
+/// Whether a Service selects any pod of a controller, including by labels that pods get only at run time.
 pub(super) fn is_backend(source: &ImportSource<'_>, name: &Name, service: &Service) -> bool {
     let Some(selector) = service
         .selector
@@ -25,8 +25,8 @@ pub(super) fn is_backend(source: &ImportSource<'_>, name: &Name, service: &Servi
         *source.kind == OwnerKind::StatefulSet && index.is_some_and(|it| it < source.replicas)
     };
     let labels = &source.controller.pod.template.labels;
-    let wanted = selector.match_labels.iter();
-    let mut fixed = wanted
+    let required = selector.match_labels.iter();
+    let mut fixed = required
         .filter(|(key, _)| labels.contains_key(*key) || !is_role_label(key))
         .peekable();
     fixed.peek().is_some()
@@ -39,7 +39,7 @@ pub(super) fn is_backend(source: &ImportSource<'_>, name: &Name, service: &Servi
         })
 }
 
-/// Whether it selects pods that kubeadm creates, as the Services of monitoring charts do.
+/// Whether a Service selects pods that kubeadm creates, as the Services of monitoring charts do.
 fn selects_kubernetes(name: &Name, service: &Service) -> bool {
     let mut labels = service.selector.iter().flat_map(|it| &it.match_labels);
     name.namespace == "kube-system"
@@ -50,7 +50,7 @@ fn selects_kubernetes(name: &Name, service: &Service) -> bool {
         })
 }
 
-/// Lets `needs` name Services, and finds those that select no pod.
+/// Resolves Service names in `needs` to workloads, and reports the Services that select no pod.
 pub(super) fn resolve(
     manifest: &mut Manifest,
     sources: &[ImportSource<'_>],
@@ -65,7 +65,7 @@ pub(super) fn resolve(
             let message = format!("the Service {name} does not select the pods of any workload");
             let fix = "compare its selector with the labels of the pods; if an operator creates the \
                  pods, describe them in `workloads`, under the name of the Service";
-            found.at(
+            found.add(
                 service.line,
                 warning("service-without-pods", message).fix(fix),
             );

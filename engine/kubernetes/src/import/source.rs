@@ -7,7 +7,7 @@ use quorate_manifest::manifest::{Workload, WorkloadNeed};
 use quorate_placement::LabelSelector;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The longest name of a workload.
+/// The maximum length of a workload's name.
 const NAME_MAX: usize = 63;
 
 pub(super) fn postgres_kind() -> OwnerKind {
@@ -21,7 +21,7 @@ pub(super) struct ImportSource<'a> {
     pub(super) controller: &'a Controller,
     /// The name of its workload.
     pub(super) workload: String,
-    /// The index of the entry of `workloads` that adds to it.
+    /// The index of the `workloads` entry that extends it.
     pub(super) entry: Option<usize>,
     pub(super) is_autoscaled: bool,
     pub(super) replicas: u32,
@@ -74,7 +74,7 @@ impl<'a> ImportSource<'a> {
         matches!(self.kind, OwnerKind::Job | OwnerKind::CronJob)
     }
 
-    /// Whether it is a Cluster of CloudNativePG.
+    /// Whether it is a CloudNativePG Cluster.
     pub(super) fn is_postgres(&self) -> bool {
         *self.kind == postgres_kind()
     }
@@ -88,13 +88,13 @@ impl<'a> ImportSource<'a> {
         self.replicas > 0 && (!self.is_job() || self.entry.is_some())
     }
 
-    /// Whether the selector of the object with this name matches the template of its pods.
+    /// Whether the selector of the object named `by` matches this controller's pod template.
     pub(super) fn is_selected(&self, by: &Name, selector: Option<&LabelSelector>) -> bool {
         self.name.namespace == by.namespace
             && selector.is_some_and(|it| it.matches(&self.controller.pod.template.labels))
     }
 
-    /// As in `Deployment shop/web`.
+    /// The kind and name, as in `Deployment shop/web`.
     pub(super) fn title(&self) -> String {
         format!("{} {}", self.kind, self.name)
     }
@@ -121,9 +121,9 @@ pub(super) fn is_referenced(objects: &Objects, kind: &OwnerKind, name: &Name) ->
     })
 }
 
-/// Each gets its own name; with its namespace and then its kind in front, as far as others have the same.
-/// `api` and `etcd` are parts of the cluster. A Cluster of CloudNativePG changes the name of no other workload, and
-/// takes that of an entry that describes it.
+/// Names each workload after its object, prefixed with the namespace and then the kind if that is needed to make it
+/// unique. `api` and `etcd` are reserved for parts of the cluster. A CloudNativePG Cluster never changes another
+/// workload's name, and takes the name of an entry that describes it.
 fn name_workloads(sources: &mut [ImportSource<'_>], entries: &[Workload]) {
     let choices = |it: &ImportSource<'_>| {
         let (Name { namespace, name }, kind) = (it.name, it.kind);

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 const CLUSTER: &str = include_str!("../../../../scenarios/objects/cluster.yaml");
 const SHOP: &str = include_str!("../../../../scenarios/objects/k8s/shop.yaml");
 
-/// The example with these entries and more objects, and the codes of what is found.
+/// Imports the example with these entries and additional objects. Returns the manifest and the finding codes.
 fn imported(entries: &Value, more: &[Value]) -> (Manifest, Vec<&'static str>) {
     let mut manifest = load(CLUSTER.as_bytes(), None).manifest.unwrap();
     let entries: Vec<Workload> = serde_json::from_value(entries.clone()).unwrap();
@@ -90,7 +90,7 @@ fn manifest_with_its_objects_is_read_as_it_is_written() {
 }
 
 #[test]
-fn daemon_set_takes_its_part_of_each_node_and_has_a_pod_on_each_if_it_is_named() {
+fn daemon_set_reserves_resources_and_has_a_pod_on_each_node_if_listed() {
     let (manifest, _) = imported(&json!([{"name": "logs"}]), &[]);
     let site = NodeSite {
         machine: "shop/workers/1",
@@ -101,7 +101,7 @@ fn daemon_set_takes_its_part_of_each_node_and_has_a_pod_on_each_if_it_is_named()
     let node = pool_node(&manifest, &manifest.spec.node_pools[1], &site);
     assert_eq!(node.allocatable.get("cpu"), 3_600 - 200);
     let logs = named(&manifest, "logs");
-    assert_eq!((logs.replicas, logs.not_judged()), (6, None));
+    assert_eq!((logs.replicas, logs.unknown_verdict()), (6, None));
 }
 
 #[test]
@@ -113,7 +113,7 @@ fn claims_are_data_if_each_pod_has_its_own_in_the_storage_of_the_manifest() {
         let objects = [&[controller(kind, "db", &spec, pod)], claims].concat();
         let (manifest, _) = imported(&json!([]), &objects);
         let db = named(&manifest, "db");
-        db.not_judged()
+        db.unknown_verdict()
             .map_or(Ok(db.data.map(|it| it.size.0 >> 30)), Err)
     };
     assert_eq!(one("StatefulSet", set(None), &json!({}), &[]), Ok(Some(10)));
@@ -165,7 +165,7 @@ fn unknown_stateful_set_needs_more_than_half_of_its_pods_as_in_a_dump() {
 }
 
 #[test]
-fn unknown_rules_are_named_and_no_pod_is_asked_of_their_workloads() {
+fn unknown_rules_are_reported_and_their_workloads_need_no_pod() {
     for pod in [
         json!({"schedulerName": "volcano"}),
         json!({"priorityClassName": "missing"}),
@@ -182,7 +182,7 @@ fn unknown_rules_are_named_and_no_pod_is_asked_of_their_workloads() {
 }
 
 #[test]
-fn mistakes_of_entries_and_services_are_found() {
+fn errors_in_entries_and_services_are_reported() {
     let service = json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "s"},
                          "spec": {"selector": {"app": "crat"}}});
     let job = controller("Job", "migrate", &json!({}), &json!({}));
@@ -235,7 +235,7 @@ fn objects_with_one_name_get_their_namespace_or_their_kind() {
 }
 
 #[test]
-fn own_object_called_api_is_meant_and_not_that_of_kubernetes() {
+fn object_named_api_takes_precedence_over_the_kubernetes_api() {
     let api = controller("Deployment", "api", &json!({}), &json!({}));
     let entries =
         json!([{"name": "cart", "needs": ["api", "etcd"]}, {"name": "api", "needs": ["etcd"]}]);

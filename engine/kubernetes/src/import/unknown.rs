@@ -1,6 +1,6 @@
-//! Names the objects that no workload accounts for.
+//! Reports the objects that no workload accounts for.
 
-use super::found::{ImportFindings, is_named_after, warning};
+use super::findings::{ImportFindings, is_named_after, warning};
 use super::source::{ImportSource, has_controller, is_referenced};
 use crate::custom::CustomResource;
 use crate::metadata::Name;
@@ -15,7 +15,7 @@ pub(super) fn not_understood(message: String, fix: &str) -> Finding {
     warning("input-not-understood", message).fix(fix)
 }
 
-/// The names of the entries of `workloads` that belong to no built-in controller.
+/// The names of the `workloads` entries that belong to no built-in controller.
 pub(super) fn descriptions(manifest: &Manifest, sources: &[ImportSource<'_>]) -> Vec<String> {
     let has_controller = |at| {
         sources
@@ -45,8 +45,8 @@ pub(super) fn validate(
             _ => "correct or remove it; to accept it, use the baseline of `quorate chaos`",
         };
         let key = format!("{}/{}", unknown.reason.word(), unknown.subject);
-        let input = found.doubt(key, unknown.line, not_understood(unknown.to_string(), fix));
-        // The workloads that an empty file should have had are missing.
+        let input = found.add_unknown(key, unknown.line, not_understood(unknown.to_string(), fix));
+        // The workloads that an empty file should have contained are missing.
         input.affects_verdict =
             unknown.changes_verdict || unknown.reason == UnknownReason::EmptyFile;
     }
@@ -55,7 +55,7 @@ pub(super) fn validate(
     missing_targets(sources, found);
 }
 
-/// An object that has replicas or storage is named by itself, so that a baseline accepts no second database.
+/// Each object with replicas or storage gets its own finding, so that a baseline does not accept a second database.
 fn custom_resources(manifest: &Manifest, unknown: &Unknown, found: &mut ImportFindings<'_>) {
     let (objects, kind) = (found.objects, &unknown.subject);
     let all = objects.custom.iter();
@@ -79,14 +79,14 @@ fn gateways(found: &mut ImportFindings<'_>) {
     possible_owners("Gateway.gateway.networking.k8s.io", all, found);
 }
 
-/// One finding for all `objects` of a kind, which are given with their lines.
+/// Reports one finding for all `objects` of a kind, which are given with their lines.
 fn possible_owners<'a>(
     kind: &str,
     objects: impl Iterator<Item = (&'a Name, usize)>,
     found: &mut ImportFindings<'_>,
 ) {
-    let open = Vec::from_iter(objects.filter(|it| !found.is_described(it.0)));
-    if let [(name, line), more @ ..] = open.as_slice() {
+    let undescribed = Vec::from_iter(objects.filter(|it| !found.is_described(it.0)));
+    if let [(name, line), more @ ..] = undescribed.as_slice() {
         let more = match more.len() {
             0 => String::new(),
             count => format!(" and {count} more of this kind"),
@@ -96,7 +96,7 @@ fn possible_owners<'a>(
         );
         let fix =
             format!("{DESCRIBE}; if it has none, accept it in the baseline of `quorate chaos`");
-        found.doubt(
+        found.add_unknown(
             format!("custom-resource/{kind}"),
             *line,
             not_understood(message, &fix),
@@ -104,7 +104,7 @@ fn possible_owners<'a>(
     }
 }
 
-/// Only its operator knows what the object's number means, so neither it nor the description decides.
+/// Reports a mismatch instead of choosing a replica count, because only the operator knows what its number means.
 fn sized_resource(
     manifest: &Manifest,
     title: &str,
@@ -118,7 +118,7 @@ fn sized_resource(
         let message =
             format!("the pods that an operator creates for the {title} are not simulated");
         let finding = not_understood(message, DESCRIBE);
-        found.doubt(format!("custom-resource/{title}"), object.line, finding);
+        found.add_unknown(format!("custom-resource/{title}"), object.line, finding);
         return;
     };
     if let Some(replicas) = object.replicas.filter(|it| *it != entry.replicas) {
@@ -133,7 +133,7 @@ fn sized_resource(
         );
         // A baseline accepts only this pair of numbers.
         let key = format!("replicas/{title} {replicas} as {}", entry.replicas);
-        found.doubt(key, object.line, not_understood(message, &fix));
+        found.add_unknown(key, object.line, not_understood(message, &fix));
     }
 }
 
@@ -145,7 +145,7 @@ fn uncounted_pods(found: &mut ImportFindings<'_>) {
         if !is_counted && !pod.spec.annotations.contains_key("helm.sh/hook") {
             let message =
                 format!("the Pod {name} has no controller in the files, and is not simulated");
-            found.doubt(
+            found.add_unknown(
                 format!("pod/{name}"),
                 pod.line,
                 not_understood(message, DESCRIBE),
@@ -158,7 +158,7 @@ fn uncounted_pods(found: &mut ImportFindings<'_>) {
                 "the {kind} {name} may run pods beside those of its Rollout, which alone is simulated"
             );
             let finding = not_understood(message, "set its `replicas` to 0");
-            found.doubt(format!("rollout/{kind} {name}"), it.line, finding);
+            found.add_unknown(format!("rollout/{kind} {name}"), it.line, finding);
         }
     }
 }
@@ -177,7 +177,7 @@ fn missing_targets(sources: &[ImportSource<'_>], found: &mut ImportFindings<'_>)
         if !selects && !found.is_described(name) {
             let message =
                 format!("the PodDisruptionBudget {name} does not select the pods of any workload");
-            found.doubt(format!("budget/{name}"), budget.line, finding(message));
+            found.add_unknown(format!("budget/{name}"), budget.line, finding(message));
         }
     }
     for (name, autoscaler) in &objects.autoscalers {
@@ -191,7 +191,7 @@ fn missing_targets(sources: &[ImportSource<'_>], found: &mut ImportFindings<'_>)
             let message = format!(
                 "the autoscaler {name} scales the {kind} {target}, which is not a workload in the files"
             );
-            found.doubt(
+            found.add_unknown(
                 format!("autoscaler/{name}"),
                 autoscaler.line,
                 finding(message),

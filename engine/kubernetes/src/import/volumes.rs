@@ -1,4 +1,4 @@
-//! The claims of a controller as the data of a workload, where each pod has volumes of its own.
+//! Converts a controller's claims into a workload's data set, in which each pod has its own volumes.
 
 use super::source::ImportSource;
 use crate::objects::Objects;
@@ -19,10 +19,10 @@ fn is_on_all_workers(manifest: &Manifest, class: &str) -> bool {
             .all(|it| longhorn_class(it) == class)
 }
 
-/// None without claims.
+/// Returns `None` if the controller has no claims.
 ///
 /// # Errors
-/// Why its volumes are not as Quorate's models have them.
+/// The reason why its volumes do not fit Quorate's models.
 pub(super) fn data(
     manifest: &Manifest,
     objects: &Objects,
@@ -31,7 +31,7 @@ pub(super) fn data(
 ) -> Result<Option<DataSet>, String> {
     let templates = &source.controller.claim_templates;
     let mut claims: Vec<(&String, &Claim)> = templates.iter().collect();
-    // A template takes the place of a volume with its name.
+    // A claim template overrides a volume with the same name.
     let named = source.controller.pod.claims.iter();
     for name in named.filter(|name| !templates.contains_key(*name)) {
         let mounts = |it: &&ImportSource<'_>| {

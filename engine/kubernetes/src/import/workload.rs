@@ -1,4 +1,4 @@
-//! A controller, with its budget, its autoscaler and its claims, as one workload.
+//! Converts a controller, with its budget, its autoscaler and its claims, into one workload.
 
 use super::admission::ClusterWebhook;
 use super::budgets::SourceBudget;
@@ -25,7 +25,7 @@ pub(super) struct WorkloadInput<'a> {
     pub(super) sources: &'a [ImportSource<'a>],
     pub(super) webhooks: &'a [ClusterWebhook<'a>],
     pub(super) postgres: &'a PostgresClusters,
-    /// Helm's template of each document, by the file and the line at which the document begins.
+    /// The Helm template of each document, by the file and the line at which the document starts.
     pub(super) templates: BTreeMap<(&'a str, usize), Option<String>>,
 }
 
@@ -35,7 +35,7 @@ pub(super) fn of(
     source: &ImportSource<'_>,
 ) -> Workload {
     let (objects, controller) = (input.objects, source.controller);
-    // The manifest says where volumes are.
+    // The manifest determines the location of volumes.
     let mut spec = objects.resolve(&PodSpec {
         claims: Vec::new(),
         ephemeral_classes: Vec::new(),
@@ -49,13 +49,15 @@ pub(super) fn of(
     let unknown = [
         unknown_rule(source, &spec),
         data.clone().err(),
-        declared.mistakes.first().cloned(),
+        declared.errors.first().cloned(),
     ];
     let pod = Arc::new(spec.template);
     let budgets = SourceBudget::all(objects, source, input.sources);
-    let required = budgets.iter().filter(|it| it.is_required && it.kept > 0);
+    let required = budgets
+        .iter()
+        .filter(|it| it.is_required && it.min_available > 0);
     let spread = widest_spread(manifest, &pod);
-    let (file, line) = objects.place(controller.line).unwrap_or_default();
+    let (file, line) = objects.position(controller.line).unwrap_or_default();
     let document = input.templates.range((file, 0)..=(file, line)).next_back();
     let entry = source.entry.map(|at| &manifest.spec.workloads[at]);
     let webhooks = input.webhooks.iter();
@@ -67,7 +69,7 @@ pub(super) fn of(
         },
         data: data.unwrap_or_default(),
         spread,
-        min_available: required.map(|it| it.kept).max(),
+        min_available: required.map(|it| it.min_available).max(),
         object: Some(Arc::new(WorkloadObject {
             kind: source.kind.to_string(),
             name: source.name.name.clone(),
@@ -78,7 +80,7 @@ pub(super) fn of(
             pod,
             spread,
             is_autoscaled: source.is_autoscaled || source.replicas != controller.replicas,
-            budget: budgets.iter().map(|it| it.kept).max().unwrap_or(0),
+            budget: budgets.iter().map(|it| it.min_available).max().unwrap_or(0),
             budgets: budgets.iter().map(SourceBudget::in_manifest).collect(),
             webhooks: webhooks
                 .filter_map(|it| it.of_source(objects, source))
@@ -93,7 +95,7 @@ pub(super) fn of(
     }
 }
 
-/// The first setting of its pods that is not modeled.
+/// The first setting of the controller's pods that is not modeled.
 fn unknown_rule(source: &ImportSource<'_>, spec: &PodSpec) -> Option<String> {
     let moves = !source.is_daemon_set();
     let host_path = spec.host_paths.first().filter(|_| moves);
@@ -111,7 +113,7 @@ fn unknown_rule(source: &ImportSource<'_>, spec: &PodSpec) -> Option<String> {
     rules.into_iter().flatten().next()
 }
 
-/// How long a pod stays on an unreachable node; none if admission decides.
+/// How long a pod stays on an unreachable node, or `None` if admission sets the default.
 fn toleration(pod: &PodTemplate) -> Result<Option<Duration>, String> {
     let Some(first) = unreachable_toleration(&pod.tolerations) else {
         return Ok(None);
@@ -122,7 +124,7 @@ fn toleration(pod: &PodTemplate) -> Result<Option<Duration>, String> {
     Ok(Some(Duration(Span::from_secs(seconds))))
 }
 
-/// Strict rules count before preferences. Anti-affinity to its own pods is a spread with a skew of one.
+/// Required rules take precedence over preferences. Anti-affinity to its own pods is a spread with a skew of one.
 fn widest_spread(manifest: &Manifest, pod: &PodTemplate) -> Option<Spread> {
     let selects =
         |it: &Option<placement::LabelSelector>| it.iter().any(|it| it.matches(&pod.labels));
@@ -156,11 +158,11 @@ fn widest_spread(manifest: &Manifest, pod: &PodTemplate) -> Option<Spread> {
     })
 }
 
-/// What the values of a label are. For the storage's sake, that for zones may have providers.
+/// The kind of failure domain that a label's values name. For storage, the zone label may contain providers.
 fn domain_of(manifest: &Manifest, key: &str) -> Option<Domain> {
     let storage = manifest.spec.storage.as_ref();
     let storage = storage.filter(|it| storage_key(it.engine, it.spread) == key);
     let mut all = [Domain::Node, Domain::Zone, Domain::Region, Domain::Provider].into_iter();
-    let usual = || all.find(|domain| spread_key(manifest, *domain) == key);
-    storage.map(|it| it.spread).or_else(usual)
+    let default = || all.find(|domain| spread_key(manifest, *domain) == key);
+    storage.map(|it| it.spread).or_else(default)
 }

@@ -16,9 +16,9 @@ use std::collections::BTreeMap;
 pub struct Call<'a> {
     /// The Service.
     pub service: &'a Name,
-    /// Where its address is: `variable DATABASE_URL`.
+    /// The setting that contains its address, such as `variable DATABASE_URL`.
     pub evidence: &'a str,
-    /// The address is a name in the cluster's DNS, and not the cluster IP.
+    /// Whether the address is a name in the cluster's DNS, and not the cluster IP.
     pub is_by_name: bool,
 }
 
@@ -29,7 +29,7 @@ pub struct ServiceResolver<'a> {
 }
 
 impl<'a> ServiceResolver<'a> {
-    /// The resolver for the Services among these objects.
+    /// Creates a resolver for the Services among these objects.
     #[must_use]
     pub fn new(objects: &'a Objects) -> Self {
         let services = objects.services.iter();
@@ -40,7 +40,7 @@ impl<'a> ServiceResolver<'a> {
         }
     }
 
-    /// The Service that a host name or an IP address leads to, for a client in this namespace.
+    /// The Service that a host name or an IP address resolves to, for a client in this namespace.
     #[must_use]
     pub fn resolve(&self, host: &str, namespace: &str) -> Option<&'a Name> {
         let find = |name: &str, namespace_label: &str| {
@@ -51,7 +51,7 @@ impl<'a> ServiceResolver<'a> {
             };
             self.objects.services.get_key_value(&name)
         };
-        // Only the pods of a headless Service have names below its own.
+        // Only the pods of a headless Service have DNS names below the Service's name.
         let member = |name, namespace| find(name, namespace).filter(|it| it.1.is_headless);
         let labels: Vec<&str> = host.split('.').collect();
         let found = match labels[..] {
@@ -106,7 +106,7 @@ impl<'a> ServiceResolver<'a> {
         calls
     }
 
-    /// Environment variables that give the same calls, and have none of the pod's own values.
+    /// Environment variables that result in the same calls, but contain none of the pod's own values.
     pub(crate) fn equivalent_variables(&self, pod: &'a PodSpec) -> Vec<serde_json::Value> {
         let variables = self.calls(pod).into_iter().map(|call| {
             let Name { namespace, name } = call.service;

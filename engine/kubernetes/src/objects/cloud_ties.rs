@@ -7,7 +7,7 @@ use quorate_manifest::text::plain;
 use std::collections::BTreeSet;
 
 impl Objects {
-    /// No objects yet. Those that are read from now on are searched for [`Self::ties`].
+    /// Returns an empty set that searches all objects read from now on for [`Self::ties`].
     #[must_use]
     pub fn with_ties() -> Self {
         Self {

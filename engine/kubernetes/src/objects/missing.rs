@@ -8,8 +8,8 @@ use crate::volume::Claim;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Objects {
-    /// The loss of a shared volume stops pods that no failure moves, so an unknown rule of these pods
-    /// is not enough.
+    /// The loss of a shared volume stops pods that the failure does not move, so an unknown rule on these pods is not
+    /// enough.
     pub(super) fn missing_shared_volumes(&self) -> Option<Unknown> {
         let (mut first_nodes, mut shared) = (BTreeMap::new(), BTreeSet::new());
         for (name, pod) in self.pods.iter().filter(|(_, pod)| pod.is_ready) {
@@ -30,7 +30,7 @@ impl Objects {
 
     /// One entry for each custom kind that controls workloads, unless these are known software.
     pub(super) fn unknown_owners(&self) -> impl Iterator<Item = Unknown> {
-        let running = self.pods.iter().filter(|(_, pod)| !pod.has_ended);
+        let running = self.pods.iter().filter(|(_, pod)| !pod.is_finished);
         let pods = running.map(|(name, it)| (name, &it.owner, &it.spec, it.line));
         let controllers = self.controllers.iter();
         let controllers = controllers.map(|((_, name), it)| (name, &it.owner, &it.pod, it.line));

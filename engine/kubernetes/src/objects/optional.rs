@@ -1,4 +1,4 @@
-//! Adds the objects of the kinds that an input may lack. A mistake in one of them never makes the input invalid.
+//! Adds the objects of the kinds that an input may omit. An error in such an object never makes the input invalid.
 
 use super::Objects;
 use crate::autoscaling;
@@ -44,15 +44,15 @@ fn name_of(json: &[u8], namespace: Option<&str>) -> Name {
 }
 
 impl Objects {
-    /// Keeps only its addresses, and never saves it.
+    /// Keeps only the addresses in a ConfigMap. The ConfigMap itself is never saved.
     pub(super) fn add_config_map(&mut self, raw: &RawObject<'_>, namespace: Option<&str>) {
         self.node_groups.extend(autoscaling::node_groups(raw));
         self.kinds.insert(Kind::ConfigMap);
         let name = name_of(raw.json, namespace);
         let addresses = ConfigMap::read(&name.name, raw.json);
         if addresses.is_none() {
-            // The calls that are inferred from it only warn.
-            self.note(Unknown {
+            // Calls that are inferred from a ConfigMap only cause warnings.
+            self.add_unknown(Unknown {
                 changes_verdict: false,
                 ..Unknown::new(UnknownReason::Malformed, raw.kind, &name.to_string())
             });
@@ -64,7 +64,7 @@ impl Objects {
     pub(super) fn add_csi_node(&mut self, raw: &RawObject<'_>) {
         let node = name_of(raw.json, None).name;
         let Ok(CsiNode { spec }) = serde_json::from_slice(raw.json) else {
-            return self.note(Unknown {
+            return self.add_unknown(Unknown {
                 line: raw.line,
                 ..Unknown::new(UnknownReason::Malformed, raw.kind, &node)
             });

@@ -1,4 +1,4 @@
-//! Adds the objects of an input, and notes all that it does not understand.
+//! Adds the objects of an input, and records everything that is not understood.
 
 use super::{Objects, sanitized};
 use crate::autoscaling::NodePool;
@@ -26,25 +26,25 @@ use std::io::Read;
 pub struct InputFile<'a> {
     /// Its name in messages.
     pub name: &'a str,
-    /// The namespace of objects that have none.
+    /// The namespace for objects that do not name one.
     pub namespace: Option<&'a str>,
-    /// The kind of objects that have none.
+    /// The kind for objects that do not name one.
     pub kind: Option<Kind>,
 }
 
 impl Objects {
-    /// Adds the objects of JSON or YAML: lists, or documents that follow each other.
+    /// Adds the objects in JSON or YAML, given as lists or as consecutive documents.
     ///
     /// # Errors
-    /// The first mistake. The objects before it have been added.
+    /// The first error. The objects before it have been added.
     pub fn read(&mut self, input: &mut dyn Read) -> Result<(), ReadError> {
         self.read_after(0, &InputFile::default(), input).map(drop)
     }
 
-    /// The same for one of several files. Lines count on through all files: see [`Self::place`].
+    /// Like [`Self::read`], for one of several files. Line numbers continue across files: see [`Self::position`].
     ///
     /// # Errors
-    /// The first mistake, with its line in this file.
+    /// The first error, with its line in this file.
     pub fn read_file(
         &mut self,
         file: &InputFile<'_>,
@@ -53,7 +53,7 @@ impl Objects {
         let offset = self.last_line;
         self.files.push((offset, file.name.to_owned()));
         if !self.read_after(offset, file, input)? {
-            self.note(Unknown::new(UnknownReason::EmptyFile, file.name, ""));
+            self.add_unknown(Unknown::new(UnknownReason::EmptyFile, file.name, ""));
         }
         Ok(())
     }
@@ -82,7 +82,7 @@ impl Objects {
             };
             added.map_err(|error| error.at_line(raw.line))
         });
-        // Their text can have credentials.
+        // The text of the cached settings can contain credentials.
         self.last_settings = Default::default();
         self.link_rollouts();
         read
@@ -93,7 +93,7 @@ impl Objects {
             return self.add_dump_info(raw);
         }
         let kind = OwnerKind::of(raw.api_version, raw.kind);
-        let (subject, shown) = (kind.to_string(), shown_name(raw.json));
+        let (subject, display) = (kind.to_string(), display_name(raw.json));
         let unknown = match class_of_kind(raw.api_version, raw.kind) {
             Some(Class::Irrelevant(_) | Class::Modeled) => return Ok(()),
             Some(Class::Assumed(sentence)) => {
@@ -102,25 +102,25 @@ impl Objects {
             }
             Some(Class::Unknown(_)) | None => {
                 self.keep(&filter(raw, "Other")?.json, false);
-                Unknown::new(UnknownReason::Kind, &subject, &shown)
+                Unknown::new(UnknownReason::Kind, &subject, &display)
             }
             Some(Class::Custom) => {
                 let mut json = filter(raw, "CustomResource")?.json;
                 set_namespace(&mut json, file);
                 self.keep(&json, false);
-                let (name, custom) = CustomResource::read(&raw.with(&json))?;
+                let (name, custom) = CustomResource::read(&raw.with_json(&json))?;
                 // A support bundle has each custom resource as JSON and as YAML.
                 if self.custom.insert((kind, name), custom).is_some() {
                     return Ok(());
                 }
                 Unknown {
                     changes_verdict: false,
-                    ..Unknown::new(UnknownReason::CustomResource, &subject, &shown)
+                    ..Unknown::new(UnknownReason::CustomResource, &subject, &display)
                 }
             }
         };
         let line = raw.line;
-        self.note(Unknown { line, ..unknown });
+        self.add_unknown(Unknown { line, ..unknown });
         Ok(())
     }
 
@@ -134,7 +134,7 @@ impl Objects {
         if kind.is_namespaced() {
             set_namespace(&mut filtered.json, file);
         }
-        let (raw, pods) = (raw.with(&filtered.json), self.pods.len());
+        let (raw, pods) = (raw.with_json(&filtered.json), self.pods.len());
         self.insert(kind, &raw, &filtered)?;
         self.kinds.insert(kind);
         let is_volume = matches!(kind, Kind::PersistentVolume | Kind::PersistentVolumeClaim);
@@ -145,36 +145,39 @@ impl Objects {
         }
         for field in &filtered.unknown {
             let subject = format!("{}.{}", raw.kind, field.path);
-            self.note(Unknown {
+            self.add_unknown(Unknown {
                 line: raw.line,
                 changes_verdict: !kind.belongs_to_pods(),
-                ..Unknown::new(UnknownReason::Field, &subject, &shown_name(raw.json))
+                ..Unknown::new(UnknownReason::Field, &subject, &display_name(raw.json))
             });
         }
         if kind != Kind::Pod || self.pods.len() == pods {
-            self.note_duplicate(kind, &raw);
+            self.record_duplicate(kind, &raw);
         }
         Ok(())
     }
 
-    /// Equal copies are harmless, and so are two states of a pod or a node. Pods are too many to
-    /// remember, so only a repeated pod gets here.
-    fn note_duplicate(&mut self, kind: Kind, raw: &RawObject<'_>) {
-        let shown = shown_name(raw.json);
+    /// Identical copies are harmless, and so are two states of a pod or a node. There are too many pods to keep their
+    /// hashes, so a pod gets here only if it is repeated.
+    fn record_duplicate(&mut self, kind: Kind, raw: &RawObject<'_>) {
+        let display = display_name(raw.json);
         let mut hasher = DefaultHasher::new();
         hasher.write(raw.json);
-        let key = shown.strip_prefix("default/").unwrap_or(&shown).to_owned();
+        let key = display
+            .strip_prefix("default/")
+            .unwrap_or(&display)
+            .to_owned();
         let differs = match self.digests.insert((kind, key), hasher.finish()) {
             _ if kind == Kind::Pod => false,
             Some(earlier) => earlier != hasher.finish() && kind != Kind::Node,
             None => return,
         };
         let (subject, example) = if differs {
-            (format!("{} {shown}", raw.kind), "")
+            (format!("{} {display}", raw.kind), "")
         } else {
-            (format!("the same {}", raw.kind), shown.as_str())
+            (format!("the same {}", raw.kind), display.as_str())
         };
-        self.note(Unknown {
+        self.add_unknown(Unknown {
             line: raw.line,
             changes_verdict: differs,
             ..Unknown::new(UnknownReason::Duplicate, &subject, example)
@@ -195,7 +198,7 @@ impl Objects {
             }
             Kind::Pod => {
                 let (name, mut pod) = Pod::read(raw, unknown)?;
-                self.share(&mut pod.spec, &filtered.settings);
+                self.intern_spec(&mut pod.spec, &filtered.settings);
                 self.pods.insert(name, pod);
             }
             Kind::Namespace => {
@@ -211,7 +214,7 @@ impl Objects {
             | Kind::CronJob
             | Kind::Rollout => {
                 let (name, mut controller) = Controller::read(raw, unknown)?;
-                self.share(&mut controller.pod, &filtered.settings);
+                self.intern_spec(&mut controller.pod, &filtered.settings);
                 let kind = OwnerKind::of(raw.api_version, raw.kind);
                 self.controllers.insert((kind, name), controller);
             }
@@ -263,7 +266,7 @@ impl Objects {
 }
 
 /// `shop/web`, or `web` for an object without a namespace.
-fn shown_name(json: &[u8]) -> String {
+fn display_name(json: &[u8]) -> String {
     let text = |field| text_at(json, &["metadata", field]);
     let name = text("name").or_else(|| text("generateName"));
     let parts: Vec<String> = text("namespace").into_iter().chain(name).collect();

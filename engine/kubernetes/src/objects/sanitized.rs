@@ -1,4 +1,4 @@
-//! A dump with only what the reader has used, which therefore gets the same verdicts.
+//! A dump with only the fields that the reader has used, which therefore gets the same verdicts as the original.
 
 use super::Objects;
 use super::calls::ServiceResolver;
@@ -14,7 +14,7 @@ use std::sync::Arc;
 /// The API version and the kind of the last item of a sanitized dump.
 pub(super) const DUMP_INFO: (&str, &str) = ("dump.quorate.dev/v1", "DumpInfo");
 
-/// What the objects of a dump do not show.
+/// Information about a dump that its objects do not show.
 #[derive(Serialize, Deserialize, Default)]
 #[serde(default, rename_all = "camelCase")]
 struct DumpInfo {
@@ -27,7 +27,7 @@ struct DumpInfo {
     assumptions: BTreeSet<String>,
 }
 
-/// An object with these environment variables in its first container.
+/// Returns the object with these environment variables in its first container.
 fn with_variables(json: &str, variables: Vec<Value>) -> Option<String> {
     let mut object: Value = json.parse().ok()?;
     let pods = [
@@ -43,7 +43,7 @@ fn with_variables(json: &str, variables: Vec<Value>) -> Option<String> {
 }
 
 impl Objects {
-    /// No objects yet. Those that are read from now on are kept for [`Self::sanitized`].
+    /// Returns an empty set that keeps all objects read from now on for [`Self::sanitized`].
     #[must_use]
     pub fn sanitizing() -> Self {
         Self::default().also_sanitizing()
@@ -53,13 +53,13 @@ impl Objects {
     #[must_use]
     pub fn also_sanitizing(self) -> Self {
         Self {
-            kept: Some(Vec::new()),
+            sanitized_items: Some(Vec::new()),
             ..self
         }
     }
 
-    /// A JSON list of the objects that were read since [`Self::sanitizing`], one on each line, with
-    /// only their modeled fields. The Services that a pod calls take the place of its settings.
+    /// A JSON list of the objects that were read since [`Self::sanitizing`], one per line, with only their modeled
+    /// fields. A pod's settings are replaced by the Services that it calls.
     #[must_use]
     pub fn sanitized(&self) -> String {
         let outside_objects = self.unknown.values().filter(|it| it.line == 0);
@@ -77,7 +77,7 @@ impl Objects {
         };
         let info = serde_json::to_string(&info).expect("keys are text");
         let (resolver, mut items) = (ServiceResolver::new(self), String::new());
-        for (json, spec) in self.kept.iter().flatten() {
+        for (json, spec) in self.sanitized_items.iter().flatten() {
             let variables = spec.as_ref().map(|it| resolver.equivalent_variables(it));
             let changed = variables
                 .filter(|it| !it.is_empty())
@@ -87,11 +87,11 @@ impl Objects {
         format!("{{\"apiVersion\":\"v1\",\"kind\":\"List\",\"items\":[\n{items}{info}\n]}}\n")
     }
 
-    /// `has_pods` says that the last spec belongs to this object.
+    /// Stores an object for the sanitized dump. `has_pods` means that the last spec belongs to this object.
     pub(super) fn keep(&mut self, json: &[u8], has_pods: bool) {
-        if let Some(kept) = &mut self.kept {
+        if let Some(items) = &mut self.sanitized_items {
             let spec = has_pods.then(|| Arc::clone(&self.last_spec));
-            kept.push((String::from_utf8_lossy(json).into_owned(), spec));
+            items.push((String::from_utf8_lossy(json).into_owned(), spec));
         }
     }
 
@@ -106,7 +106,7 @@ impl Objects {
         self.kinds.extend(listed);
         self.node_groups.extend(info.node_groups);
         self.assumptions.extend(info.assumptions);
-        info.unknown.into_iter().for_each(|it| self.note(it));
+        info.unknown.into_iter().for_each(|it| self.add_unknown(it));
         Ok(())
     }
 }

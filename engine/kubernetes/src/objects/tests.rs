@@ -2,7 +2,7 @@ use crate::*;
 use quorate_manifest::manifest::PodSecurityLevel;
 use quorate_placement::ResourceList;
 
-/// Objects in flow style, one on each line, each beginning with its API version, kind and name.
+/// Builds YAML from objects in flow style, one per line. Each line starts with the API version, kind and name.
 fn yaml(lines: &str) -> String {
     let documents = lines.trim().lines().map(|line| {
         let [version, kind, name, rest] = line.trim().splitn(4, ' ').collect::<Vec<_>>()[..] else {
@@ -40,7 +40,7 @@ fn all_that_is_not_understood_is_listed() {
          monitoring.coreos.com/v1 Prometheus a spec: {}
          monitoring.coreos.com/v1 Prometheus b spec: 1",
     ));
-    objects.deny(Kind::PodDisruptionBudget);
+    objects.record_denied(Kind::PodDisruptionBudget);
     let file = InputFile {
         name: "a.yaml",
         ..InputFile::default()
@@ -258,13 +258,13 @@ fn rollout_takes_its_template_from_a_later_file() {
         (7, "shop")
     );
     assert_eq!(
-        [1, 2].map(|line| objects.place(line)),
+        [1, 2].map(|line| objects.position(line)),
         [Some(("a", 1)), Some(("b", 1))]
     );
 }
 
 #[test]
-fn custom_resource_that_owns_a_pod_is_named_even_if_it_is_not_in_the_dump() {
+fn custom_resource_that_owns_a_pod_is_reported_even_if_it_is_not_in_the_dump() {
     let owner = "{apiVersion: example.com/v1, kind: Widget, name: w, controller: true}";
     let objects = read(&format!(
         "apiVersion: v1\nkind: Pod\nmetadata: {{ownerReferences: [{owner}]}}"

@@ -1,4 +1,4 @@
-//! Affinity, tolerations and spread constraints, as Kubernetes writes them.
+//! Affinity, tolerations and spread constraints, in Kubernetes' format.
 
 use super::PodSpec;
 use quorate_placement::{
@@ -14,9 +14,9 @@ pub(super) struct Affinity {
     #[serde(rename = "nodeAffinity")]
     nodes: Terms<Option<NodeSelector>, NodeSelectorTerm>,
     #[serde(rename = "podAffinity")]
-    near: Terms<Vec<RawTerm>, RawTerm>,
+    pod_affinity: Terms<Vec<RawTerm>, RawTerm>,
     #[serde(rename = "podAntiAffinity")]
-    away: Terms<Vec<RawTerm>, RawTerm>,
+    pod_anti_affinity: Terms<Vec<RawTerm>, RawTerm>,
 }
 
 #[derive(Deserialize, Default)]
@@ -48,7 +48,7 @@ struct RawTerm {
 
 impl Affinity {
     /// Terms are numbered in the order in which they are converted here.
-    pub(super) fn put_into(self, spec: &mut PodSpec) {
+    pub(super) fn apply_to(self, spec: &mut PodSpec) {
         spec.template.node_affinity = self.nodes.required;
         spec.template.preferred_nodes = weighted(self.nodes.preferred, |term| term);
         let mut numbers = 0..;
@@ -70,12 +70,13 @@ impl Affinity {
                 mismatch_label_keys: term.mismatch_label_keys,
             }
         };
-        let [near, away] = [self.near, self.away].map(|terms| PodAffinity {
-            required: terms.required.into_iter().map(&mut convert).collect(),
-            preferred: weighted(terms.preferred, &mut convert),
-        });
-        spec.template.pod_affinity = near;
-        spec.template.pod_anti_affinity = away;
+        let [affinity, anti_affinity] =
+            [self.pod_affinity, self.pod_anti_affinity].map(|terms| PodAffinity {
+                required: terms.required.into_iter().map(&mut convert).collect(),
+                preferred: weighted(terms.preferred, &mut convert),
+            });
+        spec.template.pod_affinity = affinity;
+        spec.template.pod_anti_affinity = anti_affinity;
     }
 }
 
@@ -98,7 +99,7 @@ pub(super) struct RawToleration {
 }
 
 impl RawToleration {
-    /// None if the scheduler does not know its operator or its effect.
+    /// Returns `None` if the scheduler does not know the operator or the effect.
     pub(super) fn known(&self) -> Option<Toleration> {
         Some(Toleration {
             key: Some(self.key.clone()).filter(|key| !key.is_empty()),
@@ -135,17 +136,19 @@ pub(super) struct RawSpread {
 
 impl RawSpread {
     pub(super) fn into_constraint(self) -> SpreadConstraint {
-        let usual = SpreadConstraint::default();
+        let default = SpreadConstraint::default();
         SpreadConstraint {
             max_skew: self.max_skew,
             topology_key: self.topology_key,
             when_unsatisfiable: self.when_unsatisfiable,
             selector: self.label_selector,
-            min_domains: self.min_domains.unwrap_or(usual.min_domains),
+            min_domains: self.min_domains.unwrap_or(default.min_domains),
             node_affinity_policy: self
                 .node_affinity_policy
-                .unwrap_or(usual.node_affinity_policy),
-            node_taints_policy: self.node_taints_policy.unwrap_or(usual.node_taints_policy),
+                .unwrap_or(default.node_affinity_policy),
+            node_taints_policy: self
+                .node_taints_policy
+                .unwrap_or(default.node_taints_policy),
             match_label_keys: self.match_label_keys,
         }
     }

@@ -1,4 +1,4 @@
-//! What the containers of a pod need together: requests, ports, and time for probes.
+//! The combined needs of a pod's containers: requests, ports, and probe delays.
 
 use super::resources::{ContainerLifetime, PodResources, Resources};
 use super::security::SecurityContext;
@@ -23,7 +23,7 @@ pub struct ContainerImage {
 pub struct ImagePull {
     /// Its host, without a port.
     pub host: String,
-    /// The kubelet asks it even if the node has the image.
+    /// Whether the kubelet contacts the registry even if the node has the image.
     pub is_always: bool,
 }
 
@@ -77,7 +77,7 @@ pub(crate) struct ContainerStatus {
 }
 
 impl Container {
-    /// A limit without a request is the request, too.
+    /// A missing request defaults to the limit.
     fn take_resources(&mut self) -> Resources {
         let mut resources = take(&mut self.resources);
         resources.requests.fill_from(&resources.limits);
@@ -108,7 +108,7 @@ impl Container {
         self.ports.iter().any(|it| it.host_port != 0)
     }
 
-    /// For each of its mounts of a volume, whether that is writable.
+    /// Whether each of the container's mounts of a volume is writable.
     pub(super) fn mounts_of(&self, volume: &str) -> impl Iterator<Item = bool> {
         let mounts = self
             .volume_mounts
@@ -117,14 +117,14 @@ impl Container {
         mounts.map(|it| !it.read_only)
     }
 
-    /// Of an init container: whether it keeps running.
+    /// Whether an init container keeps running.
     fn is_sidecar(&self) -> bool {
         self.restart_policy == "Always"
     }
 }
 
 impl RawPodSpec {
-    /// A container that is being made smaller in place still takes what it has.
+    /// A container that is being shrunk in place still uses its current allocation.
     pub(crate) fn take_resizes(&mut self, statuses: &[ContainerStatus]) {
         for status in statuses {
             let mut all = self.containers.iter_mut().chain(&mut self.init_containers);

@@ -1,4 +1,4 @@
-//! The requests and limits of a pod, from those of its containers.
+//! The requests and limits of a pod, calculated from those of its containers.
 
 use crate::quantity::Quantities;
 use quorate_placement::ResourceList;
@@ -14,23 +14,23 @@ pub(crate) struct Resources {
 /// How long a container runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ContainerLifetime {
-    /// It ends before the next one starts.
+    /// The container exits before the next one starts.
     Init,
-    /// It runs as long as the pod.
+    /// The container runs as long as the pod.
     Pod,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct PodResources {
-    /// In the order in which they start.
+    /// The containers, in the order in which they start.
     pub(crate) containers: Vec<(ContainerLifetime, Resources)>,
-    /// Those of the pod itself, which replace those of its containers.
+    /// The pod-level resources, which override those of the containers.
     pub(super) own: Resources,
     pub(super) overhead: Quantities,
 }
 
 impl PodResources {
-    /// What the scheduler reserves.
+    /// The resources that the scheduler reserves.
     pub(crate) fn requests(&self) -> ResourceList {
         self.peak(|it| &it.requests).into_list()
     }
@@ -42,7 +42,7 @@ impl PodResources {
         }
     }
 
-    /// The most of each resource at any time.
+    /// The peak amount of each resource.
     fn peak(&self, part: fn(&Resources) -> &Quantities) -> Quantities {
         let parts = self
             .containers
@@ -66,8 +66,8 @@ impl PodResources {
     }
 }
 
-/// The most of one resource that a pod's containers need at any time. `amounts` are in the order in which the
-/// containers start, because an init container runs beside the sidecars that start before it
+/// The peak amount of one resource that a pod's containers need. `amounts` must be in the order in which the containers
+/// start, because an init container runs alongside the sidecars that start before it
 /// (<https://kubernetes.io/docs/concepts/workloads/pods/init-containers/#resource-sharing-within-containers>).
 #[must_use]
 pub fn peak_of_containers(amounts: impl Iterator<Item = (ContainerLifetime, u128)>) -> u128 {

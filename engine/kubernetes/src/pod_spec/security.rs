@@ -1,6 +1,6 @@
 //! The Pod Security Standards (<https://kubernetes.io/docs/concepts/security/pod-security-standards/>).
 //!
-//! Where versions of Kubernetes differ, this has the most permissive rule.
+//! Where versions of Kubernetes differ, the most permissive rule applies.
 
 use super::RawPodSpec;
 use serde::Deserialize;
@@ -23,7 +23,7 @@ pub(crate) struct Violations {
     pub(crate) restricted: Option<&'static str>,
 }
 
-/// That of a pod or of a container.
+/// The security context of a pod or a container.
 #[derive(Deserialize, Default)]
 #[serde(default, rename_all = "camelCase")]
 pub(super) struct SecurityContext {
@@ -116,8 +116,8 @@ impl RawPodSpec {
             None => it.name == "kernel.shm_rmid_forced",
         };
         let SeLinuxOptions { r#type, user, role } = &context.se_linux_options;
-        let is_usual_type = r#type.is_empty() || is_among(SELINUX_TYPES, r#type);
-        let is_usual_label = is_usual_type && user.is_empty() && role.is_empty();
+        let is_allowed_type = r#type.is_empty() || is_among(SELINUX_TYPES, r#type);
+        let is_allowed_label = is_allowed_type && user.is_empty() && role.is_empty();
         let mut added = context.capabilities.add.iter();
         let adds_others = added.any(|it| !is_among(BASELINE_CAPABILITIES, it));
         let is_unmasked = context.proc_mount == "Unmasked";
@@ -127,7 +127,7 @@ impl RawPodSpec {
             ("hostProcess", context.windows_options.host_process),
             ("appArmorProfile", is_unconfined(&context.app_armor_profile)),
             ("seccompProfile", is_unconfined(&context.seccomp_profile)),
-            ("seLinuxOptions", !is_usual_label),
+            ("seLinuxOptions", !is_allowed_label),
             ("procMount", is_unmasked && self.has_host_users()),
             ("sysctls", !context.sysctls.iter().all(is_safe)),
         ])

@@ -1,4 +1,4 @@
-//! The volumes in the spec of a pod that tie it to a place.
+//! The volumes in a pod's spec that tie the pod to a location.
 
 use super::{PodSpec, RawPodSpec};
 use crate::metadata::Object;
@@ -6,7 +6,7 @@ use crate::volume::NfsSource;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-/// What a pod finds in these directories belongs to the node, and every node has its own.
+/// The contents of these directories belong to the node, and every node has its own.
 const SYSTEM_PATHS: &str = "/dev /etc /lib /opt/cni /proc /run /sys /usr /var/lib/containerd \
     /var/lib/docker /var/lib/kubelet /var/log /var/run";
 
@@ -93,7 +93,7 @@ impl PodVolume {
         self.disk.or(self.git_repo).is_some() || self.nfs.is_some()
     }
 
-    pub(super) fn put_into(self, spec: &mut PodSpec) {
+    pub(super) fn apply_to(self, spec: &mut PodSpec) {
         if let Some(claim) = self.persistent_volume_claim {
             spec.claims.push(claim.claim_name);
         } else if let Some(ephemeral) = self.ephemeral {

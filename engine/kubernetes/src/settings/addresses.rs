@@ -1,6 +1,6 @@
-//! Finds what may be the addresses of servers in the value of a setting, or in a configuration file.
+//! Finds possible server addresses in the value of a setting, or in a configuration file.
 
-/// The name of a setting whose value is an address ends with one of these, apart from any final `s`.
+/// The name of a setting whose value is an address ends with one of these, ignoring any trailing `s`.
 const ADDRESS_NAMES: [&str; 18] = [
     "addr", "addre", "backend", "broker", "dsn", "endpoint", "host", "hostname", "node",
     "proxy_pa", "seed", "server", "service", "svc", "target", "upstream", "uri", "url",
@@ -16,7 +16,7 @@ const OTHER_NAMES: [&str; 6] = [
     "advertise",
 ];
 
-/// A host that may be a Service. Until it matches one, it can be any text, and must not be shown.
+/// A host that may be a Service. Until it matches a Service, it can be any text, and must not be shown.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Address {
     pub(crate) host: String,
@@ -24,7 +24,7 @@ pub(crate) struct Address {
     pub(crate) required_port: Option<u16>,
 }
 
-/// The addresses in the value of the setting with this name. A file has the names of its settings in its text.
+/// Finds the addresses in the value of the setting `name`. For a file, the setting names are part of the text.
 pub(super) fn find(name: &str, value: &str) -> Vec<Address> {
     let is_separator = |it| {
         matches!(
@@ -57,7 +57,7 @@ pub(super) fn find(name: &str, value: &str) -> Vec<Address> {
     }
     for line in value.lines().filter(|it| !it.trim_start().starts_with('#')) {
         let mut previous = "";
-        // JSON leaves its colon between two quotes.
+        // In JSON, the colon between two quoted strings becomes a word of its own.
         for word in line
             .split(is_separator)
             .filter(|it| !matches!(*it, "" | ":"))
@@ -72,7 +72,7 @@ pub(super) fn find(name: &str, value: &str) -> Vec<Address> {
     found
 }
 
-/// `is_expected` says whether the context calls for an address, without which a name could be any word.
+/// `is_expected` says whether the context calls for an address. Without that, a bare name could be any word.
 fn address(word: &str, is_expected: impl FnOnce() -> bool) -> Option<Address> {
     let (is_url, rest) = word
         .rsplit_once("://")
@@ -89,7 +89,7 @@ fn address(word: &str, is_expected: impl FnOnce() -> bool) -> Option<Address> {
     if host.is_empty() || host.len() > 253 || !host.bytes().all(is_host_byte) {
         return None;
     }
-    // A word that ends with a colon is a key of YAML.
+    // A word that ends with a colon is a YAML key.
     let is_certain = is_url || host.contains(".svc") || !word.ends_with(':') && is_expected();
     (is_certain || port.is_some()).then(|| Address {
         host: host.to_owned(),

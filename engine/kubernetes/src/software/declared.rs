@@ -1,4 +1,4 @@
-//! What users declare about a workload, in annotations or in a file.
+//! The requirements that users declare for a workload, in annotations or in a file.
 
 use quorate_manifest::diagnostic::nearest;
 use quorate_manifest::quorum::quorum;
@@ -19,8 +19,8 @@ const KEYS: [&str; 9] = [
     "independent-of",
 ];
 
-/// Longer durations are typing mistakes, and their sums could overflow.
-const LONGEST: Span = Span::from_secs(365 * 86_400);
+/// Longer durations are typos, and their sums could overflow.
+const MAX_DURATION: Span = Span::from_secs(365 * 86_400);
 
 /// How many pods have to be ready.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,7 +34,7 @@ pub enum Needed {
 }
 
 impl Needed {
-    /// The number for a workload with so many pods.
+    /// The number of needed pods for a workload with `members` pods.
     #[must_use]
     pub fn of(self, members: usize) -> usize {
         match self {
@@ -54,29 +54,29 @@ impl Needed {
     }
 }
 
-/// The requirements of a workload. `None` leaves the answer to a source of lower precedence.
+/// The requirements of a workload. `None` defers to a source of lower precedence.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Declared {
     /// How many of its pods have to be ready.
     pub needs: Option<Needed>,
-    /// It has a leader, and another pod takes over within this time of the leader's loss.
+    /// The workload has a leader, and another pod takes over within this time of the leader's loss.
     pub failover: Option<Span>,
     /// Its own recovery time objective.
     pub rto: Option<Span>,
-    /// The loss of its pods is not an outage.
+    /// Whether the loss of its pods does not count as an outage.
     pub ephemeral: Option<bool>,
-    /// Its PodDisruptionBudgets also state what it needs during a failure.
+    /// Whether its PodDisruptionBudgets also state what it needs during a failure.
     pub budget_required: Option<bool>,
-    /// It serves together with the other workloads of its namespace that name this group.
+    /// The workload serves together with the other workloads of its namespace that name this group.
     pub group: Option<String>,
-    /// Its pods have data that must not be lost.
+    /// Whether its pods have data that must not be lost.
     pub data_required: Option<bool>,
     /// The Services without which it cannot serve, each as `NAME` or `NAMESPACE/NAME`.
     pub depends_on: Vec<String>,
     /// The Services that it does not need, whatever its configuration says. `*` matches any text.
     pub independent_of: Vec<String>,
-    /// A clause for each invalid annotation.
-    pub mistakes: Vec<String>,
+    /// An error message for each invalid annotation.
+    pub errors: Vec<String>,
 }
 
 impl Declared {
@@ -85,20 +85,20 @@ impl Declared {
     pub fn of(annotations: &Labels) -> Self {
         let mut declared = Self::default();
         for (name, value) in annotations {
-            // Quorate has other annotations too, so only a similar name counts as a mistake.
+            // Quorate has other annotations too, so only a similar name counts as an error.
             let is_meant = |key: &&str| KEYS.contains(key) || nearest(key, KEYS).is_some();
             if let Some(key) = name.strip_prefix(PREFIX).filter(is_meant)
                 && let Err(why) = declared.set(key, value)
             {
                 declared
-                    .mistakes
+                    .errors
                     .push(format!("the annotation `{name}` {why}"));
             }
         }
         declared
     }
 
-    /// These values, and those of `weaker` where they are missing. Lists are joined.
+    /// Returns these values, falling back to those of `weaker` where they are missing. Lists are concatenated.
     #[must_use]
     pub fn or(&self, weaker: &Self) -> Self {
         Self {
@@ -111,17 +111,17 @@ impl Declared {
             data_required: self.data_required.or(weaker.data_required),
             depends_on: [&self.depends_on[..], &weaker.depends_on[..]].concat(),
             independent_of: [&self.independent_of[..], &weaker.independent_of[..]].concat(),
-            mistakes: [&self.mistakes[..], &weaker.mistakes[..]].concat(),
+            errors: [&self.errors[..], &weaker.errors[..]].concat(),
         }
     }
 
-    /// The error continues a sentence that begins with the key.
+    /// Sets one key. The error continues a sentence that starts with the key.
     pub(super) fn set(&mut self, key: &str, value: &str) -> Result<(), String> {
         let text = value.trim().to_ascii_lowercase();
         let expected = |what: &str| format!("must be {what}, but it is `{value}`");
         let duration = || {
             let span = text.parse::<Duration>().ok().map(|it| it.0);
-            span.filter(|it| *it <= LONGEST)
+            span.filter(|it| *it <= MAX_DURATION)
                 .ok_or_else(|| expected("a duration such as `90s` or `5m`"))
         };
         let choice = |yes: &str, no: &str| {

@@ -15,12 +15,12 @@ impl Pattern {
         Self(text.trim().to_owned())
     }
 
-    /// Whether it matches an object. The case and the API group of the kind may be left out.
+    /// Whether the pattern matches an object. The kind is case-insensitive, and its API group is optional.
     #[must_use]
     pub fn matches(&self, kind: &str, name: &Name) -> bool {
-        let (wanted, path) = self.0.rsplit_once(' ').unwrap_or(("*", &self.0));
+        let (kind_pattern, path) = self.0.rsplit_once(' ').unwrap_or(("*", &self.0));
         let (namespace, object) = path.split_once('/').unwrap_or((path, "*"));
-        let is_kind = |kind: &str| glob(&wanted.trim().to_lowercase(), &kind.to_lowercase());
+        let is_kind = |kind: &str| glob(&kind_pattern.trim().to_lowercase(), &kind.to_lowercase());
         glob(namespace, &name.namespace)
             && glob(object, &name.name)
             && (is_kind(kind) || kind.split('.').next().is_some_and(is_kind))

@@ -5,7 +5,7 @@ use crate::error::ReadError;
 use crate::metadata::Name;
 use quorate_manifest::yaml::{self, YamlNode, YamlValue};
 
-/// Requirements by pattern. For each key, the last matching entry that has it counts.
+/// Requirements by pattern. For each key, the last matching entry that sets it wins.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Requirements(Vec<(Pattern, Declared)>);
 
@@ -13,7 +13,7 @@ impl Requirements {
     /// Reads YAML or JSON.
     ///
     /// # Errors
-    /// The first mistake, with its line.
+    /// The first error, with its line.
     pub fn read(text: &str) -> Result<Self, ReadError> {
         let parsed = yaml::parse(text.as_bytes());
         if let Some(first) = parsed.diagnostics.first() {
@@ -48,7 +48,7 @@ impl Requirements {
             .map(Self)
     }
 
-    /// What the file says about a workload.
+    /// The requirements that the file declares for a workload.
     #[must_use]
     pub fn of(&self, kind: &str, name: &Name) -> Declared {
         let matching = self

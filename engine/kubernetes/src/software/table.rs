@@ -1,7 +1,7 @@
 //! The known software. `docs/reference/software.md` lists each row with its source.
 
-use super::Mark::{Key, Label, Named, Owner};
-use super::{Needed, ShardPlace, Shards, Software};
+use super::Matcher::{Key, Label, Named, Owner};
+use super::{Needed, ShardDomain, Shards, Software};
 use quorate_manifest::time::Span;
 
 /// The operators whose pods keep their names and their volumes.
@@ -10,13 +10,13 @@ pub(super) const STATEFUL_OWNERS: [&str; 2] = [
     "StrimziPodSet.core.strimzi.io",
 ];
 
-/// Parts of the names of images whose replicas do not share data without further setup.
+/// Substrings of the names of images whose replicas do not share data without further setup.
 pub(super) const DATA_STORES: &str = "activemq cassandra clickhouse cockroach consul couch \
     dragonfly elasticsearch etcd grafana influx kafka keydb mariadb memcached minio mongo \
     mosquitto mssql mysql nats neo4j opensearch percona pgvector postgis postgres prometheus \
     qdrant rabbitmq redis scylla solr timescale valkey vault zookeeper";
 
-/// The names of the images of databases.
+/// The names of database images.
 pub(super) const DATABASES: &str = "cassandra clickhouse clickhouse-server cockroach couchdb etcd \
     influxdb mariadb mariadb-galera minio mongo mongodb mongodb-community-server mysql \
     mysql-server neo4j percona percona-server pgvector postgis postgres postgresql \
@@ -25,7 +25,7 @@ pub(super) const DATABASES: &str = "cassandra clickhouse clickhouse-server cockr
 const ONE_POD: Software = Software {
     name: "",
     members: "pods",
-    mark: Key(""),
+    matcher: Key(""),
     namespaces: "",
     has_volume: None,
     cluster_label: None,
@@ -87,7 +87,7 @@ const ELASTICSEARCH: Software = Software {
 
 const VAULT: Software = Software {
     name: "Vault",
-    mark: Named("vault"),
+    matcher: Named("vault"),
     failover: Some(Span::from_secs(30)),
     role_labels: &["vault-active"],
     assumes: Some("a standby takes over within 30s and a new pod unseals itself"),
@@ -120,7 +120,7 @@ const REDIS_CLUSTER: Software = Software {
     needs: None,
     // The smallest cluster has three shards.
     shards: Some(Shards {
-        across: ShardPlace::Pod,
+        across: ShardDomain::Pod,
         redundant_from: 6,
     }),
     assumes: Some("each shard has a replica if there are at least six pods"),
@@ -131,7 +131,7 @@ const REDIS_CLUSTER: Software = Software {
 pub(super) static TABLE: &[Software] = &[
     Software {
         name: "CloudNativePG",
-        mark: Label("cnpg.io/podRole", "instance"),
+        matcher: Label("cnpg.io/podRole", "instance"),
         // Measured in the lab, from the moment at which the primary's pod was not ready.
         failover: Some(Span::from_secs(42)),
         operator: &["cloudnative-pg", "cnpg-controller-manager"],
@@ -142,56 +142,56 @@ pub(super) static TABLE: &[Software] = &[
     },
     // Zalando's operator: pkg/util/config/config.go and pkg/controller/node.go.
     Software {
-        mark: Label("application", "spilo"),
+        matcher: Label("application", "spilo"),
         role_labels: &["spilo-role"],
         releases_budget: true,
         ..PATRONI
     },
     // Crunchy Data's operator, which has a StatefulSet for each instance.
     Software {
-        mark: Key("postgres-operator.crunchydata.com/patroni"),
+        matcher: Key("postgres-operator.crunchydata.com/patroni"),
         cluster_label: Some("postgres-operator.crunchydata.com/cluster"),
         role_labels: &["postgres-operator.crunchydata.com/role"],
         ..PATRONI
     },
     Software {
         members: "controllers",
-        mark: Label("strimzi.io/controller-role", "true"),
+        matcher: Label("strimzi.io/controller-role", "true"),
         ..KAFKA
     },
     Software {
         members: "brokers",
-        mark: Label("strimzi.io/broker-role", "true"),
+        matcher: Label("strimzi.io/broker-role", "true"),
         needs: None,
         assumes: Some("each partition keeps `min.insync.replicas` while most brokers run"),
         ..KAFKA
     },
     Software {
         members: "master-eligible nodes",
-        mark: Label("elasticsearch.k8s.elastic.co/node-master", "true"),
+        matcher: Label("elasticsearch.k8s.elastic.co/node-master", "true"),
         needs: Some(Needed::Majority),
         source: "https://elastic.co/docs/deploy-manage/distributed-architecture/discovery-cluster-formation/modules-discovery-voting",
         ..ELASTICSEARCH
     },
     Software {
         members: "data nodes",
-        mark: Label("elasticsearch.k8s.elastic.co/node-data", "true"),
+        matcher: Label("elasticsearch.k8s.elastic.co/node-data", "true"),
         ..ELASTICSEARCH
     },
     Software {
         members: "hot data nodes",
-        mark: Label("elasticsearch.k8s.elastic.co/node-data_hot", "true"),
+        matcher: Label("elasticsearch.k8s.elastic.co/node-data_hot", "true"),
         ..ELASTICSEARCH
     },
     Software {
         members: "warm data nodes",
-        mark: Label("elasticsearch.k8s.elastic.co/node-data_warm", "true"),
+        matcher: Label("elasticsearch.k8s.elastic.co/node-data_warm", "true"),
         ..ELASTICSEARCH
     },
     // OpenShift's operator, which has a Deployment for each data node.
     Software {
         members: "master-eligible nodes",
-        mark: Label("es-node-master", "true"),
+        matcher: Label("es-node-master", "true"),
         cluster_label: Some("cluster-name"),
         needs: Some(Needed::Majority),
         source: "https://elastic.co/docs/deploy-manage/distributed-architecture/discovery-cluster-formation/modules-discovery-voting",
@@ -199,23 +199,23 @@ pub(super) static TABLE: &[Software] = &[
     },
     Software {
         members: "data nodes",
-        mark: Label("es-node-data", "true"),
+        matcher: Label("es-node-data", "true"),
         cluster_label: Some("cluster-name"),
         source: "https://elastic.co/docs/deploy-manage/distributed-architecture/discovery-cluster-formation/modules-discovery-voting",
         ..ELASTICSEARCH
     },
     Software {
         members: "monitors",
-        mark: Label("app", "rook-ceph-mon"),
+        matcher: Label("app", "rook-ceph-mon"),
         needs: Some(Needed::Majority),
         ..CEPH
     },
     Software {
         members: "OSDs",
-        mark: Label("app", "rook-ceph-osd"),
+        matcher: Label("app", "rook-ceph-osd"),
         needs: None,
         shards: Some(Shards {
-            across: ShardPlace::Node,
+            across: ShardDomain::Node,
             redundant_from: 3,
         }),
         assumes: Some("each pool survives the loss of one node if at least three nodes have OSDs"),
@@ -223,14 +223,14 @@ pub(super) static TABLE: &[Software] = &[
     },
     Software {
         members: "managers",
-        mark: Label("app", "rook-ceph-mgr"),
+        matcher: Label("app", "rook-ceph-mgr"),
         role_labels: &["mgr_role"],
         logs_to_node: true,
         ..CEPH
     },
     Software {
         members: "metadata servers",
-        mark: Label("app", "rook-ceph-mds"),
+        matcher: Label("app", "rook-ceph-mds"),
         cluster_label: Some("rook_file_system"),
         // Rook runs a standby for each active server.
         needs: Some(Needed::Percent(50)),
@@ -238,28 +238,28 @@ pub(super) static TABLE: &[Software] = &[
         ..CEPH
     },
     Software {
-        mark: Label("app", "rook-ceph-rgw"),
+        matcher: Label("app", "rook-ceph-rgw"),
         cluster_label: None,
         logs_to_node: true,
         ..CEPH
     },
     Software {
-        mark: Label("app", "rook-ceph-crashcollector"),
+        matcher: Label("app", "rook-ceph-crashcollector"),
         ..CEPH_AGENT
     },
     Software {
-        mark: Label("app", "rook-ceph-exporter"),
+        matcher: Label("app", "rook-ceph-exporter"),
         ..CEPH_AGENT
     },
     // Mimir, Loki and Cortex, which have a StatefulSet for each zone.
     Software {
         name: "RolloutGroup",
-        mark: Key("rollout-group"),
+        matcher: Key("rollout-group"),
         cluster_label: Some("rollout-group"),
         member_label: Some("zone"),
         needs: None,
         shards: Some(Shards {
-            across: ShardPlace::Workload,
+            across: ShardDomain::Workload,
             redundant_from: 3,
         }),
         assumes: Some("zone-aware replication is enabled"),
@@ -267,20 +267,20 @@ pub(super) static TABLE: &[Software] = &[
         ..ONE_POD
     },
     Software {
-        mark: Named("redis-cluster"),
+        matcher: Named("redis-cluster"),
         ..REDIS_CLUSTER
     },
     Software {
-        mark: Named("valkey-cluster"),
+        matcher: Named("valkey-cluster"),
         ..REDIS_CLUSTER
     },
     Software {
         name: "Qdrant",
-        mark: Named("qdrant"),
+        matcher: Named("qdrant"),
         needs: None,
         // By default, a shard has no replica.
         shards: Some(Shards {
-            across: ShardPlace::Pod,
+            across: ShardDomain::Pod,
             redundant_from: usize::MAX,
         }),
         source: "https://github.com/qdrant/qdrant/issues/4357",
@@ -288,20 +288,20 @@ pub(super) static TABLE: &[Software] = &[
     },
     Software {
         name: "RabbitMQ",
-        mark: Named("rabbitmq"),
+        matcher: Named("rabbitmq"),
         assumes: Some("its queues are quorum queues with a replica on each member"),
         source: "https://www.rabbitmq.com/docs/quorum-queues#leader-election",
         ..MAJORITY
     },
     Software {
         name: "ZooKeeper",
-        mark: Named("zookeeper"),
+        matcher: Named("zookeeper"),
         source: "https://zookeeper.apache.org/doc/current/zookeeperAdmin.html",
         ..MAJORITY
     },
     Software {
         name: "etcd",
-        mark: Named("etcd"),
+        matcher: Named("etcd"),
         source: "https://etcd.io/docs/v3.5/faq/",
         ..MAJORITY
     },
@@ -317,7 +317,7 @@ pub(super) static TABLE: &[Software] = &[
     },
     Software {
         name: "Redis Sentinel",
-        mark: Named("sentinel"),
+        matcher: Named("sentinel"),
         // `down-after-milliseconds` in Bitnami's chart. The chart redis-ha has 10 s.
         failover: Some(Span::from_secs(60)),
         role_labels: &["isMaster"],
@@ -326,7 +326,7 @@ pub(super) static TABLE: &[Software] = &[
     },
     Software {
         name: "NATS JetStream",
-        mark: Named("nats"),
+        matcher: Named("nats"),
         has_volume: Some(true),
         assumes: Some("each stream has a replica on each member"),
         source: "https://docs.nats.io/jetstream/clustering",
@@ -334,18 +334,18 @@ pub(super) static TABLE: &[Software] = &[
     },
     Software {
         name: "Prometheus",
-        mark: Label("app.kubernetes.io/name", "prometheus"),
+        matcher: Label("app.kubernetes.io/name", "prometheus"),
         ..MONITORING
     },
     Software {
         name: "Alertmanager",
-        mark: Named("alertmanager"),
+        matcher: Named("alertmanager"),
         ..MONITORING
     },
     Software {
         name: "Argo Rollouts",
         needs: None,
-        mark: Key("rollouts-pod-template-hash"),
+        matcher: Key("rollouts-pod-template-hash"),
         role_labels: &["rollouts-pod-template-hash"],
         source: "https://github.com/argoproj/argo-rollouts/blob/master/pkg/apis/rollouts/v1alpha1/types.go",
         ..ONE_POD
@@ -353,14 +353,14 @@ pub(super) static TABLE: &[Software] = &[
     Software {
         name: "OpenShift",
         needs: None,
-        mark: Owner("DeploymentConfig.apps.openshift.io"),
+        matcher: Owner("DeploymentConfig.apps.openshift.io"),
         source: "https://github.com/openshift/openshift-docs/blob/main/modules/deployments-deploymentconfigs.adoc",
         ..ONE_POD
     },
-    // Its budget counts these pods, because a drain does not evict static pods.
+    // OpenShift's budgets count these guard pods, because a drain does not evict static pods.
     Software {
         name: "OpenShift",
-        mark: Label("app", "guard"),
+        matcher: Label("app", "guard"),
         namespaces: "openshift-",
         is_recreated: true,
         source: "https://github.com/openshift/library-go/blob/master/pkg/operator/staticpod/controller/guard/manifests/guard-pod.yaml",
@@ -368,7 +368,7 @@ pub(super) static TABLE: &[Software] = &[
     },
     Software {
         name: "Operator Lifecycle Manager",
-        mark: Key("olm.catalogSource"),
+        matcher: Key("olm.catalogSource"),
         is_recreated: true,
         assumes: Some("it replaces an evicted catalog pod, as releases since May 2024 do"),
         source: "https://github.com/operator-framework/operator-lifecycle-manager/issues/3208",
@@ -376,7 +376,7 @@ pub(super) static TABLE: &[Software] = &[
     },
     Software {
         name: "Longhorn",
-        mark: Label("longhorn.io/component", "instance-manager"),
+        matcher: Label("longhorn.io/component", "instance-manager"),
         releases_budget: true,
         assumes: Some("no drained node has the last healthy replica of a volume"),
         source: "https://github.com/longhorn/longhorn-manager/blob/master/types/setting.go",
@@ -384,7 +384,7 @@ pub(super) static TABLE: &[Software] = &[
     },
     Software {
         name: "KEDA",
-        mark: Key("scaledjob.keda.sh/name"),
+        matcher: Key("scaledjob.keda.sh/name"),
         source: "https://github.com/kedacore/keda/blob/main/pkg/scaling/executor/scale_jobs.go",
         ..EPHEMERAL
     },

@@ -13,8 +13,10 @@ fn name(namespace: &str, name: &str) -> Name {
 fn manual_has_each_row_with_its_source() {
     let page = include_str!("../../../../docs/reference/software.md");
     for row in TABLE {
-        let (Mark::Label(mark, _) | Mark::Key(mark) | Mark::Named(mark) | Mark::Owner(mark)) =
-            row.mark;
+        let (Matcher::Label(mark, _)
+        | Matcher::Key(mark)
+        | Matcher::Named(mark)
+        | Matcher::Owner(mark)) = row.matcher;
         let source = format!("]({})", row.source);
         let is_row = |line: &str| [row.name, mark, &source].iter().all(|it| line.contains(it));
         assert!(page.lines().any(is_row), "{row:?}");
@@ -122,7 +124,7 @@ fn later_entries_override_single_keys() {
 }
 
 #[test]
-fn mistakes_are_named() {
+fn errors_are_reported() {
     for (text, message) in [
         ("", "has no document"),
         ("workloads:\n- match: */web", "in quotes"),
@@ -147,9 +149,9 @@ fn mistakes_are_named() {
         let error = Requirements::read(text).unwrap_err().to_string();
         assert!(error.contains(message), "{error}");
     }
-    let mistakes = |key: &str| {
+    let errors = |key: &str| {
         Declared::of(&[(key.to_owned(), "2".to_owned())].into())
-            .mistakes
+            .errors
             .len()
     };
     let keys = [
@@ -157,5 +159,5 @@ fn mistakes_are_named() {
         "quorate.dev/need",
         "quorate.dev/fast-failover",
     ];
-    assert_eq!(keys.map(mistakes), [0, 1, 0]);
+    assert_eq!(keys.map(errors), [0, 1, 0]);
 }

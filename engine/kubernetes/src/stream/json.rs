@@ -1,27 +1,27 @@
-//! Finds where the objects of JSON begin and end, and leaves their syntax to whoever reads them.
+//! Finds the boundaries of JSON objects. Checking their syntax is left to the consumer.
 //!
 //! Two thirds of what kubectl prints is indentation, which is dropped here.
 
 use super::text::Utf8Text;
-use super::{OBJECT_BYTES, Piece, PieceSink, too_large};
+use super::{MAX_OBJECT_BYTES, Piece, PieceSink, too_large};
 use crate::cursor::plain_length;
 use crate::error::ReadError;
 
-/// Whether a text begins as JSON does. YAML in braces has no quotes around its keys.
-pub(super) fn begins(text: &str) -> bool {
-    let mut signs = text.bytes().filter(|byte| !byte.is_ascii_whitespace());
-    match signs.next() {
-        Some(b'{') => matches!(signs.next(), Some(b'"') | None),
+/// Whether the text starts like JSON. Flow-style YAML differs in having no quotes around its keys.
+pub(super) fn is_json(text: &str) -> bool {
+    let mut bytes = text.bytes().filter(|byte| !byte.is_ascii_whitespace());
+    match bytes.next() {
+        Some(b'{') => matches!(bytes.next(), Some(b'"') | None),
         Some(b'[') => true,
         _ => false,
     }
 }
 
-/// Splits documents that follow each other: objects, lists, or arrays of objects as jq prints them.
+/// Splits consecutive documents: objects, lists, or arrays of objects as jq prints them.
 pub(super) fn split(text: &mut Utf8Text<'_>, sink: PieceSink<'_>) -> Result<(), ReadError> {
     let mut json = JsonText { text, line: 1 };
-    while let Some(sign) = json.next_sign()? {
-        match sign {
+    while let Some(byte) = json.try_peek()? {
+        match byte {
             b'[' => {
                 json.items(b"{}", sink)?;
                 sink(Piece::ListEnd(b"{}"))?;
@@ -45,9 +45,9 @@ impl JsonText<'_, '_> {
         let mut more = !self.skip(b'}')?;
         while more {
             let mut key = Vec::new();
-            self.value(&mut key)?;
+            self.copy_value(&mut key)?;
             self.expect(b':')?;
-            if key == b"\"items\"" && self.sign()? == b'[' {
+            if key == b"\"items\"" && self.peek()? == b'[' {
                 is_list = true;
                 self.items(&[&fields[..], b"}"].concat(), sink)?;
             } else {
@@ -56,9 +56,9 @@ impl JsonText<'_, '_> {
                 }
                 fields.extend(key);
                 fields.push(b':');
-                self.value(&mut fields)?;
+                self.copy_value(&mut fields)?;
             }
-            more = self.goes_on(b'}')?;
+            more = self.has_more(b'}')?;
         }
         fields.push(b'}');
         if is_list {
@@ -74,47 +74,47 @@ impl JsonText<'_, '_> {
         let mut item = Vec::new();
         let mut more = !self.skip(b']')?;
         while more {
-            self.sign()?;
+            self.peek()?;
             let line = self.line;
             item.clear();
-            self.value(&mut item)?;
+            self.copy_value(&mut item)?;
             sink(Piece::Item(line, &item))?;
-            more = self.goes_on(b']')?;
+            more = self.has_more(b']')?;
         }
         Ok(())
     }
 
-    /// Consumes a comma or the closing sign.
-    fn goes_on(&mut self, closing: u8) -> Result<bool, ReadError> {
+    /// Consumes a comma or the closing bracket, and returns whether another element follows.
+    fn has_more(&mut self, closing: u8) -> Result<bool, ReadError> {
         if self.skip(closing)? {
             return Ok(false);
         }
         self.expect(b',').map(|()| true)
     }
 
-    fn expect(&mut self, sign: u8) -> Result<(), ReadError> {
-        if self.skip(sign)? {
+    fn expect(&mut self, expected: u8) -> Result<(), ReadError> {
+        if self.skip(expected)? {
             return Ok(());
         }
-        let what = format!("this is not JSON: `{}` is missing", char::from(sign));
+        let what = format!("this is not JSON: `{}` is missing", char::from(expected));
         Err(ReadError::syntax(self.line, what))
     }
 
-    /// Consumes this sign if it is the next one.
-    fn skip(&mut self, sign: u8) -> Result<bool, ReadError> {
-        let found = self.sign()? == sign;
+    /// Consumes the next byte if it equals `expected`.
+    fn skip(&mut self, expected: u8) -> Result<bool, ReadError> {
+        let found = self.peek()? == expected;
         self.text.consume(usize::from(found));
         Ok(found)
     }
 
-    /// The next sign, where the text must not end.
-    fn sign(&mut self) -> Result<u8, ReadError> {
-        let sign = self.next_sign()?;
-        sign.ok_or(ReadError::CutOff { line: self.line })
+    /// Like `try_peek`, but the end of the input is an error.
+    fn peek(&mut self) -> Result<u8, ReadError> {
+        let byte = self.try_peek()?;
+        byte.ok_or(ReadError::CutOff { line: self.line })
     }
 
-    /// Consumes white space, and shows what follows.
-    fn next_sign(&mut self) -> Result<Option<u8>, ReadError> {
+    /// Skips whitespace, and returns the next byte without consuming it.
+    fn try_peek(&mut self) -> Result<Option<u8>, ReadError> {
         loop {
             match self.text.chunk()?.bytes().next() {
                 Some(byte) if byte.is_ascii_whitespace() => {
@@ -126,8 +126,8 @@ impl JsonText<'_, '_> {
         }
     }
 
-    /// Appends the next value.
-    fn value(&mut self, out: &mut Vec<u8>) -> Result<(), ReadError> {
+    /// Appends the next value to `out`.
+    fn copy_value(&mut self, out: &mut Vec<u8>) -> Result<(), ReadError> {
         let (mut scan, first_line) = (ValueScan::default(), self.line);
         while !scan.is_done {
             let chunk = self.text.chunk()?.as_bytes();
@@ -136,7 +136,7 @@ impl JsonText<'_, '_> {
             }
             let used = scan.copy(chunk, out, &mut self.line);
             self.text.consume(used);
-            if out.len() > OBJECT_BYTES {
+            if out.len() > MAX_OBJECT_BYTES {
                 return Err(too_large(first_line));
             }
         }
@@ -144,7 +144,7 @@ impl JsonText<'_, '_> {
     }
 }
 
-/// How far a value is read.
+/// The progress of scanning one value.
 #[derive(Default)]
 struct ValueScan {
     depth: usize,
@@ -154,7 +154,7 @@ struct ValueScan {
 }
 
 impl ValueScan {
-    /// Copies bytes until the value ends, and returns how many it has used.
+    /// Copies bytes until the value ends, and returns the number of bytes consumed.
     fn copy(&mut self, bytes: &[u8], out: &mut Vec<u8>, line: &mut usize) -> usize {
         let mut at = 0;
         while at < bytes.len() && !self.is_done {
@@ -171,7 +171,7 @@ impl ValueScan {
                         at += 4;
                     }
                 }
-                // It ends a number or a word, and belongs to what is around that.
+                // This byte terminates a number or a literal, and belongs to the enclosing value.
                 b',' | b'}' | b']' if self.depth == 0 => {
                     self.is_done = true;
                     break;

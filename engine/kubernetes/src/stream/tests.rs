@@ -98,7 +98,7 @@ fn every_encoding_gives_the_same_objects_across_chunks() {
 }
 
 #[test]
-fn list_that_is_cut_off_anywhere_is_named_so() {
+fn list_truncated_anywhere_is_reported_as_cut_off() {
     let yaml_ends = "apiVersion: v1".len()..YAML.len() - "List\n".len();
     for (text, ends) in [(JSON, 1..JSON.len()), (YAML, yaml_ends)] {
         for end in ends {
@@ -134,7 +134,7 @@ fn aliases_and_depth_cannot_exhaust_the_memory() {
 }
 
 #[test]
-fn what_is_no_object_is_not_quoted() {
+fn error_does_not_quote_a_non_object() {
     for text in [
         "hunter2",
         "[\"hunter2\"]",
@@ -149,7 +149,7 @@ fn what_is_no_object_is_not_quoted() {
 }
 
 #[test]
-fn no_break_space_is_named_with_its_line() {
+fn no_break_space_is_reported_with_its_line() {
     for (text, line) in [
         (
             "apiVersion:\u{a0}v1\nkind: ConfigMap\nmetadata: {name: a}\n",

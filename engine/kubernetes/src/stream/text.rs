@@ -1,4 +1,4 @@
-//! The input as UTF-8 without a byte order mark and without logs, chunk by chunk.
+//! Decodes the input to UTF-8 in chunks, and strips the byte order mark and container logs.
 
 use super::logs::LogFilter;
 use crate::error::ReadError;
@@ -6,19 +6,19 @@ use std::io::Read;
 
 const CHUNK_BYTES: u64 = 64 << 10;
 
-/// Makes a unit of UTF-16 from two bytes.
+/// Converts two bytes to a UTF-16 code unit.
 type ByteOrder = fn([u8; 2]) -> u16;
 
 pub(super) struct Utf8Text<'a> {
     input: &'a mut dyn Read,
     /// None for UTF-8.
     utf16: Option<ByteOrder>,
-    /// Bytes that were read and are not decoded: the beginning of a character.
+    /// Bytes that were read but not yet decoded: an incomplete character.
     undecoded: Vec<u8>,
     text: String,
-    /// So much of `text` is consumed.
-    at: usize,
-    has_ended: bool,
+    /// The number of bytes of `text` that have been consumed.
+    consumed: usize,
+    is_at_eof: bool,
     logs: LogFilter,
 }
 
@@ -29,47 +29,47 @@ impl<'a> Utf8Text<'a> {
             utf16: None,
             undecoded: Vec::new(),
             text: String::new(),
-            at: 0,
-            has_ended: false,
+            consumed: 0,
+            is_at_eof: false,
             logs: LogFilter::default(),
         };
         text.read()?;
-        let (mark, utf16): (usize, Option<ByteOrder>) = match text.undecoded[..] {
+        let (bom_length, utf16): (usize, Option<ByteOrder>) = match text.undecoded[..] {
             [0xFF, 0xFE, ..] => (2, Some(u16::from_le_bytes)),
             [0xFE, 0xFF, ..] => (2, Some(u16::from_be_bytes)),
             [0xEF, 0xBB, 0xBF, ..] => (3, None),
             _ => (0, None),
         };
-        text.undecoded.drain(..mark);
+        text.undecoded.drain(..bom_length);
         text.utf16 = utf16;
         Ok(text)
     }
 
-    /// The next part of the text; empty at its end.
+    /// Returns the unconsumed part of the current chunk, which is empty at the end of the input.
     pub(super) fn chunk(&mut self) -> Result<&str, ReadError> {
-        while self.at == self.text.len() && !self.has_ended {
-            self.has_ended = self.read()? < CHUNK_BYTES;
+        while self.consumed == self.text.len() && !self.is_at_eof {
+            self.is_at_eof = self.read()? < CHUNK_BYTES;
             self.text.clear();
             self.text
-                .push_str(&std::mem::take(&mut self.logs.held_back));
-            self.at = 0;
+                .push_str(&std::mem::take(&mut self.logs.carry_over));
+            self.consumed = 0;
             let used = match self.utf16 {
                 Some(order) => decode_utf16(&self.undecoded, order, &mut self.text),
                 None => decode_utf8(&self.undecoded, &mut self.text),
             };
             self.undecoded.drain(..used);
-            self.logs.apply(&mut self.text, self.has_ended);
+            self.logs.apply(&mut self.text, self.is_at_eof);
         }
-        if self.at == self.text.len() && self.logs.is_in_log {
+        if self.consumed == self.text.len() && self.logs.is_in_log {
             let what = "the input is cut off: it ends in the middle of a container log";
             return Err(ReadError::Input(what.to_owned()));
         }
-        Ok(&self.text[self.at..])
+        Ok(&self.text[self.consumed..])
     }
 
-    /// Consumes whole characters of the chunk.
+    /// Consumes part of the chunk. `bytes` must end at a character boundary.
     pub(super) fn consume(&mut self, bytes: usize) {
-        self.at += bytes;
+        self.consumed += bytes;
     }
 
     fn read(&mut self) -> Result<u64, ReadError> {
@@ -81,8 +81,8 @@ impl<'a> Utf8Text<'a> {
     }
 }
 
-/// Returns the number of bytes used. Names are ASCII, so what a console has made of other letters
-/// in an annotation is replaced and not refused.
+/// Returns the number of bytes consumed. Names are ASCII, so invalid sequences, such as letters in an annotation that a
+/// console has garbled, are replaced instead of rejected.
 fn decode_utf8(bytes: &[u8], text: &mut String) -> usize {
     let mut used = 0;
     loop {
@@ -104,7 +104,7 @@ fn decode_utf8(bytes: &[u8], text: &mut String) -> usize {
     }
 }
 
-/// Returns the number of bytes used.
+/// Returns the number of bytes consumed.
 fn decode_utf16(bytes: &[u8], order: ByteOrder, text: &mut String) -> usize {
     let (mut pairs, _) = bytes.as_chunks::<2>();
     if let [before @ .., last] = pairs

@@ -1,7 +1,7 @@
-//! Turns the documents of YAML, and the items of their lists, into JSON one by one.
+//! Converts YAML documents, and the items of their lists, to JSON one at a time.
 
 use super::text::Utf8Text;
-use super::{OBJECT_BYTES, Piece, PieceSink, too_large};
+use super::{MAX_OBJECT_BYTES, Piece, PieceSink, too_large};
 use crate::error::ReadError;
 use quorate_manifest::yaml::{MAX_DEPTH, YamlScalar, YamlStyle};
 use saphyr_parser::{Event, Parser, ScalarStyle, ScanError, Span};
@@ -9,67 +9,67 @@ use serde_json::{Map, Value};
 use std::cell::Cell;
 use std::collections::BTreeMap;
 
-/// What a value counts towards the size of an object, besides its text.
+/// The overhead that each value adds to an object's size, besides its text.
 const VALUE_BYTES: usize = 32;
 
-/// Text that is copied from a web page often has it in place of a space.
+/// Text copied from a web page often has this character in place of a space.
 const NO_BREAK_SPACE: char = '\u{a0}';
 
 pub(super) fn split(text: &mut Utf8Text<'_>, sink: PieceSink<'_>) -> Result<(), ReadError> {
-    let (mut failure, has_ended) = (None, Cell::new(false));
+    let (mut failure, is_at_eof) = (None, Cell::new(false));
     let (mut next_line, mut suspects) = (1, Vec::new());
     let chunks = std::iter::from_fn(|| {
         let chunk = text.chunk().map_err(|error| failure = Some(error));
         let chunk = chunk.unwrap_or_default();
         if chunk.contains(NO_BREAK_SPACE) {
             let lines = (next_line..).zip(chunk.split('\n'));
-            suspects.extend(lines.filter(|it| lacks_space(it.1)).map(|it| it.0));
+            suspects.extend(lines.filter(|it| has_bad_space(it.1)).map(|it| it.0));
         }
         next_line += chunk.matches('\n').count();
         // troubleshoot.sh redacts values with a text that YAML takes for an alias.
         let characters: Vec<char> = chunk.replace(" ***HIDDEN***", " HIDDEN").chars().collect();
         let used = chunk.len();
         text.consume(used);
-        has_ended.set(characters.is_empty());
+        is_at_eof.set(characters.is_empty());
         (!characters.is_empty()).then_some(characters)
     });
     let mut yaml = YamlEvents {
         events: &mut Parser::new_from_iter(chunks.flatten()),
-        has_ended: &has_ended,
+        is_at_eof: &is_at_eof,
         line: 1,
         anchors: BTreeMap::new(),
         size: 0,
     };
     let result = yaml.documents(sink);
-    let result = result.map_err(|error| blaming_no_break_space(error, &suspects));
+    let result = result.map_err(|error| blame_no_break_space(error, &suspects));
     failure.map_or(result, Err)
 }
 
 /// Whether a line has a no-break space where YAML needs a space.
-fn lacks_space(line: &str) -> bool {
+fn has_bad_space(line: &str) -> bool {
     let before = line.split_once(NO_BREAK_SPACE).map(|it| it.0.trim());
     before.is_some_and(|it| it.is_empty() || it == "-" || it.ends_with(':'))
 }
 
-/// YAML notices such a line there, or where the next key begins.
-fn blaming_no_break_space(error: ReadError, suspects: &[usize]) -> ReadError {
+/// Blames a suspect line for the error. The parser fails on such a line, or on the next, where the next key starts.
+fn blame_no_break_space(error: ReadError, suspects: &[usize]) -> ReadError {
     let (ReadError::Syntax { line, .. } | ReadError::CutOff { line }) = error else {
         return error;
     };
     let what = "this line has a no-break space, which YAML does not treat as whitespace; replace it by an ordinary one";
-    let near = suspects.iter().find(|it| (**it..=**it + 1).contains(&line));
-    near.map_or(error, |it| ReadError::syntax(*it, what))
+    let culprit = suspects.iter().find(|it| (**it..=**it + 1).contains(&line));
+    culprit.map_or(error, |it| ReadError::syntax(*it, what))
 }
 
 struct YamlEvents<'p, 'a> {
     events: &'p mut dyn Iterator<Item = Result<(Event<'a>, Span), ScanError>>,
-    /// The parser has asked for more than there is.
-    has_ended: &'p Cell<bool>,
-    /// That of the last event.
+    /// Whether the parser has tried to read past the end of the input.
+    is_at_eof: &'p Cell<bool>,
+    /// The line of the last event.
     line: usize,
-    /// Values with their sizes.
+    /// The anchored values with their sizes.
     anchors: BTreeMap<usize, (Value, usize)>,
-    /// That of the object so far, with what its aliases stand for.
+    /// The size of the current object so far, with aliases expanded.
     size: usize,
 }
 
@@ -112,7 +112,7 @@ impl<'a> YamlEvents<'_, 'a> {
         // kubectl prints the kind after the items, and after their `apiVersion`.
         match (is_list, fields.contains_key("kind")) {
             (true, true) => sink(Piece::ListEnd(&json(&fields))),
-            (_, false) if self.has_ended.get() && fields.contains_key("apiVersion") => {
+            (_, false) if self.is_at_eof.get() && fields.contains_key("apiVersion") => {
                 Err(ReadError::CutOff { line: self.line })
             }
             (true, false) => Err(ReadError::syntax(line, "this list has no `kind`")),
@@ -137,7 +137,7 @@ impl<'a> YamlEvents<'_, 'a> {
         if depth > MAX_DEPTH * 2 {
             return Err(ReadError::syntax(self.line, "it is nested too deeply"));
         }
-        let before = self.size;
+        let start_size = self.size;
         self.grow(VALUE_BYTES)?;
         let (value, anchor) = match first {
             Event::Scalar(text, style, anchor, tag) => {
@@ -175,13 +175,13 @@ impl<'a> YamlEvents<'_, 'a> {
             _ => return Err(ReadError::CutOff { line: self.line }),
         };
         if anchor != 0 {
-            let size = self.size - before;
+            let size = self.size - start_size;
             self.anchors.insert(anchor, (value.clone(), size));
         }
         Ok(value)
     }
 
-    /// The next key of a mapping; none at its end.
+    /// The next key of a mapping, or `None` at its end.
     fn key(&mut self) -> Result<Option<String>, ReadError> {
         match self.next()? {
             Event::MappingEnd => Ok(None),
@@ -209,9 +209,9 @@ impl<'a> YamlEvents<'_, 'a> {
         }
     }
 
-    /// A mistake at the very end of the input is due to that end.
+    /// Attributes an error at the very end of the input to truncation.
     fn unless_cut_off(&self, error: ReadError) -> ReadError {
-        if self.has_ended.get() {
+        if self.is_at_eof.get() {
             ReadError::CutOff { line: self.line }
         } else {
             error
@@ -220,7 +220,7 @@ impl<'a> YamlEvents<'_, 'a> {
 
     fn grow(&mut self, bytes: usize) -> Result<(), ReadError> {
         self.size += bytes;
-        if self.size > OBJECT_BYTES {
+        if self.size > MAX_OBJECT_BYTES {
             Err(too_large(self.line))
         } else {
             Ok(())
@@ -228,7 +228,7 @@ impl<'a> YamlEvents<'_, 'a> {
     }
 }
 
-/// Adds a field, or those of a merge key. To Kubernetes a field without a value is none.
+/// Adds a field, or the fields of a merge key. Kubernetes treats a null field as missing.
 fn insert(fields: &mut Map<String, Value>, key: String, value: Value) {
     match value {
         Value::Null => {}

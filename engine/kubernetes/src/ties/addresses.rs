@@ -2,16 +2,16 @@
 //!
 //! The text may contain credentials, so only a host, a bucket or a resource name is ever reported.
 
-use super::found::{self, Advice, Found};
-use super::vendors::{self, is_in};
+use super::found::{self, Advice, ObjectFindings};
+use super::vendors::{self, matches_any};
 use std::net::Ipv4Addr;
 
-/// The names of settings whose values are no addresses, whatever they look like.
-const OTHER_SETTINGS: &str = "*password *passwd *pwd *version no_proxy";
+/// Patterns for the names of settings whose values are never addresses, whatever they look like.
+const IGNORED_SETTINGS: &str = "*password *passwd *pwd *version no_proxy";
 
 /// Adds the addresses in the value of a field, an environment variable or a ConfigMap key.
-pub(super) fn scan(field: &str, text: &str, out: &mut Found) {
-    if !(text.contains('.') || text.contains(':')) || is_other_setting(field) {
+pub(super) fn scan(field: &str, text: &str, out: &mut ObjectFindings) {
+    if !(text.contains('.') || text.contains(':')) || is_ignored_setting(field) {
         return;
     }
     let mut add = |advice, name: &str| out.add(advice, format!("{name} in {field}"));
@@ -24,7 +24,7 @@ pub(super) fn scan(field: &str, text: &str, out: &mut Found) {
     }
 }
 
-/// `previous` is the last name before the word. That is the scheme of a URL, or the key of a value.
+/// `previous` is the last name before the word: the scheme of a URL, or the key of a value.
 fn scan_word<'a>(word: &'a str, previous: &mut &'a str, add: &mut impl FnMut(Advice, &str)) {
     for (index, part) in word.split("://").enumerate() {
         if index > 0 && matches!(*previous, "s3" | "s3a" | "gs") {
@@ -36,10 +36,10 @@ fn scan_word<'a>(word: &'a str, previous: &mut &'a str, add: &mut impl FnMut(Adv
         let mut rest = without_user(part);
         while let Some(start) = rest.find(|c: char| c.is_ascii_alphanumeric()) {
             let (name, after) = split_name(&rest[start..]);
-            if let Some((advice, shown)) = address(&rest[start..])
-                && !is_other_setting(previous)
+            if let Some((advice, reported)) = parse_address(&rest[start..])
+                && !is_ignored_setting(previous)
             {
-                add(advice, shown);
+                add(advice, reported);
             }
             *previous = name;
             rest = after;
@@ -47,16 +47,16 @@ fn scan_word<'a>(word: &'a str, previous: &mut &'a str, add: &mut impl FnMut(Adv
     }
 }
 
-fn is_other_setting(name: &str) -> bool {
-    is_in(OTHER_SETTINGS, &name.to_ascii_lowercase())
+fn is_ignored_setting(name: &str) -> bool {
+    matches_any(IGNORED_SETTINGS, &name.to_ascii_lowercase())
 }
 
-fn is_name_part(c: char) -> bool {
+fn is_name_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_')
 }
 
 fn split_name(text: &str) -> (&str, &str) {
-    text.split_at(text.find(|c| !is_name_part(c)).unwrap_or(text.len()))
+    text.split_at(text.find(|c| !is_name_char(c)).unwrap_or(text.len()))
 }
 
 /// Removes `user:password@`. An at sign in a path or in a parameter does not count.
@@ -68,11 +68,11 @@ fn without_user(text: &str) -> &str {
     }
 }
 
-/// The address that a text begins with.
-fn address(text: &str) -> Option<(Advice, &str)> {
+/// Returns the address at the start of `text`, with its advice.
+fn parse_address(text: &str) -> Option<(Advice, &str)> {
     if text.starts_with("arn:aws") {
         let arn = text
-            .split(|c| !is_name_part(c) && c != ':' && c != '/')
+            .split(|c| !is_name_char(c) && c != ':' && c != '/')
             .next()?;
         let advice = if arn.contains(":iam:") {
             found::IDENTITY
@@ -86,7 +86,7 @@ fn address(text: &str) -> Option<(Advice, &str)> {
     if !name.contains('.') || after.starts_with('@') {
         return None;
     }
-    // A small number after a slash is more likely a Redis database than the length of a prefix.
+    // A small number after a slash is more likely a Redis database than a CIDR prefix length.
     let length = after
         .strip_prefix('/')
         .and_then(|it| split_name(it).0.parse::<u8>().ok());
@@ -96,14 +96,15 @@ fn address(text: &str) -> Option<(Advice, &str)> {
     Some((host_advice(name)?, name))
 }
 
-/// What to do about a host that belongs to a vendor or to a private network.
+/// Returns the advice for a host that belongs to a vendor or to a private network.
 pub(super) fn host_advice(host: &str) -> Option<Advice> {
     let host = host.to_ascii_lowercase();
     if host.parse::<Ipv4Addr>().is_ok_and(|it| it.is_private()) {
         return Some(found::PRIVATE);
     }
-    if is_in(vendors::REGISTRIES, &host) {
+    if matches_any(vendors::REGISTRIES, &host) {
         return Some(found::IMAGE);
     }
-    vendors::advice_for(vendors::HOSTS, &host).filter(|_| !is_in(vendors::OTHER_HOSTS, &host))
+    vendors::advice_for(vendors::HOSTS, &host)
+        .filter(|_| !matches_any(vendors::IGNORED_HOSTS, &host))
 }

@@ -1,7 +1,7 @@
 //! Collects the findings of all objects, and keeps track of what was not searched.
 
-use super::found::{Found, When};
-use super::vendors::{self, is_in};
+use super::found::{Condition, ObjectFindings};
+use super::vendors::{self, matches_any};
 use super::{EXTRA_KINDS, RunsTwice, Tie, Ties, object};
 use crate::error::ReadError;
 use crate::kind::{Kind, group};
@@ -16,8 +16,8 @@ const STATE_GROUPS: &str = "cilium.io crd.projectcalico.org longhorn.io metrics.
 /// The search for ties in the objects that have been read so far.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Collector {
-    objects: BTreeMap<String, Found>,
-    /// The kinds that have an object, and the kinds and API groups that were requested from an API server.
+    objects: BTreeMap<String, ObjectFindings>,
+    /// The kinds of which an object was seen, and the kinds and API groups that were requested from an API server.
     listed: BTreeSet<String>,
     /// The API groups of custom resources that the cluster serves, each with a version.
     apis: BTreeSet<(String, String)>,
@@ -25,7 +25,7 @@ pub struct Collector {
 }
 
 impl Collector {
-    /// Searches objects that are needed for nothing else.
+    /// Searches objects that are read only to find ties.
     ///
     /// # Errors
     /// The input is not a list of objects.
@@ -42,7 +42,7 @@ impl Collector {
         self.listed.insert(name.to_owned());
     }
 
-    /// Records that something was not checked.
+    /// Records that `what` was not checked.
     pub fn skip(&mut self, what: &str) {
         self.skipped.insert(what.to_owned());
     }
@@ -59,7 +59,7 @@ impl Collector {
     pub(crate) fn add(&mut self, raw: &RawObject<'_>) {
         let kind = object::kind_name(raw.api_version, raw.kind);
         if !(kind == "APIService"
-            || is_in(object::KINDS, &kind)
+            || matches_any(object::KINDS, &kind)
             || is_searched(group(raw.api_version)))
         {
             return;
@@ -82,7 +82,7 @@ impl Collector {
         }
     }
 
-    /// Returns the result. `kinds` are those that the input is known to cover.
+    /// Returns the result of the search. `kinds` are the kinds that the input is known to cover.
     pub(crate) fn ties(&self, kinds: &BTreeSet<Kind>) -> Ties {
         let (mut ties, mut runs_twice) = (BTreeSet::new(), BTreeSet::new());
         for (title, found) in &self.objects {
@@ -110,7 +110,7 @@ impl Collector {
         }
     }
 
-    /// The controller that users edit. It is at most two owners away: from a pod, through a ReplicaSet or a Job.
+    /// The top-level controller, which users edit. It is at most two owners above a pod, through a ReplicaSet or a Job.
     fn workload<'a>(&'a self, title: &'a str) -> &'a str {
         let owner = |it: &'a str| {
             self.objects
@@ -122,18 +122,18 @@ impl Collector {
         self.deployment_of_missing(top).unwrap_or(top)
     }
 
-    /// The Deployment of a ReplicaSet that the input lacks. Their names differ by a hash.
+    /// The Deployment of a ReplicaSet that is missing from the input. Their names differ by a hash suffix.
     fn deployment_of_missing(&self, title: &str) -> Option<&str> {
         let (name, _) = title.strip_prefix("ReplicaSet ")?.rsplit_once('-')?;
         let (deployment, _) = self.objects.get_key_value(&format!("Deployment {name}"))?;
         (!self.objects.contains_key(title)).then_some(deployment)
     }
 
-    fn applies(&self, when: &When) -> bool {
+    fn applies(&self, when: &Condition) -> bool {
         match when {
-            When::Always => true,
-            When::Missing(other) => !self.objects.contains_key(other),
-            When::Tied(other) => self
+            Condition::Always => true,
+            Condition::Missing(other) => !self.objects.contains_key(other),
+            Condition::Tied(other) => self
                 .objects
                 .get(other)
                 .is_some_and(|it| !it.ties.is_empty()),
@@ -143,7 +143,7 @@ impl Collector {
     fn not_checked(&self, kinds: &BTreeSet<Kind>) -> Vec<String> {
         let mut all: Vec<String> = self.skipped.iter().cloned().collect();
         let modeled = Kind::ALL.iter().filter(|it| {
-            !it.is_optional() && is_in(object::KINDS, it.name()) && !kinds.contains(*it)
+            !it.is_optional() && matches_any(object::KINDS, it.name()) && !kinds.contains(*it)
         });
         let extra = EXTRA_KINDS
             .into_iter()
@@ -171,6 +171,6 @@ impl Collector {
 
 /// Whether an API group has custom resources that can have ties.
 fn is_searched(group: &str) -> bool {
-    (vendors::is_foreign_group(group) || vendors::is_relevant_group(group))
-        && !is_in(STATE_GROUPS, group)
+    (vendors::is_third_party_group(group) || vendors::is_relevant_group(group))
+        && !matches_any(STATE_GROUPS, group)
 }

@@ -2,8 +2,8 @@
 //! resources.
 
 use super::addresses;
-use super::found::{self, Found, When};
-use super::vendors::{self, is_in, is_tied_label, is_vendor_name};
+use super::found::{self, Condition, ObjectFindings};
+use super::vendors::{self, is_tied_label, is_vendor_name, matches_any};
 use crate::cursor::items;
 use serde_json::Value;
 
@@ -17,24 +17,24 @@ pub(super) fn entries(value: &Value) -> impl Iterator<Item = (&String, &Value)> 
 
 /// A search in one object.
 pub(super) struct Search<'a> {
-    /// The object is a pod, whose node the scheduler may have chosen.
+    /// Whether the object is a pod, whose `nodeName` the scheduler may have set.
     pub(super) is_pod: bool,
-    /// The object runs on every node, so its host paths are about the node.
+    /// Whether the object runs on every node, so that its host paths refer to the node itself.
     pub(super) is_daemon: bool,
-    pub(super) out: &'a mut Found,
+    pub(super) out: &'a mut ObjectFindings,
 }
 
 impl Search<'_> {
-    pub(super) fn field(&mut self, name: &str, value: &Value) {
+    pub(super) fn scan_field(&mut self, name: &str, value: &Value) {
         match (name, value) {
             ("tolerations" | "selector" | "labelSelector" | "volumeMounts" | "name", _) => {}
-            (_, Value::Array(all)) => all.iter().for_each(|it| self.field(name, it)),
-            (_, Value::String(value)) if !value.is_empty() => self.string(name, value),
+            (_, Value::Array(all)) => all.iter().for_each(|it| self.scan_field(name, it)),
+            (_, Value::String(value)) if !value.is_empty() => self.scan_string(name, value),
             ("metadata", _) if value.get("labels").or(value.get("annotations")).is_some() => {
-                self.settings(&value["labels"]);
-                self.settings(&value["annotations"]);
+                self.scan_settings(&value["labels"]);
+                self.scan_settings(&value["annotations"]);
             }
-            ("annotations", _) => self.settings(value),
+            ("annotations", _) => self.scan_settings(value),
             ("env", _) if value["name"].is_string() => {
                 addresses::scan(text(&value["name"]), text(&value["value"]), self.out);
             }
@@ -46,94 +46,100 @@ impl Search<'_> {
                     );
                 }
             }
-            ("nodeAffinity", _) => self.affinity(value),
-            ("volumes", _) if volume_source(value).is_some() => self.volume(value),
+            ("nodeAffinity", _) => self.scan_affinity(value),
+            ("volumes", _) if volume_source(value).is_some() => self.check_volume(value),
             _ => {
                 for (key, value) in entries(value) {
                     match (name, key.as_str()) {
-                        ("provider" | "dns01", _) => self.backend(name, key),
-                        ("triggers", "type") => self.backend("trigger", text(value)),
+                        ("provider" | "dns01", _) => self.check_backend(name, key),
+                        ("triggers", "type") => self.check_backend("trigger", text(value)),
                         _ => {}
                     }
-                    self.field(key, value);
+                    self.scan_field(key, value);
                 }
             }
         }
     }
 
-    fn string(&mut self, name: &str, value: &str) {
+    fn scan_string(&mut self, name: &str, value: &str) {
         let detail = || format!("{name} {value}");
         match name {
-            "image" | "imageName" => self.image(value),
-            "provider" => self.backend(name, value),
+            "image" | "imageName" => self.check_image(value),
+            "provider" => self.check_backend(name, value),
             "nodeName" if self.is_pod => {}
             "nodeName" => self.out.add(found::PLACEMENT, detail()),
             "topologyKey" if is_vendor_name(value) || value == "agentpool" => {
                 self.out.add(found::PLACEMENT, detail());
             }
-            "audience" if is_in(vendors::TOKEN_AUDIENCES, value) => {
+            "audience" if matches_any(vendors::TOKEN_AUDIENCES, value) => {
                 self.out.add(found::IDENTITY, format!("token for {value}"));
             }
             "storageClassName" | "storageClass" => {
                 let class = format!("StorageClass {value}");
-                for when in [When::Missing(class.clone()), When::Tied(class)] {
+                for when in [Condition::Missing(class.clone()), Condition::Tied(class)] {
                     self.out.ties.insert((found::CLASS, detail(), when));
                 }
             }
-            "ingressClassName" => self.class("IngressClass", value),
-            "gatewayClassName" => self.class("GatewayClass", value),
+            "ingressClassName" => self.check_class("IngressClass", value),
+            "gatewayClassName" => self.check_class("GatewayClass", value),
             _ => addresses::scan(name, value, self.out),
         }
     }
 
-    /// Adds annotations or labels. Their values can be credentials, so only the name of an identity is shown.
-    pub(super) fn settings(&mut self, settings: &Value) {
-        for (key, value) in entries(settings) {
+    /// Scans annotations or labels. Their values can be credentials, so only the name of an identity is reported.
+    pub(super) fn scan_settings(&mut self, scan_settings: &Value) {
+        for (key, value) in entries(scan_settings) {
             let value = text(value);
             match vendors::advice_for(vendors::SETTINGS, key) {
                 Some(found::IDENTITY) if value == "false" => {}
                 Some(found::IDENTITY) => self.out.add(found::IDENTITY, format!("{key}={value}")),
                 Some(advice) => self.out.add(advice, format!("annotation {key}")),
-                None if key == "kubernetes.io/ingress.class" => self.class("IngressClass", value),
+                None if key == "kubernetes.io/ingress.class" => {
+                    self.check_class("IngressClass", value)
+                }
                 None => {}
             }
         }
     }
 
-    fn class(&mut self, kind: &str, name: &str) {
+    fn check_class(&mut self, kind: &str, name: &str) {
         let (class, detail) = (format!("{kind} {name}"), format!("class {name}"));
-        if is_in(vendors::INGRESS_CLASSES, name) {
-            self.out
-                .ties
-                .insert((found::INGRESS, detail.clone(), When::Missing(class.clone())));
+        if matches_any(vendors::INGRESS_CLASSES, name) {
+            self.out.ties.insert((
+                found::INGRESS,
+                detail.clone(),
+                Condition::Missing(class.clone()),
+            ));
         }
         self.out
             .ties
-            .insert((found::INGRESS, detail, When::Tied(class)));
+            .insert((found::INGRESS, detail, Condition::Tied(class)));
     }
 
-    fn backend(&mut self, field: &str, name: &str) {
-        if is_in(vendors::BACKENDS, name) {
+    fn check_backend(&mut self, field: &str, name: &str) {
+        if matches_any(vendors::BACKENDS, name) {
             self.out.add(found::SERVICE, format!("{field} {name}"));
         }
     }
 
-    fn image(&mut self, image: &str) {
+    fn check_image(&mut self, check_image: &str) {
         // An at sign is valid only before a digest. Anything else may be a URL with credentials.
-        let image = image.split("@sha256:").next().unwrap_or_default();
-        if image.contains(['@', '?']) {
-            return addresses::scan("image", image, self.out);
+        let check_image = check_image.split("@sha256:").next().unwrap_or_default();
+        if check_image.contains(['@', '?']) {
+            return addresses::scan("image", check_image, self.out);
         }
-        let host = image.split(['/', ':']).next().unwrap_or_default();
-        if is_in(vendors::DATABASE_PROXIES, image) {
+        let host = check_image.split(['/', ':']).next().unwrap_or_default();
+        if matches_any(vendors::DATABASE_PROXIES, check_image) {
             self.out
-                .add(found::SERVICE, format!("database proxy {image}"));
-        } else if addresses::host_advice(host).is_some() && !is_in(vendors::PUBLIC_IMAGES, image) {
-            self.out.add(found::IMAGE, format!("image {image}"));
+                .add(found::SERVICE, format!("database proxy {check_image}"));
+        } else if addresses::host_advice(host).is_some()
+            && !matches_any(vendors::PUBLIC_IMAGES, check_image)
+        {
+            self.out.add(found::IMAGE, format!("image {check_image}"));
         }
     }
 
-    fn affinity(&mut self, value: &Value) {
+    fn scan_affinity(&mut self, value: &Value) {
         let (key, operator) = (text(&value["key"]), text(&value["operator"]));
         let is_tied = match operator {
             // A node without the label satisfies these operators.
@@ -147,32 +153,32 @@ impl Search<'_> {
             self.out.add(found::PLACEMENT, detail.trim_end().to_owned());
         }
         for inner in items(value).chain(entries(value).map(|it| it.1)) {
-            self.affinity(inner);
+            self.scan_affinity(inner);
         }
     }
 
-    fn volume(&mut self, volume: &Value) {
+    fn check_volume(&mut self, check_volume: &Value) {
         let is_tied = match (
-            volume["hostPath"]["path"].as_str(),
-            volume["csi"]["driver"].as_str(),
+            check_volume["hostPath"]["path"].as_str(),
+            check_volume["csi"]["driver"].as_str(),
         ) {
-            (Some(path), _) => !self.is_daemon && !is_in(vendors::SYSTEM_PATHS, path),
+            (Some(path), _) => !self.is_daemon && !matches_any(vendors::SYSTEM_PATHS, path),
             (_, Some(driver)) => is_vendor_name(driver),
             _ => true,
         };
-        if let Some(source) = volume_source(volume).filter(|_| is_tied) {
+        if let Some(source) = volume_source(check_volume).filter(|_| is_tied) {
             self.out.add(
                 found::DATA,
-                format!("volume {} on {source}", text(&volume["name"])),
+                format!("volume {} on {source}", text(&check_volume["name"])),
             );
         }
     }
 }
 
-/// Where the data of a volume is: its CSI driver, or its type with its server and path.
+/// Describes where a volume's data is stored: its CSI driver, or its type with its server and path.
 pub(super) fn volume_source(volume: &Value) -> Option<String> {
-    let (kind, source) =
-        entries(volume).find(|it| it.1.is_object() && is_in(vendors::VOLUME_SOURCES, it.0))?;
+    let (kind, source) = entries(volume)
+        .find(|it| it.1.is_object() && matches_any(vendors::VOLUME_SOURCES, it.0))?;
     let mut parts = vec![source["driver"].as_str().unwrap_or(kind)];
     parts.extend(source["server"].as_str());
     parts.extend(source["path"].as_str());

@@ -1,9 +1,9 @@
-//! What one object shows, and the advice for each case.
+//! The findings in one object, and the advice for each case.
 
 use super::TieKind;
 use std::collections::BTreeSet;
 
-/// A kind of tie, and what to do about it.
+/// A kind of tie, and the recommended action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Advice(pub(super) TieKind, pub(super) &'static str);
 
@@ -72,28 +72,27 @@ pub(super) const COMPONENT: Advice = Advice(
     "This workload is part of the old platform. Do not move it.",
 );
 
-/// When a finding is a tie. Other objects can decide that, and they may be read later.
+/// The condition under which a finding is a tie. It can depend on other objects, which may be read later.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum When {
+pub(super) enum Condition {
     Always,
-    /// The input lacks this object, which would otherwise be reported instead.
+    /// This object is missing from the input. If it were present, it would be reported instead.
     Missing(String),
     /// The input has this object, and it has a tie.
     Tied(String),
 }
 
-/// The findings in one object.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Found {
+pub(super) struct ObjectFindings {
     /// The controller for which the findings are reported.
     pub(super) owner: Option<String>,
-    pub(super) ties: BTreeSet<(Advice, String, When)>,
-    /// Why the object acts in both clusters, and what to do.
+    pub(super) ties: BTreeSet<(Advice, String, Condition)>,
+    /// Why the object is active in both clusters, and the recommended action.
     pub(super) runs_twice: Option<(String, &'static str)>,
 }
 
-impl Found {
+impl ObjectFindings {
     pub(super) fn add(&mut self, advice: Advice, detail: String) {
-        self.ties.insert((advice, detail, When::Always));
+        self.ties.insert((advice, detail, Condition::Always));
     }
 }

@@ -1,9 +1,9 @@
-//! Finds the ties of one object, by its kind.
+//! Finds the ties of one object, with rules for each kind.
 
 use super::addresses;
 use super::fields::{Search, entries, text, volume_source};
-use super::found::{self, Found, When};
-use super::vendors::{self, is_in, is_vendor_name};
+use super::found::{self, Condition, ObjectFindings};
+use super::vendors::{self, is_vendor_name, matches_any};
 use crate::cursor::items;
 use crate::kind::group;
 use serde_json::Value;
@@ -26,7 +26,7 @@ const CLUSTER_OBJECTS: [&str; 6] = [
 /// The name of a kind, with its API group unless it belongs to Kubernetes.
 pub(super) fn kind_name(api_version: &str, kind: &str) -> String {
     match group(api_version) {
-        group if vendors::is_foreign_group(group) => format!("{kind}.{group}"),
+        group if vendors::is_third_party_group(group) => format!("{kind}.{group}"),
         _ => kind.to_owned(),
     }
 }
@@ -39,30 +39,33 @@ fn title(kind: &str, namespace: &str, name: &str) -> String {
 }
 
 /// Returns the title of an object and its findings, unless the object only describes the old cluster.
-pub(super) fn scan(kind: &str, object: &Value) -> Option<(String, Found)> {
+pub(super) fn scan(kind: &str, object: &Value) -> Option<(String, ObjectFindings)> {
     let (metadata, spec) = (&object["metadata"], &object["spec"]);
     let namespace = text(&metadata["namespace"]);
     let name = metadata.get("name").unwrap_or(&metadata["generateName"]);
-    let shown = title(kind, namespace, text(name));
+    let object_title = title(kind, namespace, text(name));
     let owner = items(&metadata["ownerReferences"]).find(|it| it["controller"] == true);
     let owner_kind = owner
         .map(|it| kind_name(text(&it["apiVersion"]), text(&it["kind"])))
         .unwrap_or_default();
-    let is_of_node = owner_kind == "Node";
-    if CLUSTER_OBJECTS.contains(&shown.as_str())
-        || (is_of_node && (namespace.is_empty() || is_in(vendors::PLATFORM_NAMESPACES, namespace)))
+    let is_node_owned = owner_kind == "Node";
+    if CLUSTER_OBJECTS.contains(&object_title.as_str())
+        || (is_node_owned
+            && (namespace.is_empty() || matches_any(vendors::PLATFORM_NAMESPACES, namespace)))
     {
         return None;
     }
-    let mut out = Found::default();
-    if is_of_node && kind == "Pod" {
+    let mut out = ObjectFindings::default();
+    if is_node_owned && kind == "Pod" {
         out.add(found::STATIC_POD, "static pod".to_owned());
     } else if matches!(kind, "Pod" | "ReplicaSet" | "Job") {
         out.owner = owner.map(|it| title(&owner_kind, namespace, text(&it["name"])));
     }
     let pod = spec.pointer("/template/spec").unwrap_or(spec);
     let is_old_revision = out.owner.is_some() && spec["replicas"] == 0;
-    if is_in(vendors::PLATFORM_NAMESPACES, namespace) && has_image(pod, vendors::PLATFORM_IMAGES) {
+    if matches_any(vendors::PLATFORM_NAMESPACES, namespace)
+        && has_image(pod, vendors::PLATFORM_IMAGES)
+    {
         out.add(found::COMPONENT, "runs an image of the platform".to_owned());
     } else if !is_old_revision {
         out.runs_twice =
@@ -72,33 +75,36 @@ pub(super) fn scan(kind: &str, object: &Value) -> Option<(String, Found)> {
             is_daemon: kind == "DaemonSet" || owner_kind == "DaemonSet",
             out: &mut out,
         };
-        search.settings(&metadata["labels"]);
-        search.settings(&metadata["annotations"]);
-        content(kind, object, &mut search);
+        search.scan_settings(&metadata["labels"]);
+        search.scan_settings(&metadata["annotations"]);
+        scan_content(kind, object, &mut search);
     }
-    Some((shown, out))
+    Some((object_title, out))
 }
 
-fn content(kind: &str, object: &Value, search: &mut Search<'_>) {
+fn scan_content(kind: &str, object: &Value, search: &mut Search<'_>) {
     let spec = &object["spec"];
     let group = kind.split_once('.').map_or("", |it| it.1);
     match kind {
-        "Service" => service(spec, search.out),
-        "PersistentVolume" => search.out.add(found::DATA, volume(spec)),
+        "Service" => scan_service(spec, search.out),
+        "PersistentVolume" => search.out.add(found::DATA, describe_volume(spec)),
         "PersistentVolumeClaim" => {
             if let Some(name) = spec["volumeName"].as_str().filter(|it| !it.is_empty()) {
                 let volume = format!("PersistentVolume {name}");
-                let detail = format!("{} on {volume}", size(&spec["resources"]["requests"]));
+                let detail = format!(
+                    "{} on {volume}",
+                    describe_size(&spec["resources"]["requests"])
+                );
                 search
                     .out
                     .ties
-                    .insert((found::DATA, detail, When::Missing(volume)));
+                    .insert((found::DATA, detail, Condition::Missing(volume)));
             }
-            search.field("spec", spec);
+            search.scan_field("spec", spec);
         }
         "StorageClass" => {
             let provisioner = text(&object["provisioner"]);
-            if !is_in(vendors::PORTABLE_PROVISIONERS, provisioner) {
+            if !matches_any(vendors::PORTABLE_PROVISIONERS, provisioner) {
                 search
                     .out
                     .add(found::CLASS, format!("provisioner {provisioner}"));
@@ -106,7 +112,7 @@ fn content(kind: &str, object: &Value, search: &mut Search<'_>) {
         }
         "IngressClass" | "GatewayClass" => {
             let name = text(spec.get("controller").unwrap_or(&spec["controllerName"]));
-            if is_vendor_name(name) || is_in("azure/* k8s.io/ingress-gce", name) {
+            if is_vendor_name(name) || matches_any("azure/* k8s.io/ingress-gce", name) {
                 search.out.add(found::INGRESS, format!("controller {name}"));
             }
         }
@@ -115,7 +121,7 @@ fn content(kind: &str, object: &Value, search: &mut Search<'_>) {
                 addresses::scan(key, text(value), search.out);
             }
         }
-        _ if is_in(vendors::PROVISIONING_GROUPS, group) => {
+        _ if matches_any(vendors::PROVISIONING_GROUPS, group) => {
             search
                 .out
                 .add(found::PROVISIONED, "manages a cloud resource".to_owned());
@@ -124,28 +130,28 @@ fn content(kind: &str, object: &Value, search: &mut Search<'_>) {
             found::RESOURCE,
             "custom resource of the platform".to_owned(),
         ),
-        _ => search.field("spec", spec),
+        _ => search.scan_field("spec", spec),
     }
 }
 
-fn size(resources: &Value) -> String {
+fn describe_size(resources: &Value) -> String {
     match &resources["storage"] {
         Value::Number(bytes) => format!("{bytes} bytes"),
         other => other.as_str().unwrap_or("data").to_owned(),
     }
 }
 
-fn volume(spec: &Value) -> String {
+fn describe_volume(spec: &Value) -> String {
     let source = volume_source(spec).unwrap_or_else(|| "unknown storage".to_owned());
     let claim = &spec["claimRef"];
     let user = match text(&claim["name"]) {
         "" => "no claim".to_owned(),
         name => title("claim", text(&claim["namespace"]), name),
     };
-    format!("{} on {source} ({user})", size(&spec["capacity"]))
+    format!("{} on {source} ({user})", describe_size(&spec["capacity"]))
 }
 
-fn service(spec: &Value, out: &mut Found) {
+fn scan_service(spec: &Value, out: &mut ObjectFindings) {
     if spec["type"] == "ExternalName" {
         return addresses::scan("externalName", text(&spec["externalName"]), out);
     }
@@ -169,11 +175,11 @@ fn service(spec: &Value, out: &mut Found) {
 }
 
 fn has_image(pod: &Value, patterns: &str) -> bool {
-    items(&pod["containers"]).any(|it| is_in(patterns, text(&it["image"])))
+    items(&pod["containers"]).any(|it| matches_any(patterns, text(&it["image"])))
 }
 
 fn runs_twice(kind: &str, object: &Value, pod: &Value) -> Option<(String, &'static str)> {
-    const ONE_SIDE: &str =
+    const RUN_IN_ONE_CLUSTER: &str =
         "Run it in one cluster at a time, unless two instances can share the work.";
     let spec = &object["spec"];
     match kind {
@@ -191,8 +197,8 @@ fn runs_twice(kind: &str, object: &Value, pod: &Value) -> Option<(String, &'stat
         )),
         "ScaledObject.keda.sh" | "ScaledJob.keda.sh" => {
             let mut types = items(&spec["triggers"]).map(|it| text(&it["type"]));
-            let source = types.find(|it| !is_in("cpu memory cron prometheus", it))?;
-            Some((format!("scales a consumer of {source}"), ONE_SIDE))
+            let source = types.find(|it| !matches_any("cpu memory cron prometheus", it))?;
+            Some((format!("scales a consumer of {source}"), RUN_IN_ONE_CLUSTER))
         }
         "Schedule.velero.io" | "ScheduledBackup.postgresql.cnpg.io" => Some((
             "writes backups".to_owned(),

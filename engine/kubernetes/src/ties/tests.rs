@@ -1,6 +1,6 @@
-//! Planted ties, objects that only look tied, and input that is incomplete.
+//! Tests with planted ties, objects that only look tied, and incomplete input.
 
-use super::found::Found;
+use super::found::ObjectFindings;
 use super::{Ties, addresses, dump_command, object};
 use crate::{Kind, Objects};
 use std::collections::BTreeSet;
@@ -118,7 +118,7 @@ fn only_the_address_is_taken_from_a_value() {
             "",
         ),
     ] {
-        let mut found = Found::default();
+        let mut found = ObjectFindings::default();
         addresses::scan("X", value, &mut found);
         let names: Vec<&str> = found
             .ties
@@ -130,12 +130,12 @@ fn only_the_address_is_taken_from_a_value() {
 }
 
 #[test]
-fn what_the_input_lacks_is_not_checked() {
+fn kinds_missing_from_the_input_are_reported_as_not_checked() {
     let dump = planted().0.concat();
     assert!(!ties_of(&dump).text(false).contains("the input has none"));
     let mut saved = read(Objects::sanitizing(), &dump);
     assert_eq!(saved.ties().not_checked, ["all objects"]);
-    saved.deny(Kind::ScaledObject);
+    saved.record_denied(Kind::ScaledObject);
     let api = "apiVersion: apiregistration.k8s.io/v1\nkind: APIService\nmetadata: {name: v1.elbv2.k8s.aws}";
     let text = ties_of(&read(saved, api).sanitized()).text(false);
     for part in [
@@ -151,7 +151,7 @@ fn what_the_input_lacks_is_not_checked() {
 }
 
 #[test]
-fn vendor_whose_names_are_unknown_is_named() {
+fn unknown_vendor_is_reported() {
     let text = |id: &str| {
         let node = "apiVersion: v1\nkind: Node\nmetadata: {name: a}\nspec:\n  providerID: ";
         ties_of(&format!("{node}{id}")).text(false)

@@ -1,13 +1,13 @@
-//! Shows ties in a terminal.
+//! Renders ties for a terminal.
 
 use super::Ties;
 use quorate_manifest::text::count_text;
 use std::collections::BTreeMap;
 
-/// The length of a summary that has every kind of tie.
+/// The number of lines in a summary that has every kind of tie.
 const SUMMARY_LINES: usize = 13;
 
-/// A heading, and for each entry its object, its detail and its action.
+/// A heading and its entries, each as object, detail and action.
 type Section<'a> = (&'a str, Vec<[&'a str; 3]>);
 
 impl Ties {
@@ -20,7 +20,7 @@ impl Ties {
         }
     }
 
-    /// The verdict and all entries. Without `full`, a long list has only one line for each kind.
+    /// Renders the verdict and all entries. Without `full`, a long list is shortened to one line per kind.
     #[must_use]
     pub fn text(&self, full: bool) -> String {
         let sections = self.sections();

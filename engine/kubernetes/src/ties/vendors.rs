@@ -1,4 +1,4 @@
-//! The names that vendors use. Each list has patterns that are separated by spaces, in which `*` matches any text.
+//! Vendor-specific names. Each list consists of space-separated patterns, in which `*` matches any text.
 
 use super::found::{self, Advice};
 use crate::glob::glob;
@@ -8,16 +8,16 @@ const DOMAINS: &str = "amazonaws.com aws.com k8s.aws eksctl.io karpenter.sh \
     cloud.google.com gke.io googleapis.com azure.com azure.io aadpodidentity.k8s.io \
     hetzner.cloud digitalocean.com openstack.org oraclecloud.com metallb.io";
 
-/// How the provider IDs of nodes begin at these vendors, and in clusters without a cloud controller.
+/// The schemes of nodes' provider IDs at these vendors, and in clusters without a cloud controller.
 const PROVIDER_IDS: &str =
     "aws azure digitalocean gce hcloud hrobot oci openstack k3s kind quorate rke2";
 
-/// Node labels outside of these domains whose values differ in another cloud.
+/// Node labels outside of `DOMAINS` whose values differ in another cloud.
 const NODE_LABELS: &str = "topology.kubernetes.io/zone topology.kubernetes.io/region \
     failure-domain.beta.kubernetes.io/* node.kubernetes.io/instance-type beta.kubernetes.io/instance-type \
     kubernetes.io/hostname agentpool kops.k8s.io/instancegroup";
 
-/// Annotations and labels that configure something. The first match counts.
+/// Annotations and labels that configure a vendor's feature. The first match wins.
 pub(super) const SETTINGS: &[(Advice, &str)] = &[
     (
         found::IDENTITY,
@@ -44,7 +44,7 @@ pub(super) const SETTINGS: &[(Advice, &str)] = &[
     ),
 ];
 
-/// Host names. The first match counts.
+/// The host names of vendors and private networks. The first match wins.
 pub(super) const HOSTS: &[(Advice, &str)] = &[
     (
         found::IDENTITY,
@@ -65,7 +65,7 @@ pub(super) const HOSTS: &[(Advice, &str)] = &[
 ];
 
 /// Names that match [`HOSTS`], but are identifiers or work from anywhere.
-pub(super) const OTHER_HOSTS: &str = "type.googleapis.com fonts.googleapis.com ajax.googleapis.com \
+pub(super) const IGNORED_HOSTS: &str = "type.googleapis.com fonts.googleapis.com ajax.googleapis.com \
     maps.googleapis.com www.googleapis.com oauth2.googleapis.com openidconnect.googleapis.com \
     *.csi.azure.com *.kubernetes.azure.com *.csi.oraclecloud.com *.docker.internal org.* com.* io.* jdk.*";
 
@@ -74,7 +74,7 @@ pub(super) const REGISTRIES: &str = "*.dkr.ecr*.amazonaws.com *.dkr.ecr*.amazona
     gcr.io *.gcr.io *-docker.pkg.dev *.azurecr.io *.azurecr.cn *.azurecr.us registry.digitalocean.com \
     *.ocir.io ocir.*.oraclecloud.com";
 
-/// Images in these registries that anyone can pull.
+/// Public images in `REGISTRIES`.
 pub(super) const PUBLIC_IMAGES: &str = "k8s.gcr.io/* mirror.gcr.io/* gcr.io/distroless/* \
     gcr.io/google-containers/* gcr.io/google_containers/* gcr.io/google-samples/* gcr.io/kubebuilder/* \
     gcr.io/istio-release/* gcr.io/knative-releases/* gcr.io/kaniko-project/* gcr.io/datadoghq/*";
@@ -86,7 +86,7 @@ pub(super) const DATABASE_PROXIES: &str =
 pub(super) const PLATFORM_NAMESPACES: &str =
     "kube-system gke-managed-* gmp-system gke-gmp-system openshift-*";
 
-/// In these namespaces, such an image marks a workload as part of the platform.
+/// In `PLATFORM_NAMESPACES`, these images mark a workload as part of the platform.
 pub(super) const PLATFORM_IMAGES: &str = "602401143452.dkr.ecr.* *.amazonaws.com/eks/* */amazon-k8s-cni* \
     public.ecr.aws/eks/* gke.gcr.io/* */gke-release/* mcr.microsoft.com/oss/* mcr.microsoft.com/aks/* \
     *hetznercloud/* *digitalocean/* */provider-os/* *cloud-controller-manager* */oke-public-* \
@@ -110,7 +110,7 @@ pub(super) const SYSTEM_PATHS: &str = "/ /proc /proc/* /sys /sys/* /dev /run /ru
 pub(super) const TOKEN_AUDIENCES: &str =
     "sts.amazonaws.com pods.eks.amazonaws.com api://AzureADTokenExchange *.svc.id.goog";
 
-/// What secret stores, backup locations, certificate issuers and KEDA call the services of vendors.
+/// The names of vendors' services in secret stores, backup locations, certificate issuers and KEDA.
 pub(super) const BACKENDS: &str = "aws aws-* gcp gcp-* gcpsm azure azure-* azurekv velero.io/* route53 cloudDNS azureDNS digitalocean";
 
 /// API groups whose objects create cloud resources.
@@ -118,16 +118,19 @@ pub(super) const PROVISIONING_GROUPS: &str = "*.services.k8s.aws *.cnrm.cloud.go
     *.aws.crossplane.io dbfor*.azure.com cache.azure.com documentdb.azure.com eventhub.azure.com \
     keyvault.azure.com resources.azure.com servicebus.azure.com sql.azure.com storage.azure.com";
 
-/// Independent API groups whose objects often name the services of a vendor.
+/// Vendor-neutral API groups whose objects often refer to a vendor's services.
 const REFERRING_GROUPS: &str = "external-secrets.io secrets-store.csi.x-k8s.io cert-manager.io \
     gateway.networking.k8s.io keda.sh velero.io postgresql.cnpg.io";
 
-pub(super) fn is_in(patterns: &str, name: &str) -> bool {
+pub(super) fn matches_any(patterns: &str, name: &str) -> bool {
     patterns.split(' ').any(|pattern| glob(pattern, name))
 }
 
 pub(super) fn advice_for(table: &[(Advice, &str)], name: &str) -> Option<Advice> {
-    table.iter().find(|row| is_in(row.1, name)).map(|row| row.0)
+    table
+        .iter()
+        .find(|row| matches_any(row.1, name))
+        .map(|row| row.0)
 }
 
 /// Whether a name, up to its first slash, is in the domain of a vendor.
@@ -137,24 +140,26 @@ pub(super) fn is_vendor_name(name: &str) -> bool {
     prefixes.any(|prefix| prefix.is_empty() || prefix.ends_with('.'))
 }
 
-/// The vendor in the provider ID of a node, if none of these lists has its names.
+/// Returns the vendor in a node's provider ID if the lists in this file do not cover that vendor.
 pub(crate) fn unknown_vendor(provider_id: &str) -> Option<&str> {
     let (scheme, _) = provider_id.split_once("://")?;
-    (!is_in(PROVIDER_IDS, scheme)).then_some(scheme)
+    (!matches_any(PROVIDER_IDS, scheme)).then_some(scheme)
 }
 
 /// Whether a node selector or a node affinity for this label ties a pod to the old nodes.
 #[must_use]
 pub fn is_tied_label(key: &str) -> bool {
-    is_vendor_name(key) || is_in(NODE_LABELS, key)
+    is_vendor_name(key) || matches_any(NODE_LABELS, key)
 }
 
 /// Whether the custom resources of an API group are likely to have ties.
 pub(super) fn is_relevant_group(group: &str) -> bool {
-    is_vendor_name(group) || is_in(PROVISIONING_GROUPS, group) || is_in(REFERRING_GROUPS, group)
+    is_vendor_name(group)
+        || matches_any(PROVISIONING_GROUPS, group)
+        || matches_any(REFERRING_GROUPS, group)
 }
 
 /// Whether an API group is neither built in nor part of the Kubernetes project.
-pub(super) fn is_foreign_group(group: &str) -> bool {
+pub(super) fn is_third_party_group(group: &str) -> bool {
     group.contains('.') && (!group.ends_with(".k8s.io") || is_vendor_name(group))
 }

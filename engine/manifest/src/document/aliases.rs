@@ -1,23 +1,23 @@
 //! Fields with a second name, declared by `#[schemars(extend("x-alias" = "name"))]`.
 //!
-//! An alias is replaced in the YAML tree before files are merged or decoded. Types, the paths of
-//! findings and everything that is serialized only know the first name, which older releases read.
+//! An alias is replaced in the YAML tree before files are merged or decoded. Types, the paths of findings and all
+//! serialized data use only the original name, which older releases can read.
 
 use super::MAX_DIAGNOSTICS;
 use super::alternatives::SchemaDefinitions;
-use super::schema::{SchemaKeywords, checked_schema};
+use super::schema::{SchemaKeywords, cached_schema};
 use crate::diagnostic::{Diagnostic, Finding, Path};
 use crate::yaml::{YamlEntry, YamlNode, YamlValue};
 use schemars::JsonSchema;
 use serde_json::{Value, json};
 
-/// The keyword in the schema of a field that holds its second name.
+/// The schema keyword that declares a field's alias.
 pub const ALIAS: &str = "x-alias";
 
-/// Gives each field its first name, and keeps its place in the text. The document may be incomplete.
-/// Returns an error for each field that is given under both names.
+/// Replaces each alias with the field's original name, and keeps its position. The document may be incomplete. Returns
+/// an error for each field that is given under both names.
 pub fn resolve_aliases<T: JsonSchema>(root: &mut YamlNode) -> Vec<Diagnostic> {
-    let schema = checked_schema::<T>();
+    let schema = cached_schema::<T>();
     let definitions = SchemaDefinitions {
         root: &schema,
         formats: &[],
@@ -59,10 +59,10 @@ fn resolve<'s>(
     }
 }
 
-/// The first and the second name of each field of an object that has two.
+/// The original name and the alias of each field of an object that has an alias.
 fn aliases(object: &Value) -> impl Iterator<Item = (&str, &str)> {
     let fields = object["properties"].as_object().into_iter().flatten();
-    fields.filter_map(|(name, field)| Some((name.as_str(), field.word(ALIAS)?)))
+    fields.filter_map(|(name, field)| Some((name.as_str(), field.string(ALIAS)?)))
 }
 
 fn rename(entries: &mut Vec<YamlEntry>, name: &str, alias: &str) -> Option<Diagnostic> {
@@ -79,7 +79,7 @@ fn rename(entries: &mut Vec<YamlEntry>, name: &str, alias: &str) -> Option<Diagn
     })
 }
 
-/// A schema as editors need it: each alias is a property that excludes the field's first name.
+/// Converts a schema for editors: each alias becomes a property that excludes the field's original name.
 #[must_use]
 pub fn with_aliases(mut schema: Value) -> Value {
     if let Some(Value::Object(definitions)) = schema.get_mut("$defs") {
@@ -118,7 +118,7 @@ mod tests {
     fn document_takes_either_name_and_suggests_the_alias() {
         for text in ["relays: false", "detours: false"] {
             let failover = read::<Failover>(text.as_bytes(), &[]).unwrap().value;
-            assert!(!failover.detours);
+            assert!(!failover.relays);
         }
         for (text, fix) in [
             ("relay: false", "write `relays`"),

@@ -1,18 +1,18 @@
-//! Schemas with alternatives: flattened, described in words, and chosen by what a node looks like.
+//! Schemas with alternatives: flattens them, describes them in words, and picks the one that a node resembles.
 
 use super::Format;
 use super::schema::SchemaKeywords;
 use crate::yaml::{YamlNode, YamlScalar, YamlValue};
 use serde_json::Value;
 
-/// A schema without `$ref`, and the check of its texts if it has one.
+/// A schema without `$ref`, and its string format if it has one.
 #[derive(Clone, Copy)]
 pub(super) struct ResolvedSchema<'s> {
     pub(super) schema: &'s Value,
     pub(super) format: Option<Format>,
 }
 
-/// Where references lead, and which names have a format.
+/// The targets of references, and the names that have a format.
 #[derive(Clone, Copy)]
 pub(super) struct SchemaDefinitions<'s> {
     pub(super) root: &'s Value,
@@ -20,25 +20,25 @@ pub(super) struct SchemaDefinitions<'s> {
 }
 
 impl<'s> SchemaDefinitions<'s> {
-    /// Follows a reference that stands alone.
+    /// Follows `$ref`, unless the schema also has `properties` of its own.
     pub(super) fn resolve(self, schema: &'s Value) -> ResolvedSchema<'s> {
-        let mut plain = ResolvedSchema {
+        let mut resolved = ResolvedSchema {
             schema,
             format: None,
         };
-        while let Some(name) = plain.schema.word("$ref") {
-            if plain.schema.keyword("properties").is_some() {
+        while let Some(name) = resolved.schema.string("$ref") {
+            if resolved.schema.keyword("properties").is_some() {
                 break;
             }
             let name = name.trim_start_matches("#/$defs/");
             let named = |format: &&Format| format.0 == name;
-            plain.format = self.formats.iter().find(named).copied();
-            plain.schema = self.definition(name);
+            resolved.format = self.formats.iter().find(named).copied();
+            resolved.schema = self.definition(name);
         }
-        plain
+        resolved
     }
 
-    /// What a reference stands for.
+    /// Returns the schema that a reference points to.
     pub(super) fn definition(self, name: &str) -> &'s Value {
         let name = name.trim_start_matches("#/$defs/");
         let found = if name == "#" {
@@ -51,23 +51,23 @@ impl<'s> SchemaDefinitions<'s> {
         found.unwrap_or_else(|| panic!("schemars defines what it refers to: {name}"))
     }
 
-    /// All alternatives of a schema; itself, if it has no other.
+    /// All alternatives of a schema, or the schema itself if it has none.
     pub(super) fn alternatives(self, schema: &'s Value) -> Vec<ResolvedSchema<'s>> {
-        let plain = self.resolve(schema);
-        let listed = plain
+        let resolved = self.resolve(schema);
+        let listed = resolved
             .schema
             .list("oneOf")
             .iter()
-            .chain(plain.schema.list("anyOf"));
+            .chain(resolved.schema.list("anyOf"));
         let inner: Vec<_> = listed.flat_map(|inner| self.alternatives(inner)).collect();
-        if inner.is_empty() || plain.schema.keyword("properties").is_some() {
-            vec![plain]
+        if inner.is_empty() || resolved.schema.keyword("properties").is_some() {
+            vec![resolved]
         } else {
             inner
         }
     }
 
-    /// Which alternative of several a node was probably meant to be; none if it is like no one.
+    /// Returns the alternative that a node was probably meant to be, or `None` if it resembles none of them.
     pub(super) fn choose(
         self,
         all: &[ResolvedSchema<'s>],
@@ -78,7 +78,7 @@ impl<'s> SchemaDefinitions<'s> {
                 let fitting = |plain: &&ResolvedSchema<'_>| fits(**plain, node);
                 all.iter()
                     .find(fitting)
-                    .or_else(|| only_if_all(all, is_text))
+                    .or_else(|| sole_alternative(all, is_text))
                     .copied()
             }
             YamlValue::Sequence(_) => all
@@ -100,19 +100,19 @@ impl<'s> SchemaDefinitions<'s> {
         }
     }
 
-    /// How much of what marks an object's alternative a mapping has: constant fields count most,
-    /// then required ones, then known ones.
+    /// Scores how well a mapping matches an object alternative: by constant fields first, then by required fields, then
+    /// by known fields.
     fn similarity(self, schema: &Value, node: &YamlNode) -> (usize, usize, usize) {
         let Some(Value::Object(properties)) = schema.keyword("properties") else {
             return (0, 0, 0);
         };
-        let marked = |(name, inner): &(&String, &Value)| {
+        let matches_const = |(name, inner): &(&String, &Value)| {
             let text = node.get(name).and_then(YamlNode::text);
-            text.is_some_and(|text| inner.word("const") == Some(text))
+            text.is_some_and(|text| inner.string("const") == Some(text))
         };
         let required = schema.list("required").iter().filter_map(Value::as_str);
         (
-            properties.iter().filter(marked).count(),
+            properties.iter().filter(matches_const).count(),
             required.filter(|name| node.get(name).is_some()).count(),
             properties
                 .keys()
@@ -121,7 +121,7 @@ impl<'s> SchemaDefinitions<'s> {
         )
     }
 
-    /// The fields by whose constant value the alternatives are told apart, with all those values.
+    /// The field whose constant value distinguishes the alternatives, with all its values.
     pub(super) fn tag(self, all: &[ResolvedSchema<'s>]) -> Option<(&'s str, Vec<&'s str>)> {
         let objects = all.iter().filter(|plain| accepts(plain.schema, "object"));
         let mut tags: Vec<(&str, &str)> = Vec::new();
@@ -130,7 +130,7 @@ impl<'s> SchemaDefinitions<'s> {
                 return None;
             };
             let constant = |(name, inner): (&'s String, &'s Value)| {
-                Some((name.as_str(), inner.word("const")?))
+                Some((name.as_str(), inner.string("const")?))
             };
             tags.push(properties.iter().find_map(constant)?);
         }
@@ -139,8 +139,8 @@ impl<'s> SchemaDefinitions<'s> {
         same.then(|| (name, tags.into_iter().map(|(_, value)| value).collect()))
     }
 
-    /// The names of which exactly one must be there, if that is how the alternatives differ.
-    pub(super) fn exclusive(self, all: &[ResolvedSchema<'s>]) -> Option<Vec<&'s str>> {
+    /// The fields of which exactly one must be present, if that is how the alternatives differ.
+    pub(super) fn exclusive_fields(self, all: &[ResolvedSchema<'s>]) -> Option<Vec<&'s str>> {
         let objects = all.iter().filter(|plain| accepts(plain.schema, "object"));
         let mut names = Vec::new();
         for plain in objects {
@@ -158,12 +158,18 @@ impl<'s> SchemaDefinitions<'s> {
         (names.len() > 1).then_some(names)
     }
 
-    /// What is expected, in words.
+    /// Describes the expected values in words.
     pub(super) fn expected(self, all: &[ResolvedSchema<'s>]) -> String {
-        let words: Vec<&str> = all.iter().flat_map(|plain| plain.schema.words()).collect();
+        let words: Vec<&str> = all
+            .iter()
+            .flat_map(|plain| plain.schema.enum_values())
+            .collect();
         let mut parts: Vec<String> = words.iter().map(|word| format!("`{word}`")).collect();
-        for plain in all.iter().filter(|plain| plain.schema.words().is_empty()) {
-            parts.extend(described(plain));
+        for plain in all
+            .iter()
+            .filter(|plain| plain.schema.enum_values().is_empty())
+        {
+            parts.extend(describe(plain));
         }
         parts.dedup();
         join_with_or(parts)
@@ -179,7 +185,7 @@ pub(super) fn join_with_or(mut parts: Vec<String>) -> String {
     }
 }
 
-fn only_if_all<'a, 's>(
+fn sole_alternative<'a, 's>(
     all: &'a [ResolvedSchema<'s>],
     is: fn(&ResolvedSchema<'_>) -> bool,
 ) -> Option<&'a ResolvedSchema<'s>> {
@@ -192,18 +198,18 @@ fn is_text(plain: &ResolvedSchema<'_>) -> bool {
     accepts(plain.schema, "string")
 }
 
-/// Whether a scalar is all right as this alternative.
-fn fits(plain: ResolvedSchema<'_>, node: &YamlNode) -> bool {
-    let words = plain.schema.words();
+/// Whether a scalar is valid for this alternative.
+fn fits(resolved: ResolvedSchema<'_>, node: &YamlNode) -> bool {
+    let words = resolved.schema.enum_values();
     let text = node.text().unwrap_or_default();
     if !words.is_empty() {
         return words.contains(&text);
     }
-    accepts(plain.schema, json_type(node))
-        && plain.format.is_none_or(|(_, check)| check(text).is_ok())
+    accepts(resolved.schema, json_type(node))
+        && resolved.format.is_none_or(|(_, check)| check(text).is_ok())
 }
 
-/// The name that JSON Schema has for a node's type.
+/// The JSON Schema name of a node's type.
 pub(super) fn json_type(node: &YamlNode) -> &'static str {
     match (&node.value, node.scalar()) {
         (YamlValue::Sequence(_), _) => "array",
@@ -218,17 +224,17 @@ pub(super) fn json_type(node: &YamlNode) -> &'static str {
     }
 }
 
-/// Whether a schema takes values of a type.
+/// Whether a schema accepts values of a type.
 pub(super) fn accepts(schema: &Value, kind: &str) -> bool {
     let types = schema.types();
-    let words_only = types.is_empty() && !schema.words().is_empty();
+    let words_only = types.is_empty() && !schema.enum_values().is_empty();
     if words_only {
         return kind == "string";
     }
     types.is_empty() || types.contains(&kind) || (kind == "integer" && types.contains(&"number"))
 }
 
-fn described(plain: &ResolvedSchema<'_>) -> Vec<String> {
+fn describe(plain: &ResolvedSchema<'_>) -> Vec<String> {
     let schema = plain.schema;
     if let Some(Value::Array(examples)) = schema.keyword("examples") {
         let examples = examples.iter().filter_map(Value::as_str);
@@ -254,12 +260,12 @@ fn described(plain: &ResolvedSchema<'_>) -> Vec<String> {
     parts
 }
 
-/// The range of a number in words: ` from 0 to 255`. A bound that only the machine has, such as
-/// 2³² − 1, would explain nothing.
+/// Describes a number's range: ` from 0 to 255`. A bound that comes only from the integer type, such as 2³² − 1, would
+/// explain nothing.
 fn range(schema: &Value) -> String {
-    let machine = |high: &i128| *high >= i128::from(i32::MAX);
+    let is_type_limit = |high: &i128| *high >= i128::from(i32::MAX);
     match bounds(schema) {
-        (_, Some(high)) if machine(&high) => String::new(),
+        (_, Some(high)) if is_type_limit(&high) => String::new(),
         (Some(low), Some(high)) => format!(" from {low} to {high}"),
         (Some(low), None) => format!(" of at least {low}"),
         (None, Some(high)) => format!(" of at most {high}"),
@@ -269,7 +275,7 @@ fn range(schema: &Value) -> String {
 
 /// The bounds of a whole number, from its keywords and from the format that schemars gives it.
 pub(super) fn bounds(schema: &Value) -> (Option<i128>, Option<i128>) {
-    let (low, high) = match schema.word("format") {
+    let (low, high) = match schema.string("format") {
         Some("uint8") => (Some(0), Some(i128::from(u8::MAX))),
         Some("uint16") => (Some(0), Some(i128::from(u16::MAX))),
         Some("uint32") => (Some(0), Some(i128::from(u32::MAX))),

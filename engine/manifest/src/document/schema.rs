@@ -1,4 +1,4 @@
-//! JSON Schemas from types: for editors, and for our own structure check.
+//! Generates JSON Schemas from types, for editors and for Quorate's own validation.
 
 use schemars::JsonSchema;
 use schemars::generate::SchemaSettings;
@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// The JSON Schema (2020-12) of a type, for editors. `id` is its own address.
+/// The JSON Schema (2020-12) of a type, for editors. `id` is the schema's URL.
 #[must_use]
 pub fn schema<T: JsonSchema>(id: &str, title: &str) -> Value {
     let mut schema = root_schema::<T>();
@@ -30,28 +30,28 @@ fn root_schema<T: JsonSchema>() -> Value {
     generator.into_root_schema_for::<T>().to_value()
 }
 
-/// The schema that documents of a type are checked with. It is made once, because that takes longer than
-/// to read a document.
-pub(super) fn checked_schema<T: JsonSchema>() -> Arc<Value> {
-    static MADE: Mutex<BTreeMap<Cow<'static, str>, Arc<Value>>> = Mutex::new(BTreeMap::new());
-    let mut made = MADE.lock().unwrap_or_else(PoisonError::into_inner);
-    let schema = made
+/// The schema against which documents of a type are validated. It is cached, because generating it takes longer than
+/// reading a document.
+pub(super) fn cached_schema<T: JsonSchema>() -> Arc<Value> {
+    static CACHE: Mutex<BTreeMap<Cow<'static, str>, Arc<Value>>> = Mutex::new(BTreeMap::new());
+    let mut cache = CACHE.lock().unwrap_or_else(PoisonError::into_inner);
+    let schema = cache
         .entry(T::schema_id())
         .or_insert_with(|| Arc::new(root_schema::<T>()));
     Arc::clone(schema)
 }
 
-/// The parts of a schema that the check looks at.
+/// Access to the schema keywords that validation uses.
 pub(super) trait SchemaKeywords {
     /// A keyword's value.
     fn keyword(&self, name: &str) -> Option<&Value>;
 
-    /// The text of a keyword.
-    fn word(&self, name: &str) -> Option<&str> {
+    /// A keyword's string value.
+    fn string(&self, name: &str) -> Option<&str> {
         self.keyword(name)?.as_str()
     }
 
-    /// The elements of a keyword that lists schemas or values; none if it is absent.
+    /// The elements of a keyword that lists schemas or values. Empty if the keyword is absent.
     fn list(&self, name: &str) -> &[Value] {
         match self.keyword(name) {
             Some(Value::Array(items)) => items,
@@ -59,7 +59,7 @@ pub(super) trait SchemaKeywords {
         }
     }
 
-    /// The types it allows by name; empty means any.
+    /// The names of the allowed types. Empty means any type.
     fn types(&self) -> Vec<&str> {
         match self.keyword("type") {
             Some(Value::String(one)) => vec![one],
@@ -68,8 +68,8 @@ pub(super) trait SchemaKeywords {
         }
     }
 
-    /// The texts it lists, by `const` or `enum`.
-    fn words(&self) -> Vec<&str> {
+    /// The strings that `const` or `enum` allows.
+    fn enum_values(&self) -> Vec<&str> {
         let all = self.keyword("const").into_iter().chain(self.list("enum"));
         all.filter_map(Value::as_str).collect()
     }

@@ -1,13 +1,13 @@
-//! The shortest document that says the same: without fields that have their default.
+//! The shortest equivalent document, which omits all fields that have their default value.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
-/// The fields of a value, without those that a reader would assume anyway.
+/// Returns the fields of a value, without those that the decoder would fill in anyway.
 ///
 /// # Panics
-/// If the value is no object, or cannot be read again: types of documents can.
+/// If the value is not an object, or does not survive a serialization round trip. Document types always do.
 #[must_use]
 pub fn shortest<T>(value: &T) -> Map<String, Value>
 where
@@ -25,16 +25,16 @@ where
     fields
 }
 
-/// Removes fields below a place as long as the document says the same.
-fn shorten(document: &mut Value, place: &str, is_same: &dyn Fn(&Value) -> bool) {
-    let parts: Vec<String> = match document.pointer(place) {
+/// Removes fields below the JSON `pointer` as long as the document decodes to the same value.
+fn shorten(document: &mut Value, pointer: &str, is_same: &dyn Fn(&Value) -> bool) {
+    let parts: Vec<String> = match document.pointer(pointer) {
         Some(Value::Object(fields)) => fields.keys().cloned().collect(),
         Some(Value::Array(items)) => (0..items.len()).map(|at| at.to_string()).collect(),
         _ => return,
     };
     for part in parts {
         let mut without = document.clone();
-        if let Some(Value::Object(fields)) = without.pointer_mut(place) {
+        if let Some(Value::Object(fields)) = without.pointer_mut(pointer) {
             fields.retain(|name, _| *name != part);
             if is_same(&without) {
                 *document = without;
@@ -42,7 +42,7 @@ fn shorten(document: &mut Value, place: &str, is_same: &dyn Fn(&Value) -> bool) 
             }
         }
         let part = part.replace('~', "~0").replace('/', "~1");
-        shorten(document, &format!("{place}/{part}"), is_same);
+        shorten(document, &format!("{pointer}/{part}"), is_same);
     }
 }
 

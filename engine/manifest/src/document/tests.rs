@@ -1,4 +1,4 @@
-//! Every kind of mistake against a type that has every kind of schema.
+//! Tests every kind of error against a type that has every kind of schema.
 
 use super::*;
 use serde::Deserialize;
@@ -95,8 +95,8 @@ impl TryFrom<u32> for Even {
     }
 }
 
-/// All mistakes as `line:column path code: message -> fix`.
-fn mistakes(text: &str) -> Vec<String> {
+/// All errors as `line:column path code: message -> fix`.
+fn errors(text: &str) -> Vec<String> {
     let found = match read::<Fleet>(text.as_bytes(), &[]) {
         Ok(document) => document.warnings,
         Err(found) => found,
@@ -136,13 +136,13 @@ fn read_decodes_a_valid_document() {
 #[test]
 fn null_means_absent_for_optional_fields() {
     assert_eq!(
-        mistakes("name: x\nmtu:\ntimeout: ~\nkey: null\nnet:\n"),
+        errors("name: x\nmtu:\ntimeout: ~\nkey: null\nnet:\n"),
         [""; 0]
     );
 }
 
-/// A second line of a document, and below it what is found.
-const MISTAKES: &str = r#"
+/// Test cases: a document's second line, followed by its expected findings.
+const CASES: &str = r#"
 > size: 300
 2:7 size out-of-range: 300 is not a whole number from 0 to 255
   -> write a whole number from 0 to 255
@@ -226,10 +226,10 @@ const MISTAKES: &str = r#"
 "#;
 
 #[test]
-fn read_reports_each_mistake_with_place_and_fix() {
-    for case in MISTAKES.trim().trim_start_matches("> ").split("\n> ") {
+fn read_reports_each_error_with_position_and_fix() {
+    for case in CASES.trim().trim_start_matches("> ").split("\n> ") {
         let (text, expected) = case.split_once('\n').unwrap();
-        let found = mistakes(&format!("name: x\n{text}"))
+        let found = errors(&format!("name: x\n{text}"))
             .join("\n")
             .replace(" -> ", "\n  -> ");
         assert_eq!(found, expected, "{text}");
@@ -239,22 +239,22 @@ fn read_reports_each_mistake_with_place_and_fix() {
 #[test]
 fn read_names_the_decimal_point() {
     assert_eq!(
-        mistakes("{name: x, ratio: 1,5, size: 3}"),
+        errors("{name: x, ratio: 1,5, size: 3}"),
         ["1:18 ratio decimal-mark: the comma in `1,5` ends the value -> write `1.5`"]
     );
     assert_eq!(
-        mistakes("{name: x, rate: 1.000/s}"),
+        errors("{name: x, rate: 1.000/s}"),
         [
             "1:17 rate decimal-mark: the point in `1.000/s` is read as a decimal point -> write `1000/s`, or \
              `1/s` if you mean that"
         ]
     );
-    assert_eq!(mistakes("{name: x, rate: 1.125/s}"), [""; 0]);
+    assert_eq!(errors("{name: x, rate: 1.125/s}"), [""; 0]);
 }
 
 #[test]
-fn read_reports_all_mistakes_in_text_order() {
-    let found = mistakes("size: x\nsize: 2\nships: [a, b]\nlabels: {k: 1}\nextra: 1\n---\nname: y");
+fn read_reports_all_errors_in_text_order() {
+    let found = errors("size: x\nsize: 2\nships: [a, b]\nlabels: {k: 1}\nextra: 1\n---\nname: y");
     let codes: Vec<_> = found
         .iter()
         .map(|m| m.split([' ', ':']).nth(3).unwrap())
@@ -294,12 +294,12 @@ fn read_checks_formats_of_the_caller() {
 }
 
 #[test]
-fn read_limits_the_number_of_mistakes() {
+fn read_limits_the_number_of_errors() {
     let text = format!(
         "name: x\n{}",
         (0..5_000).map(|n| format!("f{n}: 1\n")).collect::<String>()
     );
-    assert_eq!(mistakes(&text).len(), MAX_DIAGNOSTICS + 1);
+    assert_eq!(errors(&text).len(), MAX_DIAGNOSTICS + 1);
 }
 
 #[test]
@@ -313,7 +313,7 @@ fn messages_escape_control_characters() {
         "code",
         "\"\\e[31m\"",
     ] {
-        for message in mistakes(&format!("name: x\n{field}: \"\\e[31m\"\n")) {
+        for message in errors(&format!("name: x\n{field}: \"\\e[31m\"\n")) {
             assert!(!message.chars().any(char::is_control), "{message:?}");
         }
     }

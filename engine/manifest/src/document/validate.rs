@@ -1,4 +1,4 @@
-//! Compares a YAML tree with a JSON Schema and reports every difference.
+//! Validates a YAML tree against a JSON Schema, and reports every violation.
 
 mod mappings;
 mod mismatch;
@@ -11,8 +11,8 @@ use crate::diagnostic::{Diagnostic, Finding, Path, Severity, TextSpan};
 use crate::yaml::{YamlEntry, YamlNode, YamlScalar, YamlValue, quote};
 use serde_json::Value;
 
-/// The formats in which thousands are common. Times and percentages are measured, and such numbers
-/// often have three digits after their point.
+/// The formats in which values in the thousands are common. Times and percentages are measurements, which often have
+/// three decimal places.
 const AMOUNTS: [&str; 3] = ["Cpu", "Bytes", "Rate"];
 
 /// Everything in `root` that its schema does not allow.
@@ -25,11 +25,11 @@ pub(super) fn validate(schema: &Value, formats: &[Format], root: &YamlNode) -> V
         definitions,
         out: Vec::new(),
     };
-    let place = YamlLocation {
+    let location = YamlLocation {
         path: Path::root(),
         head: root.head(),
     };
-    checker.node(schema, root, &place);
+    checker.node(schema, root, &location);
     checker.out
 }
 
@@ -38,7 +38,7 @@ struct SchemaValidator<'s> {
     out: Vec<Diagnostic>,
 }
 
-/// Where a node stands: its path, and what to point at.
+/// A node's location: its path, and the span that a diagnostic points at.
 struct YamlLocation {
     path: Path,
     head: TextSpan,
@@ -60,45 +60,47 @@ impl<'s> SchemaValidator<'s> {
         }
     }
 
-    fn error(&mut self, code: &'static str, place: &YamlLocation, message: String, fix: String) {
-        let finding = Finding::error(code, &place.path, message).fix(fix);
-        self.report(Severity::Error, finding, place.head);
+    fn error(&mut self, code: &'static str, location: &YamlLocation, message: String, fix: String) {
+        let finding = Finding::error(code, &location.path, message).fix(fix);
+        self.report(Severity::Error, finding, location.head);
     }
 
-    fn node(&mut self, schema: &'s Value, node: &YamlNode, place: &YamlLocation) {
+    fn node(&mut self, schema: &'s Value, node: &YamlNode, location: &YamlLocation) {
         let all = self.definitions.alternatives(schema);
         match all[..] {
-            [plain] => self.plain(plain, node, place),
-            _ => self.choice(&all, node, place),
+            [plain] => self.plain(plain, node, location),
+            _ => self.choice(&all, node, location),
         }
     }
 
-    fn plain(&mut self, plain: ResolvedSchema<'s>, node: &YamlNode, place: &YamlLocation) {
+    fn plain(&mut self, plain: ResolvedSchema<'s>, node: &YamlNode, location: &YamlLocation) {
         if !accepts(plain.schema, json_type(node)) {
-            return self.wrong_type(&[plain], node, place);
+            return self.wrong_type(&[plain], node, location);
         }
         match &node.value {
-            YamlValue::Scalar { text, .. } => self.scalar(plain, node, text, place),
-            YamlValue::Sequence(items) => self.sequence(plain.schema, items, place),
-            YamlValue::Mapping(entries) => self.mapping(plain.schema, node, entries, place),
+            YamlValue::Scalar { text, .. } => self.scalar(plain, node, text, location),
+            YamlValue::Sequence(items) => self.sequence(plain.schema, items, location),
+            YamlValue::Mapping(entries) => self.mapping(plain.schema, node, entries, location),
         }
     }
 
-    fn choice(&mut self, all: &[ResolvedSchema<'s>], node: &YamlNode, place: &YamlLocation) {
-        let real: Vec<_> = all
+    fn choice(&mut self, all: &[ResolvedSchema<'s>], node: &YamlNode, location: &YamlLocation) {
+        let non_null: Vec<_> = all
             .iter()
             .filter(|p| p.schema.types() != ["null"])
             .copied()
             .collect();
-        if json_type(node) == "null" && real.len() < all.len() {
+        if json_type(node) == "null" && non_null.len() < all.len() {
             return;
         }
-        if matches!(node.value, YamlValue::Mapping(_)) && self.no_alternative(&real, node, place) {
+        if matches!(node.value, YamlValue::Mapping(_))
+            && self.report_no_match(&non_null, node, location)
+        {
             return;
         }
-        match self.definitions.choose(&real, node) {
-            Some(plain) => self.plain(plain, node, place),
-            None => self.wrong_type(&real, node, place),
+        match self.definitions.choose(&non_null, node) {
+            Some(plain) => self.plain(plain, node, location),
+            None => self.wrong_type(&non_null, node, location),
         }
     }
 
@@ -107,25 +109,25 @@ impl<'s> SchemaValidator<'s> {
         plain: ResolvedSchema<'s>,
         node: &YamlNode,
         text: &str,
-        place: &YamlLocation,
+        location: &YamlLocation,
     ) {
         let schema = plain.schema;
-        let words = schema.words();
+        let words = schema.enum_values();
         if !words.is_empty() && !words.contains(&text) {
-            return self.wrong_type(&[plain], node, place);
+            return self.wrong_type(&[plain], node, location);
         }
         if let Some((name, check)) = plain.format
             && json_type(node) != "null"
         {
             if let Err(error) = check(text) {
-                return self.error("value", place, error.message, error.fix);
+                return self.error("value", location, error.message, error.fix);
             }
             if AMOUNTS.contains(&name)
                 && let Some(fix) = thousands_fix(text)
             {
                 let message = format!("the point in {} is read as a decimal point", quote(text));
-                let finding = Finding::warning("decimal-mark", &place.path, message).fix(fix);
-                self.report(Severity::Warning, finding, place.head);
+                let finding = Finding::warning("decimal-mark", &location.path, message).fix(fix);
+                self.report(Severity::Warning, finding, location.head);
             }
         }
         if let Some(YamlScalar::Integer(number)) = node.scalar() {
@@ -136,12 +138,17 @@ impl<'s> SchemaValidator<'s> {
                     (_, _) => self.definitions.expected(&[plain]),
                 };
                 let message = format!("{number} is not {expected}");
-                self.error("out-of-range", place, message, format!("write {expected}"));
+                self.error(
+                    "out-of-range",
+                    location,
+                    message,
+                    format!("write {expected}"),
+                );
             }
         }
     }
 
-    fn sequence(&mut self, schema: &'s Value, items: &[YamlNode], place: &YamlLocation) {
+    fn sequence(&mut self, schema: &'s Value, items: &[YamlNode], location: &YamlLocation) {
         let limit = |name: &str| schema.keyword(name).and_then(Value::as_u64);
         let count = items.len() as u64;
         let few = limit("minItems").filter(|least| count < *least);
@@ -150,7 +157,7 @@ impl<'s> SchemaValidator<'s> {
             let message = format!("the list has {count} elements, and the limit is {limit}");
             self.error(
                 "list-length",
-                place,
+                location,
                 message,
                 format!("write {limit} elements"),
             );
@@ -161,11 +168,11 @@ impl<'s> SchemaValidator<'s> {
                 .get(index)
                 .or(schema.keyword("items"));
             if let Some(inner) = inner {
-                let place = YamlLocation {
-                    path: place.path.index(index),
+                let location = YamlLocation {
+                    path: location.path.index(index),
                     head: item.head(),
                 };
-                self.node(inner, item, &place);
+                self.node(inner, item, &location);
             }
         }
     }

@@ -1,7 +1,7 @@
-//! Which workers keep copies of volumes, and how many bytes their disks have.
+//! Which workers store volume replicas, and the capacity of their disks.
 //!
-//! Sizes are those of whole disks: what the system, images and the storage's own reserve take is not
-//! subtracted. So what is too large for them cannot fit, and what is smaller may still not fit.
+//! Sizes are those of whole disks, without subtracting the system, images or the storage engine's reserve. So data that
+//! exceeds them cannot fit, and smaller data may still not fit.
 
 use super::{Builtin, Cluster, NodePool, ProviderKind, StorageEngine};
 use crate::units::Bytes;
@@ -44,19 +44,19 @@ impl ProviderKind {
     }
 }
 
-/// The bytes that a node has for volumes.
+/// A node's capacity for volumes, in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum DiskRoom {
-    /// So many.
+pub enum DiskCapacity {
+    /// Exactly this many bytes.
     Exactly(u64),
-    /// So many, unless its image has a larger disk or somebody attaches another.
+    /// This many bytes, or more if the image has a larger disk or somebody attaches another.
     AtLeast(u64),
-    /// The manifest does not say, as for own servers.
+    /// The manifest does not give the size, as for existing hosts.
     Unknown,
 }
 
-impl DiskRoom {
-    /// The bytes to count with. None: everything counts as fitting.
+impl DiskCapacity {
+    /// The bytes to calculate with. With `None`, everything is assumed to fit.
     #[must_use]
     pub fn bytes(self) -> Option<u64> {
         match self {
@@ -65,7 +65,7 @@ impl DiskRoom {
         }
     }
 
-    /// The bytes that it cannot exceed, if there is such a bound.
+    /// The upper bound in bytes, if there is one.
     #[must_use]
     pub fn at_most(self) -> Option<u64> {
         match self {
@@ -75,16 +75,20 @@ impl DiskRoom {
     }
 }
 
-/// Whether so many copies of so many bytes fit into places, given as the bytes of one and the number of
-/// such places. A place takes one copy of anything at most.
-pub fn replicas_fit(data: u64, copies: u64, places: impl IntoIterator<Item = (u64, u64)>) -> bool {
-    let usable = |(room, count): (u64, u64)| u128::from(room.min(data)) * u128::from(count);
-    places.into_iter().map(usable).sum::<u128>() >= u128::from(data) * u128::from(copies)
+/// Whether `replicas` replicas of `data` bytes fit into `domains`, which are pairs of the capacity of one failure
+/// domain and the number of such domains. A domain stores at most one replica of any data.
+pub fn replicas_fit(
+    data: u64,
+    replicas: u64,
+    domains: impl IntoIterator<Item = (u64, u64)>,
+) -> bool {
+    let usable = |(capacity, count): (u64, u64)| u128::from(capacity.min(data)) * u128::from(count);
+    domains.into_iter().map(usable).sum::<u128>() >= u128::from(data) * u128::from(replicas)
 }
 
 impl Cluster {
-    /// Whether copies of volumes can be on the nodes of a pool. The storage's pods tolerate no taints,
-    /// and Ceph needs an empty disk; own servers are assumed to have one.
+    /// Whether a pool's nodes can store volume replicas. The storage engine's pods tolerate no taints, and Ceph needs
+    /// an empty disk; existing hosts are assumed to have one.
     #[must_use]
     pub fn stores_volumes(&self, pool: &NodePool) -> bool {
         let has_disk = self.storage_engine() != Some(StorageEngine::RookCeph)
@@ -93,51 +97,51 @@ impl Cluster {
         pool.takes_pods() && has_disk
     }
 
-    /// What one node of a pool has for volumes: Ceph takes all additional disks, Longhorn the first one
-    /// or else the boot disk. Without them, this is [`Self::local_room`].
+    /// The volume capacity of one node of a pool. Ceph uses all additional disks, and Longhorn uses the first one or
+    /// else the boot disk. Without either engine, this is [`Self::local_capacity`].
     #[must_use]
-    pub fn volume_room(&self, pool: &NodePool) -> DiskRoom {
+    pub fn volume_capacity(&self, pool: &NodePool) -> DiskCapacity {
         let mut disks = self.added_disks(pool).into_iter();
         match self.storage_engine() {
             Some(StorageEngine::RookCeph) => disks
                 .reduce(u64::saturating_add)
-                .map_or(DiskRoom::Unknown, DiskRoom::Exactly),
-            Some(StorageEngine::Longhorn) => {
-                disks.next().map_or(self.boot_disk(pool), DiskRoom::Exactly)
-            }
-            None => self.local_room(pool),
+                .map_or(DiskCapacity::Unknown, DiskCapacity::Exactly),
+            Some(StorageEngine::Longhorn) => disks
+                .next()
+                .map_or(self.boot_disk(pool), DiskCapacity::Exactly),
+            None => self.local_capacity(pool),
         }
     }
 
-    /// The volumes of `localStorage` are on the boot disk. The user's own provisioner can use any one disk,
-    /// unless replicated storage has the additional ones.
+    /// The volumes of `localStorage` are on the boot disk. The user's own provisioner can use any single disk, unless
+    /// replicated storage uses the additional disks.
     #[must_use]
     pub fn has_only_boot_disks_for_local_volumes(&self) -> bool {
         self.storage.is_some() || self.has_builtin(Builtin::LocalStorage)
     }
 
-    /// What one node of a pool has for local volumes.
+    /// The capacity of one node of a pool for local volumes.
     #[must_use]
-    pub fn local_room(&self, pool: &NodePool) -> DiskRoom {
+    pub fn local_capacity(&self, pool: &NodePool) -> DiskCapacity {
         let boot = self.boot_disk(pool);
         if self.has_only_boot_disks_for_local_volumes() {
             return boot;
         }
         let largest = self.added_disks(pool).into_iter().max();
         largest.map_or(boot, |it| {
-            DiskRoom::AtLeast(it.max(boot.bytes().unwrap_or(0)))
+            DiskCapacity::AtLeast(it.max(boot.bytes().unwrap_or(0)))
         })
     }
 
-    /// The room for local volumes, if the replicated storage uses other disks. Otherwise all volumes share
-    /// [`Self::volume_room`].
+    /// The capacity for local volumes, if the replicated storage uses other disks. Otherwise all volumes share
+    /// [`Self::volume_capacity`].
     #[must_use]
-    pub fn separate_local_room(&self, pool: &NodePool) -> Option<DiskRoom> {
+    pub fn separate_local_capacity(&self, pool: &NodePool) -> Option<DiskCapacity> {
         let is_separate = match self.storage_engine()? {
             StorageEngine::RookCeph => true,
             StorageEngine::Longhorn => !self.added_disks(pool).is_empty(),
         };
-        (is_separate && pool.takes_pods()).then(|| self.local_room(pool))
+        (is_separate && pool.takes_pods()).then(|| self.local_capacity(pool))
     }
 
     fn storage_engine(&self) -> Option<StorageEngine> {
@@ -149,7 +153,7 @@ impl Cluster {
         provider.map(|provider| provider.kind)
     }
 
-    /// The additional disks that machines get.
+    /// The sizes of the additional disks that the pool's machines get.
     fn added_disks(&self, pool: &NodePool) -> Vec<u64> {
         if self
             .provider_kind(pool)
@@ -173,20 +177,20 @@ impl Cluster {
         (!is_fixed).then(|| size.0.div_ceil(GIB))
     }
 
-    /// The boot disk of a pool's nodes: what Quorate orders, what Azure's Linux images have,
-    /// and what Hetzner's types come with.
+    /// The size of the boot disk of a pool's nodes: the size that Quorate orders, the size of Azure's Linux images, or
+    /// the size that Hetzner's machine types include.
     #[must_use]
-    pub fn boot_disk(&self, pool: &NodePool) -> DiskRoom {
+    pub fn boot_disk(&self, pool: &NodePool) -> DiskCapacity {
         if let Some(gib) = self.system_disk_gib(pool) {
             let bytes = gib.saturating_mul(GIB);
             return match self.provider_kind(pool) {
-                Some(ProviderKind::Aws | ProviderKind::Libvirt) => DiskRoom::AtLeast(bytes),
-                _ => DiskRoom::Exactly(bytes),
+                Some(ProviderKind::Aws | ProviderKind::Libvirt) => DiskCapacity::AtLeast(bytes),
+                _ => DiskCapacity::Exactly(bytes),
             };
         }
         match (self.provider_kind(pool), &pool.machine_type) {
-            (Some(ProviderKind::Aws), _) => DiskRoom::AtLeast(40 * GIB),
-            (Some(ProviderKind::Azure), _) => DiskRoom::AtLeast(30 * GIB),
+            (Some(ProviderKind::Aws), _) => DiskCapacity::AtLeast(40 * GIB),
+            (Some(ProviderKind::Azure), _) => DiskCapacity::AtLeast(30 * GIB),
             (
                 Some(
                     ProviderKind::Gcp
@@ -195,25 +199,25 @@ impl Cluster {
                     | ProviderKind::Verda,
                 ),
                 _,
-            ) => DiskRoom::Exactly(50 * GIB),
+            ) => DiskCapacity::Exactly(50 * GIB),
             (Some(kind), Some(name)) => {
                 let size = kind.included_disk(name);
-                size.map_or(DiskRoom::Unknown, |size| DiskRoom::Exactly(size.0))
+                size.map_or(DiskCapacity::Unknown, |size| DiskCapacity::Exactly(size.0))
             }
-            _ => DiskRoom::Unknown,
+            _ => DiskCapacity::Unknown,
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::DiskRoom::{AtLeast, Exactly, Unknown};
+    use super::DiskCapacity::{AtLeast, Exactly, Unknown};
     use super::*;
     use serde_json::json;
 
     #[test]
     fn system_disk_is_ordered_only_where_its_size_can_be_chosen() {
-        for (kind, endpoint, ordered, room) in [
+        for (kind, endpoint, ordered, capacity) in [
             ("aws", None, Some(56), AtLeast(56 * GIB)),
             ("openstack", None, Some(56), Exactly(56 * GIB)),
             (
@@ -236,15 +240,15 @@ mod tests {
             });
             let cluster: Cluster = serde_json::from_value(cluster).unwrap();
             let pool = &cluster.node_pools[0];
-            let found = (cluster.system_disk_gib(pool), cluster.volume_room(pool));
-            assert_eq!(found, (ordered, room), "{kind}");
+            let found = (cluster.system_disk_gib(pool), cluster.volume_capacity(pool));
+            assert_eq!(found, (ordered, capacity), "{kind}");
         }
     }
 
     #[test]
     fn local_storage_uses_only_the_boot_disk() {
         let (boot, added) = (Exactly(50 * GIB), Exactly(300 * GIB));
-        for (engine, disks, room, separate) in [
+        for (engine, disks, capacity, separate) in [
             (None, &["300Gi"][..], boot, None),
             (Some("longhorn"), &[], boot, None),
             (Some("longhorn"), &["300Gi"], added, Some(boot)),
@@ -259,9 +263,12 @@ mod tests {
             });
             let cluster: Cluster = serde_json::from_value(cluster).unwrap();
             let pool = &cluster.node_pools[0];
-            assert_eq!(cluster.local_room(pool), boot);
-            let found = (cluster.volume_room(pool), cluster.separate_local_room(pool));
-            assert_eq!(found, (room, separate), "{engine:?}, {disks:?}");
+            assert_eq!(cluster.local_capacity(pool), boot);
+            let found = (
+                cluster.volume_capacity(pool),
+                cluster.separate_local_capacity(pool),
+            );
+            assert_eq!(found, (capacity, separate), "{engine:?}, {disks:?}");
         }
     }
 
@@ -269,7 +276,7 @@ mod tests {
     fn volumes_are_on_the_disks_that_the_storage_uses() {
         let (longhorn, ceph) = (Some("longhorn"), Some("rook-ceph"));
         let (none, two) = (&[][..], &["100Gi", "300Gi"][..]);
-        for (engine, kind, disks, stores, room) in [
+        for (engine, kind, disks, stores, capacity) in [
             (longhorn, "aws", two, true, Exactly(100 * GIB)),
             (longhorn, "aws", none, true, AtLeast(40 * GIB)),
             (longhorn, "hetzner", none, true, Exactly(80 * GB)),
@@ -295,8 +302,8 @@ mod tests {
             });
             let cluster: Cluster = serde_json::from_value(cluster).unwrap();
             let pool = &cluster.node_pools[0];
-            let found = (cluster.stores_volumes(pool), cluster.volume_room(pool));
-            assert_eq!(found, (stores, room), "{engine:?} at {kind}, {disks:?}");
+            let found = (cluster.stores_volumes(pool), cluster.volume_capacity(pool));
+            assert_eq!(found, (stores, capacity), "{engine:?} at {kind}, {disks:?}");
         }
     }
 }

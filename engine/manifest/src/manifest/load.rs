@@ -1,25 +1,25 @@
-//! From the bytes of a file to one manifest: finds its documents and chooses one cluster.
+//! Loads one manifest from the bytes of a file: finds the documents and chooses one cluster.
 //!
-//! Knows the format of Quorate. The caller brings others as [`ForeignFormat`]s.
+//! Knows only Quorate's format. The caller provides other formats as [`ForeignFormat`]s.
 
 use super::compose::{BaseFile, ManifestSources, compose};
-use super::secrets::{conceal, list_items};
+use super::secrets::{list_items, redact_secrets};
 use super::{API_VERSION, KIND, Manifest};
-use crate::diagnostic::{Diagnostic, Finding, Path, Severity, TextSpan, in_order, nearest};
+use crate::diagnostic::{Diagnostic, Finding, Path, Severity, TextSpan, nearest, sort_diagnostics};
 use crate::document;
 use crate::yaml::{self, YamlNode, quote};
 use std::collections::BTreeMap;
 
-/// The manifest of an input, and all that is to be said about it.
+/// The manifest of an input, with all its diagnostics.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Loaded {
-    /// The cluster; none if there are errors.
+    /// The manifest, or `None` if there are errors.
     pub manifest: Option<Manifest>,
-    /// In the order of the text.
+    /// The diagnostics, in text order.
     pub diagnostics: Vec<Diagnostic>,
-    /// The `apiVersion` of the format it was written in; none if no cluster was found.
+    /// The `apiVersion` of the input's format, or `None` if no cluster was found.
     pub format: Option<&'static str>,
-    /// The files that it extends. [`TextSpan::file`] counts them from 1.
+    /// The files that the manifest extends. [`TextSpan::file`] numbers them from 1.
     pub bases: Vec<BaseFile>,
     spans: ManifestSpans,
 }
@@ -27,13 +27,13 @@ pub struct Loaded {
 /// Where each part of a manifest is in the text.
 #[derive(Debug, Clone, PartialEq)]
 enum ManifestSpans {
-    /// Each part where its path leads in the document.
+    /// The composed document, in which a part is found by its path.
     Document(Box<YamlNode>),
-    /// Parts by the path they have after translation.
+    /// The span of each part, by its path after translation.
     Translated(BTreeMap<Path, TextSpan>),
 }
 
-/// Another format than ours, whose clusters can be translated.
+/// A format other than Quorate's, whose clusters can be translated.
 pub trait ForeignFormat {
     /// The `apiVersion` of its documents.
     fn api_version(&self) -> &'static str;
@@ -41,26 +41,26 @@ pub trait ForeignFormat {
     /// The `kind` of its documents.
     fn kind(&self) -> &'static str;
 
-    /// The names of the clusters in a document, as far as they can be told before it is checked.
+    /// The names of the clusters in a document, as far as they can be determined before validation.
     fn clusters<'n>(&self, root: &'n YamlNode) -> Vec<(&'n str, TextSpan)>;
 
-    /// The mistakes of a document without any cluster; never empty.
+    /// The errors for a document that has no cluster. Never empty.
     fn no_cluster(&self, root: &YamlNode) -> Vec<Diagnostic>;
 
-    /// Translates one cluster of a document, by the name it has there.
+    /// Translates the cluster that has this name in the document.
     fn translate(&self, root: &YamlNode, cluster: &str) -> TranslatedCluster;
 
-    /// Code and fix of the warning for a document of another `kind` and the same `apiVersion`,
-    /// which is ignored; none if the general warning says all.
+    /// The code and fix of the warning for an ignored document with the same `apiVersion` but another `kind`. Returns
+    /// `None` if the generic warning is enough.
     fn ignored_kind(&self, kind: &str) -> Option<(&'static str, &'static str)>;
 }
 
 /// A cluster of a [`ForeignFormat`], translated.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct TranslatedCluster {
-    /// None if there are errors.
+    /// The manifest, or `None` if there are errors.
     pub manifest: Option<Manifest>,
-    /// In no order.
+    /// The diagnostics, unsorted.
     pub diagnostics: Vec<Diagnostic>,
     /// Where the parts of the translated manifest come from.
     pub spans: BTreeMap<Path, TextSpan>,
@@ -70,14 +70,14 @@ impl Loaded {
     fn failed(diagnostics: Vec<Diagnostic>) -> Self {
         Self {
             manifest: None,
-            diagnostics: in_order(diagnostics),
+            diagnostics: sort_diagnostics(diagnostics),
             format: None,
             bases: Vec::new(),
             spans: ManifestSpans::Translated(BTreeMap::new()),
         }
     }
 
-    /// The document with its bases and variables in it. None in another format than ours, or if they have errors.
+    /// The composed document. `None` for a foreign format, or if the base files or variables have errors.
     #[must_use]
     pub fn document(&self) -> Option<&YamlNode> {
         match &self.spans {
@@ -86,13 +86,13 @@ impl Loaded {
         }
     }
 
-    /// Gives a finding about the manifest its place in the text: its own, or that of the nearest
-    /// thing around it.
+    /// Adds the position in the text to a finding about the manifest: the position of its path, or of the nearest
+    /// enclosing node.
     #[must_use]
     pub fn locate(&self, finding: Finding) -> Diagnostic {
-        let places = match &self.spans {
+        let spans = match &self.spans {
             ManifestSpans::Document(root) => return document::locate(root, finding),
-            ManifestSpans::Translated(places) => places,
+            ManifestSpans::Translated(spans) => spans,
         };
         let mut path = Some(finding.path.clone());
         let mut span = TextSpan {
@@ -101,22 +101,22 @@ impl Loaded {
             start: 0,
             end: 0,
         };
-        while let Some(place) = path {
-            if let Some(found) = places.get(&place) {
+        while let Some(current) = path {
+            if let Some(found) = spans.get(&current) {
                 span = *found;
                 break;
             }
-            path = place.parent();
+            path = current.parent();
         }
         Diagnostic { finding, span }
     }
 
-    /// Adds what was found about the manifest's meaning.
+    /// Adds the findings of semantic validation.
     #[must_use]
     pub fn with_findings(mut self, findings: Vec<Finding>) -> Self {
         let located: Vec<_> = findings.into_iter().map(|f| self.locate(f)).collect();
         self.diagnostics.extend(located);
-        self.diagnostics = in_order(self.diagnostics);
+        self.diagnostics = sort_diagnostics(self.diagnostics);
         self
     }
 
@@ -133,10 +133,10 @@ fn has_errors(diagnostics: &[Diagnostic]) -> bool {
         .any(|d| d.finding.severity == Severity::Error)
 }
 
-/// The most clusters that a message lists.
+/// The maximum number of clusters that a message lists.
 const MAX_LISTED: usize = 20;
 
-/// A cluster in the input; without a format it is of our own.
+/// A cluster in the input. `format` is `None` for Quorate's own format.
 struct Candidate<'n> {
     name: String,
     span: TextSpan,
@@ -144,15 +144,14 @@ struct Candidate<'n> {
     root: &'n YamlNode,
 }
 
-/// Reads the manifest of one cluster in our own format. `cluster` says which one, where the input
-/// has several; case does not matter. Never panics, whatever the bytes are, and gives a manifest or
-/// an error.
+/// Reads the manifest of one cluster in Quorate's format. If the input has several clusters, `cluster` selects one by
+/// name, ignoring case. Never panics on any input, and always returns a manifest or an error.
 #[must_use]
 pub fn load(bytes: &[u8], cluster: Option<&str>) -> Loaded {
     load_with(bytes, cluster, &[])
 }
 
-/// Like [`load`], and reads other formats, too.
+/// Like [`load`], but also reads foreign formats.
 #[must_use]
 pub fn load_with(bytes: &[u8], cluster: Option<&str>, formats: &[&dyn ForeignFormat]) -> Loaded {
     load_from(bytes, cluster, formats, ManifestSources::NONE)
@@ -168,20 +167,20 @@ pub fn load_from(
 ) -> Loaded {
     let parsed = yaml::parse(bytes);
     let mut diagnostics = parsed.diagnostics;
-    conceal(bytes, &mut diagnostics);
+    redact_secrets(bytes, &mut diagnostics);
     let mut candidates = Vec::new();
     let mut others = Vec::new();
     for root in parsed.documents.iter().flat_map(|it| objects(it, formats)) {
         let (version, kind) = version_and_kind(root);
         let mut known = formats.iter().copied();
-        let is = |format: &&dyn ForeignFormat| {
+        let is_match = |format: &&dyn ForeignFormat| {
             (version, kind) == (Some(format.api_version()), Some(format.kind()))
         };
-        // In other capitals it is refused later, by a message that names the right word.
+        // A `kind` in the wrong case is refused later, with a message that gives the correct spelling.
         let own_kind = kind.is_some_and(|kind| kind.eq_ignore_ascii_case(KIND));
         if own_kind && version == Some(API_VERSION) {
             candidates.push(quorate_candidate(root));
-        } else if let Some(format) = known.find(is) {
+        } else if let Some(format) = known.find(is_match) {
             let clusters = format.clusters(root);
             if clusters.is_empty() {
                 diagnostics.extend(format.no_cluster(root));
@@ -211,8 +210,8 @@ pub fn load_from(
         }
     };
     let mut loaded = match chosen.format {
-        Some(format) => translated(chosen, format),
-        None => own_cluster(chosen.root, sources),
+        Some(format) => load_foreign(chosen, format),
+        None => load_native(chosen.root, sources),
     };
     if loaded
         .manifest
@@ -224,7 +223,7 @@ pub fn load_from(
     diagnostics.append(&mut loaded.diagnostics);
     Loaded {
         manifest: loaded.manifest.filter(|_| !has_errors(&diagnostics)),
-        diagnostics: in_order(diagnostics),
+        diagnostics: sort_diagnostics(diagnostics),
         ..loaded
     }
 }
@@ -241,7 +240,7 @@ fn objects<'n>(root: &'n YamlNode, formats: &[&dyn ForeignFormat]) -> &'n [YamlN
     }
 }
 
-fn translated(chosen: &Candidate<'_>, format: &dyn ForeignFormat) -> Loaded {
+fn load_foreign(chosen: &Candidate<'_>, format: &dyn ForeignFormat) -> Loaded {
     let translated = format.translate(chosen.root, &chosen.name);
     Loaded {
         manifest: translated.manifest,
@@ -252,7 +251,7 @@ fn translated(chosen: &Candidate<'_>, format: &dyn ForeignFormat) -> Loaded {
     }
 }
 
-fn own_cluster(root: &YamlNode, sources: ManifestSources<'_>) -> Loaded {
+fn load_native(root: &YamlNode, sources: ManifestSources<'_>) -> Loaded {
     let composed = compose(root, sources);
     let mut loaded = Loaded {
         format: Some(API_VERSION),
@@ -267,7 +266,7 @@ fn own_cluster(root: &YamlNode, sources: ManifestSources<'_>) -> Loaded {
             loaded.manifest = Some(manifest.under_previous_names());
             loaded.diagnostics.extend(warnings);
         }
-        Err(mistakes) => loaded.diagnostics.extend(mistakes),
+        Err(errors) => loaded.diagnostics.extend(errors),
     }
     loaded.spans = ManifestSpans::Document(Box::new(root));
     loaded
@@ -292,7 +291,7 @@ fn quorate_candidate(root: &YamlNode) -> Candidate<'_> {
 
 fn choose_cluster<'c, 'n>(
     candidates: &'c [Candidate<'n>],
-    wanted: Option<&str>,
+    requested: Option<&str>,
 ) -> Result<&'c Candidate<'n>, Box<Diagnostic>> {
     let names: Vec<&str> = candidates.iter().map(|c| c.name.as_str()).collect();
     let mut list = names
@@ -309,7 +308,7 @@ fn choose_cluster<'c, 'n>(
         let span = candidates[0].span;
         Err(Box::new(Diagnostic { finding, span }))
     };
-    match (candidates, wanted) {
+    match (candidates, requested) {
         ([only], None) => Ok(only),
         (_, None) => {
             let message = format!("the input has {} clusters: {list}", names.len());
@@ -319,25 +318,25 @@ fn choose_cluster<'c, 'n>(
                 "choose one with `--cluster NAME`".to_owned(),
             )
         }
-        (_, Some(wanted)) => {
-            let exact = candidates.iter().find(|c| c.name == wanted);
+        (_, Some(requested)) => {
+            let exact = candidates.iter().find(|c| c.name == requested);
             let folded = || {
                 candidates
                     .iter()
-                    .find(|c| c.name.eq_ignore_ascii_case(wanted))
+                    .find(|c| c.name.eq_ignore_ascii_case(requested))
             };
             if let Some(found) = exact.or_else(folded) {
                 return Ok(found);
             }
-            let message = format!("there is no cluster {} in the input", quote(wanted));
-            let near = nearest(wanted, names.iter().copied());
+            let message = format!("there is no cluster {} in the input", quote(requested));
+            let near = nearest(requested, names.iter().copied());
             let fix = near.map_or(format!("choose one of {list}"), |n| format!("choose `{n}`"));
             fail("no-such-cluster", message, fix)
         }
     }
 }
 
-/// A document beside a manifest: nothing is read from it.
+/// The warning for another document in a manifest's file, from which nothing is read.
 fn ignored_document(root: &YamlNode, formats: &[&dyn ForeignFormat]) -> Diagnostic {
     let name = root.get("metadata").and_then(|m| m.get("name"));
     let name = name
@@ -371,7 +370,7 @@ fn ignored_document(root: &YamlNode, formats: &[&dyn ForeignFormat]) -> Diagnost
     document::locate(root, finding)
 }
 
-/// A document of an input without any manifest: the message says what the document is.
+/// The error for a document in an input that has no manifest. The message says what the document is.
 fn not_a_manifest(root: &YamlNode, formats: &[&dyn ForeignFormat]) -> Diagnostic {
     let (version, kind) = version_and_kind(root);
     let message = match (version, kind) {
@@ -395,14 +394,14 @@ fn not_a_manifest(root: &YamlNode, formats: &[&dyn ForeignFormat]) -> Diagnostic
     let wrong_kind = version.is_none() || (known_version && kind.is_some());
     let path = Path::root().field(if wrong_kind { "kind" } else { "apiVersion" });
     let kind = kind.unwrap_or_default().trim_end_matches('.');
-    let meant = accepted
+    let intended = accepted
         .iter()
         .find(|(known, word)| version == Some(*known) && kind.eq_ignore_ascii_case(word));
     let heads = accepted
         .iter()
         .map(|(version, kind)| format!("`apiVersion: {version}` and `kind: {kind}`"));
     let heads: Vec<String> = heads.collect();
-    let fix = match meant {
+    let fix = match intended {
         Some((_, word)) => format!("write `kind: {word}`"),
         None => format!("begin the manifest with {}", heads.join(", or with ")),
     };

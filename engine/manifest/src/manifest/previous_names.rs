@@ -1,24 +1,24 @@
-//! Things that were renamed in the manifest.
+//! Clusters, providers and pools that were renamed in the manifest.
 //!
-//! No provider and no cluster can rename what exists: names of nodes, labels, and the identity in a state. So a
-//! manifest is read as if it still had the previous names, and nothing else has to know of the new ones.
+//! Node names, labels and the identity in a state cannot be renamed once they exist. So a manifest is read as if it
+//! still had the previous names, and no other code has to know the new ones.
 
 use super::Manifest;
 use std::collections::BTreeMap;
 
 impl Manifest {
-    /// The manifest with each `previousName` in the place of its `name`, also where other parts refer to that.
+    /// Returns the manifest with each `name` replaced by its `previousName`, including all references to the name.
     #[must_use]
     pub(super) fn under_previous_names(mut self) -> Self {
         let (metadata, spec) = (&mut self.metadata, &mut self.spec);
-        let cluster = Renamed::of([(&mut metadata.name, &mut metadata.previous_name)]);
+        let cluster = Renamed::restore([(&mut metadata.name, &mut metadata.previous_name)]);
         let all = spec.providers.iter_mut();
-        let providers = Renamed::of(all.map(|it| (&mut it.name, &mut it.previous_name)));
+        let providers = Renamed::restore(all.map(|it| (&mut it.name, &mut it.previous_name)));
         let all = spec.node_pools.iter_mut();
-        let pools = Renamed::of(all.map(|it| (&mut it.name, &mut it.previous_name)));
+        let pools = Renamed::restore(all.map(|it| (&mut it.name, &mut it.previous_name)));
 
         let of_pools = spec.node_pools.iter_mut().map(|pool| &mut pool.provider);
-        let of_names = spec.dns.iter_mut().map(|dns| &mut dns.provider);
+        let of_dns = spec.dns.iter_mut().map(|dns| &mut dns.provider);
         let preferences = spec.workloads.iter_mut().flat_map(|it| &mut it.prefer);
         let preferred = preferences.map(|prefer| &mut prefer.provider);
         let of_orchestrator = spec.orchestrator.iter_mut().flat_map(|it| {
@@ -32,12 +32,12 @@ impl Manifest {
         let of_services = of_orchestrator.chain(backups.flat_map(|it| &mut it.provider));
         let volume_backups = spec.volume_backups.iter_mut();
         let of_services = of_services.chain(volume_backups.flat_map(|it| &mut it.provider));
-        for name in of_pools.chain(of_names).chain(preferred).chain(of_services) {
+        for name in of_pools.chain(of_dns).chain(preferred).chain(of_services) {
             *name = providers.previous(name).to_owned();
         }
         for balancer in &mut spec.load_balancers {
             let targets = balancer
-                .roles
+                .listeners
                 .iter_mut()
                 .flat_map(|it| &mut it.target_pools);
             for name in targets.chain(&mut balancer.pools) {
@@ -56,8 +56,12 @@ impl Manifest {
             let is_number = |text: &str| text.parse::<u32>().is_ok();
             *entry = match entry.split('/').collect::<Vec<_>>()[..] {
                 [pool, number] if is_number(number) => format!("{}/{number}", pools.previous(pool)),
-                [of, pool, number] => {
-                    format!("{}/{}/{number}", cluster.previous(of), pools.previous(pool))
+                [owner, pool, number] => {
+                    format!(
+                        "{}/{}/{number}",
+                        cluster.previous(owner),
+                        pools.previous(pool)
+                    )
                 }
                 _ => continue,
             };
@@ -66,13 +70,15 @@ impl Manifest {
     }
 }
 
-/// Previous names by new ones.
+/// Maps new names to previous names.
 struct Renamed(BTreeMap<String, String>);
 
 impl Renamed {
-    /// Gives each thing its previous name back.
-    fn of<'a>(things: impl IntoIterator<Item = (&'a mut String, &'a mut Option<String>)>) -> Self {
-        let renamed = things.into_iter().filter_map(|(name, previous)| {
+    /// Restores the previous name of each item, and returns the mapping.
+    fn restore<'a>(
+        items: impl IntoIterator<Item = (&'a mut String, &'a mut Option<String>)>,
+    ) -> Self {
+        let renamed = items.into_iter().filter_map(|(name, previous)| {
             let previous = previous.take()?;
             Some((std::mem::replace(name, previous.clone()), previous))
         });

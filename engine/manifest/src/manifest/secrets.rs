@@ -1,4 +1,4 @@
-//! Recognizes Kubernetes Secrets in the file of a manifest, so that no output quotes them.
+//! Recognizes Kubernetes Secrets in a manifest's file, so that no output quotes them.
 //!
 //! Does not read their values.
 
@@ -6,7 +6,7 @@ use super::{Credentials, Manifest};
 use crate::diagnostic::Diagnostic;
 use crate::yaml::{YamlNode, YamlValue};
 
-/// Returns the items of a Kubernetes list. Any other document is its own only item.
+/// Returns the items of a Kubernetes list. Any other document is returned as the only item.
 #[must_use]
 pub fn list_items(root: &YamlNode) -> &[YamlNode] {
     let kind = root.get("kind").and_then(YamlNode::text);
@@ -25,7 +25,7 @@ pub fn has_secret(text: &str) -> bool {
     })
 }
 
-/// Whether the YAML document around this byte contains a Secret.
+/// Whether the YAML document that contains the byte offset `at` contains a Secret.
 #[must_use]
 pub fn is_in_secret(text: &str, at: usize) -> bool {
     let Some((before, after)) = text.split_at_checked(at) else {
@@ -36,7 +36,7 @@ pub fn is_in_secret(text: &str, at: usize) -> bool {
 }
 
 /// Replaces the parser's messages about Secrets, because they can quote a value.
-pub(super) fn conceal(bytes: &[u8], diagnostics: &mut [Diagnostic]) {
+pub(super) fn redact_secrets(bytes: &[u8], diagnostics: &mut [Diagnostic]) {
     let text = str::from_utf8(bytes).unwrap_or_default();
     for Diagnostic { finding, span } in diagnostics {
         if is_in_secret(text, span.start) {

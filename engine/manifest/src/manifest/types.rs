@@ -1,6 +1,6 @@
-//! The types of a `Cluster` manifest: the one source of its decoding and of its JSON Schema.
+//! The types of a `Cluster` manifest, from which both its decoder and its JSON Schema are derived.
 //!
-//! Field docs are what an editor shows. References between parts are by name.
+//! Editors show the doc comments of the fields. Parts of a manifest refer to each other by name.
 
 mod addon;
 mod budget;
@@ -237,13 +237,13 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Whether a dead address leaves the answers for names at this provider by itself. A name server
-    /// that takes updates (RFC 2136) says what it was told.
+    /// Whether this DNS provider automatically removes a failed address from its answers. A name server that takes
+    /// dynamic updates (RFC 2136) only serves the records that it was given.
     #[must_use]
     pub fn checks_addresses(&self, provider: &str) -> bool {
         let mut providers = self.providers.iter();
-        let keeper = providers.find(|known| known.name == provider);
-        keeper.is_none_or(|keeper| keeper.kind != ProviderKind::Rfc2136)
+        let found = providers.find(|known| known.name == provider);
+        found.is_none_or(|found| found.kind != ProviderKind::Rfc2136)
     }
 
     /// Whether a built-in add-on is turned on.

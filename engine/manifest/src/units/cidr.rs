@@ -9,7 +9,7 @@ use std::str::FromStr;
 
 /// A block of IPv4 addresses: `10.88.0.0/16`. The address is the first of the block.
 ///
-/// Manifests hold [`Ipv4Net`]; this is what describes and checks its text.
+/// Manifest fields have the type [`Ipv4Net`]. This type describes and validates their text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Cidr(pub Ipv4Net);
 

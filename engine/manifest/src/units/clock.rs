@@ -1,4 +1,4 @@
-//! Times of a day, differences between clocks, and dates.
+//! Times of day, UTC offsets and dates.
 
 use super::{UnitError, unit_error};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use std::fmt;
 use std::str::FromStr;
 
-/// A time of the day in minutes since midnight: `02:30`.
+/// A time of day in minutes since midnight: `02:30`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct ClockTime(pub u32);
 
@@ -53,7 +53,7 @@ impl fmt::Display for UtcOffset {
     }
 }
 
-/// Minutes since midnight, from two digits for the hour and two for the minute.
+/// Parses `HH:MM` into minutes since midnight.
 fn minutes(text: &str) -> Option<u32> {
     let (hours, minutes) = text.split_once(':')?;
     let hours = digits(hours, 2).filter(|hours| *hours < 24)?;
@@ -61,14 +61,14 @@ fn minutes(text: &str) -> Option<u32> {
     Some(hours * 60 + minutes)
 }
 
-/// A number of so many digits.
+/// Parses a number with exactly `count` digits.
 fn digits(text: &str, count: usize) -> Option<u32> {
     let plain = text.len() == count && text.bytes().all(|byte| byte.is_ascii_digit());
     text.parse().ok().filter(|_| plain)
 }
 
-/// A date with a time of the day in UTC, in seconds since the Unix epoch: `2027-03-14`, which is its first
-/// minute, or `2027-03-14T09:30Z`.
+/// A date and time in UTC, in seconds since the Unix epoch: `2027-03-14T09:30Z`, or `2027-03-14` for the start of that
+/// day.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct Date(pub u64);
 

@@ -1,6 +1,6 @@
 //! Amounts of money.
 
-use super::{UnitError, split, unit_error, whole};
+use super::{UnitError, round, split, unit_error};
 use std::fmt;
 use std::str::FromStr;
 
@@ -32,7 +32,7 @@ impl FromStr for Money {
             "USD" => MoneyCurrency::Usd,
             _ => return Err(fail()),
         };
-        let cents = u32::try_from(whole(amount * 100.0)).map_err(|_| fail())?;
+        let cents = u32::try_from(round(amount * 100.0)).map_err(|_| fail())?;
         Ok(Self { cents, currency })
     }
 }

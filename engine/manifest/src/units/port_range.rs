@@ -1,4 +1,4 @@
-//! Ports, one by one or as ranges.
+//! Single ports and port ranges.
 
 use super::{Scalar, UnitError, unit_error};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use std::fmt;
 use std::str::FromStr;
 
-/// A port, or a range of ports with both of its ends: `8080`, `30000-32767`.
+/// A port, or an inclusive range of ports: `8080`, `30000-32767`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct PortRange {
     /// The lowest port.
@@ -55,7 +55,7 @@ impl fmt::Display for PortRange {
     }
 }
 
-/// A single port stays a number.
+/// A single port is serialized as a number.
 impl Serialize for PortRange {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if self.first == self.last {

@@ -51,7 +51,7 @@ fn units_round_trip_through_text() {
         let read: Duration = text.parse().unwrap();
         assert_eq!(read.to_string().parse(), Ok(read), "{text}");
     }
-    // Parts that a binary number cannot hold are not cut off.
+    // Decimal fractions without an exact binary representation are not truncated.
     let span = |text: &str| text.parse::<Duration>().map(|time| time.to_string());
     assert_eq!(span("4.1s"), Ok("4100ms".to_owned()));
     assert_eq!(span("2.3h"), Ok("138m".to_owned()));

@@ -1,23 +1,23 @@
-//! From parser events to trees, within a budget.
+//! Builds trees from parser events, within the size limits.
 
 mod budget;
 mod keys;
 mod merge_key;
 mod tree;
 
-use super::plain::odd_spaces;
+use super::plain::unicode_space_error;
 use super::syntax::explain;
 use super::text::InputText;
-use super::{MAX_BYTES, ParsedYaml, mistake};
+use super::{MAX_BYTES, ParsedYaml, yaml_error};
 use crate::diagnostic::TextSpan;
 use crate::text::to_utf8;
 use saphyr_parser::Parser;
 use std::borrow::Cow;
 use tree::TreeBuilder;
 
-/// Reads all documents of an input. Never panics, whatever the bytes are.
+/// Parses all documents of an input. Never panics on any input.
 ///
-/// The places in UTF-16 text are those after [`to_utf8`].
+/// For UTF-16 input, positions refer to the text after [`to_utf8`].
 #[must_use]
 pub fn parse(bytes: &[u8]) -> ParsedYaml {
     let bytes = if bytes.len() > MAX_BYTES {
@@ -38,36 +38,36 @@ pub fn parse(bytes: &[u8]) -> ParsedYaml {
         Ok(parsed) => return parsed,
         Err(failed) => failed,
     };
-    let Some(spaced) = text.with_usual_spaces() else {
+    let Some(spaced) = text.with_ascii_spaces() else {
         return first;
     };
     match build(&text, &spaced) {
         Ok(parsed) => parsed,
-        // What is refused only later in the text is not due to the spaces.
-        Err(second) if last_place(&second) >= last_place(&first) => second,
+        // An error that occurs only later in the text is not caused by the spaces.
+        Err(second) if last_error_offset(&second) >= last_error_offset(&first) => second,
         Err(_) => first,
     }
 }
 
-fn last_place(failed: &ParsedYaml) -> Option<usize> {
+fn last_error_offset(failed: &ParsedYaml) -> Option<usize> {
     failed.diagnostics.last().map(|last| last.span.start)
 }
 
-/// Makes trees of `characters`, which stand for those of `text` one by one. In an error, the last
-/// mistake is the one that ended it.
+/// Builds trees from `characters`, which correspond one to one to those of `text`. In an `Err`, the last diagnostic is
+/// the fatal one.
 fn build(text: &InputText<'_>, characters: &str) -> Result<ParsedYaml, ParsedYaml> {
     let mut builder = TreeBuilder::default();
     for event in Parser::new_from_str(characters) {
         let done = match event {
             Ok((event, marks)) => {
                 let span = text.span(&marks.start, &marks.end);
-                match odd_spaces(text, &event, span) {
+                match unicode_space_error(text, &event, span) {
                     Some(found) => Err(Box::new(found)),
-                    None => builder.take(event, span),
+                    None => builder.handle_event(event, span),
                 }
             }
             Err(error) => {
-                // A collection in brackets has its bracket as span, one in block style nothing.
+                // The span of a flow collection is its opening bracket. The span of a block collection is empty.
                 let open = builder.stack.last().map(|open| open.span);
                 let bracket = open.filter(|span| span.end > span.start);
                 Err(Box::new(explain(text, &error, bracket)))
@@ -87,7 +87,7 @@ fn build(text: &InputText<'_>, characters: &str) -> Result<ParsedYaml, ParsedYam
             end: 0,
         };
         let fix = "give a manifest or a scenario";
-        let empty = mistake("yaml-empty", span, "the input has no document", fix);
+        let empty = yaml_error("yaml-empty", span, "the input has no document", fix);
         builder.diagnostics.push(empty);
     }
     Ok(builder.finish())

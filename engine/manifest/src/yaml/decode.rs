@@ -1,6 +1,6 @@
-//! A serde deserializer over the tree: what a type refuses has a place.
+//! A serde deserializer over the tree, whose errors have a position.
 
-use super::{YamlEntry, YamlNode, YamlScalar, YamlValue, mistake, quote};
+use super::{YamlEntry, YamlNode, YamlScalar, YamlValue, quote, yaml_error};
 use crate::diagnostic::{Diagnostic, TextSpan, nearest};
 use crate::text::plain;
 use serde::de::value::StrDeserializer;
@@ -14,15 +14,15 @@ use std::fmt;
 /// Decodes a node.
 ///
 /// # Errors
-/// The first thing that the type refuses, at the innermost node concerned.
+/// The first error that the type reports, at the innermost node that it concerns.
 pub fn decode<T: DeserializeOwned>(node: &YamlNode) -> Result<T, Box<Diagnostic>> {
-    T::deserialize(NodeDecoder(node)).map_err(|refusal| {
-        let span = refusal.span.unwrap_or_else(|| node.head());
-        let fix = refusal
+    T::deserialize(NodeDecoder(node)).map_err(|error| {
+        let span = error.span.unwrap_or_else(|| node.head());
+        let fix = error
             .fix
             .as_deref()
             .unwrap_or("change the value as the message says");
-        Box::new(mistake("value", span, plain(&refusal.message), fix))
+        Box::new(yaml_error("value", span, plain(&error.message), fix))
     })
 }
 
@@ -50,8 +50,8 @@ impl de::Error for DecodeError {
         }
     }
 
-    /// A word that is no variant: by far the most frequent refusal that no schema foresees, as
-    /// schemars does not describe the keys of maps.
+    /// An unknown variant is by far the most frequent error that schema validation misses, because schemars does not
+    /// describe the keys of maps.
     fn unknown_variant(variant: &str, expected: &'static [&'static str]) -> Self {
         let list: Vec<String> = expected.iter().map(|word| format!("`{word}`")).collect();
         let list = list.join(", ");
@@ -64,11 +64,11 @@ impl de::Error for DecodeError {
     }
 }
 
-/// Gives a refusal its place, unless one further in has one already.
+/// Gives an error this span, unless it already has the span of an inner node.
 fn at<T>(span: TextSpan, result: Result<T, DecodeError>) -> Result<T, DecodeError> {
-    result.map_err(|refusal| DecodeError {
-        span: refusal.span.or(Some(span)),
-        ..refusal
+    result.map_err(|error| DecodeError {
+        span: error.span.or(Some(span)),
+        ..error
     })
 }
 

@@ -1,15 +1,15 @@
-//! Bare text as people type and paste it, with characters that only look like those of YAML.
+//! Handles typed and pasted plain scalars that contain characters which only look like YAML syntax.
 
-use super::text::{InputText, is_odd_space};
-use super::{mistake, quote};
+use super::text::{InputText, is_unicode_space};
+use super::{quote, yaml_error};
 use crate::diagnostic::{Diagnostic, TextSpan};
 use saphyr_parser::{Event, ScalarStyle};
 
-/// What a bare text means, and the mistake where that is in doubt.
+/// Returns the intended text of a plain scalar, and an error if the intent is uncertain.
 ///
-/// Spaces around it that YAML takes for letters are dropped. Text of several words may well end with a
-/// comma, and text in quotes is never changed, so every text can still be written.
-pub(super) fn meaning(text: &str, span: TextSpan) -> (&str, Option<Diagnostic>) {
+/// Trims Unicode spaces that YAML treats as content. Text with several words may end with a comma, and quoted text is
+/// never changed, so any text can still be written.
+pub(super) fn clean_plain(text: &str, span: TextSpan) -> (&str, Option<Diagnostic>) {
     let text = text.trim_matches(|c: char| c.is_whitespace() || is_invisible(c));
     if text.contains(char::is_whitespace) {
         return (text, None);
@@ -21,18 +21,18 @@ pub(super) fn meaning(text: &str, span: TextSpan) -> (&str, Option<Diagnostic>) 
         );
         let fix = "remove the comma; if you mean it, put the value in quotes";
         let value = without_quotes(value).unwrap_or(value);
-        return (value, Some(mistake("yaml-comma", span, message, fix)));
+        return (value, Some(yaml_error("yaml-comma", span, message, fix)));
     }
     if let Some(value) = without_quotes(text) {
         let message = format!("the quotes of {} belong to the value", quote(text));
         let fix = "write straight quotes, or none";
-        return (value, Some(mistake("yaml-quotes", span, message, fix)));
+        return (value, Some(yaml_error("yaml-quotes", span, message, fix)));
     }
     (text, None)
 }
 
-/// The mistake of a line whose indentation, dash or colon has a space that YAML takes for a letter.
-pub(super) fn odd_spaces(
+/// The error for a line whose indentation, dash or colon uses a Unicode space that YAML treats as content.
+pub(super) fn unicode_space_error(
     text: &InputText<'_>,
     event: &Event<'_>,
     span: TextSpan,
@@ -42,19 +42,19 @@ pub(super) fn odd_spaces(
     };
     let value = value.strip_prefix('-').unwrap_or(value);
     let after_colon = value.split_once(':').map(|(_, after)| after);
-    let odd = value.starts_with(is_odd_space)
-        || after_colon.is_some_and(|after| after.starts_with(is_odd_space));
+    let odd = value.starts_with(is_unicode_space)
+        || after_colon.is_some_and(|after| after.starts_with(is_unicode_space));
     let message = "this line has a no-break space, which YAML does not treat as whitespace";
     let fix = "replace all no-break spaces by ordinary ones";
-    (odd && text.begins_line(span)).then(|| mistake("yaml-space", span, message, fix))
+    (odd && text.starts_line(span)).then(|| yaml_error("yaml-space", span, message, fix))
 }
 
-/// Characters without width that are copied along with a text.
+/// Zero-width characters that get copied along with text.
 fn is_invisible(c: char) -> bool {
     matches!(c, '\u{200b}' | '\u{200e}' | '\u{2060}')
 }
 
-/// The text between typographic quotes, as word processors make them of straight ones.
+/// The text between typographic quotes, which word processors substitute for straight quotes.
 fn without_quotes(text: &str) -> Option<&str> {
     let inner = text.strip_prefix(is_quote)?;
     let inner = inner.strip_suffix(|c: char| is_quote(c) || matches!(c, '"' | '\''))?;

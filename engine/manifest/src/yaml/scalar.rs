@@ -1,9 +1,8 @@
-//! The core schema of YAML 1.2 (section 10.3.2): which bare words are numbers, which are truth
-//! values, and which are nothing.
+//! The core schema of YAML 1.2 (section 10.3.2): which plain scalars are numbers, booleans or null.
 
 use super::YamlStyle;
 
-/// What a scalar is.
+/// A typed scalar.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum YamlScalar<'t> {
     /// `null`, `~` or no text at all.
@@ -12,14 +11,14 @@ pub enum YamlScalar<'t> {
     Bool(bool),
     /// A whole number: decimal, octal (`0o17`) or hexadecimal (`0x1f`).
     Integer(i128),
-    /// Any other number; also a whole one beyond 128 bits.
+    /// Any other number, including an integer beyond 128 bits.
     Float(f64),
     /// Everything else.
     Text(&'t str),
 }
 
 impl<'t> YamlScalar<'t> {
-    /// Judges `text` as it is written.
+    /// Determines the type of `text` from its content and style.
     #[must_use]
     pub fn of(text: &'t str, style: YamlStyle) -> Self {
         if style == YamlStyle::Quoted {
@@ -42,7 +41,7 @@ impl<'t> YamlScalar<'t> {
     }
 }
 
-/// How Helm and kubectl, which follow YAML 1.1, read an unquoted word. None if the core schema agrees with them.
+/// How Helm and kubectl, which follow YAML 1.1, read an unquoted word, or `None` if the core schema agrees.
 #[must_use]
 pub fn in_yaml_1_1(text: &str) -> Option<YamlScalar<'static>> {
     match text {

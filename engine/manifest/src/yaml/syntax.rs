@@ -1,11 +1,11 @@
-//! Why the parser refuses a text, said so that people find the cause and the line.
+//! Turns parser errors into diagnostics that help users find the cause and the line.
 
 use super::text::InputText;
-use super::{mistake, quote};
+use super::{quote, yaml_error};
 use crate::diagnostic::{Diagnostic, TextSpan};
 use saphyr_parser::ScanError;
 
-/// Explains an error of the parser. `bracket` is one that is still open there.
+/// Explains a parser error. `bracket` is the bracket that is still open at the error, if any.
 pub(super) fn explain(
     text: &InputText<'_>,
     error: &ScanError,
@@ -14,24 +14,24 @@ pub(super) fn explain(
     let mark = error.marker();
     let span = text.span(mark, mark);
     let info = error.info();
-    if let Some(place) = tab_indent(text, span, info) {
+    if let Some(position) = tab_indent(text, span, info) {
         let message = "this line is indented by a tab, which YAML does not allow";
-        return mistake("yaml-tab", place, message, "indent with spaces");
+        return yaml_error("yaml-tab", position, message, "indent with spaces");
     }
     if bracket.is_some() && has_bare_variable(text, span) {
         let message = "inside brackets, YAML reads the `{` of a variable as the start of a mapping";
         let fix = "put the value in quotes: \"${NAME}\"; a number stays a number";
-        return mistake("yaml-syntax", span, message, fix);
+        return yaml_error("yaml-syntax", span, message, fix);
     }
     if let Some(bracket) = bracket.filter(|_| info.contains("flow")) {
         let message = format!("this bracket is still open at line {}: {info}", span.line);
         let fix = "close it, or put a comma in between";
-        return mistake("yaml-syntax", bracket, message, fix);
+        return yaml_error("yaml-syntax", bracket, message, fix);
     }
-    let habit = last_comma(text, span)
+    let known_cause = trailing_comma(text, span)
         .or_else(|| line_start(text, span))
         .or_else(|| missing_space(text, span, info));
-    if let Some(found) = habit {
+    if let Some(found) = known_cause {
         return found;
     }
     let fix = if info.contains("mapping values") || info.contains("simple key") {
@@ -46,7 +46,7 @@ pub(super) fn explain(
         "check indentation, quotes and brackets on this line and the one before"
     };
     let message = format!("this is not YAML: {info}");
-    mistake("yaml-syntax", span, message, fix)
+    yaml_error("yaml-syntax", span, message, fix)
 }
 
 /// Whether the line has `${` outside of quotes.
@@ -57,7 +57,7 @@ fn has_bare_variable(text: &InputText<'_>, span: TextSpan) -> bool {
     })
 }
 
-/// The line that a tab indents: that of the error, or one that continues the value there.
+/// Finds a line that is indented by a tab: the line of the error, or a line that continues its value.
 fn tab_indent(text: &InputText<'_>, span: TextSpan, info: &str) -> Option<TextSpan> {
     if text.indented_by_tab(span) {
         return Some(span);
@@ -67,39 +67,39 @@ fn tab_indent(text: &InputText<'_>, span: TextSpan, info: &str) -> Option<TextSp
     }
     (span.line + 1..=span.line + 3)
         .filter_map(|number| text.line(number))
-        .map(|(_, place)| place)
-        .find(|place| text.indented_by_tab(*place))
+        .map(|(_, position)| position)
+        .find(|position| text.indented_by_tab(*position))
 }
 
-/// A comma after a complete value, as JSON has it.
-fn last_comma(text: &InputText<'_>, span: TextSpan) -> Option<Diagnostic> {
+/// Detects a comma after a complete value, as in JSON.
+fn trailing_comma(text: &InputText<'_>, span: TextSpan) -> Option<Diagnostic> {
     let after = text.rest(span).strip_prefix(',')?;
     let after = after.lines().next().unwrap_or_default().trim();
-    let place = TextSpan {
+    let position = TextSpan {
         end: span.start + 1,
         ..span
     };
     let message = "a comma ends this line, and YAML expects none";
     (after.is_empty() || after.starts_with('#'))
-        .then(|| mistake("yaml-comma", place, message, "remove the comma"))
+        .then(|| yaml_error("yaml-comma", position, message, "remove the comma"))
 }
 
-/// A line that begins as in Markdown or in a word processor: that of the error, or the one before.
+/// Detects a line that starts as in Markdown or a word processor: the line of the error, or the previous line.
 fn line_start(text: &InputText<'_>, span: TextSpan) -> Option<Diagnostic> {
     let mut numbers = [span.line, span.line - 1].into_iter();
     numbers.find_map(|number| foreign_line(text.line(number)?))
 }
 
-fn foreign_line((line, place): (&str, TextSpan)) -> Option<Diagnostic> {
+fn foreign_line((line, position): (&str, TextSpan)) -> Option<Diagnostic> {
     if line.starts_with("```") {
         let message = "this line is Markdown and not YAML";
         let fix = "remove the lines that begin with ```";
-        return Some(mistake("yaml-syntax", place, message, fix));
+        return Some(yaml_error("yaml-syntax", position, message, fix));
     }
     let bullet = line.chars().next()?;
     let message = format!("`{bullet}` does not begin an element of a list");
     matches!(bullet, '–' | '—' | '•' | '·' | '●')
-        .then(|| mistake("yaml-syntax", place, message, "write `-` and a space"))
+        .then(|| yaml_error("yaml-syntax", position, message, "write `-` and a space"))
 }
 
 /// `region:fsn1` is text and not a field. The parser notices it on the next line.
@@ -107,7 +107,7 @@ fn missing_space(text: &InputText<'_>, span: TextSpan, info: &str) -> Option<Dia
     if !(info.contains("mapping values") || info.contains("simple key")) {
         return None;
     }
-    let (line, place) = text.line(span.line - 1)?;
+    let (line, position) = text.line(span.line - 1)?;
     let field = line.strip_prefix("- ").unwrap_or(line);
     let end = field.find(|c: char| !c.is_ascii_alphanumeric())?;
     let (name, rest) = field.split_at(end);
@@ -119,5 +119,5 @@ fn missing_space(text: &InputText<'_>, span: TextSpan, info: &str) -> Option<Dia
     let message = format!("{} needs a colon and a space after it", quote(name));
     let field = quote(&format!("{name}: {}", value.trim_start()));
     let fix = format!("write {field}");
-    Some(mistake("yaml-syntax", place, message, &fix))
+    Some(yaml_error("yaml-syntax", position, message, &fix))
 }

@@ -1,4 +1,4 @@
-//! What is read, what is refused, and that hostile input stays cheap.
+//! Tests what is parsed, what is refused, and that hostile input stays cheap.
 
 use super::*;
 use proptest::prelude::*;
@@ -7,7 +7,7 @@ fn codes(parsed: &ParsedYaml) -> Vec<&'static str> {
     parsed.diagnostics.iter().map(|d| d.finding.code).collect()
 }
 
-/// Parses one sound document.
+/// Parses one valid document.
 fn one(text: &str) -> YamlNode {
     let parsed = parse(text.as_bytes());
     assert_eq!(parsed.diagnostics, [], "{text}");
@@ -15,8 +15,8 @@ fn one(text: &str) -> YamlNode {
     parsed.documents.into_iter().next().unwrap()
 }
 
-/// The first mistake as `line:column code: message`.
-fn first(text: &str) -> String {
+/// The first error as `line:column code: message`.
+fn first_error(text: &str) -> String {
     let parsed = parse(text.as_bytes());
     let found = parsed.diagnostics.first().expect("a mistake");
     assert!(!found.finding.fix.is_empty(), "{found:?}");
@@ -42,7 +42,7 @@ fn locate_finds_each_key_and_value() {
     assert_eq!(show(list.index(0).field("ü")), ("1", 3, 8));
     assert_eq!(show(list.index(0).field("on")), ("x", 4, 9));
     assert_eq!(show(list.index(1).index(1).field("q")), ("r", 5, 13));
-    // What is not there is shown at the nearest thing around it.
+    // A missing path is located at the nearest enclosing node.
     assert_eq!(show(list.index(0).field("missing").index(3)), ("ü", 3, 5));
     assert_eq!(show(Path::root().field("missing")), ("a", 1, 1));
 }
@@ -76,16 +76,16 @@ fn parse_drops_empty_documents() {
 fn parse_expands_aliases() {
     let root = one("a: &x {b: 1}\nc: *x\n");
     assert_eq!(root.get("c").unwrap().get("b").unwrap().text(), Some("1"));
-    assert!(first("a: &x [*x]").contains("yaml-alias"));
-    assert!(first("a: *x").contains("yaml-syntax"));
+    assert!(first_error("a: &x [*x]").contains("yaml-alias"));
+    assert!(first_error("a: *x").contains("yaml-syntax"));
     assert!(
-        first("a: &x 1\n---\nb: *x").contains("3:"),
+        first_error("a: &x 1\n---\nb: *x").contains("3:"),
         "anchors end with their document"
     );
 }
 
 #[test]
-fn merge_key_brings_the_fields_that_a_mapping_lacks() {
+fn merge_key_adds_missing_fields() {
     let root = one(
         "- &a {p: 1, q: 1}\n- &b {<<: *a, q: 2, r: 2}\n- {r: 3, <<: [*b, *a], '<x': 3}\n- {'<<': *a}",
     );
@@ -98,7 +98,7 @@ fn merge_key_brings_the_fields_that_a_mapping_lacks() {
 }
 
 #[test]
-fn parse_reports_place_and_code() {
+fn parse_reports_position_and_code() {
     for (text, expected) in [
         (
             "a: 1\nb: 2\na: 3",
@@ -126,14 +126,14 @@ fn parse_reports_place_and_code() {
             "2:4 yaml-character: the character U+001B",
         ),
     ] {
-        let found = first(text);
+        let found = first_error(text);
         assert!(found.starts_with(expected), "{text:?}: {found}");
     }
-    assert!(first("a:\n\tb: 1").contains("tab"));
+    assert!(first_error("a:\n\tb: 1").contains("tab"));
 }
 
 #[test]
-fn parse_reports_all_mistakes_of_readable_text() {
+fn parse_reports_all_recoverable_errors() {
     let parsed = parse(b"a: 1\na: 2\nb: !x 3\n<<: 4\n");
     assert_eq!(
         codes(&parsed),
@@ -180,7 +180,7 @@ fn parse_reads_pasted_spaces() {
         assert_eq!(value("a"), Some(YamlScalar::Text("fsn1")), "{text:?}");
         assert_eq!(value("b"), Some(YamlScalar::Integer(2)), "{text:?}");
     }
-    // Inside a text they are what was written.
+    // Inside a text, such spaces are preserved.
     let title = one("a: Time:\u{a0}5\u{a0}s, “or” less\nb: \"\u{a0}“x”,\"\n");
     let text = |key| title.get(key).and_then(YamlNode::text);
     assert_eq!(text("a"), Some("Time:\u{a0}5\u{a0}s, “or” less"));
@@ -190,7 +190,7 @@ fn parse_reads_pasted_spaces() {
 }
 
 #[test]
-fn parse_names_habits_of_other_formats() {
+fn parse_explains_syntax_from_other_formats() {
     for (text, expected) in [
         (
             "a: x,\nb: 1",
@@ -220,13 +220,13 @@ fn parse_names_habits_of_other_formats() {
             "x:\n  a: b\n\tc: d",
             "3:2 yaml-tab: this line is indented by a tab",
         ),
-        // A no-break space elsewhere does not hide the mistake.
+        // A no-break space elsewhere does not hide the error.
         (
             "a: Time:\u{a0}5\nb: {c: 1},",
             "2:10 yaml-comma: a comma ends",
         ),
     ] {
-        let found = first(text);
+        let found = first_error(text);
         assert!(found.starts_with(expected), "{text:?}: {found}");
     }
     let parsed = parse("a: “x”,\nb: “2”\n".as_bytes());
@@ -287,12 +287,12 @@ fn parse_limits_hostile_input() {
     }
 }
 
-/// Elements with nineteen of twenty nodes that a text may have. All but the first are aliases: it takes
-/// seconds to read so many nodes one by one.
+/// Returns elements that use 19/20 of the node limit. All but the first are aliases, because parsing that many nodes
+/// one by one takes seconds.
 fn nearly_full(element: impl Fn(usize) -> String) -> String {
     let part = MAX_NODES / 20;
     let mut text = format!("{} &a\n{}", element(0), " - x\n".repeat(part));
-    // The first part counts twice: it is also remembered for the aliases.
+    // The first part counts twice, because it is also stored for the aliases.
     for number in 1..18 {
         text += &format!("{} *a\n", element(number));
     }
@@ -309,16 +309,16 @@ fn deep_aliases() -> String {
 }
 
 #[test]
-fn parse_limits_the_number_of_mistakes() {
+fn parse_limits_the_number_of_errors() {
     let parsed = parse("- !x\n".repeat(50_000).as_bytes());
     assert!(
-        parsed.diagnostics.len() <= MAX_MISTAKES + 1,
+        parsed.diagnostics.len() <= MAX_ERRORS + 1,
         "{}",
         parsed.diagnostics.len()
     );
 }
 
-/// Texts of the characters that mean something in YAML.
+/// A pattern for text that consists of characters with a meaning in YAML.
 const YAML_LIKE: &str = "[-:?,{}\\[\\]&*!|>'\"%@ \n\ta-cé#~0-9]{0,120}";
 
 proptest! {
@@ -339,12 +339,12 @@ proptest! {
             prop_assert!(start <= end && end <= text.len(), "{diagnostic:?}");
         }
         for document in &parsed.documents {
-            inside(document, &text);
+            assert_spans_inside(document, &text);
         }
     }
 }
 
-fn inside(node: &YamlNode, text: &str) {
+fn assert_spans_inside(node: &YamlNode, text: &str) {
     assert!(
         text.get(node.span.start..node.span.end).is_some(),
         "{:?}",
@@ -352,11 +352,13 @@ fn inside(node: &YamlNode, text: &str) {
     );
     match &node.value {
         YamlValue::Scalar { .. } => {}
-        YamlValue::Sequence(items) => items.iter().for_each(|item| inside(item, text)),
+        YamlValue::Sequence(items) => items
+            .iter()
+            .for_each(|item| assert_spans_inside(item, text)),
         YamlValue::Mapping(entries) => {
             for entry in entries {
                 assert!(text.get(entry.key_span.start..entry.key_span.end).is_some());
-                inside(&entry.value, text);
+                assert_spans_inside(&entry.value, text);
             }
         }
     }

@@ -1,26 +1,26 @@
-//! From bytes to text that can be parsed, and from the parser's markers to places in that text.
+//! Converts bytes to text that can be parsed, and the parser's markers to positions in that text.
 
-use super::{MAX_BYTES, MAX_NODES, mistake};
+use super::{MAX_BYTES, MAX_NODES, yaml_error};
 use crate::diagnostic::{Diagnostic, TextSpan};
 use saphyr_parser::Marker;
 
-/// The most control characters that are named one by one.
-const MAX_NAMED: usize = 10;
+/// The maximum number of control characters that are reported individually.
+const MAX_REPORTED: usize = 10;
 
 /// Text that is UTF-8, small enough, and free of characters that YAML does not allow.
 pub(super) struct InputText<'t> {
-    /// Without a byte order mark.
+    /// The text without a byte order mark.
     pub(super) text: &'t str,
-    /// Bytes in front of `text`.
+    /// The number of input bytes before `text`.
     skipped: usize,
-    /// The byte at which each 64th character begins; empty where each character is one byte.
+    /// The byte offset of every 64th character. Empty if each character is one byte.
     checkpoints: Vec<usize>,
 }
 
 const CHECKPOINT_DISTANCE: usize = 64;
 
 impl<'t> InputText<'t> {
-    /// Takes the bytes of a file.
+    /// Validates the bytes of a file.
     pub(super) fn new(bytes: &'t [u8]) -> Result<Self, Vec<Diagnostic>> {
         let start = TextSpan {
             line: 1,
@@ -31,7 +31,7 @@ impl<'t> InputText<'t> {
         if bytes.len() > MAX_BYTES {
             let message = format!("the input is larger than {} MiB", MAX_BYTES >> 20);
             let fix = "give a manifest or a scenario; either is a few kilobytes";
-            return Err(vec![mistake("yaml-too-large", start, message, fix)]);
+            return Err(vec![yaml_error("yaml-too-large", start, message, fix)]);
         }
         if matches!(
             bytes,
@@ -39,7 +39,7 @@ impl<'t> InputText<'t> {
         ) {
             let fix = "save the file as UTF-8";
             let message = "the text is UTF-16, and damaged or without a byte order mark";
-            return Err(vec![mistake("yaml-not-utf8", start, message, fix)]);
+            return Err(vec![yaml_error("yaml-not-utf8", start, message, fix)]);
         }
         let skipped = if bytes.starts_with(&[0xEF, 0xBB, 0xBF]) {
             3
@@ -62,7 +62,7 @@ impl<'t> InputText<'t> {
         if flow > MAX_NODES {
             let message = format!("the text has more than {MAX_NODES} elements");
             let fix = "split the input; a manifest of ten thousand nodes needs fewer";
-            return Err(vec![mistake("yaml-too-many-nodes", start, message, fix)]);
+            return Err(vec![yaml_error("yaml-too-many-nodes", start, message, fix)]);
         }
         let checkpoints = if text.is_ascii() {
             Vec::new()
@@ -79,7 +79,7 @@ impl<'t> InputText<'t> {
         })
     }
 
-    /// The byte at which a character begins, in `text`.
+    /// The byte offset in `text` of the character with this index.
     fn byte(&self, index: usize) -> usize {
         if self.checkpoints.is_empty() {
             return index.min(self.text.len());
@@ -93,13 +93,13 @@ impl<'t> InputText<'t> {
         within.map_or(self.text.len(), |(at, _)| base + at)
     }
 
-    /// The place between two of the parser's marks.
+    /// The span between two of the parser's markers.
     pub(super) fn span(&self, start: &Marker, end: &Marker) -> TextSpan {
         let from = self.byte(start.index());
         let to = self.byte(end.index()).max(from);
         let (line, column) = if from == self.text.len() {
-            // The parser counts a line too many where the last one is not ended.
-            place_of(self.text)
+            // The parser counts one line too many if the last line has no newline.
+            position_after(self.text)
         } else {
             (start.line().max(1), start.col() + 1)
         };
@@ -111,12 +111,12 @@ impl<'t> InputText<'t> {
         }
     }
 
-    /// The text with YAML's own spaces: for no-break and other spaces, which are letters to YAML,
-    /// and for tabs behind the indentation. None if it has neither. No character moves.
-    pub(super) fn with_usual_spaces(&self) -> Option<String> {
+    /// Replaces with ASCII spaces the Unicode spaces, which YAML treats as content, and the tabs after the indentation.
+    /// Returns `None` if the text has neither. No character changes its index.
+    pub(super) fn with_ascii_spaces(&self) -> Option<String> {
         let mut indent = true;
-        let usual = |c: char| {
-            let odd = is_odd_space(c);
+        let normalize = |c: char| {
+            let odd = is_unicode_space(c);
             indent = matches!(c, '\n' | '\r') || (indent && (odd || matches!(c, ' ' | '\t')));
             if odd || (c == '\t' && !indent) {
                 ' '
@@ -124,11 +124,11 @@ impl<'t> InputText<'t> {
                 c
             }
         };
-        let spaced: String = self.text.chars().map(usual).collect();
+        let spaced: String = self.text.chars().map(normalize).collect();
         (spaced != self.text).then_some(spaced)
     }
 
-    /// A line by its number, without the spaces around it, and its place.
+    /// The trimmed line with this number, and its span.
     pub(super) fn line(&self, number: usize) -> Option<(&'t str, TextSpan)> {
         let before = self.text.split_inclusive('\n').take(number.checked_sub(1)?);
         let from: usize = before.map(str::len).sum();
@@ -137,27 +137,27 @@ impl<'t> InputText<'t> {
         let indent = &whole[..whole.len() - line.len()];
         let line = line.trim_end();
         let start = self.skipped + from + indent.len();
-        let place = TextSpan {
+        let span = TextSpan {
             line: number,
             column: indent.chars().count() + 1,
             start,
             end: start + line.len(),
         };
-        Some((line, place))
+        Some((line, span))
     }
 
-    /// The text from a place on.
+    /// The text from the start of `span` on.
     pub(super) fn rest(&self, span: TextSpan) -> &'t str {
         &self.text[self.offset(span)..]
     }
 
-    /// Whether only indentation stands in front of a place.
-    pub(super) fn begins_line(&self, span: TextSpan) -> bool {
+    /// Whether only indentation precedes `span` on its line.
+    pub(super) fn starts_line(&self, span: TextSpan) -> bool {
         let before = self.text[..self.offset(span)].trim_end_matches([' ', '\t']);
         before.is_empty() || before.ends_with(['\n', '\r'])
     }
 
-    /// Where a place begins in `text`.
+    /// The offset in `text` at which `span` starts.
     fn offset(&self, span: TextSpan) -> usize {
         span.start.saturating_sub(self.skipped).min(self.text.len())
     }
@@ -176,20 +176,20 @@ impl<'t> InputText<'t> {
     }
 }
 
-/// Spaces beyond ASCII: no-break ones of web pages, wide ones of Asian keyboards.
-pub(super) fn is_odd_space(c: char) -> bool {
+/// Non-ASCII spaces, such as the no-break spaces of web pages and the wide spaces of Asian keyboards.
+pub(super) fn is_unicode_space(c: char) -> bool {
     c.is_whitespace() && !c.is_ascii() && !matches!(c, '\u{85}' | '\u{2028}' | '\u{2029}')
 }
 
-/// Line and column of what comes after a text.
-fn place_of(before: &str) -> (usize, usize) {
+/// The line and column of the position that follows `before`.
+fn position_after(before: &str) -> (usize, usize) {
     let last = before.rsplit('\n').next().unwrap_or_default();
     (before.matches('\n').count() + 1, last.chars().count() + 1)
 }
 
 fn not_utf8(bytes: &[u8], at: usize) -> Diagnostic {
     let before = String::from_utf8_lossy(&bytes[..at]);
-    let (line, column) = place_of(&before);
+    let (line, column) = position_after(&before);
     let span = TextSpan {
         line,
         column,
@@ -197,10 +197,10 @@ fn not_utf8(bytes: &[u8], at: usize) -> Diagnostic {
         end: at + 1,
     };
     let message = format!("the byte 0x{:02X} is not UTF-8", bytes[at]);
-    mistake("yaml-not-utf8", span, message, "save the file as UTF-8")
+    yaml_error("yaml-not-utf8", span, message, "save the file as UTF-8")
 }
 
-/// Characters outside YAML's printable set (section 5.1), and the two that would hide in a line.
+/// Reports control characters outside YAML's printable set (section 5.1), and byte order marks within the text.
 fn forbidden(text: &str, skipped: usize) -> Vec<Diagnostic> {
     let allowed = |c: char| !c.is_control() || matches!(c, '\t' | '\n' | '\r' | '\u{85}');
     if text.chars().all(|c| allowed(c) && c != '\u{FEFF}') {
@@ -222,12 +222,12 @@ fn forbidden(text: &str, skipped: usize) -> Vec<Diagnostic> {
                 u32::from(c)
             );
             let fix = "remove it, or write it as an escape in double quotes";
-            out.push(mistake("yaml-character", span, message, fix));
+            out.push(yaml_error("yaml-character", span, message, fix));
         }
         if c == '\n' {
             (line, column) = (line + 1, 0);
         }
-        if out.len() == MAX_NAMED {
+        if out.len() == MAX_REPORTED {
             break;
         }
     }

@@ -1,15 +1,15 @@
-//! Writes values as YAML, for files that a person changes.
+//! Writes values as YAML, for files that people edit.
 
 use super::scalar::in_yaml_1_1;
 use super::{YamlScalar, YamlStyle};
 use serde_json::{Map, Value};
 use std::fmt::Write as _;
 
-/// Fields that need more columns than this stand below each other.
-const MOST_COLUMNS: usize = 100;
+/// An object that needs more columns than this is written with one field per line.
+const MAX_COLUMNS: usize = 100;
 
-/// A document in the form in which people write manifests and scenarios: lists and large objects as blocks,
-/// everything small in one line. Ends with a line break.
+/// Formats a document as people write manifests and scenarios: lists and large objects as blocks, and small values on
+/// one line. Ends with a line break.
 #[must_use]
 pub fn document_text(document: &Map<String, Value>) -> String {
     let mut out = String::new();
@@ -17,26 +17,26 @@ pub fn document_text(document: &Map<String, Value>) -> String {
         if at > 0 && is_block(value) {
             out.push('\n');
         }
-        field(&mut out, name, value, 0);
+        write_field(&mut out, name, value, 0);
     }
     out
 }
 
-/// A field whose name begins in this column.
-fn field(out: &mut String, name: &str, value: &Value, column: usize) {
+/// Writes a field whose name starts at `column`.
+fn write_field(out: &mut String, name: &str, value: &Value, column: usize) {
     let _ = write!(out, "{}:", scalar_text(name));
     match value {
         Value::Array(items) if is_block(value) => {
             out.push('\n');
             for item in items {
                 let _ = write!(out, "{:1$}- ", "", column + 2);
-                block_or_line(out, item, column + 4);
+                write_item(out, item, column + 4);
             }
         }
         Value::Object(fields) if is_block(value) => {
             out.push('\n');
             let _ = write!(out, "{:1$}", "", column + 2);
-            fields_below(out, fields, column + 2);
+            write_fields(out, fields, column + 2);
         }
         Value::String(text) if is_literal(text) => {
             out.push_str(" |\n");
@@ -46,64 +46,64 @@ fn field(out: &mut String, name: &str, value: &Value, column: usize) {
             }
         }
         _ => {
-            let _ = writeln!(out, " {}", in_line(value));
+            let _ = writeln!(out, " {}", inline_text(value));
         }
     }
 }
 
-fn block_or_line(out: &mut String, value: &Value, column: usize) {
+fn write_item(out: &mut String, value: &Value, column: usize) {
     match value {
-        Value::Object(fields) if is_block(value) => fields_below(out, fields, column),
+        Value::Object(fields) if is_block(value) => write_fields(out, fields, column),
         _ => {
-            let _ = writeln!(out, "{}", in_line(value));
+            let _ = writeln!(out, "{}", inline_text(value));
         }
     }
 }
 
-/// Fields below each other; the first one begins at the end of what is written.
-fn fields_below(out: &mut String, fields: &Map<String, Value>, column: usize) {
+/// Writes one field per line. The first field continues the current line.
+fn write_fields(out: &mut String, fields: &Map<String, Value>, column: usize) {
     for (at, (name, value)) in fields.iter().enumerate() {
         if at > 0 {
             let _ = write!(out, "{:column$}", "");
         }
-        field(out, name, value, column);
+        write_field(out, name, value, column);
     }
 }
 
-/// Whether a value stands in several lines: a list of objects, and an object that has one or is long.
-/// Faults, which say what to `do`, are read best in one line.
+/// Whether a value spans several lines: a list of objects, or an object that contains such a list or is long. Faults,
+/// which have the field `do`, are easier to read on one line.
 fn is_block(value: &Value) -> bool {
     match value {
         Value::Array(items) => items.iter().any(Value::is_object),
         Value::Object(fields) if fields.is_empty() || fields.contains_key("do") => false,
         Value::Object(fields) => {
-            fields.values().any(is_block) || in_line(value).len() > MOST_COLUMNS
+            fields.values().any(is_block) || inline_text(value).len() > MAX_COLUMNS
         }
         Value::String(text) => is_literal(text),
         Value::Null | Value::Bool(_) | Value::Number(_) => false,
     }
 }
 
-/// Whether a text has lines that a block can show as they are.
+/// Whether a text can be written unchanged as a literal block scalar.
 fn is_literal(text: &str) -> bool {
-    let is_shown = |c: char| c == '\n' || !c.is_control();
-    let begins = !text.starts_with([' ', '\n']);
-    begins && text.ends_with('\n') && !text.ends_with("\n\n") && text.chars().all(is_shown)
+    let is_printable = |c: char| c == '\n' || !c.is_control();
+    let starts_ok = !text.starts_with([' ', '\n']);
+    starts_ok && text.ends_with('\n') && !text.ends_with("\n\n") && text.chars().all(is_printable)
 }
 
-/// A value in one line.
+/// Formats a value on one line, in flow style.
 #[must_use]
-pub fn in_line(value: &Value) -> String {
+pub fn inline_text(value: &Value) -> String {
     match value {
         Value::Object(fields) if fields.is_empty() => "{}".to_owned(),
         Value::Object(fields) => {
             let fields = fields.iter();
-            let fields =
-                fields.map(|(name, value)| format!("{}: {}", scalar_text(name), in_line(value)));
+            let fields = fields
+                .map(|(name, value)| format!("{}: {}", scalar_text(name), inline_text(value)));
             format!("{{ {} }}", fields.collect::<Vec<_>>().join(", "))
         }
         Value::Array(items) => {
-            let items: Vec<String> = items.iter().map(in_line).collect();
+            let items: Vec<String> = items.iter().map(inline_text).collect();
             format!("[{}]", items.join(", "))
         }
         Value::String(text) if in_yaml_1_1(text).is_none() => scalar_text(text),
@@ -112,20 +112,20 @@ pub fn in_line(value: &Value) -> String {
     }
 }
 
-/// A text as a scalar: in quotes only where it would mean something else without them, also within a
-/// list or fields in one line.
+/// Formats a string as a scalar. It is quoted only if it would otherwise have another meaning, in block style or in
+/// flow style.
 #[must_use]
 pub fn scalar_text(text: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || " ./_%+-~".contains(c);
-    let begins = text.starts_with(|c: char| c.is_ascii_alphanumeric() || "./".contains(c));
-    let is_plain = begins
+    let starts_ok = text.starts_with(|c: char| c.is_ascii_alphanumeric() || "./".contains(c));
+    let is_plain = starts_ok
         && !text.ends_with(' ')
         && text.chars().all(plain)
         && matches!(YamlScalar::of(text, YamlStyle::Plain), YamlScalar::Text(_));
     if is_plain {
         text.to_owned()
     } else {
-        // The texts of JSON are texts of YAML.
+        // JSON strings are valid YAML strings.
         serde_json::Value::from(text).to_string()
     }
 }

@@ -17,7 +17,7 @@ pub struct AddonsView {
     /// The effects of the charts that have yet to be applied, by the name of the add-on.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub previews: BTreeMap<String, ChartPreview>,
-    /// Why they could not be read.
+    /// Why the add-ons could not be read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unknown: Option<String>,
 }
@@ -25,12 +25,12 @@ pub struct AddonsView {
 /// One add-on in the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct AddonView {
-    /// The fingerprint of the spec with which it became ready. None while a change is unfinished.
+    /// The fingerprint of the spec with which the add-on became ready. `None` while a change is in progress.
     pub fingerprint: Option<u64>,
-    /// The objects that were applied for it, including those that it no longer has.
+    /// All objects that were applied for the add-on, including those that were since removed from it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub objects: Vec<String>,
-    /// Those of the objects that it no longer has.
+    /// The subset of `objects` that were removed from the add-on.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub left: Vec<String>,
 }
@@ -44,7 +44,7 @@ pub struct ReleaseView {
     pub revision: u64,
     /// Its status in Helm, such as `deployed`, `failed` or `pending-install`.
     pub status: String,
-    /// Whether Quorate made it.
+    /// Whether Quorate created the revision.
     pub is_own: bool,
 }
 
@@ -60,7 +60,7 @@ impl ReleaseView {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ChartPreview {
-    /// The digest of the spec that was tried.
+    /// The digest of the spec that the dry run used.
     pub digest: String,
     /// Whether the dry run has failed, so that the effects are unknown.
     pub is_unknown: bool,
@@ -70,7 +70,7 @@ pub struct ChartPreview {
     pub objects: Vec<String>,
     /// The objects that are pruned.
     pub deletes: Vec<String>,
-    /// The objects that leave the chart and stay in the cluster.
+    /// The objects that are removed from the chart but stay in the cluster.
     pub keeps: Vec<String>,
     /// The objects of hooks that Helm deletes and creates again.
     pub recreates: Vec<String>,
@@ -85,7 +85,7 @@ impl AddonsView {
         *self == Self::default()
     }
 
-    /// The preview for exactly this spec. A saved observation can have the preview of another one.
+    /// Returns the preview for exactly this spec. A saved observation may have the preview of a different spec.
     #[must_use]
     pub fn preview(&self, addon: &AddonSpec) -> Option<&ChartPreview> {
         self.previews
@@ -93,8 +93,8 @@ impl AddonsView {
             .filter(|it| it.digest == addon.digest)
     }
 
-    /// The objects that stay in the cluster after they have left an add-on. An object that any add-on still has is not
-    /// among them, and neither is a Namespace that contains such an object.
+    /// Returns the objects that stay in the cluster after their removal from an add-on. Excludes objects that still
+    /// belong to any add-on, and Namespaces that contain such objects.
     #[must_use]
     pub fn leftovers(&self, name: &str, declared: &[Addon]) -> BTreeSet<&str> {
         let applied = self
@@ -102,29 +102,29 @@ impl AddonsView {
             .get(name)
             .into_iter()
             .flat_map(|it| &it.objects);
-        let mut left: BTreeSet<&str> = applied.map(String::as_str).collect();
+        let mut leftovers: BTreeSet<&str> = applied.map(String::as_str).collect();
         let own = declared.iter().find(|it| it.name == name);
         if let Some(preview) = own.and_then(|it| self.preview(&AddonSpec::of(it))) {
-            left.extend(preview.keeps.iter().map(String::as_str));
-            left.retain(|it| preview.deletes.iter().all(|deleted| deleted != it));
+            leftovers.extend(preview.keeps.iter().map(String::as_str));
+            leftovers.retain(|it| preview.deletes.iter().all(|deleted| deleted != it));
         }
-        let mut used: BTreeSet<&str> = declared.iter().map(Addon::namespace).collect();
+        let mut used_namespaces: BTreeSet<&str> = declared.iter().map(Addon::namespace).collect();
         for addon in self
             .installed
             .keys()
             .chain(declared.iter().map(|it| &it.name))
         {
             for object in self.current_objects(addon, declared) {
-                left.remove(object.as_str());
+                leftovers.remove(object.as_str());
                 let path = object.split_once(' ').and_then(|it| it.1.split_once('/'));
-                used.extend(path.map(|(namespace, _)| namespace));
+                used_namespaces.extend(path.map(|(namespace, _)| namespace));
             }
         }
-        left.retain(|it| {
+        leftovers.retain(|it| {
             it.strip_prefix("Namespace ")
-                .is_none_or(|it| !used.contains(it))
+                .is_none_or(|it| !used_namespaces.contains(it))
         });
-        left
+        leftovers
     }
 
     /// The objects of an add-on according to its files or its preview, or else those that were applied last.

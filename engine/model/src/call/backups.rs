@@ -1,4 +1,4 @@
-//! Which claims would lose their data with one machine, and how their backups are doing.
+//! The claims that would lose their data with a single machine, and the status of their backups.
 
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,9 +11,9 @@ pub struct BackupsView {
     pub scheduled: BTreeSet<String>,
     /// The claims that have neither a replica nor a recent backup.
     pub unprotected: BTreeMap<String, BackupGap>,
-    /// The claims whose files changed during their last backup, which no command had prepared.
+    /// The claims whose files changed during their last backup, and for which no command had prepared the backup.
     pub changing: BTreeSet<String>,
-    /// Why the last attempt failed, for a claim, a node or `etcd`.
+    /// Why the last attempt failed, keyed by claim, node or `etcd`.
     pub failures: BTreeMap<String, String>,
     /// Whether volumes have recent backups, but etcd, which a recovery also needs, has none.
     pub lacks_etcd: bool,
@@ -23,7 +23,7 @@ pub struct BackupsView {
 }
 
 impl BackupsView {
-    /// Whether it says nothing.
+    /// Whether there is nothing to report.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
@@ -38,12 +38,12 @@ pub enum BackupGap {
     NotConfigured,
     /// No node reports a backup.
     Missing,
-    /// Its last backup is too old.
+    /// The claim's last backup is too old.
     Outdated,
-    /// Its volume is not a directory on one named node.
+    /// The claim's volume is not a directory on one named node.
     Unsupported,
-    /// It belongs to CloudNativePG, which has no recent completed Backup of it.
+    /// The claim belongs to CloudNativePG, which has no recent completed Backup of it.
     Database,
-    /// It belongs to CloudNativePG, whose Backups cannot be read.
+    /// The claim belongs to CloudNativePG, whose Backups cannot be read.
     Unknown,
 }

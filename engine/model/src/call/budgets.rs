@@ -1,28 +1,28 @@
-//! PodDisruptionBudgets that let no pod go, and so hold up a drain.
+//! PodDisruptionBudgets that allow no eviction, and so block a drain.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A PodDisruptionBudget that lets no pod of a node go.
+/// A PodDisruptionBudget that allows no eviction of its pods on a node.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct BlockingBudget {
     /// Its namespace and name, such as `default/db`.
     pub name: String,
-    /// Why it lets none go.
+    /// Why it allows no eviction.
     pub cause: BudgetCause,
 }
 
-/// Why a disruption budget lets no pod go.
+/// Why a disruption budget allows no eviction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum BudgetCause {
-    /// It asks for as many healthy pods as there should be at all.
+    /// The budget requires all of the expected pods to be healthy.
     Never,
-    /// Too few of its pods are healthy now.
+    /// Too few of the budget's pods are currently healthy.
     Unhealthy,
-    /// Another budget has the same pod, and Kubernetes evicts no pod that has two.
+    /// Another budget selects the same pod, and Kubernetes does not evict a pod with two budgets.
     Overlap,
-    /// It selects only the primary of a database.
+    /// The budget selects only the primary of a database.
     Primary,
 }
 

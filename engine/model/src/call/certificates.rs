@@ -1,4 +1,4 @@
-//! Certificates of a cluster: the hashes of its authorities, and those that end and have to be renewed.
+//! The certificates of a cluster: the hashes of its CAs, and the expiry of certificates that need renewal.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -7,9 +7,9 @@ use std::str::FromStr;
 /// The certificate authorities of a cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterCa {
-    /// That of Kubernetes.
+    /// The hash of the Kubernetes CA.
     pub kubernetes: CertificateHash,
-    /// That of etcd.
+    /// The hash of the etcd CA.
     pub etcd: CertificateHash,
 }
 
@@ -29,7 +29,7 @@ impl fmt::Debug for CertificateHash {
     }
 }
 
-/// Not the SHA-256 of a certificate.
+/// The error for text that is not a SHA-256 in hexadecimal.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("`{0}` is not a SHA-256: 64 hexadecimal digits are expected")]
 pub struct InvalidCertificateHash(String);
@@ -63,17 +63,16 @@ impl<'de> Deserialize<'de> for CertificateHash {
     }
 }
 
-/// The certificates of a control plane that nothing renews by itself. kubelets renew their own.
+/// The control plane certificates that are not renewed automatically. Kubelets renew their own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CertificateReport {
-    /// When the first of them ends, in seconds since the Unix epoch; in a simulated world, since its
-    /// start.
+    /// The earliest expiry time, in seconds since the Unix epoch, or since the start of a simulated world.
     pub expires_s: u64,
     /// Whether it is time to renew them.
     pub age: CertificateAge,
 }
 
-/// How much of a certificate's life is left.
+/// How much of a certificate's lifetime remains.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum CertificateAge {
@@ -81,7 +80,7 @@ pub enum CertificateAge {
     Fresh,
     /// Less than a third: it is time to renew it.
     Due,
-    /// Nothing: it is no longer accepted, or its key has been replaced.
+    /// None: the certificate is no longer accepted, or its key has been replaced.
     Expired,
 }
 
@@ -99,9 +98,9 @@ impl CertificateReport {
         Self { expires_s, age }
     }
 
-    /// The report for both.
+    /// Combines two reports, keeping the earlier expiry and the worse age.
     #[must_use]
-    pub fn and(self, other: Self) -> Self {
+    pub fn merge(self, other: Self) -> Self {
         Self {
             expires_s: self.expires_s.min(other.expires_s),
             age: self.age.max(other.age),
@@ -132,13 +131,13 @@ mod tests {
     }
 
     #[test]
-    fn report_of_two_certificates_has_the_earlier_end() {
+    fn report_of_two_certificates_has_the_earlier_expiry() {
         let (old, young) = (
             CertificateReport::new(0, 300, 250),
             CertificateReport::new(240, 540, 250),
         );
-        assert_eq!(old.and(young), old);
-        assert_eq!(young.and(old), old);
+        assert_eq!(old.merge(young), old);
+        assert_eq!(young.merge(old), old);
     }
 
     #[test]

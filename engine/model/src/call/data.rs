@@ -1,6 +1,6 @@
-//! Where the data of a cluster are: volumes, their copies, and the nodes of the replicated storage.
+//! Where a cluster's data is stored: volumes, their replicas, and the nodes of the replicated storage.
 //!
-//! Longhorn, Ceph and volumes on one node are told in the same terms, so one rule guards them all.
+//! Longhorn, Ceph and local volumes are described in the same terms, so that one rule guards them all.
 
 use super::DatabaseView;
 use crate::resource::ResourceId;
@@ -14,28 +14,28 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct DataView {
     /// The replicated storage that is installed, whatever the manifest says.
     pub engine: Option<StorageEngine>,
-    /// All that has copies on machines, in order of system and name.
+    /// All volumes with replicas on machines, sorted by system and name.
     pub volumes: Vec<VolumeView>,
-    /// The databases whose replicas are in local volumes among these, in order of name.
+    /// The databases whose replicas are stored in local volumes in `volumes`, sorted by name.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub databases: Vec<DatabaseView>,
-    /// The other local volumes, in the groups in which they move.
+    /// The other local volumes, in groups that move together.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub volume_groups: Vec<super::VolumeGroupView>,
-    /// The machines that the replicated storage knows, in order. One that no longer exists is here
-    /// until the storage has forgotten it.
+    /// The machines that the replicated storage knows, sorted. A deleted machine is listed until the storage system has
+    /// removed its record.
     pub nodes: Vec<StorageNodeView>,
-    /// Bytes that the storage still has to copy, in rebuilds and evacuations. While the number falls,
-    /// waiting makes sense.
+    /// The bytes that the storage system still has to copy for rebuilds and evacuations. Waiting is worthwhile as long
+    /// as this number falls.
     pub bytes_to_copy: u64,
-    /// Why the replicated storage could not be read. Then each of `nodes` may have a last copy.
+    /// Why the replicated storage could not be read. Any of `nodes` may then have the last replica of a volume.
     pub unread: Option<String>,
-    /// Why the replicated storage cannot make a new volume now.
+    /// Why the replicated storage cannot currently provision a volume.
     pub unusable: Option<String>,
-    /// What only Ceph or only Longhorn has to say.
+    /// Details that are specific to Ceph or Longhorn.
     #[serde(skip_serializing_if = "super::StorageDetails::is_empty")]
     pub details: super::StorageDetails,
-    /// With `failover.volumes`: the claims of the pods on each node whose volumes can follow them elsewhere.
+    /// With `failover.volumes`: for each node, the claims of its pods whose volumes can be attached to other nodes.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub writers: BTreeMap<ResourceId, BTreeSet<String>>,
     /// The names of local volumes that are older than their Node, and whose pods are all Pending.
@@ -47,43 +47,45 @@ pub struct DataView {
 }
 
 impl DataView {
-    /// Whether it says nothing.
+    /// Whether there is nothing to report.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 
-    /// A machine as the replicated storage knows it.
+    /// Returns the replicated storage's record of a machine.
     #[must_use]
     pub fn node(&self, machine: &ResourceId) -> Option<&StorageNodeView> {
         self.nodes.iter().find(|node| node.machine == *machine)
     }
 }
 
-/// Data with copies on machines.
+/// A volume and its replicas on machines.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VolumeView {
-    /// What keeps it.
+    /// The system that stores the volume.
     pub system: VolumeSystem,
-    /// The name of its PersistentVolume. For Ceph that of its pool, which several entries may share.
+    /// The name of its PersistentVolume. For Ceph, the name of its pool, which several entries may share.
     pub name: String,
-    /// The claims whose data are in it, as `namespace/name`, in order.
+    /// The claims whose data it stores, as `namespace/name`, sorted.
     pub claims: Vec<String>,
-    /// The size of one copy; 0 if unknown.
+    /// The size of one replica; 0 if unknown.
     pub bytes: u64,
-    /// The number of copies that it should have.
-    pub wanted: u32,
-    /// The good copies that it needs to stay writable. 0: nothing writes to it, or it is bound to one
-    /// node, where the disruption budget of its pod decides.
+    /// The desired number of replicas.
+    #[serde(rename = "wanted")]
+    pub desired: u32,
+    /// The number of healthy replicas that it needs to stay writable. 0 if nothing writes to it, or if it is bound to
+    /// one node, in which case its pod's disruption budget applies.
     pub needed: u32,
-    /// Quorate has made it unasked and no claim is in it, but the storage cannot say now that it is empty.
+    /// Quorate created it by default and no claim uses it, but the storage system cannot confirm that it is empty.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unused: bool,
-    /// Its copies, one for each machine at most, in order.
-    pub copies: Vec<VolumeReplicaView>,
+    /// Its replicas, at most one per machine, sorted.
+    #[serde(rename = "copies")]
+    pub replicas: Vec<VolumeReplicaView>,
 }
 
-/// Whether the names have that of the volume, or those of all its claims.
+/// Whether `names` contains the volume's name, or the names of all its claims.
 #[must_use]
 pub fn names_volume(names: &[String], volume: &VolumeView) -> bool {
     let is_named = |claim: &String| quorate_manifest::manifest::names_claim(names, claim);
@@ -91,51 +93,51 @@ pub fn names_volume(names: &[String], volume: &VolumeView) -> bool {
         || (!volume.claims.is_empty() && volume.claims.iter().all(is_named))
 }
 
-/// What keeps a volume.
+/// The system that stores a volume.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum VolumeSystem {
     /// The disk of one node: `local`, `hostPath`, local-path.
     Local,
-    /// Longhorn: the copies are its replicas.
+    /// A Longhorn volume.
     Longhorn,
-    /// Ceph: the placement groups of one pool that have their copies on the same machines.
+    /// The placement groups of one Ceph pool that have their replicas on the same machines.
     Ceph,
-    /// The monitors of Ceph, without whose quorum no volume of Ceph can be read.
+    /// Ceph's monitors. No Ceph volume can be read without their quorum.
     CephMonitors,
 }
 
-/// One copy of a volume.
+/// One replica of a volume.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VolumeReplicaView {
-    /// The machine on whose disk it is.
+    /// The machine whose disk stores the replica.
     pub machine: ResourceId,
-    /// What it is worth.
+    /// The replica's health.
     pub state: VolumeReplicaState,
 }
 
-/// What a copy is worth.
+/// The health of a volume replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum VolumeReplicaState {
-    /// It has every acknowledged write, and its node works.
+    /// The replica has every acknowledged write, and its node is healthy.
     Good,
-    /// Its node works, and the storage is filling it or is about to.
+    /// The node is healthy, and the storage system is rebuilding the replica or is about to.
     Rebuilding,
-    /// It may have every write or not, as on a machine that is off. It is protected as a copy, and
+    /// The replica may or may not have every write, as on a powered-off machine. The data guard protects it, but
     /// nothing relies on it.
     Unknown,
 }
 
-/// A machine as the replicated storage knows it.
+/// The replicated storage's record of a machine.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StorageNodeView {
     /// The machine.
     pub machine: ResourceId,
-    /// Quorate has told the storage to move all copies away from it.
+    /// Whether Quorate has told the storage system to move all replicas off the machine.
     pub evacuating: bool,
-    /// While it is evacuated: why the storage itself does not let it go yet, such as the answer of
-    /// `ceph osd safe-to-destroy`, or why a copy finds no other place.
+    /// During an evacuation, why the storage system cannot release the machine yet, such as the output of `ceph osd
+    /// safe-to-destroy`, or why a replica cannot be scheduled elsewhere.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub in_use: Option<String>,
 }

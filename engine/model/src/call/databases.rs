@@ -1,11 +1,11 @@
-//! Databases that replicate by themselves, with each replica on the local volumes of one node.
+//! Databases with their own replication, where each replica uses the local volumes of one node.
 //!
-//! The volumes are also in [`super::DataView::volumes`], as local ones. This only says that they belong together.
+//! Those volumes are also listed as local volumes in [`super::DataView::volumes`]. These types only group them.
 
 use crate::resource::ResourceId;
 use serde::{Deserialize, Serialize};
 
-/// With this label set to `true`, a pod declares that another one can safely take its role while it may still run.
+/// A pod with this label set to `true` declares that another pod can safely take over while it may still be running.
 pub const FAST_FAILOVER: &str = "quorate.dev/fast-failover";
 
 /// A database with at least two replicas on local volumes.
@@ -13,20 +13,21 @@ pub const FAST_FAILOVER: &str = "quorate.dev/fast-failover";
 pub struct DatabaseView {
     /// `namespace/name` of its CloudNativePG Cluster or its StatefulSet.
     pub name: String,
-    /// The number of replicas that it should have, including the primary.
-    pub wanted: u32,
-    /// The current replicas that it needs to take writes, including the primary.
+    /// The desired number of replicas, including the primary.
+    #[serde(rename = "wanted")]
+    pub desired: u32,
+    /// The number of up-to-date replicas that it needs to accept writes, including the primary.
     pub needed: u32,
-    /// Why its state cannot be relied on now: a switchover or a rollout is in progress, it has no primary, or its
-    /// operator does not answer.
+    /// Why its state is currently unreliable: a switchover or a rollout is in progress, it has no primary, or its
+    /// operator does not respond.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unsettled: Option<String>,
-    /// The name of the replica that its controller calls the primary, whether that replica is healthy or not.
+    /// The name of the replica that its controller reports as the primary, whether that replica is healthy or not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub primary: Option<String>,
     /// Its replicas that have a volume on a machine, in order of name.
     pub replicas: Vec<ReplicaView>,
-    /// Only the readiness of its pods says whether they have caught up, and they have no readiness probe.
+    /// Whether its pods have no readiness probe, although readiness is the only sign that they have caught up.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lacks_readiness_probe: bool,
     /// Why one of its pods is not Ready, as a sentence that names the pod.
@@ -41,27 +42,27 @@ pub struct ReplicaView {
     pub name: String,
     /// The machine that has its volumes.
     pub machine: ResourceId,
-    /// The names of its PersistentVolumes. A StatefulSet gives the successor's claims the same names, so claims
-    /// would not tell the two apart.
+    /// The names of its PersistentVolumes. Claims would not identify the replica, because a StatefulSet gives the
+    /// successor's claims the same names.
     pub volumes: Vec<String>,
     /// Whether it has the database's writes.
     pub state: ReplicaState,
-    /// Why no other node could take its successor if it were gone: none has room, a free volume, or a place that
-    /// the pod's rules allow. A rule that is not understood is such a reason, too.
+    /// Why a successor could not be scheduled on another node: no node has capacity, has a free volume, or meets the
+    /// pod's scheduling constraints. A constraint that Quorate does not understand also counts as a reason.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub no_successor: Option<String>,
-    /// Quorate has retained its volumes and deleted their claims, and has not released the volumes yet.
+    /// Set if Quorate has retained its volumes and deleted their claims, and has not released the volumes yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retained: Option<RetainedVolumes>,
 }
 
-/// What can become of the retained volumes of a replica. They are released when the database has all its replicas.
+/// What can still be done with a replica's retained volumes. They are released once the database has all replicas.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RetainedVolumes {
-    /// They can only be released.
+    /// The volumes can only be released.
     Kept,
-    /// The successor has not become Ready, and the replica can get them back.
+    /// The successor has not become Ready, so the volumes can be returned to the old replica.
     Returnable,
 }
 
@@ -69,18 +70,18 @@ pub enum RetainedVolumes {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ReplicaState {
-    /// It is healthy and takes the writes.
+    /// The replica is healthy and accepts the writes.
     Primary,
-    /// It is healthy and has caught up. In a database without a primary, all healthy replicas are in this state.
+    /// The replica is healthy and has caught up. In a database without a primary, all healthy replicas have this state.
     Current,
-    /// It is being created or started, or lags behind.
+    /// The replica is being created or started, or lags behind.
     CatchingUp,
     /// Anything else.
     Unknown,
-    /// Quorate has marked it to be given up, and its claims or its pod still exist.
+    /// Quorate has marked the replica for removal, and its claims or its pod still exist.
     Retiring,
-    /// Quorate has given it up: its claims and its pod are gone. It is listed until its node is deleted, or takes
-    /// pods again and has no retained volume of it.
+    /// Quorate has removed the replica: its claims and its pod are gone. It is listed until its node is deleted, or is
+    /// schedulable again and has none of the replica's retained volumes.
     Retired,
 }
 

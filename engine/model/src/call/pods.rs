@@ -1,25 +1,25 @@
-//! The pods of a cluster as the scheduler sees them: what the autoscaler and the rule for new taints decide by.
+//! The pods of a cluster as the scheduler sees them. The autoscaler and the rule for new taints use this view.
 
 use crate::resource::ResourceId;
 use quorate_placement::{Node, PodTemplate};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// All nodes with their pods, and the pods that wait for one.
+/// All nodes with their pods, and the pending pods.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct PodsView {
-    /// Each template once.
+    /// The distinct pod templates.
     pub templates: Vec<Arc<PodTemplate>>,
-    /// Also those that Quorate does not manage.
+    /// All nodes, including those that Quorate does not manage.
     pub nodes: Vec<NodePods>,
-    /// Pods that the scheduler has found no node for.
+    /// Pods that the scheduler could not place.
     pub pending: Vec<PodGroup>,
-    /// The templates of DaemonSets.
+    /// The indices in `templates` of the DaemonSets' templates.
     pub daemons: Vec<usize>,
 }
 
 impl PodsView {
-    /// The part of the cluster that a call reads to get this, too.
+    /// The suffix of a call's target that requests this view with the cluster.
     pub const TARGET: &str = "pods";
 }
 
@@ -28,36 +28,36 @@ impl PodsView {
 pub struct NodePods {
     /// Its machine, if Quorate manages it.
     pub machine: Option<ResourceId>,
-    /// What the scheduler knows of it.
+    /// The node as the scheduler sees it.
     pub node: Arc<Node>,
-    /// Its condition `Ready` holds.
+    /// Whether its `Ready` condition is true.
     pub ready: bool,
-    /// An annotation forbids its removal.
+    /// Whether an annotation forbids its removal.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stays: bool,
-    /// The pods that take room on it.
+    /// The pods that use its capacity.
     pub pods: Vec<PodGroup>,
 }
 
-/// Equal pods of one workload.
+/// Identical pods of one workload.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct PodGroup {
     /// The workload, such as `shop/web`.
     pub workload: String,
-    /// The number of their template in [`PodsView::templates`].
+    /// The index of their template in [`PodsView::templates`].
     pub template: usize,
-    /// How many there are.
+    /// The number of pods.
     pub count: u32,
-    /// They are being deleted.
+    /// Whether the pods are being deleted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub terminating: bool,
-    /// They use a PersistentVolumeClaim.
+    /// Whether the pods use a PersistentVolumeClaim.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_claims: bool,
     /// Why the autoscaler must not evict them, as in "it has no controller".
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stays: Option<String>,
-    /// A rule that our scheduler does not know, as in "it has resource claims".
+    /// A scheduling constraint that Quorate's scheduler does not support, as in "it has resource claims".
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unknown_rule: Option<String>,
 }

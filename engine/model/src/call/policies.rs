@@ -1,4 +1,4 @@
-//! Whether the NetworkPolicies of a cluster have an effect.
+//! Whether the NetworkPolicies of a cluster are enforced.
 
 use crate::resource::ResourceId;
 use serde::{Deserialize, Serialize};
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 pub struct UnenforcedPolicies {
     /// The machines of ready nodes without a ready pod that enforces policies.
     pub machines: Vec<ResourceId>,
-    /// Why it is unknown whether there are policies.
+    /// Why it could not be determined whether the cluster has policies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unknown: Option<String>,
 }

@@ -1,25 +1,25 @@
-//! Whether a database can do without a replica. The data guard asks this, and so does the adapter that removes the replica.
+//! Whether a database can tolerate the removal of a replica. Both the data guard and the adapter check this.
 
 use super::databases::{DatabaseView, ReplicaState, ReplicaView, RetainedVolumes};
 use crate::resource::ResourceId;
 
-/// Says whether a machine works. The cluster may show its replicas as current for a while after its end.
-type Works<'a> = &'a dyn Fn(&ResourceId) -> bool;
+/// Tests whether a machine is healthy. The cluster may report a failed machine's replicas as current for a while.
+type IsHealthy<'a> = &'a dyn Fn(&ResourceId) -> bool;
 
-/// Why a database cannot do without a replica now.
+/// Why a database cannot currently tolerate the removal of a replica.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DatabaseRefusal {
     /// All its replicas are on the machine.
-    Together,
-    /// So many of them are on the machine, and a drain would stop them at once.
+    AllOnMachine,
+    /// This many of its replicas are on the machine, and a drain would stop them all at once.
     Several(u32),
-    /// It has a replica on this machine, which does not work.
+    /// It has a replica on the given machine, which is not healthy.
     Down(ResourceId),
-    /// This replica is not current. None: one is missing.
+    /// The given replica is not up to date. `None` means that a replica is missing.
     Behind(Option<ReplicaView>),
-    /// Its state cannot be relied on, for this cause.
+    /// Its state is unreliable, for the given reason.
     Unsettled(String),
-    /// No node could take the successor, for this cause.
+    /// No node could run the successor, for the given reason.
     NoSuccessor(String),
     /// An empty successor would count as up to date.
     NoReadinessProbe,
@@ -32,7 +32,7 @@ impl DatabaseRefusal {
     #[must_use]
     pub fn describe(&self, database: &str) -> String {
         match self {
-            Self::Together => format!("the node has all replicas of the database {database}"),
+            Self::AllOnMachine => format!("the node has all replicas of the database {database}"),
             Self::Several(count) => format!(
                 "the node has {count} replicas of the database {database}, and only one may be \
                  down at a time"
@@ -64,10 +64,12 @@ impl DatabaseRefusal {
 }
 
 impl DatabaseView {
-    /// The replica on a machine that is given up next. None if all are gone from there.
+    /// Returns the replica on a machine to remove next, or `None` if the machine has none left.
     #[must_use]
     pub fn next_to_retire(&self, machine: &ResourceId) -> Option<&ReplicaView> {
-        let own = self.living().filter(|it| it.machine == *machine);
+        let own = self
+            .remaining_replicas()
+            .filter(|it| it.machine == *machine);
         own.min_by_key(|replica| match replica.state {
             ReplicaState::Retiring | ReplicaState::Retired => 0,
             ReplicaState::CatchingUp | ReplicaState::Unknown => 1,
@@ -76,7 +78,7 @@ impl DatabaseView {
         })
     }
 
-    /// Why that replica may not be given up now. An adapter asks this once more right before it deletes a claim.
+    /// Returns why that next replica must not be removed now. The adapter checks again just before it deletes a claim.
     #[must_use]
     pub fn reason_not_to_retire(&self, machine: &ResourceId) -> Option<String> {
         let refusal = self.allow_retirement(machine, &|_| true).err()?;
@@ -84,28 +86,30 @@ impl DatabaseView {
     }
 
     /// The replicas that have not been removed.
-    pub fn living(&self) -> impl Iterator<Item = &ReplicaView> {
+    pub fn remaining_replicas(&self) -> impl Iterator<Item = &ReplicaView> {
         let all = self.replicas.iter();
         all.filter(|replica| replica.state != ReplicaState::Retired)
     }
 
-    /// Whether the next replica on a machine may be removed.
+    /// Checks whether the next replica on a machine may be removed.
     pub fn allow_retirement(
         &self,
         machine: &ResourceId,
-        works: Works,
+        is_healthy: IsHealthy,
     ) -> Result<(), DatabaseRefusal> {
         let Some(replica) = self.next_to_retire(machine) else {
             return Ok(());
         };
-        let own = self.living().filter(|it| it.machine == *machine);
-        if own.count() >= self.wanted as usize {
-            return Err(DatabaseRefusal::Together);
+        let own = self
+            .remaining_replicas()
+            .filter(|it| it.machine == *machine);
+        if own.count() >= self.desired as usize {
+            return Err(DatabaseRefusal::AllOnMachine);
         }
         if self.lacks_readiness_probe && replica.state != ReplicaState::Retiring {
             return Err(DatabaseRefusal::NoReadinessProbe);
         }
-        self.has_current(1, |other| other.name != replica.name, works)?;
+        self.require_current(1, |other| other.name != replica.name, is_healthy)?;
         match (replica.state, &replica.no_successor) {
             (ReplicaState::Retiring, _) => Ok(()),
             (_, Some(why)) => Err(DatabaseRefusal::NoSuccessor(why.clone())),
@@ -114,29 +118,36 @@ impl DatabaseView {
         }
     }
 
-    /// The removed replica on a machine that can get its volumes back, if the database still lacks a replica.
+    /// Returns the removed replica on a machine that can get its volumes back, if the database still misses a replica.
     #[must_use]
     pub fn next_to_roll_back(&self, machine: &ResourceId) -> Option<&ReplicaView> {
-        let current = self.living().filter(|it| it.state.is_current()).count();
+        let current = self
+            .remaining_replicas()
+            .filter(|it| it.state.is_current())
+            .count();
         let mut own = self.replicas.iter().filter(|it| it.machine == *machine);
         own.find(|it| it.retained == Some(RetainedVolumes::Returnable))
-            .filter(|_| current < self.wanted as usize)
+            .filter(|_| current < self.desired as usize)
     }
 
-    /// Whether a removed replica may take the place of its successor: the other replicas have every write.
-    pub fn allow_rollback(&self, old: &ReplicaView, works: Works) -> Result<(), DatabaseRefusal> {
+    /// Checks whether a removed replica may replace its successor: the other replicas must have every write.
+    pub fn allow_rollback(
+        &self,
+        old: &ReplicaView,
+        is_healthy: IsHealthy,
+    ) -> Result<(), DatabaseRefusal> {
         if self.primary.as_ref() == Some(&old.name) {
             let why = format!("the new replica {} is its primary", old.name);
             return Err(DatabaseRefusal::Unsettled(why));
         }
-        self.has_current(1, |it| it.name != old.name, works)
+        self.require_current(1, |it| it.name != old.name, is_healthy)
     }
 
-    /// Why the database does not have all its replicas up to date, with the state of a pod that is not Ready.
+    /// Returns why the database's replicas are not all up to date, with the state of a pod that is not Ready.
     #[must_use]
-    pub fn why_incomplete(&self, works: Works) -> Option<String> {
+    pub fn why_incomplete(&self, is_healthy: IsHealthy) -> Option<String> {
         let reason = self
-            .has_current(0, |_| true, works)
+            .require_current(0, |_| true, is_healthy)
             .err()?
             .describe(&self.name);
         Some(match &self.pod_problem {
@@ -145,19 +156,19 @@ impl DatabaseView {
         })
     }
 
-    /// Whether the replicas that `count` are current, and are all but `missing` of the wanted ones.
-    pub fn has_current(
+    /// Checks that the database is stable, and that `include` selects enough current replicas: all but `missing`.
+    pub fn require_current(
         &self,
         missing: u32,
-        counts: impl Fn(&ReplicaView) -> bool,
-        works: Works,
+        include: impl Fn(&ReplicaView) -> bool,
+        is_healthy: IsHealthy,
     ) -> Result<(), DatabaseRefusal> {
-        let counted = || self.living().filter(|replica| counts(replica));
-        let is_current = |it: &&ReplicaView| it.state.is_current() && works(&it.machine);
+        let counted = || self.remaining_replicas().filter(|replica| include(replica));
+        let is_current = |it: &&ReplicaView| it.state.is_current() && is_healthy(&it.machine);
         let current = counted().filter(is_current).count() as u32;
-        let wanted = self.wanted.saturating_sub(missing).max(1);
-        if current < wanted {
-            return Err(match counted().find(|it| !works(&it.machine)) {
+        let required = self.desired.saturating_sub(missing).max(1);
+        if current < required {
+            return Err(match counted().find(|it| !is_healthy(&it.machine)) {
                 Some(down) => DatabaseRefusal::Down(down.machine.clone()),
                 None => DatabaseRefusal::Behind(counted().find(|it| !is_current(it)).cloned()),
             });
@@ -166,10 +177,13 @@ impl DatabaseView {
         unsettled.map_or(Ok(()), |why| Err(DatabaseRefusal::Unsettled(why)))
     }
 
-    /// A primary whose pod is not ready has the state of any other broken replica, but may have writes that they lack.
+    /// A primary whose pod is not ready has the same state as any broken replica, but may be ahead of the others.
     fn unready_primary(&self) -> Option<String> {
         let primary = self.primary.as_ref()?;
-        let state = self.living().find(|it| it.name == *primary)?.state;
+        let state = self
+            .remaining_replicas()
+            .find(|it| it.name == *primary)?
+            .state;
         matches!(state, ReplicaState::Unknown | ReplicaState::CatchingUp)
             .then(|| format!("its primary {primary} is not ready"))
     }

@@ -9,10 +9,10 @@ use std::fmt;
 pub struct SoftwareReport {
     /// The installed agents.
     pub agents: Vec<AgentVersion>,
-    /// The failover agent sends traffic through a relay node, which its restart would interrupt.
+    /// Whether the failover agent sends traffic through a relay node. Restarting the agent would interrupt it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub uses_relays: bool,
-    /// Installed updates take effect only after a reboot.
+    /// Whether installed updates need a reboot to take effect.
     pub reboot_required: bool,
     /// The systemd units of Quorate's proxies that still use files which an update has replaced.
     pub reload_required: Vec<String>,
@@ -25,7 +25,7 @@ impl SoftwareReport {
         *self == Self::default()
     }
 
-    /// The agents that differ from those that this program would install.
+    /// Returns the installed agents whose version differs from the one that this release would install.
     pub fn outdated_agents(&self) -> impl Iterator<Item = AgentKind> {
         let agents = self.agents.iter();
         agents.filter_map(|it| (*it.desired.as_ref()? != it.installed).then_some(it.agent))

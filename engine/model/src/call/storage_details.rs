@@ -1,25 +1,25 @@
-//! What a replicated storage reports besides its volumes and their copies.
+//! What a replicated storage system reports besides its volumes and their replicas.
 
 use crate::resource::ResourceId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// What only Ceph or only Longhorn has to say.
+/// Details that are specific to Ceph or Longhorn.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct StorageDetails {
-    /// The machine with a monitor of Ceph that Rook could move now to a failure domain without one.
+    /// A machine whose Ceph monitor Rook could now move to a failure domain that has no monitor.
     pub monitor_to_move: Option<ResourceId>,
     /// Ready workers without an OSD, for which Rook's operator has not been restarted yet.
     pub without_osd: BTreeSet<ResourceId>,
-    /// Ceph's pools with one replica, also the empty ones.
+    /// Ceph's pools with one replica, including empty pools.
     pub single_replica_pools: BTreeSet<String>,
     /// The claims of Longhorn with the access mode `ReadWriteMany`, as `namespace/name`.
     pub shared_claims: BTreeSet<String>,
 }
 
 impl StorageDetails {
-    /// Whether it says nothing.
+    /// Whether there is nothing to report.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         *self == Self::default()

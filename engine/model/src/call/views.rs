@@ -1,4 +1,4 @@
-//! What providers, machines and the cluster answer about themselves.
+//! What providers, machines and the cluster report about themselves.
 
 use super::policies::UnenforcedPolicies;
 use super::software::SoftwareReport;
@@ -18,7 +18,7 @@ use std::net::Ipv4Addr;
 /// A resource at a provider, as its API shows it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProviderResource {
-    /// The ownership label.
+    /// The resource id, from the ownership label.
     pub id: ResourceId,
     /// Its kind.
     pub kind: Kind,
@@ -29,7 +29,7 @@ pub struct ProviderResource {
     pub fingerprint: u64,
     /// Its state.
     pub state: MachineState,
-    /// It is a stopped machine whose processes have ended for good: it is neither still stopping nor suspended.
+    /// Whether it is a stopped machine whose processes cannot resume: it is neither still stopping nor suspended.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub powered_off: bool,
     /// Public address, where it has one.
@@ -48,22 +48,22 @@ pub struct ProviderResource {
 }
 
 impl ProviderResource {
-    /// The field of a record set that is `true` while the zone is delegated to its provider. Only shown
-    /// for a zone that the manifest no longer gives this provider.
+    /// The field of a record set that is `true` while the zone is delegated to its provider. Present only for a zone
+    /// that the manifest no longer assigns to this provider.
     pub const DELEGATED: &'static str = "delegated";
 
-    /// The field of a machine with the GiB of its additional disks, as a JSON array. Only lists show it,
-    /// and without it the disks are unknown. It is no drift.
+    /// The field of a machine with the sizes of its additional disks in GiB, as a JSON array. Only list calls return
+    /// it, and without it the disks are unknown. It does not count as drift.
     pub const DISKS: &'static str = "disks_gib";
 
-    /// The field of a network that names the additional disks in its region that no machine has.
+    /// The field of a network that lists the additional disks in its region that belong to no machine.
     pub const KEPT_DISKS: &'static str = "kept_disks";
 
-    /// The field that lists the tags of the manifest that the resource lacks or should no longer have. It is
+    /// The field that lists the manifest's tags that are missing from the resource or should be removed from it. It is
     /// absent if there are none.
     pub const OUTDATED_TAGS: &'static str = "outdated_tags";
 
-    /// The range of a network, where the provider shows it.
+    /// Returns the CIDR range of a network, if the provider reports it.
     #[must_use]
     pub fn range(&self) -> Option<Ipv4Net> {
         let range: Ipv4Net = self.fields.get("cidr")?.parse().ok()?;
@@ -79,7 +79,7 @@ pub enum MachineState {
     Building,
     /// Usable. Resources other than machines are always in this state.
     Running,
-    /// Switched off.
+    /// Powered off.
     Stopped,
     /// Failed, and will not start.
     Error,
@@ -90,10 +90,10 @@ pub enum MachineState {
 pub struct MachineReport {
     /// Fingerprints of the installed specs, in order of kind.
     pub installed: Vec<(Kind, u64)>,
-    /// Whether it has the cluster's mark: preparing it has begun, even if nothing is installed.
+    /// Whether it has the cluster's marker file, which shows that preparation has started even if nothing is installed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub marked: bool,
-    /// Its peer comes from a release without packet filters, and has none yet.
+    /// Whether its peer was installed by a release without packet filters, and has no filter yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unfiltered: bool,
     /// The public key of its mesh interface, where it has one.
@@ -102,25 +102,29 @@ pub struct MachineReport {
     /// The mesh address it was given, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mesh_address: Option<Ipv4Addr>,
-    /// The state that changed it last. None if only an earlier release has changed it.
+    /// The serial of the state that last changed it. `None` if only an earlier release has changed it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub serial: Option<Box<StateSerial>>,
     /// The certificates of its control plane, if it has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificates: Option<CertificateReport>,
-    /// Whether a renewal of those certificates has begun, and has not ended.
+    /// Whether a renewal of those certificates is in progress.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_renewing: bool,
-    /// The serving certificate of its kubelet, if that requests one from the cluster. A missing one counts as expired.
+    /// The age of its kubelet's serving certificate, if the cluster issues one. A missing one counts as expired.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kubelet_certificate: Option<CertificateAge>,
-    /// The certificate authorities that it trusts, if it is a node.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub authorities: Option<CaReport>,
-    /// The maintenance that it waits for, if the manifest has a window for that.
+    /// The CAs that it trusts, if it is a node.
+    #[serde(
+        rename = "authorities",
+        default,
+        skip_serializing_if = "Option::is_none"
+    )]
+    pub cas: Option<CaReport>,
+    /// Its pending maintenance, if the manifest has a maintenance window.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub maintenance: Option<MaintenanceReport>,
-    /// The manifest's settings of Kubernetes that it has, if it is a node.
+    /// The manifest's Kubernetes settings that are applied to it, if it is a node.
     #[serde(default, skip_serializing_if = "NodeSettings::is_empty")]
     pub settings: NodeSettings,
     /// Its registries, packages, files, sysctls and kernel modules: see [`crate::host_settings`].
@@ -129,22 +133,23 @@ pub struct MachineReport {
     /// The versions of its agents, and the updates of its operating system that have not taken effect.
     #[serde(default, skip_serializing_if = "SoftwareReport::is_empty")]
     pub software: Box<SoftwareReport>,
-    /// Notes for people about a change, a sentence each; none after a mere read.
+    /// Notes for the user about a change, one sentence each; empty after a read.
     #[serde(default, skip_serializing_if = "<[_]>::is_empty")]
     pub notes: Box<[String]>,
 }
 
-/// What the operating system of a machine waits for.
+/// The pending operating system maintenance of a machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct MaintenanceReport {
-    /// It runs with files that updates have replaced, and asks for a reboot.
+    /// Whether it needs a reboot, because it still uses files that updates have replaced.
     pub reboot: bool,
-    /// The number of security updates that it lacks, if the manifest wants them.
+    /// The number of missing security updates, if the manifest enables them.
     pub updates: u32,
-    /// A reboot by Quorate has begun, and its node has not returned to work yet.
-    pub begun: bool,
-    /// When the maintenance window opens, in seconds since the Unix epoch; in a simulated world, since
-    /// its start. None: it is open.
+    /// Whether Quorate has started a reboot, and the node is not back in service yet.
+    #[serde(rename = "begun")]
+    pub reboot_started: bool,
+    /// When the maintenance window opens, in seconds since the Unix epoch, or since the start of a simulated world.
+    /// `None` if it is open now.
     pub opens_s: Option<u64>,
 }
 
@@ -157,7 +162,7 @@ pub struct ClusterView {
     pub nodes: Vec<NodeView>,
     /// Pods that the scheduler cannot place.
     pub pending_pods: u32,
-    /// All pods, if the call asks for them.
+    /// All pods, if the call requests them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pods: Option<Box<PodsView>>,
     /// Fingerprint of the installed replicated storage, if any.
@@ -165,13 +170,13 @@ pub struct ClusterView {
     /// Its add-ons.
     #[serde(default, skip_serializing_if = "AddonsView::is_empty")]
     pub addons: Box<AddonsView>,
-    /// Where its data are.
+    /// Its volumes and their replicas.
     #[serde(default, skip_serializing_if = "DataView::is_empty")]
     pub data: Box<DataView>,
     /// What its pods can lose besides the data of their PersistentVolumes.
     #[serde(default, skip_serializing_if = "PodRisks::is_empty")]
     pub pod_risks: Box<PodRisks>,
-    /// Its CoreDNS. None: it has none, or its release cannot have one on each node.
+    /// Its CoreDNS. `None` if it has none, or if its release does not support a CoreDNS pod on each node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dns: Option<ClusterDns>,
     /// Its NetworkPolicies, if some nodes do not enforce them.
@@ -180,24 +185,24 @@ pub struct ClusterView {
     /// Its network, if it was read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network: Option<ClusterNetwork>,
-    /// Its certificate authorities, as the control plane that was asked showed them.
+    /// Its CAs, as reported by the control plane node that was queried.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<Box<ClusterCa>>,
-    /// Those that are about to replace them.
+    /// The CAs that are about to replace `ca`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_ca: Option<Box<ClusterCa>>,
 }
 
-/// CoreDNS, which answers names inside a cluster.
+/// CoreDNS, which resolves names inside a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterDns {
-    /// Machines with a ready pod of it, in order.
+    /// The machines with a ready CoreDNS pod, sorted.
     pub machines: Box<[ResourceId]>,
-    /// Every node gets a pod with kubeadm's current settings, and asks it first.
+    /// Whether every node gets a CoreDNS pod with kubeadm's current settings, and queries that pod first.
     pub on_each_node: bool,
 }
 
-/// The network of a Kubernetes cluster, which it keeps for its whole life. None: unknown.
+/// The network of a Kubernetes cluster, which cannot change after creation. A field is `None` if it is unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct ClusterNetwork {
     /// Addresses of pods.
@@ -221,7 +226,7 @@ impl ClusterNetwork {
 }
 
 impl ClusterView {
-    /// The machines with an API server that works: a control plane, and a healthy voter of etcd.
+    /// Returns the machines with a working API server: control plane nodes that are healthy etcd voters.
     pub fn api_servers(&self) -> impl Iterator<Item = &ResourceId> {
         let voters = self.members.iter().filter(|it| it.healthy && !it.learner);
         voters.map(|member| &member.machine).filter(|machine| {
@@ -234,15 +239,15 @@ impl ClusterView {
 /// A member of etcd.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberView {
-    /// The machine it runs on; a member that never started has one, too.
+    /// The machine that the member runs on, which is known even if the member has never started.
     pub machine: ResourceId,
-    /// It has no vote yet.
+    /// Whether the member is a learner, which has no vote.
     pub learner: bool,
-    /// It has started at least once: it has a name.
+    /// Whether the member has started at least once, and so has a name.
     pub started: bool,
     /// Connected for at least 5 s without a break (etcd's health interval).
     pub healthy: bool,
-    /// It is the leader.
+    /// Whether the member is the leader.
     pub leader: bool,
 }
 
@@ -251,44 +256,44 @@ pub struct MemberView {
 pub struct NodeView {
     /// Its machine.
     pub machine: ResourceId,
-    /// Its kubelet renews its lease.
+    /// Whether its kubelet is renewing its lease.
     pub ready: bool,
-    /// It accepts new pods.
+    /// Whether it accepts new pods.
     pub schedulable: bool,
-    /// It does not, because Quorate has drained it.
+    /// Whether it is unschedulable because Quorate has drained it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub drained: bool,
-    /// It runs an API server.
+    /// Whether it runs an API server.
     pub control_plane: bool,
     /// Version of its kubelet, such as `v1.35.2`; empty if unknown.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub version: String,
-    /// Pods that a drain would move.
+    /// The number of pods that a drain would evict.
     pub pods: u32,
-    /// What its pods request of its capacity, in thousandths: CPU or memory, whichever is larger.
+    /// Its pods' requests as a share of its capacity, in thousandths: CPU or memory, whichever is larger.
     pub load_permille: u32,
-    /// Disruption budgets that would hold up its drain, in order.
+    /// The disruption budgets that would block its drain, sorted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub budgets: Vec<BlockingBudget>,
     /// Its taints with the effect NoExecute.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub evicting_taints: Vec<Taint>,
-    /// What it does not say about its machine.
+    /// The identity fields that it is missing.
     #[serde(default, skip_serializing_if = "MissingIdentity::is_nothing")]
     pub missing: MissingIdentity,
 }
 
-/// What a Node does not say about its machine.
+/// The fields that identify a Node's machine and are missing from the Node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct MissingIdentity {
-    /// It has no `providerID`.
+    /// The Node has no `providerID`.
     pub provider_id: bool,
-    /// It has no instance type label.
+    /// The Node has no instance type label.
     pub instance_type: bool,
 }
 
 impl MissingIdentity {
-    /// Whether the Node has both.
+    /// Whether nothing is missing.
     #[must_use]
     pub fn is_nothing(&self) -> bool {
         *self == Self::default()

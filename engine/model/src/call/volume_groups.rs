@@ -1,6 +1,6 @@
-//! Local volumes that move to another node together, and how far such a move has come.
+//! Groups of local volumes that move to another node together, and the progress of such a move.
 
-use super::consent::names_machine;
+use super::permissions::names_machine;
 use crate::resource::ResourceId;
 use quorate_manifest::manifest::VolumeConsent;
 use quorate_manifest::manifest::names_claim;
@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 /// The local volumes of one node that are connected by the pods that use them. Database replicas are in no group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VolumeGroupView {
-    /// The machine that has the volumes. During a move, the machine that they come from.
+    /// The machine that has the volumes. During a move, the source machine.
     pub machine: ResourceId,
     /// The names of the PersistentVolumes, sorted. There is at least one.
     pub volumes: Vec<String>,
@@ -20,17 +20,17 @@ pub struct VolumeGroupView {
     pub claims: BTreeSet<String>,
     /// The sum of their capacities in bytes.
     pub capacity: u64,
-    /// What they contain, if that could be measured.
+    /// Their usage, if it could be measured.
     pub usage: Option<VolumeUsage>,
     /// Whether a move stops all pods of a workload.
     pub interrupts: bool,
     /// The nodes that could take the volumes, or why they cannot move at all.
     pub placement: Result<VolumePlacement, String>,
-    /// The move that has begun, if any.
+    /// The move in progress, if any.
     pub moving: Option<MoveProgress>,
 }
 
-/// The content of volumes.
+/// The measured usage of volumes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct VolumeUsage {
     /// The disk space that they use.
@@ -44,17 +44,17 @@ pub struct VolumeUsage {
 pub struct VolumePlacement {
     /// Existing nodes, the best one first.
     pub nodes: Vec<ResourceId>,
-    /// The node pools of the manifest in which a new node would be suitable, the best one first. None if any pool is
-    /// assumed to be.
+    /// The manifest's node pools in which a new node would be suitable, the best one first. `None` means that any pool
+    /// is assumed to be suitable.
     pub pools: Option<Vec<String>>,
 }
 
-/// A move that has begun.
+/// A move in progress.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MoveProgress {
-    /// The machine that gets the volumes.
+    /// The machine that receives the volumes.
     pub target: ResourceId,
-    /// How far the move has come.
+    /// The current phase.
     pub phase: MovePhase,
 }
 
@@ -76,13 +76,13 @@ pub enum MovePhase {
 }
 
 impl VolumeGroupView {
-    /// The resource of the step that moves it.
+    /// Returns the resource id of the step that moves the group.
     #[must_use]
     pub fn id(&self) -> ResourceId {
         self.machine.volume(&self.volumes[0])
     }
 
-    /// Its claims for a message, or its volumes if it has no claim.
+    /// Formats the group's claims for a message, or its volumes if it has no claims.
     #[must_use]
     pub fn names(&self) -> String {
         if self.claims.is_empty() {
@@ -107,16 +107,16 @@ impl VolumeGroupView {
 
     /// Whether the manifest allows a move to stop all pods of a workload.
     #[must_use]
-    pub fn may_interrupt(&self, consent: &VolumeConsent) -> bool {
-        let names = [&consent.may_interrupt[..], &consent.may_lose].concat();
+    pub fn may_interrupt(&self, permissions: &VolumeConsent) -> bool {
+        let names = [&permissions.may_interrupt[..], &permissions.may_lose].concat();
         names_machine(&names, &self.machine)
             || self.volumes.iter().all(|volume| names.contains(volume))
             || self.claims.iter().all(|claim| names_claim(&names, claim))
     }
 
-    /// Asks for that consent.
+    /// Returns the message that asks the user to allow this interruption in the manifest.
     #[must_use]
-    pub fn consent_request(&self) -> String {
+    pub fn permission_request(&self) -> String {
         format!(
             "moving {} to another node stops all pods of a workload for about {}; to accept that, add the \
              PersistentVolumeClaims to spec.volumes.mayInterrupt",

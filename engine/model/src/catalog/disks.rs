@@ -2,7 +2,7 @@
 
 use quorate_manifest::manifest::ProviderKind;
 
-/// The default root disk at AWS, in GiB. Images bring 8, which the images of Kubernetes alone almost fill.
+/// The default root disk at AWS, in GiB. Machine images default to 8, which Kubernetes' container images almost fill.
 pub const AWS_BOOT_GIB: u64 = 40;
 
 /// The default boot disk at Google Cloud, in GiB. The vendor's own default is the size of the image, often 10.
@@ -11,7 +11,7 @@ pub const GCP_BOOT_GIB: u64 = 50;
 /// The default boot disk at Exoscale, OCI and Verda, in GiB. OCI accepts no smaller size.
 pub const DEFAULT_BOOT_GIB: u64 = 50;
 
-/// Azure's tiers of disks: the most GiB of each, and the number in its name.
+/// Azure's disk tiers: the maximum size of each in GiB, and the number in its name.
 const AZURE_TIERS: [(u64, u8); 14] = [
     (4, 1),
     (8, 2),
@@ -29,8 +29,8 @@ const AZURE_TIERS: [(u64, u8); 14] = [
     (u64::MAX, 80),
 ];
 
-/// Returns a disk type on flash, because the vendor's default is too slow for etcd. A3 Ultra, bare metal types
-/// and all types since the fourth generation, such as `n4-standard-2`, accept only Hyperdisk.
+/// Returns an SSD-backed disk type, because the vendor's default is too slow for etcd. A3 Ultra, bare metal types and
+/// all types since the fourth generation, such as `n4-standard-2`, accept only Hyperdisk.
 #[must_use]
 pub fn gcp_disk_type(machine_type: &str) -> &'static str {
     let series = machine_type.split('-').next().unwrap_or_default();
@@ -45,16 +45,16 @@ pub fn gcp_disk_type(machine_type: &str) -> &'static str {
     }
 }
 
-/// Whether machines of this type can have disks of the fast class, which etcd needs. Their names say it by
-/// an `s`: `Standard_D2s_v5`.
+/// Whether a machine type supports premium disks, which etcd needs. Such types have an `s` in their size, as in
+/// `Standard_D2s_v5`.
 #[must_use]
 pub fn azure_has_premium_disks(machine_type: &str) -> bool {
     let size = machine_type.split('_').nth(1).unwrap_or_default();
     size.contains(['s', 'S'])
 }
 
-/// The name of a machine's disk in the vendor's price list: `pd-balanced`, `P10`. None where all disks
-/// of machines have one price.
+/// Returns the name of a machine's disk in the vendor's price list, such as `pd-balanced` or `P10`. `None` if all of
+/// the vendor's machine disks have the same price.
 #[must_use]
 pub fn billed_disk_type(kind: ProviderKind, machine_type: &str, gib: u64) -> Option<String> {
     match kind {

@@ -1,6 +1,6 @@
-//! The distance between two regions and the round trip to expect over it.
+//! The distance between two regions, and the round-trip time to expect over that distance.
 //!
-//! The estimate is a line through the measured rows; a test fits the line again and compares.
+//! The estimate is a linear fit to the measured rows; a test repeats the fit and compares the result.
 
 use super::Region;
 use quorate_manifest::time::Span;
@@ -10,12 +10,12 @@ const EARTH_RADIUS_KM: f64 = 6_371.0;
 
 /// The part of a round trip between two regions that does not depend on distance, in ms.
 ///
-/// With [`MS_PER_100_KM`] the least-squares line, by relative error, through the 361 `ping_avg`
-/// rows of `rtt.csv` between different regions. Half of them lie within 16 % of it, nine of ten
-/// within 41 %; the worst (India to Europe, 2020) took four times as long.
+/// This and [`MS_PER_100_KM`] are the least-squares fit, by relative error, to the 361 `ping_avg` rows of `rtt.csv`
+/// between different regions. Half of the rows lie within 16 % of the fit, and nine in ten within 41 %; the worst
+/// (India to Europe, 2020) took four times as long.
 pub(super) const BASE_MS: f64 = 2.957;
 
-/// What each 100 km of great circle add, in ms. Light in a straight fibre needs 1.0.
+/// The time that each 100 km of great-circle distance adds, in ms. Light in a straight fibre needs 1.0.
 pub(super) const MS_PER_100_KM: f64 = 1.574;
 
 /// The great-circle distance in km, by the haversine formula.
@@ -28,7 +28,7 @@ pub(super) fn great_circle_km(a: &Region, b: &Region) -> f64 {
     2.0 * EARTH_RADIUS_KM * libm::asin(libm::sqrt(chord.min(1.0)))
 }
 
-/// The round trip to be expected over a distance.
+/// Returns the expected round-trip time over a distance.
 pub(super) fn expected_rtt(km: f64) -> Span {
     let ms = BASE_MS + MS_PER_100_KM * km / 100.0;
     Span::from_us(libm::round(ms * 1_000.0) as u64)

@@ -1,41 +1,43 @@
-//! Round trips that the user measured, before those of the catalogue.
+//! Round-trip times that the user measured, which take precedence over the catalogue's.
 
-use super::normal_name;
-use super::rtt::{Rtt, RttPair, RttSource, rtt, usual_jitter};
+use super::normalize_name;
+use super::rtt::{Rtt, RttPair, RttSource, default_jitter, rtt};
 use quorate_manifest::manifest::{Distance, ProviderKind};
 use std::collections::BTreeMap;
 
-/// Round trips between places: measured ones first, then the catalogue's.
+/// Round-trip times between locations. The user's measurements take precedence over the catalogue.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Distances {
     rows: BTreeMap<RttPair, Rtt>,
 }
 
 impl Distances {
-    /// With these rows before the catalogue's. Of two rows for one pair, the later one counts.
+    /// Creates a table in which `rows` override the catalogue. Of two rows for the same pair, the later one wins.
     #[must_use]
     pub fn of(rows: &[Distance]) -> Self {
         let row = |row: &Distance| {
             let round = Rtt {
                 rtt: row.rtt.0,
-                jitter: row.jitter.map_or_else(|| usual_jitter(row.rtt.0), |j| j.0),
-                source: RttSource::Own,
+                jitter: row
+                    .jitter
+                    .map_or_else(|| default_jitter(row.rtt.0), |j| j.0),
+                source: RttSource::User,
             };
-            (place_pair(row), round)
+            (location_pair(row), round)
         };
         Self {
             rows: rows.iter().map(row).collect(),
         }
     }
 
-    /// The round trip between machines in two regions, the same in both directions: see
-    /// [`rtt`](fn@super::rtt) for where no row says it.
+    /// Returns the round-trip time between machines in two regions, which is the same in both directions. Falls back to
+    /// [`rtt`](fn@super::rtt) if the user has not measured it.
     #[must_use]
     pub fn rtt(&self, a: (ProviderKind, &str), b: (ProviderKind, &str)) -> Rtt {
         self.measured(a, b).unwrap_or_else(|| rtt(a, b))
     }
 
-    /// The round trip of a row.
+    /// Returns the round-trip time that the user measured, if any.
     #[must_use]
     pub fn measured(&self, a: (ProviderKind, &str), b: (ProviderKind, &str)) -> Option<Rtt> {
         if self.rows.is_empty() {
@@ -46,13 +48,13 @@ impl Distances {
 }
 
 fn pair(a: (ProviderKind, &str), b: (ProviderKind, &str)) -> RttPair {
-    let place = |(kind, name): (ProviderKind, &str)| (kind, normal_name(name));
+    let place = |(kind, name): (ProviderKind, &str)| (kind, normalize_name(name));
     super::rtt::ordered_pair(place(a), place(b))
 }
 
-/// The two places of a row, the smaller one first: a pair of places has one distance.
+/// Returns a row's two locations in sorted order, because a pair has the same distance in both directions.
 #[must_use]
-pub fn place_pair(row: &Distance) -> ((ProviderKind, String), (ProviderKind, String)) {
+pub fn location_pair(row: &Distance) -> ((ProviderKind, String), (ProviderKind, String)) {
     let [a, b] = &row.between;
     pair((a.kind, &a.region), (b.kind, &b.region))
 }
@@ -79,7 +81,7 @@ mod tests {
             (here.rtt, here.jitter),
             (Span::from_us(7_250), Span::from_us(310))
         );
-        assert_eq!(here.source, RttSource::Own);
+        assert_eq!(here.source, RttSource::User);
         assert_eq!(
             own.rtt((Hetzner, "fsn1"), (Static, "rack")).rtt,
             Span::from_ms(31)

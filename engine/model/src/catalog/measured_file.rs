@@ -1,17 +1,17 @@
 //! The file of measured round trips, in the format of this crate's `rtt.csv`.
 //!
-//! Turns text into rows and reports all mistakes at once. Reads no file and measures nothing.
+//! Parses text into rows and reports all errors at once. Reads no file and measures nothing.
 
 mod fields;
 mod header;
 mod row;
 
-use super::place_pair;
+use super::location_pair;
 use fields::{fields, quoted};
 use header::Header;
 use quorate_manifest::manifest::Distance;
 use quorate_manifest::time::Span;
-use row::row;
+use row::parse_row;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -19,7 +19,7 @@ use std::fmt;
 pub const COLUMNS: &str =
     "a_provider,a_region,b_provider,b_region,rtt_ms,jitter_ms,statistic,date,source,evidence";
 
-/// A row as a line of the file, which [`read_distances`] reads.
+/// Formats a row as a line that [`read_distances`] can parse.
 #[must_use]
 pub fn csv_line(row: &Distance) -> String {
     let [a, b] = &row.between;
@@ -40,7 +40,7 @@ pub fn csv_line(row: &Distance) -> String {
     .join(",")
 }
 
-/// `12.345`: milliseconds.
+/// Formats a span in milliseconds, such as `12.345`.
 fn ms(span: Span) -> String {
     let us = span.0 / 1_000;
     format!("{}.{:03}", us / 1_000, us % 1_000)
@@ -49,7 +49,7 @@ fn ms(span: Span) -> String {
 /// A row that cannot be used.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BadRow {
-    /// From 1, the header included.
+    /// The line number, counted from 1 and including the header.
     pub line: usize,
     /// What is wrong.
     pub what: String,
@@ -63,7 +63,7 @@ impl fmt::Display for BadRow {
     }
 }
 
-/// Reads a file with the columns of `rtt.csv`.
+/// Parses the text of a file with the columns of `rtt.csv`.
 ///
 /// # Errors
 /// Every bad row, each with its line and its fix.
@@ -78,8 +78,8 @@ pub fn read_distances(text: &str) -> Result<Vec<Distance>, Vec<BadRow>> {
         if fields.iter().all(|field| field.is_empty()) {
             continue;
         }
-        match row(&header.in_usual_order(fields), separator) {
-            Ok(row) => match known.insert(place_pair(&row), line) {
+        match parse_row(&header.reorder(fields), separator) {
+            Ok(row) => match known.insert(location_pair(&row), line) {
                 None => rows.push(row),
                 Some(before) => bad.push(BadRow {
                     line,
@@ -159,7 +159,7 @@ mod tests {
     #[test]
     fn read_distances_says_what_is_wrong_with_a_header() {
         let good = file(&[GOOD]);
-        for (text, said) in [
+        for (text, expected) in [
             (
                 good.replace(",date", ""),
                 "line 1: there is no column `date`",
@@ -183,7 +183,7 @@ mod tests {
         ] {
             let bad = read_distances(&text).unwrap_err();
             let bad: Vec<String> = bad.iter().map(ToString::to_string).collect();
-            assert_eq!(bad, [said]);
+            assert_eq!(bad, [expected]);
         }
     }
 
@@ -204,7 +204,7 @@ mod tests {
             "aws,a,aws,b,5001,nan,p50,2026-12-01,measured,measured",
         ]);
         let bad = read_distances(&text).unwrap_err();
-        let said: Vec<_> = bad.iter().map(ToString::to_string).collect();
+        let messages: Vec<_> = bad.iter().map(ToString::to_string).collect();
         let expected = [
             "line 3: the row has 3 fields, but needs 10",
             "line 4: `hetnzer` is not a provider",
@@ -219,7 +219,7 @@ mod tests {
             "line 7: rtt_ms is `5001`",
             "line 7: jitter_ms is `nan`",
         ];
-        assert_eq!(said, expected);
+        assert_eq!(messages, expected);
         assert!(bad.iter().all(|row| !row.fix.is_empty()));
         let none = read_distances("").unwrap_err();
         assert_eq!(none[0].line, 1);

@@ -1,6 +1,6 @@
-//! What vendors do not allow of networks: too many machines, and ranges that they use themselves.
+//! Vendors' restrictions on networks: the maximum number of machines, and reserved address ranges.
 
-use super::normal_name;
+use super::normalize_name;
 use ipnet::Ipv4Net;
 use quorate_manifest::manifest::ProviderKind;
 
@@ -12,9 +12,9 @@ const DIGITALOCEAN_RESERVED: [&str; 4] = [
     "10.246.0.0/24",
 ];
 
-/// Ranges from which DigitalOcean gives each droplet of a region a second address on its public
-/// interface, for reserved IPs. Read in the output of droplets: fra1, nyc3, sfo3 and tor1; the
-/// others are general knowledge.
+/// The ranges from which DigitalOcean gives each droplet in a region a second address on its public interface, for
+/// reserved IPs. Those of fra1, nyc3, sfo3 and tor1 were read in the output of droplets; the others are general
+/// knowledge.
 const DIGITALOCEAN_ANCHORS: [(&str, &str); 12] = [
     ("ams3", "10.18.0.0/16"),
     ("blr1", "10.47.0.0/16"),
@@ -37,8 +37,8 @@ pub fn has_networks(kind: ProviderKind) -> bool {
     !matches!(kind, ProviderKind::Verda | ProviderKind::Cloudrift)
 }
 
-/// How many machines one network takes; none if the vendor names no limit. Hetzner Cloud: as
-/// kube-hetzner's pull request 1217 quotes the vendor.
+/// Returns the maximum number of machines in one network, or `None` if the vendor documents no limit. The limit of
+/// Hetzner Cloud is the vendor's, as quoted in kube-hetzner's pull request 1217.
 #[must_use]
 pub fn machines_per_network(kind: ProviderKind) -> Option<u64> {
     (kind == ProviderKind::Hetzner).then_some(100)
@@ -56,7 +56,7 @@ pub fn reserved_ranges(kind: ProviderKind) -> Vec<Ipv4Net> {
 /// The range of the additional addresses that machines of a region have on their public interface.
 #[must_use]
 pub fn anchor_range(kind: ProviderKind, region: &str) -> Option<Ipv4Net> {
-    let region = normal_name(region);
+    let region = normalize_name(region);
     let mut known = DIGITALOCEAN_ANCHORS
         .iter()
         .filter(|_| kind == ProviderKind::Digitalocean);

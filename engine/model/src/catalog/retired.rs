@@ -1,6 +1,6 @@
 //! Machine types that providers no longer sell, each with its successor.
 
-use super::{normal_name, rows};
+use super::{normalize_name, rows};
 use quorate_manifest::manifest::ProviderKind;
 use std::sync::LazyLock;
 
@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 struct RetiredMachine {
     kind: ProviderKind,
     name: &'static str,
-    /// Where it is no longer sold; empty: everywhere.
+    /// The regions where the type is no longer sold; empty means all regions.
     regions: Vec<&'static str>,
     successor: &'static str,
 }
@@ -35,16 +35,16 @@ static RETIRED: LazyLock<Vec<RetiredMachine>> = LazyLock::new(|| {
     rows::parse(file).map(row).collect()
 });
 
-/// The current machine type in place of one that is no longer sold in a region. None if this one is
-/// sold, or if nothing is known of it.
+/// Returns the successor of a machine type that is no longer sold in a region. `None` if the type is still sold or is
+/// unknown.
 #[must_use]
 pub fn successor(kind: ProviderKind, name: &str, region: &str) -> Option<&'static str> {
-    let region = normal_name(region);
-    let gone = |row: &&RetiredMachine| {
+    let region = normalize_name(region);
+    let is_match = |row: &&RetiredMachine| {
         let here = row.regions.is_empty() || row.regions.iter().any(|known| *known == region);
         row.kind == kind && row.name.eq_ignore_ascii_case(name) && here
     };
-    RETIRED.iter().find(gone).map(|row| row.successor)
+    RETIRED.iter().find(is_match).map(|row| row.successor)
 }
 
 #[cfg(test)]
@@ -71,9 +71,9 @@ mod tests {
             let (kind, next) = (row.kind, row.successor);
             assert_eq!(family(row.name), family(next), "{next}");
             assert!(!RETIRED.iter().any(|other| other.name == next), "{next}");
-            let held = |name| machine(kind, name).map(|holds| holds.memory);
+            let memory = |name| machine(kind, name).map(|resources| resources.memory);
             assert!(
-                held(row.name).is_some() && held(row.name) <= held(next),
+                memory(row.name).is_some() && memory(row.name) <= memory(next),
                 "{next}"
             );
         }

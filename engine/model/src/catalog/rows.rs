@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde::de::IntoDeserializer;
 use serde::de::value::{Error, StrDeserializer};
 
-/// The rows after the header, as many fields each as the caller takes apart.
+/// Returns the rows after the header, each split into exactly `N` fields.
 pub(super) fn parse<const N: usize>(file: &'static str) -> impl Iterator<Item = [&'static str; N]> {
     file.lines().skip(1).map(|line| {
         let fields: Vec<_> = line.split(',').collect();
@@ -17,18 +17,17 @@ pub(super) fn parse<const N: usize>(file: &'static str) -> impl Iterator<Item = 
     })
 }
 
-/// The kind of provider that a file names as a manifest does.
+/// Parses a provider kind, spelled as in a manifest. Panics if it is unknown.
 pub(super) fn provider(name: &'static str) -> ProviderKind {
     kind(name).expect("catalogue files name known providers")
 }
 
-/// The kind of provider of this name, if there is one.
+/// Parses a provider kind, or returns `None` if it is unknown.
 pub(super) fn kind(name: &str) -> Option<ProviderKind> {
     let name: StrDeserializer<'_, Error> = name.into_deserializer();
     ProviderKind::deserialize(name).ok()
 }
 
-/// A number with a decimal point.
 pub(super) fn number(field: &str) -> f64 {
     field.parse().expect("a numeric column holds numbers")
 }

@@ -1,49 +1,49 @@
-//! The round trip between two places: measured where a row says so, else expected from distance.
+//! The round-trip time between two locations: measured if the catalogue has a row, otherwise estimated from distance.
 //!
 //! Knows nothing of load or faults: the simulated network adds them.
 
-use super::{distance, normal_name, region, rows};
+use super::{distance, normalize_name, region, rows};
 use quorate_manifest::manifest::ProviderKind;
 use quorate_manifest::time::Span;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-/// A round trip between two places.
+/// The round-trip time between two locations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rtt {
-    /// Its usual length.
+    /// The typical round-trip time.
     pub rtt: Span,
     /// Its mean deviation.
     pub jitter: Span,
-    /// How well that is known.
+    /// Where the figures come from.
     pub source: RttSource,
 }
 
-/// How well a round trip is known.
+/// The source of a round-trip time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RttSource {
-    /// By a measurement: in this month or day of the calendar.
+    /// A measurement in the catalogue.
     Measured {
-        /// When, as `2020-06-05`.
+        /// The day or month of the measurement, such as `2020-06-05`.
         date: &'static str,
     },
-    /// By the user's own measurement.
-    Own,
-    /// By distance, or by an unchecked figure.
+    /// The user's own measurement.
+    User,
+    /// An estimate from the distance, or an unverified figure.
     Estimated,
 }
 
-/// Two machines in one zone, where no row says better: etcd.io reckons with less than a
-/// millisecond in one data centre, and the measured rows lie between 0.1 and 0.4 ms.
+/// The default for two machines in one zone. etcd.io assumes less than a millisecond within a data centre, and the
+/// measured rows lie between 0.1 and 0.4 ms.
 pub const WITHIN_ZONE: Rtt = estimated(Span::from_us(500), Span::from_us(100));
 
-/// Two machines in different zones of one region: several kilometres apart, so more than inside a
-/// zone, and the low milliseconds for which large providers design.
+/// The default for two machines in different zones of one region. They are several kilometres apart, so it is higher
+/// than within a zone, and in the low milliseconds that large providers design for.
 pub const BETWEEN_ZONES: Rtt = estimated(Span::from_ms(1), Span::from_us(100));
 
-/// Between two places of which one is unknown (a rack, a private cloud): the middle of the 10 to
-/// 40 ms that places of one continent have.
-pub const UNKNOWN_PLACE: Rtt = estimated(Span::from_ms(25), Span::from_ms(1));
+/// The default if either location is unknown, such as a rack or a private cloud: the middle of the 10 to 40 ms that are
+/// typical within one continent.
+pub const UNKNOWN_LOCATION: Rtt = estimated(Span::from_ms(25), Span::from_ms(1));
 
 const fn estimated(rtt: Span, jitter: Span) -> Rtt {
     Rtt {
@@ -53,16 +53,16 @@ const fn estimated(rtt: Span, jitter: Span) -> Rtt {
     }
 }
 
-/// The jitter of a round trip without a measured one: the median of the measured rows (0.45 ms),
-/// and on long distances the 90th percentile of their jitter per round trip (1.4 %).
-pub(super) fn usual_jitter(rtt: Span) -> Span {
+/// Returns the jitter to assume if none was measured: the median of the measured rows (0.45 ms) or, over long
+/// distances, the 90th percentile of their jitter relative to the round-trip time (1.4 %).
+pub(super) fn default_jitter(rtt: Span) -> Span {
     Span::from_us(450).max(Span(rtt.0 / 1_000 * 14))
 }
 
-pub(super) type RttPair = (RttPlace, RttPlace);
-type RttPlace = (ProviderKind, String);
+pub(super) type RttPair = (RttLocation, RttLocation);
+type RttLocation = (ProviderKind, String);
 
-/// Rows by unordered pair of places, the smaller one first.
+/// The catalogue's rows, keyed by their two locations in sorted order.
 static ROWS: LazyLock<BTreeMap<RttPair, Rtt>> = LazyLock::new(|| {
     let ms = |field| Span::from_us(libm::round(rows::number(field) * 1_000.0) as u64);
     let mut known = BTreeMap::new();
@@ -85,7 +85,7 @@ static ROWS: LazyLock<BTreeMap<RttPair, Rtt>> = LazyLock::new(|| {
         let row = Rtt {
             rtt,
             jitter: match jitter {
-                "" => usual_jitter(rtt).min(rtt),
+                "" => default_jitter(rtt).min(rtt),
                 measured => ms(measured),
             },
             source: match evidence {
@@ -99,17 +99,17 @@ static ROWS: LazyLock<BTreeMap<RttPair, Rtt>> = LazyLock::new(|| {
     known
 });
 
-pub(super) fn ordered_pair(a: RttPlace, b: RttPlace) -> RttPair {
+pub(super) fn ordered_pair(a: RttLocation, b: RttLocation) -> RttPair {
     if a <= b { (a, b) } else { (b, a) }
 }
 
-/// The round trip between machines in two regions, the same in both directions.
+/// Returns the round-trip time between machines in two regions, which is the same in both directions.
 ///
-/// An exact row if there is one; in the same region [`WITHIN_ZONE`]; else by the great circle
-/// between the two; [`UNKNOWN_PLACE`] if either is not in the catalogue.
+/// Uses the catalogue's row if there is one, [`WITHIN_ZONE`] within one region, and otherwise an estimate from the
+/// great-circle distance. Returns [`UNKNOWN_LOCATION`] if either region is not in the catalogue.
 #[must_use]
 pub fn rtt(a: (ProviderKind, &str), b: (ProviderKind, &str)) -> Rtt {
-    let place = |(kind, name): (ProviderKind, &str)| (kind, normal_name(name));
+    let place = |(kind, name): (ProviderKind, &str)| (kind, normalize_name(name));
     let pair = ordered_pair(place(a), place(b));
     if let Some(row) = ROWS.get(&pair) {
         return *row;
@@ -118,10 +118,10 @@ pub fn rtt(a: (ProviderKind, &str), b: (ProviderKind, &str)) -> Rtt {
         return WITHIN_ZONE;
     }
     let (Some(a), Some(b)) = (region(a.0, a.1), region(b.0, b.1)) else {
-        return UNKNOWN_PLACE;
+        return UNKNOWN_LOCATION;
     };
     let rtt = distance::expected_rtt(distance::great_circle_km(a, b));
-    estimated(rtt, usual_jitter(rtt))
+    estimated(rtt, default_jitter(rtt))
 }
 
 #[cfg(test)]
@@ -159,10 +159,10 @@ mod tests {
     }
 
     #[test]
-    fn rtt_within_a_place_and_to_an_unknown_one() {
+    fn rtt_within_a_location_and_to_an_unknown_one() {
         assert_eq!(rtt((Hetzner, "fsn1"), (Hetzner, "fsn1")), WITHIN_ZONE);
         assert_eq!(rtt((Static, "rack"), (Static, "rack")), WITHIN_ZONE);
-        assert_eq!(rtt((Static, "rack"), (Hetzner, "fsn1")), UNKNOWN_PLACE);
+        assert_eq!(rtt((Static, "rack"), (Hetzner, "fsn1")), UNKNOWN_LOCATION);
         let inside = rtt((Aws, "eu-central-1"), (Aws, "eu-central-1"));
         assert_eq!(inside.rtt, Span::from_us(121));
     }

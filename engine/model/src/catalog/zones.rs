@@ -1,7 +1,7 @@
-//! The zones over which the machines of a pool are spread, if it names none.
+//! Spreads the machines of a pool over its region's zones, if the pool names no zones.
 //!
-//! A few zones offer only old machine types. The turns of such a zone go to others, and no other
-//! machine moves: a machine stays in the zone in which it was made.
+//! A few zones offer only old machine types. Such a zone's slots in the round-robin go to other zones, and all other
+//! machines keep theirs, because a machine stays in the zone in which it was created.
 
 use super::{region, rows};
 use quorate_manifest::manifest::ProviderKind;
@@ -32,12 +32,12 @@ fn offers(kind: ProviderKind, zone: &str, machine_type: &str) -> bool {
     old.is_none_or(|old| old.families.contains(&family))
 }
 
-/// The zones of a pool that names none.
+/// The round-robin assignment of machines to zones, for a pool that names no zones.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ZoneSpread {
     zones: &'static [&'static str],
-    /// Those that offer the pool's machine type.
-    open: Vec<&'static str>,
+    /// The zones that offer the pool's machine type.
+    available: Vec<&'static str>,
 }
 
 impl ZoneSpread {
@@ -46,29 +46,30 @@ impl ZoneSpread {
     pub fn of(kind: ProviderKind, region_name: &str, machine_type: Option<&str>) -> Self {
         let known = region(kind, region_name);
         let zones = known.map_or(&[][..], |region| region.zones.as_slice());
-        let offered = |zone: &&str| machine_type.is_none_or(|wanted| offers(kind, zone, wanted));
-        let open: Vec<_> = zones.iter().copied().filter(offered).collect();
-        let open = if open.is_empty() {
+        let offered =
+            |zone: &&str| machine_type.is_none_or(|expected| offers(kind, zone, expected));
+        let available: Vec<_> = zones.iter().copied().filter(offered).collect();
+        let available = if available.is_empty() {
             zones.to_vec()
         } else {
-            open
+            available
         };
-        Self { zones, open }
+        Self { zones, available }
     }
 
-    /// The zone of the machine with this number, from 1. None if no zones are known.
+    /// Returns the zone of the machine with this number, counted from 1. `None` if no zones are known.
     #[must_use]
     pub fn zone(&self, number: u32) -> Option<&'static str> {
-        let turn = number.saturating_sub(1) as usize;
-        let zone = *self.zones.get(turn % self.zones.len().max(1))?;
-        if self.open.contains(&zone) {
+        let slot = number.saturating_sub(1) as usize;
+        let zone = *self.zones.get(slot % self.zones.len().max(1))?;
+        if self.available.contains(&zone) {
             return Some(zone);
         }
-        let round = turn / self.zones.len();
-        Some(self.open[round % self.open.len()])
+        let round = slot / self.zones.len();
+        Some(self.available[round % self.available.len()])
     }
 
-    /// How many of the first `machines` are in each zone. Empty if no zones are known.
+    /// Returns how many of the first `machines` machines are in each zone. Empty if no zones are known.
     #[must_use]
     pub fn counts(&self, machines: u64) -> BTreeMap<&'static str, u64> {
         let mut counts = BTreeMap::new();
@@ -77,11 +78,15 @@ impl ZoneSpread {
             (0..zones).map(move |at| count / zones + u64::from(at < count % zones))
         };
         for (zone, count) in self.zones.iter().zip(shares(self.zones.len(), machines)) {
-            if self.open.contains(zone) {
+            if self.available.contains(zone) {
                 *counts.entry(*zone).or_default() += count;
                 continue;
             }
-            for (other, count) in self.open.iter().zip(shares(self.open.len(), count)) {
+            for (other, count) in self
+                .available
+                .iter()
+                .zip(shares(self.available.len(), count))
+            {
                 *counts.entry(*other).or_default() += count;
             }
         }

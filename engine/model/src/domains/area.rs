@@ -1,6 +1,6 @@
-//! Parts of providers, and what a cluster has there beside nodes and names.
+//! Areas of providers that can have an outage, and the support services that a cluster has in them.
 
-use crate::catalog::normal_name;
+use crate::catalog::normalize_name;
 use quorate_manifest::manifest::{Cluster, OrchestratorPlace};
 use std::collections::BTreeSet;
 use std::fmt;
@@ -10,14 +10,14 @@ use std::fmt;
 pub struct OutageArea {
     /// The provider's name.
     pub provider: String,
-    /// None: all regions, and what the provider serves as a whole: names and buckets.
+    /// `None` means all regions, and the provider's global services: DNS and buckets.
     pub region: Option<String>,
-    /// None: all zones.
+    /// `None` means all zones.
     pub zone: Option<String>,
 }
 
 impl OutageArea {
-    /// The area with these names.
+    /// Creates an area.
     #[must_use]
     pub fn new(provider: &str, region: Option<&str>, zone: Option<&str>) -> Self {
         Self {
@@ -27,18 +27,20 @@ impl OutageArea {
         }
     }
 
-    /// Whether it is this provider as a whole.
+    /// Whether the area is the whole of `provider`.
     #[must_use]
     pub fn is_all_of(&self, provider: &str) -> bool {
         self.provider == provider && self.region.is_none() && self.zone.is_none()
     }
 
-    /// Whether a place may be in it. What is not known of the place may be anything.
+    /// Whether a location may lie in this area. An unknown region or zone matches any.
     #[must_use]
     pub fn may_contain(&self, provider: &str, region: Option<&str>, zone: Option<&str>) -> bool {
         let agrees = |own: &Option<String>, other: Option<&str>| {
             let both = own.as_deref().zip(other);
-            both.is_none_or(|(own, other)| own == other || normal_name(own) == normal_name(other))
+            both.is_none_or(|(own, other)| {
+                own == other || normalize_name(own) == normalize_name(other)
+            })
         };
         self.provider == provider && agrees(&self.region, region) && agrees(&self.zone, zone)
     }
@@ -52,39 +54,39 @@ impl fmt::Display for OutageArea {
     }
 }
 
-/// What keeps or restores a cluster, and serves none of its users.
+/// A service that maintains or restores a cluster, but serves none of its users.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum SupportService {
-    /// A process of `quorate run`, by the index of its place.
+    /// A `quorate run` process, identified by the index of its location.
     Orchestrator(usize),
-    /// The bucket with its state.
+    /// The bucket with the orchestrator's state.
     StateBucket,
     /// The bucket with etcd's backups.
     BackupBucket,
 }
 
-/// Such services that are lost.
+/// The support services that an outage makes unavailable.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct LostServices(pub BTreeSet<SupportService>);
 
 impl LostServices {
-    /// Those in these areas.
+    /// Returns the services that are located in these areas.
     pub fn within<'a>(spec: &Cluster, areas: impl IntoIterator<Item = &'a OutageArea>) -> Self {
         let mut lost = BTreeSet::new();
         let orchestrator = spec.orchestrator.as_ref();
         let state = orchestrator.and_then(|it| it.bucket.as_deref());
         for area in areas {
-            for (at, place) in places(spec).iter().enumerate() {
+            for (at, place) in orchestrator_locations(spec).iter().enumerate() {
                 let (region, zone) = (place.region.as_deref(), place.zone.as_deref());
                 if area.may_contain(&place.provider, region, zone) {
                     lost.insert(SupportService::Orchestrator(at));
                 }
             }
-            for (bucket, keeper) in [
+            for (bucket, provider) in [
                 (SupportService::StateBucket, state),
                 (SupportService::BackupBucket, spec.backup_provider()),
             ] {
-                if keeper.is_some_and(|keeper| area.is_all_of(keeper)) {
+                if provider.is_some_and(|provider| area.is_all_of(provider)) {
                     lost.insert(bucket);
                 }
             }
@@ -92,20 +94,20 @@ impl LostServices {
         Self(lost)
     }
 
-    /// Whether no process of `quorate run` is left, and so none of the snapshots on their disks.
+    /// Whether all `quorate run` processes are lost, and with them the snapshots on their disks.
     #[must_use]
     pub fn has_all_orchestrators(&self, spec: &Cluster) -> bool {
-        let count = places(spec).len();
+        let count = orchestrator_locations(spec).len();
         count > 0 && (0..count).all(|at| self.0.contains(&SupportService::Orchestrator(at)))
     }
 
-    /// Whether `quorate run` does nothing without them.
+    /// Whether the loss of these services stops `quorate run`.
     #[must_use]
     pub fn stops_orchestrator(&self, spec: &Cluster) -> bool {
         self.has_all_orchestrators(spec) || self.0.contains(&SupportService::StateBucket)
     }
 
-    /// Whether every snapshot of etcd is among them.
+    /// Whether every etcd snapshot is lost with these services.
     #[must_use]
     pub fn has_all_snapshots(&self, spec: &Cluster) -> bool {
         let has_backup = spec.kubernetes.iter().any(|it| it.etcd.backup.is_some());
@@ -114,7 +116,7 @@ impl LostServices {
     }
 }
 
-fn places(spec: &Cluster) -> Vec<OrchestratorPlace> {
+fn orchestrator_locations(spec: &Cluster) -> Vec<OrchestratorPlace> {
     let names = spec.standbys.iter().flat_map(|it| &it.pools);
     let pools = names.filter_map(|name| spec.node_pools.iter().find(|it| it.name == *name));
     let standbys = pools.map(|pool| OrchestratorPlace {

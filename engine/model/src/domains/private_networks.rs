@@ -14,8 +14,8 @@ pub fn pool_network(pool: &NodePool) -> String {
     }
 }
 
-/// Returns the networks that can have private machines without a public one. Quorate can set up a machine there
-/// only if it has a direct route, such as a VPN.
+/// Returns the networks that can have private machines but no public machine. Quorate can set up a machine there only
+/// if it has a direct route, such as a VPN.
 #[must_use]
 pub fn networks_without_jump_node(spec: &Cluster) -> BTreeSet<String> {
     let pools = || spec.node_pools.iter();

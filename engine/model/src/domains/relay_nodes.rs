@@ -1,21 +1,21 @@
-//! Nodes that others depend on to reach each other.
+//! Relay nodes: the nodes through which nodes behind NAT reach each other.
 
 use crate::mesh::{MeshKey, MeshPeer, PeerTable, tunnels};
 use crate::topology::{Node, Topology};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-/// Two nodes behind different NATs, and the one that carries all their packets. All are indices of
+/// Two nodes behind different NATs, and the node that relays all their packets. All three are indices of
 /// [`Topology::nodes`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MeshRelayNode {
-    /// The two; each pair is listed in both orders.
+    /// The two nodes; each pair is listed in both orders.
     pub between: [usize; 2],
-    /// Their hub.
-    pub hub: usize,
+    /// The node that relays their packets.
+    pub relay_node: usize,
 }
 
-/// The hubs that the engine chooses for these nodes.
+/// Returns the relay nodes that the engine chooses for a topology.
 #[must_use]
 pub fn mesh_relay_nodes(topology: &Topology) -> Vec<MeshRelayNode> {
     let nodes = &topology.nodes;
@@ -28,22 +28,20 @@ pub fn mesh_relay_nodes(topology: &Topology) -> Vec<MeshRelayNode> {
     let mut relay_nodes = Vec::new();
     for (at, node) in nodes.iter().enumerate().filter(|(_, it)| it.behind_nat) {
         for tunnel in tunnels(&node.id, &table) {
-            let hub = index[&table[&tunnel.machine].address];
+            let relay_node = index[&table[&tunnel.machine].address];
             let reached = tunnel.allowed.iter().map(|network| index[&network.addr()]);
-            relay_nodes.extend(
-                reached
-                    .filter(|other| *other != hub)
-                    .map(|other| MeshRelayNode {
-                        between: [at, other],
-                        hub,
-                    }),
-            );
+            relay_nodes.extend(reached.filter(|other| *other != relay_node).map(|other| {
+                MeshRelayNode {
+                    between: [at, other],
+                    relay_node,
+                }
+            }));
         }
     }
     relay_nodes
 }
 
-/// The choice of hubs depends neither on keys nor on the values of addresses.
+/// Returns a peer with placeholder values: the choice of relay nodes depends on neither keys nor specific addresses.
 fn peer(node: &Node) -> MeshPeer {
     MeshPeer {
         machine: node.id.clone(),

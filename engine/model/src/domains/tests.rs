@@ -1,4 +1,4 @@
-//! What is lost with each domain of the cluster on three clouds, after small changes.
+//! The failure domains of the three-clouds manifest, after small changes to it.
 
 use super::*;
 use crate::topology::TopologyInputs;
@@ -29,30 +29,30 @@ fn second_account(spec: &mut Cluster, region: &str) {
     pool.region = Some(region.to_owned());
 }
 
-fn names_of(domains: &[FailureDomain], is_such: impl Fn(&FailureDomain) -> bool) -> Vec<&str> {
-    let such = domains.iter().filter(|it| is_such(it));
-    such.map(|it| it.name.as_str()).collect()
+fn names_of(domains: &[FailureDomain], predicate: impl Fn(&FailureDomain) -> bool) -> Vec<&str> {
+    let matching = domains.iter().filter(|it| predicate(it));
+    matching.map(|it| it.name.as_str()).collect()
 }
 
 #[test]
 fn accounts_in_one_region_of_a_vendor_fail_together() {
     let (_, all) = domains(|spec| second_account(spec, "fsn1"));
-    let shared = names_of(&all, FailureDomain::is_shared_place);
+    let shared = names_of(&all, FailureDomain::is_shared_location);
     assert_eq!(shared.len(), 2, "a region and its zone: {shared:?}");
     let nodes = |name: &str| &all.iter().find(|it| it.name == name).expect(name).nodes;
     assert_eq!(*nodes("htz+htz2/fsn1"), nodes("htz") | nodes("htz2"));
 
     let (_, apart) = domains(|spec| second_account(spec, "hel1"));
-    assert!(!apart.iter().any(FailureDomain::is_shared_place));
+    assert!(!apart.iter().any(FailureDomain::is_shared_location));
     let (_, private) = domains(|spec| {
         second_account(spec, "fsn1");
         spec.providers[0].endpoint = Some("https://cloud.example.com".to_owned());
     });
-    assert!(!private.iter().any(FailureDomain::is_shared_place));
+    assert!(!private.iter().any(FailureDomain::is_shared_location));
 }
 
 #[test]
-fn provider_takes_its_names_and_its_regions_do_not() {
+fn dns_service_fails_with_its_provider_but_not_with_a_region() {
     let (_, all) = domains(|spec| spec.dns[0].provider = "htz".to_owned());
     let with_names = all.iter().filter(|it| it.dns.contains("htz"));
     let kinds: Vec<DomainKind> = with_names.map(|it| it.kind).collect();
@@ -60,7 +60,7 @@ fn provider_takes_its_names_and_its_regions_do_not() {
 }
 
 #[test]
-fn orchestrator_stops_with_its_last_place_or_its_bucket() {
+fn orchestrator_stops_with_its_last_location_or_its_bucket() {
     let stopping = |places: serde_json::Value| {
         let places = serde_json::from_value(places).expect("valid places");
         let (manifest, all) = domains(|spec| spec.orchestrator = Some(places));

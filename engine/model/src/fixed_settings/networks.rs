@@ -1,5 +1,5 @@
-//! A region that changes between Quorate's network and existing subnets. Such a manifest is refused: old and new
-//! machines would use each other's private addresses without a route, and a firewall can belong to its network.
+//! Detects a region that switches between Quorate's network and existing subnets. Such a manifest is refused: old and
+//! new machines would have no route to each other's private addresses, and a firewall may be tied to its network.
 
 use super::FixedSetting;
 use crate::call::ProviderResource;
@@ -32,16 +32,16 @@ impl UsedRegion<'_> {
         let (provider, region) = (&self.provider.name, self.name);
         let own = format!("Quorate's own network for {provider} in {region}");
         let existing = format!("existing subnets for {provider} in {region}");
-        let (living, wanted, undo) = if self.uses_existing_subnets() {
+        let (running, desired, undo) = if self.uses_existing_subnets() {
             (own, "existing subnets", "remove")
         } else {
             (existing, "Quorate's own network", "restore")
         };
         FixedSetting {
             field: "the network of a region",
-            living,
-            wanted: wanted.to_owned(),
-            way_out: Some(format!(
+            running,
+            desired: desired.to_owned(),
+            remedy: Some(format!(
                 "{undo} the subnets in `regions.{region}` of provider {provider}, add a second provider with \
                  the new settings, and move the node pools there"
             )),
@@ -70,17 +70,19 @@ fn used_regions(manifest: &Manifest) -> BTreeMap<(&str, &str), UsedRegion<'_>> {
     regions
 }
 
-/// Returns the refusals for the regions that change their network since the `previous` manifest. `created` are the
-/// resources in the journal: a region in which a policy has denied the network can still change to existing subnets.
+/// Returns a refusal for each region whose network has changed since the `previous` manifest. `created` lists the
+/// resources in the journal; a region whose network a policy denied may still switch to existing subnets.
 #[must_use]
 pub fn switched_networks(
     previous: &Manifest,
-    wanted: &Manifest,
+    desired: &Manifest,
     created: &BTreeSet<ResourceId>,
 ) -> Vec<FixedSetting> {
-    let before = used_regions(previous);
-    let switched = used_regions(wanted).into_iter().filter(|(key, region)| {
-        let had_subnets = before.get(key).map(UsedRegion::uses_existing_subnets);
+    let previous_regions = used_regions(previous);
+    let switched = used_regions(desired).into_iter().filter(|(key, region)| {
+        let had_subnets = previous_regions
+            .get(key)
+            .map(UsedRegion::uses_existing_subnets);
         let has_network = created.contains(&region.id("network"));
         if region.uses_existing_subnets() {
             had_subnets == Some(false) && has_network
@@ -91,12 +93,12 @@ pub fn switched_networks(
     switched.map(|(_, region)| region.refusal()).collect()
 }
 
-/// Returns the same for a cluster whose previous manifest is unknown.
+/// Like [`switched_networks`], for a cluster whose previous manifest is unknown.
 pub(super) fn switched_observed_networks(
     observed: &Observation,
-    wanted: &Manifest,
+    desired: &Manifest,
 ) -> Vec<FixedSetting> {
-    let regions = used_regions(wanted).into_values();
+    let regions = used_regions(desired).into_values();
     let switched = regions.filter(|region| {
         let Some(Ok(list)) = observed.providers.get(&region.provider.name) else {
             return false;
@@ -106,7 +108,7 @@ pub(super) fn switched_observed_networks(
         if region.uses_existing_subnets() {
             return is_listed(&network);
         }
-        // A network that the journal has may only be missing from a late list.
+        // A network that the journal records may be missing only because the provider's list is out of date.
         let has_network = is_listed(&network) || observed.history.created.contains(&network);
         !has_network && is_listed(&firewall) && list.iter().any(|it| runs_in(it, region, observed))
     });

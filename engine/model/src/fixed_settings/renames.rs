@@ -1,5 +1,5 @@
-//! A cluster, a pool or a DNS provider that has another name in the manifest than in the world. Such a manifest is refused: it
-//! would replace machines that nobody has meant to replace.
+//! Detects a cluster, pool or DNS provider whose name in the manifest differs from its existing name. Such a manifest
+//! is refused, because it would replace machines unintentionally.
 
 use super::FixedSetting;
 use crate::graph::{Desired, record_ids};
@@ -10,34 +10,34 @@ use quorate_manifest::manifest::{Manifest, NodePool};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The refusal if a manifest has another name than the living cluster.
-pub(super) fn renamed_cluster(living: &str, wanted: &Manifest) -> Option<FixedSetting> {
-    let wanted = &wanted.metadata.name;
-    (living != wanted).then(|| FixedSetting {
+/// Returns a refusal if the manifest's name differs from that of the running cluster.
+pub(super) fn renamed_cluster(running: &str, desired: &Manifest) -> Option<FixedSetting> {
+    let desired = &desired.metadata.name;
+    (running != desired).then(|| FixedSetting {
         field: "metadata.name",
-        living: living.to_owned(),
-        wanted: wanted.clone(),
-        way_out: Some(format!(
-            "to keep the cluster, write `previousName: {living}` under `metadata`; for a second cluster, use \
+        running: running.to_owned(),
+        desired: desired.clone(),
+        remedy: Some(format!(
+            "to keep the cluster, write `previousName: {running}` under `metadata`; for a second cluster, use \
              another state"
         )),
     })
 }
 
-/// Pools without machines that describe the very machines of a pool which the manifest no longer has.
-pub(super) fn renamed_pools(observed: &Observation, wanted: &Manifest) -> Vec<FixedSetting> {
-    let pools = &wanted.spec.node_pools;
-    let living: BTreeSet<&str> = observed
+/// Returns a refusal for each new pool that describes exactly the machines of a pool that the manifest has dropped.
+pub(super) fn renamed_pools(observed: &Observation, manifest: &Manifest) -> Vec<FixedSetting> {
+    let pools = &manifest.spec.node_pools;
+    let running_pools: BTreeSet<&str> = observed
         .history
         .prepared
         .iter()
         .map(ResourceId::pool)
         .collect();
     let is_gone = |name: &&str| pools.iter().all(|pool| pool.name != *name);
-    if !living.iter().any(is_gone) {
+    if !running_pools.iter().any(is_gone) {
         return Vec::new();
     }
-    let Ok(topology) = Topology::resolve(&Arc::new(wanted.clone()), &TopologyInputs::default())
+    let Ok(topology) = Topology::resolve(&Arc::new(manifest.clone()), &TopologyInputs::default())
     else {
         return Vec::new();
     };
@@ -46,7 +46,7 @@ pub(super) fn renamed_pools(observed: &Observation, wanted: &Manifest) -> Vec<Fi
     let mut renamed: BTreeMap<&str, &NodePool> = BTreeMap::new();
     for node in &desired.topology.nodes {
         let pool = &pools[node.pool];
-        if living.contains(pool.name.as_str()) {
+        if running_pools.contains(pool.name.as_str()) {
             continue;
         }
         let spec = desired.with_fingerprint(&node.id).map(|(_, spec)| spec);
@@ -73,24 +73,24 @@ fn renamed_pool((previous, pool): (&str, &NodePool)) -> FixedSetting {
     };
     FixedSetting {
         field: "the name of a pool",
-        living: previous.to_owned(),
-        wanted: name.clone(),
-        way_out: Some(format!(
+        running: previous.to_owned(),
+        desired: name.clone(),
+        remedy: Some(format!(
             "to keep its machines, write `previousName: {previous}` in the pool {name}; {otherwise}"
         )),
     }
 }
 
-/// Providers of names that the manifest no longer has, while it gives these names to another one. Their records
-/// could be neither changed nor deleted.
-pub(super) fn renamed_name_providers(
+/// Returns a refusal for each DNS provider that the manifest has dropped while it assigns its host names to another
+/// provider. The old provider's records could be neither changed nor deleted.
+pub(super) fn renamed_dns_providers(
     observed: &Observation,
-    wanted: &Manifest,
+    manifest: &Manifest,
 ) -> Vec<FixedSetting> {
     let created = &observed.history.created;
-    let is_gone = |name: &str| wanted.spec.providers.iter().all(|it| it.name != name);
+    let is_gone = |name: &str| manifest.spec.providers.iter().all(|it| it.name != name);
     let mut renamed = BTreeMap::new();
-    for record in record_ids(wanted).filter(|id| !created.contains(id)) {
+    for record in record_ids(manifest).filter(|id| !created.contains(id)) {
         let Some((provider, name)) = record_parts(&record) else {
             continue;
         };
@@ -100,17 +100,17 @@ pub(super) fn renamed_name_providers(
     }
     let refusal = |(previous, name): (&str, String)| FixedSetting {
         field: "the name of a DNS provider",
-        living: previous.to_owned(),
-        way_out: Some(format!(
+        running: previous.to_owned(),
+        remedy: Some(format!(
             "if it is the same provider, give {name} `previousName: {previous}`; otherwise keep \
              {previous} under `providers` until its records are deleted"
         )),
-        wanted: name,
+        desired: name,
     };
     renamed.into_iter().map(refusal).collect()
 }
 
-/// The provider and the name of a record set.
+/// Splits the id of a record set into its provider and its host name.
 fn record_parts(id: &ResourceId) -> Option<(&str, &str)> {
     id.as_str().split_once("/dns.")?.1.split_once('/')
 }

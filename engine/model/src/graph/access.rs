@@ -1,4 +1,4 @@
-//! What the outside may reach, from the manifest: of a machine, and behind a provider's firewall.
+//! Derives from the manifest which ports are reachable from outside, on each machine and in providers' firewalls.
 
 use super::API_PORT;
 use super::cluster_ports::{cluster_ports, has_api_balancer};
@@ -20,13 +20,13 @@ const PRIVATE_RANGES: [Ipv4Net; 4] = [
     Ipv4Net::new_assert(Ipv4Addr::new(192, 168, 0, 0), 16),
 ];
 
-/// What a node's machine lets in besides the mesh, and who may log in.
+/// Returns the traffic that a node's machine accepts outside the mesh, and the keys that may log in.
 pub(super) fn machine_access(topology: &Topology, node: &Node) -> MachineAccess {
     let manifest = &topology.manifest;
     let pool = &manifest.spec.node_pools[node.pool];
     let keys = manifest.spec.ssh.authorized_keys.clone();
     let firewall = firewall(manifest);
-    let without = |filter| MachineAccess {
+    let unfiltered_access = |filter| MachineAccess {
         filter,
         keys: keys.clone(),
         ..MachineAccess::default()
@@ -34,14 +34,14 @@ pub(super) fn machine_access(topology: &Topology, node: &Node) -> MachineAccess 
     // The provider's firewall cannot be turned off, and neither can a filter that replaces it.
     let is_optional = catalog::has_networks(node.provider_kind);
     if is_optional && !firewall.machines {
-        return without(HostFirewall::Off);
+        return unfiltered_access(HostFirewall::Off);
     }
     if is_optional && topology.unfiltered.contains(&node.id) {
-        return without(HostFirewall::Later);
+        return unfiltered_access(HostFirewall::Later);
     }
     let mut ports = load_balancer_ports(manifest, pool);
     ports.extend(api_server_port(manifest, pool));
-    // What else stands on the user's own servers stays open, unless the manifest has a firewall.
+    // Other services on an existing host stay reachable, unless the manifest has a `firewall` section.
     let filter = if pool.hosts.is_empty() || manifest.spec.firewall.is_some() {
         HostFirewall::Closed
     } else {
@@ -71,13 +71,13 @@ fn ssh_sources(pool: &NodePool, mut allowed: Vec<Ipv4Net>) -> Vec<Ipv4Net> {
 /// The firewall of a provider's region.
 pub(super) fn region_firewall(manifest: &Manifest, provider: &str, region: &str) -> ResourceSpec {
     let pools = manifest.spec.node_pools.iter();
-    let here = pools.filter(|pool| {
+    let region_pools = pools.filter(|pool| {
         let place = pool.region.as_deref().unwrap_or(provider);
         pool.provider == provider && place == region
     });
-    let here: Vec<_> = here.collect();
+    let region_pools: Vec<_> = region_pools.collect();
     let ports_of = |role, open: fn(&Manifest, &NodePool) -> Vec<OpenPort>| {
-        let open = here
+        let open = region_pools
             .iter()
             .map(|pool| (pool.name.clone(), open(manifest, pool)));
         let (pools, ports): (Vec<_>, Vec<_>) = open.filter(|(_, ports)| !ports.is_empty()).unzip();
@@ -109,7 +109,7 @@ pub(super) fn ssh_port(manifest: &Manifest) -> OpenPort {
     }
 }
 
-/// What the manifest opens, or the defaults.
+/// Returns the manifest's firewall settings, or the defaults.
 fn firewall(manifest: &Manifest) -> Firewall {
     manifest.spec.firewall.clone().unwrap_or_default()
 }
@@ -120,7 +120,7 @@ fn public_ports(manifest: &Manifest) -> Vec<PortRange> {
     ports.into_iter().collect()
 }
 
-fn to_all(port: u16) -> OpenPort {
+fn open_to_all(port: u16) -> OpenPort {
     OpenPort {
         port,
         protocol: Protocol::Tcp,
@@ -134,7 +134,7 @@ fn load_balancer_ports(manifest: &Manifest, pool: &NodePool) -> Vec<OpenPort> {
         return Vec::new();
     }
     let balancers = manifest.spec.load_balancers.iter();
-    let here = balancers.filter(|balancer| balancer.pools.contains(&pool.name));
+    let on_pool = balancers.filter(|balancer| balancer.pools.contains(&pool.name));
     let open = |role: &LbRole| match role.kind {
         LbKind::Api => OpenPort {
             port: role.port,
@@ -143,18 +143,18 @@ fn load_balancer_ports(manifest: &Manifest, pool: &NodePool) -> Vec<OpenPort> {
         },
         LbKind::Ingress => OpenPort {
             protocol: role.protocol,
-            ..to_all(role.port)
+            ..open_to_all(role.port)
         },
     };
     let mut ports = Vec::new();
-    for balancer in here {
-        let listeners = balancer.roles.iter().map(open);
+    for balancer in on_pool {
+        let listeners = balancer.listeners.iter().map(open);
         ports.extend(listeners.clone());
         if publishes_rank(&manifest.spec, balancer) {
-            // Whoever can reach a listener can read the rank.
+            // Every source that can reach a listener can also read the rank.
             ports.extend(listeners.map(|it| OpenPort {
                 from: it.from,
-                ..to_all(RANK_PORT)
+                ..open_to_all(RANK_PORT)
             }));
         }
     }
@@ -175,7 +175,7 @@ fn api_server_port(manifest: &Manifest, pool: &NodePool) -> Vec<OpenPort> {
     }
 }
 
-/// Each port once, in order, open to everybody to whom one of its entries opens it.
+/// Sorts and deduplicates ports. Each port is open to the union of the sources of its entries.
 fn merged(ports: impl IntoIterator<Item = OpenPort>) -> Vec<OpenPort> {
     let mut all = BTreeMap::<_, OpenPort>::new();
     for open in ports {
@@ -235,9 +235,9 @@ mod tests {
     }
 
     #[test]
-    fn machines_open_only_the_ports_of_what_stands_on_them() {
+    fn machines_open_only_the_ports_of_their_roles() {
         let plain = with_balancers(json!([]), json!(null));
-        assert_eq!(access(&plain, "cp").ports, [to_all(API_PORT)]);
+        assert_eq!(access(&plain, "cp").ports, [open_to_all(API_PORT)]);
         for pool in ["lb", "w"] {
             assert!(access(&plain, pool).is_default(), "{pool}");
         }
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn own_servers_close_what_the_cluster_opens_or_with_a_firewall_everything() {
+    fn existing_hosts_close_cluster_ports_or_with_a_firewall_all_ports() {
         let mut servers = Manifest::clone(&manifest(&POOLS));
         for pool in &mut servers.spec.node_pools {
             pool.count = None;
@@ -324,7 +324,9 @@ mod tests {
         }
         let closed = |desired: &Desired, pool| match access(desired, pool).filter {
             HostFirewall::Only(all) => {
-                let names = all.iter().map(|one| format!("{} {}", one.of, one.ports));
+                let names = all
+                    .iter()
+                    .map(|one| format!("{} {}", one.component, one.ports));
                 names.collect::<Vec<_>>()
             }
             other => panic!("{other:?}"),
@@ -341,7 +343,7 @@ mod tests {
         let plain = desired(&servers, json!([]), json!(null));
         assert_eq!(closed(&plain, "w"), of_nodes);
         assert_eq!(closed(&plain, "lb"), [""; 0]);
-        assert_eq!(access(&plain, "cp").ports, [to_all(API_PORT)]);
+        assert_eq!(access(&plain, "cp").ports, [open_to_all(API_PORT)]);
         let own = closed(&plain, "cp");
         assert_eq!(own[..2], ["etcd 2379-2380", "controller manager 10257"]);
 
@@ -361,7 +363,7 @@ mod tests {
     }
 
     #[test]
-    fn merged_ports_are_open_to_all_that_one_entry_lets_in() {
+    fn merged_ports_are_open_to_the_union_of_their_sources() {
         let from = |port, blocks: &[&str]| OpenPort {
             port,
             protocol: Protocol::Tcp,
@@ -374,6 +376,6 @@ mod tests {
             from(443, &[one, other]),
         ];
         assert_eq!(merged(ports), [from(80, &[one]), from(443, &[one, other])]);
-        assert_eq!(merged([from(80, &[one]), from(80, &[])]), [to_all(80)]);
+        assert_eq!(merged([from(80, &[one]), from(80, &[])]), [open_to_all(80)]);
     }
 }

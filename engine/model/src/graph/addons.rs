@@ -1,4 +1,4 @@
-//! Add-ons. The built-in ones are independent of each other. Each of the user's needs all that precede it.
+//! Add-ons. Built-in add-ons are independent of each other; each user add-on depends on all add-ons before it.
 
 use super::builder::GraphBuilder;
 use super::builtin;

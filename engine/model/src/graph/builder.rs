@@ -5,7 +5,7 @@ use crate::topology::Topology;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Resources by id, each with those that must exist before it.
+/// Resources by id, each with its dependencies.
 type ResourcesWithNeeds = BTreeMap<ResourceId, (Arc<Resource>, BTreeSet<ResourceId>)>;
 
 pub(super) struct GraphBuilder<'a> {

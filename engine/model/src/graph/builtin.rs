@@ -1,7 +1,7 @@
 //! Built-in add-ons: their releases and their settings.
 //!
-//! kube-router has a pod on every node, and metrics-server on every control plane node. The one pod
-//! of local-path-provisioner requests nothing, and can run on any node. Does not know their objects.
+//! kube-router has a pod on every node, and metrics-server on every control plane node. The single pod of
+//! local-path-provisioner has no resource requests and can run on any node. This module does not know their objects.
 
 use super::cluster_ports::node_ports;
 use ipnet::Ipv4Net;
@@ -12,10 +12,10 @@ use serde::Serialize;
 
 /// The oldest minor release of Kubernetes that the default release of metrics-server supports.
 pub const METRICS_SERVER_MINOR: u32 = 34;
-/// local-path-provisioner has no leader election, so its only pod leaves a lost node after this time.
+/// local-path-provisioner has no leader election, so its only pod is evicted from a lost node after this time.
 pub const PROVISIONER_TOLERATION: Span = Span::from_secs(30);
 
-/// All that the objects of an add-on take from the manifest.
+/// The manifest values on which the objects of a built-in add-on depend.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum BuiltinConfig {
     /// For kube-router.
@@ -34,15 +34,15 @@ pub enum BuiltinConfig {
     },
     /// For metrics-server.
     MetricsServer {
-        /// What replaces `registry.k8s.io`.
+        /// The registry that replaces `registry.k8s.io`.
         repository: Option<String>,
-        /// Whether each API server asks the pod on its own node.
+        /// Whether each API server queries the pod on its own node.
         prefers_same_node: bool,
     },
 }
 
 impl BuiltinConfig {
-    /// None without Kubernetes.
+    /// Returns the add-on's configuration, or `None` if the manifest has no Kubernetes.
     #[must_use]
     pub fn of(manifest: &Manifest, builtin: Builtin) -> Option<Self> {
         let kubernetes = manifest.spec.kubernetes.as_ref()?;
@@ -90,7 +90,7 @@ pub fn release_file(manifest: &Manifest, builtin: Builtin) -> Option<&str> {
     settings.manifest.as_deref()
 }
 
-/// What is installed, such as `kube-router 2.10.0`.
+/// Describes the installed release, such as `kube-router 2.10.0`.
 #[must_use]
 pub fn release(manifest: &Manifest, builtin: Builtin) -> String {
     match release_file(manifest, builtin) {
@@ -99,7 +99,7 @@ pub fn release(manifest: &Manifest, builtin: Builtin) -> String {
     }
 }
 
-/// A text that changes with the release and the settings of an add-on.
+/// Returns a text that changes whenever the add-on's release or settings change.
 #[must_use]
 pub fn inputs(manifest: &Manifest, builtin: Builtin) -> String {
     let config = serde_json::json!(BuiltinConfig::of(manifest, builtin));

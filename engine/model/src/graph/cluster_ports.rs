@@ -1,7 +1,7 @@
-//! The ports that a cluster itself opens on a machine. Only its own machines need them, and these speak
+//! The ports on which a cluster's own components listen. Only the cluster's machines need them, and they connect
 //! through the mesh.
 //!
-//! Your own servers close only these, unless the manifest has a firewall.
+//! On existing hosts only these ports are closed, unless the manifest has a `firewall` section.
 
 use super::API_PORT;
 use crate::resource::ClusterPorts;
@@ -9,7 +9,7 @@ use quorate_manifest::manifest::Protocol::{Tcp, Udp};
 use quorate_manifest::manifest::{CniName, Kubernetes, LbKind, Manifest, NodePool, Protocol, Role};
 use quorate_manifest::units::PortRange;
 
-/// What answers, and the first and the last of its ports.
+/// The name of a component, its protocol, and its first and last port.
 type PortRow = (&'static str, Protocol, u16, u16);
 
 const API_SERVER: PortRow = ("API server", Tcp, API_PORT, API_PORT);
@@ -35,31 +35,33 @@ const CALICO: [PortRow; 1] = [("VXLAN", Udp, 4_789, 4_789)];
 
 const FLANNEL: [PortRow; 1] = [("VXLAN", Udp, 8_472, 8_472)];
 
-/// Kubernetes' own range of node ports, and the argument of API servers that sets another one.
+/// Kubernetes' default node port range, and the API server argument that overrides it.
 const NODE_PORTS: PortRange = PortRange {
     first: 30_000,
     last: 32_767,
 };
 const NODE_PORTS_ARGUMENT: &str = "service-node-port-range";
 
-/// Those on a pool's machines that the packet filter closes.
+/// Returns the cluster's ports that the packet filter closes on a pool's machines.
 pub(super) fn cluster_ports(manifest: &Manifest, pool: &NodePool) -> Vec<ClusterPorts> {
     let Some(kubernetes) = &manifest.spec.kubernetes else {
         return Vec::new();
     };
     let control_plane = pool.roles.contains(&Role::ControlPlane);
     let api_server = control_plane && has_api_balancer(manifest);
-    let mut ports: Vec<_> = api_server.then(|| named(API_SERVER)).into_iter().collect();
+    let mut ports: Vec<_> = api_server
+        .then(|| from_row(API_SERVER))
+        .into_iter()
+        .collect();
     ports.extend(component_ports(kubernetes, pool));
     if control_plane || pool.roles.contains(&Role::Worker) {
         let PortRange { first, last } = node_ports(kubernetes);
-        ports.extend([Tcp, Udp].map(|protocol| named(("node ports", protocol, first, last))));
+        ports.extend([Tcp, Udp].map(|protocol| from_row(("node ports", protocol, first, last))));
     }
     ports
 }
 
-/// The ports on which Kubernetes and its network plugin listen on a pool's machines, besides that of
-/// API servers.
+/// Returns the ports on which Kubernetes and its network plugin listen on a pool's machines, except the API port.
 #[must_use]
 pub fn component_ports(kubernetes: &Kubernetes, pool: &NodePool) -> Vec<ClusterPorts> {
     let control_plane = pool.roles.contains(&Role::ControlPlane);
@@ -76,12 +78,12 @@ pub fn component_ports(kubernetes: &Kubernetes, pool: &NodePool) -> Vec<ClusterP
             CniName::Bridge => &[],
         });
     }
-    rows.into_iter().map(named).collect()
+    rows.into_iter().map(from_row).collect()
 }
 
-fn named((of, protocol, first, last): PortRow) -> ClusterPorts {
+fn from_row((of, protocol, first, last): PortRow) -> ClusterPorts {
     ClusterPorts {
-        of: of.to_owned(),
+        component: of.to_owned(),
         protocol,
         ports: PortRange { first, last },
     }
@@ -101,6 +103,6 @@ pub fn node_ports(kubernetes: &Kubernetes) -> PortRange {
 /// Whether clients reach the API servers through a load balancer.
 pub(super) fn has_api_balancer(manifest: &Manifest) -> bool {
     let balancers = manifest.spec.load_balancers.iter();
-    let mut roles = balancers.flat_map(|balancer| &balancer.roles);
-    roles.any(|role| role.kind == LbKind::Api)
+    let mut listeners = balancers.flat_map(|balancer| &balancer.listeners);
+    listeners.any(|role| role.kind == LbKind::Api)
 }

@@ -1,7 +1,7 @@
-//! Quorate's own processes on machines: failover agents with their witnesses, hubs and duties, and standbys.
+//! Quorate's own processes on machines: failover agents with their witnesses, relay nodes and duties, and standbys.
 
 use super::builder::GraphBuilder;
-use super::load_balancing::{entry_nodes, roles_on};
+use super::load_balancing::{entry_nodes, listeners_on};
 use crate::dns_checks::reads_rank;
 use crate::host_settings::local_sources;
 use crate::locality::{caller_shares, has_hints};
@@ -12,44 +12,44 @@ use quorate_manifest::manifest::{Builtin, NodePool, NodeTimers, Role};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-/// The TCP port at which agents answer each other, on their mesh address.
+/// The TCP port on which agents respond to each other, at their mesh addresses.
 pub const FAILOVER_PORT: u16 = 7445;
 
-/// The same for what control planes and load balancers tell each other about Services.
+/// The TCP port on which control plane nodes and load balancers exchange information about Services.
 pub const SERVICES_PORT: u16 = 7446;
 
-/// Every agent that misses a machine asks all hubs, so there are few. With two, a region outlasts the loss of one.
+/// Few, because an agent that cannot reach a machine queries all relay nodes. Two let a region survive losing one.
 const RELAY_NODES_IN_A_REGION: usize = 2;
 
 /// Browsers and language runtimes cache an address for up to this long, in addition to its TTL.
 const CLIENT_CACHE_SECONDS: u64 = 60;
 
 impl GraphBuilder<'_> {
-    /// Adds an agent for each machine if the manifest has failover, and else where load balancers need one.
+    /// Adds an agent to every machine if the manifest enables failover, and otherwise where load balancers need one.
     pub(super) fn failover_agents(&mut self) {
         let topology = self.topology;
         if !topology.manifest.spec.has_agents() {
             return;
         }
         let failover = topology.manifest.spec.failover;
-        let is_everywhere = failover.is_some_and(|it| it.endpoints || it.detours);
+        let is_everywhere = failover.is_some_and(|it| it.endpoints || it.relays);
         let witnesses = topology.with_role(Role::ControlPlane);
         let witnesses = addresses(witnesses.filter(|_| failover.is_some_and(|it| it.endpoints)));
-        let hubs = addresses(
+        let relay_nodes = addresses(
             failover_relay_nodes(topology)
                 .into_iter()
                 .map(|at| &topology.nodes[at]),
         );
         for node in &topology.nodes {
             let duties = duties(topology, node);
-            let forwards = roles_on(topology, node).any(|(_, role)| role.needs_agent());
+            let forwards = listeners_on(topology, node).any(|(_, role)| role.needs_agent());
             if !is_everywhere && !forwards && duties.is_empty() {
                 continue;
             }
             let spec = ResourceSpec::FailoverAgent {
                 address: node.mesh_address,
                 witnesses: witnesses.clone(),
-                hubs: hubs.clone(),
+                relay_nodes: relay_nodes.clone(),
                 duties,
             };
             let links = node.id.child("links");
@@ -57,7 +57,7 @@ impl GraphBuilder<'_> {
         }
     }
 
-    /// Adds a standby for the first machine of each pool that is to have one.
+    /// Adds a standby on the first machine of each pool that `spec.standbys` lists.
     pub(super) fn standbys(&mut self) {
         let (topology, spec) = (self.topology, &self.topology.manifest.spec);
         for pool in spec.standbys.iter().flat_map(|it| &it.pools) {
@@ -71,7 +71,7 @@ impl GraphBuilder<'_> {
             let reads_ranks = spec.dns.iter().any(|it| reads_rank(spec, it));
             let sources = sources + if reads_ranks { "\nranks" } else { "" };
             let standby = ResourceSpec::Standby {
-                names: hash_name(&(names.expect("a manifest is plain data") + &sources)),
+                config_hash: hash_name(&(names.expect("a manifest is plain data") + &sources)),
             };
             let links = node.id.child("links");
             self.add(
@@ -86,15 +86,15 @@ impl GraphBuilder<'_> {
 
 fn duties(topology: &Topology, node: &Node) -> AgentDuties {
     let (spec, mut duties) = (&topology.manifest.spec, AgentDuties::default());
-    if roles_on(topology, node).any(|(_, role)| role.service) {
+    if listeners_on(topology, node).any(|(_, role)| role.service) {
         duties.controllers = addresses(topology.with_role(Role::ControlPlane));
     }
     duties.marks_probes = spec.has_builtin(Builtin::NetworkPolicy)
         && spec.failover.is_some_and(|it| it.endpoints)
         && (node.has_role(Role::Worker) || node.has_role(Role::ControlPlane));
-    // Both ends have to return together, which the agents of releases without private pools do not.
+    // Both ends must return to the relay node together, which agents of releases without private pools do not do.
     duties.returns_to_relay_nodes = node.behind_nat
-        && spec.failover.is_some_and(|it| it.detours)
+        && spec.failover.is_some_and(|it| it.relays)
         && spec.node_pools.iter().any(NodePool::is_private);
     if spec.failover.is_some_and(|it| it.endpoints) {
         duties.providers = machines_by_provider(topology);
@@ -104,10 +104,10 @@ fn duties(topology: &Topology, node: &Node) -> AgentDuties {
         return duties;
     }
     for balancer in &spec.load_balancers {
-        let roles = balancer.roles.iter().filter(|role| role.service);
-        let ports: Vec<_> = roles.clone().map(|it| (it.port, it.protocol)).collect();
+        let listeners = balancer.listeners.iter().filter(|role| role.service);
+        let ports: Vec<_> = listeners.clone().map(|it| (it.port, it.protocol)).collect();
         let reserved =
-            roles.filter_map(|it| Some(((it.port, it.protocol), it.reserved_for.clone()?)));
+            listeners.filter_map(|it| Some(((it.port, it.protocol), it.reserved_for.clone()?)));
         if !ports.is_empty() {
             duties.balancers.push(ServiceBalancer {
                 name: balancer.name.clone(),
@@ -157,19 +157,19 @@ fn addresses<'a>(nodes: impl Iterator<Item = &'a Node>) -> Vec<Ipv4Addr> {
     nodes.map(|node| node.mesh_address).collect()
 }
 
-/// The machines through which detours may lead, as indices of [`Topology::nodes`]. Machines that stay come first.
-/// Among them load balancers do, and control planes come last, because etcd needs their network.
+/// Returns the machines that may serve as relay nodes, as indices of [`Topology::nodes`]. Permanent machines are
+/// preferred; among them, load balancers come first and control plane nodes last, because etcd needs their bandwidth.
 #[must_use]
 pub fn failover_relay_nodes(topology: &Topology) -> Vec<usize> {
     let spec = &topology.manifest.spec;
-    if !spec.failover.is_some_and(|failover| failover.detours) {
+    if !spec.failover.is_some_and(|failover| failover.relays) {
         return Vec::new();
     }
-    let unfitness = |node: &Node| {
+    let rank = |node: &Node| {
         let pool = &spec.node_pools[node.pool];
-        let may_go = pool.spot || pool.autoscale.is_some();
+        let is_ephemeral = pool.spot || pool.autoscale.is_some();
         (
-            may_go,
+            is_ephemeral,
             node.has_role(Role::ControlPlane),
             !node.has_role(Role::LoadBalancer),
         )
@@ -177,16 +177,16 @@ pub fn failover_relay_nodes(topology: &Topology) -> Vec<usize> {
     let mut regions = BTreeMap::<_, Vec<usize>>::new();
     let nodes = topology.nodes.iter().enumerate();
     let may_relay =
-        |node: &Node| !node.behind_nat && spec.node_pools[node.pool].detour_hub != Some(false);
+        |node: &Node| !node.behind_nat && spec.node_pools[node.pool].relay_node != Some(false);
     for (at, node) in nodes.filter(|(_, node)| may_relay(node)) {
         regions
             .entry((&node.provider, &node.region))
             .or_default()
             .push(at);
     }
-    let fittest = |mut nodes: Vec<usize>| {
-        nodes.sort_by_key(|at| unfitness(&topology.nodes[*at]));
+    let best = |mut nodes: Vec<usize>| {
+        nodes.sort_by_key(|at| rank(&topology.nodes[*at]));
         nodes.into_iter().take(RELAY_NODES_IN_A_REGION)
     };
-    regions.into_values().flat_map(fittest).collect()
+    regions.into_values().flat_map(best).collect()
 }

@@ -1,4 +1,4 @@
-//! Load balancers and the DNS records that lead to them.
+//! Load balancers and the DNS records that point to them.
 
 use super::builder::GraphBuilder;
 use super::{API_PORT, record_id};
@@ -8,7 +8,7 @@ use crate::topology::{Node, Topology};
 use quorate_manifest::manifest::{LbKind, LbRole, LoadBalancer, Role};
 
 impl GraphBuilder<'_> {
-    /// Adds a record set for each name that leads to a load balancer.
+    /// Adds a record set for each host name that points to a load balancer.
     pub(super) fn records(&mut self) {
         let spec = &self.topology.manifest.spec;
         for dns in &spec.dns {
@@ -35,7 +35,7 @@ impl GraphBuilder<'_> {
     }
 }
 
-/// These nodes as backends, in the given order.
+/// Converts nodes to backends, keeping their order.
 pub(super) fn backends<'a>(nodes: impl Iterator<Item = &'a Node>) -> Vec<ProxyBackend> {
     let backend = |node: &Node| ProxyBackend {
         machine: node.id.clone(),
@@ -44,7 +44,7 @@ pub(super) fn backends<'a>(nodes: impl Iterator<Item = &'a Node>) -> Vec<ProxyBa
     nodes.map(backend).collect()
 }
 
-/// The machines of a load balancer to which clients are led: those at avoided providers only if it has no others.
+/// Returns the load balancer machines that receive clients. Avoided providers are used only if there is no other.
 pub(super) fn entry_nodes<'a>(
     topology: &'a Topology,
     balancer: &'a LoadBalancer,
@@ -55,34 +55,39 @@ pub(super) fn entry_nodes<'a>(
     nodes.filter(move |node| has_no_other || !is_avoided(node))
 }
 
-/// The roles of the load balancers on this node.
-pub(super) fn roles_on<'a>(
+/// Returns the listeners of the load balancers on this node.
+pub(super) fn listeners_on<'a>(
     topology: &'a Topology,
     node: &'a Node,
 ) -> impl Iterator<Item = (&'a LoadBalancer, &'a LbRole)> {
     let balancers = topology.manifest.spec.load_balancers.iter();
     let here = balancers.filter(|lb| lb.pools.iter().any(|p| p == topology.pool_name(node)));
-    here.flat_map(|balancer| balancer.roles.iter().map(move |role| (balancer, role)))
+    here.flat_map(|balancer| {
+        balancer
+            .listeners
+            .iter()
+            .map(move |listener| (balancer, listener))
+    })
 }
 
 /// The ports that the load balancers on this node forward.
 #[must_use]
 pub fn forwards(topology: &Topology, node: &Node) -> Vec<ForwardedPort> {
-    let forward = |(balancer, role): (&LoadBalancer, &LbRole)| {
-        let api = role.kind == LbKind::Api;
-        let wanted = if api {
+    let forward = |(balancer, listener): (&LoadBalancer, &LbRole)| {
+        let api = listener.kind == LbKind::Api;
+        let target_role = if api {
             Role::ControlPlane
         } else {
             Role::Worker
         };
         let targeted = |node: &&Node| {
             let pool = topology.pool_name(node);
-            role.target_pools.is_empty() || role.target_pools.iter().any(|p| p == pool)
+            listener.target_pools.is_empty() || listener.target_pools.iter().any(|p| p == pool)
         };
-        let targets = || topology.with_role(wanted).filter(targeted);
+        let targets = || topology.with_role(target_role).filter(targeted);
         let avoided = targets().filter(|it| topology.manifest.spec.avoids(&it.provider));
-        // A migration counts and ends connections in the one HAProxy backend that each cluster has.
-        let is_steered = !api && role.old_cluster.is_none();
+        // A migration counts and closes connections in a single HAProxy backend per cluster, so it allows no steering.
+        let is_steered = !api && listener.old_cluster.is_none();
         let spec = &topology.manifest.spec;
         let steering = Steering {
             local: local_backends(topology, balancer, node, targets()).filter(|_| is_steered),
@@ -90,24 +95,24 @@ pub fn forwards(topology: &Topology, node: &Node) -> Vec<ForwardedPort> {
             publishes_rank: publishes_rank(spec, balancer),
         };
         ForwardedPort {
-            role: format!("{}/{}", balancer.name, role.name),
+            listener: format!("{}/{}", balancer.name, listener.name),
             api,
-            port: role.port,
-            target_port: role
+            port: listener.port,
+            target_port: listener
                 .target_port
-                .unwrap_or(if api { API_PORT } else { role.port }),
+                .unwrap_or(if api { API_PORT } else { listener.port }),
             backends: backends(targets()),
             check: balancer.health_check,
-            proxy_protocol: role.proxy_protocol,
-            sticky: role.sticky_sessions,
-            protocol: role.protocol,
-            service: role.service,
+            proxy_protocol: listener.proxy_protocol,
+            sticky: listener.sticky_sessions,
+            protocol: listener.protocol,
+            service: listener.service,
             avoided: avoided.map(|node| node.mesh_address).collect(),
-            old_cluster: role.old_cluster.clone(),
+            old_cluster: listener.old_cluster.clone(),
             steering,
         }
     };
-    roles_on(topology, node).map(forward).collect()
+    listeners_on(topology, node).map(forward).collect()
 }
 
 /// Returns the targets that the load balancer on `node` prefers, if it has a choice.

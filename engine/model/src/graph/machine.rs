@@ -1,4 +1,4 @@
-//! The spec of a node's machine, from its pool.
+//! Builds the spec of a node's machine from its pool.
 
 use super::access::ssh_port;
 use super::has_longhorn;
@@ -45,7 +45,7 @@ mod tests {
     use serde_json::json;
     use std::sync::Arc;
 
-    /// The first machine of a pool. Each pool has further types and disks, and `w` has zones.
+    /// Returns the spec of a pool's first machine. Each pool has alternative types and disks, and `w` has zones.
     fn first_of(pool: &str) -> ResourceSpec {
         let at = |name: &str, provider: &str, region: &str, role: &str, types: [&str; 2]| {
             json!({"name": name, "provider": provider, "region": region, "roles": [role],
@@ -95,7 +95,7 @@ mod tests {
         assert_eq!(serde_json::from_value(printed).ok(), Some(spec));
     }
 
-    /// Machines of existing clusters have these fingerprints in their labels. Another one replaces them.
+    /// Machines of existing clusters have these fingerprints in their labels. A changed fingerprint replaces them.
     #[test]
     fn fingerprints_are_those_of_releases_without_creation_options() {
         let released = [

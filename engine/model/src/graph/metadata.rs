@@ -1,25 +1,28 @@
 //! Labels, annotations and taints of Kubernetes nodes.
 
-use crate::kubelet::place_label;
+use crate::kubelet::location_label;
 use crate::resource::NodeMetadata;
 use crate::topology::{Node, Topology};
 use quorate_manifest::manifest::{NodePool, Role, Taint, TaintEffect};
 
-/// The taint that kubeadm gives to control planes.
+/// The taint that kubeadm sets on control plane nodes.
 const CONTROL_PLANE_TAINT: &str = "node-role.kubernetes.io/control-plane";
 const NVIDIA_GPU: &str = "nvidia.com/gpu";
 
 pub(super) fn node_metadata(topology: &Topology, node: &Node) -> NodeMetadata {
-    let place = [
+    let topology_labels = [
         ("topology.kubernetes.io/region", &node.region),
         ("topology.kubernetes.io/zone", &node.zone),
     ];
-    let place = place.map(|(key, value)| (key.to_owned(), value.clone()));
-    pool_node_metadata(&topology.manifest.spec.node_pools[node.pool], place)
+    let topology_labels = topology_labels.map(|(key, value)| (key.to_owned(), value.clone()));
+    pool_node_metadata(
+        &topology.manifest.spec.node_pools[node.pool],
+        topology_labels,
+    )
 }
 
-/// The metadata of a pool's nodes, with additional labels of a single one. Control planes that are
-/// not workers get kubeadm's taint.
+/// Returns the metadata of a pool's node, with that node's own `labels` added. Control plane nodes that are not workers
+/// get kubeadm's taint.
 pub fn pool_node_metadata(
     pool: &NodePool,
     labels: impl IntoIterator<Item = (String, String)>,
@@ -28,18 +31,18 @@ pub fn pool_node_metadata(
     all.extend(
         labels
             .into_iter()
-            .map(|(key, place)| (key, place_label(&place))),
+            .map(|(key, value)| (key, location_label(&value))),
     );
     all.insert("quorate.dev/provider".to_owned(), pool.provider.clone());
     all.insert("quorate.dev/pool".to_owned(), pool.name.clone());
     if pool.extended_resources.get(NVIDIA_GPU) > Some(&0) {
-        // The chart of NVIDIA's device plugin starts it only on nodes with such a label.
+        // The chart of NVIDIA's device plugin schedules the plugin only on nodes with such a label.
         all.entry(format!("{NVIDIA_GPU}.present"))
             .or_insert_with(|| "true".to_owned());
     }
     let mut taints = pool.taints.clone();
-    let works = pool.roles.contains(&Role::Worker);
-    if !works && !taints.iter().any(|taint| taint.key == CONTROL_PLANE_TAINT) {
+    let is_worker = pool.roles.contains(&Role::Worker);
+    if !is_worker && !taints.iter().any(|taint| taint.key == CONTROL_PLANE_TAINT) {
         taints.push(Taint {
             key: CONTROL_PLANE_TAINT.to_owned(),
             value: String::new(),

@@ -1,10 +1,10 @@
-//! The names of the Kubernetes API, those in its certificates, and the ids of record sets.
+//! The host names of the Kubernetes API, the names in its certificates, and the ids of record sets.
 
 use crate::resource::ResourceId;
 use quorate_manifest::manifest::{Dns, Kubernetes, LbKind, Manifest};
 use std::collections::BTreeSet;
 
-/// The id of a record set: that of its provider and its whole name.
+/// Returns the id of a record set, which consists of its provider and its fully qualified name.
 #[must_use]
 pub fn record_id(cluster: &str, provider: &str, name: &str) -> ResourceId {
     ResourceId::new(format!("{cluster}/dns.{provider}/{name}"))
@@ -20,21 +20,21 @@ pub fn record_ids(manifest: &Manifest) -> impl Iterator<Item = ResourceId> {
     })
 }
 
-/// The API's internal name, which never changes. Only nodes can resolve it. Credentials that were
-/// made before the API had a DNS record expect it in the certificate.
+/// Returns the API's internal host name, which never changes. Only nodes can resolve it. Credentials that were issued
+/// before the API had a DNS record expect this name in the certificate.
 #[must_use]
 pub fn internal_api_name(cluster: &str) -> String {
     format!("api.{cluster}.internal")
 }
 
-/// The API's public name: the first DNS record that leads to a load balancer in front of it.
-/// Without one, the internal name.
+/// Returns the API's public host name: the first DNS record that points to a load balancer with an API listener. Falls
+/// back to the internal name.
 #[must_use]
 pub fn api_name(manifest: &Manifest) -> String {
     let spec = &manifest.spec;
     let fronts_api = |name: &str| {
         let mut balancers = spec.load_balancers.iter().filter(|lb| lb.name == name);
-        balancers.any(|lb| lb.roles.iter().any(|role| role.kind == LbKind::Api))
+        balancers.any(|lb| lb.listeners.iter().any(|role| role.kind == LbKind::Api))
     };
     let dns = spec.dns.iter().find(|dns| fronts_api(&dns.load_balancer));
     dns.map_or_else(
@@ -43,9 +43,8 @@ pub fn api_name(manifest: &Manifest) -> String {
     )
 }
 
-/// Names and addresses for the certificates of API servers, besides those that kubeadm adds itself:
-/// all names of the API, the loopback address, and the manifest's own. The internal name always
-/// stays, for older credentials.
+/// Returns the SANs of API server certificates, besides those that kubeadm adds itself: all host names of the API, the
+/// loopback address, and the SANs in the manifest. The internal name is always included, for older credentials.
 #[must_use]
 pub fn certificate_names(manifest: &Manifest, settings: &Kubernetes) -> Vec<String> {
     let internal = internal_api_name(&manifest.metadata.name);

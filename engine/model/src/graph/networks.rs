@@ -15,8 +15,8 @@ use std::net::Ipv4Addr;
 pub const MESH_OVERHEAD: u16 = 80;
 
 impl GraphBuilder<'_> {
-    /// Adds a network and a firewall for each provider and region with machines that need them. Existing
-    /// subnets are no resources, so no step can have them as its target.
+    /// Adds a network and a firewall for each provider and region with machines that need them. Existing subnets are
+    /// not resources, so no step can target them.
     pub(super) fn networks(&mut self) {
         let topology = self.topology;
         let mut providers = BTreeMap::<&str, MachinesByRegion<'_>>::new();
@@ -25,10 +25,11 @@ impl GraphBuilder<'_> {
             *regions.entry(&node.region).or_default() += 1;
         }
         for (provider, regions) in providers {
-            let mut own = regions.clone();
-            own.retain(|region, _| !uses_existing_subnets(&topology.manifest, provider, region));
-            let ranges = ranges(topology, provider, &own);
-            let ranges: BTreeMap<_, _> = own.into_keys().zip(ranges).collect();
+            let mut managed = regions.clone();
+            managed
+                .retain(|region, _| !uses_existing_subnets(&topology.manifest, provider, region));
+            let ranges = ranges(topology, provider, &managed);
+            let ranges: BTreeMap<_, _> = managed.into_keys().zip(ranges).collect();
             for region in regions.into_keys() {
                 let (network, firewall) = network_ids(topology, provider, region);
                 if let Some(&cidr) = ranges.get(region) {
@@ -84,9 +85,9 @@ pub fn provider_network(manifest: &Manifest, provider: &str) -> Ipv4Net {
 /// A number of machines for each region of a provider.
 pub type MachinesByRegion<'a> = BTreeMap<&'a str, u64>;
 
-/// The most machines that a manifest allows in each network that Quorate creates at a provider.
+/// Returns the maximum number of machines that a manifest allows in each network that Quorate creates at a provider.
 #[must_use]
-pub fn most_machines<'a>(manifest: &'a Manifest, provider: &'a str) -> MachinesByRegion<'a> {
+pub fn max_machines<'a>(manifest: &'a Manifest, provider: &'a str) -> MachinesByRegion<'a> {
     let mut regions = MachinesByRegion::new();
     let pools = manifest.spec.node_pools.iter();
     for pool in pools.filter(|pool| pool.provider == provider && pool.hosts.is_empty()) {
@@ -98,27 +99,27 @@ pub fn most_machines<'a>(manifest: &'a Manifest, provider: &'a str) -> MachinesB
     regions
 }
 
-/// The ranges of the networks in these regions, in order. Existing networks keep theirs as long as
-/// all machines have an address in it.
+/// Returns the range of each region's network, in the order of `regions`. An existing network keeps its range as long
+/// as the range has an address for every machine.
 fn ranges(topology: &Topology, provider: &str, regions: &MachinesByRegion<'_>) -> Vec<Ipv4Net> {
     let whole = provider_network(&topology.manifest, provider);
-    let most = most_machines(&topology.manifest, provider);
+    let limits = max_machines(&topology.manifest, provider);
     let demands = regions.iter().map(|(region, machines)| {
         let (network, _) = network_ids(topology, provider, region);
         let kept = topology.networks.get(&network).copied();
         RegionDemand {
-            machines: most.get(*region).copied().unwrap_or(0).max(*machines),
+            machines: limits.get(*region).copied().unwrap_or(0).max(*machines),
             kept: kept.filter(|net| whole.contains(net) && machines_in(*net) >= *machines),
         }
     });
     let demands: Vec<_> = demands.collect();
-    let all = topology.id(&format!("network.{provider}/"));
-    let existing = topology.networks.range(all.clone()..);
-    let existing = existing.take_while(|(id, _)| id.as_str().starts_with(all.as_str()));
+    let id_prefix = topology.id(&format!("network.{provider}/"));
+    let existing = topology.networks.range(id_prefix.clone()..);
+    let existing = existing.take_while(|(id, _)| id.as_str().starts_with(id_prefix.as_str()));
     let existing: Vec<_> = existing.map(|(_, range)| *range).collect();
     let mut ranges = region_ranges(whole, &demands, &existing);
     if ranges.contains(&None) {
-        // Networks that are about to be removed leave no room for new ones beside them.
+        // The new networks do not fit beside those that are about to be removed, so reuse their ranges.
         ranges = region_ranges(whole, &demands, &[]);
     }
     ranges
@@ -127,11 +128,11 @@ fn ranges(topology: &Topology, provider: &str, regions: &MachinesByRegion<'_>) -
         .collect()
 }
 
-/// The pods' addresses on a node, if the `bridge` CNI is used: the /24 with the number that the
-/// node's mesh address has in the mesh.
+/// Returns a node's pod subnet for the `bridge` CNI: the n-th /24 of `pods`, where n is the offset of the node's
+/// address in the mesh.
 #[must_use]
 pub fn pod_subnet(mesh: Ipv4Net, pods: Ipv4Net, node: Ipv4Addr) -> Ipv4Net {
-    // An address outside of the mesh belongs to a manifest that is refused.
+    // An address outside the mesh occurs only with a manifest that is refused anyway.
     let number = u32::from(node).wrapping_sub(u32::from(mesh.network()));
     let first = u32::from(pods.network()).saturating_add(number << 8);
     Ipv4Net::new_assert(Ipv4Addr::from(first), 24)

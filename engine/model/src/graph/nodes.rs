@@ -14,7 +14,7 @@ use crate::topology::{Node, Topology};
 use quorate_manifest::manifest::{CniName, Kubernetes, Mtu, Role};
 use std::net::Ipv4Addr;
 
-/// What is the same on every node: it is computed once, because a cluster has thousands.
+/// Values that are the same on every node. They are computed once, because a cluster can have thousands of nodes.
 struct SharedSettings {
     timing: EtcdTiming,
     mesh_mtu: u16,
@@ -58,7 +58,7 @@ impl GraphBuilder<'_> {
             } else {
                 String::new()
             },
-            plane: !kubernetes.is_empty() && node.has_role(Role::ControlPlane),
+            is_control_plane: !kubernetes.is_empty() && node.has_role(Role::ControlPlane),
             pods: self.pods(node, shared),
             iscsi: node.has_role(Role::Worker) && has_longhorn(self.topology),
             egress: self.topology.manifest.spec.egress.clone(),
@@ -92,7 +92,7 @@ impl GraphBuilder<'_> {
         }
     }
 
-    /// Adds what makes a machine a Kubernetes node.
+    /// Adds the resources that make a machine a Kubernetes node.
     fn kubernetes(
         &mut self,
         node: &Node,
@@ -108,7 +108,7 @@ impl GraphBuilder<'_> {
             servers: shared.api_servers.clone(),
         };
         self.add(&proxy, provider, spec, &[links]);
-        let place = node_metadata(self.topology, node);
+        let metadata = node_metadata(self.topology, node);
         let control_plane = node.id.child("control-plane");
         if node.has_role(Role::ControlPlane) {
             let member = node.id.child("etcd");
@@ -118,13 +118,13 @@ impl GraphBuilder<'_> {
                 version: version.clone(),
                 address: node.mesh_address,
                 names: shared.certificate_names.clone(),
-                place: place.clone(),
+                metadata: metadata.clone(),
                 settings: shared.control_plane.clone(),
             };
             self.add(&control_plane, provider, spec, &[&member]);
         }
         if node.has_role(Role::Worker) {
-            // A control plane has its own settings, for its kubelet, too.
+            // On a control plane node, the control plane resource carries the kubelet's settings too.
             let (need, settings) = if node.has_role(Role::ControlPlane) {
                 (&control_plane, NodeSettings::default())
             } else {
@@ -133,15 +133,15 @@ impl GraphBuilder<'_> {
             let spec = ResourceSpec::Worker {
                 version,
                 address: node.mesh_address,
-                place,
+                metadata,
                 settings,
             };
             self.add(&node.id.child("worker"), provider, spec, &[links, need]);
         }
     }
 
-    /// The pods' network on a node, if the `bridge` CNI is used. The number of its /24 is that of
-    /// the node's mesh address, so it never changes either.
+    /// Returns a node's pod network if the `bridge` CNI is used. Its /24 is derived from the node's mesh address, so it
+    /// never changes either.
     fn pods(&self, node: &Node, shared: &SharedSettings) -> Option<PodBridge> {
         let settings = self.topology.manifest.spec.kubernetes.as_ref()?;
         let kubernetes_node = node.has_role(Role::ControlPlane) || node.has_role(Role::Worker);
@@ -167,7 +167,7 @@ impl GraphBuilder<'_> {
                 replicas: storage.replicas,
                 spread: storage.spread,
                 manifest: storage.manifest.clone(),
-                near: storage::local_volumes(&self.topology.manifest),
+                local_volumes: storage::local_volumes(&self.topology.manifest),
                 keeps_pods: has_longhorn(self.topology)
                     && !self.topology.manifest.spec.moves_volumes_by_force(),
             };

@@ -1,25 +1,25 @@
 //! Divides a provider's range among its regions, each of which has one network.
 //!
-//! Arithmetic only: does not know manifests, nor who asks for a network.
+//! Arithmetic only: knows neither manifests nor who requests a network.
 
 use ipnet::Ipv4Net;
 use std::iter;
 use std::net::Ipv4Addr;
 
-/// The prefix of a network with few machines.
-const SMALL: u8 = 24;
-/// A larger network has room for four times the machines that the manifest allows, if there is
-/// room: its range can never change.
+/// The prefix length of a network with few machines.
+const SMALL_PREFIX: u8 = 24;
+/// A larger network is sized for four times the machines that the manifest allows, if enough addresses are free,
+/// because its range can never change.
 const SPARE_BITS: u8 = 2;
-/// Addresses that providers keep for themselves: AWS and Azure five, the others fewer.
+/// The addresses that providers reserve in each network: five at AWS and Azure, fewer elsewhere.
 const RESERVED: u64 = 5;
 
-/// What a region needs.
+/// The addresses that a region needs.
 #[derive(Debug, Clone, Copy)]
 pub struct RegionDemand {
-    /// The most machines it may have.
+    /// The maximum number of machines in the region.
     pub machines: u64,
-    /// The range of its network, if that exists and is kept.
+    /// The range of its existing network, if that network is kept.
     pub kept: Option<Ipv4Net>,
 }
 
@@ -29,11 +29,11 @@ pub fn machines_in(network: Ipv4Net) -> u64 {
     (1u64 << (32 - network.prefix_len())).saturating_sub(RESERVED)
 }
 
-/// The range of each region's network; none where there is no room left. No two overlap, and none
-/// overlaps with those that are `taken`.
+/// Returns the range of each region's network, or `None` if no free range is large enough. The ranges overlap neither
+/// each other nor those that are `taken`.
 ///
-/// The region at position `n` has the `n`th /24 of the whole range. One that may have more machines
-/// has a larger network, from the other end of the range.
+/// The region at position `n` gets the `n`th /24 of the whole range. A region that may have more machines than fit into
+/// a /24 gets a larger network from the other end of the range.
 #[must_use]
 pub fn region_ranges(
     whole: Ipv4Net,
@@ -51,14 +51,14 @@ pub fn region_ranges(
         .map(|region| prefix_for(region.machines))
         .collect();
     for (at, range) in ranges.iter_mut().enumerate() {
-        if range.is_none() && exact[at] == SMALL {
-            let numbers = iter::once(at as u64).chain(0..blocks(whole, SMALL));
-            *range = free_block(whole, SMALL, numbers, &taken);
+        if range.is_none() && exact[at] == SMALL_PREFIX {
+            let numbers = iter::once(at as u64).chain(0..blocks(whole, SMALL_PREFIX));
+            *range = free_block(whole, SMALL_PREFIX, numbers, &taken);
             taken.extend(*range);
         }
     }
     for (at, range) in ranges.iter_mut().enumerate() {
-        if range.is_none() && exact[at] < SMALL {
+        if range.is_none() && exact[at] < SMALL_PREFIX {
             let mut prefixes = exact[at].saturating_sub(SPARE_BITS)..=exact[at];
             *range = prefixes.find_map(|prefix| {
                 let numbers = (0..blocks(whole, prefix)).rev();
@@ -70,21 +70,20 @@ pub fn region_ranges(
     ranges
 }
 
-/// The longest prefix of a network with addresses for so many machines, but no longer than a small
-/// network's.
+/// Returns the longest prefix length, at most [`SMALL_PREFIX`], of a network with enough addresses for `machines`.
 fn prefix_for(machines: u64) -> u8 {
     let fits =
         |prefix: &u8| machines_in(Ipv4Net::new_assert(Ipv4Addr::UNSPECIFIED, *prefix)) >= machines;
-    (0..=SMALL).rev().find(fits).unwrap_or(0)
+    (0..=SMALL_PREFIX).rev().find(fits).unwrap_or(0)
 }
 
-/// How many networks with this prefix a range has.
+/// Returns how many networks with this prefix length fit into `whole`.
 fn blocks(whole: Ipv4Net, prefix: u8) -> u64 {
     let bits = prefix.checked_sub(whole.prefix_len());
     bits.map_or(0, |bits| 1u64 << bits)
 }
 
-/// The first of these networks that exists in the range and overlaps with none that is taken.
+/// Returns the first of the numbered networks that lies within `whole` and overlaps none that is `taken`.
 fn free_block(
     whole: Ipv4Net,
     prefix: u8,
@@ -125,7 +124,7 @@ mod tests {
     fn region_with_many_machines_has_a_larger_network() {
         let regions = [251, 252, 10_000].map(new);
         let ranges = region_ranges(net("10.0.0.0/15"), &regions, &[]);
-        // No /16 is free any more for the last one, but half of one is.
+        // No /16 is left for the last region, but a /17 is.
         let expected = ["10.0.0.0/24", "10.1.248.0/21", "10.1.0.0/17"];
         assert_eq!(ranges, expected.map(|text| Some(net(text))));
         assert_eq!(

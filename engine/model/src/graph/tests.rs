@@ -32,7 +32,7 @@ fn control_plane_needs_its_machine() {
         ]
     );
     let needs = |id: &str| {
-        let needs = desired.needs(&ResourceId::new(id));
+        let needs = desired.dependencies(&ResourceId::new(id));
         needs
             .into_iter()
             .map(ResourceId::as_str)
@@ -51,7 +51,13 @@ fn host_spec_changes_when_a_machine_becomes_a_control_plane() {
         let desired = desired(&[("n", "a", 1, roles)]);
         let host = ResourceId::new("shop/n/1/host");
         let host = desired.resources().find(|resource| resource.id == host);
-        matches!(host.unwrap().spec, ResourceSpec::Host { plane: true, .. })
+        matches!(
+            host.unwrap().spec,
+            ResourceSpec::Host {
+                is_control_plane: true,
+                ..
+            }
+        )
     };
     assert!(planes(&["control-plane"]));
     assert!(planes(&["control-plane", "worker"]));

@@ -1,4 +1,4 @@
-//! WireGuard's public keys, and their form as text.
+//! WireGuard public keys and their text encoding.
 
 use crate::random::mix;
 use crate::resource::ResourceId;
@@ -13,7 +13,7 @@ pub struct MeshKey(pub [u8; 32]);
 const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 impl MeshKey {
-    /// A key without a private half, for simulated machines.
+    /// Returns a public key that has no private key, for simulated machines.
     #[must_use]
     pub fn simulated(machine: &ResourceId, seed: u64) -> Self {
         let mut bytes = [0; 32];
@@ -32,9 +32,9 @@ impl fmt::Display for MeshKey {
         for chunk in self.0.chunks(3) {
             let byte = |at: usize| u32::from(chunk.get(at).copied().unwrap_or(0));
             let bits = byte(0) << 16 | byte(1) << 8 | byte(2);
-            for place in 0..4 {
-                let digit = (bits >> (18 - 6 * place)) & 63;
-                let padding = place > chunk.len();
+            for position in 0..4 {
+                let digit = (bits >> (18 - 6 * position)) & 63;
+                let padding = position > chunk.len();
                 text.push(if padding {
                     '='
                 } else {
@@ -52,7 +52,7 @@ impl fmt::Debug for MeshKey {
     }
 }
 
-/// Not a WireGuard key.
+/// The error for text that is not a WireGuard key.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("`{0}` is not a WireGuard key: 44 characters of base64 are expected")]
 pub struct InvalidMeshKey(String);
@@ -66,15 +66,15 @@ impl FromStr for MeshKey {
         if digits.len() != 43 {
             return Err(wrong());
         }
-        let (mut bytes, mut bits, mut held) = (Vec::with_capacity(32), 0u32, 0u32);
+        let (mut bytes, mut bits, mut bit_count) = (Vec::with_capacity(32), 0u32, 0u32);
         for digit in digits {
             let value = ALPHABET.iter().position(|c| c == digit).ok_or_else(wrong)?;
             bits = bits << 6 | value as u32;
-            held += 6;
-            if held >= 8 {
-                held -= 8;
-                bytes.push((bits >> held) as u8);
-                bits &= (1 << held) - 1;
+            bit_count += 6;
+            if bit_count >= 8 {
+                bit_count -= 8;
+                bytes.push((bits >> bit_count) as u8);
+                bits &= (1 << bit_count) - 1;
             }
         }
         // The last digit carries two bits that belong to no byte.

@@ -1,8 +1,7 @@
 //! The table of all known peers, and its fingerprint.
 //!
-//! Each machine gets the whole table, and each machine that joins or leaves changes it. So clones
-//! share the peers until one of them changes, and the part of a peer in the fingerprint is computed
-//! once for each peer, not once for each machine that gets the table.
+//! Each machine gets the whole table, and each machine that is added or removed changes it. Clones are therefore
+//! copy-on-write, and each peer's fingerprint is computed once, not once for each machine that gets the table.
 
 use super::MeshPeer;
 use crate::random::mix;
@@ -18,21 +17,20 @@ pub struct PeerTable(Arc<TableData>);
 
 #[derive(Debug, Clone, Default)]
 struct TableData {
-    /// In order of machine.
+    /// Sorted by machine.
     peers: Vec<MeshPeer>,
     /// The fingerprint of each peer, in the same order.
     fingerprints: Vec<u64>,
-    /// The fingerprint of the table, once it was asked for.
-    whole: OnceLock<u64>,
+    /// The fingerprint of the whole table, cached on first use.
+    fingerprint: OnceLock<u64>,
 }
 
 impl PeerTable {
-    /// A hash that is equal for equal tables. Machines store it, so it never changes for the same
-    /// peers.
+    /// Returns a hash that is equal for equal tables. Machines store it, so it must stay the same across releases.
     #[must_use]
     pub fn fingerprint(&self) -> u64 {
         let data = &*self.0;
-        *data.whole.get_or_init(|| {
+        *data.fingerprint.get_or_init(|| {
             let peers = data.fingerprints.iter();
             peers.fold(mix(data.peers.len() as u64), |hash, peer| mix(hash ^ peer))
         })
@@ -76,7 +74,7 @@ impl PeerTable {
     pub fn insert(&mut self, peer: MeshPeer) {
         let fingerprint = peer.fingerprint();
         let position = self.position(&peer.machine);
-        let data = self.changed();
+        let data = self.data_mut();
         match position {
             Ok(at) => {
                 data.peers[at] = peer;
@@ -92,7 +90,7 @@ impl PeerTable {
     /// Removes the peer on a machine, if there is one.
     pub fn remove(&mut self, machine: &ResourceId) -> Option<MeshPeer> {
         let at = self.position(machine).ok()?;
-        let data = self.changed();
+        let data = self.data_mut();
         data.fingerprints.remove(at);
         Some(data.peers.remove(at))
     }
@@ -102,15 +100,15 @@ impl PeerTable {
         peers.binary_search_by(|peer| peer.machine.cmp(machine))
     }
 
-    /// The data of this table alone, for a change.
-    fn changed(&mut self) -> &mut TableData {
+    /// Returns the data for modification: unshares it from clones, and clears the cached fingerprint.
+    fn data_mut(&mut self) -> &mut TableData {
         let data = Arc::make_mut(&mut self.0);
-        data.whole = OnceLock::new();
+        data.fingerprint = OnceLock::new();
         data
     }
 }
 
-/// Tables that share their peers are equal at once, and most others differ in their fingerprints.
+/// Tables that share their data are equal without a comparison, and most unequal ones differ in their fingerprints.
 impl PartialEq for PeerTable {
     fn eq(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.0, &other.0)
@@ -143,7 +141,7 @@ impl<const N: usize> From<[MeshPeer; N]> for PeerTable {
     }
 }
 
-/// As a map, by machine.
+/// Serializes the table as a map, keyed by machine.
 impl Serialize for PeerTable {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_map(self.values().map(|peer| (&peer.machine, peer)))
@@ -157,7 +155,7 @@ impl<'de> Deserialize<'de> for PeerTable {
     }
 }
 
-/// As a list, for calls.
+/// Serializes the table as a list, for calls.
 pub(crate) mod as_list {
     use super::{MeshPeer, PeerTable};
     use serde::{Deserialize, Deserializer, Serializer};

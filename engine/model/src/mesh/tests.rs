@@ -1,4 +1,4 @@
-//! Keys as text, and which peers have a tunnel, at which address.
+//! The text encoding of keys, which peers have a tunnel, and at which address.
 
 use super::*;
 
@@ -16,7 +16,7 @@ fn peer(n: u8, underlay: &str, dial_out: bool) -> MeshPeer {
     }
 }
 
-fn shown(me: u8, table: &PeerTable) -> Vec<String> {
+fn render_tunnels(me: u8, table: &PeerTable) -> Vec<String> {
     let me = ResourceId::new(format!("shop/w/{me}"));
     let show = |tunnel: MeshTunnel| {
         let endpoint = tunnel.endpoint.map_or("-".to_owned(), |at| at.to_string());
@@ -52,7 +52,7 @@ fn tunnels_use_private_addresses_within_an_underlay() {
         peer(3, "b", false),
     ]);
     assert_eq!(
-        shown(1, &table),
+        render_tunnels(1, &table),
         [
             "shop/w/2 10.0.0.2:51820 10.88.0.2",
             "shop/w/3 192.0.2.3:51820 10.88.0.3"
@@ -63,9 +63,9 @@ fn tunnels_use_private_addresses_within_an_underlay() {
 #[test]
 fn peer_behind_nat_dials_with_keepalive() {
     let table = PeerTable::from([peer(1, "a", false), peer(2, "b", true)]);
-    assert_eq!(shown(1, &table), ["shop/w/2 - 10.88.0.2"]);
+    assert_eq!(render_tunnels(1, &table), ["shop/w/2 - 10.88.0.2"]);
     assert_eq!(
-        shown(2, &table),
+        render_tunnels(2, &table),
         ["shop/w/1 192.0.2.1:51820 10.88.0.1 keepalive"]
     );
 }
@@ -74,11 +74,11 @@ fn peer_behind_nat_dials_with_keepalive() {
 fn private_addresses_behind_nat_are_for_peers_behind_it() {
     let table = PeerTable::from([peer(1, "a", false), peer(2, "a", true), peer(3, "a", true)]);
     assert_eq!(
-        shown(1, &table),
+        render_tunnels(1, &table),
         ["shop/w/2 - 10.88.0.2", "shop/w/3 - 10.88.0.3"]
     );
     assert_eq!(
-        shown(2, &table),
+        render_tunnels(2, &table),
         [
             "shop/w/1 10.0.0.1:51820 10.88.0.1 keepalive",
             "shop/w/3 10.0.0.3:51820 10.88.0.3"
@@ -87,7 +87,7 @@ fn private_addresses_behind_nat_are_for_peers_behind_it() {
 }
 
 #[test]
-fn two_peers_behind_nat_share_a_hub() {
+fn two_peers_behind_nat_share_a_relay_node() {
     let table = PeerTable::from([
         peer(1, "a", true),
         peer(2, "b", true),
@@ -96,7 +96,7 @@ fn two_peers_behind_nat_share_a_hub() {
     ]);
     let through = |me: u8, other: &str| {
         let carries = |line: &String| line.contains(&format!(",{other}"));
-        let line = shown(me, &table).into_iter().find(carries);
+        let line = render_tunnels(me, &table).into_iter().find(carries);
         line.expect("a hub carries it")
             .split(' ')
             .next()
@@ -118,8 +118,14 @@ fn private_machines_are_reached_directly_from_their_whole_network() {
     let network = "aws/fra";
     let peers = [(1, false), (2, true), (3, true)].map(|(n, it)| peer(n, network, it));
     let table = PeerTable::from(peers);
-    assert_eq!(shown(1, &table)[0], "shop/w/2 10.0.0.2:51820 10.88.0.2");
-    assert_eq!(shown(2, &table)[1], "shop/w/3 10.0.0.3:51820 10.88.0.3");
+    assert_eq!(
+        render_tunnels(1, &table)[0],
+        "shop/w/2 10.0.0.2:51820 10.88.0.2"
+    );
+    assert_eq!(
+        render_tunnels(2, &table)[1],
+        "shop/w/3 10.0.0.3:51820 10.88.0.3"
+    );
 }
 
 #[test]
@@ -164,13 +170,13 @@ fn existing_hosts_keep_the_released_choice_of_relay_nodes() {
 }
 
 #[test]
-fn two_peers_behind_nat_have_no_route_without_a_hub() {
+fn two_peers_behind_nat_have_no_route_without_a_relay_node() {
     let table = PeerTable::from([peer(1, "a", true), peer(2, "b", true)]);
-    assert!(shown(1, &table).is_empty());
+    assert!(render_tunnels(1, &table).is_empty());
 }
 
 #[test]
-fn peer_table_fingerprint_changes_with_its_facts() {
+fn peer_table_fingerprint_changes_with_its_peers() {
     let before = PeerTable::from([peer(1, "a", false), peer(2, "b", false)]);
     let mut after = before.clone();
     assert_eq!(before.fingerprint(), after.fingerprint());
@@ -185,7 +191,7 @@ fn peer_table_fingerprint_changes_with_its_facts() {
 
 #[test]
 fn peer_table_fingerprint_is_the_released_one() {
-    // Machines store it. Computed by an independent program from the hash of each peer's JSON.
+    // Machines store this fingerprint. An independent program computed it from the hash of each peer's JSON.
     let table = PeerTable::from([peer(1, "a", false), peer(2, "b", false)]);
     assert_eq!(table.fingerprint(), 0xd68a_04fa_ca98_995c);
 }

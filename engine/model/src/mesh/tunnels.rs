@@ -1,4 +1,4 @@
-//! The tunnels of a machine, as they follow from the table of peers.
+//! Derives the tunnels of a machine from the table of peers.
 
 use super::{MeshKey, MeshPeer, PeerTable};
 use crate::random::mix;
@@ -14,17 +14,16 @@ pub struct MeshTunnel {
     pub machine: ResourceId,
     /// The public key of the other end.
     pub key: MeshKey,
-    /// Where to connect; none if the other end connects.
+    /// The endpoint to connect to; `None` if the other end connects.
     pub endpoint: Option<SocketAddrV4>,
-    /// Send keepalives, because this end is behind a NAT that forgets connections.
+    /// Whether to send keepalives, because this end is behind a NAT that expires idle connections.
     pub keepalive: bool,
-    /// Addresses reached through this tunnel: of the other end, and of peers that only it can
-    /// reach.
+    /// The addresses that are routed through this tunnel: those of the other end, and of the peers for which it relays.
     pub allowed: Vec<Ipv4Net>,
 }
 
-/// The tunnels of `me`: one to every peer that it can connect to, or that can connect to it. Two
-/// peers behind different NATs reach each other through a hub.
+/// Returns the tunnels of `me`: one to every peer that it can connect to, or that can connect to it. Two peers behind
+/// different NATs reach each other through a relay node.
 ///
 /// # Panics
 /// If `me` is not in the table.
@@ -47,12 +46,12 @@ pub fn tunnels(me: &ResourceId, table: &PeerTable) -> Vec<MeshTunnel> {
         };
         tunnels.insert(&peer.machine, tunnel);
     }
-    // Peers of one underlay behind its NAT have the same hubs to choose from.
+    // Peers behind the NAT of the same underlay have the same relay candidates, so cache those.
     let mut relay_nodes: BTreeMap<(&str, bool), Vec<&MeshPeer>> = BTreeMap::new();
     for peer in unreachable {
-        let able = relay_nodes.entry((peer.underlay.as_str(), peer.dial_out));
-        let able = able.or_insert_with(|| able_relay_nodes(own, peer, table));
-        let Some(relay_node) = relay_node_between(own, peer, able) else {
+        let candidates = relay_nodes.entry((peer.underlay.as_str(), peer.dial_out));
+        let candidates = candidates.or_insert_with(|| relay_candidates(own, peer, table));
+        let Some(relay_node) = relay_node_between(own, peer, candidates) else {
             continue;
         };
         let tunnel = tunnels
@@ -63,11 +62,11 @@ pub fn tunnels(me: &ResourceId, table: &PeerTable) -> Vec<MeshTunnel> {
     tunnels.into_values().collect()
 }
 
-/// Returns the peers that can relay between two others, in order of machine. For a private machine, these are
-/// the ones closest to either end, so that the loss of a third region or provider does not separate the two.
-fn able_relay_nodes<'a>(a: &MeshPeer, b: &MeshPeer, table: &'a PeerTable) -> Vec<&'a MeshPeer> {
-    let is_able = |peer: &&MeshPeer| peer.endpoint(a).is_some() && peer.endpoint(b).is_some();
-    let mut able: Vec<_> = table.values().filter(is_able).collect();
+/// Returns the peers that can relay between two others, sorted by machine. For a private machine, only the peers
+/// closest to either end qualify, so that the loss of a third region or provider does not separate the two.
+fn relay_candidates<'a>(a: &MeshPeer, b: &MeshPeer, table: &'a PeerTable) -> Vec<&'a MeshPeer> {
+    let can_relay = |peer: &&MeshPeer| peer.endpoint(a).is_some() && peer.endpoint(b).is_some();
+    let mut candidates: Vec<_> = table.values().filter(can_relay).collect();
     if a.uses_subnet_nat() || b.uses_subnet_nat() {
         let closeness = |peer: &MeshPeer| {
             let to = |end: &MeshPeer| {
@@ -76,27 +75,27 @@ fn able_relay_nodes<'a>(a: &MeshPeer, b: &MeshPeer, table: &'a PeerTable) -> Vec
             };
             to(a).max(to(b))
         };
-        let closest = able.iter().copied().map(closeness).max();
-        able.retain(|peer| Some(closeness(peer)) == closest);
+        let closest = candidates.iter().copied().map(closeness).max();
+        candidates.retain(|peer| Some(closeness(peer)) == closest);
     }
-    able
+    candidates
 }
 
-/// Chooses the relay node of two peers. Both ends compute the same one, and different pairs get different ones,
-/// so that no machine carries all traffic.
+/// Chooses the relay node for two peers. Both ends compute the same result, and different pairs are spread over the
+/// candidates, so that no machine carries all traffic.
 fn relay_node_between<'a>(
     a: &MeshPeer,
     b: &MeshPeer,
-    able: &[&'a MeshPeer],
+    candidates: &[&'a MeshPeer],
 ) -> Option<&'a MeshPeer> {
     let pair = mix(a.machine.stable_hash() ^ b.machine.stable_hash());
     if a.uses_subnet_nat() || b.uses_subnet_nat() {
-        // When a relay node joins or leaves, the pairs that use other relay nodes keep them.
+        // Rendezvous hashing: when a relay node is added or removed, pairs that use other relay nodes keep them.
         let rank = |peer: &&MeshPeer| mix(pair ^ peer.machine.stable_hash());
-        return able.iter().copied().max_by_key(rank);
+        return candidates.iter().copied().max_by_key(rank);
     }
-    // The fingerprint of links does not include this choice. If it changed for existing hosts, a repair of
-    // one end's links would separate the two for good.
-    let count = able.len() as u64;
-    able.get((pair % count.max(1)) as usize).copied()
+    // The fingerprint of links does not include this choice. If the choice changed for existing hosts, repairing the
+    // links at only one end would separate the two peers permanently.
+    let count = candidates.len() as u64;
+    candidates.get((pair % count.max(1)) as usize).copied()
 }

@@ -1,5 +1,5 @@
-//! The observation of a healthy cluster that is exactly as desired, as an engine would make it. With
-//! it a change can be planned before anything exists.
+//! Synthesizes the observation that an engine would make of a healthy cluster that is exactly as desired. This allows a
+//! change to be planned before anything exists.
 
 use super::assumed_data::assumed_data;
 use super::{History, Observation};
@@ -26,7 +26,7 @@ impl Observation {
     pub fn as_desired(desired: &Desired) -> Self {
         let topology = &desired.topology;
         let providers = topology.manifest.spec.providers.iter();
-        // Static hosts are in no list.
+        // Existing hosts appear in no provider's list.
         let listing = providers.filter(|provider| provider.kind != ProviderKind::Static);
         let cluster = cluster(topology);
         let first = cluster.as_ref().and_then(|view| view.members.first());
@@ -55,14 +55,19 @@ impl Observation {
             .filter_map(|node| Some((&node.id, addresses(node).public?)))
             .collect();
         for resource in desired.resources() {
-            observed.show(resource, table, &public);
+            observed.add_resource(resource, table, &public);
         }
         observed
     }
 
-    /// Adds a resource where it would be observed: at its provider, on its machine, or in the
-    /// cluster. `table` is the fingerprint of the mesh's peers.
-    fn show(&mut self, resource: &Resource, table: u64, public: &BTreeMap<&ResourceId, Ipv4Addr>) {
+    /// Adds a resource where it would be observed: at its provider, on its machine, or in the cluster. `table` is the
+    /// fingerprint of the peer table.
+    fn add_resource(
+        &mut self,
+        resource: &Resource,
+        table: u64,
+        public: &BTreeMap<&ResourceId, Ipv4Addr>,
+    ) {
         let (id, kind) = (&resource.id, resource.spec.kind());
         let referred = resource.spec.refers_to().iter();
         let addresses: Vec<_> = referred
@@ -74,7 +79,7 @@ impl Observation {
         };
         if kind.at_provider() {
             let Some(Ok(list)) = self.providers.get_mut(&resource.provider) else {
-                return; // a static host
+                return; // an existing host
             };
             list.push(ProviderResource {
                 id: id.clone(),
@@ -86,7 +91,7 @@ impl Observation {
                 private: self.history.peers.get(id).and_then(|peer| peer.private),
                 powered_off: false,
                 host_key: None,
-                fields: resource.spec.shown_fields(),
+                fields: resource.spec.reported_fields(),
             });
             self.history.created.insert(id.clone());
         } else if kind == Kind::Addon {
@@ -161,7 +166,7 @@ fn peers(desired: &Desired) -> PeerTable {
     desired.topology.nodes.iter().map(peer).collect()
 }
 
-/// What a machine says about itself, without what is installed.
+/// Returns a machine's report, with nothing installed yet.
 fn report(topology: &Topology, node: &Node) -> MachineReport {
     let pool = &topology.manifest.spec.node_pools[node.pool];
     MachineReport {
@@ -177,7 +182,7 @@ fn mesh_key(node: &Node) -> MeshKey {
     MeshKey::simulated(&node.id, 1)
 }
 
-/// The addresses of a static host, or an invented one of a machine that a provider creates.
+/// Returns the addresses of an existing host, or a made-up address for a machine that a provider creates.
 fn addresses(node: &Node) -> MachineAddresses {
     if let Some(existing) = &node.existing {
         let address = existing.parse().ok();

@@ -1,6 +1,7 @@
-//! The data of a cluster that exists only in its manifest: a volume for each pod of a workload with data.
+//! The assumed data of a cluster that exists only as a manifest: one volume for each pod of a workload with data.
 //!
-//! Where copies are is an assumption: evenly over the workers, and apart as the storage would keep them.
+//! Replicas are assumed to be spread evenly over the workers, in separate failure domains as the storage system
+//! requires.
 
 use crate::call::{
     DataView, DatabaseView, ReplicaState, ReplicaView, StorageNodeView, VolumeGroupView,
@@ -11,10 +12,10 @@ use quorate_manifest::manifest::{CEPH_MONITORS, Domain, NodePool, Role, Storage,
 use quorate_manifest::quorum::quorum;
 use std::collections::BTreeSet;
 
-/// So many pods of a workload get a volume. A manifest may ask for millions.
-const MOST_PODS: u32 = 1_000;
+/// The maximum number of a workload's pods that get a volume, because a manifest may request millions.
+const MAX_PODS: u32 = 1_000;
 
-/// The volumes of the manifest's workloads, each with all its copies.
+/// Returns the volumes of the manifest's workloads, each with all its replicas.
 pub(super) fn assumed_data(topology: &Topology) -> DataView {
     let spec = &topology.manifest.spec;
     let workers_that = |fit: &dyn Fn(&NodePool) -> bool| -> Vec<&Node> {
@@ -28,24 +29,24 @@ pub(super) fn assumed_data(topology: &Topology) -> DataView {
     let (mut volumes, mut databases, mut volume_groups) = (Vec::new(), Vec::new(), Vec::new());
     for workload in &spec.workloads {
         let storage = spec.storage_of(workload);
-        let (system, wanted, needed) = volume_replicas_of(storage);
+        let (system, desired, needed) = volume_replicas_of(storage);
         let spread = storage.map_or(Domain::Node, |storage| storage.spread);
         let workers = storage.map_or(&untainted, |_| &workers);
         let Some(data) = workload.data.filter(|_| !workers.is_empty()) else {
             continue;
         };
         let first = volumes.len();
-        for pod in 0..workload.replicas.min(MOST_PODS) {
+        for pod in 0..workload.replicas.min(MAX_PODS) {
             let name = format!("{}-{pod}", workload.name);
             volumes.push(VolumeView {
                 system,
                 claims: vec![format!("default/data-{name}")],
                 name,
                 bytes: data.size.0,
-                wanted,
+                desired,
                 needed,
                 unused: false,
-                copies: place(workers, volumes.len(), wanted, spread),
+                replicas: place_replicas(workers, volumes.len(), desired, spread),
             });
         }
         if storage.is_none() && data.replication.is_some() && workload.replicas > 1 {
@@ -78,26 +79,26 @@ pub(super) fn assumed_data(topology: &Topology) -> DataView {
 }
 
 fn monitors(workers: &[&Node], spread: Domain) -> VolumeView {
-    let mut copies = place(workers, 0, CEPH_MONITORS, spread);
-    if copies.len() < CEPH_MONITORS as usize {
-        copies = place(workers, 0, CEPH_MONITORS, Domain::Node);
+    let mut replicas = place_replicas(workers, 0, CEPH_MONITORS, spread);
+    if replicas.len() < CEPH_MONITORS as usize {
+        replicas = place_replicas(workers, 0, CEPH_MONITORS, Domain::Node);
     }
     VolumeView {
         system: VolumeSystem::CephMonitors,
         name: "monitors".to_owned(),
         claims: Vec::new(),
         bytes: 0,
-        wanted: CEPH_MONITORS,
+        desired: CEPH_MONITORS,
         needed: quorum(CEPH_MONITORS),
         unused: false,
-        copies,
+        replicas,
     }
 }
 
 /// The local volumes of one workload, each of which can move to any worker.
 fn groups(volumes: &[VolumeView], workers: &[&Node]) -> Vec<VolumeGroupView> {
     let group = |volume: &VolumeView| VolumeGroupView {
-        machine: volume.copies[0].machine.clone(),
+        machine: volume.replicas[0].machine.clone(),
         volumes: vec![volume.name.clone()],
         claims: volume.claims.iter().cloned().collect(),
         capacity: volume.bytes,
@@ -116,7 +117,7 @@ fn groups(volumes: &[VolumeView], workers: &[&Node]) -> Vec<VolumeGroupView> {
 fn database(workload: &str, volumes: &[VolumeView]) -> DatabaseView {
     let replica = |(at, volume): (usize, &VolumeView)| ReplicaView {
         name: volume.name.clone(),
-        machine: volume.copies[0].machine.clone(),
+        machine: volume.replicas[0].machine.clone(),
         volumes: vec![volume.name.clone()],
         state: match at {
             0 => ReplicaState::Primary,
@@ -127,7 +128,7 @@ fn database(workload: &str, volumes: &[VolumeView]) -> DatabaseView {
     };
     DatabaseView {
         name: format!("default/{workload}"),
-        wanted: volumes.len() as u32,
+        desired: volumes.len() as u32,
         needed: 1,
         unsettled: None,
         primary: None,
@@ -137,7 +138,7 @@ fn database(workload: &str, volumes: &[VolumeView]) -> DatabaseView {
     }
 }
 
-/// What keeps a volume, how many copies it has, and how many it needs to stay writable.
+/// Returns a volume's storage system, its number of replicas, and how many it needs to stay writable.
 fn volume_replicas_of(storage: Option<&Storage>) -> (VolumeSystem, u32, u32) {
     let Some(storage) = storage else {
         return (VolumeSystem::Local, 1, 0);
@@ -149,17 +150,22 @@ fn volume_replicas_of(storage: Option<&Storage>) -> (VolumeSystem, u32, u32) {
     (system, storage.replicas, storage.replicas_to_write())
 }
 
-/// Copies in different domains, on the workers from the `first` one on.
-fn place(workers: &[&Node], first: usize, count: u32, spread: Domain) -> Vec<VolumeReplicaView> {
+/// Places up to `count` replicas in different failure domains, starting at the worker with index `first`.
+fn place_replicas(
+    workers: &[&Node],
+    first: usize,
+    count: u32,
+    spread: Domain,
+) -> Vec<VolumeReplicaView> {
     let mut domains = BTreeSet::new();
     let around = workers.iter().cycle().skip(first % workers.len());
     let apart = (around.take(workers.len())).filter(|node| domains.insert(node.domain(spread)));
-    let mut copies: Vec<_> = (apart.take(count as usize))
+    let mut replicas: Vec<_> = (apart.take(count as usize))
         .map(|node| VolumeReplicaView {
             machine: node.id.clone(),
             state: VolumeReplicaState::Good,
         })
         .collect();
-    copies.sort_by(|a, b| a.machine.cmp(&b.machine));
-    copies
+    replicas.sort_by(|a, b| a.machine.cmp(&b.machine));
+    replicas
 }

@@ -1,4 +1,4 @@
-//! The pods of a cluster that exists only in its manifest: those of its workloads, where the scheduler puts them.
+//! The assumed pods of a cluster that exists only as a manifest: those of its workloads, placed by the scheduler.
 
 use super::Observation;
 use crate::call::{NodePods, PodGroup, PodsView};
@@ -8,8 +8,8 @@ use quorate_manifest::manifest::Role;
 use quorate_placement::{Cluster, NodeSelector, Pod, PodTemplate, label};
 use std::sync::Arc;
 
-/// So many pods of a workload are placed. A manifest may ask for millions.
-const MOST_PODS: u32 = 10_000;
+/// The maximum number of a workload's pods that are placed, because a manifest may request millions.
+const MAX_PODS: u32 = 10_000;
 
 impl Observation {
     /// Adds the pods of the manifest's workloads to an observation that [`Self::as_desired`] has made. Pods that
@@ -40,7 +40,7 @@ fn assumed_pods(topology: &Topology) -> PodsView {
         let (template, number) = (cluster.add_template(shared.clone()), view.templates.len());
         view.templates.push(Arc::new(shared.clone()));
         let is_local = manifest.spec.has_local_volumes(workload);
-        for id in 0..workload.replicas.min(MOST_PODS) as usize {
+        for id in 0..workload.replicas.min(MAX_PODS) as usize {
             let pod = Pod { template, id };
             let Some(at) = cluster.best_node(pod, 0) else {
                 break;

@@ -7,12 +7,13 @@ use crate::scheduling::{evicting_taints, has_evicting_taints};
 use quorate_placement::Taint;
 use std::collections::BTreeMap;
 
-/// The machine of each such node, with all NoExecute taints that it will have.
+/// The machines of nodes that get a new NoExecute taint, each with all the NoExecute taints that it will have.
 pub type NewTaints = BTreeMap<ResourceId, Vec<Taint>>;
 
 impl Observation {
-    /// The nodes that lack a NoExecute taint of their pool and are due for an update, which sets it. A taint with
-    /// another value or effect is another taint. One that a person has removed stays away until the next update.
+    /// Returns the nodes that are missing a NoExecute taint of their pool and are due for an update, which sets it. A
+    /// changed value or effect counts as a new taint. A taint that a user removed is not restored until the next
+    /// update.
     pub fn new_taints(&self, desired: &Desired) -> NewTaints {
         let topology = &desired.topology;
         let cluster = self
@@ -22,17 +23,17 @@ impl Observation {
         let due = nodes.filter_map(|node| {
             let pool = &topology.manifest.spec.node_pools[topology.node(&node.machine)?.pool];
             let taints = evicting_taints(&pool.taints);
-            let is_updated = |(part, kind)| {
-                let wanted = desired.with_fingerprint(&node.machine.child(part));
-                let both = wanted.zip(self.installed(&node.machine, kind));
-                both.is_some_and(|((_, wanted), installed)| wanted != installed || node.drained)
+            let needs_update = |(part, kind)| {
+                let spec = desired.with_fingerprint(&node.machine.child(part));
+                let both = spec.zip(self.installed(&node.machine, kind));
+                both.is_some_and(|((_, spec), installed)| spec != installed || node.drained)
             };
             let parts = [
                 ("control-plane", Kind::ControlPlane),
                 ("worker", Kind::Worker),
             ];
             let is_due = taints.iter().any(|it| !node.evicting_taints.contains(it))
-                && parts.into_iter().any(is_updated);
+                && parts.into_iter().any(needs_update);
             is_due.then(|| (node.machine.clone(), taints))
         });
         due.collect()

@@ -1,4 +1,4 @@
-//! What the outside may reach: the ports that firewalls and machines open, and who may log in.
+//! Access from outside the cluster: the ports that firewalls and machines open, and who may log in.
 //!
 //! Does not know how a provider or a machine filters packets.
 
@@ -7,7 +7,7 @@ use quorate_manifest::manifest::{Protocol, Role};
 use quorate_manifest::units::PortRange;
 use serde::{Deserialize, Serialize};
 
-/// The port of ssh, unless the manifest names another one.
+/// The default SSH port.
 const SSH_PORT: u16 = 22;
 
 /// A port that is open to the outside.
@@ -18,13 +18,13 @@ pub struct OpenPort {
     /// TCP or UDP.
     #[serde(default, skip_serializing_if = "Protocol::is_tcp")]
     pub protocol: Protocol,
-    /// The addresses to which it is open; none: all.
+    /// The source addresses to which the port is open; empty means all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub from: Vec<Ipv4Net>,
 }
 
 impl OpenPort {
-    /// Ssh as it is unless the manifest says something else: on port 22, open to all.
+    /// Returns the default SSH access: port 22, open to all.
     #[must_use]
     pub fn ssh() -> Self {
         Self {
@@ -34,7 +34,7 @@ impl OpenPort {
         }
     }
 
-    /// Whether it is that.
+    /// Whether this is the default SSH access.
     #[must_use]
     pub fn is_plain_ssh(&self) -> bool {
         *self == Self::ssh()
@@ -52,30 +52,31 @@ pub struct RolePorts {
     pub ports: Vec<OpenPort>,
 }
 
-/// Ports that the cluster itself opens on a machine, and that only its own machines need.
+/// Ports on which a cluster component listens, and that only the cluster's own machines need to reach.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterPorts {
-    /// What answers there, such as `kubelet`.
-    pub of: String,
+    /// The component that listens on the ports, such as `kubelet`.
+    #[serde(rename = "of")]
+    pub component: String,
     /// TCP or UDP.
     pub protocol: Protocol,
     /// The ports.
     pub ports: PortRange,
 }
 
-/// What the packet filter of a machine closes to the outside.
+/// Which ports a machine's packet filter closes to the outside.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum HostFirewall {
-    /// Everything that the machine does not open.
+    /// All ports that are not explicitly opened.
     #[default]
     Closed,
     /// Only these ports.
     Only(Vec<ClusterPorts>),
-    /// Nothing: the user filters its packets.
+    /// None: the user manages the packet filter.
     Off,
-    /// Nothing yet. The machine comes from a release without packet filters, and gets its first one by
-    /// a plan that a person reads.
+    /// None yet. The machine was set up by a release without packet filters, and gets its first filter only through a
+    /// plan that a user reviews.
     Later,
 }
 
@@ -85,32 +86,32 @@ impl HostFirewall {
     }
 }
 
-/// What a machine lets in besides the mesh, and who may log in. The default: ssh for everybody, and no
-/// keys of ours.
+/// The traffic that a machine accepts outside the mesh, and who may log in. By default, SSH is open to all and Quorate
+/// manages no keys.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct MachineAccess {
-    /// From where it can be logged into; none: from everywhere. Only the machine knows the port.
+    /// The addresses from which SSH is accepted; empty means all. Only the machine knows the port.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub ssh: Vec<Ipv4Net>,
-    /// The ports of what stands on it, in order.
+    /// The ports of the components that run on the machine, sorted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub ports: Vec<OpenPort>,
-    /// Further ports, TCP and UDP, that are open to all.
+    /// Additional ports, TCP and UDP, that are open to all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub public_ports: Vec<PortRange>,
-    /// Its pods may ask the cloud's metadata service.
+    /// Whether the machine's pods may query the cloud's metadata service.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub metadata: bool,
-    /// What it closes.
+    /// Which ports the packet filter closes.
     #[serde(default, skip_serializing_if = "HostFirewall::is_closed")]
     pub filter: HostFirewall,
-    /// The keys that may log in, as lines of `authorized_keys`; none: they are not ours to manage.
+    /// The keys that may log in, as lines of `authorized_keys`. `None` if Quorate does not manage them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keys: Option<Vec<String>>,
 }
 
 impl MachineAccess {
-    /// Whether the manifest asks for nothing special.
+    /// Whether all settings have their defaults.
     #[must_use]
     pub fn is_default(&self) -> bool {
         *self == Self::default()

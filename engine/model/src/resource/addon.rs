@@ -1,4 +1,4 @@
-//! The desired state of an add-on. Its content is not part of it, because that may contain secrets.
+//! The desired state of an add-on. It excludes the add-on's content, which may contain secrets.
 
 use crate::random::hash_name;
 use quorate_manifest::manifest::{Addon, Builtin};
@@ -10,10 +10,10 @@ use serde::{Deserialize, Serialize};
 pub struct AddonSpec {
     /// Its name, which is unique in the cluster.
     pub name: String,
-    /// None for an entry of `spec.addons`.
+    /// Which built-in add-on it is; `None` for an entry of `spec.addons`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub builtin: Option<Builtin>,
-    /// What a plan says about its content, such as `metrics-server 0.9.0`.
+    /// The description of its content in a plan, such as `metrics-server 0.9.0`.
     pub summary: String,
     /// Changes whenever the content changes.
     pub digest: String,

@@ -1,4 +1,4 @@
-//! The part of a machine's spec that counts only when the machine is created.
+//! The part of a machine's spec that applies only when the machine is created.
 
 use super::OpenPort;
 use quorate_manifest::manifest::AttachedGpus;
@@ -6,20 +6,20 @@ use serde::{Deserialize, Serialize};
 
 const GIB: u64 = 1 << 30;
 
-/// How a new machine is made. Only GPUs, `private` and `secure_boot` replace machines when they change.
+/// The options for creating a machine. Only changes to `gpus`, `private` and `secure_boot` replace existing machines.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct CreationOptions {
-    /// Further machine types, in their order, for when that of the spec is sold out.
+    /// Alternative machine types, in order of preference, for when the spec's type is sold out.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub further_types: Vec<String>,
-    /// The zones in which it may be; empty if the spec says where.
+    /// The zones in which the machine may be created; empty if the spec determines the zone.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub zones: Vec<String>,
     /// The sizes of additional disks, in GiB.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub disks_gib: Vec<u64>,
-    /// The first boot mounts the first of these disks for Longhorn.
+    /// Whether the first boot mounts the first additional disk for Longhorn.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub longhorn: bool,
     /// The only port that the first boot leaves open, if the provider has no firewall.
@@ -47,7 +47,7 @@ impl CreationOptions {
         }
     }
 
-    /// Whether there are none.
+    /// Whether no option is set.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         *self == Self::default()

@@ -15,27 +15,26 @@ const KUBELET_CERTIFICATE: &str = "kubelet-certificate";
 const AGENTS: &str = "agents";
 const ROOK_OPERATOR: &str = "rook-operator";
 
-/// What precedes the name of an add-on in its id.
+/// The prefix of an add-on's name in its id.
 const ADDON: &str = "addon.";
 
-/// One step of a node towards new certificate authorities. No node takes one before all others have taken
-/// the one before.
+/// One step of a node in a CA rotation. No node takes a step until all nodes have taken the previous one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum CaRotationStep {
-    /// Make them, on one control plane.
+    /// Create the new CAs, on one control plane node.
     Make,
-    /// Trust them beside the old ones.
+    /// Trust the new CAs in addition to the old ones.
     Trust,
-    /// Get all certificates from them.
+    /// Reissue all certificates from the new CAs.
     Use,
-    /// No longer trust the old ones.
+    /// Stop trusting the old CAs.
     Forget,
 }
 
 impl CaRotationStep {
     const ALL: [Self; 4] = [Self::Make, Self::Trust, Self::Use, Self::Forget];
 
-    /// The last part of its ids.
+    /// Returns the last segment of the step's resource id.
     fn part(self) -> &'static str {
         match self {
             Self::Make => "make-authorities",
@@ -52,7 +51,7 @@ impl CaRotationStep {
 pub struct ResourceId(Arc<str>);
 
 impl ResourceId {
-    /// The id with this path.
+    /// Creates an id from a path.
     #[must_use]
     pub fn new(path: impl AsRef<str>) -> Self {
         Self(Arc::from(path.as_ref()))
@@ -68,27 +67,25 @@ impl ResourceId {
         Self(path.into())
     }
 
-    /// The certificates of the control plane on this machine: a part without a spec, which an update
-    /// renews.
+    /// Returns the id of this machine's control plane certificates. They have no spec; an update renews them.
     #[must_use]
     pub fn certificates(&self) -> Self {
         self.child(CERTIFICATES)
     }
 
-    /// Whether it names such certificates.
+    /// Whether this is the id of control plane certificates.
     #[must_use]
     pub fn is_certificates(&self) -> bool {
         self.0.rsplit('/').next() == Some(CERTIFICATES)
     }
 
-    /// A step of the node on this machine towards new certificate authorities: a part without a spec,
-    /// which an update takes.
+    /// Returns the id of a CA rotation step of this machine's node. It has no spec; an update performs the step.
     #[must_use]
-    pub fn authorities(&self, step: CaRotationStep) -> Self {
+    pub fn ca_rotation(&self, step: CaRotationStep) -> Self {
         self.child(step.part())
     }
 
-    /// The step, if it names one.
+    /// Returns the CA rotation step that this id names, if any.
     #[must_use]
     pub fn ca_rotation_step(&self) -> Option<CaRotationStep> {
         let part = self.0.rsplit('/').next();
@@ -96,13 +93,13 @@ impl ResourceId {
         steps.find(|step| part == Some(step.part()) && *self != self.machine())
     }
 
-    /// The operating system of this machine: a part without a spec, which an update reboots.
+    /// Returns the id of this machine's operating system. It has no spec; an update reboots the machine.
     #[must_use]
     pub fn system(&self) -> Self {
         self.child(SYSTEM)
     }
 
-    /// Whether it names such a system.
+    /// Whether this is the id of a machine's operating system.
     #[must_use]
     pub fn is_system(&self) -> bool {
         self.0.rsplit('/').next() == Some(SYSTEM) && *self != self.machine()
@@ -115,99 +112,99 @@ impl ResourceId {
         format!("quorate://{self}")
     }
 
-    /// The provider ID and the instance type label of this machine's Node: a part that an update adds. The spec of its
-    /// step is that of the machine, with the type that it really has.
+    /// Returns the id of the provider ID and instance type label of this machine's Node, which an update adds. The
+    /// step's spec is that of the machine, with its actual type.
     #[must_use]
     pub fn node_identity(&self) -> Self {
         self.child("node-identity")
     }
 
-    /// The serving certificate of this machine's kubelet: a part without a spec, which an update renews.
+    /// Returns the id of the serving certificate of this machine's kubelet. It has no spec; an update renews it.
     #[must_use]
     pub fn kubelet_certificate(&self) -> Self {
         self.child(KUBELET_CERTIFICATE)
     }
 
-    /// Whether it names such a certificate.
+    /// Whether this is the id of a kubelet's serving certificate.
     #[must_use]
     pub fn is_kubelet_certificate(&self) -> bool {
         self.0.rsplit('/').next() == Some(KUBELET_CERTIFICATE) && *self != self.machine()
     }
 
-    /// The binaries of this machine's agents: a part that an update replaces. The spec of its step is that of the failover
-    /// agent, if the machine has one.
+    /// Returns the id of this machine's agent binaries, which an update replaces. The step's spec is that of the
+    /// failover agent, if the machine has one.
     #[must_use]
     pub fn agents(&self) -> Self {
         self.child(AGENTS)
     }
 
-    /// Whether it names such binaries.
+    /// Whether this is the id of a machine's agent binaries.
     #[must_use]
     pub fn is_agents(&self) -> bool {
         self.0.rsplit('/').next() == Some(AGENTS) && *self == self.machine().agents()
     }
 
-    /// Ceph's monitor on this machine: a part without a spec, which an update moves to another machine.
+    /// Returns the id of this machine's Ceph monitor. It has no spec; an update moves it to another machine.
     #[must_use]
     pub fn monitor(&self) -> Self {
         self.child(MONITOR)
     }
 
-    /// Whether it names such a monitor.
+    /// Whether this is the id of a Ceph monitor.
     #[must_use]
     pub fn is_monitor(&self) -> bool {
         *self == self.machine().monitor()
     }
 
-    /// A local PersistentVolume of this machine: a part without a spec, which stands for the volumes that move with it.
+    /// Returns the id of a local PersistentVolume on this machine. It has no spec, and stands for its volume group.
     #[must_use]
     pub fn volume(&self, name: &str) -> Self {
         self.child(&format!("volume-{name}"))
     }
 
-    /// The name of that PersistentVolume.
+    /// Returns the name of the PersistentVolume, if this id was made by [`Self::volume`].
     #[must_use]
     pub fn moved_volume(&self) -> Option<&str> {
         self.0[self.slashes().nth(2)?..].strip_prefix("/volume-")
     }
 
-    /// The database replicas on this machine: a part without a spec. An update rolls their removal back.
+    /// Returns the id of this machine's database replicas. They have no spec; an update rolls back their removal.
     #[must_use]
     pub fn replicas(&self) -> Self {
         self.child("replicas")
     }
 
-    /// The retained volumes of database replicas on this machine: a part without a spec, which an update releases.
+    /// Returns the id of this machine's retained replica volumes. They have no spec; an update releases them.
     #[must_use]
     pub fn retained_volumes(&self) -> Self {
         self.child("retained-volumes")
     }
 
-    /// Whether it names such replicas or such volumes.
+    /// Whether this is the id of a machine's database replicas or of their retained volumes.
     #[must_use]
     pub fn is_of_databases(&self) -> bool {
         *self == self.machine().replicas() || *self == self.machine().retained_volumes()
     }
 
-    /// Rook's operator in the cluster of this name: a part without a spec, which an update restarts.
+    /// Returns the id of a cluster's Rook operator. It has no spec; an update restarts it.
     #[must_use]
     pub fn rook_operator(cluster: &str) -> Self {
         Self::new(cluster).child(ROOK_OPERATOR)
     }
 
-    /// Whether it names such an operator.
+    /// Whether this is the id of the Rook operator.
     #[must_use]
     pub fn is_rook_operator(&self) -> bool {
         self.0.split_once('/').map(|(_, part)| part) == Some(ROOK_OPERATOR)
     }
 
-    /// An add-on of the cluster of this name.
+    /// Returns the id of a cluster's add-on.
     #[must_use]
     pub fn addon(cluster: &str, name: &str) -> Self {
         Self::new(format!("{cluster}/{ADDON}{name}"))
     }
 
-    /// The name of the add-on, if it names one.
+    /// Returns the name of the add-on, if this is the id of one.
     #[must_use]
     pub fn addon_name(&self) -> Option<&str> {
         self.0.split_once('/')?.1.strip_prefix(ADDON)
@@ -225,20 +222,19 @@ impl ResourceId {
         hash_name(&self.0)
     }
 
-    /// Whether it names a resource that providers list. Such ids have three parts, such as
-    /// `shop/htz-cp/1` and `shop/dns.cf/example.com`. Parts of a machine have four, and parts of
-    /// the whole cluster two.
+    /// Whether this is the id of a resource that providers list. Such ids have three segments, such as `shop/htz-cp/1`
+    /// and `shop/dns.cf/example.com`. Resources on a machine have four, and cluster-wide resources have two.
     #[must_use]
     pub fn at_provider(&self) -> bool {
         self.slashes().count() == 2
     }
 
-    /// The pool of a machine or of its part: `htz-cp` for `shop/htz-cp/1`.
+    /// Returns the pool of a machine or of a resource on it: `htz-cp` for `shop/htz-cp/1`.
     #[must_use]
     pub fn pool(&self) -> &str {
         let mut slashes = self.slashes();
-        let begin = slashes.next().map_or(self.0.len(), |at| at + 1);
-        &self.0[begin..slashes.next().unwrap_or(self.0.len())]
+        let start = slashes.next().map_or(self.0.len(), |at| at + 1);
+        &self.0[start..slashes.next().unwrap_or(self.0.len())]
     }
 
     /// The machine of a resource: `shop/htz-cp/1` for `shop/htz-cp/1/etcd` and for itself.
@@ -250,7 +246,7 @@ impl ResourceId {
         }
     }
 
-    /// The places of its slashes.
+    /// Returns the byte positions of the slashes in the path.
     fn slashes(&self) -> impl Iterator<Item = usize> {
         let bytes = self.0.bytes().enumerate();
         bytes.filter_map(|(at, byte)| (byte == b'/').then_some(at))
@@ -276,7 +272,7 @@ mod tests {
         assert!(machine.system().is_system() && !machine.is_system());
         assert!(!ResourceId::new("shop/dns.cf/system").is_system());
         for step in CaRotationStep::ALL {
-            assert_eq!(machine.authorities(step).ca_rotation_step(), Some(step));
+            assert_eq!(machine.ca_rotation(step).ca_rotation_step(), Some(step));
         }
         assert_eq!(machine.certificates().ca_rotation_step(), None);
     }

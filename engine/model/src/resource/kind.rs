@@ -11,14 +11,14 @@ pub enum Kind {
     Network,
     /// The provider's packet filter in front of its machines.
     Firewall,
-    /// A virtual machine, or a static host.
+    /// A virtual machine, or an existing host.
     Machine,
     /// A prepared operating system: container runtime, packages, kernel settings.
     Host,
-    /// A machine as a peer of the mesh: its WireGuard interface, key and address, and what reaches it
-    /// past the mesh: its own packet filter, and the keys that may log in.
+    /// A machine as a peer of the mesh: its WireGuard interface, key and address. Also covers access from outside the
+    /// mesh: the machine's packet filter, and the keys that may log in.
     Peer,
-    /// Its tunnels to the other peers.
+    /// A machine's tunnels to the other peers.
     Links,
     /// A member of etcd.
     EtcdMember,
@@ -35,14 +35,14 @@ pub enum Kind {
     RecordSet,
     /// The replicated storage.
     StoragePool,
-    /// CoreDNS, which answers names inside the cluster. kubeadm installs it, so it has no spec.
+    /// CoreDNS, which resolves names inside the cluster. kubeadm installs it, so it has no spec.
     ClusterDns,
-    /// A machine as the replicated storage knows it. The storage finds machines itself, so it has no
-    /// spec. An update ends an evacuation, and a deletion makes the storage forget the machine.
+    /// The replicated storage's record of a machine. The storage system discovers machines itself, so this has no spec.
+    /// An update stops an evacuation, and a deletion removes the record.
     StorageNode,
     /// The process on a machine that moves traffic away from lost nodes and broken paths.
     FailoverAgent,
-    /// Quorate itself on a machine, which keeps the cluster while no other command has the state.
+    /// A Quorate process on a machine, which reconciles the cluster while no other command holds the state.
     Standby,
     /// Kubernetes objects or a Helm release that Quorate applies and never deletes.
     Addon,
@@ -58,7 +58,7 @@ impl Kind {
         )
     }
 
-    /// The last part of the id, if resources of this kind are on a machine.
+    /// Returns the last segment of the id, if resources of this kind are on a machine.
     #[must_use]
     pub fn on_machine(self) -> Option<&'static str> {
         match self {

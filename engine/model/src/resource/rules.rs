@@ -1,7 +1,6 @@
-//! The rules of a provider's firewall as text: as they follow from a spec, and as the provider shows
-//! them.
+//! The rules of a provider's firewall in a vendor-neutral text form, derived from a spec or reported by the provider.
 //!
-//! Does not know how a vendor writes a rule.
+//! Does not know any vendor's rule format.
 
 use super::{OpenPort, ResourceSpec};
 use ipnet::IpNet;
@@ -10,16 +9,16 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-/// Everybody, in both families.
+/// All IPv4 and all IPv6 addresses.
 pub const ANYWHERE: [&str; 2] = ["0.0.0.0/0", "::/0"];
 
-/// What a firewall lets in, such as `tcp 443`, each with the address blocks that it lets in.
+/// A firewall's rules by name, such as `tcp 443`, each with the source address blocks that it allows.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct FirewallRules(BTreeMap<String, BTreeSet<String>>);
 
 impl FirewallRules {
-    /// The rules that follow from a spec; none if it is not that of a firewall.
+    /// Derives the rules from a spec. Returns `None` if it is not a firewall's spec.
     #[must_use]
     pub fn of(spec: &ResourceSpec) -> Option<Self> {
         let ResourceSpec::Firewall {
@@ -43,20 +42,20 @@ impl FirewallRules {
         }
         for part in roles {
             for open in &part.ports {
-                let what = format!("{} {}", open.protocol.name(), open.port);
-                rules.add(what, Some(part.role), open.blocks());
+                let name = format!("{} {}", open.protocol.name(), open.port);
+                rules.add(name, Some(part.role), open.blocks());
             }
         }
         Some(rules)
     }
 
-    /// The rules that a provider shows; none if the text has none.
+    /// Parses the output of [`Self::to_text`]. Returns `None` if the text is not valid.
     #[must_use]
     pub fn from_text(text: &str) -> Option<Self> {
         serde_json::from_str(text).ok()
     }
 
-    /// The text for [`Self::from_text`].
+    /// Serializes the rules for [`Self::from_text`].
     ///
     /// # Panics
     /// Never: rules are text.
@@ -68,11 +67,11 @@ impl FirewallRules {
     /// Adds a rule for all machines, or for those with one role.
     pub fn add(
         &mut self,
-        what: String,
+        name: String,
         role: Option<Role>,
         from: impl IntoIterator<Item = String>,
     ) {
-        self.0.entry(what + suffix(role)).or_default().extend(from);
+        self.0.entry(name + suffix(role)).or_default().extend(from);
     }
 
     /// The ports that are open for one role. Rules that no spec can express are left out.
@@ -93,7 +92,7 @@ impl FirewallRules {
         self.0.iter().filter_map(open).collect()
     }
 
-    /// The names of all rules here or in `other`, each with what both let in.
+    /// Returns the name of each rule that differs from `other`, with a description of its sources on both sides.
     pub(crate) fn differences<'a>(
         &'a self,
         other: &'a Self,
@@ -103,11 +102,17 @@ impl FirewallRules {
             .into_iter()
             .map(move |name| (name, self.0.get(name), other.0.get(name)));
         sides
-            .filter(|(_, here, there)| here != there)
-            .map(|(name, here, there)| (name.as_str(), words(here), words(there)))
+            .filter(|(_, ours, theirs)| ours != theirs)
+            .map(|(name, ours, theirs)| {
+                (
+                    name.as_str(),
+                    describe_sources(ours),
+                    describe_sources(theirs),
+                )
+            })
     }
 
-    /// The names of their rules for a TCP port of all machines that `other` does not have.
+    /// Returns the names of the rules that open a TCP port on all machines and that `other` does not have.
     pub(crate) fn tcp_ports_missing_in(&self, other: &Self) -> Vec<String> {
         let is_port = |name: &str| {
             name.strip_prefix("tcp ")
@@ -118,7 +123,7 @@ impl FirewallRules {
         missing.cloned().collect()
     }
 
-    /// Whether they let in nothing that `other` keeps out.
+    /// Whether these rules allow nothing that `other` denies.
     #[must_use]
     pub fn is_within(&self, other: &Self) -> bool {
         self.0.iter().all(|(name, from)| {
@@ -129,7 +134,7 @@ impl FirewallRules {
 }
 
 impl OpenPort {
-    /// The address blocks to which it is open.
+    /// Returns the source address blocks to which the port is open.
     #[must_use]
     pub fn blocks(&self) -> BTreeSet<String> {
         if self.from.is_empty() {
@@ -140,7 +145,7 @@ impl OpenPort {
     }
 }
 
-/// Whether one of the blocks contains this one, which may be a single address.
+/// Whether one of `others` contains `block`, which may be a single address.
 #[must_use]
 pub fn is_inside(block: &str, others: &BTreeSet<String>) -> bool {
     let Some(own) = parse_block(block) else {
@@ -150,7 +155,7 @@ pub fn is_inside(block: &str, others: &BTreeSet<String>) -> bool {
     others.any(|other| other.contains(&own))
 }
 
-/// The end of the name of a rule for a role.
+/// Returns the suffix of the name of a rule that applies only to `role`.
 fn suffix(role: Option<Role>) -> &'static str {
     match role {
         None => "",
@@ -165,7 +170,7 @@ fn parse_block(text: &str) -> Option<IpNet> {
     text.parse().or_else(|_| address()).ok()
 }
 
-fn words(from: Option<&BTreeSet<String>>) -> String {
+fn describe_sources(from: Option<&BTreeSet<String>>) -> String {
     match from {
         None => "closed".to_owned(),
         Some(from) if ANYWHERE.iter().all(|all| from.contains(*all)) => "open to all".to_owned(),
@@ -181,7 +186,7 @@ mod tests {
     use super::*;
     use crate::resource::RolePorts;
 
-    /// A rule, and the blocks that it lets in instead; none: it is gone.
+    /// A rule's name and its new source blocks; `None` removes the rule.
     type Change<'a> = (&'a str, Option<&'a [&'a str]>);
 
     fn rules(changes: &[Change<'_>]) -> FirewallRules {
@@ -219,10 +224,10 @@ mod tests {
 
     #[test]
     fn closed_and_narrower_rules_are_within_the_others() {
-        let wanted = rules(&[]);
+        let desired = rules(&[]);
         assert_eq!(
-            FirewallRules::from_text(&wanted.to_text()),
-            Some(wanted.clone())
+            FirewallRules::from_text(&desired.to_text()),
+            Some(desired.clone())
         );
         let https = "tcp 443 of load balancers";
         let cases: [(&[Change<'_>], bool); 8] = [
@@ -236,10 +241,10 @@ mod tests {
             (&[("tcp 443", Some(&ANYWHERE)), ("icmp", None)], false),
         ];
         for (changes, within) in cases {
-            assert_eq!(rules(changes).is_within(&wanted), within, "{changes:?}");
+            assert_eq!(rules(changes).is_within(&desired), within, "{changes:?}");
         }
         let seen = rules(&[(https, None)]);
-        let found: Vec<_> = wanted.differences(&seen).collect();
+        let found: Vec<_> = desired.differences(&seen).collect();
         let (open, closed) = ("open to all".to_owned(), "closed".to_owned());
         assert_eq!(found, [(https, open, closed)]);
     }

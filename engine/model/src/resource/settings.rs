@@ -1,4 +1,4 @@
-//! The manifest's settings of Kubernetes on one node, as a flat list that can be compared.
+//! The manifest's Kubernetes settings for one node, as a flat list that can be compared.
 //!
 //! Does not know what a setting means.
 
@@ -11,19 +11,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 /// Longer values are replaced by their hash, because machines report their settings in every probe.
-const LONGEST_VALUE: usize = 80;
+const MAX_VALUE_LENGTH: usize = 80;
 
-/// So many changes are described, and the others counted.
-const DESCRIBED: usize = 3;
+/// The maximum number of changes that are described; the rest are only counted.
+const MAX_DESCRIBED: usize = 3;
 
-/// Settings by their place below `spec.kubernetes`, such as `kubelet.podPidsLimit`. As text: a line
-/// for each, with a space between place and value.
+/// Settings keyed by their path below `spec.kubernetes`, such as `kubelet.podPidsLimit`. The text form has one line for
+/// each setting, with a space between key and value.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct NodeSettings(BTreeMap<String, String>);
 
 impl NodeSettings {
-    /// Those of a worker: the settings of its kubelet.
+    /// Returns the settings of a worker, which are those of its kubelet.
     #[must_use]
     pub fn of_worker(kubernetes: &Kubernetes) -> Self {
         let mut settings = Self::default();
@@ -31,8 +31,8 @@ impl NodeSettings {
         settings
     }
 
-    /// Those of a control plane: of its components, of its kubelet, and of kube-proxy, which gets them
-    /// through a control plane.
+    /// Returns the settings of a control plane node: those of its components, of its kubelet, and of kube-proxy, which
+    /// is configured through a control plane node.
     #[must_use]
     pub fn of_control_plane(kubernetes: &Kubernetes) -> Self {
         let mut settings = Self::of_worker(kubernetes);
@@ -48,16 +48,16 @@ impl NodeSettings {
         settings
     }
 
-    /// Whether the manifest has none, and leaves everything to the defaults.
+    /// Whether there are no settings, so that the defaults apply.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// The value at a place.
+    /// Returns the value of a setting.
     #[must_use]
-    pub fn get(&self, place: &str) -> Option<&str> {
-        self.0.get(place).map(String::as_str)
+    pub fn get(&self, key: &str) -> Option<&str> {
+        self.0.get(key).map(String::as_str)
     }
 
     /// Reads lines as [`fmt::Display`] writes them.
@@ -66,24 +66,24 @@ impl NodeSettings {
         let lines = lines.into_iter().filter_map(|line| line.split_once(' '));
         Self(
             lines
-                .map(|(place, value)| (place.to_owned(), value.to_owned()))
+                .map(|(key, value)| (key.to_owned(), value.to_owned()))
                 .collect(),
         )
     }
 
-    /// What differs from the settings before: `kubelet.podPidsLimit 2048 -> 4096`. None if nothing
-    /// does.
+    /// Describes the changes since `previous`, such as `kubelet.podPidsLimit 2048 -> 4096`. Returns `None` if there are
+    /// none.
     #[must_use]
-    pub fn changes_since(&self, before: &Self) -> Option<String> {
-        let places: BTreeSet<&String> = self.0.keys().chain(before.0.keys()).collect();
-        let changed = places.into_iter().filter_map(|place| {
-            let (old, new) = (before.0.get(place), self.0.get(place));
+    pub fn changes_since(&self, previous: &Self) -> Option<String> {
+        let keys: BTreeSet<&String> = self.0.keys().chain(previous.0.keys()).collect();
+        let changed = keys.into_iter().filter_map(|key| {
+            let (old, new) = (previous.0.get(key), self.0.get(key));
             let text = |value: Option<&String>| value.map_or("unset", String::as_str).to_owned();
-            (old != new).then(|| format!("{place} {} -> {}", text(old), text(new)))
+            (old != new).then(|| format!("{key} {} -> {}", text(old), text(new)))
         });
         let mut changed: Vec<_> = changed.collect();
-        let more = changed.len().saturating_sub(DESCRIBED);
-        changed.truncate(DESCRIBED);
+        let more = changed.len().saturating_sub(MAX_DESCRIBED);
+        changed.truncate(MAX_DESCRIBED);
         let mut text = changed.join(", ");
         if more > 0 {
             text.push_str(&format!(" and {more} more"));
@@ -91,7 +91,7 @@ impl NodeSettings {
         (!text.is_empty()).then_some(text)
     }
 
-    /// The arguments of a component are equal in both forms that kubeadm takes.
+    /// Adds a component's settings. Both forms of `extraArgs` that kubeadm accepts give the same result.
     fn add_component(&mut self, name: &str, component: &impl Serialize, arguments: &ExtraArgs) {
         let value = serde_json::to_value(component).expect("a manifest is plain data");
         let fields = value.as_object().into_iter().flatten();
@@ -99,12 +99,12 @@ impl NodeSettings {
             self.add(&format!("{name}.{field}"), value);
         }
         for (argument, value) in arguments.pairs() {
-            let place = place(&format!("{name}.extraArgs.{argument}"));
-            let all = match self.0.get(&place) {
+            let setting_key = key(&format!("{name}.extraArgs.{argument}"));
+            let all = match self.0.get(&setting_key) {
                 Some(before) => format!("{before} {}", shortened(value)),
                 None => shortened(value),
             };
-            self.0.insert(place, all);
+            self.0.insert(setting_key, all);
         }
     }
 
@@ -122,14 +122,14 @@ impl NodeSettings {
                 }
             }
             Value::String(text) => {
-                self.0.insert(place(at), shortened(text));
+                self.0.insert(key(at), shortened(text));
             }
             Value::Null
             | Value::Bool(_)
             | Value::Number(_)
             | Value::Array(_)
             | Value::Object(_) => {
-                self.0.insert(place(at), shortened(&value.to_string()));
+                self.0.insert(key(at), shortened(&value.to_string()));
             }
         }
     }
@@ -138,18 +138,18 @@ impl NodeSettings {
 impl fmt::Display for NodeSettings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut all = self.0.iter();
-        all.try_for_each(|(place, value)| writeln!(f, "{place} {value}"))
+        all.try_for_each(|(key, value)| writeln!(f, "{key} {value}"))
     }
 }
 
-/// A place without spaces, which end it in a line.
-fn place(path: &str) -> String {
+/// Converts a path to a key without whitespace, because a space ends the key in the text form.
+fn key(path: &str) -> String {
     path.replace(char::is_whitespace, "_")
 }
 
-/// A value on one line.
+/// Returns the value, or its hash if it is too long or does not fit on one line.
 fn shortened(value: &str) -> String {
-    if value.chars().count() <= LONGEST_VALUE && !value.contains(char::is_control) {
+    if value.chars().count() <= MAX_VALUE_LENGTH && !value.contains(char::is_control) {
         return value.to_owned();
     }
     format!("(text {:016x})", hash_name(value))
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn settings_are_listed_by_their_place() {
+    fn settings_are_listed_by_their_path() {
         let settings = kubernetes(json!({
             "kubelet": {"podPidsLimit": 4096, "evictionHard": {"memory.available": "5%"}},
             "kubeProxy": {"nodePortAddresses": ["10.88.0.0/16"]},

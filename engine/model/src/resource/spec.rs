@@ -21,7 +21,7 @@ pub enum ResourceSpec {
     Network {
         /// The provider's region.
         region: String,
-        /// Its addresses.
+        /// Its address range.
         cidr: Ipv4Net,
     },
     /// See [`Kind::Firewall`].
@@ -32,13 +32,13 @@ pub enum ResourceSpec {
         mesh_port: u16,
         /// TCP and UDP ports open to the internet on all machines.
         public_ports: Vec<PortRange>,
-        /// Ssh, on all machines.
+        /// SSH access, on all machines.
         #[serde(
             default = "OpenPort::ssh",
             skip_serializing_if = "OpenPort::is_plain_ssh"
         )]
         ssh: OpenPort,
-        /// The ports of machines with one role, in the order of roles.
+        /// The ports that are open only on machines with a given role, sorted by role.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         roles: Vec<RolePorts>,
     },
@@ -48,20 +48,20 @@ pub enum ResourceSpec {
         region: String,
         /// The provider's zone.
         zone: String,
-        /// The provider's machine type; empty for static hosts.
+        /// The provider's machine type; empty for existing hosts.
         machine_type: String,
-        /// The provider's image; empty for static hosts.
+        /// The provider's image; empty for existing hosts.
         image: String,
-        /// The provider may take it back at any time.
+        /// Whether the provider may reclaim it at any time.
         spot: bool,
         /// The size of its boot disk in GiB, if the manifest sets one.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         system_disk_gib: Option<u64>,
         /// Its roles.
         roles: Vec<Role>,
-        /// The address of a static host, which is never created or deleted.
+        /// The address of an existing host, which is never created or deleted.
         existing: Option<String>,
-        /// What counts only when it is created.
+        /// The options that apply only when it is created.
         #[serde(default, skip_serializing_if = "CreationOptions::is_empty")]
         creation: CreationOptions,
     },
@@ -69,45 +69,45 @@ pub enum ResourceSpec {
     Host {
         /// Kubernetes version of its packages; empty for a node without Kubernetes.
         kubernetes: String,
-        /// It is a control plane, and needs the images for one.
-        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        plane: bool,
+        /// Whether it is a control plane node, and so needs the control plane's images.
+        #[serde(rename = "plane", default, skip_serializing_if = "std::ops::Not::not")]
+        is_control_plane: bool,
         /// The pods' network on it, if the `bridge` CNI is used.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pods: Option<PodBridge>,
-        /// Volumes are attached by iSCSI, as Longhorn's are.
+        /// Whether volumes are attached through iSCSI, as Longhorn's are.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         iscsi: bool,
         /// Its proxy and its name servers.
         #[serde(default, skip_serializing_if = "Egress::is_default")]
         egress: Egress,
     },
-    /// What the user configures on a prepared machine. It is updated apart from [`Self::Host`], so that its rollout
-    /// never delays a repair.
+    /// The user's settings on a prepared machine. They are updated separately from [`Self::Host`], so that their
+    /// rollout never delays a repair.
     HostSettings {
         /// See [`crate::host_settings`].
         settings: NodeSettings,
     },
     /// See [`Kind::Peer`].
     Peer {
-        /// Its mesh address, which it keeps forever.
+        /// Its mesh address, which never changes.
         address: Ipv4Addr,
         /// UDP port.
         port: u16,
         /// The MTU, in bytes.
         mtu: u16,
-        /// The network below the mesh: see [`crate::mesh::MeshPeer::underlay`].
+        /// The network that the mesh runs on: see [`crate::mesh::MeshPeer::underlay`].
         underlay: String,
-        /// It is behind a NAT: see [`crate::mesh::MeshPeer::dial_out`].
+        /// Whether it is behind a NAT: see [`crate::mesh::MeshPeer::dial_out`].
         dial_out: bool,
         /// Addresses of its pods.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pods: Option<Ipv4Net>,
-        /// What its packet filter lets in besides the mesh, and who may log in.
+        /// The traffic that its packet filter accepts outside the mesh, and who may log in.
         #[serde(default, skip_serializing_if = "MachineAccess::is_default")]
         access: MachineAccess,
     },
-    /// See [`Kind::Links`]. The peers are part of the call, because keys are created on the
+    /// See [`Kind::Links`]. The peers are part of the call and not of the spec, because their keys are generated on the
     /// machines.
     Links {
         /// The interval of keepalives to peers behind NAT, in seconds; 0 turns them off.
@@ -128,10 +128,11 @@ pub enum ResourceSpec {
         version: String,
         /// The address of its API server: the node's mesh address.
         address: Ipv4Addr,
-        /// Additional names and addresses in its certificate, in order.
+        /// The additional SANs of its certificate, sorted.
         names: Vec<String>,
         /// Labels, annotations and taints of the node.
-        place: NodeMetadata,
+        #[serde(rename = "place")]
+        metadata: NodeMetadata,
         /// The manifest's settings of its components, of its kubelet and of kube-proxy.
         #[serde(default, skip_serializing_if = "NodeSettings::is_empty")]
         settings: NodeSettings,
@@ -143,9 +144,9 @@ pub enum ResourceSpec {
         /// The node's mesh address.
         address: Ipv4Addr,
         /// Labels, annotations and taints of the node.
-        place: NodeMetadata,
-        /// The manifest's settings of its kubelet; none on a control plane, which has them in its own
-        /// spec.
+        #[serde(rename = "place")]
+        metadata: NodeMetadata,
+        /// The manifest's kubelet settings. Empty on a control plane node, which has them in its control plane spec.
         #[serde(default, skip_serializing_if = "NodeSettings::is_empty")]
         settings: NodeSettings,
     },
@@ -164,22 +165,24 @@ pub enum ResourceSpec {
         /// The API servers.
         servers: Vec<ProxyBackend>,
     },
-    /// See [`Kind::FailoverAgent`]. All addresses are those of the mesh.
+    /// See [`Kind::FailoverAgent`]. All addresses are mesh addresses.
     FailoverAgent {
-        /// Its own machine.
+        /// The address of the agent's own machine.
         address: Ipv4Addr,
-        /// A majority of these decides that a machine is lost.
+        /// The witnesses, a majority of which decides that a machine is lost.
         witnesses: Vec<Ipv4Addr>,
-        /// Detours lead through one of these.
-        hubs: Vec<Ipv4Addr>,
-        /// What else it does.
+        /// The nodes that may relay traffic around a broken path.
+        #[serde(rename = "hubs")]
+        relay_nodes: Vec<Ipv4Addr>,
+        /// The agent's additional duties.
         #[serde(default, skip_serializing_if = "AgentDuties::is_empty")]
         duties: AgentDuties,
     },
     /// See [`Kind::Standby`].
     Standby {
-        /// A hash of what health checks of names need of the manifest. A standby reads that when it starts.
-        names: u64,
+        /// A hash of the manifest's parts that DNS health checks need. A standby reads those only when it starts.
+        #[serde(rename = "names")]
+        config_hash: u64,
     },
     /// See [`Kind::RecordSet`].
     RecordSet {
@@ -189,26 +192,26 @@ pub enum ResourceSpec {
         name: String,
         /// The TTL, in seconds.
         ttl_s: u32,
-        /// The machines whose public addresses it has.
+        /// The machines whose public addresses the record set contains.
         machines: Vec<ResourceId>,
-        /// The health check that leaves out dead addresses.
+        /// The health check that removes unhealthy addresses.
         check: Option<DnsCheck>,
     },
     /// See [`Kind::StoragePool`].
     StoragePool {
         /// The storage system.
         engine: StorageEngine,
-        /// The number of copies of each volume.
+        /// The number of replicas of each volume.
         replicas: u32,
-        /// The failure domain over which copies are spread.
+        /// The failure domain over which replicas are spread.
         spread: Domain,
-        /// The file with its release; none for the project's own one.
+        /// The file with the release to install; `None` for the upstream project's own.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         manifest: Option<String>,
         /// Providers at which volumes can stay local.
-        #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        near: Vec<LocalVolumes>,
-        /// Longhorn deletes no pod of a lost node by force.
+        #[serde(rename = "near", default, skip_serializing_if = "Vec::is_empty")]
+        local_volumes: Vec<LocalVolumes>,
+        /// Whether Longhorn is kept from force-deleting the pods of a lost node.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         keeps_pods: bool,
     },
@@ -240,7 +243,7 @@ impl ResourceSpec {
         }
     }
 
-    /// The manifest's settings of Kubernetes, if it is about a node.
+    /// Returns the manifest's Kubernetes settings, if this is the spec of a control plane or a worker.
     #[must_use]
     pub fn settings(&self) -> Option<&NodeSettings> {
         match self {
@@ -263,7 +266,7 @@ impl ResourceSpec {
         }
     }
 
-    /// How it is created, if it is a machine.
+    /// Returns the creation options, if this is the spec of a machine.
     #[must_use]
     pub fn creation(&self) -> Option<&CreationOptions> {
         let Self::Machine { creation, .. } = self else {
@@ -272,9 +275,9 @@ impl ResourceSpec {
         Some(creation)
     }
 
-    /// The fields that decide about a plan and that providers show, by name.
+    /// Returns the fields that providers report and that affect a plan, keyed by name.
     #[must_use]
-    pub fn shown_fields(&self) -> BTreeMap<String, String> {
+    pub fn reported_fields(&self) -> BTreeMap<String, String> {
         match self {
             Self::Network { cidr, .. } => BTreeMap::from([("cidr".to_owned(), cidr.to_string())]),
             Self::RecordSet { zone, ttl_s, .. } => BTreeMap::from([
@@ -285,7 +288,7 @@ impl ResourceSpec {
         }
     }
 
-    /// The machines whose public addresses it contains.
+    /// Returns the machines whose public addresses the resource contains.
     #[must_use]
     pub fn refers_to(&self) -> &[ResourceId] {
         match self {
@@ -309,8 +312,8 @@ impl ResourceSpec {
         }
     }
 
-    /// [`Self::fingerprint`] together with the addresses of those machines. A record set is
-    /// outdated when a machine was replaced, although its spec has not changed.
+    /// Returns [`Self::fingerprint`] combined with the addresses of the machines in [`Self::refers_to`], because a
+    /// record set is outdated after a machine is replaced although its spec has not changed.
     #[must_use]
     pub fn fingerprint_with(&self, addresses: &[(ResourceId, Ipv4Addr)]) -> u64 {
         let known = |id: &ResourceId| addresses.iter().find(|(known, _)| known == id);
@@ -327,16 +330,16 @@ impl ResourceSpec {
     /// Never: a spec has no map with keys other than text.
     #[must_use]
     pub fn fingerprint(&self) -> u64 {
-        // The other fields only describe an add-on, and other words are no reason to apply it again.
+        // The other fields only describe an add-on, and a changed description is no reason to apply it again.
         if let Self::Addon(addon) = self {
             return hash_name(&addon.digest);
         }
-        let mut lasting = Cow::Borrowed(self);
+        let mut hashed = Cow::Borrowed(self);
         if self.creation().is_some_and(|it| !it.is_empty())
-            && let Self::Machine { creation, .. } = lasting.to_mut()
+            && let Self::Machine { creation, .. } = hashed.to_mut()
         {
             *creation = creation.fingerprinted();
         }
-        hash_name(&serde_json::to_string(&*lasting).expect("a spec is plain data"))
+        hash_name(&serde_json::to_string(&*hashed).expect("a spec is plain data"))
     }
 }

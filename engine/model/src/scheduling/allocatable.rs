@@ -1,4 +1,4 @@
-//! What the pods of workloads may request on a machine.
+//! The allocatable resources of a machine: what remains for the pods of workloads.
 
 use quorate_manifest::manifest::{Manifest, NodePool, Resources};
 use quorate_manifest::units::{Bytes, Cpu};
@@ -6,15 +6,15 @@ use quorate_placement::ResourceList;
 use serde_json::Value;
 
 /// The capacity of a machine of unknown size: two cores and 4 GiB, kubeadm's recommended minimum.
-const SMALL: Resources = Resources {
+const DEFAULT_CAPACITY: Resources = Resources {
     cpu: Cpu(2_000),
     memory: Bytes(4 << 30),
 };
-/// The share of a node that the system and its pods take, in per cent, unless kubelets reserve more.
+/// The percentage of a node that the system and its pods use, unless the kubelet settings reserve more.
 const RESERVED_PERCENT: u64 = 10;
 /// The kubelet's default for `maxPods`.
 const MAX_PODS: u64 = 110;
-/// The pods of every node: kube-proxy, the network plugin and CoreDNS.
+/// The system pods on every node: kube-proxy, the network plugin and CoreDNS.
 const SYSTEM_PODS: u64 = 3;
 
 /// The ephemeral storage of a node whose boot disk is unknown: 64 TiB, which no request exceeds.
@@ -23,7 +23,7 @@ const AMPLE_DISK: u64 = 1 << 46;
 /// CPU, memory and pods that are left for workloads on a machine of this size.
 #[must_use]
 pub fn allocatable(manifest: &Manifest, machine: Option<Resources>) -> ResourceList {
-    let whole = machine.unwrap_or(SMALL);
+    let capacity = machine.unwrap_or(DEFAULT_CAPACITY);
     let setting = |name: &str| manifest.spec.kubernetes.as_ref()?.kubelet.get(name);
     let text = |name: &str, key: &str| match setting(name)?.get(key)? {
         Value::String(text) => Some(text.clone()),
@@ -34,7 +34,7 @@ pub fn allocatable(manifest: &Manifest, machine: Option<Resources>) -> ResourceL
         let text = text(name, key)?;
         match text.strip_suffix('%') {
             Some(share) => {
-                Some((share.parse::<f64>().ok()? / 100.0 * whole.memory.0 as f64) as u64)
+                Some((share.parse::<f64>().ok()? / 100.0 * capacity.memory.0 as f64) as u64)
             }
             None => Some(text.parse::<Bytes>().ok()?.0),
         }
@@ -47,21 +47,24 @@ pub fn allocatable(manifest: &Manifest, machine: Option<Resources>) -> ResourceL
     ]
     .map(memory);
     let number = |name| setting(name)?.as_u64().filter(|number| *number > 0);
-    let by_cores = number("podsPerCore").map(|each| each.saturating_mul(whole.cpu.0) / 1_000);
+    let by_cores = number("podsPerCore").map(|each| each.saturating_mul(capacity.cpu.0) / 1_000);
     let pods = number("maxPods").unwrap_or(MAX_PODS);
     let pods = pods.min(by_cores.unwrap_or(u64::MAX));
-    ResourceList::new(left(whole.cpu.0, &cpu), left(whole.memory.0, &memory))
-        .with(ResourceList::PODS, pods.saturating_sub(SYSTEM_PODS))
+    ResourceList::new(
+        unreserved(capacity.cpu.0, &cpu),
+        unreserved(capacity.memory.0, &memory),
+    )
+    .with(ResourceList::PODS, pods.saturating_sub(SYSTEM_PODS))
 }
 
 /// The ephemeral storage of a pool's node. By default, the kubelet keeps a tenth of the boot disk free.
 pub fn ephemeral_storage(manifest: &Manifest, pool: &NodePool) -> u64 {
     let disk = manifest.spec.boot_disk(pool).bytes();
-    disk.map_or(AMPLE_DISK, |whole| left(whole, &[]))
+    disk.map_or(AMPLE_DISK, |whole| unreserved(whole, &[]))
 }
 
-fn left(whole: u64, reserved: &[Option<u64>]) -> u64 {
-    let usual = (u128::from(whole) * u128::from(100 - RESERVED_PERCENT) / 100) as u64;
+fn unreserved(capacity: u64, reserved: &[Option<u64>]) -> u64 {
+    let default = (u128::from(capacity) * u128::from(100 - RESERVED_PERCENT) / 100) as u64;
     let reserved = reserved.iter().flatten().copied();
-    usual.min(reserved.fold(whole, u64::saturating_sub))
+    default.min(reserved.fold(capacity, u64::saturating_sub))
 }

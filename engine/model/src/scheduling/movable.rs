@@ -1,4 +1,4 @@
-//! Which pods the autoscaler may evict from a node, and which ones need no other node.
+//! Which pods the autoscaler may evict from a node, and which pods need not be rescheduled.
 //!
 //! The adapter for real clusters and the simulated cluster both apply these rules to their pods.
 
@@ -11,19 +11,19 @@ const SAFE_VOLUMES: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict-local
 /// The namespaces into which Longhorn and Rook are installed.
 pub const STORAGE_NAMESPACES: [&str; 2] = ["longhorn-system", "rook-ceph"];
 
-/// A pod of Longhorn or Rook. The data guard decides whether the data that it serves let a node go.
+/// A pod of Longhorn or Rook. The data guard decides whether the data that it serves allows the node's removal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StoragePod {
-    /// The storage runs one on each of its nodes, without a DaemonSet: an instance manager, or an OSD.
+    /// Runs on every storage node, without a DaemonSet: an instance manager or an OSD.
     OnEachNode,
-    /// It serves data on the disk of its node, and only some nodes have one: a Ceph monitor.
+    /// Serves data from its node's disk, and runs only on some nodes: a Ceph monitor.
     OnSomeNodes,
-    /// It can run on any node, and keeps only sockets and logs there: an operator, or a CSI controller.
+    /// Can run on any node, and keeps only sockets and logs there: an operator or a CSI controller.
     Movable,
 }
 
 impl StoragePod {
-    /// The part that a pod has in the storage, if any.
+    /// Classifies a pod, or returns `None` if it is not part of the storage system.
     #[must_use]
     pub fn of(pod: &PodTemplate) -> Option<Self> {
         let label = |key: &str| pod.labels.get(key).map(String::as_str);
@@ -41,16 +41,16 @@ impl StoragePod {
         }
     }
 
-    /// Whether it can only run on the node that it is on.
+    /// Whether the pod can run only on its current node.
     #[must_use]
     pub fn is_tied_to_node(self) -> bool {
         self != Self::Movable
     }
 }
 
-/// Whether no other node takes the place of a pod's own: it belongs to a DaemonSet, or to the storage on that node.
+/// Whether a pod is not rescheduled when its node is removed: it belongs to a DaemonSet or to that node's storage.
 #[must_use]
-pub fn ends_with_its_node(pod: &PodTemplate) -> bool {
+pub fn is_node_bound(pod: &PodTemplate) -> bool {
     pod.is_daemon || StoragePod::of(pod).is_some_and(StoragePod::is_tied_to_node)
 }
 
@@ -69,12 +69,12 @@ pub fn is_disposable_volume(annotations: &Labels, volume: &str) -> bool {
     listed.is_some_and(|all| all.split(',').any(|it| it.trim() == volume))
 }
 
-/// What decides whether the autoscaler may evict a pod.
+/// The properties of a pod that determine whether the autoscaler may evict it.
 #[derive(Debug, Clone, Copy)]
 pub struct PodFacts<'a> {
-    /// What the scheduler knows of it.
+    /// The pod as the scheduler sees it.
     pub template: &'a PodTemplate,
-    /// A controller replaces it.
+    /// Whether a controller would recreate it.
     pub has_controller: bool,
     /// Its annotations.
     pub annotations: &'a Labels,
@@ -83,10 +83,10 @@ pub struct PodFacts<'a> {
 }
 
 impl PodFacts<'_> {
-    /// Why the pod keeps its node from being removed, if it does.
+    /// Returns why the pod prevents the removal of its node, if it does.
     #[must_use]
-    pub fn why_it_stays(&self) -> Option<String> {
-        if ends_with_its_node(self.template) || is_safe_to_evict(self.annotations) {
+    pub fn reason_not_to_evict(&self) -> Option<String> {
+        if is_node_bound(self.template) || is_safe_to_evict(self.annotations) {
             return None;
         }
         match self.annotations.get(SAFE_TO_EVICT).map(String::as_str) {

@@ -1,17 +1,17 @@
-//! The node that a machine of a pool becomes.
+//! Converts a pool's machine to a node for the scheduler.
 
 use super::allocatable::{allocatable, ephemeral_storage};
 use super::builtin_pods;
 use super::taints::placement_taints;
 use crate::graph::pool_node_metadata;
 use crate::kubelet::{INSTANCE_TYPE, instance_type};
-use crate::place_labels::{WORKER, with_storage_labels};
+use crate::location_labels::{WORKER, with_storage_labels};
 use crate::resource::NodeMetadata;
 use crate::{catalog, topology};
 use quorate_manifest::manifest::{Manifest, NodePool, ProviderKind, Resources, Role};
 use quorate_placement::{Cluster, Labels, Node, PodTemplate, ResourceList, label};
 
-/// What sets a node apart from the others of its pool.
+/// The properties that distinguish a node from the others in its pool.
 #[derive(Debug, Clone, Copy)]
 pub struct NodeSite<'a> {
     /// The id of its machine, which is also its name for the scheduler.
@@ -20,12 +20,12 @@ pub struct NodeSite<'a> {
     pub region: &'a str,
     /// Its zone.
     pub zone: &'a str,
-    /// The type of its machine, if that is not the pool's.
+    /// The type of its machine, if it differs from the pool's.
     pub machine_type: Option<&'a str>,
 }
 
 impl<'a> NodeSite<'a> {
-    /// That of a desired node.
+    /// Returns the site of a desired node.
     #[must_use]
     pub fn of(node: &'a topology::Node) -> Self {
         Self {
@@ -37,7 +37,7 @@ impl<'a> NodeSite<'a> {
     }
 }
 
-/// The vendor and the type of a pool's machine. `machine_type`: if that is not the pool's.
+/// Returns the vendor and the type of a pool's machine. `machine_type` overrides the pool's type.
 fn vendor_type<'a>(
     manifest: &Manifest,
     pool: &'a NodePool,
@@ -62,11 +62,11 @@ pub fn pool_size(
     pool.capacity.or_else(by_type)
 }
 
-/// A node of a pool, with the labels and taints that a real one gets.
+/// Returns a node of a pool, with the labels and taints that a real node gets.
 #[must_use]
 pub fn pool_node(manifest: &Manifest, pool: &NodePool, site: &NodeSite<'_>) -> Node {
-    let place = [(label::REGION, site.region), (label::ZONE, site.zone)];
-    let metadata = pool_node_metadata(pool, place.map(|it| (it.0.to_owned(), it.1.to_owned())));
+    let location = [(label::REGION, site.region), (label::ZONE, site.zone)];
+    let metadata = pool_node_metadata(pool, location.map(|it| (it.0.to_owned(), it.1.to_owned())));
     let machine = vendor_type(manifest, pool, site.machine_type);
     let size = pool_size(manifest, pool, site.machine_type);
     let mut node = described_node(manifest, site.machine, &metadata, size);
@@ -94,7 +94,7 @@ pub fn pool_node(manifest: &Manifest, pool: &NodePool, site: &NodeSite<'_>) -> N
     without_daemons(manifest, node)
 }
 
-/// The same node with what the manifest's DaemonSets leave of it.
+/// Subtracts the requests of the manifest's DaemonSets from the node's allocatable resources.
 fn without_daemons(manifest: &Manifest, mut node: Node) -> Node {
     if manifest.spec.daemon_sets.is_empty() {
         return node;
@@ -110,7 +110,7 @@ fn without_daemons(manifest: &Manifest, mut node: Node) -> Node {
     node
 }
 
-/// The same for a node of a topology.
+/// Like [`pool_node`], for a node of a topology.
 #[must_use]
 pub fn topology_node(manifest: &Manifest, node: &topology::Node) -> Node {
     let pool = &manifest.spec.node_pools[node.pool];

@@ -1,6 +1,6 @@
-//! The pods of a workload: near their data if possible, and never all in one place.
+//! The pod templates of workloads: pods run near their data if possible, and never all in one failure domain.
 
-use crate::place_labels::{NAME, PROVIDER, spread_key};
+use crate::location_labels::{NAME, PROVIDER, spread_key};
 use quorate_manifest::manifest::{
     self, Domain, Kubernetes, Manifest, Spread, TolerationOperator, WhenUnsatisfiable, Workload,
 };
@@ -9,7 +9,7 @@ use quorate_placement::{
     ResourceList, SpreadConstraint, Toleration, Weighted,
 };
 
-/// The minor release since which Kubernetes uses `nodeTaintsPolicy`.
+/// The first minor release of Kubernetes that honours `nodeTaintsPolicy`.
 pub const TAINTS_POLICY: u32 = 26;
 
 /// An even spread over providers, if possible.
@@ -19,14 +19,14 @@ pub const EVENLY: Spread = Spread {
     when_unsatisfiable: WhenUnsatisfiable::ScheduleAnyway,
 };
 
-/// The skew of kube-scheduler's own spread over nodes, which weighs less than a preferred provider.
+/// The skew of kube-scheduler's default spread over nodes, which has less weight than a preferred provider.
 const DEFAULT_NODE_SKEW: u32 = 3;
 
-/// No pool grows for a pod of a lower priority (Cluster Autoscaler's default).
+/// No pool scales up for a pod with a lower priority than this (Cluster Autoscaler's default).
 pub const LOWEST_PRIORITY_TO_GROW: i32 = -10;
 
-/// The template of a workload's pods: that of its object, or one with the fields that `quorate objects`
-/// writes.
+/// Returns the template of a workload's pods: that of its Kubernetes object, or else one with the fields that `quorate
+/// objects` writes.
 #[must_use]
 pub fn pod_template(manifest: &Manifest, workload: &Workload) -> PodTemplate {
     if let Some(object) = &workload.object {
@@ -61,18 +61,18 @@ pub fn pod_template(manifest: &Manifest, workload: &Workload) -> PodTemplate {
     }
 }
 
-/// The spread constraints of a workload, its own first. Unless that is about providers, pods with a
-/// preferred provider have one elsewhere, and others are spread evenly if possible. Any constraint
-/// ends the scheduler's own preference for different nodes, so one more asks for that.
+/// Returns a workload's own spread constraint, followed by defaults for the levels that it does not cover. With a
+/// preferred provider, one pod runs elsewhere; otherwise pods are spread evenly over providers if possible. Any
+/// constraint disables the scheduler's default spread over nodes, so another constraint restores that.
 #[must_use]
 pub fn spreads(manifest: &Manifest, workload: &Workload) -> Vec<Spread> {
     if workload.object.is_some() {
         return workload.spread.into_iter().collect();
     }
-    let mut providers = workload.one_elsewhere().unwrap_or(EVENLY);
+    let mut providers = workload.preference_spread().unwrap_or(EVENLY);
     if !has_minor(manifest, TAINTS_POLICY) {
-        // A strict rule would block pods after the loss of a provider. The schedulers of these
-        // releases follow the preference.
+        // A strict rule would leave pods pending after the loss of a provider. The schedulers of these releases still
+        // follow the preference.
         providers.when_unsatisfiable = WhenUnsatisfiable::ScheduleAnyway;
     }
     let nodes = Spread {
@@ -81,9 +81,10 @@ pub fn spreads(manifest: &Manifest, workload: &Workload) -> Vec<Spread> {
         ..EVENLY
     };
     let own = workload.spread.map(|spread| spread.across);
-    let usual = [providers, nodes].into_iter();
-    let usual = usual.filter(|usual| workload.replicas > 1 && own != Some(usual.across));
-    workload.spread.into_iter().chain(usual).collect()
+    let defaults = [providers, nodes].into_iter();
+    let defaults =
+        defaults.filter(|defaults| workload.replicas > 1 && own != Some(defaults.across));
+    workload.spread.into_iter().chain(defaults).collect()
 }
 
 /// Whether the cluster has this minor release of Kubernetes or a later one.

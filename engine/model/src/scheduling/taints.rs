@@ -6,7 +6,7 @@ use crate::resource::ResourceSpec;
 use quorate_manifest::manifest::{self, Manifest};
 use quorate_placement::{Taint, TaintEffect};
 
-/// All of these taints.
+/// Converts a manifest's taints to the scheduler's type.
 pub fn placement_taints(taints: &[manifest::Taint]) -> impl Iterator<Item = Taint> {
     taints.iter().map(|taint| Taint {
         key: taint.key.clone(),
@@ -15,7 +15,7 @@ pub fn placement_taints(taints: &[manifest::Taint]) -> impl Iterator<Item = Tain
     })
 }
 
-/// Those with the effect NoExecute. Kubernetes deletes the pods that do not tolerate them, without regard to
+/// Returns the NoExecute taints. Kubernetes deletes the pods that do not tolerate them, regardless of
 /// PodDisruptionBudgets.
 #[must_use]
 pub fn evicting_taints(taints: &[manifest::Taint]) -> Vec<Taint> {
@@ -24,20 +24,20 @@ pub fn evicting_taints(taints: &[manifest::Taint]) -> Vec<Taint> {
         .collect()
 }
 
-/// Whether any pool has such a taint. Then a plan needs to know the pods.
+/// Whether any pool has a NoExecute taint, in which case planning needs to know the cluster's pods.
 #[must_use]
 pub fn has_evicting_taints(manifest: &Manifest) -> bool {
     let mut taints = manifest.spec.node_pools.iter().flat_map(|it| &it.taints);
     taints.any(|taint| taint.effect == manifest::TaintEffect::NoExecute)
 }
 
-/// The taints that a drain prepares, if it carries the spec of its node. Then it evicts only the pods that do not
-/// tolerate them.
+/// Returns the taints that a drain prepares for, if the call carries its node's spec. Such a drain evicts only the pods
+/// that do not tolerate them.
 #[must_use]
 pub fn drained_for(drain: &Call) -> Option<Vec<Taint>> {
     match &drain.resource.as_ref()?.spec {
-        ResourceSpec::ControlPlane { place, .. } | ResourceSpec::Worker { place, .. } => {
-            Some(evicting_taints(&place.taints))
+        ResourceSpec::ControlPlane { metadata, .. } | ResourceSpec::Worker { metadata, .. } => {
+            Some(evicting_taints(&metadata.taints))
         }
         _ => None,
     }

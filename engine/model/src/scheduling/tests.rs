@@ -82,7 +82,7 @@ fn workload_reaches_a_tainted_pool_by_the_labels_of_real_nodes() {
     let node = cluster.add_node(node);
     let train = cluster.add_template(pod_template(&manifest, &manifest.spec.workloads[0]));
     assert_eq!(cluster.fits(train, node), Ok(()));
-    assert_eq!(cluster.room_for(train, node), 2);
+    assert_eq!(cluster.capacity_for(train, node), 2);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Mesh addresses: every node gets one, and keeps it.
+//! Mesh addresses: every node gets one, and keeps it permanently.
 
 use super::{MeshFull, TopologyInputs};
 use crate::resource::ResourceId;
@@ -6,31 +6,31 @@ use quorate_manifest::manifest::Manifest;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
-/// Assigns mesh addresses: the recorded one, or the lowest that was never used.
+/// Assigns each node its recorded mesh address, or else the lowest address that has never been used.
 pub(super) struct AddressAllocator<'a> {
     manifest: &'a Manifest,
-    fixed: &'a BTreeMap<ResourceId, Ipv4Addr>,
+    recorded: &'a BTreeMap<ResourceId, Ipv4Addr>,
     used: BTreeSet<Ipv4Addr>,
     free: ipnet::Ipv4AddrRange,
-    pub(super) fresh: Vec<(ResourceId, Ipv4Addr)>,
+    pub(super) allocated: Vec<(ResourceId, Ipv4Addr)>,
 }
 
 impl<'a> AddressAllocator<'a> {
     pub(super) fn new(manifest: &'a Manifest, inputs: &'a TopologyInputs) -> Self {
-        let fixed = &inputs.addresses;
-        let used = fixed.values().copied().collect();
+        let recorded = &inputs.addresses;
+        let used = recorded.values().copied().collect();
         let free = manifest.spec.mesh.cidr.hosts();
         Self {
             manifest,
-            fixed,
+            recorded,
             used,
             free,
-            fresh: Vec::new(),
+            allocated: Vec::new(),
         }
     }
 
     pub(super) fn address(&mut self, id: &ResourceId) -> Result<Ipv4Addr, MeshFull> {
-        if let Some(address) = self.fixed.get(id) {
+        if let Some(address) = self.recorded.get(id) {
             return Ok(*address);
         }
         let used = &self.used;
@@ -42,7 +42,7 @@ impl<'a> AddressAllocator<'a> {
                 fix: self.manifest.spec.full_mesh_advice(),
             });
         };
-        self.fresh.push((id.clone(), address));
+        self.allocated.push((id.clone(), address));
         Ok(address)
     }
 }

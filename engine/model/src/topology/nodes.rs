@@ -1,4 +1,4 @@
-//! The nodes of a pool: their numbers, and where each of them is.
+//! The nodes of a pool, with their numbers and locations.
 
 use super::addresses::AddressAllocator;
 use super::numbers::numbers;
@@ -8,7 +8,7 @@ use crate::resource::ResourceId;
 use quorate_manifest::manifest::{Manifest, NodePool, Provider, Resources, StaticHost};
 use std::collections::BTreeSet;
 
-/// No region has more zones. The first numbers of a pool go round all that it uses.
+/// No region has more zones than this, so this many machine numbers cover all zones that a pool uses.
 const ZONES_MAX: u32 = 12;
 
 fn provider<'a>(manifest: &'a Manifest, name: &str) -> &'a Provider {
@@ -20,7 +20,7 @@ fn provider<'a>(manifest: &'a Manifest, name: &str) -> &'a Provider {
     found.unwrap_or_else(|| panic!("the validated manifest has provider `{name}`"))
 }
 
-/// The static hosts, each with its machine's id and its pool.
+/// Returns the manifest's existing hosts, each with its machine id and its pool.
 pub fn static_hosts(
     manifest: &Manifest,
 ) -> impl Iterator<Item = (ResourceId, &NodePool, &StaticHost)> {
@@ -31,7 +31,7 @@ pub fn static_hosts(
     })
 }
 
-/// The static host on this machine, if it is one of the manifest's.
+/// Returns the manifest's existing host with this machine id, if any.
 #[must_use]
 pub fn static_host<'a>(manifest: &'a Manifest, machine: &ResourceId) -> Option<&'a StaticHost> {
     let mut path = machine.as_str().split('/').skip(1);
@@ -45,7 +45,7 @@ fn machine_id(manifest: &Manifest, pool: &NodePool, number: u32) -> ResourceId {
     ResourceId::new(format!("{}/{}/{number}", manifest.metadata.name, pool.name))
 }
 
-/// A machine that a pool could get.
+/// The id and location of a machine that could be added to a pool.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FreeSite {
     /// The id that the machine gets.
@@ -58,20 +58,20 @@ pub struct FreeSite {
     pub zone: String,
 }
 
-/// The next machine of a pool in each of its zones.
+/// Returns the next machine that a pool would get in each of its zones.
 pub fn free_sites(
     manifest: &Manifest,
     index: usize,
     is_taken: impl Fn(&ResourceId) -> bool,
 ) -> Vec<FreeSite> {
-    let place = PoolPlace::new(manifest, index);
+    let layout = PoolLayout::new(manifest, index);
     let site = |number| FreeSite {
-        machine: machine_id(manifest, place.pool, number),
+        machine: machine_id(manifest, layout.pool, number),
         number,
-        region: place.region.clone(),
-        zone: place.zone(number),
+        region: layout.region.clone(),
+        zone: layout.zone(number),
     };
-    let zones: BTreeSet<_> = (1..=ZONES_MAX).map(|it| place.zone(it)).collect();
+    let zones: BTreeSet<_> = (1..=ZONES_MAX).map(|it| layout.zone(it)).collect();
     let free = |zone: String| {
         let mut sites = (1..).map(site);
         sites.find(|it| it.zone == zone && !is_taken(&it.machine))
@@ -79,19 +79,19 @@ pub fn free_sites(
     zones.into_iter().filter_map(free).collect()
 }
 
-/// What the nodes of a pool have in common.
-pub(super) struct PoolPlace<'a> {
+/// The properties that all nodes of a pool share.
+pub(super) struct PoolLayout<'a> {
     manifest: &'a Manifest,
     index: usize,
     pool: &'a NodePool,
     provider: &'a Provider,
     region: String,
-    /// The zones of its nodes, if it names none.
+    /// The spread of its nodes over zones, used if the pool names no zone.
     zones: ZoneSpread,
     capacity: Option<Resources>,
 }
 
-impl<'a> PoolPlace<'a> {
+impl<'a> PoolLayout<'a> {
     pub(super) fn new(manifest: &'a Manifest, index: usize) -> Self {
         let pool = &manifest.spec.node_pools[index];
         let provider = provider(manifest, &pool.provider);
@@ -111,7 +111,7 @@ impl<'a> PoolPlace<'a> {
         }
     }
 
-    /// The numbers of the pool's nodes. Static hosts have their own.
+    /// Returns the numbers of the pool's nodes. Existing hosts have the numbers that the manifest gives them.
     pub(super) fn numbers(&self, inputs: &TopologyInputs) -> Vec<(u32, Option<&'a StaticHost>)> {
         let pool = self.pool;
         if !pool.hosts.is_empty() {
@@ -124,7 +124,7 @@ impl<'a> PoolPlace<'a> {
         numbers.into_iter().map(|number| (number, None)).collect()
     }
 
-    /// The zone that follows from a number, if the pool names none.
+    /// Returns the zone that a machine number maps to, if the pool names no zone.
     fn spread_zone(&self, number: u32) -> Option<&'static str> {
         let names_none = self.pool.zone.is_none() && self.pool.zones.is_empty();
         self.zones.zone(number).filter(|_| names_none)
@@ -132,7 +132,7 @@ impl<'a> PoolPlace<'a> {
 
     fn zone(&self, number: u32) -> String {
         let zone = self.pool.zone.as_deref().or(self.spread_zone(number));
-        // Which of several zones has room is known only when the machine is made.
+        // With several zones, it is not known which one has capacity until the machine is created.
         let zone = zone.filter(|_| self.pool.zones.is_empty());
         zone.unwrap_or(&self.region).to_owned()
     }

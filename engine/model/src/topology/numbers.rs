@@ -1,14 +1,14 @@
-//! Which numbers the machines of a pool have. A number decides about the zone, so it also decides whether copies of
-//! data and members of etcd stay apart.
+//! Chooses the numbers of a pool's machines. A number determines the zone, and so whether volume replicas and etcd
+//! members stay in separate zones.
 
 use super::TopologyInputs;
 use crate::resource::ResourceId;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The numbers of `size` machines whose ids begin with `prefix`: existing ones first, then free ones.
+/// Returns the numbers of `size` machines whose ids start with `prefix`: existing ones first, then free ones.
 ///
-/// A new pool has the numbers from 1. A pool that grows, shrinks or gets new machines comes as near to the zones
-/// of these as it can without replacing a machine.
+/// A new pool gets the numbers from 1. A pool that grows, shrinks or gets new machines approximates the zone
+/// distribution of such a new pool as closely as it can without replacing a machine.
 pub(super) fn numbers(
     prefix: &str,
     size: u32,
@@ -22,29 +22,29 @@ pub(super) fn numbers(
     };
     let (retired, gone) = (of_pool(&inputs.retired), of_pool(&inputs.gone));
     let mut kept = &of_pool(&inputs.existing) - &retired;
-    // How many machines each zone lacks; negative: it has too many.
-    let mut lacks: BTreeMap<_, i64> = BTreeMap::new();
-    (1..=size).for_each(|number| *lacks.entry(zone(number)).or_default() += 1);
-    (kept.iter()).for_each(|number| *lacks.entry(zone(*number)).or_default() -= 1);
+    // The number of machines that each zone is missing; negative if it has too many.
+    let mut deficits: BTreeMap<_, i64> = BTreeMap::new();
+    (1..=size).for_each(|number| *deficits.entry(zone(number)).or_default() += 1);
+    (kept.iter()).for_each(|number| *deficits.entry(zone(*number)).or_default() -= 1);
 
-    // A machine that is gone is not made again in place of one that exists, nor in a zone that has enough.
+    // A machine that is gone is recreated neither in place of an existing one nor in a zone that has enough.
     for (only_gone, only_surplus) in [(true, true), (true, false), (false, true)] {
         for number in kept.clone().into_iter().rev() {
-            let lack = lacks.entry(zone(number)).or_default();
-            let fits = (!only_gone || gone.contains(&number)) && (!only_surplus || *lack < 0);
+            let deficit = deficits.entry(zone(number)).or_default();
+            let fits = (!only_gone || gone.contains(&number)) && (!only_surplus || *deficit < 0);
             if fits && (kept.len() > size as usize || (only_gone && only_surplus)) {
                 kept.remove(&number);
-                *lack += 1;
+                *deficit += 1;
             }
         }
     }
     let free = (1..).filter(|number| !kept.contains(number) && !retired.contains(number));
-    let wanted = free.filter(|number| {
-        let lack = lacks.entry(zone(*number)).or_default();
-        *lack -= 1;
-        *lack >= 0
+    let needed = free.filter(|number| {
+        let deficit = deficits.entry(zone(*number)).or_default();
+        *deficit -= 1;
+        *deficit >= 0
     });
-    let new = wanted.take(size as usize - kept.len());
+    let new = needed.take(size as usize - kept.len());
     kept.iter().copied().chain(new).collect()
 }
 
@@ -61,7 +61,7 @@ mod tests {
                 .collect()
         };
         let zone = |number: u32| Some(["c", "a", "b"][number as usize % 3]);
-        // Size, existing, retired, gone; the result.
+        // Columns: size, then existing, retired, gone and expected numbers.
         let cases: [(u32, [&[u32]; 4]); 10] = [
             (3, [&[], &[], &[], &[1, 2, 3]]),
             (3, [&[1, 2, 3], &[1, 2, 3], &[], &[4, 5, 6]]),
@@ -72,7 +72,7 @@ mod tests {
             (3, [&[1, 4, 5, 6], &[], &[1], &[4, 5, 6]]),
             (3, [&[1, 4, 5, 6], &[], &[1, 5], &[4, 5, 6]]),
             (3, [&[1, 3, 6], &[], &[6], &[1, 3, 2]]),
-            // No machine is replaced for its zone.
+            // No machine is replaced just to even out the zones.
             (3, [&[1, 4, 5], &[], &[], &[1, 4, 5]]),
         ];
         for (size, [existing, retired, gone, expected]) in cases {

@@ -1,5 +1,4 @@
-//! Takes the steps of a node towards new certificate authorities. The planner decides when: a step begins when every
-//! node has taken the one before.
+//! Handles the steps of a CA rotation on a node. The planner starts a step once every node has taken the previous one.
 
 use super::{CHANGE_TIMEOUT, ClusterStep, NodeCall, SHORT_TIMEOUT};
 use crate::ca_rotation::{generate_cas, rotate_cas};
@@ -11,7 +10,7 @@ use crate::workloads::restart_workloads;
 use quorate_model::call::{CallResult, Reply};
 use quorate_model::resource::{CaRotationStep, Kind};
 
-/// The certificate of Kubernetes' authority.
+/// The file name of the Kubernetes CA certificate.
 const KUBERNETES: &str = "ca.crt";
 
 impl NodeCall<'_> {
@@ -23,7 +22,7 @@ impl NodeCall<'_> {
         }
         let new = self.cluster.newest_cas().await?;
         let is_worker = self.call.kind == Kind::Worker;
-        // A worker signs nothing, and knows no etcd.
+        // A worker signs nothing, and does not connect to etcd.
         let files = new.iter().map(|(path, pem)| (*path, pem.as_str()));
         let files: Vec<_> = files
             .filter(|(path, _)| !is_worker || *path == KUBERNETES)
@@ -32,11 +31,11 @@ impl NodeCall<'_> {
         if step == CaRotationStep::Use && is_worker {
             kubelet = Some(self.kubelet_certificate().await?);
         } else if step == CaRotationStep::Use {
-            // Before any API server shows a certificate that only the new authorities have signed.
-            let authority = files.iter().find(|(path, _)| *path == KUBERNETES);
-            let authority = authority.map_or("", |(_, pem)| pem);
-            let mark = sha256(authority);
-            let restart = restart_workloads(node()?, authority, &mark[..16]);
+            // Restart workloads before any API server presents a certificate that only the new CAs have signed.
+            let ca = files.iter().find(|(path, _)| *path == KUBERNETES);
+            let ca = ca.map_or("", |(_, pem)| pem);
+            let ca_hash = sha256(ca);
+            let restart = restart_workloads(node()?, ca, &ca_hash[..16]);
             notes = Box::pin(restart).await?.notes;
         }
         let done = Box::pin(rotate_cas(node()?, step, &files, kubelet)).await?;
@@ -48,12 +47,12 @@ impl NodeCall<'_> {
         Ok(Reply::Done.with_notes(notes))
     }
 
-    /// Issues the certificate for the kubelet of a worker, on a control plane.
+    /// Issues the client certificate for a worker's kubelet, on a control plane node.
     async fn kubelet_certificate(&self) -> NodeResult<IssuedCertificate> {
         let other = self.cluster.other_control_plane().await?;
         let node = self.cluster.node(&other.machine, SHORT_TIMEOUT)?;
         let kubelet = ClientCertificate::of_kubelet(&node_name(&self.machine));
         let issued = Box::pin(issue_certificate(node, kubelet)).await?;
-        self.cluster.checked(issued.value)
+        self.cluster.validate_certificate(issued.value)
     }
 }

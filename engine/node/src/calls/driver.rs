@@ -1,4 +1,4 @@
-//! What the answer to a call needs besides the steps on nodes.
+//! What handling a call needs besides the steps on nodes.
 
 use crate::credentials::IssuedCertificate;
 use crate::init::InitialCas;
@@ -9,9 +9,9 @@ use quorate_model::call::MemberView;
 use quorate_model::resource::{NodeMetadata, ResourceId};
 use std::net::Ipv4Addr;
 
-/// The cluster as the orchestrator reaches it, for one call. "The node" is that of the call's machine.
+/// The orchestrator's access to the cluster during one call. "The node" means the node on the call's machine.
 pub trait ClusterDriver: Sync {
-    /// The node of a machine, for one procedure. That ends as busy at its first step after `patience`.
+    /// Opens a session with a machine, for one procedure. Its first step after `timeout` fails with `Busy`.
     ///
     /// # Errors
     /// As [`NodeSession::new`].
@@ -20,69 +20,69 @@ pub trait ClusterDriver: Sync {
     /// The time since the Unix epoch.
     fn now(&self) -> Time;
 
-    /// Takes a step.
+    /// Executes a step.
     fn step(&self, step: ClusterStep) -> Pending<'_>;
 
     /// The members of etcd.
     fn members(&self) -> Pending<'_, Vec<MemberView>>;
 
-    /// A control plane whose API server answers, on another machine than the call's.
+    /// Returns a control plane node, other than the call's machine, whose API server responds.
     fn other_control_plane(&self) -> Pending<'_, ServingControlPlane>;
 
-    /// The newest certificate authorities that any control plane has, also if nothing uses them yet: paths below
-    /// kubeadm's folder of certificates, each with its PEM.
+    /// Returns the newest CAs on any control plane node, even if nothing uses them yet. Each entry has a path relative
+    /// to kubeadm's certificate directory, and its PEM content.
     fn newest_cas(&self) -> Pending<'_, Vec<(&'static str, String)>>;
 
-    /// The node's metadata with the labels that its storage needs.
-    fn storage_place<'a>(&'a self, metadata: &'a NodeMetadata) -> Pending<'a, NodeMetadata>;
+    /// Returns the node's metadata with the labels that the storage system needs.
+    fn with_storage_labels<'a>(&'a self, metadata: &'a NodeMetadata) -> Pending<'a, NodeMetadata>;
 
-    /// Whether the node has reported since the boot with this id that it is ready. A machine that is no node has.
+    /// Whether the node has reported Ready since the boot with this id. True for a machine that is not a node.
     fn is_ready_since<'a>(&'a self, boot_id: &'a str) -> Pending<'a, bool>;
 
-    /// What one machine has printed, in a form that may get to another one.
+    /// Validates a certificate that one machine has printed, so that it can safely be sent to another machine.
     ///
     /// # Errors
-    /// It is no certificate with a key.
-    fn checked(&self, issued: IssuedCertificate) -> NodeResult<IssuedCertificate>;
+    /// The input is not a certificate with a key.
+    fn validate_certificate(&self, issued: IssuedCertificate) -> NodeResult<IssuedCertificate>;
 }
 
-/// A control plane whose API server answers.
+/// A control plane node whose API server responds.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ServingControlPlane {
     /// Its machine.
     pub machine: ResourceId,
-    /// The hash by which a node that joins knows the cluster.
+    /// The CA certificate hash with which a joining node verifies the cluster.
     pub ca_cert_hash: String,
 }
 
-/// One thing that the orchestrator does itself.
+/// An action that the orchestrator performs itself, rather than on a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ClusterStep {
-    /// Lets time pass.
+    /// Waits for the given time.
     Pause(Span),
-    /// Accepts only these authorities from now on.
+    /// Accepts only these CAs from now on.
     PinCas(InitialCas),
-    /// Reads the credentials for the API again before their next use, because they may be from the node.
+    /// Rereads the API credentials before their next use, because they may have come from this node.
     ForgetCredentials,
-    /// Removes the node's member of etcd, if it has one without a vote.
-    RemoveVoteless,
-    /// Takes a snapshot of etcd, unless there is a recent one. It is no error if that fails.
+    /// Removes the node's etcd member, if it has one that does not vote.
+    RemoveNonVoter,
+    /// Takes an etcd snapshot, unless a recent one exists. A failure is ignored.
     SnapshotBeforeJoin,
-    /// Deletes a token for joins. It is no error if that fails, because it ends by itself.
+    /// Deletes a bootstrap token. A failure is ignored, because the token expires anyway.
     DeleteToken(String),
     /// Installs the network plugin and the cluster's DNS.
     InstallAddons,
-    /// `Busy` unless pods can be put on the node within a few seconds.
-    AwaitTakesPods,
+    /// Fails with `Busy` unless pods can be scheduled on the node within a few seconds.
+    AwaitSchedulable,
     /// Sets the node's labels, annotations and taints, and ends its drain.
     Label(NodeMetadata),
-    /// Adds the node's provider ID and the label for this machine type, where they are missing. An empty type is unknown.
+    /// Adds the node's provider ID and instance type label if they are missing. An empty machine type means unknown.
     Identify(String),
-    /// Approves the request of the node's kubelet for a serving certificate, if it is for the node's name and this
-    /// address only. `NotFound`: no request is open. `Invalid`: the request does not match.
+    /// Approves the kubelet's request for a serving certificate, if it names only the node and this address. Fails with
+    /// `NotFound` if no request is pending, and with `Invalid` if the request does not match.
     ApproveKubelet(Ipv4Addr),
     /// Drains the node.
     Drain,
-    /// Lets the node take pods again, if Quorate has drained it.
+    /// Uncordons the node, if Quorate has drained it.
     EndDrain,
 }

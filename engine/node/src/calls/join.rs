@@ -2,7 +2,7 @@
 
 use super::{CHANGE_TIMEOUT, ClusterStep, JOIN_TIMEOUT, NodeCall, SHORT_TIMEOUT};
 use crate::config::{JoinCredentials, NodeRegistration};
-use crate::credentials::invite;
+use crate::credentials::create_join_credentials;
 use crate::join::{JoinState, join, join_state};
 use crate::node::{NodeResult, NodeRole, NodeSession, node_name};
 use quorate_manifest::manifest::Role;
@@ -23,7 +23,7 @@ impl NodeCall<'_> {
             self.cluster.step(ClusterStep::SnapshotBeforeJoin).await?;
             credentials = Some(self.join_credentials(role).await?);
         }
-        let metadata = self.first_metadata();
+        let metadata = self.initial_metadata();
         let (registration, fingerprint) =
             (self.registration(address, &metadata), self.fingerprint());
         let node = self.joining_node(JOIN_TIMEOUT)?;
@@ -39,7 +39,7 @@ impl NodeCall<'_> {
         pools.map(|pool| pool.node_range().0).sum()
     }
 
-    /// With the time that the steps before the join leave of `timeout`.
+    /// Opens the session for a join, with the part of `timeout` that the preceding steps leave.
     fn joining_node(&self, timeout: Span) -> NodeResult<NodeSession<'_>> {
         self.node(Span(timeout.0 - SHORT_TIMEOUT.0))
     }
@@ -47,7 +47,7 @@ impl NodeCall<'_> {
     pub(super) async fn join_worker(&self, registration: &NodeRegistration<'_>) -> NodeResult {
         let role = NodeRole::Worker;
         let credentials = match self.join_state(role).await? {
-            JoinState::NotBegun | JoinState::Interrupted => {
+            JoinState::NotStarted | JoinState::Interrupted => {
                 Some(self.join_credentials(role).await?)
             }
             JoinState::Running => None,
@@ -63,7 +63,7 @@ impl NodeCall<'_> {
         Ok(Box::pin(state).await?.value)
     }
 
-    /// Deletes the token of a join that has succeeded. A failed one may still run on its machine.
+    /// Runs the join, and deletes its token on success. After a failure, kubeadm may still be running on the machine.
     async fn run_kubeadm_join(
         &self,
         node: NodeSession<'_>,
@@ -79,8 +79,8 @@ impl NodeCall<'_> {
         }
     }
 
-    /// Removes a machine's old member before it joins, if that has no vote. A voter must stay, because another member
-    /// in its place would break it.
+    /// Removes a machine's old etcd member before the machine joins, unless it is a voter. A voter must stay, because
+    /// replacing it with a new member would break it.
     async fn remove_old_member(&self, members: &[MemberView]) -> NodeResult {
         let machine = &self.machine;
         let votes = |it: &MemberView| it.machine == *machine && it.started && !it.learner;
@@ -91,20 +91,20 @@ impl NodeCall<'_> {
             );
             return Err(ApiError::new(ErrorClass::Retryable, message));
         }
-        self.cluster.step(ClusterStep::RemoveVoteless).await
+        self.cluster.step(ClusterStep::RemoveNonVoter).await
     }
 
-    /// Creates credentials for a join on another control plane.
+    /// Creates the credentials for a join, using another control plane node.
     async fn join_credentials(&self, role: NodeRole) -> NodeResult<JoinCredentials> {
         let other = self.cluster.other_control_plane().await?;
         let node = self.cluster.node(&other.machine, SHORT_TIMEOUT)?;
         let name = node_name(&self.machine);
-        let invitation = invite(node, &name, role, other.ca_cert_hash);
+        let invitation = create_join_credentials(node, &name, role, other.ca_cert_hash);
         Ok(Box::pin(invitation).await?.value)
     }
 }
 
-/// Removes the credentials of a join from an error, whatever a machine has printed.
+/// Redacts the join credentials from an error, whatever the machine has printed.
 fn without_secrets(mut error: ApiError, credentials: Option<&JoinCredentials>) -> ApiError {
     if let Some(credentials) = credentials {
         let secrets = std::iter::once(&credentials.token).chain(&credentials.certificate_key);

@@ -1,5 +1,5 @@
-//! Encryption at rest: every control plane has the same keys. They are made on a control plane, brought to the others
-//! over ssh, and kept nowhere else but in encrypted copies of snapshots.
+//! Encryption at rest: every control plane node has the same keys. They are generated on one node and copied to the
+//! others over SSH. The only other place that stores them is the encrypted copies of snapshots.
 
 use super::{CHANGE_TIMEOUT, ClusterStep, NodeCall, SHORT_TIMEOUT};
 use crate::config::{KubeadmConfig, ServerFile};
@@ -11,15 +11,15 @@ use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;
 
-/// How long API servers may take to use other keys, and all Secrets to be written again. An API server looks at its
-/// file once a minute, and two changes may be needed.
+/// The time allowed for API servers to load new keys and for all Secrets to be rewritten. An API server checks its file
+/// once a minute, and two changes may be needed.
 const SETTLE_TIMEOUT: Span = Span::from_secs(200);
-/// The time between two looks at them.
+/// The interval at which the API servers' keys are checked.
 const POLL: Span = Span::from_secs(5);
-/// Control planes renew their certificates one after the other, and only the first one replaces the key.
-const SHORTEST_LIFE: Span = Span::from_secs(30 * 24 * 3_600);
+/// A younger key is not rotated, so only the first control plane node in a round of renewals rotates the key.
+const MIN_KEY_AGE: Span = Span::from_secs(30 * 24 * 3_600);
 
-/// The files with which a new cluster encrypts from the beginning; none without encryption.
+/// Returns the files with which a new cluster encrypts from the start; empty without encryption.
 pub(super) fn first_key(config: &KubeadmConfig<'_>) -> Vec<ServerFile> {
     let Some(provider) = config.encryption() else {
         return Vec::new();
@@ -28,16 +28,16 @@ pub(super) fn first_key(config: &KubeadmConfig<'_>) -> Vec<ServerFile> {
         in_clear: provider == EncryptionProvider::Identity,
         keys: vec![EncryptionKey::new()],
     };
-    let mark = file
+    let marker = file
         .in_clear
         .then(|| ServerFile::new("encrypted", "identity\n"));
-    [file.file()].into_iter().chain(mark).collect()
+    [file.file()].into_iter().chain(marker).collect()
 }
 
-/// The file with keys that a machine has, if it has one.
+/// Parses the key file that was read from a machine, if it has one.
 ///
 /// # Errors
-/// It cannot be read.
+/// The file cannot be parsed.
 pub fn key_file(machine: &ResourceId, found: &NodeKeys) -> NodeResult<Option<KeyFile>> {
     let unreadable = || {
         let message = format!("{machine}: cannot read its encryption keys");
@@ -49,7 +49,7 @@ pub fn key_file(machine: &ResourceId, found: &NodeKeys) -> NodeResult<Option<Key
 }
 
 impl NodeCall<'_> {
-    /// The file with keys for a control plane that has none. Until all control planes know them, nobody encrypts.
+    /// Returns a key file for a control plane node that has none. No node encrypts until all of them have the keys.
     pub(super) async fn missing_keys(
         &self,
         config: &KubeadmConfig<'_>,
@@ -66,15 +66,15 @@ impl NodeCall<'_> {
         Ok(Some(file.file()))
     }
 
-    /// Lets all control planes encrypt with the newest key, or write in clear, as the manifest says. Does nothing until
-    /// each of them has keys.
+    /// Makes all control plane nodes encrypt with the newest key, or write plaintext, as the manifest says. Does
+    /// nothing until each of them has a key file.
     pub(super) async fn settle_keys(&self, config: &KubeadmConfig<'_>) -> NodeResult {
         let Some(provider) = config.encryption() else {
             return Ok(());
         };
         let in_clear = provider == EncryptionProvider::Identity;
-        let latest = self.cluster.now() + SETTLE_TIMEOUT;
-        while self.cluster.now() < latest {
+        let deadline = self.cluster.now() + SETTLE_TIMEOUT;
+        while self.cluster.now() < deadline {
             let (machines, states): (Vec<_>, Vec<_>) = self.all_keys().await?.into_iter().unzip();
             let node = |at: usize| self.cluster.node(&machines[at], CHANGE_TIMEOUT);
             match next_step(&states, in_clear) {
@@ -97,8 +97,8 @@ impl NodeCall<'_> {
         Err(ApiError::new(ErrorClass::Busy, message))
     }
 
-    /// Replaces the key when the certificates of the first control plane are renewed. If the cluster does not answer,
-    /// because they had ended, the next renewal does it.
+    /// Rotates the key when the first control plane node's certificates are renewed. If the cluster does not respond
+    /// because they had expired, the next renewal rotates it.
     pub(super) async fn replace_key(&self, config: &KubeadmConfig<'_>) -> NodeResult {
         if config.encryption() != Some(EncryptionProvider::Secretbox) {
             return Ok(());
@@ -108,11 +108,11 @@ impl NodeCall<'_> {
         };
         let keys = all.iter().filter_map(|(_, state)| state.file.as_ref());
         let newest = keys.flat_map(|file| &file.keys);
-        let newest = newest.filter_map(EncryptionKey::made_s).max();
+        let newest = newest.filter_map(EncryptionKey::created_s).max();
         let now_s = self.cluster.now().since(Time::ZERO).as_secs();
         let own = all.into_iter().find(|(id, _)| *id == self.machine);
-        if let Some(made_s) = newest
-            && now_s.saturating_sub(made_s) > SHORTEST_LIFE.as_secs()
+        if let Some(created_s) = newest
+            && now_s.saturating_sub(created_s) > MIN_KEY_AGE.as_secs()
             && let Some(mut file) = own.and_then(|(_, state)| state.file)
         {
             file.keys.push(EncryptionKey::new());

@@ -1,4 +1,4 @@
-//! Gets a kubelet its serving certificate: approves its request, and waits until it has stored the certificate.
+//! Obtains a kubelet's serving certificate: approves its request, and waits until it has stored the certificate.
 
 use super::{CHANGE_TIMEOUT, ClusterStep, NodeCall, SHORT_TIMEOUT};
 use crate::node::NodeResult;
@@ -14,39 +14,41 @@ const RUNNING_WAIT: Span = Span::from_secs(3);
 const STARTED_WAIT: Span = Span::from_secs(20);
 
 impl NodeCall<'_> {
-    /// Gets the kubelet a certificate if it needs one. A node works without it, so a failure does not fail the call:
-    /// the next observation shows that the certificate is missing, and the step that follows reports the cause.
+    /// Obtains a serving certificate if the kubelet needs one. A node works without it, so a failure does not fail the
+    /// call: the next observation shows that it is missing, and the resulting step reports the cause.
     pub(super) async fn offer_serving_certificate(&self, address: Ipv4Addr) {
         let kubernetes = self.manifest.spec.kubernetes.as_ref();
         if kubernetes.is_some_and(requests_serving_certificates) {
-            let _ = Box::pin(self.await_successor(None, address, STARTED_WAIT)).await;
+            let _ = Box::pin(self.await_new_certificate(None, address, STARTED_WAIT)).await;
         }
     }
 
-    /// Replaces a certificate that is missing or due. By itself, a kubelet may request the next one as late as after
-    /// 90% of the lifetime, which somebody who runs `quorate apply` every few months would miss.
+    /// Replaces a certificate that is missing or due. Left alone, a kubelet may wait until 90% of the lifetime has
+    /// passed, which a user who runs `quorate apply` only every few months would miss.
     pub(super) async fn renew_serving_certificate(&self) -> CallResult {
         let address = self.mesh_address()?;
         let old = self.serving_certificate().await?;
         let mut result = self
-            .await_successor(old.as_deref(), address, RUNNING_WAIT)
+            .await_new_certificate(old.as_deref(), address, RUNNING_WAIT)
             .await;
         if result
             .as_ref()
             .is_err_and(|it| it.class == ErrorClass::NotFound)
         {
             restart_with(self.node(CHANGE_TIMEOUT)?, None).await?;
-            result = self.await_successor(None, address, STARTED_WAIT).await;
+            result = self
+                .await_new_certificate(None, address, STARTED_WAIT)
+                .await;
             if result.is_err() && old.is_some() {
                 restart_with(self.node(CHANGE_TIMEOUT)?, old).await?;
             }
         }
-        // Retries within the plan would hold up repairs. The next plan has the step again.
+        // Retrying within this plan would delay repairs. The next plan contains the step again.
         result.map_err(|error| ApiError::new(ErrorClass::Invalid, error.detail))?;
         Ok(Reply::Done)
     }
 
-    /// The address that the state has for the machine. What a node says about itself is no proof.
+    /// Returns the machine's mesh address from the state, because a node's claims about itself prove nothing.
     pub(super) fn mesh_address(&self) -> NodeResult<Ipv4Addr> {
         let peer = self.call.peers.get(&self.machine);
         peer.map(|peer| peer.address).ok_or_else(|| {
@@ -57,12 +59,12 @@ impl NodeCall<'_> {
 
     async fn serving_certificate(&self) -> NodeResult<Option<String>> {
         let mut node = self.node(SHORT_TIMEOUT)?;
-        node.begin_without_facts("find the kubelet's serving certificate");
+        node.start_without_facts("find the kubelet's serving certificate");
         current(&mut node).await
     }
 
-    /// Approves the kubelet's requests until it has another certificate than `old`.
-    async fn await_successor(
+    /// Approves the kubelet's requests until it has a certificate other than `old`.
+    async fn await_new_certificate(
         &self,
         old: Option<&str>,
         address: Ipv4Addr,

@@ -1,5 +1,4 @@
-//! The sections of API server, controller manager and scheduler: the manifest's fields as arguments and
-//! volumes.
+//! Translates the manifest's fields into the arguments and volumes of API server, controller manager and scheduler.
 
 use super::server_files::ServerFile;
 use super::{KubeadmConfig, SHUTDOWN_DELAY, WATCH_GRACE_PERIOD};
@@ -7,17 +6,17 @@ use crate::paths::{KEYS, SERVER_FILES, SIGNER};
 use quorate_manifest::manifest::{CniName, EncryptionProvider, ExtraArgs, ExtraVolume, Oidc};
 use serde_json::{Map, Value, json};
 
-/// The folder of the audit log.
+/// The directory of the audit log.
 const AUDIT_LOG: &str = "/var/log/kubernetes/audit";
 
-/// With `externalIPs`, a Service of any namespace could take over the traffic to any address, also one of the mesh.
+/// With `externalIPs`, a Service in any namespace could intercept traffic to any address, including mesh addresses.
 const DENY_EXTERNAL_IPS: &str = "DenyServiceExternalIPs";
 
 /// Arguments of a component, with Quorate's first.
 struct Arguments<'a>(Vec<(&'a str, String)>);
 
 impl<'a> Arguments<'a> {
-    /// Adds those of the manifest, which replace ours.
+    /// Adds the manifest's arguments, which override Quorate's.
     fn with(mut self, extra: &'a ExtraArgs) -> Self {
         let theirs = extra.pairs();
         let replaced = |name: &str| theirs.iter().any(|(other, _)| *other == name);
@@ -35,7 +34,7 @@ impl KubeadmConfig<'_> {
     pub(super) fn api_server(&self) -> Value {
         let settings = &self.settings.api_server;
         let mut ours = Vec::new();
-        if self.release.replaces_in_turn() {
+        if self.release.awaits_pod_exit() {
             // After SIGTERM the server reports that it is not ready, and serves until load
             // balancers have noticed.
             ours.push(("shutdown-delay-duration", SHUTDOWN_DELAY.to_owned()));
@@ -46,7 +45,7 @@ impl KubeadmConfig<'_> {
         }
         if self.hardened {
             ours.push(("profiling", "false".to_owned()));
-            // Tokens of pods end when they say so, and not a year later.
+            // Pod tokens expire at their stated time, and not a year later.
             let extended = "service-account-extend-token-expiration";
             ours.push((extended, "false".to_owned()));
         }
@@ -55,7 +54,7 @@ impl KubeadmConfig<'_> {
             it.0 == "disable-admission-plugins" && it.1.contains(DENY_EXTERNAL_IPS)
         };
         if self.denies_external_ips && !theirs.iter().any(disables) {
-            // The first is kubeadm's own.
+            // `NodeRestriction` is kubeadm's own default.
             let plugins = format!("NodeRestriction,{DENY_EXTERNAL_IPS}");
             ours.push(("enable-admission-plugins", plugins));
         }
@@ -95,7 +94,7 @@ impl KubeadmConfig<'_> {
         let signer = has_signer.then(|| ("cluster-signing-cert-file", SIGNER.to_owned()));
         let mut ours: Vec<_> = signer.into_iter().collect();
         if self.settings.cni.name == CniName::Bridge {
-            // The mesh assigns the pod ranges of nodes, and Kubernetes would assign others.
+            // The mesh assigns the nodes' pod ranges, and Kubernetes would assign different ones.
             ours.push(("allocate-node-cidrs", "false".to_owned()));
         }
         ours.extend(self.hardened.then(|| ("profiling", "false".to_owned())));
@@ -132,13 +131,13 @@ impl KubeadmConfig<'_> {
         }
     }
 
-    /// How Secrets are written to etcd, if the manifest says so.
+    /// Returns the provider for encrypting Secrets in etcd, if the manifest configures one.
     pub fn encryption(&self) -> Option<EncryptionProvider> {
         let encryption = self.settings.api_server.encryption?;
         Some(encryption.provider)
     }
 
-    /// Whether the API server gets a file with keys for encryption: ours, or one of the user's own.
+    /// Whether the API server gets an encryption configuration: Quorate's, or the user's own.
     pub(crate) fn reads_keys(&self) -> bool {
         let theirs = self.settings.api_server.extra_args.pairs();
         let is_keys = |it: &(&str, &str)| it.0 == "encryption-provider-config";

@@ -1,4 +1,4 @@
-//! Documents of a configuration: their heads, their merging and their text.
+//! Creates, merges and serializes the documents of a kubeadm configuration.
 
 use serde_json::{Map, Value, json};
 
@@ -27,13 +27,13 @@ pub(super) fn merged<'a>(
 }
 
 /// Merges objects; other values are replaced.
-fn merge_into(below: &mut Value, above: &Value) {
-    if let (Value::Object(below), Value::Object(above)) = (&mut *below, above) {
-        for (name, value) in above {
-            merge_into(below.entry(name.clone()).or_insert(Value::Null), value);
+fn merge_into(base: &mut Value, overlay: &Value) {
+    if let (Value::Object(base), Value::Object(overlay)) = (&mut *base, overlay) {
+        for (name, value) in overlay {
+            merge_into(base.entry(name.clone()).or_insert(Value::Null), value);
         }
     } else {
-        *below = above.clone();
+        *base = overlay.clone();
     }
 }
 

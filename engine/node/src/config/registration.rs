@@ -5,38 +5,38 @@ use quorate_manifest::manifest::{Taint, TaintEffect};
 use serde_json::{Map, Value, json};
 
 impl KubeadmConfig<'_> {
-    pub(super) fn registration(&self, place: &NodeRegistration<'_>) -> Value {
-        self.registration_with(place, None)
+    pub(super) fn registration(&self, node: &NodeRegistration<'_>) -> Value {
+        self.registration_with(node, None)
     }
 
-    /// The same for a control plane that joins. Its node is ready before its member of etcd is, but
-    /// kubeadm sets its taints only after that. So the kubelet gets them, as that of a worker does.
-    pub(super) fn tainted_registration(&self, place: &NodeRegistration<'_>) -> Value {
-        let taints: Vec<_> = place.taints.iter().map(taint_argument).collect();
+    /// Like [`Self::registration`], for a joining control plane node. The node is ready before its etcd member, but
+    /// kubeadm sets the taints only after that. So the kubelet registers with them, as a worker's kubelet does.
+    pub(super) fn tainted_registration(&self, node: &NodeRegistration<'_>) -> Value {
+        let taints: Vec<_> = node.taints.iter().map(taint_argument).collect();
         let argument = (!taints.is_empty()).then(|| ("register-with-taints", taints.join(",")));
-        self.registration_with(place, argument)
+        self.registration_with(node, argument)
     }
 
     fn registration_with(
         &self,
-        place: &NodeRegistration<'_>,
+        node: &NodeRegistration<'_>,
         argument: Option<(&str, String)>,
     ) -> Value {
-        let labels = place.labels.iter().filter(|(key, _)| may_label_itself(key));
+        let labels = node.labels.iter().filter(|(key, _)| may_label_itself(key));
         let labels: Vec<_> = labels
             .map(|(key, value)| format!("{key}={value}"))
             .collect();
         let mut arguments = vec![
-            ("node-ip", place.address.clone()),
-            ("provider-id", place.provider_id.clone()),
+            ("node-ip", node.address.clone()),
+            ("provider-id", node.provider_id.clone()),
         ];
         if !labels.is_empty() {
             arguments.push(("node-labels", labels.join(",")));
         }
         arguments.extend(argument);
-        let taints: Vec<_> = place.taints.iter().map(taint).collect();
+        let taints: Vec<_> = node.taints.iter().map(taint).collect();
         json!({
-            "name": place.name,
+            "name": node.name,
             "criSocket": self.release.runtime(),
             "taints": taints,
             "kubeletExtraArgs": self.release.arguments(&arguments),

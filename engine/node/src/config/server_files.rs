@@ -8,20 +8,20 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::fmt;
 
-/// The file with the keys for encryption at rest, which machines make themselves.
+/// The name of the file with the keys for encryption at rest, which the machines generate themselves.
 pub const KEY_FILE: &str = "encryption.yaml";
 
 /// A file that the API server reads.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ServerFile {
-    /// Its name. That of a file which the API server reads only when it starts has a hash of the
-    /// text, so that another text restarts it.
+    /// Its name. If the API server reads the file only at startup, the name contains a hash of the content, so that a
+    /// change restarts the API server.
     pub name: String,
     /// Its content.
     pub text: String,
 }
 
-/// The text may have keys.
+/// Prints only the name, because the content may contain keys.
 impl fmt::Debug for ServerFile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.name)
@@ -34,13 +34,13 @@ impl ServerFile {
         Self { name, text }
     }
 
-    /// Says on each control plane that the cluster was initialised with our defaults; those that join copy it. If the
-    /// defaults change, so has to this content for new clusters.
+    /// Returns the marker file that records that the cluster was initialised with Quorate's defaults. Joining control
+    /// plane nodes copy it. If the defaults change, this content must change too for new clusters.
     pub fn defaults() -> Self {
         Self::new("defaults", "2\n")
     }
 
-    /// A file with this name.
+    /// Creates a file with this name and content.
     pub fn new(name: &str, text: impl Into<String>) -> Self {
         Self {
             name: name.to_owned(),
@@ -55,20 +55,20 @@ impl ServerFile {
 }
 
 impl KubeadmConfig<'_> {
-    /// The files that the arguments of the API server name, without the keys for encryption.
+    /// Returns the files that the API server's arguments refer to, except the encryption keys.
     pub fn server_files(&self) -> Vec<ServerFile> {
         let files = [self.audit_policy(), self.oidc_ca(), self.admission()];
         files.into_iter().flatten().collect()
     }
 
-    /// The audit log, if there is one.
+    /// Returns the audit log's settings, if auditing is enabled.
     pub(super) fn audit(&self) -> Option<Audit> {
         let audit = self.settings.api_server.audit.clone();
         let default = || self.hardened.then(Audit::default);
         audit.or_else(default).filter(Audit::is_on)
     }
 
-    /// What the audit log contains.
+    /// Returns the audit policy file, if auditing is enabled.
     pub(super) fn audit_policy(&self) -> Option<ServerFile> {
         let audit = self.audit()?;
         let mut rules = audit.rules;
@@ -77,7 +77,7 @@ impl KubeadmConfig<'_> {
         rules.extend([
             json!({"level": "None", "nonResourceURLs": [
                 "/healthz*", "/livez*", "/readyz*", "/version*", "/openapi/*", "/metrics"]}),
-            // What the cluster says to itself all the time.
+            // Constant internal traffic of the cluster.
             json!({"level": "None", "resources": [
                 {"group": "", "resources": ["events"]},
                 {"group": "events.k8s.io", "resources": ["events"]},
@@ -88,11 +88,11 @@ impl KubeadmConfig<'_> {
                    "userGroups": ["system:nodes", "system:serviceaccounts:kube-system"]}),
             json!({"level": "None", "verbs": reads, "users": [
                 "system:apiserver", "system:kube-controller-manager", "system:kube-scheduler"]}),
-            // Bodies of these have secrets in clear.
+            // The bodies of these requests contain plaintext secrets.
             json!({"level": "Metadata", "resources": [
                 {"group": "", "resources": ["secrets", "serviceaccounts/token"]},
                 {"group": "authentication.k8s.io", "resources": ["tokenreviews"]}]}),
-            // Ways into a pod, which begin with a read.
+            // Access to pods, which starts with a read request.
             json!({"level": "Metadata", "resources": core(&[
                 "pods/attach", "pods/exec", "pods/portforward", "pods/proxy", "services/proxy",
                 "nodes/proxy"])}),
@@ -114,8 +114,8 @@ impl KubeadmConfig<'_> {
         Some(ServerFile::hashed("oidc-ca", "crt", ca))
     }
 
-    /// The configuration of admission plugins, with the Pod Security Standard of namespaces without
-    /// a label.
+    /// Returns the admission configuration, which sets the Pod Security Standard for namespaces without their own
+    /// label.
     pub(super) fn admission(&self) -> Option<ServerFile> {
         let security = self.settings.api_server.pod_security.as_ref()?;
         let PodSecurity {

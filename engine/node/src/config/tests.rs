@@ -43,7 +43,7 @@ fn manifest(version: &str) -> Arc<Manifest> {
     Arc::new(loaded.manifest.expect("it is one"))
 }
 
-fn workplace() -> (Vec<(String, String)>, Vec<Taint>) {
+fn labels_and_taints() -> (Vec<(String, String)>, Vec<Taint>) {
     let label = |key: &str, value: &str| (key.to_owned(), value.to_owned());
     let labels = vec![
         label("node-restriction.kubernetes.io/x", "y"),
@@ -58,12 +58,12 @@ fn workplace() -> (Vec<(String, String)>, Vec<Taint>) {
     (labels, taints)
 }
 
-/// All documents of a release: of the first control plane, of another one, of a worker.
+/// Returns a release's configurations for the first control plane node, another one, and a worker.
 fn documents(version: &str) -> [String; 3] {
     let manifest = manifest(version);
     let documents = KubeadmConfig::of(&manifest).unwrap();
-    let (labels, taints) = workplace();
-    let place = |name: &str, address: &str| NodeRegistration {
+    let (labels, taints) = labels_and_taints();
+    let registration = |name: &str, address: &str| NodeRegistration {
         name: name.to_owned(),
         provider_id: format!("quorate://{}", name.replace('-', "/")),
         address: address.to_owned(),
@@ -77,13 +77,17 @@ fn documents(version: &str) -> [String; 3] {
         certificate_key: Some(format!("{:064}", 8)),
         files: Vec::new(),
     };
-    let init = documents.init(&place("shop-cp-1", "10.88.0.1"), &live);
+    let init = documents.init(&registration("shop-cp-1", "10.88.0.1"), &live);
     let endpoint = "127.0.0.1:7443";
-    let control_plane = documents.join(&place("shop-cp-2", "10.88.0.2"), &credentials, endpoint);
+    let control_plane = documents.join(
+        &registration("shop-cp-2", "10.88.0.2"),
+        &credentials,
+        endpoint,
+    );
     credentials.certificate_key = None;
     let worker = NodeRegistration {
         taints: &[],
-        ..place("shop-w-1", "10.88.0.3")
+        ..registration("shop-w-1", "10.88.0.3")
     };
     [
         init,
@@ -212,8 +216,8 @@ fn argument_names(text: &str) -> Vec<String> {
         .collect()
 }
 
-/// `quorate check` finds arguments that are set twice by this list.
-/// Arguments that every API server gets.
+/// Arguments that every API server gets. `quorate check` uses the list of the other arguments, which is tested below,
+/// to find those that are set twice.
 const SHUTDOWN_ARGUMENTS: [&str; 2] = [
     "shutdown-delay-duration",
     "shutdown-watch-termination-grace-period",
@@ -271,15 +275,15 @@ fn manifest_settings_override_kubelet_and_kube_proxy_defaults() {
 fn only_new_clusters_deny_external_ips_unless_the_manifest_disables_that() {
     let disabled = json!({"disable-admission-plugins": "DenyServiceExternalIPs"});
     let new = ServerFile::defaults().text;
-    for (mark, arguments, denies) in [
+    for (marker, arguments, denies) in [
         (new.as_str(), json!({}), true),
         ("1\n", json!({}), false),
         (new.as_str(), disabled, false),
     ] {
         let manifest = manifest_with("1.35.0", json!({"apiServer": {"extraArgs": arguments}}));
         let documents = KubeadmConfig::of(&manifest).unwrap();
-        let text = phase(&documents.with_defaults_of(Some(mark)));
+        let text = phase(&documents.with_defaults_of(Some(marker)));
         let found = text.contains("NodeRestriction,DenyServiceExternalIPs");
-        assert_eq!(found, denies, "{mark} {arguments}");
+        assert_eq!(found, denies, "{marker} {arguments}");
     }
 }

@@ -1,11 +1,11 @@
-//! The way to other keys, played on several control planes.
+//! Key rotation, simulated on several control plane nodes.
 
 use super::*;
 
-fn key(made: u64) -> EncryptionKey {
+fn key(created_s: u64) -> EncryptionKey {
     EncryptionKey {
-        name: format!("key{made}"),
-        secret: format!("secret{made}="),
+        name: format!("key{created_s}"),
+        secret: format!("secret{created_s}="),
     }
 }
 
@@ -62,7 +62,7 @@ fn is_readable(states: &[KeyFileState]) -> bool {
     })
 }
 
-/// Carries out all steps, one control plane after the other, and returns their names.
+/// Executes all steps, one control plane node at a time, and returns their names.
 fn settle(states: &mut [KeyFileState], in_clear: bool) -> Vec<String> {
     let mut steps = Vec::new();
     for _ in 0..20 {
@@ -93,7 +93,7 @@ fn settle(states: &mut [KeyFileState], in_clear: bool) -> Vec<String> {
 }
 
 #[test]
-fn encryption_begins_when_every_api_server_has_the_key() {
+fn encryption_starts_when_every_api_server_has_the_key() {
     let mut states = vec![state(true, &[10]), state(true, &[10]), state(true, &[10])];
     states[2].file = None;
     assert_eq!(
@@ -116,7 +116,7 @@ fn new_key_is_known_everywhere_before_it_encrypts() {
     for state in &mut states {
         state.encrypted_with = Some("key40".to_owned());
     }
-    // The first control plane has made one.
+    // The first control plane node has generated a new key.
     let file = states[0].file.as_mut().unwrap();
     file.keys.push(key(50));
     let steps = settle(&mut states, false);

@@ -1,12 +1,12 @@
-//! What the log of a failed kubeadm means: its important lines, and what to do.
+//! Interprets the log of a failed kubeadm run: its important lines, and the remedy.
 
 use crate::node::first_lines;
 use crate::step::KubeadmCommand;
 use quorate_model::call::ErrorClass;
 use std::collections::BTreeSet;
 
-/// At the end, 1.34.0 and 1.34.1 look for a node with the machine's host name, which may be another one (kubeadm's
-/// issue 3244). The kubelet has its settings by then. A control plane's upgrade has more to do after that.
+/// As their last step, kubeadm 1.34.0 and 1.34.1 look up the node by the machine's host name, which may differ (kubeadm
+/// issue 3244). The kubelet has its settings by then, but a control plane's upgrade has more steps left.
 pub(super) fn is_harmless(command: &KubeadmCommand, is_worker: bool, log: &str) -> bool {
     let is_last = match command {
         KubeadmCommand::FetchKubeletConfig => true,
@@ -16,7 +16,7 @@ pub(super) fn is_harmless(command: &KubeadmCommand, is_worker: bool, log: &str) 
     is_last && log.contains("could not remove the CRI socket annotation")
 }
 
-/// The class of the error and its message. `is_offline`: images come with the packages.
+/// Returns the error's class and message. `is_offline` is true if the images are bundled with the packages.
 pub(super) fn explain(log: &str, is_offline: bool) -> (ErrorClass, String) {
     let checks = log.lines().filter_map(|line| line.split_once("[ERROR "));
     let checks: Vec<&str> = checks.map(|(_, rest)| rest).collect();
@@ -42,13 +42,13 @@ pub(super) fn explain(log: &str, is_offline: bool) -> (ErrorClass, String) {
     if words.is_empty() {
         words = last_lines(log, 4);
     }
-    let says = |signs: &[&str]| signs.iter().any(|it| words.contains(it));
-    if says(&["o space left on device", "isk quota exceeded"]) {
+    let mentions = |signs: &[&str]| signs.iter().any(|it| words.contains(it));
+    if mentions(&["o space left on device", "isk quota exceeded"]) {
         (ErrorClass::Quota, format!("its disk is full: {words}"))
-    } else if says(&["already exists in the cluster"]) {
+    } else if mentions(&["already exists in the cluster"]) {
         let why = format!("Kubernetes still has the machine's old node as ready: {words}");
         (ErrorClass::Busy, why)
-    } else if says(&[
+    } else if mentions(&[
         "strict decoding error",
         "unknown field",
         "error unmarshaling",
@@ -62,7 +62,7 @@ pub(super) fn explain(log: &str, is_offline: bool) -> (ErrorClass, String) {
     }
 }
 
-/// Each of the lines is `NAME]: why`.
+/// Explains failed preflight checks. Each line has the form `NAME]: why`.
 fn failed_checks(lines: &[&str], is_offline: bool) -> (ErrorClass, String) {
     let names: BTreeSet<&str> = lines.iter().filter_map(|it| it.split(']').next()).collect();
     let lines: Vec<String> = lines.iter().map(|line| format!("[{line}")).collect();
@@ -83,7 +83,7 @@ fn failed_checks(lines: &[&str], is_offline: bool) -> (ErrorClass, String) {
         }
         (ErrorClass::Retryable, why)
     } else if are_among(&["CreateJob", "ControlPlaneNodesReady"]) {
-        // Before an upgrade kubeadm starts a pod, which has 15 s, and its image may have to be pulled first.
+        // Before an upgrade, kubeadm starts a pod that must finish in 15 s, and its image may have to be pulled.
         let why = format!("the cluster is not ready for the upgrade: {words}");
         (ErrorClass::Retryable, why)
     } else {
@@ -96,10 +96,10 @@ fn failed_checks(lines: &[&str], is_offline: bool) -> (ErrorClass, String) {
     }
 }
 
-/// The end of a log, as one line.
-pub(super) fn last_lines(log: &str, most: usize) -> String {
-    let before = log.lines().count().saturating_sub(most);
-    first_lines(log.lines().skip(before), most)
+/// Returns the last lines of a log, joined into one line.
+pub(super) fn last_lines(log: &str, limit: usize) -> String {
+    let before = log.lines().count().saturating_sub(limit);
+    first_lines(log.lines().skip(before), limit)
 }
 
 #[cfg(test)]
@@ -124,7 +124,7 @@ mod tests {
 
     #[test]
     fn each_failure_has_its_class_and_its_advice() {
-        for (words, class, told) in [
+        for (words, class, expected) in [
             (
                 "\t[ERROR ImagePull]: failed to pull image registry.k8s.io/etcd:3.5.9-0",
                 Retryable,
@@ -166,7 +166,7 @@ mod tests {
         ] {
             let (found, message) = explain(&format!("some line\n{words}\n"), false);
             assert_eq!(found, class, "{message}");
-            assert!(message.contains(told), "{message}");
+            assert!(message.contains(expected), "{message}");
         }
         let (class, message) = explain("[ERROR ImagePull]: no", true);
         assert!(class == Invalid && message.contains("images/ of the packages"));

@@ -1,5 +1,5 @@
-//! The order in which machines take their actions to restore etcd: one gets the data, and starts as a cluster with one
-//! member. After that, the engine lets the other control planes join as usual.
+//! The order of the actions that restore etcd. One machine gets the data and starts as a single-member cluster. The
+//! engine then lets the other control plane nodes join as usual.
 
 use super::{EtcdPaths, RestoreAction, restore};
 use crate::node::{NodeResult, NodeSession};
@@ -15,7 +15,7 @@ const DATA_TIMEOUT: Span = Span::from_secs(1_800);
 /// The kubelet stops a pod within 30 s.
 const TIMEOUT: Span = Span::from_secs(180);
 
-/// One step of the restoration.
+/// One step of a restore.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RestoreStep {
     /// The machine.
@@ -25,7 +25,7 @@ pub struct RestoreStep {
 }
 
 impl RestoreStep {
-    /// How long it may take on the machine. The transfer of a snapshot does not count.
+    /// The time limit for the step on the machine, excluding the transfer of a snapshot.
     #[must_use]
     pub fn timeout(&self) -> Span {
         match self.action {
@@ -34,11 +34,11 @@ impl RestoreStep {
         }
     }
 
-    /// Takes it on the node of its machine, for the restoration `id`. `mesh` is the address at which members reach it.
+    /// Executes the step on its machine, for the restore `id`. `mesh` is the address at which other members reach it.
     ///
     /// # Errors
-    /// As [`restore`].
-    pub async fn take(&self, node: NodeSession<'_>, id: &str, mesh: Ipv4Addr) -> NodeResult {
+    /// The same as for [`restore`].
+    pub async fn execute(&self, node: NodeSession<'_>, id: &str, mesh: Ipv4Addr) -> NodeResult {
         let (paths, peer) = (EtcdPaths::of(id), format!("https://{mesh}:2380"));
         let done = Box::pin(restore(node, &paths, &self.action, &peer));
         done.await.map(drop)
@@ -84,13 +84,12 @@ pub enum EtcdRestoreSource {
     Disk,
 }
 
-/// The steps that restore the data on one control plane, `onto`. A snapshot is uploaded and
-/// prepared before anything stops. All other members stop before the new cluster starts, because
-/// two clusters must never serve under one name. A control plane that cannot be reached has to be
-/// destroyed or disconnected before, and is not in `control_planes`.
+/// Returns the steps that restore the data on the control plane node `onto`. A snapshot is uploaded and prepared before
+/// anything stops. All other members stop before the new cluster starts, because two clusters must never serve under
+/// one name. An unreachable control plane node must be destroyed or disconnected first, and is not in `control_planes`.
 ///
 /// # Panics
-/// If the machine is not among the control planes.
+/// If `onto` is not in `control_planes`.
 #[must_use]
 pub fn restore_plan(
     source: &EtcdRestoreSource,

@@ -13,7 +13,7 @@ fn state(phase: MovePhase, round: u32) -> MoveState {
     }
 }
 
-/// The action in a phase whose work is done, after a change of the facts.
+/// Returns the next action in a phase whose work is done, after applying `change` to the facts.
 fn action(phase: MovePhase, change: Change) -> MoveAction {
     let mut facts = MoveFacts {
         source: MoveNode::Ready,
@@ -48,9 +48,9 @@ fn pods_are_evicted_only_after_the_first_copy_and_the_fence() {
 }
 
 #[test]
-fn a_doubtful_final_copy_returns_the_pods_to_the_source_in_a_new_round() {
+fn an_uncertain_final_copy_returns_the_pods_to_the_source_in_a_new_round() {
     assert_eq!(action(Syncing, |_| {}), Record(state(Binding, 0)));
-    let doubts: [Change; 7] = [
+    let changes: [Change; 7] = [
         |it| it.copy = Some(Err("the disk is full".to_owned())),
         |it| it.has_scheduled_pods = true,
         |it| it.binding = Some(Source),
@@ -59,8 +59,8 @@ fn a_doubtful_final_copy_returns_the_pods_to_the_source_in_a_new_round() {
         |it| it.is_feasible = false,
         |it| it.source_stays = true,
     ];
-    for doubt in doubts {
-        let next = action(Syncing, doubt);
+    for change in changes {
+        let next = action(Syncing, change);
         assert!(
             matches!(next, Record(it) | RollBack(it, _) if it == state(Copying, 1)),
             "{next:?}"
@@ -79,7 +79,7 @@ fn the_previous_copy_stays_until_the_pods_are_ready() {
 }
 
 #[test]
-fn the_previous_copy_replaces_a_lost_target_only_with_consent() {
+fn the_previous_copy_replaces_a_lost_target_only_with_permission() {
     assert!(matches!(
         action(Starting, |it| it.target = MoveNode::Gone),
         Fail(_)

@@ -1,4 +1,4 @@
-//! Translates a pod template into the numbers of the catalog.
+//! Compiles a pod template into the indexes of the catalog.
 
 use super::catalog::Catalog;
 use super::node_rules::NodeRules;
@@ -18,7 +18,7 @@ use std::sync::Arc;
 const ASSUMED_REQUESTS: [u64; 2] = [100, 200 << 20];
 /// The keys and skews of kube-scheduler's default constraints.
 const DEFAULT_SPREAD: [(&str, u32); 2] = [(label::HOSTNAME, 3), (label::ZONE, 5)];
-/// What a bound pod's required affinity adds to the score of pods that it selects.
+/// The score that a bound pod's required affinity adds for the pods that it selects.
 const REQUIRED_AFFINITY_WEIGHT: i64 = 1;
 
 impl Catalog {
@@ -51,7 +51,7 @@ impl Catalog {
             preferred_spread: self.spreads(&pod, WhenUnsatisfiable::ScheduleAnyway),
             affinity: self.affinity(&pod),
             anti_affinity: (pod.pod_anti_affinity.required.iter())
-                .map(|term| self.held_term(&pod, term, TermEffect::Forbids))
+                .map(|term| self.register_term(&pod, term, TermEffect::Forbids))
                 .collect(),
             preferences: self.preferences(&pod),
             source: pod,
@@ -104,28 +104,33 @@ impl Catalog {
         let selectors: Vec<_> = selectors.collect();
         let attracts = TermEffect::Scores(REQUIRED_AFFINITY_WEIGHT);
         let compiled = terms.iter().map(|term| Term {
-            key: self.held_term(pod, term, attracts).key,
+            key: self.register_term(pod, term, attracts).key,
             counter: self.groups.counter(selectors.clone()),
         });
         compiled.collect()
     }
 
     fn preferences(&mut self, pod: &PodTemplate) -> Vec<(Term, i64)> {
-        let near = pod.pod_affinity.preferred.iter().map(|it| (it, 1));
-        let away = pod.pod_anti_affinity.preferred.iter().map(|it| (it, -1));
-        let compiled = near.chain(away).map(|(preferred, sign)| {
+        let affinity = pod.pod_affinity.preferred.iter().map(|it| (it, 1));
+        let anti_affinity = pod.pod_anti_affinity.preferred.iter().map(|it| (it, -1));
+        let compiled = affinity.chain(anti_affinity).map(|(preferred, sign)| {
             let weight = sign * i64::from(preferred.weight);
             let effect = TermEffect::Scores(weight);
-            (self.held_term(pod, &preferred.term, effect), weight)
+            (self.register_term(pod, &preferred.term, effect), weight)
         });
         compiled.collect()
     }
 
-    /// A term of the newest template, which also has an effect on the pods that it selects.
-    fn held_term(&mut self, pod: &PodTemplate, term: &PodAffinityTerm, effect: TermEffect) -> Term {
+    /// Compiles a term of the newest template, and registers its effect on the pods that it selects.
+    fn register_term(
+        &mut self,
+        pod: &PodTemplate,
+        term: &PodAffinityTerm,
+        effect: TermEffect,
+    ) -> Term {
         let counter = self.groups.counter(vec![PodSelector::of_term(pod, term)]);
         let key = self.key(&term.topology_key);
-        self.groups.hold(counter, key, effect);
+        self.groups.add_term(counter, key, effect);
         Term { counter, key }
     }
 }

@@ -1,4 +1,4 @@
-//! Nodes and templates, with their names replaced by numbers. Binding a pod changes nothing here.
+//! Nodes and templates, with their names replaced by indexes. Binding a pod changes nothing here.
 
 use super::divisor::Divisor;
 use super::node_rules::{NodeFit, NodeRules};
@@ -10,9 +10,9 @@ use crate::resources::ResourceList;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The number of CPU among the resources.
+/// The resource index of CPU.
 pub(super) const CPU: usize = 0;
-/// The number of memory.
+/// The resource index of memory.
 pub(super) const MEMORY: usize = 1;
 
 #[derive(Debug, Clone)]
@@ -20,14 +20,14 @@ pub(super) struct Catalog {
     pub(super) nodes: Vec<Arc<Node>>,
     /// The hash of each node's name.
     pub(super) hashes: Vec<u64>,
-    /// The step from one node to the next in a search through all of them.
+    /// The index step from one node to the next in a search of all nodes.
     pub(super) stride: usize,
-    /// The allocatable CPU and memory of each node, as scores divide by them.
+    /// The allocatable CPU and memory of each node, as divisors for scoring.
     pub(super) sizes: Vec<[Option<Divisor>; 2]>,
     pub(super) resources: Vec<Resource>,
     pub(super) keys: Vec<TopologyKey>,
     pub(super) templates: Vec<Arc<Template>>,
-    /// By the number of rules, then by node.
+    /// Indexed by rule set, then by node.
     pub(super) fits: Vec<Vec<NodeFit>>,
     rules: BTreeMap<Arc<NodeRules>, usize>,
     pub(super) groups: PodGroups,
@@ -37,7 +37,7 @@ pub(super) struct Catalog {
 #[derive(Debug, Clone)]
 pub(super) struct Resource {
     pub(super) name: String,
-    /// By node.
+    /// Indexed by node.
     pub(super) allocatable: Vec<u64>,
 }
 
@@ -45,7 +45,7 @@ pub(super) struct Resource {
 #[derive(Debug, Clone)]
 pub(super) struct TopologyKey {
     pub(super) name: String,
-    /// By node; none if it lacks the label.
+    /// The domain of each node, or `None` if the node does not have the label.
     pub(super) domain_of: Vec<Option<u32>>,
     domains: BTreeMap<String, u32>,
 }
@@ -106,7 +106,7 @@ impl Catalog {
         self.stride = stride(self.nodes.len());
     }
 
-    /// Keeps only the first nodes.
+    /// Keeps only the first `nodes` nodes.
     pub(super) fn truncate_nodes(&mut self, nodes: usize) {
         for resource in &mut self.resources {
             resource.allocatable.truncate(nodes);
@@ -123,7 +123,7 @@ impl Catalog {
         self.stride = stride(self.nodes.len());
     }
 
-    /// The number of a resource.
+    /// Returns the index of a resource, and adds the resource if it is new.
     pub(super) fn resource(&mut self, name: &str) -> usize {
         let known = self.resources.iter().position(|it| it.name == name);
         known.unwrap_or_else(|| {
@@ -136,7 +136,7 @@ impl Catalog {
         })
     }
 
-    /// The number of a topology key.
+    /// Returns the index of a topology key, and adds the key if it is new.
     pub(super) fn key(&mut self, name: &str) -> usize {
         let known = self.keys.iter().position(|it| it.name == name);
         known.unwrap_or_else(|| {
@@ -153,7 +153,7 @@ impl Catalog {
         })
     }
 
-    /// The number of these rules. Most templates share theirs with others.
+    /// Returns the index of a rule set, and adds the set if it is new. Most templates share their rule set.
     pub(super) fn rules(&mut self, rules: NodeRules) -> usize {
         let entry = self.rules.entry(Arc::new(rules));
         *entry.or_insert_with_key(|rules| {

@@ -3,7 +3,7 @@
 use super::filter::{Filter, Refusal, Victims};
 use super::template::Template;
 
-/// What a pod asks of a node itself. Pods with equal demands have the same closed nodes.
+/// A pod's requirements on the node itself. Pods with equal demands are refused by the same (*closed*) nodes.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Demand<'a> {
     rules: usize,
@@ -21,23 +21,23 @@ impl<'a> Demand<'a> {
     }
 }
 
-/// The nodes that are known to refuse one demand. This is valid until a node changes or loses a pod.
+/// The nodes that are known to refuse one demand. Valid until a node changes or loses a pod.
 #[derive(Default)]
 pub(super) struct ClosedNodes {
-    /// By node, up to the last closed one.
+    /// Indexed by node, up to the last closed node.
     is_closed: Vec<bool>,
     pub(super) count: usize,
 }
 
 impl ClosedNodes {
-    /// The first nodes in this order that pass the filter, at most so many.
+    /// Returns the first nodes in `order` that pass the filter, at most `limit`.
     pub(super) fn feasible(
         &mut self,
         filter: &Filter<'_>,
         order: impl Iterator<Item = usize>,
-        most: usize,
+        limit: usize,
     ) -> Vec<usize> {
-        let (mut nodes, none) = (Vec::with_capacity(most), Victims::default());
+        let (mut nodes, none) = (Vec::with_capacity(limit), Victims::default());
         for node in order {
             if self.is_closed.get(node) == Some(&true) {
                 continue;
@@ -55,7 +55,7 @@ impl ClosedNodes {
                 // The other filters depend on more than the demand.
                 Some(_) => {}
             }
-            if nodes.len() == most {
+            if nodes.len() == limit {
                 break;
             }
         }

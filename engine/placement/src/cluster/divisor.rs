@@ -1,10 +1,10 @@
-//! Exact division by multiplication. On some processors, divisions take most of the time of a score.
+//! Exact division by multiplication. On some processors, divisions take most of the scoring time.
 
-/// A number other than 0, with its reciprocal.
+/// A non-zero number with its reciprocal.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Divisor {
     pub(super) value: u64,
-    /// With 64 binary places, and at most one unit too small.
+    /// A fixed-point value with 64 fractional bits, at most one unit too small.
     reciprocal: u64,
 }
 

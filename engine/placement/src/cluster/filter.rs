@@ -1,4 +1,4 @@
-//! The filters: whether a node can take a pod, also if some of its pods were gone.
+//! The scheduler's filters: whether a node can take a pod, optionally after preempting some of its pods.
 
 use super::node_rules::{NodeFit, blocking_taint};
 use super::pod_groups::TermEffect;
@@ -26,14 +26,14 @@ pub(super) enum Refusal {
     AntiAffinityOfOthers,
 }
 
-/// What the pods that preemption would take from one node account for.
+/// The totals of the pods that preemption would remove from one node.
 #[derive(Debug, Default)]
 pub(super) struct Victims {
-    /// By resource.
+    /// Indexed by resource.
     requests: Vec<u64>,
-    /// Those with a host port that the pod needs.
+    /// The number of victims that use a host port that the pod needs.
     on_ports: u32,
-    /// By counter: all, and those that are not terminating.
+    /// For each counter: its index, the number of victims, and the number of victims that are not terminating.
     counts: Vec<(usize, u32, u32)>,
 }
 
@@ -49,12 +49,12 @@ pub(super) struct Filter<'a> {
     cluster: &'a Cluster,
     pod: &'a Template,
     fits: &'a [NodeFit],
-    /// Each constraint with its counts, and the pods of the domain with the fewest.
+    /// Each constraint with its counts and its global minimum, the lowest pod count of any domain.
     spread: Vec<(&'a Spread, DomainCounts<'a>, u32)>,
     affinity: Vec<DomainCounts<'a>>,
-    is_own_affinity: bool,
+    matches_own_affinity: bool,
     anti_affinity: Vec<DomainCounts<'a>>,
-    avoiding: Vec<DomainCounts<'a>>,
+    avoided_by: Vec<DomainCounts<'a>>,
 }
 
 impl<'a> Filter<'a> {
@@ -63,14 +63,14 @@ impl<'a> Filter<'a> {
         let pod = &*catalog.templates[template.0];
         let spread = pod.strict_spread.iter().map(|spread| {
             let counts = cluster.spread_counts(spread);
-            let fewest = cluster.global_minimum(spread, &counts);
-            (spread, counts, fewest)
+            let minimum = cluster.global_minimum(spread, &counts);
+            (spread, counts, minimum)
         });
         let counts = |term: &Term| cluster.affinity_counts(*term);
-        let avoiding = groups.terms_about(template.0);
-        let avoiding = avoiding.filter(|term| term.effect == TermEffect::Forbids);
-        let avoiding = avoiding.map(|term| Term {
-            counter: term.holders,
+        let avoided_by = groups.terms_selecting(template.0);
+        let avoided_by = avoided_by.filter(|term| term.effect == TermEffect::Forbids);
+        let avoided_by = avoided_by.map(|term| Term {
+            counter: term.owners,
             key: term.key,
         });
         let counts_itself = |term: &Term| groups.counters_of(template.0).contains(&term.counter);
@@ -80,15 +80,15 @@ impl<'a> Filter<'a> {
             fits: &catalog.fits[pod.rules],
             spread: spread.collect(),
             affinity: pod.affinity.iter().map(counts).collect(),
-            is_own_affinity: pod.affinity.iter().all(counts_itself),
+            matches_own_affinity: pod.affinity.iter().all(counts_itself),
             anti_affinity: pod.anti_affinity.iter().map(counts).collect(),
-            avoiding: avoiding.map(|term| counts(&term)).collect(),
+            avoided_by: avoided_by.map(|term| counts(&term)).collect(),
         }
     }
 
-    /// Why a node does not take the pod, without these of its pods.
+    /// Returns why a node cannot take the pod after the `victims` are removed.
     #[inline]
-    pub(super) fn refusal(&self, node: usize, gone: &Victims) -> Option<Refusal> {
+    pub(super) fn refusal(&self, node: usize, victims: &Victims) -> Option<Refusal> {
         let fit = self.fits[node];
         Some(if self.cluster.states[node] == NodeState::Deleted {
             Refusal::Deleted
@@ -98,34 +98,35 @@ impl<'a> Filter<'a> {
             Refusal::Taint
         } else if !fit.is_selected {
             Refusal::NodeAffinity
-        } else if self.pods_on_ports(node) > gone.on_ports {
+        } else if self.pods_on_ports(node) > victims.on_ports {
             Refusal::HostPort
         } else if self
             .pod
             .requests
             .iter()
-            .any(|it| self.lacks(node, *it, gone))
+            .any(|it| self.is_insufficient(node, *it, victims))
         {
             Refusal::Resources
         } else if !fit.reaches_volumes {
             Refusal::VolumeAffinity
         } else {
-            let spread = self.spread_refusal(node, gone);
-            return spread.or_else(|| self.affinity_refusal(node, gone));
+            let spread = self.spread_refusal(node, victims);
+            return spread.or_else(|| self.affinity_refusal(node, victims));
         })
     }
 
-    /// The reasons of these nodes, counted.
+    /// Counts the reasons for which these nodes refuse the pod.
     pub(super) fn explain(&self, nodes: impl Iterator<Item = usize>) -> Unschedulable {
         let (none, catalog) = (Victims::default(), &self.cluster.catalog);
         let mut counted = BTreeMap::<Reason, u32>::new();
-        let mut lacking = vec![0_u32; catalog.resources.len()];
+        let mut insufficient = vec![0_u32; catalog.resources.len()];
         for node in nodes {
             let reason = match self.refusal(node, &none) {
                 None | Some(Refusal::Deleted) => continue,
                 Some(Refusal::Resources) => {
                     for request in &self.pod.requests {
-                        lacking[request.0] += u32::from(self.lacks(node, *request, &none));
+                        insufficient[request.0] +=
+                            u32::from(self.is_insufficient(node, *request, &none));
                     }
                     continue;
                 }
@@ -147,15 +148,16 @@ impl<'a> Filter<'a> {
             };
             *counted.entry(reason).or_default() += 1;
         }
-        let lacking = catalog.resources.iter().zip(lacking);
-        let lacking = lacking.filter(|(_, nodes)| *nodes > 0);
-        counted.extend(lacking.map(|(it, nodes)| (Reason::Insufficient(it.name.clone()), nodes)));
+        let insufficient = catalog.resources.iter().zip(insufficient);
+        let insufficient = insufficient.filter(|(_, nodes)| *nodes > 0);
+        counted
+            .extend(insufficient.map(|(it, nodes)| (Reason::Insufficient(it.name.clone()), nodes)));
         let mut reasons: Vec<_> = counted.into_iter().collect();
         reasons.sort_by_key(|(_, nodes)| std::cmp::Reverse(*nodes));
         Unschedulable { reasons }
     }
 
-    /// Adds a pod to the victims (`step` 1), or takes it out again (-1).
+    /// Adds a pod to the victims (`step` is 1), or removes it from them (`step` is -1).
     pub(super) fn count_victim(&self, victims: &mut Victims, bound: BoundPod, step: i32) {
         let (catalog, template) = (&self.cluster.catalog, bound.pod.template.0);
         victims.requests.resize(catalog.resources.len(), 0);
@@ -176,9 +178,9 @@ impl<'a> Filter<'a> {
         }
     }
 
-    /// No victims yet, ready to count some.
+    /// Returns an empty set of victims with an entry for each of the filter's counters.
     pub(super) fn no_victims(&self) -> Victims {
-        let terms = [&self.affinity, &self.anti_affinity, &self.avoiding];
+        let terms = [&self.affinity, &self.anti_affinity, &self.avoided_by];
         let all = self
             .spread
             .iter()
@@ -191,8 +193,13 @@ impl<'a> Filter<'a> {
     }
 
     #[inline]
-    fn lacks(&self, node: usize, (resource, amount): (usize, u64), gone: &Victims) -> bool {
-        let freed = gone.requests.get(resource).copied().unwrap_or(0);
+    fn is_insufficient(
+        &self,
+        node: usize,
+        (resource, amount): (usize, u64),
+        victims: &Victims,
+    ) -> bool {
+        let freed = victims.requests.get(resource).copied().unwrap_or(0);
         let taken = self.cluster.requested[resource][node].wrapping_sub(freed);
         let all = self.cluster.catalog.resources[resource].allocatable[node];
         amount > all.saturating_sub(taken)
@@ -208,39 +215,39 @@ impl<'a> Filter<'a> {
 
     fn shares_port(&self, other: BoundPod) -> bool {
         let taken = &self.cluster.template(other.pod.template).host_ports;
-        let mut wanted = self.pod.source.host_ports.iter();
-        wanted.any(|port| taken.iter().any(|it| it.conflicts_with(port)))
+        let mut requested = self.pod.source.host_ports.iter();
+        requested.any(|port| taken.iter().any(|it| it.conflicts_with(port)))
     }
 
-    fn spread_refusal(&self, node: usize, gone: &Victims) -> Option<Refusal> {
-        self.spread.iter().find_map(|(spread, counts, fewest)| {
-            let Some(here) = counts.at(node) else {
+    fn spread_refusal(&self, node: usize, victims: &Victims) -> Option<Refusal> {
+        self.spread.iter().find_map(|(spread, counts, minimum)| {
+            let Some(pods) = counts.at(node) else {
                 return Some(Refusal::MissingKey(spread.term.key));
             };
-            let here = here.saturating_sub(gone.counted(counts).1);
-            let skew = here.saturating_sub(*fewest) + u32::from(spread.selects_itself);
+            let pods = pods.saturating_sub(victims.counted(counts).1);
+            let skew = pods.saturating_sub(*minimum) + u32::from(spread.selects_itself);
             (skew > spread.max_skew).then_some(Refusal::Spread(spread.term.key))
         })
     }
 
     #[inline]
-    fn affinity_refusal(&self, node: usize, gone: &Victims) -> Option<Refusal> {
+    fn affinity_refusal(&self, node: usize, victims: &Victims) -> Option<Refusal> {
         let is_near = |counts: &DomainCounts<'_>| {
             counts
                 .at(node)
-                .is_some_and(|pods| pods > gone.counted(counts).0)
+                .is_some_and(|pods| pods > victims.counted(counts).0)
         };
-        // The first of pods that want to be near each other may go anywhere.
+        // The first of a group of pods with affinity to each other may go anywhere.
         let is_first = |counts: &DomainCounts<'_>| {
-            self.is_own_affinity
+            self.matches_own_affinity
                 && counts.at(node).is_some()
-                && counts.total == gone.counted(counts).0
+                && counts.total == victims.counted(counts).0
         };
         if !self.affinity.iter().all(is_near) && !self.affinity.iter().all(is_first) {
             Some(Refusal::PodAffinity)
         } else if self.anti_affinity.iter().any(is_near) {
             Some(Refusal::PodAntiAffinity)
-        } else if self.avoiding.iter().any(is_near) {
+        } else if self.avoided_by.iter().any(is_near) {
             Some(Refusal::AntiAffinityOfOthers)
         } else {
             None

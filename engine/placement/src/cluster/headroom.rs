@@ -1,4 +1,4 @@
-//! Whether a pod gets a node whatever the scheduler chooses for the pods that compete with it.
+//! Whether a pod can be scheduled regardless of where the scheduler places the pods that compete with it.
 
 use super::filter::{Filter, Victims};
 use super::pod_groups::TermEffect;
@@ -15,34 +15,35 @@ impl Cluster {
                 largest[*resource] = largest[*resource].max(*amount);
             }
         }
-        let fits = |template: &TemplateId| self.outlasts(*template, pods.len() as u64, &largest);
+        let fits =
+            |template: &TemplateId| self.has_headroom(*template, pods.len() as u64, &largest);
         templates.iter().all(fits)
     }
 
-    /// Whether it takes at least so many pods of the largest size to close all nodes to a template.
-    fn outlasts(&self, template: TemplateId, pods: u64, largest: &[u64]) -> bool {
+    /// Whether at least `pods` pods of the `largest` size are needed to fill all nodes that the template fits on.
+    fn has_headroom(&self, template: TemplateId, pods: u64, largest: &[u64]) -> bool {
         let pod = &self.catalog.templates[template.0];
-        let mut terms = self.catalog.groups.terms_about(template.0);
-        let needs_only_room = pod.strict_spread.is_empty()
+        let mut terms = self.catalog.groups.terms_selecting(template.0);
+        let needs_only_capacity = pod.strict_spread.is_empty()
             && pod.affinity.is_empty()
             && pod.anti_affinity.is_empty()
             && pod.source.host_ports.is_empty()
             && !pod.tolerates_unreachable
             && terms.all(|term| term.effect != TermEffect::Forbids);
-        if !needs_only_room {
+        if !needs_only_capacity {
             return false;
         }
         let (filter, none) = (Filter::new(self, template), Victims::default());
-        let mut open = (0..self.states.len()).filter(|it| filter.refusal(*it, &none).is_none());
-        let mut closing = 0_u64;
-        open.any(|node| {
+        let mut feasible = (0..self.states.len()).filter(|it| filter.refusal(*it, &none).is_none());
+        let mut pods_to_fill = 0_u64;
+        feasible.any(|node| {
             let by_resource = pod.requests.iter().map(|(resource, amount)| {
                 let all = self.catalog.resources[*resource].allocatable[node];
                 let free = all.saturating_sub(self.requested[*resource][node]);
                 (free - amount) / largest[*resource] + 1
             });
-            closing = closing.saturating_add(by_resource.min().unwrap_or(0));
-            closing >= pods
+            pods_to_fill = pods_to_fill.saturating_add(by_resource.min().unwrap_or(0));
+            pods_to_fill >= pods
         })
     }
 }

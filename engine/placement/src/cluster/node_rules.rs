@@ -1,4 +1,4 @@
-//! The rules of a pod that depend on a node alone, and not on the pods there.
+//! The scheduling rules of a pod that depend only on a node, and not on the pods on that node.
 
 use crate::label;
 use crate::node::Node;
@@ -15,15 +15,15 @@ pub(super) struct NodeRules {
     volumes: Vec<NodeSelector>,
 }
 
-/// What the rules say of one node.
+/// The result of applying the rules to one node.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct NodeFit {
-    /// It is cordoned, and the pod does not tolerate that.
+    /// The node is cordoned, and the pod does not tolerate that.
     pub(super) is_cordoned: bool,
     pub(super) is_tainted: bool,
     pub(super) is_selected: bool,
     pub(super) reaches_volumes: bool,
-    /// Its PreferNoSchedule taints that the pod does not tolerate.
+    /// The number of the node's PreferNoSchedule taints that the pod does not tolerate.
     pub(super) avoided: u16,
     /// The sum of the weights of preferred node affinity.
     pub(super) preferred: u16,
@@ -60,7 +60,7 @@ impl NodeRules {
     }
 }
 
-/// The first taint that keeps a pod with these tolerations from a node.
+/// The first taint that keeps a pod with these tolerations off a node.
 pub(super) fn blocking_taint<'a>(node: &'a Node, tolerations: &[Toleration]) -> Option<&'a Taint> {
     let mut taints = node.taints.iter();
     taints.find(|it| it.effect != TaintEffect::PreferNoSchedule && !it.is_tolerated(tolerations))

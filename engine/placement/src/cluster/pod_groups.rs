@@ -1,19 +1,19 @@
-//! Which pods the selectors of templates find, and which pods have affinity terms about them.
+//! Which pods the selectors of templates match, and which pods have affinity terms that select them.
 //!
-//! Each group of pods has a counter, and so have the pods that hold a term. Selectors and templates
-//! are indexed by their labels, so a new one is compared with few of the others.
+//! Each group of pods has a counter, and so do the pods that own a term. Selectors and templates are indexed by their
+//! labels, so a new selector or template is compared with only a few others.
 
 use crate::pod::{Namespaces, PodAffinityTerm, PodTemplate};
 use crate::selector::{LabelSelector, Operator};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Pods by namespace and labels.
+/// Selects pods by namespace and labels.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct PodSelector {
-    /// None for all.
+    /// `None` selects all namespaces.
     namespaces: Option<Vec<String>>,
-    /// None selects no pod.
+    /// `None` selects no pod.
     labels: Option<LabelSelector>,
 }
 
@@ -44,7 +44,7 @@ impl PodSelector {
     }
 
     /// Labels that every selected pod has.
-    fn needed_labels(&self) -> impl Iterator<Item = Label> {
+    fn required_labels(&self) -> impl Iterator<Item = Label> {
         self.labels.iter().flat_map(|selector| {
             let conditions = selector.match_expressions.iter();
             let single =
@@ -56,30 +56,30 @@ impl PodSelector {
     }
 }
 
-/// What a bound pod's term does to new pods that it selects, in the domain of its node.
+/// The effect of a bound pod's term on the new pods that it selects, within the domain of its node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum TermEffect {
     Forbids,
     Scores(i64),
 }
 
-/// A term about a group, with the counter of the pods that hold it.
+/// An affinity term that selects a group. `owners` is the counter of the pods that have the term.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct HeldTerm {
+pub(super) struct OwnedTerm {
     pub(super) key: usize,
     pub(super) effect: TermEffect,
-    pub(super) holders: usize,
+    pub(super) owners: usize,
 }
 
 type Label = (String, String);
-/// The pods that all of these selectors find.
+/// The pods that match all of these selectors.
 type Group = Arc<[PodSelector]>;
 
 #[derive(Debug, Clone, Default)]
 struct Counter {
-    /// The terms about its pods.
-    terms: Vec<HeldTerm>,
-    /// It has found templates that were added before the one that needed it.
+    /// The terms that select this counter's pods.
+    terms: Vec<OwnedTerm>,
+    /// Whether the counter matches templates that were added before the template that created it.
     counts_older_templates: bool,
 }
 
@@ -89,40 +89,42 @@ pub(super) struct PodGroups {
     counter_of: BTreeMap<Group, usize>,
     /// Each template with the counters that count its pods.
     templates: Vec<(Arc<PodTemplate>, Vec<usize>)>,
-    templates_with: BTreeMap<Label, Vec<usize>>,
-    /// Groups by one label that their pods need; none if they need no particular one.
-    groups_with: BTreeMap<Option<Label>, Vec<(Group, usize)>>,
+    templates_by_label: BTreeMap<Label, Vec<usize>>,
+    /// Groups, indexed by one label that they require, or by `None` if they require no particular label.
+    groups_by_label: BTreeMap<Option<Label>, Vec<(Group, usize)>>,
 }
 
 impl PodGroups {
-    /// Adds the next template to the groups that find it.
+    /// Adds the next template to the groups that match it.
     pub(super) fn add_template(&mut self, pod: &Arc<PodTemplate>) {
         let id = self.templates.len();
         let labels = pod.labels.clone().into_iter().map(Some).chain([None]);
-        let groups = labels.filter_map(|label| self.groups_with.get(&label));
-        let groups = groups.flatten().filter(|(group, _)| finds(group, pod));
+        let groups = labels.filter_map(|label| self.groups_by_label.get(&label));
+        let groups = groups
+            .flatten()
+            .filter(|(group, _)| group_matches(group, pod));
         let counters = groups.map(|(_, counter)| *counter).collect();
         self.templates.push((Arc::clone(pod), counters));
         for label in pod.labels.clone() {
-            self.templates_with.entry(label).or_default().push(id);
+            self.templates_by_label.entry(label).or_default().push(id);
         }
     }
 
-    /// The counter of the pods that all these selectors find.
+    /// Returns the counter of the pods that match all these selectors, and creates it if it is new.
     pub(super) fn counter(&mut self, selectors: Vec<PodSelector>) -> usize {
         let group: Group = selectors.into();
         if let Some(counter) = self.counter_of.get(&group) {
             return *counter;
         }
         let counter = self.counters.len();
-        let with = |label: &Label| self.templates_with.get(label).map_or(&[][..], |it| it);
-        let needed = group.iter().flat_map(PodSelector::needed_labels);
+        let with = |label: &Label| self.templates_by_label.get(label).map_or(&[][..], |it| it);
+        let needed = group.iter().flat_map(PodSelector::required_labels);
         let rarest = needed.min_by_key(|label| with(label).len());
         let mut found = match &rarest {
             Some(label) => with(label).to_vec(),
             None => (0..self.templates.len()).collect(),
         };
-        found.retain(|id| finds(&group, &self.templates[*id].0));
+        found.retain(|id| group_matches(&group, &self.templates[*id].0));
         for id in &found {
             self.templates[*id].1.push(counter);
         }
@@ -131,34 +133,34 @@ impl PodGroups {
             counts_older_templates: found.iter().any(|id| id + 1 < self.templates.len()),
         });
         self.counter_of.insert(Arc::clone(&group), counter);
-        let indexed = self.groups_with.entry(rarest).or_default();
+        let indexed = self.groups_by_label.entry(rarest).or_default();
         indexed.push((group, counter));
         counter
     }
 
-    /// Notes that the newest template holds a term about the pods of a counter.
-    pub(super) fn hold(&mut self, about: usize, key: usize, effect: TermEffect) {
-        let mut terms = self.counters[about].terms.iter();
+    /// Records that the newest template has a term that selects the pods of the counter `target`.
+    pub(super) fn add_term(&mut self, target: usize, key: usize, effect: TermEffect) {
+        let mut terms = self.counters[target].terms.iter();
         let known = terms.find(|term| (term.key, term.effect) == (key, effect));
-        let holders = known.map(|term| term.holders).unwrap_or_else(|| {
-            let holders = self.counters.len();
+        let owners = known.map(|term| term.owners).unwrap_or_else(|| {
+            let owners = self.counters.len();
             self.counters.push(Counter::default());
-            self.counters[about].terms.push(HeldTerm {
+            self.counters[target].terms.push(OwnedTerm {
                 key,
                 effect,
-                holders,
+                owners,
             });
-            holders
+            owners
         });
         let newest = self.templates.last_mut().expect("it was added");
-        newest.1.push(holders);
+        newest.1.push(owners);
     }
 
-    pub(super) fn counters(&self) -> usize {
+    pub(super) fn counter_count(&self) -> usize {
         self.counters.len()
     }
 
-    /// The counters that count the pods of a template; one that counts them twice is there twice.
+    /// The counters that count a template's pods. A counter that counts them twice is listed twice.
     pub(super) fn counters_of(&self, template: usize) -> &[usize] {
         &self.templates[template].1
     }
@@ -167,13 +169,13 @@ impl PodGroups {
         self.counters[counter].counts_older_templates
     }
 
-    /// The terms of any template that select the pods of this one.
-    pub(super) fn terms_about(&self, template: usize) -> impl Iterator<Item = &HeldTerm> {
+    /// The terms of all templates that select this template's pods.
+    pub(super) fn terms_selecting(&self, template: usize) -> impl Iterator<Item = &OwnedTerm> {
         let counters = self.counters_of(template).iter();
         counters.flat_map(|counter| &self.counters[*counter].terms)
     }
 }
 
-fn finds(group: &Group, pod: &PodTemplate) -> bool {
+fn group_matches(group: &Group, pod: &PodTemplate) -> bool {
     group.iter().all(|selector| selector.matches(pod))
 }

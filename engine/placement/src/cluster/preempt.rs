@@ -1,4 +1,4 @@
-//! Preemption: the pods of lower priority that have to go for a pod that fits nowhere.
+//! Preemption: which lower-priority pods must be removed for a pod that fits on no node.
 
 use super::filter::{Filter, Refusal, Victims};
 use super::tie_break::TieBreak;
@@ -6,38 +6,38 @@ use super::{BoundPod, Cluster, NodeId, Pod};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// A node that takes a pod if others go.
+/// A node that can take a pod after other pods are preempted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Preemption {
     /// The node.
     pub node: NodeId,
-    /// The pods that have to go, the most important first.
+    /// The pods to preempt, most important first.
     pub victims: Vec<Pod>,
 }
 
 /// What protects a pod from preemption besides its priority.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Standing {
-    /// When it started. Younger pods go first.
+pub struct Protection {
+    /// When the pod started. Younger pods are preempted first.
     pub started: u64,
-    /// The caller's number for its PodDisruptionBudget, and the disruptions that this allows.
+    /// The caller's ID for the pod's PodDisruptionBudget, and the number of disruptions that the budget allows.
     pub budget: Option<(usize, usize)>,
 }
 
-pub(super) type Standings<'a> = &'a dyn Fn(Pod) -> Standing;
+pub(super) type ProtectionFn<'a> = &'a dyn Fn(Pod) -> Protection;
 
 impl Cluster {
-    /// The preemption that the scheduler chooses for a pod that no node takes, if there is one.
+    /// Returns the preemption that the scheduler chooses for an unschedulable pod, if there is one.
     #[must_use]
     pub fn preemption(&self, pod: Pod, seed: u64) -> Option<Preemption> {
-        self.preemption_by(pod, seed, &|_| Standing::default())
+        self.preemption_by(pod, seed, &|_| Protection::default())
     }
 
     pub(super) fn preemption_by(
         &self,
         pod: Pod,
         seed: u64,
-        standing: Standings<'_>,
+        protection: ProtectionFn<'_>,
     ) -> Option<Preemption> {
         let template = self.template(pod.template);
         if template.never_preempts || template.priority <= self.catalog.lowest_priority {
@@ -47,7 +47,8 @@ impl Cluster {
         let tie_break = TieBreak::of(self, pod, seed);
         let all = self.states.len();
         let candidates = tie_break.order(self).filter_map(|node| {
-            let (victims, violations) = self.victims(&filter, template.priority, node, standing)?;
+            let (victims, violations) =
+                self.victims(&filter, template.priority, node, protection)?;
             let node = NodeId(node);
             Some((Preemption { node, victims }, violations))
         });
@@ -57,7 +58,7 @@ impl Cluster {
                 let priorities = || it.victims.iter().map(|pod| i64::from(self.priority(*pod)));
                 let sum: i64 = priorities().map(|it| it - i64::from(i32::MIN)).sum();
                 let rank = Reverse(tie_break.rank(self, it.node.0));
-                let age = Reverse(it.victims.first().map(|pod| standing(*pod).started));
+                let age = Reverse(it.victims.first().map(|pod| protection(*pod).started));
                 (
                     *violations,
                     priorities().max(),
@@ -70,14 +71,14 @@ impl Cluster {
         best.map(|it| it.0)
     }
 
-    /// Takes all pods of lower priority from a node, and gives back as many as the pod allows.
-    /// Returns the rest, and how many of them violate their budgets.
+    /// Removes all lower-priority pods from a node, and then reprieves as many as the new pod allows. Returns the
+    /// remaining victims, and how many of them violate their budgets.
     fn victims(
         &self,
         filter: &Filter<'_>,
         priority: i32,
         node: usize,
-        standing: Standings<'_>,
+        protection: ProtectionFn<'_>,
     ) -> Option<(Vec<Pod>, usize)> {
         let may_help = matches!(
             filter.refusal(node, &Victims::default())?,
@@ -93,18 +94,18 @@ impl Cluster {
         if lower.is_empty() {
             return None;
         }
-        let mut gone = filter.no_victims();
+        let mut removed = filter.no_victims();
         for bound in &lower {
-            filter.count_victim(&mut gone, *bound, 1);
+            filter.count_victim(&mut removed, *bound, 1);
         }
-        if filter.refusal(node, &gone).is_some() {
+        if filter.refusal(node, &removed).is_some() {
             return None;
         }
-        let importance = |pod: Pod| (Reverse(self.priority(pod)), standing(pod).started);
+        let importance = |pod: Pod| (Reverse(self.priority(pod)), protection(pod).started);
         lower.sort_by_cached_key(|bound| importance(bound.pod));
         let mut disruptions = BTreeMap::new();
         let mut violates = |pod: Pod| {
-            standing(pod).budget.is_some_and(|(budget, allowed)| {
+            protection(pod).budget.is_some_and(|(budget, allowed)| {
                 let count = disruptions.entry(budget).or_insert(0);
                 *count += 1;
                 *count > allowed
@@ -113,12 +114,12 @@ impl Cluster {
         let mut lower: Vec<_> = lower.into_iter().map(|it| (it, violates(it.pod))).collect();
         lower.sort_by_key(|(_, violates)| !violates);
         lower.retain(|(bound, _)| {
-            filter.count_victim(&mut gone, *bound, -1);
-            let has_to_go = filter.refusal(node, &gone).is_some();
-            if has_to_go {
-                filter.count_victim(&mut gone, *bound, 1);
+            filter.count_victim(&mut removed, *bound, -1);
+            let is_victim = filter.refusal(node, &removed).is_some();
+            if is_victim {
+                filter.count_victim(&mut removed, *bound, 1);
             }
-            has_to_go
+            is_victim
         });
         let mut victims: Vec<Pod> = lower.iter().map(|it| it.0.pod).collect();
         victims.sort_by_key(|pod| importance(*pod));

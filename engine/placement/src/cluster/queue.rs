@@ -1,60 +1,60 @@
-//! Schedules many pods until nothing changes: by priority, with preemption and further attempts.
+//! Schedules many pods by priority, with preemption and retries, until nothing changes.
 
 use super::closed_nodes::{ClosedNodes, Demand};
-use super::preempt::{Standing, Standings};
+use super::preempt::{Protection, ProtectionFn};
 use super::{Cluster, NodeId, NodeState, Pod, TemplateId};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// What became of pods.
+/// The result of scheduling a set of pods.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ScheduledPods {
-    /// Pods that have a new node, in the order in which they got it.
+    /// Pods that have a new node, in the order in which they were bound.
     pub bound: Vec<(Pod, NodeId)>,
     /// Pods without a node; [`Cluster::explain`] says why.
     pub pending: Vec<Pod>,
-    /// Pods that were preempted, with the node that they lost. Each is in one of the other lists,
-    /// too, unless it belongs to a DaemonSet.
+    /// Pods that were preempted, with the node that they lost. Each is also in `bound` or `pending`, unless it belongs
+    /// to a DaemonSet.
     pub preempted: Vec<(Pod, NodeId)>,
 }
 
 impl Cluster {
-    /// Binds pods that have no node; of equal priority, the first comes first. A preempted pod is
-    /// scheduled again, as its controller would create it again.
+    /// Binds pods that have no node. Pods of equal priority are scheduled in the given order. A preempted pod is
+    /// scheduled again, because its controller would recreate it.
     pub fn schedule(&mut self, pods: impl IntoIterator<Item = Pod>, seed: u64) -> ScheduledPods {
-        self.schedule_by(pods, seed, &|_| Standing::default())
+        self.schedule_by(pods, seed, &|_| Protection::default())
     }
 
-    /// The same for a caller that knows the ages and the budgets of the pods that can be preempted.
+    /// Like [`Self::schedule`], for a caller that knows the ages and budgets of the pods that can be preempted.
     pub fn schedule_by(
         &mut self,
         pods: impl IntoIterator<Item = Pod>,
         seed: u64,
-        standing: &dyn Fn(Pod) -> Standing,
+        protection: &dyn Fn(Pod) -> Protection,
     ) -> ScheduledPods {
         let mut result = ScheduledPods {
             pending: pods.into_iter().collect(),
             ..ScheduledPods::default()
         };
-        let mut is_first = true;
+        let mut tries_all = true;
         loop {
             let before = (result.bound.len(), result.preempted.len());
-            self.attempt(&mut result, is_first, seed, standing);
+            self.attempt(&mut result, tries_all, seed, protection);
             if before == (result.bound.len(), result.preempted.len()) {
                 return result;
             }
-            is_first = before.1 < result.preempted.len();
+            tries_all = before.1 < result.preempted.len();
         }
     }
 
-    /// One attempt for each pending pod. `tries_all`: also for pods that only free room can help.
+    /// Makes one attempt for each pending pod. Without `tries_all`, skips pods that only free capacity can help.
     fn attempt(
         &mut self,
         result: &mut ScheduledPods,
         tries_all: bool,
         seed: u64,
-        standing: Standings<'_>,
+        protection: ProtectionFn<'_>,
     ) {
         let pending = std::mem::take(&mut result.pending).into_iter().enumerate();
         let mut queue: BTreeMap<_, _> = pending
@@ -69,7 +69,7 @@ impl Cluster {
                 || !(tries_all || self.may_be_helped_by_others(pod.template));
             let found = (!is_hopeless).then(|| {
                 let demand = Demand::of(&catalog.templates[pod.template.0]);
-                self.node_with_victims(pod, seed, standing, closed.entry(demand).or_default())
+                self.node_with_victims(pod, seed, protection, closed.entry(demand).or_default())
             });
             let Some((node, victims)) = found.flatten() else {
                 refused.insert(pod.template);
@@ -99,19 +99,19 @@ impl Cluster {
         &self,
         pod: Pod,
         seed: u64,
-        standing: Standings<'_>,
+        protection: ProtectionFn<'_>,
         closed: &mut ClosedNodes,
     ) -> Option<(NodeId, Vec<Pod>)> {
         if let Some(node) = self.best_open_node(pod, seed, closed) {
             return Some((node, Vec::new()));
         }
-        // No kubelet ends the victims on an unreachable node.
-        let preemption = self.preemption_by(pod, seed, standing);
+        // On an unreachable node, no kubelet terminates the victims.
+        let preemption = self.preemption_by(pod, seed, protection);
         let preemption = preemption.filter(|it| self.state(it.node) == NodeState::Present);
         preemption.map(|it| (it.node, it.victims))
     }
 
-    /// Whether a pod that waits can get a node because another pod got one.
+    /// Whether binding another pod can make this pending pod schedulable.
     fn may_be_helped_by_others(&self, template: TemplateId) -> bool {
         let template = &self.catalog.templates[template.0];
         !(template.strict_spread.is_empty() && template.affinity.is_empty())

@@ -1,30 +1,30 @@
-//! Pods by domain, updated with every change instead of being counted for each pod that is placed.
+//! Pod counts by domain, updated on every change instead of being recounted for each pod that is placed.
 
 use super::template::Term;
 use super::topology::CountingRule;
 use super::{BoundPod, Cluster, PodCount, TemplateId};
 
-/// What one rule counts.
+/// The counts of one rule.
 #[derive(Debug, Clone)]
 pub(super) struct RunningSums {
     rule: CountingRule,
-    /// By node: the domain for which its pods count.
+    /// For each node, the domain toward which its pods count.
     counted_for: Vec<Option<u32>>,
-    /// By domain: the nodes that count.
+    /// For each domain, the number of eligible nodes.
     nodes: Vec<u32>,
-    /// By domain: the pods on those nodes.
+    /// For each domain, the number of pods on its eligible nodes.
     pub(super) pods: Vec<u32>,
     pub(super) total: u32,
 }
 
 impl RunningSums {
-    /// The pods of each domain with a node that counts.
+    /// The pod count of each domain that has an eligible node.
     pub(super) fn of_eligible_domains(&self) -> impl Iterator<Item = u32> {
         let domains = self.nodes.iter().zip(&self.pods);
         domains.filter(|it| *it.0 > 0).map(|it| *it.1)
     }
 
-    /// Adds a pod (`step` 1), or subtracts it (-1).
+    /// Adds a pod (`step` is 1), or subtracts it (`step` is -1).
     pub(super) fn add_pod(&mut self, node: usize, bound: BoundPod, step: i32) {
         let not_terminating = u32::from(!bound.terminating);
         self.add_pods(
@@ -48,7 +48,7 @@ impl RunningSums {
         }
     }
 
-    /// Decides again whether a node and its pods count.
+    /// Re-evaluates whether a node and its pods count.
     fn recount(&mut self, cluster: &Cluster, node: usize) {
         let now = cluster.counted_domain(self.rule, node).map(|it| it as u32);
         if now == self.counted_for[node] {
@@ -72,9 +72,9 @@ impl Cluster {
     /// updated.
     pub fn expect_many_pods(&mut self, template: TemplateId) {
         let pod = &self.catalog.templates[template.0];
-        let of_others = self.catalog.groups.terms_about(template.0);
+        let of_others = self.catalog.groups.terms_selecting(template.0);
         let of_others = of_others.map(|held| Term {
-            counter: held.holders,
+            counter: held.owners,
             key: held.key,
         });
         let terms = pod.affinity.iter().chain(&pod.anti_affinity).copied();

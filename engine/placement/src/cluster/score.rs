@@ -1,6 +1,6 @@
-//! The choice among the nodes that can take a pod: the weighted sum of kube-scheduler's scores.
+//! Chooses among the nodes that can take a pod, by the weighted sum of kube-scheduler's scores.
 //!
-//! Each score is from 0 to 100. Images on nodes are not known, so they do not count.
+//! Each score is from 0 to 100. The images on nodes are unknown, so image locality is not scored.
 
 use super::catalog::{CPU, MEMORY};
 use super::closed_nodes::ClosedNodes;
@@ -12,22 +12,22 @@ use super::tie_break::TieBreak;
 use super::{Cluster, NodeId, Pod};
 use std::num::NonZeroUsize;
 
-const BEST: i64 = 100;
+const MAX_SCORE: i64 = 100;
 const TAINT_WEIGHT: i64 = 3;
 const NODE_AFFINITY_WEIGHT: i64 = 2;
 const SPREAD_WEIGHT: i64 = 2;
 const POD_AFFINITY_WEIGHT: i64 = 2;
-/// The binary places of logarithms and shares, which are integers so that they are equal everywhere.
-const PLACES: u32 = 16;
+/// The fractional bits of logarithms and shares. They use fixed point so that results are equal on all platforms.
+const FRAC_BITS: u32 = 16;
 
 impl Cluster {
-    /// The node that the scheduler chooses for a pod, without preemption; none if no node can take it.
+    /// The node that the scheduler chooses for a pod, without preemption, or `None` if no node can take it.
     #[must_use]
     pub fn best_node(&self, pod: Pod, seed: u64) -> Option<NodeId> {
         self.best_open_node(pod, seed, &mut ClosedNodes::default())
     }
 
-    /// The same choice, without another look at the nodes that are closed to the pod.
+    /// Like [`Self::best_node`], but skips the nodes that are known to refuse the pod.
     pub(super) fn best_open_node(
         &self,
         pod: Pod,
@@ -35,16 +35,16 @@ impl Cluster {
         closed: &mut ClosedNodes,
     ) -> Option<NodeId> {
         let all = self.states.len();
-        let most = self
+        let limit = self
             .sample
             .unwrap_or(nodes_to_score(all))
             .min(all - closed.count);
-        if most == 0 {
+        if limit == 0 {
             return None;
         }
         let filter = Filter::new(self, pod.template);
         let tie_break = TieBreak::of(self, pod, seed);
-        let nodes = closed.feasible(&filter, tie_break.order(self), most);
+        let nodes = closed.feasible(&filter, tie_break.order(self), limit);
         if nodes.len() < 2 {
             return nodes.first().copied().map(NodeId);
         }
@@ -59,15 +59,14 @@ impl Cluster {
         chosen.map(|(node, _)| NodeId(*node))
     }
 
-    /// Scores at most so many nodes for a pod, like a low `percentageOfNodesToScore`. That is faster,
-    /// and misses the best node more often. A pod that fits somewhere still gets a node.
+    /// Limits the number of nodes that are scored for a pod, like a low `percentageOfNodesToScore`. This is faster, but
+    /// misses the best node more often. A pod that fits somewhere still gets a node.
     pub fn score_at_most(&mut self, nodes: NonZeroUsize) {
         self.sample = Some(nodes.get());
     }
 
-    /// The nodes on which a bound pod could be as well, its own included: they have room, and the rules
-    /// of pods score them at least as high. Only their load decides between them, and that depends on
-    /// the history of a cluster.
+    /// The nodes that suit a bound pod equally well, including its own: they have capacity, and the pods' rules score
+    /// them at least as high. Only their load decides between them, and load depends on the history of a cluster.
     pub fn equally_good_nodes(&mut self, pod: Pod, own: NodeId) -> Vec<NodeId> {
         self.trial(|cluster| {
             cluster.unbind(pod, own);
@@ -88,11 +87,11 @@ impl Cluster {
         let most_avoided = nodes.iter().map(|node| fits[*node].avoided).max();
         let most_preferred = nodes.iter().map(|node| fits[*node].preferred).max();
         let share = |part: u16, most: Option<u16>| match most {
-            Some(most @ 1..) => BEST * i64::from(part) / i64::from(most),
+            Some(most @ 1..) => MAX_SCORE * i64::from(part) / i64::from(most),
             _ => 0,
         };
         let of_node = nodes.iter().map(|node| {
-            TAINT_WEIGHT * (BEST - share(fits[*node].avoided, most_avoided))
+            TAINT_WEIGHT * (MAX_SCORE - share(fits[*node].avoided, most_avoided))
                 + NODE_AFFINITY_WEIGHT * share(fits[*node].preferred, most_preferred)
         });
         let mut scores: Vec<i64> = of_node.collect();
@@ -101,7 +100,7 @@ impl Cluster {
         scores
     }
 
-    /// The score for much free room, and that for equal shares of CPU and memory in use.
+    /// The sum of the scores for free capacity (`LeastAllocated`) and for balanced use of CPU and memory.
     fn resource_scores(&self, pod: &Template, node: usize) -> i64 {
         let (mut free, mut used, mut known) = (0, [0; 2], 0);
         for resource in [CPU, MEMORY] {
@@ -110,10 +109,10 @@ impl Cluster {
             };
             let all = size.value;
             let scored = self.scored[node][resource].saturating_add(pod.scored[resource]);
-            free += size.divide(all.saturating_sub(scored).saturating_mul(BEST as u64)) as i64;
+            free += size.divide(all.saturating_sub(scored).saturating_mul(MAX_SCORE as u64)) as i64;
             let requested = self.requested[resource][node];
             let requested = requested.saturating_add(pod.main_requests[resource]);
-            used[resource] = size.divide(requested.min(all).saturating_mul(1 << PLACES)) as i64;
+            used[resource] = size.divide(requested.min(all).saturating_mul(1 << FRAC_BITS)) as i64;
             known += 1;
         }
         let deviation = if known == 2 && pod.main_requests != [0, 0] {
@@ -122,10 +121,10 @@ impl Cluster {
             0
         };
         let free = if known == 2 { free / 2 } else { free };
-        free + ((BEST * ((1 << PLACES) - deviation)) >> PLACES)
+        free + ((MAX_SCORE * ((1 << FRAC_BITS) - deviation)) >> FRAC_BITS)
     }
 
-    /// Few pods in the node's domains score high; a key with many domains weighs more.
+    /// Nodes whose domains have few pods score high. A key with many domains has more weight.
     fn add_spread_scores(&self, pod: &Template, nodes: &[usize], scores: &mut [i64]) {
         let spreads = &pod.preferred_spread;
         if spreads.is_empty() {
@@ -142,30 +141,31 @@ impl Cluster {
             let counts = self.spread_counts(spread);
             let domains = counts.among(scored.iter().map(|at| nodes[*at])).count();
             let weight = logarithm(domains as u32 + 2);
-            let tolerance = (i64::from(spread.max_skew) - 1).max(0) << PLACES;
+            let tolerance = (i64::from(spread.max_skew) - 1).max(0) << FRAC_BITS;
             for (sum, at) in crowding.iter_mut().zip(&scored) {
                 let pods = counts.at(nodes[*at]);
                 *sum += pods.map_or(0, |pods| i64::from(pods) * weight + tolerance);
             }
         }
         for sum in &mut crowding {
-            *sum = (*sum + (1 << (PLACES - 1))) >> PLACES;
+            *sum = (*sum + (1 << (FRAC_BITS - 1))) >> FRAC_BITS;
         }
         let least = crowding.iter().copied().min().unwrap_or(0);
         let most = crowding.iter().copied().max().unwrap_or(0);
         let divisor = Divisor::new(most as u64);
         for (sum, at) in crowding.iter().zip(scored) {
-            let score = divisor.map(|it| it.divide((BEST * (most + least - sum)) as u64) as i64);
-            scores[at] += SPREAD_WEIGHT * score.unwrap_or(BEST);
+            let score =
+                divisor.map(|it| it.divide((MAX_SCORE * (most + least - sum)) as u64) as i64);
+            scores[at] += SPREAD_WEIGHT * score.unwrap_or(MAX_SCORE);
         }
     }
 
-    /// The pod's preferences for other pods, and theirs for it.
+    /// Adds the scores for the pod's preferred affinity to other pods, and for their affinity to the pod.
     fn add_affinity_scores(&self, pod: Pod, nodes: &[usize], scores: &mut [i64]) {
         let own = &self.catalog.templates[pod.template.0].preferences;
-        let of_others = self.catalog.groups.terms_about(pod.template.0);
+        let of_others = self.catalog.groups.terms_selecting(pod.template.0);
         let of_others = of_others.filter_map(|held| {
-            let (counter, key) = (held.holders, held.key);
+            let (counter, key) = (held.owners, held.key);
             match held.effect {
                 TermEffect::Scores(weight) => Some((Term { counter, key }, weight)),
                 TermEffect::Forbids => None,
@@ -182,29 +182,30 @@ impl Cluster {
         let least = sums.iter().copied().min().unwrap_or(0);
         let range = sums.iter().copied().max().unwrap_or(0) - least;
         for (score, sum) in scores.iter_mut().zip(sums) {
-            *score += POD_AFFINITY_WEIGHT * (BEST * (sum - least)).checked_div(range).unwrap_or(0);
+            *score +=
+                POD_AFFINITY_WEIGHT * (MAX_SCORE * (sum - least)).checked_div(range).unwrap_or(0);
         }
     }
 }
 
-/// In a large cluster kube-scheduler stops looking when it has found so many nodes.
+/// In a large cluster, kube-scheduler stops searching when it has found this many feasible nodes.
 fn nodes_to_score(all: usize) -> usize {
     let percent = 50usize.saturating_sub(all / 125).max(5);
     (all * percent / 100).max(100)
 }
 
-/// The natural logarithm with [`PLACES`] binary places. Each squaring gives one bit of the binary one.
-fn logarithm(of: u32) -> i64 {
+/// The natural logarithm with [`FRAC_BITS`] fractional bits. Each squaring gives one bit of the binary logarithm.
+fn logarithm(value: u32) -> i64 {
     const LN_2: i64 = 45_426;
-    let mut binary = i64::from(of.ilog2());
-    let mut rest = (u64::from(of) << 30) >> binary;
-    for _ in 0..PLACES {
+    let mut binary = i64::from(value.ilog2());
+    let mut rest = (u64::from(value) << 30) >> binary;
+    for _ in 0..FRAC_BITS {
         rest = (rest * rest) >> 30;
         let bit = rest >> 31;
         binary = binary * 2 + bit as i64;
         rest >>= bit;
     }
-    (binary * LN_2) >> PLACES
+    (binary * LN_2) >> FRAC_BITS
 }
 
 #[cfg(test)]
@@ -212,9 +213,13 @@ mod tests {
     use super::{logarithm, nodes_to_score};
 
     #[test]
-    fn logarithms_have_four_right_places() {
-        for (of, right) in [(2, 45_426), (3, 71_999), (10, 150_902), (1_002, 452_838)] {
-            assert!((logarithm(of) - right).abs() <= 3, "{}", logarithm(of));
+    fn logarithms_are_accurate_to_four_places() {
+        for (value, expected) in [(2, 45_426), (3, 71_999), (10, 150_902), (1_002, 452_838)] {
+            assert!(
+                (logarithm(value) - expected).abs() <= 3,
+                "{}",
+                logarithm(value)
+            );
         }
     }
 

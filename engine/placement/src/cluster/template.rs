@@ -1,4 +1,4 @@
-//! A template in the numbers of the catalog.
+//! A pod template, compiled to the indexes of the catalog.
 
 use crate::pod::PodTemplate;
 use std::sync::Arc;
@@ -6,24 +6,24 @@ use std::sync::Arc;
 #[derive(Debug)]
 pub(super) struct Template {
     pub(super) source: Arc<PodTemplate>,
-    /// Of its namespace and labels.
+    /// The hash of the namespace and labels.
     pub(super) hash: u64,
     pub(super) rules: usize,
     pub(super) tolerates_unreachable: bool,
-    /// Resources with their amounts, none of them 0. Each pod takes one of the node's pods.
+    /// Resource indexes with their non-zero amounts. Each pod also takes one slot of the node's pod limit.
     pub(super) requests: Vec<(usize, u64)>,
-    /// The requests of CPU and memory.
+    /// The CPU and memory requests.
     pub(super) main_requests: [u64; 2],
     pub(super) scored: [u64; 2],
     pub(super) strict_spread: Vec<Spread>,
     pub(super) preferred_spread: Vec<Spread>,
-    /// All terms have one counter: only pods count that every term selects.
+    /// All terms share one counter, because a pod counts only if every term selects it.
     pub(super) affinity: Vec<Term>,
     pub(super) anti_affinity: Vec<Term>,
     pub(super) preferences: Vec<(Term, i64)>,
 }
 
-/// Pods by the domains of a topology key.
+/// A pod counter, grouped by the domains of a topology key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Term {
     pub(super) counter: usize,
@@ -32,7 +32,7 @@ pub(super) struct Term {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Spread {
-    /// The number of the template that has this constraint.
+    /// The index of the template that has this constraint.
     pub(super) template: usize,
     pub(super) is_strict: bool,
     pub(super) term: Term,

@@ -1,6 +1,6 @@
 //! The random choices of the scheduler, as hashes of the seed, the pod and the node.
 //!
-//! No choice uses up a random number, so one more pod or node leaves the others' choices as they are.
+//! No choice consumes a random number, so adding a pod or a node does not change the other choices.
 
 use super::{Cluster, Pod};
 
@@ -14,12 +14,12 @@ impl TieBreak {
         Self(mix(mix(mix(seed) ^ template) ^ pod.id as u64))
     }
 
-    /// Of equal nodes, that with the highest rank wins.
+    /// Among nodes with equal scores, the highest rank wins.
     pub(super) fn rank(self, cluster: &Cluster, node: usize) -> u64 {
         mix(self.0 ^ cluster.catalog.hashes[node])
     }
 
-    /// Every node once, in an order whose begin is an even sample of all.
+    /// Returns every node once, in an order whose first elements are an even sample of all nodes.
     pub(super) fn order(self, cluster: &Cluster) -> impl Iterator<Item = usize> {
         let (nodes, stride) = (cluster.states.len(), cluster.catalog.stride);
         let mut at = (self.0 % nodes.max(1) as u64) as usize;
@@ -33,7 +33,7 @@ impl TieBreak {
     }
 }
 
-/// A step that reaches each of so many nodes once.
+/// Returns an index step that visits each of `nodes` nodes exactly once.
 pub(super) fn stride(nodes: usize) -> usize {
     let golden_section = nodes * 618 / 1_000;
     let stride = (golden_section..).find(|stride| gcd(*stride, nodes.max(1)) == 1);

@@ -1,4 +1,4 @@
-//! The pods of a counter, summed up by the domains of a topology key.
+//! The pods of a counter, summed by the domains of a topology key.
 
 use super::node_rules::NodeFit;
 use super::template::{Spread, Template, Term};
@@ -29,23 +29,23 @@ impl CountingRule {
     }
 }
 
-/// Pods by domain.
+/// Pod counts by domain.
 #[derive(Debug)]
 pub(super) struct DomainCounts<'a> {
     pub(super) counter: usize,
     domain_of: &'a [Option<u32>],
     pods: Cow<'a, [u32]>,
-    /// The pods of all domains.
+    /// The number of pods in all domains.
     pub(super) total: u32,
 }
 
 impl DomainCounts<'_> {
-    /// The pods in the domain of a node; none if it lacks the label.
+    /// The pod count of a node's domain, or `None` if the node does not have the label.
     pub(super) fn at(&self, node: usize) -> Option<u32> {
         Some(self.pods[self.domain_of[node]? as usize])
     }
 
-    /// The pods of each domain that these nodes are in.
+    /// The pod count of each domain that contains one of these nodes.
     pub(super) fn among(&self, nodes: impl Iterator<Item = usize>) -> impl Iterator<Item = u32> {
         let mut is_seen = vec![false; self.pods.len()];
         let domains = nodes.filter_map(|node| self.domain_of[node]);
@@ -72,13 +72,13 @@ impl Cluster {
     pub(super) fn global_minimum(&self, spread: &Spread, counts: &DomainCounts<'_>) -> u32 {
         let rule = CountingRule::Spread(*spread);
         if let Some(sums) = self.running_sums(rule) {
-            return fewest(sums.of_eligible_domains(), spread.min_domains);
+            return min_count(sums.of_eligible_domains(), spread.min_domains);
         }
         let nodes = (0..self.states.len()).filter(|it| self.counted_domain(rule, *it).is_some());
-        fewest(counts.among(nodes), spread.min_domains)
+        min_count(counts.among(nodes), spread.min_domains)
     }
 
-    /// The domain for which the pods of a node count, if they do.
+    /// The domain toward which a node's pods count, or `None` if they do not count.
     #[inline]
     pub(super) fn counted_domain(&self, rule: CountingRule, node: usize) -> Option<usize> {
         let domain = self.catalog.keys[rule.term().key].domain_of[node]?;
@@ -92,7 +92,7 @@ impl Cluster {
         is_counted.then_some(domain as usize)
     }
 
-    /// Whether the policies of a constraint let a node count. A cordoned node has a taint, too.
+    /// Whether a constraint's inclusion policies include a node. A cordoned node also has a taint.
     #[inline]
     fn is_included(&self, pod: &Template, spread: &Spread, node: usize) -> bool {
         let fit: NodeFit = self.catalog.fits[pod.rules][node];
@@ -107,8 +107,8 @@ impl Cluster {
         self.states[node] == NodeState::Unreachable && !pod.tolerates_unreachable
     }
 
-    /// Whether a node has the labels of all constraints that are as strict as this one. The default
-    /// constraints also apply to nodes that lack one of their labels.
+    /// Whether a node has the topology keys of all constraints that are as strict as this one. The default constraints
+    /// also apply to nodes that are missing one of their keys.
     #[inline]
     pub(super) fn has_keys(&self, pod: &Template, spread: &Spread, node: usize) -> bool {
         let spreads = if spread.is_strict {
@@ -143,8 +143,8 @@ impl Cluster {
     }
 }
 
-/// The fewest pods of these domains, or 0 if there are too few domains.
-fn fewest(domains: impl Iterator<Item = u32>, min_domains: u32) -> u32 {
+/// The lowest pod count of these domains, or 0 if there are too few domains.
+fn min_count(domains: impl Iterator<Item = u32>, min_domains: u32) -> u32 {
     let (mut seen, mut fewest) = (0, u32::MAX);
     for pods in domains {
         if pods == 0 {

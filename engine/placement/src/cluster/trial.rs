@@ -1,10 +1,10 @@
-//! Changes that are taken back, at the cost of the changes and not of the cluster.
+//! Trial changes that are rolled back. The cost depends on the number of changes, not on the size of the cluster.
 
 use super::{BoundPod, Cluster, NodeId, NodeState};
 use crate::node::Node;
 use std::sync::Arc;
 
-/// A change, with what was there before.
+/// A change, with the previous value.
 #[derive(Debug, Clone)]
 pub(super) enum Undo {
     Inserted(NodeId, usize),
@@ -14,8 +14,8 @@ pub(super) enum Undo {
 }
 
 impl Cluster {
-    /// Runs `changes` and takes them back. Trials can be nested. A node that was added stays as a
-    /// deleted one, and a template stays.
+    /// Runs `changes` and rolls them back. Trials can be nested. An added node remains as a deleted node, and an added
+    /// template remains too.
     pub fn trial<R>(&mut self, changes: impl FnOnce(&mut Self) -> R) -> R {
         let outer = self.undo.replace(Vec::new());
         let result = changes(self);
@@ -31,8 +31,8 @@ impl Cluster {
         result
     }
 
-    /// Like [`Self::trial`], but the nodes that were added leave no trace, so that they do not change
-    /// the choices of later trials.
+    /// Like [`Self::trial`], but removes the added nodes completely, so that they do not change the choices of later
+    /// trials.
     pub fn trial_with_new_nodes<R>(&mut self, changes: impl FnOnce(&mut Self) -> R) -> R {
         let nodes = self.states.len();
         let result = self.trial(changes);

@@ -10,13 +10,13 @@ fn in_zone_of(name: &str) -> PodAffinityTerm {
     }
 }
 
-fn near(name: &str, others: &[&str]) -> PodTemplate {
+fn with_affinity(name: &str, others: &[&str]) -> PodTemplate {
     let mut pod = app(name, 1);
     pod.pod_affinity.required = others.iter().map(|it| in_zone_of(it)).collect();
     pod
 }
 
-fn away(name: &str, term: PodAffinityTerm) -> PodTemplate {
+fn with_anti_affinity(name: &str, term: PodAffinityTerm) -> PodTemplate {
     let mut pod = app(name, 1);
     pod.pod_anti_affinity.required.push(term);
     pod
@@ -25,11 +25,15 @@ fn away(name: &str, term: PodAffinityTerm) -> PodTemplate {
 #[test]
 fn anti_affinity_works_in_both_directions() {
     let mut cluster = cluster(&["a1", "a2", "b1", "c1"]);
-    put(&mut cluster, away("db", in_zone_of("batch")), &[0]);
+    put(
+        &mut cluster,
+        with_anti_affinity("db", in_zone_of("batch")),
+        &[0],
+    );
     put(&mut cluster, app("web", 1), &[2]);
     assert_eq!(fitting(&mut cluster, app("batch", 1)), "b1 c1");
     assert_eq!(
-        fitting(&mut cluster, away("batch", in_zone_of("web"))),
+        fitting(&mut cluster, with_anti_affinity("batch", in_zone_of("web"))),
         "c1"
     );
 }
@@ -37,7 +41,7 @@ fn anti_affinity_works_in_both_directions() {
 #[test]
 fn terminating_pod_on_a_lost_node_keeps_its_successor_out_of_the_zone() {
     let mut cluster = cluster(&["a1", "a2", "b1"]);
-    let db = away("db", in_zone_of("db"));
+    let db = with_anti_affinity("db", in_zone_of("db"));
     let lost = put(&mut cluster, db.clone(), &[0, 2])[0];
     cluster.set_state(NodeId(0), NodeState::Unreachable);
     cluster.terminate(lost, NodeId(0));
@@ -61,7 +65,10 @@ fn terms_see_their_own_namespace_unless_they_name_others() {
             namespaces,
             ..in_zone_of("db")
         };
-        assert_eq!(fitting(&mut cluster, away("web", term)), nodes);
+        assert_eq!(
+            fitting(&mut cluster, with_anti_affinity("web", term)),
+            nodes
+        );
     }
 }
 
@@ -69,7 +76,9 @@ fn terms_see_their_own_namespace_unless_they_name_others() {
 fn first_pod_of_a_group_goes_anywhere_and_the_others_follow() {
     let mut cluster = cluster(&["a1", "b1"]);
     assert_eq!(
-        deploy(&mut cluster, near("job", &["job"]), 5).pending.len(),
+        deploy(&mut cluster, with_affinity("job", &["job"]), 5)
+            .pending
+            .len(),
         1
     );
     assert!(loads(&cluster).contains(&0));
@@ -80,14 +89,18 @@ fn one_pod_has_to_match_all_required_terms() {
     let mut cluster = cluster(&["a1", "b1"]);
     put(&mut cluster, app("db", 1), &[0]);
     put(&mut cluster, app("cache", 1), &[0]);
-    assert_eq!(fitting(&mut cluster, near("web", &["db"])), "a1");
-    assert_eq!(fitting(&mut cluster, near("web", &["db", "cache"])), "");
+    assert_eq!(fitting(&mut cluster, with_affinity("web", &["db"])), "a1");
+    assert_eq!(
+        fitting(&mut cluster, with_affinity("web", &["db", "cache"])),
+        ""
+    );
 }
 
 #[test]
-fn pod_is_tried_again_when_the_one_that_it_needs_has_a_node() {
+fn pod_is_retried_when_its_affinity_target_is_bound() {
     let mut cluster = cluster(&["a1", "b1"]);
-    let templates = [near("web", &["db"]), app("db", 1)].map(|it| cluster.add_template(it));
+    let templates =
+        [with_affinity("web", &["db"]), app("db", 1)].map(|it| cluster.add_template(it));
     let scheduled = cluster.schedule(templates.map(|template| Pod { template, id: 0 }), 1);
     assert_eq!(scheduled.pending, []);
     assert_eq!(scheduled.bound[0].1, scheduled.bound[1].1);

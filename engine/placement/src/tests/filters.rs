@@ -1,4 +1,4 @@
-//! Resources, taints, node affinity, ports and volumes, and the reasons that they give.
+//! The filters for resources, taints, node affinity, ports and volumes, and the reasons that they report.
 
 use super::*;
 
@@ -130,7 +130,7 @@ fn each_node_counts_for_the_first_filter_that_fails() {
 }
 
 #[test]
-fn daemons_take_room_on_a_new_node_where_they_belong() {
+fn eligible_daemons_use_capacity_on_a_new_node() {
     let mut cluster = Cluster::default();
     let mut on_arm = app("arm", 1);
     on_arm.node_selector = labels(&[(label::ARCH, "arm64")]);

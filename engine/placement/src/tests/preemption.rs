@@ -22,7 +22,7 @@ fn higher_priority_is_scheduled_first() {
 }
 
 #[test]
-fn fewest_and_least_important_victims_go_and_are_scheduled_again() {
+fn fewest_and_least_important_pods_are_preempted_and_rescheduled() {
     let mut cluster = cluster(&["a1", "a2", "a3"]);
     put(&mut cluster, ranked("middle", 3, 5), &[0]);
     let low = put(&mut cluster, ranked("low", 1, 1), &[1, 1, 1, 1]);
@@ -47,7 +47,7 @@ fn nothing_is_preempted_in_vain_or_against_the_policy() {
 }
 
 #[test]
-fn pod_that_is_avoided_is_a_victim_although_there_is_room() {
+fn anti_affinity_preempts_a_pod_despite_free_capacity() {
     let mut cluster = cluster(&["a1"]);
     put(&mut cluster, app("other", 1), &[0]);
     let batch = put(&mut cluster, app("batch", 1), &[0]);

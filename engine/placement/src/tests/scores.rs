@@ -3,7 +3,7 @@
 use super::*;
 use std::collections::BTreeSet;
 
-/// The nodes that some seed chooses for a pod.
+/// The nodes that at least one seed chooses for a pod.
 fn chosen(cluster: &mut Cluster, template: PodTemplate) -> Vec<usize> {
     let (template, id) = (cluster.add_template(template), 0);
     let nodes = (0..60).filter_map(|seed| cluster.best_node(Pod { template, id }, seed));
@@ -19,7 +19,7 @@ fn seed_chooses_among_the_emptiest_nodes() {
 }
 
 #[test]
-fn avoided_taint_weighs_more_than_preferred_node_and_that_more_than_room() {
+fn taint_outweighs_node_preference_which_outweighs_free_capacity() {
     let mut avoided = node("a2");
     let taint = Taint::new("spot", TaintEffect::PreferNoSchedule);
     avoided.taints.push(taint);

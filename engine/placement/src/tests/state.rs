@@ -1,9 +1,9 @@
-//! Trials, and the questions of the autoscaler.
+//! Trials, and the autoscaler's queries.
 
 use super::*;
 
 #[test]
-fn trial_takes_everything_back() {
+fn trial_rolls_everything_back() {
     let mut cluster = cluster(&["a1", "b1"]);
     let mut web = app("web", 2);
     web.owner_selector = of_app("web");
@@ -93,7 +93,7 @@ fn running_sums_change_no_decision() {
         }
         cluster.schedule(lost, 1)
     };
-    let [counted, kept] = [0, 4].map(|with_sums| {
+    let [recounted, cached] = [0, 4].map(|with_sums| {
         let mut cluster = cluster_with_counting_rules();
         (0..with_sums).for_each(|at| cluster.expect_many_pods(TemplateId(at)));
         let all = (0..4).flat_map(|at| pods(TemplateId(at), 12));
@@ -106,8 +106,8 @@ fn running_sums_change_no_decision() {
         }
         decisions
     });
-    assert!(counted.iter().any(|it| !it.preempted.is_empty()));
-    assert_eq!(counted, kept);
+    assert!(recounted.iter().any(|it| !it.preempted.is_empty()));
+    assert_eq!(recounted, cached);
 }
 
 #[test]

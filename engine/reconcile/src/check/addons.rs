@@ -1,4 +1,4 @@
-//! No plan deletes an add-on, nothing else depends on one, and those of the user are applied one at a time.
+//! Checks add-ons: they are never deleted, no other step waits for them, and the user's are applied one at a time.
 
 use super::PlanCheck;
 use crate::plan::Step;
@@ -24,7 +24,7 @@ impl PlanCheck<'_> {
         };
         for (index, other) in plan.steps.iter().enumerate() {
             let precedes = other.kind == Kind::Addon && index < at && addon.builtin.is_none();
-            if (precedes || other.verb == Verb::Init) && !self.requires(at, index) {
+            if (precedes || other.verb == Verb::Init) && !self.depends_on(at, index) {
                 self.report(at, format!("{title} does not wait for {}", other.title()));
             }
         }

@@ -1,4 +1,4 @@
-//! The check of etcd's membership: the quorum guard allows each change in its turn.
+//! Checks etcd membership: the quorum guard must allow each change in the state that the earlier ones leave.
 
 use super::{PlanCheck, Problem};
 use crate::quorum::{MemberChange, MembershipRefusal, Policy, allow_change};
@@ -7,12 +7,12 @@ use quorate_model::etcd_version::EtcdVersion;
 use quorate_model::resource::ResourceId;
 
 impl PlanCheck<'_> {
-    /// Membership changes come one after the other, and each leaves a quorum.
+    /// Membership changes run one at a time, and each leaves a quorum.
     pub(super) fn membership(&mut self, version: EtcdVersion, policy: &Policy) {
-        let mut view = self
+        let mut members = self
             .observed
             .cluster()
-            .map_or(Vec::new(), |view| view.members.clone());
+            .map_or(Vec::new(), |members| members.members.clone());
         let mut last: Option<usize> = None;
         for (at, step) in self.plan.steps.iter().enumerate() {
             let initialises = step.verb == Verb::Init;
@@ -36,30 +36,29 @@ impl PlanCheck<'_> {
                 });
             }
             if initialises {
-                if !view.is_empty() || self.observed.history.initialised {
+                if !members.is_empty() || self.observed.history.initialised {
                     self.report(at, "the cluster is initialized a second time");
                 }
-                view.push(member(step.resource.machine(), true));
+                members.push(healthy_voter(step.resource.machine(), true));
             }
             if let Some(change) = &step.change {
-                match allow_change(change, &view, version, policy) {
-                    // An unhealthy member may have recovered by then: the executor asks again, and
-                    // waits.
+                match allow_change(change, &members, version, policy) {
+                    // An unhealthy member may have recovered by then. The executor consults the guard again, and waits.
                     Ok(_)
                     | Err(
-                        MembershipRefusal::VoterAway { .. }
-                        | MembershipRefusal::LearnerAway { .. }
-                        | MembershipRefusal::JoinerUncovered { .. },
+                        MembershipRefusal::VoterDisconnected { .. }
+                        | MembershipRefusal::LearnerUnhealthy { .. }
+                        | MembershipRefusal::NoQuorumDuringJoin { .. },
                     ) => {}
                     Err(refusal) => self.report(at, refusal.to_string()),
                 }
-                apply_change(change, &mut view);
+                apply_change(change, &mut members);
             }
         }
     }
 }
 
-pub(super) fn member(machine: ResourceId, leader: bool) -> MemberView {
+pub(super) fn healthy_voter(machine: ResourceId, leader: bool) -> MemberView {
     MemberView {
         machine,
         learner: false,
@@ -76,7 +75,7 @@ pub(super) fn apply_change(change: &MemberChange, view: &mut Vec<MemberView>) {
             let before = view.iter().find(|member| member.machine == *machine);
             let joined = MemberView {
                 learner: before.is_none_or(|member| member.learner),
-                ..member(machine.clone(), false)
+                ..healthy_voter(machine.clone(), false)
             };
             view.retain(|member| member.machine != *machine);
             view.push(joined);
@@ -87,11 +86,11 @@ pub(super) fn apply_change(change: &MemberChange, view: &mut Vec<MemberView>) {
                 .for_each(|m| (m.learner, m.healthy) = (false, true));
         }
         MemberChange::MoveLeader(machine) => {
-            let led = view
+            let was_leader = view
                 .iter()
                 .any(|member| member.machine == *machine && member.leader);
-            let able = |m: &MemberView| !m.learner && m.healthy && m.machine != *machine;
-            if led && let Some(successor) = view.iter().position(able) {
+            let can_lead = |m: &MemberView| !m.learner && m.healthy && m.machine != *machine;
+            if was_leader && let Some(successor) = view.iter().position(can_lead) {
                 for (index, member) in view.iter_mut().enumerate() {
                     member.leader = index == successor;
                 }

@@ -1,5 +1,5 @@
-//! The check of reboots: one machine in each plan, without pods, and its member of etcd under the
-//! quorum guard.
+//! Checks reboots: a plan reboots at most one machine, drains it first, and consults the quorum guard if the machine
+//! has an etcd member.
 
 use super::{PlanCheck, node_id};
 use crate::plan::Step;
@@ -7,8 +7,7 @@ use crate::quorum::MemberChange;
 use quorate_model::call::Verb;
 
 impl PlanCheck<'_> {
-    /// A machine that works reboots only after its drain. One whose maintenance has begun was drained
-    /// before.
+    /// A ready node reboots only after its drain. A node whose maintenance has started was already drained.
     pub(super) fn reboot(&mut self, at: usize, step: &Step) {
         if !is_reboot(step) {
             return;
@@ -25,15 +24,15 @@ impl PlanCheck<'_> {
             .observed
             .cluster()
             .map_or(&[][..], |view| &view.members);
-        let member = members.iter().any(|member| member.machine == machine);
-        if member && step.change != Some(MemberChange::Restart(machine.clone())) {
+        let is_member = members.iter().any(|is_member| is_member.machine == machine);
+        if is_member && step.change != Some(MemberChange::Restart(machine.clone())) {
             self.report(at, format!("{title} bypasses the quorum guard"));
         }
         let report = self.observed.machines.get(&machine);
         let report = report.and_then(|report| report.as_ref().ok()?.maintenance);
-        let begun = report.is_some_and(|report| report.begun);
-        let node = self.nodes.get(&machine).copied();
-        if let Some(node) = node.filter(|node| !begun && !node.drained) {
+        let started = report.is_some_and(|report| report.reboot_started);
+        let node = self.ready_nodes.get(&machine).copied();
+        if let Some(node) = node.filter(|node| !started && !node.drained) {
             self.must_follow(at, Verb::Drain, &node_id(node));
         }
     }

@@ -1,12 +1,12 @@
-//! The check of renewals: with its new certificates an API server restarts.
+//! Checks certificate renewals, each of which restarts an API server.
 
 use super::PlanCheck;
 use crate::plan::Step;
 use quorate_model::call::{CertificateAge, Verb};
 
 impl PlanCheck<'_> {
-    /// Certificates are renewed on one machine after the other. While the cluster does not answer,
-    /// only those that have ended are: they may be the cause.
+    /// Certificates are renewed on one machine at a time. While the cluster is unreachable, only expired certificates
+    /// are renewed, because they may be the cause.
     pub(super) fn renewal(&mut self, at: usize, step: &Step) {
         if !is_renewal(step) {
             return;
@@ -14,8 +14,8 @@ impl PlanCheck<'_> {
         let title = step.title();
         let report = self.observed.machines.get(&step.resource.machine());
         let certificates = report.and_then(|report| report.as_ref().ok()?.certificates);
-        let ended = certificates.is_some_and(|report| report.age == CertificateAge::Expired);
-        if self.observed.cluster().is_none() && !ended {
+        let expired = certificates.is_some_and(|report| report.age == CertificateAge::Expired);
+        if self.observed.cluster().is_none() && !expired {
             let text = format!(
                 "{title} replaces certificates that still work while the cluster is unreachable"
             );

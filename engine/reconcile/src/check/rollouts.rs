@@ -1,4 +1,4 @@
-//! The check of host settings and agent updates: machines that are in service get them one after the other.
+//! Checks rollouts of host settings and agent updates: machines that are in service get them one at a time.
 
 use super::PlanCheck;
 use crate::plan::Step;
@@ -6,14 +6,14 @@ use quorate_model::call::Verb;
 use quorate_model::resource::{Kind, ResourceSpec};
 
 impl PlanCheck<'_> {
-    /// An update begins only after the one before it has succeeded.
+    /// An update starts only after the previous one has succeeded.
     pub(super) fn rollouts(&mut self, at: usize, step: &Step) {
         if !self.reconfigures_peer(step) {
             return;
         }
         let mut earlier = self.plan.steps[..at].iter();
         if let Some(before) = earlier.rposition(|it| self.reconfigures_peer(it))
-            && !self.requires(at, before)
+            && !self.depends_on(at, before)
         {
             let text = format!("{} does not wait for step {}", step.title(), before + 1);
             self.report(at, text);

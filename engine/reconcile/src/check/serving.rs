@@ -1,8 +1,8 @@
-//! Every state along a plan serves: proxies lead to an API server, ports of load balancers to a backend, names to a
-//! load balancer, drained pods have a worker, and Quorate can log in.
+//! Checks that the cluster serves in every intermediate state of a plan: proxies point to an API server, listeners to a
+//! backend and DNS records to a load balancer, drained pods have a worker node, and Quorate can log in.
 //!
-//! Only what works before the plan has to go on working. A step can count on another one only if it requires its
-//! success.
+//! Only what works before the plan has to keep working. A step can rely on another step only if it depends on that
+//! step's success.
 //!
 //! An old API server is stopped together with its etcd member, because it would otherwise keep its connections open and
 //! let their requests hang.
@@ -10,67 +10,68 @@
 use super::PlanCheck;
 use crate::plan::Step;
 use quorate_model::call::{NodeView, Verb};
-use quorate_model::drift::closed_ports;
+use quorate_model::drift::ports_to_close;
 use quorate_model::resource::{ForwardedPort, Kind, ProxyBackend, ResourceId, ResourceSpec};
 
 impl PlanCheck<'_> {
-    /// The rules for one step.
     pub(super) fn serving(&mut self, at: usize, step: &Step) {
         let spec = step.desired.as_ref().map(|desired| &desired.spec);
-        let harm = match (step.verb, spec) {
+        let impact = match (step.verb, spec) {
             (Verb::Create | Verb::Update, Some(ResourceSpec::ApiProxy { servers, .. })) => {
-                self.proxy(at, servers)
+                self.proxy_impact(at, servers)
             }
-            (Verb::Update, Some(ResourceSpec::LoadBalancer { forwards })) => {
-                forwards.iter().find_map(|forward| self.port(at, forward))
-            }
+            (Verb::Update, Some(ResourceSpec::LoadBalancer { forwards })) => forwards
+                .iter()
+                .find_map(|forward| self.listener_impact(at, forward)),
             (Verb::Update, Some(ResourceSpec::RecordSet { machines, .. })) => {
-                self.name(at, machines)
+                self.dns_record_impact(at, machines)
             }
-            (Verb::Update, Some(spec @ ResourceSpec::Firewall { .. })) => self.login(step, spec),
-            (Verb::RemoveMember, _) => self.last_api_server(at, &step.resource.machine()),
-            (Verb::Drain, _) if step.kind == Kind::Worker => self.room(at, step),
+            (Verb::Update, Some(spec @ ResourceSpec::Firewall { .. })) => {
+                self.login_impact(step, spec)
+            }
+            (Verb::RemoveMember, _) => self.last_api_server_impact(at, &step.resource.machine()),
+            (Verb::Drain, _) if step.kind == Kind::Worker => self.drain_impact(at, step),
             _ => None,
         };
-        if let Some(harm) = harm {
-            self.report(at, format!("{} {harm}", step.title()));
+        if let Some(impact) = impact {
+            self.report(at, format!("{} {impact}", step.title()));
         }
     }
 
-    fn proxy(&self, at: usize, servers: &[ProxyBackend]) -> Option<String> {
+    fn proxy_impact(&self, at: usize, servers: &[ProxyBackend]) -> Option<String> {
         let mut machines = servers.iter().map(|server| &server.machine);
         let works = |machine: &ResourceId| {
             self.api_servers_at(at).any(|server| server == machine)
-                || self.requires_creation(at, &machine.child("control-plane"))
+                || self.depends_on_creation(at, &machine.child("control-plane"))
         };
         let has_api = self.api_servers_at(0).next().is_some();
         (has_api && !machines.any(works)).then(|| "points to no working API server".to_owned())
     }
 
-    /// After the last of today's API servers, nodes depend on the lists that this plan gives them.
-    fn last_api_server(&self, at: usize, machine: &ResourceId) -> Option<String> {
+    /// Once the last existing API server is removed, nodes rely on the proxy backends that this plan gives them.
+    fn last_api_server_impact(&self, at: usize, machine: &ResourceId) -> Option<String> {
         if !self.api_servers_at(at).eq([machine]) {
             return None;
         }
         let steps = || self.plan.steps.iter().enumerate();
-        let required = self.required_by(at);
+        let required = self.dependencies(at);
         let is_server = |step: &Step| (step.verb, step.kind) == (Verb::Create, Kind::ControlPlane);
         if !steps().any(|(other, step)| is_server(step) && required.contains(&other)) {
             return Some("takes the last API server away".to_owned());
         }
-        let is_list = |step: &Step| (step.verb, step.kind) == (Verb::Update, Kind::ApiProxy);
-        let late = steps().find(|(other, step)| is_list(step) && !required.contains(other));
+        let updates_proxy = |step: &Step| (step.verb, step.kind) == (Verb::Update, Kind::ApiProxy);
+        let late = steps().find(|(other, step)| updates_proxy(step) && !required.contains(other));
         let late = late.map(|(_, step)| step.resource.machine());
-        let mut nodes = self.nodes.values().filter(|node| !node.control_plane);
+        let mut nodes = self.ready_nodes.values().filter(|node| !node.control_plane);
         let unreachable =
-            nodes.find(|node| self.works(node) && !self.observed.answers(&node.machine));
+            nodes.find(|node| self.is_running(node) && !self.observed.responds(&node.machine));
         let node = late.or_else(|| Some(unreachable?.machine.clone()))?;
         Some(format!(
             "may leave the proxy of {node} without an API server"
         ))
     }
 
-    fn port(&self, at: usize, forward: &ForwardedPort) -> Option<String> {
+    fn listener_impact(&self, at: usize, forward: &ForwardedPort) -> Option<String> {
         let cluster = self.observed.cluster()?;
         let part = if forward.api {
             "control-plane"
@@ -80,20 +81,20 @@ impl PlanCheck<'_> {
         let machines = || forward.backends.iter().map(|backend| &backend.machine);
         let works = |machine: &ResourceId| {
             let mut members = cluster.members.iter();
-            self.nodes.contains_key(machine)
+            self.ready_nodes.contains_key(machine)
                 || members.any(|member| member.healthy && member.machine == *machine)
         };
-        let joins = |machine| self.creation(&ResourceId::child(machine, part));
+        let joins = |machine| self.create_step(&ResourceId::child(machine, part));
         let is_new = |machine: &ResourceId| cluster.nodes.iter().all(|it| it.machine != *machine);
         let is_idle = !machines().any(works)
             && machines().any(is_new)
             && !machines()
                 .filter_map(joins)
-                .any(|join| self.requires(at, join));
-        is_idle.then(|| format!("leaves {} without a backend that works", forward.role))
+                .any(|join| self.depends_on(at, join));
+        is_idle.then(|| format!("leaves {} without a backend that works", forward.listener))
     }
 
-    fn name(&self, at: usize, machines: &[ResourceId]) -> Option<String> {
+    fn dns_record_impact(&self, at: usize, machines: &[ResourceId]) -> Option<String> {
         let installed = |machine| {
             self.observed
                 .installed(machine, Kind::LoadBalancer)
@@ -102,26 +103,31 @@ impl PlanCheck<'_> {
         let balancers = || {
             machines
                 .iter()
-                .filter_map(|it| self.creation(&it.child("balancer")))
+                .filter_map(|it| self.create_step(&it.child("balancer")))
         };
         let is_dead = !machines.iter().any(installed)
             && balancers().next().is_some()
-            && !balancers().any(|balancer| self.requires(at, balancer));
+            && !balancers().any(|balancer| self.depends_on(at, balancer));
         is_dead.then(|| "may leave the DNS record without a load balancer that works".to_owned())
     }
 
-    /// While no machine answers, each open port may be the only one at which they would.
-    fn login(&self, step: &Step, spec: &ResourceSpec) -> Option<String> {
+    /// While no machine at a provider responds, any open port may be the only one on which they can be reached.
+    fn login_impact(&self, step: &Step, spec: &ResourceSpec) -> Option<String> {
         let mut listed = self.observed.listed();
         let (provider, firewall) = listed.find(|(_, it)| it.id == step.resource)?;
-        let port = closed_ports(spec, firewall).into_iter().next()?;
-        let harm = format!("closes {port}, and no machine at {provider} responds on another port");
-        self.observed.is_silent_at(provider).then_some(harm)
+        let port = ports_to_close(spec, firewall).into_iter().next()?;
+        let impact =
+            format!("closes {port}, and no machine at {provider} responds on another port");
+        self.observed
+            .is_all_unreachable_at(provider)
+            .then_some(impact)
     }
 
-    fn room(&self, at: usize, step: &Step) -> Option<String> {
+    fn drain_impact(&self, at: usize, step: &Step) -> Option<String> {
         let machine = step.resource.machine();
-        self.nodes.get(&machine).filter(|node| node.pods > 0)?;
+        self.ready_nodes
+            .get(&machine)
+            .filter(|node| node.pods > 0)?;
         let is_worker = |node: &&&NodeView| {
             !node.control_plane
                 || self
@@ -129,8 +135,8 @@ impl PlanCheck<'_> {
                     .installed(&node.machine, Kind::Worker)
                     .is_some()
         };
-        let others = self.nodes.values().filter(is_worker);
-        let others = others.filter(|it| it.machine != machine && self.takes_pods(it));
+        let others = self.ready_nodes.values().filter(is_worker);
+        let others = others.filter(|it| it.machine != machine && self.accepts_pods(it));
         let mut drained = Vec::new();
         for other in others {
             let id = other.machine.child("worker");
@@ -145,20 +151,21 @@ impl PlanCheck<'_> {
         let is_join =
             |(_, step): &(usize, &Step)| (step.verb, step.kind) == (Verb::Create, Kind::Worker);
         let joins = self.plan.steps.iter().enumerate().filter(is_join);
-        let places: Vec<_> = joins.map(|(join, _)| join).chain(drained).collect();
-        // A worker that leaves for good waits for the others in any case, and is not held by their failure.
+        let capacity_steps: Vec<_> = joins.map(|(join, _)| join).chain(drained).collect();
+        // A worker node that is removed permanently waits for the others anyway, and is not blocked if they fail.
         let is_upgrade = self.by_resource[&step.resource]
             .iter()
             .any(|it| self.plan.steps[*it].verb == Verb::Update);
-        let required = self.required_by(at);
-        let has_room = places.iter().any(|place| {
+        let required = self.dependencies(at);
+        let has_capacity = capacity_steps.iter().any(|place| {
             required.contains(place)
                 || (!is_upgrade && self.plan.steps[*place].verb == Verb::Update)
         });
-        (!has_room && !places.is_empty()).then(|| "may leave its pods without a worker".to_owned())
+        (!has_capacity && !capacity_steps.is_empty())
+            .then(|| "may leave its pods without a worker".to_owned())
     }
 
-    /// The control planes that serve now, and that no step before this one takes out of etcd.
+    /// The control plane nodes that serve now, and whose etcd member no step before `at` removes.
     fn api_servers_at(&self, at: usize) -> impl Iterator<Item = &ResourceId> {
         let cluster = self.observed.cluster().into_iter();
         cluster
@@ -175,20 +182,21 @@ impl PlanCheck<'_> {
             })
     }
 
-    fn works(&self, node: &NodeView) -> bool {
+    fn is_running(&self, node: &NodeView) -> bool {
         !self.observed.is_off(&node.machine)
     }
 
-    fn takes_pods(&self, node: &NodeView) -> bool {
-        self.works(node) && (node.schedulable || node.drained)
+    fn accepts_pods(&self, node: &NodeView) -> bool {
+        self.is_running(node) && (node.schedulable || node.drained)
     }
 
-    pub(super) fn creation(&self, id: &ResourceId) -> Option<usize> {
+    pub(super) fn create_step(&self, id: &ResourceId) -> Option<usize> {
         let mut steps = self.by_resource.get(id)?.iter().copied();
         steps.find(|step| self.plan.steps[*step].verb == Verb::Create)
     }
 
-    fn requires_creation(&self, at: usize, id: &ResourceId) -> bool {
-        self.creation(id).is_some_and(|it| self.requires(at, it))
+    fn depends_on_creation(&self, at: usize, id: &ResourceId) -> bool {
+        self.create_step(id)
+            .is_some_and(|it| self.depends_on(at, it))
     }
 }

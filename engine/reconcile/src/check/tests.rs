@@ -1,17 +1,17 @@
-//! The check finds broken plans, and no problems in the planner's own ones.
+//! Tests that the check reports broken plans, and accepts the planner's own.
 
 use super::*;
 use crate::plan::plan;
-use carry_out::carry_out;
+use execute::execute_step;
 use quorate_manifest::manifest::{self, Manifest};
 use quorate_model::graph::Desired;
 use quorate_model::topology::{Topology, TopologyInputs};
 use std::sync::Arc;
 
 mod ca_rotation;
-mod carry_out;
 mod data;
 mod elections;
+mod execute;
 mod losses;
 mod random;
 mod reboots;
@@ -55,18 +55,18 @@ const POLICY: Policy = Policy {
     force: false,
 };
 
-fn built(manifest: &Arc<Manifest>) -> Observation {
+fn built_cluster(manifest: &Arc<Manifest>) -> Observation {
     let mut observed = empty(manifest);
     run(&desired(manifest), &mut observed);
     observed
 }
 
-/// Plans, checks and carries out. Returns the plan.
+/// Makes a plan, checks it and executes it. Returns the plan.
 fn run(desired: &Desired, observed: &mut Observation) -> Plan {
     let plan = plan(desired, observed);
     assert_eq!(check(&plan, observed, VERSION, &POLICY), []);
     for step in &plan.steps {
-        carry_out(step, desired, observed);
+        execute_step(step, desired, observed);
     }
     plan
 }
@@ -79,7 +79,7 @@ fn plan_is_empty_for_a_built_cluster() {
     assert!(first.steps.len() > 60, "{}", first.steps.len());
     let second = plan(&desired(&manifest), &observed);
     assert_eq!(titles(&second), Vec::<String>::new());
-    assert_eq!(second.held, []);
+    assert_eq!(second.blocked, []);
 }
 
 #[test]
@@ -87,11 +87,11 @@ fn plan_after_an_interrupted_build_converges() {
     let manifest = three_clouds();
     let desired = desired(&manifest);
     let whole = plan(&desired, &empty(&manifest));
-    let end = built(&manifest);
+    let end = built_cluster(&manifest);
     for cut in 0..whole.steps.len() {
         let mut observed = empty(&manifest);
         for step in &whole.steps[..cut] {
-            carry_out(step, &desired, &mut observed);
+            execute_step(step, &desired, &mut observed);
         }
         run(&desired, &mut observed);
         assert_eq!(
@@ -127,7 +127,7 @@ fn with_version(manifest: &Arc<Manifest>, version: &str) -> Arc<Manifest> {
 #[test]
 fn plan_adds_the_new_member_before_removing_the_old() {
     let manifest = three_clouds();
-    let mut observed = built(&manifest);
+    let mut observed = built_cluster(&manifest);
     let mut moved = (*manifest).clone();
     for pool in &mut moved.spec.node_pools {
         if pool.name == "control-gcp" {
@@ -157,7 +157,7 @@ fn plan_adds_the_new_member_before_removing_the_old() {
     );
 }
 
-/// Damages a good plan in one way, and expects this problem.
+/// Breaks a valid plan with `damage`, and asserts that the check reports the expected problem.
 fn assert_problem(expected: &str, damage: impl FnOnce(&mut Plan, &mut Observation)) {
     let manifest = three_clouds();
     let mut observed = empty(&manifest);

@@ -1,4 +1,4 @@
-//! Upgrades of nodes: pods move away before a kubelet gets another minor version.
+//! Checks node upgrades: pods are moved off a node before its kubelet gets a different minor version.
 
 use super::{PlanCheck, node_id};
 use crate::plan::Step;
@@ -7,7 +7,7 @@ use quorate_model::call::Verb;
 use quorate_model::resource::ResourceSpec;
 
 impl PlanCheck<'_> {
-    /// A node that works is drained before the update that brings it another minor version.
+    /// A ready node is drained before the update that changes its minor version.
     pub(super) fn upgrade(&mut self, at: usize, step: &Step) {
         let spec = step.desired.as_ref().map(|desired| &desired.spec);
         let Some(ResourceSpec::ControlPlane { version, .. } | ResourceSpec::Worker { version, .. }) =
@@ -15,11 +15,11 @@ impl PlanCheck<'_> {
         else {
             return;
         };
-        let Some(node) = self.nodes.get(&step.resource.machine()).copied() else {
+        let Some(node) = self.ready_nodes.get(&step.resource.machine()).copied() else {
             return;
         };
-        let runs = major_minor(&node.version);
-        if runs.is_some() && runs != major_minor(version) && node_id(node) == step.resource {
+        let running = major_minor(&node.version);
+        if running.is_some() && running != major_minor(version) && node_id(node) == step.resource {
             self.must_follow(at, Verb::Drain, &step.resource);
         }
     }

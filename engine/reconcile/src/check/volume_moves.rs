@@ -1,4 +1,4 @@
-//! The check of volume moves: one at a time, to machines that stay, and before their machine is removed.
+//! Checks volume moves: they run one at a time, target machines that stay, and precede the source machine's removal.
 
 use super::PlanCheck;
 
@@ -10,7 +10,7 @@ impl PlanCheck<'_> {
             let title = step.title();
             if last
                 .replace(at)
-                .is_some_and(|earlier| !self.requires(at, earlier))
+                .is_some_and(|earlier| !self.depends_on(at, earlier))
             {
                 problems.push((
                     at,
@@ -25,18 +25,18 @@ impl PlanCheck<'_> {
             if group.moving.is_some() {
                 continue;
             }
-            if group.interrupts && !group.may_interrupt(&self.plan.consent) {
+            if group.interrupts && !group.may_interrupt(&self.plan.permissions) {
                 problems.push((at, format!("{title} interrupts a workload without consent")));
             }
             for (removal, other) in steps().filter(|(_, it)| it.removes_machine()) {
                 let machine = other.resource.machine();
-                if machine == group.machine && !self.requires(removal, at) {
+                if machine == group.machine && !self.depends_on(removal, at) {
                     problems.push((
                         removal,
                         format!("{} does not wait for {title}", other.title()),
                     ));
                 }
-                if planned.candidates.contains(&machine) && self.creation(&machine).is_none() {
+                if planned.candidates.contains(&machine) && self.create_step(&machine).is_none() {
                     problems.push((
                         at,
                         format!("{title} may move data to {machine}, which is removed"),

@@ -45,8 +45,8 @@ fn finished() -> Effect {
     })
 }
 
-fn answer(call: u64) -> Event {
-    Event::Answer {
+fn response(call: u64) -> Event {
+    Event::Response {
         call: CallId(call),
         outcome: Ok(Reply::Done),
     }
@@ -56,19 +56,19 @@ fn panics<T>(check: impl FnOnce() -> T) -> bool {
     std::panic::catch_unwind(std::panic::AssertUnwindSafe(check)).is_err()
 }
 
-/// Whether effects at 10 ns keep the contract, after earlier ones.
-fn keeps(earlier: &[Effect], effects: &[Effect]) -> bool {
+/// Whether `effects`, returned at 10 ns after the `earlier` effects, satisfy the contract.
+fn is_valid(earlier: &[Effect], effects: &[Effect]) -> bool {
     let mut contract = Contract::default();
-    contract.before(Time(10), &Event::Start).unwrap();
-    contract.after(earlier);
-    !panics(|| contract.after(effects))
+    contract.check_event(Time(10), &Event::Start).unwrap();
+    contract.check_effects(earlier);
+    !panics(|| contract.check_effects(effects))
 }
 
 #[test]
-fn after_asserts_each_rule_of_the_engine() {
+fn check_effects_asserts_each_rule_of_the_engine() {
     let (create, probe) = (call(1, Verb::Create, 11), call(1, Verb::Probe, 11));
     let done = Effect::Done(EngineExit::Cancelled);
-    let kept: [(&[Effect], &[Effect]); 5] = [
+    let valid: [(&[Effect], &[Effect]); 5] = [
         (&[], &[started(5), create.clone()]),
         (&[started(5)], std::slice::from_ref(&create)),
         (&[], std::slice::from_ref(&probe)),
@@ -78,8 +78,8 @@ fn after_asserts_each_rule_of_the_engine() {
             &[finished(), started(5), call(2, Verb::Create, 11)],
         ),
     ];
-    for (earlier, effects) in kept {
-        assert!(keeps(earlier, effects), "{earlier:?} {effects:?}");
+    for (earlier, effects) in valid {
+        assert!(is_valid(earlier, effects), "{earlier:?} {effects:?}");
     }
     let broken: [(&[Effect], &[Effect]); 9] = [
         (&[], &[create.clone(), started(5)]),
@@ -93,27 +93,27 @@ fn after_asserts_each_rule_of_the_engine() {
         (std::slice::from_ref(&done), &[Effect::WakeAt(Time(11))]),
     ];
     for (earlier, effects) in broken {
-        assert!(!keeps(earlier, effects), "{earlier:?} {effects:?}");
+        assert!(!is_valid(earlier, effects), "{earlier:?} {effects:?}");
     }
 }
 
 #[test]
-fn before_asserts_each_rule_of_the_driver() {
+fn check_event_asserts_each_rule_of_the_driver() {
     let mut contract = Contract::default();
-    contract.before(Time(10), &Event::Start).unwrap();
-    contract.after(&[call(1, Verb::Probe, 11)]);
-    assert!(panics(|| contract.before(Time(9), &Event::Wake)));
-    assert!(panics(|| contract.before(Time(10), &answer(2))));
-    contract.before(Time(10), &answer(1)).unwrap();
-    assert!(panics(|| contract.before(Time(10), &answer(1))));
-    contract.after(&[Effect::Done(EngineExit::Cancelled)]);
-    assert!(panics(|| contract.before(Time(10), &Event::Wake)));
+    contract.check_event(Time(10), &Event::Start).unwrap();
+    contract.check_effects(&[call(1, Verb::Probe, 11)]);
+    assert!(panics(|| contract.check_event(Time(9), &Event::Wake)));
+    assert!(panics(|| contract.check_event(Time(10), &response(2))));
+    contract.check_event(Time(10), &response(1)).unwrap();
+    assert!(panics(|| contract.check_event(Time(10), &response(1))));
+    contract.check_effects(&[Effect::Done(EngineExit::Cancelled)]);
+    assert!(panics(|| contract.check_event(Time(10), &Event::Wake)));
 }
 
 #[test]
-fn before_refuses_events_beyond_the_budget() {
+fn check_event_refuses_events_beyond_the_budget() {
     let mut contract = Contract::with_budget(3);
-    let mut wake = |at: Time| contract.before(at, &Event::Wake);
+    let mut wake = |at: Time| contract.check_event(at, &Event::Wake);
     let start = Time(7);
     for _ in 0..3 {
         wake(start).unwrap();
@@ -128,11 +128,11 @@ fn before_refuses_events_beyond_the_budget() {
 fn converging_renews_the_budget() {
     let mut contract = Contract::with_budget(1);
     for _ in 0..5 {
-        contract.before(Time(7), &Event::Wake).unwrap();
-        contract.after(&[Effect::Notify(Notice::Converged)]);
+        contract.check_event(Time(7), &Event::Wake).unwrap();
+        contract.check_effects(&[Effect::Notify(Notice::Converged)]);
     }
-    contract.before(Time(7), &Event::Wake).unwrap();
-    assert!(contract.before(Time(7), &Event::Wake).is_err());
+    contract.check_event(Time(7), &Event::Wake).unwrap();
+    assert!(contract.check_event(Time(7), &Event::Wake).is_err());
 }
 
 #[test]

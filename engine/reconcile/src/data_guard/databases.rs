@@ -1,7 +1,7 @@
-//! The rule for databases that replicate by themselves: one replica at a time is interrupted or given up, never the
-//! primary, and only while all others are current.
+//! The rule for databases that replicate their own data: only one replica at a time is interrupted or retired
+//! (removed), never the primary, and only while all other replicas are up to date.
 
-use super::{Accepted, DataGuard, DataRefusal, Disruption, Service};
+use super::{AcceptedImpact, Availability, DataGuard, DataRefusal, Disruption};
 use quorate_manifest::manifest::VolumeConsent;
 use quorate_model::call::{
     DatabaseRefusal, DatabaseView, ReplicaState, ReplicaView, VolumeView, names_machine,
@@ -10,21 +10,21 @@ use quorate_model::call::{
 use quorate_model::resource::ResourceId;
 
 impl<'a> DataGuard<'a> {
-    /// The databases that have a replica on a machine, or had one that is given up.
+    /// The databases that have a replica on a machine, including a retired one.
     pub fn databases_on(&self, machine: &ResourceId) -> impl Iterator<Item = &'a DatabaseView> {
-        let has_disks = self.service(machine) != Service::Emptied;
+        let has_disks = self.availability(machine) != Availability::Emptied;
         let all = self.data.databases.iter();
         all.filter(move |it| has_disks && it.replicas.iter().any(|it| it.machine == *machine))
     }
 
-    /// The replicas on a machine.
+    /// The database replicas on a machine.
     pub fn replicas_on(&self, machine: &ResourceId) -> impl Iterator<Item = &'a ReplicaView> {
         let replicas = self.databases_on(machine).flat_map(|it| &it.replicas);
         replicas.filter(move |replica| replica.machine == *machine)
     }
 
-    /// The replica whose data are in a local volume on this machine.
-    pub(super) fn replica_with(
+    /// The database replica that stores its data in this local volume on this machine.
+    pub(super) fn replica_using(
         &self,
         volume: &VolumeView,
         machine: &ResourceId,
@@ -33,57 +33,64 @@ impl<'a> DataGuard<'a> {
         replicas.find(|replica| replica.volumes.contains(&volume.name))
     }
 
-    /// Whether a replica is given up, or will be by the steps so far.
+    /// Whether a replica is retired, or will be after the steps so far.
     pub(super) fn is_retired(&self, replica: &ReplicaView) -> bool {
         replica.state == ReplicaState::Retired || self.replaced.contains(&replica.machine)
     }
 
-    /// Whether the replicas on a machine that leaves have to move: the manifest does not give all of them up.
+    /// Whether a machine that is being removed has replicas that must move, because `mayLose` does not cover them.
     #[must_use]
-    pub fn has_replicas_to_move(&self, machine: &ResourceId, consent: &VolumeConsent) -> bool {
+    pub fn has_replicas_to_move(&self, machine: &ResourceId, approval: &VolumeConsent) -> bool {
         let mut databases = self.databases_on(machine);
-        databases.any(|database| !self.is_named(database, machine, &consent.may_lose))
+        databases.any(|database| !self.is_listed(database, machine, &approval.may_lose))
     }
 
-    /// Whether a switchover comes before a machine is interrupted. The primary may be anywhere by then. If the
-    /// manifest allows the interruption, it does not depend on a switchover that cannot succeed.
+    /// Whether a switchover must precede the interruption of a machine. The primary may be on any machine by then. If
+    /// the manifest allows the interruption, a switchover that cannot succeed is not required.
     #[must_use]
-    pub fn needs_switchover(&self, machine: &ResourceId, consent: &VolumeConsent) -> bool {
+    pub fn needs_switchover(&self, machine: &ResourceId, approval: &VolumeConsent) -> bool {
         self.databases_on(machine).any(|database| {
-            let mut others = database.living().filter(|it| it.machine != *machine);
-            let has_candidate = others.any(|it| it.state.is_current() && self.works(&it.machine));
-            self.serving(database, machine) > 0
-                && (has_candidate || !self.may_interrupt(database, machine, consent))
+            let mut others = database
+                .remaining_replicas()
+                .filter(|it| it.machine != *machine);
+            let has_candidate =
+                others.any(|it| it.state.is_current() && self.is_available(&it.machine));
+            self.serving_count(database, machine) > 0
+                && (has_candidate || !self.may_interrupt(database, machine, approval))
         })
     }
 
-    /// Drained machines with a replica that a database on this machine lacks until they take pods again, or are gone.
+    /// Drained machines with a replica that a database on this machine is missing until they are uncordoned or removed.
     pub fn awaited_machines(&self, machine: &ResourceId) -> impl Iterator<Item = &'a ResourceId> {
-        let replicas = self.databases_on(machine).flat_map(DatabaseView::living);
-        let out = replicas.filter(|it| !it.state.is_current() && !self.is_retired(it));
-        let machines = out.map(|replica| &replica.machine);
+        let replicas = self
+            .databases_on(machine)
+            .flat_map(DatabaseView::remaining_replicas);
+        let unavailable = replicas.filter(|it| !it.state.is_current() && !self.is_retired(it));
+        let machines = unavailable.map(|replica| &replica.machine);
         machines.filter(move |other| *other != machine && self.is_drained(other))
     }
 
-    /// A drained machine whose turn has to end before this one is drained. Its replica may still be evicted, and
-    /// cannot return while the node is cordoned. Of two drained machines, the one whose replica is out goes first.
+    /// A drained machine that must finish before this one is drained: its replica may still be evicted, and cannot
+    /// return to a cordoned node. Of two drained machines, the one whose replica is unavailable goes first.
     #[must_use]
     pub fn drained_earlier(&self, machine: &ResourceId) -> Option<&'a ResourceId> {
         if self.is_drained(machine) {
             let waits_too = |other| self.awaited_machines(other).any(|it| it == machine);
             return self.awaited_machines(machine).find(|it| !waits_too(it));
         }
-        let replicas = self.databases_on(machine).flat_map(DatabaseView::living);
+        let replicas = self
+            .databases_on(machine)
+            .flat_map(DatabaseView::remaining_replicas);
         let staying = replicas.filter(|it| !self.is_retired(it));
         let mut machines = staying.map(|replica| &replica.machine);
         machines.find(|other| self.is_drained(other))
     }
 
-    /// Why the databases that gave up a replica on this machine are not complete yet.
+    /// Explains why a database that retired a replica on this machine is not fully replicated yet.
     #[must_use]
-    pub fn replication_left(&self, machine: &ResourceId) -> Option<String> {
+    pub fn pending_replication(&self, machine: &ResourceId) -> Option<String> {
         self.databases_on(machine).find_map(|database| {
-            let reason = database.why_incomplete(&|it| self.works(it))?;
+            let reason = database.why_incomplete(&|it| self.is_available(it))?;
             let can_roll_back = database.next_to_roll_back(machine).is_some();
             Some(if can_roll_back && database.pod_problem.is_some() {
                 format!(
@@ -96,13 +103,13 @@ impl<'a> DataGuard<'a> {
         })
     }
 
-    /// Whether the removed replicas on a machine may get their volumes back. None if it has no such replica.
+    /// Whether the retired replicas on a machine may get their volumes back. Returns `None` if it has no such replica.
     #[must_use]
     pub fn allow_rollback(&self, machine: &ResourceId) -> Option<Result<(), DataRefusal>> {
         let verdicts = self.databases_on(machine).filter_map(|database| {
             let old = database.next_to_roll_back(machine)?;
-            let verdict = if self.works(machine) {
-                database.allow_rollback(old, &|it| self.works(it))
+            let verdict = if self.is_available(machine) {
+                database.allow_rollback(old, &|it| self.is_available(it))
             } else {
                 Err(DatabaseRefusal::Down(machine.clone()))
             };
@@ -111,17 +118,17 @@ impl<'a> DataGuard<'a> {
         verdicts.reduce(Result::and)
     }
 
-    /// Whether a step may do this to the replicas on a machine. Their volumes are guarded like all others.
+    /// Whether a step may disrupt the database replicas on a machine. Their volumes are guarded like all other volumes.
     pub(super) fn allow_for_databases(
         &self,
         machine: &ResourceId,
         disruption: Disruption,
-        consent: &VolumeConsent,
-        accepted: &mut Accepted,
+        approval: &VolumeConsent,
+        accepted: &mut AcceptedImpact,
     ) -> Result<(), DataRefusal> {
         let mut refusals = Vec::new();
         for database in self.databases_on(machine) {
-            let may_interrupt = self.may_interrupt(database, machine, consent);
+            let may_interrupt = self.may_interrupt(database, machine, approval);
             if let Some(left) = self.too_few_left(database, machine, disruption) {
                 // An invalid declaration makes all replicas needed, so the refusal names that cause.
                 let described = match &database.unsettled {
@@ -142,24 +149,24 @@ impl<'a> DataGuard<'a> {
                 Disruption::Interrupt | Disruption::SwitchOver => may_interrupt,
                 Disruption::Retire => false,
                 Disruption::Evacuate | Disruption::Destroy | Disruption::Forget => {
-                    self.is_named(database, machine, &consent.may_lose)
+                    self.is_listed(database, machine, &approval.may_lose)
                 }
             };
-            let refusal = self.allow_for(database, machine, disruption).err();
+            let refusal = self.allow_for_database(database, machine, disruption).err();
             let refusal = refusal.filter(|_| !is_allowed);
             refusals.extend(refusal.map(|why| DataRefusal::Database(database.name.clone(), why)));
         }
-        let worst = refusals.into_iter().min_by_key(DataRefusal::passes);
+        let worst = refusals.into_iter().min_by_key(DataRefusal::is_transient);
         worst.map_or(Ok(()), Err)
     }
 
-    fn allow_for(
+    fn allow_for_database(
         &self,
         database: &DatabaseView,
         machine: &ResourceId,
         disruption: Disruption,
     ) -> Result<(), DatabaseRefusal> {
-        let works = &|it: &ResourceId| self.works(it);
+        let works = &|it: &ResourceId| self.is_available(it);
         let own = || database.replicas.iter().filter(|it| it.machine == *machine);
         match disruption {
             Disruption::Forget => Ok(()),
@@ -168,15 +175,15 @@ impl<'a> DataGuard<'a> {
             }
             Disruption::Retire => database.allow_retirement(machine, works),
             Disruption::Evacuate | Disruption::Destroy => {
-                // What is given up may still be of use, until its successor has all data.
+                // A retired replica may still be needed until its replacement has all the data.
                 if own().any(|it| it.state == ReplicaState::Retired) {
-                    database.has_current(0, |_| true, works)
+                    database.require_current(0, |_| true, works)
                 } else {
                     Ok(())
                 }
             }
             Disruption::Interrupt | Disruption::SwitchOver => {
-                match self.serving(database, machine) {
+                match self.serving_count(database, machine) {
                     0 => return Ok(()),
                     // A PodDisruptionBudget would stop the drain halfway, and leave the database degraded.
                     count @ 2.. if disruption == Disruption::Interrupt => {
@@ -184,8 +191,12 @@ impl<'a> DataGuard<'a> {
                     }
                     _ => {}
                 }
-                let living = own().filter(|it| it.state != ReplicaState::Retired);
-                database.has_current(living.count() as u32, |it| it.machine != *machine, works)?;
+                let active = own().filter(|it| it.state != ReplicaState::Retired);
+                database.require_current(
+                    active.count() as u32,
+                    |it| it.machine != *machine,
+                    works,
+                )?;
                 let has_primary = own().any(|it| it.state == ReplicaState::Primary);
                 if has_primary && disruption == Disruption::Interrupt {
                     Err(DatabaseRefusal::Primary)
@@ -196,53 +207,57 @@ impl<'a> DataGuard<'a> {
         }
     }
 
-    /// The replicas that are left during a step, if a complete database takes no writes with so few.
+    /// The number of replicas that remain during a step, if a complete database cannot accept writes with so few.
     fn too_few_left(
         &self,
         database: &DatabaseView,
         machine: &ResourceId,
         disruption: Disruption,
     ) -> Option<u32> {
-        let serving = self.serving(database, machine);
+        let serving = self.serving_count(database, machine);
         let taken = match disruption {
             Disruption::Interrupt => serving,
             Disruption::Retire => serving.min(1),
             _ => 0,
         };
-        let left = database.wanted.saturating_sub(taken);
+        let left = database.desired.saturating_sub(taken);
         (taken > 0 && left < database.needed).then_some(left)
     }
 
-    /// How many replicas on a machine serve their database now, or may.
-    fn serving(&self, database: &DatabaseView, machine: &ResourceId) -> u32 {
-        let own = database.living().filter(|it| it.machine == *machine);
-        let serving = own.filter(|replica| match self.service(machine) {
+    /// The number of replicas on a machine that are serving their database now, or may be.
+    fn serving_count(&self, database: &DatabaseView, machine: &ResourceId) -> u32 {
+        let own = database
+            .remaining_replicas()
+            .filter(|it| it.machine == *machine);
+        let serving = own.filter(|replica| match self.availability(machine) {
             _ if self.is_retired(replica) || replica.state == ReplicaState::Retiring => false,
-            Service::Up => true,
-            Service::Drained => replica.state.is_current(),
-            Service::Down | Service::Emptied => false,
+            Availability::Up => true,
+            Availability::Drained => replica.state.is_current(),
+            Availability::Down | Availability::Emptied => false,
         });
         serving.count() as u32
     }
 
-    /// Replicas that will be replaced stand for their successors, also after their machine is gone.
-    fn works(&self, machine: &ResourceId) -> bool {
-        matches!(self.service(machine), Service::Up | Service::Drained)
-            || self.replaced.contains(machine)
+    /// A machine whose replicas will be replaced stands in for their replacements, so it counts even after it is gone.
+    fn is_available(&self, machine: &ResourceId) -> bool {
+        matches!(
+            self.availability(machine),
+            Availability::Up | Availability::Drained
+        ) || self.replaced.contains(machine)
     }
 
     fn may_interrupt(
         &self,
         database: &DatabaseView,
         machine: &ResourceId,
-        consent: &VolumeConsent,
+        approval: &VolumeConsent,
     ) -> bool {
-        self.is_named(database, machine, &consent.may_interrupt)
-            || self.is_named(database, machine, &consent.may_lose)
+        self.is_listed(database, machine, &approval.may_interrupt)
+            || self.is_listed(database, machine, &approval.may_lose)
     }
 
-    /// Whether the names have that of the machine, or those of all volumes that a database has there.
-    fn is_named(&self, database: &DatabaseView, machine: &ResourceId, names: &[String]) -> bool {
+    /// Whether `names` lists the machine, or all volumes that the database has on it.
+    fn is_listed(&self, database: &DatabaseView, machine: &ResourceId, names: &[String]) -> bool {
         let is_own = |volume: &&VolumeView| {
             let mut replicas = database.replicas.iter();
             replicas.any(|replica| replica.volumes.contains(&volume.name))

@@ -1,4 +1,4 @@
-//! Why the guard for copies refuses a step, in words for people.
+//! The reasons for which the data guard refuses a step, and their messages.
 
 use quorate_manifest::text::list_names;
 use quorate_model::call::{DatabaseRefusal, VolumeSystem, VolumeView};
@@ -9,39 +9,39 @@ use std::fmt;
 /// Why a machine may not be drained, rebooted or destroyed now.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DataRefusal {
-    /// The replicated storage could not be read, for this cause.
-    Unread(String),
-    /// It has the last copy of these volumes, or may have.
+    /// The replicated storage could not be read, for the given reason.
+    Unreadable(String),
+    /// The machine has, or may have, the last replica of these volumes.
     LastReplica(BTreeSet<String>),
-    /// It has these local volumes, which cannot be copied now.
+    /// The machine has these local volumes, which cannot be copied now.
     OnlyReplica(BTreeSet<String>),
-    /// It has these local volumes, whose move has not begun or has not ended.
+    /// The machine has these local volumes, whose move has not started or has not finished.
     AwaitsMove(BTreeSet<String>),
-    /// It has these volumes of replicas of a database, which have to be replaced first.
-    Unmoved(BTreeSet<String>),
-    /// The database with this name cannot do without its replica there now.
+    /// The machine has these volumes of database replicas, which have to be replaced first.
+    DatabaseReplica(BTreeSet<String>),
+    /// The named database currently needs its replica on the machine.
     Database(String, DatabaseRefusal),
-    /// Volumes would take no writes.
+    /// Volumes would stop accepting writes.
     Unwritable {
         /// The volumes.
         volumes: BTreeSet<String>,
-        /// The good copies that each has elsewhere.
+        /// The number of healthy replicas that each volume has on other machines.
         left: u32,
-        /// The copies that each needs.
+        /// The number of replicas that each volume needs to accept writes.
         needed: u32,
     },
-    /// Another copy of these volumes is being rebuilt.
+    /// Another replica of these volumes is being rebuilt.
     Rebuilding(BTreeSet<String>),
 }
 
 impl DataRefusal {
-    /// Whether it ends by itself, so that a step can wait for that.
+    /// Whether the refusal clears by itself, so that a step can wait for it.
     #[must_use]
-    pub fn passes(&self) -> bool {
+    pub fn is_transient(&self) -> bool {
         match self {
             Self::Database(
                 _,
-                DatabaseRefusal::Together
+                DatabaseRefusal::AllOnMachine
                 | DatabaseRefusal::Several(_)
                 | DatabaseRefusal::Down(_)
                 | DatabaseRefusal::NoReadinessProbe,
@@ -51,18 +51,20 @@ impl DataRefusal {
         }
     }
 
-    /// Whether only steps that come before can end it: a replica or a primary has come to the machine.
+    /// Whether only additional earlier steps can clear the refusal: a replica or a primary has moved to the machine.
     #[must_use]
     pub fn needs_new_plan(&self) -> bool {
         matches!(
             self,
-            Self::Unmoved(_) | Self::AwaitsMove(_) | Self::Database(_, DatabaseRefusal::Primary)
+            Self::DatabaseReplica(_)
+                | Self::AwaitsMove(_)
+                | Self::Database(_, DatabaseRefusal::Primary)
         )
     }
 
     /// Whether the remedy is an entry in `spec.volumes.mayLose` or `mayInterrupt`.
     #[must_use]
-    pub fn lacks_consent(&self) -> bool {
+    pub fn needs_permission(&self) -> bool {
         !matches!(
             self,
             Self::Rebuilding(_)
@@ -71,17 +73,17 @@ impl DataRefusal {
         )
     }
 
-    /// The refusal, and what the user can do about it.
+    /// Formats the refusal together with what the user can do about it.
     #[must_use]
-    pub fn with_way_out(&self, machine: &ResourceId) -> String {
+    pub fn with_remedy(&self, machine: &ResourceId) -> String {
         let id = machine.as_str();
         let name = id.split_once('/').map_or(id, |(_, name)| name);
         match self {
-            // It is unknown which claims have copies there, so naming them allows nothing.
-            Self::Unread(_) => {
+            // It is unknown which claims have replicas on the machine, so listing claims would allow nothing.
+            Self::Unreadable(_) => {
                 format!("{self}; to discard the data, add {name} to spec.volumes.mayLose")
             }
-            Self::LastReplica(_) | Self::Unmoved(_) => format!(
+            Self::LastReplica(_) | Self::DatabaseReplica(_) => format!(
                 "{self}; to discard the data, add {name} or the PersistentVolumeClaims to \
                  spec.volumes.mayLose"
             ),
@@ -107,12 +109,12 @@ impl DataRefusal {
 impl fmt::Display for DataRefusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Unread(cause) => write!(
+            Self::Unreadable(cause) => write!(
                 f,
                 "the node may have the last replica of a volume: the storage cannot be read \
                  ({cause})"
             ),
-            Self::Unmoved(volumes) => {
+            Self::DatabaseReplica(volumes) => {
                 let volumes = list_names(volumes);
                 write!(f, "the node has a database replica in {volumes}")
             }
@@ -146,7 +148,7 @@ impl fmt::Display for DataRefusal {
     }
 }
 
-/// A volume as people know it: its claims, or else its own name.
+/// Returns the names by which users know a volume: its claims, or else its own name.
 #[must_use]
 pub fn describe_volume(volume: &VolumeView) -> Vec<String> {
     let name = &volume.name;

@@ -1,7 +1,7 @@
-//! The rule for copies, and when an evacuation has ended.
+//! The data guard's rule for volume replicas, and the condition for a finished evacuation.
 
 use super::refusal::{DataRefusal, describe_volume};
-use super::{DataGuard, Disruption, Service};
+use super::{Availability, DataGuard, Disruption};
 use quorate_manifest::manifest::VolumeConsent;
 use quorate_manifest::text::list_names;
 use quorate_model::call::{
@@ -10,24 +10,24 @@ use quorate_model::call::{
 use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
 
-/// What a step costs, because the manifest allows it. Each entry is a claim, or a volume without one.
+/// The impact of a step that the manifest accepts. Each entry is a claim, or a volume that has no claim.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Accepted {
-    /// Their last copy is destroyed.
+pub struct AcceptedImpact {
+    /// Volumes whose last replica is destroyed.
     pub lost: BTreeSet<String>,
-    /// They take no writes for a while.
+    /// Volumes that temporarily accept no writes.
     pub interrupted: BTreeSet<String>,
 }
 
-/// What a step would do to one volume, the worst first.
+/// The impact that a step would have on one volume, ordered from worst to mildest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Harm {
+enum Impact {
     LastReplica,
-    /// The same for a volume on one node that is not known as a replica.
+    /// Like `LastReplica`, but for a local volume that is not known to belong to a database replica.
     OnlyReplica,
-    /// It is that of a database's replica, which has not been given up.
-    Unmoved,
-    /// It is a local volume that can move, and whose move has not ended.
+    /// The volume belongs to a database replica that has not been retired.
+    DatabaseReplica,
+    /// The volume is local and movable, but its move has not finished.
     AwaitsMove,
     Unwritable {
         left: u32,
@@ -37,34 +37,34 @@ enum Harm {
 }
 
 impl DataGuard<'_> {
-    /// Whether the manifest lets a machine go with all that is on it. Then nothing has to be known
-    /// about its data.
+    /// Whether `mayLose` lists the machine, so that all its data may be lost. Nothing then has to be known about that
+    /// data.
     #[must_use]
-    pub fn is_given_up(machine: &ResourceId, consent: &VolumeConsent) -> bool {
-        names_machine(&consent.may_lose, machine)
+    pub fn may_lose_all(machine: &ResourceId, approval: &VolumeConsent) -> bool {
+        names_machine(&approval.may_lose, machine)
     }
 
-    /// Whether a step may do this to a machine now.
+    /// Decides whether a step may cause this disruption on a machine now.
     ///
-    /// - No step destroys the last good copy of a volume. Without a good copy elsewhere, any copy may
-    ///   be the last one.
-    /// - No step takes a volume below the copies that it needs to stay writable.
-    /// - No step takes a second copy away while the first is rebuilt.
-    /// - No step takes a replica of a database away unless all others are current.
+    /// - No step destroys the last healthy replica of a volume. Without a healthy replica elsewhere, any replica may be
+    ///   the last one.
+    /// - No step leaves a volume with fewer replicas than it needs to stay writable.
+    /// - No step takes down a second replica while the first is being rebuilt.
+    /// - No step takes down a database replica unless all others are up to date.
     ///
     /// # Errors
-    /// The worst harm to a volume that `consent` does not allow, with all volumes that it concerns.
+    /// The worst impact on a volume that `consent` does not allow, with all affected volumes.
     pub fn allow(
         &self,
         machine: &ResourceId,
         disruption: Disruption,
-        consent: &VolumeConsent,
-    ) -> Result<Accepted, DataRefusal> {
-        let mut accepted = Accepted::default();
-        let of_volumes = self.allow_for_volumes(machine, disruption, consent, &mut accepted);
-        let of_databases = self.allow_for_databases(machine, disruption, consent, &mut accepted);
-        let refusals = of_volumes.err().into_iter().chain(of_databases.err());
-        let worst = refusals.min_by_key(DataRefusal::passes);
+        approval: &VolumeConsent,
+    ) -> Result<AcceptedImpact, DataRefusal> {
+        let mut accepted = AcceptedImpact::default();
+        let for_volumes = self.allow_for_volumes(machine, disruption, approval, &mut accepted);
+        let for_databases = self.allow_for_databases(machine, disruption, approval, &mut accepted);
+        let refusals = for_volumes.err().into_iter().chain(for_databases.err());
+        let worst = refusals.min_by_key(DataRefusal::is_transient);
         worst.map_or(Ok(accepted), Err)
     }
 
@@ -72,147 +72,150 @@ impl DataGuard<'_> {
         &self,
         machine: &ResourceId,
         disruption: Disruption,
-        consent: &VolumeConsent,
-        accepted: &mut Accepted,
+        approval: &VolumeConsent,
+        accepted: &mut AcceptedImpact,
     ) -> Result<(), DataRefusal> {
-        let may_lose = Self::is_given_up(machine, consent);
-        let may_interrupt = may_lose || names_machine(&consent.may_interrupt, machine);
+        let may_lose = Self::may_lose_all(machine, approval);
+        let may_interrupt = may_lose || names_machine(&approval.may_interrupt, machine);
         if let Some(cause) = self.data.unread.as_ref()
             && self.may_hide_replicas(machine)
             && !matches!(disruption, Disruption::SwitchOver | Disruption::Retire)
         {
             let interrupts = disruption == Disruption::Interrupt;
-            let is_out = self.impaired.contains_key(machine);
-            if !may_lose && !(interrupts && (may_interrupt || is_out)) {
-                return Err(DataRefusal::Unread(cause.clone()));
+            let is_impaired = self.impaired.contains_key(machine);
+            if !may_lose && !(interrupts && (may_interrupt || is_impaired)) {
+                return Err(DataRefusal::Unreadable(cause.clone()));
             }
             if !interrupts {
-                // This text enters the fingerprint of the plan, and so its confirmation code.
+                // This text is part of the plan's fingerprint, and therefore of its confirmation code.
                 let unknown = "whatever the storage has only there".to_owned();
                 accepted.lost.insert(unknown);
             }
         }
-        let mut refused: Vec<(Harm, &VolumeView)> = Vec::new();
-        for (index, volume) in self.indexed_on(machine) {
-            let Some(harm) = self.harm(index, machine, disruption) else {
+        let mut refused: Vec<(Impact, &VolumeView)> = Vec::new();
+        for (index, volume) in self.indexed_volumes_on(machine) {
+            let Some(impact) = self.impact(index, machine, disruption) else {
                 continue;
             };
-            let lose = may_lose || names_volume(&consent.may_lose, volume);
-            let interrupt = lose || may_interrupt || names_volume(&consent.may_interrupt, volume);
-            match harm {
-                Harm::LastReplica | Harm::OnlyReplica | Harm::Unmoved | Harm::AwaitsMove
+            let lose = may_lose || names_volume(&approval.may_lose, volume);
+            let interrupt = lose || may_interrupt || names_volume(&approval.may_interrupt, volume);
+            match impact {
+                Impact::LastReplica
+                | Impact::OnlyReplica
+                | Impact::DatabaseReplica
+                | Impact::AwaitsMove
                     if lose =>
                 {
                     accepted.lost.extend(describe_volume(volume));
                 }
-                Harm::Unwritable { .. } if interrupt => {
+                Impact::Unwritable { .. } if interrupt => {
                     accepted.interrupted.extend(describe_volume(volume));
                 }
-                Harm::Rebuilding if lose => {}
-                _ => refused.push((harm, volume)),
+                Impact::Rebuilding if lose => {}
+                _ => refused.push((impact, volume)),
             }
         }
-        let Some(worst) = refused.iter().map(|(harm, _)| *harm).min() else {
+        let Some(worst) = refused.iter().map(|(impact, _)| *impact).min() else {
             return Ok(());
         };
-        let harmed = refused.iter().filter(|(harm, _)| *harm == worst);
-        let volumes = harmed.flat_map(|(_, volume)| describe_volume(volume));
+        let affected = refused.iter().filter(|(impact, _)| *impact == worst);
+        let volumes = affected.flat_map(|(_, volume)| describe_volume(volume));
         let volumes = volumes.collect();
         Err(match worst {
-            Harm::LastReplica => DataRefusal::LastReplica(volumes),
-            Harm::OnlyReplica => DataRefusal::OnlyReplica(volumes),
-            Harm::Unmoved => DataRefusal::Unmoved(volumes),
-            Harm::AwaitsMove => DataRefusal::AwaitsMove(volumes),
-            Harm::Unwritable { left, needed } => DataRefusal::Unwritable {
+            Impact::LastReplica => DataRefusal::LastReplica(volumes),
+            Impact::OnlyReplica => DataRefusal::OnlyReplica(volumes),
+            Impact::DatabaseReplica => DataRefusal::DatabaseReplica(volumes),
+            Impact::AwaitsMove => DataRefusal::AwaitsMove(volumes),
+            Impact::Unwritable { left, needed } => DataRefusal::Unwritable {
                 volumes,
                 left,
                 needed,
             },
-            Harm::Rebuilding => DataRefusal::Rebuilding(volumes),
+            Impact::Rebuilding => DataRefusal::Rebuilding(volumes),
         })
     }
 
-    fn harm(&self, index: usize, machine: &ResourceId, disruption: Disruption) -> Option<Harm> {
+    fn impact(&self, index: usize, machine: &ResourceId, disruption: Disruption) -> Option<Impact> {
         let volume = &self.data.volumes[index];
-        let good = self.count(index, Some(machine), VolumeReplicaState::Good);
-        let coming = self.count(index, Some(machine), VolumeReplicaState::Rebuilding);
+        let good = self.count_replicas(index, Some(machine), VolumeReplicaState::Good);
+        let rebuilding = self.count_replicas(index, Some(machine), VolumeReplicaState::Rebuilding);
         let serves = self.serves(volume, machine);
         let survives = self.survives(index, machine);
         let is_quorum = volume.system == VolumeSystem::CephMonitors;
         let disruption = match (disruption, volume.system) {
-            // The storage makes new copies before it drops this one, if it has one to copy from.
+            // The storage creates new replicas before it drops this one, provided that it has one to copy from.
             (Disruption::Evacuate, VolumeSystem::Longhorn | VolumeSystem::Ceph) => {
-                return (!self.has_source(index, machine)).then_some(Harm::LastReplica);
+                return (!self.has_source(index, machine)).then_some(Impact::LastReplica);
             }
-            // A provider can be wrong about a machine, and what the storage has forgotten is lost. That doubt
-            // does not keep a cluster without its machine for a volume that nobody is known to have used.
+            // A provider can be wrong about a machine, and a replica that the storage forgets is lost. For a volume
+            // that nobody is known to have used, this risk does not justify leaving the cluster a machine short.
             (Disruption::Forget, _) => {
                 let is_last = !survives && volume.system != VolumeSystem::Local;
-                return (is_last && !volume.unused).then_some(Harm::LastReplica);
+                return (is_last && !volume.unused).then_some(Impact::LastReplica);
             }
             (Disruption::Evacuate | Disruption::Destroy, VolumeSystem::Local) => {
-                return match self.replica_with(volume, machine) {
-                    Some(replica) => (!self.is_retired(replica)).then_some(Harm::Unmoved),
-                    None => self.harm_to_local(volume, machine),
+                return match self.replica_using(volume, machine) {
+                    Some(replica) => (!self.is_retired(replica)).then_some(Impact::DatabaseReplica),
+                    None => self.local_impact(volume, machine),
                 };
             }
-            // A monitor stops before its successor starts.
+            // A Ceph monitor stops before its replacement starts.
             (Disruption::Evacuate, VolumeSystem::CephMonitors) => Disruption::Destroy,
             (Disruption::SwitchOver | Disruption::Retire, _) => return None,
             (Disruption::Interrupt | Disruption::Destroy, _) => disruption,
         };
         let destroys = disruption == Disruption::Destroy;
-        // Monitors without a quorum cannot add another: each of them may be the one that it lacks.
+        // Monitors without a quorum cannot add a monitor, and any of them may be the one that would restore the quorum.
         if destroys && (!survives || (is_quorum && !serves && good < volume.needed)) {
-            return Some(Harm::LastReplica);
+            return Some(Impact::LastReplica);
         }
         if !destroys && (!serves || volume.needed == 0) {
             return None;
         }
-        if serves && good + coming < volume.needed {
+        if serves && good + rebuilding < volume.needed {
             let (left, needed) = (good, volume.needed);
-            return Some(Harm::Unwritable { left, needed });
+            return Some(Impact::Unwritable { left, needed });
         }
-        let is_short = (serves && good < volume.needed) || good + 1 < volume.wanted;
-        (is_short && coming > 0).then_some(Harm::Rebuilding)
+        let is_short = (serves && good < volume.needed) || good + 1 < volume.desired;
+        (is_short && rebuilding > 0).then_some(Impact::Rebuilding)
     }
 
-    fn harm_to_local(&self, volume: &VolumeView, machine: &ResourceId) -> Option<Harm> {
-        match self.group_with(volume, machine) {
+    fn local_impact(&self, volume: &VolumeView, machine: &ResourceId) -> Option<Impact> {
+        match self.group_of(volume, machine) {
             Some(group) if group.machine == *machine && self.moved_groups.contains(&group.id()) => {
                 None
             }
-            Some(_) if self.can_send(machine) => Some(Harm::AwaitsMove),
-            Some(_) | None => Some(Harm::OnlyReplica),
+            Some(_) if self.can_read_volumes(machine) => Some(Impact::AwaitsMove),
+            Some(_) | None => Some(Impact::OnlyReplica),
         }
     }
 
-    /// Why an evacuated machine cannot go yet. None: each volume with a copy on it has all its copies
-    /// elsewhere, and the storage lets it go.
+    /// Explains why an evacuated machine cannot be removed yet. Returns `None` once each volume with a replica on it
+    /// has all its replicas elsewhere, and the storage has released the machine.
     #[must_use]
-    pub fn evacuation_left(&self, machine: &ResourceId) -> Option<String> {
+    pub fn pending_evacuation(&self, machine: &ResourceId) -> Option<String> {
         if let Some(cause) = self.data.unread.as_ref() {
-            return Some(DataRefusal::Unread(cause.clone()).to_string());
+            return Some(DataRefusal::Unreadable(cause.clone()).to_string());
         }
-        let volumes = self.indexed_on(machine);
+        let volumes = self.indexed_volumes_on(machine);
         let (movable, stranded): (Vec<_>, Vec<_>) = volumes
             .filter(|(_, volume)| volume.system != VolumeSystem::Local)
             .partition(|(index, _)| self.has_source(*index, machine));
         let left = movable.into_iter().filter(|(index, volume)| {
-            self.count(*index, Some(machine), VolumeReplicaState::Good) < volume.wanted
+            self.count_replicas(*index, Some(machine), VolumeReplicaState::Good) < volume.desired
         });
         let left: BTreeSet<_> = left
             .flat_map(|(_, volume)| describe_volume(volume))
             .collect();
-        let data_guard =
+        let to_move =
             (!left.is_empty()).then(|| format!("replicas of {} have to move", list_names(&left)));
         let in_use = self.data.node(machine).and_then(|node| node.in_use.clone());
-        // The storage never lets go of what it cannot move, such as an empty pool on a dead machine. The guard
-        // decides about that.
-        let may_let_go = stranded.is_empty() && self.service(machine) != Service::Down;
-        match (data_guard, in_use.filter(|_| may_let_go)) {
-            (Some(data_guard), Some(in_use)) => Some(format!("{data_guard}; {in_use}")),
-            (data_guard, in_use) => data_guard.or(in_use),
+        // The storage never releases what it cannot move, such as an empty pool on a dead machine. In that case the
+        // guard decides.
+        let can_release = stranded.is_empty() && self.availability(machine) != Availability::Down;
+        match (to_move, in_use.filter(|_| can_release)) {
+            (Some(to_move), Some(in_use)) => Some(format!("{to_move}; {in_use}")),
+            (to_move, in_use) => to_move.or(in_use),
         }
     }
 }

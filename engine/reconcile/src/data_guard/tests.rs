@@ -1,4 +1,4 @@
-//! The rule for copies, case by case and against its purpose for all small volumes.
+//! Tests of the rule for volume replicas: individual cases, and an exhaustive check of all small volumes.
 
 use super::*;
 use Disruption::{Destroy, Evacuate, Forget, Interrupt};
@@ -10,16 +10,16 @@ pub(crate) fn worker(number: usize) -> ResourceId {
     ResourceId::new(format!("shop/w/{number}"))
 }
 
-/// A cluster with one volume of the claim `shop/db`. Each letter is a worker, from 1: its copy is `G`ood, is
-/// being `R`ebuilt or is `U`nknown; `x` is one on a node that is not ready, `d` a good one on a drained node,
-/// and `-` none.
+/// A cluster with one volume, for the claim `shop/db`. Each letter is a worker, numbered from 1, whose replica is
+/// `G`ood, `R`ebuilding or `U`nknown. `x` is a replica on a node that is not ready, `d` a healthy one on a drained
+/// node, and `-` a worker without a replica.
 pub(crate) fn cluster(
     system: VolumeSystem,
-    (wanted, needed): (u32, u32),
+    (desired, needed): (u32, u32),
     workers: &str,
 ) -> ClusterView {
     let mut view = ClusterView::default();
-    let mut copies = Vec::new();
+    let mut replicas = Vec::new();
     for (at, letter) in workers.chars().enumerate() {
         let machine = worker(at + 1);
         let state = match letter {
@@ -28,7 +28,7 @@ pub(crate) fn cluster(
             'U' | 'x' => Some(VolumeReplicaState::Unknown),
             _ => None,
         };
-        copies.extend(state.map(|state| VolumeReplicaView {
+        replicas.extend(state.map(|state| VolumeReplicaView {
             machine: machine.clone(),
             state,
         }));
@@ -56,22 +56,22 @@ pub(crate) fn cluster(
         name: "pvc-1".to_owned(),
         claims: vec!["shop/db".to_owned()],
         bytes: 1 << 30,
-        wanted,
+        desired,
         needed,
         unused: false,
-        copies,
+        replicas,
     });
     view
 }
 
-fn verdict(view: &ClusterView, disruption: Disruption, consent: &VolumeConsent) -> &'static str {
-    match DataGuard::of(view).allow(&worker(1), disruption, consent) {
+fn verdict(view: &ClusterView, disruption: Disruption, approval: &VolumeConsent) -> &'static str {
+    match DataGuard::of(view).allow(&worker(1), disruption, approval) {
         Ok(accepted) if !accepted.lost.is_empty() => "lost",
         Ok(accepted) if !accepted.interrupted.is_empty() => "interrupted",
         Ok(_) => "yes",
-        Err(DataRefusal::Unread(_)) => "unread",
+        Err(DataRefusal::Unreadable(_)) => "unread",
         Err(DataRefusal::LastReplica(_) | DataRefusal::OnlyReplica(_)) => "last",
-        Err(DataRefusal::Unmoved(_) | DataRefusal::Database(..)) => "database",
+        Err(DataRefusal::DatabaseReplica(_) | DataRefusal::Database(..)) => "database",
         Err(DataRefusal::Unwritable { .. }) => "unwritable",
         Err(DataRefusal::Rebuilding(_)) => "wait",
         Err(DataRefusal::AwaitsMove(_)) => "move",
@@ -123,7 +123,7 @@ fn guard_decides_for_the_first_worker() {
 }
 
 #[test]
-fn storage_forgets_no_last_copy_of_its_own() {
+fn storage_never_forgets_the_last_replica_of_a_replicated_volume() {
     let forget = |system, workers| {
         verdict(
             &cluster(system, (3, 1), workers),
@@ -146,8 +146,8 @@ fn unused_volume_of_unknown_size_keeps_a_machine_that_exists_and_none_that_is_go
     assert_eq!(DataGuard::of(&view).tolerance(), None);
 }
 
-/// Whatever the copies are: a destruction that is allowed leaves a good copy on a working node, and a step that is
-/// allowed takes no writable volume below what it needs.
+/// For any states of the replicas: an allowed destruction leaves a healthy replica on a running node, and no allowed
+/// step leaves a writable volume with fewer replicas than it needs.
 #[test]
 fn allowed_steps_keep_every_small_volume() {
     let none = VolumeConsent::default();
@@ -180,11 +180,11 @@ fn allowed_steps_keep_every_small_volume() {
 fn only_a_name_of_the_machine_or_the_volume_overrides() {
     let view = cluster(Longhorn, (3, 1), "Gxx");
     let both = |lose: &str, interrupt: &str| {
-        let consent = VolumeConsent {
+        let approval = VolumeConsent {
             may_lose: vec![lose.to_owned()],
             may_interrupt: vec![interrupt.to_owned()],
         };
-        [Interrupt, Destroy].map(|step| verdict(&view, step, &consent))
+        [Interrupt, Destroy].map(|step| verdict(&view, step, &approval))
     };
     for name in ["w/1", "shop/w/1", "shop/db", "shop/d*", "shop/*", "pvc-1"] {
         assert_eq!(both(name, ""), ["interrupted", "lost"], "{name}");
@@ -195,18 +195,18 @@ fn only_a_name_of_the_machine_or_the_volume_overrides() {
     ] {
         assert_eq!(both(name, name), ["unwritable", "last"], "{name}");
     }
-    // A pool of Ceph has many claims.
+    // A Ceph pool can back many claims.
     let mut pool = cluster(Ceph, (3, 2), "Gxx");
     pool.data.volumes[0].claims.push("shop/queue".to_owned());
-    let consent = VolumeConsent {
+    let approval = VolumeConsent {
         may_lose: vec!["shop/db".to_owned()],
         ..VolumeConsent::default()
     };
-    assert_eq!(verdict(&pool, Destroy, &consent), "last");
+    assert_eq!(verdict(&pool, Destroy, &approval), "last");
 }
 
 #[test]
-fn unread_storage_counts_as_a_last_copy_on_each_of_its_nodes() {
+fn unreadable_storage_counts_as_a_last_replica_on_each_of_its_nodes() {
     let none = VolumeConsent::default();
     let mut view = cluster(Ceph, (3, 2), "---");
     view.data.unread = Some("ceph does not answer".to_owned());
@@ -214,18 +214,18 @@ fn unread_storage_counts_as_a_last_copy_on_each_of_its_nodes() {
         assert_eq!(verdict(&view, step, &none), "unread", "{step:?}");
     }
     assert_eq!(DataGuard::of(&view).tolerance(), None);
-    let consent = VolumeConsent {
+    let approval = VolumeConsent {
         may_lose: vec!["w/1".to_owned()],
         ..VolumeConsent::default()
     };
-    assert_eq!(verdict(&view, Destroy, &consent), "lost");
+    assert_eq!(verdict(&view, Destroy, &approval), "lost");
     view.data.nodes.remove(0);
     assert_eq!(verdict(&view, Destroy, &none), "yes");
 }
 
 #[test]
-fn evacuation_ends_with_all_copies_elsewhere_and_the_word_of_the_storage() {
-    let left = |view: &ClusterView| DataGuard::of(view).evacuation_left(&worker(1));
+fn evacuation_finishes_when_replicas_have_moved_and_the_storage_agrees() {
+    let left = |view: &ClusterView| DataGuard::of(view).pending_evacuation(&worker(1));
     let moving = Some("replicas of shop/db have to move".to_owned());
     assert_eq!(left(&cluster(Ceph, (3, 2), "GGGR")), moving);
     assert_eq!(left(&cluster(Ceph, (3, 2), "xGG-")), moving);
@@ -274,10 +274,10 @@ fn advice_of_refusals_helps_with_each_name_that_it_offers() {
         (database("RPx"), Destroy, "mayLose"),
         (unread, Destroy, "mayLose"),
     ] {
-        let allow = |consent| DataGuard::of(&view).allow(&worker(1), step, &consent);
+        let allow = |approval| DataGuard::of(&view).allow(&worker(1), step, &approval);
         let advice = allow(VolumeConsent::default())
             .unwrap_err()
-            .with_way_out(&worker(1));
+            .with_remedy(&worker(1));
         assert!(
             advice.contains("add w/1") && advice.contains(field),
             "{advice}"
@@ -286,8 +286,8 @@ fn advice_of_refusals_helps_with_each_name_that_it_offers() {
             .contains("or the PersistentVolumeClaims")
             .then_some(&*view.data.volumes[0].claims[0]);
         for name in claim.into_iter().chain(["w/1"]) {
-            let consent = serde_json::from_value(serde_json::json!({field: [name]})).unwrap();
-            assert_eq!(allow(consent).err(), None, "{name}: {advice}");
+            let approval = serde_json::from_value(serde_json::json!({field: [name]})).unwrap();
+            assert_eq!(allow(approval).err(), None, "{name}: {advice}");
         }
     }
 }

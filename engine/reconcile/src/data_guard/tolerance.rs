@@ -1,4 +1,4 @@
-//! The failure tolerance of a cluster's data: that of its weakest volume.
+//! The failure tolerance of a cluster's data, which is determined by its weakest volume.
 
 use super::DataGuard;
 use super::refusal::describe_volume;
@@ -6,25 +6,26 @@ use quorate_model::call::{VolumeReplicaState, VolumeSystem, VolumeView};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// How many more machines with copies may fail.
+/// How many more machines with volume replicas may fail.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DataTolerance {
-    /// So many may fail before a volume takes no writes. Negative: one takes none now.
+    /// How many machines may fail while all volumes stay writable. Negative if a volume is already unwritable.
     pub writable: i32,
-    /// So many may be lost before data are lost. Negative: a volume has no good copy now.
+    /// How many machines may be lost without data loss. Negative if a volume already has no healthy replica.
     pub durable: i32,
     /// The volume with the lowest tolerance.
     pub weakest: String,
-    /// Its good copies.
+    /// The number of healthy replicas of that volume.
     pub good: u32,
-    /// The copies that it should have.
-    pub wanted: u32,
+    /// The number of replicas that the volume should have.
+    #[serde(rename = "wanted")]
+    pub desired: u32,
 }
 
 impl DataTolerance {
-    /// The tolerance with the weakest volume, and with the losses that the data survive.
+    /// Describes the tolerance, naming the weakest volume and the number of machine losses that the data survives.
     #[must_use]
-    pub fn in_words(&self) -> String {
+    pub fn describe(&self) -> String {
         let survives = match self.durable {
             ..0 => "a volume has no healthy replica".to_owned(),
             0 => "losing one machine can lose data".to_owned(),
@@ -35,10 +36,10 @@ impl DataTolerance {
     }
 }
 
-/// `2/3, tolerates 1`, as for etcd.
+/// Formats as `2/3, tolerates 1`, like etcd's tolerance.
 impl fmt::Display for DataTolerance {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}, ", self.good, self.wanted)?;
+        write!(f, "{}/{}, ", self.good, self.desired)?;
         match self.writable {
             spare @ 0.. => write!(f, "tolerates {spare}"),
             _ => f.write_str("no writes"),
@@ -47,8 +48,8 @@ impl fmt::Display for DataTolerance {
 }
 
 impl DataGuard<'_> {
-    /// The tolerance of the replicated storage. None if it has no volume, or could not be read.
-    /// Volumes that are bound to one node have none, and do not count.
+    /// Returns the tolerance of the replicated storage, or `None` if it has no volume or could not be read. Local
+    /// volumes tolerate no failure, and are not counted.
     #[must_use]
     pub fn tolerance(&self) -> Option<DataTolerance> {
         let volumes = self.data.volumes.iter().enumerate();
@@ -56,8 +57,8 @@ impl DataGuard<'_> {
         let counted: Vec<_> = replicated
             .map(|(index, volume)| {
                 let good = self
-                    .count(index, None, VolumeReplicaState::Good)
-                    .min(volume.wanted);
+                    .count_replicas(index, None, VolumeReplicaState::Good)
+                    .min(volume.desired);
                 (good as i32 - volume.needed.max(1) as i32, good, volume)
             })
             .collect();
@@ -78,7 +79,7 @@ impl DataGuard<'_> {
             durable: fewest as i32 - 1,
             weakest: describe_volume(weakest).swap_remove(0),
             good,
-            wanted: weakest.wanted,
+            desired: weakest.desired,
         })
     }
 }

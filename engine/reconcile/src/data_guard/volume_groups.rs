@@ -1,6 +1,6 @@
 //! The rule for local volumes that are not database replicas: their machine stays until they have moved.
 
-use super::{DataGuard, Service};
+use super::{Availability, DataGuard};
 use quorate_manifest::manifest::VolumeConsent;
 use quorate_model::call::{VolumeGroupView, VolumeView, names_volume};
 use quorate_model::resource::ResourceId;
@@ -11,15 +11,15 @@ impl<'a> DataGuard<'a> {
     pub fn groups_to_move(
         &self,
         machine: &ResourceId,
-        consent: &VolumeConsent,
+        approval: &VolumeConsent,
     ) -> Vec<&'a VolumeGroupView> {
-        if Self::is_given_up(machine, consent) || !self.can_send(machine) {
+        if Self::may_lose_all(machine, approval) || !self.can_read_volumes(machine) {
             return Vec::new();
         }
         let is_needed = |group: &&VolumeGroupView| {
             let mut volumes = self.volumes_on(machine);
             volumes
-                .any(|it| group.volumes.contains(&it.name) && !names_volume(&consent.may_lose, it))
+                .any(|it| group.volumes.contains(&it.name) && !names_volume(&approval.may_lose, it))
         };
         let groups = self.data.volume_groups.iter();
         groups
@@ -28,13 +28,13 @@ impl<'a> DataGuard<'a> {
             .collect()
     }
 
-    /// Notes that the step with this resource has moved its group.
-    pub fn note_move(&mut self, group: ResourceId) {
+    /// Records that the step with this resource ID has moved its volume group.
+    pub fn record_move(&mut self, group: ResourceId) {
         self.moved_groups.insert(group);
     }
 
-    /// The group of a volume that is on this machine, or is moving there.
-    pub(super) fn group_with(
+    /// Finds the group of a volume that is on this machine, or is moving to it.
+    pub(super) fn group_of(
         &self,
         volume: &VolumeView,
         machine: &ResourceId,
@@ -45,8 +45,10 @@ impl<'a> DataGuard<'a> {
         })
     }
 
-    /// Whether the volumes of a machine can be read.
-    pub(super) fn can_send(&self, machine: &ResourceId) -> bool {
-        matches!(self.service(machine), Service::Up | Service::Drained)
+    pub(super) fn can_read_volumes(&self, machine: &ResourceId) -> bool {
+        matches!(
+            self.availability(machine),
+            Availability::Up | Availability::Drained
+        )
     }
 }

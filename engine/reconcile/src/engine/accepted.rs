@@ -1,28 +1,28 @@
-//! Finds the last run whose manifest was accepted: its plan was allowed to start. Standbys continue with that manifest.
+//! Finds the last run whose manifest was accepted, that is, whose plan was allowed to start. Standbys use it.
 //!
-//! A command records its run only after a person has agreed to the plan. A service records its run first, and may
-//! then withhold every plan. So the manifest of a service counts only after a plan has started, or after the cluster
-//! has matched the manifest.
+//! A command records its run only after a user has approved the plan. A service records its run first, and all its
+//! plans may then stay awaiting approval. So a service's manifest is accepted only after a plan has started, or after
+//! the cluster has matched the manifest.
 
 use crate::journal::JournalEntry;
 
-/// What the state knows of one engine that has run.
+/// The state's record of one run of an engine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RecordedRun {
-    /// The number of journal entries at its start.
-    pub journal: usize,
-    /// Whether its manifest counts.
+    /// The number of journal entries when the run started.
+    pub journal_start: usize,
+    /// Whether the run's manifest is accepted.
     pub acceptance: Acceptance,
 }
 
-/// Whether the manifest of a run counts.
+/// Whether the manifest of a run is accepted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Acceptance {
-    /// A person has agreed to its plan, or the cluster has matched it.
+    /// A user has approved the plan, or the cluster has matched the manifest.
     Accepted,
-    /// It counts if a plan has started: the run is a service that has not converged.
+    /// The manifest is accepted once a plan has started. The run is a service that has not converged.
     OncePlanStarts,
-    /// The agreed plan was stale, or the run is a standby, which has no manifest of its own.
+    /// The approved plan was stale, or the run is a standby, which has no manifest of its own.
     Never,
 }
 
@@ -33,8 +33,13 @@ pub fn last_accepted(runs: &[RecordedRun], journal: &[JournalEntry]) -> Option<u
         Acceptance::Accepted => true,
         Acceptance::Never => false,
         Acceptance::OncePlanStarts => {
-            let end = runs.get(at + 1).map_or(journal.len(), |next| next.journal);
-            let mut entries = journal.get(runs[*at].journal..end).into_iter().flatten();
+            let end = runs
+                .get(at + 1)
+                .map_or(journal.len(), |next| next.journal_start);
+            let mut entries = journal
+                .get(runs[*at].journal_start..end)
+                .into_iter()
+                .flatten();
             entries.any(|entry| matches!(entry, JournalEntry::RunStarted { .. }))
         }
     })

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 /// How long later plans continue to wait for an add-on that sets no timeout.
 const READY_TIMEOUT: Span = Span::from_secs(600);
 
-/// After this time a service tries a failed add-on again. A command does not.
+/// A service retries a failed add-on after this time. A command never retries it.
 const RETRY_AFTER: Span = Span::from_secs(300);
 
 /// The add-ons whose last step did not succeed.
@@ -25,14 +25,14 @@ pub(super) struct AddonAttempts(BTreeMap<ResourceId, AddonAttempt>);
 struct AddonAttempt {
     /// The fingerprint of the spec that was tried.
     fingerprint: u64,
-    /// When the first plan ended without it.
+    /// When the first plan ended without the add-on being ready.
     since: Time,
-    /// When the engine last gave up on it, and why.
+    /// When the engine last gave up on the add-on, and why.
     given_up: Option<(Time, String)>,
 }
 
 impl AddonAttempts {
-    /// Notes what became of the add-ons of a plan. Returns how many of their steps have failed.
+    /// Records the outcomes of a plan's add-on steps. Returns the number of steps that failed.
     pub(super) fn plan_ended(&mut self, now: Time, plan: &Plan, summary: &PlanSummary) -> usize {
         let mut failures = 0;
         for step in plan.steps.iter().filter(|step| step.kind == Kind::Addon) {
@@ -64,14 +64,14 @@ impl AddonAttempts {
         failures
     }
 
-    /// Forgets the add-ons that have become ready although no response said so.
+    /// Forgets the add-ons that are observed to be ready, although no response reported it.
     pub(super) fn observe(&mut self, observed: &Observation) {
         self.0.retain(|id, attempt| {
             observed.addon(id).and_then(|it| it.fingerprint) != Some(attempt.fingerprint)
         });
     }
 
-    /// The add-ons that the next plan leaves alone, unless their specs have changed.
+    /// The add-ons that the next plan blocks, unless their specs have changed.
     pub(super) fn failed(&self, now: Time, mode: Mode) -> BTreeMap<ResourceId, AddonFailure> {
         let failed = self.0.iter().filter_map(|(id, attempt)| {
             let (at, reason) = attempt.given_up.as_ref()?;

@@ -1,9 +1,8 @@
 //! Adopting a cluster whose journal was lost: writes a new journal from the last observation.
 //!
-//! A running cluster needs more than its identity: mesh addresses, because etcd members and
-//! certificates are bound to them; what was created and prepared; which machines are control
-//! planes; and that etcd was initialised.
-//! How often a resource was created cannot be observed, so a salt keeps idempotency keys from repeating.
+//! A running cluster's journal needs more than its identity: the mesh addresses, because etcd members and certificates
+//! are bound to them; what was created and prepared; which machines are control plane nodes; and that etcd was
+//! initialised. How often a resource was created cannot be observed, so a salt keeps idempotency keys from repeating.
 
 use super::Engine;
 use crate::journal::{JournalEntry, JournalState};
@@ -17,14 +16,14 @@ use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeSet;
 
 impl Engine {
-    /// Entries for a journal that has only the cluster's identity, from the last observation.
-    /// Machines that did not answer get a new mesh address.
+    /// Derives entries from the last observation, for a journal that has only the cluster's identity. Unreachable
+    /// machines get a new mesh address.
     ///
     /// A real cluster needs a random `key_salt`. Providers identify disks by idempotency keys, so with a key of the
     /// lost state, a new machine could attach or delete a disk that was kept.
     ///
     /// # Panics
-    /// Before the first observation: see [`super::Mode::Observe`].
+    /// If the engine has not made an observation yet; see [`super::Mode::Observe`].
     #[must_use]
     pub fn adopted_entries(&self, key_salt: Option<u64>) -> Vec<JournalEntry> {
         let observed = self.observation.as_ref().expect("the engine has observed");
@@ -40,7 +39,7 @@ impl Engine {
         // If the mesh has no address left, the next plan reports it.
         if let Ok(desired) = successor.desired(observed, &mut out) {
             successor.update_peers(&desired, observed, true, &mut out);
-            let leaving = leaving_peers(&desired, observed);
+            let leaving = surplus_peers(&desired, observed);
             out.extend(leaving.map(|peer| Effect::Record(JournalEntry::PeerUpdated { peer })));
         }
         let recorded = out.into_iter().filter_map(|effect| match effect {
@@ -51,9 +50,9 @@ impl Engine {
     }
 }
 
-/// The peers on machines that the manifest no longer has, as in the middle of a replacement. Without them the first plan
-/// would cut these machines off, with their pods and their members of etcd.
-fn leaving_peers<'a>(
+/// The mesh peers of machines that are no longer in the manifest, as in the middle of a replacement. Without these
+/// peers, the first plan would cut off those machines, along with their pods and etcd members.
+fn surplus_peers<'a>(
     desired: &'a Desired,
     observed: &'a Observation,
 ) -> impl Iterator<Item = MeshPeer> + 'a {
@@ -77,7 +76,7 @@ fn leaving_peers<'a>(
             address,
             port: spec.mesh.port,
             underlay: format!("{provider}/{}", region.map_or("", String::as_str)),
-            // The machine runs, so it lacks a public address only if it is private.
+            // The machine is running, so it has no public address only if it is private.
             dial_out: machine.address.is_none() && machine.private.is_some(),
             public: machine.address,
             private: region.and(machine.private),
@@ -89,7 +88,7 @@ fn leaving_peers<'a>(
 /// Entries that follow from the observation alone, without the manifest.
 fn observed_entries(observed: &Observation, key_salt: Option<u64>) -> Vec<JournalEntry> {
     let confirmed = |resource, verb| JournalEntry::Confirmed { resource, verb };
-    let created: BTreeSet<&ResourceId> = observed.listed().map(|(_, thing)| &thing.id).collect();
+    let created: BTreeSet<&ResourceId> = observed.listed().map(|(_, found)| &found.id).collect();
     let ids = created.iter().map(|id| (*id).clone());
     let mut entries: Vec<_> = ids.map(|id| confirmed(id, Verb::Create)).collect();
     let serials = observed.machines.values().flatten();
@@ -100,15 +99,15 @@ fn observed_entries(observed: &Observation, key_salt: Option<u64>) -> Vec<Journa
         let last = last.unwrap_or(0);
         entries.push(JournalEntry::RunsAdopted { last, key_salt });
     }
-    // One that is switched off was not asked, and may have data.
-    let listed = observed.listed().map(|(_, thing)| thing);
-    let stopped = listed.filter(|thing| thing.state == MachineState::Stopped);
-    let unasked = stopped.filter(|thing| !observed.machines.contains_key(&thing.id));
-    entries.extend(unasked.map(|thing| confirmed(thing.id.child("host"), Verb::Create)));
+    // A stopped machine was not queried and may have data, so it counts as prepared.
+    let listed = observed.listed().map(|(_, found)| found);
+    let stopped = listed.filter(|found| found.state == MachineState::Stopped);
+    let unqueried = stopped.filter(|found| !observed.machines.contains_key(&found.id));
+    entries.extend(unqueried.map(|found| confirmed(found.id.child("host"), Verb::Create)));
     for (machine, host) in &observed.machines {
         let prepared = match host {
             Ok(_) => observed.installed(machine, Kind::Host).is_some(),
-            // A machine that only does not answer was prepared: it must not be prepared again.
+            // A created machine that is merely unreachable counts as prepared, so that it is not prepared again.
             Err(_) => created.contains(machine),
         };
         if prepared {
@@ -131,8 +130,8 @@ fn observed_entries(observed: &Observation, key_salt: Option<u64>) -> Vec<Journa
     // If a machine has joined the cluster, the cluster was initialised.
     let joined = |machine: &&ResourceId| {
         let kinds = [Kind::EtcdMember, Kind::ControlPlane, Kind::Worker];
-        let mut there = kinds.iter().map(|kind| observed.installed(machine, *kind));
-        there.any(|fingerprint| fingerprint.is_some())
+        let mut installed = kinds.iter().map(|kind| observed.installed(machine, *kind));
+        installed.any(|fingerprint| fingerprint.is_some())
     };
     let initialised = observed.machines.keys().find(joined);
     entries.extend(initialised.map(|machine| confirmed(machine.child("etcd"), Verb::Init)));

@@ -1,4 +1,4 @@
-//! A plan that has been made, and has not been checked or allowed to begin yet.
+//! A plan that has not yet been checked or allowed to start.
 
 use super::ScalingStatus;
 use crate::check::{Problem, check};
@@ -8,7 +8,7 @@ use quorate_model::fixed_settings::FixedSetting;
 use quorate_model::graph::Desired;
 use quorate_model::observation::Observation;
 
-/// A plan with what its check needs.
+/// A plan together with the inputs of its check.
 pub(super) struct PlanCandidate {
     pub(super) desired: Option<Desired>,
     pub(super) plan: Plan,
@@ -18,8 +18,7 @@ pub(super) struct PlanCandidate {
 }
 
 impl PlanCandidate {
-    /// The problems that the independent check finds. Destroying a cluster breaks its rules on
-    /// purpose, so that is not checked.
+    /// Runs the plan check. A plan that destroys the cluster breaks the check's rules on purpose, so it is not checked.
     pub(super) fn problems(&self, observed: &Observation) -> Vec<Problem> {
         match self.desired {
             Some(_) => check(&self.plan, observed, self.guard.version, &self.guard.policy),

@@ -1,7 +1,7 @@
-//! From an observation to a plan that is carried out.
+//! Turns an observation into a plan, and starts its execution.
 //!
-//! Makes the plan, asks whether it may begin (`safeguards`), and has it checked. Knows neither
-//! how the observation was made nor how steps are carried out.
+//! This module makes the plan, asks `safeguards` whether it may start, and runs the plan check. It knows neither how
+//! the observation was made nor how steps are executed.
 
 use super::candidate::PlanCandidate;
 use super::unreachable_providers::block_unreachable_providers;
@@ -22,8 +22,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 impl Engine {
-    /// Plans without an effect on the journal, or on the sizes of pools.
-    pub(super) fn plan_on_copy(
+    /// Plans on a clone of the engine, so that neither the journal nor the pool sizes change.
+    pub(super) fn plan_dry_run(
         &self,
         now: Time,
         mode: Mode,
@@ -36,9 +36,9 @@ impl Engine {
         Ok((planned, removals))
     }
 
-    /// Plans for a complete observation, checks the plan, and carries it out.
+    /// Makes a plan for a complete observation, checks it, and starts executing it.
     pub(super) fn decide(&mut self, now: Time, mut observed: Observation, out: &mut Vec<Effect>) {
-        if self.lists_may_be_late(&observed) {
+        if self.lists_may_lag(&observed) {
             self.list_checked_again = true;
             return self.rest(now + self.task.limits.longest_settle(), out);
         }
@@ -55,20 +55,20 @@ impl Engine {
             Err(full) => return self.fail_round("resolve the mesh", &full.to_string(), now, out),
         };
         let plan = &planned.plan;
-        let held = plan
-            .held
+        let blocked = plan
+            .blocked
             .iter()
-            .map(|held| format!("{}: {}", held.resource, held.reason));
+            .map(|blocked| format!("{}: {}", blocked.resource, blocked.reason));
         out.push(Effect::Notify(Notice::Planned {
             steps: plan.steps.len() as u32,
-            held: held.collect(),
+            blocked: blocked.collect(),
         }));
         if plan.is_empty() {
             self.observation = Some(observed);
-            return self.nothing_to_do(now, &planned.plan, out);
+            return self.handle_empty_plan(now, &planned.plan, out);
         }
         let problems: Vec<_> = planned.problems(&observed);
-        let addresses = self.reachable_at(&observed);
+        let addresses = self.machine_addresses(&observed);
         self.count_surge_nodes(plan, &observed);
         self.observation = Some(observed);
         if !problems.is_empty() {
@@ -77,24 +77,27 @@ impl Engine {
             out.push(Effect::Notify(Notice::Refused { problems: texts }));
             return self.fail_round("check the plan", &text, now, out);
         }
-        self.carry_out(now, planned, addresses, out);
+        self.start_execution(now, planned, addresses, out);
     }
 
-    /// Whether to observe once more before the lists of providers count. Other modes have further rounds
-    /// for that.
-    fn lists_may_be_late(&self, observed: &Observation) -> bool {
+    /// Whether to observe once more before trusting the providers' lists. The other modes do not need this, because
+    /// they run further rounds anyway.
+    fn lists_may_lag(&self, observed: &Observation) -> bool {
         let is_missing = match self.task.mode {
-            Mode::Destroy => self.misses_created_resources(observed),
+            Mode::Destroy => self.has_unlisted_resources(observed),
             Mode::Observe => self.mismatches.iter().any(|it| !it.is_other_state()),
             Mode::Apply | Mode::Keep { .. } => false,
         };
         is_missing && !self.list_checked_again
     }
 
-    /// Whether a resource that we created is not listed: it is gone, or so new that the provider
-    /// does not show it yet.
-    fn misses_created_resources(&self, observed: &Observation) -> bool {
-        let listed: BTreeSet<_> = observed.listed().map(|(_, thing)| &thing.id).collect();
+    /// Whether a resource that Quorate created is not listed: it is either gone, or so new that the provider does not
+    /// show it yet.
+    fn has_unlisted_resources(&self, observed: &Observation) -> bool {
+        let listed: BTreeSet<_> = observed
+            .listed()
+            .map(|(_, resource)| &resource.id)
+            .collect();
         let complete = observed.providers.values().all(Result::is_ok);
         // Providers do not list what is installed on machines.
         let mut created = self.journal.created.iter().filter(|id| id.at_provider());
@@ -127,7 +130,7 @@ impl Engine {
         self.confirm_preparations(observed, out);
         self.confirm_init(observed, out);
         self.pin_ca(observed, out);
-        let desired = self.scaled(now, observed, out)?;
+        let desired = self.autoscale(now, observed, out)?;
         self.update_peers(&desired, observed, false, out);
         observed.history.peers = self.journal.peers.clone();
         let force = self.task.limits.guard.policy.force;
@@ -146,8 +149,8 @@ impl Engine {
         })
     }
 
-    /// The desired cluster, after the autoscaler has seen the pods.
-    fn scaled(
+    /// Runs the autoscaler on the observed pods, and returns the resulting desired state.
+    fn autoscale(
         &mut self,
         now: Time,
         observed: &Observation,
@@ -162,10 +165,10 @@ impl Engine {
         }
         out.extend(notices.into_iter().map(Effect::Notify));
         self.desired(observed, out).or_else(|full| {
-            // Repairs go on.
+            // The mesh is full. Cancel the new nodes, so that repairs can continue.
             for machine in self.scaling.ordered() {
                 if desired.topology.node(&machine).is_none() {
-                    let notice = self.scaling.give_up(now, machine, &full.to_string());
+                    let notice = self.scaling.cancel_order(now, machine, &full.to_string());
                     out.extend(notice.map(Effect::Notify));
                 }
             }
@@ -173,11 +176,10 @@ impl Engine {
         })
     }
 
-    /// The plan for an observation. If nothing has changed since the last one, and there was nothing
-    /// to do, there still is not.
+    /// Returns the plan for an observation. If the last plan was empty and nothing has changed since, it is reused.
     fn plan(&mut self, desired: &Desired, observed: &Observation) -> Plan {
-        if let Some((known, plan)) = &self.idle_plan
-            && known.is_same(desired)
+        if let Some((previous, plan)) = &self.idle_plan
+            && previous.is_same(desired)
             && self.observation.as_ref() == Some(observed)
         {
             return plan.clone();
@@ -188,7 +190,7 @@ impl Engine {
         plan
     }
 
-    /// Static hosts that may have something of ours installed.
+    /// Static hosts on which Quorate may have installed something.
     pub(super) fn static_machines(&self) -> BTreeSet<ResourceId> {
         let named = static_hosts(&self.task.manifest).map(|(id, _, _)| id);
         let prepared = self
@@ -212,14 +214,14 @@ impl Engine {
         for (machine, address) in desired.topology.allocated.clone() {
             self.record(JournalEntry::Allocated { machine, address }, out);
         }
-        let ours = desired
+        let at_providers = desired
             .resources()
             .filter(|resource| resource.spec.kind().at_provider());
-        self.expected = ours.map(|resource| resource.id.clone()).collect();
+        self.expected = at_providers.map(|resource| resource.id.clone()).collect();
         Ok(desired)
     }
 
-    /// What the journal and earlier scaling say about which nodes there should be.
+    /// The inputs from the journal and from earlier scaling decisions that determine the desired nodes.
     fn topology_inputs(&self, observed: &Observation) -> TopologyInputs {
         TopologyInputs {
             addresses: self.journal.addresses.clone(),
@@ -230,11 +232,11 @@ impl Engine {
             networks: BTreeMap::new(),
             retired: self.scaling.retired(),
             existing: &self.journal.prepared | &self.scaling.ordered(),
-            unfiltered: self.left_unfiltered(observed),
+            unfiltered: self.unfiltered_machines(observed),
         }
     }
 
-    fn carry_out(
+    fn start_execution(
         &mut self,
         now: Time,
         planned: PlanCandidate,
@@ -245,7 +247,9 @@ impl Engine {
             guard: planned.guard,
             ..self.task.limits.clone()
         };
-        let denied = self.denials.plan_begins(now, &planned.plan, self.task.mode);
+        let denied = self
+            .denials
+            .plan_started(now, &planned.plan, self.task.mode);
         let mut executor = Executor::new(ExecutorSetup {
             plan: Arc::new(planned.plan),
             limits,
@@ -258,8 +262,8 @@ impl Engine {
             executor.yield_to_repairs();
         }
         executor.fail_without_call(denied);
-        executor.do_without(self.scaling.ordered());
+        executor.set_optional_machines(self.scaling.ordered());
         self.phase = EnginePhase::Changing(Box::new(executor));
-        self.input(now, ExecutorInput::Begin, out);
+        self.handle_input(now, ExecutorInput::Start, out);
     }
 }

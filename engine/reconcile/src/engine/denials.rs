@@ -21,13 +21,13 @@ type Request = (ResourceId, Verb, Option<u64>);
 #[derive(Debug, Clone, Default)]
 pub(super) struct Denials {
     requests: BTreeMap<Request, (Time, ApiError)>,
-    /// The steps of the current plan that fail for one of these requests, and make no call.
+    /// The steps of the current plan that fail without a call, because they match one of these requests.
     foreseen: BTreeMap<u32, ApiError>,
 }
 
 impl Denials {
     /// Returns the steps of a new plan that would be denied again.
-    pub(super) fn plan_begins(
+    pub(super) fn plan_started(
         &mut self,
         now: Time,
         plan: &Plan,
@@ -43,12 +43,12 @@ impl Denials {
         }
         let denial = |step: &Step| self.requests.get(&request(step)).map(|(_, error)| error);
         let creations = plan.steps.iter().filter(|step| step.verb == Verb::Create);
-        let successors: BTreeMap<_, _> = creations
+        let denied_creations: BTreeMap<_, _> = creations
             .filter_map(|step| Some((&step.resource, denial(step)?)))
             .collect();
         let foreseen = (0_u32..).zip(&plan.steps).filter_map(|(index, step)| {
-            // A repair keeps the machine whose successor would be denied.
-            let successor = successors.get(&step.resource).copied();
+            // A repair does not remove a machine if the creation of its replacement would be denied.
+            let successor = denied_creations.get(&step.resource).copied();
             let error = denial(step).or(successor.filter(|_| step.removes_machine()))?;
             Some((index, error.clone()))
         });
@@ -56,7 +56,7 @@ impl Denials {
         self.foreseen.clone()
     }
 
-    /// Notes the calls of a plan that were denied.
+    /// Records the calls of a plan that were denied.
     pub(super) fn plan_ended(&mut self, now: Time, plan: &Plan, summary: &PlanSummary) {
         let failed = summary.failed.iter();
         let denied: BTreeMap<_, _> = failed
@@ -69,7 +69,7 @@ impl Denials {
         for (index, step) in (0_u32..).zip(&plan.steps) {
             if let Some(&error) = denied.get(&step.title())
                 && !self.foreseen.contains_key(&index)
-                // The wait for a deleted machine has the same title as the wait for its successor.
+                // The wait for a deleted machine has the same title as the wait for its replacement.
                 && (step.verb.mutates() || step.desired.is_some())
             {
                 self.requests.insert(request(step), (now, error.clone()));

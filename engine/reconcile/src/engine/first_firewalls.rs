@@ -1,8 +1,8 @@
-//! The first packet filter of machines that come from a release without them.
+//! The first host firewall of machines that were prepared by a release without host firewalls.
 //!
-//! What users reach must not close without a word. `quorate plan` and `apply` show what a filter closes,
-//! and set it. The plans of a service are read by no person, so it leaves such machines open, unless the
-//! manifest has a firewall.
+//! A port that users depend on must not close without notice. `quorate plan` and `apply` show what a firewall closes,
+//! and install it. Nobody reviews the plans of a service, so a service leaves such machines open unless the manifest
+//! declares a firewall.
 
 use super::{Engine, Mode};
 use quorate_model::observation::Observation;
@@ -10,10 +10,10 @@ use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
 
 impl Engine {
-    /// Machines that this engine leaves without a packet filter.
-    pub(super) fn left_unfiltered(&self, observed: &Observation) -> BTreeSet<ResourceId> {
-        let asked = self.task.manifest.spec.firewall.is_some();
-        if asked || !matches!(self.task.mode, Mode::Keep { .. }) {
+    /// The machines that this engine leaves without a host firewall.
+    pub(super) fn unfiltered_machines(&self, observed: &Observation) -> BTreeSet<ResourceId> {
+        let is_declared = self.task.manifest.spec.firewall.is_some();
+        if is_declared || !matches!(self.task.mode, Mode::Keep { .. }) {
             return BTreeSet::new();
         }
         let open = observed.machines.iter().filter_map(|(machine, report)| {

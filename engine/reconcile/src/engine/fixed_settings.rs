@@ -1,4 +1,4 @@
-//! The plan for a manifest that changes a setting that the cluster has to keep.
+//! The plan for a manifest that changes an immutable setting of the cluster.
 
 #[cfg(test)]
 mod rename_tests;
@@ -12,21 +12,21 @@ use quorate_model::resource::ResourceId;
 use quorate_model::topology::MeshFull;
 
 impl Engine {
-    /// A plan that leaves the cluster alone. Nothing is recorded either: new machines would keep
-    /// addresses of a range that is refused.
+    /// Returns a plan without steps. Nothing is recorded in the journal either, because new machines would keep
+    /// addresses from a refused range.
     pub(super) fn refuse(
         &self,
         refused: Vec<FixedSetting>,
         observed: &Observation,
     ) -> Result<PlanCandidate, MeshFull> {
         let cluster = ResourceId::new(&self.task.manifest.metadata.name);
-        let held = refused.iter().map(|setting| {
+        let blocked = refused.iter().map(|setting| {
             BlockedResource::new(cluster.clone(), format!("{setting}: {}", setting.fix()))
         });
         Ok(PlanCandidate {
             desired: Some(self.clone().desired(observed, &mut Vec::new())?),
             plan: Plan {
-                held: held.collect(),
+                blocked: blocked.collect(),
                 ..Plan::default()
             },
             guard: self.task.limits.guard,
@@ -51,9 +51,9 @@ mod tests {
     fn changed_fixed_settings_are_named_with_both_values() {
         let running = manifest(&[("cp", "a", 1, &["control-plane"])]);
         let changed = |change: fn(&mut Manifest)| {
-            let mut wanted = Manifest::clone(&running);
-            change(&mut wanted);
-            let found = changed_fixed_settings(&running, &wanted);
+            let mut desired = Manifest::clone(&running);
+            change(&mut desired);
+            let found = changed_fixed_settings(&running, &desired);
             let texts = found.iter().map(ToString::to_string);
             texts.collect::<Vec<_>>().join("; ")
         };
@@ -76,7 +76,7 @@ mod tests {
             "spec.mesh.cidr is 10.88.0.0/16 in the running cluster and cannot be changed to \
              10.99.0.0/16"
         );
-        // A larger range leaves every node its address.
+        // In a larger range, every node keeps its address.
         assert_eq!(
             changed(|m| m.spec.mesh.cidr = "10.88.0.0/15".parse().unwrap()),
             ""
@@ -85,7 +85,7 @@ mod tests {
 
     /// A cluster without a manifest of its own, as after an adoption or in a saved observation.
     #[test]
-    fn plan_refuses_what_an_observed_cluster_keeps() {
+    fn plan_refuses_to_change_observed_fixed_settings() {
         let running = manifest(&[
             ("cp", "a", 1, &["control-plane"]),
             ("w", "a", 1, &["worker"]),
@@ -93,13 +93,13 @@ mod tests {
         let topology = Topology::resolve(&running, &TopologyInputs::default()).unwrap();
         let observed = Observation::as_desired(&Desired::of(Arc::new(topology)));
         let refused = |change: fn(&mut Manifest)| {
-            let mut wanted = Manifest::clone(&running);
-            wanted.spec.node_pools[1].count = Some(2);
-            change(&mut wanted);
-            let preview = Preview::of(&Arc::new(wanted), &observed).unwrap();
+            let mut desired = Manifest::clone(&running);
+            desired.spec.node_pools[1].count = Some(2);
+            change(&mut desired);
+            let preview = Preview::of(&Arc::new(desired), &observed).unwrap();
             let fields: Vec<_> = preview.refused.iter().map(|one| one.field).collect();
             assert_eq!(preview.plan.steps.is_empty(), !fields.is_empty());
-            assert_eq!(preview.plan.held.len(), fields.len());
+            assert_eq!(preview.plan.blocked.len(), fields.len());
             fields
         };
         assert_eq!(refused(|_| {}), [""; 0]);

@@ -1,6 +1,6 @@
 //! Forgetting a machine that will never return, so that plans stop waiting for it.
 //!
-//! Decides whether it may be forgotten, from the journal and the last observation. Does not know
+//! This module decides from the journal and the last observation whether a machine may be forgotten. It does not know
 //! what else is stored about the machine.
 
 use crate::journal::{JournalEntry, JournalState};
@@ -8,7 +8,7 @@ use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::observation::Observation;
 use quorate_model::resource::ResourceId;
 
-/// Why a machine is not forgotten.
+/// Why a machine cannot be forgotten.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ForgetRefusal {
     /// The journal does not know the machine.
@@ -17,21 +17,21 @@ pub enum ForgetRefusal {
         /// The name that was given.
         machine: ResourceId,
     },
-    /// The machine answers.
+    /// The machine responds.
     #[error("{machine} is reachable: remove it from the manifest, and the next apply resets it")]
-    Answers {
+    Reachable {
         /// The machine.
         machine: ResourceId,
     },
-    /// The machine answers with an error.
+    /// The machine responds with an error.
     #[error("{machine} may still be running, because it responds with an error: {error}")]
     Failing {
         /// The machine.
         machine: ResourceId,
-        /// Its answer.
+        /// The error that it returned.
         error: ApiError,
     },
-    /// Its provider still lists it.
+    /// The machine's provider still lists it.
     #[error(
         "provider {provider} lists {machine}: if it is lost, delete it there, and the next apply replaces it"
     )]
@@ -41,7 +41,7 @@ pub enum ForgetRefusal {
         /// The provider.
         provider: String,
     },
-    /// A provider that may have the machine does not answer.
+    /// A provider that may have the machine does not respond.
     #[error("cannot find out whether provider {provider} still has {machine}: {error}")]
     ProviderUnreachable {
         /// The machine.
@@ -53,11 +53,11 @@ pub enum ForgetRefusal {
     },
 }
 
-/// The journal entry that forgets a machine, if the observation shows no sign that it still runs.
-/// Without an observation this is not checked. `at_ms` counts from the Unix epoch.
+/// Returns the journal entry that forgets a machine, unless the observation shows a sign that it is still running.
+/// Without an observation this is not checked. `at_ms` is the time since the Unix epoch.
 ///
 /// # Errors
-/// Why it must not be forgotten.
+/// The reason why the machine must not be forgotten.
 pub fn forget_machine(
     journal: &JournalState,
     observed: Option<&Observation>,
@@ -79,24 +79,27 @@ pub fn forget_machine(
     })
 }
 
-/// Refuses a machine that may still run.
+/// Returns an error if the machine may still be running.
 fn ensure_no_sign_of_life(
     journal: &JournalState,
     observed: &Observation,
     machine: &ResourceId,
 ) -> Result<(), ForgetRefusal> {
     let machine = machine.clone();
-    if let Some((provider, _)) = observed.listed().find(|(_, thing)| thing.id == machine) {
+    if let Some((provider, _)) = observed
+        .listed()
+        .find(|(_, resource)| resource.id == machine)
+    {
         let provider = provider.to_owned();
         return Err(ForgetRefusal::Listed { machine, provider });
     }
     match observed.machines.get(&machine) {
-        Some(Ok(_)) => return Err(ForgetRefusal::Answers { machine }),
-        Some(Err(error)) if !is_silence(error.class) => {
+        Some(Ok(_)) => return Err(ForgetRefusal::Reachable { machine }),
+        Some(Err(error)) if !means_unreachable(error.class) => {
             let error = error.clone();
             return Err(ForgetRefusal::Failing { machine, error });
         }
-        // It does not answer, or was never prepared and therefore not asked.
+        // The machine is unreachable, or was never prepared and therefore not queried.
         Some(Err(_)) | None => {}
     }
     let created = journal.created.contains(&machine) || journal.in_flight.contains_key(&machine);
@@ -112,9 +115,9 @@ fn ensure_no_sign_of_life(
     }
 }
 
-/// Whether an error means that the machine did not answer at all. A machine that refuses our login
-/// or has a full disk still runs.
-fn is_silence(class: ErrorClass) -> bool {
+/// Whether an error means that the machine did not respond at all. A machine that refuses Quorate's login or has a full
+/// disk is still running.
+fn means_unreachable(class: ErrorClass) -> bool {
     match class {
         ErrorClass::Retryable | ErrorClass::Unknown => true,
         ErrorClass::Busy

@@ -1,7 +1,7 @@
-//! What the journal learns from an observation: changes that were made although their answer was lost,
-//! the cluster's certificate authorities, and the peers of the mesh.
+//! Updates the journal from an observation: changes that succeeded although their response was lost, the cluster's CAs,
+//! and the mesh peers.
 //!
-//! Decides nothing about the cluster.
+//! This module makes no decisions about the cluster.
 
 use super::Engine;
 use crate::journal::JournalEntry;
@@ -15,19 +15,22 @@ use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeSet;
 
 impl Engine {
-    /// Resources whose creation had no answer exist after all.
+    /// Confirms the creations that got no response, but whose resources exist.
     pub(super) fn confirm_creations(&mut self, observed: &Observation, out: &mut Vec<Effect>) {
         if self.journal.in_flight.is_empty() {
             return;
         }
-        let listed: BTreeSet<_> = observed.listed().map(|(_, thing)| &thing.id).collect();
+        let listed: BTreeSet<_> = observed
+            .listed()
+            .map(|(_, resource)| &resource.id)
+            .collect();
         let created = |id: &ResourceId| exists(observed, &listed, id);
         for entry in self.journal.confirmations(created) {
             self.record(entry, out);
         }
     }
 
-    /// Machines have their new tags, although the update had no response. No later plan would repeat it.
+    /// Confirms the tag updates that got no response, but have taken effect. No later plan would repeat them.
     pub(super) fn confirm_tag_updates(&mut self, observed: &Observation, out: &mut Vec<Effect>) {
         for (_, listed) in observed.listed() {
             if listed.kind == Kind::Machine
@@ -40,11 +43,11 @@ impl Engine {
         }
     }
 
-    /// Machines were prepared by a call without an answer, although a later attempt failed. Unknown to the journal,
-    /// such a machine would count as new when it falls silent, and never be repaired.
+    /// Confirms machines that were prepared by a call without a response, although a later attempt failed. Without this
+    /// entry, such a machine would count as new once it becomes unreachable, and would never be repaired.
     pub(super) fn confirm_preparations(&mut self, observed: &Observation, out: &mut Vec<Effect>) {
         for machine in observed.machines.keys() {
-            if self.journal.lacks_preparation(machine)
+            if self.journal.is_unprepared(machine)
                 && observed.installed(machine, Kind::Host).is_some()
             {
                 let (resource, verb) = (machine.child("host"), Verb::Create);
@@ -53,24 +56,24 @@ impl Engine {
         }
     }
 
-    /// A `kubeadm init` without an answer has succeeded after all.
+    /// Confirms a `kubeadm init` that got no response, but has succeeded.
     pub(super) fn confirm_init(&mut self, observed: &Observation, out: &mut Vec<Effect>) {
         if observed.cluster().is_none() || self.journal.initialised {
             return;
         }
-        let in_doubt = self
+        let in_flight = self
             .journal
             .in_flight
             .iter()
             .find(|(_, verb)| **verb == Verb::Init);
-        let Some((resource, verb)) = in_doubt.map(|(id, verb)| (id.clone(), *verb)) else {
+        let Some((resource, verb)) = in_flight.map(|(id, verb)| (id.clone(), *verb)) else {
             return;
         };
         self.record(JournalEntry::Confirmed { resource, verb }, out);
     }
 
-    /// Records the certificate authorities of a cluster that answers for the first time, and those that
-    /// replace them: before anything uses them, and again when nothing trusts the old ones.
+    /// Records the cluster's CAs when it first responds. In a rotation, the new CAs are announced before anything uses
+    /// them, and pinned once nothing trusts the old ones.
     pub(super) fn pin_ca(&mut self, observed: &Observation, out: &mut Vec<Effect>) {
         let Some(view) = observed.cluster() else {
             return;
@@ -89,24 +92,23 @@ impl Engine {
         }
     }
 
-    /// Records which peers have another key or address than before, and which are gone. One whose
-    /// settings differ from its spec follows when it is updated. `adopts`: it is recorded now, because
-    /// without an entry the other machines would lose it until then.
+    /// Records the peers whose key or address has changed, and those that are gone. A peer whose settings differ from
+    /// its spec is recorded only after its update. With `is_adopting` it is recorded now, because without an entry the
+    /// other machines would drop it until then.
     pub(super) fn update_peers(
         &mut self,
         desired: &Desired,
         observed: &Observation,
-        adopts: bool,
+        is_adopting: bool,
         out: &mut Vec<Effect>,
     ) {
-        let reached = self.reachable_at(observed);
+        let addresses = self.machine_addresses(observed);
         let hosts = HostAddresses::of(&observed.history);
         for node in &desired.topology.nodes {
             let Some(Ok(view)) = observed.machines.get(&node.id) else {
                 continue;
             };
-            // The host that answers at this address has another number in the journal, and keeps
-            // it.
+            // The host at this address has a different number in the journal, and keeps that number.
             let existing = node.existing.as_deref();
             if existing.is_some_and(|at| hosts.other_at(&node.id, at).is_some()) {
                 continue;
@@ -115,33 +117,37 @@ impl Engine {
             let (peer, fingerprint) = peer.expect("every node is a peer");
             let installed = observed.installed(&node.id, Kind::Peer);
             let interim = || with_api_port(&desired.topology.manifest, &node.provider, &peer.spec);
-            let current = adopts
+            let is_current = is_adopting
                 || installed.is_some_and(|it| it == fingerprint || it == interim().fingerprint());
-            let Some(key) = view.mesh_key.filter(|_| current) else {
+            let Some(key) = view.mesh_key.filter(|_| is_current) else {
                 continue;
             };
-            let reach = reached.get(&node.id).copied().unwrap_or_default();
+            let reach = addresses.get(&node.id).copied().unwrap_or_default();
             let peer = MeshPeer::new(&node.id, &peer.spec, key, reach).expect("a peer's spec");
             if self.journal.peers.get(&node.id) != Some(&peer) {
                 self.record(JournalEntry::PeerUpdated { peer }, out);
             }
         }
-        let listed: BTreeSet<_> = observed.listed().map(|(_, thing)| &thing.id).collect();
+        let listed: BTreeSet<_> = observed
+            .listed()
+            .map(|(_, resource)| &resource.id)
+            .collect();
         let complete = observed.providers.values().all(Result::is_ok);
-        let own = |id: &ResourceId| {
+        let is_static = |id: &ResourceId| {
             self.journal.prepared.contains(id) && !self.journal.created.contains(id)
         };
-        let there = |id: &ResourceId| desired.get(id).is_some() || listed.contains(id) || own(id);
+        let is_present =
+            |id: &ResourceId| desired.get(id).is_some() || listed.contains(id) || is_static(id);
         let known = self.journal.peers.keys().filter(|_| complete);
-        let gone: Vec<_> = known.filter(|id| !there(id)).cloned().collect();
+        let gone: Vec<_> = known.filter(|id| !is_present(id)).cloned().collect();
         for machine in gone {
             self.record(JournalEntry::PeerRemoved { machine }, out);
         }
     }
 }
 
-/// Whether the observation shows a resource: at a provider, on a machine, or in the cluster. `listed`
-/// are all that providers list.
+/// Whether the observation shows a resource: at a provider, on a machine, or in the cluster. `listed` has the IDs of
+/// all resources that providers list.
 fn exists(observed: &Observation, listed: &BTreeSet<&ResourceId>, id: &ResourceId) -> bool {
     let machine = id.machine();
     let installed = || match observed.machines.get(&machine) {

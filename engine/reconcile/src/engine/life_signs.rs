@@ -1,8 +1,8 @@
-//! Looks for signs of life of machines that ssh does not reach: WireGuard handshakes that their peers have seen, and
-//! the health check of a load balancer.
+//! Looks for signs of life from machines that are unreachable over SSH: WireGuard handshakes that their peers have
+//! seen, and a load balancer's health check.
 //!
-//! It asks only about machines that were silent in the observation before. No repair is due sooner, and the questions
-//! take no time of their own, because they are asked together with the probes.
+//! Only machines that were already unreachable in the previous observation are checked. No repair is due before that,
+//! and the queries add no delay, because they are sent together with the probes.
 
 use super::Engine;
 use super::observe::read_step;
@@ -15,21 +15,21 @@ use quorate_model::resource::{Kind, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// So many machines are asked for their handshakes.
-const ASKED_PEERS: usize = 3;
+/// The number of peers that are queried for their handshakes.
+const QUERIED_PEERS: usize = 3;
 
-/// A WireGuard session ends so long after its handshake. A tunnel in use has a new one every two minutes.
-const SESSION_LIFE: Span = Span::from_secs(180);
+/// A WireGuard session expires this long after its handshake. A tunnel in use has a handshake every two minutes.
+const SESSION_LIFETIME: Span = Span::from_secs(180);
 
 impl Engine {
-    /// The questions to ask, once providers and the cluster have answered.
-    pub(super) fn life_questions(&self, observed: &Observation) -> Vec<Step> {
+    /// Returns the queries for signs of life, to be sent once the providers and the cluster have responded.
+    pub(super) fn life_sign_queries(&self, observed: &Observation) -> Vec<Step> {
         let suspects = self.suspects(observed);
         if suspects.is_empty() {
             return Vec::new();
         }
         let read = |id, kind| read_step(Verb::Read, AdapterId::Machines, id, kind);
-        let peers = self.peers_to_ask().into_iter();
+        let peers = self.peers_to_query().into_iter();
         let handshakes = peers.map(|peer| read(peer.child("handshakes"), Kind::Machine));
         let health_checks = suspects.iter().filter_map(|machine| {
             let balancer = self.resolved.last()?.get(&machine.child("balancer"))?;
@@ -41,34 +41,36 @@ impl Engine {
         handshakes.chain(health_checks).collect()
     }
 
-    /// Machines that were silent, that run by their provider's word, and of which the cluster knows no sign of life.
+    /// Machines that were unreachable, are running according to their provider, and show no life in the cluster.
     fn suspects<'a>(&self, observed: &'a Observation) -> Vec<&'a ResourceId> {
         let running = observed.usable_machines();
         let running = running.filter(|it| it.state == MachineState::Running);
-        let unreachable = running.map(|it| &it.id).filter(|id| self.silent.has(id));
+        let unreachable = running
+            .map(|it| &it.id)
+            .filter(|id| self.unreachable.contains(id));
         let mut suspects: Vec<_> = unreachable.collect();
         if !suspects.is_empty() {
-            let working = observed.working_machines();
+            let working = observed.healthy_machines();
             suspects.retain(|id| !working.contains(id));
         }
         suspects
     }
 
-    /// Machines that answered last time and have a tunnel to every other one, from as many networks as possible.
-    fn peers_to_ask(&self) -> Vec<ResourceId> {
-        let answered = |id| {
+    /// Picks machines that responded last time and have tunnels to all others, from as many networks as possible.
+    fn peers_to_query(&self) -> Vec<ResourceId> {
+        let responded = |id| {
             let last = self.observation.as_ref();
             last.is_some_and(|it| it.installed(id, Kind::Links).is_some())
         };
         let peers = self.journal.peers.values();
-        let mut able: Vec<_> = peers.filter(|it| answered(&it.machine)).collect();
+        let mut candidates: Vec<_> = peers.filter(|it| responded(&it.machine)).collect();
         let mut networks = BTreeSet::new();
-        able.sort_by_cached_key(|peer| (peer.dial_out, !networks.insert(&peer.underlay)));
-        let asked = able.into_iter().take(ASKED_PEERS);
-        asked.map(|peer| peer.machine.clone()).collect()
+        candidates.sort_by_cached_key(|peer| (peer.dial_out, !networks.insert(&peer.underlay)));
+        let queried = candidates.into_iter().take(QUERIED_PEERS);
+        queried.map(|peer| peer.machine.clone()).collect()
     }
 
-    /// The signs of life in the answers to these questions. A question without an answer proves nothing.
+    /// Extracts the signs of life from the responses to those queries. A query without a response proves nothing.
     pub(super) fn life_signs(
         &self,
         observed: &Observation,
@@ -82,15 +84,17 @@ impl Engine {
         };
         let (mut has_handshakes, mut failure) = (false, None);
         for (step, response) in responses {
-            let asked = step.resource.machine();
+            let queried = step.resource.machine();
             match response {
-                Ok(Reply::Done) => note(&asked, LifeSign::HealthCheck),
+                Ok(Reply::Done) => note(&queried, LifeSign::HealthCheck),
                 Ok(Reply::Handshakes(ages)) => {
                     has_handshakes = true;
                     let ages: BTreeMap<MeshKey, Span> = ages.iter().copied().collect();
                     let peers = self.journal.peers.values();
-                    for peer in peers.filter(|it| self.silent.has(&it.machine)) {
-                        if let Some(age) = ages.get(&peer.key).filter(|age| **age < SESSION_LIFE) {
+                    for peer in peers.filter(|it| self.unreachable.contains(&it.machine)) {
+                        if let Some(age) =
+                            ages.get(&peer.key).filter(|age| **age < SESSION_LIFETIME)
+                        {
                             note(&peer.machine, LifeSign::Handshake(*age));
                         }
                     }
@@ -98,9 +102,9 @@ impl Engine {
                 Ok(_) => {}
                 Err(error) if step.kind == Kind::LoadBalancer => {
                     let why = format!("its health check did not run: {}", error.detail);
-                    note(&asked, LifeSign::Unknown(why));
+                    note(&queried, LifeSign::Unknown(why));
                 }
-                Err(error) => failure = failure.or(Some(format!("{asked}: {}", error.detail))),
+                Err(error) => failure = failure.or(Some(format!("{queried}: {}", error.detail))),
             }
         }
         if !has_handshakes && self.journal.peers.values().nth(1).is_some() {

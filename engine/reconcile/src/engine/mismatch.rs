@@ -1,7 +1,7 @@
-//! Where the world contradicts the journal: credentials of another account, an old state, or two copies of
-//! one. A plan from such a pair would make a second cluster, or give living machines other addresses.
+//! Detects where the world contradicts the journal: credentials for another account, an outdated state, or two copies
+//! of one state. A plan would then create a second cluster, or give running machines different addresses.
 //!
-//! Finds and names them. `safeguards` decides what follows.
+//! This module only finds and describes mismatches. `safeguards` decides what to do about them.
 
 use super::Engine;
 use crate::journal::{JournalEntry, JournalState};
@@ -17,40 +17,42 @@ use std::sync::Arc;
 /// One contradiction between the journal and an observation.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StateMismatch {
-    /// A provider lists nothing, although we have created networks or firewalls there.
+    /// A provider lists nothing, although Quorate has created networks or firewalls there.
     #[error(
         "provider {provider} lists none of the resources that the state records for it{}: its \
          credentials {}belong to another account or project",
-        .living.as_ref().map(|id| format!(", although {id} is reachable")).unwrap_or_default(),
-        if .living.is_some() { "" } else { "probably " }
+        .reachable.as_ref().map(|id| format!(", although {id} is reachable")).unwrap_or_default(),
+        if .reachable.is_some() { "" } else { "probably " }
     )]
     EmptyProvider {
-        /// Its name.
+        /// The provider's name.
         provider: String,
-        /// One of its machines that answers.
-        living: Option<ResourceId>,
+        /// One of the provider's machines that still responds, if any.
+        reachable: Option<ResourceId>,
     },
     /// A machine was changed in a run that this state has not reached.
-    #[error("this state is outdated: it ends with run {own}, but run {run} has changed {machine}")]
+    #[error(
+        "this state is outdated: it ends with run {last_run}, but run {run} has changed {machine}"
+    )]
     OldState {
         /// The machine.
         machine: ResourceId,
-        /// The run that it knows.
+        /// The run that the machine has recorded.
         run: u32,
         /// The last run of this state.
-        own: u32,
+        last_run: u32,
     },
-    /// A machine was changed in a run for which this state has another plan.
+    /// A machine was changed in a run for which this state records a different plan.
     #[error(
         "two copies of this state are in use: the other one has changed {machine} in its run {run}"
     )]
     OtherCopy {
         /// The machine.
         machine: ResourceId,
-        /// The run that it knows.
+        /// The run that the machine has recorded.
         run: u32,
     },
-    /// A machine has a mesh address that this state has not given it.
+    /// A machine has a mesh address that this state has not assigned to it.
     #[error(
         "this state is outdated, or was adopted while {machine} was unreachable: it does not \
          record that the machine has the mesh address {address}"
@@ -58,10 +60,10 @@ pub enum StateMismatch {
     OtherAddress {
         /// The machine.
         machine: ResourceId,
-        /// Its address.
+        /// The mesh address that the machine reports.
         address: Ipv4Addr,
     },
-    /// A provider has a machine of the cluster that this state has never ordered, and it cannot be asked.
+    /// A provider lists an unreachable machine of the cluster that this state has never tried to create.
     #[error(
         "this state is probably outdated: it has no record of creating {machine}, which is \
          unreachable"
@@ -73,7 +75,7 @@ pub enum StateMismatch {
 }
 
 impl StateMismatch {
-    /// Whether the state is in doubt, and not only one provider.
+    /// Whether the mismatch concerns the whole state, rather than one provider.
     #[must_use]
     pub fn is_other_state(&self) -> bool {
         !matches!(self, Self::EmptyProvider { .. })
@@ -86,7 +88,7 @@ impl StateMismatch {
         match self {
             Self::EmptyProvider {
                 provider,
-                living: None,
+                reachable: None,
             } => format!(
                 "{right}; if all resources at this provider are really gone, pass \
                  `--lost-provider {provider}` to `quorate apply` or `quorate destroy`"
@@ -102,27 +104,27 @@ impl StateMismatch {
 }
 
 impl Engine {
-    /// Where the last observation contradicts the journal. Empty without safeguards.
+    /// The points in which the last observation contradicts the journal. Empty if safeguards are off.
     #[must_use]
     pub fn mismatches(&self) -> &[StateMismatch] {
         &self.mismatches
     }
 
-    /// Compares an observation with the journal. The empty list of what may be another account becomes an
-    /// error: then plans leave that provider alone, and go on at the others.
+    /// Compares an observation with the journal. An empty list that may come from the wrong account is replaced with an
+    /// error, so that plans leave that provider alone and continue at the others.
     pub(super) fn find_mismatches(&mut self, observed: &mut Observation) {
         let Some(safeguards) = &self.task.safeguards else {
             return;
         };
         let mut found = Vec::from_iter(self.other_state(observed));
         for (provider, _) in self.empty_providers(observed) {
-            let living = self.running_machine(&provider, observed);
-            if living.is_none() && safeguards.lost_providers.contains(&provider) {
+            let reachable = self.running_machine(&provider, observed);
+            if reachable.is_none() && safeguards.lost_providers.contains(&provider) {
                 continue;
             }
             let mismatch = StateMismatch::EmptyProvider {
                 provider: provider.clone(),
-                living,
+                reachable,
             };
             let error = ApiError::new(ErrorClass::Auth, format!("{mismatch}; {}", mismatch.fix()));
             observed.providers.insert(provider, Err(error));
@@ -131,7 +133,7 @@ impl Engine {
         self.mismatches = found;
     }
 
-    /// Records what providers have lost whose empty list a user has accepted.
+    /// Records the resources of a provider as lost, once a user has accepted its empty list.
     pub(super) fn record_vanished(&mut self, observed: &Observation, out: &mut Vec<Effect>) {
         if self.task.safeguards.is_some() {
             for (_, resources) in self.empty_providers(observed) {
@@ -140,36 +142,37 @@ impl Engine {
         }
     }
 
-    /// Providers that list nothing, with the networks and firewalls that they should have. These outlast
-    /// every machine there, and only their ids name the provider.
+    /// Providers that list nothing, each with the networks and firewalls that it should have. Those resources outlive
+    /// all machines at the provider, and are the only ones whose IDs name it.
     fn empty_providers(&self, observed: &Observation) -> Vec<(String, BTreeSet<ResourceId>)> {
         let lists = observed.providers.iter();
         let empty = lists.filter(|(_, list)| list.as_ref().is_ok_and(Vec::is_empty));
         let known = empty.map(|(provider, _)| {
             let cluster = &self.task.manifest.metadata.name;
-            let places = ["network", "firewall"].map(|it| format!("{cluster}/{it}.{provider}/"));
-            let is_there = |id: &&ResourceId| places.iter().any(|at| id.as_str().starts_with(at));
+            let prefixes = ["network", "firewall"].map(|it| format!("{cluster}/{it}.{provider}/"));
+            let has_prefix =
+                |id: &&ResourceId| prefixes.iter().any(|at| id.as_str().starts_with(at));
             let certain = self.journal.created.difference(&self.journal.deleting);
-            let known: BTreeSet<_> = certain.filter(is_there).cloned().collect();
+            let known: BTreeSet<_> = certain.filter(has_prefix).cloned().collect();
             (provider.clone(), known)
         });
         known.filter(|(_, known)| !known.is_empty()).collect()
     }
 
-    /// A machine of a provider's pools that no provider lists, and that answers as ours.
+    /// Finds a machine in a provider's pools that no provider lists, but that responds and was prepared by Quorate.
     fn running_machine(&self, provider: &str, observed: &Observation) -> Option<ResourceId> {
         let pools = &self.task.manifest.spec.node_pools;
         let mut machines = observed.machines.keys();
-        let living = machines.find(|id| {
+        let running = machines.find(|id| {
             let mut here = pools.iter().filter(|pool| pool.provider == provider);
             here.any(|pool| pool.name == id.pool())
                 && observed.installed(id, Kind::Host).is_some()
                 && observed.listed().all(|(_, listed)| listed.id != **id)
         });
-        living.cloned()
+        running.cloned()
     }
 
-    /// The clearest sign that machines know another state.
+    /// Returns the strongest evidence that machines were changed from a different state.
     fn other_state(&self, observed: &Observation) -> Option<StateMismatch> {
         let reports = observed.machines.iter();
         let serials = reports
@@ -178,16 +181,20 @@ impl Engine {
         let Some((machine, StateSerial { run, .. })) = foreign.max_by_key(|(_, it)| it.run) else {
             return (self.other_address(observed)).or_else(|| self.unknown_machine(observed));
         };
-        let (machine, own) = (machine.clone(), self.journal.runs);
-        Some(if run > own {
-            StateMismatch::OldState { machine, run, own }
+        let (machine, last_run) = (machine.clone(), self.journal.runs);
+        Some(if run > last_run {
+            StateMismatch::OldState {
+                machine,
+                run,
+                last_run,
+            }
         } else {
             StateMismatch::OtherCopy { machine, run }
         })
     }
 
-    /// This sign needs no machine that answers. Without it, an old state would take the machines that it lacks for new and
-    /// empty ones while ssh is broken.
+    /// This evidence needs no reachable machine. Without it, while SSH is broken, an outdated state would treat the
+    /// machines that it does not know as new and empty.
     fn unknown_machine(&self, observed: &Observation) -> Option<StateMismatch> {
         let journal = &self.journal;
         let mut unreachable = observed.machines.iter().filter(|(_, it)| it.is_err());
@@ -200,10 +207,10 @@ impl Engine {
         Some(StateMismatch::UnknownMachine { machine })
     }
 
-    /// This sign needs no serial, which machines of earlier releases lack.
+    /// This evidence needs no serial number, which machines from earlier releases do not have.
     fn other_address(&self, observed: &Observation) -> Option<StateMismatch> {
         let hosts = HostAddresses::of(&observed.history);
-        // The plan holds a static host that has got the number of another one.
+        // A static host that has been given another host's number is blocked by the plan instead.
         let is_renumbered = |machine: &ResourceId| {
             static_hosts(&self.task.manifest)
                 .any(|(id, _, host)| id == *machine && hosts.other_at(&id, &host.address).is_some())
@@ -219,7 +226,7 @@ impl Engine {
     }
 }
 
-/// Lets the calls that change machines leave the serial of the current run there.
+/// Adds the current run's serial number to the calls that change machines, so that the machines record it.
 pub(super) fn add_serial(effects: &mut [Effect], journal: &JournalState) {
     for effect in effects {
         if let Effect::Call { call, .. } = effect

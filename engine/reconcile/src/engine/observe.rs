@@ -1,8 +1,7 @@
-//! Observing: a plan of reading steps, run by the same executor, with the same limits and errors.
+//! Makes an observation, as a plan of read-only steps that runs in the same executor, with the same limits and errors.
 //!
-//! The first half asks providers for their lists and the cluster for its state, the second half
-//! asks each machine what is installed. An error is part of the observation: it never means
-//! "absent".
+//! The first half queries the providers for their lists and the cluster for its state. The second half queries each
+//! machine for what is installed. An error is part of the observation, and never means that something is absent.
 
 mod private_machines;
 
@@ -26,23 +25,23 @@ use quorate_model::topology::static_hosts;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// How long an observation waits for one answer, retries included.
+/// How long an observation waits for one response, including retries.
 const RESPONSE_TIMEOUT: Span = Span::from_secs(15);
 
-/// The pods of so many machines can be listed within that time.
+/// The number of machines whose pods can be listed within `RESPONSE_TIMEOUT`.
 const SMALL_CLUSTER: usize = 30;
 
-/// The time that the cluster gets for the pods of each further machine: a second or two for a page of 500.
+/// The extra time to list the pods of each further machine. A page of 500 pods takes a second or two.
 const TIME_FOR_PODS: Span = Span::from_ms(200);
 
-/// An observation that is being made.
+/// An observation in progress.
 #[derive(Debug, Clone)]
 pub(super) struct ObservationRun {
     pub(super) executor: Executor,
     plan: Arc<Plan>,
     observed: Observation,
-    /// Providers and the cluster have answered, and machines are being asked.
-    asks_machines: bool,
+    /// Whether this is the second half: the providers and the cluster have responded, and machines are being queried.
+    queries_machines: bool,
 }
 
 pub(super) fn read_step(verb: Verb, adapter: AdapterId, resource: ResourceId, kind: Kind) -> Step {
@@ -68,10 +67,11 @@ pub(super) fn read_step(verb: Verb, adapter: AdapterId, resource: ResourceId, ki
 }
 
 impl Engine {
-    /// Starts to observe: asks all providers, and the cluster if there may be one.
+    /// Starts an observation by querying all providers, and the cluster if there may be one.
     pub(super) fn observe(&mut self, now: Time, out: &mut Vec<Effect>) {
         let name = &self.task.manifest.metadata.name;
-        let cluster = self.journal.first_control_plane.is_some() && self.task.mode != Mode::Destroy;
+        let may_have_cluster =
+            self.journal.first_control_plane.is_some() && self.task.mode != Mode::Destroy;
         let mut steps = Vec::new();
         for provider in &self.task.manifest.spec.providers {
             if provider.kind != ProviderKind::Static {
@@ -80,27 +80,27 @@ impl Engine {
                 steps.push(read_step(Verb::List, adapter, id, Kind::Machine));
             }
         }
-        if cluster {
+        if may_have_cluster {
             let manifest = &self.task.manifest;
             let needs_pods =
                 scaled_pools(manifest).next().is_some() || has_evicting_taints(manifest);
             let part = if needs_pods { PodsView::TARGET } else { "etcd" };
             let id = ResourceId::new(format!("{name}/{part}"));
-            let beyond = self.journal.prepared.len().saturating_sub(SMALL_CLUSTER);
+            let extra_machines = self.journal.prepared.len().saturating_sub(SMALL_CLUSTER);
             steps.push(Step {
-                deadline: RESPONSE_TIMEOUT + TIME_FOR_PODS.times(beyond as u64),
+                deadline: RESPONSE_TIMEOUT + TIME_FOR_PODS.times(extra_machines as u64),
                 ..read_step(Verb::Read, AdapterId::Cluster, id, Kind::EtcdMember)
             });
         }
-        self.begin_observation(now, steps, Observation::default(), false, out);
+        self.start_observation(now, steps, Observation::default(), false, out);
     }
 
-    fn begin_observation(
+    fn start_observation(
         &mut self,
         now: Time,
         steps: Vec<Step>,
         observed: Observation,
-        asks_machines: bool,
+        queries_machines: bool,
         out: &mut Vec<Effect>,
     ) {
         let plan = Arc::new(Plan {
@@ -110,7 +110,7 @@ impl Engine {
         let executor = Executor::new(ExecutorSetup {
             plan: Arc::clone(&plan),
             limits: self.task.limits.clone(),
-            addresses: self.reachable_at(&observed),
+            addresses: self.machine_addresses(&observed),
             seed: self.task.seed,
             run: self.journal.runs + 1,
             first_call: self.next_call,
@@ -119,20 +119,20 @@ impl Engine {
             executor,
             plan,
             observed,
-            asks_machines,
+            queries_machines,
         }));
-        self.input(now, ExecutorInput::Begin, out);
+        self.handle_input(now, ExecutorInput::Start, out);
     }
 
-    /// Addresses of machines: from the providers' lists, or from the manifest for static hosts.
-    pub(super) fn reachable_at(
+    /// The addresses of all machines: from the providers' lists, or from the manifest for static hosts.
+    pub(super) fn machine_addresses(
         &self,
         observed: &Observation,
     ) -> BTreeMap<ResourceId, MachineAddresses> {
         let machines = observed
             .listed()
             .filter(|(_, observed)| observed.kind == Kind::Machine);
-        // A public machine that has given back its address must not be taken for a private one.
+        // A public machine that has released its address must not be mistaken for a private one.
         let keeps_private = |listed: &ProviderResource| {
             listed.address.is_some()
                 || is_in_private_pool(&self.task.manifest, &listed.id)
@@ -165,8 +165,8 @@ impl Engine {
         addresses
     }
 
-    /// One half of the observation has ended. Starts the other half, or completes it.
-    pub(super) fn observation_answered(&mut self, now: Time, out: &mut Vec<Effect>) {
+    /// Handles the end of one half of the observation: starts the second half, or completes the observation.
+    pub(super) fn advance_observation(&mut self, now: Time, out: &mut Vec<Effect>) {
         let EnginePhase::Observing(run) = std::mem::replace(&mut self.phase, EnginePhase::New)
         else {
             panic!("an observation was under way")
@@ -176,19 +176,19 @@ impl Engine {
             return self.finish(EngineExit::Cancelled, out);
         }
         let probe = |id: ResourceId| read_step(Verb::Probe, AdapterId::Machines, id, Kind::Machine);
-        let asked_machines = run.asks_machines;
+        let is_second_half = run.queries_machines;
         let mut observed = self.collect_responses(*run);
-        if asked_machines {
-            return self.observation_complete(now, observed, out);
+        if is_second_half {
+            return self.complete_observation(now, observed, out);
         }
         if !self.journal.initialised && matches!(observed.cluster, Some(Err(_))) {
-            // `kubeadm init` was started and may have failed: the plan repeats it.
+            // `kubeadm init` was started and may have failed, so the plan repeats it.
             observed.cluster = None;
         }
         if self.task.mode == Mode::Destroy {
-            // Only static hosts have to be reset: machines of providers are deleted.
+            // Only static hosts have to be reset, because machines at providers are deleted.
             let steps = self.static_machines().into_iter().map(probe).collect();
-            return self.begin_observation(now, steps, observed, true, out);
+            return self.start_observation(now, steps, observed, true, out);
         }
         let mut machines: Vec<ResourceId> = observed
             .usable_machines()
@@ -196,9 +196,9 @@ impl Engine {
             .map(|machine| machine.id.clone())
             .collect();
         machines.extend(static_hosts(&self.task.manifest).map(|(id, _, _)| id));
-        // A machine may answer although its provider does not.
+        // A machine may respond although its provider does not.
         machines.extend(self.journal.prepared.iter().cloned());
-        // The address that a stopped machine has given back may be a stranger's by now.
+        // The address that a stopped machine has released may belong to someone else by now.
         let listed = observed.listed().map(|(_, listed)| listed);
         let stopped = listed.filter(|it| it.state == MachineState::Stopped && it.address.is_none());
         let unreachable: BTreeSet<_> = stopped.map(|listed| &listed.id).collect();
@@ -206,26 +206,26 @@ impl Engine {
         machines.sort_unstable();
         machines.dedup();
         let mut steps: Vec<_> = machines.into_iter().map(probe).collect();
-        steps.extend(self.life_questions(&observed));
-        self.begin_observation(now, steps, observed, true, out);
+        steps.extend(self.life_sign_queries(&observed));
+        self.start_observation(now, steps, observed, true, out);
     }
 
-    /// All answers are in. Adds what only the journal knows, and decides.
-    fn observation_complete(
+    /// Runs once all responses have arrived. Adds what only the journal knows, and decides what to do.
+    fn complete_observation(
         &mut self,
         now: Time,
         mut observed: Observation,
         out: &mut Vec<Effect>,
     ) {
         let prepared = self.journal.prepared.clone();
-        self.silent.observe(now, &prepared, &observed);
+        self.unreachable.observe(now, &prepared, &observed);
         self.addons.observe(&observed);
         forget_resolved(&mut self.failed_renewals, &prepared, &observed);
         let repair_timeout = self.task.repair_timeout;
         observed.history = History {
-            lost: self.silent.lost(now, repair_timeout),
-            revivals: self.silent.revivals(now, repair_timeout),
-            refused_starts: self.silent.refused_starts(now),
+            lost: self.unreachable.lost(now, repair_timeout),
+            revivals: self.unreachable.revivals(now, repair_timeout),
+            refused_starts: self.unreachable.refused_starts(now),
             failed_renewals: self.failed_renewals.clone(),
             failed_addons: self.addons.failed(now, self.task.mode),
             prepared,
@@ -238,7 +238,6 @@ impl Engine {
         self.decide(now, observed, out);
     }
 
-    /// Makes an observation from the answers.
     fn collect_responses(&self, run: ObservationRun) -> Observation {
         let summary = run.executor.finished().expect("it has ended");
         let mut observed = run.observed;
@@ -247,7 +246,7 @@ impl Engine {
         let failed: BTreeMap<_, _> = failed
             .map(|(title, error)| (title.as_str(), error))
             .collect();
-        let mut about_life = Vec::new();
+        let mut life_responses = Vec::new();
         for (index, step) in run.plan.steps.iter().enumerate() {
             let response = responses.remove(&(index as u32)).ok_or_else(|| {
                 let error = failed.get(step.title().as_str()).copied().cloned();
@@ -265,7 +264,7 @@ impl Engine {
                 (AdapterId::Cluster, Ok(Reply::Cluster(view))) => observed.cluster = Some(Ok(view)),
                 (AdapterId::Cluster, Err(error)) => observed.cluster = Some(Err(error)),
                 (AdapterId::Machines, response) if step.verb == Verb::Read => {
-                    about_life.push((step, response));
+                    life_responses.push((step, response));
                 }
                 (AdapterId::Machines, Ok(Reply::Machine(view))) => {
                     observed.machines.insert(step.resource.clone(), Ok(view));
@@ -276,8 +275,8 @@ impl Engine {
                 (_, Ok(reply)) => panic!("{} was answered with {reply:?}", step.title()),
             }
         }
-        if run.asks_machines {
-            observed.life_signs = self.life_signs(&observed, &about_life);
+        if run.queries_machines {
+            observed.life_signs = self.life_signs(&observed, &life_responses);
             private_machines::note_missing_routes(&self.journal.peers, &mut observed);
         }
         observed

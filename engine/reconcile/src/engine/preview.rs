@@ -1,7 +1,7 @@
-//! The plan for an observation, without executing it. The observation may also be a saved one, or that of a
-//! cluster which exists only in a manifest.
+//! Makes the plan for an observation without executing it. The observation may also be a saved one, or describe a
+//! cluster that exists only in a manifest.
 //!
-//! Decides nothing itself: an engine that has this observation makes the plan.
+//! This module decides nothing itself: it has an engine with that observation make the plan.
 
 use super::{Engine, Mode, Removals, ScalingStatus, Task};
 use crate::check::Problem;
@@ -23,32 +23,31 @@ use std::sync::Arc;
 /// The plan for the last observation, before anything is done.
 #[derive(Debug, Clone)]
 pub struct Preview {
-    /// The desired resources; none when the cluster is to be destroyed.
+    /// The desired resources, or `None` if the cluster is to be destroyed.
     pub desired: Option<Desired>,
-    /// The plan. Its fingerprint is what [`super::Task::agreed`] takes.
+    /// The plan. Its fingerprint is the value for [`super::Task::approved`].
     pub plan: Plan,
-    /// Problems for which it would not be carried out.
+    /// The problems that would prevent the plan's execution.
     pub problems: Vec<Problem>,
-    /// Settings that the manifest changes, although the cluster has to keep them. Then the plan has
-    /// no steps.
+    /// Immutable settings that the manifest changes. If there are any, the plan has no steps.
     pub refused: Vec<FixedSetting>,
-    /// What it takes away because of the manifest.
+    /// What the plan removes because of the manifest.
     pub removals: Removals,
-    /// What the autoscaler leaves as it is.
+    /// The pods and nodes that the autoscaler does not act on.
     pub scaling: ScalingStatus,
 }
 
 impl Engine {
-    /// Plans for the last observation as an engine of this mode would. Changes nothing.
+    /// Plans for the last observation as an engine in this mode would, without changing anything.
     ///
     /// # Errors
     /// If the mesh has fewer addresses than there should be nodes.
     ///
     /// # Panics
-    /// Before the first observation: see [`Mode::Observe`].
+    /// If the engine has not made an observation yet; see [`Mode::Observe`].
     pub fn preview(&self, mode: Mode) -> Result<Preview, MeshFull> {
         let mut observed = self.observation.clone().expect("the engine has observed");
-        let (planned, removals) = self.plan_on_copy(Time::ZERO, mode, &mut observed)?;
+        let (planned, removals) = self.plan_dry_run(Time::ZERO, mode, &mut observed)?;
         Ok(Preview {
             problems: planned.problems(&observed),
             desired: planned.desired,
@@ -61,7 +60,7 @@ impl Engine {
 }
 
 impl Preview {
-    /// The plan that [`Engine::preview`] makes to apply the manifest, after this observation.
+    /// Returns the plan that [`Engine::preview`] would make to apply the manifest, given this observation.
     ///
     /// # Errors
     /// If the mesh has fewer addresses than there should be nodes.
@@ -79,18 +78,18 @@ impl Preview {
             limits: RunLimits::new(QuorumRules { version, policy }),
             seed: Seed(0),
             uid: 0,
-            agreed: None,
+            approved: None,
             safeguards: None,
         };
         let mut engine = Engine::new(task, &[]);
-        engine.journal = journal_behind(observed);
+        engine.journal = reconstruct_journal(observed);
         engine.observation = Some(observed.clone());
         engine.preview(Mode::Apply)
     }
 }
 
-/// What the journal said when the observation was made.
-pub(super) fn journal_behind(observed: &Observation) -> JournalState {
+/// Reconstructs the journal state at the time of the observation.
+pub(super) fn reconstruct_journal(observed: &Observation) -> JournalState {
     let history = &observed.history;
     let reports = observed.machines.iter();
     let reported = reports.filter_map(|(machine, report)| {
@@ -129,7 +128,7 @@ mod tests {
         let preview = Preview::of(&manifest, &observed).unwrap();
         let titles: Vec<_> = preview.plan.steps.iter().map(Step::title).collect();
         assert_eq!(titles, Vec::<String>::new());
-        assert_eq!(preview.plan.held, []);
+        assert_eq!(preview.plan.blocked, []);
 
         // A static host is reset, and never deleted.
         let mut fewer = Manifest::clone(&manifest);

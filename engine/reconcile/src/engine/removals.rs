@@ -1,8 +1,8 @@
-//! What a manifest takes away for good: machines with their disks, members of etcd, and DNS names, whose
-//! absence resolvers remember.
+//! What a manifest removes permanently: machines with their disks, etcd members, and DNS names, whose absence resolvers
+//! cache.
 //!
-//! A repair is no removal, because its machine stays desired. Neither is what the engine gives back by
-//! itself: idle nodes of autoscaled pools, and surge nodes. `safeguards` decides when removals may begin.
+//! A repair is not a removal, because the machine stays desired. Nor are the nodes that the engine releases by itself:
+//! idle nodes of autoscaled pools, and surge nodes. `safeguards` decides when removals may start.
 
 use super::Engine;
 use super::candidate::PlanCandidate;
@@ -17,36 +17,36 @@ use quorate_model::resource::{Kind, ResourceId};
 use quorate_model::topology::TopologyInputs;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// So many resources are named in a sentence.
+/// The maximum number of resources that one sentence names.
 const NAMED_MAX: usize = 8;
 
 /// The removals of a plan, and of the plans that will follow it for the same manifest.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Removals {
-    /// Those that were allowed before.
+    /// The removals that were allowed earlier.
     pub allowed: BTreeSet<ResourceId>,
-    /// The others.
+    /// The removals that have not been allowed yet.
     pub new: BTreeSet<ResourceId>,
-    /// Those of the new ones that need a person's confirmation.
+    /// The new removals that need a user's confirmation.
     pub protected: BTreeSet<ResourceId>,
-    /// What confirms them. It is another one for each plan, cluster and machine, also for a later machine
-    /// of the same name: a confirmation that stays in a manifest confirms nothing else.
+    /// The confirmation code. It differs for each plan, cluster and machine, even for a later machine with the same
+    /// name, so a code that is left in a manifest confirms nothing else.
     pub code: u64,
-    /// The task or its manifest has this code.
+    /// Whether the task or its manifest has this code.
     pub is_confirmed: bool,
 }
 
 impl Removals {
-    /// Names the protected ones in a sentence, if a person has yet to confirm them.
+    /// Returns a sentence that names the protected removals, if a user has yet to confirm them.
     #[must_use]
     pub fn unconfirmed(&self) -> Option<String> {
         (!self.protected.is_empty() && !self.is_confirmed).then(|| {
-            let named = names(&self.protected);
+            let named = list_resources(&self.protected);
             format!("the plan removes {named}, which `protect` covers")
         })
     }
 
-    /// What the user of a service can do about them.
+    /// What the user of a service can do about unconfirmed removals.
     #[must_use]
     pub fn fix_in_manifest(&self) -> String {
         let code = self.code;
@@ -54,8 +54,8 @@ impl Removals {
     }
 }
 
-/// The first resources, and how many more there are.
-pub(super) fn names(resources: &BTreeSet<ResourceId>) -> String {
+/// Lists the first few resources, and how many more there are.
+pub(super) fn list_resources(resources: &BTreeSet<ResourceId>) -> String {
     let first = resources.iter().take(NAMED_MAX).map(ResourceId::as_str);
     let first = first.collect::<Vec<_>>().join(", ");
     match resources.len().saturating_sub(NAMED_MAX) {
@@ -68,9 +68,9 @@ impl Engine {
     /// The removals of a plan that this engine has just made.
     pub(super) fn removals(&self, planned: &PlanCandidate, observed: &Observation) -> Removals {
         let (plan, desired) = (&planned.plan, planned.desired.as_ref());
-        let leaving = match desired {
+        let removed = match desired {
             _ if !planned.refused.is_empty() => BTreeSet::new(),
-            Some(desired) => self.leaving(desired, plan, observed),
+            Some(desired) => self.resources_to_remove(desired, plan, observed),
             None => {
                 let removing = plan.steps.iter().filter(|step| step.removes_machine());
                 removing.map(|step| step.resource.machine()).collect()
@@ -80,9 +80,9 @@ impl Engine {
         let mut allowed = self.journal.allowed_removals.clone();
         allowed.retain(|id| {
             let is_desired = desired.is_some_and(|desired| desired.get(id).is_some());
-            !is_desired && (leaving.contains(id) || !is_complete)
+            !is_desired && (removed.contains(id) || !is_complete)
         });
-        let new = &leaving - &allowed;
+        let new = &removed - &allowed;
         let protection = self.protection();
         let protected = new.iter().filter(|id| protection.covers(id));
         let keys = new.iter().map(|id| self.journal.key(id, Verb::Delete));
@@ -99,16 +99,16 @@ impl Engine {
         }
     }
 
-    /// What the journal and the manifest protect together.
+    /// The combined protection of the journal and the manifest.
     pub(super) fn protection(&self) -> Protection {
         let has_machines = |pool: &str| self.journal.prepared.iter().any(|id| id.pool() == pool);
         let remembered = &self.journal.protection;
         remembered.after(&self.task.manifest, has_machines)
     }
 
-    /// Machines and names that exist and are not desired, also if this plan still holds them; and members of etcd that
-    /// it removes for good.
-    fn leaving(
+    /// Machines and DNS records that exist but are not desired, even if this plan still blocks their removal, and the
+    /// etcd members that the plan removes permanently.
+    fn resources_to_remove(
         &self,
         desired: &Desired,
         plan: &Plan,
@@ -117,16 +117,16 @@ impl Engine {
         let retired = self.scaling.retired();
         let listed = observed.listed().map(|(_, listed)| listed);
         let listed = listed.filter(|it| {
-            it.kind == Kind::RecordSet || (it.kind == Kind::Machine && !self.is_spent(it))
+            it.kind == Kind::RecordSet || (it.kind == Kind::Machine && !self.is_dead(it))
         });
         let hosts = self.journal.prepared.difference(&self.journal.created);
         let unlisted = self.unlisted_surplus(observed);
         let existing = listed.map(|it| &it.id).chain(hosts).chain(unlisted);
-        let unwanted = existing.filter(|id| desired.get(id).is_none() && !retired.contains(id));
-        let mut leaving: BTreeSet<_> = unwanted.cloned().collect();
-        for (pool, surge) in &self.surged {
-            if leaving.iter().filter(|id| id.pool() == pool).count() <= *surge as usize {
-                leaving.retain(|id| id.pool() != pool);
+        let undesired = existing.filter(|id| desired.get(id).is_none() && !retired.contains(id));
+        let mut removed: BTreeSet<_> = undesired.cloned().collect();
+        for (pool, surge) in &self.surge_counts {
+            if removed.iter().filter(|id| id.pool() == pool).count() <= *surge as usize {
+                removed.retain(|id| id.pool() != pool);
             }
         }
         for step in &plan.steps {
@@ -136,25 +136,25 @@ impl Engine {
                 && !observed.is_off(&machine)
             {
                 let stays = desired.get(&machine).is_some();
-                leaving.insert(if stays {
+                removed.insert(if stays {
                     step.resource.clone()
                 } else {
                     machine
                 });
             }
         }
-        leaving
+        removed
     }
 
-    /// Whether a machine will never run again: it has failed, or the spot market has taken it back.
-    fn is_spent(&self, machine: &ProviderResource) -> bool {
+    /// Whether a machine will never run again: it has failed, or it is a spot instance that was reclaimed.
+    fn is_dead(&self, machine: &ProviderResource) -> bool {
         let mut pools = self.task.manifest.spec.node_pools.iter();
         let is_spot = pools.any(|pool| pool.spot && pool.name == machine.id.pool());
         machine.state == MachineState::Error || (machine.state == MachineState::Stopped && is_spot)
     }
 
-    /// The machines of pools that have more than the manifest allows, at providers that give no list. Without them, a
-    /// manifest that lacks a pool would pass unannounced during an outage, and standbys would take it as accepted.
+    /// The machines of pools that exceed the manifest's size, at providers whose list is unavailable. Otherwise a
+    /// manifest that omits a pool would pass unannounced during an outage, and standbys would treat it as accepted.
     fn unlisted_surplus(&self, observed: &Observation) -> Vec<&ResourceId> {
         let unreachable: BTreeSet<_> = observed.unreachable_providers().map(|it| it.0).collect();
         if unreachable.is_empty() {
@@ -179,7 +179,7 @@ impl Engine {
         pools.into_values().flatten().collect()
     }
 
-    /// Notes the surge nodes that a plan adds, so that as many may go again.
+    /// Records how many surge nodes a plan adds, so that the same number may be removed again.
     pub(super) fn count_surge_nodes(&mut self, plan: &Plan, observed: &Observation) {
         for (pool, most) in surge(&self.task.manifest, &TopologyInputs::default(), observed) {
             let added = plan.steps.iter().filter(|step| {
@@ -188,7 +188,7 @@ impl Engine {
                     && !self.journal.prepared.contains(&step.resource)
             });
             let added = most.min(added.count() as u32);
-            let known = self.surged.entry(pool).or_default();
+            let known = self.surge_counts.entry(pool).or_default();
             *known = added.max(*known);
         }
     }

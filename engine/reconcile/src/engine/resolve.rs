@@ -1,5 +1,4 @@
-//! Which resources are desired, given the machines that exist: the rule by which machines keep
-//! their numbers.
+//! Resolves the desired resources given the existing machines. This is the rule by which machines keep their numbers.
 //!
 //! Used by the engine and by commands that only show a plan.
 
@@ -14,12 +13,12 @@ use quorate_model::topology::{MeshFull, Node, Topology, TopologyInputs};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The cluster that was resolved last: while nothing has changed, it is the desired one again.
+/// A cache of the last resolved cluster, which is reused while the manifest and the inputs are unchanged.
 #[derive(Debug, Clone, Default)]
 pub(super) struct ResolvedCluster(Option<(Arc<Manifest>, TopologyInputs, Desired)>);
 
-/// The desired resources. Machines that match the manifest keep their numbers; the others are
-/// replaced by machines with new numbers. Networks keep their ranges.
+/// Returns the desired resources. Machines that match the manifest keep their numbers, and the others are replaced by
+/// machines with new numbers. Networks keep their address ranges.
 ///
 /// # Errors
 /// If the mesh has no address left.
@@ -64,9 +63,9 @@ impl ResolvedCluster {
         manifest: &Arc<Manifest>,
         inputs: &TopologyInputs,
     ) -> Result<Desired, MeshFull> {
-        if let Some((known, with, desired)) = &self.0
-            && Arc::ptr_eq(known, manifest)
-            && with == inputs
+        if let Some((last_manifest, last_inputs, desired)) = &self.0
+            && Arc::ptr_eq(last_manifest, manifest)
+            && last_inputs == inputs
         {
             return Ok(desired.clone());
         }
@@ -77,25 +76,25 @@ impl ResolvedCluster {
     }
 }
 
-/// Machines that we have prepared, and that are gone or have failed for good.
+/// Machines that Quorate has prepared, and that are gone or have failed permanently.
 fn gone_machines(observed: &Observation) -> BTreeSet<ResourceId> {
     let prepared = observed.history.prepared.iter();
     let off = prepared.filter(|id| observed.is_off(id));
-    let gone = off.filter(|id| may_run(observed).all(|listed| listed.id != **id));
+    let gone = off.filter(|id| runnable_machines(observed).all(|listed| listed.id != **id));
     gone.cloned().collect()
 }
 
-/// Listed machines that run, or can be started. What is left of others may lack its labels.
-fn may_run(observed: &Observation) -> impl Iterator<Item = &ProviderResource> {
+/// Listed machines that are running or can be started. The remains of other machines may have lost their labels.
+fn runnable_machines(observed: &Observation) -> impl Iterator<Item = &ProviderResource> {
     let listed = observed.listed().map(|(_, listed)| listed);
     listed.filter(|listed| listed.kind == Kind::Machine && listed.state != MachineState::Error)
 }
 
-/// Machines whose spec or provider differs from the desired one. One that is stopped must not take the place of its successor.
+/// Machines whose spec or provider is not the desired one. A stopped one must not take its replacement's place.
 fn outdated_machines(desired: &Desired, observed: &Observation) -> Vec<ResourceId> {
     let differs = |machine: &&ProviderResource| {
-        let wanted = desired.with_fingerprint(&machine.id);
-        wanted.is_some_and(|(_, wanted)| wanted != machine.fingerprint)
+        let expected = desired.with_fingerprint(&machine.id);
+        expected.is_some_and(|(_, expected)| expected != machine.fingerprint)
     };
     let at_provider = |(provider, it): &(&str, &ProviderResource)| {
         desired
@@ -111,15 +110,15 @@ fn outdated_machines(desired: &Desired, observed: &Observation) -> Vec<ResourceI
         let mut listed = observed.listed();
         !listed.any(|it| it.1.id == machine.id && at_provider(&it) == Some(true))
     });
-    let machines = may_run(observed).filter(differs).chain(moved);
+    let machines = runnable_machines(observed).filter(differs).chain(moved);
     let nodes = desired.topology.nodes.iter();
     let unlisted = nodes.filter(|node| is_at_unreachable_provider(node, observed));
     let ids = machines.map(|machine| &machine.id);
     ids.chain(unlisted.map(|node| &node.id)).cloned().collect()
 }
 
-/// Whether a machine of this name was created at another provider, whose API does not answer. It is not lost, and
-/// its successor must not be taken for a surplus machine.
+/// Whether a machine with this name was created at another provider, whose API does not respond. That machine is not
+/// lost, and its replacement must not be mistaken for a surplus machine.
 fn is_at_unreachable_provider(node: &Node, observed: &Observation) -> bool {
     let is_unreachable = |provider: &str| matches!(observed.providers.get(provider), Some(Err(_)));
     let peer = observed.history.peers.get(&node.id);
@@ -127,8 +126,8 @@ fn is_at_unreachable_provider(node: &Node, observed: &Observation) -> bool {
         && observed.provider_view(&node.provider, &node.id) == Some(ProviderView::Absent)
 }
 
-/// The policy for the quorum guard. The desired number of control planes is a lower limit, unless
-/// the manifest asks for fewer than there are.
+/// The policy for the quorum guard. The desired number of control plane nodes is a lower limit, unless the manifest
+/// asks for fewer than currently exist.
 #[must_use]
 pub fn quorum_policy(desired: &Desired, observed: &Observation, force: bool) -> Policy {
     let declared = desired.topology.with_role(Role::ControlPlane).count() as u32;

@@ -1,9 +1,9 @@
-//! Rounds in which the engine changes nothing, because a person may have slipped: the state is not the
-//! cluster's, the plan is not the agreed one, the manifest pauses the service, or it has removals.
+//! Stops a round from changing anything when a user may have made a mistake: the state is not the cluster's, the plan
+//! is not the approved one, the manifest pauses the service, or the plan has removals.
 //!
-//! The whole plan waits, not only its removals: then taking the change back costs nothing.
+//! The whole plan waits, not only its removals, so that reverting the change costs nothing.
 
-use super::removals::names;
+use super::removals::list_resources;
 use super::rounds::ROUNDS_MAX;
 use super::{Engine, Mode, Removals};
 use crate::journal::JournalEntry;
@@ -14,59 +14,58 @@ use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::observation::Observation;
 
 impl Engine {
-    /// Compares the plan with the agreed one, and asks the safeguards. If the answer is no, the round has
-    /// ended.
+    /// Compares the plan with the approved one, and applies the safeguards. If it returns false, the round has ended.
     pub(super) fn may_plan(
         &mut self,
         now: Time,
         observed: &Observation,
         out: &mut Vec<Effect>,
     ) -> bool {
-        if self.task.agreed.is_none() && self.task.safeguards.is_none() {
+        if self.task.approved.is_none() && self.task.safeguards.is_none() {
             return true;
         }
         if self.stops_for_other_state(now, out) {
             return false;
         }
-        let trial = self.plan_on_copy(now, self.task.mode, &mut observed.clone());
+        let dry_run = self.plan_dry_run(now, self.task.mode, &mut observed.clone());
         // The real plan reports the error.
-        let Ok((planned, removals)) = trial else {
+        let Ok((planned, removals)) = dry_run else {
             return true;
         };
         let found = planned.plan.fingerprint();
-        if let Some(shown) = self.task.agreed.filter(|shown| *shown != found) {
-            // A plan also differs while a provider does not answer. Then nothing may have changed.
+        if let Some(shown) = self.task.approved.filter(|shown| *shown != found) {
+            // The plan also differs while a provider is unreachable, even if nothing has changed.
             let unreachable = observed.providers.values().any(Result::is_err);
-            if unreachable && self.rounds + 1 < ROUNDS_MAX {
+            if unreachable && self.failed_rounds + 1 < ROUNDS_MAX {
                 self.next_round(now, out);
             } else {
                 self.finish(EngineExit::Stale { shown, found }, out);
             }
             return false;
         }
-        let is_agreed = self.task.agreed.take().is_some();
+        let is_approved = self.task.approved.take().is_some();
         self.record_vanished(observed, out);
-        !self.withholds(now, &planned.plan, removals, is_agreed, out)
+        !self.awaits_approval(now, &planned.plan, removals, is_approved, out)
     }
 
-    /// Ends the round if machines know another state.
+    /// Ends the round if machines were changed from a different state.
     fn stops_for_other_state(&mut self, now: Time, out: &mut Vec<Effect>) -> bool {
         let Some(mismatch) = self.mismatches.iter().find(|it| it.is_other_state()) else {
             return false;
         };
         let why = format!("{mismatch}; {}", mismatch.fix());
-        self.withhold(now, WaitReason::OtherState, why, out);
+        self.defer_plan(now, WaitReason::OtherState, why, out);
         true
     }
 
-    /// Ends the round if the plan has to wait. Otherwise its removals are allowed from now on, also to the
-    /// plans that continue it. `is_agreed`: a person has seen this plan.
-    fn withholds(
+    /// Ends the round and returns true if the plan has to wait. Otherwise its removals are allowed from now on, also
+    /// for the plans that continue it. `is_approved` means that a user has reviewed this plan.
+    fn awaits_approval(
         &mut self,
         now: Time,
         plan: &Plan,
         mut removals: Removals,
-        is_agreed: bool,
+        is_approved: bool,
         out: &mut Vec<Effect>,
     ) -> bool {
         if self.task.safeguards.is_none() {
@@ -76,24 +75,26 @@ impl Engine {
         if protection != self.journal.protection {
             self.record(JournalEntry::ProtectionChanged { protection }, out);
         }
-        removals.is_confirmed |= is_agreed;
-        let announced = self.announced.take();
-        let waits = self.pause(plan, &removals);
-        let waits = waits.or_else(|| self.confirmation(&removals)).or_else(|| {
-            let known = announced.filter(|(known, _)| removals.new.is_subset(known));
-            self.notice(now, &removals, known.map_or(now, |(_, since)| since))
-        });
+        removals.is_confirmed |= is_approved;
+        let announced = self.announced_removals.take();
+        let wait = self.wait_if_paused(plan, &removals);
+        let wait = wait
+            .or_else(|| self.wait_if_unconfirmed(&removals))
+            .or_else(|| {
+                let known = announced.filter(|(known, _)| removals.new.is_subset(known));
+                self.wait_for_notice(now, &removals, known.map_or(now, |(_, since)| since))
+            });
         let mut resources = removals.allowed;
-        if waits.is_none() {
+        if wait.is_none() {
             resources.extend(removals.new);
         }
         if resources != self.journal.allowed_removals {
             self.record(JournalEntry::RemovalsAllowed { resources }, out);
         }
-        let Some((cause, why)) = waits else {
+        let Some((cause, why)) = wait else {
             return false;
         };
-        self.withhold(now, cause, why, out);
+        self.defer_plan(now, cause, why, out);
         true
     }
 
@@ -101,7 +102,7 @@ impl Engine {
         matches!(self.task.mode, Mode::Keep { .. })
     }
 
-    fn pause(&self, plan: &Plan, removals: &Removals) -> Option<(WaitReason, String)> {
+    fn wait_if_paused(&self, plan: &Plan, removals: &Removals) -> Option<(WaitReason, String)> {
         let has_work = !plan.is_empty() || !removals.new.is_empty();
         (self.is_service() && self.task.manifest.spec.paused && has_work).then(|| {
             let steps = plan.steps.len();
@@ -110,7 +111,7 @@ impl Engine {
         })
     }
 
-    fn confirmation(&self, removals: &Removals) -> Option<(WaitReason, String)> {
+    fn wait_if_unconfirmed(&self, removals: &Removals) -> Option<(WaitReason, String)> {
         let (what, code) = (removals.unconfirmed()?, removals.code);
         let why = if self.is_service() {
             format!(
@@ -123,35 +124,35 @@ impl Engine {
         Some((WaitReason::Confirmation, why))
     }
 
-    /// `since`: when these removals were first announced.
-    fn notice(
+    /// Makes a service wait out the notice period. `since` is when these removals were first announced.
+    fn wait_for_notice(
         &mut self,
         now: Time,
         removals: &Removals,
         since: Time,
     ) -> Option<(WaitReason, String)> {
         let left = self.task.safeguards.as_ref()?.notice - now.since(since);
-        let needs_none = !self.is_service() || removals.is_confirmed || removals.new.is_empty();
-        if needs_none || left == Span::ZERO {
+        let is_exempt = !self.is_service() || removals.is_confirmed || removals.new.is_empty();
+        if is_exempt || left == Span::ZERO {
             return None;
         }
-        self.announced = Some((removals.new.clone(), since));
+        self.announced_removals = Some((removals.new.clone(), since));
         let why = format!(
             "the plan removes {}: if that is a mistake, revert the change; to start immediately, \
              set `confirm: \"{:016x}\"` in `spec`",
-            names(&removals.new),
+            list_resources(&removals.new),
             removals.code
         );
         Some((WaitReason::Notice(left), why))
     }
 
-    /// A service observes again later, and a command ends.
-    fn withhold(&mut self, now: Time, cause: WaitReason, why: String, out: &mut Vec<Effect>) {
+    /// Ends the round without executing the plan: a service observes again later, and a command exits.
+    fn defer_plan(&mut self, now: Time, cause: WaitReason, why: String, out: &mut Vec<Effect>) {
         let Mode::Keep { interval } = self.task.mode else {
             let undone = ("the plan".to_owned(), ApiError::new(ErrorClass::Busy, why));
             return self.finish(EngineExit::Incomplete(vec![undone]), out);
         };
-        out.push(Effect::Notify(Notice::Withheld { cause, why }));
+        out.push(Effect::Notify(Notice::AwaitingApproval { cause, why }));
         let rest = match cause {
             WaitReason::Notice(left) => interval.min(left),
             WaitReason::OtherState | WaitReason::Pause | WaitReason::Confirmation => interval,

@@ -1,5 +1,5 @@
-//! Autoscaled pools: they grow by the nodes that waiting pods need, and shrink by a node whose pods
-//! fit elsewhere. The scheduler answers both questions.
+//! The autoscaler. A pool grows by the nodes that pending pods need, and shrinks by a node whose pods fit elsewhere.
+//! Both decisions come from the scheduler.
 //!
 //! Sizes are not in the journal: after a crash they are restored from the machines that exist.
 
@@ -36,24 +36,24 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// How long a new machine may take to become a ready node with all its labels and devices (Cluster
 /// Autoscaler's default).
-const TIME_TO_JOIN: Span = Span::from_secs(900);
+const JOIN_TIMEOUT: Span = Span::from_secs(900);
 
-/// What the autoscaler leaves as it is, and why.
+/// The pods and nodes that the autoscaler does not act on, with the reasons.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct ScalingStatus {
-    /// Pods for which no pool grows.
+    /// Pending pods for which no pool grows.
     pub waiting: Vec<WaitingPods>,
-    /// Nodes with little load that stay, although their pool is above its minimum.
+    /// Underutilized nodes that are kept, although their pool is above its minimum size.
     pub kept: Vec<KeptNode>,
 }
 
-/// Sizes of autoscaled pools.
+/// The autoscaler's state, above all the sizes of autoscaled pools.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Scaling {
     sizes: BTreeMap<String, u32>,
-    /// The sizes come from an observation, not only from the manifest.
+    /// Whether the sizes have been restored from an observation, rather than taken only from the manifest.
     restored: bool,
-    /// Machines that are to go, and since when.
+    /// Machines that are to be removed, with the time of that decision.
     retired: BTreeMap<ResourceId, Time>,
     orders: Orders,
     shapes: Shapes,
@@ -76,7 +76,7 @@ impl Scaling {
         self.retired.keys().cloned().collect()
     }
 
-    /// Machines by which pools have grown, and which are no ready nodes yet.
+    /// Machines that were ordered for a scale-up, and are not ready nodes yet.
     pub(super) fn ordered(&self) -> BTreeSet<ResourceId> {
         self.orders.machines().cloned().collect()
     }
@@ -89,7 +89,7 @@ impl Scaling {
         self.orders.plan_ended(now, summary);
     }
 
-    /// Brings the sizes up to date: a pool does without a machine that it could not get.
+    /// Updates the sizes: a pool shrinks again by each machine that it could not get.
     pub(super) fn observe(
         &mut self,
         now: Time,
@@ -99,16 +99,16 @@ impl Scaling {
         if !std::mem::replace(&mut self.restored, true) {
             self.restore_sizes(observed, manifest);
         }
-        // A list may be late, or missing.
+        // A provider's list may lag, or be unavailable.
         self.retired.retain(|id, since| {
-            now.since(*since) < TIME_TO_JOIN
+            now.since(*since) < JOIN_TIMEOUT
                 || observed.history.created.contains(id)
                 || observed.listed().any(|(_, listed)| listed.id == *id)
         });
         self.shapes.note_new(now, self.orders.machines());
         let failed = self.orders.failed(now, observed).into_iter();
-        let given_up = failed.filter_map(|(machine, why)| self.give_up(now, machine, &why));
-        let notices = given_up.collect();
+        let cancelled = failed.filter_map(|(machine, why)| self.cancel_order(now, machine, &why));
+        let notices = cancelled.collect();
         for (_, pool) in scaled_pools(manifest) {
             if let Some((size, bounds)) = self.sizes.get_mut(&pool.name).zip(pool.autoscale) {
                 *size = bounds.min.max(*size);
@@ -117,14 +117,19 @@ impl Scaling {
         notices
     }
 
-    /// Does without a machine that was ordered, and avoids its place for a while.
-    pub(super) fn give_up(&mut self, now: Time, machine: ResourceId, why: &str) -> Option<Notice> {
+    /// Cancels the order for a machine, and backs off from its zone for a while.
+    pub(super) fn cancel_order(
+        &mut self,
+        now: Time,
+        machine: ResourceId,
+        why: &str,
+    ) -> Option<Notice> {
         self.orders.cancel(now, &machine, why);
         let reason = format!("the scale-up with {machine} is canceled: {why}");
         self.retire(now, machine, reason)
     }
 
-    /// Grows or shrinks the desired pools for the pods that were observed.
+    /// Grows or shrinks the desired pools to fit the observed pods.
     pub(super) fn adjust(
         &mut self,
         now: Time,
@@ -193,8 +198,8 @@ impl Scaling {
             let mut known = self.status.waiting.iter();
             known.any(|it| (&it.workload, &it.why) == (&pods.workload, &pods.why))
         };
-        let news = growth.waiting.iter().filter(|pods| !is_known(pods));
-        notices.extend(news.map(|pods| Notice::NotScaled {
+        let newly_waiting = growth.waiting.iter().filter(|pods| !is_known(pods));
+        notices.extend(newly_waiting.map(|pods| Notice::NotScaled {
             why: pods.to_string(),
         }));
         self.status.waiting = growth.waiting;
@@ -219,7 +224,7 @@ impl Scaling {
             let listed = observed.listed().map(|(_, listed)| listed);
             let listed = listed.filter(|it| it.kind == Kind::Machine);
             let listed = listed.filter(|it| it.state != MachineState::Error);
-            // A provider that does not answer still has its machines.
+            // The machines of an unreachable provider still exist.
             let is_unreachable = observed
                 .unreachable_providers()
                 .any(|it| it.0 == pool.provider);
@@ -245,6 +250,7 @@ pub(super) fn scaled_pools(manifest: &Manifest) -> impl Iterator<Item = (usize, 
 }
 
 /// Whether no new machine can be expected from a provider.
-fn is_lost(observed: &Observation, provider: &str) -> bool {
-    observed.unreachable_providers().any(|it| it.0 == provider) || observed.is_silent_at(provider)
+fn is_provider_down(observed: &Observation, provider: &str) -> bool {
+    observed.unreachable_providers().any(|it| it.0 == provider)
+        || observed.is_all_unreachable_at(provider)
 }

@@ -1,39 +1,39 @@
-//! When a service takes a manifest whose file has changed: only after it has stopped changing. The first
-//! lines of a manifest are often a valid one.
+//! Debounces a manifest file: a service loads a changed file only after it has stopped changing, because the first
+//! lines of a manifest are often a valid manifest too.
 //!
-//! Knows neither where the file is nor what it means.
+//! This module knows neither where the file is nor what it means.
 
 use quorate_manifest::time::{Span, Time};
 
-/// What was read from one file over time.
+/// The recent contents of one file.
 #[derive(Debug, Clone)]
 pub struct SettlingFile {
-    taken: Option<Vec<u8>>,
-    /// The last content, and since when every read has had it.
+    loaded: Option<Vec<u8>>,
+    /// The last content that was read, and since when every read has returned it.
     last: Option<(Vec<u8>, Time)>,
 }
 
 impl SettlingFile {
-    /// For so long all reads have to agree.
-    pub const QUIET: Span = Span::from_secs(15);
+    /// How long all reads must return the same content.
+    pub const QUIET_PERIOD: Span = Span::from_secs(15);
 
-    /// A file of which this content is in use.
+    /// Starts tracking a file, given the content that is currently in use.
     #[must_use]
-    pub fn new(taken: Option<Vec<u8>>) -> Self {
-        Self { taken, last: None }
+    pub fn new(loaded: Option<Vec<u8>>) -> Self {
+        Self { loaded, last: None }
     }
 
-    /// Notes a read; none if it has failed. Says once for each change that the file is to be taken now.
+    /// Records a read, with `None` for a failed one. Returns true once for each change, when the file should be loaded.
     pub fn is_settled(&mut self, now: Time, content: Option<Vec<u8>>) -> bool {
         let before = self.last.take();
         let Some(content) = content else { return false };
         let same = before.filter(|(last, _)| *last == content);
         let since = same.map_or(now, |(_, since)| since);
         self.last = Some((content.clone(), since));
-        if now.since(since) < Self::QUIET || self.taken.as_ref() == Some(&content) {
+        if now.since(since) < Self::QUIET_PERIOD || self.loaded.as_ref() == Some(&content) {
             return false;
         }
-        self.taken = Some(content);
+        self.loaded = Some(content);
         true
     }
 }
@@ -42,8 +42,8 @@ impl SettlingFile {
 mod tests {
     use super::*;
 
-    /// Reads each content once a second for so many seconds. Returns when which one was taken.
-    fn taken(contents: &[(Option<&str>, usize)]) -> Vec<(u64, String)> {
+    /// Reads each content once a second for the given number of seconds. Returns what was loaded, and when.
+    fn loads(contents: &[(Option<&str>, usize)]) -> Vec<(u64, String)> {
         let mut file = SettlingFile::new(Some(b"old".to_vec()));
         let reads = contents.iter();
         let reads = reads.flat_map(|(content, seconds)| std::iter::repeat_n(*content, *seconds));
@@ -56,13 +56,13 @@ mod tests {
     }
 
     #[test]
-    fn file_is_taken_once_after_it_has_stopped_changing() {
+    fn file_is_loaded_once_after_it_has_stopped_changing() {
         let (old, half, new) = (Some("old"), Some("ne"), Some("new"));
-        assert_eq!(taken(&[(old, 60), (half, 14), (old, 60)]), []);
-        assert_eq!(taken(&[(half, 7), (new, 60)]), [(22, "new".to_owned())]);
+        assert_eq!(loads(&[(old, 60), (half, 14), (old, 60)]), []);
+        assert_eq!(loads(&[(half, 7), (new, 60)]), [(22, "new".to_owned())]);
         let away = [(new, 10), (None, 20), (new, 60)];
-        assert_eq!(taken(&away), [(45, "new".to_owned())]);
+        assert_eq!(loads(&away), [(45, "new".to_owned())]);
         let back = [(15, "new".to_owned()), (35, "old".to_owned())];
-        assert_eq!(taken(&[(new, 20), (old, 20)]), back);
+        assert_eq!(loads(&[(new, 20), (old, 20)]), back);
     }
 }

@@ -1,8 +1,8 @@
 //! Surge nodes: extra nodes of a pool while its workers are upgraded to another Kubernetes version.
 //!
-//! An upgrade is not stored. A pool is being upgraded as long as one of its nodes runs another
-//! version than the manifest asks for. So a restarted engine continues the upgrade, and the extra
-//! nodes are removed once the last node has the new version.
+//! An upgrade is not stored. A pool is being upgraded as long as one of its nodes runs a version other than the
+//! manifest's. So a restarted engine continues the upgrade, and the extra nodes are removed once the last node has the
+//! new version.
 
 use crate::plan::{same_version, upgrade_refusal};
 use quorate_manifest::manifest::{Manifest, NodePool, Role};
@@ -20,7 +20,7 @@ pub(super) fn surge(
     let Some(kubernetes) = &manifest.spec.kubernetes else {
         return BTreeMap::new();
     };
-    let most = kubernetes.upgrade.max_surge;
+    let max_surge = kubernetes.upgrade.max_surge;
     let extra = |pool: &NodePool| {
         let prefix = format!("{}/{}/", manifest.metadata.name, pool.name);
         let of_pool = |id: &ResourceId| id.as_str().starts_with(&prefix);
@@ -31,20 +31,19 @@ pub(super) fn surge(
                 let old = nodes.any(|node| {
                     !node.version.is_empty() && !same_version(&node.version, &kubernetes.version)
                 });
-                if old { most } else { 0 }
+                if old { max_surge } else { 0 }
             }
-            // The upgrade is refused, or the cluster does not answer: keep the surge nodes that
-            // exist, and add none.
+            // The upgrade is refused, or the cluster is unreachable. Keep the existing surge nodes, and add none.
             None => {
                 let kept = inputs.existing.difference(&inputs.retired);
-                let there = kept.filter(|id| of_pool(id)).count() as u32;
-                there.saturating_sub(inputs.size_of(pool)).min(most)
+                let count = kept.filter(|id| of_pool(id)).count() as u32;
+                count.saturating_sub(inputs.size_of(pool)).min(max_surge)
             }
         }
     };
     let pools = manifest.spec.node_pools.iter().filter(|pool| {
-        let only_works = pool.roles == [Role::Worker];
-        most > 0 && only_works && pool.hosts.is_empty() && pool.count != Some(0)
+        let is_worker_only = pool.roles == [Role::Worker];
+        max_surge > 0 && is_worker_only && pool.hosts.is_empty() && pool.count != Some(0)
     });
     let extra = pools.map(|pool| (pool.name.clone(), extra(pool)));
     extra.filter(|(_, nodes)| *nodes > 0).collect()

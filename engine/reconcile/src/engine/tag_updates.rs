@@ -1,6 +1,6 @@
 //! Updates of the manifest's tags on networks, firewalls and machines.
 //!
-//! They get a plan of their own when there is no other step, so no repair ever depends on one.
+//! These updates get a plan of their own when there is no other step, so that no repair ever depends on one.
 
 use super::Mode;
 use super::denials::RETRY_AFTER;
@@ -15,21 +15,21 @@ use quorate_model::resource::{Kind, Resource, ResourceId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// A service notices no failure while a plan runs. These two limits keep that time short.
-const MOST_IN_SERVICE: usize = 10;
+/// A service notices no failure while a plan runs. The batch size and the deadline keep that time short.
+const SERVICE_BATCH_SIZE: usize = 10;
 const DEADLINE: Span = Span::from_secs(120);
 
-/// What the engine remembers of tag updates. It is not in the journal.
+/// The engine's state for tag updates. It is not in the journal.
 #[derive(Debug, Clone, Default)]
 pub(super) struct TagUpdates {
-    /// The last plan updates tags.
+    /// Whether the last plan updates tags.
     is_planned: bool,
-    /// The updates that are not tried again for now, with the time and the cause of their failure.
+    /// The failed updates that are not being retried yet, with the time and the cause of each failure.
     failed: BTreeMap<ResourceId, (Time, String)>,
 }
 
 impl TagUpdates {
-    /// Adds the updates to a plan without steps. Another plan gets a note that they follow.
+    /// Adds the updates to the plan if it has no steps. Otherwise adds a note that they will follow.
     pub(super) fn add_to(
         &mut self,
         plan: &mut Plan,
@@ -43,7 +43,7 @@ impl TagUpdates {
         let mut outdated = outdated_resources(plan, desired, observed);
         outdated.retain(|(resource, _)| {
             let failure = self.failed.get(&resource.id);
-            plan.held.extend(failure.map(|(_, cause)| {
+            plan.blocked.extend(failure.map(|(_, cause)| {
                 let reason = format!("the update of its tags has failed: {cause}");
                 BlockedResource::new(resource.id.clone(), reason)
             }));
@@ -52,19 +52,19 @@ impl TagUpdates {
         self.is_planned = plan.is_empty() && !outdated.is_empty();
         if self.is_planned {
             if is_service {
-                outdated.truncate(MOST_IN_SERVICE);
+                outdated.truncate(SERVICE_BATCH_SIZE);
             }
-            plan.steps.extend(outdated.into_iter().map(update));
+            plan.steps.extend(outdated.into_iter().map(update_step));
         } else if !outdated.is_empty() {
             let names = outdated.iter().map(|(it, _)| it.id.to_string()).collect();
             let names = list_names(&names);
             let reason = format!("the tags of {names} are updated after all other changes");
             let cluster = ResourceId::new(&desired.topology.manifest.metadata.name);
-            plan.later.push(BlockedResource::new(cluster, reason));
+            plan.postponed.push(BlockedResource::new(cluster, reason));
         }
     }
 
-    /// Notes the failed updates of a plan, and returns whether it was a plan for tags.
+    /// Records the failed updates of a plan, and returns whether it was a plan for tags.
     pub(super) fn plan_ended(
         &mut self,
         now: Time,
@@ -108,7 +108,7 @@ fn outdated_resources<'a>(
         };
         // The update of a firewall would also make the change that the planner has blocked.
         let is_blocked =
-            listed.kind != Kind::Machine && plan.held.iter().any(|it| it.resource == listed.id);
+            listed.kind != Kind::Machine && plan.blocked.iter().any(|it| it.resource == listed.id);
         let is_current = resource.provider == provider && listed.fingerprint == fingerprint;
         let is_stable = matches!(listed.state, MachineState::Running | MachineState::Stopped);
         if is_current && is_stable && !is_blocked {
@@ -118,7 +118,7 @@ fn outdated_resources<'a>(
     outdated.into_values().collect()
 }
 
-fn update((resource, keys): (&Arc<Resource>, &str)) -> Step {
+fn update_step((resource, keys): (&Arc<Resource>, &str)) -> Step {
     let (verb, kind) = (Verb::Update, resource.spec.kind());
     Step {
         resource: resource.id.clone(),

@@ -1,4 +1,4 @@
-//! What an engine is to do, and when it ends.
+//! The task of an engine: what it does, and when it exits.
 
 use crate::exec::RunLimits;
 use quorate_manifest::manifest::Manifest;
@@ -8,47 +8,47 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// What an engine is to do.
+/// The configuration of an engine.
 #[derive(Debug, Clone)]
 pub struct Task {
     /// The desired cluster.
     pub manifest: Arc<Manifest>,
-    /// What to do, and when to end.
+    /// What to do, and when to exit.
     pub mode: Mode,
     /// How long a prepared machine may stay unreachable before it is replaced. After half of this time it is
     /// restarted.
     pub repair_timeout: Span,
-    /// Limits and retries. The engine sets the quorum rules in it itself, except `force`.
+    /// Limits and retries. The engine sets the quorum rules in them itself, except for `force`.
     pub limits: RunLimits,
     /// The seed for the jitter of retries.
     pub seed: Seed,
-    /// The identity for a cluster that has none yet: random.
+    /// A random identity, used if the cluster has none yet.
     pub uid: u64,
-    /// Fingerprint of the plan that the user agreed to. If the first plan differs, the engine ends
-    /// without a change.
-    pub agreed: Option<u64>,
-    /// None if state, accounts and manifest are right by construction, as in a scenario: then nothing
-    /// waits for a person, and `protect` and `paused` have no effect.
+    /// The fingerprint of the plan that the user approved. If the first plan differs, the engine exits without changing
+    /// anything.
+    pub approved: Option<u64>,
+    /// `None` if the state, accounts and manifest are correct by construction, as in a scenario. Nothing then waits for
+    /// a user, and `protect` and `paused` have no effect.
     pub safeguards: Option<Safeguards>,
 }
 
-/// Guards against the slips of people, and what a person has said to pass them.
+/// Guards against human error, and the confirmations with which a user overrides them.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Safeguards {
-    /// How long a service announces the removal of machines before it begins.
+    /// The notice period: how long a service announces the removal of machines before it starts.
     pub notice: Span,
-    /// The code of a plan that a person has confirmed: see [`super::Removals::code`].
+    /// The code of a plan that a user has confirmed; see [`super::Removals::code`].
     pub confirmed: Option<u64>,
-    /// Providers that have really lost all resources of the cluster.
+    /// Providers that a user has declared to have lost all the cluster's resources.
     pub lost_providers: BTreeSet<String>,
 }
 
-/// What an engine does, and when it ends.
+/// What an engine does, and when it exits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mode {
-    /// Make the cluster as desired, and end. Also end when several rounds have not helped.
+    /// Bring the cluster to its desired state, and exit. Also exit when several rounds have not helped.
     Apply,
-    /// Keep the cluster as desired, and never end.
+    /// Keep the cluster in its desired state, and never exit.
     Keep {
         /// The time between two observations while everything is as desired.
         interval: Span,

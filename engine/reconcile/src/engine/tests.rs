@@ -37,7 +37,7 @@ fn task(manifest: Arc<Manifest>, mode: Mode) -> Task {
         limits: RunLimits::new(QuorumRules { version, policy }),
         seed: Seed(1),
         uid: 7,
-        agreed: None,
+        approved: None,
         safeguards: None,
     }
 }
@@ -53,10 +53,10 @@ fn handle(engine: &mut Engine, now: Time, event: Event) -> Vec<Effect> {
     out
 }
 
-/// Runs an engine to its end, with the same answer to every call of a kind.
+/// Runs an engine until it exits, with the same response to every call of a kind.
 fn run(
     engine: &mut Engine,
-    answer: impl Fn(&Call) -> quorate_model::call::CallResult,
+    respond: impl Fn(&Call) -> quorate_model::call::CallResult,
 ) -> EngineExit {
     let mut now = Time::ZERO;
     let mut effects = handle(engine, now, Event::Start);
@@ -68,9 +68,9 @@ fn run(
                 Effect::Call { id, call, .. } => {
                     next = Some((
                         now,
-                        Event::Answer {
+                        Event::Response {
                             call: id,
-                            outcome: answer(&call),
+                            outcome: respond(&call),
                         },
                     ));
                 }
@@ -100,7 +100,7 @@ fn start_records_the_identity_before_any_call() {
 }
 
 #[test]
-fn apply_gives_up_when_no_provider_answers() {
+fn apply_gives_up_when_no_provider_responds() {
     let unreachable = |_: &Call| Err(ApiError::new(ErrorClass::Auth, "no such token"));
     let EngineExit::Incomplete(undone) = run(&mut engine(Mode::Apply, &[]), unreachable) else {
         panic!("nothing could be done")
@@ -112,7 +112,7 @@ fn apply_gives_up_when_no_provider_answers() {
 }
 
 /// The journal after a crash during the creation of a machine.
-fn creation_in_doubt() -> [JournalEntry; 3] {
+fn interrupted_creation() -> [JournalEntry; 3] {
     [
         JournalEntry::Initialised { uid: 7 },
         JournalEntry::RunStarted {
@@ -142,7 +142,7 @@ fn destroy_after_a_crash_waits_for_the_slowest_provider() {
     slow.settle = Span::from_secs(60);
     let provider = quorate_model::call::AdapterId::Provider("a".into());
     task.limits.adapters.insert(provider, slow);
-    let mut engine = Engine::new(task, &creation_in_doubt());
+    let mut engine = Engine::new(task, &interrupted_creation());
     let effects = handle(&mut engine, Time::ZERO, Event::Start);
     assert!(
         effects.contains(&Effect::WakeAt(Time::ZERO + slow.settle)),
@@ -152,7 +152,7 @@ fn destroy_after_a_crash_waits_for_the_slowest_provider() {
 
 #[test]
 fn cancel_waits_only_for_a_running_observation() {
-    let mut resting = engine(Mode::Apply, &creation_in_doubt());
+    let mut resting = engine(Mode::Apply, &interrupted_creation());
     let begins = handle(&mut resting, Time::ZERO, Event::Start);
     assert!(
         !begins
@@ -165,7 +165,7 @@ fn cancel_waits_only_for_a_running_observation() {
 
     let mut observing = engine(Mode::Apply, &[]);
     let effects = handle(&mut observing, Time::ZERO, Event::Start);
-    let asked = effects.iter().find_map(|effect| match effect {
+    let call_id = effects.iter().find_map(|effect| match effect {
         Effect::Call { id, .. } => Some(*id),
         _ => None,
     });
@@ -174,11 +174,11 @@ fn cancel_waits_only_for_a_running_observation() {
         !waits.contains(&Effect::Done(EngineExit::Cancelled)),
         "an answer is missing"
     );
-    let answer = Event::Answer {
-        call: asked.unwrap(),
+    let response = Event::Response {
+        call: call_id.unwrap(),
         outcome: Ok(Reply::List(Vec::new())),
     };
     assert!(
-        handle(&mut observing, Time::ZERO, answer).contains(&Effect::Done(EngineExit::Cancelled))
+        handle(&mut observing, Time::ZERO, response).contains(&Effect::Done(EngineExit::Cancelled))
     );
 }

@@ -1,6 +1,6 @@
-//! Prepared machines that do not answer: since when, and whether they were started or restarted.
+//! Tracks prepared machines that are unreachable: since when, and whether they were started or restarted.
 //!
-//! It is not in the journal. After a crash the patience begins again, and so a machine is restarted once more
+//! This is not in the journal. After a crash the repair timeout starts again, so a machine is restarted once more
 //! before it is replaced.
 
 use super::Task;
@@ -13,29 +13,28 @@ use quorate_model::resource::ResourceId;
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How long a refusal to start a machine is believed. Then somebody may have granted the permission.
-const REFUSAL_LASTS: Span = Span::from_secs(300);
+/// How long a refusal to start a machine is remembered. After that, somebody may have granted the permission.
+const REFUSAL_TTL: Span = Span::from_secs(300);
 
-/// The silent machines.
 #[derive(Debug, Clone, Default)]
 pub(super) struct UnreachableMachines(BTreeMap<ResourceId, Unreachability>);
 
 #[derive(Debug, Clone)]
 struct Unreachability {
-    /// The first observation without any sign of life.
+    /// The time of the first observation without any sign of life.
     since: Time,
-    /// The last observation had one.
+    /// Whether the last observation had a sign of life.
     was_alive: bool,
-    /// Until then it may be booting.
+    /// The machine may still be booting until this time.
     boots_until: Time,
-    /// A restart was tried.
+    /// Whether a restart was tried.
     restarted: bool,
-    /// When the provider has refused to start it, and why.
+    /// When the provider refused to start the machine, and why.
     refused_start: Option<(Time, String)>,
 }
 
 impl Unreachability {
-    fn begins(now: Time) -> Self {
+    fn new(now: Time) -> Self {
         Self {
             since: now,
             was_alive: false,
@@ -47,22 +46,19 @@ impl Unreachability {
 }
 
 impl UnreachableMachines {
-    /// Notes which of the prepared machines are silent in an observation. Any other sign of life starts the patience
-    /// again, and so does a sign that could not be read.
+    /// Records which prepared machines are unreachable in an observation. Any other sign of life restarts the repair
+    /// timeout, and so does a sign that could not be read.
     pub(super) fn observe(
         &mut self,
         now: Time,
         prepared: &BTreeSet<ResourceId>,
         observed: &Observation,
     ) {
-        let silent = |id: &ResourceId| prepared.contains(id) && !observed.answers(id);
-        self.0.retain(|id, _| silent(id));
-        let working = LazyCell::new(|| observed.working_machines());
-        for id in prepared.iter().filter(|id| silent(id)) {
-            let unreachability = self
-                .0
-                .entry(id.clone())
-                .or_insert(Unreachability::begins(now));
+        let is_unreachable = |id: &ResourceId| prepared.contains(id) && !observed.responds(id);
+        self.0.retain(|id, _| is_unreachable(id));
+        let working = LazyCell::new(|| observed.healthy_machines());
+        for id in prepared.iter().filter(|id| is_unreachable(id)) {
+            let unreachability = self.0.entry(id.clone()).or_insert(Unreachability::new(now));
             let sign = observed.life_signs.get(id);
             let is_alive = working.contains(id)
                 || observed.login_error(id).is_some()
@@ -77,12 +73,12 @@ impl UnreachableMachines {
         }
     }
 
-    /// Whether a machine was silent in the last observation.
-    pub(super) fn has(&self, machine: &ResourceId) -> bool {
+    /// Whether a machine was unreachable in the last observation.
+    pub(super) fn contains(&self, machine: &ResourceId) -> bool {
         self.0.contains_key(machine)
     }
 
-    /// Notes the machines that a plan has started or restarted.
+    /// Records the machines that a plan has started or restarted.
     pub(super) fn plan_ended(
         &mut self,
         now: Time,
@@ -106,31 +102,31 @@ impl UnreachableMachines {
                     unreachability.refused_start = error.map(|error| (now, error.detail.clone()));
                 }
                 (Verb::Start, None) => {
-                    *unreachability = Unreachability::begins(now);
+                    *unreachability = Unreachability::new(now);
                     unreachability.boots_until = now + boot;
                 }
                 (Verb::Restart, None) => {
-                    // Some vendors ask the system to shut down first, and reset it only minutes later.
+                    // Some vendors ask the OS to shut down first, and reset the machine only minutes later.
                     unreachability.boots_until = now + boot.max(Span(task.repair_timeout.0 / 2));
                     unreachability.restarted = true;
                 }
-                // An account with the permissions of an earlier release still gets its machines replaced.
+                // An account that has only the permissions of an earlier release still gets its machines replaced.
                 (
                     Verb::Restart,
                     Some(ErrorClass::Auth | ErrorClass::Policy | ErrorClass::Invalid),
                 ) => {
                     unreachability.restarted = true;
                 }
-                // Its successor has the same name, and a patience of its own.
-                (Verb::Delete, None) if summary.complete() => {
-                    *unreachability = Unreachability::begins(now)
+                // The replacement has the same name, and gets its own repair timeout.
+                (Verb::Delete, None) if summary.is_complete() => {
+                    *unreachability = Unreachability::new(now)
                 }
                 _ => {}
             }
         }
     }
 
-    /// Those that have been silent for the whole patience.
+    /// The machines that have been unreachable for the whole repair timeout.
     pub(super) fn lost(&self, now: Time, repair_timeout: Span) -> BTreeSet<ResourceId> {
         let lost = self.0.iter();
         let lost =
@@ -138,7 +134,7 @@ impl UnreachableMachines {
         lost.map(|(id, _)| id.clone()).collect()
     }
 
-    /// How far each has come with its restart, which is due after half of the patience.
+    /// The state of each machine's restart, which is due after half of the repair timeout.
     pub(super) fn revivals(
         &self,
         now: Time,
@@ -159,17 +155,17 @@ impl UnreachableMachines {
             .collect()
     }
 
-    /// Those that their provider has lately refused to start, with its reason.
+    /// The machines that their provider has recently refused to start, each with the provider's reason.
     pub(super) fn refused_starts(&self, now: Time) -> BTreeMap<ResourceId, String> {
         let refused = self.0.iter().filter_map(|(id, unreachability)| {
             let (at, why) = unreachability.refused_start.as_ref()?;
-            (now.since(*at) < REFUSAL_LASTS).then(|| (id.clone(), why.clone()))
+            (now.since(*at) < REFUSAL_TTL).then(|| (id.clone(), why.clone()))
         });
         refused.collect()
     }
 
-    /// Whether a machine that was switched on may still be booting, so that waiting makes sense.
-    pub(super) fn any_boots(&self, now: Time) -> bool {
+    /// Whether a machine that was powered on may still be booting, so that it makes sense to wait.
+    pub(super) fn is_any_booting(&self, now: Time) -> bool {
         let mut machines = self.0.values();
         machines.any(|unreachability| now < unreachability.boots_until && !unreachability.restarted)
     }
@@ -184,7 +180,7 @@ mod tests {
     use std::sync::Arc;
 
     #[test]
-    fn patience_of_a_node_without_ssh_begins_when_it_is_no_longer_ready() {
+    fn repair_timeout_of_a_node_without_ssh_starts_when_it_is_no_longer_ready() {
         let pools = [
             ("cp", "a", 1, &["control-plane"][..]),
             ("w", "a", 1, &["worker"]),
@@ -196,25 +192,28 @@ mod tests {
             ResourceId::new("shop/w/1"),
         );
         observed.machines.remove(&worker);
-        let (mut silent, repair_timeout) = (UnreachableMachines::default(), Span::from_secs(600));
+        let (mut machines, repair_timeout) = (UnreachableMachines::default(), Span::from_secs(600));
         let at = |seconds| Time::ZERO + Span::from_secs(seconds);
-        silent.observe(at(0), &prepared, &observed);
-        silent.observe(at(3_600), &prepared, &observed);
+        machines.observe(at(0), &prepared, &observed);
+        machines.observe(at(3_600), &prepared, &observed);
         for node in &mut observed.cluster.as_mut().unwrap().as_mut().unwrap().nodes {
             node.ready = node.machine != worker;
         }
-        silent.observe(at(3_630), &prepared, &observed);
-        assert_eq!(silent.revivals(at(3_630), repair_timeout), BTreeMap::new());
-        assert_eq!(silent.lost(at(4_229), repair_timeout), BTreeSet::new());
+        machines.observe(at(3_630), &prepared, &observed);
         assert_eq!(
-            silent.lost(at(4_230), repair_timeout),
+            machines.revivals(at(3_630), repair_timeout),
+            BTreeMap::new()
+        );
+        assert_eq!(machines.lost(at(4_229), repair_timeout), BTreeSet::new());
+        assert_eq!(
+            machines.lost(at(4_230), repair_timeout),
             [worker.clone()].into()
         );
 
         let handshake = LifeSign::Handshake(Span::from_secs(100));
         observed.life_signs.insert(worker.clone(), handshake);
-        silent.observe(at(4_300), &prepared, &observed);
-        assert_eq!(silent.lost(at(4_799), repair_timeout), BTreeSet::new());
-        assert_eq!(silent.lost(at(4_800), repair_timeout), [worker].into());
+        machines.observe(at(4_300), &prepared, &observed);
+        assert_eq!(machines.lost(at(4_799), repair_timeout), BTreeSet::new());
+        assert_eq!(machines.lost(at(4_800), repair_timeout), [worker].into());
     }
 }

@@ -1,6 +1,6 @@
-//! Tells a provider with a wrong address or wrong credentials from one with an outage.
+//! Distinguishes a provider with a wrong address or wrong credentials from a provider with an outage.
 //!
-//! Knows only whether a provider listed its resources.
+//! This module knows only whether a provider listed its resources.
 
 use super::{Engine, Preview};
 use crate::plan::{BlockCause, BlockedResource, Plan};
@@ -10,38 +10,38 @@ use quorate_model::resource::{Resource, ResourceId};
 use std::sync::Arc;
 
 impl Engine {
-    /// The error of a provider that is probably configured wrongly, and the resources wanted there.
-    /// Such a provider refuses our calls, and we have never created anything there. For all others
-    /// the engine waits, and continues with the rest.
+    /// If a provider is probably misconfigured, returns its error and the resources that are desired there. Such a
+    /// provider refuses calls, and Quorate has never created anything there. For any other failing provider the engine
+    /// waits, and continues with the rest.
     ///
     /// # Panics
-    /// Before the first observation: see [`super::Mode::Observe`].
+    /// If the engine has not made an observation yet; see [`super::Mode::Observe`].
     #[must_use]
-    pub fn unreachable_provider(
+    pub fn misconfigured_provider(
         &self,
         provider: &str,
         preview: &Preview,
     ) -> Option<(&ApiError, Vec<Arc<Resource>>)> {
         let observed = self.observation.as_ref().expect("the engine has observed");
         let error = observed.providers.get(provider)?.as_ref().err()?;
-        let wanted = preview.desired.as_ref()?.resources();
-        let wanted = wanted.filter(|r| r.provider == provider && r.spec.kind().at_provider());
-        let wanted: Vec<_> = wanted.cloned().collect();
+        let desired = preview.desired.as_ref()?.resources();
+        let desired = desired.filter(|r| r.provider == provider && r.spec.kind().at_provider());
+        let desired: Vec<_> = desired.cloned().collect();
         let known = |resource: &Arc<Resource>| self.journal.created.contains(&resource.id);
         let unreachable = error.class == ErrorClass::Unknown;
-        let misconfigured = !unreachable && !wanted.is_empty() && !wanted.iter().any(known);
-        misconfigured.then_some((error, wanted))
+        let misconfigured = !unreachable && !desired.is_empty() && !desired.iter().any(known);
+        misconfigured.then_some((error, desired))
     }
 }
 
-/// A provider at which nothing is desired may still have something. So no plan says that all is done while
-/// one does not answer.
+/// A provider may still have resources although none are desired there. So while any provider is unreachable, no plan
+/// reports that everything is done.
 pub(super) fn block_unreachable_providers(plan: &mut Plan, observed: &Observation) {
-    if !plan.is_empty() || !plan.held.is_empty() {
+    if !plan.is_empty() || !plan.blocked.is_empty() {
         return;
     }
     let unreachable = observed.unreachable_providers();
-    plan.held
+    plan.blocked
         .extend(unreachable.map(|(name, error)| BlockedResource {
         resource: ResourceId::new(format!("provider.{name}")),
         reason: format!(

@@ -1,7 +1,7 @@
 //! The queue of one adapter: waiting steps, calls in flight, and a token bucket for its rate limit.
 //!
-//! The bucket is a single instant (the generic cell rate algorithm): exact in integers, and without
-//! a periodic timer. Does not know what the calls are.
+//! The bucket is stored as a single instant (the generic cell rate algorithm), so it is exact in integers and needs no
+//! periodic timer. The queue does not know what the calls are.
 
 use super::limits::RunLimits;
 use quorate_manifest::time::{Span, Time};
@@ -10,8 +10,7 @@ use quorate_model::call::AdapterLimits;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A step's position in a queue: by the longest remaining time of the plan, then by the plan's
-/// order.
+/// A step's position in a queue: the longest remaining path through the plan comes first, then the plan's order.
 pub(super) type QueuePosition = (Reverse<Span>, u32);
 
 #[derive(Debug, Clone)]
@@ -22,7 +21,7 @@ pub(super) struct AdapterQueue {
     in_flight: u32,
     /// When the bucket would be full again.
     full_at: Time,
-    /// The other side asked for no calls until then.
+    /// The server asked for no calls until this time.
     paused_until: Time,
 }
 
@@ -42,8 +41,8 @@ impl AdapterQueue {
         }
     }
 
-    /// When the next waiting step may start its call. None if no step waits, or another call must
-    /// end first.
+    /// When the next waiting step may start its call. Returns `None` if no step is waiting, or another call must finish
+    /// first.
     pub(super) fn next_start(&self) -> Option<Time> {
         if self.waiting.is_empty() || self.in_flight >= self.limit.in_flight {
             return None;
@@ -86,7 +85,7 @@ pub(super) struct AdapterQueues {
 }
 
 impl AdapterQueues {
-    /// The index of an adapter's queue, which is made if there is none.
+    /// Returns the index of an adapter's queue, creating the queue if necessary.
     pub(super) fn index(&mut self, adapter: &AdapterId, limits: &RunLimits) -> u32 {
         if let Some(index) = self.index.get(adapter) {
             return *index;

@@ -1,7 +1,7 @@
 //! Addresses of machines, and which of them a call needs.
 //!
-//! A spec names machines, and their addresses are known only once the machines exist. Calls carry
-//! public addresses. A call that logs in to a private machine carries its private address, and the adapter finds a route to it.
+//! A spec refers to machines by name, and their addresses are known only once they exist. Calls carry public addresses.
+//! A call that logs in to a private machine carries its private address, and the adapter finds a route to it.
 
 use crate::plan::Step;
 use quorate_model::call::{AdapterId, MachineState, ProviderResource};
@@ -15,7 +15,7 @@ use std::net::Ipv4Addr;
 pub(super) struct AddressBook(pub(super) BTreeMap<ResourceId, MachineAddresses>);
 
 impl AddressBook {
-    /// Keeps the addresses of a machine that a provider has shown.
+    /// Stores the addresses of a machine that a provider has reported.
     pub(super) fn learn(&mut self, resource: &ProviderResource) {
         let addresses = MachineAddresses {
             public: resource.address,
@@ -24,8 +24,8 @@ impl AddressBook {
         if resource.kind != Kind::Machine || addresses == MachineAddresses::default() {
             return;
         }
-        // A public machine may lack its public address while it does not run.
-        let known = self.of(&resource.id);
+        // A public machine may have no public address while it is not running.
+        let known = self.get(&resource.id);
         let keeps_private = addresses.public.is_some()
             || resource.state == MachineState::Running
             || (known.public.is_none() && known.private.is_some());
@@ -37,8 +37,7 @@ impl AddressBook {
         self.0.insert(resource.id.clone(), addresses);
     }
 
-    /// The known addresses of a machine.
-    pub(super) fn of(&self, machine: &ResourceId) -> MachineAddresses {
+    pub(super) fn get(&self, machine: &ResourceId) -> MachineAddresses {
         self.0.get(machine).copied().unwrap_or_default()
     }
 
@@ -46,7 +45,7 @@ impl AddressBook {
         self.0.remove(machine);
     }
 
-    /// The SSH addresses of all machines: any control plane may answer for the cluster.
+    /// The SSH addresses of all machines, because any control plane node may respond for the cluster.
     pub(super) fn all(&self) -> Vec<(ResourceId, Ipv4Addr)> {
         let known = self.0.iter();
         known
@@ -54,8 +53,8 @@ impl AddressBook {
             .collect()
     }
 
-    /// The addresses that a step's call needs: the public ones of the machines that its spec refers to, and
-    /// the SSH address of the machine on which it runs. Unknown ones are left out.
+    /// The addresses that a step's call needs: the public addresses of the machines that its spec refers to, and the
+    /// SSH address of the machine on which it runs. Unknown addresses are omitted.
     pub(super) fn for_step(&self, step: &Step) -> Vec<(ResourceId, Ipv4Addr)> {
         let mut out: BTreeMap<&ResourceId, Ipv4Addr> = BTreeMap::new();
         match &step.adapter {

@@ -1,8 +1,8 @@
-//! Questions around a step's own call: do the guards allow it now, and was a resource created?
+//! The queries around a step's own call: whether the guards allow it now, and whether a resource was created.
 //!
 //! The journal gets a result only when it is certain.
 
-use super::stage::{CreationDoubt, StepRequest};
+use super::stage::{StepRequest, Uncertainty};
 use super::{EventContext, Executor};
 use crate::journal::JournalEntry;
 use crate::quorum::{MemberChange, allow_change};
@@ -11,8 +11,8 @@ use quorate_model::call::{ApiError, ClusterView, ErrorClass, ProviderResource};
 use std::sync::Arc;
 
 impl Executor {
-    /// Asks the guards, now that the members and the copies are known.
-    pub(super) fn ask_guards_with(
+    /// Consults the guards, using a fresh view of the etcd members and volume replicas.
+    pub(super) fn consult_guards(
         &mut self,
         step: u32,
         view: &ClusterView,
@@ -20,25 +20,25 @@ impl Executor {
     ) {
         let plan = Arc::clone(&self.plan);
         let change = plan.steps[step as usize].change.as_ref();
-        if change.is_some_and(|change| change.is_made(&view.members)) {
+        if change.is_some_and(|change| change.is_applied(&view.members)) {
             return self.confirm_done(step, context);
         }
-        // The member has returned, and may be the one that the quorum lacks after the next loss. A new plan lets its
-        // successor join first.
-        let costs = change.is_some_and(|change| change.lowers_tolerance(&view.members));
-        if costs && plan.removes_unhealthy_voter(step as usize) {
+        // The unhealthy member has recovered, and the quorum may need it after the next loss. A new plan lets its
+        // replacement join first.
+        let lowers_tolerance = change.is_some_and(|change| change.lowers_tolerance(&view.members));
+        if lowers_tolerance && plan.removes_unhealthy_voter(step as usize) {
             return self.postpone(step, context);
         }
         if self.data_guard_allows(step, view, context)
             && change.is_none_or(|change| self.quorum_allows(step, change, view, context))
         {
-            self.note_disruption(step);
+            self.record_disruption(step);
             self.steps[step as usize].allowed_at = context.now;
             self.queue(step, StepRequest::Act, context);
         }
     }
 
-    /// Asks the quorum guard. If it refuses, the step waits and asks again.
+    /// Consults the quorum guard. If it refuses, the step waits and tries again.
     fn quorum_allows(
         &mut self,
         step: u32,
@@ -59,9 +59,9 @@ impl Executor {
                 true
             }
             Err(refusal) => {
-                // A new member counts as connected only after five seconds, so ask again soon.
-                let begun = self.steps[step as usize].begun.unwrap_or(context.now);
-                let span = self.early_poll_delay(context.now.since(begun));
+                // A new member counts as connected only after five seconds, so check again soon.
+                let started = self.steps[step as usize].started_at.unwrap_or(context.now);
+                let span = self.early_poll_delay(context.now.since(started));
                 let error = ApiError::new(ErrorClass::Refused, refusal.to_string());
                 self.wait_after_error(step, StepRequest::ReadCluster, span, error, context);
                 false
@@ -69,11 +69,11 @@ impl Executor {
         }
     }
 
-    /// A resource with the wanted name exists.
+    /// Handles the response that a resource with the desired name exists.
     pub(super) fn resource_found(
         &mut self,
         step: u32,
-        doubt: CreationDoubt,
+        uncertainty: Uncertainty,
         found: &ProviderResource,
         context: &mut EventContext<'_>,
     ) {
@@ -85,23 +85,23 @@ impl Executor {
                 "{} has the same name, but does not belong to this cluster",
                 found.provider_id
             );
-            self.fail_as_foreign(step, doubt, &detail, context);
+            self.fail_as_foreign(step, uncertainty, &detail, context);
         }
     }
 
-    /// No resource with our labels exists.
+    /// Handles the response that no resource with this cluster's labels exists.
     pub(super) fn resource_missing(
         &mut self,
         step: u32,
-        doubt: CreationDoubt,
+        uncertainty: Uncertainty,
         context: &mut EventContext<'_>,
     ) {
-        match doubt {
-            CreationDoubt::AnswerLost => self.queue(step, StepRequest::Act, context),
-            CreationDoubt::NameTaken => {
+        match uncertainty {
+            Uncertainty::ResponseLost => self.queue(step, StepRequest::Act, context),
+            Uncertainty::NameTaken => {
                 let detail =
                     "a resource with this name exists, but does not have this cluster's labels";
-                self.fail_as_foreign(step, doubt, detail, context);
+                self.fail_as_foreign(step, uncertainty, detail, context);
             }
         }
     }
@@ -109,19 +109,19 @@ impl Executor {
     fn fail_as_foreign(
         &mut self,
         step: u32,
-        doubt: CreationDoubt,
+        uncertainty: Uncertainty,
         detail: &str,
         context: &mut EventContext<'_>,
     ) {
         let error = ApiError::new(ErrorClass::Exists, detail);
-        if doubt == CreationDoubt::NameTaken {
+        if uncertainty == Uncertainty::NameTaken {
             self.record_result(step, Err(error.clone()), context);
         }
         self.fail(step, error, context);
     }
 
-    /// The desired state is reached. If an earlier call without an answer did it, the journal
-    /// learns so.
+    /// Finishes a step whose desired state is already reached. If an earlier call without a response achieved that, its
+    /// success is recorded in the journal.
     fn confirm_done(&mut self, step: u32, context: &mut EventContext<'_>) {
         let planned = self.planned(step);
         if context.journal.in_flight.get(&planned.resource) == Some(&planned.verb) {

@@ -1,6 +1,6 @@
-//! Steps and the cluster's data: the guard for copies before a step, and waiting while copies move.
+//! Steps that affect the cluster's data: consulting the data guard before a step, and waiting while replicas move.
 //!
-//! Does not know the rule for copies, only when to ask it and how long waiting makes sense.
+//! This module does not know the guard's rule, only when to consult it and how long it makes sense to wait.
 
 use super::stage::StepRequest;
 use super::{EventContext, Executor};
@@ -13,23 +13,22 @@ use quorate_model::call::{ApiError, ClusterView, ErrorClass, ReplicaState, Verb}
 use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeMap;
 
-/// The longest time between two questions while data move.
-const SLOWEST_POLL: Span = Span::from_secs(30);
+/// The longest interval between two polls while data is moving.
+const MAX_POLL_INTERVAL: Span = Span::from_secs(30);
 
-/// How long a step waits for data while another machine is broken, if the engine would repair that.
-const WAIT_BESIDE_REPAIRS: Span = Span::from_secs(60);
+/// How long a step waits for data while another machine is broken, if the engine would repair that machine.
+const MAX_REPAIR_DELAY: Span = Span::from_secs(60);
 
-/// Machines that this run has drained, rebooted or deleted. The cluster may show their copies as good for a
-/// while, and two steps that are each allowed could together take all copies away.
+/// Machines that this run has drained, rebooted or deleted. The cluster may report their replicas as healthy for a
+/// while, so two steps that are each allowed could together take down all replicas.
 #[derive(Debug, Clone, Default)]
 pub(super) struct DisruptedMachines {
-    /// Each with the time at which it was back at work, or a new machine of its name had joined.
+    /// For each machine, when it was back in service or its replacement of the same name had joined, if that happened.
     back_at: BTreeMap<ResourceId, Option<Time>>,
 }
 
 impl DisruptedMachines {
-    /// Notes that a step has succeeded.
-    pub(super) fn succeeded(&mut self, step: &Step, now: Time) {
+    pub(super) fn record_success(&mut self, step: &Step, now: Time) {
         let joins = (step.verb, step.kind) == (Verb::Create, Kind::Worker);
         if (joins || step.ends_drain())
             && let Some(back_at) = self.back_at.get_mut(&step.resource.machine())
@@ -38,17 +37,17 @@ impl DisruptedMachines {
         }
     }
 
-    /// Those that were not back yet when a question was asked.
-    fn away_at(&self, asked: Time) -> impl Iterator<Item = &ResourceId> {
+    /// The machines that were not yet back in service when the cluster was queried.
+    fn down_at(&self, queried_at: Time) -> impl Iterator<Item = &ResourceId> {
         let machines = self.back_at.iter();
-        let away = machines.filter(move |(_, back_at)| back_at.is_none_or(|at| at > asked));
-        away.map(|(machine, _)| machine)
+        let down = machines.filter(move |(_, back_at)| back_at.is_none_or(|at| at > queried_at));
+        down.map(|(machine, _)| machine)
     }
 }
 
 impl Executor {
-    /// Lets waits for data end early while a node or a member of etcd is broken: nothing is repaired while a plan
-    /// runs, and the data may be waiting for just that. Only for an engine that never ends.
+    /// Lets waits for data end early while a node or an etcd member is broken: nothing is repaired while a plan runs,
+    /// and the data may be waiting for exactly that. Only for an engine that runs as a service.
     pub fn yield_to_repairs(&mut self) {
         self.yields_to_repairs = true;
     }
@@ -56,20 +55,21 @@ impl Executor {
     /// Whether a volume move lets the engine plan again, so that a long copy delays no repair. The adapter sets
     /// `retry_after` while the nodes copy by themselves and no pod is stopped.
     pub(super) fn copy_yields(&self, step: u32, error: &ApiError, now: Time) -> bool {
-        let begun = self.steps[step as usize].begun.unwrap_or(now);
+        let started = self.steps[step as usize].started_at.unwrap_or(now);
         self.yields_to_repairs
             && self.planned(step).resource.moved_volume().is_some()
             && error.retry_after.is_some()
-            && now.since(begun) >= WAIT_BESIDE_REPAIRS
+            && now.since(started) >= MAX_REPAIR_DELAY
     }
 
-    /// Whether a step reads the cluster and asks the guard for copies before its call. Nothing has to be known
-    /// about a machine that the manifest gives up.
+    /// Whether a step reads the cluster and consults the data guard before its call. Nothing has to be known about a
+    /// machine that `mayLose` lists.
     pub(super) fn needs_data_guard(&self, step: &Step) -> bool {
-        step.data.is_some() && !DataGuard::is_given_up(&step.resource.machine(), &self.plan.consent)
+        step.data.is_some()
+            && !DataGuard::may_lose_all(&step.resource.machine(), &self.plan.permissions)
     }
 
-    /// Asks the guard for copies. If it refuses, the step waits and asks again.
+    /// Consults the data guard. If it refuses, the step waits and tries again.
     pub(super) fn data_guard_allows(
         &mut self,
         step: u32,
@@ -86,21 +86,21 @@ impl Executor {
         };
         let machine = planned.resource.machine();
         let mut data_guard = DataGuard::of(view);
-        let away = self.disrupted.away_at(self.steps[step as usize].asked_at);
-        data_guard.distrust(away.filter(|other| **other != machine));
-        match data_guard.allow(&machine, effect.disruption, &self.plan.consent) {
+        let down = self.disrupted.down_at(self.steps[step as usize].queried_at);
+        data_guard.assume_down(down.filter(|other| **other != machine));
+        match data_guard.allow(&machine, effect.disruption, &self.plan.permissions) {
             Ok(accepted) => {
-                let harmed = &accepted.lost | &accepted.interrupted;
-                if !harmed.is_empty() && self.steps[step as usize].attempts == 0 {
+                let affected = &accepted.lost | &accepted.interrupted;
+                if !affected.is_empty() && self.steps[step as usize].attempts == 0 {
                     context.notify(Notice::Forced {
                         step: planned.title(),
                         refusal: format!(
                             "spec.volumes allows the loss or interruption of {}",
-                            list_names(&harmed)
+                            list_names(&affected)
                         ),
                     });
                 }
-                // The time of the wait is not taken from the step's own work.
+                // The time spent waiting does not count against the deadline of the step's own work.
                 if self.steps[step as usize].data_wait.take().is_some() {
                     self.restart_clock(step, context.now);
                 }
@@ -125,8 +125,8 @@ impl Executor {
         }
     }
 
-    /// Notes that a step is about to take the copies on its machine away.
-    pub(super) fn note_disruption(&mut self, step: u32) {
+    /// Records that a step is about to take down the replicas on its machine.
+    pub(super) fn record_disruption(&mut self, step: u32) {
         let planned = self.planned(step);
         let disruption = planned.data.as_ref().map(|data| data.disruption);
         if matches!(
@@ -138,8 +138,8 @@ impl Executor {
         }
     }
 
-    /// A step that waits for the storage has read the cluster.
-    pub(super) fn data_read(
+    /// Handles a new view of the cluster for a step that is waiting for the storage.
+    pub(super) fn check_data_wait(
         &mut self,
         step: u32,
         view: &ClusterView,
@@ -147,16 +147,16 @@ impl Executor {
     ) {
         let planned = self.planned(step);
         let machine = planned.resource.machine();
-        let left = match planned.until {
-            Some(WaitCondition::Evacuated) => DataGuard::of(view).evacuation_left(&machine),
-            Some(WaitCondition::Replicated) => DataGuard::of(view).replication_left(&machine),
+        let pending = match planned.until {
+            Some(WaitCondition::Evacuated) => DataGuard::of(view).pending_evacuation(&machine),
+            Some(WaitCondition::Replicated) => DataGuard::of(view).pending_replication(&machine),
             _ => view
                 .data
                 .unusable
                 .as_ref()
                 .map(|cause| format!("the storage cannot provision a volume: {cause}")),
         };
-        match left {
+        match pending {
             None => self.succeed(step, context),
             Some(why) => {
                 self.wait_for_data(step, StepRequest::Act, ErrorClass::Busy, why, view, context);
@@ -164,7 +164,7 @@ impl Executor {
         }
     }
 
-    /// Waits, and says for what whenever that or the amount of data has changed.
+    /// Waits, and reports the reason whenever it or the amount of remaining data has changed.
     fn wait_for_data(
         &mut self,
         step: u32,
@@ -186,17 +186,17 @@ impl Executor {
         let state = &mut self.steps[step as usize];
         let wait = state.data_wait.get_or_insert_default();
         wait.is_catching_up = replicas.any(|it| it.state == ReplicaState::CatchingUp);
-        wait.has_progressed |= bytes < wait.most;
-        wait.most = wait.most.max(bytes);
+        wait.has_progressed |= bytes < wait.max_bytes;
+        wait.max_bytes = wait.max_bytes.max(bytes);
         state.failures = 0;
-        let waited = context.now.since(state.begun.unwrap_or(context.now));
-        self.note_wait(step, ApiError::new(class, reason), context);
+        let waited = context.now.since(state.started_at.unwrap_or(context.now));
+        self.report_wait(step, ApiError::new(class, reason), context);
         let is_broken = view.nodes.iter().any(|node| !node.ready)
             || view.members.iter().any(|member| !member.healthy);
-        if self.yields_to_repairs && is_broken && waited >= WAIT_BESIDE_REPAIRS {
+        if self.yields_to_repairs && is_broken && waited >= MAX_REPAIR_DELAY {
             return self.postpone(step, context);
         }
-        let span = Span(waited.0 / 4).clamp(Span::from_secs(2), SLOWEST_POLL);
+        let span = Span(waited.0 / 4).clamp(Span::from_secs(2), MAX_POLL_INTERVAL);
         self.wait(step, request, span, context);
     }
 }

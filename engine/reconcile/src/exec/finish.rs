@@ -1,6 +1,6 @@
-//! How steps end, what their end means for the steps after them, and how the plan ends.
+//! How steps finish, what that means for the steps that wait for them, and how the plan finishes.
 //!
-//! Does not know why a step failed.
+//! This module does not know why a step failed.
 
 use super::stage::StepStage;
 use super::{EventContext, Executor, StepTimer};
@@ -10,34 +10,34 @@ use crate::seam::Notice;
 use quorate_model::call::{AdapterId, ApiError, ErrorClass};
 use std::sync::Arc;
 
-/// The ways out of an evacuation that makes no progress.
-const NO_ROOM: &str = "; no data has moved: make room for the replicas on other worker nodes, lower the volumes' \
+/// The remedies for an evacuation that makes no progress.
+const EVACUATION_REMEDY: &str = "; no data has moved: make room for the replicas on other worker nodes, lower the volumes' \
      replica count, or add the machine to spec.volumes.mayLose";
 
 impl Executor {
     pub(super) fn succeed(&mut self, step: u32, context: &mut EventContext<'_>) {
         let plan = Arc::clone(&self.plan);
         let planned = &plan.steps[step as usize];
-        let begun = self.steps[step as usize].begun;
+        let started = self.steps[step as usize].started_at;
         context.notify(Notice::Finished {
             step: planned.title(),
             index: step,
-            took: context.now.since(begun.expect("what succeeds has begun")),
+            took: context.now.since(started.expect("what succeeds has begun")),
         });
-        self.disrupted.succeeded(planned, context.now);
+        self.disrupted.record_success(planned, context.now);
         if planned.removes_machine() {
             let machine = planned.resource.machine();
             self.addresses.forget(&machine);
             self.peer_removed(&machine, context);
         }
-        self.done(step, context);
+        self.mark_done(step, context);
         self.refresh_step(step, context);
     }
 
-    /// Ends a step as done, whether or not it had anything to do.
-    pub(super) fn done(&mut self, step: u32, context: &mut EventContext<'_>) {
-        self.end_step(step, StepStage::Done);
-        self.links_done(step);
+    /// Marks a step as done, whether or not it had anything to do.
+    pub(super) fn mark_done(&mut self, step: u32, context: &mut EventContext<'_>) {
+        self.finish_step(step, StepStage::Done);
+        self.record_link_step(step);
         self.summary.done += 1;
         if !std::mem::replace(&mut self.steps[step as usize].released, true) {
             self.release(self.steps[step as usize].dependants.clone(), context);
@@ -45,7 +45,7 @@ impl Executor {
         }
     }
 
-    /// These steps wait for one step less.
+    /// Resolves one dependency of each of these steps, and starts those that are ready.
     fn release(&mut self, steps: Vec<u32>, context: &mut EventContext<'_>) {
         for next in steps {
             match self.stage(next) {
@@ -59,10 +59,10 @@ impl Executor {
         }
     }
 
-    /// The step has used up its time.
+    /// Handles a step that has reached its deadline.
     pub(super) fn expire(&mut self, step: u32, context: &mut EventContext<'_>) {
         let wait = self.steps[step as usize].data_wait;
-        if wait.is_some_and(|wait| wait.may_end()) {
+        if wait.is_some_and(|wait| wait.is_progressing()) {
             return self.postpone(step, context);
         }
         if self.planned(step).adapter == AdapterId::Cluster {
@@ -77,12 +77,12 @@ impl Executor {
             None => ApiError::new(ErrorClass::Busy, format!("timed out after {limit}")),
         };
         if self.planned(step).until == Some(WaitCondition::Evacuated) {
-            error.detail.push_str(NO_ROOM);
+            error.detail.push_str(EVACUATION_REMEDY);
         }
         self.fail(step, error, context);
     }
 
-    /// Fails a step for good. Steps that depend on it are skipped, and all others continue.
+    /// Fails a step permanently. Steps that depend on it are skipped, and all others continue.
     pub(super) fn fail(&mut self, step: u32, error: ApiError, context: &mut EventContext<'_>) {
         let title = self.planned(step).title();
         context.notify(Notice::Failed {
@@ -90,25 +90,25 @@ impl Executor {
             index: step,
             error: error.clone(),
         });
-        self.end_step(step, StepStage::Failed);
+        self.finish_step(step, StepStage::Failed);
         self.summary.failed.push((title, error));
         self.skip_dependants(step, context);
     }
 
-    /// Leaves a step and those that depend on it to the next plan: it waits for data that may still come, or its
-    /// reason is gone.
+    /// Leaves a step and its dependants to the next plan, because it waits for data that may still arrive, or is no
+    /// longer needed.
     pub(super) fn postpone(&mut self, step: u32, context: &mut EventContext<'_>) {
         context.notify(Notice::Postponed {
             step: self.planned(step).title(),
             index: step,
         });
-        self.end_step(step, StepStage::Skipped);
+        self.finish_step(step, StepStage::Skipped);
         self.summary.skipped += 1;
         self.summary.postponed = true;
         self.skip_dependants(step, context);
     }
 
-    /// A step has ended without success.
+    /// Skips the dependants of a step that has finished without success, and releases its followers.
     fn skip_dependants(&mut self, step: u32, context: &mut EventContext<'_>) {
         if std::mem::replace(&mut self.steps[step as usize].released, true) {
             return;
@@ -128,7 +128,7 @@ impl Executor {
     }
 
     fn skip(&mut self, step: u32, context: &mut EventContext<'_>) {
-        self.end_step(step, StepStage::Skipped);
+        self.finish_step(step, StepStage::Skipped);
         self.summary.skipped += 1;
         if std::mem::replace(&mut self.steps[step as usize].released, true) {
             return;
@@ -136,7 +136,7 @@ impl Executor {
         self.release(self.steps[step as usize].followers.clone(), context);
     }
 
-    /// Ends a step that has no call in flight, because the run is cancelled.
+    /// Finishes a step that has no call in flight, because the run is cancelled.
     pub(super) fn stop(&mut self, step: u32, context: &mut EventContext<'_>) {
         match self.steps[step as usize].last_error.take() {
             Some(error) => self.fail(step, error, context),
@@ -145,7 +145,7 @@ impl Executor {
     }
 
     pub(super) fn cancel(&mut self, context: &mut EventContext<'_>) {
-        if self.cancelled || self.ended {
+        if self.cancelled || self.is_finished {
             return;
         }
         self.cancelled = true;
@@ -157,23 +157,23 @@ impl Executor {
                 | StepStage::Failed
                 | StepStage::Skipped => {}
                 StepStage::Blocked(_)
-                | StepStage::AwaitingTurn
+                | StepStage::AwaitingSlot
                 | StepStage::Queued(_)
                 | StepStage::Waiting(_) => self.stop(step, context),
             }
         }
     }
 
-    /// Ends the plan if every step has ended, else asks for the next wake-up.
-    pub(super) fn end_plan(&mut self, context: &mut EventContext<'_>) {
-        if self.ended {
+    /// Finishes the plan if every step has finished. Otherwise requests the next wake-up.
+    pub(super) fn finish_or_wake(&mut self, context: &mut EventContext<'_>) {
+        if self.is_finished {
             return;
         }
-        if self.open > 0 {
-            self.ask_for_wake(context);
+        if self.unfinished > 0 {
+            self.request_wake(context);
             return;
         }
-        self.ended = true;
+        self.is_finished = true;
         assert!(
             self.in_flight.is_empty(),
             "a plan ends with its last answer"
@@ -189,9 +189,9 @@ impl Executor {
         }
     }
 
-    /// Takes the step out of every queue, and ends it.
-    fn end_step(&mut self, step: u32, end: StepStage) {
-        assert!(end.ended(), "{end:?} is an end");
+    /// Removes the step from every queue, and moves it to its final stage.
+    fn finish_step(&mut self, step: u32, end: StepStage) {
+        assert!(end.is_final(), "{end:?} is an end");
         let position = self.queue_position(step);
         match self.stage(step) {
             StepStage::Queued(request) => {
@@ -199,8 +199,8 @@ impl Executor {
                 let waited = self.adapters[adapter].waiting.remove(&position);
                 assert!(waited, "a queued step is in its adapter's queue");
             }
-            StepStage::AwaitingTurn => {
-                let waited = self.turn_queue.remove(&position);
+            StepStage::AwaitingSlot => {
+                let waited = self.slot_queue.remove(&position);
                 assert!(waited, "a step that awaits its turn is in that queue");
             }
             StepStage::Blocked(_)
@@ -211,12 +211,12 @@ impl Executor {
             | StepStage::Skipped => {}
         }
         self.set_stage(step, end);
-        self.end_turn(step);
+        self.release_slot(step);
         let state = &self.steps[step as usize];
         self.timers
             .remove(&(state.deadline, step, StepTimer::Deadline));
         self.timers
-            .remove(&(state.resumes, step, StepTimer::Resume));
-        self.open -= 1;
+            .remove(&(state.resumes_at, step, StepTimer::Resume));
+        self.unfinished -= 1;
     }
 }

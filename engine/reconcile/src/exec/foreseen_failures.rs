@@ -12,7 +12,7 @@ impl Executor {
         self.denied = steps;
     }
 
-    /// Returns the permanent failure of the network whose firewall this step creates, or the reverse. The plan creates
+    /// Returns the permanent failure of the network whose firewall this step creates, or vice versa. The plan creates
     /// both at the same time, and at some vendors one waits for the other.
     pub(super) fn failure_in_region(&self, step: u32) -> Option<ApiError> {
         let waiting = self.planned(step);

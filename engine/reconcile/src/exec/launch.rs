@@ -1,6 +1,6 @@
-//! From the queue to a call: turns, adapters, calls, wake-ups.
+//! Turns queued steps into calls: the membership slot, adapter limits, calls and wake-ups.
 //!
-//! Does not know what the answers will mean.
+//! This module does not know what the responses will mean.
 
 use super::adapter_queue::AdapterQueue;
 use super::stage::StepRequest::{Act, CheckMachine, Confirm, Elapse, ReadCluster};
@@ -15,18 +15,18 @@ use quorate_model::mesh::PeerTable;
 use quorate_model::resource::{Kind, ResourceId};
 use std::sync::Arc;
 
-/// How long the guard's decision holds after it read the cluster: etcd's health interval.
-const VIEW_VALID: Span = Span::from_secs(5);
+/// How long the quorum guard's decision stays valid after it read the cluster. This is etcd's health check interval.
+const QUORUM_DECISION_TTL: Span = Span::from_secs(5);
 
-/// The same for the guard for copies. Many deletions may wait for one provider's rate limit, and Kubernetes
-/// itself needs longer than this to miss a node.
-const COPIES_VALID: Span = Span::from_secs(30);
+/// How long the data guard's decision stays valid. Many deletions may be waiting for one provider's rate limit, and
+/// Kubernetes itself takes longer than this to notice a lost node.
+const DATA_DECISION_TTL: Span = Span::from_secs(30);
 
 impl Executor {
     /// Starts all calls that the adapters' limits allow now.
     pub(super) fn start_calls(&mut self, context: &mut EventContext<'_>) {
         loop {
-            self.start_next_turn(context);
+            self.grant_slot(context);
             let mut started = false;
             for adapter in 0..self.adapters.len() {
                 while let Some(step) = self.adapters[adapter].start_next(context.now) {
@@ -40,13 +40,13 @@ impl Executor {
         }
     }
 
-    /// Only one step at a time reads the cluster, asks the guard and changes the membership. Two
-    /// changes that are each allowed could together break quorum.
-    fn start_next_turn(&mut self, context: &mut EventContext<'_>) {
-        if self.turn.is_none()
-            && let Some((_, step)) = self.turn_queue.pop_first()
+    /// Only one step at a time reads the cluster, consults the guard and changes the membership, because two changes
+    /// that are each allowed could together break the quorum.
+    fn grant_slot(&mut self, context: &mut EventContext<'_>) {
+        if self.slot_holder.is_none()
+            && let Some((_, step)) = self.slot_queue.pop_first()
         {
-            self.turn = Some(step);
+            self.slot_holder = Some(step);
             self.queue(step, ReadCluster, context);
         }
     }
@@ -59,20 +59,20 @@ impl Executor {
         let planned = &plan.steps[step as usize];
         if self.is_guarded(planned) && request == Act {
             let allowed = self.steps[step as usize].allowed_at;
-            let valid = if planned.change.is_some() {
-                VIEW_VALID
+            let ttl = if planned.change.is_some() {
+                QUORUM_DECISION_TTL
             } else {
-                COPIES_VALID
+                DATA_DECISION_TTL
             };
-            let valid = valid + self.adapters[adapter].limit.refill.times(2);
-            if context.now.since(allowed) > valid {
+            let ttl = ttl + self.adapters[adapter].limit.refill.times(2);
+            if context.now.since(allowed) > ttl {
                 self.adapters[adapter].finish_call();
                 self.queue(step, ReadCluster, context);
                 return;
             }
         }
         self.start_clock(step, context);
-        let call = self.call(planned, request, context);
+        let call = self.build_call(planned, request, context);
         if request == Act {
             self.record_start(step, &call, context);
         }
@@ -82,7 +82,7 @@ impl Executor {
             "an expired step makes no call"
         );
         if request == ReadCluster {
-            state.asked_at = context.now;
+            state.queried_at = context.now;
         }
         state.set_stage(StepStage::InFlight(request));
         let deadline = state
@@ -98,8 +98,7 @@ impl Executor {
         });
     }
 
-    /// Counts an attempt of the step's own call, and announces it in the journal if it changes
-    /// anything.
+    /// Counts an attempt of the step's own call, and announces the call in the journal if it is mutating.
     fn record_start(&mut self, step: u32, call: &Call, context: &mut EventContext<'_>) {
         let state = &mut self.steps[step as usize];
         state.attempts += 1;
@@ -118,7 +117,7 @@ impl Executor {
         }
     }
 
-    fn call(&self, step: &Step, request: StepRequest, context: &EventContext<'_>) -> Call {
+    fn build_call(&self, step: &Step, request: StepRequest, context: &EventContext<'_>) -> Call {
         let step = match request {
             CheckMachine => self.planned(self.expect_creating_step(step)),
             Act | ReadCluster | Confirm(_) | Elapse => step,
@@ -166,8 +165,8 @@ impl Executor {
         }
     }
 
-    /// Asks for a wake-up when the next timer or token is due, unless an earlier one is asked for.
-    pub(super) fn ask_for_wake(&mut self, context: &mut EventContext<'_>) {
+    /// Requests a wake-up for the next timer or rate limit token, unless an earlier wake-up is already requested.
+    pub(super) fn request_wake(&mut self, context: &mut EventContext<'_>) {
         let timer = self.timers.first().map(|(due, _, _)| *due);
         let starts = self.adapters.iter().filter_map(AdapterQueue::next_start);
         let Some(next) = timer.into_iter().chain(starts).min() else {
@@ -178,8 +177,8 @@ impl Executor {
             return;
         };
         assert!(next >= context.now, "what is due has been done");
-        if self.wake.is_none_or(|asked| next < asked) {
-            self.wake = Some(next);
+        if self.next_wake.is_none_or(|requested| next < requested) {
+            self.next_wake = Some(next);
             context.out.push(Effect::WakeAt(next));
         }
     }
@@ -206,7 +205,7 @@ impl Executor {
     }
 }
 
-/// The cluster of a resource: the first part of its path.
+/// The cluster of a resource, which is the first segment of its ID.
 fn cluster_of(resource: &ResourceId) -> ResourceId {
     let path = resource.as_str();
     ResourceId::new(path.split('/').next().unwrap_or(path))

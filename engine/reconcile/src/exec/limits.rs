@@ -1,6 +1,6 @@
-//! Limits of a run: rates, retries and time-outs.
+//! Limits of a run: rates, retries and timeouts.
 //!
-//! Does not know the limits that a provider publishes: its adapter supplies them.
+//! This module does not know the limits that a provider publishes. The provider's adapter supplies them.
 
 use crate::quorum::Policy;
 use quorate_manifest::time::Span;
@@ -11,49 +11,47 @@ use std::collections::BTreeMap;
 /// The rules for the quorum guard.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct QuorumRules {
-    /// The version of etcd, which decides its own rules.
+    /// The version of etcd, which determines etcd's own rules.
     pub version: EtcdVersion,
-    /// Our policy beyond them.
+    /// Quorate's policy, which applies on top of etcd's rules.
     pub policy: Policy,
 }
 
 /// Limits of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RunLimits {
-    /// For steps that change etcd's membership.
+    /// The rules for steps that change etcd's membership.
     pub guard: QuorumRules,
-    /// Limits of single adapters that differ from those below.
+    /// Overrides for individual adapters. All others use the defaults below.
     pub adapters: BTreeMap<AdapterId, AdapterLimits>,
-    /// Other providers.
+    /// The default limits of a provider.
     pub provider: AdapterLimits,
-    /// [`AdapterId::Machines`].
+    /// The limits of [`AdapterId::Machines`].
     pub machines: AdapterLimits,
-    /// [`AdapterId::Cluster`].
+    /// The limits of [`AdapterId::Cluster`].
     pub cluster: AdapterLimits,
-    /// Attempts of a step whose calls fail as retryable or unknown; at least 1. Waiting for
-    /// something else (busy, capacity, refused, a rate limit) is limited only by the step's
-    /// deadline.
+    /// The maximum number of attempts for a step whose calls fail as retryable or unknown; at least 1. Other waits
+    /// (busy, capacity, refused, a rate limit) are limited only by the step's deadline.
     pub attempts: u32,
-    /// How long a new machine may take to boot and accept ssh. Until then errors do not count as
-    /// failed attempts.
+    /// How long a new machine may take to boot and accept SSH. Until then errors do not count as failed attempts.
     pub boot: Span,
-    /// The longest first back-off. It doubles with each failure.
+    /// The upper bound of the first back-off. It doubles with each failure.
     pub backoff_base: Span,
     /// The longest back-off.
     pub backoff_cap: Span,
     /// The time between two polls.
     pub poll: Span,
-    /// The longest wait for capacity at a provider. The shortest is half of it.
+    /// The longest back-off while a provider is out of capacity. The shortest is half of it.
     pub capacity_backoff: Span,
-    /// Time-outs of calls, by verb.
+    /// Timeouts of calls, by verb.
     pub timeouts: BTreeMap<Verb, Span>,
-    /// The time-out of all other calls.
+    /// The timeout of all other calls.
     pub timeout: Span,
 }
 
 impl RunLimits {
-    /// The defaults. Providers get one call a second with a burst of 10: the strictest limit of a
-    /// large API (Hetzner Cloud: 3600 calls an hour). Polls come at etcd's health interval, 5 s.
+    /// The default limits. Providers get one call a second with a burst of 10, which is the strictest limit of a large
+    /// API (Hetzner Cloud: 3600 calls an hour). Polls use etcd's health check interval of 5 s.
     #[must_use]
     pub fn new(guard: QuorumRules) -> Self {
         let unlimited = AdapterLimits {
@@ -79,8 +77,7 @@ impl RunLimits {
             },
             cluster: unlimited,
             attempts: 8,
-            // A cloud's machine boots and runs cloud-init in 30 to 120 s, and so does an emulated
-            // one.
+            // A cloud machine boots and runs cloud-init in 30 to 120 s, and so does an emulated one.
             boot: Span::from_secs(180),
             backoff_base: Span::from_secs(1),
             backoff_cap: Span::from_secs(60),
@@ -92,7 +89,7 @@ impl RunLimits {
                 (Verb::Init, Span::from_secs(600)),
                 (Verb::AddLearner, Span::from_secs(600)),
                 (Verb::Drain, DRAIN_TIMEOUT),
-                // The pods of a large cluster come in many pages, each with its own limit.
+                // The pods of a large cluster are listed in many pages, each with its own time limit.
                 (Verb::Read, Span::from_secs(600)),
                 (Verb::Create, Span::from_secs(300)),
                 (Verb::Update, Span::from_secs(300)),
@@ -112,14 +109,14 @@ impl RunLimits {
         self.adapters.get(adapter).copied().unwrap_or(kind)
     }
 
-    /// The time after which every provider lists a new resource.
+    /// The longest time that any provider takes to list a new resource.
     #[must_use]
     pub fn longest_settle(&self) -> Span {
         let own = self.adapters.values().map(|it| it.settle);
         own.fold(self.provider.settle, Span::max)
     }
 
-    /// The time-out of a call.
+    /// The timeout of a call.
     #[must_use]
     pub fn timeout(&self, verb: Verb) -> Span {
         self.timeouts.get(&verb).copied().unwrap_or(self.timeout)

@@ -1,9 +1,7 @@
-//! The mesh while a plan is carried out: when a peer joins or leaves, the links of all other
-//! machines are updated.
+//! Maintains the mesh while a plan runs: when a peer joins or leaves, the links of all other machines are updated.
 //!
-//! A machine gets its links as soon as it has its own key, from the peers that are known by then,
-//! and again when more are known. So no machine waits for one that is slow or lost. Which tunnels
-//! follow from the peers is decided in `quorate_model::mesh`.
+//! A machine gets its links to the known peers as soon as it has its own key, and again whenever more peers are known.
+//! So no machine waits for one that is slow or lost. `quorate_model::mesh` decides which tunnels the peers need.
 
 use super::stage::{StepRequest, StepStage};
 use super::{EventContext, Executor};
@@ -14,12 +12,12 @@ use quorate_model::call::{Reply, Verb};
 use quorate_model::mesh::MeshPeer;
 use quorate_model::resource::{Kind, ResourceId};
 
-/// How long changes are gathered before links are updated. Machines that are created together join
-/// the mesh at about the same time.
-const GATHER_CHANGES: Span = Span::from_secs(1);
+/// How long changes are batched before links are updated. Machines that are created together join the mesh at about the
+/// same time.
+const BATCH_DELAY: Span = Span::from_secs(1);
 
 impl Executor {
-    /// Records the key of a peer that was created or updated, and updates all links if it is new.
+    /// Records the key of a peer that was created or updated, and updates all links if the peer has changed.
     pub(super) fn peer_updated(
         &mut self,
         step: u32,
@@ -39,7 +37,7 @@ impl Executor {
         let spec = planned.desired.as_ref().map(|desired| &desired.spec);
         let spec = spec.expect("a peer that is created has a spec");
         let machine = planned.resource.machine();
-        let addresses = self.addresses.of(&machine);
+        let addresses = self.addresses.get(&machine);
         let peer = MeshPeer::new(&machine, spec, key, addresses).expect("the spec is a peer's");
         if context.journal.peers.get(&machine) != Some(&peer) {
             context.record(JournalEntry::PeerUpdated { peer });
@@ -58,21 +56,21 @@ impl Executor {
         }
     }
 
-    /// Ends steps that still wait to make links for a removed machine.
+    /// Finishes the steps that are still waiting to configure links on a removed machine.
     fn drop_links_of(&mut self, machine: &ResourceId, context: &mut EventContext<'_>) {
         let links = machine.child("links");
-        for step in self.links.clone() {
+        for step in self.link_steps.clone() {
             let waits = matches!(
                 self.stage(step),
                 StepStage::Waiting(StepRequest::Act) | StepStage::Queued(StepRequest::Act)
             );
             if waits && self.planned(step).resource == links {
-                self.done(step, context);
+                self.mark_done(step, context);
             }
         }
     }
 
-    /// Whether a step makes links for a machine that is no longer in the mesh.
+    /// Whether a step configures links on a machine that is no longer in the mesh.
     pub(super) fn links_a_removed_machine(&self, step: u32, context: &EventContext<'_>) -> bool {
         let planned = self.planned(step);
         let peers = &context.journal.peers;
@@ -81,42 +79,41 @@ impl Executor {
             && !peers.contains_key(&planned.resource.machine())
     }
 
-    /// Whether a step has nothing to do unless the mesh changes while the plan is carried out.
+    /// Whether a step has nothing to do unless the mesh changes while the plan runs.
     pub(super) fn waits_for_mesh_change(&self, step: u32) -> bool {
         self.plan.steps[step as usize].until == Some(WaitCondition::MeshChanged)
     }
 
-    /// Notes a step that has ended as done, if it makes links: the next change of the mesh may
-    /// repeat it.
-    pub(super) fn links_done(&mut self, step: u32) {
-        if self.links.binary_search(&step).is_ok() {
-            self.links_made.insert(step);
+    /// Records a finished step if it configures links, so that the next change of the mesh can repeat it.
+    pub(super) fn record_link_step(&mut self, step: u32) {
+        if self.link_steps.binary_search(&step).is_ok() {
+            self.done_link_steps.insert(step);
         }
     }
 
     /// Repeats all steps that configured links from an older state of the mesh.
     fn refresh_links(&mut self, context: &mut EventContext<'_>) {
-        for step in std::mem::take(&mut self.links_made) {
-            // A step that is not repeated stays among them.
-            self.links_made.insert(step);
+        for step in std::mem::take(&mut self.done_link_steps) {
+            // The step stays in the set unless it is repeated.
+            self.done_link_steps.insert(step);
             self.refresh_step(step, context);
         }
     }
 
     /// Repeats a step if it configured links from an older state of the mesh.
     pub(super) fn refresh_step(&mut self, step: u32, context: &mut EventContext<'_>) {
-        if self.has_made_links(step, context) {
+        if self.has_configured_links(step, context) {
             let table = context.journal.peers.fingerprint();
             self.repeat_outdated(step, table, context);
         }
     }
 
-    fn has_made_links(&self, step: u32, context: &EventContext<'_>) -> bool {
-        let what = &self.plan.steps[step as usize];
+    fn has_configured_links(&self, step: u32, context: &EventContext<'_>) -> bool {
+        let planned = &self.plan.steps[step as usize];
         self.steps[step as usize].stage() == StepStage::Done
-            && what.kind == Kind::Links
-            && what.verb.mutates()
-            && what.verb != Verb::Delete
+            && planned.kind == Kind::Links
+            && planned.verb.mutates()
+            && planned.verb != Verb::Delete
             && !self.cancelled
             && !self.links_a_removed_machine(step, context)
     }
@@ -126,12 +123,12 @@ impl Executor {
         if state.sent_mesh == Some(table) {
             return;
         }
-        self.links_made.remove(&step);
-        state.begun = None;
+        self.done_link_steps.remove(&step);
+        state.started_at = None;
         state.failures = 0;
         state.last_error = None;
-        self.open += 1;
+        self.unfinished += 1;
         self.summary.done -= 1;
-        self.wait(step, StepRequest::Act, GATHER_CHANGES, context);
+        self.wait(step, StepRequest::Act, BATCH_DELAY, context);
     }
 }

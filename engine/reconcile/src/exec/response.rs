@@ -1,9 +1,9 @@
-//! From the answer to a call to the next stage of its step.
+//! Handles the response to a call, and moves the call's step to its next stage.
 //!
-//! Does not know when a call starts: it queues the step, lets it wait, or ends it.
+//! This module does not know when a call starts. It only queues the step, lets it wait, or finishes it.
 
-use super::stage::CreationDoubt::{AnswerLost, NameTaken};
 use super::stage::StepRequest::{Act, CheckMachine, Confirm, Elapse, ReadCluster};
+use super::stage::Uncertainty::{NameTaken, ResponseLost};
 use super::stage::{StepRequest, StepStage};
 use super::{EventContext, Executor};
 use crate::plan::{Step, WaitCondition};
@@ -14,14 +14,13 @@ use quorate_model::call::{
 use quorate_model::resource::{Kind, ResourceId, ResourceSpec};
 use std::collections::BTreeSet;
 
-/// How long a new machine may be shown as stopped: some providers do so before its first start.
-/// After that it has failed.
+/// How long a new machine may be reported as stopped, as some providers do before its first start. After that it counts
+/// as failed.
 const OFF_BEFORE_FIRST_START: Span = Span::from_secs(30);
 
-/// The same after the start of a stopped machine, which DigitalOcean and Azure may show only minutes later.
+/// The same grace period after a stopped machine is started, which DigitalOcean and Azure may show only minutes later.
 const OFF_AFTER_START: Span = Span::from_secs(300);
 
-/// How far a waiting step has come.
 enum WaitProgress {
     Reached,
     Pending,
@@ -29,7 +28,7 @@ enum WaitProgress {
 }
 
 impl Executor {
-    pub(super) fn answer(
+    pub(super) fn handle_response(
         &mut self,
         step: u32,
         outcome: CallResult,
@@ -48,27 +47,29 @@ impl Executor {
         match (request, outcome) {
             (Act, Ok(reply)) => self.call_succeeded(step, reply, context),
             (Act, Err(error)) if self.waits_for_storage(step) => {
-                self.question_failed(step, request, error, context);
+                self.query_failed(step, request, error, context);
             }
             (Act, Err(error)) => self.call_failed(step, error, context),
-            (ReadCluster, Ok(Reply::Cluster(view))) => self.ask_guards_with(step, &view, context),
-            (Confirm(doubt), Ok(Reply::Exists(resource))) => {
-                self.resource_found(step, doubt, &resource, context);
+            (ReadCluster, Ok(Reply::Cluster(view))) => self.consult_guards(step, &view, context),
+            (Confirm(uncertainty), Ok(Reply::Exists(resource))) => {
+                self.resource_found(step, uncertainty, &resource, context);
             }
-            (Confirm(doubt), Ok(Reply::Absent)) => self.resource_missing(step, doubt, context),
-            (Confirm(doubt), Err(error)) if error.class == ErrorClass::NotFound => {
-                self.resource_missing(step, doubt, context);
+            (Confirm(uncertainty), Ok(Reply::Absent)) => {
+                self.resource_missing(step, uncertainty, context)
             }
-            // A setting of the account has ended the earlier machine. The user may have corrected it since.
-            (Confirm(AnswerLost), Err(error))
+            (Confirm(uncertainty), Err(error)) if error.class == ErrorClass::NotFound => {
+                self.resource_missing(step, uncertainty, context);
+            }
+            // An account setting terminated the earlier machine. The user may have corrected the setting since.
+            (Confirm(ResponseLost), Err(error))
                 if error.class == ErrorClass::Policy
                     && self.planned(step).kind == Kind::Machine =>
             {
-                self.resource_missing(step, AnswerLost, context);
+                self.resource_missing(step, ResponseLost, context);
             }
             (CheckMachine, outcome) => self.machine_checked(step, outcome, context),
             (ReadCluster | Confirm(_), Err(error)) => {
-                self.question_failed(step, request, error, context);
+                self.query_failed(step, request, error, context);
             }
             (ReadCluster | Confirm(_), Ok(other)) => {
                 panic!("{request:?} is not answered by {other:?}")
@@ -76,7 +77,7 @@ impl Executor {
             (Elapse, _) => panic!("waiting for a time makes no call"),
         }
         let state = &self.steps[step as usize];
-        if !state.stage().ended() && state.deadline <= context.now {
+        if !state.stage().is_final() && state.deadline <= context.now {
             self.expire(step, context);
         }
     }
@@ -87,29 +88,33 @@ impl Executor {
         }
         let planned = self.planned(step);
         if planned.verb.mutates() {
-            let fits = match &reply {
+            let is_expected = match &reply {
                 Reply::Done | Reply::Exists(_) => true,
                 Reply::Absent => planned.verb != Verb::Create,
                 Reply::Machine(report) => planned.kind == Kind::Peer || !report.notes.is_empty(),
                 Reply::List(_) | Reply::Cluster(_) | Reply::Handshakes(_) => false,
             };
-            assert!(fits, "{} is not answered by {reply:?}", planned.title());
+            assert!(
+                is_expected,
+                "{} is not answered by {reply:?}",
+                planned.title()
+            );
             self.record_result(step, Ok(()), context);
             self.peer_updated(step, &reply, context);
             self.succeed(step, context);
             return;
         }
         if let (Reply::Cluster(view), Some(_)) = (&reply, planned.until) {
-            return self.data_read(step, view, context);
+            return self.check_data_wait(step, view, context);
         }
-        let begun = self.steps[step as usize].begun.unwrap_or(context.now);
+        let started = self.steps[step as usize].started_at.unwrap_or(context.now);
         let mut before = planned.after.iter();
-        let may_be_off = if before.any(|before| self.planned(*before).verb == Verb::Start) {
+        let grace_period = if before.any(|before| self.planned(*before).verb == Verb::Start) {
             OFF_AFTER_START
         } else {
             OFF_BEFORE_FIRST_START
         };
-        match wait_progress(planned, &reply, context.now.since(begun) >= may_be_off) {
+        match wait_progress(planned, &reply, context.now.since(started) >= grace_period) {
             WaitProgress::Reached => {
                 self.replies.insert(step, reply);
                 self.succeed(step, context);
@@ -141,13 +146,13 @@ impl Executor {
             }
             return self.succeed(step, context);
         }
-        // A resource that exists may be ours. The journal gets no result until that is confirmed.
+        // The existing resource may belong to this cluster. The journal gets no result until that is confirmed.
         let unconfirmed = creates && error.class == ErrorClass::Exists;
         if mutates && !unconfirmed {
             self.record_result(step, Err(error.clone()), context);
         }
         if self.links_a_removed_machine(step, context) {
-            return self.done(step, context);
+            return self.mark_done(step, context);
         }
         if self.planned(step).kind == Kind::Addon {
             return self.addon_failed(step, error, context);
@@ -160,12 +165,12 @@ impl Executor {
         self.handle_error(step, creates, error, context);
     }
 
-    /// Does not wait for these machines while their provider is sold out: others can take their place.
-    pub fn do_without(&mut self, machines: BTreeSet<ResourceId>) {
-        self.optional = machines;
+    /// Marks machines that are not waited for if their provider is out of capacity, because others can replace them.
+    pub fn set_optional_machines(&mut self, machines: BTreeSet<ResourceId>) {
+        self.optional_machines = machines;
     }
 
-    /// Retries, waits or fails, by the class of the error.
+    /// Retries, waits or fails, depending on the class of the error.
     fn handle_error(
         &mut self,
         step: u32,
@@ -175,7 +180,7 @@ impl Executor {
     ) {
         let planned = self.planned(step);
         let awaits_start = planned.until == Some(WaitCondition::Running);
-        let again = if self.is_guarded(planned) {
+        let next_request = if self.is_guarded(planned) {
             ReadCluster
         } else {
             Act
@@ -189,34 +194,34 @@ impl Executor {
             ErrorClass::Busy if error.made_progress => {
                 self.steps[step as usize].failures = 0;
                 self.restart_clock(step, context.now);
-                self.note_wait(step, error, context);
-                self.wait(step, again, self.limits.backoff_base, context);
+                self.report_wait(step, error, context);
+                self.wait(step, next_request, self.limits.backoff_base, context);
             }
             ErrorClass::Retryable => match self.booting_for(step, context.now) {
-                Some(since) => self.retry_boot(step, again, since, error, context),
-                None => self.retry(step, again, error, context),
+                Some(since) => self.retry_boot(step, next_request, since, error, context),
+                None => self.retry(step, next_request, error, context),
             },
             ErrorClass::Unknown if creates => {
                 if let Some(error) = self.count_failure(step, error, context) {
-                    self.wait_after_error(step, Confirm(AnswerLost), settle, error, context);
+                    self.wait_after_error(step, Confirm(ResponseLost), settle, error, context);
                 }
             }
-            ErrorClass::Unknown => self.retry(step, again, error, context),
+            ErrorClass::Unknown => self.retry(step, next_request, error, context),
             ErrorClass::Exists if creates => {
                 self.wait_after_error(step, Confirm(NameTaken), settle, error, context);
             }
             ErrorClass::Exists if planned.change.is_some() => {
-                self.poll(step, again, error, context)
+                self.poll(step, next_request, error, context)
             }
-            ErrorClass::Busy | ErrorClass::Refused => self.poll(step, again, error, context),
-            ErrorClass::NotFound if awaits_start => self.poll(step, again, error, context),
-            ErrorClass::Capacity if self.optional.contains(&planned.resource) => {
+            ErrorClass::Busy | ErrorClass::Refused => self.poll(step, next_request, error, context),
+            ErrorClass::NotFound if awaits_start => self.poll(step, next_request, error, context),
+            ErrorClass::Capacity if self.optional_machines.contains(&planned.resource) => {
                 self.fail(step, error, context);
             }
             ErrorClass::Capacity => {
-                let most = self.limits.capacity_backoff;
-                let span = self.random_delay(step, Span(most.0 / 2), most);
-                self.wait_after_error(step, again, span, error, context);
+                let max = self.limits.capacity_backoff;
+                let span = self.random_delay(step, Span(max.0 / 2), max);
+                self.wait_after_error(step, next_request, span, error, context);
             }
             ErrorClass::Exists
             | ErrorClass::NotFound
@@ -237,8 +242,8 @@ impl Executor {
         )
     }
 
-    /// A question that comes before the step's own call got an error.
-    fn question_failed(
+    /// Handles the error of a query that precedes the step's own call.
+    fn query_failed(
         &mut self,
         step: u32,
         request: StepRequest,
@@ -263,7 +268,7 @@ impl Executor {
     }
 }
 
-/// How far a reading step has come with this reply.
+/// Evaluates the wait condition of a read-only step against this reply.
 fn wait_progress(step: &Step, reply: &Reply, should_run: bool) -> WaitProgress {
     match (step.until, reply) {
         (None, _) | (Some(WaitCondition::Absent | WaitCondition::Off), Reply::Absent) => {
@@ -324,7 +329,7 @@ fn has_address(step: &Step, listed: &ProviderResource) -> bool {
                 listed.address.is_some()
             }
         }
-        // A machine that has left the manifest is started to save its data, and may be private.
+        // A machine that is no longer in the manifest is started to save its data, and may be private.
         None if step.kind == Kind::Machine => listed.address.or(listed.private).is_some(),
         _ => true,
     }

@@ -1,6 +1,6 @@
 //! Waiting and retrying after an error.
 //!
-//! Knows how long to wait, not what an error means: `answer` and `confirm` decide that.
+//! This module knows how long to wait, but not what an error means. `response` and `confirm` decide that.
 
 use super::stage::StepRequest;
 use super::{EventContext, Executor};
@@ -11,13 +11,13 @@ use quorate_model::call::{AdapterId, ApiError, CallResult, ErrorClass, MachineSt
 use quorate_model::random::mix;
 use quorate_model::resource::Kind;
 
-/// How long a step in the cluster waits out errors after an earlier one has used up its time. Such steps come one
-/// after the other and mostly wait for the same cause, which only the next plan can repair.
+/// How long a cluster step keeps retrying after an earlier one has timed out. Such steps run in sequence and mostly
+/// wait for the same cause, which only the next plan can repair.
 const STALE_TIMEOUT: Span = Span::from_secs(60);
 
 impl Executor {
-    /// Waits with exponential back-off and full jitter, up to the limit of attempts. An answer that
-    /// says when to come again is no failure: other programs use the same rate limit.
+    /// Retries with exponential back-off and full jitter, up to the attempt limit. A response with a retry delay does
+    /// not count as a failure, because other programs share the rate limit.
     pub(super) fn retry(
         &mut self,
         step: u32,
@@ -25,22 +25,22 @@ impl Executor {
         error: ApiError,
         context: &mut EventContext<'_>,
     ) {
-        let told = error.retry_after.filter(|after| *after > Span::ZERO);
-        if let (ErrorClass::Retryable, Some(after)) = (error.class, told) {
-            // The others wait for the same moment.
+        let retry_after = error.retry_after.filter(|after| *after > Span::ZERO);
+        if let (ErrorClass::Retryable, Some(after)) = (error.class, retry_after) {
+            // Add jitter, because other clients are waiting for the same moment.
             let jitter = self.random_delay(step, Span::ZERO, after.min(self.limits.poll));
             return self.wait_after_error(step, request, after + jitter, error, context);
         }
         let failures = self.steps[step as usize].failures;
         if let Some(error) = self.count_failure(step, error, context) {
             let doubled = self.limits.backoff_base.times(1 << failures.min(32));
-            let most = doubled.min(self.limits.backoff_cap);
-            let span = self.random_delay(step, Span::ZERO, most);
+            let max = doubled.min(self.limits.backoff_cap);
+            let span = self.random_delay(step, Span::ZERO, max);
             self.wait_after_error(step, request, span, error, context);
         }
     }
 
-    /// Counts a failure. Fails the step if it was the last allowed one, else returns the error.
+    /// Counts a failure. Fails the step if that was its last allowed attempt, and otherwise returns the error.
     pub(super) fn count_failure(
         &mut self,
         step: u32,
@@ -70,7 +70,7 @@ impl Executor {
         self.wait_after_error(step, request, self.limits.poll, error, context);
     }
 
-    /// Waits, and reports the error if it differs from the one before.
+    /// Waits, and reports the error if it differs from the previous one.
     pub(super) fn wait_after_error(
         &mut self,
         step: u32,
@@ -79,7 +79,7 @@ impl Executor {
         error: ApiError,
         context: &mut EventContext<'_>,
     ) {
-        if self.waits_in_vain(step, context.now) {
+        if self.is_wait_futile(step, context.now) {
             let detail = format!("postponed to the next plan: {}", error.detail);
             return self.fail(step, ApiError::new(error.class, detail), context);
         }
@@ -98,11 +98,17 @@ impl Executor {
         self.wait(step, request, span, context);
     }
 
-    /// Keeps what a step waits for, and reports it if it has changed.
-    pub(super) fn note_wait(&mut self, step: u32, cause: ApiError, context: &mut EventContext<'_>) {
+    /// Stores what a step is waiting for, and reports it if it has changed.
+    pub(super) fn report_wait(
+        &mut self,
+        step: u32,
+        cause: ApiError,
+        context: &mut EventContext<'_>,
+    ) {
         let state = &mut self.steps[step as usize];
-        let is_news = (state.last_error.as_ref()).is_none_or(|last| last.detail != cause.detail);
-        if is_news && !self.cancelled {
+        let has_changed =
+            (state.last_error.as_ref()).is_none_or(|last| last.detail != cause.detail);
+        if has_changed && !self.cancelled {
             context.notify(Notice::Waiting {
                 step: self.plan.steps[step as usize].title(),
                 index: step,
@@ -112,14 +118,15 @@ impl Executor {
         state.last_error = Some(cause);
     }
 
-    fn waits_in_vain(&self, step: u32, now: Time) -> bool {
-        let times = self.stale_since.zip(self.steps[step as usize].begun);
+    fn is_wait_futile(&self, step: u32, now: Time) -> bool {
+        let times = self.stale_since.zip(self.steps[step as usize].started_at);
         self.planned(step).adapter == AdapterId::Cluster
-            && times
-                .is_some_and(|(stale, begun)| begun >= stale && now.since(begun) >= STALE_TIMEOUT)
+            && times.is_some_and(|(stale, started)| {
+                started >= stale && now.since(started) >= STALE_TIMEOUT
+            })
     }
 
-    /// A random delay from the step's own stream.
+    /// A random delay from the step's own random stream.
     pub(super) fn random_delay(&mut self, step: u32, low: Span, high: Span) -> Span {
         let (seed, run) = (self.seed, self.run);
         let planned = &self.plan.steps[step as usize];
@@ -130,25 +137,23 @@ impl Executor {
             .between(low, high)
     }
 
-    /// How long we have tried to reach a new machine, while it may still be booting. None for all
-    /// other steps.
+    /// How long the step has been trying to reach a new machine that may still be booting. `None` for all other steps.
     pub(super) fn booting_for(&self, step: u32, now: Time) -> Option<Span> {
         let planned = self.planned(step);
         let prepares = (planned.verb, planned.kind) == (Verb::Create, Kind::Host);
-        let since = now.since(self.steps[step as usize].begun.unwrap_or(now));
+        let since = now.since(self.steps[step as usize].started_at.unwrap_or(now));
         (prepares && since < self.limits.boot).then_some(since)
     }
 
-    /// A quarter of the time waited so far, up to the usual time between polls: what is ready early
-    /// is noticed early.
+    /// A quarter of the time waited so far, up to the normal poll interval, so that an early success is noticed early.
     pub(super) fn early_poll_delay(&self, since: Span) -> Span {
-        let most = self.limits.poll;
-        Span(since.0 / 4).max(Span::from_secs(1)).min(most)
+        let max = self.limits.poll;
+        Span(since.0 / 4).max(Span::from_secs(1)).min(max)
     }
 
-    /// Containers start in a second, and machines at clouds in a minute. Once the delay has reached
-    /// the usual time between polls, the provider is asked in between whether the machine still
-    /// runs.
+    /// Retries a call to a booting machine. Containers start in a second, and cloud machines in a minute. Once the
+    /// delay has reached the normal poll interval, the provider is queried between attempts for whether the machine is
+    /// still running.
     pub(super) fn retry_boot(
         &mut self,
         step: u32,
@@ -167,8 +172,8 @@ impl Executor {
         self.wait_after_error(step, next, span, error, context);
     }
 
-    /// The provider has answered about a machine that does not answer itself. Only a machine that
-    /// is off or gone has failed; if the provider does not know, the step tries again.
+    /// Handles the provider's response about an unreachable machine. The step fails only if the machine is off or gone.
+    /// If the provider does not know, the step tries again.
     pub(super) fn machine_checked(
         &mut self,
         step: u32,
@@ -192,7 +197,7 @@ impl Executor {
         self.fail(step, ApiError::new(ErrorClass::Retryable, detail), context);
     }
 
-    /// The step of this plan that creates the machine which another step prepares.
+    /// The step of this plan that creates the machine which `step` prepares.
     pub(super) fn creating_step(&self, step: &Step) -> Option<u32> {
         let machine = |before: &&u32| self.planned(**before).kind == Kind::Machine;
         step.after.iter().find(machine).copied()

@@ -1,9 +1,9 @@
 //! When a step starts, waits and resumes.
 //!
-//! Does not know what a call is, nor what an error means.
+//! This module knows neither what a call is nor what an error means.
 
 use super::adapter_queue::QueuePosition;
-use super::stage::{CreationDoubt, StepRequest, StepStage};
+use super::stage::{StepRequest, StepStage, Uncertainty};
 use super::{EventContext, Executor, StepTimer};
 use crate::journal::JournalEntry;
 use crate::plan::{Step, WaitCondition};
@@ -13,17 +13,17 @@ use quorate_model::call::{AdapterId, Verb};
 use std::cmp::Reverse;
 
 impl Executor {
-    pub(super) fn begin(&mut self, context: &mut EventContext<'_>) {
-        assert!(!self.begun, "a plan begins once");
-        self.begun = true;
+    pub(super) fn start(&mut self, context: &mut EventContext<'_>) {
+        assert!(!self.started, "a plan begins once");
+        self.started = true;
         let waits = |step: u32| self.waits_for_mesh_change(step);
-        self.mesh_before = (0..self.steps.len() as u32)
+        self.initial_mesh = (0..self.steps.len() as u32)
             .any(waits)
             .then(|| context.journal.peers.fingerprint());
         if self.cancelled {
             return;
         }
-        // A plan that only reads is not recorded.
+        // A read-only plan is not recorded.
         if self.plan.steps.iter().any(|step| step.verb.mutates()) {
             self.recorded = true;
             context.record(JournalEntry::RunStarted {
@@ -50,8 +50,8 @@ impl Executor {
         let until = planned.until;
         if until == Some(WaitCondition::MeshChanged) {
             // The mesh may have changed while the step was blocked.
-            self.steps[step as usize].sent_mesh = self.mesh_before;
-            self.done(step, context);
+            self.steps[step as usize].sent_mesh = self.initial_mesh;
+            self.mark_done(step, context);
             self.refresh_step(step, context);
         } else if let Some(WaitCondition::Elapsed(span)) = until {
             self.start_clock(step, context);
@@ -59,23 +59,23 @@ impl Executor {
         } else if may_exist {
             self.start_clock(step, context);
             let settle = self.adapter_of(step).limit.settle;
-            let confirm = StepRequest::Confirm(CreationDoubt::AnswerLost);
+            let confirm = StepRequest::Confirm(Uncertainty::ResponseLost);
             self.wait(step, confirm, settle, context);
         } else if self.is_guarded(planned) {
-            self.ask_guards(step, context);
+            self.queue_guard_read(step, context);
         } else {
             self.queue(step, StepRequest::Act, context);
         }
     }
 
-    /// The step begins: its deadline counts from now.
+    /// Starts the step's clock unless it is already running. The deadline counts from now.
     pub(super) fn start_clock(&mut self, step: u32, context: &mut EventContext<'_>) {
         let state = &mut self.steps[step as usize];
-        if state.begun.is_some() {
+        if state.started_at.is_some() {
             return;
         }
         let planned = &self.plan.steps[step as usize];
-        state.begun = Some(context.now);
+        state.started_at = Some(context.now);
         state.deadline = context.now + planned.deadline;
         self.timers
             .insert((state.deadline, step, StepTimer::Deadline));
@@ -85,7 +85,7 @@ impl Executor {
         });
     }
 
-    /// Gives a step that has begun all of its time again.
+    /// Resets the deadline of a step that has already started, so that it counts from now.
     pub(super) fn restart_clock(&mut self, step: u32, now: Time) {
         let deadline = now + self.planned(step).deadline;
         let before = std::mem::replace(&mut self.steps[step as usize].deadline, deadline);
@@ -119,7 +119,7 @@ impl Executor {
         context: &mut EventContext<'_>,
     ) {
         if request == StepRequest::ReadCluster {
-            self.end_turn(step);
+            self.release_slot(step);
         }
         if self.cancelled {
             self.stop(step, context);
@@ -127,7 +127,7 @@ impl Executor {
         }
         self.set_stage(step, StepStage::Waiting(request));
         let resumes = context.now + span;
-        self.steps[step as usize].resumes = resumes;
+        self.steps[step as usize].resumes_at = resumes;
         self.timers.insert((resumes, step, StepTimer::Resume));
     }
 
@@ -140,13 +140,13 @@ impl Executor {
             self.timers.pop_first();
             match (timer, self.stage(step)) {
                 (StepTimer::Resume, StepStage::Waiting(request)) => match request {
-                    StepRequest::ReadCluster => self.ask_guards(step, context),
+                    StepRequest::ReadCluster => self.queue_guard_read(step, context),
                     StepRequest::Elapse => self.succeed(step, context),
                     StepRequest::Act | StepRequest::Confirm(_) | StepRequest::CheckMachine => {
                         self.queue(step, request, context);
                     }
                 },
-                // The call has a deadline no later than this one, so its answer comes at once.
+                // The call's deadline is no later than this one, so its response arrives at once.
                 (StepTimer::Deadline, StepStage::InFlight(_)) => {}
                 (StepTimer::Deadline, _) => self.expire(step, context),
                 (StepTimer::Resume, stage) => {
@@ -156,19 +156,19 @@ impl Executor {
         }
     }
 
-    /// Reads the cluster for the guards. A membership change waits for its turn first.
-    fn ask_guards(&mut self, step: u32, context: &mut EventContext<'_>) {
+    /// Reads the cluster for the guards. A membership change first waits for the membership slot.
+    fn queue_guard_read(&mut self, step: u32, context: &mut EventContext<'_>) {
         if self.planned(step).change.is_none() {
             return self.queue(step, StepRequest::ReadCluster, context);
         }
-        self.set_stage(step, StepStage::AwaitingTurn);
-        self.turn_queue.insert(self.queue_position(step));
+        self.set_stage(step, StepStage::AwaitingSlot);
+        self.slot_queue.insert(self.queue_position(step));
     }
 
-    /// Lets the next step change the membership.
-    pub(super) fn end_turn(&mut self, step: u32) {
-        if self.turn == Some(step) {
-            self.turn = None;
+    /// Releases the membership slot if this step holds it.
+    pub(super) fn release_slot(&mut self, step: u32) {
+        if self.slot_holder == Some(step) {
+            self.slot_holder = None;
         }
     }
 
@@ -177,8 +177,8 @@ impl Executor {
     }
 }
 
-/// Whether a resource that the step creates may exist already: an earlier run created it, or made
-/// the call and never got the answer. The observation may be late, so the provider is asked first.
+/// Whether the resource that the step creates may already exist: an earlier run created it, or made the call and never
+/// got the response. The observation may lag, so the provider is queried first.
 fn may_exist(planned: &Step, context: &EventContext<'_>) -> bool {
     let journal = &context.journal;
     planned.verb == Verb::Create

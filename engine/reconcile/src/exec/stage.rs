@@ -1,21 +1,21 @@
-//! The stages of a step, and which stage may follow which.
+//! The stages of a step, and the allowed transitions between them.
 //!
-//! Does not know why a stage changes: the executor decides that, and is held to these rules.
+//! This module does not know why a stage changes. The executor decides that, and these rules constrain it.
 
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::ApiError;
 use quorate_model::random::SeededRng;
 
-/// What a step asks an adapter, or waits for.
+/// The request that a step sends to an adapter, or the delay that it waits for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum StepRequest {
     /// The step's own call.
     Act,
-    /// Read the cluster for the guards, before a membership change or a step that takes copies away.
+    /// Read the cluster for the guards, before a membership change or a step that takes down volume replicas.
     ReadCluster,
-    /// Check whether a resource exists that an unanswered or refused call may have created.
-    Confirm(CreationDoubt),
-    /// Ask the provider whether a new machine that does not answer is still running.
+    /// Check whether a resource exists that a lost or refused call may have created.
+    Confirm(Uncertainty),
+    /// Query the provider for whether a new, unreachable machine is still running.
     CheckMachine,
     /// Wait for a fixed time. No call is made.
     Elapse,
@@ -23,10 +23,10 @@ pub(super) enum StepRequest {
 
 /// Why it is unknown whether a resource was created.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum CreationDoubt {
-    /// The call was not answered.
-    AnswerLost,
-    /// A resource with its name exists.
+pub(super) enum Uncertainty {
+    /// The call got no response.
+    ResponseLost,
+    /// A resource with the same name exists.
     NameTaken,
 }
 
@@ -34,13 +34,13 @@ pub(super) enum CreationDoubt {
 pub(super) enum StepStage {
     /// Waits for this number of earlier steps.
     Blocked(u32),
-    /// Waits for its turn to change etcd's membership.
-    AwaitingTurn,
+    /// Waits for the membership slot, which lets one step at a time change etcd's membership.
+    AwaitingSlot,
     /// Waits until its adapter may make another call.
     Queued(StepRequest),
-    /// Waits for an answer.
+    /// Waits for a response.
     InFlight(StepRequest),
-    /// Waits for a time.
+    /// Waits for a timer.
     Waiting(StepRequest),
     Done,
     Failed,
@@ -48,11 +48,11 @@ pub(super) enum StepStage {
 }
 
 impl StepStage {
-    pub(super) fn ended(self) -> bool {
+    pub(super) fn is_final(self) -> bool {
         match self {
             Self::Done | Self::Failed | Self::Skipped => true,
             Self::Blocked(_)
-            | Self::AwaitingTurn
+            | Self::AwaitingSlot
             | Self::Queued(_)
             | Self::InFlight(_)
             | Self::Waiting(_) => false,
@@ -61,17 +61,17 @@ impl StepStage {
 
     fn may_become(self, next: Self) -> bool {
         use StepRequest::{Act, CheckMachine, Confirm, Elapse, ReadCluster};
-        use StepStage::{AwaitingTurn, Blocked, Done, Failed, InFlight, Queued, Skipped, Waiting};
+        use StepStage::{AwaitingSlot, Blocked, Done, Failed, InFlight, Queued, Skipped, Waiting};
         match self {
             Blocked(0) => match next {
-                AwaitingTurn | Queued(Act | ReadCluster) | Done | Failed | Skipped => true,
+                AwaitingSlot | Queued(Act | ReadCluster) | Done | Failed | Skipped => true,
                 Waiting(request) => {
-                    matches!(request, Confirm(CreationDoubt::AnswerLost) | Elapse)
+                    matches!(request, Confirm(Uncertainty::ResponseLost) | Elapse)
                 }
                 Blocked(_) | Queued(_) | InFlight(_) => false,
             },
             Blocked(missing) => next == Blocked(missing - 1) || next == Skipped,
-            AwaitingTurn => matches!(next, Queued(ReadCluster) | Failed | Skipped),
+            AwaitingSlot => matches!(next, Queued(ReadCluster) | Failed | Skipped),
             Queued(request) => {
                 let outdated = request == Act && next == Queued(ReadCluster);
                 next == InFlight(request) || outdated || matches!(next, Done | Failed | Skipped)
@@ -79,62 +79,60 @@ impl StepStage {
             InFlight(Act) => matches!(next, Waiting(_) | Done | Failed | Skipped),
             InFlight(ReadCluster) => match next {
                 Queued(Act) | Waiting(ReadCluster) | Done | Failed | Skipped => true,
-                Blocked(_) | AwaitingTurn | Queued(_) | InFlight(_) | Waiting(_) => false,
+                Blocked(_) | AwaitingSlot | Queued(_) | InFlight(_) | Waiting(_) => false,
             },
-            InFlight(Confirm(doubt)) => match next {
-                Queued(Act) => doubt == CreationDoubt::AnswerLost,
-                Waiting(Confirm(same)) => same == doubt,
+            InFlight(Confirm(uncertainty)) => match next {
+                Queued(Act) => uncertainty == Uncertainty::ResponseLost,
+                Waiting(Confirm(same)) => same == uncertainty,
                 Done | Failed | Skipped => true,
-                Blocked(_) | AwaitingTurn | Queued(_) | InFlight(_) | Waiting(_) => false,
+                Blocked(_) | AwaitingSlot | Queued(_) | InFlight(_) | Waiting(_) => false,
             },
             InFlight(CheckMachine) => matches!(next, Queued(Act) | Done | Failed | Skipped),
             InFlight(Elapse) => false,
             Waiting(Elapse) => matches!(next, Done | Failed | Skipped),
             Waiting(request) => {
-                let awaits_turn = request == ReadCluster && next == AwaitingTurn;
-                awaits_turn || next == Queued(request) || matches!(next, Done | Failed | Skipped)
+                let awaits_slot = request == ReadCluster && next == AwaitingSlot;
+                awaits_slot || next == Queued(request) || matches!(next, Done | Failed | Skipped)
             }
-            // Links are made again when the mesh has changed since.
+            // Links are configured again if the mesh has changed since.
             Done => next == Waiting(Act),
             Failed | Skipped => false,
         }
     }
 }
 
-/// The state of one step while the plan is carried out.
+/// The state of one step while the plan runs.
 #[derive(Debug, Clone)]
 pub(super) struct StepState {
     stage: StepStage,
-    /// Steps that need it to succeed.
+    /// The steps that need this step to succeed.
     pub(super) dependants: Vec<u32>,
-    /// Steps that wait for its end, whether it succeeds or fails.
+    /// The steps that wait for this step to finish, whether it succeeds or fails.
     pub(super) followers: Vec<u32>,
-    /// The longest expected time from its start to the end of the plan.
+    /// The longest expected time from this step's start to the end of the plan.
     pub(super) remaining: Span,
-    /// Index of its adapter.
+    /// The index of the step's adapter.
     pub(super) adapter: u32,
-    /// When it first began.
-    pub(super) begun: Option<Time>,
-    /// When it must have ended, once it has begun.
+    pub(super) started_at: Option<Time>,
+    /// When the step must have finished. Set when it starts.
     pub(super) deadline: Time,
-    /// When it resumes, while it waits.
-    pub(super) resumes: Time,
-    /// The number of its own calls so far.
+    /// When the step resumes, if it is waiting.
+    pub(super) resumes_at: Time,
+    /// How many times the step has made its own call.
     pub(super) attempts: u32,
     /// Failures that count towards the limit of attempts.
     pub(super) failures: u32,
     pub(super) last_error: Option<ApiError>,
-    /// When it last asked the cluster for the guards.
-    pub(super) asked_at: Time,
-    /// What it has seen while it waits for data.
+    /// When the step last queried the cluster for the guards.
+    pub(super) queried_at: Time,
     pub(super) data_wait: Option<DataWait>,
-    /// When the guards last allowed it.
+    /// When the guards last allowed the step.
     pub(super) allowed_at: Time,
-    /// Fingerprint of the mesh that its last call carried, if it makes links.
+    /// For a step that configures links, the fingerprint of the mesh that its last call carried.
     pub(super) sent_mesh: Option<u64>,
-    /// The steps that waited for it no longer do.
+    /// Whether the steps that waited for this step have been released.
     pub(super) released: bool,
-    /// Random delays for its retries, once it needs any.
+    /// The random stream for retry delays, created on first use.
     pub(super) jitter: Option<SeededRng>,
 }
 
@@ -146,13 +144,13 @@ impl StepState {
             followers: Vec::new(),
             remaining: Span::ZERO,
             adapter,
-            begun: None,
+            started_at: None,
             deadline: Time(u64::MAX),
-            resumes: Time::ZERO,
+            resumes_at: Time::ZERO,
             attempts: 0,
             failures: 0,
             last_error: None,
-            asked_at: Time::ZERO,
+            queried_at: Time::ZERO,
             data_wait: None,
             allowed_at: Time::ZERO,
             sent_mesh: None,
@@ -167,29 +165,29 @@ impl StepState {
 
     /// The only place where a stage changes.
     pub(super) fn set_stage(&mut self, next: StepStage) {
-        let now = self.stage;
+        let current = self.stage;
         assert!(
-            now.may_become(next),
-            "a step in stage {now:?} must not become {next:?}"
+            current.may_become(next),
+            "a step in stage {current:?} must not become {next:?}"
         );
         self.stage = next;
     }
 }
 
-/// What a step has seen while it waits for data.
+/// The progress that a step has observed while it waits for data.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct DataWait {
-    /// The most bytes that were left to copy.
-    pub(super) most: u64,
-    /// Fewer were left later.
+    /// The largest number of bytes that were left to copy.
+    pub(super) max_bytes: u64,
+    /// Whether fewer bytes were left later.
     pub(super) has_progressed: bool,
-    /// A database on its machine was filling a replica when it last asked. It need not say how much is left.
+    /// Whether a database on the step's machine had a replica catching up at the last poll. It may not report bytes.
     pub(super) is_catching_up: bool,
 }
 
 impl DataWait {
-    /// Whether data are moving, so that the next plan should go on waiting.
-    pub(super) fn may_end(self) -> bool {
+    /// Whether data is moving, so that the next plan should continue to wait.
+    pub(super) fn is_progressing(self) -> bool {
         self.has_progressed || self.is_catching_up
     }
 }

@@ -1,4 +1,4 @@
-//! The result of a plan, for the engine and for people.
+//! The result of a plan, for the engine and for users.
 
 use quorate_model::call::{ApiError, Reply};
 use std::fmt;
@@ -8,24 +8,24 @@ use std::fmt;
 pub struct PlanSummary {
     /// Steps that succeeded.
     pub done: u32,
-    /// Steps that failed for good: titles with their errors, in the order of failing.
+    /// The titles and errors of the steps that failed permanently, in the order in which they failed.
     pub failed: Vec<(String, ApiError)>,
     /// Steps that were not tried, because an earlier one failed or the run was cancelled.
     pub skipped: u32,
-    /// Whether a step was skipped without a failure, and the next plan has to go on.
+    /// Whether a step was skipped without a failure, so that the next plan has to continue the work.
     pub postponed: bool,
-    /// Steps of add-ons that were postponed: titles, with what each waits for.
+    /// The titles of the postponed add-on steps, each with what it is waiting for.
     pub unready: Vec<(String, ApiError)>,
     /// Whether the run was cancelled.
     pub cancelled: bool,
-    /// Answers to the reading steps, by step index.
+    /// The replies to read-only steps, by step index.
     pub replies: Vec<(u32, Reply)>,
 }
 
 impl PlanSummary {
     /// Whether every step succeeded.
     #[must_use]
-    pub fn complete(&self) -> bool {
+    pub fn is_complete(&self) -> bool {
         self.failed.is_empty() && self.skipped == 0
     }
 }
@@ -62,7 +62,7 @@ mod tests {
             ..PlanSummary::default()
         };
         assert_eq!(summary.to_string(), "2 done");
-        assert!(summary.complete());
+        assert!(summary.is_complete());
         summary.skipped = 1;
         summary.cancelled = true;
         let error = ApiError::new(ErrorClass::Quota, "limit of 10 servers");
@@ -71,6 +71,6 @@ mod tests {
             summary.to_string(),
             "2 done, 1 failed, 1 skipped, canceled\n  create shop/cp/3: quota: limit of 10 servers"
         );
-        assert!(!summary.complete());
+        assert!(!summary.is_complete());
     }
 }

@@ -1,4 +1,4 @@
-//! What all entries of a journal together say, and which entry may follow which.
+//! The journal state, which is the result of applying all entries, and the rules for which entry may follow which.
 
 mod calls;
 mod serials;
@@ -13,47 +13,47 @@ use std::net::Ipv4Addr;
 /// The state after all entries so far.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct JournalState {
-    /// The cluster's identity; none in an empty journal.
+    /// The cluster's identity, or `None` in an empty journal.
     pub uid: Option<u64>,
-    /// The cluster was destroyed, and no run has begun since.
+    /// Whether the cluster was destroyed, and no run has started since.
     pub destroyed: bool,
     /// The number of runs started.
     pub runs: u32,
     /// The fingerprint of each run's plan. Adopted runs have none.
     pub plans: BTreeMap<u32, u64>,
-    /// The last run has not ended, or was interrupted by a crash.
+    /// Whether the last run is still in progress, or was interrupted by a crash.
     pub running: bool,
     /// Mesh addresses, which machines keep forever.
     pub addresses: BTreeMap<ResourceId, Ipv4Addr>,
     /// The known peers of the mesh.
     pub peers: PeerTable,
-    /// How many changes of each resource have certainly succeeded. Its next idempotency key depends
-    /// on it.
+    /// The number of changes of each resource that are known to have succeeded. The resource's next idempotency key
+    /// depends on it.
     pub incarnations: BTreeMap<ResourceId, u32>,
-    /// The part of idempotency keys that is unique to an adopted state, whose incarnations count from the start again.
+    /// The part of idempotency keys that is unique to an adopted state, in which incarnations count from zero again.
     pub key_salt: Option<u64>,
-    /// Resources whose creation was ever begun, whatever became of it.
+    /// Resources whose creation was ever started, whatever the outcome.
     pub attempted: BTreeSet<ResourceId>,
-    /// Mutating calls without a certain result.
+    /// Mutating calls whose result is not known.
     pub in_flight: BTreeMap<ResourceId, Verb>,
     /// Machines that were prepared after their creation.
     pub prepared: BTreeSet<ResourceId>,
     /// The machine on which `kubeadm init` was last started.
     pub first_control_plane: Option<ResourceId>,
-    /// `kubeadm init` has certainly succeeded.
+    /// Whether `kubeadm init` is known to have succeeded.
     pub initialised: bool,
-    /// Resources that we have certainly created and not removed since. If an observation does not
-    /// show one, it may only be late.
+    /// Resources that Quorate is known to have created, and has not removed since. If an observation does not show one,
+    /// the provider's list may just be lagging.
     pub created: BTreeSet<ResourceId>,
-    /// The cluster's certificate authorities, once they were observed.
+    /// The cluster's CAs, once they have been observed.
     pub ca: Option<ClusterCa>,
-    /// Those that are about to replace them.
+    /// The CAs that are about to replace `ca`.
     pub next_ca: Option<ClusterCa>,
-    /// Created resources that we have tried to delete. They may be gone, whatever the answer was.
+    /// Created resources that Quorate has tried to delete. They may be gone, whatever the response was.
     pub deleting: BTreeSet<ResourceId>,
-    /// Machines that are removed only after a person's confirmation.
+    /// Which machines are removed only after a user's confirmation.
     pub protection: Protection,
-    /// Machines, members of etcd and names whose removal needs no further notice or confirmation.
+    /// Machines, etcd members and DNS records whose removal needs no further notice or confirmation.
     pub allowed_removals: BTreeSet<ResourceId>,
 }
 
@@ -61,23 +61,23 @@ pub struct JournalState {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("entry {number} of the journal ({entry}) is invalid: {why}")]
 pub struct InvalidEntry {
-    /// Its number, from 1.
+    /// The entry's number, counted from 1.
     pub number: u64,
-    /// Its [`JournalEntry::title`].
+    /// The entry's [`JournalEntry::title`].
     pub entry: String,
-    /// The rule it breaks.
+    /// The rule that the entry breaks.
     pub why: String,
 }
 
 /// Whether an entry is valid. The error is the broken rule.
 type EntryCheck = Result<(), String>;
 
-fn ensure(holds: bool, why: impl FnOnce() -> String) -> EntryCheck {
-    if holds { Ok(()) } else { Err(why()) }
+fn ensure(condition: bool, why: impl FnOnce() -> String) -> EntryCheck {
+    if condition { Ok(()) } else { Err(why()) }
 }
 
 impl JournalState {
-    /// The state of a journal that an engine wrote, or that was read with [`Self::read`] before.
+    /// Replays a trusted journal: one that an engine wrote, or that has already passed [`Self::read`].
     ///
     /// # Panics
     /// As [`Self::apply`].
@@ -86,7 +86,7 @@ impl JournalState {
         Self::read(entries).unwrap_or_else(|invalid| panic!("{invalid}"))
     }
 
-    /// The state of a journal from outside, such as an imported file.
+    /// Validates and replays an untrusted journal, such as an imported file.
     ///
     /// # Errors
     /// At the first invalid entry.
@@ -105,7 +105,7 @@ impl JournalState {
     /// Adds one entry.
     ///
     /// # Panics
-    /// If the entry is invalid: then the engine that wrote it has a bug.
+    /// If the entry is invalid, which means that the engine that wrote it has a bug.
     pub fn apply(&mut self, entry: &JournalEntry) {
         if let Err(why) = self.try_apply(entry) {
             panic!("{why}: {}", entry.title());
@@ -220,14 +220,14 @@ impl JournalState {
         })
     }
 
-    /// Machines that have joined as control planes and were not removed since.
+    /// Machines that have joined as control plane nodes and have not been removed since.
     pub fn control_planes(&self) -> impl Iterator<Item = ResourceId> {
         let joined = |id: &&ResourceId| id.machine().child("control-plane") == **id;
         self.created.iter().filter(joined).map(ResourceId::machine)
     }
 
-    /// Whether we have certainly never created anything. Then existing resources of this cluster
-    /// belong to another journal.
+    /// Whether it is certain that nothing was ever created. Any existing resources of this cluster then belong to
+    /// another journal.
     #[must_use]
     pub fn created_nothing(&self) -> bool {
         self.incarnations.is_empty() && self.in_flight.is_empty()
@@ -248,8 +248,8 @@ impl JournalState {
         known.filter(move |id| id.machine() == *machine)
     }
 
-    /// Treats the machine and everything on it as removed, so that new resources in its place get
-    /// other keys. The mesh address stays reserved.
+    /// Treats the machine and everything on it as removed, so that new resources in its place get different idempotency
+    /// keys. The mesh address stays reserved.
     fn forget(&mut self, machine: &ResourceId) -> EntryCheck {
         ensure(self.knows(machine), || {
             format!("only a known machine can be forgotten: {machine}")
@@ -270,8 +270,8 @@ impl JournalState {
         Ok(())
     }
 
-    /// Keeps only the runs, and what idempotency keys need: if the cluster is created again, its keys
-    /// must differ.
+    /// Keeps only the runs and the inputs of idempotency keys, because the keys must differ if the cluster is created
+    /// again.
     fn reset_after_destroy(&mut self) {
         *self = Self {
             uid: self.uid,

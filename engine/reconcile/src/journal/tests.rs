@@ -1,4 +1,4 @@
-//! Valid and invalid journals, and the state that follows from them.
+//! Tests of valid and invalid journals, and of the resulting state.
 
 mod ca;
 
@@ -53,8 +53,12 @@ fn idempotency_key_changes_only_after_success() {
         state.apply(&started(&state, Verb::Create));
         state.apply(&finished(Verb::Create, Err(ApiError::new(error, "x"))));
         assert_eq!(state.key(&machine(), Verb::Create), first, "{error}");
-        let doubt = error == ErrorClass::Unknown;
-        assert_eq!(state.in_flight.contains_key(&machine()), doubt, "{error}");
+        let is_unknown = error == ErrorClass::Unknown;
+        assert_eq!(
+            state.in_flight.contains_key(&machine()),
+            is_unknown,
+            "{error}"
+        );
     }
     state.apply(&started(&state, Verb::Create));
     state.apply(&finished(Verb::Create, Ok(())));
@@ -265,7 +269,7 @@ fn read_names_the_first_invalid_entry() {
         journal.push(entry);
     }
     assert_eq!(JournalState::read(&journal), Ok(state));
-    // Without any entry but the last, a later one becomes invalid.
+    // Removing an entry other than the last one makes a later entry invalid.
     let invalid = [
         (
             1,

@@ -8,17 +8,17 @@ use quorate_model::traffic::ClusterSide;
 
 /// The time between two attempts of a check.
 const POLL: Span = Span::from_ms(50);
-/// A command that only reads gets `catchUpTimeout`, but at least this time.
-const LEAST_READ_LIMIT: Span = Span::from_secs(3);
+/// A read-only command gets `catchUpTimeout`, but at least this time.
+const MIN_READ_TIMEOUT: Span = Span::from_secs(3);
 
-/// A data set in a world.
+/// Runs the commands of one data set in a world.
 pub struct DataSetCommands<'a> {
     pub(super) world: &'a mut dyn MigrationWorld,
     pub(super) settings: &'a Migration,
     pub(super) set: &'a MigratedDataSet,
-    /// Whether a command can still take effect.
+    /// Whether an earlier command with an unknown outcome can still take effect.
     pub(super) unsettled: bool,
-    /// Whether an earlier process began the switchover.
+    /// Whether an earlier process started the switchover.
     pub(super) is_resumed: bool,
 }
 
@@ -39,7 +39,7 @@ impl<'a> DataSetCommands<'a> {
     }
 
     /// Whether a side accepts writes.
-    pub fn writable(&mut self, side: ClusterSide) -> MigrationResult<bool> {
+    pub fn is_writable(&mut self, side: ClusterSide) -> MigrationResult<bool> {
         self.read(
             DataCommand::Writable,
             side,
@@ -66,13 +66,13 @@ impl<'a> DataSetCommands<'a> {
         command: DataCommand,
         side: ClusterSide,
     ) -> MigrationResult<String> {
-        let limit = if command.only_reads() {
-            self.settings.catch_up_timeout.0.max(LEAST_READ_LIMIT)
+        let limit = if command.is_read_only() {
+            self.settings.catch_up_timeout.0.max(MIN_READ_TIMEOUT)
         } else {
             self.settings.command_timeout.0
         };
         caught(self.world.run(self.set, command, side, limit))?.or_else(|why| {
-            self.unsettled |= !command.only_reads();
+            self.unsettled |= !command.is_read_only();
             self.fail(&format!(
                 "`{}` failed for the {} cluster: {why}",
                 command.name(),
@@ -92,15 +92,18 @@ impl<'a> DataSetCommands<'a> {
         if let Some(value) = parse(output.trim()) {
             return Ok(value);
         }
-        let shown: String = output.trim().chars().take(60).collect();
+        let excerpt: String = output.trim().chars().take(60).collect();
         let (command, side) = (command.name(), side.name());
         self.fail(&format!(
-            "`{command}` printed {shown:?} for the {side} cluster, but must print {expected}"
+            "`{command}` printed {excerpt:?} for the {side} cluster, but must print {expected}"
         ))
     }
 
-    /// Repeats a check until it passes, or until `catchUpTimeout` is over.
-    fn until(&mut self, check: impl Fn(&mut Self) -> MigrationResult<()>) -> MigrationResult<()> {
+    /// Repeats a check until it passes, or until `catchUpTimeout` has expired.
+    fn poll_until(
+        &mut self,
+        check: impl Fn(&mut Self) -> MigrationResult<()>,
+    ) -> MigrationResult<()> {
         let deadline = self.world.now() + self.settings.catch_up_timeout.0;
         loop {
             match check(self) {
@@ -110,13 +113,13 @@ impl<'a> DataSetCommands<'a> {
         }
     }
 
-    /// Waits until a side reports that it is writable, or that it is not.
+    /// Waits until a side reports the expected writability.
     pub(super) fn require_writable(
         &mut self,
         side: ClusterSide,
-        wanted: bool,
+        expected: bool,
     ) -> MigrationResult<()> {
-        self.until(|it| match (it.writable(side)?, wanted) {
+        self.poll_until(|it| match (it.is_writable(side)?, expected) {
             (true, false) => it.fail(&format!("the {} cluster is still writable", side.name())),
             (false, true) => it.fail(&format!("the {} cluster is not writable", side.name())),
             _ => Ok(()),
@@ -126,10 +129,10 @@ impl<'a> DataSetCommands<'a> {
     /// Checks, while writes continue, that the target reaches the position that the source has now.
     pub(super) fn require_replication(&mut self, to: ClusterSide) -> MigrationResult<()> {
         let source = self.position(to.other())?;
-        self.until(|it| {
+        self.poll_until(|it| {
             let target = it.position(to)?;
             if target < source || (target > source && target > it.position(to.other())?) {
-                return it.differ(to, target, source);
+                return it.fail_on_gap(to, target, source);
             }
             Ok(())
         })
@@ -137,16 +140,16 @@ impl<'a> DataSetCommands<'a> {
 
     /// Waits for equal positions. The source is read last, so a write between the two reads makes them differ.
     pub(super) fn require_equal(&mut self, to: ClusterSide) -> MigrationResult<()> {
-        self.until(|it| {
+        self.poll_until(|it| {
             let (target, source) = (it.position(to)?, it.position(to.other())?);
             if target != source {
-                return it.differ(to, target, source);
+                return it.fail_on_gap(to, target, source);
             }
             Ok(())
         })
     }
 
-    fn differ(&self, to: ClusterSide, target: u128, source: u128) -> MigrationResult<()> {
+    fn fail_on_gap(&self, to: ClusterSide, target: u128, source: u128) -> MigrationResult<()> {
         let relation = if target < source {
             "behind"
         } else {

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 pub struct MigrationRecord {
     /// The identity of the cluster. A later cluster with the same name does not inherit the record.
     pub uid: Option<u64>,
-    /// The share that the load balancers are meant to have.
+    /// The traffic share that the load balancers should have.
     pub share: TrafficShare,
     /// The phases of all switchovers, oldest first.
     pub journal: Vec<SwitchoverEntry>,
@@ -19,7 +19,7 @@ pub struct MigrationRecord {
     pub shift: Option<ShiftGoal>,
 }
 
-/// The share above 0 that a shift is meant to reach.
+/// The share, above 0, that a shift should reach.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShiftGoal {
     /// The epoch of the shift. A share with a later epoch supersedes the goal.
@@ -44,7 +44,7 @@ pub enum SwitchoverPhase {
     Done,
     /// The source becomes writable again.
     Reopening,
-    /// The switchover has ended without success.
+    /// The switchover has finished without success.
     Abandoned,
 }
 
@@ -56,7 +56,7 @@ pub struct SwitchoverEntry {
     pub at_ms: u64,
     /// The name of the data set.
     pub data_set: String,
-    /// The target.
+    /// The side that is to become writable.
     pub to: ClusterSide,
     /// The phase that starts.
     pub phase: SwitchoverPhase,
@@ -67,7 +67,7 @@ pub struct SwitchoverEntry {
 }
 
 impl SwitchoverEntry {
-    /// The side that accepts writes in this phase. None while writes may be paused.
+    /// The side that accepts writes in this phase, or `None` while writes may be paused.
     #[must_use]
     pub fn writer(&self) -> Option<ClusterSide> {
         match self.phase {
@@ -80,7 +80,7 @@ impl SwitchoverEntry {
         }
     }
 
-    /// The data set and its phase, for a message.
+    /// Describes the data set and its phase, for a message.
     #[must_use]
     pub fn text(&self) -> String {
         let (from, to) = (self.to.other().name(), self.to.name());
@@ -97,7 +97,7 @@ impl SwitchoverEntry {
     }
 }
 
-/// The last entry of each switchover that has not ended.
+/// The last entry of each switchover that has not finished.
 #[must_use]
 pub fn unfinished(journal: &[SwitchoverEntry]) -> Vec<SwitchoverEntry> {
     let mut last = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! Changes the share of the new cluster in steps, watches its health, and drains a side that has no share.
+//! Changes the new cluster's traffic share in steps, watches its health, and drains the side that has no share.
 
 use super::switchover::switch_all;
 use super::world::MigrationError::{Failed, Interrupted};
@@ -11,37 +11,41 @@ use quorate_model::traffic::{BalancerTraffic, TrafficShare};
 /// The time between two reads of the load balancers.
 const POLL: Span = Span::from_secs(1);
 
-/// Moves to a share above 0. A way back that is taken after `began` supersedes this shift.
+/// Shifts to a share above 0. A rollback that happens after `started` supersedes this shift.
 pub(super) fn shift(
     world: &mut dyn MigrationWorld,
     settings: &Migration,
     percent: u8,
-    began: Time,
+    started: Time,
 ) -> MigrationResult<()> {
     let unchanged = "the share was not changed: see `quorate traffic status`";
-    let seen = call(world, BalancerCall::Read)?;
-    require_all(&seen).map_err(|it| it.and(unchanged))?;
-    let current = reached(&seen).map(|it| it.share).max().unwrap_or_default();
+    let responses = call(world, BalancerCall::Read)?;
+    require_all(&responses).map_err(|it| it.with_note(unchanged))?;
+    let current = responding(&responses)
+        .map(|it| it.share)
+        .max()
+        .unwrap_or_default();
     let newest = current.max(world.recorded_share()).epoch;
-    let (began, now) = (
-        began.since(Time::ZERO).as_ms(),
+    let (started, now) = (
+        started.since(Time::ZERO).as_ms(),
         world.now().since(Time::ZERO).as_ms(),
     );
-    let is_superseded = newest > began && newest <= now;
+    let is_superseded = newest > started && newest <= now;
     let epoch = if is_superseded {
-        began
+        started
     } else {
-        began.max(newest + 1)
+        started.max(newest + 1)
     };
     let mut share = current.continued(epoch, current.percent);
     let lowers = percent < current.percent;
     if lowers || current.percent == 0 {
-        require_healthy(&seen, if lowers { Old } else { New }).map_err(|it| it.and(unchanged))?;
+        require_healthy(&responses, if lowers { Old } else { New })
+            .map_err(|it| it.with_note(unchanged))?;
     }
-    // The load balancers learn the epoch first, so that a way back exceeds it whatever its clock says.
-    set(world, share).map_err(|it| it.and(unchanged))?;
-    if let Err(why) = caught(require_healthy(&seen, New))? {
-        return retreat(world, settings, why);
+    // Send the epoch to the load balancers first, so that a rollback uses a higher one whatever its clock says.
+    set_share(world, share).map_err(|it| it.with_note(unchanged))?;
+    if let Err(why) = caught(require_healthy(&responses, New))? {
+        return abort_shift(world, settings, why);
     }
     if !lowers {
         switch_all(world, settings, New, &|world| require_current(world, share))?;
@@ -52,39 +56,44 @@ pub(super) fn shift(
             step: share.step + 1,
             percent,
         };
-        if let Err(why) = caught(step(world, settings, share))? {
-            return retreat(world, settings, why);
+        if let Err(why) = caught(run_step(world, settings, share))? {
+            return abort_shift(world, settings, why);
         }
     }
     if percent < 100 {
         return Ok(());
     }
-    match caught(drain(world, settings, Old, &|seen| judge(seen, share)))? {
-        Ok(seen) => require_drained(&seen, Old),
-        Err(why) => retreat(world, settings, why),
+    match caught(drain(world, settings, Old, &|responses| {
+        evaluate(responses, share)
+    }))? {
+        Ok(responses) => require_drained(&responses, Old),
+        Err(why) => abort_shift(world, settings, why),
     }
 }
 
 /// Sends all new connections to the old cluster, without reading anything first. The new cluster stays in service
 /// until the old one has proved healthy, so this causes no outage if the old cluster is gone.
-pub(super) fn go_back(world: &mut dyn MigrationWorld, settings: &Migration) -> MigrationResult<()> {
+pub(super) fn roll_back(
+    world: &mut dyn MigrationWorld,
+    settings: &Migration,
+) -> MigrationResult<()> {
     let now = world.now().since(Time::ZERO).as_ms();
     let recorded = world.recorded_share();
     let epoch = now.max(recorded.epoch + 1);
     world.record_share(recorded.continued(epoch, 0))?;
     world.announce("sending all new connections to the old cluster");
-    let told = call(world, BalancerCall::TakeBack(epoch))?;
-    let unhealthy = if reached(&told).any(|it| it.share.step > 0) {
+    let acks = call(world, BalancerCall::TakeBack(epoch))?;
+    let unhealthy = if responding(&acks).any(|it| it.share.step > 0) {
         "the new cluster gets its connections until it recovers: repair it, and shift to 0 again"
     } else {
         "its share is 100%: repair it, or shift to the new cluster"
     };
-    let seen = drain(world, settings, New, &|seen| {
-        require_healthy(seen, Old).map_err(|it| it.and(unhealthy))
+    let responses = drain(world, settings, New, &|responses| {
+        require_healthy(responses, Old).map_err(|it| it.with_note(unhealthy))
     })?;
     let advice = "it may keep its former share: shift to 0 again when it is reachable";
-    if let Some(epoch) = reached(&told).map(|it| it.share.epoch + 1).max()
-        && reached(&seen).next().is_some()
+    if let Some(epoch) = responding(&acks).map(|it| it.share.epoch + 1).max()
+        && responding(&responses).next().is_some()
     {
         let out_of_service = TrafficShare {
             epoch,
@@ -93,42 +102,43 @@ pub(super) fn go_back(world: &mut dyn MigrationWorld, settings: &Migration) -> M
         };
         world.record_share(out_of_service)?;
         require_all(&call(world, BalancerCall::Set(out_of_service))?)
-            .map_err(|it| it.and(advice))?;
+            .map_err(|it| it.with_note(advice))?;
     }
-    require_all(&told).map_err(|it| it.and(advice))?;
-    require_all(&seen).map_err(|it| it.and("the share is 0%, but its connections are unknown"))?;
-    require_drained(&seen, New)
+    require_all(&acks).map_err(|it| it.with_note(advice))?;
+    require_all(&responses)
+        .map_err(|it| it.with_note("the share is 0%, but its connections are unknown"))?;
+    require_drained(&responses, New)
 }
 
-/// Takes the share back after a failure, unless the old cluster cannot serve it.
-fn retreat(
+/// Rolls the share back after a failure, unless the old cluster cannot serve it.
+fn abort_shift(
     world: &mut dyn MigrationWorld,
     settings: &Migration,
     why: String,
 ) -> MigrationResult<()> {
-    let seen = world.call(BalancerCall::Read)?;
-    let outcome = match require_healthy(&seen, Old) {
+    let responses = world.call(BalancerCall::Read)?;
+    let outcome = match require_healthy(&responses, Old) {
         Err(old) => format!("the share was not taken back, because {old}"),
-        Ok(()) if reached(&seen).next().is_none() => {
+        Ok(()) if responding(&responses).next().is_none() => {
             "the share was not taken back, because no load balancer responds".to_owned()
         }
-        Ok(()) => match caught(go_back(world, settings))? {
+        Ok(()) => match caught(roll_back(world, settings))? {
             Ok(()) => {
                 "all traffic is back at the old cluster, and no data was switched back".to_owned()
             }
             Err(rest) => format!("the share was taken back, but {rest}"),
         },
     };
-    Err(Failed(why).and(&outcome))
+    Err(Failed(why).with_note(&outcome))
 }
 
-fn step(
+fn run_step(
     world: &mut dyn MigrationWorld,
     settings: &Migration,
     share: TrafficShare,
 ) -> MigrationResult<()> {
     world.check_stop()?;
-    set(world, share)?;
+    set_share(world, share)?;
     world.announce(&format!(
         "sending {}% of new connections to the new cluster",
         share.percent
@@ -136,11 +146,11 @@ fn step(
     let deadline = world.now() + settings.interval.0;
     loop {
         world.sleep(POLL);
-        let seen = call(world, BalancerCall::Read)?;
-        judge(&seen, share)?;
+        let responses = call(world, BalancerCall::Read)?;
+        evaluate(&responses, share)?;
         world.check_stop()?;
         if world.now() >= deadline {
-            let (old, new) = (connections(&seen, Old), connections(&seen, New));
+            let (old, new) = (connections(&responses, Old), connections(&responses, New));
             world.announce(&format!(
                 "open connections: {old} to the old cluster, {new} to the new cluster"
             ));
@@ -149,13 +159,13 @@ fn step(
     }
 }
 
-fn set(world: &mut dyn MigrationWorld, share: TrafficShare) -> MigrationResult<()> {
+fn set_share(world: &mut dyn MigrationWorld, share: TrafficShare) -> MigrationResult<()> {
     world.record_share(share)?;
     require_newest(share, world.recorded_share())?;
     require_share(&call(world, BalancerCall::Set(share))?, share)
 }
 
-/// Waits for the connections of a side to end, and closes those that are left at the limit.
+/// Waits for a side's connections to end, and closes those that remain after the drain timeout.
 fn drain(
     world: &mut dyn MigrationWorld,
     settings: &Migration,
@@ -166,11 +176,11 @@ fn drain(
     let deadline = world.now() + limit;
     let (mut is_first, mut closings) = (true, 0);
     loop {
-        let seen = call(world, BalancerCall::Read)?;
-        check(&seen)?;
-        let left = connections(&seen, side);
+        let responses = call(world, BalancerCall::Read)?;
+        check(&responses)?;
+        let left = connections(&responses, side);
         if left == 0 || closings == 3 {
-            return Ok(seen);
+            return Ok(responses);
         }
         world.check_stop()?;
         if world.now() >= deadline {
@@ -195,32 +205,32 @@ fn call(
     world: &mut dyn MigrationWorld,
     request: BalancerCall,
 ) -> MigrationResult<BalancerResponses> {
-    let seen = world.call(request)?;
-    if require_all(&seen).is_ok() {
-        Ok(seen)
+    let responses = world.call(request)?;
+    if require_all(&responses).is_ok() {
+        Ok(responses)
     } else {
         world.call(request)
     }
 }
 
-fn reached(seen: &BalancerResponses) -> impl Iterator<Item = &BalancerTraffic> {
-    seen.iter().filter_map(|it| it.1.as_ref().ok())
+fn responding(responses: &BalancerResponses) -> impl Iterator<Item = &BalancerTraffic> {
+    responses.iter().filter_map(|it| it.1.as_ref().ok())
 }
 
-fn connections(seen: &BalancerResponses, side: ClusterSide) -> u32 {
-    let listeners = reached(seen).flat_map(|it| &it.listeners);
+fn connections(responses: &BalancerResponses, side: ClusterSide) -> u32 {
+    let listeners = responding(responses).flat_map(|it| &it.listeners);
     listeners.map(|it| it.side(side).connections).sum()
 }
 
-fn judge(seen: &BalancerResponses, share: TrafficShare) -> MigrationResult<()> {
-    require_share(seen, share)?;
-    require_healthy(seen, New)
+fn evaluate(responses: &BalancerResponses, share: TrafficShare) -> MigrationResult<()> {
+    require_share(responses, share)?;
+    require_healthy(responses, New)
 }
 
-/// Fails if another command, on this computer or on another one, has set a share since.
+/// Fails if another command, on this or another computer, has set a share in the meantime.
 fn require_current(world: &mut dyn MigrationWorld, share: TrafficShare) -> MigrationResult<()> {
-    let seen = world.call(BalancerCall::Read)?;
-    reached(&seen).try_for_each(|it| require_newest(share, it.share))?;
+    let responses = world.call(BalancerCall::Read)?;
+    responding(&responses).try_for_each(|it| require_newest(share, it.share))?;
     require_newest(share, world.recorded_share())
 }
 
@@ -234,10 +244,10 @@ fn require_newest(own: TrafficShare, other: TrafficShare) -> MigrationResult<()>
     Ok(())
 }
 
-fn require_share(seen: &BalancerResponses, share: TrafficShare) -> MigrationResult<()> {
-    reached(seen).try_for_each(|it| require_newest(share, it.share))?;
-    require_all(seen)?;
-    match reached(seen).find(|it| it.share.percent != share.percent) {
+fn require_share(responses: &BalancerResponses, share: TrafficShare) -> MigrationResult<()> {
+    responding(responses).try_for_each(|it| require_newest(share, it.share))?;
+    require_all(responses)?;
+    match responding(responses).find(|it| it.share.percent != share.percent) {
         Some(other) => Err(Failed(format!(
             "a load balancer has a share of {}% instead of {}%",
             other.share.percent, share.percent
@@ -246,15 +256,17 @@ fn require_share(seen: &BalancerResponses, share: TrafficShare) -> MigrationResu
     }
 }
 
-fn require_all(seen: &BalancerResponses) -> MigrationResult<()> {
-    seen.iter().try_for_each(|(name, response)| match response {
-        Ok(_) => Ok(()),
-        Err(why) => Err(Failed(format!("the load balancer {name} failed: {why}"))),
-    })
+fn require_all(responses: &BalancerResponses) -> MigrationResult<()> {
+    responses
+        .iter()
+        .try_for_each(|(name, response)| match response {
+            Ok(_) => Ok(()),
+            Err(why) => Err(Failed(format!("the load balancer {name} failed: {why}"))),
+        })
 }
 
-fn require_healthy(seen: &BalancerResponses, side: ClusterSide) -> MigrationResult<()> {
-    for (name, response) in seen {
+fn require_healthy(responses: &BalancerResponses, side: ClusterSide) -> MigrationResult<()> {
+    for (name, response) in responses {
         let mut listeners = response.iter().flat_map(|it| &it.listeners);
         if let Some(failing) = listeners.find(|it| it.side(side).healthy == 0) {
             let (side, listener) = (side.name(), &failing.listener);
@@ -266,8 +278,8 @@ fn require_healthy(seen: &BalancerResponses, side: ClusterSide) -> MigrationResu
     Ok(())
 }
 
-fn require_drained(seen: &BalancerResponses, side: ClusterSide) -> MigrationResult<()> {
-    match connections(seen, side) {
+fn require_drained(responses: &BalancerResponses, side: ClusterSide) -> MigrationResult<()> {
+    match connections(responses, side) {
         0 => Ok(()),
         left => Err(Failed(format!(
             "the share was set, but connections to the {} cluster could not be closed ({left} left): \

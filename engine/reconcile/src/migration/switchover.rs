@@ -18,12 +18,12 @@ use quorate_model::traffic::ClusterSide;
 
 const PAUSED: &str = "writes may be paused: fix the cause, and run this command again";
 
-/// Ends the switchovers that earlier processes have left. One that leads away from `wanted` is abandoned if that is
-/// still safe, and completed otherwise.
+/// Finishes the switchovers that earlier processes have left. A switchover that leads away from `desired` is abandoned
+/// if that is still safe, and completed otherwise.
 pub(super) fn resume(
     world: &mut dyn MigrationWorld,
     settings: &Migration,
-    wanted: ClusterSide,
+    desired: ClusterSide,
     accept_changes: bool,
 ) -> MigrationResult<()> {
     for entry in unfinished(world.journal()) {
@@ -54,8 +54,10 @@ pub(super) fn resume(
         data.unsettled = true;
         data.is_resumed = true;
         let phase = match entry.phase {
-            Stopping | Comparing if entry.to != wanted => Reopening,
-            Promoting | Following => recheck(&mut data, &entry).map_err(|it| it.and(PAUSED))?,
+            Stopping | Comparing if entry.to != desired => Reopening,
+            Promoting | Following => {
+                recheck(&mut data, &entry).map_err(|it| it.with_note(PAUSED))?
+            }
             phase => phase,
         };
         run_from(&mut data, entry.to, phase)?;
@@ -63,7 +65,7 @@ pub(super) fn resume(
     Ok(())
 }
 
-/// Switches each data set over that is not writable on this side yet. `may_start` is asked before writes stop.
+/// Switches over each data set that is not yet writable on this side. `may_start` is called before writes stop.
 pub(super) fn switch_all(
     world: &mut dyn MigrationWorld,
     settings: &Migration,
@@ -73,7 +75,7 @@ pub(super) fn switch_all(
     for set in &settings.data_sets {
         let mut data = DataSetCommands::new(world, settings, set);
         let advice = "its switchover was not started: check the databases and their replication";
-        if prepare(&mut data, to).map_err(|it| it.and(advice))? {
+        if prepare(&mut data, to).map_err(|it| it.with_note(advice))? {
             may_start(&mut *data.world)?;
             data.world.check_stop()?;
             run_from(&mut data, to, Stopping)?;
@@ -82,7 +84,7 @@ pub(super) fn switch_all(
     Ok(())
 }
 
-/// Checks all that can be checked while writes continue. Returns false if the target is the writer already.
+/// Runs all checks that are possible while writes continue. Returns false if the target is already the writer.
 fn prepare(data: &mut DataSetCommands<'_>, to: ClusterSide) -> MigrationResult<bool> {
     if writer(data, to)? == to {
         return Ok(false);
@@ -103,7 +105,7 @@ fn prepare(data: &mut DataSetCommands<'_>, to: ClusterSide) -> MigrationResult<b
 }
 
 fn writer(data: &mut DataSetCommands<'_>, to: ClusterSide) -> MigrationResult<ClusterSide> {
-    match (data.writable(to.other())?, data.writable(to)?) {
+    match (data.is_writable(to.other())?, data.is_writable(to)?) {
         (true, false) => Ok(to.other()),
         (false, true) => Ok(to),
         (true, true) => data.fail("both clusters are writable"),
@@ -111,24 +113,24 @@ fn writer(data: &mut DataSetCommands<'_>, to: ClusterSide) -> MigrationResult<Cl
     }
 }
 
-/// The phase in which to continue after the decision to promote. Somebody may have reopened the source since, and
-/// then both `promote` and `follow` would lose its writes.
+/// Returns the phase in which to resume after the decision to promote. Somebody may have reopened the source in the
+/// meantime, and then both `promote` and `follow` would lose its writes.
 fn recheck(
     data: &mut DataSetCommands<'_>,
     entry: &SwitchoverEntry,
 ) -> MigrationResult<SwitchoverPhase> {
     let to = entry.to;
-    let source = caught(data.writable(to.other()))?;
+    let source = caught(data.is_writable(to.other()))?;
     if source == Ok(true) {
         data.require_writable(to, false)
-            .map_err(|it| it.and("the other cluster is writable, and only one may be"))?;
+            .map_err(|it| it.with_note("the other cluster is writable, and only one may be"))?;
         return Ok(Abandoned);
     }
     if entry.phase == Following {
         data.require_writable(to, true)?;
-    } else if caught(data.writable(to))? != Ok(true) {
+    } else if caught(data.is_writable(to))? != Ok(true) {
         source.map_err(Failed)?;
-        // The positions were equal before, and a target that is partly promoted may have none.
+        // The positions were equal earlier, and a partly promoted target may not report one.
         if let (Ok(target), Ok(source)) = (
             caught(data.position(to))?,
             caught(data.position(to.other()))?,
@@ -140,7 +142,7 @@ fn recheck(
     Ok(entry.phase)
 }
 
-/// Records each phase and then executes it, until the switchover ends.
+/// Records each phase and then executes it, until the switchover finishes.
 fn run_from(
     data: &mut DataSetCommands<'_>,
     to: ClusterSide,
@@ -163,18 +165,18 @@ fn run_from(
             (Ok(Some(next)), _) => next,
             (Ok(None), _) => return failure.map_or(Ok(()), Err),
             (Err(why), Stopping | Comparing) => {
-                failure = Some(Failed(why).and(
+                failure = Some(Failed(why).with_note(
                     "the switchover was abandoned: fix the cause, and run this command again",
                 ));
                 Reopening
             }
             (Err(why), Following) => {
-                return Err(Failed(why).and(
+                return Err(Failed(why).with_note(
                     "writes have moved, but there is no way back yet: fix the cause, and run this \
                      command again",
                 ));
             }
-            (Err(why), _) => return Err(Failed(why).and(PAUSED)),
+            (Err(why), _) => return Err(Failed(why).with_note(PAUSED)),
         };
     }
 }
@@ -215,7 +217,7 @@ fn execute(
         Reopening => {
             reopen(data, from)?;
             if data.unsettled {
-                data.settle(|it| match caught(it.writable(from))? {
+                data.settle(|it| match caught(it.is_writable(from))? {
                     Ok(true) => Ok(()),
                     Ok(false) | Err(_) => reopen(it, from),
                 })?;
@@ -226,10 +228,10 @@ fn execute(
     }))
 }
 
-/// Makes the source writable again, unless somebody else has promoted the target. An unreachable target is an
-/// obstacle only after an interruption, because an operator may have promoted it to end the pause of writes.
+/// Makes the source writable again, unless somebody else has promoted the target. An unreachable target prevents this
+/// only after an interruption, because an operator may then have promoted it to resume writes.
 fn reopen(data: &mut DataSetCommands<'_>, from: ClusterSide) -> MigrationResult<()> {
-    let target = caught(data.writable(from.other()))?;
+    let target = caught(data.is_writable(from.other()))?;
     if target == Ok(true) {
         data.world.announce(
             "writes are not resumed there, because the other cluster has become writable",
@@ -238,9 +240,9 @@ fn reopen(data: &mut DataSetCommands<'_>, from: ClusterSide) -> MigrationResult<
     }
     if let Err(why) = target
         && data.is_resumed
-        && caught(data.writable(from))? != Ok(true)
+        && caught(data.is_writable(from))? != Ok(true)
     {
-        return Err(Failed(why).and(&format!(
+        return Err(Failed(why).with_note(&format!(
             "if you are sure that it is read-only, run `promote` for the {} cluster yourself",
             from.name()
         )));

@@ -5,13 +5,13 @@ use quorate_manifest::manifest::{MigratedDataSet, SwitchoverCommands};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::traffic::{BalancerTraffic, ClusterSide, TrafficShare};
 
-/// Why a step has no result.
+/// Why a step of the procedure did not succeed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum MigrationError {
     /// A command or a check has failed. The procedure can react to that.
     #[error("{0}")]
     Failed(String),
-    /// This process must not act any more, for example because it has lost the state.
+    /// This process must not act any more, for example because it no longer holds the state.
     #[error("{0}")]
     Interrupted(String),
     /// The user has asked to stop.
@@ -21,7 +21,7 @@ pub enum MigrationError {
 
 impl MigrationError {
     /// Adds consequences or advice to a failure.
-    pub(super) fn and(self, more: &str) -> Self {
+    pub(super) fn with_note(self, more: &str) -> Self {
         match self {
             Self::Failed(why) => Self::Failed(format!("{why}; {more}")),
             other => other,
@@ -56,7 +56,7 @@ pub enum DataCommand {
 }
 
 impl DataCommand {
-    /// The name of its field in the manifest.
+    /// The name of the command's field in the manifest.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -68,7 +68,7 @@ impl DataCommand {
         }
     }
 
-    /// Its shell command, which is empty if the manifest omits it.
+    /// The shell command line, which is empty if the manifest omits it.
     #[must_use]
     pub fn line(self, commands: &SwitchoverCommands) -> &str {
         match self {
@@ -80,9 +80,9 @@ impl DataCommand {
         }
     }
 
-    /// Whether it changes nothing.
+    /// Whether the command changes nothing.
     #[must_use]
-    pub fn only_reads(self) -> bool {
+    pub fn is_read_only(self) -> bool {
         matches!(self, Self::Writable | Self::Position)
     }
 }
@@ -103,7 +103,7 @@ pub enum BalancerCall {
 /// The name of each load balancer, with its response or the reason why there is none.
 pub type BalancerResponses = Vec<(String, Result<BalancerTraffic, String>)>;
 
-/// The surroundings of the procedure. Each method returns when its work is done.
+/// The environment of the procedure. Each method returns when its work is done.
 pub trait MigrationWorld {
     /// The time since the Unix epoch. It never goes back within a process.
     fn now(&self) -> Time;
@@ -117,7 +117,7 @@ pub trait MigrationWorld {
     fn journal(&self) -> &[SwitchoverEntry];
     /// Makes an entry durable.
     fn append(&mut self, entry: SwitchoverEntry) -> MigrationResult<()>;
-    /// Runs a command and returns its output. A command that fails can take effect for `limit` after that.
+    /// Runs a command and returns its output. A command that fails can still take effect for up to `limit` afterwards.
     fn run(
         &mut self,
         set: &MigratedDataSet,

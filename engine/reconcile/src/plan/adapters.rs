@@ -1,11 +1,10 @@
-//! What follows from a step's verb and kind: the adapter that carries it out, and the change of etcd's
-//! membership that it makes.
+//! Derives from a step's verb and kind the adapter that executes it, and the etcd membership change that it makes.
 
 use crate::quorum::MemberChange;
 use quorate_model::call::{AdapterId, Verb};
 use quorate_model::resource::{Kind, ResourceId};
 
-/// The adapter that carries out a step.
+/// The adapter that executes a step.
 pub(super) fn adapter_of(kind: Kind, verb: Verb, provider: &str) -> AdapterId {
     match (kind, verb) {
         (Kind::Network | Kind::Firewall | Kind::Machine | Kind::RecordSet, Verb::Drain) => {

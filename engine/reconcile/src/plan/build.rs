@@ -1,7 +1,7 @@
-//! The planner: makes the steps that lead from the observed state to the desired one.
+//! The planner: makes the steps that lead from the observed state to the desired state.
 //!
-//! [`plan`] is a list of rules. Each adds its steps to the draft; what a later rule needs of an
-//! earlier one is passed to it. Pure: it does not know the time, nor how steps are carried out.
+//! [`plan`] is a list of rules. Each rule adds its steps to the draft, and is passed whatever it needs from earlier
+//! rules. The planner is pure: it knows neither the time nor how steps are executed.
 
 mod addons;
 mod agent_updates;
@@ -46,7 +46,7 @@ use crate::data_guard::DataGuard;
 use crate::quorum::{FailureTolerance, MemberChange};
 use backends::Rerouting;
 use data::DataPlan;
-use drains::WorkerTurns;
+use drains::DrainSchedule;
 use ports_in_use::PortsInUse;
 use quorate_model::call::{BudgetCause, ClusterView, MemberView, ReplicaState, Verb};
 use quorate_model::graph::Desired;
@@ -63,47 +63,47 @@ pub fn plan(desired: &Desired, observed: &Observation) -> Plan {
     let mut build = PlanBuilder::new(desired, observed);
     build.block_unreachable();
 
-    // Dead members go first: etcd may refuse new ones until then, and a lost machine is created
-    // again only after its member is removed.
-    build.networks();
+    // Dead members are removed first: etcd may refuse new members until then, and a lost machine is recreated only
+    // after its member is removed.
+    build.plan_networks();
     build.remove_dead_members();
     build.find_needed_machines();
     build.resume_volume_moves();
     build.free_volumes();
-    build.machines();
-    build.storage_nodes();
-    build.left_nodes();
-    build.links();
+    build.plan_machines();
+    build.reconcile_storage_nodes();
+    build.delete_orphaned_nodes();
+    build.plan_links();
 
-    // Traffic is led to new machines first, and away from old ones when the new ones work.
+    // Traffic is routed to new machines first, and away from old machines once the new ones work.
     let mut rerouting = Rerouting::default();
-    build.api_proxies(&mut rerouting);
+    build.plan_api_proxies(&mut rerouting);
 
-    // One control plane starts the cluster, the others join it, and workers follow.
+    // One control plane node initialises the cluster, the others join it, and worker nodes follow.
     let init = build.initialise_cluster();
-    let control_planes = build.control_planes(init);
+    let control_planes = build.plan_control_planes(init);
     build.renew_certificates(control_planes.last_update);
-    build.workers(init, control_planes.last_update);
+    build.plan_workers(init, control_planes.last_update);
 
-    build.load_balancers(&mut rerouting);
-    build.failover_agents(init);
-    build.records();
-    build.second_lists(&mut rerouting, &control_planes.joined);
+    build.plan_load_balancers(&mut rerouting);
+    build.plan_failover_agents(init);
+    build.plan_dns_records();
+    build.drop_old_backends(&mut rerouting, &control_planes.joined);
     build.remove_old_records();
-    build.leaving_balancers(&mut rerouting);
-    build.storage(init);
-    build.cluster_dns();
-    build.standbys();
+    build.update_old_balancers(&mut rerouting);
+    build.plan_storage(init);
+    build.plan_cluster_dns();
+    build.plan_standbys();
 
-    // A machine is removed last: after its successor is ready, its data and pods have moved and
-    // traffic avoids it.
+    // A machine is removed last: after its replacement is ready, its data and pods have moved, and it no longer gets
+    // traffic.
     build.remove_surplus_members(&control_planes.joined, &rerouting.updates);
     build.remove_machines(rerouting.updates);
     build.remove_unused_networks();
     build.roll_host_settings();
     build.close_ports();
 
-    // Moves of monitors, new certificate authorities, reboots and agent updates come when nothing else is to be done.
+    // Moves of Ceph monitors, CA rotations, reboots and agent updates happen only when there is nothing else to do.
     build.spread_monitors();
     build.rotate_cas();
     build.maintain_machines();
@@ -112,12 +112,12 @@ pub fn plan(desired: &Desired, observed: &Observation) -> Plan {
     build.update_agents();
     build.start_with_canaries();
 
-    // No other rule sees the steps of add-ons, so an add-on that fails holds up nothing else.
-    build.addons(init);
+    // No other rule sees the steps of add-ons, so a failing add-on blocks nothing else.
+    build.plan_addons(init);
     build.finish()
 }
 
-/// What all rules share: the two states, and the steps so far.
+/// The state that all rules share: the desired and the observed state, and the steps so far.
 struct PlanBuilder<'a> {
     desired: &'a Desired,
     observed: &'a Observation,
@@ -125,18 +125,17 @@ struct PlanBuilder<'a> {
     conditions: BTreeMap<ResourceId, MachineCondition>,
     /// The new machine for each old one that this plan replaces.
     successors: BTreeMap<ResourceId, ResourceId>,
-    /// Static hosts that are in the manifest under another number.
+    /// Static hosts that the manifest now lists under a different number.
     renumbered: BTreeSet<&'a ResourceId>,
-    /// Machines that are no longer desired, but whose members of etcd stay for now, with the reason.
+    /// Machines that are no longer desired, but whose etcd members must stay for now, each with the reason.
     needed_members: BTreeMap<&'a ResourceId, &'static str>,
-    /// Why Kubernetes may not go to the desired version. Then nothing of it is installed or
-    /// updated.
+    /// Why Kubernetes may not move to the desired version. If set, no Kubernetes component is installed or updated.
     version_refusal: Option<BlockReason>,
     /// Firewalls and peers that keep ports open until the end of the plan.
     ports_in_use: BTreeMap<ResourceId, PortsInUse>,
     data: DataPlan<'a>,
     moves: MovePlan,
-    turns: WorkerTurns,
+    drains: DrainSchedule,
     taints: TaintPlan,
     draft: PlanDraft,
 }
@@ -156,7 +155,7 @@ impl<'a> PlanBuilder<'a> {
             conditions: conditions(desired, observed, &index, data_guard.as_ref()),
             data: DataPlan::new(data_guard),
             moves: MovePlan::default(),
-            turns: WorkerTurns::default(),
+            drains: DrainSchedule::default(),
             taints: TaintPlan::default(),
             successors: BTreeMap::new(),
             renumbered: renumbered.collect(),
@@ -177,16 +176,16 @@ impl<'a> PlanBuilder<'a> {
         build
     }
 
-    /// Leaves machines alone whose state is not certain, and says why.
+    /// Blocks the machines whose state is uncertain, each with the reason.
     fn block_unreachable(&mut self) {
         for (machine, condition) in &self.conditions {
-            if let MachineCondition::Held(reason) = condition {
+            if let MachineCondition::Blocked(reason) = condition {
                 self.draft.block(machine, reason.clone());
             }
         }
     }
 
-    /// Finds the old machines that have to stay. Their successors are not created, which can keep further ones.
+    /// Finds the old machines that have to stay. Their replacements are not created, which can force more to stay.
     fn find_needed_machines(&mut self) {
         loop {
             self.find_needed_members();
@@ -194,7 +193,7 @@ impl<'a> PlanBuilder<'a> {
             if !self.block_unusable_successors() {
                 return;
             }
-            self.turns = WorkerTurns::default();
+            self.drains = DrainSchedule::default();
             self.count_workers();
         }
     }
@@ -206,15 +205,15 @@ impl<'a> PlanBuilder<'a> {
         plan.volume_moves = self.moves.moves;
         plan.kept = addons::left_in_cluster(self.desired, self.observed);
         plan.lost_volumes = lost_volumes(self.observed);
-        plan.warnings = super::warnings::of(&plan, self.desired, self.observed);
+        plan.warnings = super::warnings::collect(&plan, self.desired, self.observed);
         predict_tolerance(&mut plan, members);
         data_effects::predict(&mut plan, self.desired, self.observed, &self.index);
         let drains = plan.steps.iter_mut();
         for drain in drains.filter(|step| step.verb == Verb::Drain) {
             if let Some(node) = self.index.node(&drain.resource.machine()) {
                 drain.budgets.clone_from(&node.budgets);
-                // Such a drain follows a switchover.
-                let data_guard = self.data.copies.iter();
+                // This drain follows a switchover, so the primary's budget does not block it.
+                let data_guard = self.data.guard.iter();
                 let mut replicas = data_guard.flat_map(|it| it.replicas_on(&node.machine));
                 if replicas.any(|it| it.state == ReplicaState::Primary) {
                     drain.budgets.retain(|it| it.cause != BudgetCause::Primary);
@@ -227,7 +226,7 @@ impl<'a> PlanBuilder<'a> {
     fn condition(&self, machine: &ResourceId) -> &MachineCondition {
         self.conditions
             .get(machine)
-            .unwrap_or(&MachineCondition::Fine)
+            .unwrap_or(&MachineCondition::Reachable)
     }
 
     fn desired(&self, id: &ResourceId) -> &'a Arc<Resource> {
@@ -236,43 +235,43 @@ impl<'a> PlanBuilder<'a> {
             .unwrap_or_else(|| panic!("{id} is not in the desired graph"))
     }
 
-    /// The same with the fingerprint of its spec.
+    /// Returns a desired resource together with the fingerprint of its spec.
     fn with_fingerprint(&self, id: &ResourceId) -> (&'a Arc<Resource>, u64) {
         self.desired
             .with_fingerprint(id)
             .unwrap_or_else(|| panic!("{id} is not in the desired graph"))
     }
 
-    /// The cluster, if there is one and it answers.
+    /// The cluster, if it exists and responds.
     fn cluster(&self) -> Option<&'a ClusterView> {
         self.observed.cluster()
     }
 
-    /// Whether etcd can decide on its members: a quorum of them is healthy.
+    /// Whether etcd can change its membership, which requires a healthy quorum.
     fn has_quorum(&self) -> bool {
         let members = self.cluster().map_or(&[][..], |view| &view.members);
         members.is_empty() || FailureTolerance::of(members).spare_voters() >= 0
     }
 
-    /// Whether nodes can join: the cluster answers, or this plan initialises it.
+    /// Whether nodes can join: the cluster responds, or this plan initialises it.
     fn cluster_usable(&self, init: Option<StepRef>) -> bool {
         self.cluster().is_some() || init.is_some()
     }
 
-    /// Lets a step wait for the steps that create what the resource needs.
+    /// Makes a step depend on the steps that create the resource's dependencies.
     fn after_needs(&mut self, step: StepRef, id: &ResourceId) {
-        for need in self.desired.needs(id) {
+        for need in self.desired.dependencies(id) {
             self.after_creation(step, need);
         }
     }
 
-    /// The step that creates a resource, and does not only update it.
-    fn join_of(&self, id: &ResourceId) -> Option<StepRef> {
+    /// The step that creates a resource. Unlike `creating_step`, this ignores updates.
+    fn create_step(&self, id: &ResourceId) -> Option<StepRef> {
         let step = self.draft.creating_step(id);
         step.filter(|step| self.draft.get(*step).verb == Verb::Create)
     }
 
-    /// Lets a step wait for the creation of a resource, if this plan creates it.
+    /// Makes a step depend on the creation of a resource, if this plan creates it.
     fn after_creation(&mut self, later: StepRef, id: &ResourceId) {
         if let Some(creation) = self.draft.creating_step(id) {
             self.draft.after(later, creation);
@@ -280,7 +279,7 @@ impl<'a> PlanBuilder<'a> {
     }
 }
 
-/// Notes in each membership change the failure tolerance after it.
+/// Annotates each membership change with the failure tolerance that it leaves.
 fn predict_tolerance(plan: &mut Plan, members: &[MemberView]) {
     let mut voters: BTreeMap<ResourceId, bool> = members
         .iter()

@@ -1,8 +1,8 @@
 //! The condition of each machine, from three sources: its provider, the machine itself, and the
 //! cluster.
 //!
-//! The sources may disagree. An unreachable machine is not a lost one, and an error of a provider
-//! proves nothing about its machines.
+//! The sources may disagree. An unreachable machine is not necessarily lost, and a provider's API error says nothing
+//! about the state of its machines.
 
 mod repairs;
 
@@ -16,36 +16,36 @@ use quorate_model::graph::Desired;
 use quorate_model::observation::{LifeSign, Observation, ProviderView, Revival};
 use quorate_model::resource::ResourceId;
 use quorate_model::topology::Node;
-use repairs::{CommonCauses, is_spot, limit_repairs, reason_to_keep_replicas};
+use repairs::{Outages, is_spot, limit_repairs, reason_to_keep_replicas};
 use std::collections::BTreeMap;
 
-/// What a plan has to do about a machine.
+/// The condition of a machine, which determines what the plan does with it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum MachineCondition {
-    /// Nothing: it answers.
-    Fine,
-    /// It exists and was never prepared: prepare it.
+    /// The machine responds, and needs no action.
+    Reachable,
+    /// The machine exists but was never prepared. The plan prepares it.
     Unprepared,
-    /// It does not exist: create it.
+    /// The machine does not exist. The plan creates it.
     Missing,
-    /// It is switched off: start it. The next plan sees what is on it.
+    /// The machine is powered off. The plan starts it, and the next plan observes what is installed.
     Stopped,
-    /// It runs and has not answered for a while: restart it. The next plan sees whether that has helped.
-    Silent,
-    /// It is lost, for this reason: remove what is left of it, and create it again.
+    /// The machine is running but has been unreachable for a while. The plan restarts it; the next one checks again.
+    Unreachable,
+    /// The machine is lost, for the given reason. The plan removes what is left of it and recreates it.
     Lost(String),
-    /// Its state is not certain, for this reason: leave it alone.
-    Held(BlockReason),
+    /// The machine's state is uncertain, for the given reason. The plan does not change it.
+    Blocked(BlockReason),
 }
 
 impl MachineCondition {
     pub(super) fn blocked(reason: impl Into<BlockReason>) -> Self {
-        Self::Held(reason.into())
+        Self::Blocked(reason.into())
     }
 
-    /// Whether this plan changes nothing on the machine, and cannot count on it.
+    /// Whether this plan can neither change anything on the machine nor depend on it.
     pub(super) fn is_blocked(&self) -> bool {
-        matches!(self, Self::Held(_) | Self::Stopped | Self::Silent)
+        matches!(self, Self::Blocked(_) | Self::Stopped | Self::Unreachable)
     }
 }
 
@@ -56,7 +56,7 @@ pub(super) fn conditions(
     index: &ObservationIndex<'_>,
     data_guard: Option<&DataGuard<'_>>,
 ) -> BTreeMap<ResourceId, MachineCondition> {
-    let outages = CommonCauses::find(desired, observed, index);
+    let outages = Outages::find(desired, observed, index);
     let nodes = desired.topology.nodes.iter();
     let mut conditions = nodes
         .map(|node| {
@@ -68,12 +68,12 @@ pub(super) fn conditions(
                 return (node.id.clone(), condition);
             }
             let reason = reason_to_keep_member(observed, &node.id)
-                .or_else(|| reason_to_keep_data(node, observed, index))
+                .or_else(|| reason_to_keep_etcd_data(node, observed, index))
                 .map(BlockReason::from)
                 .or_else(|| reason_to_keep_replicas(desired, node, observed, index, data_guard));
             (
                 node.id.clone(),
-                reason.map_or(condition, MachineCondition::Held),
+                reason.map_or(condition, MachineCondition::Blocked),
             )
         })
         .collect();
@@ -81,11 +81,10 @@ pub(super) fn conditions(
     conditions
 }
 
-/// Why the etcd member of a lost machine cannot be removed yet, and so the machine not be replaced.
+/// Returns why a lost machine's etcd member cannot be removed yet, which blocks the machine's replacement.
 ///
-/// Until an election the others still name the member that led, and a leader notices late that it
-/// has lost its quorum. An observation from this moment is no reason to act: the next one shows who
-/// leads.
+/// Until the next election, the other members still report the old leader, and a leader is slow to notice that it has
+/// lost its quorum. An observation from that interval is not safe to act on; the next one shows the actual leader.
 fn reason_to_keep_member(observed: &Observation, machine: &ResourceId) -> Option<&'static str> {
     let members = &observed.cluster()?.members;
     let member = members.iter().find(|member| member.machine == *machine)?;
@@ -98,9 +97,9 @@ fn reason_to_keep_member(observed: &Observation, machine: &ResourceId) -> Option
     (!has_quorum).then_some("etcd has no quorum to remove its member")
 }
 
-/// Why the machine of a lost control plane is not deleted while the cluster does not answer: it may run again,
-/// and be the member that the quorum lacks.
-fn reason_to_keep_data(
+/// Returns why a lost control plane machine is kept while the cluster is unreachable: it may recover, and its etcd
+/// member may be needed to restore the quorum.
+fn reason_to_keep_etcd_data(
     node: &Node,
     observed: &Observation,
     index: &ObservationIndex<'_>,
@@ -118,14 +117,14 @@ fn condition(
     node: &Node,
     observed: &Observation,
     index: &ObservationIndex<'_>,
-    outages: &CommonCauses<'_>,
+    outages: &Outages<'_>,
 ) -> MachineCondition {
     let existing = node.existing.as_deref();
     if let Some(other) = existing.and_then(|address| index.hosts.other_at(&node.id, address)) {
-        return MachineCondition::blocked(address_of_another(desired, observed, node, other));
+        return MachineCondition::blocked(address_conflict_message(desired, observed, node, other));
     }
-    if observed.answers(&node.id) {
-        return MachineCondition::Fine;
+    if observed.responds(&node.id) {
+        return MachineCondition::Reachable;
     }
     let prepared = observed.history.prepared.contains(&node.id);
     if node.existing.is_some() {
@@ -137,9 +136,9 @@ fn condition(
     }
     match index.provider_view(&node.provider, &node.id) {
         ProviderView::Unreachable(error) => {
-            MachineCondition::Held(unreachable_provider(&node.provider, error))
+            MachineCondition::Blocked(unreachable_provider(&node.provider, error))
         }
-        ProviderView::Absent if index.works(&node.id) => MachineCondition::blocked(format!(
+        ProviderView::Absent if index.is_healthy(&node.id) => MachineCondition::blocked(format!(
             "{} does not list the machine, but the cluster reports it as healthy",
             node.provider
         )),
@@ -149,11 +148,11 @@ fn condition(
         ProviderView::Absent => MachineCondition::Missing,
         ProviderView::Listed(machine) => {
             let is_spot = is_spot(desired, node);
-            // An adopted machine that did not answer then is not known as prepared.
+            // A machine that was unreachable during its adoption is not recorded as prepared.
             let is_new = !prepared
                 && index.node(&node.id).is_none()
                 && (observed.cluster().is_some() || !observed.history.initialised);
-            match (machine.state, outages.of(node)) {
+            match (machine.state, outages.affecting(node)) {
                 (MachineState::Stopped, _) if is_spot || is_new => {
                     MachineCondition::Lost("it was stopped".to_owned())
                 }
@@ -162,7 +161,7 @@ fn condition(
                     MachineCondition::blocked(outage.clone())
                 }
                 (MachineState::Error, _)
-                    if index.works(&node.id) || observed.login_error(&node.id).is_some() =>
+                    if index.is_healthy(&node.id) || observed.login_error(&node.id).is_some() =>
                 {
                     let provider = &node.provider;
                     MachineCondition::blocked(format!(
@@ -192,15 +191,15 @@ fn condition(
     }
 }
 
-/// What to do about a static host that the state knows under another id.
-fn address_of_another(
+/// Returns the block message for an existing host whose address the state records under another id.
+fn address_conflict_message(
     desired: &Desired,
     observed: &Observation,
     host: &Node,
     other: &ResourceId,
 ) -> String {
-    // Two hosts with one address, in the manifest or in the state, are no renumbered host. They cannot
-    // work: the address is also their endpoint in the mesh.
+    // If two hosts share an address, in the manifest or in the state, this is not a case of renumbering. Such hosts
+    // cannot work, because the address is also their mesh endpoint.
     let listed = desired.topology.node(other);
     let recorded = |id: &ResourceId| observed.history.peers.get(id).and_then(|peer| peer.public);
     if listed.is_some_and(|it| it.existing == host.existing)
@@ -225,23 +224,23 @@ fn address_of_another(
     }
 }
 
-/// The condition of a machine that does not answer, although its provider reports that it runs.
+/// Returns the condition of a machine that is unreachable although its provider reports it as running.
 fn unreachable_machine(
     node: &Node,
     observed: &Observation,
     index: &ObservationIndex<'_>,
     is_spot: bool,
 ) -> MachineCondition {
-    let held = |why: &str| MachineCondition::blocked(why);
-    if index.works(&node.id) {
-        return held("Quorate cannot reach the machine, but the cluster reports it as healthy");
+    let blocked = |why: &str| MachineCondition::blocked(why);
+    if index.is_healthy(&node.id) {
+        return blocked("Quorate cannot reach the machine, but the cluster reports it as healthy");
     }
     if let Some(sign) = observed.life_signs.get(&node.id) {
         return match sign {
             LifeSign::HealthCheck => {
-                held("the machine is unreachable over SSH, but passes its health check")
+                blocked("the machine is unreachable over SSH, but passes its health check")
             }
-            LifeSign::Handshake(_) => held(
+            LifeSign::Handshake(_) => blocked(
                 "the machine is unreachable over SSH, but a peer has had a WireGuard handshake \
                  with it in the last three minutes",
             ),
@@ -258,21 +257,21 @@ fn unreachable_machine(
         .get(&node.id)
         .or(is_lost.then_some(&Revival::Due))
     {
-        Some(Revival::Booting) => held("the machine was started, but is not reachable yet"),
+        Some(Revival::Booting) => blocked("the machine was started, but is not reachable yet"),
         Some(revival) if is_lost && (is_spot || *revival == Revival::Failed) => {
             MachineCondition::Lost(
                 "it was unreachable for longer than the repair timeout".to_owned(),
             )
         }
-        // Only its ssh may be broken, and a restart would stop what it serves.
+        // Perhaps only SSH is broken, and a restart would interrupt the node's workloads.
         Some(Revival::Due) if is_node && history.initialised && observed.cluster().is_none() => {
-            held(
+            blocked(
                 "both the machine and the cluster are unreachable, so the node's health is unknown",
             )
         }
-        Some(Revival::Due) if !is_spot => MachineCondition::Silent,
+        Some(Revival::Due) if !is_spot => MachineCondition::Unreachable,
         Some(Revival::Due | Revival::Failed) | None => {
-            held("the machine is unreachable; `quorate run` replaces it if it stays unreachable")
+            blocked("the machine is unreachable; `quorate run` replaces it if it stays unreachable")
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What each step of a plan does to the copies of data, for the executor's guard and for people.
+//! Predicts how each step of a plan affects volume replicas, for the executor's data guard and for users.
 
 use super::{DataEffect, Plan, Step, WaitCondition};
 use crate::data_guard::{DataGuard, Disruption};
@@ -9,40 +9,40 @@ use quorate_model::observation::Observation;
 use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeSet;
 
-/// Marks the steps that have to ask the guard for copies, and notes what they leave.
+/// Marks the steps that the data guard must allow, and records the data tolerance and the losses after each.
 pub(super) fn predict(
     plan: &mut Plan,
     desired: &Desired,
     observed: &Observation,
     index: &ObservationIndex<'_>,
 ) {
-    plan.consent = desired.topology.manifest.spec.volumes.clone();
-    let Some(before) = DataGuard::observed(observed) else {
+    plan.permissions = desired.topology.manifest.spec.volumes.clone();
+    let Some(initial_guard) = DataGuard::observed(observed) else {
         return;
     };
-    plan.data_tolerance = before.tolerance();
+    plan.data_tolerance = initial_guard.tolerance();
     let removed: BTreeSet<ResourceId> = (plan.steps.iter().filter(|step| step.removes_machine()))
         .map(|step| step.resource.machine())
         .collect();
-    let mut data_guard = before.clone();
+    let mut data_guard = initial_guard.clone();
     for step in &mut plan.steps {
         if step.moves_volumes() {
-            data_guard.note_move(step.resource.clone());
+            data_guard.record_move(step.resource.clone());
             continue;
         }
         let machine = step.resource.machine();
-        if let Some(ended) = step.until.and_then(WaitCondition::ends) {
+        if let Some(ended) = step.until.and_then(WaitCondition::completed_disruption) {
             data_guard.disrupt(&machine, ended);
         }
         // A node may get a volume at any time.
-        let may_have_data =
-            index.node(&machine).is_some() || before.is_concerned(&machine, Disruption::Destroy);
+        let may_have_data = index.node(&machine).is_some()
+            || initial_guard.must_serialize(&machine, Disruption::Destroy);
         let disruption = disruption_of(step, removed.contains(&machine));
         if let Some(disruption) = disruption.filter(|d| may_have_data || *d == Disruption::Forget) {
-            let accepted = data_guard.allow(&machine, disruption, &plan.consent);
+            let accepted = data_guard.allow(&machine, disruption, &plan.permissions);
             let mut accepted = accepted.unwrap_or_default();
-            let takes_copies = step.removes_machine() || disruption == Disruption::Forget;
-            if takes_copies {
+            let removes_replicas = step.removes_machine() || disruption == Disruption::Forget;
+            if removes_replicas {
                 data_guard.disrupt(&machine, disruption);
             } else {
                 accepted.lost.clear();
@@ -50,7 +50,7 @@ pub(super) fn predict(
             if step.verb == Verb::Drain || step.resource.is_system() {
                 data_guard.disrupt(&machine, Disruption::Interrupt);
             }
-            let has_volume_replicas = before.is_concerned(&machine, disruption);
+            let has_volume_replicas = initial_guard.must_serialize(&machine, disruption);
             step.data = Some(Box::new(DataEffect {
                 disruption,
                 tolerance: has_volume_replicas
@@ -66,7 +66,7 @@ pub(super) fn predict(
     }
 }
 
-/// `removed`: the plan deletes or resets the step's machine.
+/// `removed` is true if the plan deletes or resets the step's machine.
 fn disruption_of(step: &Step, removed: bool) -> Option<Disruption> {
     match (step.verb, step.kind) {
         (Verb::Evacuate, _) => Some(Disruption::Evacuate),

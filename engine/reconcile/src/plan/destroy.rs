@@ -1,7 +1,7 @@
 //! The plan that destroys a cluster.
 //!
-//! It needs neither a running cluster nor the manifest's pools: everything that providers list with
-//! our labels is deleted. Static hosts are reset.
+//! The plan needs neither a running cluster nor the manifest's pools: it deletes every resource that providers list
+//! with our labels, and resets existing hosts.
 
 use super::draft::{PlanDraft, StepRef};
 use super::reasons::{BlockCause, BlockReason};
@@ -13,15 +13,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const WHY: &str = "the cluster is being destroyed";
 
-/// Plans the removal of everything that was observed. `hosts` are static hosts that may have
-/// something of ours installed.
+/// Plans the removal of everything that was observed. `hosts` are the existing hosts on which Quorate may have
+/// installed something.
 #[must_use]
 pub fn destroy(observed: &Observation, hosts: &BTreeSet<ResourceId>) -> Plan {
     let mut draft = PlanDraft::default();
-    let mut before = BTreeMap::new();
+    let mut last_steps = BTreeMap::new();
     for (provider, response) in &observed.providers {
         match response {
-            Ok(_) => remove_at_provider(&mut draft, observed, provider, &mut before),
+            Ok(_) => remove_at_provider(&mut draft, observed, provider, &mut last_steps),
             Err(error) => {
                 let id = ResourceId::new(format!("provider.{provider}"));
                 let cause = BlockCause::UnreachableProvider(provider.clone());
@@ -38,13 +38,13 @@ pub fn destroy(observed: &Observation, hosts: &BTreeSet<ResourceId>) -> Plan {
     draft.finish(None)
 }
 
-/// Deletes DNS records first, so that no client is led to a deleted machine; then all machines at
-/// once; then their networks and firewalls.
+/// Deletes DNS records first, so that no client is directed to a deleted machine; then all machines in parallel; then
+/// their networks and firewalls.
 fn remove_at_provider(
     draft: &mut PlanDraft,
     observed: &Observation,
     provider: &str,
-    before: &mut BTreeMap<ResourceId, StepRef>,
+    last_steps: &mut BTreeMap<ResourceId, StepRef>,
 ) {
     let resources: Vec<_> = observed
         .listed()
@@ -54,9 +54,9 @@ fn remove_at_provider(
     for record in resources.iter().filter(|r| r.kind == Kind::RecordSet) {
         let delete =
             draft.step_without_spec(Verb::Delete, (&record.id, record.kind, provider), WHY);
-        after_other_provider(draft, before, &record.id, delete, delete);
+        after_other_provider(draft, last_steps, &record.id, delete, delete);
     }
-    let mut gone: Vec<StepRef> = Vec::new();
+    let mut deletion_waits: Vec<StepRef> = Vec::new();
     for machine in resources.iter().filter(|r| r.kind == Kind::Machine) {
         let target = (&machine.id, machine.kind, provider);
         let delete = draft.step_without_spec(Verb::Delete, target, WHY);
@@ -64,17 +64,17 @@ fn remove_at_provider(
         let wait = draft.step_without_spec(Verb::Await, target, why);
         draft.wait_until(wait, WaitCondition::Absent);
         draft.after(wait, delete);
-        after_other_provider(draft, before, &machine.id, delete, wait);
-        gone.push(wait);
+        after_other_provider(draft, last_steps, &machine.id, delete, wait);
+        deletion_waits.push(wait);
     }
-    let shared = |kind: Kind| !matches!(kind, Kind::RecordSet | Kind::Machine);
-    for resource in resources.iter().filter(|r| shared(r.kind)) {
+    let is_shared = |kind: Kind| !matches!(kind, Kind::RecordSet | Kind::Machine);
+    for resource in resources.iter().filter(|r| is_shared(r.kind)) {
         let delete =
             draft.step_without_spec(Verb::Delete, (&resource.id, resource.kind, provider), WHY);
-        for wait in &gone {
+        for wait in &deletion_waits {
             draft.after(delete, *wait);
         }
-        after_other_provider(draft, before, &resource.id, delete, delete);
+        after_other_provider(draft, last_steps, &resource.id, delete, delete);
     }
 }
 
@@ -82,17 +82,17 @@ fn remove_at_provider(
 /// deleted one after the other, because the journal allows one change of a resource at a time.
 fn after_other_provider(
     draft: &mut PlanDraft,
-    before: &mut BTreeMap<ResourceId, StepRef>,
+    last_steps: &mut BTreeMap<ResourceId, StepRef>,
     id: &ResourceId,
     first: StepRef,
     last: StepRef,
 ) {
-    if let Some(earlier) = before.insert(id.clone(), last) {
+    if let Some(earlier) = last_steps.insert(id.clone(), last) {
         draft.after_end(first, earlier);
     }
 }
 
-/// Removes what we installed on a static host.
+/// Removes what Quorate installed on an existing host.
 fn reset_host(draft: &mut PlanDraft, observed: &Observation, machine: &ResourceId) {
     match observed.machines.get(machine) {
         Some(Ok(report)) if report.installed.is_empty() && !report.marked => {}
@@ -116,7 +116,7 @@ mod tests {
         ApiError, ErrorClass, MachineReport, MachineState, ProviderResource,
     };
 
-    fn thing(id: &str, kind: Kind) -> ProviderResource {
+    fn resource(id: &str, kind: Kind) -> ProviderResource {
         ProviderResource {
             id: ResourceId::new(id),
             kind,
@@ -132,13 +132,13 @@ mod tests {
     }
 
     #[test]
-    fn destroy_removes_machines_before_networks_and_holds_silent_ones() {
+    fn destroy_removes_machines_before_networks_and_blocks_unreachable_ones() {
         let own = [1, 2, 3, 4].map(|n| ResourceId::new(format!("shop/own/{n}")));
         let mut observed = Observation::default();
         let list = vec![
-            thing("shop/network.a/x", Kind::Network),
-            thing("shop/w/1", Kind::Machine),
-            thing("shop/w/2", Kind::Machine),
+            resource("shop/network.a/x", Kind::Network),
+            resource("shop/w/1", Kind::Machine),
+            resource("shop/w/2", Kind::Machine),
         ];
         observed.providers.insert("a".to_owned(), Ok(list));
         let error = ApiError::new(ErrorClass::Retryable, "refused");
@@ -154,11 +154,11 @@ mod tests {
             .machines
             .insert(own[1].clone(), Ok(MachineReport::default()));
         observed.machines.insert(own[2].clone(), Err(error));
-        let begun = MachineReport {
+        let started = MachineReport {
             marked: true,
             ..MachineReport::default()
         };
-        observed.machines.insert(own[3].clone(), Ok(begun));
+        observed.machines.insert(own[3].clone(), Ok(started));
         observed.history.prepared.insert(own[2].clone());
         let plan = destroy(&observed, &own.iter().cloned().collect());
         let titles: Vec<_> = plan.steps.iter().map(super::super::Step::title).collect();
@@ -176,7 +176,7 @@ mod tests {
         );
         assert_eq!(plan.steps[4].after, [1, 3], "both are gone first");
         let blocked: Vec<_> = plan
-            .held
+            .blocked
             .iter()
             .map(|blocked| blocked.resource.as_str())
             .collect();

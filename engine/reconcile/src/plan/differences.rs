@@ -1,4 +1,4 @@
-//! Says of each update which fields it changes, with their old and new values.
+//! Describes which fields each update changes, with their old and new values.
 
 use super::warnings::unclaimed_ports;
 use super::{Deviation, Plan, Step};
@@ -8,22 +8,22 @@ use quorate_model::resource::{Kind, ResourceSpec};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// So many fields are named for a step.
-const MOST_NAMED: usize = 4;
+/// The maximum number of changed fields that a step's reason lists.
+const MAX_FIELDS: usize = 4;
 
-/// The fields by which an item of a list is known.
+/// The fields that identify a list item.
 const KEYS: [&str; 5] = ["role", "provider", "key", "port", "of"];
 
-/// Adds the changed fields to the reasons of updates. The old values are those of an `earlier` state that has the
-/// fingerprint which was observed; without one, a reason stays as it is. The plan keeps its own fingerprint.
-/// Also adds the warnings that depend on the old values.
+/// Adds the changed fields to the reason of each update, and the warnings that depend on old values. The old values
+/// come from the `earlier` desired state that matches the observed fingerprint; if none matches, the reason is
+/// unchanged. The plan's own fingerprint is not affected.
 pub fn name_differences(plan: &mut Plan, earlier: &[Desired], observed: &Observation) {
     for step in &mut plan.steps {
         let Some(Deviation::Differs(named)) = &step.deviation else {
             continue;
         };
         let old = earlier.iter().find_map(|it| old_spec(step, it, observed));
-        // The planner has named the rules of firewalls and the settings of Kubernetes.
+        // The planner has already described the changes to firewall rules and Kubernetes settings.
         let specs = old
             .zip(step.desired.as_ref())
             .filter(|_| step.kind != Kind::Firewall);
@@ -35,7 +35,7 @@ pub fn name_differences(plan: &mut Plan, earlier: &[Desired], observed: &Observa
                 plan.warnings.push(warning);
             }
         }
-        let Some(changes) = specs.and_then(|(old, new)| changes(old, &new.spec)) else {
+        let Some(changes) = specs.and_then(|(old, new)| describe_changes(old, &new.spec)) else {
             continue;
         };
         let all = match named {
@@ -52,7 +52,7 @@ fn old_spec<'a>(
     observed: &Observation,
 ) -> Option<&'a ResourceSpec> {
     let (resource, fingerprint) = state.with_fingerprint(&step.resource)?;
-    let is_it = match step.kind {
+    let is_match = match step.kind {
         Kind::StoragePool => observed.cluster()?.storage == Some(fingerprint),
         kind if kind.at_provider() => {
             let addresses: Vec<_> = observed.addresses().into_iter().collect();
@@ -62,11 +62,11 @@ fn old_spec<'a>(
         }
         kind => observed.installed(&step.resource.machine(), kind) == Some(fingerprint),
     };
-    is_it.then_some(&resource.spec)
+    is_match.then_some(&resource.spec)
 }
 
-/// `version 1.35.2 -> 1.35.3, names +shop.example.com`. None if they are equal.
-fn changes(old: &ResourceSpec, new: &ResourceSpec) -> Option<String> {
+/// Describes the changes, such as `version 1.35.2 -> 1.35.3, names +shop.example.com`. `None` if there are none.
+fn describe_changes(old: &ResourceSpec, new: &ResourceSpec) -> Option<String> {
     let [old, new] = [old, new].map(|spec| {
         let mut fields = Fields::default();
         fields.add(
@@ -76,7 +76,7 @@ fn changes(old: &ResourceSpec, new: &ResourceSpec) -> Option<String> {
         fields.0
     });
     let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
-    // Of an item that comes or goes, its name says enough.
+    // For an added or removed list item, show only its name and not its fields.
     let is_in_both = |name: &&String| {
         let Some((item, _)) = name.split_once(']') else {
             return true;
@@ -88,10 +88,10 @@ fn changes(old: &ResourceSpec, new: &ResourceSpec) -> Option<String> {
     let mut changes: Vec<_> = names
         .into_iter()
         .filter(|name| old.get(*name) != new.get(*name) && is_in_both(name))
-        .map(|name| format!("{name} {}", change(old.get(name), new.get(name))))
+        .map(|name| format!("{name} {}", describe_change(old.get(name), new.get(name))))
         .collect();
-    let more = changes.len().saturating_sub(MOST_NAMED);
-    changes.truncate(MOST_NAMED);
+    let more = changes.len().saturating_sub(MAX_FIELDS);
+    changes.truncate(MAX_FIELDS);
     let more = if more > 0 {
         format!(" and {more} more")
     } else {
@@ -100,25 +100,25 @@ fn changes(old: &ResourceSpec, new: &ResourceSpec) -> Option<String> {
     (!changes.is_empty()).then(|| changes.join(", ") + &more)
 }
 
-fn change(old: Option<&Field>, new: Option<&Field>) -> String {
+fn describe_change(old: Option<&Field>, new: Option<&Field>) -> String {
     let items = |field: Option<&Field>| match field {
         Some(Field::Items(items)) => items.clone(),
-        Some(Field::One(_)) | None => BTreeSet::new(),
+        Some(Field::Scalar(_)) | None => BTreeSet::new(),
     };
     let (before, after) = (items(old), items(new));
     if before != after {
         let added = after.difference(&before).map(|item| format!("+{item}"));
         let removed = before.difference(&after).map(|item| format!("-{item}"));
         let all: Vec<_> = added.chain(removed).collect();
-        let more = if all.len() > 2 * MOST_NAMED {
+        let more = if all.len() > 2 * MAX_FIELDS {
             " …"
         } else {
             ""
         };
-        return all[..all.len().min(2 * MOST_NAMED)].join(" ") + more;
+        return all[..all.len().min(2 * MAX_FIELDS)].join(" ") + more;
     }
     let text = |field| match field {
-        Some(Field::One(value)) => value,
+        Some(Field::Scalar(value)) => value,
         Some(Field::Items(_)) | None => "unset".to_owned(),
     };
     format!("{} -> {}", text(old.cloned()), text(new.cloned()))
@@ -126,11 +126,11 @@ fn change(old: Option<&Field>, new: Option<&Field>) -> String {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Field {
-    One(String),
+    Scalar(String),
     Items(BTreeSet<String>),
 }
 
-/// The values of a spec by their paths.
+/// The values of a spec, keyed by field path.
 #[derive(Default)]
 struct Fields(BTreeMap<String, Field>);
 
@@ -149,11 +149,11 @@ impl Fields {
                 }
             }
             Value::Array(items) => items.iter().for_each(|item| self.add_item(path, item)),
-            one => drop(self.0.insert(path.to_owned(), Field::One(text(one)))),
+            one => drop(self.0.insert(path.to_owned(), Field::Scalar(text(one)))),
         }
     }
 
-    /// An item with a key is a name in the list, and has fields of its own.
+    /// Adds an item's name to its list. If the item has one of the `KEYS`, also adds its fields.
     fn add_item(&mut self, path: &str, item: &Value) {
         // A label or an annotation.
         if let Some([Value::String(name), value]) = item.as_array().map(Vec::as_slice) {

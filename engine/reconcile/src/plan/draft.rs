@@ -1,4 +1,4 @@
-//! The draft of a plan: a graph of steps, which is put in order at the end.
+//! The draft of a plan: a graph of steps, which is sorted topologically when it is finished.
 //!
 //! Does not know why a rule adds a step.
 
@@ -16,15 +16,15 @@ use quorate_model::resource::{CaRotationStep, Kind, Resource, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The most steps for which many others wait one by one.
-const MOST_AWAITED: usize = 100;
+/// Above this many steps, `gather` replaces them with a single barrier step.
+const GATHER_THRESHOLD: usize = 100;
 
-/// How long a node may take to use new certificate authorities: before the first one does, all pods restart,
-/// so that they trust them.
-const PODS_RESTART: Span = Span::from_secs(30 * 60);
+/// The deadline for a node to switch to new CAs. Before the first node switches, all pods are restarted so that they
+/// trust the new CAs.
+const CA_SWITCH_DEADLINE: Span = Span::from_secs(30 * 60);
 
-/// How long a step waits for the storage. If data have moved in this time, the next plan goes on waiting. It is
-/// longer than the 10 minutes after which Ceph and Longhorn give up a silent copy and rebuild it.
+/// How long a step waits for the storage system. If data has moved in this time, the next plan continues to wait. It
+/// exceeds the 10 minutes after which Ceph and Longhorn give up on an unreachable replica and rebuild it.
 const DATA_WAIT: Span = Span::from_secs(15 * 60);
 
 /// How one step waits for another.
@@ -32,7 +32,7 @@ const DATA_WAIT: Span = Span::from_secs(15 * 60);
 pub(super) enum StepEdge {
     /// The earlier step must have succeeded.
     After,
-    /// The earlier step must have ended, whether it succeeded or failed.
+    /// The earlier step must have finished, whether it succeeded or failed.
     Settled,
 }
 
@@ -46,7 +46,7 @@ pub(super) enum Milestone {
     Present(ResourceId),
     /// The etcd member of this machine is removed.
     MemberRemoved(ResourceId),
-    /// The etcd member of this machine does not lead.
+    /// The etcd member of this machine is not the leader.
     LeaderMoved(ResourceId),
     /// Other nodes can attach the volumes of this machine.
     Detached(ResourceId),
@@ -58,16 +58,16 @@ pub(super) enum Milestone {
 #[derive(Default)]
 pub(super) struct PlanDraft {
     graph: DiGraph<Step, StepEdge>,
-    /// The edge between a later and an earlier step. Thousands of steps may wait for one, so
-    /// searching the graph would take too long.
+    /// The edges, keyed by (later step, earlier step). Thousands of steps may wait for the same step, so searching the
+    /// graph would be too slow.
     edges: BTreeMap<(StepRef, StepRef), EdgeIndex>,
     /// The last step that reaches each milestone.
     milestones: BTreeMap<Milestone, StepRef>,
-    /// The last membership change: the next one waits for its end.
+    /// The last membership change, which the next one must wait for.
     last_member_change: Option<StepRef>,
-    pub(super) held: Vec<BlockedResource>,
+    pub(super) blocked: Vec<BlockedResource>,
     pub(super) closed: Vec<BlockedResource>,
-    later: Vec<BlockedResource>,
+    postponed: Vec<BlockedResource>,
 }
 
 impl PlanDraft {
@@ -102,7 +102,7 @@ impl PlanDraft {
         self.graph[step].reversible = Reversibility::Irreversible;
     }
 
-    /// Adds a step for a resource that is not desired.
+    /// Adds a step that carries no desired spec, such as a deletion or a drain.
     pub(super) fn step_without_spec(
         &mut self,
         verb: Verb,
@@ -112,23 +112,23 @@ impl PlanDraft {
         self.push(id, kind, verb, adapter_of(kind, verb, provider), None, why)
     }
 
-    /// Adds a step that reboots a machine, or ends what a reboot has begun.
+    /// Adds a step that reboots a machine, or completes an interrupted reboot.
     pub(super) fn reboot(&mut self, machine: &ResourceId, why: &str) -> StepRef {
         let (system, adapter) = (machine.system(), AdapterId::Cluster);
         self.push(&system, Kind::Host, Verb::Update, adapter, None, why)
     }
 
-    /// Adds a step of a node towards new certificate authorities.
+    /// Adds one step of a CA rotation on a node.
     pub(super) fn ca_rotation_step(
         &mut self,
         (machine, kind): (&ResourceId, Kind),
         step: CaRotationStep,
         why: &str,
     ) -> StepRef {
-        let (id, adapter) = (machine.authorities(step), AdapterId::Cluster);
+        let (id, adapter) = (machine.ca_rotation(step), AdapterId::Cluster);
         let index = self.push(&id, kind, Verb::Update, adapter, None, why);
         if step == CaRotationStep::Use {
-            self.graph[index].deadline = PODS_RESTART;
+            self.graph[index].deadline = CA_SWITCH_DEADLINE;
         }
         index
     }
@@ -221,31 +221,31 @@ impl PlanDraft {
     }
 
     /// Sets how long a step usually takes.
-    pub(super) fn expect(&mut self, step: StepRef, expected: Span) {
+    pub(super) fn set_expected(&mut self, step: StepRef, expected: Span) {
         self.graph[step].expected = expected;
     }
 
-    /// Lets a step that reads the cluster wait for the storage.
+    /// Makes a step that reads the cluster wait for a condition of the storage system.
     pub(super) fn wait_for_data(&mut self, step: StepRef, until: WaitCondition, expected: Span) {
         let step = &mut self.graph[step];
         (step.until, step.expected, step.deadline) = (Some(until), expected, DATA_WAIT);
     }
 
-    /// Adds a step that succeeds only if the provider shows a machine as off or gone.
+    /// Adds a step that succeeds only if the provider reports the machine as powered off or deleted.
     pub(super) fn confirm_off(&mut self, machine: &ResourceId, provider: &str) -> StepRef {
         let (target, why) = (
             (machine, Kind::Machine, provider),
             "fencing: the provider confirms that the machine is powered off",
         );
-        // Added as a read, so that no step takes it for the creation of the machine.
+        // Added as a read, so that it is not registered as the step that creates the machine.
         let index = self.step_without_spec(Verb::Read, target, why);
         let step = &mut self.graph[index];
         (step.verb, step.until) = (Verb::Await, Some(WaitCondition::Off));
         index
     }
 
-    /// Adds a step that lets time pass. Later steps wait for the creation of the resource, not for
-    /// this one.
+    /// Adds a step that waits for `span`. Steps that depend on the resource still wait for its creation, not for this
+    /// pause.
     pub(super) fn pause(
         &mut self,
         target: (&ResourceId, Kind, &str),
@@ -263,28 +263,28 @@ impl PlanDraft {
         pause
     }
 
-    /// Replaces many steps by a single one that waits for all of them. If thousands of steps waited
-    /// for each of thousands, a plan would have millions of edges. A few steps stay as they are.
-    pub(super) fn gather(&mut self, steps: &mut Vec<StepRef>, how: StepEdge, why: &str) {
-        let many = steps.len() > MOST_AWAITED;
+    /// Replaces a long list of `steps` with one barrier step that waits for all of them; a short list is unchanged.
+    /// Otherwise thousands of steps that each wait for thousands of others would need millions of edges.
+    pub(super) fn gather(&mut self, steps: &mut Vec<StepRef>, edge_kind: StepEdge, why: &str) {
+        let many = steps.len() > GATHER_THRESHOLD;
         let Some(last) = steps.last().copied().filter(|_| many) else {
             return;
         };
         let last = self.get(last);
         let (id, kind) = (last.resource.clone(), last.kind);
-        let all = self.pause((&id, kind, ""), why, Span::from_ms(1));
+        let barrier = self.pause((&id, kind, ""), why, Span::from_ms(1));
         for step in steps.drain(..) {
-            self.edge(all, step, how);
+            self.edge(barrier, step, edge_kind);
         }
-        steps.push(all);
+        steps.push(barrier);
     }
 
-    /// Lets the quorum guard treat a step as this membership change.
+    /// Makes the quorum guard treat a step as this membership change.
     pub(super) fn guard_as(&mut self, step: StepRef, change: MemberChange) {
         self.graph[step].change = Some(change);
     }
 
-    /// `later` needs `earlier` to succeed.
+    /// Makes `later` wait until `earlier` has succeeded.
     pub(super) fn after(&mut self, later: StepRef, earlier: StepRef) {
         let edge = self.edge(later, earlier, StepEdge::After);
         if let Some(edge) = edge {
@@ -292,12 +292,12 @@ impl PlanDraft {
         }
     }
 
-    /// `later` waits for the end of `earlier`, whether it succeeds or fails.
+    /// Makes `later` wait until `earlier` has finished, whether it succeeded or failed.
     pub(super) fn after_end(&mut self, later: StepRef, earlier: StepRef) {
         self.edge(later, earlier, StepEdge::Settled);
     }
 
-    /// Whether a step waits for another one of these, directly or not.
+    /// Whether `step` waits for any of `others`, directly or transitively.
     pub(super) fn waits_for_any(&self, step: StepRef, others: &[StepRef]) -> bool {
         let graph = Reversed(&self.graph);
         Dfs::new(graph, step)
@@ -306,7 +306,7 @@ impl PlanDraft {
             .any(|it| others.contains(&it))
     }
 
-    /// Lets `new` wait for all that a step waits for, and the step for `new`.
+    /// Gives `new` all dependencies of `step`, and makes `step` wait for `new`.
     pub(super) fn insert_before(&mut self, step: StepRef, new: StepRef) {
         let edges = self.graph.edges_directed(step, Direction::Incoming);
         let edges: Vec<_> = edges.map(|it| (it.source(), *it.weight())).collect();
@@ -321,8 +321,8 @@ impl PlanDraft {
         self.graph.node_indices().map(|at| (at, &self.graph[at]))
     }
 
-    /// The edge between two steps, which is added with this weight if there is none. A step does
-    /// not wait for itself.
+    /// Returns the edge between two steps, and adds it with `weight` if it does not exist. Returns `None` if both are
+    /// the same step.
     fn edge(&mut self, later: StepRef, earlier: StepRef, weight: StepEdge) -> Option<EdgeIndex> {
         if later == earlier {
             return None;
@@ -332,7 +332,7 @@ impl PlanDraft {
         Some(*edge.or_insert_with(|| graph.add_edge(earlier, later, weight)))
     }
 
-    /// Lets a membership change wait for the end of the one before: etcd accepts one at a time.
+    /// Makes a membership change wait until the previous one has finished, because etcd accepts one at a time.
     pub(super) fn serialise(&mut self, step: StepRef) {
         if let Some(last) = self.last_member_change.replace(step) {
             self.after_end(step, last);
@@ -349,12 +349,10 @@ impl PlanDraft {
         self.milestones.get(milestone).copied()
     }
 
-    /// Notes that a step reaches a milestone.
     pub(super) fn register(&mut self, milestone: Milestone, step: StepRef) {
         self.milestones.insert(milestone, step);
     }
 
-    /// Whether there is no step yet.
     pub(super) fn is_empty(&self) -> bool {
         self.graph.node_count() == 0
     }
@@ -371,7 +369,7 @@ impl PlanDraft {
         steps.any(|step| step.kind == kind && step.verb.mutates())
     }
 
-    /// All steps by which nodes join the cluster.
+    /// Returns all steps that join a node to the cluster.
     pub(super) fn joins(&self) -> Vec<StepRef> {
         let join = |index: &StepRef| {
             let step = &self.graph[*index];
@@ -384,25 +382,25 @@ impl PlanDraft {
         &self.graph[step]
     }
 
-    /// Notes that a resource is left alone, and why.
+    /// Records that the changes to a resource are blocked, and why.
     pub(super) fn block(&mut self, resource: &ResourceId, reason: impl Into<BlockReason>) {
         let BlockReason { cause, message } = reason.into();
-        self.held.push(BlockedResource {
+        self.blocked.push(BlockedResource {
             resource: resource.clone(),
             reason: message,
             cause,
         });
     }
 
-    /// Notes that somebody else has closed a firewall further, and how.
-    pub(super) fn respect_closed(&mut self, firewall: &ResourceId, difference: String) {
+    /// Records that a firewall was made stricter outside Quorate, and how.
+    pub(super) fn record_stricter_firewall(&mut self, firewall: &ResourceId, difference: String) {
         self.closed
             .push(BlockedResource::new(firewall.clone(), difference));
     }
 
-    /// Notes that maintenance comes later, and why.
+    /// Records that maintenance is postponed, and why.
     pub(super) fn postpone(&mut self, resource: ResourceId, reason: impl Into<String>) {
-        self.later
+        self.postponed
             .push(BlockedResource::new(resource, reason.into()));
     }
 
@@ -410,7 +408,7 @@ impl PlanDraft {
     /// first.
     ///
     /// # Panics
-    /// If the steps wait for each other in a circle.
+    /// If the dependencies of the steps form a cycle.
     pub(super) fn finish(self, tolerance: Option<FailureTolerance>) -> Plan {
         let graph = self.graph;
         let mut waits_for: Vec<usize> = graph
@@ -422,9 +420,9 @@ impl PlanDraft {
             .filter(|n| waits_for[n.index()] == 0)
             .collect();
         let mut order = Vec::with_capacity(graph.node_count());
-        let mut place = vec![0u32; graph.node_count()];
+        let mut positions = vec![0u32; graph.node_count()];
         while let Some(next) = ready.pop_first() {
-            place[next.index()] = order.len() as u32;
+            positions[next.index()] = order.len() as u32;
             order.push(next);
             for edge in graph.edges(next) {
                 let left = &mut waits_for[edge.target().index()];
@@ -440,22 +438,26 @@ impl PlanDraft {
             "no steps wait for each other in a circle"
         );
         Plan {
-            steps: ordered_steps(graph, &order, &place),
-            held: self.held,
+            steps: ordered_steps(graph, &order, &positions),
+            blocked: self.blocked,
             closed: self.closed,
-            later: self.later,
+            postponed: self.postponed,
             tolerance,
             ..Plan::default()
         }
     }
 }
 
-/// The steps in their final order. `place` maps from the order of adding to the final one.
-fn ordered_steps(graph: DiGraph<Step, StepEdge>, order: &[StepRef], place: &[u32]) -> Vec<Step> {
+/// Returns the steps in their final order. `positions` maps a step's index in the graph to its index in the plan.
+fn ordered_steps(
+    graph: DiGraph<Step, StepEdge>,
+    order: &[StepRef],
+    positions: &[u32],
+) -> Vec<Step> {
     let (nodes, edges) = graph.into_nodes_edges();
     let mut steps: Vec<Option<Step>> = nodes.into_iter().map(|node| Some(node.weight)).collect();
     for edge in &edges {
-        let before = place[edge.source().index()];
+        let before = positions[edge.source().index()];
         let step = steps[edge.target().index()].as_mut();
         let step = step.expect("no step is taken yet");
         match edge.weight {

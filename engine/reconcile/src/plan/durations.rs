@@ -1,14 +1,14 @@
 //! How long steps usually take, how long they may take, and whether they can be undone.
 //!
-//! Expected durations are medians. They are shown to people and decide which ready step starts
-//! first; no step waits because of them.
+//! Expected durations are medians. They are shown to users and determine which ready step starts first; they never
+//! delay a step.
 
 use super::{Reversibility, Step};
 use quorate_manifest::time::Span;
 use quorate_model::call::Verb;
 use quorate_model::resource::Kind;
 
-/// The usual duration of a step.
+/// Returns the typical duration of a step.
 #[must_use]
 pub fn expected_duration(verb: Verb, kind: Kind) -> Span {
     let seconds = match (verb, kind) {
@@ -44,25 +44,25 @@ pub fn expected_duration(verb: Verb, kind: Kind) -> Span {
     Span::from_secs(seconds)
 }
 
-/// The usual time in which the storage copies so many bytes to other machines. It assumes 125 MB/s, about
-/// what a plain disk of a cloud writes and a link of 1 Gbit/s carries.
+/// Returns the typical time to copy `bytes` of volume data to other machines. Assumes 125 MB/s, which is about the
+/// throughput of a standard cloud disk and of a 1 Gbit/s link.
 #[must_use]
 pub fn copy_duration(bytes: u64) -> Span {
     Span::from_secs(10 + (bytes / 125_000_000).min(u64::from(u32::MAX)))
 }
 
-/// How long a step may take in all, retries included.
+/// Returns the total time that a step may take, including retries.
 #[must_use]
 pub fn deadline(verb: Verb, kind: Kind) -> Span {
     let minutes = match (verb, kind) {
         (Verb::List | Verb::Read | Verb::Probe, _) => 1,
-        // The start of the machine waits for them.
+        // Starting the machine has to wait for these steps.
         (Verb::Evict | Verb::Detach, _) => 1,
-        // Later plans continue to wait for it.
+        // Later plans continue to wait for the add-on.
         (_, Kind::Addon) => 3,
         (Verb::Create, Kind::Machine) => 20,
         (Verb::Create | Verb::Update, Kind::Host) => 20,
-        // Others allow a drain 15 min (kOps) or 30 min (Claudie).
+        // Other tools allow 15 min (kOps) or 30 min (Claudie) for a drain.
         (Verb::Drain | Verb::SwitchOver | Verb::Retire, _) => 15,
         _ => 10,
     };
@@ -100,11 +100,11 @@ pub fn critical_path(steps: &[Step]) -> Span {
     let mut ends: Vec<Span> = Vec::with_capacity(steps.len());
     for step in steps {
         let before = step.after.iter().chain(&step.settled);
-        let begins = before
+        let start = before
             .map(|index| ends[*index as usize])
             .max()
             .unwrap_or_default();
-        ends.push(begins + step.expected);
+        ends.push(start + step.expected);
     }
     ends.into_iter().max().unwrap_or_default()
 }

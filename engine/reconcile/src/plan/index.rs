@@ -1,7 +1,6 @@
-//! An observation indexed by id, because a plan looks up every resource and providers' lists are
-//! long.
+//! An observation indexed by id, because a plan looks up every resource and providers' lists are long.
 //!
-//! Does not know what is desired.
+//! Does not know the desired state.
 
 use super::reasons::{BlockCause, BlockReason};
 use quorate_model::call::{ApiError, NodeView, ProviderResource};
@@ -12,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The resources that one provider lists, or its error.
 type ProviderList<'a> = Result<BTreeMap<&'a ResourceId, &'a ProviderResource>, &'a ApiError>;
 
-/// An observation with quick look-ups.
+/// An observation with fast lookups.
 pub(super) struct ObservationIndex<'a> {
     providers: BTreeMap<&'a str, ProviderList<'a>>,
     nodes: BTreeMap<&'a ResourceId, &'a NodeView>,
@@ -20,7 +19,7 @@ pub(super) struct ObservationIndex<'a> {
     pub(super) hosts: HostAddresses<'a>,
 }
 
-/// Why the resources of an unreachable provider are left alone.
+/// Returns the block reason for the resources of an unreachable provider.
 pub(super) fn unreachable_provider(provider: &str, error: &ApiError) -> BlockReason {
     BlockReason {
         cause: BlockCause::UnreachableProvider(provider.to_owned()),
@@ -34,23 +33,22 @@ pub(super) fn unreachable_provider(provider: &str, error: &ApiError) -> BlockRea
 impl<'a> ObservationIndex<'a> {
     pub(super) fn of(observed: &'a Observation) -> Self {
         let providers = observed.providers.iter();
-        let providers = providers.map(|(name, list)| (name.as_str(), listed(list)));
+        let providers = providers.map(|(name, list)| (name.as_str(), index_by_id(list)));
         let nodes = observed.cluster().map_or(&[][..], |it| &it.nodes);
         Self {
             providers: providers.collect(),
-            // In reverse, so that the first of two entries for one machine counts.
+            // In reverse, so that the first of two entries for one machine wins.
             nodes: nodes
                 .iter()
                 .rev()
                 .map(|node| (&node.machine, node))
                 .collect(),
-            working: observed.working_machines(),
+            working: observed.healthy_machines(),
             hosts: HostAddresses::of(&observed.history),
         }
     }
 
-    /// What a provider says about a resource. A provider that was not asked has no resources of
-    /// ours.
+    /// Returns a provider's view of a resource. A provider that was not queried is assumed to have none of ours.
     pub(super) fn provider_view(&self, provider: &str, id: &ResourceId) -> ProviderView<'a> {
         match self.providers.get(provider) {
             Some(Err(error)) => ProviderView::Unreachable(error),
@@ -67,20 +65,20 @@ impl<'a> ObservationIndex<'a> {
         lists.any(|list| list.contains_key(id))
     }
 
-    /// The Kubernetes node on a machine, if the cluster answered and has one.
+    /// Returns the Kubernetes node on a machine, if the cluster responded and has one.
     pub(super) fn node(&self, machine: &ResourceId) -> Option<&'a NodeView> {
         self.nodes.get(machine).copied()
     }
 
     /// Whether the cluster reports a ready node or a healthy etcd member on the machine.
-    pub(super) fn works(&self, machine: &ResourceId) -> bool {
+    pub(super) fn is_healthy(&self, machine: &ResourceId) -> bool {
         self.working.contains(machine)
     }
 }
 
-fn listed(list: &Result<Vec<ProviderResource>, ApiError>) -> ProviderList<'_> {
+fn index_by_id(list: &Result<Vec<ProviderResource>, ApiError>) -> ProviderList<'_> {
     let list = list.as_ref()?;
-    // In reverse, so that the first of two copies counts.
+    // In reverse, so that the first of two entries with the same id wins.
     Ok(list
         .iter()
         .rev()
@@ -110,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn provider_view_tells_listed_absent_and_unreachable() {
+    fn provider_view_distinguishes_listed_absent_and_unreachable() {
         let mut observed = Observation::default();
         let list = vec![
             machine("shop/b/1", "b"),
@@ -121,16 +119,16 @@ mod tests {
         let error = ApiError::new(ErrorClass::Retryable, "503");
         observed.providers.insert("aws".to_owned(), Err(error));
         let index = ObservationIndex::of(&observed);
-        let sight = |provider: &str, id: &str| index.provider_view(provider, &ResourceId::new(id));
-        let copy = sight("htz", "shop/a/1");
+        let view = |provider: &str, id: &str| index.provider_view(provider, &ResourceId::new(id));
+        let copy = view("htz", "shop/a/1");
         assert!(
             matches!(copy, ProviderView::Listed(observed) if observed.provider_id == "first"),
             "{copy:?}"
         );
-        assert_eq!(sight("htz", "shop/c/1"), ProviderView::Absent);
-        assert_eq!(sight("gcp", "shop/b/1"), ProviderView::Absent);
+        assert_eq!(view("htz", "shop/c/1"), ProviderView::Absent);
+        assert_eq!(view("gcp", "shop/b/1"), ProviderView::Absent);
         assert!(matches!(
-            sight("aws", "shop/b/1"),
+            view("aws", "shop/b/1"),
             ProviderView::Unreachable(_)
         ));
     }

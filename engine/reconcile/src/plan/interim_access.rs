@@ -1,10 +1,10 @@
-//! The specs of firewalls while clients move: as desired, but with the ports that clients still use.
+//! Interim firewall specs for while clients move: the desired rules, plus the ports that clients still use.
 
 use quorate_manifest::manifest::{Manifest, Protocol, Role};
 use quorate_model::graph::API_PORT;
 use quorate_model::resource::{HostFirewall, OpenPort, ResourceSpec, RolePorts};
 
-/// A provider's firewall, or the peer of a control plane node, as it is without an API load balancer.
+/// Returns a provider's firewall or a control plane node's peer with the API port open, as without a load balancer.
 pub(crate) fn with_api_port(
     manifest: &Manifest,
     provider: &str,
@@ -25,7 +25,7 @@ pub(crate) fn with_api_port(
         });
         let pools: Vec<_> = pools.map(|pool| pool.name.as_str()).collect();
         for pool in pools {
-            open_for(
+            open_role_ports(
                 &mut spec,
                 Role::ControlPlane,
                 pool,
@@ -43,8 +43,13 @@ pub(crate) fn with_api_port(
     spec
 }
 
-/// Puts a pool behind the rules that a provider's firewall has for a role, and adds ports to them.
-pub(super) fn open_for(firewall: &mut ResourceSpec, role: Role, pool: &str, ports: &[OpenPort]) {
+/// Adds a pool and ports to the rules that a provider's firewall has for a role.
+pub(super) fn open_role_ports(
+    firewall: &mut ResourceSpec,
+    role: Role,
+    pool: &str,
+    ports: &[OpenPort],
+) {
     let ResourceSpec::Firewall { roles, .. } = firewall else {
         panic!("only firewalls have rules for roles");
     };
@@ -61,7 +66,7 @@ pub(super) fn open_for(firewall: &mut ResourceSpec, role: Role, pool: &str, port
     }
 }
 
-/// A port that is in the list already keeps its sources.
+/// Adds a port to a sorted list. A port that is already listed keeps its sources.
 fn add_port(ports: &mut Vec<OpenPort>, open: &OpenPort) {
     let key = |it: &OpenPort| (it.port, it.protocol);
     if let Err(at) = ports.binary_search_by_key(&key(open), key) {

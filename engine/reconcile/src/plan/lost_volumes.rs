@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const REMEDY: &str = "delete each PersistentVolumeClaim and its pod to get an empty volume, then \
                       restore the data";
 
-/// The machines that have lost local volumes, each with the claims and what to do.
+/// Returns the machines that have lost local volumes, each with the affected claims and a remedy.
 #[must_use]
 pub fn lost_volumes(observed: &Observation) -> Vec<BlockedResource> {
     let Some(cluster) = observed.cluster() else {
@@ -19,7 +19,7 @@ pub fn lost_volumes(observed: &Observation) -> Vec<BlockedResource> {
     let volumes = &cluster.data.volumes;
     // A volume whose node is not known has an entry for each node that it may be on.
     for entries in volumes.chunk_by(|a, b| a.name == b.name) {
-        let ([volume], [copy]) = (entries, &entries[0].copies[..]) else {
+        let ([volume], [copy]) = (entries, &entries[0].replicas[..]) else {
             continue;
         };
         if volume.system != VolumeSystem::Local || volume.claims.is_empty() {
@@ -66,7 +66,7 @@ fn remedy(claims: &BTreeSet<&str>, scheduled: &BTreeSet<String>) -> String {
 
 /// A machine that is only unreachable or powered off still has its disks.
 fn is_gone(observed: &Observation, cluster: &ClusterView, machine: &ResourceId) -> bool {
-    if observed.answers(machine)
+    if observed.responds(machine)
         || observed.providers.values().any(Result::is_err)
         || observed.listed().any(|(_, it)| it.id == *machine)
     {
@@ -80,7 +80,7 @@ fn is_gone(observed: &Observation, cluster: &ClusterView, machine: &ResourceId) 
     }
 }
 
-/// Nodes that Quorate does not manage have the number 0, and nothing is known about their machines.
+/// Nodes that Quorate does not manage have the number 0; nothing is known about their machines.
 fn is_managed(machine: &ResourceId) -> bool {
     !machine.as_str().ends_with("/0")
 }

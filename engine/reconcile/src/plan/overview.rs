@@ -1,4 +1,4 @@
-//! What a person has to know of a plan before its steps: machines, data, and what cannot be undone.
+//! The summary that precedes a plan's steps: affected machines, affected data, and irreversible steps.
 
 use super::{Plan, Reversibility, Step};
 use quorate_manifest::text::{bytes_text, list_names};
@@ -12,18 +12,18 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The consequences of a plan.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
 pub struct PlanOverview {
-    /// Machines that it creates.
+    /// Machines that the plan creates.
     pub created: Vec<MachineGroup>,
-    /// Machines that it deletes, with their disks.
+    /// Machines that the plan deletes, with their disks.
     pub deleted: Vec<MachineGroup>,
-    /// The user's own servers from which it removes the cluster.
+    /// Existing hosts from which the plan removes the cluster.
     pub reset: BTreeSet<String>,
-    /// Machines whose copies of data move to others.
+    /// Machines whose volume replicas move to other machines.
     pub evacuated: BTreeSet<String>,
     /// Machines that are drained for a new NoExecute taint.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub tainted: BTreeSet<String>,
-    /// Machines whose replicas of databases are replaced by new ones elsewhere.
+    /// Machines whose database replicas are retired: removed, and replaced by new ones elsewhere.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub retired: BTreeSet<String>,
     /// A sentence for each group of local volumes that moves.
@@ -31,7 +31,7 @@ pub struct PlanOverview {
     pub moved: Vec<String>,
     /// Claims that lose their data.
     pub lost: BTreeSet<String>,
-    /// Claims that take no writes for a while.
+    /// Claims that are temporarily not writable.
     pub interrupted: BTreeSet<String>,
     /// The steps that cannot be undone.
     pub irreversible: BTreeSet<String>,
@@ -40,19 +40,19 @@ pub struct PlanOverview {
     pub warnings: Vec<String>,
 }
 
-/// Equal machines.
+/// Machines of the same pool and type.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct MachineGroup {
-    /// Their pool.
+    /// The name of the pool.
     pub pool: String,
-    /// Their type; none if no known manifest describes them.
+    /// The machine type; `None` if no known manifest describes the machines.
     pub machine_type: Option<String>,
-    /// Their number.
+    /// The number of machines.
     pub count: usize,
 }
 
 impl PlanOverview {
-    /// The overview of a plan. The types of old machines are found in `earlier` states.
+    /// Summarises a plan. The types of deleted machines are looked up in the `earlier` desired states.
     #[must_use]
     pub fn of(plan: &Plan, earlier: &[Desired], observed: &Observation) -> Self {
         let steps = |verb, kind| {
@@ -105,11 +105,11 @@ impl PlanOverview {
         }
     }
 
-    /// The same in sentences: machines, data, and what cannot be undone.
+    /// Renders the overview as sentences about machines, data and irreversible steps.
     #[must_use]
     pub fn sentences(&self) -> Vec<String> {
         let machines = |verb: &str, groups: &[MachineGroup]| {
-            let count = counted(groups.iter().map(|group| group.count).sum(), "machine");
+            let count = pluralize(groups.iter().map(|group| group.count).sum(), "machine");
             let named: Vec<_> = groups.iter().map(MachineGroup::text).collect();
             (!named.is_empty()).then(|| format!("{verb} {count}: {}.", named.join(", ")))
         };
@@ -126,7 +126,7 @@ impl PlanOverview {
         let has_data = !self.moved.is_empty() || data.iter().any(|names| !names.is_empty());
         let irreversible = format!(
             "{} cannot be undone: ",
-            counted(self.irreversible.len(), "step")
+            pluralize(self.irreversible.len(), "step")
         );
         let sentences = [
             machines("Creates", &self.created),
@@ -171,7 +171,7 @@ fn describe_move(group: &VolumeGroupView) -> String {
     let (bytes, pause) = (bytes_text(group.bytes()), group.expected_pause());
     let (size, pause) = match group.usage {
         Some(usage) => (
-            format!("{bytes} in {}", counted(usage.files as usize, "file")),
+            format!("{bytes} in {}", pluralize(usage.files as usize, "file")),
             format!("about {pause}"),
         ),
         None => (
@@ -187,7 +187,7 @@ fn describe_move(group: &VolumeGroupView) -> String {
 }
 
 impl MachineGroup {
-    /// `2 cx43 in workers`.
+    /// Formats the group, such as `2 cx43 in workers`.
     fn text(&self) -> String {
         let Self { pool, count, .. } = self;
         match &self.machine_type {
@@ -220,6 +220,6 @@ fn machine_type(spec: &ResourceSpec) -> Option<String> {
     }
 }
 
-fn counted(count: usize, what: &str) -> String {
-    format!("{count} {what}{}", if count == 1 { "" } else { "s" })
+fn pluralize(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }

@@ -1,4 +1,4 @@
-//! The reasons of a plan that other code acts on. That code reads these types, and never the wording of a message.
+//! Structured reasons in a plan. Code that acts on a reason matches on these types, never on the text of a message.
 
 use crate::data_guard::DataRefusal;
 use quorate_model::resource::ResourceId;
@@ -9,7 +9,7 @@ use std::fmt;
 pub enum Deviation {
     /// The resource does not exist. The value names the side effects of its creation, if there are any.
     Absent(Option<String>),
-    /// The resource has another spec. The value names the differences, if they are known.
+    /// The resource has a different spec. The value names the differences, if they are known.
     Differs(Option<String>),
 }
 
@@ -26,13 +26,13 @@ impl fmt::Display for Deviation {
     }
 }
 
-/// What blocks the changes to a resource.
+/// Why the changes to a resource are blocked.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub enum BlockCause {
     /// The provider with this name did not list its resources.
     UnreachableProvider(String),
     /// Data would be lost or unavailable, and neither `spec.volumes.mayLose` nor `mayInterrupt` allows that.
-    MissingVolumeConsent,
+    MissingVolumePermission,
     /// A cause that only the message describes.
     #[default]
     Other,
@@ -46,14 +46,14 @@ pub(super) struct BlockReason {
 }
 
 impl BlockReason {
-    /// The reason for which the data guard refuses to disrupt a machine.
+    /// Converts the data guard's refusal to disrupt a machine.
     pub(super) fn from_refusal(refusal: &DataRefusal, machine: &ResourceId) -> Self {
-        let cause = if refusal.lacks_consent() {
-            BlockCause::MissingVolumeConsent
+        let cause = if refusal.needs_permission() {
+            BlockCause::MissingVolumePermission
         } else {
             BlockCause::Other
         };
-        let message = refusal.with_way_out(machine);
+        let message = refusal.with_remedy(machine);
         Self { cause, message }
     }
 
@@ -86,27 +86,27 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn refusal_lacks_consent_if_its_message_asks_for_it() {
+    fn cause_is_missing_permission_if_the_message_asks_for_permission() {
         let volumes = || BTreeSet::from(["shop/db".to_owned()]);
         let database = |refusal| DataRefusal::Database("shop/db".to_owned(), refusal);
         for refusal in [
-            DataRefusal::Unread("timed out".to_owned()),
+            DataRefusal::Unreadable("timed out".to_owned()),
             DataRefusal::LastReplica(volumes()),
             DataRefusal::OnlyReplica(volumes()),
             DataRefusal::AwaitsMove(volumes()),
-            DataRefusal::Unmoved(volumes()),
+            DataRefusal::DatabaseReplica(volumes()),
             DataRefusal::Rebuilding(volumes()),
             DataRefusal::Unwritable {
                 volumes: volumes(),
                 left: 1,
                 needed: 2,
             },
-            database(DatabaseRefusal::Together),
+            database(DatabaseRefusal::AllOnMachine),
             database(DatabaseRefusal::NoReadinessProbe),
         ] {
             let reason = BlockReason::from_refusal(&refusal, &ResourceId::new("shop/w/1"));
             assert_eq!(
-                reason.cause == BlockCause::MissingVolumeConsent,
+                reason.cause == BlockCause::MissingVolumePermission,
                 reason.message.contains("spec.volumes.may"),
                 "{refusal}"
             );

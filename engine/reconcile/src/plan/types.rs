@@ -12,27 +12,28 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::sync::Arc;
 
-/// What has to be done. A plan is complete: carrying it out needs no further decision.
+/// The steps that bring a world to its desired state. Executing a plan requires no further decisions.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
 pub struct Plan {
     /// The steps, in topological order.
     pub steps: Vec<Step>,
-    /// Resources that differ from the desired state and are left alone, with the reason.
-    pub held: Vec<BlockedResource>,
-    /// Firewalls that were closed further at their provider, and stay so, with the difference.
+    /// Resources that differ from the desired state but whose changes are blocked, with the reason.
+    #[serde(rename = "held")]
+    pub blocked: Vec<BlockedResource>,
+    /// Firewalls that were made stricter at their provider and are left that way, with the difference.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub closed: Vec<BlockedResource>,
-    /// What needs maintenance that comes later, with the reason: outside the window, or after another
-    /// machine. That is as desired.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub later: Vec<BlockedResource>,
-    /// Add-ons, and objects of add-ons, that have left the manifest and stay in the cluster.
+    /// Resources whose maintenance is postponed, with the reason: the window is closed, or another machine goes first.
+    /// They do not count as differing from the desired state.
+    #[serde(rename = "later", default, skip_serializing_if = "Vec::is_empty")]
+    pub postponed: Vec<BlockedResource>,
+    /// Add-ons and their objects that were removed from the manifest but are kept in the cluster.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub kept: Vec<BlockedResource>,
     /// Machines whose local volumes are lost, with the claims and the remedy. No step repairs them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lost_volumes: Vec<BlockedResource>,
-    /// The losses and outages that the steps can cause, each with what the user can do.
+    /// The losses and outages that the steps can cause, each with a remedy.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
     /// etcd's failure tolerance before the first step; none without a cluster.
@@ -41,9 +42,13 @@ pub struct Plan {
     /// The failure tolerance of the data before the first step; none without replicated volumes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data_tolerance: Option<DataTolerance>,
-    /// The manifest's exceptions to the guard for copies.
-    #[serde(default, skip_serializing_if = "VolumeConsent::is_empty")]
-    pub consent: VolumeConsent,
+    /// The manifest's exceptions to the data guard.
+    #[serde(
+        rename = "consent",
+        default,
+        skip_serializing_if = "VolumeConsent::is_empty"
+    )]
+    pub permissions: VolumeConsent,
     /// The details of the steps that move local volumes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub volume_moves: Vec<PlannedMove>,
@@ -52,18 +57,18 @@ pub struct Plan {
 /// The move of a group of local volumes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlannedMove {
-    /// The resource of its step.
+    /// The resource id of the step that performs the move.
     pub step: ResourceId,
     /// The volumes.
     pub group: VolumeGroupView,
-    /// The machines that may get them.
+    /// The machines that may receive the volumes.
     pub candidates: Vec<ResourceId>,
-    /// The machine that will probably get them.
+    /// The machine that will probably receive the volumes.
     pub expected_target: Option<ResourceId>,
 }
 
 impl Plan {
-    /// The volume move that the step with this resource makes, if any.
+    /// Returns the volume move that the step with this resource id performs, if any.
     #[must_use]
     pub fn volume_move(&self, step: &ResourceId) -> Option<&PlannedMove> {
         self.volume_moves.iter().find(|it| it.step == *step)
@@ -79,20 +84,20 @@ impl Plan {
     }
 }
 
-/// A resource that differs from the desired state and is left alone on purpose.
+/// A resource that differs from the desired state and is deliberately left unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BlockedResource {
     /// The resource.
     pub resource: ResourceId,
     /// The reason.
     pub reason: String,
-    /// The reason as a type. It is not serialized.
+    /// The reason in structured form. It is not serialized.
     #[serde(skip)]
     pub cause: BlockCause,
 }
 
 impl BlockedResource {
-    /// A resource whose cause is [`BlockCause::Other`].
+    /// Creates an entry whose cause is [`BlockCause::Other`].
     #[must_use]
     pub fn new(resource: ResourceId, reason: String) -> Self {
         Self {
@@ -106,92 +111,91 @@ impl BlockedResource {
 /// One step of a plan.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Step {
-    /// The resource that it changes or reads.
+    /// The resource that the step changes or reads.
     pub resource: ResourceId,
     /// The kind of that resource.
     pub kind: Kind,
-    /// What it does.
+    /// The operation.
     pub verb: Verb,
-    /// The adapter that carries it out.
+    /// The adapter that executes the step.
     #[serde(rename = "lane")]
     pub adapter: AdapterId,
     /// The desired resource, where the verb needs it.
     pub desired: Option<Arc<Resource>>,
     /// The reason in a few words, such as `absent` or `not in the manifest`.
     pub reason: String,
-    /// The reason as a type, if the resource is absent or differs. It is not serialized.
+    /// The reason in structured form, if the resource is absent or differs. It is not serialized.
     #[serde(skip)]
     pub deviation: Option<Deviation>,
     /// Indices of the steps that must succeed first, in order. Each is below the step's own index.
     pub after: Vec<u32>,
-    /// Indices of the steps that must end first, whether they succeed or fail. So one lost machine
-    /// can delay later steps, and never blocks them.
+    /// Indices of the steps that must finish first, whether they succeed or fail. With this kind of dependency, a lost
+    /// machine can delay later steps but never blocks them.
     pub settled: Vec<u32>,
-    /// Whether it can be undone.
+    /// Whether the step can be undone.
     pub reversible: Reversibility,
-    /// How long it usually takes.
+    /// The step's typical duration.
     pub expected: Span,
-    /// How long it may take in all, retries included.
+    /// The total time that the step may take, including retries.
     pub deadline: Span,
-    /// The membership change that it makes, if any. Then the quorum guard is asked first.
+    /// The etcd membership change that the step makes, if any. The quorum guard must allow it first.
     pub change: Option<MemberChange>,
-    /// etcd's failure tolerance after it, if it changes the membership.
+    /// etcd's failure tolerance after the step, if it changes the membership.
     #[serde(rename = "slack")]
     pub tolerance: Option<FailureTolerance>,
-    /// What it waits for, if it is an [`Verb::Await`], waits for the storage, or makes mesh links.
+    /// The awaited condition, if the step is a [`Verb::Await`], waits for the storage system, or creates mesh links.
     pub until: Option<WaitCondition>,
-    /// For a drain: disruption budgets that would hold it up now.
+    /// For a drain, the disruption budgets that would currently block it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub budgets: Vec<BlockingBudget>,
-    /// What it does to the copies of data on its machine, if anything. Then the guard for copies is
-    /// asked first.
+    /// The step's effect on the volume replicas on its machine, if any. The data guard must allow it first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data: Option<Box<DataEffect>>,
 }
 
-/// What a step does to the copies of data on its machine.
+/// The effect of a step on the volume replicas on its machine.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DataEffect {
-    /// What the guard for copies is asked about.
+    /// The disruption that the data guard must allow.
     pub disruption: Disruption,
-    /// The failure tolerance of the data after it, if its machine has copies.
+    /// The failure tolerance of the data after the step, if its machine has volume replicas.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tolerance: Option<DataTolerance>,
-    /// The claims that lose their data, as the manifest allows. Only the step that deletes or resets
-    /// the machine has them.
+    /// The claims that lose their data, as the manifest allows. Set only for the step that deletes or resets the
+    /// machine.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lost: Vec<String>,
-    /// The claims that take no writes for a while, as the manifest allows.
+    /// The claims that are temporarily not writable, as the manifest allows.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub interrupted: Vec<String>,
 }
 
 impl Step {
-    /// Names the step in its plan: `create shop/htz-cp/1`.
+    /// Returns the step's title, such as `create shop/htz-cp/1`.
     #[must_use]
     pub fn title(&self) -> String {
         [self.verb.name(), self.resource.as_str()].join(" ")
     }
 
-    /// Makes a deviation the reason of this step.
+    /// Records a deviation as the reason for this step.
     pub(super) fn set_deviation(&mut self, deviation: Deviation) {
         self.reason = deviation.to_string();
         self.deviation = Some(deviation);
     }
 
-    /// Whether it deletes a machine, or resets a static host.
+    /// Whether the step deletes a machine or resets an existing host.
     #[must_use]
     pub fn removes_machine(&self) -> bool {
         self.verb == Verb::Delete && matches!(self.kind, Kind::Machine | Kind::Host)
     }
 
-    /// Whether a group of local volumes has left its machine after it.
+    /// Whether the step moves a group of local volumes off its machine.
     #[must_use]
     pub fn moves_volumes(&self) -> bool {
         self.verb == Verb::Evacuate && self.resource.moved_volume().is_some()
     }
 
-    /// Whether a node that was drained takes pods again after it: an upgrade or a reboot.
+    /// Whether the step uncordons a drained node, as an upgrade or a reboot does.
     #[must_use]
     pub fn ends_drain(&self) -> bool {
         let upgrades =
@@ -199,7 +203,7 @@ impl Step {
         self.verb == Verb::Update && (upgrades || self.resource.is_system())
     }
 
-    /// The add-on that it applies.
+    /// Returns the add-on that the step applies, if any.
     pub(crate) fn addon(&self) -> Option<&AddonSpec> {
         match &self.desired.as_ref()?.spec {
             ResourceSpec::Addon(addon) => Some(addon),
@@ -207,18 +211,21 @@ impl Step {
         }
     }
 
-    /// Adds everything that matters for carrying it out to a hash.
+    /// Mixes everything that affects the step's execution into `hash`.
     fn add_to_fingerprint(&self, hash: u64) -> u64 {
         let desired = self.desired.as_ref();
         let spec = desired.map_or(0, |desired| desired.spec.fingerprint());
         let own = mix(self.resource.stable_hash() ^ (self.verb as u64)) ^ spec;
-        // With the length of each list, so that equal steps in two lists cannot be confused.
-        let needs = |hash: u64, list: &[u32]| {
+        // Each list's length is hashed too, so that moving a step to the other list changes the hash.
+        let mix_dependencies = |hash: u64, list: &[u32]| {
             let length = mix(hash ^ list.len() as u64);
             list.iter()
                 .fold(length, |hash, step| mix(hash ^ u64::from(*step)))
         };
-        let hash = needs(needs(mix(hash ^ own), &self.after), &self.settled);
+        let hash = mix_dependencies(
+            mix_dependencies(mix(hash ^ own), &self.after),
+            &self.settled,
+        );
         let lost = self.data.iter().flat_map(|data| &data.lost);
         let lost = lost.chain(self.addon().into_iter().flat_map(|it| &it.deletes));
         let hash = lost.fold(hash, |hash, name| mix(hash ^ hash_name(name)));
@@ -230,13 +237,13 @@ impl Step {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Reversibility {
-    /// It changes nothing.
+    /// The step changes nothing.
     ReadOnly,
-    /// Another plan can undo it without loss.
+    /// Another plan can undo the step without loss.
     Reversible,
-    /// Undoing it takes a while, and loses nothing.
+    /// Undoing the step takes a while, but loses nothing.
     Costly,
-    /// What it removes is lost.
+    /// Whatever the step removes is lost permanently.
     Irreversible,
 }
 
@@ -251,34 +258,33 @@ impl fmt::Display for Reversibility {
     }
 }
 
-/// What a step waits for.
+/// The condition that a step waits for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum WaitCondition {
-    /// The machine runs and has its public address, or its private address if it is private.
+    /// The machine is running and has its public address, or its private address if it is a private node.
     Running,
     /// The resource no longer exists.
     Absent,
-    /// This time has passed since the step began. No call is made.
+    /// This time has passed since the step started. No call is made.
     Elapsed(Span),
-    /// Another step has changed the mesh. Only for links that are correct until then; no call is
-    /// made before.
+    /// Another step has changed the mesh. Used only for links that are correct until then, so no call is made earlier.
     #[serde(rename = "outdated")]
     MeshChanged,
-    /// All copies of data have moved away from the machine. The step reads the cluster.
+    /// All volume replicas have moved off the machine. The step reads the cluster.
     Evacuated,
-    /// The replicated storage can make a volume. The step reads the cluster.
+    /// The replicated storage can provision a volume. The step reads the cluster.
     StorageUsable,
-    /// The machine is switched off or gone. Else the step fails at once.
+    /// The machine is powered off or deleted. Otherwise the step fails immediately.
     Off,
-    /// The databases that gave up a replica on the machine have all their replicas again. The step reads the cluster.
+    /// The databases that removed a replica from the machine are fully replicated again. The step reads the cluster.
     Replicated,
 }
 
 impl WaitCondition {
-    /// The move of data away from a machine whose end this is.
+    /// Returns the data movement that is complete once this condition is met, if any.
     #[must_use]
-    pub fn ends(self) -> Option<Disruption> {
+    pub fn completed_disruption(self) -> Option<Disruption> {
         match self {
             Self::Evacuated => Some(Disruption::Evacuate),
             Self::Replicated => Some(Disruption::Retire),
@@ -302,8 +308,7 @@ impl WaitCondition {
 }
 
 impl Plan {
-    /// A hash that is equal for plans with the same steps in the same order, with equal needs and
-    /// waits.
+    /// Returns a hash that is equal for plans with the same steps, order, dependencies and wait conditions.
     #[must_use]
     pub fn fingerprint(&self) -> u64 {
         let steps = self.steps.iter();
@@ -346,7 +351,7 @@ mod tests {
     }
 
     #[test]
-    fn plan_fingerprint_covers_steps_needs_and_waits() {
+    fn plan_fingerprint_covers_steps_dependencies_and_waits() {
         let steps = ["shop/w/1", "shop/w/2", "shop/w/3"].map(step);
         let changed = |change: fn(&mut Step)| {
             let mut steps = steps.to_vec();
@@ -372,12 +377,15 @@ mod tests {
             |step| step.until = Some(WaitCondition::Elapsed(Span::from_secs(1))),
             |step| step.until = Some(WaitCondition::Elapsed(Span::from_secs(2))),
         ];
-        let prints = variants.map(changed);
-        for (at, print) in prints.iter().enumerate() {
-            assert!(!prints[..at].contains(print), "variant {at}");
-            assert_eq!(*print, changed(variants[at]), "variant {at}, again");
+        let fingerprints = variants.map(changed);
+        for (at, fingerprint) in fingerprints.iter().enumerate() {
+            assert!(!fingerprints[..at].contains(fingerprint), "variant {at}");
+            assert_eq!(*fingerprint, changed(variants[at]), "variant {at}, again");
         }
-        // Reasons are for people, and do not count.
-        assert_eq!(changed(|step| step.reason = "why".to_owned()), prints[0]);
+        // Reasons are only for display, and do not affect the fingerprint.
+        assert_eq!(
+            changed(|step| step.reason = "why".to_owned()),
+            fingerprints[0]
+        );
     }
 }

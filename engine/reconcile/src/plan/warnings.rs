@@ -10,7 +10,7 @@ use quorate_model::resource::{ForwardedPort, Kind, ResourceSpec};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The warnings that follow from the steps and the observation.
-pub(super) fn of(plan: &Plan, desired: &Desired, observed: &Observation) -> Vec<String> {
+pub(super) fn collect(plan: &Plan, desired: &Desired, observed: &Observation) -> Vec<String> {
     let mut warnings = Vec::new();
     if let Some(cluster) = observed.cluster() {
         warnings.extend(pod_losses(plan, cluster));
@@ -52,7 +52,7 @@ fn pod_losses(plan: &Plan, cluster: &ClusterView) -> impl Iterator<Item = String
     })
 }
 
-/// If the manifest has another worker node, the drain waits for it instead.
+/// Warns if the plan drains the last worker. If the manifest has another worker, the drain waits for it instead.
 fn last_worker(plan: &Plan, desired: &Desired, cluster: &ClusterView) -> Option<String> {
     let mut workers = desired.topology.with_role(Role::Worker);
     let (only, None) = (workers.next(), workers.next()) else {
@@ -78,13 +78,13 @@ fn last_worker(plan: &Plan, desired: &Desired, cluster: &ClusterView) -> Option<
     }
 }
 
-/// Quorate cannot see for how long resolvers keep a delegation that has changed.
+/// Warns about DNS zones that move to another provider: Quorate cannot see how long resolvers cache the old delegation.
 fn moved_zones(plan: &Plan, observed: &Observation) -> Option<String> {
     let mut zones = BTreeSet::new();
     for (_, old) in observed.listed() {
         let delegated = old.fields.get(ProviderResource::DELEGATED);
         if delegated.is_some_and(|it| it == "true")
-            && plan.held.iter().any(|it| it.resource == old.id)
+            && plan.blocked.iter().any(|it| it.resource == old.id)
         {
             zones.extend(old.fields.get("zone").cloned());
         }
@@ -114,7 +114,7 @@ pub(super) fn unclaimed_ports(old: &ResourceSpec, new: &ResourceSpec) -> Vec<Str
         format!(
             "Port {} of the listener {} closes until a Service of type LoadBalancer claims it. Make sure that the \
              Service exists first.",
-            listener.port, listener.role
+            listener.port, listener.listener
         )
     };
     let closing = forwards.iter().filter(|it| it.service && was_open(it));

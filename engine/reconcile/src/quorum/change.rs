@@ -1,13 +1,13 @@
 //! Changes of etcd's membership, and how many failures a membership tolerates.
 //!
-//! Counts only. Whether a change may be made is decided in [`super::allow_change`].
+//! This module only counts. [`super::allow_change`] decides whether a change may be made.
 
 use quorate_model::call::MemberView;
 use quorate_model::resource::ResourceId;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A change of etcd's membership, by the machine of the member.
+/// A change of etcd's membership. Members are identified by their machines.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum MemberChange {
@@ -15,11 +15,11 @@ pub enum MemberChange {
     AddLearner(ResourceId),
     /// A learner becomes a voter.
     Promote(ResourceId),
-    /// The member hands its leadership to another one.
+    /// The member transfers its leadership to another member.
     MoveLeader(ResourceId),
     /// A member is removed.
     Remove(ResourceId),
-    /// A member restarts, and is missing for a moment.
+    /// A member restarts, and is briefly unavailable.
     Restart(ResourceId),
 }
 
@@ -36,10 +36,10 @@ impl MemberChange {
         }
     }
 
-    /// Whether the membership is already as this change would leave it. A learner that was added
-    /// and has never started still needs the change.
+    /// Whether the membership already reflects this change. A learner that was added but has never started still needs
+    /// the change.
     #[must_use]
-    pub fn is_made(&self, members: &[MemberView]) -> bool {
+    pub fn is_applied(&self, members: &[MemberView]) -> bool {
         let member = self.member(members);
         match self {
             Self::AddLearner(_) => member.is_some_and(|m| m.started),
@@ -50,7 +50,7 @@ impl MemberChange {
         }
     }
 
-    /// Whether fewer voters may fail after it.
+    /// Whether the change reduces the number of voters that may fail.
     #[must_use]
     pub fn lowers_tolerance(&self, members: &[MemberView]) -> bool {
         let after = FailureTolerance::after(self, members);
@@ -66,9 +66,9 @@ impl MemberChange {
 /// How many voters may fail before quorum is lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailureTolerance {
-    /// All voters.
+    /// The number of voters.
     pub voters: u32,
-    /// The healthy ones.
+    /// The number of healthy voters.
     pub healthy: u32,
 }
 
@@ -108,14 +108,14 @@ impl FailureTolerance {
         }
     }
 
-    /// Healthy voters beyond a quorum. Negative: quorum is lost.
+    /// Returns the number of healthy voters beyond a quorum. It is negative if the quorum is lost.
     #[must_use]
     pub fn spare_voters(self) -> i64 {
         i64::from(self.healthy) - i64::from(super::quorum(self.voters))
     }
 }
 
-/// `2/3, tolerates 0`.
+/// Formats as `2/3, tolerates 0`.
 impl fmt::Display for FailureTolerance {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { voters, healthy } = self;

@@ -14,7 +14,7 @@ pub enum MembershipRefusal {
     NoQuorum {
         /// All voters.
         voters: u32,
-        /// The healthy ones.
+        /// Healthy voters.
         healthy: u32,
         /// Voters in a quorum.
         needed: u32,
@@ -41,10 +41,10 @@ pub enum MembershipRefusal {
         "etcd {version} adds a member only while every voter is connected, and {healthy} of \
          {voters} are: wait for the others, or remove a failed member first"
     )]
-    VoterAway {
+    VoterDisconnected {
         /// Voters.
         voters: u32,
-        /// Of them, connected for 5 s.
+        /// Voters that have been connected for at least 5 s.
         healthy: u32,
         /// The version of etcd.
         version: EtcdVersion,
@@ -55,10 +55,10 @@ pub enum MembershipRefusal {
          {healthy} are healthy until it has joined: wait for the others, or remove a failed \
          member first"
     )]
-    JoinerUncovered {
+    NoQuorumDuringJoin {
         /// Voters with the new member.
         voters_after: u32,
-        /// Voters in a quorum then.
+        /// The quorum size after the change.
         needed: u32,
         /// Healthy voters without the new member.
         healthy: u32,
@@ -73,7 +73,7 @@ pub enum MembershipRefusal {
         voters_after: u32,
         /// Voters that have started at least once.
         started: u32,
-        /// Voters in a quorum then.
+        /// The quorum size after the change.
         needed: u32,
     },
     /// Too few healthy voters would remain.
@@ -88,7 +88,7 @@ pub enum MembershipRefusal {
         voters_after: u32,
         /// Healthy voters after the change.
         healthy_after: u32,
-        /// Voters in a quorum then.
+        /// The quorum size after the change.
         needed: u32,
     },
     /// The last voter cannot be removed.
@@ -102,14 +102,14 @@ pub enum MembershipRefusal {
         "{machine} is not healthy: after its promotion, {healthy} of {voters_after} voters would \
          be healthy and a quorum is {needed}; wait until it has caught up, or remove it"
     )]
-    LearnerAway {
+    LearnerUnhealthy {
         /// The machine.
         machine: ResourceId,
         /// Voters after the change.
         voters_after: u32,
         /// Healthy voters after the change.
         healthy: u32,
-        /// Voters in a quorum then.
+        /// The quorum size after the change.
         needed: u32,
     },
     /// Removing the leader causes an election.
@@ -117,7 +117,7 @@ pub enum MembershipRefusal {
         "{machine} is the etcd leader: move leadership to another voter first, or writes stop \
          for a while"
     )]
-    Leads {
+    IsLeader {
         /// The machine.
         machine: ResourceId,
     },
@@ -134,7 +134,7 @@ pub enum MembershipRefusal {
         /// Healthy voters after the change.
         healthy: u32,
     },
-    /// Fewer voters than the manifest declares, by more than the one that is being replaced.
+    /// The removal would leave more than one voter fewer than the manifest declares; a replacement needs only one.
     #[error(
         "removing {machine} leaves {voters_after} of the {declared} voters that the manifest \
          declares: add a member first, or ask for a scale-down"

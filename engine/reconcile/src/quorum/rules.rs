@@ -1,9 +1,9 @@
-//! The membership rules of etcd's own server, by version. Our policy is in the module above.
+//! The membership rules of etcd's own server, by version. Quorate's policy is in the parent module.
 //!
 //! Source: `server/etcdserver/server.go` (`mayAddMember`, `mayPromote`, `mayRemoveMember`) and
-//! `api/membership/cluster.go` (`IsReadyTo...`), read at tags 3.5.29, 3.5.30, 3.6.10, 3.6.11 and
-//! 3.7.0, with strict reconfiguration checking on, which is the default. A learner's progress
-//! (its log must reach 90 % of the leader's) is only known to the leader and not judged here.
+//! `api/membership/cluster.go` (`IsReadyTo...`), read at tags 3.5.29, 3.5.30, 3.6.10, 3.6.11 and 3.7.0, with strict
+//! reconfiguration checking on, which is the default. A learner's progress (its log must reach 90 % of the leader's) is
+//! known only to the leader and is not checked here.
 
 use super::{MemberChange, MembershipRefusal};
 use quorate_manifest::quorum::quorum;
@@ -12,7 +12,7 @@ use quorate_model::etcd_version::AddRule;
 use quorate_model::etcd_version::EtcdVersion;
 use quorate_model::resource::ResourceId;
 
-/// How the deciding member is connected to another one.
+/// The state of the connection to a member, as seen by the member that handles the request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ConnectionState {
     /// Not connected. Such a member may always be removed.
@@ -20,18 +20,18 @@ pub enum ConnectionState {
     /// Connected for less than 5 s, etcd's health interval. Such a member counts neither as
     /// connected nor as disconnected.
     Fresh,
-    /// Connected for at least 5 s, or the deciding member itself.
+    /// Connected for at least 5 s, or the member that handles the request itself.
     Settled,
 }
 
-/// A member, and how the deciding member is connected to it.
+/// A member and its connection, as seen by the member that handles the request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MemberConnection<'a> {
-    /// The machine it runs on.
+    /// The machine that the member runs on.
     pub machine: &'a ResourceId,
-    /// It has no vote yet.
+    /// Whether the member is a learner, which has no vote.
     pub learner: bool,
-    /// It has started at least once.
+    /// Whether the member has started at least once.
     pub started: bool,
     /// The connection.
     pub link: ConnectionState,
@@ -52,7 +52,7 @@ impl<'a> From<&'a MemberView> for MemberConnection<'a> {
     }
 }
 
-/// [`etcd_rules_allow`] for observed members. Unhealthy ones count as not connected.
+/// Applies [`etcd_rules_allow`] to observed members. Unhealthy members count as not connected.
 ///
 /// # Errors
 /// Why etcd refuses the change.
@@ -65,10 +65,10 @@ pub fn etcd_allows(
     etcd_rules_allow(change, &members, version)
 }
 
-/// Whether etcd's server accepts the change. A change that is already made is accepted.
+/// Checks whether etcd's server accepts the change. A change that is already applied is accepted.
 ///
 /// # Errors
-/// Why it refuses the change.
+/// Why etcd refuses the change.
 pub fn etcd_rules_allow(
     change: &MemberChange,
     members: &[MemberConnection<'_>],
@@ -134,13 +134,13 @@ fn may_add(
         });
     }
     match version.strict_add_rule() {
-        AddRule::EveryVoter if healthy < voters => Err(MembershipRefusal::VoterAway {
+        AddRule::EveryVoter if healthy < voters => Err(MembershipRefusal::VoterDisconnected {
             voters,
             healthy,
             version,
         }),
         AddRule::Counted if voters > 1 && healthy < quorum(voters + 1) => {
-            Err(MembershipRefusal::JoinerUncovered {
+            Err(MembershipRefusal::NoQuorumDuringJoin {
                 voters_after: voters + 1,
                 needed: quorum(voters + 1),
                 healthy,
@@ -164,8 +164,8 @@ fn may_promote(members: &[MemberConnection<'_>], voters: u32) -> Result<(), Memb
     Ok(())
 }
 
-/// Three checks in etcd's order: enough of the others have started; a disconnected member may
-/// always leave; enough of the others are connected.
+/// Applies three rules in etcd's order: enough other members have started; a disconnected member may always be removed;
+/// enough other members are connected.
 fn may_remove(
     member: &MemberConnection<'_>,
     members: &[MemberConnection<'_>],
@@ -204,6 +204,9 @@ fn may_remove(
     Ok(())
 }
 
-fn count(members: &[MemberConnection<'_>], which: impl Fn(&MemberConnection<'_>) -> bool) -> u32 {
-    members.iter().filter(|member| which(member)).count() as u32
+fn count(
+    members: &[MemberConnection<'_>],
+    predicate: impl Fn(&MemberConnection<'_>) -> bool,
+) -> u32 {
+    members.iter().filter(|member| predicate(member)).count() as u32
 }

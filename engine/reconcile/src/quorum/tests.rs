@@ -33,7 +33,7 @@ fn learner(number: u32, healthy: bool) -> MemberView {
     }
 }
 
-/// `n` voters, the first `h` healthy, the first leading.
+/// Returns `n` voters, of which the first `h` are healthy and the first is the leader.
 fn cluster(n: u32, h: u32) -> Vec<MemberView> {
     let mut view: Vec<MemberView> = (0..n).map(|i| member(i, i < h)).collect();
     view[0].leader = true;
@@ -48,9 +48,8 @@ fn policy(declared: u32) -> Policy {
     }
 }
 
-/// n voters, h of them connected; whether one may be added by the old and by the new rule; voters,
-/// healthy voters and tolerance after the removal of a healthy and of a dead one. `None`: refused
-/// or impossible.
+/// Columns: voters; connected voters; whether the old and the new rule allow adding a member; and (voters, healthy
+/// voters, tolerance) after removing a healthy and a dead voter, or `None` if that is refused or impossible.
 type Row = (
     u32,
     u32,
@@ -91,10 +90,9 @@ fn allow_change_follows_etcds_rules() {
                 expected,
                 "add {n}/{h}"
             );
-            let judged = allow_change(&add, &view, version, &LAX);
-            assert_eq!(judged.is_ok(), expected, "add {n}/{h}: {judged:?}");
-            // Not the leader, which the policy refuses: it is the last healthy voter only if it is
-            // alone.
+            let result = allow_change(&add, &view, version, &LAX);
+            assert_eq!(result.is_ok(), expected, "add {n}/{h}: {result:?}");
+            // Remove the last healthy voter. It is the leader, which the policy refuses, only if it is the only one.
             let mut removals = vec![(id(h - 1), remove_healthy)];
             if h < n {
                 removals.push((id(n - 1), remove_dead));
@@ -249,7 +247,7 @@ fn force_overrides_policy_and_says_so_but_never_etcd() {
     let allowed = remove(&cluster(3, 3), 0, forced(3)).expect("forced");
     assert!(matches!(
         allowed.forced,
-        Some(MembershipRefusal::Leads { .. })
+        Some(MembershipRefusal::IsLeader { .. })
     ));
     assert_eq!(
         remove(&cluster(3, 3), 2, forced(3)).expect("fine").forced,
@@ -280,14 +278,14 @@ fn change_already_made_is_allowed() {
         (MemberChange::Remove(id(9)), true),
         (MemberChange::Remove(id(3)), false),
     ] {
-        assert_eq!(change.is_made(&view), done, "{change:?}");
+        assert_eq!(change.is_applied(&view), done, "{change:?}");
         let allowed = allow_change(&change, &view, NEW, &policy(3)).expect("allowed");
         if done {
             assert_eq!(allowed.after, now, "{change:?}");
         }
     }
     view[3].started = false;
-    assert!(!MemberChange::AddLearner(id(3)).is_made(&view));
+    assert!(!MemberChange::AddLearner(id(3)).is_applied(&view));
 }
 
 /// As long as there is a quorum, a dead or missing member can be removed or replaced.
@@ -302,9 +300,9 @@ fn dead_members_can_always_be_replaced() {
                         |change| allow_change(&change, &view, version, &policy(declared)).is_ok();
                     let remove = h < n && can(MemberChange::Remove(id(n - 1)));
                     let add = can(MemberChange::AddLearner(id(99)));
-                    let wanted = h < n || n < declared;
+                    let expected = h < n || n < declared;
                     assert!(
-                        !wanted || remove || add,
+                        !expected || remove || add,
                         "{version} declared {declared}: {n}/{h}"
                     );
                 }
@@ -323,8 +321,8 @@ fn change_of(kind: u8, who: u32) -> MemberChange {
     }
 }
 
-/// Makes a change as etcd would. `healthy` is the state of a new member.
-fn make(change: &MemberChange, view: &mut Vec<MemberView>, healthy: bool) {
+/// Applies a change as etcd would. `healthy` is the state of a new member.
+fn apply(change: &MemberChange, view: &mut Vec<MemberView>, healthy: bool) {
     match change {
         MemberChange::AddLearner(id) if view.iter().all(|m| m.machine != *id) => {
             view.push(MemberView {
@@ -354,7 +352,7 @@ fn make(change: &MemberChange, view: &mut Vec<MemberView>, healthy: bool) {
     }
 }
 
-/// Does one thing to a member, as `add 3` says. The guard has to allow it, unless the member only recovers.
+/// Performs one action, such as `add 3`. The guard must allow it, unless the action is `recover`.
 fn act(
     view: &mut Vec<MemberView>,
     action: &str,
@@ -377,12 +375,12 @@ fn act(
         other => panic!("{other} is not an action"),
     };
     allow_change(&change, view, version, &policy)?;
-    make(&change, view, true);
+    apply(&change, view, true);
     Ok(())
 }
 
-/// The members, the refused action, words of the advice, and the actions that have to succeed for whoever follows it.
-/// `V` is a voter and `L` a learner, in lower case if it is unhealthy. The first member is the leader.
+/// Columns: the members, the refused action, part of the advice, and the actions that follow it and must succeed. `V`
+/// is a voter and `L` a learner, in lower case if unhealthy. The first member is the leader.
 const ADVICE: &str = "\
 Vvv  | add 9        | bring members back       | recover 1, recover 2, add 9
 VVV  | promote 9    | add it as a learner      | add 9, promote 9
@@ -440,7 +438,7 @@ proptest! {
             let (before, members) = (FailureTolerance::of(&view), view.len());
             let Ok(allowed) = allow_change(&change, &view, version, &policy) else { continue };
             let led = view.iter().any(|m| m.leader && m.machine == *change.machine());
-            make(&change, &mut view, alive);
+            apply(&change, &mut view, alive);
             prop_assert_eq!(allowed.after, FailureTolerance::of(&view), "the tolerance announced");
             prop_assert!(FailureTolerance::of(&view).spare_voters() >= 0, "{:?} took quorum", change);
             prop_assert!(!(led && matches!(change, MemberChange::Remove(_))), "a leader left");

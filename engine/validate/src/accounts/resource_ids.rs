@@ -1,26 +1,26 @@
-//! The IDs of existing subnets and disk encryption keys: their form at each vendor, and their region.
+//! Validates the IDs of existing subnets and disk encryption keys: their format at each vendor, and their region.
 
 use crate::view::with_paths;
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{ProviderKind, RegionSettings};
 
-/// The form of an ID. A part in capitals stands for any name, and `REGION` for the region of the settings.
-struct IdForms {
+/// A vendor's ID formats. An uppercase segment matches any name, and `REGION` matches the region of the settings.
+struct IdFormats {
     subnet: &'static str,
     key: &'static str,
 }
 
-fn forms(kind: ProviderKind) -> IdForms {
+fn id_formats(kind: ProviderKind) -> IdFormats {
     match kind {
-        ProviderKind::Gcp => IdForms {
+        ProviderKind::Gcp => IdFormats {
             subnet: "projects/PROJECT/regions/REGION/subnetworks/NAME",
             key: "projects/PROJECT/locations/LOCATION/keyRings/RING/cryptoKeys/NAME",
         },
-        ProviderKind::Azure => IdForms {
+        ProviderKind::Azure => IdFormats {
             subnet: "/subscriptions/ID/resourceGroups/GROUP/providers/Microsoft.Network/virtualNetworks/NETWORK/subnets/NAME",
             key: "/subscriptions/ID/resourceGroups/GROUP/providers/Microsoft.Compute/diskEncryptionSets/NAME",
         },
-        _ => IdForms {
+        _ => IdFormats {
             subnet: "subnet-ID",
             key: "arn:PARTITION:kms:REGION:ACCOUNT:KEY",
         },
@@ -34,9 +34,9 @@ pub(super) fn validate(
     settings: &RegionSettings,
     found: &mut Vec<Finding>,
 ) {
-    let forms = forms(kind);
+    let forms = id_formats(kind);
     let mut require = |path: &Path, id: &str, form: &str| {
-        if !has_form(id, form, region) {
+        if !matches_format(id, form, region) {
             let message = format!("`{id}` is not a valid ID in {region}");
             let finding = Finding::error("resource-id-malformed", path, message);
             found.push(finding.fix(format!("write it as `{}`", form.replace("REGION", region))));
@@ -69,8 +69,8 @@ pub(super) fn validate(
     }
 }
 
-/// IDs become parts of request paths, so they contain only the characters of names.
-fn has_form(id: &str, form: &str, region: &str) -> bool {
+/// IDs become parts of request paths, so they may contain only characters that are valid in names.
+fn matches_format(id: &str, form: &str, region: &str) -> bool {
     if let Some(prefix) = form.strip_suffix("ID").filter(|it| it.ends_with('-')) {
         let digits = id.strip_prefix(prefix).unwrap_or_default();
         return !digits.is_empty() && digits.bytes().all(|it| it.is_ascii_hexdigit());
@@ -86,7 +86,7 @@ fn has_form(id: &str, form: &str, region: &str) -> bool {
         } else if !expected.is_empty() && expected.bytes().all(|it| it.is_ascii_uppercase()) {
             is_name(part)
         } else {
-            // Azure's own tools differ in the case of these words.
+            // Azure's own tools are inconsistent in the case of these segments.
             part == expected || (form.starts_with('/') && part.eq_ignore_ascii_case(expected))
         }
     };
@@ -117,9 +117,9 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn ids_need_the_form_of_their_vendor_and_the_region_of_their_entry() {
+    fn ids_need_their_vendors_format_and_their_entrys_region() {
         let [aws, google, azure] =
-            [ProviderKind::Aws, ProviderKind::Gcp, ProviderKind::Azure].map(forms);
+            [ProviderKind::Aws, ProviderKind::Gcp, ProviderKind::Azure].map(id_formats);
         let azure_subnet = |group: &str| {
             format!(
                 "/subscriptions/1/resourcegroups/{group}/providers/Microsoft.Network/virtualNetworks/a/subnets/b"
@@ -154,7 +154,11 @@ pub(crate) mod tests {
             (&azure_subnet("a?b"), azure.subnet, "swedencentral", false),
             (&azure_subnet("network"), azure.key, "swedencentral", false),
         ] {
-            assert_eq!(has_form(id, form, region), is_valid, "{id} in {region}");
+            assert_eq!(
+                matches_format(id, form, region),
+                is_valid,
+                "{id} in {region}"
+            );
         }
     }
 }

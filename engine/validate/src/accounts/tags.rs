@@ -1,4 +1,4 @@
-//! The keys, values and number of tags that each vendor accepts.
+//! Validates the keys, values and number of tags against each vendor's limits.
 
 use crate::labels::is_valid_label;
 use quorate_manifest::diagnostic::{Finding, Path};
@@ -11,13 +11,13 @@ pub(super) fn validate(path: &Path, provider: &Provider, found: &mut Vec<Finding
         return;
     }
     // Most vendors allow 50 tags, and Quorate's own labels need some of them. OCI allows 10.
-    let most = if kind == ProviderKind::Oci { 8 } else { 27 };
-    if provider.tags.len() > most {
+    let max_tags = if kind == ProviderKind::Oci { 8 } else { 27 };
+    if provider.tags.len() > max_tags {
         let message = format!("`{}` has {} tags", provider.name, provider.tags.len());
         found.push(
             Finding::error("too-many-tags", path, message)
                 .why("Quorate's own labels count toward the vendor's limit")
-                .fix(format!("keep at most {most} tags")),
+                .fix(format!("keep at most {max_tags} tags")),
         );
     }
     let mut lowercase_keys = BTreeSet::new();
@@ -54,9 +54,9 @@ fn is_reserved(kind: ProviderKind, key: &str) -> bool {
 
 /// Returns the vendor's rule, if the tag breaks it.
 fn syntax_problem(kind: ProviderKind, key: &str, value: &str) -> Option<&'static str> {
-    let fits = |most_in_key: usize, most_in_value: usize| {
-        (1..=most_in_key).contains(&key.chars().count())
-            && value.chars().count() <= most_in_value
+    let fits = |max_key: usize, max_value: usize| {
+        (1..=max_key).contains(&key.chars().count())
+            && value.chars().count() <= max_value
             && !key.chars().chain(value.chars()).any(char::is_control)
     };
     let (is_valid, rule) = match kind {

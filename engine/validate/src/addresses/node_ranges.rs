@@ -1,27 +1,27 @@
-//! The range of pod addresses of each node: Kubernetes can hand it out, and it has room for the node's pods.
+//! Validates each node's pod CIDR: Kubernetes must be able to allocate it, and it must fit the node's pods.
 
 use crate::view::ManifestView;
 use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::{CniName, Kubernetes};
 
-/// The prefix of the pod range that each node is given by kubeadm's default.
+/// The prefix length of each node's pod CIDR with kubeadm's defaults.
 pub(super) const POD_PREFIX: u8 = 24;
-/// The controller manager counts at most 2^16 ranges.
-const MOST_BITS: u8 = 16;
+/// The controller manager allocates at most 2^16 ranges.
+const MAX_SUBNET_BITS: u8 = 16;
 /// The kubelet's default.
 const MAX_PODS: u64 = 110;
-/// Network, gateway and broadcast.
+/// The network, gateway and broadcast addresses.
 const RESERVED: u64 = 3;
 
-/// The argument of the controller manager that sets another prefix, and its value.
-fn given_prefix(kubernetes: &Kubernetes) -> Option<(&str, &str)> {
+/// The name and value of the controller manager argument that overrides the prefix length.
+fn prefix_argument(kubernetes: &Kubernetes) -> Option<(&str, &str)> {
     let mut arguments = kubernetes.controller_manager.extra_args.pairs().into_iter();
     arguments.rfind(|(name, _)| ["node-cidr-mask-size", "node-cidr-mask-size-ipv4"].contains(name))
 }
 
-/// The prefix of each node's range. Only Flannel takes it from the controller manager.
+/// The prefix length of each node's range. Only Flannel takes it from the controller manager.
 pub(super) fn node_prefix(kubernetes: &Kubernetes) -> u8 {
-    let given = given_prefix(kubernetes).filter(|_| kubernetes.cni.name == CniName::Flannel);
+    let given = prefix_argument(kubernetes).filter(|_| kubernetes.cni.name == CniName::Flannel);
     let given = given.and_then(|(_, value)| value.parse().ok());
     given.filter(|prefix| *prefix <= 32).unwrap_or(POD_PREFIX)
 }
@@ -32,19 +32,17 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     };
     let path = view.spec_path("kubernetes");
     let arguments = path.field("controllerManager").field("extraArgs");
-    let all = kubernetes.pod_cidr;
-    let possible = all.prefix_len()..=(all.prefix_len() + MOST_BITS).min(32);
-    if let Some((name, value)) = given_prefix(kubernetes)
+    let pod_cidr = kubernetes.pod_cidr;
+    let possible = pod_cidr.prefix_len()..=(pod_cidr.prefix_len() + MAX_SUBNET_BITS).min(32);
+    if let Some((name, value)) = prefix_argument(kubernetes)
         && !value.parse().is_ok_and(|prefix| possible.contains(&prefix))
     {
-        let message = format!("{all} cannot be divided by `{name}: {value}`");
-        let (least, most) = possible.into_inner();
+        let message = format!("{pod_cidr} cannot be divided by `{name}: {value}`");
+        let (min, max) = possible.into_inner();
         return found.push(
             Finding::error("node-range-impossible", &arguments, message)
                 .why("the controller manager does not start with this value")
-                .fix(format!(
-                    "write a number from {least} to {most}; 24 is usual"
-                )),
+                .fix(format!("write a number from {min} to {max}; 24 is usual")),
         );
     }
     // The other plugins give a node more addresses when it needs them, or have settings of their own.
@@ -52,17 +50,18 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         return;
     }
     let prefix = node_prefix(kubernetes);
-    let room = (1u64 << (32 - prefix)).saturating_sub(RESERVED);
+    let capacity = (1u64 << (32 - prefix)).saturating_sub(RESERVED);
     let given = kubernetes.kubelet.get("maxPods").and_then(|it| it.as_u64());
     let pods = given.unwrap_or(MAX_PODS);
-    if pods > room {
+    if pods > capacity {
         let path = given.map_or(arguments, |_| path.field("kubelet").field("maxPods"));
-        let message =
-            format!("a node accepts {pods} pods, but its /{prefix} has addresses for only {room}");
+        let message = format!(
+            "a node accepts {pods} pods, but its /{prefix} has addresses for only {capacity}"
+        );
         found.push(
             Finding::warning("max-pods-exceed-range", &path, message)
                 .why("additional pods are scheduled on the node, but never start")
-                .fix(format!("set `kubelet.maxPods` to {room} or less")),
+                .fix(format!("set `kubelet.maxPods` to {capacity} or less")),
         );
     }
 }

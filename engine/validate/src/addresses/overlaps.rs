@@ -1,4 +1,4 @@
-//! Ranges must not overlap, nor contain the addresses of existing hosts.
+//! Validates that ranges neither overlap nor contain the addresses of existing hosts.
 
 use super::AddressRange;
 use super::sizes::SERVICE_PREFIX_MIN;
@@ -7,7 +7,7 @@ use ipnet::Ipv4Net;
 use quorate_manifest::diagnostic::Finding;
 use std::net::Ipv4Addr;
 
-/// A free range of about the same size, inside 10.0.0.0/8.
+/// Finds a free range inside 10.0.0.0/8 of about the same size as `like`.
 pub(super) fn free_range(like: Ipv4Net, taken: &[AddressRange]) -> Option<Ipv4Net> {
     let prefix = match like.prefix_len() {
         exact @ SERVICE_PREFIX_MIN..=16 => exact,
@@ -22,7 +22,7 @@ pub(super) fn nets_overlap(a: Ipv4Net, b: Ipv4Net) -> bool {
     a.contains(&b.trunc()) || b.contains(&a.trunc())
 }
 
-pub(super) fn overlap(
+pub(super) fn check_overlap(
     a: &AddressRange,
     b: &AddressRange,
     all: &[AddressRange],
@@ -31,8 +31,11 @@ pub(super) fn overlap(
     if !nets_overlap(a.net, b.net) {
         return;
     }
-    let message = format!("{} ({}) and {} ({}) overlap", b.what, b.net, a.what, a.net);
-    if a.local && b.local {
+    let message = format!(
+        "{} ({}) and {} ({}) overlap",
+        b.description, b.net, a.description, a.net
+    );
+    if a.is_local && b.is_local {
         found.push(
             Finding::note("provider-networks-overlap", &b.path, message)
                 .why(
@@ -46,28 +49,34 @@ pub(super) fn overlap(
             Finding::error("cidr-overlap", &b.path, message)
                 .why("a node would not know which of the two an address belongs to")
                 .fix(match free_range(b.net, all) {
-                    Some(net) => format!("move one of them, {} for example to `{net}`", b.what),
+                    Some(net) => {
+                        format!("move one of them, {} for example to `{net}`", b.description)
+                    }
                     None => "make the ranges smaller".to_owned(),
                 }),
         );
     }
 }
 
-pub(super) fn hosts(view: ManifestView<'_>, ranges: &[AddressRange], found: &mut Vec<Finding>) {
+pub(super) fn check_hosts(
+    view: ManifestView<'_>,
+    ranges: &[AddressRange],
+    found: &mut Vec<Finding>,
+) {
     for (path, pool) in view.pools() {
         for (path, host) in with_paths(path.field("hosts"), &pool.hosts) {
             let Ok(address) = host.address.parse::<Ipv4Addr>() else {
                 continue;
             };
-            let inside = |range: &&AddressRange| !range.local && range.net.contains(&address);
+            let inside = |range: &&AddressRange| !range.is_local && range.net.contains(&address);
             if let Some(range) = ranges.iter().find(inside) {
-                let message = format!("{address} is in the range of {}", range.what);
+                let message = format!("{address} is in the range of {}", range.description);
                 found.push(
                     Finding::error("host-inside-cidr", &path.field("address"), message)
                         .why("nodes would look for the host inside the cluster")
                         .fix(format!(
                             "choose a range for {} that does not contain the hosts' own network",
-                            range.what
+                            range.description
                         )),
                 );
             }

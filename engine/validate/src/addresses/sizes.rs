@@ -5,33 +5,33 @@ use crate::view::ManifestView;
 use ipnet::Ipv4Net;
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{CniName, Provider, Role};
-use quorate_model::graph::{PROVIDER_NETWORK, RegionDemand, most_machines, region_ranges};
+use quorate_model::graph::{PROVIDER_NETWORK, RegionDemand, max_machines, region_ranges};
 use std::net::Ipv4Addr;
 
 /// The largest private range, 10.0.0.0/8.
 const PRIVATE_PREFIX_MIN: u8 = 8;
-/// kubeadm gives the tenth service address to DNS; 16 is the smallest range that has one.
+/// kubeadm assigns the tenth service address to DNS; 16 addresses are the smallest range that has a tenth.
 const SERVICE_PREFIX_MAX: u8 = 28;
 /// API servers refuse service ranges of more than 20 bits.
 pub(super) const SERVICE_PREFIX_MIN: u8 = 12;
 
-/// How many addresses of a range can be given to machines.
+/// The number of addresses in a range that can be assigned to machines.
 pub(super) fn usable_addresses(net: Ipv4Net) -> u64 {
     (1u64 << (32 - net.prefix_len())).saturating_sub(2)
 }
 
-/// The longest prefix with room for `count` usable addresses.
+/// The longest prefix that has at least `count` usable addresses.
 pub(super) fn prefix_for(count: u64) -> u8 {
     let bits = (count + 2).next_power_of_two().trailing_zeros();
     u8::try_from(32u32.saturating_sub(bits)).expect("a prefix is at most 32")
 }
 
-pub(super) fn mesh(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+pub(super) fn check_mesh(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let net = view.spec.mesh.cidr;
-    let most: u64 = view.spec.node_pools.iter().map(|p| p.node_range().1).sum();
-    if usable_addresses(net) < most {
+    let max_nodes: u64 = view.spec.node_pools.iter().map(|p| p.node_range().1).sum();
+    if usable_addresses(net) < max_nodes {
         let message = format!(
-            "{net} has {} addresses for up to {most} nodes",
+            "{net} has {} addresses for up to {max_nodes} nodes",
             usable_addresses(net)
         );
         found.push(
@@ -41,29 +41,30 @@ pub(super) fn mesh(view: ManifestView<'_>, found: &mut Vec<Finding>) {
                 message,
             )
             .why("every node needs its own mesh address, and keeps it for its whole lifetime")
-            .fix(view.spec.larger_mesh_advice(prefix_for(most))),
+            .fix(view.spec.larger_mesh_advice(prefix_for(max_nodes))),
         );
     }
 }
 
-pub(super) fn pods(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+pub(super) fn check_pods(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let Some(kubernetes) = &view.spec.kubernetes else {
         return;
     };
-    let (net, each) = (kubernetes.pod_cidr, node_prefix(kubernetes));
+    let (net, per_node) = (kubernetes.pod_cidr, node_prefix(kubernetes));
     let runs_pods = |roles: &[Role]| roles.iter().any(|role| *role != Role::LoadBalancer);
     let members = view.spec.node_pools.iter().filter(|p| runs_pods(&p.roles));
-    let most: u64 = members.map(|p| p.node_range().1).sum();
-    let room = match each.checked_sub(net.prefix_len()) {
+    let max_nodes: u64 = members.map(|p| p.node_range().1).sum();
+    let capacity = match per_node.checked_sub(net.prefix_len()) {
         Some(bits) => 1u64 << bits,
         None => 0,
     };
-    if room < most {
+    if capacity < max_nodes {
         let message = format!(
-            "{net} has room for {room} nodes with a /{each} each, but the cluster can have \
-                 {most}"
+            "{net} has room for {capacity} nodes with a /{per_node} each, but the cluster can have \
+                 {max_nodes}"
         );
-        let prefix = u32::from(each).saturating_sub(most.next_power_of_two().trailing_zeros());
+        let prefix =
+            u32::from(per_node).saturating_sub(max_nodes.next_power_of_two().trailing_zeros());
         found.push(
             Finding::error(
                 "pods-too-small",
@@ -76,8 +77,8 @@ pub(super) fn pods(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// The built-in bridge gives a node's pod network the number of the node's mesh address.
-pub(super) fn bridge(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+/// The built-in bridge plugin numbers each node's pod network by the host part of the node's mesh address.
+pub(super) fn check_bridge(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let kubernetes = view.spec.kubernetes.as_ref();
     let Some(kubernetes) = kubernetes.filter(|k| k.cni.name == CniName::Bridge) else {
         return;
@@ -86,9 +87,9 @@ pub(super) fn bridge(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         kubernetes.pod_cidr.prefix_len(),
         view.spec.mesh.cidr.prefix_len(),
     );
-    // As many bits for numbers in the mesh as there are between the pods' prefix and /24.
-    let room = POD_PREFIX.saturating_sub(pods);
-    if 32 - mesh <= room {
+    // The mesh may have only as many host bits as there are bits between the pod prefix and /24.
+    let subnet_bits = POD_PREFIX.saturating_sub(pods);
+    if 32 - mesh <= subnet_bits {
         return;
     }
     let message = format!(
@@ -104,12 +105,12 @@ pub(super) fn bridge(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         .why("the `bridge` plugin reserves one pod network for each mesh address")
         .fix(format!(
             "use a prefix of /{} or longer for the mesh",
-            32 - room
+            32 - subnet_bits
         )),
     );
 }
 
-pub(super) fn services(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+pub(super) fn check_services(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let Some(net) = view.spec.kubernetes.as_ref().map(|k| k.service_cidr) else {
         return;
     };
@@ -141,14 +142,14 @@ pub(super) fn services(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// Each region has a network of its own, with room for all nodes of its pools.
-pub(super) fn provider_network(
+/// Each region needs its own network, large enough for all nodes of its pools.
+pub(super) fn check_provider_network(
     view: ManifestView<'_>,
     path: &Path,
     provider: &Provider,
     found: &mut Vec<Finding>,
 ) {
-    let regions = most_machines(view.manifest, &provider.name);
+    let regions = max_machines(view.manifest, &provider.name);
     let demands = regions.values().map(|machines| RegionDemand {
         machines: *machines,
         kept: None,

@@ -80,13 +80,13 @@ pub(crate) fn cases() -> Vec<RuleCase> {
     ]
 }
 
-/// A mesh that is too small, with the plugin that numbers pod networks by mesh addresses.
+/// A mesh that is too small, with the bridge plugin, which numbers pod networks by mesh address.
 fn bridged(mesh: &str) -> RuleCase {
     case("mesh-too-small", "/spec/mesh/cidr", json!(mesh))
         .and_set("/spec/kubernetes/cni/name", json!("bridge"))
 }
 
-/// A worker at DigitalOcean in Frankfurt, with this range for its networks.
+/// Adds a worker at DigitalOcean in Frankfurt, with `range` as the provider's `networkCidr`.
 fn digitalocean(range: &str) -> RuleCase {
     case(
         "provider-network-reserved",
@@ -122,8 +122,8 @@ fn larger_mesh_is_advised_for_an_existing_cluster_only_if_it_is_accepted() {
         let advice = old.spec.full_mesh_advice();
         let mut new = old.clone();
         new.spec.mesh.cidr = advice.split('`').nth(3).unwrap().parse().unwrap();
-        let is_kept = changed_fixed_settings(&old, &new).is_empty();
-        assert_eq!(is_kept && crate::validate(&new).is_empty(), is_possible);
+        let is_allowed = changed_fixed_settings(&old, &new).is_empty();
+        assert_eq!(is_allowed && crate::validate(&new).is_empty(), is_possible);
         assert_eq!(advice.contains("for a new cluster"), !is_possible);
     }
 }
@@ -132,9 +132,9 @@ fn larger_mesh_is_advised_for_an_existing_cluster_only_if_it_is_accepted() {
 fn free_range_overlaps_no_taken_range() {
     let range = |net: &str| AddressRange {
         path: Path::root(),
-        what: String::new(),
+        description: String::new(),
         net: net.parse().unwrap(),
-        local: false,
+        is_local: false,
     };
     let taken = ["10.0.0.0/15", "10.3.0.0/16", "10.2.128.0/17"].map(range);
     let free = |like: &str| {

@@ -1,4 +1,4 @@
-//! What vendors demand of a provider's networks. Each region gets one network.
+//! Vendors' constraints on a provider's networks. Each region gets one network.
 
 use super::overlaps::nets_overlap;
 use crate::view::{ManifestView, with_paths};
@@ -6,7 +6,7 @@ use ipnet::Ipv4Net;
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{Provider, ProviderKind};
 use quorate_model::catalog;
-use quorate_model::graph::{PROVIDER_NETWORK, RegionDemand, most_machines, region_ranges};
+use quorate_model::graph::{PROVIDER_NETWORK, RegionDemand, max_machines, region_ranges};
 use std::collections::BTreeMap;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
@@ -17,17 +17,17 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             let region = regions
                 .entry(pool.region.as_deref().unwrap_or(""))
                 .or_default();
-            let (least, most) = pool.node_range();
-            *region = (region.0 + least, region.1 + most);
+            let (min, max) = pool.node_range();
+            *region = (region.0 + min, region.1 + max);
         }
-        machine_limit(&path, provider, &regions, found);
-        reserved(view, &path, provider, found);
+        check_machine_limit(&path, provider, &regions, found);
+        check_reserved_ranges(view, &path, provider, found);
     }
-    digitalocean_accounts(view, found);
+    check_digitalocean_accounts(view, found);
 }
 
-/// An error if a network is certainly too full, and a warning if autoscaling may fill it.
-fn machine_limit(
+/// Reports an error if a network certainly exceeds its machine limit, and a warning if autoscaling may exceed it.
+fn check_machine_limit(
     path: &Path,
     provider: &Provider,
     regions: &BTreeMap<&str, (u64, u64)>,
@@ -36,16 +36,16 @@ fn machine_limit(
     let Some(limit) = catalog::machines_per_network(provider.kind) else {
         return;
     };
-    for (region, (least, most)) in regions {
-        let finding = if *least > limit {
+    for (region, (min, max)) in regions {
+        let finding = if *min > limit {
             let message = format!(
-                "`{}` has {least} machines in {region}, but the limit for one network is {limit}",
+                "`{}` has {min} machines in {region}, but the limit for one network is {limit}",
                 provider.name
             );
             Finding::error("provider-network-full", path, message)
-        } else if *most > limit {
+        } else if *max > limit {
             let message = format!(
-                "`{}` can scale to {most} machines in {region}, but the limit for one network is \
+                "`{}` can scale to {max} machines in {region}, but the limit for one network is \
                  {limit}",
                 provider.name
             );
@@ -61,25 +61,30 @@ fn machine_limit(
     }
 }
 
-/// Ranges that the vendor uses itself.
-fn reserved(view: ManifestView<'_>, path: &Path, provider: &Provider, found: &mut Vec<Finding>) {
+/// Reports networks that overlap a range that the vendor uses itself.
+fn check_reserved_ranges(
+    view: ManifestView<'_>,
+    path: &Path,
+    provider: &Provider,
+    found: &mut Vec<Finding>,
+) {
     let whole = provider.network_cidr.unwrap_or(PROVIDER_NETWORK);
     let reserved = catalog::reserved_ranges(provider.kind);
-    let regions = most_machines(view.manifest, &provider.name);
+    let regions = max_machines(view.manifest, &provider.name);
     let demands = regions.values().map(|machines| RegionDemand {
         machines: *machines,
         kept: None,
     });
     let ranges = region_ranges(whole, &demands.collect::<Vec<_>>(), &[]);
     for (region, net) in regions.into_keys().zip(ranges) {
-        // Without room for a network there is another finding.
+        // `provider-network-too-small` reports a region whose network does not fit.
         let Some(net) = net else { continue };
-        let meets = |range: &Ipv4Net| nets_overlap(*range, net);
-        let finding = if let Some(range) = reserved.iter().find(|range| meets(range)) {
+        let overlaps = |range: &Ipv4Net| nets_overlap(*range, net);
+        let finding = if let Some(range) = reserved.iter().find(|range| overlaps(range)) {
             let message = format!("the network {net} of {region} overlaps with {range}");
             Finding::error("provider-network-reserved", path, message)
                 .why("the vendor uses that range itself, and refuses networks in it")
-        } else if let Some(range) = catalog::anchor_range(provider.kind, region).filter(meets) {
+        } else if let Some(range) = catalog::anchor_range(provider.kind, region).filter(overlaps) {
             let message = format!("the network {net} of {region} overlaps with {range}");
             Finding::warning("provider-network-reserved", path, message)
                 .why("machines there have an address of that range on their public interface, too")
@@ -93,7 +98,7 @@ fn reserved(view: ManifestView<'_>, path: &Path, provider: &Provider, found: &mu
 }
 
 /// DigitalOcean refuses networks that overlap within an account, whatever their regions.
-fn digitalocean_accounts(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+fn check_digitalocean_accounts(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let all = with_paths(view.spec_path("providers"), &view.spec.providers);
     let all = all.filter(|(_, provider)| provider.kind == ProviderKind::Digitalocean);
     let all: Vec<_> = all.collect();

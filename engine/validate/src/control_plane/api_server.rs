@@ -1,4 +1,4 @@
-//! Fields that only the API server has: audit, encryption and logins.
+//! Validates the fields that only the API server has: audit, encryption and authentication.
 
 use super::arguments::argument_path;
 use quorate_manifest::diagnostic::{Finding, Path};
@@ -6,13 +6,13 @@ use quorate_manifest::manifest::{ApiServer, Kubernetes, Oidc};
 
 pub(super) fn validate(kubernetes: &Kubernetes, path: &Path, found: &mut Vec<Finding>) {
     let server = &kubernetes.api_server;
-    arguments(server, path, found);
+    check_arguments(server, path, found);
     if let Some(oidc) = &server.oidc {
-        oidc_provider(oidc, &path.field("oidc"), found);
+        check_oidc(oidc, &path.field("oidc"), found);
     }
-    audit_rules(server, path, found);
-    let old = kubernetes.minor().is_some_and(|minor| minor < 34);
-    if old && server.encryption.is_some() {
+    check_audit_rules(server, path, found);
+    let is_too_old = kubernetes.minor().is_some_and(|minor| minor < 34);
+    if is_too_old && server.encryption.is_some() {
         let message = format!(
             "Kubernetes {} cannot rotate encryption keys safely",
             kubernetes.version
@@ -25,8 +25,8 @@ pub(super) fn validate(kubernetes: &Kubernetes, path: &Path, found: &mut Vec<Fin
     }
 }
 
-/// Arguments that a field sets, too, and logins that have to stay possible.
-fn arguments(server: &ApiServer, path: &Path, found: &mut Vec<Finding>) {
+/// Reports arguments that a dedicated field also sets, and anonymous authentication that is turned off.
+fn check_arguments(server: &ApiServer, path: &Path, found: &mut Vec<Finding>) {
     let taken = server.arguments_of_fields();
     for (at, (name, value)) in server.extra_args.pairs().into_iter().enumerate() {
         let argument = argument_path(&server.extra_args, at, name, path);
@@ -66,7 +66,7 @@ fn arguments(server: &ApiServer, path: &Path, found: &mut Vec<Finding>) {
     }
 }
 
-fn audit_rules(server: &ApiServer, path: &Path, found: &mut Vec<Finding>) {
+fn check_audit_rules(server: &ApiServer, path: &Path, found: &mut Vec<Finding>) {
     let rules = server.audit.iter().flat_map(|audit| &audit.rules);
     for (at, rule) in rules.enumerate() {
         if rule.get("level").is_none_or(|level| !level.is_string()) {
@@ -80,7 +80,7 @@ fn audit_rules(server: &ApiServer, path: &Path, found: &mut Vec<Finding>) {
     }
 }
 
-fn oidc_provider(oidc: &Oidc, path: &Path, found: &mut Vec<Finding>) {
+fn check_oidc(oidc: &Oidc, path: &Path, found: &mut Vec<Finding>) {
     if !oidc.issuer_url.starts_with("https://") {
         let message = format!("`{}` does not begin with `https://`", oidc.issuer_url);
         found.push(

@@ -1,11 +1,11 @@
-//! Arguments of the components: those that other parts of the cluster set, and how they are written.
+//! Validates the components' arguments: their syntax, and conflicts with arguments that Quorate manages.
 
 use super::removed;
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{ExtraArgs, Kubernetes};
 
-/// Arguments that follow from other parts of the manifest: component, argument, and what to set.
-const OWNED: [(&str, &str, &str); 9] = [
+/// The arguments that Quorate manages, as component, argument, and advice for the user.
+const MANAGED: [(&str, &str, &str); 9] = [
     (
         "apiServer",
         "advertise-address",
@@ -52,8 +52,8 @@ const OWNED: [(&str, &str, &str); 9] = [
 /// kubeadm's default, which every cluster is initialised with.
 const DNS_DOMAIN: &str = "cluster.local";
 
-/// Kubelets have to give pods the DNS domain that the cluster has.
-pub(super) fn dns_domain(kubernetes: &Kubernetes, path: &Path, found: &mut Vec<Finding>) {
+/// Kubelets must configure pods with the cluster's DNS domain.
+pub(super) fn check_dns_domain(kubernetes: &Kubernetes, path: &Path, found: &mut Vec<Finding>) {
     let domain = kubernetes.kubelet.get("clusterDomain");
     if domain.is_some_and(|domain| domain != DNS_DOMAIN) {
         let path = path.field("kubelet").field("clusterDomain");
@@ -67,12 +67,12 @@ pub(super) fn dns_domain(kubernetes: &Kubernetes, path: &Path, found: &mut Vec<F
     }
 }
 
-/// The place of an argument.
-pub(super) fn argument_path(arguments: &ExtraArgs, at: usize, name: &str, path: &Path) -> Path {
+/// The path of an argument in the manifest.
+pub(super) fn argument_path(arguments: &ExtraArgs, index: usize, name: &str, path: &Path) -> Path {
     let path = path.field("extraArgs");
     match arguments {
         ExtraArgs::Map(_) => path.field(name),
-        ExtraArgs::List(_) => path.index(at).field("name"),
+        ExtraArgs::List(_) => path.index(index).field("name"),
     }
 }
 
@@ -94,7 +94,7 @@ pub(super) fn validate(
                     .fix(format!("write `{bare}`")),
             );
         }
-        if let Some(instead) = removed::successor(minor, component, bare) {
+        if let Some(instead) = removed::replacement_advice(minor, component, bare) {
             let message = format!("Kubernetes has removed the argument `{bare}`");
             found.push(
                 Finding::error("argument-removed", &path, message)
@@ -102,7 +102,7 @@ pub(super) fn validate(
                     .fix(instead),
             );
         }
-        let mut owned = OWNED.iter();
+        let mut owned = MANAGED.iter();
         let owner = owned.find(|(of, argument, _)| (*of, *argument) == (component, bare));
         if let Some((_, _, instead)) = owner {
             let message = format!("`{bare}` is managed by Quorate and cannot be overridden");

@@ -1,14 +1,14 @@
-//! Well-known arguments that Kubernetes has removed. A component does not start with one.
+//! Well-known arguments that Kubernetes has removed. A component does not start with any of them.
 
-/// The programs of this minor version refuse all of them. Older ones were not asked.
+/// The components of this minor version reject all these arguments. Older versions were not tested.
 const REFUSED_SINCE: u32 = 34;
 
 const BIND: &str = "write `bind-address`";
 const NO_PLAIN_HTTP: &str = "remove it: there is no port without TLS";
 const LOGS: &str = "remove it: logs go to standard error, and the container runtime keeps them";
 
-/// What to do instead, if a component of this minor version has lost this argument.
-pub(super) fn successor(
+/// Returns the advice for an argument that the component no longer accepts in this minor version.
+pub(super) fn replacement_advice(
     minor: Option<u32>,
     component: &str,
     argument: &str,

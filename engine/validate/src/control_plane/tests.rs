@@ -1,4 +1,4 @@
-//! Each rule's code for a mistake, and settings without one.
+//! An invalid case for each rule, and valid settings.
 
 use crate::rule_cases::{RuleCase, assert_codes, case};
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! Folders and files of a machine that a component gets.
+//! Validates the host directories and files that are mounted into a component.
 
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::ExtraVolume;

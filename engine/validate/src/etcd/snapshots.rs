@@ -1,4 +1,4 @@
-//! Snapshots of etcd and their copies: often enough, not too often, kept, and encrypted.
+//! Validates etcd snapshots and backups: their interval, retention, destination and encryption.
 
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{EtcdBackup, EtcdSettings, SnapshotSchedule};
@@ -6,20 +6,20 @@ use quorate_manifest::time::Span;
 
 /// More frequent snapshots would keep etcd's disks busy all the time.
 const SNAPSHOT_INTERVAL_MIN: Span = Span::from_secs(60);
-/// `age1` and 58 characters.
+/// The prefix `age1` plus 58 characters.
 const AGE_KEY_LENGTH: usize = 62;
 
 pub(super) fn validate(etcd: &EtcdSettings, path: &Path, found: &mut Vec<Finding>) {
-    snapshots(etcd.snapshots, &path.field("snapshots"), found);
-    if let Some(copies) = &etcd.backup {
-        backup(copies, &path.field("backup"), found);
+    check_snapshots(etcd.snapshots, &path.field("snapshots"), found);
+    if let Some(backup) = &etcd.backup {
+        check_backup(backup, &path.field("backup"), found);
     }
 }
 
-fn backup(copies: &EtcdBackup, path: &Path, found: &mut Vec<Finding>) {
-    let bucket = copies.to.strip_prefix("s3://").unwrap_or_default();
+fn check_backup(settings: &EtcdBackup, path: &Path, found: &mut Vec<Finding>) {
+    let bucket = settings.to.strip_prefix("s3://").unwrap_or_default();
     if bucket.is_empty() || bucket.starts_with('/') {
-        let message = format!("`{}` is not a bucket URL", copies.to);
+        let message = format!("`{}` is not a bucket URL", settings.to);
         found.push(
             Finding::error("etcd-backup-place", &path.field("to"), message)
                 .fix("write `s3://BUCKET/PREFIX`"),
@@ -29,7 +29,7 @@ fn backup(copies: &EtcdBackup, path: &Path, found: &mut Vec<Finding>) {
         let simple = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
         key.len() == AGE_KEY_LENGTH && key.starts_with("age1") && key.bytes().all(simple)
     };
-    if copies.recipients.is_empty() || !copies.recipients.iter().all(is_public_key) {
+    if settings.recipients.is_empty() || !settings.recipients.iter().all(is_public_key) {
         found.push(
             Finding::error(
                 "etcd-backup-recipients",
@@ -40,7 +40,7 @@ fn backup(copies: &EtcdBackup, path: &Path, found: &mut Vec<Finding>) {
             .fix("run `age-keygen -o key.txt` and write the public key that it prints, `age1...`"),
         );
     }
-    if copies.keep == 0 {
+    if settings.keep == 0 {
         found.push(
             Finding::error(
                 "etcd-backup-none-kept",
@@ -53,7 +53,7 @@ fn backup(copies: &EtcdBackup, path: &Path, found: &mut Vec<Finding>) {
     }
 }
 
-fn snapshots(schedule: SnapshotSchedule, path: &Path, found: &mut Vec<Finding>) {
+fn check_snapshots(schedule: SnapshotSchedule, path: &Path, found: &mut Vec<Finding>) {
     let every = schedule.every.0;
     if every > Span::ZERO && every < SNAPSHOT_INTERVAL_MIN {
         let message = format!("a snapshot every {every} is too often");

@@ -26,7 +26,7 @@ fn limits_report_their_codes() {
 }
 
 #[test]
-fn absurd_values_are_refused_at_their_place() {
+fn absurd_values_are_rejected_at_their_path() {
     let (long, fast, large) = (json!("200000d"), json!("1000000000/s"), json!("9000Ti"));
     let refused = |edits: &[(&str, Value)], place: &str| {
         let mut document = serde_json::to_value(shipped_manifest("three-clouds.yaml")).unwrap();

@@ -4,7 +4,7 @@ use crate::view::ManifestView;
 use quorate_manifest::manifest::{Domain, NodePool};
 use quorate_model::domains::{DomainKind, FailureDomain, NodeLocation, domains_of, pool_network};
 
-/// The machines of one pool in one zone that are all behind NAT, or all public. A manifest may ask for billions.
+/// One pool's public machines in a zone, or those behind NAT. Only counted, because a manifest may declare billions.
 pub(super) struct MachineGroup<'a> {
     pub(super) pool: &'a NodePool,
     pub(super) network: String,
@@ -15,25 +15,25 @@ pub(super) struct MachineGroup<'a> {
 /// The public machines that always exist, and the machines behind NAT that can exist.
 pub(super) struct MeshMachines<'a> {
     pub(super) groups: Vec<MachineGroup<'a>>,
-    /// The domains whose loss the cluster has to survive, the smallest first. Their nodes are indices of `groups`.
+    /// The domains whose loss the cluster must survive, smallest first. Their nodes are indices into `groups`.
     domains: Vec<FailureDomain>,
 }
 
 impl<'a> MeshMachines<'a> {
     pub(super) fn of(view: ManifestView<'a>) -> Self {
-        let (mut groups, mut places) = (Vec::new(), Vec::new());
+        let (mut groups, mut locations) = (Vec::new(), Vec::new());
         for (at, pool) in view.spec.node_pools.iter().enumerate() {
-            let (least, most) = pool.node_range();
+            let (min, max) = pool.node_range();
             let hosts = pool.hosts.iter().filter(|it| it.behind_nat).count() as u64;
             let sizes = if pool.is_private() {
-                [(true, 0), (false, most)]
+                [(true, 0), (false, max)]
             } else {
-                [(true, least.saturating_sub(hosts)), (false, hosts)]
+                [(true, min.saturating_sub(hosts)), (false, hosts)]
             };
             for (is_public, size) in sizes {
                 let zones = view.nodes_by_zone(pool, size).into_iter();
                 for (zone, count) in zones.filter(|(_, count)| *count > 0) {
-                    places.push(NodeLocation {
+                    locations.push(NodeLocation {
                         name: groups.len().to_string(),
                         pool: at,
                         region: pool.region.as_deref().unwrap_or_default(),
@@ -49,7 +49,7 @@ impl<'a> MeshMachines<'a> {
             }
         }
         let largest = DomainKind::from(view.spec.resilience.survive.unwrap_or(Domain::Provider));
-        let mut domains = domains_of(view.spec, &places);
+        let mut domains = domains_of(view.spec, &locations);
         domains.retain(|domain| {
             let is_one_machine = || domain.nodes.iter().all(|at| groups[*at].count == 1);
             domain.kind >= largest && (domain.kind != DomainKind::Node || is_one_machine())
@@ -58,26 +58,25 @@ impl<'a> MeshMachines<'a> {
         Self { groups, domains }
     }
 
-    /// The groups behind NAT.
     pub(super) fn behind_nat(&self) -> impl Iterator<Item = &MachineGroup<'a>> {
         self.groups.iter().filter(|it| !it.is_public)
     }
 
-    /// Finds the smallest domain that has all of the needed groups, and leaves groups behind NAT that depend on them.
-    /// Returns words such as `one machine` or `the provider aws`.
-    pub(super) fn single_place(
+    /// Finds the smallest domain that contains all needed groups while groups behind NAT outside it still depend on
+    /// them. Returns a phrase such as `one machine` or `the provider aws`.
+    pub(super) fn single_point_of_failure(
         &self,
         is_needed: impl Fn(&MachineGroup<'a>) -> bool,
-        depend: impl Fn(&[&MachineGroup<'a>]) -> bool,
+        has_dependents: impl Fn(&[&MachineGroup<'a>]) -> bool,
     ) -> Option<String> {
         self.groups.iter().find(|it| is_needed(it))?;
         let domain = self.domains.iter().find(|domain| {
             let groups = self.groups.iter().enumerate();
-            let left = groups.filter(|(at, _)| !domain.nodes.contains(at));
-            let mut left: Vec<_> = left.map(|(_, group)| group).collect();
-            let has_all = !left.iter().any(|it| is_needed(it));
-            left.retain(|it| !it.is_public);
-            has_all && depend(&left)
+            let survivors = groups.filter(|(at, _)| !domain.nodes.contains(at));
+            let mut survivors: Vec<_> = survivors.map(|(_, group)| group).collect();
+            let has_all = !survivors.iter().any(|it| is_needed(it));
+            survivors.retain(|it| !it.is_public);
+            has_all && has_dependents(&survivors)
         })?;
         Some(match domain.kind {
             DomainKind::Node => "one machine".to_owned(),

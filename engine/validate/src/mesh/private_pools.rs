@@ -11,12 +11,12 @@ pub(super) fn validate(
     machines: &MeshMachines<'_>,
     found: &mut Vec<Finding>,
 ) {
-    entry_points(view, found);
-    jump_nodes(view, machines, found);
+    check_entry_points(view, found);
+    check_jump_nodes(view, machines, found);
 }
 
-/// DNS records lead only to load balancers, so these rules also keep private machines out of them.
-fn entry_points(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+/// DNS records point only to load balancers, so these rules also keep private machines out of DNS.
+fn check_entry_points(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     for (path, pool) in view.pools() {
         if pool.is_private() && pool.roles.contains(&Role::LoadBalancer) {
             let message = format!(
@@ -35,7 +35,7 @@ fn entry_points(view: ManifestView<'_>, found: &mut Vec<Finding>) {
         }
     }
     let balancers = view.spec.load_balancers.iter();
-    let mut listeners = balancers.flat_map(|it| &it.roles);
+    let mut listeners = balancers.flat_map(|it| &it.listeners);
     let control_planes = || view.pools_with_role(Role::ControlPlane);
     if control_planes().next().is_some()
         && control_planes().all(NodePool::is_private)
@@ -50,7 +50,7 @@ fn entry_points(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-fn jump_nodes(view: ManifestView<'_>, machines: &MeshMachines<'_>, found: &mut Vec<Finding>) {
+fn check_jump_nodes(view: ManifestView<'_>, machines: &MeshMachines<'_>, found: &mut Vec<Finding>) {
     let unserved = networks_without_jump_node(view.spec);
     for network in &unserved {
         let mut pools = view.pools();
@@ -66,12 +66,12 @@ fn jump_nodes(view: ManifestView<'_>, machines: &MeshMachines<'_>, found: &mut V
                 .fix("add a pool with a public address in that region, such as a load balancer"),
         );
     }
-    let need_jump_node = |left: &[&MachineGroup<'_>]| {
-        let mut groups = left.iter();
+    let need_jump_node = |survivors: &[&MachineGroup<'_>]| {
+        let mut groups = survivors.iter();
         groups.any(|it| it.pool.is_private() && !unserved.contains(&it.network))
     };
-    if let Some(place) = machines.single_place(|it| it.is_public, need_jump_node) {
-        let message = format!("the loss of {place} leaves no jump node");
+    if let Some(domain) = machines.single_point_of_failure(|it| it.is_public, need_jump_node) {
+        let message = format!("the loss of {domain} leaves no jump node");
         found.push(
             Finding::warning(
                 "jump-nodes-in-one-place",
@@ -90,7 +90,7 @@ pub(crate) mod tests {
     use crate::rule_cases::{RuleCase, case};
     use serde_json::{Value, json};
 
-    /// One control plane node and one worker at aws, both private, and so many public workers.
+    /// A private control plane node and a private worker at aws, with `public_workers` public workers.
     fn one_region(public_workers: u32) -> Value {
         let all = private_nodes();
         let mut public = all["nodePools"][6].clone();

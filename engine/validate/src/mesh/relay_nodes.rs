@@ -1,4 +1,4 @@
-//! Machines behind different NATs, which reach each other only through a relay node.
+//! Validates that machines behind different NATs have relay nodes, through which alone they can reach each other.
 
 use super::machines::{MachineGroup, MeshMachines};
 use crate::view::{ManifestView, error_or_warning, join_with_and};
@@ -26,28 +26,28 @@ pub(super) fn validate(
         );
         return;
     }
-    let has_agents = view.spec.failover.is_some_and(|it| it.detours);
-    let is_spare = |it: &MachineGroup<'_>| it.is_public && it.pool.detour_hub != Some(false);
+    let has_agents = view.spec.failover.is_some_and(|it| it.relays);
+    let is_spare = |it: &MachineGroup<'_>| it.is_public && it.pool.relay_node != Some(false);
     let has_spares = has_agents && machines.groups.iter().any(is_spare);
     if !has_spares {
         found.extend(without_failover(view, machines));
     }
     let is_relay = |it: &MachineGroup<'_>| it.is_public && (!has_spares || is_spare(it));
     let need_relay = |left: &[&MachineGroup<'_>]| networks_of(left.iter().copied()).len() > 1;
-    if let Some(place) = machines.single_place(is_relay, need_relay) {
+    if let Some(domain) = machines.single_point_of_failure(is_relay, need_relay) {
         // Earlier releases accepted such manifests with existing hosts.
         let has_private_pool = view.spec.node_pools.iter().any(NodePool::is_private);
-        let hard = has_private_pool && view.must_survive(Domain::Node);
-        let message = format!("the loss of {place} leaves no relay node");
+        let is_error = has_private_pool && view.must_survive(Domain::Node);
+        let message = format!("the loss of {domain} leaves no relay node");
         found.push(
-            error_or_warning(hard, "relay-nodes-in-one-place", &path, message)
+            error_or_warning(is_error, "relay-nodes-in-one-place", &path, message)
                 .why("machines behind different NATs then cannot reach each other")
                 .fix("add a machine with a public address at another provider"),
         );
     }
 }
 
-/// Reports the etcd members, or else the workers, that the loss of one relay node separates.
+/// Reports the etcd members, or else the workers, that the loss of one relay node would partition.
 fn without_failover(view: ManifestView<'_>, machines: &MeshMachines<'_>) -> Option<Finding> {
     let separated = |role| {
         let groups = machines.behind_nat();
@@ -57,8 +57,8 @@ fn without_failover(view: ManifestView<'_>, machines: &MeshMachines<'_>) -> Opti
     let path = view.spec_path("nodePools");
     let finding = if let Some(networks) = separated(Role::ControlPlane) {
         let message = format!("the etcd members in {networks} depend on relay nodes");
-        let hard = view.must_survive(Domain::Node);
-        error_or_warning(hard, "etcd-behind-nat", &path, message)
+        let is_error = view.must_survive(Domain::Node);
+        error_or_warning(is_error, "etcd-behind-nat", &path, message)
             .why("nothing replaces a lost relay node, and members that it connected count as lost")
     } else {
         let networks = separated(Role::Worker)?;
@@ -89,7 +89,7 @@ pub(crate) mod tests {
         serde_json::to_value(manifest.spec).expect("manifests are data")
     }
 
-    /// Existing hosts without Kubernetes, each at its own provider and with whether it is behind NAT.
+    /// Existing hosts without Kubernetes, each at its own provider. `behind_nat` has one entry for each host.
     fn hosts(behind_nat: &[bool]) -> Value {
         let names = (0..behind_nat.len()).map(|at| format!("site{at}"));
         let providers = names

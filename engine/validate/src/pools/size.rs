@@ -1,13 +1,13 @@
-//! The number of nodes in a pool: given once, possible, and fixed where it must be.
+//! Validates a pool's size: it must be set exactly once, be feasible, and be fixed unless the pool has only workers.
 
 use crate::limits::NODES_MAX;
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{NodePool, Role};
 
-pub(super) fn size(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
+pub(super) fn check_size(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
     let hosts = !pool.hosts.is_empty();
-    let ways = [pool.count.is_some(), pool.autoscale.is_some(), hosts];
-    match ways.into_iter().filter(|way| *way).count() {
+    let sources = [pool.count.is_some(), pool.autoscale.is_some(), hosts];
+    match sources.into_iter().filter(|way| *way).count() {
         0 => found.push(
             Finding::error(
                 "pool-size-missing",
@@ -66,9 +66,9 @@ pub(super) fn size(path: &Path, pool: &NodePool, found: &mut Vec<Finding>) {
             );
         }
     }
-    let most = pool.node_range().1;
-    if most > NODES_MAX {
-        let message = format!("{most} nodes are too many for one cluster");
+    let max = pool.node_range().1;
+    if max > NODES_MAX {
+        let message = format!("{max} nodes are too many for one cluster");
         found.push(Finding::error("pool-too-large", path, message).fix(format!(
             "stay below {NODES_MAX} nodes in all pools together; Kubernetes itself supports 5000"
         )));

@@ -16,19 +16,19 @@ const VOLUME_GIB_MIN: u64 = 50;
 pub(super) fn problem(view: ManifestView<'_>, path: &Path, pool: &NodePool) -> Option<Finding> {
     let (size, kind) = (pool.system_disk?, view.kind(pool)?);
     let path = path.field("systemDisk");
-    let least = match kind {
+    let min = match kind {
         ProviderKind::Azure => AZURE_GIB_MIN,
         ProviderKind::Oci | ProviderKind::Verda => VOLUME_GIB_MIN,
         _ => GIB_MIN,
     };
-    if size.0.div_ceil(1 << 30) < least {
+    if size.0.div_ceil(1 << 30) < min {
         let message = format!("a system disk of `{size}` is too small for a node");
         let finding = Finding::error("system-disk-too-small", &path, message)
             .why(
                 "it holds the operating system, container images and logs; a number \
                  without a unit is a number of bytes",
             )
-            .fix(format!("write at least `{least}Gi`"));
+            .fix(format!("write at least `{min}Gi`"));
         return Some(finding);
     }
     if view.spec.system_disk_gib(pool).is_some() {

@@ -1,4 +1,4 @@
-//! The rules of node pools, each with a manifest that breaks it.
+//! A failing manifest for each rule about node pools.
 
 use crate::rule_cases::{RuleCase, assert_codes, case};
 use serde_json::{Value, json};

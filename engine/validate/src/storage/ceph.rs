@@ -1,4 +1,4 @@
-//! What only Ceph needs: empty disks, and a quorum of its monitors.
+//! Validates the requirements that only Ceph has: empty disks, and a quorum of its monitors.
 
 use crate::view::{ManifestView, domain_name, error_or_warning, join_with_and};
 use quorate_manifest::diagnostic::Finding;
@@ -8,19 +8,19 @@ pub(super) fn validate(view: ManifestView<'_>, storage: &Storage, found: &mut Ve
     if storage.engine != StorageEngine::RookCeph {
         return;
     }
-    disks(view, storage, found);
+    check_disks(view, storage, found);
     if has_workers_for_monitors(view, found) {
-        monitor_quorum(view, storage, found);
+        check_monitor_quorum(view, storage, found);
     }
 }
 
-fn disks(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
-    let places = view.place_count(view.pools_storing(), storage.spread);
-    let with_pods = view.place_count(view.pools_taking_pods(), storage.spread);
-    if places < with_pods.min(storage.replicas.into()) {
+fn check_disks(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
+    let domains = view.domain_count(view.storage_pools(), storage.spread);
+    let with_pods = view.domain_count(view.pools_taking_pods(), storage.spread);
+    if domains < with_pods.min(storage.replicas.into()) {
         let message = format!(
             "{} replicas need the same number of {}s with worker nodes that have an empty disk, \
-             but the cluster has {places}",
+             but the cluster has {domains}",
             storage.replicas,
             domain_name(storage.spread)
         );
@@ -36,21 +36,21 @@ fn disks(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
     }
 }
 
-/// A pool that grows may bring the workers that are missing at the start.
+/// Too few workers are only a warning if autoscaling can add the missing ones.
 fn has_workers_for_monitors(view: ManifestView<'_>, found: &mut Vec<Finding>) -> bool {
     let ranges = view.pools_taking_pods().map(|pool| pool.node_range());
-    let (least, most) = ranges.fold((0, 0), |sum, pool| (sum.0 + pool.0, sum.1 + pool.1));
+    let (min, max) = ranges.fold((0, 0), |sum, pool| (sum.0 + pool.0, sum.1 + pool.1));
     let monitors = u64::from(CEPH_MONITORS);
-    if least >= monitors {
+    if min >= monitors {
         return true;
     }
     let message = format!(
         "Ceph's {monitors} monitors need the same number of untainted worker nodes, but the \
-         cluster has {least}"
+         cluster has {min}"
     );
     let path = view.spec_path("storage").field("engine");
     found.push(
-        error_or_warning(most < monitors, "ceph-too-few-workers", &path, message)
+        error_or_warning(max < monitors, "ceph-too-few-workers", &path, message)
             .why(
                 "Rook puts each monitor on a separate node, and creates no volume until all \
                  monitors are running",
@@ -62,13 +62,13 @@ fn has_workers_for_monitors(view: ManifestView<'_>, found: &mut Vec<Finding>) ->
     false
 }
 
-/// Of three monitors in two places, one place has two. `workloads` reports workers in one place.
-fn monitor_quorum(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
+/// With three monitors in two domains, one domain has the majority. `workloads` reports workers in a single domain.
+fn check_monitor_quorum(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
     let survive = view.spec.resilience.survive;
     let domains = survive
         .into_iter()
         .chain([storage.spread, Domain::Provider]);
-    let mut places = domains.map(|it| (it, view.nodes_by_place(view.pools_taking_pods(), it)));
+    let mut places = domains.map(|it| (it, view.nodes_by_domain(view.pools_taking_pods(), it)));
     let Some((domain, places)) = places.find(|(_, places)| places.len() == 2) else {
         return;
     };
@@ -78,9 +78,9 @@ fn monitor_quorum(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Fin
         "Ceph's {CEPH_MONITORS} monitors are in two {what}s, {names}: the loss of one of them \
          leaves no quorum"
     );
-    let (hard, path) = (survive == Some(domain), view.spec_path("storage"));
+    let (is_error, path) = (survive == Some(domain), view.spec_path("storage"));
     found.push(
-        error_or_warning(hard, "ceph-monitors-in-two-places", &path, message)
+        error_or_warning(is_error, "ceph-monitors-in-two-places", &path, message)
             .why(
                 "monitors run on worker nodes, and without a majority of the monitors every \
                  volume is unavailable",
@@ -100,7 +100,7 @@ pub(crate) mod tests {
     const SURVIVE: &str = "/spec/resilience/survive";
     const REPLICAS: &str = "/spec/storage/replicas";
 
-    /// Ceph with two copies. The rack and aws have disks for it, and htz has workers without any.
+    /// Ceph with two replicas. The rack and aws have disks for Ceph, and the workers at htz have none.
     fn ceph(one: RuleCase) -> RuleCase {
         let storage = json!({"engine": "rook-ceph", "replicas": 2, "spread": "provider"});
         one.and_set("/spec/storage", storage)
@@ -114,7 +114,7 @@ pub(crate) mod tests {
             .and_set("/spec/workloads/1/prefer", Value::Null)
     }
 
-    /// With one host in the rack, and a worker at aws that may get others.
+    /// With one host in the rack, and one worker at aws in a pool that can scale up to `most`.
     fn two_workers(most: u32) -> RuleCase {
         two_providers(case("ceph-too-few-workers", SURVIVE, Value::Null))
             .and_set("/spec/nodePools/3/hosts/1", Value::Null)

@@ -1,4 +1,4 @@
-//! Whether the data of workloads have a second copy: in the storage, or in a database's other pods.
+//! Checks that the data of workloads has a second replica, either in the storage or in a database's other pods.
 
 use crate::replication::CLOUDNATIVE_PG;
 use crate::view::{ManifestView, domain_name, error_or_warning, with_paths};
@@ -7,13 +7,13 @@ use quorate_manifest::manifest::{Domain, Spread, Storage, WhenUnsatisfiable, Wor
 use quorate_model::scheduling::spread_key;
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    databases(view, found);
+    check_databases(view, found);
     let plain = || {
         let all = with_paths(view.spec_path("workloads"), &view.spec.workloads);
         all.filter(|(_, it)| it.is_stateful() && !it.is_database())
     };
     if let Some((path, workload)) = plain().find(|it| view.spec.has_local_volumes(it.1)) {
-        found.push(only_on_its_node(view, &path, workload));
+        found.push(unreplicated_data(view, &path, workload));
     }
     let is_single = |it: &Storage| it.replicas == 1;
     if let Some(rpo) = view.spec.resilience.rpo
@@ -29,8 +29,8 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// `path` is that of the workload.
-fn only_on_its_node(view: ManifestView<'_>, path: &Path, workload: &Workload) -> Finding {
+/// `path` is the path of the workload.
+fn unreplicated_data(view: ManifestView<'_>, path: &Path, workload: &Workload) -> Finding {
     let name = &workload.name;
     let (path, message) = if view.spec.storage.is_some() {
         let message = format!("`{name}` has local volumes, and does not replicate its data");
@@ -51,14 +51,14 @@ fn only_on_its_node(view: ManifestView<'_>, path: &Path, workload: &Workload) ->
     } else {
         "add `data.replication` if it is a database that replicates its own data"
     };
-    let hard = view.must_survive(Domain::Node);
-    error_or_warning(hard, "data-without-storage", &path, message)
+    let is_error = view.must_survive(Domain::Node);
+    error_or_warning(is_error, "data-without-storage", &path, message)
         .why("its data would be on one node only, and lost with that node")
         .fix(format!("{store}, or {replicate}"))
 }
 
-/// With one copy of each volume, a database's data are only as far apart as its pods.
-fn databases(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+/// If each volume has one replica, a database's data is spread only as widely as its pods.
+fn check_databases(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let domain = view.spec.resilience.survive.unwrap_or(Domain::Node);
     for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
         let storage = view.spec.storage_of(workload);
@@ -88,18 +88,18 @@ fn databases(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// Whether a rule that the scheduler may not break puts a pod into a second place of a domain.
+/// Whether a hard scheduling constraint forces the pods into at least two failure domains of this kind.
 fn is_kept_apart(view: ManifestView<'_>, workload: &Workload, domain: Domain) -> bool {
     let separates = |spread: Spread| {
-        // For a spread over the only place, `spreads` has a finding of its own.
-        let has_places = spread.across == domain
-            || view.place_count(view.pools_taking_pods(), spread.across) > 1;
+        // `spreads` reports a spread over a single domain.
+        let has_domains = spread.across == domain
+            || view.domain_count(view.pools_taking_pods(), spread.across) > 1;
         spread.when_unsatisfiable == WhenUnsatisfiable::DoNotSchedule
             && spread.across >= domain
             && spread.max_skew < workload.replicas
-            && has_places
+            && has_domains
     };
-    let spreads = [workload.spread, workload.one_elsewhere()];
+    let spreads = [workload.spread, workload.preference_spread()];
     spreads.into_iter().flatten().any(separates)
 }
 
@@ -141,7 +141,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn copy_rules_report_their_codes() {
+    fn replica_rules_report_their_codes() {
         assert_codes(cases());
     }
 
@@ -175,10 +175,10 @@ pub(crate) mod tests {
     #[test]
     fn replicated_database_needs_no_replicated_storage() {
         let spread = |across| local(RuleCase::clean(SPREAD, json!({"across": across})));
-        let one_copy = json!({"engine": "longhorn", "replicas": 1});
+        let one_replica = json!({"engine": "longhorn", "replicas": 1});
         assert_codes(vec![
             spread("provider"),
-            spread("provider").and_set("/spec/storage", one_copy),
+            spread("provider").and_set("/spec/storage", one_replica),
             spread("node").and_set(SURVIVE, Value::Null),
             local(RuleCase::clean(SURVIVE, json!("provider")))
                 .and_set("/spec/workloads/1/prefer", json!({"provider": "htz"})),

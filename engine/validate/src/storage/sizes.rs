@@ -1,12 +1,12 @@
-//! Whether the volumes of workloads fit on the disks of workers, each alone and all together.
+//! Checks that the volumes of workloads fit on the disks of workers, individually and in total.
 //!
-//! Adds up sizes and places nothing: what is refused cannot fit, what is accepted may not fit.
+//! Only adds up sizes, without placing volumes: rejected volumes cannot fit, but accepted ones may not fit either.
 
-use super::is_too_few;
+use super::lacks_domains;
 use crate::view::{ManifestView, domain_name, error_or_warning, join_with_and, with_paths};
 use quorate_manifest::diagnostic::{Finding, Path};
 use quorate_manifest::manifest::{
-    DataSet, DiskRoom, Domain, NodePool, Storage, StorageEngine, Workload, replicas_fit,
+    DataSet, DiskCapacity, Domain, NodePool, Storage, StorageEngine, Workload, replicas_fit,
 };
 use quorate_manifest::units::Bytes;
 use quorate_model::scheduling::{NodeSite, pod_template, pool_node};
@@ -19,7 +19,7 @@ const LOCAL_FIX: &str = "give worker nodes a larger `systemDisk`, or a machine t
      disk; `localStorage` does not use `disks`";
 
 pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
-    let before = found.len();
+    let found_before = found.len();
     for (path, workload) in with_paths(view.spec_path("workloads"), &view.spec.workloads) {
         let Some(DataSet { size, .. }) = workload.data else {
             continue;
@@ -32,25 +32,25 @@ pub(super) fn validate(view: ManifestView<'_>, found: &mut Vec<Finding>) {
             Some(storage) => longhorn_volume(view, &path, workload, storage, size),
         });
     }
-    if found.len() == before {
+    if found.len() == found_before {
         let mut systems = view.spec.storage.iter().map(Some).chain([None]);
         found.extend(systems.find_map(|storage| all_volumes(view, storage)));
     }
 }
 
-/// The pools that can have volumes of this storage, or else local volumes.
+/// The pools that can store volumes of `storage`, or local volumes if it is `None`.
 fn pools<'a>(view: ManifestView<'a>, storage: Option<&Storage>) -> Vec<&'a NodePool> {
     match storage {
-        Some(_) => view.pools_storing().collect(),
+        Some(_) => view.storage_pools().collect(),
         None => view.pools_taking_pods().collect(),
     }
 }
 
-/// What keeps the copies of a volume apart, and for how many of them there are workers.
-fn copies(view: ManifestView<'_>, storage: Option<&Storage>) -> (Domain, u64) {
-    let (spread, copies) = storage.map_or((Domain::Node, 1), |it| (it.spread, it.replicas));
-    let places = view.place_count(pools(view, storage).into_iter(), spread);
-    (spread, places.min(copies.into()))
+/// The kind of domain across which a volume's replicas are spread, and how many replicas the workers can store.
+fn replica_layout(view: ManifestView<'_>, storage: Option<&Storage>) -> (Domain, u64) {
+    let (spread, replicas) = storage.map_or((Domain::Node, 1), |it| (it.spread, it.replicas));
+    let domains = view.domain_count(pools(view, storage).into_iter(), spread);
+    (spread, domains.min(replicas.into()))
 }
 
 fn local_fix(view: ManifestView<'_>) -> &'static str {
@@ -62,11 +62,11 @@ fn local_fix(view: ManifestView<'_>) -> &'static str {
 }
 
 fn fits_locally(view: ManifestView<'_>, pool: &NodePool, size: Bytes) -> bool {
-    let room = view.spec.local_room(pool).bytes();
-    room.is_none_or(|it| it >= size.0)
+    let capacity = view.spec.local_capacity(pool).bytes();
+    capacity.is_none_or(|it| it >= size.0)
 }
 
-/// It is never an error, because the pods may get volumes of a storage that the manifest does not know.
+/// Never reports an error, because the pods may get volumes from a storage system that the manifest does not know.
 fn local_volume(
     view: ManifestView<'_>,
     path: &Path,
@@ -75,8 +75,8 @@ fn local_volume(
 ) -> Option<Finding> {
     let large = view.pools_taking_pods();
     let large = large.filter(|it| fits_locally(view, it, size));
-    let fitting = view.place_count(large, Domain::Node);
-    let workers = view.place_count(view.pools_taking_pods(), Domain::Node);
+    let fitting = view.domain_count(large, Domain::Node);
+    let workers = view.domain_count(view.pools_taking_pods(), Domain::Node);
     if fitting >= workers.min(workload.replicas.into()) {
         return spread_onto_small_disks(view, path, workload, size);
     }
@@ -98,22 +98,23 @@ fn longhorn_volume(
     storage: &Storage,
     size: Bytes,
 ) -> Option<Finding> {
-    let (spread, copies) = copies(view, Some(storage));
-    let places = |room: fn(DiskRoom) -> Option<u64>| {
-        let fits = |pool: &&NodePool| room(view.spec.volume_room(pool)).is_none_or(|n| n >= size.0);
-        view.place_count(view.pools_storing().filter(fits), spread)
+    let (spread, replicas) = replica_layout(view, Some(storage));
+    let domains = |space: fn(DiskCapacity) -> Option<u64>| {
+        let fits =
+            |pool: &&NodePool| space(view.spec.volume_capacity(pool)).is_none_or(|n| n >= size.0);
+        view.domain_count(view.storage_pools().filter(fits), spread)
     };
-    let (name, fitting) = (&workload.name, places(DiskRoom::bytes));
-    let hard = is_too_few(view, storage, workload, places(DiskRoom::at_most));
+    let (name, fitting) = (&workload.name, domains(DiskCapacity::bytes));
+    let is_error = lacks_domains(view, storage, workload, domains(DiskCapacity::at_most));
     let message = format!(
-        "a volume of `{name}` needs {size}, but only {fitting} of its {copies} replicas can be \
+        "a volume of `{name}` needs {size}, but only {fitting} of its {replicas} replicas can be \
          placed in a {} with a disk that large",
         domain_name(spread)
     );
-    let finding = error_or_warning(hard, "volume-exceeds-disks", path, message)
+    let finding = error_or_warning(is_error, "volume-exceeds-disks", path, message)
         .why("Longhorn puts each replica on one disk: the first of `disks`, or else the boot disk")
         .fix(FIX);
-    (fitting < copies).then_some(finding)
+    (fitting < replicas).then_some(finding)
 }
 
 /// The scheduler does not know the sizes of disks, so a spread also puts pods where no disk is large enough.
@@ -127,8 +128,8 @@ fn spread_onto_small_disks(
     let fits = |pool: &&NodePool| fits_locally(view, pool, size);
     view.pools_taking_pods().find(|it| !fits(it))?;
     let pools = eligible_pools(view, workload);
-    let all = view.place_count(pools.iter().copied(), spread.across);
-    let fitting = view.place_count(pools.iter().copied().filter(fits), spread.across);
+    let all = view.domain_count(pools.iter().copied(), spread.across);
+    let fitting = view.domain_count(pools.iter().copied().filter(fits), spread.across);
     let most = fitting.saturating_mul(spread.max_skew.into());
     (fitting < all && u64::from(workload.replicas) > most).then(|| {
         let message = format!(
@@ -144,7 +145,7 @@ fn spread_onto_small_disks(
     })
 }
 
-/// The untainted pools whose labels let the pods of a workload on their nodes.
+/// The untainted pools whose labels allow the pods of a workload.
 fn eligible_pools<'a>(view: ManifestView<'a>, workload: &Workload) -> Vec<&'a NodePool> {
     let mut cluster = Cluster::default();
     let template = cluster.add_template(pod_template(view.manifest, workload));
@@ -162,39 +163,41 @@ fn eligible_pools<'a>(view: ManifestView<'a>, workload: &Workload) -> Vec<&'a No
     view.pools_taking_pods().filter(is_eligible).collect()
 }
 
-/// Adds up the volumes of this storage, or else the local volumes.
+/// Adds up the volumes of `storage`, or the local volumes if it is `None`.
 fn all_volumes(view: ManifestView<'_>, storage: Option<&Storage>) -> Option<Finding> {
     let workloads = view.spec.workloads.iter();
     let workloads = workloads.filter(|it| view.spec.storage_of(it) == storage);
     let sizes = workloads.filter_map(|it| Some(it.data?.size.0.saturating_mul(it.replicas.into())));
     let data = sizes.fold(0, u64::saturating_add);
-    let (spread, copies) = copies(view, storage);
+    let (spread, replicas) = replica_layout(view, storage);
     let mut nodes = Vec::new();
-    let mut places = BTreeMap::<String, u64>::new();
+    let mut domains = BTreeMap::<String, u64>::new();
     for pool in pools(view, storage) {
-        let room = storage.map_or(view.spec.local_room(pool), |_| view.spec.volume_room(pool));
-        let each = room.bytes().unwrap_or(data);
+        let capacity = storage.map_or(view.spec.local_capacity(pool), |_| {
+            view.spec.volume_capacity(pool)
+        });
+        let each = capacity.bytes().unwrap_or(data);
         if spread == Domain::Node {
             nodes.push((each, pool.node_range().0));
             continue;
         }
-        for (place, count) in view.nodes_by_place([pool].into_iter(), spread) {
-            let room = places.entry(place).or_default();
-            *room = room.saturating_add(each.saturating_mul(count));
+        for (domain, count) in view.nodes_by_domain([pool].into_iter(), spread) {
+            let capacity = domains.entry(domain).or_default();
+            *capacity = capacity.saturating_add(each.saturating_mul(count));
         }
     }
-    let places = places.into_values().map(|room| (room, 1));
-    if replicas_fit(data, copies, places.chain(nodes)) {
+    let domains = domains.into_values().map(|capacity| (capacity, 1));
+    if replicas_fit(data, replicas, domains.chain(nodes)) {
         return None;
     }
-    let message = match copies {
+    let message = match replicas {
         1 => format!(
             "the volumes need {} in total, which exceeds the disk capacity of the worker nodes",
             Bytes(data)
         ),
         _ => format!(
             "the volumes need {} in total, and the disks of the worker nodes cannot store \
-             {copies} replicas of that, spread by {}",
+             {replicas} replicas of that, spread by {}",
             Bytes(data),
             domain_name(spread)
         ),
@@ -237,7 +240,7 @@ pub(crate) mod tests {
             only_the_rack()
                 .and_set("/spec/resilience", json!({}))
                 .with_warning(),
-            // An image of AWS may bring a larger disk.
+            // An AWS image may come with a larger disk.
             only_the_rack()
                 .and_set("/spec/nodePools/5/disks", json!([]))
                 .with_warning(),

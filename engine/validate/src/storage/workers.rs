@@ -1,30 +1,30 @@
-//! Workers on which copies cannot be, because of a taint, or do not last, because they are spot machines.
+//! Reports workers that cannot store replicas because of a taint, or that may lose them as spot machines.
 
-use super::is_too_few;
+use super::lacks_domains;
 use crate::view::{ManifestView, domain_name, error_or_warning, join_with_and};
 use quorate_manifest::diagnostic::Finding;
 use quorate_manifest::manifest::{Domain, NodePool, Role, Storage, Workload};
 use quorate_manifest::text::count_text;
 
-pub(super) fn taints(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
+pub(super) fn check_taints(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<Finding>) {
     let workers = || view.pools_with_role(Role::Worker);
-    let all = view.place_count(workers(), storage.spread);
-    let places = view.place_count(view.pools_taking_pods(), storage.spread);
-    if places >= all.min(storage.replicas.into()) {
+    let all = view.domain_count(workers(), storage.spread);
+    let domains = view.domain_count(view.pools_taking_pods(), storage.spread);
+    if domains >= all.min(storage.replicas.into()) {
         return;
     }
     let mut workloads = view.spec.workloads.iter();
-    let hard = workloads.any(|workload| is_too_few(view, storage, workload, places));
+    let is_error = workloads.any(|workload| lacks_domains(view, storage, workload, domains));
     let tainted = pool_names(workers().filter(|pool| !pool.takes_pods()));
     let what = domain_name(storage.spread);
     let message = format!(
         "the worker nodes of {tainted} have a taint, which leaves {} for {} replicas",
-        count_text(places as usize, what),
+        count_text(domains as usize, what),
         storage.replicas
     );
     let path = view.spec_path("storage").field("replicas");
     found.push(
-        error_or_warning(hard, "storage-on-tainted-workers", &path, message)
+        error_or_warning(is_error, "storage-on-tainted-workers", &path, message)
             .why("the storage pods do not tolerate taints, so a tainted node stores no replicas")
             .fix(
                 "remove the taint, give it the effect PreferNoSchedule, or add untainted worker \
@@ -33,7 +33,7 @@ pub(super) fn taints(view: ManifestView<'_>, storage: &Storage, found: &mut Vec<
     );
 }
 
-pub(super) fn spot(view: ManifestView<'_>, found: &mut Vec<Finding>) {
+pub(super) fn check_spot(view: ManifestView<'_>, found: &mut Vec<Finding>) {
     let finding = replicas_on_spot(view).or_else(|| local_storage_on_spot(view));
     found.extend(finding.map(|it| {
         it.why("a provider may reclaim all spot machines at once, including their disks")
@@ -57,25 +57,25 @@ fn local_storage_on_spot(view: ManifestView<'_>) -> Option<Finding> {
     Some(Finding::warning("storage-on-spot", &path, message))
 }
 
-/// Pools count at their largest size: copies also go to machines that come later.
+/// Counts pools at their maximum size, because replicas are also placed on machines that are added later.
 fn replicas_on_spot(view: ManifestView<'_>) -> Option<Finding> {
     let stored = view.spec.storage.iter().map(|it| (it.replicas, it.spread));
     let workloads = view.spec.workloads.iter();
     let local = workloads.filter(|it| view.spec.has_local_volumes(it));
     let mut all = stored.chain(local.filter_map(local_replicas).min());
-    all.find_map(|(copies, spread)| all_on_spot(view, copies, spread))
+    all.find_map(|(replicas, spread)| all_on_spot(view, replicas, spread))
 }
 
-fn all_on_spot(view: ManifestView<'_>, copies: u32, spread: Domain) -> Option<Finding> {
+fn all_on_spot(view: ManifestView<'_>, replicas: u32, spread: Domain) -> Option<Finding> {
     let workloads = || view.spec.workloads.iter();
-    let spot = || view.pools_storing().filter(|pool| pool.spot);
-    let most = |pool: &NodePool| pool.node_range().1;
-    let places = view.place_count_with(spot(), spread, most);
-    let all = view.place_count_with(view.pools_storing(), spread, most);
-    if places == 0 || places < all.min(copies.into()) {
+    let spot = || view.storage_pools().filter(|pool| pool.spot);
+    let max_size = |pool: &NodePool| pool.node_range().1;
+    let domains = view.domain_count_with(spot(), spread, max_size);
+    let all = view.domain_count_with(view.storage_pools(), spread, max_size);
+    if domains == 0 || domains < all.min(replicas.into()) {
         return None;
     }
-    let only_spot = view.pools_storing().all(|it| it.spot || most(it) == 0);
+    let only_spot = view.storage_pools().all(|it| it.spot || max_size(it) == 0);
     let has_rpo = view.spec.resilience.rpo.is_some() && workloads().any(Workload::is_stateful);
     let message = format!(
         "all replicas of a volume {} on the spot machines of {}",
@@ -93,7 +93,7 @@ fn all_on_spot(view: ManifestView<'_>, copies: u32, spread: Domain) -> Option<Fi
     ))
 }
 
-/// For local volumes: the copies of a workload's data, and what keeps them apart.
+/// For local volumes: the number of replicas of a workload's data, and the domain across which they are spread.
 fn local_replicas(workload: &Workload) -> Option<(u32, Domain)> {
     let spread = workload.spread.map_or(Domain::Node, |spread| spread.across);
     if workload.is_database() {
@@ -158,7 +158,7 @@ pub(crate) mod tests {
             case("storage-on-spot", AWS_SPOT, json!(true))
                 .and_set("/spec/kubernetes/localStorage", json!({}))
                 .with_warning(),
-            // The pool grows to six machines, which may get all three copies.
+            // The pool can grow to six machines, which may get all three replicas.
             case("storage-on-spot", AWS_SPOT, json!(true))
                 .and_set(RESILIENCE, rpo())
                 .and_set("/spec/storage/spread", json!("node"))
@@ -172,7 +172,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn copies_may_be_on_some_spot_machines_and_on_avoided_workers() {
+    fn replicas_may_be_on_some_spot_machines_and_on_avoided_workers() {
         assert_codes(vec![
             RuleCase::clean(AWS_SPOT, json!(true)),
             RuleCase::clean("/spec/nodePools/3/taints", taint("PreferNoSchedule")),

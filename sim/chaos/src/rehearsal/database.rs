@@ -1,6 +1,6 @@
 //! A database with asynchronous replication between two clusters, and a client that writes wherever it can.
 //!
-//! It obeys every command, even a harmful one, and then reports the harm.
+//! The database obeys every command, even a harmful one, and then reports the broken guarantee.
 
 use quorate_manifest::time::{Span, Time};
 use quorate_model::traffic::ClusterSide;
@@ -8,7 +8,7 @@ use quorate_reconcile::migration::DataCommand;
 
 #[derive(Default)]
 struct Instance {
-    /// How many of the acknowledged writes it has.
+    /// The number of acknowledged writes that the instance has applied.
     applied: usize,
     writable: bool,
     follows: bool,
@@ -20,8 +20,8 @@ pub(super) struct Database {
     sides: [Instance; 2],
     /// When each write was acknowledged.
     pub(super) writes: Vec<Time>,
-    /// A command that is still under way, and the latest time at which it takes effect.
-    pub(super) late: Option<(DataCommand, ClusterSide, Time)>,
+    /// A command that is still in flight, and the latest time at which it takes effect.
+    pub(super) late_command: Option<(DataCommand, ClusterSide, Time)>,
     pause: Span,
     pub(super) longest_pause: Span,
 }
@@ -63,7 +63,7 @@ impl Database {
         String::new()
     }
 
-    /// Simulates the `span` that ends `now`, and returns the guarantee that is broken. Without a `lag`, nothing is
+    /// Simulates the `span` that ends at `now`, and returns any broken guarantee. Without a `lag`, nothing is
     /// replicated.
     pub(super) fn advance(
         &mut self,
@@ -72,10 +72,10 @@ impl Database {
         lag: Option<Span>,
     ) -> Option<&'static str> {
         // A late promotion arrives at the worst moment: as soon as the other side is writable.
-        if let Some((command, side, at)) = self.late
+        if let Some((command, side, at)) = self.late_command
             && (at <= now || (command == DataCommand::Promote && self.is_writable(side.other())))
         {
-            self.late = None;
+            self.late_command = None;
             self.execute(command, side);
         }
         if self.sides.iter().all(|it| it.writable) {

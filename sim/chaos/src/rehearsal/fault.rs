@@ -1,6 +1,6 @@
 //! The failures of a rehearsal, and the steps at which each can happen.
 
-/// What a step of the procedure does.
+/// The kind of a step of the procedure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum StepKind {
     Record,
@@ -9,7 +9,7 @@ pub(super) enum StepKind {
     Balancer,
 }
 
-/// The last four last until the operator repairs them. The others affect one step.
+/// The last four faults persist until the operator repairs them. The others affect one step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Fault {
     KilledBefore,
@@ -62,7 +62,7 @@ impl Fault {
         }
     }
 
-    pub(super) fn fits(self, step: StepKind, has_data: bool, has_traffic: bool) -> bool {
+    pub(super) fn applies_to(self, step: StepKind, has_data: bool, has_traffic: bool) -> bool {
         match self {
             Self::KilledBefore | Self::KilledAfter => true,
             Self::Fails | Self::Hangs | Self::DoesNothing => {

@@ -1,4 +1,4 @@
-//! The world of a rehearsal: databases, two load balancers with kept-alive connections, a state, and one failure.
+//! The world of a rehearsal: databases, two load balancers with keep-alive connections, a state, and one failure.
 
 use super::database::Database;
 use super::fault::{Fault, StepKind};
@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 
 const COMMAND_TIME: Span = Span::from_ms(100);
 const RECORD_TIME: Span = Span::from_ms(10);
-const USUAL_LAG: Span = Span::from_ms(50);
+const NORMAL_LAG: Span = Span::from_ms(50);
 const LONG_LAG: Span = Span::from_secs(2);
 
 #[derive(Default)]
@@ -26,7 +26,7 @@ pub(super) struct Model {
     balancers: Vec<BalancerTraffic>,
     /// The failure, and the index of its step.
     pub(super) planned: Option<(usize, Fault)>,
-    /// The failure from its step until the repair.
+    /// The failure that is active, from its step until the repair.
     active: Option<Fault>,
     /// The steps so far. Only a run without a failure describes them.
     pub(super) steps: Vec<(StepKind, String)>,
@@ -73,7 +73,7 @@ impl Model {
         self.databases.values_mut().for_each(Database::repair);
     }
 
-    /// Checks what has to be true whenever a command has ended, with or without success.
+    /// Checks the conditions that must be true whenever a command has exited, successfully or not.
     pub(super) fn check_service(&mut self) {
         if self
             .databases
@@ -89,7 +89,7 @@ impl Model {
         }
     }
 
-    /// Checks what a command has reported as done.
+    /// Checks that a goal which a command reported as reached really is reached.
     pub(super) fn check_goal(&mut self, goal: MigrationGoal) {
         let is_reached = match goal {
             MigrationGoal::Data(side) => self.databases.values().all(|it| it.is_writable(side)),
@@ -105,7 +105,7 @@ impl Model {
         }
     }
 
-    /// Runs one step. Its `effect` gets the failure if that is planned for this step.
+    /// Runs one step. `effect` gets the planned failure if it is planned for this step.
     fn step<T>(
         &mut self,
         kind: StepKind,
@@ -183,7 +183,7 @@ impl MigrationWorld for Model {
         let lag = match self.active {
             Some(Fault::ReplicationBreaks) => None,
             Some(Fault::ReplicationLags) => Some(LONG_LAG),
-            _ => Some(USUAL_LAG),
+            _ => Some(NORMAL_LAG),
         };
         for (name, database) in &mut self.databases {
             if let Some(what) = database.advance(self.now, span, lag) {
@@ -221,7 +221,7 @@ impl MigrationWorld for Model {
         side: ClusterSide,
         limit: Span,
     ) -> MigrationResult<String> {
-        let kind = if command.only_reads() {
+        let kind = if command.is_read_only() {
             StepKind::Read
         } else {
             StepKind::Change
@@ -245,7 +245,7 @@ impl MigrationWorld for Model {
                 Some(Fault::DoesNothing) => return Ok(String::new()),
                 Some(Fault::LosesResponse) => drop(database.execute(command, side)),
                 Some(Fault::ActsLate | Fault::KilledDuring) => {
-                    database.late = Some((command, side, model.now + limit))
+                    database.late_command = Some((command, side, model.now + limit))
                 }
                 _ => return Ok(database.execute(command, side)),
             }

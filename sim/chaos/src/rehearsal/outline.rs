@@ -1,4 +1,4 @@
-//! The steps of a migration and their ways back, for people to read.
+//! A human-readable outline of a migration's steps and their rollbacks.
 
 use quorate_manifest::manifest::Manifest;
 use serde::Serialize;
@@ -6,17 +6,21 @@ use serde::Serialize;
 /// A step of a migration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct MigrationStep {
-    /// What happens.
+    /// The step's action.
     pub action: String,
     /// How to undo it.
-    pub way_back: String,
+    #[serde(rename = "way_back")]
+    pub rollback: String,
 }
 
 /// The listeners that have an old cluster, as `BALANCER/LISTENER`.
 pub(super) fn listeners(manifest: &Manifest) -> Vec<String> {
     let mut names = Vec::new();
     for balancer in &manifest.spec.load_balancers {
-        let shifted = balancer.roles.iter().filter(|it| it.old_cluster.is_some());
+        let shifted = balancer
+            .listeners
+            .iter()
+            .filter(|it| it.old_cluster.is_some());
         names.extend(shifted.map(|it| format!("{}/{}", balancer.name, it.name)));
     }
     names
@@ -28,10 +32,10 @@ pub fn steps(manifest: &Manifest) -> Vec<MigrationStep> {
     let settings = manifest.spec.migration.clone().unwrap_or_default();
     let listeners = listeners(manifest).join(", ");
     let mut steps = Vec::new();
-    let mut add = |action: String, way_back: &str| {
+    let mut add = |action: String, rollback: &str| {
         steps.push(MigrationStep {
             action,
-            way_back: way_back.to_owned(),
+            rollback: rollback.to_owned(),
         })
     };
     if !listeners.is_empty() {

@@ -37,7 +37,7 @@ fn migration_survives_each_failure_at_each_step() {
     }
     for fault in Fault::ALL {
         let first = runs.iter().find(|it| it.failure == fault.text()).unwrap();
-        // Replication that is broken from the start is noticed before writes stop.
+        // Replication that is broken from the start is detected before writes stop.
         if fault == Fault::ReplicationBreaks {
             assert_eq!(first.longest_pause_ms, runs[0].longest_pause_ms);
         }
@@ -45,7 +45,7 @@ fn migration_survives_each_failure_at_each_step() {
 }
 
 #[test]
-fn data_sets_move_without_traffic_and_without_a_way_back() {
+fn data_sets_move_without_traffic_and_without_a_rollback() {
     let mut settings = settings();
     let mut second = settings.data_sets[0].clone();
     (second.name, second.commands.follow) = ("carts".to_owned(), None);
@@ -56,7 +56,7 @@ fn data_sets_move_without_traffic_and_without_a_way_back() {
     );
 }
 
-/// What a [`Distorted`] world does to the procedure.
+/// How a [`Distorted`] world misleads or disturbs the procedure.
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Distortion {
     IgnoresPositions,
@@ -66,8 +66,8 @@ enum Distortion {
     IgnoresHealth,
     RecordsNoShare,
     SkipsFollow,
-    /// Another process takes the way back during the switchover.
-    WayBack,
+    /// Another process rolls back during the switchover.
+    Rollback,
     /// Both clusters fail their health checks once the new one has a share.
     BothUnhealthy,
     /// No load balancer responds once the new cluster has a share.
@@ -99,7 +99,7 @@ impl MigrationWorld for Distorted<'_> {
                 entry.phase = SwitchoverPhase::Reopening
             }
             (Distortion::IgnoresLateCommands, _) => entry.unsettled = false,
-            (Distortion::WayBack, SwitchoverPhase::Done) => {
+            (Distortion::Rollback, SwitchoverPhase::Done) => {
                 real(self.0, &settings(), MigrationGoal::Share(0))?
             }
             _ => {}
@@ -151,7 +151,7 @@ impl MigrationWorld for Distorted<'_> {
 
 #[test]
 fn rehearsal_catches_broken_procedures() {
-    for (defect, harm) in [
+    for (defect, violation) in [
         (Distortion::IgnoresPositions, "write was lost"),
         (Distortion::KeepsNoJournal, "writes stayed paused"),
         (
@@ -175,15 +175,15 @@ fn rehearsal_catches_broken_procedures() {
             _ => listeners.clear(),
         }
         let mut violations = all_runs(settings, &listeners, &broken).filter_map(|it| it.violation);
-        assert!(violations.any(|it| it.contains(harm)), "{defect:?}");
+        assert!(violations.any(|it| it.contains(violation)), "{defect:?}");
     }
 }
 
 #[test]
-fn shift_yields_to_a_way_back_and_does_not_return_to_an_unhealthy_cluster() {
+fn shift_yields_to_a_rollback_and_does_not_return_to_an_unhealthy_cluster() {
     for (event, message, percent) in [
         (
-            Distortion::WayBack,
+            Distortion::Rollback,
             "another command has set the share to 0%",
             0,
         ),
@@ -208,13 +208,13 @@ fn shift_yields_to_a_way_back_and_does_not_return_to_an_unhealthy_cluster() {
 }
 
 #[test]
-fn way_back_keeps_a_running_shift_from_switching_more_data() {
+fn rollback_keeps_a_running_shift_from_switching_more_data() {
     let mut settings = settings();
     let mut second = settings.data_sets[0].clone();
     second.name = "carts".to_owned();
     settings.data_sets.push(second);
     let mut model = Model::new(&settings, &web(), None);
-    let mut world = Distorted(&mut model, Distortion::WayBack);
+    let mut world = Distorted(&mut model, Distortion::Rollback);
     migrate(&mut world, &settings, MigrationGoal::Share(100), false).unwrap_err();
     assert!(model.databases["orders"].is_writable(New));
     assert!(model.databases["carts"].is_writable(Old));

@@ -1,4 +1,4 @@
-//! What a failure of the standard suite does to users, over all its runs.
+//! The impact on users of a failure of the standard suite, over all its runs.
 
 use super::ScenarioRuns;
 use super::statistics::ValueDistribution;
@@ -6,63 +6,66 @@ use crate::outcome::{MeasureUnit, RunCause, RunOutcome, Verdict};
 use serde::Serialize;
 use std::cmp::Reverse;
 
-/// What a failure does to users, over all runs.
+/// The impact of a failure on users, over all runs.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct FailureImpact {
-    /// The manifest asks to survive it.
-    pub asked: bool,
-    /// In how many milliseconds users have to be served again.
+    /// Whether the manifest requires the cluster to survive the failure.
+    #[serde(rename = "asked")]
+    pub is_required: bool,
+    /// The time within which users have to be served again, in milliseconds.
     pub within_ms: u64,
-    /// In every run users are served and the cluster works again in time while it lasts, and it recovers.
-    pub holds: bool,
-    /// Without `quorate run` something would stay down.
+    /// In every run, users are served and the cluster works again in time during the failure, and recovers after it.
+    #[serde(rename = "holds")]
+    pub survives: bool,
+    /// Without `quorate run`, something would stay down.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub needs_orchestrator: bool,
-    /// Why it does not hold, by its worst run.
+    /// Why the cluster does not survive, according to the worst run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cause: Option<RunCause>,
-    /// The population that is hit hardest; none if no client sends requests.
+    /// The most affected population, or `None` if no client sends requests.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub hardest_hit: Option<HitClients>,
-    /// The worst of all runs.
+    pub hardest_hit: Option<AffectedClients>,
+    /// The worst verdict of all runs.
     #[serde(skip)]
     pub verdict: Verdict,
 }
 
-/// A population in a failure.
+/// The impact of a failure on one population.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct HitClients {
+pub struct AffectedClients {
     /// The population.
-    pub of: String,
-    /// From the failure to the end of the last request that failed for it, in milliseconds. None for
-    /// changes, which are no failures.
+    #[serde(rename = "of")]
+    pub population: String,
+    /// From the failure to the end of the last request that it made fail, in milliseconds. `None` for changes, which
+    /// are not failures.
     #[serde(skip_serializing_if = "Option::is_none", rename = "recovery_ms")]
     pub recovery: Option<ValueDistribution>,
     /// Requests in all runs.
     pub requests: u64,
-    /// Those that failed.
+    /// Requests that failed.
     pub failed: u64,
 }
 
 impl RunOutcome {
-    /// Whether it met every expectation, required or not, and the failure table does not contradict it.
+    /// Whether the run met every expectation, required or not, and the failure table does not contradict it.
     #[must_use]
-    pub fn holds(&self) -> bool {
+    pub fn passes(&self) -> bool {
         let is_met = self.verdict.is_acceptable() && self.missed().is_none();
         is_met && self.diagnosis.differences.is_empty()
     }
 }
 
 impl FailureImpact {
-    /// None for a scenario that is not part of a standard suite, and without runs.
+    /// Returns `None` for a scenario that is not part of a standard suite, or has no runs.
     #[must_use]
     pub fn of(suite: &ScenarioRuns) -> Option<Self> {
         let demand = suite.demand?;
         let verdict = suite.runs.iter().map(|run| run.verdict).max()?;
         Some(Self {
-            asked: demand.asked,
+            is_required: demand.must_survive,
             within_ms: demand.within.as_ms(),
-            holds: suite.runs.iter().all(RunOutcome::holds),
+            survives: suite.runs.iter().all(RunOutcome::passes),
             needs_orchestrator: suite
                 .runs
                 .iter()
@@ -75,53 +78,58 @@ impl FailureImpact {
         })
     }
 
-    /// The worst failure has the lowest rank: first those that have to be survived and are not, then by
-    /// what users notice.
+    /// A sort key that puts the worst failure first: required failures that are not survived, then by impact on users.
     #[must_use]
     pub fn rank(&self) -> (u8, Reverse<(u64, u64)>) {
-        let class = match (self.verdict.is_acceptable(), self.holds) {
+        let class = match (self.verdict.is_acceptable(), self.survives) {
             (false, _) => 0,
             (true, false) => 1,
             (true, true) => 2,
         };
-        let pain = self.hardest_hit.as_ref().map(HitClients::pain);
-        (class, Reverse(pain.unwrap_or_default()))
+        let severity = self.hardest_hit.as_ref().map(AffectedClients::severity);
+        (class, Reverse(severity.unwrap_or_default()))
     }
 }
 
-impl HitClients {
+impl AffectedClients {
     /// The share of requests that failed, in millionths.
     #[must_use]
     pub fn failed_share(&self) -> u64 {
         self.failed * 1_000_000 / self.requests.max(1)
     }
 
-    fn pain(&self) -> (u64, u64) {
+    fn severity(&self) -> (u64, u64) {
         let recovery = self.recovery.map(|recovery| recovery.p99);
         (recovery.unwrap_or_default(), self.failed_share())
     }
 }
 
-fn hardest_hit(runs: &[RunOutcome]) -> Option<HitClients> {
+fn hardest_hit(runs: &[RunOutcome]) -> Option<AffectedClients> {
     let complete = runs.iter().find(|run| !run.clients.is_empty())?;
-    let names = complete.clients.iter().map(|clients| clients.of.as_str());
-    let hits = names.map(|of| hit_clients(of, runs));
-    hits.min_by_key(|hit| Reverse(hit.pain()))
+    let names = complete
+        .clients
+        .iter()
+        .map(|clients| clients.population.as_str());
+    let hits = names.map(|population| hit_clients(population, runs));
+    hits.min_by_key(|hit| Reverse(hit.severity()))
 }
 
-fn hit_clients(of: &str, runs: &[RunOutcome]) -> HitClients {
+fn hit_clients(population: &str, runs: &[RunOutcome]) -> AffectedClients {
     let longest = |run: &RunOutcome| {
-        let recoveries = run.recoveries.iter().filter(|one| one.of == of);
+        let recoveries = run
+            .recoveries
+            .iter()
+            .filter(|one| one.population == population);
         recoveries.map(|one| one.recovery.as_ms()).max()
     };
     let recoveries: Vec<u64> = runs.iter().filter_map(longest).collect();
     let clients = runs.iter().flat_map(|run| &run.clients);
-    let clients = clients.filter(|clients| clients.of == of);
+    let clients = clients.filter(|clients| clients.population == population);
     let (requests, failed) = clients.fold((0, 0), |(requests, failed), clients| {
         (requests + clients.requests, failed + clients.failed)
     });
-    HitClients {
-        of: of.to_owned(),
+    AffectedClients {
+        population: population.to_owned(),
         recovery: ValueDistribution::of(&recoveries, MeasureUnit::Ms),
         requests,
         failed,
@@ -136,13 +144,13 @@ mod tests {
     use quorate_manifest::time::Span;
 
     #[test]
-    fn failure_does_not_hold_after_a_miss_that_fails_no_run() {
+    fn failure_is_not_survived_after_a_miss_that_fails_no_run() {
         let impact = |change: fn(&mut RunOutcome)| {
             let mut run = sample::outage(1, Verdict::Pass);
             change(&mut run);
             let suite = ScenarioRuns {
                 demand: Some(FailureDemand {
-                    asked: false,
+                    must_survive: false,
                     within: Span::from_secs(4),
                 }),
                 runs: vec![sample::outage(2, Verdict::Pass), run],
@@ -153,7 +161,7 @@ mod tests {
         let met = impact(|_| ());
         let missed = impact(|run| run.expectations[1] = run.expectations[1].clone().excused());
         let disputed = impact(|run| run.diagnosis.differences.push("etcd".to_owned()));
-        assert!(met.holds && !missed.holds && !disputed.holds);
+        assert!(met.survives && !missed.survives && !disputed.survives);
         assert!(missed.verdict.is_acceptable() && missed.rank() < met.rank());
         assert_eq!(FailureImpact::of(&ScenarioRuns::default()), None);
     }
@@ -164,13 +172,13 @@ mod tests {
         run.recoveries[1].recovery = Span::from_secs(60);
         run.clients = ["shoppers", "operators"]
             .map(|of| crate::outcome::ClientRequests {
-                of: of.to_owned(),
+                population: of.to_owned(),
                 requests: 4_000,
                 failed: 10,
             })
             .to_vec();
         let hit = hardest_hit(&[run]).expect("there are clients");
-        assert_eq!((&*hit.of, hit.failed_share()), ("operators", 2_500));
+        assert_eq!((&*hit.population, hit.failed_share()), ("operators", 2_500));
         assert_eq!(hit.recovery.map(|recovery| recovery.p50), Some(60_000));
     }
 }

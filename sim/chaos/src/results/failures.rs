@@ -1,7 +1,7 @@
 //! The table of a standard suite: a row for each failure, the worst first.
 
-use super::failure_impact::{FailureImpact, HitClients};
-use super::headline::of_failures;
+use super::failure_impact::{AffectedClients, FailureImpact};
+use super::headline::failures_verdict;
 use super::tables::cause_lines;
 use super::{ChaosCampaign, ScenarioRuns};
 use crate::outcome::{MeasureUnit, RunOutcome, Verdict, value_text};
@@ -18,19 +18,19 @@ pub(super) struct SuiteResult<'a> {
 
 pub(super) const REQUIRED: &str = "Not survived";
 pub(super) const NOT_REQUIRED: &str = "Not survived, but not required";
-pub(super) const OUR_ERRORS: &str =
+pub(super) const QUORATE_ERRORS: &str =
     "Errors in Quorate (the simulation contradicts the failure table; please report them)";
 
 const CAPTION: &str = "Failures, worst first. Clients: those that are affected most. Recovery: the time \
                        until their last failed request. Failed requests: the share of their requests \
                        in the whole run, which lasts until the cluster has recovered.";
 
-/// The lists in which reports explain failures, in their order.
+/// The lists in which reports explain failures, in report order.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ReasonList {
     Required,
     NotRequired,
-    OurErrors,
+    QuorateErrors,
 }
 
 impl ReasonList {
@@ -38,20 +38,20 @@ impl ReasonList {
         match self {
             Self::Required => REQUIRED,
             Self::NotRequired => NOT_REQUIRED,
-            Self::OurErrors => OUR_ERRORS,
+            Self::QuorateErrors => QUORATE_ERRORS,
         }
     }
 }
 
-/// What a run says about a failure that does not hold.
+/// One run's explanation of a failure that is not survived.
 struct FailureReason<'a> {
     failure: &'a ScenarioRuns,
     seed: u64,
-    /// The most important first.
+    /// The most important line comes first.
     lines: Vec<String>,
 }
 
-/// The suites of a campaign, by the file of their manifest.
+/// The suites of a campaign, grouped by manifest file.
 pub(super) fn suite_results(campaign: &ChaosCampaign) -> Vec<SuiteResult<'_>> {
     let rows = campaign.suites.iter();
     let rows = rows.filter_map(|suite| Some((suite, FailureImpact::of(suite)?)));
@@ -66,13 +66,12 @@ pub(super) fn suite_results(campaign: &ChaosCampaign) -> Vec<SuiteResult<'_>> {
 }
 
 impl SuiteResult<'_> {
-    /// Its verdict.
-    fn text(&self) -> String {
+    fn verdict_text(&self) -> String {
         let failures: Vec<&ScenarioRuns> = self.rows.iter().map(|(suite, _)| *suite).collect();
-        of_failures(&failures).unwrap_or_default()
+        failures_verdict(&failures).unwrap_or_default()
     }
 
-    /// Its table. `at` numbers the suites of a campaign.
+    /// The suite's table. `at` is the suite's index in the campaign.
     fn table(&self, at: usize) -> PageTable {
         let columns = vec![
             TableColumn::words("failure"),
@@ -84,7 +83,7 @@ impl SuiteResult<'_> {
         ];
         let mut table = PageTable::new(format!("suite-{at}"), CAPTION, columns);
         for (suite, impact) in &self.rows {
-            let mut row = vec![TableCell::text(&suite.title), holds_cell(impact)];
+            let mut row = vec![TableCell::text(&suite.title), survived_cell(impact)];
             let within = suite.demand.map_or(Span::ZERO, |demand| demand.within);
             row.extend(hit_cells(impact.hardest_hit.as_ref(), within));
             table.push(row);
@@ -92,7 +91,7 @@ impl SuiteResult<'_> {
         table
     }
 
-    /// For a terminal: the table, and a run to look at for each failure that does not hold.
+    /// Writes the table for a terminal, and a run to replay for each failure that is not survived.
     pub(super) fn write(&self, out: &mut String, width: Width) {
         let (first, _) = &self.rows[0];
         let counts = || self.rows.iter().map(|(suite, _)| suite.runs.len());
@@ -123,10 +122,10 @@ impl SuiteResult<'_> {
         }
     }
 
-    /// Why failures do not hold, under headings; none is empty.
+    /// The reasons why failures are not survived, grouped into non-empty lists.
     fn reasons(&self) -> Vec<(ReasonList, Vec<FailureReason<'_>>)> {
-        use ReasonList::{NotRequired, OurErrors, Required};
-        let mut all = [Required, NotRequired, OurErrors].map(|list| (list, Vec::new()));
+        use ReasonList::{NotRequired, QuorateErrors, Required};
+        let mut all = [Required, NotRequired, QuorateErrors].map(|list| (list, Vec::new()));
         for (failure, _) in &self.rows {
             let mut add = |list: ReasonList, run: &RunOutcome, lines| {
                 all[list as usize].1.push(FailureReason {
@@ -140,7 +139,7 @@ impl SuiteResult<'_> {
                 .iter()
                 .filter(|run| !run.diagnosis.differences.is_empty());
             if let Some(run) = disputed.next() {
-                add(OurErrors, run, run.diagnosis.differences.clone());
+                add(QuorateErrors, run, run.diagnosis.differences.clone());
             }
             match failure.missed_run() {
                 Some(run) if run.verdict.is_acceptable() => {
@@ -155,7 +154,7 @@ impl SuiteResult<'_> {
             .collect()
     }
 
-    /// The same as tables.
+    /// `reasons` as tables.
     fn reason_tables(&self, at: usize) -> impl Iterator<Item = (ReasonList, PageTable)> {
         self.reasons()
             .into_iter()
@@ -183,14 +182,14 @@ impl SuiteResult<'_> {
             })
     }
 
-    /// For a page.
+    /// The section for an HTML page.
     pub(super) fn section(&self, at: usize) -> PageSection {
         let mut tables: Vec<PageTable> = self.reason_tables(at).map(|it| it.1).collect();
         tables.push(self.table(at));
         self.section_with(at, tables)
     }
 
-    /// For a reviewer, whose page begins with what is required and does not hold.
+    /// The section for a review page, which already starts with the required failures that are not survived.
     pub(super) fn section_for_review(&self, at: usize) -> PageSection {
         let reasons = self
             .reason_tables(at)
@@ -204,8 +203,7 @@ impl SuiteResult<'_> {
         )
     }
 
-    /// The table with the failure tolerance of etcd in each failure, where runs were kept in full. Merged
-    /// reports have none.
+    /// The table with etcd's failure tolerance for each failure, if runs were kept in full. Merged reports keep none.
     fn table_with_quorum(&self, at: usize) -> PageTable {
         let mut suites = self.rows.iter().map(|(suite, _)| suite);
         if suites.all(|suite| least_tolerance(suite).is_none()) {
@@ -230,13 +228,13 @@ impl SuiteResult<'_> {
         let blocks = tables.into_iter().map(PageBlock::Table).collect();
         PageSection {
             tone: worst.map(super::tables::verdict_tone).unwrap_or_default(),
-            ..PageSection::new(format!("suite-{at}"), title, self.text(), blocks)
+            ..PageSection::new(format!("suite-{at}"), title, self.verdict_text(), blocks)
         }
     }
 }
 
-pub(super) fn holds_cell(impact: &FailureImpact) -> TableCell {
-    match (impact.verdict, impact.holds) {
+pub(super) fn survived_cell(impact: &FailureImpact) -> TableCell {
+    match (impact.verdict, impact.survives) {
         (Verdict::Invalid | Verdict::Nondeterministic, _) => {
             TableCell::text(impact.verdict.to_string()).toned(Tone::Bad)
         }
@@ -251,9 +249,9 @@ pub(super) fn holds_cell(impact: &FailureImpact) -> TableCell {
     }
 }
 
-/// In the runs that are kept in full, the worst one among them.
+/// The lowest failure tolerance among the runs that are kept in full.
 fn least_tolerance(suite: &ScenarioRuns) -> Option<i64> {
-    let runs = suite.shown.iter();
+    let runs = suite.detailed_runs.iter();
     let runs = runs.filter_map(|run| run.series.least_failure_tolerance());
     runs.min()
 }
@@ -270,8 +268,8 @@ fn tolerance_cell(suite: &ScenarioRuns) -> TableCell {
     TableCell::figure(least as f64, least.to_string()).toned(tone)
 }
 
-/// The population that is hit hardest, when it is served again, and the share of its failed requests.
-fn hit_cells(hit: Option<&HitClients>, within: Span) -> [TableCell; 4] {
+/// The cells for the most affected population: its name, recovery times, and share of failed requests.
+fn hit_cells(hit: Option<&AffectedClients>, within: Span) -> [TableCell; 4] {
     let none = || TableCell::text("");
     let Some(hit) = hit else {
         return [none(), none(), none(), none()];
@@ -286,14 +284,14 @@ fn hit_cells(hit: Option<&HitClients>, within: Span) -> [TableCell; 4] {
     };
     let times = hit.recovery.map(|times| [times.p50, times.p99].map(time));
     let [p50, p99] = times.unwrap_or_else(|| [none(), none()]);
-    let of = match hit.failed {
+    let population = match hit.failed {
         0 => none(),
-        _ => TableCell::text(&hit.of),
+        _ => TableCell::text(&hit.population),
     };
     let share = match hit.failed_share() {
         1..100 => "< 0.01%".to_owned(),
         share => value_text(share, MeasureUnit::Share),
     };
     let share = TableCell::figure(hit.failed_share() as f64, share).in_unit("millionths");
-    [of, p50, p99, share]
+    [population, p50, p99, share]
 }

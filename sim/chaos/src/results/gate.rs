@@ -1,4 +1,4 @@
-//! What a baseline and `--fail-on-unknown` make of a campaign. Reports still say what happened in each run.
+//! The effect of a baseline and `--fail-on-unknown` on a campaign. Reports still show what happened in each run.
 
 use super::{ChaosCampaign, headline};
 use std::collections::BTreeSet;
@@ -6,11 +6,11 @@ use std::collections::BTreeSet;
 /// The decisions of a gate. The default accepts no failure and tolerates all unknown input.
 #[derive(Debug, Clone, Default)]
 pub struct CampaignGate {
-    /// The sentences with which reports begin.
+    /// The sentences with which reports start.
     pub verdict: Vec<String>,
     /// A sentence for each difference from the baseline.
     pub changes: Vec<String>,
-    /// The campaign with accepted runs marked as skipped. None without a baseline.
+    /// The campaign with accepted runs marked as skipped, or `None` without a baseline.
     pub remaining: Option<ChaosCampaign>,
     /// The keys of the unknown inputs that fail the check.
     pub refused: BTreeSet<String>,

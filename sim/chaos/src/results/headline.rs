@@ -1,23 +1,23 @@
-//! The verdict of a campaign in one line, with which every report for people begins.
+//! The one-line verdict of a campaign, with which every human-readable report starts.
 
 use super::{ChaosCampaign, FailureImpact, ScenarioRuns, own_scenarios};
 use crate::outcome::{OutcomeKind, RunOutcome, Verdict};
 use quorate_manifest::text::{count_text, plain};
 use std::collections::BTreeSet;
 
-/// The verdict in whole sentences. Those about what failed come first.
+/// The verdict in complete sentences. Sentences about failures come first.
 #[must_use]
 pub fn headline(campaign: &ChaosCampaign) -> String {
     let failures = campaign.suites.iter().filter(|it| it.demand.is_some());
     let failures: Vec<&ScenarioRuns> = failures.collect();
     let scenarios: Vec<&ScenarioRuns> = own_scenarios(campaign).collect();
-    let mut texts = [of_failures(&failures), of_scenarios(&scenarios)];
+    let mut texts = [failures_verdict(&failures), scenarios_verdict(&scenarios)];
     if failed_count(&failures) == 0 && failed_count(&scenarios) > 0 {
         texts.reverse();
     }
     let mut texts: Vec<String> = texts.into_iter().flatten().collect();
-    texts.extend(super::unknown::reservations(campaign));
-    texts.extend(doubts(&scenarios));
+    texts.extend(super::unknown::qualifications(campaign));
+    texts.extend(caveats(&scenarios));
     if texts.is_empty() {
         "Nothing was run.".to_owned()
     } else {
@@ -25,8 +25,8 @@ pub fn headline(campaign: &ChaosCampaign) -> String {
     }
 }
 
-/// Sentences about what runs of scenarios and searches leave open.
-fn doubts(all: &[&ScenarioRuns]) -> Vec<String> {
+/// Sentences about runs of scenarios and searches that are inconclusive or incomplete.
+fn caveats(all: &[&ScenarioRuns]) -> Vec<String> {
     let runs = || all.iter().flat_map(|it| &it.runs);
     let mut texts = Vec::new();
     if let count @ 1.. = runs().filter(|run| run.verdict >= Verdict::Invalid).count() {
@@ -46,7 +46,7 @@ fn doubts(all: &[&ScenarioRuns]) -> Vec<String> {
     texts
 }
 
-/// A drill has a check for each fault that it skips. A run that was read from JSON has no series.
+/// A drill records a check for each fault that it skips. A run that was read from JSON has no series.
 fn skipped_all_faults(run: &RunOutcome) -> bool {
     let mut checks = run.expectations.iter();
     checks.any(|it| it.verdict == Verdict::Skipped && it.kind == OutcomeKind::FaultNotInjected)
@@ -58,13 +58,13 @@ fn failed_count(all: &[&ScenarioRuns]) -> usize {
     all.iter().filter_map(|it| it.failed_run()).count()
 }
 
-/// The verdict of failures of standard suites; none without a run.
-pub(super) fn of_failures(all: &[&ScenarioRuns]) -> Option<String> {
+/// The verdict on the failures of standard suites, or `None` if there are no runs.
+pub(super) fn failures_verdict(all: &[&ScenarioRuns]) -> Option<String> {
     let impacts = all.iter().filter_map(|it| FailureImpact::of(it));
     // A cluster has to recover from every failure, even from one that it need not survive.
     let (required, others): (Vec<FailureImpact>, Vec<FailureImpact>) =
-        impacts.partition(|it| it.asked || !it.verdict.is_acceptable());
-    let missed = |impacts: &[FailureImpact]| impacts.iter().filter(|it| !it.holds).count();
+        impacts.partition(|it| it.is_required || !it.verdict.is_acceptable());
+    let missed = |impacts: &[FailureImpact]| impacts.iter().filter(|it| !it.survives).count();
     let unknown = required.iter().filter(|it| it.verdict >= Verdict::Invalid);
     let unknown = unknown.count();
     let files: BTreeSet<&String> = all.iter().map(|it| &it.file).collect();
@@ -94,7 +94,7 @@ pub(super) fn of_failures(all: &[&ScenarioRuns]) -> Option<String> {
     })
 }
 
-fn of_scenarios(all: &[&ScenarioRuns]) -> Option<String> {
+fn scenarios_verdict(all: &[&ScenarioRuns]) -> Option<String> {
     let runs = || all.iter().flat_map(|it| &it.runs);
     runs().next()?;
     let failed = runs().filter(|run| !run.verdict.is_acceptable()).count();

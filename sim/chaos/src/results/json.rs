@@ -1,4 +1,4 @@
-//! The report for programs: every run, and statistics over all runs.
+//! The JSON report: every run, and statistics over all runs.
 
 use super::predicted_times::PredictedTime;
 use super::statistics::ScenarioStatistics;
@@ -13,7 +13,7 @@ use serde::Serialize;
 struct CampaignDocument<'a, Baseline> {
     /// The program's version.
     version: &'a str,
-    /// For a part of a campaign: which one it is.
+    /// The shard, if the report covers only part of a campaign.
     #[serde(skip_serializing_if = "Option::is_none")]
     shard: Option<CampaignShard>,
     runs: Vec<RunDocument<'a>>,
@@ -35,7 +35,8 @@ struct RunDocument<'a> {
 struct CampaignSummary<'a> {
     verdict: Verdict,
     runs: usize,
-    held: usize,
+    #[serde(rename = "held")]
+    passed: usize,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     unknown: Vec<&'a UnknownInput>,
     scenarios: Vec<ScenarioSummary<'a>>,
@@ -50,7 +51,7 @@ struct ScenarioSummary<'a> {
     manifest: String,
     #[serde(flatten)]
     tally: ScenarioStatistics,
-    /// For a failure of a standard suite: what it does to users.
+    /// For a failure of a standard suite: its impact on users.
     #[serde(skip_serializing_if = "Option::is_none")]
     failure: Option<FailureImpact>,
     #[serde(skip_serializing_if = "<[PredictedTime]>::is_empty")]
@@ -61,18 +62,18 @@ struct ScenarioSummary<'a> {
     /// For a search: states that no run reached.
     #[serde(skip_serializing_if = "Option::is_none")]
     never: Option<Vec<Sometimes>>,
-    /// Failures that were cut down.
+    /// Failures that were shrunk.
     #[serde(skip_serializing_if = "<[ShrunkFailure]>::is_empty")]
     shrunk: &'a [ShrunkFailure],
 }
 
-/// A campaign as JSON, indented. Ends with a line break.
+/// A campaign as indented JSON, with a trailing newline.
 #[must_use]
 pub fn json(campaign: &ChaosCampaign) -> String {
     json_with_baseline(campaign, None::<()>)
 }
 
-/// The same with the result of its comparison with a baseline.
+/// Like `json`, and includes the result of a comparison with a baseline.
 ///
 /// # Panics
 /// Never: a report is plain data.
@@ -83,7 +84,7 @@ pub fn json_with_baseline(campaign: &ChaosCampaign, baseline: Option<impl Serial
         .iter()
         .flat_map(|suite| suite.runs.iter().map(|run| run_document(suite, run)))
         .collect();
-    let held = runs
+    let passed = runs
         .iter()
         .filter(|one| one.run.verdict.is_acceptable())
         .count();
@@ -93,7 +94,7 @@ pub fn json_with_baseline(campaign: &ChaosCampaign, baseline: Option<impl Serial
         summary: CampaignSummary {
             verdict: campaign.verdict(),
             runs: runs.len(),
-            held,
+            passed,
             unknown: campaign
                 .unknown_inputs()
                 .into_iter()

@@ -1,5 +1,4 @@
-//! JUnit XML, for the test views of CI systems: a suite is a scenario, a case is a seed and an
-//! expectation.
+//! JUnit XML, for the test views of CI systems. Each scenario is a suite, and each expectation of each seed is a case.
 
 use super::json::fingerprint;
 use super::{CampaignGate, ChaosCampaign, ScenarioRuns, unknown};
@@ -16,13 +15,13 @@ fn junit_result(verdict: Verdict) -> JunitResult {
     }
 }
 
-/// A campaign as JUnit XML. Ends with a line break.
+/// A campaign as JUnit XML, with a trailing newline.
 #[must_use]
 pub fn junit(campaign: &ChaosCampaign) -> String {
     gated_junit(campaign, &CampaignGate::default())
 }
 
-/// The same for a gate: what it accepts is skipped, and unknown input that it refuses is an error.
+/// Like `junit`, with a gate: accepted failures are skipped, and unknown input that the gate refuses is an error.
 #[must_use]
 pub fn gated_junit(campaign: &ChaosCampaign, gate: &CampaignGate) -> String {
     let decisive = gate.decisive(campaign);
@@ -41,8 +40,8 @@ pub fn gated_junit(campaign: &ChaosCampaign, gate: &CampaignGate) -> String {
     junit_xml(&suites, JunitLayout::LinePerElement)
 }
 
-/// The cases of a run. A bad verdict without an expectation of its own gets a case, and so does a
-/// workload that is not judged.
+/// The cases of a run. A failing verdict that no expectation explains gets an extra case, and so does each workload
+/// that is not evaluated.
 fn cases(run: &RunOutcome) -> Vec<ExpectationOutcome> {
     let mut cases = run.expectations.clone();
     let missed = cases.iter_mut().find(|case| Some(&**case) == run.missed());
@@ -52,18 +51,18 @@ fn cases(run: &RunOutcome) -> Vec<ExpectationOutcome> {
             detail => format!("{} ({detail})", cause.text),
         };
     }
-    let told = cases.iter().any(|case| case.verdict == run.verdict);
-    if cases.is_empty() || (!told && !run.verdict.is_acceptable()) {
+    let is_explained = cases.iter().any(|case| case.verdict == run.verdict);
+    if cases.is_empty() || (!is_explained && !run.verdict.is_acceptable()) {
         cases.push(check("the run as a whole", run.verdict, String::new()));
     }
-    let not_judged = run.diagnosis.not_judged.iter();
-    cases.extend(not_judged.map(|why| check(why, Verdict::Skipped, why.clone())));
+    let not_evaluated = run.diagnosis.not_evaluated.iter();
+    cases.extend(not_evaluated.map(|why| check(why, Verdict::Skipped, why.clone())));
     cases
 }
 
 /// A case for each unknown input, and for each failure that was not tested.
 fn uncovered(campaign: &ChaosCampaign, gate: &CampaignGate) -> Vec<ExpectationOutcome> {
-    // Each run already has a skipped case for these.
+    // Each run already has a skipped case for these workloads.
     let workloads = unknown::workloads(campaign);
     let mut inputs = campaign.unknown_inputs();
     inputs.retain(|(_, it)| gate.refused.contains(&it.key) || !workloads.contains(&it.message));

@@ -1,8 +1,8 @@
-//! Joins the JSON reports of shards. The result is that of the same runs on one machine.
+//! Merges the JSON reports of shards. The result equals that of the same runs on one machine.
 
 use super::{CampaignShard, ChaosCampaign, ScenarioRuns};
 use crate::outcome::{ExpectationOutcome, MeasureUnit, OutcomeKind, RunOutcome};
-use crate::shrink::{MOST_SHRUNK, ShrunkFailure};
+use crate::shrink::{MAX_SHRUNK_FAILURES, ShrunkFailure};
 use crate::suite::FailureDemand;
 use quorate_manifest::time::Span;
 use quorate_world::sometimes::Sometimes;
@@ -49,44 +49,44 @@ struct DemandEntry {
     within_ms: u64,
 }
 
-/// Why a text is no report of a campaign.
+/// Why a text is not a valid campaign report.
 #[derive(Debug, thiserror::Error)]
 pub enum InvalidReport {
-    /// It has another form.
+    /// The JSON is malformed or has a different structure.
     #[error(
         "the file is not a JSON report of `quorate chaos`, or it is from an older release: {0}"
     )]
     Form(serde_json::Error),
-    /// The fingerprint of a manifest.
+    /// The fingerprint of a manifest is malformed.
     #[error("a fingerprint must have 16 hexadecimal digits")]
     Fingerprint,
-    /// It has a run of this scenario, which its summary does not know.
+    /// The report has a run of this scenario, which is missing from its summary.
     #[error("{0} is missing from the report's summary")]
     UnknownScenario(String),
-    /// A scenario, its runs, and those that the summary counts.
+    /// The scenario, the number of its runs in the report, and the number in the summary.
     #[error("the report has {1} runs of {0}, but its summary counts {2}")]
     RunCount(String, usize, usize),
 }
 
-/// Why reports are not all shards of one campaign.
+/// Why the reports are not the complete set of shards of one campaign.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum UnfitShards {
-    /// There are none.
+pub enum ShardMismatch {
+    /// There are no reports.
     #[error("there is no report to merge")]
     None,
-    /// These releases made them.
+    /// The reports come from these two releases.
     #[error("the reports come from two releases, {0} and {1}")]
     Releases(String, String),
     /// This seed of this scenario ran twice.
     #[error("seed {0} of {1} is in two reports")]
     Twice(u64, String),
-    /// The campaigns were split in other ways.
+    /// The reports have different numbers of shards.
     #[error("the reports do not belong together: their numbers of shards differ")]
     Counts,
-    /// These are missing.
+    /// These shards are missing.
     #[error("these shards are missing: {}", .0.join(", "))]
     Missing(Vec<String>),
-    /// This scenario had other manifests.
+    /// This scenario was run with different manifests.
     #[error("{0} was run with two manifests")]
     Manifests(String),
 }
@@ -94,11 +94,11 @@ pub enum UnfitShards {
 /// Reads a report that [`super::json::json`] wrote. Timelines are not part of it.
 ///
 /// # Errors
-/// Why the text is no such report.
+/// If the text is not such a report.
 pub fn read_report(text: &str) -> Result<ChaosCampaign, InvalidReport> {
     let report: ResultsFile = serde_json::from_str(text).map_err(InvalidReport::Form)?;
-    let summed = report.summary.scenarios.iter();
-    let summed: Vec<usize> = summed.map(|entry| entry.runs).collect();
+    let summary_counts = report.summary.scenarios.iter();
+    let summary_counts: Vec<usize> = summary_counts.map(|entry| entry.runs).collect();
     let suites = report.summary.scenarios.into_iter().map(|entry| {
         let manifest = u64::from_str_radix(&entry.manifest, 16);
         Ok(ScenarioRuns {
@@ -108,7 +108,7 @@ pub fn read_report(text: &str) -> Result<ChaosCampaign, InvalidReport> {
             title: entry.title,
             data: entry.data,
             demand: entry.failure.map(|demand| FailureDemand {
-                asked: demand.asked,
+                must_survive: demand.asked,
                 within: Span::from_ms(demand.within_ms),
             }),
             is_search: entry.never.is_some(),
@@ -126,11 +126,13 @@ pub fn read_report(text: &str) -> Result<ChaosCampaign, InvalidReport> {
         let own = own.ok_or_else(|| InvalidReport::UnknownScenario(run.scenario.clone()))?;
         own.runs.push(run);
     }
-    // Runs that are missing would look like runs that hold.
-    let mut counts = suites.iter().zip(summed);
-    if let Some((suite, summed)) = counts.find(|(suite, summed)| suite.runs.len() != *summed) {
+    // Missing runs would look like runs that passed.
+    let mut counts = suites.iter().zip(summary_counts);
+    if let Some((suite, summary_counts)) =
+        counts.find(|(suite, summary_counts)| suite.runs.len() != *summary_counts)
+    {
         let (name, has) = (&suite.scenario, suite.runs.len());
-        return Err(InvalidReport::RunCount(name.clone(), has, summed));
+        return Err(InvalidReport::RunCount(name.clone(), has, summary_counts));
     }
     Ok(ChaosCampaign {
         version: report.version,
@@ -139,8 +141,8 @@ pub fn read_report(text: &str) -> Result<ChaosCampaign, InvalidReport> {
     })
 }
 
-/// Recognizes the kind of an outcome by its texts, because a stored report has nothing else. These texts are part of
-/// the format.
+/// Recognizes the kind of an outcome by its texts, because a stored report does not record the kind. These texts are
+/// therefore part of the format.
 fn stored_kind(outcome: &ExpectationOutcome) -> OutcomeKind {
     let ExpectationOutcome { name, detail, .. } = outcome;
     if detail.starts_with("missed, which fails no run") {
@@ -158,18 +160,18 @@ fn stored_kind(outcome: &ExpectationOutcome) -> OutcomeKind {
     }
 }
 
-/// The campaign of which these are all shards.
+/// Merges all shards of a campaign.
 ///
 /// # Errors
-/// Why they are not.
-pub fn merge(reports: Vec<ChaosCampaign>) -> Result<ChaosCampaign, UnfitShards> {
-    all_shards(&reports)?;
+/// If the reports are not the complete set of shards of one campaign.
+pub fn merge(reports: Vec<ChaosCampaign>) -> Result<ChaosCampaign, ShardMismatch> {
+    check_shards(&reports)?;
     let mut reports = reports.into_iter();
-    let mut whole = reports.next().ok_or(UnfitShards::None)?;
+    let mut whole = reports.next().ok_or(ShardMismatch::None)?;
     whole.shard = None;
     for report in reports {
         if report.version != whole.version {
-            return Err(UnfitShards::Releases(whole.version, report.version));
+            return Err(ShardMismatch::Releases(whole.version, report.version));
         }
         for suite in report.suites {
             let mut known = whole.suites.iter_mut();
@@ -185,25 +187,25 @@ pub fn merge(reports: Vec<ChaosCampaign>) -> Result<ChaosCampaign, UnfitShards> 
         suite.runs.sort_by_key(|run| run.seed);
         let twice = suite.runs.windows(2).find(|two| two[0].seed == two[1].seed);
         if let Some([run, _]) = twice {
-            return Err(UnfitShards::Twice(run.seed, suite.scenario.clone()));
+            return Err(ShardMismatch::Twice(run.seed, suite.scenario.clone()));
         }
         suite.shrunk.sort_by_key(|failure| failure.seed);
         let mut kinds = BTreeSet::new();
         suite
             .shrunk
             .retain(|failure| kinds.insert(failure.kind.clone()));
-        suite.shrunk.truncate(MOST_SHRUNK);
+        suite.shrunk.truncate(MAX_SHRUNK_FAILURES);
     }
     Ok(whole)
 }
 
-/// A shard that is missing would look like runs that hold.
-fn all_shards(reports: &[ChaosCampaign]) -> Result<(), UnfitShards> {
+/// Checks that no shard is missing, because its runs would look like runs that passed.
+fn check_shards(reports: &[ChaosCampaign]) -> Result<(), ShardMismatch> {
     let given: BTreeSet<Option<CampaignShard>> = reports.iter().map(|one| one.shard).collect();
     let counts = given.iter().map(|shard| shard.map(CampaignShard::count));
     let counts: BTreeSet<Option<u64>> = counts.collect();
     if counts.len() > 1 {
-        return Err(UnfitShards::Counts);
+        return Err(ShardMismatch::Counts);
     }
     let first = given.iter().flatten().next();
     let missing = first.into_iter().flat_map(|shard| shard.all());
@@ -212,13 +214,13 @@ fn all_shards(reports: &[ChaosCampaign]) -> Result<(), UnfitShards> {
     if missing.is_empty() {
         Ok(())
     } else {
-        Err(UnfitShards::Missing(missing))
+        Err(ShardMismatch::Missing(missing))
     }
 }
 
-fn join(known: &mut ScenarioRuns, other: ScenarioRuns) -> Result<(), UnfitShards> {
+fn join(known: &mut ScenarioRuns, other: ScenarioRuns) -> Result<(), ShardMismatch> {
     if known.manifest != other.manifest {
-        return Err(UnfitShards::Manifests(known.scenario.clone()));
+        return Err(ShardMismatch::Manifests(known.scenario.clone()));
     }
     known.demand = known.demand.or(other.demand);
     known.runs.extend(other.runs);
@@ -234,7 +236,7 @@ mod tests {
     use crate::shrink::{FailureKind, ShrunkFile};
     use quorate_pages::terminal::Width;
 
-    /// A campaign of all kinds of scenarios.
+    /// A campaign with every kind of scenario.
     fn campaign() -> ChaosCampaign {
         let mut campaign = sample::campaign();
         let runs = |scenario: &str| -> Vec<RunOutcome> {
@@ -259,7 +261,7 @@ mod tests {
                 name: "a.yaml".to_owned(),
                 text: "kind: Scenario\n".to_owned(),
             }],
-            folder: None,
+            dir: None,
         };
         campaign.suites.push(ScenarioRuns {
             file: "shop.yaml".to_owned(),
@@ -274,7 +276,7 @@ mod tests {
             scenario: "names-cf".to_owned(),
             data: Some("measured".to_owned()),
             demand: Some(FailureDemand {
-                asked: false,
+                must_survive: false,
                 within: Span::from_secs(4),
             }),
             runs: runs("names-cf"),
@@ -298,7 +300,7 @@ mod tests {
         json::json(&part)
     }
 
-    fn merged(numbers: &[u64]) -> Result<ChaosCampaign, UnfitShards> {
+    fn merged(numbers: &[u64]) -> Result<ChaosCampaign, ShardMismatch> {
         let reports = numbers.iter().map(|number| read_report(&shard(*number)));
         merge(reports.map(Result::unwrap).collect())
     }

@@ -1,6 +1,6 @@
-//! The page of a campaign: a section for each scenario, with the runs worth seeing.
+//! The HTML page of a campaign: a section for each scenario, with its most informative runs.
 
-use super::failures::{holds_cell, suite_results};
+use super::failures::{suite_results, survived_cell};
 use super::headline::headline;
 use super::run_timeline::run_timeline;
 use super::statistics::ScenarioStatistics;
@@ -14,13 +14,13 @@ use quorate_pages::{
 };
 use quorate_world::timeline::long_span;
 
-/// Most lines of notes of a run.
-const NOTES: usize = 2_000;
+/// The maximum number of timeline lines for one run.
+const MAX_NOTES: usize = 2_000;
 
-/// Failing seeds that are listed; the others are counted.
-const LISTED: usize = 20;
+/// The maximum number of failing seeds to list; the others are only counted.
+const MAX_LISTED_SEEDS: usize = 20;
 
-/// The page of a campaign. `kind` says of what: `Chaos campaign`, `Drill`.
+/// The page of a campaign. `kind` names the type of campaign: `Chaos campaign` or `Drill`.
 #[must_use]
 pub fn page(campaign: &ChaosCampaign, kind: &str) -> Page {
     let suites = suite_results(campaign).into_iter().enumerate();
@@ -32,7 +32,7 @@ pub fn page(campaign: &ChaosCampaign, kind: &str) -> Page {
         title: headline(campaign),
         subtitle: String::new(),
         version: campaign.version.clone(),
-        made_of: made_of(campaign),
+        inputs: input_files(campaign),
         sections: suites
             .chain(super::unknown::section(campaign))
             .chain(runs_of_failures(campaign))
@@ -41,7 +41,7 @@ pub fn page(campaign: &ChaosCampaign, kind: &str) -> Page {
     }
 }
 
-/// The failures of standard suites, the worst first, each folded under its title. None without any.
+/// The failures of standard suites, worst first, each collapsed under its title. `None` if there are none.
 fn runs_of_failures(campaign: &ChaosCampaign) -> Option<PageSection> {
     let all = campaign.suites.iter().enumerate();
     let all = all.filter_map(|(at, runs)| Some((at, runs, FailureImpact::of(runs)?)));
@@ -49,7 +49,11 @@ fn runs_of_failures(campaign: &ChaosCampaign) -> Option<PageSection> {
     all.sort_by_key(|(_, runs, impact)| (runs.file.clone(), impact.rank()));
     let is_one_file = all.first()?.1.file == all.last()?.1.file;
     let folded = all.iter().map(|(at, runs, impact)| {
-        let name = format!("{} · survived: {}", runs.heading(), holds_cell(impact).text);
+        let name = format!(
+            "{} · survived: {}",
+            runs.heading(),
+            survived_cell(impact).text
+        );
         let name = if is_one_file {
             name
         } else {
@@ -62,7 +66,7 @@ fn runs_of_failures(campaign: &ChaosCampaign) -> Option<PageSection> {
 }
 
 /// The files of a campaign with the fingerprints of their manifests.
-pub(super) fn made_of(campaign: &ChaosCampaign) -> Vec<(String, String)> {
+pub(super) fn input_files(campaign: &ChaosCampaign) -> Vec<(String, String)> {
     let suites = campaign.suites.iter();
     let made_of = suites.map(|suite| {
         let manifest = json::fingerprint(suite);
@@ -79,7 +83,7 @@ fn section((at, suite): (usize, &ScenarioRuns)) -> PageSection {
     if !suite.title.is_empty() {
         blocks.push(PageBlock::Text(suite.title.clone()));
     }
-    let failures = tables::failures(at, suite, LISTED);
+    let failures = tables::failures(at, suite, MAX_LISTED_SEEDS);
     let tables = [
         failures,
         tables::expectations(at, &statistics.expectations),
@@ -89,7 +93,7 @@ fn section((at, suite): (usize, &ScenarioRuns)) -> PageSection {
     let filled = tables.into_iter().filter(|table| !table.rows.is_empty());
     blocks.extend(filled.map(PageBlock::Table));
     blocks.extend(search::blocks(suite));
-    for run in &suite.shown {
+    for run in &suite.detailed_runs {
         blocks.extend(run_blocks(suite, run, &format!("{at}-{}", run.seed)));
     }
     let worst = suite.runs.iter().map(|run| run.verdict).max();
@@ -125,7 +129,7 @@ fn run_blocks(suite: &ScenarioRuns, run: &RunOutcome, id: &str) -> Vec<PageBlock
     }
     if !run.notes.is_empty() {
         let name = format!("What happened: {}", count_text(run.notes.len(), "note"));
-        let notes = timeline::lines(&run.notes, NOTES).join("\n");
+        let notes = timeline::lines(&run.notes, MAX_NOTES).join("\n");
         blocks.push(PageBlock::Details(name, vec![PageBlock::Code(notes)]));
     }
     if !run.parameters.is_empty() {
@@ -162,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn page_is_sound_and_escapes_hostile_names() {
+    fn page_is_valid_and_escapes_hostile_names() {
         let own = quorate_pages::html(&page(&sample::campaign(), "Chaos campaign"));
         let hostile = quorate_pages::html(&page(&sample::hostile(), "Chaos campaign"));
         assert_eq!(own.matches("<script").count(), 1);

@@ -1,4 +1,4 @@
-//! How long faults hurt: predicted by simulated runs, and measured by drills.
+//! The durations of the effects of faults, as predicted by simulated runs and as measured by drills.
 
 mod noticed;
 
@@ -10,25 +10,25 @@ use quorate_world::fault::Fault;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// The distribution of a time, in milliseconds.
+/// The distribution of a duration, in milliseconds.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct TimeDistribution {
-    /// In how many runs it was seen.
+    /// The number of samples.
     pub n: usize,
-    /// The least.
+    /// The minimum.
     pub min: u64,
-    /// One in ten is no longer.
+    /// The 10th percentile.
     pub p10: u64,
-    /// Half are no longer.
+    /// The median.
     pub p50: u64,
-    /// Nine in ten are no longer.
+    /// The 90th percentile.
     pub p90: u64,
-    /// The longest.
+    /// The maximum.
     pub max: u64,
 }
 
 impl TimeDistribution {
-    /// By nearest rank; none without values.
+    /// Calculates percentiles by nearest rank. Returns `None` if there are no values.
     #[must_use]
     pub fn of(values: &[u64]) -> Option<Self> {
         let mut all = values.to_vec();
@@ -45,37 +45,37 @@ impl TimeDistribution {
     }
 }
 
-/// One time, predicted and measured.
+/// One duration, as predicted and as measured.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct PredictedTime {
     /// The phase and the fault.
     pub fault: String,
-    /// Which time.
+    /// The name of the duration.
     pub what: String,
-    /// In simulated runs.
+    /// The distribution in simulated runs.
     pub predicted: Option<TimeDistribution>,
-    /// In drills.
+    /// The distribution in drills.
     pub measured: Option<TimeDistribution>,
-    /// The measured median over the predicted one.
+    /// The measured median divided by the predicted median.
     pub ratio: Option<f64>,
-    /// If a fault often costs clients nothing: what the verdict is made from, in place of the medians.
+    /// If a fault often has no effect on clients: the ratios that decide the verdict instead of the medians.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub noticed: Option<NoticedRatios>,
     /// Whether the prediction was right.
     pub verdict: PredictionAgreement,
 }
 
-/// Whether a prediction was right: at the median, or by [`NoticedRatios`].
+/// Whether a prediction was right, by the medians or by [`NoticedRatios`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum PredictionAgreement {
-    /// Both medians are within a fifth of one another, or within [`INSTANT_MS`]; downtimes within a factor of two.
+    /// The medians differ by at most a fifth, or by at most [`INSTANT_MS`]. Downtimes may differ by a factor of two.
     Close,
-    /// They are not.
+    /// The medians differ by more.
     Off,
-    /// Too few were measured for a median that means anything: see [`ENOUGH`].
+    /// There are too few measurements for a meaningful median: see [`MIN_SAMPLES`].
     Few,
-    /// There is no value on one side.
+    /// Either the prediction or the measurement is missing.
     Alone,
 }
 
@@ -95,10 +95,10 @@ impl PredictionAgreement {
         let (Some(p), Some(m)) = (predicted, measured) else {
             return Self::Alone;
         };
-        let (less, more) = (p.p50.min(m.p50), p.p50.max(m.p50));
-        if m.n < ENOUGH {
+        let (low, high) = (p.p50.min(m.p50), p.p50.max(m.p50));
+        if m.n < MIN_SAMPLES {
             Self::Few
-        } else if more - less <= INSTANT_MS || more * 5 <= less * 6 {
+        } else if high - low <= INSTANT_MS || high * 5 <= low * 6 {
             Self::Close
         } else {
             Self::Off
@@ -106,31 +106,30 @@ impl PredictionAgreement {
     }
 }
 
-/// A median of fewer measurements means little.
-pub const ENOUGH: usize = 5;
+/// The smallest number of measurements whose median is meaningful.
+pub const MIN_SAMPLES: usize = 5;
 
-/// Smaller differences are not measured: clients send five requests a second, and etcd is observed every
-/// 10 to 50 ms.
+/// The resolution of measurements: clients send five requests a second, and etcd is observed every 10 to 50 ms.
 pub const INSTANT_MS: u64 = 100;
 
-/// Every time that was predicted or measured, by fault, in the order of the scenario.
+/// Every duration that was predicted or measured, by fault, in the order of the scenario.
 #[must_use]
 pub fn predicted_times(
     scenario: &Scenario,
     predicted: &[RunOutcome],
     measured: &[RunOutcome],
 ) -> Vec<PredictedTime> {
-    let (guessed, seen) = (times(scenario, predicted), times(scenario, measured));
-    let mut keys: Vec<&TimeKey> = guessed.keys().chain(seen.keys()).collect();
+    let (predicted_ms, measured_ms) = (times(scenario, predicted), times(scenario, measured));
+    let mut keys: Vec<&TimeKey> = predicted_ms.keys().chain(measured_ms.keys()).collect();
     keys.sort_unstable();
     keys.dedup();
     let row = |key: &TimeKey| {
         let phase = &scenario.phases[key.phase];
         let fault = fault_name(&phase.faults[key.fault]);
-        let predicted = guessed
+        let predicted = predicted_ms
             .get(key)
             .and_then(|values| TimeDistribution::of(values));
-        let measured = seen
+        let measured = measured_ms
             .get(key)
             .and_then(|values| TimeDistribution::of(values));
         let ratio = match (&predicted, &measured) {
@@ -138,8 +137,9 @@ pub fn predicted_times(
             _ => None,
         };
         let is_near = key.rank == DOWNTIME && ratio.is_some_and(|it| (0.5..=2.0).contains(&it));
-        let values = guessed.get(key).zip(seen.get(key));
-        let noticed = values.and_then(|(guessed, seen)| NoticedRatios::of(guessed, seen));
+        let values = predicted_ms.get(key).zip(measured_ms.get(key));
+        let noticed = values
+            .and_then(|(predicted_ms, measured_ms)| NoticedRatios::of(predicted_ms, measured_ms));
         let by_medians = PredictionAgreement::of(predicted.as_ref(), measured.as_ref());
         let verdict = match (noticed, by_medians) {
             (Some(noticed), _) => noticed.verdict(key.rank == DOWNTIME),
@@ -159,7 +159,7 @@ pub fn predicted_times(
     keys.into_iter().map(row).collect()
 }
 
-/// A fault as its file has it: `process.kill etcd`.
+/// A fault's name as written in its scenario file: `process.kill etcd`.
 fn fault_name(fault: &Fault) -> String {
     let verb = serde_json::to_string(&fault.verb).expect("a verb is plain data");
     let verb = verb.trim_matches('"');
@@ -173,7 +173,7 @@ fn fault_name(fault: &Fault) -> String {
 struct TimeKey {
     phase: usize,
     fault: usize,
-    /// The order of times in the table.
+    /// The position of this duration in the table.
     rank: u8,
     what: String,
 }
@@ -197,15 +197,18 @@ fn times(scenario: &Scenario, runs: &[RunOutcome]) -> BTreeMap<TimeKey, Vec<u64>
     all
 }
 
-/// The rank of downtimes. They count requests, so chance changes them more than other times.
+/// The rank of downtimes. They are derived from request counts, so they vary more by chance than other durations.
 const DOWNTIME: u8 = 7;
 
-/// The failed requests of each population, as the time in which it sends so many.
+/// The downtime of each population: its failed requests divided by its request rate.
 fn downtimes(scenario: &Scenario, cost: &FaultCost) -> impl Iterator<Item = (u8, String, u64)> {
     scenario.clients.iter().filter_map(|clients| {
-        let felt = cost.clients.iter().find(|felt| felt.of == clients.name)?;
-        let ms = (felt.failed * 1_000_000).checked_div(clients.rate.0)?;
-        Some((DOWNTIME, format!("{}: downtime", felt.of), ms))
+        let impact = cost
+            .clients
+            .iter()
+            .find(|impact| impact.population == clients.name)?;
+        let ms = (impact.failed * 1_000_000).checked_div(clients.rate.0)?;
+        Some((DOWNTIME, format!("{}: downtime", impact.population), ms))
     })
 }
 
@@ -232,19 +235,23 @@ fn times_of_fault(cost: &FaultCost) -> Vec<(u8, String, u64)> {
     for (workload, span) in &cost.replacement_pods {
         times.push((3, format!("replacement pod of {workload}"), span.as_ms()));
     }
-    for felt in &cost.clients {
-        let first = felt.first_success.map(|span| span.as_ms());
-        times.extend(first.map(|ms| (1, format!("{}: first answer", felt.of), ms)));
-        times.push((2, format!("{}: clean", felt.of), felt.recovery.as_ms()));
-        let healed = felt.recovery_after_end.map(|span| span.as_ms());
-        let what = format!("{}: clean after its end", felt.of);
+    for impact in &cost.clients {
+        let first = impact.first_success.map(|span| span.as_ms());
+        times.extend(first.map(|ms| (1, format!("{}: first answer", impact.population), ms)));
+        times.push((
+            2,
+            format!("{}: clean", impact.population),
+            impact.recovery.as_ms(),
+        ));
+        let healed = impact.recovery_after_end.map(|span| span.as_ms());
+        let what = format!("{}: clean after its end", impact.population);
         times.extend(healed.map(|ms| (6, what, ms)));
     }
     times
 }
 
 impl PredictedTime {
-    /// Predicted, measured and their ratio, in seconds, for people.
+    /// The predicted and measured durations in seconds, and their ratio, formatted for display.
     #[must_use]
     pub fn cells(&self) -> [String; 3] {
         let seconds = |ms: u64| format!("{:.2}", ms as f64 / 1_000.0);
@@ -282,7 +289,7 @@ mod tests {
             replacement_pods: Vec::new(),
             members_healthy: None,
             clients: vec![ClientImpact {
-                of: "kubectl".to_owned(),
+                population: "kubectl".to_owned(),
                 first_success: Some(Span::from_ms(clean / 2)),
                 recovery: Span::from_ms(clean),
                 recovery_after_end: None,

@@ -1,4 +1,4 @@
-//! What went wrong in a campaign, for reports that have room for only a few lines.
+//! The problems of a campaign, for reports that have space for only a few lines.
 
 use super::tables::{cause_lines, miss_text};
 use super::{ChaosCampaign, FailureImpact, ScenarioRuns};
@@ -32,17 +32,17 @@ pub(super) fn problems(campaign: &ChaosCampaign) -> Vec<CampaignProblem<'_>> {
 }
 
 impl CampaignProblem<'_> {
-    /// Whether it fails the campaign.
+    /// Whether the problem fails the campaign.
     pub(super) fn is_required(&self) -> bool {
         !self.run.verdict.is_acceptable()
     }
 
-    /// What failed, and in how many runs unless it failed in all.
+    /// Names what failed, and in how many runs, unless it failed in all of them.
     pub(super) fn title(&self) -> String {
         let Self { suite, run } = self;
         let kind = FailureKind::of(run).filter(|_| suite.is_search);
         let alike = suite.runs.iter().filter(|other| match &kind {
-            Some(kind) => kind.is_in(other),
+            Some(kind) => kind.occurs_in(other),
             None if suite.is_search => other.verdict == run.verdict,
             None if self.is_required() => !other.verdict.is_acceptable(),
             None => other.missed().is_some(),
@@ -58,8 +58,8 @@ impl CampaignProblem<'_> {
         }
     }
 
-    /// The cause if it is known, and the missed expectations. Users did not write the expectations of a
-    /// standard suite, so there the cause of an outage is enough.
+    /// The cause, if it is known, and the missed expectations. For a standard suite, whose expectations users did not
+    /// write, the cause of an outage is enough.
     pub(super) fn reasons(&self) -> Vec<String> {
         let mut lines = cause_lines(self.run);
         if self.suite.demand.is_some() && self.run.verdict < Verdict::FailSafety {

@@ -1,8 +1,8 @@
-//! A campaign for the reviewer of a change: the worst problems on one screen, and
-//! everything else as details. No run is shown in full.
+//! A campaign report for the reviewer of a change: the worst problems on one screen, and everything else as collapsed
+//! details. No run is shown in full.
 
 use super::failures::suite_results;
-use super::page::made_of;
+use super::page::input_files;
 use super::problems::{CampaignProblem, problems};
 use super::search::never_happened;
 use super::summary::verdicts;
@@ -11,15 +11,15 @@ use super::{CampaignGate, ChaosCampaign, ScenarioStatistics, own_scenarios};
 use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
 use std::collections::BTreeMap;
 
-/// Problems that are shown outside the details.
-const SHOWN: usize = 5;
+/// The number of problems that are shown outside the details.
+const MAX_VISIBLE: usize = 5;
 
-/// What became of a failure with the manifest before a change. Regressions sort first.
+/// The result of a failure with the manifest before a change. Regressions sort first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum EarlierResult {
     /// The cluster survived it.
     Survived,
-    /// The suite of that manifest does not have it.
+    /// The suite of the earlier manifest does not include it.
     Absent,
     /// The cluster did not survive it.
     NotSurvived,
@@ -35,26 +35,34 @@ impl EarlierResult {
     }
 }
 
-/// What a comment shows below the verdict. `before` has earlier results by the names of their scenarios.
+/// The blocks of a review comment below the verdict. `earlier_results` is keyed by scenario name.
 #[must_use]
 pub fn review_blocks(
     campaign: &ChaosCampaign,
     gate: &CampaignGate,
-    before: &BTreeMap<String, EarlierResult>,
+    earlier_results: &BTreeMap<String, EarlierResult>,
 ) -> Vec<PageBlock> {
     let mut failed = problems(gate.decisive(campaign));
     failed.retain(CampaignProblem::is_required);
     failed.sort_by_key(|it| {
-        let earlier = before.get(&it.suite.scenario);
+        let earlier = earlier_results.get(&it.suite.scenario);
         earlier.copied().unwrap_or(EarlierResult::Absent)
     });
     let (mut blocks, mut details) = (Vec::new(), Vec::new());
     if !failed.is_empty() {
-        let first = &failed[..failed.len().min(SHOWN)];
-        blocks.push(PageBlock::Table(problem_table(first, before, false)));
-        details.push(PageBlock::Table(problem_table(&failed, before, true)));
+        let first = &failed[..failed.len().min(MAX_VISIBLE)];
+        blocks.push(PageBlock::Table(problem_table(
+            first,
+            earlier_results,
+            false,
+        )));
+        details.push(PageBlock::Table(problem_table(
+            &failed,
+            earlier_results,
+            true,
+        )));
     }
-    if let more @ 1.. = failed.len().saturating_sub(SHOWN) {
+    if let more @ 1.. = failed.len().saturating_sub(MAX_VISIBLE) {
         blocks.push(PageBlock::Text(format!(
             "And {more} more; see all results."
         )));
@@ -69,7 +77,7 @@ pub fn review_blocks(
         details.push(PageBlock::Heading(section.title));
         details.extend(section.blocks);
     }
-    let inputs = made_of(campaign).into_iter();
+    let inputs = input_files(campaign).into_iter();
     let inputs: Vec<String> = inputs
         .map(|(file, what)| format!("{file} ({what})"))
         .collect();
@@ -85,12 +93,12 @@ pub fn review_blocks(
 #[must_use]
 pub fn unknown_blocks(campaign: &ChaosCampaign, gate: &CampaignGate) -> Vec<PageBlock> {
     let all = campaign.unknown_inputs().into_iter();
-    let open = all.filter(|(_, it)| !gate.accepted.contains(&it.key));
-    let mut blocks: Vec<_> = open
+    let unaccepted = all.filter(|(_, it)| !gate.accepted.contains(&it.key));
+    let mut blocks: Vec<_> = unaccepted
         .map(|(_, it)| PageBlock::Caution(it.message.clone()))
         .collect();
-    if blocks.len() > SHOWN {
-        let more = blocks.split_off(SHOWN);
+    if blocks.len() > MAX_VISIBLE {
+        let more = blocks.split_off(MAX_VISIBLE);
         blocks.push(PageBlock::Details(format!("{} more", more.len()), more));
     }
     blocks
@@ -99,11 +107,11 @@ pub fn unknown_blocks(campaign: &ChaosCampaign, gate: &CampaignGate) -> Vec<Page
 /// Problems with their causes. The full table adds the missed expectations and the replay commands.
 fn problem_table(
     all: &[CampaignProblem<'_>],
-    before: &BTreeMap<String, EarlierResult>,
+    earlier_results: &BTreeMap<String, EarlierResult>,
     is_full: bool,
 ) -> PageTable {
     let mut columns = vec![TableColumn::words("test"), TableColumn::words("cause")];
-    if !before.is_empty() {
+    if !earlier_results.is_empty() {
         columns.push(TableColumn::words("before the change"));
     }
     columns.extend(is_full.then(|| TableColumn::words("command")));
@@ -117,8 +125,8 @@ fn problem_table(
         };
         let title = TableCell::text(problem.title()).toned(Tone::Bad);
         let mut row = vec![title, TableCell::text(cause)];
-        if !before.is_empty() {
-            let earlier = before.get(&suite.scenario).copied();
+        if !earlier_results.is_empty() {
+            let earlier = earlier_results.get(&suite.scenario).copied();
             row.push(TableCell::text(earlier.map_or("", EarlierResult::text)));
         }
         row.extend(is_full.then(|| TableCell::text(suite.replay(run.seed))));
@@ -127,7 +135,7 @@ fn problem_table(
     table
 }
 
-/// A row for each search and each scenario with a file of its own.
+/// A row for each search, and for each scenario that has its own file.
 fn scenarios(campaign: &ChaosCampaign) -> Option<PageSection> {
     let columns = ["scenario", "verdict", "runs"].map(TableColumn::words);
     let caption = "The worst verdict of all runs";
@@ -177,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn comment_begins_with_what_does_not_hold() {
+    fn comment_starts_with_the_failures() {
         let text = markdown_comment(
             "",
             &review_blocks(
@@ -186,9 +194,9 @@ mod tests {
                 &BTreeMap::new(),
             ),
         );
-        let place = |part: &str| text.find(part).unwrap_or_else(|| panic!("{part}: {text}"));
+        let position = |part: &str| text.find(part).unwrap_or_else(|| panic!("{part}: {text}"));
         let replay = "quorate replay scenarios/provider-outage.yaml --seed 3";
-        assert!(place(replay) < place("## Scenarios"));
+        assert!(position(replay) < position("## Scenarios"));
         assert!(!text.contains("before the change"), "{text}");
         assert!(text.len() < 2_000, "{text}");
     }
@@ -211,7 +219,7 @@ mod tests {
         let mut campaign = sample::campaign();
         campaign.suites.truncate(1);
         campaign.suites[0].demand = Some(FailureDemand {
-            asked: true,
+            must_survive: true,
             within: Span::from_secs(10),
         });
         let before = BTreeMap::from([("provider-outage".to_owned(), EarlierResult::Survived)]);

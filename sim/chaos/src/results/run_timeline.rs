@@ -5,7 +5,7 @@ use quorate_manifest::quorum::quorum;
 use quorate_manifest::time::Time;
 use quorate_pages::{ChartBar, ChartColor, ChartLevel, ChartRow, ChartTimeline, ChartTrack};
 
-/// Faults with a row of their own; the others share one.
+/// The number of faults that get their own row; the others share one.
 const FAULT_ROWS: usize = 10;
 
 const LEGEND: &str = "Time is in minutes:seconds since the start of the run. Leader: striped while there is no \
@@ -13,7 +13,7 @@ const LEGEND: &str = "Time is in minutes:seconds since the start of the run. Lea
      line the quorum. Clients: the share of requests that succeeded; failed requests are drawn \
      from the top.";
 
-/// The rows of a run. Empty series have none.
+/// The chart of a run. Empty series get no row.
 pub(super) fn run_timeline(series: &RunSeries) -> ChartTimeline {
     let end = seconds(series.span.1);
     let mut rows = Vec::new();
@@ -63,7 +63,7 @@ fn bars(name: &str, all: &[TimelineBar], color: ChartColor) -> ChartRow {
     row(name, note, ChartTrack::Bars(all.iter().map(bar).collect()))
 }
 
-/// A row for each name, in order of first appearance; the last row has all others.
+/// A row for each fault label, in order of first appearance. Faults beyond `FAULT_ROWS` share the last row.
 fn faults(all: &[TimelineBar]) -> Vec<ChartRow> {
     let mut rows: Vec<(String, Vec<TimelineBar>)> = Vec::new();
     for fault in all {
@@ -128,18 +128,18 @@ fn voters_row(changes: &[(Time, u32, u32)]) -> Option<ChartRow> {
     Some(row("healthy voters", note, ChartTrack::Levels(levels)))
 }
 
-fn successes(of: &SuccessSeries) -> ChartRow {
-    let bucket = of.bucket.0 as f64 / 1e9;
-    let note = format!("{} succeeded", success_share(of));
+fn successes(series: &SuccessSeries) -> ChartRow {
+    let bucket = series.bucket.0 as f64 / 1e9;
+    let note = format!("{} succeeded", success_share(series));
     row(
-        &of.name,
+        &series.name,
         note,
-        ChartTrack::Successes(bucket, of.counts.clone()),
+        ChartTrack::Successes(bucket, series.counts.clone()),
     )
 }
 
-fn success_share(of: &SuccessSeries) -> String {
-    let sum = |pick: fn(&(u32, u32)) -> u32| of.counts.iter().map(|c| u64::from(pick(c))).sum();
+fn success_share(series: &SuccessSeries) -> String {
+    let sum = |pick: fn(&(u32, u32)) -> u32| series.counts.iter().map(|c| u64::from(pick(c))).sum();
     let (good, bad): (u64, u64) = (sum(|c| c.0), sum(|c| c.1));
     match good.saturating_mul(1_000_000).checked_div(good + bad) {
         Some(millionths) => value_text(millionths, MeasureUnit::Share),

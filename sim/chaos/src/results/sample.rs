@@ -1,4 +1,4 @@
-//! Hand-made runs for the tests of reports.
+//! Sample runs for the tests of reports.
 
 use super::{ChaosCampaign, ScenarioRuns};
 use crate::outcome::{
@@ -33,7 +33,7 @@ pub(super) fn bare(seed: u64, verdict: Verdict) -> RunOutcome {
     }
 }
 
-pub(super) fn held(
+pub(super) fn expectation(
     name: &str,
     verdict: Verdict,
     value: Option<u64>,
@@ -58,7 +58,7 @@ pub(super) fn note(ms: u64, track: TimelineTrack, text: impl Into<String>) -> Ti
     }
 }
 
-/// One run of a provider's outage: 18 s without service where it fails, else 4 s.
+/// One run of a provider outage: 18 s without service if the run fails, otherwise 4 s.
 pub(super) fn outage(seed: u64, verdict: Verdict) -> RunOutcome {
     let ms = if verdict.is_acceptable() {
         4_000 + seed * 100
@@ -70,10 +70,10 @@ pub(super) fn outage(seed: u64, verdict: Verdict) -> RunOutcome {
     } else {
         991_000
     };
-    let recovery = |of: &str, ms: u64| ClientRecovery {
+    let recovery = |population: &str, ms: u64| ClientRecovery {
         fault: "outage of hetzner".to_owned(),
         at: at(60),
-        of: of.to_owned(),
+        population: population.to_owned(),
         recovery: Span::from_ms(ms),
         failed: ms / 100,
     };
@@ -81,20 +81,20 @@ pub(super) fn outage(seed: u64, verdict: Verdict) -> RunOutcome {
     RunOutcome {
         scenario: "provider-outage".to_owned(),
         expectations: vec![
-            held(
+            expectation(
                 "one leader per term",
                 Verdict::Pass,
                 None,
                 MeasureUnit::None,
             ),
-            held("leaderless at most 10s", verdict, Some(ms), MeasureUnit::Ms),
-            held(
+            expectation("leaderless at most 10s", verdict, Some(ms), MeasureUnit::Ms),
+            expectation(
                 "availability of shoppers at least 99%",
                 Verdict::Pass,
                 Some(share),
                 MeasureUnit::Share,
             ),
-            held(
+            expectation(
                 "replaced at most 0",
                 Verdict::Pass,
                 Some(0),
@@ -119,7 +119,7 @@ pub(super) fn suite(verdicts: &[Verdict]) -> ChaosCampaign {
         scenario: format!("node-{at}"),
         title: format!("node {at} lost"),
         demand: Some(crate::suite::FailureDemand {
-            asked: true,
+            must_survive: true,
             within: Span::from_secs(10),
         }),
         runs: vec![outage(1, *verdict)],
@@ -214,10 +214,10 @@ pub(super) fn campaign() -> ChaosCampaign {
         outage(2, Verdict::Pass),
         outage(3, Verdict::FailLiveness),
     ];
-    let shown = vec![runs[2].clone(), runs[0].clone()];
+    let detailed_runs = vec![runs[2].clone(), runs[0].clone()];
     let lost = RunOutcome {
         scenario: "two-providers-lost".to_owned(),
-        expectations: vec![held(
+        expectations: vec![expectation(
             "writes in blackout",
             Verdict::UnavailableByDesign,
             None,
@@ -238,7 +238,7 @@ pub(super) fn campaign() -> ChaosCampaign {
                 demand: None,
                 runs,
                 times: Vec::new(),
-                shown,
+                detailed_runs,
                 ..ScenarioRuns::default()
             },
             ScenarioRuns {
@@ -250,7 +250,7 @@ pub(super) fn campaign() -> ChaosCampaign {
                 demand: None,
                 runs: vec![lost],
                 times: Vec::new(),
-                shown: Vec::new(),
+                detailed_runs: Vec::new(),
                 ..ScenarioRuns::default()
             },
         ],
@@ -283,7 +283,7 @@ pub(super) fn hostile() -> ChaosCampaign {
             demand: None,
             runs: vec![run.clone()],
             times: Vec::new(),
-            shown: vec![run],
+            detailed_runs: vec![run],
             ..ScenarioRuns::default()
         }],
     }

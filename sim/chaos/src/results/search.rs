@@ -1,4 +1,4 @@
-//! The result of a search, and failures that were cut down.
+//! The result of a search, and its shrunk failures.
 
 use super::{ChaosCampaign, ScenarioRuns, failure_cause, shell_word};
 use crate::outcome::RunOutcome;
@@ -12,7 +12,7 @@ use std::fmt::Write as _;
 pub(super) const SHRUNK: &str = "Shrunk to minimal scenarios";
 pub(super) const UNTESTED: &str = "Not tested, because no run reached these situations";
 
-/// States that no run reached.
+/// The states of `sometimes` assertions that no run reached.
 #[must_use]
 pub fn never_reached(runs: &[RunOutcome]) -> Vec<Sometimes> {
     let reached: BTreeSet<Sometimes> = runs.iter().flat_map(|run| &run.reached).copied().collect();
@@ -20,7 +20,7 @@ pub fn never_reached(runs: &[RunOutcome]) -> Vec<Sometimes> {
     all.filter(|state| !reached.contains(state)).collect()
 }
 
-/// The ways in which runs of a search fail, and what never happened.
+/// Writes the kinds of failures that a search found, and the states that it never reached.
 pub(super) fn write(out: &mut String, suite: &ScenarioRuns) {
     for (at, first) in suite.failed_runs().into_iter().enumerate() {
         if at == 0 {
@@ -28,7 +28,7 @@ pub(super) fn write(out: &mut String, suite: &ScenarioRuns) {
         }
         let what = match FailureKind::of(first) {
             Some(kind) => {
-                let runs = suite.runs.iter().filter(|run| kind.is_in(run)).count();
+                let runs = suite.runs.iter().filter(|run| kind.occurs_in(run)).count();
                 let runs = count_text(runs, "run");
                 format!("{}: {}: {runs}", kind.verdict, kind.expectation)
             }
@@ -45,7 +45,7 @@ pub(super) fn write(out: &mut String, suite: &ScenarioRuns) {
     }
 }
 
-/// Failures that were cut down, with the command that shows each.
+/// Writes the shrunk failures, with the command that reproduces each.
 pub(super) fn write_shrunk(out: &mut String, campaign: &ChaosCampaign) {
     let mut failures = campaign
         .suites
@@ -64,7 +64,7 @@ pub(super) fn write_shrunk(out: &mut String, campaign: &ChaosCampaign) {
     }
 }
 
-/// What a page shows of both.
+/// The page blocks for the shrunk failures, and for the states that were never reached.
 pub(super) fn blocks(suite: &ScenarioRuns) -> Vec<PageBlock> {
     let mut blocks = Vec::new();
     for failure in &suite.shrunk {
@@ -80,7 +80,7 @@ pub(super) fn blocks(suite: &ScenarioRuns) -> Vec<PageBlock> {
     blocks
 }
 
-/// What no run of a search reached, so that it says nothing about it.
+/// A caution about the states that no run of a search reached, and that are therefore untested.
 pub(super) fn never_happened(suite: &ScenarioRuns) -> Option<PageBlock> {
     let never = if suite.is_search {
         never_reached(&suite.runs)
@@ -107,7 +107,7 @@ pub(super) fn description(failure: &ShrunkFailure) -> String {
 
 pub(super) fn command(failure: &ShrunkFailure) -> Option<String> {
     let scenario = failure.files.first()?;
-    let path = format!("{}/{}", failure.folder.as_ref()?, scenario.name);
+    let path = format!("{}/{}", failure.dir.as_ref()?, scenario.name);
     Some(format!("quorate chaos {} --seeds 1", shell_word(&path)))
 }
 
@@ -136,7 +136,7 @@ mod tests {
                 name: "leaderless-1.yaml".to_owned(),
                 text: String::new(),
             }],
-            folder: Some("found here".to_owned()),
+            dir: Some("found here".to_owned()),
         };
         let campaign = ChaosCampaign {
             suites: vec![ScenarioRuns {

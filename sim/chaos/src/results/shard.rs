@@ -1,53 +1,52 @@
-//! A part of a campaign that is run on a machine of its own.
+//! A shard: the part of a campaign that runs on one machine.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::fmt;
 use std::str::FromStr;
 
-/// A merge names each shard that is missing.
+/// A limit is needed because a merge lists every missing shard.
 const SHARDS_MAX: u64 = 100_000;
 
-/// `3/10`: every tenth run, beginning with the third. The last one may also be called `0/10`, as jobs of
-/// Kubernetes count.
+/// `3/10` is every tenth run, starting with the third. The last shard may also be written `0/10`, because Kubernetes
+/// Jobs count from zero.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct CampaignShard {
-    /// Its number, below `of`: 0 for the last one.
+    /// The shard's number modulo `total`, so 0 is the last shard.
     number: u64,
-    /// How many there are.
-    of: u64,
+    total: u64,
 }
 
 impl CampaignShard {
-    /// How many there are.
+    /// The number of shards.
     #[must_use]
     pub fn count(self) -> u64 {
-        self.of
+        self.total
     }
 
-    /// Whether it has the run or block with this index.
+    /// Whether the shard contains the run or block with this index.
     #[must_use]
     pub fn has(self, index: u64) -> bool {
-        (index + 1) % self.of == self.number
+        (index + 1) % self.total == self.number
     }
 
     /// All shards of a campaign.
     pub(super) fn all(self) -> impl Iterator<Item = Self> {
-        (0..self.of).map(move |number| Self { number, ..self })
+        (0..self.total).map(move |number| Self { number, ..self })
     }
 }
 
 impl fmt::Display for CampaignShard {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let number = if self.number == 0 {
-            self.of
+            self.total
         } else {
             self.number
         };
-        write!(f, "{number}/{}", self.of)
+        write!(f, "{number}/{}", self.total)
     }
 }
 
-/// A text that names no shard.
+/// The error for a text that is not a valid shard.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "expected the shard's number and the number of shards, such as `1/10`; at most {SHARDS_MAX}"
@@ -58,13 +57,13 @@ impl FromStr for CampaignShard {
     type Err = InvalidShard;
 
     fn from_str(text: &str) -> Result<Self, InvalidShard> {
-        let (number, of) = text.split_once('/').ok_or(InvalidShard)?;
+        let (number, total) = text.split_once('/').ok_or(InvalidShard)?;
         let parse = |part: &str| part.parse::<u64>().map_err(|_| InvalidShard);
-        let (number, of) = (parse(number)?, parse(of)?);
-        if (1..=SHARDS_MAX).contains(&of) && number <= of {
+        let (number, total) = (parse(number)?, parse(total)?);
+        if (1..=SHARDS_MAX).contains(&total) && number <= total {
             Ok(Self {
-                number: number % of,
-                of,
+                number: number % total,
+                total,
             })
         } else {
             Err(InvalidShard)

@@ -1,9 +1,9 @@
-//! The result of a campaign on one screen: the verdict, the problems, and a line about what is fine.
+//! The result of a campaign on one screen: the verdict, the problems, and a line about what passed.
 
 mod passed;
 mod screen;
 
-use super::failures::{NOT_REQUIRED, OUR_ERRORS, REQUIRED};
+use super::failures::{NOT_REQUIRED, QUORATE_ERRORS, REQUIRED};
 use super::problems::{CampaignProblem, problems};
 use super::{CampaignGate, ChaosCampaign, ScenarioRuns, search, unknown};
 use crate::outcome::Verdict;
@@ -11,14 +11,14 @@ use quorate_pages::terminal::Width;
 use screen::{ListEntry, SummaryList, SummaryScreen};
 use std::collections::BTreeSet;
 
-/// At most 30 lines of a terminal with 100 columns. What does not fit is counted. `hint` is the last
-/// line, which says how to learn more. Ends with a line break.
+/// A summary of at most 30 lines on a terminal with 100 columns, with a trailing newline. Entries that do not fit are
+/// only counted. `hint` is the last line, which says how to learn more.
 #[must_use]
 pub fn short_summary(campaign: &ChaosCampaign, hint: &str, width: Width) -> String {
     gated_summary(campaign, &CampaignGate::default(), hint, width)
 }
 
-/// The same with the verdict of a gate. Failures that it accepts are only counted.
+/// Like `short_summary`, with the verdict of a gate. Failures that the gate accepts are only counted.
 #[must_use]
 pub fn gated_summary(
     campaign: &ChaosCampaign,
@@ -28,8 +28,8 @@ pub fn gated_summary(
 ) -> String {
     let all = problems(gate.decisive(campaign));
     let entries = |is_required: bool| {
-        let meant = all.iter().filter(move |it| it.is_required() == is_required);
-        meant.map(problem_entry)
+        let matching = all.iter().filter(move |it| it.is_required() == is_required);
+        matching.map(problem_entry)
     };
     let (failed, missed) = if !campaign.suites.iter().all(|it| it.demand.is_some()) {
         ("Failed", "Missed, but not required")
@@ -55,7 +55,7 @@ pub fn gated_summary(
     let lists = vec![
         SummaryList::new("Compared with the baseline", '-', changes),
         SummaryList::new(failed, '✗', entries(true)),
-        SummaryList::new(OUR_ERRORS, '!', suites().filter_map(disagreement)),
+        SummaryList::new(QUORATE_ERRORS, '!', suites().filter_map(disagreement)),
         SummaryList::new(search::SHRUNK, '-', shrunk),
         SummaryList::new("Unknown", '?', unknown.map(ListEntry::text)),
         SummaryList::new(unknown::ASSUMED, '-', assumed.map(ListEntry::text)),
@@ -140,7 +140,7 @@ mod tests {
     fn long_lists_are_cut_and_counted_and_no_kind_of_problem_is_hidden() {
         let mut campaign = sample::suite(&[Verdict::FailSlo; 40]);
         let run = &mut campaign.suites[39].runs[0];
-        run.diagnosis.not_judged = (0..20).map(|at| format!("workload {at}")).collect();
+        run.diagnosis.not_evaluated = (0..20).map(|at| format!("workload {at}")).collect();
         run.diagnosis.differences.push("etcd works".to_owned());
         run.expectations[0].verdict = Verdict::Skipped;
         let text = text_of(&campaign);
@@ -162,7 +162,7 @@ mod tests {
             .diagnosis
             .assumptions
             .push("`db` is fine".to_owned());
-        let second = sample::held("second", Verdict::FailSlo, Some(7), MeasureUnit::Count);
+        let second = sample::expectation("second", Verdict::FailSlo, Some(7), MeasureUnit::Count);
         runs[2].expectations.push(second);
         let text = text_of(&campaign);
         for part in [

@@ -11,17 +11,17 @@ const SIGNIFICANT: u8 = 3;
 /// Statistics over the runs of a scenario.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct ScenarioStatistics {
-    /// Runs.
+    /// The number of runs.
     pub runs: usize,
     /// The number of runs with each verdict.
     pub verdicts: BTreeMap<Verdict, usize>,
-    /// In the order in which runs first have them.
+    /// The expectations, in order of first appearance.
     pub expectations: Vec<ExpectationStatistics>,
     /// By fault and population, in order of first appearance.
     pub recoveries: Vec<RecoveryStatistics>,
     /// Seeds of failed runs, in order.
     pub failing: Vec<u64>,
-    /// The run with the worst verdict, most bad expectations first, then the lowest seed.
+    /// The run with the worst verdict, then the most failed expectations, then the lowest seed.
     pub worst_seed: Option<u64>,
 }
 
@@ -30,13 +30,13 @@ pub struct ScenarioStatistics {
 pub struct ExpectationStatistics {
     /// Its name.
     pub name: String,
-    /// The worst of all runs.
+    /// The worst verdict of all runs.
     pub verdict: Verdict,
     /// The run with the worst verdict, then the worst value, then the lowest seed.
     pub worst_seed: u64,
     /// The unit of the values.
     pub unit: MeasureUnit,
-    /// The distribution of the measured values; none if nothing was measured.
+    /// The distribution of the measured values, or `None` if nothing was measured.
     pub values: Option<ValueDistribution>,
 }
 
@@ -46,10 +46,11 @@ pub struct RecoveryStatistics {
     /// The fault.
     pub fault: String,
     /// The population.
-    pub of: String,
-    /// How often it was injected in all runs together.
+    #[serde(rename = "of")]
+    pub population: String,
+    /// How often the fault was injected, over all runs.
     pub times: u64,
-    /// How often no request failed.
+    /// How often the fault made no request fail.
     pub unnoticed: u64,
     /// The run with the longest recovery.
     pub worst_seed: u64,
@@ -58,47 +59,47 @@ pub struct RecoveryStatistics {
     pub recovery: ValueDistribution,
 }
 
-/// A distribution. `p90` means that 90 % of the values are no worse: for shares, where less is
-/// worse, it is the 10th percentile.
+/// A distribution. `p90` means that 90% of the values are no worse, so for shares, where lower is worse, it is the 10th
+/// percentile.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct ValueDistribution {
-    /// Half are no worse.
+    /// The median.
     pub p50: u64,
-    /// Nine of ten are no worse.
+    /// 90% of the values are no worse.
     pub p90: u64,
-    /// 99 of 100 are no worse.
+    /// 99% of the values are no worse.
     pub p99: u64,
-    /// None is worse.
+    /// The worst value.
     pub worst: u64,
 }
 
 impl ValueDistribution {
-    /// From at least one value.
+    /// Returns `None` if there are no values.
     ///
     /// # Panics
     /// Never: a growing histogram accepts every `u64`.
     pub(super) fn of(values: &[u64], unit: MeasureUnit) -> Option<Self> {
-        let (least, most) = (*values.iter().min()?, *values.iter().max()?);
+        let (min, max) = (*values.iter().min()?, *values.iter().max()?);
         let less_is_worse = unit == MeasureUnit::Share;
-        // Shares are stored as what is missing to the best one: then the significant figures are
-        // those of the losses, and the ranks are the same as for other units.
-        let turned = |value: u64| if less_is_worse { most - value } else { value };
+        // Shares are stored as their distance from the best share. The significant figures then apply to the losses,
+        // and the ranks are the same as for other units.
+        let invert = |value: u64| if less_is_worse { max - value } else { value };
         let mut histogram = Histogram::<u64>::new(SIGNIFICANT).expect("3 figures are allowed");
         for value in values {
             histogram
-                .record(turned(*value))
+                .record(invert(*value))
                 .expect("a growing histogram takes every value");
         }
         let at = |quantile: f64| {
             // A histogram returns the upper end of a bucket, which may be beyond the worst value.
-            let found = histogram.value_at_quantile(quantile).min(most);
+            let found = histogram.value_at_quantile(quantile).min(max);
             if less_is_worse {
-                (most - found).max(least)
+                (max - found).max(min)
             } else {
                 found
             }
         };
-        let worst = if less_is_worse { least } else { most };
+        let worst = if less_is_worse { min } else { max };
         Some(Self {
             p50: at(0.5),
             p90: at(0.9),
@@ -143,9 +144,9 @@ impl ScenarioStatistics {
 
 fn expectations(runs: &[RunOutcome]) -> Vec<ExpectationStatistics> {
     let mut names: Vec<&str> = Vec::new();
-    for held in runs.iter().flat_map(|run| &run.expectations) {
-        if !names.contains(&held.name.as_str()) {
-            names.push(&held.name);
+    for outcome in runs.iter().flat_map(|run| &run.expectations) {
+        if !names.contains(&outcome.name.as_str()) {
+            names.push(&outcome.name);
         }
     }
     names
@@ -165,11 +166,11 @@ fn expectation(name: &str, runs: &[RunOutcome]) -> ExpectationStatistics {
     let all: Vec<_> = runs
         .iter()
         .flat_map(|run| {
-            let held: Vec<_> = of_run(run);
-            held.into_iter().map(|held| (run.seed, held))
+            let outcome: Vec<_> = of_run(run);
+            outcome.into_iter().map(|outcome| (run.seed, outcome))
         })
         .collect();
-    // The worst value is the largest, for shares the smallest.
+    // The worst value is the largest, or the smallest for shares.
     let badness = |value: Option<u64>, unit: MeasureUnit| match (value, unit) {
         (None, _) => 0,
         (Some(value), MeasureUnit::Share) => u64::MAX - value,
@@ -177,17 +178,20 @@ fn expectation(name: &str, runs: &[RunOutcome]) -> ExpectationStatistics {
     };
     let worst = all
         .iter()
-        .min_by_key(|(seed, held)| {
-            let badness = badness(held.value, held.unit);
+        .min_by_key(|(seed, outcome)| {
+            let badness = badness(outcome.value, outcome.unit);
             (
-                std::cmp::Reverse(held.verdict),
+                std::cmp::Reverse(outcome.verdict),
                 std::cmp::Reverse(badness),
                 *seed,
             )
         })
         .expect("a name comes from a run that has it");
     let unit = worst.1.unit;
-    let values: Vec<u64> = all.iter().filter_map(|(_, held)| held.value).collect();
+    let values: Vec<u64> = all
+        .iter()
+        .filter_map(|(_, outcome)| outcome.value)
+        .collect();
     ExpectationStatistics {
         name: name.to_owned(),
         verdict: worst.1.verdict,
@@ -202,7 +206,7 @@ fn recoveries(runs: &[RunOutcome]) -> Vec<RecoveryStatistics> {
     let mut samples: BTreeMap<(&str, &str), Vec<(u64, u64)>> = BTreeMap::new();
     for run in runs {
         for recovery in &run.recoveries {
-            let key = (recovery.fault.as_str(), recovery.of.as_str());
+            let key = (recovery.fault.as_str(), recovery.population.as_str());
             let known = samples.entry(key).or_default();
             if known.is_empty() {
                 order.push(key);
@@ -221,7 +225,7 @@ fn recoveries(runs: &[RunOutcome]) -> Vec<RecoveryStatistics> {
             let (_, worst_seed) = *longest.expect("a key comes with a sample");
             RecoveryStatistics {
                 fault: key.0.to_owned(),
-                of: key.1.to_owned(),
+                population: key.1.to_owned(),
                 times: of_key.len() as u64,
                 unnoticed: values.iter().filter(|ms| **ms == 0).count() as u64,
                 worst_seed,
@@ -298,7 +302,7 @@ mod tests {
         let rows: Vec<_> = tally
             .recoveries
             .iter()
-            .map(|r| (&*r.fault, &*r.of, r.times))
+            .map(|r| (&*r.fault, &*r.population, r.times))
             .collect();
         let outage = "outage of hetzner";
         assert_eq!(rows, [(outage, "shoppers", 3), (outage, "operators", 3)]);

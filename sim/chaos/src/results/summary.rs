@@ -10,10 +10,10 @@ use quorate_pages::PageTable;
 use quorate_pages::terminal::{Width, table};
 use std::fmt::Write as _;
 
-/// Failing seeds that are listed; the others are counted.
-const LISTED: usize = 5;
+/// The maximum number of failing seeds to list; the others are only counted.
+const MAX_LISTED_SEEDS: usize = 5;
 
-/// The result of a campaign for a terminal of this width. Ends with a line break.
+/// The result of a campaign for a terminal of this width, with a trailing newline.
 #[must_use]
 pub fn summary(campaign: &ChaosCampaign, width: Width) -> String {
     let mut out = format!("{}\n", headline(campaign));
@@ -38,7 +38,7 @@ pub fn summary(campaign: &ChaosCampaign, width: Width) -> String {
     out
 }
 
-/// `3 runs: 2 pass, 1 fail (liveness)`.
+/// Counts the runs by verdict: `3 runs: 2 pass, 1 fail (liveness)`.
 pub(super) fn verdicts(statistics: &ScenarioStatistics) -> String {
     let verdicts = statistics.verdicts.iter();
     let verdicts = verdicts.map(|(verdict, count)| format!("{count} {verdict}"));
@@ -81,13 +81,13 @@ fn failures(out: &mut String, suite: &ScenarioRuns, statistics: &ScenarioStatist
     }
     let _ = writeln!(out, "\nFailing seeds");
     let failing = suite.runs.iter().filter(|run| !run.verdict.is_acceptable());
-    for run in failing.take(LISTED) {
+    for run in failing.take(MAX_LISTED_SEEDS) {
         let _ = writeln!(out, "  {}", suite.replay(run.seed));
         for line in cause_lines(run) {
             let _ = writeln!(out, "    {}", plain(&line));
         }
     }
-    if let Some(more @ 1..) = statistics.failing.len().checked_sub(LISTED) {
+    if let Some(more @ 1..) = statistics.failing.len().checked_sub(MAX_LISTED_SEEDS) {
         let _ = writeln!(out, "  and {more} more");
     }
 }

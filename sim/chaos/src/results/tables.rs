@@ -1,4 +1,4 @@
-//! The tables of a campaign, the same on its page and in a terminal.
+//! The tables of a campaign, which its HTML page and the terminal share.
 
 use super::ScenarioRuns;
 use super::predicted_times::{PredictedTime, PredictionAgreement};
@@ -8,7 +8,6 @@ use crate::outcome::{
 };
 use quorate_pages::{PageTable, TableCell, TableColumn, Tone};
 
-/// A verdict, with its tone.
 pub(super) fn verdict_cell(verdict: Verdict) -> TableCell {
     TableCell::text(verdict.to_string()).toned(verdict_tone(verdict))
 }
@@ -38,16 +37,16 @@ fn seed_cell(seed: u64) -> TableCell {
     TableCell::figure(seed as f64, seed.to_string())
 }
 
-/// Expectations over all runs of a scenario. `at` numbers the scenario.
+/// The expectations over all runs of a scenario. `at` is the scenario's index.
 pub(super) fn expectations(at: usize, all: &[ExpectationStatistics]) -> PageTable {
     let mut columns = ["expectation", "verdict"].map(TableColumn::words).to_vec();
     columns.extend(value_columns());
     let caption = "Expectations over all runs. p90: nine of ten runs were no worse.";
     let mut table = PageTable::new(format!("expectations-{at}"), caption, columns);
     for one in all {
-        // Where nothing was measured and the expectation held, no seed is worse than another.
-        let tells = one.values.is_some() || !one.verdict.is_acceptable();
-        let seed = if tells {
+        // If nothing was measured and the expectation passed, no seed is worse than another.
+        let has_worst_seed = one.values.is_some() || !one.verdict.is_acceptable();
+        let seed = if has_worst_seed {
             seed_cell(one.worst_seed)
         } else {
             TableCell::text("")
@@ -59,7 +58,7 @@ pub(super) fn expectations(at: usize, all: &[ExpectationStatistics]) -> PageTabl
     table
 }
 
-/// How long each fault hurt each population of clients.
+/// How long each fault affected each population of clients.
 pub(super) fn recoveries(at: usize, all: &[RecoveryStatistics]) -> PageTable {
     let mut columns = ["recovery after", "clients"]
         .map(TableColumn::words)
@@ -69,19 +68,26 @@ pub(super) fn recoveries(at: usize, all: &[RecoveryStatistics]) -> PageTable {
          of it.";
     let mut table = PageTable::new(format!("recoveries-{at}"), caption, columns);
     for one in all {
-        let of = match one.unnoticed {
-            0 => one.of.clone(),
-            unnoticed => format!("{} ({unnoticed} of {} unnoticed)", one.of, one.times),
+        let population = match one.unnoticed {
+            0 => one.population.clone(),
+            unnoticed => format!(
+                "{} ({unnoticed} of {} unnoticed)",
+                one.population, one.times
+            ),
         };
         let seed = seed_cell(one.worst_seed);
-        let mut row = vec![TableCell::text(&one.fault), TableCell::text(of), seed];
+        let mut row = vec![
+            TableCell::text(&one.fault),
+            TableCell::text(population),
+            seed,
+        ];
         row.extend(value_cells(Some(one.recovery), MeasureUnit::Ms));
         table.push(row);
     }
     table
 }
 
-/// Predicted times beside measured ones.
+/// Predicted times next to measured times.
 pub(super) fn predicted_times(at: usize, all: &[PredictedTime]) -> PageTable {
     let columns = vec![
         TableColumn::words("fault"),
@@ -112,8 +118,8 @@ pub(super) fn predicted_times(at: usize, all: &[PredictedTime]) -> PageTable {
     table
 }
 
-/// Failing seeds, each with its cause and the command that shows the run again.
-pub(super) fn failures(at: usize, suite: &ScenarioRuns, most: usize) -> PageTable {
+/// The failing seeds, each with its cause and its replay command.
+pub(super) fn failures(at: usize, suite: &ScenarioRuns, limit: usize) -> PageTable {
     let columns = vec![
         TableColumn::figures("seed"),
         TableColumn::words("cause"),
@@ -121,11 +127,11 @@ pub(super) fn failures(at: usize, suite: &ScenarioRuns, most: usize) -> PageTabl
     ];
     let failing = || suite.runs.iter().filter(|run| !run.verdict.is_acceptable());
     let caption = match failing().count() {
-        all if all > most => format!("The first {most} of {all} failing seeds"),
+        all if all > limit => format!("The first {limit} of {all} failing seeds"),
         _ => "Failing seeds".to_owned(),
     };
     let mut table = PageTable::new(format!("failures-{at}"), caption, columns);
-    for run in failing().take(most) {
+    for run in failing().take(limit) {
         let cause = TableCell::text(failure_cause(run)).toned(Tone::Bad);
         let command = TableCell::text(suite.replay(run.seed));
         table.push(vec![seed_cell(run.seed), cause, command]);
@@ -133,7 +139,7 @@ pub(super) fn failures(at: usize, suite: &ScenarioRuns, most: usize) -> PageTabl
     table
 }
 
-/// Expectations of one run, with what was measured.
+/// The expectations of one run, with their measurements.
 pub(super) fn outcomes(id: String, all: &[ExpectationOutcome]) -> PageTable {
     let columns = ["expectation", "verdict", "measured"].map(TableColumn::words);
     let mut table = PageTable::new(id, "Expectations of this run", columns.to_vec());
@@ -144,7 +150,7 @@ pub(super) fn outcomes(id: String, all: &[ExpectationOutcome]) -> PageTable {
     table
 }
 
-/// Why a run does not hold, in one line: the cause if it is known, and what was missed.
+/// Why a run does not pass, in one line: the cause if it is known, and the missed expectation.
 #[must_use]
 pub fn failure_cause(run: &RunOutcome) -> String {
     match cause_lines(run).as_slice() {
@@ -153,7 +159,7 @@ pub fn failure_cause(run: &RunOutcome) -> String {
     }
 }
 
-/// An expectation that fails a run, with its verdict and its value.
+/// Describes an expectation that fails a run, with its verdict and its value.
 pub(super) fn miss_text(outcome: &ExpectationOutcome) -> String {
     let (verdict, name) = (outcome.verdict, &outcome.name);
     match outcome.detail.as_str() {
@@ -166,7 +172,7 @@ pub(super) fn miss_text(outcome: &ExpectationOutcome) -> String {
     }
 }
 
-/// The cause and what was missed, with a line for each.
+/// The cause and the missed expectation, one line for each.
 pub(super) fn cause_lines(run: &RunOutcome) -> Vec<String> {
     let missed = match run.missed() {
         Some(outcome) if outcome.is_excused() => format!("missed: {}", outcome.name),

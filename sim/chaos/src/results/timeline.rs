@@ -10,10 +10,10 @@ use quorate_world::timeline::long_span;
 use quorate_world::world::MEASURED;
 use std::fmt::Write as _;
 
-/// The most lines of notes in a golden transcript; with its other lines it has about 80.
+/// The maximum number of timeline lines in a golden transcript, which then has about 80 lines in total.
 pub const GOLDEN_LINES: usize = 60;
 
-/// The transcript of a run, with at most `lines` lines of notes. Ends with a line break.
+/// The transcript of a run, with at most `lines` timeline lines and a trailing newline.
 #[must_use]
 pub fn timeline(run: &RunOutcome, lines: usize) -> String {
     let mut out = String::new();
@@ -30,10 +30,10 @@ pub fn timeline(run: &RunOutcome, lines: usize) -> String {
         run.events,
         long_span(run.simulated)
     );
-    // Another value makes the same seed another run.
+    // A different measured value gives a different run for the same seed.
     for (name, value) in &run.parameters {
-        if let Some(places) = name.strip_prefix(MEASURED) {
-            let _ = writeln!(out, "measured  {}: {}", plain(places), plain(value));
+        if let Some(regions) = name.strip_prefix(MEASURED) {
+            let _ = writeln!(out, "measured  {}: {}", plain(regions), plain(value));
         }
     }
     out.push('\n');
@@ -43,13 +43,13 @@ pub fn timeline(run: &RunOutcome, lines: usize) -> String {
     if !run.expectations.is_empty() {
         out.push('\n');
     }
-    for held in &run.expectations {
-        let measured = match (held.detail.as_str(), held.value, held.unit) {
+    for outcome in &run.expectations {
+        let measured = match (outcome.detail.as_str(), outcome.value, outcome.unit) {
             (detail, None, _) | (detail, _, MeasureUnit::None) => detail.to_owned(),
             ("", Some(value), unit) => value_text(value, unit),
             (detail, Some(_), _) => detail.to_owned(),
         };
-        let line = format!("{:<22}{}", held.verdict, plain(&held.name));
+        let line = format!("{:<22}{}", outcome.verdict, plain(&outcome.name));
         let _ = match measured.as_str() {
             "" => writeln!(out, "{line}"),
             measured => writeln!(out, "{line}: {}", plain(measured)),

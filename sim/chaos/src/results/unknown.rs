@@ -2,7 +2,7 @@
 
 use super::ChaosCampaign;
 use crate::outcome::RunDiagnosis;
-use crate::run::MOST_NODES;
+use crate::run::MAX_WORST_NODES;
 use quorate_manifest::manifest::UnknownInput;
 use quorate_manifest::text::count_text;
 use quorate_pages::{PageBlock, PageSection};
@@ -13,7 +13,7 @@ pub(super) const NOT_TESTED: &str = "Not tested";
 pub(super) const ASSUMED: &str = "Assumed";
 
 impl ChaosCampaign {
-    /// Each input that is not understood, with the file of the first manifest or scenario that has it.
+    /// Each input that is not understood, with the file of the first manifest or scenario that contains it.
     #[must_use]
     pub fn unknown_inputs(&self) -> Vec<(&str, &UnknownInput)> {
         let (mut all, mut seen) = (Vec::new(), BTreeSet::new());
@@ -33,7 +33,10 @@ impl ChaosCampaign {
 
 /// A statement for each workload without a verdict.
 pub(super) fn workloads(campaign: &ChaosCampaign) -> BTreeSet<&String> {
-    campaign.diagnoses().flat_map(|it| &it.not_judged).collect()
+    campaign
+        .diagnoses()
+        .flat_map(|it| &it.not_evaluated)
+        .collect()
 }
 
 fn other_inputs(campaign: &ChaosCampaign) -> Vec<&UnknownInput> {
@@ -52,7 +55,8 @@ pub(super) fn statements(campaign: &ChaosCampaign) -> Vec<String> {
         .collect()
 }
 
-/// A statement for each assumption that a verdict relies on. Those of a search are about its own variations.
+/// A statement for each assumption that a verdict relies on, except for searches, whose assumptions are about
+/// variations.
 pub(super) fn assumptions(campaign: &ChaosCampaign) -> BTreeSet<String> {
     let suites = campaign.suites.iter().filter(|it| !it.is_search);
     let runs = suites.filter_map(|it| it.runs.first());
@@ -60,13 +64,13 @@ pub(super) fn assumptions(campaign: &ChaosCampaign) -> BTreeSet<String> {
         .collect()
 }
 
-/// A statement for each failure that a standard suite omits, and one for the nodes that it does.
+/// A statement for each failure that a standard suite omits, and one statement for all nodes that it omits.
 pub(super) fn not_tested(campaign: &ChaosCampaign) -> BTreeSet<String> {
     let left_out = campaign.diagnoses().flat_map(|it| &it.left_out).cloned();
     let nodes = untested_nodes(campaign);
     let nodes = (!nodes.is_empty()).then(|| {
         format!(
-            "the loss of {}; seed 1 simulates the {MOST_NODES} worst nodes of each pool, and \
+            "the loss of {}; seed 1 simulates the {MAX_WORST_NODES} worst nodes of each pool, and \
              `quorate report` evaluates all nodes",
             some_names(nodes)
         )
@@ -74,13 +78,13 @@ pub(super) fn not_tested(campaign: &ChaosCampaign) -> BTreeSet<String> {
     left_out.chain(nodes).collect()
 }
 
-/// Other seeds have other pods on the nodes, so only the lowest one counts.
+/// Other seeds place other pods on the nodes, so only the lowest seed counts.
 fn untested_nodes(campaign: &ChaosCampaign) -> BTreeSet<&String> {
     let nodes = campaign.diagnoses().flat_map(|it| &it.untested_nodes);
     nodes.collect()
 }
 
-/// The same for the complete results, which also say that a move to a second account proves no exit.
+/// Like `not_tested`, for the full results, which add that a move to a second account does not prove a provider exit.
 pub(super) fn all_not_tested(campaign: &ChaosCampaign) -> BTreeSet<String> {
     let mut statements = not_tested(campaign);
     let mut failures = campaign.suites.iter().filter(|it| it.demand.is_some());
@@ -92,7 +96,7 @@ pub(super) fn all_not_tested(campaign: &ChaosCampaign) -> BTreeSet<String> {
 }
 
 /// The sentences that qualify the verdict.
-pub(super) fn reservations(campaign: &ChaosCampaign) -> Vec<String> {
+pub(super) fn qualifications(campaign: &ChaosCampaign) -> Vec<String> {
     let mut texts = Vec::new();
     if let count @ 1.. = workloads(campaign).len() {
         let workloads = count_text(count, "workload");
@@ -112,7 +116,7 @@ pub(super) fn reservations(campaign: &ChaosCampaign) -> Vec<String> {
     texts
 }
 
-/// All of it for a page. None if the verdict covers everything.
+/// All of these statements as a page section, or `None` if the verdict covers everything.
 pub(super) fn section(campaign: &ChaosCampaign) -> Option<PageSection> {
     let omitted = all_not_tested(campaign).into_iter();
     let omitted = omitted.map(|it| PageBlock::Text(format!("{NOT_TESTED}: {it}")));
@@ -137,7 +141,7 @@ mod tests {
             let runs = ScenarioRuns {
                 scenario: name.to_owned(),
                 demand: Some(FailureDemand {
-                    asked: true,
+                    must_survive: true,
                     within: Span::ZERO,
                 }),
                 ..ScenarioRuns::default()

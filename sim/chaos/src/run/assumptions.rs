@@ -1,6 +1,6 @@
-//! What the verdicts about a manifest rely on, although neither it nor its objects show it.
+//! The assumptions that verdicts about a manifest rely on, and that neither the manifest nor its objects confirm.
 
-use quorate_manifest::manifest::{DiskRoom, Manifest, Role, Workload};
+use quorate_manifest::manifest::{DiskCapacity, Manifest, Role, Workload};
 use quorate_manifest::text::list_names;
 use quorate_manifest::time::Span;
 use quorate_model::domains::networks_without_jump_node;
@@ -8,19 +8,19 @@ use quorate_model::scheduling::pool_size;
 use quorate_validate::{ASSUMED_CAPACITY, CLOUDNATIVE_PG};
 use std::collections::BTreeSet;
 
-/// A statement for each. Simulations and reports print the same.
+/// A statement for each assumption. Simulations and reports print the same statements.
 #[must_use]
 pub fn assumptions(manifest: &Manifest) -> Vec<String> {
     let all = &manifest.spec.workloads;
-    let judged = all.iter().filter(|it| it.not_judged().is_none());
-    let of_databases = judged.flat_map(|it| of_database(it, all));
+    let evaluated = all.iter().filter(|it| it.unknown_verdict().is_none());
+    let of_databases = evaluated.flat_map(|it| database_assumptions(it, all));
     let of_objects = manifest.spec.assumptions.iter().map(|it| as_clause(it));
     let of_pools = [capacity(manifest), direct_routes(manifest), disks(manifest)];
     let of_pools = of_pools.into_iter().flatten();
     of_pools.chain(of_databases).chain(of_objects).collect()
 }
 
-/// Removes the period of a sentence, and its capital letter unless that begins an abbreviation.
+/// Removes a sentence's final period, and lowercases its first letter unless that starts an abbreviation.
 fn as_clause(sentence: &str) -> String {
     let mut clause = sentence.trim_end_matches('.').to_owned();
     if !clause
@@ -53,7 +53,8 @@ fn disks(manifest: &Manifest) -> Option<String> {
         .filter(|it| spec.has_local_volumes(it));
     let largest = local.filter_map(|it| Some(it.data?.size.0)).max()?;
     let pools = spec.node_pools.iter().filter(|pool| {
-        let [boot, any] = [spec.boot_disk(pool), spec.local_room(pool)].map(DiskRoom::bytes);
+        let [boot, any] =
+            [spec.boot_disk(pool), spec.local_capacity(pool)].map(DiskCapacity::bytes);
         pool.takes_pods() && boot.is_some_and(|it| it < largest) && any >= Some(largest)
     });
     let names: BTreeSet<String> = pools.map(|it| it.name.clone()).collect();
@@ -77,24 +78,26 @@ fn capacity(manifest: &Manifest) -> Option<String> {
     ))
 }
 
-fn of_database(workload: &Workload, all: &[Workload]) -> Vec<String> {
+fn database_assumptions(workload: &Workload, all: &[Workload]) -> Vec<String> {
     let Some(replication) = workload.data.and_then(|it| it.replication) else {
         return Vec::new();
     };
     let (name, lag, failover) = (&workload.name, replication.lag, replication.failover);
-    let is_read = workload.is_object(CLOUDNATIVE_PG);
+    let is_cloudnative_pg = workload.is_object(CLOUDNATIVE_PG);
     let writes = match (lag.0, workload.needed_pods(all)) {
         (Span::ZERO, 1) => Some(format!(
             "`{name}` accepts writes without a standby, and still loses none in a failover"
         )),
-        // It still works after the loss of as many pods as acknowledge a write.
+        // The database still works after losing as many pods as acknowledge a write.
         (Span::ZERO, needed) if workload.replicas >= 2 * needed => Some(format!(
             "`{name}` loses no write even if standbys are lost together with its primary"
         )),
         (Span::ZERO, _) => None,
-        _ => is_read.then(|| format!("the standbys of `{name}` are at most {lag} behind")),
+        _ => {
+            is_cloudnative_pg.then(|| format!("the standbys of `{name}` are at most {lag} behind"))
+        }
     };
-    let operator = (is_read && workload.operator.is_none()).then(|| {
+    let operator = (is_cloudnative_pg && workload.operator.is_none()).then(|| {
         format!(
             "the operator of `{name}`, which is not among the workloads, keeps running and \
              replaces a lost primary within {failover}"
@@ -141,7 +144,7 @@ mod tests {
         ] {
             let data = json!({"size": "1Gi", "replication": {"lag": lag, "failover": "30s"}});
             let workload = json!({"name": "db", "replicas": replicas, "minAvailable": needed, "data": data, "object": object});
-            let found = of_database(&serde_json::from_value(workload).unwrap(), &[]);
+            let found = database_assumptions(&serde_json::from_value(workload).unwrap(), &[]);
             let mut pairs = found.iter().zip(expected);
             assert_eq!(found.len(), expected.len(), "{found:?}");
             assert!(pairs.all(|(text, part)| text.contains(part)), "{found:?}");

@@ -1,36 +1,37 @@
-//! Why a run missed an expectation, in one sentence: the obstacle that explains it best, and the way from
-//! the workload with users to it.
+//! Why a run missed an expectation, in one sentence: the obstacle that explains it best, and the dependency chain from
+//! the workload with users to that obstacle.
 
 mod affected;
 mod clients;
 mod sentence;
 
 use super::evaluate::{bound, expectation_of, interval, phase_of};
-use super::evidence::{PlayedPhase, RunEvidence};
+use super::evidence::{PhaseRun, RunEvidence};
 use crate::outcome::{MeasureUnit, RunCause, RunOutcome, Verdict};
 use crate::scenario::{Expectation, PhaseGoal, Scenario, ScenarioMeasure};
 use quorate_manifest::manifest::Cluster;
 use quorate_manifest::time::{Span, Time};
 use quorate_world::obstacle::{ObstacleEpisode, ObstacleKind, spec_path};
 use quorate_world::timeline::{TimelineEvent, TimelineTrack};
-use quorate_world::traffic::stats::CALM;
+use quorate_world::traffic::stats::RECOVERY_PERIOD;
 use std::cmp::Reverse;
 
-/// A run with all that it was made of.
-pub(super) struct PlayedRun<'a> {
+/// A finished run: its scenario, cluster and evidence.
+pub(super) struct FinishedRun<'a> {
     pub(super) scenario: &'a Scenario,
     pub(super) cluster: &'a Cluster,
     pub(super) evidence: &'a RunEvidence,
 }
 
-impl PlayedRun<'_> {
-    /// None if nothing was missed, or if the expectation itself says all that is known.
+impl FinishedRun<'_> {
+    /// Returns `None` if nothing was missed, or if the expectation itself says all that is known.
     pub(super) fn cause_of(&self, run: &RunOutcome) -> Option<RunCause> {
         let missed = run.missed()?;
         let all = self.evidence.obstacles.iter();
-        let before = all.filter(|it| it.length() == Span::ZERO && it.obstacle.kind.is_outage());
+        let preexisting =
+            all.filter(|it| it.length() == Span::ZERO && it.obstacle.kind.is_outage());
         if missed.verdict == Verdict::Invalid {
-            return Some(self.sentence(likeliest(before)?, None));
+            return Some(self.sentence(likeliest(preexisting)?, None));
         }
         if let Some(at) = expectation_of(missed, self.scenario) {
             let expected = &self.scenario.expect[at];
@@ -42,40 +43,42 @@ impl PlayedRun<'_> {
             return self.cause_of_miss(run, expected, Span::from_ms(limit.unwrap_or(0) / 2));
         }
         let at = phase_of(missed, self.scenario)?;
-        let (phase, played) = (&self.scenario.phases[at], self.evidence.phases.get(at)?);
-        self.cause_of_wait(run, phase.until?, played)
+        let (phase, phase_run) = (&self.scenario.phases[at], self.evidence.phases.get(at)?);
+        self.cause_of_wait(run, phase.until?, phase_run)
     }
 
-    /// Obstacles that are shorter than `least` cannot explain it.
+    /// Obstacles that are shorter than `min_length` cannot explain the miss.
     fn cause_of_miss(
         &self,
         run: &RunOutcome,
         expected: &Expectation,
-        least: Span,
+        min_length: Span,
     ) -> Option<RunCause> {
         let (from, to) = interval(self.evidence, expected);
         let all = || {
             self.evidence
                 .obstacles_within(from, to)
-                .filter(|it| it.length() >= least)
+                .filter(|it| it.length() >= min_length)
         };
-        let is_meant = |name: &str| expected.of.as_ref().is_none_or(|of| of == name);
+        let is_selected = |name: &str| expected.of.as_ref().is_none_or(|of| of == name);
         match expected.measure {
-            ScenarioMeasure::Availability | ScenarioMeasure::Recovery if is_too_bad(expected) => {
-                self.cause_for_clients(is_meant, &all().collect::<Vec<_>>(), (from, to))
+            ScenarioMeasure::Availability | ScenarioMeasure::Recovery
+                if requires_good_service(expected) =>
+            {
+                self.cause_for_clients(is_selected, &all().collect::<Vec<_>>(), (from, to))
             }
             ScenarioMeasure::Leaderless => {
                 let gaps = all().filter(|it| it.obstacle.kind == ObstacleKind::Leader);
                 Some(self.sentence(likeliest(gaps)?, None))
             }
             ScenarioMeasure::WorkersApart => {
-                let parted = all().filter(|it| it.obstacle.kind == ObstacleKind::Network);
-                Some(self.sentence(likeliest(parted)?, None))
+                let partitions = all().filter(|it| it.obstacle.kind == ObstacleKind::Network);
+                Some(self.sentence(likeliest(partitions)?, None))
             }
             ScenarioMeasure::WorkloadDown | ScenarioMeasure::PodsMissing => {
                 let of_pods = |it: &&ObstacleEpisode| match &it.obstacle.kind {
-                    ObstacleKind::Pods(name) => is_meant(name),
-                    kind => *kind == ObstacleKind::Leader && it.obstacle.is_lasting,
+                    ObstacleKind::Pods(name) => is_selected(name),
+                    kind => *kind == ObstacleKind::Leader && it.obstacle.is_persistent,
                 };
                 Some(self.sentence(likeliest(all().filter(of_pods))?, None))
             }
@@ -85,30 +88,32 @@ impl PlayedRun<'_> {
         }
     }
 
-    /// Why a phase needed all its time.
+    /// Why a phase reached its time limit.
     fn cause_of_wait(
         &self,
         run: &RunOutcome,
         goal: PhaseGoal,
-        phase: &PlayedPhase,
+        phase: &PhaseRun,
     ) -> Option<RunCause> {
         let all = self.evidence.obstacles_within(phase.from, phase.to);
-        let last: Vec<&ObstacleEpisode> = all.filter(|it| it.to + CALM >= phase.to).collect();
+        let last: Vec<&ObstacleEpisode> = all
+            .filter(|it| it.to + RECOVERY_PERIOD >= phase.to)
+            .collect();
         let outages = last
             .iter()
             .copied()
             .filter(|it| it.obstacle.kind.is_outage());
         let outage = || Some(self.sentence(likeliest(outages.clone())?, None));
-        let end = Time(phase.to.since(Time::ZERO + CALM).0).max(phase.from);
+        let end = Time(phase.to.since(Time::ZERO + RECOVERY_PERIOD).0).max(phase.from);
         let clients = || self.cause_for_clients(|_| true, &last, (end, phase.to));
-        let parted = last
+        let partition = last
             .iter()
             .find(|it| it.obstacle.kind == ObstacleKind::Network);
         match goal {
             PhaseGoal::Served => clients(),
             PhaseGoal::Available | PhaseGoal::Working => outage()
                 .or_else(clients)
-                .or_else(|| Some(self.sentence(parted?, None))),
+                .or_else(|| Some(self.sentence(partition?, None))),
             PhaseGoal::Converged => outage()
                 .filter(|_| {
                     outages
@@ -121,7 +126,7 @@ impl PlayedRun<'_> {
         }
     }
 
-    /// What the orchestrator waits for, if it is not done in the end.
+    /// The step or drain that the orchestrator is waiting for, if it has not converged by the end.
     fn cause_of_unfinished_work(&self, run: &RunOutcome, from: Time, to: Time) -> Option<RunCause> {
         let since_zero = |time: Time| Time(time.since(self.evidence.zero).0);
         let mut notes = run.notes.iter().rev().filter(|note| {
@@ -136,7 +141,7 @@ impl PlayedRun<'_> {
         }
         let waits = self.evidence.waits.iter();
         let open = waits.filter(|it| it.from <= to && it.to.is_none_or(|end| end >= to));
-        // Steps wait briefly when all is well, too, and the time may run out just then.
+        // Steps also wait briefly in a healthy cluster, and the time limit may be reached just then.
         let (long, short): (Vec<_>, Vec<_>) =
             open.partition(|it| to.since(it.from).times(4) >= to.since(from));
         let (wait, others) = long.split_last().or(short.split_last())?;
@@ -144,10 +149,10 @@ impl PlayedRun<'_> {
             0 => wait.text.clone(),
             more => format!("{} (and {more} more; see the replay)", wait.text),
         };
-        Some(RunCause { text, place: None })
+        Some(RunCause { text, path: None })
     }
 
-    /// A drain waits some seconds for each pod even when all is well. These waited much longer.
+    /// The drains that waited for at least a quarter of the interval. Even a healthy drain waits seconds for each pod.
     fn long_drains(&self, from: Time, to: Time) -> impl Iterator<Item = &ObstacleEpisode> {
         let all = self.evidence.obstacles_within(from, to);
         let drains = all.filter(|it| matches!(it.obstacle.kind, ObstacleKind::Drain(_)));
@@ -161,7 +166,7 @@ impl PlayedRun<'_> {
         let owner = claim.rsplit_once('-').map_or("", |(owner, _)| owner);
         let owner = workloads.position(|it| owner.ends_with(&format!("/data-{}", it.name)))?;
         let storage = self.cluster.storage_of(&self.cluster.workloads[owner]);
-        let (copies, place) = match storage.map(|it| it.replicas) {
+        let (replicas, path) = match storage.map(|it| it.replicas) {
             Some(1) => ("its only replica", spec_path("storage").field("replicas")),
             Some(_) => ("all its replicas", spec_path("storage").field("spread")),
             None => (
@@ -174,24 +179,24 @@ impl PlayedRun<'_> {
         let fault = fault.map_or(String::new(), |fault| format!(" ({})", fault.label));
         Some(RunCause {
             text: format!(
-                "a volume of {} is lost with {copies}{fault}",
+                "a volume of {} is lost with {replicas}{fault}",
                 self.cluster.workloads[owner].name
             ),
-            place: Some(place.to_string()),
+            path: Some(path.to_string()),
         })
     }
 }
 
-/// Whether a miss means that clients were served too badly, and not too well.
-fn is_too_bad(expected: &Expectation) -> bool {
+/// Whether a miss means that clients were served worse than expected, rather than better.
+fn requires_good_service(expected: &Expectation) -> bool {
     match expected.measure {
         ScenarioMeasure::Availability => expected.at_least.is_some(),
         _ => expected.at_most.is_some(),
     }
 }
 
-/// An outage explains more than anything else. Of those that are at least half as long as the longest, the
-/// first by kind does.
+/// Picks the episode that best explains a miss, preferring outages. Among the episodes that are at least half as long
+/// as the longest outage, the kind decides.
 fn likeliest<'a>(
     episodes: impl Iterator<Item = &'a ObstacleEpisode>,
 ) -> Option<&'a ObstacleEpisode> {
@@ -201,7 +206,7 @@ fn likeliest<'a>(
         all.retain(|it| it.length().times(2) >= longest);
     }
     let rank = |kind: &ObstacleKind| match kind {
-        // An API without backends has no quorum either, and that says more.
+        // An API without backends has no quorum either, which is the more informative cause.
         ObstacleKind::Leader => 0,
         ObstacleKind::Entry(_) => 1,
         ObstacleKind::Pods(_) => 2,

@@ -1,9 +1,9 @@
-//! Operating systems and retries of clients, as the traffic model names them.
+//! Converts the operating systems and retry settings of clients to the traffic model's types.
 
 use crate::scenario::{Clients, OperatingSystem};
 use quorate_world::traffic::{ClientOs, RetrySettings};
 
-/// The systems of a population with their weights: Linux if the scenario names none.
+/// The operating systems of a population, with their weights. The default is Linux.
 #[must_use]
 pub fn client_systems(clients: &Clients) -> Vec<(ClientOs, u32)> {
     if clients.systems.is_empty() {
@@ -15,7 +15,7 @@ pub fn client_systems(clients: &Clients) -> Vec<(ClientOs, u32)> {
         .collect()
 }
 
-/// What a population does after a failure: nothing, if the scenario does not say it.
+/// How a population retries failed requests. By default it does not retry.
 #[must_use]
 pub fn client_retries(clients: &Clients) -> RetrySettings {
     let retries = clients.retries.map(|retries| RetrySettings {

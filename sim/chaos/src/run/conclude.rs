@@ -1,4 +1,4 @@
-//! From the evidence of a run to its outcome, with the same rules for every world.
+//! Turns the evidence of a run into its outcome, with the same rules for every world.
 
 use super::evaluate::evaluate;
 use super::evidence::RunEvidence;
@@ -10,20 +10,20 @@ use crate::scenario::Scenario;
 use quorate_manifest::time::{Span, Time};
 use quorate_world::timeline::TimelineNote;
 
-/// What a world reports of a run beside its evidence.
+/// The facts that a world reports about a run, in addition to its evidence.
 #[derive(Debug, Default)]
 pub struct RunFacts {
     /// The seed.
     pub seed: u64,
     /// The hash of everything that happened.
     pub trace_hash: u64,
-    /// Events that happened.
+    /// The number of events.
     pub events: u64,
-    /// From the first event to the last.
+    /// The time from the first event to the last.
     pub simulated: Span,
-    /// What this world checks in every run, before the expectations of the scenario.
+    /// The checks that this world makes in every run. They precede the scenario's expectations.
     pub checks: Vec<ExpectationOutcome>,
-    /// What happened, on the world's clock.
+    /// The timeline, on the world's clock.
     pub notes: Vec<TimelineNote>,
     /// Parameters of the run.
     pub parameters: Vec<(String, String)>,
@@ -74,7 +74,7 @@ pub fn check(name: impl Into<String>, verdict: Verdict, detail: String) -> Expec
     }
 }
 
-/// The check that a run proves something: it fails for any of these reasons.
+/// A failed validity check if there are any `reasons` why the run proves nothing.
 #[must_use]
 pub fn validity(name: &str, reasons: &[String]) -> Option<ExpectationOutcome> {
     (!reasons.is_empty()).then(|| ExpectationOutcome {

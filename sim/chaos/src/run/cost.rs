@@ -1,4 +1,4 @@
-//! What each fault cost: the times that a prediction and a drill are compared by.
+//! The cost of each fault: the durations by which a prediction and a drill are compared.
 
 use super::evaluate::failures_after;
 use super::evidence::{ClientEvidence, InjectedFault, RunEvidence};
@@ -6,18 +6,17 @@ use crate::outcome::{ClientImpact, FaultCost};
 use crate::scenario::Scenario;
 use quorate_manifest::time::{Span, Time};
 
-/// An observer outside the cluster may see a leader stop this long before the fault counts as begun:
-/// its requests and the command that injects the fault are not one instant.
+/// An observer outside the cluster may see a leader stop this long before the fault's recorded start, because its
+/// requests are not synchronized with the command that injects the fault.
 const OBSERVATION_SKEW: Span = Span::from_ms(200);
 
-/// What each injected fault cost, in their order.
+/// The cost of each injected fault, in order.
 pub(super) fn fault_costs(scenario: &Scenario, evidence: &RunEvidence) -> Vec<FaultCost> {
     let reaches_nodes =
-        |i: &InjectedFault| scenario.phases[i.phase].faults[i.fault].reaches_nodes();
+        |i: &InjectedFault| scenario.phases[i.phase].faults[i.fault].affects_node_readiness();
     let cost = |(number, injected): (usize, &InjectedFault)| {
         let until = evidence.until_next_fault(number);
-        // A fault of name servers, for example, neither takes nodes away nor ends the effect of
-        // another fault on them.
+        // A name server fault, for example, neither makes nodes NotReady nor ends another fault's effect on them.
         let (not_ready, ready) = if reaches_nodes(injected) {
             let until = evidence.until_next_matching_fault(number, reaches_nodes);
             node_readiness(&evidence.readiness, injected.from, injected.to, until)
@@ -52,7 +51,7 @@ pub(super) fn fault_costs(scenario: &Scenario, evidence: &RunEvidence) -> Vec<Fa
     evidence.injected.iter().enumerate().map(cost).collect()
 }
 
-/// From a fault that stopped the leader to the next leader.
+/// The time from a fault that stopped the leader to the next leader.
 fn election(leader: &[(Time, Option<String>)], from: Time, to: Time) -> Option<Span> {
     let lost = leader
         .iter()
@@ -62,7 +61,7 @@ fn election(leader: &[(Time, Option<String>)], from: Time, to: Time) -> Option<S
     Some(elected.0.since(from))
 }
 
-/// From a fault's end until all members are healthy, if it stopped one.
+/// The time from a fault's end until all members are healthy, if the fault stopped a member.
 fn members_healthy_after(
     quorum: &[(Time, u32, u32)],
     from: Time,
@@ -92,13 +91,13 @@ fn node_readiness(
         .iter()
         .filter(|(at, ..)| *at >= from && *at < until);
     for (at, node, ready) in within {
-        let place = gone.iter().position(|name| name == node);
-        match (ready, place) {
-            (true, Some(place)) => {
-                gone.remove(place);
+        let position = gone.iter().position(|name| name == node);
+        match (ready, position) {
+            (true, Some(position)) => {
+                gone.remove(position);
                 back.push(at.since(to));
             }
-            // After the end of the fault, a node counts only if the fault affected others before.
+            // After the fault's end, a node counts only if the fault has already affected other nodes.
             (false, None) if *at <= to || !lost.is_empty() => {
                 lost.push(at.since(from));
                 gone.push(node);
@@ -109,13 +108,13 @@ fn node_readiness(
     (lost, back)
 }
 
-/// From a fault until each pod that a workload loses is ready again, while the fault lasts: later
-/// on, it may be the old pod that returns.
+/// The time from a fault until each pod that a workload loses is ready again. Only the fault's duration counts, because
+/// afterwards the old pod may be the one that returns.
 fn replacement_pods(missing: &[(Time, u32)], from: Time, to: Time) -> Vec<Span> {
-    let begin = missing.partition_point(|(at, _)| *at < from);
-    let mut before = missing[..begin].last().map_or(0, |(_, count)| *count);
+    let first = missing.partition_point(|(at, _)| *at < from);
+    let mut before = missing[..first].last().map_or(0, |(_, count)| *count);
     let (mut lost, mut spans) = (0, Vec::new());
-    for (at, count) in missing[begin..].iter().take_while(|(at, _)| *at < to) {
+    for (at, count) in missing[first..].iter().take_while(|(at, _)| *at < to) {
         let replaced = before.saturating_sub(*count).min(lost);
         spans.extend((0..replaced).map(|_| at.since(from)));
         lost = lost + count.saturating_sub(before) - replaced;
@@ -131,14 +130,13 @@ fn client_impact(
     until: Time,
 ) -> ClientImpact {
     let requests = &clients.requests;
-    let (from, over) = (injected.from, injected.to.min(until));
-    let (recovery, failed) = failures_after(evidence, requests, from, over);
+    let (from, end) = (injected.from, injected.to.min(until));
+    let (recovery, failed) = failures_after(evidence, requests, from, end);
     ClientImpact {
-        of: clients.name.clone(),
+        population: clients.name.clone(),
         first_success: requests.first_success_after(from),
         recovery,
-        recovery_after_end: (over < until)
-            .then(|| failures_after(evidence, requests, over, until).0),
+        recovery_after_end: (end < until).then(|| failures_after(evidence, requests, end, until).0),
         failed,
     }
 }
@@ -212,24 +210,24 @@ mod tests {
 
     #[test]
     fn node_readiness_measures_each_node_alone() {
-        let said = [
+        let reports = [
             (at(500), "x".to_owned(), false),
             (at(40_000), "a".to_owned(), false),
             (at(41_000), "b".to_owned(), false),
             (at(70_000), "b".to_owned(), true),
             (at(75_000), "a".to_owned(), true),
         ];
-        let (lost, back) = node_readiness(&said, at(1_000), at(60_000), at(90_000));
+        let (lost, back) = node_readiness(&reports, at(1_000), at(60_000), at(90_000));
         assert_eq!(lost, [Span::from_secs(39), Span::from_secs(40)]);
         assert_eq!(back, [Span::from_secs(10), Span::from_secs(15)]);
-        let (_, back) = node_readiness(&said, at(1_000), at(60_000), at(72_000));
+        let (_, back) = node_readiness(&reports, at(1_000), at(60_000), at(72_000));
         assert_eq!(
             back,
             [Span::from_secs(10)],
             "the other one is still NotReady"
         );
         assert!(
-            node_readiness(&said, at(80_000), at(81_000), at(90_000))
+            node_readiness(&reports, at(80_000), at(81_000), at(90_000))
                 .0
                 .is_empty()
         );

@@ -1,4 +1,4 @@
-//! What was measured, compared with what a scenario expects.
+//! Compares the measurements of a run with the expectations of its scenario.
 
 mod by_design;
 mod client_measures;
@@ -9,7 +9,7 @@ mod phase_goals;
 mod repair;
 
 use super::evidence::RunEvidence;
-use super::share::{ShareResult, judge_share};
+use super::share::{ShareResult, evaluate_share};
 use crate::outcome::{
     ExpectationOutcome, MeasureUnit, OutcomeKind, RunOutcome, Verdict, value_text,
 };
@@ -21,8 +21,8 @@ pub(super) use client_measures::failures_after;
 pub(super) use measures::interval;
 pub(super) use phase_goals::phase_of;
 
-/// Phases that are unavailable by design first, then those that wait for something, then the
-/// expectations in their order.
+/// Returns the outcomes of phases that are unavailable by design, then of phases with a goal, and then of the
+/// scenario's expectations in their order.
 pub(super) fn evaluate(scenario: &Scenario, evidence: &RunEvidence) -> Vec<ExpectationOutcome> {
     let mut outcomes = by_design::unavailable_by_design(scenario, evidence);
     outcomes.extend(phase_goals::phase_goals(scenario, evidence));
@@ -51,7 +51,7 @@ fn evaluate_one(evidence: &RunEvidence, expected: &Expectation) -> ExpectationOu
         Ok(measured) => measured,
         Err(reason) => return without_value(name(expected), Verdict::Invalid, &reason),
     };
-    let (verdict, remark) = judge(expected, &measured);
+    let (verdict, remark) = compare(expected, &measured);
     let calm = measures::is_calm(evidence, expected).then(|| "no fault in this phase".to_owned());
     let mut detail = measured.detail;
     for remark in remark.into_iter().chain(calm) {
@@ -79,61 +79,61 @@ fn evaluate_one(evidence: &RunEvidence, expected: &Expectation) -> ExpectationOu
     }
 }
 
-/// Compares a value with its bounds. Also returns what has to be said about that.
-fn judge(expected: &Expectation, measured: &MeasuredValue) -> (Verdict, Option<String>) {
+/// Compares a value with its bounds. Returns the verdict and an optional remark.
+fn compare(expected: &Expectation, measured: &MeasuredValue) -> (Verdict, Option<String>) {
     let measure = expected.measure;
     let limit = |amount: &Option<ExpectedAmount>| bound(measure, amount.as_ref()?);
-    let (least, most) = (limit(&expected.at_least), limit(&expected.at_most));
+    let (min, max) = (limit(&expected.at_least), limit(&expected.at_most));
     if let Some(requests) = measured.requests {
-        return judge_availability(requests, least, most);
+        return compare_availability(requests, min, max);
     }
     // An event that never happened is later than any bound.
     let verdict = |value: Option<u64>| {
-        if most.is_some_and(|most| value.is_none_or(|value| value > most)) {
+        if max.is_some_and(|max| value.is_none_or(|value| value > max)) {
             verdict_if_above(measure)
-        } else if least.is_some_and(|least| value.is_some_and(|value| value < least)) {
+        } else if min.is_some_and(|min| value.is_some_and(|value| value < min)) {
             verdict_if_below(measure)
         } else {
             Verdict::Pass
         }
     };
-    let judged = verdict(measured.value);
-    match measured.single {
+    let result = verdict(measured.value);
+    match measured.outlier {
         Some((others, needed))
-            if judged != Verdict::Pass && verdict(Some(others)) == Verdict::Pass =>
+            if result != Verdict::Pass && verdict(Some(others)) == Verdict::Pass =>
         {
             let remark = format!("too few requests to evaluate this percentile: it needs {needed}");
             (Verdict::Invalid, Some(remark))
         }
-        Some(_) | None => (judged, None),
+        Some(_) | None => (result, None),
     }
 }
 
 /// Compares the share of requests that succeeded with its bounds, in millionths.
-fn judge_availability(
+fn compare_availability(
     (ok, ended): (u64, u64),
-    least: Option<u64>,
-    most: Option<u64>,
+    min: Option<u64>,
+    max: Option<u64>,
 ) -> (Verdict, Option<String>) {
-    let failed = least.map(|least| judge_share(ended - ok, ended, 1_000_000 - least));
-    let succeeded = most.map(|most| judge_share(ok, ended, most));
-    let mut judged = (Verdict::Pass, None);
+    let failed = min.map(|min| evaluate_share(ended - ok, ended, 1_000_000 - min));
+    let succeeded = max.map(|max| evaluate_share(ok, ended, max));
+    let mut outcome = (Verdict::Pass, None);
     for result in failed.into_iter().chain(succeeded) {
         match result {
-            ShareResult::Holds => {}
+            ShareResult::Met => {}
             ShareResult::Missed => return (Verdict::FailSlo, None),
             ShareResult::TooFew { needed } => {
                 let remark =
                     format!("too few requests to evaluate this percentage: it needs {needed}");
-                judged = (Verdict::Invalid, Some(remark));
+                outcome = (Verdict::Invalid, Some(remark));
             }
         }
     }
-    judged
+    outcome
 }
 
-/// The outcome of a scenario's first expectation about a measure; none if the scenario has no such
-/// expectation, or if the run ended before its first phase.
+/// The outcome of a scenario's first expectation about a measure. `None` if the scenario has no such expectation, or if
+/// the run ended before its first phase.
 #[must_use]
 pub fn find_outcome<'a>(
     run: &'a RunOutcome,
@@ -141,19 +141,19 @@ pub fn find_outcome<'a>(
     measure: ScenarioMeasure,
     of: Option<&str>,
 ) -> Option<&'a ExpectationOutcome> {
-    let is = |one: &&Expectation| one.measure == measure && one.of.as_deref() == of;
-    let name = name(scenario.expect.iter().find(is)?);
+    let is_match = |one: &&Expectation| one.measure == measure && one.of.as_deref() == of;
+    let name = name(scenario.expect.iter().find(is_match)?);
     run.expectations.iter().find(|outcome| outcome.name == name)
 }
 
-/// The index of the expectation that an outcome belongs to; none for what every run has to hold.
+/// The index of the expectation that an outcome belongs to, or `None` for the checks that every run has to pass.
 #[must_use]
 pub fn expectation_of(outcome: &ExpectationOutcome, scenario: &Scenario) -> Option<usize> {
     let mut expected = scenario.expect.iter();
     expected.position(|expected| name(expected) == outcome.name)
 }
 
-/// The bound that an outcome was compared with, in its unit; of two, the upper one.
+/// The bound that an outcome was compared with, in its unit. If there are two bounds, returns the upper one.
 pub(crate) fn allowance(outcome: &ExpectationOutcome, scenario: &Scenario) -> Option<u64> {
     let Some(expected) = expectation_of(outcome, scenario).map(|at| &scenario.expect[at]) else {
         return phase_of(outcome, scenario).map(|at| scenario.phases[at].duration.0.as_ms());
@@ -205,11 +205,11 @@ pub(crate) fn name(expected: &Expectation) -> String {
         ExpectedAmount::Count(count) => count.to_string(),
         ExpectedAmount::Text(text) => text.clone(),
     };
-    if let Some(least) = &expected.at_least {
-        name.push_str(&format!(" >= {}", show(least)));
+    if let Some(min) = &expected.at_least {
+        name.push_str(&format!(" >= {}", show(min)));
     }
-    if let Some(most) = &expected.at_most {
-        name.push_str(&format!(" <= {}", show(most)));
+    if let Some(max) = &expected.at_most {
+        name.push_str(&format!(" <= {}", show(max)));
     }
     if !expected.required {
         name.push_str(" (not required)");
@@ -245,7 +245,7 @@ fn verdict_if_above(measure: ScenarioMeasure) -> Verdict {
 /// The verdict if a measure is below its lower bound.
 fn verdict_if_below(measure: ScenarioMeasure) -> Verdict {
     match measure {
-        // The faults were to bring about these events: without them the run proves nothing.
+        // The faults were meant to cause these events, so without them the run proves nothing.
         ScenarioMeasure::Elections | ScenarioMeasure::Crashes | ScenarioMeasure::FailedCalls => {
             Verdict::Invalid
         }
@@ -253,8 +253,7 @@ fn verdict_if_below(measure: ScenarioMeasure) -> Verdict {
     }
 }
 
-/// A bound in the unit of its measure; none if it is written in another unit, which validation
-/// reports.
+/// A bound in the unit of its measure, or `None` if it is written in another unit, which validation reports.
 pub(super) fn bound(measure: ScenarioMeasure, amount: &ExpectedAmount) -> Option<u64> {
     match (measure, amount) {
         (

@@ -1,9 +1,9 @@
-//! What was measured in a run of a scenario, as plain data.
+//! The measurements of one run of a scenario, as plain data.
 //!
 //! Each world fills in the same struct, so that a drill on real machines gets its verdicts by the
 //! same rules as a simulated run. Must not know any world.
 
-use super::share::{ShareResult, judge_share};
+use super::share::{ShareResult, evaluate_share};
 use crate::scenario::Scenario;
 use quorate_manifest::time::{Span, Time};
 use quorate_world::database::DatabaseHistory;
@@ -16,47 +16,47 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A fault that was injected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InjectedFault {
-    /// Index of its phase.
+    /// The index of the fault's phase.
     pub phase: usize,
-    /// Its index in the phase.
+    /// The fault's index in that phase.
     pub fault: usize,
-    /// What it hit, and how.
+    /// The fault's targets and effect.
     pub label: String,
-    /// Its beginning.
+    /// Its start.
     pub from: Time,
     /// Its end.
     pub to: Time,
 }
 
-/// A fault or a change that this world did not carry out.
+/// A fault or a change that this world did not apply.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SkippedFault {
-    /// Index of its phase.
+    /// The index of its phase.
     pub phase: usize,
-    /// What it is, as in the scenario.
+    /// Its description, as in the scenario.
     pub what: String,
-    /// Why.
+    /// Why it was skipped.
     pub reason: String,
-    /// The injection was tried, and failed.
+    /// Whether the injection was attempted and failed.
     pub failed: bool,
 }
 
-/// A phase that was played.
+/// A phase that has been run.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct PlayedPhase {
+pub struct PhaseRun {
     /// Its name.
     pub name: String,
-    /// Its beginning.
+    /// Its start.
     pub from: Time,
     /// Its end.
     pub to: Time,
-    /// Machines by pool, at its end.
+    /// The number of machines by pool, at its end.
     pub machines: BTreeMap<String, u64>,
-    /// Voters of etcd by provider, at its end.
+    /// The number of etcd voters by provider, at its end.
     pub voters: BTreeMap<String, u64>,
-    /// Failed calls by provider, from the first phase to its end.
+    /// The number of failed calls by provider, from the start of the first phase to the end of this phase.
     pub failed_calls: BTreeMap<String, u64>,
-    /// This world ends a phase as soon as what it waits for holds.
+    /// Whether this world ends a phase as soon as its goal is reached.
     pub may_end_early: bool,
 }
 
@@ -65,21 +65,21 @@ pub struct PlayedPhase {
 pub struct ClientEvidence {
     /// The population's name.
     pub name: String,
-    /// Its requests are writes to the API, which need a quorum of etcd.
+    /// Whether its requests are API writes, which need an etcd quorum.
     pub writes: bool,
-    /// How its requests ended.
+    /// The results of its requests.
     pub requests: RequestStats,
 }
 
-/// What was measured in a run. Times are those of the world's clock.
+/// The measurements of a run. Times are on the world's clock.
 ///
-/// A list of states has an entry for each change, in order of time.
+/// Each list of states has an entry for each change, in order of time.
 #[derive(Debug, Clone, Default)]
 pub struct RunEvidence {
-    /// When the first phase began.
+    /// When the first phase started.
     pub zero: Time,
     /// Phases, in order.
-    pub phases: Vec<PlayedPhase>,
+    pub phases: Vec<PhaseRun>,
     /// Faults that were injected, in order.
     pub injected: Vec<InjectedFault>,
     /// Faults that were not injected.
@@ -90,26 +90,26 @@ pub struct RunEvidence {
     pub leader: Vec<(Time, Option<String>)>,
     /// Voters and healthy voters of etcd.
     pub quorum: Vec<(Time, u32, u32)>,
-    /// Whether a write from outside could succeed, by the state of the world. Only scenarios without
-    /// clients that write need it.
+    /// Whether a write from outside could succeed, according to the state of the world. Only scenarios without writing
+    /// clients need it.
     pub writable: Vec<(Time, bool)>,
     /// When leaders were elected.
     pub elections: Vec<Time>,
     /// Nodes that became Ready (true) or NotReady (false).
     pub readiness: Vec<(Time, String, bool)>,
-    /// Acknowledged writes of etcd that were lost.
+    /// The number of acknowledged etcd writes that were lost.
     pub lost_writes: u64,
-    /// Those of them that restores of etcd gave up.
-    pub given_up_writes: u64,
-    /// Claims whose data are gone.
+    /// The part of `lost_writes` that etcd restores discarded.
+    pub discarded_writes: u64,
+    /// Claims whose data was lost.
     pub lost_volumes: Vec<(Time, String)>,
-    /// Machines that were deleted or made again.
+    /// Machines that were deleted or recreated.
     pub replaced: Vec<(Time, String)>,
     /// Crashes of the orchestrator.
     pub crashes: u32,
     /// When the orchestrator found nothing to do.
     pub converged: Vec<Time>,
-    /// Why it was not done, in order of beginning.
+    /// The reasons why the orchestrator had not converged, in order of start time.
     pub waits: Vec<quorate_world::world::OrchestratorWait>,
     /// When the scenario made a change.
     pub changes: Vec<Time>,
@@ -117,9 +117,9 @@ pub struct RunEvidence {
     pub findings: Vec<&'static str>,
     /// How many of the pods that a workload should have are not ready, by workload.
     pub pods_missing: BTreeMap<String, Vec<(Time, u32)>>,
-    /// What kept the cluster from its work, in order of beginning.
+    /// The obstacles that kept the cluster from serving, in order of start time.
     pub obstacles: Vec<ObstacleEpisode>,
-    /// If names were lost: how much longer than a minute resolvers could keep answers for them.
+    /// If DNS records were lost: how much longer than a minute resolvers could cache their responses.
     pub longer_caching: Span,
     /// What happened to databases, by workload.
     pub databases: BTreeMap<String, DatabaseHistory>,
@@ -142,8 +142,7 @@ impl RunEvidence {
         intervals(&self.leader, from, to, Option::is_none)
     }
 
-    /// Intervals within `[from, to)` in which no write from outside could succeed, by the state of
-    /// the world.
+    /// Intervals within `[from, to)` in which no write from outside could succeed, according to the state of the world.
     pub(super) fn unwritable(&self, from: Time, to: Time) -> Vec<(Time, Time)> {
         intervals(&self.writable, from, to, |writable| !writable)
     }
@@ -161,8 +160,8 @@ impl RunEvidence {
         (!texts.is_empty()).then(|| texts.join("; "))
     }
 
-    /// Faults of the scenario that were never injected, for people. A run without them proves
-    /// nothing. `expected` tells which faults count.
+    /// Describes the scenario's faults that were never injected. A run without them proves nothing. `expected` selects
+    /// the faults that count.
     #[must_use]
     pub fn never_injected(
         &self,
@@ -172,8 +171,8 @@ impl RunEvidence {
         let mut missing = Vec::new();
         for (index, phase) in scenario.phases.iter().enumerate() {
             for (number, fault) in phase.faults.iter().enumerate() {
-                let is = |one: &InjectedFault| (one.phase, one.fault) == (index, number);
-                if !fault.optional && expected(fault) && !self.injected.iter().any(is) {
+                let is_same = |one: &InjectedFault| (one.phase, one.fault) == (index, number);
+                if !fault.optional && expected(fault) && !self.injected.iter().any(is_same) {
                     let (verb, name) = (fault.verb, &phase.name);
                     missing.push(format!("{verb:?} of phase {name} was never injected"));
                 }
@@ -182,7 +181,7 @@ impl RunEvidence {
         missing
     }
 
-    /// The obstacles of the phases in this time.
+    /// The obstacle episodes that started in `[from, to)`.
     pub(super) fn obstacles_within(
         &self,
         from: Time,
@@ -192,7 +191,7 @@ impl RunEvidence {
         all.filter(move |episode| (from..to).contains(&episode.from))
     }
 
-    /// Faults that began in `[from, to)`, with their numbers.
+    /// Faults that started in `[from, to)`, with their numbers.
     pub(super) fn faults_within(
         &self,
         from: Time,
@@ -202,13 +201,12 @@ impl RunEvidence {
         injected.filter(move |(_, fault)| (from..to).contains(&fault.from))
     }
 
-    /// The end of what can be an effect of an injected fault: the next fault, or the end of its
-    /// phase.
+    /// The time until which effects are attributed to an injected fault: the next fault, or the end of its phase.
     pub(super) fn until_next_fault(&self, number: usize) -> Time {
         self.until_next_matching_fault(number, |_| true)
     }
 
-    /// As [`Self::until_next_fault`], without the faults that do not match.
+    /// Like [`Self::until_next_fault`], but ignores faults that do not match.
     pub(super) fn until_next_matching_fault(
         &self,
         number: usize,
@@ -225,19 +223,19 @@ impl RunEvidence {
     }
 }
 
-/// Intervals within `[from, to)` in which a state is such. `states` has an entry for each change.
+/// Intervals within `[from, to)` in which the state matches. `states` has an entry for each change.
 fn intervals<T>(
     states: &[(Time, T)],
     from: Time,
     to: Time,
-    is_such: impl Fn(&T) -> bool,
+    is_match: impl Fn(&T) -> bool,
 ) -> Vec<(Time, Time)> {
     let mut found = Vec::new();
     for (index, (since, state)) in states.iter().enumerate() {
         let until = states.get(index + 1).map_or(to, |(at, _)| *at);
-        let (begin, end) = ((*since).max(from), until.min(to));
-        if is_such(state) && begin < end {
-            found.push((begin, end));
+        let (start, end) = ((*since).max(from), until.min(to));
+        if is_match(state) && start < end {
+            found.push((start, end));
         }
     }
     found
@@ -246,11 +244,11 @@ fn intervals<T>(
 /// The share of requests that may fail before the first phase, in millionths.
 const STEADY_FAILURES: u64 = 10_000;
 
-/// Why clients were not in a steady state before the first phase, if so.
+/// Why clients were not in a steady state before the first phase, or `None` if they were.
 #[must_use]
 pub fn unsteady(clients: &str, ok: u64, ended: u64) -> Option<String> {
-    // A single failure among few requests shows no unsteady state.
-    let too_many = judge_share(ended - ok, ended, STEADY_FAILURES) == ShareResult::Missed;
+    // A single failure among few requests does not show an unsteady state.
+    let too_many = evaluate_share(ended - ok, ended, STEADY_FAILURES) == ShareResult::Missed;
     (ok == 0 || too_many).then(|| {
         format!(
             "no steady state: {ok} of {ended} requests of {clients} succeeded before the first \

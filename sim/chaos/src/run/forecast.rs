@@ -1,19 +1,19 @@
-//! What the evaluator predicts for the loss of machines, with the pods where a started world has them.
+//! The evaluator's predictions for the loss of machines, based on the placement of pods in a started world.
 //!
-//! Chooses what is worth simulating, and decides no verdict. Machines are named `pool/number`.
+//! Chooses which losses are worth simulating, and decides no verdict. Machines are named `pool/number`.
 
 use super::evaluate::bound;
 use crate::evaluator::evaluator;
 use crate::scenario::{Scenario, ScenarioMeasure};
-use quorate_impact::evaluator::{Evaluator, Fate, Loss};
+use quorate_impact::evaluator::{Evaluator, Loss, PodOutcome};
 use quorate_manifest::manifest::{Manifest, Workload};
 use quorate_placement::{Cluster, NodeId, Pod};
 use quorate_world::kube::PodProgress;
 use quorate_world::world::SimWorld;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// More pods of one workload hardly land in one failure domain by chance.
-const MOST_MOVES: usize = 4;
+/// It is unlikely that more pods of one workload land in one failure domain by chance.
+const MAX_MOVES: usize = 4;
 
 /// The pods of a started world, and how its cluster reacts.
 pub(super) struct LossForecast<'a> {
@@ -21,33 +21,33 @@ pub(super) struct LossForecast<'a> {
     cluster: Cluster,
     evaluator: Evaluator,
     nodes: BTreeMap<String, NodeId>,
-    /// By workload: its ready pods with their nodes.
+    /// For each workload, its ready pods with their nodes.
     pods: Vec<BTreeMap<Pod, NodeId>>,
-    /// By workload.
+    /// For each workload, the number of pods that it needs.
     needed: Vec<usize>,
 }
 
-/// What a loss does to one workload. The worst is the greatest.
+/// The impact of a loss on one workload. Worse impacts compare greater.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct WorkloadHarm {
-    /// When it has the pods that it needs again; none if it keeps them.
-    pub(super) outage: Option<Fate>,
+pub(super) struct WorkloadImpact {
+    /// When the workload has the pods that it needs again, or `None` if it never loses them.
+    pub(super) outage: Option<PodOutcome>,
     /// The number of its pods that stop.
     pub(super) pods: usize,
 }
 
-impl WorkloadHarm {
+impl WorkloadImpact {
     /// Whether the outage may last longer than the scenario allows.
     pub(super) fn misses(&self, scenario: &Scenario) -> bool {
         let expected = scenario.expect.iter();
         let limits = expected.filter(|it| it.measure == ScenarioMeasure::WorkloadDown);
         let mut limits = limits.filter_map(|it| bound(it.measure, it.at_most.as_ref()?));
-        let outage = self.outage.as_ref().map(Fate::time);
+        let outage = self.outage.as_ref().map(PodOutcome::time);
         outage.is_some_and(|time| limits.any(|limit| time.is_none_or(|it| it.as_ms() > limit)))
     }
 }
 
-/// `pool/number` of `cluster/pool/number`.
+/// Converts `cluster/pool/number` to `pool/number`.
 pub(super) fn machine_name(id: &str) -> &str {
     id.split_once('/').map_or(id, |(_, name)| name)
 }
@@ -86,14 +86,14 @@ impl<'a> LossForecast<'a> {
         }
     }
 
-    /// The workloads that lose pods with a machine, by index.
-    pub(super) fn harms(&mut self, machine: &str) -> BTreeMap<usize, WorkloadHarm> {
+    /// The impact on each workload that loses pods with a machine, by workload index.
+    pub(super) fn impacts(&mut self, machine: &str) -> BTreeMap<usize, WorkloadImpact> {
         let lost = Vec::from_iter(self.nodes.get(machine).map(|it| it.0));
-        self.harms_after(&lost, &[])
+        self.impacts_after(&lost, &[])
     }
 
     /// The workloads that would miss the scenario's bound without these machines, if the scheduler had chosen other
-    /// nodes that are as good by its rules. Another seed may do that.
+    /// nodes that are equally good by its rules. It may do so with another seed.
     pub(super) fn at_risk(
         &mut self,
         machines: &BTreeSet<String>,
@@ -103,21 +103,22 @@ impl<'a> LossForecast<'a> {
         let lost: Vec<usize> = lost.map(|it| it.0).collect();
         let mut names = BTreeSet::new();
         for (at, workload) in self.workloads.iter().enumerate() {
-            let harm = self.unlucky_moves(at, &lost);
-            let harm = harm.and_then(|moves| self.harms_after(&lost, &moves).remove(&at));
-            if harm.is_some_and(|it| it.misses(scenario)) {
+            let impact = self.unlucky_moves(at, &lost);
+            let impact = impact.and_then(|moves| self.impacts_after(&lost, &moves).remove(&at));
+            if impact.is_some_and(|it| it.misses(scenario)) {
                 names.insert(workload.name.clone());
             }
         }
         names
     }
 
-    /// Moves to lost nodes that leave a workload too few pods; none if there are none, or if it has too few already.
+    /// Pod moves onto lost nodes that leave a workload too few pods. `None` if there are none, or it already has too
+    /// few.
     fn unlucky_moves(&mut self, workload: usize, lost: &[usize]) -> Option<Vec<PodMove>> {
         let pods = self.pods[workload].iter();
         let left: Vec<_> = pods.filter(|(_, node)| !lost.contains(&node.0)).collect();
         let spare = left.len().checked_sub(self.needed[workload])?;
-        if self.needed[workload] == 0 || spare >= MOST_MOVES {
+        if self.needed[workload] == 0 || spare >= MAX_MOVES {
             return None;
         }
         self.cluster.trial(|cluster| {
@@ -125,7 +126,7 @@ impl<'a> LossForecast<'a> {
                 let mut nodes = cluster.equally_good_nodes(pod, from).into_iter();
                 let to = nodes.find(|it| lost.contains(&it.0))?;
                 let moved = PodMove { pod, from, to };
-                moved.make(cluster);
+                moved.apply(cluster);
                 Some(moved)
             });
             let moves: Vec<PodMove> = moves.take(spare + 1).collect();
@@ -133,36 +134,43 @@ impl<'a> LossForecast<'a> {
         })
     }
 
-    fn harms_after(&mut self, lost: &[usize], moves: &[PodMove]) -> BTreeMap<usize, WorkloadHarm> {
+    fn impacts_after(
+        &mut self,
+        lost: &[usize],
+        moves: &[PodMove],
+    ) -> BTreeMap<usize, WorkloadImpact> {
         let loss = Loss {
             nodes: lost,
             is_ordered: true,
-            noticed: self.evaluator.timers.noticed(),
+            not_ready_after: self.evaluator.timers.detection_time(),
             ..Loss::default()
         };
         let outcome = self.cluster.trial(|cluster| {
             for moved in moves {
-                moved.make(cluster);
+                moved.apply(cluster);
             }
             self.evaluator.evaluate(cluster, &loss)
         });
-        let mut harms = BTreeMap::new();
+        let mut impacts = BTreeMap::new();
         for (at, (pods, needed)) in self.pods.iter().zip(&self.needed).enumerate() {
-            let stopped = outcome.fates.keys().filter(|it| pods.contains_key(it));
+            let stopped = outcome
+                .pod_outcomes
+                .keys()
+                .filter(|it| pods.contains_key(it));
             if let count @ 1.. = stopped.count() {
-                let fates = pods.keys().map(|pod| outcome.fates.get(pod));
-                let harm = WorkloadHarm {
-                    outage: Fate::of_group(fates, *needed).filter(|_| *needed > 0),
+                let fates = pods.keys().map(|pod| outcome.pod_outcomes.get(pod));
+                let impact = WorkloadImpact {
+                    outage: PodOutcome::of_group(fates, *needed).filter(|_| *needed > 0),
                     pods: count,
                 };
-                harms.insert(at, harm);
+                impacts.insert(at, impact);
             }
         }
-        harms
+        impacts
     }
 }
 
-/// A pod on another node than the one that it has.
+/// A hypothetical move of a pod to another node.
 struct PodMove {
     pod: Pod,
     from: NodeId,
@@ -170,7 +178,7 @@ struct PodMove {
 }
 
 impl PodMove {
-    fn make(&self, cluster: &mut Cluster) {
+    fn apply(&self, cluster: &mut Cluster) {
         cluster.unbind(self.pod, self.from);
         cluster.bind(self.pod, self.to);
     }

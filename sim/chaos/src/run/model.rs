@@ -1,4 +1,4 @@
-//! The simulated world, playing a scenario: it injects and ends faults, and gives the evidence.
+//! Runs a scenario in the simulated world: injects and ends faults, and collects the evidence.
 
 mod build;
 mod changes;
@@ -17,7 +17,7 @@ pub use start::StartedWorld;
 pub(crate) use watch::longer_caching;
 
 use super::PreparedScenario;
-use super::evidence::{InjectedFault, PlayedPhase, RunEvidence};
+use super::evidence::{InjectedFault, PhaseRun, RunEvidence};
 use super::timeline::{DueFault, ScenarioTimeline, TimelineStep};
 use crate::outcome::RunOutcome;
 use crate::scenario::ScenarioStart;
@@ -32,24 +32,24 @@ use quorate_world::world::{AppliedFault, SimWorld};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// After the last phase, requests under way may end.
+/// The time that in-flight requests get to finish after the last phase.
 const COOL_DOWN: Span = Span::from_secs(30);
 
-/// One run.
+/// One simulated run.
 pub(super) struct ModelRun<'a> {
     prepared: &'a PreparedScenario,
     seed: u64,
     world: SimWorld,
-    /// The first phase can begin.
+    /// Whether the first phase can start.
     is_ready: bool,
-    /// What the orchestrator was told to make.
+    /// The manifest that the orchestrator was last given.
     manifest: Arc<Manifest>,
     /// Calls to providers that failed before the first phase.
     failed_before: BTreeMap<String, u64>,
-    /// Grows while the run goes on; what the world itself keeps is added at the end.
+    /// Collected during the run. The world's own records are added at the end.
     evidence: RunEvidence,
     workloads: BTreeMap<String, WorkloadId>,
-    /// Injected faults that have not ended, by number.
+    /// The active faults, by number.
     active: BTreeMap<usize, (AppliedFault, &'a Fault)>,
     /// Reasons why the run proves nothing.
     invalid: Vec<String>,
@@ -79,7 +79,7 @@ impl<'a> ModelRun<'a> {
         }
     }
 
-    /// Plays the scenario from its first phase on.
+    /// Runs the scenario from its first phase on.
     pub(super) fn run(mut self) -> RunOutcome {
         if self.prepared.is_recorded {
             self.recorder = Some(recorder::SimRunRecorder::of(&self.world, &self.manifest));
@@ -95,7 +95,7 @@ impl<'a> ModelRun<'a> {
             self.plan_crash();
             self.world.start_orchestrator();
         }
-        self.play();
+        self.run_phases();
         for population in 0..self.populations() {
             self.world.stop_population(population);
         }
@@ -104,16 +104,16 @@ impl<'a> ModelRun<'a> {
         self.conclude()
     }
 
-    fn play(&mut self) {
+    fn run_phases(&mut self) {
         let scenario = &self.prepared.scenario;
         let mut timeline = ScenarioTimeline::new(scenario, self.seed).without(is_planned_crash);
         while let Some(step) = timeline.next(self.world.now()) {
             match step {
-                TimelineStep::BeginPhase(_) if self.quiet.is_given_up() => break,
-                TimelineStep::BeginPhase(phase) => {
-                    self.quiet.begin_phase(self.world.now());
+                TimelineStep::StartPhase(_) if self.quiet.is_aborted() => break,
+                TimelineStep::StartPhase(phase) => {
+                    self.quiet.start_phase(self.world.now());
                     self.world.note(TimelineTrack::Phase, phase.name.clone());
-                    self.world.begin_part();
+                    self.world.start_part();
                 }
                 TimelineStep::RunUntil(time) => {
                     let is_over = if timeline.current_phase().skip_quiet_time {
@@ -132,17 +132,17 @@ impl<'a> ModelRun<'a> {
                 TimelineStep::MakeChange(change) => self.make_change(change),
                 TimelineStep::CheckCondition(fault, condition) => {
                     if self.world.condition_holds(condition) {
-                        timeline.condition_holds(fault, self.world.now());
+                        timeline.on_condition_met(fault, self.world.now());
                     }
                 }
-                TimelineStep::BeginFault(due) => self.begin_fault(due, &mut timeline),
+                TimelineStep::StartFault(due) => self.start_fault(due, &mut timeline),
                 TimelineStep::EndPhase(phase) => self.end_phase(phase),
             }
         }
         self.evidence.injected = timeline.into_injected();
     }
 
-    /// Runs the world until `until`, and looks at it once a second.
+    /// Runs the world until `until`, and observes it once a second.
     fn run_until(&mut self, until: Time) {
         let needs_samples = self.needs_samples();
         loop {
@@ -150,9 +150,9 @@ impl<'a> ModelRun<'a> {
             let next = (from + early_end::CHECK_INTERVAL).min(until);
             self.world.run(next);
             if next > from {
-                self.watch.look(&self.world, from);
+                self.watch.observe(&self.world, from);
                 if let Some(recorder) = &mut self.recorder {
-                    recorder.look(&self.world, &self.watch);
+                    recorder.observe(&self.world, &self.watch);
                 }
             }
             if needs_samples {
@@ -164,10 +164,10 @@ impl<'a> ModelRun<'a> {
         }
     }
 
-    /// A fault without targets is found at the end: it was never injected.
-    fn begin_fault(&mut self, mut due: DueFault<'a>, timeline: &mut ScenarioTimeline<'a>) {
+    /// A fault without targets is reported at the end of the run, as never injected.
+    fn start_fault(&mut self, mut due: DueFault<'a>, timeline: &mut ScenarioTimeline<'a>) {
         let now = self.world.now();
-        if let Ok(applied) = self.world.begin_fault(due.fault, &mut due.rng) {
+        if let Ok(applied) = self.world.start_fault(due.fault, &mut due.rng) {
             let number = timeline.injected(InjectedFault {
                 phase: due.phase,
                 fault: due.number,
@@ -180,13 +180,13 @@ impl<'a> ModelRun<'a> {
         }
     }
 
-    fn end_phase(&mut self, phase: PlayedPhase) {
+    fn end_phase(&mut self, phase: PhaseRun) {
         self.watch.end_phase();
         let mut failed_calls = self.world.failed_calls();
         for (provider, before) in &self.failed_before {
             *failed_calls.entry(provider.clone()).or_default() -= before;
         }
-        self.evidence.phases.push(PlayedPhase {
+        self.evidence.phases.push(PhaseRun {
             machines: self.world.machines_by_pool(),
             voters: self.world.voters_by_provider(),
             failed_calls,
@@ -204,7 +204,7 @@ impl<'a> ModelRun<'a> {
         }
     }
 
-    /// How long requests under way may take to end.
+    /// How long in-flight requests may take to finish.
     fn cool_down(&self) -> Span {
         let populations = (0..self.populations()).map(|at| self.world.traffic().population(at));
         let retrying = populations.filter(|clients| clients.retries.times > 0);

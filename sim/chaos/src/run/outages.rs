@@ -5,7 +5,7 @@ use quorate_manifest::time::{Span, Time};
 use quorate_world::obstacle::ObstacleKind;
 use std::collections::BTreeMap;
 
-/// A time in which a workload was down without a break.
+/// An uninterrupted period in which a workload was down.
 pub(super) struct WorkloadOutage<'a> {
     pub(super) workload: &'a str,
     from: Time,
@@ -20,7 +20,7 @@ impl WorkloadOutage<'_> {
 }
 
 impl RunEvidence {
-    /// The outages that began in `[from, to)`. One that continues in the next phase is still the same.
+    /// The outages that started in `[from, to)`. An outage that continues in the next phase counts as one.
     pub(super) fn workload_outages(&self, from: Time, to: Time) -> Vec<WorkloadOutage<'_>> {
         let mut all = BTreeMap::<&str, Vec<WorkloadOutage<'_>>>::new();
         for episode in self.obstacles_within(from, to) {

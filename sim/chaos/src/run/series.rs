@@ -1,4 +1,4 @@
-//! What reports show of a run: how long requests failed, and the states over time.
+//! The data that reports show of a run: how long requests failed, and the states over time.
 
 use super::cost::fault_costs;
 use super::evaluate::failures_after;
@@ -19,7 +19,7 @@ pub(super) fn recoveries(evidence: &RunEvidence) -> Vec<ClientRecovery> {
             recoveries.push(ClientRecovery {
                 fault: injected.label.clone(),
                 at: Time(injected.from.since(evidence.zero).0),
-                of: clients.name.clone(),
+                population: clients.name.clone(),
                 recovery,
                 failed,
             });
@@ -33,7 +33,7 @@ pub(super) fn client_requests(evidence: &RunEvidence) -> Vec<ClientRequests> {
     let requests = |clients: &ClientEvidence| {
         let (ok, requests) = clients.requests.between(evidence.zero, evidence.end());
         ClientRequests {
-            of: clients.name.clone(),
+            population: clients.name.clone(),
             requests,
             failed: requests - ok,
         }
@@ -41,7 +41,7 @@ pub(super) fn client_requests(evidence: &RunEvidence) -> Vec<ClientRequests> {
     evidence.clients.iter().map(requests).collect()
 }
 
-/// States over time, from the beginning of the first phase.
+/// The states over time, from the start of the first phase.
 pub(super) fn series(scenario: &Scenario, evidence: &RunEvidence) -> RunSeries {
     let zero = evidence.zero;
     let since_zero = |time: Time| Time(time.since(zero).0);
@@ -76,13 +76,13 @@ pub(super) fn series(scenario: &Scenario, evidence: &RunEvidence) -> RunSeries {
     }
 }
 
-/// The state at the beginning of the first phase, and all later ones.
+/// The state at the start of the first phase, and all later states.
 fn from_zero<T>(states: &[T], zero: Time, at: impl Fn(&T) -> Time) -> &[T] {
     let later = states.partition_point(|state| at(state) <= zero);
     &states[later.saturating_sub(1)..]
 }
 
-/// A population's successes and failures in some 300 buckets.
+/// A population's successes and failures in about 300 buckets.
 fn success_series(evidence: &RunEvidence, clients: &ClientEvidence) -> SuccessSeries {
     let first = evidence.zero.since(Time::ZERO).as_secs() as usize;
     let last = evidence.end().since(Time::ZERO).as_secs() as usize;

@@ -1,13 +1,13 @@
-//! When the phases, changes and faults of a scenario begin and end.
+//! Schedules the start and end of a scenario's phases, changes and faults.
 //!
-//! Every world plays a scenario by this one timeline: it asks for the next step, carries it out, and
-//! reports what was injected. The timeline has no clock and must not know any world.
+//! Every world runs a scenario by this one timeline: it requests the next step, executes it, and reports what was
+//! injected. The timeline has no clock and must not know any world.
 
 mod early_end;
-mod lasting;
+mod fault_ends;
 mod skips;
 
-use super::evidence::{InjectedFault, PlayedPhase};
+use super::evidence::{InjectedFault, PhaseRun};
 use crate::scenario::{Scenario, ScenarioChange, ScenarioPhase};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::{Seed, SeededRng};
@@ -17,36 +17,35 @@ use std::collections::VecDeque;
 /// How often a condition is checked.
 const CONDITION_INTERVAL: Span = Span::from_ms(100);
 
-/// What a world does next.
+/// The next action of a world.
 #[derive(Debug)]
 pub enum TimelineStep<'a> {
-    /// Note that a phase begins.
-    BeginPhase(&'a ScenarioPhase),
+    /// Record the start of a phase.
+    StartPhase(&'a ScenarioPhase),
     /// Let time pass until this instant.
     RunUntil(Time),
     /// End an injected fault, by its number in the order of injection.
     EndFault(usize),
-    /// Make a change on purpose.
+    /// Make a deliberate change.
     MakeChange(&'a ScenarioChange),
-    /// Check what a fault waits for, by its index in the phase: see
-    /// [`ScenarioTimeline::condition_holds`].
+    /// Check the condition of the fault with this index in the phase: see [`ScenarioTimeline::on_condition_met`].
     CheckCondition(usize, FaultCondition),
     /// Inject a fault: see [`ScenarioTimeline::injected`].
-    BeginFault(DueFault<'a>),
+    StartFault(DueFault<'a>),
     /// Record the state of the world at the end of a phase.
-    EndPhase(PlayedPhase),
+    EndPhase(PhaseRun),
 }
 
 /// A fault that is due.
 #[derive(Debug)]
 pub struct DueFault<'a> {
-    /// Index of its phase.
+    /// The index of its phase.
     pub phase: usize,
     /// Its index in the phase.
     pub number: usize,
     /// The fault.
     pub fault: &'a Fault,
-    /// Draws its targets: the same seed hits the same machines in every world.
+    /// Picks its targets. The same seed affects the same machines in every world.
     pub rng: SeededRng,
 }
 
@@ -55,7 +54,7 @@ pub struct DueFault<'a> {
 pub struct ScenarioTimeline<'a> {
     scenario: &'a Scenario,
     seed: Seed,
-    /// Faults that the world itself brings about.
+    /// Selects the faults that the world injects by itself.
     excluded: fn(&Scenario, &Fault) -> bool,
     phase: usize,
     from: Time,
@@ -64,9 +63,9 @@ pub struct ScenarioTimeline<'a> {
     skipped: Span,
     part: RoundPart,
     steps: VecDeque<TimelineStep<'a>>,
-    /// Starts of the phase that are still to come.
+    /// The fault starts of this phase that are still to come.
     planned: Vec<PlannedStart>,
-    /// Faults of the phase whose condition did not hold yet.
+    /// Faults of this phase whose condition has not been met yet.
     waiting: Vec<usize>,
     /// Changes of the phase that were not made yet.
     changes: Vec<usize>,
@@ -75,7 +74,7 @@ pub struct ScenarioTimeline<'a> {
     injected: Vec<InjectedFault>,
 }
 
-/// When a fault begins, and how often it began before.
+/// When a fault starts, and how often it has started before.
 #[derive(Debug, Clone, Copy)]
 struct PlannedStart {
     at: Time,
@@ -83,25 +82,25 @@ struct PlannedStart {
     nth: u64,
 }
 
-/// At each instant faults end first, then changes are made, then other faults begin.
+/// At each instant, faults end first, then changes are made, and then other faults start.
 #[derive(Debug, Clone, Copy)]
 enum RoundPart {
-    BeginPhase,
+    StartPhase,
     Wait,
     EndFaults,
     Changes,
     Conditions,
-    BeginFaults,
+    StartFaults,
     EndPhase,
 }
 
-/// Draws the targets of a fault that begins for the `nth` time, by its [`Fault::draw_place`].
+/// The generator that picks the targets of a fault's `nth` start. `place` is its [`Fault::draw_position`].
 pub(super) fn target_rng(seed: Seed, place: &str, nth: u64) -> SeededRng {
     seed.stream(&format!("{place}/{nth}"), "fault-target")
 }
 
 impl<'a> ScenarioTimeline<'a> {
-    /// The first phase begins at the first [`Self::next`].
+    /// The first phase starts at the first call of [`Self::next`].
     #[must_use]
     pub fn new(scenario: &'a Scenario, seed: u64) -> Self {
         Self {
@@ -112,7 +111,7 @@ impl<'a> ScenarioTimeline<'a> {
             from: Time::ZERO,
             to: Time::ZERO,
             skipped: Span::ZERO,
-            part: RoundPart::BeginPhase,
+            part: RoundPart::StartPhase,
             steps: VecDeque::new(),
             planned: Vec::new(),
             waiting: Vec::new(),
@@ -122,21 +121,21 @@ impl<'a> ScenarioTimeline<'a> {
         }
     }
 
-    /// Leaves out faults that the world brings about by itself.
+    /// Excludes faults that the world injects by itself.
     #[must_use]
     pub(super) fn without(self, excluded: fn(&Scenario, &Fault) -> bool) -> Self {
         Self { excluded, ..self }
     }
 
-    /// What to do now; none after the last phase.
+    /// The next step, or `None` after the last phase.
     pub fn next(&mut self, now: Time) -> Option<TimelineStep<'a>> {
         loop {
             if let Some(step) = self.steps.pop_front() {
                 return Some(step);
             }
             self.part = match self.part {
-                RoundPart::BeginPhase => {
-                    self.begin_phase(now)?;
+                RoundPart::StartPhase => {
+                    self.start_phase(now)?;
                     RoundPart::Wait
                 }
                 RoundPart::Wait => {
@@ -158,29 +157,29 @@ impl<'a> ScenarioTimeline<'a> {
                 }
                 RoundPart::Conditions => {
                     self.check_conditions();
-                    RoundPart::BeginFaults
+                    RoundPart::StartFaults
                 }
-                RoundPart::BeginFaults => {
-                    self.begin_faults(now);
+                RoundPart::StartFaults => {
+                    self.start_faults(now);
                     RoundPart::Wait
                 }
                 RoundPart::EndPhase => {
                     self.end_faults_of_phase();
-                    let phase = PlayedPhase {
+                    let phase = PhaseRun {
                         name: self.scenario.phases[self.phase].name.clone(),
                         from: self.from,
                         to: self.to,
-                        ..PlayedPhase::default()
+                        ..PhaseRun::default()
                     };
                     self.steps.push_back(TimelineStep::EndPhase(phase));
                     self.phase += 1;
-                    RoundPart::BeginPhase
+                    RoundPart::StartPhase
                 }
             };
         }
     }
 
-    fn begin_phase(&mut self, now: Time) -> Option<()> {
+    fn start_phase(&mut self, now: Time) -> Option<()> {
         let phase = self.scenario.phases.get(self.phase)?;
         (self.from, self.to) = (now, now + phase.duration.0);
         self.skipped = Span::ZERO;
@@ -189,18 +188,18 @@ impl<'a> ScenarioTimeline<'a> {
             .collect();
         self.changes = (0..phase.changes.len()).collect();
         self.planned = self.planned_starts(phase);
-        self.steps.push_back(TimelineStep::BeginPhase(phase));
+        self.steps.push_back(TimelineStep::StartPhase(phase));
         Some(())
     }
 
-    /// When each fault of a phase begins; those with a condition come later.
+    /// The start times of a phase's faults. Faults with a condition are scheduled later.
     fn planned_starts(&self, phase: &ScenarioPhase) -> Vec<PlannedStart> {
         let mut planned = Vec::new();
         for (number, fault) in phase.faults.iter().enumerate() {
             if fault.when.is_some() || (self.excluded)(self.scenario, fault) {
                 continue;
             }
-            let place = fault.draw_place(self.phase, number);
+            let place = fault.draw_position(self.phase, number);
             let mut gaps = self.seed.stream(&place, "fault-gaps");
             let mut at = self.from + fault.at.0;
             for nth in 0.. {
@@ -232,7 +231,7 @@ impl<'a> ScenarioTimeline<'a> {
         }
     }
 
-    /// When a fault begins or ends, a change is made, or the phase ends.
+    /// The next time at which a fault starts or ends, a change is made, or the phase ends.
     pub(super) fn next_planned(&self) -> Time {
         let phase = &self.scenario.phases[self.phase];
         let starts = self.planned.iter().map(|start| start.at);
@@ -267,7 +266,7 @@ impl<'a> ScenarioTimeline<'a> {
         self.steps.extend(self.waiting.iter().map(check));
     }
 
-    fn begin_faults(&mut self, now: Time) {
+    fn start_faults(&mut self, now: Time) {
         let mut due: Vec<PlannedStart> = self
             .planned
             .extract_if(.., |start| start.at <= now)
@@ -275,21 +274,21 @@ impl<'a> ScenarioTimeline<'a> {
         due.sort_by_key(|start| (start.at, start.fault));
         let (seed, phase) = (self.seed, self.phase);
         let faults = &self.scenario.phases[phase].faults;
-        let begin = |start: PlannedStart| {
+        let to_step = |start: PlannedStart| {
             let fault = &faults[start.fault];
-            let place = fault.draw_place(phase, start.fault);
-            TimelineStep::BeginFault(DueFault {
+            let place = fault.draw_position(phase, start.fault);
+            TimelineStep::StartFault(DueFault {
                 phase,
                 number: start.fault,
                 fault,
                 rng: target_rng(seed, &place, start.nth),
             })
         };
-        self.steps.extend(due.into_iter().map(begin));
+        self.steps.extend(due.into_iter().map(to_step));
     }
 
-    /// The condition of a fault of the current phase holds: its time `at` counts from now.
-    pub fn condition_holds(&mut self, fault: usize, now: Time) {
+    /// Schedules a fault of the current phase whose condition is met. Its time `at` counts from now.
+    pub fn on_condition_met(&mut self, fault: usize, now: Time) {
         self.stop_waiting(fault);
         self.planned.push(PlannedStart {
             at: now + self.scenario.phases[self.phase].faults[fault].at.0,
@@ -298,12 +297,12 @@ impl<'a> ScenarioTimeline<'a> {
         });
     }
 
-    /// The condition of a fault of the current phase cannot hold in this world.
+    /// Stops waiting for the condition of a fault of the current phase, such as one that this world cannot meet.
     pub fn stop_waiting(&mut self, fault: usize) {
         self.waiting.retain(|known| *known != fault);
     }
 
-    /// Faults of the phase that ends whose condition never held.
+    /// The faults of the current phase whose condition has not been met.
     #[must_use]
     pub fn waiting(&self) -> &[usize] {
         &self.waiting
@@ -315,7 +314,7 @@ impl<'a> ScenarioTimeline<'a> {
         self.to
     }
 
-    /// A fault was injected. Returns its number.
+    /// Records an injected fault, and returns its number.
     pub fn injected(&mut self, fault: InjectedFault) -> usize {
         let number = self.injected.len();
         self.active.push((number, fault.to));
@@ -323,7 +322,7 @@ impl<'a> ScenarioTimeline<'a> {
         number
     }
 
-    /// A fault ended at another instant than planned.
+    /// Records that a fault ended at a different time than planned.
     pub fn ended(&mut self, number: usize, at: Time) {
         let fault = &mut self.injected[number];
         fault.to = at.max(fault.from);

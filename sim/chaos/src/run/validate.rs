@@ -1,10 +1,10 @@
-//! The rules of a scenario that need its manifest: names, and the fields that a fault or an expectation
-//! requires. All findings at once.
+//! Validates a scenario against its manifest: names, and the fields that a fault or an expectation requires. Reports
+//! all findings at once.
 
 mod changes;
 mod clients;
+mod evaluable;
 mod faults;
-mod judgeable;
 mod limits;
 mod manifest;
 mod quiet_time;
@@ -21,7 +21,7 @@ use quorate_manifest::diagnostic::{Finding, Path, nearest};
 use quorate_manifest::manifest::Manifest;
 use std::collections::BTreeSet;
 
-/// All findings, each with its place.
+/// Returns all findings, each with its path in the scenario.
 #[must_use]
 pub fn validate(scenario: &Scenario, manifest: &Manifest) -> Vec<Finding> {
     let mut rules = ScenarioValidator {
@@ -116,12 +116,12 @@ impl ScenarioValidator<'_> {
                 );
             }
             if phase.skip_quiet_time {
-                self.quiet_time(phase, &at);
+                self.check_quiet_time(phase, &at);
             }
             for (number, fault) in phase.faults.iter().enumerate() {
-                let place = at.field("faults").index(number);
-                self.fault(fault, phase.duration.0, &place);
-                self.later_phase(fault, index, &place);
+                let fault_path = at.field("faults").index(number);
+                self.fault(fault, phase.duration.0, &fault_path);
+                self.later_phase(fault, index, &fault_path);
             }
             for (number, change) in phase.changes.iter().enumerate() {
                 self.change(change, &at.field("changes").index(number));
@@ -147,16 +147,16 @@ impl ScenarioValidator<'_> {
             let message = "clients need a cluster, and this scenario starts without one";
             self.error("clients-too-early", &path, message, "use `start: built`");
         }
-        let mut roles: Vec<String> = Vec::new();
+        let mut listeners: Vec<String> = Vec::new();
         for load_balancer in &self.manifest.spec.load_balancers {
-            roles.extend(
+            listeners.extend(
                 load_balancer
-                    .roles
+                    .listeners
                     .iter()
                     .map(|role| format!("{}/{}", load_balancer.name, role.name)),
             );
         }
-        let roles: Vec<&str> = roles.iter().map(String::as_str).collect();
+        let listeners: Vec<&str> = listeners.iter().map(String::as_str).collect();
         for (index, known) in scenario.round_trips.iter().enumerate() {
             let at = Path::root()
                 .field("roundTrips")
@@ -170,9 +170,9 @@ impl ScenarioValidator<'_> {
         }
         for (index, clients) in scenario.clients.iter().enumerate() {
             let at = path.index(index).field("through");
-            self.require_known_name(&at, "load balancer listener", &clients.through, &roles);
+            self.require_known_name(&at, "load balancer listener", &clients.through, &listeners);
             self.distance(clients, &path.index(index));
-            self.asked_workload(clients, &path.index(index));
+            self.check_client_workload(clients, &path.index(index));
         }
     }
 
@@ -202,10 +202,10 @@ impl ScenarioValidator<'_> {
         }
         self.percentile(expected, path);
         self.subject(expected, path);
-        self.warn_if_not_judged(expected, path);
+        self.warn_if_not_evaluable(expected, path);
     }
 
-    /// Checks what is measured: clients, a workload or a finding.
+    /// Checks the subject of an expectation: clients, a workload or a finding.
     fn subject(&mut self, expected: &Expectation, path: &Path) {
         let spec = &self.manifest.spec;
         let clients = self
@@ -229,7 +229,7 @@ impl ScenarioValidator<'_> {
             ScenarioMeasure::Diagnosed => ("diagnostic", quorate_validate::CODES.to_vec()),
             ScenarioMeasure::LostWrites if expected.of.is_none() => return,
             ScenarioMeasure::LostWrites | ScenarioMeasure::Repair => {
-                return self.database(expected, path);
+                return self.check_database(expected, path);
             }
             ScenarioMeasure::Leaderless
             | ScenarioMeasure::Converged

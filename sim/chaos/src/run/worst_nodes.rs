@@ -1,4 +1,4 @@
-//! `worstNodes`: the first fault hits the nodes that matter, each in its own copy of the started world.
+//! `worstNodes`: the first fault hits each of the worst nodes, in a separate clone of the started world.
 
 mod combined;
 mod stakes;
@@ -11,13 +11,13 @@ use crate::scenario::Scenario;
 use quorate_world::fault::{FaultTarget, TargetPick};
 use std::collections::BTreeSet;
 
-/// The seed that simulates all nodes that matter. A failure that was cut down keeps its seed, and so its nodes.
+/// The seed that simulates all of the worst nodes. A shrunk failure keeps its seed, and therefore its nodes.
 const THOROUGH_SEED: u64 = 1;
 
-/// The most nodes that it simulates. Each takes as long as a run.
-pub(crate) const MOST_NODES: usize = 16;
+/// The maximum number of nodes to simulate. Each node costs one run.
+pub(crate) const MAX_WORST_NODES: usize = 16;
 
-/// The target of the first fault, if that is one machine of a pool or with a role.
+/// Returns the target of the first fault, if it picks one machine by pool or role.
 pub(super) fn target(scenario: &Scenario) -> Option<&FaultTarget> {
     let target = scenario.phases.first()?.faults.first()?.target.as_ref()?;
     let supported = FaultTarget {
@@ -38,21 +38,21 @@ pub(super) fn run(
     let candidates = candidates(prepared, &started, target);
     let worst = stakes::worst_nodes(started.world(), &prepared.manifest, &candidates, forecast);
     let count = match worst.first() {
-        _ if started.seed() == THOROUGH_SEED => MOST_NODES,
-        // Other seeds place the pods in other ways, and only some of those may be fatal.
-        Some((_, harm)) if harm.misses(&prepared.scenario) => 1,
+        _ if started.seed() == THOROUGH_SEED => MAX_WORST_NODES,
+        // Other seeds place the pods differently, and only some placements may be fatal.
+        Some((_, impact)) if impact.misses(&prepared.scenario) => 1,
         _ => 0,
     };
     let names = || worst.iter().map(|(name, _)| name);
     let runs = names().take(count).map(|name| {
-        let run = ModelRun::new(&hitting(prepared, name), started.clone()).run();
+        let run = ModelRun::new(&with_target(prepared, name), started.clone()).run();
         (name.as_str(), run)
     });
-    let combined = combined::of(runs.collect(), &prepared.scenario);
+    let combined = combined::combine(runs.collect(), &prepared.scenario);
     let mut run = combined.unwrap_or_else(|| ModelRun::new(prepared, started).run());
-    let drawn = run.diagnosis.aftermath.as_ref().map(|it| &it.machines);
+    let already_hit = run.diagnosis.aftermath.as_ref().map(|it| &it.machines);
     let untested = names().skip(count);
-    let untested = untested.filter(|name| !drawn.is_some_and(|it| it.contains(*name)));
+    let untested = untested.filter(|name| !already_hit.is_some_and(|it| it.contains(*name)));
     run.diagnosis.untested_nodes = untested.cloned().collect();
     run
 }
@@ -77,8 +77,8 @@ fn candidates(
     names
 }
 
-/// The same scenario, whose first fault hits this machine.
-fn hitting(prepared: &PreparedScenario, machine: &str) -> PreparedScenario {
+/// Returns a copy of the scenario whose first fault hits `machine`.
+fn with_target(prepared: &PreparedScenario, machine: &str) -> PreparedScenario {
     let mut prepared = prepared.clone();
     if let Some(target) = &mut prepared.scenario.phases[0].faults[0].target {
         target.name = Some(machine.to_owned());

@@ -1,4 +1,4 @@
-//! Changes on purpose.
+//! Planned changes in a scenario.
 
 use super::clients::is_false;
 use quorate_manifest::units::Duration;
@@ -44,14 +44,14 @@ pub struct ScenarioChange {
 }
 
 impl ScenarioChange {
-    /// The field that says what changes.
+    /// Returns the name of the field that specifies the change.
     #[must_use]
     pub fn name(&self) -> &'static str {
-        self.given().next().unwrap_or("change")
+        self.specified_fields().next().unwrap_or("change")
     }
 
-    /// All fields that say what changes. A valid change has one.
-    pub fn given(&self) -> impl Iterator<Item = &'static str> {
+    /// Returns the names of the change fields that are set. A valid change sets exactly one.
+    pub fn specified_fields(&self) -> impl Iterator<Item = &'static str> {
         let fields = [
             ("apply", self.apply.is_some()),
             ("scale", self.scale.is_some()),

@@ -68,7 +68,7 @@ pub struct Clients {
 }
 
 impl Clients {
-    /// The round trip to each load balancer, for clients that are near no region.
+    /// The round-trip time to each load balancer, for clients without `near`.
     #[must_use]
     pub fn round_trip(&self) -> Span {
         self.rtt.map_or(Span::from_ms(20), |rtt| rtt.0)

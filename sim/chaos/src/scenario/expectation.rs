@@ -1,4 +1,4 @@
-//! What a scenario expects, and what can be measured.
+//! The expectations of a scenario, and their measures.
 
 use super::clients::{default_true, is_true};
 use quorate_manifest::units::Percent;
@@ -32,7 +32,7 @@ pub struct Expectation {
 }
 
 impl Expectation {
-    /// The percentile of a latency.
+    /// The percentile for the `latency` measure. Defaults to 99%.
     #[must_use]
     pub fn percentile_or_default(&self) -> Percent {
         self.percentile.unwrap_or(Percent(990_000))

@@ -1,4 +1,4 @@
-//! What clients do after a request has failed.
+//! The retry policy of clients.
 
 use quorate_manifest::time::Span;
 use quorate_manifest::units::Duration;

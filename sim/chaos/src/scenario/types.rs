@@ -112,7 +112,8 @@ pub struct Orchestrator {
     /// The repair timeout: how long a machine can be unreachable before it is replaced. Defaults to 5m;
     /// `quorate run` and the standard suite wait 10m.
     #[schemars(extend("x-alias" = "repairTimeout"))]
-    pub patience: Duration,
+    #[serde(rename = "patience")]
+    pub repair_timeout: Duration,
     /// How long the orchestrator is down after a crash.
     pub restart: Duration,
     /// Enables the safeguards of a real `quorate run`, and the `operator` faults. `protect` and `paused`
@@ -144,7 +145,7 @@ impl Default for Orchestrator {
         Self {
             heals: true,
             interval: secs(30),
-            patience: secs(300),
+            repair_timeout: secs(300),
             restart: secs(5),
             safeguards: None,
         }
@@ -212,7 +213,7 @@ mod tests {
         let text = "{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m, phases: [], \
                     expect: [], orchestrator: {repairTimeout: 7m}}";
         let read = quorate_manifest::document::read::<Scenario>(text.as_bytes(), &[]);
-        let timeout = read.ok().map(|it| it.value.orchestrator.patience);
+        let timeout = read.ok().map(|it| it.value.orchestrator.repair_timeout);
         assert_eq!(timeout, Some(Duration(Span::from_secs(420))));
     }
 }

@@ -1,22 +1,22 @@
-//! How a run fails: the same expectation or invariant, with the same verdict.
+//! Failure kinds: two runs fail in the same way if the same expectation or invariant has the same verdict.
 
 use crate::outcome::{ExpectationOutcome, RunOutcome, Verdict};
 use crate::run::expectation_name;
 use crate::scenario::{Expectation, Scenario, ScenarioMeasure, ScenarioPhase};
 use serde::{Deserialize, Serialize};
 
-/// A way to fail.
+/// The way in which a run fails.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct FailureKind {
     /// The expectation or invariant, without its bound.
     pub expectation: String,
-    /// Its verdict.
+    /// The verdict of that expectation.
     pub verdict: Verdict,
 }
 
 impl FailureKind {
-    /// How a run fails, by its first expectation with its verdict. None if it holds, or if two runs of its
-    /// seed differ: that needs no smaller run.
+    /// Returns the failure kind of the first expectation that has the run's verdict. Returns `None` if the run passes,
+    /// or if two runs of its seed differ, because nondeterminism needs no shrinking.
     #[must_use]
     pub fn of(run: &RunOutcome) -> Option<Self> {
         if run.verdict.is_acceptable() || run.verdict == Verdict::Nondeterministic {
@@ -28,16 +28,16 @@ impl FailureKind {
         })
     }
 
-    /// Whether another run fails in the same way, whatever else fails in it.
+    /// Whether `run` fails in this way, regardless of its other failures.
     #[must_use]
-    pub fn is_in(&self, run: &RunOutcome) -> bool {
+    pub fn occurs_in(&self, run: &RunOutcome) -> bool {
         let is_same = |outcome: &ExpectationOutcome| {
             outcome.verdict == self.verdict && without_bound(&outcome.name) == self.expectation
         };
         run.expectations.iter().any(is_same)
     }
 
-    /// Each way in which some of these runs fail, with the first run that does.
+    /// Returns each distinct failure kind of these runs, with the seed of the first run that has it.
     #[must_use]
     pub fn all(runs: &[RunOutcome]) -> Vec<(Self, u64)> {
         let mut kinds: Vec<(Self, u64)> = Vec::new();
@@ -51,28 +51,28 @@ impl FailureKind {
         kinds
     }
 
-    /// The expectation of a scenario that fails; none for invariants and for what phases wait for.
-    pub(super) fn expected<'a>(&self, scenario: &'a Scenario) -> Option<&'a Expectation> {
+    /// Returns the scenario's failing expectation, or `None` if an invariant or a phase's goal failed.
+    pub(super) fn find_expectation<'a>(&self, scenario: &'a Scenario) -> Option<&'a Expectation> {
         let mut expected = scenario.expect.iter();
         expected.find(|one| without_bound(&expectation_name(one)) == self.expectation)
     }
 
-    /// Whether something happened that must never happen, so that any smaller run with it tells as much. Of
-    /// all other failures a smaller cluster would be an excuse.
+    /// Whether a safety invariant was violated, which a smaller cluster shows equally well. Any other failure could be
+    /// blamed on the smaller cluster.
     pub(super) fn is_safety(&self) -> bool {
         self.verdict == Verdict::FailSafety
     }
 
-    /// Whether the expectation is about a phase, and could be broken by less time there alone: a share of
+    /// Whether the expectation covers `phase`, and could fail merely because the phase is shorter: a percentage of
     /// fewer requests, or a repair that is cut off.
-    pub(super) fn judges(&self, phase: &ScenarioPhase, scenario: &Scenario) -> bool {
-        self.expected(scenario).is_some_and(|expected| {
-            let is_meant = expected
+    pub(super) fn depends_on_length(&self, phase: &ScenarioPhase, scenario: &Scenario) -> bool {
+        self.find_expectation(scenario).is_some_and(|expected| {
+            let covers_phase = expected
                 .phase
                 .as_ref()
                 .is_none_or(|name| *name == phase.name);
-            // In a shorter time these happen more rarely.
-            let only_adds_up = expected.at_least.is_none()
+            // These measures can only decrease in a shorter phase.
+            let is_cumulative = expected.at_least.is_none()
                 && matches!(
                     expected.measure,
                     ScenarioMeasure::Leaderless
@@ -84,12 +84,12 @@ impl FailureKind {
                         | ScenarioMeasure::FailedCalls
                         | ScenarioMeasure::FailedOutsideElections
                 );
-            is_meant && !only_adds_up
+            covers_phase && !is_cumulative
         })
     }
 }
 
-/// `availability of shoppers` of `availability of shoppers >= 99%`.
+/// Strips the bound: `availability of shoppers >= 99%` becomes `availability of shoppers`.
 #[must_use]
 pub fn without_bound(name: &str) -> &str {
     let name = name.split(" <= ").next().unwrap_or(name);

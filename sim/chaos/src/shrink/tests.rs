@@ -1,4 +1,4 @@
-//! Runs are cut down by a rule in place of a world: it says which of them fail.
+//! Tests of shrinking, in which a predicate replaces the simulation and decides which runs fail.
 
 use super::*;
 use crate::outcome::{RunOutcome, Verdict};
@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
-/// Twelve faults and a change: killed etcd and a lost answer of aws are what matters.
+/// Twelve faults and a change. Only the etcd kill and the lost response from `aws` matter.
 const SCENARIO: &str = "
 apiVersion: quorate.dev/v1
 kind: Scenario
@@ -64,20 +64,20 @@ fn has_both_faults(run: &FailingRun) -> bool {
     has(FaultVerb::LostReply, None) && has(FaultVerb::ProcessKill, Some(FaultProcess::Etcd))
 }
 
-/// What is left, and how many runs it took.
-fn shrunk(kind: &FailureKind, most_runs: usize) -> (FailingRun, usize) {
-    let mut made = 0;
+/// Returns the shrunk run and the number of trials.
+fn shrunk(kind: &FailureKind, max_runs: usize) -> (FailingRun, usize) {
+    let mut trials = 0;
     let left = shrink(
         failing_run(),
         kind,
-        most_runs,
+        max_runs,
         &mut |runs: &[FailingRun]| {
             let found = runs.iter().position(has_both_faults);
-            made += found.map_or(runs.len(), |at| at + 1);
+            trials += found.map_or(runs.len(), |at| at + 1);
             found
         },
     );
-    (left, made)
+    (left, trials)
 }
 
 fn nodes(run: &FailingRun, role: Role) -> u64 {
@@ -88,8 +88,8 @@ fn nodes(run: &FailingRun, role: Role) -> u64 {
 
 #[test]
 fn only_needed_faults_nodes_and_times_are_left() {
-    let (run, made) = shrunk(&kind("safety: no orphan", Verdict::FailSafety), 400);
-    assert!(has_both_faults(&run) && made <= 400, "{made} runs");
+    let (run, trials) = shrunk(&kind("safety: no orphan", Verdict::FailSafety), 400);
+    assert!(has_both_faults(&run) && trials <= 400, "{trials} runs");
     let [phase] = run.scenario.phases.as_slice() else {
         panic!("one phase is enough: {:#?}", run.scenario.phases)
     };
@@ -117,16 +117,16 @@ fn failure_of_clients_keeps_their_time_and_a_cluster_that_can_lose_a_node() {
 
 #[test]
 fn runs_are_bounded_and_the_result_always_fails() {
-    for most_runs in [0, 1, 5, 30] {
-        let (run, made) = shrunk(&kind("safety: no orphan", Verdict::FailSafety), most_runs);
-        assert!(made <= most_runs && has_both_faults(&run), "{most_runs}");
+    for max_runs in [0, 1, 5, 30] {
+        let (run, trials) = shrunk(&kind("safety: no orphan", Verdict::FailSafety), max_runs);
+        assert!(trials <= max_runs && has_both_faults(&run), "{max_runs}");
     }
     let again = || shrunk(&kind("safety: no orphan", Verdict::FailSafety), 60).0;
     assert_eq!(again(), again());
 }
 
 #[test]
-fn files_say_what_was_run() {
+fn files_reproduce_the_shrunk_run() {
     let kind = kind("safety: no orphan", Verdict::FailSafety);
     let (run, _) = shrunk(&kind, 100);
     let failure = ShrunkFailure::new(&run, &kind, 7);
@@ -171,8 +171,8 @@ fn kind_ignores_bounds_and_other_failures() {
     let kind = FailureKind::of(&failed).expect("it fails");
     assert_eq!(kind.expectation, "clients served in \"core\"");
     let worse = outcome("safety: no orphan", "fail-safety");
-    assert!(kind.is_in(&run("fail-safety", vec![worse.clone(), served("9m")])));
-    assert!(!kind.is_in(&run("fail-safety", vec![worse])));
+    assert!(kind.occurs_in(&run("fail-safety", vec![worse.clone(), served("9m")])));
+    assert!(!kind.occurs_in(&run("fail-safety", vec![worse])));
     assert_eq!(FailureKind::of(&run("pass", Vec::new())), None);
     let both = FailureKind::all(&[failed.clone(), failed]);
     assert_eq!(both, [(kind, 1)]);
@@ -191,7 +191,7 @@ fn applied_manifest_differs_from_a_smaller_cluster_as_it_did_before() {
     };
     run.manifests
         .insert("more.yaml".to_owned(), with_three(run.manifest()));
-    let smaller = topology::with_less(&run, &kind("safety", Verdict::FailSafety));
+    let smaller = topology::with_smaller_cluster(&run, &kind("safety", Verdict::FailSafety));
     assert!(smaller.len() > 10);
     for less in &smaller {
         assert_ne!(less.manifest(), run.manifest());
@@ -200,9 +200,9 @@ fn applied_manifest_differs_from_a_smaller_cluster_as_it_did_before() {
 }
 
 #[test]
-fn load_balancers_keep_their_names_unless_safety_fails() {
+fn load_balancers_keep_their_dns_records_unless_safety_fails() {
     let has_unnamed = |verdict| {
-        let smaller = topology::with_less(&failing_run(), &kind("any", verdict));
+        let smaller = topology::with_smaller_cluster(&failing_run(), &kind("any", verdict));
         let mut specs = smaller.iter().map(|run| &run.manifest().spec);
         specs.any(|spec| spec.dns.len() < spec.load_balancers.len())
     };

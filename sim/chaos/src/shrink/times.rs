@@ -1,84 +1,84 @@
-//! Shorter and rounder times. Every step takes time away, so that there is a last one.
+//! Shrinks times to shorter and rounder values. Every step reduces a time, so shrinking terminates.
 
 use super::{FailingRun, FailureKind};
 use crate::scenario::Scenario;
 use quorate_manifest::time::Span;
 use quorate_manifest::units::Duration;
 
-/// A time of a scenario.
+/// A time field of a scenario, identified by the indexes of its phase and its fault or change.
 #[derive(Clone, Copy)]
-enum TimePlace {
-    FaultBegins(usize, usize),
-    FaultLasts(usize, usize),
-    ChangeIsMade(usize, usize),
-    PhaseLasts(usize),
+enum TimeField {
+    FaultStart(usize, usize),
+    FaultDuration(usize, usize),
+    ChangeStart(usize, usize),
+    PhaseDuration(usize),
 }
 
-impl TimePlace {
-    fn of(self, scenario: &mut Scenario) -> &mut Duration {
+impl TimeField {
+    fn get_mut(self, scenario: &mut Scenario) -> &mut Duration {
         match self {
-            Self::FaultBegins(phase, fault) => &mut scenario.phases[phase].faults[fault].at,
-            Self::FaultLasts(phase, fault) => {
+            Self::FaultStart(phase, fault) => &mut scenario.phases[phase].faults[fault].at,
+            Self::FaultDuration(phase, fault) => {
                 let fault = &mut scenario.phases[phase].faults[fault];
                 fault.duration.get_or_insert_default()
             }
-            Self::ChangeIsMade(phase, change) => &mut scenario.phases[phase].changes[change].at,
-            Self::PhaseLasts(phase) => &mut scenario.phases[phase].duration,
+            Self::ChangeStart(phase, change) => &mut scenario.phases[phase].changes[change].at,
+            Self::PhaseDuration(phase) => &mut scenario.phases[phase].duration,
         }
     }
 
-    /// What lasts no time would not be there.
-    fn least(self) -> Span {
+    /// The smallest allowed value. A fault or phase of zero duration would not exist.
+    fn minimum(self) -> Span {
         match self {
-            Self::FaultBegins(..) | Self::ChangeIsMade(..) => Span::ZERO,
-            Self::FaultLasts(..) | Self::PhaseLasts(_) => Span::from_secs(1),
+            Self::FaultStart(..) | Self::ChangeStart(..) => Span::ZERO,
+            Self::FaultDuration(..) | Self::PhaseDuration(_) => Span::from_secs(1),
         }
     }
 }
 
-/// The run with each time shortened, in several ways.
-pub(super) fn with_less(run: &FailingRun, kind: &FailureKind) -> Vec<FailingRun> {
+/// Returns candidates that each shorten one time field.
+pub(super) fn with_shorter_times(run: &FailingRun, kind: &FailureKind) -> Vec<FailingRun> {
     let mut smaller = Vec::new();
-    for place in places(&run.scenario, kind) {
-        let time = place.of(&mut run.scenario.clone()).0;
-        for less in shorter(time, place.least()) {
+    for field in time_fields(&run.scenario, kind) {
+        let time = field.get_mut(&mut run.scenario.clone()).0;
+        for less in shorter(time, field.minimum()) {
             let mut next = run.clone();
-            place.of(&mut next.scenario).0 = less;
+            field.get_mut(&mut next.scenario).0 = less;
             smaller.push(next);
         }
     }
     smaller
 }
 
-fn places(scenario: &Scenario, kind: &FailureKind) -> Vec<TimePlace> {
-    let mut places = Vec::new();
+fn time_fields(scenario: &Scenario, kind: &FailureKind) -> Vec<TimeField> {
+    let mut fields = Vec::new();
     for (phase, planned) in scenario.phases.iter().enumerate() {
         for (number, fault) in planned.faults.iter().enumerate() {
-            places.push(TimePlace::FaultBegins(phase, number));
+            fields.push(TimeField::FaultStart(phase, number));
             if fault.duration.is_some() {
-                places.push(TimePlace::FaultLasts(phase, number));
+                fields.push(TimeField::FaultDuration(phase, number));
             }
         }
         let changes = 0..planned.changes.len();
-        places.extend(changes.map(|number| TimePlace::ChangeIsMade(phase, number)));
-        // What a phase waits for, or shows by design, needs its time.
+        fields.extend(changes.map(|number| TimeField::ChangeStart(phase, number)));
+        // A phase with `until` or `unavailableByDesign` needs its full duration.
         let is_free = planned.until.is_none() && !planned.unavailable_by_design;
-        if is_free && !kind.judges(planned, scenario) {
-            places.push(TimePlace::PhaseLasts(phase));
+        if is_free && !kind.depends_on_length(planned, scenario) {
+            fields.push(TimeField::PhaseDuration(phase));
         }
     }
-    places
+    fields
 }
 
-/// Shorter times to try, the shortest first: the least, a half, and one that is easier to read.
-fn shorter(time: Span, least: Span) -> Vec<Span> {
-    let mut shorter = vec![least, round(Span(time.0 / 2)), round(time)];
-    shorter.retain(|less| *less < time && *less >= least);
+/// Returns the times to try, shortest first: the minimum, half of `time`, and `time` rounded down.
+fn shorter(time: Span, minimum: Span) -> Vec<Span> {
+    let mut shorter = vec![minimum, round(Span(time.0 / 2)), round(time)];
+    shorter.retain(|less| *less < time && *less >= minimum);
     shorter.dedup();
     shorter
 }
 
-/// Rounded down to whole minutes, tens of seconds or seconds.
+/// Rounds down to whole minutes, tens of seconds or seconds.
 fn round(time: Span) -> Span {
     let unit = match time.as_secs() {
         0..20 => 1,

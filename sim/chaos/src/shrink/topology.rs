@@ -1,22 +1,22 @@
-//! The fewest nodes and workloads.
+//! Shrinks the cluster to the fewest nodes and workloads.
 //!
-//! A failure of clients or of a repair is no smaller in a cluster that could not survive the fault by design:
-//! there every role keeps as many nodes as it takes to lose one, and every load balancer a name.
+//! A client or repair failure proves nothing in a cluster that could not survive the fault by design. For such
+//! failures, every role keeps enough nodes to lose one, and every load balancer keeps a DNS record.
 
 use super::{FailingRun, FailureKind};
 use quorate_manifest::manifest::{Cluster, NodePool, Role};
 use std::collections::BTreeSet;
 
-/// The run with a smaller cluster, in each way that is left.
-pub(super) fn with_less(run: &FailingRun, kind: &FailureKind) -> Vec<FailingRun> {
+/// Returns candidates that each remove one part of the cluster.
+pub(super) fn with_smaller_cluster(run: &FailingRun, kind: &FailureKind) -> Vec<FailingRun> {
     let spec = &run.manifest().spec;
     let mut smaller = Vec::new();
     let mut add = |mut next: Cluster| {
-        if kind.is_safety() || (can_lose_one(spec, &next) && keeps_names(spec, &next)) {
+        if kind.is_safety() || (can_lose_one(spec, &next) && keeps_dns_records(spec, &next)) {
             remove_unused(&mut next);
             let mut run = run.clone();
             for manifest in run.manifests.values_mut() {
-                reduce_alike(&mut manifest.spec, spec, &next);
+                mirror_reduction(&mut manifest.spec, spec, &next);
             }
             smaller.push(run);
         }
@@ -49,25 +49,25 @@ pub(super) fn with_less(run: &FailingRun, kind: &FailureKind) -> Vec<FailingRun>
     smaller
 }
 
-/// Takes from any manifest of a run what was taken from the first one. Otherwise a change that applies it would
-/// add all that again.
-fn reduce_alike(other: &mut Cluster, before: &Cluster, after: &Cluster) {
-    follow(
+/// Applies the reduction of the first manifest to another manifest of the run. Otherwise a change that applies the
+/// other manifest would add everything back.
+fn mirror_reduction(other: &mut Cluster, before: &Cluster, after: &Cluster) {
+    mirror_list(
         &mut other.node_pools,
         [&before.node_pools, &after.node_pools],
         |it| it.name.clone(),
     );
-    follow(
+    mirror_list(
         &mut other.workloads,
         [&before.workloads, &after.workloads],
         |it| it.name.clone(),
     );
-    follow(
+    mirror_list(
         &mut other.load_balancers,
         [&before.load_balancers, &after.load_balancers],
         |it| it.name.clone(),
     );
-    follow(&mut other.dns, [&before.dns, &after.dns], |it| {
+    mirror_list(&mut other.dns, [&before.dns, &after.dns], |it| {
         format!("{} {}", it.provider, it.full_name())
     });
     if other.storage == before.storage {
@@ -76,8 +76,8 @@ fn reduce_alike(other: &mut Cluster, before: &Cluster, after: &Cluster) {
     remove_unused(other);
 }
 
-/// What is gone from one list goes from another. What has changed does so there, unless it differs already.
-fn follow<T: Clone + PartialEq>(
+/// Repeats in `other` the removals from `before` to `after`, and the changes to items that still equal `before`.
+fn mirror_list<T: Clone + PartialEq>(
     other: &mut Vec<T>,
     [before, after]: [&[T]; 2],
     name: impl Fn(&T) -> String,
@@ -89,7 +89,7 @@ fn follow<T: Clone + PartialEq>(
     }
 }
 
-/// The cluster without one element of a list.
+/// Returns the cluster without the element at index `at` of `list`.
 fn without<T>(
     spec: &Cluster,
     list: impl FnOnce(&mut Cluster) -> &mut Vec<T>,
@@ -100,13 +100,13 @@ fn without<T>(
     next
 }
 
-/// The pool with one node, and with one less.
+/// Returns smaller versions of the pool: with one node, and with one node fewer.
 fn fewer_nodes(pool: &NodePool) -> Vec<NodePool> {
     let size = pool.node_range().0;
     let mut sizes = vec![1, size.saturating_sub(1)];
     sizes.dedup();
     sizes.retain(|less| (1..size).contains(less));
-    // The least that an autoscaled pool may have is also smaller than what it may become.
+    // An autoscaled pool also becomes smaller when it is fixed at its minimum size.
     if pool.autoscale.is_some() && size > 0 {
         sizes.insert(0, size);
     }
@@ -138,15 +138,16 @@ fn can_lose_one(before: &Cluster, after: &Cluster) -> bool {
     roles.all(|(role, needed)| nodes(after, role) >= needed.min(nodes(before, role)))
 }
 
-/// Whether each load balancer that had a name still has one: without it, clients know only one address.
-fn keeps_names(before: &Cluster, after: &Cluster) -> bool {
-    let has_name =
+/// Whether each load balancer that had a DNS record still has one. Without a record, clients know only one address.
+fn keeps_dns_records(before: &Cluster, after: &Cluster) -> bool {
+    let has_record =
         |spec: &Cluster, name: &str| spec.dns.iter().any(|dns| dns.load_balancer == name);
     let mut balancers = after.load_balancers.iter();
-    balancers.all(|balancer| has_name(after, &balancer.name) || !has_name(before, &balancer.name))
+    balancers
+        .all(|balancer| has_record(after, &balancer.name) || !has_record(before, &balancer.name))
 }
 
-/// Removes what refers to something that is gone, and providers that nothing needs.
+/// Removes dangling references and unused providers.
 fn remove_unused(spec: &mut Cluster) {
     let pools: BTreeSet<String> = spec
         .node_pools
@@ -155,7 +156,7 @@ fn remove_unused(spec: &mut Cluster) {
         .collect();
     for balancer in &mut spec.load_balancers {
         balancer.pools.retain(|pool| pools.contains(pool));
-        for role in &mut balancer.roles {
+        for role in &mut balancer.listeners {
             role.target_pools.retain(|pool| pools.contains(pool));
         }
     }
@@ -172,12 +173,12 @@ fn remove_unused(spec: &mut Cluster) {
         .chain(spec.dns.iter().map(|dns| dns.provider.clone()))
         .collect();
     for workload in &mut spec.workloads {
-        let is_there = |through: &str| {
+        let has_balancer = |through: &str| {
             let balancer = through.split('/').next().unwrap_or_default();
             balancers.contains(balancer)
         };
         let traffic = workload.traffic.take();
-        workload.traffic = traffic.filter(|traffic| is_there(&traffic.through));
+        workload.traffic = traffic.filter(|traffic| has_balancer(&traffic.through));
         let prefer = workload.prefer.take();
         workload.prefer = prefer.filter(|prefer| used.contains(&prefer.provider));
         let is_known =

@@ -1,4 +1,4 @@
-//! A failure that was cut down, as files that fail by themselves.
+//! A shrunk failure as self-contained files that reproduce it.
 
 use super::{FailingRun, FailureKind};
 use crate::scenario::ScenarioPhase;
@@ -8,37 +8,37 @@ use quorate_model::random::hash_name;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The longest part of a file's name that says what fails.
-const MOST_LETTERS: usize = 40;
+/// The length limit for the part of a file name that describes the failure.
+const MAX_NAME_LEN: usize = 40;
 
-/// A failure that was cut down.
+/// A failure after shrinking.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShrunkFailure {
-    /// How it fails.
+    /// The way in which the run fails.
     #[serde(flatten)]
     pub kind: FailureKind,
     /// The first seed that fails in this way.
     pub seed: u64,
-    /// Faults and changes that are left.
+    /// The number of remaining faults and changes.
     pub faults: usize,
-    /// The scenario, and after it its manifests.
+    /// The scenario file, followed by its manifests.
     pub files: Vec<ShrunkFile>,
-    /// Where the files are, if they were written.
+    /// The directory that contains the files, if they were written.
     #[serde(skip)]
-    pub folder: Option<String>,
+    pub dir: Option<String>,
 }
 
-/// A file of a failure.
+/// The scenario or a manifest of a shrunk failure.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShrunkFile {
-    /// Its name: equal files have equal names.
+    /// The file name. Files with equal content have equal names.
     pub name: String,
-    /// Its content.
+    /// The content.
     pub text: String,
 }
 
 impl ShrunkFailure {
-    /// The files of a failing run. `seed` is the one that it was found with.
+    /// Creates the files of a failing run. `seed` is the seed with which the failure was found.
     #[must_use]
     pub fn new(run: &FailingRun, kind: &FailureKind, seed: u64) -> Self {
         let mut scenario = run.scenario.clone();
@@ -55,19 +55,19 @@ impl ShrunkFailure {
             1 => format!("{stem}-cluster.yaml"),
             _ => format!("{stem}-cluster-{number}.yaml"),
         });
-        let named: BTreeMap<&String, String> = used.into_iter().zip(names).collect();
+        let file_names: BTreeMap<&String, String> = used.into_iter().zip(names).collect();
         scenario.name.clone_from(&stem);
-        scenario.manifest = named[&scenario.manifest].clone();
+        scenario.manifest = file_names[&scenario.manifest].clone();
         let phases = scenario.phases.iter_mut();
         let changes = phases.flat_map(|phase| &mut phase.changes);
         for path in changes.filter_map(|change| change.apply.as_mut()) {
-            *path = named[&*path].clone();
+            *path = file_names[&*path].clone();
         }
         let scenario_file = ShrunkFile {
             name: format!("{stem}.yaml"),
             text: document_text(&shortest(&scenario)),
         };
-        let manifests = named.into_values().zip(texts);
+        let manifests = file_names.into_values().zip(texts);
         let manifests = manifests.map(|(name, text)| ShrunkFile { name, text });
         let parts = |phase: &ScenarioPhase| phase.faults.len() + phase.changes.len();
         Self {
@@ -75,12 +75,12 @@ impl ShrunkFailure {
             seed,
             faults: scenario.phases.iter().map(parts).sum(),
             files: [scenario_file].into_iter().chain(manifests).collect(),
-            folder: None,
+            dir: None,
         }
     }
 }
 
-/// `clients-served-in-core` of `clients served in "core"`.
+/// Converts `clients served in "core"` to `clients-served-in-core`.
 fn short_name(text: &str) -> String {
     let is_letter = |c: char| c.is_ascii_alphanumeric();
     let words = text
@@ -88,7 +88,7 @@ fn short_name(text: &str) -> String {
         .filter(|word| !word.is_empty());
     let mut name = String::new();
     for word in words {
-        if name.len() + word.len() >= MOST_LETTERS {
+        if name.len() + word.len() >= MAX_NAME_LEN {
             break;
         }
         if !name.is_empty() {

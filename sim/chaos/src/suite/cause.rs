@@ -1,5 +1,5 @@
-//! The part of a manifest that a failure of its suite is about. Reports point at its line if the run names
-//! no better one.
+//! Finds the part of a manifest that a suite failure affects. Reports point at its line if the run names no more
+//! specific cause.
 
 use super::suite;
 use crate::scenario::ScenarioPhase;
@@ -9,32 +9,32 @@ use quorate_world::fault::FaultVerb;
 use quorate_world::obstacle::spec_path;
 use std::sync::Arc;
 
-/// What fails or changes in a failure of a valid manifest's suite; the whole `spec` if nothing smaller does.
+/// Returns the path of what `failure` affects in a valid manifest, or `spec` if there is no smaller part.
 #[must_use]
 pub fn failed_part(manifest: &Arc<Manifest>, failure: &str) -> Path {
     let failures = suite(manifest, "").unwrap_or_default();
-    let played = failures.iter().find(|one| one.scenario.name == failure);
-    let part = played.and_then(|played| {
-        let phase = &played.scenario.phases[0];
-        let service = service(manifest, phase);
+    let found = failures.iter().find(|one| one.scenario.name == failure);
+    let part = found.and_then(|found| {
+        let phase = &found.scenario.phases[0];
+        let service = service_path(manifest, phase);
         service
-            .or_else(|| upgrade(phase))
-            .or_else(|| pool(manifest, phase))
+            .or_else(|| upgrade_path(phase))
+            .or_else(|| pool_path(manifest, phase))
     });
     part.unwrap_or_else(|| Path::root().field("spec"))
 }
 
-/// What a provider does besides running machines: it answers for names, or makes machines.
-fn service(manifest: &Manifest, phase: &ScenarioPhase) -> Option<Path> {
+/// Returns the path of the provider's service that the first fault hits: its DNS records or its API.
+fn service_path(manifest: &Manifest, phase: &ScenarioPhase) -> Option<Path> {
     let fault = phase.faults.first()?;
     let name = fault.target.as_ref()?.provider.as_deref()?;
-    let makes_machines = match fault.verb {
+    let hits_api = match fault.verb {
         FaultVerb::DnsOutage => false,
         FaultVerb::ApiThrottle | FaultVerb::StockOut => true,
         FaultVerb::ProviderOutage if !fault.planes_down().1 => true,
         _ => return None,
     };
-    if makes_machines {
+    if hits_api {
         let mut providers = manifest.spec.providers.iter();
         let at = providers.position(|provider| provider.name == name)?;
         return Some(spec_path("providers").index(at).field("name"));
@@ -47,19 +47,19 @@ fn service(manifest: &Manifest, phase: &ScenarioPhase) -> Option<Path> {
     Some(spec_path("dns").index(at).field("provider"))
 }
 
-fn upgrade(phase: &ScenarioPhase) -> Option<Path> {
+fn upgrade_path(phase: &ScenarioPhase) -> Option<Path> {
     let upgrades = phase.changes.iter().any(|change| change.upgrade.is_some());
     upgrades.then(|| spec_path("kubernetes").field("version"))
 }
 
-/// The first pool that a fault may hit.
-fn pool(manifest: &Manifest, phase: &ScenarioPhase) -> Option<Path> {
+/// Returns the path of the first pool that the first fault can hit.
+fn pool_path(manifest: &Manifest, phase: &ScenarioPhase) -> Option<Path> {
     let fault = phase.faults.first()?;
     let target = fault.target.as_ref().or(fault.between.first())?;
     let is_hit = |pool: &NodePool| {
         let region = target.region.as_ref().zip(pool.region.as_ref());
         target.provider.iter().all(|it| *it == pool.provider)
-            && region.is_none_or(|(wanted, region)| wanted == region)
+            && region.is_none_or(|(expected, region)| expected == region)
             && target.pool.iter().all(|it| *it == pool.name)
             && target.role.iter().all(|it| pool.roles.contains(it))
     };

@@ -4,16 +4,16 @@ use quorate_manifest::manifest::{Cluster, LbKind, LbRole, Manifest, Role, Traffi
 use quorate_manifest::units::Rate;
 use serde_json::{Value, json};
 
-/// Requests a second of all workloads together. More would say no more, and take longer to simulate.
-const MOST: u64 = 20;
+/// The maximum requests per second of all workloads together. More would show nothing new, and take longer.
+const MAX_TOTAL_RATE: u64 = 20;
 
-/// Requests a second of one workload: fewer would miss a short failure.
-const LEAST: u64 = 2;
+/// The minimum requests per second of one workload. Fewer would miss a short failure.
+const MIN_RATE: u64 = 2;
 
-/// Requests a second to a role that no workload is behind: enough to judge a share of 99 % in a minute.
-const OF_A_ROLE: u64 = 5;
+/// Requests per second to a listener without a workload: enough to evaluate 99% availability in a minute.
+const LISTENER_RATE: u64 = 5;
 
-/// Applications give up a connection attempt after some seconds, and try the next address.
+/// Applications abort a connection attempt after a few seconds, and try the next address.
 const CONNECT_TIMEOUT: &str = "3s";
 
 /// Users of each workload with traffic, and a client that writes through the API.
@@ -21,22 +21,22 @@ pub(crate) fn clients(manifest: &Manifest) -> Vec<Value> {
     clients_with(manifest, |_| false)
 }
 
-/// The same, but with all requests where they reach pods that answer a limited number: a few would
-/// not show that too few pods are left. Each other role of a load balancer has clients, too.
+/// Like `clients`, but at the full rate where requests reach pods with a request limit, because a low rate would not
+/// show that too few pods are left. Every other listener of a load balancer also gets clients.
 pub(super) fn clients_with_load(manifest: &Manifest) -> Vec<Value> {
     let all = &manifest.spec.workloads;
     let mut clients = clients_with(manifest, |workload| workload.reaches_limit(all));
     for balancer in &manifest.spec.load_balancers {
-        for role in balancer
-            .roles
+        for listener in balancer
+            .listeners
             .iter()
             .filter(|it| has_backends(&manifest.spec, it))
         {
-            let through = format!("{}/{}", balancer.name, role.name);
+            let through = format!("{}/{}", balancer.name, listener.name);
             if clients.iter().all(|known| known["through"] != through) {
                 clients.push(json!({
                     "name": format!("{through} users"), "through": through,
-                    "rate": Rate(OF_A_ROLE * 1_000).to_string(), "connectTimeout": CONNECT_TIMEOUT,
+                    "rate": Rate(LISTENER_RATE * 1_000).to_string(), "connectTimeout": CONNECT_TIMEOUT,
                 }));
             }
         }
@@ -44,27 +44,28 @@ pub(super) fn clients_with_load(manifest: &Manifest) -> Vec<Value> {
     clients
 }
 
-/// Whether a role forwards to any node while all pools have their smallest size.
-fn has_backends(cluster: &Cluster, role: &LbRole) -> bool {
-    let wanted = match role.kind {
+/// Whether a listener forwards to any node while all pools have their minimum size.
+fn has_backends(cluster: &Cluster, listener: &LbRole) -> bool {
+    let backend_role = match listener.kind {
         LbKind::Api => Role::ControlPlane,
         LbKind::Ingress => Role::Worker,
     };
     cluster.node_pools.iter().any(|pool| {
-        let is_target = role.target_pools.is_empty() || role.target_pools.contains(&pool.name);
-        is_target && pool.roles.contains(&wanted) && pool.node_range().0 > 0
+        let is_target =
+            listener.target_pools.is_empty() || listener.target_pools.contains(&pool.name);
+        is_target && pool.roles.contains(&backend_role) && pool.node_range().0 > 0
     })
 }
 
 fn clients_with(manifest: &Manifest, sends_all: impl Fn(&Workload) -> bool) -> Vec<Value> {
     let used = used_workloads(&manifest.spec.workloads);
-    let most = (MOST * 1_000 / used.len().max(1) as u64).max(LEAST * 1_000);
+    let max_rate = (MAX_TOTAL_RATE * 1_000 / used.len().max(1) as u64).max(MIN_RATE * 1_000);
     let mut clients: Vec<Value> = Vec::new();
     for (at, &(workload, Traffic { rate, through, .. })) in used.iter().enumerate() {
         let rate = if sends_all(workload) {
-            rate.0.max(LEAST * 1_000)
+            rate.0.max(MIN_RATE * 1_000)
         } else {
-            rate.0.clamp(LEAST * 1_000, most)
+            rate.0.clamp(MIN_RATE * 1_000, max_rate)
         };
         let rate = Rate(rate).to_string();
         let mut users = json!({
@@ -82,7 +83,7 @@ fn clients_with(manifest: &Manifest, sends_all: impl Fn(&Workload) -> bool) -> V
     let balancers = manifest.spec.load_balancers.iter();
     let mut api = balancers.flat_map(|balancer| {
         let roles = balancer
-            .roles
+            .listeners
             .iter()
             .filter(|role| role.kind == LbKind::Api);
         roles.map(move |role| format!("{}/{}", balancer.name, role.name))
@@ -101,7 +102,7 @@ pub(super) fn users_of(workload: &Workload) -> String {
     format!("{} users", workload.name)
 }
 
-/// Workloads with their traffic.
+/// Returns the workloads that have traffic, each with that traffic.
 fn used_workloads(workloads: &[Workload]) -> Vec<(&Workload, &Traffic)> {
     let used = workloads
         .iter()

@@ -1,5 +1,5 @@
-//! Each failure domain lost and back: providers, regions, zones, what several providers share, names, and
-//! machines.
+//! The loss and return of each failure domain: providers, regions, zones, failure groups that span providers, DNS
+//! providers and machines.
 
 use super::objectives::Objectives;
 use super::scenario::{Failure, FailureCourse};
@@ -8,7 +8,7 @@ use quorate_model::domains::{DomainKind, FailureDomain, OutageArea};
 use quorate_model::topology::Topology;
 use serde_json::{Value, json};
 
-/// A name for the command line and for files: lower-case letters, digits and hyphens.
+/// Converts `text` to a name for the command line and for files: lower-case letters, digits and hyphens.
 pub(super) fn short_name(text: &str) -> String {
     let short = |c: char| {
         if c.is_ascii_alphanumeric() {
@@ -20,8 +20,8 @@ pub(super) fn short_name(text: &str) -> String {
     text.chars().map(short).collect()
 }
 
-/// The faults that take away a domain which is neither a node nor spot machines. None if nothing of the
-/// cluster is there.
+/// Returns the faults that take down a domain other than a node or spot machines. The list is empty if no part of the
+/// cluster is in the domain.
 #[must_use]
 pub fn outage_faults(topology: &Topology, domain: &FailureDomain) -> Vec<Value> {
     if domain.kind == DomainKind::Dns {
@@ -48,8 +48,8 @@ pub(super) fn failures(
     domains: &[FailureDomain],
     objectives: &Objectives,
 ) -> Vec<Failure> {
-    let mut failures = lost_places(topology, domains, objectives);
-    // No objective is about these.
+    let mut failures = lost_locations(topology, domains, objectives);
+    // No objective covers failure groups or DNS providers.
     failures.extend(domains.iter().filter_map(|domain| {
         let (name, title) = match (domain.kind, &domain.name) {
             (DomainKind::Group, name) => (
@@ -65,7 +65,7 @@ pub(super) fn failures(
         (!faults.is_empty()).then(|| Failure {
             name,
             title,
-            course: FailureCourse::Shown,
+            course: FailureCourse::Optional,
             faults,
             changes: Vec::new(),
         })
@@ -74,17 +74,20 @@ pub(super) fn failures(
     failures
 }
 
-/// The largest first. Domains that take the same are one failure, which the objectives ask to survive if they
-/// ask it of the smallest.
-fn lost_places(
+/// Returns a failure for each provider, region and zone, largest first. Domains with the same contents become one
+/// failure, which must be survived if the objectives require that for the smallest of them.
+fn lost_locations(
     topology: &Topology,
     domains: &[FailureDomain],
     objectives: &Objectives,
 ) -> Vec<Failure> {
     let mut known: Vec<(&FailureDomain, DomainKind)> = Vec::new();
-    let is_area = |it: &&FailureDomain| it.kind.is_place() && it.kind != DomainKind::Node;
+    let is_area = |it: &&FailureDomain| it.kind.is_location() && it.kind != DomainKind::Node;
     for domain in domains.iter().filter(is_area) {
-        match known.iter_mut().find(|(one, _)| one.takes_the_same(domain)) {
+        match known
+            .iter_mut()
+            .find(|(one, _)| one.has_same_losses(domain))
+        {
             Some((_, smallest)) => *smallest = domain.kind,
             None => known.push((domain, domain.kind)),
         }
@@ -97,7 +100,7 @@ fn lost_places(
             course: if smallest >= objectives.survive.into() {
                 FailureCourse::Survived
             } else {
-                FailureCourse::Shown
+                FailureCourse::Optional
             },
             faults: outage_faults(topology, domain),
             changes: Vec::new(),
@@ -106,7 +109,7 @@ fn lost_places(
     known.into_iter().map(failure).collect()
 }
 
-/// One machine of each pool at a time. The run chooses which.
+/// Returns a failure for each pool, in which one of its machines is lost. The run chooses the machine.
 fn lost_machines(topology: &Topology) -> Vec<Failure> {
     let pools = topology.manifest.spec.node_pools.iter().enumerate();
     let failure = |(at, pool): (usize, &NodePool)| {

@@ -1,16 +1,15 @@
-//! The leader of etcd fails, in each way that its followers notice differently.
+//! Failures of the etcd leader, one for each way in which its followers notice them.
 
 use super::scenario::{Failure, FailureCourse};
 use quorate_manifest::manifest::Role;
 use quorate_model::topology::Topology;
 use serde_json::{Value, json};
 
-/// A way to fail.
 struct LeaderFailure {
     name: &'static str,
     title: &'static str,
     course: FailureCourse,
-    /// It needs members that are not hit.
+    /// Whether the failure requires other etcd members.
     needs_others: bool,
     fault: Value,
 }

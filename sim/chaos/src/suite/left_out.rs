@@ -1,13 +1,13 @@
 //! The operations that a manifest's suite does not simulate, each with the reason.
 
-use super::storage::why_data_stay;
+use super::storage::why_data_is_not_moved;
 use super::{settled_topology, suite};
 use quorate_manifest::manifest::{Manifest, NodePool, Role};
 use std::sync::Arc;
 
-const EXISTING: &str = "Quorate cannot replace existing hosts";
+const EXISTING_HOSTS: &str = "Quorate cannot replace existing hosts";
 
-/// One sentence for each replacement or move that the suite of a valid manifest leaves out.
+/// Returns one sentence for each replacement or move that the suite of a valid manifest omits.
 #[must_use]
 pub fn left_out(manifest: &Arc<Manifest>) -> Vec<String> {
     let failures = suite(manifest, "").unwrap_or_default();
@@ -21,52 +21,59 @@ pub fn left_out(manifest: &Arc<Manifest>) -> Vec<String> {
     let pools = cluster.node_pools.iter();
     let created = pools.filter(|it| it.hosts.is_empty() && it.node_range().0 > 0);
     let created: Vec<&NodePool> = created.collect();
-    let why = |is_meant: fn(&NodePool) -> bool, otherwise: &str| {
-        let has_pods = created.iter().any(|it| is_meant(it) && it.takes_pods());
-        let data = why_data_stay(cluster).filter(|_| has_pods);
+    let why = |is_affected: fn(&NodePool) -> bool, otherwise: &str| {
+        let has_pods = created.iter().any(|it| is_affected(it) && it.takes_pods());
+        let data = why_data_is_not_moved(cluster).filter(|_| has_pods);
         data.unwrap_or_else(|| otherwise.to_owned())
     };
-    let of_provider = match created.len() {
-        0 => EXISTING,
+    let provider_reason = match created.len() {
+        0 => EXISTING_HOSTS,
         _ => "clients cannot find a new load balancer without a DNS record",
     };
-    let of_member = match topology.with_role(Role::ControlPlane).count() {
+    let member_reason = match topology.with_role(Role::ControlPlane).count() {
         ..3 => "etcd has no quorum without it",
-        _ => EXISTING,
+        _ => EXISTING_HOSTS,
     };
     let all = [
         (
             "workers-replaced",
             "replacing all worker nodes",
-            why(NodePool::takes_pods, EXISTING),
+            why(NodePool::takes_pods, EXISTING_HOSTS),
         ),
         (
             "provider-left",
             "leaving a provider",
-            why(|_| true, of_provider),
+            why(|_| true, provider_reason),
         ),
         (
             "control-planes-replaced",
             "replacing all control plane nodes",
-            why(|pool| pool.roles.contains(&Role::ControlPlane), EXISTING),
+            why(
+                |pool| pool.roles.contains(&Role::ControlPlane),
+                EXISTING_HOSTS,
+            ),
         ),
         (
             "control-plane-replaced",
             "replacing a lost control plane node",
-            of_member.to_owned(),
+            member_reason.to_owned(),
         ),
     ];
     all.into_iter()
         .filter(|(name, ..)| failures.iter().all(|it| it.scenario.name != *name))
         .map(|(_, what, why)| format!("{what} is not simulated, because {why}"))
-        .chain(old_cluster(manifest))
+        .chain(old_cluster_note(manifest))
         .collect()
 }
 
-fn old_cluster(manifest: &Manifest) -> Option<String> {
+fn old_cluster_note(manifest: &Manifest) -> Option<String> {
     let sentence =
         "the old cluster is not simulated, so the results apply once all traffic is shifted";
-    let mut listeners = manifest.spec.load_balancers.iter().flat_map(|it| &it.roles);
+    let mut listeners = manifest
+        .spec
+        .load_balancers
+        .iter()
+        .flat_map(|it| &it.listeners);
     let is_migrating = listeners.any(|it| it.old_cluster.is_some());
     is_migrating.then(|| sentence.to_owned())
 }

@@ -1,23 +1,23 @@
-//! What `resilience` allows users to notice, with a value for everything that it leaves open.
+//! The objectives from `resilience`, with defaults for the fields that are not set.
 
 use quorate_manifest::manifest::{Domain, Resilience};
 use quorate_manifest::time::Span;
 use quorate_manifest::units::Percent;
 
-/// A run does not last longer for an objective of days.
+/// Caps the recovery time objective, so that an objective of days does not prolong a run.
 const LONGEST_RTO: Span = Span::from_secs(3_600);
 
-/// A run has some hundred requests of each population, which cannot tell 99.9 % from 99.99 %.
+/// A run has a few hundred requests per client group, too few to tell 99.9% from 99.99%.
 const HIGHEST_SHARE: Percent = Percent(990_000);
 
-/// The objectives of a manifest, as runs of minutes can judge them.
+/// The objectives of a manifest, limited to what a run of a few minutes can evaluate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Objectives {
-    /// The largest domain of which any one may be lost.
+    /// The largest kind of failure domain whose loss the cluster must survive.
     pub(super) survive: Domain,
-    /// The time until users are served again.
+    /// The recovery time objective: the time until users are served again.
     pub(super) rto: Span,
-    /// The share of requests that succeed while nothing that serves them fails.
+    /// The share of requests that must succeed while no component that serves them fails.
     pub(super) availability: Percent,
 }
 

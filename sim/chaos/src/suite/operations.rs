@@ -1,4 +1,4 @@
-//! What the orchestrator does on purpose or to repair, and its own death in the middle of it.
+//! Operations of the orchestrator: an upgrade, a repair, and a crash of the orchestrator during the upgrade.
 
 use super::scenario::{Failure, FailureCourse};
 use quorate_manifest::manifest::{Kubernetes, Manifest, NodePool, Role};
@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 pub(super) fn failures(topology: &Topology) -> Vec<Failure> {
     let mut failures = upgrades(&topology.manifest);
-    // Fewer control planes have no quorum without one, so none can be replaced.
+    // With fewer than three control plane nodes, losing one loses the quorum, so none can be replaced.
     if topology.with_role(Role::ControlPlane).count() >= 3 {
         failures.extend(replaced_control_plane(&topology.manifest));
     }
@@ -38,7 +38,7 @@ fn upgrades(manifest: &Manifest) -> Vec<Failure> {
     ]
 }
 
-/// The next patch release: nodes are upgraded as for a minor one, and every version may be followed by it.
+/// Returns the next patch release. It upgrades nodes as a minor release does, and is allowed after every version.
 pub(crate) fn next_patch(kubernetes: &Kubernetes) -> Option<String> {
     let (minor, patch) = kubernetes.version.rsplit_once('.')?;
     let patch: u32 = patch.parse().ok()?;
@@ -48,10 +48,10 @@ pub(crate) fn next_patch(kubernetes: &Kubernetes) -> Option<String> {
 fn replaced_control_plane(manifest: &Manifest) -> Option<Failure> {
     let pools = manifest.spec.node_pools.iter();
     let pools = pools.filter(|pool| pool.roles.contains(&Role::ControlPlane));
-    let (made, existing): (Vec<&NodePool>, Vec<&NodePool>) =
+    let (created, existing): (Vec<&NodePool>, Vec<&NodePool>) =
         pools.partition(|pool| pool.hosts.is_empty());
-    // No provider can lose a machine that exists already.
-    let target = match (made.first(), existing.is_empty()) {
+    // An existing host has no provider that could destroy it.
+    let target = match (created.first(), existing.is_empty()) {
         (None, _) => return None,
         (Some(_), true) => json!({"role": "control-plane", "pick": "one"}),
         (Some(pool), false) => json!({"pool": pool.name, "pick": "one"}),

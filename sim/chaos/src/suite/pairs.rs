@@ -1,4 +1,4 @@
-//! Two domains lost at once, if the manifest asks to survive that: `resilience.surviveTwo`.
+//! The simultaneous loss of two failure domains, if `resilience.surviveTwo` requires surviving it.
 
 use super::domains::{outage_faults, short_name};
 use super::scenario::{Failure, FailureCourse};
@@ -11,7 +11,7 @@ pub(super) fn failures(topology: &Topology, domains: &[FailureDomain]) -> Vec<Fa
     match topology.manifest.spec.resilience.survive_two {
         None => Vec::new(),
         Some(Domain::Node) => two_machines(topology),
-        Some(domain) => two_places(topology, domains, domain.into()),
+        Some(domain) => two_locations(topology, domains, domain.into()),
     }
 }
 
@@ -25,13 +25,13 @@ fn failure(name: String, title: String, faults: Vec<Value>) -> Failure {
     }
 }
 
-/// Each provider, region or zone with each other one.
-fn two_places(topology: &Topology, domains: &[FailureDomain], kind: DomainKind) -> Vec<Failure> {
-    let places: Vec<&FailureDomain> = domains.iter().filter(|it| it.kind == kind).collect();
+/// Returns a failure for each pair of disjoint providers, regions or zones.
+fn two_locations(topology: &Topology, domains: &[FailureDomain], kind: DomainKind) -> Vec<Failure> {
+    let locations: Vec<&FailureDomain> = domains.iter().filter(|it| it.kind == kind).collect();
     let word = kind.word();
     let mut pairs = Vec::new();
-    for (at, one) in places.iter().enumerate() {
-        for other in places[at + 1..]
+    for (at, one) in locations.iter().enumerate() {
+        for other in locations[at + 1..]
             .iter()
             .filter(|it| it.nodes.is_disjoint(&one.nodes))
         {
@@ -46,8 +46,8 @@ fn two_places(topology: &Topology, domains: &[FailureDomain], kind: DomainKind) 
     pairs
 }
 
-/// Machines of each two roles, others with each seed. The pairs of single machines would be hundreds, and
-/// those of equal roles differ little.
+/// Returns a failure for each pair of roles, in which each seed picks different machines. There would be hundreds of
+/// pairs of individual machines, and pairs with the same roles differ little.
 fn two_machines(topology: &Topology) -> Vec<Failure> {
     let roles = [
         (Role::ControlPlane, "control-plane", "control plane node"),
@@ -58,17 +58,17 @@ fn two_machines(topology: &Topology) -> Vec<Failure> {
     let mut pairs = Vec::new();
     for (at, (role, id, title)) in roles.into_iter().enumerate() {
         for (other_role, other_id, other_title) in &roles[at..] {
-            let fits = |role: Role| topology.with_role(role).count();
-            let least = if role == *other_role { 2 } else { 1 };
-            if fits(role) < least || fits(*other_role) < least {
+            let count = |role: Role| topology.with_role(role).count();
+            let needed = if role == *other_role { 2 } else { 1 };
+            if count(role) < needed || count(*other_role) < needed {
                 continue;
             }
-            let title = match least {
+            let title = match needed {
                 2 => format!("two {title}s lost"),
                 _ => format!("a {title} and a {other_title} lost"),
             };
             let name = format!("nodes-{id}-and-{other_id}");
-            // What is lost first is no target of the second fault.
+            // The second fault does not pick the machine that the first one has killed.
             pairs.push(failure(name, title, vec![kill(id), kill(other_id)]));
         }
     }

@@ -1,4 +1,4 @@
-//! Two providers do not reach each other, while a third one reaches both. No objective is about that.
+//! Network partitions between two providers, while a third provider reaches both. No objective covers them.
 
 use super::scenario::{Failure, FailureCourse};
 use quorate_model::domains::{DomainKind, FailureDomain};
@@ -15,7 +15,7 @@ pub(super) fn failures(domains: &[FailureDomain]) -> Vec<Failure> {
         failures.extend(providers[at + 1..].iter().map(|other| Failure {
             name: format!("partition-{one}-and-{other}"),
             title: format!("network partition between {one} and {other}"),
-            course: FailureCourse::Shown,
+            course: FailureCourse::Optional,
             faults: vec![
                 json!({"do": "net.partition", "between": [{"provider": one}, {"provider": other}]}),
             ],

@@ -1,4 +1,4 @@
-//! A provider's API fails while a pool of the provider grows, and its machines keep running.
+//! A provider's API fails while one of its pools scales up. Its machines keep running.
 
 use super::scenario::{Failure, FailureCourse};
 use quorate_manifest::manifest::{Manifest, NodePool, ProviderKind, Role};
@@ -11,12 +11,12 @@ pub(super) fn failures(manifest: &Manifest) -> Vec<Failure> {
     let mut failures = Vec::new();
     for provider in &manifest.spec.providers {
         let pools = manifest.spec.node_pools.iter();
-        let made = |pool: &&NodePool| pool.provider == provider.name && pool.hosts.is_empty();
-        let pools: Vec<&NodePool> = pools.filter(made).collect();
+        let is_created = |pool: &&NodePool| pool.provider == provider.name && pool.hosts.is_empty();
+        let pools: Vec<&NodePool> = pools.filter(is_created).collect();
         if provider.kind == ProviderKind::Static || pools.is_empty() {
             continue;
         }
-        let growth = growth(&pools);
+        let growth = scale_up(&pools);
         let name = &provider.name;
         let api_failures = [
             (
@@ -35,9 +35,9 @@ pub(super) fn failures(manifest: &Manifest) -> Vec<Failure> {
                 json!({"do": "provider.stock-out", "where": {"provider": name}}),
             ),
         ];
-        // Without anything to make, only an API that is down can matter.
-        let told = if growth.is_some() { 3 } else { 1 };
-        for (short, title, mut fault) in api_failures.into_iter().take(told) {
+        // Without a machine to create, only an API outage can matter.
+        let count = if growth.is_some() { 3 } else { 1 };
+        for (short, title, mut fault) in api_failures.into_iter().take(count) {
             fault["for"] = json!(OUTAGE);
             failures.push(Failure {
                 name: format!("{short}-{name}"),
@@ -54,9 +54,9 @@ pub(super) fn failures(manifest: &Manifest) -> Vec<Failure> {
     failures
 }
 
-/// One more worker or, where a provider has none, load balancer. One more control plane would change the
-/// quorum.
-fn growth(pools: &[&NodePool]) -> Option<Value> {
+/// Returns a change that adds a worker or, if the provider has none, a load balancer. Another control plane node would
+/// change the quorum.
+fn scale_up(pools: &[&NodePool]) -> Option<Value> {
     let with = |role: Role| {
         let mut pools = pools.iter();
         pools.find(|pool| pool.roles == [role])

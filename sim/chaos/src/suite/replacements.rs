@@ -1,12 +1,12 @@
-//! Many machines are replaced on purpose, in one change: all control planes, all workers, or all at one provider.
+//! Planned replacements of many machines in one change: all control plane nodes, all workers, or a whole provider.
 
 use super::scenario::{Failure, FailureCourse};
-use super::storage::leaving_time;
+use super::storage::removal_time_limit;
 use quorate_manifest::manifest::{Cluster, NodePool, Role, Workload};
 use serde_json::{Value, json};
 
 pub(super) fn failures(cluster: &Cluster) -> Vec<Failure> {
-    // No provider can replace a machine that exists already.
+    // Existing hosts cannot be replaced.
     let is_created = |pool: &&NodePool| pool.hosts.is_empty() && pool.node_range().0 > 0;
     let created = || cluster.node_pools.iter().filter(is_created);
     let control_planes: Vec<_> = created()
@@ -38,34 +38,41 @@ pub(super) fn failures(cluster: &Cluster) -> Vec<Failure> {
             replace(&workers),
         ),
     ];
-    // The provider with the most kinds of machines.
-    let at = |provider: &str| {
+    // Leave the provider that has the most node pools.
+    let pools_at = |provider: &str| {
         created()
             .filter(|it| it.provider == provider)
             .collect::<Vec<_>>()
     };
     let providers = created().rev().map(|pool| pool.provider.as_str());
-    let providers =
-        providers.filter(|it| at(it).iter().all(|pool| is_found_by_name(cluster, pool)));
-    failures.extend(providers.max_by_key(|it| at(it).len()).map(|provider| {
-        failure(
-            cluster,
-            &at(provider),
-            "provider-left",
-            format!("all machines at {provider} moved to a second account"),
-            json!({"at": "5s", "leave": provider}),
-        )
-    }));
+    let providers = providers.filter(|it| {
+        pools_at(it)
+            .iter()
+            .all(|pool| has_dns_records(cluster, pool))
+    });
+    failures.extend(
+        providers
+            .max_by_key(|it| pools_at(it).len())
+            .map(|provider| {
+                failure(
+                    cluster,
+                    &pools_at(provider),
+                    "provider-left",
+                    format!("all machines at {provider} moved to a second account"),
+                    json!({"at": "5s", "leave": provider}),
+                )
+            }),
+    );
     failures.into_iter().flatten().collect()
 }
 
-/// Whether clients would find new load balancers of this pool. Without a name they have to be told the address.
-fn is_found_by_name(cluster: &Cluster, pool: &NodePool) -> bool {
-    let mut here = cluster
+/// Whether clients would find new load balancers of this pool. Without a DNS record, they need the new address.
+fn has_dns_records(cluster: &Cluster, pool: &NodePool) -> bool {
+    let mut balancers = cluster
         .load_balancers
         .iter()
         .filter(|it| it.pools.contains(&pool.name));
-    here.all(|balancer| {
+    balancers.all(|balancer| {
         cluster
             .dns
             .iter()
@@ -73,7 +80,7 @@ fn is_found_by_name(cluster: &Cluster, pool: &NodePool) -> bool {
     })
 }
 
-/// None without pools, and if their data cannot move.
+/// Returns `None` if the pools have no machines, or if their data cannot be moved.
 fn failure(
     cluster: &Cluster,
     pools: &[&NodePool],
@@ -83,7 +90,7 @@ fn failure(
 ) -> Option<Failure> {
     let machines: u64 = pools.iter().map(|pool| pool.node_range().0).sum();
     let has_pods = pools.iter().any(|pool| pool.takes_pods());
-    let limit = leaving_time(cluster, has_pods, machines).filter(|_| machines > 0)?;
+    let limit = removal_time_limit(cluster, has_pods, machines).filter(|_| machines > 0)?;
     Some(Failure {
         name: name.to_owned(),
         title,

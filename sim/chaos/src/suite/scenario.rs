@@ -1,4 +1,4 @@
-//! From a failure to the scenario that plays it.
+//! Converts a failure of the suite into the scenario that simulates it.
 
 use super::clients::users_of;
 use super::objectives::Objectives;
@@ -9,37 +9,37 @@ use quorate_manifest::time::Span;
 use quorate_manifest::units::{Duration, Percent};
 use serde_json::{Map, Value, json};
 
-/// Clients may notice a failure so late: the shortest time to watch them.
-const SHORTEST: Span = Span::from_secs(120);
+/// The minimum time to observe clients, because they can notice a failure this late.
+const MIN_OBSERVATION: Span = Span::from_secs(120);
 
-/// So much longer than the objective a failure lasts, so that a miss is seen.
+/// A failure lasts this much longer than the objective, so that a miss is visible.
 const MARGIN: Span = Span::from_secs(60);
 
-/// A failure that need not be survived lasts so long, and users count as served if no request fails in the
-/// end of it.
-const SHOWN: Span = Span::from_secs(180);
-const SHOWN_END: Span = Span::from_secs(30);
+/// The duration of a failure that need not be survived. Users count as served if no request fails during its last
+/// `OPTIONAL_TAIL`.
+const OPTIONAL_DURATION: Span = Span::from_secs(180);
+const OPTIONAL_TAIL: Span = Span::from_secs(30);
 
-/// A run waits no longer for caches to expire. Beyond that its clients have none, as after the TTL.
+/// The longest wait for DNS caches to expire. Beyond it, clients run without a cache, as they do after the TTL.
 const LONGEST_CACHING: Span = Span::from_secs(3_600);
 
-/// Everything may take so long until the cluster is as desired again, beside the time for its data.
-pub(super) const REPAIR: Span = Span::from_secs(1_800);
+/// The time limit for the cluster to converge again, excluding the time for its data.
+pub(super) const REPAIR_LIMIT: Span = Span::from_secs(1_800);
 
-/// The share of a database's requests that succeed in an upgrade. Each switchover takes a second or two of a run
-/// of some minutes, whatever the design; a failover takes much longer.
+/// The share of a database's requests that must succeed during an upgrade. In any design, each switchover takes a
+/// second or two of a run that lasts minutes; a failover takes much longer.
 const WITH_SWITCHOVERS: Percent = Percent(950_000);
 
-/// A run in which data move is ten times as long as others.
-const SEEDS_OF_MOVES: usize = 10;
+/// The seed limit for runs that move data, which take ten times as long as other runs.
+const MOVE_SEEDS: usize = 10;
 
-/// An advisory failure decides no check, so it gets little time.
+/// An advisory failure decides no check, so it gets few seeds.
 const ADVISORY_SEEDS: usize = 5;
 
 /// A failure, before it becomes a scenario.
 #[derive(Debug, Clone)]
 pub(super) struct Failure {
-    /// Its name on the command line, and that of its file.
+    /// The name on the command line and of the scenario file.
     pub(super) name: String,
     /// What fails, in a few words.
     pub(super) title: String,
@@ -48,23 +48,23 @@ pub(super) struct Failure {
     pub(super) changes: Vec<Value>,
 }
 
-/// How a failure goes on, and what users may notice.
+/// How a failure proceeds, and what users may notice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum FailureCourse {
-    /// What fails stays away until users are served without it, and returns then.
+    /// The failed part stays down until users are served without it, and then returns.
     Survived,
-    /// What fails returns after some minutes: the objectives do not ask to survive it.
-    Shown,
-    /// Like `Shown`, but the run ends with the failure, so only a safety violation can fail it.
+    /// The failed part returns after a few minutes. The objectives do not require surviving the failure.
+    Optional,
+    /// Like `Optional`, but the run ends with the failure, so only a safety violation can fail it.
     Advisory,
     /// The cluster repairs itself, and users are served again soon.
     Repaired,
     /// Users notice nothing.
     Unnoticed,
-    /// The same while machines are replaced and data move, which may take so long.
+    /// Like `Unnoticed`, while machines are replaced and data is moved within this time limit.
     Moved(Span),
-    /// The cluster repairs itself, and has all its data. Users may wait for that.
-    Kept,
+    /// The cluster repairs itself and keeps all its data. Users may have to wait for the repair.
+    DataKept,
 }
 
 /// What all scenarios of a suite have in common.
@@ -74,7 +74,7 @@ pub(super) struct ScenarioParts<'a> {
     pub(super) clients: Vec<Value>,
     pub(super) objectives: Objectives,
     pub(super) seeds: usize,
-    /// How long the cluster may take to be as desired again.
+    /// The time limit for the cluster to converge again.
     pub(super) repair: Span,
 }
 
@@ -83,13 +83,13 @@ impl Failure {
         matches!(self.faults.as_slice(), [only] if only["where"]["pick"] == "one")
     }
 
-    /// The providers whose names it takes, if they have any.
-    fn silenced_providers(&self) -> Vec<&str> {
-        let silences = |fault: &&Value| {
+    /// Returns the providers whose DNS service, if they have one, this failure takes down.
+    fn dns_providers_down(&self) -> Vec<&str> {
+        let stops_dns = |fault: &&Value| {
             let is_whole = fault["where"].get("region").is_none() && fault.get("planes").is_none();
             fault["do"] == "dns.outage" || (fault["do"] == "provider.outage" && is_whole)
         };
-        let faults = self.faults.iter().filter(silences);
+        let faults = self.faults.iter().filter(stops_dns);
         faults
             .filter_map(|fault| fault["where"]["provider"].as_str())
             .collect()
@@ -99,7 +99,7 @@ impl Failure {
 impl ScenarioParts<'_> {
     pub(super) fn scenario_of(&self, failure: &Failure) -> SuiteFailure {
         let mut clients = self.clients.clone();
-        let mut caching = longer_caching(self.cluster, &failure.silenced_providers());
+        let mut caching = longer_caching(self.cluster, &failure.dns_providers_down());
         if caching > LONGEST_CACHING {
             clients
                 .iter_mut()
@@ -107,15 +107,15 @@ impl ScenarioParts<'_> {
             caching = Span::ZERO;
         }
         let within = match failure.course {
-            FailureCourse::Shown | FailureCourse::Advisory => SHOWN - SHOWN_END,
+            FailureCourse::Optional | FailureCourse::Advisory => OPTIONAL_DURATION - OPTIONAL_TAIL,
             _ => self.objectives.rto,
         };
-        let asked = !matches!(
+        let must_survive = !matches!(
             failure.course,
-            FailureCourse::Shown | FailureCourse::Advisory | FailureCourse::Kept
+            FailureCourse::Optional | FailureCourse::Advisory | FailureCourse::DataKept
         );
         let demand = FailureDemand {
-            asked,
+            must_survive,
             within: within + caching,
         };
         let document = object(json!({
@@ -125,12 +125,12 @@ impl ScenarioParts<'_> {
             "title": failure.title,
             "manifest": self.manifest,
             "seeds": match failure.course {
-                FailureCourse::Moved(_) => self.seeds.min(SEEDS_OF_MOVES),
+                FailureCourse::Moved(_) => self.seeds.min(MOVE_SEEDS),
                 FailureCourse::Advisory => ADVISORY_SEEDS,
                 _ => self.seeds,
             },
             "worstNodes": failure.loses_one_node(),
-            "orchestrator": {"patience": text(Span::from_secs(DEFAULT_REPAIR_TIMEOUT_S))},
+            "orchestrator": {"patience": duration_text(Span::from_secs(DEFAULT_REPAIR_TIMEOUT_S))},
             "clients": clients,
             "phases": self.phases(failure, caching),
             "expect": self.expectations(failure, within, demand),
@@ -142,19 +142,21 @@ impl ScenarioParts<'_> {
         }
     }
 
-    /// `caching`: so much later than usual clients may notice it.
+    /// `caching` is the extra time by which DNS caches can delay the failure's effect on clients.
     fn phases(&self, failure: &Failure, caching: Span) -> Vec<Value> {
-        let lasts = text(self.objectives.rto.max(SHORTEST) + MARGIN + caching);
+        let duration = duration_text(self.objectives.rto.max(MIN_OBSERVATION) + MARGIN + caching);
         let mut phase = match failure.course {
-            FailureCourse::Survived => json!({"name": "failure", "for": lasts, "until": "working"}),
-            FailureCourse::Shown | FailureCourse::Advisory => {
-                json!({"name": "failure", "for": text(SHOWN + caching)})
+            FailureCourse::Survived => {
+                json!({"name": "failure", "for": duration, "until": "working"})
             }
-            FailureCourse::Repaired | FailureCourse::Unnoticed | FailureCourse::Kept => {
-                json!({"name": "failure", "for": text(self.repair), "until": "converged"})
+            FailureCourse::Optional | FailureCourse::Advisory => {
+                json!({"name": "failure", "for": duration_text(OPTIONAL_DURATION + caching)})
+            }
+            FailureCourse::Repaired | FailureCourse::Unnoticed | FailureCourse::DataKept => {
+                json!({"name": "failure", "for": duration_text(self.repair), "until": "converged"})
             }
             FailureCourse::Moved(limit) => {
-                json!({"name": "failure", "for": text(limit), "until": "converged"})
+                json!({"name": "failure", "for": duration_text(limit), "until": "converged"})
             }
         };
         for (field, values) in [("changes", &failure.changes), ("faults", &failure.faults)] {
@@ -162,15 +164,15 @@ impl ScenarioParts<'_> {
                 phase[field] = json!(values);
             }
         }
-        // The orchestrator may be done before the pods are.
+        // The orchestrator may converge before the pods are ready.
         let last = match failure.course {
-            FailureCourse::Survived | FailureCourse::Shown => {
-                json!({"name": "back", "for": text(self.repair), "until": "converged"})
+            FailureCourse::Survived | FailureCourse::Optional => {
+                json!({"name": "back", "for": duration_text(self.repair), "until": "converged"})
             }
             FailureCourse::Repaired | FailureCourse::Unnoticed | FailureCourse::Moved(_) => {
-                json!({"name": "after", "for": lasts, "until": "working"})
+                json!({"name": "after", "for": duration, "until": "working"})
             }
-            FailureCourse::Kept => json!({"name": "after", "for": lasts}),
+            FailureCourse::DataKept => json!({"name": "after", "for": duration}),
             FailureCourse::Advisory => return vec![phase],
         };
         vec![phase, last]
@@ -193,18 +195,18 @@ impl ScenarioParts<'_> {
                 self.objectives.availability
             }
         };
-        let of_clients = |of: &Value| match failure.course {
+        let for_clients = |of: &Value| match failure.course {
             FailureCourse::Unnoticed | FailureCourse::Moved(_) => {
                 json!({"measure": "availability", "of": of, "atLeast": share(of).to_string()})
             }
             _ => {
-                json!({"measure": "recovery", "of": of, "in": "failure", "atMost": text(demand.within)})
+                json!({"measure": "recovery", "of": of, "in": "failure", "atMost": duration_text(demand.within)})
             }
         };
         let mut expected: Vec<Value> = self
             .clients
             .iter()
-            .map(|it| of_clients(&it["name"]))
+            .map(|it| for_clients(&it["name"]))
             .collect();
         let parts = [
             ("leaderless", true),
@@ -215,19 +217,19 @@ impl ScenarioParts<'_> {
                 !workloads.is_empty()
                     && matches!(
                         failure.course,
-                        FailureCourse::Shown | FailureCourse::Advisory
+                        FailureCourse::Optional | FailureCourse::Advisory
                     ),
             ),
         ];
         for (measure, _) in parts.into_iter().filter(|(_, exists)| *exists) {
             expected.push(match failure.course {
-                FailureCourse::Survived | FailureCourse::Shown | FailureCourse::Advisory => {
-                    json!({"measure": measure, "in": "failure", "atMost": text(within)})
+                FailureCourse::Survived | FailureCourse::Optional | FailureCourse::Advisory => {
+                    json!({"measure": measure, "in": "failure", "atMost": duration_text(within)})
                 }
-                _ => json!({"measure": measure, "atMost": text(within)}),
+                _ => json!({"measure": measure, "atMost": duration_text(within)}),
             });
         }
-        if !demand.asked {
+        if !demand.must_survive {
             expected
                 .iter_mut()
                 .for_each(|one| one["required"] = json!(false));
@@ -244,7 +246,7 @@ impl ScenarioParts<'_> {
     }
 }
 
-/// The fields of a document, without empty lists and switches that are off.
+/// Returns the fields of a document, without empty lists and `false` values.
 fn object(document: Value) -> Map<String, Value> {
     let Value::Object(mut fields) = document else {
         unreachable!("a scenario has fields")
@@ -253,6 +255,6 @@ fn object(document: Value) -> Map<String, Value> {
     fields
 }
 
-fn text(span: Span) -> String {
+fn duration_text(span: Span) -> String {
     Duration(span).to_string()
 }

@@ -1,6 +1,6 @@
-//! How many seeds a failure gets if the user gives no number: one, and more while another one may change the result.
+//! Chooses how many seeds a failure gets by default: one, and more as long as another seed may change the result.
 //!
-//! Depends only on the outcomes of earlier seeds, and so neither on threads nor on shards.
+//! The choice depends only on the outcomes of earlier seeds, so it is independent of threads and shards.
 
 use crate::outcome::{ExpectationOutcome, MeasureUnit, RunOutcome};
 use crate::run::{allowance, expectation_of};
@@ -9,19 +9,19 @@ use quorate_world::fault::TargetPick;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// A share of all requests, in millionths.
+/// 100% of the requests, in millionths.
 const WHOLE: u64 = 1_000_000;
 
-/// The seeds to run after these runs; none if they are enough. The scenario's own number is the most.
+/// Returns the seeds to run after `runs`, up to the scenario's `seeds`. The range is empty if `runs` are enough.
 #[must_use]
 pub fn next_seeds(scenario: &Scenario, runs: &[RunOutcome]) -> Range<u64> {
-    let wanted = match runs.len() {
+    let total = match runs.len() {
         0 => 1,
         1 if is_noticed(scenario, &runs[0]) && !replaces_machines(scenario) => 2,
-        count if is_open(scenario, runs) => 2 * count,
+        count if is_undecided(scenario, runs) => 2 * count,
         count => count,
     };
-    let counts = [runs.len(), wanted.min(scenario.seeds as usize)];
+    let counts = [runs.len(), total.min(scenario.seeds as usize)];
     let [from, to] = counts.map(|count| scenario.first_seed + count as u64);
     from..to
 }
@@ -34,32 +34,32 @@ fn is_noticed(scenario: &Scenario, run: &RunOutcome) -> bool {
         || measured.any(|it| it.unit == MeasureUnit::Ms && it.value != Some(0))
 }
 
-/// Such a run is as long as many others, and already repeats the same steps for one machine after another.
+/// Such a run takes as long as many other runs, and already repeats the same steps for each machine.
 fn replaces_machines(scenario: &Scenario) -> bool {
     let mut changes = scenario.phases.iter().flat_map(|phase| &phase.changes);
     changes.any(|it| !it.replace.is_empty() || it.leave.is_some())
 }
 
-fn is_open(scenario: &Scenario, runs: &[RunOutcome]) -> bool {
+fn is_undecided(scenario: &Scenario, runs: &[RunOutcome]) -> bool {
     let mut outcomes = BTreeMap::<&str, Vec<&ExpectationOutcome>>::new();
     for outcome in runs.iter().flat_map(|run| &run.expectations) {
         outcomes.entry(&outcome.name).or_default().push(outcome);
     }
-    // One miss of what is not required decides that the failure is not survived, and no baseline lists such misses.
+    // One missed optional expectation decides that the failure is not survived, and no baseline lists such misses.
     let is_excused = outcomes.values().flatten().any(|it| it.is_excused());
     let matters = |outcome: &ExpectationOutcome| {
         !is_excused
             || expectation_of(outcome, scenario).is_none_or(|at| scenario.expect[at].required)
     };
     outcomes.retain(|_, all| matters(all[0]));
-    draws_nodes(scenario)
+    picks_random_nodes(scenario)
         || runs.iter().any(|run| problems(run) != problems(&runs[0]))
-        || outcomes.values().any(|all| is_close(scenario, all))
+        || outcomes.values().any(|all| is_near_bound(scenario, all))
         || (!is_excused && has_unseen_risk(runs))
 }
 
-/// Whether each seed hits other nodes, which the evaluator has not chosen.
-fn draws_nodes(scenario: &Scenario) -> bool {
+/// Whether each seed hits different, random nodes instead of those that the evaluator has chosen.
+fn picks_random_nodes(scenario: &Scenario) -> bool {
     let faults = scenario.phases.iter().flat_map(|phase| &phase.faults);
     let mut targets = faults.filter_map(|fault| fault.target.as_ref());
     !scenario.worst_nodes && targets.any(|it| it.pick == TargetPick::One)
@@ -73,9 +73,9 @@ fn problems(run: &RunOutcome) -> Vec<&String> {
     missed.map(|it| &it.name).chain(workloads).collect()
 }
 
-/// Whether an expectation that all runs meet would be missed by a somewhat worse run: one that is twice the
-/// difference between these runs beyond the worst, or half as bad again.
-fn is_close(scenario: &Scenario, outcomes: &[&ExpectationOutcome]) -> bool {
+/// Whether an expectation that all runs meet would be missed by a slightly worse run: one that exceeds the worst value
+/// by twice the spread of these runs, or by 50%.
+fn is_near_bound(scenario: &Scenario, outcomes: &[&ExpectationOutcome]) -> bool {
     let first = outcomes[0];
     let loss = |value: u64| match first.unit {
         MeasureUnit::Share => WHOLE.saturating_sub(value),
@@ -86,7 +86,7 @@ fn is_close(scenario: &Scenario, outcomes: &[&ExpectationOutcome]) -> bool {
     let (Some(best), Some(worst), Some(allowed)) = (losses().min(), losses().max(), allowed) else {
         return false;
     };
-    // The length of a phase is mostly a fixed time of observation.
+    // The 50% margin does not apply to the length of a phase, which is mostly a fixed observation time.
     let is_measured = expectation_of(first, scenario).is_some();
     let margin = (2 * (worst - best)).max(if is_measured { worst / 2 } else { 0 });
     outcomes.iter().all(|it| it.verdict.is_acceptable()) && worst + margin > allowed

@@ -1,4 +1,4 @@
-//! Workers with data lose their disks or are stopped, and spot workers are taken back.
+//! Storage failures: workers with data lose their disks or are stopped, and spot workers are reclaimed.
 
 use super::domains::short_name;
 use super::scenario::{Failure, FailureCourse};
@@ -6,32 +6,32 @@ use quorate_manifest::manifest::{Cluster, NodePool, Role, Workload};
 use quorate_manifest::time::Span;
 use quorate_model::topology::Topology;
 use quorate_world::obstacle::some_names;
-use quorate_world::storage::{COMPARED, COPY_RATE};
+use quorate_world::storage::{COMPARE_SPEEDUP, COPY_RATE};
 use serde_json::{Value, json};
 
-/// Data that take longer to copy are not moved: a run of days says no more, and takes minutes.
+/// Data that takes longer to copy is not moved: a run of simulated days shows nothing new, and takes minutes.
 const LONGEST_MOVE: Span = Span::from_secs(6 * 3_600);
 
-/// Copies between distant regions take so many times as long as the disks allow.
-const SLOWER: u64 = 4;
+/// Copying between distant regions takes this many times as long as the disks' speed would allow.
+const SLOWDOWN: u64 = 4;
 
-/// So long a machine may take to leave, beside the time for its copies.
-const LEAVING: Span = Span::from_secs(900);
+/// The time limit for removing one machine, excluding the time to copy its data.
+const REMOVAL_LIMIT: Span = Span::from_secs(900);
 
 pub(super) fn failures(topology: &Topology) -> Vec<Failure> {
     let cluster = &topology.manifest.spec;
-    // No provider can lose, stop or replace a machine that exists already.
+    // Existing hosts cannot be destroyed, stopped or replaced.
     let is_created = |pool: &&NodePool| pool.hosts.is_empty() && pool.node_range().0 > 0;
     let created = || cluster.node_pools.iter().filter(is_created);
     let has_data = cluster.workloads.iter().any(Workload::is_stateful);
     let pools: Vec<&NodePool> = created()
         .filter(|pool| has_data && pool.takes_pods())
         .collect();
-    let steady: Vec<&NodePool> = pools.iter().copied().filter(|pool| !pool.spot).collect();
-    let is_taken =
+    let on_demand: Vec<&NodePool> = pools.iter().copied().filter(|pool| !pool.spot).collect();
+    let is_reclaimed =
         |pool: &&NodePool| pool.spot && (pool.roles == [Role::Worker] || pools.contains(pool));
-    let spot: Vec<&NodePool> = created().filter(is_taken).collect();
-    // Fewer control planes have no quorum without one.
+    let spot: Vec<&NodePool> = created().filter(is_reclaimed).collect();
+    // With fewer than three control plane nodes, losing one loses the quorum.
     let has_spare_member = topology.with_role(Role::ControlPlane).count() >= 3;
     let losable = pools
         .iter()
@@ -42,12 +42,12 @@ pub(super) fn failures(topology: &Topology) -> Vec<Failure> {
         "all on-demand worker VMs stopped",
         FailureCourse::Survived,
         "node.stop",
-        &steady,
+        &on_demand,
     ));
     failures.extend(all_at_once(
         "spot-workers",
         "all spot worker nodes reclaimed",
-        FailureCourse::Kept,
+        FailureCourse::DataKept,
         "node.destroy",
         &spot,
     ));
@@ -82,34 +82,34 @@ fn all_at_once(
     })
 }
 
-/// Whether the data of a workload can move although its volumes are local: one replica is made anew from another.
+/// Whether a workload's data can move despite local volumes, because a replica can be rebuilt from another replica.
 pub(crate) fn can_move_replicas(workload: &Workload) -> bool {
     workload.is_database() && workload.replicas > 1
 }
 
-/// The time that one disk takes for all copies of the data. None if some of them cannot move.
-fn copying(cluster: &Cluster) -> Option<Span> {
-    let can_move = !cluster.workloads.iter().any(|it| is_bound(cluster, it));
+/// Returns the time that one disk needs to copy all volume replicas, or `None` if some data cannot move.
+fn total_copy_time(cluster: &Cluster) -> Option<Span> {
+    let can_move = !cluster.workloads.iter().any(|it| is_immovable(cluster, it));
     can_move.then(|| copy_time(cluster, cluster.workloads.iter()))
 }
 
-fn is_bound(cluster: &Cluster, workload: &Workload) -> bool {
+fn is_immovable(cluster: &Cluster, workload: &Workload) -> bool {
     cluster.has_local_volumes(workload) && !can_move_replicas(workload)
 }
 
 fn copy_time<'a>(cluster: &Cluster, workloads: impl Iterator<Item = &'a Workload>) -> Span {
     let sizes = workloads.filter_map(|it| {
-        let copies = cluster.storage_of(it).map_or(1, |storage| storage.replicas);
-        let volumes = u64::from(it.replicas) * u64::from(copies);
+        let replicas = cluster.storage_of(it).map_or(1, |storage| storage.replicas);
+        let volumes = u64::from(it.replicas) * u64::from(replicas);
         Some(it.data?.size.0.saturating_mul(volumes))
     });
     let bytes = sizes.fold(0, u64::saturating_add);
     Span::from_secs((bytes / COPY_RATE).min(u32::MAX.into()))
 }
 
-/// Why the suite does not move the data of the workloads, if it does not.
-pub(super) fn why_data_stay(cluster: &Cluster) -> Option<String> {
-    if let Some(copying) = copying(cluster) {
+/// Returns the reason why the suite does not move the workloads' data, or `None` if it does move it.
+pub(super) fn why_data_is_not_moved(cluster: &Cluster) -> Option<String> {
+    if let Some(copying) = total_copy_time(cluster) {
         return (copying >= LONGEST_MOVE).then(|| {
             format!(
                 "copying the data takes at least {} hours",
@@ -117,28 +117,31 @@ pub(super) fn why_data_stay(cluster: &Cluster) -> Option<String> {
             )
         });
     }
-    let bound = cluster.workloads.iter().filter(|it| is_bound(cluster, it));
+    let bound = cluster
+        .workloads
+        .iter()
+        .filter(|it| is_immovable(cluster, it));
     let names = some_names(bound.map(|it| &it.name));
     Some(format!(
         "the suite does not move the local volumes of {names}"
     ))
 }
 
-/// How long an upgrade may wait for the copies on drained nodes to catch up, in whole tens of minutes.
-pub(super) fn catching_up(cluster: &Cluster) -> Span {
+/// How long an upgrade may wait for the volume replicas on drained nodes to catch up, in multiples of ten minutes.
+pub(super) fn catch_up_time(cluster: &Cluster) -> Span {
     let workloads = cluster.workloads.iter();
     let replicated = workloads.filter(|it| !cluster.has_local_volumes(it));
-    let seconds = copy_time(cluster, replicated).as_secs() * SLOWER / COMPARED;
+    let seconds = copy_time(cluster, replicated).as_secs() * SLOWDOWN / COMPARE_SPEEDUP;
     Span::from_secs(seconds - seconds % 600).min(LONGEST_MOVE)
 }
 
-/// The time in which so many machines may leave with their data. None if the data cannot move, as those of a
-/// local volume without replicas, or would take too long.
-pub(super) fn leaving_time(cluster: &Cluster, has_pods: bool, machines: u64) -> Option<Span> {
+/// Returns the time limit for removing this many machines and moving their data. Returns `None` if the data would take
+/// too long or cannot move, as with a local volume without replicas.
+pub(super) fn removal_time_limit(cluster: &Cluster, has_pods: bool, machines: u64) -> Option<Span> {
     let copying = if has_pods && cluster.workloads.iter().any(Workload::is_stateful) {
-        copying(cluster).filter(|copying| *copying < LONGEST_MOVE)?
+        total_copy_time(cluster).filter(|copying| *copying < LONGEST_MOVE)?
     } else {
         Span::ZERO
     };
-    Some(copying.times(SLOWER) + LEAVING.times(machines + 1))
+    Some(copying.times(SLOWDOWN) + REMOVAL_LIMIT.times(machines + 1))
 }

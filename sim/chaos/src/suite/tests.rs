@@ -1,4 +1,4 @@
-//! The suites of the example manifests: valid, complete, and the same after a file.
+//! Tests that the suites of the example manifests are valid, complete, and unchanged by a round trip through YAML.
 
 use super::*;
 use crate::run::validate;
@@ -22,13 +22,15 @@ fn suite_of(manifest: Manifest) -> Vec<SuiteFailure> {
     suite(&Arc::new(manifest), "m.yaml").expect("the mesh has room")
 }
 
-fn titles(failures: &[SuiteFailure], asked: bool) -> Vec<&str> {
-    let those = failures.iter().filter(|one| one.demand.asked == asked);
+fn titles(failures: &[SuiteFailure], must_survive: bool) -> Vec<&str> {
+    let those = failures
+        .iter()
+        .filter(|one| one.demand.must_survive == must_survive);
     those.map(|one| one.scenario.title.as_str()).collect()
 }
 
 #[test]
-fn every_scenario_is_valid_and_survives_its_file() {
+fn every_scenario_is_valid_and_round_trips_through_yaml() {
     for text in [THREE_CLOUDS, FIVE_MEMBERS, THREE_SWITCHES, TWO_PROVIDERS] {
         for survive_two in [None, Some(Domain::Node), Some(Domain::Provider)] {
             let mut manifest = cluster(text);
@@ -91,7 +93,7 @@ fn suite_has_each_failure_of_a_cluster_on_three_clouds() {
 }
 
 #[test]
-fn only_what_objectives_ask_for_has_to_be_survived() {
+fn only_failures_covered_by_objectives_must_be_survived() {
     let mut manifest = cluster(THREE_CLOUDS);
     manifest.spec.resilience = Resilience::default();
     let failures = suite_of(manifest.clone());
@@ -120,7 +122,7 @@ fn partial_failures_are_required_only_on_request() {
             let failure = failures.iter().find(|it| it.scenario.name == name).unwrap();
             let Scenario { phases, expect, .. } = &failure.scenario;
             assert_eq!(phases[0].faults.len(), 3, "one for each other provider");
-            assert_eq!(failure.demand.asked, is_required);
+            assert_eq!(failure.demand.must_survive, is_required);
             assert_eq!(expect[0].required, is_required);
             // A phase that times out would be a new finding for an existing baseline.
             assert_eq!(phases.iter().any(|it| it.until.is_some()), is_required);

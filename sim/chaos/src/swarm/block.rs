@@ -1,7 +1,7 @@
-//! Which runs a search makes. They come in blocks: the runs of a block share a world, and only within a
-//! block does a run follow from what others reached.
+//! Chooses the runs of a search. Runs are grouped into blocks: the runs of a block share a world, and a run depends
+//! only on what earlier runs of its own block reached.
 //!
-//! So blocks can run on any number of threads and machines, and give the same runs.
+//! Blocks therefore give the same runs on any number of threads and machines.
 
 use super::{
     CHANGING_WORLDS, DATABASE_WORLDS, MOMENT_WORLDS, OPERATOR_WORLDS, PROCEDURE_WORLDS,
@@ -11,31 +11,30 @@ use quorate_model::random::Seed;
 use quorate_world::sometimes::Sometimes;
 use std::collections::BTreeSet;
 
-/// Runs of one block: most of the time of a single run would go into its world.
+/// The runs per block. A single run would spend most of its time building its world.
 pub const RUNS_PER_BLOCK: u64 = 16;
 
-/// So many runs of a block are drawn anew before others are varied.
+/// The number of runs with fresh seeds at the start of a block, before any run is varied.
 const FRESH_RUNS: u64 = 6;
 
-/// The number of kinds of worlds.
-const KINDS: usize = 9;
+const WORLD_KINDS: usize = 9;
 
 /// A block of runs.
 #[derive(Debug, Clone)]
 pub struct SwarmBlock {
     number: u64,
-    /// The run that all others vary, if it is one of an earlier search.
+    /// The seed from an earlier search that this block varies, if any.
     parent: Option<SwarmSeed>,
-    /// What was reached so far, with the runs of this block that reached something new.
+    /// The states reached so far, and the seeds that reached something new.
     corpus: SwarmCorpus,
-    /// Seeds of other worlds, in front of those of this block.
-    others: usize,
-    made: u64,
+    /// The number of seeds from earlier searches in `corpus`. They precede this block's seeds.
+    earlier_seeds: usize,
+    runs_started: u64,
 }
 
 impl SwarmBlock {
-    /// The block with this number, counted from 0. Every other one varies a run of an earlier search, as far
-    /// as there are any.
+    /// Creates the block with this zero-based number. Every second block varies a run of an earlier search, if there is
+    /// one.
     #[must_use]
     pub fn new(number: u64, earlier: &SwarmCorpus) -> Self {
         let seeds = earlier.seeds();
@@ -47,19 +46,19 @@ impl SwarmBlock {
             number,
             parent: parent.cloned(),
             corpus: earlier.clone(),
-            others: seeds.len(),
-            made: 0,
+            earlier_seeds: seeds.len(),
+            runs_started: 0,
         }
     }
 
-    /// The number of the world in which its runs play.
+    /// Returns the number of the world in which the block's runs are simulated.
     #[must_use]
     pub fn world(&self) -> u64 {
         let parent = self.parent.as_ref();
-        // In pairs, because every other block may vary an earlier search.
+        // Kinds are assigned to pairs of blocks, because every second block may vary an earlier search.
         let pair = (self.number / 2) as usize;
         let with_subnets = [CHANGING_WORLDS, 0, MOMENT_WORLDS];
-        let kinds: [u64; KINDS] = [
+        let kinds: [u64; WORLD_KINDS] = [
             0,
             CHANGING_WORLDS,
             MOMENT_WORLDS,
@@ -68,22 +67,22 @@ impl SwarmBlock {
             DATABASE_WORLDS,
             OPERATOR_WORLDS,
             VOLUME_WORLDS,
-            SUBNET_WORLDS + with_subnets[pair / KINDS % with_subnets.len()],
+            SUBNET_WORLDS + with_subnets[pair / WORLD_KINDS % with_subnets.len()],
         ];
-        let own = self.number + 1 + kinds[pair % KINDS];
+        let own = self.number + 1 + kinds[pair % WORLD_KINDS];
         parent.map_or(own, |parent| parent.world)
     }
 
-    /// The next run: its number in the whole search, counted from 1, and its seed.
+    /// Returns the next run's one-based number in the whole search, and its seed.
     pub fn next_run(&mut self) -> (u64, SwarmSeed) {
-        let run = self.number * RUNS_PER_BLOCK + self.made + 1;
+        let run = self.number * RUNS_PER_BLOCK + self.runs_started + 1;
         let mut rng = Seed(run).stream("block", "swarm-varied");
-        let own = &self.corpus.seeds()[self.others..];
+        let own = &self.corpus.seeds()[self.earlier_seeds..];
         let varied = match (&self.parent, own.len() as u64) {
             (None, 0) => None,
-            (None, _) if self.made < FRESH_RUNS => None,
+            (None, _) if self.runs_started < FRESH_RUNS => None,
             (None, all) => Some(&own[rng.below(all) as usize]),
-            // One more for the parent itself.
+            // The extra index selects the parent itself.
             (Some(parent), all) => Some(own.get(rng.below(all + 1) as usize).unwrap_or(parent)),
         };
         let seed = match varied {
@@ -94,11 +93,11 @@ impl SwarmBlock {
                 variations: Vec::new(),
             },
         };
-        self.made += 1;
+        self.runs_started += 1;
         (run, seed)
     }
 
-    /// Learns what a run reached: later ones may vary it.
+    /// Records the states that a run reached, so that later runs can vary it.
     pub fn learn(&mut self, seed: &SwarmSeed, reached: &BTreeSet<Sometimes>) {
         self.corpus.add(seed, reached);
     }

@@ -1,13 +1,13 @@
-//! Runs that reached something new: the search varies them.
+//! The corpus of a search: runs that reached a new state, and that the search varies.
 
 use super::SwarmSeed;
 use quorate_world::sometimes::Sometimes;
 use std::collections::BTreeSet;
 
-/// Seeds of runs that reached something new, and all that was reached.
+/// The seeds of runs that reached a new state, and all states reached so far.
 ///
-/// Two states in one run are something new, too: a search that has seen a leader lost and a membership
-/// change is led towards both at once.
+/// A new pair of states in one run also counts as new. A search that has seen a lost leader and a membership change is
+/// thus guided towards both at once.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SwarmCorpus {
     seeds: Vec<SwarmSeed>,
@@ -15,7 +15,7 @@ pub struct SwarmCorpus {
 }
 
 impl SwarmCorpus {
-    /// Takes a run. True if it reached something that no run before did: then its seed is kept.
+    /// Records a run. Returns `true`, and keeps its seed, if it reached something that no earlier run did.
     pub fn add(&mut self, seed: &SwarmSeed, reached: &BTreeSet<Sometimes>) -> bool {
         let before = self.known.len();
         for one in reached {
@@ -29,7 +29,7 @@ impl SwarmCorpus {
         is_new
     }
 
-    /// The seeds, in the order in which they were taken.
+    /// Returns the seeds in the order in which they were added.
     #[must_use]
     pub fn seeds(&self) -> &[SwarmSeed] {
         &self.seeds

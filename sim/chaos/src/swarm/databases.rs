@@ -3,8 +3,8 @@
 use super::SwarmWorld;
 use super::data_fit::fewest_workers;
 use super::local_volumes;
-use super::routines::{OLD, Routine};
-use super::storage::{self, MOVING, created_pools};
+use super::routines::{OLD_MANIFEST, Routine};
+use super::storage::{self, MOVE_WINDOW, created_pools};
 use crate::run::can_be_simulated;
 use crate::suite::can_move_replicas;
 use quorate_manifest::manifest::{Manifest, Role};
@@ -13,8 +13,8 @@ use quorate_manifest::units::Duration;
 use quorate_model::random::{Seed, SeededRng};
 use serde_json::json;
 
-/// The manifest without replicated storage, and with a database in place of all other data. A manifest without a
-/// database gets one. It stays as it is if it has too few workers for that.
+/// Returns the manifest without replicated storage, and with databases as its only data. A database is added if there
+/// is none. The manifest is returned unchanged if it has too few workers.
 pub(super) fn with_local_database(manifest: &Manifest, world: u64) -> Manifest {
     let mut rng = Seed(world).stream("manifest", "swarm-database");
     let mut next = manifest.clone();
@@ -30,7 +30,7 @@ pub(super) fn with_local_database(manifest: &Manifest, world: u64) -> Manifest {
     let workers = fewest_workers(manifest);
     if !spec.workloads.iter().any(can_move_replicas) {
         let lag = ["0s", "2s"][rng.below(2) as usize];
-        // A spread constraint would let two replicas meet on a node during a fault, and only a person can part them.
+        // A spread constraint would let two replicas share a node during a fault, and only a person can separate them.
         let labels = json!({"app": "search-database"});
         let apart =
             json!({"topologyKey": "kubernetes.io/hostname", "selector": {"matchLabels": labels}});
@@ -51,7 +51,7 @@ pub(super) fn with_local_database(manifest: &Manifest, world: u64) -> Manifest {
     }
 }
 
-/// Workers are replaced, in one pool or all, or a provider is left. In the other runs they are upgraded or rebooted.
+/// Draws an operation: replacing the workers of one or all pools, leaving a provider, an upgrade or a reboot.
 pub(super) fn routine(world: &SwarmWorld, rng: &mut SeededRng) -> Routine {
     let manifest = world.manifest();
     let pools = created_pools(manifest);
@@ -72,11 +72,13 @@ pub(super) fn routine(world: &SwarmWorld, rng: &mut SeededRng) -> Routine {
         _ => json!({"replace": names}),
     };
     let mut routine = Routine::default();
-    let is_taken_back = change.get("leave").is_none() && rng.chance(0.25);
+    let is_rolled_back = change.get("leave").is_none() && rng.chance(0.25);
     routine.changes.push(change);
-    if is_taken_back {
-        let at = Duration(Span::from_secs(20 + rng.below(MOVING.as_secs() - 20)));
-        routine.changes.push(json!({"at": at, "apply": OLD}));
+    if is_rolled_back {
+        let at = Duration(Span::from_secs(20 + rng.below(MOVE_WINDOW.as_secs() - 20)));
+        routine
+            .changes
+            .push(json!({"at": at, "apply": OLD_MANIFEST}));
     }
     routine
 }

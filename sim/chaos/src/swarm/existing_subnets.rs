@@ -24,7 +24,7 @@ pub(super) fn with_existing_subnets(manifest: &Manifest, world: u64) -> Manifest
     varied
 }
 
-/// Returns the manifests in which one worker pool loses or gets its public addresses, which replaces its machines.
+/// Returns the manifests in which one worker pool loses or gains public addresses, which replaces its machines.
 pub(super) fn with_other_addresses(manifest: &Manifest) -> Vec<(String, Manifest)> {
     let pools = manifest.spec.node_pools.iter().enumerate();
     let pools = pools.filter(|(_, pool)| can_be_private(manifest, pool));

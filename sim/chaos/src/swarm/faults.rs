@@ -1,10 +1,10 @@
-//! Random faults. A run has only some kinds of them: all kinds at once would hide what each of them does
+//! Random faults. Each run uses only some kinds of faults, because all kinds at once would mask each other's effects
 //! (Groce et al., "Swarm Testing", ISSTA 2012).
 
 mod operator;
 mod workers;
 
-use super::{SwarmWorld, aims_at_storage, has_operator, is_changing};
+use super::{SwarmWorld, has_operator, is_changing, targets_storage};
 use operator::{broken_login, command, credentials, wrong_manifest};
 use quorate_manifest::manifest::{ProviderKind, Role};
 use quorate_manifest::time::Span;
@@ -13,9 +13,9 @@ use quorate_model::random::SeededRng;
 use quorate_model::topology::Node;
 use quorate_world::fault::Fault;
 use serde_json::{Value, json};
-use workers::{lost_worker, sick_worker, silent_workers};
+use workers::{degraded_worker, lost_worker, unreachable_workers};
 
-/// Draws a fault without its times; none if the cluster has nothing that it could hit.
+/// Draws a fault without its times. Returns `None` if the cluster has no target for it.
 type FaultKind = fn(&mut FaultDraws<'_>) -> Option<Value>;
 
 const KINDS: [FaultKind; 7] = [
@@ -23,12 +23,12 @@ const KINDS: [FaultKind; 7] = [
     process,
     network,
     provider_api,
-    names,
+    dns_outage,
     orchestrator,
     lost_machine,
 ];
 
-/// The kinds in worlds that change.
+/// The fault kinds in worlds with an operation in every run.
 const KINDS_IN_OPERATIONS: [FaultKind; 7] = [
     control_plane,
     network,
@@ -39,18 +39,17 @@ const KINDS_IN_OPERATIONS: [FaultKind; 7] = [
     lost_machine,
 ];
 
-/// The kinds in worlds whose faults aim at workers.
+/// The fault kinds in worlds whose faults target workers.
 const KINDS_FOR_STORAGE: [FaultKind; 7] = [
-    silent_workers,
-    silent_workers,
+    unreachable_workers,
+    unreachable_workers,
     lost_worker,
-    sick_worker,
+    degraded_worker,
     control_plane,
     provider_api,
     repeated,
 ];
 
-/// The kinds in worlds with an operator.
 const KINDS_WITH_OPERATOR: [FaultKind; 7] = [
     wrong_manifest,
     command,
@@ -61,7 +60,7 @@ const KINDS_WITH_OPERATOR: [FaultKind; 7] = [
     orchestrator,
 ];
 
-/// Processes with the role of their machines. etcd is hit most often.
+/// Processes, each with the role of the machines that run it. etcd is hit most often.
 const PROCESSES: [(&str, Role); 6] = [
     ("etcd", Role::ControlPlane),
     ("etcd", Role::ControlPlane),
@@ -71,8 +70,8 @@ const PROCESSES: [(&str, Role); 6] = [
     ("haproxy", Role::LoadBalancer),
 ];
 
-/// Faults whose effect does not last, so that they have no duration.
-const WITHOUT_END: [&str; 6] = [
+/// One-off faults, which have no duration.
+const ONE_OFF_VERBS: [&str; 6] = [
     "operator.apply",
     "operator.old-state",
     "node.reboot",
@@ -81,11 +80,11 @@ const WITHOUT_END: [&str; 6] = [
     "orchestrator.crash",
 ];
 
-/// How long faults last, in seconds: shorter and longer than an election, a health check and the patience
-/// of the orchestrator.
+/// Typical fault durations in seconds: shorter and longer than an election, a health check and the orchestrator's
+/// repair timeout.
 const DURATIONS: [u64; 6] = [2, 8, 25, 70, 150, 300];
 
-/// What faults wait for: the moments in which they do most harm.
+/// The conditions that faults wait for: the moments in which they have the greatest impact.
 const CONDITIONS: [&str; 4] = [
     "changing",
     "learner-in-flight",
@@ -98,7 +97,7 @@ pub(super) struct FaultDraws<'a> {
     pub(super) world: &'a SwarmWorld,
     pub(super) rng: SeededRng,
     kinds: Vec<FaultKind>,
-    /// They begin within this time.
+    /// Faults start within this time.
     within: Span,
 }
 
@@ -109,7 +108,7 @@ impl<'a> FaultDraws<'a> {
             KINDS
         } else if has_operator(world.number) {
             KINDS_WITH_OPERATOR
-        } else if aims_at_storage(world.number) {
+        } else if targets_storage(world.number) {
             KINDS_FOR_STORAGE
         } else {
             KINDS_IN_OPERATIONS
@@ -130,39 +129,39 @@ impl<'a> FaultDraws<'a> {
         }
     }
 
-    /// A fault of the kinds that this run has.
+    /// Draws a fault of one of this run's kinds.
     pub(super) fn fault(&mut self) -> Option<Fault> {
         let drawn = self.below(self.kinds.len());
         let mut fault = self.kinds[drawn](self)?;
         fault["optional"] = json!(true);
         let verb = fault["do"].as_str().unwrap_or_default();
-        // Some outlast the deadline of a step, and end with their phase.
-        let stays = is_changing(self.world.number) && self.rng.chance(0.3);
-        if !WITHOUT_END.contains(&verb) && !stays {
+        // Some faults last until the end of their phase, and so outlast the deadline of a step.
+        let is_persistent = is_changing(self.world.number) && self.rng.chance(0.3);
+        if !ONE_OFF_VERBS.contains(&verb) && !is_persistent {
             fault["for"] = json!(self.duration());
         }
         fault["at"] = json!(self.time());
         if fault.get("every").is_none() && self.rng.chance(0.3) {
-            self.wait(&mut fault);
+            self.add_condition(&mut fault);
         }
         Some(serde_json::from_value(fault).expect("a valid fault"))
     }
 
-    /// Lets a fault begin shortly after something that it waits for.
-    fn wait(&mut self, fault: &mut Value) {
+    /// Makes a fault start shortly after a random condition is met.
+    fn add_condition(&mut self, fault: &mut Value) {
         fault["when"] = json!(CONDITIONS[self.below(CONDITIONS.len())]);
         fault["at"] = json!(Duration(Span::from_secs(self.rng.below(15))));
     }
 
-    /// When a fault begins.
+    /// Draws the start time of a fault.
     pub(super) fn time(&mut self) -> Duration {
         Duration(Span::from_secs(self.rng.below(self.within.as_secs())))
     }
 
-    /// How long a fault lasts.
+    /// Draws the duration of a fault.
     pub(super) fn duration(&mut self) -> Duration {
-        let usual = DURATIONS[self.below(DURATIONS.len())];
-        Duration(Span::from_secs(usual / 2 + 1 + self.rng.below(usual)))
+        let typical = DURATIONS[self.below(DURATIONS.len())];
+        Duration(Span::from_secs(typical / 2 + 1 + self.rng.below(typical)))
     }
 
     fn below(&mut self, count: usize) -> usize {
@@ -178,16 +177,16 @@ impl<'a> FaultDraws<'a> {
         Percent((1 + self.rng.below(8)) * 100_000)
     }
 
-    /// A provider that makes machines.
+    /// Draws a provider that creates machines.
     pub(super) fn cloud(&mut self) -> Option<Value> {
         let providers = self.world.topology.manifest.spec.providers.iter();
-        let makes =
+        let clouds =
             providers.filter(|one| one.kind.has_machines() && one.kind != ProviderKind::Static);
-        let names: Vec<&str> = makes.map(|provider| provider.name.as_str()).collect();
+        let names: Vec<&str> = clouds.map(|provider| provider.name.as_str()).collect();
         Some(json!({"provider": self.pick(&names)?}))
     }
 
-    /// A machine by its name, or whichever leads etcd.
+    /// Draws a target: a machine by name, or the current etcd leader.
     pub(super) fn target(&mut self, role: Option<Role>) -> Option<Value> {
         let nodes = self.world.topology.nodes.iter();
         let nodes = nodes.filter(|node| role.is_none_or(|role| node.has_role(role)));
@@ -204,13 +203,13 @@ fn machine(draws: &mut FaultDraws<'_>) -> Option<Value> {
     Some(json!({"do": verb, "where": draws.target(None)?}))
 }
 
-/// Quorate has work to do while the operator slips.
+/// Draws a fault that gives Quorate repair work while the operator makes mistakes.
 fn needs_repair(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let kinds: [FaultKind; 4] = [machine, lost_machine, provider_api, network];
     draws.pick(&kinds)?(draws)
 }
 
-/// Any control plane, also one that the operation adds.
+/// Draws a fault for any control plane node, including one that the operation adds.
 fn control_plane(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let target = json!({"role": "control-plane", "pick": draws.pick(&["one", "one", "leader"])?});
     Some(
@@ -221,7 +220,7 @@ fn control_plane(draws: &mut FaultDraws<'_>) -> Option<Value> {
     )
 }
 
-/// Answers come late: those of members to each other, of a disk, or of a provider.
+/// Draws a slowdown of the network between etcd members, of a disk, or of a provider's API.
 fn slowness(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let members = json!({"role": "control-plane"});
     let add = |ms: u64| Duration(Span::from_ms(ms));
@@ -238,7 +237,7 @@ fn slowness(draws: &mut FaultDraws<'_>) -> Option<Value> {
     })
 }
 
-/// A crash that comes again and again hits moments that a single one would miss.
+/// Draws a recurring crash, which hits moments that a single crash would miss.
 fn repeated(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let leader = json!({"role": "control-plane", "pick": "leader"});
     let mut fault = if draws.rng.chance(0.6) {
@@ -278,7 +277,7 @@ fn network(draws: &mut FaultDraws<'_>) -> Option<Value> {
     Some(fault)
 }
 
-/// Faults of an API that makes machines.
+/// Draws a fault of the API of a provider that creates machines.
 fn provider_api(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let target = draws.cloud()?;
     Some(match draws.below(6) {
@@ -290,7 +289,7 @@ fn provider_api(draws: &mut FaultDraws<'_>) -> Option<Value> {
     })
 }
 
-fn names(draws: &mut FaultDraws<'_>) -> Option<Value> {
+fn dns_outage(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let names = draws.world.topology.manifest.spec.dns.iter();
     let providers: Vec<&str> = names.map(|dns| dns.provider.as_str()).collect();
     Some(json!({"do": "dns.outage", "where": {"provider": draws.pick(&providers)?}}))
@@ -305,7 +304,7 @@ fn orchestrator(draws: &mut FaultDraws<'_>) -> Option<Value> {
     })
 }
 
-/// A machine is lost with its disk. Control planes are not among them: see `rest`.
+/// Draws the loss of a machine with its disk. Control plane nodes are excluded: see the module `rest`.
 fn lost_machine(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let role = draws.pick(&[Role::Worker, Role::Worker, Role::LoadBalancer])?;
     let nodes = draws.world.topology.with_role(role);

@@ -7,13 +7,13 @@ use serde_json::json;
 
 const WORKLOADS: [(&str, u32); 2] = [("search-members", 3), ("search-single", 1)];
 
-/// Whether [`with_local_volumes`] has added a workload, so that its volumes are known to be movable.
+/// Whether [`with_local_volumes`] added this workload, whose volumes are then known to be movable.
 pub(super) fn is_added(workload: &Workload) -> bool {
     WORKLOADS.iter().any(|(name, _)| workload.name == *name)
 }
 
-/// The manifest without replicated storage and its data, but with a StatefulSet and a single pod on local volumes. It
-/// stays as it is if it has too few workers for that.
+/// Returns the manifest without replicated storage and its data, but with a StatefulSet and a single pod on local
+/// volumes. The manifest is returned unchanged if it has too few workers.
 pub(super) fn with_local_volumes(manifest: &Manifest) -> Manifest {
     let mut next = manifest.clone();
     next.spec.storage = None;

@@ -3,8 +3,8 @@
 use crate::run::can_be_simulated;
 use quorate_manifest::manifest::{Manifest, Role, Standbys};
 
-/// The manifest with standbys on its control plane nodes, and without `protect`: then only the notice stands between
-/// a wrong manifest and a deletion.
+/// Returns the manifest with standbys on its control plane nodes and without `protect`, so that only the notice period
+/// stands between a wrong manifest and a deletion.
 pub(super) fn with_standbys(manifest: &Manifest) -> Manifest {
     let mut next = manifest.clone();
     let spec = &mut next.spec;

@@ -1,5 +1,5 @@
-//! Few faults that come together, at one moment of an operation. Spread over a whole run they would rarely meet
-//! in the second that matters.
+//! A few faults that coincide at one moment of an operation. If they were spread over a whole run, they would rarely
+//! overlap in the critical second.
 
 use super::SwarmWorld;
 use super::faults::FaultDraws;
@@ -11,13 +11,13 @@ use quorate_model::random::SeededRng;
 use quorate_world::fault::{Fault, FaultCondition};
 use serde_json::{Value, json};
 
-/// The faults of a moment begin within this time.
+/// The faults of a moment start within this time.
 const MOMENT: Span = Span::from_secs(2);
 
-/// So long a control plane is NotReady at least, and less than the orchestrator's patience.
-const DECLINE: (Span, Span) = (Span::from_secs(60), Span::from_secs(100));
+/// How long a failing control plane node lives on: long enough to be NotReady, but less than the repair timeout.
+const TIME_TO_LOSS: (Span, Span) = (Span::from_secs(60), Span::from_secs(100));
 
-/// The faults of a run, which begin within this time.
+/// Draws the faults of a run, which start within `within`.
 pub(super) fn faults(
     world: &SwarmWorld,
     routine: &Routine,
@@ -25,7 +25,7 @@ pub(super) fn faults(
     mut rng: SeededRng,
 ) -> Vec<Fault> {
     let (when, from) = match rng.below(4) {
-        _ if routine.waits.is_some() => (
+        _ if routine.delay.is_some() => (
             Some(FaultCondition::Changing),
             rng.between(Span::ZERO, within),
         ),
@@ -51,14 +51,16 @@ pub(super) fn faults(
     routine.faults.iter().map(optional).chain(faults).collect()
 }
 
-/// A control plane is lost for good: at once, or after its node has not worked for a while. The second only if
-/// members stay: one that is no longer desired is removed as soon as it is silent, and could be needed later.
+/// A control plane node is lost permanently, at once or after a time in which it does not work. The delayed loss needs
+/// a stable membership: an undesired member is removed as soon as it is unreachable, but could be needed later.
 fn lost_member(routine: &Routine, rng: &mut SeededRng) -> Vec<Value> {
     let one = |pick: &str| json!({"role": "control-plane", "pick": pick});
     if routine.changes_members || rng.chance(0.4) {
         return vec![json!({"do": "node.destroy", "where": one("one")})];
     }
-    let at = Duration(Span::from_secs(rng.between(DECLINE.0, DECLINE.1).as_secs()));
+    let at = Duration(Span::from_secs(
+        rng.between(TIME_TO_LOSS.0, TIME_TO_LOSS.1).as_secs(),
+    ));
     vec![
         json!({"do": "process.pause", "process": "kubelet", "where": one("leader")}),
         json!({"do": "node.destroy", "where": one("leader"), "at": at}),

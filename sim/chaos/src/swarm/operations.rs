@@ -1,6 +1,6 @@
-//! Operations in worlds that change: what a team does to its cluster while faults hit it.
+//! Operations in changing worlds: the changes that a team makes to its cluster while faults occur.
 //!
-//! Each leaves the cluster with as many nodes of each role as it takes to serve clients, at the same providers.
+//! Each operation keeps the same providers, and enough nodes of each role to serve clients.
 
 use super::SwarmWorld;
 use super::topology::{other_quorum, pick};
@@ -12,10 +12,10 @@ use quorate_model::random::{Seed, SeededRng};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// The name of the manifest with more or fewer members of etcd.
+/// The name of the manifest with more or fewer etcd members.
 const OTHER_QUORUM: &str = "another number of control planes";
 
-/// The manifests that runs of a world may apply. Their names stand in timelines.
+/// Returns the manifests that runs of a world may apply. Their names appear in timelines.
 pub(super) fn next_manifests(manifest: &Manifest, world: u64) -> BTreeMap<String, Manifest> {
     let mut rng = Seed(world).stream("manifest", "swarm-operations");
     let mut other = manifest.clone();
@@ -28,7 +28,7 @@ pub(super) fn next_manifests(manifest: &Manifest, world: u64) -> BTreeMap<String
     next.into_iter().collect()
 }
 
-/// A pool gets another name and a newer image, so new machines take the place of its own.
+/// Renames a pool and gives it a newer image, so that new machines replace its current ones.
 fn with_new_pool(
     manifest: &Manifest,
     role: Role,
@@ -46,7 +46,7 @@ fn with_new_pool(
         name.clone_from(&new);
     }
     for balancer in &mut next.spec.load_balancers {
-        let roles = balancer.roles.iter_mut();
+        let roles = balancer.listeners.iter_mut();
         let targets = roles.flat_map(|role| &mut role.target_pools);
         for name in targets.chain(&mut balancer.pools) {
             if *name == old {
@@ -57,16 +57,19 @@ fn with_new_pool(
     Some((format!("{new} in the place of {old}"), next))
 }
 
-/// One operation at the start of a run; none if the cluster allows none.
+/// Draws one operation for the start of a run. Returns `None` if the cluster allows no operation.
 pub(super) fn operation(world: &SwarmWorld, rng: &mut SeededRng) -> Option<ScenarioChange> {
-    let applied = world.next.keys().map(|name| json!({"apply": name}));
+    let applied = world
+        .next_manifests
+        .keys()
+        .map(|name| json!({"apply": name}));
     let upgrades = next_versions(world.manifest()).map(|version| json!({"upgrade": version}));
     let mut all: Vec<Value> = applied.chain(upgrades).collect();
     let change = pick(all.iter_mut().collect(), rng)?.take();
     Some(serde_json::from_value(change).expect("a valid change"))
 }
 
-/// The next patch release and the next minor release of Kubernetes, where the manifest is valid with them.
+/// Returns the next patch release and the next minor release of Kubernetes, if the manifest is valid with them.
 pub(super) fn next_versions(manifest: &Manifest) -> impl Iterator<Item = String> {
     let kubernetes = manifest.spec.kubernetes.as_ref();
     let minor = kubernetes.and_then(|kubernetes| major_minor(&kubernetes.version));

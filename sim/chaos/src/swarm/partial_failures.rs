@@ -9,13 +9,13 @@ use quorate_world::fault::Fault;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-/// The length of the first phase, which leaves a flapping link the time for too many switches.
+/// The length of the first phase: long enough for a flapping link to cause too many switches.
 pub(super) const DURATION: Span = Span::from_secs(480);
 
-/// Faults begin after this many seconds, when the start of the cluster can no longer explain an avoidance.
+/// Faults start after this many seconds, when cluster startup can no longer explain an avoidance.
 const FIRST_FAULT: u64 = 30;
 
-/// The faults of one run. There are none if the cluster has only one provider.
+/// Draws the faults of one run. There are none if the cluster has only one provider.
 pub(super) fn faults(world: &SwarmWorld, rng: &mut SeededRng) -> Vec<Fault> {
     let names: BTreeSet<&str> = world
         .topology
@@ -28,34 +28,36 @@ pub(super) fn faults(world: &SwarmWorld, rng: &mut SeededRng) -> Vec<Fault> {
     let [first, second, ..] = providers.as_slice() else {
         return Vec::new();
     };
-    let degraded = with(&symptom(rng), json!({"where": first}));
+    let degraded = merged(&symptom(rng), json!({"where": first}));
     let faults = match rng.below(7) {
-        0 => vec![with(&degraded, period(rng))],
+        0 => vec![merged(&degraded, period(rng))],
         1 => vec![
             degraded,
-            with(&with(&symptom(rng), json!({"where": second})), period(rng)),
+            merged(
+                &merged(&symptom(rng), json!({"where": second})),
+                period(rng),
+            ),
         ],
-        2 => vec![with(&degraded, flapping(rng))],
-        3 => vec![with(
-            &with(&symptom(rng), json!({"between": [first, second]})),
+        2 => vec![merged(&degraded, flapping(rng))],
+        3 => vec![merged(
+            &merged(&symptom(rng), json!({"between": [first, second]})),
             flapping(rng),
         )],
-        4 => between_all(&providers, &with(&loss(rng), period(rng))),
-        5 => vec![with(
+        4 => between_all(&providers, &merged(&loss(rng), period(rng))),
+        5 => vec![merged(
             &period(rng),
             json!({"do": "cpu.slow", "where": first, "factor": 10 << rng.below(10)}),
         )],
         _ => {
             let node =
                 json!({"do": "node.no-forwarding", "where": {"role": "worker", "pick": "one"}});
-            vec![with(&node, period(rng)), with(&degraded, period(rng))]
+            vec![merged(&node, period(rng)), merged(&degraded, period(rng))]
         }
     };
     faults.iter().map(optional).collect()
 }
 
-/// An object with the fields of both.
-fn with(fault: &Value, mut fields: Value) -> Value {
+fn merged(fault: &Value, mut fields: Value) -> Value {
     for (name, value) in fault.as_object().into_iter().flatten() {
         fields[name] = value.clone();
     }
@@ -68,7 +70,7 @@ fn between_all(providers: &[Value], fault: &Value) -> Vec<Value> {
         .enumerate()
         .flat_map(|(at, one)| providers[..at].iter().map(move |other| [one, other]));
     pairs
-        .map(|pair| with(fault, json!({"between": pair})))
+        .map(|pair| merged(fault, json!({"between": pair})))
         .collect()
 }
 
@@ -82,7 +84,7 @@ fn symptom(rng: &mut SeededRng) -> Value {
         0 => json!({"do": "net.partition"}),
         1 => json!({"do": "net.delay", "add": "250ms"}),
         2 => json!({"do": "net.loss", "share": "100%", "largerThan": 1300}),
-        3 => with(&loss(rng), json!({"symmetric": false})),
+        3 => merged(&loss(rng), json!({"symmetric": false})),
         _ => loss(rng),
     }
 }

@@ -3,12 +3,12 @@
 use super::data_fit::{can_shrink, has_data};
 use super::faults::FaultDraws;
 use super::operations::operation;
-use super::rest::{HEALED, broken_member, broken_rest, with_api_for_replacements};
+use super::rest::{HEALED, broken_member, persistent_outage, with_api_for_replacements};
 use super::routines::routine;
-use super::storage::MOVING;
+use super::storage::MOVE_WINDOW;
 use super::{
-    SwarmWorld, aims_at_procedures, aims_at_storage, databases, has_moments, has_operator,
-    is_changing, moments, moves_local_data, partial_failures, procedures, storage,
+    SwarmWorld, databases, has_moments, has_operator, is_changing, moments, moves_local_data,
+    partial_failures, procedures, storage, targets_procedures, targets_storage,
 };
 use crate::run::validate;
 use crate::scenario::{Scenario, ScenarioChange};
@@ -18,36 +18,36 @@ use quorate_manifest::manifest::{NodePool, Role};
 use quorate_manifest::time::Span;
 use quorate_manifest::units::Duration;
 use quorate_model::random::{Seed, SeededRng};
-use quorate_world::fault::{Fault, FaultCondition, retain_places};
+use quorate_world::fault::{Fault, FaultCondition, retain_positions};
 use serde_json::{Value, json};
 
-/// A machine that is silent for so long is replaced. Less than usual: a run need not wait for it.
-const PATIENCE: &str = "3m";
+/// An unreachable machine is replaced after this time. It is shorter than the default, to keep runs short.
+const REPAIR_TIMEOUT: &str = "3m";
 
-/// How long clients may wait for a healthy core.
+/// The time limit for serving clients again once the core has healed.
 const RECOVERY: &str = "30m";
 
-/// How long the cluster may take to become as desired once everything works.
+/// The time limit for the cluster to converge once everything works.
 const REPAIR: &str = "2h";
 
-/// The most faults of a run, without those of the broken rest.
-const MOST_FAULTS: u64 = 7;
+/// The maximum number of faults per run, excluding those from `persistent_outage`.
+const MAX_FAULTS: u64 = 7;
 
-/// Faults begin within this time of an operation: most are over by then.
+/// Faults start within this time after an operation starts. Most operations have finished by then.
 const OPERATION: Span = Span::from_secs(180);
 
-/// Removals are announced for so long. About half of the wrong manifests are withdrawn sooner.
+/// The notice period of removals. About half of the wrong manifests are reverted before it ends.
 const NOTICE: &str = "90s";
 
-/// The operator's mistakes begin within this time.
+/// The operator's mistakes start within this time.
 const MISTAKES: Span = Span::from_secs(300);
 
 /// What happens in one run.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct SwarmPlan {
-    /// How long anything may fail.
-    lasts: Span,
-    /// Faults begin within this time.
+    /// The duration of the first phase, in which anything may fail.
+    duration: Span,
+    /// Faults start within this time.
     within: Span,
     faults: Vec<Fault>,
     changes: Vec<ScenarioChange>,
@@ -62,10 +62,10 @@ impl SwarmPlan {
         if has_moments(world.number) {
             return Self::draw_moment(world, rng);
         }
-        if aims_at_procedures(world.number) {
+        if targets_procedures(world.number) {
             return Self::draw_procedure(world, rng);
         }
-        if aims_at_storage(world.number) {
+        if targets_storage(world.number) {
             return Self::draw_storage(world, rng);
         }
         if is_changing(world.number) {
@@ -74,32 +74,32 @@ impl SwarmPlan {
         if let Some(plan) = Self::draw_partial_failure(world, seed) {
             return plan;
         }
-        let lasts = Span::from_secs(60 * (6 + rng.below(7)));
+        let duration = Span::from_secs(60 * (6 + rng.below(7)));
         let has_rest = world.is_built && rng.chance(0.75);
         let mut faults = if has_rest {
-            broken_rest(world, &mut rng)
+            persistent_outage(world, &mut rng)
         } else {
             Vec::new()
         };
         let changes = changes(world, &mut rng);
-        let count = 1 + rng.below(MOST_FAULTS);
-        let mut draws = FaultDraws::new(world, rng, lasts);
+        let count = 1 + rng.below(MAX_FAULTS);
+        let mut draws = FaultDraws::new(world, rng, duration);
         faults.extend((0..count).filter_map(|_| draws.fault()));
         Self {
-            lasts,
-            within: lasts,
+            duration,
+            within: duration,
             faults,
             changes,
         }
     }
 
-    /// It has its own random stream, so that it does not change the other runs.
+    /// Uses a separate random stream, so that the other runs are not affected.
     fn draw_partial_failure(world: &SwarmWorld, seed: u64) -> Option<Self> {
         let mut rng = Seed(seed).stream_of(world.number, "swarm-partial-failure");
         let is_drawn = world.is_built && world.manifest().spec.avoids_degraded() && rng.chance(0.5);
         let faults = is_drawn.then(|| partial_failures::faults(world, &mut rng));
         Some(Self {
-            lasts: partial_failures::DURATION,
+            duration: partial_failures::DURATION,
             within: partial_failures::DURATION,
             faults: faults.filter(|it| !it.is_empty())?,
             changes: Vec::new(),
@@ -107,15 +107,15 @@ impl SwarmPlan {
     }
 
     fn draw_operation(world: &SwarmWorld, mut rng: SeededRng) -> Self {
-        let lasts = Span::from_secs(60 * (5 + rng.below(11)));
+        let duration = Span::from_secs(60 * (5 + rng.below(11)));
         let change = operation(world, &mut rng);
         let members_stay = change.as_ref().is_none_or(|change| change.apply.is_none());
         let broken = broken_member(world, members_stay, &mut rng).filter(|_| rng.chance(0.4));
-        let count = 1 + rng.below(MOST_FAULTS / 2 + 1);
+        let count = 1 + rng.below(MAX_FAULTS / 2 + 1);
         let mut draws = FaultDraws::new(world, rng, OPERATION);
         let others = (0..count).filter_map(|_| draws.fault());
         Self {
-            lasts,
+            duration,
             within: OPERATION,
             faults: broken.into_iter().chain(others).collect(),
             changes: change.into_iter().collect(),
@@ -123,12 +123,12 @@ impl SwarmPlan {
     }
 
     fn draw_mistakes(world: &SwarmWorld, mut rng: SeededRng) -> Self {
-        let lasts = MISTAKES + Span::from_secs(60 * (3 + rng.below(8)));
+        let duration = MISTAKES + Span::from_secs(60 * (3 + rng.below(8)));
         let change = operation(world, &mut rng).filter(|_| rng.chance(0.4));
-        let count = 2 + rng.below(MOST_FAULTS - 1);
+        let count = 2 + rng.below(MAX_FAULTS - 1);
         let mut draws = FaultDraws::new(world, rng, MISTAKES);
         Self {
-            lasts,
+            duration,
             within: MISTAKES,
             faults: (0..count).filter_map(|_| draws.fault()).collect(),
             changes: change.into_iter().collect(),
@@ -136,10 +136,10 @@ impl SwarmPlan {
     }
 
     fn draw_moment(world: &SwarmWorld, mut rng: SeededRng) -> Self {
-        let lasts = Span::from_secs(60 * (6 + rng.below(5)));
+        let duration = Span::from_secs(60 * (6 + rng.below(5)));
         let routine = routine(world, &mut rng);
         Self {
-            lasts: lasts + routine.waits.unwrap_or_default(),
+            duration: duration + routine.delay.unwrap_or_default(),
             within: OPERATION,
             faults: moments::faults(world, &routine, OPERATION, rng),
             changes: routine.changes(),
@@ -147,11 +147,11 @@ impl SwarmPlan {
     }
 
     fn draw_procedure(world: &SwarmWorld, mut rng: SeededRng) -> Self {
-        let lasts = Span::from_secs(60 * (8 + rng.below(8)));
+        let duration = Span::from_secs(60 * (8 + rng.below(8)));
         let routine = routine(world, &mut rng);
-        let waits = routine.waits.unwrap_or_default();
+        let waits = routine.delay.unwrap_or_default();
         Self {
-            lasts: lasts + waits,
+            duration: duration + waits,
             within: OPERATION + waits,
             faults: procedures::faults(world, &routine, OPERATION + waits, rng),
             changes: routine.changes(),
@@ -159,18 +159,18 @@ impl SwarmPlan {
     }
 
     fn draw_storage(world: &SwarmWorld, mut rng: SeededRng) -> Self {
-        let lasts = MOVING + Span::from_secs(60 * (1 + rng.below(10)));
+        let duration = MOVE_WINDOW + Span::from_secs(60 * (1 + rng.below(10)));
         let routine = if moves_local_data(world.number) {
             databases::routine(world, &mut rng)
         } else {
             storage::routine(world, &mut rng)
         };
-        let count = 1 + rng.below(MOST_FAULTS - 2);
-        let mut draws = FaultDraws::new(world, rng, MOVING);
+        let count = 1 + rng.below(MAX_FAULTS - 2);
+        let mut draws = FaultDraws::new(world, rng, MOVE_WINDOW);
         let own = (0..count).filter_map(|_| draws.fault());
         Self {
-            lasts,
-            within: MOVING,
+            duration,
+            within: MOVE_WINDOW,
             faults: routine
                 .faults
                 .iter()
@@ -181,15 +181,15 @@ impl SwarmPlan {
         }
     }
 
-    /// Changes a part of it.
+    /// Randomly changes a part of the plan.
     pub(super) fn vary(&mut self, world: &SwarmWorld, seed: u64) {
         let rng = Seed(seed).stream_of(world.number, "swarm-variation");
         if has_moments(world.number) {
-            // Faults at different moments could take a majority of the members for good.
+            // Faults at different moments could permanently destroy a majority of the etcd members.
             *self = Self::draw_moment(world, rng);
             return;
         }
-        if aims_at_procedures(world.number) {
+        if targets_procedures(world.number) {
             *self = Self::draw_procedure(world, rng);
             return;
         }
@@ -199,17 +199,19 @@ impl SwarmPlan {
         }
     }
 
-    /// The broken rest stays: a core that recovers depends on it.
+    /// Keeps the faults from `persistent_outage`, because the recovery of the core depends on them.
     fn vary_once(&mut self, draws: &mut FaultDraws<'_>) {
-        let own = self.faults.iter().enumerate();
-        let own = own.filter(|(_, fault)| fault.lasts_until.is_none());
-        let own: Vec<usize> = own.map(|(at, _)| at).collect();
-        let drawn = own.get(draws.rng.below(own.len() as u64) as usize).copied();
-        let (way, Some(at)) = (draws.rng.below(6), drawn) else {
+        let variable = self.faults.iter().enumerate();
+        let variable = variable.filter(|(_, fault)| fault.lasts_until.is_none());
+        let variable: Vec<usize> = variable.map(|(at, _)| at).collect();
+        let drawn = variable
+            .get(draws.rng.below(variable.len() as u64) as usize)
+            .copied();
+        let (choice, Some(at)) = (draws.rng.below(6), drawn) else {
             return self.faults.extend(draws.fault());
         };
         let fault = &mut self.faults[at];
-        match way {
+        match choice {
             0 => drop(self.faults.remove(at)),
             1 => fault.at = draws.time(),
             2 if fault.duration.is_some() => fault.duration = Some(draws.duration()),
@@ -224,21 +226,21 @@ impl SwarmPlan {
     pub(super) fn scenario(&self, world: &SwarmWorld) -> Scenario {
         let faults = with_api_for_replacements(storage::without_second_loss(world, &self.faults));
         let mut phases = vec![json!({
-            "name": "faults", "for": Duration(self.lasts), "faults": faults, "changes": self.changes,
+            "name": "faults", "for": Duration(self.duration), "faults": faults, "changes": self.changes,
         })];
         if world.is_built {
             phases.push(json!({"name": "core healed", "for": RECOVERY, "until": "served"}));
         }
         phases.push(json!({"name": HEALED, "for": REPAIR, "until": "converged"}));
         if has_data(world.manifest()) || world.manifest().spec.storage.is_some() {
-            // Faults may have taken the last copy or Ceph's monitors, which no orchestrator can bring back.
+            // Faults may have destroyed a volume's last replica or Ceph's monitors, which no orchestrator can repair.
             phases[1]["changes"] = json!([{"restoreVolumes": true}]);
         }
-        let mut orchestrator = json!({"patience": PATIENCE});
+        let mut orchestrator = json!({"patience": REPAIR_TIMEOUT});
         if has_moments(world.number)
             || (is_changing(world.number) && world.number.is_multiple_of(2))
         {
-            // It sees what lasts only a moment, and is back before providers list what it has made.
+            // The orchestrator then sees transient states, and restarts before providers list what it has created.
             orchestrator["interval"] = json!("10s");
             orchestrator["restart"] = json!("1s");
         }
@@ -266,7 +268,7 @@ impl SwarmPlan {
 
 fn expectations(world: &SwarmWorld) -> Vec<Value> {
     let mut expected = vec![json!({"measure": "lost-writes", "atMost": 0})];
-    // Without clients etcd's leader shows whether the core works.
+    // Without clients, the etcd leader shows whether the core works.
     let has_cluster = world.manifest().spec.kubernetes.is_some();
     if world.is_built && world.clients.is_empty() && has_cluster {
         expected.push(json!({"measure": "leaderless", "in": "core healed", "atMost": "10m"}));
@@ -274,7 +276,7 @@ fn expectations(world: &SwarmWorld) -> Vec<Value> {
     expected
 }
 
-/// An upgrade, another size of a pool, both or none.
+/// Draws an upgrade, a pool resize, both or neither.
 fn changes(world: &SwarmWorld, rng: &mut SeededRng) -> Vec<ScenarioChange> {
     let spec = &world.manifest().spec;
     let mut changes = Vec::new();
@@ -288,8 +290,8 @@ fn changes(world: &SwarmWorld, rng: &mut SeededRng) -> Vec<ScenarioChange> {
     if let Some(version) = version.filter(|_| upgrades) {
         add(rng.below(120), "upgrade", json!(version));
     }
-    let is_sizeable = |pool: &&NodePool| pool.hosts.is_empty() && pool.roles == [Role::Worker];
-    let pools: Vec<&NodePool> = spec.node_pools.iter().filter(is_sizeable).collect();
+    let is_resizable = |pool: &&NodePool| pool.hosts.is_empty() && pool.roles == [Role::Worker];
+    let pools: Vec<&NodePool> = spec.node_pools.iter().filter(is_resizable).collect();
     let pool = pools.get(rng.below(pools.len() as u64) as usize);
     if let Some(pool) = pool.filter(|_| resizes) {
         let nodes = pool.node_range().0;
@@ -306,7 +308,7 @@ fn changes(world: &SwarmWorld, rng: &mut SeededRng) -> Vec<ScenarioChange> {
     changes
 }
 
-/// What does not fit this manifest is left out: a partition among members needs two, for example.
+/// Removes faults and changes that are invalid for this manifest, such as a partition of a single etcd member.
 fn without_invalid_parts(mut scenario: Scenario, world: &SwarmWorld) -> Scenario {
     let found = validate(&scenario, world.manifest());
     let errors = found.iter().filter(|one| one.severity == Severity::Error);
@@ -316,11 +318,11 @@ fn without_invalid_parts(mut scenario: Scenario, world: &SwarmWorld) -> Scenario
     }
     let phase = Path::root().field("phases").index(0);
     let is_valid = |list: &str, number: usize| {
-        let place = phase.field(list).index(number);
-        !errors.iter().any(|error| error.starts_with(place.as_str()))
+        let path = phase.field(list).index(number);
+        !errors.iter().any(|error| error.starts_with(path.as_str()))
     };
     let first = &mut scenario.phases[0];
-    retain_places(&mut first.faults, |at| is_valid("faults", at));
-    retain_places(&mut first.changes, |at| is_valid("changes", at));
+    retain_positions(&mut first.faults, |at| is_valid("faults", at));
+    retain_positions(&mut first.changes, |at| is_valid("changes", at));
     scenario
 }

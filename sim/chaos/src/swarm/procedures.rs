@@ -1,5 +1,5 @@
-//! Faults between two changes of a procedure, and the operations that only these runs have. At random times faults would
-//! nearly always come while a procedure waits.
+//! Faults between two changes of a procedure, and the operations that are specific to these runs. Faults at random
+//! times would nearly always occur while a procedure is waiting.
 
 use super::SwarmWorld;
 use super::faults::FaultDraws;
@@ -13,10 +13,10 @@ use quorate_world::fault::Fault;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// Operations make between ten and some hundred changes, so a step is drawn below one of these.
+/// Upper bounds for the interrupted step. Operations make between ten and a few hundred changes.
 const STEPS: [u64; 4] = [12, 40, 120, 360];
 
-/// The manifests with other settings that runs may apply. Their names stand in timelines.
+/// Returns the manifests with changed Kubernetes settings that runs may apply. Their names appear in timelines.
 pub(super) fn next_manifests(manifest: &Manifest) -> BTreeMap<String, Manifest> {
     let settings = json!({
         "apiServer": {"extraArgs": {"v": "2"}},
@@ -56,7 +56,7 @@ fn merge(into: &mut Value, fields: Value) {
     }
 }
 
-/// The faults of a run: up to three interruptions, and up to two others, which begin within this time.
+/// Draws the faults of a run: up to three interruptions, and up to two other faults that start within `within`.
 pub(super) fn faults(
     world: &SwarmWorld,
     routine: &Routine,
@@ -66,8 +66,10 @@ pub(super) fn faults(
     let mut faults: Vec<Fault> = routine.faults.iter().map(optional).collect();
     for _ in 0..=rng.below(3) {
         let verb = ["procedure.crash", "procedure.reboot"][rng.below(2) as usize];
-        let most = STEPS[rng.below(STEPS.len() as u64) as usize];
-        faults.push(optional(&json!({"do": verb, "step": 1 + rng.below(most)})));
+        let max_step = STEPS[rng.below(STEPS.len() as u64) as usize];
+        faults.push(optional(
+            &json!({"do": verb, "step": 1 + rng.below(max_step)}),
+        ));
     }
     let others = rng.below(3);
     let mut draws = FaultDraws::new(world, rng, within);

@@ -1,6 +1,6 @@
-//! What stays broken while the rest of the cluster has to work: one failure domain that it can do without.
+//! Persistent outages: one failure domain whose loss the cluster can survive stays down while the rest has to work.
 //!
-//! A cluster that cannot lose any domain loses none: to be unavailable as designed is no failure.
+//! A cluster that cannot survive the loss of any domain loses none, because being unavailable by design is no failure.
 
 use super::SwarmWorld;
 use crate::run::is_valid_with;
@@ -15,15 +15,15 @@ use serde_json::json;
 /// The phase in which everything works again.
 pub(super) const HEALED: &str = "healed";
 
-/// It breaks before the orchestrator has given up anything else. Otherwise the members that it removed
-/// and those that are lost for good could be a majority together.
+/// A persistent outage starts within this time, before the orchestrator has given up on any other machine. Otherwise
+/// the members that it removed and the permanently lost members could together be a majority.
 const BROKEN_WITHIN: Span = Span::from_secs(120);
 
-/// The largest domain that the objectives name, or a smaller one, of which the cluster can lose any one.
+/// Returns the largest kind of failure domain, up to the objectives' `survive`, whose loss the cluster survives.
 pub(super) fn survived_domain(manifest: &Manifest) -> Option<Domain> {
-    let asked = manifest.spec.resilience.survive.unwrap_or(Domain::Node);
+    let required = manifest.spec.resilience.survive.unwrap_or(Domain::Node);
     let domains = [Domain::Provider, Domain::Region, Domain::Zone, Domain::Node];
-    let mut smaller = domains.into_iter().filter(|domain| *domain <= asked);
+    let mut smaller = domains.into_iter().filter(|domain| *domain <= required);
     smaller.find(|domain| {
         let survive = Resilience {
             survive: Some(*domain),
@@ -33,8 +33,8 @@ pub(super) fn survived_domain(manifest: &Manifest) -> Option<Domain> {
     })
 }
 
-/// Faults of one domain that last until the cluster is healed.
-pub(super) fn broken_rest(world: &SwarmWorld, rng: &mut SeededRng) -> Vec<Fault> {
+/// Draws an outage of one failure domain that lasts until the `HEALED` phase.
+pub(super) fn persistent_outage(world: &SwarmWorld, rng: &mut SeededRng) -> Vec<Fault> {
     let nodes = &world.topology.nodes;
     let drawn = nodes.get(rng.below(nodes.len() as u64) as usize);
     let Some((node, domain)) = drawn.zip(world.survives) else {
@@ -53,35 +53,35 @@ pub(super) fn broken_rest(world: &SwarmWorld, rng: &mut SeededRng) -> Vec<Fault>
         }
         Domain::Node => json!({"name": world.label(node)}),
     };
-    let mut ways = vec!["node.kill", "node.pause", "net.partition"];
+    let mut verbs = vec!["node.kill", "node.pause", "net.partition"];
     match lost {
-        Domain::Node if node.existing.is_none() => ways.push("node.destroy"),
+        Domain::Node if node.existing.is_none() => verbs.push("node.destroy"),
         Domain::Node => {}
-        Domain::Provider | Domain::Region | Domain::Zone => ways.push("provider.outage"),
+        Domain::Provider | Domain::Region | Domain::Zone => verbs.push("provider.outage"),
     }
-    let way = ways[rng.below(ways.len() as u64) as usize];
+    let verb = verbs[rng.below(verbs.len() as u64) as usize];
     let fault = json!({
-        "do": way, "where": target, "at": at, "lastsUntil": HEALED, "optional": true,
+        "do": verb, "where": target, "at": at, "lastsUntil": HEALED, "optional": true,
     });
     vec![serde_json::from_value(fault).expect("a valid fault")]
 }
 
-/// The faults of a run. If they destroy machines, a zone or region that stays lost leaves its provider's API working:
-/// without a complete list no machine is replaced there, so nothing could bring the service back.
+/// If the faults destroy machines, keeps the provider's API working during a persistent zone or region outage. Without
+/// a complete list of its machines, none is replaced at that provider, so service could never recover.
 pub(super) fn with_api_for_replacements(faults: Vec<&Fault>) -> Vec<Fault> {
     let destroys = faults.iter().any(|it| it.verb == FaultVerb::NodeDestroy);
     let mut faults: Vec<Fault> = faults.into_iter().cloned().collect();
     for fault in faults.iter_mut().filter(|_| destroys) {
-        let is_part = fault.target.iter().any(|it| it.region.is_some());
-        if fault.verb == FaultVerb::ProviderOutage && fault.lasts_until.is_some() && is_part {
+        let is_partial = fault.target.iter().any(|it| it.region.is_some());
+        if fault.verb == FaultVerb::ProviderOutage && fault.lasts_until.is_some() && is_partial {
             fault.planes = vec![ProviderPlane::Data];
         }
     }
     faults
 }
 
-/// In an operation: a control plane is lost for good, or etcd's leader does not hear the others until the
-/// cluster is healed. The second only where `members_stay`: a member that is removed meanwhile could be needed.
+/// Draws a fault for an operation: a control plane node is lost permanently, or the etcd leader receives nothing from
+/// its peers until `HEALED`. The latter requires `members_stay`, because a member removed meanwhile could be needed.
 pub(super) fn broken_member(
     world: &SwarmWorld,
     members_stay: bool,
@@ -107,14 +107,14 @@ pub(super) fn broken_member(
     Some(serde_json::from_value(fault).expect("a valid fault"))
 }
 
-/// Whether the cluster has control planes, and can do without any one of them until it is replaced.
+/// Whether the cluster has control plane nodes, and can survive the loss of any one until it is replaced.
 pub(super) fn can_lose_a_member(world: &SwarmWorld) -> bool {
     let mut members = world.topology.with_role(Role::ControlPlane).peekable();
     members.peek().and(world.survives).is_some()
         && members.all(|node| node.existing.is_none() && leaves_a_core(world, node, Domain::Node))
 }
 
-/// Whether a quorum, half of each load balancer and some worker are left without the domain of a node.
+/// Whether a quorum, half of each load balancer's nodes and a worker remain without the failure domain of `node`.
 fn leaves_a_core(world: &SwarmWorld, node: &Node, size: Domain) -> bool {
     let lost = node.domain(size);
     let is_lost = |node: &Node| node.domain(size) == lost;
@@ -130,7 +130,7 @@ fn leaves_a_core(world: &SwarmWorld, node: &Node, size: Domain) -> bool {
         })
 }
 
-/// The number of nodes, and of those that are lost.
+/// Returns the number of nodes and the number of lost nodes.
 fn count<'a>(
     nodes: impl Iterator<Item = &'a Node>,
     is_lost: impl Fn(&Node) -> bool,
@@ -141,7 +141,7 @@ fn count<'a>(
 }
 
 impl SwarmWorld {
-    /// A node as scenarios name it: `pool/number`.
+    /// Returns the name of a node in scenarios: `pool/number`.
     pub(super) fn label(&self, node: &Node) -> String {
         format!("{}/{}", self.topology.pool_name(node), node.number)
     }

@@ -1,5 +1,5 @@
-//! Operations of a cluster that has run for a while: reboots, new certificates, hosts that leave, and a
-//! mistake in the manifest. Some of them are taken back half-way.
+//! Routine operations on a running cluster: reboots, new certificates, the removal of hosts, and an error in the
+//! manifest. Some are rolled back halfway.
 
 use super::SwarmWorld;
 use super::operations::next_versions;
@@ -12,33 +12,33 @@ use quorate_model::random::SeededRng;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-pub(super) const OLD: &str = "the old manifest again";
+pub(super) const OLD_MANIFEST: &str = "the old manifest again";
 pub(super) const OPEN_WINDOW: &str = "a maintenance window that is open";
 const CLOSED_WINDOW: &str = "a maintenance window that is closed";
-const NEW_AUTHORITIES: &str = "new certificate authorities";
-const LAST_HOST_LEAVES: &str = "a list without its last host";
-/// The others get the numbers of those before them, so the orchestrator has to refuse it.
-pub(super) const FIRST_HOST_LEAVES: &str = "a list without its first host";
+const NEW_CAS: &str = "new certificate authorities";
+const LAST_HOST_REMOVED: &str = "a list without its last host";
+/// This would renumber the remaining hosts, so the orchestrator must refuse it.
+pub(super) const FIRST_HOST_REMOVED: &str = "a list without its first host";
 
-/// It cannot be taken back in one step.
+/// This change cannot be rolled back in one step.
 pub(super) const ENCRYPTION: &str = "encrypted Secrets";
 
-/// Authorities are replaced from this time on, if they were issued ten minutes before it. A cluster is
-/// initialised in its first five minutes.
-const AUTHORITIES_DUE: Date = Date(15 * 60);
+/// From this time on, CAs that were issued ten minutes earlier are replaced. A cluster is initialised in its first five
+/// minutes.
+const CAS_DUE: Date = Date(15 * 60);
 
-/// So long after the beginning of a run they may not be due yet.
+/// The CAs may not be due until this long after the start of a run.
 const UNTIL_DUE: Span = Span::from_secs(8 * 60);
 
-/// An operation with the faults that ask for it, as they stand in a scenario.
+/// An operation and the faults that trigger it, in the format of a scenario.
 #[derive(Debug, Default)]
 pub(super) struct Routine {
     pub(super) changes: Vec<Value>,
     pub(super) faults: Vec<Value>,
-    /// It has other control planes than the cluster.
+    /// Whether the operation changes the control plane nodes.
     pub(super) changes_members: bool,
-    /// It may begin only after this time.
-    pub(super) waits: Option<Span>,
+    /// The time that may pass before the operation starts.
+    pub(super) delay: Option<Span>,
 }
 
 impl Routine {
@@ -48,9 +48,9 @@ impl Routine {
     }
 }
 
-/// The manifests that runs may apply. Their names stand in timelines.
+/// Returns the manifests that runs may apply. Their names appear in timelines.
 pub(super) fn next_manifests(manifest: &Manifest) -> BTreeMap<String, Manifest> {
-    let mut next = BTreeMap::from([(OLD.to_owned(), manifest.clone())]);
+    let mut next = BTreeMap::from([(OLD_MANIFEST.to_owned(), manifest.clone())]);
     let mut add = |name: &str, change: &dyn Fn(&mut Manifest)| {
         let mut changed = manifest.clone();
         change(&mut changed);
@@ -58,18 +58,18 @@ pub(super) fn next_manifests(manifest: &Manifest) -> BTreeMap<String, Manifest> 
             next.insert(name.to_owned(), changed);
         }
     };
-    // Simulated time begins on a Thursday at midnight.
+    // Simulated time starts on a Thursday at midnight.
     for (name, day) in [(OPEN_WINDOW, "thu"), (CLOSED_WINDOW, "sat")] {
         let window = json!({"window": {"days": [day], "start": "00:00", "duration": "12h"}});
         let window = serde_json::from_value(window).expect("a valid window");
         add(name, &|next| next.spec.maintenance.clone_from(&window));
     }
-    add(NEW_AUTHORITIES, &|next| {
+    add(NEW_CAS, &|next| {
         if let Some(kubernetes) = &mut next.spec.kubernetes {
-            kubernetes.ca_issued_after = Some(AUTHORITIES_DUE);
+            kubernetes.ca_issued_after = Some(CAS_DUE);
         }
     });
-    for (name, is_first) in [(FIRST_HOST_LEAVES, true), (LAST_HOST_LEAVES, false)] {
+    for (name, is_first) in [(FIRST_HOST_REMOVED, true), (LAST_HOST_REMOVED, false)] {
         add(name, &|next| {
             let mut pools = next.spec.node_pools.iter_mut();
             let pool = pools.find(|pool| pool.hosts.len() > 1 && pool.roles == [Role::Worker]);
@@ -81,12 +81,15 @@ pub(super) fn next_manifests(manifest: &Manifest) -> BTreeMap<String, Manifest> 
     next
 }
 
-/// One operation of any kind, or none. Changes of etcd's members can go wrong in most ways, so they are
+/// Draws one operation of any kind, or an empty one. etcd membership changes can fail in the most ways, so they are
 /// drawn most often.
 pub(super) fn routine(world: &SwarmWorld, rng: &mut SeededRng) -> Routine {
-    let next = world.next.iter().filter(|(name, _)| *name != OLD);
+    let next = world
+        .next_manifests
+        .iter()
+        .filter(|(name, _)| *name != OLD_MANIFEST);
     let mut all: Vec<Routine> = next
-        .map(|(name, next)| applied(world, name, next, rng))
+        .map(|(name, next)| apply_routine(world, name, next, rng))
         .collect();
     all.extend(next_versions(world.manifest()).map(|version| Routine {
         changes: vec![json!({"upgrade": version})],
@@ -106,15 +109,15 @@ pub(super) fn routine(world: &SwarmWorld, rng: &mut SeededRng) -> Routine {
     all.swap_remove(rng.below(all.len() as u64) as usize)
 }
 
-fn applied(world: &SwarmWorld, name: &str, next: &Manifest, rng: &mut SeededRng) -> Routine {
+fn apply_routine(world: &SwarmWorld, name: &str, next: &Manifest, rng: &mut SeededRng) -> Routine {
     let mut changes = vec![json!({"apply": name})];
-    if name == FIRST_HOST_LEAVES || (name != ENCRYPTION && rng.chance(0.2)) {
+    if name == FIRST_HOST_REMOVED || (name != ENCRYPTION && rng.chance(0.2)) {
         let at = Duration(Span::from_secs(20 + rng.below(200)));
-        changes.push(json!({"at": at, "apply": OLD}));
+        changes.push(json!({"at": at, "apply": OLD_MANIFEST}));
     }
-    let asks = [OPEN_WINDOW, CLOSED_WINDOW].contains(&name);
+    let needs_reboots = [OPEN_WINDOW, CLOSED_WINDOW].contains(&name);
     let reboots =
-        asks.then(|| json!({"do": "node.reboot-required", "where": {"pick": "majority"}}));
+        needs_reboots.then(|| json!({"do": "node.reboot-required", "where": {"pick": "majority"}}));
     let members = |manifest: &Manifest| -> Vec<_> {
         let pools = manifest.spec.node_pools.iter();
         let pools = pools.filter(|pool| pool.roles.contains(&Role::ControlPlane));
@@ -124,6 +127,6 @@ fn applied(world: &SwarmWorld, name: &str, next: &Manifest, rng: &mut SeededRng)
         changes,
         faults: reboots.into_iter().collect(),
         changes_members: members(next) != members(world.manifest()),
-        waits: (name == NEW_AUTHORITIES).then_some(UNTIL_DUE),
+        delay: (name == NEW_CAS).then_some(UNTIL_DUE),
     }
 }

@@ -1,22 +1,21 @@
-//! What a run of a search is drawn from. It is short enough for a command line, and says the same in every
-//! process.
+//! The seed of a run in a search. It is short enough for a command line, and means the same in every process.
 
 use std::fmt;
 use std::str::FromStr;
 
-/// `5.77.79`: the world with number 5, the faults drawn from 77, varied by 79.
+/// The seed of a run. `5.77.79` means world 5, with faults drawn from seed 77 and then varied with seed 79.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SwarmSeed {
     /// The number of the world, which is also the seed of its run.
     pub world: u64,
-    /// What the faults are drawn from.
+    /// The seed of the faults.
     pub faults: u64,
-    /// What each variation is drawn from, in order.
+    /// The seed of each variation, in order.
     pub variations: Vec<u64>,
 }
 
 impl SwarmSeed {
-    /// A variation of this run.
+    /// Returns this seed with one more variation.
     #[must_use]
     pub fn varied_by(&self, variation: u64) -> Self {
         let mut varied = self.clone();
@@ -33,7 +32,7 @@ impl fmt::Display for SwarmSeed {
     }
 }
 
-/// A text that is not the seed of a search's run.
+/// The error for text that is not a valid [`SwarmSeed`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("expected a seed as the search printed it, such as `5.77` or `5.77.79`")]
 pub struct InvalidSwarmSeed;

@@ -1,11 +1,11 @@
 //! Operations on workers that move volume replicas.
 //!
-//! An operation that the orchestrator has to hold by design is never drawn: it would not end.
+//! Operations that the orchestrator must block by design are never drawn, because they would not finish.
 
 use super::SwarmWorld;
-use super::data_fit::{can_shrink, has_room_for_copies};
+use super::data_fit::{can_place_replicas, can_shrink};
 use super::operations::next_versions;
-use super::routines::{FIRST_HOST_LEAVES, OLD, OPEN_WINDOW, Routine};
+use super::routines::{FIRST_HOST_REMOVED, OLD_MANIFEST, OPEN_WINDOW, Routine};
 use quorate_manifest::manifest::{Manifest, NodePool, Role, Workload};
 use quorate_manifest::time::Span;
 use quorate_manifest::units::Duration;
@@ -13,11 +13,11 @@ use quorate_model::random::SeededRng;
 use quorate_world::fault::{Fault, FaultVerb};
 use serde_json::{Value, json};
 
-/// Faults begin within this time of an operation on workers.
-pub(super) const MOVING: Span = Span::from_secs(600);
+/// Faults start within this time after an operation on workers starts.
+pub(super) const MOVE_WINDOW: Span = Span::from_secs(600);
 
-/// The faults of a run, but for workers that are destroyed while another part stays broken, if clients
-/// need data. A cluster is designed for one of the two losses: the rest and the copies may be no majority.
+/// Drops the faults that destroy workers during a persistent outage, if clients need data. A cluster is designed for
+/// only one of these losses: after both, the remaining volume replicas may not be a majority.
 pub(super) fn without_second_loss<'a>(world: &SwarmWorld, faults: &'a [Fault]) -> Vec<&'a Fault> {
     let all = &world.manifest().spec.workloads;
     let mut used = all.iter().filter(|workload| workload.traffic.is_some());
@@ -37,25 +37,27 @@ pub(super) fn without_second_loss<'a>(world: &SwarmWorld, faults: &'a [Fault]) -
     kept.collect()
 }
 
-/// Pools of workers that the orchestrator creates, and that have no member of etcd.
+/// Returns the worker pools whose machines the orchestrator creates, and that have no etcd member.
 pub(super) fn created_pools(manifest: &Manifest) -> Vec<&NodePool> {
     let pools = manifest.spec.node_pools.iter();
     let created = pools.filter(|pool| pool.hosts.is_empty() && pool.roles == [Role::Worker]);
     created.filter(|pool| pool.node_range().0 > 0).collect()
 }
 
-/// One operation on workers, or none. Some are taken back half-way.
+/// Draws one operation on workers, or an empty one. Some are rolled back halfway.
 pub(super) fn routine(world: &SwarmWorld, rng: &mut SeededRng) -> Routine {
     let manifest = world.manifest();
     let pools = created_pools(manifest);
     let mut all: Vec<Option<Value>> = vec![None];
     all.extend(next_versions(manifest).map(|version| Some(json!({"upgrade": version}))));
-    let others = world.next.iter().filter(|(name, next)| {
-        *name == OPEN_WINDOW || created_pools(next) != pools || hosts(next) < hosts(manifest)
+    let others = world.next_manifests.iter().filter(|(name, next)| {
+        *name == OPEN_WINDOW
+            || created_pools(next) != pools
+            || host_count(next) < host_count(manifest)
     });
-    let others = others.filter(|(name, _)| *name != FIRST_HOST_LEAVES);
+    let others = others.filter(|(name, _)| *name != FIRST_HOST_REMOVED);
     all.extend(others.map(|(name, _)| Some(json!({"apply": name}))));
-    if has_room_for_copies(manifest) && !pools.is_empty() {
+    if can_place_replicas(manifest) && !pools.is_empty() {
         let names: Vec<&str> = pools.iter().map(|pool| pool.name.as_str()).collect();
         let one = names[rng.below(names.len() as u64) as usize];
         all.extend(
@@ -76,16 +78,18 @@ pub(super) fn routine(world: &SwarmWorld, rng: &mut SeededRng) -> Routine {
         let reboots = json!({"do": "node.reboot-required", "where": {"role": "worker"}});
         routine.faults.push(reboots);
     }
-    let is_taken_back = change.get("upgrade").is_none() && rng.chance(0.25);
+    let is_rolled_back = change.get("upgrade").is_none() && rng.chance(0.25);
     routine.changes.push(change);
-    if is_taken_back {
-        let at = Duration(Span::from_secs(20 + rng.below(MOVING.as_secs() - 20)));
-        routine.changes.push(json!({"at": at, "apply": OLD}));
+    if is_rolled_back {
+        let at = Duration(Span::from_secs(20 + rng.below(MOVE_WINDOW.as_secs() - 20)));
+        routine
+            .changes
+            .push(json!({"at": at, "apply": OLD_MANIFEST}));
     }
     routine
 }
 
-fn hosts(manifest: &Manifest) -> usize {
+fn host_count(manifest: &Manifest) -> usize {
     let pools = manifest.spec.node_pools.iter();
     pools.map(|pool| pool.hosts.len()).sum()
 }

@@ -1,4 +1,4 @@
-//! Scenarios of a search: valid for any manifest, equal for equal seeds, and with a core that can recover.
+//! Tests that a search's scenarios are valid for any manifest, deterministic, and leave a core that can recover.
 
 use super::*;
 use crate::run::validate;
@@ -61,7 +61,7 @@ fn every_scenario_is_valid_and_follows_from_its_seed() {
 
 /// Without this a cluster that cannot recover would count as a failure.
 #[test]
-fn members_are_lost_for_good_only_in_a_minority() {
+fn only_a_minority_of_members_is_lost_permanently() {
     for text in MANIFESTS {
         for number in 1..=10 {
             let world = world(text, number);
@@ -96,20 +96,20 @@ fn every_run_of_a_changing_world_has_one_operation() {
                     change
                         .apply
                         .iter()
-                        .all(|name| world.next.contains_key(name))
+                        .all(|name| world.next_manifests.contains_key(name))
                 );
                 operations.extend(change.apply.clone().or(change.upgrade.clone()));
             }
         }
     }
-    for wanted in [
+    for expected in [
         "1.35.3",
         "1.36.1",
         "another number of control planes",
         "control-htz-2 in the place of control-htz",
         "workers-htz-2 in the place of workers-htz",
     ] {
-        assert!(operations.contains(wanted), "{wanted}: {operations:#?}");
+        assert!(operations.contains(expected), "{expected}: {operations:#?}");
     }
 }
 
@@ -141,14 +141,14 @@ fn faults_of_a_moment_come_together_in_operations_of_all_kinds() {
             }
         }
     }
-    for wanted in [
+    for expected in [
         "a maintenance window that is open",
         "a list without its first host",
         "new certificate authorities",
         "another number of control planes",
         "the old manifest again",
     ] {
-        assert!(operations.contains(wanted), "{wanted}: {operations:#?}");
+        assert!(operations.contains(expected), "{expected}: {operations:#?}");
     }
 }
 
@@ -170,7 +170,7 @@ fn procedures_are_interrupted_in_operations_of_all_kinds() {
         verbs,
         [FaultVerb::ProcedureCrash, FaultVerb::ProcedureReboot].into()
     );
-    for wanted in [
+    for expected in [
         "upgrade",
         "other settings",
         "another name of the API",
@@ -179,11 +179,11 @@ fn procedures_are_interrupted_in_operations_of_all_kinds() {
         "new certificate authorities",
         "a maintenance window that is open",
     ] {
-        assert!(operations.contains(wanted), "{wanted}: {operations:#?}");
+        assert!(operations.contains(expected), "{expected}: {operations:#?}");
     }
 }
 
-/// The kinds of change in runs that aim at workers, and the verbs of their faults.
+/// Returns the kinds of changes and the fault verbs of runs that target workers.
 fn drawn_for_storage(text: &str) -> (BTreeSet<&'static str>, BTreeSet<FaultVerb>) {
     let (mut changes, mut verbs) = (BTreeSet::new(), BTreeSet::new());
     for number in 1..=3 {
@@ -200,7 +200,7 @@ fn drawn_for_storage(text: &str) -> (BTreeSet<&'static str>, BTreeSet<FaultVerb>
 }
 
 #[test]
-fn workers_leave_under_faults_only_where_their_data_can_follow() {
+fn workers_are_removed_only_if_their_data_can_move() {
     let (changes, verbs) = drawn_for_storage(MANIFESTS[0]);
     assert_eq!(changes, ["apply", "replace", "resize", "upgrade"].into());
     assert!(verbs.contains(&FaultVerb::NodeStop) && verbs.contains(&FaultVerb::NodeDestroy));
@@ -279,13 +279,13 @@ fn only_its_own_worlds_have_existing_subnets_and_private_workers() {
         let world = world(MANIFESTS[0], SUBNET_WORLDS + CHANGING_WORLDS + number);
         let pools = world.manifest().spec.node_pools.iter();
         private += pools.filter(|it| it.is_private()).count();
-        operations.extend(world.next.keys().cloned());
+        operations.extend(world.next_manifests.keys().cloned());
         for faults in 1..=6 {
             let scenario = world.scenario(&seed(&world, faults));
             assert_eq!(validate(&scenario, world.manifest()), [], "{faults}");
         }
     }
     assert!(private > 2, "{private}");
-    let wanted = "workers-aws with public addresses";
-    assert!(operations.contains(wanted), "{operations:#?}");
+    let expected = "workers-aws with public addresses";
+    assert!(operations.contains(expected), "{operations:#?}");
 }

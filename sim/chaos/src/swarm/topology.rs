@@ -1,13 +1,13 @@
-//! Small variations of a manifest: a defect may need five members, another release or more nodes at once.
+//! Small variations of a manifest, because a bug may need five members, another release or more concurrent nodes.
 
-use super::data_fit::{has_room_for_copies, keeps_replicas_apart, with_small_volumes};
+use super::data_fit::{can_place_replicas, keeps_replicas_apart, with_small_volumes};
 use super::is_changing;
 use crate::run::can_be_simulated;
 use quorate_manifest::manifest::{Manifest, NodePool, Role, major_minor};
 use quorate_model::etcd_version::EtcdVersion;
 use quorate_model::random::{Seed, SeededRng, shuffle};
 
-/// Changes a manifest, or leaves it as it is where the change does not fit.
+/// Modifies a manifest, or leaves it unchanged if the variation does not apply.
 type Variation = fn(&mut Manifest, &mut SeededRng);
 
 const VARIATIONS: [Variation; 6] = [
@@ -19,7 +19,7 @@ const VARIATIONS: [Variation; 6] = [
     extra_nodes_in_upgrades,
 ];
 
-/// What decides how an operation goes. A world that changes has each of them or not.
+/// The variations that affect how an operation proceeds. A changing world applies each one independently at random.
 const FOR_OPERATIONS: [Variation; 4] = [
     other_quorum,
     newest_etcd,
@@ -27,10 +27,10 @@ const FOR_OPERATIONS: [Variation; 4] = [
     extra_nodes_in_upgrades,
 ];
 
-/// Minor releases of Kubernetes that a cluster may be behind: they bring etcd 3.5 and 3.6.
+/// How many minor Kubernetes releases a cluster may be behind. These releases cover etcd 3.5 and 3.6.
 const RELEASES_BEHIND: u64 = 4;
 
-/// The manifest of a world: the user's own in every third one, but for the size of its volumes.
+/// Returns the manifest of a world. One in three is the user's manifest, apart from the size of its volumes.
 pub(super) fn varied(manifest: &Manifest, world: u64) -> Manifest {
     let mut rng = Seed(world).stream("manifest", "swarm-topology");
     let mut varied = with_small_volumes(manifest);
@@ -38,7 +38,7 @@ pub(super) fn varied(manifest: &Manifest, world: u64) -> Manifest {
         let mut next = varied.clone();
         variation(&mut next, rng);
         let keeps = |test: fn(&Manifest) -> bool| test(&next) >= test(&varied);
-        if can_be_simulated(&next) && keeps(has_room_for_copies) && keeps(keeps_replicas_apart) {
+        if can_be_simulated(&next) && keeps(can_place_replicas) && keeps(keeps_replicas_apart) {
             varied = next;
         }
     };
@@ -57,8 +57,8 @@ pub(super) fn varied(manifest: &Manifest, world: u64) -> Manifest {
     varied
 }
 
-/// Pools of one role whose size can be changed.
-fn sizeable(manifest: &mut Manifest, role: Role) -> Vec<&mut u32> {
+/// Returns the node counts of the resizable pools that have only this role.
+fn pool_counts(manifest: &mut Manifest, role: Role) -> Vec<&mut u32> {
     let pools = manifest.spec.node_pools.iter_mut();
     let pools = pools.filter(|pool| pool.roles == [role]);
     pools.filter_map(|pool| pool.count.as_mut()).collect()
@@ -69,12 +69,12 @@ pub(super) fn pick<'a, T>(mut from: Vec<&'a mut T>, rng: &mut SeededRng) -> Opti
     (at < from.len()).then(|| from.swap_remove(at))
 }
 
-/// Two control planes more, or two less if there are five.
+/// Adds two control plane nodes, or removes two if there are five.
 pub(super) fn other_quorum(manifest: &mut Manifest, rng: &mut SeededRng) {
     let is_member = |pool: &&NodePool| pool.roles.contains(&Role::ControlPlane);
     let pools = manifest.spec.node_pools.iter().filter(is_member);
     let members: u64 = pools.map(|pool| pool.node_range().0).sum();
-    let mut counts = sizeable(manifest, Role::ControlPlane);
+    let mut counts = pool_counts(manifest, Role::ControlPlane);
     shuffle(&mut counts, rng);
     let spare: u32 = counts.iter().map(|count| count.saturating_sub(1)).sum();
     for at in 0..2 {
@@ -90,13 +90,13 @@ pub(super) fn other_quorum(manifest: &mut Manifest, rng: &mut SeededRng) {
 }
 
 fn one_worker_more(manifest: &mut Manifest, rng: &mut SeededRng) {
-    if let Some(count) = pick(sizeable(manifest, Role::Worker), rng) {
+    if let Some(count) = pick(pool_counts(manifest, Role::Worker), rng) {
         *count += 1;
     }
 }
 
 fn one_worker_less(manifest: &mut Manifest, rng: &mut SeededRng) {
-    if let Some(count) = pick(sizeable(manifest, Role::Worker), rng) {
+    if let Some(count) = pick(pool_counts(manifest, Role::Worker), rng) {
         *count = count.saturating_sub(1).max(1);
     }
 }
@@ -111,7 +111,7 @@ fn earlier_release(manifest: &mut Manifest, rng: &mut SeededRng) {
     }
 }
 
-/// It has other rules for new members.
+/// The newest etcd has different rules for new members.
 fn newest_etcd(manifest: &mut Manifest, _: &mut SeededRng) {
     if let Some(kubernetes) = &mut manifest.spec.kubernetes {
         kubernetes.etcd.version = Some(EtcdVersion::NEWEST.to_string());

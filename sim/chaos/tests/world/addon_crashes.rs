@@ -1,4 +1,4 @@
-//! The orchestrator dies at each journal entry about an add-on, before and after the entry is durable.
+//! The orchestrator crashes at each journal entry about an add-on, before and after the entry is durable.
 
 use crate::api_faults::{LIMIT, fork_before};
 use quorate_manifest::manifest;
@@ -34,7 +34,7 @@ fn addons_are_installed_after_a_crash_at_any_of_their_entries() {
         manifest: Arc::new(loaded.manifest.expect("the manifest is valid")),
         seed: Seed(1),
         mode: Mode::Keep { interval },
-        patience: Span::from_secs(300),
+        repair_timeout: Span::from_secs(300),
         restart: Span::from_secs(5),
     });
     world.start_orchestrator();

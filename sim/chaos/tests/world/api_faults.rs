@@ -1,4 +1,4 @@
-//! Three clouds with API faults, for tests in which the orchestrator dies.
+//! Three clouds with API faults, for tests in which the orchestrator crashes.
 
 use crate::few_heartbeats::with_few_heartbeats;
 use quorate_manifest::manifest::{self, Manifest};
@@ -12,7 +12,7 @@ use std::sync::{Arc, LazyLock};
 
 const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
-/// The faults of every provider.
+/// The faults that every provider gets.
 const API_FAULTS: [&str; 3] = [
     r#"{"do": "provider.lost-reply", "share": "12%"}"#,
     r#"{"do": "provider.api-error", "share": "12%"}"#,
@@ -21,13 +21,13 @@ const API_FAULTS: [&str; 3] = [
 
 const PROVIDERS: [&str; 4] = ["htz", "aws", "gcp", "cf"];
 
-/// No request to a provider takes longer: twice the longest deadline of a call.
-const LATE: Span = Span::from_secs(900);
+/// An upper bound for any request to a provider: twice the longest deadline of a call.
+const REQUEST_TIME_MAX: Span = Span::from_secs(900);
 
 /// Time for four more checks by a running orchestrator.
 const OBSERVE_EVERY: Span = Span::from_secs(120);
 
-/// Every run must be complete by then.
+/// The deadline by which every run must be complete.
 pub(crate) const LIMIT: Time = Time(8 * 3_600 * 1_000_000_000);
 
 /// A world without a cluster.
@@ -41,42 +41,45 @@ pub(crate) fn world(seed: u64, mode: Mode) -> SimWorld {
         manifest: Arc::clone(&MANIFEST),
         seed: Seed(seed),
         mode,
-        patience: Span::from_secs(300),
+        repair_timeout: Span::from_secs(300),
         restart: Span::from_secs(5),
     })
 }
 
-/// Begins the API faults at all providers; `purpose` and seed decide which requests they hit.
+/// Starts the API faults at all providers. `purpose` and `seed` decide which requests they hit.
 pub(crate) fn begin(world: &mut SimWorld, seed: u64, purpose: &str) -> Vec<AppliedFault> {
     let mut rng = Seed(seed).stream(purpose, "fault-target");
-    let mut on = Vec::new();
+    let mut faults = Vec::new();
     for provider in PROVIDERS {
         for text in API_FAULTS {
             let mut fault: Fault = serde_json::from_str(text).expect("a fault");
             let target = fault.target.get_or_insert_default();
             target.provider = Some(provider.to_owned());
-            let applied = world.begin_fault(&fault, &mut rng);
-            on.push(applied.expect("every provider is there"));
+            let applied = world.start_fault(&fault, &mut rng);
+            faults.push(applied.expect("every provider is there"));
         }
     }
-    on
+    faults
 }
 
-/// Ends the API faults, and waits until no request is under way.
-pub(crate) fn end(world: &mut SimWorld, on: Vec<AppliedFault>) {
-    for applied in on {
+/// Ends the API faults, and waits until no request is in flight.
+pub(crate) fn end(world: &mut SimWorld, faults: Vec<AppliedFault>) {
+    for applied in faults {
         world.end_fault(applied);
     }
-    let late = world.now() + LATE;
-    world.run_until(late, |world| world.cloud().open_requests() == 0);
-    assert_eq!(world.cloud().open_requests(), 0, "requests that never end");
+    let late = world.now() + REQUEST_TIME_MAX;
+    world.run_until(late, |world| world.cloud().requests_in_flight() == 0);
+    assert_eq!(
+        world.cloud().requests_in_flight(),
+        0,
+        "requests that never end"
+    );
     let looked = world.now() + OBSERVE_EVERY;
     world.run(looked);
 }
 
-/// Runs the world until `stop`. Whenever one of these entries comes to its journal, `fork` gets a copy of
-/// the world from right before, and the entry is taken out. So what all forks have in common is simulated
-/// once.
+/// Runs the world until `stop`. Whenever one of `entries` is appended to the journal, it is removed from the set and
+/// `fork` gets a clone of the world from just before. The common prefix of all forks is thus simulated only once.
 pub(crate) fn fork_before(
     world: &mut SimWorld,
     entries: &mut BTreeSet<u32>,

@@ -1,4 +1,4 @@
-//! What the failover agents do about partial failures. Every run also checks the invariants of automatic avoidance.
+//! How the failover agents handle partial failures. Every run also checks the invariants of automatic avoidance.
 
 use crate::started;
 use quorate_chaos::outcome::RunOutcome;
@@ -40,7 +40,7 @@ fn run(cluster: Manifest, duration: &str, faults: &[String]) -> RunOutcome {
         &PreparedScenario::new(scenario, &[("m".to_owned(), cluster)].into()),
         1,
     );
-    assert!(run.holds(), "{:#?}", run.expectations);
+    assert!(run.passes(), "{:#?}", run.expectations);
     run
 }
 
@@ -49,20 +49,20 @@ fn between(one: &str, other: &str, fault: &str) -> String {
 }
 
 /// The same fault between a provider and each of the others.
-fn at(provider: &str, fault: &str) -> Vec<String> {
+fn to_all_others(provider: &str, fault: &str) -> Vec<String> {
     let others = PROVIDERS.iter().filter(|it| **it != provider);
     others
         .map(|other| between(provider, other, fault))
         .collect()
 }
 
-/// The second of each timeline entry with these words.
+/// Returns the time in seconds of each timeline entry that contains `words`.
 fn seconds(run: &RunOutcome, words: &str) -> Vec<u64> {
     let notes = run.notes.iter().filter(|it| it.text.contains(words));
     notes.map(|it| it.at.since(Time::ZERO).as_secs()).collect()
 }
 
-/// Asserts that the seconds of the entries with these words match a pattern.
+/// Asserts that the times of the entries that contain the words match a pattern.
 macro_rules! assert_seconds {
     ($run:expr, $words:expr, $pattern:pat) => {
         let found = seconds(&$run, $words);
@@ -91,7 +91,7 @@ fn traffic_avoids_a_degraded_provider_without_flapping_relays() {
         "do: net.loss, share: 100%, largerThan: 1300",
         "do: net.delay, add: 250ms",
     ] {
-        let run = run(cluster(&[]), "2m", &at("rack", fault));
+        let run = run(cluster(&[]), "2m", &to_all_others("rack", fault));
         assert_seconds!(run, "traffic avoids provider rack", [..15]);
         assert_seconds!(run, "traffic returns", []);
         assert_seconds!(run, "relays traffic", []);
@@ -109,7 +109,7 @@ fn requests_keep_failing_if_avoidance_is_disabled() {
     disabled.spec.failover.as_mut().unwrap().degraded = false;
     // The health checks of load balancers do not notice this fault.
     let fault = "do: net.loss, share: 100%, largerThan: 1300";
-    let run = run(disabled, "1m", &at("rack", fault));
+    let run = run(disabled, "1m", &to_all_others("rack", fault));
     assert_seconds!(run, "traffic avoids", []);
     assert!(run.recoveries.iter().any(|it| it.recovery.as_secs() > 45));
 }
@@ -125,8 +125,8 @@ fn traffic_avoids_a_node_that_stops_forwarding_and_returns_a_minute_after_its_re
 #[test]
 fn avoidance_ends_when_a_second_provider_fails() {
     let faults = [
-        at("aws", "do: net.loss, share: 15%"),
-        at("rack", "do: net.partition, at: 30s"),
+        to_all_others("aws", "do: net.loss, share: 15%"),
+        to_all_others("rack", "do: net.partition, at: 30s"),
     ];
     let run = run(cluster(&[]), "90s", &faults.concat());
     assert_seconds!(run, "traffic returns to provider aws", [30..40]);
@@ -138,7 +138,7 @@ fn service_keeps_its_last_pod_at_an_avoided_provider() {
     let run = run(
         cluster(&[single]),
         "1m",
-        &at("rack", "do: net.loss, share: 15%"),
+        &to_all_others("rack", "do: net.loss, share: 15%"),
     );
     assert_seconds!(run, "traffic avoids provider rack", [_]);
 }
@@ -167,7 +167,7 @@ fn busy_cpus_change_nothing() {
 #[test]
 fn flapping_link_causes_three_switches() {
     let fault = "do: net.loss, share: 15%, for: 20s, every: 2m";
-    let provider = run(cluster(&[]), "9m", &at("rack", fault));
+    let provider = run(cluster(&[]), "9m", &to_all_others("rack", fault));
     assert_seconds!(provider, "traffic avoids provider rack", [_, _]);
     assert_seconds!(provider, "traffic returns to provider rack", [_]);
     let path = run(cluster(&[]), "9m", &[between("htz", "aws", fault)]);
@@ -211,8 +211,8 @@ fn only_a_synchronous_primary_that_opts_in_leaves_an_avoided_node() {
 #[test]
 fn evicted_pods_spread_again_before_the_next_outage() {
     let faults = [
-        at("rack", "do: net.partition, for: 90s"),
-        at("rack", "do: net.partition, at: 5m"),
+        to_all_others("rack", "do: net.partition, for: 90s"),
+        to_all_others("rack", "do: net.partition, at: 5m"),
     ];
     let run = run(cluster(&[]), "7m", &faults.concat());
     assert_seconds!(run, "to restore its spread", [150..165, 160..200]);

@@ -1,5 +1,5 @@
-//! Phases that are unavailable by design: it does not matter why nobody can write, nor whether a client
-//! tries.
+//! Phases that are unavailable by design pass regardless of why no client can write, and of whether a client tries to
+//! write.
 
 use crate::started;
 use quorate_chaos::outcome::{RunOutcome, Verdict};
@@ -14,7 +14,7 @@ const CLUSTER: &str = include_str!("../../../../scenarios/manifests/three-switch
 const WRITERS: &str = "{name: writers, through: edge/api, rate: 10/s, asks: write, caches: false,
                         connectTimeout: 500ms, timeout: 1500ms}";
 
-/// Runs half a minute with these faults, which is unavailable by design or not.
+/// Runs a 30 s phase with these faults. `by_design` sets its `unavailableByDesign`.
 fn run(clients: &str, faults: &str, by_design: bool) -> RunOutcome {
     let text = format!(
         "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m,

@@ -1,5 +1,5 @@
-//! Certificates that end an hour after they were issued: the orchestrator renews them in time, and also
-//! those that ended while it was away or by a fault.
+//! Certificates that expire an hour after they are issued. The orchestrator renews them in time, and also renews
+//! certificates that expired during its absence or through a fault.
 
 use crate::api_faults;
 use quorate_manifest::quorum::quorum;
@@ -12,58 +12,61 @@ use quorate_world::fault::Fault;
 use quorate_world::world::{AppliedFault, SimWorld};
 use std::collections::{BTreeMap, BTreeSet};
 
-const LIFE: Span = Span::from_secs(3_600);
+const LIFETIME: Span = Span::from_secs(3_600);
 
 const KEEP: Mode = Mode::Keep {
     interval: Span::from_secs(30),
 };
 
-/// A new cluster and its control planes.
+/// Returns a newly built cluster and its control plane nodes.
 fn built(seed: u64) -> (SimWorld, [ResourceId; 3]) {
     let ids = ["control-htz", "control-aws", "control-gcp"];
     let control_planes = ids.map(|pool| ResourceId::new(format!("shop/{pool}/1")));
     let mut world = api_faults::world(seed, KEEP);
-    world.set_certificate_life(LIFE);
+    world.set_certificate_life(LIFETIME);
     world.start_orchestrator();
     converge(&mut world);
     (world, control_planes)
 }
 
 fn converge(world: &mut SimWorld) {
-    let limit = world.now() + LIFE;
+    let limit = world.now() + LIFETIME;
     world.run_until(limit, |world| world.converged_at().is_some());
     assert!(world.converged_at().is_some(), "{:#?}", world.notes());
 }
 
-fn begin(world: &mut SimWorld, fault: &str) -> AppliedFault {
+fn start_fault(world: &mut SimWorld, fault: &str) -> AppliedFault {
     let fault: Fault = serde_json::from_str(fault).expect("a fault");
     let mut rng = Seed(1).stream("certificates", "fault-target");
-    let applied = world.begin_fault(&fault, &mut rng);
+    let applied = world.start_fault(&fault, &mut rng);
     applied.expect("its target exists")
 }
 
-/// The number of voters of etcd, and of healthy ones.
+/// Returns the number of etcd voters and the number of healthy voters.
 fn voters(world: &SimWorld) -> Option<(u32, u32)> {
     let last = world.monitor().quorum().last();
     last.map(|(_, voters, healthy)| (*voters, *healthy))
 }
 
 #[test]
-fn no_certificate_ends_while_the_orchestrator_runs() {
+fn no_certificate_expires_while_the_orchestrator_runs() {
     let (mut world, control_planes) = built(1);
     let begin = world.now();
-    let mut ends: BTreeMap<&ResourceId, BTreeSet<u64>> = BTreeMap::new();
+    let mut expiries: BTreeMap<&ResourceId, BTreeSet<u64>> = BTreeMap::new();
     for minute in 1..=240 {
         world.run(begin + Span::from_secs(minute * 60));
         for machine in &control_planes {
             let report = world.certificates(machine).expect("a control plane");
             assert_ne!(report.age, CertificateAge::Expired, "{machine}: {minute}");
-            ends.entry(machine).or_default().insert(report.expires_s);
+            expiries
+                .entry(machine)
+                .or_default()
+                .insert(report.expires_s);
         }
     }
-    for (machine, ends) in ends {
+    for (machine, expiries) in expiries {
         // The first certificates, and new ones every 40 minutes.
-        assert!((6..=7).contains(&ends.len()), "{machine}: {ends:?}");
+        assert!((6..=7).contains(&expiries.len()), "{machine}: {expiries:?}");
     }
     for (at, voters, healthy) in world.monitor().quorum() {
         let enough = *at <= begin || *healthy >= quorum(*voters);
@@ -74,10 +77,10 @@ fn no_certificate_ends_while_the_orchestrator_runs() {
 }
 
 #[test]
-fn certificates_that_ended_are_renewed_without_the_cluster() {
+fn expired_certificates_are_renewed_without_the_cluster() {
     let (mut world, control_planes) = built(2);
     world.stop_orchestrator();
-    world.run(world.now() + LIFE.times(2));
+    world.run(world.now() + LIFETIME.times(2));
     let ages = |world: &SimWorld| -> Vec<CertificateAge> {
         let ages = control_planes.iter().map(|id| world.certificates(id));
         ages.map(|report| report.expect("a control plane").age)
@@ -86,11 +89,11 @@ fn certificates_that_ended_are_renewed_without_the_cluster() {
     assert_eq!(ages(&world), [CertificateAge::Expired; 3]);
     assert_eq!(voters(&world), Some((3, 3)), "connections last");
     let kill = r#"{"do":"process.kill","process":"etcd","where":{"name":"control-aws/1"}}"#;
-    begin(&mut world, kill);
+    start_fault(&mut world, kill);
     world.run(world.now() + Span::from_secs(60));
     assert_eq!(voters(&world), Some((3, 2)), "it finds no peer");
 
-    world.set_task(KEEP);
+    world.set_mode(KEEP);
     world.start_orchestrator();
     converge(&mut world);
     assert_eq!(ages(&world), [CertificateAge::Fresh; 3]);
@@ -102,7 +105,7 @@ fn certificates_that_ended_are_renewed_without_the_cluster() {
 fn renewal_ends_the_effect_of_an_expired_certificate() {
     let (mut world, control_planes) = built(3);
     let expire = r#"{"do":"certificate.expire","process":"etcd","where":{"name":"control-aws/1"}}"#;
-    let applied = begin(&mut world, expire);
+    let applied = start_fault(&mut world, expire);
     let expired = |world: &SimWorld| {
         let mut reports = control_planes
             .iter()
@@ -113,7 +116,7 @@ fn renewal_ends_the_effect_of_an_expired_certificate() {
     world.run(world.now() + Span::from_secs(600));
     assert!(!expired(&world), "{:#?}", world.notes());
     let kill = r#"{"do":"process.kill","process":"etcd","where":{"name":"control-aws/1"}}"#;
-    begin(&mut world, kill);
+    start_fault(&mut world, kill);
     world.run(world.now() + Span::from_secs(60));
     assert_eq!(voters(&world), Some((3, 3)), "it finds its peers again");
     world.end_fault(applied);
@@ -122,18 +125,18 @@ fn renewal_ends_the_effect_of_an_expired_certificate() {
 }
 
 #[test]
-fn one_apply_renews_the_ended_certificates_of_all_etcd_members() {
+fn one_apply_renews_the_expired_certificates_of_all_etcd_members() {
     let (mut world, control_planes) = built(4);
     world.stop_orchestrator();
     let expire = r#"{"do":"certificate.expire","process":"etcd","where":{"role":"control-plane"}}"#;
-    begin(&mut world, expire);
+    start_fault(&mut world, expire);
     let kill = r#"{"do":"process.kill","process":"etcd","where":{"name":"control-aws/1"}}"#;
-    begin(&mut world, kill);
+    start_fault(&mut world, kill);
     world.run(world.now() + Span::from_secs(60));
     assert_eq!(voters(&world), Some((3, 2)), "it finds no peer");
 
     let begin = world.now();
-    world.set_task(Mode::Apply);
+    world.set_mode(Mode::Apply);
     world.start_orchestrator();
     converge(&mut world);
     for machine in &control_planes {

@@ -36,7 +36,7 @@ fn cluster() -> Manifest {
     loaded.manifest.unwrap_or_else(|| panic!("{found:#?}"))
 }
 
-/// Runs three calm minutes and then ten with a fault, with clients near three regions.
+/// Runs three minutes without faults and then ten with `fault`, with clients near three regions.
 fn assert_passes(fault: &str, expected: &str) {
     let text = format!(
         "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m,

@@ -1,6 +1,6 @@
-//! The orchestrator dies at entries of its journal, before and after the entry is durable, while
-//! providers' APIs throttle, fail and lose answers. The final state is the same as without a crash, and
-//! no resource is left over. By default it dies once at each kind of entry; ignored tests try all.
+//! The orchestrator crashes at journal entries, before and after the entry is durable, while provider APIs throttle,
+//! fail and lose responses. The final state is the same as without a crash, and no resource is left over. By default it
+//! crashes once at each kind of entry; ignored tests try every entry.
 //!
 //! When the engine finds nothing left to do, it has listed every provider and checked every
 //! machine. These tests also compare with the true state of the simulated clouds.
@@ -21,20 +21,20 @@ use std::net::Ipv4Addr;
 struct FinalState {
     /// All resources at providers, with the number of duplicates.
     owned: BTreeMap<(String, ResourceId), u32>,
-    /// The number of etcd's voters by provider.
+    /// The number of etcd voters by provider.
     voters: BTreeMap<String, u64>,
     /// Mesh addresses, which never change.
     addresses: BTreeMap<ResourceId, Ipv4Addr>,
     machines: BTreeMap<String, u64>,
 }
 
-/// A world in which the orchestrator begins to build the cluster, with its API faults.
-fn begun(seed: u64) -> (SimWorld, Vec<AppliedFault>) {
+/// Returns a world in which the orchestrator starts to build the cluster, and the API faults that are active.
+fn started_world(seed: u64) -> (SimWorld, Vec<AppliedFault>) {
     let interval = Span::from_secs(30);
     let mut world = api_faults::world(seed, Mode::Keep { interval });
     world.start_orchestrator();
-    let on = api_faults::begin(&mut world, seed, "crash");
-    (world, on)
+    let faults = api_faults::begin(&mut world, seed, "crash");
+    (world, faults)
 }
 
 fn is_built(world: &SimWorld) -> bool {
@@ -42,7 +42,7 @@ fn is_built(world: &SimWorld) -> bool {
 }
 
 /// Runs until the cluster is complete, and ends the faults.
-fn complete(world: &mut SimWorld, on: Vec<AppliedFault>, of: &str) {
+fn complete(world: &mut SimWorld, faults: Vec<AppliedFault>, of: &str) {
     if !is_built(world) {
         world.run_until(LIMIT, is_built);
     }
@@ -51,14 +51,14 @@ fn complete(world: &mut SimWorld, on: Vec<AppliedFault>, of: &str) {
         "{of}: not built in time: {:#?}",
         world.notes().iter().rev().take(12).collect::<Vec<_>>()
     );
-    api_faults::end(world, on);
+    api_faults::end(world, faults);
 }
 
 fn final_state(world: &SimWorld) -> FinalState {
     let mut owned = BTreeMap::new();
     for one in world.cloud().owned() {
         *owned
-            .entry((one.provider.to_owned(), one.seen.id))
+            .entry((one.provider.to_owned(), one.view.id))
             .or_insert(0) += 1;
     }
     FinalState {
@@ -69,7 +69,7 @@ fn final_state(world: &SimWorld) -> FinalState {
     }
 }
 
-/// Checks that hold with and without a crash.
+/// Checks the invariants that apply with and without a crash.
 fn check_invariants(world: &SimWorld, of: &str) {
     assert_eq!(world.monitor().violations(), [], "{of}");
     assert_eq!(
@@ -77,8 +77,8 @@ fn check_invariants(world: &SimWorld, of: &str) {
         [],
         "{of}: nothing is made twice"
     );
-    let doubts = JournalState::replay(world.journal()).in_flight;
-    let made = doubts.iter().find(|(_, verb)| **verb == Verb::Create);
+    let in_flight = JournalState::replay(world.journal()).in_flight;
+    let made = in_flight.iter().find(|(_, verb)| **verb == Verb::Create);
     assert_eq!(made, None, "{of}: what was made is in doubt for ever");
     assert!(
         world.converged_at().is_some(),
@@ -86,7 +86,7 @@ fn check_invariants(world: &SimWorld, of: &str) {
     );
 }
 
-/// What an entry is about, such as `started create etcd`. Entries of one kind differ only in names.
+/// Returns the kind of an entry, such as `started create etcd`. Entries of one kind differ only in names.
 fn kind(entry: &JournalEntry) -> String {
     let title = entry.title();
     let words = title.split(' ').map(|word| match word.split_once('/') {
@@ -104,7 +104,7 @@ fn kind(entry: &JournalEntry) -> String {
     format!("{} {has_failed}", words.join(" "))
 }
 
-/// `network` of `network.htz/fsn1`, `etcd` of `control-htz/1/etcd`.
+/// Returns `network` for `network.htz/fsn1`, and `etcd` for `control-htz/1/etcd`.
 fn resource_kind(resource: &str) -> &str {
     let mut parts = resource.split('/');
     let first = parts.next().unwrap_or_default();
@@ -115,7 +115,7 @@ fn resource_kind(resource: &str) -> &str {
     }
 }
 
-/// One entry of each kind: the first, when much is under way, or the last, when much is there.
+/// Selects one entry of each kind: the first, when many calls are in flight, or the last, when most resources exist.
 fn one_of_each_kind(journal: &[JournalEntry], last: bool) -> BTreeSet<u32> {
     let mut chosen = BTreeMap::new();
     for (number, entry) in (1..).zip(journal) {
@@ -133,14 +133,19 @@ fn crash_at_entries(
     choose: impl Fn(&[JournalEntry]) -> BTreeSet<u32>,
     durable: &[bool],
 ) {
-    let (mut calm, on) = begun(seed);
-    complete(&mut calm, on, "without a crash");
+    let (mut calm, faults) = started_world(seed);
+    complete(&mut calm, faults, "without a crash");
     check_invariants(&calm, "without a crash");
-    let unheard = |((_, _, ended), count): (&(_, _, CallerResult), &u64)| match ended {
-        CallerResult::Unheard => *count,
-        CallerResult::Answered | CallerResult::Failed(_) => 0,
+    let lost_responses = |((_, _, ended), count): (&(_, _, CallerResult), &u64)| match ended {
+        CallerResult::NoResponse => *count,
+        CallerResult::Succeeded | CallerResult::Failed(_) => 0,
     };
-    let lost: u64 = calm.cloud().request_ends().iter().map(unheard).sum();
+    let lost: u64 = calm
+        .cloud()
+        .request_results()
+        .iter()
+        .map(lost_responses)
+        .sum();
     assert!(lost >= 4, "seed {seed}: only {lost} replies were lost");
     let expected = final_state(&calm);
     assert!(expected.owned.values().all(|count| *count == 1));
@@ -148,13 +153,13 @@ fn crash_at_entries(
     let before = calm.journal();
     assert!(before.len() > 150, "{} entries", before.len());
 
-    let (mut world, on) = begun(seed);
+    let (mut world, faults) = started_world(seed);
     let crash = |entry: u32, copy: SimWorld| {
         for &durable in durable {
             let of = format!("seed {seed}, entry {entry}, durable: {durable}");
             let mut world = copy.clone();
             world.crash_at(CrashPoint { entry, durable });
-            complete(&mut world, on.clone(), &of);
+            complete(&mut world, faults.clone(), &of);
             assert_eq!(world.crashes(), 1, "{of}");
             let kept = entry as usize - usize::from(!durable);
             assert_eq!(
@@ -168,7 +173,7 @@ fn crash_at_entries(
     };
     let mut entries = choose(before);
     fork_before(&mut world, &mut entries, is_built, &crash);
-    // The others come once the cluster is complete.
+    // The remaining entries are written after the cluster is complete.
     for entry in entries {
         crash(entry, world.clone());
     }

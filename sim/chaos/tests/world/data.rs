@@ -1,4 +1,4 @@
-//! No repair or change of workers loses a volume, whatever keeps it.
+//! No repair or change of workers loses a volume, with any kind of storage.
 
 mod databases;
 mod local_volumes;
@@ -11,7 +11,7 @@ const CEPH: &str = include_str!("../../../../scenarios/manifests/ceph-zones.yaml
 
 const STORAGE: &str = "storage: { engine: rook-ceph, replicas: 3, spread: zone }";
 
-/// The cluster with Ceph, after these replacements in its text.
+/// Returns the cluster with Ceph, after these replacements in its text.
 pub(crate) fn cluster(edits: &[(&str, &str)]) -> Manifest {
     let text = edits.iter().fold(CEPH.to_owned(), |text, (old, new)| {
         assert!(text.contains(old), "{old}");
@@ -24,7 +24,7 @@ pub(crate) fn cluster(edits: &[(&str, &str)]) -> Manifest {
 
 pub(crate) const LONGHORN: (&str, &str) = ("rook-ceph", "longhorn");
 
-/// A database that replicates itself, on the disks of its nodes.
+/// A self-replicating database on local volumes.
 pub(crate) const LOCAL: [(&str, &str); 2] = [
     (STORAGE, ""),
     (
@@ -33,8 +33,8 @@ pub(crate) const LOCAL: [(&str, &str); 2] = [
     ),
 ];
 
-/// Plays phases in which no volume may be lost. All runs have to pass.
-fn play(manifest: Manifest, phases: &str, expect: &str) -> RunOutcome {
+/// Simulates phases in which no volume may be lost. All runs must pass.
+fn simulate(manifest: Manifest, phases: &str, expect: &str) -> RunOutcome {
     let scenario = format!(
         "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m,
           clients: [{{name: users, through: web/https, rate: 1/s, connectTimeout: 3s}}],
@@ -52,8 +52,8 @@ fn count(run: &RunOutcome, text: &str) -> usize {
 }
 
 #[test]
-fn workers_without_power_keep_their_disks_for_as_long_as_it_lasts() {
-    // Without the rule for outages, only the guard for copies holds them.
+fn powered_off_workers_keep_their_disks_during_the_outage() {
+    // With the outage rule disabled, only the data guard blocks the replacement of the workers.
     let no_outage = (
         "  resilience:",
         "  repair: { maxUnhealthy: 9, maxConcurrent: 9 }\n  resilience:",
@@ -61,10 +61,10 @@ fn workers_without_power_keep_their_disks_for_as_long_as_it_lasts() {
     let phases = "{name: off, for: 40m, faults: [{do: node.kill, where: {pool: workers}}]},
                   {name: back, for: 1h, until: converged}";
     for edits in [&[no_outage][..], &[no_outage, LONGHORN]] {
-        play(cluster(edits), phases, &replaced(0));
+        simulate(cluster(edits), phases, &replaced(0));
     }
     // Two pods: the third worker has no volume.
-    play(
+    simulate(
         cluster(&[no_outage, LOCAL[0], LOCAL[1]]),
         phases,
         &replaced(1),
@@ -72,31 +72,31 @@ fn workers_without_power_keep_their_disks_for_as_long_as_it_lasts() {
 }
 
 #[test]
-fn workers_that_are_cut_off_leave_only_when_their_data_have_moved() {
+fn partitioned_workers_are_removed_only_after_their_data_has_moved() {
     let phases =
         "{name: cut, for: 2h, until: converged, changes: [{at: 1m, replace: [workers]}], faults: [
         {do: net.partition, where: {name: workers/1}, at: 30s, for: 6m},
         {do: net.partition, where: {name: workers/2}, at: 30s, for: 6m},
         {do: net.partition, where: {name: workers/3}, at: 30s, for: 6m}]}";
     for edits in [&[][..], &[LONGHORN]] {
-        play(cluster(edits), phases, &replaced(3));
+        simulate(cluster(edits), phases, &replaced(3));
     }
 }
 
 #[test]
-fn half_of_the_workers_leave_one_after_the_other() {
+fn half_of_the_workers_are_removed_one_at_a_time() {
     let phases =
         "{name: p, for: 2h, until: converged, changes: [{resize: {pool: workers, nodes: 3}}]}";
     for edits in [&[][..], &[LONGHORN]] {
         let mut manifest = cluster(edits);
         manifest.spec.node_pools[1].count = Some(6);
         let served = "{measure: availability, of: users, atLeast: 98%}";
-        play(manifest, phases, &format!("{served}, {}", replaced(3)));
+        simulate(manifest, phases, &format!("{served}, {}", replaced(3)));
     }
 }
 
 #[test]
-fn successors_of_lost_workers_get_the_copies_again() {
+fn replacements_of_lost_workers_get_the_replicas_again() {
     let lose = |number: u32| {
         format!(
             "{{name: p{number}, for: 30m, faults: [{{do: node.destroy, where: {{name: workers/{number}}}}}]}}"
@@ -104,14 +104,14 @@ fn successors_of_lost_workers_get_the_copies_again() {
     };
     let phases = [1, 2, 3].map(lose).join(", ") + ", {name: back, for: 10m, until: available}";
     for edits in [&[][..], &[LONGHORN], &LOCAL] {
-        play(cluster(edits), &phases, &replaced(3));
+        simulate(cluster(edits), &phases, &replaced(3));
     }
 }
 
 #[test]
 fn hanging_worker_is_restarted_and_not_replaced() {
     let phases = "{name: p, for: 15m, faults: [{do: node.pause, where: {name: workers/1}}]}";
-    let run = play(cluster(&[]), phases, &replaced(0));
+    let run = simulate(cluster(&[]), phases, &replaced(0));
     assert_eq!(count(&run, "restart workers/1"), 1);
 }
 
@@ -119,12 +119,12 @@ fn hanging_worker_is_restarted_and_not_replaced() {
 fn local_volumes_are_moved_unless_the_manifest_gives_their_data_up() {
     let phases = "{name: p, for: 30m, changes: [{replace: [workers]}]}";
     let mut manifest = cluster(&LOCAL[..1]);
-    play(manifest.clone(), phases, &replaced(3));
+    simulate(manifest.clone(), phases, &replaced(3));
     manifest.spec.volumes.may_lose = vec!["default/data-orders-1".to_owned()];
-    // Only replicas elsewhere keep the data of a volume that is given up.
+    // The data of a volume in `mayLose` survives only in the database's other replicas.
     let mut database = cluster(&LOCAL);
     database.spec.volumes = manifest.spec.volumes;
-    let run = play(database, phases, "{measure: replaced, atLeast: 2}");
+    let run = simulate(database, phases, "{measure: replaced, atLeast: 2}");
     assert_eq!(
         count(&run, "default/data-orders-1 has lost its last replica"),
         1
@@ -143,7 +143,7 @@ fn upgrade_leaves_all_volumes_writable() {
             .unwrap()
             .upgrade
             .max_unavailable = 3;
-        let run = play(manifest, phases, &replaced(0));
+        let run = simulate(manifest, phases, &replaced(0));
         assert_eq!(count(&run, "is not writable"), 0);
     }
 }
@@ -157,7 +157,7 @@ const ANYWHERE: [(&str, &str); 2] = [
 ];
 
 fn worker_fault(edits: &[(&str, &str)], faults: &str, missing: &str) -> RunOutcome {
-    play(
+    simulate(
         cluster(&[&ANYWHERE, edits].concat()),
         &format!("{{name: before, for: 1m}}, {{name: loss, for: 30m, faults: [{faults}]}}"),
         &format!("{{measure: pods-missing, of: orders, {missing}}}"),
@@ -166,7 +166,7 @@ fn worker_fault(edits: &[(&str, &str)], faults: &str, missing: &str) -> RunOutco
 
 #[test]
 fn volumes_leave_a_machine_that_is_off_or_gone_within_two_minutes() {
-    // The stopped machine is started again, and must not be what helps.
+    // The stopped machine is started again, and the partition keeps that from causing the recovery.
     let cut = "{do: net.partition, where: {name: workers/1}, for: 5m}";
     let stopped = format!("{cut}, {{do: node.stop, where: {{name: workers/1}}}}");
     for faults in [&stopped, "{do: node.destroy, where: {name: workers/1}}"] {
@@ -189,8 +189,8 @@ fn volumes_wait_while_their_writer_may_run() {
 }
 
 #[test]
-fn leaving_workers_serve_their_copies_again_after_an_eviction() {
-    let run = play(
+fn workers_being_removed_serve_their_replicas_again_after_an_eviction() {
+    let run = simulate(
         cluster(&[LONGHORN, WITH_PROOF]),
         "{name: before, for: 1m},
          {name: off, for: 2m, changes: [{replace: [workers], at: 1s}], faults: [{do: node.stop, where: {role: worker}}]},

@@ -1,4 +1,4 @@
-//! The standard suite tells designs that cannot keep their data from those that can.
+//! The standard suite distinguishes designs that can keep their data from designs that cannot.
 
 use crate::data::{LOCAL, LONGHORN, cluster};
 use quorate_chaos::outcome::Verdict;
@@ -16,7 +16,7 @@ const ZONES: [&str; 3] = [
 
 const ONE_POD: (&str, &str) = ("replicas: 2\n", "replicas: 1\n");
 
-/// Nobody sends requests, so only the data are judged.
+/// Removes all requests, so that only the data is evaluated.
 const NO_TRAFFIC: (&str, &str) = ("traffic: { rate: 5/s, through: web/https }", "");
 
 fn verdict(manifest: &Manifest, failure: &str) -> Verdict {
@@ -27,7 +27,7 @@ fn verdict(manifest: &Manifest, failure: &str) -> Verdict {
     PreparedScenario::new(scenario, &manifests).run(1).verdict
 }
 
-/// The number of zones whose loss does not hold.
+/// Returns the number of zones whose loss the cluster does not survive.
 fn fatal_zones(manifest: &Manifest) -> usize {
     let zones = ZONES.iter();
     zones
@@ -36,7 +36,7 @@ fn fatal_zones(manifest: &Manifest) -> usize {
 }
 
 #[test]
-fn only_copy_is_lost_with_its_disk() {
+fn only_replica_is_lost_with_its_disk() {
     let mut manifest = cluster(&[LONGHORN, ("replicas: 3, spread", "replicas: 1, spread")]);
     manifest.spec.workloads[0].replicas = 3;
     assert_eq!(verdict(&manifest, "disk-workers"), Verdict::FailSafety);
@@ -70,7 +70,7 @@ fn one_of_two_zones_has_most_monitors() {
 }
 
 #[test]
-fn copies_on_spot_machines_are_taken_back_together() {
+fn replicas_on_spot_machines_are_reclaimed_together() {
     let mut manifest = cluster(&[LONGHORN]);
     manifest.spec.node_pools[1].spot = true;
     assert_eq!(verdict(&manifest, "spot-workers"), Verdict::FailSafety);

@@ -1,6 +1,6 @@
-//! Destroying a cluster removes all resources at every provider, while their APIs throttle, fail
-//! and lose answers, and while the orchestrator dies at any entry of its journal. That holds for a
-//! complete cluster and for one that is partly built. Afterwards the cluster can be built again.
+//! Destroying a cluster removes all resources at every provider, while their APIs throttle, fail and lose responses,
+//! and while the orchestrator crashes at any journal entry. This applies to complete and to partly built clusters.
+//! Afterwards the cluster can be built again.
 
 use crate::api_faults::{self, LIMIT, fork_before};
 use quorate_manifest::time::Time;
@@ -10,45 +10,49 @@ use quorate_reconcile::seam::EngineExit;
 use quorate_world::world::{AppliedFault, CrashPoint, SimWorld};
 use std::collections::BTreeSet;
 
-/// How often a destruction that was not complete is repeated.
-const ASKED: u32 = 6;
+/// The maximum number of attempts to destroy a cluster.
+const MAX_ATTEMPTS: u32 = 6;
 
-fn has_ended(world: &SimWorld) -> bool {
-    world.ending().is_some()
+fn has_exited(world: &SimWorld) -> bool {
+    world.engine_exit().is_some()
 }
 
 fn run_to_end(world: &mut SimWorld) {
-    world.run_until(LIMIT, has_ended);
+    world.run_until(LIMIT, has_exited);
 }
 
-/// A world in which the orchestrator begins to build a cluster.
-fn begun(seed: u64) -> SimWorld {
+/// Returns a world in which the orchestrator starts to build a cluster.
+fn started_world(seed: u64) -> SimWorld {
     let mut world = api_faults::world(seed, Mode::Apply);
     world.start_orchestrator();
     world
 }
 
-/// A complete cluster.
+/// Returns a world with a complete cluster.
 fn built(seed: u64) -> SimWorld {
-    let mut world = begun(seed);
+    let mut world = started_world(seed);
     run_to_end(&mut world);
-    assert_eq!(world.ending(), Some(&EngineExit::Converged), "seed {seed}");
+    assert_eq!(
+        world.engine_exit(),
+        Some(&EngineExit::Converged),
+        "seed {seed}"
+    );
     world
 }
 
-/// The orchestrator begins to destroy the cluster, during API faults.
-fn begin_destruction(world: &mut SimWorld, seed: u64) -> Vec<AppliedFault> {
-    let on = api_faults::begin(world, seed, "destroy");
-    world.set_task(Mode::Destroy);
+/// Starts the API faults, and then an orchestrator that destroys the cluster.
+fn start_destruction(world: &mut SimWorld, seed: u64) -> Vec<AppliedFault> {
+    let faults = api_faults::begin(world, seed, "destroy");
+    world.set_mode(Mode::Destroy);
     world.start_orchestrator();
-    on
+    faults
 }
 
-/// Repeats a destruction until it is complete. `run` lets the world go on until the orchestrator ends.
+/// Repeats the destruction until it is complete. `run` advances the world until the orchestrator exits.
 fn complete_destruction(world: &mut SimWorld, mut run: impl FnMut(&mut SimWorld)) {
     run(world);
-    for _ in 1..ASKED {
-        if !matches!(world.ending(), Some(EngineExit::Incomplete(_))) {
+    for _ in 1..MAX_ATTEMPTS {
+        if !matches!(world.engine_exit(), Some(EngineExit::Incomplete(_))) {
             return;
         }
         world.start_orchestrator();
@@ -57,14 +61,14 @@ fn complete_destruction(world: &mut SimWorld, mut run: impl FnMut(&mut SimWorld)
 }
 
 fn destroy(world: &mut SimWorld, seed: u64) {
-    let on = begin_destruction(world, seed);
+    let faults = start_destruction(world, seed);
     complete_destruction(world, run_to_end);
-    api_faults::end(world, on);
+    api_faults::end(world, faults);
 }
 
 /// Checks that no resource is left, and that the journal says so.
-fn gone(world: &SimWorld, of: &str) {
-    assert_eq!(world.ending(), Some(&EngineExit::Converged), "{of}");
+fn assert_destroyed(world: &SimWorld, of: &str) {
+    assert_eq!(world.engine_exit(), Some(&EngineExit::Converged), "{of}");
     let left: Vec<_> = world.cloud().owned().collect();
     assert!(left.is_empty(), "{of}: {left:#?}");
     assert_eq!(world.monitor().violations(), [], "{of}");
@@ -91,23 +95,23 @@ fn destroy_leaves_nothing_after_a_crash_at_any_entry() {
     let first = world.journal().len() as u32 + 1;
     let mut calm = world.clone();
     destroy(&mut calm, seed);
-    gone(&calm, "without a crash");
+    assert_destroyed(&calm, "without a crash");
     let last = calm.journal().len() as u32;
     assert!(last - first > 30, "{first} to {last}");
 
-    let on = begin_destruction(&mut world, seed);
+    let faults = start_destruction(&mut world, seed);
     let crash = |entry: u32, mut world: SimWorld| {
         let durable = entry.is_multiple_of(2);
         let of = format!("seed {seed}, entry {entry} of {first} to {last}, durable: {durable}");
         world.crash_at(CrashPoint { entry, durable });
         complete_destruction(&mut world, run_to_end);
-        api_faults::end(&mut world, on.clone());
+        api_faults::end(&mut world, faults.clone());
         assert_eq!(world.crashes(), 1, "{of}");
-        gone(&world, &of);
+        assert_destroyed(&world, &of);
     };
     let mut entries = BTreeSet::from_iter(first..=last);
     complete_destruction(&mut world, |world| {
-        fork_before(world, &mut entries, has_ended, &crash);
+        fork_before(world, &mut entries, has_exited, &crash);
     });
     assert_eq!(entries, BTreeSet::new(), "the same journal as before");
 }
@@ -125,10 +129,15 @@ fn destroy_removes_a_partly_built_cluster() {
         assert_eq!(world.crashes(), 1, "{of}");
         world.stop_orchestrator();
         destroy(&mut world, seed + u64::from(entry));
-        gone(&world, &of);
+        assert_destroyed(&world, &of);
     };
     let mut entries = BTreeSet::from_iter((2..=count).step_by(5));
-    fork_before(&mut begun(seed), &mut entries, has_ended, destroy_after);
+    fork_before(
+        &mut started_world(seed),
+        &mut entries,
+        has_exited,
+        destroy_after,
+    );
     assert_eq!(entries, BTreeSet::new(), "the same journal as before");
 }
 
@@ -142,12 +151,12 @@ fn apply_builds_a_destroyed_cluster_again() {
         for life in 2..=3 {
             let of = format!("{of}, life {life}");
             destroy(&mut world, seed + life);
-            gone(&world, &of);
-            world.set_task(Mode::Apply);
+            assert_destroyed(&world, &of);
+            world.set_mode(Mode::Apply);
             world.start_orchestrator();
             let limit = Time(world.now().0 + LIMIT.0);
-            world.run_until(limit, |world| world.ending().is_some());
-            assert_eq!(world.ending(), Some(&EngineExit::Converged), "{of}");
+            world.run_until(limit, |world| world.engine_exit().is_some());
+            assert_eq!(world.engine_exit(), Some(&EngineExit::Converged), "{of}");
             let again = (world.cloud().owned().count(), world.voters_by_provider());
             assert_eq!(again, first, "{of}");
             assert_eq!(world.monitor().violations(), [], "{of}");

@@ -1,6 +1,6 @@
 //! A seed gives the same run of a scenario twice in one process.
 //!
-//! `ci/checks/determinism` compares all scenarios in two processes. Must not know what a scenario expects.
+//! `ci/checks/determinism` compares all scenarios across two processes. These tests must not depend on expectations.
 
 use quorate_chaos::outcome::RunOutcome;
 use quorate_chaos::run::PreparedScenario;
@@ -17,7 +17,7 @@ use std::sync::Arc;
 /// The seed of the golden transcripts.
 const GOLDEN_SEED: u64 = 1;
 
-/// No phase is played for longer: by then everything has reacted, and idle nodes are gone.
+/// The maximum duration of a phase. By then everything has reacted, and idle nodes have been removed.
 const PHASE_LIMIT: Duration = Duration(Span::from_secs(20 * 60));
 
 #[expect(
@@ -35,8 +35,8 @@ fn manifest(directory: &Path, path: &str) -> Manifest {
         .unwrap_or_else(|| panic!("{path}: {:#?}", loaded.diagnostics))
 }
 
-/// A scenario with short phases and a tenth of its requests: most of a run is calm, and most events are
-/// requests that succeed.
+/// Loads a scenario with short phases and a tenth of its requests, because most of a run is uneventful and most events
+/// are successful requests.
 fn prepared(file: &Path) -> PreparedScenario {
     let directory = file.parent().expect("a scenario lies in a folder");
     let mut scenario = document::read::<Scenario>(&read(file), &[])
@@ -58,7 +58,7 @@ fn prepared(file: &Path) -> PreparedScenario {
     PreparedScenario::new(scenario, &manifests)
 }
 
-/// Describes where two runs differ: by the first different note.
+/// Describes how two runs differ, starting with the first differing note.
 fn difference(one: &RunOutcome, other: &RunOutcome) -> Option<String> {
     let pairs = one.notes.iter().zip(&other.notes);
     if let Some((one, other)) = pairs.into_iter().find(|(one, other)| one != other) {
@@ -73,7 +73,7 @@ fn difference(one: &RunOutcome, other: &RunOutcome) -> Option<String> {
     (one != other).then(|| "equal notes and hashes, and different figures".to_owned())
 }
 
-/// Between them they heal, scale, move members and lose every kind of thing.
+/// Together, these scenarios cover repairs, scaling, moves of etcd members and every kind of loss.
 const SCENARIOS: [&str; 4] = [
     "burst",
     "one-way-partition",
@@ -83,10 +83,10 @@ const SCENARIOS: [&str; 4] = [
 
 #[test]
 fn same_seed_gives_the_same_run() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios");
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios");
     let mut hashes = BTreeSet::new();
     for name in SCENARIOS {
-        let prepared = prepared(&folder.join(name).with_extension("yaml"));
+        let prepared = prepared(&dir.join(name).with_extension("yaml"));
         let (one, other) = (prepared.run(GOLDEN_SEED), prepared.run(GOLDEN_SEED));
         assert_eq!(difference(&one, &other), None, "{name}, seed {GOLDEN_SEED}");
         assert!(one.events > 10_000, "{name} simulated next to nothing");
@@ -101,8 +101,8 @@ fn same_seed_gives_the_same_run() {
 
 #[test]
 fn other_seed_gives_another_run() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios");
-    let prepared = prepared(&folder.join("one-way-partition.yaml"));
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios");
+    let prepared = prepared(&dir.join("one-way-partition.yaml"));
     let (one, other) = (prepared.run(GOLDEN_SEED), prepared.run(GOLDEN_SEED + 1));
     assert_ne!(one.trace_hash, other.trace_hash);
     assert_ne!(
@@ -111,7 +111,7 @@ fn other_seed_gives_another_run() {
     );
 }
 
-/// A machine, a path and the orchestrator: all that goes on in a started world is hit by one of them.
+/// Failures of a machine, a network path and the orchestrator. Together they hit all activity in a started world.
 const COPIED: [&str; 3] = [
     "control-plane-replaced",
     "leader-deaf",
@@ -119,9 +119,9 @@ const COPIED: [&str; 3] = [
 ];
 
 #[test]
-fn run_in_a_copy_of_a_started_world_is_that_of_a_world_of_its_own() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios");
-    let cluster = manifest(&folder, "manifests/three-clouds.yaml");
+fn run_in_a_cloned_world_equals_the_run_in_a_fresh_world() {
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios");
+    let cluster = manifest(&dir, "manifests/three-clouds.yaml");
     let failures = suite(&Arc::new(cluster.clone()), "m").expect("the mesh has room");
     let manifests = BTreeMap::from([("m".to_owned(), cluster)]);
     let is_copied = |failure: &&SuiteFailure| COPIED.contains(&&*failure.scenario.name);

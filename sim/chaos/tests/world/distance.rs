@@ -41,7 +41,7 @@ fn with_prefer_same_node() -> Manifest {
     cluster
 }
 
-/// A fault between provider `a` and both others.
+/// Returns this fault on the links between provider `a` and each of the other two.
 fn on_links(fields: &str) -> String {
     let to = |other| {
         format!(
@@ -130,7 +130,7 @@ fn total_loss_is_a_partition() {
 #[test]
 fn isolated_provider_leaves_dns_in_any_order_of_listeners() {
     let mut reversed = baseline();
-    reversed.spec.load_balancers[0].roles.reverse();
+    reversed.spec.load_balancers[0].listeners.reverse();
     for cluster in [baseline(), reversed] {
         let failed = failed_percent(cluster, &on_links("do: net.partition"));
         assert!(failed < 1.0, "{failed}%");

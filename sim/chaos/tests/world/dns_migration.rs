@@ -1,6 +1,6 @@
-//! The names of a shop move to other name servers, while clients use them.
+//! The DNS records of a shop move to other name servers while clients use them.
 //!
-//! The old records have to stay until resolvers ask the new name servers.
+//! The old records must stay until resolvers query the new name servers.
 
 use crate::passing::passing_runs;
 use quorate_manifest::manifest::{self, Manifest};
@@ -22,7 +22,7 @@ expect:
   - { measure: converged, in: move, atMost: 5m }
 ";
 
-/// The same cluster with all names at another provider.
+/// Returns the same cluster with all DNS records at another provider.
 fn after(before: &Manifest) -> Manifest {
     let mut manifest = before.clone();
     let spec = &mut manifest.spec;
@@ -38,7 +38,7 @@ fn after(before: &Manifest) -> Manifest {
 }
 
 #[test]
-fn names_move_to_other_name_servers_without_a_failed_request() {
+fn dns_records_move_to_other_name_servers_without_a_failed_request() {
     let loaded = manifest::load(BEFORE.as_bytes(), None);
     let before = loaded.manifest.expect("the manifest is sound");
     passing_runs(SCENARIO, [("after", after(&before)), ("before", before)], 3);

@@ -1,8 +1,7 @@
 //! The API moves from one node's address to load balancers in three clouds with a DNS name, while
 //! clients keep using the old address.
 //!
-//! Each API server gets a certificate for the new name and restarts, one after the other. Of etcd
-//! only the leadership moves.
+//! Each API server gets a certificate for the new name and restarts, one at a time. In etcd, only the leadership moves.
 
 use crate::passing::passing_runs;
 use quorate_chaos::outcome::RunOutcome;
@@ -43,8 +42,8 @@ fn before(after: &Manifest) -> Manifest {
     manifest
 }
 
-/// How many API servers were down for the first load balancer. It may not have noticed the return
-/// of one when the next one restarts, but one of the three always serves.
+/// Returns the API servers that the first load balancer saw go down. It may not have noticed that one server is back
+/// when the next one restarts, but one of the three must always be up.
 fn restarted(run: &RunOutcome) -> BTreeSet<&str> {
     let (mut away, mut restarted) = (BTreeSet::new(), BTreeSet::new());
     let seen = run.notes.iter();

@@ -1,6 +1,6 @@
-//! What clients see of a loss with the failover agents, beside the same cluster without them.
+//! What clients see of a failure with the failover agents, compared with the same cluster without them.
 
-use crate::processes::{felt, secs};
+use crate::processes::{impact, secs};
 use crate::started;
 use quorate_chaos::outcome::RunOutcome;
 use quorate_chaos::run::PreparedScenario;
@@ -19,9 +19,9 @@ fn with_failover(manifest: &str, settings: &str) -> String {
     format!("{manifest}  failover: {settings}\n")
 }
 
-/// The cluster of the first manifest is changed to the second one. Then the fault lasts for 90 s.
-/// The clients' timeout is short so that they notice every lost packet, and leaves no time for a TLS handshake.
-fn played([first, second]: [&str; 2], fault: &str) -> RunOutcome {
+/// Builds the cluster from the first manifest, applies the second one, and then injects the fault for 90 s. The
+/// clients' timeout is short so that they notice every lost packet, and leaves no time for a TLS handshake.
+fn simulate([first, second]: [&str; 2], fault: &str) -> RunOutcome {
     let text = format!(
         "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: first,
           clients: [{{name: shop, through: web/https, rate: 20/s, rtt: 10ms, connectTimeout: 100ms, timeout: 300ms, tls: false}}],
@@ -49,7 +49,7 @@ fn played([first, second]: [&str; 2], fault: &str) -> RunOutcome {
 }
 
 fn recovery(run: &RunOutcome) -> Span {
-    felt(run.series.costs.last().expect("there was a fault"), "shop").recovery
+    impact(run.series.costs.last().expect("there was a fault"), "shop").recovery
 }
 
 fn has_note(run: &RunOutcome, words: &str) -> bool {
@@ -61,43 +61,43 @@ fn clients_are_served_within_five_seconds_of_any_lost_provider() {
     let manifest = with_failover(THREE_CLOUDS, "{}");
     for provider in ["htz", "aws", "gcp", "rack"] {
         let fault = format!("do: net.partition, where: {{provider: {provider}}}");
-        let run = played([&manifest; 2], &fault);
+        let run = simulate([&manifest; 2], &fault);
         assert!(recovery(&run) <= secs(5), "{provider}: {}", recovery(&run));
     }
 }
 
 #[test]
-fn the_field_installs_and_removes_agents_on_a_living_cluster() {
+fn failover_field_installs_and_removes_agents_on_a_running_cluster() {
     let manifest = with_failover(THREE_CLOUDS, "{}");
-    assert!(recovery(&played([THREE_CLOUDS, &manifest], RACK_LOST)) <= secs(5));
-    assert!(recovery(&played([&manifest, THREE_CLOUDS], RACK_LOST)) >= secs(40));
-    let only_detours = with_failover(THREE_CLOUDS, "{endpoints: false}");
-    assert!(recovery(&played([&manifest, &only_detours], RACK_LOST)) >= secs(40));
+    assert!(recovery(&simulate([THREE_CLOUDS, &manifest], RACK_LOST)) <= secs(5));
+    assert!(recovery(&simulate([&manifest, THREE_CLOUDS], RACK_LOST)) >= secs(40));
+    let only_relays = with_failover(THREE_CLOUDS, "{endpoints: false}");
+    assert!(recovery(&simulate([&manifest, &only_relays], RACK_LOST)) >= secs(40));
 }
 
 #[test]
-fn two_providers_that_lose_each_other_take_a_detour_and_return() {
+fn partitioned_providers_use_a_relay_and_return_to_the_direct_path() {
     let manifest = with_failover(THREE_CLOUDS, "{}");
-    let run = played([&manifest; 2], PARTITION);
+    let run = simulate([&manifest; 2], PARTITION);
     assert!(recovery(&run) <= secs(10), "{}", recovery(&run));
     assert!(has_note(&run, "no longer relays traffic") && !has_note(&run, "stops traffic to"));
     let without = with_failover(THREE_CLOUDS, "{detours: false}");
-    assert!(recovery(&played([&manifest, &without], PARTITION)) >= secs(85));
+    assert!(recovery(&simulate([&manifest, &without], PARTITION)) >= secs(85));
 }
 
 #[test]
-fn no_pod_is_withdrawn_when_all_workers_are_lost() {
+fn no_endpoint_is_removed_when_all_workers_are_lost() {
     let manifest = with_failover(THREE_CLOUDS, "{}");
-    let run = played([&manifest; 2], "do: net.partition, where: {role: worker}");
+    let run = simulate([&manifest; 2], "do: net.partition, where: {role: worker}");
     assert!(!has_note(&run, "stops traffic to"));
     assert!(has_note(
-        &played([&manifest; 2], RACK_LOST),
+        &simulate([&manifest; 2], RACK_LOST),
         "stops traffic to"
     ));
 }
 
 #[test]
-fn machines_behind_two_nats_outlast_their_hub() {
+fn machines_behind_two_nats_survive_the_loss_of_their_relay_node() {
     let pool = "    - { name: office, provider: office, roles: [worker], capacity: { cpu: 16, memory: 64Gi },
         hosts: [{ address: 198.51.100.2, behindNat: true }] }";
     let plain = THREE_CLOUDS
@@ -112,7 +112,7 @@ fn machines_behind_two_nats_outlast_their_hub() {
             ["htz", "aws", "gcp"].map(|it| format!("do: net.partition, where: {{provider: {it}}}"));
         faults
             .iter()
-            .map(|fault| recovery(&played([&plain, second], fault)))
+            .map(|fault| recovery(&simulate([&plain, second], fault)))
             .max()
     };
     assert!(worst(&plain) >= Some(secs(85)));
@@ -123,7 +123,7 @@ fn machines_behind_two_nats_outlast_their_hub() {
 fn stateless_pods_of_a_lost_provider_run_elsewhere_within_90_seconds() {
     let replaced = |settings| {
         let manifest = with_failover(THREE_CLOUDS, settings);
-        let run = played([&manifest; 2], RACK_LOST);
+        let run = simulate([&manifest; 2], RACK_LOST);
         let pods = run.series.costs.last().unwrap().replacement_pods.iter();
         let early = pods.filter(|(_, after)| *after < secs(90));
         early.map(|(of, _)| of.clone()).collect::<BTreeSet<_>>()
@@ -139,15 +139,18 @@ fn clients_do_not_notice_the_broken_pods_of_an_avoided_provider() {
     let manifest = with_failover(THREE_CLOUDS, "{degraded: false}");
     let avoiding = manifest.replace("type: static", "type: static\n      avoid: true");
     let fault = "do: pods.partition, where: {provider: rack, pick: all}";
-    assert_eq!(recovery(&played([&manifest, &avoiding], fault)), Span::ZERO);
-    assert!(recovery(&played([&avoiding, &manifest], fault)) >= secs(60));
+    assert_eq!(
+        recovery(&simulate([&manifest, &avoiding], fault)),
+        Span::ZERO
+    );
+    assert!(recovery(&simulate([&avoiding, &manifest], fault)) >= secs(60));
 }
 
-/// A ping follows within 200 ms and is missed after 800 ms. Then the witnesses only have to ask each other.
+/// A ping is sent within 200 ms and times out after 800 ms. Then the witnesses only need to query each other.
 #[test]
-fn witnesses_withdraw_pods_without_waiting_for_another_tick() {
+fn witnesses_remove_endpoints_without_waiting_for_another_tick() {
     let manifest = with_failover(THREE_CLOUDS, "{}");
-    let run = played([&manifest; 2], RACK_LOST);
+    let run = simulate([&manifest; 2], RACK_LOST);
     let at = |words| {
         run.notes
             .iter()

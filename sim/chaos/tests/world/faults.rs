@@ -1,8 +1,7 @@
-//! Faults have the effects of real ones: a frozen leader leads no more, reads need a quorum, names
-//! go with their provider, and an orchestrator may observe at any instant. A fault that can hit
-//! nothing is refused.
+//! Simulated faults have realistic effects: a frozen leader stops leading, reads need a quorum, DNS records fail with
+//! their provider, and an orchestrator may observe at any instant. A fault without a possible target is rejected.
 
-use crate::processes::{cluster, felt, played, scenario, secs};
+use crate::processes::{cluster, impact, scenario, secs, simulate};
 use quorate_chaos::run::{PreparedScenario, validate};
 use quorate_chaos::scenario::ClientRequest;
 use quorate_manifest::manifest;
@@ -23,7 +22,7 @@ fn frozen_leader_leaves_no_leader_from_the_freeze_to_the_election() {
         r#"{"do":"process.pause","process":"etcd","where":{"pick":"leader"},"at":"10s","for":"20s"}"#,
         r#"{"do":"node.pause","where":{"pick":"leader"},"at":"10s","for":"20s"}"#,
     ] {
-        let series = played(fault, 3, secs(60)).series;
+        let series = simulate(fault, 3, secs(60)).series;
         let mut changes = series.leader.iter();
         let lost = changes.find(|(_, leader)| leader.is_none());
         let (frozen, _) = lost.expect("it does not lead while it is frozen");
@@ -48,21 +47,21 @@ fn reads_and_writes_of_the_api_fail_without_a_quorum_of_etcd() {
         scenario.phases[0].duration = Duration(secs(60));
         scenario.clients[0].asks = asks;
         let run = PreparedScenario::new(scenario, &manifests).run(4);
-        let failed = felt(&run.series.costs[0], "all").failed;
-        // Of 20 requests a second for 30 s.
+        let failed = impact(&run.series.costs[0], "all").failed;
+        // Out of 20 requests per second for 30 s.
         assert!(failed > 500, "{asks:?}: {failed}");
     }
 }
 
 #[test]
-fn names_go_with_the_provider_that_serves_them() {
+fn dns_records_fail_with_the_provider_that_serves_them() {
     let failed = |fault: &str| {
-        let run = played(fault, 5, secs(60));
+        let run = simulate(fault, 5, secs(60));
         let [cost] = &run.series.costs[..] else {
             panic!("{:?}", run.series.costs);
         };
-        assert_eq!(felt(cost, "a").failed, 0, "by address");
-        felt(cost, "all").failed
+        assert_eq!(impact(cost, "a").failed, 0, "by address");
+        impact(cost, "all").failed
     };
     for verb in ["provider.outage", "dns.outage"] {
         let outage = |planes: &str| {
@@ -78,15 +77,18 @@ fn names_go_with_the_provider_that_serves_them() {
 
 #[test]
 fn name_servers_stay_frozen_when_another_outage_of_their_provider_ends() {
-    let run = played(
+    let run = simulate(
         r#"{"do":"process.pause","process":"name-server","where":{"provider":"names"},"at":"10s","for":"30s"},
            {"do":"dns.outage","where":{"provider":"names"},"planes":["control"],"at":"15s","for":"5s"}"#,
         5,
         secs(60),
     );
-    let all = run.clients.iter().find(|clients| clients.of == "all");
+    let all = run
+        .clients
+        .iter()
+        .find(|clients| clients.population == "all");
     let failed = all.expect("they sent requests").failed;
-    // Of 20 requests a second, for 30 s and not for five.
+    // 20 requests per second fail for 30 s, not just for 5 s.
     assert!(failed > 400, "{failed}");
 }
 
@@ -145,12 +147,12 @@ fn fault_without_a_possible_target_is_refused() {
         r#"{{"do":"net.partition","between":[{some_workers},{some_workers}],"at":"10s","for":"5s"}}"#
     );
     for seed in 1..=3 {
-        let run = played(&both, seed, secs(30));
+        let run = simulate(&both, seed, secs(30));
         assert_eq!(run.series.faults.len(), 1, "seed {seed}");
     }
 }
 
-/// A cluster with all its control planes at aws, which shows a destroyed machine as stopped for a
+/// Returns a built cluster with all control plane nodes at `aws`, which lists a destroyed machine as stopped for a
 /// while.
 fn built_at_aws(seed: u64) -> SimWorld {
     let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
@@ -164,7 +166,7 @@ fn built_at_aws(seed: u64) -> SimWorld {
         manifest: Arc::new(manifest),
         seed: Seed(seed),
         mode: Mode::Keep { interval },
-        patience: secs(300),
+        repair_timeout: secs(300),
         restart: secs(5),
     });
     world.start_orchestrator();
@@ -186,7 +188,7 @@ fn orchestrator_that_observes_before_the_election_replaces_the_leader_after_it()
         world.stop_orchestrator();
         let fault = r#"{"do":"node.destroy","where":{"role":"control-plane","pick":"leader"}}"#;
         let fault: Fault = serde_json::from_str(fault).expect("a fault");
-        let hit = world.begin_fault(&fault, &mut Seed(seed).stream("leader", "fault-target"));
+        let hit = world.start_fault(&fault, &mut Seed(seed).stream("leader", "fault-target"));
         assert!(hit.is_ok(), "one leads");
         world.start_orchestrator();
         run(&mut world, secs(1_800));

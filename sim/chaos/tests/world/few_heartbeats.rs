@@ -1,5 +1,5 @@
-//! Clusters with few heartbeats of etcd, for tests in which only the orchestrator and providers matter:
-//! heartbeats are nine of ten events of a cluster at rest.
+//! Clusters with fewer etcd heartbeats, for tests in which only the orchestrator and providers matter. Heartbeats are
+//! nine of ten events in an idle cluster.
 
 use quorate_manifest::manifest::Manifest;
 

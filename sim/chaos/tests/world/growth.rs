@@ -1,5 +1,5 @@
-//! A pool grows while clients use its workload: a machine is a backend of the load balancers before
-//! it has joined, and costs nobody a request.
+//! A pool scales up while clients use its workload. A new machine becomes a backend of the load balancers before it has
+//! joined the cluster, and no request fails because of that.
 
 use crate::passing::passing_runs;
 use quorate_manifest::manifest;
@@ -42,7 +42,7 @@ fn worker_that_has_not_joined_yet_costs_no_request() {
     passing_runs(SCENARIO, [("cluster", cluster)], 4);
 }
 
-/// A tainted pool, then two that take the pods: the first of them at another provider.
+/// Returns a cluster with a tainted pool, followed by two pools that accept the pods, the first at another provider.
 fn with_three_pools() -> manifest::Manifest {
     let text = CLUSTER.replace(
         "  nodePools:\n",
@@ -56,7 +56,7 @@ fn with_three_pools() -> manifest::Manifest {
     loaded.manifest.expect("the manifest is sound")
 }
 
-/// 11 more pods of one core come; a node has room for 3, and the two that exist for 2 more.
+/// Adds 11 pods of one core each. A node has capacity for 3, and the two existing nodes for 2 more in total.
 fn burst(faults: &str, expect: &str) {
     let scenario = format!(
         "

@@ -1,4 +1,4 @@
-//! The standard suite obeys the webhooks, budgets and majorities of imported workloads.
+//! The standard suite respects the webhooks, PodDisruptionBudgets and majorities of imported workloads.
 
 use quorate_chaos::outcome::{RunOutcome, Verdict};
 use quorate_chaos::run::PreparedScenario;

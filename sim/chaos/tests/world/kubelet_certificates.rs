@@ -1,4 +1,4 @@
-//! Serving certificates of kubelets through the life of a cluster.
+//! The serving certificates of kubelets over the lifetime of a cluster.
 
 use crate::few_heartbeats::with_few_heartbeats;
 use quorate_manifest::manifest::{self, Manifest};
@@ -36,7 +36,7 @@ fn world(settings: &str) -> SimWorld {
         manifest: manifest(settings),
         seed: Seed(1),
         mode: Mode::Apply,
-        patience: Span::from_secs(300),
+        repair_timeout: Span::from_secs(300),
         restart: Span::from_secs(5),
     })
 }
@@ -44,11 +44,11 @@ fn world(settings: &str) -> SimWorld {
 /// Runs `apply`, and returns its calls, one on each line.
 fn apply(world: &mut SimWorld) -> String {
     let before = world.journal().len();
-    world.set_task(Mode::Apply);
+    world.set_mode(Mode::Apply);
     world.start_orchestrator();
-    world.run_until(world.now() + HOUR, |world| world.ending().is_some());
+    world.run_until(world.now() + HOUR, |world| world.engine_exit().is_some());
     assert_eq!(
-        world.ending(),
+        world.engine_exit(),
         Some(&EngineExit::Converged),
         "{:#?}",
         world.notes()
@@ -74,7 +74,7 @@ fn existing_nodes_get_certificates_without_a_drain() {
     world.set_manifest(&manifest(ON));
     let calls = apply(&mut world);
     assert_eq!(valid(&world), [true; 4]);
-    // etcd's leader hands over before any update of its node.
+    // The etcd leader transfers its leadership before any update of its node.
     let changes = calls.lines().filter(|it| !it.starts_with("move-leader"));
     let verbs: Vec<_> = changes.filter_map(|it| it.split(' ').next()).collect();
     assert_eq!(verbs, ["update"; 4], "{calls}");
@@ -98,7 +98,7 @@ fn one_apply_in_the_last_third_renews_them() {
 #[test]
 fn the_new_ca_has_signed_them_after_a_rotation() {
     let mut world = world(ON);
-    world.set_authority_life(HOUR.times(2));
+    world.set_ca_life(HOUR.times(2));
     apply(&mut world);
     world.run(world.now() + Span::from_secs(81 * 60));
     let calls = apply(&mut world);

@@ -1,5 +1,5 @@
-//! Load that costs, and workloads that need something: pods with a limit, what answers need, and databases
-//! that replicate late.
+//! The effects of load and of dependencies: pods with a request limit, responses that depend on other services, and
+//! databases with replication lag.
 
 use crate::started;
 use quorate_chaos::run::PreparedScenario;
@@ -10,12 +10,12 @@ use std::collections::BTreeMap;
 
 const CLUSTER: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
-/// The line of the shop in the manifest, and of its database.
+/// The manifest lines of the shop and of its database.
 const WEB: &str = "traffic: { rate: 40/s, through: web/https }";
 const ORDERS: &str = "data: { size: 100Gi }";
 
-/// Runs these phases with other lines in the manifest. Returns what each expectation measured.
-fn play(lines: &[(&str, &str)], phases: &str, expect: &[&str]) -> Vec<Option<u64>> {
+/// Runs these phases with `lines` replaced in the manifest. Returns the value that each expectation measured.
+fn simulate(lines: &[(&str, &str)], phases: &str, expect: &[&str]) -> Vec<Option<u64>> {
     let text = format!(
         "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m,
           orchestrator: {{heals: false}},
@@ -46,7 +46,7 @@ fn served(lines: &[(&str, &str)], change: &str) -> [u64; 2] {
     let phases = format!("{{name: before, for: 1m}}, {{name: after, for: 5m, {change}}}");
     let measure = "measure: availability, of: app, atLeast: 0%";
     let expect = ["before", "after"].map(|phase| format!("{{{measure}, in: {phase}}}"));
-    let values = play(lines, &phases, &[&expect[0], &expect[1]]);
+    let values = simulate(lines, &phases, &[&expect[0], &expect[1]]);
     [values[0], values[1]].map(|value| value.expect("there were requests") / 10_000)
 }
 
@@ -61,7 +61,7 @@ fn too_few_pods_do_not_serve_everybody() {
 }
 
 #[test]
-fn answers_fail_without_what_they_need() {
+fn requests_fail_without_their_dependencies() {
     let no_orders = "changes: [{scale: {workload: orders, replicas: 0}}]";
     let no_api =
         "faults: [{do: process.pause, process: kube-apiserver, where: {role: control-plane}}]";
@@ -78,8 +78,8 @@ fn answers_fail_without_what_they_need() {
 }
 
 #[test]
-fn lost_primary_costs_its_last_writes_and_a_copy() {
-    // Both copies are at one provider.
+fn lost_primary_costs_its_last_writes_and_a_replica_rebuild() {
+    // Both replicas are at one provider.
     let replicated = "spread: { across: provider, maxSkew: 2 }
       data: { size: 100Gi, writes: 100/s, replication: { lag: 200ms, failover: 20s } }";
     let phases = "{name: lost, for: 15m, faults: [
@@ -90,7 +90,7 @@ fn lost_primary_costs_its_last_writes_and_a_copy() {
         "{measure: lost-writes, atMost: 0}",
     ];
     let lose = |node| {
-        play(
+        simulate(
             &[(ORDERS, replicated)],
             &phases.replace("NODE", node),
             &expect,

@@ -1,5 +1,5 @@
-//! The orchestrator's journal is lost while the cluster runs. A new journal from its observation
-//! leads to an empty plan, and every node keeps its address.
+//! The orchestrator's journal is lost while the cluster runs. A journal rebuilt from an observation leads to an empty
+//! plan, and every node keeps its address.
 
 use quorate_manifest::manifest;
 use quorate_manifest::time::{Span, Time};
@@ -26,7 +26,7 @@ fn grown_cluster_is_adopted_without_changes() {
         manifest: Arc::new(small),
         seed: Seed(1),
         mode: Mode::Keep { interval },
-        patience: Span::from_secs(300),
+        repair_timeout: Span::from_secs(300),
         restart: Span::from_secs(5),
     });
     let settled = |world: &mut SimWorld| {
@@ -43,7 +43,7 @@ fn grown_cluster_is_adopted_without_changes() {
     assert_eq!(second.expect("the last").0.as_str(), "shop/workers-htz/2");
 
     world.restart_without_journal();
-    world.set_task(Mode::Keep { interval });
+    world.set_mode(Mode::Keep { interval });
     world.start_orchestrator();
     settled(&mut world);
     let changes = |entry: &&JournalEntry| matches!(entry, JournalEntry::Started { .. });

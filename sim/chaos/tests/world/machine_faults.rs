@@ -1,7 +1,6 @@
-//! Machines that keep running under a fault: slow disks and processors, expired certificates, pods
-//! that are cut off.
+//! Faults under which machines keep running: slow disks and CPUs, expired certificates, and partitioned pods.
 
-use crate::processes::{cluster, felt, played, scenario, secs};
+use crate::processes::{cluster, impact, scenario, secs, simulate};
 use quorate_chaos::run::{PreparedScenario, validate};
 use quorate_chaos::scenario::Scenario;
 use quorate_manifest::document;
@@ -12,16 +11,16 @@ use std::collections::BTreeMap;
 const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 #[test]
-fn leader_with_a_slow_disk_leads_until_no_heartbeat_leaves() {
+fn leader_with_a_slow_disk_leads_until_it_cannot_send_heartbeats() {
     let slow = |factor: u32| {
         let fault = format!(
             r#"{{"do":"disk.slow","where":{{"pick":"leader"}},"factor":{factor},"at":"10s","for":"60s"}}"#
         );
-        played(&fault, 3, secs(90)).series.costs.remove(0)
+        simulate(&fault, 3, secs(90)).series.costs.remove(0)
     };
     let mild = slow(10);
     assert_eq!(mild.election, None, "{mild:?}");
-    assert!(felt(&mild, "all").failed < 10, "{mild:?}");
+    assert!(impact(&mild, "all").failed < 10, "{mild:?}");
     // Each write takes seconds.
     let severe = slow(5_000);
     let election = severe.election.expect("the others elect one");
@@ -29,7 +28,7 @@ fn leader_with_a_slow_disk_leads_until_no_heartbeat_leaves() {
         (Span::from_ms(700)..secs(6)).contains(&election),
         "{election}"
     );
-    assert!(felt(&severe, "all").failed > 5, "{severe:?}");
+    assert!(impact(&severe, "all").failed > 5, "{severe:?}");
 }
 
 #[test]
@@ -38,9 +37,9 @@ fn slow_processors_delay_requests_until_clients_give_up() {
         let fault = format!(
             r#"{{"do":"cpu.slow","where":{{"role":"control-plane"}},"factor":{factor},"at":"10s","for":"60s"}}"#
         );
-        felt(&played(&fault, 4, secs(90)).series.costs[0], "all").failed
+        impact(&simulate(&fault, 4, secs(90)).series.costs[0], "all").failed
     };
-    // Of 20 requests a second, each with a timeout of 1.5 s.
+    // Out of 20 requests per second, each with a timeout of 1.5 s.
     assert!(failed(3) < 10);
     assert!(failed(5_000) > 500, "an API server needs 10 s for one");
 }
@@ -48,7 +47,7 @@ fn slow_processors_delay_requests_until_clients_give_up() {
 #[test]
 fn expired_certificate_of_a_kubelet_loses_the_node() {
     let fault = r#"{"do":"certificate.expire","process":"kubelet","where":{"name":"w-a/1"},"at":"10s","for":"90s"}"#;
-    let run = played(fault, 7, secs(120));
+    let run = simulate(fault, 7, secs(120));
     let cost = &run.series.costs[0];
     let [lost] = cost.not_ready[..] else {
         panic!("its lease runs out: {cost:?}");
@@ -58,15 +57,15 @@ fn expired_certificate_of_a_kubelet_loses_the_node() {
         panic!("it is renewed: {cost:?}");
     };
     assert!(back < secs(15), "{back}");
-    assert_eq!(felt(cost, "all").failed, 0);
+    assert_eq!(impact(cost, "all").failed, 0);
 }
 
 #[test]
 fn clients_refuse_an_api_server_with_an_expired_certificate() {
     let fault = r#"{"do":"certificate.expire","process":"kube-apiserver","where":{"name":"cp-b/1"},"at":"10s","for":"30s"}"#;
-    let run = played(fault, 5, secs(60));
-    let felt = felt(&run.series.costs[0], "all");
-    // Load balancers do not verify it, so a third of 600 requests meet it.
+    let run = simulate(fault, 5, secs(60));
+    let felt = impact(&run.series.costs[0], "all");
+    // Load balancers do not verify the certificate, so a third of the 600 requests reach that API server.
     assert!((120..280).contains(&felt.failed), "{}", felt.failed);
     let notes = run.notes.iter();
     let mut causes = notes.filter(|note| note.text.contains("(certificate)"));
@@ -75,7 +74,7 @@ fn clients_refuse_an_api_server_with_an_expired_certificate() {
 
 #[test]
 fn expired_certificates_of_etcd_hurt_only_after_a_restart() {
-    let run = played(
+    let run = simulate(
         r#"{"do":"certificate.expire","process":"etcd","where":{"role":"control-plane"},"at":"10s","for":"80s"},
            {"do":"process.kill","process":"etcd","where":{"name":"cp-a/1"},"at":"40s"}"#,
         6,
@@ -104,8 +103,8 @@ fn pods_that_are_cut_off_fail_on_ready_nodes() {
     let manifests = BTreeMap::from([("m".to_owned(), cluster.expect("it is sound"))]);
     let run = PreparedScenario::new(scenario, &manifests).run(2);
     assert!(run.verdict.is_acceptable(), "{:?}", run.expectations);
-    let shop = felt(&run.series.costs[0], "shop");
-    // Of 1,800 requests those succeed that meet a pod on the node of their port.
+    let shop = impact(&run.series.costs[0], "shop");
+    // Of the 1,800 requests, only those succeed that go to a pod on the node that received them.
     assert!(shop.failed > 700, "{}", shop.failed);
     let after = shop.recovery_after_end.expect("it ended");
     assert!(after < secs(20), "{after}");

@@ -1,4 +1,4 @@
-//! Tests of the whole simulated world, in one program because linking takes long.
+//! Tests of the whole simulated world, in one binary because linking is slow.
 
 mod addon_crashes;
 mod api_faults;

@@ -1,4 +1,4 @@
-//! Every machine asks for a reboot: they get it one by one, once, and only in the maintenance window.
+//! Machines that require a reboot are rebooted one at a time, once, and only in the maintenance window.
 
 use quorate_manifest::manifest::{self, Maintenance, MaintenanceWindow, SystemUpdates};
 use quorate_manifest::quorum::quorum;
@@ -17,10 +17,10 @@ const KEEP: Mode = Mode::Keep {
     interval: Span::from_secs(30),
 };
 
-/// When the window opens.
+/// The time at which the maintenance window opens.
 const OPENS: Time = Time(3_600 * 1_000_000_000);
 
-/// A cluster a minute before its window opens, and its machines.
+/// Returns a cluster one minute before its window opens, and its machines.
 fn built(seed: u64) -> (SimWorld, Vec<ResourceId>) {
     let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
     let mut manifest = loaded.manifest.expect("the manifest is sound");
@@ -40,7 +40,7 @@ fn built(seed: u64) -> (SimWorld, Vec<ResourceId>) {
         manifest,
         seed: Seed(seed),
         mode: KEEP,
-        patience: Span::from_secs(300),
+        repair_timeout: Span::from_secs(300),
         restart: Span::from_secs(5),
     });
     world.start_orchestrator();
@@ -49,15 +49,19 @@ fn built(seed: u64) -> (SimWorld, Vec<ResourceId>) {
     (world, machines)
 }
 
-/// Runs until no machine asks for a reboot and all nodes take pods.
+/// Runs until no machine requires a reboot and all nodes are schedulable.
 fn complete(world: &mut SimWorld, machines: &[ResourceId]) {
     let at_rest = |world: &SimWorld| {
-        let asks = |machine| world.boots(machine).is_none_or(|(_, asks)| asks);
-        let nodes = world.kube().views();
+        let needs_reboot = |machine| {
+            world
+                .boots(machine)
+                .is_none_or(|(_, needs_reboot)| needs_reboot)
+        };
+        let nodes = world.kube().node_statuses();
         !world.is_changing()
             && world.nodes_ready()
             && nodes.iter().all(|node| node.schedulable)
-            && !machines.iter().any(asks)
+            && !machines.iter().any(needs_reboot)
     };
     world.run_until(OPENS + Span::from_secs(4 * 3_600), at_rest);
     assert!(at_rest(world), "{:#?}", world.notes());
@@ -77,15 +81,15 @@ fn machines_reboot_one_by_one_in_the_window_and_etcd_keeps_its_quorum() {
     for machine in &machines {
         world.require_reboot(machine);
     }
-    // A closed window leaves nothing undone.
+    // While the window is closed, pending reboots do not keep `apply` from converging.
     world.stop_orchestrator();
-    world.set_task(Mode::Apply);
+    world.set_mode(Mode::Apply);
     world.start_orchestrator();
-    world.run_until(OPENS, |world| world.ending().is_some());
-    assert_eq!(world.ending(), Some(&EngineExit::Converged));
+    world.run_until(OPENS, |world| world.engine_exit().is_some());
+    assert_eq!(world.engine_exit(), Some(&EngineExit::Converged));
     assert_eq!(boots(&world, &machines), before);
 
-    world.set_task(KEEP);
+    world.set_mode(KEEP);
     world.start_orchestrator();
     let begin = world.now();
     complete(&mut world, &machines);
@@ -101,11 +105,11 @@ fn machines_reboot_one_by_one_in_the_window_and_etcd_keeps_its_quorum() {
 fn machines_reboot_once_although_the_orchestrator_is_killed() {
     let (mut world, machines) = built(2);
     let worker = machines.iter().find(|id| id.as_str().contains("workers"));
-    let asking = [machines[0].clone(), worker.expect("there is one").clone()];
-    for machine in &asking {
+    let rebooting = [machines[0].clone(), worker.expect("there is one").clone()];
+    for machine in &rebooting {
         world.require_reboot(machine);
     }
-    let before = boots(&world, &asking);
+    let before = boots(&world, &rebooting);
     let once: Vec<u32> = before.iter().map(|boots| boots + 1).collect();
     let entries = world.journal().len() as u32;
     for entry in 1..=12 {
@@ -115,8 +119,8 @@ fn machines_reboot_once_although_the_orchestrator_is_killed() {
             durable: entry % 2 == 0,
         });
         complete(&mut world, &machines);
-        // Whatever the next orchestrator finds, it reboots nothing again.
+        // Whatever state the next orchestrator finds, it does not repeat a reboot.
         world.run(world.now() + Span::from_secs(180));
-        assert_eq!(boots(&world, &asking), once, "killed at entry {entry}");
+        assert_eq!(boots(&world, &rebooting), once, "killed at entry {entry}");
     }
 }

@@ -1,4 +1,4 @@
-//! An operator's mistakes and broken logins cost no machine, and what they really mean is still carried out.
+//! An operator's mistakes and broken logins cost no machine, and intended changes are still carried out.
 
 use crate::started;
 use quorate_chaos::outcome::Verdict;
@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 const CLUSTER: &str = include_str!("../../../../ci/searches/operator-mistakes.yaml");
 
-/// The timeline of a run with these faults, which has to pass.
+/// Returns the timeline of a run with these faults. The run must pass.
 fn timeline(faults: &str) -> String {
     timeline_of(CLUSTER, faults)
 }
@@ -64,7 +64,7 @@ fn load_balancer_without_ssh_and_mesh_stays_while_it_accepts_connections() {
 fn standby_takes_no_manifest_that_was_stopped_during_its_notice() {
     let slip =
         format!("{{do: operator.drop-pool, {EDGE}, at: 1m}}, {{do: operator.interrupt, at: 3m}}");
-    // While the pool's provider gives no list, the repair of another machine must not get the manifest accepted.
+    // While the pool's provider cannot be listed, the repair of another machine must not get the manifest accepted.
     let outage = "{do: provider.login-refused, where: {provider: b}, for: 5m}, \
                   {do: node.destroy, where: {pool: w-a}, at: 55s}";
     for faults in [slip.clone(), format!("{slip}, {outage}")] {

@@ -1,4 +1,4 @@
-//! Plays a scenario that has to pass.
+//! Runs a scenario that must pass.
 
 use quorate_chaos::outcome::{RunOutcome, Verdict};
 use quorate_chaos::run::PreparedScenario;
@@ -7,7 +7,7 @@ use quorate_manifest::document;
 use quorate_manifest::manifest::Manifest;
 use std::collections::BTreeMap;
 
-/// The runs of seeds 1 to `seeds`, all of which pass.
+/// Runs seeds 1 to `seeds`, and asserts that each run passes.
 pub(crate) fn passing_runs<const N: usize>(
     scenario: &str,
     manifests: [(&str, Manifest); N],

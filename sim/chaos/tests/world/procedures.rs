@@ -1,5 +1,5 @@
-//! The procedures of nodes in a whole cluster, under the engine: they are interrupted between two changes, and clients
-//! go on writing.
+//! Node procedures in a whole cluster, driven by the engine. They are interrupted between two changes while clients
+//! keep writing.
 
 use crate::started;
 use quorate_chaos::outcome::{RunOutcome, Verdict};
@@ -40,8 +40,8 @@ fn run(operation: &str, fault: &str, step: u32) -> RunOutcome {
     started::run(&PreparedScenario::new(scenario, &manifests), 1)
 }
 
-/// Tries every so many steps, until the operation has no more.
-fn survives(operation: &str, every: usize, at_least: u32) {
+/// Interrupts the operation at every `every`-th step, until it has no more steps.
+fn assert_survives(operation: &str, every: usize, at_least: u32) {
     for fault in ["procedure.crash", "procedure.reboot"] {
         for step in (3..).step_by(every) {
             let run = run(operation, fault, step);
@@ -56,20 +56,20 @@ fn survives(operation: &str, every: usize, at_least: u32) {
 }
 
 #[test]
-fn upgrade_ends_wherever_it_is_interrupted() {
-    survives(UPGRADE, 11, 40);
+fn upgrade_finishes_wherever_it_is_interrupted() {
+    assert_survives(UPGRADE, 11, 40);
 }
 
 #[test]
-fn restore_ends_wherever_it_is_interrupted() {
-    survives(RESTORE, 13, 30);
+fn restore_finishes_wherever_it_is_interrupted() {
+    assert_survives(RESTORE, 13, 30);
 }
 
 #[test]
 #[ignore = "needs a minute: every step"]
-fn upgrade_and_restore_end_after_an_interruption_at_every_step() {
-    survives(UPGRADE, 1, 40);
-    survives(RESTORE, 1, 30);
+fn upgrade_and_restore_finish_after_an_interruption_at_every_step() {
+    assert_survives(UPGRADE, 1, 40);
+    assert_survives(RESTORE, 1, 30);
 }
 
 #[test]
@@ -78,7 +78,7 @@ fn clone_of_a_world_continues_its_procedures() {
         manifest: Arc::new(cluster()),
         seed: Seed(1),
         mode: Mode::Apply,
-        patience: Span::from_secs(300),
+        repair_timeout: Span::from_secs(300),
         restart: Span::from_secs(5),
     });
     world.start_orchestrator();

@@ -1,4 +1,4 @@
-//! Processes of a simulated cluster die or freeze: their restarts, and the effect on clients. Also
+//! Processes of a simulated cluster are killed or frozen: tests of their restarts, of the effect on clients, and of
 //! process faults that a scenario must not contain.
 
 use crate::started;
@@ -32,13 +32,12 @@ pub(crate) fn scenario(faults: &str) -> Scenario {
     read.unwrap_or_else(|found| panic!("{found:#?}")).value
 }
 
-/// Runs the scenario with a phase of this length, and with additional clients for each single load
-/// balancer.
-pub(crate) fn played(faults: &str, seed: u64, phase: Span) -> RunOutcome {
-    played_on(cluster(), faults, seed, phase)
+/// Runs the scenario with a phase of this length, and with an additional client group for each load balancer.
+pub(crate) fn simulate(faults: &str, seed: u64, phase: Span) -> RunOutcome {
+    simulate_on(cluster(), faults, seed, phase)
 }
 
-fn played_on(cluster: Manifest, faults: &str, seed: u64, phase: Span) -> RunOutcome {
+fn simulate_on(cluster: Manifest, faults: &str, seed: u64, phase: Span) -> RunOutcome {
     let mut scenario = scenario(faults);
     scenario.phases[0].duration = Duration(phase);
     for letter in ["a", "b", "c"] {
@@ -53,8 +52,8 @@ fn played_on(cluster: Manifest, faults: &str, seed: u64, phase: Span) -> RunOutc
     run
 }
 
-pub(crate) fn felt<'a>(cost: &'a FaultCost, of: &str) -> &'a ClientImpact {
-    let found = cost.clients.iter().find(|felt| felt.of == of);
+pub(crate) fn impact<'a>(cost: &'a FaultCost, of: &str) -> &'a ClientImpact {
+    let found = cost.clients.iter().find(|impact| impact.population == of);
     found.unwrap_or_else(|| panic!("{of} is one of {:?}", cost.clients))
 }
 
@@ -64,7 +63,7 @@ pub(crate) fn secs(n: u64) -> Span {
 
 #[test]
 fn killed_etcd_member_restarts_with_growing_back_off() {
-    let run = played(
+    let run = simulate(
         r#"{"do":"process.kill","process":"etcd","where":{"name":"cp-a/1"},"at":"10s","every":"75s"}"#,
         1,
         secs(240),
@@ -73,7 +72,7 @@ fn killed_etcd_member_restarts_with_growing_back_off() {
     let label = "cp-a/1: etcd killed";
     let killed: Vec<_> = notes.filter(|note| note.text == label).collect();
     assert_eq!(killed.len(), 4, "every 75 s in four minutes");
-    // Requests fail from the time of its death.
+    // Measures how long the member is unhealthy after it is killed.
     let back = |after: quorate_manifest::time::Time| {
         let quorum = run.series.quorum.iter();
         let mut later = quorum.filter(|(at, ..)| *at >= after);
@@ -93,7 +92,7 @@ fn killed_etcd_member_restarts_with_growing_back_off() {
 #[test]
 fn killed_leader_causes_one_election() {
     let kill = r#"{"do":"process.kill","process":"etcd","where":{"pick":"leader"},"at":"10s"}"#;
-    let run = played(kill, 2, secs(60));
+    let run = simulate(kill, 2, secs(60));
     let [cost] = &run.series.costs[..] else {
         panic!("{:?}", run.series.costs);
     };
@@ -102,28 +101,27 @@ fn killed_leader_causes_one_election() {
         (Span::from_ms(700)..secs(4)).contains(&election),
         "{election}"
     );
-    assert!(felt(cost, "all").failed > 0);
+    assert!(impact(cost, "all").failed > 0);
 }
 
 #[test]
 fn paused_leader_is_replaced_and_returns_as_follower() {
     let pause = r#"{"do":"process.pause","process":"etcd","where":{"pick":"leader"},"at":"10s","for":"20s"}"#;
-    let run = played(pause, 3, secs(60));
+    let run = simulate(pause, 3, secs(60));
     let cost = &run.series.costs[0];
     assert!(cost.election.expect("another one leads") < secs(4));
     assert!(cost.members_healthy.expect("all are well again") < secs(10));
 }
 
 #[test]
-fn api_server_of_a_leader_without_answers_gets_no_new_requests() {
+fn api_server_of_a_leader_without_responses_gets_no_new_requests() {
     let fault = r#"{"do":"net.partition","between":[{"role":"control-plane","pick":"leader"},{"role":"control-plane"}],"symmetric":false,"at":"10s","for":"20s"}"#;
-    let run = played(fault, 3, secs(60));
-    let felt = felt(&run.series.costs[0], "all");
-    // It answers no check from the start: up to half a second until the first check, two checks of
-    // half a second with a fifth between them, and the timeout of the last client. It remains
-    // leader for longer.
+    let run = simulate(fault, 3, secs(60));
+    let cost = impact(&run.series.costs[0], "all");
+    // The API server fails every health check from the start: up to 0.5 s until the first check, two checks of 0.5 s
+    // with 0.2 s between them, and the timeout of the last client. Its etcd member remains leader for longer.
     let most = Span::from_ms(3_300);
-    assert!(felt.failed > 0 && felt.recovery < most, "{}", felt.recovery);
+    assert!(cost.failed > 0 && cost.recovery < most, "{}", cost.recovery);
 }
 
 #[test]
@@ -133,54 +131,54 @@ fn paused_api_server_costs_more_than_a_killed_one() {
             r#"{{"do":"process.{what}","process":"kube-apiserver","where":{{"name":"cp-b/1"}},"at":"10s"{lasts}}}"#
         )
     };
-    let killed = played(&fault("kill", ""), 4, secs(60));
-    let clean = felt(&killed.series.costs[0], "all").recovery;
+    let killed = simulate(&fault("kill", ""), 4, secs(60));
+    let clean = impact(&killed.series.costs[0], "all").recovery;
     assert!(
         clean < Span::from_ms(800),
         "its port refuses, the next one is asked: {clean}"
     );
-    let hung = played(&fault("pause", r#","for":"20s""#), 4, secs(60));
-    let felt = felt(&hung.series.costs[0], "all");
+    let hung = simulate(&fault("pause", r#","for":"20s""#), 4, secs(60));
+    let cost = impact(&hung.series.costs[0], "all");
     assert!(
-        felt.failed > 0,
+        cost.failed > 0,
         "connections that it took are never answered"
     );
     // Two checks of half a second each, and the timeout of the last client.
-    assert!(felt.recovery < secs(4), "{}", felt.recovery);
+    assert!(cost.recovery < secs(4), "{}", cost.recovery);
 }
 
 #[test]
 fn killed_load_balancer_restarts_before_dns_changes() {
-    let run = played(
+    let run = simulate(
         r#"{"do":"process.kill","process":"haproxy","where":{"name":"lb-a/1"},"at":"10s"}"#,
         5,
         secs(60),
     );
     let cost = &run.series.costs[0];
     assert!(
-        felt(cost, "a").recovery < Span::from_ms(700),
+        impact(cost, "a").recovery < Span::from_ms(700),
         "{:?}",
         cost.clients
     );
-    assert_eq!(felt(cost, "b").failed, 0);
+    assert_eq!(impact(cost, "b").failed, 0);
 }
 
 #[test]
-fn paused_load_balancer_accepts_connections_without_answers() {
-    let run = played(
+fn paused_load_balancer_accepts_connections_without_responding() {
+    let run = simulate(
         r#"{"do":"process.pause","process":"haproxy","where":{"name":"lb-a/1"},"at":"10s","for":"20s"}"#,
         6,
         secs(60),
     );
     let cost = &run.series.costs[0];
-    let a = felt(cost, "a");
+    let a = impact(cost, "a");
     assert!(
         a.recovery >= secs(19) && a.recovery < secs(23),
         "{}",
         a.recovery
     );
-    assert_eq!(felt(cost, "b").failed, 0);
-    let all = felt(cost, "all");
+    assert_eq!(impact(cost, "b").failed, 0);
+    let all = impact(cost, "all");
     assert!(all.failed > 0, "a taken connection is not tried elsewhere");
     assert!(
         all.recovery < secs(8),
@@ -196,9 +194,9 @@ fn paused_kubelet_loses_the_node_and_a_killed_one_does_not() {
             r#"{{"do":"process.{what}","process":"kubelet","where":{{"name":"w-a/1"}},"at":"10s"{lasts}}}"#
         )
     };
-    let killed = played(&fault("kill", ""), 7, secs(120));
+    let killed = simulate(&fault("kill", ""), 7, secs(120));
     assert_eq!(killed.series.costs[0].not_ready, []);
-    let hung = played(&fault("pause", r#","for":"90s""#), 7, secs(120));
+    let hung = simulate(&fault("pause", r#","for":"90s""#), 7, secs(120));
     let cost = &hung.series.costs[0];
     let [lost] = cost.not_ready[..] else {
         panic!("its lease runs out: {cost:?}");
@@ -208,12 +206,12 @@ fn paused_kubelet_loses_the_node_and_a_killed_one_does_not() {
         panic!("it speaks again: {cost:?}");
     };
     assert!(back < secs(15), "{back}");
-    assert_eq!(felt(cost, "all").failed, 0);
+    assert_eq!(impact(cost, "all").failed, 0);
 }
 
 #[test]
 fn lost_nodes_are_counted_for_the_fault_that_caused_them() {
-    let run = played(
+    let run = simulate(
         r#"{"do":"process.pause","process":"kubelet","where":{"name":"w-a/1"},"at":"10s","for":"90s"},
            {"do":"process.kill","process":"haproxy","where":{"name":"lb-a/1"},"at":"30s","every":"15s"}"#,
         7,
@@ -228,18 +226,18 @@ fn lost_nodes_are_counted_for_the_fault_that_caused_them() {
 }
 
 #[test]
-fn killed_name_servers_restart_and_paused_ones_do_not_answer() {
+fn killed_name_servers_restart_and_paused_ones_do_not_respond() {
     let fault = |what: &str, lasts: &str| {
         format!(
             r#"{{"do":"process.{what}","process":"name-server","where":{{"provider":"names"}},"at":"10s"{lasts}}}"#
         )
     };
-    let killed = played(&fault("kill", ""), 8, secs(60));
-    assert!(felt(&killed.series.costs[0], "all").recovery < secs(3));
-    let hung = played(&fault("pause", r#","for":"10s""#), 8, secs(60));
-    let clean = felt(&hung.series.costs[0], "all").recovery;
+    let killed = simulate(&fault("kill", ""), 8, secs(60));
+    assert!(impact(&killed.series.costs[0], "all").recovery < secs(3));
+    let hung = simulate(&fault("pause", r#","for":"10s""#), 8, secs(60));
+    let clean = impact(&hung.series.costs[0], "all").recovery;
     assert!(clean >= secs(9) && clean < secs(13), "{clean}");
-    assert_eq!(felt(&hung.series.costs[0], "a").failed, 0, "by address");
+    assert_eq!(impact(&hung.series.costs[0], "a").failed, 0, "by address");
 }
 
 #[test]
@@ -250,13 +248,13 @@ fn paused_name_servers_run_again_when_the_last_pause_ends() {
         )
     };
     let faults = [pause("10s", "10s"), pause("15s", "25s")].join(",");
-    let run = played(&faults, 8, secs(60));
-    let second = felt(&run.series.costs[1], "all").recovery;
+    let run = simulate(&faults, 8, secs(60));
+    let second = impact(&run.series.costs[1], "all").recovery;
     assert!(second >= secs(24) && second < secs(28), "{second}");
 }
 
 #[test]
-fn second_name_server_answers_when_the_first_is_down() {
+fn second_name_server_responds_when_the_first_is_down() {
     let mut manifest = cluster();
     let mut providers = manifest.spec.providers.iter_mut();
     let names = providers.find(|provider| provider.name == "names").unwrap();
@@ -265,7 +263,7 @@ fn second_name_server_answers_when_the_first_is_down() {
     names.name_servers = serde_json::from_str(both).unwrap();
     let manifests = BTreeMap::from([("m".to_owned(), manifest)]);
     for what in [r#"process.pause","process":"name-server"#, "dns.outage"] {
-        let felt = |pick: &str| {
+        let impact_of = |pick: &str| {
             let fault = format!(
                 r#"{{"do":"{what}","where":{{"provider":"names","pick":"{pick}"}},"at":"10s","for":"60s"}}"#
             );
@@ -274,11 +272,11 @@ fn second_name_server_answers_when_the_first_is_down() {
             scenario.clients[0].timeout = "5s".parse().unwrap();
             scenario.phases[0].duration = Duration(secs(90));
             let run = started::run(&PreparedScenario::new(scenario, &manifests), 8);
-            felt(&run.series.costs[0], "all").clone()
+            impact(&run.series.costs[0], "all").clone()
         };
-        // The resolver waits for the silent name server once, for 2 s.
-        assert_eq!(felt("one").failed, 0, "{what}");
-        assert!(felt("all").failed > 100, "{what}");
+        // The resolver waits for the unreachable name server once, for 2 s.
+        assert_eq!(impact_of("one").failed, 0, "{what}");
+        assert!(impact_of("all").failed > 100, "{what}");
     }
 }
 
@@ -325,21 +323,21 @@ fn impossible_process_fault_is_reported() {
 }
 
 #[test]
-fn leader_without_answers_is_replaced_before_it_steps_down() {
+fn leader_without_responses_is_replaced_before_it_steps_down() {
     let fault = r#"{"do":"net.partition","between":[{"role":"control-plane","pick":"leader"},
         {"role":"control-plane"}],"symmetric":false,"at":"10s","for":"20s"}"#;
-    // etcd's default timing, which the real machines below had.
+    // etcd's default timing, which the real machines in the measurement below used.
     let text = CLUSTER.replace("80ms, election: 800ms", "100ms, election: 1s");
     assert_ne!(text, CLUSTER);
     let cluster = manifest::load(text.as_bytes(), None).manifest.unwrap();
-    let run = |seed| played_on(cluster.clone(), fault, seed, secs(40));
+    let run = |seed| simulate_on(cluster.clone(), fault, seed, secs(40));
     let mut waits: Vec<Span> = (1..=7)
         .filter_map(|seed| run(seed).series.costs[0].election)
         .collect();
     waits.sort_unstable();
     assert!(waits.len() >= 6, "{waits:?}");
-    // 0.2 s until its connections stall, and an election. It steps down itself after 1 to 2 s.
-    // Measured on real machines: 1.35, 1.80, 1.88 s.
+    // 0.2 s until the leader's connections stall, plus an election. By itself it steps down after 1 to 2 s. Measured on
+    // real machines: 1.35, 1.80, 1.88 s.
     let median = waits[waits.len() / 2];
     assert!(
         (Span::from_ms(1_100)..Span::from_ms(2_200)).contains(&median),

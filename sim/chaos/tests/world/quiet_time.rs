@@ -1,4 +1,4 @@
-//! Quiet time is skipped, and what has a date happens on it all the same.
+//! Quiet time is skipped, but events that depend on the calendar still happen on their date.
 
 use crate::api_faults;
 use quorate_chaos::outcome::Verdict;
@@ -20,7 +20,7 @@ const MAINTAINED: &str = include_str!("../../../../scenarios/manifests/maintaine
 const HOUR: Span = Span::from_secs(3_600);
 const DAY: Span = Span::from_secs(86_400);
 
-/// The first weeks of the ten years.
+/// Returns the ten-year scenario, cut to its first weeks.
 fn first_weeks(weeks: u64) -> PreparedScenario {
     let read = document::read::<Scenario>(TEN_YEARS.as_bytes(), &[]);
     let mut scenario = read.unwrap_or_else(|found| panic!("{found:#?}")).value;
@@ -31,7 +31,7 @@ fn first_weeks(weeks: u64) -> PreparedScenario {
         phase.changes.retain(|change| change.at < end);
     }
     let expectations = &mut scenario.expect;
-    // The least numbers of crashes and of replaced machines are those of all ten years.
+    // The minimum numbers of crashes and of replaced machines apply only to the full ten years.
     expectations.retain(|expected| !matches!(expected.at_least, Some(ExpectedAmount::Count(_))));
     let cluster = manifest::load(MAINTAINED.as_bytes(), None).manifest;
     let cluster = cluster.expect("the manifest is valid");
@@ -43,32 +43,32 @@ fn first_weeks(weeks: u64) -> PreparedScenario {
 fn three_weeks_with_reboots_and_an_upgrade_take_a_few_hours() {
     let run = first_weeks(3).run(1);
     let notes = || run.notes.iter().map(|note| (note.track, &*note.text));
-    let said = || notes().collect::<Vec<_>>();
+    let timeline = || notes().collect::<Vec<_>>();
     assert_eq!(run.verdict, Verdict::Pass, "{:#?}", run.expectations);
     assert!(run.simulated > DAY.times(21));
-    let (_, played) = run.series.span;
+    let (_, simulated) = run.series.span;
     assert!(
-        played < Time::ZERO + HOUR.times(6),
-        "{played}: {:#?}",
-        said()
+        simulated < Time::ZERO + HOUR.times(6),
+        "{simulated}: {:#?}",
+        timeline()
     );
-    // The first thing on Saturday is the reboot of a machine, when the window opens.
+    // The first event on Saturday is the reboot of a machine, when the window opens.
     let saturday = |(track, text): (TimelineTrack, &str)| {
         track == TimelineTrack::Date && text.starts_with("day 2, 02:00")
     };
-    assert!(notes().any(saturday), "{:#?}", said());
+    assert!(notes().any(saturday), "{:#?}", timeline());
 }
 
 #[test]
-fn certificates_are_renewed_before_they_end_in_skipped_time() {
+fn certificates_are_renewed_before_they_expire_in_skipped_time() {
     let interval = Span::from_secs(30);
     let mut world = api_faults::world(1, Mode::Keep { interval });
     world.start_orchestrator();
     let control_planes = ["control-htz", "control-aws", "control-gcp"];
     let control_planes = control_planes.map(|pool| ResourceId::new(format!("shop/{pool}/1")));
-    let mut ends: BTreeMap<&ResourceId, BTreeSet<u64>> = BTreeMap::new();
+    let mut expiries: BTreeMap<&ResourceId, BTreeSet<u64>> = BTreeMap::new();
     for day in 0..260 {
-        // An observation that began after the skip finds nothing to do.
+        // Wait until an observation that started after the skip finds nothing to do.
         let from = world.now() + Span::from_secs(10);
         world.run_until(from + HOUR, |world| {
             let last = world.monitor().converged().last();
@@ -79,21 +79,27 @@ fn certificates_are_renewed_before_they_end_in_skipped_time() {
         for machine in &control_planes {
             let report = world.certificates(machine).expect("a control plane");
             assert_ne!(report.age, CertificateAge::Expired, "{machine}: {day}");
-            ends.entry(machine).or_default().insert(report.expires_s);
+            expiries
+                .entry(machine)
+                .or_default()
+                .insert(report.expires_s);
         }
     }
-    assert!(ends.values().all(|ends| ends.len() == 2), "{ends:?}");
+    assert!(
+        expiries.values().all(|expiries| expiries.len() == 2),
+        "{expiries:?}"
+    );
     assert!(world.date() > Time::ZERO + DAY.times(259));
     assert_eq!(world.monitor().replaced(), []);
     assert_eq!(world.monitor().violations(), []);
 }
 
 #[test]
-fn authorities_are_replaced_before_they_end_in_skipped_time() {
+fn cas_are_replaced_before_they_expire_in_skipped_time() {
     let interval = Span::from_secs(30);
     let mut world = api_faults::world(1, Mode::Keep { interval });
-    // Three sets in two months, as three in sixteen years otherwise.
-    world.set_authority_life(DAY.times(30));
+    // This gives three sets of CAs in two months, which normally takes sixteen years.
+    world.set_ca_life(DAY.times(30));
     world.start_orchestrator();
     let nodes = ["control-htz", "control-aws", "control-gcp", "workers-htz"];
     let nodes = nodes.map(|pool| ResourceId::new(format!("shop/{pool}/1")));
@@ -106,7 +112,7 @@ fn authorities_are_replaced_before_they_end_in_skipped_time() {
         });
         assert!(world.converged_at().is_some(), "{:#?}", world.notes());
         for node in &nodes {
-            let report = world.authorities(node).expect("a node");
+            let report = world.ca_report(node).expect("a node");
             assert_eq!(report.age, CertificateAge::Fresh, "{node}: {day}");
             assert_eq!(report.stage, CaRotationStage::Alone, "{node}: {day}");
             sets.entry(node).or_default().insert(report.issued_s);
@@ -119,15 +125,15 @@ fn authorities_are_replaced_before_they_end_in_skipped_time() {
 }
 
 #[test]
-fn end_of_the_authorities_takes_the_cluster_down() {
+fn expiry_of_the_cas_takes_the_cluster_down() {
     let mut world = api_faults::world(2, Mode::Apply);
-    world.set_authority_life(DAY.times(3));
+    world.set_ca_life(DAY.times(3));
     world.start_orchestrator();
-    world.run_until(world.now() + HOUR, |world| world.ending().is_some());
+    world.run_until(world.now() + HOUR, |world| world.engine_exit().is_some());
     world.run(world.now() + Span::from_secs(120));
-    // Nobody replaces them.
+    // No orchestrator is running to replace the CAs.
     let control_plane = ResourceId::new("shop/control-htz/1");
-    let age = |world: &SimWorld| world.authorities(&control_plane).expect("a node").age;
+    let age = |world: &SimWorld| world.ca_report(&control_plane).expect("a node").age;
     while age(&world) != CertificateAge::Expired {
         assert!(world.is_writable_from_outside(|_| false));
         world.skip_time(world.skippable());

@@ -23,15 +23,15 @@ struct MemberPair {
     out: Vec<RaftMessage>,
     durable: DurableState,
     theirs: RaftRsMember,
-    /// It led and applied its own removal. raft-rs panics if such a node continues; etcd's server
-    /// stops it. Here it neither sends nor receives messages any more.
-    retired: bool,
+    /// Whether the member applied its own removal as leader. raft-rs panics if such a node continues, and etcd's server
+    /// stops it. Here it no longer sends or receives messages.
+    is_removed: bool,
 }
 
 struct Lockstep {
     pairs: Vec<MemberPair>,
     entries: EntryTree,
-    /// By sender and receiver, in order of sending.
+    /// The messages in flight, indexed by sender and receiver, in the order in which they were sent.
     wires: Vec<Vec<VecDeque<(RaftMessage, raft::eraftpb::Message)>>>,
     draws: SeededRng,
     writes: u64,
@@ -41,8 +41,8 @@ struct Lockstep {
 /// A step of the schedule: what happens, and to which two members.
 type ScheduleStep = (u64, usize, usize);
 
-/// The last steps, for a message.
-fn shown(trail: &[ScheduleStep]) -> String {
+/// Renders the last steps for an assertion message.
+fn render_trail(trail: &[ScheduleStep]) -> String {
     let last = trail[trail.len().saturating_sub(40)..].iter();
     let last = last.map(|(kind, at, other)| format!("\n{kind} at {at}, {other}"));
     last.collect()
@@ -79,7 +79,7 @@ impl Lockstep {
                 out: Vec::new(),
                 durable: DurableState::EMPTY,
                 theirs: RaftRsMember::new(member, tuning, known),
-                retired: false,
+                is_removed: false,
             }
         };
         let mut lockstep = Self {
@@ -100,12 +100,16 @@ impl Lockstep {
         let MemberPair { ours, theirs, .. } = &mut self.pairs[at];
         theirs.impose_timeout(ours.timeout());
         let trail = &self.trail;
-        assert!(ours.corrupt_log().is_none(), "ruined{}", shown(trail));
+        assert!(
+            ours.corrupt_log().is_none(),
+            "ruined{}",
+            render_trail(trail)
+        );
         assert_eq!(
             raft_rs::state_of(ours, &self.entries),
             theirs.state(),
             "{}",
-            shown(trail)
+            render_trail(trail)
         );
     }
 
@@ -115,16 +119,16 @@ impl Lockstep {
             out,
             durable,
             theirs,
-            retired,
+            is_removed,
         } = &mut self.pairs[at];
         let mut sent = Vec::new();
-        let written = ours.to_write();
+        let written = ours.state_to_write();
         while ours.apply_next(&mut self.entries, out).is_some() {}
-        ours.persisted(&written, &mut self.entries, out);
+        ours.mark_persisted(&written, &mut self.entries, out);
         *durable = written;
         while ours.apply_next(&mut self.entries, out).is_some() {}
         if ours.role() == RaftRole::Leader && !ours.config().all().contains(ours.id()) {
-            *retired = true;
+            *is_removed = true;
             return;
         }
         theirs.flush(ours, &self.entries, &mut sent);
@@ -133,19 +137,18 @@ impl Lockstep {
         let compared = |m: &RaftMessage| raft_rs::show_ours(m, &self.entries);
         let ours_sent: Vec<_> = out.iter().map(compared).collect();
         let theirs_sent: Vec<_> = sent.iter().map(raft_rs::show_theirs).collect();
-        assert_eq!(ours_sent, theirs_sent, "{}", shown(&self.trail));
+        assert_eq!(ours_sent, theirs_sent, "{}", render_trail(&self.trail));
         for (mine, other) in out.drain(..).zip(sent) {
             self.wires[mine.from.index()][mine.to.index()].push_back((mine, other));
         }
     }
 
-    /// One step of the schedule.
     fn step(&mut self, reached: &mut OracleCoverage) {
         let n = self.pairs.len() as u64;
         let at = self.draws.below(n) as usize;
         let other = self.draws.below(n) as usize;
         let kind = self.draws.below(1000);
-        if self.pairs[at].retired {
+        if self.pairs[at].is_removed {
             return;
         }
         let before = (self.pairs[at].ours.role(), self.pairs[at].ours.committed());
@@ -167,7 +170,7 @@ impl Lockstep {
             960..972 => self.change(at, other, reached),
             972..980 => {
                 let to = MemberId(other as u8);
-                // raft-rs also forwards the request; etcd's server asks the leader only.
+                // raft-rs also forwards the request, but etcd's server sends it only to the leader.
                 if pair.ours.role() == RaftRole::Leader && pair.ours.config().voters.contains(to) {
                     pair.ours.transfer(to, &self.entries, &mut pair.out);
                     pair.theirs.transfer(to);
@@ -175,12 +178,12 @@ impl Lockstep {
                 }
             }
             980..996 => {
-                pair.ours.unreachable(MemberId(other as u8));
+                pair.ours.report_unreachable(MemberId(other as u8));
                 pair.theirs.unreachable(MemberId(other as u8));
             }
             _ => self.crash(at, reached),
         }
-        if self.pairs[at].retired {
+        if self.pairs[at].is_removed {
             return;
         }
         self.compare(at);
@@ -208,7 +211,7 @@ impl Lockstep {
     fn change(&mut self, at: usize, of: usize, reached: &mut OracleCoverage) {
         let member = MemberId(of as u8);
         let config = self.pairs[at].ours.config();
-        if self.pairs[of].retired {
+        if self.pairs[of].is_removed {
             return;
         }
         let change = if config.learners.contains(member) {
@@ -242,7 +245,7 @@ impl Lockstep {
     }
 }
 
-/// Which settings are compared: the name, pre-vote, the lease, and the number of voters.
+/// A setting to compare: its name, pre-vote, the lease, and the number of voters.
 type OracleSetting = (&'static str, bool, bool, usize);
 
 const PRE_VOTE: OracleSetting = ("3.5", true, true, 3);
@@ -250,7 +253,7 @@ const LEASE: OracleSetting = ("3.4", false, true, 3);
 const FIVE: OracleSetting = ("3.5 of five", true, true, 5);
 const PLAIN: OracleSetting = ("plain", false, false, 3);
 
-/// The schedules of a test, and of the ignored one.
+/// The number of schedules in a normal test, and in the ignored test.
 const SCHEDULES: u32 = 10;
 const MORE_SCHEDULES: u32 = 30;
 
@@ -259,7 +262,7 @@ fn compare((name, pre_vote, check_quorum, voters): OracleSetting, schedules: u32
         timers: RaftTimers::etcd(10),
         pre_vote,
         check_quorum,
-        fresh_wait: true,
+        always_reset_timer: true,
     };
     let mut total = OracleCoverage::default();
     for seed in 0..schedules {

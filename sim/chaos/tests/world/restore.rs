@@ -1,5 +1,5 @@
-//! `etcd restore` in a scenario: two of three control planes are lost for good, the third starts a new
-//! cluster, and the run says how many acknowledged writes are gone.
+//! `etcd restore` in a scenario: two of three control plane nodes are lost permanently, the third starts a new cluster,
+//! and the run reports how many acknowledged writes were lost.
 
 use crate::started;
 use quorate_chaos::outcome::{ExpectationOutcome, RunOutcome, Verdict};
@@ -16,7 +16,7 @@ const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-c
 const TWO_LOST: &str = "{do: node.destroy, where: {pool: control-htz}},
                         {do: node.destroy, where: {pool: control-aws}}";
 
-/// The manifest with this time between two snapshots.
+/// Returns the manifest with this snapshot interval.
 fn cluster(snapshots: Span) -> Manifest {
     let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
     let mut manifest = loaded.manifest.expect("the manifest is sound");
@@ -26,7 +26,7 @@ fn cluster(snapshots: Span) -> Manifest {
     manifest
 }
 
-/// Ten writes a second: three minutes without a fault, two after the loss, then the restore.
+/// Runs ten writes per second: three minutes without a fault, two minutes after the loss, then the restore.
 fn run(faults: &str, restore: &str, snapshots: Span, heals: bool) -> RunOutcome {
     let text = format!(
         "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m,
@@ -50,7 +50,7 @@ fn outcome<'a>(run: &'a RunOutcome, name: &str) -> &'a ExpectationOutcome {
     found.unwrap_or_else(|| panic!("{name}: {:#?}", run.expectations))
 }
 
-/// The writes that a restore of the surviving control plane gives up.
+/// Returns the number of writes lost by a restore on the surviving control plane node.
 fn lost_writes(restore: &str, snapshots: Span, heals: bool) -> u64 {
     let run = run(TWO_LOST, restore, snapshots, heals);
     assert_eq!(run.verdict, Verdict::Pass, "{:#?}", run.expectations);
@@ -60,7 +60,7 @@ fn lost_writes(restore: &str, snapshots: Span, heals: bool) -> u64 {
 
 #[test]
 fn restore_loses_what_was_written_since_the_snapshot() {
-    // The only snapshot is from before the first client, who begins 90 s before the first phase.
+    // The only snapshot predates the first client, which starts 90 s before the first phase.
     let hours = lost_writes("snapshot", Span::from_secs(6 * 3_600), true);
     assert!((2_400..3_000).contains(&hours), "{hours}");
     let minute = lost_writes("snapshot", Span::from_secs(60), true);
@@ -82,7 +82,7 @@ fn orchestrator_completes_the_restored_cluster() {
 }
 
 #[test]
-fn restore_that_cannot_be_proves_nothing() {
+fn impossible_restore_makes_the_run_invalid() {
     let all = "{do: node.destroy, where: {role: control-plane}}";
     let one = "{do: node.destroy, where: {pool: control-aws}}";
     for (faults, why) in [

@@ -1,5 +1,5 @@
-//! An orchestrator with the safeguards of `quorate run` keeps a protected cluster: it waits for a person
-//! only where the manifest takes something away.
+//! An orchestrator with the safeguards of `quorate run` maintains a protected cluster. It waits for approval only if
+//! the manifest removes something.
 
 use crate::few_heartbeats::with_few_heartbeats;
 use quorate_manifest::manifest::{self, Manifest};
@@ -33,7 +33,7 @@ fn protected_world() -> SimWorld {
         manifest: Arc::new(manifest),
         seed: Seed(1),
         mode: Mode::Keep { interval },
-        patience: Span::from_secs(300),
+        repair_timeout: Span::from_secs(300),
         restart: Span::from_secs(5),
     });
     world.set_safeguards(Safeguards {
@@ -46,7 +46,7 @@ fn protected_world() -> SimWorld {
 }
 
 #[test]
-fn no_cut_off_manifest_removes_anything_even_after_a_crash() {
+fn truncated_manifest_removes_nothing_even_after_a_crash() {
     let cuts: [fn(&mut Manifest); 2] = [
         |cut| cut.spec.dns.clear(),
         |cut| cut.spec.node_pools.retain(|it| it.name != "workers-htz"),
@@ -67,27 +67,27 @@ fn no_cut_off_manifest_removes_anything_even_after_a_crash() {
 }
 
 #[test]
-fn surge_nodes_and_idle_nodes_go_without_a_person() {
+fn surge_nodes_and_idle_nodes_are_removed_without_approval() {
     let mut world = protected_world();
-    let usual = world.machines_by_pool();
+    let normal = world.machines_by_pool();
     let mut upgraded = manifest(UPGRADED);
     let kubernetes = upgraded.spec.kubernetes.as_mut().unwrap();
     kubernetes.upgrade.max_surge = 1;
     world.set_manifest(&Arc::new(upgraded));
     converge(&mut world);
-    assert_eq!(world.machines_by_pool(), usual);
+    assert_eq!(world.machines_by_pool(), normal);
 
-    // An autoscaled pool gets a node that nobody needs.
+    // An autoscaled pool gets a node that no pod needs.
     let mut large = manifest(UPGRADED);
     let mut pools = large.spec.node_pools.iter_mut();
     let pool = pools.find(|pool| pool.autoscale.is_some()).unwrap();
     pool.autoscale.as_mut().unwrap().min += 1;
     world.set_manifest(&Arc::new(large));
     converge(&mut world);
-    assert_ne!(world.machines_by_pool(), usual);
+    assert_ne!(world.machines_by_pool(), normal);
     world.set_manifest(&Arc::new(manifest(UPGRADED)));
     world.run(world.now() + Span::from_secs(1_500));
-    assert_eq!(world.machines_by_pool(), usual);
+    assert_eq!(world.machines_by_pool(), normal);
     let allows = |entry: &JournalEntry| matches!(entry, JournalEntry::RemovalsAllowed { .. });
     assert!(!world.journal().iter().any(allows));
 }

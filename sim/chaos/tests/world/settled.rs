@@ -1,4 +1,4 @@
-//! Runs begin after the autoscaler has settled, and the suite is derived from that cluster.
+//! Runs start after the autoscaler has settled, and the suite is derived from the settled cluster.
 
 use crate::imported_workloads::cluster;
 use crate::passing::passing_runs;
@@ -6,7 +6,7 @@ use quorate_chaos::suite::suite;
 use quorate_manifest::manifest::Manifest;
 use quorate_reconcile::engine::settled_inputs;
 
-/// A node has room for three of these pods.
+/// A node has capacity for three of these pods.
 const WEB: &str = "{ name: web, replicas: 10, requests: { cpu: 1, memory: 1Gi } }";
 
 #[test]

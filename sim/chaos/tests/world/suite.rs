@@ -12,7 +12,7 @@ use std::sync::Arc;
 const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 /// One failure of each course and kind.
-const PLAYED: [&str; 8] = [
+const SIMULATED: [&str; 8] = [
     "provider-aws",
     "names-cf",
     "node-workers-htz",
@@ -24,15 +24,15 @@ const PLAYED: [&str; 8] = [
 ];
 
 #[test]
-fn cluster_on_three_clouds_survives_what_its_objectives_ask() {
+fn cluster_on_three_clouds_survives_what_its_objectives_require() {
     let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
     let cluster = loaded.manifest.expect("the manifest is valid");
     let failures = suite(&Arc::new(cluster.clone()), "m").expect("the mesh has room");
-    let is_played = |failure: &&SuiteFailure| PLAYED.contains(&&*failure.scenario.name);
-    let played: Vec<&SuiteFailure> = failures.iter().filter(is_played).collect();
-    assert_eq!(played.len(), PLAYED.len());
+    let is_selected = |failure: &&SuiteFailure| SIMULATED.contains(&&*failure.scenario.name);
+    let selected: Vec<&SuiteFailure> = failures.iter().filter(is_selected).collect();
+    assert_eq!(selected.len(), SIMULATED.len());
     let manifests = BTreeMap::from([("m".to_owned(), cluster)]);
-    for failure in played {
+    for failure in selected {
         let prepared = PreparedScenario::new(failure.scenario.clone(), &manifests);
         let run = started::run(&prepared, 1);
         let name = &failure.scenario.name;
@@ -41,7 +41,7 @@ fn cluster_on_three_clouds_survives_what_its_objectives_ask() {
             "{name}: {:#?}",
             run.expectations
         );
-        // Some six minutes of it are for building the cluster.
+        // About six minutes of this time are spent building the cluster.
         assert!(
             run.simulated < Span::from_secs(1_500),
             "{name}: {}",
@@ -50,7 +50,7 @@ fn cluster_on_three_clouds_survives_what_its_objectives_ask() {
         let longest = run.recoveries.iter().map(|one| one.recovery).max();
         let in_time = longest.is_none_or(|longest| longest <= failure.demand.within);
         assert_eq!(
-            in_time, failure.demand.asked,
+            in_time, failure.demand.must_survive,
             "{name}: {:?}",
             run.recoveries
         );

@@ -1,5 +1,5 @@
-//! An upgrade with extra nodes, while the orchestrator dies: pools never have more nodes than
-//! allowed, never fewer ready ones than usual, and at the end exactly the usual ones.
+//! An upgrade with surge nodes, during which the orchestrator crashes. Pools never have more nodes than allowed or
+//! fewer than normal, and end at exactly their normal size.
 
 use crate::few_heartbeats::with_few_heartbeats;
 use quorate_manifest::manifest::{self, Manifest, Role};
@@ -13,10 +13,10 @@ use std::sync::Arc;
 const OLD: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 const NEW: &str = include_str!("../../../../scenarios/manifests/upgrade-to.yaml");
 
-/// How often the pools are counted: machines exist for minutes.
+/// The interval at which pool sizes are sampled. It suffices because machines exist for minutes.
 const INTERVAL: Span = Span::from_secs(1);
 
-/// Every run must be complete by then.
+/// The deadline by which every run must be complete.
 const LIMIT: Time = Time(8 * 3_600 * 1_000_000_000);
 
 fn manifest(text: &str) -> Manifest {
@@ -37,32 +37,32 @@ fn pools_grow_for_an_upgrade_and_shrink_after_it() {
             mode: Mode::Keep {
                 interval: Span::from_secs(30),
             },
-            patience: Span::from_secs(300),
+            repair_timeout: Span::from_secs(300),
             restart: Span::from_secs(5),
         });
         world.start_orchestrator();
         world.run_until(LIMIT, |world| world.converged_at().is_some());
-        let usual = world.machines_by_pool();
+        let normal = world.machines_by_pool();
 
         world.set_manifest(&new);
         let dies = world.now() + Span::from_secs(60 * seed);
-        let mut most: BTreeMap<String, u64> = usual.clone();
-        let (mut next, mut is_usual) = (world.now(), true);
-        // Says whether the pools have their usual size.
+        let mut most: BTreeMap<String, u64> = normal.clone();
+        let (mut next, mut is_normal) = (world.now(), true);
+        // Returns whether the pools have their normal size.
         let mut watch = |world: &SimWorld| {
             if world.now() < next {
-                return is_usual;
+                return is_normal;
             }
             next = world.now() + INTERVAL;
             let pools = world.machines_by_pool();
-            is_usual = pools == usual;
+            is_normal = pools == normal;
             for (pool, machines) in pools {
-                let usual = usual.get(&pool).copied().unwrap_or(0);
-                assert!(machines >= usual, "seed {seed}: {pool} has {machines}");
+                let normal = normal.get(&pool).copied().unwrap_or(0);
+                assert!(machines >= normal, "seed {seed}: {pool} has {machines}");
                 let seen = most.entry(pool).or_default();
                 *seen = machines.max(*seen);
             }
-            is_usual
+            is_normal
         };
         world.run_until(dies, |world| {
             watch(world);
@@ -83,10 +83,10 @@ fn pools_grow_for_an_upgrade_and_shrink_after_it() {
             false
         });
         assert!(world.monitor().violations().is_empty(), "seed {seed}");
-        assert_eq!(world.machines_by_pool(), usual, "seed {seed}: as before");
+        assert_eq!(world.machines_by_pool(), normal, "seed {seed}: as before");
         for pool in &new.spec.node_pools {
             let surges = pool.roles == [Role::Worker] && pool.hosts.is_empty();
-            let extra = most[&pool.name] - usual[&pool.name];
+            let extra = most[&pool.name] - normal[&pool.name];
             assert_eq!(extra, u64::from(surges), "seed {seed}: {}", pool.name);
         }
     }

@@ -1,4 +1,4 @@
-//! The search finds nothing in a cluster on three clouds, and its runs reach rare states.
+//! The search finds no failure in a cluster on three clouds, and its runs reach rare states.
 
 use crate::data;
 use quorate_chaos::run::PreparedScenario;
@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
-/// Blocks of the search, and the runs of each that are made here.
+/// The number of blocks to search, and the number of runs to simulate in each.
 const BLOCKS: u64 = 8;
 const RUNS: u64 = 4;
 
@@ -42,7 +42,7 @@ fn cluster_on_three_clouds_recovers_from_random_faults() {
 }
 
 #[test]
-fn runs_that_once_failed_hold() {
+fn runs_that_once_failed_pass() {
     let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
     let cluster = Arc::new(loaded.manifest.expect("the manifest is valid"));
     for (seed, what) in [
@@ -63,12 +63,12 @@ fn runs_that_once_failed_hold() {
             "the machine of a learner is made again before it starts",
         ),
     ] {
-        assert_holds(&cluster, seed, what);
+        assert_passes(&cluster, seed, what);
     }
 }
 
 #[test]
-fn runs_with_volumes_that_once_failed_hold() {
+fn runs_with_volumes_that_once_failed_pass() {
     let ceph = Arc::new(data::cluster(&[]));
     for (seed, what) in [
         (
@@ -84,17 +84,17 @@ fn runs_with_volumes_that_once_failed_hold() {
             "machines are restarted while another one joins the mesh",
         ),
     ] {
-        assert_holds(&ceph, seed, what);
+        assert_passes(&ceph, seed, what);
     }
     let longhorn = Arc::new(data::cluster(&[data::LONGHORN]));
     let what = "the only good copies are on a cordoned node";
-    assert_holds(&longhorn, "3000000023.355", what);
+    assert_passes(&longhorn, "3000000023.355", what);
     let local = Arc::new(data::cluster(&data::LOCAL));
     let what = "a successor joins before the node of its name is deleted";
-    assert_holds(&local, "1000000012.181.185.189", what);
+    assert_passes(&local, "1000000012.181.185.189", what);
 }
 
-fn assert_holds(cluster: &Arc<Manifest>, seed: &str, what: &str) {
+fn assert_passes(cluster: &Arc<Manifest>, seed: &str, what: &str) {
     let seed: SwarmSeed = seed.parse().expect("a seed");
     let world = SwarmWorld::new(cluster, "m", seed.world).expect("the mesh has room");
     let run = PreparedScenario::new(world.scenario(&seed), &world.manifests()).run(seed.world);
@@ -106,7 +106,7 @@ fn assert_holds(cluster: &Arc<Manifest>, seed: &str, what: &str) {
 }
 
 #[test]
-fn new_authorities_are_due_while_faults_may_come() {
+fn new_cas_are_due_during_the_fault_phase() {
     let loaded = manifest::load(THREE_CLOUDS.as_bytes(), None);
     let cluster = Arc::new(loaded.manifest.expect("the manifest is valid"));
     let number = 2_000_000_005;

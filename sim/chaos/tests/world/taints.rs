@@ -6,7 +6,7 @@ use quorate_manifest::manifest::{self, Manifest};
 const TAINT: &str = "{ key: dedicated, value: batch, effect: NoExecute }";
 const WEB: &str = "{ name: web, replicas: 6, requests: { cpu: 500m, memory: 512Mi }, traffic: { rate: 20/s, through: front/https } }";
 
-/// Three workers with these taints, and a pool `general` of this size, if one is given.
+/// Returns a cluster of three workers with these taints, and a pool `general` of this size, if one is given.
 fn cluster(taints: &str, general: &str, workloads: &str) -> Manifest {
     let at = "provider: aws, region: eu-central-1, machineType: m6i.xlarge, image: u";
     let general = match general {
@@ -36,7 +36,7 @@ spec:
 }
 
 /// Applies the taint while clients use `web`.
-fn change(general: &str, workloads: &str, until: &str, expect: &str) {
+fn apply_taint(general: &str, workloads: &str, until: &str, expect: &str) {
     let scenario = format!(
         "
 apiVersion: quorate.dev/v1
@@ -65,21 +65,21 @@ const DB_RUNS: &str = "{ measure: pods-missing, of: db, atMost: 0s }";
 #[test]
 fn pods_move_to_a_new_pool_while_clients_are_served() {
     let grown = "{ measure: machines, of: general, in: after, atLeast: 1 }";
-    change("count: 3", WEB, CONVERGED, grown);
-    change("autoscale: { min: 0, max: 3 }", WEB, CONVERGED, grown);
+    apply_taint("count: 3", WEB, CONVERGED, grown);
+    apply_taint("autoscale: { min: 0, max: 3 }", WEB, CONVERGED, grown);
 }
 
 #[test]
 fn database_on_local_volumes_is_not_evicted() {
     let workloads = format!("{WEB}, {{ name: db, replicas: 3, data: {{ size: 1Gi }} }}");
-    change("", &workloads, "", DB_RUNS);
-    change("count: 3", &workloads, "", DB_RUNS);
+    apply_taint("", &workloads, "", DB_RUNS);
+    apply_taint("count: 3", &workloads, "", DB_RUNS);
 }
 
 #[test]
 fn database_that_tolerates_the_taint_stays_while_the_others_move() {
     let db = "name: db, replicas: 3, data: { size: 1Gi }, tolerations: [{ key: dedicated, operator: Exists }]";
-    change(
+    apply_taint(
         "count: 3",
         &format!("{WEB}, {{ {db} }}"),
         CONVERGED,

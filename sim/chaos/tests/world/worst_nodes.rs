@@ -1,4 +1,4 @@
-//! The loss of a node is simulated for the nodes that matter, wherever a seed has placed the pods.
+//! The loss of a node is simulated for the worst nodes, wherever a seed has placed the pods.
 
 use crate::started;
 use quorate_chaos::outcome::{RunOutcome, Verdict};
@@ -10,7 +10,7 @@ use quorate_pages::terminal::Width;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Eight worker nodes, at which a lost pod is replaced after six minutes. `rest` ends the `spec`.
+/// Returns a cluster of eight workers, in which a lost pod is replaced after six minutes. `rest` ends the `spec`.
 fn cluster(rest: &str) -> Manifest {
     let text = format!(
         "apiVersion: quorate.dev/v1
@@ -31,7 +31,7 @@ spec:
         .unwrap_or_else(|| panic!("{diagnostics:#?}"))
 }
 
-/// No node has room for both pods.
+/// No node has capacity for both pods.
 fn two_single_pods(rto: &str) -> Manifest {
     cluster(&format!(
         "  workloads:
@@ -104,11 +104,11 @@ fn seeds_continue_until_a_pod_that_may_be_in_a_pool_was_there() {
   resilience: { rto: 2m }",
     );
     let lost = failure(&manifest, "node-spare");
-    let lucky = (1..10).map(|seed| lost.run(seed)).find(RunOutcome::holds);
+    let lucky = (1..10).map(|seed| lost.run(seed)).find(RunOutcome::passes);
     let mut runs = vec![lucky.expect("some seed has the pod in the other pool")];
     let mut scenario = lost.scenario().clone();
     scenario.first_seed = runs[0].seed;
-    while runs.iter().all(RunOutcome::holds) {
+    while runs.iter().all(RunOutcome::passes) {
         let seeds = next_seeds(&scenario, &runs);
         assert!(!seeds.is_empty(), "it passes after {} runs", runs.len());
         runs.extend(seeds.map(|seed| lost.run(seed)));

@@ -1,16 +1,16 @@
 //! How the findings of a run differ from a baseline.
 
-use super::{Baseline, Entry, GateFinding, GateScope, Harm, NOT_UNDERSTOOD};
+use super::{Baseline, Entry, GateFinding, GateScope, NOT_UNDERSTOOD, Recovery};
 use crate::notes::some_of;
 use quorate_manifest::text::count_text;
-use quorate_pages::{PageBlock, PageTable, markdown_comment};
+use quorate_pages::{PageBlock, PageTable};
 use serde::Serialize;
 use std::collections::BTreeSet;
 
-/// The most findings that a sentence names.
-const NAMED: usize = 3;
+/// The maximum number of findings that a sentence names.
+const MAX_NAMED: usize = 3;
 
-/// The findings of a run, sorted by what a baseline says of them. The default stands for no baseline.
+/// The findings of a run, classified against a baseline. The default value means that there is no baseline.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
 pub struct Comparison {
     #[serde(skip)]
@@ -28,7 +28,7 @@ pub struct Comparison {
 struct Worse {
     #[serde(flatten)]
     finding: GateFinding,
-    accepted_recovery: Harm,
+    accepted_recovery: Recovery,
 }
 
 impl Baseline {
@@ -47,7 +47,7 @@ impl Baseline {
             } else if known.iter().any(|it| it.finding.covers(&finding)) {
                 result.without_reason.push(finding);
             } else if let Some(entry) = known.last() {
-                let accepted_recovery = entry.finding.harm;
+                let accepted_recovery = entry.finding.recovery;
                 result.worse.push(Worse {
                     finding,
                     accepted_recovery,
@@ -76,7 +76,7 @@ impl Comparison {
         self.baseline.is_some()
     }
 
-    /// Why a finding is accepted; none if it fails the check.
+    /// Returns the reason for which a finding is accepted, or `None` if it fails the check.
     #[must_use]
     pub fn reason(&self, finding: &GateFinding) -> Option<&str> {
         let baseline = self.baseline.as_ref()?;
@@ -86,10 +86,10 @@ impl Comparison {
     /// Whether a baseline accepts every finding and has no stale entry.
     #[must_use]
     pub fn is_unchanged(&self) -> bool {
-        self.is_used() && self.failing() == 0 && self.stale.is_empty()
+        self.is_used() && self.failing_count() == 0 && self.stale.is_empty()
     }
 
-    fn failing(&self) -> usize {
+    fn failing_count(&self) -> usize {
         self.new.len() + self.worse.len() + self.without_reason.len()
     }
 
@@ -97,7 +97,7 @@ impl Comparison {
     #[must_use]
     pub fn headline(&self) -> String {
         let accepted = count_text(self.accepted.len(), "accepted finding");
-        match self.failing() {
+        match self.failing_count() {
             0 => format!("Nothing is new or worse than the baseline ({accepted})."),
             count if !self.without_reason.is_empty() => {
                 format!(
@@ -114,7 +114,7 @@ impl Comparison {
     #[must_use]
     pub fn lines(&self) -> Vec<String> {
         let worse = self.worse.iter().map(|it| {
-            let (before, now) = (it.accepted_recovery, it.finding.harm);
+            let (before, now) = (it.accepted_recovery, it.finding.recovery);
             format!("{} from {before} to {now}", name(&it.finding))
         });
         let lists: [(&str, Vec<String>); 4] = [
@@ -131,23 +131,23 @@ impl Comparison {
         ];
         let lists = lists.iter().filter(|(_, names)| !names.is_empty());
         let lines = lists.map(|(title, names)| {
-            let names = some_of(names.iter().map(String::as_str), NAMED);
+            let names = some_of(names.iter().map(String::as_str), MAX_NAMED);
             format!("{title}: {names}.")
         });
         lines.collect()
     }
 
-    /// The same sentences as paragraphs.
+    /// Returns [`Self::lines`] as paragraphs.
     #[must_use]
     pub fn blocks(&self) -> Vec<PageBlock> {
         self.lines().into_iter().map(PageBlock::Text).collect()
     }
 
-    /// Every finding and every stale entry.
+    /// Returns a table of all findings and all stale entries.
     #[must_use]
     pub fn table(&self) -> PageTable {
         let row = |it: &GateFinding, state: &str, reason: &str| {
-            let recovery = it.harm.to_string();
+            let recovery = it.recovery.to_string();
             [&*it.subject, &*it.failure, &*recovery, state, reason].map(str::to_owned)
         };
         let rows = (self.new.iter().map(|it| row(it, "new", "")))

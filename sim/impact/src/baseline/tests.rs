@@ -1,7 +1,7 @@
-//! What a baseline accepts, and what an update keeps.
+//! Tests of what a baseline accepts, and of what an update keeps.
 
-use super::Harm::{Never, Seconds, Unknown};
-use super::{Baseline, GateFinding, GateScope, Harm, NOT_UNDERSTOOD};
+use super::Recovery::{Never, Seconds, Unknown};
+use super::{Baseline, GateFinding, GateScope, NOT_UNDERSTOOD, Recovery};
 use std::cmp::Reverse;
 
 const ALL: GateScope = GateScope {
@@ -9,22 +9,22 @@ const ALL: GateScope = GateScope {
     has_unknowns: true,
 };
 
-fn finding(failure: &str, harm: Harm) -> GateFinding {
+fn finding(failure: &str, recovery: Recovery) -> GateFinding {
     GateFinding {
         subject: "web".to_owned(),
         failure: failure.to_owned(),
-        harm,
+        recovery,
     }
 }
 
-/// As it is read again from its file.
+/// Returns a baseline with these findings, after writing it and reading it back.
 fn written(findings: &[GateFinding], reason: &str) -> Baseline {
     Baseline::read(&Baseline::default().updated(findings, ALL, reason).text()).unwrap()
 }
 
 #[test]
 fn only_what_is_no_worse_is_accepted() {
-    let share = |text: &str| Harm::Availability(Reverse(text.parse().unwrap()));
+    let share = |text: &str| Recovery::Availability(Reverse(text.parse().unwrap()));
     for (before, now, is_accepted) in [
         (share("98%"), share("97.8%"), true),
         (share("98%"), share("97.79%"), false),
@@ -69,7 +69,11 @@ fn written_baseline_accepts_all_its_findings_with_any_reason() {
 fn update_keeps_comments_reasons_and_chosen_limits() {
     let text = "# Ours.\nversion: 1\naccepted:\n  # Ask Kim.\n  - subject: web\n    failure: zone\n    recovery: 30m\n    reason: old\n";
     let before = Baseline::read(&text.replace('\n', "\r\n")).unwrap();
-    let after = |harm| before.updated(&[finding("zone", harm)], ALL, "new").text();
+    let after = |recovery| {
+        before
+            .updated(&[finding("zone", recovery)], ALL, "new")
+            .text()
+    };
     assert_eq!(after(Seconds(700)), text);
     assert_eq!(after(Never), text.replace("30m", "never"));
 }
@@ -123,7 +127,7 @@ fn update_renames_an_entry_that_a_stable_subject_replaces() {
 }
 
 #[test]
-fn mistakes_are_named_with_their_line() {
+fn errors_are_reported_with_their_line() {
     let entry = |fields: &str| format!("version: 1\naccepted:\n- {{subject: a, {fields}}}\n");
     for (text, line, part) in [
         ("kind: Cluster".to_owned(), 1, "not a baseline"),

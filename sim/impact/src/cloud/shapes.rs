@@ -1,4 +1,4 @@
-//! The nodes that a pool can add, modeled on those that it has.
+//! The nodes that a pool can add, modeled on its existing nodes.
 
 use crate::domain::LossKind;
 use crate::evaluator::NodeShape;
@@ -11,8 +11,8 @@ use std::collections::BTreeMap;
 const CAPACITY_TYPE: &str = "karpenter.sh/capacity-type";
 const ZONE_ID: &str = "topology.k8s.aws/zone-id";
 
-/// The beginnings of taints that describe the state of one node.
-const PASSING_TAINTS: [&str; 4] = [
+/// The key prefixes of taints that describe the transient state of one node.
+const TRANSIENT_TAINTS: [&str; 4] = [
     "node.kubernetes.io/",
     "karpenter.sh/disrupt",
     "ToBeDeletedByClusterAutoscaler",
@@ -25,12 +25,12 @@ pub(super) fn capacity(node: &Node) -> ResourceList {
     all.with("nodes", 1)
 }
 
-/// A new node like a present one.
-pub(crate) fn twin(model: &Model<'_>, id: usize) -> NodeShape {
+/// Returns the shape of a new node like the existing node `id`.
+pub(crate) fn shape_like(model: &Model<'_>, id: usize) -> NodeShape {
     shape(model, id, model.nodes[id])
 }
 
-/// A new node like `like`, with the DaemonSets of the node `id`.
+/// Returns the shape of a new node like `like`, with the DaemonSet pods of the node `id`.
 fn shape(model: &Model<'_>, id: usize, like: &Node) -> NodeShape {
     let mut node = model
         .volume_limits
@@ -43,7 +43,7 @@ fn shape(model: &Model<'_>, id: usize, like: &Node) -> NodeShape {
     node.labels
         .retain(|_, value| *value != name && Some(&*value) != hostname.as_ref());
     node.taints
-        .retain(|taint| !PASSING_TAINTS.iter().any(|it| taint.key.starts_with(it)));
+        .retain(|taint| !TRANSIENT_TAINTS.iter().any(|it| taint.key.starts_with(it)));
     node.unschedulable = false;
     let daemons = model.pods_on[id].iter().filter(|pod| {
         matches!(
@@ -57,13 +57,13 @@ fn shape(model: &Model<'_>, id: usize, like: &Node) -> NodeShape {
         capacity: capacity(like),
         daemons: daemons.map(|pod| model.scheduled(*pod)).collect(),
         domains: kinds
-            .filter_map(|kind| Some(kind.loss_name(kind.of(like)?)))
+            .filter_map(|kind| Some(kind.loss_name(kind.label_of(like)?)))
             .collect(),
-        doubt: None,
+        uncertainty: None,
     }
 }
 
-/// One node for each size, architecture, capacity type and zone, the largest first.
+/// Selects one node for each size, architecture, capacity type and zone, largest first.
 fn samples(model: &Model<'_>, nodes: &[usize]) -> Vec<usize> {
     let kinds = nodes.iter().map(|id| (kind_of(model.nodes[*id]), *id));
     kinds.collect::<BTreeMap<_, _>>().into_values().collect()
@@ -85,15 +85,15 @@ fn kind_of(node: &Node) -> impl Ord + use<> {
     )
 }
 
-/// The kinds of nodes that a pool has, in the zones where it has them.
+/// Returns the shapes of a pool's existing nodes, in their current zones.
 pub(super) fn present(model: &Model<'_>, nodes: &[usize]) -> Vec<NodeShape> {
     samples(model, nodes)
         .into_iter()
-        .map(|id| twin(model, id))
+        .map(|id| shape_like(model, id))
         .collect()
 }
 
-/// The same kinds in every zone of their region that has a ready node.
+/// Returns the shapes of a pool's existing nodes, in every zone of their region that has a ready node.
 pub(super) fn in_every_zone(model: &Model<'_>, nodes: &[usize]) -> Vec<NodeShape> {
     let ready = model.nodes.iter().filter(|it| it.is_ready);
     let zones: BTreeMap<_, _> = ready.map(|it| ((it.region(), it.zone()), *it)).collect();
@@ -101,7 +101,7 @@ pub(super) fn in_every_zone(model: &Model<'_>, nodes: &[usize]) -> Vec<NodeShape
     for id in samples(model, nodes) {
         let sample = model.nodes[id];
         for neighbor in zones.values().filter(|it| it.region() == sample.region()) {
-            let node = moved(sample, neighbor);
+            let node = in_zone_of(sample, neighbor);
             shapes
                 .entry(kind_of(&node))
                 .or_insert_with(|| shape(model, id, &node));
@@ -110,8 +110,8 @@ pub(super) fn in_every_zone(model: &Model<'_>, nodes: &[usize]) -> Vec<NodeShape
     shapes.into_values().collect()
 }
 
-/// A node in the zone of another one.
-fn moved(node: &Node, neighbor: &Node) -> Node {
+/// Returns a copy of `node` in the zone of `neighbor`.
+fn in_zone_of(node: &Node, neighbor: &Node) -> Node {
     let mut moved = node.clone();
     if let (Some(from), Some(to)) = (node.zone(), neighbor.zone()) {
         let labels = &mut moved.placement.labels;
@@ -130,8 +130,8 @@ fn moved(node: &Node, neighbor: &Node) -> Node {
     moved
 }
 
-/// Karpenter also uses other zones, and on-demand capacity, if the NodePool allows them.
-pub(super) fn of_karpenter(
+/// Returns the shapes of a Karpenter pool, including other zones and on-demand capacity if the NodePool allows them.
+pub(super) fn for_karpenter(
     model: &Model<'_>,
     nodes: &[usize],
     object: Option<&NodePool>,
@@ -161,7 +161,7 @@ pub(super) fn of_karpenter(
         return shapes;
     }
     for shape in &mut shapes {
-        shape.doubt = Some("it needs a new node, and the dump lacks the NodePool".to_owned());
+        shape.uncertainty = Some("it needs a new node, and the dump lacks the NodePool".to_owned());
     }
     shapes
 }

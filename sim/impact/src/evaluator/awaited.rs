@@ -1,25 +1,25 @@
-//! What a replacement pod can wait for: a webhook, an autoscaler, a CSI attacher or a registry.
+//! The components that a replacement pod can wait for: a webhook, an autoscaler, a CSI attacher or a registry.
 
-use super::fate::{CauseKind, Fate};
 use super::input::{Behavior, BlockingWebhook, Evaluator, Registry, Support};
 use super::outcome::{LossOutcome, ReplacementPod};
+use super::pod_outcome::{CauseKind, PodOutcome};
 use quorate_manifest::time::Span;
 use quorate_placement::Pod;
 use quorate_rules::next_retry;
 use std::collections::BTreeMap;
 
-/// Nodes that are lost together become NotReady up to one renewal of their Leases apart.
+/// Nodes that are lost together become NotReady up to one Lease renewal interval apart.
 const LEASE_SKEW: Span = Span::from_secs(10);
 
-/// The kubelet's longest pause between two attempts to pull an image.
+/// The kubelet's maximum backoff between two attempts to pull an image.
 const LONGEST_PULL_BACKOFF: Span = Span::from_secs(300);
 
 pub(super) struct Awaited<'e> {
     role: Role<'e>,
-    /// Its own ready pods, if it has any in the cluster.
+    /// The component's own ready pods, if it runs in the cluster.
     pods: Option<&'e [Pod]>,
     supports: &'e [Support],
-    /// Continues a sentence about it, if it does not recover.
+    /// The predicate of a sentence about the component, if it does not recover.
     why_down: String,
     is_deadlocked: bool,
 }
@@ -27,9 +27,9 @@ pub(super) struct Awaited<'e> {
 #[derive(Clone, Copy)]
 enum Role<'e> {
     Webhook(&'e BlockingWebhook),
-    /// With the index of its pool.
+    /// The value is an index into `Evaluator::pools`.
     Autoscaler(usize),
-    /// With its own index.
+    /// The value is an index into `Evaluator::attachers`.
     Attacher(usize),
     Registry(&'e Registry),
 }
@@ -37,7 +37,7 @@ enum Role<'e> {
 impl Evaluator {
     pub(super) fn awaited(&self) -> impl Iterator<Item = Awaited<'_>> {
         let webhooks = self
-            .gates
+            .webhooks
             .iter()
             .map(|it| (Role::Webhook(it), it.pods.as_deref(), &it.supports));
         let pools = self.pools.iter().enumerate();
@@ -60,52 +60,53 @@ impl Evaluator {
         })
     }
 
-    /// The lost pods without which a replacement has to wait.
+    /// Returns the lost pods that replacements have to wait for.
     pub(crate) fn awaited_pods(&self, is_lost: impl Fn(&Pod) -> bool) -> Vec<Pod> {
         let mut found = Vec::new();
         for awaited in self.awaited() {
-            for (pods, _) in awaited.groups().filter(|it| is_short(*it, &is_lost)) {
+            for (pods, _) in awaited.groups().filter(|it| has_too_few(*it, &is_lost)) {
                 found.extend(pods.iter().copied().filter(&is_lost));
             }
         }
         found
     }
 
-    /// Whether a webhook stops, before any replacement is placed.
+    /// Whether a webhook goes down, judging by the state before any replacement is scheduled.
     pub(super) fn loses_a_webhook(&self, outcome: &LossOutcome) -> bool {
-        let is_lost =
-            |pod: &Pod| outcome.fates.contains_key(pod) || outcome.new_pods.contains_key(pod);
-        let mut webhooks = self.awaited().take(self.gates.len());
-        webhooks.any(|it| it.groups().any(|it| is_short(it, &is_lost)))
+        let is_lost = |pod: &Pod| {
+            outcome.pod_outcomes.contains_key(pod) || outcome.new_pods.contains_key(pod)
+        };
+        let mut webhooks = self.awaited().take(self.webhooks.len());
+        webhooks.any(|it| it.groups().any(|it| has_too_few(it, &is_lost)))
     }
 }
 
-fn is_short((pods, needed): (&[Pod], usize), is_lost: &impl Fn(&Pod) -> bool) -> bool {
+fn has_too_few((pods, needed): (&[Pod], usize), is_lost: &impl Fn(&Pod) -> bool) -> bool {
     pods.iter().filter(|it| !is_lost(it)).take(needed).count() < needed
 }
 
 impl<'e> Awaited<'e> {
-    /// The sets of pods that it needs, each with how many of them.
+    /// Returns the sets of pods that the component needs, each with the required number.
     fn groups(&self) -> impl Iterator<Item = (&'e [Pod], usize)> + use<'e> {
         let supports = self.supports.iter().map(|it| (&*it.pods, it.needed));
         self.pods.map(|it| (it, 1)).into_iter().chain(supports)
     }
 
-    /// When it works again, or `None` if it never stops.
-    pub(super) fn recovery(&self, outcome: &LossOutcome) -> Option<Fate> {
+    /// Returns when the component works again, or `None` if it never goes down.
+    pub(super) fn recovery(&self, outcome: &LossOutcome) -> Option<PodOutcome> {
         if let (Role::Webhook(_), None) = (self.role, self.pods) {
-            return Some(Fate::Unknown(String::new()));
+            return Some(PodOutcome::Unknown(String::new()));
         }
-        let fates = self
+        let pod_outcomes = self
             .groups()
             .filter_map(|(pods, needed)| outcome.recovery(pods, needed));
-        fates.reduce(Fate::and)
+        pod_outcomes.reduce(PodOutcome::and)
     }
 
-    /// Notes why it does not recover.
+    /// Records why the component does not recover.
     pub(super) fn explain(&mut self, outcome: &LossOutcome, is_deadlocked: bool) {
         let stays_down =
-            |pods, needed| matches!(outcome.recovery(pods, needed), Some(Fate::Never(..)));
+            |pods, needed| matches!(outcome.recovery(pods, needed), Some(PodOutcome::Never(..)));
         let support = self
             .supports
             .iter()
@@ -120,21 +121,21 @@ impl<'e> Awaited<'e> {
         self.is_deadlocked = is_deadlocked;
     }
 
-    /// What its own fate means for the replacement of a pod, if that waits for it.
+    /// Returns the effect of the component's own outcome on a replacement pod, if that pod waits for the component.
     pub(super) fn delay(
         &self,
-        own: &Fate,
+        own: &PodOutcome,
         pod: Pod,
         behavior: &Behavior,
         new_pods: &BTreeMap<Pod, ReplacementPod>,
-    ) -> Option<Fate> {
+    ) -> Option<PodOutcome> {
         let new = &new_pods[&pod];
         let after =
             |who: &str, lead| self.after(own, who, CauseKind::Unschedulable, |ready| ready + lead);
         match self.role {
             Role::Webhook(webhook) => self.admission(webhook, own, pod, new_pods),
             Role::Autoscaler(pool) => (new.pool == Some(pool))
-                .then(|| after("it needs a new node, but the autoscaler", new.lead)),
+                .then(|| after("it needs a new node, but the autoscaler", new.ready_after)),
             Role::Attacher(at) => {
                 let is_needed = behavior.attachers.contains(&at);
                 is_needed.then(|| {
@@ -151,31 +152,31 @@ impl<'e> Awaited<'e> {
                     back + (back - new.earliest).min(LONGEST_PULL_BACKOFF) + behavior.start
                 };
                 Some(match self.after(own, &who, CauseKind::Registry, retried) {
-                    Fate::Never(_, why) if !is_always => Fate::Unknown(format!(
+                    PodOutcome::Never(_, why) if !is_always => PodOutcome::Unknown(format!(
                         "it starts only if its new node has the image: {why}"
                     )),
-                    fate => fate,
+                    pod_outcome => pod_outcome,
                 })
             }
         }
     }
 
-    /// `who` begins the reason.
+    /// Derives the outcome of a waiting pod from the component's `own` outcome. `who` is the start of the reason.
     fn after(
         &self,
-        own: &Fate,
+        own: &PodOutcome,
         who: &str,
         kind: CauseKind,
         ready: impl FnOnce(Span) -> Span,
-    ) -> Fate {
+    ) -> PodOutcome {
         let kind = if self.is_deadlocked {
             CauseKind::Deadlock
         } else {
             kind
         };
         match own {
-            Fate::Never(..) => Fate::Never(kind, format!("{who} {}", self.why_down)),
-            Fate::Unknown(_) => Fate::Unknown(format!("{who} may stay down")),
+            PodOutcome::Never(..) => PodOutcome::Never(kind, format!("{who} {}", self.why_down)),
+            PodOutcome::Unknown(_) => PodOutcome::Unknown(format!("{who} may stay down")),
             back => back.clone().map_time(ready),
         }
     }
@@ -183,14 +184,14 @@ impl<'e> Awaited<'e> {
     fn admission(
         &self,
         webhook: &BlockingWebhook,
-        own: &Fate,
+        own: &PodOutcome,
         pod: Pod,
         new_pods: &BTreeMap<Pod, ReplacementPod>,
-    ) -> Option<Fate> {
+    ) -> Option<PodOutcome> {
         let new = &new_pods[&pod];
         let for_node = new.from.and_then(|node| webhook.nodes.get(&node));
         let is_certain = *webhook.templates.get(&pod.template).max(for_node)?;
-        // A pod that preempts one of the webhook's was admitted while that still ran.
+        // A pod that preempts one of the webhook's pods was admitted while that pod was still running.
         let mut replaced = webhook
             .pods
             .iter()
@@ -200,23 +201,23 @@ impl<'e> Awaited<'e> {
             return None;
         }
         let title = &webhook.title;
-        // A refused controller doubles its pauses, so it may be as late again as it has waited.
+        // A controller doubles its backoff after each refusal, so its retry may be late by as long as it has waited.
         let retried = |back: Span| {
             let refused = back - new.earliest;
             (back + refused).min(new.created + next_retry(refused + LEASE_SKEW))
         };
         Some(match own {
-            Fate::Back(_) | Fate::Likely(..) => {
-                own.clone().map_time(|back| retried(back) + new.lead)
+            PodOutcome::Recovers(_) | PodOutcome::Likely(..) => {
+                own.clone().map_time(|back| retried(back) + new.ready_after)
             }
-            Fate::Never(..) if is_certain => Fate::Never(
+            PodOutcome::Never(..) if is_certain => PodOutcome::Never(
                 CauseKind::Webhook,
                 format!(
                     "no new pod is admitted, because the {title} fails closed and {}",
                     self.why_down
                 ),
             ),
-            _ => Fate::Unknown(format!(
+            _ => PodOutcome::Unknown(format!(
                 "it is not known whether the {title} admits a new pod"
             )),
         })

@@ -1,5 +1,5 @@
-//! Pods that were pending before a loss, and get a node because of it. They take room before any
-//! replacement exists, and can serve in place of lost pods.
+//! Pods that were pending before a loss, and become schedulable because of it. They use capacity before any replacement
+//! exists, and can serve in place of lost pods.
 
 use super::input::{Evaluator, Loss};
 use super::outcome::LossOutcome;
@@ -21,7 +21,11 @@ impl Evaluator {
         if loss.is_frozen || loss.is_drain {
             return;
         }
-        let changed = loss.deleted.values().copied().fold(loss.noticed, Span::max);
+        let changed = loss
+            .deleted
+            .values()
+            .copied()
+            .fold(loss.not_ready_after, Span::max);
         let mut refused = BTreeSet::new();
         for pod in self.blocked.iter().map(|it| it.pod) {
             if !refused.contains(&pod.template)
@@ -36,21 +40,21 @@ impl Evaluator {
         }
     }
 
-    /// Each unblocked pod takes the place of the sibling that fares worst.
+    /// Lets each unblocked pod stand in for the sibling with the worst outcome.
     pub(super) fn stand_in(&self, outcome: &mut LossOutcome) {
         for blocked in &self.blocked {
             let lost = blocked
                 .siblings
                 .iter()
-                .filter_map(|pod| Some((outcome.fates.get(pod)?, *pod)));
+                .filter_map(|pod| Some((outcome.pod_outcomes.get(pod)?, *pod)));
             if let Some(bound) = outcome.unblocked.get(&blocked.pod)
                 && let Some((worst, sibling)) = lost.max()
             {
                 let behavior = &self.behaviors[sibling.template.0];
-                let fate = behavior
+                let pod_outcome = behavior
                     .ready_at(*bound + behavior.start)
                     .min(worst.clone());
-                outcome.fates.insert(sibling, fate);
+                outcome.pod_outcomes.insert(sibling, pod_outcome);
             }
         }
     }

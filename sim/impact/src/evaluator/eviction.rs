@@ -1,26 +1,26 @@
 //! When the pods of lost nodes are evicted or deleted, and when their controllers replace them.
 
-use super::fate::{CauseKind, Fate};
 use super::input::{Behavior, Evaluator, Loss, Replacement, VolumeMove};
 use super::outcome::{LossOutcome, ReplacementPod};
+use super::pod_outcome::{CauseKind, PodOutcome};
 use quorate_manifest::time::Span;
 use quorate_placement::{Cluster, NodeId, NodeState, Pod};
 use quorate_rules::all_zones_down;
 use std::cell::OnceCell;
 
-/// How a pod leaves its lost node.
+/// The times at which a pod is removed from its lost node.
 #[derive(Clone, Copy)]
 pub(super) struct Departure {
-    /// When it begins to terminate, at the earliest.
+    /// The earliest time at which the pod starts to terminate.
     pub(super) earliest: Span,
-    /// The same at the latest.
+    /// The latest time at which the pod starts to terminate.
     pub(super) evicted: Span,
-    /// When its object is gone. On an unreachable node, no kubelet confirms that.
+    /// When the Pod object is deleted. On an unreachable node, no kubelet confirms the deletion.
     pub(super) gone: Option<Span>,
 }
 
 /// Deletes the lost nodes, or makes them unreachable.
-pub(super) fn take_away(cluster: &mut Cluster, loss: &Loss<'_>) {
+pub(super) fn mark_nodes_lost(cluster: &mut Cluster, loss: &Loss<'_>) {
     for id in loss.nodes.iter().copied().map(NodeId) {
         if loss.is_drain || loss.deleted.contains_key(&id.0) {
             cluster.set_state(id, NodeState::Deleted);
@@ -35,7 +35,7 @@ fn lowest_priority(cluster: &Cluster) -> i32 {
 }
 
 impl Evaluator {
-    /// For each lost node, the time from NotReady until its taint, or why it gets none.
+    /// Returns for each lost node the time from NotReady until it is tainted, or why it is never tainted.
     #[must_use]
     pub fn taint_delays(&self, loss: &Loss<'_>) -> Vec<Result<Span, String>> {
         let mut zones = self.zones.clone();
@@ -59,13 +59,13 @@ impl Evaluator {
             })?;
             tainted[zone] += 1;
             let last = down - self.zones[zone].not_ready;
-            let turn = if loss.is_ordered { tainted[zone] } else { last };
-            Ok(interval.times(turn as u64 - 1))
+            let order = if loss.is_ordered { tainted[zone] } else { last };
+            Ok(interval.times(order as u64 - 1))
         };
         loss.nodes.iter().map(delay).collect()
     }
 
-    /// Returns the pods that are replaced, in the order of their nodes.
+    /// Evicts the pods of the lost nodes, and returns those that are replaced, in the order of their nodes.
     pub(super) fn evict(
         &self,
         cluster: &mut Cluster,
@@ -85,8 +85,8 @@ impl Evaluator {
                     cluster.terminate(pod, id);
                 }
                 let (mut new, obstacle) = self.replacement(behavior, loss, departure);
-                // The first nodes of a zone can be tainted before Kubernetes stops evicting there. No pod
-                // can count on that, but a replacement with a high priority may preempt other pods.
+                // The first nodes of a zone can be tainted before Kubernetes stops evicting there. No pod can rely on
+                // that, but a replacement with a high priority may preempt other pods.
                 if new.is_none()
                     && taint.is_err()
                     && cluster.template(pod.template).priority
@@ -98,7 +98,9 @@ impl Evaluator {
                         cluster.terminate(pod, id);
                     }
                 }
-                outcome.fates.extend(obstacle.map(|fate| (pod, fate)));
+                outcome
+                    .pod_outcomes
+                    .extend(obstacle.map(|pod_outcome| (pod, pod_outcome)));
                 if let Some(new) = new {
                     let from = Some(*node);
                     outcome.new_pods.insert(pod, ReplacementPod { from, ..new });
@@ -115,12 +117,12 @@ impl Evaluator {
         loss: &Loss<'_>,
         taint: &Result<Span, String>,
         deleted: Option<Span>,
-    ) -> Result<Departure, Fate> {
+    ) -> Result<Departure, PodOutcome> {
         if loss.is_frozen {
             let why = "no pod is replaced while the control plane is down";
-            return Err(Fate::Never(CauseKind::ControlPlane, why.to_owned()));
+            return Err(PodOutcome::Never(CauseKind::ControlPlane, why.to_owned()));
         }
-        let collected = deleted.map(|at| at + self.timers.orphans_deleted());
+        let collected = deleted.map(|at| at + self.timers.orphan_deletion_time());
         let gone = loss.is_drain.then_some(behavior.grace).or(collected);
         let between = |earliest, evicted| {
             Ok(Departure {
@@ -136,14 +138,14 @@ impl Evaluator {
         {
             return between(at, at);
         }
-        let never = |why: &str| Err(Fate::Never(CauseKind::NotEvicted, why.to_owned()));
-        match (deleted, behavior.stays, taint) {
+        let never = |why: &str| Err(PodOutcome::Never(CauseKind::NotEvicted, why.to_owned()));
+        match (deleted, behavior.toleration, taint) {
             (None, None, _) => never("it tolerates an unreachable node indefinitely"),
             (None, _, Err(why)) => never(why),
-            (_, Some(stays), Ok(taint))
-                if deleted.is_none_or(|at| loss.noticed + *taint + stays < at) =>
+            (_, Some(toleration), Ok(taint))
+                if deleted.is_none_or(|at| loss.not_ready_after + *taint + toleration < at) =>
             {
-                let earliest = loss.noticed + stays;
+                let earliest = loss.not_ready_after + toleration;
                 between(earliest, deleted.unwrap_or(earliest + *taint))
             }
             // The deletion of a Node cancels the evictions that are not due yet.
@@ -151,37 +153,41 @@ impl Evaluator {
         }
     }
 
-    /// The pod that the controller creates, and what is in the way of its recovery.
+    /// Returns the replacement pod that the controller creates, and the obstacle to its recovery.
     fn replacement(
         &self,
         behavior: &Behavior,
         loss: &Loss<'_>,
-        departure: Result<Departure, Fate>,
-    ) -> (Option<ReplacementPod>, Option<Fate>) {
-        let never = |kind, why: &String| (None, Some(Fate::Never(kind, why.clone())));
-        let (mut left, mut obstacle) = match (&behavior.replacement, departure) {
+        departure: Result<Departure, PodOutcome>,
+    ) -> (Option<ReplacementPod>, Option<PodOutcome>) {
+        let never = |kind, why: &String| (None, Some(PodOutcome::Never(kind, why.clone())));
+        let (mut timing, mut obstacle) = match (&behavior.replacement, departure) {
             (_, Err(frozen)) if loss.is_frozen => return (None, Some(frozen)),
             (Replacement::Never(why), _) => return never(CauseKind::NotReplaced, why),
             (Replacement::OnDeletion(why), Err(_) | Ok(Departure { gone: None, .. })) => {
                 return never(CauseKind::NodeNotDeleted, why);
             }
-            (_, Err(fate)) => return (None, Some(fate)),
-            (Replacement::Unknown(why), Ok(left)) => (left, Some(Fate::Unknown(why.clone()))),
-            (_, Ok(left)) => (left, None),
+            (_, Err(pod_outcome)) => return (None, Some(pod_outcome)),
+            (Replacement::Unknown(why), Ok(timing)) => {
+                (timing, Some(PodOutcome::Unknown(why.clone())))
+            }
+            (_, Ok(timing)) => (timing, None),
         };
-        if let (Replacement::OnDeletion(_), Some(gone)) = (&behavior.replacement, left.gone) {
-            (left.earliest, left.evicted) = (gone, gone);
+        if let (Replacement::OnDeletion(_), Some(gone)) = (&behavior.replacement, timing.gone) {
+            (timing.earliest, timing.evicted) = (gone, gone);
         }
         let mut new = ReplacementPod {
-            earliest: left.earliest,
-            created: left.evicted,
+            earliest: timing.earliest,
+            created: timing.evicted,
             ..ReplacementPod::default()
         };
-        match self.volume_free(&behavior.volume, loss, left) {
+        match self.volume_free(&behavior.volume, loss, timing) {
             Ok(at) => new.volume_free = at,
-            Err(fate) if behavior.volume == VolumeMove::Local => return (None, Some(fate)),
+            Err(pod_outcome) if behavior.volume == VolumeMove::Local => {
+                return (None, Some(pod_outcome));
+            }
             // Such a replacement gets a node, and never starts there.
-            Err(fate) => obstacle = Some(fate),
+            Err(pod_outcome) => obstacle = Some(pod_outcome),
         }
         (Some(new), obstacle)
     }
@@ -190,17 +196,17 @@ impl Evaluator {
         &self,
         volume: &VolumeMove,
         loss: &Loss<'_>,
-        left: Departure,
-    ) -> Result<Span, Fate> {
-        let attached = |why| Err(Fate::Never(CauseKind::NodeNotDeleted, why));
-        match (volume, left.gone) {
+        timing: Departure,
+    ) -> Result<Span, PodOutcome> {
+        let attached = |why| Err(PodOutcome::Never(CauseKind::NodeNotDeleted, why));
+        match (volume, timing.gone) {
             (VolumeMove::Immediate, _) => Ok(Span::ZERO),
-            (VolumeMove::Local, _) => Err(Fate::Never(
+            (VolumeMove::Local, _) => Err(PodOutcome::Never(
                 CauseKind::VolumeLost,
                 "its volume is on the lost node".to_owned(),
             )),
             (_, Some(gone)) if loss.is_drain => Ok(gone),
-            (VolumeMove::After(delay), _) => Ok(left.evicted + *delay),
+            (VolumeMove::After(delay), _) => Ok(timing.evicted + *delay),
             (VolumeMove::ForceDetach(_), Some(gone)) => Ok(gone + self.timers.force_detach),
             (VolumeMove::ForceDetach(name), None) => attached(format!(
                 "its volume {name} stays attached until the lost Node is deleted"

@@ -1,8 +1,8 @@
 //! Adds nodes for pending pods, within the limits of each pool.
 
-use super::fate::Fate;
 use super::input::{Evaluator, GrowingPool, Loss, NodeShape};
 use super::outcome::LossOutcome;
+use super::pod_outcome::PodOutcome;
 use quorate_manifest::time::Span;
 use quorate_placement::{
     Cluster, NodeId, NodeState, Pod, ResourceList, TemplateId, WhenUnsatisfiable, label,
@@ -14,27 +14,27 @@ const TOLERATED_UNREADY: usize = 3;
 /// ...and if they also exceed this percentage (`--max-total-unready-percentage`).
 const TOLERATED_UNREADY_PERCENT: usize = 45;
 
-/// What a pool may still add.
+/// The nodes and resources that a pool may still add.
 struct Headroom {
     nodes: usize,
     resources: ResourceList,
 }
 
-/// A shape, and the index of its pool.
+/// The index of a pool, and a node shape that the pool can add.
 type Offer<'a> = (usize, &'a NodeShape);
 
 impl Headroom {
     fn of(pool: &GrowingPool, cluster: &Cluster) -> Self {
-        let mut room = Self {
+        let mut headroom = Self {
             nodes: pool.max_nodes.unwrap_or(usize::MAX),
             resources: pool.limits.clone(),
         };
         for (node, capacity) in &pool.nodes {
             if cluster.state(NodeId(*node)) != NodeState::Deleted {
-                room.take(capacity);
+                headroom.take(capacity);
             }
         }
-        room
+        headroom
     }
 
     fn allows(&self, capacity: &ResourceList) -> bool {
@@ -51,7 +51,7 @@ impl Headroom {
 }
 
 impl NodeShape {
-    /// Adds such a node with the pods of its DaemonSets. `number` makes its name unique.
+    /// Adds a node of this shape with its DaemonSet pods. `number` makes its name unique.
     pub fn add_to(&self, cluster: &mut Cluster, number: usize) -> NodeId {
         let mut node = self.node.clone();
         node.name = format!("new node {number}");
@@ -64,9 +64,9 @@ impl NodeShape {
         id
     }
 
-    fn would_take(&self, cluster: &mut Cluster, template: TemplateId) -> bool {
+    fn would_fit(&self, cluster: &mut Cluster, template: TemplateId) -> bool {
         let (pod, node) = (cluster.template(template), &self.node);
-        // Most pods that stay pending have a volume in the lost zone, which needs no trial.
+        // Most pods that stay pending have a volume in the lost zone, which this check detects without a trial.
         let mut volumes = pod.volume_affinity.iter();
         volumes.all(|it| it.matches(&node.name, &node.labels))
             && cluster.trial_with_new_nodes(|cluster| {
@@ -82,7 +82,7 @@ impl Evaluator {
             return;
         }
         let offers = self.offers(loss, outcome);
-        let mut rooms: Vec<_> = self
+        let mut headrooms: Vec<_> = self
             .pools
             .iter()
             .map(|it| Headroom::of(it, cluster))
@@ -90,7 +90,7 @@ impl Evaluator {
         let (mut added, mut refused) = (BTreeMap::new(), BTreeSet::new());
         for pod in std::mem::take(&mut outcome.scheduled.pending) {
             let mut find_node = || {
-                // The newest node usually has room, which saves a search through all the full ones.
+                // The newest node usually has free capacity, which saves a search through all the full nodes.
                 let newest = added.keys().next_back().copied();
                 let newest = newest.filter(|it| cluster.fits(pod.template, *it).is_ok());
                 let existing = newest.or_else(|| cluster.best_node(pod, loss.seed));
@@ -98,10 +98,10 @@ impl Evaluator {
                     .filter(|it| cluster.state(*it) == NodeState::Present)
                     .or_else(|| {
                         let (pool, shape) = *offers.iter().find(|(pool, shape)| {
-                            rooms[*pool].allows(&shape.capacity)
-                                && shape.would_take(cluster, pod.template)
+                            headrooms[*pool].allows(&shape.capacity)
+                                && shape.would_fit(cluster, pod.template)
                         })?;
-                        rooms[pool].take(&shape.capacity);
+                        headrooms[pool].take(&shape.capacity);
                         let node = shape.add_to(cluster, added.len() + 1);
                         added.insert(node, (pool, shape));
                         Some(node)
@@ -112,7 +112,7 @@ impl Evaluator {
             } else {
                 find_node()
             };
-            // An old node can take the pod once another pod on a new node has evened out a spread.
+            // An existing node can accept the pod once another pod on a new node has evened out a topology spread.
             let offer = node.and_then(|it| added.get(&it).or(added.values().next_back()));
             let (Some(node), Some(offer)) = (node, offer) else {
                 refused.insert(pod.template);
@@ -128,15 +128,15 @@ impl Evaluator {
                     &self.behaviors[pod.template.0],
                     self.pools[offer.0].provisioning,
                 );
-                if let Some(doubt) = self.doubt(cluster, loss, pod, *offer) {
-                    outcome.worsen(pod, Fate::Likely(Span::ZERO, doubt.to_owned()));
+                if let Some(uncertainty) = self.uncertainty(cluster, loss, pod, *offer) {
+                    outcome.worsen(pod, PodOutcome::Likely(Span::ZERO, uncertainty.to_owned()));
                 }
             }
         }
         outcome.added_nodes += added.len();
     }
 
-    /// The nodes that can be created during this loss, the certain and the fast ones first.
+    /// Returns the nodes that can be created during this loss, certain ones first, then the fastest.
     fn offers(&self, loss: &Loss<'_>, outcome: &LossOutcome) -> Vec<Offer<'_>> {
         let nodes = self.zones.iter().map(|it| it.nodes).sum::<usize>() - loss.deleted.len();
         let unready = self.zones.iter().map(|it| it.not_ready).sum::<usize>();
@@ -144,7 +144,7 @@ impl Evaluator {
         let is_healthy =
             unready <= TOLERATED_UNREADY || unready * 100 <= nodes * TOLERATED_UNREADY_PERCENT;
         let runs = |pod: &Pod| {
-            !matches!(outcome.fates.get(pod), Some(Fate::Never(..)))
+            !matches!(outcome.pod_outcomes.get(pod), Some(PodOutcome::Never(..)))
                 && !outcome.scheduled.pending.contains(pod)
         };
         let pools = self.pools.iter().enumerate().filter(|(_, pool)| {
@@ -158,12 +158,14 @@ impl Evaluator {
         let mut offers: Vec<_> = all
             .filter(|it| !it.1.domains.contains(loss.domain))
             .collect();
-        offers.sort_by_key(|(pool, shape)| (shape.doubt.is_some(), self.pools[*pool].provisioning));
+        offers.sort_by_key(|(pool, shape)| {
+            (shape.uncertainty.is_some(), self.pools[*pool].provisioning)
+        });
         offers
     }
 
-    /// Why a pod may not get the new node.
-    fn doubt<'a>(
+    /// Returns the reason why a pod may not get the new node.
+    fn uncertainty<'a>(
         &self,
         cluster: &Cluster,
         loss: &Loss<'_>,
@@ -188,6 +190,6 @@ impl Evaluator {
         if is_strict && pool.spreads_over_lost_zones && zones(true) != zones(false) {
             return Some("its topology spread can make Karpenter wait for a node in the lost zone");
         }
-        offer.1.doubt.as_deref()
+        offer.1.uncertainty.as_deref()
     }
 }

@@ -1,38 +1,38 @@
-//! What the evaluator has to know besides the scheduler's state. A dump and a design both produce it.
+//! The evaluator's input besides the scheduler's state. It is built from a dump or from a design.
 
-use super::fate::Fate;
+use super::pod_outcome::PodOutcome;
 use super::token_bucket::RateLimits;
 use quorate_manifest::time::Span;
-use quorate_placement::{Node, Pod, ResourceList, Standing, TemplateId};
+use quorate_placement::{Node, Pod, Protection, ResourceList, TemplateId};
 use quorate_rules::{Timers, ZoneHealth};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How a cluster reacts to losses. Where its pods are is read from the scheduler's state.
+/// How a cluster reacts to losses. The placement of its pods is read from the scheduler's state.
 #[derive(Debug, Clone, Default)]
 pub struct Evaluator {
     /// The timers of the control plane.
     pub timers: Timers,
     /// The API rate limits of the control plane. A design has none, like the simulated world.
     pub rate_limits: Option<RateLimits>,
-    /// By node: its index in `zones`, or `None` if it is not a Kubernetes node.
+    /// For each node, its index in `zones`, or `None` if it is not a Kubernetes node.
     pub zone_of: Vec<Option<usize>>,
     /// The zones before the loss.
     pub zones: Vec<ZoneHealth>,
-    /// By template.
+    /// The behavior of each pod template.
     pub behaviors: Vec<Behavior>,
     /// The webhooks that fail closed.
-    pub gates: Vec<BlockingWebhook>,
+    pub webhooks: Vec<BlockingWebhook>,
     /// The CSI attachers.
     pub attachers: Vec<Attacher>,
     /// The image registries that run in the cluster.
     pub registries: Vec<Registry>,
     /// The pools that add nodes for pending pods.
     pub pools: Vec<GrowingPool>,
-    /// The pods that are created only when those before them in their set are ready: the number of
-    /// the set, and the pod's ordinal.
+    /// The pods that are created only when their predecessors in a set are ready, each with the index of the set and
+    /// the pod's ordinal.
     pub ordinals: BTreeMap<Pod, (usize, u32)>,
     /// The start times of pods, in seconds, and their budgets before the loss, as far as they are known.
-    pub standings: BTreeMap<Pod, Standing>,
+    pub standings: BTreeMap<Pod, Protection>,
     /// The pending pods that a loss can unblock.
     pub blocked: Vec<BlockedPod>,
 }
@@ -40,9 +40,9 @@ pub struct Evaluator {
 /// A pod that fits on no node before the loss.
 #[derive(Debug, Clone)]
 pub struct BlockedPod {
-    /// The pod. It gets no fate.
+    /// The pending pod, which gets no outcome.
     pub pod: Pod,
-    /// The running pods in whose place it can serve.
+    /// The running pods that it can stand in for.
     pub siblings: Vec<Pod>,
 }
 
@@ -50,36 +50,36 @@ pub struct BlockedPod {
 #[derive(Debug, Clone, Default)]
 pub struct Behavior {
     /// How long a pod stays on a tainted node; `None` means indefinitely.
-    pub stays: Option<Span>,
-    /// When an agent evicts it, counted from the loss, without waiting for a taint.
+    pub toleration: Option<Span>,
+    /// When an agent evicts the pod without waiting for a taint, counted from the loss.
     pub evicted_early: Option<Span>,
-    /// When its controller replaces it.
+    /// When the pod's controller replaces it.
     pub replacement: Replacement,
-    /// How its volume gets from a lost node to another one.
+    /// How the pod's volume moves from a lost node to another node.
     pub volume: VolumeMove,
-    /// The indices of the attachers that its volumes need.
+    /// The indices of the attachers that the pod's volumes need.
     pub attachers: Vec<usize>,
-    /// How long it takes to terminate when it is preempted or drained.
+    /// How long the pod takes to terminate when it is preempted or drained.
     pub grace: Span,
     /// How long a new pod takes to become ready.
     pub start: Span,
-    /// How long it has to be ready before the next pod of its set is created.
+    /// How long the pod must be ready before the next pod of its set is created.
     pub min_ready: Span,
     /// A rule of the pod that the scheduler's model does not know.
     pub unknown_rule: Option<String>,
     /// Why a replacement that gets a node may still not work.
-    pub doubt: Option<String>,
-    /// The time to create a node, if each pod gets its own without the scheduler, as on Fargate.
-    pub own_node: Option<Span>,
+    pub uncertainty: Option<String>,
+    /// The time to create a node, if each pod gets its own node without the scheduler, as on Fargate.
+    pub own_node_start: Option<Span>,
 }
 
 impl Behavior {
-    /// The fate of a pod that has a node, and should be ready at this time.
-    pub(super) fn ready_at(&self, time: Span) -> Fate {
-        match (&self.unknown_rule, &self.doubt) {
-            (Some(rule), _) => Fate::Unknown(rule.clone()),
-            (None, Some(doubt)) => Fate::Likely(time, doubt.clone()),
-            (None, None) => Fate::Back(time),
+    /// Returns the outcome of a pod that has a node, and should be ready at `time`.
+    pub(super) fn ready_at(&self, time: Span) -> PodOutcome {
+        match (&self.unknown_rule, &self.uncertainty) {
+            (Some(rule), _) => PodOutcome::Unknown(rule.clone()),
+            (None, Some(uncertainty)) => PodOutcome::Likely(time, uncertainty.clone()),
+            (None, None) => PodOutcome::Recovers(time),
         }
     }
 }
@@ -90,97 +90,97 @@ pub enum Replacement {
     /// As soon as the pod is evicted, as a ReplicaSet does.
     #[default]
     OnEviction,
-    /// Only when the pod's object is gone, as a StatefulSet does. The text is the reason to give
-    /// while its Node remains.
+    /// Only when the Pod object is deleted, as a StatefulSet does. The text is the reason to report while the pod's
+    /// Node object remains.
     OnDeletion(String),
-    /// It is not known, for this reason. A replacement may take room.
+    /// Whether the pod is replaced is unknown, for this reason. A replacement may use capacity.
     Unknown(String),
-    /// It does not, for this reason.
+    /// The pod is never replaced, for this reason.
     Never(String),
 }
 
-/// How a volume gets from a lost node to another one.
+/// How a volume moves from a lost node to another node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum VolumeMove {
-    /// There is none, or several nodes can mount it.
+    /// The pod has no volume, or several nodes can mount it.
     #[default]
     Immediate,
-    /// The storage system moves it in this time after the eviction.
+    /// The storage system moves the volume this long after the eviction.
     After(Span),
-    /// Kubernetes detaches the named volume by force, some time after the pod's object is gone.
+    /// Kubernetes force-detaches the named volume some time after the Pod object is deleted.
     ForceDetach(String),
     /// The named volume stays attached, because force detach is disabled.
     Stuck(String),
-    /// It is on the node's own disk, so not even a preempted pod can go elsewhere.
+    /// The volume is on the node's own disk, so not even a preempted pod can move elsewhere.
     Local,
 }
 
 /// A webhook that fails closed.
 #[derive(Debug, Clone, Default)]
 pub struct BlockingWebhook {
-    /// `webhook policy.example.com`.
+    /// A title such as `webhook policy.example.com`.
     pub title: String,
-    /// The ready pods that serve it, or `None` if they are not known.
+    /// The ready pods that serve the webhook, or `None` if they are not known.
     pub pods: Option<Vec<Pod>>,
-    /// The templates whose pods it admits: `true` if that is certain, `false` if it is possible.
+    /// The templates whose pods the webhook intercepts: `true` if that is certain, `false` if it is possible.
     pub templates: BTreeMap<TemplateId, bool>,
-    /// The same for the nodes whose updates, and thus taints, it admits.
+    /// The nodes whose updates, and thus taints, the webhook intercepts, with the same certainty flag.
     pub nodes: BTreeMap<usize, bool>,
-    /// What it needs to answer.
+    /// The pods that the webhook needs in order to respond.
     pub supports: Vec<Support>,
 }
 
 /// Pods that a webhook, a controller or a registry needs.
 #[derive(Debug, Clone)]
 pub struct Support {
-    /// `cluster DNS`.
+    /// A title such as `cluster DNS`.
     pub title: String,
-    /// Those that are ready.
+    /// The ready pods.
     pub pods: Vec<Pod>,
-    /// How many of them are needed.
+    /// How many of the pods are needed.
     pub needed: usize,
 }
 
 /// The controller that attaches the volumes of a CSI driver.
 #[derive(Debug, Clone)]
 pub struct Attacher {
-    /// Its ready pods.
+    /// The attacher's ready pods.
     pub pods: Vec<Pod>,
-    /// What these need.
+    /// The pods that the attacher depends on.
     pub supports: Vec<Support>,
 }
 
 /// An image registry that runs in the cluster.
 #[derive(Debug, Clone)]
 pub struct Registry {
-    /// Its host name.
+    /// The registry's host name.
     pub host: String,
-    /// Its own pods, and what these need.
+    /// The registry's own pods, and the pods that they depend on.
     pub supports: Vec<Support>,
-    /// The templates that have an image there: `true` if a node pulls it even if it has it.
+    /// The templates with an image in this registry: `true` if a node pulls the image even if it is cached.
     pub templates: BTreeMap<TemplateId, bool>,
 }
 
-/// Nodes that an autoscaler or the cloud adds.
+/// A pool to which an autoscaler or the cloud adds nodes.
 #[derive(Debug, Clone, Default)]
 pub struct GrowingPool {
-    /// Its present nodes with their capacity. They count toward the limits until they are deleted.
+    /// The pool's current nodes with their capacity. They count toward the limits until they are deleted.
     pub nodes: Vec<(usize, ResourceList)>,
-    /// The kinds of nodes that it can add.
+    /// The kinds of nodes that the pool can add.
     pub shapes: Vec<NodeShape>,
-    /// The most nodes that it may have.
+    /// The maximum number of nodes.
     pub max_nodes: Option<usize>,
-    /// The most that its nodes may have of each listed resource in total.
+    /// The maximum total of each listed resource across the pool's nodes.
     pub limits: ResourceList,
-    /// The ready pods of its autoscaler, or `None` if that runs outside the cluster.
+    /// The ready pods of the pool's autoscaler, or `None` if it runs outside the cluster.
     pub autoscaler: Option<Vec<Pod>>,
-    /// What these pods need.
+    /// The pods that the autoscaler depends on.
     pub supports: Vec<Support>,
-    /// From the request for a node until it is ready.
+    /// The time from the request for a node until the node is ready.
     pub provisioning: Span,
-    /// Its autoscaler counts a lost zone for topology spread, even if no Node is left there.
+    /// Whether the autoscaler counts a lost zone for topology spread, even if no Node is left there.
     pub spreads_over_lost_zones: bool,
-    /// Its autoscaler stops while much of the cluster is NotReady.
+    /// Whether the autoscaler stops while much of the cluster is NotReady.
     pub needs_healthy_cluster: bool,
 }
 
@@ -189,14 +189,14 @@ pub struct GrowingPool {
 pub struct NodeShape {
     /// The node, without a name.
     pub node: Node,
-    /// What it counts toward the limits of its pool.
+    /// The resources that the node counts toward the limits of its pool.
     pub capacity: ResourceList,
-    /// The pods of DaemonSets that take room on it.
+    /// The DaemonSet pods that use capacity on the node.
     pub daemons: Vec<Pod>,
-    /// The names of the losses during which it cannot be created.
+    /// The names of the losses during which the node cannot be created.
     pub domains: BTreeSet<String>,
-    /// Why the pool may be unable to add it.
-    pub doubt: Option<String>,
+    /// Why the pool may be unable to add the node.
+    pub uncertainty: Option<String>,
 }
 
 /// One loss.
@@ -204,27 +204,27 @@ pub struct NodeShape {
 pub struct Loss<'a> {
     /// The lost nodes.
     pub nodes: &'a [usize],
-    /// The nodes are tainted, and their pods scheduled, in this order. Otherwise each node may be
-    /// the last of its zone, and the seed orders the pods.
+    /// Whether the nodes are tainted, and their pods scheduled, in the order of `nodes`. Otherwise each node may be the
+    /// last of its zone, and the seed orders the pods.
     pub is_ordered: bool,
-    /// The nodes are drained and deleted: their pods terminate at once and release their volumes.
+    /// Whether the nodes are drained and deleted, so that their pods terminate at once and release their volumes.
     pub is_drain: bool,
     /// Pods of the lost nodes that are left out, because a budget delays their eviction.
     pub spared: &'a [Pod],
-    /// From the loss until the nodes are NotReady.
-    pub noticed: Span,
-    /// The control plane is down, so nothing reacts.
+    /// The time from the loss until the nodes are NotReady.
+    pub not_ready_after: Span,
+    /// Whether the control plane is down, so that nothing reacts to the loss.
     pub is_frozen: bool,
     /// When the Node objects of lost nodes are deleted. The others remain.
     pub deleted: BTreeMap<usize, Span>,
     /// The name of the loss, as in [`NodeShape::domains`].
     pub domain: &'a str,
-    /// Pods that were pending before. They are scheduled first, and get no fate.
+    /// Pods that were pending before the loss. They are scheduled first, and get no outcome.
     pub pending: &'a [Pod],
-    /// Pods that are scheduled after the others that are created at the same time.
-    pub unlucky: BTreeSet<Pod>,
-    /// Pods on any node that fare no better than this, such as those whose data is lost.
-    pub doomed: Vec<(Pod, Fate)>,
+    /// Pods that are scheduled after all other pods that are created at the same time.
+    pub scheduled_last: BTreeSet<Pod>,
+    /// Pods on any node whose outcome is at best this one, such as pods whose data is lost.
+    pub doomed: Vec<(Pod, PodOutcome)>,
     /// The seed of the scheduler's choices.
     pub seed: u64,
 }

@@ -1,18 +1,18 @@
-//! The result of one evaluation, and what its steps hand to each other.
+//! The result of one evaluation, and the state that its steps share.
 
-use super::fate::Fate;
 use super::input::Behavior;
+use super::pod_outcome::PodOutcome;
 use quorate_manifest::time::Span;
 use quorate_placement::{Pod, ScheduledPods};
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// What a loss has done.
+/// The effects of a loss on pods and nodes.
 #[derive(Debug, Clone, Default)]
 pub struct LossOutcome {
-    /// The pods that stop running, and what becomes of them.
-    pub fates: BTreeMap<Pod, Fate>,
-    /// The scheduler's decisions. A pod with a node may still not start: its fate decides.
+    /// The pods that stop running, each with its outcome.
+    pub pod_outcomes: BTreeMap<Pod, PodOutcome>,
+    /// The scheduler's decisions. A pod with a node may still not start: see `pod_outcomes`.
     pub scheduled: ScheduledPods,
     /// The replacements without a node, with the scheduler's reasons.
     pub waiting: Vec<(Pod, String)>,
@@ -23,36 +23,36 @@ pub struct LossOutcome {
     pub(super) unblocked: BTreeMap<Pod, Span>,
 }
 
-/// The parts of a recovery time, in their order.
+/// The parts of a recovery time, in chronological order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct RecoveryPhases {
-    /// The pod is not on a lost node, but has to make room for one with a higher priority.
+    /// Whether the pod is preempted by a pod with a higher priority, instead of being on a lost node.
     pub is_preempted: bool,
-    /// Until the failure is detected, the pod is evicted and a replacement is created.
+    /// The time until the failure is detected, the pod is evicted and a replacement is created.
     pub eviction_seconds: u64,
-    /// Until a node has room for it.
+    /// The time until a node has capacity for the replacement.
     pub node_seconds: u64,
-    /// Until its volume is detached from the lost node.
+    /// The time until its volume is detached from the lost node.
     pub volume_seconds: u64,
-    /// For other pods, such as those of a webhook or a registry, and for API rate limits.
+    /// The time spent waiting for other pods, such as those of a webhook or a registry, and for API rate limits.
     pub waiting_seconds: u64,
-    /// Until it is ready.
+    /// The time from the start of the replacement until it is ready.
     pub startup_seconds: u64,
 }
 
 /// The replacement of a pod.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct ReplacementPod {
-    /// The lost node of the old pod, or `None` if that was preempted.
+    /// The lost node of the old pod, or `None` if the old pod was preempted.
     pub(super) from: Option<usize>,
-    /// When its controller first asks for it, at the earliest.
+    /// The earliest time at which the controller first tries to create the replacement.
     pub(super) earliest: Span,
-    /// The same at the latest.
+    /// The latest time at which the controller first tries to create the replacement.
     pub(super) created: Span,
     /// When its volume can be attached.
     pub(super) volume_free: Span,
-    /// From its creation until it is ready, if it waits for no volume.
-    pub(super) lead: Span,
+    /// The time from the replacement's creation until it is ready, if it waits for no volume.
+    pub(super) ready_after: Span,
     /// The pool that adds its node.
     pub(super) pool: Option<usize>,
     /// The only replacement that can have preempted the old pod.
@@ -60,16 +60,19 @@ pub(super) struct ReplacementPod {
 }
 
 impl LossOutcome {
-    /// When `needed` of these pods are ready again, or `None` if that many never stop.
+    /// Returns when `needed` of these pods are ready again, or `None` if that many keep running.
     #[must_use]
-    pub fn recovery(&self, pods: &[Pod], needed: usize) -> Option<Fate> {
-        Fate::of_group(pods.iter().map(|pod| self.fates.get(pod)), needed)
+    pub fn recovery(&self, pods: &[Pod], needed: usize) -> Option<PodOutcome> {
+        PodOutcome::of_group(pods.iter().map(|pod| self.pod_outcomes.get(pod)), needed)
     }
 
-    /// The parts of the time until the replacement of a pod is ready, of which `startup` is the last.
+    /// Splits the time until a pod's replacement is ready into phases, the last of which is `startup`.
     pub(crate) fn phases(&self, pod: Pod, startup: Span) -> Option<RecoveryPhases> {
-        let (new, ready) = (self.new_pods.get(&pod)?, self.fates.get(&pod)?.time()?);
-        let scheduled = new.created + (new.lead - startup);
+        let (new, ready) = (
+            self.new_pods.get(&pod)?,
+            self.pod_outcomes.get(&pod)?.time()?,
+        );
+        let scheduled = new.created + (new.ready_after - startup);
         let attached = scheduled.max(new.volume_free);
         (ready >= attached + startup).then(|| RecoveryPhases {
             is_preempted: new.from.is_none(),
@@ -81,20 +84,23 @@ impl LossOutcome {
         })
     }
 
-    /// Adds a fate to what is known of a pod. Of two reasons for never, the first stays.
-    pub(super) fn worsen(&mut self, pod: Pod, fate: Fate) {
-        let known = self.fates.entry(pod).or_insert(Fate::Back(Span::ZERO));
-        if !matches!(known, Fate::Never(..)) {
-            *known = fate.and(known.clone());
+    /// Merges an outcome into the pod's current outcome, keeping the worse. The first reason for `Never` is kept.
+    pub(super) fn worsen(&mut self, pod: Pod, outcome: PodOutcome) {
+        let known = self
+            .pod_outcomes
+            .entry(pod)
+            .or_insert(PodOutcome::Recovers(Span::ZERO));
+        if !matches!(known, PodOutcome::Never(..)) {
+            *known = outcome.and(known.clone());
         }
     }
 
-    /// Starts a replacement whose node has room for it `wait` after its creation.
+    /// Starts a replacement whose node has capacity for it `wait` after its creation.
     pub(super) fn start(&mut self, pod: Pod, behavior: &Behavior, wait: Span) {
         let Some(new) = self.new_pods.get_mut(&pod) else {
             return;
         };
-        new.lead = wait + behavior.start;
+        new.ready_after = wait + behavior.start;
         let ready = (new.created + wait).max(new.volume_free) + behavior.start;
         self.worsen(pod, behavior.ready_at(ready));
     }

@@ -1,30 +1,30 @@
 //! How long replacements wait for the API rate limits of the controllers and the scheduler.
 //!
-//! A lost pod passes three queues: it is evicted or garbage collected, its controller creates a new
-//! pod, and the scheduler binds that. Each controller has a client, and so a limit, of its own. The
-//! order in a queue is not known, so the pods of each template are taken to be the last.
+//! A lost pod passes through three queues: it is evicted or garbage collected, its controller creates a new pod, and
+//! the scheduler binds the new pod. Each controller has its own client, and so its own limit. The order within a queue
+//! is not known, so the pods of each template are assumed to be last.
 
-use super::fate::Fate;
 use super::input::{Evaluator, Loss, Replacement};
 use super::outcome::LossOutcome;
+use super::pod_outcome::PodOutcome;
 use super::token_bucket::{Queue, RateLimit};
 use quorate_manifest::time::Span;
 use quorate_placement::{Cluster, NodeId, Pod};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Taint eviction reads a pod, adds a condition and deletes it, for all pods side by side.
+/// Taint eviction reads a pod, adds a condition and deletes it, for all pods concurrently.
 const EVICTION_ROUNDS: u64 = 3;
 /// Garbage collection marks a pod as failed and deletes it, one pod after the other.
 const COLLECTION_REQUESTS: u64 = 2;
-/// Besides creating pods, a controller updates the status of their workload. A busy one merges updates.
+/// Besides creating pods, a controller updates the status of their workload. A busy controller merges updates.
 const STATUS_REQUESTS: u64 = 3;
-/// The status, taints and Events of a lost node, as measured.
+/// The measured number of requests for the status, taints and Events of a lost node.
 const NODE_REQUESTS: usize = 8;
-/// The node lifecycle controller looks at so many nodes at once.
+/// The node lifecycle controller processes this many nodes concurrently.
 const NODE_WORKERS: usize = 8;
 
-/// The controller that takes a pod off its lost node.
+/// The controller that removes a pod from its lost node.
 #[derive(Clone, Copy)]
 enum Remover {
     TaintEviction,
@@ -36,8 +36,8 @@ fn whole_seconds(span: Span) -> Span {
 }
 
 impl Evaluator {
-    /// How long the node lifecycle controller needs to mark so many nodes and their pods as not ready.
-    /// Until then, the pods stay in their Services, and the nodes may get no taint.
+    /// Returns how long the node lifecycle controller needs to mark this many nodes and pods as not ready. Until then,
+    /// the pods stay in their Services, and the nodes may not be tainted.
     #[must_use]
     pub fn marking_time(&self, nodes: usize, pods: usize) -> Span {
         self.rate_limits.map_or(Span::ZERO, |it| {
@@ -47,7 +47,7 @@ impl Evaluator {
         })
     }
 
-    /// For each lost node, how long before the end of that time it is NotReady, and can be deleted.
+    /// Returns for each lost node how long before the end of `marking_time` it is NotReady, and so can be deleted.
     fn head_starts(&self, cluster: &Cluster, loss: &Loss<'_>) -> Vec<Span> {
         let (mut waits, mut pods) = (Vec::new(), 0);
         for nodes in loss.nodes.chunks(NODE_WORKERS) {
@@ -58,13 +58,13 @@ impl Evaluator {
             }
         }
         // A cloud controller that has to recover first finds all nodes NotReady.
-        let prompt = loss.noticed + self.timers.monitor;
+        let prompt = loss.not_ready_after + self.timers.monitor;
         let is_prompt = loss.deleted.values().all(|at| *at <= prompt);
         let all = self.marking_time(waits.len(), pods).times(is_prompt.into());
         waits.into_iter().map(|wait| all - wait).collect()
     }
 
-    /// Delays the replacements. A drain goes at the pace of the tool that evicts.
+    /// Delays the replacements by the rate limits. A drain is not throttled: the evicting tool sets its pace.
     pub(super) fn throttle(&self, cluster: &Cluster, loss: &Loss<'_>, outcome: &mut LossOutcome) {
         let Some(limits) = self.rate_limits.filter(|_| !loss.is_drain) else {
             return;
@@ -73,16 +73,20 @@ impl Evaluator {
         let creations = self.creations(limits.controller, &removals, &replaced);
         let created = creations.iter().flat_map(Queue::exits).map(|at| (at, 1));
         let bindings = limits.scheduler.queue(created.collect(), 1);
-        // Of the pods of one template, those that are created first find room.
+        // Among the pods of one template, those that are created first find capacity.
         let mut pods: Vec<_> = replaced.iter().map(|it| (it.0, it.1)).collect();
-        pods.sort_by_cached_key(|it| Reverse(outcome.fates.get(&it.0)));
+        pods.sort_by_cached_key(|it| Reverse(outcome.pod_outcomes.get(&it.0)));
         let (mut siblings, mut delays) = (BTreeMap::new(), Vec::new());
         for (pod, remover) in pods {
             let due = outcome.new_pods[&pod].created;
             let behind = siblings.entry((pod.template, due)).or_insert(0);
-            let removed = removals[remover as usize].last_leaves(due);
-            let created = creations[self.creator(pod)].last_leaves(removed);
-            delays.push((pod, removed - due, bindings.leaves(created, *behind) - due));
+            let removed = removals[remover as usize].last_exit_time(due);
+            let created = creations[self.creator(pod)].last_exit_time(removed);
+            delays.push((
+                pod,
+                removed - due,
+                bindings.exit_time(created, *behind) - due,
+            ));
             *behind += 1;
         }
         let longest = delays.iter().map(|it| it.2).max().unwrap_or_default();
@@ -97,13 +101,13 @@ impl Evaluator {
                 new.volume_free += whole_seconds(removal);
             }
             let start = self.behaviors[pod.template.0].start;
-            let ready = (new.created + new.lead).max(new.volume_free + start);
-            outcome.worsen(pod, Fate::Back(ready));
+            let ready = (new.created + new.ready_after).max(new.volume_free + start);
+            outcome.worsen(pod, PodOutcome::Recovers(ready));
         }
     }
 
-    /// The queue of each remover, and the replaced pods with the queue that they wait for and the
-    /// time at which they enter it. Pods that are not replaced take their turns, too.
+    /// Returns the queue of each remover, and each replaced pod with its remover and the time at which it enters that
+    /// queue. Pods that are not replaced also occupy the queues.
     fn removals(
         &self,
         limit: RateLimit,
@@ -111,24 +115,24 @@ impl Evaluator {
         loss: &Loss<'_>,
         outcome: &LossOutcome,
     ) -> ([Queue; 2], Vec<(Pod, Remover, Span)>) {
-        let in_turn = Loss {
+        let ordered = Loss {
             nodes: loss.nodes,
             is_ordered: true,
             ..Loss::default()
         };
         let (mut evictions, mut collections, mut replaced) = (Vec::new(), Vec::new(), Vec::new());
-        let nodes = loss.nodes.iter().zip(self.taint_delays(&in_turn));
+        let nodes = loss.nodes.iter().zip(self.taint_delays(&ordered));
         for ((node, taint), head_start) in nodes.zip(self.head_starts(cluster, loss)) {
             let deleted = loss.deleted.get(node).copied();
             for pod in cluster.pods_on(NodeId(*node)).iter().map(|it| it.pod) {
                 let behavior = &self.behaviors[pod.template.0];
-                let Ok(left) = self.departure(behavior, loss, &taint, deleted) else {
+                let Ok(timing) = self.departure(behavior, loss, &taint, deleted) else {
                     continue;
                 };
-                let evicted = (left.gone != Some(left.evicted))
-                    .then(|| left.earliest + *taint.as_ref().unwrap_or(&Span::ZERO));
+                let evicted = (timing.gone != Some(timing.evicted))
+                    .then(|| timing.earliest + *taint.as_ref().unwrap_or(&Span::ZERO));
                 evictions.extend(evicted.map(|at| (at, 1)));
-                let gone = left.gone.map(|at| at - head_start);
+                let gone = timing.gone.map(|at| at - head_start);
                 collections.extend(gone);
                 let is_replaced_early = !matches!(behavior.replacement, Replacement::OnDeletion(_));
                 let removal = match evicted.filter(|_| is_replaced_early) {
@@ -139,11 +143,12 @@ impl Evaluator {
             }
         }
         let evictions = limit.queue(evictions, EVICTION_ROUNDS);
-        let collections = limit.passes(collections, COLLECTION_REQUESTS, self.timers.pod_gc);
+        let collections =
+            limit.periodic_queue(collections, COLLECTION_REQUESTS, self.timers.pod_gc);
         ([evictions, collections], replaced)
     }
 
-    /// The queue of each creator.
+    /// Returns the queue of each creating controller, indexed by `creator`.
     fn creations(
         &self,
         limit: RateLimit,
@@ -160,8 +165,8 @@ impl Evaluator {
         queues.map(|it| limit.queue(it, 1))
     }
 
-    /// All controllers that act like the ReplicaSet controller count as one, and so do all that act
-    /// like the StatefulSet controller.
+    /// Returns the index of a pod's creating controller: 0 for all controllers that act like the ReplicaSet controller,
+    /// and 1 for all that act like the StatefulSet controller.
     fn creator(&self, pod: Pod) -> usize {
         let replacement = &self.behaviors[pod.template.0].replacement;
         usize::from(matches!(replacement, Replacement::OnDeletion(_)))

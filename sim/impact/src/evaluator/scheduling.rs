@@ -1,10 +1,10 @@
-//! Places the replacements on the remaining nodes, and then the pods that they preempt.
+//! Schedules the replacements on the remaining nodes, and then the pods that they preempt.
 
-use super::fate::{CauseKind, Fate};
 use super::input::{Evaluator, Loss, Replacement, VolumeMove};
 use super::outcome::{LossOutcome, ReplacementPod};
+use super::pod_outcome::{CauseKind, PodOutcome};
 use quorate_manifest::time::Span;
-use quorate_placement::{Cluster, NodeId, NodeState, Pod, Standing};
+use quorate_placement::{Cluster, NodeId, NodeState, Pod, Protection};
 use std::collections::BTreeMap;
 
 impl Evaluator {
@@ -17,11 +17,11 @@ impl Evaluator {
     ) {
         pods.retain(|pod| {
             let behavior = &self.behaviors[pod.template.0];
-            if let Some(provisioning) = behavior.own_node {
+            if let Some(provisioning) = behavior.own_node_start {
                 outcome.added_nodes += 1;
                 outcome.start(*pod, behavior, provisioning);
             }
-            behavior.own_node.is_none()
+            behavior.own_node_start.is_none()
         });
         let seed = loss.seed;
         if loss.is_ordered {
@@ -31,8 +31,8 @@ impl Evaluator {
             pods.sort_by_cached_key(|pod| {
                 (
                     outcome.new_pods[pod].created + delays.get(pod).copied().unwrap_or_default(),
-                    loss.unlucky.contains(pod),
-                    shuffled(*pod, seed),
+                    loss.scheduled_last.contains(pod),
+                    random_rank(*pod, seed),
                 )
             });
         }
@@ -47,7 +47,10 @@ impl Evaluator {
             if behavior.volume == VolumeMove::Local {
                 cluster.unbind(*pod, *node);
                 let why = "it is preempted from the only node that has its volume";
-                outcome.worsen(*pod, Fate::Never(CauseKind::Unschedulable, why.to_owned()));
+                outcome.worsen(
+                    *pod,
+                    PodOutcome::Never(CauseKind::Unschedulable, why.to_owned()),
+                );
                 return false;
             }
             if cluster.state(*node) == NodeState::Present {
@@ -58,15 +61,18 @@ impl Evaluator {
                 );
             } else {
                 let why = "its tolerations let the scheduler choose a lost node";
-                outcome.worsen(*pod, Fate::Never(CauseKind::NotEvicted, why.to_owned()));
+                outcome.worsen(
+                    *pod,
+                    PodOutcome::Never(CauseKind::NotEvicted, why.to_owned()),
+                );
             }
             true
         });
         outcome.scheduled = scheduled;
     }
 
-    /// How long the pods of ordered StatefulSets wait for their predecessors, if that certainly puts
-    /// them behind other pods. Those can be late, too: by one garbage collection, or by a webhook.
+    /// Returns how long pods of ordered StatefulSets wait for their predecessors, if that certainly puts them behind
+    /// other pods. Those other pods can also be late: by one garbage collection, or because of a webhook.
     fn creation_delays(&self, outcome: &LossOutcome) -> BTreeMap<Pod, Span> {
         let mut delays = BTreeMap::<Pod, Span>::new();
         if self.loses_a_webhook(outcome) {
@@ -81,11 +87,11 @@ impl Evaluator {
         delays
     }
 
-    /// Lost pods use up their budgets, and their replacements are the youngest pods. The seed orders
-    /// pods that started in the same second.
-    fn standings_after(&self, outcome: &LossOutcome, seed: u64) -> impl Fn(Pod) -> Standing {
+    /// Returns each pod's standing after the loss: lost pods use up their budgets, and their replacements are the
+    /// youngest pods. The seed orders pods that started in the same second.
+    fn standings_after(&self, outcome: &LossOutcome, seed: u64) -> impl Fn(Pod) -> Protection {
         let not_replaced = outcome
-            .fates
+            .pod_outcomes
             .keys()
             .filter(|it| !outcome.new_pods.contains_key(it));
         let lost = not_replaced.chain(outcome.new_pods.keys());
@@ -96,15 +102,15 @@ impl Evaluator {
         move |pod| {
             let Some(before) = self.standings.get(&pod) else {
                 let is_new = outcome.unblocked.contains_key(&pod);
-                return Standing {
+                return Protection {
                     started: if is_new { u64::MAX } else { 0 },
                     budget: None,
                 };
             };
             let is_new = outcome.new_pods.contains_key(&pod);
             let second = if is_new { u64::MAX } else { before.started };
-            Standing {
-                started: (second << 16) | (shuffled(pod, seed) >> 48),
+            Protection {
+                started: (second << 16) | (random_rank(pod, seed) >> 48),
                 budget: before.budget.map(|(budget, allowed)| {
                     (
                         budget,
@@ -115,7 +121,7 @@ impl Evaluator {
         }
     }
 
-    /// Creates preempted pods again. Returns how long they take to leave each node.
+    /// Recreates the preempted pods. Returns for each node how long they take to terminate.
     fn replace_victims(
         &self,
         cluster: &Cluster,
@@ -151,7 +157,7 @@ impl Evaluator {
             outcome.new_pods.entry(*pod).or_insert(new);
             if let Replacement::Never(_) | Replacement::Unknown(_) = behavior.replacement {
                 let why = "it is preempted, and may not be created again";
-                outcome.worsen(*pod, Fate::Unknown(why.to_owned()));
+                outcome.worsen(*pod, PodOutcome::Unknown(why.to_owned()));
             }
         }
         freed
@@ -169,7 +175,7 @@ impl Evaluator {
                 "it is preempted, and "
             };
             if let Some(rule) = &self.behaviors[pod.template.0].unknown_rule {
-                outcome.worsen(pod, Fate::Unknown(rule.clone()));
+                outcome.worsen(pod, PodOutcome::Unknown(rule.clone()));
                 continue;
             }
             let why = reasons
@@ -179,15 +185,15 @@ impl Evaluator {
                     None => "no node is left".to_owned(),
                 });
             let cause = format!("{how}no node can run a replacement pod ({why})");
-            outcome.worsen(pod, Fate::Never(CauseKind::Unschedulable, cause));
+            outcome.worsen(pod, PodOutcome::Never(CauseKind::Unschedulable, cause));
             outcome.waiting.push((pod, why.clone()));
         }
     }
 }
 
-/// A random rank for a pod. Each even seed reverses the order of the seed before it, so that two
-/// seeds put either of two pods first.
-fn shuffled(pod: Pod, seed: u64) -> u64 {
+/// Returns a random rank for a pod. Each even seed reverses the order of the previous seed, so that for any two pods,
+/// each comes first with one of the two seeds.
+fn random_rank(pod: Pod, seed: u64) -> u64 {
     let mix = |it: u64| (it ^ (it >> 29)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
     let rank = mix(mix(mix(seed.div_ceil(2)) ^ pod.id as u64));
     if seed.is_multiple_of(2) { !rank } else { rank }

@@ -1,4 +1,4 @@
-//! The rate limits of the API server's clients, and the queue of pods that wait for one.
+//! The rate limits of the API server's clients, and the queues of pods that wait for them.
 
 use quorate_manifest::time::Span;
 use std::cmp::Reverse;
@@ -16,9 +16,9 @@ pub struct RateLimit {
 /// The limits of the clients that replace pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RateLimits {
-    /// That of each controller in the controller manager.
+    /// The limit of each controller in the controller manager.
     pub controller: RateLimit,
-    /// That of the scheduler.
+    /// The limit of the scheduler.
     pub scheduler: RateLimit,
 }
 
@@ -40,7 +40,7 @@ impl Default for RateLimits {
 pub(super) struct Queue(Vec<(Span, Span)>);
 
 impl RateLimit {
-    /// Each pod comes with its time and its number of requests, and queues up again for each round.
+    /// Simulates the queue. Each pod has an arrival time and a number of requests, and queues again for each round.
     pub(super) fn queue(self, mut pods: Vec<(Span, u64)>, rounds: u64) -> Queue {
         pods.sort_unstable();
         let turns = pods.iter().enumerate();
@@ -59,19 +59,19 @@ impl RateLimit {
         Queue(pods.iter().map(|it| it.0).zip(left).collect())
     }
 
-    /// The same for a periodic loop, which handles the pods that are due when a pass begins. A pod
-    /// that just misses a pass waits for its end, and for the `pause` after it.
-    pub(super) fn passes(self, mut pods: Vec<Span>, requests: u64, pause: Span) -> Queue {
+    /// Simulates the queue of a periodic loop, which handles the pods that are due when a pass starts. A pod that just
+    /// misses a pass waits for the end of that pass, and for the `pause` after it.
+    pub(super) fn periodic_queue(self, mut pods: Vec<Span>, requests: u64, pause: Span) -> Queue {
         pods.sort_unstable();
-        let (mut begin, mut sent) = (pods.first().copied().unwrap_or_default(), 0_u64);
-        let (mut before, mut end) = (begin, begin);
+        let (mut pass_start, mut sent) = (pods.first().copied().unwrap_or_default(), 0_u64);
+        let (mut previous, mut end) = (pass_start, pass_start);
         let pods = pods.into_iter().map(|at| {
-            if at > begin {
-                (begin, sent) = (at.max(end + pause.min(at - before)), 0);
+            if at > pass_start {
+                (pass_start, sent) = (at.max(end + pause.min(at - previous)), 0);
             }
             sent += requests;
-            before = at;
-            end = begin + self.interval.times(sent.saturating_sub(self.burst));
+            previous = at;
+            end = pass_start + self.interval.times(sent.saturating_sub(self.burst));
             (at, end)
         });
         Queue(pods.collect())
@@ -83,25 +83,25 @@ impl Queue {
         self.0.iter().map(|it| it.1)
     }
 
-    /// The latest time at which a pod leaves, if it and `behind` later ones have entered by `time`.
-    pub(super) fn leaves(&self, time: Span, behind: usize) -> Span {
+    /// Returns the latest time at which a pod leaves, if it and `behind` later pods have entered by `time`.
+    pub(super) fn exit_time(&self, time: Span, behind: usize) -> Span {
         let entered = self.0.partition_point(|it| it.0 <= time);
-        let place = entered.checked_sub(behind + 1);
-        place.map_or(Span::ZERO, |it| self.0[it].1)
+        let index = entered.checked_sub(behind + 1);
+        index.map_or(Span::ZERO, |it| self.0[it].1)
     }
 
-    /// The same for the last pod, which does not leave before it enters.
-    pub(super) fn last_leaves(&self, time: Span) -> Span {
-        self.leaves(time, 0).max(time)
+    /// Returns the exit time of the last pod that has entered by `time`, which is never before `time`.
+    pub(super) fn last_exit_time(&self, time: Span) -> Span {
+        self.exit_time(time, 0).max(time)
     }
 
-    /// Gives each pod that asks a place of its own: the next one of those that enter at its time.
+    /// Returns a function that gives each pod its own exit time: the next unused one for the pod's entry time.
     pub(super) fn dispenser(&self) -> impl FnMut(Span) -> Span {
         let mut taken = BTreeMap::<Span, usize>::new();
         move |time| {
             let behind = taken.entry(time).or_default();
             *behind += 1;
-            self.leaves(time, *behind - 1).max(time)
+            self.exit_time(time, *behind - 1).max(time)
         }
     }
 }

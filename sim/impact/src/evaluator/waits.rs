@@ -1,18 +1,18 @@
-//! Replacements that wait for other lost pods: those of a webhook, an autoscaler, a CSI attacher, a
-//! registry or their own StatefulSet. These can wait for each other.
+//! Delays replacements that wait for other lost pods: those of a webhook, an autoscaler, a CSI attacher, a registry or
+//! their own StatefulSet. These components can also wait for each other.
 
 use super::awaited::Awaited;
-use super::fate::{CauseKind, Fate};
 use super::input::Evaluator;
 use super::outcome::LossOutcome;
+use super::pod_outcome::{CauseKind, PodOutcome};
 use quorate_placement::Pod;
 use std::collections::BTreeMap;
 
-/// For each thing that pods wait for, when it works again, or `None` if it never stops.
-type States = Vec<Option<Fate>>;
+/// For each awaited component, when it works again, or `None` if it never goes down.
+type States = Vec<Option<PodOutcome>>;
 
-fn stays_down(state: Option<&Fate>) -> bool {
-    matches!(state, Some(Fate::Never(..)))
+fn stays_down(state: Option<&PodOutcome>) -> bool {
+    matches!(state, Some(PodOutcome::Never(..)))
 }
 
 impl Evaluator {
@@ -23,40 +23,40 @@ impl Evaluator {
             self.wait_for_predecessors(outcome);
             return self.stand_in(outcome);
         }
-        let own = outcome.fates.clone();
-        let states = self.settle(&awaited, None, &own, outcome);
+        let base = outcome.pod_outcomes.clone();
+        let states = self.settle(&awaited, None, &base, outcome);
         let down = Vec::from_iter((0..states.len()).filter(|it| stays_down(states[*it].as_ref())));
         for at in &down {
-            // It is in a deadlock if it would recover, were it not for those that wait for it.
+            // The component is deadlocked if it would recover provided that no pod waited for it.
             let mut trial = outcome.clone();
-            self.settle(&awaited, Some(*at), &own, &mut trial);
+            self.settle(&awaited, Some(*at), &base, &mut trial);
             let is_deadlocked = !stays_down(awaited[*at].recovery(&trial).as_ref());
             awaited[*at].explain(outcome, is_deadlocked);
         }
         if !down.is_empty() {
-            self.wait(&awaited, &states, &own, outcome);
+            self.wait(&awaited, &states, &base, outcome);
         }
     }
 
-    /// Begins with everything down that pods wait for, and repeats until no more of it recovers.
-    /// Nothing waits for the one at the index `exempt`. Returns the states that the outcome is based on.
+    /// Computes a fixed point: starts with all awaited components down, and repeats until no more of them recover. No
+    /// pod waits for the component at index `exempt`. Returns the states that the outcome is based on.
     fn settle(
         &self,
         awaited: &[Awaited<'_>],
         exempt: Option<usize>,
-        own: &BTreeMap<Pod, Fate>,
+        base: &BTreeMap<Pod, PodOutcome>,
         outcome: &mut LossOutcome,
     ) -> States {
-        let never = Fate::Never(CauseKind::Deadlock, String::new());
+        let never = PodOutcome::Never(CauseKind::Deadlock, String::new());
         let counted = |at: usize| Some(&awaited[at]).filter(|_| exempt != Some(at));
         let mut states: States = (0..awaited.len())
             .map(|at| counted(at).map(|_| never.clone()))
             .collect();
         for round in (0..=awaited.len()).rev() {
-            self.wait(awaited, &states, own, outcome);
+            self.wait(awaited, &states, base, outcome);
             let next = (0..awaited.len()).map(|at| match counted(at)?.recovery(outcome)? {
-                Fate::Never(..) => Some(never.clone()),
-                fate => Some(fate),
+                PodOutcome::Never(..) => Some(never.clone()),
+                pod_outcome => Some(pod_outcome),
             });
             let next: States = next.collect();
             if next == states || round == 0 {
@@ -67,24 +67,24 @@ impl Evaluator {
         states
     }
 
-    /// Makes the replacements wait. `own` has their fates without any wait.
+    /// Delays the replacements by the awaited components. `base` has their outcomes without any wait.
     fn wait(
         &self,
         awaited: &[Awaited<'_>],
         states: &States,
-        own: &BTreeMap<Pod, Fate>,
+        base: &BTreeMap<Pod, PodOutcome>,
         outcome: &mut LossOutcome,
     ) {
-        outcome.fates.clone_from(own);
+        outcome.pod_outcomes.clone_from(base);
         let new_pods = std::mem::take(&mut outcome.new_pods);
         for pod in new_pods.keys() {
             let behavior = &self.behaviors[pod.template.0];
             for (one, state) in awaited.iter().zip(states) {
-                if let Some(fate) = state
+                if let Some(pod_outcome) = state
                     .as_ref()
                     .and_then(|it| one.delay(it, *pod, behavior, &new_pods))
                 {
-                    outcome.worsen(*pod, fate);
+                    outcome.worsen(*pod, pod_outcome);
                 }
             }
         }
@@ -93,7 +93,7 @@ impl Evaluator {
         self.stand_in(outcome);
     }
 
-    /// Each of these pods that is in an ordered StatefulSet, with the next of them in the same set.
+    /// Pairs each of these pods that is in an ordered StatefulSet with the next of them in the same set.
     pub(crate) fn successions<'p>(&self, pods: impl Iterator<Item = &'p Pod>) -> Vec<(Pod, Pod)> {
         let pods = pods.filter_map(|pod| Some((*self.ordinals.get(pod)?, *pod)));
         let mut pods: Vec<_> = pods.collect();
@@ -107,11 +107,13 @@ impl Evaluator {
     }
 
     fn wait_for_predecessors(&self, outcome: &mut LossOutcome) {
-        for (before, pod) in &self.successions(outcome.fates.keys()) {
+        for (before, pod) in &self.successions(outcome.pod_outcomes.keys()) {
             if let Some(new) = outcome.new_pods.get(pod) {
-                let wait = self.behaviors[before.template.0].min_ready + new.lead;
-                let fate = outcome.fates[before].clone().map_time(|ready| ready + wait);
-                outcome.worsen(*pod, fate);
+                let wait = self.behaviors[before.template.0].min_ready + new.ready_after;
+                let pod_outcome = outcome.pod_outcomes[before]
+                    .clone()
+                    .map_time(|ready| ready + wait);
+                outcome.worsen(*pod, pod_outcome);
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Which objects to patch for a hit, and what to advise if no patch helps.
+//! Chooses the objects to patch for a hit, and the advice to give if no patch helps.
 
 use super::patch::{Patch, PatchTarget};
 use super::workload::{Candidate, Patchable};
@@ -15,16 +15,20 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) struct Finder<'a> {
     objects: &'a Objects,
-    found: &'a Assessment,
+    assessment: &'a Assessment,
     /// The workloads by their titles, each with one of its pods.
     workloads: BTreeMap<String, (ControllerKey, &'a PodSpec)>,
-    /// The label of the domains to spread over.
+    /// The topology key to spread pods over.
     topology: &'static str,
 }
 
 impl<'a> Finder<'a> {
-    pub(super) fn new(objects: &'a Objects, options: &LossOptions, found: &'a Assessment) -> Self {
-        let pods = objects.pods.iter().filter(|it| !it.1.has_ended);
+    pub(super) fn new(
+        objects: &'a Objects,
+        options: &LossOptions,
+        assessment: &'a Assessment,
+    ) -> Self {
+        let pods = objects.pods.iter().filter(|it| !it.1.is_finished);
         let keys: BTreeMap<_, _> = pods
             .map(|(name, pod)| (owners(objects, name, pod).1, &*pod.spec))
             .collect();
@@ -39,7 +43,7 @@ impl<'a> Finder<'a> {
         let by_zone = zones.len() > 1 && options.survive != [LossKind::Node];
         Self {
             objects,
-            found,
+            assessment,
             workloads: workloads.collect(),
             topology: if by_zone {
                 label::ZONE
@@ -49,11 +53,11 @@ impl<'a> Finder<'a> {
         }
     }
 
-    /// The causes come first: what a workload needs, and the webhooks and operators that it waits for.
+    /// Returns the candidates for a hit, root causes first: its dependencies, webhooks and operator.
     pub(super) fn candidates(&self, hit: &Hit) -> Vec<Candidate> {
         match hit.cause_kind {
             CauseKind::ControlPlane | CauseKind::OverlappingDrains => return Vec::new(),
-            CauseKind::DrainBlocked if !self.is_single(hit) => {
+            CauseKind::DrainBlocked if !self.selects_one_pod(hit) => {
                 return Vec::from_iter(self.looser_budget(hit));
             }
             _ => {}
@@ -82,7 +86,7 @@ impl<'a> Finder<'a> {
         all
     }
 
-    /// What to say if no candidate passes.
+    /// Returns the advice to give if no candidate passes.
     pub(super) fn advice(&self, hit: &Hit, has_candidates: bool) -> String {
         let refusal = self
             .workload(&hit.subject)
@@ -128,7 +132,7 @@ impl<'a> Finder<'a> {
         format!("{why} {what}")
     }
 
-    /// The workload of a subject, or the first that a Service or a budget selects.
+    /// Finds the workload of a subject. For a Service or a budget, that is the first workload that it selects.
     fn workload(&self, subject: &str) -> Option<&(ControllerKey, &'a PodSpec)> {
         self.workloads.get(subject).or_else(|| {
             let (name, pod) = self.selected(subject)?.next()?;
@@ -141,7 +145,7 @@ impl<'a> Finder<'a> {
         &self,
         subject: &str,
     ) -> Option<impl Iterator<Item = (&'a Name, &'a Pod)> + use<'a>> {
-        let (kind, name) = parts(subject)?;
+        let (kind, name) = parse_subject(subject)?;
         let selector = match kind {
             "Service" => self.objects.services.get(&name)?.selector.as_ref()?,
             "PodDisruptionBudget" => self.objects.budgets.get(&name)?.selector.as_ref()?,
@@ -152,10 +156,14 @@ impl<'a> Finder<'a> {
             .pods
             .range(name.sibling("")..)
             .take_while(move |it| it.0.namespace == name.namespace);
-        Some(pods.filter(move |it| !it.1.has_ended && selector.matches(&it.1.spec.template.labels)))
+        Some(
+            pods.filter(move |it| {
+                !it.1.is_finished && selector.matches(&it.1.spec.template.labels)
+            }),
+        )
     }
 
-    fn is_single(&self, hit: &Hit) -> bool {
+    fn selects_one_pod(&self, hit: &Hit) -> bool {
         self.selected(&hit.subject)
             .is_some_and(|it| it.count() == 1)
     }
@@ -167,11 +175,11 @@ impl<'a> Finder<'a> {
             .find(|(key, pod)| row.is_operator(&key.1.name, pod))
     }
 
-    /// The webhooks that fail closed, and that are down in the loss of this hit.
+    /// Returns the webhooks that fail closed and are down during the loss of this hit.
     fn lost_webhooks(&self, hit: &Hit) -> Vec<&'a Webhook> {
         let may_wait = matches!(hit.cause_kind, CauseKind::Webhook | CauseKind::RecoveryTime);
         let mut losses = self
-            .found
+            .assessment
             .losses
             .iter()
             .filter(|it| may_wait && !it.lost_webhooks.is_empty());
@@ -188,7 +196,7 @@ impl<'a> Finder<'a> {
             .collect()
     }
 
-    /// Exempts the namespace of each webhook's own pods, so that they can start while it is down.
+    /// Exempts the namespace of each webhook's own pods, so that they can start while the webhook is down.
     fn exemption(&self, lost: &[&Webhook]) -> Option<Candidate> {
         let patches = self.objects.webhooks.iter().filter_map(|((kind, name), webhooks)| {
             let entries = webhooks.iter().filter(|it| lost.contains(it)).filter_map(|webhook| {
@@ -210,10 +218,10 @@ impl<'a> Finder<'a> {
         })
     }
 
-    /// A budget that allows no eviction of a pod with data may be there to protect that data.
+    /// Loosens a budget that blocks drains, but only for stateless pods: otherwise it may be there to protect data.
     fn looser_budget(&self, hit: &Hit) -> Option<Candidate> {
         let (_, name) =
-            parts(&hit.subject).filter(|_| hit.cause_kind == CauseKind::DrainBlocked)?;
+            parse_subject(&hit.subject).filter(|_| hit.cause_kind == CauseKind::DrainBlocked)?;
         let is_stateless = self.selected(&hit.subject)?.all(|(_, pod)| {
             pod.owner
                 .as_ref()
@@ -224,7 +232,7 @@ impl<'a> Finder<'a> {
         });
         // A looser budget also stops being a requirement, which must not count as a fix.
         let mut hits = self
-            .found
+            .assessment
             .losses
             .iter()
             .filter(|it| it.required)
@@ -246,8 +254,8 @@ impl<'a> Finder<'a> {
     }
 }
 
-/// The kind and the name in a subject such as `Service shop/web`.
-fn parts(subject: &str) -> Option<(&str, Name)> {
+/// Splits a subject such as `Service shop/web` into its kind and name.
+fn parse_subject(subject: &str) -> Option<(&str, Name)> {
     let (kind, path) = subject.split_once(' ')?;
     let (namespace, name) = path.split_once('/')?;
     Some((

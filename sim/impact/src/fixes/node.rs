@@ -1,6 +1,6 @@
-//! One more node, for the workloads whose replacements find no room.
+//! An additional node, as a fix for workloads whose replacements find no capacity.
 
-use crate::cloud::twin;
+use crate::cloud::shape_like;
 use crate::model::Model;
 use quorate_kubernetes::{Node, Objects, OwnerKind, Pod};
 use quorate_placement::{ResourceList, label};
@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 /// The name of the added node. No real node has an underscore.
 const NAME: &str = "one_more";
 
-/// The largest worker node of each pool and zone, beginning with the zones that have the fewest nodes.
+/// Returns the largest worker node of each pool and zone, starting with the zones that have the fewest nodes.
 pub(super) fn samples(objects: &Objects) -> Vec<&Node> {
     let can_grow = |it: &&Node| it.is_ready && !it.is_fargate() && !it.is_control_plane();
     let mut nodes = Vec::from_iter(objects.nodes.values().filter(can_grow));
@@ -30,7 +30,7 @@ pub(super) fn samples(objects: &Objects) -> Vec<&Node> {
     nodes
 }
 
-/// Adds a node like this one, with the pods of its DaemonSets.
+/// Adds a node like `sample`, with its DaemonSet pods.
 pub(super) fn add_like(objects: &mut Objects, sample: &Node) {
     let (model, _) = Model::of(objects);
     let name = &sample.placement.name;
@@ -38,7 +38,7 @@ pub(super) fn add_like(objects: &mut Objects, sample: &Node) {
         return;
     };
     let mut node = Node {
-        placement: twin(&model, id).node,
+        placement: shape_like(&model, id).node,
         ..sample.clone()
     };
     NAME.clone_into(&mut node.placement.name);

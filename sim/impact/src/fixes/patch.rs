@@ -1,4 +1,4 @@
-//! A patch as kubectl takes it. A trial applies the same text that users see.
+//! Patches in the format of `kubectl patch`. A trial applies the same text that users see.
 
 use super::yaml;
 use crate::overlay::{ControllerKey, roll_out};
@@ -10,25 +10,25 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The beginning of the name of the HorizontalPodAutoscaler that KEDA creates for a ScaledObject.
+/// The name prefix of the HorizontalPodAutoscaler that KEDA creates for a ScaledObject.
 pub(super) const KEDA_PREFIX: &str = "keda-hpa-";
 
 /// A change to one object.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Patch {
-    /// `Deployment shop/web`.
+    /// The patched object, such as `Deployment shop/web`.
     pub object: String,
     /// The kind of the object, with its API group if it is a custom resource.
     pub kind: String,
-    /// Its namespace, if it has one.
+    /// The object's namespace, if it has one.
     pub namespace: Option<String>,
-    /// Its name.
+    /// The object's name.
     pub name: String,
     /// The value for `kubectl patch --type`.
     pub patch_type: &'static str,
-    /// One line of JSON.
+    /// The patch as one line of JSON.
     pub patch: String,
-    /// The same as a file for Kustomize.
+    /// The patch as a YAML file for Kustomize.
     pub yaml: String,
     /// The command for a POSIX shell.
     pub command: String,
@@ -82,7 +82,7 @@ impl Patch {
                 "kubectl patch {resource}{flag} --type {patch_type} -p {}",
                 quoted(&patch)
             ),
-            yaml: file(&kind, namespace, name, body),
+            yaml: kustomize_file(&kind, namespace, name, body),
             kind,
             namespace: namespace.cloned(),
             name: name.to_owned(),
@@ -97,8 +97,8 @@ impl Patch {
     }
 }
 
-/// `kind` has its API group if it is a custom resource.
-fn file(kind: &str, namespace: Option<&String>, name: &str, body: &Value) -> String {
+/// Renders a patch file for Kustomize. `kind` includes its API group if it is a custom resource.
+fn kustomize_file(kind: &str, namespace: Option<&String>, name: &str, body: &Value) -> String {
     let kind = kind.split('.').next().unwrap_or(kind);
     let mut metadata = json!({"name": name});
     if let Some(namespace) = namespace {
@@ -128,7 +128,7 @@ fn field<T: DeserializeOwned>(value: &Value, name: &str) -> Option<T> {
     T::deserialize(value.get(name)?).ok()
 }
 
-/// Applies patches and rolls the workloads out. `None` if a patch does not fit its object.
+/// Applies patches and rolls out the workloads. Returns `None` if a patch does not fit its object.
 pub(super) fn apply<'a>(
     objects: &mut Objects,
     patches: impl Iterator<Item = &'a Patch>,

@@ -11,7 +11,7 @@ pub(super) const TOLERATION: u64 = 30;
 /// Fields of a pod's spec.
 pub(super) type Fields = Map<String, Value>;
 
-/// Leaves out the fields that are null or empty.
+/// Removes the fields that are null or empty.
 fn pruned(mut value: Value) -> Value {
     if let Some(fields) = value.as_object_mut() {
         fields.retain(|_, it| !it.is_null() && *it != json!([]) && *it != json!({}));
@@ -59,7 +59,7 @@ pub(super) fn spread(
     Fields::from_iter([("topologySpreadConstraints".to_owned(), all.collect())])
 }
 
-/// Lets a pod leave a lost node soon. The first toleration that matches a taint counts.
+/// Returns tolerations that evict a pod from a lost node sooner. The first toleration that matches a taint applies.
 pub(super) fn short_tolerations(pod: &PodTemplate) -> Fields {
     let keys = [label::UNREACHABLE, label::NOT_READY];
     let short = keys.map(|key| Toleration {
@@ -77,11 +77,11 @@ pub(super) fn short_tolerations(pod: &PodTemplate) -> Fields {
     Fields::from_iter([("tolerations".to_owned(), all.collect())])
 }
 
-/// Removes what ties a pod to zones or to single nodes. Empty if nothing does.
+/// Returns the fields that remove a pod's ties to zones or single nodes. Empty if it has no such ties.
 pub(super) fn unpinned(pod: &PodTemplate) -> Fields {
-    let is_place = |key: &str| key == label::HOSTNAME || key.ends_with(".kubernetes.io/zone");
+    let is_location = |key: &str| key == label::HOSTNAME || key.ends_with(".kubernetes.io/zone");
     let mut fields = Fields::new();
-    let keys = pod.node_selector.keys().filter(|it| is_place(it));
+    let keys = pod.node_selector.keys().filter(|it| is_location(it));
     let removed: Fields = keys.map(|it| (it.clone(), Value::Null)).collect();
     if !removed.is_empty() {
         fields.insert("nodeSelector".to_owned(), removed.into());
@@ -89,7 +89,7 @@ pub(super) fn unpinned(pod: &PodTemplate) -> Fields {
     if let Some(mut affinity) = pod.node_affinity.clone() {
         let terms = &mut affinity.node_selector_terms;
         for term in terms.iter_mut() {
-            term.match_expressions.retain(|it| !is_place(&it.key));
+            term.match_expressions.retain(|it| !is_location(&it.key));
         }
         let is_free = terms
             .iter()

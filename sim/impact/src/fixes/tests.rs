@@ -4,18 +4,18 @@ use crate::{LossKind, LossOptions, assess, overlay};
 use quorate_placement::label;
 use serde_json::{Value, json};
 
-fn found_with(dump: &Dump, options: &LossOptions) -> Vec<Fix> {
+fn fixes_with(dump: &Dump, options: &LossOptions) -> Vec<Fix> {
     fixes(&read(&dump.0), options, &dump.assess_with(options))
 }
 
-fn found(dump: &Dump) -> Vec<Fix> {
-    found_with(dump, &LossOptions::default())
+fn default_fixes(dump: &Dump) -> Vec<Fix> {
+    fixes_with(dump, &LossOptions::default())
 }
 
 /// Merges the text of all patches into the objects, checks that nothing fails, and returns the commands.
 #[track_caller]
 fn repaired(dump: &Dump, options: &LossOptions) -> String {
-    let patches: Vec<_> = found_with(dump, options)
+    let patches: Vec<_> = fixes_with(dump, options)
         .into_iter()
         .flat_map(|it| it.patches)
         .collect();
@@ -139,7 +139,7 @@ fn budget_is_loosened_only_for_pods_without_data() {
     };
     assert!(repaired(&with(deployment("shop/web")), &options).contains(r#""maxUnavailable":1"#));
     assert!(
-        found_with(&with(stateful("shop/web").disks()), &options)[0]
+        fixes_with(&with(stateful("shop/web").disks()), &options)[0]
             .patches
             .is_empty()
     );
@@ -164,7 +164,7 @@ fn no_patch_risks_data() {
         small().run(stateful("db/etcd").disks(), "a1 a2 b1"),
         small().cloudnative_pg("a1", "b1"),
     ] {
-        let fix = &found(&dump)[0];
+        let fix = &default_fixes(&dump)[0];
         assert!(
             fix.patches.is_empty() && fix.summary.starts_with("No "),
             "{fix:?}"
@@ -173,11 +173,11 @@ fn no_patch_risks_data() {
 }
 
 #[test]
-fn patch_that_takes_the_room_of_another_workload_is_rejected() {
+fn patch_that_takes_the_capacity_of_another_workload_is_rejected() {
     let dump = Dump::new()
         .nodes("a1 b1 c1", "", "")
         .run(urgent().cpu(3), "a1");
-    assert!(found(&dump)[0].summary.contains("2 replicas"));
+    assert!(default_fixes(&dump)[0].summary.contains("2 replicas"));
     let commands = repaired(
         &dump.run(deployment("shop/cart").cpu(3), "b1"),
         &LossOptions::default(),

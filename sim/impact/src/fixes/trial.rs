@@ -1,10 +1,10 @@
-//! Evaluates patched objects, and compares the result with that before.
+//! Evaluates patched objects, and compares the result with the result before the patches.
 
 use super::node::add_like;
 use super::patch::{Patch, apply};
 use crate::assess::assess_in;
+use crate::assessor::Detail;
 use crate::domain::LossKind;
-use crate::judge::Detail;
 use crate::options::LossOptions;
 use crate::result::{Assessment, LossVerdict};
 use quorate_kubernetes::{Node, Objects};
@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) struct FixTrials<'a> {
     objects: Cow<'a, Objects>,
     patches: BTreeSet<Patch>,
-    /// With the names of the required losses.
+    /// The options, with `only` set to the names of the required losses.
     options: LossOptions,
     state: State,
 }
@@ -24,12 +24,12 @@ pub(super) struct Trial {
     objects: Objects,
     patches: BTreeSet<Patch>,
     state: State,
-    /// No verdict is worse, no further drain is blocked, and no further pod lacks a node.
+    /// Whether no verdict is worse, no additional drain is blocked, and no additional pod is pending.
     pub(super) is_harmless: bool,
     pub(super) adds_nodes: bool,
 }
 
-/// What the required losses do.
+/// The effects of the required losses.
 struct State {
     /// The worst verdict and downtime, by subject and kind of loss.
     worst: BTreeMap<String, BTreeMap<LossKind, (LossVerdict, u64)>>,
@@ -37,16 +37,20 @@ struct State {
 }
 
 impl<'a> FixTrials<'a> {
-    pub(super) fn new(objects: &'a Objects, options: &LossOptions, found: &Assessment) -> Self {
+    pub(super) fn new(
+        objects: &'a Objects,
+        options: &LossOptions,
+        assessment: &Assessment,
+    ) -> Self {
         let mut all = LossOptions {
             only: Vec::new(),
             ..options.clone()
         };
-        // A patch for one failure must do no harm in the others.
+        // A patch for one failure must not make the other failures worse.
         let whole = (!options.only.is_empty()).then(|| assess_in(Detail::Hits, objects, &all));
-        let found = whole.as_ref().unwrap_or(found);
+        let assessment = whole.as_ref().unwrap_or(assessment);
         all.only.extend(
-            found
+            assessment
                 .losses
                 .iter()
                 .filter(|it| it.required)
@@ -56,7 +60,7 @@ impl<'a> FixTrials<'a> {
             objects: Cow::Borrowed(objects),
             patches: BTreeSet::new(),
             options: all,
-            state: State::of(found),
+            state: State::of(assessment),
         }
     }
 
@@ -74,7 +78,7 @@ impl<'a> FixTrials<'a> {
         let is_applied = apply(&mut objects, patches.difference(&self.patches)).is_some();
         let adds_nodes = objects.nodes.len() > self.objects.nodes.len();
         if adds_nodes {
-            // There are further losses now.
+            // The new nodes add losses that are not in `only`.
             self.options.only.clear();
         }
         let state = State::of(&assess_in(Detail::Hits, &objects, &self.options));
@@ -102,7 +106,7 @@ impl<'a> FixTrials<'a> {
 }
 
 impl Trial {
-    /// The longest downtime of a subject in seconds, if it survives all required losses.
+    /// Returns the longest downtime of a subject in seconds, if it survives all required losses.
     pub(super) fn downtime(&self, subject: &str) -> Option<u64> {
         let worst = self
             .state
@@ -110,28 +114,28 @@ impl Trial {
             .get(subject)
             .and_then(|it| it.values().max());
         worst.map_or(Some(0), |(verdict, seconds)| {
-            (*verdict == LossVerdict::Holds).then_some(*seconds)
+            (*verdict == LossVerdict::Survives).then_some(*seconds)
         })
     }
 }
 
 impl State {
-    fn of(found: &Assessment) -> Self {
+    fn of(assessment: &Assessment) -> Self {
         let mut worst = BTreeMap::<String, BTreeMap<_, _>>::new();
-        for loss in found.losses.iter().filter(|it| it.required) {
+        for loss in assessment.losses.iter().filter(|it| it.required) {
             for hit in &loss.hits {
-                let harm = (hit.verdict, hit.seconds());
+                let impact = (hit.verdict, hit.seconds());
                 let known = worst
                     .entry(hit.subject.clone())
                     .or_default()
                     .entry(loss.kind)
-                    .or_insert(harm);
-                *known = harm.max(*known);
+                    .or_insert(impact);
+                *known = impact.max(*known);
             }
         }
         Self {
             worst,
-            blocking: found
+            blocking: assessment
                 .blocked_drains
                 .iter()
                 .map(|it| it.budget.clone())
@@ -143,9 +147,9 @@ impl State {
         let is_hurt = self.worst.iter().any(|(subject, kinds)| {
             let mut failing = kinds
                 .iter()
-                .filter(|(_, harm)| harm.0 != LossVerdict::Holds);
-            failing.any(|(kind, harm)| {
-                before.worst.get(subject).and_then(|it| it.get(kind)) < Some(harm)
+                .filter(|(_, impact)| impact.0 != LossVerdict::Survives);
+            failing.any(|(kind, impact)| {
+                before.worst.get(subject).and_then(|it| it.get(kind)) < Some(impact)
             })
         });
         is_hurt || !self.blocking.is_subset(&before.blocking)

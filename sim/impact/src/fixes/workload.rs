@@ -1,4 +1,4 @@
-//! The patches that one workload can take without risk to its data.
+//! The patches that can be applied to one workload without risk to its data.
 
 use super::patch::{KEDA_PREFIX, Patch, PatchTarget};
 use super::template::{Fields, TOLERATION, short_tolerations, spread, unpinned};
@@ -22,7 +22,7 @@ pub(super) struct Patchable<'a> {
 }
 
 impl<'a> Patchable<'a> {
-    /// The error is a clause that says why no patch is offered.
+    /// Returns the workload as patchable, or a clause that says why no patch is offered.
     pub(super) fn new(objects: &'a Objects, key: &'a ControllerKey) -> Result<Self, String> {
         let kind = &key.0;
         if !matches!(kind, OwnerKind::Deployment | OwnerKind::StatefulSet)
@@ -71,7 +71,7 @@ impl<'a> Patchable<'a> {
             && self.controller.claim_templates.is_empty())
     }
 
-    /// Whether a further pod may run, also while an old one still does on a node that is cut off.
+    /// Whether an additional pod may run, even while an old pod still runs on a partitioned node.
     fn can_overlap(&self) -> bool {
         let (controller, pod) = (self.controller, &self.controller.pod);
         let mut volumes = pod
@@ -88,10 +88,10 @@ impl<'a> Patchable<'a> {
             && !is_single_writer
     }
 
-    /// The most likely first. `topology` is the label of the domains to spread over.
+    /// Returns the candidates, most promising first. `topology` is the topology key to spread pods over.
     pub(super) fn candidates(&self, topology: &str) -> Vec<Candidate> {
         let (pod, replicas) = (&self.controller.pod.template, self.controller.replicas);
-        let (mut found, free) = (Vec::new(), unpinned(pod));
+        let (mut found, unpin) = (Vec::new(), unpinned(pod));
         let can_overlap = self.can_overlap();
         if let Some(selector) = &self.controller.selector {
             let (revision, can_spread) = match self.key.0 {
@@ -107,13 +107,13 @@ impl<'a> Patchable<'a> {
             };
             let minor = self.objects.nodes.values().filter_map(|it| it.minor).max();
             let mut fields = spread(pod, selector, topology, revision, minor.unwrap_or(u32::MAX));
-            fields.extend(free.clone());
+            fields.extend(unpin.clone());
             let over = if topology == label::ZONE {
                 "zones"
             } else {
                 "nodes"
             };
-            let also = if free.is_empty() {
+            let also = if unpin.is_empty() {
                 ""
             } else {
                 ", and remove the rule that selects their zone or node"
@@ -135,12 +135,12 @@ impl<'a> Patchable<'a> {
                 self.candidate(summary, count, &fields)
             }));
         }
-        if !free.is_empty() && (can_overlap || !self.has_volumes()) {
+        if !unpin.is_empty() && (can_overlap || !self.has_volumes()) {
             let summary = format!(
                 "Remove the rule that selects the zone or node of {}.",
                 self.key.1
             );
-            found.extend(self.candidate(summary, replicas, &free));
+            found.extend(self.candidate(summary, replicas, &unpin));
         }
         if can_overlap {
             let summary = format!(

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-/// The lines of a value. A scalar or an empty collection has one.
+/// Renders a value as lines. A scalar or an empty collection is one line.
 pub(super) fn lines(value: &Value) -> Vec<String> {
     let is_block = |it: &Value| {
         it.as_object().is_some_and(|it| !it.is_empty())
@@ -35,7 +35,7 @@ pub(super) fn lines(value: &Value) -> Vec<String> {
     all
 }
 
-/// In quotes, unless every version of YAML reads it as this text.
+/// Renders a string, in quotes unless every version of YAML reads it as this text without them.
 fn scalar(text: &str) -> String {
     let keywords = ["true", "false", "null", "yes", "no", "on", "off", "y", "n"];
     let is_plain = text.starts_with(|it: char| it.is_ascii_alphabetic())

@@ -2,22 +2,22 @@
 
 use crate::model::Model;
 use quorate_kubernetes::OwnerKind;
-use quorate_kubernetes::software::{self, ShardPlace, Shards};
+use quorate_kubernetes::software::{self, ShardDomain, Shards};
 use std::collections::BTreeMap;
 
 #[derive(Default, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Storage {
-    /// The data outlasts the pods, or there is none that matters.
+    /// The data outlives the pods, or there is no data that matters.
     #[default]
-    Lasting,
-    /// It ends with the pods, and each may have its own.
+    Persistent,
+    /// The data is lost with the pods, and each pod may have different data.
     InPods,
-    /// It ends with the last of the pods.
+    /// The data is lost with the last of the pods.
     InReplicas,
 }
 
 impl Storage {
-    /// `is_required` is what the user says about the data.
+    /// Classifies the storage of these pods. `is_required` is the user's declaration about the data.
     pub(super) fn of(
         model: &Model<'_>,
         pods: &[usize],
@@ -26,10 +26,10 @@ impl Storage {
     ) -> Self {
         let is_at_risk = !pods
             .iter()
-            .any(|it| software::has_lasting_volume(model.spec(*it)))
+            .any(|it| software::has_persistent_volume(model.spec(*it)))
             && is_required.unwrap_or_else(|| is_database_server(model, pods[0]));
         match (is_at_risk, is_replicated) {
-            (false, _) => Self::Lasting,
+            (false, _) => Self::Persistent,
             (true, false) => Self::InPods,
             (true, true) => Self::InReplicas,
         }
@@ -51,48 +51,48 @@ fn is_database_server(model: &Model<'_>, id: usize) -> bool {
         && (pod.owner_kind() == Some(&OwnerKind::StatefulSet) || is_selected())
 }
 
-/// Whether a pod may have data that the pods beside it lack.
+/// Whether a pod may have data that its sibling pods do not have.
 pub(super) fn may_have_data(model: &Model<'_>, id: usize) -> bool {
     let spec = model.spec(id);
     model.pods[id]
         .owner_kind()
         .is_some_and(software::is_stateful)
-        || software::has_lasting_volume(spec)
+        || software::has_persistent_volume(spec)
         || software::is_data_store(spec)
 }
 
-/// The places over which software spreads the replicas of each shard.
+/// The locations across which software spreads the replicas of each shard.
 pub(super) struct Replicas {
-    /// The ready pods of each. It counts as lost if one of them is.
-    pub(super) places: Vec<Vec<usize>>,
-    /// With so many places, every shard serves.
+    /// The ready pods of each location. A location counts as lost if one of its pods is lost.
+    pub(super) locations: Vec<Vec<usize>>,
+    /// The number of locations with which every shard is available.
     pub(super) needed: usize,
-    /// The pods that it should have.
+    /// The desired number of pods.
     pub(super) members: usize,
 }
 
 impl Replicas {
-    /// `None` if all pods are in one place.
+    /// Returns `None` if all pods are in one location.
     pub(super) fn of(
         model: &Model<'_>,
         pods: &[usize],
         members: usize,
         shards: Shards,
     ) -> Option<Self> {
-        let mut places = BTreeMap::<usize, Vec<usize>>::new();
+        let mut locations = BTreeMap::<usize, Vec<usize>>::new();
         for id in pods {
-            let place = match shards.across {
-                ShardPlace::Pod => *id,
-                ShardPlace::Node => model.pods[*id].node,
-                ShardPlace::Workload => model.pods[*id].workload,
+            let location = match shards.across {
+                ShardDomain::Pod => *id,
+                ShardDomain::Node => model.pods[*id].node,
+                ShardDomain::Workload => model.pods[*id].workload,
             };
-            places.entry(place).or_default().push(*id);
+            locations.entry(location).or_default().push(*id);
         }
         // A pod that is not ready may already have used up the spare replica.
-        let has_spare = places.len() >= shards.redundant_from && pods.len() >= members;
-        (places.len() > 1).then(|| Self {
-            needed: places.len() - usize::from(has_spare),
-            places: places.into_values().collect(),
+        let has_spare = locations.len() >= shards.redundant_from && pods.len() >= members;
+        (locations.len() > 1).then(|| Self {
+            needed: locations.len() - usize::from(has_spare),
+            locations: locations.into_values().collect(),
             members,
         })
     }

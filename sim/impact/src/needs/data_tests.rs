@@ -1,4 +1,4 @@
-//! Workloads whose data ends with their pods.
+//! Tests of workloads whose data is lost with their pods.
 
 use super::tests::fixture::*;
 use crate::{CauseKind, LossOptions, LossVerdict, fixes};
@@ -20,7 +20,7 @@ fn database_without_a_volume_loses_its_data_in_a_failure_and_in_an_upgrade() {
         assert_eq!(
             (hit.verdict, hit.cause_kind, hit.cause.as_str()),
             (
-                LossVerdict::DoesNotHold,
+                LossVerdict::DoesNotSurvive,
                 CauseKind::DataLost,
                 "StatefulSet shop/db loses its data: it has no persistent volume"
             )
@@ -31,7 +31,7 @@ fn database_without_a_volume_loses_its_data_in_a_failure_and_in_an_upgrade() {
     for repaired in [postgres().disks(), postgres().declare("data", "disposable")] {
         let found = in_cloud().run(repaired, "a1").assess();
         for loss in ["node-a1", "upgrade-all"] {
-            assert_eq!(hit(&found, loss, "shop/db").verdict, LossVerdict::Holds);
+            assert_eq!(hit(&found, loss, "shop/db").verdict, LossVerdict::Survives);
         }
     }
 }
@@ -60,7 +60,7 @@ fn only_servers_of_databases_have_data_unless_it_is_declared() {
 fn remaining_pod_has_the_data_only_if_it_is_known_to_be_a_replica() {
     let on = |app, nodes| in_cloud().run(app, nodes).assess();
     let found = on(postgres(), "a1 b1 c1");
-    assert_eq!(found.verdict, LossVerdict::NotJudged);
+    assert_eq!(found.verdict, LossVerdict::Unknown);
     assert!(
         hit(&found, "node-a1", "shop/db")
             .cause

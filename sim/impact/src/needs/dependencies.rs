@@ -1,6 +1,6 @@
-//! The dependency graph: from entry points, through gateways and Services, to workloads and to what these need.
+//! The dependency graph: from entry points, through gateways and Services, to workloads and their dependencies.
 //!
-//! An edge that objects or users state decides verdicts. An edge that is inferred only warns.
+//! An edge that objects or users state explicitly decides verdicts. An inferred edge only causes warnings.
 
 mod builder;
 mod entry_points;
@@ -21,15 +21,15 @@ use crate::model::Model;
 use crate::options::LossOptions;
 use builder::Builder;
 
-/// The graph, and the needs that it adds to the `judged` ones.
+/// Builds the graph, and returns it with the needs that it adds to the `evaluated` ones.
 pub(super) fn build(
     model: &Model<'_>,
     groups: &Groups,
     options: &LossOptions,
     ignored: &Ignored,
-    judged: &[Need],
+    evaluated: &[Need],
 ) -> (Graph, Vec<Need>) {
-    let mut builder = Builder::new(model, groups, options, judged);
+    let mut builder = Builder::new(model, groups, options, evaluated);
     builder.add_workload_edges();
     builder.add_entry_points(ignored);
     builder.finish()

@@ -2,7 +2,7 @@
 
 use super::data::{self, Storage};
 use super::outage::{Leader, Need, OutageRule};
-use crate::evaluator::{CauseKind, Fate};
+use crate::evaluator::{CauseKind, PodOutcome};
 use crate::model::{Model, ModelWorkload};
 use crate::options::LossOptions;
 use quorate_kubernetes::software::{self, Declared, Needed, Software};
@@ -21,15 +21,15 @@ pub(super) struct Group {
     pub(super) workloads: Vec<usize>,
     /// The other workloads that may have the same data.
     pub(super) peers: Vec<usize>,
-    /// The pods that it should have, including those that are not ready.
+    /// The desired number of pods, including those that are not ready.
     pub(super) members: usize,
-    /// The ready pods of the operator that its failover needs.
+    /// The ready pods of the operator that performs the group's failover.
     pub(super) operator: Option<Vec<usize>>,
-    /// Why each pod of an overlay that has no node did not get one.
+    /// For each pod of an overlay that could not be scheduled, the reason.
     pub(super) unplaced: Vec<String>,
     pub(super) is_ignored: bool,
     pub(super) is_ephemeral: bool,
-    /// It has to have ready pods even if nothing selects them.
+    /// Whether the group must have ready pods even if nothing selects them.
     pub(super) is_needed: bool,
 }
 
@@ -69,7 +69,7 @@ impl Group {
         group
     }
 
-    /// Adds what a source of higher precedence says.
+    /// Merges in declarations from a source of higher precedence.
     pub(super) fn declare(&mut self, stronger: &Declared) {
         self.declared = stronger.or(&self.declared);
         if let Some(is_ephemeral) = self.declared.ephemeral {
@@ -95,7 +95,7 @@ impl Group {
         format!("{} {}", self.kind, self.name)
     }
 
-    /// Whether neither the table nor the user says what it needs.
+    /// Whether neither the table of known software nor the user says what the group needs.
     pub(super) fn is_plain(&self) -> bool {
         self.software.is_none() && self.declared.needs.is_none() && !self.is_ephemeral
     }
@@ -106,7 +106,7 @@ impl Group {
             .or(self.software.and_then(|it| it.needs))
     }
 
-    /// What is declared, completed from the table.
+    /// Returns the declarations, completed from the table of known software.
     pub(super) fn traits(&self) -> Declared {
         let is_known = self.is_cluster() || self.workloads.len() > 1;
         Declared {
@@ -116,7 +116,7 @@ impl Group {
         }
     }
 
-    /// Whether its members are known to stand in for each other.
+    /// Whether the members are known to stand in for each other.
     pub(super) fn is_cluster(&self) -> bool {
         self.needs() == Some(Needed::Majority)
             || self.declared.failover.is_some()
@@ -126,15 +126,15 @@ impl Group {
                 .is_some_and(|it| it.failover.is_some() || it.cluster_label.is_some())
     }
 
-    pub(super) fn unmet(&self, what: String, fate: Fate) -> Need {
-        Need::unmet(self.title(), self.line, what, fate)
+    pub(super) fn unmet(&self, what: String, outcome: PodOutcome) -> Need {
+        Need::unmet(self.title(), self.line, what, outcome)
     }
 
-    pub(super) fn mistake(&self) -> Option<Need> {
+    pub(super) fn declaration_error(&self) -> Option<Need> {
         Some(Need::invalid(
             self.title(),
             self.line,
-            self.declared.mistakes.first()?.clone(),
+            self.declared.errors.first()?.clone(),
         ))
     }
 
@@ -148,7 +148,7 @@ impl Group {
             let why = format!("it has only {} even before the failure", pods.len());
             return Need {
                 pods,
-                ..self.unmet(what, Fate::Never(CauseKind::NotReplaced, why))
+                ..self.unmet(what, PodOutcome::Never(CauseKind::NotReplaced, why))
             };
         }
         let kind = model.workloads[self.workloads[0]].kind.as_ref();
@@ -175,7 +175,7 @@ impl Group {
         }
     }
 
-    /// `is_own` says that no flag asks for more pods than the group itself needs.
+    /// `is_own` is true if no flag requires more pods than the group itself needs.
     fn rule(
         &self,
         model: &Model<'_>,
@@ -235,7 +235,7 @@ impl Group {
     }
 }
 
-/// Whether its pods serve only their own nodes. Host ports suggest that they take traffic.
+/// Whether the workload's pods serve only their own nodes. Host ports suggest that they receive traffic.
 fn is_agent(workload: &ModelWorkload<'_>, spec: &PodSpec) -> bool {
     let mut ports = spec.template.host_ports.iter();
     let takes_traffic = ports.any(|it| workload.pods.len() > 1 || matches!(it.port, 80 | 443));

@@ -1,4 +1,4 @@
-//! Several controllers that are one application, and several that only look so.
+//! Tests of several controllers that form one application, and of several that only appear to.
 
 use super::tests::fixture::*;
 use crate::{LossOptions, LossVerdict};
@@ -6,7 +6,7 @@ use quorate_kubernetes::software::Requirements;
 use quorate_placement::label;
 use serde_json::json;
 
-/// Rook's daemons of one type, each with a Deployment for its node.
+/// Adds Rook's daemons of one type, each with a Deployment that is pinned to its node.
 fn ceph(mut dump: Dump, daemon: &str, nodes: &str) -> Dump {
     for (id, node) in nodes.split(' ').enumerate() {
         let path = format!("rook/rook-ceph-{daemon}-{id}");
@@ -20,7 +20,7 @@ fn ceph(mut dump: Dump, daemon: &str, nodes: &str) -> Dump {
     dump
 }
 
-/// A controller for the zone of each list of nodes.
+/// Returns a dump with one controller for the zone of each list of nodes.
 fn per_zone(app: fn(&str) -> App, labels: &str, zones: &[&str]) -> Dump {
     let zones = zones.iter().enumerate();
     zones.fold(small(), |dump, (id, nodes)| {
@@ -62,12 +62,12 @@ fn osds_survive_the_loss_of_one_node_among_three() {
     );
     assert_eq!(
         hit(&on("a1 b1"), "node-a1", "osd").verdict,
-        LossVerdict::NotJudged
+        LossVerdict::Unknown
     );
-    // The fourth is pending.
+    // The fourth OSD is pending.
     assert_eq!(
         hit(&on("a1 b1 c1 "), "node-a1", "osd").verdict,
-        LossVerdict::NotJudged
+        LossVerdict::Unknown
     );
 }
 
@@ -80,7 +80,7 @@ fn manager_of_rook_leaves_only_logs_on_its_node() {
             .assess()
     };
     expect(&with("app=rook-ceph-mgr"), &[]);
-    assert_eq!(with("app=other").verdict, LossVerdict::NotJudged);
+    assert_eq!(with("app=other").verdict, LossVerdict::Unknown);
 }
 
 #[test]
@@ -106,7 +106,7 @@ fn two_pods_of_redis_cluster_may_be_a_whole_shard() {
         &["zone-a StatefulSet cache/redis-cluster?"],
     );
     expect(&on(redis().declare("needs", "4"), packed), &[]);
-    assert_eq!(on(redis(), "a1 b1 c1").verdict, LossVerdict::NotJudged);
+    assert_eq!(on(redis(), "a1 b1 c1").verdict, LossVerdict::Unknown);
 }
 
 #[test]
@@ -121,7 +121,7 @@ fn deployments_for_each_zone_behind_one_service_are_replicas() {
     };
     assert_eq!(
         hit(&dump.assess_with(&all), "zone-a", "Group shop/web").verdict,
-        LossVerdict::DoesNotHold
+        LossVerdict::DoesNotSurvive
     );
     for alone in [
         dump.service("shop/first", "zone=0"),
@@ -130,7 +130,7 @@ fn deployments_for_each_zone_behind_one_service_are_replicas() {
     ] {
         assert_eq!(
             hit(&alone.assess(), "zone-a", "part-0").verdict,
-            LossVerdict::DoesNotHold
+            LossVerdict::DoesNotSurvive
         );
     }
 }
@@ -139,13 +139,13 @@ fn deployments_for_each_zone_behind_one_service_are_replicas() {
 fn stateful_sets_that_may_be_shards_do_not_pass_until_they_are_declared_a_group() {
     let sets = per_zone(stateful, "tier=db", &["a1", "b1", "c1"]);
     let verdict = |dump: &Dump| hit(&dump.assess(), "zone-a", "part-0").verdict;
-    assert_eq!(verdict(&sets), LossVerdict::DoesNotHold);
+    assert_eq!(verdict(&sets), LossVerdict::DoesNotSurvive);
     let mut owned = sets.clone();
     for set in owned.0.iter_mut().filter(|it| it["kind"] == "StatefulSet") {
         set["metadata"]["ownerReferences"] = json!([{"apiVersion": "example.com/v1", "kind": "Store", "name": "db", "controller": true}]);
     }
     let addressed = owned.clone().service("shop/first", "zone=0");
-    assert_eq!(verdict(&addressed), LossVerdict::DoesNotHold);
+    assert_eq!(verdict(&addressed), LossVerdict::DoesNotSurvive);
     let file = Requirements::read("workloads: [{match: shop/part-*, group: db}]");
     let declared = LossOptions {
         requirements: file.unwrap(),
@@ -157,7 +157,7 @@ fn stateful_sets_that_may_be_shards_do_not_pass_until_they_are_declared_a_group(
         sets.budget("shop/db", "tier=db", "maxUnavailable", 1),
     ] {
         let found = dump.assess();
-        assert_eq!(found.verdict, LossVerdict::NotJudged);
+        assert_eq!(found.verdict, LossVerdict::Unknown);
         assert!(
             hit(&found, "zone-a", "part-0")
                 .cause
@@ -168,7 +168,7 @@ fn stateful_sets_that_may_be_shards_do_not_pass_until_they_are_declared_a_group(
 }
 
 #[test]
-fn declared_group_is_judged_like_one_stateful_set() {
+fn declared_group_is_evaluated_like_one_stateful_set() {
     let zones = ["a1", "a2", "c1"];
     let found = per_zone(|it| stateful(it).declare("group", "db"), "", &zones).assess();
     expect(&found, &["zone-a Group shop/db?"]);

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 pub(super) struct Groups {
     pub(super) all: Vec<Group>,
-    /// By workload, the group of its first role.
+    /// For each workload, the group of its first role.
     pub(super) of_workload: Vec<usize>,
 }
 
@@ -72,7 +72,7 @@ impl Groups {
         groups
     }
 
-    /// The kind and the name of each.
+    /// Returns the kind and name of each group.
     pub(super) fn names(&self) -> Vec<(&str, &Name)> {
         self.all
             .iter()
@@ -81,7 +81,7 @@ impl Groups {
     }
 }
 
-/// The kind and the name that a workload shares with the others of its application.
+/// Returns the kind and name that a workload shares with the other workloads of its application.
 fn shared_name(
     group: &Group,
     spec: &PodSpec,
@@ -99,7 +99,7 @@ fn shared_name(
     Some((kind, group.name.sibling(name)))
 }
 
-/// The pods without a node, by workload.
+/// Returns the pods without a node, by workload.
 fn pending<'a>(model: &Model<'a>) -> BTreeMap<WorkloadKey, Vec<&'a Pod>> {
     let mut found = BTreeMap::<_, Vec<_>>::new();
     for (name, pod) in &model.objects.pods {
@@ -107,7 +107,7 @@ fn pending<'a>(model: &Model<'a>) -> BTreeMap<WorkloadKey, Vec<&'a Pod>> {
             .node
             .as_ref()
             .is_some_and(|it| model.objects.nodes.contains_key(it));
-        if !has_node && !pod.has_ended {
+        if !has_node && !pod.is_finished {
             found
                 .entry(owners(model.objects, name, pod).1)
                 .or_default()

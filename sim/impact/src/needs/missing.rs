@@ -3,7 +3,7 @@
 use super::groups::Groups;
 use super::outage::Need;
 use super::patterns::Ignored;
-use crate::evaluator::{CauseKind, Fate};
+use crate::evaluator::{CauseKind, PodOutcome};
 use crate::model::{Model, ModelWorkload};
 use quorate_kubernetes::{Controller, OwnerKind};
 use quorate_manifest::text::count_text;
@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 #[derive(Default)]
 pub(super) struct Missing {
-    /// For changes that cannot be rolled out, or that were only appended to a dump.
+    /// The unmet needs of changes that cannot be rolled out, or that were only appended to a dump.
     pub(super) needs: Vec<Need>,
     /// Workloads of the cluster that have no pod at all.
     pub(super) down: Vec<String>,
@@ -29,18 +29,19 @@ pub(super) fn find(model: &Model<'_>, groups: &Groups, ignored: &Ignored) -> Mis
                 "has {} after the change",
                 count_text(group.unplaced.len(), "pending pod")
             );
-            missing
-                .needs
-                .push(group.unmet(what, Fate::Never(CauseKind::Unschedulable, why.clone())));
+            missing.needs.push(group.unmet(
+                what,
+                PodOutcome::Never(CauseKind::Unschedulable, why.clone()),
+            ));
         }
         let mut pods = group
             .workloads
             .iter()
             .flat_map(|it| &model.workloads[*it].pods);
-        if let Some(doubt) = pods.find_map(|it| model.pods[*it].object.unplaced.clone()) {
+        if let Some(why_unknown) = pods.find_map(|it| model.pods[*it].object.unplaced.clone()) {
             missing.needs.push(group.unmet(
                 "may not start after the change".to_owned(),
-                Fate::Unknown(doubt),
+                PodOutcome::Unknown(why_unknown),
             ));
         }
     }
@@ -50,11 +51,11 @@ pub(super) fn find(model: &Model<'_>, groups: &Groups, ignored: &Ignored) -> Mis
         .map(|it| ((it.kind.as_ref(), &it.name), it));
     let workloads: BTreeMap<_, _> = workloads.collect();
     for ((kind, name), object) in &model.objects.controllers {
-        let is_lasting = matches!(
+        let is_long_running = matches!(
             kind,
             OwnerKind::Deployment | OwnerKind::StatefulSet | OwnerKind::Other(_)
         );
-        if !is_lasting || object.replicas == 0 || ignored.matches(&kind.to_string(), name) {
+        if !is_long_running || object.replicas == 0 || ignored.matches(&kind.to_string(), name) {
             continue;
         }
         let what = match (workloads.get(&(Some(kind), name)), object.is_live) {
@@ -68,39 +69,40 @@ pub(super) fn find(model: &Model<'_>, groups: &Groups, ignored: &Ignored) -> Mis
             }
             _ => continue,
         };
-        let fate =
-            Fate::Unknown("to evaluate a change, pass its objects with `--overlay`".to_owned());
+        let outcome = PodOutcome::Unknown(
+            "to evaluate a change, pass its objects with `--overlay`".to_owned(),
+        );
         missing.needs.push(Need::unmet(
             format!("{kind} {name}"),
             object.line,
             what.to_owned(),
-            fate,
+            outcome,
         ));
     }
     missing
 }
 
-/// Whether the object cannot have created these pods. Admission only adds to a template.
+/// Whether the object cannot have created these pods, given that admission only adds to a template.
 fn differs(model: &Model<'_>, workload: &ModelWorkload<'_>, object: &Controller) -> bool {
-    let wanted = &object.pod.template;
+    let desired = &object.pod.template;
     let is_alike = |pod: &usize| {
         let own = &model.spec(*pod).template;
-        wanted
+        desired
             .node_selector
             .iter()
             .all(|(key, value)| own.node_selector.get(key) == Some(value))
-            && wanted
+            && desired
                 .requests
                 .0
                 .iter()
                 .all(|(name, amount)| own.requests.get(name) >= *amount)
-            && wanted
+            && desired
                 .tolerations
                 .iter()
                 .all(|it| own.tolerations.contains(it))
-            && wanted.spread.len() <= own.spread.len()
-            && wanted.pod_anti_affinity.required.len() <= own.pod_anti_affinity.required.len()
-            && (wanted.node_affinity.is_none() || wanted.node_affinity == own.node_affinity)
+            && desired.spread.len() <= own.spread.len()
+            && desired.pod_anti_affinity.required.len() <= own.pod_anti_affinity.required.len()
+            && (desired.node_affinity.is_none() || desired.node_affinity == own.node_affinity)
     };
     let pods = model.serving(&workload.pods);
     let shrinks = object.has_replicas && pods.len() > object.replicas as usize;

@@ -12,7 +12,7 @@ fn revision(number: u32) -> App {
     App(own)
 }
 
-/// One pod without a controller.
+/// Returns a dump with one pod without a controller.
 fn bare(metadata: &Value, node: &str) -> Dump {
     let mut dump = small().run(app("v1/Pod", "shop/bare"), node);
     merge(&mut dump.0.last_mut().unwrap()["metadata"], metadata);
@@ -33,7 +33,7 @@ fn guard_pods_only_pace_drains() {
             .assess()
     };
     expect(&within("openshift-etcd"), &[]);
-    assert_eq!(within("shop").verdict, LossVerdict::DoesNotHold);
+    assert_eq!(within("shop").verdict, LossVerdict::DoesNotSurvive);
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn replication_controller_acts_like_a_replica_set() {
 fn replication_controller_of_an_earlier_saved_dump_has_only_a_name() {
     let mut dump = small().run(revision(7), "a1 a2");
     *dump.0.last_mut().unwrap() = json!({"apiVersion": "v1", "kind": "ReplicationController", "metadata": {"namespace": "shop", "name": "web-7"}});
-    assert_eq!(dump.assess().verdict, LossVerdict::Holds);
+    assert_eq!(dump.assess().verdict, LossVerdict::Survives);
 }
 
 #[test]

@@ -1,23 +1,23 @@
-//! When one need is met again, given what becomes of its pods.
+//! Determines when a need is met again, given the outcomes of its pods.
 
 use super::data::{Replicas, Storage};
-use crate::evaluator::{CauseKind, Fate};
+use crate::evaluator::{CauseKind, PodOutcome};
 use quorate_manifest::quorum::quorum;
 use quorate_manifest::time::Span;
 
-/// What becomes of a pod; `None` if it keeps running.
-type FateOf<'c, 'f> = &'c dyn Fn(usize) -> Option<&'f Fate>;
+/// Looks up the outcome of a pod, which is `None` if the pod keeps running.
+type OutcomeOf<'c, 'f> = &'c dyn Fn(usize) -> Option<&'f PodOutcome>;
 
 #[derive(Default)]
 pub(crate) struct Need {
     pub(crate) subject: String,
     pub(crate) line: usize,
-    /// Those that serve now.
+    /// The pods that currently serve.
     pub(crate) pods: Vec<usize>,
     pub(crate) needed: usize,
-    /// Its own recovery time objective.
+    /// The subject's own recovery time objective.
     pub(crate) rto: Option<Span>,
-    /// It counts only through what depends on it.
+    /// Whether the need matters only through its dependents.
     pub(crate) is_hidden: bool,
     pub(super) rule: OutageRule,
     pub(super) leader: Option<Leader>,
@@ -28,101 +28,107 @@ pub(crate) struct Need {
 
 #[derive(Default)]
 pub(super) enum OutageRule {
-    /// Any pods will do.
+    /// Any `needed` pods are enough.
     #[default]
     Count,
-    /// They are a majority of these: `3 RabbitMQ members`.
+    /// The needed pods are a majority of these members, such as `3 RabbitMQ members`.
     Majority(String),
-    /// It may need a majority of its members within the objective.
+    /// The subject may need a majority of its members within the objective.
     MaybeMajority { members: usize, rto: Span },
-    /// It may need a shard whose replicas are all lost, within the objective.
+    /// The subject may need, within the objective, a shard whose replicas are all lost.
     MaybeShard { shards: Replicas, rto: Span },
-    /// It selects pods by a label that one of their siblings may get.
+    /// The subject selects pods by a role label that one of their siblings may take over.
     Role { siblings: Vec<usize>, rto: Span },
-    /// It is not met, whatever is lost.
+    /// The need is unmet, whatever is lost.
     Unmet(Outage),
 }
 
 pub(super) struct Leader {
-    /// The leader, or all pods if no label tells.
+    /// The leader, or all pods if no label identifies it.
     pub(super) candidates: Vec<usize>,
     pub(super) failover: Span,
-    /// The ready pods of the operator that promotes another pod, if that takes one.
+    /// The ready pods of the operator that promotes another pod, if a failover requires an operator.
     pub(super) operator: Option<Vec<usize>>,
 }
 
 #[derive(Clone)]
 pub(crate) struct Outage {
-    /// Continues a sentence that begins with the subject.
+    /// The predicate of a sentence about the subject.
     pub(crate) what: String,
-    pub(crate) fate: Fate,
+    pub(crate) outcome: PodOutcome,
 }
 
-fn recovery(pods: &[usize], needed: usize, fate_of: FateOf<'_, '_>) -> Option<Fate> {
-    Fate::of_group(pods.iter().map(|pod| fate_of(*pod)), needed)
+fn recovery(pods: &[usize], needed: usize, outcome_of: OutcomeOf<'_, '_>) -> Option<PodOutcome> {
+    PodOutcome::of_group(pods.iter().map(|pod| outcome_of(*pod)), needed)
 }
 
-fn is_late(fate: &Fate, rto: Span) -> bool {
-    fate.time().is_none_or(|it| it > rto)
+fn is_late(outcome: &PodOutcome, rto: Span) -> bool {
+    outcome.time().is_none_or(|it| it > rto)
 }
 
 impl Need {
-    pub(super) fn unmet(subject: String, line: usize, what: String, fate: Fate) -> Self {
+    pub(super) fn unmet(subject: String, line: usize, what: String, outcome: PodOutcome) -> Self {
         Self {
             subject,
             line,
             needed: 1,
-            rule: OutageRule::Unmet(Outage { what, fate }),
+            rule: OutageRule::Unmet(Outage { what, outcome }),
             ..Self::default()
         }
     }
 
-    pub(super) fn invalid(subject: String, line: usize, mistake: String) -> Self {
+    pub(super) fn invalid(subject: String, line: usize, error: String) -> Self {
         Self::unmet(
             subject,
             line,
             "has an invalid requirement".to_owned(),
-            Fate::Unknown(mistake),
+            PodOutcome::Unknown(error),
         )
     }
 
-    /// `noticed` is the time until the lost nodes are NotReady.
-    pub(crate) fn outage(&self, fate_of: FateOf<'_, '_>, noticed: Span) -> Option<Outage> {
+    /// Returns the outage, if any. `not_ready_after` is the time until the lost nodes are NotReady.
+    pub(crate) fn outage(
+        &self,
+        outcome_of: OutcomeOf<'_, '_>,
+        not_ready_after: Span,
+    ) -> Option<Outage> {
         if let OutageRule::Unmet(outage) = &self.rule {
             return Some(outage.clone());
         }
         let mut outage = self
-            .data_loss(fate_of)
-            .or_else(|| self.downtime(fate_of, noticed))?;
-        if matches!(outage.fate, Fate::Never(kind, _) if kind != CauseKind::ControlPlane)
-            && self.peers.iter().any(|it| fate_of(*it).is_none())
+            .data_loss(outcome_of)
+            .or_else(|| self.downtime(outcome_of, not_ready_after))?;
+        if matches!(outage.outcome, PodOutcome::Never(kind, _) if kind != CauseKind::ControlPlane)
+            && self.peers.iter().any(|it| outcome_of(*it).is_none())
         {
-            outage.fate = Fate::Unknown("similar workloads keep running, but they may have other data; if they have the same, give all of them one value of the annotation `quorate.dev/group`".to_owned());
+            outage.outcome = PodOutcome::Unknown("similar workloads keep running, but they may have other data; if they have the same, give all of them one value of the annotation `quorate.dev/group`".to_owned());
         }
         Some(outage)
     }
 
-    fn data_loss(&self, fate_of: FateOf<'_, '_>) -> Option<Outage> {
-        (self.storage != Storage::Lasting && self.left(fate_of) == 0).then(|| Outage {
+    fn data_loss(&self, outcome_of: OutcomeOf<'_, '_>) -> Option<Outage> {
+        (self.storage != Storage::Persistent && self.pods_left(outcome_of) == 0).then(|| Outage {
             what: "loses its data".to_owned(),
-            fate: Fate::Never(
+            outcome: PodOutcome::Never(
                 CauseKind::DataLost,
                 "it has no persistent volume".to_owned(),
             ),
         })
     }
 
-    fn downtime(&self, fate_of: FateOf<'_, '_>, noticed: Span) -> Option<Outage> {
+    fn downtime(&self, outcome_of: OutcomeOf<'_, '_>, not_ready_after: Span) -> Option<Outage> {
         let failover = self
             .leader
             .as_ref()
-            .and_then(|it| it.outage(fate_of, noticed));
-        let doubt = self.data_doubt(fate_of).or_else(|| self.doubt(fate_of));
-        let all = [doubt, failover, self.shortage(fate_of)];
-        // A recovery that is certainly too late is worse than any doubt.
+            .and_then(|it| it.outage(outcome_of, not_ready_after));
+        let uncertainty = self
+            .possible_data_loss(outcome_of)
+            .or_else(|| self.uncertainty(outcome_of));
+        let all = [uncertainty, failover, self.shortage(outcome_of)];
+        // A recovery that is certainly too late is worse than any unknown outcome.
         let is_certain = |it: &Outage| match self.rule {
             OutageRule::MaybeMajority { rto, .. } | OutageRule::MaybeShard { rto, .. } => {
-                matches!(it.fate, Fate::Back(time) if time > rto)
+                matches!(it.outcome, PodOutcome::Recovers(time) if time > rto)
             }
             _ => false,
         };
@@ -130,28 +136,28 @@ impl Need {
             if is_certain(&other) {
                 return other;
             }
-            let what = if other.fate >= one.fate {
+            let what = if other.outcome >= one.outcome {
                 other.what
             } else {
                 one.what
             };
             Outage {
                 what,
-                fate: one.fate.and(other.fate),
+                outcome: one.outcome.and(other.outcome),
             }
         })
     }
 
-    fn left(&self, fate_of: FateOf<'_, '_>) -> usize {
+    fn pods_left(&self, outcome_of: OutcomeOf<'_, '_>) -> usize {
         self.pods
             .iter()
-            .filter(|it| fate_of(**it).is_none())
+            .filter(|it| outcome_of(**it).is_none())
             .count()
     }
 
-    fn shortage(&self, fate_of: FateOf<'_, '_>) -> Option<Outage> {
-        let mut fate = recovery(&self.pods, self.needed, fate_of)?;
-        let left = self.left(fate_of);
+    fn shortage(&self, outcome_of: OutcomeOf<'_, '_>) -> Option<Outage> {
+        let mut outcome = recovery(&self.pods, self.needed, outcome_of)?;
+        let left = self.pods_left(outcome_of);
         let what = match (self.pods.len(), self.needed, &self.rule) {
             (1, ..) => "loses its only pod".to_owned(),
             (_, _, OutageRule::Majority(members)) => {
@@ -161,34 +167,39 @@ impl Need {
             (_, needed, _) => format!("keeps {left} of the {needed} pods that it needs"),
         };
         if let OutageRule::Role { siblings, rto } = &self.rule
-            && is_late(&fate, *rto)
-            && recovery(siblings, 1, fate_of).is_none()
+            && is_late(&outcome, *rto)
+            && recovery(siblings, 1, outcome_of).is_none()
         {
-            fate = Fate::Unknown("it survives only if another pod takes over the role; if one does, set the annotation `quorate.dev/failover` on the workload".to_owned());
+            outcome = PodOutcome::Unknown("it survives only if another pod takes over the role; if one does, set the annotation `quorate.dev/failover` on the workload".to_owned());
         }
-        Some(Outage { what, fate })
+        Some(Outage { what, outcome })
     }
 
-    fn data_doubt(&self, fate_of: FateOf<'_, '_>) -> Option<Outage> {
-        (self.storage == Storage::InPods && self.left(fate_of) < self.pods.len()).then(|| Outage {
+    fn possible_data_loss(&self, outcome_of: OutcomeOf<'_, '_>) -> Option<Outage> {
+        (self.storage == Storage::InPods && self.pods_left(outcome_of) < self.pods.len()).then(|| Outage {
             what: "may lose its data".to_owned(),
-            fate: Fate::Unknown("it has no persistent volume; if its pods replicate the data, set the annotation `quorate.dev/needs`".to_owned()),
+            outcome: PodOutcome::Unknown("it has no persistent volume; if its pods replicate the data, set the annotation `quorate.dev/needs`".to_owned()),
         })
     }
 
-    fn doubt(&self, fate_of: FateOf<'_, '_>) -> Option<Outage> {
-        let (fate, members, rto, why) = match &self.rule {
+    fn uncertainty(&self, outcome_of: OutcomeOf<'_, '_>) -> Option<Outage> {
+        let (outcome, members, rto, why) = match &self.rule {
             OutageRule::MaybeMajority { members, rto } => (
-                recovery(&self.pods, quorum(*members).min(self.pods.len()), fate_of)?,
+                recovery(
+                    &self.pods,
+                    quorum(*members).min(self.pods.len()),
+                    outcome_of,
+                )?,
                 *members,
                 rto,
                 "it may need a majority; set the annotation `quorate.dev/needs` to `majority` or to a number",
             ),
             OutageRule::MaybeShard { shards, rto } => {
-                let places = shards.places.iter();
-                let places = Vec::from_iter(places.map(|it| recovery(it, it.len(), fate_of)));
+                let locations = shards.locations.iter();
+                let locations =
+                    Vec::from_iter(locations.map(|it| recovery(it, it.len(), outcome_of)));
                 (
-                    Fate::of_group(places.iter().map(Option::as_ref), shards.needed)?,
+                    PodOutcome::of_group(locations.iter().map(Option::as_ref), shards.needed)?,
                     shards.members,
                     rto,
                     "the lost pods may have too many replicas of one shard; if they cannot, set the annotation `quorate.dev/needs` to a number",
@@ -196,41 +207,41 @@ impl Need {
             }
             _ => return None,
         };
-        let is_back = matches!(fate, Fate::Back(time) if time <= *rto);
+        let is_back = matches!(outcome, PodOutcome::Recovers(time) if time <= *rto);
         (!is_back).then(|| Outage {
-            what: format!("keeps {} of {members} pods", self.left(fate_of)),
-            fate: Fate::Unknown(why.to_owned()),
+            what: format!("keeps {} of {members} pods", self.pods_left(outcome_of)),
+            outcome: PodOutcome::Unknown(why.to_owned()),
         })
     }
 }
 
 impl Leader {
-    fn outage(&self, fate_of: FateOf<'_, '_>, noticed: Span) -> Option<Outage> {
-        let lost = self.candidates.iter().find_map(|it| fate_of(*it))?;
+    fn outage(&self, outcome_of: OutcomeOf<'_, '_>, not_ready_after: Span) -> Option<Outage> {
+        let lost = self.candidates.iter().find_map(|it| outcome_of(*it))?;
         let mut what = match self.candidates.len() {
             1 => "loses its leader",
             _ => "may lose its leader",
         };
-        let promoted = noticed + self.failover;
-        let fate = match (lost, self.operator.as_deref()) {
-            (Fate::Never(CauseKind::ControlPlane, _), _) => lost.clone(),
+        let promoted = not_ready_after + self.failover;
+        let outcome = match (lost, self.operator.as_deref()) {
+            (PodOutcome::Never(CauseKind::ControlPlane, _), _) => lost.clone(),
             // Services send requests to the old leader until its node is NotReady.
-            (_, None) => Fate::Back(self.failover.max(noticed)),
-            (_, Some([])) => Fate::Likely(
+            (_, None) => PodOutcome::Recovers(self.failover.max(not_ready_after)),
+            (_, Some([])) => PodOutcome::Likely(
                 promoted,
                 "a failover needs its operator, which has no ready pod in the dump".to_owned(),
             ),
-            (_, Some(operator)) => match recovery(operator, 1, fate_of) {
-                None => Fate::Back(promoted),
-                Some(fate) => {
+            (_, Some(operator)) => match recovery(operator, 1, outcome_of) {
+                None => PodOutcome::Recovers(promoted),
+                Some(outcome) => {
                     what = "loses its leader together with its operator";
-                    fate.map_time(|back| back.max(noticed) + self.failover)
+                    outcome.map_time(|back| back.max(not_ready_after) + self.failover)
                 }
             },
         };
         Some(Outage {
             what: what.to_owned(),
-            fate,
+            outcome,
         })
     }
 }

@@ -1,4 +1,4 @@
-//! What users ignore, and which of their patterns match nothing.
+//! The patterns that users ignore, and the detection of patterns that match nothing.
 
 use crate::model::Model;
 use crate::options::LossOptions;
@@ -28,9 +28,9 @@ impl Ignored {
 /// The patterns that have no effect.
 #[derive(Default)]
 pub(super) struct Unmatched {
-    /// A sentence for each.
+    /// A warning for each pattern.
     pub(super) cautions: Vec<String>,
-    /// Those of requirements: a renamed workload would lose its requirement, and pass.
+    /// The unmatched requirement patterns. A renamed workload would otherwise lose its requirement, and pass.
     pub(super) requirements: Vec<NotUnderstood>,
 }
 
@@ -82,7 +82,7 @@ impl Unmatched {
     }
 }
 
-/// `None` if the pattern matches. Otherwise a suggestion, which may be empty.
+/// Returns `None` if the pattern matches, and otherwise a suggestion, which may be empty.
 fn hint(pattern: &Pattern, names: &[(&str, &Name)]) -> Option<String> {
     if names.iter().any(|(kind, name)| pattern.matches(kind, name)) {
         return None;
@@ -91,7 +91,7 @@ fn hint(pattern: &Pattern, names: &[(&str, &Name)]) -> Option<String> {
     let same_name = names
         .iter()
         .find(|it| text.rsplit('/').next() == Some(it.1.name.as_str()));
-    let meant = same_name.map(|it| it.1.to_string()).or_else(|| {
+    let suggestion = same_name.map(|it| it.1.to_string()).or_else(|| {
         let known: Vec<String> = names
             .iter()
             .flat_map(|it| [it.1.namespace.clone(), it.1.to_string()])
@@ -99,7 +99,7 @@ fn hint(pattern: &Pattern, names: &[(&str, &Name)]) -> Option<String> {
         nearest(&text, known.iter().map(String::as_str)).map(str::to_owned)
     });
     Some(
-        meant
+        suggestion
             .map(|it| format!(" (did you mean `{it}`?)"))
             .unwrap_or_default(),
     )

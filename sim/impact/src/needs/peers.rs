@@ -1,5 +1,5 @@
-//! Controllers that look like the members of one application: they run the same programs, each in
-//! one pod or one zone, and an owner, a Service or a budget joins them.
+//! Finds controllers that look like members of one application: they run the same programs, each in one pod or one
+//! zone, and an owner, a Service or a budget links them.
 
 use super::data::may_have_data;
 use crate::model::Model;
@@ -8,9 +8,9 @@ use quorate_placement::{LabelSelector, PodTemplate};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) enum Peers<'a> {
-    /// They have no data and one zone each, and this Service sends each request to any of them.
+    /// The workloads are stateless, each has its own zone, and this Service sends each request to any of them.
     Replicas(&'a Name),
-    /// These other workloads may be its replicas, or may have other shards.
+    /// These other workloads may be replicas of this one, or may hold other shards.
     Possible(Vec<usize>),
 }
 
@@ -22,19 +22,19 @@ struct Likeness<'m> {
     has_data: bool,
 }
 
-/// Workloads that an object joins.
+/// Workloads that one object links.
 struct Link<'a> {
     /// The object, if it is a Service with a cluster IP.
     service: Option<&'a Name>,
     workloads: BTreeSet<usize>,
 }
 
-/// The peers of each workload that has some.
+/// Returns the peers of each workload that has any.
 pub(super) fn find<'a>(model: &Model<'a>) -> BTreeMap<usize, Peers<'a>> {
     let all = (0..model.workloads.len()).filter_map(|id| Some((id, likeness(model, id)?)));
     let mut candidates: BTreeMap<usize, Likeness<'_>> = all.collect();
     let mut links = links(model, &candidates);
-    // Clients that have an address for one workload need that one.
+    // Clients that have the address of a single workload depend on that workload.
     for link in links.iter().filter(|it| it.workloads.len() == 1) {
         for id in &link.workloads {
             if link.service.is_some() || candidates.get(id).is_some_and(|it| !it.has_data) {
@@ -66,19 +66,19 @@ pub(super) fn find<'a>(model: &Model<'a>) -> BTreeMap<usize, Peers<'a>> {
     found
 }
 
-/// `None` if the workload does not look like one member of something.
+/// Returns `None` if the workload does not look like one member of an application.
 fn likeness<'m>(model: &'m Model<'_>, id: usize) -> Option<Likeness<'m>> {
     let workload = &model.workloads[id];
     let first = *workload.pods.first()?;
     let (spec, has_data) = (model.spec(first), may_have_data(model, first));
-    let is_lasting = matches!(
+    let is_long_running = matches!(
         workload.kind,
         Some(OwnerKind::Deployment | OwnerKind::StatefulSet)
     );
     let is_member = selects_zone(&spec.template) || has_data && workload.pods.len() == 1;
-    (is_lasting && is_member).then(|| Likeness {
+    (is_long_running && is_member).then(|| Likeness {
         namespace: &workload.name.namespace,
-        programs: software::programs(spec).collect(),
+        programs: software::image_names(spec).collect(),
         has_data,
     })
 }
@@ -93,7 +93,7 @@ fn selects_zone(pod: &PodTemplate) -> bool {
         .any(|it| it.ends_with("/zone"))
 }
 
-/// Whether no zone has pods of two of these workloads. Those that share one have different jobs.
+/// Whether no zone has pods of two of these workloads. Workloads that share a zone have different purposes.
 fn have_own_zones(model: &Model<'_>, workloads: &[usize]) -> bool {
     let mut owners = BTreeMap::new();
     let pods = workloads.iter().flat_map(|it| &model.workloads[*it].pods);

@@ -1,4 +1,4 @@
-//! Clusters as they are run on EKS, GKE and AKS. Each test begins with the faults that were planted.
+//! Tests of realistic clusters on EKS, GKE and AKS. Each test first lists the weaknesses that were planted.
 
 use super::tests::fixture::*;
 use serde_json::json;
@@ -194,7 +194,7 @@ fn shards_without_replicas_are_unknown_until_a_need_is_declared() {
     ];
     assert_eq!(
         all.map(verdict),
-        [crate::LossVerdict::NotJudged, crate::LossVerdict::Holds]
+        [crate::LossVerdict::Unknown, crate::LossVerdict::Survives]
     );
 }
 

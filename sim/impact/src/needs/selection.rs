@@ -1,4 +1,4 @@
-//! What Services and PodDisruptionBudgets need of the pods that they select.
+//! The needs of Services and PodDisruptionBudgets for the pods that they select.
 
 use super::group::Group;
 use super::groups::Groups;
@@ -20,7 +20,7 @@ const IDENTITY: [&str; 4] = [
     "cnpg.io/instanceName",
 ];
 
-/// The pods of a budget, and how many of them it demands.
+/// Returns the pods of a budget, and how many of them it requires.
 pub(crate) fn demand(
     model: &Model<'_>,
     name: &Name,
@@ -32,10 +32,10 @@ pub(crate) fn demand(
         .map(|it| model.select(&name.namespace, it));
     let pods = pods.unwrap_or_default();
     let expected = budget.expected.map_or(pods.len(), |it| it as usize);
-    (pods, budget.rule.needed_of(expected))
+    (pods, budget.rule.desired_healthy(expected))
 }
 
-/// The ready pods that a selector picks, of which at least one matters.
+/// The ready pods that a selector matches, of which at least one is relevant to the verdict.
 struct Selection<'m, 'a> {
     model: &'m Model<'a>,
     selector: &'m LabelSelector,
@@ -63,9 +63,8 @@ pub(super) fn needs(
         .filter(|it| !ignored.matches("PodDisruptionBudget", it.0))
         .filter_map(|(name, budget)| {
             let selection = Selection::of(model, groups, name, budget.selector.as_ref()?)?;
-            if let Some(mistake) = Declared::of(&budget.annotations).mistakes.pop() {
-                let need =
-                    Need::invalid(format!("PodDisruptionBudget {name}"), budget.line, mistake);
+            if let Some(error) = Declared::of(&budget.annotations).errors.pop() {
+                let need = Need::invalid(format!("PodDisruptionBudget {name}"), budget.line, error);
                 return Some(need);
             }
             let traits: Vec<Declared> = selection.groups.iter().map(|it| it.traits()).collect();
@@ -85,7 +84,7 @@ pub(super) fn needs(
     services.chain(budgets).collect()
 }
 
-/// The groups with ready pods behind a Service, and its own need unless theirs already tell when it serves.
+/// Returns the groups with ready pods behind a Service, and the Service's own need unless theirs already cover it.
 pub(super) fn backends(
     model: &Model<'_>,
     groups: &Groups,
@@ -138,16 +137,16 @@ impl<'m, 'a> Selection<'m, 'a> {
         }
     }
 
-    fn need(self, subject: String, line: usize, usual: Span) -> Need {
+    fn need(self, subject: String, line: usize, default_rto: Span) -> Need {
         let rto = self
             .groups
             .iter()
-            .map(|it| it.declared.rto.unwrap_or(usual))
+            .map(|it| it.declared.rto.unwrap_or(default_rto))
             .min();
         let rule = match self.role_siblings() {
             Some(siblings) => OutageRule::Role {
                 siblings,
-                rto: rto.unwrap_or(usual),
+                rto: rto.unwrap_or(default_rto),
             },
             None => OutageRule::Count,
         };
@@ -162,16 +161,16 @@ impl<'m, 'a> Selection<'m, 'a> {
         }
     }
 
-    fn has_key(&self, is_wanted: impl Fn(&str) -> bool) -> bool {
+    fn has_key(&self, is_match: impl Fn(&str) -> bool) -> bool {
         let conditions = self.selector.match_expressions.iter().map(|it| &it.key);
         self.selector
             .match_labels
             .keys()
             .chain(conditions)
-            .any(|it| is_wanted(it))
+            .any(|it| is_match(it))
     }
 
-    /// Whether it picks a part of a cluster whose own need already tells when it serves.
+    /// Whether the selector matches a part of a software cluster whose own need already determines its availability.
     fn is_covered(&self, is_headless: bool) -> bool {
         let mut rows = self.groups.iter().map(|it| it.software);
         let is_member = rows.all(|row| {
@@ -185,7 +184,7 @@ impl<'m, 'a> Selection<'m, 'a> {
                 || self.role_siblings().is_some())
     }
 
-    /// Whether a Service exists only to reach each agent or task itself, as for its metrics.
+    /// Whether a Service exists only to reach each agent or task individually, such as to scrape its metrics.
     fn is_only_scraped(&self, name: &Name, service: &Service) -> bool {
         let is_for_metrics = name.name.ends_with("exporter") || name.name.ends_with("metrics");
         service.kind == ServiceType::ClusterIP
@@ -193,7 +192,7 @@ impl<'m, 'a> Selection<'m, 'a> {
             && self.groups.iter().all(|it| !it.is_needed)
     }
 
-    /// All ready pods of a workload, if it picks some of them by a label that is set at run time.
+    /// Returns all ready pods of the workload, if the selector matches only some of them by a label set at run time.
     fn role_siblings(&self) -> Option<Vec<usize>> {
         let first = &self.model.pods[self.pods[0]];
         let is_in_template = match first.controller {

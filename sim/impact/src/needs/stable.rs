@@ -6,16 +6,16 @@ use quorate_kubernetes::OwnerKind;
 use quorate_placement::label;
 use std::collections::BTreeMap;
 
-/// The length of what the API server adds to a `generateName`.
+/// The length of the suffix that the API server appends to a `generateName`.
 const RANDOM_SUFFIX: usize = 5;
 
-/// The fewest digits of the time in the name of a CronJob's Job.
+/// The minimum number of digits of the timestamp in the name of a CronJob's Job.
 const TIME_DIGITS: usize = 8;
 
-/// By the title of each workload, the subject that replaces it.
+/// Maps the title of each workload to the stable subject that replaces it.
 ///
-/// An entry for a member stands for its group, because earlier releases judged each member alone.
-/// A group that the user declares inherits no entries.
+/// A baseline entry for a member applies to its group, because earlier releases evaluated each member alone. A group
+/// that the user declares inherits no entries.
 pub(super) fn subjects(model: &Model<'_>, groups: &Groups) -> BTreeMap<String, String> {
     let all = model.workloads.iter().zip(&groups.of_workload);
     let all = all.filter_map(|(workload, group)| {
@@ -30,7 +30,7 @@ pub(super) fn subjects(model: &Model<'_>, groups: &Groups) -> BTreeMap<String, S
     all.collect()
 }
 
-/// The title without the end that changes, if it has one.
+/// Returns the title without its changing suffix, if it has one.
 fn stem<'w>(model: &Model<'_>, workload: &'w ModelWorkload<'_>) -> Option<&'w str> {
     let (title, pod) = (&workload.title, &model.pods[*workload.pods.first()?]);
     let template = &pod.object.spec.template;

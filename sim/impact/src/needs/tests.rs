@@ -1,7 +1,7 @@
 pub(crate) mod fixture;
 
 use self::fixture::*;
-use crate::{Answer, Assessment, Check, LossOptions, LossVerdict};
+use crate::{Assessment, Check, ImpactReport, LossOptions, LossVerdict};
 use quorate_kubernetes::software::Requirements;
 use serde_json::json;
 
@@ -28,7 +28,7 @@ fn quorum_in_one_zone_does_not_survive() {
     // Two pending members count toward the size of the majority.
     assert_eq!(
         hit(&on("a1 b1 c1  "), "node-b1", "jobs").verdict,
-        LossVerdict::DoesNotHold
+        LossVerdict::DoesNotSurvive
     );
 }
 
@@ -43,7 +43,7 @@ fn unknown_set_that_loses_half_does_not_pass_until_its_need_is_declared() {
     );
     expect(&with(ledger().declare("needs", "50%")), &[]);
     let misspelled = with(ledger().declare("needs", "most"));
-    assert_eq!(misspelled.verdict, LossVerdict::NotJudged);
+    assert_eq!(misspelled.verdict, LossVerdict::Unknown);
     assert!(
         hit(&misspelled, "node-b1", "ledger")
             .cause
@@ -79,12 +79,12 @@ fn cloudnative_pg_needs_its_operator_and_a_standby() {
     let found = small().cloudnative_pg("a1 b1 c1", "").assess();
     assert_eq!(
         hit(&found, "node-a1", "db/orders").verdict,
-        LossVerdict::NotJudged
+        LossVerdict::Unknown
     );
     let found = small().cloudnative_pg("a1", "b1").assess();
     assert_eq!(
         hit(&found, "zone-a", "db/orders").verdict,
-        LossVerdict::DoesNotHold
+        LossVerdict::DoesNotSurvive
     );
     assert_eq!(found.blocked_drains[0].budget, "db/orders-primary");
 }
@@ -111,11 +111,11 @@ fn role_of_unknown_software_is_unknown_until_its_failover_is_declared() {
     let fixed = small()
         .run(stateful("db/store"), &format!("a1:{first} b1 c1"))
         .service("db/write", first);
-    assert_eq!(fixed.assess().verdict, LossVerdict::DoesNotHold);
+    assert_eq!(fixed.assess().verdict, LossVerdict::DoesNotSurvive);
 }
 
 #[test]
-fn kafka_is_judged_by_role_across_node_pools_and_not_by_its_budget() {
+fn kafka_is_evaluated_by_role_across_node_pools_and_not_by_its_budget() {
     let spread = small().kafka("a1 b1 c1", "a2 b1 c1");
     expect(&spread.assess(), &[]);
     let strict = LossOptions {
@@ -124,7 +124,7 @@ fn kafka_is_judged_by_role_across_node_pools_and_not_by_its_budget() {
     };
     assert_eq!(
         spread.assess_with(&strict).verdict,
-        LossVerdict::DoesNotHold
+        LossVerdict::DoesNotSurvive
     );
     expect(
         &small().kafka("a1 b1 c1", "a1 a2 c1").assess(),
@@ -154,7 +154,7 @@ fn share_of_pods_is_required_only_on_request() {
     let mut misspelled = paced;
     misspelled.0.last_mut().unwrap()["metadata"]["annotations"] =
         json!({"quorate.dev/budget": "yes"});
-    assert_eq!(misspelled.assess().verdict, LossVerdict::NotJudged);
+    assert_eq!(misspelled.assess().verdict, LossVerdict::Unknown);
     let unmet = ["zone-a PodDisruptionBudget shop/web"];
     expect(
         &with(web().declare("budget", "required"), "maxUnavailable", 1).assess(),
@@ -206,7 +206,7 @@ fn pods_that_are_meant_to_vanish_are_a_note() {
             "a1",
         ),
     ] {
-        assert_eq!(needed.assess().verdict, LossVerdict::DoesNotHold);
+        assert_eq!(needed.assess().verdict, LossVerdict::DoesNotSurvive);
     }
 }
 
@@ -227,8 +227,8 @@ fn file_overrides_annotations_and_names_entries_without_effect() {
     });
     expect(&found, &[]);
     assert!(found.cautions[0].ends_with("match no workload (did you mean `shop/web`?)."));
-    assert_eq!(strict_verdict(&found), LossVerdict::NotJudged);
-    assert_eq!(found.verdict, LossVerdict::Holds);
+    assert_eq!(strict_verdict(&found), LossVerdict::Unknown);
+    assert_eq!(found.verdict, LossVerdict::Survives);
 }
 
 fn strict_verdict(found: &Assessment) -> LossVerdict {
@@ -236,7 +236,7 @@ fn strict_verdict(found: &Assessment) -> LossVerdict {
         fail_on_unknown: true,
         ..Check::default()
     };
-    Answer::checked(found, "dump", &[], check).verdict()
+    ImpactReport::checked(found, "dump", &[], check).verdict()
 }
 
 #[test]
@@ -246,7 +246,7 @@ fn requirement_for_a_workload_that_is_scaled_to_zero_passes_a_strict_check() {
         requirements: Requirements::read("workloads: [{match: shop/idle, rto: 1m}]").unwrap(),
         ..LossOptions::default()
     });
-    assert_eq!(strict_verdict(&found), LossVerdict::Holds);
+    assert_eq!(strict_verdict(&found), LossVerdict::Survives);
 }
 
 #[test]
@@ -269,7 +269,7 @@ fn ignore_takes_patterns_and_says_when_one_matches_nothing() {
         assert!(!found.cautions.concat().contains("--ignore"), "{pattern}");
     }
     let found = with("kafak");
-    assert_eq!(found.verdict, LossVerdict::DoesNotHold);
+    assert_eq!(found.verdict, LossVerdict::DoesNotSurvive);
     assert_eq!(
         found.cautions[0],
         "`--ignore kafak` matches nothing (did you mean `kafka`?)."
@@ -283,7 +283,7 @@ fn change_that_is_appended_to_a_dump_does_not_pass() {
         .and(deployment("shop/web").in_zone_a().0)
         .and(stateful("shop/ledger").0)
         .assess();
-    assert_eq!(found.verdict, LossVerdict::NotJudged);
+    assert_eq!(found.verdict, LossVerdict::Unknown);
     for name in ["web", "ledger"] {
         assert!(hit(&found, "zone-a", name).cause.contains("--overlay"));
     }

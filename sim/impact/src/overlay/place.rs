@@ -1,6 +1,6 @@
-//! Gives new pods their nodes, with the scheduler and the autoscalers of the evaluator.
+//! Assigns nodes to new pods, using the evaluator's scheduler and autoscalers.
 
-use super::pods::{NewPod, Wish};
+use super::pods::{NewPod, PodTarget};
 use crate::cloud::growing_pools;
 use crate::evaluator::{Behavior, Evaluator, Loss};
 use crate::model::{Model, owners};
@@ -9,21 +9,21 @@ use quorate_placement::{self as placement, Cluster, NodeId, ScheduledPods, label
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// What the scheduler has decided.
+/// The scheduler's decisions.
 #[derive(Default)]
 struct Decisions {
     /// The node of each pod, or why it has none.
     pods: BTreeMap<Name, Result<String, String>>,
-    /// Pods on nodes that a pool may be unable to add.
-    doubtful: BTreeSet<Name>,
-    /// Pods of DaemonSets for nodes that they do not run on.
+    /// Pods on new nodes that a pool may be unable to add.
+    uncertain: BTreeSet<Name>,
+    /// DaemonSet pods for nodes on which their DaemonSet does not run.
     unwanted: Vec<Name>,
     nodes: Vec<Node>,
-    /// The pods of DaemonSets on those nodes.
+    /// The DaemonSet pods on the added `nodes`.
     daemons: Vec<(Name, Pod)>,
 }
 
-/// Returns the number of nodes that autoscalers add.
+/// Schedules the new pods, and returns the number of nodes that autoscalers add.
 pub(super) fn place(objects: &mut Objects, created: &[NewPod]) -> usize {
     let decisions = decide(objects, created);
     let added = decisions.nodes.len();
@@ -41,10 +41,10 @@ pub(super) fn place(objects: &mut Objects, created: &[NewPod]) -> usize {
         if let Some(pod) = objects.pods.get_mut(&name) {
             pod.is_ready = node.is_ok() && (pod.is_ready || pod.node.is_none());
             pod.node = node.clone().ok();
-            let doubt = decisions.doubtful.contains(&name).then(|| {
+            let uncertainty = decisions.uncertain.contains(&name).then(|| {
                 "the dump does not show whether a pool can add the node that it needs".to_owned()
             });
-            pod.unplaced = node.err().or(doubt).or(pod.unplaced.take());
+            pod.unplaced = node.err().or(uncertainty).or(pod.unplaced.take());
         }
     }
     added
@@ -53,7 +53,7 @@ pub(super) fn place(objects: &mut Objects, created: &[NewPod]) -> usize {
 fn decide(objects: &Objects, created: &[NewPod]) -> Decisions {
     let (model, mut cluster) = Model::of(objects);
     let mut decisions = Decisions::default();
-    let mut pending = decisions.grant_wishes(&model, &mut cluster, created);
+    let mut pending = decisions.place_targeted(&model, &mut cluster, created);
     let name_of = |id: usize| {
         model
             .pods
@@ -61,8 +61,8 @@ fn decide(objects: &Objects, created: &[NewPod]) -> Decisions {
             .map_or_else(|| &created[id - model.pods.len()].name, |it| it.name)
             .clone()
     };
-    for is_doubtful in [false, true] {
-        let scheduled = schedule(&model, &mut cluster, &pending, is_doubtful);
+    for is_uncertain in [false, true] {
+        let scheduled = schedule(&model, &mut cluster, &pending, is_uncertain);
         for (pod, _) in &scheduled.preempted {
             decisions.pods.insert(
                 name_of(pod.id),
@@ -74,8 +74,8 @@ fn decide(objects: &Objects, created: &[NewPod]) -> Decisions {
                 .pods
                 .insert(name_of(pod.id), Ok(node_name(&model, *node)));
             decisions
-                .doubtful
-                .extend(is_doubtful.then(|| name_of(pod.id)));
+                .uncertain
+                .extend(is_uncertain.then(|| name_of(pod.id)));
         }
         pending = scheduled.pending;
     }
@@ -95,7 +95,7 @@ fn decide(objects: &Objects, created: &[NewPod]) -> Decisions {
     decisions
 }
 
-/// The new pods as the scheduler sees them, numbered after those of the model.
+/// Registers the new pods with the scheduler, numbered after the pods of the model.
 fn register(model: &Model<'_>, cluster: &mut Cluster, created: &[NewPod]) -> Vec<placement::Pod> {
     let mut templates = BTreeMap::new();
     let pods = created.iter().zip(model.pods.len()..).map(|(new, id)| {
@@ -118,19 +118,20 @@ fn node_name(model: &Model<'_>, node: NodeId) -> String {
     known.unwrap_or_else(|| format!("added_{}", node.0 + 1))
 }
 
-/// Schedules pods, and adds either the nodes that pools certainly can add or the others.
+/// Schedules pods. Adds only nodes that pools can certainly add or, if `is_uncertain`, only the other nodes.
 fn schedule(
     model: &Model<'_>,
     cluster: &mut Cluster,
     pending: &[placement::Pod],
-    is_doubtful: bool,
+    is_uncertain: bool,
 ) -> ScheduledPods {
     if pending.is_empty() {
         return ScheduledPods::default();
     }
     let mut pools = growing_pools(model);
     for pool in &mut pools {
-        pool.shapes.retain(|it| it.doubt.is_some() == is_doubtful);
+        pool.shapes
+            .retain(|it| it.uncertainty.is_some() == is_uncertain);
     }
     let evaluator = Evaluator {
         pools,
@@ -150,8 +151,8 @@ fn schedule(
 }
 
 impl Decisions {
-    /// Decides about the pods that have a node in mind, and returns those that the scheduler places.
-    fn grant_wishes(
+    /// Places the pods that are meant for a particular node, and returns the pods that the scheduler has to place.
+    fn place_targeted(
         &mut self,
         model: &Model<'_>,
         cluster: &mut Cluster,
@@ -161,7 +162,9 @@ impl Decisions {
             model.objects.nodes.keys().zip((0..).map(NodeId)).collect();
         let mut pending = Vec::new();
         for (new, pod) in created.iter().zip(register(model, cluster, created)) {
-            let (Wish::Stay(name) | Wish::Pinned(name) | Wish::Daemon(name)) = &new.wish else {
+            let (PodTarget::Stay(name) | PodTarget::Pinned(name) | PodTarget::Daemon(name)) =
+                &new.target
+            else {
                 pending.push(pod);
                 continue;
             };
@@ -172,13 +175,13 @@ impl Decisions {
                     .map(|()| it)
                     .map_err(|why| why.to_string())
             });
-            match (fit, &new.wish) {
+            match (fit, &new.target) {
                 (Ok(node), _) => {
                     cluster.bind(pod, node);
                     self.pods.insert(new.name.clone(), Ok(name.clone()));
                 }
-                (_, Wish::Stay(_)) => pending.push(pod),
-                (_, Wish::Daemon(_))
+                (_, PodTarget::Stay(_)) => pending.push(pod),
+                (_, PodTarget::Daemon(_))
                     if !node.is_some_and(|it| cluster.is_eligible(pod.template, it)) =>
                 {
                     self.unwanted.push(new.name.clone())

@@ -7,18 +7,18 @@ use quorate_placement::{Labels, PodTemplate, ResourceList};
 use std::mem::take;
 use std::sync::Arc;
 
-/// The most pods that Kubernetes supports in a cluster. More would only exhaust the memory.
-const MOST_PODS: u32 = 150_000;
+/// The maximum number of pods that Kubernetes supports in a cluster. More would only exhaust memory.
+const MAX_PODS: u32 = 150_000;
 
-/// A pod that is among the objects, and has no node yet.
+/// A pod that has been added to the objects, but has no node yet.
 pub(super) struct NewPod {
     pub(super) name: Name,
-    pub(super) wish: Wish,
+    pub(super) target: PodTarget,
 }
 
-/// Where a new pod goes.
-pub(super) enum Wish {
-    /// Where the scheduler puts it.
+/// Where a new pod should be placed.
+pub(super) enum PodTarget {
+    /// Wherever the scheduler places it.
     Anywhere,
     /// On the node of its predecessor if it fits, so that a new image does not change a verdict.
     Stay(String),
@@ -28,7 +28,7 @@ pub(super) enum Wish {
     Daemon(String),
 }
 
-/// The controller in `objects` is still the old one.
+/// Replaces a controller's `old` pods with the pods of `new`. `objects` must still have the old controller.
 pub(super) fn replace(
     objects: &mut Objects,
     key: &ControllerKey,
@@ -40,15 +40,15 @@ pub(super) fn replace(
         .filter_map(|it| objects.pods.remove_entry(it))
         .collect();
     old.sort_by_key(|(_, pod)| (pod.is_terminating, !pod.is_ready));
-    let before = objects.controllers.get(key).map(|it| Arc::clone(&it.pod));
-    let stays = before
+    let old_spec = objects.controllers.get(key).map(|it| Arc::clone(&it.pod));
+    let stays = old_spec
         .as_ref()
         .is_some_and(|it| rules(it) == rules(&new.pod));
     let first = old.first().map(|it| &it.1);
     let spec = admitted(objects, new, first, key);
-    let doubt = new_doubt(objects, before.as_deref(), &new.pod);
+    let uncertainty = new_unknown_rule(objects, old_spec.as_deref(), &new.pod);
     let slots = slots(objects, &key.0, new);
-    let doubt = charge_quotas(objects, &spec, new.replicas, &old).or(doubt);
+    let uncertainty = charge_quotas(objects, &spec, new.replicas, &old).or(uncertainty);
     let (shared, owner) = (Arc::new(spec), owner(objects, key, new));
 
     let mut created = Vec::new();
@@ -58,7 +58,7 @@ pub(super) fn replace(
         if key.0 == OwnerKind::StatefulSet {
             predecessor = old.iter().find(|it| it.0 == name).map(|it| &it.1);
             let own = Arc::make_mut(&mut spec);
-            identify(own, &new.pod, predecessor, before.as_deref());
+            inherit_role(own, &new.pod, predecessor, old_spec.as_deref());
             own.template.labels.insert(
                 "statefulset.kubernetes.io/pod-name".to_owned(),
                 name.name.clone(),
@@ -68,34 +68,37 @@ pub(super) fn replace(
                 .insert("apps.kubernetes.io/pod-index".to_owned(), slot.clone());
             own.claims.extend(claims(objects, new, &name));
         }
-        let wish = match (
+        let target = match (
             &spec.pinned_node,
             predecessor.and_then(|it| it.node.clone()),
         ) {
-            _ if key.0 == OwnerKind::DaemonSet => Wish::Daemon(slot),
-            (Some(node), _) => Wish::Pinned(node.clone()),
-            (None, Some(node)) if stays => Wish::Stay(node),
-            _ => Wish::Anywhere,
+            _ if key.0 == OwnerKind::DaemonSet => PodTarget::Daemon(slot),
+            (Some(node), _) => PodTarget::Pinned(node.clone()),
+            (None, Some(node)) if stays => PodTarget::Stay(node),
+            _ => PodTarget::Anywhere,
         };
-        // Probes that wait longer than before add to the start that was observed.
-        let start = predecessor.and_then(|it| {
-            Some(it.start? + (spec.probe_delay.max(it.spec.probe_delay) - it.spec.probe_delay))
+        // Longer probe delays are added to the observed startup time.
+        let startup_time = predecessor.and_then(|it| {
+            Some(
+                it.startup_time?
+                    + (spec.probe_delay.max(it.spec.probe_delay) - it.spec.probe_delay),
+            )
         });
         let pod = Pod {
             line: new.line,
             owner: Some(owner.clone()),
             spec,
-            start,
-            unplaced: doubt.clone(),
+            startup_time,
+            unplaced: uncertainty.clone(),
             ..Pod::default()
         };
         objects.pods.insert(name.clone(), pod);
-        created.push(NewPod { name, wish });
+        created.push(NewPod { name, target });
     }
     created
 }
 
-/// The end of each pod's name: its ordinal, or the node for a DaemonSet.
+/// Returns the name suffix of each pod: its ordinal, or its node for a DaemonSet.
 fn slots(objects: &Objects, kind: &OwnerKind, new: &Controller) -> Vec<String> {
     if *kind == OwnerKind::DaemonSet {
         let nodes = objects
@@ -104,12 +107,12 @@ fn slots(objects: &Objects, kind: &OwnerKind, new: &Controller) -> Vec<String> {
             .filter(|it| it.1.is_ready && !it.1.is_fargate());
         return nodes.map(|it| it.0.clone()).collect();
     }
-    (0..new.replicas.min(MOST_PODS))
+    (0..new.replicas.min(MAX_PODS))
         .map(|it| it.saturating_add(new.first_ordinal).to_string())
         .collect()
 }
 
-/// The claims of a StatefulSet's pod. Those that do not exist are created.
+/// Returns the claims of a StatefulSet's pod, and creates those that do not exist.
 fn claims(objects: &mut Objects, new: &Controller, pod: &Name) -> Vec<String> {
     let names = new.claim_templates.iter().map(|(prefix, template)| {
         let claim = format!("{prefix}-{}", pod.name);
@@ -122,8 +125,8 @@ fn claims(objects: &mut Objects, new: &Controller, pod: &Name) -> Vec<String> {
     names.collect()
 }
 
-/// A new rule that is not understood, so that the pods may not start at all.
-fn new_doubt(objects: &Objects, before: Option<&PodSpec>, new: &PodSpec) -> Option<String> {
+/// Returns a new scheduling rule that is not understood, because of which the pods may not start at all.
+fn new_unknown_rule(objects: &Objects, before: Option<&PodSpec>, new: &PodSpec) -> Option<String> {
     let known = before
         .map(|it| objects.resolve(it).unknown_rules)
         .unwrap_or_default();
@@ -134,14 +137,14 @@ fn new_doubt(objects: &Objects, before: Option<&PodSpec>, new: &PodSpec) -> Opti
         .find(|it| !known.contains(it))
 }
 
-/// Counts the new pods instead of the old ones. Returns a doubt if that exceeds a ResourceQuota.
+/// Charges ResourceQuotas for the new pods instead of the old ones. Returns a reason if a quota is exceeded.
 fn charge_quotas(
     objects: &mut Objects,
     spec: &PodSpec,
     replicas: u32,
     old: &[(Name, Pod)],
 ) -> Option<String> {
-    let mut doubt = None;
+    let mut uncertainty = None;
     for (name, quota) in objects
         .quotas
         .iter_mut()
@@ -161,14 +164,14 @@ fn charge_quotas(
             let after = others.saturating_add(amount(spec).saturating_mul(replicas.into()));
             quota.used.0.insert(resource.clone(), after);
             if after > before.max(*hard) {
-                doubt = Some(format!("its pods exceed the ResourceQuota {name}"));
+                uncertainty = Some(format!("its pods exceed the ResourceQuota {name}"));
             }
         }
     }
-    doubt
+    uncertainty
 }
 
-/// What decides which of the nodes that fit a pod the scheduler prefers.
+/// Returns the parts of a spec that decide which of the fitting nodes the scheduler prefers.
 fn rules(spec: &PodSpec) -> PodTemplate {
     PodTemplate {
         labels: Labels::new(),
@@ -177,7 +180,7 @@ fn rules(spec: &PodSpec) -> PodTemplate {
     }
 }
 
-/// The direct owner of the new pods. A Deployment or a Rollout gets a new ReplicaSet.
+/// Returns the direct owner of the new pods. A Deployment or a Rollout gets a new ReplicaSet.
 fn owner(objects: &mut Objects, (kind, name): &ControllerKey, new: &Controller) -> OwnerReference {
     let own = OwnerReference {
         kind: kind.clone(),
@@ -199,7 +202,7 @@ fn owner(objects: &mut Objects, (kind, name): &ControllerKey, new: &Controller) 
     }
 }
 
-/// The new template with what admission has added to a running pod, such as a sidecar's requests.
+/// Returns the new template with what admission has added to a running pod, such as a sidecar's requests.
 fn admitted(
     objects: &Objects,
     new: &Controller,
@@ -259,8 +262,8 @@ fn admitted(
     spec
 }
 
-/// A member of a StatefulSet has the role of its predecessor, and a new member has none.
-fn identify(
+/// Gives a StatefulSet member the role labels of its predecessor. A new member has no role.
+fn inherit_role(
     spec: &mut PodSpec,
     new: &PodSpec,
     predecessor: Option<&Pod>,

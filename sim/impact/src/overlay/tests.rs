@@ -7,11 +7,11 @@ use serde_json::{Value, json};
 fn changed(dump: &Dump, change: &[Value]) -> Objects {
     let mut objects = read(&dump.0);
     overlay(&mut objects, read(change));
-    objects.pods.retain(|_, it| !it.has_ended);
+    objects.pods.retain(|_, it| !it.is_finished);
     objects
 }
 
-fn judged(dump: &Dump, change: &[Value]) -> Assessment {
+fn assessed(dump: &Dump, change: &[Value]) -> Assessment {
     let mut objects = read(&dump.0);
     let overlaid = overlay(&mut objects, read(change));
     let mut found = assess(&objects, &LossOptions::default());
@@ -24,9 +24,9 @@ fn web(replicas: u32) -> App {
 }
 
 #[test]
-fn changed_and_new_workloads_are_judged() {
+fn changed_and_new_workloads_are_evaluated() {
     let dump = small().run(web(3), "a1 b1 c1");
-    let found = judged(
+    let found = assessed(
         &dump,
         &[web(2).in_zone_a().0, deployment("new/api").in_zone_a().0],
     );
@@ -36,7 +36,7 @@ fn changed_and_new_workloads_are_judged() {
     );
     assert_eq!(found.pods, 3);
     expect(
-        &judged(&small().run(web(2).in_zone_a(), "a1 a2"), &[web(2).0]),
+        &assessed(&small().run(web(2).in_zone_a(), "a1 a2"), &[web(2).0]),
         &[],
     );
 }
@@ -81,8 +81,8 @@ fn autoscaler_owns_the_replicas() {
 
 #[test]
 fn pods_that_fit_nowhere_fail_unless_a_pool_grows() {
-    let found = judged(&small(), &[web(6).cpu(3).0]);
-    assert_eq!(found.verdict, LossVerdict::DoesNotHold);
+    let found = assessed(&small(), &[web(6).cpu(3).0]);
+    assert_eq!(found.verdict, LossVerdict::DoesNotSurvive);
     assert!(
         hit(&found, "node-a1", "web")
             .cause
@@ -90,27 +90,27 @@ fn pods_that_fit_nowhere_fail_unless_a_pool_grows() {
     );
     let dump = Dump::new().nodes("a1 b1", "aws", "karpenter.sh/nodepool=all");
     assert_eq!(
-        judged(&dump, &[web(6).cpu(3).0]).verdict,
-        LossVerdict::NotJudged
+        assessed(&dump, &[web(6).cpu(3).0]).verdict,
+        LossVerdict::Unknown
     );
-    let found = judged(
+    let found = assessed(
         &dump.and(object("karpenter.sh/v1/NodePool", "all", json!({}))),
         &[web(6).cpu(3).0],
     );
-    assert_eq!((found.nodes, found.verdict), (6, LossVerdict::Holds));
+    assert_eq!((found.nodes, found.verdict), (6, LossVerdict::Survives));
 }
 
 #[test]
 fn pods_that_may_not_start_are_unknown() {
     let gated = web(4).pod(json!({"schedulingGates": [{"name": "wait"}]}));
-    assert_eq!(judged(&small(), &[gated.0]).verdict, LossVerdict::NotJudged);
+    assert_eq!(assessed(&small(), &[gated.0]).verdict, LossVerdict::Unknown);
     let limited = small().and(object(
         "v1/ResourceQuota",
         "shop/all",
         json!({"hard": {"pods": 3}}),
     ));
     assert!(
-        hit(&judged(&limited, &[web(4).0]), "node-a1", "web")
+        hit(&assessed(&limited, &[web(4).0]), "node-a1", "web")
             .cause
             .contains("exceed the ResourceQuota")
     );
@@ -129,12 +129,12 @@ fn injected_sidecars_keep_their_requests() {
         .unwrap()
         .push(json!({"resources": {"requests": {"cpu": 1}}}));
     assert_eq!(
-        judged(&dump, &[web(1).cpu(3).0]).verdict,
-        LossVerdict::Holds
+        assessed(&dump, &[web(1).cpu(3).0]).verdict,
+        LossVerdict::Survives
     );
     assert_eq!(
-        judged(&dump, &[web(1).cpu(4).0]).verdict,
-        LossVerdict::DoesNotHold
+        assessed(&dump, &[web(1).cpu(4).0]).verdict,
+        LossVerdict::DoesNotSurvive
     );
 }
 
@@ -145,10 +145,10 @@ fn volumes_stay_in_their_zones_and_new_ones_get_one() {
         .nodes("a1 a2 b1 b2", "aws", "")
         .run(etcd(), "a1 a2 b1");
     expect(
-        &judged(&dump, &[etcd().cpu(3).0]),
+        &assessed(&dump, &[etcd().cpu(3).0]),
         &["zone-a StatefulSet db/etcd"],
     );
-    let found = judged(&dump, &[stateful("shop/ledger").disks().0]);
+    let found = assessed(&dump, &[stateful("shop/ledger").disks().0]);
     let stranded = found.losses.iter().filter(|it| {
         it.stranded_claims
             .contains(&"shop/data-ledger-0".to_owned())
@@ -157,7 +157,7 @@ fn volumes_stay_in_their_zones_and_new_ones_get_one() {
 }
 
 #[test]
-fn daemon_set_takes_room_on_the_nodes_that_it_selects() {
+fn daemon_set_uses_capacity_on_the_nodes_that_it_selects() {
     let objects = changed(
         &small(),
         &[app("apps/v1/DaemonSet", "logs/agent").in_zone_a().0],
@@ -183,16 +183,16 @@ fn what_is_not_evaluated_is_named() {
         (database(1), "its operator"),
         (object("v1/Pod", "shop/bare", json!({})), "no controller"),
     ] {
-        let found = judged(&dump, &[change]);
-        assert_eq!(found.verdict, LossVerdict::NotJudged);
+        let found = assessed(&dump, &[change]);
+        assert_eq!(found.verdict, LossVerdict::Unknown);
         assert!(
             found.unknowns[0].why.contains(words),
             "{:?}",
             found.unknowns
         );
     }
-    let found = judged(&dump, &[database(3), app("batch/v1/Job", "shop/migrate").0]);
-    assert_eq!(found.verdict, LossVerdict::Holds);
+    let found = assessed(&dump, &[database(3), app("batch/v1/Job", "shop/migrate").0]);
+    assert_eq!(found.verdict, LossVerdict::Survives);
     assert!(found.cautions.concat().contains("Job shop/migrate"));
 }
 
@@ -201,7 +201,7 @@ fn second_namespace_does_not_complete_a_partial_dump() {
     let mut dump = small().run(web(2), "a1 b1");
     dump.0.retain(|it| it["metadata"]["name"] != "setup");
     assert_eq!(
-        judged(&dump, &[deployment("new/api").0]).verdict,
-        LossVerdict::NotJudged
+        assessed(&dump, &[deployment("new/api").0]).verdict,
+        LossVerdict::Unknown
     );
 }

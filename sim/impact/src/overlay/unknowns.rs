@@ -48,7 +48,7 @@ pub(super) fn of(dump: &Objects, change: &Objects) -> Vec<NotUnderstood> {
             );
         }
     }
-    // Pods in a further namespace must not make a partial dump look complete.
+    // Pods in an additional namespace must not make a partial dump look complete.
     let (first, last) = (dump.pods.keys().next(), dump.pods.keys().next_back());
     if let Some((only, _)) = first
         .zip(last)
@@ -68,12 +68,12 @@ pub(super) fn of(dump: &Objects, change: &Objects) -> Vec<NotUnderstood> {
     found
 }
 
-/// The pods that a custom resource owns, itself or through a Deployment or a StatefulSet.
+/// Counts the pods that a custom resource owns, directly or through a Deployment or a StatefulSet.
 fn pods_of(dump: &Objects, kind: &OwnerKind, name: &Name) -> usize {
     let pods = dump
         .pods
         .iter()
-        .filter(|it| !it.1.has_ended)
+        .filter(|it| !it.1.is_finished)
         .map(|(name, it)| (name, &it.owner, 1));
     let controllers = dump
         .controllers

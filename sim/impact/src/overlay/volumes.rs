@@ -4,7 +4,7 @@ use quorate_kubernetes::{Claim, Name, Objects, PersistentVolume};
 use quorate_placement::{Node, NodeSelector, label};
 use std::sync::Arc;
 
-/// Binds each new claim of a placed pod to a volume that is like another one of its StorageClass.
+/// Binds each new claim of a scheduled pod to a new volume, modeled on an existing volume of its StorageClass.
 pub(super) fn provision(objects: &mut Objects, name: &Name) {
     let pod = objects.pods.get(name);
     let Some((spec, node)) = pod.and_then(|it| Some((Arc::clone(&it.spec), it.node.clone()?)))
@@ -26,17 +26,17 @@ pub(super) fn provision(objects: &mut Objects, name: &Name) {
             PersistentVolume {
                 affinity: zone.map(|it| NodeSelector::label(label::ZONE, it)),
                 is_shared: claim.is_shared(),
-                is_place_assumed: claim.is_shared(),
+                is_location_assumed: claim.is_shared(),
                 ..PersistentVolume::default()
             }
         });
         if example(objects, &claim).is_none()
             && let Some(pod) = objects.pods.get_mut(name)
         {
-            let doubt = "no volume in the dump shows which nodes can reach its new volume";
+            let why = "no volume in the dump shows which nodes can reach its new volume";
             Arc::make_mut(&mut pod.spec)
                 .unknown_rules
-                .push(doubt.to_owned());
+                .push(why.to_owned());
         }
         claim.volume = Some(key.to_string());
         objects.volumes.insert(key.to_string(), volume);

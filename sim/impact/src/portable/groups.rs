@@ -1,6 +1,6 @@
-//! The kind of node that a workload needs, judged by its rules and by the nodes that run it now.
+//! Derives the kind of node that a workload needs from its scheduling rules and from the nodes that run it now.
 
-use super::selectors::{current_key, is_control_plane_key, is_own};
+use super::selectors::{current_key, is_control_plane_key, is_user_defined};
 use super::workload::MovingWorkload;
 use quorate_kubernetes::{Node, Objects};
 use quorate_manifest::manifest::Resources;
@@ -16,9 +16,9 @@ pub const DATABASE_ROLE: &str = "node-role.kubernetes.io/database";
 /// Nodes that are interchangeable for their workloads.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NodeGroup {
-    /// Whether they have ARM processors.
+    /// Whether the nodes have ARM processors.
     pub is_arm: bool,
-    /// Whether they have GPUs.
+    /// Whether the nodes have GPUs.
     pub has_gpus: bool,
     /// The user's own labels that workloads select.
     pub labels: Labels,
@@ -62,7 +62,7 @@ pub(super) fn worker_capacity(objects: &Objects) -> Resources {
 }
 
 /// Labels that satisfy a pod's node selector and one term of its node affinity, taken from `node` if possible.
-fn wanted_labels(pod: &PodTemplate, node: Option<&Node>) -> Labels {
+fn required_labels(pod: &PodTemplate, node: Option<&Node>) -> Labels {
     let node = node.map(|it| &it.placement);
     let terms = || {
         pod.node_affinity
@@ -89,10 +89,10 @@ impl<'a> OldNodes<'a> {
     pub(super) fn of(objects: &'a Objects, workloads: &[MovingWorkload<'_>]) -> Self {
         let keys = workloads
             .iter()
-            .flat_map(|it| wanted_labels(&it.written().template, None).into_keys());
+            .flat_map(|it| required_labels(&it.declared_spec().template, None).into_keys());
         let mut nodes = Self {
             objects,
-            selected: keys.filter(|it| is_own(it)).collect(),
+            selected: keys.filter(|it| is_user_defined(it)).collect(),
             is_all_arm: !objects.nodes.is_empty()
                 && objects
                     .nodes
@@ -112,10 +112,10 @@ impl<'a> OldNodes<'a> {
         }
     }
 
-    /// A dump does not show which architectures an image supports, so a workload keeps one that it runs on.
+    /// A dump does not show which architectures an image supports, so a workload keeps an architecture that it runs on.
     pub(super) fn needs_architecture(&self, workload: &MovingWorkload<'_>) -> bool {
         self.is_mixed
-            && !wanted_labels(&workload.written().template, None).contains_key(label::ARCH)
+            && !required_labels(&workload.declared_spec().template, None).contains_key(label::ARCH)
     }
 
     pub(super) fn group_of(&self, workload: &MovingWorkload<'_>) -> NodeGroup {
@@ -124,13 +124,13 @@ impl<'a> OldNodes<'a> {
             .iter()
             .filter_map(|(_, pod)| self.objects.nodes.get(pod.node.as_ref()?));
         let node = nodes.min_by_key(|it| is_arm(&it.placement.labels));
-        let pod = &workload.written().template;
-        let wanted = wanted_labels(pod, node);
-        let is_selective = wanted.keys().any(|it| is_own(it));
+        let pod = &workload.declared_spec().template;
+        let required = required_labels(pod, node);
+        let is_selective = required.keys().any(|it| is_user_defined(it));
         let mut labels = node
             .map(|it| it.placement.labels.clone())
             .unwrap_or_default();
-        labels.extend(wanted.clone());
+        labels.extend(required.clone());
         let mut group = NodeGroup {
             is_arm: is_arm(&labels) || (self.is_all_arm && !labels.contains_key(label::ARCH)),
             has_gpus: workload.spec.template.requests.get(GPU) > 0,
@@ -138,7 +138,7 @@ impl<'a> OldNodes<'a> {
         };
         if is_selective {
             labels.retain(|key, _| {
-                is_own(key) && (self.selected.contains(key) || wanted.contains_key(key))
+                is_user_defined(key) && (self.selected.contains(key) || required.contains_key(key))
             });
             group.labels = labels;
         }
@@ -146,7 +146,7 @@ impl<'a> OldNodes<'a> {
         if (is_selective || group.has_gpus) && !workload.has_claims() {
             let taints = node.into_iter().flat_map(|it| &it.placement.taints);
             group.taints = taints
-                .filter(|it| is_own(&it.key) && it.is_tolerated(&pod.tolerations))
+                .filter(|it| is_user_defined(&it.key) && it.is_tolerated(&pod.tolerations))
                 .cloned()
                 .collect();
         }

@@ -55,7 +55,7 @@ pub(super) fn workload_spec(
         .first()
         .map(|(name, _)| &items.get("Pod", name)["spec"]);
     let mut pod = pod_spec(workload, &template["spec"], running);
-    let mut labels = workload.written().template.labels.clone();
+    let mut labels = workload.declared_spec().template.labels.clone();
     for (_, other) in workload
         .pods
         .iter()
@@ -99,8 +99,8 @@ pub(super) fn workload_spec(
         _ => {}
     }
     spec["template"] = json!({"metadata": {"labels": labels}, "spec": pod});
-    if !workload.written().annotations.is_empty() {
-        spec["template"]["metadata"]["annotations"] = json!(workload.written().annotations);
+    if !workload.declared_spec().annotations.is_empty() {
+        spec["template"]["metadata"]["annotations"] = json!(workload.declared_spec().annotations);
     }
     spec
 }
@@ -116,7 +116,7 @@ fn pod_spec(workload: &MovingWorkload<'_>, template: &Value, running: Option<&Va
                     || (it["key"] != label::NOT_READY && it["key"] != label::UNREACHABLE)
             });
         }
-        Some(running) if requests(workload.spec) >= requests(workload.written()) => {
+        Some(running) if requests(workload.spec) >= requests(workload.declared_spec()) => {
             for field in [
                 "containers",
                 "initContainers",
@@ -146,7 +146,7 @@ pub(super) fn remove_tolerations(pod: &mut Value) -> bool {
     pod["tolerations"] != before
 }
 
-/// The volumes that each pod of a StatefulSet has for itself, in the default StorageClass.
+/// Returns the claim templates for the per-pod volumes of a StatefulSet, in the default StorageClass.
 fn claim_templates(objects: &Objects, workload: &MovingWorkload<'_>) -> Vec<Value> {
     let size = |name: &str| {
         objects

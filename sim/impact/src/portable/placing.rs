@@ -29,8 +29,8 @@ impl PortableWorkloads {
         });
     }
 
-    /// Gives the databases that share their nodes with other workloads a group of their own. Returns whether there
-    /// were any.
+    /// Moves the databases that share their nodes with other workloads to a node group of their own. Returns whether
+    /// any database was moved.
     pub fn separate_databases(&mut self) -> bool {
         let others = self.members.iter();
         let others =
@@ -57,7 +57,7 @@ impl PortableWorkloads {
         !moved.is_empty()
     }
 
-    /// Gives the claims of the databases the StorageClass for local volumes, for a cluster with another default.
+    /// Sets the StorageClass for local volumes on the databases' claims, for a cluster with a different default class.
     pub fn store_databases_locally(&mut self) {
         let databases: BTreeSet<ObjectKey> = self.databases.keys().cloned().collect();
         let change = "Use the StorageClass local-path, because they replicate their own data";

@@ -41,7 +41,9 @@ pub(super) fn related_objects(
             | "MutatingWebhookConfiguration"
             | "ValidatingWebhookConfiguration" => true,
             "LimitRange" | "ResourceQuota" => neighbors.next().is_some(),
-            "PersistentVolumeClaim" => neighbors.any(|it| it.written().claims.contains(&name.name)),
+            "PersistentVolumeClaim" => {
+                neighbors.any(|it| it.declared_spec().claims.contains(&name.name))
+            }
             "Service" => !stays(name),
             "PodDisruptionBudget" => {
                 let budget = objects.budgets.get(name);
@@ -77,7 +79,7 @@ pub(super) fn related_objects(
     related
 }
 
-/// The Services and claims for which the new cluster has nothing yet.
+/// Returns notes on the Services and claims that have no counterpart in the new cluster yet.
 pub(super) fn remarks<'a>(
     objects: &'a Objects,
     moving: &[MovingWorkload<'_>],
@@ -88,7 +90,7 @@ pub(super) fn remarks<'a>(
             .pods
             .iter()
             .map(|(_, pod)| &*pod.spec)
-            .chain([workload.written()]);
+            .chain([workload.declared_spec()]);
         mounted.extend(
             specs
                 .flat_map(|it| &it.claims)

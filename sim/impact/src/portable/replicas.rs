@@ -1,4 +1,4 @@
-//! What the replicas of a StatefulSet need in the new cluster, and which of them are a database.
+//! What the replicas of a StatefulSet need in the new cluster, and which StatefulSets are databases.
 
 use super::workload::MovingWorkload;
 use quorate_kubernetes::software::{Needed, Software, is_data_store};
@@ -13,7 +13,7 @@ const SECOND_REPLICA: &str =
 ///
 /// In a cloud, such a pod is replaced because the cloud controller deletes the lost Node. The new cluster has no such
 /// controller, and cannot tell whether the machines of an unreachable provider still run.
-pub(super) fn outlive_node(workload: &mut MovingWorkload<'_>) -> Option<&'static str> {
+pub(super) fn survive_node_loss(workload: &mut MovingWorkload<'_>) -> Option<&'static str> {
     if workload.kind != Some(OwnerKind::StatefulSet)
         || workload.replicas != 1
         || workload.has_claims()
@@ -27,7 +27,7 @@ pub(super) fn outlive_node(workload: &mut MovingWorkload<'_>) -> Option<&'static
             workload.becomes_deployment = true;
             Some(DEPLOYMENT)
         }
-        // Its pods work independently of each other.
+        // The pods of this software work independently of each other.
         [only] if only.needs == Some(Needed::Pods(1)) && only.failover.is_none() => {
             workload.replicas = 2;
             Some(SECOND_REPLICA)
@@ -36,7 +36,7 @@ pub(super) fn outlive_node(workload: &mut MovingWorkload<'_>) -> Option<&'static
     }
 }
 
-/// The software of a workload whose pods each store all data, and replace their primary.
+/// Returns the software of a workload in which each pod stores all data, and a lost primary is replaced.
 pub(super) fn database(workload: &MovingWorkload<'_>) -> Option<&'static Software> {
     let has_replicas =
         workload.new_kind() == "StatefulSet" && workload.replicas > 1 && workload.has_claims();
@@ -44,10 +44,10 @@ pub(super) fn database(workload: &MovingWorkload<'_>) -> Option<&'static Softwar
     rows.find(|it| has_replicas && it.failover.is_some() && !it.role_labels.is_empty())
 }
 
-/// The index of the workload that promotes the replicas of a database, if its software needs one.
+/// Returns the index of the workload that promotes the replicas of a database, if its software needs an operator.
 ///
 /// # Errors
-/// The dump lacks it, so the new cluster does too.
+/// The operator is missing from the dump, and therefore from the new cluster.
 pub(super) fn operator(
     database: &MovingWorkload<'_>,
     software: &Software,

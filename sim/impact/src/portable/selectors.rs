@@ -1,4 +1,4 @@
-//! Node labels in the rules of a pod: which are the user's own, and which the new nodes lack.
+//! Node labels in a pod's scheduling rules: which are user-defined, and which the new nodes do not have.
 
 use super::object::{remove, retain};
 use super::workload::MovingWorkload;
@@ -12,7 +12,7 @@ const ROLE: &str = "node-role.kubernetes.io/";
 const CONTROL_PLANE_ROLES: [&str; 4] = ["control-plane", "controlplane", "etcd", "master"];
 const WORKER_ROLES: [&str; 2] = ["node", "worker"];
 
-/// The current name of a label. Nodes have the operating system and the architecture under an older name, too.
+/// Returns the current key of a label. Nodes also have the OS and architecture labels under older `beta.` keys.
 pub(super) fn current_key(key: &str) -> &str {
     let stable = key.strip_prefix("beta.");
     stable
@@ -30,7 +30,7 @@ pub(super) fn is_control_plane_key(key: &str) -> bool {
 }
 
 /// Whether the key of a label or taint comes from the user, not from Kubernetes or a vendor.
-pub(super) fn is_own(key: &str) -> bool {
+pub(super) fn is_user_defined(key: &str) -> bool {
     let built_in = ["kubernetes.io/", "node.kubernetes.io/", "quorate.dev/"];
     !(is_tied_label(key)
         || built_in.iter().any(|it| current_key(key).starts_with(it))
@@ -38,25 +38,25 @@ pub(super) fn is_own(key: &str) -> bool {
         || is_role(key, &WORKER_ROLES))
 }
 
-/// Whether a workload can go on requiring a label. `allows_empty`: it accepts the empty value, which roles have.
+/// Whether a workload can keep requiring a label. `allows_empty`: the rule accepts the empty value of role labels.
 fn can_require(workload: &MovingWorkload<'_>, key: &str, allows_empty: bool) -> bool {
     let taint = Taint::new(label::CONTROL_PLANE, TaintEffect::NoSchedule);
     match key {
-        // Without the rule, it would count on every worker node.
+        // Without the rule, the DaemonSet would be counted on every worker node.
         _ if is_control_plane_key(key) && workload.new_kind() == "DaemonSet" => true,
         label::CONTROL_PLANE => {
             allows_empty
                 && !workload.has_claims()
-                && taint.is_tolerated(&workload.written().template.tolerations)
+                && taint.is_tolerated(&workload.declared_spec().template.tolerations)
         }
         label::OS | label::ARCH => true,
         _ if is_role(key, &["worker"]) => allows_empty,
-        _ => is_own(key) || key.starts_with("quorate.dev/"),
+        _ => is_user_defined(key) || key.starts_with("quorate.dev/"),
     }
 }
 
-/// Removes the rules that only the old cluster's nodes can satisfy. Returns whether one of them is not a tie, so that
-/// nothing else reports it.
+/// Removes the rules that only the old cluster's nodes can satisfy. Returns whether a removed rule has a key that is
+/// not a tied label (`is_tied_label`), because nothing else reports such a rule.
 pub(super) fn untie(workload: &MovingWorkload<'_>, pod: &mut Value) -> bool {
     let mut is_changed = false;
     let mut keeps = |key: &str, allows_empty: bool| {

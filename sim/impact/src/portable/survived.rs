@@ -9,22 +9,22 @@ use quorate_kubernetes::Objects;
 use quorate_manifest::manifest::{Domain, Resilience};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What is back within the default RTO after each loss of a kind.
+/// What recovers within the default RTO after every loss of each kind.
 #[derive(Debug, Default)]
 pub struct SurvivedLosses {
-    /// Whether everything is, after the loss of any node.
+    /// Whether everything recovers after the loss of any node.
     pub survives_any_node: bool,
-    /// The workloads that are, as `NAMESPACE/NAME`. A kind is missing if the cluster has only one such domain.
+    /// The workloads that recover, as `NAMESPACE/NAME`. A kind is missing if the cluster has only one such domain.
     pub workloads: BTreeMap<Domain, BTreeSet<String>>,
 }
 
-/// An incomplete dump makes a verdict unknown. That must not hide that a design is weaker.
-fn is_probably_back(hit: &Hit) -> bool {
+/// An incomplete dump makes a verdict unknown, which must not hide that a design is weaker than the old cluster.
+fn probably_recovers(hit: &Hit) -> bool {
     let is_in_time = |seconds| seconds <= Resilience::DEFAULT_RTO.as_secs();
     match hit.verdict {
-        LossVerdict::Holds => true,
-        LossVerdict::NotJudged => hit.back_after_seconds.is_some_and(is_in_time),
-        LossVerdict::DoesNotHold => false,
+        LossVerdict::Survives => true,
+        LossVerdict::Unknown => hit.back_after_seconds.is_some_and(is_in_time),
+        LossVerdict::DoesNotSurvive => false,
     }
 }
 
@@ -46,7 +46,7 @@ impl SurvivedLosses {
                 continue;
             }
             let hits = own.iter().flat_map(|it| &it.hits);
-            let hits = hits.filter(|it| !is_probably_back(it));
+            let hits = hits.filter(|it| !probably_recovers(it));
             let down: BTreeSet<&String> = hits.map(|it| &it.subject).collect();
             survived.survives_any_node |= kind == LossKind::Node && down.is_empty();
             let up = model.workloads.iter();

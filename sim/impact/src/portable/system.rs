@@ -3,18 +3,18 @@
 use super::workload::MovingWorkload;
 use quorate_kubernetes::{Name, OwnerKind};
 
-/// Namespaces that contain only such components.
+/// Namespaces that contain only platform components.
 const NAMESPACES: &str = "amazon-cloudwatch amazon-guardduty calico-apiserver calico-system gke-gmp-system gmp-system \
     karpenter kube-flannel local-path-storage longhorn-system tigera-operator";
 
-/// How their names begin in `kube-system`.
+/// The name prefixes of platform components in `kube-system`.
 const PREFIXES: &str = "ama- anetd aws- azure- calico- canal cilium cloud-controller-manager cloud-node-manager \
     cluster-autoscaler coredns csi-azure csi-do- csi-oci- do-node-agent ebs-csi- efs-csi- eks- event-exporter-gke fluentbit-gke \
     gke- hcloud- hubble- ip-masq-agent karpenter kindnet konnectivity- kube-dns kube-flannel kube-proxy \
     l7-default-backend local-path-provisioner metrics-server node-local-dns oke- pdcsi- proxymux- svclb- \
     vcn-native-ip-cni weave-net";
 
-/// How the namespaces of OpenShift begin that contain what users install.
+/// The prefixes of the OpenShift namespaces that contain user-installed add-ons.
 const OPENSHIFT_ADD_ONS: &str =
     "openshift-gitops openshift-logging openshift-operators openshift-pipelines";
 

@@ -54,18 +54,18 @@ pub(super) fn requests(spec: &PodSpec) -> (u64, u64) {
 
 /// A top-level controller, or pods whose controller is not in the dump.
 pub(super) struct MovingWorkload<'a> {
-    /// None for a pod without a controller.
+    /// `None` for a pod without a controller.
     pub(super) kind: Option<OwnerKind>,
     pub(super) name: Name,
     pub(super) controller: Option<&'a Controller>,
-    /// Its running and pending pods, the largest first.
+    /// The running and pending pods, largest first.
     pub(super) pods: Vec<(&'a Name, &'a Pod)>,
-    /// The spec of its largest pod, or its template if it has no pod.
+    /// The spec of the largest pod, or the template if there is no pod.
     pub(super) spec: &'a PodSpec,
     pub(super) replicas: u32,
-    /// Whether its autoscaler allows more replicas.
+    /// Whether the workload's autoscaler allows more replicas.
     pub(super) can_grow: bool,
-    /// Whether it is a StatefulSet that has to run as a Deployment.
+    /// Whether this is a StatefulSet that has to run as a Deployment.
     pub(super) becomes_deployment: bool,
 }
 
@@ -81,7 +81,7 @@ impl<'a> MovingWorkload<'a> {
         for (name, pod) in objects
             .pods
             .iter()
-            .filter(|(_, it)| !it.has_ended && !it.is_terminating)
+            .filter(|(_, it)| !it.is_finished && !it.is_terminating)
         {
             let (controller, key) = owners(objects, name, pod);
             let key = match controller.and_then(|it| it.owner.as_ref()) {
@@ -125,17 +125,17 @@ impl<'a> MovingWorkload<'a> {
         all.collect()
     }
 
-    /// The spec with the scheduling rules that its author wrote.
-    pub(super) fn written(&self) -> &'a PodSpec {
+    /// Returns the spec with the scheduling rules as the workload's author wrote them.
+    pub(super) fn declared_spec(&self) -> &'a PodSpec {
         self.controller.map_or(self.spec, |it| &*it.pod)
     }
 
-    /// The rows of the table of known software that apply to it.
+    /// Returns the matching rows of the table of known software.
     pub(super) fn software(&self) -> Vec<&'static Software> {
         recognize(self.kind.as_ref(), self.spec).collect()
     }
 
-    /// Whether its pods are meant to end.
+    /// Whether the workload's pods are meant to run to completion.
     pub(super) fn is_task(&self) -> bool {
         matches!(self.kind, Some(OwnerKind::Job | OwnerKind::CronJob))
             || (self.controller.is_none() && is_ephemeral(self.kind.as_ref(), self.spec))
@@ -149,7 +149,7 @@ impl<'a> MovingWorkload<'a> {
                     .is_some_and(|it| !it.claim_templates.is_empty()))
     }
 
-    /// The kind of the object that represents it.
+    /// Returns the kind of the object that represents the workload in the new cluster.
     pub(super) fn new_kind(&self) -> &'static str {
         match &self.kind {
             _ if self.becomes_deployment => "Deployment",
@@ -159,17 +159,17 @@ impl<'a> MovingWorkload<'a> {
         }
     }
 
-    /// Whether the selector of the named object matches its template or one of its pods.
+    /// Whether the selector of the object `by` matches the workload's template or one of its pods.
     pub(super) fn is_selected(&self, by: &Name, selector: &LabelSelector) -> bool {
         let mut specs = self
             .pods
             .iter()
             .map(|(_, pod)| &*pod.spec)
-            .chain([self.written()]);
+            .chain([self.declared_spec()]);
         by.namespace == self.name.namespace && specs.any(|it| selector.matches(&it.template.labels))
     }
 
-    /// The object that represents it replaces lost pods. If the real workload may not, no verdict can rely on that.
+    /// Reports a workload that may not replace lost pods. Its exported object does, and no verdict can rely on that.
     pub(super) fn missing_controller(&self) -> Option<Unknown> {
         let is_replaced = match &self.kind {
             None | Some(OwnerKind::Node) => false,

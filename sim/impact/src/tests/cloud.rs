@@ -4,7 +4,7 @@ use super::*;
 
 const KARPENTER: (&str, &str) = ("karpenter.sh/nodepool", "main");
 
-/// The nodes a1, a2 and b1 at AWS, with these labels, and more objects.
+/// The nodes a1, a2 and b1 on AWS with `labels`, followed by the objects in `more`.
 pub(super) fn in_cloud(labels: &[(&str, &str)], more: &[Value]) -> Vec<Value> {
     let mut all = complete(more);
     for node in &mut all[..3] {
@@ -16,8 +16,8 @@ pub(super) fn in_cloud(labels: &[(&str, &str)], more: &[Value]) -> Vec<Value> {
     all
 }
 
-/// Three workloads of which no two fit on one node.
-fn full(labels: &[(&str, &str)], more: &[Value]) -> Vec<Value> {
+/// A cluster with three workloads, no two of which fit on one node.
+fn full_cluster(labels: &[(&str, &str)], more: &[Value]) -> Vec<Value> {
     let pods = [("web", "a1"), ("api", "a2"), ("mail", "b1")];
     in_cloud(
         labels,
@@ -64,7 +64,7 @@ fn node_pool(cores: u32, requirements: &[Value]) -> Value {
     object("karpenter.sh/v1", "NodePool", "main", spec)
 }
 
-fn kept(all: &[Value]) -> Assessment {
+fn assess_keeping_nodes(all: &[Value]) -> Assessment {
     assessed_with(all, |it| it.lost_nodes = Some(LostNodes::Kept))
 }
 
@@ -78,16 +78,16 @@ fn deleted_node_frees_a_stateful_pod_and_its_disk_and_both_times_are_given() {
     };
     let found = assessed(&all);
     assert_eq!(
-        other(expect(&found, "node-a1", Holds, "after 8m30s")),
+        other(expect(&found, "node-a1", Survives, "after 8m30s")),
         Some((LostNodes::Kept, None))
     );
     assert_eq!(
-        other(expect(&found, "zone-a", DoesNotHold, "no other node")),
+        other(expect(&found, "zone-a", DoesNotSurvive, "no other node")),
         None
     );
-    let found = kept(&all);
+    let found = assess_keeping_nodes(&all);
     assert_eq!(
-        other(expect(&found, "node-a1", DoesNotHold, "Node is deleted")),
+        other(expect(&found, "node-a1", DoesNotSurvive, "Node is deleted")),
         Some((LostNodes::Deleted, Some(510)))
     );
 }
@@ -98,16 +98,21 @@ fn only_a_running_cloud_controller_deletes_nodes() {
         &[],
         &member(0, "a1", json!({"accessModes": ["ReadWriteMany"]})),
     );
-    expect(&assessed(&all), "node-a1", Holds, "after 2m30s");
+    expect(&assessed(&all), "node-a1", Survives, "after 2m30s");
     all.push(system_pod("aws-cloud-controller-manager", "a1", &[]));
     expect(
         &assessed(&all),
         "node-a1",
-        Holds,
+        Survives,
         "db/db loses its only pod and recovers after 8m",
     );
     all[0]["spec"]["providerID"] = "k3s://a1".into();
-    expect(&assessed(&all), "node-a1", DoesNotHold, "Node is deleted");
+    expect(
+        &assessed(&all),
+        "node-a1",
+        DoesNotSurvive,
+        "Node is deleted",
+    );
 }
 
 #[test]
@@ -118,27 +123,21 @@ fn stateful_pod_waits_for_its_predecessor() {
         member(1, "a2", shared),
     ];
     let found = assessed(&in_cloud(&[], &pods.concat()));
-    let hit = &expect(&found, "zone-a", DoesNotHold, "loses all 2 pods").hits[0];
+    let hit = &expect(&found, "zone-a", DoesNotSurvive, "loses all 2 pods").hits[0];
     assert_eq!((hit.pods, hit.pods_left, hit.pods_at_end), (2, 0, 0));
 }
 
 #[test]
 fn karpenter_adds_nodes_within_its_limits_and_zones() {
     expect(
-        &assessed(&full(&[], &[])),
+        &assessed(&full_cluster(&[], &[])),
         "zone-a",
-        DoesNotHold,
+        DoesNotSurvive,
         "lacks CPU",
     );
-    let found = assessed(&full(&[KARPENTER], &[]));
+    let found = assessed(&full_cluster(&[KARPENTER], &[]));
     assert_eq!(
-        expect(
-            &found,
-            "zone-a",
-            NotJudged,
-            "4m30s, but it needs a new node"
-        )
-        .added_nodes,
+        expect(&found, "zone-a", Unknown, "4m30s, but it needs a new node").added_nodes,
         2
     );
     assert!(
@@ -148,18 +147,23 @@ fn karpenter_adds_nodes_within_its_limits_and_zones() {
             .any(|it| it.contains("NodePools: main"))
     );
     // Lost Nodes count toward the limit until they are deleted.
-    let limited = full(&[KARPENTER], &[node_pool(12, &[])]);
-    expect(&assessed(&limited), "zone-a", Holds, "after 4m30s");
-    expect(&kept(&limited), "zone-a", DoesNotHold, "lacks CPU");
+    let limited = full_cluster(&[KARPENTER], &[node_pool(12, &[])]);
+    expect(&assessed(&limited), "zone-a", Survives, "after 4m30s");
+    expect(
+        &assess_keeping_nodes(&limited),
+        "zone-a",
+        DoesNotSurvive,
+        "lacks CPU",
+    );
     let only_a = json!({"key": label::ZONE, "operator": "In", "values": ["a"]});
-    let found = assessed(&full(&[KARPENTER], &[node_pool(99, &[only_a])]));
-    expect(&found, "zone-a", DoesNotHold, "lacks CPU");
+    let found = assessed(&full_cluster(&[KARPENTER], &[node_pool(99, &[only_a])]));
+    expect(&found, "zone-a", DoesNotSurvive, "lacks CPU");
 }
 
 #[test]
 fn lost_karpenter_has_to_recover_first() {
     let with = |cores| {
-        assessed(&full(
+        assessed(&full_cluster(
             &[KARPENTER],
             &[pod("karpenter", "a1", cpu(cores, 0)), node_pool(99, &[])],
         ))
@@ -167,11 +171,11 @@ fn lost_karpenter_has_to_recover_first() {
     expect(
         &with(1),
         "node-a1",
-        Holds,
+        Survives,
         "web/web loses its only pod and recovers after 5m",
     );
     assert_eq!(
-        expect(&with(2), "node-a1", DoesNotHold, "lack CPU").added_nodes,
+        expect(&with(2), "node-a1", DoesNotSurvive, "lack CPU").added_nodes,
         0
     );
 }
@@ -179,11 +183,11 @@ fn lost_karpenter_has_to_recover_first() {
 #[test]
 fn node_group_grows_only_on_evidence() {
     let group = [("eks.amazonaws.com/nodegroup", "main")];
-    let found = assessed(&full(&group, &[]));
-    expect(&found, "node-a1", Holds, "after 6m30s");
-    expect(&found, "zone-a", DoesNotHold, "lacks CPU");
+    let found = assessed(&full_cluster(&group, &[]));
+    expect(&found, "node-a1", Survives, "after 6m30s");
+    expect(&found, "zone-a", DoesNotSurvive, "lacks CPU");
     let scaled = |flags| {
-        assessed(&full(
+        assessed(&full_cluster(
             &group,
             &[system_pod("cluster-autoscaler", "b1", flags)],
         ))
@@ -191,56 +195,63 @@ fn node_group_grows_only_on_evidence() {
     expect(
         &scaled(&[]),
         "zone-a",
-        NotJudged,
+        Unknown,
         "6m30s, but it needs a new node",
     );
     expect(
         &scaled(&["--nodes=1:3:main"]),
         "zone-a",
-        Holds,
+        Survives,
         "after 6m30s",
     );
     expect(
         &scaled(&["--nodes=1:2:main"]),
         "zone-a",
-        DoesNotHold,
+        DoesNotSurvive,
         "lack CPU",
     );
 }
 
 #[test]
 fn autopilot_and_fargate_add_nodes() {
-    let all = json!(full(&[("cloud.google.com/gke-nodepool", "main")], &[])).to_string();
+    let all = json!(full_cluster(
+        &[("cloud.google.com/gke-nodepool", "main")],
+        &[]
+    ))
+    .to_string();
     let all = ["a1", "a2", "b1"]
         .iter()
         .fold(all, |all, name| all.replace(name, &format!("gk3-{name}")));
     let all: Vec<Value> = serde_json::from_str(&all).unwrap();
-    expect(&assessed(&all), "zone-a", Holds, "after 6m30s");
-    let found = assessed(&full(&[("eks.amazonaws.com/compute-type", "fargate")], &[]));
-    expect(&found, "zone-a", Holds, "after 4m");
+    expect(&assessed(&all), "zone-a", Survives, "after 6m30s");
+    let found = assessed(&full_cluster(
+        &[("eks.amazonaws.com/compute-type", "fargate")],
+        &[],
+    ));
+    expect(&found, "zone-a", Survives, "after 4m");
 }
 
 #[test]
 fn spot_nodes_are_replaced_only_by_other_capacity() {
     let key = "karpenter.sh/capacity-type";
-    let with = |more: &[Value]| assessed(&full(&[KARPENTER, (key, "spot")], more));
+    let with = |more: &[Value]| assessed(&full_cluster(&[KARPENTER, (key, "spot")], more));
     let allowing = |types: &[&str]| {
         with(&[node_pool(
             99,
             &[json!({"key": key, "operator": "In", "values": types})],
         )])
     };
-    expect(&with(&[]), "spot-nodes", NotJudged, "lacks the NodePool");
+    expect(&with(&[]), "spot-nodes", Unknown, "lacks the NodePool");
     expect(
         &allowing(&["spot"]),
         "spot-nodes",
-        DoesNotHold,
+        DoesNotSurvive,
         "no node is left",
     );
     expect(
         &allowing(&["spot", "on-demand"]),
         "spot-nodes",
-        Holds,
+        Survives,
         "after 4m30s",
     );
 }
@@ -258,11 +269,11 @@ fn fault_domain_may_be_in_any_zone() {
     expect(
         &with(["0", "0", "west-1"]),
         "zone-west-1",
-        NotJudged,
+        Unknown,
         "if Azure has put",
     );
-    assert_eq!(with(["0", "1", "2"]).verdict, NotJudged);
-    assert_eq!(with(["0", "west-2", "west-1"]).verdict, Holds);
+    assert_eq!(with(["0", "1", "2"]).verdict, Unknown);
+    assert_eq!(with(["0", "west-2", "west-1"]).verdict, Survives);
 }
 
 #[test]
@@ -273,7 +284,7 @@ fn file_store_is_lost_with_its_zone() {
         "b1",
         json!({"accessModes": ["ReadWriteMany"], "csi": csi}),
     ));
-    assert!(expect(&found, "zone-us-central1-c", DoesNotHold, "file store").required);
+    assert!(expect(&found, "zone-us-central1-c", DoesNotSurvive, "file store").required);
     let found = cluster(&member(0, "b1", json!({"nfs": {"server": "files"}})));
     assert!(
         found
@@ -294,12 +305,12 @@ fn flags_of_the_control_plane_set_the_timers() {
     expect(
         &with("--node-monitor-grace-period=20s"),
         "node-a1",
-        Holds,
+        Survives,
         "after 5m55s",
     );
     assert_eq!(
         with("--node-monitor-grace-period=$(GRACE)").verdict,
-        NotJudged
+        Unknown
     );
 }
 
@@ -314,13 +325,13 @@ fn volume_waits_for_the_attacher_of_its_driver() {
     expect(
         &with("ebs-csi-controller"),
         "zone-a",
-        DoesNotHold,
+        DoesNotSurvive,
         "the CSI attacher stays down",
     );
     expect(
         &with("cinder-controller"),
         "zone-a",
-        DoesNotHold,
+        DoesNotSurvive,
         "after 8m30s",
     );
 }

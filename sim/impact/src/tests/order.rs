@@ -1,4 +1,4 @@
-//! Which pod comes first, as recordings of a real control plane show it.
+//! The order in which pods are scheduled, as recorded from a real control plane.
 
 use super::cloud::in_cloud;
 use super::*;
@@ -10,7 +10,7 @@ fn stateful(mut pod: Value, ordinal: u32) -> Value {
     pod
 }
 
-/// A set that needs three pods. Its fourth pod is pending, because zone b is too full for its spread.
+/// A StatefulSet that needs three pods. Its fourth pod is pending, because zone b is too full for its topology spread.
 fn with_pending_pod(more: &[Value]) -> Assessment {
     let mut spec = cpu(2, 0);
     spec["topologySpreadConstraints"] = json!([{"maxSkew": 1, "topologyKey": label::ZONE,
@@ -26,12 +26,12 @@ fn with_pending_pod(more: &[Value]) -> Assessment {
 }
 
 #[test]
-fn unblocked_pod_takes_room_and_serves_in_place_of_a_lost_one() {
+fn unblocked_pod_takes_capacity_and_serves_in_place_of_a_lost_one() {
     let found = with_pending_pod(&[pod("web", "b1", cpu(1, 0))]);
     let loss = expect(
         &found,
         "zone-b",
-        DoesNotHold,
+        DoesNotSurvive,
         "web/web loses its only pod: no node",
     );
     let db = loss.hits.iter().find(|it| it.subject.ends_with("db/db"));
@@ -49,18 +49,18 @@ fn unblocked_pod_does_not_serve_the_service_of_another_pod() {
 #[test]
 fn unblocked_pod_can_be_preempted() {
     let found = with_pending_pod(&[pod("web", "b1", cpu(1, 9)), pod("api", "a2", cpu(2, 9))]);
-    expect(&found, "zone-b", DoesNotHold, "db/db keeps");
+    expect(&found, "zone-b", DoesNotSurvive, "db/db keeps");
 }
 
 #[test]
-fn later_pod_of_an_ordered_set_gets_the_room_that_is_left() {
+fn later_pod_of_an_ordered_set_gets_the_remaining_capacity() {
     let member = |ordinal| {
         let mut pod = stateful(pod("db", "a1", cpu(2, 0)), ordinal);
         pod["metadata"]["annotations"] = json!({"quorate.dev/needs": "1"});
         pod
     };
     let all = in_cloud(&[], &[member(0), member(1), pod("web", "a2", cpu(2, 0))]);
-    expect(&assessed(&all), "zone-a", Holds, "after 2m30s");
+    expect(&assessed(&all), "zone-a", Survives, "after 2m30s");
 }
 
 #[test]
@@ -81,7 +81,7 @@ fn pod_does_not_wait_for_the_webhook_that_it_preempts() {
     expect(
         &found,
         "zone-a",
-        DoesNotHold,
+        DoesNotSurvive,
         "web/web loses its only pod and recovers after 7m05s",
     );
 }

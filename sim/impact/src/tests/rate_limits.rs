@@ -18,7 +18,7 @@ fn cluster(manager: &[&str], scheduler: &[&str]) -> Dump {
         .run(component("kube-scheduler", scheduler), "b1")
 }
 
-/// Spreads so many pods over zone a.
+/// Spreads `pods` pods of `app` over zone a.
 fn crowd(dump: Dump, app: App, pods: usize) -> Dump {
     let nodes = ["a1", "a2", "a3", "a4"].into_iter().cycle().take(pods);
     dump.run(app, &Vec::from_iter(nodes).join(" "))
@@ -38,14 +38,14 @@ fn assess(dump: &Dump, lost_nodes: LostNodes) -> Assessment {
     })
 }
 
-fn seconds(dump: &Dump, lost_nodes: LostNodes, name: &str) -> u64 {
+fn recovery_seconds(dump: &Dump, lost_nodes: LostNodes, name: &str) -> u64 {
     let found = assess(dump, lost_nodes);
     hit(&found, "zone-a", name).back_after_seconds.unwrap()
 }
 
 fn web_seconds(manager: &[&str], scheduler: &[&str], lost_nodes: LostNodes) -> u64 {
     let dump = crowded(cluster(manager, scheduler), deployment("shop/web"));
-    seconds(&dump, lost_nodes, "shop/web")
+    recovery_seconds(&dump, lost_nodes, "shop/web")
 }
 
 #[test]
@@ -70,7 +70,10 @@ fn ninth_node_misses_the_first_pass_of_garbage_collection() {
             &Vec::from_iter(pods).join(" "),
         );
     // 480 pods take 46.5 s, the pause 20 s, and 240 pods 22.5 s.
-    assert_eq!(seconds(&dump, LostNodes::Deleted, "shop/web"), 150 + 89);
+    assert_eq!(
+        recovery_seconds(&dump, LostNodes::Deleted, "shop/web"),
+        150 + 89
+    );
 }
 
 #[test]
@@ -79,13 +82,16 @@ fn many_small_workloads_wait_for_the_replica_set_controller() {
         dump.run(deployment(&format!("shop/w{number}")), "a1")
     });
     // Garbage collection would end after 8 s, but the controller sends 400 requests.
-    assert_eq!(seconds(&dump, LostNodes::Deleted, "shop/w0"), 150 + 18);
+    assert_eq!(
+        recovery_seconds(&dump, LostNodes::Deleted, "shop/w0"),
+        150 + 18
+    );
 }
 
 #[test]
-fn evictions_begin_while_further_nodes_are_tainted() {
+fn evictions_start_while_further_nodes_are_tainted() {
     let unlimited = web_seconds(&[NO_LIMIT], &[NO_LIMIT], LostNodes::Kept);
-    // Marking takes 20 s. The 1,203 requests take 58 s, of which 30 s pass until the last taint.
+    // Marking the pods takes 20 s. The 1,203 requests take 58 s, of which 30 s pass before the last taint.
     let evicted = unlimited + 20 + 58 - 30;
     let found = web_seconds(&[], &[], LostNodes::Kept);
     assert!((evicted..evicted + 20).contains(&found), "{found}");
@@ -105,7 +111,7 @@ fn each_component_has_its_own_flags() {
         deployment("shop/web"),
     );
     let found = assess(&dump, LostNodes::Deleted);
-    assert_eq!(found.verdict, LossVerdict::NotJudged);
+    assert_eq!(found.verdict, LossVerdict::Unknown);
     assert_eq!(found.unknowns[0].subject, "--kube-api-qps");
 }
 
@@ -113,7 +119,7 @@ fn each_component_has_its_own_flags() {
 fn workload_that_needs_one_pod_does_not_wait_for_its_others() {
     let with = |needs| {
         let app = deployment("shop/crowd").declare("needs", needs);
-        seconds(
+        recovery_seconds(
             &crowd(cluster(&[], &[]), app, 400),
             LostNodes::Deleted,
             "shop/crowd",
@@ -128,7 +134,7 @@ fn pod_with_a_short_toleration_is_evicted_before_the_others_queue_up() {
         .pod(json!({"tolerations": [{"operator": "Exists", "tolerationSeconds": 10}]}));
     let dump = crowded(cluster(&[], &[]), web);
     assert_eq!(
-        seconds(&dump, LostNodes::Kept, "shop/web"),
+        recovery_seconds(&dump, LostNodes::Kept, "shop/web"),
         55 + 20 + 30 + 10 + 30
     );
 }
@@ -144,7 +150,7 @@ fn volume_is_detached_after_its_pod_is_collected() {
         let dump = dump
             .run(stateful("shop/db").pod(mount("data")), "a1")
             .volume("shop/data", json!({"accessModes": ["ReadWriteOnce"]}));
-        seconds(&dump, LostNodes::Deleted, "shop/db")
+        recovery_seconds(&dump, LostNodes::Deleted, "shop/db")
     };
     // The slow scheduler binds the pod while its volume is still attached.
     assert_eq!([with(&[NO_LIMIT]), with(&[])], [510, 510 + 38]);
@@ -157,7 +163,7 @@ fn lost_pods_get_requests_until_they_are_marked() {
         let dump = crowd(cluster(flags, &[]), deployment("shop/crowd"), 400).run(web, "a1 b1");
         assess(&dump, LostNodes::Deleted)
     };
-    assert_eq!(with(&[NO_LIMIT]).verdict, LossVerdict::Holds);
+    assert_eq!(with(&[NO_LIMIT]).verdict, LossVerdict::Survives);
     let cause = hit(&with(&[]), "zone-a", "shop/web").cause.clone();
     assert!(
         cause.contains("requests to lost pods and recovers after 1m15s"),

@@ -1,4 +1,4 @@
-//! Which losses are tried and required, and what is said about the rest.
+//! Which losses are evaluated and required, and what is reported about the others.
 
 use super::cloud::{disk_at, in_cloud, member};
 use super::*;
@@ -27,11 +27,11 @@ fn providers_are_lost_one_at_a_time_although_they_share_a_zone_name() {
         node["metadata"]["labels"] = json!({label::ZONE: "lab", "quorate.dev/provider": provider});
     }
     let found = assessed_with(&all, |it| it.survive = vec![LossKind::Provider]);
-    assert!(expect(&found, "provider-a", DoesNotHold, "").required);
-    expect(&found, "provider-b", Holds, "recovers after");
+    assert!(expect(&found, "provider-a", DoesNotSurvive, "").required);
+    expect(&found, "provider-b", Survives, "recovers after");
     assert!(found.losses.iter().all(|it| it.kind != LossKind::Zone));
     let by_default = assessed(&all);
-    assert!(!expect(&by_default, "provider-a", DoesNotHold, "").required);
+    assert!(!expect(&by_default, "provider-a", DoesNotSurvive, "").required);
     assert!(
         !by_default
             .cautions
@@ -47,7 +47,7 @@ fn providers_of_claudie_are_known() {
         node["metadata"]["labels"]["claudie.io/provider-instance"] = provider.into();
     }
     let found = assessed_with(&all, |it| it.survive = vec![LossKind::Provider]);
-    assert!(expect(&found, "provider-b", Holds, "recovers after").required);
+    assert!(expect(&found, "provider-b", Survives, "recovers after").required);
 }
 
 #[test]
@@ -66,20 +66,20 @@ fn partial_dump_does_not_pass_even_if_no_pod_has_to_move() {
     let pods = [web("a1"), web("b1")];
     assert_eq!(
         assessed(&[["a1", "b1"].map(node), pods.clone()].concat()).verdict,
-        NotJudged
+        Unknown
     );
     let service = object("v1", "Service", "default", json!({}));
     assert_eq!(
         assessed(&[node("a1"), node("b1"), web("a1"), web("b1"), service]).verdict,
-        NotJudged
+        Unknown
     );
     let mut objects = read(&complete(&pods));
-    assert_eq!(assess(&objects, &LossOptions::default()).verdict, Holds);
-    objects.deny(Kind::PodDisruptionBudget);
+    assert_eq!(assess(&objects, &LossOptions::default()).verdict, Survives);
+    objects.record_denied(Kind::PodDisruptionBudget);
     let found = assess(&objects, &LossOptions::default());
     assert_eq!(
         (found.verdict, &*found.unknowns[0].subject),
-        (NotJudged, "poddisruptionbudgets")
+        (Unknown, "poddisruptionbudgets")
     );
 }
 
@@ -88,10 +88,10 @@ fn further_seeds_are_tried_where_pods_compete() {
     let all = complete(&[pod("web", "a1", cpu(3, 0)), pod("api", "a2", cpu(3, 0))]);
     let down = |seeds| {
         let found = assessed_with(&all, |it| it.seeds = seeds);
-        let hits = expect(&found, "zone-a", DoesNotHold, "lacks CPU")
+        let hits = expect(&found, "zone-a", DoesNotSurvive, "lacks CPU")
             .hits
             .iter();
-        hits.filter(|it| it.verdict == DoesNotHold).count()
+        hits.filter(|it| it.verdict == DoesNotSurvive).count()
     };
     assert_eq!((down(1..=1), down(1..=8)), (1, 2));
 }
@@ -101,14 +101,14 @@ fn ignored_workload_still_preempts() {
     let all = complete(&[pod("web", "a1", cpu(3, 9)), pod("low", "b1", cpu(3, 0))]);
     let found = assessed_with(&all, |it| it.ignored = vec!["web".to_owned()]);
     assert_eq!(
-        expect(&found, "zone-a", DoesNotHold, "preempted")
+        expect(&found, "zone-a", DoesNotSurvive, "preempted")
             .hits
             .len(),
         1
     );
 }
 
-fn upgraded(more: &[Value]) -> Assessment {
+fn assess_upgrade(more: &[Value]) -> Assessment {
     let mut all = in_cloud(&[("quorate.dev/pool", "main")], more);
     for node in &mut all[..3] {
         node["metadata"]["labels"]["disks/node"] = node["metadata"]["name"].clone();
@@ -121,15 +121,15 @@ fn budget_paces_or_blocks_an_upgrade() {
     let mut pods = [web("a1"), web("a1")];
     pods[1]["metadata"]["name"] = "second".into();
     expect(
-        &upgraded(&pods),
+        &assess_upgrade(&pods),
         "upgrade-main",
-        Holds,
+        Survives,
         "all 2 pods and recovers after 30s",
     );
     let with = |pods_needed: u32| {
         let spec =
             json!({"minAvailable": pods_needed, "selector": {"matchLabels": {"app": "web"}}});
-        upgraded(
+        assess_upgrade(
             &[
                 &pods[..],
                 &[object("policy/v1", "PodDisruptionBudget", "web", spec)],
@@ -141,23 +141,28 @@ fn budget_paces_or_blocks_an_upgrade() {
         with(1).losses.iter().find(|it| it.required).unwrap().hits,
         []
     );
-    expect(&with(2), "upgrade-main", DoesNotHold, "blocks the upgrade");
+    expect(
+        &with(2),
+        "upgrade-main",
+        DoesNotSurvive,
+        "blocks the upgrade",
+    );
 }
 
 #[test]
 fn upgrade_moves_a_zonal_disk_and_loses_every_local_one() {
     expect(
-        &upgraded(&member(0, "b1", disk_at(label::ZONE, "b"))),
+        &assess_upgrade(&member(0, "b1", disk_at(label::ZONE, "b"))),
         "upgrade-main",
-        Holds,
+        Survives,
         "after 1m",
     );
     let local = [(0, "a1"), (1, "a2"), (2, "b1")]
         .map(|(at, node)| member(at, node, disk_at("disks/node", node)));
     expect(
-        &upgraded(&local.concat()),
+        &assess_upgrade(&local.concat()),
         "upgrade-main",
-        DoesNotHold,
+        DoesNotSurvive,
         "loses all 3 pods",
     );
 }
@@ -179,7 +184,7 @@ fn pod_that_a_webhook_refuses_preempts_nothing() {
         pod("low", "b1", cpu(3, 0)),
     ]);
     assert_eq!(
-        expect(&found, "zone-a", DoesNotHold, "fails closed")
+        expect(&found, "zone-a", DoesNotSurvive, "fails closed")
             .hits
             .len(),
         1
@@ -202,7 +207,7 @@ fn preemption_takes_the_youngest_pod_that_no_budget_protects() {
         all.push(low);
     }
     assert_eq!(
-        expect(&cluster(&all), "zone-a", DoesNotHold, "new/new")
+        expect(&cluster(&all), "zone-a", DoesNotSurvive, "new/new")
             .hits
             .len(),
         2
@@ -210,7 +215,7 @@ fn preemption_takes_the_youngest_pod_that_no_budget_protects() {
     let spec = json!({"minAvailable": 1, "selector": {"matchLabels": {"app": "new"}}});
     all.push(object("policy/v1", "PodDisruptionBudget", "new", spec));
     assert_eq!(
-        expect(&cluster(&all), "zone-a", DoesNotHold, "old/old")
+        expect(&cluster(&all), "zone-a", DoesNotSurvive, "old/old")
             .hits
             .len(),
         2
@@ -227,11 +232,11 @@ fn pod_of_a_partly_lost_zone_may_still_preempt() {
     spec["nodeSelector"] = json!({label::ZONE: "b"});
     all.extend([pod("web", "a3", spec), pod("low", "b1", cpu(3, 0))]);
     let found = assessed_with(&complete(&all), |it| it.survive = vec![LossKind::Pool]);
-    expect(&found, "pool-main", DoesNotHold, "evicts no pod");
+    expect(&found, "pool-main", DoesNotSurvive, "evicts no pod");
     expect(
         &found,
         "pool-main",
-        DoesNotHold,
+        DoesNotSurvive,
         "low/low loses its only pod",
     );
 }
@@ -240,13 +245,13 @@ fn pod_of_a_partly_lost_zone_may_still_preempt() {
 fn deletion_of_a_node_cancels_a_short_toleration() {
     let short = json!({"key": label::UNREACHABLE, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 20});
     let all = in_cloud(&[], &[pod("web", "a1", json!({"tolerations": [short]}))]);
-    expect(&assessed(&all), "node-a1", Holds, "after 2m30s");
+    expect(&assessed(&all), "node-a1", Survives, "after 2m30s");
 }
 
 #[test]
-fn only_pod_can_be_the_one_of_thousands_that_finds_no_room() {
+fn only_pod_of_a_workload_can_be_the_one_of_thousands_left_pending() {
     let mut all = complete(&[pod("mail", "a1", json!({})), web("b1")]);
-    // Three pods run there, and 2,001 are lost.
+    // Three pods run on b1, and 2,001 pods are lost.
     all[2]["status"]["allocatable"]["pods"] = 2_003.into();
     all.extend((0..2_000).map(|number| {
         let mut pod = web("a1");
@@ -255,7 +260,7 @@ fn only_pod_can_be_the_one_of_thousands_that_finds_no_room() {
     }));
     let found = assessed_with(&all, |it| it.only = vec!["zone-a".to_owned()]);
     assert_eq!(
-        expect(&found, "zone-a", DoesNotHold, "mail/mail")
+        expect(&found, "zone-a", DoesNotSurvive, "mail/mail")
             .waiting
             .len(),
         1
@@ -273,7 +278,7 @@ fn comment_of_one_line_names_a_pattern_that_matches_nothing() {
         baseline: Baseline::default().compare(&[], scope),
         ..Check::default()
     };
-    let text = comment(&Answer::checked(&found, "dump", &[], check));
+    let text = comment(&ImpactReport::checked(&found, "dump", &[], check));
     assert!(
         text.lines().count() == 1 && text.contains("kafak"),
         "{text}"

@@ -6,19 +6,19 @@
 use super::Upgrades;
 use crate::domain::LossDomain;
 use crate::drains::is_evicted;
-use crate::evaluator::{CauseKind, Fate, LossOutcome};
+use crate::evaluator::{CauseKind, LossOutcome, PodOutcome};
 use crate::needs::Need;
 use crate::result::Hit;
 use quorate_manifest::time::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Upgrades<'_, '_, '_> {
-    /// `evicted` has the fates of the pods that were evaluated in their own drains. The others only
-    /// have to start again.
+    /// Returns the outages that overlapping drains cause. `evicted` has the outcomes of the pods that were evaluated in
+    /// their own drains; the other pods only have to start again.
     pub(super) fn overlaps(
         &self,
         pool: &LossDomain<'_>,
-        evicted: &BTreeMap<usize, Fate>,
+        evicted: &BTreeMap<usize, PodOutcome>,
     ) -> Vec<Hit> {
         let (model, subjects) = (self.judge.model, &self.judge.subjects);
         let pods = pool.nodes.iter().flat_map(|it| &model.pods_on[*it]);
@@ -26,9 +26,9 @@ impl Upgrades<'_, '_, '_> {
         let hits = needs.into_iter().filter_map(|id| {
             let need = &subjects.needs.all[*id];
             let outcome = self.down_together(need, pool, evicted)?;
-            let fate_of = |pod: usize| outcome.fates.get(&model.scheduled(pod));
-            let outage = need.outage(&fate_of, Span::ZERO)?;
-            let mut hit = subjects.hit(need, &outage.what, &outage.fate, &outcome);
+            let outcome_of = |pod: usize| outcome.pod_outcomes.get(&model.scheduled(pod));
+            let outage = need.outage(&outcome_of, Span::ZERO)?;
+            let mut hit = subjects.hit(need, &outage.what, &outage.outcome, &outcome);
             if hit.cause_kind == CauseKind::RecoveryTime {
                 hit.cause_kind = CauseKind::OverlappingDrains;
             }
@@ -39,19 +39,25 @@ impl Upgrades<'_, '_, '_> {
         hits.collect()
     }
 
-    /// The most pods of a need that its budgets let go, the slowest first. `None` if one drain evicts them all.
+    /// The largest set of a need's pods that its budgets allow to be down, slowest first. `None` if one drain evicts
+    /// all.
     fn down_together(
         &self,
         need: &Need,
         pool: &LossDomain<'_>,
-        evicted: &BTreeMap<usize, Fate>,
+        evicted: &BTreeMap<usize, PodOutcome>,
     ) -> Option<LossOutcome> {
         let (model, evaluator) = (self.judge.model, &self.judge.evaluator);
         let start = |id: usize| evaluator.behaviors[model.pods[id].template.0].start;
         let pods = need.pods.iter().copied();
         let pods = pods.filter(|id| pool.has(model.pods[*id].node) && is_evicted(model, *id));
-        let fate = |id: usize| evicted.get(&id).cloned().unwrap_or(Fate::Back(start(id)));
-        let mut down = Vec::from_iter(pods.map(|id| (fate(id), id)));
+        let pod_outcome = |id: usize| {
+            evicted
+                .get(&id)
+                .cloned()
+                .unwrap_or(PodOutcome::Recovers(start(id)))
+        };
+        let mut down = Vec::from_iter(pods.map(|id| (pod_outcome(id), id)));
         down.sort_by(|one, other| other.cmp(one));
         let mut counts = BTreeMap::new();
         down.retain(|(_, id)| {
@@ -65,20 +71,20 @@ impl Upgrades<'_, '_, '_> {
         let first = model.pods[down.first()?.1].node;
         down.iter().find(|it| model.pods[it.1].node != first)?;
         let mut outcome = LossOutcome::default();
-        outcome.fates = down
+        outcome.pod_outcomes = down
             .into_iter()
-            .map(|(fate, id)| (model.scheduled(id), fate))
+            .map(|(pod_outcome, id)| (model.scheduled(id), pod_outcome))
             .collect();
         // A StatefulSet creates its pods one after the other.
-        for (before, pod) in evaluator.successions(outcome.fates.keys()) {
-            let wait = evaluator.behaviors[before.template.0].min_ready + start(pod.id);
-            let earliest = outcome.fates[&before]
+        for (previous, pod) in evaluator.successions(outcome.pod_outcomes.keys()) {
+            let wait = evaluator.behaviors[previous.template.0].min_ready + start(pod.id);
+            let earliest = outcome.pod_outcomes[&previous]
                 .time()
-                .map(|it| Fate::Back(it + wait));
-            let own = outcome.fates[&pod].clone();
+                .map(|it| PodOutcome::Recovers(it + wait));
+            let own = outcome.pod_outcomes[&pod].clone();
             outcome
-                .fates
-                .insert(pod, earliest.into_iter().fold(own, Fate::and));
+                .pod_outcomes
+                .insert(pod, earliest.into_iter().fold(own, PodOutcome::and));
         }
         Some(outcome)
     }

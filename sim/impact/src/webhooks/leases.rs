@@ -1,6 +1,6 @@
 //! Webhooks that keep the controller manager from renewing its Lease.
 //!
-//! It then never marks the lost nodes, so the API server keeps calling their pods. `ci/interop/losses` measures this.
+//! The lost nodes are then never marked, so the API server keeps calling their pods. `ci/interop/losses` measures this.
 
 use super::Hook;
 use crate::control_plane::CONTROLLER_MANAGER;
@@ -15,7 +15,7 @@ use quorate_placement::{Labels, Pod};
 /// The controller manager gives up each attempt to renew its Lease after half of its renewal deadline.
 const LEASE_TIMEOUT: Span = Span::from_secs(5);
 
-/// The hit of a loss that costs the controller manager its Lease.
+/// Returns a hit if the loss makes the controller manager lose its Lease.
 pub(crate) fn lost_lease(
     model: &Model<'_>,
     hooks: &[Hook<'_>],
@@ -23,7 +23,7 @@ pub(crate) fn lost_lease(
 ) -> Option<Hit> {
     let are_lost =
         |pods: &[Pod]| !pods.is_empty() && pods.iter().all(|it| domain.has(model.pods[it.id].node));
-    // Each with whether it is certainly called.
+    // The lost webhooks, each with whether it is certain to be called.
     let lost = hooks.iter().filter_map(|hook| {
         let webhook = hook.webhook.filter(|it| it.admits_leases)?;
         let scope = &webhook.scope;
@@ -36,10 +36,10 @@ pub(crate) fn lost_lease(
         (is_lost && is_called).then_some((webhook, selects.is_some() && !scope.has_conditions))
     });
     let lost = Vec::from_iter(lost);
-    let (webhook, kind, verb) = match blocking(lost.iter().filter(|it| it.1).map(|it| it.0)) {
+    let (webhook, kind, verb) = match find_blocker(lost.iter().filter(|it| it.1).map(|it| it.0)) {
         Some(webhook) => (webhook, CauseKind::Deadlock, "cannot"),
         None => (
-            blocking(lost.iter().map(|it| it.0))?,
+            find_blocker(lost.iter().map(|it| it.0))?,
             CauseKind::Unknown,
             "may be unable to",
         ),
@@ -50,13 +50,13 @@ pub(crate) fn lost_lease(
     );
     Some(Hit {
         origin: webhook.service.as_ref().map(|it| format!("Service {it}")),
-        ..Hit::lasting(CONTROLLER_MANAGER.to_owned(), webhook.line, kind, cause)
+        ..Hit::persistent(CONTROLLER_MANAGER.to_owned(), webhook.line, kind, cause)
     })
 }
 
-/// The webhook that is most to blame, if these together refuse a renewal or delay it for too long. The API server
-/// calls mutating webhooks one after the other, and then all validating ones at once.
-fn blocking<'a>(lost: impl Iterator<Item = &'a Webhook> + Clone) -> Option<&'a Webhook> {
+/// If the lost webhooks together reject a renewal or delay it too long, returns the most responsible one. The API
+/// server calls mutating webhooks in sequence, and then all validating webhooks in parallel.
+fn find_blocker<'a>(lost: impl Iterator<Item = &'a Webhook> + Clone) -> Option<&'a Webhook> {
     let timeouts = |is_mutating| {
         lost.clone()
             .filter(move |it| it.is_mutating == is_mutating)

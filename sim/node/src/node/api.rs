@@ -12,7 +12,7 @@ impl SimNode {
             && (route != ApiRoute::Kubelet || self.files().exists(paths::KUBELET_CONF))
     }
 
-    /// The output of kubectl, or its errors.
+    /// Returns kubectl's output or error message.
     pub(crate) fn request(
         &self,
         env: &mut dyn NodeEnv,
@@ -49,9 +49,9 @@ impl SimNode {
     }
 
     fn get(&self, env: &dyn NodeEnv, object: &ClusterObject) -> Option<Value> {
-        let word = |holds: bool| if holds { "True" } else { "False" };
+        let word = |is_true: bool| if is_true { "True" } else { "False" };
         Some(match (object.resource.as_str(), object.name.as_str()) {
-            // The controller manager gives pods what control planes trust.
+            // The controller manager publishes the CAs that the control plane nodes trust to pods.
             ("configmaps", "kube-root-ca.crt") => json!({"data": {"ca.crt": self.read(paths::CA)}}),
             ("configmaps", name) => {
                 let map = env.objects().maps.get(name)?;
@@ -70,13 +70,15 @@ impl SimNode {
             (_, name) => {
                 let is_named = |it: &Component| name == format!("{}-{}", it.name(), self.name);
                 let pod = self.running_pod(Component::ALL.into_iter().find(is_named)?)?;
-                let mark = pod.mark().map(|it| json!({"quorate.dev/certificate": it}));
-                // The kubelet's own probe is late.
+                let marker = pod
+                    .restart_marker()
+                    .map(|it| json!({"quorate.dev/certificate": it}));
+                // The kubelet's own readiness probe lags behind.
                 let status = json!({
                     "conditions": [{"type": "Ready", "status": word(false)}],
                     "containerStatuses": [{"state": {"running": {}}}],
                 });
-                json!({"metadata": {"annotations": mark.unwrap_or(json!({}))}, "status": status})
+                json!({"metadata": {"annotations": marker.unwrap_or(json!({}))}, "status": status})
             }
         })
     }

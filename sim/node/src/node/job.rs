@@ -1,4 +1,4 @@
-//! A step while it is carried out: a list of phases, between any two of which the machine can lose its power.
+//! A running step: a list of phases, between any two of which the machine can lose power.
 
 use super::SimNode;
 use super::kubeadm_job::{KubeadmJob, KubeadmPhase};
@@ -11,23 +11,23 @@ use quorate_node::{
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// Between two looks at what is awaited.
+/// The interval between two checks of an awaited condition.
 const POLL: Span = Span::from_secs(1);
 
-/// How long a step waits for the lock, as over ssh.
+/// How long a step waits for the lock, the same as over SSH.
 const LOCK_TIMEOUT: Span = Span::from_secs(60);
 
 #[derive(Debug, Clone)]
 pub(crate) struct Job {
-    /// None: nobody waits for it.
+    /// `None` if no caller waits for the job.
     pub(crate) id: Option<u64>,
     pub(crate) phases: VecDeque<Phase>,
-    /// When the first of them is tried next, and when it was tried first.
+    /// `due` is the next attempt at the first phase, and `since` was its first attempt.
     pub(crate) due: Time,
     pub(crate) since: Time,
-    /// It holds the node's lock, and goes on without Quorate.
+    /// The job holds the node's lock, and continues without Quorate.
     pub(crate) is_detached: bool,
-    pub(crate) answer: NodeResponse,
+    pub(crate) response: NodeResponse,
 }
 
 impl Job {
@@ -38,7 +38,7 @@ impl Job {
             due: now,
             since: now,
             is_detached: false,
-            answer: NodeResponse::default(),
+            response: NodeResponse::default(),
         }
     }
 }
@@ -47,19 +47,19 @@ impl Job {
 pub(crate) enum Phase {
     /// Waits for the node's lock.
     Lock,
-    /// Takes it, and needs Quorate no more.
+    /// Takes the lock, and continues independently of Quorate.
     Detach,
-    /// Both, for a failsafe. It ends unless this file exists.
+    /// `Lock` and `Detach` for a failsafe. Ends the job unless this file exists.
     Failsafe(String),
-    /// Exactly so much time passes.
+    /// Waits for exactly this time.
     Pause(Span),
-    /// About so much.
+    /// Works for approximately this time.
     Work(Span),
-    /// Fails unless this comes within so many seconds.
+    /// Fails unless the condition is met within this many seconds.
     Await(Awaited, u64),
     File(FileChange),
     Effect(NodeEffect),
-    /// A step that happens at once.
+    /// A step that takes no time.
     Step(NodeStep),
     Kubeadm(Arc<KubeadmJob>, KubeadmPhase),
 }
@@ -67,11 +67,11 @@ pub(crate) enum Phase {
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Awaited {
     Api(ApiRoute),
-    /// It runs as its manifest says, and is ready.
+    /// The pod runs with its current manifest, and is ready.
     Pod(Component),
     NodeReady,
     HealthyMembers,
-    /// kubeadm asks for these two until it has them.
+    /// kubeadm repeats its requests for `Learner` and `Voter` until they succeed.
     Learner,
     Voter,
 }
@@ -79,11 +79,11 @@ pub(crate) enum Awaited {
 pub(crate) enum PhaseOutcome {
     /// The next phase follows after this time.
     Next(Span),
-    /// The same one does.
+    /// The same phase is retried after this time.
     Again(Phase, Span),
-    /// The command ends with this error.
+    /// The command exits with this error.
     Failed(String),
-    /// It has not begun.
+    /// The command could not start.
     Refused(ApiError),
 }
 
@@ -107,8 +107,8 @@ impl Phase {
                 step,
                 NodeStep::RestartKubelet { .. }
                     | NodeStep::ReloadUnits
-                    | NodeStep::SetAside(_)
-                    | NodeStep::UseServer(_)
+                    | NodeStep::DisableServer(_)
+                    | NodeStep::EnableServer(_)
                     | NodeStep::KillApiServer(_)
                     | NodeStep::Failsafe { .. }
                     | NodeStep::System(SystemStep::Reboot)
@@ -141,8 +141,8 @@ impl SimNode {
             Phase::Failsafe(condition) if !self.files().exists(&condition) => job.phases.clear(),
             Phase::Detach | Phase::Failsafe(_) => job.is_detached = true,
             Phase::Pause(span) => return PhaseOutcome::Next(span),
-            Phase::Work(usual) => return PhaseOutcome::Next(env.duration(usual)),
-            Phase::Await(awaited, seconds) => match self.lacks(env, awaited) {
+            Phase::Work(typical) => return PhaseOutcome::Next(env.duration(typical)),
+            Phase::Await(awaited, seconds) => match self.why_unmet(env, awaited) {
                 None => {}
                 Some(why) if waited >= Span::from_secs(seconds) => {
                     return PhaseOutcome::Failed(format!("error: {why}"));
@@ -151,15 +151,15 @@ impl SimNode {
             },
             Phase::File(change) => return self.change_file(job, change),
             Phase::Effect(effect) => env.changed(effect),
-            Phase::Step(step) => return self.take_step(env, job, step),
+            Phase::Step(step) => return self.run_step(env, job, step),
             Phase::Kubeadm(run, phase) => return self.run_phase(env, job, &run, phase),
         }
         PhaseOutcome::DONE
     }
 
-    /// Why the wait goes on.
-    fn lacks(&self, env: &mut dyn NodeEnv, awaited: Awaited) -> Option<&'static str> {
-        let (holds, why) = match awaited {
+    /// Why an awaited condition is not met, or `None` if it is.
+    fn why_unmet(&self, env: &mut dyn NodeEnv, awaited: Awaited) -> Option<&'static str> {
+        let (is_met, why) = match awaited {
             Awaited::Api(route) => (self.reaches_api(env, route), "connection refused"),
             Awaited::Pod(component) => (
                 self.is_current(component) && env.is_ready(component),
@@ -177,14 +177,14 @@ impl SimNode {
             ),
         };
         match awaited {
-            Awaited::Learner if !holds => env.changed(NodeEffect::AddsLearner),
-            Awaited::Voter if !holds => env.changed(NodeEffect::PromotesLearner),
+            Awaited::Learner if !is_met => env.changed(NodeEffect::AddsLearner),
+            Awaited::Voter if !is_met => env.changed(NodeEffect::PromotesLearner),
             _ => {}
         }
-        (!holds).then_some(why)
+        (!is_met).then_some(why)
     }
 
-    /// A change that a real machine would refuse ends the step.
+    /// Applies a file change, or ends the step if a real machine would reject the change.
     fn change_file(&mut self, job: &mut Job, change: FileChange) -> PhaseOutcome {
         let files = self.files();
         let problem = match &change {
@@ -200,7 +200,7 @@ impl SimNode {
             {
                 format!("{to} is not empty")
             }
-            // To another file system: the copy appears at once, and the source vanishes file by file.
+            // A move to another file system: the copy appears immediately, and the source is removed file by file.
             FileChange::MoveData(from, to) => {
                 let all = files.texts_in(from);
                 let all: Vec<_> = all.map(|it| (it.0.to_owned(), it.1.to_owned())).collect();

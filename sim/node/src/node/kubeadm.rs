@@ -1,6 +1,6 @@
-//! The phases of each command of kubeadm, and how long they take. `phases` has what they do.
+//! The phases of each kubeadm command, and their durations. The module `phases` implements them.
 //!
-//! The sums follow the lab: about 20 s for an init, 15 s for a join, and a minute for the upgrade of a control plane.
+//! The totals follow the lab: about 20 s for an init, 15 s for a join, and a minute to upgrade a control plane node.
 
 mod phases;
 mod pods;
@@ -14,10 +14,10 @@ use quorate_manifest::time::Span;
 use quorate_node::{ApiRoute, Component, KubeadmCommand, KubeadmRun};
 use std::sync::Arc;
 
-/// Adds the phases of a run.
+/// Appends the phases of a kubeadm run.
 pub(crate) fn plan(mut run: KubeadmRun, all: &mut Vec<Phase>) {
-    let then = std::mem::take(&mut run.then);
-    // Commands that only print need little of their configuration, and there are many of them.
+    let then = std::mem::take(&mut run.on_success);
+    // Commands that only print are frequent and need little of their configuration, so it is not parsed.
     let texts = run.config.iter().filter(|_| run.command.changes_node());
     let texts = texts.flat_map(|it| it.split("\n---\n"));
     let documents = texts.filter_map(|it| serde_json::from_str(it).ok());
@@ -26,7 +26,7 @@ pub(crate) fn plan(mut run: KubeadmRun, all: &mut Vec<Phase>) {
         run,
     });
     let mut plan = Plan { job: &job, all };
-    plan.begin();
+    plan.start();
     match &job.run.command {
         KubeadmCommand::Init(_) => plan.init(),
         KubeadmCommand::Join => plan.join(),
@@ -74,7 +74,7 @@ impl Plan<'_> {
         self.all.push(Phase::Await(awaited, seconds));
     }
 
-    /// The way to the API that the command needs from its beginning.
+    /// The route to the API that the command needs from its start.
     fn route(&self) -> Option<ApiRoute> {
         match (&self.job.run.command, &self.job.run.kubeconfig) {
             (KubeadmCommand::RenewCertificates, _) => None,
@@ -87,7 +87,7 @@ impl Plan<'_> {
         }
     }
 
-    fn begin(&mut self) {
+    fn start(&mut self) {
         if self.job.run.command.changes_node() {
             self.all.push(Phase::Detach);
         }
@@ -100,7 +100,7 @@ impl Plan<'_> {
         use KubeadmPhase::*;
         self.add([Preflight]);
         self.work(7_000);
-        self.add([Authorities, Certificates]);
+        self.add([Cas, Certificates]);
         self.add(Component::ALL.map(WritePod));
         self.add([KubeletConfig, StartKubelet]);
         self.wait(Awaited::Api(ApiRoute::Local), 240);
@@ -115,7 +115,7 @@ impl Plan<'_> {
         self.add([Preflight]);
         self.work(if is_control_plane { 4_000 } else { 10_000 });
         self.wait(Awaited::Api(ApiRoute::Proxy), 60);
-        self.add([Authorities]);
+        self.add([Cas]);
         if is_control_plane {
             self.add([Certificates]);
             self.add(Component::KUBERNETES.map(WritePod));
@@ -134,7 +134,7 @@ impl Plan<'_> {
 
     fn upgrade(&mut self) {
         use KubeadmPhase::*;
-        // Only a control plane is given the administrator's kubeconfig.
+        // Only a control plane node is given the administrator's kubeconfig.
         if self.job.run.kubeconfig.is_some() {
             self.work(8_000);
             self.wait(Awaited::HealthyMembers, 0);

@@ -11,7 +11,7 @@ pub(crate) struct KubeadmJob {
 }
 
 impl KubeadmJob {
-    /// The document of a kind in its configuration.
+    /// The configuration document of this kind.
     pub(super) fn document(&self, kind: &str) -> &Value {
         let found = self.documents.iter().find(|it| it["kind"] == kind);
         found.unwrap_or(&Value::Null)
@@ -24,15 +24,15 @@ impl KubeadmJob {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum KubeadmPhase {
-    /// All of a command that does not change the node.
+    /// The only phase of a command that does not change the node.
     Print,
-    /// Refuses a machine with what is left of an earlier run.
+    /// Rejects a machine with leftovers from an earlier run.
     Preflight,
-    /// Makes the authorities, or takes those of the cluster.
-    Authorities,
+    /// Creates the CAs, or copies those of the cluster.
+    Cas,
     Certificates,
     WritePod(Component),
-    /// Writes the pod of the new release, and renews what it reads.
+    /// Writes the pod of the new release, and renews its certificates and kubeconfigs.
     UpgradePod(Component),
     KubeletConfig,
     StartKubelet,

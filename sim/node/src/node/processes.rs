@@ -1,4 +1,4 @@
-//! The kubelet and the static pods: when they start and end, and what they have read at their start.
+//! The kubelet and the static pods: when they start and stop, and which files they read at startup.
 
 use super::SimNode;
 use crate::env::{NodeEffect, NodeEnv, NodeMembership, PodEnd};
@@ -6,52 +6,52 @@ use quorate_manifest::time::{Span, Time};
 use quorate_node::{Component, StaticPod, paths};
 use std::collections::BTreeMap;
 
-/// The files of a member's data, below its folder.
+/// The files of an etcd member's data, relative to its directory.
 pub(crate) const DATABASE: &str = "snap/db";
 
 pub(crate) const LOG: &str = "wal/0";
 
-/// The first word of data that etcd's tool has made.
+/// The first word of data that `etcdutl` has restored.
 pub(crate) const RESTORED: &str = "restored";
 
-/// Until the kubelet has noticed a file, and from its own start to its first report.
-const NOTICE: Span = Span::from_secs(1);
-/// An API server goes on serving so long after the signal to end (`shutdown-delay-duration`).
+/// The time for the kubelet to notice a file, and also from its start to its first report.
+const KUBELET_DELAY: Span = Span::from_secs(1);
+/// An API server keeps serving for this long after its termination signal (`shutdown-delay-duration`).
 const SHUTDOWN_DELAY: Span = Span::from_secs(5);
-/// After this time the kubelet kills a pod that does not end.
+/// The grace period after which the kubelet kills a pod that has not terminated.
 const GRACE: Span = Span::from_secs(30);
-/// From a new manifest to its process.
+/// The time from a new manifest to its running process.
 const CREATION: Span = Span::from_secs(3);
-/// From the end of a pod to the process of its successor. In the lab, the whole restart of a member of etcd takes 25 s,
-/// and that of an API server for other settings about 30 s.
+/// The time from the end of a pod to its successor's process. In the lab, a complete restart of an etcd member takes 25
+/// s, and that of an API server with new settings about 30 s.
 const REPLACEMENT: Span = Span::from_secs(12);
-/// Between two attempts at a pod that does not start, while nothing else happens.
+/// The delay between two attempts to start a failing pod, while no job is running.
 const BACK_OFF: Span = Span::from_secs(5);
-/// An API server looks at its file with keys once a minute.
-const KEYS_READ: Span = Span::from_secs(30);
+/// The delay until an API server uses new encryption keys. A real one rereads their file once a minute.
+const KEY_RELOAD_DELAY: Span = Span::from_secs(30);
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct NodeProcesses {
     kubelet: Option<Kubelet>,
-    /// The kubelet has not started because of its settings, or kubeadm has stopped it.
+    /// The kubelet has failed to start because of its settings, or kubeadm has stopped it.
     pub(crate) is_kubelet_down: bool,
     /// The kubelet waits for the approval of its serving certificate.
     pub(crate) requests_serving_certificate: bool,
     /// The release of the last kubelet that has started.
     pub(crate) release: String,
-    /// What the cluster last heard of a kubelet before the running one.
+    /// The last report that the cluster got from a kubelet before the running one.
     earlier_report: Option<KubeletReport>,
     pods: BTreeMap<Component, RunningPod>,
-    /// When pods that do not run are tried.
+    /// The time of the next start attempt for each pod that is not running.
     starts: BTreeMap<Component, Time>,
     sync_at: Option<Time>,
     pub(crate) has_new_manifests: bool,
     pub(crate) has_new_keys: bool,
-    /// From when on the API server uses the keys in its file.
+    /// The time from which the API server uses the keys in its file.
     pub(crate) keys_read_at: Time,
-    /// etcd has had another manifest since its start.
-    is_etcd_due: bool,
-    /// The data with which etcd has started last.
+    /// etcd's manifest has changed since it started.
+    is_etcd_restart_due: bool,
+    /// The data with which etcd last started.
     opened_data: String,
 }
 
@@ -70,10 +70,10 @@ impl NodeProcesses {
 struct Kubelet {
     reports_at: Time,
     report: KubeletReport,
-    read: String,
+    loaded_files: String,
 }
 
-/// What a kubelet says about itself after its start.
+/// The status that a kubelet reports after its start.
 #[derive(Debug, Clone)]
 pub(crate) struct KubeletReport {
     pub(crate) release: String,
@@ -84,26 +84,26 @@ pub(crate) struct KubeletReport {
 struct RunningPod {
     manifest: String,
     pod: StaticPod,
-    read: String,
+    loaded_files: String,
     state: PodState,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum PodState {
-    Runs,
-    /// It serves until this time.
-    Leaves(Time),
-    /// It is killed at this time.
-    Ends(Time),
+    Running,
+    /// The pod is shutting down, and serves until this time.
+    Draining(Time),
+    /// The pod is killed at this time unless it has exited.
+    Terminating(Time),
 }
 
-/// A date in whole seconds, as a text that sorts like it.
+/// A date in whole seconds, as text that sorts chronologically.
 pub(crate) fn time_text(date: Time) -> String {
     format!("{:020}", date.since(Time::ZERO).as_secs())
 }
 
 impl SimNode {
-    /// The container runtime runs after a boot: the kubelet of a node starts, and its static pods with it.
+    /// Starts the kubelet and its static pods once the container runtime is running after a boot.
     pub fn start_after_boot(&mut self, env: &mut dyn NodeEnv) {
         if self.processes.kubelet.is_none() && self.files().exists(paths::KUBELET_CONFIG) {
             self.start_kubelet(env);
@@ -112,16 +112,16 @@ impl SimNode {
         }
     }
 
-    /// The power is gone.
-    pub(crate) fn end_processes(&mut self, now: Time) {
-        self.end_kubelet(now);
+    /// Stops all processes, as a power loss does.
+    pub(crate) fn stop_processes(&mut self, now: Time) {
+        self.stop_kubelet(now);
         let processes = &mut self.processes;
         processes.pods.clear();
         processes.starts.clear();
         (processes.sync_at, processes.has_new_manifests) = (None, false);
     }
 
-    fn end_kubelet(&mut self, now: Time) {
+    fn stop_kubelet(&mut self, now: Time) {
         let old = self.processes.kubelet.take();
         if let Some(old) = old.filter(|it| it.reports_at <= now) {
             self.processes.earlier_report = Some(old.report);
@@ -133,13 +133,13 @@ impl SimNode {
         for component in Component::ALL {
             self.kill_pod(env, component);
         }
-        self.end_processes(env.now());
+        self.stop_processes(env.now());
         self.processes.is_kubelet_down = true;
     }
 
-    /// It does not start with bad settings, nor with an argument that its release no longer has.
+    /// The kubelet fails to start with bad settings, or with a flag that its release has removed.
     pub(crate) fn start_kubelet(&mut self, env: &mut dyn NodeEnv) {
-        self.end_kubelet(env.now());
+        self.stop_kubelet(env.now());
         let link = self.files().names.get(paths::KUBELET_LINK);
         let link = link.and_then(Option::as_deref).unwrap_or_default();
         let release = format!("v{}", link.split('/').nth(4).unwrap_or_default());
@@ -158,11 +158,11 @@ impl SimNode {
         }
         self.processes.requests_serving_certificate = self.bootstraps_serving_certificate()
             && !self.files().exists(paths::KUBELET_SERVING_CERTIFICATE);
-        let date = env.date() + NOTICE;
+        let date = env.date() + KUBELET_DELAY;
         self.processes.kubelet = Some(Kubelet {
-            reports_at: env.now() + NOTICE,
+            reports_at: env.now() + KUBELET_DELAY,
             report: KubeletReport { release, date },
-            read: self.kubelet_files(),
+            loaded_files: self.kubelet_files(),
         });
         self.processes.has_new_manifests |= self.files().exists(paths::MANIFESTS);
     }
@@ -174,7 +174,7 @@ impl SimNode {
         kubelet.is_some_and(|it| it.reports_at <= now)
     }
 
-    /// The last report of a kubelet here.
+    /// The last report of any kubelet on this node.
     pub(crate) fn last_report(&self, env: &dyn NodeEnv) -> Option<&KubeletReport> {
         let reports = self.has_reported(env.now()) && env.kubelet_runs();
         let running = self.processes.kubelet.as_ref().filter(|_| reports);
@@ -182,15 +182,15 @@ impl SimNode {
         running.map(|it| &it.report).or(earlier)
     }
 
-    /// The kubelet lets the pods follow their manifests.
+    /// Reconciles the static pods with their manifests, as the kubelet does.
     pub(crate) fn sync_pods(&mut self, env: &mut dyn NodeEnv) {
         self.notice_new_etcd(env);
         let (now, processes) = (env.now(), &mut self.processes);
         if std::mem::take(&mut processes.has_new_keys) {
-            processes.keys_read_at = now + KEYS_READ;
+            processes.keys_read_at = now + KEY_RELOAD_DELAY;
         }
         if std::mem::take(&mut processes.has_new_manifests) {
-            processes.sync_by(now + NOTICE);
+            processes.sync_by(now + KUBELET_DELAY);
         }
         let is_due = processes.sync_at.is_some_and(|at| at <= now);
         if !is_due && processes.starts.values().all(|at| *at > now) {
@@ -200,7 +200,7 @@ impl SimNode {
         if processes.kubelet.is_none() {
             return;
         } else if !env.kubelet_runs() {
-            return processes.sync_by(now + NOTICE);
+            return processes.sync_by(now + KUBELET_DELAY);
         }
         for component in Component::ALL {
             let next = if self.runs(component) {
@@ -212,36 +212,36 @@ impl SimNode {
         }
     }
 
-    /// Reports once that etcd has another manifest, whenever the kubelet may act on that.
+    /// Reports once that etcd's manifest has changed, regardless of when the kubelet acts on the change.
     fn notice_new_etcd(&mut self, env: &mut dyn NodeEnv) {
         let Some(running) = self.processes.pods.get(&Component::Etcd) else {
             return;
         };
         let manifest = self.read(&Component::Etcd.path());
         let differs = || StaticPod::parse(manifest).is_some_and(|new| new != running.pod);
-        if !self.processes.is_etcd_due && manifest != running.manifest && differs() {
-            self.processes.is_etcd_due = true;
+        if !self.processes.is_etcd_restart_due && manifest != running.manifest && differs() {
+            self.processes.is_etcd_restart_due = true;
             env.changed(NodeEffect::OrdersEtcdRestart);
         }
     }
 
-    /// Returns when it has to be looked at again.
+    /// Syncs a running pod, and returns the time of its next sync.
     fn sync_running(&mut self, env: &mut dyn NodeEnv, component: Component) -> Option<Time> {
         let (now, manifest) = (env.now(), self.read(&component.path()).to_owned());
         let running = self.processes.pods.get_mut(&component)?;
         match running.state {
-            PodState::Runs if running.manifest == manifest => return None,
-            PodState::Runs if StaticPod::parse(&manifest).as_ref() == Some(&running.pod) => {
+            PodState::Running if running.manifest == manifest => return None,
+            PodState::Running if StaticPod::parse(&manifest).as_ref() == Some(&running.pod) => {
                 running.manifest = manifest;
                 return None;
             }
-            PodState::Runs if component == Component::ApiServer => {
-                running.state = PodState::Leaves(now + SHUTDOWN_DELAY);
+            PodState::Running if component == Component::ApiServer => {
+                running.state = PodState::Draining(now + SHUTDOWN_DELAY);
                 return Some(now + SHUTDOWN_DELAY);
             }
-            PodState::Leaves(at) if at > now => return Some(at),
-            PodState::Runs | PodState::Leaves(_) => {
-                running.state = PodState::Ends(now + GRACE);
+            PodState::Draining(at) if at > now => return Some(at),
+            PodState::Running | PodState::Draining(_) => {
+                running.state = PodState::Terminating(now + GRACE);
                 let end = if manifest.is_empty() {
                     PodEnd::Removed
                 } else {
@@ -249,22 +249,22 @@ impl SimNode {
                 };
                 env.changed(NodeEffect::PodEnds(component, end));
             }
-            PodState::Ends(at) if component == Component::Etcd && env.etcd_runs() => {
+            PodState::Terminating(at) if component == Component::Etcd && env.etcd_runs() => {
                 if at <= now {
                     env.changed(NodeEffect::PodEnds(component, PodEnd::Killed));
                 }
             }
-            PodState::Ends(_) => {
+            PodState::Terminating(_) => {
                 self.processes.pods.remove(&component);
                 let at = now + env.duration(REPLACEMENT);
                 self.processes.starts.insert(component, at);
                 return self.sync_missing(env, component);
             }
         }
-        Some(now + NOTICE)
+        Some(now + KUBELET_DELAY)
     }
 
-    /// The same for a pod that does not run.
+    /// Like `sync_running`, for a pod that is not running.
     fn sync_missing(&mut self, env: &mut dyn NodeEnv, component: Component) -> Option<Time> {
         let (now, manifest) = (env.now(), self.read(&component.path()).to_owned());
         let at = self.processes.starts.remove(&component);
@@ -282,7 +282,7 @@ impl SimNode {
                 + if self.jobs.is_empty() {
                     BACK_OFF
                 } else {
-                    NOTICE
+                    KUBELET_DELAY
                 };
         }
         self.processes.starts.insert(component, at);
@@ -294,7 +294,7 @@ impl SimNode {
         let files = ["audit-policy-file", "encryption-provider-config", SIGNER];
         let mut files = files.iter().filter_map(|it| pod.flag(it));
         let signer = pod.flag(SIGNER).map(|it| self.read(it));
-        // A learner serves no API server.
+        // An etcd learner cannot serve an API server.
         let serves = || self.has_key_of_certificate() && env.membership() == NodeMembership::Voter;
         files.all(|it| self.files().exists(it))
             && signer.is_none_or(|it| it.matches("BEGIN").count() == 1)
@@ -314,8 +314,8 @@ impl SimNode {
             Component::ControllerManager | Component::Scheduler => {}
         }
         let running = RunningPod {
-            read: self.pod_files(component),
-            state: PodState::Runs,
+            loaded_files: self.pod_files(component),
+            state: PodState::Running,
             manifest,
             pod,
         };
@@ -339,10 +339,13 @@ impl SimNode {
         } else if data.starts_with(RESTORED) && data != self.processes.opened_data {
             env.changed(NodeEffect::OpensRestoredData);
         }
-        (self.processes.opened_data, self.processes.is_etcd_due) = (data, false);
+        (
+            self.processes.opened_data,
+            self.processes.is_etcd_restart_due,
+        ) = (data, false);
     }
 
-    /// Ends a pod at once. The kubelet starts it again if it can.
+    /// Kills a pod immediately. The kubelet restarts it if it can.
     pub fn kill_pod(&mut self, env: &mut dyn NodeEnv, component: Component) {
         if self.processes.pods.remove(&component).is_some() {
             env.changed(NodeEffect::PodEnds(component, PodEnd::Killed));
@@ -354,16 +357,16 @@ impl SimNode {
         self.processes.pods.contains_key(&component)
     }
 
-    /// A pod as it has started.
+    /// A running pod, with the manifest that it was started from.
     pub(crate) fn running_pod(&self, component: Component) -> Option<&StaticPod> {
         Some(&self.processes.pods.get(&component)?.pod)
     }
 
-    /// Whether a pod runs as its manifest says.
+    /// Whether a pod is running with its current manifest.
     pub(crate) fn is_current(&self, component: Component) -> bool {
         let running = self.processes.pods.get(&component);
         running.is_some_and(|it| {
-            it.state == PodState::Runs && it.manifest == self.read(&component.path())
+            it.state == PodState::Running && it.manifest == self.read(&component.path())
         })
     }
 
@@ -381,31 +384,32 @@ impl SimNode {
         };
         let read = |name: &&str| self.read(&format!("{}/{name}", paths::KUBERNETES));
         let mut lines: Vec<_> = files.iter().map(read).flat_map(str::lines).collect();
-        // The order of the authorities does not matter to etcd.
+        // The order of the CAs does not matter to etcd.
         if component == Component::Etcd {
             lines.sort_unstable();
         }
         lines.concat()
     }
 
-    /// The release of the kubelet, if that runs.
+    /// The release of the kubelet, if it is running.
     #[must_use]
     pub fn kubelet_release(&self) -> Option<&str> {
         Some(&self.processes.kubelet.as_ref()?.report.release)
     }
 
-    /// The processes that run, but not with their files as these are now, and that nothing will restart.
+    /// The running processes whose files have changed since they started, and that nothing will restart.
     #[must_use]
     pub fn outdated_processes(&self) -> Vec<&'static str> {
         let kubelet = self.processes.kubelet.iter();
-        let kubelet = kubelet.filter(|it| it.read != self.kubelet_files());
+        let kubelet = kubelet.filter(|it| it.loaded_files != self.kubelet_files());
         let pods = self.processes.pods.iter();
-        let pods = pods.filter(|(at, it)| self.is_current(**at) && it.read != self.pod_files(**at));
+        let pods = pods
+            .filter(|(at, it)| self.is_current(**at) && it.loaded_files != self.pod_files(**at));
         let pods = pods.map(|(component, _)| component.name());
         kubelet.map(|_| "the kubelet").chain(pods).collect()
     }
 
-    /// The processes of a node that do not run as their manifests say.
+    /// The node's processes that are not running, or not with their current manifests.
     #[must_use]
     pub fn missing_processes(&self) -> Vec<&'static str> {
         let pods = Component::ALL.into_iter();

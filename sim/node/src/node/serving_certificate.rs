@@ -1,9 +1,9 @@
-//! The serving certificate of a kubelet, as the text `ISSUED EXPIRES by AUTHORITY` with dates in seconds.
+//! The serving certificate of a kubelet, as the text `ISSUED EXPIRES by CA` with dates in seconds.
 //!
-//! The kubelet requests one only if it has none at its start. A real one also does so near the expiration.
+//! The kubelet requests one only if it has none at startup. A real kubelet also requests one shortly before expiry.
 
 use super::SimNode;
-use super::pki::{authority_names, signer};
+use super::pki::{ca_names, signer};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{CertificateAge, CertificateReport};
 use quorate_node::FileChange;
@@ -15,24 +15,24 @@ impl SimNode {
             .contains(r#""serverTLSBootstrap":true"#)
     }
 
-    /// Issues the certificate that the kubelet waits for, with the first CA in the PEM `authorities`. Returns false if
-    /// it waits for none.
-    pub fn issue_serving_certificate(&mut self, authorities: &str, date: Time, life: Span) -> bool {
+    /// Issues the certificate that the kubelet is waiting for, with the first CA in the PEM bundle `cas`. Returns false
+    /// if the kubelet has not requested one.
+    pub fn issue_serving_certificate(&mut self, cas: &str, date: Time, life: Span) -> bool {
         if !std::mem::take(&mut self.processes.requests_serving_certificate) {
             return false;
         }
-        let authority = authority_names(authorities).next().unwrap_or_default();
+        let ca = ca_names(cas).next().unwrap_or_default();
         let issued_s = date.since(Time::ZERO).as_secs();
         let file = format!("{}/kubelet-server-{issued_s}.pem", paths::KUBELET_PKI);
         self.put(
             &file,
-            &format!("{issued_s} {} by {authority}", issued_s + life.as_secs()),
+            &format!("{issued_s} {} by {ca}", issued_s + life.as_secs()),
         );
         self.apply(&FileChange::Link(LINK.to_owned(), file));
         true
     }
 
-    /// What a probe finds of the certificate at a date.
+    /// The age of the certificate at a date, as a probe reports it.
     #[must_use]
     pub fn serving_certificate_age(&self, date: Time) -> Option<CertificateAge> {
         if !self.bootstraps_serving_certificate() {
@@ -51,6 +51,6 @@ impl SimNode {
     pub fn has_valid_serving_certificate(&self, date: Time) -> bool {
         let age = self.serving_certificate_age(date);
         age.is_some_and(|it| it != CertificateAge::Expired)
-            && authority_names(self.read(paths::CA)).any(|it| Some(it) == signer(self.read(LINK)))
+            && ca_names(self.read(paths::CA)).any(|it| Some(it) == signer(self.read(LINK)))
     }
 }

@@ -1,4 +1,4 @@
-//! What each step does on a node, apart from kubeadm and requests to the API.
+//! The effects of each step on a node, except for kubeadm and API requests.
 
 use super::job::{Awaited, Job, Phase, PhaseOutcome};
 use super::processes::{DATABASE, LOG, RESTORED, time_text};
@@ -10,14 +10,14 @@ use quorate_manifest::time::Span;
 use quorate_model::random::{hash_name, mix};
 use quorate_node::{ClusterRequest, Component, EtcdStep, FileChange, NodeStep, SystemStep, paths};
 
-/// An upload of a snapshot, and a run of etcd's tool. With these the API answers about a minute after the beginning
-/// of a restore, which is the most that the lab's times leave for that.
+/// The duration of a snapshot upload, and of an `etcdutl` run. With this value the API responds about a minute after a
+/// restore starts, which is the most that the lab's measurements allow.
 const DATA_WORK: Span = Span::from_secs(20);
-/// The installation of updates.
+/// The time to install updates.
 const UPDATES: Span = Span::from_secs(20);
 
 impl SimNode {
-    /// Adds the phases of a step.
+    /// Appends the phases of a step.
     pub(crate) fn plan(&self, step: NodeStep, phases: &mut Vec<Phase>) {
         match step {
             NodeStep::Change(all) => phases.extend(all.into_iter().map(Phase::File)),
@@ -36,16 +36,16 @@ impl SimNode {
         }
     }
 
-    pub(crate) fn take_step(
+    pub(crate) fn run_step(
         &mut self,
         env: &mut dyn NodeEnv,
         job: &mut Job,
         step: NodeStep,
     ) -> PhaseOutcome {
-        let require = |holds: bool| holds.then(String::new).ok_or_else(|| "no".to_owned());
+        let require = |is_ok: bool| is_ok.then(String::new).ok_or_else(|| "no".to_owned());
         let result = match step {
             NodeStep::Read { texts, names, .. } => {
-                job.answer.files = self.files().select(&texts, &names);
+                job.response.files = self.files().select(&texts, &names);
                 require(true)
             }
             NodeStep::Api(route, request) => self.request(env, route, &request),
@@ -61,13 +61,13 @@ impl SimNode {
             step => Ok(self.act(env, step)),
         };
         match result {
-            Ok(output) => job.answer.output = output,
+            Ok(output) => job.response.output = output,
             Err(errors) => return PhaseOutcome::Failed(errors),
         }
         PhaseOutcome::DONE
     }
 
-    /// Takes a step that cannot fail, and returns its output.
+    /// Runs a step that cannot fail, and returns its output.
     fn act(&mut self, env: &mut dyn NodeEnv, step: NodeStep) -> String {
         match step {
             NodeStep::ListImages => return self.images(),
@@ -80,8 +80,8 @@ impl SimNode {
                 self.start_kubelet(env);
                 return time_text(env.date());
             }
-            NodeStep::SetAside(_) => self.set_aside(env, true),
-            NodeStep::UseServer(name) => {
+            NodeStep::DisableServer(_) => self.set_aside(env, true),
+            NodeStep::EnableServer(name) => {
                 self.set_aside(env, false);
                 let is_up = self.runs(Component::ApiServer) && env.is_ready(Component::ApiServer);
                 let status = if is_up { "UP" } else { "DOWN" };
@@ -101,10 +101,10 @@ impl SimNode {
                 };
                 self.failsafes.insert(name, failsafe);
             }
-            NodeStep::System(SystemStep::Look) => {
-                let asks = self.files().exists(REBOOT_REQUIRED);
-                let asks = if asks { "yes" } else { "no" };
-                return format!("{}/1 packages {asks} 0\n", self.boots);
+            NodeStep::System(SystemStep::ReadFacts) => {
+                let needs_reboot = self.files().exists(REBOOT_REQUIRED);
+                let needs_reboot = if needs_reboot { "yes" } else { "no" };
+                return format!("{}/1 packages {needs_reboot} 0\n", self.boots);
             }
             NodeStep::System(SystemStep::Reboot) => {
                 let soon = Phase::Pause(Span::from_secs(1));
@@ -117,33 +117,33 @@ impl SimNode {
         String::new()
     }
 
-    /// `etcdutl snapshot`. Data are a text that says where they come from.
+    /// Runs `etcdutl snapshot`. The restored data is text that names its origin.
     fn run_tool(&self, job: &mut Job, arguments: &[String]) -> Result<String, String> {
         let value = |name: &str| arguments.iter().find_map(|it| it.strip_prefix(name));
-        let Some(folder) = value("--data-dir=") else {
+        let Some(dir) = value("--data-dir=") else {
             return Ok("--bump-revision".to_owned());
         };
-        if self.files().exists(folder) {
-            return Err(format!("data-dir {folder} not empty"));
+        if self.files().exists(dir) {
+            return Err(format!("data-dir {dir} not empty"));
         }
         let cluster = value("--initial-cluster-token=").unwrap_or_default();
         let data = format!("{RESTORED} {} as {cluster}", self.read(&arguments[1]));
         for file in [LOG, DATABASE] {
-            let change = FileChange::write(format!("{folder}/member/{file}"), &data);
+            let change = FileChange::write(format!("{dir}/member/{file}"), &data);
             job.phases.push_front(Phase::File(change));
         }
         job.phases.push_front(Phase::Work(DATA_WORK));
         Ok(String::new())
     }
 
-    /// The newest release that is installed: `v1.35.2`.
+    /// The newest installed release, such as `v1.35.2`.
     pub(crate) fn newest_release(&self) -> String {
         let last = self.files().texts_in(paths::RELEASES).last();
-        let folder = last.and_then(|(path, _)| path.split('/').next());
-        format!("v{}", folder.unwrap_or_default())
+        let dir = last.and_then(|(path, _)| path.split('/').next());
+        format!("v{}", dir.unwrap_or_default())
     }
 
-    /// Packages bring all images of their release.
+    /// Packages include all images of their release.
     fn images(&self) -> String {
         let all = self.files().texts_in(paths::RELEASES);
         let releases = all.filter_map(|(path, _)| path.strip_suffix("/bin/kubeadm"));

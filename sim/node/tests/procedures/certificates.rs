@@ -1,4 +1,4 @@
-//! Renewed certificates, and other names.
+//! Certificate renewal, and changes to a certificate's names.
 
 use crate::interruptions::survives_interruptions;
 use crate::model::Machine;
@@ -10,7 +10,7 @@ use serde_json::json;
 
 const CERTIFICATE: &str = "/etc/kubernetes/pki/apiserver.crt";
 
-/// A release that is wanted, and not installed yet, does not matter.
+/// Renewal must work even if the desired release is not installed yet.
 fn renew(machine: &mut Machine) -> NodeResult {
     run(quorate_node::renew_certificates(
         node(machine, &manifest(NEXT)),
@@ -29,7 +29,7 @@ fn a_renewal_restarts_every_pod_but_etcd_through_every_interruption() {
         "kube-scheduler",
     ]
     .map(|it| format!("restart {it}"));
-    let done = machine.done();
+    let done = machine.take_actions();
     assert_eq!(
         [&done[..2], &done[5..]].concat(),
         ["kubeadm certs renew all", "set aside", "take back"]
@@ -39,19 +39,19 @@ fn a_renewal_restarts_every_pod_but_etcd_through_every_interruption() {
 }
 
 #[test]
-fn certificates_that_have_ended_are_renewed_without_the_api() {
+fn expired_certificates_are_renewed_without_the_api() {
     let mut machine = control_plane(&manifest(VERSION));
     (
         machine.cluster.has_expired,
         machine.cluster.has_other_servers,
     ) = (true, false);
     renew(&mut machine).unwrap();
-    machine.pass(Span::from_secs(25));
-    assert_eq!(machine.unsettled(), [""; 0]);
+    machine.pass_time(Span::from_secs(25));
+    assert_eq!(machine.problems(), [""; 0]);
 }
 
 #[test]
-fn a_failed_renewal_leaves_its_mark() {
+fn a_failed_renewal_leaves_its_marker() {
     let mut machine = control_plane(&manifest(VERSION));
     machine.failure = Some((
         KubeadmCommand::RenewCertificates,

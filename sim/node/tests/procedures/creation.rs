@@ -9,7 +9,7 @@ use quorate_model::call::ErrorClass::{Busy, Exists, Invalid, Retryable};
 use quorate_node::{
     ClientCertificate, Component, KubeadmCommand, KubeadmRun, NodeRole, NodeStep, paths,
 };
-use quorate_node_model::authorities_pem;
+use quorate_node_model::cas_pem;
 use serde_json::json;
 
 const PROXY: &str = "https://127.0.0.1:7443";
@@ -25,10 +25,10 @@ fn init_survives_every_interruption() {
         init(it, &manifest).map(drop)
     });
     assert_eq!(
-        machine.done(),
+        machine.take_actions(),
         ["kubeadm init", "restart the kubelet", "restart kube-proxy"]
     );
-    assert_eq!(machine.read(paths::MEMBER_MARK), "0000000000000abc\n");
+    assert_eq!(machine.read(paths::MEMBER_MARKER), "0000000000000abc\n");
     assert!(machine.read(paths::KUBELET_CONF).contains(PROXY));
     assert!(
         machine
@@ -49,9 +49,9 @@ fn init_survives_every_interruption() {
 }
 
 #[test]
-fn init_uses_the_authorities_of_an_earlier_cluster() {
+fn init_uses_the_cas_of_an_earlier_cluster() {
     let manifest = manifest(VERSION);
-    let (mut machine, old) = (first_machine(&manifest), authorities_pem(&["EARLIER"]));
+    let (mut machine, old) = (first_machine(&manifest), cas_pem(&["EARLIER"]));
     let files = [
         ("ca.crt", &*old),
         ("ca.key", "key of EARLIER\n"),
@@ -70,27 +70,33 @@ fn init_uses_the_authorities_of_an_earlier_cluster() {
 fn init_never_resets_a_cluster_and_keeps_a_running_api_server() {
     let manifest = manifest(VERSION);
     let mut machine = control_plane(&manifest);
-    machine.put(paths::BEGUN, "init\n");
+    machine.put(paths::PROGRESS_MARKER, "init\n");
     init(&mut machine, &manifest).unwrap();
-    assert_eq!(machine.done()[0], "kubeadm init --skip-phases=preflight");
+    assert_eq!(
+        machine.take_actions()[0],
+        "kubeadm init --skip-phases=preflight"
+    );
     machine.cluster.has_expired = true;
     assert_fails(init(&mut machine, &manifest), Retryable, "does not respond");
-    assert_eq!(machine.done(), [""; 0]);
+    assert_eq!(machine.take_actions(), [""; 0]);
 }
 
 #[test]
 fn an_update_finishes_an_init_or_a_join_that_had_started_everything() {
     let manifest = manifest(VERSION);
-    for begun in ["init", "join"] {
+    for started in ["init", "join"] {
         let mut machine = control_plane(&manifest);
-        machine.put(paths::BEGUN, &format!("{begun}\n"));
+        machine.put(paths::PROGRESS_MARKER, &format!("{started}\n"));
         update_control_plane(&mut machine, &manifest).unwrap();
-        assert_eq!(machine.read(paths::BEGUN), format!("{begun} done\n"));
-        assert_eq!(machine.unsettled(), [""; 0]);
+        assert_eq!(
+            machine.read(paths::PROGRESS_MARKER),
+            format!("{started} done\n")
+        );
+        assert_eq!(machine.problems(), [""; 0]);
         let labels = machine.cluster.node_patches.concat();
         assert_eq!(
             labels.contains("node-role.kubernetes.io/control-plane"),
-            begun == "join"
+            started == "join"
         );
     }
 }
@@ -118,7 +124,7 @@ fn a_machine_with_another_kubernetes_or_without_ours_is_left_alone() {
     );
     machine.remove(paths::RELEASES);
     assert_fails(init(&mut machine, &manifest), Busy, "no kubeadm");
-    assert_eq!(machine.done(), [""; 0]);
+    assert_eq!(machine.take_actions(), [""; 0]);
 }
 
 #[test]
@@ -147,12 +153,12 @@ fn a_join_before_another_skips_the_last_wait_of_a_kubeadm_that_has_one() {
         let session = node(&mut machine, &manifest).before_another_join(true);
         run(quorate_node::join(
             session,
-            &place(),
+            &registration(),
             Some(&credentials),
             Some(1),
         ))
         .unwrap();
-        assert_eq!(machine.done(), [expected]);
+        assert_eq!(machine.take_actions(), [expected]);
     }
 }
 
@@ -167,7 +173,7 @@ fn joins_survive_every_interruption() {
         let (machine, credentials) = invited(&mut first, &manifest, role);
         let mut machine = survives_interruptions(&machine, |it| join(it, &manifest, &credentials));
         assert_eq!(
-            machine.done(),
+            machine.take_actions(),
             ["kubeadm join"],
             "the kubelet does not restart"
         );
@@ -203,7 +209,7 @@ fn joins_survive_every_interruption() {
 }
 
 #[test]
-fn a_failed_join_leaves_no_drop_in_and_begins_again() {
+fn a_failed_join_leaves_no_drop_in_and_starts_again() {
     let manifest = manifest(VERSION);
     let (mut machine, credentials) = invited(
         &mut control_plane(&manifest),
@@ -223,8 +229,11 @@ fn a_failed_join_leaves_no_drop_in_and_begins_again() {
     machine.failure = None;
     join(&mut machine, &manifest, &credentials).unwrap();
     let reset = "kubeadm reset -f --skip-phases=remove-etcd-member --cri-socket unix:///run/containerd/containerd.sock";
-    assert_eq!(machine.done(), ["kubeadm join", reset, "kubeadm join"]);
-    assert_eq!(machine.read(paths::MEMBER_MARK), "0000000000000def\n");
+    assert_eq!(
+        machine.take_actions(),
+        ["kubeadm join", reset, "kubeadm join"]
+    );
+    assert_eq!(machine.read(paths::MEMBER_MARKER), "0000000000000def\n");
 }
 
 #[test]
@@ -233,28 +242,28 @@ fn a_worker_joins_again_only_if_the_cluster_says_that_it_does_not_know_it() {
     let (mut machine, credentials) =
         invited(&mut control_plane(&manifest), &manifest, NodeRole::Worker);
     join(&mut machine, &manifest, &credentials).unwrap();
-    machine.done();
+    machine.take_actions();
     machine.cluster.has_other_servers = false;
     let cut_off = join(&mut machine, &manifest, &credentials);
     assert_fails(cut_off, Retryable, "reaches no API server");
-    assert_eq!(machine.done(), [""; 0], "its pods go on");
+    assert_eq!(machine.take_actions(), [""; 0], "its pods go on");
     (
         machine.cluster.has_other_servers,
         machine.cluster.is_registered,
     ) = (true, false);
     join(&mut machine, &manifest, &credentials).unwrap();
-    assert!(machine.done()[0].starts_with("kubeadm reset"));
+    assert!(machine.take_actions()[0].starts_with("kubeadm reset"));
 }
 
 #[test]
-fn a_person_gets_a_certificate_and_nothing_is_stored() {
+fn a_user_gets_a_certificate_and_nothing_is_stored() {
     let manifest = manifest(VERSION);
     let mut machine = control_plane(&manifest);
     let before = machine.files().clone();
     let ann = ClientCertificate {
         name: "ann@example.com".to_owned(),
         groups: vec!["ops".to_owned()],
-        valid: Span::from_secs(3_600),
+        validity: Span::from_secs(3_600),
     };
     let issued = run(quorate_node::issue_certificate(
         node(&mut machine, &manifest),
@@ -267,7 +276,7 @@ fn a_person_gets_a_certificate_and_nothing_is_stored() {
 }
 
 #[test]
-fn the_api_server_of_a_control_plane_that_leaves_ends_at_once() {
+fn the_api_server_of_a_removed_control_plane_stops_immediately() {
     let manifest = manifest(VERSION);
     let mut machine = control_plane(&manifest);
     for _ in 0..2 {
@@ -280,7 +289,7 @@ fn the_api_server_of_a_control_plane_that_leaves_ends_at_once() {
 fn a_node_of_a_former_cluster_starts_a_new_one_after_kubeadm_reset() {
     let manifest = manifest(VERSION);
     let mut machine = control_plane(&manifest);
-    machine.remove(paths::BEGUN);
+    machine.remove(paths::PROGRESS_MARKER);
     assert_fails(init(&mut machine, &manifest), Exists, "run `kubeadm reset`");
     let reset = KubeadmRun {
         command: KubeadmCommand::Reset,
@@ -288,14 +297,17 @@ fn a_node_of_a_former_cluster_starts_a_new_one_after_kubeadm_reset() {
         arguments: vec!["reset".to_owned()],
         config: None,
         kubeconfig: None,
-        then: Vec::new(),
+        on_success: Vec::new(),
     };
-    machine.carry_out(&NodeStep::Kubeadm(reset)).unwrap();
-    // The model lacks the phase `remove-etcd-member`, which Quorate skips and a user does not.
+    machine.execute(&NodeStep::Kubeadm(reset)).unwrap();
+    // The model has no phase `remove-etcd-member`, which Quorate skips but a user would run.
     machine.remove(paths::ETCD_MEMBER);
     machine.cluster.maps.clear();
     init(&mut machine, &manifest).unwrap();
-    assert_eq!(machine.done()[..2], ["kubeadm reset", "kubeadm init"]);
+    assert_eq!(
+        machine.take_actions()[..2],
+        ["kubeadm reset", "kubeadm init"]
+    );
 }
 
 #[test]
@@ -309,6 +321,6 @@ fn failed_preflight_checks_are_ignored_as_the_message_lists_them() {
     machine.failure = None;
     let manifest = manifest_with(VERSION, json!({"ignorePreflightErrors": ["Mem", "NumCPU"]}));
     join(&mut machine, &manifest, &credentials).unwrap();
-    let last = machine.done().pop().unwrap();
+    let last = machine.take_actions().pop().unwrap();
     assert_eq!(last, "kubeadm join --ignore-preflight-errors=Mem,NumCPU");
 }

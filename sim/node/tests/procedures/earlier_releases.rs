@@ -1,5 +1,5 @@
-//! Nodes that the scripts of earlier releases have left in the middle of their work. Paths and contents are theirs, so
-//! they are written out here.
+//! Nodes on which the scripts of earlier releases were interrupted. The paths and contents are those of the old
+//! scripts, so they are written out as literals.
 
 use crate::interruptions::{assert_state, state};
 use crate::procedures::*;
@@ -8,7 +8,7 @@ use quorate_model::call::IdempotencyKey;
 const API_SERVER: &str = "/etc/kubernetes/manifests/kube-apiserver.yaml";
 
 #[test]
-fn an_update_finishes_what_a_script_has_begun() {
+fn an_update_finishes_what_a_script_has_started() {
     let manifest = manifest(VERSION);
     let start = control_plane(&manifest);
     let pod = start.read(API_SERVER);
@@ -56,7 +56,7 @@ fn an_update_finishes_what_a_script_has_begun() {
         files
             .iter()
             .for_each(|(path, text)| machine.put(path, text));
-        // Only a reboot has interrupted a script.
+        // Only a reboot could interrupt those scripts.
         machine.reboot();
         assert_eq!(
             update_control_plane(&mut machine, &manifest),
@@ -64,10 +64,13 @@ fn an_update_finishes_what_a_script_has_begun() {
             "{action}"
         );
         assert!(
-            machine.done().iter().any(|it| it.starts_with(action)),
+            machine
+                .take_actions()
+                .iter()
+                .any(|it| it.starts_with(action)),
             "{action}"
         );
-        assert_eq!(machine.unsettled(), [""; 0], "{action}");
+        assert_eq!(machine.problems(), [""; 0], "{action}");
         assert_state(&machine, &state(&start), action);
     }
 }
@@ -83,5 +86,7 @@ fn a_renewal_that_a_script_has_finished_is_not_repeated() {
         key,
     ))
     .unwrap();
-    assert!(machine.done().is_empty() && !machine.files().exists("/var/lib/quorate/renewing"));
+    assert!(
+        machine.take_actions().is_empty() && !machine.files().exists("/var/lib/quorate/renewing")
+    );
 }

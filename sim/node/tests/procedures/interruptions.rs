@@ -1,4 +1,4 @@
-//! Interrupts a procedure before each change that it makes, and compares the end with that of an undisturbed run.
+//! Interrupts a procedure before each change that it makes, and compares the result with that of an uninterrupted run.
 
 use crate::model::{Interruption, Machine};
 use quorate_manifest::time::Span;
@@ -6,20 +6,22 @@ use quorate_model::call::ErrorClass;
 use quorate_node::{Kubeconfig, NodeResult, StaticPod, paths};
 use std::collections::BTreeMap;
 
-/// Longer than any failsafe waits.
+/// Longer than the delay of any failsafe.
 const ABSENCE: Span = Span::from_secs(330);
 
-/// Files and objects, without what differs from run to run: numbers of certificates, keys, marks of restarts.
+/// Files and objects, without the parts that differ between runs: certificate serials, keys and restart markers.
 pub(crate) fn state(machine: &Machine) -> BTreeMap<String, String> {
-    let essence = |path: &str, text: &str| {
+    let normalize = |path: &str, text: &str| {
         if path.starts_with(paths::MANIFESTS) {
-            StaticPod::parse(text).map_or(text.to_owned(), |it| it.with_mark(None).to_string())
+            StaticPod::parse(text).map_or(text.to_owned(), |it| {
+                it.with_restart_marker(None).to_string()
+            })
         } else if let Some(config) = path
             .ends_with("conf")
             .then(|| Kubeconfig::parse(text))
             .flatten()
         {
-            format!("{} {:?}", config.server(), config.authorities())
+            format!("{} {:?}", config.server(), config.cas())
         } else if path == paths::KEYS {
             String::new()
         } else {
@@ -34,19 +36,19 @@ pub(crate) fn state(machine: &Machine) -> BTreeMap<String, String> {
         .iter()
         .filter(|(path, _)| !is_dated(path));
     let mut all: BTreeMap<_, _> = files
-        .map(|(path, text)| (path.clone(), essence(path, text)))
+        .map(|(path, text)| (path.clone(), normalize(path, text)))
         .collect();
     for (name, map) in &machine.cluster.maps {
         all.extend(
             map.data
                 .iter()
-                .map(|(key, text)| (format!("{name} {key}"), essence(key, text))),
+                .map(|(key, text)| (format!("{name} {key}"), normalize(key, text))),
         );
         let annotations = map
             .annotations
             .iter()
             .filter(|(_, value)| !value.is_empty());
-        // `MARK-SECONDS-done`: after a reboot, the restart of pods begins later.
+        // `MARKER-SECONDS-done`: after a reboot, the restart of pods starts later.
         let undated = |value: &str| match value.split('-').collect::<Vec<_>>()[..] {
             [mark, _, "done"] => format!("{mark}-done"),
             _ => value.to_owned(),
@@ -77,7 +79,7 @@ pub(crate) fn assert_state(machine: &Machine, expected: &BTreeMap<String, String
     );
 }
 
-/// The machine after a kill of Quorate and after a reboot at each point of a procedure, with a name for the case.
+/// The machine after Quorate is killed, and after a reboot, at each point of a procedure, with a name for each case.
 pub(crate) fn interrupted(
     start: &Machine,
     procedure: impl Fn(&mut Machine) -> NodeResult,
@@ -110,16 +112,16 @@ pub(crate) fn resume(
         .as_ref()
         .is_err_and(|it| matches!(it.class, ErrorClass::Retryable | ErrorClass::Busy))
     {
-        machine.pass(Span::from_secs(10));
+        machine.pass_time(Span::from_secs(10));
         result = procedure(machine);
     }
     assert_eq!(result, Ok(()), "{case}");
 }
 
-/// Lets Quorate stay away. A node that has served before has to serve by then.
+/// Lets time pass without Quorate. A node that was serving before must be serving again by then.
 #[track_caller]
 pub(crate) fn leave_alone(machine: &mut Machine, case: &str) {
-    machine.pass(ABSENCE);
+    machine.pass_time(ABSENCE);
     let serves = machine.serves() || !machine.files().exists(paths::ADMIN_CONF);
     assert!(
         serves && !machine.cluster.is_aside && machine.kubelet_release().is_some(),
@@ -127,20 +129,20 @@ pub(crate) fn leave_alone(machine: &mut Machine, case: &str) {
     );
 }
 
-/// Asserts that a procedure ends in the same state wherever it is interrupted, and that a repetition does nothing.
-/// Returns the machine after an undisturbed run, with its actions.
+/// Asserts that a procedure reaches the same state wherever it is interrupted, and that repeating it does nothing.
+/// Returns the machine after an uninterrupted run, with its actions.
 #[track_caller]
 pub(crate) fn survives_interruptions(
     start: &Machine,
     procedure: impl Fn(&mut Machine) -> NodeResult,
 ) -> Machine {
-    let mut whole = start.clone();
-    assert_eq!(procedure(&mut whole), Ok(()));
-    assert_eq!(whole.unsettled(), [""; 0]);
-    let (expected, mut again) = (state(&whole), whole.clone());
-    again.done();
+    let mut uninterrupted = start.clone();
+    assert_eq!(procedure(&mut uninterrupted), Ok(()));
+    assert_eq!(uninterrupted.problems(), [""; 0]);
+    let (expected, mut again) = (state(&uninterrupted), uninterrupted.clone());
+    again.take_actions();
     assert_eq!(procedure(&mut again), Ok(()));
-    assert_eq!(again.done(), [""; 0], "a repetition");
+    assert_eq!(again.take_actions(), [""; 0], "a repetition");
     assert_state(&again, &expected, "a repetition");
     for (case, mut machine) in interrupted(start, &procedure) {
         if start.serves() && case.starts_with("Kill") {
@@ -149,10 +151,10 @@ pub(crate) fn survives_interruptions(
         resume(&mut machine, &procedure, &case);
         // A machine that has just booted needs a moment, with or without a procedure.
         if case.starts_with("Reboot") {
-            machine.pass(Span::from_secs(3));
+            machine.pass_time(Span::from_secs(3));
         }
-        assert_eq!(machine.unsettled(), [""; 0], "{case}");
+        assert_eq!(machine.problems(), [""; 0], "{case}");
         assert_state(&machine, &expected, &case);
     }
-    whole
+    uninterrupted
 }

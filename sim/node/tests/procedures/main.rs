@@ -1,6 +1,6 @@
-//! The procedures on a model of a node: what they do, and what is left after an interruption at any step.
+//! Tests of the procedures on a node model: their effects, and the state after an interruption at any step.
 
-mod authorities;
+mod cas;
 mod certificates;
 mod creation;
 mod earlier_releases;

@@ -1,4 +1,4 @@
-//! One simulated node alone, with a driver that can be interrupted before any change.
+//! A single simulated node, with a driver that can be interrupted before any change.
 
 use crate::surroundings::Surroundings;
 use quorate_manifest::time::Span;
@@ -11,12 +11,12 @@ use quorate_node::{
 use quorate_node_model::{NodeEnv, SimNode};
 use std::ops::{Deref, DerefMut};
 
-/// What ends a procedure early.
+/// An event that ends a procedure early.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Interruption {
-    /// Quorate is killed. kubeadm runs to its end.
+    /// Quorate is killed. kubeadm runs to completion.
     Kill,
-    /// The machine loses its power, and boots again.
+    /// The machine loses power, and boots again.
     Reboot,
 }
 
@@ -24,11 +24,11 @@ pub(crate) enum Interruption {
 pub(crate) struct Machine {
     node: SimNode,
     pub(crate) cluster: Surroundings,
-    /// Its interruption, after so many more changes.
+    /// The pending interruption, and the number of changes before it.
     pub(crate) interruption: Option<(Interruption, usize)>,
-    /// This command of kubeadm fails with this log.
+    /// This kubeadm command fails with this log.
     pub(crate) failure: Option<(KubeadmCommand, &'static str)>,
-    /// The images of its container runtime, if it lacks any.
+    /// Overrides the container runtime's image list, to simulate missing images.
     pub(crate) images: Option<&'static str>,
 }
 
@@ -47,7 +47,7 @@ impl DerefMut for Machine {
 }
 
 impl Machine {
-    /// A machine that is prepared for a release, beside a cluster that may not exist yet.
+    /// A machine that is prepared for a release, next to a cluster that may not exist yet.
     pub(crate) fn prepared(release: &str, cluster: Surroundings) -> Self {
         let mut node = SimNode::new("shop-cp-1".to_owned());
         node.install(release);
@@ -68,13 +68,12 @@ impl Machine {
         self.apply(&FileChange::Remove(path.to_owned()));
     }
 
-    /// What was done to it since the last call, apart from changes of files.
-    pub(crate) fn done(&mut self) -> Vec<String> {
+    /// Returns the actions on the machine since the last call, except for file changes.
+    pub(crate) fn take_actions(&mut self) -> Vec<String> {
         std::mem::take(&mut self.cluster.actions)
     }
 
-    /// Lets time pass.
-    pub(crate) fn pass(&mut self, span: Span) {
+    pub(crate) fn pass_time(&mut self, span: Span) {
         let end = self.cluster.now + span;
         while let Some(at) = self.due().filter(|at| *at <= end) {
             self.cluster.now = self.cluster.now.max(at);
@@ -93,15 +92,15 @@ impl Machine {
         self.node.start_after_boot(&mut self.cluster);
     }
 
-    /// Whether its API server answers.
+    /// Whether its API server responds.
     pub(crate) fn serves(&self) -> bool {
         self.cluster.reaches_api(ApiRoute::Local)
     }
 
-    /// What must never have happened, and what does not run with its files as they are.
-    pub(crate) fn unsettled(&self) -> Vec<&'static str> {
+    /// The violated safety rules, and the processes that are missing or running with outdated files.
+    pub(crate) fn problems(&self) -> Vec<&'static str> {
         let mut all = [
-            self.cluster.harms.clone(),
+            self.cluster.violations.clone(),
             self.outdated_processes(),
             self.missing_processes(),
         ]
@@ -111,7 +110,7 @@ impl Machine {
         all
     }
 
-    /// Before each change. `is_detached`: it happens also without Quorate.
+    /// Called before each change. `is_detached` means that the change also happens without Quorate.
     fn proceed(&mut self, is_detached: bool) -> NodeResult {
         match &mut self.interruption {
             Some((Interruption::Kill, _)) if is_detached => {}
@@ -129,8 +128,8 @@ impl Machine {
         Ok(())
     }
 
-    /// The answer to a step about what only these tests have.
-    fn stand_in(&mut self, step: &NodeStep) -> NodeResult<Option<NodeResponse>> {
+    /// The stubbed response to a step that concerns state which only these tests have.
+    fn stub_response(&mut self, step: &NodeStep) -> NodeResult<Option<NodeResponse>> {
         let mut has_failed = false;
         let output = match step {
             NodeStep::Kubeadm(run) => {
@@ -144,7 +143,7 @@ impl Machine {
                 if matches!(request, ClusterRequest::Patch(it, _) if it.resource == "Deployment") {
                     self.proceed(false)?;
                 }
-                self.cluster.answer(request)
+                self.cluster.respond(request)
             }
             _ => None,
         };
@@ -156,14 +155,15 @@ impl Machine {
         }))
     }
 
-    pub(crate) fn carry_out(&mut self, step: &NodeStep) -> NodeResult<NodeResponse> {
-        self.pass(Span::from_ms(100));
+    pub(crate) fn execute(&mut self, step: &NodeStep) -> NodeResult<NodeResponse> {
+        self.pass_time(Span::from_ms(100));
         self.cluster.note_step(step, &self.node);
-        if let Some(response) = self.stand_in(step)? {
+        if let Some(response) = self.stub_response(step)? {
             return Ok(response);
         }
         let locks = matches!(step, NodeStep::Read { lock: Some(_), .. });
-        self.node.begin(self.cluster.now, 0, locks, step.clone());
+        self.node
+            .start_step(self.cluster.now, 0, locks, step.clone());
         loop {
             let due = self.due().expect("the step is under way");
             self.cluster.now = self.cluster.now.max(due);
@@ -179,7 +179,7 @@ impl Machine {
 
 impl NodeDriver for &mut Machine {
     fn step<'a>(&'a mut self, _: &'static str, step: &'a NodeStep) -> Pending<'a, NodeResponse> {
-        let response = self.carry_out(step);
+        let response = self.execute(step);
         let at = self.cluster.now;
         Box::pin(std::future::ready(
             response.map(|it| NodeResponse { at, ..it }),

@@ -11,12 +11,12 @@ use quorate_node::{
 use serde_json::{Value, json};
 use std::task::{Context, Poll, Waker};
 
-/// The release of most tests, the one after it, and one whose configuration has maps for lists.
+/// The release of most tests, the next release, and a release whose configuration uses maps instead of lists.
 pub(crate) const VERSION: &str = "1.35.12";
 pub(crate) const NEXT: &str = "1.36.8";
 pub(crate) const BEFORE_V1BETA4: &str = "1.28.3";
 
-/// A file with keys, of which the machine makes one.
+/// A key file template, for which the machine generates one key.
 pub(crate) const FIRST_KEY: &str = "name: @NAME@\nsecret: @SECRET@\n";
 
 /// A manifest with these fields below `spec.kubernetes`.
@@ -45,7 +45,7 @@ pub(crate) fn node<'a>(machine: &'a mut Machine, manifest: &'a Manifest) -> Node
     NodeSession::new(machine, manifest, &id).unwrap()
 }
 
-/// The model answers at once, so a procedure needs no runtime.
+/// The model responds immediately, so a procedure needs no async runtime.
 pub(crate) fn run<T>(
     procedure: impl Future<Output = NodeResult<Finished<T>>>,
 ) -> NodeResult<Finished<T>> {
@@ -58,7 +58,7 @@ pub(crate) fn run<T>(
     }
 }
 
-pub(crate) fn place() -> NodeRegistration<'static> {
+pub(crate) fn registration() -> NodeRegistration<'static> {
     NodeRegistration {
         name: "shop-cp-1".to_owned(),
         provider_id: "quorate://shop/cp/1".to_owned(),
@@ -76,7 +76,7 @@ fn server_files(manifest: &Manifest) -> Vec<ServerFile> {
     config.server_files().into_iter().chain(key).collect()
 }
 
-/// Returns its notes.
+/// Returns the procedure's notes.
 pub(crate) fn init(machine: &mut Machine, manifest: &Manifest) -> NodeResult<Vec<String>> {
     let values = LocalValues {
         address: "10.88.0.1".to_owned(),
@@ -88,7 +88,7 @@ pub(crate) fn init(machine: &mut Machine, manifest: &Manifest) -> NodeResult<Vec
     let files = [server_files(manifest), vec![ServerFile::defaults()]].concat();
     Ok(run(quorate_node::init(
         node(machine, manifest),
-        &place(),
+        &registration(),
         &values,
         &files,
         0xabc,
@@ -99,7 +99,7 @@ pub(crate) fn init(machine: &mut Machine, manifest: &Manifest) -> NodeResult<Vec
 pub(crate) fn update_control_plane(machine: &mut Machine, manifest: &Manifest) -> NodeResult {
     run(quorate_node::update_control_plane(
         node(machine, manifest),
-        &place(),
+        &registration(),
         &server_files(manifest),
     ))?;
     run(quorate_node::mark_node(
@@ -120,7 +120,7 @@ pub(crate) fn update_worker(machine: &mut Machine, manifest: &Manifest) -> NodeR
     .map(drop)
 }
 
-/// Lets a machine join, and updates it to its spec.
+/// Joins a machine to the cluster, and updates it to its spec.
 pub(crate) fn join(
     machine: &mut Machine,
     manifest: &Manifest,
@@ -133,7 +133,7 @@ pub(crate) fn join(
         let credentials = Some(credentials).filter(|_| state.needs_credentials());
         run(quorate_node::join(
             node(machine, manifest),
-            &place(),
+            &registration(),
             credentials,
             member,
         ))?;
@@ -149,23 +149,23 @@ pub(crate) fn prepared(manifest: &Manifest, cluster: Surroundings) -> Machine {
     Machine::prepared(KubeadmConfig::of(manifest).unwrap().version(), cluster)
 }
 
-/// The first control plane of a cluster that has others by now.
+/// The first control plane node of a cluster that has other such nodes by now.
 pub(crate) fn control_plane(manifest: &Manifest) -> Machine {
     let mut machine = prepared(manifest, Surroundings::default());
     init(&mut machine, manifest).unwrap();
     update_control_plane(&mut machine, manifest).unwrap();
     machine.cluster.has_other_servers = true;
-    machine.done();
+    machine.take_actions();
     machine
 }
 
-/// Credentials from a control plane, and a machine that can join with them.
+/// Credentials from a control plane node, and a machine that can join with them.
 pub(crate) fn invited(
     first: &mut Machine,
     manifest: &Manifest,
     role: NodeRole,
 ) -> (Machine, JoinCredentials) {
-    let invitation = quorate_node::invite(
+    let invitation = quorate_node::create_join_credentials(
         node(first, manifest),
         "shop-cp-2",
         role,
@@ -182,7 +182,7 @@ pub(crate) fn worker(manifest: &Manifest) -> Machine {
     let (mut machine, credentials) =
         invited(&mut control_plane(manifest), manifest, NodeRole::Worker);
     join(&mut machine, manifest, &credentials).unwrap();
-    machine.done();
+    machine.take_actions();
     machine
 }
 

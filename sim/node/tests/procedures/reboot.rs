@@ -12,9 +12,9 @@ fn stage(machine: &mut Machine) -> MaintenanceStage {
     found.unwrap().value
 }
 
-fn begin(machine: &mut Machine) -> NodeResult {
+fn start_reboot(machine: &mut Machine) -> NodeResult {
     let manifest = manifest(VERSION);
-    run(quorate_node::begin_maintenance(
+    run(quorate_node::start_maintenance(
         node(machine, &manifest),
         true,
     ))
@@ -28,23 +28,27 @@ fn a_machine_reboots_once_through_every_interruption() {
     assert_eq!(stage(&mut start), MaintenanceStage::Idle);
     start.require_reboot();
     assert_eq!(stage(&mut start), MaintenanceStage::Due);
-    let mut all = interrupted(&start, begin);
+    let mut all = interrupted(&start, start_reboot);
     all.push(("undisturbed".to_owned(), start));
     for (case, mut machine) in all {
         for _ in 0..3 {
             if matches!(
                 stage(&mut machine),
-                MaintenanceStage::Due | MaintenanceStage::Begun
+                MaintenanceStage::Due | MaintenanceStage::Started
             ) {
-                begin(&mut machine).unwrap();
+                start_reboot(&mut machine).unwrap();
             }
-            machine.pass(Span::from_secs(5));
+            machine.pass_time(Span::from_secs(5));
         }
         assert!(
-            machine.has_boot("2") && !machine.asks_for_reboot(),
+            machine.has_boot("2") && !machine.requires_reboot(),
             "{case}"
         );
-        run(quorate_node::end_maintenance(node(&mut machine, &manifest))).unwrap();
+        run(quorate_node::finish_maintenance(node(
+            &mut machine,
+            &manifest,
+        )))
+        .unwrap();
         assert_eq!(stage(&mut machine), MaintenanceStage::Idle, "{case}");
     }
 }
@@ -52,24 +56,24 @@ fn a_machine_reboots_once_through_every_interruption() {
 #[test]
 fn a_machine_whose_updates_have_changed_nothing_does_not_reboot() {
     let mut machine = worker(&manifest(VERSION));
-    begin(&mut machine).unwrap();
-    machine.pass(Span::from_secs(5));
+    start_reboot(&mut machine).unwrap();
+    machine.pass_time(Span::from_secs(5));
     assert!(machine.has_boot("1") && !machine.files().exists(paths::REBOOTING));
 }
 
 /// The script of earlier releases wrote these lines.
 #[test]
-fn a_maintenance_that_a_script_has_begun_is_finished() {
-    for (mark, boot) in [
+fn a_maintenance_that_a_script_has_started_is_finished() {
+    for (marker, boot) in [
         ("1/1 installs 00ff\n", "2"),
         ("1/1 reboots 00ff\n", "2"),
         ("0/1 reboots 00ff\n", "1"),
     ] {
         let mut machine = worker(&manifest(VERSION));
-        machine.put("/var/lib/quorate/rebooting", mark);
-        begin(&mut machine).unwrap();
-        machine.pass(Span::from_secs(5));
+        machine.put("/var/lib/quorate/rebooting", marker);
+        start_reboot(&mut machine).unwrap();
+        machine.pass_time(Span::from_secs(5));
         let rebooted = MaintenanceStage::Rebooted(boot.to_owned());
-        assert_eq!(stage(&mut machine), rebooted, "{mark}");
+        assert_eq!(stage(&mut machine), rebooted, "{marker}");
     }
 }

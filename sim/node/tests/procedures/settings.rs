@@ -1,4 +1,4 @@
-//! Settings of the manifest on nodes of a living cluster, etcd's timing, and keys for encryption.
+//! Changes to the manifest's settings on nodes of a running cluster, to etcd's timing, and to encryption keys.
 
 use crate::interruptions::*;
 use crate::model::Machine;
@@ -23,7 +23,7 @@ fn changed_settings_restart_only_what_differs_through_every_interruption() {
     let (start, changed) = (control_plane(&manifest(VERSION)), changed());
     let mut machine = survives_interruptions(&start, |it| update_control_plane(it, &changed));
     let restarts: Vec<_> = machine
-        .done()
+        .take_actions()
         .into_iter()
         .filter(|it| it.starts_with("restart"))
         .collect();
@@ -47,11 +47,11 @@ fn changed_settings_restart_only_what_differs_through_every_interruption() {
         "the old policy is gone"
     );
 
-    // Another control plane finds the settings in the cluster.
+    // Another control plane node finds the settings in the cluster.
     let mut second = start;
     *second.cluster = (*machine.cluster).clone();
     update_control_plane(&mut second, &changed).unwrap();
-    assert!(!second.done().concat().contains("upload"));
+    assert!(!second.take_actions().concat().contains("upload"));
 }
 
 #[test]
@@ -63,8 +63,8 @@ fn the_old_manifest_undoes_a_change_that_was_interrupted_anywhere() {
         manifest_with(VERSION, json!({"certSans": ["203.0.113.9"]})),
     ] {
         for (case, mut machine) in interrupted(&start, |it| update_control_plane(it, &changed)) {
-            // The engine sees only this mark. A file that no pod reads yet does no harm.
-            if machine.read(paths::CONTROL_PLANE_MARK) == "0\n" {
+            // The engine sees only this marker. A file that no pod reads yet has no impact.
+            if machine.read(paths::CONTROL_PLANE_MARKER) == "0\n" {
                 resume(&mut machine, |it| update_control_plane(it, &old), &case);
             } else {
                 assert_eq!(
@@ -73,16 +73,16 @@ fn the_old_manifest_undoes_a_change_that_was_interrupted_anywhere() {
                     "{case}"
                 );
                 update_control_plane(&mut machine, &old).unwrap();
-                assert_eq!(machine.done(), [""; 0], "{case}");
+                assert_eq!(machine.take_actions(), [""; 0], "{case}");
             }
-            assert_eq!(machine.unsettled(), [""; 0], "{case}");
+            assert_eq!(machine.problems(), [""; 0], "{case}");
             assert_state(&machine, &state(&start), &case);
         }
     }
 }
 
-/// Asserts that bad settings are taken back: by the procedure, by the next one, or by the node alone.
-fn assert_taken_back(
+/// Asserts that bad settings are rolled back: by the procedure, by the next one, or by the node itself.
+fn assert_rolled_back(
     start: &Machine,
     procedure: impl Fn(&mut Machine) -> NodeResult,
     path: &str,
@@ -90,9 +90,9 @@ fn assert_taken_back(
 ) {
     let mut machine = start.clone();
     assert_fails(procedure(&mut machine), Invalid, words);
-    machine.pass(Span::from_secs(25));
+    machine.pass_time(Span::from_secs(25));
     assert_eq!(
-        (machine.read(path), machine.unsettled()),
+        (machine.read(path), machine.problems()),
         (start.read(path), vec![])
     );
     for (case, mut machine) in interrupted(start, &procedure) {
@@ -100,9 +100,9 @@ fn assert_taken_back(
             leave_alone(&mut machine.clone(), &case);
         }
         assert_fails(procedure(&mut machine), Invalid, words);
-        machine.pass(Span::from_secs(25));
+        machine.pass_time(Span::from_secs(25));
         assert_eq!(
-            (machine.read(path), machine.unsettled()),
+            (machine.read(path), machine.problems()),
             (start.read(path), vec![]),
             "{case}"
         );
@@ -115,7 +115,7 @@ fn an_api_server_that_does_not_start_gets_its_old_settings_back() {
     let words = "kube-apiserver does not start with the settings in spec.kubernetes, so its previous \
          settings were restored: Error: invalid value \"bad\"";
     let start = control_plane(&manifest(VERSION));
-    assert_taken_back(
+    assert_rolled_back(
         &start,
         |it| update_control_plane(it, &bad),
         &Component::ApiServer.path(),
@@ -129,7 +129,7 @@ fn a_worker_gets_the_settings_of_its_kubelet_unless_it_does_not_start_with_them(
     start.cluster.set("kubelet-config", "kubelet", "new");
     let mut machine = survives_interruptions(&start, |it| update_worker(it, &changed));
     assert_eq!(
-        machine.done(),
+        machine.take_actions(),
         [
             "kubeadm upgrade node phase kubelet-config",
             "restart the kubelet"
@@ -139,7 +139,7 @@ fn a_worker_gets_the_settings_of_its_kubelet_unless_it_does_not_start_with_them(
     assert_eq!(machine.read(paths::SETTINGS), "kubelet.podPidsLimit 4096\n");
 
     start.cluster.set("kubelet-config", "kubelet", "bad");
-    assert_taken_back(
+    assert_rolled_back(
         &start,
         |it| update_worker(it, &changed),
         paths::KUBELET_CONFIG,
@@ -183,7 +183,7 @@ fn etcd_gets_another_timing_through_every_interruption() {
             survives_interruptions(&control_plane(&manifest), |it| timing(it).map(drop));
         let upload = "kubeadm init phase upload-config kubeadm";
         assert_eq!(
-            machine.done(),
+            machine.take_actions(),
             ["set aside", "restart etcd", "take back", upload]
         );
         let pod = machine.read(&Component::Etcd.path());
@@ -196,7 +196,7 @@ fn etcd_gets_another_timing_through_every_interruption() {
                 .to_string()
                 .contains("\"2500\"")
         );
-        assert_eq!(machine.read(paths::MEMBER_MARK), "0000000000000123\n");
+        assert_eq!(machine.read(paths::MEMBER_MARKER), "0000000000000123\n");
     }
 }
 
@@ -234,7 +234,7 @@ fn a_key_is_made_once_and_stays_until_secrets_are_in_clear() {
         Invalid,
         "provider: identity",
     );
-    assert_eq!(machine.done(), ["rewrite Secrets"]);
+    assert_eq!(machine.take_actions(), ["rewrite Secrets"]);
     run(quorate_node::mark_keys(
         node(&mut machine, &encrypted),
         "identity",
@@ -245,7 +245,7 @@ fn a_key_is_made_once_and_stays_until_secrets_are_in_clear() {
 }
 
 #[test]
-fn the_keys_of_a_snapshot_end_the_note_about_secrets() {
+fn the_keys_of_a_snapshot_clear_the_encryption_marker() {
     let manifest = manifest(VERSION);
     let mut machine = control_plane(&manifest);
     for (is_encrypted, before, after) in [

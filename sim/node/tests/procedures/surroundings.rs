@@ -1,4 +1,4 @@
-//! The rest of the cluster, for one node: it agrees to everything at once, and keeps a list of what was done.
+//! A stub of the rest of the cluster for one node: it accepts every request immediately, and records the actions.
 
 use quorate_manifest::time::{Span, Time};
 use quorate_node::{ApiRoute, ClusterRequest, Component, KubeadmCommand, NodeStep, paths};
@@ -6,35 +6,35 @@ use quorate_node_model::{ClusterObjects, NodeEffect, NodeEnv, NodeMembership, Po
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 
-/// From the start of a process until it works.
+/// The time from the start of a process until it is ready.
 const START: Span = Span::from_secs(1);
 
 #[derive(Clone)]
 pub(crate) struct Surroundings {
     objects: ClusterObjects,
     pub(crate) now: Time,
-    /// Whether API servers on other machines answer.
+    /// Whether API servers on other machines respond.
     pub(crate) has_other_servers: bool,
-    /// Whether the node's certificates have ended.
+    /// Whether the node's certificates have expired.
     pub(crate) has_expired: bool,
-    /// The image of another member of etcd.
+    /// The image of another etcd member.
     pub(crate) other_etcd: Option<&'static str>,
-    /// Deployments, each with the mark of its template and that of its pod.
+    /// Deployments, each with the restart marker of its template and that of its pod.
     pub(crate) workloads: BTreeMap<String, [String; 2]>,
-    /// Whether the pods of Deployments stay as they are.
+    /// Whether the pods of Deployments fail to roll out.
     pub(crate) is_stuck: bool,
-    /// When the pod of an operator was created, if there is one.
+    /// When the pod of a Kubernetes operator was created, if there is one.
     pub(crate) operator_pod: Option<&'static str>,
-    /// The labels and annotations that the node was given by requests.
+    /// The labels and annotations that requests have set on the node.
     pub(crate) node_patches: Vec<String>,
     pub(crate) kubelet_hangs: bool,
     pub(crate) is_registered: bool,
     pub(crate) actions: Vec<String>,
-    /// What must never happen, and has.
-    pub(crate) harms: Vec<&'static str>,
+    /// The safety rules that were violated.
+    pub(crate) violations: Vec<&'static str>,
     pub(crate) is_aside: bool,
     pub(crate) reboots: bool,
-    /// When the node's pods have started.
+    /// The start time of each of the node's pods.
     pub(crate) started: BTreeMap<Component, Time>,
     membership: NodeMembership,
 }
@@ -54,7 +54,7 @@ impl Default for Surroundings {
             kubelet_hangs: false,
             is_registered: false,
             actions: Vec::new(),
-            harms: Vec::new(),
+            violations: Vec::new(),
             is_aside: false,
             reboots: false,
             started: BTreeMap::new(),
@@ -78,7 +78,7 @@ impl DerefMut for Surroundings {
 }
 
 impl Surroundings {
-    /// The same cluster as a machine sees it that has not joined.
+    /// The same cluster, as seen by a machine that has not joined.
     pub(crate) fn for_another_machine(&self) -> Self {
         Self {
             objects: self.objects.clone(),
@@ -90,9 +90,10 @@ impl Surroundings {
     pub(crate) fn note_step(&mut self, step: &NodeStep, node: &SimNode) {
         let action = match step {
             NodeStep::Kubeadm(run) if run.command.changes_node() => {
-                if run.command == KubeadmCommand::Reset && node.read(paths::BEGUN) == "init done\n"
+                if run.command == KubeadmCommand::Reset
+                    && node.read(paths::PROGRESS_MARKER) == "init done\n"
                 {
-                    self.harms.push("a cluster is reset");
+                    self.violations.push("a cluster is reset");
                 }
                 format!("kubeadm {}", run.arguments.join(" "))
             }
@@ -110,7 +111,7 @@ impl Surroundings {
     }
 
     /// The output of a request about workloads or other members.
-    pub(crate) fn answer(&mut self, request: &ClusterRequest) -> Option<String> {
+    pub(crate) fn respond(&mut self, request: &ClusterRequest) -> Option<String> {
         let lines = |kind: &str, at: usize, more: &str| {
             let all = self.workloads.iter();
             let lines =
@@ -142,12 +143,12 @@ impl Surroundings {
         }
     }
 
-    fn pod_ends(&mut self, component: Component, end: PodEnd) {
+    fn on_pod_stopped(&mut self, component: Component, end: PodEnd) {
         self.started.remove(&component);
         if end == PodEnd::Replaced {
             self.actions.push(format!("restart {}", component.name()));
             if component == Component::Etcd && !self.is_aside {
-                self.harms
+                self.violations
                     .push("etcd restarts while clients use its API server");
             }
         }
@@ -210,7 +211,7 @@ impl NodeEnv for Surroundings {
         self.is_registered.then_some(true)
     }
 
-    fn name_authority(&self) -> String {
+    fn new_ca_name(&self) -> String {
         if self.has_other_servers { "NEW" } else { "OLD" }.to_owned()
     }
 
@@ -221,7 +222,7 @@ impl NodeEnv for Surroundings {
                     (ClusterObjects::default(), NodeMembership::Voter);
             }
             NodeEffect::PodStarts(component) => drop(self.started.insert(component, self.now)),
-            NodeEffect::PodEnds(component, end) => self.pod_ends(component, end),
+            NodeEffect::PodEnds(component, end) => self.on_pod_stopped(component, end),
             NodeEffect::Registers => self.is_registered = true,
             NodeEffect::Aside(is_aside) => {
                 self.is_aside = is_aside;
@@ -233,7 +234,7 @@ impl NodeEnv for Surroundings {
             NodeEffect::PromotesLearner if self.etcd_runs() => {
                 self.membership = NodeMembership::Voter
             }
-            // Quorate has removed the learner before.
+            // Quorate has already removed the learner.
             NodeEffect::Resets => self.membership = NodeMembership::Outside,
             NodeEffect::Reboots => self.reboots = true,
             NodeEffect::PromotesLearner

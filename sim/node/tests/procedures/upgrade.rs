@@ -1,11 +1,11 @@
-//! Upgrades of control planes and workers.
+//! Upgrades of control plane nodes and workers.
 
 use crate::interruptions::survives_interruptions;
 use crate::procedures::*;
 use quorate_model::call::ErrorClass::{Invalid, Retryable};
 use quorate_model::resource::CaRotationStep;
 use quorate_node::{Component, KubeadmCommand, paths};
-use quorate_node_model::authorities_pem;
+use quorate_node_model::cas_pem;
 
 const UPLOAD: &str = "kubeadm init phase upload-config kubeadm";
 const APPLY: &str = "kubeadm upgrade apply -y v1.36.8";
@@ -15,7 +15,7 @@ fn the_first_control_plane_upgrades_the_cluster_through_every_interruption() {
     let (mut machine, next) = (control_plane(&manifest(VERSION)), manifest(NEXT));
     machine.install(NEXT);
     let mut machine = survives_interruptions(&machine, |it| update_control_plane(it, &next));
-    let done = machine.done();
+    let done = machine.take_actions();
     assert_eq!(done[..3], [UPLOAD, "set aside", APPLY]);
     assert_eq!(
         done[done.len() - 3..],
@@ -36,13 +36,16 @@ fn other_control_planes_upgrade_only_themselves_through_every_interruption() {
         .set("kubeadm-config", "ClusterConfiguration", config);
     machine.install(NEXT);
     let mut machine = survives_interruptions(&machine, |it| update_control_plane(it, &next));
-    assert_eq!(machine.done()[..2], ["set aside", "kubeadm upgrade node"]);
+    assert_eq!(
+        machine.take_actions()[..2],
+        ["set aside", "kubeadm upgrade node"]
+    );
     assert_eq!(machine.kubelet_release(), Some("v1.36.8"));
 }
 
-/// It would restart etcd when it works again, whatever has become of the other members by then.
+/// The kubelet would restart etcd when it recovers, whatever the state of the other members by then.
 #[test]
-fn a_kubelet_that_hangs_gets_no_other_pod_of_etcd() {
+fn a_kubelet_that_hangs_gets_no_new_etcd_manifest() {
     let (old, next) = (manifest(VERSION), manifest(NEXT));
     let mut machine = control_plane(&old);
     machine.install(NEXT);
@@ -52,7 +55,7 @@ fn a_kubelet_that_hangs_gets_no_other_pod_of_etcd() {
     assert_fails(update_control_plane(&mut machine, &next), Retryable, words);
     let timing = quorate_node::change_etcd_timing(node(&mut machine, &old), (250, 2_500), 1);
     assert_fails(run(timing), Retryable, words);
-    let new = authorities_pem(&["NEW"]);
+    let new = cas_pem(&["NEW"]);
     let (files, step) = ([("ca.crt", &*new)], CaRotationStep::Trust);
     let trust = quorate_node::rotate_cas(node(&mut machine, &old), step, &files, None);
     assert_fails(run(trust), Retryable, words);
@@ -60,10 +63,10 @@ fn a_kubelet_that_hangs_gets_no_other_pod_of_etcd() {
 }
 
 #[test]
-fn a_failed_upgrade_takes_the_api_server_back() {
+fn a_failed_upgrade_puts_the_api_server_back_into_rotation() {
     let mut machine = control_plane(&manifest(VERSION));
     machine.install(NEXT);
-    // Only a worker's upgrade has done everything by then.
+    // Only a worker's upgrade is complete when this error occurs.
     let log = "error execution phase post-upgrade: could not remove the CRI socket annotation";
     machine.failure = Some((KubeadmCommand::UpgradeCluster, log));
     assert_fails(
@@ -71,12 +74,15 @@ fn a_failed_upgrade_takes_the_api_server_back() {
         Retryable,
         "post-upgrade",
     );
-    assert_eq!(machine.done(), [UPLOAD, "set aside", APPLY, "take back"]);
+    assert_eq!(
+        machine.take_actions(),
+        [UPLOAD, "set aside", APPLY, "take back"]
+    );
 }
 
 #[test]
 fn an_upgrade_installs_no_addon_that_the_cluster_lacks() {
-    // Older releases find out themselves, and do not know the setting.
+    // Older releases detect a missing add-on themselves, and do not know the setting.
     for (from, to, is_disabled) in [(VERSION, NEXT, true), (BEFORE_V1BETA4, "1.29.1", false)] {
         let mut machine = control_plane(&manifest(from));
         machine.cluster.maps.remove("coredns");
@@ -105,7 +111,11 @@ fn etcd_3_6_needs_a_safe_patch_release_on_every_member() {
         machine.cluster.other_etcd = Some(other);
         machine.install(to);
         let result = update_control_plane(&mut machine, &manifest(to));
-        assert_eq!(machine.done().is_empty(), !is_safe, "{other}: {result:?}");
+        assert_eq!(
+            machine.take_actions().is_empty(),
+            !is_safe,
+            "{other}: {result:?}"
+        );
         if !is_safe {
             assert_fails(result, Invalid, "newest patch release of v1.32 first");
             for (release, etcd) in [("1.32.11", other), (to, "r/etcd:3.5.24-0")] {
@@ -128,7 +138,7 @@ fn a_worker_upgrades_through_every_interruption_and_loses_an_obsolete_argument()
         machine.install(to);
         let mut machine = survives_interruptions(&machine, |it| update_worker(it, &next));
         assert_eq!(
-            machine.done(),
+            machine.take_actions(),
             ["kubeadm upgrade node", "restart the kubelet"]
         );
         assert_eq!(

@@ -1,4 +1,4 @@
-//! Axes: from values to pixels, with ticks at round values.
+//! Axes, which map values to pixels and have ticks at round values.
 
 use super::{WIDTH, px, shortened};
 use crate::number::number;
@@ -10,10 +10,9 @@ const TIME_STEPS: [f64; 21] = [
     3_600.0, 7_200.0, 14_400.0, 21_600.0, 43_200.0, 86_400.0,
 ];
 
-/// The most ticks of a time axis.
-const TIME_TICKS: f64 = 12.0;
+const MAX_TIME_TICKS: f64 = 12.0;
 
-/// A range of values on a range of pixels.
+/// Maps a range of values onto a range of pixels.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct ChartAxis {
     pub(super) from: f64,
@@ -23,7 +22,7 @@ pub(super) struct ChartAxis {
 }
 
 impl ChartAxis {
-    /// From one value to a larger one.
+    /// Creates a linear axis. `from` must be less than `to`.
     pub(super) fn linear((from, to): (f64, f64), pixels: (f64, f64)) -> Self {
         assert!(from < to, "an axis is not empty");
         Self {
@@ -34,7 +33,7 @@ impl ChartAxis {
         }
     }
 
-    /// Whole powers of ten around these values.
+    /// Creates a logarithmic axis that extends to the powers of ten around `low` and `high`.
     pub(super) fn logarithmic((low, high): (f64, f64), pixels: (f64, f64)) -> Self {
         let below = libm::floor(libm::log10(low));
         let above = libm::ceil(libm::log10(high)).max(below + 1.0);
@@ -46,7 +45,7 @@ impl ChartAxis {
         }
     }
 
-    /// Where a value is; values outside are at the ends.
+    /// Returns the pixel position of `value`, clamped to the ends of the axis.
     pub(super) fn at(&self, value: f64) -> f64 {
         let value = value.clamp(self.from, self.to);
         let share = if self.logarithmic {
@@ -57,7 +56,7 @@ impl ChartAxis {
         self.pixels.0 + (self.pixels.1 - self.pixels.0) * share
     }
 
-    /// About so many round values.
+    /// Returns about `count` round values.
     fn ticks(&self, count: f64) -> Vec<f64> {
         if self.logarithmic {
             let first = libm::round(libm::log10(self.from)) as i32;
@@ -80,23 +79,25 @@ impl ChartAxis {
         (first..=last).map(|at| at as f64 * step).collect()
     }
 
-    /// Ticks of a time axis in seconds, from its begin on, with labels.
+    /// Returns the positions and labels of the ticks of a time axis in seconds, counted from its start.
     pub(super) fn time_ticks(&self) -> Vec<(f64, String)> {
-        let all = self.to - self.from;
-        let fits = TIME_STEPS.into_iter().find(|step| all / step <= TIME_TICKS);
-        let step = fits.unwrap_or_else(|| libm::ceil(all / TIME_TICKS));
-        let count = libm::floor(all / step + 1e-9) as u32;
+        let duration = self.to - self.from;
+        let fits = TIME_STEPS
+            .into_iter()
+            .find(|step| duration / step <= MAX_TIME_TICKS);
+        let step = fits.unwrap_or_else(|| libm::ceil(duration / MAX_TIME_TICKS));
+        let count = libm::floor(duration / step + 1e-9) as u32;
         let tick = |at: u32| {
-            let passed = f64::from(at) * step;
-            (self.at(self.from + passed), time_label(passed, step))
+            let elapsed = f64::from(at) * step;
+            (self.at(self.from + elapsed), time_label(elapsed, step))
         };
         (0..=count).map(tick).collect()
     }
 }
 
-/// `m:ss`, or `3h` where ticks are far apart, with tenths of a second where they are near.
-fn time_label(passed: f64, step: f64) -> String {
-    let tenths = libm::round(passed * 10.0) as u64;
+/// Formats a time as `m:ss`: with tenths of a second if ticks are close together, or as `3h` if they are far apart.
+fn time_label(elapsed: f64, step: f64) -> String {
+    let tenths = libm::round(elapsed * 10.0) as u64;
     let seconds = tenths / 10;
     match step {
         ..1.0 => format!("{}:{:02}.{}", seconds / 60, seconds % 60, tenths % 10),
@@ -105,20 +106,20 @@ fn time_label(passed: f64, step: f64) -> String {
     }
 }
 
-/// Where an axis begins and ends: with room on both sides, and never empty.
-pub(super) fn padded(values: impl Iterator<Item = f64>) -> Option<(f64, f64)> {
+/// Returns a non-empty axis range for `values`, with padding on both sides.
+pub(super) fn padded_range(values: impl Iterator<Item = f64>) -> Option<(f64, f64)> {
     let (low, high) = range(values)?;
-    let room = match (high - low) * 0.06 {
-        room if room > 0.0 => room,
+    let padding = match (high - low) * 0.06 {
+        padding if padding > 0.0 => padding,
         _ => low.abs().max(1.0) * 0.1,
     };
-    // What is never negative does not begin below zero.
+    // If no value is negative, the axis does not start below zero.
     let from = if low >= 0.0 {
-        (low - room).max(0.0)
+        (low - padding).max(0.0)
     } else {
-        low - room
+        low - padding
     };
-    Some((from, high + room))
+    Some((from, high + padding))
 }
 
 /// The least and the greatest value.
@@ -129,18 +130,18 @@ pub(super) fn range(values: impl Iterator<Item = f64>) -> Option<(f64, f64)> {
     })
 }
 
-/// The horizontal axis below a chart, with its name; `upright` lines go through the chart.
+/// Renders the horizontal axis below a chart, with its name. `has_grid` extends the ticks through the chart.
 pub(super) fn horizontal(
     axis: &ChartAxis,
     name: &str,
     (top, bottom): (f64, f64),
-    upright: bool,
+    has_grid: bool,
 ) -> Markup {
     let middle = f64::midpoint(axis.pixels.0, axis.pixels.1);
     html! {
         @for tick in axis.ticks(7.0) {
             @let x = px(axis.at(tick));
-            @let from = if upright { top } else { bottom };
+            @let from = if has_grid { top } else { bottom };
             line.grid x1=(x) x2=(x) y1=(px(from)) y2=(px(bottom + 5.0)) {}
             text.axis x=(x) y=(px(bottom + 18.0)) text-anchor="middle" { (number(tick)) }
         }
@@ -149,22 +150,22 @@ pub(super) fn horizontal(
     }
 }
 
-/// The vertical axis left of a chart, with its name and lines through the chart.
+/// Renders the vertical axis to the left of a chart, with its name and grid lines.
 pub(super) fn vertical(axis: &ChartAxis, name: &str, left: f64, right: f64) -> Markup {
     let middle = f64::midpoint(axis.pixels.0, axis.pixels.1);
-    let turned = format!("translate(14 {}) rotate(-90)", px(middle));
+    let rotation = format!("translate(14 {}) rotate(-90)", px(middle));
     html! {
         @for tick in axis.ticks(6.0) {
             @let y = axis.at(tick);
             line.grid x1=(px(left)) x2=(px(right)) y1=(px(y)) y2=(px(y)) {}
             text.axis x=(px(left - 8.0)) y=(px(y + 4.0)) text-anchor="end" { (number(tick)) }
         }
-        text.axis transform=(turned) text-anchor="middle" { (shortened(name, 280.0)) }
+        text.axis transform=(rotation) text-anchor="middle" { (shortened(name, 280.0)) }
     }
 }
 
-/// Pixels from the right end of the chart to that of the picture, left for names.
-pub(super) fn right_of(margin: f64) -> f64 {
+/// Returns the x coordinate of the plot's right edge, which leaves `margin` pixels for labels.
+pub(super) fn right_edge(margin: f64) -> f64 {
     WIDTH - margin
 }
 
@@ -173,13 +174,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn padded_has_room_and_is_never_empty() {
-        assert_eq!(padded([0.0, 100.0].into_iter()), Some((0.0, 106.0)));
-        assert_eq!(padded([50.0, 150.0].into_iter()), Some((44.0, 156.0)));
-        assert_eq!(padded([5.0].into_iter()), Some((4.5, 5.5)));
-        assert_eq!(padded([0.0].into_iter()), Some((0.0, 0.1)));
-        assert_eq!(padded([-1.0, 1.0].into_iter()), Some((-1.12, 1.12)));
-        assert_eq!(padded(std::iter::empty()), None);
+    fn padded_range_has_padding_and_is_never_empty() {
+        assert_eq!(padded_range([0.0, 100.0].into_iter()), Some((0.0, 106.0)));
+        assert_eq!(padded_range([50.0, 150.0].into_iter()), Some((44.0, 156.0)));
+        assert_eq!(padded_range([5.0].into_iter()), Some((4.5, 5.5)));
+        assert_eq!(padded_range([0.0].into_iter()), Some((0.0, 0.1)));
+        assert_eq!(padded_range([-1.0, 1.0].into_iter()), Some((-1.12, 1.12)));
+        assert_eq!(padded_range(std::iter::empty()), None);
     }
 
     #[test]

@@ -1,21 +1,21 @@
-//! Horizontal bars: a name, parts one after the other, and their sum.
+//! Horizontal stacked bars, each with a name, its parts and their sum.
 
-use super::axis::{ChartAxis, horizontal, right_of};
+use super::axis::{ChartAxis, horizontal, right_edge};
 use super::{Picture, WIDTH, px, shade, short_names};
 use crate::number::amount;
 use maud::html;
 
-/// Left of the bars, for names.
-const NAMES: f64 = 210.0;
+/// The space for names to the left of the bars.
+const NAMES_WIDTH: f64 = 210.0;
 
 /// Height of a row, and of the bar in it.
 const ROW: f64 = 30.0;
 const BAR: f64 = 19.0;
 
-/// Above the first row.
+/// The margin above the first row.
 const TOP: f64 = 8.0;
 
-/// None without a finite value.
+/// Returns `None` if no value is finite.
 pub(super) fn picture(unit: &str, bars: &[(String, Vec<f64>)]) -> Option<Picture> {
     if !bars
         .iter()
@@ -24,37 +24,37 @@ pub(super) fn picture(unit: &str, bars: &[(String, Vec<f64>)]) -> Option<Picture
     {
         return None;
     }
-    let all = bars.iter().map(|(_, parts)| ends(parts));
+    let all = bars.iter().map(|(_, parts)| extent(parts));
     let (from, to) = all.fold((0.0, 0.0), |(from, to): (f64, f64), (low, high)| {
         (from.min(low), to.max(high))
     });
-    let room = if to > from { (to - from) * 0.12 } else { 1.0 };
-    let from = if from < 0.0 { from - room } else { 0.0 };
-    let axis = ChartAxis::linear((from, to + room), (NAMES, right_of(16.0)));
+    let padding = if to > from { (to - from) * 0.12 } else { 1.0 };
+    let from = if from < 0.0 { from - padding } else { 0.0 };
+    let axis = ChartAxis::linear((from, to + padding), (NAMES_WIDTH, right_edge(16.0)));
     let bottom = TOP + ROW * bars.len() as f64;
-    let names = short_names(bars.iter().map(|bar| bar.0.as_str()), NAMES - 16.0);
-    let inside = html! {
+    let names = short_names(bars.iter().map(|bar| bar.0.as_str()), NAMES_WIDTH - 16.0);
+    let content = html! {
         (horizontal(&axis, unit, (TOP, bottom), true))
         @for (row, ((_, parts), name)) in bars.iter().zip(&names).enumerate() {
             @let middle = TOP + ROW * (row as f64 + 0.5);
-            text x=(px(NAMES - 10.0)) y=(px(middle + 4.0)) text-anchor="end" { (name) }
-            @for (at, from, to) in placed(parts) {
+            text x=(px(NAMES_WIDTH - 10.0)) y=(px(middle + 4.0)) text-anchor="end" { (name) }
+            @for (at, from, to) in segments(parts) {
                 @let (left, right) = (axis.at(from), axis.at(to));
                 rect.fill.(shade(at)) x=(px(left)) y=(px(middle - BAR / 2.0))
                     width=(px(right - left)) height=(px(BAR)) {}
             }
-            @let (low, high) = ends(parts);
+            @let (low, high) = extent(parts);
             text x=(px(axis.at(high) + 6.0)) y=(px(middle + 4.0)) { (amount(low + high)) }
         }
     };
     Some(Picture {
-        inside,
+        content,
         size: (WIDTH, bottom + 46.0),
     })
 }
 
-/// Number, begin and end of each part: positive ones to the right of zero, negative ones to the left.
-fn placed(parts: &[f64]) -> Vec<(usize, f64, f64)> {
+/// Returns the index, start and end of each part. Positive parts go to the right of zero, negative parts to the left.
+fn segments(parts: &[f64]) -> Vec<(usize, f64, f64)> {
     let (mut low, mut high) = (0.0, 0.0);
     let drawn = parts.iter().enumerate();
     let drawn = drawn.filter(|(_, part)| part.is_finite() && **part != 0.0);
@@ -71,8 +71,8 @@ fn placed(parts: &[f64]) -> Vec<(usize, f64, f64)> {
         .collect()
 }
 
-/// How far a bar goes below and above zero.
-fn ends(parts: &[f64]) -> (f64, f64) {
+/// How far a bar extends below and above zero.
+fn extent(parts: &[f64]) -> (f64, f64) {
     let finite = || parts.iter().filter(|part| part.is_finite());
     let below: f64 = finite().filter(|part| **part < 0.0).sum();
     let above: f64 = finite().filter(|part| **part > 0.0).sum();

@@ -1,29 +1,27 @@
-//! Points with names: highlighted ones are filled and always named, others where there is room.
+//! Scatter plots. Highlighted points are filled and always labelled; others are labelled if there is space.
 
-use super::axis::{ChartAxis, horizontal, padded, right_of, vertical};
+use super::axis::{ChartAxis, horizontal, padded_range, right_edge, vertical};
 use super::{Picture, WIDTH, px, short_names, text_width};
 use maud::{Markup, html};
 
-/// Top and bottom of the points, and left of them, in pixels.
+/// The top, bottom and left edges of the plot, in pixels.
 const TOP: f64 = 14.0;
 const BOTTOM: f64 = 334.0;
 const LEFT: f64 = 84.0;
 
-/// Right of the points.
-const MARGIN: f64 = 24.0;
+const RIGHT_MARGIN: f64 = 24.0;
 
-/// Half the height of a name; from a point to a name beside it, and to the middle of one above.
-const HALF: f64 = 9.0;
+/// Half a label's height; the distance from a point to a label beside it, and to the middle of a label above it.
+const HALF_HEIGHT: f64 = 9.0;
 const BESIDE: f64 = 10.0;
 const ABOVE: f64 = 22.0;
 
-/// Width of a name, at most.
-const NAME: f64 = 220.0;
+const MAX_NAME_WIDTH: f64 = 220.0;
 
-/// Name, place, and whether it is highlighted.
+/// A point's name, its x and y values, and whether it is highlighted.
 type NamedPoint = (String, f64, f64, bool);
 
-/// The rectangle of a name or of a point.
+/// The bounding box of a label or of a point.
 #[derive(Debug, Clone, Copy, PartialEq)]
 struct LabelBox {
     left: f64,
@@ -40,7 +38,7 @@ impl LabelBox {
             && self.bottom <= other.bottom
     }
 
-    fn covers(&self, other: &Self) -> bool {
+    fn overlaps(&self, other: &Self) -> bool {
         self.left <= other.right
             && other.left <= self.right
             && self.top <= other.bottom
@@ -48,18 +46,21 @@ impl LabelBox {
     }
 }
 
-/// None without a finite point.
+/// Returns `None` if no point is finite.
 pub(super) fn picture((x, y): (&str, &str), points: &[NamedPoint]) -> Option<Picture> {
-    let shown = |point: &&NamedPoint| point.1.is_finite() && point.2.is_finite();
-    let mut points: Vec<&NamedPoint> = points.iter().filter(shown).collect();
+    let is_visible = |point: &&NamedPoint| point.1.is_finite() && point.2.is_finite();
+    let mut points: Vec<&NamedPoint> = points.iter().filter(is_visible).collect();
     // Names of highlighted points are placed first.
     points.sort_by_key(|point| !point.3);
-    let across = padded(points.iter().map(|point| point.1))?;
-    let across = ChartAxis::linear(across, (LEFT, right_of(MARGIN)));
-    let up = ChartAxis::linear(padded(points.iter().map(|point| point.2))?, (BOTTOM, TOP));
+    let x_axis = padded_range(points.iter().map(|point| point.1))?;
+    let x_axis = ChartAxis::linear(x_axis, (LEFT, right_edge(RIGHT_MARGIN)));
+    let y_axis = ChartAxis::linear(
+        padded_range(points.iter().map(|point| point.2))?,
+        (BOTTOM, TOP),
+    );
     let places: Vec<(f64, f64)> = points
         .iter()
-        .map(|point| (across.at(point.1), up.at(point.2)))
+        .map(|point| (x_axis.at(point.1), y_axis.at(point.2)))
         .collect();
     let mut taken: Vec<LabelBox> = places
         .iter()
@@ -70,28 +71,33 @@ pub(super) fn picture((x, y): (&str, &str), points: &[NamedPoint]) -> Option<Pic
             bottom: y + 7.0,
         })
         .collect();
-    let names = short_names(points.iter().map(|point| point.0.as_str()), NAME);
-    let inside = html! {
-        (vertical(&up, y, LEFT, right_of(MARGIN)))
-        (horizontal(&across, x, (TOP, BOTTOM), true))
+    let names = short_names(points.iter().map(|point| point.0.as_str()), MAX_NAME_WIDTH);
+    let content = html! {
+        (vertical(&y_axis, y, LEFT, right_edge(RIGHT_MARGIN)))
+        (horizontal(&x_axis, x, (TOP, BOTTOM), true))
         @for ((point, name), place) in points.iter().zip(&names).zip(&places) {
-            (named(name.as_str(), point.3, *place, &mut taken))
+            (labelled_point(name.as_str(), point.3, *place, &mut taken))
         }
     };
     Some(Picture {
-        inside,
+        content,
         size: (WIDTH, BOTTOM + 46.0),
     })
 }
 
-fn named(name: &str, highlighted: bool, (x, y): (f64, f64), taken: &mut Vec<LabelBox>) -> Markup {
+fn labelled_point(
+    name: &str,
+    highlighted: bool,
+    (x, y): (f64, f64),
+    taken: &mut Vec<LabelBox>,
+) -> Markup {
     let within = LabelBox {
         left: LEFT,
-        right: right_of(0.0),
-        top: TOP - HALF,
-        bottom: BOTTOM + HALF,
+        right: right_edge(0.0),
+        top: TOP - HALF_HEIGHT,
+        bottom: BOTTOM + HALF_HEIGHT,
     };
-    let found = free((x, y), name, taken, &within, highlighted);
+    let found = place_label((x, y), name, taken, &within, highlighted);
     taken.extend(found);
     html! {
         @if highlighted {
@@ -101,40 +107,40 @@ fn named(name: &str, highlighted: bool, (x, y): (f64, f64), taken: &mut Vec<Labe
         }
         @if let Some(place) = found {
             text.axis[!highlighted] x=(px(f64::midpoint(place.left, place.right)))
-                y=(px(place.top + HALF + 4.0)) text-anchor="middle" { (name) }
+                y=(px(place.top + HALF_HEIGHT + 4.0)) text-anchor="middle" { (name) }
         }
     }
 }
 
-/// Room for a name beside its point, above, below or at a corner. A name that is needed takes the
-/// first place inside even if it covers another one.
-fn free(
+/// Finds free space for a label beside, above, below or at a corner of its point. If there is none, a required label
+/// takes the first position inside `within`, even if it overlaps another label.
+fn place_label(
     (x, y): (f64, f64),
     name: &str,
     taken: &[LabelBox],
     within: &LabelBox,
-    needed: bool,
+    is_required: bool,
 ) -> Option<LabelBox> {
-    let wide = text_width(name);
+    let width = text_width(name);
     let at = |left: f64, middle: f64| LabelBox {
         left,
-        right: left + wide,
-        top: middle - HALF,
-        bottom: middle + HALF,
+        right: left + width,
+        top: middle - HALF_HEIGHT,
+        bottom: middle + HALF_HEIGHT,
     };
     let places = [
         at(x + BESIDE, y),
-        at(x - BESIDE - wide, y),
-        at(x - wide / 2.0, y - ABOVE),
-        at(x - wide / 2.0, y + ABOVE),
-        at(x - wide, y - ABOVE),
+        at(x - BESIDE - width, y),
+        at(x - width / 2.0, y - ABOVE),
+        at(x - width / 2.0, y + ABOVE),
+        at(x - width, y - ABOVE),
         at(x, y - ABOVE),
     ];
-    let apart = |place: &LabelBox| !taken.iter().any(|other| place.covers(other));
+    let is_free = |place: &LabelBox| !taken.iter().any(|other| place.overlaps(other));
     let mut inside = places.iter().filter(|place| place.is_inside(within));
-    let found = inside.clone().find(|place| apart(place));
+    let found = inside.clone().find(|place| is_free(place));
     let mut any = || inside.next().or(places.first());
-    found.or_else(|| any().filter(|_| needed)).copied()
+    found.or_else(|| any().filter(|_| is_required)).copied()
 }
 
 #[cfg(test)]
@@ -149,19 +155,22 @@ mod tests {
     };
 
     #[test]
-    fn free_avoids_other_names_and_the_edge() {
-        let right = free((100.0, 100.0), "name", &[], &WITHIN, false).unwrap();
+    fn place_label_avoids_other_labels_and_the_edge() {
+        let right = place_label((100.0, 100.0), "name", &[], &WITHIN, false).unwrap();
         assert_eq!((right.left, right.top), (110.0, 91.0));
-        let left = free((100.0, 100.0), "name", &[right], &WITHIN, false).unwrap();
+        let left = place_label((100.0, 100.0), "name", &[right], &WITHIN, false).unwrap();
         assert_eq!(left.right, 90.0);
-        let edge = free((795.0, 100.0), "name", &[], &WITHIN, false).unwrap();
+        let edge = place_label((795.0, 100.0), "name", &[], &WITHIN, false).unwrap();
         assert_eq!(edge.right, 785.0);
     }
 
     #[test]
-    fn free_without_room_is_for_needed_names_only() {
+    fn without_free_space_only_required_labels_are_placed() {
         let all = [WITHIN];
-        assert_eq!(free((100.0, 100.0), "name", &all, &WITHIN, false), None);
-        assert!(free((100.0, 100.0), "name", &all, &WITHIN, true).is_some());
+        assert_eq!(
+            place_label((100.0, 100.0), "name", &all, &WITHIN, false),
+            None
+        );
+        assert!(place_label((100.0, 100.0), "name", &all, &WITHIN, true).is_some());
     }
 }

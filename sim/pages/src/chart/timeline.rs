@@ -1,7 +1,7 @@
 //! Rows over a common time axis: phases, faults, leaders, voters and clients of a run.
 //!
-//! Every colour is doubled by a shape or a word, and every mark has a title. Knows none of these
-//! things: rows have names.
+//! Every colour is accompanied by a shape or a word, and every mark has a title. This module does not know what the
+//! rows represent; it only has their names.
 
 use super::axis::ChartAxis;
 use super::{Picture, px, shade, short_names, text_width};
@@ -11,7 +11,7 @@ use quorate_manifest::text::plain;
 
 const WIDTH: f64 = 1_040.0;
 
-/// Names of rows are left of this.
+/// The left margin, which holds the row names, and the right margin.
 const LEFT: f64 = 236.0;
 const RIGHT: f64 = 24.0;
 
@@ -20,16 +20,15 @@ const BAR: f64 = 20.0;
 const CURVE: f64 = 46.0;
 const GAP: f64 = 10.0;
 
-/// Above the first row: the axis.
+/// The space above the first row, for the axis.
 const TOP: f64 = 30.0;
 
-/// Width of a row's name.
-const NAME: f64 = 200.0;
+const ROW_NAME_WIDTH: f64 = 200.0;
 
-/// Columns of a curve of successes; where there are more buckets, several share a column.
-const COLUMNS: usize = 420;
+/// The maximum number of columns in a success curve. If there are more buckets, several share a column.
+const MAX_COLUMNS: usize = 420;
 
-/// A row in the making: the axis, and where the row begins.
+/// The area in which one row is drawn.
 #[derive(Clone, Copy)]
 struct RowArea<'a> {
     axis: &'a ChartAxis,
@@ -42,7 +41,10 @@ pub(super) fn picture(timeline: &ChartTimeline) -> Picture {
     let axis = ChartAxis::linear((from, to.max(from + 1.0)), (LEFT, WIDTH - RIGHT));
     let mut top = TOP;
     let mut rows = Vec::new();
-    let names = short_names(timeline.rows.iter().map(|row| row.name.as_str()), NAME);
+    let names = short_names(
+        timeline.rows.iter().map(|row| row.name.as_str()),
+        ROW_NAME_WIDTH,
+    );
     for (row, name) in timeline.rows.iter().zip(&names) {
         let area = RowArea {
             axis: &axis,
@@ -53,7 +55,7 @@ pub(super) fn picture(timeline: &ChartTimeline) -> Picture {
         top += area.height + GAP;
     }
     let bottom = top - GAP / 2.0;
-    let inside = html! {
+    let content = html! {
         @for (x, label) in axis.time_ticks() {
             line.grid x1=(px(x)) x2=(px(x)) y1="20" y2=(px(bottom)) {}
             text.axis x=(px(x)) y="13" text-anchor="middle" { (label) }
@@ -65,7 +67,7 @@ pub(super) fn picture(timeline: &ChartTimeline) -> Picture {
         @for row in &rows { (row) }
     };
     Picture {
-        inside,
+        content,
         size: (WIDTH, top),
     }
 }
@@ -80,13 +82,13 @@ fn row_height(track: &ChartTrack) -> f64 {
 impl RowArea<'_> {
     fn row(self, row: &ChartRow, name: &str) -> Markup {
         let x = px(LEFT - 14.0);
-        let noted = !row.note.is_empty();
-        let middle = self.top + self.height / 2.0 + if noted { -3.0 } else { 4.0 };
+        let has_note = !row.note.is_empty();
+        let middle = self.top + self.height / 2.0 + if has_note { -3.0 } else { 4.0 };
         html! {
             text.row x=(x) y=(px(middle)) text-anchor="end" {
                 title { (plain(&row.name)) } (name)
             }
-            @if noted {
+            @if has_note {
                 text.axis x=(x) y=(px(middle + 15.0)) text-anchor="end" { (plain(&row.note)) }
             }
             @match &row.track {
@@ -99,7 +101,7 @@ impl RowArea<'_> {
 
     fn bar(self, bar: &ChartBar) -> Markup {
         let (left, right) = (self.axis.at(bar.span.0), self.axis.at(bar.span.1));
-        // A fault of an instant is seen too.
+        // A minimum width keeps an instantaneous fault visible.
         let width = (right - left).max(2.5);
         let (class, text) = match bar.color {
             ChartColor::Neutral => ("neutral".to_owned(), Some("neutral".to_owned())),
@@ -126,16 +128,16 @@ impl RowArea<'_> {
         }
     }
 
-    /// The first level as an area, the others as dashed lines.
+    /// Draws the first level as an area, and the others as dashed lines.
     fn levels(self, levels: &[ChartLevel]) -> Markup {
         let counts = levels.iter().flat_map(|level| &level.steps);
-        let most = counts.map(|step| step.1).max().unwrap_or(0).max(1);
+        let max_count = counts.map(|step| step.1).max().unwrap_or(0).max(1);
         let bottom = self.top + self.height;
-        let unit = (self.height - 4.0) / f64::from(most);
+        let unit = (self.height - 4.0) / f64::from(max_count);
         let height = |count: u32| bottom - f64::from(count) * unit;
         html! {
             @for (at, level) in levels.iter().enumerate() {
-                @let path = self.stairs(level, &height);
+                @let path = self.step_path(level, &height);
                 @if let (0, Some(first)) = (at, level.steps.first()) {
                     @let left = px(self.axis.at(first.0));
                     @let area = format!("M{left} {0}L{1}V{0}Z", px(bottom), &path[1..]);
@@ -147,8 +149,8 @@ impl RowArea<'_> {
         }
     }
 
-    /// A path that stays at its height until the next step.
-    fn stairs(self, level: &ChartLevel, height: &dyn Fn(u32) -> f64) -> String {
+    /// Returns the SVG path of a step function.
+    fn step_path(self, level: &ChartLevel, height: &dyn Fn(u32) -> f64) -> String {
         let mut path = String::new();
         for (at, count) in &level.steps {
             let (x, y) = (px(self.axis.at(*at)), px(height(*count)));
@@ -162,11 +164,11 @@ impl RowArea<'_> {
         path
     }
 
-    /// The share of requests that succeeded, with failures hanging from the top.
+    /// Draws the share of requests that succeeded. Failures extend down from the top.
     fn successes(self, bucket: f64, counts: &[(u32, u32)]) -> Markup {
-        let together = counts.len().div_ceil(COLUMNS).max(1);
+        let per_column = counts.len().div_ceil(MAX_COLUMNS).max(1);
         let (mut good, mut bad) = (String::new(), String::new());
-        for (column, buckets) in counts.chunks(together).enumerate() {
+        for (column, buckets) in counts.chunks(per_column).enumerate() {
             let add = |sum: (u64, u64), next: &(u32, u32)| {
                 (sum.0 + u64::from(next.0), sum.1 + u64::from(next.1))
             };
@@ -175,9 +177,9 @@ impl RowArea<'_> {
                 continue;
             }
             let edge = |at: usize| self.axis.at(self.axis.from + bucket * at as f64);
-            let first = column * together;
+            let first = column * per_column;
             let (left, right) = (edge(first), edge(first + buckets.len()));
-            // One failure among many is seen too.
+            // A minimum height keeps a single failure visible.
             let lost = self.height * failed as f64 / (succeeded + failed) as f64;
             let lost = if failed > 0 { lost.max(3.0) } else { 0.0 };
             let (x, width) = (px(left), px(right - left));
@@ -197,7 +199,7 @@ impl RowArea<'_> {
     }
 }
 
-/// `4:05`, with tenths where there are some.
+/// Formats a time as `4:05`, with tenths of a second unless they are zero.
 pub(crate) fn clock(seconds: f64) -> String {
     let tenths = libm::round(seconds * 10.0) as u64;
     let (minutes, seconds) = (tenths / 600, tenths / 10 % 60);
@@ -221,12 +223,12 @@ mod tests {
             }],
             ..ChartTimeline::default()
         };
-        picture(&timeline).inside.into_string()
+        picture(&timeline).content.into_string()
     }
 
     #[test]
     fn timeline_without_rows_has_an_axis() {
-        let inside = picture(&ChartTimeline::default()).inside.into_string();
+        let inside = picture(&ChartTimeline::default()).content.into_string();
         assert!(
             inside.contains("0:00") && !inside.contains("<rect"),
             "{inside}"

@@ -7,8 +7,7 @@ use crate::page::Tone;
 use maud::{Markup, html};
 use quorate_manifest::text::plain;
 
-/// The section.
-pub(super) fn answer(opening: &PageOpening) -> Markup {
+pub(super) fn summary_section(opening: &PageOpening) -> Markup {
     html! {
         section.answer aria-labelledby="answer" {
             h2.heard #answer { "Summary" }
@@ -32,7 +31,7 @@ pub(super) fn answer(opening: &PageOpening) -> Markup {
                         li {
                             strong { (with_code(&step.what)) }
                             p { (with_code(&step.why)) }
-                            @if !step.place.is_empty() { code.soft { (plain(&step.place)) } }
+                            @if !step.position.is_empty() { code.soft { (plain(&step.position)) } }
                             @for command in &step.commands { pre { code { (plain(command)) } } }
                         }
                     }
@@ -58,7 +57,7 @@ fn card(answer: &PageAnswer) -> Markup {
     }
 }
 
-/// Text in which backquotes enclose code.
+/// Renders text with the parts between backticks as code.
 pub(super) fn with_code(text: &str) -> Markup {
     let text = plain(text);
     html! {

@@ -1,12 +1,12 @@
-//! The picture of a cluster. Everything that any run shows is written once, with the seconds in which it is
-//! there; what is not there at first is hidden. So the script only shows and hides, and handles no names.
+//! The picture of a cluster. Each item of any run is written once, with the seconds in which it is visible; items that
+//! are absent at first are hidden. The script therefore only shows and hides elements, and handles no names.
 
 use crate::opening::{ItemLook, ItemShape, PictureItem, PictureRun, PictureSlot};
 use maud::{Markup, html};
 use quorate_manifest::text::plain;
 use std::collections::BTreeMap;
 
-/// An item with its times: the run, the first second, and the second after the last.
+/// An item with the intervals in which it is visible: run index, first second, and end second (exclusive).
 type TimedItem<'a> = (&'a PictureItem, Vec<(usize, u32, u32)>);
 
 /// The items of all runs.
@@ -19,8 +19,8 @@ pub(super) struct ClusterPicture<'a> {
 type Zones<'a, 'b> = BTreeMap<&'a str, Vec<(&'a str, &'b [TimedItem<'a>])>>;
 
 impl<'a> ClusterPicture<'a> {
-    /// `runs` is not empty.
-    pub(super) fn of(runs: &'a [PictureRun]) -> Self {
+    /// `runs` must not be empty.
+    pub(super) fn new(runs: &'a [PictureRun]) -> Self {
         let mut items: BTreeMap<&PictureItem, Vec<(usize, u32, u32)>> = BTreeMap::new();
         for (at, run) in runs.iter().enumerate() {
             for (item, seconds) in &run.items {
@@ -35,13 +35,13 @@ impl<'a> ClusterPicture<'a> {
         Self { runs, slots }
     }
 
-    /// For something that is there with any of these items: its `data-when`, and whether it is hidden at first.
-    fn when<'b>(&self, items: impl IntoIterator<Item = &'b TimedItem<'a>>) -> (String, bool)
+    /// For an element that is visible with any of `items`, returns its `data-when` and whether it is initially hidden.
+    fn visibility<'b>(&self, items: impl IntoIterator<Item = &'b TimedItem<'a>>) -> (String, bool)
     where
         'a: 'b,
     {
         let times = items.into_iter().flat_map(|(_, times)| times);
-        let times = joined(times.copied().collect());
+        let times = merge_intervals(times.copied().collect());
         let first = self.runs[0].first_shown;
         let is_shown =
             |&(run, from, to): &(usize, u32, u32)| run == 0 && (from..to).contains(&first);
@@ -56,7 +56,7 @@ impl<'a> ClusterPicture<'a> {
         (texts.join(" "), !times.iter().any(is_shown))
     }
 
-    /// Names, providers with their machines, and pods without a node.
+    /// Renders the DNS names, the providers with their machines, and the pods without a node.
     pub(super) fn drawing(&self) -> Markup {
         let mut names = Vec::new();
         let mut providers: BTreeMap<&str, Zones<'a, '_>> = BTreeMap::new();
@@ -89,7 +89,7 @@ impl<'a> ClusterPicture<'a> {
     }
 
     fn provider(&self, name: &str, zones: &Zones<'a, '_>) -> Markup {
-        let (when, is_hidden) = self.when(zones.values().flatten().flat_map(|node| node.1));
+        let (when, is_hidden) = self.visibility(zones.values().flatten().flat_map(|node| node.1));
         html! {
             div.provider data-when=(when) hidden[is_hidden] {
                 h3 { (plain(name)) }
@@ -98,9 +98,9 @@ impl<'a> ClusterPicture<'a> {
         }
     }
 
-    /// In the order of a request: load balancers, then control planes, then workers.
+    /// Renders a zone's nodes in the order of a request: load balancers, then control plane nodes, then workers.
     fn zone(&self, name: &str, nodes: &[(&'a str, &[TimedItem<'a>])]) -> Markup {
-        let (when, is_hidden) = self.when(nodes.iter().flat_map(|node| node.1));
+        let (when, is_hidden) = self.visibility(nodes.iter().flat_map(|node| node.1));
         let mut nodes = nodes.to_vec();
         nodes.sort_by_key(|&(name, items)| {
             let shapes = items.iter().map(|(item, _)| item.shape);
@@ -117,7 +117,7 @@ impl<'a> ClusterPicture<'a> {
     }
 
     fn boxed(&self, name: &str, note: &str, items: &[TimedItem<'a>]) -> Markup {
-        let (when, is_hidden) = self.when(items);
+        let (when, is_hidden) = self.visibility(items);
         html! {
             div.box data-when=(when) hidden[is_hidden] {
                 b { (plain(name)) }
@@ -127,7 +127,7 @@ impl<'a> ClusterPicture<'a> {
         }
     }
 
-    /// The items of a slot as a list, the worst first. None if no run has any.
+    /// Renders the items of a slot as a list, worst first. `None` if no run has any.
     pub(super) fn list(&self, slot: &PictureSlot) -> Option<Markup> {
         let mut items: Vec<&TimedItem<'a>> = self.slots.get(slot)?.iter().collect();
         if *slot == PictureSlot::Trouble {
@@ -136,13 +136,13 @@ impl<'a> ClusterPicture<'a> {
         Some(html! { ul { @for item in items { (self.item(item)) } } })
     }
 
-    /// What the shapes and colors in the picture mean.
+    /// Renders the legend of the picture's shapes and colors.
     pub(super) fn key(&self) -> Markup {
         let entries = [
             (ItemShape::Entry, ItemLook::Works, "load balancer"),
             (ItemShape::Member, ItemLook::Works, "etcd member"),
             (ItemShape::Pod, ItemLook::Works, "pod"),
-            (ItemShape::Copy, ItemLook::Works, "data replica"),
+            (ItemShape::Replica, ItemLook::Works, "data replica"),
             (ItemShape::Pod, ItemLook::Lost, "lost"),
             (ItemShape::Pod, ItemLook::Waits, "waiting"),
             (ItemShape::Pod, ItemLook::Moved, "moved here"),
@@ -163,7 +163,7 @@ impl<'a> ClusterPicture<'a> {
     }
 
     fn item(&self, timed: &TimedItem<'a>) -> Markup {
-        let (when, is_hidden) = self.when([timed]);
+        let (when, is_hidden) = self.visibility([timed]);
         let item = timed.0;
         html! {
             li class=(classes(item.shape, item.look)) data-when=(when) hidden[is_hidden] {
@@ -174,8 +174,8 @@ impl<'a> ClusterPicture<'a> {
     }
 }
 
-/// In order, with those that touch each other as one.
-fn joined(mut times: Vec<(usize, u32, u32)>) -> Vec<(usize, u32, u32)> {
+/// Sorts intervals, and merges those that touch or overlap.
+fn merge_intervals(mut times: Vec<(usize, u32, u32)>) -> Vec<(usize, u32, u32)> {
     times.sort_unstable();
     times.dedup_by(|next, last| {
         let touches = next.0 == last.0 && next.1 <= last.2;
@@ -193,7 +193,7 @@ fn classes(shape: ItemShape, look: ItemLook) -> String {
         ItemShape::Entry => "chip entry",
         ItemShape::Member => "chip member",
         ItemShape::Pod => "chip pod",
-        ItemShape::Copy => "chip copy",
+        ItemShape::Replica => "chip copy",
     };
     let look = match look {
         ItemLook::Lost => "lost",

@@ -8,10 +8,9 @@ use crate::page::{ChartDrawing, ChartRow, PageChart};
 use maud::{Markup, html};
 use quorate_manifest::text::{count_text, plain};
 
-/// Named in a description; the others are counted, and all are in the data.
-const NAMED: usize = 8;
+/// The most items that a description names. The others are only counted; the data table has all of them.
+const MAX_NAMED: usize = 8;
 
-/// The figure of a chart.
 pub(super) fn figure(chart: &PageChart) -> Markup {
     let id = format!("chart-{}", chart.id);
     let data = chart.short_table();
@@ -46,13 +45,13 @@ fn picture(chart: &PageChart, id: &str) -> Markup {
                 viewBox=(format!("0 0 {width} {}", chart::px(height))) {
                 title id=(title) { (plain(&chart.caption)) }
                 desc id=(about) { (plain(&description(&chart.drawing))) }
-                (picture.inside)
+                (picture.content)
             }
         }
     }
 }
 
-/// The names of a bar's parts; lines and points have their names beside them.
+/// Renders the legend. Lines and points are labelled directly, so it does not list their names.
 fn legend(drawing: &ChartDrawing) -> Markup {
     match drawing {
         ChartDrawing::Bars { parts, .. } if parts.len() > 1 => html! {
@@ -75,14 +74,14 @@ fn legend(drawing: &ChartDrawing) -> Markup {
     }
 }
 
-/// What is drawn, in words.
+/// Describes a drawing in words.
 fn description(drawing: &ChartDrawing) -> String {
     match drawing {
         ChartDrawing::Bars { unit, bars, .. } => {
             let bar = |(name, parts): &(String, Vec<f64>)| {
                 format!("{name} {} {unit}", amount(parts.iter().sum()))
             };
-            listed("bar", bars.iter().map(bar))
+            describe_items("bar", bars.iter().map(bar))
         }
         ChartDrawing::Lines { x, y, lines, .. } => {
             let line = |(name, points): &(String, Vec<(f64, f64)>)| match points.as_slice() {
@@ -92,7 +91,7 @@ fn description(drawing: &ChartDrawing) -> String {
                 }
                 [one] => format!("{name} {}", number(one.1)),
             };
-            let all = listed("line", lines.iter().map(line));
+            let all = describe_items("line", lines.iter().map(line));
             format!("{y} by {x}. {all}")
         }
         ChartDrawing::Points { x, y, points } => {
@@ -103,22 +102,27 @@ fn description(drawing: &ChartDrawing) -> String {
             let point = |(name, x, y, _): &(String, f64, f64, bool)| {
                 format!("{name} at {}, {}", number(*x), number(*y))
             };
-            format!("{y} by {x}. {}", listed("point", ordered.map(point)))
+            format!(
+                "{y} by {x}. {}",
+                describe_items("point", ordered.map(point))
+            )
         }
-        ChartDrawing::Map(places) => listed("place", places.iter().map(|place| place.name.clone())),
+        ChartDrawing::Map(places) => {
+            describe_items("place", places.iter().map(|place| place.name.clone()))
+        }
         ChartDrawing::Timeline(timeline) => {
             let row = |row: &ChartRow| match row.note.as_str() {
                 "" => row.name.clone(),
                 note => format!("{}: {note}", row.name),
             };
-            listed("row", timeline.rows.iter().map(row))
+            describe_items("row", timeline.rows.iter().map(row))
         }
     }
 }
 
-fn listed(what: &str, names: impl Iterator<Item = String>) -> String {
+fn describe_items(what: &str, names: impl Iterator<Item = String>) -> String {
     let names: Vec<String> = names.collect();
-    let more = names.len().saturating_sub(NAMED);
+    let more = names.len().saturating_sub(MAX_NAMED);
     let rest = if more > 0 {
         format!("; and {more} more")
     } else {
@@ -126,7 +130,7 @@ fn listed(what: &str, names: impl Iterator<Item = String>) -> String {
     };
     let named = names
         .iter()
-        .take(NAMED)
+        .take(MAX_NAMED)
         .cloned()
         .collect::<Vec<_>>()
         .join("; ");
@@ -147,9 +151,9 @@ mod tests {
             parts: vec!["a".to_owned(), "b".to_owned()],
             bars,
         };
-        let said = description(&drawing);
-        assert!(said.starts_with("10 bars: b0 1 EUR; b1 2 EUR; "), "{said}");
-        assert!(said.ends_with("b7 8 EUR; and 2 more."), "{said}");
+        let text = description(&drawing);
+        assert!(text.starts_with("10 bars: b0 1 EUR; b1 2 EUR; "), "{text}");
+        assert!(text.ends_with("b7 8 EUR; and 2 more."), "{text}");
         let line = ("a".to_owned(), vec![(0.0, 5.0), (1.0, 7.0), (2.0, 6.0)]);
         let drawing = ChartDrawing::Lines {
             x: "s".to_owned(),

@@ -1,53 +1,56 @@
-//! The map of failure domains: boxes in boxes, as lists in lists, which a screen reader can follow.
+//! The map of failure domains: nested boxes, written as nested lists so that a screen reader can follow them.
 //!
-//! Many equal places are drawn as one box with their number, so that a hundred nodes are as readable
-//! as nine. Names of kinds are the caller's.
+//! Many identical leaves are drawn as one box with a count, so that a hundred nodes are as readable as nine. The caller
+//! supplies the names of the kinds.
 
-use crate::page::MapPlace;
+use crate::page::MapDomain;
 use maud::{Markup, html};
 use quorate_manifest::text::plain;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Up to so many equal innermost places are drawn one by one; on a large map, one.
-const SINGLY: usize = 3;
+/// Up to this many identical leaves are drawn individually. On a large map, the limit is one.
+const MAX_UNGROUPED: usize = 3;
 
-/// A map with more innermost places is large.
-const LARGE: usize = 30;
+/// A map with more leaves than this is large.
+const LARGE_MAP_LEAVES: usize = 30;
 
-/// Colours of marks; after the last the first comes again. Each mark has its word.
-const MARKS: usize = 6;
+/// The number of colours for marks. They repeat after the last, but each mark also has a label.
+const MARK_COLOURS: usize = 6;
 
-/// The boxes.
-pub(super) fn map(places: &[MapPlace]) -> Markup {
+pub(super) fn map(places: &[MapDomain]) -> Markup {
     let mut names = BTreeSet::new();
-    collect(places, &mut names);
+    collect_marks(places, &mut names);
     let names: Vec<&str> = names.into_iter().collect();
-    let singly = if innermost(places) > LARGE { 1 } else { SINGLY };
-    html! { div.map { (level(places, 0, &Legend { names, singly })) } }
+    let max_ungrouped = if count_leaves(places) > LARGE_MAP_LEAVES {
+        1
+    } else {
+        MAX_UNGROUPED
+    };
+    html! { div.map { (level(places, 0, &Legend { names, max_ungrouped })) } }
 }
 
-/// Names of all marks in order, and how many equal places are drawn one by one.
+/// The sorted names of all marks, and how many identical leaves are drawn individually.
 struct Legend<'a> {
     names: Vec<&'a str>,
-    singly: usize,
+    max_ungrouped: usize,
 }
 
-fn innermost(places: &[MapPlace]) -> usize {
-    let count = |place: &MapPlace| innermost(&place.within).max(1);
+fn count_leaves(places: &[MapDomain]) -> usize {
+    let count = |place: &MapDomain| count_leaves(&place.children).max(1);
     places.iter().map(count).sum()
 }
 
-fn collect<'a>(places: &'a [MapPlace], names: &mut BTreeSet<&'a str>) {
+fn collect_marks<'a>(places: &'a [MapDomain], names: &mut BTreeSet<&'a str>) {
     for place in places {
         names.extend(place.marks.iter().map(String::as_str));
-        collect(&place.within, names);
+        collect_marks(&place.children, names);
     }
 }
 
-fn level(places: &[MapPlace], depth: usize, legend: &Legend<'_>) -> Markup {
+fn level(places: &[MapDomain], depth: usize, legend: &Legend<'_>) -> Markup {
     html! {
         ul.places.(format!("depth{}", depth.min(3))) {
-            @for alike in alike(places, legend.singly) {
+            @for alike in group_identical(places, legend.max_ungrouped) {
                 @match alike.as_slice() {
                     [one] => (boxed(one, depth, legend)),
                     many => (collapsed(many, legend)),
@@ -57,16 +60,16 @@ fn level(places: &[MapPlace], depth: usize, legend: &Legend<'_>) -> Markup {
     }
 }
 
-/// Groups of innermost places that differ only in their names, where there are many.
-fn alike(places: &[MapPlace], singly: usize) -> Vec<Vec<&MapPlace>> {
+/// Groups leaves that differ only in their names, if there are more than `max_ungrouped` of them.
+fn group_identical(places: &[MapDomain], max_ungrouped: usize) -> Vec<Vec<&MapDomain>> {
     let mut counts = BTreeMap::new();
-    for looks in places.iter().filter_map(looks) {
+    for looks in places.iter().filter_map(appearance) {
         *counts.entry(looks).or_insert(0) += 1;
     }
     let mut known = BTreeMap::new();
-    let mut groups: Vec<Vec<&MapPlace>> = Vec::new();
+    let mut groups: Vec<Vec<&MapDomain>> = Vec::new();
     for place in places {
-        let many = looks(place).filter(|looks| counts[looks] > singly);
+        let many = appearance(place).filter(|looks| counts[looks] > max_ungrouped);
         let next = groups.len();
         let group = many.map_or(next, |looks| *known.entry(looks).or_insert(next));
         if group == next {
@@ -77,14 +80,14 @@ fn alike(places: &[MapPlace], singly: usize) -> Vec<Vec<&MapPlace>> {
     groups
 }
 
-/// All that is drawn of an innermost place but its name.
-fn looks(place: &MapPlace) -> Option<(&str, &[String])> {
-    let is_innermost = place.within.is_empty();
+/// Everything that is drawn for a leaf except its name. `None` if `place` is not a leaf.
+fn appearance(place: &MapDomain) -> Option<(&str, &[String])> {
+    let is_innermost = place.children.is_empty();
     is_innermost.then_some((place.kind.as_str(), place.marks.as_slice()))
 }
 
-fn boxed(place: &MapPlace, depth: usize, legend: &Legend<'_>) -> Markup {
-    let inner = if place.within.is_empty() {
+fn boxed(place: &MapDomain, depth: usize, legend: &Legend<'_>) -> Markup {
+    let inner = if place.children.is_empty() {
         "leaf"
     } else {
         "around"
@@ -96,12 +99,12 @@ fn boxed(place: &MapPlace, depth: usize, legend: &Legend<'_>) -> Markup {
                 span.name { (plain(&place.name)) }
             }
             (marks(&place.marks, legend))
-            @if !place.within.is_empty() { (level(&place.within, depth + 1, legend)) }
+            @if !place.children.is_empty() { (level(&place.children, depth + 1, legend)) }
         }
     }
 }
 
-fn collapsed(places: &[&MapPlace], legend: &Legend<'_>) -> Markup {
+fn collapsed(places: &[&MapDomain], legend: &Legend<'_>) -> Markup {
     let first = places[0];
     html! {
         li.place.leaf.many {
@@ -123,7 +126,7 @@ fn marks(marks: &[String], legend: &Legend<'_>) -> Markup {
             ul.marks {
                 @for mark in marks {
                     @let at = legend.names.iter().position(|name| name == mark).unwrap_or_default();
-                    li.(format!("mark{}", at % MARKS)) { (plain(mark)) }
+                    li.(format!("mark{}", at % MARK_COLOURS)) { (plain(mark)) }
                 }
             }
         }
@@ -134,25 +137,28 @@ fn marks(marks: &[String], legend: &Legend<'_>) -> Markup {
 mod tests {
     use super::*;
 
-    fn node(name: usize, mark: &str) -> MapPlace {
-        MapPlace {
+    fn node(name: usize, mark: &str) -> MapDomain {
+        MapDomain {
             name: format!("n{name}"),
             kind: "node".to_owned(),
             marks: vec![mark.to_owned()],
-            within: Vec::new(),
+            children: Vec::new(),
         }
     }
 
-    fn sizes(places: &[MapPlace]) -> Vec<usize> {
-        alike(places, SINGLY).iter().map(Vec::len).collect()
+    fn sizes(places: &[MapDomain]) -> Vec<usize> {
+        group_identical(places, MAX_UNGROUPED)
+            .iter()
+            .map(Vec::len)
+            .collect()
     }
 
     #[test]
     fn map_draws_many_equal_nodes_as_one_box() {
         let workers = |count| (0..count).map(|at| node(at, "worker"));
-        let three: Vec<MapPlace> = workers(3).collect();
+        let three: Vec<MapDomain> = workers(3).collect();
         assert_eq!(sizes(&three), [1, 1, 1]);
-        let mixed: Vec<MapPlace> = workers(2)
+        let mixed: Vec<MapDomain> = workers(2)
             .chain([node(9, "etcd")])
             .chain(workers(40))
             .collect();
@@ -163,13 +169,13 @@ mod tests {
 
     #[test]
     fn large_map_joins_pairs() {
-        let zone = |at| MapPlace {
-            within: vec![node(at, "worker"), node(at + 1, "worker")],
+        let zone = |at| MapDomain {
+            children: vec![node(at, "worker"), node(at + 1, "worker")],
             marks: Vec::new(),
             ..node(at, "")
         };
         let joined = |zones: usize| {
-            let places: Vec<MapPlace> = (0..zones).map(zone).collect();
+            let places: Vec<MapDomain> = (0..zones).map(zone).collect();
             map(&places).into_string().matches("2 ×").count()
         };
         assert_eq!((joined(15), joined(16)), (0, 16));
@@ -177,12 +183,12 @@ mod tests {
 
     #[test]
     fn map_joins_innermost_places_only() {
-        let zone = |at| MapPlace {
-            within: vec![node(1, "worker")],
+        let zone = |at| MapDomain {
+            children: vec![node(1, "worker")],
             marks: Vec::new(),
             ..node(at, "")
         };
-        let zones: Vec<MapPlace> = (0..9).map(zone).collect();
+        let zones: Vec<MapDomain> = (0..9).map(zone).collect();
         assert_eq!(sizes(&zones), [1; 9]);
     }
 }

@@ -1,11 +1,11 @@
-//! A table of long texts, to be read at a glance: a sign and a word in each cell, and a row's texts on demand.
+//! A compact view of a table of long texts: each cell has a sign and a word, and each row expands to its full texts.
 
 use super::text::{linked, toned};
 use crate::page::{PageTable, TableCell, Tone};
 use maud::{Markup, html};
 use quorate_manifest::text::plain;
 
-/// `words`: for good, warning and bad. Columns without any tone are only among the texts.
+/// `words` are the labels for good, warning and bad. Columns without any tone appear only in the expanded rows.
 pub(super) fn matrix(table: &PageTable, id: &str, words: [&str; 3]) -> Markup {
     let has_tone = |at: &usize| table.rows.iter().any(|row| row[*at].tone != Tone::Plain);
     let shown: Vec<usize> = (1..table.columns.len()).filter(has_tone).collect();
@@ -19,7 +19,7 @@ pub(super) fn matrix(table: &PageTable, id: &str, words: [&str; 3]) -> Markup {
                     }
                 } }
                 tbody { @for row in &table.rows { tr {
-                    th scope="row" { (folded(table, row)) }
+                    th scope="row" { (row_details(table, row)) }
                     @for at in &shown { td { (brief(&row[*at], words)) } }
                 } } }
             }
@@ -37,7 +37,7 @@ fn brief(cell: &TableCell, [good, warn, bad]: [&str; 3]) -> Markup {
     }
 }
 
-fn folded(table: &PageTable, row: &[TableCell]) -> Markup {
+fn row_details(table: &PageTable, row: &[TableCell]) -> Markup {
     html! {
         details {
             summary { (linked(&row[0].text)) }

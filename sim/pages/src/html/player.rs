@@ -1,6 +1,6 @@
 //! The runs of an opening: the picture with its time axis, which `player.js` plays, and a list of all runs.
 //!
-//! Without the script the picture stands still at one second of the first run, and the list tells the others.
+//! Without the script, the picture shows one second of the first run, and the list describes the other runs.
 
 use super::answer::with_code;
 use super::cluster::ClusterPicture;
@@ -10,13 +10,13 @@ use crate::opening::{PageOpening, PictureRun, PictureSlot};
 use maud::{Markup, html};
 use quorate_manifest::text::plain;
 
-/// Both sections. The opening has a run.
+/// Renders the picture and the list of runs. The opening must have at least one run.
 pub(super) fn player(opening: &PageOpening) -> Markup {
     let runs = opening.runs.as_slice();
-    let picture = ClusterPicture::of(runs);
+    let picture = ClusterPicture::new(runs);
     html! {
         section.player aria-labelledby="picture" {
-            div.top { h2 #picture { "What happens in a failure" } (choice(runs)) }
+            div.top { h2 #picture { "What happens in a failure" } (run_selector(runs)) }
             div aria-live="polite" {
                 @for (at, run) in runs.iter().enumerate() {
                     div.story data-when=(at) hidden[at > 0] {
@@ -27,12 +27,12 @@ pub(super) fn player(opening: &PageOpening) -> Markup {
             }
             @for (at, run) in runs.iter().enumerate() { (time_axis(at, run)) }
             (controls(&runs[0]))
-            div.stage { div { (picture.drawing()) (picture.key()) } (side(opening, &picture)) }
+            div.stage { div { (picture.drawing()) (picture.key()) } (side_panel(opening, &picture)) }
         }
         section aria-labelledby="played" {
             h2 #played { (list_title(opening)) }
             p.soft.small { (with_code(&opening.about_runs)) }
-            div.played { @for (at, run) in runs.iter().enumerate() { (listed(at, run)) } }
+            div.played { @for (at, run) in runs.iter().enumerate() { (list_entry(at, run)) } }
         }
     }
 }
@@ -50,12 +50,12 @@ fn verdict(run: &PictureRun) -> Markup {
     toned(&run.verdict.text, run.verdict.tone)
 }
 
-/// `6:05`.
+/// Formats a time as `6:05`.
 fn clock(second: u32) -> String {
     format!("{}:{:02}", second / 60, second % 60)
 }
 
-fn choice(runs: &[PictureRun]) -> Markup {
+fn run_selector(runs: &[PictureRun]) -> Markup {
     let numbered: Vec<(usize, &PictureRun)> = runs.iter().enumerate().collect();
     html! {
         label.scripted hidden {
@@ -75,7 +75,7 @@ fn choice(runs: &[PictureRun]) -> Markup {
     }
 }
 
-/// The success of each group of users along a run.
+/// Renders the success rate of each group of users over the course of a run.
 fn time_axis(at: usize, run: &PictureRun) -> Markup {
     let place = |second: u32| {
         let share = f64::from(second) / f64::from(run.length.max(1));
@@ -117,8 +117,8 @@ fn controls(first: &PictureRun) -> Markup {
     }
 }
 
-/// The moment in figures and words.
-fn side(opening: &PageOpening, picture: &ClusterPicture<'_>) -> Markup {
+/// Renders the panel that describes the current second in figures and words.
+fn side_panel(opening: &PageOpening, picture: &ClusterPicture<'_>) -> Markup {
     let has_requests = !opening.is_calculated;
     html! {
         div.side {
@@ -145,8 +145,8 @@ fn side(opening: &PageOpening, picture: &ClusterPicture<'_>) -> Markup {
     }
 }
 
-/// A line for a run; its cause and events are folded.
-fn listed(at: usize, run: &PictureRun) -> Markup {
+/// Renders one line of the list of runs. The run's cause and events are collapsed.
+fn list_entry(at: usize, run: &PictureRun) -> Markup {
     html! {
         details {
             summary {

@@ -1,9 +1,9 @@
-//! The success of a group of users along a run: as a strip, as a figure, and as steps for `player.js`.
+//! The success rate of a group of users during a run: as a strip chart, as a figure, and as steps for `player.js`.
 
 use maud::{Markup, html};
 use std::fmt::Write as _;
 
-/// The first second of each stretch with one percentage, and its length.
+/// Returns the first second, the length and the percentage of each interval in which the percentage is constant.
 fn steps(shares: &[Option<u8>]) -> impl Iterator<Item = (usize, usize, Option<u8>)> {
     let stretches = shares.chunk_by(|one, next| one == next);
     stretches.scan(0, |next, stretch| {
@@ -12,7 +12,7 @@ fn steps(shares: &[Option<u8>]) -> impl Iterator<Item = (usize, usize, Option<u8
     })
 }
 
-/// `0:100 12:40 17:`, with nothing for an unknown percentage.
+/// Formats the steps as `0:100 12:40 17:`. An unknown percentage is left empty.
 pub(super) fn steps_text(shares: &[Option<u8>]) -> String {
     let texts = steps(shares).map(|(from, _, share)| match share {
         Some(share) => format!("{from}:{share}"),
@@ -21,7 +21,7 @@ pub(super) fn steps_text(shares: &[Option<u8>]) -> String {
     texts.collect::<Vec<_>>().join(" ")
 }
 
-/// A percentage and its class, as `player.js` writes them, too.
+/// Returns a percentage's text and CSS class, in the same form as `player.js`.
 pub(super) fn share_text(share: Option<u8>) -> (String, &'static str) {
     match share {
         None => ("no requests".to_owned(), "unsure"),
@@ -31,7 +31,7 @@ pub(super) fn share_text(share: Option<u8>) -> (String, &'static str) {
     }
 }
 
-/// Failures hang from the top, and the smallest share can still be seen. Seconds without requests are grey.
+/// Draws failures down from the top, with a minimum height to keep them visible. Seconds without requests are grey.
 pub(super) fn strip(shares: &[Option<u8>], cursor: Option<u32>) -> Markup {
     let (mut failed, mut unknown) = (String::new(), String::new());
     for (from, length, share) in steps(shares) {

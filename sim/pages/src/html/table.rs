@@ -5,36 +5,35 @@ use crate::page::{PageTable, TableCell, Tone};
 use maud::{Markup, html};
 use quorate_manifest::text::plain;
 
-/// Tables of so many rows are kept on one sheet of paper.
-const SHORT: usize = 14;
+/// Tables with at most this many rows are printed on one sheet.
+const SHORT_TABLE_ROWS: usize = 14;
 
-/// Tables with more columns are set closer.
-const ROOMY: usize = 7;
+/// Tables with more columns than this use a dense layout.
+const MAX_SPACIOUS_COLUMNS: usize = 7;
 
-/// Texts of so many letters stay on one line.
-const BRIEF: usize = 12;
+/// Texts with at most this many characters stay on one line.
+const MAX_BRIEF_CHARS: usize = 12;
 
-/// Tables with fewer rows are not sorted.
-const SORTED: usize = 3;
+const MIN_SORTABLE_ROWS: usize = 3;
 
-/// A long figure, such as three percentiles, or words instead of a figure.
+/// The CSS class for a long figure, such as three percentiles, or for words in place of a figure.
 const WRAPPED_FIGURE: &str = "n wraps";
 
-/// A table with its caption. `id` is unique on the page.
+/// Renders a table with its caption. `id` must be unique on the page.
 pub(super) fn table(table: &PageTable, id: &str) -> Markup {
     if let Some(words) = table.tone_words {
         return super::matrix::matrix(table, id, words);
     }
-    let dense = table.columns.len() > ROOMY;
-    let sorted = table.rows.len() >= SORTED;
-    let length = if table.rows.len() <= SHORT {
+    let dense = table.columns.len() > MAX_SPACIOUS_COLUMNS;
+    let is_sortable = table.rows.len() >= MIN_SORTABLE_ROWS;
+    let length = if table.rows.len() <= SHORT_TABLE_ROWS {
         "short"
     } else {
         "long"
     };
     html! {
         div.wide role="group" tabindex="0" aria-labelledby=(id) {
-            table.(length).dense[dense].stacked[table.is_stacked] data-sort[sorted] {
+            table.(length).dense[dense].stacked[table.is_stacked] data-sort[is_sortable] {
                 caption { span id=(id) { (plain(&table.caption)) } }
                 thead { tr {
                     @for column in &table.columns {
@@ -44,7 +43,7 @@ pub(super) fn table(table: &PageTable, id: &str) -> Markup {
                 tbody { @for row in &table.rows { tr {
                     @for (at, (cell, column)) in row.iter().zip(&table.columns).enumerate() {
                         @let class = cell_class(cell, column.numeric);
-                        @let text = shown(cell, class);
+                        @let text = render_cell(cell, class);
                         @if at == 0 {
                             th scope="row" class=(class) data-value=[value(cell)] { (text) }
                         } @else {
@@ -62,10 +61,10 @@ fn class(numeric: bool) -> &'static str {
     if numeric { "n" } else { "w" }
 }
 
-/// Dates, figures and a word or two are not broken. In a column of figures all that is longer may be:
-/// otherwise wide tables would be cut off.
+/// Dates, figures and a word or two do not wrap. In a numeric column anything longer may wrap, because wide tables
+/// would otherwise be cut off.
 fn cell_class(cell: &TableCell, numeric: bool) -> &'static str {
-    let brief = cell.text.chars().count() <= BRIEF;
+    let brief = cell.text.chars().count() <= MAX_BRIEF_CHARS;
     let words = cell.value.is_none() && cell.text.contains(' ');
     match (numeric, brief) {
         (true, true) if !words => class(numeric),
@@ -79,9 +78,9 @@ fn value(cell: &TableCell) -> Option<f64> {
     cell.value.filter(|value| value.is_finite())
 }
 
-fn shown(cell: &TableCell, class: &str) -> Markup {
+fn render_cell(cell: &TableCell, class: &str) -> Markup {
     let text = match class {
-        WRAPPED_FIGURE => with_units_kept(&cell.text),
+        WRAPPED_FIGURE => with_no_break_spaces(&cell.text),
         _ => cell.text.clone(),
     };
     match cell.tone {
@@ -90,16 +89,16 @@ fn shown(cell: &TableCell, class: &str) -> Markup {
     }
 }
 
-/// A figure stays with its unit, and a slash with what is before it.
-fn with_units_kept(text: &str) -> String {
+/// Uses no-break spaces to keep a figure with its unit, and a slash with the preceding word.
+fn with_no_break_spaces(text: &str) -> String {
     let mut words = text.split(' ');
-    let mut kept = words.next().unwrap_or_default().to_owned();
+    let mut result = words.next().unwrap_or_default().to_owned();
     for word in words {
-        let joined = word == "/" || kept.ends_with(|c: char| c.is_ascii_digit());
-        kept.push(if joined { '\u{a0}' } else { ' ' });
-        kept.push_str(word);
+        let joined = word == "/" || result.ends_with(|c: char| c.is_ascii_digit());
+        result.push(if joined { '\u{a0}' } else { ' ' });
+        result.push_str(word);
     }
-    kept
+    result
 }
 
 #[cfg(test)]
@@ -108,7 +107,7 @@ mod tests {
 
     #[test]
     fn long_figures_break_between_values_only() {
-        let shown = |cell: &TableCell| shown(cell, cell_class(cell, true)).into_string();
+        let shown = |cell: &TableCell| render_cell(cell, cell_class(cell, true)).into_string();
         let times = TableCell::figure(46.0, "46 s / 52 s / 1m42s");
         assert_eq!(shown(&times), "46\u{a0}s\u{a0}/ 52\u{a0}s\u{a0}/ 1m42s");
         let price = TableCell::figure(1_590.0, "at least 1590.00 EUR");
@@ -121,11 +120,11 @@ mod tests {
 
     #[test]
     fn tone_has_a_sign_and_a_word() {
-        let lost = shown(&TableCell::text("lost").toned(Tone::Bad), "w").into_string();
+        let lost = render_cell(&TableCell::text("lost").toned(Tone::Bad), "w").into_string();
         let expected = "<span class=\"tone bad\"><span class=\"sign\" aria-hidden=\"true\">✗</span>\
                         <span class=\"heard\">bad: </span>lost</span>";
         assert_eq!(lost, expected);
-        let unknown = shown(&TableCell::unknown("unknown"), "w").into_string();
+        let unknown = render_cell(&TableCell::unknown("unknown"), "w").into_string();
         assert_eq!(
             unknown.matches("unknown").count(),
             2,

@@ -4,8 +4,8 @@ use crate::page::Tone;
 use maud::{Markup, html};
 use quorate_manifest::text::plain;
 
-/// Words with more letters may be broken after a slash.
-const LONG: usize = 24;
+/// Words longer than this may wrap after a slash.
+const LONG_WORD_CHARS: usize = 24;
 
 /// The class that gives a tone its colour.
 pub(super) fn tone_class(tone: Tone) -> &'static str {
@@ -43,13 +43,13 @@ pub(super) fn linked(text: &str) -> Markup {
     }
 }
 
-/// A page loads none of the addresses.
+/// Turns HTTPS URLs into links. The page does not load any of them.
 fn with_links(text: &str) -> Markup {
     let words: Vec<&str> = text.split(' ').collect();
     html! {
         @for (at, word) in words.iter().enumerate() {
             @if at > 0 { " " }
-            @match address(word) {
+            @match split_url(word) {
                 Some((before, address, after)) => {
                     (before) a href=(address) rel="noreferrer" { (address) } (after)
                 }
@@ -59,9 +59,9 @@ fn with_links(text: &str) -> Markup {
     }
 }
 
-/// A long path may be broken after each slash.
+/// Allows a long path to wrap after each slash.
 fn breakable(word: &str) -> Markup {
-    let parts: Vec<&str> = if word.chars().count() > LONG {
+    let parts: Vec<&str> = if word.chars().count() > LONG_WORD_CHARS {
         word.split_inclusive('/').collect()
     } else {
         vec![word]
@@ -69,16 +69,16 @@ fn breakable(word: &str) -> Markup {
     html! { @for (at, part) in parts.iter().enumerate() { @if at > 0 { wbr; } (part) } }
 }
 
-/// A word's web address, with what is before and after it.
-fn address(word: &str) -> Option<(&str, &str, &str)> {
-    let begin = word.find("https://")?;
-    let (before, rest) = word.split_at(begin);
+/// Splits a word that contains an HTTPS URL into the prefix, the URL and the suffix.
+fn split_url(word: &str) -> Option<(&str, &str, &str)> {
+    let start = word.find("https://")?;
+    let (before, rest) = word.split_at(start);
     let address = rest.trim_end_matches(['.', ',', ';', ':', ')', ']', '"', '\'']);
-    let proper = |c: char| c.is_ascii_alphanumeric() || "-._~:/?#@!$&*+,;=%()".contains(c);
+    let is_url_char = |c: char| c.is_ascii_alphanumeric() || "-._~:/?#@!$&*+,;=%()".contains(c);
     let has_host = address.len() > "https://".len();
-    let whole =
-        has_host && address.chars().all(proper) && before.chars().all(|c| "([\"'".contains(c));
-    whole.then(|| (before, address, &rest[address.len()..]))
+    let is_valid =
+        has_host && address.chars().all(is_url_char) && before.chars().all(|c| "([\"'".contains(c));
+    is_valid.then(|| (before, address, &rest[address.len()..]))
 }
 
 #[cfg(test)]

@@ -1,29 +1,29 @@
-//! Charts: what each kind of them draws.
+//! The model of each kind of chart.
 
 use std::borrow::Cow;
 
-/// The most parts of a bar: each has a colour of its own.
+/// The maximum number of parts in a bar. Each part has its own colour.
 pub(crate) const PARTS_MAX: usize = 8;
 
-/// A chart. Each form shows its data too, as a table or as text for screen readers.
+/// A chart. Every output format also shows its data, as a table or as text for screen readers.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PageChart {
     /// A short name, unique in the report.
     pub id: Cow<'static, str>,
-    /// What it shows, in one line.
+    /// A one-line description.
     pub caption: String,
-    /// What is drawn.
+    /// The kind of chart and its data.
     pub drawing: ChartDrawing,
 }
 
-/// What a chart draws.
+/// The kind of a chart, with its data.
 #[derive(Debug, Clone, PartialEq)]
 pub enum ChartDrawing {
     /// A bar for each name, made of parts that add up.
     Bars {
         /// The unit of a bar's length.
         unit: String,
-        /// Names of the parts, the same for every bar: eight at most.
+        /// The names of the parts, at most eight. They are the same for every bar.
         parts: Vec<String>,
         /// Name and parts of each bar.
         bars: Vec<(String, Vec<f64>)>,
@@ -34,7 +34,7 @@ pub enum ChartDrawing {
         x: String,
         /// The name of the vertical axis.
         y: String,
-        /// Name and points of each line, by growing x.
+        /// The name and points of each line, in ascending order of x.
         lines: Vec<(String, Vec<(f64, f64)>)>,
         /// The vertical axis is logarithmic.
         log_y: bool,
@@ -45,34 +45,34 @@ pub enum ChartDrawing {
         x: String,
         /// The name of the vertical axis.
         y: String,
-        /// Name, place, and whether it is highlighted, of each point.
+        /// Each point's name, its x and y values, and whether it is highlighted.
         points: Vec<(String, f64, f64, bool)>,
     },
-    /// Places inside places, with what runs in each: the map of failure domains.
-    Map(Vec<MapPlace>),
+    /// The map of failure domains: nested domains, with what runs in each.
+    Map(Vec<MapDomain>),
     /// Rows over a common time axis.
     Timeline(ChartTimeline),
 }
 
-/// A place of a map.
+/// A failure domain in a map.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MapPlace {
+pub struct MapDomain {
     /// Its name.
     pub name: String,
-    /// What it is: `provider`, `region`, `zone`, `node`.
+    /// The kind of domain: `provider`, `region`, `zone` or `node`.
     pub kind: String,
-    /// What runs there: `etcd`, `worker`, `load balancer`.
+    /// The roles that run in the domain, such as `etcd`, `worker` or `load balancer`.
     pub marks: Vec<String>,
-    /// Places in it.
-    pub within: Vec<MapPlace>,
+    /// The nested domains.
+    pub children: Vec<MapDomain>,
 }
 
 /// Rows over a common time axis. All times are seconds.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct ChartTimeline {
-    /// Where the axis begins and ends.
+    /// The start and end of the axis.
     pub span: (f64, f64),
-    /// Instants with a line through all rows: a phase begins.
+    /// The times at which a phase starts. Each is drawn as a line through all rows.
     pub edges: Vec<f64>,
     /// The rows, from top to bottom.
     pub rows: Vec<ChartRow>,
@@ -83,46 +83,46 @@ pub struct ChartTimeline {
 /// A row of a timeline.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ChartRow {
-    /// Its name, left of it.
+    /// The name, shown to the left of the row.
     pub name: String,
     /// A short figure below the name: `99.91% succeeded`.
     pub note: String,
-    /// What is drawn.
+    /// The row's data.
     pub track: ChartTrack,
 }
 
-/// What a row of a timeline draws.
+/// The data of a timeline row.
 #[derive(Debug, Clone, PartialEq)]
 pub enum ChartTrack {
-    /// Bars from one instant to another.
+    /// Bars that each cover a time interval.
     Bars(Vec<ChartBar>),
-    /// Counts that change at once and then stay: the first is drawn as an area.
+    /// Counts as step functions. The first is drawn as an area.
     Levels(Vec<ChartLevel>),
-    /// Successes and failures, in buckets of so many seconds from the begin of the axis.
+    /// The bucket length in seconds, and the successes and failures in each bucket from the start of the axis.
     Successes(f64, Vec<(u32, u32)>),
 }
 
 /// A bar of a timeline.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ChartBar {
-    /// Where it begins and ends.
+    /// The start and end time.
     pub span: (f64, f64),
-    /// Its name, inside the bar where that fits.
+    /// The label, shown inside the bar if it fits.
     pub label: String,
-    /// How it is told from others.
+    /// The bar's colour.
     pub color: ChartColor,
 }
 
-/// What the colour of a bar says.
+/// The meaning of a bar's colour.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ChartColor {
     /// Neither good nor bad.
     Neutral,
     /// Something fails.
     Bad,
-    /// Something is missing: striped.
+    /// Something is missing. The bar is striped.
     Missing,
-    /// One of several, by number.
+    /// One of several series, by index.
     Series(usize),
 }
 
@@ -131,7 +131,7 @@ pub enum ChartColor {
 pub struct ChartLevel {
     /// What is counted.
     pub name: String,
-    /// From which instant on it has which value.
+    /// Each time at which the count changes, with the new value.
     pub steps: Vec<(f64, u32)>,
 }
 

@@ -8,16 +8,16 @@ use std::borrow::Cow;
 pub struct PageTable {
     /// A short name, unique in the report: the name of its CSV file.
     pub id: Cow<'static, str>,
-    /// What it shows, in one line.
+    /// A one-line description.
     pub caption: String,
     /// Its columns.
     pub columns: Vec<TableColumn>,
-    /// Its rows; the first cell of each names it.
+    /// The rows. The first cell of each row is its name.
     pub rows: Vec<Vec<TableCell>>,
-    /// Words for good, warning and bad. With them a web page shows only the tone of each cell, and the texts of a
-    /// row on demand.
+    /// Labels for good, warning and bad. If they are set, an HTML page shows only the tone of each cell, and a row's
+    /// texts on demand.
     pub tone_words: Option<[&'static str; 3]>,
-    /// On a phone, each row is a block with its cells below each other.
+    /// On a phone, each row is shown as a block of stacked cells.
     pub is_stacked: bool,
 }
 
@@ -35,15 +35,15 @@ pub struct TableColumn {
 /// A cell: its text, and the value by which rows are sorted.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TableCell {
-    /// The text, without a sign for its tone: each form adds its own.
+    /// The text, without the sign for its tone, which each output format adds.
     pub text: String,
-    /// Rows are sorted by it, and a CSV file holds it; by default the text.
+    /// The value for sorting rows and for CSV files. If it is `None`, the text is used.
     pub value: Option<f64>,
-    /// The value's unit or currency, for CSV files: they have the value without the text.
+    /// The value's unit or currency. CSV files need it, because they have the value without the text.
     pub unit: Option<Cow<'static, str>>,
     /// The value is a lower bound, because a part of it is not known. The text says `at least`.
     pub at_least: bool,
-    /// How good it is. Never by colour alone: every form has a sign or a word for it.
+    /// How good the value is. Every format shows this with a sign or a word, never by colour alone.
     pub tone: Tone,
     /// Its text in CSV files, if that differs.
     pub csv_text: Option<String>,
@@ -68,7 +68,7 @@ impl TableColumn {
         }
     }
 
-    /// The same with another heading for people. CSV files keep the first one, which programs rely on.
+    /// Sets a different heading for display. CSV files keep the original, which programs rely on.
     #[must_use]
     pub fn shown_as(self, title: impl Into<String>) -> Self {
         Self {
@@ -80,7 +80,7 @@ impl TableColumn {
 }
 
 impl TableCell {
-    /// Words.
+    /// Creates a text cell.
     pub fn text(text: impl Into<String>) -> Self {
         Self {
             text: text.into(),
@@ -92,7 +92,7 @@ impl TableCell {
         }
     }
 
-    /// A number, and how it is written.
+    /// Creates a numeric cell from a value and its formatted text.
     pub fn figure(value: f64, text: impl Into<String>) -> Self {
         Self {
             value: Some(value),
@@ -100,12 +100,12 @@ impl TableCell {
         }
     }
 
-    /// A value that is not known: the cell says so, and is never zero.
+    /// Creates a cell for an unknown value, which is shown as unknown and never as zero.
     pub fn unknown(text: impl Into<String>) -> Self {
         Self::text(text).toned(Tone::Unknown)
     }
 
-    /// The same with the unit or currency of its value.
+    /// Sets the unit or currency of the value.
     #[must_use]
     pub fn in_unit(self, unit: impl Into<Cow<'static, str>>) -> Self {
         Self {
@@ -114,7 +114,7 @@ impl TableCell {
         }
     }
 
-    /// The same as a lower bound, if a part of the value is not known.
+    /// Marks the value as a lower bound if it is `incomplete`.
     #[must_use]
     pub fn at_least_if(self, incomplete: bool) -> Self {
         if !incomplete {
@@ -127,14 +127,14 @@ impl TableCell {
         }
     }
 
-    /// The same with another text for people. CSV files keep the first one, which programs rely on.
+    /// Sets a different text for display. CSV files keep the original, which programs rely on.
     #[must_use]
     pub fn shown_as(mut self, text: impl Into<String>) -> Self {
         self.csv_text = Some(std::mem::replace(&mut self.text, text.into()));
         self
     }
 
-    /// The same with another tone.
+    /// Sets the tone.
     #[must_use]
     pub fn toned(self, tone: Tone) -> Self {
         Self { tone, ..self }
@@ -170,7 +170,7 @@ impl PageTable {
         table
     }
 
-    /// The same with numbers in these columns.
+    /// Marks these columns as numeric.
     #[must_use]
     pub fn with_numbers(mut self, columns: &[usize]) -> Self {
         for at in columns {
@@ -182,7 +182,7 @@ impl PageTable {
     /// Adds a row.
     ///
     /// # Panics
-    /// If it has another number of cells than the table has columns.
+    /// If the row does not have exactly one cell per column.
     pub fn push(&mut self, row: Vec<TableCell>) {
         self.assert_complete(&row);
         self.rows.push(row);

@@ -1,5 +1,5 @@
-//! How a table fits a width. Cells wrap between words. If that is not enough, the last columns move to
-//! a line below each row; if not even the first few columns fit, each row becomes a block.
+//! Fits a table into a width. Cells wrap between words. If that is not enough, the last columns move to a line below
+//! each row. If not even the first few columns fit, each row becomes a block.
 
 use super::cell_text;
 use super::wrap::{longest_word, wrapped};
@@ -8,26 +8,26 @@ use quorate_manifest::text::plain;
 use std::fmt::Write as _;
 use unicode_width::UnicodeWidthStr;
 
-/// Between two columns.
+/// The space between two columns.
 const GAP: usize = 2;
 
 /// With fewer columns than this, blocks are easier to read.
-const FEWEST_COLUMNS: usize = 3;
+const MIN_COLUMNS: usize = 3;
 
 /// The indentation of the cells below a row.
-const BELOW: usize = 4;
+const BELOW_INDENT: usize = 4;
 
-/// How wide a text may be.
+/// The maximum width of a text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Width {
-    /// So many columns: a terminal's.
+    /// The number of columns of a terminal.
     Columns(usize),
-    /// Every row has one line: for a file or a program that reads it.
+    /// Every row is on one line, for output to a file or a program.
     Unlimited,
 }
 
 impl Width {
-    /// None: unlimited.
+    /// Returns the number of columns, or `None` if the width is unlimited.
     #[must_use]
     pub fn columns(self) -> Option<usize> {
         match self {
@@ -40,48 +40,48 @@ impl Width {
 /// The cells of a table as text, the headings first.
 type TextRows = Vec<Vec<String>>;
 
-/// A table, `indent` columns from the left. Ends with a line break.
-pub(super) fn written(table: &PageTable, width: Width, indent: usize) -> String {
+/// Renders a table, indented by `indent` columns. The output ends with a line break.
+pub(super) fn render_table(table: &PageTable, width: Width, indent: usize) -> String {
     let head = table.columns.iter().map(|column| plain(&column.title));
     let body = table
         .rows
         .iter()
         .map(|row| row.iter().map(cell_text).collect());
     let rows: TextRows = std::iter::once(head.collect()).chain(body).collect();
-    let room = width
+    let max_width = width
         .columns()
         .map(|columns| columns.saturating_sub(indent));
-    let widths = fitted(table, &rows, room);
-    let room = room.unwrap_or_default();
-    match widths.or_else(|| first_columns(&rows, room)) {
-        Some(widths) => in_columns(table, &rows, &widths, room, indent),
-        None => in_blocks(&rows, room, indent),
+    let widths = fit_columns(table, &rows, max_width);
+    let max_width = max_width.unwrap_or_default();
+    match widths.or_else(|| first_columns(&rows, max_width)) {
+        Some(widths) => in_columns(table, &rows, &widths, max_width, indent),
+        None => in_blocks(&rows, max_width, indent),
     }
 }
 
-/// Widths of as many of the first columns as fit without wrapping. None: they are too few.
-fn first_columns(rows: &TextRows, room: usize) -> Option<Vec<usize>> {
+/// Returns the widths of the leading columns that fit without wrapping, or `None` if too few fit.
+fn first_columns(rows: &TextRows, max_width: usize) -> Option<Vec<usize>> {
     let widest = |column: usize| rows.iter().map(|row| row[column].width()).max();
     let mut widths: Vec<usize> = (0..rows[0].len()).filter_map(widest).collect();
-    while line_width(&widths) > room {
+    while line_width(&widths) > max_width {
         widths.pop();
     }
-    (widths.len() >= FEWEST_COLUMNS).then_some(widths)
+    (widths.len() >= MIN_COLUMNS).then_some(widths)
 }
 
-/// Widths of the columns: as wide as needed; where that is too much the widest give way, down to
-/// their longest word. None: even that does not fit.
-fn fitted(table: &PageTable, rows: &TextRows, room: Option<usize>) -> Option<Vec<usize>> {
+/// Returns the column widths. If the natural widths do not fit, the widest columns shrink, at most to their longest
+/// word. Returns `None` if even that does not fit.
+fn fit_columns(table: &PageTable, rows: &TextRows, max_width: Option<usize>) -> Option<Vec<usize>> {
     let widest = |measure: &dyn Fn(&str) -> usize, column: usize| {
         let widths = rows.iter().map(|row| measure(&row[column]));
         widths.max().unwrap_or_default()
     };
     let natural = |column| widest(&|text| text.width(), column);
     let mut widths: Vec<usize> = (0..table.columns.len()).map(natural).collect();
-    let Some(room) = room else {
+    let Some(max_width) = max_width else {
         return Some(widths);
     };
-    let least = |column: usize| {
+    let min_width = |column: usize| {
         let body = &rows[1..];
         let numbers = body.iter().map(|row| row[column].width());
         let heading = longest_word(&rows[0][column]);
@@ -91,10 +91,10 @@ fn fitted(table: &PageTable, rows: &TextRows, room: Option<usize>) -> Option<Vec
             widest(&longest_word, column)
         }
     };
-    let least: Vec<usize> = (0..widths.len()).map(least).collect();
-    while line_width(&widths) > room {
-        let gives = |column: &usize| widths[*column] > least[*column];
-        let widest = (0..widths.len()).filter(gives);
+    let min_width: Vec<usize> = (0..widths.len()).map(min_width).collect();
+    while line_width(&widths) > max_width {
+        let can_shrink = |column: &usize| widths[*column] > min_width[*column];
+        let widest = (0..widths.len()).filter(can_shrink);
         let column = widest.max_by_key(|column| widths[*column])?;
         widths[column] -= 1;
     }
@@ -106,12 +106,12 @@ fn line_width(widths: &[usize]) -> usize {
     widths.iter().sum::<usize>() + gaps
 }
 
-/// The columns that have a width, and the other cells below each row.
+/// Renders the columns that have an entry in `widths`, and the remaining cells below each row.
 fn in_columns(
     table: &PageTable,
     rows: &TextRows,
     widths: &[usize],
-    room: usize,
+    max_width: usize,
     indent: usize,
 ) -> String {
     let mut out = String::new();
@@ -138,35 +138,35 @@ fn in_columns(
             continue;
         }
         let others = rows[0].iter().zip(row).skip(widths.len());
-        for line in with_headings(others, room.saturating_sub(BELOW)) {
-            let _ = writeln!(out, "{:indent$}{:BELOW$}{line}", "", "");
+        for line in with_headings(others, max_width.saturating_sub(BELOW_INDENT)) {
+            let _ = writeln!(out, "{:indent$}{:BELOW_INDENT$}{line}", "", "");
         }
     }
     out
 }
 
-/// Cells as `heading: text`, without the empty ones. A cell is wrapped only if it needs a line alone.
+/// Formats the non-empty cells as `heading: text`. A cell wraps only if it does not fit on a line of its own.
 fn with_headings<'a>(
     cells: impl Iterator<Item = (&'a String, &'a String)>,
-    room: usize,
+    max_width: usize,
 ) -> Vec<String> {
-    const BETWEEN: &str = " · ";
+    const SEPARATOR: &str = " · ";
     let mut lines: Vec<String> = Vec::new();
     for (heading, text) in cells.filter(|(_, text)| !text.is_empty()) {
         let cell = format!("{heading}: {text}");
         match lines.last_mut() {
-            Some(line) if line.width() + BETWEEN.width() + cell.width() <= room => {
-                line.push_str(BETWEEN);
+            Some(line) if line.width() + SEPARATOR.width() + cell.width() <= max_width => {
+                line.push_str(SEPARATOR);
                 line.push_str(&cell);
             }
-            Some(_) | None => lines.extend(wrapped(&cell, room)),
+            Some(_) | None => lines.extend(wrapped(&cell, max_width)),
         }
     }
     lines
 }
 
-/// Each row as a block: the first cell, and below it a line for each other cell with its heading.
-fn in_blocks(rows: &TextRows, room: usize, indent: usize) -> String {
+/// Renders each row as a block: the first cell, and below it a line for each other cell with its heading.
+fn in_blocks(rows: &TextRows, max_width: usize, indent: usize) -> String {
     let mut out = String::new();
     let headings = &rows[0];
     let names = headings.iter().skip(1).map(|heading| heading.width());
@@ -175,13 +175,13 @@ fn in_blocks(rows: &TextRows, room: usize, indent: usize) -> String {
         if at > 0 {
             out.push('\n');
         }
-        for line in wrapped(&row[0], room) {
+        for line in wrapped(&row[0], max_width) {
             let _ = writeln!(out, "{:indent$}{line}", "");
         }
         let cells = headings.iter().zip(row).skip(1);
         for (heading, text) in cells.filter(|(_, text)| !text.is_empty()) {
             let pad = " ".repeat(names - heading.width());
-            let value = wrapped(text, room.saturating_sub(names + 2 * GAP));
+            let value = wrapped(text, max_width.saturating_sub(names + 2 * GAP));
             for (at, line) in value.iter().enumerate() {
                 let _ = match at {
                     0 => writeln!(out, "{:indent$}  {heading}{pad}  {line}", ""),
@@ -217,7 +217,7 @@ mod tests {
             TableCell::figure(20.0, "20").toned(Tone::Warn),
         ]);
         let expected = "Where    ms\n─────  ────\n東京      1\nBonn   ! 20\n";
-        assert_eq!(written(&one, Width::Columns(80), 0), expected);
+        assert_eq!(render_table(&one, Width::Columns(80), 0), expected);
     }
 
     #[test]
@@ -225,12 +225,12 @@ mod tests {
         let words = "all requests are answered by the load balancers that are left ".repeat(4);
         let table = two_columns(&[["provider-one/region-two", &words]]);
         for width in [40, 80, 120, 200] {
-            let text = written(&table, Width::Columns(width), 2);
+            let text = render_table(&table, Width::Columns(width), 2);
             assert!(text.lines().all(|line| line.width() <= width), "{text}");
             assert_eq!(text.matches("answered").count(), 4, "{text}");
             assert_eq!(text.matches("provider-one/region-two").count(), 1);
         }
-        let one = written(&table, Width::Unlimited, 0);
+        let one = render_table(&table, Width::Unlimited, 0);
         assert_eq!(one.lines().count(), 3, "heading, rule, row");
     }
 
@@ -252,14 +252,14 @@ mod tests {
     undo: irreversible
     takes: 25s
 ";
-        assert_eq!(written(&table, Width::Columns(30), 0), expected);
+        assert_eq!(render_table(&table, Width::Columns(30), 0), expected);
     }
 
     #[test]
     fn columns_that_do_not_fit_become_blocks() {
         let long = "x".repeat(50);
         let table = two_columns(&[[&long, "goes on"], ["b", ""]]);
-        let text = written(&table, Width::Columns(40), 0);
+        let text = render_table(&table, Width::Columns(40), 0);
         assert_eq!(text, format!("{long}\n  What happens  goes on\n\nb\n"));
     }
 }

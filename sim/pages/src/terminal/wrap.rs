@@ -1,9 +1,9 @@
-//! Lines between words. A word is never cut, however long it is.
+//! Word wrapping. A word is never split, however long it is.
 
 use unicode_width::UnicodeWidthStr;
 
-/// Text in lines of at most so many columns, broken between words; a longer word has a line of its
-/// own. At least one line.
+/// Wraps text between words into lines of at most `width` columns. A longer word gets a line of its own. Returns at
+/// least one line.
 #[must_use]
 pub fn wrapped(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];

@@ -1,4 +1,4 @@
-//! Every form of a report made by hand: as it is, and with hostile names.
+//! A hand-written report in every output format, both unchanged and with hostile names.
 
 mod hostile;
 mod opening;
@@ -25,8 +25,8 @@ fn body(html: &str) -> String {
 }
 
 fn attribute(html: &str, name: &str) -> Vec<String> {
-    let begin = format!(" {name}=\"");
-    let after = html.split(begin.as_str()).skip(1);
+    let prefix = format!(" {name}=\"");
+    let after = html.split(prefix.as_str()).skip(1);
     after
         .map(|rest| rest[..rest.find('"').unwrap()].to_owned())
         .collect()
@@ -55,7 +55,7 @@ fn csv_of_a_report() {
 #[test]
 fn terminal_text_of_a_report() {
     let page = sample::page();
-    let text = page::terminal::whole("It works.", &page, NARROW);
+    let text = page::terminal::full_report("It works.", &page, NARROW);
     insta::assert_snapshot!("sections", text);
     for line in text.lines() {
         assert!(line.chars().count() <= 100, "{line}");
@@ -85,7 +85,7 @@ fn html_escapes_hostile_names() {
 fn other_forms_escape_hostile_names() {
     let hostile = hostile::page();
     let markdown = page::markdown(&hostile);
-    // Between fences nothing has a meaning but a fence.
+    // Inside a code block, only a fence is special.
     let mut fenced = false;
     let prose = |line: &&str| {
         let fence = line.starts_with("```");
@@ -101,7 +101,7 @@ fn other_forms_escape_hostile_names() {
     }
     let terminal = format!(
         "{}{markdown}",
-        page::terminal::whole(&hostile.title, &hostile, NARROW)
+        page::terminal::full_report(&hostile.title, &hostile, NARROW)
     );
     assert!(!terminal.contains(['\u{0}', '\u{1b}', '\u{202e}']));
     for (name, text) in page::csv(&hostile) {
@@ -156,7 +156,7 @@ fn html_charts_have_a_description_and_data() {
     assert_eq!(count("<table"), count("<caption>"));
 }
 
-fn with(tables: Vec<PageTable>) -> Page {
+fn page_with(tables: Vec<PageTable>) -> Page {
     Page {
         sections: vec![PageSection::new(
             "one",
@@ -177,14 +177,14 @@ fn empty_report_has_every_form() {
     assert!(page::html(&page).contains("At a glance"));
     assert!(page::markdown(&page).starts_with("# shop\n"));
     assert!(page::csv(&page).is_empty());
-    assert!(page::terminal::whole(&page.title, &page, NARROW).starts_with("shop\n"));
+    assert!(page::terminal::full_report(&page.title, &page, NARROW).starts_with("shop\n"));
 }
 
 #[test]
 #[should_panic(expected = "the table name t is unique")]
 fn tables_with_the_same_name_panic() {
     let table = || PageTable::new("t", "", vec![TableColumn::words("a")]);
-    let _ = page::csv(&with(vec![table(), table()]));
+    let _ = page::csv(&page_with(vec![table(), table()]));
 }
 
 #[test]
@@ -194,5 +194,5 @@ fn incomplete_row_panics() {
     table
         .rows
         .push(vec![TableCell::text("a"), TableCell::text("b")]);
-    let _ = page::html(&with(vec![table]));
+    let _ = page::html(&page_with(vec![table]));
 }

@@ -1,6 +1,6 @@
-//! The opening of a page, and tables that are read at a glance.
+//! The opening of a page, and the compact view of tables.
 
-use crate::{attribute, hostile, sample, with};
+use crate::{attribute, hostile, page_with, sample};
 use quorate_pages::{PageTable, Tone, html, html_with_opening, markdown};
 
 fn page(text: fn(&str) -> String) -> String {
@@ -58,9 +58,9 @@ fn table_with_words_for_tones_folds_its_texts_on_a_web_page_only() {
     let row = ["aws", "2 of 3", "not known", "<wait>"].map(str::to_owned);
     let mut table = PageTable::of_words(["lost", "etcd", "API", "act"], [row]);
     (table.rows[0][1].tone, table.rows[0][2].tone) = (Tone::Warn, Tone::Unknown);
-    let whole = with(vec![table.clone()]);
+    let whole = page_with(vec![table.clone()]);
     table.tone_words = Some(["works", "reduced", "down"]);
-    let brief = with(vec![table]);
+    let brief = page_with(vec![table]);
     assert_eq!(markdown(&whole), markdown(&brief));
     let html = html(&brief);
     assert_eq!(html.matches("<td>").count(), 2);

@@ -1,4 +1,4 @@
-//! Changes of a manifest, the cheapest first, for a caller that tries them by its own measure.
+//! Candidate changes to a manifest, cheapest first, for a caller that tests them by its own criteria.
 
 use super::moves::{possible_changes, second_dns_provider};
 use super::patch::without_superseded;
@@ -9,8 +9,8 @@ use crate::design::Design;
 use quorate_manifest::manifest::{Domain, Manifest};
 use std::sync::Arc;
 
-/// So many changes of several steps are offered: the others differ from them only in price.
-const LONGER: usize = 8;
+/// The number of multi-step changes to offer. Further changes would differ from these only in price.
+const MAX_LONGER_CHANGES: usize = 8;
 
 /// A change that leaves no objective worse than it was.
 #[derive(Debug, Clone, PartialEq)]
@@ -25,8 +25,8 @@ pub struct CandidateChange {
     pub manifest: Arc<Manifest>,
 }
 
-/// Every single change of a valid manifest that misses no further objective. Those with an unknown price
-/// come last. Empty if the mesh has fewer addresses than there are nodes.
+/// Returns every single change to a valid manifest that misses no additional objective. Changes with an unknown price
+/// come last. The result is empty if the mesh has fewer addresses than there are nodes.
 #[must_use]
 pub fn single_changes(
     manifest: &Arc<Manifest>,
@@ -38,57 +38,67 @@ pub fn single_changes(
         return Vec::new();
     };
     let mut changes = Vec::new();
-    // The search of a report has these only where the names are lost with machines.
+    // `possible_changes` includes a second DNS provider only if a DNS provider also hosts machines.
     let steps = possible_changes(manifest, data).into_iter();
     for step in steps.chain(second_dns_provider(manifest, data)) {
         let Some(tried) = search.try_change(&start, step) else {
             continue;
         };
-        if tried.point.missed <= start.point.missed {
+        if tried.figures.missed <= start.figures.missed {
             changes.push(CandidateChange {
-                figures: tried.point,
+                figures: tried.figures,
                 currency: search.options.currency,
                 patch: tried.moves.into_iter().flat_map(|one| one.patch).collect(),
                 manifest: tried.manifest,
             });
         }
     }
-    let price = |change: &CandidateChange| change.figures.more.unwrap_or(f64::INFINITY);
+    let price = |change: &CandidateChange| change.figures.extra_cost.unwrap_or(f64::INFINITY);
     changes.sort_by(|a, b| price(a).total_cmp(&price(b)));
     changes
 }
 
-/// The best changes of several steps that come nearer to the objectives. Without `survive` that is the loss of
-/// a node, as in the standard suite.
+/// Returns the best multi-step changes that come closer to the objectives. If `survive` is not set, the objective is to
+/// survive the loss of a node, as in the standard suite.
 #[must_use]
 pub fn longer_changes(
     manifest: &Arc<Manifest>,
     data: &PlanningData,
     seed: u64,
 ) -> Vec<CandidateChange> {
-    let mut judged = Manifest::clone(manifest);
-    judged.spec.resilience.survive.get_or_insert(Domain::Node);
-    let judged = Arc::new(judged);
+    let mut with_default = Manifest::clone(manifest);
+    with_default
+        .spec
+        .resilience
+        .survive
+        .get_or_insert(Domain::Node);
+    let with_default = Arc::new(with_default);
     let mut search = DesignSearch::new(data, seed);
-    let start = search.evaluate(Vec::new(), Arc::clone(&judged));
-    let (Ok(design), Some(start)) = (Design::of(&judged), start.filter(|it| it.point.missed > 0))
-    else {
+    let start = search.evaluate(Vec::new(), Arc::clone(&with_default));
+    let (Ok(design), Some(start)) = (
+        Design::of(&with_default),
+        start.filter(|it| it.figures.missed > 0),
+    ) else {
         return Vec::new();
     };
-    search.explore(&start, SearchLimits::of(&design), &mut |_, _, _| ());
-    let is_nearer = |it: &&CandidateDesign| it.moves.len() > 1 && it.short < start.short;
-    let mut nearer: Vec<&CandidateDesign> = search.tried.iter().filter(is_nearer).collect();
+    search.explore(&start, SearchLimits::for_design(&design), &mut |_, _, _| ());
+    let is_nearer = |it: &&CandidateDesign| it.moves.len() > 1 && it.shortfall < start.shortfall;
+    let mut nearer: Vec<&CandidateDesign> = search.candidates.iter().filter(is_nearer).collect();
     nearer.sort_by(|a, b| rank(a).partial_cmp(&rank(b)).expect("finite figures"));
     let change = |tried: &CandidateDesign| {
         let patch = without_superseded(tried.moves.iter().flat_map(|step| &step.patch));
         Some(CandidateChange {
-            figures: tried.point.clone(),
+            figures: tried.figures.clone(),
             currency: search.options.currency,
             manifest: Arc::new(apply(manifest, &patch)?),
             patch,
         })
     };
-    nearer.into_iter().filter_map(change).take(LONGER).collect()
+    nearer
+        .into_iter()
+        .filter_map(change)
+        .take(MAX_LONGER_CHANGES)
+        .collect()
 }
 
 #[cfg(test)]
@@ -122,7 +132,10 @@ mod tests {
         data.terms.allowed_providers = [Hetzner, Aws, Gcp].into();
         let changes = single_changes(&manifest, &data, 1);
         assert!(changes.len() > 10, "{}", changes.len());
-        let prices: Vec<f64> = changes.iter().filter_map(|one| one.figures.more).collect();
+        let prices: Vec<f64> = changes
+            .iter()
+            .filter_map(|one| one.figures.extra_cost)
+            .collect();
         assert!(prices.is_sorted(), "{prices:?}");
         for change in &changes {
             assert_eq!(

@@ -1,41 +1,37 @@
-//! What changes of a manifest do, in words. Several changes of one part are told as one.
+//! Describes changes to a manifest in words. Several changes to the same part are merged into one description.
 
 use quorate_manifest::manifest::Role;
 
 /// A part of a design, and what happens to it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum ChangedPart {
-    /// A setting: the last change of it counts.
+    /// A changed setting. A later change to the same setting replaces an earlier one.
     Setting {
-        /// What is set; each setting has its own.
-        of: String,
-        /// The whole change: `www.example.com gets a TTL of 60s`.
+        /// Identifies the setting.
+        key: String,
+        /// The description, such as `www.example.com gets a TTL of 60s`.
         text: String,
     },
-    /// More nodes of a role, or fewer.
+    /// A change in the number of nodes with a role.
     Nodes {
-        /// Their role.
         role: Role,
-        /// `at aws`, `in workers-aws`.
-        place: String,
-        /// How many more; negative: how many less.
-        more: i32,
+        /// For example, `at aws` or `in workers-aws`.
+        location: String,
+        /// The number of added nodes; negative if nodes are removed.
+        delta: i32,
     },
-    /// Control planes that move to another provider.
+    /// Control plane nodes that move to another provider.
     Moved {
-        /// Where they were.
         from: String,
-        /// Where they will be.
         to: String,
-        /// How many.
         count: i32,
     },
 }
 
 impl ChangedPart {
-    pub(super) fn setting(of: impl Into<String>, text: impl Into<String>) -> Self {
+    pub(super) fn setting(key: impl Into<String>, text: impl Into<String>) -> Self {
         Self::Setting {
-            of: of.into(),
+            key: key.into(),
             text: text.into(),
         }
     }
@@ -43,41 +39,45 @@ impl ChangedPart {
     pub(super) fn more_at(provider: &str, role: Role) -> Self {
         Self::Nodes {
             role,
-            place: format!("at {provider}"),
-            more: 1,
+            location: format!("at {provider}"),
+            delta: 1,
         }
     }
 
-    pub(super) fn one_less_in(pool: &str, role: Role) -> Self {
+    pub(super) fn one_fewer_in(pool: &str, role: Role) -> Self {
         Self::Nodes {
             role,
-            place: format!("in {pool}"),
-            more: -1,
+            location: format!("in {pool}"),
+            delta: -1,
         }
     }
 
-    /// Adds a later change of the same part; false if it is of another one.
-    fn includes(&mut self, later: &Self) -> bool {
+    /// Merges a later change to the same part into `self`. Returns false if `later` changes another part.
+    fn try_merge(&mut self, later: &Self) -> bool {
         match (self, later) {
             (
-                Self::Setting { of, text },
+                Self::Setting { key, text },
                 Self::Setting {
-                    of: same,
+                    key: same,
                     text: new,
                 },
-            ) if *of == *same => {
+            ) if *key == *same => {
                 text.clone_from(new);
                 true
             }
             (
-                Self::Nodes { role, place, more },
+                Self::Nodes {
+                    role,
+                    location,
+                    delta,
+                },
                 Self::Nodes {
                     role: same_role,
-                    place: same_place,
-                    more: again,
+                    location: same_place,
+                    delta: again,
                 },
-            ) if *role == *same_role && *place == *same_place => {
-                *more += again;
+            ) if *role == *same_role && *location == *same_place => {
+                *delta += again;
                 true
             }
             (
@@ -98,13 +98,17 @@ impl ChangedPart {
     fn text(&self) -> String {
         match self {
             Self::Setting { text, .. } => text.clone(),
-            Self::Nodes { role, place, more } => {
+            Self::Nodes {
+                role,
+                location,
+                delta,
+            } => {
                 let word = role_word(*role);
-                match (more.unsigned_abs(), *more > 0) {
-                    (1, true) => format!("one more {word} {place}"),
-                    (1, false) => format!("one fewer {word} {place}"),
-                    (count, true) => format!("{count} more {word}s {place}"),
-                    (count, false) => format!("{count} fewer {word}s {place}"),
+                match (delta.unsigned_abs(), *delta > 0) {
+                    (1, true) => format!("one more {word} {location}"),
+                    (1, false) => format!("one fewer {word} {location}"),
+                    (count, true) => format!("{count} more {word}s {location}"),
+                    (count, false) => format!("{count} fewer {word}s {location}"),
                 }
             }
             Self::Moved { from, to, count: 1 } => {
@@ -125,11 +129,11 @@ fn role_word(role: Role) -> &'static str {
     }
 }
 
-/// One text for each part, in the order in which they were changed first.
+/// Returns one description per part, in the order in which the parts were first changed.
 pub(super) fn change_texts<'a>(parts: impl IntoIterator<Item = &'a ChangedPart>) -> Vec<String> {
     let mut changed: Vec<ChangedPart> = Vec::new();
     for part in parts {
-        if !changed.iter_mut().any(|known| known.includes(part)) {
+        if !changed.iter_mut().any(|known| known.try_merge(part)) {
             changed.push(part.clone());
         }
     }
@@ -141,7 +145,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_part_is_told_once() {
+    fn each_part_is_described_once() {
         let ttl = |seconds: u32| {
             ChangedPart::setting("TTL of www", format!("www gets a TTL of {seconds}s"))
         };
@@ -152,7 +156,7 @@ mod tests {
             to: "aws".to_owned(),
             count,
         };
-        let less = || ChangedPart::one_less_in("w", Role::Worker);
+        let less = || ChangedPart::one_fewer_in("w", Role::Worker);
         let parts = [
             ttl(150),
             balancer(),

@@ -1,8 +1,8 @@
-//! Possible changes of a manifest, one at a time, as JSON Patches.
+//! The possible single changes to a manifest, as JSON Patches.
 //!
-//! Regions are those that the manifest uses, and one for each other allowed cloud. A new pool
-//! copies the largest pool of its role, with the cheapest machine type that is as large. Does not
-//! know whether a change is an improvement.
+//! The candidate regions are those that the manifest uses, and one for each other allowed cloud. A new pool copies the
+//! largest pool of its role, with the cheapest machine type that is at least as large. This module does not know
+//! whether a change is an improvement.
 
 mod control_planes;
 mod disks;
@@ -24,7 +24,7 @@ use control_planes::control_planes;
 use new_dns_records::new_dns_records;
 use node_counts::{load_balancers, workers};
 use quorate_manifest::manifest::Manifest;
-use regions::places;
+use regions::candidate_regions;
 use serde_json::Value;
 use settings::{dns_names, storage, workloads};
 
@@ -44,17 +44,16 @@ impl ManifestChange {
     }
 }
 
-/// Every possible change.
 pub(super) fn possible_changes(manifest: &Manifest, data: &PlanningData) -> Vec<ManifestChange> {
     let mut moves = Vec::new();
-    let places = places(manifest, data);
+    let regions = candidate_regions(manifest, data);
     new_dns_records(manifest, &mut moves);
     moves.extend(disks::larger_disks(manifest, data));
-    control_planes(manifest, data, &places, &mut moves);
-    load_balancers(manifest, data, &places, &mut moves);
-    workers(manifest, data, &places, &mut moves);
+    control_planes(manifest, data, &regions, &mut moves);
+    load_balancers(manifest, data, &regions, &mut moves);
+    workers(manifest, data, &regions, &mut moves);
     dns_names(manifest, &mut moves);
-    // No objective is about the loss of a provider that has only names.
+    // No objective covers the loss of a provider that hosts only DNS records.
     let mut pools = manifest.spec.node_pools.iter();
     if pools.any(|pool| {
         manifest

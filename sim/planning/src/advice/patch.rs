@@ -1,4 +1,4 @@
-//! The operations of JSON Patch (RFC 6902) that changes of manifests need. The schema of reports has only these.
+//! The JSON Patch (RFC 6902) operations that manifest changes need. The report schema has only these.
 
 use quorate_manifest::manifest::Manifest;
 use schemars::JsonSchema;
@@ -31,8 +31,7 @@ pub enum PatchOperation {
     },
 }
 
-/// The manifest after these operations. None if an operation does not apply, or the result is not a
-/// manifest.
+/// Returns the patched manifest, or `None` if an operation does not apply or the result is not a manifest.
 #[must_use]
 pub fn apply(manifest: &Manifest, patch: &[PatchOperation]) -> Option<Manifest> {
     let value = serde_json::to_value(manifest).expect("a manifest is plain data");
@@ -47,33 +46,33 @@ fn patched(mut value: Value, patch: &[PatchOperation]) -> Option<Value> {
     Some(value)
 }
 
-/// The same patch with each value set once: the last one counts. Removing an element of a list moves
-/// others, so paths before and after it are not the same.
+/// Returns an equivalent patch that sets each path once, to its last value. Operations are not merged across a removal,
+/// because removing a list element shifts the paths of the others.
 pub(super) fn without_superseded<'a>(
     patch: impl IntoIterator<Item = &'a PatchOperation>,
 ) -> Vec<PatchOperation> {
-    let mut kept: Vec<PatchOperation> = Vec::new();
+    let mut merged: Vec<PatchOperation> = Vec::new();
     let mut since_removal = 0;
     for operation in patch {
-        match operation.set_value() {
+        match operation.assignment() {
             Some((path, new)) => {
-                let mut before = kept[since_removal..].iter_mut();
-                let known = before.find_map(|known| known.value_at(path));
+                let mut earlier = merged[since_removal..].iter_mut();
+                let known = earlier.find_map(|known| known.value_at(path));
                 if let Some(value) = known {
                     value.clone_from(new);
                     continue;
                 }
             }
-            None => since_removal = kept.len() + 1,
+            None => since_removal = merged.len() + 1,
         }
-        kept.push(operation.clone());
+        merged.push(operation.clone());
     }
-    kept
+    merged
 }
 
 impl PatchOperation {
-    /// The path and the value that it sets; none if it removes.
-    fn set_value(&self) -> Option<(&str, &Value)> {
+    /// The path and the value that the operation sets, or `None` for a removal.
+    fn assignment(&self) -> Option<(&str, &Value)> {
         match self {
             Self::Add { path, value } | Self::Replace { path, value } => {
                 Some((path.as_str(), value))
@@ -82,11 +81,11 @@ impl PatchOperation {
         }
     }
 
-    /// The value that it sets at this path. Each `/-` is another element.
-    fn value_at(&mut self, wanted: &str) -> Option<&mut Value> {
+    /// The value that the operation sets at `target`. A path ending in `/-` never matches: each appends a new element.
+    fn value_at(&mut self, target: &str) -> Option<&mut Value> {
         match self {
             Self::Add { path, value } | Self::Replace { path, value } => {
-                (*path == *wanted && !wanted.ends_with("/-")).then_some(value)
+                (*path == *target && !target.ends_with("/-")).then_some(value)
             }
             Self::Remove { .. } => None,
         }

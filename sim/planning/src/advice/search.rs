@@ -3,7 +3,7 @@
 use super::changed_part::change_texts;
 use super::moves::{ManifestChange, possible_changes};
 use super::patch::without_superseded;
-use super::trial::{SuiteTrial, one_after_another};
+use super::trial::{SuiteTrial, run_sequentially};
 use super::{DesignFigures, Proposal, SearchLimits, apply};
 use crate::availability::{self, Availability, SubjectKind, availability};
 use crate::change;
@@ -24,14 +24,14 @@ use quorate_validate::validate;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The most steps that follow the search in breadth.
-const FURTHER_STEPS: usize = 12;
+/// The maximum number of greedy steps after the beam search.
+const MAX_GREEDY_STEPS: usize = 12;
 
-/// The most proposals, and the most designs that are simulated to find them.
-const PROPOSALS: usize = 3;
-const VERIFIED: usize = 8;
+/// The limits on proposals, and on the designs that are simulated to find them.
+const MAX_PROPOSALS: usize = 3;
+const MAX_VERIFIED: usize = 8;
 
-/// The runs of each failure with which a proposal is tried.
+/// The number of runs of each failure that test a proposal.
 const TRIAL_SEEDS: u64 = 2;
 
 /// A design that the search has evaluated.
@@ -39,20 +39,20 @@ const TRIAL_SEEDS: u64 = 2;
 pub(super) struct CandidateDesign {
     pub(super) moves: Vec<ManifestChange>,
     pub(super) manifest: Arc<Manifest>,
-    pub(super) point: DesignFigures,
+    pub(super) figures: DesignFigures,
     pub(super) objectives: Vec<ObjectiveResult>,
     /// The sum over all objectives of how far each is missed.
-    pub(super) short: f64,
+    pub(super) shortfall: f64,
 }
 
-/// The order of candidates: nearest to the objectives first, then the cheapest, then the most
-/// available. Those with an unknown price come after all others that are as near.
+/// The sort key of a candidate: closest to the objectives first, then cheapest, then most available. Among equally
+/// close candidates, those with an unknown price come last.
 pub(super) fn rank(tried: &CandidateDesign) -> (usize, f64, f64, f64) {
-    let point = &tried.point;
+    let point = &tried.figures;
     (
         point.missed,
-        tried.short,
-        point.more.unwrap_or(f64::INFINITY),
+        tried.shortfall,
+        point.extra_cost.unwrap_or(f64::INFINITY),
         point.minutes_per_year,
     )
 }
@@ -61,12 +61,12 @@ pub(super) struct DesignSearch<'a> {
     pub(super) data: &'a PlanningData,
     pub(super) seed: u64,
     pub(super) options: PriceOptions,
-    /// The price of the manifest as it is, which is evaluated first.
-    pub(super) now: Option<MonthPrice>,
+    /// The price of the unchanged manifest, which is evaluated first.
+    pub(super) current_price: Option<MonthPrice>,
     pub(super) elections: Elections,
     /// Fingerprints of manifests that were evaluated.
     pub(super) seen: BTreeSet<u64>,
-    pub(super) tried: Vec<CandidateDesign>,
+    pub(super) candidates: Vec<CandidateDesign>,
 }
 
 impl<'a> DesignSearch<'a> {
@@ -75,16 +75,16 @@ impl<'a> DesignSearch<'a> {
             data,
             seed,
             options: PriceOptions::of(data),
-            now: None,
+            current_price: None,
             elections: Elections::default(),
             seen: BTreeSet::new(),
-            tried: Vec::new(),
+            candidates: Vec::new(),
         }
     }
 }
 
 impl DesignSearch<'_> {
-    /// Changes the best few designs further, then only the best one while that brings it nearer to its
+    /// Runs the beam search, and then expands only the best design for as long as that brings it closer to its
     /// objectives.
     pub(super) fn explore(
         &mut self,
@@ -92,7 +92,7 @@ impl DesignSearch<'_> {
         limits: SearchLimits,
         progress: &mut ReportProgress<'_>,
     ) {
-        self.tried.push(start.clone());
+        self.candidates.push(start.clone());
         let mut beam = vec![start.clone()];
         for _ in 0..limits.depth {
             beam = self.successors(&beam, limits.designs, progress);
@@ -101,9 +101,14 @@ impl DesignSearch<'_> {
         let by_rank = |a: &&CandidateDesign, b: &&CandidateDesign| {
             rank(a).partial_cmp(&rank(b)).expect("finite figures")
         };
-        let mut best = self.tried.iter().min_by(by_rank).unwrap_or(start).clone();
-        for _ in 0..FURTHER_STEPS {
-            if best.point.missed == 0 {
+        let mut best = self
+            .candidates
+            .iter()
+            .min_by(by_rank)
+            .unwrap_or(start)
+            .clone();
+        for _ in 0..MAX_GREEDY_STEPS {
+            if best.figures.missed == 0 {
                 return self.try_without_each_step(start, &best);
             }
             let next = self.successors(std::slice::from_ref(&best), limits.designs * 2, progress);
@@ -118,7 +123,7 @@ impl DesignSearch<'_> {
         }
     }
 
-    /// An early step may have become needless by later ones.
+    /// Evaluates `best` without each of its steps, because later steps may have made an earlier one unnecessary.
     fn try_without_each_step(&mut self, start: &CandidateDesign, best: &CandidateDesign) {
         for left_out in 0..best.moves.len() {
             let mut moves = best.moves.clone();
@@ -126,28 +131,28 @@ impl DesignSearch<'_> {
             let patch: Vec<_> = moves.iter().flat_map(|it| it.patch.clone()).collect();
             let manifest = apply(&start.manifest, &patch).filter(is_valid);
             let tried = manifest.and_then(|it| self.evaluate(moves, Arc::new(it)));
-            self.tried.extend(tried);
+            self.candidates.extend(tried);
         }
     }
 
-    /// Each of these designs with each possible change, the best first, until `most` designs are evaluated.
+    /// Applies each possible change to each design, until `limit` designs have been evaluated. Returns the best first.
     fn successors(
         &mut self,
         designs: &[CandidateDesign],
-        most: usize,
+        limit: usize,
         progress: &mut ReportProgress<'_>,
     ) -> Vec<CandidateDesign> {
-        let known = self.tried.len();
+        let known = self.candidates.len();
         for from in designs {
             for step in possible_changes(&from.manifest, self.data) {
-                if self.tried.len() < most {
-                    progress("advice", self.tried.len(), most);
+                if self.candidates.len() < limit {
+                    progress("advice", self.candidates.len(), limit);
                     let tried = self.try_change(from, step);
-                    self.tried.extend(tried);
+                    self.candidates.extend(tried);
                 }
             }
         }
-        let mut next = self.tried[known..].to_vec();
+        let mut next = self.candidates[known..].to_vec();
         next.sort_by(|a, b| rank(a).partial_cmp(&rank(b)).expect("finite figures"));
         next
     }
@@ -174,13 +179,13 @@ impl DesignSearch<'_> {
             return None;
         }
         let design = Design::of(&manifest).ok()?;
-        let (objectives, minutes_per_year) = self.judge(&design);
+        let (objectives, minutes_per_year) = self.assess(&design);
         let month = normal_month(&design, self.data, self.options.currency);
-        let now = self.now.get_or_insert_with(|| month.clone());
-        let point = DesignFigures {
+        let now = self.current_price.get_or_insert_with(|| month.clone());
+        let figures = DesignFigures {
             changes: change_texts(moves.iter().flat_map(|step| &step.parts)),
             monthly: month.total,
-            more: month.more_than(now),
+            extra_cost: month.more_than(now),
             unpriced: month.unknown.len(),
             missing: month.missing(),
             missing_in_more: month.missing_in_difference(now),
@@ -190,14 +195,14 @@ impl DesignSearch<'_> {
         Some(CandidateDesign {
             moves,
             manifest,
-            point,
-            short: objectives.iter().map(|objective| objective.shortfall).sum(),
+            figures,
+            shortfall: objectives.iter().map(|objective| objective.shortfall).sum(),
             objectives,
         })
     }
 
-    /// The objectives of a design, and its minutes of downtime in a year.
-    fn judge(&mut self, design: &Design) -> (Vec<ObjectiveResult>, f64) {
+    /// Returns the results of a design's objectives, and its minutes of downtime per year.
+    fn assess(&mut self, design: &Design) -> (Vec<ObjectiveResult>, f64) {
         let seed = Seed(self.seed);
         let table = failure_table_for_search(design, seed, &mut self.elections, &mut |_, _| ());
         let quick = availability::AvailabilityOptions {
@@ -222,7 +227,7 @@ impl DesignSearch<'_> {
         progress: &mut ReportProgress<'_>,
     ) -> Vec<Proposal> {
         let mut better: Vec<CandidateDesign> = self
-            .tried
+            .candidates
             .iter()
             .filter(|t| is_better(t, start))
             .cloned()
@@ -231,18 +236,24 @@ impl DesignSearch<'_> {
         let seeds: Vec<u64> = (0..TRIAL_SEEDS)
             .map(|it| self.seed.wrapping_add(it))
             .collect();
-        let mut now = SuiteTrial::of(&start.manifest, &seeds);
+        let mut current = SuiteTrial::new(&start.manifest, &seeds);
         let (mut chosen, mut verified) = (Vec::<Proposal>::new(), 0);
         for tried in &better {
-            let is_more = |known: &Proposal| {
-                tried.point.missed <= known.point.missed
-                    && tried.point.minutes_per_year < known.point.minutes_per_year * 0.8
+            let improves_on = |known: &Proposal| {
+                tried.figures.missed <= known.point.missed
+                    && tried.figures.minutes_per_year < known.point.minutes_per_year * 0.8
             };
-            if chosen.len() < PROPOSALS && verified < VERIFIED && chosen.iter().all(is_more) {
-                progress("proofs", chosen.len(), PROPOSALS);
+            if chosen.len() < MAX_PROPOSALS
+                && verified < MAX_VERIFIED
+                && chosen.iter().all(improves_on)
+            {
+                progress("proofs", chosen.len(), MAX_PROPOSALS);
                 verified += 1;
-                let mut changed = SuiteTrial::of(&tried.manifest, &seeds);
-                if now.broken_in(&mut changed, &one_after_another).is_none() {
+                let mut changed = SuiteTrial::new(&tried.manifest, &seeds);
+                if current
+                    .find_regression(&mut changed, &run_sequentially)
+                    .is_none()
+                {
                     chosen.extend(self.verify(start, tried));
                 }
             }
@@ -250,7 +261,8 @@ impl DesignSearch<'_> {
         chosen
     }
 
-    /// None if the planner's checker objects to the change, or if it leaves machines alone for their data.
+    /// Builds a proposal. `None` if the plan check rejects the change, or if machines are blocked because of their
+    /// data.
     fn verify(&mut self, start: &CandidateDesign, tried: &CandidateDesign) -> Option<Proposal> {
         let change = change::forecast_change(
             &start.manifest,
@@ -259,12 +271,12 @@ impl DesignSearch<'_> {
             0,
             &mut |_, _, _| (),
         );
-        let change = change
-            .ok()
-            .filter(|change| change.problems.is_empty() && change.data.held_machines.is_empty())?;
+        let change = change.ok().filter(|change| {
+            change.problems.is_empty() && change.data.blocked_machines.is_empty()
+        })?;
         let design = Design::of(&tried.manifest).ok()?;
         let table = crate::failures::failure_table(&design, Seed(self.seed), &mut |_, _| ());
-        let wanted = design
+        let survive = design
             .manifest
             .spec
             .resilience
@@ -273,9 +285,9 @@ impl DesignSearch<'_> {
         let of_kind = design
             .domains
             .iter()
-            .filter(|d| d.kind == DomainKind::from(wanted));
+            .filter(|d| d.kind == DomainKind::from(survive));
         let mut cluster = IntactCluster::with_seed(self.seed);
-        let proofs: Vec<SimulatedLoss> = of_kind
+        let losses: Vec<SimulatedLoss> = of_kind
             .filter_map(|domain| {
                 let row = table.row_of(domain)?;
                 Some(simulate_loss(&design.manifest, domain, row, &mut cluster))
@@ -283,7 +295,7 @@ impl DesignSearch<'_> {
             .collect();
         let warnings = validate(&tried.manifest);
         let mut proposal = Proposal {
-            point: tried.point.clone(),
+            point: tried.figures.clone(),
             patch: without_superseded(tried.moves.iter().flat_map(|step| &step.patch)),
             diff: None,
             objectives: tried.objectives.clone(),
@@ -294,19 +306,19 @@ impl DesignSearch<'_> {
                 .collect(),
             steps: change.steps.len(),
             minutes: change.expected_minutes,
-            simulated_losses: proofs,
+            simulated_losses: losses,
         };
         let before = Design::of(&start.manifest).ok()?;
         let after = change::design_after(&before, &tried.manifest).ok()?;
-        if !after.kept.pods.is_empty() {
-            self.judge_in_place(&mut proposal, &after);
+        if !after.kept_volumes.pods.is_empty() {
+            self.assess_in_place(&mut proposal, &after);
         }
         Some(proposal)
     }
 
-    /// Gives a proposal the figures of the cluster that runs, if that misses more objectives than a new one.
-    fn judge_in_place(&mut self, proposal: &mut Proposal, after: &Design) {
-        let (objectives, minutes_per_year) = self.judge(after);
+    /// Replaces a proposal's figures with those of the running cluster, if it misses more objectives than a new one.
+    fn assess_in_place(&mut self, proposal: &mut Proposal, after: &Design) {
+        let (objectives, minutes_per_year) = self.assess(after);
         let missed = objectives.iter().filter(|it| !it.met).count();
         if missed <= proposal.point.missed {
             return;
@@ -335,16 +347,16 @@ fn without_objectives(manifest: &Manifest) -> Manifest {
     bare
 }
 
-/// Nearer to the objectives; or as near, and cheaper or more available.
+/// Whether `tried` is closer to the objectives than `start` or, if both meet them, cheaper or more available.
 pub(super) fn is_better(tried: &CandidateDesign, start: &CandidateDesign) -> bool {
-    if tried.point.missed != start.point.missed {
-        return tried.point.missed < start.point.missed;
+    if tried.figures.missed != start.figures.missed {
+        return tried.figures.missed < start.figures.missed;
     }
-    let nearer = tried.short < start.short - 1e-9;
-    let (point, now) = (&tried.point, &start.point);
-    let cheaper = point.more.is_some_and(|more| more < -0.01);
+    let nearer = tried.shortfall < start.shortfall - 1e-9;
+    let (point, now) = (&tried.figures, &start.figures);
+    let cheaper = point.extra_cost.is_some_and(|more| more < -0.01);
     let better = point.minutes_per_year < now.minutes_per_year * 0.8;
-    nearer || (start.point.missed == 0 && (cheaper || better))
+    nearer || (start.figures.missed == 0 && (cheaper || better))
 }
 
 fn worst_downtime(availability: &Availability) -> f64 {

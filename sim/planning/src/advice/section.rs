@@ -8,7 +8,7 @@ use quorate_pages::{
 };
 
 impl Advice {
-    /// The section.
+    /// Renders the advice as a section of a report.
     #[must_use]
     pub fn section(&self) -> PageSection {
         let mut blocks = vec![PageBlock::Table(self.proposals_table())];
@@ -34,33 +34,33 @@ impl Advice {
     }
 
     fn lead(&self) -> String {
-        let looked = format!("{} designs were evaluated", self.looked_at);
+        let evaluated = format!("{} designs were evaluated", self.looked_at);
         match (self.proposals.first(), self.now.missed, self.reachable) {
             (None, 0, _) => {
-                format!("The design meets its objectives; {looked}, and none is better.")
+                format!("The design meets its objectives; {evaluated}, and none is better.")
             }
             (None, _, _) => {
-                format!("No design was found that comes closer to the objectives; {looked}.")
+                format!("No design was found that comes closer to the objectives; {evaluated}.")
             }
             (Some(first), 0, _) => format!(
-                "The design meets its objectives. An improvement: {}; {looked}.",
+                "The design meets its objectives. An improvement: {}; {evaluated}.",
                 capitalised(&first.point.changes.join(", and "))
             ),
             (Some(first), _, true) => {
                 let changes = first.point.changes.join(", and ");
-                let price = first.point.more_text(self.currency);
-                match first.point.more {
+                let price = first.point.extra_cost_text(self.currency);
+                match first.point.extra_cost {
                     Some(_) => format!(
                         "The cheapest change that meets every objective: {changes}, for {price}; \
-                         {looked}."
+                         {evaluated}."
                     ),
                     None => format!(
-                        "A change that meets every objective: {changes} ({price}); {looked}."
+                        "A change that meets every objective: {changes} ({price}); {evaluated}."
                     ),
                 }
             }
             (Some(first), _, false) => format!(
-                "No evaluated design meets every objective. The closest: {}; {looked}.",
+                "No evaluated design meets every objective. The closest: {}; {evaluated}.",
                 first.point.changes.join(", and ")
             ),
         }
@@ -68,7 +68,7 @@ impl Advice {
 
     fn row(&self, name: String, point: &DesignFigures) -> Vec<TableCell> {
         let monthly = price_cell(point.monthly, self.currency).at_least_if(point.unpriced > 0);
-        let (monthly, more) = match point.more {
+        let (monthly, more) = match point.extra_cost {
             Some(more) => (
                 monthly,
                 TableCell::figure(more, format!("{more:+.2}")).in_unit(self.currency.to_string()),
@@ -204,14 +204,16 @@ mod tests {
     use super::*;
     use crate::data::Currency;
 
-    fn figures(monthly: f64, more: Option<f64>, missed: usize) -> DesignFigures {
+    fn figures(monthly: f64, extra_cost: Option<f64>, missed: usize) -> DesignFigures {
         DesignFigures {
             changes: vec!["one more worker".to_owned()],
             monthly,
-            more,
+            extra_cost,
             unpriced: 1,
             missing: Some("g9.huge in eu-west-3 and the machines of rack".to_owned()),
-            missing_in_more: more.is_none().then(|| "g9.huge in eu-west-3".to_owned()),
+            missing_in_more: extra_cost
+                .is_none()
+                .then(|| "g9.huge in eu-west-3".to_owned()),
             minutes_per_year: 20.0,
             missed,
         }

@@ -1,4 +1,4 @@
-//! How candidates are compared, and what a new name for a load balancer is worth.
+//! How candidates are compared, and the benefit of a DNS name for a load balancer.
 
 use super::search::{is_better, rank};
 use super::*;
@@ -10,15 +10,15 @@ use std::collections::BTreeSet;
 const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
 /// A design that meets its objectives.
-fn candidate(monthly: f64, more: Option<f64>, minutes_per_year: f64) -> CandidateDesign {
+fn candidate(monthly: f64, extra_cost: Option<f64>, minutes_per_year: f64) -> CandidateDesign {
     let manifest = load(THREE_CLOUDS.as_bytes(), None).manifest;
     CandidateDesign {
         moves: Vec::new(),
         manifest: Arc::new(manifest.expect("a manifest")),
-        point: DesignFigures {
+        figures: DesignFigures {
             changes: Vec::new(),
             monthly,
-            more,
+            extra_cost,
             unpriced: 1,
             missing: None,
             missing_in_more: None,
@@ -26,7 +26,7 @@ fn candidate(monthly: f64, more: Option<f64>, minutes_per_year: f64) -> Candidat
             missed: 0,
         },
         objectives: Vec::new(),
-        short: 0.0,
+        shortfall: 0.0,
     }
 }
 
@@ -84,10 +84,10 @@ fn load_balancers_without_a_name_get_one() {
         data: &data,
         seed: 1,
         options: PriceOptions::default(),
-        now: None,
+        current_price: None,
         elections: Elections::default(),
         seen: BTreeSet::new(),
-        tried: Vec::new(),
+        candidates: Vec::new(),
     };
     let start = search.evaluate(Vec::new(), Arc::new(manifest));
     let start = start.expect("the mesh has room");
@@ -100,8 +100,8 @@ fn load_balancers_without_a_name_get_one() {
         "the load balancer api gets the DNS name api.shop.example.com (replace the zone with your own)",
         "the load balancer web gets the DNS name web.shop.example.com",
     ];
-    assert_eq!(named.point.changes, expected);
-    // Without names the loss of one provider takes the only address that clients know.
-    assert!(start.point.missed > 0 && named.point.missed == 0);
+    assert_eq!(named.figures.changes, expected);
+    // Without DNS names, the loss of one provider takes down the only address that clients know.
+    assert!(start.figures.missed > 0 && named.figures.missed == 0);
     assert!(is_better(&named, &start));
 }

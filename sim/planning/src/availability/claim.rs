@@ -1,4 +1,4 @@
-//! The availability that the evidence supports: never more nines than that.
+//! The availability that can be claimed, with no more nines than the evidence supports.
 
 use crate::reliability::YEAR_MINUTES;
 use schemars::JsonSchema;
@@ -13,11 +13,12 @@ pub struct AvailabilityClaim {
     /// `at least 99.9 %`.
     pub words: String,
     /// The assumptions alone would give more, but clouds have not been observed for long enough.
-    pub held_back: bool,
+    #[serde(rename = "held_back")]
+    pub is_capped: bool,
 }
 
-/// The availabilities that are claimed, with their texts.
-const STEPS: [(f64, &str); 8] = [
+/// The availability levels that can be claimed, with their labels.
+const LEVELS: [(f64, &str); 8] = [
     (0.999_99, "99.999 %"),
     (0.999_95, "99.995 %"),
     (0.999_9, "99.99 %"),
@@ -29,33 +30,32 @@ const STEPS: [(f64, &str); 8] = [
 ];
 
 impl AvailabilityClaim {
-    /// From an unavailability that at most 5 % of cases exceed, and the share of time that causes
-    /// which were never observed may add.
+    /// `likely` is the unavailability that at most 5 % of cases exceed. `unseen` is the share of time that unobserved
+    /// causes may add.
     pub(super) fn from_unavailability(likely: f64, unseen: f64) -> Self {
-        let step = |share: f64| STEPS.iter().find(|step| share <= 1.0 - step.0 + 1e-12);
-        let held = step(likely.max(unseen));
-        let words = match held {
+        let step = |share: f64| LEVELS.iter().find(|step| share <= 1.0 - step.0 + 1e-12);
+        let claimed = step(likely.max(unseen));
+        let words = match claimed {
             Some((_, words)) => format!("at least {words}"),
             None => "less than 90 % cannot be ruled out".to_owned(),
         };
         Self {
-            at_least: held.map(|step| step.0),
+            at_least: claimed.map(|step| step.0),
             words,
-            held_back: step(likely) != held,
+            is_capped: step(likely) != claimed,
         }
     }
 }
 
-/// The share of time that a cause which takes down everything may cost although it was never
-/// observed in so many years: 95 % of Poisson processes with this rate would have shown it (rule of
-/// three).
+/// The share of time that a cause of total outages may cost although it was not observed in `years` years. At the
+/// assumed rate, 95 % of Poisson processes would have shown it (rule of three).
 pub(super) fn unseen_share(years: f64, minutes: f64) -> f64 {
     let per_year = -libm::log(0.05) / years.max(1.0);
     per_year * minutes / YEAR_MINUTES
 }
 
 pub(super) fn rule_text(years: f64, unseen: f64) -> String {
-    let held = AvailabilityClaim::from_unavailability(0.0, unseen)
+    let cap = AvailabilityClaim::from_unavailability(0.0, unseen)
         .at_least
         .unwrap_or(0.0);
     format!(
@@ -63,7 +63,7 @@ pub(super) fn rule_text(years: f64, unseen: f64) -> String {
          that is reached with 95 % of the sampled assumptions. It is capped at {:.3} %: no \
          published outage in {years:.1} years affected all providers at once, but a cause of \
          {:.0} minutes of downtime per year could have gone unobserved in that time.",
-        100.0 * held,
+        100.0 * cap,
         unseen * YEAR_MINUTES
     )
 }
@@ -81,8 +81,8 @@ mod tests {
         assert_eq!(words(0.2, 0.0), "less than 90 % cannot be ruled out");
         let nothing = AvailabilityClaim::from_unavailability(1e-12, 6e-5);
         assert_eq!(nothing.words, "at least 99.99 %");
-        assert!(nothing.held_back);
-        assert!(!AvailabilityClaim::from_unavailability(8e-5, 6e-5).held_back);
+        assert!(nothing.is_capped);
+        assert!(!AvailabilityClaim::from_unavailability(8e-5, 6e-5).is_capped);
     }
 
     #[test]

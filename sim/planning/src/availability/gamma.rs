@@ -1,7 +1,7 @@
 //! The gamma distribution of a failure rate, before and after outages are counted.
 //!
-//! The incomplete gamma function is by the series and the continued fraction of Numerical Recipes;
-//! random values are by Marsaglia and Tsang (2000).
+//! The incomplete gamma function uses the series and the continued fraction from Numerical Recipes. Sampling follows
+//! Marsaglia and Tsang (2000).
 
 use quorate_model::random::SeededRng;
 use std::collections::BTreeMap;
@@ -15,38 +15,38 @@ pub(super) struct GammaDistribution {
 }
 
 impl GammaDistribution {
-    /// The distribution with this mean whose 95th percentile is as many times the 5th as `high` is
-    /// `low`. Each is found once: that takes a millisecond, and all designs have the same few ranges.
+    /// Returns the distribution with this mean whose 95th and 5th percentiles have the ratio `high / low`. Results are
+    /// cached, because a fit takes a millisecond and all designs have the same few ranges.
     pub(super) fn fitted(mean: f64, low: f64, high: f64) -> Self {
-        static FOUND: Mutex<BTreeMap<[u64; 3], GammaDistribution>> = Mutex::new(BTreeMap::new());
+        static CACHE: Mutex<BTreeMap<[u64; 3], GammaDistribution>> = Mutex::new(BTreeMap::new());
         assert!(mean > 0.0 && low > 0.0 && high > low, "a positive range");
-        let mut found = FOUND.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut cache = CACHE.lock().unwrap_or_else(PoisonError::into_inner);
         let range = [mean, low, high].map(f64::to_bits);
-        let fitted = found.entry(range);
+        let fitted = cache.entry(range);
         *fitted.or_insert_with(|| Self::fit(mean, low, high))
     }
 
     fn fit(mean: f64, low: f64, high: f64) -> Self {
-        let wanted = libm::log(high / low);
-        let (mut few, mut many) = (libm::log(0.05), libm::log(1e4));
+        let target = libm::log(high / low);
+        let (mut lower, mut upper) = (libm::log(0.05), libm::log(1e4));
         for _ in 0..50 {
-            let middle = (few + many) / 2.0;
+            let middle = (lower + upper) / 2.0;
             let shape = libm::exp(middle);
             let unit = Self { shape, rate: 1.0 };
-            if libm::log(unit.quantile(0.95) / unit.quantile(0.05)) > wanted {
-                few = middle;
+            if libm::log(unit.quantile(0.95) / unit.quantile(0.05)) > target {
+                lower = middle;
             } else {
-                many = middle;
+                upper = middle;
             }
         }
-        let shape = libm::exp((few + many) / 2.0);
+        let shape = libm::exp((lower + upper) / 2.0);
         Self {
             shape,
             rate: shape / mean,
         }
     }
 
-    /// The distribution after so many events in so much exposure (Bayes).
+    /// The Bayesian posterior after observing `events` during `exposure`.
     pub(super) fn updated(self, events: f64, exposure: f64) -> Self {
         Self {
             shape: self.shape + events,
@@ -59,7 +59,7 @@ impl GammaDistribution {
     }
 
     pub(super) fn quantile(self, p: f64) -> f64 {
-        // By the logarithm, since small shapes have quantiles very near 0.
+        // Bisect the logarithm, because small shapes have quantiles very close to 0.
         let (mut low, mut high) = (-200.0, libm::log(self.shape + 40.0 * (1.0 + self.shape)));
         for _ in 0..64 {
             let middle = (low + high) / 2.0;
@@ -73,8 +73,7 @@ impl GammaDistribution {
     }
 
     pub(super) fn draw(self, stream: &mut SeededRng) -> f64 {
-        // The method needs a shape of at least 1; a power of a uniform number corrects a smaller
-        // one.
+        // The method needs a shape of at least 1. For a smaller shape, a power of a uniform number corrects it.
         let boost = if self.shape < 1.0 { 1.0 } else { 0.0 };
         let d = self.shape + boost - 1.0 / 3.0;
         let c = 1.0 / libm::sqrt(9.0 * d);
@@ -87,12 +86,12 @@ impl GammaDistribution {
             }
             let v = v * v * v;
             if libm::log(u) < 0.5 * x * x + d - d * v + d * libm::log(v) {
-                let back = if boost > 0.0 {
+                let correction = if boost > 0.0 {
                     libm::pow(1.0 - stream.unit(), 1.0 / self.shape)
                 } else {
                     1.0
                 };
-                return d * v * back / self.rate;
+                return d * v * correction / self.rate;
             }
         }
     }
@@ -103,7 +102,7 @@ fn lower_incomplete_gamma(a: f64, x: f64) -> f64 {
     if x <= 0.0 {
         return 0.0;
     }
-    let front = libm::exp(a * libm::log(x) - x - libm::lgamma(a));
+    let prefactor = libm::exp(a * libm::log(x) - x - libm::lgamma(a));
     if x < a + 1.0 {
         let (mut term, mut sum) = (1.0 / a, 1.0 / a);
         for n in 1..1_000 {
@@ -113,7 +112,7 @@ fn lower_incomplete_gamma(a: f64, x: f64) -> f64 {
                 break;
             }
         }
-        return front * sum;
+        return prefactor * sum;
     }
     let mut b = x + 1.0 - a;
     let mut c = 1.0 / 1e-300;
@@ -129,7 +128,7 @@ fn lower_incomplete_gamma(a: f64, x: f64) -> f64 {
             break;
         }
     }
-    1.0 - front * h
+    1.0 - prefactor * h
 }
 
 #[cfg(test)]

@@ -1,9 +1,9 @@
 //! Counts the published outages of a kind of domain at a provider.
 //!
-//! From 2019 on, because older lists are incomplete. Outages of one tenant, of one service, and of
-//! several providers are left out. Of rows with the same provider and start only the one with the
-//! largest scope counts, because they describe one event. Outages of several regions count as the
-//! provider's, by their impact; outages of several zones count once for each zone.
+//! Counting starts in 2019, because older lists are incomplete. Outages of one tenant, of one service, or of several
+//! providers are omitted. Rows with the same provider and start describe one event, so only the row with the largest
+//! scope counts. An outage of several regions counts as a provider outage, weighted by its impact. An outage of several
+//! zones counts once for each zone.
 
 use super::assumed_values::AssumedValues;
 use crate::data::{Incident, PlanningData};
@@ -13,14 +13,14 @@ use std::collections::BTreeMap;
 /// The outages of a kind of domain at a provider, and the time in which they were counted.
 #[derive(Debug, Clone)]
 pub(super) struct IncidentCount {
-    /// How many outages there were of each impact: the key of the impact's weight, and whether only
-    /// a part of them concerns name servers.
-    seen: BTreeMap<(&'static str, bool), usize>,
+    /// Outage counts, keyed by the assumption for the impact's weight, and by whether only a share of these outages
+    /// affects name servers.
+    by_impact: BTreeMap<(&'static str, bool), usize>,
     years: f64,
-    /// The assumption with the number of such domains; none: there is one.
-    places: Option<String>,
-    /// The assumption with the share of outages that is published.
-    published: &'static str,
+    /// The key of the assumption for the number of such domains. `None` if there is only one domain.
+    domains_key: Option<String>,
+    /// The key of the assumption for the share of outages that are published.
+    published_key: &'static str,
 }
 
 /// The first year of the list.
@@ -33,59 +33,62 @@ pub(super) fn count_incidents(
     scope: DomainKind,
     assumed: &AssumedValues<'_>,
 ) -> Option<IncidentCount> {
-    let (places, published) = match scope {
+    let (domains_key, published_key) = match scope {
         DomainKind::Zone => (Some(format!("zones.{vendor}")), "published.zone"),
         DomainKind::Region => (Some(format!("regions.{vendor}")), "published.region"),
         DomainKind::Provider | DomainKind::Dns => (None, "published.provider"),
         DomainKind::Group | DomainKind::Spot | DomainKind::Node => return None,
     };
-    let theirs = |incident: &&Incident| incident.provider == vendor;
-    let listed = data.incidents.iter().any(|incident| theirs(&incident));
-    let known = places.as_ref().is_none_or(|key| assumed.has(key));
-    let years = window(data);
-    if !known || years <= 0.0 || !(listed || places.is_some()) {
+    let is_of_vendor = |incident: &&Incident| incident.provider == vendor;
+    let listed = data
+        .incidents
+        .iter()
+        .any(|incident| is_of_vendor(&incident));
+    let known = domains_key.as_ref().is_none_or(|key| assumed.has(key));
+    let years = window_years(data);
+    if !known || years <= 0.0 || !(listed || domains_key.is_some()) {
         return None;
     }
-    let mut seen = BTreeMap::new();
+    let mut by_impact = BTreeMap::new();
     for incident in data
         .incidents
         .iter()
-        .filter(theirs)
-        .filter(|i| counts(i, data))
+        .filter(is_of_vendor)
+        .filter(|i| is_counted(i, data))
     {
-        let names = incident.scope.contains("DNS");
+        let is_dns = incident.scope.contains("DNS");
         let times = match (scope, scope_of(incident)) {
-            (DomainKind::Dns, Some(_)) if names => 1,
+            (DomainKind::Dns, Some(_)) if is_dns => 1,
             (DomainKind::Dns, Some(DomainKind::Provider)) => usize::from(is_edge_provider(vendor)),
             (DomainKind::Zone, Some(DomainKind::Zone)) => incident.scope.split(';').count(),
             (asked, found) => usize::from(found == Some(asked)),
         };
         if let (Some(impact), true) = (impact(incident), times > 0) {
-            let share = scope == DomainKind::Dns && !names;
-            *seen.entry((impact, share)).or_default() += times;
+            let share = scope == DomainKind::Dns && !is_dns;
+            *by_impact.entry((impact, share)).or_default() += times;
         }
     }
     Some(IncidentCount {
-        seen,
+        by_impact,
         years,
-        places,
-        published,
+        domains_key,
+        published_key,
     })
 }
 
-/// Edge providers: their outages may include their name servers.
+/// Whether the vendor is an edge provider, whose outages may include its name servers.
 fn is_edge_provider(vendor: &str) -> bool {
     matches!(vendor, "cloudflare" | "fastly" | "akamai")
 }
 
 impl IncidentCount {
     pub(super) fn incidents(&self) -> usize {
-        self.seen.values().sum()
+        self.by_impact.values().sum()
     }
 
     /// The sum of the outages, weighted by impact.
     pub(super) fn weight(&self, assumed: &AssumedValues<'_>) -> f64 {
-        let seen = self.seen.iter();
+        let seen = self.by_impact.iter();
         let weights = seen.map(|((impact, share), times)| {
             let part = if *share {
                 assumed.value("dns.share")
@@ -97,20 +100,27 @@ impl IncidentCount {
         weights.sum()
     }
 
-    /// The exposure: years of one such domain, as far as outages are published.
+    /// The exposure in domain-years, scaled by the share of outages that are published.
     pub(super) fn exposure(&self, assumed: &AssumedValues<'_>) -> f64 {
-        let places = self.places.as_ref().map_or(1.0, |key| assumed.value(key));
-        self.years * places * assumed.value(self.published)
+        let domains = self
+            .domains_key
+            .as_ref()
+            .map_or(1.0, |key| assumed.value(key));
+        self.years * domains * assumed.value(self.published_key)
     }
 
     pub(super) fn keys(&self) -> Vec<String> {
-        let mut keys = vec![self.published.to_owned()];
-        keys.extend(self.places.clone());
+        let mut keys = vec![self.published_key.to_owned()];
+        keys.extend(self.domains_key.clone());
         let exact = |key: &&str| *key != "impact.full";
-        let impacts = self.seen.keys().map(|(impact, _)| *impact).filter(exact);
+        let impacts = self
+            .by_impact
+            .keys()
+            .map(|(impact, _)| *impact)
+            .filter(exact);
         keys.extend(impacts.map(str::to_owned));
         keys.extend(
-            self.seen
+            self.by_impact
                 .keys()
                 .any(|seen| seen.1)
                 .then(|| "dns.share".to_owned()),
@@ -139,7 +149,7 @@ fn scope_of(incident: &Incident) -> Option<DomainKind> {
     }
 }
 
-fn counts(incident: &Incident, data: &PlanningData) -> bool {
+fn is_counted(incident: &Incident, data: &PlanningData) -> bool {
     let since = year_of(&incident.start.0).is_some_and(|year| year >= FIRST_YEAR);
     let larger = |other: &&Incident| {
         other.provider == incident.provider
@@ -150,14 +160,13 @@ fn counts(incident: &Incident, data: &PlanningData) -> bool {
     since && !data.incidents.iter().any(|other| larger(&other))
 }
 
-/// Years from the beginning of the list to its last outage.
-pub(super) fn window(data: &PlanningData) -> f64 {
+/// The years from the start of the list to its last outage.
+pub(super) fn window_years(data: &PlanningData) -> f64 {
     let moments = data.incidents.iter().filter_map(|i| year_of(&i.start.0));
     (moments.fold(FIRST_YEAR, f64::max) - FIRST_YEAR).max(0.0)
 }
 
-/// A time as a year with a fraction, to a day: `2021-03-09T23:47:00Z`, `2021-03-09`, `2021-03`,
-/// `2021`.
+/// Parses a time as a fractional year, to the day. Accepts `2021-03-09T23:47:00Z`, `2021-03-09`, `2021-03`, `2021`.
 fn year_of(text: &str) -> Option<f64> {
     let day = text.split('T').next()?;
     let mut parts = day.split('-').map(str::parse::<f64>);

@@ -1,9 +1,9 @@
 //! How often failure domains fail and for how long: one rate for each kind of domain at a provider.
 //!
-//! A rate that the user gives is taken as it is (`zone.outages.htz`, by the provider's name or
-//! type). Any other is a gamma distribution, updated with the published outages of that type of
-//! provider: each counts by its impact; the exposure is the provider's number of such domains,
-//! times the years of the list, times the share of outages that is published. Knows no formulas.
+//! A rate that the user gives is used unchanged (`zone.outages.htz`, by the provider's name or type). Any other rate is
+//! a gamma distribution, updated with the published outages of that provider type, each weighted by its impact. The
+//! exposure is the provider's number of such domains, times the years of the list, times the share of outages that are
+//! published. This module knows no formulas.
 
 mod kind;
 
@@ -51,17 +51,17 @@ pub(super) struct FailureClass {
     /// The key of the assumption with its rate.
     pub(super) key: String,
     kind: RateKind,
-    /// Published outages; none: the rate is the user's, or nothing is published.
+    /// The published outages. `None` if the user gave the rate, or nothing is published.
     counted: Option<IncidentCount>,
     prior: Option<GammaDistribution>,
 }
 
-/// All kinds, and the kind of each domain of a design.
+/// All failure classes of a design, and the class of each of its domains.
 #[derive(Debug, Clone)]
 pub(super) struct FailureClasses {
     pub(super) all: Vec<FailureClass>,
-    /// By number of the domain; none: it never fails by itself, only with a domain around it.
-    pub(super) of: Vec<Option<usize>>,
+    /// The index into `all` for each domain. `None` if the domain fails only together with an enclosing domain.
+    pub(super) by_domain: Vec<Option<usize>>,
 }
 
 impl FailureClasses {
@@ -69,12 +69,12 @@ impl FailureClasses {
         let assumed = AssumedValues::of(data);
         let mut all: Vec<FailureClass> = Vec::new();
         let mut known: BTreeMap<String, usize> = BTreeMap::new();
-        let mut of = Vec::with_capacity(design.domains.len());
+        let mut by_domain = Vec::with_capacity(design.domains.len());
         for domain in &design.domains {
             let found = class(design, domain, &assumed);
-            of.push(found.map(|(kind, key, whose)| {
-                let name = if whose.is_some() && key == kind.key() {
-                    format!("{key} {}", whose.as_deref().unwrap_or_default())
+            by_domain.push(found.map(|(kind, key, vendor)| {
+                let name = if vendor.is_some() && key == kind.key() {
+                    format!("{key} {}", vendor.as_deref().unwrap_or_default())
                 } else {
                     key.clone()
                 };
@@ -83,7 +83,7 @@ impl FailureClasses {
                         name,
                         key,
                         kind,
-                        whose.as_deref(),
+                        vendor.as_deref(),
                         &assumed,
                         data,
                     ));
@@ -91,7 +91,7 @@ impl FailureClasses {
                 })
             }));
         }
-        Self { all, of }
+        Self { all, by_domain }
     }
 }
 
@@ -131,30 +131,31 @@ impl FailureClass {
         }
     }
 
-    /// The distribution of its rate after counting; none: the assumption is taken as it is.
+    /// The distribution of the rate given the published outages. `None` if the assumption is used unchanged.
     fn posterior(&self, assumed: &AssumedValues<'_>) -> Option<GammaDistribution> {
         let (prior, counted) = (self.prior?, self.counted.as_ref()?);
         Some(prior.updated(counted.weight(assumed), counted.exposure(assumed)))
     }
 
-    /// Failures a year: the mean of that distribution.
+    /// Failures per year: the mean of the posterior, or else the assumed value.
     pub(super) fn per_year(&self, assumed: &AssumedValues<'_>) -> f64 {
-        let belief = self.posterior(assumed).map(GammaDistribution::mean);
-        belief.unwrap_or_else(|| assumed.value(&self.key))
+        let posterior = self.posterior(assumed).map(GammaDistribution::mean);
+        posterior.unwrap_or_else(|| assumed.value(&self.key))
     }
 
     /// The rate for a set of drawn assumptions.
     pub(super) fn draw(&self, assumed: &AssumedValues<'_>, seed: Seed, sample: u32) -> f64 {
         let entity = hash_name(&self.name).wrapping_add(u64::from(sample));
-        let belief = self.posterior(assumed);
-        let draw = |belief: GammaDistribution| belief.draw(&mut seed.stream_of(entity, "rate"));
-        belief.map_or_else(|| assumed.value(&self.key), draw)
+        let posterior = self.posterior(assumed);
+        let draw =
+            |posterior: GammaDistribution| posterior.draw(&mut seed.stream_of(entity, "rate"));
+        posterior.map_or_else(|| assumed.value(&self.key), draw)
     }
 
     /// The 5th and the 95th percentile of its rate.
     pub(super) fn percentiles(&self, assumed: &AssumedValues<'_>) -> (f64, f64) {
-        if let Some(belief) = self.posterior(assumed) {
-            return (belief.quantile(0.05), belief.quantile(0.95));
+        if let Some(posterior) = self.posterior(assumed) {
+            return (posterior.quantile(0.05), posterior.quantile(0.95));
         }
         let row = assumed.row(&self.key);
         row.map_or((0.0, 0.0), |row| (row.low, row.high))
@@ -176,16 +177,16 @@ impl FailureClass {
                 physical(per_year * share),
             ]
         };
-        // A machine, or a site of the user's, is repaired with a lognormal of sigma 1.
-        let mended = |key: &str| vec![(per_year, value(key), 1.0)];
+        // The repair time of a machine or of a user's site is lognormal with a sigma of 1.
+        let repair = |key: &str| vec![(per_year, value(key), 1.0)];
         let parts = match self.kind {
-            RateKind::Node => mended("node.outage"),
-            RateKind::Spot | RateKind::AllSpot => mended("node.spot.outage"),
-            RateKind::Site => mended("site.outage"),
+            RateKind::Node => repair("node.outage"),
+            RateKind::Spot | RateKind::AllSpot => repair("node.spot.outage"),
+            RateKind::Site => repair("site.outage"),
             RateKind::Zone => both(value("zone.physical")),
             RateKind::Region => {
                 let mut parts = both(value("region.physical"));
-                let lost = self.lost_for_good(assumed);
+                let lost = self.permanent_loss_rate(assumed);
                 parts.push((lost, value("region.loss.outage"), 0.5));
                 parts
             }
@@ -194,16 +195,15 @@ impl FailureClass {
         };
         let (lengths, mean_minutes) = OutageLengths::mixture(&parts);
         let per_year = parts.iter().map(|part| part.0).sum();
-        let rhythm = FailureRepairRate {
+        let repair_rate = FailureRepairRate {
             per_year,
             mean_minutes,
         };
-        (rhythm, lengths)
+        (repair_rate, lengths)
     }
 
-    /// How often such a domain is lost for good in a year, which its rate of outages leaves out. Only
-    /// regions have such an assumption.
-    fn lost_for_good(&self, assumed: &AssumedValues<'_>) -> f64 {
+    /// Permanent losses of such a domain per year, which its outage rate excludes. Only regions have this assumption.
+    fn permanent_loss_rate(&self, assumed: &AssumedValues<'_>) -> f64 {
         if self.kind == RateKind::Region {
             assumed.value("region.loss")
         } else {
@@ -242,19 +242,19 @@ impl FailureClass {
         keys
     }
 
-    /// The same for a report.
+    /// Converts the class into a row of the report.
     pub(super) fn to_rate(&self, assumed: &AssumedValues<'_>) -> FailureRate {
         let counted = self.counted.as_ref();
         let outages = self.per_year(assumed);
-        let (rhythm, _) = self.failure_and_repair(outages, assumed);
+        let (repair_rate, _) = self.failure_and_repair(outages, assumed);
         let (low, high) = self.percentiles(assumed);
-        let lost = self.lost_for_good(assumed);
+        let lost = self.permanent_loss_rate(assumed);
         FailureRate {
             name: self.name.clone(),
             per_year: outages + lost,
             low: low + lost,
             high: high + lost,
-            mean_minutes: rhythm.mean_minutes,
+            mean_minutes: repair_rate.mean_minutes,
             incidents: counted.map_or(0, |counted| counted.incidents()),
             weight: counted.map_or(0.0, |counted| counted.weight(assumed)),
             exposure_years: counted.map_or(0.0, |counted| counted.exposure(assumed)),
@@ -286,21 +286,22 @@ pub(super) fn events(
     assumed: &AssumedValues<'_>,
 ) -> Vec<FailureEvent> {
     let all = classes.all.iter().zip(rates);
-    let made: Vec<_> = all
+    let by_class: Vec<_> = all
         .map(|(class, rate)| class.failure_and_repair(*rate, assumed))
         .collect();
-    let domains = design.domains.iter().zip(&classes.of);
+    let domains = design.domains.iter().zip(&classes.by_domain);
     let events = domains.map(|(domain, class)| {
         let name = format!("{} {}", domain.kind.word(), domain.name);
         let never = FailureRepairRate {
             per_year: 0.0,
             mean_minutes: 0.0,
         };
-        let (rhythm, lengths) =
-            class.map_or((never, OutageLengths::Exponential), |at| made[at].clone());
+        let (repair_rate, lengths) = class.map_or((never, OutageLengths::Exponential), |at| {
+            by_class[at].clone()
+        });
         FailureEvent {
             name,
-            rate: rhythm,
+            rate: repair_rate,
             lengths,
             assumptions: class.map_or_else(Vec::new, |at| classes.all[at].keys()),
         }

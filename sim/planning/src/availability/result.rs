@@ -1,4 +1,4 @@
-//! What is known about the availability of a design and of each of its subjects.
+//! The calculated availability of a design and of each of its subjects.
 
 use super::{AvailabilityClaim, FailureRate, SubjectKind};
 use crate::reliability::Interval;

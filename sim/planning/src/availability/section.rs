@@ -22,7 +22,7 @@ impl AvailabilitySubject {
         }
     }
 
-    /// The largest causes of its downtime in a sentence; none: no cause is known.
+    /// Describes the largest causes of the subject's downtime in a sentence. `None` if no cause is known.
     #[must_use]
     pub fn explanation(&self) -> Option<String> {
         let first = self.causes.first()?;
@@ -35,12 +35,12 @@ impl AvailabilitySubject {
         if let Some(second) = self.causes.get(1).filter(|cause| cause.share >= 0.01) {
             words += &format!(", and {} by {}", percent(second.share), second.name);
         }
-        Some(crate::failures::shown_name(&words))
+        Some(crate::failures::display_name(&words))
     }
 }
 
 impl Availability {
-    /// The section.
+    /// Renders the availability as a section of a report.
     #[must_use]
     pub fn section(&self) -> PageSection {
         let mut blocks = vec![PageBlock::Table(self.subjects_table())];
@@ -66,12 +66,12 @@ impl Availability {
         PageSection::new("availability", "Availability", self.lead(), blocks)
     }
 
-    /// The subject that users notice: the worst entry point, or else the worst of all.
+    /// The subject that users notice most: the worst ingress, or else the worst workload, the API or any subject.
     fn headline(&self) -> Option<&AvailabilitySubject> {
         let by_downtime = |a: &&AvailabilitySubject, b: &&AvailabilitySubject| {
             a.unavailability.total_cmp(&b.unavailability)
         };
-        let of = |kind| {
+        let worst_of = |kind| {
             self.subjects
                 .iter()
                 .filter(move |s| s.kind == kind)
@@ -82,7 +82,7 @@ impl Availability {
             SubjectKind::Workload,
             SubjectKind::Api,
         ];
-        let found = kinds.into_iter().find_map(of);
+        let found = kinds.into_iter().find_map(worst_of);
         found.or_else(|| self.subjects.iter().max_by(by_downtime))
     }
 
@@ -136,17 +136,17 @@ impl Availability {
                 ));
             }
         }
-        let held = self
+        let capped = self
             .subjects
             .iter()
-            .filter(|subject| subject.claim.held_back);
-        let held: BTreeSet<String> = held.map(AvailabilitySubject::title).collect();
-        if !held.is_empty() {
-            let held: Vec<String> = held.into_iter().collect();
+            .filter(|subject| subject.claim.is_capped);
+        let capped: BTreeSet<String> = capped.map(AvailabilitySubject::title).collect();
+        if !capped.is_empty() {
+            let capped: Vec<String> = capped.into_iter().collect();
             cautions.push(format!(
                 "The stated availability of these components is lower than calculated, because \
                  the record of published outages is too short to confirm a higher figure: {}.",
-                held.join(", ")
+                capped.join(", ")
             ));
         }
         cautions

@@ -9,13 +9,12 @@ use crate::reliability::{
 };
 use quorate_model::random::Seed;
 
-/// Limit of the effort for all sets of assumptions together, in visits of diagram nodes.
+/// The work budget for all sampled sets of assumptions together, in visits to diagram nodes.
 const SAMPLED_VISITS: usize = 40_000_000;
 
-/// With fewer samples percentiles mean little.
-pub(super) const FEWEST_SAMPLES: usize = 100;
+/// Percentiles of fewer samples are unreliable.
+pub(super) const MIN_SAMPLES: usize = 100;
 
-/// A design with its formulas.
 pub(super) struct AvailabilityStudy<'a> {
     pub(super) design: &'a Design,
     pub(super) assumed: AssumedValues<'a>,
@@ -34,32 +33,34 @@ impl AvailabilityStudy<'_> {
         rates: &[f64],
     ) -> Vec<Result<f64, DiagramTooLarge>> {
         let all = self.classes.all.iter().zip(rates);
-        let made =
+        let by_class =
             all.map(|(class, rate)| class.failure_and_repair(*rate, assumed).0.unavailability());
-        let made: Vec<f64> = made.collect();
-        let domains = self.classes.of.iter();
+        let by_class: Vec<f64> = by_class.collect();
+        let domains = self.classes.by_domain.iter();
         let failed: Vec<f64> = domains
-            .map(|class| class.map_or(0.0, |at| made[at]))
+            .map(|class| class.map_or(0.0, |at| by_class[at]))
             .collect();
         self.forest.probabilities(&failed)
     }
 
-    /// Draws all assumptions from their ranges: the number of draws, and the percentiles for each
-    /// subject.
+    /// Samples all assumptions from their ranges. Returns the number of samples, and each subject's percentiles.
     pub(super) fn ranges(&self, subjects: usize) -> (u32, Vec<Option<DowntimeRange>>) {
-        let most = SAMPLED_VISITS / self.forest.len().max(1);
-        let samples = (self.options.samples as usize).min(most.max(FEWEST_SAMPLES)) as u32;
+        let budget = SAMPLED_VISITS / self.forest.len().max(1);
+        let samples = (self.options.samples as usize).min(budget.max(MIN_SAMPLES)) as u32;
         let seed = Seed(self.options.seed);
-        let mut seen = vec![Vec::new(); subjects];
+        let mut downtimes = vec![Vec::new(); subjects];
         for sample in 0..samples {
             let drawn = self.assumed.drawn(seed, sample);
             let classes = self.classes.all.iter();
             let rates: Vec<f64> = classes.map(|c| c.draw(&drawn, seed, sample)).collect();
-            for (seen, now) in seen.iter_mut().zip(self.unavailabilities(&drawn, &rates)) {
-                seen.extend(now.ok().map(|share| share * YEAR_MINUTES));
+            for (downtimes, now) in downtimes
+                .iter_mut()
+                .zip(self.unavailabilities(&drawn, &rates))
+            {
+                downtimes.extend(now.ok().map(|share| share * YEAR_MINUTES));
             }
         }
-        let ranges = seen.into_iter().map(|mut minutes: Vec<f64>| {
+        let ranges = downtimes.into_iter().map(|mut minutes: Vec<f64>| {
             minutes.sort_by(f64::total_cmp);
             let at = |p: f64| minutes[((p * minutes.len() as f64) as usize).min(minutes.len() - 1)];
             (!minutes.is_empty()).then(|| DowntimeRange {
@@ -75,16 +76,16 @@ impl AvailabilityStudy<'_> {
     pub(super) fn assumption_effects(&self, subjects: usize) -> Vec<Vec<AssumptionEffect>> {
         let base: Vec<f64> = self.rates(&self.assumed);
         let counted: Vec<&str> = self.classes.all.iter().map(|c| c.key.as_str()).collect();
-        let mut swings = vec![Vec::new(); subjects];
+        let mut effects = vec![Vec::new(); subjects];
         type BothEnds = [Vec<Result<f64, DiagramTooLarge>>; 2];
         let mut add = |(name, unit): (&str, &str), ends: (f64, f64), at: BothEnds| {
             let [low, high] = at;
-            // A rate's name is a key and a provider type. What follows a semicolon is true only of the row.
+            // A rate's name is a key and a provider type. Text after a semicolon applies only to the table row.
             let row = name.split(' ').next().and_then(|key| self.assumed.row(key));
             let meaning = row.and_then(|row| row.meaning.split(';').next());
-            for (swings, (low, high)) in swings.iter_mut().zip(low.into_iter().zip(high)) {
+            for (effects, (low, high)) in effects.iter_mut().zip(low.into_iter().zip(high)) {
                 if let (Ok(low), Ok(high)) = (low, high) {
-                    swings.push(AssumptionEffect {
+                    effects.push(AssumptionEffect {
                         name: name.to_owned(),
                         meaning: meaning.unwrap_or("Failure rate").to_owned(),
                         low: ends.0,
@@ -122,12 +123,13 @@ impl AvailabilityStudy<'_> {
                 results,
             );
         }
-        let size = |swing: &AssumptionEffect| (swing.minutes_at_high - swing.minutes_at_low).abs();
-        for swings in &mut swings {
-            swings.retain(|swing| size(swing) > 0.0);
-            swings.sort_by(|a, b| size(b).total_cmp(&size(a)));
+        let size =
+            |effect: &AssumptionEffect| (effect.minutes_at_high - effect.minutes_at_low).abs();
+        for effects in &mut effects {
+            effects.retain(|effect| size(effect) > 0.0);
+            effects.sort_by(|a, b| size(b).total_cmp(&size(a)));
         }
-        swings
+        effects
     }
 
     fn rates(&self, assumed: &AssumedValues<'_>) -> Vec<f64> {

@@ -1,6 +1,6 @@
 //! The result for one subject: its downtime, simulated outages and causes.
 
-use super::study::{AvailabilityStudy, FEWEST_SAMPLES};
+use super::study::{AvailabilityStudy, MIN_SAMPLES};
 use super::subjects::SubjectFormula;
 use super::{AvailabilityClaim, AvailabilitySubject, DowntimeCause, DowntimeRange, NamedCutSet};
 use crate::reliability::simulation::simulate_outages;
@@ -9,14 +9,14 @@ use quorate_model::domains::DomainKind;
 use quorate_model::random::Seed;
 use std::collections::BTreeMap;
 
-/// Limit of the effort for the simulated outages of one subject, in the size of its formula.
+/// The work budget for simulating one subject's outages, measured in formula size.
 const SIMULATED_VISITS: usize = 20_000_000;
 
 impl AvailabilityStudy<'_> {
     pub(super) fn subject(
         &self,
         at: usize,
-        asked: SubjectFormula,
+        formula: SubjectFormula,
         range: Option<DowntimeRange>,
         unseen: f64,
     ) -> AvailabilitySubject {
@@ -24,14 +24,14 @@ impl AvailabilityStudy<'_> {
             events: &self.events,
             order: &self.order,
         };
-        let solved = system.solve_in(&self.forest, at, &asked.down, self.options.limits);
-        let work = asked.down.size() + self.events.len();
+        let solved = system.solve_in(&self.forest, at, &formula.down, self.options.limits);
+        let work = formula.down.size() + self.events.len();
         let fits = SIMULATED_VISITS / work;
-        let count = (self.options.outages as usize).min(fits.max(FEWEST_SAMPLES)) as u32;
+        let count = (self.options.outages as usize).min(fits.max(MIN_SAMPLES)) as u32;
         let seed = Seed(self.options.seed);
-        // One outage has no distribution; the search for better designs asks for none.
+        // A single outage gives no distribution, and the design search requests no outages.
         let simulated = (count > 1)
-            .then(|| simulate_outages(&system, &self.forest, at, &asked.down, count, 0.95, seed))
+            .then(|| simulate_outages(&system, &self.forest, at, &formula.down, count, 0.95, seed))
             .and_then(Result::ok);
         let (unavailability, interval, solution) = match solved {
             SolverResult::Exact(solution) => (solution.unavailability, None, Some(solution)),
@@ -42,8 +42,8 @@ impl AvailabilityStudy<'_> {
             .and_then(|solution| solution.cut_sets.as_ref());
         let likely = range.map_or(unavailability, |range| range.p95 / YEAR_MINUTES);
         AvailabilitySubject {
-            kind: asked.kind,
-            name: asked.name,
+            kind: formula.kind,
+            name: formula.name,
             unavailability,
             interval,
             minutes_per_year: unavailability * YEAR_MINUTES,
@@ -55,14 +55,14 @@ impl AvailabilityStudy<'_> {
             claim: AvailabilityClaim::from_unavailability(likely.max(unavailability), unseen),
             causes: sets.map_or_else(Vec::new, |sets| self.causes(&sets.listed)),
             rest: sets.and_then(|sets| sets.rest),
-            cut_sets: sets.map_or_else(Vec::new, |sets| self.named(&sets.listed)),
+            cut_sets: sets.map_or_else(Vec::new, |sets| self.named_cut_sets(&sets.listed)),
             cut_set_count: sets.and_then(|sets| sets.count),
             sensitivity: Vec::new(),
-            note: asked.note,
+            note: formula.note,
         }
     }
 
-    fn named(&self, sets: &[crate::reliability::CutSet]) -> Vec<NamedCutSet> {
+    fn named_cut_sets(&self, sets: &[crate::reliability::CutSet]) -> Vec<NamedCutSet> {
         let name = |event: &FailureEventId| self.events[event.0].name.clone();
         let sets = sets.iter().map(|set| NamedCutSet {
             events: set.events.iter().map(name).collect(),
@@ -73,20 +73,23 @@ impl AvailabilityStudy<'_> {
         sets.collect()
     }
 
-    /// Shares of the downtime by the places that are down together.
+    /// Sums the shares of the downtime by the locations that are down together.
     fn causes(&self, sets: &[crate::reliability::CutSet]) -> Vec<DowntimeCause> {
         let mut shares: BTreeMap<Vec<String>, f64> = BTreeMap::new();
         for set in sets {
-            let mut places: Vec<String> =
-                set.events.iter().map(|event| self.place(*event)).collect();
-            places.sort_unstable();
-            places.dedup();
-            *shares.entry(places).or_default() += set.share;
+            let mut locations: Vec<String> = set
+                .events
+                .iter()
+                .map(|event| self.location(*event))
+                .collect();
+            locations.sort_unstable();
+            locations.dedup();
+            *shares.entry(locations).or_default() += set.share;
         }
         let mut causes: Vec<DowntimeCause> = shares
             .into_iter()
-            .map(|(places, share)| DowntimeCause {
-                name: together(&places),
+            .map(|(locations, share)| DowntimeCause {
+                name: cause_name(&locations),
                 share,
             })
             .collect();
@@ -94,22 +97,22 @@ impl AvailabilityStudy<'_> {
         causes
     }
 
-    /// The place of an event, for people.
-    fn place(&self, event: FailureEventId) -> String {
+    /// Returns the location of an event, for display.
+    fn location(&self, event: FailureEventId) -> String {
         let domain = &self.design.domains[event.0];
         let node = domain.nodes.first().map(|at| &self.design.nodes()[*at]);
         match (domain.kind, node) {
             (DomainKind::Group | DomainKind::Dns | DomainKind::Spot, _) | (_, None) => {
                 format!("{} {}", domain.kind.word(), domain.name)
             }
-            _ if domain.is_shared_place() => format!("{} {}", domain.kind.word(), domain.name),
+            _ if domain.is_shared_location() => format!("{} {}", domain.kind.word(), domain.name),
             (_, Some(node)) => node.provider.clone(),
         }
     }
 }
 
-fn together(places: &[String]) -> String {
-    match places {
+fn cause_name(locations: &[String]) -> String {
+    match locations {
         [] => "a part that never works".to_owned(),
         [one] => format!("{one} alone"),
         [some @ .., last] => format!("{} and {last} at once", some.join(", ")),

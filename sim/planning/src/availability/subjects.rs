@@ -1,7 +1,7 @@
-//! What can be down, each as a formula: etcd's quorum, the API, entry points, workloads, volumes.
+//! A failure formula for each subject: etcd's quorum, the API, entry points, workloads and volumes.
 //!
-//! Event n is the n-th domain of the design. A node is down when it fails or a domain around it
-//! fails. Knows no probabilities; domains that never fail by themselves are left out.
+//! Event n is the n-th domain of the design. A node is down when it or an enclosing domain fails. This module knows no
+//! probabilities, and omits domains that never fail by themselves.
 
 mod needs;
 
@@ -33,7 +33,7 @@ pub enum SubjectKind {
     Volume,
 }
 
-/// A subject, and when it is down.
+/// A subject, and the formula for when it is down.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct SubjectFormula {
     pub(super) kind: SubjectKind,
@@ -46,24 +46,24 @@ pub(super) struct SubjectFormula {
 /// Formulas for the parts of a design.
 pub(super) struct DesignFormulas<'a> {
     pub(super) design: &'a Design,
-    /// What the failure table places pods and volumes by.
+    /// The scheduler input with which the failure table places pods and volumes.
     pub(super) input: Arc<SchedulerInput>,
-    /// Where they are without a loss.
+    /// The placement of pods and volumes when nothing is lost.
     placement: OnceCell<PodPlacement>,
     /// When each node is down.
-    pub(super) gone: Vec<FailureFormula>,
+    pub(super) node_down: Vec<FailureFormula>,
     /// Single losses that take each workload down.
     workload_losses: Vec<Vec<FailureFormula>>,
 }
 
 impl<'a> DesignFormulas<'a> {
     /// Formulas over the domains that fail by themselves.
-    pub(super) fn of(
+    pub(super) fn new(
         design: &'a Design,
         fails: impl Fn(usize) -> bool,
         workload_losses: &[Option<Vec<FailureEventId>>],
     ) -> Self {
-        let mut around = vec![Vec::new(); design.nodes().len()];
+        let mut enclosing = vec![Vec::new(); design.nodes().len()];
         for (at, domain) in design
             .domains
             .iter()
@@ -71,12 +71,12 @@ impl<'a> DesignFormulas<'a> {
             .filter(|found| fails(found.0))
         {
             for node in &domain.nodes {
-                around[*node].push(FailureFormula::Event(FailureEventId(at)));
+                enclosing[*node].push(FailureFormula::Event(FailureEventId(at)));
             }
         }
-        let gone = around.into_iter().map(FailureFormula::Any).collect();
+        let node_down = enclosing.into_iter().map(FailureFormula::Any).collect();
         let workload_losses = workload_losses.iter().map(|losses| match losses {
-            // That always holds.
+            // An empty `All` is always true.
             None => vec![FailureFormula::All(Vec::new())],
             Some(losses) => {
                 let losses = losses.iter().copied().filter(|event| fails(event.0));
@@ -87,7 +87,7 @@ impl<'a> DesignFormulas<'a> {
             design,
             input: SchedulerInput::of(design),
             placement: OnceCell::new(),
-            gone,
+            node_down,
             workload_losses: workload_losses.collect(),
         }
     }
@@ -98,40 +98,46 @@ impl<'a> DesignFormulas<'a> {
     }
 
     pub(super) fn all_down(&self, nodes: impl IntoIterator<Item = usize>) -> FailureFormula {
-        FailureFormula::All(nodes.into_iter().map(|at| self.gone[at].clone()).collect())
+        FailureFormula::All(
+            nodes
+                .into_iter()
+                .map(|at| self.node_down[at].clone())
+                .collect(),
+        )
     }
 
-    /// Fewer than a majority of etcd members are up; none: there is no etcd.
+    /// The formula for when fewer than a majority of etcd members are up. `None` if there is no etcd.
     fn no_quorum(&self) -> Option<FailureFormula> {
         let members: Vec<_> = self.design.nodes_with_role(Role::ControlPlane).collect();
         let size = members.len();
         let kubernetes = self.design.manifest.spec.kubernetes.is_some();
         (kubernetes && size > 0).then(|| {
             let lost = size - quorum(size) + 1;
-            let gone = members.into_iter().map(|at| self.gone[at].clone());
+            let gone = members.into_iter().map(|at| self.node_down[at].clone());
             FailureFormula::AtLeast(lost as u32, gone.collect())
         })
     }
 
-    /// No address of a load balancer that clients know answers, or no DNS name leads to it.
+    /// None of the load balancer's addresses that clients know responds, or no DNS name resolves to it.
     fn no_entry(&self, balancer: &LoadBalancer) -> FailureFormula {
-        let mut ways = vec![self.all_down(self.design.known_load_balancers(balancer))];
+        let mut causes = vec![self.all_down(self.design.known_load_balancers(balancer))];
         let names = self.design.manifest.spec.dns.iter();
         let services: BTreeSet<_> = names
             .filter(|dns| dns.load_balancer == balancer.name)
             .map(|dns| dns.provider.as_str())
             .collect();
-        let silent = services.iter().map(|service| self.dns_down(service));
-        ways.extend((!services.is_empty()).then(|| FailureFormula::All(silent.collect())));
-        FailureFormula::Any(ways)
+        let dns_outages = services.iter().map(|service| self.dns_down(service));
+        causes.extend((!services.is_empty()).then(|| FailureFormula::All(dns_outages.collect())));
+        FailureFormula::Any(causes)
     }
 
-    /// A DNS service does not answer: it failed, or a shared cause did.
+    /// A DNS service does not respond, because it or a shared cause has failed.
     fn dns_down(&self, service: &str) -> FailureFormula {
         let domains = self.design.domains.iter().enumerate();
-        let of = domains.filter(|(_, domain)| domain.dns.contains(service));
+        let affecting = domains.filter(|(_, domain)| domain.dns.contains(service));
         FailureFormula::Any(
-            of.map(|(at, _)| FailureFormula::Event(FailureEventId(at)))
+            affecting
+                .map(|(at, _)| FailureFormula::Event(FailureEventId(at)))
                 .collect(),
         )
     }
@@ -140,88 +146,89 @@ impl<'a> DesignFormulas<'a> {
         let quorum = self.no_quorum()?;
         // Without a majority an API server can only read; that counts as down.
         let servers = self.all_down(self.design.nodes_with_role(Role::ControlPlane));
-        // An entry point is as good as the API servers that it knows.
+        // An entry point is also down when all of its backend API servers are.
         let mut entries = Vec::new();
         for balancer in &self.design.manifest.spec.load_balancers {
-            for role in &balancer.roles {
-                if role.kind == LbKind::Api {
-                    let ways = vec![self.no_entry(balancer), self.no_backend(role)];
-                    entries.push(FailureFormula::Any(ways));
+            for listener in &balancer.listeners {
+                if listener.kind == LbKind::Api {
+                    let causes = vec![self.no_entry(balancer), self.no_backend(listener)];
+                    entries.push(FailureFormula::Any(causes));
                 }
             }
         }
-        let mut ways = vec![quorum, servers];
-        ways.extend((!entries.is_empty()).then_some(FailureFormula::All(entries)));
-        Some(FailureFormula::Any(ways))
+        let mut causes = vec![quorum, servers];
+        causes.extend((!entries.is_empty()).then_some(FailureFormula::All(entries)));
+        Some(FailureFormula::Any(causes))
     }
 
-    /// All backends of a role are down.
-    fn no_backend(&self, role: &LbRole) -> FailureFormula {
-        self.all_down(self.design.backends(role))
+    /// All backends of a listener are down.
+    fn no_backend(&self, listener: &LbRole) -> FailureFormula {
+        self.all_down(self.design.backends(listener))
     }
 
     fn ingress(
         &self,
         balancer: &LoadBalancer,
-        role: &LbRole,
+        listener: &LbRole,
         workloads: &[SubjectFormula],
     ) -> FailureFormula {
-        let through = format!("{}/{}", balancer.name, role.name);
-        let mut ways = vec![self.no_entry(balancer), self.no_backend(role)];
+        let through = format!("{}/{}", balancer.name, listener.name);
+        let mut causes = vec![self.no_entry(balancer), self.no_backend(listener)];
         for workload in &self.design.manifest.spec.workloads {
             let traffic = workload.traffic.as_ref();
             if traffic.is_some_and(|traffic| traffic.through == through) {
-                let asked = workloads.iter().find(|asked| asked.name == workload.name);
-                ways.extend(asked.map(|asked| asked.down.clone()));
+                let subject = workloads
+                    .iter()
+                    .find(|subject| subject.name == workload.name);
+                causes.extend(subject.map(|subject| subject.down.clone()));
             }
         }
-        FailureFormula::Any(ways)
+        FailureFormula::Any(causes)
     }
 
-    /// Fewer pods of the workload fit than it needs. A node has places for the pods of the workload
-    /// that are there, and for as many more as fit beside the pods of all others. A workload with data
-    /// also needs its volume. Losses that are known to take it down count, too.
+    /// The workload is down when fewer pods fit than it needs. A node has a slot for each of the workload's pods that
+    /// runs there, and for as many more as fit beside all other pods. A workload with data also needs its volume.
+    /// Losses that are known to take the workload down also count.
     fn workload(&self, number: usize, workload: &Workload) -> SubjectFormula {
         let all = &self.design.manifest.spec.workloads;
         let pods = workload.needed_pods(all);
-        let places = self.places(number, pods);
+        let slots = self.pod_slots(number, pods);
         let nodes = self.design.nodes();
-        let unknown = places.iter().any(|(at, _)| nodes[*at].capacity.is_none());
+        let unknown = slots.iter().any(|(at, _)| nodes[*at].capacity.is_none());
         let note = unknown.then(|| "a node of unknown size counts as 2 cores and 4 GiB".to_owned());
-        let total: u32 = places.iter().map(|place| place.1).sum();
-        let gone = places
-            .iter()
-            .flat_map(|(at, pods)| std::iter::repeat_n(self.gone[*at].clone(), *pods as usize));
-        // It is down when more than total - pods places are lost; without enough places it never
-        // runs.
+        let total: u32 = slots.iter().map(|place| place.1).sum();
+        let gone = slots.iter().flat_map(|(at, pods)| {
+            std::iter::repeat_n(self.node_down[*at].clone(), *pods as usize)
+        });
+        // The workload is down when more than `total - pods` slots are lost. With too few slots, it never runs.
         let pods = FailureFormula::AtLeast((total + 1).saturating_sub(pods), gone.collect());
-        let mut ways = vec![pods];
-        ways.extend(self.volume(number, workload).map(|volume| volume.down));
-        ways.extend(self.bound_pods_down(number, workload.needed_pods(all)));
+        let mut causes = vec![pods];
+        causes.extend(self.volume(number, workload).map(|volume| volume.down));
+        causes.extend(self.bound_pods_down(number, workload.needed_pods(all)));
         let losses = self.workload_losses.get(number).into_iter().flatten();
-        ways.extend(losses.cloned());
+        causes.extend(losses.cloned());
         SubjectFormula {
             kind: SubjectKind::Workload,
             name: workload.name.clone(),
-            down: FailureFormula::Any(ways),
+            down: FailureFormula::Any(causes),
             note,
         }
     }
 
-    /// How many pods of a workload each node has room for, at most `most`.
-    fn places(&self, workload: usize, most: u32) -> Vec<(usize, u32)> {
-        let room = self.placement().room();
-        let places = room.open_nodes().map(|at| {
-            let fit = room
-                .room_for(workload, at)
-                .saturating_add(room.placed(workload, at));
-            (at, fit.min(most.into()) as u32)
+    /// Returns each node with the number of the workload's pods that it has capacity for, up to `limit`.
+    fn pod_slots(&self, workload: usize, limit: u32) -> Vec<(usize, u32)> {
+        let capacity = self.placement().free_capacity();
+        let places = capacity.schedulable_nodes().map(|at| {
+            let fit = capacity
+                .capacity_for(workload, at)
+                .saturating_add(capacity.placed(workload, at));
+            (at, fit.min(limit.into()) as u32)
         });
         places.filter(|place| place.1 > 0).collect()
     }
 }
 
-/// All subjects of a design. A formula that the caller gives replaces that of the same name.
+/// Returns all subjects of a design. The caller's formulas replace the default formulas of the same name.
 pub(super) fn subjects(
     parts: &DesignFormulas<'_>,
     workloads: &[(String, FailureFormula)],
@@ -239,7 +246,7 @@ pub(super) fn subjects(
             .find(|given| given.0 == name)
             .map(|given| given.1.clone())
     };
-    let runs = spec.workloads.iter().enumerate().map(|(at, workload)| {
+    let workload_subjects = spec.workloads.iter().enumerate().map(|(at, workload)| {
         let own = given(workloads, &workload.name);
         own.map_or_else(
             || parts.workload(at, workload),
@@ -247,9 +254,9 @@ pub(super) fn subjects(
         )
     });
     let quorum = parts.no_quorum();
-    let runs: Vec<SubjectFormula> = runs.collect();
-    let runs = with_needs(&spec.workloads, &runs, quorum.as_ref());
-    let stores = spec
+    let workload_subjects: Vec<SubjectFormula> = workload_subjects.collect();
+    let workload_subjects = with_needs(&spec.workloads, &workload_subjects, quorum.as_ref());
+    let volume_subjects = spec
         .workloads
         .iter()
         .enumerate()
@@ -258,25 +265,25 @@ pub(super) fn subjects(
             let own = own.map(|down| plain(SubjectKind::Volume, &workload.name, down));
             own.or_else(|| parts.volume(at, workload))
         });
-    let stores: Vec<SubjectFormula> = stores.collect();
+    let volume_subjects: Vec<SubjectFormula> = volume_subjects.collect();
     let mut all = Vec::new();
     all.extend(quorum.map(|down| plain(SubjectKind::Quorum, "etcd quorum", down)));
     let api = parts.api();
     all.extend(api.map(|down| plain(SubjectKind::Api, "Kubernetes API", down)));
     for balancer in &spec.load_balancers {
-        for role in balancer
-            .roles
+        for listener in balancer
+            .listeners
             .iter()
-            .filter(|role| role.kind == LbKind::Ingress)
+            .filter(|listener| listener.kind == LbKind::Ingress)
         {
-            let down = parts.ingress(balancer, role, &runs);
-            let name = format!("{}/{}", balancer.name, role.name);
+            let down = parts.ingress(balancer, listener, &workload_subjects);
+            let name = format!("{}/{}", balancer.name, listener.name);
             all.push(plain(SubjectKind::Ingress, &name, down));
         }
     }
-    let judged = runs.into_iter().zip(&spec.workloads);
-    let judged = judged.filter(|(_, workload)| workload.not_judged().is_none());
-    all.extend(judged.map(|(subject, _)| subject));
-    all.extend(stores);
+    let evaluated = workload_subjects.into_iter().zip(&spec.workloads);
+    let evaluated = evaluated.filter(|(_, workload)| workload.unknown_verdict().is_none());
+    all.extend(evaluated.map(|(subject, _)| subject));
+    all.extend(volume_subjects);
     all
 }

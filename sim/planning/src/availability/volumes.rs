@@ -1,4 +1,4 @@
-//! When the volumes of a workload are down, and its pods with them, each as a formula.
+//! Formulas for when the volumes of a workload are down, and its pods with them.
 
 use super::subjects::{DesignFormulas, SubjectFormula, SubjectKind};
 use crate::placement::{PlacedVolume, VolumeReplicas};
@@ -9,7 +9,7 @@ use quorate_model::domains::DomainKind;
 use std::collections::BTreeSet;
 
 impl DesignFormulas<'_> {
-    /// When the data of a workload cannot be written; none: it has no data.
+    /// The formula for when a workload's data cannot be written. `None` if the workload has no data.
     pub(super) fn volume(&self, number: usize, workload: &Workload) -> Option<SubjectFormula> {
         workload.data?;
         let own = || self.volumes_of(number).map(|it| self.volume_down(it));
@@ -17,7 +17,7 @@ impl DesignFormulas<'_> {
         let (down, note) = match (storage.and_then(|_| self.ceph_down()), storage) {
             _ if self
                 .volumes_of(number)
-                .all(|it| it.copies == Some(VolumeReplicas::NoRoom)) =>
+                .all(|it| it.replicas == Some(VolumeReplicas::NoCapacity)) =>
             {
                 (
                     FailureFormula::All(own().collect()),
@@ -37,11 +37,11 @@ impl DesignFormulas<'_> {
         })
     }
 
-    /// Too many pods are down with their nodes, if they stay there.
+    /// For a workload whose pods are bound to their nodes, the formula for when too many of these nodes are down.
     pub(super) fn bound_pods_down(&self, number: usize, needed: u32) -> Option<FailureFormula> {
         self.input.pods_stay(number).then(|| {
             let nodes = self.placement().pods[number].iter().flatten();
-            let gone: Vec<_> = nodes.map(|node| self.gone[*node].clone()).collect();
+            let gone: Vec<_> = nodes.map(|node| self.node_down[*node].clone()).collect();
             FailureFormula::AtLeast((gone.len() as u32 + 1).saturating_sub(needed), gone)
         })
     }
@@ -51,30 +51,35 @@ impl DesignFormulas<'_> {
         volumes.filter(move |volume| volume.workload == workload)
     }
 
-    /// All nodes with a whole copy are down. That always holds for a volume without one.
+    /// All nodes with a full replica are down. This is always true for a volume without one.
     fn volume_down(&self, volume: &PlacedVolume) -> FailureFormula {
         self.all_down(volume.nodes().iter().copied())
     }
 
-    /// Ceph has too few copies of a placement group, or no quorum of monitors.
+    /// Ceph has too few replicas of a placement group, or no quorum of monitors.
     fn ceph_down(&self) -> Option<FailureFormula> {
-        let (places, fatal) = self.input.ceph_tolerance()?;
-        let gone = |nodes: Vec<usize>| nodes.into_iter().map(|at| self.gone[at].clone()).collect();
-        let damaged = places.into_iter().map(gone).map(FailureFormula::Any);
+        let (domains, fatal) = self.input.ceph_tolerance()?;
+        let gone = |nodes: Vec<usize>| {
+            nodes
+                .into_iter()
+                .map(|at| self.node_down[at].clone())
+                .collect()
+        };
+        let damaged = domains.into_iter().map(gone).map(FailureFormula::Any);
         let monitors = self.input.typical_monitors();
-        let starts = monitors.len() == CEPH_MONITORS as usize;
+        let has_monitors = monitors.len() == CEPH_MONITORS as usize;
         Some(FailureFormula::Any(vec![
             FailureFormula::AtLeast(fatal, damaged.collect()),
             FailureFormula::AtLeast(
-                u32::from(starts) * (CEPH_MONITORS - quorum(CEPH_MONITORS) + 1),
+                u32::from(has_monitors) * (CEPH_MONITORS - quorum(CEPH_MONITORS) + 1),
                 gone(monitors),
             ),
         ]))
     }
 
-    /// No replica of a volume is left, with a note if they are too close. Replicas are placed on the first
-    /// worker of one domain after the other, beginning where the workload prefers to be; once every domain
-    /// has one, a domain gets a second.
+    /// The formula for when no replica of a volume is left, with a note if replicas share a domain. Replicas are placed
+    /// on the first worker of each domain in turn, starting at the workload's preferred provider. A domain gets a
+    /// second replica only after every domain has one.
     fn typical_volume(
         &self,
         workload: &Workload,
@@ -82,32 +87,34 @@ impl DesignFormulas<'_> {
     ) -> (FailureFormula, Option<String>) {
         let nodes = self.design.nodes();
         let size = workload.data.map_or(0, |data| data.size.0);
-        let holds = |at: &usize| {
+        let can_store = |at: &usize| {
             let node = &self.input.nodes[*at];
-            node.stores && node.volume_room >= size
+            node.stores_volumes && node.volume_capacity >= size
         };
-        let mut free: Vec<usize> = (0..nodes.len()).filter(holds).collect();
+        let mut free: Vec<usize> = (0..nodes.len()).filter(can_store).collect();
         let prefer = workload.prefer.as_ref().map(|prefer| &prefer.provider);
         free.sort_by_key(|at| Some(&nodes[*at].provider) != prefer);
         let mut chosen: Vec<usize> = Vec::new();
         let mut used: Vec<BTreeSet<String>> = Vec::new();
         while chosen.len() < storage.replicas as usize && !free.is_empty() {
-            let of = |at: usize| nodes[at].domain(storage.spread);
+            let domain_of = |at: usize| nodes[at].domain(storage.spread);
             let round = used
                 .iter()
-                .position(|taken| free.iter().any(|at| !taken.contains(&of(*at))));
+                .position(|taken| free.iter().any(|at| !taken.contains(&domain_of(*at))));
             let round = round.unwrap_or_else(|| {
                 used.push(BTreeSet::new());
                 used.len() - 1
             });
-            let next = free.iter().position(|at| !used[round].contains(&of(*at)));
+            let next = free
+                .iter()
+                .position(|at| !used[round].contains(&domain_of(*at)));
             let at = free.remove(next.unwrap_or(0));
-            used[round].insert(of(at));
+            used[round].insert(domain_of(at));
             chosen.push(at);
         }
-        let apart = used.len() <= 1 || storage.spread == Domain::Node;
+        let is_spread = used.len() <= 1 || storage.spread == Domain::Node;
         let count = chosen.len();
-        let note = (!apart || count < storage.replicas as usize).then(|| {
+        let note = (!is_spread || count < storage.replicas as usize).then(|| {
             let kind = DomainKind::from(storage.spread).word();
             format!("its {count} replicas do not each have a {kind} of their own")
         });

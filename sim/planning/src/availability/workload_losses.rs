@@ -1,23 +1,23 @@
-//! Which losses leave a workload too few pods, as the failure table says.
+//! The losses that leave a workload with too few pods, according to the failure table.
 //!
-//! The formula of a workload counts places for pods. It does not know that pods of others may have
-//! taken them, nor that no pod moves without a quorum of etcd. The failure table places every pod. A pod is in one
-//! place at a time, so its worst case for each loss would count that pod many times.
+//! A workload's formula counts slots for pods. It does not know that other pods may have taken them, or that no pod
+//! moves without an etcd quorum. The failure table places every pod. A pod is on only one node at a time, so using the
+//! table's worst case for each loss would count that pod many times.
 
 use crate::design::Design;
 use crate::failures::{FailureTable, WorkloadImpact};
 use crate::reliability::FailureEventId;
 
-/// For each workload, in the manifest's order: the domains whose loss alone leaves it fewer pods than
-/// it needs. None: it never has enough.
+/// For each workload, in manifest order, returns the domains whose loss alone leaves it with fewer pods than it needs.
+/// `None` means that the workload never has enough.
 #[must_use]
 pub fn workload_losses(
     design: &Design,
     failures: &FailureTable,
 ) -> Vec<Option<Vec<FailureEventId>>> {
     let has_enough = |served: &WorkloadImpact| served.placed_typically >= served.needs;
-    let whole = failures.whole.workloads.iter();
-    let mut losses: Vec<_> = whole
+    let intact = failures.intact.workloads.iter();
+    let mut losses: Vec<_> = intact
         .map(|served| has_enough(served).then(Vec::new))
         .collect();
     for (at, domain) in design.domains.iter().enumerate() {

@@ -1,4 +1,4 @@
-//! What growing pools add at their largest size, and how soon.
+//! The capacity that autoscaled pools add at their maximum size, and how soon it is available.
 
 use super::Growth;
 use super::growth::growth;
@@ -12,7 +12,7 @@ use quorate_model::scheduling::allocatable;
 use quorate_model::topology::MeshFull;
 use quorate_placement::ResourceList;
 use quorate_reconcile::plan::expected_duration;
-use quorate_world::cloud::{containers, profile};
+use quorate_world::cloud::{profile, uses_containers};
 use quorate_world::kube::KubeSettings;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -66,7 +66,7 @@ pub(super) fn burst(design: &Design) -> Result<Option<Burst>, MeshFull> {
     Ok(Some(Burst {
         pools,
         more: (0..placed.pods.len())
-            .map(|at| Some(more_pods(placed.room(), at)))
+            .map(|at| Some(more_pods(placed.free_capacity(), at)))
             .collect(),
         pending: placed.pending(),
         growth: growth(&largest),
@@ -92,8 +92,7 @@ fn pools(design: &Design) -> Vec<BurstPool> {
         };
         let machine = known.and_then(|node| node.capacity).or(pool.capacity);
         let each = allocatable(&design.manifest, machine.or_else(by_type));
-        // The steps of one machine follow each other; several machines are made at the same time.
-        // The preparation of the host includes booting.
+        // One machine's steps run in sequence, and machines are created in parallel. Host preparation includes booting.
         let steps = [
             (Verb::Create, Kind::Machine),
             (Verb::Create, Kind::Host),
@@ -105,7 +104,7 @@ fn pools(design: &Design) -> Vec<BurstPool> {
         let steps = steps.map(|(verb, kind)| expected_duration(verb, kind).as_ms() as f64 / 1e3);
         let joins = KubeSettings::of_minor(0).join.as_ms() as f64 / 1e3;
         let rest = steps.iter().sum::<f64>() + joins;
-        let build = profile(provider.kind, containers(provider)).build;
+        let build = profile(provider.kind, uses_containers(provider)).build;
         let median = build.median_ms as f64 / 1e3;
         found.push(BurstPool {
             pool: pool.name.clone(),

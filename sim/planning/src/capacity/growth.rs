@@ -1,9 +1,9 @@
-//! Until when a growing load fits: with all nodes, and without any one domain of a kind.
+//! How far the load can grow and still fit: with all nodes, and without any one domain of a kind.
 //!
-//! The replicas are multiplied and all pods placed again. Placing is not quite monotone, so the
-//! answer is a step that was tried, next to one that was tried and failed.
+//! The replica counts are multiplied and all pods are placed again. Placement is not quite monotonic, so the result is
+//! a step that was tried and fits, next to one that was tried and does not.
 
-use super::{KINDS, NamedLoss, without, worker_domains};
+use super::{KINDS, NamedLoss, named_loss, worker_domains};
 use crate::design::{Design, LostParts};
 use crate::placement::{LossTrial, PodPlacement, SchedulerInput};
 use quorate_manifest::manifest::Workload;
@@ -11,14 +11,14 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// A larger factor is not searched for.
+/// The largest growth factor that is searched, in percent.
 pub const FACTOR_MAX_PERCENT: u32 = 10_000;
 
-/// More months are not searched for.
+/// The largest number of months that is searched.
 pub const MONTHS_MAX: u32 = 120;
 
-/// At most so many pods are placed: Kubernetes supports clusters of 150,000 (kubernetes.io,
-/// "Considerations for large clusters").
+/// The maximum number of pods to place. Kubernetes supports clusters of 150,000 pods (kubernetes.io, "Considerations
+/// for large clusters").
 const PODS_MAX: u64 = 150_000;
 
 /// How far the load can grow while all pods fit.
@@ -58,20 +58,20 @@ pub enum GrowthLimit {
 }
 
 /// A lost domain, if any, and the first workload that does not fit.
-type MissingFit = (Option<usize>, usize);
+type Misfit = (Option<usize>, usize);
 
 /// Steps of growth, with the placements that were tried.
 struct GrowthSteps<'a> {
     design: &'a Design,
     pods_at: &'a dyn Fn(&Workload, u32) -> u64,
-    settled: BTreeMap<u32, PodPlacement>,
+    placements: BTreeMap<u32, PodPlacement>,
 }
 
 pub(super) fn growth(design: &Design) -> Vec<Growth> {
     let scaled = |workload: &Workload, percent: u32| {
         (u64::from(workload.replicas) * u64::from(percent)).div_ceil(100)
     };
-    let later = |workload: &Workload, months: u32| {
+    let after_months = |workload: &Workload, months: u32| {
         let rate = workload.growth.map_or(0.0, |growth| growth.fraction());
         let factor = libm::pow(1.0 + rate, f64::from(months));
         // Rounding errors must not add a pod.
@@ -82,7 +82,7 @@ pub(super) fn growth(design: &Design) -> Vec<Growth> {
         .iter()
         .any(|w| w.growth.is_some_and(|growth| growth.0 > 0));
     let factors = limits(design, &scaled, 100, FACTOR_MAX_PERCENT);
-    let months = grows.then(|| limits(design, &later, 0, MONTHS_MAX));
+    let months = grows.then(|| limits(design, &after_months, 0, MONTHS_MAX));
     let rows = factors.into_iter().enumerate();
     let rows = rows.map(|(at, (without, factor_percent))| Growth {
         without,
@@ -98,28 +98,28 @@ fn limits(
     from: u32,
     to: u32,
 ) -> Vec<(Option<String>, GrowthLimit)> {
-    let site = SchedulerInput::of(design);
+    let input = SchedulerInput::of(design);
     let mut steps = GrowthSteps {
         design,
         pods_at,
-        settled: BTreeMap::new(),
+        placements: BTreeMap::new(),
     };
-    let to = steps.last_worth_trying(&site, from, to);
-    let whole = steps.limit(&[], from, to);
-    let most = match &whole {
+    let to = steps.last_worth_trying(&input, from, to);
+    let intact = steps.limit(&[], from, to);
+    let max_step = match &intact {
         GrowthLimit::Already { .. } => from,
         GrowthLimit::At { step, .. } => step + 1,
         GrowthLimit::Beyond(step) => *step,
     };
-    let mut limits = vec![(None, whole)];
-    let domains = worker_domains(design, &site);
+    let mut limits = vec![(None, intact)];
+    let domains = worker_domains(design, &input);
     for kind in KINDS {
         let of_kind = domains.iter().copied();
         let of_kind: Vec<usize> = of_kind
             .filter(|at| design.domains[*at].kind == kind)
             .collect();
         if !of_kind.is_empty() {
-            let limit = steps.limit(&of_kind, from, most);
+            let limit = steps.limit(&of_kind, from, max_step);
             limits.push((Some(kind.word().to_owned()), limit));
         }
     }
@@ -141,22 +141,22 @@ impl GrowthSteps<'_> {
             .collect()
     }
 
-    /// The last step that can fit: beyond it the sum of all requests is too large, or there are too
-    /// many pods to place.
-    fn last_worth_trying(&self, site: &SchedulerInput, from: u32, to: u32) -> u32 {
-        let all = site.nodes.iter().filter(|node| node.is_usable);
+    /// The last step worth trying. Beyond it, the total requests exceed the capacity, or there are too many pods to
+    /// place.
+    fn last_worth_trying(&self, input: &SchedulerInput, from: u32, to: u32) -> u32 {
+        let all = input.nodes.iter().filter(|node| node.is_usable);
         let all = all.fold((0u128, 0u128), |sum, node| {
             let free = node.allocatable;
             (sum.0 + u128::from(free.0), sum.1 + u128::from(free.1))
         });
         let too_much = |step: u32| {
-            let mut asked = (0u128, 0u128, 0u64);
-            for (ask, pods) in site.requests.iter().zip(self.pods(step)) {
-                asked.0 += u128::from(ask.pod.0) * u128::from(pods);
-                asked.1 += u128::from(ask.pod.1) * u128::from(pods);
-                asked.2 = asked.2.saturating_add(pods);
+            let mut requested = (0u128, 0u128, 0u64);
+            for (request, pods) in input.requests.iter().zip(self.pods(step)) {
+                requested.0 += u128::from(request.pod.0) * u128::from(pods);
+                requested.1 += u128::from(request.pod.1) * u128::from(pods);
+                requested.2 = requested.2.saturating_add(pods);
             }
-            asked.0 > all.0 || asked.1 > all.1 || asked.2 > PODS_MAX
+            requested.0 > all.0 || requested.1 > all.1 || requested.2 > PODS_MAX
         };
         let (mut low, mut high) = (from, to);
         while low < high {
@@ -170,29 +170,28 @@ impl GrowthSteps<'_> {
         high
     }
 
-    /// The largest step that fits without any one of these domains; with all nodes if the list is
-    /// empty.
+    /// Finds the largest step that fits without any one of `domains`, or with all nodes if `domains` is empty.
     fn limit(&mut self, domains: &[usize], from: u32, to: u32) -> GrowthLimit {
         let mut order = domains.to_vec();
-        let Some(miss) = self.miss(&mut order, to) else {
+        let Some(miss) = self.find_misfit(&mut order, to) else {
             return GrowthLimit::Beyond(to);
         };
         let (mut good, mut bad) = (None, (to, miss));
         if to > from {
-            match self.miss(&mut order, from) {
+            match self.find_misfit(&mut order, from) {
                 Some(miss) => bad = (from, miss),
                 None => good = Some(from),
             }
         }
         while let Some(low) = good.filter(|low| low + 1 < bad.0) {
             let middle = low + (bad.0 - low) / 2;
-            match self.miss(&mut order, middle) {
+            match self.find_misfit(&mut order, middle) {
                 Some(miss) => bad = (middle, miss),
                 None => good = Some(middle),
             }
         }
         let (domain, workload) = bad.1;
-        let without = domain.map(|domain| without(self.design, domain));
+        let without = domain.map(|domain| named_loss(self.design, domain));
         let workload = self.design.manifest.spec.workloads[workload].name.clone();
         match good {
             Some(step) => GrowthLimit::At {
@@ -204,22 +203,22 @@ impl GrowthSteps<'_> {
         }
     }
 
-    /// What does not fit at a step. The domain whose loss fails is tried first next time: it
-    /// probably fails again.
-    fn miss(&mut self, order: &mut [usize], step: u32) -> Option<MissingFit> {
+    /// Returns what does not fit at a step. Moves the failing domain to the front of `order`, because it will probably
+    /// fail again.
+    fn find_misfit(&mut self, order: &mut [usize], step: u32) -> Option<Misfit> {
         let pods = self.pods(step);
         let design = self.design;
-        let whole = self.settled.entry(step).or_insert_with(|| {
-            let site = SchedulerInput::with_pod_counts(design, &pods);
-            PodPlacement::scheduled_without_volumes(site, &LostParts::default())
+        let intact = self.placements.entry(step).or_insert_with(|| {
+            let input = SchedulerInput::with_pod_counts(design, &pods);
+            PodPlacement::scheduled_without_volumes(input, &LostParts::default())
         });
-        if let Some(workload) = first_pending(whole) {
+        if let Some(workload) = first_pending(intact) {
             return Some((None, workload));
         }
         if order.is_empty() {
             return None;
         }
-        let mut trial = LossTrial::of(whole);
+        let mut trial = LossTrial::new(intact);
         for at in 0..order.len() {
             let domain = order[at];
             if let Some(workload) = trial.first_pending_workload(&design.domains[domain].nodes) {
@@ -233,6 +232,6 @@ impl GrowthSteps<'_> {
 
 fn first_pending(placement: &PodPlacement) -> Option<usize> {
     let pods = placement.pods.iter();
-    let mut lacking = pods.map(|pods| pods.iter().any(Option::is_none));
-    lacking.position(|lacking| lacking)
+    let mut has_pending = pods.map(|pods| pods.iter().any(Option::is_none));
+    has_pending.position(|has_pending| has_pending)
 }

@@ -1,11 +1,11 @@
-//! Free room, and the pods that would fit there: with all nodes, and without each domain.
+//! Free capacity, and the pods that would fit in it: with all nodes, and without each domain.
 
 pub(super) mod node_losses;
 
 use super::traffic::{TrafficShortfall, shortfalls};
-use super::{NamedLoss, without, worker_domains};
+use super::{NamedLoss, named_loss, worker_domains};
 use crate::design::{Design, LostParts};
-use crate::placement::{FreeRoom, PackingResult, PodPlacement, SchedulerInput};
+use crate::placement::{FreeCapacity, PackingResult, PodPlacement, SchedulerInput};
 use node_losses::NodeLosses;
 use quorate_manifest::manifest::Domain;
 use quorate_model::domains::DomainKind;
@@ -25,7 +25,8 @@ pub struct Headroom {
     /// The part of it that no pod has requested.
     pub free_cpu_milli: u64,
     /// What pods without a node request.
-    pub lacking_cpu_milli: u64,
+    #[serde(rename = "lacking_cpu_milli")]
+    pub pending_cpu_milli: u64,
     /// Allocatable memory of the remaining nodes, in bytes.
     pub memory_bytes: u64,
     /// The part of it that no pod has requested.
@@ -37,7 +38,8 @@ pub struct Headroom {
     /// How many more pods of each workload fit.
     pub more: Vec<Option<u64>>,
     /// Workloads with `traffic.perPod` whose pods cannot serve all requests.
-    pub unanswered: Vec<TrafficShortfall>,
+    #[serde(rename = "unanswered")]
+    pub shortfalls: Vec<TrafficShortfall>,
 }
 
 /// A pod that fits.
@@ -68,44 +70,44 @@ impl LargestPod {
     }
 }
 
-/// What decides whether two nodes are equal for packing: their pool and their zone.
+/// A node's pool and zone. Nodes with the same shape are equivalent for packing.
 type NodeShape = (usize, usize);
 
 pub(super) fn headroom(design: &Design) -> Vec<Headroom> {
-    let site = SchedulerInput::of(design);
-    let whole = PodPlacement::scheduled_without_volumes(site.clone(), &LostParts::default());
-    // The loss of either of two equal nodes gives the same answer.
+    let input = SchedulerInput::of(design);
+    let intact = PodPlacement::scheduled_without_volumes(input.clone(), &LostParts::default());
+    // Losing either of two equivalent nodes gives the same result.
     let mut known = BTreeMap::<Vec<(NodeShape, usize)>, PackingResult>::new();
-    let first = row(design, &whole, None, whole.packing());
-    let mut node_losses = (whole.pending() == 0).then(|| NodeLosses::of(&whole, &first));
+    let first = row(design, &intact, None, intact.packing());
+    let mut node_losses = (intact.pending() == 0).then(|| NodeLosses::new(&intact, &first));
     let mut rows = vec![first.clone()];
-    for domain in worker_domains(design, &site) {
+    for domain in worker_domains(design, &input) {
         let lost = design.lost(&[domain]);
         let node = lost.nodes.first().copied();
         let node = node.filter(|_| design.domains[domain].kind == DomainKind::Node);
         let quick = node_losses.as_mut().zip(node);
         if let Some(row) = quick.and_then(|(losses, node)| losses.without(node)) {
             rows.push(Headroom {
-                without: Some(without(design, domain)),
+                without: Some(named_loss(design, domain)),
                 ..row
             });
             continue;
         }
-        let after = whole.rescheduled(&lost);
+        let after = intact.rescheduled(&lost);
         let packing = if after.pending() == 0 {
             PackingResult::Yes
         } else {
-            let alike = lost_node_shapes(design, &site, &lost);
-            let packing = *known.entry(alike).or_insert_with(|| after.packing());
+            let shapes = lost_node_shapes(design, &input, &lost);
+            let packing = *known.entry(shapes).or_insert_with(|| after.packing());
             with_pending(packing, after.pending())
         };
-        let without = without(design, domain);
+        let without = named_loss(design, domain);
         rows.push(row(design, &after, Some(without), packing));
     }
     rows
 }
 
-/// The answer for an equal loss, with this loss's number of pending pods.
+/// Adapts the result of an equivalent loss to this loss's number of pending pods.
 fn with_pending(packing: PackingResult, pending: usize) -> PackingResult {
     match packing {
         PackingResult::Yes | PackingResult::OnlyMoved(_) => PackingResult::OnlyMoved(pending),
@@ -116,12 +118,12 @@ fn with_pending(packing: PackingResult, pending: usize) -> PackingResult {
 
 fn lost_node_shapes(
     design: &Design,
-    site: &SchedulerInput,
+    input: &SchedulerInput,
     lost: &LostParts,
 ) -> Vec<(NodeShape, usize)> {
     let mut kinds = BTreeMap::<NodeShape, usize>::new();
     for at in &lost.nodes {
-        let zone = site.nodes[*at].labels[Domain::Zone as usize];
+        let zone = input.nodes[*at].labels[Domain::Zone as usize];
         *kinds.entry((design.nodes()[*at].pool, zone)).or_default() += 1;
     }
     kinds.into_iter().collect()
@@ -133,72 +135,72 @@ pub(super) fn row(
     without: Option<NamedLoss>,
     packing: PackingResult,
 ) -> Headroom {
-    let (site, room) = (&placement.input, placement.room());
-    let mut made = Headroom {
+    let (input, capacity) = (&placement.input, placement.free_capacity());
+    let mut headroom = Headroom {
         without,
         packing,
         cpu_milli: 0,
         free_cpu_milli: 0,
-        lacking_cpu_milli: 0,
+        pending_cpu_milli: 0,
         memory_bytes: 0,
         free_memory_bytes: 0,
         largest_by_cpu: LargestPod::default(),
         largest_by_memory: LargestPod::default(),
         more: Vec::new(),
-        unanswered: shortfalls(design, placement),
+        shortfalls: shortfalls(design, placement),
     };
-    for at in room.open_nodes() {
-        let (all, free) = (site.nodes[at].allocatable, room.free(at));
-        made.cpu_milli += all.0;
-        made.memory_bytes += all.1;
-        made.free_cpu_milli += free.0;
-        made.free_memory_bytes += free.1;
+    for at in capacity.schedulable_nodes() {
+        let (all, free) = (input.nodes[at].allocatable, capacity.free(at));
+        headroom.cpu_milli += all.0;
+        headroom.memory_bytes += all.1;
+        headroom.free_cpu_milli += free.0;
+        headroom.free_memory_bytes += free.1;
         let here = LargestPod::of(free);
-        made.largest_by_cpu = [made.largest_by_cpu, here]
+        headroom.largest_by_cpu = [headroom.largest_by_cpu, here]
             .into_iter()
             .max_by_key(LargestPod::by_cpu)
             .expect("two");
-        made.largest_by_memory = [made.largest_by_memory, here]
+        headroom.largest_by_memory = [headroom.largest_by_memory, here]
             .into_iter()
             .max_by_key(LargestPod::by_memory)
             .expect("two");
     }
-    for (ask, pods) in site.requests.iter().zip(&placement.pods) {
+    for (request, pods) in input.requests.iter().zip(&placement.pods) {
         let pending = pods.iter().filter(|node| node.is_none()).count() as u64;
-        made.lacking_cpu_milli += ask.pod.0 * pending;
+        headroom.pending_cpu_milli += request.pod.0 * pending;
     }
-    made.more = (0..site.requests.len())
-        .map(|at| Some(more_pods(room, at)))
+    headroom.more = (0..input.requests.len())
+        .map(|at| Some(more_pods(capacity, at)))
         .collect();
-    made
+    headroom
 }
 
-/// How many more pods of a workload the scheduler would place. Pods are equal, so each node takes
-/// as many as fit; under a strict spread the place that is full first limits the others.
-pub(super) fn more_pods(room: FreeRoom<'_>, workload: usize) -> u64 {
-    let nodes = room
-        .open_nodes()
-        .filter(|at| room.is_eligible(workload, *at));
-    let Some(spread) = room.input.requests[workload].strict_spread else {
-        let each = nodes.map(|at| room.room_for(workload, at));
+/// How many more pods of a workload the scheduler would place. The pods are identical, so each node takes as many as
+/// fit. With a strict topology spread, the domain that fills up first limits the others.
+pub(super) fn more_pods(capacity: FreeCapacity<'_>, workload: usize) -> u64 {
+    let nodes = capacity
+        .schedulable_nodes()
+        .filter(|at| capacity.is_eligible(workload, *at));
+    let Some(spread) = capacity.input.requests[workload].strict_spread else {
+        let each = nodes.map(|at| capacity.capacity_for(workload, at));
         return each.fold(0, u64::saturating_add);
     };
-    // For each place: its pods, and the room for more.
-    let mut places = BTreeMap::<usize, (u64, u64)>::new();
+    // For each domain: its current pods, and its capacity for more.
+    let mut domains = BTreeMap::<usize, (u64, u64)>::new();
     for at in nodes {
-        let label = room.input.nodes[at].labels[spread.across as usize];
-        let (here, more) = places.entry(label).or_default();
-        *here += room.placed(workload, at);
-        *more = more.saturating_add(room.room_for(workload, at));
+        let label = capacity.input.nodes[at].labels[spread.across as usize];
+        let (placed, more) = domains.entry(label).or_default();
+        *placed += capacity.placed(workload, at);
+        *more = more.saturating_add(capacity.capacity_for(workload, at));
     }
-    let most = places
+    let limits = domains
         .values()
-        .map(|(here, more)| here.saturating_add(*more));
-    let allowed = most
+        .map(|(placed, more)| placed.saturating_add(*more));
+    let allowed = limits
         .min()
         .unwrap_or(0)
         .saturating_add(spread.max_skew.into());
-    let added = places.values();
-    let added = added.map(|(here, more)| allowed.saturating_sub(*here).min(*more));
+    let added = domains.values();
+    let added = added.map(|(placed, more)| allowed.saturating_sub(*placed).min(*more));
     added.fold(0, u64::saturating_add)
 }

@@ -1,4 +1,4 @@
-//! Why pods and volumes have no place even without a loss.
+//! Explains why pods and volumes do not fit even without a loss.
 
 use crate::design::{Design, LostParts};
 use crate::placement::{PodPlacement, VolumeReplicas};
@@ -6,12 +6,12 @@ use quorate_manifest::text::list_names;
 use quorate_placement::TemplateId;
 use std::collections::BTreeSet;
 
-/// The pods and volumes of a design that have no place.
+/// The pods and volumes of a design that do not fit.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Misfits {
-    /// A sentence for the pods of each such workload, and one for its volumes.
+    /// For each affected workload, one sentence about its pods and one about its volumes.
     pub(crate) sentences: Vec<String>,
-    /// The number of volumes for which no disk has room.
+    /// The number of volumes for which no disk has enough free space.
     pub(super) volumes: usize,
 }
 
@@ -23,15 +23,19 @@ impl Misfits {
             let (name, all) = (&workload.name, workload.replicas);
             let pending = placement.pod_counts(at).pending;
             if pending > 0 && !workload.is_daemon_set() {
-                let why = placement.room().cluster.explain(TemplateId(at)).to_string();
+                let why = placement
+                    .free_capacity()
+                    .cluster
+                    .explain(TemplateId(at))
+                    .to_string();
                 found.sentences.push(format!(
                     "There is no node for {pending} of {all} pods of `{name}`: {}.",
                     why.trim_end_matches('.')
                 ));
             }
             let volumes = placement.volumes.iter();
-            let volumes =
-                volumes.filter(|it| it.workload == at && it.copies == Some(VolumeReplicas::NoRoom));
+            let volumes = volumes
+                .filter(|it| it.workload == at && it.replicas == Some(VolumeReplicas::NoCapacity));
             let nodes: Vec<usize> = volumes
                 .filter_map(|it| placement.pods[at][it.number])
                 .collect();

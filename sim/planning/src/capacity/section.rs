@@ -8,18 +8,18 @@ use quorate_pages::{
     ChartDrawing, PageBlock, PageChart, PageSection, PageTable, TableCell, TableColumn, Tone,
 };
 
-/// With more nodes than this, only the one whose loss hurts most is shown.
-const NODES_SHOWN: usize = 12;
+/// With more nodes than this, only the node whose loss has the greatest impact is shown.
+const MAX_NODES_SHOWN: usize = 12;
 
 pub(super) fn section(capacity: &Capacity) -> PageSection {
-    let rows = shown(&capacity.headroom);
+    let rows = visible_rows(&capacity.headroom);
     let mut blocks = vec![
         PageBlock::Table(headroom_table(&rows)),
         PageBlock::Chart(chart(&rows)),
         PageBlock::Table(more_pods_table(capacity, &rows)),
         PageBlock::Table(growth_table(&capacity.growth)),
     ];
-    if rows.iter().any(|row| !row.unanswered.is_empty()) {
+    if rows.iter().any(|row| !row.shortfalls.is_empty()) {
         blocks.insert(1, PageBlock::Table(shortfall_table(&rows)));
     }
     if let Some(burst) = &capacity.burst {
@@ -68,11 +68,11 @@ fn lead(capacity: &Capacity) -> String {
             format!("Today there is no node for {}", count_text(pods, "pod"))
         }
     };
-    let lacking = capacity.headroom[1..].iter();
-    let lacking = lacking
+    let misfits = capacity.headroom[1..].iter();
+    let misfits = misfits
         .filter(|row| row.packing != PackingResult::Yes)
         .count();
-    let without = match (capacity.headroom.len() - 1, lacking) {
+    let without = match (capacity.headroom.len() - 1, misfits) {
         (0, _) => String::new(),
         (_, 0) => " and after the loss of any one failure domain".to_owned(),
         (all, some) => {
@@ -80,7 +80,7 @@ fn lead(capacity: &Capacity) -> String {
         }
     };
     let short = capacity.headroom.iter();
-    let short = short.filter(|row| !row.unanswered.is_empty()).count();
+    let short = short.filter(|row| !row.shortfalls.is_empty()).count();
     let requests = match short {
         0 => String::new(),
         _ => format!(
@@ -91,19 +91,19 @@ fn lead(capacity: &Capacity) -> String {
     format!("{volumes}{fits}{without}.{requests}")
 }
 
-fn shown(rows: &[Headroom]) -> Vec<&Headroom> {
-    let of_node = |row: &&Headroom| {
+fn visible_rows(rows: &[Headroom]) -> Vec<&Headroom> {
+    let is_node_loss = |row: &&Headroom| {
         let word = DomainKind::Node.word();
         row.without
             .as_ref()
             .is_some_and(|without| without.kind == word)
     };
-    let (nodes, mut shown): (Vec<&Headroom>, Vec<&Headroom>) = rows.iter().partition(of_node);
-    if nodes.len() <= NODES_SHOWN {
+    let (nodes, mut shown): (Vec<&Headroom>, Vec<&Headroom>) = rows.iter().partition(is_node_loss);
+    if nodes.len() <= MAX_NODES_SHOWN {
         shown.extend(nodes);
     } else {
-        let missed = |row: &&&Headroom| (row.lacking_cpu_milli, u64::MAX - row.free_cpu_milli);
-        shown.extend(nodes.iter().rev().max_by_key(missed).copied());
+        let severity = |row: &&&Headroom| (row.pending_cpu_milli, u64::MAX - row.free_cpu_milli);
+        shown.extend(nodes.iter().rev().max_by_key(severity).copied());
     }
     shown
 }
@@ -300,7 +300,7 @@ fn burst_table(burst: &Burst) -> PageTable {
 fn chart(rows: &[&Headroom]) -> PageChart {
     let bars = rows.iter().map(|row| {
         let used = row.cpu_milli - row.free_cpu_milli;
-        let parts = [used, row.free_cpu_milli, row.lacking_cpu_milli];
+        let parts = [used, row.free_cpu_milli, row.pending_cpu_milli];
         let parts = parts.map(|milli| milli as f64 / 1e3).to_vec();
         (name(row), parts)
     });
@@ -342,12 +342,12 @@ fn shortfall_table(rows: &[&Headroom]) -> PageTable {
         TableCell::figure(rate, format!("{rate}"))
     };
     for row in rows {
-        for short in &row.unanswered {
+        for short in &row.shortfalls {
             table.push(vec![
                 TableCell::text(name(row)),
                 TableCell::text(&short.workload),
                 TableCell::figure(f64::from(short.pods), short.pods.to_string()),
-                per_second(short.answered_milli).toned(Tone::Bad),
+                per_second(short.served_milli).toned(Tone::Bad),
                 per_second(short.rate_milli),
             ]);
         }

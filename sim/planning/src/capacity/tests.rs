@@ -23,7 +23,7 @@ fn web(replicas: u32, more: &Value) -> Value {
     json!([web])
 }
 
-fn of(workloads: &Value) -> Capacity {
+fn capacity_of(workloads: &Value) -> Capacity {
     capacity(&design(&POOLS, workloads, &Value::Null)).expect("the mesh has room")
 }
 
@@ -35,25 +35,25 @@ fn row<'a>(capacity: &'a Capacity, name: &str) -> &'a Headroom {
 
 #[test]
 fn headroom_counts_whole_pods() {
-    let capacity = of(&web(4, &json!({})));
+    let capacity = capacity_of(&web(4, &json!({})));
     let now = row(&capacity, "");
-    // Three on each of three nodes, though 10.8 cores would be ten.
+    // Three pods fit on each of three nodes, although 10.8 cores in total would be enough for ten.
     assert_eq!((now.packing, now.more[0]), (PackingResult::Yes, Some(5)));
     assert_eq!((now.cpu_milli, now.free_cpu_milli), (10_800, 6_800));
     assert_eq!(now.largest_by_cpu.cpu_milli, 2_600);
     let b_only = row(&capacity, "a");
     assert_eq!(b_only.packing, PackingResult::No(1));
-    assert_eq!((b_only.more[0], b_only.lacking_cpu_milli), (Some(0), 1_000));
+    assert_eq!((b_only.more[0], b_only.pending_cpu_milli), (Some(0), 1_000));
     assert_eq!(row(&capacity, "b").more[0], Some(2));
     assert!(capacity.burst.is_none());
 }
 
 #[test]
 fn headroom_under_a_strict_spread() {
-    let capacity = of(&web(2, &json!({"spread": {"across": "provider"}})));
-    // Three at `b`, so four at `a`.
+    let capacity = capacity_of(&web(2, &json!({"spread": {"across": "provider"}})));
+    // Three pods fit at `b`, so the spread allows four at `a`.
     assert_eq!(row(&capacity, "").more[0], Some(5));
-    let capacity = of(&web(
+    let capacity = capacity_of(&web(
         6,
         &json!({"spread": {"across": "provider", "maxSkew": 2}}),
     ));
@@ -63,7 +63,7 @@ fn headroom_under_a_strict_spread() {
 
 #[test]
 fn growth_ends_at_the_first_pending_pod() {
-    let capacity = of(&web(3, &json!({"growth": "25%"})));
+    let capacity = capacity_of(&web(3, &json!({"growth": "25%"})));
     let at = |kind: Option<&str>| {
         let mut rows = capacity.growth.iter();
         let row = rows
@@ -82,13 +82,13 @@ fn growth_ends_at_the_first_pending_pod() {
     assert_eq!(at(None), (Some(300), Some(4)));
     assert_eq!(at(Some("node")), (Some(200), Some(3)));
     assert_eq!(at(Some("provider")), (Some(100), Some(0)));
-    let tight = of(&web(10, &json!({})));
+    let tight = capacity_of(&web(10, &json!({})));
     let limit = &tight.growth[0];
     assert!(
         matches!(&limit.factor_percent, GrowthLimit::Already { without: None, workload } if workload == "web")
     );
     assert_eq!(limit.months, None);
-    let idle = of(&json!([{"name": "idle", "replicas": 1}]));
+    let idle = capacity_of(&json!([{"name": "idle", "replicas": 1}]));
     assert_eq!(
         idle.growth[0].factor_percent,
         GrowthLimit::Beyond(FACTOR_MAX_PERCENT)
@@ -116,7 +116,7 @@ fn burst_adds_growing_pools() {
     assert_eq!((burst.pending, burst.more[0]), (0, Some(3)));
     let pool = &burst.pools[0];
     assert_eq!((pool.nodes, pool.cpu_milli), (2, 7_200));
-    // 22 s to make, 90 to prepare, 3 + 3 + 1 + 1 + 15 for the other steps, 7 to be Ready.
+    // 22 s to create the machine, 90 to prepare it, 3 + 3 + 1 + 1 + 15 for the other steps, 7 to become Ready.
     assert!((pool.median_s - 142.0).abs() < 1e-9, "{}", pool.median_s);
     assert!((pool.p90_s - pool.median_s - 22.0 * (0.3f64 * 1.281_551_565_5).exp_m1()).abs() < 1e-9);
 }
@@ -124,17 +124,17 @@ fn burst_adds_growing_pools() {
 #[test]
 fn remaining_pods_are_compared_with_the_traffic() {
     let traffic = json!({"rate": "60/s", "perPod": "10/s", "through": "web/https"});
-    let capacity = of(&web(6, &json!({"traffic": traffic})));
-    assert_eq!(row(&capacity, "").unanswered, []);
-    assert_eq!(row(&capacity, "b").unanswered, []);
+    let capacity = capacity_of(&web(6, &json!({"traffic": traffic})));
+    assert_eq!(row(&capacity, "").shortfalls, []);
+    assert_eq!(row(&capacity, "b").shortfalls, []);
     // Three pods fit at `b`.
     let short = TrafficShortfall {
         workload: "web".to_owned(),
         pods: 3,
-        answered_milli: 30_000,
+        served_milli: 30_000,
         rate_milli: 60_000,
     };
-    assert_eq!(row(&capacity, "a").unanswered, [short]);
+    assert_eq!(row(&capacity, "a").shortfalls, [short]);
     let section = capacity.section();
     // The provider, its region and its zone.
     let lead = "In 3 of 10 situations, the pods cannot serve all requests.";
@@ -145,9 +145,9 @@ fn remaining_pods_are_compared_with_the_traffic() {
 
 #[test]
 fn section_has_a_row_for_each_loss() {
-    let section = of(&web(4, &json!({}))).section();
+    let section = capacity_of(&web(4, &json!({}))).section();
     let tables = section.tables().map(|table| (&*table.id, table.rows.len()));
-    // Everything; two providers, two regions, two zones, three nodes.
+    // One row without a loss, and rows for two providers, two regions, two zones and three nodes.
     assert_eq!(
         tables.collect::<Vec<_>>(),
         [("capacity", 10), ("headroom", 10), ("growth", 5)]
@@ -170,7 +170,7 @@ proptest! {
         let with = |replicas: u32| design(&POOLS, &web(replicas, &spread), &Value::Null);
         let base = with(replicas);
         let placed = PodPlacement::scheduled(&base, &LostParts::default());
-        let more = headroom::more_pods(placed.room(), 0);
+        let more = headroom::more_pods(placed.free_capacity(), 0);
         let pending = |replicas: u32| PodPlacement::scheduled(&with(replicas), &LostParts::default()).pending();
         if placed.pending() == 0 {
             prop_assert_eq!(pending(replicas + more as u32), 0);
@@ -193,8 +193,8 @@ proptest! {
         }
         let row = |placement: &PodPlacement| headroom::row(&design, placement, None, PackingResult::Yes);
         let first = row(&whole);
-        let mut losses = headroom::node_losses::NodeLosses::of(&whole, &first);
-        let open: Vec<usize> = whole.room().open_nodes().collect();
+        let mut losses = headroom::node_losses::NodeLosses::new(&whole, &first);
+        let open: Vec<usize> = whole.free_capacity().schedulable_nodes().collect();
         for at in open.iter().chain(&open) {
             let nodes = std::collections::BTreeSet::from([*at]);
             let after = whole.rescheduled(&LostParts { nodes, ..LostParts::default() });

@@ -1,4 +1,4 @@
-//! Whether the pods that have a node answer all requests of their workload.
+//! Whether the scheduled pods of a workload can serve all of its requests.
 
 use crate::design::Design;
 use crate::placement::PodPlacement;
@@ -13,7 +13,8 @@ pub struct TrafficShortfall {
     /// Its pods that have a node.
     pub pods: u32,
     /// Requests that these pods serve, in thousandths per second.
-    pub answered_milli: u64,
+    #[serde(rename = "answered_milli")]
+    pub served_milli: u64,
     /// All requests, in thousandths per second.
     pub rate_milli: u64,
 }
@@ -23,11 +24,11 @@ pub(super) fn shortfalls(design: &Design, placement: &PodPlacement) -> Vec<Traff
     let short = workloads.filter_map(|(at, workload)| {
         let traffic = workload.limited_traffic(&design.manifest.spec.workloads)?;
         let pods = placement.pods[at].iter().flatten().count() as u32;
-        let answered = traffic.capacity(pods)?;
-        (answered < traffic.rate).then(|| TrafficShortfall {
+        let served = traffic.capacity(pods)?;
+        (served < traffic.rate).then(|| TrafficShortfall {
             workload: workload.name.clone(),
             pods,
-            answered_milli: answered.0,
+            served_milli: served.0,
             rate_milli: traffic.rate.0,
         })
     });

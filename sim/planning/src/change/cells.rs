@@ -11,7 +11,7 @@ pub(super) fn minutes(minutes: f64) -> TableCell {
     TableCell::figure(minutes, duration_text(minutes * 60.0)).in_unit("min")
 }
 
-/// A failure tolerance of etcd.
+/// A cell for the failure tolerance of etcd.
 pub(super) fn members(tolerance: i64) -> TableCell {
     TableCell::figure(tolerance as f64, tolerance.to_string()).in_unit("members")
 }
@@ -20,7 +20,7 @@ pub(super) fn count(count: u64, text: String, what: &'static str) -> TableCell {
     TableCell::figure(count as f64, text).in_unit(what)
 }
 
-/// A failure tolerance of data.
+/// A cell for the failure tolerance of volumes.
 pub(super) fn machines(tolerance: i32) -> TableCell {
     let tone = match tolerance {
         ..0 => Tone::Bad,

@@ -1,4 +1,4 @@
-//! What a change does to data: their failure tolerance, what is lost or stays, and how long copies move.
+//! The impact of a change on data: failure tolerance, lost and unmoved volumes, and the time to move replicas.
 
 use super::minutes;
 use quorate_reconcile::data_guard::DataTolerance;
@@ -19,7 +19,8 @@ pub struct DataForecast {
     /// PersistentVolumeClaims that temporarily accept no writes, as the manifest allows.
     pub interrupted: Vec<String>,
     /// Machines that the data guard blocks. The change's `held` has the reasons.
-    pub held_machines: Vec<String>,
+    #[serde(rename = "held_machines")]
+    pub blocked_machines: Vec<String>,
     /// The typical time to move volume replicas off the machines, one after the other, in minutes.
     pub copy_minutes: f64,
     /// Local volumes that stay where they are although the change adds other places, in sentences.
@@ -51,19 +52,25 @@ impl From<&DataTolerance> for VolumeTolerance {
 impl DataForecast {
     pub(super) fn of(plan: &Plan, kept: Option<String>) -> Self {
         let effects = || plan.steps.iter().filter_map(|step| step.data.as_deref());
-        let claims = |of: fn(&DataEffect) -> &Vec<String>| {
-            let claims: BTreeSet<&String> = effects().flat_map(of).collect();
+        let claims = |field: fn(&DataEffect) -> &Vec<String>| {
+            let claims: BTreeSet<&String> = effects().flat_map(field).collect();
             claims.into_iter().cloned().collect()
         };
         let later = effects().filter_map(|effect| effect.tolerance.as_ref());
         let tolerances = || plan.data_tolerance.iter().chain(later.clone());
         let least = tolerances().min_by_key(|tolerance| tolerance.writable);
         let durable = tolerances().map(|tolerance| tolerance.durable).min();
-        let held = plan.held.iter();
-        let held = held.filter(|it| it.cause == BlockCause::MissingVolumeConsent);
-        let held: BTreeSet<String> = held.map(|it| it.resource.machine().to_string()).collect();
+        let blocked = plan.blocked.iter();
+        let blocked = blocked.filter(|it| it.cause == BlockCause::MissingVolumePermission);
+        let blocked: BTreeSet<String> = blocked
+            .map(|it| it.resource.machine().to_string())
+            .collect();
         let steps = plan.steps.iter();
-        let copying = steps.filter(|step| step.until.and_then(WaitCondition::ends).is_some());
+        let copying = steps.filter(|step| {
+            step.until
+                .and_then(WaitCondition::completed_disruption)
+                .is_some()
+        });
         Self {
             tolerance: plan.data_tolerance.as_ref().map(VolumeTolerance::from),
             least_tolerance: least.zip(durable).map(|(least, durable)| VolumeTolerance {
@@ -72,7 +79,7 @@ impl DataForecast {
             }),
             lost: claims(|effect| &effect.lost),
             interrupted: claims(|effect| &effect.interrupted),
-            held_machines: held.into_iter().collect(),
+            blocked_machines: blocked.into_iter().collect(),
             copy_minutes: copying.fold(0.0, |sum, step| sum + minutes(step.expected)),
             kept,
         }

@@ -1,4 +1,4 @@
-//! What the section of a change says about data.
+//! The parts of a change's report section that describe its impact on data.
 
 use super::DataForecast;
 use super::cells::{machines, minutes};
@@ -7,10 +7,10 @@ use quorate_manifest::text::{count_text, list_names};
 use quorate_pages::{PageBlock, TableCell, Tone};
 
 impl DataForecast {
-    /// Sentences for the lead, the worst first, each with a space before it.
+    /// Sentences for the section's lead, worst first, each preceded by a space.
     pub(super) fn lead(&self) -> String {
         let mut lead = String::new();
-        lead.extend(self.held_sentence());
+        lead.extend(self.blocked_sentence());
         lead.extend(self.kept.iter().map(|kept| format!(" {kept}")));
         if self.copy_minutes > 0.0 {
             let takes = duration_text(self.copy_minutes * 60.0);
@@ -30,9 +30,9 @@ impl DataForecast {
         lead
     }
 
-    /// The one of them that names held machines.
-    pub(super) fn held_sentence(&self) -> Option<String> {
-        let machines = short_list(&self.held_machines);
+    /// The sentence that lists the machines blocked by the data guard.
+    pub(super) fn blocked_sentence(&self) -> Option<String> {
+        let machines = short_list(&self.blocked_machines);
         (!machines.is_empty()).then(|| format!(" Blocked by the data guard: {machines}."))
     }
 
@@ -62,7 +62,7 @@ impl DataForecast {
             ),
             (
                 "machines held for their data",
-                &self.held_machines,
+                &self.blocked_machines,
                 "machines",
                 Tone::Warn,
             ),
@@ -73,17 +73,17 @@ impl DataForecast {
         rows
     }
 
-    /// Every claim that the manifest gives up or interrupts.
+    /// Cautions that list every claim that the manifest allows to be lost or interrupted.
     pub(super) fn cautions(&self) -> impl Iterator<Item = PageBlock> {
-        let harms = [
+        let impacts = [
             ("lose their data", &self.lost),
             ("temporarily accept no writes", &self.interrupted),
         ];
-        let harms = harms.into_iter().filter(|(_, claims)| !claims.is_empty());
-        harms.map(|(harm, claims)| {
+        let impacts = impacts.into_iter().filter(|(_, claims)| !claims.is_empty());
+        impacts.map(|(impact, claims)| {
             let claims = claims.join(", ");
             PageBlock::Caution(format!(
-                "As `spec.volumes` allows, these PersistentVolumeClaims {harm}: {claims}."
+                "As `spec.volumes` allows, these PersistentVolumeClaims {impact}: {claims}."
             ))
         })
     }

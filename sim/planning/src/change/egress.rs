@@ -21,7 +21,7 @@ pub struct MoveEgress {
 }
 
 impl MoveEgress {
-    /// None if nothing moves. The first of `topologies` that has a machine says where it is.
+    /// Returns `None` if nothing moves. A machine's location comes from the first topology that contains it.
     #[must_use]
     pub fn of(
         moves: &[PlannedMove],

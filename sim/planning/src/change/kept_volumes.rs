@@ -1,5 +1,5 @@
-//! The design that a change really leads to: local volumes stay on the machines that it keeps, wherever a new
-//! cluster would put them.
+//! The design that actually results from a change: local volumes stay on the machines that the change keeps, regardless
+//! of where a new cluster would put them.
 
 use super::planned::planned_change;
 use crate::design::{Design, KeptVolumes, LostParts};
@@ -10,8 +10,8 @@ use quorate_model::topology::{MeshFull, Node};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The design of `new` in a cluster that has run as `before`. If no local volume stays, it is that of a new
-/// cluster.
+/// The design of `new` when it is applied to a cluster that runs as `before`. If no local volume stays, this equals the
+/// design of a new cluster.
 pub(crate) fn design_after(before: &Design, new: &Arc<Manifest>) -> Result<Design, MeshFull> {
     with_kept_volumes(before, new)?.map_or_else(|| Design::of(new), Ok)
 }
@@ -28,36 +28,36 @@ fn with_kept_volumes(before: &Design, new: &Arc<Manifest>) -> Result<Option<Desi
     let mut design = planned.design;
     let nodes = design.nodes().iter().enumerate();
     let numbers: BTreeMap<_, _> = nodes.map(|(at, node)| (&node.id, at)).collect();
-    let stays = |node: &Node| numbers.get(&node.id).copied();
+    let new_index = |node: &Node| numbers.get(&node.id).copied();
     let placed = PodPlacement::scheduled(before, &LostParts::default());
     let mut kept = KeptVolumes {
         pods: BTreeMap::new(),
-        old_nodes: before.nodes().iter().filter_map(stays).collect(),
+        old_nodes: before.nodes().iter().filter_map(new_index).collect(),
     };
     for (at, workload) in new.spec.workloads.iter().enumerate() {
         let same = |it: &Workload| it.name == workload.name && old.has_local_volumes(it);
-        let was = old.workloads.iter().position(same);
-        let Some(was) = was.filter(|_| new.spec.has_local_volumes(workload)) else {
+        let old_index = old.workloads.iter().position(same);
+        let Some(old_index) = old_index.filter(|_| new.spec.has_local_volumes(workload)) else {
             continue;
         };
-        for (number, node) in (0..workload.replicas as usize).zip(&placed.pods[was]) {
-            let node = node.and_then(|node| stays(&before.nodes()[node]));
+        for (number, node) in (0..workload.replicas as usize).zip(&placed.pods[old_index]) {
+            let node = node.and_then(|node| new_index(&before.nodes()[node]));
             kept.pods.extend(node.map(|node| ((at, number), node)));
         }
     }
-    design.kept = kept;
-    Ok((!design.kept.pods.is_empty()).then_some(design))
+    design.kept_volumes = kept;
+    Ok((!design.kept_volumes.pods.is_empty()).then_some(design))
 }
 
-/// Says that volumes stay and how to move them, if the change adds workers in places that had none.
+/// If the change adds workers in zones that had none, explains that local volumes stay and how to move them.
 pub(crate) fn kept_sentence(design: &Design) -> Option<String> {
-    let (kept, nodes) = (&design.kept, design.nodes());
+    let (kept, nodes) = (&design.kept_volumes, design.nodes());
     kept.pods.first_key_value()?;
-    let place = |at: usize| (&nodes[at].provider, &nodes[at].region, &nodes[at].zone);
+    let location = |at: usize| (&nodes[at].provider, &nodes[at].region, &nodes[at].zone);
     let (old, new): (Vec<_>, Vec<_>) =
         (design.nodes_with_role(Role::Worker)).partition(|at| kept.old_nodes.contains(at));
-    let old: BTreeSet<_> = old.into_iter().map(place).collect();
-    new.into_iter().find(|at| !old.contains(&place(*at)))?;
+    let old: BTreeSet<_> = old.into_iter().map(location).collect();
+    new.into_iter().find(|at| !old.contains(&location(*at)))?;
     let workloads = &design.manifest.spec.workloads;
     let names = kept.pods.keys().map(|(at, _)| workloads[*at].name.clone());
     let providers = kept.pods.values().map(|at| nodes[*at].provider.clone());

@@ -1,4 +1,4 @@
-//! etcd's members along the steps of a plan: how many may fail, and the risk that too many do.
+//! Tracks the etcd members through the steps of a plan: how many may fail, and the risk that too many do.
 
 use super::{ForecastStep, VolumeTolerance, minutes};
 use crate::design::Design;
@@ -18,28 +18,28 @@ const YEAR_MINUTES: f64 = crate::reliability::YEAR_MINUTES;
 pub(super) struct PlanRisk {
     pub(super) steps: Vec<ForecastStep>,
     pub(super) least_failure_tolerance: Option<i64>,
-    pub(super) bare_minutes: f64,
+    pub(super) zero_tolerance_minutes: f64,
     pub(super) risk: f64,
 }
 
-/// Follows the steps in the order in which they can begin at the earliest.
+/// Calculates the risk by following the steps in order of their earliest start.
 pub(super) fn plan_risk(plan: &Plan, designs: &[&Design; 2], rates: &[Vec<f64>]) -> PlanRisk {
-    let begins = earliest_starts(plan);
+    let starts = earliest_starts(plan);
     let mut order: Vec<usize> = (0..plan.steps.len()).collect();
-    order.sort_by_key(|at| (begins[*at], *at));
+    order.sort_by_key(|at| (starts[*at], *at));
     let mut voters: BTreeSet<ResourceId> = members(designs[0]);
-    let whole = !voters.is_empty();
-    // Members that restart, and until when. Other steps may begin meanwhile.
+    let has_etcd = !voters.is_empty();
+    // The restarting members, each with the end of its restart. Other steps may start in the meantime.
     let mut restarts = Vec::<(Span, &ResourceId)>::new();
-    let mut walked = PlanRisk {
+    let mut result = PlanRisk {
         steps: Vec::new(),
         // A plan without steps leaves etcd as it is.
-        least_failure_tolerance: (whole && plan.steps.is_empty())
+        least_failure_tolerance: (has_etcd && plan.steps.is_empty())
             .then(|| failure_tolerance(&voters, &serving(&voters, &restarts))),
-        bare_minutes: 0.0,
+        zero_tolerance_minutes: 0.0,
         risk: 0.0,
     };
-    let end = begins
+    let end = starts
         .iter()
         .zip(&plan.steps)
         .map(|(at, step)| *at + length(step))
@@ -47,55 +47,58 @@ pub(super) fn plan_risk(plan: &Plan, designs: &[&Design; 2], rates: &[Vec<f64>])
     let end = end.unwrap_or(Span::ZERO);
     let domains = member_domains(designs, rates);
     let copying = copy_times(plan);
-    // Thousands of steps leave the members as they are.
-    let mut known = BTreeMap::<(BTreeSet<ResourceId>, i64), f64>::new();
-    for (turn, at) in order.iter().enumerate() {
+    // Cache the rates, because thousands of steps leave the members unchanged.
+    let mut cache = BTreeMap::<(BTreeSet<ResourceId>, i64), f64>::new();
+    for (position, at) in order.iter().enumerate() {
         let step = &plan.steps[*at];
-        let begin = begins[*at];
-        restarts.retain(|(end, _)| *end > begin);
-        restarts.extend(restarted(step.change.as_ref()).map(|id| (begin + length(step), id)));
+        let start = starts[*at];
+        restarts.retain(|(end, _)| *end > start);
+        restarts.extend(restarted(step.change.as_ref()).map(|id| (start + length(step), id)));
         apply_member_change(step.change.as_ref(), &mut voters);
-        let slack = whole.then(|| failure_tolerance(&voters, &serving(&voters, &restarts)));
-        if let Some(slack) = slack {
-            walked.least_failure_tolerance = Some(
-                walked
+        let tolerance = has_etcd.then(|| failure_tolerance(&voters, &serving(&voters, &restarts)));
+        if let Some(tolerance) = tolerance {
+            result.least_failure_tolerance = Some(
+                result
                     .least_failure_tolerance
-                    .map_or(slack, |least| least.min(slack)),
+                    .map_or(tolerance, |least| least.min(tolerance)),
             );
         }
-        let next = order.get(turn + 1).map_or(end, |next| begins[*next]);
-        let mut from = begin;
-        while whole && from < next {
+        let next = order.get(position + 1).map_or(end, |next| starts[*next]);
+        let mut from = start;
+        while has_etcd && from < next {
             restarts.retain(|(end, _)| *end > from);
             let ends = restarts.iter().map(|(end, _)| *end);
             let until = ends.fold(next, Span::min);
             let stretch = minutes(until - from);
             let serving = serving(&voters, &restarts);
-            let slack = failure_tolerance(&voters, &serving);
-            walked.bare_minutes += if slack <= 0 { stretch } else { 0.0 };
-            let per_year = known
-                .entry((serving, slack))
-                .or_insert_with_key(|(serving, slack)| {
-                    fatal_failures_per_year(&domains, serving, *slack)
-                });
-            walked.risk += *per_year * stretch / YEAR_MINUTES;
+            let tolerance = failure_tolerance(&voters, &serving);
+            result.zero_tolerance_minutes += if tolerance <= 0 { stretch } else { 0.0 };
+            let per_year =
+                cache
+                    .entry((serving, tolerance))
+                    .or_insert_with_key(|(serving, tolerance)| {
+                        fatal_failures_per_year(&domains, serving, *tolerance)
+                    });
+            result.risk += *per_year * stretch / YEAR_MINUTES;
             from = until;
         }
-        if !reads(step) {
+        if !is_read_only(step) {
             let takes = step.expected + copying.get(at).copied().unwrap_or_default();
-            walked.steps.push(forecast_step(step, begin, takes, slack));
+            result
+                .steps
+                .push(forecast_step(step, start, takes, tolerance));
         }
     }
-    walked
+    result
 }
 
-fn forecast_step(step: &Step, begin: Span, takes: Span, tolerance: Option<i64>) -> ForecastStep {
+fn forecast_step(step: &Step, start: Span, takes: Span, tolerance: Option<i64>) -> ForecastStep {
     let data = step.data.as_deref();
     ForecastStep {
         title: step.title(),
         reason: step.reason.clone(),
-        begins: minutes(begin),
-        lasts: minutes(takes),
+        start_minutes: minutes(start),
+        duration_minutes: minutes(takes),
         reversible: step.reversible.to_string(),
         failure_tolerance: tolerance,
         data_tolerance: data.and_then(|data| data.tolerance.as_ref().map(VolumeTolerance::from)),
@@ -103,35 +106,39 @@ fn forecast_step(step: &Step, begin: Span, takes: Span, tolerance: Option<i64>) 
     }
 }
 
-/// For each step that begins an evacuation or gives up a replica: how long the plan then waits for the copies.
+/// For each step that starts an evacuation or removes a replica: how long the plan then waits for replicas to move.
 fn copy_times(plan: &Plan) -> BTreeMap<usize, Span> {
     let waits = plan.steps.iter();
-    let waits = waits.filter(|step| step.until.and_then(WaitCondition::ends).is_some());
+    let waits = waits.filter(|step| {
+        step.until
+            .and_then(WaitCondition::completed_disruption)
+            .is_some()
+    });
     let before = waits.flat_map(|wait| wait.after.iter().map(|at| (*at as usize, wait.expected)));
     before
         .filter(|(at, _)| matches!(plan.steps[*at].verb, Verb::Evacuate | Verb::Retire))
         .collect()
 }
 
-fn reads(step: &Step) -> bool {
+fn is_read_only(step: &Step) -> bool {
     matches!(
         step.verb,
         Verb::List | Verb::Await | Verb::Probe | Verb::Read
     )
 }
 
-/// The earliest begin of each step, from the begin of the plan.
+/// The earliest start of each step, relative to the start of the plan.
 fn earliest_starts(plan: &Plan) -> Vec<Span> {
-    let mut begins = Vec::<Span>::with_capacity(plan.steps.len());
+    let mut starts = Vec::<Span>::with_capacity(plan.steps.len());
     for step in &plan.steps {
         let needs = step.after.iter().chain(&step.settled);
         let ends = needs.map(|at| {
             let at = *at as usize;
-            begins[at] + length(&plan.steps[at])
+            starts[at] + length(&plan.steps[at])
         });
-        begins.push(ends.max().unwrap_or(Span::ZERO));
+        starts.push(ends.max().unwrap_or(Span::ZERO));
     }
-    begins
+    starts
 }
 
 fn length(step: &Step) -> Span {
@@ -142,8 +149,8 @@ fn length(step: &Step) -> Span {
 }
 
 fn members(design: &Design) -> BTreeSet<ResourceId> {
-    let of = design.nodes_with_role(Role::ControlPlane);
-    of.map(|at| design.nodes()[at].id.clone()).collect()
+    let nodes = design.nodes_with_role(Role::ControlPlane);
+    nodes.map(|at| design.nodes()[at].id.clone()).collect()
 }
 
 /// Applies a step's change to the voters.
@@ -162,7 +169,7 @@ fn apply_member_change(change: Option<&MemberChange>, voters: &mut BTreeSet<Reso
     }
 }
 
-/// The member that does not answer while a step with this change runs.
+/// The member that does not respond while a step with this change runs.
 fn restarted(change: Option<&MemberChange>) -> Option<&ResourceId> {
     match change? {
         MemberChange::Restart(id) => Some(id),
@@ -173,13 +180,13 @@ fn restarted(change: Option<&MemberChange>) -> Option<&ResourceId> {
     }
 }
 
-/// The voters that answer.
+/// The voters that respond.
 fn serving(
     voters: &BTreeSet<ResourceId>,
     restarts: &[(Span, &ResourceId)],
 ) -> BTreeSet<ResourceId> {
-    let answers = |id: &&ResourceId| restarts.iter().all(|(_, away)| away != id);
-    voters.iter().filter(answers).cloned().collect()
+    let responds = |id: &&ResourceId| restarts.iter().all(|(_, restarting)| restarting != id);
+    voters.iter().filter(responds).cloned().collect()
 }
 
 fn failure_tolerance(voters: &BTreeSet<ResourceId>, serving: &BTreeSet<ResourceId>) -> i64 {
@@ -188,9 +195,8 @@ fn failure_tolerance(voters: &BTreeSet<ResourceId>, serving: &BTreeSet<ResourceI
 
 /// A failure domain of either design.
 struct MemberDomain<'a> {
-    /// Failures a year.
-    per_year: f64,
-    /// The control planes in it, of both designs.
+    failures_per_year: f64,
+    /// The control plane nodes of both designs that are in the domain.
     members: BTreeSet<&'a ResourceId>,
 }
 
@@ -203,7 +209,7 @@ fn member_domains<'a>(designs: &[&'a Design; 2], rates: &[Vec<f64>]) -> Vec<Memb
         for (domain, per_year) in design.domains.iter().zip(rates) {
             let at = *known.entry((domain.kind, &domain.name)).or_insert_with(|| {
                 domains.push(MemberDomain {
-                    per_year: *per_year,
+                    failures_per_year: *per_year,
                     members: BTreeSet::new(),
                 });
                 domains.len() - 1
@@ -216,17 +222,17 @@ fn member_domains<'a>(designs: &[&'a Design; 2], rates: &[Vec<f64>]) -> Vec<Memb
     domains
 }
 
-/// Failures a year of single domains that would take more of the serving members than may fail.
+/// The yearly rate of single-domain failures that would take down more serving members than etcd tolerates.
 fn fatal_failures_per_year(
     domains: &[MemberDomain<'_>],
     serving: &BTreeSet<ResourceId>,
-    slack: i64,
+    tolerance: i64,
 ) -> f64 {
     let fatal = domains.iter().filter(|domain| {
         let hit = domain.members.iter().filter(|id| serving.contains(**id));
-        hit.count() as i64 > slack
+        hit.count() as i64 > tolerance
     });
-    fatal.map(|domain| domain.per_year).sum()
+    fatal.map(|domain| domain.failures_per_year).sum()
 }
 
 #[cfg(test)]
@@ -267,7 +273,7 @@ mod tests {
         let plan = Plan {
             steps: vec![
                 step(60, &[], Some(MemberChange::Restart(member))),
-                // It begins at the same time, and ends before the restart does.
+                // This step starts together with the restart, and finishes before it.
                 step(10, &[], None),
                 step(110, &[1], None),
             ],
@@ -277,9 +283,9 @@ mod tests {
         let found = plan_risk(&plan, &[&three, &three], &rates);
         assert_eq!(found.least_failure_tolerance, Some(0));
         assert!(
-            (found.bare_minutes - 1.0).abs() < 1e-9,
+            (found.zero_tolerance_minutes - 1.0).abs() < 1e-9,
             "{}",
-            found.bare_minutes
+            found.zero_tolerance_minutes
         );
         let tolerance: Vec<_> = found
             .steps

@@ -1,7 +1,7 @@
 //! The steps of a change, or why it is refused.
 //!
-//! Refuses what `quorate plan` and `quorate apply` refuse before they plan: these know the living
-//! cluster from their state.
+//! Also applies the checks that `quorate plan` and `quorate apply` make before planning, for which those commands use
+//! the state of the running cluster.
 
 use crate::design::Design;
 use quorate_manifest::manifest::Manifest;
@@ -15,14 +15,14 @@ use quorate_reconcile::plan::{Plan, PlanOverview, name_differences};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// A plan with what it leads to.
+/// A plan, and the design that results from it.
 pub(super) struct PlannedChange {
     /// Without steps if the change is refused.
     pub(super) plan: Plan,
     pub(super) overview: PlanOverview,
-    /// Why it would not be carried out.
+    /// The reasons why the plan would not be executed.
     pub(super) problems: Vec<String>,
-    /// The nodes afterwards. Machines that are replaced have new numbers.
+    /// The design after the change. Replaced machines have new numbers.
     pub(super) design: Design,
 }
 
@@ -70,7 +70,7 @@ fn refusals(before: &Design, new: &Manifest) -> Vec<String> {
     let mut refusals: Vec<_> = fixed.iter().map(with_fix).collect();
     let created = before.nodes().iter().filter(|node| node.existing.is_none());
     let providers: BTreeSet<&str> = created.map(|node| node.provider.as_str()).collect();
-    let named = |name: &str| new.spec.providers.iter().any(|one| one.name == name);
+    let is_declared = |name: &str| new.spec.providers.iter().any(|one| one.name == name);
     for old in &before.manifest.spec.providers {
         let mut same = new.spec.providers.iter().filter(|it| it.name == old.name);
         if providers.contains(old.name.as_str()) && same.any(|it| it.kind != old.kind) {
@@ -81,7 +81,7 @@ fn refusals(before: &Design, new: &Manifest) -> Vec<String> {
             ));
         }
     }
-    let abandoned = providers.iter().filter(|name| !named(name));
+    let abandoned = providers.iter().filter(|name| !is_declared(name));
     refusals.extend(abandoned.map(|name| {
         format!(
             "provider {name} still has machines of this cluster, but the new manifest does not \
@@ -89,14 +89,14 @@ fn refusals(before: &Design, new: &Manifest) -> Vec<String> {
              under `providers`, without pools, until they are deleted"
         )
     }));
-    let with_names = before
+    let with_records = before
         .manifest
         .spec
         .dns
         .iter()
         .map(|it| it.provider.as_str());
-    let with_names: BTreeSet<_> = with_names.filter(|name| !named(name)).collect();
-    refusals.extend(with_names.difference(&providers).map(|name| {
+    let with_records: BTreeSet<_> = with_records.filter(|name| !is_declared(name)).collect();
+    refusals.extend(with_records.difference(&providers).map(|name| {
         format!(
             "provider {name} still has DNS records of this cluster, but the new manifest does \
              not name it: if it was renamed, give it `previousName: {name}`; otherwise keep \

@@ -7,7 +7,7 @@ use crate::price::{MonthPrice, missing_in_either, missing_sentence, normal_month
 use quorate_manifest::manifest::Manifest;
 use std::sync::Arc;
 
-/// The words for two manifests. None if a mesh has fewer addresses than there are nodes.
+/// Describes the monthly prices of two manifests. `None` if a mesh has fewer addresses than there are nodes.
 #[must_use]
 pub fn price_sentence(
     before: Option<&Arc<Manifest>>,
@@ -28,7 +28,7 @@ pub fn price_sentence(
     Some(prices + &missing_sentence(missing.as_deref()))
 }
 
-/// Each month is its known price and the number of items without one.
+/// `before` and `after` are each a month's known price and its number of unpriced items.
 pub(super) fn sentence(
     before: Option<(f64, usize)>,
     after: (f64, usize),

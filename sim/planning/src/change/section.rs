@@ -7,14 +7,14 @@ use crate::price::{missing_sentence, price_cell};
 use quorate_manifest::text::count_text;
 use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
 
-/// The first steps are shown, and as many irreversible ones after them; `quorate plan` shows all.
-const SHOWN: usize = 60;
+/// The report shows this many first steps, and up to as many later irreversible steps. `quorate plan` shows all.
+const MAX_STEPS_SHOWN: usize = 60;
 
-/// In the table of steps: beside the failure tolerance of etcd.
+/// The index of the volume tolerance column in the table of steps, next to the column for etcd.
 const VOLUMES_COLUMN: usize = 4;
 
 impl ChangeForecast {
-    /// The section.
+    /// Renders the forecast as a section of a report.
     #[must_use]
     pub fn section(&self) -> PageSection {
         let mut blocks = vec![PageBlock::Table(self.figures_table())];
@@ -28,28 +28,28 @@ impl ChangeForecast {
                 count_text(more, "further step")
             )));
         }
-        for held in &self.held {
-            blocks.push(PageBlock::Text(format!("Blocked: {held}.")));
+        for blocked in &self.blocked {
+            blocks.push(PageBlock::Text(format!("Blocked: {blocked}.")));
         }
-        if let Some(played) = &self.simulated {
+        if let Some(simulated) = &self.simulated {
             blocks.push(PageBlock::Heading("Simulation results".to_owned()));
-            blocks.push(PageBlock::Table(played.table()));
+            blocks.push(PageBlock::Table(simulated.table()));
         }
         PageSection::new("change", "The change", self.lead(), blocks)
     }
 
     fn shown_steps(&self) -> impl Iterator<Item = &ForecastStep> {
-        let (first, later) = self.steps.split_at(SHOWN.min(self.steps.len()));
+        let (first, later) = self.steps.split_at(MAX_STEPS_SHOWN.min(self.steps.len()));
         let irreversible = later.iter().filter(|step| step.is_irreversible());
-        first.iter().chain(irreversible.take(SHOWN))
+        first.iter().chain(irreversible.take(MAX_STEPS_SHOWN))
     }
 
     fn lead(&self) -> String {
         if self.steps.is_empty() {
-            return match (self.problems.is_empty(), self.held.is_empty()) {
+            return match (self.problems.is_empty(), self.blocked.is_empty()) {
                 (false, _) => "This change is refused, see below.".to_owned(),
                 (true, false) => {
-                    let data = self.data.held_sentence().unwrap_or_default();
+                    let data = self.data.blocked_sentence().unwrap_or_default();
                     format!(
                         "No step can run, because every difference is blocked; see below.{data}"
                     )
@@ -61,20 +61,20 @@ impl ChangeForecast {
         sentences.join(" ")
     }
 
-    /// Paragraphs about its steps: what they do, what that costs, and their duration and risk.
+    /// Paragraphs about the steps: what they do, what that costs, and their duration and risk.
     pub(super) fn effects(&self) -> Vec<String> {
-        let slack = match self.least_failure_tolerance {
+        let tolerance = match self.least_failure_tolerance {
             None => String::new(),
-            Some(slack @ ..0) => {
-                let members = count_text(slack.unsigned_abs() as usize, "member");
+            Some(tolerance @ ..0) => {
+                let members = count_text(tolerance.unsigned_abs() as usize, "member");
                 format!("; meanwhile etcd lacks {members} for a quorum")
             }
             Some(0) => format!(
                 "; for {} the loss of one more member would stop etcd",
-                duration_text(self.bare_minutes * 60.0)
+                duration_text(self.zero_tolerance_minutes * 60.0)
             ),
-            Some(slack) => {
-                let members = count_text(slack.unsigned_abs() as usize, "more member");
+            Some(tolerance) => {
+                let members = count_text(tolerance.unsigned_abs() as usize, "more member");
                 format!("; at every step etcd tolerates the loss of {members}")
             }
         };
@@ -83,7 +83,7 @@ impl ChangeForecast {
         let price = prices::sentence(Some((old, unpriced.0)), (new, unpriced.1), self.currency);
         let price = price + &missing_sentence(self.missing_prices.as_deref());
         let risk = format!(
-            "The plan has {} and typically takes {}{slack}.{}{}",
+            "The plan has {} and typically takes {}{tolerance}.{}{}",
             count_text(self.steps.len(), "step"),
             duration_text(self.expected_minutes * 60.0),
             self.data.lead(),
@@ -119,8 +119,8 @@ impl ChangeForecast {
                 );
             }
         }
-        let bare = duration(self.bare_minutes * 60.0);
-        row("time without failure tolerance", bare);
+        let without_tolerance = duration(self.zero_tolerance_minutes * 60.0);
+        row("time without failure tolerance", without_tolerance);
         let risk = match self.quorum_risk {
             0.0 => "none".to_owned(),
             risk => format!("1 in {:.0}", 1.0 / risk),
@@ -140,7 +140,7 @@ impl ChangeForecast {
         table
     }
 
-    /// `at least 0.00 EUR` would say nothing.
+    /// Shows "price unknown" instead of the meaningless `at least 0.00 EUR`.
     fn double_running_cell(&self) -> TableCell {
         match self.double_running {
             ..0.005 if !self.double_running_known => TableCell::unknown("price unknown"),
@@ -187,8 +187,8 @@ impl ChangeForecast {
             };
             let mut cells = vec![
                 TableCell::text(&step.title),
-                minutes(step.begins),
-                minutes(step.lasts),
+                minutes(step.start_minutes),
+                minutes(step.duration_minutes),
                 slack,
                 TableCell::text(&step.reversible),
                 why,
@@ -205,7 +205,7 @@ impl ChangeForecast {
 }
 
 impl SimulatedChange {
-    /// The share of failed requests, as a sentence with a space before it.
+    /// The share of failed requests, as a sentence with a leading space.
     fn requests_text(&self) -> String {
         let sum = |of: fn(&(String, u64, u64)) -> u64| self.failed.iter().map(of).sum::<u64>();
         let (failed, all) = (sum(|one| one.1), sum(|one| one.2));
@@ -217,7 +217,7 @@ impl SimulatedChange {
             ..10.0 => format!("{percent:.2} %"),
             _ => format!("{percent:.0} %"),
         };
-        let when = if self.copies_move {
+        let when = if self.replicas_move {
             "during the change"
         } else {
             "within two hours of the start"
@@ -233,11 +233,11 @@ impl SimulatedChange {
         let caption = format!("{} simulated runs with live traffic", self.runs);
         let mut table = PageTable::new("played", caption, columns);
         let mut row = |what: String, cell: TableCell| table.push(vec![metric(&what), cell]);
-        let all = self.done == self.runs;
-        let tone = if all { Tone::Good } else { Tone::Bad };
+        let all_finished = self.done == self.runs;
+        let tone = if all_finished { Tone::Good } else { Tone::Bad };
         let done = count(self.done, format!("{} of {}", self.done, self.runs), "runs");
         row("finished".to_owned(), done.toned(tone));
-        if !all {
+        if !all_finished {
             row("time allowed".to_owned(), minutes(self.limit_minutes));
         }
         if self.unsafe_runs > 0 {
@@ -256,9 +256,9 @@ impl SimulatedChange {
                 row(what, recovery_cell(times, "-"));
             }
         }
-        for (name, bad, of) in &self.failed {
+        for (name, bad, total) in &self.failed {
             let tone = if *bad == 0 { Tone::Good } else { Tone::Warn };
-            let failed = count(*bad, format!("{bad} of {of}"), "requests");
+            let failed = count(*bad, format!("{bad} of {total}"), "requests");
             row(
                 format!("failed requests through {name}"),
                 failed.toned(tone),
@@ -272,7 +272,7 @@ impl SimulatedChange {
     }
 }
 
-/// The name of a row, by its key in CSV files.
+/// Maps a row's key in CSV files to its display name.
 fn metric(key: &str) -> TableCell {
     TableCell::text(key).shown_as(match key {
         "usual length" => "typical duration",

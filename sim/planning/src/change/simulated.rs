@@ -13,14 +13,14 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// A change that moves no copies and takes longer counts as not finished.
+/// The time limit for a change that moves no volume replicas. A slower change counts as not finished.
 const LIMIT_MINUTES: u64 = 120;
 
-/// Copies get so many times their usual time in addition: between providers they move more slowly.
+/// Replica moves extend the limit by this multiple of their normal time, because they are slower between providers.
 const COPY_ALLOWANCE: f64 = 6.0;
 
-/// No change gets more than a week.
-const LONGEST_MINUTES: u64 = 7 * 24 * 60;
+/// The upper bound on the time limit: one week.
+const MAX_LIMIT_MINUTES: u64 = 7 * 24 * 60;
 
 /// The result of the simulated runs.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
@@ -33,7 +33,8 @@ pub struct SimulatedChange {
     /// The time allowed: two hours, or more if volume replicas move.
     pub limit_minutes: f64,
     /// Whether volume replicas move. If so, a run ends with the change, and otherwise after two hours.
-    pub copies_move: bool,
+    #[serde(rename = "copies_move")]
+    pub replicas_move: bool,
     /// How long it took, in seconds.
     pub took: Option<RecoveryTimes>,
     /// The longest time without a leader of etcd, in seconds.
@@ -52,7 +53,7 @@ pub struct SimulatedChange {
     pub cause: Option<String>,
 }
 
-/// Simulates the change with seeds 1 to `seeds`; none for 0. Its copies usually need `copy_minutes`.
+/// Simulates the change with seeds 1 to `seeds`; `None` for 0. `copy_minutes` is the normal time to move replicas.
 pub(super) fn simulate_change(
     old: &Arc<Manifest>,
     new: &Arc<Manifest>,
@@ -63,10 +64,10 @@ pub(super) fn simulate_change(
     if seeds == 0 {
         return None;
     }
-    let for_copies = libm::ceil(copy_minutes * COPY_ALLOWANCE) as u64;
-    let limit = for_copies
+    let for_replicas = libm::ceil(copy_minutes * COPY_ALLOWANCE) as u64;
+    let limit = for_replicas
         .saturating_add(LIMIT_MINUTES)
-        .min(LONGEST_MINUTES);
+        .min(MAX_LIMIT_MINUTES);
     let scenario = scenario(old, limit);
     let manifests = BTreeMap::from([
         ("old".to_owned(), old.as_ref().clone()),
@@ -87,14 +88,14 @@ fn scenario(old: &Manifest, limit: u64) -> Scenario {
     let limit = format!("{limit}m");
     let mut clients: Vec<Value> = Vec::new();
     for balancer in &old.spec.load_balancers {
-        for role in &balancer.roles {
-            let through = format!("{}/{}", balancer.name, role.name);
-            let asks = match role.kind {
+        for listener in &balancer.listeners {
+            let through = format!("{}/{}", balancer.name, listener.name);
+            let operation = match listener.kind {
                 LbKind::Api => "write",
                 LbKind::Ingress => "read",
             };
             clients.push(json!({"name": through, "through": through, "rate": "5/s",
-                "asks": asks, "connectTimeout": "3s"}));
+                "asks": operation, "connectTimeout": "3s"}));
         }
     }
     let mut expect = vec![
@@ -132,10 +133,10 @@ fn summarise(scenario: &Scenario, limit: u64, runs: &[RunOutcome]) -> SimulatedC
     let tolerance = tolerance.filter_map(|run| run.series.least_failure_tolerance());
     let mut failed = BTreeMap::<String, (u64, u64)>::new();
     for success in runs.iter().flat_map(|run| &run.series.success) {
-        let of = failed.entry(success.name.clone()).or_default();
+        let totals = failed.entry(success.name.clone()).or_default();
         for (ok, bad) in &success.counts {
-            of.0 += u64::from(*bad);
-            of.1 += u64::from(*ok) + u64::from(*bad);
+            totals.0 += u64::from(*bad);
+            totals.1 += u64::from(*ok) + u64::from(*bad);
         }
     }
     let broken = runs
@@ -146,7 +147,7 @@ fn summarise(scenario: &Scenario, limit: u64, runs: &[RunOutcome]) -> SimulatedC
         runs: runs.len() as u64,
         done: took.len() as u64,
         limit_minutes: limit as f64,
-        copies_move: limit > LIMIT_MINUTES,
+        replicas_move: limit > LIMIT_MINUTES,
         took: RecoveryTimes::of(took),
         leaderless: RecoveryTimes::of(spans(ScenarioMeasure::Leaderless)),
         least_failure_tolerance: tolerance.min(),

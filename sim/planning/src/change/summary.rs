@@ -7,13 +7,13 @@ use crate::report::PlanningReport;
 use quorate_manifest::text::count_text;
 use quorate_pages::{PageBlock, Summary, first_blocks, markdown_comment};
 
-/// Reasons of one kind that are printed; the others are counted.
-const REASONS: usize = 3;
+/// The number of reasons of each kind that are printed. The rest are only counted.
+const MAX_REASONS: usize = 3;
 
 const NAMES: [&str; 2] = ["before", "after"];
 
 impl ChangeForecast {
-    /// What `quorate report --change` prints.
+    /// Returns the summary that `quorate report --change` prints.
     #[must_use]
     pub fn summary(&self, before: &PlanningReport, after: &PlanningReport) -> Summary {
         let mut groups = self.findings(before, after);
@@ -25,16 +25,16 @@ impl ChangeForecast {
         }
     }
 
-    /// The same as Markdown, with the tables folded. It is a single line if nothing differs,
-    /// and the jobs for pull requests rely on that.
+    /// Renders the summary as Markdown, with the tables collapsed. The result is a single line if nothing differs,
+    /// which the pull request jobs rely on.
     #[must_use]
     pub fn comment(&self, before: &PlanningReport, after: &PlanningReport) -> String {
-        let is_idle = self.steps.is_empty() && self.held.is_empty() && self.problems.is_empty();
+        let is_idle = self.steps.is_empty() && self.blocked.is_empty() && self.problems.is_empty();
         let differing = differences(before, after, NAMES);
         let is_same = differing.is_empty() && changed_headlines(before, after).is_empty();
         let [was_unknown, unknown] = [before, after].map(|it| {
             let inputs = it.unknown.iter().map(|input| &input.key);
-            Vec::from_iter(inputs.chain(&it.not_judged))
+            Vec::from_iter(inputs.chain(&it.unknown_verdicts))
         });
         if is_idle && is_same && was_unknown == unknown && self.trouble().is_none() {
             return markdown_comment(&self.verdict(after), &[]);
@@ -60,7 +60,7 @@ impl ChangeForecast {
         let steps = count_text(self.steps.len(), "step");
         let change = match (
             self.steps.len(),
-            self.held.len(),
+            self.blocked.len(),
             self.irreversible_steps().count(),
         ) {
             (0, 1.., _) => "is blocked".to_owned(),
@@ -68,23 +68,28 @@ impl ChangeForecast {
             (_, 1.., _) => "is partly blocked".to_owned(),
             (0, 0, _) => "does not affect the infrastructure".to_owned(),
             (_, 0, 0) => format!("has {steps}"),
-            (_, 0, lasting) => format!("has {steps}, of which {lasting} cannot be undone"),
+            (_, 0, irreversible) => {
+                format!("has {steps}, of which {irreversible} cannot be undone")
+            }
         };
         format!("The change {change}. The new design {}.", after.verdict())
     }
 
-    /// What is wrong, what the change does, and the headline figures that it changes.
+    /// Returns three groups of blocks: the problems, the effects of the change, and the headline figures that differ.
     fn findings(&self, before: &PlanningReport, after: &PlanningReport) -> Vec<Vec<PageBlock>> {
         let errors = self.problems.iter().cloned().chain(self.trouble());
-        let mut wrong = first_blocks(errors.map(|it| PageBlock::Text(format!("✗ {it}"))), REASONS);
+        let mut problems = first_blocks(
+            errors.map(|it| PageBlock::Text(format!("✗ {it}"))),
+            MAX_REASONS,
+        );
         let blocked = self
-            .held
+            .blocked
             .iter()
             .map(|it| PageBlock::Caution(format!("Blocked: {it}.")));
-        wrong.extend(first_blocks(blocked, REASONS));
-        wrong.extend(self.prerequisite.clone().map(PageBlock::Caution));
-        wrong.extend(self.data.cautions());
-        wrong.extend(after.problems(REASONS));
+        problems.extend(first_blocks(blocked, MAX_REASONS));
+        problems.extend(self.prerequisite.clone().map(PageBlock::Caution));
+        problems.extend(self.data.cautions());
+        problems.extend(after.problems(MAX_REASONS));
         let effects: Vec<PageBlock> = if self.steps.is_empty() {
             let missing = before
                 .price
@@ -95,7 +100,7 @@ impl ChangeForecast {
         } else {
             self.effects().into_iter().map(PageBlock::Text).collect()
         };
-        vec![wrong, effects, changed_headlines(before, after)]
+        vec![problems, effects, changed_headlines(before, after)]
     }
 }
 

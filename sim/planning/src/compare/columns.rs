@@ -74,11 +74,11 @@ impl<'a> Compared<'a> {
     fn meets_objectives(self) -> bool {
         match self {
             Self::Design(it) => {
-                let is_known = it.not_judged.is_empty()
+                let is_known = it.unknown_verdicts.is_empty()
                     && !it.unknown.iter().any(|input| input.affects_verdict);
-                is_known && it.holds() && !it.objectives.is_empty()
+                is_known && it.meets_objectives() && !it.objectives.is_empty()
             }
-            Self::Existing(it) => it.cluster.verdict == LossVerdict::Holds,
+            Self::Existing(it) => it.cluster.verdict == LossVerdict::Survives,
         }
     }
 

@@ -1,4 +1,4 @@
-//! The few figures by which people choose between two designs.
+//! The headline figures for choosing between two designs.
 
 use super::columns::{Compared, topic_table};
 use crate::availability::minutes_text;
@@ -7,12 +7,12 @@ use crate::price::{missing_in_either, missing_sentence};
 use crate::report::PlanningReport;
 use quorate_pages::{PageBlock, PageTable, Summary};
 
-/// What `quorate report` prints for two manifests.
+/// Returns the summary that `quorate report` prints for two manifests.
 #[must_use]
 pub fn summary(a: &PlanningReport, b: &PlanningReport, names: [&str; 2]) -> Summary {
     let mut groups = vec![vec![PageBlock::Table(headline_table(a, b, names))]];
     for (name, report) in names.into_iter().zip([a, b]) {
-        let mut problems = report.problems(PlanningReport::WARNINGS);
+        let mut problems = report.problems(PlanningReport::MAX_WARNINGS);
         if !problems.is_empty() {
             problems.insert(0, PageBlock::Text(format!("{name}:")));
         }
@@ -24,7 +24,7 @@ pub fn summary(a: &PlanningReport, b: &PlanningReport, names: [&str; 2]) -> Summ
         missing_sentence(missing.as_deref())
     ))]);
     Summary {
-        verdict: if b.holds() {
+        verdict: if b.meets_objectives() {
             trade_off(a, b)
         } else {
             format!("{} It {}.", trade_off(a, b), b.verdict())
@@ -33,7 +33,7 @@ pub fn summary(a: &PlanningReport, b: &PlanningReport, names: [&str; 2]) -> Summ
     }
 }
 
-/// What the second design costs more, and what that buys.
+/// Describes how the second design differs from the first in cost and in downtime.
 pub(super) fn trade_off(a: &PlanningReport, b: &PlanningReport) -> String {
     let currency = a.price.currency;
     let cost = match super::monthly([a, b]).values {
@@ -53,7 +53,7 @@ pub(super) fn trade_off(a: &PlanningReport, b: &PlanningReport) -> String {
     format!("The second design {cost} and has {downtime} mean downtime per year.")
 }
 
-/// A column for each design.
+/// The headline figures, with a column for each design.
 pub(crate) fn headline_table(
     a: &PlanningReport,
     b: &PlanningReport,

@@ -1,11 +1,10 @@
-//! The age of rows, and the rows behind a result.
+//! The age of data rows, and references to the rows that a result uses.
 
 use super::{BilledItem, Currency, DataDate, DataSource, DataTable, PlanningData, SourceEvidence};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// Reports warn of prices that are older: the large providers change their lists a few times a
-/// year.
+/// Reports warn about prices older than this, because the large providers change their lists a few times a year.
 pub const STALE_DAYS: i64 = 180;
 
 /// A row that a result uses.
@@ -42,7 +41,7 @@ impl UsedRow {
         })
     }
 
-    /// Whether it was measured or read in a source.
+    /// Whether the row's evidence is better than unchecked general knowledge.
     #[must_use]
     pub fn is_checked(&self) -> bool {
         match self.source.evidence {
@@ -53,7 +52,7 @@ impl UsedRow {
 }
 
 impl PlanningData {
-    /// All rows with prices and exchange rates. Only these get old.
+    /// All rows with prices and exchange rates. Only these rows can become stale.
     #[must_use]
     pub fn price_rows(&self) -> Vec<UsedRow> {
         let mut rows: Vec<UsedRow> = Vec::new();
@@ -85,7 +84,7 @@ impl PlanningData {
 }
 
 impl super::Assumption {
-    /// The row for a list of sources.
+    /// Returns a reference to this row, for a list of sources.
     #[must_use]
     pub fn used(&self) -> UsedRow {
         UsedRow {
@@ -97,12 +96,12 @@ impl super::Assumption {
 }
 
 impl super::MachinePrice {
-    /// The row for a list of sources.
+    /// Returns a reference to this row, for a list of sources.
     #[must_use]
     pub fn used(&self) -> UsedRow {
         UsedRow {
             table: DataTable::Machines,
-            row: shown(
+            row: row_label(
                 self.provider,
                 &[self.region.as_deref(), Some(&self.machine_type)],
             ),
@@ -112,7 +111,7 @@ impl super::MachinePrice {
 }
 
 impl super::EgressPrice {
-    /// The row for a list of sources.
+    /// Returns a reference to this row, for a list of sources.
     #[must_use]
     pub fn used(&self) -> UsedRow {
         let to = word(&self.to);
@@ -125,14 +124,14 @@ impl super::EgressPrice {
         ];
         UsedRow {
             table: DataTable::Egress,
-            row: shown(self.provider, &rest),
+            row: row_label(self.provider, &rest),
             source: self.source.clone(),
         }
     }
 }
 
 impl super::OtherPrice {
-    /// The row for a list of sources.
+    /// Returns a reference to this row, for a list of sources.
     #[must_use]
     pub fn used(&self) -> UsedRow {
         let item = match self.item {
@@ -144,13 +143,13 @@ impl super::OtherPrice {
         };
         UsedRow {
             table: DataTable::Prices,
-            row: shown(self.provider, &[self.region.as_deref(), Some(&item)]),
+            row: row_label(self.provider, &[self.region.as_deref(), Some(&item)]),
             source: self.source.clone(),
         }
     }
 }
 
-fn shown(provider: quorate_manifest::manifest::ProviderKind, rest: &[Option<&str>]) -> String {
+fn row_label(provider: quorate_manifest::manifest::ProviderKind, rest: &[Option<&str>]) -> String {
     let mut text = word(&provider);
     for part in rest.iter().flatten() {
         text.push(' ');
@@ -159,9 +158,9 @@ fn shown(provider: quorate_manifest::manifest::ProviderKind, rest: &[Option<&str
     text
 }
 
-/// A variant as files spell it.
-pub(crate) fn word(of: &impl Serialize) -> String {
-    match serde_json::to_value(of) {
+/// Returns an enum variant as data files spell it.
+pub(crate) fn word(variant: &impl Serialize) -> String {
+    match serde_json::to_value(variant) {
         Ok(serde_json::Value::String(word)) => word,
         other => panic!("a variant without fields is written as a word: {other:?}"),
     }

@@ -1,6 +1,6 @@
-//! Dates of rows, and their age. Knows no clock: today is an argument.
+//! The dates of rows, and their age. This module has no clock: today's date is an argument.
 //!
-//! The few lines of calendar are our own: a date library reads the clock, which `ci/checks/purity` bans here.
+//! The calendar arithmetic is our own, because a date library reads the clock, which `ci/checks/purity` bans here.
 
 use super::DataDate;
 
@@ -12,20 +12,20 @@ impl DataDate {
         date.last_day().map(|_| date)
     }
 
-    /// The day of a time like `2019-06-02T18:45:00Z`, or the date itself.
+    /// Parses the date of a timestamp such as `2019-06-02T18:45:00Z`, or a plain date.
     pub(super) fn of_time(text: &str) -> Option<Self> {
         let (day, time) = text.split_once('T').unwrap_or((text, "00:00:00Z"));
-        let shaped = |(at, c): (usize, char)| match at {
+        let matches_format = |(at, c): (usize, char)| match at {
             2 | 5 => c == ':',
             8 => c == 'Z',
             _ => c.is_ascii_digit(),
         };
-        let whole = time.len() == 9 && time.char_indices().all(shaped);
-        whole.then(|| Self::parse(day)).flatten()
+        let is_valid = time.len() == 9 && time.char_indices().all(matches_format);
+        is_valid.then(|| Self::parse(day)).flatten()
     }
 
-    /// Days from the last possible day of this date until today: a month gets old when it is over.
-    /// Negative for a future date; none if either is not a date.
+    /// Days from the last possible day of this date until `today`, so a month starts to age when it is over. Negative
+    /// for a future date; `None` if either date is invalid.
     #[must_use]
     pub fn age_days(&self, today: &Self) -> Option<i64> {
         Some(today.last_day()? - self.last_day()?)
@@ -35,10 +35,10 @@ impl DataDate {
     fn last_day(&self) -> Option<i64> {
         let parts: Vec<&str> = self.0.split('-').collect();
         let widths = [4, 2, 2];
-        let well = parts.iter().zip(widths).all(|(part, width)| {
+        let is_well_formed = parts.iter().zip(widths).all(|(part, width)| {
             part.len() == width && part.bytes().all(|byte| byte.is_ascii_digit())
         });
-        if !well || parts.len() > 3 {
+        if !is_well_formed || parts.len() > 3 {
             return None;
         }
         let number = |at: usize| parts.get(at).and_then(|part| part.parse::<i64>().ok());
@@ -55,13 +55,13 @@ impl DataDate {
     }
 }
 
-/// The day before a day (-1), the day itself (0), or the day after it (1).
-pub(super) fn next_day(day: &str, by: i64) -> Option<String> {
+/// Shifts a date by `days`, which must be -1, 0 or 1.
+pub(super) fn shift_day(day: &str, days: i64) -> Option<String> {
     let parts: Option<Vec<i64>> = day.split('-').map(|part| part.parse().ok()).collect();
     let [year, month, day] = parts?[..] else {
         return None;
     };
-    let (year, month, day) = match (month, day + by) {
+    let (year, month, day) = match (month, day + days) {
         (1, 0) => (year - 1, 12, 31),
         (_, 0) => (year, month - 1, month_length(year, month - 1)),
         (12, 32) => (year + 1, 1, 1),
@@ -80,8 +80,8 @@ fn month_length(year: i64, month: i64) -> i64 {
     days_from_civil(next_year, next, 1) - days_from_civil(year, month, 1)
 }
 
-/// Days since 1970-01-01, by Howard Hinnant's `days_from_civil`
-/// (howardhinnant.github.io/date_algorithms.html): years begin in March.
+/// Days since 1970-01-01, using Howard Hinnant's `days_from_civil` (howardhinnant.github.io/date_algorithms.html), in
+/// which years start in March.
 fn days_from_civil(year: i64, month: i64, day: i64) -> i64 {
     let year = if month <= 2 { year - 1 } else { year };
     let era = year.div_euclid(400);

@@ -1,15 +1,15 @@
-//! The text of a data file. Spreadsheets write UTF-8, UTF-16 or the code page of their country.
+//! Decodes a data file. Spreadsheets write UTF-8, UTF-16 or a regional code page.
 
 use super::DataError;
 use quorate_manifest::text::to_utf8;
 
-/// How ZIP archives (`.xlsx`, `.ods`) and old workbooks (`.xls`) begin.
-const WORKBOOKS: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];
+/// The magic bytes of ZIP archives (`.xlsx`, `.ods`) and old workbooks (`.xls`).
+const WORKBOOK_MAGIC: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];
 
-/// The text of a file in UTF-8, or in UTF-16 with a byte order mark.
+/// Decodes a file in UTF-8, or in UTF-16 with a byte order mark.
 ///
-/// Any other encoding is refused, Windows-1252 too: bytes do not tell it from other code pages, and
-/// a wrong letter in a key would add a row beside the one that it should replace.
+/// Any other encoding is rejected, even Windows-1252: it cannot be distinguished from other code pages, and a wrong
+/// letter in a key would add a row instead of replacing one.
 ///
 /// # Errors
 /// One error that names the encoding.
@@ -21,7 +21,7 @@ pub fn decode(file: &str, bytes: &[u8]) -> Result<String, DataError> {
         message: message.to_owned(),
         fix: "save it in the spreadsheet as `CSV UTF-8`".to_owned(),
     };
-    if WORKBOOKS.iter().any(|begin| bytes.starts_with(begin)) {
+    if WORKBOOK_MAGIC.iter().any(|begin| bytes.starts_with(begin)) {
         return Err(error(1, "is a workbook and not CSV"));
     }
     let decoded = to_utf8(bytes);
@@ -66,9 +66,9 @@ mod tests {
             (b"\xff\xfe\x00\xd8", "f:1: is damaged UTF-16"),
             (b"PK\x03\x04\x14", "f:1: is a workbook"),
         ];
-        for (bytes, said) in cases {
+        for (bytes, expected) in cases {
             let error = decode("f", bytes).unwrap_err().to_string();
-            assert!(error.starts_with(said), "{error}");
+            assert!(error.starts_with(expected), "{error}");
             assert!(error.ends_with("`CSV UTF-8`"), "{error}");
         }
     }

@@ -1,31 +1,30 @@
-//! Which files of a user's directory are tables, by their names. Knows no content.
+//! Classifies the files in a user's data directory by name, without reading their content.
 
 use super::DataTable;
 
-/// Measured round trips may be in the same directory; another module reads them.
+/// The file of measured round-trip times, which may be in the same directory. Another module reads it.
 const ROUND_TRIPS: &str = "rtt.csv";
 
-/// How people save or send tables that are not CSV files, or whose real name is hidden.
-const OTHER_TABLES: [&str; 5] = [".txt", ".tsv", ".xls", ".xlsx", ".ods"];
+/// Extensions of tables that were not saved as CSV, or whose real extension is hidden.
+const OTHER_EXTENSIONS: [&str; 5] = [".txt", ".tsv", ".xls", ".xlsx", ".ods"];
 
-/// The use of a file in a user's directory.
+/// How a file in a user's data directory is used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FileUse {
     /// A table.
     Table(DataTable),
     /// Measured round trips.
     RoundTrips,
-    /// It is surely meant to be a table, and its rows would be missing: an error.
+    /// The file is clearly meant to be a table, but would not be read. This is an error.
     Misnamed,
-    /// It may be taken for a table, and is not read: a warning.
+    /// The file could be mistaken for a table, but is not read. This is a warning.
     Unread,
-    /// It has nothing to do with tables.
+    /// The file is unrelated to tables.
     Other,
 }
 
 impl FileUse {
-    /// The use of the file `name` in a directory with the files `all`. Upper and lower case are the
-    /// same.
+    /// Classifies the file `name` in a directory that contains the files `all`. Ignores case.
     #[must_use]
     pub fn of(name: &str, all: &[String]) -> Self {
         let name = name.to_ascii_lowercase();
@@ -36,20 +35,22 @@ impl FileUse {
         if name == ROUND_TRIPS {
             return Self::RoundTrips;
         }
-        if let Some(table) = DataTable::of_file(&name) {
-            return Self::Table(table);
+        if let Some(looks_like_table) = DataTable::of_file(&name) {
+            return Self::Table(looks_like_table);
         }
-        let table = OTHER_TABLES.iter().any(|end| name.ends_with(end));
+        let looks_like_table = OTHER_EXTENSIONS.iter().any(|end| name.ends_with(end));
         let stem = name.split('.').next().unwrap_or_default();
-        let right = format!("{stem}.csv");
-        let known = right == ROUND_TRIPS || DataTable::of_file(&right).is_some();
+        let csv_name = format!("{stem}.csv");
+        let known = csv_name == ROUND_TRIPS || DataTable::of_file(&csv_name).is_some();
         // A workbook may stay beside the table that was saved from it.
-        let saved = all.iter().any(|other| other.eq_ignore_ascii_case(&right));
-        if name.ends_with(".csv") || (table && known && !saved) {
+        let has_csv = all
+            .iter()
+            .any(|other| other.eq_ignore_ascii_case(&csv_name));
+        if name.ends_with(".csv") || (looks_like_table && known && !has_csv) {
             return Self::Misnamed;
         }
-        let named = DataTable::ALL.iter().any(|one| name.contains(one.name()));
-        if table || named || name.contains("rtt") {
+        let mentions_table = DataTable::ALL.iter().any(|one| name.contains(one.name()));
+        if looks_like_table || mentions_table || name.contains("rtt") {
             Self::Unread
         } else {
             Self::Other

@@ -1,33 +1,31 @@
-//! Numbers and dates as spreadsheets of other countries write them: `69,49`, `1.234,56`,
-//! `3.12.2026`.
+//! Numbers and dates in the regional formats that spreadsheets write: `69,49`, `1.234,56`, `3.12.2026`.
 //!
-//! `1.234` and `1,234` may be a thousand or little more than one. The other numbers of the file
-//! decide, and what is still in doubt is refused, with one error for the whole file.
+//! `1.234` and `1,234` may mean about a thousand or slightly more than one. The file's other numbers decide. Numbers
+//! that remain ambiguous are rejected, with one error for the whole file.
 
 use super::time_zones::day_and_utc;
 use super::{DataError, DataRow, DataTable};
 use std::collections::BTreeSet;
 
-/// A row that is left out, with the column and the cell that are in doubt.
-type Doubt = (DataRow, &'static str, String);
+/// A rejected row, with the column and the text of its ambiguous cell.
+type AmbiguousRow = (DataRow, &'static str, String);
 
-/// The rows with decimal points and ISO dates, without those that are in doubt, and the error that
-/// names these.
-pub(super) fn in_common_format(
+/// Converts rows to decimal points and ISO dates. Drops rows with ambiguous numbers, and returns one error for them.
+pub(super) fn normalize_formats(
     table: DataTable,
     separator: u8,
     rows: Vec<DataRow>,
 ) -> (Vec<DataRow>, Option<DataError>) {
-    let (mark, proven) = decimal_mark(table, separator, &rows);
-    let (mut kept, mut doubts) = (Vec::new(), Vec::<Doubt>::new());
+    let (mark, is_certain) = decimal_mark(table, separator, &rows);
+    let (mut accepted, mut ambiguous) = (Vec::new(), Vec::<AmbiguousRow>::new());
     for mut row in rows {
-        let mut doubt = None;
-        for column in table.numbers() {
+        let mut ambiguity = None;
+        for column in table.numeric_columns() {
             let cell = &mut row.cells[table.column(column)];
             if has_only_digits_and_marks(cell) {
-                match with_point(cell, mark, proven) {
+                match with_point(cell, mark, is_certain) {
                     Some(number) => *cell = number,
-                    None => doubt = Some((*column, cell.clone())),
+                    None => ambiguity = Some((*column, cell.clone())),
                 }
             }
         }
@@ -41,16 +39,18 @@ pub(super) fn in_common_format(
                 }
             }
         }
-        match doubt {
-            None => kept.push(row),
-            Some((column, cell)) => doubts.push((row, column, cell)),
+        match ambiguity {
+            None => accepted.push(row),
+            Some((column, cell)) => ambiguous.push((row, column, cell)),
         }
     }
-    let error = doubts.first().map(|first| error(first, doubts.len() - 1));
-    (kept, error)
+    let error = ambiguous
+        .first()
+        .map(|first| error(first, ambiguous.len() - 1));
+    (accepted, error)
 }
 
-fn error((row, column, cell): &Doubt, others: usize) -> DataError {
+fn error((row, column, cell): &AmbiguousRow, others: usize) -> DataError {
     let others = match others {
         0 => String::new(),
         1 => ", as in 1 other row".to_owned(),
@@ -70,10 +70,12 @@ fn error((row, column, cell): &Doubt, others: usize) -> DataError {
     }
 }
 
-/// The decimal mark of a file, and whether a number like `1.234` with this mark is surely a decimal
-/// one.
+/// Returns the decimal mark of a file, and whether a number such as `1.234` with this mark is certainly a decimal.
 fn decimal_mark(table: DataTable, separator: u8, rows: &[DataRow]) -> (char, bool) {
-    let columns = table.numbers().iter().map(|column| table.column(column));
+    let columns = table
+        .numeric_columns()
+        .iter()
+        .map(|column| table.column(column));
     let columns: Vec<usize> = columns.collect();
     let cells = rows
         .iter()
@@ -98,7 +100,7 @@ fn has_only_digits_and_marks(cell: &str) -> bool {
     !cell.is_empty() && cell.bytes().all(fits)
 }
 
-/// The decimal mark of a number, if it can be no other.
+/// The decimal mark of a number, if it is unambiguous.
 fn certain_mark(number: &str) -> Option<char> {
     match (number.rfind('.'), number.rfind(',')) {
         (None, None) => None,
@@ -113,23 +115,24 @@ fn has_thousands(number: &str, mark: char) -> bool {
     let mut groups = number.split(mark);
     let first = groups.next().unwrap_or_default();
     let digits = |group: &str| group.bytes().all(|byte| byte.is_ascii_digit());
-    let begins = (1..=3).contains(&first.len()) && digits(first) && !first.starts_with('0');
-    begins && groups.all(|group| group.len() == 3 && digits(group))
+    let has_valid_start =
+        (1..=3).contains(&first.len()) && digits(first) && !first.starts_with('0');
+    has_valid_start && groups.all(|group| group.len() == 3 && digits(group))
 }
 
-/// The number with a decimal point; none if it is in doubt.
-fn with_point(number: &str, mark: char, proven: bool) -> Option<String> {
+/// Converts a number to use a decimal point. `None` if it is ambiguous.
+fn with_point(number: &str, mark: char, is_certain: bool) -> Option<String> {
     let other = if mark == '.' { ',' } else { '.' };
     let Some((whole, part)) = number.split_once(mark) else {
         return (!number.contains(other)).then(|| number.to_owned());
     };
-    let clear = !part.contains(['.', ','])
+    let is_unambiguous = !part.contains(['.', ','])
         && (!whole.contains(other) || has_thousands(whole, other))
-        && (proven || !has_thousands(number, mark));
-    clear.then(|| format!("{}.{part}", whole.replace(other, "")))
+        && (is_certain || !has_thousands(number, mark));
+    is_unambiguous.then(|| format!("{}.{part}", whole.replace(other, "")))
 }
 
-/// `3.12.2026` as `2026-12-03`. No country writes the month first with points between.
+/// Converts `3.12.2026` to `2026-12-03`. No country writes the month first with dots as separators.
 fn iso_date(cell: &str) -> Option<String> {
     let parts: Vec<&str> = cell.split('.').collect();
     let [day, month, year] = parts[..] else {
@@ -161,7 +164,7 @@ mod tests {
             }
         };
         let rows = (2..).zip(prices).map(row).collect();
-        match in_common_format(machines, separator, rows) {
+        match normalize_formats(machines, separator, rows) {
             (_, Some(error)) => Err(error.to_string()),
             (rows, None) => Ok(rows.into_iter().map(|row| row.cells[at].clone()).collect()),
         }
@@ -186,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn doubtful_numbers_give_one_error() {
+    fn ambiguous_numbers_give_one_error() {
         let cases: [(u8, &[&str], &str); 4] = [
             (
                 b';',
@@ -209,9 +212,9 @@ mod tests {
                 "f:3, price: it is not clear whether `6,4`",
             ),
         ];
-        for (separator, cells, said) in cases {
+        for (separator, cells, expected) in cases {
             let error = prices(separator, cells).unwrap_err();
-            assert!(error.starts_with(said), "{error}");
+            assert!(error.starts_with(expected), "{error}");
         }
         let many = prices(b';', &["1.234", "2.345", "3.456"]).unwrap_err();
         assert!(

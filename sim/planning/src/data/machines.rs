@@ -1,15 +1,15 @@
-//! The prices of machines: the user's rows, and the built-in lists behind them.
+//! Machine prices: the user's rows, with the built-in lists as a fallback.
 //!
-//! The lists have thousands of prices, and a design needs those of a few regions. So a list is read
-//! when it is first asked for. `data/README.md` of this crate describes their file.
+//! The lists have thousands of prices, but a design needs only a few regions, so each list is parsed on first use. This
+//! crate's `data/README.md` describes their file.
 
 use super::{DataRow, DataTable, MachinePrice, values};
 use quorate_manifest::manifest::ProviderKind;
-use quorate_model::catalog::{self, normal_name};
+use quorate_model::catalog::{self, normalize_name};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{LazyLock, OnceLock};
 
-/// The regions whose lists have all common families. Those of other regions have only small machines.
+/// The regions whose lists have all common machine families. The lists of other regions have only small machines.
 pub const MAIN_REGIONS: [(ProviderKind, &[&str]); 4] = [
     (
         ProviderKind::Aws,
@@ -80,7 +80,7 @@ struct PriceList {
 
 static LISTS: LazyLock<Vec<PriceList>> = LazyLock::new(|| {
     let lists = include_str!("../../data/machine_prices.txt").split("\n\n");
-    lists.map(PriceList::of).collect()
+    lists.map(PriceList::parse).collect()
 });
 
 /// All built-in prices as rows of `machines.csv`, by key.
@@ -91,7 +91,7 @@ pub(super) static ROWS: LazyLock<BTreeMap<Vec<String>, DataRow>> = LazyLock::new
 });
 
 impl PriceList {
-    fn of(text: &'static str) -> Self {
+    fn parse(text: &'static str) -> Self {
         let (heading, lines) = text.split_once('\n').expect("a list has prices");
         let heading: Vec<&str> = heading.split(',').collect();
         let provider = serde_json::from_value(heading[0].into());
@@ -124,8 +124,8 @@ impl PriceList {
 /// The prices of machine types. The default has none.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct MachinePrices {
-    pub(super) own: Vec<MachinePrice>,
-    /// Whether the built-in lists count, too.
+    pub(super) user_rows: Vec<MachinePrice>,
+    /// Whether the built-in lists are also used.
     pub(super) built_in: bool,
 }
 
@@ -134,17 +134,17 @@ impl MachinePrices {
         if self.built_in { &LISTS } else { &[] }
     }
 
-    /// What counts in a region, in the order of priority: the user's rows for it, those for all
-    /// regions, and the built-in ones.
-    fn ranked(&self, kind: ProviderKind, region: &str) -> impl Iterator<Item = &MachinePrice> {
-        let region = normal_name(region);
-        let own = self.own.iter().filter(|row| row.provider == kind);
-        let here = |row: &&MachinePrice| {
+    /// The prices that apply in a region, by priority: the user's rows for that region, the user's rows for all
+    /// regions, and the built-in rows.
+    fn by_priority(&self, kind: ProviderKind, region: &str) -> impl Iterator<Item = &MachinePrice> {
+        let region = normalize_name(region);
+        let own = self.user_rows.iter().filter(|row| row.provider == kind);
+        let is_in_region = |row: &&MachinePrice| {
             row.region
                 .as_deref()
-                .is_some_and(|it| normal_name(it) == region)
+                .is_some_and(|it| normalize_name(it) == region)
         };
-        let mut rows: Vec<&MachinePrice> = own.clone().filter(here).collect();
+        let mut rows: Vec<&MachinePrice> = own.clone().filter(is_in_region).collect();
         rows.extend(own.filter(|row| row.region.is_none()));
         let site = catalog::region(kind, &region).map_or(region, |it| it.name.to_owned());
         let lists = self.lists().iter().filter(move |list| {
@@ -153,10 +153,10 @@ impl MachinePrices {
         rows.into_iter().chain(lists.flat_map(PriceList::prices))
     }
 
-    /// The price of a type in a region. Upper and lower case are the same.
+    /// The price of a machine type in a region. Ignores case.
     #[must_use]
     pub fn find(&self, kind: ProviderKind, region: &str, name: &str) -> Option<&MachinePrice> {
-        let mut rows = self.ranked(kind, region);
+        let mut rows = self.by_priority(kind, region);
         rows.find(|row| row.machine_type.eq_ignore_ascii_case(name))
     }
 
@@ -167,7 +167,7 @@ impl MachinePrices {
         region: &str,
     ) -> impl Iterator<Item = &MachinePrice> {
         let mut seen = BTreeSet::new();
-        let rows = self.ranked(kind, region);
+        let rows = self.by_priority(kind, region);
         rows.filter(move |row| seen.insert(row.machine_type.to_ascii_lowercase()))
     }
 
@@ -179,18 +179,18 @@ impl MachinePrices {
         let is_own = |row: &MachinePrice| {
             row.provider == kind && row.region.as_deref().is_none_or(|it| it == region)
         };
-        (self.built_in && MAIN_REGIONS.iter().any(is_main)) || self.own.iter().any(is_own)
+        (self.built_in && MAIN_REGIONS.iter().any(is_main)) || self.user_rows.iter().any(is_own)
     }
 
-    /// All rows, without built-in ones whose key the user has. It reads every list.
+    /// All rows, except built-in rows that the user has replaced. This parses every list.
     pub fn all(&self) -> impl Iterator<Item = &MachinePrice> {
         let key = |row: &MachinePrice| {
             let region = row.region.as_deref().map(str::to_ascii_lowercase);
             (row.provider, region, row.machine_type.to_ascii_lowercase())
         };
-        let own: BTreeSet<_> = self.own.iter().map(key).collect();
+        let own: BTreeSet<_> = self.user_rows.iter().map(key).collect();
         let listed = self.lists().iter().flat_map(PriceList::prices);
         let listed = listed.filter(move |row| own.is_empty() || !own.contains(&key(row)));
-        self.own.iter().chain(listed)
+        self.user_rows.iter().chain(listed)
     }
 }

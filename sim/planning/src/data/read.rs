@@ -1,12 +1,12 @@
-//! Reads a file's rows as text: as this crate writes them, and as spreadsheets of other countries
-//! do. Does not know the meaning of a cell.
+//! Reads a file's rows as text, in this crate's own format or in a regional spreadsheet format. This module does not
+//! know the meaning of a cell.
 
-use super::local_format::in_common_format;
+use super::local_format::normalize_formats;
 use super::{DataError, DataRow, DataTable};
 use quorate_manifest::text::count_text;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What separates columns. Of two that fit a header equally well, the later one counts.
+/// The possible column separators. If two match a header equally well, the later one wins.
 const SEPARATORS: [(u8, &str); 3] = [(b'\t', "tab"), (b';', "semicolon"), (b',', "comma")];
 
 /// The complete rows, and an error for each other row.
@@ -15,22 +15,22 @@ pub(super) fn read_rows(
     file: &str,
     text: &str,
 ) -> (Vec<DataRow>, Vec<DataError>) {
-    let text = in_common_lines(text);
+    let text = normalize_lines(text);
     let (separator, separator_name) = separator(table, &text);
     let mut reader = csv_reader(&text, separator);
     let header = header(&mut reader);
-    let mut mistakes = wrong_columns(table, file, &header);
-    if !mistakes.is_empty() {
-        return (Vec::new(), mistakes);
+    let mut errors = wrong_columns(table, file, &header);
+    if !errors.is_empty() {
+        return (Vec::new(), errors);
     }
     let order: Vec<usize> = table
         .columns()
         .iter()
         .filter_map(|column| header.iter().position(|found| found == *column))
         .collect();
-    // Columns of the user's own may be left out at the end of a row.
+    // The user's extra columns may be omitted at the end of a row.
     let needed = order.iter().max().map_or(0, |last| last + 1);
-    let own: Vec<(usize, String)> = (0..header.len())
+    let extra: Vec<(usize, String)> = (0..header.len())
         .filter(|at| !order.contains(at))
         .map(|at| {
             (
@@ -40,7 +40,7 @@ pub(super) fn read_rows(
         })
         .collect();
     let mut rows = Vec::new();
-    // The first line with each wrong number of cells, and how many there are.
+    // For each wrong number of cells: the first such line, and the number of such lines.
     let mut incomplete: BTreeMap<usize, (u64, usize)> = BTreeMap::new();
     for record in reader.records() {
         let record = record.unwrap_or_else(|error| panic!("text in memory is readable: {error}"));
@@ -49,28 +49,28 @@ pub(super) fn read_rows(
             continue;
         }
         let line = line_of(&text, &record);
-        let cells = without_empty_end(record.iter().collect(), header.len());
+        let cells = trim_empty_cells(record.iter().collect(), header.len());
         if (needed..=header.len()).contains(&cells.len()) {
             rows.push(DataRow {
                 cells: order.iter().map(|at| cells[*at].to_owned()).collect(),
                 file: file.to_owned(),
                 line,
-                remarks: remarks(&own, &cells),
+                remarks: remarks(&extra, &cells),
             });
         } else {
             incomplete.entry(cells.len()).or_insert((line, 0)).1 += 1;
         }
     }
-    let mistake = |(cells, (line, count))| {
+    let to_error = |(cells, (line, count))| {
         wrong_length(file, line, count, cells, header.len(), separator_name)
     };
-    mistakes.extend(incomplete.into_iter().map(mistake));
-    let (rows, doubt) = in_common_format(table, separator, rows);
-    mistakes.extend(doubt);
-    (rows, mistakes)
+    errors.extend(incomplete.into_iter().map(to_error));
+    let (rows, ambiguity) = normalize_formats(table, separator, rows);
+    errors.extend(ambiguity);
+    (rows, errors)
 }
 
-/// The error for so many lines, from this one on, that have another number of cells than the header.
+/// The error for `count` lines, the first of which is `line`, whose number of cells differs from the header's.
 fn wrong_length(
     file: &str,
     line: u64,
@@ -94,7 +94,7 @@ fn wrong_length(
     }
 }
 
-/// The cells of a row in the user's own columns, which are given by position and heading.
+/// The non-empty cells of a row in the user's extra columns, which are given by position and heading.
 fn remarks(columns: &[(usize, String)], cells: &[&str]) -> Vec<(String, String)> {
     let remark = |(at, column): &(usize, String)| {
         let text = cells.get(*at).filter(|text| !text.is_empty())?;
@@ -103,14 +103,14 @@ fn remarks(columns: &[(usize, String)], cells: &[&str]) -> Vec<(String, String)>
     columns.iter().filter_map(remark).collect()
 }
 
-/// The text with the line breaks of Unix, and without what programs write before the header.
-fn in_common_lines(text: &str) -> String {
+/// Converts line breaks to LF, and neutralizes what programs write before the header.
+fn normalize_lines(text: &str) -> String {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    // The parser counts a line of Windows only after it has returned its row.
+    // The parser counts a CRLF line only after it has returned the row.
     let mut text = text.replace("\r\n", "\n").replace('\r', "\n");
-    // Such a line names the separator for Excel. It becomes a comment.
-    let begin = text.get(..4);
-    if begin.is_some_and(|begin| begin.eq_ignore_ascii_case("sep=")) {
+    // A `sep=` line names the separator for Excel. Turn it into a comment.
+    let prefix = text.get(..4);
+    if prefix.is_some_and(|prefix| prefix.eq_ignore_ascii_case("sep=")) {
         text.insert(0, '#');
     }
     text
@@ -125,19 +125,19 @@ fn csv_reader(text: &str, separator: u8) -> csv::Reader<&[u8]> {
         .from_reader(text.as_bytes())
 }
 
-/// The names of the columns, also as people write them: `Machine Type` for `machine_type`.
+/// Reads the column names, and normalizes names such as `Machine Type` to `machine_type`.
 fn header(reader: &mut csv::Reader<&[u8]>) -> Vec<String> {
     let header = reader.headers();
     let header = header.unwrap_or_else(|error| panic!("text in memory is readable: {error}"));
     let names = header.iter();
     let names = names.map(|name| name.to_lowercase().replace(' ', "_"));
-    without_empty_end(names.collect(), 0)
+    trim_empty_cells(names.collect(), 0)
 }
 
-/// Spreadsheets write the cells of a column that was emptied. Cells behind the first `least` ones are
-/// left out if they are empty, from the end on.
-fn without_empty_end<T: AsRef<str>>(mut cells: Vec<T>, least: usize) -> Vec<T> {
-    while cells.len() > least && cells.last().is_some_and(|last| last.as_ref().is_empty()) {
+/// Removes empty cells from the end, but keeps at least `min_len` cells. Spreadsheets still write the cells of a column
+/// that was cleared.
+fn trim_empty_cells<T: AsRef<str>>(mut cells: Vec<T>, min_len: usize) -> Vec<T> {
+    while cells.len() > min_len && cells.last().is_some_and(|last| last.as_ref().is_empty()) {
         cells.pop();
     }
     cells
@@ -155,18 +155,18 @@ fn separator(table: DataTable, text: &str) -> (u8, &'static str) {
     best.expect("there are three")
 }
 
-/// The line of a row. The parser's position is in front of empty lines and comments before it.
+/// The line number of a row. The parser's position points before any empty lines and comments that precede the row.
 fn line_of(text: &str, record: &csv::StringRecord) -> u64 {
-    let Some(begin) = record.position() else {
+    let Some(start) = record.position() else {
         return 1;
     };
-    let rest = &text.as_bytes()[begin.byte() as usize..];
+    let rest = &text.as_bytes()[start.byte() as usize..];
     let lines = rest.split(|byte| *byte == b'\n');
     let before = lines.take_while(|line| line.is_empty() || line.starts_with(b"#"));
-    begin.line() + before.count() as u64
+    start.line() + before.count() as u64
 }
 
-/// Errors in the header. A column of another name has remarks, unless it may be one that is missing.
+/// Checks the header. An unknown column contains remarks, unless it may be a misspelling of a missing column.
 fn wrong_columns(table: DataTable, file: &str, header: &[String]) -> Vec<DataError> {
     let mut messages = Vec::new();
     for column in table.columns() {
@@ -177,21 +177,21 @@ fn wrong_columns(table: DataTable, file: &str, header: &[String]) -> Vec<DataErr
     if messages.len() == table.columns().len() {
         messages = vec!["does not begin with the names of the columns".to_owned()];
     } else {
-        let (mut seen, lacks_one) = (BTreeSet::new(), !messages.is_empty());
+        let (mut seen, has_missing) = (BTreeSet::new(), !messages.is_empty());
         for found in header {
             if !table.columns().contains(&found.as_str()) {
-                messages.extend(lacks_one.then(|| format!("has an unknown column `{found}`")));
+                messages.extend(has_missing.then(|| format!("has an unknown column `{found}`")));
             } else if !seen.insert(found) {
                 messages.push(format!("has column `{found}` twice"));
             }
         }
     }
-    let mistake = |message| DataError {
+    let to_error = |message| DataError {
         file: file.to_owned(),
         line: 1,
         column: None,
         message,
         fix: format!("write the header `{}`", table.columns().join(",")),
     };
-    messages.into_iter().map(mistake).collect()
+    messages.into_iter().map(to_error).collect()
 }

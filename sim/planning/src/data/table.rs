@@ -1,5 +1,4 @@
-//! The tables: their files, columns and keys, and a row as text. `values` knows the meaning of
-//! cells.
+//! The data tables: their files, columns and keys, and a row as text. `values` interprets the cells.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -55,7 +54,7 @@ impl DataTable {
         format!("{}.csv", self.name())
     }
 
-    /// The table with this name or file name. Upper and lower case are the same.
+    /// The table with this name or file name. Ignores case.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         let name = name.to_ascii_lowercase();
@@ -63,7 +62,7 @@ impl DataTable {
         Self::ALL.into_iter().find(|table| table.name() == name)
     }
 
-    /// The table of the file at a path. Upper and lower case are the same.
+    /// The table of the file at `path`. Ignores case.
     #[must_use]
     pub fn of_file(path: &str) -> Option<Self> {
         let name = path.rsplit('/').next().unwrap_or(path);
@@ -127,8 +126,7 @@ impl DataTable {
         }
     }
 
-    /// The columns with numbers.
-    pub(super) fn numbers(self) -> &'static [&'static str] {
+    pub(super) fn numeric_columns(self) -> &'static [&'static str] {
         match self {
             Self::Assumptions => &["value", "low", "high"],
             Self::Egress => &["tier_from", "tier_to", "price"],
@@ -151,9 +149,9 @@ impl DataTable {
         }
     }
 
-    /// How many of these columns identify a group that is replaced as a whole: all tiers of a
-    /// tariff.
-    fn grouped(self) -> usize {
+    /// The number of leading key columns that identify a group of rows that is replaced as a whole, such as all tiers
+    /// of a tariff.
+    fn group_key_len(self) -> usize {
         match self {
             Self::Egress => 4,
             Self::Assumptions | Self::Incidents | Self::Machines | Self::Prices | Self::Rates => {
@@ -172,8 +170,8 @@ impl DataTable {
         at.unwrap_or_else(|| panic!("{} has a column `{name}`", self.file()))
     }
 
-    /// The built-in rows. Those of machines are in `machines`.
-    pub(super) fn text(self) -> Option<&'static str> {
+    /// The CSV text of the built-in rows. Machine prices are in the module `machines` instead.
+    pub(super) fn built_in_csv(self) -> Option<&'static str> {
         Some(match self {
             Self::Assumptions => include_str!("../../data/assumptions.csv"),
             Self::Egress => include_str!("../../data/egress.csv"),
@@ -194,7 +192,7 @@ pub struct DataRow {
     pub file: String,
     /// Its line in that file, from 1.
     pub line: u64,
-    /// What it has in columns of the user's own, with their headings.
+    /// The cells in the user's extra columns, with their headings.
     pub remarks: Vec<(String, String)>,
 }
 
@@ -210,17 +208,17 @@ impl DataRow {
         }
     }
 
-    /// The cells that identify it, in lower case.
+    /// The cells that identify the row, in lower case.
     #[must_use]
     pub fn key(&self, table: DataTable) -> Vec<String> {
         let cell = |name: &&str| self.cells[table.column(name)].to_ascii_lowercase();
         table.key().iter().map(cell).collect()
     }
 
-    /// The key of the group that is replaced together with it.
+    /// The key of the group of rows that is replaced together with this row.
     pub(super) fn group(&self, table: DataTable) -> Vec<String> {
         let mut key = self.key(table);
-        key.truncate(table.grouped());
+        key.truncate(table.group_key_len());
         key
     }
 }

@@ -1,5 +1,4 @@
-//! All tables as text, with the user's rows in place of ours. `values` validates every file at
-//! once.
+//! All tables as text, with the user's rows replacing the built-in rows. `values` validates each file as it is read.
 
 use super::read::read_rows;
 use super::{DataError, DataRow, DataTable, FileUse, machines, table_names, values};
@@ -8,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A difference between a file and a table.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RowChange {
-    /// The current row; none: the row is new.
+    /// The current row, or `None` if the row is new.
     pub old: Option<DataRow>,
-    /// The new row; none: the row is removed together with its tariff.
+    /// The new row, or `None` if the row is removed because its tariff is replaced.
     pub new: Option<DataRow>,
 }
 
@@ -18,17 +17,17 @@ pub struct RowChange {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DataTables {
     rows: BTreeMap<DataTable, BTreeMap<Vec<String>, DataRow>>,
-    /// Whether the built-in prices of machines stand behind these rows.
-    pub(super) has_lists: bool,
+    /// Whether the built-in machine prices are used as a fallback.
+    pub(super) has_built_in_prices: bool,
 }
 
 impl DataTables {
     /// Tables without rows.
     #[must_use]
-    pub fn none() -> Self {
+    pub fn empty() -> Self {
         Self {
             rows: BTreeMap::new(),
-            has_lists: false,
+            has_built_in_prices: false,
         }
     }
 
@@ -38,25 +37,27 @@ impl DataTables {
     /// If a built-in row is invalid.
     #[must_use]
     pub fn built_in() -> Self {
-        let mut tables = Self::none();
-        tables.has_lists = true;
+        let mut tables = Self::empty();
+        tables.has_built_in_prices = true;
         for table in DataTable::ALL {
-            let Some(text) = table.text() else { continue };
+            let Some(text) = table.built_in_csv() else {
+                continue;
+            };
             let rows = Self::read(table, &table.file(), text)
-                .unwrap_or_else(|mistakes| panic!("the built-in rows are valid: {}", mistakes[0]));
+                .unwrap_or_else(|errors| panic!("the built-in rows are valid: {}", errors[0]));
             tables.replace(table, rows);
         }
         tables
     }
 
-    /// The same with a user's files, by name and text. A file with measured round trips (`rtt.csv`)
-    /// is ignored.
+    /// Loads the built-in tables and the user's files, given by name and text. Ignores the file of measured round-trip
+    /// times (`rtt.csv`).
     ///
     /// # Errors
     /// Every error of every file, in order.
-    pub fn with(files: &[(String, String)]) -> Result<Self, Vec<DataError>> {
+    pub fn with_files(files: &[(String, String)]) -> Result<Self, Vec<DataError>> {
         let mut tables = Self::built_in();
-        let mut mistakes = Vec::new();
+        let mut errors = Vec::new();
         let mut seen: BTreeMap<DataTable, &str> = BTreeMap::new();
         for (name, text) in files {
             let base = name.rsplit('/').next().unwrap_or(name);
@@ -64,23 +65,23 @@ impl DataTables {
                 continue;
             }
             let Some(table) = DataTable::of_file(name) else {
-                mistakes.push(unknown_file_error(name));
+                errors.push(unknown_file_error(name));
                 continue;
             };
             if let Some(first) = seen.insert(table, name) {
-                mistakes.push(second_file_error(name, first));
+                errors.push(second_file_error(name, first));
                 continue;
             }
             match Self::read(table, name, text) {
                 Ok(rows) => tables.replace(table, rows),
-                Err(found) => mistakes.extend(found),
+                Err(found) => errors.extend(found),
             }
         }
-        mistakes.sort();
-        if mistakes.is_empty() {
+        errors.sort();
+        if errors.is_empty() {
             Ok(tables)
         } else {
-            Err(mistakes)
+            Err(errors)
         }
     }
 
@@ -89,12 +90,12 @@ impl DataTables {
     /// # Errors
     /// Every error, in order.
     pub fn read(table: DataTable, file: &str, text: &str) -> Result<Vec<DataRow>, Vec<DataError>> {
-        let (rows, mut mistakes) = read_rows(table, file, text);
+        let (rows, mut errors) = read_rows(table, file, text);
         let mut seen = BTreeMap::new();
         for row in &rows {
-            values::check(table, row, &mut mistakes);
+            values::check(table, row, &mut errors);
             if let Some(first) = seen.insert(row.key(table), row.line) {
-                mistakes.push(DataError {
+                errors.push(DataError {
                     file: file.to_owned(),
                     line: row.line,
                     column: None,
@@ -103,14 +104,14 @@ impl DataTables {
                 });
             }
         }
-        if mistakes.is_empty() {
-            values::check_tiers(table, &rows, &mut mistakes);
+        if errors.is_empty() {
+            values::check_tiers(table, &rows, &mut errors);
         }
-        mistakes.sort();
-        if mistakes.is_empty() {
+        errors.sort();
+        if errors.is_empty() {
             Ok(rows)
         } else {
-            Err(mistakes)
+            Err(errors)
         }
     }
 
@@ -120,10 +121,10 @@ impl DataTables {
         let old: BTreeMap<_, _> = self.rows(table).map(|row| (row.key(table), row)).collect();
         let groups: BTreeSet<_> = rows.iter().map(|row| row.group(table)).collect();
         let keys: BTreeSet<_> = rows.iter().map(|row| row.key(table)).collect();
-        let gone = old
+        let removed = old
             .iter()
             .filter(|(key, row)| groups.contains(&row.group(table)) && !keys.contains(*key));
-        let mut changes: Vec<RowChange> = gone
+        let mut changes: Vec<RowChange> = removed
             .map(|(_, row)| RowChange {
                 old: Some((*row).clone()),
                 new: None,
@@ -141,37 +142,37 @@ impl DataTables {
         changes
     }
 
-    /// Replaces the rows with the same keys. Their remarks stay, unless a new row has some.
+    /// Replaces the rows that have the same keys. An old row's remarks are kept, unless the new row has its own.
     pub fn replace(&mut self, table: DataTable, mut rows: Vec<DataRow>) {
         let groups: BTreeSet<_> = rows.iter().map(|row| row.group(table)).collect();
-        let kept = self.rows.entry(table).or_default();
-        if kept.values().any(|row| !row.remarks.is_empty()) {
+        let current = self.rows.entry(table).or_default();
+        if current.values().any(|row| !row.remarks.is_empty()) {
             for row in rows.iter_mut().filter(|row| row.remarks.is_empty()) {
-                if let Some(old) = kept.get(&row.key(table)) {
+                if let Some(old) = current.get(&row.key(table)) {
                     row.remarks.clone_from(&old.remarks);
                 }
             }
         }
-        kept.retain(|_, row| !groups.contains(&row.group(table)));
-        kept.extend(rows.into_iter().map(|row| (row.key(table), row)));
+        current.retain(|_, row| !groups.contains(&row.group(table)));
+        current.extend(rows.into_iter().map(|row| (row.key(table), row)));
     }
 
     /// The rows of a table, by key.
     pub fn rows(&self, table: DataTable) -> impl Iterator<Item = &DataRow> {
         let mut rows = BTreeMap::<&Vec<String>, &DataRow>::new();
-        if table == DataTable::Machines && self.has_lists {
+        if table == DataTable::Machines && self.has_built_in_prices {
             rows.extend(machines::ROWS.iter());
         }
         rows.extend(self.rows.get(&table).into_iter().flatten());
         rows.into_values()
     }
 
-    /// The same without the built-in prices of machines.
+    /// Like `rows`, but without the built-in machine prices.
     pub(super) fn read_rows(&self, table: DataTable) -> impl Iterator<Item = &DataRow> {
         self.rows.get(&table).into_iter().flat_map(BTreeMap::values)
     }
 
-    /// Rows as the text of a file.
+    /// Formats rows as the text of a CSV file.
     ///
     /// # Panics
     /// Never: writing to memory does not fail.
@@ -179,9 +180,9 @@ impl DataTables {
     pub fn csv<'a>(table: DataTable, rows: impl Iterator<Item = &'a DataRow>) -> String {
         let rows: Vec<&DataRow> = rows.collect();
         let remarks = rows.iter().flat_map(|row| &row.remarks);
-        let own: BTreeSet<&str> = remarks.map(|(column, _)| column.as_str()).collect();
+        let extra: BTreeSet<&str> = remarks.map(|(column, _)| column.as_str()).collect();
         let mut writer = csv::Writer::from_writer(Vec::new());
-        let header = writer.write_record(table.columns().iter().chain(&own));
+        let header = writer.write_record(table.columns().iter().chain(&extra));
         header.expect("memory can be written to");
         for row in rows {
             let remark = |column: &&str| {
@@ -190,7 +191,7 @@ impl DataTables {
                 texts.join("; ")
             };
             let written =
-                writer.write_record(row.cells.iter().cloned().chain(own.iter().map(remark)));
+                writer.write_record(row.cells.iter().cloned().chain(extra.iter().map(remark)));
             written.expect("a row has a cell for each column");
         }
         let bytes = writer.into_inner().expect("memory can be written to");
@@ -208,7 +209,7 @@ fn unknown_file_error(name: &str) -> DataError {
     }
 }
 
-/// Where upper and lower case differ, a directory may have both `machines.csv` and `MACHINES.CSV`.
+/// On a case-sensitive file system, a directory may have both `machines.csv` and `MACHINES.CSV`.
 fn second_file_error(name: &str, first: &str) -> DataError {
     DataError {
         file: name.to_owned(),

@@ -57,7 +57,7 @@ fn user_rows_replace_built_in_rows() {
         "{MACHINES}hetzner,FSN1,CX33,9.99,month,,EUR,2026-11-01,own bill,measured\n\
          static,,rack,120,month,,EUR,2026-11-01,\"lease, power\",measured\n"
     );
-    let data = PlanningData::with(&[file("some/where/machines.csv", &own)]).unwrap();
+    let data = PlanningData::with_files(&[file("some/where/machines.csv", &own)]).unwrap();
     assert_eq!(
         data.machines.all().count(),
         before.machines.all().count() + 1
@@ -78,7 +78,7 @@ fn user_rows_replace_built_in_rows() {
 fn user_tariff_replaces_all_tiers() {
     let own = "provider,from,to,to_region,tier_from,tier_to,tiers_per,price,currency,per,notes,date,\
         source,evidence\nhetzner,fsn1;nbg1;hel1,internet,,0,,machine,0,EUR,GB,,2026,contract,read\n";
-    let data = PlanningData::with(&[file("egress.csv", own)]).unwrap();
+    let data = PlanningData::with_files(&[file("egress.csv", own)]).unwrap();
     let tiers: Vec<_> = data
         .egress
         .iter()
@@ -94,7 +94,7 @@ fn user_tariff_replaces_all_tiers() {
 }
 
 #[test]
-fn with_reports_all_errors_with_place_and_fix() {
+fn with_files_reports_all_errors_with_position_and_fix() {
     let bad = format!(
         "{MACHINES}aws,eu-central-1,a,cheap,hour,,USD,2026,s,read\n\
          mars,x,b,1,hour,,USD,2026,s,read\n\
@@ -104,14 +104,14 @@ fn with_reports_all_errors_with_place_and_fix() {
          aws,x,f,1,hour,,USD,2026,s,read\n\
          AWS,x,F,2,hour,,USD,2026,s,read\n"
     );
-    let mistakes = PlanningData::with(&[
+    let errors = PlanningData::with_files(&[
         file("d/machines.csv", &bad),
         file("d/prizes.csv", ""),
         file("d/rates.csv", "base,quote,rate\n"),
         file("d/rtt.csv", "whatever it holds"),
     ])
     .unwrap_err();
-    let places: Vec<String> = mistakes
+    let positions: Vec<String> = errors
         .iter()
         .map(|one| {
             let file = one.file.trim_start_matches("d/").trim_end_matches(".csv");
@@ -139,23 +139,21 @@ fn with_reports_all_errors_with_place_and_fix() {
         "rates 1 -",
         "rates 1 -",
     ];
-    assert_eq!(places, expected);
-    assert!(mistakes.iter().all(|one| !one.fix.is_empty()));
-    let said = mistakes[0].to_string();
+    assert_eq!(positions, expected);
+    assert!(errors.iter().all(|one| !one.fix.is_empty()));
+    let message = errors[0].to_string();
     assert!(
-        said.starts_with("d/machines.csv:2, price: `cheap` is not a number; "),
-        "{said}"
+        message.starts_with("d/machines.csv:2, price: `cheap` is not a number; "),
+        "{message}"
     );
     assert!(
-        mistakes
-            .iter()
-            .any(|one| one.fix.contains("`EUR` or `USD`")),
-        "{mistakes:?}"
+        errors.iter().any(|one| one.fix.contains("`EUR` or `USD`")),
+        "{errors:?}"
     );
 }
 
 #[test]
-fn with_reads_files_of_spreadsheets() {
+fn with_files_reads_files_of_spreadsheets() {
     let own = "provider;region;machine_type;price;per;spot_price;currency;date;source;evidence\r\n\
         hetzner;nbg1;cpx42;71,49;month;;EUR;1.12.2026;Angebot, netto;read\r\n;;;;;;;;;\r\n";
     for text in [
@@ -167,7 +165,7 @@ fn with_reads_files_of_spreadsheets() {
         own.replace("machine_type", "Machine Type"),
         format!("{own}  \r\n"),
     ] {
-        let data = PlanningData::with(&[file("machines.csv", &text)]).unwrap();
+        let data = PlanningData::with_files(&[file("machines.csv", &text)]).unwrap();
         let mut rows = data.machines.all();
         let row = rows.find(|row| row.source.source == "Angebot, netto");
         let row = row.expect("the row was read");
@@ -179,7 +177,7 @@ fn with_reads_files_of_spreadsheets() {
 #[test]
 fn one_cause_gives_one_error() {
     let errors = |text: &str| {
-        let found = PlanningData::with(&[file("machines.csv", text)]).unwrap_err();
+        let found = PlanningData::with_files(&[file("machines.csv", text)]).unwrap_err();
         found.iter().map(ToString::to_string).collect::<Vec<_>>()
     };
     let unquoted = "hetzner,nbg1,cpx42,69,49,month,,EUR,2026,s,read\r\n".repeat(11);
@@ -192,10 +190,10 @@ fn one_cause_gives_one_error() {
             "machines.csv:2: is the first of 11 lines with 11 cells instead of 10; ",
         ),
     ];
-    for (text, said) in cases {
+    for (text, expected) in cases {
         let errors = errors(text);
         assert!(
-            errors.len() == 1 && errors[0].starts_with(said),
+            errors.len() == 1 && errors[0].starts_with(expected),
             "{errors:?}"
         );
     }
@@ -207,7 +205,7 @@ fn errors_have_the_right_lines() {
         aws,x,b,1,hour,,USD,2026,\"two\nlines\",read\n\n#\naws,x,c,cheap,hour,,USD,2026,s,read\n";
     let text = format!("{MACHINES}{rows}");
     for text in [text.replace('\n', "\r\n"), text.replace('\n', "\r"), text] {
-        let errors = PlanningData::with(&[file("machines.csv", &text)]).unwrap_err();
+        let errors = PlanningData::with_files(&[file("machines.csv", &text)]).unwrap_err();
         let lines: Vec<u64> = errors.iter().map(|one| one.line).collect();
         assert_eq!(lines, [4, 9], "{text:?}");
     }
@@ -220,17 +218,17 @@ fn read_refuses_a_gap_between_tiers() {
     let row = |from: u32, to: &str| {
         format!("aws,x,internet,,{from},{to},account,0.1,USD,GB,,2026,s,read\n")
     };
-    let mistakes = |rows: &[String]| {
+    let errors = |rows: &[String]| {
         let text = format!("{header}{}", rows.concat());
-        let read = PlanningData::with(&[file("egress.csv", &text)]);
+        let read = PlanningData::with_files(&[file("egress.csv", &text)]);
         read.err()
             .map_or_else(Vec::new, |found| found.iter().map(|one| one.line).collect())
     };
-    assert_eq!(mistakes(&[row(0, "10"), row(10, "")]), [] as [u64; 0]);
-    assert_eq!(mistakes(&[row(0, "10"), row(20, "")]), [3]);
-    assert_eq!(mistakes(&[row(5, "")]), [2]);
-    assert_eq!(mistakes(&[row(0, "10"), row(8, "")]), [3]);
-    assert_eq!(mistakes(&[row(0, "0")]), [2]);
+    assert_eq!(errors(&[row(0, "10"), row(10, "")]), [] as [u64; 0]);
+    assert_eq!(errors(&[row(0, "10"), row(20, "")]), [3]);
+    assert_eq!(errors(&[row(5, "")]), [2]);
+    assert_eq!(errors(&[row(0, "10"), row(8, "")]), [3]);
+    assert_eq!(errors(&[row(0, "0")]), [2]);
 }
 
 #[test]
@@ -278,7 +276,7 @@ fn user_row_for_all_regions_comes_before_built_in_ones() {
         "{MACHINES}aws,,c6i.large,50,month,,USD,2026,contract,read\n\
          aws,us-east-1,c6i.large,40,month,,USD,2026,contract,read\n"
     );
-    let data = PlanningData::with(&[file("machines.csv", &own)]).unwrap();
+    let data = PlanningData::with_files(&[file("machines.csv", &own)]).unwrap();
     for (region, monthly) in [("eu-central-1", 50.0), ("us-east-1", 40.0)] {
         let all = data.machines.in_region(ProviderKind::Aws, region);
         let same = all.filter(|row| row.machine_type == "c6i.large");
@@ -295,7 +293,7 @@ fn remarks_are_read_and_kept() {
          ,static,,shelf,10,month,,EUR,2026,lease,measured\n"
     );
     let table = DataTable::Machines;
-    let mut tables = DataTables::none();
+    let mut tables = DataTables::empty();
     tables.replace(table, DataTables::read(table, "f", &text).unwrap());
     assert!(DataTables::csv(table, tables.rows(table)).contains("EUR,2026-11-01,lease"));
     let newer = format!("{MACHINES}static,,rack,130,month,,EUR,2027,lease,measured\n");
@@ -306,9 +304,11 @@ fn remarks_are_read_and_kept() {
          static,,shelf,10,month,,EUR,2026,lease,measured,,\n"
     );
     assert_eq!(DataTables::csv(table, tables.rows(table)), expected);
-    let slip = DataTables::read(table, "f", &MACHINES.replace("spot_price", "spot")).unwrap_err();
+    let misspelled =
+        DataTables::read(table, "f", &MACHINES.replace("spot_price", "spot")).unwrap_err();
     assert!(
-        slip.iter()
+        misspelled
+            .iter()
             .any(|one| one.message == "has an unknown column `spot`")
     );
 }

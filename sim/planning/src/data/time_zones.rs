@@ -1,10 +1,10 @@
 //! Times as databases and logs write them: `2018-05-24 09:30:00Z`, `2018-05-24T11:30+02:00`.
 
 use super::DataDate;
-use super::calendar::next_day;
+use super::calendar::shift_day;
 
-/// The day as it is written, and the time in UTC like `2018-05-24T09:30:00Z`. A time without a zone
-/// is in UTC. None if the text is no day with a time.
+/// Returns the date as written, and the time in UTC, such as `2018-05-24T09:30:00Z`. A time without a zone is taken as
+/// UTC. `None` if the text is not a date with a time.
 pub(super) fn day_and_utc(text: &str) -> Option<(String, String)> {
     let (day, time) = text.split_once(['T', 't', ' '])?;
     DataDate::parse(day).filter(|_| day.len() == 10)?;
@@ -18,9 +18,10 @@ pub(super) fn day_and_utc(text: &str) -> Option<(String, String)> {
         [hour, minute, second] => (hour, minute, second),
         _ => return None,
     };
-    let minutes = below(hour, 24)? * 60 + below(minute, 60)? - offset_minutes(zone.trim())?;
-    let second = below(second, 61)?;
-    let utc_day = next_day(day, minutes.div_euclid(1_440))?;
+    let minutes =
+        parse_below(hour, 24)? * 60 + parse_below(minute, 60)? - offset_minutes(zone.trim())?;
+    let second = parse_below(second, 61)?;
+    let utc_day = shift_day(day, minutes.div_euclid(1_440))?;
     let minutes = minutes.rem_euclid(1_440);
     let utc = format!(
         "{utc_day}T{:02}:{:02}:{second:02}Z",
@@ -30,7 +31,7 @@ pub(super) fn day_and_utc(text: &str) -> Option<(String, String)> {
     Some((day.to_owned(), utc))
 }
 
-/// `Z`, `UTC`, `+02`, `+0200`, `-05:30`. Names like `CST` stand for several zones.
+/// Parses `Z`, `UTC`, `+02`, `+0200` or `-05:30`. Rejects names such as `CST`, which stand for several zones.
 fn offset_minutes(zone: &str) -> Option<i64> {
     let zone = zone.to_ascii_uppercase();
     let zone = ["Z", "UTC", "GMT"]
@@ -49,11 +50,11 @@ fn offset_minutes(zone: &str) -> Option<i64> {
         None if digits.len() == 4 => digits.split_at_checked(2)?,
         None => (digits, "0"),
     };
-    Some(sign * (below(hours, 24)? * 60 + below(minutes, 60)?))
+    Some(sign * (parse_below(hours, 24)? * 60 + parse_below(minutes, 60)?))
 }
 
-/// A number of one or two digits.
-fn below(digits: &str, limit: i64) -> Option<i64> {
+/// Parses a number of one or two digits that is less than `limit`.
+fn parse_below(digits: &str, limit: i64) -> Option<i64> {
     let plain = digits.len() <= 2 && digits.bytes().all(|byte| byte.is_ascii_digit());
     digits
         .parse()

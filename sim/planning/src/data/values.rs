@@ -11,45 +11,47 @@ use super::{
 use row_reader::RowReader;
 use std::collections::BTreeMap;
 
-const OF_TIME: [(&str, f64); 2] = [("hour", MONTH_HOURS), ("month", 1.0)];
+const TIME_UNITS: [(&str, f64); 2] = [("hour", MONTH_HOURS), ("month", 1.0)];
 
 fn machine(cells: &mut RowReader<'_>) -> MachinePrice {
-    let factor = cells.per(&OF_TIME);
+    let factor = cells.unit_factor(&TIME_UNITS);
     MachinePrice {
         provider: cells.word("provider", quorate_manifest::manifest::ProviderKind::Static),
-        region: cells.some("region"),
+        region: cells.optional_text("region"),
         machine_type: cells.text("machine_type"),
         monthly: cells.number("price") * factor,
-        spot_monthly: cells.optional("spot_price").map(|price| price * factor),
+        spot_monthly: cells
+            .optional_number("spot_price")
+            .map(|price| price * factor),
         currency: cells.word("currency", Currency::Usd),
         source: cells.source(),
     }
 }
 
 fn egress(cells: &mut RowReader<'_>) -> EgressPrice {
-    let unit = 1.0 / cells.per(&[("GB", 1.0), ("GiB", 1.0 / GIB)]);
+    let unit = 1.0 / cells.unit_factor(&[("GB", 1.0), ("GiB", 1.0 / GIB)]);
     let to = cells.word("to", EgressDestination::Internet);
-    let to_region = cells.some("to_region");
+    let to_region = cells.optional_text("to_region");
     if to_region.is_some()
         && !matches!(to, EgressDestination::Region | EgressDestination::Continent)
     {
-        cells.wrong(
+        cells.add_error(
             "to_region",
             "is only for traffic within the provider",
             "leave it empty, or write `region` or `continent` as `to`",
         );
     }
     if cells.cell("price").is_empty() && to != EgressDestination::OtherProvider {
-        cells.wrong(
+        cells.add_error(
             "price",
             "is empty",
             "write a number, like `0.09`, or leave the row out",
         );
     }
     let tier_from_gb = cells.number("tier_from") * unit;
-    let tier_to_gb = cells.optional("tier_to").map(|bound| bound * unit);
+    let tier_to_gb = cells.optional_number("tier_to").map(|bound| bound * unit);
     if tier_to_gb.is_some_and(|end| end <= tier_from_gb) {
-        cells.wrong(
+        cells.add_error(
             "tier_to",
             "is not larger than `tier_from`",
             "write where the tier ends, or nothing",
@@ -57,20 +59,20 @@ fn egress(cells: &mut RowReader<'_>) -> EgressPrice {
     }
     EgressPrice {
         provider: cells.word("provider", quorate_manifest::manifest::ProviderKind::Static),
-        from: cells.some("from"),
+        from: cells.optional_text("from"),
         to,
         to_region,
         tier_from_gb,
         tier_to_gb,
         tiers_per: cells.word("tiers_per", TierMeter::Account),
-        per_gb: cells.optional("price").map(|price| price / unit),
+        per_gb: cells.optional_number("price").map(|price| price / unit),
         currency: cells.word("currency", Currency::Usd),
         notes: cells.cell("notes").to_owned(),
         source: cells.source(),
     }
 }
 
-fn other(cells: &mut RowReader<'_>) -> OtherPrice {
+fn other_price(cells: &mut RowReader<'_>) -> OtherPrice {
     let disk_type = cells.cell("item").strip_prefix("disk/");
     let disk_type = disk_type.filter(|name| !name.is_empty()).map(str::to_owned);
     let item = match disk_type {
@@ -78,18 +80,20 @@ fn other(cells: &mut RowReader<'_>) -> OtherPrice {
         None => cells.word("item", BilledItem::Address),
     };
     let factor = match item {
-        // A type may be a size, too, as at Azure.
+        // A disk type may also imply a size, as on Azure.
         BilledItem::Disk if disk_type.is_some() => {
-            cells.per(&[("GB-month", 1.0), ("GiB-month", 1.0 / GIB), ("month", 1.0)])
+            cells.unit_factor(&[("GB-month", 1.0), ("GiB-month", 1.0 / GIB), ("month", 1.0)])
         }
-        BilledItem::Address | BilledItem::Zone | BilledItem::BucketMinimum => cells.per(&OF_TIME),
+        BilledItem::Address | BilledItem::Zone | BilledItem::BucketMinimum => {
+            cells.unit_factor(&TIME_UNITS)
+        }
         BilledItem::Disk | BilledItem::Bucket => {
-            cells.per(&[("GB-month", 1.0), ("GiB-month", 1.0 / GIB)])
+            cells.unit_factor(&[("GB-month", 1.0), ("GiB-month", 1.0 / GIB)])
         }
     };
     OtherPrice {
         provider: cells.word("provider", quorate_manifest::manifest::ProviderKind::Static),
-        region: cells.some("region"),
+        region: cells.optional_text("region"),
         item,
         disk_type,
         per_gb: cells.cell("per").ends_with("B-month"),
@@ -109,8 +113,8 @@ fn assumption(cells: &mut RowReader<'_>) -> Assumption {
         meaning: cells.text("meaning"),
         source: cells.source(),
     };
-    if cells.mistakes.is_empty() && !(row.low <= row.value && row.value <= row.high) {
-        cells.wrong(
+    if cells.errors.is_empty() && !(row.low <= row.value && row.value <= row.high) {
+        cells.add_error(
             "value",
             "is not between `low` and `high`",
             "write a range that contains the value",
@@ -123,7 +127,7 @@ fn incident(cells: &mut RowReader<'_>) -> Incident {
     let text = cells.text("start");
     let start = DataDate::of_time(&text);
     if start.is_none() && !text.is_empty() {
-        cells.wrong(
+        cells.add_error(
             "start",
             format!("`{text}` is not a time"),
             "write `2019-06-02T18:45:00Z` or `2019-06-02`",
@@ -131,7 +135,7 @@ fn incident(cells: &mut RowReader<'_>) -> Incident {
     }
     let start = start.unwrap_or(DataDate(text));
     Incident {
-        minutes: cells.optional("minutes"),
+        minutes: cells.optional_number("minutes"),
         provider: cells.text("provider"),
         scope_kind: cells.text("scope_kind"),
         scope: cells.text("scope"),
@@ -150,7 +154,7 @@ fn incident(cells: &mut RowReader<'_>) -> Incident {
 fn rate(cells: &mut RowReader<'_>) -> (Currency, (f64, DataSource)) {
     let base = cells.cell("base");
     if base.parse::<Currency>() != Ok(Currency::Eur) {
-        cells.wrong(
+        cells.add_error(
             "base",
             format!("`{base}` is not a known value"),
             "write `EUR`",
@@ -160,11 +164,11 @@ fn rate(cells: &mut RowReader<'_>) -> (Currency, (f64, DataSource)) {
     let quote = code.parse().unwrap_or(Currency::Eur);
     if quote == Currency::Eur {
         let message = format!("`{code}` is not the code of a currency other than the euro");
-        cells.wrong("quote", message, "write three letters, like `USD`");
+        cells.add_error("quote", message, "write three letters, like `USD`");
     }
     let rate = cells.number("rate");
-    if rate <= 0.0 && cells.mistakes.is_empty() {
-        cells.wrong(
+    if rate <= 0.0 && cells.errors.is_empty() {
+        cells.add_error(
             "rate",
             "is zero",
             format!("write how many {quote} a euro is worth"),
@@ -174,21 +178,21 @@ fn rate(cells: &mut RowReader<'_>) -> (Currency, (f64, DataSource)) {
 }
 
 /// Finds the errors of a row.
-pub(super) fn check(table: DataTable, row: &DataRow, mistakes: &mut Vec<DataError>) {
-    let mut cells = RowReader::of(table, row);
+pub(super) fn check(table: DataTable, row: &DataRow, errors: &mut Vec<DataError>) {
+    let mut cells = RowReader::new(table, row);
     match table {
         DataTable::Assumptions => drop(assumption(&mut cells)),
         DataTable::Egress => drop(egress(&mut cells)),
         DataTable::Incidents => drop(incident(&mut cells)),
         DataTable::Machines => drop(machine(&mut cells)),
-        DataTable::Prices => drop(other(&mut cells)),
+        DataTable::Prices => drop(other_price(&mut cells)),
         DataTable::Rates => drop(rate(&mut cells)),
     }
-    mistakes.append(&mut cells.mistakes);
+    errors.append(&mut cells.errors);
 }
 
-/// Checks that the tiers of a tariff begin at zero and follow each other without a gap.
-pub(super) fn check_tiers(table: DataTable, rows: &[DataRow], mistakes: &mut Vec<DataError>) {
+/// Checks that the tiers of a tariff start at zero and follow each other without a gap.
+pub(super) fn check_tiers(table: DataTable, rows: &[DataRow], errors: &mut Vec<DataError>) {
     if table != DataTable::Egress {
         return;
     }
@@ -196,16 +200,16 @@ pub(super) fn check_tiers(table: DataTable, rows: &[DataRow], mistakes: &mut Vec
     for row in rows {
         let mut key = row.key(table);
         key.pop();
-        let price = egress(&mut RowReader::of(table, row));
+        let price = egress(&mut RowReader::new(table, row));
         tariffs.entry(key).or_default().push((price, row));
     }
     for tiers in tariffs.values_mut() {
         tiers.sort_by(|a, b| a.0.tier_from_gb.total_cmp(&b.0.tier_from_gb));
         let mut end = Some(0.0);
         for (price, row) in tiers.iter() {
-            let mut cells = RowReader::of(table, row);
+            let mut cells = RowReader::new(table, row);
             if end != Some(price.tier_from_gb) {
-                cells.wrong(
+                cells.add_error(
                     "tier_from",
                     "is not the end of the previous tier",
                     "begin the first tier at 0, and each other tier at the end of the previous \
@@ -214,27 +218,27 @@ pub(super) fn check_tiers(table: DataTable, rows: &[DataRow], mistakes: &mut Vec
             }
             let (first, _) = &tiers[0];
             if (price.currency, price.tiers_per) != (first.currency, first.tiers_per) {
-                cells.wrong(
+                cells.add_error(
                     "currency",
                     "or `tiers_per` differs from the first tier's",
                     "keep both the same in all tiers of a tariff",
                 );
             }
             end = price.tier_to_gb;
-            mistakes.append(&mut cells.mistakes);
+            errors.append(&mut cells.errors);
         }
     }
 }
 
-/// The value of a row that is known to be valid.
-fn valid<T>(table: DataTable, row: &DataRow, read: fn(&mut RowReader<'_>) -> T) -> T {
-    let mut cells = RowReader::of(table, row);
+/// Parses a row that is known to be valid.
+fn parse_valid<T>(table: DataTable, row: &DataRow, read: fn(&mut RowReader<'_>) -> T) -> T {
+    let mut cells = RowReader::new(table, row);
     let value = read(&mut cells);
-    assert!(cells.mistakes.is_empty(), "{:?}", cells.mistakes);
+    assert!(cells.errors.is_empty(), "{:?}", cells.errors);
     value
 }
 
-/// Converts a built-in price of a machine.
+/// Parses a built-in machine price.
 pub(super) fn machine_price(row: &DataRow) -> MachinePrice {
-    valid(DataTable::Machines, row, machine)
+    parse_valid(DataTable::Machines, row, machine)
 }

@@ -1,7 +1,7 @@
 //! Imports price lists: the tables that the Karpenter providers for AWS, Azure and GCP generate
 //! from the clouds' price services.
 //!
-//! Of thousands of machine types only those are imported that the tables have in some region.
+//! The lists have thousands of machine types. Only types that the tables already have in some region are imported.
 
 use super::age::word;
 use super::{DataRow, DataTable, DataTables};
@@ -22,9 +22,9 @@ pub struct VendorList<'a> {
     pub source: &'a str,
 }
 
-/// Rows of `machines.csv` from a generated list: Go source with a map from region to machine type
-/// to dollars per hour, or JSON of the same shape, with `on_demand` and `spot` inside a region if
-/// both are known. None if the text has no such prices.
+/// Converts a generated list to rows of `machines.csv`. The list is Go source with a map from region to machine type to
+/// dollars per hour, or JSON of the same shape, with `on_demand` and `spot` inside a region if both are known. `None`
+/// if the text has no such prices.
 #[must_use]
 pub fn vendor_rows(list: &VendorList<'_>, tables: &DataTables) -> Option<Vec<DataRow>> {
     let found = prices(list.text);
@@ -39,14 +39,14 @@ pub fn vendor_rows(list: &VendorList<'_>, tables: &DataTables) -> Option<Vec<Dat
         .filter(|row| row.cells[0] == provider)
         .map(|row| row.cells[type_at].to_ascii_lowercase());
     let known: BTreeSet<String> = ours.collect();
-    let taken = found
+    let imported = found
         .into_iter()
         .filter(|((region, name), _)| {
-            let place = catalog::region(list.provider, region).is_some();
-            place && known.contains(&name.to_ascii_lowercase())
+            let is_known_region = catalog::region(list.provider, region).is_some();
+            is_known_region && known.contains(&name.to_ascii_lowercase())
         })
         .filter_map(|((region, name), (price, spot))| Some((region, name, price?, spot)));
-    let rows = taken
+    let rows = imported
         .enumerate()
         .map(|(at, (region, name, price, spot))| DataRow {
             cells: [
@@ -72,11 +72,11 @@ pub fn vendor_rows(list: &VendorList<'_>, tables: &DataTables) -> Option<Vec<Dat
 
 type VendorPrices = BTreeMap<(String, String), (Option<String>, Option<String>)>;
 
-/// Every `"name": number` after a `"region": {`.
+/// Collects every `"name": number` that follows a `"region": {`.
 fn prices(text: &str) -> VendorPrices {
     let mut found = VendorPrices::new();
     let mut region: Option<String> = None;
-    let mut spot = false;
+    let mut is_spot = false;
     for line in text.lines() {
         let line = line.trim();
         if line.starts_with("//") {
@@ -88,16 +88,16 @@ fn prices(text: &str) -> VendorPrices {
             let number = after.trim_end_matches(['}', ',', ' ', ']', ')']);
             if after.starts_with('{') {
                 match name {
-                    "on_demand" => spot = false,
-                    "spot" => spot = true,
-                    _ => (region, spot) = (Some(name.to_owned()), false),
+                    "on_demand" => is_spot = false,
+                    "spot" => is_spot = true,
+                    _ => (region, is_spot) = (Some(name.to_owned()), false),
                 }
             } else if let (Some(place), Ok(price)) = (&region, number.parse::<f64>())
                 && price.is_finite()
                 && price > 0.0
             {
                 let entry = found.entry((place.clone(), name.to_owned())).or_default();
-                let side = if spot { &mut entry.1 } else { &mut entry.0 };
+                let side = if is_spot { &mut entry.1 } else { &mut entry.0 };
                 *side = Some(price.to_string());
             }
         }

@@ -1,12 +1,12 @@
-//! Which nodes stand in front of an entry point, and which behind it. The failure table and the
-//! availability count the same ones.
+//! The load balancer nodes of an entry point, and its backends. The failure table and the availability calculation use
+//! the same definitions.
 
 use super::{Design, LostParts};
 use quorate_manifest::manifest::{LbKind, LbRole, LoadBalancer, Role};
 
 impl Design {
-    /// The nodes of a load balancer whose addresses clients know: all of them through a DNS name.
-    /// Without a name clients know one address, as in the simulated world: that of the first node.
+    /// The nodes of a load balancer whose addresses clients know. With a DNS name, these are all of its nodes. Without
+    /// one, clients know only the first node's address, as in the simulated world.
     pub(crate) fn known_load_balancers(&self, balancer: &LoadBalancer) -> Vec<usize> {
         let pool_of = |at: usize| self.topology.pool_name(&self.nodes()[at]);
         let all = 0..self.nodes().len();
@@ -20,26 +20,29 @@ impl Design {
         first.into_iter().collect()
     }
 
-    /// The nodes to which a role forwards: all API servers or all workers, or only those of its
-    /// target pools.
-    pub(crate) fn backends(&self, role: &LbRole) -> Vec<usize> {
-        let wanted = match role.kind {
+    /// The nodes to which a listener forwards: all API servers or all workers, or only those in its target pools.
+    pub(crate) fn backends(&self, listener: &LbRole) -> Vec<usize> {
+        let backend_role = match listener.kind {
             LbKind::Api => Role::ControlPlane,
             LbKind::Ingress => Role::Worker,
         };
         let targeted = |at: &usize| {
             let pool = self.topology.pool_name(&self.nodes()[*at]);
-            role.target_pools.is_empty() || role.target_pools.iter().any(|name| name == pool)
+            listener.target_pools.is_empty()
+                || listener.target_pools.iter().any(|name| name == pool)
         };
-        self.nodes_with_role(wanted).filter(targeted).collect()
+        self.nodes_with_role(backend_role)
+            .filter(targeted)
+            .collect()
     }
 
-    /// Whether a backend of an ingress is left that no longer reaches another worker, because their hub is
-    /// lost and no detour is left. Both stay Ready, so a share of all requests fails.
-    pub(crate) fn has_lost_hub(&self, role: &LbRole, lost: &LostParts) -> bool {
-        role.kind == LbKind::Ingress
+    /// Whether a remaining ingress backend can no longer reach another worker, because their relay node is lost and no
+    /// other relay remains. Both nodes stay Ready, so a share of all requests fails.
+    pub(crate) fn has_lost_relay(&self, listener: &LbRole, lost: &LostParts) -> bool {
+        listener.kind == LbKind::Ingress
             && self.separated_nodes(lost).any(|[first, second]| {
-                self.nodes()[second].has_role(Role::Worker) && self.backends(role).contains(&first)
+                self.nodes()[second].has_role(Role::Worker)
+                    && self.backends(listener).contains(&first)
             })
     }
 }

@@ -4,20 +4,20 @@ use super::Latency;
 use quorate_pages::{TableCell, Tone};
 
 /// A tilde marks an estimate.
-pub(super) fn shown(latency: Latency) -> String {
+pub(super) fn latency_text(latency: Latency) -> String {
     let mark = if latency.measured { "" } else { "~" };
     format!("{mark}{:.1}", latency.ms)
 }
 
 pub(super) fn cell(latency: Latency) -> TableCell {
-    TableCell::figure(latency.ms, shown(latency)).in_unit("ms")
+    TableCell::figure(latency.ms, latency_text(latency)).in_unit("ms")
 }
 
-/// A latency with a tone: good up to `well`, bad above `fails`.
-pub(super) fn limited(latency: Latency, well: f64, fails: f64) -> TableCell {
+/// A cell with a tone: good up to `good_ms`, bad above `max_ms`, and a warning in between.
+pub(super) fn rated_cell(latency: Latency, good_ms: f64, max_ms: f64) -> TableCell {
     let tone = match latency.ms {
-        ms if ms <= well => Tone::Good,
-        ms if ms <= fails => Tone::Warn,
+        ms if ms <= good_ms => Tone::Good,
+        ms if ms <= max_ms => Tone::Warn,
         _ => Tone::Bad,
     };
     cell(latency).toned(tone)

@@ -20,7 +20,8 @@ pub struct DatabaseLatency {
     /// The workload.
     pub workload: String,
     /// The region of the primary.
-    pub place: String,
+    #[serde(rename = "place")]
+    pub region: String,
     /// Whether a commit waits for a replica.
     pub synchronous: bool,
     /// The latency if the nearest replica confirms the commit.
@@ -67,14 +68,14 @@ pub(super) fn database_latencies(
                 waits.map(|it| write(primary).then(it.unwrap_or(Latency::NONE)));
             rows.push(DatabaseLatency {
                 workload: workload.name.clone(),
-                place: ProviderRegion::of(primary).name(),
+                region: ProviderRegion::of(primary).name(),
                 synchronous,
                 nearest,
                 farthest,
             });
         }
     }
-    let key = |row: &DatabaseLatency| (row.workload.clone(), row.place.clone());
+    let key = |row: &DatabaseLatency| (row.workload.clone(), row.region.clone());
     rows.sort_by(|a, b| key(a).cmp(&key(b)).then(b.nearest.order(&a.nearest)));
     rows.dedup_by_key(|row| key(row));
     rows
@@ -82,10 +83,10 @@ pub(super) fn database_latencies(
 
 /// The latency of replicated storage in a node's region, or else in the slowest region. Returns `None` without such storage.
 fn volume_write(volumes: &[WriteLatency], node: &Node) -> Option<Latency> {
-    let place = ProviderRegion::of(node).name();
+    let region = ProviderRegion::of(node).name();
     let here = volumes
         .iter()
-        .find(|it| it.place == place)
+        .find(|it| it.region == region)
         .map(|it| it.nearest);
     here.or_else(|| volumes.iter().map(|it| it.nearest).max_by(Latency::order))
 }

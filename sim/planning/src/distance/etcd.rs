@@ -1,9 +1,8 @@
 //! The latency of an etcd commit and of API requests.
 //!
-//! A leader commits when a majority has the entry on disk: one round trip to the follower that
-//! completes the majority, and its synced write (etcd.io, performance). For a consistent read the
-//! leader first confirms with a majority that it still leads; a read from an API server's cache
-//! needs no etcd member.
+//! A leader commits when a majority has the entry on disk. That takes one round trip to the follower that completes the
+//! majority, plus its synced write (etcd.io, performance). For a consistent read, the leader first confirms its
+//! leadership with a majority. A read from an API server's cache needs no etcd member.
 
 use super::Latency;
 use super::regions::{ProviderRegion, round_trip};
@@ -38,7 +37,8 @@ pub struct CommitLatency {
     /// The leader's machine.
     pub leader: String,
     /// Its region.
-    pub place: String,
+    #[serde(rename = "place")]
+    pub region: String,
     /// The member whose response completes the quorum; null if the leader alone is a quorum.
     pub completes: Option<String>,
     /// How long it takes.
@@ -59,7 +59,8 @@ pub struct CommitWithoutProvider {
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 pub struct ApiLatency {
     /// The region of the entry point.
-    pub place: String,
+    #[serde(rename = "place")]
+    pub region: String,
     /// A read from the API server's cache, mean over API servers.
     pub read: Latency,
     /// A consistent read, mean over API servers and leaders.
@@ -72,16 +73,16 @@ pub struct ApiLatency {
 
 fn members(design: &Design, lost: &LostParts) -> Vec<usize> {
     let all = design.nodes_with_role(Role::ControlPlane);
-    all.filter(|at| lost.leaves(*at)).collect()
+    all.filter(|at| lost.spares(*at)).collect()
 }
 
-/// The round trip to the member that completes a quorum of `of` members, and that member; none: too
-/// few members are left.
+/// Returns the round trip to the member that completes a quorum of `member_count` members, and that member. `None` if
+/// too few members are left.
 fn quorum_round_trip<'a>(
     design: &'a Design,
     leader: usize,
     alive: &[usize],
-    of: usize,
+    member_count: usize,
 ) -> Option<(Latency, Option<&'a Node>)> {
     let nodes = design.nodes();
     let mut followers: Vec<(Latency, &Node)> = alive
@@ -90,7 +91,7 @@ fn quorum_round_trip<'a>(
         .map(|at| (round_trip(design, &nodes[leader], &nodes[*at]), &nodes[*at]))
         .collect();
     followers.sort_by(|a, b| a.0.order(&b.0).then_with(|| a.1.id.cmp(&b.1.id)));
-    match quorum(of) - 1 {
+    match quorum(member_count) - 1 {
         0 => Some((Latency::NONE, None)),
         needed => followers
             .get(needed - 1)
@@ -98,7 +99,6 @@ fn quorum_round_trip<'a>(
     }
 }
 
-/// The latency of etcd in this design.
 pub(super) fn etcd_latency(design: &Design, data: &PlanningData) -> Option<EtcdLatency> {
     let all = members(design, &LostParts::default());
     if all.is_empty() || design.manifest.spec.kubernetes.is_none() {
@@ -110,7 +110,7 @@ pub(super) fn etcd_latency(design: &Design, data: &PlanningData) -> Option<EtcdL
         let (latency, completes) = quorum_round_trip(design, *leader, &all, all.len())?;
         Some(CommitLatency {
             leader: nodes[*leader].id.to_string(),
-            place: ProviderRegion::of(&nodes[*leader]).name(),
+            region: ProviderRegion::of(&nodes[*leader]).name(),
             completes: completes.map(|node| node.id.to_string()),
             latency: latency.plus(fsync),
         })
@@ -153,17 +153,17 @@ pub(super) fn consistent_reads(design: &Design) -> Vec<(usize, Latency)> {
     reads.collect()
 }
 
-/// Entry points of the API: its load balancers, or else the API servers.
-fn entries(design: &Design) -> Vec<&Node> {
+/// The API's entry points: its load balancer nodes, or else the API servers.
+fn entry_points(design: &Design) -> Vec<&Node> {
     let balancers = design.manifest.spec.load_balancers.iter();
-    let api = balancers.filter(|one| one.roles.iter().any(|role| role.kind == LbKind::Api));
-    let mut carriers: Vec<&Node> = api
+    let api = balancers.filter(|one| one.listeners.iter().any(|role| role.kind == LbKind::Api));
+    let mut nodes: Vec<&Node> = api
         .flat_map(|balancer| design.topology.load_balancer_nodes(balancer))
         .collect();
-    if carriers.is_empty() {
-        carriers = design.topology.with_role(Role::ControlPlane).collect();
+    if nodes.is_empty() {
+        nodes = design.topology.with_role(Role::ControlPlane).collect();
     }
-    carriers
+    nodes
 }
 
 /// The latency of API requests, by region of the entry point.
@@ -177,7 +177,7 @@ pub(super) fn api_latencies(design: &Design, data: &PlanningData) -> Vec<ApiLate
     let nodes = design.nodes();
     let mut found: Vec<ApiLatency> = Vec::new();
     let mut seen = BTreeSet::new();
-    for entry in entries(design) {
+    for entry in entry_points(design) {
         // Entry points of one zone have the same distances.
         if !seen.insert((ProviderRegion::of(entry), entry.zone.clone())) {
             continue;
@@ -187,24 +187,24 @@ pub(super) fn api_latencies(design: &Design, data: &PlanningData) -> Vec<ApiLate
             let reached = round_trip(design, entry, &nodes[*server]).plus(service);
             reads.push(reached);
             for leader in &all {
-                let asked = reached.then(round_trip(design, &nodes[*server], &nodes[*leader]));
-                let (sure, _) =
+                let to_leader = reached.then(round_trip(design, &nodes[*server], &nodes[*leader]));
+                let (confirmation, _) =
                     quorum_round_trip(design, *leader, &all, all.len()).expect("all are there");
-                consistent.push(asked.then(sure));
-                writes.push(asked.then(sure).plus(fsync));
+                consistent.push(to_leader.then(confirmation));
+                writes.push(to_leader.then(confirmation).plus(fsync));
             }
         }
         let mean = |all: &[Latency]| Latency::mean(all).expect("there is an API server");
         let worst = writes.iter().copied().max_by(Latency::order);
         found.push(ApiLatency {
-            place: ProviderRegion::of(entry).name(),
+            region: ProviderRegion::of(entry).name(),
             read: mean(&reads),
             consistent_read: mean(&consistent),
             write: mean(&writes),
             worst_write: worst.expect("there is an API server"),
         });
     }
-    found.sort_by(|a, b| a.place.cmp(&b.place).then(b.write.order(&a.write)));
-    found.dedup_by(|next, kept| next.place == kept.place);
+    found.sort_by(|a, b| a.region.cmp(&b.region).then(b.write.order(&a.write)));
+    found.dedup_by(|next, kept| next.region == kept.region);
     found
 }

@@ -1,6 +1,6 @@
 //! The throughput of one TCP flow through the mesh between two regions.
 //!
-//! The simulated network has the formula; the limits are rows of the planning tables.
+//! The formula is in the simulated network, and the limits come from the planning tables.
 
 use super::Latency;
 use super::regions::{ProviderRegion, region_round_trip};
@@ -34,14 +34,14 @@ pub enum FlowLimit {
     Window,
 }
 
-/// The flow between any two regions with machines.
+/// Returns the flow between each pair of regions with machines.
 pub(super) fn mesh_flows(
     design: &Design,
     data: &PlanningData,
-    places: &[ProviderRegion],
+    regions: &[ProviderRegion],
 ) -> Vec<MeshFlow> {
     assert!(
-        places.len() <= design.nodes().len(),
+        regions.len() <= design.nodes().len(),
         "a place has a machine"
     );
     let limits = FlowLimits {
@@ -49,8 +49,8 @@ pub(super) fn mesh_flows(
         window_bytes: data.assumption("tcp.window").value,
     };
     let mut flows = Vec::new();
-    for (at, a) in places.iter().enumerate() {
-        for b in &places[at + 1..] {
+    for (at, a) in regions.iter().enumerate() {
+        for b in &regions[at + 1..] {
             let round_trip = region_round_trip(design, a, b);
             let limit = if limits.by_window(round_trip.ms) < limits.agent_mbit_per_s {
                 FlowLimit::Window

@@ -34,23 +34,22 @@ impl ProviderRegion {
     }
 }
 
-/// Regions with machines.
 pub(super) fn regions_in_use(design: &Design) -> Vec<ProviderRegion> {
-    let places: BTreeSet<ProviderRegion> = design.nodes().iter().map(ProviderRegion::of).collect();
-    places.into_iter().collect()
+    let regions: BTreeSet<ProviderRegion> = design.nodes().iter().map(ProviderRegion::of).collect();
+    regions.into_iter().collect()
 }
 
 fn latency(rtt: Rtt) -> Latency {
     Latency {
         ms: rtt.rtt.0 as f64 / 1e6,
         measured: match rtt.source {
-            RttSource::Measured { .. } | RttSource::Own => true,
+            RttSource::Measured { .. } | RttSource::User => true,
             RttSource::Estimated => false,
         },
     }
 }
 
-/// The round trip between two regions of different names.
+/// The round-trip time between two regions.
 pub(super) fn region_round_trip(
     design: &Design,
     a: &ProviderRegion,
@@ -63,7 +62,7 @@ pub(super) fn region_round_trip(
     )
 }
 
-/// The round trip between two machines; zero within one.
+/// The round-trip time between two machines, or zero if they are the same machine.
 pub(super) fn round_trip(design: &Design, a: &Node, b: &Node) -> Latency {
     if a.id == b.id {
         return Latency::NONE;
@@ -74,27 +73,27 @@ pub(super) fn round_trip(design: &Design, a: &Node, b: &Node) -> Latency {
     region_round_trip(design, &ProviderRegion::of(a), &ProviderRegion::of(b))
 }
 
-/// Round trips between all regions; within a region the longest between its zones.
-pub(super) fn round_trip_matrix(design: &Design, places: &[ProviderRegion]) -> Vec<Vec<Latency>> {
-    let inside = |place: &ProviderRegion| {
+/// The round-trip times between all regions. Within a region, this is the longest between its zones.
+pub(super) fn round_trip_matrix(design: &Design, regions: &[ProviderRegion]) -> Vec<Vec<Latency>> {
+    let within_region = |region: &ProviderRegion| {
         let here = design
             .nodes()
             .iter()
-            .filter(|node| ProviderRegion::of(node) == *place);
+            .filter(|node| ProviderRegion::of(node) == *region);
         let zones: BTreeSet<&str> = here.map(|node| node.zone.as_str()).collect();
         if zones.len() > 1 {
             latency(catalog::BETWEEN_ZONES)
         } else {
-            region_round_trip(design, place, place)
+            region_round_trip(design, region, region)
         }
     };
     let cell = |a: &ProviderRegion, b: &ProviderRegion| {
         if a == b {
-            inside(a)
+            within_region(a)
         } else {
             region_round_trip(design, a, b)
         }
     };
-    let row = |a| places.iter().map(|b| cell(a, b)).collect();
-    places.iter().map(row).collect()
+    let row = |a| regions.iter().map(|b| cell(a, b)).collect();
+    regions.iter().map(row).collect()
 }

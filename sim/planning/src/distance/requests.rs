@@ -69,7 +69,7 @@ fn request_times(
     );
     let needs = all.iter().map(|it| {
         it.needs()
-            .map(|need| all.iter().position(|it| it.is(need)))
+            .map(|need| all.iter().position(|it| it.satisfies(need)))
             .collect()
     });
     let graph = CallGraph {
@@ -90,7 +90,7 @@ fn request_times(
     times.collect()
 }
 
-/// What the workloads of a design call.
+/// The calls between the workloads of a design.
 struct CallGraph<'a> {
     design: &'a Design,
     /// The dependencies of each workload. `None` stands for the Kubernetes API or etcd.
@@ -170,7 +170,7 @@ impl CallGraph<'_> {
         &self,
         legs: &[PathLeg],
         reads: Latency,
-        known: &mut BTreeMap<[usize; 2], Latency>,
+        cache: &mut BTreeMap<[usize; 2], Latency>,
     ) -> SampledRequest {
         let mut request = SampledRequest {
             with_new_connections: reads,
@@ -179,7 +179,7 @@ impl CallGraph<'_> {
         };
         for (ends, trips) in legs {
             let [from, to] = ends.map(|at| &self.design.nodes()[at]);
-            let once = *known
+            let once = *cache
                 .entry(*ends)
                 .or_insert_with(|| round_trip(self.design, from, to));
             let all = Latency {

@@ -1,21 +1,21 @@
 //! Latency and throughput as a section of a report.
 
-use super::cells::{cell, limited, shown};
+use super::cells::{cell, latency_text, rated_cell};
 use super::{DistanceCosts, EtcdLatency, FlowLimit, Latency};
 use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
 
-/// The recommended limit between etcd members, in ms (Red Hat, OpenShift 4.20 documentation).
-const PEERS_MS: f64 = 50.0;
+/// The recommended maximum latency between etcd members, in ms (Red Hat, OpenShift 4.20 documentation).
+const ETCD_PEER_LIMIT_MS: f64 = 50.0;
 
-/// Several volumes with three copies work well up to here, in ms (Claudie documentation, latency
+/// Several volumes with three replicas work well up to this latency, in ms (Claudie documentation, latency
 /// limitations).
-const VOLUMES_MS: f64 = 20.0;
+const VOLUME_GOOD_MS: f64 = 20.0;
 
-/// Beyond this, Longhorn volumes fail to mount, in ms (the same page).
-const MOUNTS_MS: f64 = 100.0;
+/// Above this latency, Longhorn volumes fail to mount, in ms (same source).
+const MOUNT_LIMIT_MS: f64 = 100.0;
 
 impl DistanceCosts {
-    /// The section.
+    /// Renders the latencies and throughputs as a section of a report.
     #[must_use]
     pub fn section(&self) -> PageSection {
         let mut blocks = vec![PageBlock::Text(
@@ -26,14 +26,14 @@ impl DistanceCosts {
         )];
         blocks.extend(self.workload_blocks());
         if let Some(etcd) = &self.etcd {
-            blocks.push(PageBlock::Table(commits(etcd)));
-            blocks.push(PageBlock::Table(without(etcd)));
-            if etcd.farthest.ms > PEERS_MS {
+            blocks.push(PageBlock::Table(commits_table(etcd)));
+            blocks.push(PageBlock::Table(provider_loss_table(etcd)));
+            if etcd.farthest.ms > ETCD_PEER_LIMIT_MS {
                 blocks.push(PageBlock::Caution(format!(
-                    "etcd members are up to {} ms apart; the recommended limit is {PEERS_MS:.0} \
+                    "etcd members are up to {} ms apart; the recommended limit is {ETCD_PEER_LIMIT_MS:.0} \
                      ms. The heartbeat interval must be about one round-trip time, and the \
                      election timeout ten times that.",
-                    shown(etcd.farthest)
+                    latency_text(etcd.farthest)
                 )));
             }
         }
@@ -52,13 +52,13 @@ impl DistanceCosts {
 
     fn lead(&self) -> String {
         let mut parts = self.workload_clauses();
-        let mut begins_with_etcd = false;
+        let mut starts_with_etcd = false;
         if let Some(etcd) = &self.etcd {
             let all = || etcd.commits.iter().map(|one| one.latency);
             let ends = [all().min_by(Latency::order), all().max_by(Latency::order)];
             if let [Some(least), Some(most)] = ends {
-                let (least, most) = (shown(least), shown(most));
-                begins_with_etcd = parts.is_empty();
+                let (least, most) = (latency_text(least), latency_text(most));
+                starts_with_etcd = parts.is_empty();
                 parts.push(if least == most {
                     format!("etcd commits in {most} ms")
                 } else {
@@ -74,7 +74,7 @@ impl DistanceCosts {
         if let Some(slowest) = slowest {
             parts.push(format!(
                 "a write to a volume takes up to {} ms",
-                shown(slowest)
+                latency_text(slowest)
             ));
         }
         let narrow = self
@@ -91,8 +91,8 @@ impl DistanceCosts {
             return "Everything is in one region.".to_owned();
         }
         let text = parts.join("; ");
-        // `etcd` is lower case at the beginning of a sentence, too.
-        if begins_with_etcd {
+        // `etcd` stays lower case at the start of a sentence.
+        if starts_with_etcd {
             format!("{text}.")
         } else {
             crate::opening::sentence(&text)
@@ -112,7 +112,7 @@ impl DistanceCosts {
         let mut table = PageTable::new("api-latency", caption, columns);
         for one in &self.api {
             table.push(vec![
-                TableCell::text(&one.place),
+                TableCell::text(&one.region),
                 cell(one.read),
                 cell(one.consistent_read),
                 cell(one.write),
@@ -135,10 +135,10 @@ impl DistanceCosts {
         for one in &self.storage {
             table.push(vec![
                 TableCell::text(&one.workload),
-                TableCell::text(&one.place),
-                TableCell::figure(one.copies as f64, one.copies.to_string()),
-                limited(one.nearest, VOLUMES_MS, MOUNTS_MS),
-                limited(one.farthest, VOLUMES_MS, MOUNTS_MS),
+                TableCell::text(&one.region),
+                TableCell::figure(one.replicas as f64, one.replicas.to_string()),
+                rated_cell(one.nearest, VOLUME_GOOD_MS, MOUNT_LIMIT_MS),
+                rated_cell(one.farthest, VOLUME_GOOD_MS, MOUNT_LIMIT_MS),
             ]);
         }
         table
@@ -158,7 +158,7 @@ impl DistanceCosts {
             table.push(vec![
                 TableCell::text(&flow.between.0),
                 TableCell::text(&flow.between.1),
-                TableCell::figure(flow.round_trip.ms, shown(flow.round_trip)),
+                TableCell::figure(flow.round_trip.ms, latency_text(flow.round_trip)),
                 TableCell::figure(flow.mbit_per_s, format!("{:.0}", flow.mbit_per_s)),
                 TableCell::text(match flow.limit {
                     FlowLimit::Agent => "agent",
@@ -171,10 +171,10 @@ impl DistanceCosts {
 
     fn matrix(&self) -> PageTable {
         let mut columns = vec![TableColumn::words("From")];
-        columns.extend(self.places.iter().map(TableColumn::figures));
+        columns.extend(self.regions.iter().map(TableColumn::figures));
         let caption = "Round-trip times between regions, in ms";
         let mut table = PageTable::new("round-trips", caption, columns);
-        for (place, trips) in self.places.iter().zip(&self.round_trips) {
+        for (place, trips) in self.regions.iter().zip(&self.round_trips) {
             let mut row = vec![TableCell::text(place)];
             row.extend(trips.iter().map(|trip| cell(*trip)));
             table.push(row);
@@ -183,7 +183,7 @@ impl DistanceCosts {
     }
 }
 
-fn commits(etcd: &EtcdLatency) -> PageTable {
+fn commits_table(etcd: &EtcdLatency) -> PageTable {
     let columns = vec![
         TableColumn::words("Leader"),
         TableColumn::words("In").shown_as("Region"),
@@ -195,15 +195,15 @@ fn commits(etcd: &EtcdLatency) -> PageTable {
     for commit in &etcd.commits {
         table.push(vec![
             TableCell::text(&commit.leader),
-            TableCell::text(&commit.place),
-            limited(commit.latency, PEERS_MS, 2.0 * PEERS_MS),
+            TableCell::text(&commit.region),
+            rated_cell(commit.latency, ETCD_PEER_LIMIT_MS, 2.0 * ETCD_PEER_LIMIT_MS),
             TableCell::text(commit.completes.as_deref().unwrap_or("itself")),
         ]);
     }
     table
 }
 
-fn without(etcd: &EtcdLatency) -> PageTable {
+fn provider_loss_table(etcd: &EtcdLatency) -> PageTable {
     let columns = vec![
         TableColumn::words("Without"),
         TableColumn::figures("Longest commit"),
@@ -212,7 +212,7 @@ fn without(etcd: &EtcdLatency) -> PageTable {
     let mut table = PageTable::new("etcd-commit-without", caption, columns);
     for one in &etcd.without {
         let cell = match one.worst {
-            Some(latency) => limited(latency, PEERS_MS, 2.0 * PEERS_MS),
+            Some(latency) => rated_cell(latency, ETCD_PEER_LIMIT_MS, 2.0 * ETCD_PEER_LIMIT_MS),
             None => TableCell::text("no quorum").toned(Tone::Bad),
         };
         table.push(vec![TableCell::text(&one.provider), cell]);

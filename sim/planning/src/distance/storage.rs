@@ -1,8 +1,8 @@
-//! The latency of a write to a volume, by the regions of its pod and its copies.
+//! The latency of a write to a volume, by the regions of its pod and its replicas.
 //!
-//! Longhorn's engine runs beside the pod and sends to all copies at once, so the farthest decides
-//! (Longhorn documentation, concepts). Ceph's client writes to the primary copy, which sends to the
-//! others before it answers (Ceph documentation, architecture). Each copy syncs its write.
+//! Longhorn's engine runs beside the pod and sends to all replicas at once, so the farthest replica sets the latency
+//! (Longhorn documentation, concepts). Ceph's client writes to the primary replica, which sends to the others before it
+//! responds (Ceph documentation, architecture). Each replica syncs its write.
 
 use super::Latency;
 use super::regions::{ProviderRegion, round_trip};
@@ -20,24 +20,26 @@ pub struct WriteLatency {
     /// The workload.
     pub workload: String,
     /// The region of its pod.
-    pub place: String,
+    #[serde(rename = "place")]
+    pub region: String,
     /// The number of replicas.
-    pub copies: usize,
+    #[serde(rename = "copies")]
+    pub replicas: usize,
     /// The latency with the replicas as near as the spread allows.
     pub nearest: Latency,
     /// The latency with the replicas as far as the spread allows.
     pub farthest: Latency,
 }
 
-/// The machines that can hold copies, by domain of the spread; one for each zone.
+/// The machines that can store replicas, grouped by the domains of the spread, with one machine for each zone.
 struct ReplicaDistances<'a> {
     design: &'a Design,
     domains: BTreeMap<String, Vec<&'a Node>>,
-    copies: usize,
+    replica_count: usize,
 }
 
 impl<'a> ReplicaDistances<'a> {
-    fn of(design: &'a Design, spread: Domain, replicas: u32) -> Self {
+    fn new(design: &'a Design, spread: Domain, replicas: u32) -> Self {
         let mut domains: BTreeMap<String, Vec<&Node>> = BTreeMap::new();
         for at in design.nodes_with_role(Role::Worker) {
             let node = &design.nodes()[at];
@@ -46,28 +48,27 @@ impl<'a> ReplicaDistances<'a> {
                 alike.push(node);
             }
         }
-        let copies = (replicas as usize).min(domains.len());
+        let replica_count = (replicas as usize).min(domains.len());
         let mut zones: BTreeMap<(ProviderRegion, &str), usize> = BTreeMap::new();
         if spread == Domain::Node {
-            // Of many nodes in one zone, a few more than there are copies are enough.
+            // If a zone has many nodes, one more than the replica count is enough.
             domains.retain(|_, nodes| {
                 let seen = zones
                     .entry((ProviderRegion::of(nodes[0]), nodes[0].zone.as_str()))
                     .or_default();
                 *seen += 1;
-                *seen <= copies + 1
+                *seen <= replica_count + 1
             });
         }
         Self {
             design,
             domains,
-            copies,
+            replica_count,
         }
     }
 
-    /// The round trip from a machine to each domain, to its nearest or farthest machine, in
-    /// ascending order.
-    fn trips(&self, from: &Node, without: Option<&str>, far: bool) -> Vec<Latency> {
+    /// The round-trip times from a machine to the nearest or farthest machine of each domain, in ascending order.
+    fn trips(&self, from: &Node, without: Option<&str>, farthest: bool) -> Vec<Latency> {
         let others = self
             .domains
             .iter()
@@ -75,7 +76,7 @@ impl<'a> ReplicaDistances<'a> {
         let mut trips: Vec<Latency> = others
             .filter_map(|(_, nodes)| {
                 let all = nodes.iter().map(|node| round_trip(self.design, from, node));
-                if far {
+                if farthest {
                     all.max_by(Latency::order)
                 } else {
                     all.min_by(Latency::order)
@@ -86,31 +87,31 @@ impl<'a> ReplicaDistances<'a> {
         trips
     }
 
-    /// From a pod to its farthest copy, with near and with far copies.
+    /// The latency from a pod to its farthest replica, for the nearest and for the farthest placement of replicas.
     fn longhorn(&self, pod: &Node) -> [Latency; 2] {
         let near = self.trips(pod, None, false);
         let far = self.trips(pod, None, true);
-        let nearest = near.get(self.copies - 1).copied();
+        let nearest = near.get(self.replica_count - 1).copied();
         let farthest = far.last().copied();
         [nearest, farthest].map(|one| one.unwrap_or(Latency::NONE))
     }
 
-    /// From a pod to the primary copy, and from there to the farthest other copy.
+    /// The latency from a pod to the primary replica, and from there to the farthest other replica.
     fn ceph(&self, pod: &Node) -> [Latency; 2] {
-        let others = self.copies - 1;
+        let others = self.replica_count - 1;
         let mut nearest: Option<Latency> = None;
         let mut farthest: Option<Latency> = None;
         for (domain, nodes) in &self.domains {
             for primary in nodes {
-                let there = round_trip(self.design, pod, primary);
+                let to_primary = round_trip(self.design, pod, primary);
                 let leg = |far: bool| {
                     let trips = self.trips(primary, Some(domain), far);
                     let at = if far { trips.len() } else { others };
                     let last = at.checked_sub(1).filter(|_| others > 0);
                     last.and_then(|at| trips.get(at).copied())
                 };
-                let near = there.then(leg(false).unwrap_or(Latency::NONE));
-                let far = there.then(leg(true).unwrap_or(Latency::NONE));
+                let near = to_primary.then(leg(false).unwrap_or(Latency::NONE));
+                let far = to_primary.then(leg(true).unwrap_or(Latency::NONE));
                 let shorter = |kept: &Latency| near.order(kept).is_lt();
                 if nearest.as_ref().is_none_or(shorter) {
                     nearest = Some(near);
@@ -135,13 +136,13 @@ pub(super) fn write_latencies(design: &Design, data: &PlanningData) -> Vec<Write
     let Some(storage) = &spec.storage else {
         return Vec::new();
     };
-    let ground = ReplicaDistances::of(design, storage.spread, storage.replicas);
-    if ground.copies == 0 {
+    let distances = ReplicaDistances::new(design, storage.spread, storage.replicas);
+    if distances.replica_count == 0 {
         return Vec::new();
     }
     let sync = data.assumption("storage.sync").value;
     let mut pods: BTreeMap<ProviderRegion, &Node> = BTreeMap::new();
-    for node in ground.domains.values().flatten() {
+    for node in distances.domains.values().flatten() {
         pods.entry(ProviderRegion::of(node)).or_insert(node);
     }
     let mut writes = Vec::new();
@@ -150,18 +151,23 @@ pub(super) fn write_latencies(design: &Design, data: &PlanningData) -> Vec<Write
         .iter()
         .filter(|workload| workload.is_stateful() && !spec.has_local_volumes(workload))
     {
-        let liked = workload.prefer.as_ref().map(|prefer| &prefer.provider);
-        let there = |place: &ProviderRegion| liked.is_none_or(|liked| *liked == place.provider);
-        let none_there = !pods.keys().any(there);
-        for (place, pod) in pods.iter().filter(|(place, _)| none_there || there(place)) {
+        let preferred = workload.prefer.as_ref().map(|prefer| &prefer.provider);
+        let is_preferred = |region: &ProviderRegion| {
+            preferred.is_none_or(|preferred| *preferred == region.provider)
+        };
+        let none_preferred = !pods.keys().any(is_preferred);
+        for (region, pod) in pods
+            .iter()
+            .filter(|(region, _)| none_preferred || is_preferred(region))
+        {
             let [nearest, farthest] = match storage.engine {
-                StorageEngine::Longhorn => ground.longhorn(pod),
-                StorageEngine::RookCeph => ground.ceph(pod),
+                StorageEngine::Longhorn => distances.longhorn(pod),
+                StorageEngine::RookCeph => distances.ceph(pod),
             };
             writes.push(WriteLatency {
                 workload: workload.name.clone(),
-                place: place.name(),
-                copies: ground.copies,
+                region: region.name(),
+                replicas: distances.replica_count,
                 nearest: nearest.plus(sync),
                 farthest: farthest.plus(sync),
             });

@@ -1,6 +1,6 @@
 //! The part of the latency section that is about requests and database commits.
 
-use super::cells::{cell, shown};
+use super::cells::{cell, latency_text};
 use super::requests::MAX_CALLS;
 use super::{DistanceCosts, Latency};
 use quorate_pages::{PageBlock, PageTable, TableCell, TableColumn};
@@ -22,12 +22,12 @@ impl DistanceCosts {
             let better = better.map_or_else(String::new, |it| {
                 format!(
                     " ({} ms with `trafficDistribution: PreferSameProvider`)",
-                    shown(it.mean)
+                    latency_text(it.mean)
                 )
             });
             format!(
                 "the network adds a mean of {} ms to requests for `{}`{better}",
-                shown(mean),
+                latency_text(mean),
                 row.workload
             )
         });
@@ -39,7 +39,7 @@ impl DistanceCosts {
             format!(
                 "database `{}` commits in up to {} ms",
                 it.workload,
-                shown(it.nearest)
+                latency_text(it.nearest)
             )
         });
         requests.into_iter().chain(commit).collect()
@@ -68,7 +68,7 @@ impl DistanceCosts {
     }
 
     fn request_table(&self) -> PageTable {
-        let compares = self
+        let has_comparison = self
             .requests
             .iter()
             .any(|it| it.with_same_provider.is_some());
@@ -83,7 +83,8 @@ impl DistanceCosts {
             ]
             .map(TableColumn::figures),
         );
-        columns.extend(compares.then(|| TableColumn::figures("Mean with PreferSameProvider")));
+        columns
+            .extend(has_comparison.then(|| TableColumn::figures("Mean with PreferSameProvider")));
         let caption =
             "Network latency of a request from the load balancer, including all calls, in ms";
         let mut table = PageTable::new("request-latency", caption, columns);
@@ -99,7 +100,7 @@ impl DistanceCosts {
                 let percent = 100.0 * it.cross_provider_share;
                 TableCell::figure(percent, format!("{percent:.0}%")).in_unit("%")
             }));
-            row.extend(compares.then(|| known(request.with_same_provider.map(|it| it.mean))));
+            row.extend(has_comparison.then(|| known(request.with_same_provider.map(|it| it.mean))));
             table.push(row);
         }
         table
@@ -114,7 +115,7 @@ impl DistanceCosts {
         for commit in &self.databases {
             table.push(vec![
                 TableCell::text(&commit.workload),
-                TableCell::text(&commit.place),
+                TableCell::text(&commit.region),
                 TableCell::text(if commit.synchronous {
                     "synchronous"
                 } else {

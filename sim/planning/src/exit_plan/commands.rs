@@ -40,7 +40,7 @@ pub(super) fn have_placeholder(commands: &SwitchoverCommands) -> bool {
     let mut required = [writable, stop_writes, position, promote].into_iter();
     required.any(|it| is_marker(it) || is_inert(it))
         || follow.as_deref().is_some_and(is_marker)
-        // A command is not told what it is called for, so it cannot do opposite things.
+        // A command is not told which operation it is called for, so it cannot serve two different ones.
         || stop_writes == promote
         || writable == position
 }

@@ -43,8 +43,10 @@ impl MoveEstimate {
     pub(super) fn of(old: &Inventory, both: &Comparison<'_>, assumed: MoveOptions) -> Self {
         let sizes = old.volumes.iter().filter_map(|it| it.bytes);
         let bytes = sizes.fold(0, u64::saturating_add);
-        let lacks_claims = old.volumes.is_empty() && old.workloads.iter().any(|it| it.has_volumes);
-        let is_size_complete = !lacks_claims && old.volumes.iter().all(|it| it.bytes.is_some());
+        let claims_are_missing =
+            old.volumes.is_empty() && old.workloads.iter().any(|it| it.has_volumes);
+        let is_size_complete =
+            !claims_are_missing && old.volumes.iter().all(|it| it.bytes.is_some());
         let copy_hours = bytes as f64 * 8.0 / (assumed.copy_mbit_per_second * 1e6) / 3600.0;
         let months = || both.columns.iter().map(|it| it.1.month().0);
         let monthly: f64 = months().map(|it| it.total).sum();

@@ -47,7 +47,7 @@ impl Inventory {
         let mut sizes: BTreeMap<Name, u64> =
             claims.map(|(name, it)| (name.clone(), it.size())).collect();
         let mut workloads = BTreeMap::<(Name, Option<OwnerKind>), bool>::new();
-        for (name, pod) in objects.pods.iter().filter(|it| !it.1.has_ended) {
+        for (name, pod) in objects.pods.iter().filter(|it| !it.1.is_finished) {
             let (_, (kind, owner)) = quorate_impact::owners(objects, name, pod);
             // Static pods belong to their nodes, and do not move.
             if kind != Some(OwnerKind::Node) {
@@ -97,14 +97,14 @@ impl Inventory {
         let spec = &manifest.spec;
         let volumes = spec.workloads.iter().filter_map(|it| {
             let data = it.data.as_ref()?;
-            let copies = if data.replication.is_some() {
+            let replicas = if data.replication.is_some() {
                 1
             } else {
                 it.replicas.max(1)
             };
             Some(CopiedVolume {
                 name: it.name.clone(),
-                bytes: Some(data.size.0.saturating_mul(u64::from(copies))),
+                bytes: Some(data.size.0.saturating_mul(u64::from(replicas))),
             })
         });
         let workloads = spec.workloads.iter().map(|it| {

@@ -31,7 +31,7 @@ impl ExitPlan {
         sections
     }
 
-    /// The way from the old cluster to the new one.
+    /// The path from the old cluster to the new one, as a chain.
     fn diagram(&self, both: &Comparison<'_>) -> Vec<ChainLink> {
         let link = |relation: &str, name: &str, detail: String| ChainLink {
             relation: relation.to_owned(),
@@ -136,7 +136,7 @@ impl ExitPlan {
             [
                 count_cell(at + 1),
                 TableCell::text(&it.action),
-                TableCell::text(&it.way_back),
+                TableCell::text(&it.rollback),
             ]
         });
         let table = stacked_table(
@@ -157,12 +157,12 @@ impl ExitPlan {
             ),
             (Some(it), Some(placeholders)) if it.passed() => (
                 format!("The rehearsal shows nothing about your data, because {placeholders}."),
-                record(it),
+                rehearsal_blocks(it),
                 Tone::Unknown,
             ),
             (Some(it), _) => (
                 it.verdict(),
-                record(it),
+                rehearsal_blocks(it),
                 if it.passed() { Tone::Good } else { Tone::Bad },
             ),
         };
@@ -209,7 +209,7 @@ impl ExitPlan {
     }
 }
 
-fn record(rehearsal: &Rehearsal) -> Vec<PageBlock> {
+fn rehearsal_blocks(rehearsal: &Rehearsal) -> Vec<PageBlock> {
     let pause = |ms: u64| {
         let seconds = ms as f64 / 1e3;
         TableCell::figure(seconds, format!("{seconds:.1} s")).in_unit("s")

@@ -1,4 +1,4 @@
-//! All steps of a move: those that Quorate performs, and your own before and after them.
+//! All steps of a move: those that Quorate performs, and the user's steps before and after them.
 
 use quorate_chaos::rehearsal::{MigrationStep, Rehearsal, steps};
 use quorate_kubernetes::ties::Ties;
@@ -8,7 +8,7 @@ use quorate_manifest::text::count_text;
 fn step(action: &str, way_back: &str) -> MigrationStep {
     MigrationStep {
         action: action.to_owned(),
-        way_back: way_back.to_owned(),
+        rollback: way_back.to_owned(),
     }
 }
 

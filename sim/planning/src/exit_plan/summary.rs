@@ -2,7 +2,7 @@
 
 use super::ExitPlan;
 use crate::compare::Comparison;
-use crate::opening::some_of;
+use crate::opening::short_list;
 use crate::report::PlanningReport;
 use quorate_manifest::text::count_text;
 use quorate_pages::{PageBlock, PageTable, Summary, first_blocks};
@@ -59,7 +59,7 @@ impl ExitPlan {
 
     /// Names the data sets whose commands are placeholders, as a clause.
     pub(super) fn placeholder_text(&self) -> Option<String> {
-        let names = some_of(&self.placeholders);
+        let names = short_list(&self.placeholders);
         (!self.placeholders.is_empty()).then(|| format!("commands of {names} are placeholders"))
     }
 
@@ -98,14 +98,14 @@ impl ExitPlan {
             texts.push(format!(
                 "These names in data sets match no workload of the old cluster, or several: {}. \
                  Use --section not-rehearsed to list the workloads.",
-                some_of(&self.unmatched)
+                short_list(&self.unmatched)
             ));
         }
         let uncovered: Vec<&str> = self.uncovered().map(|it| it.name.as_str()).collect();
         if !uncovered.is_empty() {
             texts.push(format!(
                 "No step moves the data of these workloads: {}. Add them to `spec.migration.dataSets`.",
-                some_of(&uncovered)
+                short_list(&uncovered)
             ));
         }
         if self.rehearsal.iter().any(|it| it.listeners.is_empty()) {

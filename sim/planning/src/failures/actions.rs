@@ -1,4 +1,4 @@
-//! What people have to do after a loss.
+//! The actions that are required after a loss.
 
 use super::ClusterImpact;
 use super::impact::{EntryPointImpact, ImpactLevel};
@@ -8,92 +8,92 @@ use crate::recovery::{LostEtcdData, RestoreSource};
 use quorate_manifest::manifest::Role;
 use quorate_manifest::text::count_text;
 
-/// What people have to do while the loss lasts.
+/// The actions that the user or `quorate run` has to take while the loss lasts.
 pub(super) fn required_actions(
     design: &Design,
     lost: &LostParts,
     impact: &ClusterImpact,
     etcd_data: Option<LostEtcdData>,
 ) -> Vec<String> {
-    let mut acts = Vec::new();
+    let mut actions = Vec::new();
     if let Some(LostEtcdData { from, .. }) = etcd_data {
         let or_restore = match from {
             RestoreSource::Snapshot => ", or restore etcd from its last snapshot",
             RestoreSource::SurvivingDisk => ", or restore etcd from the disk of a remaining member",
             RestoreSource::Nothing => "",
         };
-        acts.push(format!("you: bring the lost members back{or_restore}"));
+        actions.push(format!("you: bring the lost members back{or_restore}"));
     }
     if !lost.dns.is_empty() {
         let names: Vec<&str> = lost.dns.iter().map(String::as_str).collect();
-        acts.push(format!(
+        actions.push(format!(
             "you: wait for {}, or move the DNS zone",
             names.join(", ")
         ));
     }
-    acts.extend(data_actions(design, impact));
+    actions.extend(data_actions(design, impact));
     let nodes = lost.nodes.iter().map(|at| &design.nodes()[*at]);
     let (own, rented): (Vec<_>, Vec<_>) = nodes.partition(|node| node.existing.is_some());
     if !own.is_empty() && own.iter().any(|node| !node.roles.is_empty()) {
-        acts.push("you: repair your own machines".to_owned());
+        actions.push("you: repair your own machines".to_owned());
     }
     let spec = &design.manifest.spec;
     let is_checked = |dns| spec.is_checked_by_orchestrator(dns);
     let mut entries = impact.api.iter().chain(&impact.ingress);
     let drops_addresses =
-        entries.any(EntryPointImpact::is_half_lost) && spec.dns.iter().any(is_checked);
+        entries.any(EntryPointImpact::is_partly_lost) && spec.dns.iter().any(is_checked);
     if lost.services.stops_orchestrator(spec) {
         let addresses = if drops_addresses {
             ", and DNS still returns the failed addresses"
         } else {
             ""
         };
-        acts.push(format!(
+        actions.push(format!(
             "you: start quorate run elsewhere; until then nothing is replaced{addresses}"
         ));
-        return acts;
+        return actions;
     }
     if drops_addresses {
-        acts.push("quorate run: removes failed addresses from DNS".to_owned());
+        actions.push("quorate run: removes failed addresses from DNS".to_owned());
     }
-    let control = rented.iter().any(|node| node.has_role(Role::ControlPlane));
+    let has_control_plane = rented.iter().any(|node| node.has_role(Role::ControlPlane));
     if !rented.is_empty()
         && impact
             .etcd
             .is_none_or(|etcd| etcd.level() != ImpactLevel::Down)
     {
-        let what = if control {
+        let what = if has_control_plane {
             "machines and etcd members"
         } else {
             "machines"
         };
-        let but = if impact.volumes.iter().any(|kept| kept.gone > 0) {
+        let exception = if impact.volumes.iter().any(|volume| volume.gone > 0) {
             ", except those with the last replica of a volume"
         } else {
             ""
         };
-        acts.push(format!(
-            "quorate run: replaces {what} if the provider's API responds{but}"
+        actions.push(format!(
+            "quorate run: replaces {what} if the provider's API responds{exception}"
         ));
     }
-    acts
+    actions
 }
 
-/// What people have to do for volumes and their pods.
+/// The required actions for volumes and their pods.
 fn data_actions(design: &Design, impact: &ClusterImpact) -> Vec<String> {
-    let mut acts = Vec::new();
-    let gone = |data_lost: bool| {
+    let mut actions = Vec::new();
+    let lost_volumes = |data_lost: bool| {
         let volumes = impact
             .volumes
             .iter()
-            .filter(|kept| kept.data_lost == data_lost);
-        let gone: u32 = volumes.map(|kept| kept.gone).sum();
-        (gone > 0).then(|| count_text(gone as usize, "volume"))
+            .filter(|volume| volume.data_lost == data_lost);
+        let lost_volumes: u32 = volumes.map(|volume| volume.gone).sum();
+        (lost_volumes > 0).then(|| count_text(lost_volumes as usize, "volume"))
     };
-    acts.extend(gone(true).map(|volumes| {
+    actions.extend(lost_volumes(true).map(|volumes| {
         format!("you: restore {volumes} from backups if the lost machines never come back")
     }));
-    acts.extend(gone(false).map(|volumes| {
+    actions.extend(lost_volumes(false).map(|volumes| {
         format!(
             "you: if the lost machines never come back, give up {volumes} there, so that the \
              database makes new replicas"
@@ -102,21 +102,21 @@ fn data_actions(design: &Design, impact: &ClusterImpact) -> Vec<String> {
     let spec = &design.manifest.spec;
     let mut workloads = impact.workloads.iter().zip(&spec.workloads);
     let stuck = workloads.any(|(served, it)| served.stuck > 0 && !spec.has_local_volumes(it));
-    let are_held =
+    let are_blocked =
         stuck && impact.has_quorum() && spec.storage.is_some() && !spec.moves_volumes_by_force();
-    if are_held && spec.moves_volumes_with_proof() {
-        acts.push("quorate run: moves pods with volumes once the provider confirms that their machine is off".to_owned());
+    if are_blocked && spec.moves_volumes_with_fencing() {
+        actions.push("quorate run: moves pods with volumes once the provider confirms that their machine is off".to_owned());
     }
     match impact.ceph_monitors.map(RemainingMonitors::level) {
         Some(ImpactLevel::Down) => {
-            acts.push("you: restore the quorum of the Ceph monitors".to_owned());
+            actions.push("you: restore the quorum of the Ceph monitors".to_owned());
         }
-        _ if are_held => acts.push(
+        _ if are_blocked => actions.push(
             "you: taint lost nodes that are off and not replaced with \
              node.kubernetes.io/out-of-service, so that pods with volumes move"
                 .to_owned(),
         ),
         Some(_) | None => {}
     }
-    acts
+    actions
 }

@@ -1,18 +1,17 @@
-//! The loss of any two domains of a kind at once, as `surviveTwo` in a manifest asks.
+//! The loss of any two domains of a kind at once, which `surviveTwo` in a manifest requires the design to survive.
 //!
-//! The table's own pairs leave out those that say nothing new, and workers. An objective needs all of
-//! them.
+//! The failure table omits pairs of workers, and pairs that add no information. An objective needs all pairs.
 
 use super::impact::ImpactLevel;
-use super::loss::{LossAnalysis, named};
+use super::loss::{LossAnalysis, named_domain};
 use super::{LossRow, loss_name};
 use crate::design::Design;
 use quorate_model::domains::DomainKind;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// At most so many pairs are evaluated: all of some 60 nodes.
-const MOST: usize = 2_000;
+/// The maximum number of pairs to evaluate. It covers all pairs of about 60 nodes.
+const MAX_PAIRS: usize = 2_000;
 
 /// The impact of losing any two domains of a kind at once.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -28,7 +27,7 @@ pub struct AnyTwoLosses {
     pub fatal: Vec<String>,
 }
 
-/// Evaluates the pairs of a kind. `rows` has the impact of each domain alone, by `row_of`.
+/// Evaluates the pairs of a kind. `rows[row_of[domain]]` has the impact of losing that domain alone.
 pub(super) fn any_two_losses(
     design: &Design,
     kind: DomainKind,
@@ -39,9 +38,9 @@ pub(super) fn any_two_losses(
     let all = 0..design.domains.len();
     let mut domains: Vec<usize> = all.filter(|at| design.domains[*at].kind == kind).collect();
     domains.sort_by_key(|at| std::cmp::Reverse(rows[row_of[*at]].impact.level()));
-    // Each domain with all before it: the first ones meet each other first.
-    let pairs = domains.iter().enumerate().flat_map(|(place, later)| {
-        let earlier = domains[..place].iter();
+    // Pair each domain with all earlier ones, so that the domains with the most impact are paired first.
+    let pairs = domains.iter().enumerate().flat_map(|(position, later)| {
+        let earlier = domains[..position].iter();
         earlier.map(move |earlier| [*earlier, *later])
     });
     let mut losses = AnyTwoLosses {
@@ -50,13 +49,13 @@ pub(super) fn any_two_losses(
         evaluated: 0,
         fatal: Vec::new(),
     };
-    for pair in pairs.take(MOST) {
+    for pair in pairs.take(MAX_PAIRS) {
         losses.evaluated += 1;
         let (impact, ..) = analysis.impact(&design.lost(&pair));
         if impact.level() == ImpactLevel::Down {
             losses
                 .fatal
-                .push(loss_name(&pair.map(|at| named(design, at))));
+                .push(loss_name(&pair.map(|at| named_domain(design, at))));
         }
     }
     losses

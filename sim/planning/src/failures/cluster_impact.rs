@@ -14,23 +14,23 @@ pub(super) fn cluster_impact(
     design: &Design,
     lost: &LostParts,
     before: &PodPlacement,
-    afters: &[Aftermath],
+    aftermaths: &[Aftermath],
 ) -> ClusterImpact {
     let ingress = impact::ingress_impact(design, lost);
-    let (reacts, hits) = (impact::reacts(design, lost), before.pods_on(lost));
+    let (has_quorum, hits) = (impact::can_replace_pods(design, lost), before.pods_on(lost));
     let all = &design.manifest.spec.workloads;
     let workloads = all.iter().enumerate().map(|(at, workload)| {
         let replication = workload.data.and_then(|data| data.replication);
         let hit = hits[at] as u32;
         let failover = replication.filter(|_| hit > 0);
-        let mut ways: Vec<_> = afters
+        let mut outcomes: Vec<_> = aftermaths
             .iter()
             .map(|it| pods_after(before, &it.placement, at))
             .collect();
-        ways.sort_unstable();
-        let ((running, moved), (placed_at_best, _)) = (ways[0], ways[ways.len() - 1]);
-        // Without writes to etcd, no replica takes the place of a lost primary.
-        let placed = running * u32::from(reacts || failover.is_none());
+        outcomes.sort_unstable();
+        let ((running, moved), (placed_at_best, _)) = (outcomes[0], outcomes[outcomes.len() - 1]);
+        // Without writes to etcd, no replica can replace a lost primary.
+        let placed = running * u32::from(has_quorum || failover.is_none());
         let through = workload
             .traffic
             .as_ref()
@@ -53,36 +53,35 @@ pub(super) fn cluster_impact(
             placed_typically: placed,
             moved,
             stuck: hit * u32::from(before.input.pods_stay(at)),
-            refusal: afters.iter().find_map(|it| it.refusal(at)),
+            refusal: aftermaths.iter().find_map(|it| it.refusal(at)),
             reachable: entry.is_none_or(|entry| entry.level != ImpactLevel::Down),
-            lacks: Vec::new(),
+            missing_needs: Vec::new(),
             failover,
             level: entry.map_or(own, |entry| own.max(entry.level)),
         }
     });
-    let after = &afters[0].placement;
+    let after = &aftermaths[0].placement;
     let states: Vec<_> = before.volumes.iter().map(|it| after.state(it)).collect();
     ClusterImpact {
         etcd: impact::remaining_quorum(design, lost),
         api: impact::api_impact(design, lost),
         cluster_dns: cluster_dns_impact(design, lost, before),
         builtin_addons: builtin_impacts(design, lost),
-        workloads: with_needs(all, workloads.collect(), reacts),
+        workloads: with_needs(all, workloads.collect(), has_quorum),
         volumes: volume_impacts(all, &states),
         ceph_monitors: after.ceph_monitors(),
         ingress,
     }
 }
 
-/// Takes down the workloads that lack something that they call. Pods reach each other and the API
-/// without an entry point.
+/// Marks the workloads whose dependencies are down as down. Pods reach each other and the API without an entry point.
 fn with_needs(
     all: &[Workload],
     mut impacts: Vec<WorkloadImpact>,
     has_quorum: bool,
 ) -> Vec<WorkloadImpact> {
     for (at, workload) in all.iter().enumerate() {
-        let lacking = |need: WorkloadNeed<'_>| match need {
+        let name_if_down = |need: WorkloadNeed<'_>| match need {
             WorkloadNeed::Api => (!has_quorum).then(|| "api".to_owned()),
             WorkloadNeed::Etcd => (!has_quorum).then(|| "etcd".to_owned()),
             WorkloadNeed::Workload(name) => {
@@ -91,21 +90,24 @@ fn with_needs(
             }
         };
         let needs = workload.all_needs(all).into_iter();
-        let lacks: Vec<String> = needs.filter_map(lacking).collect();
-        if !lacks.is_empty() {
+        let missing_needs: Vec<String> = needs.filter_map(name_if_down).collect();
+        if !missing_needs.is_empty() {
             impacts[at].level = ImpactLevel::Down;
-            impacts[at].lacks = lacks;
+            impacts[at].missing_needs = missing_needs;
         }
     }
     impacts
 }
 
-/// The pods of a workload that run, and how many of them had to move.
+/// The number of a workload's pods that run after the loss, and how many of them had to move.
 fn pods_after(before: &PodPlacement, after: &PodPlacement, workload: usize) -> (u32, u32) {
-    let (was, is) = (&before.pods[workload], &after.pods[workload]);
+    let (old_nodes, new_nodes) = (&before.pods[workload], &after.pods[workload]);
     after
         .running_pods(workload)
         .fold((0, 0), |(placed, moved), pod| {
-            (placed + 1, moved + u32::from(was[pod.id] != is[pod.id]))
+            (
+                placed + 1,
+                moved + u32::from(old_nodes[pod.id] != new_nodes[pod.id]),
+            )
         })
 }

@@ -1,49 +1,49 @@
-//! Nodes whose loss has the same impact, so that one of them is evaluated for all.
+//! Groups nodes whose loss has the same impact, so that only one node of each group is evaluated.
 //!
-//! The impact of a lost worker follows from numbers: its pods of each workload, and its copies of their
-//! volumes. That needs workloads of which either all lost pods fit elsewhere, or none, because one is
-//! pending already. Control planes and load balancers are few, and each is evaluated.
+//! The impact of a lost worker follows from counts: its pods of each workload, and its replicas of their volumes. This
+//! requires that for each workload, either all lost pods fit elsewhere, or none does because one is already pending.
+//! Control plane nodes and load balancers are few, so each of them is evaluated.
 
 use crate::design::{Design, LostParts};
-use crate::placement::{Luck, OtherPlaces, PodPlacement, VolumeReplicas};
+use crate::placement::{Luck, OtherPlacements, PodPlacement, VolumeReplicas};
 use quorate_manifest::manifest::Role;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A node's copies of a workload's volumes.
+/// A node's replicas of one workload's volumes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct NodeReplicas {
-    /// The fewest copies that one of these volumes has.
+    /// The lowest replica count among these volumes.
     fewest: Option<usize>,
-    /// Volumes with their only copy here: those of pods that are here, and others.
-    last: [u32; 2],
-    /// Pods here that do not run, because no disk has room for their volume.
+    /// The number of volumes whose only replica is on this node: for pods on this node, and for other pods.
+    sole_replicas: [u32; 2],
+    /// Pods on this node that do not run, because no disk has enough free space for their volume.
     idle: u32,
 }
 
-/// Up to so many nodes, each loss is evaluated whose outcome depends on where a pod happens to be. With
-/// more, one node stands for those to which the same workloads could move.
-const EACH_WITH_MOVES: usize = 100;
+/// Up to this many nodes, each loss whose outcome depends on where a pod happens to run is evaluated separately. With
+/// more nodes, one node stands for all nodes to which the same workloads could move.
+const MAX_NODES_EVALUATED_SINGLY: usize = 100;
 
 /// By node, then by workload.
 type ReplicasByNode = Vec<BTreeMap<usize, NodeReplicas>>;
 
-/// For each node the number of its kind. None: its loss is like no other.
+/// Returns the index of each node's group, or `None` if the node's loss has to be evaluated separately.
 pub(super) fn equal_losses(
     design: &Design,
     placement: &PodPlacement,
-    others: &OtherPlaces,
+    others: &OtherPlacements,
 ) -> Vec<Option<usize>> {
-    let mut kinds = vec![None; design.nodes().len()];
+    let mut groups = vec![None; design.nodes().len()];
     if placement.may_gain_from_a_loss() {
-        return kinds;
+        return groups;
     }
     let mut special: BTreeSet<usize> = design.nodes_with_role(Role::ControlPlane).collect();
     for balancer in &design.manifest.spec.load_balancers {
         special.extend(design.known_load_balancers(balancer));
     }
-    let pairs = design.hubs.iter();
-    special.extend(pairs.flat_map(|pair| [pair.between[0], pair.hub]));
-    let copies = copies_by_node(placement);
+    let pairs = design.relay_nodes.iter();
+    special.extend(pairs.flat_map(|pair| [pair.between[0], pair.relay_node]));
+    let replicas = replicas_by_node(placement);
     let mut is_short = placement.shortage_test();
     let mut known = BTreeMap::new();
     for (at, node) in design.nodes().iter().enumerate() {
@@ -55,38 +55,40 @@ pub(super) fn equal_losses(
             ..LostParts::default()
         };
         let moves = [Luck::Bad, Luck::Good].map(|luck| others.moves(placement, &lost, luck));
-        if moves.iter().any(|it| !it.is_empty()) && design.nodes().len() <= EACH_WITH_MOVES {
+        if moves.iter().any(|it| !it.is_empty())
+            && design.nodes().len() <= MAX_NODES_EVALUATED_SINGLY
+        {
             continue;
         }
         let moved = moves.map(|moves| Vec::from_iter(moves.into_iter().map(|it| it.0)));
-        let kind = (
+        let key = (
             node.pool,
             &node.region,
             &node.zone,
             placement.pods_on(&lost),
-            &copies[at],
+            &replicas[at],
             moved,
         );
         let next = known.len();
-        kinds[at] = Some(*known.entry(kind).or_insert(next));
+        groups[at] = Some(*known.entry(key).or_insert(next));
     }
-    kinds
+    groups
 }
 
-fn copies_by_node(placement: &PodPlacement) -> ReplicasByNode {
+fn replicas_by_node(placement: &PodPlacement) -> ReplicasByNode {
     let mut found = ReplicasByNode::new();
     found.resize_with(placement.input.nodes.len(), BTreeMap::new);
     for volume in &placement.volumes {
         let nodes = volume.nodes();
         let pod = placement.pods[volume.workload][volume.number];
-        if let Some(node) = pod.filter(|_| volume.copies == Some(VolumeReplicas::NoRoom)) {
+        if let Some(node) = pod.filter(|_| volume.replicas == Some(VolumeReplicas::NoCapacity)) {
             found[node].entry(volume.workload).or_default().idle += 1;
         }
         for node in nodes {
             let here = found[*node].entry(volume.workload).or_default();
             here.fewest = Some(here.fewest.unwrap_or(usize::MAX).min(nodes.len()));
             if nodes.len() == 1 {
-                here.last[usize::from(pod != Some(*node))] += 1;
+                here.sole_replicas[usize::from(pod != Some(*node))] += 1;
             }
         }
     }
@@ -113,7 +115,11 @@ mod tests {
         let design = design(&[("w", "a", "fsn1", 6, 4, None)], &workloads, &Value::Null);
         let placement = PodPlacement::scheduled(&design, &LostParts::default());
         assert_eq!(placement.pending(), 22);
-        let kinds = equal_losses(&design, &placement, &OtherPlaces::of(&design, &placement));
+        let kinds = equal_losses(
+            &design,
+            &placement,
+            &OtherPlacements::new(&design, &placement),
+        );
         let workers = design.nodes_with_role(Role::Worker).map(|at| kinds[at]);
         let kinds: BTreeSet<Option<usize>> = workers.collect();
         // With a small pod, and without one.

@@ -1,4 +1,4 @@
-//! Makes the failure table: a row for each domain, and one for all nodes with equal impact.
+//! Builds the failure table: one row for each domain, except that nodes with equal impact share a row.
 
 use super::any_two::any_two_losses;
 use super::equal_losses::equal_losses;
@@ -10,7 +10,7 @@ use quorate_model::domains::DomainKind;
 use quorate_model::random::Seed;
 use std::collections::BTreeMap;
 
-/// Makes the table. `progress` is told how many of how many losses are evaluated.
+/// Builds the table. `progress` receives the number of evaluated losses and their total.
 #[must_use]
 pub fn failure_table(
     design: &Design,
@@ -18,13 +18,12 @@ pub fn failure_table(
     progress: &mut dyn FnMut(usize, usize),
 ) -> FailureTable {
     let mut elections = Elections::default();
-    let scope = TableScope::Whole;
+    let scope = TableScope::Full;
     table_of(design, seed, scope, &mut elections, progress)
 }
 
-/// The same for the search, which evaluates many designs: simulated elections are used again, and what
-/// no objective of the design needs is left out. That is pairs, and recovery times without an `rto` or
-/// `rpo`.
+/// Like [`failure_table`], for the design search, which evaluates many designs. Reuses simulated elections, and omits
+/// what the design's objectives do not need: pairs, and recovery times unless there is an `rto` or `rpo`.
 #[must_use]
 pub fn failure_table_for_search(
     design: &Design,
@@ -48,12 +47,12 @@ fn table_of(
     progress: &mut dyn FnMut(usize, usize),
 ) -> FailureTable {
     elections.set_design(design);
-    let mut table = LossAnalysis::new(design, elections, seed);
-    table.scope = scope;
+    let mut analysis = LossAnalysis::new(design, elections, seed);
+    analysis.scope = scope;
     let all = design.domains.len();
     let mut rows: Vec<LossRow> = Vec::with_capacity(all);
-    let mut first = BTreeMap::new();
-    let kinds = equal_losses(design, &table.placement, &table.others);
+    let mut row_by_parts = BTreeMap::new();
+    let kinds = equal_losses(design, &analysis.placement, &analysis.others);
     let mut first_of_kind = BTreeMap::new();
     let mut singles = Vec::with_capacity(all);
     for (at, domain) in design.domains.iter().enumerate() {
@@ -63,32 +62,32 @@ fn table_of(
         if let Some(kind) = node.and_then(|node| kinds[*node]) {
             let row = *first_of_kind.entry(kind).or_insert(rows.len());
             if row < rows.len() {
-                rows[row].of[0].alike.push(domain.name.clone());
+                rows[row].domains[0].alike.push(domain.name.clone());
                 singles.push(row);
                 continue;
             }
         }
-        // The only node of a zone has its own row: it is replaced alone.
+        // The only node of a zone gets its own row, because it is replaced individually.
         let is_node = domain.kind == DomainKind::Node;
         let key = (&domain.nodes, &domain.dns, &domain.services, is_node);
-        let row = *first.entry(key).or_insert(rows.len());
+        let row = *row_by_parts.entry(key).or_insert(rows.len());
         if row == rows.len() {
-            rows.push(table.row(&[at]));
+            rows.push(analysis.row(&[at]));
         } else {
             let same = (domain.kind, domain.name.clone());
-            rows[row].of[0].same.push(same);
+            rows[row].domains[0].same.push(same);
         }
         singles.push(row);
     }
     let (pairs, pairs_looked_at) = match scope {
-        TableScope::Whole => pairs::pairs_with_more_impact(design, &rows, &singles, &mut table),
+        TableScope::Full => pairs::pairs_with_more_impact(design, &rows, &singles, &mut analysis),
         TableScope::Objectives | TableScope::Impacts => (Vec::new(), 0),
     };
-    let asked = design.manifest.spec.resilience.survive_two;
-    let any_two =
-        asked.map(|kind| any_two_losses(design, kind.into(), &rows[..], &singles[..], &table));
+    let required = design.manifest.spec.resilience.survive_two;
+    let any_two = required
+        .map(|kind| any_two_losses(design, kind.into(), &rows[..], &singles[..], &analysis));
     FailureTable {
-        whole: table.whole.clone(),
+        intact: analysis.intact.clone(),
         domains: merge_equal_nodes(rows),
         pairs,
         pairs_looked_at,
@@ -96,7 +95,7 @@ fn table_of(
     }
 }
 
-/// Joins the rows of nodes with equal impact.
+/// Merges the rows of nodes with equal impact.
 fn merge_equal_nodes(rows: Vec<LossRow>) -> Vec<LossRow> {
     let mut merged: Vec<LossRow> = Vec::new();
     for row in rows {
@@ -104,21 +103,25 @@ fn merge_equal_nodes(rows: Vec<LossRow>) -> Vec<LossRow> {
             .iter_mut()
             .find(|known| have_equal_impact(known, &row));
         match alike {
-            Some(known) => known.of[0].alike.extend(row.of[0].alike.iter().cloned()),
+            Some(known) => known.domains[0]
+                .alike
+                .extend(row.domains[0].alike.iter().cloned()),
             None => merged.push(row),
         }
     }
     for row in &mut merged {
-        row.of[0].alike.sort_unstable();
+        row.domains[0].alike.sort_unstable();
     }
     merged
 }
 
 fn have_equal_impact(a: &LossRow, b: &LossRow) -> bool {
     let pool = |row: &LossRow| {
-        let name = &row.of[0].name;
+        let name = &row.domains[0].name;
         name.rsplit_once('/').map(|(pool, _)| pool.to_owned())
     };
-    let nodes = [a, b].iter().all(|row| row.of[0].kind == DomainKind::Node);
+    let nodes = [a, b]
+        .iter()
+        .all(|row| row.domains[0].kind == DomainKind::Node);
     nodes && pool(a) == pool(b) && a.impact == b.impact && a.actions == b.actions
 }

@@ -1,7 +1,7 @@
 //! The impact of a loss on each part of a cluster, once everything has reacted.
 //!
-//! Counts only: `recovery` says how long that takes. DNS names without a server count as lost,
-//! although resolvers keep them for one TTL.
+//! This module only counts; `recovery` calculates how long that takes. DNS names without a name server count as lost,
+//! although resolvers cache them for one TTL.
 
 use crate::design::{Design, LostParts};
 use quorate_manifest::manifest::{LbKind, LoadBalancer, Role};
@@ -38,7 +38,7 @@ pub struct RemainingQuorum {
 }
 
 impl RemainingQuorum {
-    /// From the number of all voters and of those left.
+    /// Creates the value from the total and the remaining number of voters.
     #[must_use]
     pub fn new(members: usize, left: usize) -> Self {
         assert!(left <= members, "no member is left over");
@@ -49,7 +49,7 @@ impl RemainingQuorum {
         }
     }
 
-    /// etcd's failure tolerance: how many more members may fail. Negative: so many are missing.
+    /// etcd's failure tolerance: how many more members may fail. If negative, how many are missing for a quorum.
     #[must_use]
     pub fn failure_tolerance(self) -> i64 {
         self.left as i64 - self.needed as i64
@@ -79,31 +79,32 @@ pub struct EntryPointImpact {
     /// The remaining and total number of backends (API servers or worker nodes).
     pub backends: (usize, usize),
     /// The number of DNS records that are still served, and the total number.
-    pub names: (usize, usize),
+    #[serde(rename = "names")]
+    pub dns_records: (usize, usize),
     /// Whether clients get responses.
     #[serde(rename = "fate")]
     pub level: ImpactLevel,
 }
 
 impl EntryPointImpact {
-    /// Whether a DNS name leads to lost load balancers beside others. Clients that try only one
-    /// address are affected until it gives no lost ones.
+    /// Whether a DNS name resolves to both lost and remaining load balancers. Clients that try only one address are
+    /// affected until DNS stops returning the lost ones.
     #[must_use]
-    pub fn is_half_lost(&self) -> bool {
+    pub fn is_partly_lost(&self) -> bool {
         let balancers = self.load_balancers;
-        self.names.0 > 0 && balancers.is_some_and(|(left, all)| 0 < left && left < all)
+        self.dns_records.0 > 0 && balancers.is_some_and(|(left, all)| 0 < left && left < all)
     }
 }
 
-/// The remaining members of etcd; none without Kubernetes. If they have no quorum without a lost relay node, only
-/// those that reach each other count.
+/// The remaining etcd members; `None` without Kubernetes. If the loss of a relay node breaks the quorum, only the
+/// members that can reach each other count.
 #[must_use]
 pub fn remaining_quorum(design: &Design, lost: &LostParts) -> Option<RemainingQuorum> {
     design.manifest.spec.kubernetes.as_ref()?;
     let members = design.nodes_with_role(Role::ControlPlane);
-    let (left, gone): (Vec<_>, Vec<_>) = members.partition(|node| lost.leaves(*node));
+    let (left, gone): (Vec<_>, Vec<_>) = members.partition(|node| lost.spares(*node));
     let all = left.len() + gone.len();
-    if !design.hubs.is_empty() {
+    if !design.relay_nodes.is_empty() {
         let connected = RemainingQuorum::new(all, design.connected_members(lost));
         if connected.level() == ImpactLevel::Down {
             return Some(connected);
@@ -112,8 +113,8 @@ pub fn remaining_quorum(design: &Design, lost: &LostParts) -> Option<RemainingQu
     Some(RemainingQuorum::new(all, left.len()))
 }
 
-/// Whether pods can still be replaced: that takes writes to etcd.
-pub(super) fn reacts(design: &Design, lost: &LostParts) -> bool {
+/// Whether pods can still be replaced, which requires writes to etcd.
+pub(super) fn can_replace_pods(design: &Design, lost: &LostParts) -> bool {
     remaining_quorum(design, lost).is_none_or(|etcd| etcd.level() != ImpactLevel::Down)
 }
 
@@ -131,7 +132,7 @@ pub fn api_impact(design: &Design, lost: &LostParts) -> Vec<EntryPointImpact> {
             name: "API servers".to_owned(),
             load_balancers: None,
             backends,
-            names: (0, 0),
+            dns_records: (0, 0),
             level: level_of(backends),
         });
     }
@@ -154,52 +155,57 @@ pub fn ingress_impact(design: &Design, lost: &LostParts) -> Vec<EntryPointImpact
 
 fn entry_points_impact(design: &Design, lost: &LostParts, kind: LbKind) -> Vec<EntryPointImpact> {
     let balancers = design.manifest.spec.load_balancers.iter();
-    let of = |balancer| roles_impact(design, lost, balancer, kind);
-    balancers.flat_map(of).collect()
+    let impact_of = |balancer| listeners_impact(design, lost, balancer, kind);
+    balancers.flat_map(impact_of).collect()
 }
 
-fn roles_impact(
+fn listeners_impact(
     design: &Design,
     lost: &LostParts,
     balancer: &LoadBalancer,
     kind: LbKind,
 ) -> Vec<EntryPointImpact> {
-    let carriers = left_and_all(design.known_load_balancers(balancer), lost);
+    let load_balancers = left_and_all(design.known_load_balancers(balancer), lost);
     let spec = &design.manifest.spec;
     let names = spec
         .dns
         .iter()
         .filter(|dns| dns.load_balancer == balancer.name);
-    let (served, named) = names.fold((0, 0), |(served, all), dns| {
+    let (served, total) = names.fold((0, 0), |(served, all), dns| {
         (
             served + usize::from(!lost.dns.contains(&dns.provider)),
             all + 1,
         )
     });
-    let of_kind = balancer.roles.iter().filter(|role| role.kind == kind);
+    let of_kind = balancer
+        .listeners
+        .iter()
+        .filter(|listener| listener.kind == kind);
     of_kind
-        .map(|role| {
-            let backends = left_and_all(design.backends(role), lost);
-            let cut_off = if (named > 0 && served == 0) || design.has_lost_hub(role, lost) {
+        .map(|listener| {
+            let backends = left_and_all(design.backends(listener), lost);
+            let cut_off = if (total > 0 && served == 0) || design.has_lost_relay(listener, lost) {
                 ImpactLevel::Down
             } else {
                 ImpactLevel::Unaffected
             };
             EntryPointImpact {
-                name: format!("{}/{}", balancer.name, role.name),
-                load_balancers: Some(carriers),
+                name: format!("{}/{}", balancer.name, listener.name),
+                load_balancers: Some(load_balancers),
                 backends,
-                names: (served, named),
-                level: level_of(carriers).max(level_of(backends)).max(cut_off),
+                dns_records: (served, total),
+                level: level_of(load_balancers)
+                    .max(level_of(backends))
+                    .max(cut_off),
             }
         })
         .collect()
 }
 
-/// The number of nodes left, and of all.
+/// Returns the remaining and the total number of nodes.
 fn left_and_all(nodes: impl IntoIterator<Item = usize>, lost: &LostParts) -> (usize, usize) {
     nodes.into_iter().fold((0, 0), |(left, all), node| {
-        (left + usize::from(lost.leaves(node)), all + 1)
+        (left + usize::from(lost.spares(node)), all + 1)
     })
 }
 

@@ -1,12 +1,12 @@
-//! Evaluates losses of one design: what still works, how long the recovery takes, and who acts.
+//! Evaluates the losses of one design: what still works, how long recovery takes, and who has to act.
 
 use super::actions::required_actions;
 use super::cluster_dns::interrupted_dns;
 use super::cluster_impact::cluster_impact;
-use super::impact::{ImpactLevel, reacts};
+use super::impact::{ImpactLevel, can_replace_pods};
 use super::{ClusterImpact, LossRow, NamedDomain};
 use crate::design::{Design, LostParts};
-use crate::placement::{Aftermath, Luck, OtherPlaces, PodPlacement, TaintOrder};
+use crate::placement::{Aftermath, Luck, OtherPlacements, PodPlacement, TaintOrder};
 use crate::recovery::{
     DisplacedPod, Elections, InterruptedWorkload, LossRecovery, LostPrimary, PodLosses,
     PromotingOperator, recovery,
@@ -17,23 +17,22 @@ use quorate_world::database::operator_takeover;
 use quorate_world::kube::KubeSettings;
 use std::collections::BTreeMap;
 
-/// How much of a table is made. Recovery times take longer than all the rest.
+/// How much of a failure table to calculate. Recovery times take longer to calculate than everything else.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum TableScope {
     /// Everything, for a report.
-    Whole,
-    /// No pairs, and not the recovery time of all pods: no objective needs them.
+    Full,
+    /// Omits pairs and the recovery time of all pods, which no objective needs.
     Objectives,
-    /// No recovery time either.
+    /// Also omits all other recovery times.
     Impacts,
 }
 
-/// Evaluates losses of one design.
 pub(super) struct LossAnalysis<'a> {
     design: &'a Design,
     pub(super) placement: PodPlacement,
-    pub(super) others: OtherPlaces,
-    pub(super) whole: ClusterImpact,
+    pub(super) others: OtherPlacements,
+    pub(super) intact: ClusterImpact,
     elections: &'a mut Elections,
     seed: Seed,
     pub(super) scope: TableScope,
@@ -42,20 +41,20 @@ pub(super) struct LossAnalysis<'a> {
 impl<'a> LossAnalysis<'a> {
     pub(super) fn new(design: &'a Design, elections: &'a mut Elections, seed: Seed) -> Self {
         let placement = PodPlacement::scheduled(design, &LostParts::default());
-        let (whole, _) = impact_on(design, &placement, &LostParts::default());
+        let (intact, _) = impact_on(design, &placement, &LostParts::default());
         Self {
             design,
-            whole,
-            others: OtherPlaces::of(design, &placement),
+            intact,
+            others: OtherPlacements::new(design, &placement),
             placement,
             elections,
             seed,
-            scope: TableScope::Whole,
+            scope: TableScope::Full,
         }
     }
 
-    /// The impact with bad luck in the places of pods, the placement before the loss if it is another
-    /// one, and the aftermath.
+    /// Returns the impact for the worst-case placement of pods, that placement before the loss if it differs from the
+    /// typical one, and the aftermath.
     pub(super) fn impact(
         &self,
         lost: &LostParts,
@@ -69,44 +68,48 @@ impl<'a> LossAnalysis<'a> {
         });
         let mut worst = bad.unwrap_or_else(|| (typical.clone(), None, after));
         let best = good.as_ref().map_or(&typical, |good| &good.0);
-        for (at, served) in worst.0.workloads.iter_mut().enumerate() {
+        for (at, workload) in worst.0.workloads.iter_mut().enumerate() {
             let (typical, best) = (&typical.workloads[at], &best.workloads[at]);
-            // A pod that is spared takes room from the others, so good luck for one can be bad for another.
-            let at_best = served.placed_at_best;
+            // A surviving pod takes capacity from others, so the best case for one workload can be the worst for
+            // another.
+            let at_best = workload.placed_at_best;
             for other in [typical, best] {
-                if other.level > served.level || other.placed < served.placed {
-                    served.clone_from(other);
+                if other.level > workload.level || other.placed < workload.placed {
+                    workload.clone_from(other);
                 }
             }
-            served.placed_typically = typical.placed;
-            served.placed_at_best = at_best.max(typical.placed_at_best).max(best.placed_at_best);
+            workload.placed_typically = typical.placed;
+            workload.placed_at_best = at_best.max(typical.placed_at_best).max(best.placed_at_best);
         }
         worst
     }
 
     pub(super) fn row(&mut self, domains: &[usize]) -> LossRow {
         let lost = self.design.lost(domains);
-        let of: Vec<NamedDomain> = domains.iter().map(|at| named(self.design, *at)).collect();
+        let named_domains: Vec<NamedDomain> = domains
+            .iter()
+            .map(|at| named_domain(self.design, *at))
+            .collect();
         let (impact, before, after) = self.impact(&lost);
         let recovery = match self.scope {
-            TableScope::Whole | TableScope::Objectives => {
-                self.recovery(&of, &lost, &impact, before.as_ref(), &after)
+            TableScope::Full | TableScope::Objectives => {
+                self.recovery(&named_domains, &lost, &impact, before.as_ref(), &after)
             }
             TableScope::Impacts => LossRecovery::default(),
         };
-        let acts = required_actions(self.design, &lost, &impact, recovery.etcd_data);
+        let actions = required_actions(self.design, &lost, &impact, recovery.etcd_data);
         LossRow {
-            of,
+            domains: named_domains,
             nodes: lost.nodes.len(),
             impact,
             recovery,
-            actions: acts,
+            actions,
         }
     }
 
     fn recovery(
         &mut self,
-        of: &[NamedDomain],
+        domains: &[NamedDomain],
         lost: &LostParts,
         impact: &ClusterImpact,
         before: Option<&PodPlacement>,
@@ -117,15 +120,15 @@ impl<'a> LossAnalysis<'a> {
         let interrupted = Self::interrupted(before, after, impact, &displaced);
         let all = &self.design.manifest.spec.workloads;
         let failovers = all.iter().zip(&impact.workloads);
-        let failovers = failovers.filter_map(|(workload, served)| {
-            let replication = served.failover?;
+        let failovers = failovers.filter_map(|(workload, workload_impact)| {
+            let replication = workload_impact.failover?;
             let operator = all
                 .iter()
                 .position(|it| Some(&it.name) == workload.operator.as_ref());
             Some(LostPrimary {
                 failover: replication.failover.0,
                 operator: operator.map(|at| PromotingOperator {
-                    is_told_early: replication.fast_failover,
+                    is_notified_early: replication.fast_failover,
                     takeover: operator_takeover(&replication).times((hits[at] > 0).into()),
                     interrupted: interrupted.get(&at).cloned(),
                 }),
@@ -136,7 +139,7 @@ impl<'a> LossAnalysis<'a> {
             failovers: failovers.collect(),
             interrupted: interrupted.into_values().collect(),
             displaced: match self.scope {
-                TableScope::Whole => displaced.concat(),
+                TableScope::Full => displaced.concat(),
                 TableScope::Objectives | TableScope::Impacts => Vec::new(),
             },
             cluster_dns: impact
@@ -148,7 +151,7 @@ impl<'a> LossAnalysis<'a> {
                         .collect()
                 }),
         };
-        let names: Vec<&str> = of.iter().map(|named| named.name.as_str()).collect();
+        let names: Vec<&str> = domains.iter().map(|named| named.name.as_str()).collect();
         let name = names.join("+");
         recovery(self.design, self.elections, lost, &pods, &name, self.seed)
     }
@@ -161,17 +164,17 @@ impl<'a> LossAnalysis<'a> {
         displaced: &[Vec<DisplacedPod>],
     ) -> BTreeMap<usize, InterruptedWorkload> {
         let mut interrupted = BTreeMap::new();
-        for (at, served) in impact.workloads.iter().enumerate() {
+        for (at, workload) in impact.workloads.iter().enumerate() {
             let left = before
                 .running_pods(at)
-                .filter(|pod| !after.outcome.fates.contains_key(pod));
-            let missing = served.needs as usize - left.take(served.needs as usize).count();
-            if !served.lacks.is_empty() {
+                .filter(|pod| !after.outcome.pod_outcomes.contains_key(pod));
+            let missing = workload.needs as usize - left.take(workload.needs as usize).count();
+            if !workload.missing_needs.is_empty() {
                 let pods = Vec::new();
                 interrupted.insert(at, InterruptedWorkload { missing: 1, pods });
             } else if missing > 0 {
-                // In the worst case it may get too few pods, and then it does not recover.
-                let pods = if served.placed < served.needs {
+                // A workload that may get too few pods in the worst case does not recover.
+                let pods = if workload.placed < workload.needs {
                     Vec::new()
                 } else {
                     displaced[at].clone()
@@ -188,12 +191,12 @@ fn impact_on(
     before: &PodPlacement,
     lost: &LostParts,
 ) -> (ClusterImpact, Aftermath) {
-    let mut afters = before.aftermaths(lost, !reacts(design, lost));
-    let impact = cluster_impact(design, lost, before, &afters);
-    (impact, afters.swap_remove(0))
+    let mut aftermaths = before.aftermaths(lost, !can_replace_pods(design, lost));
+    let impact = cluster_impact(design, lost, before, &aftermaths);
+    (impact, aftermaths.swap_remove(0))
 }
 
-pub(super) fn named(design: &Design, at: usize) -> NamedDomain {
+pub(super) fn named_domain(design: &Design, at: usize) -> NamedDomain {
     let domain = &design.domains[at];
     NamedDomain {
         kind: domain.kind,
@@ -203,25 +206,25 @@ pub(super) fn named(design: &Design, at: usize) -> NamedDomain {
     }
 }
 
-/// The pods of each workload that come back.
+/// The pods of each workload that recover.
 fn displaced(design: &Design, before: &PodPlacement, after: &Aftermath) -> Vec<Vec<DisplacedPod>> {
     let (spec, settings) = (&design.manifest.spec, KubeSettings::of(&design.manifest));
-    // The evaluator has used fixed values for these two, which `recovery` draws at random.
-    let varying = settings.timers.noticed() + settings.start;
-    let of = |(at, workload): (usize, &Workload)| -> Vec<DisplacedPod> {
+    // The evaluator used fixed values for these two delays, which `recovery` draws at random.
+    let varying = settings.timers.detection_time() + settings.start;
+    let pods_of = |(at, workload): (usize, &Workload)| -> Vec<DisplacedPod> {
         let all = spec.workloads.iter();
         let operated = all.filter(|it| it.operator.as_ref() == Some(&workload.name));
         let leases = operated.filter_map(|it| Some(operator_takeover(&it.data?.replication?)));
         let is_evicted_early = spec.evicts_early() && workload.is_evicted_early();
         let lease_expires = is_evicted_early.then(|| leases.max()).flatten();
-        let pods = after.fates(at).filter_map(|(number, fate)| {
+        let pods = after.outcomes(at).filter_map(|(number, outcome)| {
             Some(DisplacedPod {
-                delay: fate.time()? - varying,
+                delay: outcome.time()? - varying,
                 tainted_node: before.pods[at][number].filter(|_| !is_evicted_early),
                 lease_expires,
             })
         });
         pods.collect()
     };
-    spec.workloads.iter().enumerate().map(of).collect()
+    spec.workloads.iter().enumerate().map(pods_of).collect()
 }

@@ -1,21 +1,21 @@
-//! How reports call a loss.
+//! The names of losses in reports.
 
 use super::NamedDomain;
 use quorate_pages::TableCell;
 
-/// A name as people read it. JSON and CSV keep `DNS service`, by which programs select.
-pub(crate) fn shown_name(name: &str) -> String {
+/// Returns the display form of a name. JSON and CSV keep `DNS service`, which programs rely on.
+pub(crate) fn display_name(name: &str) -> String {
     name.replace("DNS service", "DNS provider")
 }
 
 /// A cell with the name of one or more failure domains.
 pub(crate) fn name_cell(name: &str) -> TableCell {
-    TableCell::text(name).shown_as(shown_name(name))
+    TableCell::text(name).shown_as(display_name(name))
 }
 
 /// `provider aws`, `any of 20 nodes shop/workers/1 to shop/workers/20`, `provider aws + provider gcp`.
-pub(crate) fn loss_name(of: &[NamedDomain]) -> String {
-    let parts = of.iter().map(|named| match named.alike.as_slice() {
+pub(crate) fn loss_name(domains: &[NamedDomain]) -> String {
+    let parts = domains.iter().map(|named| match named.alike.as_slice() {
         [] | [_] => {
             let same = named.same.iter().map(|(kind, name)| {
                 let short = name.rsplit('/').next().unwrap_or(name);
@@ -33,14 +33,14 @@ pub(crate) fn loss_name(of: &[NamedDomain]) -> String {
     parts.collect::<Vec<_>>().join(" + ")
 }
 
-/// Two or more nodes of a pool.
+/// Names a group of two or more nodes of a pool.
 fn any_of(names: &[String]) -> String {
     let number = |name: &str| {
         let last = name.rsplit('/').next();
         last.and_then(|last| last.parse().ok()).unwrap_or(0)
     };
     let mut nodes: Vec<(u64, &String)> = names.iter().map(|name| (number(name), name)).collect();
-    // As text, `workers/10` is before `workers/2`.
+    // Sort by number, because as text `workers/10` sorts before `workers/2`.
     nodes.sort_unstable();
     let ((least, first), (most, last)) = (nodes[0], nodes[nodes.len() - 1]);
     let count = nodes.len();

@@ -10,8 +10,8 @@ use crate::failures::impact::{ImpactLevel, RemainingQuorum};
 use crate::placement::RemainingMonitors;
 use quorate_model::domains::DomainKind;
 
-/// At most so many pairs are evaluated, the largest domains first.
-const MOST: usize = 2_000;
+/// The maximum number of pairs to evaluate. The largest domains come first.
+const MAX_PAIRS: usize = 2_000;
 
 /// A pair with more impact than both domains alone.
 struct FatalPair {
@@ -28,19 +28,19 @@ pub(super) fn pairs_with_more_impact(
     row_of: &[usize],
     analysis: &mut LossAnalysis<'_>,
 ) -> (Vec<LossRow>, usize) {
-    let whole = analysis.whole.clone();
+    let intact = analysis.intact.clone();
     let single = |at: usize| &rows[row_of[at]].impact;
     let candidates: Vec<usize> = (0..row_of.len())
-        .filter(|at| is_candidate(design, *at, single(*at), &whole))
+        .filter(|at| is_candidate(design, *at, single(*at), &intact))
         .collect();
     let pairs = candidates
         .iter()
         .enumerate()
         .flat_map(|(i, a)| candidates[i + 1..].iter().map(move |b| (*a, *b)))
         .filter(|(a, b)| are_comparable(design, *a, *b) && are_disjoint(design, *a, *b));
-    let (mut found, mut seen) = (Vec::new(), 0);
-    for (a, b) in pairs.take(MOST) {
-        seen += 1;
+    let (mut found, mut evaluated) = (Vec::new(), 0);
+    for (a, b) in pairs.take(MAX_PAIRS) {
+        evaluated += 1;
         let lost = design.lost(&[a, b]);
         let (impact, ..) = analysis.impact(&lost);
         let levels = impact_levels(&impact);
@@ -52,40 +52,45 @@ pub(super) fn pairs_with_more_impact(
             });
         }
     }
-    // Only these are shown, so only their recovery is simulated.
+    // Only these pairs are shown, so only their recovery is simulated.
     let shown = without_redundant_pairs(design, &found);
     let shown = shown.into_iter().map(|(a, b)| analysis.row(&[a, b]));
-    (shown.collect(), seen)
+    (shown.collect(), evaluated)
 }
 
-/// Zones and regions with all nodes of their provider are left out: the provider stands for them.
-fn is_candidate(design: &Design, at: usize, impact: &ClusterImpact, whole: &ClusterImpact) -> bool {
+/// Excludes a zone or region that has all nodes of its provider, because the provider stands for it.
+fn is_candidate(
+    design: &Design,
+    at: usize,
+    impact: &ClusterImpact,
+    intact: &ClusterImpact,
+) -> bool {
     let domain = &design.domains[at];
     let same = |other: &quorate_model::domains::FailureDomain| {
-        other.kind < domain.kind && other.takes_the_same(domain)
+        other.kind < domain.kind && other.has_same_losses(domain)
     };
     if domain.kind != DomainKind::Node && design.domains[..at].iter().any(same) {
         return false;
     }
     match domain.kind {
-        DomainKind::Node => affects_cluster(impact, whole),
+        DomainKind::Node => affects_cluster(impact, intact),
         _ => true,
     }
 }
 
-fn affects_cluster(impact: &ClusterImpact, whole: &ClusterImpact) -> bool {
+fn affects_cluster(impact: &ClusterImpact, intact: &ClusterImpact) -> bool {
     let balancers = |impact: &ClusterImpact| -> Vec<_> {
         let entries = impact.api.iter().chain(&impact.ingress);
         entries.map(|entry| entry.load_balancers).collect()
     };
-    impact.etcd.map(|etcd| etcd.left) != whole.etcd.map(|etcd| etcd.left)
-        || balancers(impact) != balancers(whole)
+    impact.etcd.map(|etcd| etcd.left) != intact.etcd.map(|etcd| etcd.left)
+        || balancers(impact) != balancers(intact)
 }
 
-/// A node and a provider are not paired: two nodes, or two providers, tell more.
+/// A node is not paired with a provider, because two nodes or two providers are more informative.
 fn are_comparable(design: &Design, a: usize, b: usize) -> bool {
     let [a, b] = [a, b].map(|at| design.domains[at].kind);
-    (a == DomainKind::Node) == (b == DomainKind::Node) || !a.is_place() || !b.is_place()
+    (a == DomainKind::Node) == (b == DomainKind::Node) || !a.is_location() || !b.is_location()
 }
 
 fn are_disjoint(design: &Design, a: usize, b: usize) -> bool {
@@ -106,8 +111,8 @@ fn has_more_impact(both: &[ImpactLevel], a: &ClusterImpact, b: &ClusterImpact) -
     })
 }
 
-/// The impact on every part, in the manifest's order. Names inside the cluster are left out: they
-/// are down only where etcd is, too, or where a zone evicts nothing.
+/// The impact on every part, in manifest order. Cluster DNS is omitted, because it is down only if etcd is also down,
+/// or if a zone evicts no pods.
 fn impact_levels(impact: &ClusterImpact) -> Vec<ImpactLevel> {
     let etcd = impact.etcd.map(RemainingQuorum::level);
     let entries = impact
@@ -115,8 +120,8 @@ fn impact_levels(impact: &ClusterImpact) -> Vec<ImpactLevel> {
         .iter()
         .chain(&impact.ingress)
         .map(|entry| entry.level);
-    let workloads = impact.workloads.iter().map(|served| served.level);
-    let volumes = impact.volumes.iter().map(|kept| kept.level);
+    let workloads = impact.workloads.iter().map(|workload| workload.level);
+    let volumes = impact.volumes.iter().map(|volume| volume.level);
     etcd.into_iter()
         .chain(entries)
         .chain(workloads)
@@ -125,7 +130,7 @@ fn impact_levels(impact: &ClusterImpact) -> Vec<ImpactLevel> {
         .collect()
 }
 
-/// Without pairs for which a pair of smaller domains inside them has the same impact.
+/// Removes each pair that contains a pair of smaller domains with the same impact.
 fn without_redundant_pairs(design: &Design, found: &[FatalPair]) -> Vec<(usize, usize)> {
     let within = |small: usize, large: usize| {
         let (small, large) = (&design.domains[small], &design.domains[large]);
@@ -134,7 +139,7 @@ fn without_redundant_pairs(design: &Design, found: &[FatalPair]) -> Vec<(usize, 
     let inside = |(a, b): (usize, usize), (c, d): (usize, usize)| {
         within(a, c) && within(b, d) || within(a, d) && within(b, c)
     };
-    let needless = |pair: &FatalPair| {
+    let is_redundant = |pair: &FatalPair| {
         found.iter().any(|smaller| {
             smaller.domains != pair.domains
                 && smaller.nodes < pair.nodes
@@ -142,6 +147,6 @@ fn without_redundant_pairs(design: &Design, found: &[FatalPair]) -> Vec<(usize, 
                 && inside(smaller.domains, pair.domains)
         })
     };
-    let kept = found.iter().filter(|pair| !needless(pair));
+    let kept = found.iter().filter(|pair| !is_redundant(pair));
     kept.map(|pair| pair.domains).collect()
 }

@@ -1,4 +1,4 @@
-//! The failure table's times until recovery, and the data that a loss costs.
+//! The table of recovery times and data loss.
 
 use super::impact::EntryPointImpact;
 use super::{LossRow, loss_name, name_cell};
@@ -8,7 +8,6 @@ use quorate_manifest::text::count_text;
 use quorate_model::domains::DomainKind;
 use quorate_pages::{PageTable, TableCell, TableColumn, Tone};
 
-/// A row for each loss.
 pub(super) fn recovery_table(rows: &[LossRow]) -> PageTable {
     let columns = vec![
         TableColumn::words("lost"),
@@ -32,19 +31,19 @@ pub(super) fn recovery_table(rows: &[LossRow]) -> PageTable {
         };
         let share = share.in_unit("share");
         let mut entries = row.impact.api.iter().chain(&row.impact.ingress);
-        let names = if entries.any(EntryPointImpact::is_half_lost) {
+        let dns_placeholder = if entries.any(EntryPointImpact::is_partly_lost) {
             "never"
         } else {
             "-"
         };
         let dns = row.impact.cluster_dns.map_or("-", |_| "never");
         table.push(vec![
-            name_cell(&loss_name(&row.of)),
+            name_cell(&loss_name(&row.domains)),
             share,
             recovery_cell(recovery.leader, "-"),
             recovery_cell(recovery.write, "never"),
             recovery_cell(recovery.clean, "-"),
-            recovery_cell(recovery.names, names),
+            recovery_cell(recovery.names, dns_placeholder),
             recovery_cell(recovery.cluster_dns, dns),
             recovery_cell(recovery.workloads, "never"),
             recovery_cell(recovery.pods, "-"),
@@ -54,15 +53,15 @@ pub(super) fn recovery_table(rows: &[LossRow]) -> PageTable {
     table
 }
 
-/// A distribution of times, or what stands there without one.
-pub(crate) fn recovery_cell(times: Option<RecoveryTimes>, without: &str) -> TableCell {
+/// A cell with a distribution of times, or with `placeholder` if there is none.
+pub(crate) fn recovery_cell(times: Option<RecoveryTimes>, placeholder: &str) -> TableCell {
     match times {
-        None => TableCell::text(without),
+        None => TableCell::text(placeholder),
         Some(times) => TableCell::figure(times.p50, distribution(times)).in_unit("s"),
     }
 }
 
-/// Median, 90 and 99 % of losses.
+/// Formats the median, the 90th and the 99th percentile.
 fn distribution(RecoveryTimes { p50, p90, p99 }: RecoveryTimes) -> String {
     format!(
         "{} / {} / {}",
@@ -72,7 +71,7 @@ fn distribution(RecoveryTimes { p50, p90, p99 }: RecoveryTimes) -> String {
     )
 }
 
-/// `0.4 s`, `35 s`, `6m20s`, `5h24m`.
+/// Formats seconds as `0.4 s`, `35 s`, `6m20s` or `5h24m`.
 pub(crate) fn duration_text(s: f64) -> String {
     match s {
         0.0 => "0 s".to_owned(),
@@ -89,7 +88,7 @@ pub(crate) fn duration_text(s: f64) -> String {
     }
 }
 
-/// `etcd's last 3h00m / 5h24m / 5h56m (from a snapshot)`.
+/// Describes which etcd writes are lost, and from where etcd is restored.
 fn etcd_lost(LostEtcdData { from, writes }: LostEtcdData) -> String {
     let from = match from {
         RestoreSource::SurvivingDisk => "the disk of a remaining member",
@@ -100,34 +99,34 @@ fn etcd_lost(LostEtcdData { from, writes }: LostEtcdData) -> String {
     format!("etcd's writes of the last {last} (restored from {from})")
 }
 
-/// Replicated volumes lose nothing while a replica is left, and a quorum has all acknowledged
-/// writes. The last writes of a database are lost with its failover, even if the machine comes back.
+/// Replicated volumes lose nothing while a replica is left, and a quorum has all acknowledged writes. A database loses
+/// its last writes in a failover, even if the machine comes back.
 fn data_loss_cell(row: &LossRow) -> TableCell {
     let gone: Vec<String> = row
         .impact
         .volumes
         .iter()
-        .filter(|kept| kept.data_lost)
-        .map(|kept| {
-            let volumes = count_text(kept.gone as usize, "volume");
-            format!("{volumes} of {}", kept.workload)
+        .filter(|volume| volume.data_lost)
+        .map(|volume| {
+            let volumes = count_text(volume.gone as usize, "volume");
+            format!("{volumes} of {}", volume.workload)
         })
         .collect();
     let mut all = gone;
     if let Some(etcd) = row.recovery.etcd_data {
         all.push(etcd_lost(etcd));
     }
-    let back = match row.of[0].kind {
+    let condition = match row.domains[0].kind {
         DomainKind::Node => "if the machine never comes back",
         DomainKind::Spot => "if the provider reclaims them",
         _ => "if it never comes back",
     };
-    let for_good = (!all.is_empty()).then(|| format!("{}, {back}", all.join(", ")));
-    let late = row.impact.failovers().filter(|(_, it)| it.lag.0.0 > 0);
-    let late = late.map(|(name, Replication { lag, .. })| {
+    let permanent = (!all.is_empty()).then(|| format!("{}, {condition}", all.join(", ")));
+    let lagging = row.impact.failovers().filter(|(_, it)| it.lag.0.0 > 0);
+    let lagging = lagging.map(|(name, Replication { lag, .. })| {
         format!("{name}'s writes of the last {lag}, if its primary was there")
     });
-    match late.chain(for_good).collect::<Vec<String>>() {
+    match lagging.chain(permanent).collect::<Vec<String>>() {
         lost if lost.is_empty() => TableCell::text("nothing").toned(Tone::Good),
         lost => TableCell::text(lost.join("; ")).toned(Tone::Bad),
     }

@@ -3,8 +3,8 @@
 use super::impact::{EntryPointImpact, ImpactLevel};
 use super::recovery_table::recovery_table;
 use super::{
-    ClusterImpact, FailureTable, LossRow, VolumeImpact, WorkloadImpact, loss_name, name_cell,
-    shown_name,
+    ClusterImpact, FailureTable, LossRow, VolumeImpact, WorkloadImpact, display_name, loss_name,
+    name_cell,
 };
 use crate::placement::RemainingMonitors;
 use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn, Tone};
@@ -20,7 +20,7 @@ impl From<ImpactLevel> for Tone {
 }
 
 impl FailureTable {
-    /// The section.
+    /// Renders the table as a section of a report.
     #[must_use]
     pub fn section(&self) -> PageSection {
         let mut blocks = vec![PageBlock::Table(impact_table(
@@ -29,16 +29,16 @@ impl FailureTable {
             &self.domains,
         ))];
         blocks.push(PageBlock::Heading("Two losses at once".to_owned()));
-        let looked = self.pairs_looked_at;
+        let evaluated = self.pairs_looked_at;
         if self.pairs.is_empty() {
             let text = format!(
-                "{looked} pairs of failure domains were evaluated. No pair causes an outage \
+                "{evaluated} pairs of failure domains were evaluated. No pair causes an outage \
                  beyond those of its two domains alone."
             );
             blocks.push(PageBlock::Text(text));
         } else {
             blocks.push(PageBlock::Text(format!(
-                "Of {looked} pairs of failure domains, these cause an outage that neither domain \
+                "Of {evaluated} pairs of failure domains, these cause an outage that neither domain \
                  causes alone."
             )));
             let caption = "What still works after two losses at once";
@@ -61,10 +61,10 @@ impl FailureTable {
     /// The result in a sentence or two: which losses take something down.
     #[must_use]
     pub fn lead(&self) -> String {
-        if self.whole.level() == ImpactLevel::Down {
+        if self.intact.level() == ImpactLevel::Down {
             return format!(
                 "Down even without a loss: {}.",
-                parts_down(&self.whole).join(", ")
+                parts_down(&self.intact).join(", ")
             );
         }
         let fatal: Vec<String> = self
@@ -74,7 +74,7 @@ impl FailureTable {
             .map(|row| {
                 format!(
                     "{} ({})",
-                    shown_name(&loss_name(&row.of)),
+                    display_name(&loss_name(&row.domains)),
                     parts_down(&row.impact).join(", ")
                 )
             })
@@ -88,21 +88,21 @@ impl FailureTable {
 
 /// The parts that are down.
 pub(crate) fn parts_down(impact: &ClusterImpact) -> Vec<String> {
-    let mut gone = Vec::new();
+    let mut down = Vec::new();
     if impact
         .etcd
         .is_some_and(|etcd| etcd.level() == ImpactLevel::Down)
     {
-        gone.push("etcd".to_owned());
+        down.push("etcd".to_owned());
     }
     if impact.cluster_dns == Some(ImpactLevel::Down) {
-        gone.push("cluster DNS".to_owned());
+        down.push("cluster DNS".to_owned());
     }
     let addons = impact.builtin_addons.iter();
     let addons = addons.filter(|(_, level)| **level == ImpactLevel::Down);
-    gone.extend(addons.map(|(name, _)| name.clone()));
+    down.extend(addons.map(|(name, _)| name.clone()));
     let entries = impact.api.iter().chain(&impact.ingress);
-    gone.extend(
+    down.extend(
         entries
             .filter(|e| e.level == ImpactLevel::Down)
             .map(|e| e.name.clone()),
@@ -111,16 +111,16 @@ pub(crate) fn parts_down(impact: &ClusterImpact) -> Vec<String> {
         .workloads
         .iter()
         .filter(|w| w.level == ImpactLevel::Down);
-    gone.extend(workloads.map(|w| w.workload.clone()));
+    down.extend(workloads.map(|w| w.workload.clone()));
     if impact.ceph_monitors.map(RemainingMonitors::level) == Some(ImpactLevel::Down) {
-        gone.push("Ceph's monitors".to_owned());
+        down.push("Ceph's monitors".to_owned());
     }
     let volumes = impact
         .volumes
         .iter()
         .filter(|v| v.level == ImpactLevel::Down);
-    gone.extend(volumes.map(|v| format!("volumes of {}", v.workload)));
-    gone
+    down.extend(volumes.map(|v| format!("volumes of {}", v.workload)));
+    down
 }
 
 fn impact_table(id: &'static str, caption: &str, rows: &[LossRow]) -> PageTable {
@@ -143,24 +143,27 @@ fn impact_table(id: &'static str, caption: &str, rows: &[LossRow]) -> PageTable 
             None => TableCell::text("none"),
             Some(etcd) => {
                 let text = match etcd.failure_tolerance() {
-                    slack @ ..0 => format!(
+                    tolerance @ ..0 => format!(
                         "{} of {}, {} missing for a quorum",
-                        etcd.left, etcd.members, -slack
+                        etcd.left, etcd.members, -tolerance
                     ),
-                    slack => format!("{} of {}, tolerates {slack} more", etcd.left, etcd.members),
+                    tolerance => format!(
+                        "{} of {}, tolerates {tolerance} more",
+                        etcd.left, etcd.members
+                    ),
                 };
                 let cell = TableCell::figure(etcd.failure_tolerance() as f64, text);
                 cell.toned(etcd.level().into())
                     .in_unit("members that may fail")
             }
         };
-        let acts = if row.actions.is_empty() {
+        let actions = if row.actions.is_empty() {
             TableCell::text("nothing to do")
         } else {
             TableCell::text(row.actions.join("; "))
         };
         table.push(vec![
-            name_cell(&loss_name(&row.of)),
+            name_cell(&loss_name(&row.domains)),
             TableCell::figure(row.nodes as f64, row.nodes.to_string()),
             etcd,
             entries(&impact.api),
@@ -168,7 +171,7 @@ fn impact_table(id: &'static str, caption: &str, rows: &[LossRow]) -> PageTable 
             cluster_dns(impact.cluster_dns),
             workloads(&impact.workloads),
             volumes(impact),
-            acts,
+            actions,
         ]);
     }
     table
@@ -181,7 +184,7 @@ fn entries(entries: &[EntryPointImpact]) -> TableCell {
     let text = entries.iter().map(|entry| {
         let mut parts = Vec::new();
         if let Some((left, all)) = entry.load_balancers {
-            let known = match entry.names.1 {
+            let known = match entry.dns_records.1 {
                 0 => "known ",
                 _ => "",
             };
@@ -193,10 +196,10 @@ fn entries(entries: &[EntryPointImpact]) -> TableCell {
                 entry.backends.0, entry.backends.1
             ));
         }
-        if entry.names.0 < entry.names.1 {
+        if entry.dns_records.0 < entry.dns_records.1 {
             parts.push(format!(
                 "{} of {} DNS names served",
-                entry.names.0, entry.names.1
+                entry.dns_records.0, entry.dns_records.1
             ));
         }
         format!("{}: {}", entry.name, parts.join(", "))
@@ -217,36 +220,36 @@ fn cluster_dns(level: Option<ImpactLevel>) -> TableCell {
 }
 
 fn workloads(workloads: &[WorkloadImpact]) -> TableCell {
-    let Some(worst) = workloads.iter().map(|served| served.level).max() else {
+    let Some(worst) = workloads.iter().map(|workload| workload.level).max() else {
         return TableCell::text("none");
     };
-    let touched = workloads
+    let affected = workloads
         .iter()
-        .filter(|served| served.level != ImpactLevel::Unaffected || served.moved > 0);
-    let text = touched.map(|served| {
-        let moved = match served.moved {
+        .filter(|workload| workload.level != ImpactLevel::Unaffected || workload.moved > 0);
+    let text = affected.map(|workload| {
+        let moved = match workload.moved {
             0 => String::new(),
             moved => format!(", {moved} moved"),
         };
-        let moved = match served.stuck {
+        let moved = match workload.stuck {
             0 => moved,
             stuck => format!("{moved}, {stuck} stuck on lost nodes"),
         };
-        let rng = match served.placed_at_best {
-            best if best > served.placed => format!(" to {best}"),
+        let range = match workload.placed_at_best {
+            best if best > workload.placed => format!(" to {best}"),
             _ => String::new(),
         };
-        let lacks = match served.lacks.as_slice() {
+        let missing = match workload.missing_needs.as_slice() {
             [] => String::new(),
-            lacks => format!(", without {}", lacks.join(" and ")),
+            missing => format!(", without {}", missing.join(" and ")),
         };
-        let refusal = served
+        let refusal = workload
             .refusal
             .as_ref()
             .map_or(String::new(), |why| format!(" ({why})"));
         format!(
-            "{} {}{rng} of {}{moved}{lacks}{refusal}",
-            served.workload, served.placed, served.replicas
+            "{} {}{range} of {}{moved}{missing}{refusal}",
+            workload.workload, workload.placed, workload.replicas
         )
     });
     let text = text.collect::<Vec<_>>().join("; ");
@@ -259,7 +262,7 @@ fn workloads(workloads: &[WorkloadImpact]) -> TableCell {
 }
 
 fn volumes(impact: &ClusterImpact) -> TableCell {
-    let levels = impact.volumes.iter().map(|kept| kept.level);
+    let levels = impact.volumes.iter().map(|volume| volume.level);
     let monitors = impact.ceph_monitors;
     let Some(worst) = levels.chain(monitors.map(RemainingMonitors::level)).max() else {
         return TableCell::text("none");
@@ -275,29 +278,29 @@ fn volumes(impact: &ClusterImpact) -> TableCell {
     TableCell::text(text.collect::<Vec<_>>().join("; ")).toned(worst.into())
 }
 
-fn volume_text(kept: &VolumeImpact) -> String {
-    let (name, volumes) = (&kept.workload, kept.volumes);
-    if kept.without_room > 0 {
-        let lost = if kept.data_lost { ", data lost" } else { "" };
+fn volume_text(volume: &VolumeImpact) -> String {
+    let (name, volumes) = (&volume.workload, volume.volumes);
+    if volume.without_capacity > 0 {
+        let lost = if volume.data_lost { ", data lost" } else { "" };
         return format!(
             "{name}: {} of {volumes} volumes do not fit on any disk{lost}",
-            kept.without_room
+            volume.without_capacity
         );
     }
-    if kept.replicas == 1 && kept.gone == 0 && kept.unwritable == 0 {
+    if volume.replicas == 1 && volume.gone == 0 && volume.unwritable == 0 {
         return format!("{name}: {volumes} of {volumes} volumes left");
     }
-    let state = match (kept.gone, kept.unwritable) {
+    let state = match (volume.gone, volume.unwritable) {
         (0, 0) => String::new(),
-        (0, unwritable) if kept.until_rebuilt => {
+        (0, unwritable) if volume.until_rebuilt => {
             format!(", {unwritable} not writable until rebuilt")
         }
         (0, unwritable) => format!(", {unwritable} not writable"),
-        (gone, _) if kept.data_lost => format!(", {gone} lost"),
+        (gone, _) if volume.data_lost => format!(", {gone} lost"),
         (gone, _) => return format!("{name}: {} of {volumes} volumes left", volumes - gone),
     };
     format!(
         "{name}: {} of {} replicas{state}",
-        kept.fewest, kept.replicas
+        volume.fewest, volume.replicas
     )
 }

@@ -16,16 +16,16 @@ impl RemainingMonitors {
         }
     }
 
-    /// Whether it depends on the monitors' nodes if a quorum is left.
+    /// Whether the quorum depends on which nodes the monitors run on.
     #[must_use]
     pub fn is_uncertain(self) -> bool {
         self.left < self.needed && self.needed <= self.left_at_best
     }
 }
 
-/// For the workloads with data, from the states of all volumes.
+/// Returns the impact on each workload with data, given the states of all volumes.
 pub(super) fn volume_impacts(workloads: &[Workload], states: &[VolumeState]) -> Vec<VolumeImpact> {
-    let of = |(at, workload): (usize, &Workload)| {
+    let impact_of = |(at, workload): (usize, &Workload)| {
         workload.data?;
         let own: Vec<&VolumeState> = states.iter().filter(|state| state.workload == at).collect();
         let fewest = own.iter().map(|state| state.left).min()?;
@@ -33,9 +33,9 @@ pub(super) fn volume_impacts(workloads: &[Workload], states: &[VolumeState]) -> 
         let count = |test: fn(&VolumeState) -> bool| own.iter().filter(|s| test(s)).count() as u32;
         let volumes = own.len() as u32;
         let unwritable = count(|state| !state.writable);
-        let without_room = count(|state| !state.fits);
+        let without_capacity = count(|state| !state.fits);
         let gone = count(|state| state.fits && state.left == 0);
-        // Each volume of a database has all its data.
+        // Each volume of a database has all of the database's data.
         let spare = if workload.is_database() {
             volumes - 1
         } else {
@@ -53,11 +53,11 @@ pub(super) fn volume_impacts(workloads: &[Workload], states: &[VolumeState]) -> 
             fewest,
             unwritable,
             until_rebuilt: own.iter().any(|state| state.awaits_rebuild),
-            without_room,
+            without_capacity,
             gone,
-            data_lost: gone > 0 && gone + without_room > spare,
+            data_lost: gone > 0 && gone + without_capacity > spare,
             level,
         })
     };
-    workloads.iter().enumerate().filter_map(of).collect()
+    workloads.iter().enumerate().filter_map(impact_of).collect()
 }

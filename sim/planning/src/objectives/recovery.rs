@@ -1,6 +1,6 @@
-//! Whether a cluster recovers from every loss in time. Its slowest part counts.
+//! Whether a cluster recovers from every loss in time. Its slowest part determines the result.
 
-use super::{ObjectiveResult, UNLIMITED};
+use super::{ObjectiveResult, UNQUANTIFIED_SHORTFALL};
 use crate::failures::impact::{EntryPointImpact, ImpactLevel};
 use crate::failures::{LossRow, duration_text, loss_name};
 use crate::recovery::RecoveryTimes;
@@ -10,36 +10,38 @@ use crate::recovery::RecoveryTimes;
 pub(crate) enum NoRecoveryTime {
     /// The cluster does not recover.
     Never,
-    /// Nobody can say when it recovers.
+    /// The recovery time is unknown.
     Unknown,
 }
 
 /// A part of a cluster after a loss.
 struct RecoveringPart {
-    /// What is so once it has recovered.
+    /// Describes the recovered state.
     until: &'static str,
-    /// The percentage of losses after which it takes at most this time.
-    share: u32,
-    /// In seconds; none: it does not recover, or nobody can say when.
-    takes: Option<f64>,
-    /// Which of the two, and what is said then.
+    /// The percentile that `seconds` gives.
+    percentile: u32,
+    /// The recovery time. `None` if the part does not recover, or the time is unknown.
+    seconds: Option<f64>,
+    /// The reason and the message to report if `seconds` is `None`.
     otherwise: (NoRecoveryTime, &'static str),
 }
 
-/// Evaluates the objective `asked`, of `limit` seconds, for these losses.
-pub(super) fn recovery_result(asked: &str, limit: f64, rows: &[&LossRow]) -> ObjectiveResult {
-    let (takes, given) = longest_recovery(rows);
+/// Evaluates a recovery time objective for these losses. `rto` is its text, and `limit` its value in seconds.
+pub(super) fn recovery_result(rto: &str, limit: f64, rows: &[&LossRow]) -> ObjectiveResult {
+    let (takes, achieved) = longest_recovery(rows);
     let takes = takes.ok().map(|(seconds, _)| seconds);
     ObjectiveResult {
-        asked: format!("recover within {asked}"),
+        objective: format!("recover within {rto}"),
         met: takes.is_some_and(|takes| takes <= limit),
-        given,
-        shortfall: takes.map_or(UNLIMITED, |takes| (takes / limit.max(1.0) - 1.0).max(0.0)),
+        achieved,
+        shortfall: takes.map_or(UNQUANTIFIED_SHORTFALL, |takes| {
+            (takes / limit.max(1.0) - 1.0).max(0.0)
+        }),
     }
 }
 
-/// The seconds that the slowest part takes after the worst of these losses with their percentile, and the same in
-/// words.
+/// Returns the slowest part's recovery time after the worst of these losses, in seconds with its percentile, and a
+/// description of it.
 pub(crate) fn longest_recovery(rows: &[&LossRow]) -> (Result<(f64, u32), NoRecoveryTime>, String) {
     let is_down = |row: &&LossRow| row.impact.level() == ImpactLevel::Down;
     if rows.iter().any(is_down) {
@@ -50,14 +52,15 @@ pub(crate) fn longest_recovery(rows: &[&LossRow]) -> (Result<(f64, u32), NoRecov
     let mut slowest: (Result<(f64, u32), NoRecoveryTime>, String) =
         (Err(NoRecoveryTime::Unknown), nothing.to_owned());
     for &row in rows {
-        let lost = loss_name(&row.of);
+        let lost = loss_name(&row.domains);
         for part in recovering_parts(row) {
-            let Some(takes) = part.takes else {
+            let Some(takes) = part.seconds else {
                 let (reason, text) = part.otherwise;
                 return (Err(reason), format!("after the loss of {lost}, {text}"));
             };
             if slowest.0.ok().is_none_or(|(known, _)| known < takes) {
-                let (takes_text, until, share) = (duration_text(takes), part.until, part.share);
+                let (takes_text, until, share) =
+                    (duration_text(takes), part.until, part.percentile);
                 let given = format!(
                     "after the loss of {lost}, it takes {takes_text} (p{share}) \
                      until {until}"
@@ -74,8 +77,8 @@ fn recovering_parts(row: &LossRow) -> Vec<RecoveringPart> {
     let (impact, recovery) = (&row.impact, &row.recovery);
     let part = |until, times: Option<RecoveryTimes>| RecoveringPart {
         until,
-        share: 99,
-        takes: times.map(|times| times.p99),
+        percentile: 99,
+        seconds: times.map(|times| times.p99),
         otherwise: (
             NoRecoveryTime::Unknown,
             "the verdict is unknown: without Kubernetes, nothing detects lost worker nodes",
@@ -100,12 +103,12 @@ fn recovering_parts(row: &LossRow) -> Vec<RecoveringPart> {
         parts.push(part(until, recovery.cluster_dns));
     }
     let mut entries = impact.api.iter().chain(&impact.ingress);
-    if entries.any(EntryPointImpact::is_half_lost) {
+    if entries.any(EntryPointImpact::is_partly_lost) {
         parts.push(RecoveringPart {
             until: "DNS stops returning failed addresses",
-            // 9 % of resolvers keep answers longer than their TTL; no design can change that.
-            share: 90,
-            takes: recovery.names.map(|times| times.p90),
+            // 9 % of resolvers cache answers beyond their TTL, which no design can change.
+            percentile: 90,
+            seconds: recovery.names.map(|times| times.p90),
             otherwise: (
                 NoRecoveryTime::Never,
                 "DNS keeps returning the failed address: a DNS record has no health check, its \

@@ -1,13 +1,12 @@
 //! Whether a cluster survives the loss of any two domains at once.
 
-use super::{ObjectiveResult, UNLIMITED};
+use super::{ObjectiveResult, UNQUANTIFIED_SHORTFALL};
 use crate::failures::AnyTwoLosses;
 
-/// Pairs that are named.
-const NAMED: usize = 3;
+/// The maximum number of pairs that the result names.
+const MAX_NAMED: usize = 3;
 
-/// Evaluates the objective. If not every pair was evaluated and none of them takes anything down, nobody
-/// knows whether it is met.
+/// Evaluates the objective. The verdict is unknown if only some pairs were evaluated and none of them causes an outage.
 pub(super) fn two_losses_result(losses: &AnyTwoLosses) -> ObjectiveResult {
     let AnyTwoLosses {
         kind,
@@ -16,32 +15,32 @@ pub(super) fn two_losses_result(losses: &AnyTwoLosses) -> ObjectiveResult {
         fatal,
     } = losses;
     let word = kind.word();
-    let result = |shortfall: f64, given: String| ObjectiveResult {
-        asked: format!("survive the loss of any two {word}s at once"),
+    let result = |shortfall: f64, achieved: String| ObjectiveResult {
+        objective: format!("survive the loss of any two {word}s at once"),
         met: shortfall == 0.0,
-        given,
+        achieved,
         shortfall,
     };
     if !fatal.is_empty() {
-        let mut given = format!(
+        let mut achieved = format!(
             "these losses cause an outage: {}",
-            fatal[..fatal.len().min(NAMED)].join(", ")
+            fatal[..fatal.len().min(MAX_NAMED)].join(", ")
         );
-        if fatal.len() > NAMED {
-            given += &format!(" and {} more", fatal.len() - NAMED);
+        if fatal.len() > MAX_NAMED {
+            achieved += &format!(" and {} more", fatal.len() - MAX_NAMED);
         }
-        return result(fatal.len() as f64, given);
+        return result(fatal.len() as f64, achieved);
     }
     if *pairs == 0 {
-        let given = format!("the verdict is unknown: the design has fewer than two {word}s");
-        return result(UNLIMITED, given);
+        let achieved = format!("the verdict is unknown: the design has fewer than two {word}s");
+        return result(UNQUANTIFIED_SHORTFALL, achieved);
     }
     if evaluated < pairs {
-        let given = format!(
+        let achieved = format!(
             "the verdict is unknown: only {evaluated} of {pairs} pairs were evaluated, and none \
              of those causes an outage"
         );
-        return result(UNLIMITED, given);
+        return result(UNQUANTIFIED_SHORTFALL, achieved);
     }
     result(0.0, format!("none of {pairs} pairs causes an outage"))
 }
@@ -62,16 +61,16 @@ mod tests {
     }
 
     #[test]
-    fn objective_that_cannot_be_judged_is_not_met() {
+    fn objective_that_cannot_be_evaluated_is_not_met() {
         assert!(losses(10, 10, 0).met);
         for (pairs, evaluated) in [(0, 0), (4_950, 2_000)] {
             let unknown = losses(pairs, evaluated, 0);
             assert!(!unknown.met && unknown.shortfall > 0.0);
-            assert!(unknown.given.starts_with("the verdict is unknown"));
+            assert!(unknown.achieved.starts_with("the verdict is unknown"));
         }
         let missed = losses(4_950, 2_000, 5);
         assert!(!missed.met);
         let expected = "these losses cause an outage: pair 1, pair 2, pair 3 and 2 more";
-        assert_eq!(missed.given, expected);
+        assert_eq!(missed.achieved, expected);
     }
 }

@@ -1,12 +1,12 @@
-//! The price of a month as an answer.
+//! The monthly price as a headline figure.
 
-use super::some_of;
+use super::short_list;
 use crate::data::PlanningData;
 use crate::price::{DesignPrice, PriceGroup, price_cell};
 use quorate_manifest::text::count_text;
 use quorate_pages::{PageAnswer, Tone};
 
-/// The total, with what it lacks and its largest part. None: the tables could not be read.
+/// The total, with its unpriced items and its largest part. `priced` is `None` if the tables could not be read.
 pub(crate) fn cost_answer(priced: Option<(&DesignPrice, &PlanningData)>) -> PageAnswer {
     let question = "Monthly cost before tax".to_owned();
     let Some((price, data)) = priced else {
@@ -24,7 +24,7 @@ pub(crate) fn cost_answer(priced: Option<(&DesignPrice, &PlanningData)>) -> Page
         let items = count_text(unknown.len(), "item");
         details.push(format!(
             "Excludes {items} with an unknown price: {}.",
-            some_of(&unknown)
+            short_list(&unknown)
         ));
     }
     details.extend(largest_part(price, data));
@@ -60,11 +60,11 @@ fn largest_part(price: &DesignPrice, data: &PlanningData) -> Option<String> {
         PriceGroup::Egress => "outgoing traffic",
         other => other.word(),
     };
-    let of = if month.unknown.is_empty() {
+    let qualifier = if month.unknown.is_empty() {
         ""
     } else {
         " of the known cost"
     };
     let share = 100.0 * amount / month.total;
-    (amount > 0.0).then(|| format!("The largest part{of}: {name}, {share:.0}%."))
+    (amount > 0.0).then(|| format!("The largest part{qualifier}: {name}, {share:.0}%."))
 }

@@ -1,4 +1,4 @@
-//! A recording as the items of the picture: the place, the look and the words of each fact.
+//! Converts a recording into items of the picture: the slot, health and label of each fact.
 
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::VolumeReplicaState;
@@ -11,33 +11,34 @@ use quorate_world::recording::{
 };
 use std::ops::Range;
 
-/// How an item is, and the same in words.
+/// An item's health, and its description.
 type ItemState<'a> = (ItemLook, &'a str);
 
-/// All items of a recording with their seconds. A workload that is not judged is shown so all the time.
+/// All items of a recording, with their seconds. A workload that is not evaluated is shown as unknown throughout.
 pub(super) fn items(
     manifest: &Manifest,
     recording: &RunRecording,
 ) -> Vec<(PictureItem, Range<u32>)> {
     let workloads = manifest.spec.workloads.iter();
-    let open = workloads.filter(|it| it.not_judged().is_some());
-    let open: Vec<&str> = open.map(|it| it.name.as_str()).collect();
+    let unknown = workloads.filter(|it| it.unknown_verdict().is_some());
+    let unknown: Vec<&str> = unknown.map(|it| it.name.as_str()).collect();
     let mut all = Vec::new();
     for (fact, seconds) in &recording.facts {
-        let is_open = match fact {
-            ClusterFact::Workload { name, .. } => open.contains(&name.as_str()),
-            ClusterFact::Pods(pod, _) => open.contains(&pod.workload.as_str()),
+        let is_unknown = match fact {
+            ClusterFact::Workload { name, .. } => unknown.contains(&name.as_str()),
+            ClusterFact::Pods(pod, _) => unknown.contains(&pod.workload.as_str()),
             _ => false,
         };
-        if !is_open {
+        if !is_unknown {
             let items = items_of(fact, recording).into_iter();
             all.extend(items.map(|item| (item, seconds.clone())));
         }
     }
-    let not_judged = |name: &str| line(PictureSlot::Workloads, name, (Unknown, "unknown"));
+    let unknown_line = |name: &str| line(PictureSlot::Workloads, name, (Unknown, "unknown"));
     all.extend(
-        open.into_iter()
-            .map(|name| (not_judged(name), 0..recording.length + 1)),
+        unknown
+            .into_iter()
+            .map(|name| (unknown_line(name), 0..recording.length + 1)),
     );
     all
 }
@@ -81,7 +82,7 @@ fn items_of(fact: &ClusterFact, recording: &RunRecording) -> Vec<PictureItem> {
         ),
         ClusterFact::Forward {
             machine,
-            role,
+            listener,
             has_backend,
         } => {
             let state = match has_backend {
@@ -89,7 +90,7 @@ fn items_of(fact: &ClusterFact, recording: &RunRecording) -> Vec<PictureItem> {
                 Some(false) => (Waits, "no backend"),
                 Some(true) => (Works, ""),
             };
-            item(node(machine), ItemShape::Entry, role, state)
+            item(node(machine), ItemShape::Entry, listener, state)
         }
         ClusterFact::Pods(pod, count) => {
             let slot = pod.machine.as_ref().map_or(PictureSlot::Unplaced, node);
@@ -97,15 +98,15 @@ fn items_of(fact: &ClusterFact, recording: &RunRecording) -> Vec<PictureItem> {
             let label = counted(&format!("{}{primary}", pod.workload), *count);
             item(slot, ItemShape::Pod, &label, pod_state(pod))
         }
-        ClusterFact::VolumeReplicas(copy, count) => {
-            let state = match copy.state {
+        ClusterFact::VolumeReplicas(replica, count) => {
+            let state = match replica.state {
                 None => (Lost, "lost"),
                 Some(VolumeReplicaState::Unknown) => (Unknown, "not in use"),
                 Some(VolumeReplicaState::Rebuilding) => (Waits, "rebuilding"),
                 Some(VolumeReplicaState::Good) => (Works, ""),
             };
-            let label = counted(&format!("{} data", copy.owner), *count);
-            item(node(&copy.machine), ItemShape::Copy, &label, state)
+            let label = counted(&format!("{} data", replica.owner), *count);
+            item(node(&replica.machine), ItemShape::Replica, &label, state)
         }
         ClusterFact::Name {
             name,
@@ -123,8 +124,8 @@ fn items_of(fact: &ClusterFact, recording: &RunRecording) -> Vec<PictureItem> {
             name,
             working,
             desired,
-            lacks,
-        } => workload_item(name, (*working, *desired), lacks.as_deref()),
+            down,
+        } => workload_item(name, (*working, *desired), down.as_deref()),
         ClusterFact::Obstacle(text, is_outage) => {
             let look = if *is_outage { Lost } else { Waits };
             line(PictureSlot::Trouble, text, (look, ""))
@@ -174,7 +175,7 @@ fn pod_state(pod: &RecordedPod) -> ItemState<'static> {
     }
 }
 
-/// The state of a name, and the addresses that it gives.
+/// The items for a DNS name: its state, and the addresses that it resolves to.
 fn name_items(
     slot: &PictureSlot,
     addresses: Option<&[(EndpointId, bool)]>,
@@ -185,7 +186,7 @@ fn name_items(
         Some([]) => (Lost, "returns no address"),
         Some(_) => (Works, "resolves to"),
     };
-    let given = addresses.into_iter().flatten().map(|(machine, is_lost)| {
+    let address_items = addresses.into_iter().flatten().map(|(machine, is_lost)| {
         let state = if *is_lost {
             (Lost, "lost")
         } else {
@@ -198,14 +199,16 @@ fn name_items(
             state,
         )
     });
-    given.chain([line(slot.clone(), "", state)]).collect()
+    address_items
+        .chain([line(slot.clone(), "", state)])
+        .collect()
 }
 
-fn workload_item(name: &str, (working, desired): (u32, u32), lacks: Option<&str>) -> PictureItem {
+fn workload_item(name: &str, (working, desired): (u32, u32), missing: Option<&str>) -> PictureItem {
     let pods = format!("{working} of {desired} pods");
-    let (look, state) = match lacks {
-        Some(lacks) if lacks == name => (Lost, format!("down, {pods}")),
-        Some(lacks) => (Lost, format!("down without {lacks}")),
+    let (look, state) = match missing {
+        Some(missing) if missing == name => (Lost, format!("down, {pods}")),
+        Some(missing) => (Lost, format!("down without {missing}")),
         None if working < desired => (Waits, pods),
         None => (Works, pods),
     };

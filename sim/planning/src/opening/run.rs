@@ -14,16 +14,16 @@ use quorate_world::recording::{ClusterFact, RunRecording};
 use quorate_world::timeline::{TimelineEvent, TimelineNote, TimelineTrack};
 use std::cmp::Reverse;
 
-/// Groups of users that a run shows: those with the most failed requests.
-const GROUPS: usize = 4;
+/// The maximum number of user groups that a run shows. Those with the most failed requests are chosen.
+const MAX_GROUPS: usize = 4;
 
-/// Events that a run lists; the others are counted.
-const EVENTS: usize = 80;
+/// The maximum number of events that a run lists. The rest are only counted.
+const MAX_EVENTS: usize = 80;
 
-/// The picture begins no earlier in a run: in these seconds an election is over, and users notice the failure.
-const SETTLED: usize = 10;
+/// The earliest second at which the picture starts. By then an election is over, and users notice the failure.
+const EARLIEST_FIRST_SECOND: usize = 10;
 
-/// A failure of the standard suite with all its runs, and the recording of one.
+/// A failure of the standard suite with all its runs, and the recording of one run.
 #[derive(Debug, Clone)]
 pub struct RecordedFailure<'a> {
     pub(crate) runs: &'a ScenarioRuns,
@@ -32,7 +32,7 @@ pub struct RecordedFailure<'a> {
     recording: &'a RunRecording,
 }
 
-/// The seed of the run that shows a failure best: one that misses something, or else the slowest.
+/// The seed of the run that best shows a failure: a run that misses an expectation, or else the slowest run.
 #[must_use]
 pub fn seed_to_record(runs: &ScenarioRuns) -> Option<u64> {
     let longest = |run: &&RunOutcome| Reverse(run.recoveries.iter().map(|it| it.recovery).max());
@@ -52,17 +52,17 @@ impl<'a> RecordedFailure<'a> {
         })
     }
 
-    /// Whether its runs prove anything.
-    pub(crate) fn is_judged(&self) -> bool {
+    /// Whether the runs are conclusive.
+    pub(crate) fn is_conclusive(&self) -> bool {
         self.impact.verdict < Verdict::Invalid
     }
 
-    /// How long requests fail in the worst run; none for changes, and without clients.
+    /// How long requests fail in the worst run. `None` for changes, and if there are no clients.
     pub(crate) fn errors_ms(&self) -> Option<u64> {
         Some(self.impact.hardest_hit.as_ref()?.recovery?.worst)
     }
 
-    /// A run ends a failure soon after the time that is allowed, so a longer time is a lower bound.
+    /// Formats a recovery time. A run ends a failure soon after the allowed time, so a longer time is a lower bound.
     pub(crate) fn time_text(&self, ms: u64) -> String {
         if ms > self.impact.within_ms {
             format!("over {}", Duration(Span::from_ms(self.impact.within_ms)))
@@ -73,7 +73,7 @@ impl<'a> RecordedFailure<'a> {
 
     fn wait(&self) -> String {
         match (&self.impact.hardest_hit, self.errors_ms()) {
-            _ if !self.is_judged() => String::new(),
+            _ if !self.is_conclusive() => String::new(),
             (None, _) => "no users simulated".to_owned(),
             (Some(hit), _) if hit.failed == 0 => "no request fails".to_owned(),
             (Some(_), Some(ms @ 1..)) => format!("requests fail for {}", self.time_text(ms)),
@@ -81,12 +81,12 @@ impl<'a> RecordedFailure<'a> {
         }
     }
 
-    fn verdict(&self, manifest: &Manifest, is_doubted: bool) -> TableCell {
-        let (text, tone) = match (self.impact.holds, self.impact.verdict.is_acceptable()) {
-            _ if !self.is_judged() => ("unknown", Tone::Unknown),
+    fn verdict(&self, manifest: &Manifest, is_uncertain: bool) -> TableCell {
+        let (text, tone) = match (self.impact.survives, self.impact.verdict.is_acceptable()) {
+            _ if !self.is_conclusive() => ("unknown", Tone::Unknown),
             (false, false) => ("not survived", Tone::Bad),
             (false, true) => ("not survived, not required", Tone::Warn),
-            _ if is_doubted => ("may not survive", Tone::Warn),
+            _ if is_uncertain => ("may not survive", Tone::Warn),
             _ if unknowns::without_verdict(manifest).is_some() => {
                 ("survived, some workloads unknown", Tone::Unknown)
             }
@@ -97,7 +97,7 @@ impl<'a> RecordedFailure<'a> {
         TableCell::text(text).toned(tone)
     }
 
-    /// Why it does not hold, or else what users notice and why.
+    /// Explains why the cluster does not survive the failure, or else what users notice and why.
     fn story(&self) -> String {
         let all = &self.runs.runs;
         if let Some(run) = all.iter().find(|it| !it.diagnosis.differences.is_empty()) {
@@ -107,8 +107,8 @@ impl<'a> RecordedFailure<'a> {
         if let Some(run) = self.runs.missed_run() {
             let cause = self.impact.cause.as_ref();
             let cause = cause.map_or_else(|| failure_cause(run), |it| it.text.clone());
-            let missed = all.iter().filter(|it| !it.holds()).count();
-            return match (self.is_judged(), all.len()) {
+            let missed = all.iter().filter(|it| !it.passes()).count();
+            return match (self.is_conclusive(), all.len()) {
                 (false, _) => format!("The run is inconclusive: {cause}."),
                 (true, 1) => format!("The cause: {cause}."),
                 (true, runs) => format!("The cause: {cause}. It fails in {missed} of {runs} runs."),
@@ -125,9 +125,9 @@ impl<'a> RecordedFailure<'a> {
         super::sentence(&self.wait()) + &longest
     }
 
-    /// `doubt`: why it may not hold although its runs do.
-    fn picture_run(&self, manifest: &Manifest, doubt: Option<String>) -> PictureRun {
-        let doubt = doubt.filter(|_| self.impact.holds);
+    /// `uncertainty` says why the cluster may not survive the failure although its runs pass.
+    fn picture_run(&self, manifest: &Manifest, uncertainty: Option<String>) -> PictureRun {
+        let uncertainty = uncertainty.filter(|_| self.impact.survives);
         let mut items = items(manifest, self.recording);
         for fault in &self.recorded.series.faults {
             let label = format!("Injected: {}", fault.label);
@@ -139,14 +139,14 @@ impl<'a> RecordedFailure<'a> {
         let failed = |share: &u8| u64::from(100 - share);
         success
             .sort_by_key(|(_, shares)| Reverse(shares.iter().flatten().map(failed).sum::<u64>()));
-        success.truncate(GROUPS);
+        success.truncate(MAX_GROUPS);
         let mut run = PictureRun {
             title: self.runs.heading().to_owned(),
-            verdict: self.verdict(manifest, doubt.is_some()),
+            verdict: self.verdict(manifest, uncertainty.is_some()),
             wait: self.wait(),
             story: [self.story()]
                 .into_iter()
-                .chain(doubt)
+                .chain(uncertainty)
                 .collect::<Vec<_>>()
                 .join(" "),
             command: self.runs.replay(self.recorded.seed),
@@ -157,23 +157,26 @@ impl<'a> RecordedFailure<'a> {
             items,
             events: events(&self.recorded.notes),
         };
-        if self.is_judged() {
+        if self.is_conclusive() {
             run.first_shown = busiest_second(&run);
         }
         run
     }
 }
 
-/// The runs of these failures: the required ones first, and of those the worst.
-/// `doubt` says why a failure may not hold although its runs do.
+/// Converts failures to runs for the picture, with required failures first and then the worst first. `uncertainty` says
+/// why the cluster may not survive a failure although its runs pass.
 pub(crate) fn picture_runs(
     manifest: &Manifest,
     failures: &[RecordedFailure<'_>],
-    doubt: impl Fn(&RecordedFailure<'_>) -> Option<String>,
+    uncertainty: impl Fn(&RecordedFailure<'_>) -> Option<String>,
 ) -> Vec<PictureRun> {
-    let runs = failures
-        .iter()
-        .map(|it| (it.impact.asked, it.picture_run(manifest, doubt(it))));
+    let runs = failures.iter().map(|it| {
+        (
+            it.impact.is_required,
+            it.picture_run(manifest, uncertainty(it)),
+        )
+    });
     let mut runs: Vec<(bool, PictureRun)> = runs.collect();
     let order = [Tone::Bad, Tone::Unknown, Tone::Warn, Tone::Good];
     runs.sort_by_key(|(is_required, run)| {
@@ -188,7 +191,7 @@ fn second(time: Time) -> u32 {
     time.since(Time::ZERO).as_secs() as u32
 }
 
-/// The beginning of the second phase, and the ends of the run where there is room for their names.
+/// The labels of the time axis: the start of the second phase, and the start and end of the run if there is space.
 fn marks(run: &RunOutcome, length: u32) -> Vec<(u32, String)> {
     let later = run
         .series
@@ -199,13 +202,13 @@ fn marks(run: &RunOutcome, length: u32) -> Vec<(u32, String)> {
             _ => (second(phase.from), "converged or timed out"),
         });
     let at = later.map(|(at, _)| at);
-    let begin = at.is_none_or(|at| at * 4 > length).then_some((0, "start"));
+    let start = at.is_none_or(|at| at * 4 > length).then_some((0, "start"));
     let end = (length > 0 && at.is_none_or(|at| at * 4 < length)).then_some((length, "end"));
-    let marks = [begin, later, end].into_iter().flatten();
+    let marks = [start, later, end].into_iter().flatten();
     marks.map(|(at, name)| (at, name.to_owned())).collect()
 }
 
-/// The first second in which the most is lost, waits or has moved, and the most requests fail.
+/// The first second with the most items that are lost, waiting or moved, and the most failed requests.
 fn busiest_second(run: &PictureRun) -> u32 {
     let mut scores = vec![0_u32; run.length as usize + 1];
     for (item, seconds) in &run.items {
@@ -226,14 +229,16 @@ fn busiest_second(run: &PictureRun) -> u32 {
             *score += u32::from(100 - share.unwrap_or(100)).div_ceil(10);
         }
     }
-    let settled = (0..).zip(scores).skip(SETTLED.min(run.length as usize));
+    let settled = (0..)
+        .zip(scores)
+        .skip(EARLIEST_FIRST_SECOND.min(run.length as usize));
     let best = settled.min_by_key(|(_, score)| Reverse(*score));
     best.map_or(0, |(second, _)| second)
 }
 
-/// Without health checks of backends, calls to providers and single steps, which are most of a timeline.
+/// The notable events. Omits backend health checks, provider calls and single steps, which make up most of a timeline.
 fn events(notes: &[TimelineNote]) -> Vec<(u32, String)> {
-    let told = notes.iter().filter(|note| match note.track {
+    let notable = notes.iter().filter(|note| match note.track {
         TimelineTrack::Phase | TimelineTrack::Date | TimelineTrack::Cloud => false,
         TimelineTrack::Entry => note.event == Some(TimelineEvent::DnsChanged),
         TimelineTrack::Engine => matches!(
@@ -242,11 +247,11 @@ fn events(notes: &[TimelineNote]) -> Vec<(u32, String)> {
         ),
         _ => true,
     });
-    let told = told.map(|note| (second(note.at), format!("{}: {}", note.track, note.text)));
-    let mut events: Vec<(u32, String)> = told.collect();
-    if let Some(&(at, _)) = events.get(EVENTS) {
-        let more = count_text(events.len() - EVENTS, "more event");
-        events.truncate(EVENTS);
+    let notable = notable.map(|note| (second(note.at), format!("{}: {}", note.track, note.text)));
+    let mut events: Vec<(u32, String)> = notable.collect();
+    if let Some(&(at, _)) = events.get(MAX_EVENTS) {
+        let more = count_text(events.len() - MAX_EVENTS, "more event");
+        events.truncate(MAX_EVENTS);
         events.push((at, format!("{more}; the command below shows all")));
     }
     events

@@ -1,17 +1,16 @@
-//! What to do first: from the findings of validation, and from the parts of the manifest that causes of runs name.
+//! The recommended first steps, derived from validation findings and from the causes of failed runs.
 
-use super::{RecordedFailure, capitalised, sentence, some_of};
+use super::{RecordedFailure, capitalised, sentence, short_list};
 use quorate_manifest::diagnostic::{Finding, Severity};
 use quorate_manifest::manifest::Manifest;
 use quorate_pages::FirstStep;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-/// So many steps are shown.
-const STEPS: usize = 3;
+const MAX_STEPS: usize = 3;
 
-/// The most important first: `advised`, errors, causes of failures that have to be survived, warnings, `missed`
-/// objectives if only warnings are before them, and causes of other failures. One for each part of the manifest.
+/// Returns at most one step per part of the manifest, in this order: `advised`, errors, causes of required failures,
+/// warnings, `missed` objectives (only if nothing but warnings precedes them), and causes of other failures.
 pub(crate) fn first_steps(
     manifest: &Manifest,
     failures: &[RecordedFailure<'_>],
@@ -20,7 +19,7 @@ pub(crate) fn first_steps(
 ) -> Vec<FirstStep> {
     let mut findings = quorate_validate::validate(manifest);
     let mut codes = BTreeSet::new();
-    // That a type is not in the catalogue says nothing about the design.
+    // A machine type that is missing from the catalogue says nothing about the design.
     findings.retain(|it| it.code != "unknown-machine-type" && codes.insert(it.code));
     let found = |severity: Severity| {
         let such = findings.iter().filter(move |it| it.severity == severity);
@@ -36,30 +35,30 @@ pub(crate) fn first_steps(
         .chain(cause_steps(manifest, failures, false));
     let mut steps: Vec<FirstStep> = Vec::new();
     for step in all {
-        if steps.len() < STEPS && !steps.iter().any(|known| is_same_part(known, &step)) {
+        if steps.len() < MAX_STEPS && !steps.iter().any(|known| is_same_part(known, &step)) {
             steps.push(step);
         }
     }
     steps
 }
 
-/// A step without a place.
+/// Creates a step without a position in the manifest.
 pub(crate) fn step(what: &str, why: String) -> FirstStep {
     FirstStep {
         what: capitalised(what),
         why,
-        place: String::new(),
+        position: String::new(),
         commands: Vec::new(),
     }
 }
 
-/// Whether both name one place, or one names a field of the other's field.
+/// Whether both steps name the same position, or one names a subfield of the other's field.
 fn is_same_part(one: &FirstStep, other: &FirstStep) -> bool {
     let is_in = |inner: &str, outer: &str| {
         let rest = inner.strip_prefix(outer).filter(|_| !outer.is_empty());
         rest.is_some_and(|rest| rest.is_empty() || (rest.starts_with('.') && outer.contains("].")))
     };
-    is_in(&one.place, &other.place) || is_in(&other.place, &one.place)
+    is_in(&one.position, &other.position) || is_in(&other.position, &one.position)
 }
 
 fn finding_step(finding: &Finding) -> FirstStep {
@@ -68,51 +67,51 @@ fn finding_step(finding: &Finding) -> FirstStep {
         why => format!("{} {}", sentence(&finding.message), sentence(why)),
     };
     FirstStep {
-        place: finding.path.as_str().to_owned(),
+        position: finding.path.as_str().to_owned(),
         ..step(&finding.fix, why)
     }
 }
 
-/// A step for each place that causes name, the one with the most failures first.
+/// Returns a step for each manifest position that a cause names, ordered by descending number of failures.
 fn cause_steps(
     manifest: &Manifest,
     failures: &[RecordedFailure<'_>],
     is_required: bool,
 ) -> Vec<FirstStep> {
-    let mut places: Vec<(&str, &str, Vec<&str>)> = Vec::new();
-    let meant = failures
+    let mut positions: Vec<(&str, &str, Vec<&str>)> = Vec::new();
+    let relevant = failures
         .iter()
         .filter(|it| it.impact.verdict.is_acceptable() != is_required);
-    for failure in meant {
+    for failure in relevant {
         let Some(cause) = &failure.impact.cause else {
             continue;
         };
-        let (place, title) = (
-            cause.place.as_deref().unwrap_or_default(),
+        let (position, title) = (
+            cause.path.as_deref().unwrap_or_default(),
             failure.runs.heading(),
         );
-        match places.iter_mut().find(|known| known.0 == place) {
+        match positions.iter_mut().find(|known| known.0 == position) {
             Some(known) => known.2.push(title),
-            None => places.push((place, cause.text.as_str(), vec![title])),
+            None => positions.push((position, cause.text.as_str(), vec![title])),
         }
     }
-    places.sort_by_key(|(place, _, titles)| (place.is_empty(), Reverse(titles.len())));
-    let steps = places.into_iter().map(|(place, cause, titles)| {
+    positions.sort_by_key(|(position, _, titles)| (position.is_empty(), Reverse(titles.len())));
+    let steps = positions.into_iter().map(|(position, cause, titles)| {
         let mut why = format!("{}: {cause}.", titles[0]);
-        if titles.len() > 1 && !place.is_empty() {
-            why.push_str(&format!(" Also: {}.", some_of(&titles[1..])));
+        if titles.len() > 1 && !position.is_empty() {
+            why.push_str(&format!(" Also: {}.", short_list(&titles[1..])));
         }
         FirstStep {
-            place: place.to_owned(),
-            ..step(&remedy(manifest, place), why)
+            position: position.to_owned(),
+            ..step(&remedy(manifest, position), why)
         }
     });
     steps.collect()
 }
 
-/// What helps against a cause in this part of the manifest, such as `spec.workloads[3].replicas`.
-fn remedy(manifest: &Manifest, place: &str) -> String {
-    let mut parts = place
+/// The remedy for a cause at this position in the manifest, such as `spec.workloads[3].replicas`.
+fn remedy(manifest: &Manifest, position: &str) -> String {
+    let mut parts = position
         .split(['.', '[', ']'])
         .filter(|it| !it.is_empty())
         .skip(1);

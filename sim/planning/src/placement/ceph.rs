@@ -1,8 +1,8 @@
-//! What a loss leaves of Ceph: its monitors, and the copies of its placement groups.
+//! The state of Ceph after a loss: its monitors, and the replicas of its placement groups.
 //!
-//! Ceph divides all volumes into placement groups over all nodes with disks, so every volume has some
-//! groups with the worst case of a loss. Which workers get the monitors is not known, only that they are
-//! as far apart as `storage.spread` allows.
+//! Ceph divides all volumes into placement groups over all nodes with disks, so every volume has some groups that
+//! suffer the worst case of a loss. It is not known which workers get the monitors, only that they are as far apart as
+//! `storage.spread` allows.
 
 use super::SchedulerInput;
 use super::input::SchedulerNode;
@@ -30,17 +30,17 @@ pub struct RemainingMonitors {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct CephAfterLoss {
     pub(super) monitors: RemainingMonitors,
-    /// The copies that the worst placement group has left.
-    pub(super) copies_left: u32,
-    /// Whether it can copy that group often enough for writes, on the remaining nodes.
+    /// The remaining replicas of the worst placement group.
+    pub(super) replicas_left: u32,
+    /// Whether Ceph can rebuild enough replicas of that group on the remaining nodes to accept writes.
     pub(super) can_rebuild: bool,
     /// Whether a node with disks is lost.
     pub(super) is_damaged: bool,
 }
 
-/// A place that keeps copies apart: some of its nodes, and how many of these are lost.
+/// A failure domain over which Ceph spreads replicas: its number of relevant nodes, and how many of them are lost.
 #[derive(Debug, Clone, Copy)]
-struct CephPlace {
+struct CephDomain {
     nodes: u32,
     lost: u32,
 }
@@ -51,130 +51,133 @@ impl SchedulerInput {
         storage.filter(|storage| storage.engine == StorageEngine::RookCeph)
     }
 
-    /// Such nodes, by the place that keeps Ceph's copies apart.
-    fn ceph_nodes(&self, is_wanted: fn(&SchedulerNode) -> bool) -> Vec<Vec<usize>> {
+    /// The nodes that satisfy `is_included`, grouped by the failure domains over which Ceph spreads replicas.
+    fn ceph_nodes(&self, is_included: fn(&SchedulerNode) -> bool) -> Vec<Vec<usize>> {
         let Some(storage) = self.ceph() else {
             return Vec::new();
         };
-        let mut places = BTreeMap::<usize, Vec<usize>>::new();
+        let mut domains = BTreeMap::<usize, Vec<usize>>::new();
         for (at, node) in self.nodes.iter().enumerate() {
-            if is_wanted(node) {
+            if is_included(node) {
                 let label = node.labels[storage.spread as usize];
-                places.entry(label).or_default().push(at);
+                domains.entry(label).or_default().push(at);
             }
         }
-        places.into_values().collect()
+        domains.into_values().collect()
     }
 
-    fn ceph_places(
+    fn ceph_domains(
         &self,
         lost: &LostParts,
-        is_wanted: fn(&SchedulerNode) -> bool,
-    ) -> Vec<CephPlace> {
-        let place = |nodes: Vec<usize>| CephPlace {
+        is_included: fn(&SchedulerNode) -> bool,
+    ) -> Vec<CephDomain> {
+        let domain = |nodes: Vec<usize>| CephDomain {
             nodes: nodes.len() as u32,
-            lost: nodes.iter().filter(|node| !lost.leaves(**node)).count() as u32,
+            lost: nodes.iter().filter(|node| !lost.spares(**node)).count() as u32,
         };
-        self.ceph_nodes(is_wanted).into_iter().map(place).collect()
+        self.ceph_nodes(is_included)
+            .into_iter()
+            .map(domain)
+            .collect()
     }
 
-    /// The nodes of each place that keeps copies apart, and how many places have to lose a node until a
-    /// volume cannot be written. None without Ceph.
+    /// The storage nodes of each failure domain, and the number of domains that have to lose a node before a volume
+    /// becomes unwritable. `None` without Ceph.
     pub(crate) fn ceph_tolerance(&self) -> Option<(Vec<Vec<usize>>, u32)> {
         let storage = self.ceph()?;
-        let places = self.ceph_nodes(|node| node.stores);
-        let copies = storage.replicas.min(places.len() as u32);
-        let fatal = (copies + 1).saturating_sub(storage.replicas_to_write());
-        Some((places, fatal))
+        let domains = self.ceph_nodes(|node| node.stores_volumes);
+        let replica_count = storage.replicas.min(domains.len() as u32);
+        let fatal = (replica_count + 1).saturating_sub(storage.replicas_to_write());
+        Some((domains, fatal))
     }
 
-    /// Workers that may have the monitors: the first of each place in turn.
+    /// A typical choice of workers for the monitors: the first worker of each domain in turn.
     pub(crate) fn typical_monitors(&self) -> Vec<usize> {
-        let places = self.ceph_nodes(|node| node.takes_pods);
+        let domains = self.ceph_nodes(|node| node.accepts_pods);
         let monitors = CEPH_MONITORS as usize;
-        let turn = |turn: usize| places.iter().filter_map(move |nodes| nodes.get(turn));
+        let round = |round: usize| domains.iter().filter_map(move |nodes| nodes.get(round));
         (0..monitors)
-            .flat_map(turn)
+            .flat_map(round)
             .take(monitors)
             .copied()
             .collect()
     }
 
-    /// Whether Ceph's disks hold the copies of so many bytes.
-    pub(super) fn ceph_holds(&self, bytes: u64) -> bool {
-        let places = self.ceph_nodes(|node| node.stores);
+    /// Whether Ceph's disks have capacity for all replicas of `bytes` bytes.
+    pub(super) fn fits_in_ceph(&self, bytes: u64) -> bool {
+        let domains = self.ceph_nodes(|node| node.stores_volumes);
         let replicas = self.ceph().map_or(0, |storage| storage.replicas);
-        let copies = u64::from(replicas).min(places.len() as u64);
-        let room = |nodes: &Vec<usize>| {
-            let rooms = nodes.iter().map(|node| self.nodes[*node].volume_room);
-            (rooms.fold(0, u64::saturating_add), 1)
+        let replica_count = u64::from(replicas).min(domains.len() as u64);
+        let capacity = |nodes: &Vec<usize>| {
+            let capacities = nodes.iter().map(|node| self.nodes[*node].volume_capacity);
+            (capacities.fold(0, u64::saturating_add), 1)
         };
-        copies > 0 && replicas_fit(bytes, copies, places.iter().map(room))
+        replica_count > 0 && replicas_fit(bytes, replica_count, domains.iter().map(capacity))
     }
 
-    /// None without Ceph.
+    /// The state of Ceph after a loss. `None` without Ceph.
     pub(super) fn ceph_after(&self, lost: &LostParts) -> Option<CephAfterLoss> {
         let storage = self.ceph()?;
-        let places = self.ceph_places(lost, |node| node.stores);
-        let damaged = places.iter().filter(|place| place.lost > 0).count() as u32;
-        let whole = storage.replicas.min(places.len() as u32);
-        let alive = places
+        let domains = self.ceph_domains(lost, |node| node.stores_volumes);
+        let damaged = domains.iter().filter(|domain| domain.lost > 0).count() as u32;
+        let intact = storage.replicas.min(domains.len() as u32);
+        let alive = domains
             .iter()
-            .filter(|place| place.lost < place.nodes)
+            .filter(|domain| domain.lost < domain.nodes)
             .count() as u32;
         Some(CephAfterLoss {
-            monitors: remaining_monitors(&self.ceph_places(lost, |node| node.takes_pods)),
-            copies_left: whole.saturating_sub(damaged),
-            can_rebuild: damaged < whole && alive >= storage.replicas_to_write(),
+            monitors: remaining_monitors(&self.ceph_domains(lost, |node| node.accepts_pods)),
+            replicas_left: intact.saturating_sub(damaged),
+            can_rebuild: damaged < intact && alive >= storage.replicas_to_write(),
             is_damaged: damaged > 0,
         })
     }
 
-    /// The surviving copies as a share of a volume's size, and the number of copies that the remaining
-    /// nodes can hold. CRUSH fills places by their weight, each with at most one copy of anything.
-    pub(super) fn surviving_copies(&self, lost: &LostParts, replicas: u32) -> (f64, u32) {
-        let mut places = self.ceph_places(lost, |node| node.stores);
-        let all = replicas.min(places.len() as u32);
-        let alive = places.iter().filter(|place| place.lost < place.nodes);
+    /// Returns the surviving replicas as a multiple of a volume's size, and the number of replicas that the remaining
+    /// nodes can store. CRUSH fills domains by weight, with at most one replica of an object in each.
+    pub(super) fn surviving_replicas(&self, lost: &LostParts, replicas: u32) -> (f64, u32) {
+        let mut domains = self.ceph_domains(lost, |node| node.stores_volumes);
+        let all = replicas.min(domains.len() as u32);
+        let alive = domains.iter().filter(|domain| domain.lost < domain.nodes);
         let target = replicas.min(alive.count() as u32);
-        places.sort_by_key(|place| std::cmp::Reverse(place.nodes));
-        let mut weight = f64::from(places.iter().map(|place| place.nodes).sum::<u32>());
-        let (mut copies, mut surviving) = (f64::from(all), 0.0);
-        for place in places {
-            let nodes = f64::from(place.nodes);
-            let share = (copies * nodes / weight).min(1.0);
-            copies -= share;
+        domains.sort_by_key(|domain| std::cmp::Reverse(domain.nodes));
+        let mut weight = f64::from(domains.iter().map(|domain| domain.nodes).sum::<u32>());
+        let (mut replica_count, mut surviving) = (f64::from(all), 0.0);
+        for domain in domains {
+            let nodes = f64::from(domain.nodes);
+            let share = (replica_count * nodes / weight).min(1.0);
+            replica_count -= share;
             weight -= nodes;
-            surviving += share * f64::from(place.nodes - place.lost) / nodes;
+            surviving += share * f64::from(domain.nodes - domain.lost) / nodes;
         }
         (surviving, target)
     }
 }
 
-/// Over all ways to spread the monitors evenly, each on a node of its own.
-fn remaining_monitors(places: &[CephPlace]) -> RemainingMonitors {
+/// The worst and best case over all even spreads of the monitors, with each monitor on its own node.
+fn remaining_monitors(domains: &[CephDomain]) -> RemainingMonitors {
     let all = CEPH_MONITORS;
-    let (left, left_at_best) = if places.len() >= all as usize {
-        let count = |test: fn(&&CephPlace) -> bool| places.iter().filter(test).count() as u32;
-        let damaged = count(|place| place.lost > 0);
-        let alive = count(|place| place.lost < place.nodes);
+    let (left, left_at_best) = if domains.len() >= all as usize {
+        let count = |test: fn(&&CephDomain) -> bool| domains.iter().filter(test).count() as u32;
+        let damaged = count(|domain| domain.lost > 0);
+        let alive = count(|domain| domain.lost < domain.nodes);
         (all.saturating_sub(damaged), all.min(alive))
     } else {
-        // Each place has one, and one of them has the others, too.
+        // Each domain has one monitor, and one domain also has the remaining monitors.
         let with_others = |full: usize| {
             let mut left = (0, 0);
-            for (at, place) in places.iter().enumerate() {
-                let here = 1 + u32::from(at == full) * (all - places.len() as u32);
-                if here > place.nodes {
+            for (at, domain) in domains.iter().enumerate() {
+                let here = 1 + u32::from(at == full) * (all - domains.len() as u32);
+                if here > domain.nodes {
                     return None;
                 }
-                left.0 += here.saturating_sub(place.lost);
-                left.1 += here.min(place.nodes - place.lost);
+                left.0 += here.saturating_sub(domain.lost);
+                left.1 += here.min(domain.nodes - domain.lost);
             }
             Some(left)
         };
-        let ways = (0..places.len()).filter_map(with_others);
-        let extremes = ways.reduce(|a, b| (a.0.min(b.0), a.1.max(b.1)));
+        let spreads = (0..domains.len()).filter_map(with_others);
+        let extremes = spreads.reduce(|a, b| (a.0.min(b.0), a.1.max(b.1)));
         extremes.unwrap_or_default()
     };
     RemainingMonitors {
@@ -191,8 +194,8 @@ mod tests {
 
     #[test]
     fn monitors_are_counted_in_the_worst_and_the_best_case() {
-        // Workers and lost workers of each place, and the monitors that are left.
-        for (places, expected) in [
+        // The workers and lost workers of each domain, and the remaining monitors in the worst and the best case.
+        for (domains, expected) in [
             (&[(1, 1), (1, 0), (1, 0)][..], (2, 2)),
             (&[(5, 4), (1, 0), (1, 0)], (2, 3)),
             (&[(1, 1), (1, 1), (1, 0), (1, 0)], (1, 2)),
@@ -203,9 +206,9 @@ mod tests {
             (&[(1, 0), (1, 0)], (0, 0)),
             (&[], (0, 0)),
         ] {
-            let place = |&(nodes, lost): &(u32, u32)| CephPlace { nodes, lost };
-            let found = remaining_monitors(&places.iter().map(place).collect::<Vec<_>>());
-            assert_eq!((found.left, found.left_at_best), expected, "{places:?}");
+            let domain = |&(nodes, lost): &(u32, u32)| CephDomain { nodes, lost };
+            let found = remaining_monitors(&domains.iter().map(domain).collect::<Vec<_>>());
+            assert_eq!((found.left, found.left_at_best), expected, "{domains:?}");
         }
     }
 }

@@ -1,10 +1,9 @@
-//! What the scheduler needs to know of a design: nodes with room and labels, and workloads'
-//! requests.
+//! The scheduler's view of a design: nodes with their capacity and labels, and the requests of workloads.
 
 use crate::design::Design;
 use quorate_chaos::evaluator::pods_stay;
 use quorate_manifest::manifest::{
-    DiskRoom, Domain, Role, Spread, Storage, WhenUnsatisfiable, Workload,
+    DiskCapacity, Domain, Role, Spread, Storage, WhenUnsatisfiable, Workload,
 };
 use quorate_model::scheduling::{pod_template, spreads, topology_node};
 use quorate_placement::{self as placement, Cluster, NodeState, ResourceList, TemplateId};
@@ -12,14 +11,13 @@ use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
-/// A report places each pod of a larger cluster hundreds of times, so there fewer nodes are scored.
-const LARGE: usize = 100;
+/// Above this many nodes, fewer nodes are scored, because a report places each pod hundreds of times.
+const LARGE_CLUSTER: usize = 100;
 const SCORED_IF_LARGE: NonZeroUsize = NonZeroUsize::new(16).unwrap();
 
-/// With pods on so many nodes, counting them takes longer than the rest of placing one.
+/// If a workload has pods on this many nodes, counting them takes longer than the rest of placing a pod.
 const MANY_PODS: usize = 32;
 
-/// Nodes and workloads.
 #[derive(Debug)]
 pub(crate) struct SchedulerInput {
     pub(crate) nodes: Vec<SchedulerNode>,
@@ -27,26 +25,25 @@ pub(crate) struct SchedulerInput {
     pub(crate) storage: Option<Storage>,
     /// See [`Design::added_nodes`].
     pub(crate) added_nodes: Vec<usize>,
-    /// The nodes without pods, and a template for each workload; both with the numbers of the design.
+    /// A cluster with the nodes but no pods, and a template for each workload. Both use the design's indices.
     pub(crate) empty: Cluster,
 }
 
-/// A node.
 #[derive(Debug)]
 pub(crate) struct SchedulerNode {
     /// Its allocatable CPU in thousandths of a core, and memory in bytes.
     pub(crate) allocatable: (u64, u64),
-    /// It accepts pods that tolerate no taint, such as those of the storage.
-    pub(crate) takes_pods: bool,
-    /// It accepts those, or the pods of a workload.
+    /// The node accepts pods that tolerate no taint, such as the storage engine's pods.
+    pub(crate) accepts_pods: bool,
+    /// The node accepts such pods, or the pods of some workload.
     pub(crate) is_usable: bool,
-    /// Copies of volumes can be on it.
-    pub(crate) stores: bool,
-    /// Its bytes for them; the largest number if they are not known.
-    pub(crate) volume_room: u64,
-    /// The same for local volumes, if the replicated storage uses other disks.
-    pub(crate) local_room: Option<u64>,
-    /// By [`Domain`]: the number of its place, from Kubernetes' labels.
+    /// The node can store volume replicas.
+    pub(crate) stores_volumes: bool,
+    /// The capacity for volumes in bytes, or `u64::MAX` if it is unknown.
+    pub(crate) volume_capacity: u64,
+    /// The capacity for local volumes, if replicated storage uses other disks.
+    pub(crate) local_capacity: Option<u64>,
+    /// For each [`Domain`], the index of the node's failure domain, derived from its Kubernetes labels.
     pub(crate) labels: [usize; 4],
 }
 
@@ -56,36 +53,35 @@ pub(crate) struct WorkloadRequest {
     pub(crate) replicas: u32,
     /// The CPU of a pod in thousandths of a core, and its memory in bytes.
     pub(crate) pod: (u64, u64),
-    /// A spread for which pods wait rather than break it; of two, the workload's own.
+    /// A `DoNotSchedule` spread. If there are two, this is the workload's own.
     pub(crate) strict_spread: Option<Spread>,
     /// The size of each pod's volume, in bytes.
     pub(crate) data: Option<u64>,
-    /// These volumes are on the nodes of their pods, and have no other copies.
+    /// The volumes are on the nodes of their pods, and have no other replicas.
     pub(crate) is_local: bool,
-    /// Its pods stay on a lost node.
-    stays: bool,
+    pods_stay_on_lost_node: bool,
     is_daemon_set: bool,
 }
 
-/// Numbers names in order of first use.
+/// Assigns indices to names in order of first use.
 #[derive(Debug, Default)]
-struct NameNumbers(BTreeMap<String, usize>);
+struct NameIndices(BTreeMap<String, usize>);
 
-impl NameNumbers {
-    fn of(&mut self, name: &str) -> usize {
+impl NameIndices {
+    fn index_of(&mut self, name: &str) -> usize {
         let next = self.0.len();
         *self.0.entry(name.to_owned()).or_insert(next)
     }
 }
 
 impl SchedulerInput {
-    /// A design with its manifest's workloads.
+    /// Creates the input for a design with its manifest's workloads.
     pub(crate) fn of(design: &Design) -> Arc<Self> {
         Self::with_workloads(design, &design.manifest.spec.workloads, true)
     }
 
-    /// The same with other numbers of pods, to find out whether they fit. In a large cluster spreads that
-    /// are only preferred do not count for that.
+    /// Creates the input with other pod counts, to test whether the pods fit. In a large cluster, this ignores spreads
+    /// that are only preferred.
     pub(crate) fn with_pod_counts(design: &Design, pods: &[u64]) -> Arc<Self> {
         let workloads = design.manifest.spec.workloads.iter().zip(pods);
         let workloads = workloads.map(|(workload, pods)| Workload {
@@ -93,16 +89,16 @@ impl SchedulerInput {
             ..workload.clone()
         });
         let workloads: Vec<Workload> = workloads.collect();
-        Self::with_workloads(design, &workloads, design.nodes().len() <= LARGE)
+        Self::with_workloads(design, &workloads, design.nodes().len() <= LARGE_CLUSTER)
     }
 
     fn with_workloads(design: &Design, workloads: &[Workload], has_preferences: bool) -> Arc<Self> {
         let manifest = &*design.manifest;
         let mut empty = Cluster::default();
-        if design.nodes().len() > LARGE {
+        if design.nodes().len() > LARGE_CLUSTER {
             empty.score_at_most(SCORED_IF_LARGE);
         }
-        let asks = workloads.iter().map(|workload| {
+        let pod_requests = workloads.iter().map(|workload| {
             let mut template = pod_template(manifest, workload);
             if !has_preferences {
                 let strict = placement::WhenUnsatisfiable::DoNotSchedule;
@@ -119,10 +115,10 @@ impl SchedulerInput {
                 data: workload.data.map(|data| data.size.0),
                 is_local: manifest.spec.has_local_volumes(workload),
                 is_daemon_set: workload.is_daemon_set(),
-                stays: pods_stay(&manifest.spec, workload),
+                pods_stay_on_lost_node: pods_stay(&manifest.spec, workload),
             }
         });
-        let requests = asks.collect();
+        let requests = pod_requests.collect();
         let nodes = add_nodes(design, &mut empty);
         for (at, workload) in workloads.iter().enumerate() {
             if nodes.len().min(workload.replicas as usize) >= MANY_PODS {
@@ -138,12 +134,12 @@ impl SchedulerInput {
         })
     }
 
-    /// Whether a pod without a node is missing. A DaemonSet has only as many pods as it has nodes.
-    pub(crate) fn needs_room(&self, pod: placement::Pod) -> bool {
+    /// Whether a pod without a node counts as pending. A DaemonSet has only as many pods as it has nodes.
+    pub(crate) fn needs_node(&self, pod: placement::Pod) -> bool {
         !self.requests[pod.template.0].is_daemon_set
     }
 
-    /// The replicated storage that keeps the volumes of a workload, unless they are local.
+    /// The replicated storage for a workload's volumes, unless they are local.
     pub(crate) fn storage_of(&self, workload: usize) -> Option<&Storage> {
         let storage = self.storage.as_ref();
         storage.filter(|_| !self.requests[workload].is_local)
@@ -151,19 +147,22 @@ impl SchedulerInput {
 
     /// Whether the pods of a workload stay on a lost node.
     pub(crate) fn pods_stay(&self, workload: usize) -> bool {
-        self.requests[workload].stays
+        self.requests[workload].pods_stay_on_lost_node
     }
 }
 
-/// Adds the machines of a design to a cluster that has its templates. Load balancers are no nodes of
-/// Kubernetes, and only keep their numbers.
+/// Adds the machines of a design to a cluster that already has its templates. Load balancers are not Kubernetes nodes,
+/// and are added only to preserve the indices.
 fn add_nodes(design: &Design, cluster: &mut Cluster) -> Vec<SchedulerNode> {
     let spec = &design.manifest.spec;
-    let (mut providers, mut labels) = (NameNumbers::default(), NameNumbers::default());
-    let bytes = |room: DiskRoom| room.bytes().unwrap_or(u64::MAX);
+    let (mut providers, mut labels) = (NameIndices::default(), NameIndices::default());
+    let bytes = |capacity: DiskCapacity| capacity.bytes().unwrap_or(u64::MAX);
     let disks = |pool| {
-        let (room, local) = (spec.volume_room(pool), spec.separate_local_room(pool));
-        (spec.stores_volumes(pool), bytes(room), local.map(bytes))
+        let (capacity, local) = (
+            spec.volume_capacity(pool),
+            spec.separate_local_capacity(pool),
+        );
+        (spec.stores_volumes(pool), bytes(capacity), local.map(bytes))
     };
     let disks: Vec<_> = spec.node_pools.iter().map(disks).collect();
     let nodes = design.nodes().iter().map(|node| {
@@ -172,22 +171,22 @@ fn add_nodes(design: &Design, cluster: &mut Cluster) -> Vec<SchedulerNode> {
             cluster.set_state(id, NodeState::Deleted);
         }
         let all = |resource| cluster.free(id, resource);
-        let takes_pods = spec.node_pools[node.pool].takes_pods();
+        let accepts_pods = spec.node_pools[node.pool].takes_pods();
         let mut templates = (0..spec.workloads.len()).map(TemplateId);
-        let (zone, region) = (labels.of(&node.zone), labels.of(&node.region));
-        let mut places = [0; 4];
-        places[Domain::Node as usize] = id.0;
-        places[Domain::Zone as usize] = zone;
-        places[Domain::Region as usize] = region;
-        places[Domain::Provider as usize] = providers.of(&node.provider);
+        let (zone, region) = (labels.index_of(&node.zone), labels.index_of(&node.region));
+        let mut domains = [0; 4];
+        domains[Domain::Node as usize] = id.0;
+        domains[Domain::Zone as usize] = zone;
+        domains[Domain::Region as usize] = region;
+        domains[Domain::Provider as usize] = providers.index_of(&node.provider);
         SchedulerNode {
             allocatable: (all(ResourceList::CPU), all(ResourceList::MEMORY)),
-            takes_pods,
-            is_usable: takes_pods || templates.any(|it| cluster.is_eligible(it, id)),
-            stores: disks[node.pool].0,
-            volume_room: disks[node.pool].1,
-            local_room: disks[node.pool].2,
-            labels: places,
+            accepts_pods,
+            is_usable: accepts_pods || templates.any(|it| cluster.is_eligible(it, id)),
+            stores_volumes: disks[node.pool].0,
+            volume_capacity: disks[node.pool].1,
+            local_capacity: disks[node.pool].2,
+            labels: domains,
         }
     });
     nodes.collect()

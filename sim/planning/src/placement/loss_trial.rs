@@ -1,8 +1,8 @@
 //! Tests quickly whether all pods still fit after a loss, thousands of times for one placement.
 //!
-//! Does the same as [`PodPlacement::rescheduled`] on one copy of the scheduler's state, and undoes it.
+//! It works like [`PodPlacement::rescheduled`], but reuses one copy of the scheduler's state and undoes each change.
 
-use super::{FreeRoom, PodPlacement, SEED};
+use super::{FreeCapacity, PodPlacement, SEED};
 use quorate_placement::{Cluster, NodeId, NodeState, Pod};
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ pub(crate) struct LossTrial<'a> {
 
 impl<'a> LossTrial<'a> {
     /// Copies the scheduler's state of the placement.
-    pub(crate) fn of(placement: &'a PodPlacement) -> Self {
+    pub(crate) fn new(placement: &'a PodPlacement) -> Self {
         assert_eq!(placement.pending(), 0, "all pods fit before the loss");
         Self {
             placement,
@@ -27,31 +27,31 @@ impl<'a> LossTrial<'a> {
         self.after(lost, |_, _| ()).err()
     }
 
-    /// Shows the room after the loss of these nodes, and the nodes whose pods have changed.
+    /// Calls `inspect` with the free capacity after losing these nodes, and with the nodes whose pods changed.
     ///
     /// # Errors
     /// The first workload with a pod that does not fit.
     pub(crate) fn after<R>(
         &mut self,
         lost: &BTreeSet<usize>,
-        look: impl FnOnce(FreeRoom<'_>, BTreeSet<usize>) -> R,
+        inspect: impl FnOnce(FreeCapacity<'_>, BTreeSet<usize>) -> R,
     ) -> Result<R, usize> {
         let input = &*self.placement.input;
         self.cluster.trial(|cluster| {
             let mut pods = lose_nodes(cluster, lost.iter().copied());
-            pods.retain(|pod| input.needs_room(*pod));
+            pods.retain(|pod| input.needs_node(*pod));
             let scheduled = cluster.schedule(pods, SEED);
             if let Some(pod) = scheduled.pending.first() {
                 return Err(pod.template.0);
             }
             let changed = scheduled.bound.iter().chain(&scheduled.preempted);
             let changed = changed.map(|(_, node)| node.0).chain(lost.iter().copied());
-            Ok(look(FreeRoom { input, cluster }, changed.collect()))
+            Ok(inspect(FreeCapacity { input, cluster }, changed.collect()))
         })
     }
 }
 
-/// Makes nodes unreachable, and takes their pods from them, in this order.
+/// Makes nodes unreachable in the given order, and unbinds and returns their pods.
 pub(super) fn lose_nodes(cluster: &mut Cluster, nodes: impl Iterator<Item = usize>) -> Vec<Pod> {
     let mut lost = Vec::new();
     for node in nodes.map(NodeId) {

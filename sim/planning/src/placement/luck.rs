@@ -1,10 +1,9 @@
-//! Where pods could be as well, and what that means for a loss.
+//! Alternative placements of pods, and their effect on a loss.
 //!
-//! Of nodes that are equally good by a workload's rules, the history of a cluster chooses one. So a loss
-//! is also evaluated with one pod of each workload elsewhere, if that pod decides the outcome: once on
-//! a lost node, and once on a remaining one. The load of nodes can outweigh the rules, so in a small
-//! cluster the scheduler also places all pods with other seeds. One pod can be elsewhere in each of
-//! those placements, too.
+//! A cluster's history decides between nodes that are equally good by a workload's rules. A loss is therefore also
+//! evaluated with one pod of each workload moved, if that pod decides the outcome: once to a lost node, and once to a
+//! remaining node. Node load can outweigh the rules, so in a small cluster the scheduler also places all pods with
+//! other seeds. One pod can be moved in each of those placements, too.
 
 use super::{PodPlacement, SEED, VolumeReplicas};
 use crate::design::{Design, LostParts};
@@ -12,53 +11,53 @@ use quorate_placement::{Cluster, NodeId, Pod, TemplateId};
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// For whom pods are moved.
+/// Whether pods are moved to produce the worst case or the best case.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Luck {
     /// A pod moves to a node that is lost.
     Bad,
-    /// A pod leaves such a node.
+    /// A pod moves off a node that is lost.
     Good,
 }
 
-/// A pod, by workload and number, with another node for it.
+/// A move of a pod: its workload, its ordinal, and its new node.
 pub(crate) type PodMove = (usize, usize, usize);
 
 /// The node of each pod of a workload, in ascending order.
 type Layout = Vec<usize>;
 
-/// One pod on each node of a workload, by number, with the nodes that it could have.
+/// For one pod on each of a workload's nodes: its ordinal, and the other nodes on which it could run.
 type OtherNodes = Vec<(usize, Vec<NodeId>)>;
 
-/// The other places of the pods of one placement.
-pub(crate) struct OtherPlaces {
+/// The alternative nodes for the pods of one placement.
+pub(crate) struct OtherPlacements {
     /// By workload.
     nodes: Vec<OtherNodes>,
-    /// By workload: so many lost pods take it down. With data the first one counts too: it may be
-    /// the primary, or stay on its node. So does the last one that serves a webhook.
-    decisive: Vec<BTreeSet<usize>>,
-    /// By workload: the nodes of its pods with other seeds. Few losses need their other nodes.
+    /// By workload: the counts of lost pods that change the outcome. These are the count that takes it down, the first
+    /// pod if it has data (it may be the primary, or stay on its node), and the last pod of a webhook.
+    thresholds: Vec<BTreeSet<usize>>,
+    /// By workload: its layouts with other seeds. Their alternative nodes are computed lazily, as few losses need them.
     layouts: Vec<BTreeMap<Layout, OnceCell<OtherNodes>>>,
 }
 
-/// Pods on at most so many nodes of a workload are tried elsewhere.
-const MOST_NODES: usize = 16;
+/// The maximum number of a workload's nodes from which a pod is moved.
+const MAX_NODES: usize = 16;
 
-/// At most so many other seeds are tried.
-const MOST_SEEDS: usize = 96;
+/// The maximum number of other seeds to try.
+const MAX_SEEDS: usize = 96;
 
-/// At most so many pods are placed with all of them together.
-const MOST_PODS: usize = 2_000;
+/// The maximum number of pods to place over all seeds together.
+const MAX_PODS: usize = 2_000;
 
-impl OtherPlaces {
-    pub(crate) fn of(design: &Design, placement: &PodPlacement) -> Self {
+impl OtherPlacements {
+    pub(crate) fn new(design: &Design, placement: &PodPlacement) -> Self {
         let all = &design.manifest.spec.workloads;
         let mut empty = placement.input.empty.clone();
         let nodes = placement.pods.iter().enumerate().map(|(at, pods)| {
             let mut others = empty.trial(|it| placement.other_nodes(it, at, pods.iter().copied()));
             for (id, nodes) in &mut others {
-                if design.kept.pods.contains_key(&(at, *id)) {
-                    nodes.retain(|node| design.kept.old_nodes.contains(&node.0));
+                if design.kept_volumes.pods.contains_key(&(at, *id)) {
+                    nodes.retain(|node| design.kept_volumes.old_nodes.contains(&node.0));
                 }
             }
             others
@@ -68,7 +67,8 @@ impl OtherPlaces {
         let decisive = all.iter().zip(&placement.pods).map(|(workload, pods)| {
             let placed = pods.iter().flatten().count();
             let fatal = (placed + 1).saturating_sub(workload.needed_pods(all) as usize);
-            let with_data = (workload.is_stateful() || workload.stays_without_data()).then_some(1);
+            let with_data =
+                (workload.is_stateful() || workload.is_stateful_set_without_data()).then_some(1);
             let as_webhook = backends.contains(&workload.name).then_some(placed);
             with_data
                 .into_iter()
@@ -78,7 +78,7 @@ impl OtherPlaces {
         });
         Self {
             nodes: nodes.collect(),
-            decisive: decisive.collect(),
+            thresholds: decisive.collect(),
             layouts: other_layouts(design, placement),
         }
     }
@@ -90,26 +90,26 @@ impl OtherPlaces {
         lost: &LostParts,
         luck: Luck,
     ) -> Vec<PodMove> {
-        let is_from = |node: usize| lost.leaves(node) == (luck == Luck::Bad);
+        let is_from = |node: usize| lost.spares(node) == (luck == Luck::Bad);
         let hits = placed.pods_on(lost);
         let (mut moves, mut empty) = (Vec::new(), None);
         for (workload, pods) in placed.pods.iter().enumerate() {
-            let harm = |hit: usize| self.decisive[workload].range(..=hit).count();
-            let before = harm(hits[workload]);
+            let impact = |hit: usize| self.thresholds[workload].range(..=hit).count();
+            let before = impact(hits[workload]);
             let gain = |hit: usize, moved: usize| match luck {
-                Luck::Bad => harm(hit + moved).saturating_sub(before),
-                Luck::Good => before.saturating_sub(harm(hit.saturating_sub(moved))),
+                Luck::Bad => impact(hit + moved).saturating_sub(before),
+                Luck::Good => before.saturating_sub(impact(hit.saturating_sub(moved))),
             };
             let by_one = gain(hits[workload], 1);
             let one = (by_one > 0).then(|| one_move(&self.nodes[workload], |id| pods[id], is_from));
             let mut best = Vec::from_iter(one.flatten());
             let mut gained = gain(hits[workload], best.len());
-            let most = gain(hits[workload], pods.len());
+            let max_gain = gain(hits[workload], pods.len());
             for (layout, others) in self.layouts[workload].iter().rev() {
-                if gained == most {
+                if gained == max_gain {
                     break;
                 }
-                let hit = layout.iter().filter(|node| !lost.leaves(**node)).count();
+                let hit = layout.iter().filter(|node| !lost.spares(**node)).count();
                 let mut one = None;
                 if gain(hit, 1) > gained.max(gain(hit, 0)) {
                     let others = others.get_or_init(|| {
@@ -132,7 +132,7 @@ impl OtherPlaces {
     }
 }
 
-/// A pod that can leave the nodes for which `is_from` holds, by number, and its new node.
+/// Finds a pod that can move off the nodes that satisfy `is_from`. Returns its ordinal and its new node.
 fn one_move(
     others: &OtherNodes,
     node_of: impl Fn(usize) -> Option<usize>,
@@ -150,12 +150,12 @@ fn other_layouts(
     placement: &PodPlacement,
 ) -> Vec<BTreeMap<Layout, OnceCell<OtherNodes>>> {
     let mut layouts = vec![BTreeMap::new(); placement.pods.len()];
-    if !design.kept.pods.is_empty() {
+    if !design.kept_volumes.pods.is_empty() {
         return layouts;
     }
     let empty = PodPlacement::empty(placement.input.clone(), &placement.lost);
-    let seeds = MOST_PODS.checked_div(empty.pending()).unwrap_or(0);
-    for seed in (SEED + 1..).take(seeds.min(MOST_SEEDS)) {
+    let seeds = MAX_PODS.checked_div(empty.pending()).unwrap_or(0);
+    for seed in (SEED + 1..).take(seeds.min(MAX_SEEDS)) {
         let mut other = empty.clone();
         other.schedule(Vec::new(), seed);
         for (at, pods) in other.pods.into_iter().enumerate() {
@@ -163,7 +163,7 @@ fn other_layouts(
                 .iter()
                 .zip(pods)
                 .map(|(was, is)| was.and(is));
-            let nodes = pods.map(|node| node.filter(|it| placement.can_hold_volume(at, *it)));
+            let nodes = pods.map(|node| node.filter(|it| placement.can_store_volume(at, *it)));
             if let Some(mut layout) = nodes.collect::<Option<Layout>>() {
                 layout.sort_unstable();
                 layouts[at].insert(layout, OnceCell::new());
@@ -174,8 +174,8 @@ fn other_layouts(
 }
 
 impl PodPlacement {
-    /// Where pods of a workload could be as well. It is alone in the cluster: the pods that fill a node
-    /// could be elsewhere, too.
+    /// The other nodes on which a workload's pods could run. The workload is alone in the cluster, because the pods
+    /// that fill a node could also be elsewhere.
     fn other_nodes(
         &self,
         empty: &mut Cluster,
@@ -189,17 +189,17 @@ impl PodPlacement {
                 last.insert(node, id);
             }
         }
-        let step = last.len().div_ceil(MOST_NODES).max(1);
+        let step = last.len().div_ceil(MAX_NODES).max(1);
         let each = last.into_iter().step_by(step).map(|(node, id)| {
             let mut nodes = empty.equally_good_nodes(Pod { template, id }, node);
-            nodes.retain(|node| self.can_hold_volume(workload, node.0));
+            nodes.retain(|node| self.can_store_volume(workload, node.0));
             (id, nodes)
         });
         each.collect()
     }
 
-    /// The same placement with these pods on other nodes, and the nearest copies of their volumes too.
-    /// Each pod fits there alone, and each workload is judged alone, so the node may be overfull.
+    /// Returns a copy with these pods moved, together with the nearest replica of each pod's volume. Each pod fits on
+    /// its new node alone, and each workload is evaluated alone, so a node may be overcommitted.
     pub(crate) fn with_moves(&self, moves: &[PodMove]) -> Self {
         let mut moved = self.clone();
         for (workload, id, to) in moves.iter().copied() {
@@ -209,13 +209,15 @@ impl PodPlacement {
             moved.cluster.bind(Pod { template, id }, NodeId(to));
             let mut volumes = moved.volumes.iter_mut();
             let volume = volumes.find(|it| (it.workload, it.number) == (workload, id));
-            match volume.and_then(|volume| volume.copies.as_mut()) {
+            match volume.and_then(|volume| volume.replicas.as_mut()) {
                 Some(VolumeReplicas::Local(node)) => *node = to,
                 Some(VolumeReplicas::Whole(nodes)) if !nodes.contains(&to) => {
-                    let place = |node: usize| self.input.copy_place(node);
-                    let near = nodes.iter().position(|node| place(*node) == place(to));
-                    if let Some(copy) = nodes.get_mut(near.unwrap_or(0)) {
-                        *copy = to;
+                    let domain_of = |node: usize| self.input.replica_domain(node);
+                    let near = nodes
+                        .iter()
+                        .position(|node| domain_of(*node) == domain_of(to));
+                    if let Some(replica) = nodes.get_mut(near.unwrap_or(0)) {
+                        *replica = to;
                     }
                 }
                 _ => {}
@@ -224,13 +226,13 @@ impl PodPlacement {
         moved
     }
 
-    fn can_hold_volume(&self, workload: usize, node: usize) -> bool {
+    fn can_store_volume(&self, workload: usize, node: usize) -> bool {
         let node = &self.input.nodes[node];
         let request = &self.input.requests[workload];
-        request.data.is_none_or(|bytes| match node.local_room {
-            Some(room) if request.is_local => room >= bytes,
+        request.data.is_none_or(|bytes| match node.local_capacity {
+            Some(capacity) if request.is_local => capacity >= bytes,
             _ if self.ceph.is_some() && !request.is_local => true,
-            _ => node.stores && node.volume_room >= bytes,
+            _ => node.stores_volumes && node.volume_capacity >= bytes,
         })
     }
 }

@@ -1,7 +1,7 @@
-//! Whether the order in which lost nodes are noticed makes a difference.
+//! Evaluates a loss for different orders in which the lost nodes are detected.
 //!
-//! Each node is noticed when its own lease expires, so the order is random. Placed pods do not move
-//! again, so where room is short the order decides which pods get it.
+//! Each node is detected when its own lease expires, so the order is random. Placed pods do not move again, so if
+//! capacity is short, the order decides which pods get it.
 
 use super::{Aftermath, PodPlacement};
 use crate::design::LostParts;
@@ -9,15 +9,15 @@ use quorate_impact::evaluator::{Loss, LossOutcome};
 use quorate_placement::{NodeId, NodeState, Pod};
 use std::collections::BTreeSet;
 
-/// For up to so many nodes all orders are tried.
-const ALL_ORDERS: usize = 4;
+/// All orders are tried for up to this many nodes.
+const MAX_NODES_FOR_ALL_ORDERS: usize = 4;
 
-/// For more nodes at most so many orders are tried, each with another first node.
-const SOME_ORDERS: usize = 24;
+/// For more nodes, at most this many orders are tried, each with a different first node.
+const MAX_ORDERS: usize = 24;
 
 impl PodPlacement {
-    /// The aftermath of a loss in the order of its nodes, and then in other orders if these can change
-    /// which pods are placed.
+    /// Returns the aftermath of a loss in the order of its nodes, followed by those of other orders if the order can
+    /// change which pods are placed.
     pub(crate) fn aftermaths(&self, lost: &LostParts, is_frozen: bool) -> Vec<Aftermath> {
         let in_order = |nodes: &[usize]| {
             self.aftermath(Loss {
@@ -52,9 +52,9 @@ impl PodPlacement {
     }
 }
 
-/// Orders other than this one.
+/// Returns orders of `nodes` other than the given one.
 fn orders(nodes: &[usize]) -> Vec<Vec<usize>> {
-    if nodes.len() <= ALL_ORDERS {
+    if nodes.len() <= MAX_NODES_FOR_ALL_ORDERS {
         let mut all = vec![Vec::new()];
         for node in nodes {
             all = all
@@ -65,21 +65,21 @@ fn orders(nodes: &[usize]) -> Vec<Vec<usize>> {
         all.retain(|order| order != nodes);
         return all;
     }
-    let turns = (0..nodes.len()).step_by(nodes.len().div_ceil(SOME_ORDERS / 2));
-    let turned = turns.map(|by| {
+    let offsets = (0..nodes.len()).step_by(nodes.len().div_ceil(MAX_ORDERS / 2));
+    let rotated = offsets.map(|by| {
         let mut order = nodes.to_vec();
         order.rotate_left(by);
         order
     });
-    let both = turned.flat_map(|order| [order.clone(), order.into_iter().rev().collect()]);
+    let both = rotated.flat_map(|order| [order.clone(), order.into_iter().rev().collect()]);
     both.filter(|order| order != nodes).collect()
 }
 
-/// All orders with one more node.
+/// Returns every order that results from inserting `node` into `order`.
 fn inserted(order: &[usize], node: usize) -> Vec<Vec<usize>> {
-    let at = |place| {
+    let at = |position| {
         let mut more = order.to_vec();
-        more.insert(place, node);
+        more.insert(position, node);
         more
     };
     (0..=order.len()).map(at).collect()

@@ -1,18 +1,18 @@
 //! Whether all pods would fit if they could be moved: exact packing under spread constraints.
 //!
-//! Branch and bound. Equal pods are placed in the order of nodes, and of equal nodes only the first
-//! is tried, so no arrangement is tried twice. After a number of steps the answer is "unknown".
-//! Preferences and PreferNoSchedule taints do not count: a pod may always violate them.
+//! This is a branch-and-bound search. Identical pods are placed in the order of nodes, and only the first of several
+//! identical nodes is tried, so no arrangement is tried twice. When the steps run out, the result is "unknown".
+//! Preferences and PreferNoSchedule taints are ignored, because a pod may always violate them.
 
 use super::input::SchedulerInput;
-use super::{FreeRoom, PodPlacement};
+use super::{FreeCapacity, PodPlacement};
 use quorate_manifest::manifest::Spread;
 use quorate_placement::{NodeId, TemplateId};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Enough steps for clusters that people plan with; takes at most about a tenth of a second.
+/// The step budget of a search. It is enough for typical clusters, and takes at most about a tenth of a second.
 pub const SEARCH_STEPS: u64 = 3_000_000;
 
 /// Whether pods fit.
@@ -52,103 +52,110 @@ impl PodPlacement {
         if pending == 0 {
             return PackingResult::Yes;
         }
-        let again = Self::scheduled_without_volumes(self.input.clone(), &self.lost).pending();
-        if again == 0 {
+        let pending_from_scratch =
+            Self::scheduled_without_volumes(self.input.clone(), &self.lost).pending();
+        if pending_from_scratch == 0 {
             return PackingResult::OnlyMoved(pending);
         }
         let empty = Self::empty(self.input.clone(), &self.lost);
-        match search(empty.room(), SEARCH_STEPS) {
+        match search(empty.free_capacity(), SEARCH_STEPS) {
             SearchResult::Yes => PackingResult::OnlyMoved(pending),
-            SearchResult::No => PackingResult::No(pending.min(again)),
+            SearchResult::No => PackingResult::No(pending.min(pending_from_scratch)),
             SearchResult::Unknown => PackingResult::Unknown(pending),
         }
     }
 }
 
-/// The search counts so many kinds of resources at most.
+/// The maximum number of resource kinds that the search supports.
 const RESOURCES: usize = 6;
 
-/// An amount of each resource that some pod takes.
+/// An amount of each resource that some pod requests.
 type Amounts = [u64; RESOURCES];
 
-pub(super) fn search(room: FreeRoom<'_>, steps: u64) -> SearchResult {
-    let templates = (0..room.input.requests.len()).map(TemplateId);
-    let requests = templates.flat_map(|template| room.cluster.requests(template));
+pub(super) fn search(capacity: FreeCapacity<'_>, steps: u64) -> SearchResult {
+    let templates = (0..capacity.input.requests.len()).map(TemplateId);
+    let requests = templates.flat_map(|template| capacity.cluster.requests(template));
     let resources: BTreeSet<&str> = requests.map(|(resource, _)| resource).collect();
     if resources.len() <= RESOURCES {
-        PackingSearch::of(room, &Vec::from_iter(resources), steps).run()
+        PackingSearch::new(capacity, &Vec::from_iter(resources), steps).run()
     } else {
         SearchResult::Unknown
     }
 }
 
-/// The equal pods of a workload.
+/// The identical pods of a workload.
 #[derive(Debug)]
 struct PackedWorkload {
     pod: Amounts,
-    /// By node: whether labels and taints let its pods there.
+    /// For each node, whether labels and taints allow the pods to run there.
     is_eligible: Vec<bool>,
     replicas: usize,
     strict: Option<StrictSpread>,
 }
 
-/// A spread that must hold: the place of each node that accepts its pods.
+/// A `DoNotSchedule` spread, with the failure domain of each eligible node.
 #[derive(Debug)]
 struct StrictSpread {
     max_skew: u32,
-    place: BTreeMap<usize, usize>,
-    places: usize,
+    domain_of: BTreeMap<usize, usize>,
+    domain_count: usize,
 }
 
-/// A pod in the search: its workload, its node, and the kinds of nodes that were tried.
+/// A pod in the search: its workload, its node, and the kinds of nodes that have been tried.
 #[derive(Debug)]
 struct PackingStep {
     item: usize,
     number: usize,
     /// The next node to try.
     next: usize,
-    on: Option<usize>,
+    node: Option<usize>,
     tried: Vec<(Amounts, usize)>,
 }
 
 struct PackingSearch {
     items: Vec<PackedWorkload>,
-    /// Free room by node, the fullest nodes first.
+    /// The free capacity of each node, fullest first.
     free: Vec<Amounts>,
-    /// Nodes of one class differ only in free room.
+    /// Nodes of one class differ only in free capacity.
     class: Vec<usize>,
-    /// Pods by workload and place.
-    in_place: Vec<Vec<u32>>,
-    left: u64,
+    /// The pod counts by workload and failure domain.
+    pods_by_domain: Vec<Vec<u32>>,
+    steps_left: u64,
 }
 
 impl PackingSearch {
-    fn of(room: FreeRoom<'_>, resources: &[&str], steps: u64) -> Self {
-        let amounts = |of: &dyn Fn(&str) -> u64| -> Amounts {
-            std::array::from_fn(|at| resources.get(at).map_or(0, |resource| of(resource)))
+    fn new(capacity: FreeCapacity<'_>, resources: &[&str], steps: u64) -> Self {
+        let amounts = |amount_of: &dyn Fn(&str) -> u64| -> Amounts {
+            std::array::from_fn(|at| resources.get(at).map_or(0, |resource| amount_of(resource)))
         };
-        let free = |at: usize| amounts(&|resource| room.cluster.free(NodeId(at), resource));
-        let mut nodes: Vec<usize> = room.open_nodes().collect();
+        let free = |at: usize| amounts(&|resource| capacity.cluster.free(NodeId(at), resource));
+        let mut nodes: Vec<usize> = capacity.schedulable_nodes().collect();
         nodes.sort_by_cached_key(|at| (free(*at), *at));
         let free: Vec<Amounts> = nodes.iter().copied().map(free).collect();
-        let asks = room.input.requests.iter().enumerate();
-        let items = asks.filter(|(_, ask)| ask.replicas > 0).map(|(at, ask)| {
-            let requests: BTreeMap<_, _> = room.cluster.requests(TemplateId(at)).collect();
-            let is_eligible: Vec<bool> = nodes.iter().map(|it| room.is_eligible(at, *it)).collect();
-            let eligible = nodes
-                .iter()
-                .copied()
-                .enumerate()
-                .filter(|it| is_eligible[it.0]);
-            PackedWorkload {
-                pod: amounts(&|resource| requests.get(resource).copied().unwrap_or(0)),
-                replicas: ask.replicas as usize,
-                strict: (ask.strict_spread).map(|it| strict_spread(room.input, eligible, it)),
-                is_eligible,
-            }
-        });
+        let workloads = capacity.input.requests.iter().enumerate();
+        let items = workloads
+            .filter(|(_, request)| request.replicas > 0)
+            .map(|(at, request)| {
+                let requests: BTreeMap<_, _> = capacity.cluster.requests(TemplateId(at)).collect();
+                let is_eligible: Vec<bool> = nodes
+                    .iter()
+                    .map(|it| capacity.is_eligible(at, *it))
+                    .collect();
+                let eligible = nodes
+                    .iter()
+                    .copied()
+                    .enumerate()
+                    .filter(|it| is_eligible[it.0]);
+                PackedWorkload {
+                    pod: amounts(&|resource| requests.get(resource).copied().unwrap_or(0)),
+                    replicas: request.replicas as usize,
+                    strict: (request.strict_spread)
+                        .map(|it| strict_spread(capacity.input, eligible, it)),
+                    is_eligible,
+                }
+            });
         let mut items: Vec<PackedWorkload> = items.collect();
-        // The workload with the largest pods first, as a share of the whole cluster.
+        // Start with the workload whose pods are largest as a share of the whole cluster.
         let all = sum(free.iter().map(|free| (*free, 1)));
         items.sort_by_key(|item| {
             let share = |at: usize| u128::from(item.pod[at]) * 1_000_000_000 / (all[at] + 1);
@@ -156,20 +163,22 @@ impl PackingSearch {
         });
         let mut classes = BTreeMap::new();
         let class = (0..nodes.len()).map(|at| {
-            let place = |item: &PackedWorkload| item.strict.as_ref()?.place.get(&at).copied();
-            let places = items.iter().map(|item| (item.is_eligible[at], place(item)));
+            let domain = |item: &PackedWorkload| item.strict.as_ref()?.domain_of.get(&at).copied();
+            let domains = items
+                .iter()
+                .map(|item| (item.is_eligible[at], domain(item)));
             let next = classes.len();
-            *classes.entry(Vec::from_iter(places)).or_insert(next)
+            *classes.entry(Vec::from_iter(domains)).or_insert(next)
         });
         Self {
             class: class.collect(),
             free,
-            in_place: items
+            pods_by_domain: items
                 .iter()
-                .map(|item| vec![0; item.strict.as_ref().map_or(0, |strict| strict.places)])
+                .map(|item| vec![0; item.strict.as_ref().map_or(0, |strict| strict.domain_count)])
                 .collect(),
             items,
-            left: steps,
+            steps_left: steps,
         }
     }
 
@@ -177,32 +186,32 @@ impl PackingSearch {
         if !self.may_fit(0) {
             return SearchResult::No;
         }
-        let Some(first) = self.first_of(0, 0, 0) else {
+        let Some(first) = self.step_for(0, 0, 0) else {
             return SearchResult::Yes;
         };
         let mut steps = vec![first];
         while let Some(step) = steps.last_mut() {
-            if let Some(node) = step.on.take() {
+            if let Some(node) = step.node.take() {
                 let (item, before) = (step.item, self.free[node]);
                 let pod = self.items[item].pod;
                 self.free[node] = std::array::from_fn(|at| before[at] + pod[at]);
                 if let Some(strict) = &self.items[item].strict {
-                    self.in_place[item][strict.place[&node]] -= 1;
+                    self.pods_by_domain[item][strict.domain_of[&node]] -= 1;
                 }
             }
             let Some(node) = self.choose(step) else {
-                if self.left == 0 {
+                if self.steps_left == 0 {
                     return SearchResult::Unknown;
                 }
                 steps.pop();
                 continue;
             };
-            step.on = Some(node);
+            step.node = Some(node);
             let (item, number) = (step.item, step.number + 1);
             let next = if number < self.items[item].replicas {
-                self.first_of(item, number, node)
+                self.step_for(item, number, node)
             } else if self.may_fit(item + 1) {
-                match self.first_of(item + 1, 0, 0) {
+                match self.step_for(item + 1, 0, 0) {
                     Some(next) => Some(next),
                     None => return SearchResult::Yes,
                 }
@@ -214,23 +223,23 @@ impl PackingSearch {
         SearchResult::No
     }
 
-    /// The next pod to place; none: all are placed.
-    fn first_of(&self, item: usize, number: usize, next: usize) -> Option<PackingStep> {
+    /// The step for the next pod to place, or `None` if all pods are placed.
+    fn step_for(&self, item: usize, number: usize, next: usize) -> Option<PackingStep> {
         (item < self.items.len()).then_some(PackingStep {
             item,
             number,
             next,
-            on: None,
+            node: None,
             tried: Vec::new(),
         })
     }
 
-    /// Puts a pod on the next node that was not tried; none: all were tried.
+    /// Puts a pod on the next untried node. `None` if all nodes have been tried.
     fn choose(&mut self, step: &mut PackingStep) -> Option<usize> {
         let pod = self.items[step.item].pod;
         while step.next < self.free.len() {
             let node = step.next;
-            self.left = self.left.checked_sub(1)?;
+            self.steps_left = self.steps_left.checked_sub(1)?;
             step.next += 1;
             let alike = (self.free[node], self.class[node]);
             if !self.items[step.item].is_eligible[node]
@@ -249,38 +258,41 @@ impl PackingSearch {
         None
     }
 
-    /// Counts a pod in its place, if the remaining pods can still satisfy the spread.
+    /// Counts a pod in its failure domain, if the remaining pods can still satisfy the spread.
     fn count_if_spread_holds(&mut self, step: &PackingStep, node: usize) -> bool {
         let item = &self.items[step.item];
         let Some(strict) = &item.strict else {
             return true;
         };
-        let counts = &mut self.in_place[step.item];
-        counts[strict.place[&node]] += 1;
+        let counts = &mut self.pods_by_domain[step.item];
+        counts[strict.domain_of[&node]] += 1;
         let most = counts.iter().copied().max().unwrap_or(0);
         let floor = most.saturating_sub(strict.max_skew);
-        let lacking = counts
+        let missing = counts
             .iter()
             .map(|pods| u64::from(floor.saturating_sub(*pods)));
-        let lacking: u64 = lacking.sum();
-        let kept = lacking <= (item.replicas - step.number - 1) as u64;
-        if !kept {
-            counts[strict.place[&node]] -= 1;
+        let missing: u64 = missing.sum();
+        let is_satisfiable = missing <= (item.replicas - step.number - 1) as u64;
+        if !is_satisfiable {
+            counts[strict.domain_of[&node]] -= 1;
         }
-        kept
+        is_satisfiable
     }
 
-    /// A quick test whether the remaining workloads could fit: each alone, and all by their sum.
+    /// A quick test of whether the remaining workloads could fit: each on its own, and all by their total requests.
     fn may_fit(&mut self, from: usize) -> bool {
         let items = &self.items[from..];
-        let looks = self.free.len() as u64 * (items.len() as u64 + 1);
-        self.left = self.left.saturating_sub(looks);
+        let cost = self.free.len() as u64 * (items.len() as u64 + 1);
+        self.steps_left = self.steps_left.saturating_sub(cost);
         let least = |at: usize| items.iter().map(|item| item.pod[at]).min().unwrap_or(0);
         let least: Amounts = std::array::from_fn(least);
         let usable = self.free.iter().filter(|free| fits(**free, least));
         let usable = sum(usable.map(|free| (*free, 1)));
-        let asked = sum(items.iter().map(|item| (item.pod, item.replicas)));
-        let together = asked.iter().zip(usable).all(|(asked, all)| *asked <= all);
+        let requested = sum(items.iter().map(|item| (item.pod, item.replicas)));
+        let together = requested
+            .iter()
+            .zip(usable)
+            .all(|(requested, all)| *requested <= all);
         together
             && items
                 .iter()
@@ -298,19 +310,19 @@ impl PackingSearch {
         let Some(strict) = &item.strict else {
             return each.map(|it| it.1).fold(0, u64::saturating_add);
         };
-        let mut places = vec![0u64; strict.places];
-        for (node, holds) in each {
-            let place = &mut places[strict.place[&node]];
-            *place = place.saturating_add(holds);
+        let mut domains = vec![0u64; strict.domain_count];
+        for (node, count) in each {
+            let domain = &mut domains[strict.domain_of[&node]];
+            *domain = domain.saturating_add(count);
         }
-        let least = places.iter().copied().min().unwrap_or(0);
+        let least = domains.iter().copied().min().unwrap_or(0);
         let most = least.saturating_add(strict.max_skew.into());
-        let held = places.into_iter().map(|holds| holds.min(most));
-        held.fold(0, u64::saturating_add)
+        let counts = domains.into_iter().map(|count| count.min(most));
+        counts.fold(0, u64::saturating_add)
     }
 }
 
-/// How many such pods fit into the free room.
+/// How many such pods fit into the free capacity.
 fn pods_per_node(free: Amounts, pod: Amounts) -> u64 {
     let each = free.iter().zip(pod);
     let each = each.filter_map(|(free, pod)| free.checked_div(pod));
@@ -321,29 +333,29 @@ fn fits(free: Amounts, pod: Amounts) -> bool {
     free.iter().zip(pod).all(|(free, pod)| *free >= pod)
 }
 
-/// The sum of amounts, each so many times.
+/// Sums amounts, each multiplied by its count.
 fn sum(parts: impl Iterator<Item = (Amounts, usize)>) -> [u128; RESOURCES] {
     parts.fold([0; RESOURCES], |sum, (part, times)| {
         std::array::from_fn(|at| sum[at] + u128::from(part[at]) * times as u128)
     })
 }
 
-/// `nodes`: each with its number in the search and in the design.
+/// `nodes` has each node's index in the search and in the design.
 fn strict_spread(
-    site: &SchedulerInput,
+    input: &SchedulerInput,
     nodes: impl Iterator<Item = (usize, usize)>,
     spread: Spread,
 ) -> StrictSpread {
     let mut numbers = BTreeMap::new();
-    let place = nodes.map(|(node, at)| {
-        let label = site.nodes[at].labels[spread.across as usize];
+    let domain_of = nodes.map(|(node, at)| {
+        let label = input.nodes[at].labels[spread.across as usize];
         let next = numbers.len();
         (node, *numbers.entry(label).or_insert(next))
     });
-    let place = place.collect();
+    let domain_of = domain_of.collect();
     StrictSpread {
         max_skew: spread.max_skew,
-        place,
-        places: numbers.len(),
+        domain_of,
+        domain_count: numbers.len(),
     }
 }

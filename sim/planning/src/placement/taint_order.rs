@@ -1,4 +1,4 @@
-//! When lost nodes get their taints. A zone taints one node at a time, in an order that is random.
+//! The times at which lost nodes are tainted. Each zone taints one node at a time, in random order.
 
 use super::PodPlacement;
 use crate::design::LostParts;
@@ -6,39 +6,39 @@ use quorate_manifest::time::Span;
 use quorate_model::random::{SeededRng, shuffle};
 use std::collections::BTreeMap;
 
-/// The times from NotReady until the taints, for the lost nodes that get one.
+/// The delays from NotReady until the taint, for the lost nodes that are tainted.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct TaintOrder {
-    /// By zone, then by turn.
+    /// By zone, then by slot.
     delays: Vec<Vec<Span>>,
-    /// The zone and the turn of each node.
-    turns: BTreeMap<usize, (usize, usize)>,
+    /// The zone and the slot of each node.
+    slots: BTreeMap<usize, (usize, usize)>,
 }
 
 impl TaintOrder {
-    /// The evaluator's times for the order of the nodes in the design.
+    /// The evaluator's delays if nodes are tainted in the order of the design.
     pub(crate) fn of(placement: &PodPlacement, lost: &LostParts) -> Self {
         let (evaluator, nodes) = (
             &placement.evaluator,
             Vec::from_iter(lost.nodes.iter().copied()),
         );
-        let (mut delays, mut turns) = (vec![Vec::new(); evaluator.zones.len()], BTreeMap::new());
+        let (mut delays, mut slots) = (vec![Vec::new(); evaluator.zones.len()], BTreeMap::new());
         for (node, delay) in nodes
             .iter()
             .zip(evaluator.taint_delays(&placement.loss_of(&nodes)))
         {
             if let (Some(zone), Ok(delay)) = (evaluator.zone_of[*node], delay) {
-                turns.insert(*node, (zone, delays[zone].len()));
+                slots.insert(*node, (zone, delays[zone].len()));
                 delays[zone].push(delay);
             }
         }
-        Self { delays, turns }
+        Self { delays, slots }
     }
 
-    /// The time of a node, if it gets a taint.
+    /// The delay of a node, if it is tainted.
     pub(crate) fn delay(&self, node: usize) -> Option<Span> {
-        let (zone, turn) = self.turns.get(&node)?;
-        Some(self.delays[*zone][*turn])
+        let (zone, slot) = self.slots.get(&node)?;
+        Some(self.delays[*zone][*slot])
     }
 
     /// Draws another order within each zone.

@@ -1,4 +1,4 @@
-//! Compares placements of pods and copies of volumes with expected ones.
+//! Compares placements of pods and volume replicas with the expected results.
 
 mod loops;
 mod luck;
@@ -81,7 +81,7 @@ pub(crate) fn by_node(
 }
 
 #[test]
-fn held_back_in_a_partly_lost_zone() {
+fn eviction_is_blocked_in_a_partly_lost_zone() {
     let pools = [
         ("w1", "a", "fsn1", 5, 4, None),
         ("w2", "b", "fsn1", 2, 4, None),
@@ -90,35 +90,35 @@ fn held_back_in_a_partly_lost_zone() {
     let workloads = json!([{"name": "web", "replicas": 9, "requests": {"cpu": 1}}]);
     let design = design(&pools, &workloads, &Value::Null);
     let before = PodPlacement::scheduled(&design, &LostParts::default());
-    let held_back = |lost: &LostParts| -> BTreeSet<usize> {
+    let untainted = |lost: &LostParts| -> BTreeSet<usize> {
         let nodes = lost.nodes.iter().copied();
         nodes
             .filter(|node| TaintOrder::of(&before, lost).delay(*node).is_none())
             .collect()
     };
     // `a` and `b` have the same zone label: five of its seven nodes are lost.
-    let held = held_back(&lost(&design, "a"));
+    let blocked = untainted(&lost(&design, "a"));
     let all: Vec<usize> = lost(&design, "a").nodes.into_iter().collect();
     let control: BTreeSet<usize> = design.nodes_with_role(Role::ControlPlane).collect();
     assert!(
         all.iter()
-            .all(|at| held.contains(at) != control.contains(at))
+            .all(|at| blocked.contains(at) != control.contains(at))
     );
     // Only two of seven: too few for Kubernetes to call the zone unhealthy.
-    assert_eq!(held_back(&lost(&design, "b")), BTreeSet::new());
+    assert_eq!(untainted(&lost(&design, "b")), BTreeSet::new());
     let after = before.after_loss(&lost(&design, "a"));
-    let on_held = before.pods[0]
+    let on_blocked = before.pods[0]
         .iter()
         .flatten()
-        .filter(|node| held.contains(node));
-    assert_eq!(on_held.count(), 5, "each has a pod");
+        .filter(|node| blocked.contains(node));
+    assert_eq!(on_blocked.count(), 5, "each has a pod");
     assert_eq!(after.pod_counts(0).running, 4, "although all would fit");
     assert_eq!(before.rescheduled(&lost(&design, "a")).pending(), 0);
     let everything = LostParts {
         nodes: (0..design.nodes().len()).collect(),
         ..LostParts::default()
     };
-    assert_eq!(held_back(&everything), everything.nodes);
+    assert_eq!(untainted(&everything), everything.nodes);
 }
 
 #[test]

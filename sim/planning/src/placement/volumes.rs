@@ -1,8 +1,8 @@
-//! Copies of volumes: where the storage system puts them, what a loss leaves, and what is rebuilt.
+//! Volume replicas: where the storage system places them, which remain after a loss, and what is rebuilt.
 //!
-//! Longhorn puts each volume's copies on different nodes: the first beside the pod (best-effort
-//! data locality), the others in places without a copy, the least filled node first. A local volume
-//! is on its pod's first node. `ceph` has what differs for Ceph. Does not know how long a rebuild takes.
+//! Longhorn puts each volume's replicas on different nodes: the first beside the pod (best-effort data locality), and
+//! the others in failure domains without a replica, least filled node first. A local volume is on its pod's first node.
+//! `ceph` has the differences for Ceph. This module does not know how long a rebuild takes.
 
 use super::replica_nodes::ReplicaNodes;
 use super::{PodPlacement, RemainingMonitors, SchedulerInput};
@@ -21,7 +21,8 @@ pub struct PlacedVolume {
     /// Its size in bytes.
     pub bytes: u64,
     /// Its copies; none: its pod never had a node, so there is no volume.
-    pub copies: Option<VolumeReplicas>,
+    #[serde(rename = "copies")]
+    pub replicas: Option<VolumeReplicas>,
 }
 
 /// The copies of a volume, by index of their nodes.
@@ -36,16 +37,17 @@ pub enum VolumeReplicas {
     /// Outside the replicated storage: on its pod's first node only.
     Local(usize),
     /// No disk has room for it.
-    NoRoom,
+    #[serde(rename = "no-room")]
+    NoCapacity,
 }
 
 impl PlacedVolume {
-    /// The nodes with a whole copy.
+    /// The nodes with a full replica.
     pub(crate) fn nodes(&self) -> &[usize] {
-        match &self.copies {
+        match &self.replicas {
             Some(VolumeReplicas::Whole(nodes)) => nodes,
             Some(VolumeReplicas::Local(node)) => std::slice::from_ref(node),
-            Some(VolumeReplicas::Parts | VolumeReplicas::NoRoom) | None => &[],
+            Some(VolumeReplicas::Parts | VolumeReplicas::NoCapacity) | None => &[],
         }
     }
 }
@@ -80,17 +82,18 @@ pub struct VolumeRebuild {
     /// The nodes that receive them; for divided volumes, all remaining nodes with storage.
     pub onto: Vec<usize>,
     /// Copies without a place until lost nodes come back.
-    pub homeless: u32,
+    #[serde(rename = "homeless")]
+    pub unplaced: u32,
 }
 
 impl SchedulerInput {
-    /// The place that keeps copies apart, by the label that the storage system reads. If only nodes
-    /// have to differ, Longhorn still prefers another zone.
-    pub(super) fn copy_place(&self, node: usize) -> usize {
-        let apart = self.storage.as_ref().map_or(Domain::Node, |it| it.spread);
-        let scale = match apart {
+    /// The node's failure domain for spreading replicas, from the label that the storage system reads. If only the
+    /// nodes have to differ, Longhorn still prefers another zone.
+    pub(super) fn replica_domain(&self, node: usize) -> usize {
+        let spread = self.storage.as_ref().map_or(Domain::Node, |it| it.spread);
+        let scale = match spread {
             Domain::Node => Domain::Zone,
-            Domain::Zone | Domain::Region | Domain::Provider => apart,
+            Domain::Zone | Domain::Region | Domain::Provider => spread,
         };
         self.nodes[node].labels[scale as usize]
     }
@@ -102,59 +105,60 @@ impl PodPlacement {
     pub fn volume(&self, workload: usize, number: usize) -> Option<&PlacedVolume> {
         self.input.requests[workload].data?;
         let before = self.input.requests[..workload].iter();
-        let before = before.filter(|ask| ask.data.is_some());
-        let first: usize = before.map(|ask| ask.replicas as usize).sum();
+        let before = before.filter(|request| request.data.is_some());
+        let first: usize = before.map(|request| request.replicas as usize).sum();
         let found = &self.volumes[first + number];
         assert_eq!((found.workload, found.number), (workload, number));
         Some(found)
     }
 
-    /// What is left of Ceph's monitors, if that is the storage.
+    /// The remaining Ceph monitors, if Ceph is the storage engine.
     pub(crate) fn ceph_monitors(&self) -> Option<RemainingMonitors> {
         self.ceph.map(|ceph| ceph.monitors)
     }
 
     /// Creates volumes for pods that have a node for the first time.
     pub(super) fn provision(&mut self) {
-        let mut made = std::mem::take(&mut self.volumes);
-        if made.is_empty() {
-            for (workload, ask) in self.input.requests.iter().enumerate() {
-                let Some(bytes) = ask.data else {
+        let mut volumes = std::mem::take(&mut self.volumes);
+        if volumes.is_empty() {
+            for (workload, request) in self.input.requests.iter().enumerate() {
+                let Some(bytes) = request.data else {
                     continue;
                 };
-                made.extend((0..ask.replicas as usize).map(|number| PlacedVolume {
+                volumes.extend((0..request.replicas as usize).map(|number| PlacedVolume {
                     workload,
                     number,
                     bytes,
-                    copies: None,
+                    replicas: None,
                 }));
             }
         }
         let new_node = |volume: &PlacedVolume| {
             let node = self.pods[volume.workload][volume.number];
-            node.filter(|_| volume.copies.is_none())
+            node.filter(|_| volume.replicas.is_none())
         };
-        if made.iter().any(|volume| new_node(volume).is_some()) {
-            let mut nodes = self.replica_nodes(&made);
-            // When Ceph is full, no volume takes writes.
-            let replicated = made.iter();
+        if volumes.iter().any(|volume| new_node(volume).is_some()) {
+            let mut nodes = self.replica_nodes(&volumes);
+            // When Ceph is full, no volume accepts writes.
+            let replicated = volumes.iter();
             let replicated = replicated.filter(|it| !self.input.requests[it.workload].is_local);
             let bytes = replicated.map(|volume| volume.bytes);
-            let ceph_holds = self.input.ceph_holds(bytes.fold(0, u64::saturating_add));
-            for volume in &mut made {
+            let fits_in_ceph = self.input.fits_in_ceph(bytes.fold(0, u64::saturating_add));
+            for volume in &mut volumes {
                 if let Some(node) = new_node(volume) {
-                    volume.copies = Some(self.place_copies(volume, node, &mut nodes, ceph_holds));
+                    volume.replicas =
+                        Some(self.place_replicas(volume, node, &mut nodes, fits_in_ceph));
                 }
             }
         }
-        self.volumes = made;
+        self.volumes = volumes;
         self.ceph = self.input.ceph_after(&self.lost);
     }
 
-    /// The remaining nodes with storage, and what these volumes have there.
+    /// The remaining nodes with storage, and the space that `volumes` use on them.
     fn replica_nodes(&self, volumes: &[PlacedVolume]) -> ReplicaNodes {
         let mut stored = vec![0; self.input.nodes.len()];
-        let mut local_free = Vec::from_iter(self.input.nodes.iter().map(|it| it.local_room));
+        let mut local_free = Vec::from_iter(self.input.nodes.iter().map(|it| it.local_capacity));
         for volume in volumes {
             let is_local = self.input.requests[volume.workload].is_local;
             for node in volume.nodes() {
@@ -166,42 +170,53 @@ impl PodPlacement {
         }
         let storage = self.input.storage.as_ref();
         let spread = storage.map_or(Domain::Node, |storage| storage.spread);
-        let place = |node: usize| {
-            let there = self.input.nodes[node].stores && self.lost.leaves(node);
-            there.then(|| self.input.copy_place(node))
+        let domain = |node: usize| {
+            let is_available = self.input.nodes[node].stores_volumes && self.lost.spares(node);
+            is_available.then(|| self.input.replica_domain(node))
         };
-        let places = (0..stored.len()).map(place).collect();
-        let rooms = self.input.nodes.iter().map(|it| it.volume_room).collect();
-        ReplicaNodes::new(stored, rooms, local_free, places, spread == Domain::Node)
+        let domains = (0..stored.len()).map(domain).collect();
+        let capacities = self
+            .input
+            .nodes
+            .iter()
+            .map(|it| it.volume_capacity)
+            .collect();
+        ReplicaNodes::new(
+            stored,
+            capacities,
+            local_free,
+            domains,
+            spread == Domain::Node,
+        )
     }
 
-    fn place_copies(
+    fn place_replicas(
         &self,
         volume: &PlacedVolume,
-        beside: usize,
+        pod_node: usize,
         nodes: &mut ReplicaNodes,
-        ceph_holds: bool,
+        fits_in_ceph: bool,
     ) -> VolumeReplicas {
         let bytes = volume.bytes;
         let placed = match self.input.storage_of(volume.workload) {
             None => nodes
-                .store_locally(beside, bytes)
-                .then_some(VolumeReplicas::Local(beside)),
+                .store_locally(pod_node, bytes)
+                .then_some(VolumeReplicas::Local(pod_node)),
             Some(storage) if storage.engine == StorageEngine::RookCeph => {
-                ceph_holds.then_some(VolumeReplicas::Parts)
+                fits_in_ceph.then_some(VolumeReplicas::Parts)
             }
             Some(storage) => {
-                let mut copies = Vec::new();
-                if storage.replicas > 0 && nodes.store(beside, bytes) {
-                    copies.push(beside);
+                let mut replica_nodes = Vec::new();
+                if storage.replicas > 0 && nodes.store(pod_node, bytes) {
+                    replica_nodes.push(pod_node);
                 }
-                let missing = storage.replicas as usize - copies.len();
-                let further = nodes.choose(&copies, missing, bytes);
-                copies.extend(further);
-                (!copies.is_empty()).then_some(VolumeReplicas::Whole(copies))
+                let missing = storage.replicas as usize - replica_nodes.len();
+                let further = nodes.choose(&replica_nodes, missing, bytes);
+                replica_nodes.extend(further);
+                (!replica_nodes.is_empty()).then_some(VolumeReplicas::Whole(replica_nodes))
             }
         };
-        placed.unwrap_or(VolumeReplicas::NoRoom)
+        placed.unwrap_or(VolumeReplicas::NoCapacity)
     }
 
     /// The state of a volume, before anything is rebuilt.
@@ -209,12 +224,12 @@ impl PodPlacement {
     pub fn state(&self, volume: &PlacedVolume) -> VolumeState {
         let storage = self.input.storage_of(volume.workload);
         let ceph = self.ceph.filter(|_| storage.is_some());
-        let left = match ceph.filter(|_| volume.copies == Some(VolumeReplicas::Parts)) {
-            Some(ceph) => ceph.copies_left,
+        let left = match ceph.filter(|_| volume.replicas == Some(VolumeReplicas::Parts)) {
+            Some(ceph) => ceph.replicas_left,
             None => volume
                 .nodes()
                 .iter()
-                .filter(|node| self.lost.leaves(**node))
+                .filter(|node| self.lost.spares(**node))
                 .count() as u32,
         };
         let has_quorum = ceph.is_none_or(|ceph| ceph.monitors.left >= ceph.monitors.needed);
@@ -223,7 +238,7 @@ impl PodPlacement {
             workload: volume.workload,
             replicas: storage.map_or(1, |storage| storage.replicas),
             left,
-            fits: volume.copies != Some(VolumeReplicas::NoRoom),
+            fits: volume.replicas != Some(VolumeReplicas::NoCapacity),
             readable: works,
             writable: works,
             awaits_rebuild: !works
@@ -233,28 +248,28 @@ impl PodPlacement {
         }
     }
 
-    /// What the storage system copies again on the remaining nodes, for each volume that lacks
-    /// copies and has one left.
+    /// The rebuilds that the storage system starts on the remaining nodes, for each volume that is missing replicas but
+    /// has at least one left.
     #[must_use]
     pub fn rebuilds(&self) -> Vec<VolumeRebuild> {
         let Some(storage) = &self.input.storage else {
             return Vec::new();
         };
         let mut nodes_left = self.replica_nodes(&self.volumes);
-        let (surviving, target) = self.input.surviving_copies(&self.lost, storage.replicas);
+        let (surviving, target) = self.input.surviving_replicas(&self.lost, storage.replicas);
         let is_damaged = self.ceph.is_some_and(|ceph| ceph.is_damaged);
         let remaining = || {
             let nodes = 0..self.input.nodes.len();
-            nodes.filter(|node| self.input.nodes[*node].stores && self.lost.leaves(*node))
+            nodes.filter(|node| self.input.nodes[*node].stores_volumes && self.lost.spares(*node))
         };
         let mut rebuilds = Vec::new();
         for (at, volume) in self.volumes.iter().enumerate() {
             let state = self.state(volume);
-            let (bytes, onto, homeless) = match &volume.copies {
+            let (bytes, onto, unplaced) = match &volume.replicas {
                 Some(VolumeReplicas::Whole(nodes))
                     if state.left > 0 && state.left < state.replicas =>
                 {
-                    let left = nodes.iter().copied().filter(|n| self.lost.leaves(*n));
+                    let left = nodes.iter().copied().filter(|n| self.lost.spares(*n));
                     let left: Vec<usize> = left.collect();
                     let missing = state.replicas - state.left;
                     let onto = nodes_left.choose(&left, missing as usize, volume.bytes);
@@ -270,7 +285,7 @@ impl PodPlacement {
                     VolumeReplicas::Whole(_)
                     | VolumeReplicas::Parts
                     | VolumeReplicas::Local(_)
-                    | VolumeReplicas::NoRoom,
+                    | VolumeReplicas::NoCapacity,
                 )
                 | None => continue,
             };
@@ -278,7 +293,7 @@ impl PodPlacement {
                 volume: at,
                 bytes,
                 onto,
-                homeless,
+                unplaced,
             });
         }
         rebuilds

@@ -27,12 +27,12 @@ impl TrafficModel<'_> {
         let Some(failover) = manifest
             .spec
             .failover
-            .filter(|it| it.endpoints || it.detours)
+            .filter(|it| it.endpoints || it.relays)
         else {
             return;
         };
         let machines: Vec<usize> = (0..nodes.len())
-            .filter(|at| self.lost.leaves(*at))
+            .filter(|at| self.lost.spares(*at))
             .collect();
         let is_control_plane = |at: usize| nodes[at].has_role(Role::ControlPlane);
         let (witnesses, others): (Vec<usize>, Vec<usize>) = machines
@@ -82,7 +82,7 @@ mod tests {
         let mut agent = FailoverAgent::new(FailoverSettings {
             address: own,
             witnesses: vec![own, peer],
-            hubs: Vec::new(),
+            relay_nodes: Vec::new(),
             degradation: DegradationSettings {
                 providers: [("a".to_owned(), vec![own, peer])].into(),
                 avoids_degraded: true,
@@ -103,7 +103,7 @@ mod tests {
                 ];
                 let kinds = [PingKind::Large, PingKind::Pod, PingKind::Routed].into_iter();
                 for (kind, _) in kinds.zip(counts).filter(|(_, count)| *count > 0) {
-                    agent.replied(peer, kind, sent.sequence, 1_000);
+                    agent.record_reply(peer, kind, sent.sequence, 1_000);
                 }
                 totals = std::array::from_fn(|at| totals[at] + counts[at]);
             }

@@ -20,8 +20,8 @@ pub(super) struct MonthlyBill<'a> {
 /// The machines of each pool in a month, in machine-months.
 pub(super) type PoolSizes = BTreeMap<String, f64>;
 
-/// Machines of each pool. Growing pools for which `bursting` is true have their largest size for so
-/// many hours, and their settled size for the rest.
+/// Returns the machine-months of each pool. Autoscaled pools for which `bursting` is true have their maximum size for
+/// `hours` hours, and their settled size for the rest of the month.
 pub(super) fn pool_sizes(
     design: &Design,
     bursting: impl Fn(&NodePool) -> bool,
@@ -48,7 +48,7 @@ pub(super) fn pool_sizes(
 
 /// The name of a pool's machines in the price tables.
 fn priced_type(pool: &NodePool) -> String {
-    // Existing machines have no type: a row of the tables may have the name of their pool.
+    // Existing machines have no type, so a price row may use the name of their pool instead.
     let name = pool.machine_type.as_deref().unwrap_or(&pool.name);
     match &pool.gpus {
         // The price of the type alone would leave out most of the cost.
@@ -67,7 +67,8 @@ fn stated_price(pool: &NodePool) -> Option<(f64, Currency)> {
     Some((f64::from(price.cents) / 100.0, currency))
 }
 
-/// The currency of a provider of the user's own hardware whose pools all state a price, which includes traffic.
+/// If a provider is the user's own hardware and all its pools state a price, which includes traffic, returns the
+/// currency.
 pub(super) fn flat_rate(
     manifest: &Manifest,
     provider: &str,
@@ -92,12 +93,12 @@ impl MonthlyBill<'_> {
         found.expect("the checked manifest has every provider").kind
     }
 
-    pub(super) fn unknown(&mut self, what: String, fix: String) {
+    pub(super) fn add_unknown(&mut self, what: String, fix: String) {
         self.unknown.insert(UnknownPrice::new(what, fix));
     }
 
     /// Adds all items for pools of these sizes, and the DNS zones.
-    pub(super) fn fixed(&mut self, sizes: &PoolSizes) {
+    pub(super) fn add_fixed_items(&mut self, sizes: &PoolSizes) {
         let manifest = self.manifest;
         let pools = manifest.spec.node_pools.iter();
         let pools = pools.map(|pool| (pool, sizes[&pool.name]));
@@ -144,9 +145,9 @@ impl MonthlyBill<'_> {
         });
         let price = price.or(stated.map(|it| it.0));
         let origin = stated.map_or("", |_| ", price assumed in the manifest");
-        let place = region.map_or_else(String::new, |region| format!(" in {region}"));
+        let location = region.map_or_else(String::new, |region| format!(" in {region}"));
         let spot = if pool.spot { ", spot" } else { "" };
-        let what = format!("{}: {name}{place}{spot}{origin}", pool.name);
+        let what = format!("{}: {name}{location}{spot}{origin}", pool.name);
         if price.is_none() {
             let column = if pool.spot { "spot_price" } else { "price" };
             let word = word(&kind);
@@ -159,7 +160,7 @@ impl MonthlyBill<'_> {
             let fix = format!(
                 "`{column}` in `machines.csv` with provider {word},{region} machine_type {name}"
             );
-            let machine_type = format!("{kind_of}{name}{place}");
+            let machine_type = format!("{kind_of}{name}{location}");
             self.unknown
                 .insert(UnknownPrice::machines(&pool.name, &what, machine_type, fix));
         }
@@ -188,7 +189,7 @@ impl MonthlyBill<'_> {
         });
     }
 
-    fn item(
+    fn add_item(
         &mut self,
         group: PriceGroup,
         provider: &str,
@@ -220,7 +221,7 @@ impl MonthlyBill<'_> {
             .other_price(kind, BilledItem::Address, None, None)
             .cloned();
         if price.is_none() {
-            self.unknown(
+            self.add_unknown(
                 format!("addresses at {provider}"),
                 format!(
                     "a row of `prices.csv` with provider {}, item address",
@@ -230,12 +231,12 @@ impl MonthlyBill<'_> {
         }
         let what = "public IPv4 addresses, one for each machine".to_owned();
         let quantity = (count, "address-months");
-        self.item(PriceGroup::Addresses, provider, what, quantity, price);
+        self.add_item(PriceGroup::Addresses, provider, what, quantity, price);
     }
 
     fn zone(&mut self, provider: &str, zone: &str) {
         let kind = self.kind(provider);
-        // The user's own name servers run on machines that are on the bill already.
+        // The user's own name servers run on machines that are already on the bill.
         if matches!(kind, ProviderKind::Builtin | ProviderKind::Rfc2136) {
             return;
         }
@@ -244,7 +245,7 @@ impl MonthlyBill<'_> {
             .other_price(kind, BilledItem::Zone, None, None)
             .cloned();
         if price.is_none() {
-            self.unknown(
+            self.add_unknown(
                 format!("zone {zone} at {provider}"),
                 format!(
                     "a row of `prices.csv` with provider {}, item zone",
@@ -252,7 +253,7 @@ impl MonthlyBill<'_> {
                 ),
             );
         }
-        self.item(
+        self.add_item(
             PriceGroup::Zones,
             provider,
             zone.to_owned(),
@@ -262,7 +263,7 @@ impl MonthlyBill<'_> {
     }
 }
 
-/// Hardware of the user's, without a monthly rent.
+/// Whether the provider is the user's own hardware, which has no monthly rent.
 pub(super) fn is_own_hardware(kind: ProviderKind) -> bool {
     matches!(kind, ProviderKind::Static | ProviderKind::Libvirt)
 }

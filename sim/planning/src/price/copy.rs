@@ -23,8 +23,8 @@ pub(crate) fn copy_price(
     Some(data.exchange(amount?, tiers.first()?.currency, data.terms.currency))
 }
 
-/// The price of one more GB from a node to another one, or else to the internet, with its row. It is that of the most
-/// expensive tier, because other traffic may have used up a free allowance. None if it is unknown.
+/// The marginal price of a GB from a node to another node or to the internet, with its row. `None` if it is unknown.
+/// Uses the most expensive tier, because other traffic may have used up a free allowance.
 pub(crate) fn egress_rate(
     manifest: &Manifest,
     data: &PlanningData,
@@ -32,18 +32,18 @@ pub(crate) fn egress_rate(
     to: Option<&Node>,
 ) -> Option<(f64, Option<UsedRow>)> {
     let kind = from.provider_kind;
-    let way = match to {
+    let destination = match to {
         Some(to) if data.terms.waives_egress(kind, to.provider_kind) => None,
-        Some(to) => ProviderZone::of(from).way_to(&ProviderZone::of(to)),
+        Some(to) => ProviderZone::of(from).egress_destination(&ProviderZone::of(to)),
         None => Some(EgressDestination::Internet),
     };
-    let Some(way) = way else {
+    let Some(destination) = destination else {
         return Some((0.0, None));
     };
     let tiers = tiers(
         data,
         (kind, &from.region),
-        (way, to.map(|it| it.region.as_str())),
+        (destination, to.map(|it| it.region.as_str())),
     );
     let priced = tiers.iter().filter_map(|tier| Some((tier.per_gb?, tier)));
     // A free allowance says nothing about the price beyond it.

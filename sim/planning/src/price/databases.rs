@@ -5,19 +5,19 @@ use super::traffic::{TrafficPurpose, TrafficVolumes};
 use quorate_manifest::manifest::Workload;
 
 impl TrafficModel<'_> {
-    /// Adds the writes that the primary of a database sends to each other one of its `pods`.
+    /// Adds the writes that a database's primary sends to each of its other pods.
     pub(super) fn database_replication(
         &self,
         workload: &Workload,
-        homes: &[PodMachine<'_>],
+        machines: &[PodMachine<'_>],
         pods: u32,
         flows: &mut TrafficVolumes,
     ) {
         let data = workload.data.filter(|_| workload.is_database() && pods > 1);
-        if let Some(gb) = data.and_then(|data| self.written(workload, data, flows)) {
+        if let Some(gb) = data.and_then(|data| self.written_gb(workload, data, flows)) {
             // This counts the primary as a receiver, but its share stays in its zone and is dropped.
             let gb = gb * f64::from(pods);
-            add_evenly(homes, homes, TrafficPurpose::Database, gb, flows);
+            add_evenly(machines, machines, TrafficPurpose::Database, gb, flows);
         }
     }
 }

@@ -14,7 +14,7 @@ pub struct PoolDisk {
     pub boot: bool,
     /// Its size, in 10⁹ bytes.
     pub gb: f64,
-    /// Its name in the vendor's price list; none where all disks have one price.
+    /// Its name in the vendor's price list, or `None` if all disks have the same price.
     pub disk_type: Option<String>,
 }
 
@@ -28,7 +28,7 @@ pub fn pool_disks(kind: ProviderKind, pool: &NodePool, data: &PlanningData) -> V
     let disk = |boot, gb: f64| PoolDisk {
         boot,
         gb,
-        // Whole GiB must not become one more by the division.
+        // Rounding errors in the division must not add a GiB.
         disk_type: billed_disk_type(kind, machine_type, (gb / GIB - 1e-6).ceil() as u64),
     };
     let added = pool.disks.iter().map(|added| {
@@ -43,9 +43,9 @@ pub fn pool_disks(kind: ProviderKind, pool: &NodePool, data: &PlanningData) -> V
     boot.into_iter().chain(added).collect()
 }
 
-/// The size of a boot disk; none where the price of a machine includes it.
+/// The size of a boot disk, or `None` if the machine's price includes it.
 fn boot_gb(kind: ProviderKind, pool: &NodePool, data: &PlanningData) -> Option<f64> {
-    let apart = matches!(
+    let is_billed_separately = matches!(
         kind,
         ProviderKind::Aws
             | ProviderKind::Gcp
@@ -55,11 +55,13 @@ fn boot_gb(kind: ProviderKind, pool: &NodePool, data: &PlanningData) -> Option<f
             | ProviderKind::Verda
     );
     // With `systemDisk`, an OpenStack server boots from a volume instead of its flavor's disk.
-    let is_volume = apart || matches!(kind, ProviderKind::Openstack | ProviderKind::Ovh);
+    let is_volume =
+        is_billed_separately || matches!(kind, ProviderKind::Openstack | ProviderKind::Ovh);
     if let Some(size) = pool.system_disk.filter(|_| is_volume) {
         return Some(kind.disk_gib(size) as f64 * GIB);
     }
-    let size = apart.then(|| data.assumption(&format!("disk.boot.{}", word(&kind))))?;
+    let size =
+        is_billed_separately.then(|| data.assumption(&format!("disk.boot.{}", word(&kind))))?;
     Some(size.value * if size.unit == "GiB" { GIB } else { 1.0 })
 }
 
@@ -68,8 +70,8 @@ struct DiskItem<'a> {
     kind: ProviderKind,
     region: &'a str,
     disk_type: Option<String>,
-    /// The name of the item among those without a price.
-    unpriced: String,
+    /// The item's name in the list of unpriced items.
+    unpriced_name: String,
     disk_months: f64,
     gb_months: f64,
 }
@@ -84,7 +86,7 @@ impl MonthlyBill<'_> {
             for disk in pool_disks(kind, pool, self.data) {
                 let typed = disk.disk_type.as_ref().map(|name| format!(" ({name})"));
                 let (name, typed) = (&pool.name, typed.unwrap_or_default());
-                let (what, unpriced) = if disk.boot {
+                let (what, unpriced_name) = if disk.boot {
                     (
                         format!("boot disks{typed} in {region}, one for each machine"),
                         format!("boot disks{typed} in {region}"),
@@ -100,7 +102,7 @@ impl MonthlyBill<'_> {
                     kind,
                     region,
                     disk_type: disk.disk_type,
-                    unpriced,
+                    unpriced_name,
                     disk_months: 0.0,
                     gb_months: 0.0,
                 });
@@ -116,14 +118,15 @@ impl MonthlyBill<'_> {
     fn disk_line(&mut self, provider: &str, what: String, item: DiskItem<'_>) {
         let (kind, region, disk_type) = (item.kind, item.region, item.disk_type.as_deref());
         let data = self.data;
-        let of = |disk_type| data.other_price(kind, BilledItem::Disk, disk_type, Some(region));
-        // Where disks have types, only the user has a row for all of them.
-        let price = of(None).or_else(|| of(disk_type));
+        let price_of =
+            |disk_type| data.other_price(kind, BilledItem::Disk, disk_type, Some(region));
+        // If a provider has disk types, a row for all types can only be the user's, so it takes priority.
+        let price = price_of(None).or_else(|| price_of(disk_type));
         if price.is_none() {
             let (word, name) = (word(&kind), OtherPrice::disk_item(disk_type));
             let row =
                 format!("a row of `prices.csv` with provider {word}, region {region}, item {name}");
-            self.unknown(item.unpriced, row);
+            self.add_unknown(item.unpriced_name, row);
         }
         self.lines.push(PriceLine {
             group: PriceGroup::Disks,

@@ -108,7 +108,7 @@ impl BilledNode<'_> {
         let name = self
             .machine_type
             .unwrap_or("nodes without an instance type");
-        let place = self
+        let location = self
             .region
             .map(|it| format!(" in {it}"))
             .unwrap_or_default();
@@ -118,7 +118,7 @@ impl BilledNode<'_> {
             provider: self
                 .kind
                 .map_or_else(|| "unknown".to_owned(), |it| word(&it)),
-            what: format!("{spot}{name}{place}"),
+            what: format!("{spot}{name}{location}"),
             quantity: count,
             unit: "machine-months",
             amount: price.map(|it| it * count),

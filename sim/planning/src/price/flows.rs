@@ -1,7 +1,7 @@
 //! Outgoing traffic of each machine over some hours, in GB: responses, calls, replication, etcd and agents.
 //!
-//! Incoming traffic costs nothing at any provider in the tables. Traffic between kubelets and API
-//! servers is small and left out. Knows no prices.
+//! Incoming traffic is free at every provider in the tables. Traffic between kubelets and API servers is small and
+//! omitted. This module knows no prices.
 
 use super::traffic::{TrafficPurpose, TrafficVolumes};
 use super::zone::ProviderZone;
@@ -18,19 +18,19 @@ use std::collections::BTreeMap;
 /// A machine with pods of a workload: its id, its zone, and its share of these pods.
 pub(super) type PodMachine<'a> = (&'a str, ProviderZone, f64);
 
-/// A design without its lost parts, for some hours.
+/// The traffic of a design without its lost parts, over a number of hours.
 pub(super) struct TrafficModel<'a> {
     pub(super) design: &'a Design,
     pub(super) data: &'a PlanningData,
     pub(super) lost: &'a LostParts,
     hours: f64,
-    /// The pods in that time.
+    /// The placement of pods during these hours.
     pub(super) placement: PodPlacement,
 }
 
 impl<'a> TrafficModel<'a> {
-    /// A design, without what is lost, for so many hours. `before` is its placement with all nodes.
-    pub(super) fn of(
+    /// Creates the model for `hours` hours without the `lost` parts. `before` is the placement with all nodes.
+    pub(super) fn new(
         design: &'a Design,
         before: &PodPlacement,
         data: &'a PlanningData,
@@ -79,7 +79,7 @@ impl<'a> TrafficModel<'a> {
         let nodes = self
             .design
             .nodes_with_role(role)
-            .filter(|at| self.lost.leaves(*at));
+            .filter(|at| self.lost.spares(*at));
         let nodes = nodes.map(|at| &self.design.nodes()[at]);
         nodes
             .map(|node| (node.id.as_str(), ProviderZone::of(node)))
@@ -90,10 +90,10 @@ impl<'a> TrafficModel<'a> {
     pub(super) fn flows(&self) -> TrafficVolumes {
         let mut flows = TrafficVolumes::default();
         for (at, workload) in self.topology().manifest.spec.workloads.iter().enumerate() {
-            let homes = self.pod_machines(at);
+            let machines = self.pod_machines(at);
             let pods: u32 = self.placement.nodes_of(at).values().sum();
-            self.replication(workload, &homes, pods, &mut flows);
-            self.database_replication(workload, &homes, pods, &mut flows);
+            self.replication(workload, &machines, pods, &mut flows);
+            self.database_replication(workload, &machines, pods, &mut flows);
         }
         self.requests(&mut flows);
         self.agents(&mut flows);
@@ -137,28 +137,27 @@ impl<'a> TrafficModel<'a> {
         add_evenly(&targets, &senders, purpose, self.gb(rate * response), flows);
     }
 
-    /// Entries and heartbeats from the leader, and the members' answers. Every member leads equally
-    /// often.
+    /// Adds the leader's entries and heartbeats, and the members' responses. Every member leads equally often.
     fn etcd(&self, flows: &mut TrafficVolumes) {
         if self.topology().manifest.spec.kubernetes.is_none() {
             return;
         }
         let members = self.alive(Role::ControlPlane);
         let value = |key: &str| self.data.assumption(key).value;
-        let nodes = (0..self.design.nodes().len()).filter(|at| self.lost.leaves(*at));
+        let nodes = (0..self.design.nodes().len()).filter(|at| self.lost.spares(*at));
         let writes = value("etcd.writes.base") + value("etcd.writes.node") * nodes.count() as f64;
-        let every = EtcdTiming::of(&self.topology().manifest).heartbeat;
-        let beats = 1e9 / every.0.max(1) as f64;
+        let interval = EtcdTiming::of(&self.topology().manifest).heartbeat;
+        let beats = 1e9 / interval.0.max(1) as f64;
         let beat = value("etcd.heartbeat.bytes");
         let entry = value("etcd.write.bytes");
-        let there = writes * entry + beats * beat;
-        let back = (writes + beats) * beat;
-        let leads = 1.0 / members.len() as f64;
-        for (from, (id, place)) in members.iter().enumerate() {
+        let from_leader = writes * entry + beats * beat;
+        let to_leader = (writes + beats) * beat;
+        let leader_share = 1.0 / members.len() as f64;
+        for (from, (id, zone)) in members.iter().enumerate() {
             for (to, (_, other)) in members.iter().enumerate() {
                 if from != to {
-                    let gb = (there + back) * leads * self.seconds() / 1e9;
-                    flows.add((*id, place), Some(other), TrafficPurpose::Etcd, gb);
+                    let gb = (from_leader + to_leader) * leader_share * self.seconds() / 1e9;
+                    flows.add((*id, zone), Some(other), TrafficPurpose::Etcd, gb);
                 }
             }
         }
@@ -180,9 +179,14 @@ pub(super) fn add_evenly(
     for (_, zone, share) in receivers {
         *zones.entry(zone).or_default() += share;
     }
-    for (id, home, sent) in senders {
-        for (there, received) in &zones {
-            flows.add((*id, home), Some(*there), purpose, gb * sent * received);
+    for (id, from_zone, sent) in senders {
+        for (to_zone, received) in &zones {
+            flows.add(
+                (*id, from_zone),
+                Some(*to_zone),
+                purpose,
+                gb * sent * received,
+            );
         }
     }
 }

@@ -1,22 +1,21 @@
-//! The words for what a total, or the difference of two, leaves out.
+//! Describes the unpriced items that a total, or the difference of two totals, omits.
 
 use super::{MonthPrice, UnknownPrice};
 use quorate_manifest::text::count_text;
 use std::collections::BTreeSet;
 
-/// Machine types are all named; of other items at most so many.
-const OTHERS_NAMED: usize = 2;
+/// All machine types are named, but at most this many other items.
+const MAX_OTHERS_NAMED: usize = 2;
 
 impl MonthPrice {
-    /// What has no price: `g5.xlarge in eu-west-3 and boot disks in eu-west-3`. None if the total is
+    /// Lists the unpriced items, such as `g5.xlarge in eu-west-3 and boot disks in eu-west-3`. `None` if the total is
     /// complete.
     #[must_use]
     pub fn missing(&self) -> Option<String> {
         missing_text(&self.unknown)
     }
 
-    /// The same for the difference to another month: what has no price and is not the same in both.
-    /// None if the difference is exact.
+    /// Lists the unpriced items that differ between this month and `other`. `None` if the difference is exact.
     #[must_use]
     pub fn missing_in_difference(&self, other: &Self) -> Option<String> {
         if self.more_than(other).is_some() && other.more_than(self).is_some() {
@@ -28,12 +27,12 @@ impl MonthPrice {
                 || self.machine_months(one) != other.machine_months(one)
         };
         let differing = missing_text(both.iter().copied().filter(differs));
-        // Then the amount of disks or traffic differs.
+        // If no item differs, the amount of unpriced disks or traffic does.
         differing
             .or_else(|| missing_text(both.into_iter().filter(|one| one.machine_type.is_none())))
     }
 
-    /// How many machines are behind an item without a price; none if it is something else.
+    /// The machine-months of an unpriced item. `None` if the item is not for machines.
     fn machine_months(&self, item: &UnknownPrice) -> Option<f64> {
         let what = item.line.as_deref()?;
         let line = self.lines.iter().find(|line| line.what == what)?;
@@ -41,7 +40,7 @@ impl MonthPrice {
     }
 }
 
-/// The names of these items, machine types first; none if there is none.
+/// Lists the names of these items, machine types first. `None` if there are no items.
 pub(super) fn missing_text<'a>(
     items: impl IntoIterator<Item = &'a UnknownPrice>,
 ) -> Option<String> {
@@ -52,10 +51,10 @@ pub(super) fn missing_text<'a>(
             None => others.insert(item.name.as_str()),
         };
     }
-    let more = others.len().saturating_sub(OTHERS_NAMED);
+    let more = others.len().saturating_sub(MAX_OTHERS_NAMED);
     let named = types
         .into_iter()
-        .chain(others.into_iter().take(OTHERS_NAMED));
+        .chain(others.into_iter().take(MAX_OTHERS_NAMED));
     let mut names: Vec<String> = named.map(str::to_owned).collect();
     names.extend((more > 0).then(|| count_text(more, "more item")));
     let last = names.pop()?;
@@ -74,7 +73,7 @@ pub fn missing_sentence(missing: Option<&str>) -> String {
     })
 }
 
-/// What either of two months has without a price.
+/// Lists the items that have no price in either of two months.
 pub(crate) fn missing_in_either(months: [&MonthPrice; 2]) -> Option<String> {
     missing_text(months.into_iter().flat_map(|month| &month.unknown))
 }

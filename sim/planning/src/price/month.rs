@@ -18,12 +18,12 @@ pub(crate) fn normal_month(design: &Design, data: &PlanningData, currency: Curre
     let sizes = bill::pool_sizes(design, |_| false, 0.0);
     let nothing = LostParts::default();
     let placed = PodPlacement::scheduled(design, &nothing);
-    let whole = TrafficModel::of(design, &placed, data, &nothing, MONTH_HOURS);
-    month(design, data, currency, &sizes, &whole.flows())
+    let intact = TrafficModel::new(design, &placed, data, &nothing, MONTH_HOURS);
+    month(design, data, currency, &sizes, &intact.flows())
 }
 
-/// The most expensive month without one of the providers; none if only one has machines.
-pub(super) fn dearest_failover(
+/// The most expensive month in which one provider is lost. `None` if only one provider has machines.
+pub(super) fn most_expensive_failover(
     design: &Design,
     data: &PlanningData,
     currency: Currency,
@@ -31,10 +31,10 @@ pub(super) fn dearest_failover(
 ) -> Option<FailoverMonth> {
     let providers = design.domains.iter().enumerate();
     let providers = providers.filter(|(_, domain)| domain.kind == DomainKind::Provider);
-    let everyone = design.nodes().len();
+    let node_count = design.nodes().len();
     let placed = LazyCell::new(|| PodPlacement::scheduled(design, &LostParts::default()));
     let mut worst: Option<FailoverMonth> = None;
-    for (at, domain) in providers.filter(|(_, domain)| domain.nodes.len() < everyone) {
+    for (at, domain) in providers.filter(|(_, domain)| domain.nodes.len() < node_count) {
         let month = failover_month(design, &placed, data, currency, at, hours);
         if worst
             .as_ref()
@@ -50,8 +50,8 @@ pub(super) fn dearest_failover(
     worst
 }
 
-/// A month without a provider for some hours; meanwhile all growing pools elsewhere have their
-/// largest size.
+/// A month in which a provider is lost for `hours` hours. During that time, all autoscaled pools at other providers
+/// have their maximum size.
 fn failover_month(
     design: &Design,
     placed: &PodPlacement,
@@ -68,17 +68,17 @@ fn failover_month(
     let lost = grown.lost(&[lost_now.expect("a provider has machines at every size")]);
     let before = design.lost(&[at]);
     let nothing = LostParts::default();
-    let mut flows = TrafficModel::of(design, placed, data, &nothing, MONTH_HOURS - hours).flows();
+    let mut flows = TrafficModel::new(design, placed, data, &nothing, MONTH_HOURS - hours).flows();
     let on_grown = PodPlacement::scheduled(&grown, &nothing);
-    flows.merge(TrafficModel::of(&grown, &on_grown, data, &lost, hours).flows());
+    flows.merge(TrafficModel::new(&grown, &on_grown, data, &lost, hours).flows());
     if hours > 0.0 {
-        let whole = TrafficModel::of(design, placed, data, &nothing, hours);
-        flows.merge(TrafficModel::of(design, placed, data, &before, hours).rebuild(&whole));
+        let intact = TrafficModel::new(design, placed, data, &nothing, hours);
+        flows.merge(TrafficModel::new(design, placed, data, &before, hours).rebuild(&intact));
     }
     month(design, data, currency, &sizes, &flows)
 }
 
-/// The design with all growing pools at other providers at their largest size.
+/// The design with all autoscaled pools at other providers at their maximum size.
 fn with_largest_pools(design: &Design, provider: &str) -> Design {
     let pools = design.manifest.spec.node_pools.iter().enumerate();
     let sizes = pools.filter_map(|(at, pool)| {
@@ -108,7 +108,7 @@ fn month(
         lines: Vec::new(),
         unknown: BTreeSet::new(),
     };
-    bill.fixed(sizes);
+    bill.add_fixed_items(sizes);
     let (egress, unpriced) = tariff::traffic_lines(&design.manifest, flows, data);
     bill.lines.extend(egress);
     bill.unknown.extend(unpriced);

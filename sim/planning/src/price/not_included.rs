@@ -35,7 +35,7 @@ const ITEMS: [(&str, &str); 9] = [
     ("Taxes", "VAT or sales tax"),
 ];
 
-/// The table of what a bill can have that the price lacks.
+/// The table of items that a bill can have but the estimate omits.
 pub(crate) fn not_included() -> PageTable {
     let columns = vec![TableColumn::words("Item"), TableColumn::words("Examples")];
     let caption = "Items that your bill can have and this estimate does not include";

@@ -1,4 +1,4 @@
-//! Traffic of replicated storage: copies of writes, and copies that replace lost ones.
+//! The traffic of replicated storage: replicating writes, and rebuilding lost replicas.
 
 use super::flows::{PodMachine, TrafficModel};
 use super::traffic::{TrafficPurpose, TrafficVolumes};
@@ -11,21 +11,21 @@ use std::collections::BTreeMap;
 type ZoneShares = BTreeMap<ProviderZone, f64>;
 
 impl TrafficModel<'_> {
-    /// The domains that can hold a copy, each with the shares of its workers' zones.
+    /// The domains that can store a replica, each with the share of its workers in each zone.
     fn domains(&self, spread: Domain) -> BTreeMap<String, ZoneShares> {
         let mut domains: BTreeMap<String, ZoneShares> = BTreeMap::new();
         for at in self
             .design
             .nodes_with_role(Role::Worker)
-            .filter(|at| self.lost.leaves(*at))
+            .filter(|at| self.lost.spares(*at))
         {
             let node = &self.design.nodes()[at];
-            let places = domains.entry(node.domain(spread)).or_default();
-            *places.entry(ProviderZone::of(node)).or_default() += 1.0;
+            let zones = domains.entry(node.domain(spread)).or_default();
+            *zones.entry(ProviderZone::of(node)).or_default() += 1.0;
         }
-        for places in domains.values_mut() {
-            let nodes: f64 = places.values().sum();
-            places.values_mut().for_each(|share| *share /= nodes);
+        for zones in domains.values_mut() {
+            let nodes: f64 = zones.values().sum();
+            zones.values_mut().for_each(|share| *share /= nodes);
         }
         domains
     }
@@ -33,7 +33,7 @@ impl TrafficModel<'_> {
     pub(super) fn replication(
         &self,
         workload: &Workload,
-        homes: &[PodMachine<'_>],
+        machines: &[PodMachine<'_>],
         pods: u32,
         flows: &mut TrafficVolumes,
     ) {
@@ -41,43 +41,53 @@ impl TrafficModel<'_> {
         let (Some(data), Some(storage)) = (workload.data, spec.storage_of(workload)) else {
             return;
         };
-        let Some(gb) = self.written(workload, data, flows) else {
+        let Some(gb) = self.written_gb(workload, data, flows) else {
             return;
         };
         let gb = gb * times_stored(data, pods);
         let domains = self.domains(storage.spread);
-        let copies = (storage.replicas as usize).min(domains.len());
-        let others = copies.saturating_sub(1) as f64;
+        let replicas = (storage.replicas as usize).min(domains.len());
+        let others = replicas.saturating_sub(1) as f64;
         let count = domains.len() as f64;
-        let all = weighted_sum(domains.values().map(|places| (places, 1.0)));
-        for (id, home, share) in homes {
+        let all = weighted_sum(domains.values().map(|zones| (zones, 1.0)));
+        for (id, from_zone, share) in machines {
             let gb = gb * share;
             let own = self.domain_of(id, storage.spread);
             let rest = without(&all, domains.get(&own));
             match storage.engine {
-                // One copy is beside the pod; the pod's node sends all others.
+                // One replica is beside the pod, and the pod's node sends to all others.
                 StorageEngine::Longhorn => {
-                    for (there, share) in &rest {
+                    for (to_zone, share) in &rest {
                         let gb = gb * others * share / (count - 1.0);
-                        flows.add((*id, home), Some(there), TrafficPurpose::Replication, gb);
+                        flows.add(
+                            (*id, from_zone),
+                            Some(to_zone),
+                            TrafficPurpose::Replication,
+                            gb,
+                        );
                     }
                 }
-                // The pod writes to the primary copy, which sends the others.
+                // The pod writes to the primary replica, which sends to the others.
                 StorageEngine::RookCeph => {
-                    for (there, share) in &rest {
+                    for (to_zone, share) in &rest {
                         let gb = gb * share / count;
-                        flows.add((*id, home), Some(there), TrafficPurpose::Replication, gb);
+                        flows.add(
+                            (*id, from_zone),
+                            Some(to_zone),
+                            TrafficPurpose::Replication,
+                            gb,
+                        );
                     }
                 }
             }
         }
         if storage.engine == StorageEngine::RookCeph {
-            self.primaries(&domains, &all, gb * others, flows, storage.spread);
+            self.add_primary_traffic(&domains, &all, gb * others, flows, storage.spread);
         }
     }
 
-    /// Copies that primaries send to the others; every domain has as many primaries as any other.
-    fn primaries(
+    /// Adds the writes that Ceph's primaries send to the other replicas. Every domain has equally many primaries.
+    fn add_primary_traffic(
         &self,
         domains: &BTreeMap<String, ZoneShares>,
         all: &ZoneShares,
@@ -91,12 +101,12 @@ impl TrafficModel<'_> {
         for (id, _) in &workers {
             *sizes.entry(self.domain_of(id, spread)).or_default() += 1.0;
         }
-        for (id, place) in &workers {
+        for (id, zone) in &workers {
             let own = self.domain_of(id, spread);
             let sent = gb / count / sizes[&own];
-            for (there, share) in without(all, domains.get(&own)) {
+            for (to_zone, share) in without(all, domains.get(&own)) {
                 let gb = sent * share / (count - 1.0);
-                flows.add((*id, place), Some(&there), TrafficPurpose::Replication, gb);
+                flows.add((*id, zone), Some(&to_zone), TrafficPurpose::Replication, gb);
             }
         }
     }
@@ -106,15 +116,15 @@ impl TrafficModel<'_> {
         found.expect("the id is a node's").domain(spread)
     }
 
-    /// The GB that a workload writes for each copy, with the mesh's overhead.
-    pub(super) fn written(
+    /// The GB that a workload writes to each replica, including the mesh's overhead.
+    pub(super) fn written_gb(
         &self,
         workload: &Workload,
         data: DataSet,
         flows: &mut TrafficVolumes,
     ) -> Option<f64> {
         let Some(writes) = data.writes else {
-            flows.unknown(
+            flows.add_unknown(
                 format!("replication of `{}`", workload.name),
                 "how much it writes",
                 "`data.writes` in the manifest",
@@ -124,29 +134,26 @@ impl TrafficModel<'_> {
         Some(self.mesh_gb(writes, data.bytes_per_write()))
     }
 
-    /// The traffic for replacing lost copies: to the remaining domains if they have room for all
-    /// copies, or else to the lost domains when they are back.
-    pub(super) fn rebuild(&self, whole: &TrafficModel<'_>) -> TrafficVolumes {
+    /// The traffic for rebuilding lost replicas: on the remaining domains if there are enough of them for all replicas,
+    /// or else on the lost domains when they return.
+    pub(super) fn rebuild(&self, intact: &TrafficModel<'_>) -> TrafficVolumes {
         let mut flows = TrafficVolumes::default();
         let spec = &self.topology().manifest.spec;
         let Some(storage) = &spec.storage else {
             return flows;
         };
-        let (left, before) = (self.domains(storage.spread), whole.domains(storage.spread));
+        let (left, before) = (self.domains(storage.spread), intact.domains(storage.spread));
         let lost = before.len() - left.len();
-        let copies = (storage.replicas as usize).min(before.len());
+        let replicas = (storage.replicas as usize).min(before.len());
         if lost == 0 || left.is_empty() {
             return flows;
         }
-        let room = left.len() >= copies;
+        let has_enough_domains = left.len() >= replicas;
         let returned = before.iter().filter(|(name, _)| !left.contains_key(*name));
-        let target = if room {
-            weighted_sum(
-                left.values()
-                    .map(|places| (places, 1.0 / left.len() as f64)),
-            )
+        let target = if has_enough_domains {
+            weighted_sum(left.values().map(|zones| (zones, 1.0 / left.len() as f64)))
         } else {
-            weighted_sum(returned.map(|(_, places)| (places, 1.0 / lost as f64)))
+            weighted_sum(returned.map(|(_, zones)| (zones, 1.0 / lost as f64)))
         };
         let overhead = self.data.assumption("mesh.overhead").value;
         let senders = self.alive(Role::Worker);
@@ -155,13 +162,13 @@ impl TrafficModel<'_> {
                 continue;
             };
             let bytes = data.size.0 as f64 * times_stored(data, workload.replicas);
-            let share = copies as f64 * lost as f64 / before.len() as f64;
+            let share = replicas as f64 * lost as f64 / before.len() as f64;
             let gb = bytes * overhead * share / 1e9 / senders.len() as f64;
-            for (id, place) in &senders {
-                for (there, share) in &target {
+            for (id, zone) in &senders {
+                for (to_zone, share) in &target {
                     flows.add(
-                        (*id, place),
-                        Some(there),
+                        (*id, zone),
+                        Some(to_zone),
                         TrafficPurpose::Rebuild,
                         gb * share,
                     );
@@ -180,19 +187,19 @@ fn times_stored(data: DataSet, pods: u32) -> f64 {
 /// The weighted sum of shares.
 fn weighted_sum<'a>(parts: impl Iterator<Item = (&'a ZoneShares, f64)>) -> ZoneShares {
     let mut all = ZoneShares::new();
-    for (places, weight) in parts {
-        for (place, share) in places {
-            *all.entry(place.clone()).or_default() += share * weight;
+    for (zones, weight) in parts {
+        for (zone, share) in zones {
+            *all.entry(zone.clone()).or_default() += share * weight;
         }
     }
     all
 }
 
-/// The shares of all domains without those of one.
+/// The shares of all domains, minus those of one domain.
 fn without(all: &ZoneShares, own: Option<&ZoneShares>) -> ZoneShares {
     let mut rest = all.clone();
-    for (place, share) in own.into_iter().flatten() {
-        if let Some(left) = rest.get_mut(place) {
+    for (zone, share) in own.into_iter().flatten() {
+        if let Some(left) = rest.get_mut(zone) {
             *left = (*left - share).max(0.0);
         }
     }

@@ -1,6 +1,6 @@
 //! The traffic that clients cause: responses, and calls between workloads.
 //!
-//! A response returns the way its request came: from the pod through the node that the load balancer chose.
+//! A response retraces its request's path: from the pod through the node that the load balancer chose.
 
 use super::flows::TrafficModel;
 use super::traffic::{TrafficPurpose, TrafficVolumes};
@@ -26,11 +26,11 @@ impl TrafficModel<'_> {
         for caller in order {
             let callers = std::mem::take(&mut received[caller]);
             let needs = all[caller].needs().filter(|_| !callers.is_empty());
-            for called in needs.filter_map(|need| all.iter().position(|it| it.is(need))) {
+            for called in needs.filter_map(|need| all.iter().position(|it| it.satisfies(need))) {
                 let size = all[called].call_size;
                 if size.is_none() {
                     let what = format!("calls to `{}`", all[called].name);
-                    flows.unknown(what, "their size", "`callSize` in the manifest");
+                    flows.add_unknown(what, "their size", "`callSize` in the manifest");
                 }
                 let bytes = size.map_or([0.0; 2], |it| {
                     [it.request, it.response].map(|it| self.mesh_bytes(it))
@@ -57,7 +57,7 @@ impl TrafficModel<'_> {
         };
         if traffic.response.is_none() {
             let what = format!("traffic of `{}`", workload.name);
-            flows.unknown(
+            flows.add_unknown(
                 what,
                 "the size of its responses",
                 "`traffic.response` in the manifest",
@@ -72,7 +72,7 @@ impl TrafficModel<'_> {
                 flows.add(
                     sender,
                     None,
-                    TrafficPurpose::Answers,
+                    TrafficPurpose::Responses,
                     self.gb(rate * size.0 as f64),
                 );
             }

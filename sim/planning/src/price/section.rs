@@ -67,7 +67,7 @@ impl<'a> LinePairs<'a> {
 }
 
 impl DesignPrice {
-    /// The section. The data has the exchange rate for the chart.
+    /// Renders the price as a section of a report. `data` has the exchange rates for the chart.
     #[must_use]
     pub fn section(&self, data: &PlanningData) -> PageSection {
         let mut blocks = vec![
@@ -140,7 +140,8 @@ impl DesignPrice {
         }
     }
 
-    /// A sentence, after a space, on how local traffic would change the price. It is empty for a small difference.
+    /// A sentence, with a leading space, on how `PreferSameProvider` would change the price. Empty if the change is
+    /// small.
     pub(crate) fn saving_sentence(&self) -> String {
         let saving = self.same_provider_saving.filter(|it| it.abs() >= 1.0);
         saving.map_or_else(String::new, |saving| {
@@ -184,7 +185,7 @@ impl DesignPrice {
             TableColumn::words("Item"),
             TableColumn::words("Part").shown_as("Category"),
             TableColumn::words("Provider"),
-            // As words it can wrap, and the table then fits a terminal.
+            // A text column can wrap, which lets the table fit a terminal.
             TableColumn::words("Quantity"),
             TableColumn::figures("Normal month"),
             TableColumn::figures(self.failover_title()),
@@ -223,10 +224,10 @@ impl DesignPrice {
         &self,
         name: String,
         currency: Currency,
-        of: impl Fn(&MonthPrice) -> f64,
+        amount_of: impl Fn(&MonthPrice) -> f64,
     ) -> Vec<TableCell> {
         let cell = |month: &MonthPrice| {
-            price_cell(of(month), currency).at_least_if(!month.unknown.is_empty())
+            price_cell(amount_of(month), currency).at_least_if(!month.unknown.is_empty())
         };
         let failover = self.failover.as_ref();
         vec![
@@ -286,8 +287,11 @@ impl DesignPrice {
         let mut bars = Vec::new();
         for provider in providers {
             let bar = |month: &MonthPrice| {
-                let of = |group| month.of(provider, group, data, self.currency);
-                PriceGroup::ALL.into_iter().map(of).collect::<Vec<f64>>()
+                let total_of = |group| month.group_total(provider, group, data, self.currency);
+                PriceGroup::ALL
+                    .into_iter()
+                    .map(total_of)
+                    .collect::<Vec<f64>>()
             };
             bars.push((provider.to_owned(), bar(&self.normal)));
             if let Some(failover) = &self.failover {

@@ -5,15 +5,20 @@ use crate::data::{Currency, PlanningData};
 use std::collections::BTreeMap;
 
 impl MonthPrice {
-    /// The month with another design beside this one, in one currency. What both have is paid once,
-    /// as the one that pays more for it has it.
+    /// The price of running this design and another at the same time, in one currency. An item that both have is paid
+    /// once, at the higher of its two prices.
     #[must_use]
-    pub(crate) fn beside(&self, other: &Self, data: &PlanningData, currency: Currency) -> Self {
+    pub(crate) fn combined_with(
+        &self,
+        other: &Self,
+        data: &PlanningData,
+        currency: Currency,
+    ) -> Self {
         let mut items = BTreeMap::<(PriceGroup, &str, &str), &PriceLine>::new();
         for line in self.lines.iter().chain(&other.lines) {
             let item = (line.group, line.provider.as_str(), line.what.as_str());
             let known = items.entry(item).or_insert(line);
-            // Without a price the larger quantity counts.
+            // For an unpriced item, the larger quantity counts.
             if (known.amount, known.quantity) < (line.amount, line.quantity) {
                 *known = line;
             }

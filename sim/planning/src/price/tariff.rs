@@ -19,8 +19,8 @@ pub struct TierStep {
     pub per_gb: Option<f64>,
 }
 
-/// How exactly a name matches a list of patterns with `;` between them and `*` for any text: the
-/// number of letters in the best matching pattern, or more than any if there is no `*`.
+/// How specifically `name` matches a `;`-separated list of patterns, in which `*` matches any text. Returns the number
+/// of literal characters in the best pattern, or `usize::MAX` for an exact match.
 fn pattern_match(patterns: &str, name: &str) -> Option<usize> {
     let name = name.to_ascii_lowercase();
     let one = |pattern: &str| {
@@ -35,7 +35,7 @@ fn pattern_match(patterns: &str, name: &str) -> Option<usize> {
     patterns.split(';').filter_map(one).max()
 }
 
-/// The tiers for a route from a region: the tariff that matches it most exactly.
+/// The tiers of the tariff that matches a route from a region most specifically.
 pub(super) fn tiers<'a>(
     data: &'a PlanningData,
     (kind, region): (ProviderKind, &str),
@@ -44,14 +44,14 @@ pub(super) fn tiers<'a>(
     let rank = |row: &EgressPrice| {
         let there = match (&row.to_region, to_region) {
             (None, _) => 0,
-            (Some(said), Some(there)) if said.eq_ignore_ascii_case(there) => 1,
+            (Some(row_region), Some(there)) if row_region.eq_ignore_ascii_case(there) => 1,
             (Some(_), _) => return None,
         };
-        let here = row
+        let source_rank = row
             .from
             .as_deref()
             .map_or(Some(0), |from| pattern_match(from, region))?;
-        (row.provider == kind && row.to == to).then_some((there, here))
+        (row.provider == kind && row.to == to).then_some((there, source_rank))
     };
     let Some(best) = data.egress.iter().filter_map(&rank).max() else {
         return Vec::new();
@@ -104,55 +104,59 @@ pub(super) fn traffic_lines(
     let mut unknown = flows.unknown.clone();
     let mut meters: BTreeMap<MeterKey, Vec<SentTraffic<'_>>> = BTreeMap::new();
     let mut lines = Vec::new();
-    for (way, senders) in &flows.gb {
-        let tiers = tiers_of(way, data);
-        let receiver = way.there.as_ref();
-        if receiver.is_some_and(|it| data.terms.waives_egress(way.from.kind, it.kind)) {
+    for (route, senders) in &flows.gb {
+        let tiers = tiers_of(route, data);
+        let receiver = route.receiver.as_ref();
+        if receiver.is_some_and(|it| data.terms.waives_egress(route.from.kind, it.kind)) {
             let currency = tiers.first().map_or(Currency::Eur, |tier| tier.currency);
             let gb = senders.values().sum();
-            let mut waived = line(way, gb, Some(free(gb, currency)));
+            let mut waived = line(route, gb, Some(free(gb, currency)));
             waived.what.push_str(", fee waived");
             lines.push(waived);
             continue;
         }
         let Some(first) = tiers.first() else {
-            let flat = super::bill::flat_rate(manifest, &way.from.provider, way.from.kind);
+            let flat = super::bill::flat_rate(manifest, &route.from.provider, route.from.kind);
             if flat.is_none() {
-                unknown.insert(unpriced(way));
+                unknown.insert(unpriced(route));
             }
             let gb = senders.values().sum();
-            lines.push(line(way, gb, flat.map(|currency| free(gb, currency))));
+            lines.push(line(route, gb, flat.map(|currency| free(gb, currency))));
             continue;
         };
         let key = (
-            way.from.provider.clone(),
-            way.to,
+            route.from.provider.clone(),
+            route.to,
             first.from.clone(),
             first.to_region.clone(),
         );
-        meters.entry(key).or_default().push((way, senders));
+        meters.entry(key).or_default().push((route, senders));
     }
-    for ways in meters.values() {
-        add_metered_lines(ways, data, &mut lines, &mut unknown);
+    for routes in meters.values() {
+        add_metered_lines(routes, data, &mut lines, &mut unknown);
     }
     lines.sort_by(|a, b| (&a.provider, &a.what).cmp(&(&b.provider, &b.what)));
     (lines, unknown)
 }
 
-fn tiers_of<'a>(way: &TrafficRoute, data: &'a PlanningData) -> Vec<&'a EgressPrice> {
-    let to_region = way.there.as_ref().map(|there| there.region.as_str());
-    tiers(data, (way.from.kind, &way.from.region), (way.to, to_region))
+fn tiers_of<'a>(route: &TrafficRoute, data: &'a PlanningData) -> Vec<&'a EgressPrice> {
+    let to_region = route.receiver.as_ref().map(|there| there.region.as_str());
+    tiers(
+        data,
+        (route.from.kind, &route.from.region),
+        (route.to, to_region),
+    )
 }
 
 fn add_metered_lines(
-    ways: &[SentTraffic<'_>],
+    routes: &[SentTraffic<'_>],
     data: &PlanningData,
     lines: &mut Vec<PriceLine>,
     unknown: &mut BTreeSet<UnknownPrice>,
 ) {
-    let tiers = tiers_of(ways[0].0, data);
+    let tiers = tiers_of(routes[0].0, data);
     let mut machines: BTreeMap<&str, f64> = BTreeMap::new();
-    for (_, senders) in ways {
+    for (_, senders) in routes {
         for (node, gb) in *senders {
             let name = match tiers[0].tiers_per {
                 TierMeter::Account => "",
@@ -171,20 +175,24 @@ fn add_metered_lines(
             }
         }
     }
-    for (way, senders) in ways {
+    for (route, senders) in routes {
         let gb: f64 = senders.values().sum();
         let share = gb / total;
-        let mine = merged.iter().map(|step| TierStep {
+        let route_steps = merged.iter().map(|step| TierStep {
             gb: step.gb * share,
             per_gb: step.per_gb,
         });
-        let mine: Vec<TierStep> = mine.collect();
-        if mine.iter().any(|step| step.per_gb.is_none()) {
-            unknown.insert(unpriced(way));
+        let route_steps: Vec<TierStep> = route_steps.collect();
+        if route_steps.iter().any(|step| step.per_gb.is_none()) {
+            unknown.insert(unpriced(route));
         }
         let rows = tiers.iter().filter(|tier| tier.tier_from_gb <= total);
         let rows = rows.map(|tier| tier.used()).collect();
-        lines.push(line(way, gb, Some((mine, tiers[0].currency, rows))));
+        lines.push(line(
+            route,
+            gb,
+            Some((route_steps, tiers[0].currency, rows)),
+        ));
     }
 }
 
@@ -196,20 +204,20 @@ fn free(gb: f64, currency: Currency) -> PricedTraffic {
     (vec![TierStep { gb, per_gb }], currency, Vec::new())
 }
 
-/// An item for traffic. The amount has only the tiers with a known price.
-fn line(way: &TrafficRoute, gb: f64, priced: Option<PricedTraffic>) -> PriceLine {
-    let there = way
-        .there
+/// A line of the bill for traffic. Its amount includes only the tiers with a known price.
+fn line(route: &TrafficRoute, gb: f64, priced: Option<PricedTraffic>) -> PriceLine {
+    let there = route
+        .receiver
         .as_ref()
         .map_or_else(|| "clients".to_owned(), super::zone::ProviderZone::name);
-    let there = match way.to {
+    let there = match route.to {
         EgressDestination::Zone => format!("{there}, another zone"),
         EgressDestination::Internet
         | EgressDestination::Region
         | EgressDestination::Continent
         | EgressDestination::OtherProvider => there,
     };
-    let what = format!("{}: {} to {there}", way.purpose.word(), way.from.name());
+    let what = format!("{}: {} to {there}", route.purpose.word(), route.from.name());
     let (steps, currency, rows) = match priced {
         Some((steps, currency, rows)) => (steps, Some(currency), rows),
         None => (Vec::new(), None, Vec::new()),
@@ -220,7 +228,7 @@ fn line(way: &TrafficRoute, gb: f64, priced: Option<PricedTraffic>) -> PriceLine
         .sum();
     PriceLine {
         group: PriceGroup::Egress,
-        provider: way.from.provider.clone(),
+        provider: route.from.provider.clone(),
         what,
         quantity: gb,
         unit: "GB",
@@ -228,23 +236,23 @@ fn line(way: &TrafficRoute, gb: f64, priced: Option<PricedTraffic>) -> PriceLine
         currency,
         steps,
         rows,
-        purpose: Some(way.purpose),
+        purpose: Some(route.purpose),
     }
 }
 
-fn unpriced(way: &TrafficRoute) -> UnknownPrice {
-    let kind = crate::data::word(&way.from.kind);
-    let region = &way.from.region;
-    let to = crate::data::word(&way.to);
+fn unpriced(route: &TrafficRoute) -> UnknownPrice {
+    let kind = crate::data::word(&route.from.kind);
+    let region = &route.from.region;
+    let to = crate::data::word(&route.to);
     UnknownPrice::new(
-        format!("traffic from {} ({to})", way.from.name()),
+        format!("traffic from {} ({to})", route.from.name()),
         format!("a row of `egress.csv` with provider {kind}, from {region}, to {to}"),
     )
 }
 
 /// Discounts for traffic to other providers that the user can ask for.
 pub(super) fn discount_regimes(design: &Design, data: &PlanningData) -> Vec<String> {
-    let places: BTreeSet<(ProviderKind, &str)> = design
+    let regions: BTreeSet<(ProviderKind, &str)> = design
         .nodes()
         .iter()
         .map(|node| (node.provider_kind, node.region.as_str()))
@@ -252,7 +260,7 @@ pub(super) fn discount_regimes(design: &Design, data: &PlanningData) -> Vec<Stri
     let rows = data.egress.iter().filter(|row| {
         row.to == EgressDestination::OtherProvider
             && !data.terms.waived_egress.contains(&row.provider)
-            && places.iter().any(|(kind, region)| {
+            && regions.iter().any(|(kind, region)| {
                 let here = row
                     .from
                     .as_deref()
@@ -260,7 +268,7 @@ pub(super) fn discount_regimes(design: &Design, data: &PlanningData) -> Vec<Stri
                 *kind == row.provider && here
             })
     });
-    let said = rows.map(|row| {
+    let descriptions = rows.map(|row| {
         let price = row.per_gb.map_or_else(
             || "no list price".to_owned(),
             |price| format!("{price} {} per GB", row.currency),
@@ -268,7 +276,7 @@ pub(super) fn discount_regimes(design: &Design, data: &PlanningData) -> Vec<Stri
         let provider = crate::data::word(&row.provider);
         format!("{provider}: {price}, {}", row.notes)
     });
-    said.collect::<BTreeSet<_>>().into_iter().collect()
+    descriptions.collect::<BTreeSet<_>>().into_iter().collect()
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! The first table of the section about prices: what each category costs.
+//! The first table of the price section: the cost of each category.
 
 use super::section::price_cell;
 use super::{DesignPrice, MonthPrice, PriceGroup};
@@ -34,7 +34,7 @@ impl DesignPrice {
         let providers: BTreeSet<&str> = lines.clone().map(|it| it.provider.as_str()).collect();
         let amounts = providers
             .iter()
-            .map(|it| month.of(it, group, data, self.currency));
+            .map(|it| month.group_total(it, group, data, self.currency));
         let is_partial = lines.any(|it| it.amount.is_none() || it.unpriced() > 0.0);
         price_cell(amounts.sum(), self.currency).at_least_if(is_partial)
     }

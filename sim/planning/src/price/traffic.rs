@@ -1,4 +1,4 @@
-//! Volumes of traffic by route and purpose. Knows neither where they come from nor their price.
+//! Traffic volumes by route and purpose. Knows neither how they are derived nor their price.
 
 use super::UnknownPrice;
 use super::zone::ProviderZone;
@@ -15,7 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 #[schemars(rename = "Purpose")]
 pub enum TrafficPurpose {
     /// From an entry point to clients.
-    Answers,
+    #[serde(rename = "answers")]
+    Responses,
     /// From pods to an entry point.
     Pods,
     /// Copies of writes to volumes.
@@ -33,11 +34,11 @@ pub enum TrafficPurpose {
 }
 
 impl TrafficPurpose {
-    /// The words that reports use.
+    /// Returns the label that reports use.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
-            Self::Answers => "answers to clients",
+            Self::Responses => "answers to clients",
             Self::Pods => "pods to entry points",
             Self::Replication => "storage replication",
             Self::Rebuild => "replica rebuild",
@@ -49,15 +50,14 @@ impl TrafficPurpose {
     }
 }
 
-/// Traffic with one price: where it begins and ends, and its purpose.
+/// A class of traffic with a single price: its source, destination and purpose.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct TrafficRoute {
-    /// Where it begins.
     pub(super) from: ProviderZone,
-    /// The destination as bills name it.
+    /// The destination category on the bill.
     pub(super) to: EgressDestination,
-    /// The receiving zone; none: clients.
-    pub(super) there: Option<ProviderZone>,
+    /// The receiving zone, or `None` for clients.
+    pub(super) receiver: Option<ProviderZone>,
     pub(super) purpose: TrafficPurpose,
 }
 
@@ -76,33 +76,33 @@ impl TrafficVolumes {
         purpose: TrafficPurpose,
         gb: f64,
     ) {
-        let way = match to {
+        let route = match to {
             None => Some(EgressDestination::Internet),
-            Some(there) => node.1.way_to(there),
+            Some(receiver) => node.1.egress_destination(receiver),
         };
-        let Some(way) = way else { return };
+        let Some(route) = route else { return };
         if gb <= 0.0 {
             return;
         }
-        // The zone of the receiver does not matter once the destination is named.
-        let there = to.cloned().map(|mut place| {
+        // The receiver's zone does not matter once the destination category is known.
+        let receiver = to.cloned().map(|mut place| {
             place.zone = String::new();
             place
         });
         let mut from = node.1.clone();
         from.zone = String::new();
-        let way = TrafficRoute {
+        let route = TrafficRoute {
             from,
-            to: way,
-            there,
+            to: route,
+            receiver,
             purpose,
         };
-        let senders = self.gb.entry(way).or_default();
+        let senders = self.gb.entry(route).or_default();
         *senders.entry(node.0.to_owned()).or_default() += gb;
     }
 
-    /// Adds traffic without a price, because the manifest lacks a figure about it.
-    pub(super) fn unknown(&mut self, name: String, figure: &str, fix: &str) {
+    /// Records traffic that cannot be priced because a figure is missing from the manifest.
+    pub(super) fn add_unknown(&mut self, name: String, figure: &str, fix: &str) {
         self.unknown.insert(UnknownPrice {
             what: format!("{name}: {figure}"),
             ..UnknownPrice::new(name, fix.to_owned())
@@ -110,10 +110,10 @@ impl TrafficVolumes {
     }
 
     pub(super) fn merge(&mut self, other: Self) {
-        for (way, senders) in other.gb {
-            let mine = self.gb.entry(way).or_default();
+        for (route, senders) in other.gb {
+            let totals = self.gb.entry(route).or_default();
             for (node, gb) in senders {
-                *mine.entry(node).or_default() += gb;
+                *totals.entry(node).or_default() += gb;
             }
         }
         self.unknown.extend(other.unknown);

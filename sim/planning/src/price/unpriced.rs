@@ -1,9 +1,9 @@
-//! What an unknown price leaves known of the difference between two months.
+//! Bounds the cost difference between two months when some prices are unknown.
 
 use super::{MonthPrice, PriceGroup, PriceLine};
 use std::collections::BTreeMap;
 
-/// Quantities that differ by less are the same: sums in another order.
+/// The relative tolerance for comparing quantities, which may have been summed in a different order.
 const ROUNDING: f64 = 1e-6;
 
 /// Group, provider and item. Traffic has no item: its routes change with every machine.
@@ -21,16 +21,16 @@ impl PriceLine {
 }
 
 impl MonthPrice {
-    /// How much more it costs than another month in the same currency, at most. None if it has more
-    /// of anything without a price: that could cost any amount.
+    /// Returns an upper bound on the extra cost over `other`, which has the same currency. Returns `None` if this month
+    /// has more of any unpriced item, because that could cost any amount.
     ///
-    /// Usage that the manifest does not give, like the size of answers, counts as the same in both.
+    /// Usage that the manifest does not specify, such as response sizes, counts as equal in both months.
     #[must_use]
     pub fn more_than(&self, other: &Self) -> Option<f64> {
-        let there = other.unpriced();
+        let other_unpriced = other.unpriced();
         let known = self.unpriced().into_iter().all(|(part, quantity)| {
-            let before = there.get(&part).copied().unwrap_or(0.0);
-            quantity <= before * (1.0 + ROUNDING)
+            let other_quantity = other_unpriced.get(&part).copied().unwrap_or(0.0);
+            quantity <= other_quantity * (1.0 + ROUNDING)
         });
         let listed = self.unknown.is_subset(&other.unknown);
         (known && listed).then_some(self.total - other.total)

@@ -1,4 +1,4 @@
-//! Zones, and how bills name the traffic between them.
+//! Zones, and the billing categories of traffic between them.
 
 use crate::data::EgressDestination;
 use quorate_manifest::manifest::ProviderKind;
@@ -25,7 +25,7 @@ impl ProviderZone {
         }
     }
 
-    /// Provider and region; machines without a region have the provider's name as region.
+    /// Returns `provider/region`. Machines without a region have the provider's name as their region.
     pub(super) fn name(&self) -> String {
         if self.region == self.provider {
             self.provider.clone()
@@ -34,15 +34,15 @@ impl ProviderZone {
         }
     }
 
-    /// The destination as bills name it; none: traffic within a zone is not billed.
-    pub(super) fn way_to(&self, there: &Self) -> Option<EgressDestination> {
-        if self.provider != there.provider {
+    /// Returns the billing category of traffic to `other`, or `None` within a zone, where traffic is free.
+    pub(super) fn egress_destination(&self, other: &Self) -> Option<EgressDestination> {
+        if self.provider != other.provider {
             return Some(EgressDestination::Internet);
         }
-        if self.region == there.region {
-            return (self.zone != there.zone).then_some(EgressDestination::Zone);
+        if self.region == other.region {
+            return (self.zone != other.zone).then_some(EgressDestination::Zone);
         }
-        let continents = [self, there].map(|place| continent(place.kind, &place.region));
+        let continents = [self, other].map(|place| continent(place.kind, &place.region));
         Some(match continents {
             [Some(a), Some(b)] if a != b => EgressDestination::Continent,
             [Some(_), Some(_)] | [None, _] | [_, None] => EgressDestination::Region,
@@ -59,7 +59,7 @@ enum Continent {
     AsiaPacific,
 }
 
-/// From the coordinates in the catalogue, with straight borders: no known region is near one.
+/// Derives the continent from the catalog's coordinates. The borders are straight: no known region is near one.
 fn continent(kind: ProviderKind, region: &str) -> Option<Continent> {
     let place = catalog::region(kind, region)?;
     Some(match (place.latitude, place.longitude) {
@@ -77,7 +77,7 @@ mod tests {
     use ProviderKind::Aws;
 
     #[test]
-    fn way_to_names_the_billed_destination() {
+    fn egress_destination_matches_the_bill() {
         let place = |provider: &str, region: &str, zone: &str| ProviderZone {
             provider: provider.into(),
             kind: Aws,
@@ -108,7 +108,7 @@ mod tests {
                 Some(EgressDestination::Internet),
             ),
         ] {
-            assert_eq!(here.way_to(&there), way, "{there:?}");
+            assert_eq!(here.egress_destination(&there), way, "{there:?}");
         }
     }
 }

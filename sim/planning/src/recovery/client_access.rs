@@ -1,6 +1,6 @@
-//! How long clients are affected while an address, or a backend behind it, does not answer.
+//! How long clients are affected while an address, or a backend behind it, does not respond.
 
-use super::{LOSSES, RecoveryTimes};
+use super::{LOSS_SAMPLES, RecoveryTimes};
 use crate::design::{Design, LostParts};
 use crate::failures::impact::{EntryPointImpact, ImpactLevel, api_impact, ingress_impact};
 use quorate_manifest::manifest::{BackendCheck, Dns, LbKind, LoadBalancer};
@@ -8,8 +8,8 @@ use quorate_manifest::time::Span;
 use quorate_model::random::{Seed, SeededRng, shuffle};
 use quorate_world::traffic::{ForwardSettings, PopulationSettings, ResolverSettings};
 
-/// Until the first write through the API's entry point succeeds: a client waits for its timeout at
-/// each dead address, the load balancer for its own at each dead server, and all wait for a leader.
+/// Returns the time until the first write through the API's entry point succeeds. The client times out at each dead
+/// address, the load balancer times out at each dead server, and the write waits for an etcd leader.
 pub(super) fn first_write(
     design: &Design,
     lost: &LostParts,
@@ -35,13 +35,13 @@ pub(super) fn first_write(
     RecoveryTimes::of(samples.collect())
 }
 
-/// Until no client is sent to a dead load balancer or pod, for clients that try the next address.
-/// Load balancers notice dead nodes by health checks, Kubernetes dead pods by leases. None if no
-/// ingress is left, or nobody notices dead pods.
+/// Returns the time until no client is sent to a dead load balancer or pod, for clients that try the next address. Load
+/// balancers detect dead nodes by health checks, and Kubernetes detects dead pods by leases. Returns `None` if no
+/// ingress is left or dead pods are never detected.
 pub(super) fn ingress_recovery(
     design: &Design,
     lost: &LostParts,
-    gone: Option<&[Span]>,
+    detected: Option<&[Span]>,
     seed: Seed,
     name: &str,
 ) -> Option<RecoveryTimes> {
@@ -49,27 +49,29 @@ pub(super) fn ingress_recovery(
     entries
         .iter()
         .find(|entry| entry.level != ImpactLevel::Down)?;
-    let hit = entries.iter();
-    let hit: Vec<&EntryPointImpact> = hit.filter(|at| at.backends.0 < at.backends.1).collect();
-    if hit.is_empty() {
-        return RecoveryTimes::of(vec![Span::ZERO; LOSSES]);
+    let affected = entries.iter();
+    let affected: Vec<&EntryPointImpact> = affected
+        .filter(|at| at.backends.0 < at.backends.1)
+        .collect();
+    if affected.is_empty() {
+        return RecoveryTimes::of(vec![Span::ZERO; LOSS_SAMPLES]);
     }
     let mut rng = seed.stream(name, "checks of backends");
-    let check = slowest_check(design, LbKind::Ingress, &hit);
-    let gone = gone?;
-    assert_eq!(gone.len(), LOSSES, "one instant for each loss");
-    let samples = gone.iter().map(|gone| {
+    let check = slowest_check(design, LbKind::Ingress, &affected);
+    let detected = detected?;
+    assert_eq!(detected.len(), LOSS_SAMPLES, "one instant for each loss");
+    let samples = detected.iter().map(|detected| {
         // The first check may be due at any instant of the interval; the next ones follow at the
         // faster interval.
         let first = Span(rng.below(check.interval.0.max(1)));
-        (first + further_checks(&check)).max(*gone)
+        (first + time_to_mark_down(&check)).max(*detected)
     });
     RecoveryTimes::of(samples.collect())
 }
 
-/// Until a client that keeps its address gets another one, at the slowest of the names that lead to
-/// a lost load balancer. None if there is no such name, or one that keeps the address.
-pub(super) fn name_recovery(
+/// Returns the time until a client that sticks to its address gets another one, for the slowest DNS name that points to
+/// a lost load balancer. Returns `None` if there is no such name, or if one never drops the address.
+pub(super) fn dns_recovery(
     design: &Design,
     lost: &LostParts,
     seed: Seed,
@@ -78,14 +80,15 @@ pub(super) fn name_recovery(
     let entries = ingress_impact(design, lost)
         .into_iter()
         .chain(api_impact(design, lost));
-    let half_lost: Vec<EntryPointImpact> = entries.filter(EntryPointImpact::is_half_lost).collect();
-    let leads = |dns: &&Dns| {
+    let half_lost: Vec<EntryPointImpact> =
+        entries.filter(EntryPointImpact::is_partly_lost).collect();
+    let points_to_lost = |dns: &&Dns| {
         let mut balancers = half_lost
             .iter()
             .filter_map(|entry| entry.name.split('/').next());
         balancers.any(|name| name == dns.load_balancer) && !lost.dns.contains(&dns.provider)
     };
-    let names = design.manifest.spec.dns.iter().filter(leads);
+    let names = design.manifest.spec.dns.iter().filter(points_to_lost);
     let spec = &design.manifest.spec;
     let is_stopped = lost.services.stops_orchestrator(spec);
     let times = names.map(|dns| {
@@ -99,8 +102,8 @@ pub(super) fn name_recovery(
     times?.into_iter().max_by(|a, b| a.p90.total_cmp(&b.p90))
 }
 
-/// Until a name's health check fails, and then the rest of the TTL in the client's resolver. None
-/// without a check: the name leads to the lost address as long as the loss lasts.
+/// Returns the time until a DNS name's health check fails, plus the remaining TTL in the client's resolver. Returns
+/// `None` without a health check: the name then points to the lost address for the whole outage.
 fn lost_address_lifetime(
     design: &Design,
     dns: &Dns,
@@ -110,7 +113,7 @@ fn lost_address_lifetime(
     let checks = design.manifest.spec.checks_addresses(&dns.provider);
     let check = dns.health_check.filter(|_| checks)?;
     let mut rng = seed.stream(name, "names");
-    let samples = (0..LOSSES).map(|_| {
+    let samples = (0..LOSS_SAMPLES).map(|_| {
         let first = Span(rng.below(check.interval.0.0.max(1)));
         let more = check
             .interval
@@ -121,7 +124,7 @@ fn lost_address_lifetime(
     RecoveryTimes::of(samples.collect())
 }
 
-/// How long a resolver still gives the old answer: it asked at a random instant of the TTL.
+/// Returns how long a resolver still serves the old answer, given that the change falls at a random point of the TTL.
 fn cached_answer_lifetime(dns: &Dns, rng: &mut SeededRng) -> Span {
     let resolvers = ResolverSettings::default();
     let extends = rng.chance(resolvers.extending_share);
@@ -134,21 +137,24 @@ fn cached_answer_lifetime(dns: &Dns, rng: &mut SeededRng) -> Span {
 }
 
 /// The time that a client loses at dead addresses before it tries a working one, in random order.
-fn time_on_dead_addresses((left, all): (usize, usize), rng: &mut SeededRng, each: Span) -> Span {
-    let mut order: Vec<bool> = (0..all).map(|at| at < left).collect();
+fn time_on_dead_addresses(
+    (alive, total): (usize, usize),
+    rng: &mut SeededRng,
+    timeout: Span,
+) -> Span {
+    let mut order: Vec<bool> = (0..total).map(|at| at < alive).collect();
     shuffle(&mut order, rng);
     let dead = order.iter().take_while(|lives| !**lives).count();
-    each.times(dead as u64)
+    timeout.times(dead as u64)
 }
 
 /// How long clients in the simulated world wait for one address before they try the next.
 fn client_connect_timeout() -> Span {
-    let usual = PopulationSettings::default().connect_timeout;
-    usual.expect("clients try the next address")
+    let default_timeout = PopulationSettings::default().connect_timeout;
+    default_timeout.expect("clients try the next address")
 }
 
-/// How the load balancers of these entry points forward; of several, the one that notices a dead node
-/// last.
+/// Returns the forwarding settings of these entry points' load balancer that is slowest to detect a dead node.
 fn slowest_check(design: &Design, kind: LbKind, entries: &[&EntryPointImpact]) -> ForwardSettings {
     let mut balancers: Vec<&LoadBalancer> = design.manifest.spec.load_balancers.iter().collect();
     balancers.retain(|balancer| {
@@ -157,12 +163,12 @@ fn slowest_check(design: &Design, kind: LbKind, entries: &[&EntryPointImpact]) -
     });
     let settings = balancers.iter();
     let settings = settings.map(|balancer| ForwardSettings::of(kind, &balancer.health_check));
-    let slowest = settings.max_by_key(|check| check.interval + further_checks(check));
+    let slowest = settings.max_by_key(|check| check.interval + time_to_mark_down(check));
     slowest.unwrap_or_else(|| ForwardSettings::of(kind, &BackendCheck::default()))
 }
 
-/// From the first check of a dead node to the one after which it gets no more connections.
-fn further_checks(check: &ForwardSettings) -> Span {
+/// Returns the time from the first check of a dead node until the node gets no more connections.
+fn time_to_mark_down(check: &ForwardSettings) -> Span {
     let more = check.fast_interval.times(u64::from(check.fall) - 1);
     more + check.check_connect_timeout.times(u64::from(check.fall))
 }

@@ -1,7 +1,7 @@
 //! The part of etcd's data that is lost when lost members never come back.
 
 use super::leader::{FSYNC, median_one_way};
-use super::{LOSSES, RecoveryTimes};
+use super::{LOSS_SAMPLES, RecoveryTimes};
 use crate::design::{Design, LostParts};
 use crate::failures::impact::{ImpactLevel, remaining_quorum};
 use quorate_manifest::time::Span;
@@ -32,7 +32,7 @@ pub struct LostEtcdData {
     pub writes: Option<RecoveryTimes>,
 }
 
-/// None if a quorum is left: it has every acknowledged write.
+/// Returns `None` if a quorum is left, because a quorum has every acknowledged write.
 pub(super) fn lost_etcd_data(
     design: &Design,
     lost: &LostParts,
@@ -41,7 +41,7 @@ pub(super) fn lost_etcd_data(
 ) -> Option<LostEtcdData> {
     let quorum =
         remaining_quorum(design, lost).filter(|quorum| quorum.level() == ImpactLevel::Down)?;
-    let every = design
+    let interval = design
         .manifest
         .spec
         .kubernetes
@@ -51,21 +51,27 @@ pub(super) fn lost_etcd_data(
         .every
         .0;
     let mut rng = seed.stream(name, "etcd's last writes");
-    let (from, writes) = match (quorum.left, every) {
+    let (from, writes) = match (quorum.left, interval) {
         (0, Span(0)) => (RestoreSource::Nothing, None),
         (0, _) if lost.services.has_all_snapshots(&design.manifest.spec) => {
             (RestoreSource::Nothing, None)
         }
-        (0, every) => {
+        (0, interval) => {
             // The loss happens at a random instant between two snapshots.
-            let ages = (0..LOSSES).map(|_| Span(rng.below(every.0)));
+            let ages = (0..LOSS_SAMPLES).map(|_| Span(rng.below(interval.0)));
             (RestoreSource::Snapshot, RecoveryTimes::of(ages.collect()))
         }
         (left, _) => {
-            // The leader has every write; the others lack what it sent last.
-            let behind = median_one_way(design, &LostParts::default()) + FSYNC;
-            let led = left as f64 / quorum.members as f64;
-            let writes = (0..LOSSES).map(|_| if rng.chance(led) { Span::ZERO } else { behind });
+            // The leader has every write; the followers are missing its most recent ones.
+            let follower_lag = median_one_way(design, &LostParts::default()) + FSYNC;
+            let leader_survives = left as f64 / quorum.members as f64;
+            let writes = (0..LOSS_SAMPLES).map(|_| {
+                if rng.chance(leader_survives) {
+                    Span::ZERO
+                } else {
+                    follower_lag
+                }
+            });
             (
                 RestoreSource::SurvivingDisk,
                 RecoveryTimes::of(writes.collect()),

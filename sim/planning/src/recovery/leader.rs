@@ -1,4 +1,4 @@
-//! How long etcd is without a leader after a loss, from its model in the simulated world.
+//! How long etcd is without a leader after a loss, according to the simulated world's etcd model.
 
 use crate::design::{Design, LostParts};
 use crate::failures::impact::{ImpactLevel, remaining_quorum};
@@ -11,29 +11,29 @@ use quorate_world::etcd::comparison::election::{ElectionSetting, leader_losses};
 use quorate_world::etcd::{EtcdOptions, EtcdRelease};
 use std::collections::BTreeMap;
 
-/// Simulated losses of a leader for each setting; later draws are from their results.
-const DEATHS: usize = 400;
+/// The number of simulated leader losses for each setting. Later draws sample their results.
+const ELECTION_SAMPLES: usize = 400;
 
-/// A synced write on a member's disk: between a good SSD (below 1 ms) and a busy shared disk (4.5
-/// ms). The simulated world draws from the same range.
+/// The duration of a synced write on a member's disk: between a good SSD (below 1 ms) and a busy shared disk (4.5 ms).
+/// The simulated world draws from the same range.
 pub(super) const FSYNC: Span = Span::from_us(2_500);
 
-/// Results of simulated elections, by number of members, distance and timers.
+/// A cache of simulated elections, keyed by member count, latency and timers.
 #[derive(Debug, Default)]
 pub struct Elections {
     options: Option<EtcdOptions>,
-    played: BTreeMap<(usize, u64, u32, u32), Vec<Span>>,
+    results: BTreeMap<(usize, u64, u32, u32), Vec<Span>>,
 }
 
 /// How long etcd is without a leader after a loss.
 pub(super) struct LeaderLoss<'a> {
-    /// The share of losses that take the leader: every member leads equally often.
+    /// The share of losses that include the leader. Every member is equally likely to be the leader.
     pub(super) share: f64,
     gaps: &'a [Span],
 }
 
 impl LeaderLoss<'_> {
-    /// The time without a leader after one loss; none if the leader is not lost.
+    /// Draws the time without a leader for one loss. Returns `None` if the leader is not lost.
     pub(super) fn draw(&self, rng: &mut SeededRng) -> Option<Span> {
         let lost = rng.chance(self.share);
         let gap = rng.below(self.gaps.len().max(1) as u64) as usize;
@@ -42,8 +42,7 @@ impl LeaderLoss<'_> {
 }
 
 impl Elections {
-    /// Sets the timers of the design's members. Earlier results are kept: many designs have the
-    /// same distances.
+    /// Sets the timers of the design's members. Cached results are kept, because many designs have the same latencies.
     pub fn set_design(&mut self, design: &Design) {
         self.options = options(design);
     }
@@ -70,14 +69,14 @@ impl Elections {
         let one_way = median_one_way(design, lost);
         let timers = (options.heartbeat_ms, options.election_ms);
         let key = (quorum.members, one_way.0, timers.0, timers.1);
-        let gaps = self.played.entry(key).or_insert_with(|| {
+        let gaps = self.results.entry(key).or_insert_with(|| {
             let setting = ElectionSetting {
                 members: quorum.members,
                 options,
                 one_way,
                 fsync: FSYNC,
             };
-            let losses = leader_losses(&setting, seed.0, DEATHS);
+            let losses = leader_losses(&setting, seed.0, ELECTION_SAMPLES);
             let spans = losses.leaderless.iter().map(|ms| Span((ms * 1e6) as u64));
             spans.collect()
         });
@@ -103,24 +102,25 @@ fn options(design: &Design) -> Option<EtcdOptions> {
     ))
 }
 
-/// The model has one latency between all members: the median of the remaining ones.
+/// Returns the median one-way latency between the remaining members. The model uses one latency for all pairs.
 pub(super) fn median_one_way(design: &Design, lost: &LostParts) -> Span {
     let left: Vec<usize> = design
         .nodes_with_role(Role::ControlPlane)
-        .filter(|at| lost.leaves(*at))
+        .filter(|at| lost.spares(*at))
         .collect();
-    let place = |at: usize| {
+    let location = |at: usize| {
         let node = &design.nodes()[at];
         (node.provider_kind, node.region.as_str())
     };
-    let mut ways: Vec<Span> = left
+    let mut latencies: Vec<Span> = left
         .iter()
         .enumerate()
         .flat_map(|(i, a)| left[..i].iter().map(move |b| (*a, *b)))
-        .map(|(a, b)| Span(design.distances.rtt(place(a), place(b)).rtt.0 / 2))
+        .map(|(a, b)| Span(design.distances.rtt(location(a), location(b)).rtt.0 / 2))
         .collect();
-    ways.sort_unstable();
-    ways.get(ways.len() / 2)
+    latencies.sort_unstable();
+    latencies
+        .get(latencies.len() / 2)
         .copied()
         .unwrap_or(Span::from_us(250))
 }

@@ -5,19 +5,19 @@
 
 use quorate_model::random::mix;
 
-/// The number of a node. The first two are the ends of every diagram.
+/// The index of a node. The first two nodes are the terminals of every diagram.
 pub(super) type DiagramRef = u32;
 
-/// False; for a family of sets, the family without a set.
+/// The terminal for false. As a family of sets, it is the empty family.
 pub(super) const ZERO: DiagramRef = 0;
-/// True; for a family of sets, the family with only the empty set.
+/// The terminal for true. As a family of sets, it contains only the empty set.
 pub(super) const ONE: DiagramRef = 1;
-/// The level of both ends, below all others.
+/// The level of both terminals, below all other levels.
 pub(super) const BOTTOM: u32 = u32::MAX;
 
 const FREE: DiagramRef = DiagramRef::MAX;
 
-/// A decision: children have deeper levels and smaller numbers.
+/// A decision node. Its children have deeper levels and smaller indices.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct DiagramNode {
     pub(super) level: u32,
@@ -35,7 +35,7 @@ fn hash(a: u32, b: u32, c: u32) -> u64 {
     mix((u64::from(a) << 32 | u64::from(b)) ^ mix(u64::from(c)))
 }
 
-/// All nodes, each once.
+/// A deduplicated store of all nodes.
 #[derive(Debug, Clone)]
 pub(super) struct DiagramArena {
     nodes: Vec<DiagramNode>,
@@ -44,13 +44,13 @@ pub(super) struct DiagramArena {
 
 impl DiagramArena {
     pub(super) fn new() -> Self {
-        let end = |r| DiagramNode {
+        let terminal = |r| DiagramNode {
             level: BOTTOM,
             low: r,
             high: r,
         };
         Self {
-            nodes: vec![end(ZERO), end(ONE)],
+            nodes: vec![terminal(ZERO), terminal(ONE)],
             table: vec![FREE; 1 << 10],
         }
     }
@@ -63,8 +63,8 @@ impl DiagramArena {
         self.nodes[at as usize]
     }
 
-    /// The node with this content; it is added if it does not exist.
-    pub(super) fn of(&mut self, level: u32, low: DiagramRef, high: DiagramRef) -> DiagramRef {
+    /// Returns the node with this content, and adds it if it does not exist.
+    pub(super) fn intern(&mut self, level: u32, low: DiagramRef, high: DiagramRef) -> DiagramRef {
         let node = DiagramNode { level, low, high };
         let mask = self.table.len() - 1;
         let mut slot = node.hash() as usize & mask;
@@ -111,14 +111,14 @@ impl DiagramArena {
 #[derive(Debug, Clone)]
 pub(super) struct OperationCache {
     entries: Vec<([DiagramRef; 3], DiagramRef)>,
-    kept: usize,
+    insertions: usize,
 }
 
 impl OperationCache {
     pub(super) fn new() -> Self {
         Self {
             entries: vec![([FREE; 3], FREE); 1 << 10],
-            kept: 0,
+            insertions: 0,
         }
     }
 
@@ -132,16 +132,16 @@ impl OperationCache {
     }
 
     pub(super) fn put(&mut self, key: [DiagramRef; 3], value: DiagramRef) {
-        if self.kept > self.entries.len() && self.entries.len() < 1 << 22 {
+        if self.insertions > self.entries.len() && self.entries.len() < 1 << 22 {
             let size = self.entries.len() * 4;
             let old = std::mem::replace(&mut self.entries, vec![([FREE; 3], FREE); size]);
             for (key, value) in old.into_iter().filter(|entry| entry.0 != [FREE; 3]) {
                 let slot = self.slot(key);
                 self.entries[slot] = (key, value);
             }
-            self.kept = 0;
+            self.insertions = 0;
         }
-        self.kept += 1;
+        self.insertions += 1;
         let slot = self.slot(key);
         self.entries[slot] = (key, value);
     }

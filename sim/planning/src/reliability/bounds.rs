@@ -1,9 +1,9 @@
-//! For a formula that is too large for a diagram: an interval that contains its probability.
+//! Lower and upper bounds on the probability of a formula that is too large for a diagram.
 //!
-//! Parts without a common event are independent, and exact. Parts with common events are positively
-//! associated, because formulas are monotone (Harris 1960; Esary, Proschan and Walkup 1967), which
-//! gives a lower and an upper bound. Events that occur several times are then set to failed and to
-//! working, the widest interval first, until the interval is narrow or the splits are used up.
+//! Parts without a common event are independent, so their result is exact. Parts with common events are positively
+//! associated, because formulas are monotone (Harris 1960; Esary, Proschan and Walkup 1967), which gives a lower and an
+//! upper bound. The calculation then splits on repeated events (failed or working), the widest interval first, until
+//! the interval is narrow or the splits are used up.
 
 use super::{FailureEventId, FailureFormula};
 use schemars::JsonSchema;
@@ -29,16 +29,16 @@ impl Interval {
         }
     }
 
-    /// Whether it contains a value, but for rounding (a billionth part).
+    /// Returns whether the interval contains `value`, with a relative tolerance of 1e-9 for rounding.
     #[must_use]
-    pub fn holds(self, value: f64) -> bool {
+    pub fn contains(self, value: f64) -> bool {
         let slack = 1e-9 * value.abs().max(1e-300);
         value >= self.low - slack && value <= self.high + slack
     }
 }
 
-/// An interval that contains the probability of the formula, after at most `splits` splits; fewer
-/// if it gets narrower than a thousandth of its lower end.
+/// Returns an interval that contains the formula's probability, after at most `splits` splits. Stops early if the
+/// interval gets narrower than a thousandth of its lower bound.
 ///
 /// # Panics
 /// If `failed` has no entry for an event of the formula.
@@ -51,22 +51,22 @@ pub fn bounds(formula: &FailureFormula, failed: &[f64], splits: usize) -> Interv
         SplitCase {
             width: mass * (at.high - at.low),
             mass,
-            at,
+            interval: at,
             given,
         }
     };
     let mut open = BinaryHeap::from([case(Vec::new(), 1.0)]);
     let mut done = Interval::exact(0.0);
     for _ in 0..splits {
-        let now = sum_of_cases(&open, done);
-        if now.high - now.low <= 1e-3 * now.low {
+        let current = sum_of_cases(&open, done);
+        if current.high - current.low <= 1e-3 * current.low {
             break;
         }
         let Some(widest) = open.pop() else { break };
         let Some(pivot) = pivots.get(widest.given.len()) else {
             // No event occurs twice any more: this case is exact.
-            done.low += widest.mass * widest.at.low;
-            done.high += widest.mass * widest.at.high;
+            done.low += widest.mass * widest.interval.low;
+            done.high += widest.mass * widest.interval.high;
             continue;
         };
         let p = failed[pivot.0];
@@ -79,21 +79,21 @@ pub fn bounds(formula: &FailureFormula, failed: &[f64], splits: usize) -> Interv
     sum_of_cases(&open, done)
 }
 
-/// Summed again each time: a running sum would lose the digits of small probabilities.
+/// Recomputes the sum from scratch, because a running sum would lose the digits of small probabilities.
 fn sum_of_cases(open: &BinaryHeap<SplitCase>, done: Interval) -> Interval {
-    let low: f64 = open.iter().map(|case| case.mass * case.at.low).sum();
-    let high: f64 = open.iter().map(|case| case.mass * case.at.high).sum();
+    let low: f64 = open.iter().map(|case| case.mass * case.interval.low).sum();
+    let high: f64 = open.iter().map(|case| case.mass * case.interval.high).sum();
     Interval {
         low: low + done.low,
         high: (high + done.high).min(1.0),
     }
 }
 
-/// A part of the state space: the first events have these values.
+/// A part of the state space in which the first repeated events have the `given` values.
 struct SplitCase {
     width: f64,
     mass: f64,
-    at: Interval,
+    interval: Interval,
     given: Vec<bool>,
 }
 
@@ -156,18 +156,18 @@ fn interval(
         FailureFormula::AtLeast(count, parts) => (parts, *count as usize),
     };
     let mut support = Support::new();
-    let mut ends = Vec::with_capacity(parts.len());
+    let mut intervals = Vec::with_capacity(parts.len());
     let mut disjoint = true;
     for part in parts {
-        let (at, of) = interval(part, failed, fixed);
-        disjoint &= of.is_disjoint(&support);
-        support.extend(of);
-        ends.push(at);
+        let (part_interval, part_support) = interval(part, failed, fixed);
+        disjoint &= part_support.is_disjoint(&support);
+        support.extend(part_support);
+        intervals.push(part_interval);
     }
-    (combined(&ends, needed, disjoint), support)
+    (combined(&intervals, needed, disjoint), support)
 }
 
-/// The probability that at least `needed` parts hold.
+/// Bounds the probability that at least `needed` parts are true.
 fn combined(parts: &[Interval], needed: usize, independent: bool) -> Interval {
     if needed == 0 || needed > parts.len() {
         return Interval::exact(f64::from(u8::from(needed == 0)));
@@ -182,9 +182,9 @@ fn combined(parts: &[Interval], needed: usize, independent: bool) -> Interval {
     }
     low.sort_by(f64::total_cmp);
     high.sort_by(f64::total_cmp);
-    // The likeliest `needed` all fail: their product is a lower bound by association.
+    // By association, the product of the `needed` likeliest parts is a lower bound.
     let low = low.iter().rev().take(needed).product();
-    // One of any n - needed + 1 must have failed; and Markov's inequality.
+    // Upper bounds: one of any n - needed + 1 parts must have failed, and Markov's inequality.
     let few = &high[..=parts.len() - needed];
     let any = 1.0 - few.iter().map(|p| 1.0 - p).product::<f64>();
     let sum: f64 = few.iter().sum();
@@ -195,15 +195,15 @@ fn combined(parts: &[Interval], needed: usize, independent: bool) -> Interval {
     }
 }
 
-/// The probability that at least `needed` of independent events happen.
-fn tail(each: &[f64], needed: usize) -> f64 {
-    if needed == each.len() {
-        return each.iter().product();
+/// Returns the probability that at least `needed` of these independent events happen.
+fn tail(probabilities: &[f64], needed: usize) -> f64 {
+    if needed == probabilities.len() {
+        return probabilities.iter().product();
     }
-    // `exactly[n]`: so many have happened; the last entry: at least `needed` have.
+    // `exactly[n]` is the probability of exactly n events; the last entry is that of at least `needed`.
     let mut exactly = vec![0.0; needed + 1];
     exactly[0] = 1.0;
-    for p in each {
+    for p in probabilities {
         exactly[needed] += exactly[needed - 1] * p;
         for n in (1..needed).rev() {
             exactly[n] = exactly[n] * (1.0 - p) + exactly[n - 1] * p;

@@ -1,9 +1,9 @@
-//! Minimal cut sets: the smallest combinations of failures for which a formula holds.
+//! Minimal cut sets: the smallest combinations of failures that make a formula true.
 //!
-//! Rauzy, New algorithms for fault trees analysis (1993): the sets are a zero-suppressed diagram,
-//! made from the formula's decision diagram. There may be billions of sets while the diagram is
-//! small; sums over all of them stay exact. If even that diagram is too large, only sets up to an
-//! order are found, and the result says so.
+//! Follows Rauzy, New algorithms for fault trees analysis (1993): the sets form a zero-suppressed diagram, built from
+//! the formula's decision diagram. A small diagram may hold billions of sets, and sums over all of them stay exact. If
+//! even that diagram is too large, only sets up to a maximum order (number of events) are found, and the result says
+//! so.
 
 mod builder;
 mod likeliest;
@@ -53,49 +53,49 @@ pub(super) struct CutSetDiagram {
     pub(super) order: Option<u32>,
 }
 
-/// Orders that are tried, one after the other.
+/// The maximum orders to try, in sequence. `None` is unlimited.
 const ORDERS: [Option<u32>; 4] = [None, Some(4), Some(3), Some(2)];
 
 impl CutSetDiagram {
-    /// All sets; if they are too many, those up to an order.
+    /// Finds all sets or, if there are too many, the sets up to a maximum order.
     pub(super) fn of(
         forest: &DiagramForest,
         formula: usize,
         budget: usize,
     ) -> Result<Self, DiagramTooLarge> {
-        Self::tried(forest, formula, budget, &ORDERS)
+        Self::try_orders(forest, formula, budget, &ORDERS)
     }
 
-    /// All sets, or none.
+    /// Finds all sets, or fails if there are too many.
     pub(super) fn all(
         forest: &DiagramForest,
         formula: usize,
         budget: usize,
     ) -> Result<Self, DiagramTooLarge> {
-        Self::tried(forest, formula, budget, &ORDERS[..1])
+        Self::try_orders(forest, formula, budget, &ORDERS[..1])
     }
 
-    fn tried(
+    fn try_orders(
         forest: &DiagramForest,
         formula: usize,
         budget: usize,
         orders: &[Option<u32>],
     ) -> Result<Self, DiagramTooLarge> {
         let root = forest.root(formula)?;
-        let tried = orders.iter().map(|order| {
-            let mut maker = CutSetBuilder::new(forest, *order, budget);
-            let root = maker.minimal(root, order.unwrap_or(0))?;
+        let attempts = orders.iter().map(|order| {
+            let mut builder = CutSetBuilder::new(forest, *order, budget);
+            let root = builder.minimal(root, order.unwrap_or(0))?;
             Ok(Self {
-                arena: maker.arena,
+                arena: builder.arena,
                 root,
                 order: *order,
             })
         });
-        let first = tried.into_iter().find(Result::is_ok);
+        let first = attempts.into_iter().find(Result::is_ok);
         first.unwrap_or(Err(DiagramTooLarge))
     }
 
-    /// For each node: the sum over its sets of the products of `weights`.
+    /// Returns, for each node, the sum over its sets of the products of `weights`.
     fn sums(&self, weights: &[f64]) -> Vec<f64> {
         let mut sums = vec![0.0; self.arena.len()];
         sums[ONE as usize] = 1.0;
@@ -111,13 +111,13 @@ impl CutSetDiagram {
         self.sums(&vec![1.0; levels])[self.root as usize]
     }
 
-    /// For each event: the probabilities of the sets with it, over those of all sets.
+    /// Returns, for each event, the summed probability of the sets that contain it, divided by that of all sets.
     pub(super) fn fussell_vesely(&self, order: &[FailureEventId], failed: &[f64]) -> Vec<f64> {
         let weights: Vec<f64> = order.iter().map(|event| failed[event.0]).collect();
         let sums = self.sums(&weights);
         let mut importance = vec![0.0; failed.len()];
-        let all = sums[self.root as usize];
-        if all == 0.0 {
+        let total = sums[self.root as usize];
+        if total == 0.0 {
             return importance;
         }
         let mut reach = vec![0.0; sums.len()];
@@ -128,14 +128,13 @@ impl CutSetDiagram {
             reach[node.low as usize] += reach[at];
             reach[node.high as usize] += reach[at] * p;
             let event = order[node.level as usize].0;
-            importance[event] += reach[at] * p * sums[node.high as usize] / all;
+            importance[event] += reach[at] * p * sums[node.high as usize] / total;
         }
         importance
     }
 }
 
-/// Shares of the downtime: for each set, what the sets before it do not cover; then what none
-/// covers.
+/// Returns each set's share of the downtime that earlier sets do not cover, and the share that no set covers.
 pub(super) fn shares(
     sets: &[(Vec<FailureEventId>, f64)],
     order: &[FailureEventId],
@@ -149,19 +148,21 @@ pub(super) fn shares(
     for (events, _) in sets {
         let formula =
             FailureFormula::All(events.iter().copied().map(FailureFormula::Event).collect());
-        let joined = builder.of(&formula).and_then(|set| builder.or(union, set));
+        let joined = builder
+            .add_formula(&formula)
+            .and_then(|set| builder.or(union, set));
         let Ok(joined) = joined else { break };
         union = joined;
         roots.push(Ok(joined));
     }
     let complete = roots.len() == sets.len();
     let unions = DiagramForest::compact(&builder, order.to_vec(), roots).probabilities(failed);
-    let mut before = 0.0;
+    let mut covered = 0.0;
     let mut shares = Vec::with_capacity(sets.len());
     for union in unions.into_iter().flatten() {
-        shares.push(((union - before) / total).max(0.0));
-        before = union;
+        shares.push(((union - covered) / total).max(0.0));
+        covered = union;
     }
     shares.resize(sets.len(), 0.0);
-    (shares, complete.then_some((1.0 - before / total).max(0.0)))
+    (shares, complete.then_some((1.0 - covered / total).max(0.0)))
 }

@@ -1,8 +1,8 @@
 //! A formula as a reduced ordered binary decision diagram.
 //!
-//! Bryant, Graph-Based Algorithms for Boolean Function Manipulation (1986). The caller chooses the
-//! order of events: with a shared cause directly before the events it affects, k-of-n over regions
-//! stays small (about nodes × count). Knows no probabilities.
+//! Follows Bryant, Graph-Based Algorithms for Boolean Function Manipulation (1986). The caller chooses the order of
+//! events: if a common cause directly precedes the events that it affects, k-of-n over regions stays small (about nodes
+//! × count). This module knows no probabilities.
 
 use super::arena::{BOTTOM, DiagramArena, DiagramNode, DiagramRef, ONE, OperationCache, ZERO};
 use super::{FailureEventId, FailureFormula};
@@ -17,18 +17,18 @@ pub struct DiagramTooLarge;
 pub(super) struct DiagramBuilder {
     pub(super) arena: DiagramArena,
     memo: OperationCache,
-    /// Level of each event.
+    /// The level of each event.
     levels: Vec<u32>,
     budget: usize,
     steps: usize,
 }
 
-/// Steps allowed for each node of the budget: a limit of the time that needs no clock.
-const STEPS_FOR_NODE: usize = 32;
+/// The steps allowed per node of the budget. This limits the running time without a clock.
+const STEPS_PER_NODE: usize = 32;
 
 impl DiagramBuilder {
     /// # Panics
-    /// If an event stands twice in the order.
+    /// If an event occurs twice in `order`.
     pub(super) fn new(order: &[FailureEventId], budget: usize) -> Self {
         let size = order.iter().map(|event| event.0 + 1).max().unwrap_or(0);
         let mut levels = vec![BOTTOM; size];
@@ -48,31 +48,34 @@ impl DiagramBuilder {
         }
     }
 
-    /// The same, with a budget of so many further nodes.
-    pub(super) fn with_room(self, nodes: usize) -> Self {
+    /// Sets the budget to allow `nodes` more nodes.
+    pub(super) fn with_extra_budget(self, nodes: usize) -> Self {
         let budget = self.arena.len() + nodes;
         Self { budget, ..self }
     }
 
-    /// The diagram of a formula. If it is too large, its nodes are removed again.
-    pub(super) fn of(&mut self, formula: &FailureFormula) -> Result<DiagramRef, DiagramTooLarge> {
-        let before = self.arena.len();
+    /// Builds the diagram of a formula. If it is too large, the new nodes are removed again.
+    pub(super) fn add_formula(
+        &mut self,
+        formula: &FailureFormula,
+    ) -> Result<DiagramRef, DiagramTooLarge> {
+        let previous_len = self.arena.len();
         self.steps = 0;
-        let made = self.build(formula);
-        if made.is_err() {
-            self.arena.truncate(before);
+        let result = self.build(formula);
+        if result.is_err() {
+            self.arena.truncate(previous_len);
             self.memo.clear();
         }
-        made.map(|(root, _)| root)
+        result.map(|(root, _)| root)
     }
 
-    /// A diagram, and the deepest level in it.
+    /// Returns the formula's diagram and its deepest level.
     fn build(&mut self, formula: &FailureFormula) -> Result<(DiagramRef, u32), DiagramTooLarge> {
         match formula {
             FailureFormula::Event(event) => {
                 let level = self.levels[event.0];
                 assert_ne!(level, BOTTOM, "every event has a place in the order");
-                Ok((self.arena.of(level, ZERO, ONE), level))
+                Ok((self.arena.intern(level, ZERO, ONE), level))
             }
             FailureFormula::Any(parts) => self.fold(parts, |builder, a, b| builder.or(a, b), ZERO),
             FailureFormula::All(parts) => {
@@ -93,7 +96,7 @@ impl DiagramBuilder {
         }
     }
 
-    /// Diagrams of the parts, with the deepest level of each and the weight 1.
+    /// Returns each part's diagram, its deepest level, and a weight of 1.
     fn children(
         &mut self,
         parts: &[FailureFormula],
@@ -112,10 +115,10 @@ impl DiagramBuilder {
         &mut self,
         parts: &[FailureFormula],
         join: impl Fn(&mut Self, DiagramRef, DiagramRef) -> Result<DiagramRef, DiagramTooLarge>,
-        none: DiagramRef,
+        identity: DiagramRef,
     ) -> Result<(DiagramRef, u32), DiagramTooLarge> {
         let children = self.children(parts)?;
-        let mut all = none;
+        let mut all = identity;
         for (root, ..) in children.iter().rev() {
             all = join(self, *root, all)?;
         }
@@ -130,7 +133,7 @@ impl DiagramBuilder {
         self.ite(a, ONE, b)
     }
 
-    /// Children with a total weight of at least `count`.
+    /// Builds the diagram for "the failed children have a total weight of at least `count`".
     fn at_least(
         &mut self,
         count: i64,
@@ -153,54 +156,55 @@ impl DiagramBuilder {
         }
         let end = CountRow {
             count,
-            before: total,
-            after: 0,
+            weight_before: total,
+            weight_after: 0,
             first: 1,
             cells: Vec::new(),
         };
-        let row = self.counted(&children, end)?;
+        let row = self.count_children(&children, end)?;
         Ok(row.at_least(count))
     }
 
-    /// The row before these children, from the row after them. Children below a shared cause are
-    /// counted together, once with the cause and once without it.
-    fn counted(
+    /// Computes the row before these children from the row after them. Children below a common cause are counted
+    /// together, once with the cause and once without it.
+    fn count_children(
         &mut self,
         children: &[(DiagramRef, i64)],
         after: CountRow,
     ) -> Result<CountRow, DiagramTooLarge> {
-        let (mut left, mut row) = (children, after);
-        while let Some((last, _)) = left.last() {
+        let (mut remaining, mut row) = (children, after);
+        while let Some((last, _)) = remaining.last() {
             let top = self.arena.node(*last).level;
-            let alike = |child: &&(DiagramRef, i64)| self.arena.node(child.0).level == top;
-            let run = left.iter().rev().take_while(alike).count();
-            let (before, some) = left.split_at(left.len() - if top == BOTTOM { 1 } else { run });
-            left = before;
-            if let [(child, weight)] = some {
-                row = self.joined(
+            let has_top_level = |child: &&(DiagramRef, i64)| self.arena.node(child.0).level == top;
+            let run = remaining.iter().rev().take_while(has_top_level).count();
+            let (before, group) =
+                remaining.split_at(remaining.len() - if top == BOTTOM { 1 } else { run });
+            remaining = before;
+            if let [(child, weight)] = group {
+                row = self.join_rows(
                     *child,
                     &row.before_child(*weight, true),
                     &row.before_child(*weight, false),
                 )?;
                 continue;
             }
-            let with: Vec<_> = some
+            let with: Vec<_> = group
                 .iter()
                 .map(|c| (self.arena.node(c.0).high, c.1))
                 .collect();
-            let without: Vec<_> = some
+            let without: Vec<_> = group
                 .iter()
                 .map(|c| (self.arena.node(c.0).low, c.1))
                 .collect();
-            let with = self.counted(&with, row.clone())?;
-            let without = self.counted(&without, row)?;
-            let shared = self.arena.of(top, ZERO, ONE);
-            row = self.joined(shared, &with, &without)?;
+            let with = self.count_children(&with, row.clone())?;
+            let without = self.count_children(&without, row)?;
+            let shared = self.arena.intern(top, ZERO, ONE);
+            row = self.join_rows(shared, &with, &without)?;
         }
         Ok(row)
     }
 
-    fn joined(
+    fn join_rows(
         &mut self,
         cond: DiagramRef,
         with: &CountRow,
@@ -234,7 +238,7 @@ impl DiagramBuilder {
             return Ok(known);
         }
         self.steps += 1;
-        if self.arena.len() > self.budget || self.steps > self.budget * STEPS_FOR_NODE {
+        if self.arena.len() > self.budget || self.steps > self.budget * STEPS_PER_NODE {
             return Err(DiagramTooLarge);
         }
         let nodes = key.map(|at| (at, self.arena.node(at)));
@@ -243,26 +247,26 @@ impl DiagramBuilder {
         let [c, t, o] = nodes.map(|(at, node)| cofactors(at, node, level));
         let low = self.ite(c.0, t.0, o.0)?;
         let high = self.ite(c.1, t.1, o.1)?;
-        let made = if low == high {
+        let result = if low == high {
             low
         } else {
-            self.arena.of(level, low, high)
+            self.arena.intern(level, low, high)
         };
-        self.memo.put(key, made);
-        Ok(made)
+        self.memo.put(key, result);
+        Ok(result)
     }
 }
 
-/// For a position in the list of children: functions of the children after it, one for each count
-/// that they may still have to reach.
+/// For one position in the list of children: a diagram over the later children for each count that they may still have
+/// to reach.
 #[derive(Debug, Clone)]
 struct CountRow {
     /// The count that all children together have to reach.
     count: i64,
-    /// Weight of the children before.
-    before: i64,
-    /// Weight of those after.
-    after: i64,
+    /// The total weight of the children before this position.
+    weight_before: i64,
+    /// The total weight of the children after this position.
+    weight_after: i64,
     /// The count of the first cell.
     first: i64,
     cells: Vec<DiagramRef>,
@@ -272,21 +276,23 @@ impl CountRow {
     fn at_least(&self, count: i64) -> DiagramRef {
         match count {
             ..=0 => ONE,
-            _ if count > self.after => ZERO,
+            _ if count > self.weight_after => ZERO,
             _ => self.cells[(count - self.first) as usize],
         }
     }
 
-    /// The row before one more child, which has failed or works.
+    /// Returns the row one position earlier, given that the child at that position has failed or works.
     fn before_child(&self, weight: i64, failed: bool) -> Self {
-        let (before, after) = (self.before - weight, self.after + weight);
-        let first = (self.count - before).max(1);
+        let (weight_before, weight_after) =
+            (self.weight_before - weight, self.weight_after + weight);
+        let first = (self.count - weight_before).max(1);
         let shift = if failed { weight } else { 0 };
-        let cells = (first..=self.count.min(after)).map(|count| self.at_least(count - shift));
+        let cells =
+            (first..=self.count.min(weight_after)).map(|count| self.at_least(count - shift));
         Self {
             count: self.count,
-            before,
-            after,
+            weight_before,
+            weight_after,
             first,
             cells: cells.collect(),
         }

@@ -1,7 +1,7 @@
 //! Finished diagrams: probabilities of formulas, and the importance of each event.
 //!
-//! One pass over the nodes gives the probabilities of all formulas, so thousands of sets of
-//! assumptions can be evaluated. All terms are positive, so small probabilities keep their digits.
+//! One pass over the nodes gives the probabilities of all formulas, so thousands of sets of assumptions can be
+//! evaluated. All terms are positive, so small probabilities keep their precision.
 
 use super::arena::{DiagramNode, DiagramRef, ONE};
 use super::diagram::{DiagramBuilder, DiagramTooLarge};
@@ -18,55 +18,58 @@ pub struct DiagramForest {
 }
 
 impl DiagramForest {
-    /// Diagrams of these formulas, with at most about `budget` new nodes each. A formula that is
-    /// too large has no results and does not affect the others. In `order` a shared cause is
-    /// directly before the events it affects.
+    /// Builds the diagrams of these formulas, with at most about `budget` new nodes each. A formula that is too large
+    /// has no results and does not affect the others. In `order`, a common cause must directly precede the events that
+    /// it affects.
     ///
     /// # Panics
-    /// If an event of a formula is missing in the order, or is there twice.
+    /// If an event of a formula is missing from `order`, or occurs in it twice.
     #[must_use]
     pub fn of(formulas: &[&FailureFormula], order: &[FailureEventId], budget: usize) -> Self {
         let mut builder = DiagramBuilder::new(order, budget);
         let mut roots = Vec::with_capacity(formulas.len());
         for formula in formulas {
-            builder = builder.with_room(budget);
-            roots.push(builder.of(formula));
+            builder = builder.with_extra_budget(budget);
+            roots.push(builder.add_formula(formula));
         }
         Self::compact(&builder, order.to_vec(), roots)
     }
 
-    /// Keeps only the nodes below these roots.
+    /// Keeps only the nodes that are reachable from these roots.
     pub(super) fn compact(
         builder: &DiagramBuilder,
         order: Vec<FailureEventId>,
         roots: Vec<Result<DiagramRef, DiagramTooLarge>>,
     ) -> Self {
-        let mut numbers = vec![None; builder.arena.len()];
+        let mut new_indices = vec![None; builder.arena.len()];
         let mut stack: Vec<DiagramRef> = roots.iter().flatten().copied().collect();
-        numbers[..2].fill(Some(0));
+        new_indices[..2].fill(Some(0));
         while let Some(at) = stack.pop() {
-            if numbers[at as usize].replace(0).is_none() {
+            if new_indices[at as usize].replace(0).is_none() {
                 let node = builder.arena.node(at);
                 stack.extend([node.low, node.high]);
             }
         }
         let mut nodes = Vec::new();
         for at in 0..builder.arena.len() {
-            if numbers[at].is_none() {
+            if new_indices[at].is_none() {
                 continue;
             }
             let node = builder.arena.node(at as DiagramRef);
-            let of = |child: DiagramRef| match child as usize {
+            let new_index = |child: DiagramRef| match child as usize {
                 own if own == at => child,
-                other => numbers[other].unwrap_or_else(|| panic!("a child of a kept node is kept")),
+                other => {
+                    new_indices[other].unwrap_or_else(|| panic!("a child of a kept node is kept"))
+                }
             };
-            let (low, high) = (of(node.low), of(node.high));
-            numbers[at] = Some(nodes.len() as DiagramRef);
+            let (low, high) = (new_index(node.low), new_index(node.high));
+            new_indices[at] = Some(nodes.len() as DiagramRef);
             nodes.push(DiagramNode { low, high, ..node });
         }
-        let kept =
-            |root: DiagramRef| numbers[root as usize].unwrap_or_else(|| panic!("a root is kept"));
-        let roots = roots.into_iter().map(|root| root.map(kept)).collect();
+        let new_root = |root: DiagramRef| {
+            new_indices[root as usize].unwrap_or_else(|| panic!("a root is kept"))
+        };
+        let roots = roots.into_iter().map(|root| root.map(new_root)).collect();
         Self {
             order,
             nodes,
@@ -80,7 +83,7 @@ impl DiagramForest {
         self.nodes.len()
     }
 
-    /// Whether there are no nodes.
+    /// Returns whether there are no nodes other than the two terminals.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.nodes.len() <= 2
@@ -100,7 +103,7 @@ impl DiagramForest {
         self.nodes[at as usize]
     }
 
-    /// The probability of each formula, from those of the events.
+    /// Computes the probability of each formula from the probabilities of the events.
     ///
     /// # Errors
     /// For each formula that was too large.
@@ -125,8 +128,8 @@ impl DiagramForest {
         values
     }
 
-    /// Birnbaum's importance of each event for a formula: the probability of the formula if the
-    /// event has failed, less that if it works.
+    /// Returns each event's Birnbaum importance for a formula: the formula's probability if the event has failed, minus
+    /// its probability if the event works.
     ///
     /// # Errors
     /// If the formula was too large.
@@ -151,8 +154,8 @@ impl DiagramForest {
         Ok(importance)
     }
 
-    /// A random state of all events under the condition that the formula holds. `values` are the
-    /// nodes' values for the same probabilities.
+    /// Draws a random state of all events, conditional on the formula being true. `values` must be the nodes' values
+    /// for the same probabilities.
     pub(super) fn draw_state(
         &self,
         formula: usize,
@@ -162,16 +165,16 @@ impl DiagramForest {
     ) -> Result<Vec<bool>, DiagramTooLarge> {
         let mut at = self.roots[formula]?;
         assert!(values[at as usize] > 0.0, "what never holds has no moment");
-        let mut moment = Vec::with_capacity(failed.len());
-        moment.extend(failed.iter().map(|p| stream.chance(*p)));
+        let mut state = Vec::with_capacity(failed.len());
+        state.extend(failed.iter().map(|p| stream.chance(*p)));
         while at != ONE {
             let node = self.nodes[at as usize];
             let event = self.order[node.level as usize].0;
             let with = failed[event] * values[node.high as usize];
             let high = stream.chance(with / values[at as usize]);
-            moment[event] = high;
+            state[event] = high;
             at = if high { node.high } else { node.low };
         }
-        Ok(moment)
+        Ok(state)
     }
 }

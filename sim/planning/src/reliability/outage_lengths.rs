@@ -28,8 +28,8 @@ pub struct MixturePart {
 }
 
 impl OutageLengths {
-    /// A mixture of lognormals with these weights, means in minutes and sigmas; and its mean.
-    /// Without any weight: exponential with mean 0, for events that never fail.
+    /// Returns a mixture of lognormals and its mean, from each part's weight, mean in minutes and sigma. Without any
+    /// weight, returns an exponential distribution with mean 0, for events that never fail.
     #[must_use]
     pub fn mixture(parts: &[(f64, f64, f64)]) -> (Self, f64) {
         let weight: f64 = parts.iter().map(|part| part.0).sum();
@@ -38,15 +38,15 @@ impl OutageLengths {
             return (Self::Exponential, 0.0);
         }
         let mean = total / weight;
-        let of = |part: &(f64, f64, f64)| MixturePart {
+        let normalize = |part: &(f64, f64, f64)| MixturePart {
             weight: part.0 / weight,
             mean: part.1 / mean,
             sigma: part.2,
         };
-        (Self::Mixture(parts.iter().map(of).collect()), mean)
+        (Self::Mixture(parts.iter().map(normalize).collect()), mean)
     }
 
-    /// A random length, in the unit of the mean.
+    /// Draws a random length, in the unit of `mean`.
     #[must_use]
     pub fn draw(&self, mean: f64, stream: &mut SeededRng) -> f64 {
         match self {
@@ -60,11 +60,11 @@ impl OutageLengths {
         }
     }
 
-    /// The rest of an outage that is going on at a random moment: a uniform part of an outage that
-    /// is drawn in proportion to its length. For a lognormal that is a lognormal whose logarithm is
-    /// larger by the variance.
+    /// Draws the remaining time of an outage that is in progress at a random moment: a uniform fraction of an outage
+    /// that is drawn in proportion to its length. For a lognormal, that length-biased distribution is a lognormal whose
+    /// logarithm is larger by the variance.
     #[must_use]
-    pub fn rest(&self, mean: f64, stream: &mut SeededRng) -> f64 {
+    pub fn draw_remaining(&self, mean: f64, stream: &mut SeededRng) -> f64 {
         match self {
             Self::Exponential => exponential(mean, stream),
             Self::Mixture(parts) => {
@@ -83,12 +83,12 @@ pub(super) fn exponential(mean: f64, stream: &mut SeededRng) -> f64 {
 
 fn pick(
     parts: &[MixturePart],
-    by: impl Fn(&MixturePart) -> f64,
+    weight: impl Fn(&MixturePart) -> f64,
     stream: &mut SeededRng,
 ) -> MixturePart {
     let mut left = stream.unit();
     for part in parts {
-        left -= by(part);
+        left -= weight(part);
         if left < 0.0 {
             return *part;
         }
@@ -104,7 +104,7 @@ mod tests {
     use quorate_model::random::Seed;
 
     #[test]
-    fn draw_and_rest_have_the_given_mean() {
+    fn draws_have_the_expected_means() {
         let (lengths, mean) = OutageLengths::mixture(&[(0.7, 100.0, 0.5), (0.3, 900.0, 0.8)]);
         assert!((mean - 340.0).abs() < 1e-9);
         let mut stream = Seed(1).stream("lengths", "test");
@@ -112,9 +112,11 @@ mod tests {
         let drawn: Vec<f64> = (0..n).map(|_| lengths.draw(mean, &mut stream)).collect();
         let average = drawn.iter().sum::<f64>() / f64::from(n);
         assert!((average / mean - 1.0).abs() < 0.01, "{average}");
-        // The mean of the rest is E[L^2] / (2 E[L]).
+        // The mean remaining time is E[L^2] / (2 E[L]).
         let square = drawn.iter().map(|l| l * l).sum::<f64>() / f64::from(n);
-        let rests: f64 = (0..n).map(|_| lengths.rest(mean, &mut stream)).sum();
+        let rests: f64 = (0..n)
+            .map(|_| lengths.draw_remaining(mean, &mut stream))
+            .sum();
         let ratio = rests / f64::from(n) / (square / (2.0 * average));
         assert!((ratio - 1.0).abs() < 0.02, "{ratio}");
     }

@@ -1,9 +1,8 @@
-//! Simulation of a repairable system: how often a formula begins to hold, and for how long.
+//! Simulation of a repairable system: how often a formula becomes true, and for how long.
 //!
-//! [`simulate_all`] simulates everything from a steady state on; it is for systems that fail often.
-//! [`simulate_outages`] is for rare failures: it draws the moments at which the formula begins to
-//! hold, and simulates only the outages. The caller gives a number of samples, never a time, and
-//! every result has a confidence interval.
+//! [`simulate_all`] simulates every event, starting from a steady state; it suits systems that fail often.
+//! [`simulate_outages`] is for rare failures: it draws the states in which the formula becomes true, and simulates only
+//! the outages. The caller gives a number of samples, never a time limit, and every result has a confidence interval.
 
 mod estimate;
 mod outages;
@@ -38,19 +37,19 @@ impl PartialOrd for EventMinute {
 /// The result of [`simulate_all`].
 #[derive(Debug, Clone, PartialEq)]
 pub struct SimulatedFormula {
-    /// The share of time in which the formula held.
+    /// The share of time in which the formula was true.
     pub unavailability: Estimate,
-    /// How often it began to hold, in a year.
+    /// How often per year the formula became true.
     pub per_year: Estimate,
-    /// Lengths in minutes of outages that began and ended, in order of time.
+    /// The lengths in minutes of the outages that both started and ended within a run, in chronological order.
     pub minutes: Vec<f64>,
 }
 
-/// Simulates everything `runs` times for so many years, each run from its own steady state. `level`
-/// is the confidence level of the intervals: 0.95 for 95 %.
+/// Simulates all events `runs` times for `years` years, each run from its own steady state. `level` is the confidence
+/// level of the intervals: 0.95 for 95 %.
 ///
 /// # Panics
-/// If there are fewer than two runs, or the formula has other events.
+/// If there are fewer than two runs, or the formula refers to an event that is not in `events`.
 #[must_use]
 pub fn simulate_all(
     events: &[FailureEvent],
@@ -65,23 +64,23 @@ pub fn simulate_all(
         let stream = seed.stream_of(u64::from(number), "renewal");
         let mut world = EventSimulation::steady(events, stream);
         let end = years * YEAR_MINUTES;
-        let (mut down, mut begun) = (0.0, 0.0);
-        let (mut since, mut whole) = (formula.holds(&world.failed).then_some(0.0), false);
+        let (mut down, mut outages) = (0.0, 0.0);
+        let (mut since, mut saw_start) = (formula.is_true(&world.failed).then_some(0.0), false);
         while let Some((now, fails)) = world.step(end) {
-            // More failures end no outage, and a repair begins none.
-            let holds = if fails == since.is_some() {
+            // A failure never ends an outage, and a repair never starts one.
+            let is_down = if fails == since.is_some() {
                 fails
             } else {
-                formula.holds(&world.failed)
+                formula.is_true(&world.failed)
             };
-            match (since, holds) {
+            match (since, is_down) {
                 (None, true) => {
-                    (since, whole) = (Some(now), true);
-                    begun += 1.0;
+                    (since, saw_start) = (Some(now), true);
+                    outages += 1.0;
                 }
                 (Some(start), false) => {
                     down += now - start;
-                    if whole {
+                    if saw_start {
                         minutes.push(now - start);
                     }
                     since = None;
@@ -91,7 +90,7 @@ pub fn simulate_all(
         }
         down += since.map_or(0.0, |start| end - start);
         shares.push(down / end);
-        rates.push(begun / years);
+        rates.push(outages / years);
     }
     SimulatedFormula {
         unavailability: Estimate::of_mean(&shares, level),
@@ -104,15 +103,14 @@ pub fn simulate_all(
 struct EventSimulation<'a> {
     events: &'a [FailureEvent],
     failed: Vec<bool>,
-    /// The minute of each event's next change. Systems that fail often are small, so the earliest is
-    /// searched for.
+    /// The minute of each event's next change. Systems that fail often are small, so a linear search for the earliest
+    /// is enough.
     next: Vec<f64>,
     stream: SeededRng,
 }
 
 impl<'a> EventSimulation<'a> {
-    /// A random steady state: each event has failed with its probability, with the rest of its
-    /// outage.
+    /// Draws a steady state: each event is failed with its probability, and then has a random remaining outage time.
     fn steady(events: &'a [FailureEvent], stream: SeededRng) -> Self {
         let mut world = Self {
             events,
@@ -124,15 +122,15 @@ impl<'a> EventSimulation<'a> {
             world.failed[at] = world.stream.chance(event.rate.unavailability());
             if world.failed[at] {
                 let mean = event.rate.mean_minutes;
-                world.next[at] = event.lengths.rest(mean, &mut world.stream);
+                world.next[at] = event.lengths.draw_remaining(mean, &mut world.stream);
             } else {
-                world.fail_later(at, 0.0);
+                world.schedule_failure(at, 0.0);
             }
         }
         world
     }
 
-    fn fail_later(&mut self, at: usize, now: f64) {
+    fn schedule_failure(&mut self, at: usize, now: f64) {
         let per_year = self.events[at].rate.per_year;
         self.next[at] = if per_year > 0.0 {
             now + exponential(YEAR_MINUTES / per_year, &mut self.stream)
@@ -141,7 +139,7 @@ impl<'a> EventSimulation<'a> {
         };
     }
 
-    /// The time of the next change, if it is before `end`, and whether it is a failure.
+    /// Applies the next change if it is before `end`. Returns its time and whether it is a failure.
     fn step(&mut self, end: f64) -> Option<(f64, bool)> {
         let (mut at, mut now) = (0, end);
         for (event, change) in self.next.iter().enumerate() {
@@ -160,17 +158,16 @@ impl<'a> EventSimulation<'a> {
                 .draw(event.rate.mean_minutes, &mut self.stream);
             self.next[at] = now + length;
         } else {
-            self.fail_later(at, now);
+            self.schedule_failure(at, now);
         }
         Some((now, self.failed[at]))
     }
 }
 
-/// After so many changes an outage is cut off; its length is then a lower limit.
-const CHANGES: u32 = 10_000;
+/// An outage is cut off after this many changes; its length is then a lower bound.
+const MAX_CHANGES: u32 = 10_000;
 
-/// How long the formula holds, in minutes, from the failure of `trigger` on. The events in `failed`
-/// have failed before.
+/// Returns how many minutes the formula stays true after `trigger` fails. The events in `failed` had already failed.
 fn simulate_outage(
     events: &[FailureEvent],
     formula: &FailureFormula,
@@ -179,12 +176,17 @@ fn simulate_outage(
     stream: &mut SeededRng,
 ) -> f64 {
     assert!(!failed[trigger], "what triggers an outage worked before");
-    assert!(!formula.holds(&failed), "an outage begins with its trigger");
+    assert!(
+        !formula.is_true(&failed),
+        "an outage begins with its trigger"
+    );
     let mut repairs = BinaryHeap::new();
     let mut rate = 0.0;
     for (at, event) in events.iter().enumerate() {
         if failed[at] {
-            let rest = event.lengths.rest(event.rate.mean_minutes, stream);
+            let rest = event
+                .lengths
+                .draw_remaining(event.rate.mean_minutes, stream);
             repairs.push(Reverse((EventMinute(rest), at)));
         } else {
             rate += event.rate.per_year;
@@ -192,7 +194,7 @@ fn simulate_outage(
     }
     let mut now = 0.0;
     let mut fails = Some(trigger);
-    for _ in 0..CHANGES {
+    for _ in 0..MAX_CHANGES {
         if let Some(at) = fails.take() {
             let event = &events[at];
             assert!(!failed[at], "only what works fails");
@@ -201,12 +203,11 @@ fn simulate_outage(
             let length = event.lengths.draw(event.rate.mean_minutes, stream);
             repairs.push(Reverse((EventMinute(now + length), at)));
         }
-        assert!(formula.holds(&failed), "more failures end no outage");
+        assert!(formula.is_true(&failed), "more failures end no outage");
         let Some(Reverse((EventMinute(repaired), _))) = repairs.peek() else {
             break;
         };
-        // The exponential distribution has no memory, so the next failure may be drawn again at
-        // every change.
+        // The exponential distribution is memoryless, so the next failure can be redrawn at every change.
         let wait = if rate > 0.0 {
             exponential(YEAR_MINUTES / rate, stream)
         } else {
@@ -223,7 +224,7 @@ fn simulate_outage(
         now = repaired;
         failed[at] = false;
         rate += events[at].rate.per_year;
-        if !formula.holds(&failed) {
+        if !formula.is_true(&failed) {
             break;
         }
     }

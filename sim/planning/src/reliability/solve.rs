@@ -10,9 +10,9 @@ use serde::Serialize;
 /// Events that fail and are repaired independently of each other.
 #[derive(Debug, Clone, Copy)]
 pub struct FailureSystem<'a> {
-    /// By number.
+    /// The events, indexed by their IDs.
     pub events: &'a [FailureEvent],
-    /// All of them, each shared cause directly before the events it affects.
+    /// All events, ordered so that each common cause directly precedes the events that it affects.
     pub order: &'a [FailureEventId],
 }
 
@@ -80,9 +80,9 @@ pub struct EventImportance {
 }
 
 impl FailureSystem<'_> {
-    /// The probability of each event.
+    /// Returns the probability that each event is failed.
     #[must_use]
-    pub fn failed(&self) -> Vec<f64> {
+    pub fn probabilities(&self) -> Vec<f64> {
         let events = self.events.iter();
         events.map(|event| event.rate.unavailability()).collect()
     }
@@ -90,7 +90,7 @@ impl FailureSystem<'_> {
     /// Solves a formula.
     ///
     /// # Panics
-    /// If the order does not have all events of the formula.
+    /// If an event of the formula is missing from the order.
     #[must_use]
     pub fn solve(&self, formula: &FailureFormula, limits: SolverLimits) -> SolverResult {
         let forest = DiagramForest::of(&[formula], self.order, limits.nodes);
@@ -100,17 +100,17 @@ impl FailureSystem<'_> {
     /// Solves a formula whose diagram is in a forest.
     ///
     /// # Panics
-    /// If the forest has other events.
+    /// If the forest was built for different events.
     #[must_use]
     pub fn solve_in(
         &self,
         forest: &DiagramForest,
-        at: usize,
+        index: usize,
         formula: &FailureFormula,
         limits: SolverLimits,
     ) -> SolverResult {
-        let failed = self.failed();
-        match self.exact(forest, at, &failed, limits) {
+        let failed = self.probabilities();
+        match self.exact(forest, index, &failed, limits) {
             Ok(solution) => SolverResult::Exact(solution),
             Err(DiagramTooLarge) => SolverResult::Bounded(bounds(formula, &failed, limits.splits)),
         }
@@ -119,16 +119,16 @@ impl FailureSystem<'_> {
     fn exact(
         &self,
         forest: &DiagramForest,
-        at: usize,
+        index: usize,
         failed: &[f64],
         limits: SolverLimits,
     ) -> Result<ExactSolution, DiagramTooLarge> {
-        let root = forest.root(at)?;
+        let root = forest.root(index)?;
         let unavailability = forest.values(failed)[root as usize];
-        let birnbaum = forest.birnbaum(at, failed)?;
-        let begins = birnbaum.iter().zip(self.events);
-        let per_year = begins.map(|(b, event)| b * event.rate.intensity()).sum();
-        let family = CutSetDiagram::of(forest, at, limits.nodes);
+        let birnbaum = forest.birnbaum(index, failed)?;
+        let triggers = birnbaum.iter().zip(self.events);
+        let per_year = triggers.map(|(b, event)| b * event.rate.intensity()).sum();
+        let family = CutSetDiagram::of(forest, index, limits.nodes);
         let measures = family.as_ref().ok().filter(|family| family.order.is_none());
         let measures = measures.map(|family| family.fussell_vesely(forest.order(), failed));
         let importances = birnbaum
@@ -142,7 +142,7 @@ impl FailureSystem<'_> {
         let importances = importances.collect();
         let cut_sets = family.ok();
         let cut_sets =
-            cut_sets.map(|family| listed(&family, forest, failed, unavailability, limits));
+            cut_sets.map(|family| list_cut_sets(&family, forest, failed, unavailability, limits));
         Ok(ExactSolution {
             unavailability,
             per_year,
@@ -153,7 +153,7 @@ impl FailureSystem<'_> {
     }
 }
 
-fn listed(
+fn list_cut_sets(
     family: &CutSetDiagram,
     forest: &DiagramForest,
     failed: &[f64],
@@ -161,7 +161,7 @@ fn listed(
     limits: SolverLimits,
 ) -> CutSets {
     let order = forest.order();
-    let best = family.best(order, failed, limits.cut_sets);
+    let best = family.likeliest(order, failed, limits.cut_sets);
     let (shares, rest) = shares(&best, order, failed, total, limits.nodes);
     let sets = best.into_iter().zip(shares);
     CutSets {

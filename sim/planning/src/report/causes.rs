@@ -9,27 +9,26 @@ use quorate_manifest::manifest::Domain;
 use quorate_model::domains::DomainKind;
 
 impl PlanningReport {
-    /// Sentences about what has no place, or else about the first loss that an objective forbids.
+    /// Returns sentences about what does not fit, or else about the first loss that violates an objective.
     pub(super) fn causes(&self) -> Vec<String> {
         match self.capacity.misfits.sentences.as_slice() {
-            [] => Vec::from_iter(self.first_outage().filter(|_| !self.holds())),
+            [] => Vec::from_iter(self.first_outage().filter(|_| !self.meets_objectives())),
             misfits => misfits.to_vec(),
         }
     }
 
-    /// A sentence for each assumption.
-    pub(super) fn assumed(&self) -> Vec<String> {
+    pub(super) fn assumption_sentences(&self) -> Vec<String> {
         let all = assumptions(&self.manifest).into_iter();
         all.map(|it| format!("Assumed: {it}.")).collect()
     }
 
     fn first_outage(&self) -> Option<String> {
-        if let Some(cause) = cause(&self.failures.whole) {
+        if let Some(cause) = cause(&self.failures.intact) {
             return Some(format!("Even without a loss, {cause}."));
         }
         let survive = self.manifest.spec.resilience.survive;
-        let asked = DomainKind::from(survive.unwrap_or(Domain::Node));
-        let mut rows = self.failures.rows_of(|kind| kind >= asked).into_iter();
+        let required = DomainKind::from(survive.unwrap_or(Domain::Node));
+        let mut rows = self.failures.rows_of(|kind| kind >= required).into_iter();
         rows.find_map(|row| {
             let cause = cause(&row.impact)?;
             Some(format!("After the loss of {}, {cause}.", short_name(row)))
@@ -37,7 +36,7 @@ impl PlanningReport {
     }
 }
 
-/// The part that is down by itself, and not because it needs another one.
+/// Describes the root cause: the part that is down by itself, and not because of a dependency.
 fn cause(impact: &ClusterImpact) -> Option<String> {
     if let Some(etcd) = impact.etcd.filter(|it| it.level() == ImpactLevel::Down) {
         let (left, members, needed) = (etcd.left, etcd.members, etcd.needed);
@@ -59,14 +58,14 @@ fn cause(impact: &ClusterImpact) -> Option<String> {
     let mut entries = impact.api.iter().chain(&impact.ingress);
     let mut volumes = impact.volumes.iter();
     let entry = entries.find(|it| it.level == ImpactLevel::Down);
-    entry.map(lacking).or_else(|| {
+    entry.map(describe_missing_part).or_else(|| {
         let down = volumes.find(|it| it.level == ImpactLevel::Down)?;
         Some(format!("a volume of `{}` accepts no writes", down.workload))
     })
 }
 
-fn lacking(entry: &EntryPointImpact) -> String {
-    let what = match (entry.load_balancers, entry.backends, entry.names) {
+fn describe_missing_part(entry: &EntryPointImpact) -> String {
+    let what = match (entry.load_balancers, entry.backends, entry.dns_records) {
         (Some((0, _)), ..) => "no load balancer that its clients know",
         (_, (0, _), _) => "no backend",
         (.., (0, 1..)) => "no DNS provider",

@@ -3,12 +3,12 @@
 use crate::design::Design;
 use quorate_manifest::manifest::Role;
 use quorate_model::domains::DomainKind;
-use quorate_pages::MapPlace;
+use quorate_pages::MapDomain;
 use std::collections::BTreeMap;
 
-/// Providers, regions and zones with their nodes.
-pub(super) fn failure_domain_map(design: &Design) -> Vec<MapPlace> {
-    let mut providers = BTreeMap::<_, BTreeMap<_, BTreeMap<_, Vec<MapPlace>>>>::new();
+/// Returns the tree of providers, regions and zones with their nodes.
+pub(super) fn failure_domain_map(design: &Design) -> Vec<MapDomain> {
+    let mut providers = BTreeMap::<_, BTreeMap<_, BTreeMap<_, Vec<MapDomain>>>>::new();
     for node in design.nodes() {
         let zones = providers.entry(&node.provider).or_default();
         let nodes = zones
@@ -21,20 +21,20 @@ pub(super) fn failure_domain_map(design: &Design) -> Vec<MapPlace> {
             Role::Worker => "worker".to_owned(),
             Role::LoadBalancer => "load balancer".to_owned(),
         });
-        nodes.push(MapPlace {
+        nodes.push(MapDomain {
             name: node.id.to_string(),
             kind: DomainKind::Node.word().to_owned(),
             marks: marks.collect(),
-            within: Vec::new(),
+            children: Vec::new(),
         });
     }
-    let place = |name: &str, kind: DomainKind, within: Vec<MapPlace>| MapPlace {
+    let place = |name: &str, kind: DomainKind, children: Vec<MapDomain>| MapDomain {
         name: name.to_owned(),
         kind: kind.word().to_owned(),
         marks: Vec::new(),
-        within,
+        children,
     };
-    let zones = |zones: BTreeMap<&String, Vec<MapPlace>>| {
+    let zones = |zones: BTreeMap<&String, Vec<MapDomain>>| {
         let zones = zones.into_iter();
         zones
             .map(|(name, nodes)| place(name, DomainKind::Zone, nodes))

@@ -1,15 +1,15 @@
-//! The opening of a report's web page. Its answers come from the tables, which count the worst place of each pod;
-//! runs only illustrate them.
+//! The opening of a report's web page. Its answers come from the tables, which assume the worst placement of each pod;
+//! simulated runs only illustrate them.
 
 use super::PlanningReport;
 use crate::availability::minutes_text;
 use crate::design::Design;
 use crate::failures::impact::ImpactLevel;
-use crate::failures::{LossRow, duration_text, loss_name, parts_down, shown_name};
+use crate::failures::{LossRow, display_name, duration_text, loss_name, parts_down};
 use crate::objectives::{NoRecoveryTime, least_available, longest_recovery};
 use crate::opening::{
-    NOT_JUDGED, RecordedFailure, SURVIVES, about_steps, about_strips, cost_answer, doubted,
-    first_steps, picture_runs, sentence, some_of, step,
+    RecordedFailure, SURVIVES, UNKNOWN, about_steps, about_strips, cost_answer, first_steps,
+    picture_runs, sentence, short_list, step, with_uncertainty,
 };
 use crate::suite_check::lost_domain;
 use crate::unknowns;
@@ -19,49 +19,53 @@ use quorate_model::domains::DomainKind;
 use quorate_pages::{FirstStep, PageAnswer, PageOpening, TableCell, Tone};
 use std::sync::Arc;
 
-/// How the names of the suite's failures begin that lose one failure domain.
-const LOSSES: [&str; 6] = ["provider-", "region-", "zone-", "group-", "names-", "node-"];
+/// The name prefixes of the standard suite's failures that lose one failure domain.
+const LOSS_PREFIXES: [&str; 6] = ["provider-", "region-", "zone-", "group-", "names-", "node-"];
 
-/// The work that all runs of a page may take. A run takes one for each node, and for ten requests a second.
-const WORK: u64 = 400;
+/// The work budget for all runs of a page. A run costs one unit per node and one per ten requests a second.
+const WORK_BUDGET: u64 = 400;
 
 /// The failures of a suite that lose one failure domain.
 #[derive(Debug, Clone)]
 pub struct LossesToRecord {
-    /// As many as take a few seconds: the required ones first, and of those the largest.
+    /// As many as can be simulated in a few seconds: required failures first, and the largest first among those.
     pub chosen: Vec<SuiteFailure>,
-    /// How many there are.
-    pub all: usize,
+    /// The number of such failures in the suite.
+    pub total: usize,
 }
 
 impl PlanningReport {
-    /// What the picture of its manifest shows. The scenarios name that by `path`.
+    /// Chooses the losses that the page's picture shows. The scenarios refer to the manifest by `path`.
     #[must_use]
     pub fn losses_to_record(&self, manifest: &Arc<Manifest>, path: &str) -> LossesToRecord {
         let mut chosen = suite(manifest, path).unwrap_or_default();
-        chosen.retain(|it| LOSSES.iter().any(|kind| it.scenario.name.starts_with(kind)));
+        chosen.retain(|it| {
+            LOSS_PREFIXES
+                .iter()
+                .any(|kind| it.scenario.name.starts_with(kind))
+        });
         chosen.retain(|it| it.scenario.phases[0].changes.is_empty());
-        chosen.sort_by_key(|it| !it.demand.asked);
-        let all = chosen.len();
+        chosen.sort_by_key(|it| !it.demand.must_survive);
+        let total = chosen.len();
         let nodes = Design::of(manifest).map_or(0, |design| design.nodes().len() as u64);
         let clients = chosen.iter().take(1).flat_map(|it| &it.scenario.clients);
         let thousandths: u64 = clients.map(|it| it.rate.0).sum();
-        let most = WORK / (nodes + thousandths / 10_000).max(1);
-        chosen.truncate(match self.failures.whole.level() {
-            // Each run would wait in vain for a steady state, and show the same.
-            ImpactLevel::Down => most.min(1) as usize,
-            _ => most as usize,
+        let limit = WORK_BUDGET / (nodes + thousandths / 10_000).max(1);
+        chosen.truncate(match self.failures.intact.level() {
+            // Every run would wait in vain for a steady state and show the same result.
+            ImpactLevel::Down => limit.min(1) as usize,
+            _ => limit as usize,
         });
-        LossesToRecord { chosen, all }
+        LossesToRecord { chosen, total }
     }
 
-    /// The opening, with runs of some of `all` losses.
+    /// Builds the opening. `failures` has the recorded runs for some of the `total` losses.
     #[must_use]
     pub fn opening(
         &self,
         manifest: &Arc<Manifest>,
         mut failures: Vec<RecordedFailure<'_>>,
-        all: usize,
+        total: usize,
     ) -> PageOpening {
         failures.sort_by_key(|failure| failure.impact.rank());
         let mut answers = self.answers().to_vec();
@@ -71,16 +75,22 @@ impl PlanningReport {
             .extend(yearly.map(|it| format!("The estimated downtime is {it}.")));
         let is_known = unknowns::without_verdict(manifest).is_none();
         let objectives = self.objectives.iter().map(|it| match (it.met, is_known) {
-            (true, true) => TableCell::text(&it.asked).toned(Tone::Good),
-            (true, false) => {
-                TableCell::unknown(format!("{}: met, but unknown for some workloads", it.asked))
-            }
-            (false, _) => TableCell::text(format!("{}: missed", it.asked)).toned(Tone::Bad),
+            (true, true) => TableCell::text(&it.objective).toned(Tone::Good),
+            (true, false) => TableCell::unknown(format!(
+                "{}: met, but unknown for some workloads",
+                it.objective
+            )),
+            (false, _) => TableCell::text(format!("{}: missed", it.objective)).toned(Tone::Bad),
         });
         let steps = first_steps(manifest, &failures, self.advised_step(), self.missed_step());
         let design = Design::of(manifest).ok();
-        let mut cautions = [self.causes(), unknowns::cautions(manifest), self.assumed()].concat();
-        if failures.is_empty() && all > 0 {
+        let mut cautions = [
+            self.causes(),
+            unknowns::cautions(manifest),
+            self.assumption_sentences(),
+        ]
+        .concat();
+        if failures.is_empty() && total > 0 {
             let why = "This cluster is too large for a quick simulation: `quorate chaos --html` draws its failures.";
             cautions.push(why.to_owned());
         }
@@ -92,9 +102,11 @@ impl PlanningReport {
             is_calculated: false,
             about_steps: about_steps(steps.is_empty(), "report"),
             steps,
-            runs: picture_runs(manifest, &failures, |it| self.doubt(design.as_ref()?, it)),
+            runs: picture_runs(manifest, &failures, |it| {
+                self.worst_case_caveat(design.as_ref()?, it)
+            }),
             about_runs: format!(
-                "This page shows {} of {all} failures, with one run each. `quorate chaos --html` \
+                "This page shows {} of {total} failures, with one run each. `quorate chaos --html` \
                  shows all of them and other kinds of failure, with many runs each. {}",
                 failures.len(),
                 about_strips()
@@ -102,28 +114,28 @@ impl PlanningReport {
         }
     }
 
-    /// What it survives, how soon it recovers, and what it costs.
+    /// Returns what the design survives, how soon it recovers, and what it costs.
     pub(crate) fn answers(&self) -> [PageAnswer; 3] {
         let survive = self.manifest.spec.resilience.survive;
-        let asked = DomainKind::from(survive.unwrap_or(Domain::Node));
+        let required = DomainKind::from(survive.unwrap_or(Domain::Node));
         [
-            doubted(self.survival(asked), &self.manifest),
-            doubted(self.downtime(asked), &self.manifest),
+            with_uncertainty(self.survival(required), &self.manifest),
+            with_uncertainty(self.downtime(required), &self.manifest),
             cost_answer(Some((&self.price, &self.data))),
         ]
     }
 
-    /// A text in which losses have their short names.
+    /// Replaces the names of losses in `text` with their short names.
     pub(super) fn with_short_names(&self, text: &str) -> String {
         let rows = self.failures.domains.iter();
-        let rows = rows.filter(|row| !row.of[0].same.is_empty());
+        let rows = rows.filter(|row| !row.domains[0].same.is_empty());
         rows.fold(text.to_owned(), |text, row| {
-            text.replace(&loss_name(&row.of), &short_name(row))
+            text.replace(&loss_name(&row.domains), &short_name(row))
         })
     }
 
-    /// The largest kind of domain of which any one may be lost.
-    fn survival(&self, asked: DomainKind) -> PageAnswer {
+    /// Reports the largest kind of failure domain whose loss the design always survives.
+    fn survival(&self, required: DomainKind) -> PageAnswer {
         let table = &self.failures;
         let is_fatal = |row: &&LossRow| row.impact.level() == ImpactLevel::Down;
         let kinds = [
@@ -138,28 +150,32 @@ impl PlanningReport {
         let mut details = vec![if fatal.is_empty() {
             "No single failure causes a lasting outage.".to_owned()
         } else {
-            format!("Not survived: {}.", some_of(&fatal))
+            format!("Not survived: {}.", short_list(&fatal))
         }];
         let (figure, tone) = match kinds.into_iter().find(is_survived) {
-            _ if table.whole.etcd.is_none() => {
+            _ if table.intact.etcd.is_none() => {
                 details = vec!["The manifest has no Kubernetes.".to_owned()];
-                (NOT_JUDGED.to_owned(), Tone::Unknown)
+                (UNKNOWN.to_owned(), Tone::Unknown)
             }
-            _ if table.whole.level() == ImpactLevel::Down => {
+            _ if table.intact.level() == ImpactLevel::Down => {
                 details = vec![format!(
                     "Down even without a loss: {}.",
-                    parts_down(&table.whole).join(", ")
+                    parts_down(&table.intact).join(", ")
                 )];
                 ("Nothing".to_owned(), Tone::Bad)
             }
             None => ("Losing one node can cause an outage".to_owned(), Tone::Bad),
-            Some(kind) if kind > asked => {
+            Some(kind) if kind > required => {
                 details.push(format!(
                     "The objective is to survive the loss of any one {}.",
-                    asked.word()
+                    required.word()
                 ));
                 (
-                    format!("Loss of a {}, but not of a {}", kind.word(), asked.word()),
+                    format!(
+                        "Loss of a {}, but not of a {}",
+                        kind.word(),
+                        required.word()
+                    ),
                     Tone::Bad,
                 )
             }
@@ -173,24 +189,28 @@ impl PlanningReport {
         }
     }
 
-    /// The longest recovery from a loss that has to be survived.
-    fn downtime(&self, asked: DomainKind) -> PageAnswer {
-        let rows = self.failures.rows_of(|kind| kind >= asked);
-        let (takes, given) = longest_recovery(&rows);
-        let given = self.with_short_names(&given);
+    /// Reports the longest recovery from a loss that the design must survive.
+    fn downtime(&self, required: DomainKind) -> PageAnswer {
+        let rows = self.failures.rows_of(|kind| kind >= required);
+        let (recovery_time, description) = longest_recovery(&rows);
+        let description = self.with_short_names(&description);
         let rto = self.manifest.spec.resilience.rto;
-        let (figure, tone) = match (takes, rto) {
-            (Err(NoRecoveryTime::Unknown), _) => (NOT_JUDGED.to_owned(), Tone::Unknown),
+        let (figure, tone) = match (recovery_time, rto) {
+            (Err(NoRecoveryTime::Unknown), _) => (UNKNOWN.to_owned(), Tone::Unknown),
             (Err(NoRecoveryTime::Never), _) => ("Does not recover".to_owned(), Tone::Bad),
-            (Ok((takes, percentile)), rto) => {
-                let is_met = rto.map(|rto| takes <= rto.0.0 as f64 / 1e9);
+            (Ok((recovery_time, percentile)), rto) => {
+                let is_met = rto.map(|rto| recovery_time <= rto.0.0 as f64 / 1e9);
                 let tone = is_met.map_or(Tone::Plain, |it| if it { Tone::Good } else { Tone::Bad });
-                (format!("{} (p{percentile})", duration_text(takes)), tone)
+                (
+                    format!("{} (p{percentile})", duration_text(recovery_time)),
+                    tone,
+                )
             }
         };
         let stale = rows.iter().filter_map(|row| row.recovery.names);
         let stale = stale.map(|times| times.p99).reduce(f64::max);
-        let stale = stale.filter(|p99| takes.is_ok_and(|(takes, _)| takes < *p99));
+        let stale =
+            stale.filter(|p99| recovery_time.is_ok_and(|(recovery_time, _)| recovery_time < *p99));
         let stale = stale.map(|p99| {
             format!(
                 "DNS failover takes {} at p99, because some resolvers ignore the TTL.",
@@ -202,7 +222,7 @@ impl PlanningReport {
             question: "Recovery time".to_owned(),
             figure,
             tone,
-            details: [sentence(&given)]
+            details: [sentence(&description)]
                 .into_iter()
                 .chain(stale)
                 .chain(objective)
@@ -210,16 +230,16 @@ impl PlanningReport {
         }
     }
 
-    /// Of the least available entry point or workload.
+    /// Describes the yearly downtime of the least available entry point or workload.
     pub(crate) fn yearly_downtime(&self) -> Option<String> {
         let minutes = least_available(&self.availability)?.minutes_per_year;
         Some(format!("{} per year (mean)", minutes_text(minutes)))
     }
 
-    /// What the table knows of a loss that one run may have missed.
-    fn doubt(&self, design: &Design, failure: &RecordedFailure<'_>) -> Option<String> {
-        let seen = failure.recorded.diagnosis.aftermath.as_deref()?;
-        let row = self.failures.row_of(lost_domain(design, seen)?)?;
+    /// Describes the worst case in the failure table, if the recorded run did not hit it.
+    fn worst_case_caveat(&self, design: &Design, failure: &RecordedFailure<'_>) -> Option<String> {
+        let aftermath = failure.recorded.diagnosis.aftermath.as_deref()?;
+        let row = self.failures.row_of(lost_domain(design, aftermath)?)?;
         let worst = match longest_recovery(&[row]) {
             (Ok((takes, _)), _) if takes * 1e3 <= failure.impact.within_ms as f64 => return None,
             _ if row.impact.level() == ImpactLevel::Down => {
@@ -235,7 +255,7 @@ impl PlanningReport {
     fn advised_step(&self) -> Option<FirstStep> {
         let advice = self.advice.as_ref()?;
         let point = &advice.proposals.first()?.point;
-        let price = point.more_text(advice.currency);
+        let price = point.extra_cost_text(advice.currency);
         let why = match point.missed {
             0 => format!("This change meets every objective: {price}."),
             _ => format!("This change comes closest to the objectives: {price}."),
@@ -247,16 +267,20 @@ impl PlanningReport {
         let missed = self.objectives.iter().find(|it| !it.met)?;
         let what = format!(
             "change the design, or relax the objective \"{}\"",
-            missed.asked
+            missed.objective
         );
         Some(FirstStep {
-            place: "spec.resilience".to_owned(),
-            ..step(&what, sentence(&missed.given))
+            position: "spec.resilience".to_owned(),
+            ..step(&what, sentence(&missed.achieved))
         })
     }
 }
 
-/// Without the smaller domains that have the same nodes.
+/// Returns the name of a loss without the smaller domains that have the same nodes.
 pub(super) fn short_name(row: &LossRow) -> String {
-    shown_name(&format!("{} {}", row.of[0].kind.word(), row.of[0].name))
+    display_name(&format!(
+        "{} {}",
+        row.domains[0].kind.word(),
+        row.domains[0].name
+    ))
 }

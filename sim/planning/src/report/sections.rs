@@ -1,4 +1,4 @@
-//! The report's own sections: objectives, simulated losses and assumptions; and the order of all.
+//! The order of the report's sections, and the sections on objectives, simulated losses and assumptions.
 
 use super::PlanningReport;
 use crate::advice::Advice;
@@ -11,7 +11,7 @@ use quorate_pages::{
 };
 
 impl PlanningReport {
-    /// Its sections, in order.
+    /// Returns the report's sections, in order.
     #[must_use]
     pub fn sections(&self) -> Vec<PageSection> {
         let mut sections = vec![self.overview(), self.failures.section()];
@@ -32,11 +32,11 @@ impl PlanningReport {
 
     /// Whether every objective is met.
     #[must_use]
-    pub fn holds(&self) -> bool {
+    pub fn meets_objectives(&self) -> bool {
         self.objectives.iter().all(|objective| objective.met)
     }
 
-    /// Every assumption with its source and date.
+    /// Builds the section that lists every assumption with its source and date.
     fn assumptions(&self) -> PageSection {
         let columns = vec![
             TableColumn::words("key"),
@@ -95,7 +95,10 @@ impl PlanningReport {
         ];
         let mut table = PageTable::new("objectives", "Objectives of the manifest", columns);
         for ObjectiveResult {
-            asked, met, given, ..
+            objective,
+            met,
+            achieved,
+            ..
         } in &self.objectives
         {
             let (word, tone) = if *met {
@@ -104,9 +107,9 @@ impl PlanningReport {
                 ("no", Tone::Bad)
             };
             table.push(vec![
-                TableCell::text(asked),
+                TableCell::text(objective),
                 TableCell::text(word).toned(tone),
-                TableCell::text(given),
+                TableCell::text(achieved),
             ]);
         }
         let map = PageChart::new(
@@ -118,7 +121,7 @@ impl PlanningReport {
             .into_iter()
             .map(PageBlock::Caution);
         let tables = [table].into_iter().chain(unknowns::table(&self.manifest));
-        let remarks = self.causes().into_iter().chain(self.assumed());
+        let remarks = self.causes().into_iter().chain(self.assumption_sentences());
         let blocks = cautions
             .chain(remarks.map(PageBlock::Text))
             .chain(tables.map(PageBlock::Table))
@@ -136,10 +139,10 @@ fn evidence_text(evidence: SourceEvidence) -> &'static str {
     }
 }
 
-/// The simulated losses, compared with the failure table.
-fn simulated_losses_section(proofs: &[SimulatedLoss]) -> PageSection {
-    let claims: usize = proofs.iter().map(|proof| proof.claims).sum();
-    let differences: Vec<&String> = proofs.iter().flat_map(|proof| &proof.differences).collect();
+/// Builds the section that compares the simulated losses with the failure table.
+fn simulated_losses_section(losses: &[SimulatedLoss]) -> PageSection {
+    let claims: usize = losses.iter().map(|loss| loss.claims).sum();
+    let differences: Vec<&String> = losses.iter().flat_map(|loss| &loss.differences).collect();
     let columns = vec![
         TableColumn::words("lost"),
         TableColumn::figures("claims compared").shown_as("predictions compared"),
@@ -152,15 +155,15 @@ fn simulated_losses_section(proofs: &[SimulatedLoss]) -> PageSection {
         Some(s) => TableCell::figure(s, crate::failures::duration_text(s)).in_unit("s"),
         None => TableCell::text("-"),
     };
-    for proof in proofs {
-        let found = proof.differences.len();
+    for loss in losses {
+        let found = loss.differences.len();
         let tone = if found == 0 { Tone::Good } else { Tone::Bad };
         table.push(vec![
-            TableCell::text(&proof.of),
-            TableCell::figure(proof.claims as f64, proof.claims.to_string()),
+            TableCell::text(&loss.of),
+            TableCell::figure(loss.claims as f64, loss.claims.to_string()),
             TableCell::figure(found as f64, found.to_string()).toned(tone),
-            seconds(proof.leader_s),
-            seconds(proof.write_s),
+            seconds(loss.leader_s),
+            seconds(loss.write_s),
         ]);
     }
     let mut blocks = vec![PageBlock::Table(table)];

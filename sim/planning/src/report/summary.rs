@@ -1,4 +1,4 @@
-//! The summary of one design: its verdict, what it misses, and a row for each topic.
+//! The summary of one design: its verdict, its missed objectives, and a row for each topic.
 
 use super::PlanningReport;
 use crate::objectives::least_available;
@@ -8,14 +8,14 @@ use quorate_manifest::text::count_text;
 use quorate_pages::{PageBlock, PageSection, PageTable, Summary, first_blocks};
 
 impl PlanningReport {
-    /// Warnings of one kind that a summary prints; the others are counted.
-    pub(crate) const WARNINGS: usize = 3;
+    /// The maximum number of warnings of one kind that a summary prints. The rest are only counted.
+    pub(crate) const MAX_WARNINGS: usize = 3;
 
-    /// What `quorate report` prints for one manifest.
+    /// Returns the summary that `quorate report` prints for one manifest.
     #[must_use]
     pub fn summary(&self) -> Summary {
-        let mut problems = self.problems(Self::WARNINGS);
-        if !self.holds() && self.advice.is_none() {
+        let mut problems = self.problems(Self::MAX_WARNINGS);
+        if !self.meets_objectives() && self.advice.is_none() {
             let next = "Use --advice to find the cheapest change that meets the objectives.";
             problems.push(PageBlock::Text(next.to_owned()));
         }
@@ -32,7 +32,7 @@ impl PlanningReport {
         }
     }
 
-    /// `misses 3 of 4 objectives`.
+    /// Returns a phrase such as `misses 3 of 4 objectives`.
     pub(crate) fn verdict(&self) -> String {
         let missed = self.objectives.iter().filter(|it| !it.met).count();
         let verdict = match (self.objectives.len(), missed) {
@@ -48,15 +48,18 @@ impl PlanningReport {
         }
     }
 
-    /// Missed objectives with their causes, at most `most` warnings of each kind, and the results of `--simulate` and `--advice`.
-    pub(crate) fn problems(&self, most: usize) -> Vec<PageBlock> {
+    /// Lists missed objectives, their causes, up to `limit` warnings per kind, and `--simulate` and `--advice` results.
+    pub(crate) fn problems(&self, limit: usize) -> Vec<PageBlock> {
         let missed = self.objectives.iter().filter(|it| !it.met).map(|it| {
-            let given = self.with_short_names(&it.given);
-            PageBlock::Text(format!("✗ Objective \"{}\": {given}.", it.asked))
+            let given = self.with_short_names(&it.achieved);
+            PageBlock::Text(format!("✗ Objective \"{}\": {given}.", it.objective))
         });
         let mut blocks: Vec<PageBlock> = missed.collect();
-        for remarks in [self.causes(), self.assumed()] {
-            blocks.extend(first_blocks(remarks.into_iter().map(PageBlock::Text), most));
+        for remarks in [self.causes(), self.assumption_sentences()] {
+            blocks.extend(first_blocks(
+                remarks.into_iter().map(PageBlock::Text),
+                limit,
+            ));
         }
         for section in self.sections() {
             let lead = match &*section.id {
@@ -69,7 +72,7 @@ impl PlanningReport {
                 _ => continue,
             };
             blocks.extend(lead.map(PageBlock::Text));
-            blocks.extend(first_blocks(cautions(&section).cloned(), most));
+            blocks.extend(first_blocks(cautions(&section).cloned(), limit));
         }
         blocks
     }

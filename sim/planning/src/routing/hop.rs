@@ -1,8 +1,8 @@
-//! One step of requests, from some nodes to others.
+//! One hop of requests, from a set of nodes to their targets.
 
 use std::collections::BTreeMap;
 
-/// Requests per second, by the index of a node.
+/// Requests per second, by node index.
 pub(crate) type NodeRates = BTreeMap<usize, f64>;
 
 /// Requests that some nodes spread evenly over the same targets.
@@ -20,9 +20,9 @@ impl RequestHop {
 
     /// Adds the requests that each target receives.
     pub(crate) fn deliver(&self, received: &mut NodeRates) {
-        let each = self.rate() / self.targets.len() as f64;
+        let rate_per_target = self.rate() / self.targets.len() as f64;
         for target in &self.targets {
-            *received.entry(*target).or_default() += each;
+            *received.entry(*target).or_default() += rate_per_target;
         }
     }
 }

@@ -1,43 +1,44 @@
-//! What clients of a workload should see in the simulated world, by a row of the failure table.
+//! The responses that a workload's clients should get in simulation, according to a row of the failure table.
 
 use crate::failures::impact::ImpactLevel;
 use crate::failures::{ClusterImpact, WorkloadImpact};
 use quorate_manifest::manifest::{Workload, WorkloadNeed};
 
-/// Whether a workload answers, and the share of good requests that shows it, in millionths. `None` if
-/// that depends on the order in which nodes are found dead.
-pub(super) fn expected_answers(
-    all: &[Workload],
+/// Returns whether a workload responds, and the share of successful requests (in millionths) above which it counts as
+/// responding. Returns `None` if that depends on the order in which dead nodes are detected.
+pub(super) fn expected_responses(
+    workloads: &[Workload],
     impact: &ClusterImpact,
     at: usize,
 ) -> Option<(bool, u64)> {
-    let needs = all[at].all_needs(all);
-    let called = |other: &usize| needs.iter().any(|need| all[*other].is(*need));
-    let on_the_way: Vec<usize> = (0..all.len()).filter(called).chain([at]).collect();
-    // With fewer pods than it needs a workload may still answer all requests.
-    let all_answer = |placed: fn(&WorkloadImpact) -> u32| {
-        on_the_way.iter().all(|at| {
+    let needs = workloads[at].all_needs(workloads);
+    let called = |other: &usize| needs.iter().any(|need| workloads[*other].satisfies(*need));
+    let call_chain: Vec<usize> = (0..workloads.len()).filter(called).chain([at]).collect();
+    // A workload may still serve all requests with fewer pods than it needs.
+    let all_respond = |placed: fn(&WorkloadImpact) -> u32| {
+        call_chain.iter().all(|at| {
             let pods = placed(&impact.workloads[*at]);
-            let traffic = all[*at].limited_traffic(all);
-            pods >= all[*at].quorum().unwrap_or(0)
-                && traffic.map_or(pods > 0, |traffic| traffic.is_answered_by(pods))
+            let traffic = workloads[*at].limited_traffic(workloads);
+            pods >= workloads[*at].quorum().unwrap_or(0)
+                && traffic.map_or(pods > 0, |traffic| traffic.is_served_by(pods))
         })
     };
     let reads = |need: &WorkloadNeed<'_>| matches!(need, WorkloadNeed::Api | WorkloadNeed::Etcd);
     let can_read = impact.has_quorum() || !needs.iter().any(reads);
     let served = &impact.workloads[at];
-    let answers = |placed| {
-        served.level != ImpactLevel::Down || served.reachable && can_read && all_answer(placed)
+    let responds = |placed| {
+        served.level != ImpactLevel::Down || served.reachable && can_read && all_respond(placed)
     };
-    let at_worst = answers(|served| served.placed);
-    let at_best = answers(|served| served.placed_at_best);
-    // Without writes to etcd Kubernetes does not notice dead pods: their requests fail, and of each
-    // workload on the way the share of living pods remains.
-    let living = |share: u64, at: &usize| share / u64::from(all[*at].replicas.max(1));
-    let enough = if impact.has_quorum() {
+    let at_worst = responds(|served| served.placed);
+    let at_best = responds(|served| served.placed_at_best);
+    // Without writes to etcd, Kubernetes does not detect dead pods and requests to them fail. Each workload in the call
+    // chain then passes on only the share of its running pods.
+    let surviving_share =
+        |share: u64, at: &usize| share / u64::from(workloads[*at].replicas.max(1));
+    let threshold = if impact.has_quorum() {
         500_000
     } else {
-        on_the_way.iter().fold(500_000, living)
+        call_chain.iter().fold(500_000, surviving_share)
     };
-    (at_worst == at_best).then_some((at_worst, enough))
+    (at_worst == at_best).then_some((at_worst, threshold))
 }

@@ -1,4 +1,4 @@
-//! Losses after which the table cannot say whether volumes work, so that a simulation may differ.
+//! Losses after which the failure table cannot predict whether volumes work, so a simulation may differ.
 
 use crate::design::Design;
 use crate::failures::ClusterImpact;
@@ -8,7 +8,7 @@ use quorate_model::domains::FailureDomain;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Whether it depends on the nodes that the storage chose, or on how long a rebuild takes.
+/// Whether the outcome depends on where the storage system placed replicas, or on how long a rebuild takes.
 pub(super) fn is_uncertain(
     manifest: &Manifest,
     lost: &FailureDomain,
@@ -18,13 +18,13 @@ pub(super) fn is_uncertain(
         .ceph_monitors
         .is_some_and(RemainingMonitors::is_uncertain)
         || impact.volumes.iter().any(|kept| kept.until_rebuilt)
-        || may_take_all_copies(manifest, lost)
+        || may_lose_all_replicas(manifest, lost)
 }
 
-/// Whether the lost nodes may have all copies of a volume of Longhorn, and other nodes may have one.
-fn may_take_all_copies(manifest: &Manifest, lost: &FailureDomain) -> bool {
+/// Whether the lost nodes may have all replicas of a Longhorn volume, while other nodes could also have one.
+fn may_lose_all_replicas(manifest: &Manifest, lost: &FailureDomain) -> bool {
     let spec = &manifest.spec;
-    // A single copy is beside its pod.
+    // A single replica is on the same node as its pod.
     let storage = spec.storage.as_ref();
     let storage = storage.filter(|it| it.engine == StorageEngine::Longhorn && it.replicas > 1);
     let Some(storage) = storage else {
@@ -33,24 +33,27 @@ fn may_take_all_copies(manifest: &Manifest, lost: &FailureDomain) -> bool {
     let design = Design::of(&Arc::new(manifest.clone())).expect("it has a failure table");
     let nodes = design.nodes().iter().enumerate();
     let storing = nodes.filter(|(_, node)| spec.stores_volumes(&spec.node_pools[node.pool]));
-    let (mut hit, mut left) = (BTreeSet::new(), BTreeSet::new());
+    let (mut lost_domains, mut remaining_domains) = (BTreeSet::new(), BTreeSet::new());
     for (at, node) in storing {
-        let places = if lost.nodes.contains(&at) {
-            &mut hit
+        let domains = if lost.nodes.contains(&at) {
+            &mut lost_domains
         } else {
-            &mut left
+            &mut remaining_domains
         };
-        places.insert(node.domain(storage.spread));
+        domains.insert(node.domain(storage.spread));
     }
-    let copies = hit.union(&left).count().min(storage.replicas as usize);
-    !left.is_empty() && hit.len() >= copies
+    let replicas = lost_domains
+        .union(&remaining_domains)
+        .count()
+        .min(storage.replicas as usize);
+    !remaining_domains.is_empty() && lost_domains.len() >= replicas
 }
 
-/// Whether a workload has volumes, or calls one that has.
-pub(super) fn uses_volumes(all: &[Workload], at: usize) -> bool {
-    let needs = all[at].all_needs(all);
-    let mut called = all
+/// Whether a workload has volumes, or calls a workload that has volumes.
+pub(super) fn uses_volumes(workloads: &[Workload], at: usize) -> bool {
+    let needs = workloads[at].all_needs(workloads);
+    let mut called = workloads
         .iter()
-        .filter(|other| needs.iter().any(|need| other.is(*need)));
-    all[at].is_stateful() || called.any(Workload::is_stateful)
+        .filter(|other| needs.iter().any(|need| other.satisfies(*need)));
+    workloads[at].is_stateful() || called.any(Workload::is_stateful)
 }

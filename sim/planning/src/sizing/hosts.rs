@@ -1,4 +1,4 @@
-//! The sizes that existing hosts could have. Their number is fixed, so the search finds the least that each one needs.
+//! Candidate sizes for existing hosts. Their number is fixed, so the search finds the smallest size that suffices.
 
 use quorate_impact::NodeGroup;
 use quorate_manifest::manifest::{NodePool, Resources};
@@ -10,10 +10,10 @@ pub const SMALLEST_HOST: Resources = Resources {
     memory: Bytes(4 << 30),
 };
 
-/// The hosts are paid for anyway. This price of a CPU, or of 4 GiB, only makes the search prefer smaller ones.
+/// A nominal price per CPU or per 4 GiB. The hosts are already paid for; it only makes the search prefer smaller ones.
 const NOMINAL_EUROS: f64 = 0.01;
 
-/// Returns the pool with each size and its price. Hosts have neither labels nor GPUs that Quorate knows of.
+/// Returns a price and a pool for each size. Quorate knows of no labels or GPUs on existing hosts.
 pub(super) fn sizes(hosts: &NodePool, group: &NodeGroup) -> Vec<(f64, NodePool)> {
     if group.has_gpus || !group.labels.is_empty() {
         return Vec::new();

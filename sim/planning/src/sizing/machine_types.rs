@@ -12,8 +12,8 @@ use quorate_placement::{self as placement, ResourceList};
 
 /// The space for the operating system and for images on a boot disk, in GiB.
 const SYSTEM_GIB: u64 = 20;
-/// An image with a master boot record cannot use a larger boot disk.
-const LARGEST_GIB: u64 = 2_047;
+/// The largest boot disk that an image with a master boot record can use, in GiB.
+const MAX_BOOT_GIB: u64 = 2_047;
 
 /// Returns a pool of each suitable type, with the monthly price of one machine in euros.
 pub(super) fn pools(
@@ -57,10 +57,10 @@ fn pool_of(
     }
     let needed = data_gib(size, demand);
     let has_volumes = demand.local_bytes > 0.0;
-    let most = kind
+    let max_gib = kind
         .included_disk(name)
-        .map_or(LARGEST_GIB, |it| it.0 >> 30);
-    if has_volumes && needed + SYSTEM_GIB > most {
+        .map_or(MAX_BOOT_GIB, |it| it.0 >> 30);
+    if has_volumes && needed + SYSTEM_GIB > max_gib {
         return None;
     }
     let is_adjustable = matches!(
@@ -72,8 +72,8 @@ fn pool_of(
             | ProviderKind::Oci
             | ProviderKind::Verda
     );
-    // These have no smaller boot volume.
-    let least_gib = match kind {
+    // These providers do not offer a smaller boot volume.
+    let min_gib = match kind {
         ProviderKind::Oci | ProviderKind::Verda => catalog::DEFAULT_BOOT_GIB,
         _ => 0,
     };
@@ -96,7 +96,7 @@ fn pool_of(
             .into_iter()
             .collect(),
         system_disk: (is_adjustable && (has_volumes || needed > SYSTEM_GIB)).then_some(Bytes(
-            (needed.max(SYSTEM_GIB) + SYSTEM_GIB).max(least_gib) << 30,
+            (needed.max(SYSTEM_GIB) + SYSTEM_GIB).max(min_gib) << 30,
         )),
         ..site.clone()
     })

@@ -21,8 +21,8 @@ pub(super) struct MachineOffer {
     pub(super) domain: usize,
     pub(super) kind: ProviderKind,
     pub(super) pool: NodePool,
-    /// What the system and the DaemonSets leave for workloads.
-    pub(super) room: ResourceList,
+    /// The resources that remain for workloads after system reservations and DaemonSets.
+    pub(super) allocatable: ResourceList,
     /// The monthly price in euros, with the boot disk and the address.
     pub(super) price: f64,
     /// The monthly price of a GiB on an additional disk.
@@ -30,7 +30,7 @@ pub(super) struct MachineOffer {
 }
 
 impl MachineOffer {
-    /// The number of its machines, if they exist already.
+    /// Returns the number of machines if they are existing hosts.
     pub(super) fn fixed_count(&self) -> Option<u32> {
         Some(self.pool.hosts.len() as u32).filter(|it| *it > 0)
     }
@@ -58,7 +58,7 @@ impl MachineOffer {
     }
 }
 
-/// Lists the offers. A type is left out if one in the same region has as much room and costs no more.
+/// Lists the offers. A type is omitted if another in the same region has as much capacity and costs no more.
 pub(super) fn offers(
     manifest: &Manifest,
     group: &NodeGroup,
@@ -90,7 +90,7 @@ pub(super) fn offers(
                 domain,
                 kind,
                 pool,
-                room: ResourceList::default(),
+                allocatable: ResourceList::default(),
                 price,
                 gib_price: 0.0,
             };
@@ -99,13 +99,13 @@ pub(super) fn offers(
                 demand
                     .resources
                     .keys()
-                    .all(|it| other.room.get(it) >= node.allocatable.get(it))
+                    .all(|it| other.allocatable.get(it) >= node.allocatable.get(it))
             };
             if node.labels[label::ARCH] == group.architecture()
                 && !offers[first..].iter().any(is_as_large)
-                && runs_daemons(manifest, &offer.pool, &node)
+                && fits_daemon_sets(manifest, &offer.pool, &node)
             {
-                offer.room = node.allocatable;
+                offer.allocatable = node.allocatable;
                 add_other_prices(&mut offer, data);
                 offers.push(offer);
             }
@@ -114,8 +114,8 @@ pub(super) fn offers(
     offers
 }
 
-/// A DaemonSet's pod that does not fit takes no room, so that a machine which is too small would seem to have more.
-fn runs_daemons(manifest: &Manifest, pool: &NodePool, node: &Node) -> bool {
+/// A DaemonSet pod that does not fit uses no capacity, so without this check a small machine would seem to have more.
+fn fits_daemon_sets(manifest: &Manifest, pool: &NodePool, node: &Node) -> bool {
     let mut cluster = placement::Cluster::default();
     let id = cluster.add_node(node.clone());
     let mut daemons = Vec::from_iter(&manifest.spec.daemon_sets);

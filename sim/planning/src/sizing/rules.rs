@@ -7,30 +7,32 @@ use quorate_model::scheduling::{pod_template, spread_key, storage_key};
 use quorate_placement::{LabelSelector, WhenUnsatisfiable};
 use std::collections::BTreeSet;
 
-/// Up to this size, every worker node gets the room for all databases. Above it, only the nodes of separate pools do.
-const SMALL_DATABASES: u64 = 100 << 30;
+/// Up to this total size, every worker node gets space for all databases. Above it, only nodes of separate pools do.
+const SMALL_DATABASE_BYTES: u64 = 100 << 30;
 
 /// Spreads the pods that stay on a lost node over the failure domains, and gives large databases their own nodes.
 /// `manifest` has the imported workloads. Returns whether `portable` has changed.
 pub fn add_rules(manifest: &Manifest, portable: &mut PortableWorkloads, survive: Domain) -> bool {
     let all = &manifest.spec.workloads;
-    let crowded = all.iter().filter(|it| {
-        has_bound_replicas(it) && it.needed_pods(all) > 0 && !is_even(manifest, it, survive)
+    let unspread = all.iter().filter(|it| {
+        has_bound_replicas(it)
+            && it.needed_pods(all) > 0
+            && !is_evenly_spread(manifest, it, survive)
     });
-    let crowded: BTreeSet<_> = crowded.filter_map(object_key).collect();
-    portable.spread(&crowded, spread_key(manifest, survive));
+    let unspread: BTreeSet<_> = unspread.filter_map(object_key).collect();
+    portable.spread(&unspread, spread_key(manifest, survive));
     let local = all.iter().filter(|it| manifest.spec.has_local_volumes(it));
     let bytes = local.filter_map(|it| it.data).map(|it| it.size.0);
-    // The disks of existing hosts are there already.
+    // Existing hosts already have their disks.
     let mut pools = manifest.spec.node_pools.iter();
-    let is_separated = bytes.fold(0, u64::saturating_add) > SMALL_DATABASES
+    let is_separated = bytes.fold(0, u64::saturating_add) > SMALL_DATABASE_BYTES
         && pools.all(|it| it.hosts.is_empty())
         && portable.separate_databases();
-    is_separated || !crowded.is_empty()
+    is_separated || !unspread.is_empty()
 }
 
-/// Whether a rule that the scheduler may not break spreads the pods evenly over the domains of a kind.
-fn is_even(manifest: &Manifest, workload: &Workload, domain: Domain) -> bool {
+/// Whether a hard scheduling constraint spreads the pods evenly over the failure domains of this kind.
+fn is_evenly_spread(manifest: &Manifest, workload: &Workload, domain: Domain) -> bool {
     let pod = pod_template(manifest, workload);
     let selects = |it: &Option<LabelSelector>| it.iter().any(|it| it.matches(&pod.labels));
     let storage = manifest.spec.storage.as_ref();

@@ -1,8 +1,8 @@
 //! Proposes pools for one node group, and keeps the cheapest ones that the scheduler accepts.
 //!
-//! If machines could be divided, the optimum would give each of the `n` cheapest failure domains room for
-//! `1 / (n - 1)` of the pods. The search starts there for each `n`, adds margins until the pods fit, and
-//! then makes one pool after the other cheaper.
+//! If machines were divisible, the optimum would give each of the `n` cheapest failure domains capacity for `1 / (n -
+//! 1)` of the pods. The search starts there for each `n`, adds margins until the pods fit, and then makes the pools
+//! cheaper one at a time.
 
 use super::demand::{GroupDemand, STORING_DOMAINS};
 use super::offers::MachineOffer;
@@ -11,7 +11,7 @@ use quorate_manifest::manifest::{Disk, NodePool};
 use quorate_manifest::units::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Growing margins: the waste on each node (see [`GroupDemand::nodes_for`]), a factor, and an addition to the fewest nodes.
+/// Increasing margins: the waste per node (see [`GroupDemand::nodes_for`]), a demand factor, and extra minimum nodes.
 const MARGINS: [(f64, f64, u32); 9] = [
     (0.0, 1.0, 0),
     (0.5, 1.0, 0),
@@ -23,10 +23,10 @@ const MARGINS: [(f64, f64, u32); 9] = [
     (1.0, 2.2, 3),
     (1.0, 4.0, 6),
 ];
-/// Larger machines are preferred to a pool above this size, because private networks and the failover agents have limits.
+/// Above this pool size, larger machines are preferred, because private networks and failover agents have limits.
 const LARGE_POOL: u32 = 70;
-/// The number of pods times the number of trials that may be spent on making pools cheaper.
-const TRIAL_PODS: usize = 60_000;
+/// The budget for making pools cheaper: the number of pods times the number of trials.
+const TRIAL_BUDGET: usize = 60_000;
 
 pub(super) struct PoolSearch<'a> {
     trial: PoolTrial<'a>,
@@ -35,7 +35,7 @@ pub(super) struct PoolSearch<'a> {
     domains: Vec<Vec<MachineOffer>>,
 }
 
-/// Identifies pools that have been tried.
+/// Returns a key for recognizing pools that have already been tried.
 fn key(pools: &[PoolChoice<'_>]) -> Vec<(String, u32)> {
     let each = pools.iter().map(|it| {
         let pool = &it.offer.pool;
@@ -62,27 +62,29 @@ impl<'a> PoolSearch<'a> {
         }
     }
 
-    /// Returns a pool for each failure domain. If no margin is enough, these are the pools for the requests alone.
+    /// Returns a pool for each failure domain. If no margin is enough, the pools are sized for the requests alone.
     pub(super) fn cheapest(&self) -> Vec<PoolChoice<'_>> {
-        let (all, mut tried) = (self.domains.len(), BTreeSet::new());
+        let (domain_count, mut tried) = (self.domains.len(), BTreeSet::new());
         let mut best: Option<Vec<PoolChoice<'_>>> = None;
-        // A majority of replicas survives a loss only in three failure domains.
+        // A majority of replicas survives a loss only with at least three failure domains.
         let fewest = if self.demand.needs_spread { 3 } else { 2 };
-        for used in (all.clamp(1, fewest)..=all).rev() {
-            let limit = best.as_ref().map_or(f64::INFINITY, |it| self.total(it));
+        for used in (domain_count.clamp(1, fewest)..=domain_count).rev() {
+            let limit = best
+                .as_ref()
+                .map_or(f64::INFINITY, |it| self.total_price(it));
             let mut proposals = MARGINS
                 .into_iter()
                 .map(|margin| self.proposal(used, margin));
             best = proposals
-                .find(|it| self.total(it) < limit && tried.insert(key(it)) && self.fits(it))
+                .find(|it| self.total_price(it) < limit && tried.insert(key(it)) && self.fits(it))
                 .or(best);
         }
         let Some(mut best) = best else {
-            return self.proposal(all, MARGINS[2]);
+            return self.proposal(domain_count, MARGINS[2]);
         };
-        for _ in 0..(TRIAL_PODS / self.trial.pods.len().max(1)).clamp(4, 200) {
+        for _ in 0..(TRIAL_BUDGET / self.trial.pods.len().max(1)).clamp(4, 200) {
             let Some(next) = self
-                .cheaper(&best)
+                .cheaper_variants(&best)
                 .into_iter()
                 .find(|it| tried.insert(key(it)))
             else {
@@ -111,20 +113,23 @@ impl<'a> PoolSearch<'a> {
     }
 
     /// Pools in a single failure domain can only survive the loss of a node.
-    fn is_by_node(&self) -> bool {
+    fn is_single_domain(&self) -> bool {
         self.domains.len() == 1
     }
 
     fn fits(&self, pools: &[PoolChoice<'_>]) -> bool {
         self.trial
-            .short_workloads(pools, self.is_by_node())
+            .short_workloads(pools, self.is_single_domain())
             .is_empty()
     }
 
-    /// A single pool keeps two replicas of each volume.
+    /// Returns each node's disk size. In a single failure domain, the pool stores two replicas of each volume.
     fn disk_gib(&self, count: u32) -> f64 {
-        self.demand
-            .disk_gib(if self.is_by_node() { count / 2 } else { count })
+        self.demand.disk_gib(if self.is_single_domain() {
+            count / 2
+        } else {
+            count
+        })
     }
 
     fn price(&self, pool: &PoolChoice<'_>) -> f64 {
@@ -132,7 +137,7 @@ impl<'a> PoolSearch<'a> {
             * (pool.offer.price + pool.offer.gib_price * self.disk_gib(pool.count))
     }
 
-    fn total(&self, pools: &[PoolChoice<'_>]) -> f64 {
+    fn total_price(&self, pools: &[PoolChoice<'_>]) -> f64 {
         pools.iter().map(|it| self.price(it)).sum()
     }
 
@@ -160,14 +165,18 @@ impl<'a> PoolSearch<'a> {
     }
 
     /// Divides the pods among the `used` cheapest failure domains.
-    fn proposal(&self, used: usize, (waste, factor, more): (f64, f64, u32)) -> Vec<PoolChoice<'_>> {
-        let left = used.saturating_sub(1).max(1) as u32;
-        let fewest = self.demand.nodes.div_ceil(left) + more;
+    fn proposal(
+        &self,
+        used: usize,
+        (waste, factor, extra_nodes): (f64, f64, u32),
+    ) -> Vec<PoolChoice<'_>> {
+        let surviving = used.saturating_sub(1).max(1) as u32;
+        let fewest = self.demand.min_nodes.div_ceil(surviving) + extra_nodes;
         let count = |offer: &MachineOffer| {
-            let nodes = self
-                .demand
-                .nodes_for(&offer.room, factor / f64::from(left), waste);
-            nodes.max(fewest) + u32::from(self.is_by_node())
+            let nodes =
+                self.demand
+                    .nodes_for(&offer.allocatable, factor / f64::from(surviving), waste);
+            nodes.max(fewest) + u32::from(self.is_single_domain())
         };
         let mut pools = Vec::from_iter(self.domains.iter().map(|it| self.cheapest_pool(it, count)));
         let mut order = Vec::from_iter(0..pools.len());
@@ -181,13 +190,13 @@ impl<'a> PoolSearch<'a> {
     }
 
     /// Returns the ways to make one pool cheaper by the smallest step for a type, with the largest saving first.
-    fn cheaper<'b>(&'b self, pools: &[PoolChoice<'b>]) -> Vec<Vec<PoolChoice<'b>>> {
+    fn cheaper_variants<'b>(&'b self, pools: &[PoolChoice<'b>]) -> Vec<Vec<PoolChoice<'b>>> {
         let mut found = Vec::new();
         for (at, (pool, offers)) in pools.iter().zip(&self.domains).enumerate() {
             let limit = self.price(pool);
             for offer in offers {
-                let most = ((limit / offer.price) as u32).min(pool.count.max(LARGE_POOL));
-                let counts = offer.fixed_count().map_or(0..=most, |it| it..=it);
+                let max_count = ((limit / offer.price) as u32).min(pool.count.max(LARGE_POOL));
+                let counts = offer.fixed_count().map_or(0..=max_count, |it| it..=it);
                 let mut smaller = counts.rev().map(|count| PoolChoice { offer, count });
                 if let Some(choice) = smaller.find(|it| self.price(it) < limit) {
                     let mut next = pools.to_vec();
@@ -197,28 +206,26 @@ impl<'a> PoolSearch<'a> {
             }
         }
         found.retain(|it| self.may_fit(it));
-        found.sort_by(|a, b| self.total(a).total_cmp(&self.total(b)));
+        found.sort_by(|a, b| self.total_price(a).total_cmp(&self.total_price(b)));
         found
     }
 
-    /// Whether the sums of the resources are enough after each loss. That rules out most pools without a trial.
+    /// Whether the total resources are enough after each loss. This rules out most pools without a trial.
     fn may_fit(&self, pools: &[PoolChoice<'_>]) -> bool {
-        let left = |of_node: &dyn Fn(&MachineOffer) -> f64| {
+        let after_loss = |per_node: &dyn Fn(&MachineOffer) -> f64| {
             let all: f64 = pools
                 .iter()
-                .map(|it| f64::from(it.count) * of_node(it.offer))
+                .map(|it| f64::from(it.count) * per_node(it.offer))
                 .sum();
             let lost = pools.iter().map(|it| {
-                f64::from(if self.is_by_node() { 1 } else { it.count }) * of_node(it.offer)
+                f64::from(if self.is_single_domain() { 1 } else { it.count }) * per_node(it.offer)
             });
             all - lost.fold(0.0, f64::max)
         };
         pools.iter().filter(|it| it.count > 0).count() >= self.storing_domains()
-            && left(&|_| 1.0) >= f64::from(self.demand.nodes)
-            && self
-                .demand
-                .resources
-                .iter()
-                .all(|(name, it)| left(&|offer| offer.room.get(name) as f64) >= it.total)
+            && after_loss(&|_| 1.0) >= f64::from(self.demand.min_nodes)
+            && self.demand.resources.iter().all(|(name, it)| {
+                after_loss(&|offer| offer.allocatable.get(name) as f64) >= it.total
+            })
     }
 }

@@ -47,8 +47,8 @@ impl<'a> PoolTrial<'a> {
         }
     }
 
-    /// Returns the indices of workloads that need more nodes; none if the pools are large enough. The losses
-    /// are those of each zone or failure domain, or else with `by_node` of one node in each pool.
+    /// Returns the indices of workloads that need more nodes; empty if the pools are large enough. It tries the loss of
+    /// each zone, of each failure domain or, with `by_node`, of one node in each pool.
     pub(super) fn short_workloads(
         &self,
         pools: &[PoolChoice<'_>],
@@ -79,16 +79,16 @@ impl<'a> PoolTrial<'a> {
         }
         let seeds = if self.pods.len() < FEW_PODS { 3 } else { 1 };
         for seed in 1..=seeds {
-            let mut whole = empty.clone();
-            let pending = whole.schedule(self.pods.iter().copied(), seed).pending;
-            let before = helped_by(whole.clone(), &pending, &spares);
+            let mut intact = empty.clone();
+            let pending = intact.schedule(self.pods.iter().copied(), seed).pending;
+            let before = helped_by_spares(intact.clone(), &pending, &spares);
             let after = losses.values().map(|lost| {
-                let (mut left, mut spares) = (whole.clone(), spares.clone());
-                let mut pods = delete_nodes(&mut left, lost);
+                let (mut remaining, mut spares) = (intact.clone(), spares.clone());
+                let mut pods = delete_nodes(&mut remaining, lost);
                 pods.retain(|it| self.can_move[it.template.0]);
-                let pending = left.schedule(pods, seed).pending;
+                let pending = remaining.schedule(pods, seed).pending;
                 spares.retain(|it| !lost.contains(it));
-                helped_by(left, &pending, &spares)
+                helped_by_spares(remaining, &pending, &spares)
             });
             if let Some(short) = std::iter::once(before)
                 .chain(after)
@@ -101,7 +101,7 @@ impl<'a> PoolTrial<'a> {
     }
 }
 
-/// Returns the pods of the nodes in an unfavorable order: small pods first, which leaves the least room for large ones.
+/// Returns the evicted pods in an unfavorable order: small pods first, leaving the least capacity for large ones.
 fn delete_nodes(cluster: &mut Cluster, nodes: &[NodeId]) -> Vec<Pod> {
     let mut pods = Vec::new();
     for &node in nodes {
@@ -122,8 +122,8 @@ fn delete_nodes(cluster: &mut Cluster, nodes: &[NodeId]) -> Vec<Pod> {
     pods
 }
 
-/// Returns the workloads with a pending pod that an empty node would take. Other pods wait because of their own rules.
-fn helped_by(mut cluster: Cluster, pending: &[Pod], spares: &[NodeId]) -> BTreeSet<usize> {
+/// Returns the workloads with a pending pod that fits on a spare node. Other pods are pending due to their own rules.
+fn helped_by_spares(mut cluster: Cluster, pending: &[Pod], spares: &[NodeId]) -> BTreeSet<usize> {
     for spare in spares {
         cluster.set_state(*spare, NodeState::Present);
     }

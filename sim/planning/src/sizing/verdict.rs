@@ -9,20 +9,20 @@ use quorate_manifest::manifest::{Domain, Resilience, WhenUnsatisfiable, Workload
 use quorate_model::domains::DomainKind;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What a design does for its workloads. They are named as `NAMESPACE/NAME`.
+/// How well a design serves its workloads, which are named `NAMESPACE/NAME`.
 #[derive(Debug)]
 pub struct SizingVerdict {
     /// The number of pods, without those of DaemonSets.
     pub pods: u64,
     /// The workloads with a pod that cannot run even without a failure.
     pub unplaced: BTreeSet<String>,
-    /// The other workloads that may lack pods after some loss.
+    /// The other workloads that may be missing pods after some loss.
     pub reduced: BTreeSet<String>,
-    /// Those among them that are down for longer than the default RTO, each with the smallest such loss.
+    /// The `reduced` workloads that are down for longer than the default RTO, each with the smallest such loss.
     pub down: BTreeMap<String, Domain>,
     /// Whether there is a StatefulSet that works without its lost pods, which are not replaced.
     pub has_spare_replicas: bool,
-    /// What is wrong with workloads and what helps, in the order of severity.
+    /// Each risk with its remedy and the affected workloads, in order of severity.
     pub risks: Vec<(&'static str, BTreeSet<String>)>,
     /// The price of a month without failures, in euros.
     pub price: MonthPrice,
@@ -43,23 +43,23 @@ impl SizingVerdict {
     #[must_use]
     pub fn of(design: &Design, survive: Domain, data: &PlanningData) -> Self {
         let all = &design.manifest.spec.workloads;
-        let whole = PodPlacement::scheduled(design, &LostParts::default());
-        let fewest = fewest_pods(design, &whole, survive, None);
-        let down = smallest_fatal_losses(design, &whole, survive, &fewest);
+        let intact = PodPlacement::scheduled(design, &LostParts::default());
+        let fewest = fewest_pods(design, &intact, survive, None);
+        let down = smallest_fatal_losses(design, &intact, survive, &fewest);
         let (mut pods, mut unplaced, mut reduced) = (0, BTreeSet::new(), BTreeSet::new());
         let mut has_spare_replicas = false;
         let mut risks = BTreeMap::<usize, BTreeSet<String>>::new();
         for (at, workload) in all.iter().enumerate().filter(|(_, it)| !it.is_daemon_set()) {
             let name = name_of(workload);
             let replicas = workload.replicas;
-            let is_unplaced = whole.pod_counts(at).running < replicas;
+            let is_unplaced = intact.pod_counts(at).running < replicas;
             let is_down = fewest[at] < workload.needed_pods(all);
             let is_reduced = fewest[at] < replicas && (is_down || !has_bound_replicas(workload));
             has_spare_replicas |= fewest[at] < replicas && !is_reduced;
             let applies: [bool; RISKS.len()] = [
                 is_unplaced,
                 replicas == 1 && workload.is_stateful(),
-                is_down && workload.stays_without_data(),
+                is_down && workload.is_stateful_set_without_data(),
                 is_down,
                 can_block_itself(workload, survive),
                 workload.disruption_budget() >= replicas,
@@ -100,11 +100,11 @@ fn name_of(workload: &Workload) -> String {
     }
 }
 
-/// By workload, the fewest pods that run within the default RTO after the loss of a domain of this kind. `nodes` limits
-/// the losses to those that take one of these nodes.
+/// Returns, for each workload, the fewest pods that run within the default RTO after the loss of a domain of this kind.
+/// `nodes` restricts the losses to those that include one of these nodes.
 fn fewest_pods(
     design: &Design,
-    whole: &PodPlacement,
+    intact: &PodPlacement,
     kind: Domain,
     nodes: Option<&BTreeSet<usize>>,
 ) -> Vec<u32> {
@@ -115,10 +115,10 @@ fn fewest_pods(
         if nodes.is_some_and(|nodes| !lost.iter().any(|it| nodes.contains(it))) {
             continue;
         }
-        let after = whole.aftermath(whole.loss_of(&lost));
+        let after = intact.aftermath(intact.loss_of(&lost));
         for (at, pods) in fewest.iter_mut().enumerate() {
-            let late = after.fates(at).filter(|(number, fate)| {
-                fate.time() > Some(Resilience::DEFAULT_RTO)
+            let late = after.outcomes(at).filter(|(number, outcome)| {
+                outcome.time() > Some(Resilience::DEFAULT_RTO)
                     && after.placement.is_running(at, *number)
             });
             let running = after.placement.pod_counts(at).running - late.count() as u32;
@@ -128,10 +128,10 @@ fn fewest_pods(
     fewest
 }
 
-/// `fewest` has the pods that are left after the losses of the kind `survive`.
+/// Finds the smallest loss that takes each workload down. `fewest` has the pod counts after losses of kind `survive`.
 fn smallest_fatal_losses(
     design: &Design,
-    whole: &PodPlacement,
+    intact: &PodPlacement,
     survive: Domain,
     fewest: &[u32],
 ) -> BTreeMap<String, Domain> {
@@ -139,11 +139,11 @@ fn smallest_fatal_losses(
     let is_down = |at: usize, fewest: &[u32]| fewest[at] < all[at].needed_pods(all);
     let down = (0..all.len()).filter(|at| !all[*at].is_daemon_set() && is_down(*at, fewest));
     let mut down: BTreeMap<usize, Domain> = down.map(|at| (at, survive)).collect();
-    let nodes = down.keys().flat_map(|at| whole.nodes_of(*at).into_keys());
+    let nodes = down.keys().flat_map(|at| intact.nodes_of(*at).into_keys());
     let nodes: BTreeSet<usize> = nodes.collect();
     let smaller = [Domain::Region, Domain::Zone, Domain::Node].into_iter();
     for kind in smaller.filter(|it| *it < survive) {
-        let fewest = fewest_pods(design, whole, kind, Some(&nodes));
+        let fewest = fewest_pods(design, intact, kind, Some(&nodes));
         for (_, smallest) in down.iter_mut().filter(|it| is_down(*it.0, &fewest)) {
             *smallest = kind;
         }
@@ -152,7 +152,7 @@ fn smallest_fatal_losses(
     named.collect()
 }
 
-/// Whether one loss can take all pods of a webhook that has to admit their replacements.
+/// Whether one loss can remove all pods of a webhook that has to admit their replacements.
 fn can_block_itself(workload: &Workload, survive: Domain) -> bool {
     let mut webhooks = workload.webhooks().iter();
     !is_spread(workload, survive) && webhooks.any(|it| it.backends.contains(&workload.name))

@@ -1,4 +1,4 @@
-//! Who hosts the bucket of the backups, and what fails together with it.
+//! The provider that hosts the backup bucket, and the failure domains that include the bucket.
 
 use crate::design::Design;
 use quorate_manifest::manifest::{Manifest, Provider, ProviderKind, Role, VolumeBackups};
@@ -20,12 +20,12 @@ const ENDPOINTS: [(&str, ProviderKind); 8] = [
 pub(super) struct Bucket<'a> {
     pub(super) kind: ProviderKind,
     pub(super) region: Option<String>,
-    /// The provider that the manifest names, and all accounts at the vendor of the endpoint.
+    /// The provider that the manifest names, and all accounts at the endpoint's vendor.
     providers: Vec<&'a Provider>,
 }
 
 impl<'a> Bucket<'a> {
-    /// None if neither the manifest nor the endpoint says who hosts it.
+    /// Returns `None` if neither the manifest nor the endpoint identifies the bucket's provider.
     pub(super) fn of(manifest: &'a Manifest, settings: &VolumeBackups) -> Option<Self> {
         let location = settings.location(&manifest.metadata.name)?;
         let host = location.repositories.split('/').nth(2)?.split(':').next()?;
@@ -41,7 +41,7 @@ impl<'a> Bucket<'a> {
         })
     }
 
-    /// Any worker node can get a local volume, whether the manifest lists its workload or not.
+    /// Returns the domains that have both the bucket and a worker: any worker can host an unlisted local volume.
     pub(super) fn fails_with(&self, design: &Design) -> BTreeSet<String> {
         let shared = design.domains.iter().filter(|domain| {
             let has_provider = |provider: &&Provider| match domain.kind {

@@ -1,6 +1,6 @@
 //! The report's section on volume backups.
 
-use super::{BackupEstimate, CHANGE, RATE};
+use super::{BackupEstimate, CHANGE_KEY, RATE_KEY};
 use crate::data::{PlanningData, word};
 use crate::failures::duration_text;
 use crate::price::price_cell;
@@ -8,7 +8,7 @@ use quorate_manifest::text::list_names;
 use quorate_pages::{PageBlock, PageSection, PageTable, TableCell, TableColumn};
 
 impl BackupEstimate {
-    /// The results in two sentences.
+    /// Summarizes the results in two sentences.
     pub(crate) fn lead(&self) -> String {
         let Some((point, time)) = self.recovery_point_seconds.zip(self.recovery_time_seconds)
         else {
@@ -34,7 +34,7 @@ impl BackupEstimate {
         )
     }
 
-    /// The results with their assumptions and sources.
+    /// Builds the report section: the results with their assumptions and sources.
     #[must_use]
     pub fn section(&self, data: &PlanningData) -> PageSection {
         let mut blocks: Vec<_> = self
@@ -46,11 +46,11 @@ impl BackupEstimate {
             blocks.push(PageBlock::Text(format!(
                 "{size:.1} GB of volumes need {stored:.1} GB in the bucket. This assumes that the \
                  volumes are full and incompressible, that at least {:.1}% of them changes per day \
-                 ({CHANGE}), and that backups and restores run at {} Mbit/s ({RATE}). Uploads have \
+                 ({CHANGE_KEY}), and that backups and restores run at {} Mbit/s ({RATE_KEY}). Uploads have \
                  the price of internet traffic without free allowances. The prices leave out requests, \
                  the first upload and downloads. The monthly total and the objectives do not count backups.",
-                data.assumption(CHANGE).value * 100.0,
-                data.assumption(RATE).value
+                data.assumption(CHANGE_KEY).value * 100.0,
+                data.assumption(RATE_KEY).value
             )));
             if self.storage_price.is_none() {
                 let advice = "To price the storage, set `spec.volumeBackups.provider`, and add a row \

@@ -1,4 +1,4 @@
-//! Advice that needs several steps, or a provider of its own.
+//! Advice that needs several steps, or an additional provider.
 
 use crate::suite_runs::shop;
 use quorate_planning::advice::{longer_changes, single_changes};
@@ -6,7 +6,7 @@ use quorate_planning::data::PlanningData;
 use serde_json::json;
 
 #[test]
-fn search_goes_on_while_each_step_brings_more_pods() {
+fn search_continues_while_each_step_places_more_pods() {
     let manifest = shop(|spec| {
         spec["resilience"] = json!({"survive": "provider"});
         spec["nodePools"][3]["count"] = json!(5);
@@ -21,7 +21,7 @@ fn search_goes_on_while_each_step_brings_more_pods() {
 }
 
 #[test]
-fn new_name_is_not_kept_by_a_provider_with_machines() {
+fn new_dns_name_is_not_hosted_by_a_provider_with_machines() {
     let manifest = shop(|spec| {
         spec["resilience"] = json!({"survive": "provider"});
         spec["dns"] = json!([]);

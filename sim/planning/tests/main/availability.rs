@@ -1,6 +1,6 @@
-//! Availability of whole designs, compared with calculations by hand.
+//! Availability of whole designs, compared with direct calculations.
 
-use crate::tables::{data, incident, with};
+use crate::tables::{data, incident, with_assumption};
 use quorate_manifest::manifest::{Manifest, load};
 use quorate_model::domains::DomainKind;
 use quorate_pages::PageTable;
@@ -24,7 +24,7 @@ fn design(change: impl FnOnce(&mut Manifest)) -> Design {
     Design::of(&Arc::new(manifest)).expect("the mesh has room")
 }
 
-pub(crate) fn few() -> AvailabilityOptions {
+pub(crate) fn few_samples() -> AvailabilityOptions {
     AvailabilityOptions {
         samples: 200,
         outages: 200,
@@ -48,8 +48,8 @@ fn quorum(all: &Availability) -> &AvailabilitySubject {
     subject(all, SubjectKind::Quorum, "etcd quorum")
 }
 
-/// Only providers, sites and nodes fail, for these shares of time.
-pub(crate) fn only(provider: f64, node: f64) -> PlanningData {
+/// Returns data in which only providers, sites and nodes fail, with these unavailabilities.
+pub(crate) fn only_failures(provider: f64, node: f64) -> PlanningData {
     let rate = |q: f64, minutes: f64| q / (1.0 - q) * YEAR_MINUTES / minutes;
     let rows = [
         ("zone.outages", 0.0),
@@ -67,9 +67,9 @@ pub(crate) fn only(provider: f64, node: f64) -> PlanningData {
         ("node.outage", 50.0),
         ("node.failures", rate(node, 50.0)),
     ];
-    let tables = rows
-        .into_iter()
-        .fold(data(), |data, (key, value)| with(data, key, value));
+    let tables = rows.into_iter().fold(data(), |data, (key, value)| {
+        with_assumption(data, key, value)
+    });
     let keys = rows.map(|row| row.0);
     let mut tables = tables;
     for row in &mut tables.assumptions {
@@ -82,7 +82,7 @@ pub(crate) fn only(provider: f64, node: f64) -> PlanningData {
 
 #[test]
 fn availability_has_every_subject() {
-    let found = availability(&design(|_| ()), &data(), &few());
+    let found = availability(&design(|_| ()), &data(), &few_samples());
     let names: Vec<String> = found
         .subjects
         .iter()
@@ -114,11 +114,11 @@ fn availability_has_every_subject() {
 #[test]
 fn unavailability_equals_hand_calculation() {
     let (p, n) = (5e-4, 1e-3);
-    let found = availability(&design(|_| ()), &only(p, n), &few());
+    let found = availability(&design(|_| ()), &only_failures(p, n), &few_samples());
     // Three members at three providers, with availabilities of 0.9995 and 0.999.
     assert_eq!(format!("{:.2}", quorum(&found).minutes_per_year), "3.54");
-    // One member and one load balancer at each of htz, aws and gcp. The API needs a majority of
-    // members and one load balancer; this goes through all states of the providers.
+    // There is one member and one load balancer at each of htz, aws and gcp. The API needs a majority of members and
+    // one load balancer. The loop enumerates all states of the providers.
     let mut down = 0.0;
     for state in 0..64_u32 {
         let bit = |at: u32| state >> at & 1 == 1;
@@ -144,8 +144,8 @@ fn unavailability_equals_hand_calculation() {
     );
     // Three replicas: on one of two hosts in the rack, one of two nodes at htz, and the one at aws.
     let volume = subject(&found, SubjectKind::Volume, "orders");
-    let copy = p + (1.0 - p) * n;
-    assert!((volume.unavailability / copy.powi(3) - 1.0).abs() < 1e-9);
+    let replica = p + (1.0 - p) * n;
+    assert!((volume.unavailability / replica.powi(3) - 1.0).abs() < 1e-9);
     // All assumptions are exact, so the range is, too.
     let range = quorum(&found).range.expect("exact");
     assert!((range.p95 / range.p5 - 1.0).abs() < 1e-12);
@@ -154,13 +154,13 @@ fn unavailability_equals_hand_calculation() {
 
 #[test]
 fn dns_and_shared_group_count_once() {
-    let tables = with(only(0.0, 1e-6), "outage.dns.median", 60.0);
-    let tables = with(tables, "outage.dns.sigma", 0.0);
-    let tables = with(tables, "dns.outages", 2.0);
-    let plain = availability(&design(|_| ()), &tables, &few());
+    let tables = with_assumption(only_failures(0.0, 1e-6), "outage.dns.median", 60.0);
+    let tables = with_assumption(tables, "outage.dns.sigma", 0.0);
+    let tables = with_assumption(tables, "dns.outages", 2.0);
+    let plain = availability(&design(|_| ()), &tables, &few_samples());
     let web = subject(&plain, SubjectKind::Ingress, "web/https");
-    let silent = 120.0 / YEAR_MINUTES;
-    assert!((web.unavailability / (silent / (1.0 + silent)) - 1.0).abs() < 1e-4);
+    let dns_down = 120.0 / YEAR_MINUTES;
+    assert!((web.unavailability / (dns_down / (1.0 + dns_down)) - 1.0).abs() < 1e-4);
     assert!(
         web.explanation()
             .expect("a cause")
@@ -171,8 +171,8 @@ fn dns_and_shared_group_count_once() {
             provider.failure_groups.push("grid".to_owned());
         }
     });
-    let tables = with(only(0.0, 1e-6), "group.outages", 3.0);
-    let found = availability(&shared, &tables, &few());
+    let tables = with_assumption(only_failures(0.0, 1e-6), "group.outages", 3.0);
+    let found = availability(&shared, &tables, &few_samples());
     let q = 300.0 / YEAR_MINUTES;
     for subject in &found.subjects {
         let ratio = subject.unavailability / (q / (1.0 + q));
@@ -184,7 +184,7 @@ fn dns_and_shared_group_count_once() {
 #[test]
 fn incidents_change_only_their_providers_rate() {
     let rate = |data: &PlanningData, name: &str| {
-        let found = availability(&design(|_| ()), data, &few());
+        let found = availability(&design(|_| ()), data, &few_samples());
         let found = found.rates.into_iter().find(|rate| rate.name == name);
         found.unwrap_or_else(|| panic!("there is a rate {name}"))
     };
@@ -241,8 +241,8 @@ fn incidents_change_only_their_providers_rate() {
     assert_eq!(zones.incidents, 0, "one event, counted as the region's");
     let zones = [("2026-01-01", "aws", ("multi-az", "az2;az3"), "full")];
     assert_eq!(rate(&with_rows(&zones), "zone.outages aws").incidents, 2);
-    // A rate of the user's is taken as it is; a region is lost for good besides.
-    let own = with(with_rows(&twice), "region.outages.aws", 0.7);
+    // A rate that the user sets is used unchanged, plus the rate at which a region is permanently lost.
+    let own = with_assumption(with_rows(&twice), "region.outages.aws", 0.7);
     let own = rate(&own, "region.outages.aws");
     assert_eq!((own.low, own.incidents), (own.per_year, 0));
     assert!((own.per_year - 0.7 - 0.005).abs() < 1e-12, "{own:?}");
@@ -263,7 +263,7 @@ fn outages_add_up_to_the_downtime_of_each_subject() {
         let sum = subject.per_year.expect("exact") * mean;
         assert!(near(sum, subject.minutes_per_year), "{subject:?}");
     }
-    // A subject that is one domain: its downtime follows from the listed rate of that domain.
+    // If a subject is a single domain, its downtime follows from that domain's listed rate.
     let events = failure_events(&design, &tables).into_iter().enumerate();
     for (at, event) in events.filter(|(_, event)| event.rate.per_year > 0.0) {
         let options = AvailabilityOptions {
@@ -286,7 +286,7 @@ fn outages_add_up_to_the_downtime_of_each_subject() {
 
 #[test]
 fn sensitivity_brackets_the_result() {
-    let found = availability(&design(|_| ()), &data(), &few());
+    let found = availability(&design(|_| ()), &data(), &few_samples());
     for subject in &found.subjects {
         assert!(!subject.sensitivity.is_empty());
         for swing in &subject.sensitivity {
@@ -302,8 +302,8 @@ fn sensitivity_brackets_the_result() {
     }
     let more = availability(
         &design(|_| ()),
-        &with(data(), "node.failures", 10.0),
-        &few(),
+        &with_assumption(data(), "node.failures", 10.0),
+        &few_samples(),
     );
     for (less, more) in found.subjects.iter().zip(&more.subjects) {
         assert!(less.unavailability < more.unavailability, "{}", less.name);
@@ -318,10 +318,10 @@ fn custom_formulas_replace_defaults() {
         .expect("a provider");
     let options = AvailabilityOptions {
         workloads: vec![("web".to_owned(), FailureFormula::Event(FailureEventId(at)))],
-        ..few()
+        ..few_samples()
     };
     let p = 1e-3;
-    let found = availability(&design, &only(p, 1e-9), &options);
+    let found = availability(&design, &only_failures(p, 1e-9), &options);
     let web = subject(&found, SubjectKind::Workload, "web");
     assert!((web.unavailability / p - 1.0).abs() < 1e-9);
     // The entry point in front of the workload is down with it.
@@ -335,18 +335,18 @@ fn custom_formulas_replace_defaults() {
 
 #[test]
 fn claim_is_limited_by_evidence() {
-    let found = availability(&design(|_| ()), &only(1e-7, 1e-7), &few());
+    let found = availability(&design(|_| ()), &only_failures(1e-7, 1e-7), &few_samples());
     let quorum = quorum(&found);
     assert!(quorum.nines.expect("it fails") > 12.0);
     assert_eq!(quorum.claim.words, "at least 99.99 %");
-    assert!(quorum.claim.held_back);
-    let poor = availability(&design(|_| ()), &only(0.3, 1e-7), &few());
+    assert!(quorum.claim.is_capped);
+    let poor = availability(&design(|_| ()), &only_failures(0.3, 1e-7), &few_samples());
     assert_eq!(self::quorum(&poor).claim.at_least, None);
 }
 
 #[test]
 fn section_has_its_tables() {
-    let found = availability(&design(|_| ()), &data(), &few());
+    let found = availability(&design(|_| ()), &data(), &few_samples());
     let section = found.section();
     assert_eq!(section.id, "availability");
     let tables: Vec<&PageTable> = section.tables().collect();
@@ -362,7 +362,7 @@ fn section_has_its_tables() {
 
 #[test]
 fn headline_without_a_claim_is_a_sentence() {
-    let found = availability(&design(|_| ()), &only(0.5, 1e-3), &few());
+    let found = availability(&design(|_| ()), &only_failures(0.5, 1e-3), &few_samples());
     let lead = found.section().lead;
     let expected = "ingress web/https may be available less than 90 % of the time. ";
     assert!(lead.starts_with(expected), "{lead}");
@@ -372,7 +372,10 @@ fn headline_without_a_claim_is_a_sentence() {
 fn same_options_give_the_same_result() {
     let design = design(|_| ());
     let text = |seed| {
-        let options = AvailabilityOptions { seed, ..few() };
+        let options = AvailabilityOptions {
+            seed,
+            ..few_samples()
+        };
         serde_json::to_string(&availability(&design, &data(), &options)).expect("it serializes")
     };
     assert_eq!(text(1), text(1));
@@ -387,14 +390,14 @@ fn availability_of_the_example_cluster() {
     let seen = api.simulated.as_ref().expect("it fails");
     let share = seen.unavailability.expect("by cut set");
     assert!(
-        share.holds(api.unavailability),
+        share.contains(api.unavailability),
         "{share:?} {}",
         api.unavailability
     );
     assert!(
         seen.per_year
             .expect("by cut set")
-            .holds(api.per_year.expect("exact"))
+            .contains(api.per_year.expect("exact"))
     );
 }
 

@@ -28,7 +28,7 @@ fn summary(manifest: Manifest) -> (PlanningReport, String) {
     (made, text)
 }
 
-/// It has to survive the loss of a provider. Its workers are at aws and gcp, and `w-h` is at htz.
+/// A design that must survive the loss of a provider. Its workers are at aws and gcp, and `w-h` is at htz.
 fn three_providers(workloads: &Value) -> Manifest {
     let parts = json!({"workloads": workloads, "resilience": {"survive": "provider"}});
     let mut manifest = Manifest::clone(&small_cluster(&parts).manifest);
@@ -64,7 +64,7 @@ fn cloudnative_pg_cluster_decides_and_not_its_description() {
         };
         let _ = import(&mut manifest, &[file]);
         let (made, text) = summary(manifest);
-        assert_eq!(made.holds(), cause.is_none(), "{text}");
+        assert_eq!(made.meets_objectives(), cause.is_none(), "{text}");
         let expected = cause.unwrap_or("Assumed: the operator of `db`");
         assert!(text.contains(expected), "{text}");
     }
@@ -151,7 +151,7 @@ fn new_ssh_port_needs_sshd_first() {
 }
 
 #[test]
-fn price_begins_with_totals_that_add_up() {
+fn price_starts_with_totals_that_add_up() {
     let (made, _) = summary(three_providers(&database("10Gi")));
     let section = made.price.section(&PlanningData::built_in());
     let first = section.tables().next().expect("a table");

@@ -1,4 +1,4 @@
-//! What the forecast of a change says about data.
+//! How a change affects data, according to its forecast.
 
 use crate::changes::{figure, forecast};
 use quorate_manifest::manifest::{Manifest, Workload};
@@ -13,7 +13,7 @@ use quorate_planning::report::{ReportOptions, report, report_after_change};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// Three workers of this type, and a pod with a volume of so many GB.
+/// Three workers of this type, and a pod with a volume of `gb` GB.
 fn cluster(machine_type: &str, gb: u32, storage: &Value, volumes: &Value) -> Arc<Manifest> {
     let pool = |name: &str, machine_type: &str, role: &str, count: u32| {
         json!({"name": name, "provider": "htz", "region": "fsn1", "count": count,
@@ -37,22 +37,25 @@ fn longhorn(machine_type: &str, gb: u32) -> Arc<Manifest> {
 }
 
 #[test]
-fn copies_of_replaced_workers_move_one_after_the_other() {
+fn replicas_on_replaced_workers_move_one_at_a_time() {
     let change = forecast(&longhorn("cx33", 60), &longhorn("cx43", 60));
     let data = &change.data;
-    // Three times 60 GB at 125 MB/s, and some seconds each.
+    // Three replicas of 60 GB at 125 MB/s, plus a few seconds each.
     assert!((24.0..25.0).contains(&data.copy_minutes), "{data:?}");
     assert!(change.expected_minutes > data.copy_minutes);
     let least = data.least_tolerance.as_ref().expect("it has volumes");
     assert_eq!((least.writable, least.durable), (2, 2));
-    assert!(data.lost.is_empty() && data.held_machines.is_empty());
+    assert!(data.lost.is_empty() && data.blocked_machines.is_empty());
     let steps = change.steps.iter();
     let moves: Vec<_> = steps
         .filter(|it| it.title.starts_with("evacuate"))
         .collect();
     assert_eq!(moves.len(), 3);
     for pair in moves.windows(2) {
-        assert!(pair[0].lasts > 8.0 && pair[0].begins + pair[0].lasts < pair[1].begins);
+        assert!(
+            pair[0].duration_minutes > 8.0
+                && pair[0].start_minutes + pair[0].duration_minutes < pair[1].start_minutes
+        );
     }
     let lead = change.section().lead;
     assert!(
@@ -67,7 +70,7 @@ fn copies_of_replaced_workers_move_one_after_the_other() {
 }
 
 #[test]
-fn upgrade_takes_one_copy_at_a_time() {
+fn upgrade_takes_down_one_replica_at_a_time() {
     let old = longhorn("cx33", 60);
     let mut new = Manifest::clone(&old);
     new.spec
@@ -81,14 +84,15 @@ fn upgrade_takes_one_copy_at_a_time() {
 }
 
 #[test]
-fn local_volume_holds_its_machine_until_it_is_given_up() {
+fn local_volume_blocks_its_machine_until_it_may_be_lost() {
     let local = |machine_type, volumes: Value| cluster(machine_type, 10, &Value::Null, &volumes);
     let old = local("cx33", json!({}));
-    let held = forecast(&old, &local("cx43", json!({})));
-    assert_eq!(held.data.held_machines, ["shop/w/1"]);
-    assert!(held.data.lost.is_empty());
+    let blocked = forecast(&old, &local("cx43", json!({})));
+    assert_eq!(blocked.data.blocked_machines, ["shop/w/1"]);
+    assert!(blocked.data.lost.is_empty());
     assert!(
-        held.section()
+        blocked
+            .section()
             .lead
             .contains("Blocked by the data guard: shop/w/1.")
     );
@@ -96,7 +100,7 @@ fn local_volume_holds_its_machine_until_it_is_given_up() {
     let claim = "default/data-db-0";
     let lost = forecast(&old, &local("cx43", json!({"mayLose": [claim]})));
     assert_eq!(
-        (&lost.data.lost[..], lost.data.held_machines.len()),
+        (&lost.data.lost[..], lost.data.blocked_machines.len()),
         (&[claim.to_owned()][..], 0)
     );
     let losing = lost.steps.iter().filter(|step| !step.loses.is_empty());
@@ -110,14 +114,18 @@ fn local_volume_holds_its_machine_until_it_is_given_up() {
 }
 
 #[test]
-fn simulated_change_gets_the_time_that_its_copies_need() {
-    // Three times 310 GB take more than the two hours of other changes.
+fn simulated_change_gets_enough_time_to_move_replicas() {
+    // Moving 310 GB three times takes longer than the two hours that other changes get.
     let (old, new) = (longhorn("cx53", 310), longhorn("cpx52", 310));
     let data = PlanningData::built_in();
     let change = forecast_change(&old, &new, &data, 1, &mut |_, _, _| ()).expect("a forecast");
-    let played = change.simulated.expect("one run");
-    assert_eq!((played.done, played.unsafe_runs), (1, 0), "{played:?}");
-    let minutes = played.took.expect("it ended").p50 / 60.0;
+    let simulated = change.simulated.expect("one run");
+    assert_eq!(
+        (simulated.done, simulated.unsafe_runs),
+        (1, 0),
+        "{simulated:?}"
+    );
+    let minutes = simulated.took.expect("it ended").p50 / 60.0;
     assert!(
         minutes > change.data.copy_minutes && minutes > 120.0,
         "{minutes}"
@@ -149,7 +157,7 @@ fn spread_over(workers: [&str; 3], image: &str) -> Arc<Manifest> {
 }
 
 #[test]
-fn new_design_is_judged_with_local_volumes_where_the_change_leaves_them() {
+fn new_design_is_evaluated_with_local_volumes_where_the_change_leaves_them() {
     let data = PlanningData::built_in();
     let options = ReportOptions {
         seed: 1,
@@ -158,13 +166,13 @@ fn new_design_is_judged_with_local_volumes_where_the_change_leaves_them() {
         simulate: false,
     };
     let old = spread_over(["a"; 3], "i");
-    let holds = |new: &Arc<Manifest>| {
+    let meets_objectives = |new: &Arc<Manifest>| {
         let made = report_after_change((&old, new), &data, &options, &mut |_, _, _| ());
-        made.expect("a report").holds()
+        made.expect("a report").meets_objectives()
     };
     let grown = spread_over(["a", "b", "c"], "i");
     let new_cluster = report(&grown, &data, &options, &mut |_, _, _| ()).expect("a report");
-    assert!(new_cluster.holds() && !holds(&grown));
+    assert!(new_cluster.meets_objectives() && !meets_objectives(&grown));
     let lead = forecast(&old, &grown).section().lead;
     assert!(
         lead.contains("volumes of db stay on the machines that are kept at a,"),
@@ -172,9 +180,9 @@ fn new_design_is_judged_with_local_volumes_where_the_change_leaves_them() {
     );
 
     let replaced = spread_over(["a", "b", "c"], "newer");
-    assert!(holds(&replaced));
+    assert!(meets_objectives(&replaced));
     let moved = forecast(&old, &replaced).data;
-    assert!(moved.kept.is_none() && moved.held_machines.is_empty() && moved.copy_minutes > 4.0);
+    assert!(moved.kept.is_none() && moved.blocked_machines.is_empty() && moved.copy_minutes > 4.0);
 }
 
 #[test]
@@ -193,7 +201,7 @@ fn change_that_does_not_finish_says_why() {
 }
 
 #[test]
-fn failover_by_an_operator_includes_the_detection_and_the_place_of_the_operator() {
+fn operator_failover_depends_on_detection_and_operator_placement() {
     let with_agents = |operators: Option<u32>, failover: Value, lease: Value| {
         let mut manifest = Manifest::clone(&spread_over(["a", "b", "c"], "i"));
         let replication =
@@ -220,9 +228,9 @@ fn failover_by_an_operator_includes_the_detection_and_the_place_of_the_operator(
     let seconds = |operators| with_agents(operators, Value::Null, Value::Null);
     assert!((30.0..31.0).contains(&seconds(None)));
     assert!((70.0..100.0).contains(&seconds(Some(3))));
-    // Its only pod stays on the lost node for five minutes.
+    // The operator's only pod stays on the lost node for five minutes.
     assert!((370.0..420.0).contains(&seconds(Some(1))));
-    // The agents evict it when its Lease has expired, and a standby replica takes that Lease at once.
+    // The agents evict the operator when its Lease has expired, and a standby replica acquires the Lease at once.
     let agents = |operators, lease| with_agents(Some(operators), json!({"pods": true}), lease);
     assert!((52.0..60.0).contains(&agents(1, Value::Null)));
     assert!((40.0..41.0).contains(&agents(3, json!("8s"))));

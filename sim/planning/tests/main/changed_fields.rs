@@ -1,5 +1,5 @@
-//! Each field of the manifest is changed on a living simulated cluster, alone and in pairs. A change is refused
-//! with a way out before anything is done, or it converges while clients are served.
+//! Changes each field of the manifest on a running simulated cluster, alone and in pairs. A change is either refused
+//! with a remedy before anything is done, or converges while clients are served.
 
 mod edits;
 
@@ -24,10 +24,10 @@ static DATA: LazyLock<PlanningData> = LazyLock::new(PlanningData::built_in);
 
 static CHANGES: LazyLock<Vec<FieldChange>> = LazyLock::new(changes);
 
-/// A field, and what changes it.
+/// A field and the replacements that change it.
 type FieldChange = (String, Option<Vec<Replacement>>);
 
-fn living() -> Value {
+fn running_manifest() -> Value {
     let pool = |name: &str, count: u32, role: &str| {
         json!({"name": name, "provider": "htz", "region": "fsn1", "machineType": "cx33",
                "image": "ubuntu-24.04", "count": count, "roles": [role]})
@@ -64,95 +64,95 @@ fn living() -> Value {
     })
 }
 
-/// How far a manifest gets.
-enum Read {
+/// The result of parsing and validating a manifest.
+enum Parsed {
     Malformed,
     Invalid,
     Valid(Arc<Manifest>),
 }
 
-fn read(manifest: &Value) -> Read {
+fn read(manifest: &Value) -> Parsed {
     let Some(manifest) = manifest::load(manifest.to_string().as_bytes(), None).manifest else {
-        return Read::Malformed;
+        return Parsed::Malformed;
     };
     let mut findings = quorate_validate::validate(&manifest).into_iter();
     match findings.find(|finding| finding.severity == Severity::Error) {
-        Some(_) => Read::Invalid,
-        None => Read::Valid(Arc::new(manifest)),
+        Some(_) => Parsed::Invalid,
+        None => Parsed::Valid(Arc::new(manifest)),
     }
 }
 
 fn valid(manifest: &Value) -> Option<Arc<Manifest>> {
     match read(manifest) {
-        Read::Valid(manifest) => Some(manifest),
-        Read::Malformed | Read::Invalid => None,
+        Parsed::Valid(manifest) => Some(manifest),
+        Parsed::Malformed | Parsed::Invalid => None,
     }
 }
 
-/// For each field the first value that makes another valid manifest: alone, or else with the other changes that
-/// its user would make. Without one, `check` refuses each change.
+/// Finds, for each field, the first value that gives a different valid manifest: alone, or else with the companion
+/// changes that a user would make. If there is none, `check` refuses every change of the field.
 fn changes() -> Vec<FieldChange> {
-    let (schema, living) = (Schema(schema_of_manifest()), living());
-    let old = valid(&living).expect("the living manifest is valid");
-    let read = |change: &[Replacement]| edited(&living, change).map(|new| read(&new));
-    let is_other = |read: &Option<Read>| matches!(read, Some(Read::Valid(new)) if *new != old);
+    let (schema, running) = (Schema(schema_of_manifest()), running_manifest());
+    let old = valid(&running).expect("the living manifest is valid");
+    let read = |change: &[Replacement]| edited(&running, change).map(|new| read(&new));
+    let is_other = |read: &Option<Parsed>| matches!(read, Some(Parsed::Valid(new)) if *new != old);
     let change = |Edit { field, values }: Edit| {
-        let mut formed = Vec::new();
+        let mut well_formed = Vec::new();
         for value in &values {
             match read(from_ref(value)) {
-                None | Some(Read::Malformed) => {}
+                None | Some(Parsed::Malformed) => {}
                 read if is_other(&read) => return (field, Some(vec![value.clone()])),
-                Some(_) => formed.push(value),
+                Some(_) => well_formed.push(value),
             }
         }
         assert!(
-            values.is_empty() || !formed.is_empty(),
+            values.is_empty() || !well_formed.is_empty(),
             "no value has the form of {field}: add one to TEXTS"
         );
-        let first = formed.into_iter().take(8);
-        let mut accompanied = first.flat_map(|it| with_companions(&living, it));
+        let first = well_formed.into_iter().take(8);
+        let mut accompanied = first.flat_map(|it| with_companions(&running, it));
         let value = accompanied.find(|it| is_other(&read(it)));
         (field, value)
     };
     schema
-        .edits(&schema.0, "", Some(&living))
+        .edits(&schema.0, "", Some(&running))
         .into_iter()
         .map(change)
         .collect()
 }
 
-/// What becomes of a change. An error says what users would have noticed.
+/// Returns the outcome of a change. An error describes what users would have noticed.
 fn outcome(old: &Arc<Manifest>, new: &Arc<Manifest>) -> Result<&'static str, String> {
     let forecast =
         forecast_change(old, new, &DATA, 0, &mut |_, _, _| {}).expect("the mesh has room");
     if let Some(problem) = forecast.problems.iter().find(|it| it.starts_with("step ")) {
         return Err(format!("the plan fails its check: {problem}"));
     }
-    // No simulated server answers at another address.
+    // No simulated host responds at a changed address.
     let hosts = |it: &Manifest| {
         static_hosts(it)
             .map(|(id, _, host)| (id, host.address.clone()))
             .collect::<BTreeMap<_, _>>()
     };
     let (before, after) = (hosts(old), hosts(new));
-    let is_silent = after
+    let is_unreachable = after
         .iter()
         .any(|(id, at)| before.get(id).is_some_and(|old| old != at));
-    let is_held = is_silent || !forecast.held.is_empty();
-    match (forecast.steps.is_empty(), is_held) {
+    let is_blocked = is_unreachable || !forecast.blocked.is_empty();
+    match (forecast.steps.is_empty(), is_blocked) {
         (true, false) if forecast.problems.is_empty() => Ok("nothing to do"),
         (true, _) => Ok("refused"),
-        (false, true) => played(old, new, false).map(|()| "held in part"),
-        (false, false) => played(old, new, true).map(|()| "converges"),
+        (false, true) => simulate(old, new, false).map(|()| "held in part"),
+        (false, false) => simulate(old, new, true).map(|()| "converges"),
     }
 }
 
-/// Clients use the roles that both manifests have, with one name and kind: who removes one means that.
-fn played(old: &Manifest, new: &Manifest, converges: bool) -> Result<(), String> {
+/// Clients use only listeners with the same name and kind in both manifests, because a removal is intentional.
+fn simulate(old: &Manifest, new: &Manifest, converges: bool) -> Result<(), String> {
     let has = |name: &str| {
         let kind = |manifest: &Manifest| {
             let mut balancers = manifest.spec.load_balancers.iter();
-            let mut roles = balancers.find(|it| it.name == "in")?.roles.iter();
+            let mut roles = balancers.find(|it| it.name == "in")?.listeners.iter();
             Some(roles.find(|role| role.name == name)?.kind)
         };
         !new.spec.dns.is_empty() && kind(new) == kind(old)
@@ -194,26 +194,26 @@ fn played(old: &Manifest, new: &Manifest, converges: bool) -> Result<(), String>
 
 #[test]
 fn each_field_changes_without_an_interruption_or_is_refused() {
-    let (living, mut wrong) = (living(), Vec::new());
-    let old = valid(&living).expect("it is valid");
+    let (running, mut failures) = (running_manifest(), Vec::new());
+    let old = valid(&running).expect("it is valid");
     let mut table = String::new();
     for (field, value) in CHANGES.iter() {
         let new = value
             .as_ref()
-            .and_then(|value| valid(&edited(&living, value)?));
+            .and_then(|value| valid(&edited(&running, value)?));
         match new.map_or(Ok("invalid"), |new| outcome(&old, &new)) {
             Ok(outcome) => table.extend([field.as_str(), ": ", outcome, "\n"]),
-            Err(why) => wrong.push(format!("{value:?}: {why}")),
+            Err(why) => failures.push(format!("{value:?}: {why}")),
         }
     }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
     insta::assert_snapshot!(table);
 }
 
 /// At Hetzner, the machine type determines the system disk.
 #[test]
 fn system_disks_change_without_an_interruption_where_they_can_be_chosen() {
-    let mut manifest = living();
+    let mut manifest = running_manifest();
     manifest["spec"]["providers"][1]["type"] = json!("aws");
     let workers = &mut manifest["spec"]["nodePools"][1];
     workers["provider"] = json!("htz-b");
@@ -227,10 +227,10 @@ fn system_disks_change_without_an_interruption_where_they_can_be_chosen() {
 
 #[test]
 fn random_pairs_of_fields_change_without_an_interruption_or_are_refused() {
-    let (living, mut wrong) = (living(), Vec::new());
-    let old = valid(&living).expect("it is valid");
+    let (running, mut failures) = (running_manifest(), Vec::new());
+    let old = valid(&running).expect("it is valid");
     let has_steps = |value: &Vec<Replacement>| {
-        let new = edited(&living, value)
+        let new = edited(&running, value)
             .and_then(|it| valid(&it))
             .expect("it was valid");
         let forecast = forecast_change(&old, &new, &DATA, 0, &mut |_, _, _| {});
@@ -243,13 +243,13 @@ fn random_pairs_of_fields_change_without_an_interruption_or_are_refused() {
         [(); 2].map(|()| &values[rng.below(values.len() as u64) as usize])
     });
     let changed = pairs
-        .filter_map(|pair| Some((pair, valid(&edited(&edited(&living, pair[0])?, pair[1])?)?)));
+        .filter_map(|pair| Some((pair, valid(&edited(&edited(&running, pair[0])?, pair[1])?)?)));
     for (pair, new) in changed.take(PAIRS) {
-        wrong.extend(
+        failures.extend(
             outcome(&old, &new)
                 .err()
                 .map(|why| format!("{pair:?}: {why}")),
         );
     }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
 }

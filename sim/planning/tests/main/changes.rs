@@ -29,7 +29,7 @@ fn forecast_with(data: &PlanningData, old: &Arc<Manifest>, new: &Arc<Manifest>) 
     forecast_change(old, new, data, 0, &mut |_, _, _| ()).expect("the mesh has room")
 }
 
-/// What `quorate plan` does: an engine observes the world, and continues from the journal.
+/// Plans as `quorate plan` does: an engine observes the world and continues from the journal.
 fn preview(old: &Arc<Manifest>, new: &Arc<Manifest>) -> Preview {
     let topology = Topology::resolve(old, &TopologyInputs::default()).expect("the mesh has room");
     let world = Observation::as_desired(&Desired::of(Arc::new(topology)));
@@ -54,7 +54,7 @@ fn observe(manifest: &Arc<Manifest>, journal: &[JournalEntry], world: &Observati
         limits: RunLimits::new(QuorumRules { version, policy }),
         seed: Seed(1),
         uid: 7,
-        agreed: None,
+        approved: None,
         safeguards: None,
     };
     let mut engine = Engine::new(task, journal);
@@ -68,9 +68,9 @@ fn observe(manifest: &Arc<Manifest>, journal: &[JournalEntry], world: &Observati
         engine.handle(now, event, &mut effects);
         for effect in effects {
             match effect {
-                Effect::Call { id, call, .. } => events.push(Event::Answer {
+                Effect::Call { id, call, .. } => events.push(Event::Response {
                     call: id,
-                    outcome: Ok(answer(&call, world)),
+                    outcome: Ok(respond(&call, world)),
                 }),
                 Effect::WakeAt(at) => {
                     wakes.insert(at);
@@ -86,7 +86,7 @@ fn observe(manifest: &Arc<Manifest>, journal: &[JournalEntry], world: &Observati
     panic!("the engine does not end");
 }
 
-fn answer(call: &Call, world: &Observation) -> Reply {
+fn respond(call: &Call, world: &Observation) -> Reply {
     match (&call.adapter, call.verb) {
         (AdapterId::Provider(name), Verb::List) => {
             let list = world.providers.get(&**name).cloned();
@@ -103,8 +103,8 @@ fn answer(call: &Call, world: &Observation) -> Reply {
     }
 }
 
-/// Another manifest for the same cluster. Half of its pools have another image than the old ones,
-/// so their machines are replaced.
+/// Returns another manifest for the same cluster. Half of its pools get a different image, so their machines are
+/// replaced.
 fn changed(old: &Manifest, number: u64) -> Manifest {
     let mut new = random_manifest(number + 100);
     let mut rng = Seed(number).stream("change", "images");
@@ -113,7 +113,7 @@ fn changed(old: &Manifest, number: u64) -> Manifest {
             pool.image = Some("debian-13".to_owned());
         }
     }
-    // A provider is named until its machines are deleted.
+    // A provider must stay in the manifest until its machines are deleted.
     for provider in &old.spec.providers {
         if new.spec.providers.iter().all(|p| p.name != provider.name) {
             new.spec.providers.push(provider.clone());
@@ -139,15 +139,19 @@ fn forecast_has_the_steps_of_the_plan_for_random_manifests() {
             .map(|step| (step.title(), step.reason.clone()))
             .collect();
         let steps = forecast.steps.iter();
-        let mut shown: Vec<_> = steps
+        let mut forecast_steps: Vec<_> = steps
             .map(|step| (step.title.clone(), step.reason.clone()))
             .collect();
         planned.sort();
-        shown.sort();
-        assert_eq!(shown, planned, "manifest {number}");
-        assert_eq!(forecast.held.len(), preview.plan.held.len());
+        forecast_steps.sort();
+        assert_eq!(forecast_steps, planned, "manifest {number}");
+        assert_eq!(forecast.blocked.len(), preview.plan.blocked.len());
         assert_eq!(forecast.problems.len(), preview.problems.len());
-        replaced += usize::from(shown.iter().any(|(title, _)| title.starts_with("drain")));
+        replaced += usize::from(
+            forecast_steps
+                .iter()
+                .any(|(title, _)| title.starts_with("drain")),
+        );
     }
     assert!(replaced > 0, "no worker was replaced");
 }
@@ -189,7 +193,7 @@ fn another_machine_type_replaces_the_machine() {
     assert_eq!(same.least_failure_tolerance, Some(0), "it has one member");
 }
 
-/// The cells of a row of the change's first table: text, value, unit, lower bound.
+/// Returns a figure from the forecast's first table: its text, value, unit, and whether it is a lower bound.
 pub(super) fn figure(
     change: &ChangeForecast,
     what: &str,
@@ -245,7 +249,7 @@ fn headline_names_the_share_of_failed_requests() {
             runs: 3,
             done: 3,
             limit_minutes: 120.0,
-            copies_move: false,
+            replicas_move: false,
             took: None,
             leaderless: None,
             least_failure_tolerance: None,
@@ -261,7 +265,7 @@ fn headline_names_the_share_of_failed_requests() {
 }
 
 #[test]
-fn forecast_refuses_what_a_living_cluster_keeps() {
+fn forecast_refuses_changes_to_immutable_fields() {
     let old = with_worker("cx33");
     let mut new = Manifest::clone(&with_worker("cx43"));
     let kubernetes = new.spec.kubernetes.as_mut().expect("it has Kubernetes");

@@ -1,5 +1,4 @@
-//! What `quorate check` finds about tolerance of failures and about capacity agrees with the failure
-//! table.
+//! The findings of `quorate check` about failure tolerance and capacity agree with the failure table.
 
 use crate::random_tables::{is_short, losses_of, random_tables};
 use quorate_manifest::diagnostic::{Finding, Severity};
@@ -12,7 +11,7 @@ use std::collections::BTreeSet;
 
 const DOMAINS: [Domain; 4] = [Domain::Node, Domain::Zone, Domain::Region, Domain::Provider];
 
-/// What is said if the cluster has to survive the loss of any one domain of a kind.
+/// Returns the findings for a cluster that must survive the loss of any one domain of the given kind.
 fn findings(design: &Design, survive: Option<Domain>) -> Vec<Finding> {
     let mut manifest = design.manifest.as_ref().clone();
     manifest.spec.resilience = Resilience {
@@ -36,7 +35,7 @@ fn has_no_worker(impact: &ClusterImpact) -> bool {
     impact.ingress.iter().any(|entry| entry.backends.0 == 0)
 }
 
-/// Errors of `check`, and what a loss does if one of them is right.
+/// Error codes of `check`, and the impact that some loss must have if one of them is correct.
 type Claim = (&'static [&'static str], fn(&ClusterImpact) -> bool);
 
 const CLAIMS: [Claim; 3] = [
@@ -79,7 +78,7 @@ fn groups_with_a_majority_are_those_of_the_table_for_random_manifests() {
     let mut found = 0;
     for (design, table) in random_tables() {
         let all = findings(design, None);
-        let said = all
+        let reported = all
             .iter()
             .any(|one| one.code == "failure-group-holds-majority");
         let mut groups = design.domains.iter();
@@ -88,18 +87,18 @@ fn groups_with_a_majority_are_those_of_the_table_for_random_manifests() {
             let members = members.filter(|node| node.has_role(Role::ControlPlane));
             let providers: BTreeSet<&str> = members.map(|node| node.provider.as_str()).collect();
             let row = table.row_of(group).expect("every domain has a row");
-            // A group of one provider is no more than that provider.
+            // A group with a single provider is the same failure domain as that provider.
             group.kind == DomainKind::Group && providers.len() > 1 && has_no_quorum(&row.impact)
         });
-        assert_eq!(said, fatal, "{:#?}", design.manifest.spec);
-        found += usize::from(said);
+        assert_eq!(reported, fatal, "{:#?}", design.manifest.spec);
+        found += usize::from(reported);
     }
     assert!(found > 0, "no group had a majority");
 }
 
-/// `check` adds up requests, the table places pods: what does not fit by sums has no place either.
+/// `check` sums requests, while the table places pods. Pods whose sum exceeds the capacity cannot be placed either.
 #[test]
-fn what_exceeds_the_capacity_has_no_place_for_random_manifests() {
+fn pods_beyond_the_capacity_are_not_placed_for_random_manifests() {
     let mut found = 0;
     for one in random_tables() {
         let codes: Vec<&str> = findings(&one.0, Some(Domain::Provider))
@@ -108,7 +107,7 @@ fn what_exceeds_the_capacity_has_no_place_for_random_manifests() {
             .collect();
         let losses = losses_of(one, Domain::Provider);
         for (code, has_no_place) in [
-            ("workloads-exceed-capacity", is_short(&one.1.whole)),
+            ("workloads-exceed-capacity", is_short(&one.1.intact)),
             (
                 "capacity-short-after-loss",
                 losses.into_iter().any(is_short),

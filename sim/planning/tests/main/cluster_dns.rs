@@ -1,4 +1,4 @@
-//! Names inside the cluster are answered after each loss of a provider.
+//! Cluster DNS responds after the loss of any provider.
 
 use crate::small_cluster::small_cluster;
 use quorate_model::domains::DomainKind;
@@ -8,7 +8,7 @@ use quorate_planning::failures::impact::ImpactLevel;
 use serde_json::json;
 
 #[test]
-fn names_are_answered_at_once_where_each_node_has_coredns() {
+fn cluster_dns_responds_at_once_if_each_node_has_coredns() {
     for (version, on_each_node) in [("1.35.2", true), ("1.34.9", false)] {
         let design = small_cluster(&json!({"kubernetes": {"version": version}}));
         let table = failure_table(&design, Seed(1), &mut |_, _| ());

@@ -1,4 +1,4 @@
-//! Latencies of a known cluster, compared with calculations by hand.
+//! Latencies of a known cluster, compared with direct calculations.
 
 use quorate_manifest::manifest::load;
 use quorate_pages::PageTable;
@@ -10,21 +10,21 @@ use std::sync::Arc;
 
 const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
 
-fn of(manifest: &str, data: &PlanningData) -> DistanceCosts {
+fn distance_costs(manifest: &str, data: &PlanningData) -> DistanceCosts {
     let loaded = load(manifest.as_bytes(), None);
-    let said = format!("{:?}", loaded.diagnostics);
-    let design = Design::of(&Arc::new(loaded.manifest.expect(&said)));
+    let diagnostics = format!("{:?}", loaded.diagnostics);
+    let design = Design::of(&Arc::new(loaded.manifest.expect(&diagnostics)));
     distance(&design.expect("the mesh has room"), data)
 }
 
-fn near(a: f64, b: f64) -> bool {
+fn is_near(a: f64, b: f64) -> bool {
     (a - b).abs() < 1e-9
 }
 
-/// Round trips of the catalogue: aws-gcp 1.5 ms, aws-htz 6 ms, gcp-htz 7.1 ms by distance.
+/// The catalog's round-trip times: aws-gcp 1.5 ms, aws-htz 6 ms, and gcp-htz 7.1 ms (estimated from the distance).
 #[test]
 fn commit_waits_for_the_quorum_follower() {
-    let found = of(THREE_CLOUDS, &PlanningData::built_in());
+    let found = distance_costs(THREE_CLOUDS, &PlanningData::built_in());
     let etcd = found.etcd.as_ref().expect("there is etcd");
     assert_eq!(etcd.members, 3);
     let commits: Vec<_> = etcd
@@ -58,67 +58,66 @@ fn commit_waits_for_the_quorum_follower() {
     );
 }
 
-/// From gcp: servers at 0.5 (same zone), 1.5 and 7.1 ms; leaders and their quorums as above.
+/// From gcp, the API servers are 0.5 (same zone), 1.5 and 7.1 ms away. Leaders and quorums are as in the previous test.
 #[test]
 fn api_latency_sums_all_legs() {
-    let found = of(THREE_CLOUDS, &PlanningData::built_in());
+    let found = distance_costs(THREE_CLOUDS, &PlanningData::built_in());
     let htz_gcp = found.etcd.as_ref().expect("etcd").farthest.ms;
     let gcp = found
         .api
         .iter()
-        .find(|one| one.place == "gcp/europe-west3")
+        .find(|one| one.region == "gcp/europe-west3")
         .expect("an entry");
     let inside = {
         let at = found
-            .places
+            .regions
             .iter()
             .position(|place| place == "gcp/europe-west3")
             .expect("a place");
         found.round_trips[at][at].ms
     };
     let read = (inside + 1.5 + htz_gcp) / 3.0 + 5.0;
-    assert!(near(gcp.read.ms, read), "{} {read}", gcp.read.ms);
-    // Between server and leader: three times nothing, and twice each of the three round trips, of
-    // nine pairs.
+    assert!(is_near(gcp.read.ms, read), "{} {read}", gcp.read.ms);
+    // Of the nine pairs of API server and leader, three are on the same node, and each of the three round trips occurs
+    // twice.
     let hop = 2.0 * (1.5 + 6.0 + htz_gcp) / 9.0;
-    let sure = (1.5 + 1.5 + 6.0) / 3.0;
-    assert!(near(gcp.consistent_read.ms, read + hop + sure));
-    assert!(near(gcp.write.ms, read + hop + sure + 1.0));
+    let quorum_wait = (1.5 + 1.5 + 6.0) / 3.0;
+    assert!(is_near(gcp.consistent_read.ms, read + hop + quorum_wait));
+    assert!(is_near(gcp.write.ms, read + hop + quorum_wait + 1.0));
     let worst = htz_gcp + 5.0 + htz_gcp.max(6.0).max(1.5 + 4.5) + 1.5 + 1.0;
     assert!(
-        near(gcp.worst_write.ms, worst.max(htz_gcp + 5.0 + 6.0 + 1.0)),
+        is_near(gcp.worst_write.ms, worst.max(htz_gcp + 5.0 + 6.0 + 1.0)),
         "{worst}"
     );
 }
 
-/// `orders` runs at htz, with copies at htz, aws and in the rack. The distance to the rack is
-/// unknown: 25 ms are assumed.
+/// `orders` runs at htz, with volume replicas at htz, at aws and in the rack. The latency to the rack is unknown, so 25
+/// ms is assumed.
 #[test]
-fn volume_write_waits_for_the_farthest_copy() {
-    let found = of(THREE_CLOUDS, &PlanningData::built_in());
+fn volume_write_waits_for_the_farthest_replica() {
+    let found = distance_costs(THREE_CLOUDS, &PlanningData::built_in());
     let [orders] = &found.storage[..] else {
         panic!("one workload with data, one place: {:?}", found.storage);
     };
     assert_eq!(
-        (orders.workload.as_str(), orders.place.as_str()),
+        (orders.workload.as_str(), orders.region.as_str()),
         ("orders", "htz/fsn1")
     );
     assert_eq!(
-        (orders.copies, orders.nearest.ms, orders.farthest.ms),
+        (orders.replicas, orders.nearest.ms, orders.farthest.ms),
         (3, 26.0, 26.0)
     );
 
     let two = THREE_CLOUDS.replace("longhorn, replicas: 3", "longhorn, replicas: 2");
-    let two = &of(&two, &PlanningData::built_in()).storage[0];
+    let two = &distance_costs(&two, &PlanningData::built_in()).storage[0];
     assert_eq!(
-        (two.copies, two.nearest.ms, two.farthest.ms),
+        (two.replicas, two.nearest.ms, two.farthest.ms),
         (2, 7.0, 26.0)
     );
 
-    // To the primary copy, and from there to the others: aws is 6 ms from htz, and 25 ms from the
-    // rack.
+    // A write goes to the primary replica, and from there to the others. aws is 6 ms from htz and 25 ms from the rack.
     let ceph = THREE_CLOUDS.replace("engine: longhorn", "engine: rook-ceph");
-    let ceph = &of(&ceph, &PlanningData::built_in()).storage[0];
+    let ceph = &distance_costs(&ceph, &PlanningData::built_in()).storage[0];
     assert_eq!(
         ceph.farthest.ms, 51.0,
         "to the rack, and back to either of the others"
@@ -134,8 +133,9 @@ fn volume_write_waits_for_the_farthest_copy() {
 fn mesh_flow_is_limited_by_agent_or_window() {
     let row = "key,value,low,high,unit,meaning,date,source,evidence\n\
         mesh.rate,7000,300,9000,Mbit/s,own bench,2026-11,own bench,measured\n";
-    let data = PlanningData::with(&[("assumptions.csv".to_owned(), row.to_owned())]).expect("good");
-    let found = of(THREE_CLOUDS, &data);
+    let data =
+        PlanningData::with_files(&[("assumptions.csv".to_owned(), row.to_owned())]).expect("good");
+    let found = distance_costs(THREE_CLOUDS, &data);
     let flow = |a: &str, b: &str| {
         let flow = found
             .mesh
@@ -150,7 +150,7 @@ fn mesh_flow_is_limited_by_agent_or_window() {
     );
     let (rate, limit) = flow("aws/eu-central-1", "rack");
     assert_eq!(limit, FlowLimit::Window);
-    assert!(near(rate, 3_145_728.0 * 8.0 / 0.025 / 1e6), "{rate}");
+    assert!(is_near(rate, 3_145_728.0 * 8.0 / 0.025 / 1e6), "{rate}");
     assert_eq!(found.mesh.len(), 6, "four places");
 }
 
@@ -161,12 +161,12 @@ fn simulated_flows_have_the_limits_of_the_tables() {
         agent_mbit_per_s: data.assumption("mesh.rate").value,
         window_bytes: data.assumption("tcp.window").value,
     };
-    assert_eq!(FlowLimits::USUAL, of_the_tables);
+    assert_eq!(FlowLimits::DEFAULT, of_the_tables);
 }
 
 #[test]
 fn section_marks_estimates() {
-    let section = of(THREE_CLOUDS, &PlanningData::built_in()).section();
+    let section = distance_costs(THREE_CLOUDS, &PlanningData::built_in()).section();
     assert_eq!(section.id, "distance");
     let tables: Vec<&PageTable> = section.tables().collect();
     let ids: Vec<&str> = tables.iter().map(|table| &*table.id).collect();

@@ -1,6 +1,6 @@
-//! What clients reach through load balancers, compared with calculations by hand.
+//! Availability through load balancers, compared with direct calculations.
 
-use crate::availability::{few, only, subject};
+use crate::availability::{few_samples, only_failures, subject};
 use crate::small_cluster::small_cluster;
 use quorate_model::domains::DomainKind;
 use quorate_model::random::Seed;
@@ -11,10 +11,10 @@ use quorate_planning::failures::impact::ImpactLevel;
 use quorate_planning::simulated_losses::{IntactCluster, simulate_loss};
 use serde_json::{Value, json};
 
-/// The share of time in which a provider is lost, and in which a node fails by itself.
+/// The unavailability of a provider, and that of a node alone.
 const PROVIDER: f64 = 5e-4;
 const NODE: f64 = 1e-3;
-/// A node is down by itself, or with its provider.
+/// The unavailability of a node, including outages of its provider.
 const DOWN: f64 = PROVIDER + (1.0 - PROVIDER) * NODE;
 
 /// Two load balancers in front of the API, at `htz` and `aws`.
@@ -23,13 +23,13 @@ fn api_entry(target_pools: &Value) -> Value {
         {"name": "api", "kind": "api", "port": 6443, "targetPools": target_pools}]}])
 }
 
-fn names() -> Value {
+fn dns_records() -> Value {
     json!([{"provider": "cf", "zone": "example.com", "hostname": "api", "loadBalancer": "api",
             "healthCheck": {"interval": "10s", "threshold": 3, "timeout": "2s"}}])
 }
 
 fn assert_api_down(design: &Design, expected: f64) {
-    let found = availability(design, &only(PROVIDER, NODE), &few());
+    let found = availability(design, &only_failures(PROVIDER, NODE), &few_samples());
     let api = subject(&found, SubjectKind::Api, "Kubernetes API").unavailability;
     assert!((api / expected - 1.0).abs() < 1e-9, "{api} {expected}");
 }
@@ -37,9 +37,9 @@ fn assert_api_down(design: &Design, expected: f64) {
 #[test]
 fn load_balancers_are_as_good_as_the_api_servers_they_know() {
     let design = small_cluster(&json!({"loadBalancers": api_entry(&json!(["cp-h"])),
-                                       "dns": names()}));
-    // While `cp-h` works, so does its provider. Then the API is down without the two other API
-    // servers, or without both load balancers; `cp-a` and `lb-a` share a provider.
+                                       "dns": dns_records()}));
+    // While `cp-h` works, so does its provider. The API is then down if both other API servers or both load balancers
+    // are down; `cp-a` and `lb-a` share a provider.
     let (servers, balancers) = (DOWN * DOWN, NODE * DOWN);
     let both = (PROVIDER + (1.0 - PROVIDER) * NODE * NODE) * DOWN * NODE;
     let others = servers + balancers - both;
@@ -49,8 +49,8 @@ fn load_balancers_are_as_good_as_the_api_servers_they_know() {
 #[test]
 fn clients_know_one_address_without_a_dns_name() {
     let design = small_cluster(&json!({"loadBalancers": api_entry(&json!([]))}));
-    // The API is down without `lb-h`, whatever `lb-a` does, and without a majority of API servers.
-    // While `lb-h` works, so does its provider, and `cp-h` fails by itself only.
+    // The API is down without `lb-h`, regardless of `lb-a`, or without a majority of API servers. While `lb-h` works,
+    // so does its provider, and `cp-h` can only fail alone.
     let others = 1.0 - (1.0 - DOWN) * (1.0 - DOWN);
     let no_majority = NODE * others + (1.0 - NODE) * DOWN * DOWN;
     assert_api_down(&design, DOWN + (1.0 - DOWN) * no_majority);
@@ -66,10 +66,10 @@ fn clients_know_one_address_without_a_dns_name() {
         );
         let level = row.impact.api[0].level;
         assert_eq!(level == ImpactLevel::Down, is_down, "{provider}");
-        let played = simulate_loss(&design.manifest, domain, row, &mut cluster);
+        let simulated = simulate_loss(&design.manifest, domain, row, &mut cluster);
         assert!(
-            played.claims > 0 && played.differences.is_empty(),
-            "{played:?}"
+            simulated.claims > 0 && simulated.differences.is_empty(),
+            "{simulated:?}"
         );
     }
 }
@@ -92,6 +92,6 @@ fn slowest_health_check_decides_when_dead_pods_get_no_requests() {
         row.recovery.clean.expect("one worker is left").p99
     };
     let [quick, slow] = ["500ms", "5m"].map(until);
-    // With quick checks, only Kubernetes' own time to notice a dead node counts.
+    // With fast health checks, only the time that Kubernetes needs to detect a dead node counts.
     assert!(quick < 90.0 && slow > 250.0, "{quick} s and {slow} s");
 }

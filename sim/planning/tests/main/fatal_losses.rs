@@ -1,7 +1,7 @@
-//! An objective is not met if the failure table has a loss that contradicts it: one that must be survived,
-//! or one that takes down what users need more often than it may be down.
+//! An objective is not met if a loss in the failure table contradicts it: a fatal loss that must be survived, or a loss
+//! that causes more downtime for users than the objective allows.
 
-use crate::availability::{few, only};
+use crate::availability::{few_samples, only_failures};
 use crate::random_manifest::numbers;
 use crate::random_tables::{losses_of, random_tables};
 use quorate_manifest::manifest::{Domain, Resilience};
@@ -14,14 +14,14 @@ use quorate_planning::objectives::{availability_objective, loss_objectives};
 use serde_json::json;
 use std::sync::Arc;
 
-/// The shares of time in which a provider is lost, and in which a node fails by itself.
+/// The unavailability of a provider, and that of a node alone.
 const PROVIDER: f64 = 5e-4;
 const NODE: f64 = 1e-3;
 
-/// Manifests whose availability is calculated.
+/// The number of random manifests whose availability is calculated.
 const MANIFESTS: u64 = 100;
 
-/// Allows less downtime than a lost provider makes, or a lost node.
+/// Allows less downtime than the outages of one provider or one node cause.
 const OBJECTIVE: &str = "99.96%";
 
 /// Whether the API, an entry point or a workload is down.
@@ -34,7 +34,7 @@ fn is_down_for_users(impact: &ClusterImpact) -> bool {
 
 #[test]
 fn availability_objective_counts_fatal_losses_of_random_manifests() {
-    let data = only(PROVIDER, NODE);
+    let data = only_failures(PROVIDER, NODE);
     let resilience: Resilience =
         serde_json::from_value(json!({"availability": OBJECTIVE})).expect("an objective");
     let (mut met, mut missed) = (0, 0);
@@ -48,7 +48,7 @@ fn availability_objective_counts_fatal_losses_of_random_manifests() {
             outages: 0,
             sensitivity: false,
             workload_losses: workload_losses(&design, table),
-            ..few()
+            ..few_samples()
         };
         let found = availability(&design, &data, &options);
         let objective = availability_objective(&design, &found).expect("it is asked for");

@@ -1,4 +1,4 @@
-//! What a report makes of the objects in `workloadsFrom`.
+//! How reports treat the objects in `workloadsFrom`.
 
 use crate::kubernetes_fixtures::{controller, design_with, object, pool, webhook};
 use quorate_model::domains::DomainKind;
@@ -46,7 +46,7 @@ fn lost_webhook_delays_other_pods_and_refuses_its_own() {
 }
 
 #[test]
-fn daemon_set_needs_no_room_for_lost_pods_and_does_not_grow() {
+fn daemon_set_needs_no_capacity_for_lost_pods_and_does_not_grow() {
     let workloads = [
         controller("DaemonSet", "policy", 0, "10m"),
         controller("Deployment", "web", 1, "1"),

@@ -1,4 +1,4 @@
-//! Kubernetes objects, and designs that import them. Each workload has a namespace of its own name.
+//! Kubernetes objects, and designs that import them. Each workload is in a namespace with the workload's name.
 
 use quorate_kubernetes::{ObjectFile, import};
 use quorate_manifest::diagnostic::Severity;
@@ -45,13 +45,13 @@ pub(super) fn webhook_configuration(kind: &str, webhooks: &[Value]) -> Value {
         "metadata": {"name": "policy"}, "webhooks": webhooks})
 }
 
-/// Workers with four cores, in an account that has the name of the pool.
+/// A pool of workers with four cores, in an account that is named after the pool.
 pub(super) fn pool(name: &str, zone: &str, count: u64) -> Value {
     json!({"name": name, "provider": name, "region": "us-east-1", "zone": format!("us-east-1{zone}"),
         "machineType": "m6i.xlarge", "image": "debian-12", "count": count, "roles": ["worker"]})
 }
 
-/// These pools and objects, with a control plane node in a zone of its own.
+/// A design with these pools and objects, and a control plane node in a separate zone.
 pub(super) fn design_with(workers: &[Value], objects: &[Value]) -> Design {
     let mut pools = [&[pool("control", "f", 1)], workers].concat();
     pools[0]["roles"] = json!(["control-plane"]);

@@ -111,7 +111,7 @@ fn simulated(design: &Design) -> [f64; 2] {
     values.try_into().unwrap()
 }
 
-/// On the real cluster, a request took 8 ms without any delay. The last figure of each row is calculated by hand.
+/// On the real cluster, a request took 8 ms without added delay. The last figure of each row is a direct calculation.
 #[test]
 fn request_latency_agrees_with_a_real_cluster_and_with_the_simulator() {
     for (service, cluster, real_median, crossing) in [
@@ -132,7 +132,7 @@ fn request_latency_agrees_with_a_real_cluster_and_with_the_simulator() {
 
 #[test]
 fn only_traffic_between_providers_is_priced() {
-    // A step that spreads evenly leaves the provider in two of three cases. The last figures are in thirds.
+    // A hop that spreads evenly leaves the provider in two of three cases. The last two figures are in thirds.
     for (back_pods, service, cluster, responses, calls) in [
         (3, json!({}), json!({}), 4.0, 2.0),
         (
@@ -166,7 +166,7 @@ fn traffic_leaves_a_provider_whose_pods_would_be_overloaded() {
     cluster["loadBalancers"] = json!([{"name": "web", "pools": ["load-balancer-0"],
         "roles": [{"name": "https", "kind": "ingress", "port": 443, "targetPort": 30_443}]}]);
     let price = priced(&two_tiers(3, &json!({}), &cluster));
-    // The only load balancer keeps 2/3 local. Its provider's Service spreads these evenly, so 4/9 cross there.
+    // The only load balancer keeps 2/3 of the requests local. The Service spreads those evenly, so another 4/9 cross.
     assert_near(
         gb(&price, Pods),
         ALL_RESPONSES * (1.0 / 3.0 + 4.0 / 9.0),

@@ -1,7 +1,6 @@
-//! What a loss takes for good: a workload does not recover without its volume, and people learn what
-//! they can restore.
+//! Permanent data loss: a workload does not recover without its volume, and the report says what can be restored.
 
-use crate::availability::{few, only, subject};
+use crate::availability::{few_samples, only_failures, subject};
 use crate::small_cluster::small_cluster;
 use quorate_model::domains::DomainKind;
 use quorate_model::random::Seed;
@@ -10,7 +9,7 @@ use quorate_planning::failures::impact::ImpactLevel;
 use quorate_planning::failures::{LossRow, failure_table};
 use serde_json::{Value, json};
 
-/// A cluster with one pod that has data, and the row of the node where it is.
+/// Builds a cluster with one stateful pod, and returns the row for the loss of that pod's node.
 fn loss_of_its_node(storage: &Value) -> LossRow {
     let design = small_cluster(&json!({
         "storage": storage,
@@ -18,7 +17,7 @@ fn loss_of_its_node(storage: &Value) -> LossRow {
                        "requests": {"cpu": "100m", "memory": "128Mi"}}]}));
     let table = failure_table(&design, Seed(1), &mut |_, _| ());
     let rows = table.domains.into_iter();
-    let mut nodes = rows.filter(|row| row.of[0].kind == DomainKind::Node);
+    let mut nodes = rows.filter(|row| row.domains[0].kind == DomainKind::Node);
     let moves = |row: &LossRow| row.impact.volumes[0].level != ImpactLevel::Unaffected;
     let found = nodes.find(|row| moves(row) && row.recovery.workloads.is_none_or(|t| t.p50 > 0.0));
     found.expect("its pod is on a node")
@@ -32,9 +31,13 @@ fn workload_without_its_volume_never_recovers() {
     let restore = "you: restore 1 volume from backups if the lost machines never come back";
     assert!(lost.actions.iter().any(|act| act == restore), "{lost:?}");
 
-    let kept = loss_of_its_node(&json!({"engine": "longhorn", "replicas": 2, "spread": "node"}));
-    assert_eq!(kept.impact.workloads[0].level, ImpactLevel::Unaffected);
-    let until = kept.recovery.workloads.expect("its pod moves").p50;
+    let replicated =
+        loss_of_its_node(&json!({"engine": "longhorn", "replicas": 2, "spread": "node"}));
+    assert_eq!(
+        replicated.impact.workloads[0].level,
+        ImpactLevel::Unaffected
+    );
+    let until = replicated.recovery.workloads.expect("its pod moves").p50;
     assert!(until > 600.0, "{until} s until its volume is detached");
 }
 
@@ -54,7 +57,7 @@ fn etcd_is_restored_from_a_snapshot_only_if_there_are_any() {
 }
 
 #[test]
-fn ceph_writes_with_two_of_three_copies() {
+fn ceph_writes_with_two_of_three_replicas() {
     let pool = |name: &str, provider: &str, region: &str, role: &str| {
         json!({"name": name, "provider": provider, "region": region, "machineType": "any", "count": 1,
                "image": "debian-12", "roles": [role], "capacity": {"cpu": 4, "memory": "8Gi"},
@@ -71,7 +74,7 @@ fn ceph_writes_with_two_of_three_copies() {
         "workloads": [{"name": "orders", "replicas": 1, "data": {"size": "10Gi"},
                        "requests": {"cpu": "100m", "memory": "128Mi"}}]}));
     let (provider, node) = (5e-4, 1e-3);
-    let found = availability(&design, &only(provider, node), &few());
+    let found = availability(&design, &only_failures(provider, node), &few_samples());
     let volume = subject(&found, SubjectKind::Volume, "orders").unavailability;
     let down = provider + (1.0 - provider) * node;
     let two_or_three = 3.0 * down * down * (1.0 - down) + down * down * down;

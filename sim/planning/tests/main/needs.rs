@@ -1,6 +1,6 @@
-//! Reports know what workloads call, and how databases replicate.
+//! Reports account for the dependencies of workloads and the replication of databases.
 
-use crate::availability::{few, only, subject};
+use crate::availability::{few_samples, only_failures, subject};
 use crate::small_cluster::small_cluster;
 use quorate_model::domains::DomainKind;
 use quorate_model::random::Seed;
@@ -11,7 +11,7 @@ use quorate_planning::failures::impact::ImpactLevel;
 use quorate_planning::objectives::loss_objectives;
 use serde_json::{Value, json};
 
-/// A workload with a pod on each of both workers.
+/// A workload with one pod on each of the two workers.
 fn workload(name: &str, needs: &[&str]) -> Value {
     json!({"name": name, "replicas": 2, "needs": needs,
            "requests": {"cpu": "100m", "memory": "128Mi"},
@@ -31,20 +31,20 @@ fn with_operator() -> Design {
 fn workload_is_down_with_what_it_needs() {
     let table = failure_table(&with_operator(), Seed(1), &mut |_, _| ());
     let mut pairs = table.pairs.iter();
-    let members = pairs.find(|row| row.of.iter().all(|of| of.kind == DomainKind::Node));
+    let members = pairs.find(|row| row.domains.iter().all(|of| of.kind == DomainKind::Node));
     let members = members.expect("two members of etcd are fatal");
     let workloads = &members.impact.workloads;
     let levels: Vec<ImpactLevel> = workloads.iter().map(|served| served.level).collect();
     let down = ImpactLevel::Down;
     assert_eq!(levels, [down, down, ImpactLevel::Unaffected]);
-    assert_eq!(workloads[0].lacks, ["api"]);
+    assert_eq!(workloads[0].missing_needs, ["api"]);
     assert_eq!(members.recovery.workloads, None);
 }
 
 #[test]
 fn workload_is_no_more_available_than_what_it_needs() {
     let node = 1e-3;
-    let found = availability(&with_operator(), &only(0.0, node), &few());
+    let found = availability(&with_operator(), &only_failures(0.0, node), &few_samples());
     let down = |name| subject(&found, SubjectKind::Workload, name).unavailability;
     let both_workers = node * node;
     let no_quorum = 3.0 * node * node * (1.0 - node) + node * node * node;

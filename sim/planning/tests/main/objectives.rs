@@ -1,4 +1,4 @@
-//! Objectives of small clusters: which are met, and by which part they are judged.
+//! Objectives of small clusters: which are met, and which component decides the result.
 
 use crate::small_cluster::small_cluster;
 use quorate_model::random::Seed;
@@ -7,7 +7,7 @@ use quorate_planning::objectives::{ObjectiveResult, loss_objectives};
 use quorate_planning::recovery::Elections;
 use serde_json::{Value, json};
 
-/// The objective to recover within `rto` from the loss of any node.
+/// Evaluates the objective to recover within `rto` from the loss of any node.
 fn recovery(mut parts: Value, rto: &str) -> ObjectiveResult {
     parts["resilience"] = json!({"rto": rto});
     let design = small_cluster(&parts);
@@ -22,7 +22,7 @@ fn recovery(mut parts: Value, rto: &str) -> ObjectiveResult {
 }
 
 #[test]
-fn names_without_a_working_health_check_never_recover() {
+fn dns_names_without_a_working_health_check_never_recover() {
     let check = json!({"interval": "10s", "threshold": 3, "timeout": "2s"});
     let named = |kind: &str, checks: &[&Value]| {
         let names = checks.iter().enumerate().map(|(at, check)| {
@@ -42,19 +42,19 @@ fn names_without_a_working_health_check_never_recover() {
     assert!(checked.met, "{checked:?}");
     assert!(
         checked
-            .given
+            .achieved
             .contains("DNS stops returning failed addresses"),
         "{checked:?}"
     );
     for unchecked in [
         named("cloudflare", &[&Value::Null]),
         named("cloudflare", &[&check, &Value::Null]),
-        named("rfc2136", &[&check]), // its name server returns what was written to it
+        named("rfc2136", &[&check]), // its name server has no health checks
     ] {
         assert!(!unchecked.met, "{unchecked:?}");
         assert!(
             unchecked
-                .given
+                .achieved
                 .contains("DNS keeps returning the failed address"),
             "{unchecked:?}"
         );
@@ -73,10 +73,10 @@ fn recovery_waits_for_the_pods_that_a_workload_needs() {
     for missed in [orders(1, 1), orders(2, 2)] {
         assert!(!missed.met, "{missed:?}");
         assert!(
-            missed.given.contains("every workload has the pods"),
+            missed.achieved.contains("every workload has the pods"),
             "{missed:?}"
         );
-        // Up to 56 s until Kubernetes gives up the node, 300 s of toleration, and the pod's start.
+        // Up to 56 s until the node is NotReady, 300 s of toleration, and the pod's start.
         let takes = (missed.shortfall + 1.0) * 300.0;
         assert!((355.0..385.0).contains(&takes), "{takes} s: {missed:?}");
     }
@@ -92,12 +92,12 @@ fn recovery_follows_the_timers_that_a_manifest_sets() {
         "controllerManager": {"extraArgs": {"node-monitor-grace-period": "20s"}}});
     let workload = json!({"name": "orders", "requests": {"cpu": "100m", "memory": "128Mi"}});
     let parts = json!({"kubernetes": kubernetes, "workloads": [workload]});
-    // Up to 26 s until Kubernetes gives up the node, 30 s of toleration, and the pod's start.
+    // Up to 26 s until the node is NotReady, 30 s of toleration, and the pod's start.
     let takes = (recovery(parts, "10s").shortfall + 1.0) * 10.0;
     assert!((55.0..85.0).contains(&takes), "{takes} s");
 }
 
-/// The objective to survive the loss of any two domains of a kind, with so many control planes at one
+/// Evaluates the objective to survive the loss of any two domains of a kind, with all control plane nodes at one
 /// provider.
 fn two_losses(control_planes: u32, kind: &str) -> ObjectiveResult {
     let pool = json!({"name": "cp", "provider": "htz", "region": "fsn1", "machineType": "cx33",
@@ -112,23 +112,23 @@ fn two_losses(control_planes: u32, kind: &str) -> ObjectiveResult {
 #[test]
 fn five_members_survive_the_loss_of_any_two() {
     let five = two_losses(5, "node");
-    assert_eq!(five.asked, "survive the loss of any two nodes at once");
+    assert_eq!(five.objective, "survive the loss of any two nodes at once");
     assert!(five.met, "{five:?}");
-    assert_eq!(five.given, "none of 10 pairs causes an outage");
+    assert_eq!(five.achieved, "none of 10 pairs causes an outage");
     let three = two_losses(3, "node");
     assert!(!three.met && three.shortfall == 3.0, "{three:?}");
     assert!(
-        three.given.contains("node shop/cp/1 + node shop/cp/2"),
+        three.achieved.contains("node shop/cp/1 + node shop/cp/2"),
         "{three:?}"
     );
 }
 
 #[test]
-fn loss_of_two_providers_cannot_be_judged_with_one() {
+fn loss_of_two_providers_cannot_be_evaluated_with_one() {
     let alone = two_losses(5, "provider");
     assert!(!alone.met, "{alone:?}");
     assert_eq!(
-        alone.given,
+        alone.achieved,
         "the verdict is unknown: the design has fewer than two providers"
     );
 }

@@ -1,4 +1,4 @@
-//! The opening of a web page: recordings, the picture that is made of them, and the answers.
+//! The opening of a web page: recordings, the picture that is drawn from them, and the headline answers.
 
 use crate::suite_runs::{failures, prepared, shop, single, web};
 use quorate_chaos::results::ScenarioRuns;
@@ -20,17 +20,20 @@ fn with_redis(change: impl FnOnce(&mut Value)) -> Arc<Manifest> {
     }))
 }
 
-/// A recorded run, which differs in nothing else from one that is not recorded.
+/// Returns a recorded run, and asserts that recording changes nothing else about it.
 fn recorded(manifest: &Manifest, name: &str) -> ScenarioRuns {
     let mut all = failures(manifest).into_iter();
     let failure = all.find(|it| it.scenario.name == name).expect(name);
     let scenario = prepared(manifest, &failure);
     let world = scenario.start(1);
-    let mut usual = scenario.run_in(world.clone());
+    let mut unrecorded = scenario.run_in(world.clone());
     let run = scenario.recorded().run_in(world);
-    assert!(usual.series.recording.is_none());
-    usual.series.recording.clone_from(&run.series.recording);
-    assert!(usual == run, "recording has changed the run");
+    assert!(unrecorded.series.recording.is_none());
+    unrecorded
+        .series
+        .recording
+        .clone_from(&run.series.recording);
+    assert!(unrecorded == run, "recording has changed the run");
     ScenarioRuns {
         title: failure.scenario.title,
         demand: Some(failure.demand),
@@ -59,8 +62,8 @@ fn report_of(manifest: &Arc<Manifest>) -> PlanningReport {
     .expect("the mesh has room")
 }
 
-/// Where things with this label are in a second, and how.
-fn seen<'a>(run: &'a PictureRun, second: u32, label: &str) -> Vec<(&'a str, ItemLook)> {
+/// Returns the position and look of each item with this label at the given second.
+fn items_at<'a>(run: &'a PictureRun, second: u32, label: &str) -> Vec<(&'a str, ItemLook)> {
     let items = run.items.iter();
     let such = items.filter(|(item, seconds)| seconds.contains(&second) && item.label == label);
     let mut seen: Vec<_> = such
@@ -91,19 +94,25 @@ fn picture_follows_a_pod_from_its_lost_node_to_another() {
     let runs = recorded(&manifest, "provider-aws");
     let opening = suite_opening(&manifest, None, only(&runs));
     let run = &opening.runs[0];
-    assert_eq!(seen(run, 0, "redis"), [("list", Works), ("w-a/1", Works)]);
-    assert_eq!(seen(run, 20, "redis"), [("list", Lost), ("w-a/1", Lost)]);
-    assert_eq!(seen(run, 20, "web"), [("list", Lost)], "it needs redis");
-    assert_eq!(seen(run, 2, "lb-a/1"), [("www.example.com", Lost)]);
-    assert_eq!(seen(run, 120, "lb-a/1"), []);
-    let is_told = |second: u32| {
+    assert_eq!(
+        items_at(run, 0, "redis"),
+        [("list", Works), ("w-a/1", Works)]
+    );
+    assert_eq!(
+        items_at(run, 20, "redis"),
+        [("list", Lost), ("w-a/1", Lost)]
+    );
+    assert_eq!(items_at(run, 20, "web"), [("list", Lost)], "it needs redis");
+    assert_eq!(items_at(run, 2, "lb-a/1"), [("www.example.com", Lost)]);
+    assert_eq!(items_at(run, 120, "lb-a/1"), []);
+    let is_mentioned = |second: u32| {
         let mut items = run.items.iter();
         items.any(|(item, seconds)| {
             seconds.contains(&second) && item.label.contains("resolves to lb-a/1")
         })
     };
-    assert_eq!([2, 120].map(is_told), [true, false]);
-    assert!(seen(run, run.length, "redis").contains(&("w-g/1", Moved)));
+    assert_eq!([2, 120].map(is_mentioned), [true, false]);
+    assert!(items_at(run, run.length, "redis").contains(&("w-g/1", Moved)));
     let shares = &run.success[0].1;
     let end = run.length as usize;
     assert_eq!([shares[60], shares[end]], [Some(0), Some(100)]);
@@ -116,7 +125,7 @@ fn picture_follows_a_pod_from_its_lost_node_to_another() {
 }
 
 #[test]
-fn failure_that_does_not_hold_gives_the_answer_and_a_step() {
+fn failure_that_is_not_survived_gives_the_answer_and_a_step() {
     let manifest = with_redis(|_| ());
     let runs = recorded(&manifest, "provider-aws");
     let opening = suite_opening(&manifest, None, only(&runs));
@@ -132,7 +141,7 @@ fn failure_that_does_not_hold_gives_the_answer_and_a_step() {
     let about_redis = opening
         .steps
         .iter()
-        .filter(|it| it.place == "spec.workloads[1].replicas");
+        .filter(|it| it.position == "spec.workloads[1].replicas");
     let about_redis: Vec<&str> = about_redis.map(|it| it.what.as_str()).collect();
     assert_eq!(
         about_redis,
@@ -141,18 +150,18 @@ fn failure_that_does_not_hold_gives_the_answer_and_a_step() {
 }
 
 #[test]
-fn run_without_a_steady_state_is_not_judged() {
+fn run_without_a_steady_state_has_an_unknown_verdict() {
     let manifest = with_redis(|spec| spec["workloads"][1]["requests"]["cpu"] = json!("64"));
     let runs = recorded(&manifest, "provider-aws");
     let opening = suite_opening(&manifest, None, only(&runs));
     assert_eq!(answers(&opening), [("Unknown", Tone::Unknown); 2]);
     let run = &opening.runs[0];
     assert_eq!(run.verdict.tone, Tone::Unknown);
-    assert!(seen(run, run.first_shown, "redis").contains(&("list", ItemLook::Waits)));
+    assert!(items_at(run, run.first_shown, "redis").contains(&("list", ItemLook::Waits)));
 }
 
 #[test]
-fn report_doubts_a_run_that_holds_by_the_luck_of_a_pod() {
+fn report_warns_about_a_run_that_passes_by_lucky_placement() {
     let manifest = with_redis(|spec| {
         spec["workloads"][1]["prefer"] = Value::Null;
         spec["nodePools"][0]["machineType"] = json!("unheard-of");

@@ -1,4 +1,4 @@
-//! What the built-in prices cover, how disks are priced, and the names of what has no price.
+//! What the built-in prices cover, how disks are priced, and how items without a price are named.
 
 use quorate_manifest::manifest::ProviderKind::{Aws, Azure, Digitalocean, Gcp, Hetzner, Ovh};
 use quorate_manifest::manifest::load;
@@ -25,7 +25,7 @@ fn every_price_has_a_date_and_a_source_and_none_is_from_memory() {
             region.is_none_or(|name| catalog::region(row.provider, name).is_some()),
             "{row:?}"
         );
-        // Else `check` warns of a type that exists.
+        // Otherwise `check` would warn about a type that exists.
         let has_catalogue = catalog::machines(row.provider).next().is_some();
         let known = catalog::machine(row.provider, &row.machine_type).is_some();
         assert_eq!(known, has_catalogue, "{row:?}");
@@ -35,7 +35,7 @@ fn every_price_has_a_date_and_a_source_and_none_is_from_memory() {
 #[test]
 fn main_regions_have_every_family() {
     let data = PlanningData::built_in();
-    // General, compute, memory, ARM and GPU; of each one of these.
+    // One type from each family: general purpose, compute, memory, ARM and GPU.
     let families = [
         (
             Aws,
@@ -86,7 +86,7 @@ fn main_regions_have_every_family() {
     }
 }
 
-/// Advice takes its types from the prices of a region, and adds providers only in these regions.
+/// Advice takes machine types from a region's price list, and adds providers only in regions that have one.
 #[test]
 fn advice_can_price_a_machine_wherever_it_adds_one() {
     let data = PlanningData::built_in();
@@ -107,7 +107,7 @@ fn advice_can_price_a_machine_wherever_it_adds_one() {
     }
 }
 
-/// A month with a control plane at Hetzner, and two workers with these fields.
+/// Prices a month with a control plane node at Hetzner and two workers with these fields.
 fn month(data: &PlanningData, kind: &str, fields: &Value) -> MonthPrice {
     let mut workers =
         json!({"name": "w", "provider": "p", "image": "i", "count": 2, "roles": ["worker"]});
@@ -123,8 +123,8 @@ fn month(data: &PlanningData, kind: &str, fields: &Value) -> MonthPrice {
         },
     });
     let loaded = load(manifest.to_string().as_bytes(), None);
-    let said = format!("{:?}", loaded.diagnostics);
-    let design = Design::of(&Arc::new(loaded.manifest.expect(&said))).unwrap();
+    let diagnostics = format!("{:?}", loaded.diagnostics);
+    let design = Design::of(&Arc::new(loaded.manifest.expect(&diagnostics))).unwrap();
     price(&design, data, &PriceOptions::default()).normal
 }
 
@@ -174,7 +174,7 @@ fn row_for_all_disks_counts_for_every_type() {
     assert_eq!(unknown.as_deref(), Some("boot disks (P4) in japanwest"));
     let row = "provider,region,item,price,per,currency,notes,date,source,evidence\n\
         azure,,disk,0.1,GiB-month,USD,,2026,contract,read\n";
-    let own = PlanningData::with(&[("prices.csv".to_owned(), row.to_owned())]).unwrap();
+    let own = PlanningData::with_files(&[("prices.csv".to_owned(), row.to_owned())]).unwrap();
     assert_eq!(month(&own, "azure", &fields).missing(), None);
 }
 

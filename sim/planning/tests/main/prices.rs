@@ -15,8 +15,8 @@ const THREE_CLOUDS: &str = include_str!("../../../../scenarios/manifests/three-c
 
 fn manifest(text: &str) -> Manifest {
     let loaded = load(text.as_bytes(), None);
-    let said = format!("{:?}", loaded.diagnostics);
-    loaded.manifest.expect(&said)
+    let diagnostics = format!("{:?}", loaded.diagnostics);
+    loaded.manifest.expect(&diagnostics)
 }
 
 fn priced(text: &str, data: &PlanningData, options: &PriceOptions) -> DesignPrice {
@@ -24,8 +24,8 @@ fn priced(text: &str, data: &PlanningData, options: &PriceOptions) -> DesignPric
     price(&design.expect("the mesh has room"), data, options)
 }
 
-fn with(file: &str, text: &str) -> PlanningData {
-    PlanningData::with(&[(file.to_owned(), text.to_owned())]).expect("good rows")
+fn data_with(file: &str, text: &str) -> PlanningData {
+    PlanningData::with_files(&[(file.to_owned(), text.to_owned())]).expect("good rows")
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn unknown_prices_are_listed_not_zero() {
 }
 
 #[test]
-fn answers_leave_from_the_addresses_that_clients_know() {
+fn responses_leave_from_the_addresses_that_clients_know() {
     let name = json!([{"provider": "cf", "zone": "example.com", "hostname": "www", "loadBalancer": "web"}]);
     for (names, senders) in [(json!([]), vec!["htz"]), (name, vec!["aws", "htz"])] {
         let design = small_cluster(&json!({
@@ -82,9 +82,10 @@ fn answers_leave_from_the_addresses_that_clients_know() {
             "workloads": [{"name": "web", "requests": {"cpu": "100m", "memory": "128Mi"},
                            "traffic": {"rate": "50/s", "through": "web/https", "response": "20k"}}]}));
         let price = price(&design, &PlanningData::built_in(), &PriceOptions::default());
-        let answers = price.normal.lines.iter();
-        let answers = answers.filter(|line| line.what.starts_with(TrafficPurpose::Answers.word()));
-        let found: Vec<&str> = answers.map(|line| line.provider.as_str()).collect();
+        let responses = price.normal.lines.iter();
+        let responses =
+            responses.filter(|line| line.what.starts_with(TrafficPurpose::Responses.word()));
+        let found: Vec<&str> = responses.map(|line| line.provider.as_str()).collect();
         assert_eq!(found, senders);
     }
 }
@@ -93,7 +94,7 @@ fn answers_leave_from_the_addresses_that_clients_know() {
 fn user_rows_price_unknown_items() {
     let row = "provider,region,machine_type,price,per,spot_price,currency,date,source,evidence\n\
         static,,rack,100,month,,EUR,2026-11,lease,measured\n";
-    let own = with("machines.csv", row);
+    let own = data_with("machines.csv", row);
     let price = priced(THREE_CLOUDS, &own, &PriceOptions::default());
     let rack = price
         .normal
@@ -105,7 +106,7 @@ fn user_rows_price_unknown_items() {
     assert!(!unknown.into_iter().any(|one| one.what.contains("rack")));
 }
 
-const LOADED: [(&str, &str); 2] = [
+const TRAFFIC_EDITS: [(&str, &str); 2] = [
     (
         "through: web/https }",
         "through: web/https, response: 100k }",
@@ -116,18 +117,18 @@ const LOADED: [(&str, &str); 2] = [
     ),
 ];
 
-fn loaded() -> String {
+fn with_traffic() -> String {
     let replace = |text: String, (from, to): &(&str, &str)| {
         assert!(text.contains(from), "{from}");
         text.replace(from, to)
     };
-    LOADED.iter().fold(THREE_CLOUDS.to_owned(), replace)
+    TRAFFIC_EDITS.iter().fold(THREE_CLOUDS.to_owned(), replace)
 }
 
 #[test]
 fn failover_month_has_burst_traffic_and_rebuild() {
     let data = PlanningData::built_in();
-    let price = priced(&loaded(), &data, &PriceOptions::default());
+    let price = priced(&with_traffic(), &data, &PriceOptions::default());
     let failover = price.failover.as_ref().expect("there are four providers");
     assert_eq!(failover.hours, 730.0);
     assert!(failover.month.total > price.normal.total);
@@ -141,23 +142,25 @@ fn failover_month_has_burst_traffic_and_rebuild() {
     assert_eq!(quantity(&price.normal, "workers-aws: m6i.xlarge"), 1.0);
     assert_eq!(quantity(&failover.month, "workers-aws: m6i.xlarge"), 6.0);
     assert_eq!(quantity(&price.normal, TrafficPurpose::Rebuild.word()), 0.0);
-    // 107.4 GB of data, one of three copies, with the mesh's overhead.
+    // One of three replicas is rebuilt: 107.4 GB of data, plus the mesh's overhead.
     let rebuilt = quantity(&failover.month, TrafficPurpose::Rebuild.word());
     assert!((rebuilt - 107.374_182_4 * 1.07).abs() < 1e-6, "{rebuilt}");
-    // Clients get all their answers, from fewer entry points.
-    let answers =
-        [&price.normal, &failover.month].map(|one| quantity(one, TrafficPurpose::Answers.word()));
+    // Clients get all their responses, from fewer entry points.
+    let responses =
+        [&price.normal, &failover.month].map(|one| quantity(one, TrafficPurpose::Responses.word()));
     let all = 40.0 * 100_000.0 * 2_628_000.0 / 1e9;
     assert!(
-        answers.iter().all(|gb| (gb - all).abs() < 1e-6),
-        "{answers:?} {all}"
+        responses.iter().all(|gb| (gb - all).abs() < 1e-6),
+        "{responses:?} {all}"
     );
-    let lost = |line: &&quorate_planning::price::PriceLine| line.group == PriceGroup::LoadBalancers;
-    let doors =
-        |month: &quorate_planning::price::MonthPrice| month.lines.iter().filter(lost).count();
+    let is_balancer =
+        |line: &&quorate_planning::price::PriceLine| line.group == PriceGroup::LoadBalancers;
+    let balancers = |month: &quorate_planning::price::MonthPrice| {
+        month.lines.iter().filter(is_balancer).count()
+    };
     assert_eq!(
-        doors(&price.normal),
-        doors(&failover.month),
+        balancers(&price.normal),
+        balancers(&failover.month),
         "what is lost is paid for"
     );
 }
@@ -170,13 +173,13 @@ fn short_failover_costs_no_more_than_a_month() {
             failover_hours: Some(hours),
             ..PriceOptions::default()
         };
-        priced(&loaded(), &data, &options)
+        priced(&with_traffic(), &data, &options)
             .failover
             .expect("several providers")
             .month
             .total
     };
-    let normal = priced(&loaded(), &data, &PriceOptions::default())
+    let normal = priced(&with_traffic(), &data, &PriceOptions::default())
         .normal
         .total;
     let [none, hour, day, month] = [0.0, 1.0, 24.0, 730.0].map(of);
@@ -195,7 +198,7 @@ fn totals_equal_the_sum_of_lines() {
             currency,
             ..PriceOptions::default()
         };
-        let price = priced(&loaded(), &data, &options);
+        let price = priced(&with_traffic(), &data, &options);
         for month in [
             &price.normal,
             &price.failover.as_ref().expect("several").month,
@@ -219,7 +222,7 @@ fn totals_equal_the_sum_of_lines() {
 fn totals_use_any_currency_that_has_a_rate() {
     let rates = "base,quote,rate,date,source,evidence\n\
         EUR,USD,1.25,2026,bank,read\nEUR,GBP,0.5,2026,bank,read\n";
-    let mut data = with("rates.csv", rates);
+    let mut data = data_with("rates.csv", rates);
     data.terms.currency = "gbp".parse().expect("a currency");
     let price = priced(THREE_CLOUDS, &data, &PriceOptions::of(&data));
     let totals = &price.normal.totals;
@@ -245,8 +248,8 @@ fn section_warns_of_old_and_unchecked_rows() {
     assert!(!price.aged.is_empty());
     assert!(price.aged.iter().all(|aged| price.used.contains(&aged.row)));
     let section = price.section(&data);
-    let said = section.blocks.iter().any(
+    let warns = section.blocks.iter().any(
         |block| matches!(block, PageBlock::Caution(text) if text.contains("older than 180 days")),
     );
-    assert!(said, "{:?}", section.blocks);
+    assert!(warns, "{:?}", section.blocks);
 }

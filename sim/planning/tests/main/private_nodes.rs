@@ -1,6 +1,6 @@
 //! A cluster in which only the load balancers are public: what depends on its relay nodes and jump nodes.
 
-use crate::suite_runs::played;
+use crate::suite_runs::run_failure;
 use quorate_chaos::outcome::RunOutcome;
 use quorate_chaos::run::{PreparedScenario, assumptions};
 use quorate_manifest::manifest::{Manifest, load};
@@ -15,8 +15,8 @@ use std::sync::Arc;
 
 const PROVIDERS: [&str; 3] = ["aws", "gcp", "azure"];
 
-/// The example after a change of its `spec`. Its pools are three of control planes, three of workers and three of
-/// load balancers, each in the order of [`PROVIDERS`].
+/// Returns the example with a changed `spec`. It has three control plane pools, three worker pools and three load
+/// balancer pools, each in the order of [`PROVIDERS`].
 fn example(change: impl FnOnce(&mut Value)) -> Manifest {
     let text = include_bytes!("../../../../scenarios/manifests/private-nodes.yaml");
     let manifest = load(text, None).manifest.expect("the example is valid");
@@ -58,7 +58,7 @@ fn has_note(run: &RunOutcome, words: &str) -> bool {
 }
 
 fn cause(run: &RunOutcome) -> &str {
-    assert!(!run.holds(), "{:#?}", run.expectations);
+    assert!(!run.passes(), "{:#?}", run.expectations);
     &run.diagnosis.cause.as_ref().expect("it has a cause").text
 }
 
@@ -66,8 +66,8 @@ fn cause(run: &RunOutcome) -> &str {
 fn loss_of_a_provider_separates_no_other_nodes_even_without_failover() {
     for manifest in [example(|_| ()), example(without_failover)] {
         for provider in PROVIDERS {
-            let run = played(&manifest, &format!("provider-{provider}"));
-            assert!(run.holds(), "{provider}: {:#?}", run.expectations);
+            let run = run_failure(&manifest, &format!("provider-{provider}"));
+            assert!(run.passes(), "{provider}: {:#?}", run.expectations);
         }
     }
 }
@@ -75,16 +75,16 @@ fn loss_of_a_provider_separates_no_other_nodes_even_without_failover() {
 #[test]
 fn loss_of_a_relay_node_is_survived_only_with_failover() {
     let design = design_of(example(|_| ()));
-    let mut pairs = design.hubs.iter();
+    let mut pairs = design.relay_nodes.iter();
     let is_worker = |at: &usize| design.nodes()[*at].id.pool().starts_with("workers");
     let pair = pairs.find(|it| it.between.iter().all(is_worker));
-    let pool = design.nodes()[pair.expect("workers need one").hub]
+    let pool = design.nodes()[pair.expect("workers need one").relay_node]
         .id
         .pool();
     let failure = format!("node-{pool}");
-    let run = played(&design.manifest, &failure);
-    assert!(run.holds(), "{:#?}", run.expectations);
-    let run = played(&example(without_failover), &failure);
+    let run = run_failure(&design.manifest, &failure);
+    assert!(run.passes(), "{:#?}", run.expectations);
+    let run = run_failure(&example(without_failover), &failure);
     let words = format!("without their relay node {pool}/1");
     assert!(cause(&run).contains(&words), "{}", cause(&run));
 }
@@ -96,10 +96,10 @@ fn only_relay_node_takes_the_quorum_with_it() {
         .domains
         .iter()
         .enumerate()
-        .filter(|it| it.1.kind.is_place())
+        .filter(|it| it.1.kind.is_location())
     {
         let lost = design.lost(&[domain.0]);
-        let has_relay_node = lost.leaves(design.hubs[0].hub);
+        let has_relay_node = lost.spares(design.relay_nodes[0].relay_node);
         let quorum = remaining_quorum(&design, &lost).expect("it has etcd");
         assert_eq!(
             quorum.level() != ImpactLevel::Down,
@@ -108,7 +108,7 @@ fn only_relay_node_takes_the_quorum_with_it() {
             domain.1.name
         );
     }
-    let run = played(&design.manifest, "provider-aws");
+    let run = run_failure(&design.manifest, "provider-aws");
     assert!(
         cause(&run).contains("without their relay node lb-aws/1"),
         "{}",
@@ -128,7 +128,7 @@ fn agents_replace_a_lost_relay_node_without_quorate_and_return_to_it() {
             &json!({"name": "loss", "for": "5m", "faults": faults}),
             &json!([{"measure": "leaderless", "atMost": "6s"}, {"measure": "workers-apart", "atMost": "5s"}]),
         );
-        assert!(run.holds(), "{pool}: {:#?}", run.expectations);
+        assert!(run.passes(), "{pool}: {:#?}", run.expectations);
         assert!(
             has_note(&run, "the mesh no longer relays traffic"),
             "{pool}"
@@ -156,7 +156,7 @@ fn apply_adds_a_private_node_while_another_provider_is_lost() {
         "faults": [{"do": "provider.outage", "where": {"provider": "gcp"}}],
         "changes": [{"at": "1m", "apply": "grown"}]});
     let run = run(&phase, &json!([{"measure": "replaced", "atMost": 0}]));
-    assert!(run.holds(), "{:#?}", run.expectations);
+    assert!(run.passes(), "{:#?}", run.expectations);
     assert!(
         has_note(&run, "node workers-aws/2 Ready"),
         "{:#?}",
@@ -170,7 +170,7 @@ fn private_machines_need_one_working_jump_node_and_are_kept_without_one() {
         let phase = json!({"name": "no SSH", "for": "20m",
             "faults": [{"do": "node.ssh-down", "where": target}]});
         let run = run(&phase, &json!([{"measure": "replaced", "atMost": 0}]));
-        assert!(run.holds(), "{:#?}", run.expectations);
+        assert!(run.passes(), "{:#?}", run.expectations);
         has_note(&run, "BLOCKED control-aws/1")
     };
     assert!(!without_ssh(json!({"pool": "lb-aws"})));

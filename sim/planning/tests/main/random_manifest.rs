@@ -1,7 +1,7 @@
-//! Random manifests, over which reports, checks, plans and simulated losses are compared. The same
-//! number always gives the same one.
+//! Random manifests for comparing reports, checks, plans and simulated losses. The same number always gives the same
+//! manifest.
 //!
-//! `QUORATE_MANIFESTS=2000 cargo test -p quorate-planning --test main random_manifests` takes so many.
+//! `QUORATE_MANIFESTS=2000 cargo test -p quorate-planning --test main random_manifests` sets how many are tested.
 
 use quorate_manifest::diagnostic::{Finding, Severity};
 use quorate_manifest::manifest::Manifest;
@@ -9,24 +9,24 @@ use quorate_model::random::{Seed, SeededRng};
 use serde_json::{Value, json};
 use std::ops::RangeInclusive;
 
-/// The numbers of the manifests to compare: so many as usual, or as many as were asked for.
-pub(super) fn numbers(usual: u64) -> RangeInclusive<u64> {
+/// Returns the numbers of the manifests to compare: `default_count` of them, unless `QUORATE_MANIFESTS` is set.
+pub(super) fn numbers(default_count: u64) -> RangeInclusive<u64> {
     // Read at compile time: this crate does not read its environment.
-    let asked = option_env!("QUORATE_MANIFESTS");
-    1..=asked.map_or(usual, |count| {
+    let requested = option_env!("QUORATE_MANIFESTS");
+    1..=requested.map_or(default_count, |count| {
         count.parse().expect("QUORATE_MANIFESTS is a number")
     })
 }
 
-/// One of these, drawn for a manifest; none if there is none.
-pub(super) fn drawn<T: Copy>(number: u64, from: &[T]) -> Option<T> {
+/// Picks a random item, seeded by the manifest's number. Returns `None` if the list is empty.
+pub(super) fn pick_random<T: Copy>(number: u64, from: &[T]) -> Option<T> {
     let at = Seed(number)
         .stream("comparison", "drawn")
         .below(from.len() as u64);
     from.get(at as usize).copied()
 }
 
-/// Random providers, pools and workloads: some manifests survive much, some nothing.
+/// Generates random providers, pools and workloads. Some manifests survive many failures, and some survive none.
 pub(super) fn random_manifest(number: u64) -> Manifest {
     let mut rng = Seed(number).stream("manifest", "shape");
     let clouds = [
@@ -51,7 +51,7 @@ pub(super) fn random_manifest(number: u64) -> Manifest {
                     "image": "debian-12", "roles": [role]}));
             }
         };
-        // The first cloud has something of everything.
+        // The first cloud has at least one node of every role.
         let least = u64::from(at == 0);
         pool("control-plane", least + rng.below(3));
         pool("worker", least + rng.below(4 - least));
@@ -68,7 +68,7 @@ pub(super) fn random_manifest(number: u64) -> Manifest {
         .map(|name| workload(name, &mut rng, used))
         .collect();
     add_needs(&mut workloads, number);
-    // The simulated world has one workload behind a role, so each workload has its own role.
+    // The simulated world has one workload behind each listener, so each workload gets its own listener.
     let entries: Vec<Value> = workloads
         .iter()
         .enumerate()
@@ -90,11 +90,11 @@ pub(super) fn random_manifest(number: u64) -> Manifest {
                  "roles": entries}],
             "dns": [dns("api", "api"), dns("www", "web")], "workloads": workloads}
     });
-    judged(number, manifest)
+    validated(number, manifest)
 }
 
-/// The same manifest with data in its first workload: on local disks, in Longhorn or in Ceph. Some pools are
-/// spot machines. None if `check` refuses what was drawn.
+/// The same manifest with data in its first workload: on local disks, in Longhorn or in Ceph. Some pools use spot
+/// machines. Returns `None` if `check` rejects the result.
 pub(super) fn random_manifest_with_data(number: u64) -> Option<Manifest> {
     let mut rng = Seed(number).stream("manifest", "data");
     let mut manifest = serde_json::to_value(random_manifest(number)).expect("plain data");
@@ -131,8 +131,8 @@ fn add_needs(workloads: &mut [Value], number: u64) {
     }
 }
 
-/// Random manifests may miss objectives, but are valid.
-fn judged(number: u64, manifest: Value) -> Manifest {
+/// Asserts that the manifest is valid. It may still miss objectives.
+fn validated(number: u64, manifest: Value) -> Manifest {
     let manifest: Manifest = serde_json::from_value(manifest).expect("a valid manifest");
     let errors = errors(&manifest);
     assert!(errors.is_empty(), "manifest {number}: {errors:?}");

@@ -1,4 +1,4 @@
-//! Failure tables of random manifests. They are made once for all tests that compare them.
+//! Failure tables of random manifests. They are computed once and shared by all tests.
 
 use crate::random_manifest::{numbers, random_manifest};
 use quorate_manifest::manifest::Domain;
@@ -13,7 +13,7 @@ use std::sync::{Arc, OnceLock};
 
 const MANIFESTS: u64 = 200;
 
-/// Designs with their tables, by the numbers of their manifests. The tables have no recovery times,
+/// Returns the designs with their tables, in the order of their manifest numbers. The tables have no recovery times,
 /// because the manifests have no objectives.
 pub(super) fn random_tables() -> &'static [(Design, FailureTable)] {
     static TABLES: OnceLock<Vec<(Design, FailureTable)>> = OnceLock::new();

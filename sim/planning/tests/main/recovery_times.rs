@@ -1,6 +1,6 @@
-//! Recovery times of the failure table hold in the simulated world.
+//! The simulated world meets the recovery times of the failure table.
 
-use crate::random_manifest::{drawn, numbers, random_manifest};
+use crate::random_manifest::{numbers, pick_random, random_manifest};
 use crate::random_tables::is_short;
 use quorate_model::domains::FailureDomain;
 use quorate_model::random::Seed;
@@ -10,17 +10,17 @@ use quorate_planning::recovery::Elections;
 use quorate_planning::simulated_losses::{IntactCluster, simulate_loss};
 use std::sync::Arc;
 
-/// One loss of each is simulated.
+/// The number of random manifests. One loss is simulated for each.
 const MANIFESTS: u64 = 40;
 
 /// An election that is simulated in a whole cluster may take this much longer, in seconds.
 const ELECTION_SLACK: f64 = 1.0;
 
-/// Clients write twice a second on average, so the first write after a loss begins later, in seconds.
-const NEXT_WRITE: f64 = 3.0;
+/// Slack in seconds: clients write twice a second on average, so the first write starts some time after the loss.
+const WRITE_SLACK: f64 = 3.0;
 
 #[test]
-fn recovery_times_hold_in_simulations_of_random_manifests() {
+fn recovery_times_are_met_in_simulations_of_random_manifests() {
     let (mut compared, mut later) = (0, Vec::new());
     let mut elections = Elections::default();
     for number in numbers(MANIFESTS) {
@@ -29,34 +29,34 @@ fn recovery_times_hold_in_simulations_of_random_manifests() {
         manifest.spec.resilience.rto = Some("15m".parse().expect("a time"));
         let design = Design::of(&Arc::new(manifest)).expect("the mesh has room");
         let table = failure_table_for_search(&design, Seed(1), &mut elections, &mut |_, _| ());
-        if is_short(&table.whole) {
-            continue; // what is short from the start is no steady state to lose something from
+        if is_short(&table.intact) {
+            continue; // a cluster that is missing pods from the start has no steady state
         }
         let row_of = |domain: &FailureDomain| table.row_of(domain).expect("every domain has a row");
-        // The leader may be lost, and the API remains.
+        // Choose a loss that may include the leader but leaves the API available.
         let recovers = |domain: &&FailureDomain| {
             let recovery = &row_of(domain).recovery;
             recovery.leader.is_some() && recovery.write.is_some()
         };
         let domains: Vec<&FailureDomain> = design.domains.iter().filter(recovers).collect();
-        let Some(lost) = drawn(number, &domains) else {
+        let Some(lost) = pick_random(number, &domains) else {
             continue;
         };
         let row = row_of(lost);
         let mut cluster = IntactCluster::with_seed(number);
-        let played = simulate_loss(&design.manifest, lost, row, &mut cluster);
+        let simulated = simulate_loss(&design.manifest, lost, row, &mut cluster);
         for (what, stated, took, slack) in [
             (
                 "election",
                 row.recovery.leader,
-                played.leader_s,
+                simulated.leader_s,
                 ELECTION_SLACK,
             ),
             (
                 "first write",
                 row.recovery.write,
-                played.write_s,
-                NEXT_WRITE,
+                simulated.write_s,
+                WRITE_SLACK,
             ),
         ] {
             let (Some(stated), Some(took)) = (stated, took) else {
@@ -73,6 +73,6 @@ fn recovery_times_hold_in_simulations_of_random_manifests() {
     }
     println!("{compared} times, {} later: {later:#?}", later.len());
     assert!(compared > 20, "hardly anything was compared");
-    // One of a hundred may take longer than the 99th percentile.
+    // One sample in a hundred may exceed the 99th percentile.
     assert!(later.len() <= 1 + compared / 50, "{later:#?}");
 }

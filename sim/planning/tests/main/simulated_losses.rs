@@ -1,7 +1,7 @@
-//! Compares the failure table with the simulated world: failure domains of random manifests are lost,
-//! each in a scenario of its own.
+//! Compares the failure table with the simulated world by losing failure domains of random manifests, each in a
+//! separate scenario.
 
-use crate::random_manifest::{drawn, numbers, random_manifest, random_manifest_with_data};
+use crate::random_manifest::{numbers, pick_random, random_manifest, random_manifest_with_data};
 use crate::random_tables::{is_short, random_tables};
 use quorate_manifest::manifest::{Manifest, Role};
 use quorate_model::domains::{DomainKind, FailureDomain};
@@ -15,11 +15,11 @@ use std::sync::Arc;
 
 const MANIFESTS: u64 = 30;
 
-/// Of the first ones every domain is lost, of the others one.
-const WHOLE: u64 = 5;
+/// For this many manifests every domain is lost; for the others, only one.
+const EXHAUSTIVE_MANIFESTS: u64 = 5;
 
-/// The cluster with a third of the heartbeats. They are most events of a simulation, and the table does
-/// not depend on them.
+/// Returns the manifest with a third of the heartbeats. Heartbeats are most of a simulation's events, and the table
+/// does not depend on them.
 fn with_few_heartbeats(manifest: &Manifest) -> Manifest {
     let mut manifest = manifest.clone();
     let kubernetes = manifest.spec.kubernetes.as_mut();
@@ -33,14 +33,14 @@ fn failure_table_equals_simulated_losses_of_random_manifests() {
     let (mut losses, mut claims, mut differences) = (0, 0, Vec::new());
     let all = (1..).zip(random_tables());
     for (number, (design, table)) in all.take(numbers(MANIFESTS).count()) {
-        if is_short(&table.whole) {
-            continue; // what is short from the start is no steady state to lose something from
+        if is_short(&table.intact) {
+            continue; // a cluster that is missing pods from the start has no steady state
         }
         let mut domains: Vec<&FailureDomain> = design.domains.iter().collect();
-        if number > WHOLE {
-            domains = drawn(number, &domains).into_iter().collect();
+        if number > EXHAUSTIVE_MANIFESTS {
+            domains = pick_random(number, &domains).into_iter().collect();
         } else {
-            // Each provider has one region here, and both losses are the same outage.
+            // Each provider has one region here, so losing the region is the same outage as losing the provider.
             domains.retain(|domain| domain.kind != DomainKind::Region);
         }
         let manifest = with_few_heartbeats(&design.manifest);
@@ -48,10 +48,10 @@ fn failure_table_equals_simulated_losses_of_random_manifests() {
         for domain in domains {
             losses += 1;
             let row = table.row_of(domain).expect("every domain has a row");
-            let proof = simulate_loss(&manifest, domain, row, &mut cluster);
-            claims += proof.claims;
+            let loss = simulate_loss(&manifest, domain, row, &mut cluster);
+            claims += loss.claims;
             let named = |difference| format!("manifest {number}, {difference}");
-            differences.extend(proof.differences.into_iter().map(named));
+            differences.extend(loss.differences.into_iter().map(named));
         }
     }
     let found = differences.len();
@@ -75,15 +75,16 @@ fn failure_table_equals_simulated_losses_of_random_manifests_with_data() {
             nodes.any(|at| design.nodes()[*at].has_role(Role::Worker))
         };
         let domains: Vec<&FailureDomain> = design.domains.iter().filter(has_workers).collect();
-        let Some(domain) = drawn(number, &domains).filter(|_| !is_short(&table.whole)) else {
+        let Some(domain) = pick_random(number, &domains).filter(|_| !is_short(&table.intact))
+        else {
             continue;
         };
         let row = table.row_of(domain).expect("every domain has a row");
         let mut cluster = IntactCluster::with_seed(1);
-        let proof = simulate_loss(&design.manifest, domain, row, &mut cluster);
+        let loss = simulate_loss(&design.manifest, domain, row, &mut cluster);
         engines.insert(format!("{:?}", manifest.spec.storage.map(|it| it.engine)));
         let named = |difference| format!("manifest {number}, {difference}");
-        differences.extend(proof.differences.into_iter().map(named));
+        differences.extend(loss.differences.into_iter().map(named));
     }
     assert!(differences.is_empty(), "{}", differences.join("\n"));
     assert_eq!(
@@ -94,7 +95,7 @@ fn failure_table_equals_simulated_losses_of_random_manifests_with_data() {
 }
 
 #[test]
-fn a_workload_that_has_a_pod_only_with_luck_may_answer() {
+fn a_workload_that_has_a_pod_only_by_chance_may_respond() {
     let design = Design::of(&Arc::new(random_manifest(1977))).expect("the mesh has room");
     let table =
         failure_table_for_search(&design, Seed(1), &mut Elections::default(), &mut |_, _| ());
@@ -105,6 +106,6 @@ fn a_workload_that_has_a_pod_only_with_luck_may_answer() {
     let search = &row.impact.workloads[2];
     assert_eq!((search.placed, search.placed_at_best), (0, 1));
     let manifest = with_few_heartbeats(&design.manifest);
-    let proof = simulate_loss(&manifest, lost, row, &mut IntactCluster::with_seed(1));
-    assert_eq!(proof.differences, Vec::<String>::new());
+    let loss = simulate_loss(&manifest, lost, row, &mut IntactCluster::with_seed(1));
+    assert_eq!(loss.differences, Vec::<String>::new());
 }

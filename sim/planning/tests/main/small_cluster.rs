@@ -5,7 +5,7 @@ use quorate_planning::design::Design;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// The cluster with these parts of its `spec` in addition.
+/// Returns the cluster with these parts of its `spec` added or replaced.
 pub(super) fn small_cluster(parts: &Value) -> Design {
     let pool = |name: &str, cloud: usize, role: &str| {
         let (provider, region, machine) = [

@@ -1,5 +1,5 @@
-//! Designs that cannot keep their data: the failure table, the objectives and `check` say so alike, and
-//! so does the simulated world.
+//! Designs that cannot keep their data. The failure table, the objectives, `check` and the simulated world must all
+//! agree on that.
 
 use crate::small_cluster::small_cluster;
 use quorate_manifest::diagnostic::Severity;
@@ -15,7 +15,7 @@ use quorate_planning::simulated_losses::{IntactCluster, simulate_loss};
 use serde_json::{Value, json};
 
 /// A design with a control plane at each of three clouds, and its failure table.
-struct Judged(Design, FailureTable);
+struct Evaluated(Design, FailureTable);
 
 fn pool(name: &str, provider: &str, role: &str, count: u32) -> Value {
     let (region, machine) = match provider {
@@ -54,7 +54,7 @@ fn database(replicas: u32) -> Value {
     database
 }
 
-impl Judged {
+impl Evaluated {
     fn new(mut pools: Vec<Value>, storage: Value, workload: Value, resilience: Value) -> Self {
         let control = |at| pool(&format!("cp-{at}"), at, "control-plane", 1);
         pools.extend(["aws", "gcp", "az"].map(control));
@@ -101,9 +101,9 @@ impl Judged {
         let mut claims = 0;
         for domain in self.0.domains.iter().filter(|domain| domain.kind == kind) {
             let row = self.row(kind, &domain.name);
-            let proof = simulate_loss(&self.0.manifest, domain, row, &mut cluster);
-            assert_eq!(proof.differences, Vec::<String>::new());
-            claims += proof.claims;
+            let loss = simulate_loss(&self.0.manifest, domain, row, &mut cluster);
+            assert_eq!(loss.differences, Vec::<String>::new());
+            claims += loss.claims;
         }
         assert!(claims > 0, "nothing was compared");
     }
@@ -122,19 +122,23 @@ fn survive() -> Value {
 
 #[test]
 fn monitors_at_two_providers_have_no_quorum_without_one() {
-    let judged = Judged::new(workers(&[2, 1]), ceph(2), one_of_two("10Gi"), survive());
-    assert_eq!(judged.errors(), ["ceph-monitors-in-two-places"]);
-    assert_eq!(judged.met(), [false, true], "it stops, and loses nothing");
-    let level = |name| judged.row(DomainKind::Provider, name).impact.workloads[0].level;
+    let evaluated = Evaluated::new(workers(&[2, 1]), ceph(2), one_of_two("10Gi"), survive());
+    assert_eq!(evaluated.errors(), ["ceph-monitors-in-two-places"]);
+    assert_eq!(
+        evaluated.met(),
+        [false, true],
+        "it stops, and loses nothing"
+    );
+    let level = |name| evaluated.row(DomainKind::Provider, name).impact.workloads[0].level;
     assert_eq!(level("aws"), ImpactLevel::Down);
     assert_eq!(level("gcp"), ImpactLevel::Degraded);
     assert_eq!(
-        judged.cell("provider aws", VOLUMES),
+        evaluated.cell("provider aws", VOLUMES),
         "db: 1 of 2 replicas, 2 not writable; Ceph's monitors: 1 of 3"
     );
-    judged.assert_simulation_agrees(DomainKind::Provider);
+    evaluated.assert_simulation_agrees(DomainKind::Provider);
 
-    let third = Judged::new(workers(&[2, 1, 1]), ceph(2), one_of_two("10Gi"), survive());
+    let third = Evaluated::new(workers(&[2, 1, 1]), ceph(2), one_of_two("10Gi"), survive());
     assert_eq!((third.errors(), third.met()), (vec![], vec![true, true]));
 }
 
@@ -142,15 +146,15 @@ fn monitors_at_two_providers_have_no_quorum_without_one() {
 fn ceph_below_min_size_takes_no_writes_until_it_has_rebuilt() {
     let mut pools = workers(&[2, 1, 1]);
     pools[2]["disks"] = json!([]);
-    let judged = Judged::new(
+    let evaluated = Evaluated::new(
         pools,
         ceph(3),
         stateful(1, "10Gi"),
         json!({"survive": "node"}),
     );
-    assert_eq!(judged.met(), [false]);
-    let volumes = |node| &judged.row(DomainKind::Node, node).impact.volumes[0];
-    // Only aws has another worker for the second copy.
+    assert_eq!(evaluated.met(), [false]);
+    let volumes = |node| &evaluated.row(DomainKind::Node, node).impact.volumes[0];
+    // Only aws has another worker for the second replica.
     for (node, unwritable, until_rebuilt) in [
         ("shop/w-aws/2", 1, true),
         ("shop/w-gcp/1", 1, false),
@@ -170,36 +174,39 @@ fn pod_with_a_volume_moves_with_longhorn_and_not_with_ceph() {
         ("rook-ceph", false, "db 0 of 1, 1 stuck on lost nodes"),
     ] {
         let storage = json!({"engine": engine});
-        let judged = Judged::new(workers(&[1, 1, 1]), storage, single.clone(), survive());
-        assert_eq!(judged.met(), [survives, true], "{engine}");
-        assert_eq!(judged.cell("provider aws", WORKLOADS), text);
-        let actions = &judged.row(DomainKind::Provider, "aws").actions;
+        let evaluated = Evaluated::new(workers(&[1, 1, 1]), storage, single.clone(), survive());
+        assert_eq!(evaluated.met(), [survives, true], "{engine}");
+        assert_eq!(evaluated.cell("provider aws", WORKLOADS), text);
+        let actions = &evaluated.row(DomainKind::Provider, "aws").actions;
         let taints = actions.iter().any(|act| act.contains("out-of-service"));
         assert_eq!(taints, !survives, "{actions:?}");
-        judged.assert_simulation_agrees(DomainKind::Provider);
+        evaluated.assert_simulation_agrees(DomainKind::Provider);
     }
 }
 
 #[test]
 fn database_on_local_disks_survives_with_its_other_pods() {
     let objectives = json!({"survive": "provider", "rto": "5m", "rpo": "0s"});
-    let judged = Judged::new(workers(&[2, 2, 2]), Value::Null, database(3), objectives);
-    assert_eq!((judged.errors(), judged.met()), (vec![], vec![true; 3]));
+    let evaluated = Evaluated::new(workers(&[2, 2, 2]), Value::Null, database(3), objectives);
     assert_eq!(
-        judged.cell("provider aws", VOLUMES),
+        (evaluated.errors(), evaluated.met()),
+        (vec![], vec![true; 3])
+    );
+    assert_eq!(
+        evaluated.cell("provider aws", VOLUMES),
         "db: 2 of 3 volumes left"
     );
-    judged.assert_simulation_agrees(DomainKind::Provider);
+    evaluated.assert_simulation_agrees(DomainKind::Provider);
 
     // A replica takes over through the API.
-    let mut pairs = judged.1.pairs.iter().map(|row| &row.impact);
+    let mut pairs = evaluated.1.pairs.iter().map(|row| &row.impact);
     let pair = pairs.find(|it| !it.has_quorum() && it.workloads[0].failover.is_some());
     let served = &pair.expect("two members and a pod are lost").workloads[0];
     assert_eq!((served.placed, served.level), (0, ImpactLevel::Down));
     assert!(served.placed_at_best > 0, "the primary may be left");
 
-    // Without replication each volume has data of its own.
-    let plain = Judged::new(
+    // Without replication, each volume has unique data.
+    let plain = Evaluated::new(
         workers(&[2, 2, 2]),
         Value::Null,
         stateful(3, "10Gi"),
@@ -208,19 +215,19 @@ fn database_on_local_disks_survives_with_its_other_pods() {
     assert_eq!(plain.errors(), ["data-without-storage"]);
     assert_eq!(plain.met(), [false, false]);
 
-    let down = |judged: &Judged| {
-        let mut options = crate::availability::few();
-        options.workload_losses = workload_losses(&judged.0, &judged.1);
-        let found = availability(&judged.0, &PlanningData::built_in(), &options);
+    let down = |evaluated: &Evaluated| {
+        let mut options = crate::availability::few_samples();
+        options.workload_losses = workload_losses(&evaluated.0, &evaluated.1);
+        let found = availability(&evaluated.0, &PlanningData::built_in(), &options);
         crate::availability::subject(&found, SubjectKind::Volume, "db").unavailability
     };
-    assert!(down(&judged) > 0.0 && down(&judged) * 1_000.0 < down(&plain));
+    assert!(down(&evaluated) > 0.0 && down(&evaluated) * 1_000.0 < down(&plain));
 }
 
 #[test]
-fn local_database_beside_replicated_storage_has_one_copy_on_each_system_disk() {
+fn local_database_beside_replicated_storage_has_one_replica_on_each_system_disk() {
     for storage in [json!({"engine": "longhorn"}), ceph(3)] {
-        let judged = |size: &str| {
+        let evaluated = |size: &str| {
             let mut local = database(3);
             local["data"]["local"] = json!(true);
             local["data"]["size"] = json!(size);
@@ -228,29 +235,29 @@ fn local_database_beside_replicated_storage_has_one_copy_on_each_system_disk() {
             for pool in &mut pools {
                 pool["disks"] = json!([{"size": "15Gi"}]);
             }
-            Judged::new(pools, storage.clone(), local, survive())
+            Evaluated::new(pools, storage.clone(), local, survive())
         };
         // The system disks have 40, 50 and 30 GiB.
-        let fitting = judged("20Gi");
+        let fitting = evaluated("20Gi");
         assert_eq!((fitting.errors(), fitting.met()), (vec![], vec![true; 2]));
         let left = &fitting.row(DomainKind::Provider, "aws").impact.volumes[0];
         assert_eq!((left.replicas, left.gone, left.data_lost), (1, 1, false));
         fitting.assert_simulation_agrees(DomainKind::Provider);
-        assert_eq!(judged("35Gi").1.whole.volumes[0].without_room, 1);
+        assert_eq!(evaluated("35Gi").1.intact.volumes[0].without_capacity, 1);
     }
 }
 
 #[test]
 fn loss_of_all_spot_machines_counts_for_lost_data_only() {
-    let judged = |spot_pools: usize| {
+    let evaluated = |spot_pools: usize| {
         let mut pools = workers(&[1, 1, 1]);
         for pool in &mut pools[..spot_pools] {
             pool["spot"] = json!(true);
         }
         let storage = json!({"engine": "longhorn"});
-        Judged::new(pools, storage, stateful(2, "10Gi"), survive())
+        Evaluated::new(pools, storage, stateful(2, "10Gi"), survive())
     };
-    let all = judged(3);
+    let all = evaluated(3);
     assert_eq!(all.errors(), ["storage-on-spot"]);
     assert_eq!(all.met(), [true, false]);
     let lost = "spot pools w-aws, w-az and w-gcp";
@@ -259,14 +266,14 @@ fn loss_of_all_spot_machines_counts_for_lost_data_only() {
     let found = availability(
         &all.0,
         &PlanningData::built_in(),
-        &crate::availability::few(),
+        &crate::availability::few_samples(),
     );
     assert!(found.rates.iter().any(|rate| rate.name == "spot.outages"));
 
-    let some = judged(2);
+    let some = evaluated(2);
     assert_eq!((some.errors(), some.met()), (vec![], vec![true, true]));
     assert!(
-        judged(0)
+        evaluated(0)
             .0
             .domains
             .iter()
@@ -278,7 +285,7 @@ fn loss_of_all_spot_machines_counts_for_lost_data_only() {
 fn volumes_that_fit_no_disk_meet_no_objective() {
     // Each of three workers has 100Gi.
     let longhorn = json!({"engine": "longhorn"});
-    for (storage, size, without_room, fewest) in [
+    for (storage, size, without_capacity, fewest) in [
         (&longhorn, "50Gi", 0, 3),
         (&longhorn, "51Gi", 1, 0),
         (&longhorn, "101Gi", 2, 0),
@@ -287,16 +294,16 @@ fn volumes_that_fit_no_disk_meet_no_objective() {
         (&Value::Null, "101Gi", 2, 0),
     ] {
         let workload = one_of_two(size);
-        let judged = Judged::new(workers(&[1, 1, 1]), storage.clone(), workload, survive());
-        let whole = &judged.1.whole.volumes[0];
-        let found = (whole.without_room, whole.fewest, whole.gone);
-        assert_eq!(found, (without_room, fewest, 0), "{storage} {size}");
-        let fits = without_room == 0;
-        assert_eq!(judged.met(), [fits, fits], "{storage} {size}");
-        let never_works = judged.1.lead().starts_with("Down even without a loss");
+        let evaluated = Evaluated::new(workers(&[1, 1, 1]), storage.clone(), workload, survive());
+        let whole = &evaluated.1.intact.volumes[0];
+        let found = (whole.without_capacity, whole.fewest, whole.gone);
+        assert_eq!(found, (without_capacity, fewest, 0), "{storage} {size}");
+        let fits = without_capacity == 0;
+        assert_eq!(evaluated.met(), [fits, fits], "{storage} {size}");
+        let never_works = evaluated.1.lead().starts_with("Down even without a loss");
         assert_eq!(never_works, !fits, "{storage} {size}");
-        let found = quorate_validate::validate(&judged.0.manifest);
-        let said = found.iter().any(|it| it.code.starts_with("volume"));
-        assert_eq!(said, !fits, "{storage} {size}");
+        let found = quorate_validate::validate(&evaluated.0.manifest);
+        let reported = found.iter().any(|it| it.code.starts_with("volume"));
+        assert_eq!(reported, !fits, "{storage} {size}");
     }
 }

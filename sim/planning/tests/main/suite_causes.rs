@@ -1,6 +1,6 @@
-//! What runs say about pods: causes that follow `needs`, lines of the timeline, and faults that aim at them.
+//! What runs report about pods: causes that follow `needs`, timeline entries, and faults that target pods.
 
-use crate::suite_runs::{assert_cause, played, shop, single, web};
+use crate::suite_runs::{assert_cause, run_failure, shop, single, web};
 use quorate_chaos::outcome::RunOutcome;
 use quorate_chaos::results::{
     ChaosCampaign, ScenarioRuns, json, junit, page, review_blocks, summary,
@@ -23,14 +23,14 @@ fn scenario_run(manifest: Manifest, phase: &Value, expect: &Value) -> RunOutcome
 }
 
 #[test]
-fn cause_follows_needs_and_stands_in_every_report() {
+fn cause_follows_needs_and_appears_in_every_report() {
     let manifest = shop(|spec| {
         let (mut front, mut backend) = (web("web", 4), web("backend", 4));
         (front["needs"], backend["needs"]) = (json!(["backend"]), json!(["redis"]));
         backend["traffic"] = Value::Null;
         spec["workloads"] = json!([front, backend, single("redis")]);
     });
-    let run = played(&manifest, "provider-aws");
+    let run = run_failure(&manifest, "provider-aws");
     let sentence = "web needs backend, which needs redis; its only pod was on w-a/1";
     assert_cause(&run, sentence, "workloads[2].replicas");
     let lines = |text: &str| {
@@ -47,7 +47,7 @@ fn cause_follows_needs_and_stands_in_every_report() {
     let campaign = ChaosCampaign {
         suites: vec![ScenarioRuns {
             demand: Some(FailureDemand {
-                asked: true,
+                must_survive: true,
                 within: run.simulated,
             }),
             runs: vec![run],
@@ -72,7 +72,7 @@ fn cause_follows_needs_and_stands_in_every_report() {
 #[test]
 fn stuck_drain_names_its_budget() {
     let manifest = shop(|spec| spec["workloads"][0]["requests"]["cpu"] = json!("800m"));
-    let run = played(&manifest, "upgrade");
+    let run = run_failure(&manifest, "upgrade");
     assert_cause(&run, "the drain of w-", "workloads[0].replicas");
     let mut failed = run.notes.iter().filter(|it| it.text.contains("drain w-"));
     assert!(
@@ -101,7 +101,7 @@ fn dead_address_stays_while_the_orchestrator_is_dead() {
 }
 
 #[test]
-fn faults_aim_at_the_primary_of_a_database() {
+fn faults_target_the_primary_of_a_database() {
     let manifest = shop(|spec| {
         spec["workloads"] = json!([web("db", 2)]);
         let replication = json!({"lag": "1s", "failover": "2s"});
@@ -115,12 +115,12 @@ fn faults_aim_at_the_primary_of_a_database() {
             &json!({"name": "out", "for": "1m", "faults": [fault]}),
             &json!({"measure": "lost-writes", "of": "db", "atLeast": 1}),
         );
-        assert!(run.holds(), "{verb}: {:#?}", run.expectations);
+        assert!(run.passes(), "{verb}: {:#?}", run.expectations);
     }
 }
 
 #[test]
-fn pod_that_waits_for_its_volume_names_what_the_storage_lacks() {
+fn pod_that_waits_for_its_volume_names_the_storage_problem() {
     let manifest = shop(|spec| {
         spec["storage"] = json!({"engine": "rook-ceph", "replicas": 2, "spread": "provider"});
         spec["workloads"] = json!([web("db", 2)]);
@@ -131,7 +131,8 @@ fn pod_that_waits_for_its_volume_names_what_the_storage_lacks() {
             }
         }
     });
-    let causes = ["provider-aws", "provider-gcp"].map(|it| played(&manifest, it).diagnosis.cause);
+    let causes =
+        ["provider-aws", "provider-gcp"].map(|it| run_failure(&manifest, it).diagnosis.cause);
     let lacks_quorum = |text: &str| text.ends_with("its volume: Ceph's monitors have no quorum");
     let named = causes.iter().flatten().filter(|it| lacks_quorum(&it.text));
     assert_eq!(named.count(), 1, "{causes:?}");

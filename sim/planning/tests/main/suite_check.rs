@@ -1,7 +1,7 @@
 //! Compares runs of the standard suite with failure tables.
 
-use crate::random_manifest::{drawn, numbers, random_manifest, random_manifest_with_data};
-use crate::suite_runs::{failures, played, prepared, shop};
+use crate::random_manifest::{numbers, pick_random, random_manifest, random_manifest_with_data};
+use crate::suite_runs::{failures, prepared, run_failure, shop};
 use quorate_chaos::outcome::Verdict;
 use quorate_chaos::suite::SuiteFailure;
 use quorate_planning::suite_check::SuiteCheck;
@@ -25,12 +25,12 @@ fn suite_agrees_with_the_failure_tables_of_random_manifests() {
         let all = failures(&manifest);
         let is_loss = |it: &&SuiteFailure| it.scenario.title.ends_with(" lost");
         let losses: Vec<&SuiteFailure> = all.iter().filter(is_loss).collect();
-        let failure = drawn(number, &losses).expect("it has a provider");
+        let failure = pick_random(number, &losses).expect("it has a provider");
         let mut run = prepared(&manifest, failure).run(number);
         let table = SuiteCheck::of(&manifest).expect("the mesh has room");
         claims += table.compare(&mut run, failure.demand);
         let name = format!("manifest {number}, {}", failure.scenario.name);
-        if !run.holds() && run.verdict != Verdict::Invalid {
+        if !run.passes() && run.verdict != Verdict::Invalid {
             missed += 1;
             assert!(
                 run.diagnosis.cause.is_some(),
@@ -51,9 +51,9 @@ fn suite_agrees_with_the_failure_tables_of_random_manifests() {
 }
 
 #[test]
-fn run_that_holds_against_the_table_proves_nothing() {
-    let mut run = played(&shop(|_| ()), "provider-aws");
-    assert!(run.holds());
+fn run_that_passes_but_contradicts_the_table_is_invalid() {
+    let mut run = run_failure(&shop(|_| ()), "provider-aws");
+    assert!(run.passes());
     let other = shop(|spec| spec["loadBalancers"][0]["roles"][0]["targetPools"] = json!(["w-a"]));
     let table = SuiteCheck::of(&other).expect("the mesh has room");
     table.compare(&mut run, failures(&other)[0].demand);

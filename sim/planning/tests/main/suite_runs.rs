@@ -1,4 +1,4 @@
-//! Failures of the standard suite for small changes of one cluster, played and compared with its table.
+//! Runs failures of the standard suite on variations of one cluster, and compares them with its failure table.
 
 use crate::small_cluster::small_cluster;
 use quorate_chaos::outcome::RunOutcome;
@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The small cluster with an ingress and its name, after a change of its `spec`. Its pools are `cp-h`, `cp-a`,
-/// `cp-g`, `w-a`, `w-g`, `lb-h` and `lb-a`. It has few heartbeats, which are most events of a run.
+/// The small cluster with an ingress, a DNS record and a changed `spec`. Its pools are `cp-h`, `cp-a`, `cp-g`, `w-a`,
+/// `w-g`, `lb-h` and `lb-a`. It sends few heartbeats, because they are most of a run's events.
 pub(super) fn shop(change: impl FnOnce(&mut Value)) -> Manifest {
     let design = small_cluster(&json!({
         "kubernetes": {"version": "1.35.2", "etcd": {"heartbeat": "300ms"}},
@@ -48,8 +48,8 @@ pub(super) fn prepared(manifest: &Manifest, failure: &SuiteFailure) -> PreparedS
     PreparedScenario::new(failure.scenario.clone(), &manifests)
 }
 
-/// A run of a failure, with which the table agrees.
-pub(super) fn played(manifest: &Manifest, name: &str) -> RunOutcome {
+/// Runs the named failure, and asserts that the failure table agrees with the run.
+pub(super) fn run_failure(manifest: &Manifest, name: &str) -> RunOutcome {
     let mut all = failures(manifest).into_iter();
     let failure = all.find(|it| it.scenario.name == name).expect(name);
     let mut run = prepared(manifest, &failure).run(1);
@@ -59,12 +59,12 @@ pub(super) fn played(manifest: &Manifest, name: &str) -> RunOutcome {
     run
 }
 
-/// Asserts that a run does not hold, how its cause begins, and which part of `spec` it names.
+/// Asserts that a run fails, that its cause starts with `prefix`, and that the cause names this `field` of `spec`.
 #[track_caller]
-pub(super) fn assert_cause(run: &RunOutcome, begins: &str, place: &str) {
-    assert!(!run.holds(), "{:#?}", run.expectations);
+pub(super) fn assert_cause(run: &RunOutcome, prefix: &str, field: &str) {
+    assert!(!run.passes(), "{:#?}", run.expectations);
     let cause = run.diagnosis.cause.as_ref();
     let cause = cause.unwrap_or_else(|| panic!("{:#?}", run.expectations));
-    assert!(cause.text.starts_with(begins), "{cause:?}");
-    assert_eq!(cause.place, Some(format!("spec.{place}")), "{cause:?}");
+    assert!(cause.text.starts_with(prefix), "{cause:?}");
+    assert_eq!(cause.path, Some(format!("spec.{field}")), "{cause:?}");
 }

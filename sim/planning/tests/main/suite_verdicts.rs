@@ -1,6 +1,6 @@
-//! Designs that look well to their clients or in a short run, and do not survive; and one that does.
+//! Designs that look healthy to their clients or in a short run but do not survive, and one design that does.
 
-use crate::suite_runs::{assert_cause, failures, played, shop, single, web};
+use crate::suite_runs::{assert_cause, failures, run_failure, shop, single, web};
 use quorate_chaos::outcome::Verdict;
 use quorate_manifest::manifest::Manifest;
 use quorate_model::domains::DomainKind;
@@ -30,13 +30,13 @@ fn provider_row(manifest: &Manifest, provider: &str) -> LossRow {
 #[test]
 fn workload_without_users_needs_its_pods() {
     let manifest = shop(|spec| list(&mut spec["workloads"]).push(single("queue")));
-    let run = played(&manifest, "provider-aws");
+    let run = run_failure(&manifest, "provider-aws");
     assert_cause(
         &run,
         "queue is down: its only pod was on w-a/1",
         "workloads[1].replicas",
     );
-    assert!(played(&manifest, "provider-gcp").holds());
+    assert!(run_failure(&manifest, "provider-gcp").passes());
 }
 
 #[test]
@@ -46,7 +46,7 @@ fn workload_needs_as_many_pods_as_its_budget_says() {
         spec["workloads"][0]["minAvailable"] = json!(4);
         spec["resilience"]["rto"] = json!("7m");
     });
-    let run = played(&manifest, "provider-aws");
+    let run = run_failure(&manifest, "provider-aws");
     assert_cause(
         &run,
         "web is down: it needs 4 of its 4 pods",
@@ -55,7 +55,7 @@ fn workload_needs_as_many_pods_as_its_budget_says() {
 }
 
 #[test]
-fn second_pod_with_data_of_its_own_is_no_stand_in() {
+fn pod_with_unreplicated_data_cannot_replace_another() {
     let needed = |data: Value| {
         let manifest = shop(|spec| spec["workloads"][0]["data"] = data);
         manifest.spec.workloads[0].needed_pods(&manifest.spec.workloads)
@@ -73,23 +73,23 @@ fn ingress_without_a_workload_needs_a_backend() {
         spec["workloads"] = json!([]);
         spec["loadBalancers"][0]["roles"][0]["targetPools"] = json!(["w-a"]);
     });
-    let run = played(&manifest, "provider-aws");
+    let run = run_failure(&manifest, "provider-aws");
     let place = "loadBalancers[0].roles[0].targetPools";
     assert_cause(&run, "web/https has no backend left: w-a/1 is lost", place);
 }
 
 #[test]
-fn every_workload_behind_a_role_has_users() {
+fn every_workload_behind_a_listener_has_users() {
     let manifest = shop(|spec| {
         let mut checkout = single("checkout");
         checkout["traffic"] = web("", 1)["traffic"].clone();
         list(&mut spec["workloads"]).insert(0, checkout);
     });
-    let run = played(&manifest, "provider-aws");
+    let run = run_failure(&manifest, "provider-aws");
     let recovery = |of: &str| {
         run.recoveries
             .iter()
-            .find(|it| it.of == of)
+            .find(|it| it.population == of)
             .expect(of)
             .recovery
     };
@@ -99,7 +99,7 @@ fn every_workload_behind_a_role_has_users() {
 #[test]
 fn etcd_needs_a_leader_also_if_no_client_uses_the_api() {
     let manifest = shop(|spec| drop(list(&mut spec["nodePools"]).drain(1..3)));
-    let run = played(&manifest, "node-cp-h");
+    let run = run_failure(&manifest, "node-cp-h");
     assert_cause(
         &run,
         "etcd has no quorum: cp-h/1 is lost",
@@ -108,9 +108,9 @@ fn etcd_needs_a_leader_also_if_no_client_uses_the_api() {
 }
 
 #[test]
-fn lost_names_are_played_until_caches_have_expired() {
+fn dns_outage_is_simulated_until_caches_have_expired() {
     for ttl in ["10m", "24h"] {
-        let run = played(&shop(|spec| spec["dns"][0]["ttl"] = json!(ttl)), "names-cf");
+        let run = run_failure(&shop(|spec| spec["dns"][0]["ttl"] = json!(ttl)), "names-cf");
         assert_cause(
             &run,
             "www.example.com does not resolve without cf",
@@ -123,9 +123,9 @@ fn lost_names_are_played_until_caches_have_expired() {
 }
 
 #[test]
-fn lost_provider_takes_its_names() {
+fn lost_provider_takes_down_its_dns_records() {
     let manifest = shop(|spec| spec["dns"][0]["provider"] = json!("htz"));
-    let run = played(&manifest, "provider-htz");
+    let run = run_failure(&manifest, "provider-htz");
     assert_cause(
         &run,
         "www.example.com does not resolve without htz",
@@ -144,11 +144,11 @@ fn machine_is_replaced_as_late_as_by_quorate_run() {
             list(&mut spec["nodePools"]).remove(4);
             spec["resilience"] = json!({"rto": rto});
         });
-        played(&manifest, "node-w-a")
+        run_failure(&manifest, "node-w-a")
     };
-    assert!(!with_rto("10m").holds());
-    let patient = with_rto("20m");
-    assert!(patient.holds() && patient.diagnosis.needs_orchestrator);
+    assert!(!with_rto("10m").passes());
+    let long_rto = with_rto("20m");
+    assert!(long_rto.passes() && long_rto.diagnosis.needs_orchestrator);
 }
 
 #[test]
@@ -161,12 +161,12 @@ fn nodes_with_both_roles_keep_their_controllers() {
         }
     });
     for failure in ["provider-htz", "provider-aws", "provider-gcp"] {
-        assert!(played(&manifest, failure).holds(), "{failure}");
+        assert!(run_failure(&manifest, failure).passes(), "{failure}");
     }
 }
 
 #[test]
-fn workers_behind_two_nats_need_their_hub() {
+fn workers_behind_two_nats_need_their_relay_node() {
     let manifest = shop(|spec| {
         list(&mut spec["nodePools"]).drain(3..5);
         for (name, address) in [("home", "192.0.2.2"), ("office", "198.51.100.2")] {
@@ -176,25 +176,25 @@ fn workers_behind_two_nats_need_their_hub() {
         }
     });
     let design = Design::of(&manifest.clone().into()).expect("the mesh has room");
-    let hub = &design.nodes()[design.hubs[0].hub];
-    let run = played(&manifest, &format!("provider-{}", hub.provider));
+    let relay_node = &design.nodes()[design.relay_nodes[0].relay_node];
+    let run = run_failure(&manifest, &format!("provider-{}", relay_node.provider));
     let cause = run.diagnosis.cause.expect("it does not hold").text;
-    let hub_name = design.topology.pool_name(hub);
+    let relay_pool = design.topology.pool_name(relay_node);
     assert!(
-        cause.contains(&format!("without their relay node {hub_name}/1")),
+        cause.contains(&format!("without their relay node {relay_pool}/1")),
         "{cause}"
     );
     for provider in ["htz", "aws", "gcp"] {
         let is_down = provider_row(&manifest, provider).impact.level() == ImpactLevel::Down;
-        assert_eq!(is_down, provider == hub.provider, "{provider}");
+        assert_eq!(is_down, provider == relay_node.provider, "{provider}");
     }
 }
 
 #[test]
-fn orchestrator_is_lost_with_its_place_and_so_are_its_health_checks() {
+fn orchestrator_and_its_health_checks_are_lost_with_its_location() {
     let drops_address = |places: Value| {
         let manifest = shop(|spec| spec["orchestrator"] = json!({"at": places}));
-        let run = played(&manifest, "provider-htz");
+        let run = run_failure(&manifest, "provider-htz");
         assert!(run.verdict.is_acceptable(), "{:#?}", run.expectations);
         let is_dropped = run
             .notes
@@ -231,24 +231,27 @@ fn snapshots_are_lost_with_the_orchestrator_and_the_bucket() {
 }
 
 #[test]
-fn a_partition_that_retries_hide_from_clients_holds_only_with_detours() {
+fn a_partition_that_retries_hide_from_clients_is_survived_only_with_relays() {
     let text = include_str!("../../../../scenarios/manifests/three-clouds.yaml");
-    for (more, holds) in [("", false), ("  failover: {}\n", true)] {
+    for (more, survives) in [("", false), ("  failover: {}\n", true)] {
         let loaded = quorate_manifest::manifest::load(format!("{text}{more}").as_bytes(), None);
-        let cut = played(&loaded.manifest.unwrap(), "partition-aws-and-htz");
-        assert_eq!(cut.missed().is_none(), holds, "{more}");
+        let cut = run_failure(&loaded.manifest.unwrap(), "partition-aws-and-htz");
+        assert_eq!(cut.missed().is_none(), survives, "{more}");
     }
 }
 
 #[test]
 fn partitions_and_lost_spot_workers_are_shown_and_fail_no_run() {
     let manifest = shop(|spec| spec["nodePools"][3]["spot"] = json!(true));
-    let cut = played(&manifest, "partition-aws-and-gcp");
+    let cut = run_failure(&manifest, "partition-aws-and-gcp");
     assert_cause(&cut, "w-", "providers");
     assert_eq!(cut.verdict, Verdict::Pass);
-    assert_eq!(played(&manifest, "spot-workers").verdict, Verdict::Pass);
+    assert_eq!(
+        run_failure(&manifest, "spot-workers").verdict,
+        Verdict::Pass
+    );
     let all = failures(&manifest);
-    let shown = all.iter().filter(|it| !it.demand.asked);
+    let shown = all.iter().filter(|it| !it.demand.must_survive);
     assert_eq!(
         shown.count(),
         11,

@@ -13,7 +13,7 @@ fn source() -> DataSource {
     }
 }
 
-/// The built-in assumptions. No cell of them has a comma.
+/// Parses the built-in assumptions. None of their cells contains a comma.
 fn assumptions() -> Vec<Assumption> {
     let rows = include_str!("../../data/assumptions.csv").lines().skip(1);
     let rows = rows.map(|row| {
@@ -33,7 +33,6 @@ fn assumptions() -> Vec<Assumption> {
     rows.collect()
 }
 
-/// An outage on a day.
 pub(crate) fn incident(start: &str, provider: &str, scope: (&str, &str), impact: &str) -> Incident {
     Incident {
         start: DataDate(start.to_owned()),
@@ -61,8 +60,8 @@ pub(crate) fn data() -> PlanningData {
     }
 }
 
-/// The same with one assumption exact.
-pub(crate) fn with(mut data: PlanningData, key: &str, value: f64) -> PlanningData {
+/// Returns the data with one assumption set to an exact value.
+pub(crate) fn with_assumption(mut data: PlanningData, key: &str, value: f64) -> PlanningData {
     let found = data.assumptions.iter_mut().find(|row| row.key == key);
     match found {
         Some(row) => (row.value, row.low, row.high) = (value, value, value),

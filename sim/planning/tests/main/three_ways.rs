@@ -1,6 +1,6 @@
-//! The same cluster gets the same verdicts as a dump, in the failure table, and in the simulated world.
+//! The same cluster gets the same verdicts from its dump, from the failure table, and in the simulated world.
 //!
-//! The world places the pods, and the other two start from that placement.
+//! The simulated world places the pods, and the other two methods start from that placement.
 
 mod dump;
 mod race;
@@ -25,17 +25,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const CLUSTERS: u64 = 20;
 
-/// In these, the load of other nodes pushes a majority, or both pods of a webhook, into one domain.
+/// In these clusters, the load on other nodes pushes a majority, or both pods of a webhook, into one failure domain.
 /// They get no priorities or volumes.
 const CROWDED: [u64; 4] = [101, 173, 179, 506];
 
-/// In this one, an early taint lets a pod of the default priority preempt one of a negative priority.
+/// In this cluster, an early taint lets a pod with the default priority preempt a pod with a negative priority.
 const PREEMPTED_EARLY: u64 = 310;
 
-/// Whatever comes back by itself is back by then. A run is longer by the time until a preemption.
+/// Every workload that recovers without help does so within this time. Runs are longer by the time until a preemption.
 const RTO: Span = Span::from_secs(18 * 60);
 
-/// One loss, as each of the three ways names it.
+/// One loss, as each of the three methods names it.
 struct NamedLoss {
     in_dump: String,
     in_table: (DomainKind, String),
@@ -76,7 +76,7 @@ impl NamedLoss {
     }
 }
 
-/// The design with each pod on the node that it has in the world.
+/// Returns the design with each pod pinned to its node in the simulated world.
 fn pinned(design: &Design, world: &StartedWorld) -> Design {
     let (cluster, mut pinned) = (world.world().kube().scheduler(), design.clone());
     let workloads = &design.manifest.spec.workloads;
@@ -90,7 +90,7 @@ fn pinned(design: &Design, world: &StartedWorld) -> Design {
             let namespace = &cluster.template(bound.pod.template).namespace;
             if let Some(at) = workloads.iter().position(|it| it.name == *namespace) {
                 pinned
-                    .kept
+                    .kept_volumes
                     .pods
                     .insert((at, placed[at]), node.expect("a node of the design"));
                 placed[at] += 1;
@@ -104,23 +104,23 @@ fn pinned(design: &Design, world: &StartedWorld) -> Design {
     pinned
 }
 
-/// What the three ways say about one workload after one loss.
+/// The verdicts of the three methods for one workload after one loss.
 #[derive(Debug)]
 struct Verdicts {
     case: String,
     dump: Option<Hit>,
     table: ImpactLevel,
-    /// The table of a user, who does not say where the pods are.
+    /// The level in the table that a user gets, without a known pod placement.
     unpinned_table: ImpactLevel,
     down_in_world: Span,
     race: Race,
-    /// A lost pod has a higher priority, and needs the room of one of its pods.
+    /// Whether a lost pod with a higher priority needs the capacity of one of this workload's pods.
     is_outranked: bool,
 }
 
 impl Verdicts {
-    /// Whether the race can have spared this workload: an early taint evicts pods that would stay, and a
-    /// node without a taint keeps the pods that would preempt it.
+    /// Whether the race may have spared this workload: an early taint evicts pods that would otherwise stay, and an
+    /// untainted node keeps the pods that would preempt the workload.
     fn may_win_the_race(&self) -> bool {
         self.dump.as_ref().is_some_and(|hit| match self.race {
             Race::None => false,
@@ -134,10 +134,10 @@ impl Verdicts {
         let dump_agrees = match &self.dump {
             None => self.down_in_world == Span::ZERO,
             Some(hit) if survives => {
-                hit.verdict == LossVerdict::Holds
+                hit.verdict == LossVerdict::Survives
                     && hit.back_after_seconds >= Some(self.down_in_world.as_secs())
             }
-            Some(hit) => hit.verdict == LossVerdict::DoesNotHold,
+            Some(hit) => hit.verdict == LossVerdict::DoesNotSurvive,
         };
         dump_agrees
             && survives == (self.table != ImpactLevel::Down)
@@ -145,7 +145,7 @@ impl Verdicts {
     }
 }
 
-/// After an early taint, the cluster runs with other seeds until there is none.
+/// Returns the verdicts for a random cluster. After an early taint, it reruns with other seeds until there is none.
 fn verdicts(number: u64) -> Vec<Verdicts> {
     let mut rng = Seed(number).stream("three ways", "cluster");
     let pools = random_pools(&mut rng);
@@ -195,8 +195,8 @@ fn verdicts_with_seed(design: &Design, objects: &[Value], seed: u64) -> Vec<Verd
         let domain = design
             .domain(loss.in_table.0, &loss.in_table.1)
             .expect("a domain");
-        let noticed = run.notes.iter().filter(|it| it.text.ends_with(" NotReady"));
-        let race = Race::of(design, domain, &Vec::from_iter(noticed.map(|it| it.at)));
+        let not_ready = run.notes.iter().filter(|it| it.text.ends_with(" NotReady"));
+        let race = Race::of(design, domain, &Vec::from_iter(not_ready.map(|it| it.at)));
         let rows = tables
             .each_ref()
             .map(|it| it.row_of(&design.domains[domain]).expect("a row"));
@@ -249,7 +249,7 @@ fn dump_table_and_world_agree_on_random_manifests() {
         .filter_map(|it| {
             it.dump
                 .as_ref()
-                .filter(|hit| (hit.verdict == LossVerdict::Holds) == (it.down_in_world <= RTO))
+                .filter(|hit| (hit.verdict == LossVerdict::Survives) == (it.down_in_world <= RTO))
         })
         .map(|it| it.cause_kind)
         .collect();

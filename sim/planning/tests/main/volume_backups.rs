@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 const R2: &str = "s3://b/p?endpoint=https://a.r2.cloudflarestorage.com";
 const OWN: &str = "s3://b/p?endpoint=https://s3.example.com";
 
-/// One volume of 120 GB on a worker node at AWS. A failure group joins AWS and Google Cloud.
+/// One volume of 120 GB on a worker node at AWS. AWS and Google Cloud share a failure group.
 fn estimate(mut backups: Value) -> (BackupEstimate, String) {
     backups["credentials"] = json!({"env": "KEY"});
     backups["password"] = json!({"env": "PASSWORD"});
@@ -30,7 +30,7 @@ fn estimate(mut backups: Value) -> (BackupEstimate, String) {
 #[test]
 fn times_and_prices_follow_from_the_size_and_the_schedule() {
     let (found, text) = estimate(json!({"to": R2}));
-    // 6 GB change per day. Besides the full copy there are 23 hourly and 29 daily differences.
+    // 6 GB change per day. Besides the full backup, there are 23 hourly and 29 daily increments.
     let stored = 120.0 + 23.0 * 0.25 + 29.0 * 6.0;
     for (found, expected) in [
         (found.recovery_time_seconds, 2_400.0),

@@ -61,7 +61,7 @@ fn example(text: &'static str) -> Example<'static> {
     example
 }
 
-/// The calculated table.
+/// Returns the calculated prices in the form of an example's table.
 fn computed(price: &DesignPrice, months: usize) -> BTreeMap<(String, String), Vec<String>> {
     let failover = price.failover.as_ref().map(|one| &one.month);
     let all: Vec<&MonthPrice> = [Some(&price.normal), failover]
@@ -101,9 +101,9 @@ fn computed_prices_equal_the_documented_ones() {
     assert_eq!(examples.len(), 3);
     for example in examples {
         let loaded = load(example.manifest.as_bytes(), None);
-        let said = format!("{}: {:?}", example.title, loaded.diagnostics);
-        let manifest = Arc::new(loaded.manifest.expect(&said));
-        let data = PlanningData::with(&example.files).expect("the example's rows are good");
+        let diagnostics = format!("{}: {:?}", example.title, loaded.diagnostics);
+        let manifest = Arc::new(loaded.manifest.expect(&diagnostics));
+        let data = PlanningData::with_files(&example.files).expect("the example's rows are good");
         let design = Design::of(&manifest).expect("the mesh has room");
         let price = price(&design, &data, &PriceOptions::default());
         let table = computed(&price, example.months);
@@ -118,11 +118,11 @@ fn computed_prices_equal_the_documented_ones() {
 }
 
 #[test]
-fn dearest_failover_equals_the_documented_one() {
+fn most_expensive_failover_equals_the_documented_one() {
     for (example, lost) in examples().into_iter().zip([None, None, Some("htz")]) {
         let manifest = load(example.manifest.as_bytes(), None).manifest;
         let design = Design::of(&Arc::new(manifest.expect("a manifest"))).expect("room");
-        let data = PlanningData::with(&example.files).expect("good rows");
+        let data = PlanningData::with_files(&example.files).expect("good rows");
         let price = price(&design, &data, &PriceOptions::default());
         if let Some(lost) = lost {
             let failover = price.failover.expect("there are several providers");

@@ -3,9 +3,9 @@
 //! Must not know how requests travel.
 
 use super::api::invalid;
-use super::faults::{CloudFault, ResourcePlace};
+use super::faults::{CloudFault, ResourceLocation};
 use super::profile::{Idempotency, ProviderProfile};
-use super::resources::{ResourceLife, SimResource, provider_id};
+use super::resources::{ResourceState, SimResource, provider_id};
 use super::{CloudEnv, CloudEvent, CloudNote, SimCloud};
 use quorate_manifest::manifest::{Provider, ProviderKind};
 use quorate_manifest::time::Span;
@@ -22,7 +22,7 @@ impl SimCloud {
     /// # Panics
     /// If the provider has no account.
     pub fn add_foreign_networks(&mut self, provider: &Provider) {
-        let account = self.account(&provider.name);
+        let account = self.account_index(&provider.name);
         let regions = provider.regions.keys();
         let regions = regions.filter(|region| provider.uses_existing_subnets(region));
         let networks = regions.map(|region| (account, region.clone()));
@@ -35,42 +35,42 @@ impl SimCloud {
         account: usize,
         call: &Call,
     ) -> CallResult {
-        let wanted = self.supported_resource(account, call)?;
-        if let Some(outcome) = self.existing_result(env, account, call, &wanted) {
+        let desired = self.supported_resource(account, call)?;
+        if let Some(outcome) = self.existing_result(env, account, call, &desired) {
             return outcome;
         }
-        if wanted.spec.kind() == Kind::Machine
-            && let Some(error) = self.refusal(env, account, call, &wanted)
+        if desired.spec.kind() == Kind::Machine
+            && let Some(error) = self.refusal(env, account, call, &desired)
         {
             return Err(error);
         }
-        if self.resources.living(account, &wanted.id).is_some() {
-            let id = wanted.id.clone();
+        if self.resources.active(account, &desired.id).is_some() {
+            let id = desired.id.clone();
             env.note(CloudNote::Duplicated { id });
         }
-        let serial = self.make(env, account, &wanted, Some(call.key));
+        let serial = self.create_resource(env, account, &desired, Some(call.key));
         let resource = &mut self.resources.all[serial];
         resource.addresses.clone_from(&call.addresses);
-        resource.fingerprint = wanted.spec.fingerprint_with(&call.addresses);
-        let seen = resource.seen();
-        if wanted.spec.kind() == Kind::RecordSet {
+        resource.fingerprint = desired.spec.fingerprint_with(&call.addresses);
+        let view = resource.view();
+        if desired.spec.kind() == Kind::RecordSet {
             self.publish(env, serial);
         }
-        Ok(Reply::Exists(seen))
+        Ok(Reply::Exists(view))
     }
 
-    /// The wanted resource, if this provider offers that kind of resource.
+    /// Returns the call's desired resource, if this provider offers that kind of resource.
     pub(super) fn supported_resource(
         &self,
         account: usize,
         call: &Call,
     ) -> Result<Arc<Resource>, ApiError> {
         let bad = |detail: String| Err(ApiError::new(ErrorClass::Invalid, detail));
-        let Some(wanted) = &call.resource else {
+        let Some(desired) = &call.resource else {
             return bad(format!("{} of {} says not of what", call.verb, call.target));
         };
-        let (kind, provider) = (wanted.spec.kind(), self.accounts[account].account.kind);
-        let can = match kind {
+        let (kind, provider) = (desired.spec.kind(), self.accounts[account].account.kind);
+        let is_supported = match kind {
             Kind::RecordSet => provider.has_dns(),
             Kind::Machine if call.verb == Verb::Update => provider.has_machines(),
             Kind::Network | Kind::Firewall | Kind::Machine => {
@@ -91,26 +91,26 @@ impl SimCloud {
             | Kind::ClusterDns
             | Kind::StorageNode => false,
         };
-        if !can {
+        if !is_supported {
             return bad(format!("{} cannot create a {kind}", call.adapter));
         }
-        if wanted.id != call.target {
-            return bad(format!("{} is not {}", wanted.id, call.target));
+        if desired.id != call.target {
+            return bad(format!("{} is not {}", desired.id, call.target));
         }
-        Ok(Arc::clone(wanted))
+        Ok(Arc::clone(desired))
     }
 
-    /// The answer to a repeated creation, by the provider's rule for idempotency.
+    /// Returns the response to a repeated creation, according to the provider's idempotency rule.
     fn existing_result(
         &mut self,
         env: &mut dyn CloudEnv,
         account: usize,
         call: &Call,
-        wanted: &Resource,
+        desired: &Resource,
     ) -> Option<CallResult> {
         let profile = self.accounts[account].profile;
-        let rule = if wanted.spec.kind() == Kind::RecordSet {
-            profile.records
+        let rule = if desired.spec.kind() == Kind::RecordSet {
+            profile.record_idempotency
         } else {
             profile.idempotency
         };
@@ -121,76 +121,90 @@ impl SimCloud {
             Idempotency::Name | Idempotency::Put | Idempotency::None => None,
         };
         if let Some(serial) = by_token {
-            return Some(self.same_token(serial, call, wanted));
+            return Some(self.same_token(serial, call, desired));
         }
-        let (living, leaving) = (
-            self.resources.living(account, &wanted.id),
-            self.resources.leaving(account, &wanted.id),
+        let (active, deleting) = (
+            self.resources.active(account, &desired.id),
+            self.resources.being_deleted(account, &desired.id),
         );
         let busy = || Err(ApiError::new(ErrorClass::Busy, "409 it is being deleted"));
-        match (rule, living, leaving) {
+        match (rule, active, deleting) {
             (Idempotency::None | Idempotency::Token, _, _) | (_, None, None) => None,
             (Idempotency::Put, Some(_), _) => Some(self.update(env, account, call).map(|_| {
                 let serial = self
                     .resources
-                    .living(account, &wanted.id)
+                    .active(account, &desired.id)
                     .expect("still there");
-                Reply::Exists(self.resources.all[serial].seen())
+                Reply::Exists(self.resources.all[serial].view())
             })),
             (Idempotency::Name | Idempotency::TokenAndName, Some(_), _) => {
-                let detail = format!("409 the name {} is taken", wanted.id);
+                let detail = format!("409 the name {} is taken", desired.id);
                 Some(Err(ApiError::new(ErrorClass::Exists, detail)))
             }
             (_, None, Some(_)) => Some(busy()),
         }
     }
 
-    /// The answer to a token that was used before. A deleted machine stays the answer to its token,
-    /// and never runs again.
-    fn same_token(&self, serial: usize, call: &Call, wanted: &Resource) -> CallResult {
+    /// Returns the response for a token that was used before. A token still returns its machine after the deletion, but
+    /// that machine never runs again.
+    fn same_token(&self, serial: usize, call: &Call, desired: &Resource) -> CallResult {
         let resource = &self.resources.all[serial];
-        let print = wanted.spec.fingerprint_with(&call.addresses);
-        if *resource.id() != wanted.id || resource.fingerprint != print {
+        let fingerprint = desired.spec.fingerprint_with(&call.addresses);
+        if *resource.id() != desired.id || resource.fingerprint != fingerprint {
             return invalid("the token was used with other parameters".to_owned());
         }
-        let state = if resource.lives() {
-            resource.seen().state
+        let state = if resource.is_active() {
+            resource.view().state
         } else {
             MachineState::Error
         };
         Ok(Reply::Exists(ProviderResource {
             state,
-            ..resource.seen()
+            ..resource.view()
         }))
     }
 
-    /// Why the provider cannot create this machine now.
+    /// Returns why the provider cannot create this machine now.
     fn refusal(
         &mut self,
         env: &dyn CloudEnv,
         account: usize,
         call: &Call,
-        wanted: &Resource,
+        desired: &Resource,
     ) -> Option<ApiError> {
-        let open = &self.accounts[account];
-        let have = open.machines;
-        let over = open.account.quota.is_some_and(|quota| have >= quota);
-        let place = (account, ResourcePlace::of(&wanted.spec).region.to_owned());
-        let needs = open.profile.network && !self.resources.foreign_networks.contains(&place);
-        let short = |fault| matches!(fault, CloudFault::Quota { machines } if have >= machines);
-        if over || self.fault_applies(account, call, short) {
-            let detail = format!("403 the account has {have} machines and may have no more");
+        let state = &self.accounts[account];
+        let machine_count = state.machines;
+        let is_over_quota = state
+            .account
+            .quota
+            .is_some_and(|quota| machine_count >= quota);
+        let account_region = (
+            account,
+            ResourceLocation::of(&desired.spec).region.to_owned(),
+        );
+        let requires_network = state.profile.requires_network
+            && !self.resources.foreign_networks.contains(&account_region);
+        let exceeds_quota =
+            |fault| matches!(fault, CloudFault::Quota { machines } if machine_count >= machines);
+        if is_over_quota || self.fault_applies(account, call, exceeds_quota) {
+            let detail =
+                format!("403 the account has {machine_count} machines and may have no more");
             return Some(ApiError::new(ErrorClass::Quota, detail));
         }
         if self.fault_applies(account, call, |fault| fault == CloudFault::StockOut) {
-            let at = ResourcePlace::of(&wanted.spec);
-            let detail = format!("no {} left in {} {}", at.machine_type, at.region, at.zone);
+            let location = ResourceLocation::of(&desired.spec);
+            let detail = format!(
+                "no {} left in {} {}",
+                location.machine_type, location.region, location.zone
+            );
             return Some(ApiError::new(ErrorClass::Capacity, detail.trim_end()));
         }
-        let network = self.resources.network_for(account, wanted);
+        let network = self.resources.network_for(account, desired);
         match network.map(|serial| &self.resources.all[serial]) {
-            None if needs => Some(ApiError::new(ErrorClass::NotFound, "there is no network")),
-            Some(network) if needs && !network.shown(env.now()) => {
+            None if requires_network => {
+                Some(ApiError::new(ErrorClass::NotFound, "there is no network"))
+            }
+            Some(network) if requires_network && !network.is_visible(env.now()) => {
                 let detail = "the network is not visible yet";
                 Some(ApiError::new(ErrorClass::Busy, detail))
             }
@@ -198,43 +212,43 @@ impl SimCloud {
         }
     }
 
-    /// Creates the resource.
-    pub(super) fn make(
+    /// Creates the resource, and returns its serial number.
+    pub(super) fn create_resource(
         &mut self,
         env: &mut dyn CloudEnv,
         account: usize,
-        wanted: &Arc<Resource>,
+        desired: &Arc<Resource>,
         key: Option<IdempotencyKey>,
     ) -> usize {
         let profile = self.accounts[account].profile;
-        let nth = self.resources.of(&wanted.id).len();
-        let mut rng = self.rng(account, &wanted.id, nth as u64, "create");
-        let (now, kind) = (env.now(), wanted.spec.kind());
+        let nth = self.resources.serials_of(&desired.id).len();
+        let mut rng = self.rng(account, &desired.id, nth as u64, "create");
+        let (now, kind) = (env.now(), desired.spec.kind());
         let build = profile.build.draw(&mut rng);
         let lag = rng.between(Span::ZERO, lag_of(profile, kind));
-        let unlucky = rng.unit();
+        let failure_draw = rng.unit();
         let name = self.accounts[account].account.name.as_str();
-        let at = ResourcePlace::of(&wanted.spec);
+        let location = ResourceLocation::of(&desired.spec);
         let is_machine = kind == Kind::Machine;
-        let (mut fails_to_build, mut slow) = (false, 1.0);
+        let (mut fails_to_build, mut slowdown) = (false, 1.0);
         if is_machine {
-            let fails = |t| matches!(t, CloudFault::FailedBuilds { rate } if unlucky < rate);
+            let fails = |t| matches!(t, CloudFault::FailedBuilds { rate } if failure_draw < rate);
             let fails = |fault| fails(fault).then_some(());
-            fails_to_build = self.faults.strongest(name, at, fails).is_some();
-            slow = self.faults.slowness(name, at);
+            fails_to_build = self.faults.strongest(name, location, fails).is_some();
+            slowdown = self.faults.slowdown(name, location);
         }
-        let provider_id = provider_id(profile.prefix, account, &wanted.id, nth);
-        let mut resource = SimResource::new(account, wanted, provider_id, now);
-        resource.shown_from = now + lag;
+        let provider_id = provider_id(profile.prefix, account, &desired.id, nth);
+        let mut resource = SimResource::new(account, desired, provider_id, now);
+        resource.visible_from = now + lag;
         if is_machine {
-            resource.life = ResourceLife::Building;
+            resource.state = ResourceState::Building;
             resource.will_fail = fails_to_build;
-            resource.address = Some(self.resources.allocate(account, &wanted.id));
+            resource.address = Some(self.resources.allocate(account, &desired.id));
         }
         let serial = self.resources.add(resource, key);
         if is_machine {
             self.accounts[account].machines += 1;
-            let build = Span((build.0 as f64 * slow) as u64);
+            let build = Span((build.0 as f64 * slowdown) as u64);
             env.after(
                 build.max(Span::from_ms(1)),
                 CloudEvent::Built(serial as u64),

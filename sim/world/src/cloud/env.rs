@@ -1,4 +1,4 @@
-//! What the clouds need of the rest of the world, and what they report to it.
+//! What the clouds need from the rest of the world, and what they report to it.
 
 use super::{CloudFault, FaultScope};
 use quorate_manifest::time::{Span, Time};
@@ -8,33 +8,33 @@ use std::fmt;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-/// What the clouds need of the rest of the world.
+/// The clouds' interface to the rest of the world.
 pub trait CloudEnv {
     /// The current time.
     fn now(&self) -> Time;
     /// Passes `event` to [`SimCloud::handle`](super::SimCloud::handle) after `delay`, which is never
     /// zero.
     fn after(&mut self, delay: Span, event: CloudEvent);
-    /// Answers a call, once and before its deadline.
-    fn answer(&mut self, call: CallId, outcome: CallResult);
-    /// The one-way delay from the orchestrator to the machine now; `None` if packets do not arrive.
-    fn reachable(&mut self, machine: &ResourceId) -> Option<Span>;
-    /// Why no jump node leads to a private machine, if none does.
+    /// Responds to a call, once and before its deadline.
+    fn respond(&mut self, call: CallId, outcome: CallResult);
+    /// The current one-way delay from the orchestrator to the machine, or `None` if it is unreachable.
+    fn delay_to(&mut self, machine: &ResourceId) -> Option<Span>;
+    /// Why a private machine cannot be reached through any jump node, if that is the case.
     fn jump_node_problem(&self, machine: &ResourceId) -> Option<String> {
         let _ = machine;
         None
     }
-    /// What is wrong with the sshd of a machine.
+    /// The current fault of a machine's sshd, if any.
     fn ssh_fault(&self, machine: &ResourceId) -> Option<SshFault> {
         let _ = machine;
         None
     }
-    /// Whether a machine runs, and exchanges packets with another one.
-    fn is_heard_by(&self, machine: &ResourceId, peer: &ResourceId) -> bool {
+    /// Whether `machine` is running and exchanges packets with `peer`.
+    fn is_connected_to(&self, machine: &ResourceId, peer: &ResourceId) -> bool {
         let _ = (machine, peer);
         false
     }
-    /// Adds what a probe finds of the machine's node.
+    /// Adds the state of the machine's node to a probe's report.
     fn complete_report(&self, machine: &ResourceId, report: &mut MachineReport) {
         let _ = (machine, report);
     }
@@ -44,7 +44,7 @@ pub trait CloudEnv {
     fn note(&mut self, note: CloudNote);
 }
 
-/// Why the orchestrator cannot log in to a machine that runs.
+/// Why the orchestrator cannot log in to a running machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SshFault {
     /// Connections time out.
@@ -56,7 +56,7 @@ pub enum SshFault {
 /// A change in the clouds that matters to the other models.
 #[derive(Debug, Clone, PartialEq)]
 pub enum CloudEffect {
-    /// A machine has booted: ssh answers, and its installed components start.
+    /// A machine has booted: ssh responds, and its installed components start.
     MachineUp {
         /// The machine.
         machine: ResourceId,
@@ -67,7 +67,7 @@ pub enum CloudEffect {
     MachineDown {
         /// The machine.
         machine: ResourceId,
-        /// It lost power; else it shut down in order.
+        /// True for a power loss, false for a graceful shutdown.
         hard: bool,
     },
     /// A machine is paused and keeps its memory.
@@ -80,18 +80,18 @@ pub enum CloudEffect {
         /// The machine.
         machine: ResourceId,
     },
-    /// The provider will take a spot machine back.
+    /// The provider will reclaim a spot machine.
     Reclaimed {
         /// The machine.
         machine: ResourceId,
-        /// Time until then.
+        /// The time until the machine is reclaimed.
         notice: Span,
     },
     /// A machine and its disk are gone.
     MachineGone {
         /// The machine.
         machine: ResourceId,
-        /// A request deleted it; else the provider lost it, or took it back.
+        /// True if a request deleted the machine, false if the provider lost or reclaimed it.
         deleted: bool,
     },
     /// A component was installed on a machine, or updated to a new spec.
@@ -100,7 +100,7 @@ pub enum CloudEffect {
         machine: ResourceId,
         /// The component.
         resource: Arc<Resource>,
-        /// The public addresses that were passed to it.
+        /// The public addresses that were passed to the component.
         addresses: Vec<(ResourceId, Ipv4Addr)>,
     },
     /// A component was removed from a machine.
@@ -112,14 +112,14 @@ pub enum CloudEffect {
         /// The component.
         resource: ResourceId,
     },
-    /// Name servers now answer with these addresses.
+    /// The name servers now serve these addresses.
     Records {
         /// The record set.
         resource: Arc<Resource>,
         /// The addresses, in the order of the set's machines.
         addresses: Vec<(ResourceId, Ipv4Addr)>,
     },
-    /// Name servers no longer know the name.
+    /// The name servers no longer serve the record set.
     RecordsGone {
         /// The record set.
         id: ResourceId,
@@ -129,34 +129,34 @@ pub enum CloudEffect {
 /// An event of the clouds for the timeline.
 #[derive(Debug, Clone, PartialEq)]
 pub enum CloudNote {
-    /// The answer to a request is lost.
+    /// The response to a request was lost.
     Lost {
         /// The request.
         call: Arc<Call>,
-        /// Whether the request was carried out.
-        done: bool,
+        /// Whether the request was executed.
+        was_executed: bool,
     },
     /// A second resource with the same id was created.
     Duplicated {
         /// Its id.
         id: ResourceId,
     },
-    /// A fault begins or ends.
+    /// A fault starts or ends.
     Fault {
-        /// The part of the provider that it hits.
+        /// The affected part of the provider.
         scope: FaultScope,
         /// The fault.
         fault: CloudFault,
-        /// It begins; else it ends.
-        on: bool,
+        /// True if the fault starts, false if it ends.
+        is_active: bool,
     },
 }
 
 impl fmt::Display for CloudNote {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Lost { call, done } => {
-                let how = if *done { "" } else { " not" };
+            Self::Lost { call, was_executed } => {
+                let how = if *was_executed { "" } else { " not" };
                 write!(
                     f,
                     "{}: {} {} was{how} carried out and its response is lost",
@@ -164,8 +164,12 @@ impl fmt::Display for CloudNote {
                 )
             }
             Self::Duplicated { id } => write!(f, "{id} now exists twice"),
-            Self::Fault { scope, fault, on } => {
-                let how = if *on { "begins" } else { "ends" };
+            Self::Fault {
+                scope,
+                fault,
+                is_active,
+            } => {
+                let how = if *is_active { "begins" } else { "ends" };
                 write!(f, "{scope}: {fault} {how}")
             }
         }
@@ -175,11 +179,11 @@ impl fmt::Display for CloudNote {
 /// A timer of the clouds, set by [`CloudEnv::after`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum CloudEvent {
-    /// A request has reached the other side.
+    /// A request has reached the provider or the machine.
     Arrive(u64),
     /// The work of a request on a machine is complete.
     WorkDone(u64),
-    /// An answer has come back.
+    /// A response has reached the caller.
     Reply(u64),
     /// A machine is built.
     Built(u64),
@@ -189,7 +193,7 @@ pub enum CloudEvent {
     Deleted(u64),
     /// The nth version of a record set has reached the name servers.
     Published(u64, u32),
-    /// The notice of a spot machine is over.
+    /// The notice period of a spot machine has ended.
     Reclaim(u64),
 }
 

@@ -1,6 +1,6 @@
-//! Faults of a provider's API: what fails, in which part of the provider, and how often it did.
+//! Faults of a provider's API: what fails, in which part of the provider, and how often each fault took effect.
 //!
-//! Must not know scenarios: those decide when a fault begins and ends.
+//! Must not know scenarios, which decide when a fault starts and ends.
 
 use super::limit::{CountedRequests, RequestLimit};
 use quorate_manifest::time::Span;
@@ -8,21 +8,21 @@ use quorate_model::resource::ResourceSpec;
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// The part of a provider that a fault hits. A field that is `None` restricts nothing.
+/// The part of a provider that a fault affects. A field that is `None` matches everything.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FaultScope {
     /// The provider instance.
     pub provider: String,
-    /// One region of it.
+    /// One region of the provider.
     pub region: Option<String>,
-    /// One zone of it.
+    /// One zone of the provider.
     pub zone: Option<String>,
     /// One machine type.
     pub machine_type: Option<String>,
 }
 
 impl FaultScope {
-    /// All of a provider.
+    /// The scope of a whole provider.
     #[must_use]
     pub fn provider(name: impl Into<String>) -> Self {
         Self {
@@ -54,12 +54,13 @@ impl FaultScope {
         self
     }
 
-    fn contains(&self, provider: &str, place: ResourcePlace<'_>) -> bool {
-        let within = |wanted: &Option<String>, is: &str| wanted.as_ref().is_none_or(|w| w == is);
+    fn contains(&self, provider: &str, location: ResourceLocation<'_>) -> bool {
+        let within =
+            |filter: &Option<String>, value: &str| filter.as_ref().is_none_or(|w| w == value);
         self.provider == provider
-            && within(&self.region, place.region)
-            && within(&self.zone, place.zone)
-            && within(&self.machine_type, place.machine_type)
+            && within(&self.region, location.region)
+            && within(&self.zone, location.zone)
+            && within(&self.machine_type, location.machine_type)
     }
 }
 
@@ -74,15 +75,15 @@ impl fmt::Display for FaultScope {
     }
 }
 
-/// The place of a resource at its provider; empty fields for resources without one.
+/// The location of a resource at its provider. Fields that do not apply to the resource are empty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
-pub(super) struct ResourcePlace<'a> {
+pub(super) struct ResourceLocation<'a> {
     pub(super) region: &'a str,
     pub(super) zone: &'a str,
     pub(super) machine_type: &'a str,
 }
 
-impl<'a> ResourcePlace<'a> {
+impl<'a> ResourceLocation<'a> {
     pub(super) fn of(spec: &'a ResourceSpec) -> Self {
         match spec {
             ResourceSpec::Machine {
@@ -117,57 +118,57 @@ impl<'a> ResourcePlace<'a> {
     }
 }
 
-/// How an API is down, from the lesser to the worse.
+/// The kind of an API outage, in order of severity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ApiOutage {
-    /// It answers 503.
+    /// The API responds with 503.
     Unavailable,
-    /// Packets vanish: connections time out, answers under way are lost.
-    Silent,
+    /// Packets are dropped: connections time out, and responses in flight are lost.
+    Unreachable,
 }
 
 /// A fault. Rates are probabilities per request or per machine.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum CloudFault {
-    /// The API is down: machines keep running, and machines under construction wait.
+    /// The API is down: machines keep running, and machines that are being built wait.
     ControlDown(ApiOutage),
-    /// Machines do not come up. The network model cuts off those that run.
+    /// Machines do not come up. The network model disconnects the running ones.
     DataDown,
     /// Request limits are smaller and refill more slowly.
     Throttle {
         /// By this factor.
         divisor: u32,
     },
-    /// An extra request limit beside the provider's own.
+    /// An extra request limit in addition to the provider's own.
     Rate {
-        /// Requests that may come at once.
+        /// The number of requests that may arrive at once.
         burst: u32,
-        /// Time until one more is allowed.
+        /// The time until one more request is allowed.
         interval: Span,
     },
-    /// Requests fail with 500 and are not carried out.
+    /// Requests fail with 500 and are not executed.
     Errors {
         /// The probability.
         rate: f64,
     },
-    /// The answer is lost; half of these requests were carried out.
+    /// The response is lost. Half of these requests are executed.
     LostReplies {
         /// The probability.
         rate: f64,
     },
-    /// Answers come later. Requests are carried out as soon as they arrive.
+    /// Responses are delayed. Requests are executed as soon as they arrive.
     LateReplies {
-        /// By this time.
-        by: Span,
+        /// The additional delay.
+        delay: Span,
     },
     /// The account may have no more machines than this.
     Quota {
-        /// The limit. Machines above it stay.
+        /// The limit. Existing machines above it are kept.
         machines: u32,
     },
     /// The provider has no machines left.
     StockOut,
-    /// Every request is answered with 401.
+    /// Every request fails with 401.
     LoginRefused,
     /// Machines take longer to build.
     Slow {
@@ -184,7 +185,7 @@ pub enum CloudFault {
 impl fmt::Display for CloudFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::ControlDown(ApiOutage::Silent) => f.write_str("API unreachable"),
+            Self::ControlDown(ApiOutage::Unreachable) => f.write_str("API unreachable"),
             Self::ControlDown(ApiOutage::Unavailable) => f.write_str("API responds with 503"),
             Self::DataDown => f.write_str("machines do not come up"),
             Self::Throttle { divisor } => write!(f, "request limits divided by {divisor}"),
@@ -193,7 +194,7 @@ impl fmt::Display for CloudFault {
             }
             Self::Errors { rate } => write!(f, "{:.1}% of requests fail", rate * 100.0),
             Self::LostReplies { rate } => write!(f, "{:.1}% of responses lost", rate * 100.0),
-            Self::LateReplies { by } => write!(f, "responses delayed by {by}"),
+            Self::LateReplies { delay } => write!(f, "responses delayed by {delay}"),
             Self::Quota { machines } => write!(f, "quota of {machines} machines"),
             Self::LoginRefused => f.write_str("the login is refused"),
             Self::StockOut => f.write_str("out of capacity"),
@@ -211,54 +212,54 @@ pub struct CloudFaultId(pub u32);
 struct CloudFaultState {
     scope: FaultScope,
     fault: CloudFault,
-    on: bool,
+    is_active: bool,
     hits: u64,
 }
 
-/// All faults of a run, also those that are over: their hits show that they had an effect.
+/// All faults of a run, including those that have ended: their hit counts show that they had an effect.
 #[derive(Debug, Clone, Default)]
 pub(super) struct CloudFaults {
     all: BTreeMap<CloudFaultId, CloudFaultState>,
-    on: u32,
+    active_count: u32,
 }
 
 impl CloudFaults {
-    pub(super) fn begin(&mut self, scope: FaultScope, fault: CloudFault) -> CloudFaultId {
+    pub(super) fn start(&mut self, scope: FaultScope, fault: CloudFault) -> CloudFaultId {
         let id = CloudFaultId(self.all.len() as u32);
         let state = CloudFaultState {
             scope,
             fault,
-            on: true,
+            is_active: true,
             hits: 0,
         };
         self.all.insert(id, state);
-        self.on += 1;
+        self.active_count += 1;
         id
     }
 
-    /// Ends a fault; `None` if it had ended already.
+    /// Ends a fault. Returns `None` if it had already ended.
     pub(super) fn end(&mut self, id: CloudFaultId) -> Option<(&FaultScope, CloudFault)> {
-        let state = self.all.get_mut(&id).filter(|state| state.on)?;
-        state.on = false;
-        self.on -= 1;
+        let state = self.all.get_mut(&id).filter(|state| state.is_active)?;
+        state.is_active = false;
+        self.active_count -= 1;
         Some((&state.scope, state.fault))
     }
 
-    /// Whether no fault is on.
+    /// Whether no fault is active.
     pub(super) fn is_empty(&self) -> bool {
-        self.on == 0
+        self.active_count == 0
     }
 
     pub(super) fn hits(&self, id: CloudFaultId) -> u64 {
         self.all.get(&id).map_or(0, |state| state.hits)
     }
 
-    /// The greatest value that `pick` finds among the active faults of this place. Each fault with
-    /// a value counts a hit.
+    /// Returns the greatest value that `pick` finds among the active faults at this location. Each fault that yields a
+    /// value counts a hit.
     pub(super) fn strongest<T: PartialOrd>(
         &mut self,
         provider: &str,
-        place: ResourcePlace<'_>,
+        location: ResourceLocation<'_>,
         mut pick: impl FnMut(CloudFault) -> Option<T>,
     ) -> Option<T> {
         if self.is_empty() {
@@ -266,7 +267,7 @@ impl CloudFaults {
         }
         let mut best: Option<T> = None;
         for state in self.all.values_mut() {
-            if !state.on || !state.scope.contains(provider, place) {
+            if !state.is_active || !state.scope.contains(provider, location) {
                 continue;
             }
             let Some(found) = pick(state.fault) else {
@@ -280,13 +281,13 @@ impl CloudFaults {
         best
     }
 
-    /// How the API is down for resources of this place.
+    /// Returns the most severe API outage at this location.
     pub(super) fn api_outage(
         &mut self,
         provider: &str,
-        place: ResourcePlace<'_>,
+        location: ResourceLocation<'_>,
     ) -> Option<ApiOutage> {
-        self.strongest(provider, place, |fault| {
+        self.strongest(provider, location, |fault| {
             if let CloudFault::ControlDown(down) = fault {
                 return Some(down);
             }
@@ -294,11 +295,11 @@ impl CloudFaults {
         })
     }
 
-    /// How much later answers come.
-    pub(super) fn reply_delay(&mut self, provider: &str, place: ResourcePlace<'_>) -> Span {
-        let found = self.strongest(provider, place, |fault| {
-            if let CloudFault::LateReplies { by } = fault {
-                return Some(by);
+    /// Returns the additional delay of responses.
+    pub(super) fn reply_delay(&mut self, provider: &str, location: ResourceLocation<'_>) -> Span {
+        let found = self.strongest(provider, location, |fault| {
+            if let CloudFault::LateReplies { delay } = fault {
+                return Some(delay);
             }
             None
         });
@@ -306,8 +307,8 @@ impl CloudFaults {
     }
 
     /// The factor by which request limits are smaller.
-    pub(super) fn divisor(&mut self, provider: &str, place: ResourcePlace<'_>) -> u32 {
-        let found = self.strongest(provider, place, |fault| {
+    pub(super) fn divisor(&mut self, provider: &str, location: ResourceLocation<'_>) -> u32 {
+        let found = self.strongest(provider, location, |fault| {
             if let CloudFault::Throttle { divisor } = fault {
                 return Some(divisor);
             }
@@ -320,9 +321,9 @@ impl CloudFaults {
     pub(super) fn imposed_limit(
         &mut self,
         provider: &str,
-        place: ResourcePlace<'_>,
+        location: ResourceLocation<'_>,
     ) -> Option<RequestLimit> {
-        let found = self.strongest(provider, place, |fault| {
+        let found = self.strongest(provider, location, |fault| {
             if let CloudFault::Rate { burst, interval } = fault {
                 return Some((interval, burst));
             }
@@ -336,8 +337,8 @@ impl CloudFaults {
     }
 
     /// The factor by which machines take longer to build.
-    pub(super) fn slowness(&mut self, provider: &str, place: ResourcePlace<'_>) -> f64 {
-        let found = self.strongest(provider, place, |fault| {
+    pub(super) fn slowdown(&mut self, provider: &str, location: ResourceLocation<'_>) -> f64 {
+        let found = self.strongest(provider, location, |fault| {
             if let CloudFault::Slow { factor } = fault {
                 return Some(factor);
             }
@@ -346,17 +347,17 @@ impl CloudFaults {
         found.unwrap_or(1.0)
     }
 
-    /// Whether no machine can start: booting needs the data plane, building needs the API as well.
+    /// Whether a fault prevents a machine from starting: booting needs the data plane, and building also needs the API.
     pub(super) fn blocks_startup(
         &mut self,
         provider: &str,
-        place: ResourcePlace<'_>,
+        location: ResourceLocation<'_>,
         booting: bool,
     ) -> bool {
-        let held = |fault| {
+        let blocks = |fault| {
             let api = matches!(fault, CloudFault::ControlDown(_));
             (fault == CloudFault::DataDown || api && !booting).then_some(())
         };
-        self.strongest(provider, place, held).is_some()
+        self.strongest(provider, location, blocks).is_some()
     }
 }

@@ -1,7 +1,7 @@
 //! A provider's request limit: a token bucket in integer time.
 //!
-//! It is the generic cell rate algorithm (ITU-T I.371, annex A): one instant instead of a level and
-//! a clock, so that no rounding adds up. Must not know requests or callers.
+//! It uses the generic cell rate algorithm (ITU-T I.371, annex A), which stores one instant instead of a level and a
+//! timestamp, so that rounding errors do not accumulate. Must not know requests or callers.
 
 use quorate_manifest::time::{Span, Time};
 
@@ -25,17 +25,17 @@ pub enum CountedRequests {
 pub struct RequestLimit {
     /// The requests that it counts.
     pub counted: CountedRequests,
-    /// Requests that may come at once.
+    /// The number of requests that may arrive at once.
     pub burst: u32,
     /// Time until one more request is allowed.
     pub interval: Span,
 }
 
-/// How full a limit's bucket is.
+/// The state of a limit's token bucket.
 #[derive(Debug, Clone)]
 pub struct RequestBucket {
     limit: RequestLimit,
-    /// When the bucket is full again without further requests.
+    /// When the bucket will be full again if no further requests arrive.
     full_at: Time,
 }
 
@@ -49,7 +49,7 @@ impl RequestBucket {
         }
     }
 
-    /// The same bucket with another limit; requests taken so far still count.
+    /// Returns the bucket with another limit. Earlier requests still count.
     #[must_use]
     pub fn with_limit(mut self, limit: RequestLimit) -> Self {
         self.limit = limit;
@@ -60,16 +60,15 @@ impl RequestBucket {
         self.limit.counted
     }
 
-    /// How long `cost` requests must wait; zero if they may go now. `divisor` makes the bucket
-    /// smaller and slower. A cost above the burst counts as the burst, because it could never go
-    /// otherwise.
+    /// Returns how long `cost` requests must wait, or zero if they are allowed now. `divisor` makes the bucket smaller
+    /// and slower. A cost above the burst counts as the burst, because it would otherwise never be allowed.
     #[must_use]
     pub fn wait(&self, now: Time, cost: u32, divisor: u32) -> Span {
         let divisor = divisor.max(1);
         let burst = (self.limit.burst / divisor).max(1);
         let interval = self.limit.interval.times(u64::from(divisor));
-        let room = interval.times(u64::from(burst - cost.clamp(1, burst)));
-        self.full_at.since(now) - room
+        let tolerance = interval.times(u64::from(burst - cost.clamp(1, burst)));
+        self.full_at.since(now) - tolerance
     }
 
     /// The limit.
@@ -78,15 +77,15 @@ impl RequestBucket {
         self.limit
     }
 
-    /// When the bucket is full again without further requests.
+    /// When the bucket will be full again if no further requests arrive.
     #[must_use]
     pub fn full_at(&self) -> Time {
         self.full_at
     }
 
-    /// Requests that may go now.
+    /// The number of requests that are allowed now.
     #[must_use]
-    pub fn left(&self, now: Time) -> u32 {
+    pub fn remaining(&self, now: Time) -> u32 {
         let taken = self
             .full_at
             .since(now)
@@ -95,7 +94,7 @@ impl RequestBucket {
         self.limit.burst - taken.min(u64::from(self.limit.burst)) as u32
     }
 
-    /// Takes `cost` requests out.
+    /// Takes `cost` tokens from the bucket.
     pub fn take(&mut self, now: Time, cost: u32, divisor: u32) {
         let interval = self.limit.interval.times(u64::from(divisor.max(1)));
         self.full_at = self.full_at.max(now) + interval.times(u64::from(cost.max(1)));
@@ -121,9 +120,9 @@ mod tests {
             assert_eq!(bucket.wait(now, 1, 1), Span::ZERO);
             bucket.take(now, 1, 1);
         }
-        assert_eq!(bucket.left(now), 0);
-        assert_eq!(bucket.left(now + Span::from_ms(2_500)), 2);
-        assert_eq!(bucket.left(bucket.full_at()), 10);
+        assert_eq!(bucket.remaining(now), 0);
+        assert_eq!(bucket.remaining(now + Span::from_ms(2_500)), 2);
+        assert_eq!(bucket.remaining(bucket.full_at()), 10);
         assert_eq!(bucket.wait(now, 1, 1), Span::from_secs(1));
         assert_eq!(bucket.wait(now, 3, 1), Span::from_secs(3));
         let later = now + Span::from_secs(3);

@@ -1,12 +1,12 @@
-//! The life of a machine: built, booting, up, off, gone; and what faults do to its power.
+//! The lifecycle of a machine (built, booting, up, off, gone), and how faults affect its power.
 //!
-//! Must not know what runs on it: the world is told of each change and stops or starts the rest.
+//! Must not know what runs on a machine: the world is notified of each change, and stops or starts the rest.
 
 mod installed;
 mod power;
 
-use super::faults::ResourcePlace;
-use super::resources::{MachinePower, MachineRuntime, ResourceLife, SimResource, provider_id};
+use super::faults::ResourceLocation;
+use super::resources::{MachinePower, MachineRuntime, ResourceState, SimResource, provider_id};
 use super::{CloudEffect, CloudEnv, CloudEvent, SimAccount, SimCloud};
 use quorate_manifest::time::Span;
 use quorate_model::random::SeededRng;
@@ -15,7 +15,7 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 /// A machine that cannot start during a fault tries again after this time.
-const RETRY_WHILE_PAUSED: Span = Span::from_secs(5);
+const STARTUP_RETRY: Span = Span::from_secs(5);
 
 /// The true state of a machine.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -31,15 +31,15 @@ pub struct MachineFact<'a> {
 }
 
 impl SimCloud {
-    /// Adds a resource that existed before the run: a static host, or part of a cluster that a
-    /// scenario begins with. Its machine is up and its records are published at once.
+    /// Adds a resource that existed before the run: a static host, or part of a scenario's initial cluster. A machine
+    /// is up at once, and records are published at once.
     ///
     /// # Panics
     /// If its provider is unknown, or providers have no such resources.
     pub fn place_existing(&mut self, env: &mut dyn CloudEnv, desired: &Arc<Resource>) {
         let kind = desired.spec.kind();
         assert!(kind.at_provider(), "{} is not at a provider", desired.id);
-        let account = self.account(&desired.provider);
+        let account = self.account_index(&desired.provider);
         let serial = self.add_existing(env, account, desired);
         if kind == Kind::Machine {
             let runtime = self.runtime(serial);
@@ -61,18 +61,18 @@ impl SimCloud {
         &mut self,
         env: &dyn CloudEnv,
         account: usize,
-        wanted: &Arc<Resource>,
+        desired: &Arc<Resource>,
     ) -> usize {
         let prefix = self.accounts[account].profile.prefix;
-        let nth = self.resources.of(&wanted.id).len();
-        let provider_id = provider_id(prefix, account, &wanted.id, nth);
-        let mut resource = SimResource::new(account, wanted, provider_id, env.now());
-        if let ResourceSpec::Machine { existing, .. } = &wanted.spec {
+        let nth = self.resources.serials_of(&desired.id).len();
+        let provider_id = provider_id(prefix, account, &desired.id, nth);
+        let mut resource = SimResource::new(account, desired, provider_id, env.now());
+        if let ResourceSpec::Machine { existing, .. } = &desired.spec {
             let given = existing.as_ref().and_then(|at| at.parse().ok());
             self.accounts[account].machines += 1;
             resource.address = Some(match given {
                 Some(address) => self.resources.reserve(address),
-                None => self.resources.allocate(account, &wanted.id),
+                None => self.resources.allocate(account, &desired.id),
             });
         }
         self.resources.add(resource, None)
@@ -114,7 +114,7 @@ impl SimCloud {
         resource.runtime.as_mut().expect("only machines have power")
     }
 
-    /// Whether this is the machine that the world knows by its id: the oldest that is not deleted.
+    /// Whether this is the machine that the world knows by its id: the oldest one that is not being deleted.
     fn is_current(&self, serial: usize) -> bool {
         self.resources.machine(self.resources.all[serial].id()) == Some(serial)
     }
@@ -128,17 +128,17 @@ impl SimCloud {
         }
     }
 
-    pub(super) fn built(&mut self, env: &mut dyn CloudEnv, serial: usize) {
+    pub(super) fn on_built(&mut self, env: &mut dyn CloudEnv, serial: usize) {
         let resource = &self.resources.all[serial];
-        if resource.life != ResourceLife::Building {
+        if resource.state != ResourceState::Building {
             return;
         }
         let name = self.accounts[resource.account].account.name.as_str();
-        let at = ResourcePlace::of(&resource.desired.spec);
-        if self.faults.blocks_startup(name, at, false) {
-            env.after(RETRY_WHILE_PAUSED, CloudEvent::Built(serial as u64));
+        let location = ResourceLocation::of(&resource.desired.spec);
+        if self.faults.blocks_startup(name, location, false) {
+            env.after(STARTUP_RETRY, CloudEvent::Built(serial as u64));
         } else if resource.will_fail {
-            self.resources.all[serial].life = ResourceLife::Failed;
+            self.resources.all[serial].state = ResourceState::Failed;
         } else {
             self.power_on(env, serial);
         }
@@ -148,13 +148,13 @@ impl SimCloud {
         let resource = &mut self.resources.all[serial];
         assert!(
             matches!(
-                resource.life,
-                ResourceLife::Building | ResourceLife::Stopped | ResourceLife::Running
+                resource.state,
+                ResourceState::Building | ResourceState::Stopped | ResourceState::Running
             ),
             "{} can be switched on",
             resource.id()
         );
-        resource.life = ResourceLife::Running;
+        resource.state = ResourceState::Running;
         let (account, id) = (resource.account, resource.id().clone());
         let runtime = self.runtime(serial);
         assert_eq!(runtime.power, MachinePower::Off, "{id} is switched on once");
@@ -167,23 +167,23 @@ impl SimCloud {
         env.after(duration, CloudEvent::Booted(serial as u64, boot));
     }
 
-    pub(super) fn booted(&mut self, env: &mut dyn CloudEnv, serial: usize, boot: u32) {
+    pub(super) fn on_booted(&mut self, env: &mut dyn CloudEnv, serial: usize, boot: u32) {
         let runtime = self.runtime(serial);
         if runtime.boot != boot || runtime.power != MachinePower::Booting {
             return;
         }
         let resource = &self.resources.all[serial];
         let name = self.accounts[resource.account].account.name.as_str();
-        let at = ResourcePlace::of(&resource.desired.spec);
-        if self.faults.blocks_startup(name, at, true) {
-            return env.after(RETRY_WHILE_PAUSED, CloudEvent::Booted(serial as u64, boot));
+        let location = ResourceLocation::of(&resource.desired.spec);
+        if self.faults.blocks_startup(name, location, true) {
+            return env.after(STARTUP_RETRY, CloudEvent::Booted(serial as u64, boot));
         }
         self.runtime(serial).power = MachinePower::Up;
         self.report_up(env, serial);
     }
 
-    /// Resets a machine that runs or hangs. One that boots goes on with that, and one without power
-    /// stays off.
+    /// Resets a machine that is running or hung. A booting machine continues to boot, and a machine without power stays
+    /// off.
     pub(super) fn reset(&mut self, env: &mut dyn CloudEnv, serial: usize) {
         let power = self.runtime(serial).power;
         if matches!(power, MachinePower::Up | MachinePower::Paused) {
@@ -193,30 +193,30 @@ impl SimCloud {
     }
 
     fn cut_power(&mut self, env: &mut dyn CloudEnv, serial: usize, hard: bool) {
-        let first = self.is_current(serial);
+        let is_current = self.is_current(serial);
         let runtime = self.runtime(serial);
-        let was = runtime.power;
+        let previous = runtime.power;
         runtime.power = MachinePower::Off;
         runtime.locks.clear();
-        if first && matches!(was, MachinePower::Up | MachinePower::Paused) {
+        if is_current && matches!(previous, MachinePower::Up | MachinePower::Paused) {
             let machine = self.resources.all[serial].id().clone();
             env.changed(CloudEffect::MachineDown { machine, hard });
         }
     }
 
-    /// Begins the deletion of a machine: it is off now, and gone later.
-    pub(super) fn retire(&mut self, env: &mut dyn CloudEnv, serial: usize) {
-        let was_first = self.is_current(serial);
+    /// Starts the deletion of a machine: it is off now, and gone later.
+    pub(super) fn start_deletion(&mut self, env: &mut dyn CloudEnv, serial: usize) {
+        let was_current = self.is_current(serial);
         let resource = &mut self.resources.all[serial];
-        resource.life = ResourceLife::Deleting;
+        resource.state = ResourceState::Deleting;
         let (account, id) = (resource.account, resource.id().clone());
-        self.report_gone(env, serial, was_first);
+        self.report_gone(env, serial, was_current);
         let mut rng = self.rng(account, &id, serial as u64, "delete");
         let duration = self.accounts[account].profile.delete.draw(&mut rng);
         env.after(duration, CloudEvent::Deleted(serial as u64));
     }
 
-    pub(super) fn deleted(&mut self, env: &mut dyn CloudEnv, serial: usize) {
+    pub(super) fn on_deleted(&mut self, env: &mut dyn CloudEnv, serial: usize) {
         if self.resources.all[serial].exists() {
             self.remove(env, serial);
         }
@@ -224,21 +224,21 @@ impl SimCloud {
 
     /// Removes a machine at once, if it exists.
     pub(super) fn remove_machine(&mut self, env: &mut dyn CloudEnv, serial: usize) {
-        if !self.resources.all[serial].lives() {
+        if !self.resources.all[serial].is_active() {
             return;
         }
-        let was_first = self.is_current(serial);
+        let was_current = self.is_current(serial);
         self.remove(env, serial);
-        self.report_gone(env, serial, was_first);
+        self.report_gone(env, serial, was_current);
     }
 
     /// Tells the world that a machine is gone. A duplicate with the same id takes its place.
-    fn report_gone(&mut self, env: &mut dyn CloudEnv, serial: usize, was_first: bool) {
+    fn report_gone(&mut self, env: &mut dyn CloudEnv, serial: usize, was_current: bool) {
         self.runtime(serial).power = MachinePower::Off;
-        if was_first {
+        if was_current {
             let machine = self.resources.all[serial].id().clone();
             let next = self.resources.machine(&machine);
-            let deleted = self.resources.all[serial].life == ResourceLife::Deleting;
+            let deleted = self.resources.all[serial].state == ResourceState::Deleting;
             env.changed(CloudEffect::MachineGone { machine, deleted });
             if let Some(next) = next {
                 self.report_up(env, next);

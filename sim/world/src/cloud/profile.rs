@@ -11,13 +11,13 @@ use quorate_model::random::SeededRng;
 /// What a provider does when the same resource is created again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Idempotency {
-    /// The request carries a token; the same token yields the same resource, also after its end.
+    /// The request carries a token. The same token returns the same resource, even after its deletion.
     Token,
-    /// Like [`Self::Token`]; a new token meets a name that is taken.
+    /// Like [`Self::Token`], but a new token with a name that is taken causes a conflict.
     TokenAndName,
     /// Names are unique: `409`.
     Name,
-    /// The request is a PUT to the resource's own address.
+    /// The request is a PUT to the resource's own URL.
     Put,
     /// The provider creates a second resource.
     None,
@@ -47,33 +47,33 @@ impl LognormalTime {
 /// The behaviour of one provider's API.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct ProviderProfile {
-    /// From a request to its answer.
+    /// The latency from a request to its response.
     pub request: LognormalTime,
-    /// Of networks, firewalls and machines.
+    /// The idempotency rule for networks, firewalls and machines.
     pub idempotency: Idempotency,
-    /// Of record sets.
-    pub records: Idempotency,
-    /// The limits; a request must pass all that count it.
+    /// The idempotency rule for record sets.
+    pub record_idempotency: Idempotency,
+    /// The request limits. A request must pass every limit that counts it.
     pub limits: &'static [RequestLimit],
     /// After an exceeded limit, requests are refused for at least this time.
     pub penalty: Span,
-    /// Resources in one answer; a longer list costs several requests.
-    pub page: u32,
+    /// The number of resources in one response. A longer list costs several requests.
+    pub page_size: u32,
     /// Reads may lag behind writes by up to this time.
     pub lag: Span,
     /// From the accepted creation of a machine until it runs.
     pub build: LognormalTime,
-    /// From then until ssh answers.
+    /// From the time that a machine runs until ssh responds.
     pub boot: LognormalTime,
     /// From an accepted deletion of a machine until it is gone.
     pub delete: LognormalTime,
-    /// From an accepted change of records until the name servers answer with it.
+    /// From an accepted change of records until the name servers serve it.
     pub publish: LognormalTime,
     /// Whether machines need a private network, which must exist first.
-    pub network: bool,
+    pub requires_network: bool,
     /// The prefix of the provider's own ids.
     pub prefix: &'static str,
-    /// The notice that the provider gives before it takes a spot machine back.
+    /// The notice period before the provider reclaims a spot machine.
     pub notice: Span,
 }
 
@@ -89,17 +89,17 @@ const fn limit(counted: CountedRequests, burst: u32, interval_ms: u64) -> Reques
 const CLOUD: ProviderProfile = ProviderProfile {
     request: LognormalTime::new(250, 0.4),
     idempotency: Idempotency::Name,
-    records: Idempotency::Name,
+    record_idempotency: Idempotency::Name,
     limits: &[limit(CountedRequests::Any, 600, 100)],
     penalty: Span::ZERO,
-    page: 100,
+    page_size: 100,
     lag: Span::ZERO,
     build: LognormalTime::new(45_000, 0.35),
     // ssh and cloud-init: 15 to 60 s (kubeadm guides for cloud machines).
     boot: LognormalTime::new(22_000, 0.25),
     delete: LognormalTime::new(15_000, 0.4),
     publish: LognormalTime::new(5_000, 0.5),
-    network: true,
+    requires_network: true,
     prefix: "vm",
     notice: Span::from_secs(30),
 };
@@ -107,10 +107,10 @@ const CLOUD: ProviderProfile = ProviderProfile {
 /// A provider of DNS only.
 const DNS_PROVIDER: ProviderProfile = ProviderProfile {
     request: LognormalTime::new(120, 0.3),
-    records: Idempotency::Put,
+    record_idempotency: Idempotency::Put,
     limits: &[],
     publish: LognormalTime::new(1_000, 0.3),
-    network: false,
+    requires_network: false,
     prefix: "zone",
     ..CLOUD
 };
@@ -121,30 +121,29 @@ const DNS_PROVIDER: ProviderProfile = ProviderProfile {
 const HETZNER: ProviderProfile = ProviderProfile {
     request: LognormalTime::new(150, 0.4),
     limits: &[limit(CountedRequests::Any, 3_600, 1_000)],
-    page: 50,
+    page_size: 50,
     build: LognormalTime::new(22_000, 0.3),
     delete: LognormalTime::new(6_000, 0.4),
     prefix: "hcloud",
     ..CLOUD
 };
 
-/// AWS. EC2 user guide, "Ensuring idempotency" (`ClientToken`, valid for at least 24 h after
-/// termination) and "Request throttling" (RunInstances: 1000 resource tokens, refilled by 2 per
-/// second; TerminateInstances by 20 per second; reads: 100, by 20 per second); "Eventual
-/// consistency". Route 53 developer guide, "Quotas": 5 requests per second and account; UPSERT.
-/// EC2 has no token for networks; theirs follow the machines' rule here, because an adapter finds
-/// them by tag before it repeats. Spot notice: two minutes (EC2, "Spot interruption notices").
+/// AWS. EC2 user guide, "Ensuring idempotency" (`ClientToken`, valid for at least 24 h after termination) and "Request
+/// throttling" (RunInstances: 1000 resource tokens, refilled by 2 per second; TerminateInstances by 20 per second;
+/// reads: 100, by 20 per second); "Eventual consistency". Route 53 developer guide, "Quotas": 5 requests per second and
+/// account; UPSERT. EC2 has no token for networks, but they follow the machines' rule here, because an adapter looks
+/// them up by tag before it retries. Spot notice: two minutes (EC2, "Spot interruption notices").
 const AWS: ProviderProfile = ProviderProfile {
     request: LognormalTime::new(200, 0.4),
     idempotency: Idempotency::Token,
-    records: Idempotency::Put,
+    record_idempotency: Idempotency::Put,
     limits: &[
         limit(CountedRequests::Reads, 100, 50),
         limit(CountedRequests::Writes, 1_000, 500),
         limit(CountedRequests::Deletes, 1_000, 50),
         limit(CountedRequests::Records, 5, 200),
     ],
-    page: 1_000,
+    page_size: 1_000,
     lag: Span::from_secs(3),
     build: LognormalTime::new(30_000, 0.3),
     delete: LognormalTime::new(35_000, 0.3),
@@ -160,7 +159,7 @@ const AWS: ProviderProfile = ProviderProfile {
 const GCP: ProviderProfile = ProviderProfile {
     idempotency: Idempotency::TokenAndName,
     limits: &[limit(CountedRequests::Any, 1_500, 40)],
-    page: 500,
+    page_size: 500,
     build: LognormalTime::new(25_000, 0.3),
     delete: LognormalTime::new(40_000, 0.3),
     publish: LognormalTime::new(10_000, 0.5),
@@ -173,7 +172,7 @@ const GCP: ProviderProfile = ProviderProfile {
 const AZURE: ProviderProfile = ProviderProfile {
     request: LognormalTime::new(350, 0.4),
     idempotency: Idempotency::Put,
-    records: Idempotency::Put,
+    record_idempotency: Idempotency::Put,
     limits: &[
         limit(CountedRequests::Reads, 250, 40),
         limit(CountedRequests::Writes, 200, 100),
@@ -193,18 +192,18 @@ const DIGITALOCEAN: ProviderProfile = ProviderProfile {
         limit(CountedRequests::Any, 5_000, 720),
         limit(CountedRequests::Any, 250, 240),
     ],
-    page: 200,
+    page_size: 200,
     build: LognormalTime::new(35_000, 0.3),
     prefix: "droplet",
     ..CLOUD
 };
 
-/// OpenStack. Names are not unique (seen with nova 26: a second server of one name is accepted);
-/// limits are each deployment's own. ACTIVE after 2 to 11 s with a driver that does nothing.
+/// OpenStack. Names are not unique (observed with nova 26: a second server with the same name is accepted). Limits
+/// depend on the deployment. ACTIVE after 2 to 11 s with a no-op driver.
 const OPENSTACK: ProviderProfile = ProviderProfile {
     idempotency: Idempotency::None,
     limits: &[],
-    page: 1_000,
+    page_size: 1_000,
     build: LognormalTime::new(20_000, 0.4),
     delete: LognormalTime::new(6_000, 0.3),
     prefix: "nova",
@@ -215,34 +214,34 @@ const OPENSTACK: ProviderProfile = ProviderProfile {
 const LIBVIRT: ProviderProfile = ProviderProfile {
     request: LognormalTime::new(20, 0.3),
     limits: &[],
-    page: u32::MAX,
+    page_size: u32::MAX,
     build: LognormalTime::new(3_000, 0.3),
     boot: LognormalTime::new(12_000, 0.3),
     delete: LognormalTime::new(2_000, 0.3),
-    network: false,
+    requires_network: false,
     prefix: "dom",
     ..CLOUD
 };
 
-/// libvirt with machines that are containers. From start to services that answer 0.6 to 1.4 s in 22
-/// starts on a quiet host, 3.3 to 3.9 s in 3 on a busy one.
+/// libvirt with machines that are containers. Services responded 0.6 to 1.4 s after the start in 22 starts on an idle
+/// host, and after 3.3 to 3.9 s in 3 starts on a busy host.
 const LXC: ProviderProfile = ProviderProfile {
     build: LognormalTime::new(700, 0.3),
     boot: LognormalTime::new(2_000, 0.5),
     ..LIBVIRT
 };
 
-/// Static hosts: there is no API, the inventory answers.
+/// Static hosts: there is no API, and responses come from the inventory.
 const STATIC: ProviderProfile = ProviderProfile {
     request: LognormalTime::new(5, 0.1),
     prefix: "host",
     ..LIBVIRT
 };
 
-/// Cloudflare. "API rate limits": 1200 requests in five minutes, then refusal for five minutes. A
-/// record that exists already is an error.
+/// Cloudflare. "API rate limits": 1200 requests in five minutes, then refusal for five minutes. Creating a record that
+/// already exists is an error.
 const CLOUDFLARE: ProviderProfile = ProviderProfile {
-    records: Idempotency::Name,
+    record_idempotency: Idempotency::Name,
     limits: &[limit(CountedRequests::Any, 1_200, 250)],
     penalty: Span::from_secs(300),
     publish: LognormalTime::new(2_000, 0.4),
@@ -252,22 +251,22 @@ const CLOUDFLARE: ProviderProfile = ProviderProfile {
 /// Exoscale. Its OpenAPI document has neither an idempotency key nor pages.
 const EXOSCALE: ProviderProfile = ProviderProfile {
     idempotency: Idempotency::None,
-    page: u32::MAX,
+    page_size: u32::MAX,
     ..CLOUD
 };
 
 /// OCI. Its Python SDK sends `opc-retry-token` with a creation, and replaces a record set with PUT.
 const OCI: ProviderProfile = ProviderProfile {
     idempotency: Idempotency::Token,
-    records: Idempotency::Put,
+    record_idempotency: Idempotency::Put,
     ..CLOUD
 };
 
 /// Verda. Its SDKs have no idempotency key, no pages and no private networks.
 const VERDA: ProviderProfile = ProviderProfile {
     idempotency: Idempotency::None,
-    page: u32::MAX,
-    network: false,
+    page_size: u32::MAX,
+    requires_network: false,
     ..CLOUD
 };
 
@@ -280,12 +279,12 @@ const CLOUDRIFT: ProviderProfile = ProviderProfile {
 
 /// Whether a provider's machines are containers, as those of libvirt's LXC driver are.
 #[must_use]
-pub fn containers(provider: &Provider) -> bool {
+pub fn uses_containers(provider: &Provider) -> bool {
     let endpoint = provider.endpoint.as_deref().unwrap_or_default();
     provider.kind == ProviderKind::Libvirt && endpoint.starts_with("lxc")
 }
 
-/// The profile of a kind of provider; `containers`: its machines are containers.
+/// Returns the profile of a kind of provider. `containers` is true if its machines are containers.
 #[must_use]
 pub const fn profile(kind: ProviderKind, containers: bool) -> &'static ProviderProfile {
     match kind {

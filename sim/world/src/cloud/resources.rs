@@ -1,5 +1,4 @@
-//! The true state of all resources at the providers. Inside the simulated world only requests read
-//! it.
+//! The true state of all resources at the providers. The simulated world reads it only through requests.
 //!
 //! Must not know requests or the rules of a provider.
 
@@ -14,7 +13,7 @@ use std::sync::Arc;
 
 /// The state of a resource at its provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum ResourceLife {
+pub(super) enum ResourceState {
     Building,
     Running,
     Stopped,
@@ -29,11 +28,11 @@ pub enum MachinePower {
     /// Being built, stopped or killed.
     #[default]
     Off,
-    /// Switched on; ssh does not answer yet.
+    /// Switched on, but ssh does not respond yet.
     Booting,
-    /// ssh answers.
+    /// ssh responds.
     Up,
-    /// Paused with its memory.
+    /// Paused, with its memory intact.
     Paused,
 }
 
@@ -62,20 +61,20 @@ impl InstalledResource {
     }
 
     /// A component that a call installs; a mesh peer keeps its existing key.
-    pub(super) fn new(resource: &Arc<Resource>, call: &Call, before: Option<&Self>) -> Self {
+    pub(super) fn new(resource: &Arc<Resource>, call: &Call, previous: Option<&Self>) -> Self {
         let machine = resource.id.machine();
-        let print = resource.spec.fingerprint_with(&call.addresses);
+        let spec_fingerprint = resource.spec.fingerprint_with(&call.addresses);
         let (fingerprint, mesh_key) = match resource.spec.kind() {
             Kind::Links => {
                 let table = call.peers.fingerprint();
-                (links_fingerprint(print, table, &machine), None)
+                (links_fingerprint(spec_fingerprint, table, &machine), None)
             }
             Kind::Peer => {
-                let kept = before.and_then(|before| before.mesh_key);
-                let made = || MeshKey::simulated(&machine, call.key.0);
-                (print, Some(kept.unwrap_or_else(made)))
+                let existing_key = previous.and_then(|previous| previous.mesh_key);
+                let new_key = || MeshKey::simulated(&machine, call.key.0);
+                (spec_fingerprint, Some(existing_key.unwrap_or_else(new_key)))
             }
-            _ => (print, None),
+            _ => (spec_fingerprint, None),
         };
         Self {
             resource: Arc::clone(resource),
@@ -91,12 +90,12 @@ impl InstalledResource {
 #[derive(Debug, Clone, Default)]
 pub(super) struct MachineRuntime {
     pub(super) power: MachinePower,
-    /// Counts boots: work that began before a boot does not end after it.
+    /// The number of boots. Work that started before a reboot never completes.
     pub(super) boot: u32,
     pub(super) installed: BTreeMap<ResourceId, InstalledResource>,
     /// Components that a request is installing or removing, with the number of the request.
     pub(super) locks: BTreeMap<ResourceId, u64>,
-    /// The state that changed it last.
+    /// The serial of the Quorate state that last changed the machine.
     pub(super) serial: Option<quorate_model::call::StateSerial>,
 }
 
@@ -110,16 +109,16 @@ pub(super) struct SimResource {
     pub(super) provider_id: String,
     /// The only address of a machine. It is public unless the machine's spec is private.
     pub(super) address: Option<Ipv4Addr>,
-    pub(super) life: ResourceLife,
-    pub(super) made_at: Time,
+    pub(super) state: ResourceState,
+    pub(super) created_at: Time,
     pub(super) gone_at: Option<Time>,
-    /// Reads show it from this time on.
-    pub(super) shown_from: Time,
-    /// Reads may show it until then, though it is gone.
-    pub(super) shown_until: Time,
-    /// Its construction will end in an error.
+    /// Reads show the resource from this time on.
+    pub(super) visible_from: Time,
+    /// Reads may show the resource until this time, even though it is gone.
+    pub(super) visible_until: Time,
+    /// Whether building the machine will fail.
     pub(super) will_fail: bool,
-    /// Counts changes of a record set; `published` is the one that name servers answer with.
+    /// The number of changes to a record set. `published` is the revision that the name servers serve.
     pub(super) revision: u32,
     pub(super) published: u32,
     pub(super) addresses: Vec<(ResourceId, Ipv4Addr)>,
@@ -142,11 +141,11 @@ impl SimResource {
             fingerprint: desired.spec.fingerprint(),
             provider_id,
             address: None,
-            life: ResourceLife::Running,
-            made_at: now,
+            state: ResourceState::Running,
+            created_at: now,
             gone_at: None,
-            shown_from: now,
-            shown_until: now,
+            visible_from: now,
+            visible_until: now,
             will_fail: false,
             revision: 0,
             published: 0,
@@ -160,15 +159,15 @@ impl SimResource {
         &self.desired.id
     }
 
-    pub(super) fn lives(&self) -> bool {
-        !matches!(self.life, ResourceLife::Deleting | ResourceLife::Gone)
+    pub(super) fn is_active(&self) -> bool {
+        !matches!(self.state, ResourceState::Deleting | ResourceState::Gone)
     }
 
     pub(super) fn exists(&self) -> bool {
-        self.life != ResourceLife::Gone
+        self.state != ResourceState::Gone
     }
 
-    /// Whether the orchestrator created it: a static host existed before, and stays.
+    /// Whether the orchestrator created the resource. A static host existed before, and is never deleted.
     pub(super) fn is_created(&self) -> bool {
         !matches!(
             self.desired.spec,
@@ -179,18 +178,18 @@ impl SimResource {
         )
     }
 
-    pub(super) fn shown(&self, now: Time) -> bool {
-        now >= self.shown_from && (self.exists() || now < self.shown_until)
+    pub(super) fn is_visible(&self, now: Time) -> bool {
+        now >= self.visible_from && (self.exists() || now < self.visible_until)
     }
 
-    pub(super) fn seen(&self) -> ProviderResource {
-        let state = match self.life {
-            ResourceLife::Building => MachineState::Building,
-            ResourceLife::Running => MachineState::Running,
-            ResourceLife::Stopped | ResourceLife::Deleting | ResourceLife::Gone => {
+    pub(super) fn view(&self) -> ProviderResource {
+        let state = match self.state {
+            ResourceState::Building => MachineState::Building,
+            ResourceState::Running => MachineState::Running,
+            ResourceState::Stopped | ResourceState::Deleting | ResourceState::Gone => {
                 MachineState::Stopped
             }
-            ResourceLife::Failed => MachineState::Error,
+            ResourceState::Failed => MachineState::Error,
         };
         let is_private = self.desired.spec.creation().is_some_and(|it| it.private);
         ProviderResource {
@@ -201,9 +200,9 @@ impl SimResource {
             state,
             address: self.address.filter(|_| !is_private),
             private: self.address.filter(|_| is_private),
-            powered_off: self.life == ResourceLife::Stopped,
+            powered_off: self.state == ResourceState::Stopped,
             host_key: None,
-            fields: self.desired.spec.shown_fields(),
+            fields: self.desired.spec.reported_fields(),
         }
     }
 }
@@ -214,8 +213,8 @@ pub(super) struct SimResources {
     pub(super) all: Vec<SimResource>,
     by_id: BTreeMap<ResourceId, Vec<usize>>,
     by_key: BTreeMap<(usize, IdempotencyKey), usize>,
-    taken: BTreeSet<Ipv4Addr>,
-    /// The accounts and regions that have a network of the account's administrators. No list shows it.
+    used_addresses: BTreeSet<Ipv4Addr>,
+    /// The accounts and regions with a network that the account's administrators created. Lists do not show it.
     pub(super) foreign_networks: BTreeSet<(usize, String)>,
 }
 
@@ -225,42 +224,42 @@ const ADDRESSES: u32 = 1 << 17;
 
 impl SimResources {
     /// Serial numbers of all resources that ever had this id, the oldest first.
-    pub(super) fn of(&self, id: &ResourceId) -> &[usize] {
+    pub(super) fn serials_of(&self, id: &ResourceId) -> &[usize] {
         self.by_id.get(id).map_or(&[], Vec::as_slice)
     }
 
-    fn first(&self, id: &ResourceId, wanted: impl Fn(&SimResource) -> bool) -> Option<usize> {
-        let mut all = self.of(id).iter().copied();
-        all.find(|&serial| wanted(&self.all[serial]))
+    fn first(&self, id: &ResourceId, predicate: impl Fn(&SimResource) -> bool) -> Option<usize> {
+        let mut all = self.serials_of(id).iter().copied();
+        all.find(|&serial| predicate(&self.all[serial]))
     }
 
-    /// The resource in use: the oldest that is not being deleted.
-    pub(super) fn living(&self, account: usize, id: &ResourceId) -> Option<usize> {
+    /// Returns the resource in use: the oldest one that is not being deleted.
+    pub(super) fn active(&self, account: usize, id: &ResourceId) -> Option<usize> {
         self.first(id, |resource| {
-            resource.account == account && resource.lives()
+            resource.account == account && resource.is_active()
         })
     }
 
-    /// The resource that is being deleted.
-    pub(super) fn leaving(&self, account: usize, id: &ResourceId) -> Option<usize> {
-        let leaves = |resource: &SimResource| {
-            resource.account == account && resource.life == ResourceLife::Deleting
+    pub(super) fn being_deleted(&self, account: usize, id: &ResourceId) -> Option<usize> {
+        let is_deleting = |resource: &SimResource| {
+            resource.account == account && resource.state == ResourceState::Deleting
         };
-        self.first(id, leaves)
+        self.first(id, is_deleting)
     }
 
-    /// The resource that a read shows for this id.
-    pub(super) fn shown(&self, account: usize, id: &ResourceId, now: Time) -> Option<usize> {
-        let here = |resource: &SimResource| resource.account == account && resource.shown(now);
-        self.first(id, |resource| here(resource) && resource.lives())
-            .or_else(|| self.first(id, |resource| here(resource) && resource.exists()))
-            .or_else(|| self.first(id, here))
+    /// Returns the resource that a read shows for this id.
+    pub(super) fn visible(&self, account: usize, id: &ResourceId, now: Time) -> Option<usize> {
+        let is_listed =
+            |resource: &SimResource| resource.account == account && resource.is_visible(now);
+        self.first(id, |resource| is_listed(resource) && resource.is_active())
+            .or_else(|| self.first(id, |resource| is_listed(resource) && resource.exists()))
+            .or_else(|| self.first(id, is_listed))
     }
 
     /// The machine that the world knows by this id.
     pub(super) fn machine(&self, id: &ResourceId) -> Option<usize> {
         self.first(id, |resource| {
-            resource.kind == Kind::Machine && resource.lives()
+            resource.kind == Kind::Machine && resource.is_active()
         })
     }
 
@@ -269,15 +268,16 @@ impl SimResources {
     }
 
     /// Whether machines still use a network or a firewall.
-    pub(super) fn in_use(&self, holder: &SimResource) -> bool {
-        let holds = |resource: &&SimResource| {
-            resource.account == holder.account
+    pub(super) fn in_use(&self, shared: &SimResource) -> bool {
+        let uses_it = |resource: &&SimResource| {
+            resource.account == shared.account
                 && resource.kind == Kind::Machine
                 && resource.exists()
-                && cluster(resource.id()) == cluster(holder.id())
-                && region(&resource.desired.spec) == region(&holder.desired.spec)
+                && cluster(resource.id()) == cluster(shared.id())
+                && region(&resource.desired.spec) == region(&shared.desired.spec)
         };
-        matches!(holder.kind, Kind::Network | Kind::Firewall) && self.all.iter().any(|t| holds(&t))
+        matches!(shared.kind, Kind::Network | Kind::Firewall)
+            && self.all.iter().any(|t| uses_it(&t))
     }
 
     /// The private network for a new machine.
@@ -285,33 +285,33 @@ impl SimResources {
         let fits = |resource: &SimResource| {
             resource.account == account
                 && resource.kind == Kind::Network
-                && resource.lives()
+                && resource.is_active()
                 && cluster(resource.id()) == cluster(&machine.id)
                 && region(&resource.desired.spec) == region(&machine.spec)
         };
         self.all.iter().position(fits)
     }
 
-    /// Allocates a public address from the machine's id and the number of earlier machines with it,
-    /// so that other machines do not change it. If it is taken, the next free address is used.
+    /// Allocates a public address. It depends on the machine's id and the number of earlier machines with that id, so
+    /// that other machines do not change it. If it is taken, the next free address is used.
     pub(super) fn allocate(&mut self, account: usize, id: &ResourceId) -> Ipv4Addr {
         assert!(
-            self.taken.len() < ADDRESSES as usize,
+            self.used_addresses.len() < ADDRESSES as usize,
             "more machines than addresses"
         );
-        let nth = self.of(id).len() as u64;
+        let nth = self.serials_of(id).len() as u64;
         let start = mix(id.stable_hash() ^ mix(account as u64 ^ nth << 32)) as u32;
         let free = (0..ADDRESSES)
             .map(|step| Ipv4Addr::from(FIRST_ADDRESS + start.wrapping_add(step) % ADDRESSES))
-            .find(|address| !self.taken.contains(address))
+            .find(|address| !self.used_addresses.contains(address))
             .expect("an address is left");
-        self.taken.insert(free);
+        self.used_addresses.insert(free);
         free
     }
 
     /// Reserves a given address.
     pub(super) fn reserve(&mut self, address: Ipv4Addr) -> Ipv4Addr {
-        self.taken.insert(address);
+        self.used_addresses.insert(address);
         address
     }
 
@@ -344,5 +344,5 @@ pub(super) fn cluster(id: &ResourceId) -> &str {
 }
 
 fn region(spec: &ResourceSpec) -> &str {
-    super::faults::ResourcePlace::of(spec).region
+    super::faults::ResourceLocation::of(spec).region
 }

@@ -1,7 +1,7 @@
-//! Calls to machines over ssh: log in, read or change the machine, return the answer.
+//! Calls to machines over ssh: log in, read or change the machine, and return the response.
 //!
-//! Work continues when the connection breaks, and ends when the machine does. Must not know what
-//! the installed components do; the cluster's adapter installs what kubeadm sets up.
+//! Work continues if the connection breaks, and stops if the machine goes down. Must not know what the installed
+//! components do; the cluster's adapter installs the components that kubeadm sets up.
 
 use super::profile::LognormalTime;
 use super::resources::{InstalledResource, MachinePower, MachineRuntime};
@@ -98,7 +98,7 @@ impl SimCloud {
     pub(super) fn connect(&mut self, env: &mut dyn CloudEnv, number: u64) {
         let call = Arc::clone(&self.requests[&number].call);
         let up = self.machine_with_ssh(&call);
-        let path = env.reachable(&call.target.machine());
+        let path = env.delay_to(&call.target.machine());
         let (Some((serial, boot)), Some(delay)) = (up, path) else {
             let detail = match env.jump_node_problem(&call.target.machine()) {
                 Some(problem) => format!("no SSH connection, because {problem}"),
@@ -136,33 +136,39 @@ impl SimCloud {
                 }
                 _ => false,
             });
-        match listens.then(|| env.reachable(&machine)).flatten() {
+        match listens.then(|| env.delay_to(&machine)).flatten() {
             Some(delay) => self.reply(env, number, delay.times(2), Ok(Reply::Done)),
             None => self.reply(env, number, CONNECT_TIMEOUT, Ok(Reply::Absent)),
         }
     }
 
-    /// The peers that a machine has handshakes with. The model has none from before a path was cut.
+    /// Returns the peers with which a machine has handshakes. The model keeps no handshakes from before a path was cut.
     fn handshakes(&self, env: &dyn CloudEnv, machine: &ResourceId) -> Reply {
         let (_, peers) = self.mesh(machine);
-        let heard = peers.values().filter(|peer| {
+        let connected = peers.values().filter(|peer| {
             let (key, links) = self.mesh(&peer.machine);
             key == Some(peer.key)
                 && links.get(machine).is_some()
-                && env.is_heard_by(&peer.machine, machine)
+                && env.is_connected_to(&peer.machine, machine)
         });
-        Reply::Handshakes(heard.map(|peer| (peer.key, Span::ZERO)).collect())
+        Reply::Handshakes(connected.map(|peer| (peer.key, Span::ZERO)).collect())
     }
 
-    /// The machine at the address that the caller knows, and its boot number, if ssh answers there.
+    /// Returns the machine at the address that the caller knows, and its boot count, if ssh responds there.
     fn machine_with_ssh(&self, call: &Call) -> Option<(usize, u32)> {
         let id = call.target.machine();
         let known = call.addresses.iter().find(|(of, _)| *of == id);
         let serial = match known {
-            Some((_, address)) => self.resources.of(&id).iter().copied().find(|&serial| {
-                let resource = &self.resources.all[serial];
-                resource.lives() && resource.address == Some(*address)
-            })?,
+            Some((_, address)) => {
+                self.resources
+                    .serials_of(&id)
+                    .iter()
+                    .copied()
+                    .find(|&serial| {
+                        let resource = &self.resources.all[serial];
+                        resource.is_active() && resource.address == Some(*address)
+                    })?
+            }
             None => self.resources.machine(&id)?,
         };
         let runtime = self.resources.all[serial].runtime.as_ref()?;
@@ -174,8 +180,8 @@ impl SimCloud {
         (runtime.boot == boot).then_some(runtime.power)
     }
 
-    /// The login is complete: the work of the call begins.
-    pub(super) fn begin_work(&mut self, env: &mut dyn CloudEnv, number: u64) {
+    /// Starts the work of a call after the login is complete.
+    pub(super) fn start_work(&mut self, env: &mut dyn CloudEnv, number: u64) {
         let request = &self.requests[&number];
         let (serial, boot) = request.machine.expect("it was connected");
         let (call, one_way) = (Arc::clone(&request.call), request.one_way);
@@ -193,15 +199,15 @@ impl SimCloud {
         };
         if call.verb.mutates() {
             let locks = &mut self.runtime(serial).locks;
-            let before = locks.insert(call.target.clone(), number);
-            assert!(before.is_none(), "{} is worked on once", call.target);
+            let previous = locks.insert(call.target.clone(), number);
+            assert!(previous.is_none(), "{} is worked on once", call.target);
         }
         let request = self.requests.get_mut(&number).expect("it is under way");
         let duration = duration.draw(&mut request.rng);
         env.after(duration, CloudEvent::WorkDone(number));
     }
 
-    /// The work of the call ends, if the machine has run since it began.
+    /// Completes the work of a call, if the machine has been running since the work started.
     pub(super) fn end_work(&mut self, env: &mut dyn CloudEnv, number: u64) {
         let request = &self.requests[&number];
         let (serial, boot) = request.machine.expect("it was connected");
@@ -216,20 +222,20 @@ impl SimCloud {
             }
         }
         if call.verb.mutates() {
-            let held = self.runtime(serial).locks.remove(&call.target);
-            assert_eq!(held, Some(number), "the lock of {} was kept", call.target);
+            let holder = self.runtime(serial).locks.remove(&call.target);
+            assert_eq!(holder, Some(number), "the lock of {} was kept", call.target);
         }
-        let outcome = self.finish_work(env, serial, &call);
-        match env.reachable(&call.target.machine()) {
+        let outcome = self.apply_call(env, serial, &call);
+        match env.delay_to(&call.target.machine()) {
             Some(delay) => self.reply(env, number, delay, outcome),
             None => self.lose(env, number, outcome.is_ok()),
         }
     }
 
-    fn finish_work(&mut self, env: &mut dyn CloudEnv, serial: usize, call: &Call) -> CallResult {
+    fn apply_call(&mut self, env: &mut dyn CloudEnv, serial: usize, call: &Call) -> CallResult {
         let machine = call.target.machine();
         if call.verb == Verb::Probe {
-            let mut report = view(self.runtime(serial));
+            let mut report = machine_report(self.runtime(serial));
             env.complete_report(&machine, &mut report);
             return Ok(Reply::Machine(report));
         }
@@ -261,13 +267,13 @@ impl SimCloud {
             });
         }
         Ok(match resource.spec.kind() {
-            Kind::Peer => Reply::Machine(view(self.runtime(serial))),
+            Kind::Peer => Reply::Machine(machine_report(self.runtime(serial))),
             _ => Reply::Done,
         })
     }
 }
 
-/// How long the work will take, or why it cannot begin.
+/// Returns how long the work will take, or why it cannot start.
 fn work_time(runtime: &MachineRuntime, call: &Call) -> Result<LognormalTime, ApiError> {
     let invalid = |detail: String| Err(ApiError::new(ErrorClass::Invalid, detail));
     if runtime.locks.contains_key(&call.target) && call.verb.mutates() {
@@ -276,15 +282,15 @@ fn work_time(runtime: &MachineRuntime, call: &Call) -> Result<LognormalTime, Api
             "another run holds the lock",
         ));
     }
-    let there = runtime.installed.get(&call.target);
+    let existing = runtime.installed.get(&call.target);
     match (call.verb, &call.resource) {
         (Verb::Probe | Verb::Read, _) => Ok(PROBE_TIME),
         (Verb::Delete, _) => {
-            Ok(there.map_or(PROBE_TIME, |it| removal_time(it.resource.spec.kind())))
+            Ok(existing.map_or(PROBE_TIME, |it| removal_time(it.resource.spec.kind())))
         }
-        (Verb::Create | Verb::Update, Some(wanted)) => {
-            let kind = wanted.spec.kind();
-            let Some(duration) = install_time(kind).filter(|_| wanted.id == call.target) else {
+        (Verb::Create | Verb::Update, Some(desired)) => {
+            let kind = desired.spec.kind();
+            let Some(duration) = install_time(kind).filter(|_| desired.id == call.target) else {
                 return invalid(format!("{kind} {} is not put there by ssh", call.target));
             };
             let has = |kind| {
@@ -297,8 +303,8 @@ fn work_time(runtime: &MachineRuntime, call: &Call) -> Result<LognormalTime, Api
                 let detail = format!("a {kind} needs a {missing} there");
                 return Err(ApiError::new(ErrorClass::NotFound, detail));
             }
-            let done = there.is_some_and(|it| {
-                it.resource.spec == wanted.spec
+            let done = existing.is_some_and(|it| {
+                it.resource.spec == desired.spec
                     && it.addresses == call.addresses
                     && it.peers == call.peers
             });
@@ -326,8 +332,8 @@ fn work_time(runtime: &MachineRuntime, call: &Call) -> Result<LognormalTime, Api
     }
 }
 
-/// Removes a component from a machine. Without the host's packages nothing else works, so removing
-/// those removes all components, the last one first.
+/// Removes a component from a machine. Nothing else works without the host's packages, so removing the host removes all
+/// components, in reverse order.
 fn remove_installed(runtime: &mut MachineRuntime, call: &Call) -> Vec<InstalledResource> {
     if call.kind != Kind::Host {
         return runtime.installed.remove(&call.target).into_iter().collect();
@@ -339,7 +345,7 @@ fn remove_installed(runtime: &mut MachineRuntime, call: &Call) -> Vec<InstalledR
     all
 }
 
-fn view(runtime: &MachineRuntime) -> MachineReport {
+fn machine_report(runtime: &MachineRuntime) -> MachineReport {
     let mut installed = Vec::with_capacity(runtime.installed.len());
     let mut report = MachineReport::default();
     for it in runtime.installed.values() {

@@ -25,11 +25,11 @@ use std::sync::Arc;
 #[derive(Default)]
 struct TestCloudEnv {
     queue: SimQueue<CloudEvent>,
-    answers: BTreeMap<CallId, (Time, CallResult)>,
+    responses: BTreeMap<CallId, (Time, CallResult)>,
     deadlines: BTreeMap<CallId, Time>,
     changes: Vec<(Time, CloudEffect)>,
     notes: Vec<CloudNote>,
-    dark: BTreeSet<ResourceId>,
+    unreachable: BTreeSet<ResourceId>,
 }
 
 impl CloudEnv for TestCloudEnv {
@@ -40,14 +40,14 @@ impl CloudEnv for TestCloudEnv {
         assert!(delay >= Span::from_ms(1), "{event:?} takes no time");
         self.queue.after(delay, event);
     }
-    fn answer(&mut self, call: CallId, outcome: CallResult) {
+    fn respond(&mut self, call: CallId, outcome: CallResult) {
         let now = self.now();
         assert!(now < self.deadlines[&call], "{call:?} is answered too late");
-        let before = self.answers.insert(call, (now, outcome));
+        let before = self.responses.insert(call, (now, outcome));
         assert!(before.is_none(), "{call:?} is answered twice");
     }
-    fn reachable(&mut self, machine: &ResourceId) -> Option<Span> {
-        (!self.dark.contains(machine)).then(|| Span::from_ms(15))
+    fn delay_to(&mut self, machine: &ResourceId) -> Option<Span> {
+        (!self.unreachable.contains(machine)).then(|| Span::from_ms(15))
     }
     fn changed(&mut self, change: CloudEffect) {
         let now = self.now();
@@ -65,7 +65,7 @@ struct CloudFixture {
     calls: u64,
 }
 
-/// All kinds of providers with machines and an API, one for DNS only, and one with static hosts.
+/// Every kind of provider with machines and an API, one DNS-only provider, and one with static hosts.
 const KINDS: [(&str, ProviderKind); 9] = [
     ("htz", ProviderKind::Hetzner),
     ("aws", ProviderKind::Aws),
@@ -110,10 +110,10 @@ fn machine_at(provider: &str, nth: u32) -> Arc<Resource> {
     )
 }
 
-fn own_host(nth: u32, at: &str) -> Arc<Resource> {
+fn static_host(nth: u32, address: &str) -> Arc<Resource> {
     let mut host = (*machine_at("own", nth)).clone();
     if let ResourceSpec::Machine { existing, .. } = &mut host.spec {
-        *existing = Some(at.to_owned());
+        *existing = Some(address.to_owned());
     }
     Arc::new(host)
 }
@@ -142,7 +142,7 @@ fn os(machine: &Resource) -> Arc<Resource> {
     let kubernetes = "1.35.2".to_owned();
     let spec = ResourceSpec::Host {
         kubernetes,
-        plane: false,
+        is_control_plane: false,
         pods: None,
         iscsi: false,
         egress: quorate_manifest::manifest::Egress::default(),
@@ -167,7 +167,7 @@ fn links(machine: &Resource) -> Arc<Resource> {
     on(machine, "links", ResourceSpec::Links { keepalive_s: 25 })
 }
 
-fn place() -> NodeMetadata {
+fn node_metadata() -> NodeMetadata {
     NodeMetadata {
         labels: Vec::new(),
         annotations: Vec::new(),
@@ -175,12 +175,12 @@ fn place() -> NodeMetadata {
     }
 }
 
-fn plane(machine: &Resource) -> Arc<Resource> {
+fn control_plane(machine: &Resource) -> Arc<Resource> {
     let spec = ResourceSpec::ControlPlane {
         version: "1.35.2".into(),
         address: [10, 88, 0, 1].into(),
         names: Vec::new(),
-        place: place(),
+        metadata: node_metadata(),
         settings: NodeSettings::default(),
     };
     on(machine, "control-plane", spec)
@@ -201,9 +201,9 @@ fn balancer(machine: &Resource, name: &str) -> Arc<Resource> {
     on(machine, name, spec)
 }
 
-fn call(lane: &str, verb: Verb, resource: &Arc<Resource>) -> Call {
+fn call(adapter: &str, verb: Verb, resource: &Arc<Resource>) -> Call {
     Call {
-        adapter: match lane {
+        adapter: match adapter {
             "hosts" => AdapterId::Machines,
             name => AdapterId::Provider(name.into()),
         },
@@ -219,8 +219,7 @@ fn call(lane: &str, verb: Verb, resource: &Arc<Resource>) -> Call {
 }
 
 impl CloudFixture {
-    /// Sends a call.
-    fn put(&mut self, call: Call, timeout: Span) -> CallId {
+    fn send(&mut self, call: Call, timeout: Span) -> CallId {
         self.calls += 1;
         let (id, deadline) = (CallId(self.calls), self.env.now() + timeout);
         self.env.deadlines.insert(id, deadline);
@@ -228,34 +227,34 @@ impl CloudFixture {
         id
     }
 
-    /// Sends a call and waits for its answer, or for its deadline as a driver does.
-    fn ask(&mut self, call: Call) -> CallResult {
-        let id = self.put(call, Span::from_secs(300));
+    /// Sends a call and waits for its response, or for its deadline, as a driver does.
+    fn request(&mut self, call: Call) -> CallResult {
+        let id = self.send(call, Span::from_secs(300));
         let deadline = self.env.deadlines[&id];
-        while !self.env.answers.contains_key(&id) {
+        while !self.env.responses.contains_key(&id) {
             match self.env.queue.pop_until(deadline) {
                 Some(event) => self.cloud.handle(&mut self.env, event),
                 None => return Err(ApiError::new(ErrorClass::Unknown, "no answer")),
             }
         }
-        self.env.answers[&id].1.clone()
+        self.env.responses[&id].1.clone()
     }
 
     fn provider(&mut self, verb: Verb, resource: &Arc<Resource>) -> CallResult {
-        let lane = resource.provider.clone();
-        self.ask(call(&lane, verb, resource))
+        let adapter = resource.provider.clone();
+        self.request(call(&adapter, verb, resource))
     }
 
     fn host(&mut self, verb: Verb, resource: &Arc<Resource>) -> CallResult {
-        self.ask(call("hosts", verb, resource))
+        self.request(call("hosts", verb, resource))
     }
 
     fn list(&mut self, provider: &str) -> CallResult {
         let cluster = resource("shop", provider, machine_at(provider, 1).spec.clone());
-        self.ask(call(provider, Verb::List, &cluster))
+        self.request(call(provider, Verb::List, &cluster))
     }
 
-    fn pass(&mut self, span: Span) {
+    fn advance(&mut self, span: Span) {
         let until = self.env.now() + span;
         while let Some(event) = self.env.queue.pop_until(until) {
             self.cloud.handle(&mut self.env, event);
@@ -266,17 +265,17 @@ impl CloudFixture {
     fn up(&mut self, provider: &str, nth: u32) -> Arc<Resource> {
         let machine = machine_at(provider, nth);
         self.network(provider);
-        seen(self.provider(Verb::Create, &machine));
-        self.pass(Span::from_secs(400));
+        expect_exists(self.provider(Verb::Create, &machine));
+        self.advance(Span::from_secs(400));
         assert!(self.is_up(&machine), "{} is up after 400 s", machine.id);
         machine
     }
 
     fn network(&mut self, provider: &str) {
         let network = network_at(provider);
-        if !self.cloud.owned().any(|owned| owned.seen.id == network.id) {
-            seen(self.provider(Verb::Create, &network));
-            self.pass(Span::from_secs(4));
+        if !self.cloud.owned().any(|owned| owned.view.id == network.id) {
+            expect_exists(self.provider(Verb::Create, &network));
+            self.advance(Span::from_secs(4));
         }
     }
 
@@ -286,12 +285,12 @@ impl CloudFixture {
     }
 
     fn count(&self, resource: &Resource) -> usize {
-        let same = |owned: &super::OwnedResource<'_>| owned.seen.id == resource.id;
+        let same = |owned: &super::OwnedResource<'_>| owned.view.id == resource.id;
         self.cloud.owned().filter(same).count()
     }
 }
 
-fn seen(outcome: CallResult) -> ProviderResource {
+fn expect_exists(outcome: CallResult) -> ProviderResource {
     match outcome {
         Ok(Reply::Exists(seen)) => seen,
         other => panic!("expected to see something, got {other:?}"),
@@ -303,5 +302,5 @@ fn class(outcome: CallResult) -> ErrorClass {
 }
 
 fn state(outcome: CallResult) -> MachineState {
-    seen(outcome).state
+    expect_exists(outcome).state
 }

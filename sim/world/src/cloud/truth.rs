@@ -9,15 +9,15 @@ use quorate_model::call::{AdapterId, ErrorClass, ProviderResource, Verb};
 use quorate_model::resource::{Kind, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How a request ended for its caller.
+/// The result of a request, as its caller sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum CallerResult {
-    /// The caller got a good answer.
-    Answered,
+    /// The caller got a successful response.
+    Succeeded,
     /// The caller got an API error of this class.
     Failed(ErrorClass),
-    /// No answer came in time, or the caller had died.
-    Unheard,
+    /// No response arrived in time, or the caller had died.
+    NoResponse,
 }
 
 /// A resource that exists and is paid for.
@@ -26,25 +26,26 @@ pub struct OwnedResource<'a> {
     /// The provider instance.
     pub provider: &'a str,
     /// The resource, as the provider's API shows it.
-    pub seen: ProviderResource,
+    pub view: ProviderResource,
 }
 
 impl SimCloud {
-    /// All resources that the orchestrator created and that exist, the oldest first, with
-    /// duplicates and with those being deleted. Static hosts are not among them.
+    /// All existing resources that the orchestrator created, oldest first, including duplicates and those being
+    /// deleted. Static hosts are excluded.
     pub fn owned(&self) -> impl Iterator<Item = OwnedResource<'_>> {
-        self.owned_resources().map(|resource| self.shown(resource))
+        self.owned_resources()
+            .map(|resource| self.to_owned_resource(resource))
     }
 
     fn owned_resources(&self) -> impl Iterator<Item = &SimResource> {
-        let mine = |resource: &&SimResource| resource.exists() && resource.is_created();
-        self.resources.all.iter().filter(mine)
+        let is_owned = |resource: &&SimResource| resource.exists() && resource.is_created();
+        self.resources.all.iter().filter(is_owned)
     }
 
-    fn shown(&self, resource: &SimResource) -> OwnedResource<'_> {
+    fn to_owned_resource(&self, resource: &SimResource) -> OwnedResource<'_> {
         OwnedResource {
             provider: &self.accounts[resource.account].account.name,
-            seen: resource.seen(),
+            view: resource.view(),
         }
     }
 
@@ -52,8 +53,8 @@ impl SimCloud {
     #[must_use]
     pub fn has(&self, provider: &str, id: &ResourceId) -> bool {
         let mut accounts = self.accounts.iter();
-        let account = accounts.position(|open| open.account.name == provider);
-        account.is_some_and(|account| self.resources.living(account, id).is_some())
+        let account = accounts.position(|state| state.account.name == provider);
+        account.is_some_and(|account| self.resources.active(account, id).is_some())
     }
 
     /// Resources that exist but are not expected: unknown ids, and duplicates of known ones.
@@ -65,18 +66,20 @@ impl SimCloud {
             !expected.contains(id) || !known.insert(id)
         };
         let orphans = self.owned_resources().filter(unexpected);
-        orphans.map(|resource| self.shown(resource)).collect()
+        orphans
+            .map(|resource| self.to_owned_resource(resource))
+            .collect()
     }
 
     /// The number of requests by adapter, verb and result.
     #[must_use]
-    pub fn request_ends(&self) -> &BTreeMap<(AdapterId, Verb, CallerResult), u64> {
-        &self.request_ends
+    pub fn request_results(&self) -> &BTreeMap<(AdapterId, Verb, CallerResult), u64> {
+        &self.request_results
     }
 
-    /// The number of requests under way.
+    /// The number of requests in flight.
     #[must_use]
-    pub fn open_requests(&self) -> usize {
+    pub fn requests_in_flight(&self) -> usize {
         self.requests.len()
     }
 
@@ -89,8 +92,8 @@ impl SimCloud {
             machines.filter(|resource| resource.kind == Kind::Machine && resource.is_created())
         {
             let name = self.accounts[resource.account].account.name.as_str();
-            let lasted = resource.gone_at.unwrap_or(now).since(resource.made_at);
-            *sums.entry(name).or_insert(Span::ZERO) += lasted;
+            let lifetime = resource.gone_at.unwrap_or(now).since(resource.created_at);
+            *sums.entry(name).or_insert(Span::ZERO) += lifetime;
         }
         sums
     }

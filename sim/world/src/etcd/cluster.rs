@@ -32,27 +32,27 @@ use streams::PeerStreams;
 /// The state of a member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RaftStatus {
-    /// The process runs (it may be paused).
+    /// Whether the process is running (it may be paused).
     pub running: bool,
-    /// The process is paused.
+    /// Whether the process is paused.
     pub paused: bool,
-    /// Its role.
+    /// The member's raft role.
     pub role: RaftRole,
-    /// Its term.
+    /// The member's current term.
     pub term: Term,
-    /// The leader it knows.
+    /// The leader that the member knows.
     pub leader: Option<MemberId>,
-    /// What it knows to be committed.
+    /// The member's commit index.
     pub committed: LogIndex,
-    /// What it has applied.
+    /// The index of the last applied entry.
     pub applied: LogIndex,
-    /// The configuration it has applied.
+    /// The last applied configuration.
     pub config: MemberConfig,
-    /// It runs and knows a leader: it would answer a health check.
+    /// Whether the member would pass a health check: it is running, is not paused, and knows a leader.
     pub healthy: bool,
 }
 
-/// The cluster.
+/// A simulated etcd cluster.
 #[derive(Debug, Clone)]
 pub struct SimEtcd {
     options: EtcdOptions,
@@ -61,10 +61,10 @@ pub struct SimEtcd {
     processes: Vec<MemberProcess>,
     streams: PeerStreams,
     safety: SafetyObserver,
-    /// Members that have ever run and known a leader: etcd's "started" members.
+    /// Members that have run and known a leader at some time: etcd's "started" members.
     started: MemberSet,
     config: MemberConfig,
-    config_at: LogIndex,
+    config_index: LogIndex,
 }
 
 impl SimEtcd {
@@ -88,7 +88,7 @@ impl SimEtcd {
             safety: SafetyObserver::default(),
             started: MemberSet::NONE,
             config,
-            config_at: 0,
+            config_index: 0,
         };
         for _ in 0..voters {
             etcd.add_process(config);
@@ -96,22 +96,22 @@ impl SimEtcd {
         etcd
     }
 
-    /// Adds a process for a member that will join: stopped, with an empty disk, in no cluster.
+    /// Adds a process for a member that will join. It is stopped, has an empty disk, and belongs to no cluster. Returns
     /// `None` once a run has used [`MEMBER_LIMIT`] members.
     pub fn provision(&mut self) -> Option<MemberId> {
         (self.processes.len() < MEMBER_LIMIT).then(|| self.add_process(MemberConfig::default()))
     }
 
-    fn add_process(&mut self, known: MemberConfig) -> MemberId {
+    fn add_process(&mut self, config: MemberConfig) -> MemberId {
         let id = MemberId(self.processes.len() as u8);
-        let tuning = RaftSettings {
+        let settings = RaftSettings {
             timers: self.options.timers(),
             pre_vote: self.options.pre_vote,
             check_quorum: self.options.check_quorum,
-            fresh_wait: true,
+            always_reset_timer: true,
         };
         let draws = self.seed.stream_of(u64::from(id.0), "etcd time-out");
-        let member = RaftMember::new(id, tuning, known, draws);
+        let member = RaftMember::new(id, settings, config, draws);
         let clock = self.seed.stream_of(u64::from(id.0), "etcd clock");
         self.processes.push(MemberProcess::new(member, clock));
         let dials = self.seed.stream_of(u64::from(id.0), "etcd dial");
@@ -135,8 +135,8 @@ impl SimEtcd {
     pub fn status(&self, member: MemberId) -> RaftStatus {
         let process = &self.processes[member.index()];
         let raft = &process.member;
-        let running = process.power != MemberRunState::Off;
-        let paused = matches!(process.power, MemberRunState::Paused { .. });
+        let running = process.run_state != MemberRunState::Off;
+        let paused = matches!(process.run_state, MemberRunState::Paused { .. });
         RaftStatus {
             running,
             paused,
@@ -150,11 +150,11 @@ impl SimEtcd {
         }
     }
 
-    /// The leader of the highest term whose process runs.
+    /// The running leader with the highest term.
     #[must_use]
     pub fn leader(&self) -> Option<MemberId> {
         let leads = |process: &&MemberProcess| {
-            process.power == MemberRunState::On && process.member.role() == RaftRole::Leader
+            process.run_state == MemberRunState::On && process.member.role() == RaftRole::Leader
         };
         let leader = self
             .processes
@@ -170,25 +170,25 @@ impl SimEtcd {
         self.config
     }
 
-    /// Members that have ever run and known a leader.
+    /// Members that have run and known a leader at some time.
     #[must_use]
     pub fn started(&self) -> MemberSet {
         self.started
     }
 
-    /// Broken guarantees of raft, in order of time.
+    /// Violations of raft's safety guarantees, in chronological order.
     #[must_use]
     pub fn violations(&self) -> &[SafetyViolation] {
         self.safety.violations()
     }
 
-    /// The number of writes that clients know to be complete.
+    /// The number of writes that were acknowledged to clients.
     #[must_use]
     pub fn acknowledged_writes(&self) -> u64 {
         self.safety.acknowledged_writes()
     }
 
-    /// How many of these writes are not in a member's data.
+    /// The number of acknowledged writes that `member` has not applied.
     #[must_use]
     pub fn acknowledged_writes_missing_at(&self, member: MemberId) -> u64 {
         let applied = self.processes[member.index()].member.applied();
@@ -197,22 +197,22 @@ impl SimEtcd {
 
     /// The number of log entries in memory.
     #[cfg(test)]
-    pub(crate) fn entries_held(&self) -> usize {
-        self.entries.held()
+    pub(crate) fn entries_in_memory(&self) -> usize {
+        self.entries.count()
     }
 
-    /// Voters that `of` has been connected with in both directions for at least 5 s
-    /// (`HealthInterval`), itself included: the members that etcd counts as healthy there.
+    /// Counts the voters that `member` considers healthy: itself, and those that it has been connected to in both
+    /// directions for at least 5 s (etcd's `HealthInterval`).
     #[must_use]
-    pub fn connected(&self, of: MemberId, now: Time) -> usize {
-        let voters = self.processes[of.index()].member.config().voters;
-        let counts = |peer: &MemberId| *peer == of || self.streams.healthy(of, *peer, now);
+    pub fn connected_voters(&self, member: MemberId, now: Time) -> usize {
+        let voters = self.processes[member.index()].member.config().voters;
+        let counts = |peer: &MemberId| *peer == member || self.streams.healthy(member, *peer, now);
         voters.filter(counts).count()
     }
 
     /// Whether two members are connected in both directions.
     #[must_use]
-    pub fn linked(&self, one: MemberId, other: MemberId, now: Time) -> bool {
+    pub fn are_connected(&self, one: MemberId, other: MemberId, now: Time) -> bool {
         self.streams.both_up(one, other, now)
     }
 
@@ -221,7 +221,7 @@ impl SimEtcd {
     pub fn handle<G: EtcdEnv>(&mut self, env: &mut G, event: &EtcdEvent) {
         match *event {
             EtcdEvent::Tick(life) => {
-                if self.lives(life) {
+                if self.is_current_life(life) {
                     self.tick(env, life.member);
                 }
             }
@@ -230,20 +230,20 @@ impl SimEtcd {
                     member: message.to,
                     number: life,
                 };
-                if self.lives(life) {
+                if self.is_current_life(life) {
                     self.deliver(env, message);
                 } else {
-                    self.lost(message);
+                    self.report_lost(message);
                 }
             }
             EtcdEvent::Written(life) => {
-                if self.lives(life) {
-                    self.written(env, life.member);
+                if self.is_current_life(life) {
+                    self.finish_write(env, life.member);
                 }
             }
             EtcdEvent::Dial { from, to } => self.dial(env, from, to),
             EtcdEvent::Probe(life) => {
-                if self.lives(life) {
+                if self.is_current_life(life) {
                     self.probe(env, life);
                 }
             }
@@ -251,8 +251,8 @@ impl SimEtcd {
     }
 
     #[inline(always)]
-    fn lives(&self, life: MemberLife) -> bool {
+    fn is_current_life(&self, life: MemberLife) -> bool {
         let process = &self.processes[life.member.index()];
-        process.power != MemberRunState::Off && process.life == life.number
+        process.run_state != MemberRunState::Off && process.life == life.number
     }
 }

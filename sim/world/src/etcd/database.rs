@@ -1,30 +1,30 @@
 //! The database behind a member's log (bbolt). etcd commits it every 100 ms if something was
 //! applied, and requests wait until the commit is on disk.
 //!
-//! On an ordinary disk that is a millisecond or two, so only slow disks need this model. Source:
-//! etcd 3.4 to 3.6, `mvcc/backend` (`defaultBatchInterval`; `batchTxBuffered.commit` locks out
-//! reads and writes), and a system-call trace of etcd 3.4.23: two `fdatasync` for each commit,
-//! beside one for each write to the log. Must not know why a disk is slow.
+//! On a normal disk that takes a millisecond or two, so only slow disks need this model. Source: etcd 3.4 to 3.6,
+//! `mvcc/backend` (`defaultBatchInterval`; `batchTxBuffered.commit` locks out reads and writes), and a system-call
+//! trace of etcd 3.4.23: two `fdatasync` calls for each commit, in addition to one for each write to the log. Must not
+//! know why a disk is slow.
 
 use quorate_manifest::time::{Span, Time};
 
 /// `defaultBatchInterval`: the timer starts again at the end of a commit.
 const INTERVAL: Span = Span::from_ms(100);
 
-/// Synced writes of a commit: the pages, then the root.
+/// The number of synced writes in a commit: the pages, then the root.
 const SYNCED_WRITES: u64 = 2;
 
 /// The commits of one database.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct DatabaseCommits {
-    /// The last commit that has begun ends then.
+    /// The end time of the last commit that has started.
     busy_until: Time,
-    /// The next commit, which contains what was applied since.
+    /// The start and end of the next commit, which contains the entries applied since the last one.
     next: (Time, Time),
 }
 
 impl DatabaseCommits {
-    /// How long a request waits that reaches the database now.
+    /// How long a request that reaches the database now has to wait.
     #[must_use]
     pub fn wait(&self, now: Time) -> Span {
         let (begin, end) = self.next;
@@ -32,8 +32,7 @@ impl DatabaseCommits {
         until.since(now)
     }
 
-    /// An entry is applied now, on a disk where a synced write takes `sync`. Returns how long its
-    /// answer waits.
+    /// Applies an entry now, on a disk where a synced write takes `sync`. Returns how long the response is delayed.
     pub fn apply(&mut self, now: Time, sync: Span) -> Span {
         let wait = self.wait(now);
         let (begin, end) = self.next;
@@ -57,7 +56,7 @@ mod tests {
     }
 
     #[test]
-    fn requests_wait_for_the_commit_under_way() {
+    fn requests_wait_for_the_commit_in_progress() {
         let (mut database, sync) = (DatabaseCommits::default(), Span::from_ms(100));
         // The timer runs out at 300, and the commit lasts until 500.
         assert_eq!(database.apply(ms(250), sync), Span::ZERO);
@@ -65,7 +64,7 @@ mod tests {
         assert_eq!(database.wait(ms(299)), Span::ZERO);
         assert_eq!(database.apply(ms(320), sync), Span::from_ms(180));
         assert_eq!(database.apply(ms(400), sync), Span::from_ms(100));
-        // What waited is committed from 600 to 800.
+        // The entries that waited are committed from 600 to 800.
         assert_eq!(database.apply(ms(550), sync), Span::ZERO);
         assert_eq!(database.wait(ms(700)), Span::from_ms(100));
         assert_eq!(database.wait(ms(800)), Span::ZERO);

@@ -1,8 +1,8 @@
 //! Log entries and the logs of members.
 //!
-//! All entries of a run are in one tree: each knows its predecessor, so the last entry identifies
-//! the whole log, and a message with entries carries one number only. A member's log is a path in
-//! that tree. Must not know elections or messages.
+//! All entries of a run are in one tree. Each entry refers to its predecessor, so the last entry identifies the whole
+//! log, and a message with entries carries only one ID. A member's log is a path in that tree. Must not know elections
+//! or messages.
 
 mod entries;
 #[cfg(test)]
@@ -10,20 +10,20 @@ mod tests;
 
 pub use entries::{EntryId, EntryPayload, EntryTree, GENESIS, LogIndex, RaftEntry, Term, WriteId};
 
-/// Why a log cannot take over a leader's entries.
+/// Why a log cannot accept a leader's entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SpliceError {
     /// The entries were released: the message was very old.
     Released,
-    /// They contradict entries that are committed here.
-    Contradicts,
+    /// The entries conflict with entries that this member has committed.
+    Conflict,
 }
 
 /// One member's log: from its base, of which only the term is kept, to the last entry.
 #[derive(Debug, Clone)]
 pub struct RaftLog {
     base: LogIndex,
-    /// The position of the end of `path`. Nearly every step asks for it.
+    /// The index of the last entry in `path`, cached because nearly every step needs it.
     last: LogIndex,
     path: Vec<(EntryId, Term)>,
 }
@@ -39,13 +39,13 @@ impl Default for RaftLog {
 }
 
 impl RaftLog {
-    /// The last compacted position.
+    /// The last compacted index.
     #[must_use]
     pub fn base(&self) -> LogIndex {
         self.base
     }
 
-    /// Position of the last entry.
+    /// The index of the last entry.
     #[must_use]
     pub fn last(&self) -> LogIndex {
         self.last
@@ -69,19 +69,19 @@ impl RaftLog {
         self.path[0].0
     }
 
-    /// The entry at a position from the base to the last.
+    /// The entry at `index`, if that is between the base and the last entry.
     #[must_use]
     pub fn id(&self, index: LogIndex) -> Option<EntryId> {
         Some(self.path.get(index.checked_sub(self.base)? as usize)?.0)
     }
 
-    /// The term at a position from the base to the last.
+    /// The term at `index`, if that is between the base and the last entry.
     #[must_use]
     pub fn term(&self, index: LogIndex) -> Option<Term> {
         Some(self.path.get(index.checked_sub(self.base)? as usize)?.1)
     }
 
-    /// Whether a log with this end is at least as complete as this one (Raft paper, 5.4.1).
+    /// Whether a log with this last index and term is at least as up to date as this log (Raft paper, 5.4.1).
     #[must_use]
     pub fn is_matched_by(&self, last: LogIndex, last_term: Term) -> bool {
         (last_term, last) >= (self.last_term(), self.last())
@@ -94,9 +94,8 @@ impl RaftLog {
         self.last += 1;
     }
 
-    /// Replaces the entries after `prev`, which both logs share, by the path that ends in `tip`.
-    /// Equal entries stay, so an old message never shortens the log. Returns the last unchanged
-    /// position.
+    /// Replaces the entries after `prev`, which both logs share, with the path that ends in `tip`. Equal entries stay,
+    /// so an old message never shortens the log. Returns the last unchanged index.
     ///
     /// # Errors
     /// [`SpliceError`]; the log stays as it was.
@@ -109,11 +108,11 @@ impl RaftLog {
         committed: LogIndex,
     ) -> Result<LogIndex, SpliceError> {
         let entry = entries.find(tip).ok_or(SpliceError::Released)?;
-        if entry.before == Some(self.tip()) {
+        if entry.parent == Some(self.tip()) {
             // The most frequent case: one more entry.
-            let kept = self.last();
+            let last_unchanged = self.last();
             self.push(tip, entry.term);
-            return Ok(kept);
+            return Ok(last_unchanged);
         }
         self.replace_end(entries, prev, tip, committed)
     }
@@ -126,30 +125,30 @@ impl RaftLog {
         tip: EntryId,
         committed: LogIndex,
     ) -> Result<LogIndex, SpliceError> {
-        let mut fresh = Vec::new();
+        let mut new_entries = Vec::new();
         let mut at = Some(tip);
-        let meets = loop {
+        let last_common = loop {
             let id = at.ok_or(SpliceError::Released)?;
             let entry = entries.find(id).ok_or(SpliceError::Released)?;
             if self.id(entry.index) == Some(id) || entry.index <= prev {
                 break entry.index;
             }
-            fresh.push((id, entry.term));
-            at = entry.before;
+            new_entries.push((id, entry.term));
+            at = entry.parent;
         };
-        if fresh.is_empty() {
+        if new_entries.is_empty() {
             return Ok(self.last());
         }
-        if meets < committed {
-            return Err(SpliceError::Contradicts);
+        if last_common < committed {
+            return Err(SpliceError::Conflict);
         }
-        self.path.truncate((meets - self.base) as usize + 1);
-        self.last = meets + fresh.len() as LogIndex;
-        self.path.extend(fresh.into_iter().rev());
-        Ok(meets)
+        self.path.truncate((last_common - self.base) as usize + 1);
+        self.last = last_common + new_entries.len() as LogIndex;
+        self.path.extend(new_entries.into_iter().rev());
+        Ok(last_common)
     }
 
-    /// The last position at or before `index` whose term is at most `term`, and its term.
+    /// The last index at or before `index` whose term is at most `term`, and its term.
     #[must_use]
     pub fn last_at_most(&self, index: LogIndex, term: Term) -> (LogIndex, Term) {
         let mut at = index.min(self.last());
@@ -194,7 +193,7 @@ impl RaftLog {
                 path.reverse();
                 return Self { base, last, path };
             }
-            at = entry.before;
+            at = entry.parent;
         }
     }
 }

@@ -9,18 +9,18 @@ use std::fmt;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct MemberId(pub u8);
 
-/// The most members of one run: the width of [`MemberSet`].
+/// The maximum number of members in one run: the width of [`MemberSet`].
 pub const MEMBER_LIMIT: usize = 128;
 
 impl MemberId {
-    /// The index in tables by member.
+    /// The member's index in per-member tables.
     #[must_use]
     pub const fn index(self) -> usize {
         self.0 as usize
     }
 }
 
-/// `m3`: short, for notes and texts.
+/// Formats as `m3`, a short form for notes and messages.
 impl fmt::Display for MemberId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "m{}", self.0)
@@ -130,12 +130,12 @@ pub enum ConfigChange {
     AddVoter(MemberId),
     /// A learner becomes a voter.
     Promote(MemberId),
-    /// A voter or learner leaves.
+    /// A voter or learner is removed.
     Remove(MemberId),
 }
 
 impl ConfigChange {
-    /// The member that it concerns.
+    /// The member that the change concerns.
     #[must_use]
     pub const fn member(self) -> MemberId {
         match self {
@@ -151,8 +151,8 @@ impl MemberConfig {
         self.voters.union(self.learners)
     }
 
-    /// The number of voters that form a quorum: n/2 + 1. This is not the engine's `quorum` on purpose: the
-    /// model of raft tests the engine, so it must not share a mistake with it.
+    /// The number of voters that form a quorum: n/2 + 1. This deliberately does not use the engine's `quorum`: the raft
+    /// model tests the engine, so the two must not share a bug.
     #[must_use]
     pub const fn quorum(self) -> usize {
         self.voters.len() / 2 + 1

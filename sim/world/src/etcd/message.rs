@@ -12,8 +12,7 @@ pub struct RaftMessage {
     pub from: MemberId,
     /// The receiver.
     pub to: MemberId,
-    /// The sender's term, or the term that it asks votes for; unused in
-    /// [`RaftMessageBody::Propose`].
+    /// The sender's term, or the term for which it requests votes; unused in [`RaftMessageBody::Propose`].
     pub term: Term,
     /// The content.
     pub body: RaftMessageBody,
@@ -24,67 +23,66 @@ pub struct RaftMessage {
 pub enum RaftMessageBody {
     /// The leader's heartbeat (MsgHeartbeat).
     Heartbeat {
-        /// The position that the receiver may commit: never beyond the entries that it is known to
-        /// have.
+        /// The index that the receiver may commit. It never exceeds the entries that the receiver is known to have.
         commit: LogIndex,
     },
-    /// Answer to a heartbeat (MsgHeartbeatResp).
+    /// The response to a heartbeat (MsgHeartbeatResp).
     HeartbeatResponse,
     /// Entries with a commit index, or the commit index only (MsgApp).
     Append {
-        /// The position before the first entry.
+        /// The index before the first entry.
         prev: LogIndex,
-        /// The term at that position.
+        /// The term at that index.
         prev_term: Term,
         /// The leader's commit index.
         commit: LogIndex,
-        /// The last entry sent, which identifies the others; `None`: no entries.
+        /// The last entry sent, which identifies the others; `None` if there are no entries.
         tip: Option<EntryId>,
     },
-    /// The receiver has the leader's log up to `index` (MsgAppResp).
+    /// The receiver has the leader's log up to `last` (MsgAppResp).
     AppendResponse {
-        /// The last position that agrees; 0 if only the term matters.
+        /// The last matching index; 0 if only the term matters.
         last: LogIndex,
     },
-    /// The receiver has no such entry at `prev` (MsgAppResp with Reject).
+    /// The receiver has no matching entry at `prev` (MsgAppResp with Reject).
     AppendRejection {
-        /// The position that was refused.
+        /// The index that was rejected.
         prev: LogIndex,
-        /// The position that the leader should try next.
+        /// The index that the leader should try next.
         hint: LogIndex,
-        /// The receiver's term at that position.
+        /// The receiver's term at that index.
         hint_term: Term,
     },
     /// A snapshot of the state up to an entry (MsgSnap).
     Snapshot {
-        /// The last entry contained.
+        /// The last entry in the snapshot.
         tip: EntryId,
     },
     /// A request for a vote (MsgVote).
     Vote {
-        /// The candidate's last position.
+        /// The candidate's last log index.
         last: LogIndex,
-        /// The term at that position.
+        /// The term at that index.
         last_term: Term,
-        /// A leader transfer: the receiver must not refuse because of the lease.
+        /// Set for a leadership transfer: the receiver must not ignore the request because of the lease.
         force: bool,
     },
-    /// Answer to it (MsgVoteResp).
+    /// The response to a vote request (MsgVoteResp).
     VoteResponse {
-        /// Whether the vote was given.
+        /// Whether the vote was granted.
         granted: bool,
     },
     /// A request for a pre-vote: whether the receiver would vote for the sender in `term`
     /// (MsgPreVote).
     PreVote {
-        /// The candidate's last position.
+        /// The candidate's last log index.
         last: LogIndex,
-        /// The term at that position.
+        /// The term at that index.
         last_term: Term,
     },
-    /// Answer to it (MsgPreVoteResp).
+    /// The response to a pre-vote request (MsgPreVoteResp).
     PreVoteResponse {
-        /// Whether the vote would be given.
+        /// Whether the vote would be granted.
         granted: bool,
     },
     /// The leader asks the receiver to campaign at once (MsgTimeoutNow).
@@ -93,8 +91,8 @@ pub enum RaftMessageBody {
     Propose {
         /// The proposed content.
         payload: EntryPayload,
-        /// The member at which it was proposed.
-        by: MemberId,
+        /// The member at which the entry was proposed.
+        proposer: MemberId,
     },
 }
 

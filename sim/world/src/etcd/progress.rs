@@ -1,6 +1,6 @@
-//! What a leader knows of one follower's log, after etcd's `tracker.Progress`.
+//! A leader's view of one follower's log, modelled on etcd's `tracker.Progress`.
 //!
-//! Must only know positions; the member sends the messages.
+//! Must only know log indices; the member sends the messages.
 
 use super::log::LogIndex;
 
@@ -9,14 +9,14 @@ use super::log::LogIndex;
 pub enum ProgressState {
     /// One append at a time, until the follower's position is known.
     Probe {
-        /// An append is under way: wait for its response or that of the next heartbeat.
+        /// Whether an append is in flight. If so, wait for the response to it or to the next heartbeat.
         paused: bool,
     },
     /// Entries are sent at once, without waiting for responses.
     Replicate,
-    /// A snapshot up to this position is under way.
+    /// A snapshot is in flight.
     Snapshot {
-        /// The snapshot's last position.
+        /// The snapshot's last index.
         pending: LogIndex,
     },
 }
@@ -24,18 +24,18 @@ pub enum ProgressState {
 /// The leader's view of one follower.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FollowerProgress {
-    /// The follower has the leader's log up to this position.
+    /// The follower has the leader's log up to this index.
     pub matched: LogIndex,
     /// The next entry to send.
     pub next: LogIndex,
     /// How entries are sent.
     pub state: ProgressState,
-    /// The follower has responded since the last CheckQuorum.
+    /// Whether the follower has responded since the last CheckQuorum.
     pub active: bool,
 }
 
 impl FollowerProgress {
-    /// A follower of which nothing is known; sending begins at `next`.
+    /// The progress of a follower whose log is unknown; sending starts at `next`.
     #[must_use]
     pub const fn new(next: LogIndex) -> Self {
         Self {
@@ -56,15 +56,15 @@ impl FollowerProgress {
         }
     }
 
-    /// The follower answered a heartbeat: one more probe may be sent.
+    /// Allows one more probe, because the follower responded to a heartbeat.
     pub fn resume(&mut self) {
         if let ProgressState::Probe { paused } = &mut self.state {
             *paused = false;
         }
     }
 
-    /// Entries up to `last` were sent.
-    pub fn sent(&mut self, last: LogIndex) {
+    /// Records that entries up to `last` were sent.
+    pub fn record_sent(&mut self, last: LogIndex) {
         match &mut self.state {
             ProgressState::Probe { paused } => *paused = true,
             ProgressState::Replicate => self.next = last + 1,
@@ -74,33 +74,33 @@ impl FollowerProgress {
         }
     }
 
-    /// The follower acknowledged `last`. Returns whether that was new.
-    pub fn acknowledged(&mut self, last: LogIndex) -> bool {
-        let news = self.matched < last;
-        if news {
+    /// Records that the follower acknowledged `last`. Returns whether that advanced `matched`.
+    pub fn record_ack(&mut self, last: LogIndex) -> bool {
+        let is_new = self.matched < last;
+        if is_new {
             self.matched = last;
             self.resume();
         }
         self.next = self.next.max(last + 1);
-        if news {
+        if is_new {
             match self.state {
                 ProgressState::Probe { .. } => self.replicate(),
                 ProgressState::Snapshot { pending } if self.matched >= pending => self.probe(),
                 ProgressState::Snapshot { .. } | ProgressState::Replicate => {}
             }
         }
-        news
+        is_new
     }
 
-    /// The follower rejected `prev` and suggested `hint`. Returns whether that was new.
-    pub fn refused(&mut self, prev: LogIndex, hint: LogIndex) -> bool {
+    /// Records that the follower rejected `prev` and suggested `hint`. Returns false if the rejection is stale.
+    pub fn record_rejection(&mut self, prev: LogIndex, hint: LogIndex) -> bool {
         match self.state {
             ProgressState::Replicate => {
-                let news = prev > self.matched;
-                if news {
+                let is_new = prev > self.matched;
+                if is_new {
                     self.probe();
                 }
-                news
+                is_new
             }
             ProgressState::Probe { .. } | ProgressState::Snapshot { .. } => {
                 if self.next != prev + 1 {
@@ -122,14 +122,14 @@ impl FollowerProgress {
         self.state = ProgressState::Probe { paused: false };
     }
 
-    /// Begins to send without waiting.
+    /// Starts to send without waiting for responses.
     pub fn replicate(&mut self) {
         self.state = ProgressState::Replicate;
         self.next = self.matched + 1;
     }
 
-    /// The transport reports whether a snapshot arrived.
-    pub fn snapshot_ended(&mut self, delivered: bool) {
+    /// Records the transport's report of whether a snapshot arrived.
+    pub fn report_snapshot(&mut self, delivered: bool) {
         if let ProgressState::Snapshot { pending } = &mut self.state {
             if !delivered {
                 *pending = 0;
@@ -148,17 +148,17 @@ mod tests {
     #[test]
     fn acknowledged_probe_starts_replication() {
         let mut p = FollowerProgress::new(8);
-        p.sent(9);
+        p.record_sent(9);
         assert!(p.is_paused());
-        assert!(p.refused(7, 3));
+        assert!(p.record_rejection(7, 3));
         assert_eq!((p.next, p.is_paused()), (4, false));
-        assert!(!p.refused(7, 3), "the same refusal again is old");
-        assert!(p.acknowledged(6));
+        assert!(!p.record_rejection(7, 3), "the same refusal again is old");
+        assert!(p.record_ack(6));
         assert_eq!((p.state, p.next), (ProgressState::Replicate, 7));
-        p.sent(9);
-        assert!(!p.acknowledged(6));
+        p.record_sent(9);
+        assert!(!p.record_ack(6));
         assert_eq!(p.next, 10);
-        assert!(p.refused(9, 6));
+        assert!(p.record_rejection(9, 6));
         assert_eq!(
             (p.state, p.next),
             (ProgressState::Probe { paused: false }, 7)
@@ -169,10 +169,10 @@ mod tests {
     fn lost_snapshot_returns_to_probing() {
         let mut p = FollowerProgress::new(1);
         p.state = ProgressState::Snapshot { pending: 50 };
-        p.snapshot_ended(false);
+        p.report_snapshot(false);
         assert_eq!((p.next, p.is_paused()), (1, true));
         p.state = ProgressState::Snapshot { pending: 50 };
-        p.snapshot_ended(true);
+        p.report_snapshot(true);
         assert_eq!((p.next, p.is_paused()), (51, true));
     }
 }

@@ -2,8 +2,8 @@
 //!
 //! Pure: ticks and messages go in, messages come out in a vector that the caller reuses. Must not
 //! know a clock, a network, a disk or another member's state. The caller is responsible for
-//! durability: it holds messages back while [`RaftMember::unsynced`] is true, and calls
-//! [`RaftMember::persisted`] when the write is complete.
+//! durability: it holds messages back while [`RaftMember::needs_sync`] is true, and calls
+//! [`RaftMember::mark_persisted`] when the write is complete.
 //!
 //! The model follows etcd's `raft/raft.go` v3.4 to v3.6. It leaves out flow-control windows, read
 //! indices, joint configurations and the contents of snapshots, which have no effect here.
@@ -31,37 +31,37 @@ use quorate_model::random::SeededRng;
 /// The role of a member in its term.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RaftRole {
-    /// It follows a leader, or waits for one.
+    /// Follows a leader, or waits for one.
     Follower,
-    /// It asks for pre-votes.
+    /// Requests pre-votes.
     PreCandidate,
-    /// It asks for votes.
+    /// Requests votes.
     Candidate,
-    /// It leads.
+    /// Leads the cluster.
     Leader,
 }
 
 /// The settings of one member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RaftSettings {
-    /// Timers.
+    /// The heartbeat and election timers.
     pub timers: RaftTimers,
-    /// Ask for pre-votes before a campaign.
+    /// Request pre-votes before a campaign.
     pub pre_vote: bool,
     /// Leaders step down without a quorum, and followers of a live leader ignore candidates.
     pub check_quorum: bool,
-    /// A member that adopts a term, or loses an election, waits for a whole new timeout, as in
-    /// etcd. In the Raft paper only a vote or a leader's message restart the timeout.
-    pub fresh_wait: bool,
+    /// A member that adopts a term or loses an election restarts its election timeout, as in etcd. In the Raft paper,
+    /// only a vote or a leader's message restarts the timeout.
+    pub always_reset_timer: bool,
 }
 
 /// Committed entries that the member had acknowledged are gone, so it must stop. etcd panics here
 /// ("tocommit is out of range. Was the raft log corrupted, truncated, or lost?").
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CorruptLog {
-    /// The position that it should have committed.
+    /// The index that the member should have committed.
     pub commit: LogIndex,
-    /// The position where its log ends or begins to differ.
+    /// The index at which the member's log ends or starts to differ.
     pub last: LogIndex,
 }
 
@@ -94,13 +94,13 @@ pub struct RaftMember {
 }
 
 impl RaftMember {
-    /// A member with an empty log that knows `config`. A member that joins begins with
-    /// [`MemberConfig::default`]. `rng` draws its election timeouts.
+    /// Creates a member with an empty log and the configuration `config`. A joining member starts with
+    /// [`MemberConfig::default`]. `rng` generates its election timeouts.
     #[must_use]
-    pub fn new(id: MemberId, tuning: RaftSettings, config: MemberConfig, draws: SeededRng) -> Self {
+    pub fn new(id: MemberId, settings: RaftSettings, config: MemberConfig, rng: SeededRng) -> Self {
         let mut member = Self {
             id,
-            settings: tuning,
+            settings,
             role: RaftRole::Follower,
             term: 0,
             vote: None,
@@ -121,7 +121,7 @@ impl RaftMember {
             transferee: None,
             pending_change: 0,
             corrupt_log: None,
-            rng: draws,
+            rng,
         };
         member.reset(0);
         member
@@ -135,9 +135,9 @@ impl RaftMember {
         entries: &mut EntryTree,
         out: &mut Vec<RaftMessage>,
     ) {
-        if let RaftMessageBody::Propose { payload, by } = message.body {
+        if let RaftMessageBody::Propose { payload, proposer } = message.body {
             // A dropped proposal gets no response: its proposer times out.
-            let _: Result<(), ProposalDropped> = self.propose_for(payload, by, entries, out);
+            let _: Result<(), ProposalDropped> = self.propose_for(payload, proposer, entries, out);
             return;
         }
         if message.body.is_response() && !self.config.all().contains(message.from) {
@@ -149,7 +149,7 @@ impl RaftMember {
             }
             self.adopt_term(message);
         } else if message.term < self.term {
-            self.answer_stale_term(message, out);
+            self.respond_to_stale_term(message, out);
             return;
         }
         match message.body {
@@ -157,7 +157,7 @@ impl RaftMember {
                 last, last_term, ..
             }
             | RaftMessageBody::PreVote { last, last_term } => {
-                self.answer_candidate(message, (last, last_term), out);
+                self.respond_to_candidate(message, (last, last_term), out);
             }
             RaftMessageBody::VoteResponse { granted } => {
                 if self.role == RaftRole::Candidate {
@@ -186,7 +186,7 @@ impl RaftMember {
         }
     }
 
-    /// Starts the election that ends a transfer of leadership to this member.
+    /// Starts the election that completes a leadership transfer to this member.
     pub fn finish_transfer(&mut self, entries: &mut EntryTree, out: &mut Vec<RaftMessage>) {
         if self.role == RaftRole::Follower && self.is_promotable() {
             self.campaign(CampaignReason::Transfer, entries, out);
@@ -219,10 +219,10 @@ impl RaftMember {
 
     /// Becomes a follower in `term` without a known leader.
     fn follow_no_leader(&mut self, term: Term) {
-        let wait = (self.elapsed, self.timeout);
+        let timer = (self.elapsed, self.timeout);
         self.become_follower(term, None);
-        if !self.settings.fresh_wait {
-            (self.elapsed, self.timeout) = wait;
+        if !self.settings.always_reset_timer {
+            (self.elapsed, self.timeout) = timer;
         }
     }
 

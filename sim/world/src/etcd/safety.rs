@@ -10,49 +10,49 @@ use super::raft::RaftMember;
 use quorate_manifest::time::Time;
 use std::collections::{BTreeMap, VecDeque};
 
-/// A broken guarantee.
+/// A violation of one of raft's safety guarantees.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SafetyViolation {
-    /// When it was found.
+    /// When the violation was detected.
     pub at: Time,
     /// The guarantee and the member that broke it, as text.
     pub text: String,
 }
 
-/// Checks raft's guarantees from what members do.
+/// Checks raft's guarantees by observing the members.
 #[derive(Debug, Clone, Default)]
 pub struct SafetyObserver {
-    /// Each with the last position that was acknowledged when it began.
+    /// The leader of each term, with the last index that was acknowledged when it was elected.
     leaders: BTreeMap<Term, (MemberId, LogIndex)>,
-    /// Prefix hashes of committed entries, from position `base + 1` on.
-    chosen: VecDeque<u64>,
+    /// Prefix hashes of committed entries, starting at index `base + 1`.
+    committed_hashes: VecDeque<u64>,
     base: LogIndex,
     acknowledged: LogIndex,
-    /// Positions of acknowledged writes, as far as a log still has them, and the number of earlier ones.
+    /// The indices of acknowledged writes that some log still has. `earlier_writes` counts the others.
     writes: VecDeque<LogIndex>,
     earlier_writes: u64,
     violations: Vec<SafetyViolation>,
 }
 
 impl SafetyObserver {
-    /// All violations, in order of time.
+    /// All violations, in chronological order.
     #[must_use]
     pub fn violations(&self) -> &[SafetyViolation] {
         &self.violations
     }
 
-    /// The last position known to be committed.
+    /// The highest index that is known to be committed.
     #[must_use]
     pub fn committed(&self) -> LogIndex {
-        self.base + self.chosen.len() as LogIndex
+        self.base + self.committed_hashes.len() as LogIndex
     }
 
-    /// A client got an answer that its write at `index` is complete.
+    /// Records that the entry at `index` was acknowledged to a client.
     pub fn acknowledge(&mut self, index: LogIndex) {
         self.acknowledged = self.acknowledged.max(index);
     }
 
-    /// A client got an answer that its write at `index` is complete. It is counted.
+    /// Like [`Self::acknowledge`], but also counts the entry as a write.
     pub fn acknowledge_write(&mut self, index: LogIndex) {
         self.acknowledge(index);
         self.writes.push_back(index);
@@ -64,21 +64,21 @@ impl SafetyObserver {
         self.earlier_writes + self.writes.len() as u64
     }
 
-    /// The number of acknowledged writes after a position that a log still has.
+    /// The number of acknowledged writes after `index`, which some log must still have.
     #[must_use]
     pub fn acknowledged_writes_after(&self, index: LogIndex) -> u64 {
         let later = self.writes.iter().filter(|write| **write > index);
         later.count() as u64
     }
 
-    /// `member` became leader.
-    pub fn leads(&mut self, at: Time, member: &RaftMember, entries: &EntryTree) {
+    /// Records that `member` became leader, and checks that it is the only one and has all acknowledged entries.
+    pub fn record_leader(&mut self, at: Time, member: &RaftMember, entries: &EntryTree) {
         let (id, term) = (member.id(), member.term());
         let (first, _) = *self.leaders.entry(term).or_insert((id, self.acknowledged));
         if first != id {
             self.report(at, format!("two leaders in term {term}: {first} and {id}"));
         }
-        // Late votes can make a leader after that of a later term. It need not know what that one has committed.
+        // Late votes can elect a leader after the leader of a later term. It need not have the later term's commits.
         let later = self.leaders.range(term + 1..).next();
         let acknowledged = later.map_or(self.acknowledged, |(_, (_, before))| *before);
         if acknowledged > member.log().last() {
@@ -101,8 +101,8 @@ impl SafetyObserver {
         }
     }
 
-    /// `member` has committed everything up to its commit index. Returns whether that is new.
-    pub fn commits(&mut self, at: Time, member: &RaftMember, entries: &EntryTree) -> bool {
+    /// Records and checks `member`'s commit index. Returns whether it is a new maximum.
+    pub fn record_commit(&mut self, at: Time, member: &RaftMember, entries: &EntryTree) -> bool {
         let (id, commit) = (member.id(), member.committed());
         if commit <= self.committed() {
             if !self.agrees(member, commit, entries) {
@@ -123,7 +123,7 @@ impl SafetyObserver {
         }
         for index in self.committed() + 1..=commit {
             match hash_at(member, index, entries) {
-                Some(hash) => self.chosen.push_back(hash),
+                Some(hash) => self.committed_hashes.push_back(hash),
                 None => {
                     // A snapshot of entries that no member was seen to commit.
                     self.report(
@@ -137,11 +137,11 @@ impl SafetyObserver {
         true
     }
 
-    /// A member found committed entries missing from its own log.
-    pub fn log_corrupted(&mut self, at: Time, member: &RaftMember) {
-        if let Some(ruined) = member.corrupt_log() {
+    /// Reports that a member found committed entries missing from its own log.
+    pub fn report_corrupt_log(&mut self, at: Time, member: &RaftMember) {
+        if let Some(corruption) = member.corrupt_log() {
             let id = member.id();
-            let (commit, last) = (ruined.commit, ruined.last);
+            let (commit, last) = (corruption.commit, corruption.last);
             self.report(
                 at,
                 format!(
@@ -153,8 +153,8 @@ impl SafetyObserver {
 
     /// Frees prefixes that every log has compacted.
     pub fn release_before(&mut self, index: LogIndex) {
-        while self.base < index && !self.chosen.is_empty() {
-            self.chosen.pop_front();
+        while self.base < index && !self.committed_hashes.is_empty() {
+            self.committed_hashes.pop_front();
             self.base += 1;
         }
         while self.writes.pop_front_if(|write| *write <= index).is_some() {
@@ -168,9 +168,9 @@ impl SafetyObserver {
         if index <= self.base {
             return true;
         }
-        let chosen = self.chosen.get((index - self.base) as usize - 1);
+        let chosen = self.committed_hashes.get((index - self.base) as usize - 1);
         match (chosen, hash_at(member, index, entries)) {
-            (Some(chosen), Some(held)) => *chosen == held,
+            (Some(chosen), Some(actual)) => *chosen == actual,
             (None, _) | (_, None) => true,
         }
     }

@@ -37,11 +37,11 @@ impl EtcdRelease {
 /// The settings of a cluster. [`EtcdOptions::of`] gives a version's defaults.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct EtcdOptions {
-    /// The release that runs.
+    /// The release that the members run.
     pub version: EtcdRelease,
     /// `--heartbeat-interval`, which is also the length of a tick.
     pub heartbeat_ms: u32,
-    /// `--election-timeout`; etcd refuses less than five heartbeats.
+    /// `--election-timeout`; etcd requires at least five heartbeat intervals.
     pub election_ms: u32,
     /// `--pre-vote`.
     pub pre_vote: bool,
@@ -149,8 +149,11 @@ mod tests {
     #[test]
     fn election_timeouts_are_ten_to_nineteen_ticks_by_default() {
         let options = EtcdOptions::of(EtcdRelease::new(5, 21));
-        let pace = options.timers();
-        assert_eq!((pace.heartbeat, pace.shortest, pace.longest), (1, 10, 19));
+        let timers = options.timers();
+        assert_eq!(
+            (timers.heartbeat, timers.shortest, timers.longest),
+            (1, 10, 19)
+        );
         assert_eq!(options.request_timeout(), Span::from_secs(7));
     }
 }

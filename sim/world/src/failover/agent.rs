@@ -13,7 +13,7 @@ use std::net::Ipv4Addr;
 
 #[derive(Debug, Clone)]
 pub(super) enum Response {
-    /// The reply to a ping, with its sequence number and round trip.
+    /// The reply to a ping, with its sequence number and round-trip time.
     Ping(PingKind, u16, Span),
     Report(AgentReport),
     Ballot(Box<Ballot>),
@@ -24,15 +24,15 @@ pub(super) struct SimAgent {
     pub(super) agent: FailoverAgent,
     pub(super) machine: EndpointId,
     pub(super) address: Ipv4Addr,
-    /// The endpoint at each other address.
+    /// The endpoint of each peer, by address.
     pub(super) peers: LiteMap<Ipv4Addr, EndpointId>,
-    /// The responses on their way to it, each with its arrival and its sender.
+    /// The responses in flight to this agent, each with its arrival time and its sender.
     pub(super) responses: Vec<(Time, Ipv4Addr, Response)>,
-    /// It waits for a busy CPU until this time.
+    /// The agent waits for a busy CPU until this time.
     pub(super) busy_until: Time,
-    /// The date of the last tick, if its machine was running then.
+    /// The date of the last tick, if the machine was running then.
     last_tick: Option<Time>,
-    /// This field and the following ones have the decisions that it has reported.
+    /// This field and the following ones hold the decisions that were last reported.
     relays: Vec<(EndpointId, EndpointId)>,
     pub(super) lost: Vec<(EndpointId, PeerHealth)>,
     pub(super) avoidance: SimAvoidance,
@@ -66,7 +66,7 @@ impl SimAgent {
         self.peers = peers.iter().map(|peer| (peer.0, peer.1)).collect();
     }
 
-    /// Its peers and its own machine.
+    /// The agent's peers and its own machine.
     pub(super) fn machines(&self) -> impl Iterator<Item = (Ipv4Addr, EndpointId)> {
         let peers = self.peers.iter().map(|(address, it)| (*address, *it));
         peers.chain([(self.address, self.machine)])
@@ -83,7 +83,7 @@ impl SimAgent {
         self.agent.set_ready_pods(pods);
     }
 
-    /// Tells the agent how long it has slept. The time in which its machine was paused does not count.
+    /// Tells the agent how long it has slept. Time during which its machine was paused does not count.
     pub(super) fn catch_up(&mut self, env: &impl FailoverEnv) {
         let date = env.date();
         let ticks = self
@@ -92,18 +92,18 @@ impl SimAgent {
         if ticks > 1 {
             self.agent.skip(ticks - 1);
         }
-        self.last_tick = env.runs(self.machine).then_some(date);
+        self.last_tick = env.is_running(self.machine).then_some(date);
     }
 
-    /// Ticks and sends the pings. The caller sends the questions and polls. On a busy CPU, the agent misses ticks and
-    /// reads its replies late.
+    /// Ticks the agent and sends its pings. The caller sends the status requests and polls. On a busy CPU, the agent
+    /// misses ticks and reads its replies late.
     pub(super) fn tick(&mut self, env: &mut impl FailoverEnv) -> AgentMessages {
         let now = env.now();
         if now < self.busy_until {
             return AgentMessages::default();
         }
         self.busy_until = now + env.cpu_delay(self.machine);
-        self.take_responses(now);
+        self.deliver_responses(now);
         let messages = self.agent.tick();
         let nodes = messages.pod_pings.iter().map(|(node, _)| *node).collect();
         for (kind, receivers) in [
@@ -136,25 +136,25 @@ impl SimAgent {
         }
     }
 
-    pub(super) fn take_responses(&mut self, now: Time) {
+    pub(super) fn deliver_responses(&mut self, now: Time) {
         for (_, from, response) in self.responses.extract_if(.., |it| it.0 <= now) {
             match response {
                 Response::Ping(kind, sequence, trip) => {
                     let micros = u32::try_from(trip.0 / Span::from_us(1).0).unwrap_or(u32::MAX);
-                    self.agent.replied(from, kind, sequence, micros);
+                    self.agent.record_reply(from, kind, sequence, micros);
                 }
-                Response::Report(report) => self.agent.reported(from, report),
-                Response::Ballot(ballot) => self.agent.ballot_received(from, *ballot),
+                Response::Report(report) => self.agent.record_report(from, report),
+                Response::Ballot(ballot) => self.agent.record_ballot(from, *ballot),
             }
         }
     }
 
-    /// Returns whether anything is new.
+    /// Adds a note for each new decision. Returns whether any decision changed.
     pub(super) fn note_decisions(&mut self, notes: &mut Vec<FailoverNote>) -> bool {
         let (agent, peers, machine) = (&self.agent, &self.peers, self.machine);
         let relays: Vec<_> = agent
-            .detours()
-            .map(|(to, hub)| (peers[&to], peers[&hub]))
+            .active_relays()
+            .map(|(to, relay_node)| (peers[&to], peers[&relay_node]))
             .collect();
         let lost: Vec<_> = agent
             .lost_states()

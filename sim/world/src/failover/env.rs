@@ -1,25 +1,26 @@
-//! What the failover agents read from the world, and what they report to it. Machines are endpoints.
+//! The failover agents' env and notes. Machines are identified by their endpoints.
 
 use crate::ids::EndpointId;
 use quorate_failover::PingKind;
 use quorate_manifest::time::{Span, Time};
 use std::collections::BTreeSet;
 
-/// What the agents need from the rest of the world.
+/// The services that the agents need from the rest of the world.
 pub trait FailoverEnv {
     /// The current time.
     fn now(&self) -> Time;
     /// The current time, including idle time that was skipped.
     fn date(&self) -> Time;
-    /// Whether the machine runs.
-    fn runs(&self, machine: EndpointId) -> bool;
+    /// Whether the machine is running.
+    fn is_running(&self, machine: EndpointId) -> bool;
     /// Whether any link or machine may have a fault.
     fn is_disturbed(&self) -> bool;
-    /// Whether measurements vary by chance, so that the agents can decide something new at any time.
+    /// Whether measurements vary randomly, so that the agents may make a new decision at any time.
     fn is_unsteady(&self) -> bool;
     /// How long a busy CPU delays the agent at this tick.
     fn cpu_delay(&mut self, machine: EndpointId) -> Span;
-    /// The round trip of a packet that is sent once, or `None` if it is lost. A `direct` packet bypasses the relay.
+    /// The round-trip time of a packet that is sent once, or `None` if it is lost. A `direct` packet bypasses the
+    /// relay.
     fn ping(
         &mut self,
         ends: (EndpointId, EndpointId),
@@ -28,14 +29,14 @@ pub trait FailoverEnv {
     ) -> Option<Span>;
 }
 
-/// An agent has decided something new.
+/// A new decision of an agent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FailoverNote {
     /// All relays of a machine, each as receiver and relay node.
     Relays(EndpointId, Vec<(EndpointId, EndpointId)>),
-    /// A machine ends its connections to another one.
+    /// The first machine closes its connections to the second.
     Gone(EndpointId, EndpointId),
-    /// A machine has changed what it avoids.
+    /// The set of machines or the provider that a machine avoids has changed.
     Avoids(EndpointId, SimAvoidance),
 }
 
@@ -46,6 +47,6 @@ pub struct SimAvoidance {
     pub provider: Option<String>,
     /// All avoided machines, including those of the provider.
     pub machines: BTreeSet<EndpointId>,
-    /// Clients may still connect to the provider's load balancers.
+    /// Whether clients may still connect to the provider's load balancers.
     pub is_draining: bool,
 }

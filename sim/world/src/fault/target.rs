@@ -1,8 +1,8 @@
-//! Which machines a fault hits: the same target and seed mean the same machines in every world.
+//! Selects the machines that a fault affects. The same target and seed select the same machines in every world.
 
 use quorate_manifest::manifest::{Manifest, ProviderKind, Role};
 use quorate_manifest::quorum::quorum;
-use quorate_model::catalog::{self, normal_name};
+use quorate_model::catalog::{self, normalize_name};
 use quorate_model::random::{SeededRng, shuffle};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -61,27 +61,27 @@ pub enum TargetPick {
     Primary,
 }
 
-/// What a target is compared with: the properties of a machine.
+/// The properties of a machine that a target is matched against.
 #[derive(Debug, Clone, Copy)]
 pub struct TargetCandidate<'a> {
-    /// Its provider's name.
+    /// The provider's name.
     pub provider: &'a str,
-    /// Its region.
+    /// The machine's region.
     pub region: &'a str,
-    /// Its zone.
+    /// The machine's zone.
     pub zone: &'a str,
-    /// Its pool's name.
+    /// The node pool's name.
     pub pool: &'a str,
-    /// `pool/number`.
+    /// The machine's name: `pool/number`.
     pub name: &'a str,
-    /// Its roles.
+    /// The machine's roles.
     pub roles: &'a [Role],
-    /// Labels of its pool.
+    /// The labels of the node pool.
     pub labels: &'a BTreeMap<String, String>,
 }
 
 impl FaultTarget {
-    /// The same, wherever pods are.
+    /// This target without its `workload` filter.
     #[must_use]
     pub fn without_workload(&self) -> Self {
         Self {
@@ -90,11 +90,12 @@ impl FaultTarget {
         }
     }
 
-    /// Whether a machine matches every field that is given. None matches a `workload`, so that a world which
-    /// does not know its pods hits nothing.
+    /// Whether a machine matches every field that is set. No machine matches a `workload`, so that the fault affects
+    /// nothing in a world that does not know its pods.
     #[must_use]
     pub fn matches(&self, machine: &TargetCandidate<'_>) -> bool {
-        let is = |wanted: &Option<String>, has: &str| wanted.as_deref().is_none_or(|w| w == has);
+        let is =
+            |expected: &Option<String>, has: &str| expected.as_deref().is_none_or(|w| w == has);
         let has_label = |label: &String| {
             let (key, value) = label.split_once('=').unwrap_or((label, ""));
             machine.labels.get(key).is_some_and(|has| has == value)
@@ -109,8 +110,8 @@ impl FaultTarget {
             && self.label.as_ref().is_none_or(has_label)
     }
 
-    /// Whether a fault of the network between these machines and others hits clients near a region, too:
-    /// if it names the region or its provider, and nothing smaller.
+    /// Whether a network fault with this target also affects clients near a region. It does if the target names the
+    /// region or its provider, and nothing narrower.
     #[must_use]
     pub fn covers_region(&self, (kind, name): (ProviderKind, &str), manifest: &Manifest) -> bool {
         let whole = Self {
@@ -121,27 +122,28 @@ impl FaultTarget {
         if *self != whole || *self == Self::default() {
             return false;
         }
-        let is_it = |region: &str| normal_name(region) == normal_name(name);
+        let is_region = |region: &str| normalize_name(region) == normalize_name(name);
         let spec = &manifest.spec;
-        // Two racks may each have a region of the same type: there the pools tell whose it is.
+        // Two racks of the same provider type may each have a region; the pools then show which provider owns it.
         let is_used_by = |provider: &str| {
             let mut pools = spec
                 .node_pools
                 .iter()
                 .filter(|pool| pool.provider == provider);
-            pools.any(|pool| is_it(pool.region.as_ref().unwrap_or(&pool.provider)))
+            pools.any(|pool| is_region(pool.region.as_ref().unwrap_or(&pool.provider)))
         };
-        let has_it = |provider: &String| {
+        let has_region = |provider: &String| {
             let mut providers = spec.providers.iter();
             providers.any(|known| known.name == *provider && known.kind == kind)
                 && (!catalog::regions(kind).is_empty() || is_used_by(provider))
         };
-        self.region.as_deref().is_none_or(is_it) && self.provider.as_ref().is_none_or(has_it)
+        self.region.as_deref().is_none_or(is_region)
+            && self.provider.as_ref().is_none_or(has_region)
     }
 }
 
 impl TargetPick {
-    /// Picks from what matches, in the same order. Worlds that list the same machines in the same order
+    /// Picks among the matching machines, keeping their order. Worlds that list the same machines in the same order
     /// pick the same ones.
     pub fn pick<T>(
         self,
@@ -159,17 +161,19 @@ impl TargetPick {
             Self::Minority => matching.len().saturating_sub(1) / 2,
             Self::Majority => quorum(matching.len() as u32) as usize,
         };
-        let mut places: Vec<usize> = (0..matching.len()).collect();
-        shuffle(&mut places, rng);
-        places.truncate(count);
-        places.sort_unstable();
-        retain_places(&mut matching, |place| places.binary_search(&place).is_ok());
+        let mut positions: Vec<usize> = (0..matching.len()).collect();
+        shuffle(&mut positions, rng);
+        positions.truncate(count);
+        positions.sort_unstable();
+        retain_positions(&mut matching, |position| {
+            positions.binary_search(&position).is_ok()
+        });
         matching
     }
 }
 
-/// Keeps the elements of a list whose places are wanted.
-pub fn retain_places<T>(list: &mut Vec<T>, is_wanted: impl Fn(usize) -> bool) {
-    let mut place = 0..;
-    list.retain(|_| place.next().is_some_and(&is_wanted));
+/// Keeps the elements of a list whose positions satisfy `keep`.
+pub fn retain_positions<T>(list: &mut Vec<T>, keep: impl Fn(usize) -> bool) {
+    let mut position = 0..;
+    list.retain(|_| position.next().is_some_and(&keep));
 }

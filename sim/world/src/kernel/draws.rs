@@ -1,25 +1,25 @@
-//! Random draws for what happens a hundred thousand times in a run.
+//! Fast random draws for events that happen a hundred thousand times in a run.
 
 use quorate_manifest::time::Span;
 use quorate_model::random::below;
 use std::sync::LazyLock;
 
-/// The item that these random bits choose; none of an empty list.
+/// The item that these random bits choose; `None` if the list is empty.
 #[inline(always)]
 pub(crate) fn one_of<T: Copy>(items: &[T], bits: u64) -> Option<T> {
     items.get(below(bits, items.len() as u64) as usize).copied()
 }
 
-/// The service time of a request for these random bits: within half of a mean around it.
+/// The service time of a request for these random bits: uniform between 0.5 and 1.5 times `mean`.
 #[inline(always)]
 pub(crate) fn service_time(mean: Span, bits: u64) -> Span {
     Span(mean.0 / 2 + below(bits, mean.0))
 }
 
-/// The shape of the durations of synced writes: their 99th percentile is about four medians.
+/// The lognormal shape of synced write durations: the 99th percentile is about four times the median.
 const WRITE_SIGMA: f64 = 0.6;
 
-/// The table has the quantiles that part the distribution into so many ranges of equal probability.
+/// The quantile table divides the distribution into this many ranges of equal probability.
 const RANGES: usize = 256;
 
 /// The median in the units of the table.
@@ -28,22 +28,22 @@ const MEDIAN: u64 = 1 << 16;
 static WRITE_QUANTILES: LazyLock<[u32; RANGES]> =
     LazyLock::new(|| std::array::from_fn(|at| write_quantile(at as f64 / RANGES as f64)));
 
-/// Quantiles are looked up within so many sigmas of the median, in these steps.
+/// Quantiles are looked up within this many sigmas of the median, in steps of `SIGMA_STEP`.
 const SIGMAS: f64 = 8.0;
 const SIGMA_STEP: f64 = 1.0 / 128.0;
 
-/// The share of a normal distribution below each step.
+/// The cumulative normal distribution at each step.
 static NORMAL_SHARES: LazyLock<Vec<f64>> = LazyLock::new(|| {
     let normals = (1..).map(|step| f64::from(step) * SIGMA_STEP - SIGMAS);
     let share = |normal: f64| libm::erfc(-normal / std::f64::consts::SQRT_2) / 2.0;
     normals.take_while(|it| *it < SIGMAS).map(share).collect()
 });
 
-/// The duration of a synced write for these random bits: lognormal, exact to 1 %.
+/// The duration of a synced write for these random bits: lognormal, accurate to 1 %.
 #[inline]
 pub(crate) fn write_time(median: Span, bits: u64) -> Span {
     let range = below(bits, RANGES as u64) as usize;
-    // The tails are too steep for straight lines.
+    // The tails are too steep for linear interpolation.
     let quantile = if (2..RANGES - 2).contains(&range) {
         let [low, high] = [range, range + 1].map(|at| u64::from(WRITE_QUANTILES[at]));
         low + below(bits << RANGES.ilog2(), high - low)
@@ -53,7 +53,7 @@ pub(crate) fn write_time(median: Span, bits: u64) -> Span {
     Span(median.0 * quantile / MEDIAN)
 }
 
-/// The time within which this share of writes is done.
+/// The duration within which this share of writes completes.
 #[cold]
 fn write_quantile(share: f64) -> u32 {
     let below = NORMAL_SHARES.partition_point(|it| *it < share);

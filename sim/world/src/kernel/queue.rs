@@ -1,32 +1,32 @@
-//! Virtual time: a queue of events, ordered by time and then by entry.
+//! Virtual time: a queue of events, ordered by time and then by insertion order.
 //!
 //! Must not know what the events mean. Neither floats nor hashes influence the order.
 //!
-//! In a small world few events are due soon, and nearly all work is theirs. They stand in a sorted list, and all others
-//! in a timing wheel. Of two events with the same time, one in the wheel has always entered before one in the list.
+//! In a small world, few events are due soon, but they cause nearly all the work. They are kept in a sorted list, and
+//! all others in a timing wheel. At equal times, an event in the wheel was always inserted before one in the list.
 
 mod wheel;
 
 use quorate_manifest::time::{Span, Time};
 use wheel::TimingWheel;
 
-/// An event with a shorter delay is due soon: messages, writes to disks, ticks of etcd, steps of requests.
+/// Events with a shorter delay than this are due soon: messages, disk writes, etcd ticks, steps of requests.
 const SOON: Span = Span::from_ms(250);
-/// The most events in the list: a new one may have to move all others.
-const FEW: usize = 24;
-/// After the list has run over, so many events go to the wheel before it is tried again.
-const PAUSE: u64 = 4_096;
+/// The capacity of the list. It is small because an insertion may have to move all other events.
+const LIST_CAPACITY: usize = 24;
+/// After the list has overflowed, this many events go to the wheel before the list is used again.
+const LIST_BACKOFF: u64 = 4_096;
 
 /// Future events, in the order in which they will happen.
 #[derive(Clone)]
 pub struct SimQueue<E> {
     now: Time,
     scheduled: u64,
-    /// The first `listed` are events; the next one is the last of them.
-    soon: [(Time, Option<E>); FEW],
-    listed: usize,
-    /// The list takes events when so many were scheduled.
-    list_from: u64,
+    /// The first `list_len` elements are events, in reverse order: the last of them is due next.
+    soon: [(Time, Option<E>); LIST_CAPACITY],
+    list_len: usize,
+    /// The list accepts events once `scheduled` has reached this value.
+    list_resumes_at: u64,
     later: TimingWheel<E>,
 }
 
@@ -36,8 +36,8 @@ impl<E> Default for SimQueue<E> {
             now: Time::ZERO,
             scheduled: 0,
             soon: std::array::from_fn(|_| (Time::ZERO, None)),
-            listed: 0,
-            list_from: 0,
+            list_len: 0,
+            list_resumes_at: 0,
             later: TimingWheel::default(),
         }
     }
@@ -51,7 +51,7 @@ impl<E: Copy> SimQueue<E> {
         self.now
     }
 
-    /// The number of events so far, including future ones.
+    /// The number of events scheduled so far, including future ones.
     #[must_use]
     pub fn scheduled(&self) -> u64 {
         self.scheduled
@@ -60,7 +60,7 @@ impl<E: Copy> SimQueue<E> {
     /// The number of future events.
     #[must_use]
     pub fn len(&self) -> usize {
-        self.listed + self.later.len()
+        self.list_len + self.later.len()
     }
 
     /// Whether there are no future events.
@@ -78,14 +78,14 @@ impl<E: Copy> SimQueue<E> {
     /// Schedules an event at a time.
     ///
     /// # Panics
-    /// If the time has passed, which is a bug of the simulator.
+    /// If the time has passed, which is a bug in the simulator.
     pub fn at(&mut self, at: Time, event: E) {
         let now = self.now;
         assert!(at >= now, "an event at {at} was scheduled at {now}");
         self.schedule(at, event);
     }
 
-    /// Inlined, so that the event is built in its place and never copied.
+    /// Inlined, so that the event is built in place and never copied.
     #[inline(always)]
     fn schedule(&mut self, at: Time, event: E) {
         *self.reserve(at) = Some(event);
@@ -94,41 +94,42 @@ impl<E: Copy> SimQueue<E> {
     #[inline(never)]
     fn reserve(&mut self, at: Time) -> &mut Option<E> {
         self.scheduled += 1;
-        let mut place = self.listed;
-        if place >= FEW || at >= self.now + SOON || self.scheduled < self.list_from {
+        let mut index = self.list_len;
+        if index >= LIST_CAPACITY || at >= self.now + SOON || self.scheduled < self.list_resumes_at
+        {
             return self.reserve_later(at);
         }
-        self.listed += 1;
-        while place > 0 && self.soon[place - 1].0 <= at {
-            self.soon[place] = self.soon[place - 1];
-            place -= 1;
+        self.list_len += 1;
+        while index > 0 && self.soon[index - 1].0 <= at {
+            self.soon[index] = self.soon[index - 1];
+            index -= 1;
         }
-        self.soon[place].0 = at;
-        &mut self.soon[place].1
+        self.soon[index].0 = at;
+        &mut self.soon[index].1
     }
 
     #[inline(never)]
     fn reserve_later(&mut self, at: Time) -> &mut Option<E> {
-        if self.listed == FEW {
-            self.empty_list();
+        if self.list_len == LIST_CAPACITY {
+            self.move_list_to_wheel();
         }
         self.later.reserve(self.now.0, at.0)
     }
 
     #[cold]
-    fn empty_list(&mut self) {
+    fn move_list_to_wheel(&mut self) {
         for (at, event) in self.soon.iter().rev() {
             *self.later.reserve(self.now.0, at.0) = *event;
         }
-        self.listed = 0;
-        self.list_from = self.scheduled + PAUSE;
+        self.list_len = 0;
+        self.list_resumes_at = self.scheduled + LIST_BACKOFF;
     }
 
     /// The time of the next event.
     #[must_use]
     pub fn next_at(&self) -> Option<Time> {
         let later = Time(self.later.earliest());
-        let next = self.soon[..self.listed]
+        let next = self.soon[..self.list_len]
             .last()
             .map_or(later, |(at, _)| later.min(*at));
         (!self.is_empty()).then_some(next)
@@ -141,20 +142,20 @@ impl<E: Copy> SimQueue<E> {
         self.pop_until(at)
     }
 
-    /// Removes the next event if its time is at most `until`; else moves the clock to `until`.
+    /// Removes the next event if its time is at most `until`; otherwise moves the clock to `until`.
     #[inline(always)]
     pub fn pop_until(&mut self, until: Time) -> Option<E> {
         self.next_until(until).copied()
     }
 
-    /// The same, and the event stays in its place: an `Option` of a large one is copied in slow pieces.
+    /// Like [`SimQueue::pop_until`], but returns a reference, because copying an `Option` of a large event is slow.
     #[inline(always)]
     pub(crate) fn next_until(&mut self, until: Time) -> Option<&E> {
         let later = Time(self.later.earliest());
-        let first = self.listed.wrapping_sub(1);
+        let first = self.list_len.wrapping_sub(1);
         match self.soon.get(first) {
             Some(&(at, _)) if (at < later || self.later.len() == 0) && at <= until => {
-                self.listed = first;
+                self.list_len = first;
                 self.move_clock(at);
                 self.soon[first].1.as_ref()
             }

@@ -1,5 +1,5 @@
-//! Admission webhooks that fail closed: while one is down, controllers cannot create its pods, and
-//! retry with a growing delay.
+//! Admission webhooks that fail closed: while a webhook is down, controllers cannot create the pods that it covers, and
+//! retry with backoff.
 
 use super::ids::WorkloadId;
 use super::workload::RefusedAttempt;
@@ -12,7 +12,7 @@ use quorate_rules::retry_delay;
 pub struct WebhookRefusal {
     /// The name of the webhook.
     pub webhook: String,
-    /// All the webhook's own pods are gone, and it refuses their replacements too.
+    /// Whether all of the webhook's own pods are gone, and it also refuses their replacements.
     pub is_deadlock: bool,
 }
 
@@ -45,7 +45,7 @@ impl SimKube {
         false
     }
 
-    /// A shrunk manifest may lack the workloads of a webhook. The webhook is then removed with them.
+    /// A shrunk manifest may be missing a webhook's workloads. The webhook then counts as removed with them.
     fn responds<G: KubeEnv>(&self, g: &mut G, webhook: &WorkloadWebhook) -> bool {
         let mut machines = self.backends(webhook).flat_map(|id| self.ready_nodes(id));
         machines.any(|machine| self.kubelet_sees_api(g, machine))
@@ -56,7 +56,7 @@ impl SimKube {
         webhook.backends.iter().filter_map(|it| self.workload(it))
     }
 
-    /// The webhook that refused the last attempt to create a pod that the workload still lacks.
+    /// The webhook that refused the last attempt to create a pod that the workload is still missing.
     #[must_use]
     pub fn webhook_refusal(&self, workload: WorkloadId) -> Option<WebhookRefusal> {
         let state = &self.workloads[usize::from(workload.0)];

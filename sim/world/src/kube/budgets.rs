@@ -10,20 +10,20 @@ use quorate_rules::{BudgetStatus, EvictionRefusal, PodHealth, eviction_refusal};
 use std::collections::BTreeSet;
 
 impl SimKube {
-    /// The disruption budgets that would hold up a drain of this node now, in order.
+    /// The disruption budgets that would block a drain of this node now, in order.
     #[must_use]
     pub fn blocking_budgets(&self, machine: EndpointId) -> Vec<BlockingBudget> {
         let mut seen = BTreeSet::new();
-        let budgets = self.kept_workloads(machine).into_iter().map(|it| it.1);
+        let budgets = self.blocked_workloads(machine).into_iter().map(|it| it.1);
         budgets.filter(|it| seen.insert(it.clone())).collect()
     }
 
-    /// The workloads whose pods cannot be evicted from this node now, with each budget that keeps them.
+    /// The workloads whose pods cannot be evicted from this node now, with each budget that blocks them.
     #[must_use]
-    pub fn kept_workloads(&self, machine: EndpointId) -> BTreeSet<(WorkloadId, BlockingBudget)> {
+    pub fn blocked_workloads(&self, machine: EndpointId) -> BTreeSet<(WorkloadId, BlockingBudget)> {
         let pods = self.node(machine).into_iter().flat_map(|node| &node.pods);
-        let mut kept = BTreeSet::new();
-        for id in pods.filter(|id| self.leaves_in_drain(**id)) {
+        let mut blocked = BTreeSet::new();
+        for id in pods.filter(|id| self.is_evicted_by_drain(**id)) {
             let cause = match self.eviction_refusal(*id, true) {
                 None => continue,
                 Some(EvictionRefusal::Never) => BudgetCause::Never,
@@ -33,14 +33,18 @@ impl SimKube {
             let workload = self.pods[id].workload;
             for budget in &self.workloads[usize::from(workload.0)].budgets {
                 let name = budget.name.clone();
-                kept.insert((workload, BlockingBudget { name, cause }));
+                blocked.insert((workload, BlockingBudget { name, cause }));
             }
         }
-        kept
+        blocked
     }
 
-    /// `is_counted`: the disruption controller works. Without it, no budget allows a disruption.
-    pub(super) fn eviction_refusal(&self, id: PodId, is_counted: bool) -> Option<EvictionRefusal> {
+    /// Why evicting the pod would be refused. Without a working disruption controller, no budget allows a disruption.
+    pub(super) fn eviction_refusal(
+        &self,
+        id: PodId,
+        controller_works: bool,
+    ) -> Option<EvictionRefusal> {
         let pod = &self.pods[&id];
         let health = if pod.terminating || pod.phase != PodPhase::Running {
             PodHealth::NotRunning
@@ -57,7 +61,11 @@ impl SimKube {
             for workload in sharing.map_or(std::slice::from_ref(&pod.workload), Vec::as_slice) {
                 let counts = self.counts(*workload);
                 expected += counts.desired as usize;
-                healthy += if is_counted { counts.ready as usize } else { 0 };
+                healthy += if controller_works {
+                    counts.ready as usize
+                } else {
+                    0
+                };
             }
             BudgetStatus {
                 always_evicts_unhealthy: budget.always_evicts_unhealthy,

@@ -1,6 +1,6 @@
-//! Claims of StatefulSets: who uses their volumes, and what becomes of a pod whose volume takes no writes.
+//! Volume claims of StatefulSets: which pod uses each volume, and what happens to a pod whose volume is not writable.
 //!
-//! Must not know why a volume takes none.
+//! Must not know why a volume is not writable.
 
 use super::ids::{PodId, WorkloadId};
 use super::pod::PodPhase;
@@ -8,29 +8,29 @@ use super::{KubeEnv, SimKube};
 use crate::ids::EndpointId;
 use quorate_placement::{Node, NodeSelector, NodeSelectorTerm, Operator, Requirement};
 
-/// What the volumes of a workload mean for its pods.
+/// How a workload's volumes constrain its pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum VolumeClass {
-    /// They are attached over the network, and the storage deletes pods on a lost node by force, as
-    /// Longhorn's `node-down-pod-deletion-policy` does.
+    /// Network-attached volumes whose storage system force-deletes pods on a lost node, as Longhorn's
+    /// `node-down-pod-deletion-policy` does.
     #[default]
     Released,
-    /// They are attached over the network. As in any StatefulSet, a pod on a lost node has no successor
-    /// until the node answers or is deleted.
+    /// Network-attached volumes. As in any StatefulSet, a pod on a lost node is not replaced until the node responds or
+    /// is deleted.
     Held,
-    /// The same, and each is bound to the name of the node on which its pod first ran.
+    /// Like the previous class, but each volume is also bound to the name of the node on which its pod first ran.
     Local,
 }
 
-/// The use of one volume of a workload.
+/// How one volume of a workload is in use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ClaimStatus {
     /// The number of the volume.
     pub slot: u32,
-    /// The machine to which it is attached, or on which its pod waits for it.
+    /// The machine to which the volume is attached, or on which its pod waits for it.
     pub machine: Option<EndpointId>,
-    /// A container runs with it there.
-    pub is_written: bool,
+    /// Whether a running container on that machine uses the volume.
+    pub is_in_use: bool,
 }
 
 impl SimKube {
@@ -44,38 +44,38 @@ impl SimKube {
         (0..).zip(volumes).map(move |(slot, volume)| {
             // The pod of a deleted claim gets no new volume while it terminates.
             let has_claim = !volume.is_restored || volume.node.is_some();
-            let claimant = volume.claimed.filter(|_| has_claim);
+            let claimant = volume.claimant.filter(|_| has_claim);
             let claimant = claimant.and_then(|id| self.pods[&id].node);
             let machine = volume.attached.or(claimant);
             let mut containers = self.containers(g, workload);
             ClaimStatus {
                 slot,
                 machine,
-                is_written: containers
+                is_in_use: containers
                     .any(|it| (it.volume, Some(it.machine)) == (Some(slot), machine)),
             }
         })
     }
 
-    /// Says whether a volume takes writes. If not, the container of its pod ends, and starts again when it
-    /// does.
+    /// Sets whether a volume is writable. While it is not, the container of its pod is stopped; it restarts once the
+    /// volume is writable again.
     pub fn set_writable<G: KubeEnv>(
         &mut self,
         g: &mut G,
         workload: WorkloadId,
         slot: u32,
-        is: bool,
+        is_writable: bool,
     ) {
         let volume = &mut self.workload_mut(workload).volumes[slot as usize];
-        let was = !std::mem::replace(&mut volume.is_blocked, !is);
-        let Some(id) = volume.claimed.filter(|_| !(is && was)) else {
+        let was_writable = !std::mem::replace(&mut volume.is_blocked, !is_writable);
+        let Some(id) = volume.claimant.filter(|_| !(is_writable && was_writable)) else {
             return;
         };
         let pod = &self.pods[&id];
-        let Some(machine) = pod.node.filter(|at| g.machine_runs(*at) || is) else {
+        let Some(machine) = pod.node.filter(|at| g.machine_runs(*at) || is_writable) else {
             return;
         };
-        match (is, pod.phase) {
+        match (is_writable, pod.phase) {
             _ if pod.terminating => return,
             (true, PodPhase::AwaitsVolume) => self.resume_start(g, id),
             (false, PodPhase::Starting | PodPhase::Running) => self.await_volume(g, id, machine),
@@ -96,7 +96,7 @@ impl SimKube {
         }
     }
 
-    /// A person restores a volume from a backup, with a new claim.
+    /// Simulates an operator who restores a volume from a backup, with a new claim.
     pub fn restore_volume<G: KubeEnv>(&mut self, g: &mut G, workload: WorkloadId, slot: u32) {
         let volume = &mut self.workload_mut(workload).volumes[slot as usize];
         volume.is_restored |= volume.node.is_some();
@@ -104,25 +104,25 @@ impl SimKube {
         self.unbind_volume(g, workload, slot);
     }
 
-    /// The provisioner has made no local volume on the node that the scheduler chose. When the pod has left that node,
-    /// the scheduler chooses again.
+    /// Handles the provisioner's failure to create a local volume on the node that the scheduler chose. Once the pod
+    /// has left that node, the scheduler chooses again.
     pub fn reschedule_claim<G: KubeEnv>(&mut self, g: &mut G, workload: WorkloadId, slot: u32) {
         let volume = &self.workloads[usize::from(workload.0)].volumes[slot as usize];
         if volume.node.is_some()
             && volume
-                .claimed
+                .claimant
                 .is_none_or(|id| self.pods[&id].node.is_none())
         {
             self.unbind_volume(g, workload, slot);
         }
     }
 
-    /// Deletes the claim of a volume on one node, so that its pod can run anywhere. A pod on a machine that runs stays,
+    /// Deletes the claim of a node-local volume, so that its pod can run anywhere. A pod on a running machine stays,
     /// and gets its new volume there.
     fn unbind_volume<G: KubeEnv>(&mut self, g: &mut G, workload: WorkloadId, slot: u32) {
         let volume = &self.workloads[usize::from(workload.0)].volumes[slot as usize];
         let is_local = volume.node.is_some();
-        if let Some(id) = volume.claimed
+        if let Some(id) = volume.claimant
             && let Some(machine) = self.pods[&id].node
         {
             if g.machine_runs(machine) || !is_local {
@@ -140,10 +140,11 @@ impl SimKube {
     /// The pod that uses each volume of a workload.
     pub fn claimants(&self, workload: WorkloadId) -> impl Iterator<Item = Option<PodId>> {
         let volumes = &self.workloads[usize::from(workload.0)].volumes;
-        volumes.iter().map(|volume| volume.claimed)
+        volumes.iter().map(|volume| volume.claimant)
     }
 
-    /// Deletes the claim of a local volume, and the pod that uses it. False while that pod is still on its node.
+    /// Deletes the claim of a local volume, and the pod that uses it. Returns false while that pod is still on its
+    /// node.
     pub fn delete_claim<G: KubeEnv>(&mut self, g: &mut G, workload: WorkloadId, slot: u32) -> bool {
         let claimant = self.claimants(workload).nth(slot as usize).flatten();
         let Some(id) = claimant.filter(|id| self.pods[id].node.is_some()) else {
@@ -159,7 +160,7 @@ impl SimKube {
 
     /// Deletes a claim and its pod, and binds the next claim to a volume on this machine. Returns false until the pod is
     /// gone.
-    pub fn bind_claim_again<G: KubeEnv>(
+    pub fn rebind_claim<G: KubeEnv>(
         &mut self,
         g: &mut G,
         workload: WorkloadId,
@@ -178,11 +179,11 @@ impl SimKube {
         is_deleted
     }
 
-    /// The machines that could take a pod with a new volume, if the one with this volume were gone and the node of
-    /// that were cordoned.
+    /// The machines that could run a replacement pod with a new volume, if this volume's pod were gone and its node
+    /// `from` were cordoned.
     ///
     /// # Errors
-    /// Why none could.
+    /// The scheduler's explanation, if no machine could.
     pub fn successor_nodes(
         &self,
         workload: WorkloadId,
@@ -196,7 +197,7 @@ impl SimKube {
             scheduler.update_node(node, cordoned);
             let claimant = self.claimants(workload).nth(slot as usize).flatten();
             if let Some(id) = claimant.filter(|id| self.pods[id].node == Some(from)) {
-                scheduler.unbind(self.scheduled(id), node);
+                scheduler.unbind(self.scheduler_pod(id), node);
             }
         }
         let template = self.workloads[usize::from(workload.0)].template;
@@ -210,13 +211,13 @@ impl SimKube {
         }
     }
 
-    /// Whether a pod keeps its volume and its place in its workload until it is gone from the API.
+    /// Whether a deleted pod keeps its volume and still counts as a replica until it is gone from the API.
     pub(super) fn outlasts_deletion(&self, workload: WorkloadId) -> bool {
         let spec = &self.workloads[usize::from(workload.0)].spec;
-        spec.stays || (spec.data && spec.volumes != VolumeClass::Released)
+        spec.is_stateful || (spec.has_volume && spec.volumes != VolumeClass::Released)
     }
 
-    /// Gives a pending pod the template with the node affinity of its volume, if that has one.
+    /// Gives a pending pod a template with the node affinity of its volume, if the volume has one.
     pub(super) fn update_template(&mut self, id: PodId) {
         let required = self.node_requirements(id);
         let state = &mut self.workloads[usize::from(self.pods[&id].workload.0)];
@@ -239,8 +240,8 @@ impl SimKube {
         self.pod_mut(id).template = template;
     }
 
-    /// What a local volume demands of the name of its pod's node. A person restores no volume on a node to which
-    /// another pod of the workload has to return: a pod anti-affinity would keep that one away for ever.
+    /// The node name requirements of a pod's local volume. An operator does not restore a volume on a node to which
+    /// another pod of the workload must return, because pod anti-affinity would lock that pod out forever.
     fn node_requirements(&self, id: PodId) -> Vec<Requirement> {
         let Some((workload, slot)) = self.pods[&id].volume() else {
             return Vec::new();
@@ -255,7 +256,9 @@ impl SimKube {
             return own.node.iter().map(is_named).collect();
         }
         let has_pod = |pod: PodId| self.pods[&pod].node.is_some() && !self.pods[&pod].terminating;
-        let awaited = volumes.iter().filter(|it| !it.claimed.is_some_and(has_pod));
+        let awaited = volumes
+            .iter()
+            .filter(|it| !it.claimant.is_some_and(has_pod));
         let others = awaited.flat_map(|it| &it.node).map(|name| Requirement {
             operator: Operator::NotIn,
             ..is_named(name)

@@ -1,4 +1,4 @@
-//! Containers: how a kubelet starts and stops those of its pods, and which really run.
+//! Containers: how a kubelet starts and stops them, and which ones are actually running.
 
 use super::ids::{PodId, WorkloadId};
 use super::pod::PodPhase;
@@ -6,24 +6,24 @@ use super::{KubeEnv, KubeEvent, SimKube};
 use crate::ids::EndpointId;
 use quorate_manifest::quorum::quorum;
 
-/// A container that runs.
+/// A running container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RunningContainer {
-    /// Its pod.
+    /// The container's pod.
     pub pod: PodId,
-    /// Its machine.
+    /// The machine on which the container runs.
     pub machine: EndpointId,
-    /// Counts the starts of the pod.
+    /// How many times the pod has started.
     pub start: u32,
     /// The number of the pod's volume, if the workload has data: a new pod takes over the volume of a
     /// deleted one.
     pub volume: Option<u32>,
-    /// Its kubelet has told it to end.
+    /// Whether the kubelet has told the container to stop.
     pub stopping: bool,
 }
 
 impl SimKube {
-    /// The container of a pod, if it really runs; the API may say otherwise.
+    /// The container of a pod, if it is actually running; the API may say otherwise.
     pub fn container<G: KubeEnv>(&self, g: &G, id: PodId) -> Option<RunningContainer> {
         let pod = self.pods.get(&id)?;
         let machine = pod.node.filter(|machine| g.machine_runs(*machine))?;
@@ -36,7 +36,7 @@ impl SimKube {
         })
     }
 
-    /// All containers of a workload that really run.
+    /// All containers of a workload that are actually running.
     pub fn containers<G: KubeEnv>(
         &self,
         g: &G,
@@ -99,7 +99,7 @@ impl SimKube {
                 .has_pending_work = true;
             return;
         }
-        self.now_running(id);
+        self.mark_running(id);
         self.mount(g, id, machine);
         if self.kubelet_sees_api(g, machine) {
             self.set_ready(id, true);
@@ -112,8 +112,8 @@ impl SimKube {
         self.pod_mut(id).ready_since = now;
     }
 
-    /// The container runs.
-    pub(super) fn now_running(&mut self, id: PodId) {
+    /// Marks the pod's container as running.
+    pub(super) fn mark_running(&mut self, id: PodId) {
         let pod = self.pod_mut(id);
         assert_ne!(pod.phase, PodPhase::Running, "a container starts once");
         pod.phase = PodPhase::Running;
@@ -122,7 +122,7 @@ impl SimKube {
         node.running[usize::from(workload.0)] += 1;
     }
 
-    /// kubelet begins to stop a terminating pod.
+    /// kubelet starts to stop a terminating pod.
     pub(super) fn begin_stop<G: KubeEnv>(&mut self, g: &mut G, id: PodId) {
         let stop = self.settings.stop;
         let pod = self.pod_mut(id);
@@ -148,14 +148,14 @@ impl SimKube {
             node.running[usize::from(workload.0)] -= 1;
         }
         if !self.kubelet_sees_api(g, machine) {
-            // kubelet cannot report the end now; its next contact with the API does.
+            // kubelet cannot report the exit now; it does so at its next contact with the API.
             self.pod_mut(id).stopping = false;
             if let Some(node) = self.node_mut(machine) {
                 node.has_pending_work = true;
             }
             return;
         }
-        self.forget(id);
+        self.remove_pod(id);
         if let Some((workload, slot)) = volume {
             self.detach(g, workload, slot, machine);
         }

@@ -12,8 +12,7 @@ impl SimKube {
         self.has_daemons && self.scheduler.template(self.pods[&id].template).is_daemon
     }
 
-    /// Whether a drain evicts the pod.
-    pub(super) fn leaves_in_drain(&self, id: PodId) -> bool {
+    pub(super) fn is_evicted_by_drain(&self, id: PodId) -> bool {
         let pod = DrainedPod {
             is_daemon: self.is_daemon(id),
             ..DrainedPod::default()
@@ -23,13 +22,13 @@ impl SimKube {
 
     /// Gives a DaemonSet a replica for each node that has one of its pods or can take one. If it has
     /// lost all its nodes, one pod stays pending, so that it counts as down.
-    pub(super) fn follow_nodes(&mut self, workload: WorkloadId) {
-        self.show_nodes_to_scheduler();
+    pub(super) fn scale_daemon_set(&mut self, workload: WorkloadId) {
+        self.sync_scheduler_nodes();
         let state = &self.workloads[usize::from(workload.0)];
         let pods = state.pods.iter().map(|id| &self.pods[id]);
         let live = pods.filter(|pod| !pod.terminating);
         let mut machines: BTreeSet<_> = live.filter_map(|pod| pod.node).collect();
-        machines.extend(self.node_numbers().into_iter().filter(|machine| {
+        machines.extend(self.node_machines().into_iter().filter(|machine| {
             let node = self.node(*machine).expect("listed");
             self.scheduler.is_eligible(state.template, node.id)
         }));
@@ -37,8 +36,8 @@ impl SimKube {
         self.workload_mut(workload).set_replicas(replicas);
     }
 
-    /// A daemon with a host port receives requests only through its own node, so they end when that
-    /// node is deleted. Other daemons stay in their Services until garbage collection deletes them.
+    /// A daemon with a host port receives requests only through its own node, so it stops serving when that node is
+    /// deleted. Other daemons stay in their Services until garbage collection deletes them.
     pub(super) fn close_host_ports(&mut self, machine: EndpointId) {
         let pods = self.node(machine).into_iter().flat_map(|node| &node.pods);
         for id in Vec::from_iter(pods.copied()) {

@@ -1,8 +1,8 @@
 //! Drain: cordons a node, evicts its pods within their budgets, and waits until they are gone.
 //!
-//! As in `kubectl drain`, a refused eviction is repeated every 5 s. A pod on a node that does not
-//! answer counts as gone once it is evicted, as in Cluster API. The budget of a workload allows one
-//! missing pod by default. Must not know what happens to the machine.
+//! As in `kubectl drain`, a refused eviction is retried every 5 s. A pod on an unreachable node counts as gone once it
+//! is evicted, as in Cluster API. The budget of a workload allows one missing pod by default. Must not know what
+//! happens to the machine.
 
 use super::env::{DrainOutcome, ElectedComponent};
 use super::ids::PodId;
@@ -15,19 +15,18 @@ use quorate_placement::Taint;
 pub(super) struct RunningDrain {
     epoch: u32,
     deadline: Time,
-    /// If it prepares these taints, the pods that tolerate them stay.
+    /// If the drain prepares the node for these taints, the pods that tolerate them stay.
     taints: Option<Vec<Taint>>,
 }
 
 impl SimKube {
-    /// Begins to drain a node; [`KubeEnv::drained`] reports the end, never before this returns.
-    /// False if a drain of the node is running already. A node that does not exist counts as
-    /// drained.
+    /// Starts to drain a node. [`KubeEnv::drained`] reports the outcome, but never before this returns. Returns false
+    /// if the node is already being drained. A node that does not exist counts as drained.
     pub fn drain<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) -> bool {
         self.drain_for(g, machine, None)
     }
 
-    /// The same. With `taints`, it evicts only the pods that do not tolerate them.
+    /// Like [`Self::drain`], but with `taints` it evicts only the pods that do not tolerate them.
     pub fn drain_for<G: KubeEnv>(
         &mut self,
         g: &mut G,
@@ -39,8 +38,8 @@ impl SimKube {
             return false;
         }
         self.cordon(machine);
-        self.drains_begun += 1;
-        let epoch = self.drains_begun;
+        self.drains_started += 1;
+        let epoch = self.drains_started;
         let deadline = g.now() + self.settings.drain_timeout;
         self.drains.insert(
             machine,
@@ -74,12 +73,12 @@ impl SimKube {
             refused = self.evict_within_budgets(g, machine, &drain);
         }
         let node = self.node(machine).expect("an eviction leaves the node");
-        let answers = node.ready;
+        let is_ready = node.ready;
         let stays =
-            |id: &PodId| self.is_drained(*id, &drain) && (answers || !self.pods[id].terminating);
-        let left = node.pods.iter().any(stays);
-        if !left || g.now() >= drain.deadline {
-            let stuck = left.then_some(DrainOutcome::Stuck);
+            |id: &PodId| self.must_evict(*id, &drain) && (is_ready || !self.pods[id].terminating);
+        let has_pods = node.pods.iter().any(stays);
+        if !has_pods || g.now() >= drain.deadline {
+            let stuck = has_pods.then_some(DrainOutcome::Stuck);
             self.end_drain(g, machine, stuck.unwrap_or(DrainOutcome::Done));
             return;
         }
@@ -91,10 +90,10 @@ impl SimKube {
         g.after(wait, KubeEvent::Drain { machine, epoch });
     }
 
-    fn is_drained(&self, id: PodId, drain: &RunningDrain) -> bool {
+    fn must_evict(&self, id: PodId, drain: &RunningDrain) -> bool {
         match &drain.taints {
-            Some(taints) => self.leaves_for(id, taints),
-            None => self.leaves_in_drain(id),
+            Some(taints) => self.is_drained_for(id, taints),
+            None => self.is_evicted_by_drain(id),
         }
     }
 
@@ -104,8 +103,8 @@ impl SimKube {
         g.drained(machine, outcome);
     }
 
-    /// Ends a running drain, because the node accepts pods again.
-    pub(super) fn give_up_drain<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
+    /// Aborts a running drain, because the node was uncordoned.
+    pub(super) fn abort_drain<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
         if self.draining(machine) {
             self.end_drain(g, machine, DrainOutcome::Stuck);
         }
@@ -118,13 +117,13 @@ impl SimKube {
         machine: EndpointId,
         drain: &RunningDrain,
     ) -> bool {
-        let counted = self.component_works(g, ElectedComponent::ControllerManager);
+        let controller_works = self.component_works(g, ElectedComponent::ControllerManager);
         let node = self.node(machine).expect("the caller drains it");
-        let live = |id: &&PodId| !self.pods[*id].terminating && self.is_drained(**id, drain);
+        let live = |id: &&PodId| !self.pods[*id].terminating && self.must_evict(**id, drain);
         let pods: Vec<PodId> = node.pods.iter().filter(live).copied().collect();
         let mut refused = false;
         for id in pods {
-            if self.eviction_refusal(id, counted).is_none() {
+            if self.eviction_refusal(id, controller_works).is_none() {
                 self.evict(g, id, self.pods[&id].workload, machine);
             } else {
                 refused = true;

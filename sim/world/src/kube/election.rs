@@ -1,8 +1,8 @@
 //! Leader election of kube-controller-manager and kube-scheduler, and kubelet's back-off for them.
 //!
-//! A leader that cannot renew its lease in the API for 10 s exits. It needs the API to start again,
-//! so during a long outage it keeps exiting and its back-off grows: the API is back long before the
-//! control loops are. Must not know etcd's own election.
+//! A leader that cannot renew its lease in the API for 10 s exits. It needs the API to start again, so during a long
+//! outage it keeps exiting and its back-off grows: the API recovers long before the control loops do. Must not know
+//! etcd's own election.
 
 use super::env::ElectedComponent;
 use super::lifecycle::EvictionTaint;
@@ -26,19 +26,19 @@ pub(super) struct LeaderLease {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ComponentInstance {
     state: InstanceState,
-    /// Exits since the last long run.
+    /// The number of exits since the back-off was last reset.
     exits: u32,
     started: Time,
-    leads: bool,
+    is_leader: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum InstanceState {
-    /// It waits for its restart until then.
+    /// The process waits for its restart until this time.
     Down(Time),
-    /// It has started, and waits for the API until then.
+    /// The process has started, and waits for the API until this time.
     Starting(Time),
-    /// It takes part in the election.
+    /// The process takes part in the election.
     Running,
 }
 
@@ -48,12 +48,11 @@ impl ComponentInstance {
             state: InstanceState::Down(now + settings.static_start),
             exits: 0,
             started: now,
-            leads: false,
+            is_leader: false,
         }
     }
 
-    /// The process exits. Returns the time until kubelet restarts it; the first restart is
-    /// immediate.
+    /// Records that the process exits. Returns the time until kubelet restarts it; the first restart is immediate.
     fn exit(&mut self, now: Time, settings: &KubeSettings) -> Span {
         if now.since(self.started) >= settings.crash_backoff_reset {
             self.exits = 0;
@@ -64,7 +63,7 @@ impl ComponentInstance {
             Some(n) => doubled(n).min(settings.crash_backoff_max),
         };
         self.exits += 1;
-        self.leads = false;
+        self.is_leader = false;
         self.state = InstanceState::Down(now + wait + settings.static_start);
         wait
     }
@@ -76,7 +75,9 @@ impl SimKube {
     pub fn leader(&self, component: ElectedComponent) -> Option<EndpointId> {
         let machine = self.leases[component as usize].holder?;
         let node = self.node(machine).filter(|node| !node.removed)?;
-        node.instances[component as usize].leads.then_some(machine)
+        node.instances[component as usize]
+            .is_leader
+            .then_some(machine)
     }
 
     /// Whether the component can work now: its leader runs and can write to the API.
@@ -102,21 +103,21 @@ impl SimKube {
         let now = g.now();
         let at = component as usize;
         let mut candidates = Vec::new();
-        for machine in self.node_numbers() {
+        for machine in self.node_machines() {
             let node = self.nodes[usize::from(machine)].as_mut().expect("listed");
             if !node.control_plane || !g.machine_runs(machine) {
                 continue;
             }
-            let can = g.api_writable(ApiCaller::ControlPlane(machine));
+            let can_write = g.api_writable(ApiCaller::ControlPlane(machine));
             let (instance, lease) = (&mut node.instances[at], &mut self.leases[at]);
-            if retry_lease(instance, lease, machine, now, can, &self.settings) {
+            if retry_lease(instance, lease, machine, now, can_write, &self.settings) {
                 let backoff = instance.exit(now, &self.settings);
                 g.note(KubeNote::Exited {
                     component,
                     machine,
                     backoff,
                 });
-            } else if instance.state == InstanceState::Running && can && !instance.leads {
+            } else if instance.state == InstanceState::Running && can_write && !instance.is_leader {
                 candidates.push(machine);
             }
         }
@@ -137,31 +138,31 @@ impl SimKube {
             renewed: g.now(),
         };
         let node = self.node_mut(machine).expect("a candidate");
-        node.instances[component as usize].leads = true;
+        node.instances[component as usize].is_leader = true;
         g.note(KubeNote::Leads { component, machine });
         match component {
-            ElectedComponent::ControllerManager => self.new_controller(g),
+            ElectedComponent::ControllerManager => self.on_new_controller(g),
             ElectedComponent::Scheduler => self.work.schedule = true,
         }
     }
 
     /// A controller manager that has just become leader only knows the state in the API: it has
     /// seen no renewal of a lease yet, and restarts tolerations and detach timeouts.
-    fn new_controller<G: KubeEnv>(&mut self, g: &mut G) {
+    fn on_new_controller<G: KubeEnv>(&mut self, g: &mut G) {
         let now = g.now();
-        for machine in self.node_numbers() {
+        for machine in self.node_machines() {
             let node = self.node_mut(machine).expect("listed");
-            (node.observed, node.probe) = (node.renewed, now);
+            (node.observed, node.observed_at) = (node.renewed, now);
             match node.taint {
                 EvictionTaint::None => {}
                 EvictionTaint::Queued => node.taint = EvictionTaint::None,
-                EvictionTaint::On => self.count_tolerations(g, machine),
+                EvictionTaint::On => self.start_tolerations(g, machine),
             }
         }
         for zone in &mut self.zones {
-            zone.forget(now, &self.settings);
+            zone.reset(now, &self.settings);
         }
-        self.restart_detach_clocks(g);
+        self.restart_detach_timers(g);
         self.work.replicas = true;
         self.work.endpoints = true;
     }
@@ -169,9 +170,13 @@ impl SimKube {
     /// Makes the first control plane the leader, at the start of a run.
     pub(super) fn settle_leaders<G: KubeEnv>(&mut self, g: &mut G) {
         let now = g.now();
-        let controls =
+        let is_control_plane =
             |machine: &EndpointId| self.node(*machine).is_some_and(|node| node.control_plane);
-        let machines: Vec<EndpointId> = self.node_numbers().into_iter().filter(controls).collect();
+        let machines: Vec<EndpointId> = self
+            .node_machines()
+            .into_iter()
+            .filter(is_control_plane)
+            .collect();
         for machine in &machines {
             for instance in &mut self.node_mut(*machine).expect("listed").instances {
                 instance.state = InstanceState::Running;
@@ -189,13 +194,13 @@ impl SimKube {
     }
 }
 
-/// One retry period of a running instance. Returns whether it exits.
+/// Simulates one retry period of an instance on a running machine. Returns whether the instance exits.
 fn retry_lease(
     instance: &mut ComponentInstance,
     lease: &mut LeaderLease,
     machine: EndpointId,
     now: Time,
-    can: bool,
+    can_write: bool,
     settings: &KubeSettings,
 ) -> bool {
     if let InstanceState::Down(until) = instance.state
@@ -205,13 +210,13 @@ fn retry_lease(
         instance.started = now;
     }
     if let InstanceState::Starting(until) = instance.state {
-        if can {
+        if can_write {
             instance.state = InstanceState::Running;
         } else {
             return now >= until;
         }
     }
-    if !instance.leads {
+    if !instance.is_leader {
         return false;
     }
     assert_eq!(
@@ -222,7 +227,7 @@ fn retry_lease(
     if lease.holder != Some(machine) {
         return true;
     }
-    if can {
+    if can_write {
         lease.renewed = now;
         return false;
     }

@@ -1,10 +1,9 @@
 //! Endpoints: the machines with ready pods, as stored in the API and as known to each kube-proxy.
 //!
-//! A NodePort leads from any node to an endpoint. So a request depends on the list at its first
-//! node ([`SimKube::node_port_endpoints`]), on the path from there to the chosen machine (not known here),
-//! and on the container there ([`SimKube::serves`]). A node that cannot reach the API keeps its
-//! list. A machine that has not joined yet, or has just booted, has no open NodePort
-//! ([`SimKube::opens_node_ports`]).
+//! A NodePort forwards from any node to an endpoint. So a request depends on the list at its first node
+//! ([`SimKube::node_port_endpoints`]), on the path from there to the chosen machine (not known here), and on the
+//! container there ([`SimKube::serves`]). A node that cannot reach the API keeps its list. A machine that has not
+//! joined yet, or has just booted, has no open NodePort ([`SimKube::opens_node_ports`]).
 
 use super::env::ElectedComponent;
 use super::ids::{PodId, WorkloadId};
@@ -16,19 +15,19 @@ use quorate_failover::shares_without;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Ready pods by workload: one entry for each, in order of machine.
+/// The ready pods of each workload: one entry per pod, ordered by machine.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct EndpointTable {
     pub(super) machines: Vec<Vec<EndpointId>>,
     /// The pods themselves, in the same order.
     pub(super) pods: Vec<Vec<PodId>>,
-    /// The routes for calls from pods, and those for node ports.
+    /// For each workload, the routes for calls from pods and the routes for node ports.
     routes: Vec<[ServiceRoutes; 2]>,
 }
 
 impl SimKube {
-    /// Whether kube-proxy runs on the machine and has read the services: else the kernel refuses
-    /// connections to node ports.
+    /// Whether kube-proxy runs on the machine and has read the Services. Otherwise the kernel refuses connections to
+    /// node ports.
     #[must_use]
     pub fn opens_node_ports(&self, machine: EndpointId) -> bool {
         self.node(machine).is_some_and(|node| node.proxy_runs)
@@ -47,15 +46,15 @@ impl SimKube {
         &self.workloads[usize::from(workload.0)].spec.service
     }
 
-    /// The pods to which kube-proxy on `via` sends calls from pods, each with its machine and all with the
-    /// same probability. The list may be stale and name dead machines.
+    /// The pods, each with its machine, to which kube-proxy on `via` sends calls from pods with equal probability. The
+    /// list may be stale and contain dead machines.
     #[must_use]
     pub fn cluster_ip_endpoints(&self, via: EndpointId, workload: WorkloadId) -> &[PodEndpoint] {
         self.routes(via, workload)
             .map_or(&[], |([routes, _], place)| routes.used_by(via, place))
     }
 
-    /// The same for connections to its node port.
+    /// Like [`Self::cluster_ip_endpoints`], for connections to the workload's node port.
     #[inline(always)]
     #[must_use]
     pub fn node_port_endpoints(&self, via: EndpointId, workload: WorkloadId) -> &[PodEndpoint] {
@@ -70,10 +69,13 @@ impl SimKube {
         workload: WorkloadId,
     ) -> Option<(&[ServiceRoutes; 2], usize)> {
         let node = self.node(via)?;
-        Some((node.view.routes.get(usize::from(workload.0))?, node.place))
+        Some((
+            node.view.routes.get(usize::from(workload.0))?,
+            node.location,
+        ))
     }
 
-    /// Sets what the failover agents derive topology hints from. Without shares, they set no hints.
+    /// Sets the caller shares from which the failover agents derive topology hints. Without shares, they set no hints.
     pub fn set_hints<G: KubeEnv>(&mut self, g: &mut G, shares: Option<BTreeMap<String, u32>>) {
         if shares != self.caller_shares {
             self.caller_shares = shares;
@@ -91,8 +93,7 @@ impl SimKube {
         list.map_or(&[], Vec::as_slice)
     }
 
-    /// Machines with ready pods, as stored in the API now: one entry for each pod, in order of
-    /// machine.
+    /// Machines with ready pods, as currently stored in the API: one entry per pod, ordered by machine.
     #[must_use]
     pub fn ready_nodes(&self, workload: WorkloadId) -> Vec<EndpointId> {
         let pods = self.ready_pods(workload).into_iter();
@@ -110,8 +111,8 @@ impl SimKube {
         ready
     }
 
-    /// The endpoint controller has written its changes, and each kube-proxy that reaches the API
-    /// has read them.
+    /// Publishes endpoint changes: the endpoint controller writes them, and each kube-proxy that reaches the API reads
+    /// them.
     pub(super) fn on_publish<G: KubeEnv>(&mut self, g: &mut G) {
         self.work.publish_queued = false;
         if !self.component_works(g, ElectedComponent::ControllerManager) {
@@ -124,7 +125,7 @@ impl SimKube {
 
     /// Each kube-proxy that reaches the API reads the endpoints.
     pub(super) fn update_proxies<G: KubeEnv>(&mut self, g: &mut G) {
-        for machine in self.node_numbers() {
+        for machine in self.node_machines() {
             if self.kubelet_sees_api(g, machine) {
                 let table = Arc::clone(&self.endpoints);
                 self.node_mut(machine).expect("listed").view = table;
@@ -150,8 +151,8 @@ impl SimKube {
         pods: Vec<Vec<PodId>>,
     ) -> EndpointTable {
         let inputs = self.hint_inputs();
-        let place_of =
-            |pod: &PodEndpoint| &self.places[self.node(pod.0).expect("it has a pod").place];
+        let location_of =
+            |pod: &PodEndpoint| &self.locations[self.node(pod.0).expect("it has a pod").location];
         let routes = machines
             .iter()
             .zip(&pods)
@@ -162,12 +163,12 @@ impl SimKube {
                 if let Some(provider) = inputs.draining {
                     draining = self.ready_pods(workload);
                     draining
-                        .retain(|it| place_of(it).provider == provider && !pods.contains(&it.1));
+                        .retain(|it| location_of(it).provider == provider && !pods.contains(&it.1));
                 }
                 let service = self.service(workload);
                 [service.internal, service.external].map(|routing| {
                     let all = machines.iter().copied().zip(pods.iter().copied());
-                    ServiceRoutes::new(routing, all.collect(), &draining, &inputs, place_of)
+                    ServiceRoutes::new(routing, all.collect(), &draining, &inputs, location_of)
                 })
             });
         let routes = routes.collect();
@@ -185,13 +186,13 @@ impl SimKube {
             let nodes = machines
                 .filter_map(|it| self.node(*it))
                 .filter(|it| it.ready);
-            let providers = nodes.map(|it| self.places[it.place].provider.as_str());
+            let providers = nodes.map(|it| self.locations[it.location].provider.as_str());
             let serving: BTreeSet<&str> = providers.chain(draining).collect();
             let shares = shares.iter().map(|(it, share)| (it.as_str(), *share));
             shares_without(&shares.collect(), |it| !serving.contains(it))
         });
         HintInputs {
-            places: &self.places,
+            locations: &self.locations,
             shares,
             draining,
         }

@@ -1,4 +1,4 @@
-//! What the control loops need of the rest of the world, and what they report to it.
+//! The interface between the control loops and the rest of the world: their env, events and notes.
 
 use super::{PodId, WorkloadId};
 use crate::ids::EndpointId;
@@ -15,18 +15,18 @@ pub enum ApiCaller {
     Operator,
 }
 
-/// What the control loops need of the rest of the world.
+/// The services that the control loops need from the rest of the world.
 pub trait KubeEnv {
     /// The current time.
     fn now(&self) -> Time;
-    /// Passes an event to [`SimKube::handle`](super::SimKube::handle) after this time.
+    /// Passes `event` to [`SimKube::handle`](super::SimKube::handle) after `delay`.
     fn after(&mut self, delay: Span, event: KubeEvent);
     /// Whether a write of this caller to the API would succeed now: it reaches an API server whose
     /// etcd has a quorum.
     fn api_writable(&mut self, from: ApiCaller) -> bool;
-    /// Whether the machine runs: it is not off, paused or booting.
+    /// Whether the machine is running: it is not off, paused or booting.
     fn machine_runs(&self, machine: EndpointId) -> bool;
-    /// The time that a slow processor of the machine adds to this work.
+    /// The time that a slow CPU on the machine adds to this work.
     fn extra_work(&self, _machine: EndpointId, _work: Span) -> Span {
         Span::ZERO
     }
@@ -44,10 +44,10 @@ pub enum KubeEvent {
     Lease {
         /// The machine.
         machine: EndpointId,
-        /// The boot and registration that it belongs to.
+        /// The node's boot and registration for which the timer was set.
         epoch: u32,
     },
-    /// The node-lifecycle controller checks the nodes.
+    /// The node lifecycle controller checks the nodes.
     Monitor,
     /// The controllers renew or try to get their leader leases.
     Election,
@@ -57,18 +57,18 @@ pub enum KubeEvent {
     Recreate,
     /// Changed endpoints reach the nodes.
     Publish,
-    /// So do the changes of a failover agent, which need no controller.
-    Withdrawn,
+    /// A failover agent's endpoint changes reach the nodes. They need no controller.
+    EndpointsRemoved,
     /// The eviction limiter of a zone allows the next taint.
     Taint {
         /// The index of the zone.
         zone: u16,
     },
-    /// A pod's toleration has run out.
+    /// A pod's toleration has expired.
     Evict {
         /// The pod.
         pod: PodId,
-        /// The taint of its node that it belongs to.
+        /// The tainting of the pod's node for which the timer was set.
         epoch: u32,
     },
     /// A pod no longer tolerates a taint that the manifest gives its node.
@@ -83,7 +83,7 @@ pub enum KubeEvent {
         /// The number of the start.
         start: u32,
     },
-    /// A terminating container has ended.
+    /// A terminating container has exited.
     Stopped {
         /// The pod.
         pod: PodId,
@@ -94,7 +94,7 @@ pub enum KubeEvent {
         workload: WorkloadId,
         /// The index of the volume.
         slot: u32,
-        /// The attachment that it belongs to.
+        /// The attachment for which the timer was set.
         epoch: u32,
     },
     /// A drain continues.
@@ -108,35 +108,35 @@ pub enum KubeEvent {
     Collect {
         /// The node.
         machine: EndpointId,
-        /// The registration that it belongs to.
+        /// The node's registration for which the timer was set.
         epoch: u32,
     },
 }
 
-/// An event of the control loops for the other models.
+/// An event that the control loops report to the other models.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum KubeNote {
-    /// A container starts with a volume that no kubelet has taken from an earlier one. That one's machine may be off.
+    /// A container starts with a volume that was never unmounted from an earlier container, whose machine may be off.
     MountedTwice {
         /// The workload.
         workload: WorkloadId,
         /// The number of the volume.
         slot: u32,
-        /// The machine of the earlier container, and that of the new one.
+        /// The machines of the earlier container and of the new container.
         machines: [EndpointId; 2],
     },
     /// The Ready condition of a node changed.
     Node {
         /// The node.
         machine: EndpointId,
-        /// It is ready.
+        /// Whether the node is now Ready.
         ready: bool,
     },
-    /// A node got the NoExecute taint, or lost it.
+    /// The NoExecute taint was added to a node, or removed from it.
     Tainted {
         /// The node.
         machine: EndpointId,
-        /// It got the taint.
+        /// Whether the taint was added.
         on: bool,
     },
     /// The state of a zone changed.
@@ -193,7 +193,7 @@ pub enum KubeNote {
 /// How a drain ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DrainOutcome {
-    /// No pod is left there, or the node is gone.
+    /// No pod is left on the node, or the node is gone.
     Done,
     /// Budgets did not allow all evictions in time, or the node was uncordoned.
     Stuck,
@@ -213,11 +213,10 @@ pub enum ElectedComponent {
 pub enum ZoneState {
     /// Not checked yet.
     Initial,
-    /// Most nodes are ready: evicts at the usual rate.
+    /// Most nodes are ready: evicts at the normal rate.
     Normal,
-    /// At least 55 % and three nodes are not ready: evicts slowly, or not at all if the zone is
-    /// small.
+    /// At least three nodes and at least 55 % are not ready: evicts slowly, or not at all if the zone is small.
     Partial,
-    /// No node is ready: evicts at the usual rate, unless all zones are in this state.
+    /// No node is ready: evicts at the normal rate, unless all zones are in this state.
     Full,
 }

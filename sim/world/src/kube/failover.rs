@@ -1,22 +1,24 @@
-//! What the failover agents of control planes write to the API.
+//! The changes that the failover agents of control plane nodes write to the API.
 
 use super::ids::{PodId, WorkloadId};
 use super::{ApiCaller, ElectedComponent, KubeEnv, KubeEvent, SimKube};
 use crate::ids::EndpointId;
-use quorate_failover::{PeerHealth, SeenNode, ServiceEndpoint, nodes_to_evict, pods_to_withdraw};
+use quorate_failover::{
+    ObservedNode, PeerHealth, ServiceEndpoint, endpoints_to_remove, nodes_to_evict,
+};
 use quorate_placement::TaintEffect;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 impl SimKube {
-    /// The failover agent of a control plane marks pods of lost nodes as not ready, and takes them out of the
-    /// endpoints itself. Each workload has a Service, and so has each pod in `alone`. Returns how many it has marked.
-    pub fn withdraw<G: KubeEnv>(
+    /// The agent on `witness` marks the pods of lost nodes as not ready, and removes them from the endpoints. Each
+    /// workload has a Service, and each pod in `sole_endpoints` has its own. Returns the number of marked pods.
+    pub fn remove_endpoints<G: KubeEnv>(
         &mut self,
         g: &mut G,
         witness: EndpointId,
         nodes: &BTreeMap<EndpointId, PeerHealth>,
-        alone: &[PodId],
+        sole_endpoints: &[PodId],
     ) -> usize {
         let workloads = (0..self.workloads.len()).map(|at| WorkloadId(at as u16));
         let services: Vec<_> = workloads
@@ -28,34 +30,38 @@ impl SimKube {
             node: nodes.get(&machine).copied().unwrap_or(PeerHealth::Unknown),
             was_lost: false,
         };
-        let mut withdrawn = BTreeSet::new();
+        let mut removed_pods = BTreeSet::new();
         for service in &services {
-            withdrawn.extend(pods_to_withdraw(
+            removed_pods.extend(endpoints_to_remove(
                 &service.iter().copied().map(endpoint).collect::<Vec<_>>(),
             ));
         }
-        withdrawn.retain(|(machine, _)| nodes[machine].is_lost());
-        withdrawn.retain(|(_, pod)| self.pods.contains_key(pod) && !alone.contains(pod));
-        if withdrawn.is_empty() || !g.api_writable(ApiCaller::ControlPlane(witness)) {
+        removed_pods.retain(|(machine, _)| nodes[machine].is_lost());
+        removed_pods
+            .retain(|(_, pod)| self.pods.contains_key(pod) && !sole_endpoints.contains(pod));
+        if removed_pods.is_empty() || !g.api_writable(ApiCaller::ControlPlane(witness)) {
             return 0;
         }
-        for (machine, pod) in &withdrawn {
+        for (machine, pod) in &removed_pods {
             self.set_ready(*pod, false);
             self.node_mut(*machine)
                 .expect("it has a pod")
                 .has_pending_work = true;
         }
-        let left = services.into_iter().map(|mut it| {
-            it.retain(|pod| !withdrawn.contains(pod));
+        let remaining = services.into_iter().map(|mut it| {
+            it.retain(|pod| !removed_pods.contains(pod));
             self.without_avoided(it)
                 .into_iter()
                 .unzip::<_, _, Vec<_>, Vec<_>>()
         });
-        let (machines, pods) = left.unzip();
+        let (machines, pods) = remaining.unzip();
         self.endpoints = Arc::new(self.endpoint_table(machines, pods));
-        g.after(self.settings.withdrawal_lag, KubeEvent::Withdrawn);
+        g.after(
+            self.settings.endpoint_removal_lag,
+            KubeEvent::EndpointsRemoved,
+        );
         self.queue_follow_ups(g);
-        withdrawn.len()
+        removed_pods.len()
     }
 
     /// The published endpoints, and the ready pods that are missing from them because they are avoided.
@@ -102,11 +108,11 @@ impl SimKube {
             let pods = node.pods.iter().filter(|it| self.pods[*it].ready);
             Some((machine, pods.count() as u32))
         };
-        self.node_numbers().into_iter().filter_map(count).collect()
+        self.node_machines().into_iter().filter_map(count).collect()
     }
 
-    /// It deletes the stateless pods of nodes that are gone: those in `leaders`, whose Leases have expired, at once, and
-    /// the others when their nodes are not ready. Returns the workload and the machine of each.
+    /// The agent on `witness` deletes the stateless pods of nodes that are gone: pods in `leaders`, whose Leases have
+    /// expired, at once, and the others once their node is not ready. Returns each pod's workload and machine.
     pub fn evict_early<G: KubeEnv>(
         &mut self,
         g: &mut G,
@@ -117,7 +123,7 @@ impl SimKube {
         let seen = states.iter().filter_map(|(machine, state)| {
             let node = self.node(*machine).filter(|it| !it.removed)?;
             let mut taints = self.scheduler.node(node.id).taints.iter();
-            Some(SeenNode {
+            Some(ObservedNode {
                 node: *machine,
                 state: *state,
                 is_unreachable: !node.ready || *state == PeerHealth::Gone,
@@ -161,14 +167,14 @@ impl SimKube {
         workload: WorkloadId,
         machines: &[EndpointId],
     ) -> bool {
-        let is_counted = self.component_works(g, ElectedComponent::ControllerManager);
+        let controller_works = self.component_works(g, ElectedComponent::ControllerManager);
         let pods = self
             .ready_pods(workload)
             .into_iter()
             .filter(|it| machines.contains(&it.0));
         let newest = pods.max_by_key(|it| it.1);
         let Some((machine, pod)) =
-            newest.filter(|it| self.eviction_refusal(it.1, is_counted).is_none())
+            newest.filter(|it| self.eviction_refusal(it.1, controller_works).is_none())
         else {
             return false;
         };
@@ -177,7 +183,7 @@ impl SimKube {
         true
     }
 
-    /// Keeps the pods of degraded machines out of the endpoints. The agents write that without the controller.
+    /// Keeps the pods of degraded machines out of the endpoints. The agents write this change without the controller.
     /// `draining` is the avoided provider while its load balancers may still have clients.
     pub fn avoid_degraded<G: KubeEnv>(
         &mut self,
@@ -190,7 +196,10 @@ impl SimKube {
             self.degraded.clone_from(machines);
             self.draining_provider = draining.map(str::to_owned);
             self.publish();
-            g.after(self.settings.withdrawal_lag, KubeEvent::Withdrawn);
+            g.after(
+                self.settings.endpoint_removal_lag,
+                KubeEvent::EndpointsRemoved,
+            );
         }
     }
 
@@ -198,7 +207,7 @@ impl SimKube {
         self.avoided.contains(&machine) || self.degraded.contains(&machine)
     }
 
-    /// From now on it keeps the pods of these machines out of the endpoints.
+    /// Keeps the pods of these machines out of the endpoints from now on.
     pub fn avoid<G: KubeEnv>(&mut self, g: &mut G, machines: BTreeSet<EndpointId>) {
         if machines != self.avoided {
             self.avoided = machines;
@@ -215,11 +224,11 @@ impl SimKube {
             let endpoints = ready.iter().map(|(machine, pod)| ServiceEndpoint {
                 pod: *pod,
                 ready: true,
-                node: PeerHealth::Answers.avoided_if(self.is_avoided(*machine)),
+                node: PeerHealth::Responds.avoided_if(self.is_avoided(*machine)),
                 was_lost: false,
             });
-            let withdrawn = pods_to_withdraw(&endpoints.collect::<Vec<_>>());
-            ready.retain(|(_, pod)| !withdrawn.contains(pod));
+            let removed_pods = endpoints_to_remove(&endpoints.collect::<Vec<_>>());
+            ready.retain(|(_, pod)| !removed_pods.contains(pod));
         }
         ready
     }

@@ -9,16 +9,16 @@ use crate::ids::EndpointId;
 use quorate_manifest::time::{Span, Time};
 use std::sync::Arc;
 
-/// The processor time of a renewal: one small request to the API. An estimate, not measured.
-const RENEWAL: Span = Span::from_ms(2);
+/// The CPU time of a lease renewal: one small request to the API. This is an estimate, not a measurement.
+const RENEWAL_WORK: Span = Span::from_ms(2);
 
-/// kubelet gives up a renewal after this time (`NodeStatusUpdateFrequency`, which its heartbeat
-/// client has as timeout).
+/// kubelet abandons a renewal after this time (`NodeStatusUpdateFrequency`, which is the timeout of its heartbeat
+/// client).
 const RENEWAL_TIMEOUT: Span = Span::from_secs(10);
 
 impl SimKube {
-    /// The machine has just booted: its containers are gone. To be called when
-    /// [`KubeEnv::machine_runs`] becomes true after a power-off or a crash, not after a pause.
+    /// Handles the boot of a machine, which has lost its containers. Call this when [`KubeEnv::machine_runs`] becomes
+    /// true after a power-off or a crash, but not after a pause.
     pub fn machine_started<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
         self.unmount_all(machine);
         let now = g.now();
@@ -47,7 +47,7 @@ impl SimKube {
         self.queue_follow_ups(g);
     }
 
-    /// kubelet renews its lease, and carries out changes that have waited for the API.
+    /// kubelet renews its lease, and applies changes that were waiting for the API.
     pub(super) fn on_lease<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId, epoch: u32) {
         let current = |node: &&mut KubeNodeState| node.epoch == epoch && !node.removed;
         let base = self.settings.lease;
@@ -55,11 +55,11 @@ impl SimKube {
         let Some(node) = self.node_status_mut(machine).filter(current) else {
             return;
         };
-        let late = g.extra_work(machine, RENEWAL);
-        let next = base + node.jitter.between(Span::ZERO, spread) + late;
+        let cpu_delay = g.extra_work(machine, RENEWAL_WORK);
+        let next = base + node.jitter.between(Span::ZERO, spread) + cpu_delay;
         g.after(next, KubeEvent::Lease { machine, epoch });
         if !g.machine_runs(machine)
-            || late >= RENEWAL_TIMEOUT
+            || cpu_delay >= RENEWAL_TIMEOUT
             || !g.api_writable(ApiCaller::Node(machine))
         {
             return;
@@ -77,7 +77,7 @@ impl SimKube {
         self.catch_up(g, machine);
     }
 
-    /// Carries out changes that waited while kubelet and kube-proxy could not reach the API.
+    /// Applies the changes that were pending while kubelet and kube-proxy could not reach the API.
     fn catch_up<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
         self.unmount_deleted(machine);
         let table = &self.endpoints;
@@ -113,7 +113,7 @@ impl SimKube {
         let node = self.node_mut(machine).expect("listed");
         node.ready = true;
         node.epoch += 1;
-        (node.renewed, node.observed, node.probe) = (now, now, now);
+        (node.renewed, node.observed, node.observed_at) = (now, now, now);
         let epoch = node.epoch;
         let next = node.jitter.between(Span::ZERO, lease);
         g.after(next, KubeEvent::Lease { machine, epoch });
@@ -125,7 +125,7 @@ impl SimKube {
 
     /// Makes a pod ready at the start of a run, as if it had run for a long time.
     pub(super) fn settle_pod(&mut self, id: PodId, now: Time) {
-        self.now_running(id);
+        self.mark_running(id);
         self.set_ready(id, true);
         let pod = self.pods.get_mut(&id).expect("just made running");
         pod.starts = 1;

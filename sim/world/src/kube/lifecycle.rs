@@ -1,10 +1,9 @@
-//! The node-lifecycle controller: silent nodes become NotReady and get the NoExecute taint, at a
-//! rate that depends on the state of their zone; pods are evicted after their toleration.
+//! The node lifecycle controller. Unreachable nodes become NotReady and get the NoExecute taint, at a rate that depends
+//! on the state of their zone. Pods are evicted when their toleration expires.
 //!
-//! Follows `pkg/controller/nodelifecycle` and `pkg/controller/tainteviction` of Kubernetes, also
-//! where the result is surprising: a zone with 55 % lost nodes (and at least three) evicts no pods,
-//! a completely lost zone does, and if all zones are lost no pod is evicted. Must not know why a
-//! kubelet is silent.
+//! Follows `pkg/controller/nodelifecycle` and `pkg/controller/tainteviction` of Kubernetes, even where the result is
+//! surprising: a zone that has lost 55 % of its nodes (and at least three) evicts no pods, a completely lost zone does,
+//! and if all zones are lost no pod is evicted. Must not know why a kubelet is unreachable.
 
 use super::env::{ElectedComponent, ZoneState};
 use super::ids::{PodId, WorkloadId};
@@ -24,41 +23,39 @@ pub(super) enum EvictionTaint {
     On,
 }
 
-/// A zone with its eviction limiter: a token bucket for one token.
+/// A zone with its eviction rate limiter, a token bucket that holds one token.
 #[derive(Debug, Clone)]
 pub(super) struct EvictionZone {
     region: String,
     zone: String,
     state: ZoneState,
     queue: VecDeque<EndpointId>,
-    /// Time between tokens; `None`: there are none.
+    /// The time between tokens; `None` if no tokens are issued.
     interval: Option<Span>,
-    /// When the next token is available.
-    token: Time,
+    next_token_at: Time,
     /// When the next pass over the queue is scheduled.
-    pass: Option<Time>,
+    next_pass_at: Option<Time>,
 }
 
 impl EvictionZone {
-    /// Sets the limiter's rate. An available token stays; otherwise the time to the next one begins
-    /// now.
+    /// Sets the limiter's rate. An available token is kept; otherwise the wait for the next token starts now.
     fn set_interval(&mut self, now: Time, interval: Option<Span>) {
         if self.interval == interval {
             return;
         }
-        let had_token = self.interval.is_some() && now >= self.token;
+        let had_token = self.interval.is_some() && now >= self.next_token_at;
         if !had_token {
-            self.token = now + interval.unwrap_or(Span::ZERO);
+            self.next_token_at = now + interval.unwrap_or(Span::ZERO);
         }
         self.interval = interval;
     }
 
-    /// Resets the zone to what a new leader knows of it.
-    pub(super) fn forget(&mut self, now: Time, settings: &KubeSettings) {
+    /// Resets the zone to the state that a new leader starts with.
+    pub(super) fn reset(&mut self, now: Time, settings: &KubeSettings) {
         self.state = ZoneState::Initial;
         self.queue.clear();
         self.interval = ZoneHealth::default().taint_interval(&settings.timers);
-        self.token = now;
+        self.next_token_at = now;
     }
 }
 
@@ -73,8 +70,8 @@ impl SimKube {
                 state: ZoneState::Initial,
                 queue: VecDeque::new(),
                 interval: ZoneHealth::default().taint_interval(&self.settings.timers),
-                token: now,
-                pass: None,
+                next_token_at: now,
+                next_pass_at: None,
             });
             self.zones.len() - 1
         }) as u16
@@ -92,7 +89,7 @@ impl SimKube {
             return;
         }
         let mut tally = vec![ZoneHealth::default(); self.zones.len()];
-        for machine in self.node_numbers() {
+        for machine in self.node_machines() {
             self.check_node(g, machine);
             let node = self.node(machine).expect("listed");
             let zone = &mut tally[usize::from(node.zone)];
@@ -105,18 +102,16 @@ impl SimKube {
         }
     }
 
-    /// Checks a node: whether its lease was renewed, whether it is silent for too long, and its
-    /// taint.
+    /// Checks whether a node has renewed its lease or has exceeded its grace period, and updates its taint.
     fn check_node<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
         let now = g.now();
         let grace = self.settings.timers.grace;
         let node = self.node_status_mut(machine).expect("listed");
         if node.renewed > node.observed {
-            (node.observed, node.probe) = (node.renewed, now);
+            (node.observed, node.observed_at) = (node.renewed, now);
         }
-        // Real checks are a little more than 5 s apart, so eight of them take longer than 40 s:
-        // hence `>=`.
-        if node.ready && now.since(node.probe) >= grace {
+        // Real checks are a little more than 5 s apart, so eight of them take longer than 40 s: hence `>=`.
+        if node.ready && now.since(node.observed_at) >= grace {
             self.set_not_ready(g, machine);
         }
         let node = self.node_mut(machine).expect("listed");
@@ -177,15 +172,16 @@ impl SimKube {
             ZoneDisruption::Partial => ZoneState::Partial,
             ZoneDisruption::Full => ZoneState::Full,
         };
-        let new: Vec<ZoneState> = tally.iter().map(state).collect();
-        let inhabited = |at: &usize| tally[*at].nodes > 0;
-        let lived: Vec<usize> = (0..new.len()).filter(inhabited).collect();
+        let new_states: Vec<ZoneState> = tally.iter().map(state).collect();
+        let has_nodes = |at: &usize| tally[*at].nodes > 0;
+        let populated: Vec<usize> = (0..new_states.len()).filter(has_nodes).collect();
         let full = |state: ZoneState| state == ZoneState::Full;
-        let were_full = !lived.is_empty() && lived.iter().all(|at| full(self.zones[*at].state));
+        let were_full =
+            !populated.is_empty() && populated.iter().all(|at| full(self.zones[*at].state));
         if all_zones_down(tally.iter().copied()) {
             // No node is ready: the API is more likely the cause than the nodes, so no pod is
             // evicted.
-            for machine in self.node_numbers() {
+            for machine in self.node_machines() {
                 if self
                     .node(machine)
                     .is_some_and(|node| node.taint == EvictionTaint::On)
@@ -193,19 +189,19 @@ impl SimKube {
                     self.untaint(g, machine);
                 }
             }
-            for at in lived {
+            for at in populated {
                 self.zones[at].set_interval(now, None);
                 self.change_state(g, at, ZoneState::Full);
             }
             return;
         }
-        // Kubernetes gives every node a new grace period when it leaves this mode. Nodes that are
-        // Ready then have just renewed their lease, so that has no effect here.
-        for at in lived {
-            if were_full || self.zones[at].state != new[at] {
+        // Kubernetes gives every node a new grace period when it leaves this mode. Nodes that are Ready at that point
+        // have just renewed their lease, so the model can omit this.
+        for at in populated {
+            if were_full || self.zones[at].state != new_states[at] {
                 let interval = tally[at].taint_interval(&timers);
                 self.zones[at].set_interval(now, interval);
-                self.change_state(g, at, new[at]);
+                self.change_state(g, at, new_states[at]);
             }
         }
     }
@@ -219,33 +215,33 @@ impl SimKube {
         }
     }
 
-    /// Schedules the next taint of the zone, if a node waits for it.
+    /// Schedules the zone's next taint, if a node is queued for one.
     fn queue_pass<G: KubeEnv>(&mut self, g: &mut G, at: usize) {
         let zone = &mut self.zones[at];
-        let wait = zone.token.since(g.now()).max(self.settings.sync);
+        let wait = zone.next_token_at.since(g.now()).max(self.settings.sync);
         let due = g.now() + wait;
-        let comes = zone.pass.is_some_and(|pass| pass <= due);
-        if zone.queue.is_empty() || zone.interval.is_none() || comes {
+        let is_scheduled = zone.next_pass_at.is_some_and(|pass| pass <= due);
+        if zone.queue.is_empty() || zone.interval.is_none() || is_scheduled {
             return;
         }
-        zone.pass = Some(due);
+        zone.next_pass_at = Some(due);
         g.after(wait, KubeEvent::Taint { zone: at as u16 });
     }
 
     pub(super) fn on_taint<G: KubeEnv>(&mut self, g: &mut G, zone: u16) {
         let at = usize::from(zone);
-        self.zones[at].pass = None;
+        self.zones[at].next_pass_at = None;
         if !self.component_works(g, ElectedComponent::ControllerManager) {
-            // The next check by a leader schedules it again.
+            // A leader's next node check schedules the pass again.
             return;
         }
         let now = g.now();
         let zone = &mut self.zones[at];
         if let Some(interval) = zone.interval
-            && now >= zone.token
+            && now >= zone.next_token_at
             && let Some(machine) = zone.queue.pop_front()
         {
-            zone.token = now + interval;
+            zone.next_token_at = now + interval;
             let node = self
                 .node_mut(machine)
                 .expect("nodes leave the queue with their object");
@@ -256,13 +252,13 @@ impl SimKube {
             );
             node.taint = EvictionTaint::On;
             g.note(KubeNote::Tainted { machine, on: true });
-            self.count_tolerations(g, machine);
+            self.start_tolerations(g, machine);
         }
         self.queue_pass(g, at);
     }
 
-    /// Starts the tolerations of the pods on the node.
-    pub(super) fn count_tolerations<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
+    /// Starts the toleration timers of the pods on the node.
+    pub(super) fn start_tolerations<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
         let node = self.node_mut(machine).expect("the caller has a node");
         node.taint_epoch += 1;
         let epoch = node.taint_epoch;

@@ -1,4 +1,4 @@
-//! Nodes: what they are, and whether pods may run there.
+//! Nodes: their state, and whether pods may run on them.
 //!
 //! Must not know the controller that checks the leases; see `lifecycle`.
 
@@ -19,50 +19,50 @@ use std::sync::Arc;
 pub struct KubeNodeStatus {
     /// The machine.
     pub machine: EndpointId,
-    /// Condition Ready is true.
+    /// Whether the Ready condition is true.
     pub ready: bool,
-    /// Not cordoned.
+    /// Whether the node is not cordoned.
     pub schedulable: bool,
-    /// Runs an API server.
+    /// Whether the node runs an API server.
     pub control_plane: bool,
-    /// Pods that a drain would evict: bound to the node and not terminating.
+    /// The number of pods that a drain would evict: bound to the node and not terminating.
     pub pods: u32,
-    /// The requests of its pods in thousandths of its capacity: the larger of CPU and memory.
+    /// The resource requests of the node's pods, in thousandths of its capacity: the larger of CPU and memory.
     pub load_permille: u32,
 }
 
 #[derive(Debug, Clone)]
 pub(super) struct KubeNodeState {
-    /// Its number for the scheduler.
+    /// The node's ID in the scheduler.
     pub(super) id: NodeId,
     pub(super) control_plane: bool,
     pub(super) zone: u16,
-    /// The number of its place for topology hints.
-    pub(super) place: usize,
-    /// Counts boots and registrations: timers of earlier ones are void.
+    /// The index of the node's location, for topology hints.
+    pub(super) location: usize,
+    /// Counts boots and registrations, so that timers from earlier ones are ignored.
     pub(super) epoch: u32,
     pub(super) removed: bool,
     pub(super) ready: bool,
     pub(super) cordoned: bool,
     pub(super) out_of_service: bool,
-    /// The lease in the API.
+    /// The time of the last lease renewal in the API.
     pub(super) renewed: Time,
-    /// Its last renewal when failover agents gave it the taint for lost nodes. The next renewal ends that.
+    /// The value of `renewed` when failover agents tainted the node as lost. The next renewal removes that taint.
     pub(super) tainted_as_lost: Option<Time>,
-    /// The last renewal that the lifecycle controller has seen; `probe` is when it saw it.
+    /// The last renewal that the lifecycle controller has seen; `observed_at` is when it saw it.
     pub(super) observed: Time,
-    pub(super) probe: Time,
+    pub(super) observed_at: Time,
     pub(super) taint: Evicting,
-    /// Counts NoExecute taints and new leaders of the controller: timers of earlier ones are void.
+    /// Counts NoExecute taints and new leaders of the controller, so that timers from earlier ones are ignored.
     pub(super) taint_epoch: u32,
     pub(super) pods: BTreeSet<PodId>,
-    /// Pods by workload whose container runs.
+    /// The number of running containers of each workload.
     pub(super) running: Vec<u32>,
-    /// Changes wait for this kubelet's next contact with the API.
+    /// Whether changes are waiting for this kubelet's next contact with the API.
     pub(super) has_pending_work: bool,
     /// The endpoints that this node's kube-proxy knows.
     pub(super) view: Arc<EndpointTable>,
-    /// kube-proxy has read the services since the last boot, so node ports are open.
+    /// Whether kube-proxy has read the Services since the last boot, so that node ports are open.
     pub(super) proxy_runs: bool,
     /// Controller manager and scheduler, on control planes.
     pub(super) instances: [ComponentInstance; 2],
@@ -83,14 +83,14 @@ impl SimKube {
             return;
         };
         node.cordoned = false;
-        self.give_up_drain(g, machine);
+        self.abort_drain(g, machine);
         self.work.schedule = true;
         self.queue_follow_ups(g);
     }
 
     /// Sets the taint `node.kubernetes.io/out-of-service`: once the node is NotReady, its pods are
     /// deleted by force and its volumes detached at once. The taint ends when the node rejoins.
-    pub fn out_of_service<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
+    pub fn set_out_of_service<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
         let Some(node) = self.node_mut(machine).filter(|node| !node.removed) else {
             return;
         };
@@ -105,9 +105,9 @@ impl SimKube {
         g.after(wait, KubeEvent::Collect { machine, epoch });
     }
 
-    /// All nodes as the API shows them, in order of machine.
+    /// All nodes as the API shows them, ordered by machine.
     #[must_use]
-    pub fn views(&self) -> Vec<KubeNodeStatus> {
+    pub fn node_statuses(&self) -> Vec<KubeNodeStatus> {
         let machines = (0..self.nodes.len()).map(EndpointId::at);
         machines
             .filter_map(|machine| self.status(machine))
@@ -119,7 +119,7 @@ impl SimKube {
     pub fn status(&self, machine: EndpointId) -> Option<KubeNodeStatus> {
         let node = self.node(machine).filter(|node| !node.removed)?;
         let pods = self.scheduler.pods_on(node.id).iter();
-        let pods = pods.filter(|it| self.leaves_in_drain(PodId(it.pod.id as u32)));
+        let pods = pods.filter(|it| self.is_evicted_by_drain(PodId(it.pod.id as u32)));
         Some(KubeNodeStatus {
             machine,
             ready: node.ready,
@@ -130,7 +130,7 @@ impl SimKube {
         })
     }
 
-    /// Whether the node of a machine is Ready; none if the API has no such node.
+    /// Whether the node of a machine is Ready; `None` if the API has no such node.
     #[must_use]
     pub fn readiness(&self, machine: EndpointId) -> Option<bool> {
         let node = self.node(machine).filter(|node| !node.removed)?;
@@ -154,7 +154,7 @@ impl SimKube {
 }
 
 impl KubeNodeState {
-    /// Whether the lifecycle controller has not tainted it.
+    /// Whether the node is free of the lifecycle controller's taint.
     pub(super) fn untainted(&self) -> bool {
         match self.taint {
             Evicting::None | Evicting::Queued => true,

@@ -5,21 +5,21 @@ use quorate_placement::{Node, TaintEffect};
 /// The properties of a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KubeNodeSpec {
-    /// What the scheduler knows of it.
+    /// The node as the scheduler sees it.
     pub node: Node,
     /// The provider's name in the manifest.
     pub provider: String,
-    /// Its region.
+    /// The node's region.
     pub region: String,
-    /// Its zone. Nodes of equal region and zone, whatever their
-    /// provider, are one zone for the node-lifecycle controller, as in Kubernetes.
+    /// The node's zone. As in Kubernetes, the node lifecycle controller treats nodes with the same region and zone as
+    /// one zone, whatever their provider.
     pub zone: String,
-    /// Runs an API server, kube-controller-manager and kube-scheduler.
+    /// Whether the node runs an API server, kube-controller-manager and kube-scheduler.
     pub control_plane: bool,
 }
 
 impl KubeNodeSpec {
-    /// Whether it runs pods that tolerate no taint.
+    /// Whether the node accepts pods that tolerate no taints.
     #[must_use]
     pub fn takes_pods(&self) -> bool {
         let mut taints = self.node.taints.iter();

@@ -1,4 +1,4 @@
-//! The life of pods: bound, ready, deleted, gone.
+//! The lifecycle of a pod: bound, ready, terminating, removed.
 //!
 //! Must not know which controller creates, moves or deletes a pod.
 
@@ -15,11 +15,11 @@ pub(super) enum PodPhase {
     Pending,
     /// The pod has a node whose kubelet has not started it yet.
     Bound,
-    /// Its volume is still attached to another node, or takes no writes.
+    /// The pod's volume is still attached to another node, or is not writable.
     AwaitsVolume,
-    /// The container starts.
+    /// The container is starting.
     Starting,
-    /// The container runs.
+    /// The container is running.
     Running,
 }
 
@@ -28,23 +28,23 @@ pub(super) struct PodState {
     pub(super) workload: WorkloadId,
     pub(super) template: TemplateId,
     pub(super) node: Option<EndpointId>,
-    /// The node on which it has preempted others.
+    /// The node on which the pod has preempted other pods.
     pub(super) nominated: Option<EndpointId>,
     pub(super) phase: PodPhase,
     /// The Ready condition in the API.
     pub(super) ready: bool,
     pub(super) ready_since: Time,
-    /// Deleted in the API; its container may still run.
+    /// Whether the pod is deleted in the API. Its container may still be running.
     pub(super) terminating: bool,
-    /// Its kubelet is stopping it.
+    /// Whether the kubelet is stopping the pod.
     pub(super) stopping: bool,
-    /// When a taint of its node evicts it.
+    /// When a taint on its node will evict the pod.
     pub(super) tolerated_until: Option<Time>,
-    /// The number of starts on its node.
+    /// How many times the pod has started on its node.
     pub(super) starts: u32,
-    /// The index of its volume.
+    /// The index of the pod's volume.
     pub(super) slot: Option<u32>,
-    /// [`super::KubeNote::Unschedulable`] was reported.
+    /// Whether [`super::KubeNote::Unschedulable`] was reported.
     pub(super) noted_unschedulable: bool,
 }
 
@@ -60,7 +60,7 @@ impl SimKube {
         let id = PodId(self.next_pod);
         self.next_pod += 1;
         let state = self.workload_mut(workload);
-        let slot = state.spec.data.then(|| state.claim_volume(id));
+        let slot = state.spec.has_volume.then(|| state.claim_volume(id));
         state.pods.insert(id);
         state.counts.pending += 1;
         let template = state.template;
@@ -121,17 +121,17 @@ impl SimKube {
         self.work.endpoints = true;
     }
 
-    /// Deletes a pod in the API. A pod without a node is gone at once; else its kubelet stops it as
-    /// soon as it learns of the deletion.
+    /// Deletes a pod in the API. A pod without a node is gone at once; otherwise its kubelet stops it as soon as it
+    /// learns of the deletion.
     pub(super) fn delete_pod<G: KubeEnv>(&mut self, g: &mut G, id: PodId) {
         self.work.replicas = true;
         let pod = self.pod_mut(id);
         assert!(!pod.terminating, "a pod is deleted once");
         let Some(machine) = pod.node else {
-            self.forget(id);
+            self.remove_pod(id);
             return;
         };
-        self.leave_counts(id);
+        self.mark_terminating(id);
         let is_released = !self.outlasts_deletion(self.pods[&id].workload);
         if is_released {
             self.release_claim(id);
@@ -148,8 +148,8 @@ impl SimKube {
         }
     }
 
-    /// Removes a terminating pod from the counts.
-    fn leave_counts(&mut self, id: PodId) {
+    /// Marks a pod as terminating and removes it from the counts.
+    fn mark_terminating(&mut self, id: PodId) {
         let pod = self.pod_mut(id);
         let was_ready = std::mem::replace(&mut pod.ready, false);
         pod.terminating = true;
@@ -162,17 +162,17 @@ impl SimKube {
             counts.unready -= 1;
         }
         let node = self.node(machine).expect("it has a pod").id;
-        self.scheduler.terminate(self.scheduled(id), node);
+        self.scheduler.terminate(self.scheduler_pod(id), node);
     }
 
     /// Removes a pod from the API.
-    pub(super) fn forget(&mut self, id: PodId) {
+    pub(super) fn remove_pod(&mut self, id: PodId) {
         let pod = &self.pods[&id];
         if pod.node.is_some() && !pod.terminating {
-            self.leave_counts(id);
+            self.mark_terminating(id);
         }
         self.release_claim(id);
-        let scheduled = self.scheduled(id);
+        let scheduled = self.scheduler_pod(id);
         let pod = self.pods.remove(&id).expect("looked up above");
         let state = self.workload_mut(pod.workload);
         state.pods.remove(&id);

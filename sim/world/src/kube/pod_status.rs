@@ -1,24 +1,24 @@
-//! Single pods, for whoever watches them or kills one.
+//! The status of individual pods, and killing a pod.
 
 use super::ids::{PodId, WorkloadId};
 use super::pod::PodPhase;
 use super::{KubeEnv, SimKube};
 use crate::ids::EndpointId;
 
-/// How far a pod is.
+/// The stage that a pod has reached in its lifecycle.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PodProgress {
-    /// The scheduler has found no node for it.
+    /// The scheduler has found no node for the pod.
     Unschedulable,
-    /// Its volume is attached elsewhere, or takes no writes.
+    /// The pod's volume is attached elsewhere, or is not writable.
     AwaitsVolume,
-    /// It is new, or its container starts.
+    /// The pod is new, or its container is starting.
     Starting,
-    /// The API shows it as ready.
+    /// The API shows the pod as ready.
     Ready,
-    /// Its container has started, and the API does not show it as ready.
+    /// The container has started, but the API does not show the pod as ready.
     NotReady,
-    /// It is deleted, and not gone yet.
+    /// The pod is deleted, but not gone yet.
     Terminating,
 }
 
@@ -27,9 +27,9 @@ pub enum PodProgress {
 pub struct PodStatus {
     /// The pod.
     pub pod: PodId,
-    /// The machine of its node.
+    /// The machine of the pod's node.
     pub machine: Option<EndpointId>,
-    /// How far it is.
+    /// The pod's lifecycle stage.
     pub progress: PodProgress,
 }
 
@@ -55,11 +55,11 @@ impl SimKube {
         })
     }
 
-    /// Deletes a pod without a grace period: its container ends at once.
+    /// Deletes a pod without a grace period: its container stops at once.
     pub fn kill_pod<G: KubeEnv>(&mut self, g: &mut G, id: PodId) {
         let pod = &self.pods[&id];
         let attached = pod.volume().zip(pod.node);
-        self.forget(id);
+        self.remove_pod(id);
         if let Some(((workload, slot), machine)) = attached {
             self.detach(g, workload, slot, machine);
         }

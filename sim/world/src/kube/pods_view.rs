@@ -11,11 +11,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 impl SimKube {
-    /// All nodes with their pods. `id_of` names the machine with a number.
+    /// All nodes with their pods. `id_of` returns a machine's resource ID.
     pub fn pods_view(&self, id_of: impl Fn(EndpointId) -> Option<ResourceId>) -> PodsView {
         let mut on_node = BTreeMap::<_, Vec<&PodState>>::new();
         for pod in self.pods.values() {
-            match pod.node.or_else(|| self.kept_for(pod)) {
+            match pod.node.or_else(|| self.reserved_node(pod)) {
                 None if !pod.noted_unschedulable => {}
                 node => on_node.entry(node).or_default().push(pod),
             }
@@ -24,7 +24,7 @@ impl SimKube {
         let mut groups =
             |node| self.groups(&on_node.remove(&node).unwrap_or_default(), &mut templates);
         let pending = groups(None);
-        let nodes = self.node_numbers().into_iter().filter_map(|machine| {
+        let nodes = self.node_machines().into_iter().filter_map(|machine| {
             let state = self.node(machine)?;
             let mut node = Arc::clone(self.scheduler.node(state.id));
             if node.unschedulable != state.cordoned {
@@ -42,19 +42,19 @@ impl SimKube {
             nodes: nodes.collect(),
             templates,
             pending,
-            // Nodes have set the part of DaemonSets aside.
+            // The nodes have already reserved the resources of DaemonSets.
             daemons: Vec::new(),
         }
     }
 
-    /// The node on which the victims of a pod are still ending.
-    fn kept_for(&self, pod: &PodState) -> Option<EndpointId> {
+    /// The pod's nominated node, while its preemption victims there are still terminating.
+    fn reserved_node(&self, pod: &PodState) -> Option<EndpointId> {
         let node = self.node(pod.nominated?).filter(|node| node.ready)?;
-        let ends = node.pods.iter().any(|id| self.pods[id].terminating);
-        pod.nominated.filter(|_| ends)
+        let has_terminating = node.pods.iter().any(|id| self.pods[id].terminating);
+        pod.nominated.filter(|_| has_terminating)
     }
 
-    /// Adds to `templates` those of the pods that a local volume ties to their node.
+    /// Groups the pods. Also adds to `templates` the templates of pods that a local volume ties to their node.
     fn groups(&self, pods: &[&PodState], templates: &mut Vec<Arc<PodTemplate>>) -> Vec<PodGroup> {
         let mut counts = BTreeMap::new();
         for pod in pods {
@@ -64,7 +64,7 @@ impl SimKube {
         let groups = counts.into_iter();
         let groups = groups.map(|((workload, template, terminating, node), count)| {
             let spec = &self.workloads[usize::from(workload.0)].spec;
-            let is_local = spec.data && spec.volumes == VolumeClass::Local;
+            let is_local = spec.has_volume && spec.volumes == VolumeClass::Local;
             let (mut number, template) = (template.0, self.scheduler.template(template));
             if let Some(node) = node.filter(|_| is_local).and_then(|it| self.node(it)) {
                 let host = self.scheduler.node(node.id).labels.get(label::HOSTNAME);
@@ -86,8 +86,8 @@ impl SimKube {
                 template: number,
                 count,
                 terminating,
-                has_claims: spec.data,
-                stays: facts.why_it_stays(),
+                has_claims: spec.has_volume,
+                stays: facts.reason_not_to_evict(),
                 unknown_rule: None,
             }
         });

@@ -1,10 +1,10 @@
-//! Registration of nodes: a machine joins, joins again, or its Node object is deleted.
+//! Node registration: a machine joins or rejoins, or its Node object is deleted.
 
 use super::election::ComponentInstance;
 use super::lifecycle::EvictionTaint as Evicting;
 use super::node::KubeNodeState;
 use super::node_spec::KubeNodeSpec;
-use super::routing::NodePlace;
+use super::routing::NodeLocation;
 use super::{KubeEnv, KubeEvent, SimKube};
 use crate::ids::EndpointId;
 use quorate_manifest::time::{Span, Time};
@@ -14,9 +14,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 impl SimKube {
-    /// Registers a node: it becomes Ready about 7 s later if it can renew its lease. A machine with
-    /// a Node object joins again: the node gets the new spec, and is no longer cordoned or out of
-    /// service.
+    /// Registers a node, which becomes Ready about 7 s later if it can renew its lease. If the machine already has a
+    /// Node object, it rejoins: the node gets the new spec, and is no longer cordoned or out of service.
     pub fn add_node<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId, spec: &KubeNodeSpec) {
         let at = usize::from(machine);
         if self.nodes.len() <= at {
@@ -30,21 +29,21 @@ impl SimKube {
                     old.taint = Evicting::None;
                     self.leave_queue(old.zone, machine);
                 }
-                self.give_up_drain(g, machine);
+                self.abort_drain(g, machine);
                 self.scheduler.update_node(old.id, spec.node.clone());
-                old.place = self.place_of(spec);
+                old.location = self.location_index(spec);
                 let node = rejoined_node(old, spec, zone);
                 self.nodes[at] = Some(node);
-                self.time_evictions(g, machine);
+                self.update_eviction_timers(g, machine);
             }
             None => {
                 let id = self.scheduler.add_node(spec.node.clone());
                 self.machines.push(machine);
-                let node = self.fresh(machine, spec, id, zone, g.now());
+                let node = self.new_node_state(machine, spec, id, zone, g.now());
                 self.nodes[at] = Some(node);
             }
         }
-        self.ticks(g);
+        self.start_timers(g);
         let epoch = self.node(machine).expect("just put there").epoch;
         let mut stream = self
             .seed
@@ -56,19 +55,19 @@ impl SimKube {
         self.queue_follow_ups(g);
     }
 
-    fn place_of(&mut self, spec: &KubeNodeSpec) -> usize {
-        let place = NodePlace {
+    fn location_index(&mut self, spec: &KubeNodeSpec) -> usize {
+        let location = NodeLocation {
             provider: spec.provider.clone(),
             zone: spec.node.labels.get(ZONE).cloned(),
         };
-        let known = self.places.iter().position(|it| *it == place);
+        let known = self.locations.iter().position(|it| *it == location);
         known.unwrap_or_else(|| {
-            self.places.push(place);
-            self.places.len() - 1
+            self.locations.push(location);
+            self.locations.len() - 1
         })
     }
 
-    fn fresh(
+    fn new_node_state(
         &mut self,
         machine: EndpointId,
         spec: &KubeNodeSpec,
@@ -80,7 +79,7 @@ impl SimKube {
             id,
             control_plane: spec.control_plane,
             zone,
-            place: self.place_of(spec),
+            location: self.location_index(spec),
             epoch: 0,
             removed: false,
             ready: false,
@@ -89,7 +88,7 @@ impl SimKube {
             renewed: now,
             tainted_as_lost: None,
             observed: now,
-            probe: now,
+            observed_at: now,
             taint: Evicting::None,
             taint_epoch: 0,
             pods: BTreeSet::new(),
@@ -127,7 +126,7 @@ impl SimKube {
     }
 }
 
-/// A node that joins again. Its pods stay bound, because the API identifies nodes by name.
+/// The state of a node that rejoins. Its pods stay bound, because the API identifies nodes by name.
 fn rejoined_node(mut node: KubeNodeState, spec: &KubeNodeSpec, zone: u16) -> KubeNodeState {
     node.control_plane = spec.control_plane;
     node.zone = zone;

@@ -1,4 +1,4 @@
-//! The replica-set controller, and garbage collection of pods whose node is gone.
+//! The ReplicaSet controller, and garbage collection of pods whose node is gone.
 //!
 //! Must not know which nodes new pods get.
 
@@ -11,22 +11,22 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 impl SimKube {
-    /// Creates and deletes pods until each workload has its desired replicas. Terminating pods do
-    /// not count, so a pod that is evicted from a dead node is replaced at once, unless its volume holds it.
+    /// Creates and deletes pods until each workload has its desired replicas. Terminating pods do not count, so a pod
+    /// that is evicted from a dead node is replaced at once, unless its volume prevents that.
     pub(super) fn reconcile<G: KubeEnv>(&mut self, g: &mut G) {
         for at in 0..self.workloads.len() {
             let workload = WorkloadId(at as u16);
             if self.workloads[at].spec.template.is_daemon {
-                self.follow_nodes(workload);
+                self.scale_daemon_set(workload);
             }
-            let lives = |id: &&PodId| !self.pods[*id].terminating;
+            let is_active = |id: &&PodId| !self.pods[*id].terminating;
             let state = &self.workloads[at];
-            let live: Vec<PodId> = state.pods.iter().filter(lives).copied().collect();
+            let active: Vec<PodId> = state.pods.iter().filter(is_active).copied().collect();
             let desired = state.spec.replicas as usize;
             let counted = if self.outlasts_deletion(workload) {
                 state.pods.len()
             } else {
-                live.len()
+                active.len()
             };
             if counted < desired && !self.admits(g, workload) {
                 continue;
@@ -36,9 +36,9 @@ impl SimKube {
                 self.create_pod(g.now(), workload);
                 self.work.schedule = true;
             }
-            if live.len() > desired {
-                let surplus = live.len() - desired;
-                for id in self.deletion_rank(live).into_iter().take(surplus) {
+            if active.len() > desired {
+                let surplus = active.len() - desired;
+                for id in self.deletion_rank(active).into_iter().take(surplus) {
                     self.delete_pod(g, id);
                 }
             }
@@ -46,8 +46,8 @@ impl SimKube {
         self.work.replicas = false;
     }
 
-    /// The order of deletion (`ActivePodsWithRanks`): pods without a node, not running, not ready,
-    /// on a node with many pods, ready for a short time, young.
+    /// Sorts pods in deletion order (`ActivePodsWithRanks`): without a node, not running, not ready, on a node with
+    /// many pods, recently ready, newest.
     fn deletion_rank(&self, mut pods: Vec<PodId>) -> Vec<PodId> {
         let mut on_node: BTreeMap<Option<EndpointId>, u32> = BTreeMap::new();
         for id in &pods {
@@ -55,7 +55,7 @@ impl SimKube {
         }
         pods.sort_by_key(|id| {
             let pod = &self.pods[id];
-            let crowd = on_node[&pod.node];
+            let colocated = on_node[&pod.node];
             let running = pod.phase == PodPhase::Running;
             let since = Reverse(pod.ready_since);
             let bound = pod.node.is_some();
@@ -63,7 +63,7 @@ impl SimKube {
                 bound,
                 running,
                 pod.ready,
-                Reverse(crowd),
+                Reverse(colocated),
                 since,
                 Reverse(*id),
             )
@@ -71,7 +71,7 @@ impl SimKube {
         pods
     }
 
-    /// Deletes pods by force whose node is missing, or dead and out of service.
+    /// Force-deletes the pods of a node that is deleted, or that is not ready and out of service.
     pub(super) fn on_collect<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId, epoch: u32) {
         let Some(node) = self.node(machine).filter(|node| node.epoch == epoch) else {
             return;
@@ -95,7 +95,7 @@ impl SimKube {
             if removed {
                 self.request_detach(g, id);
             }
-            self.forget(id);
+            self.remove_pod(id);
             if let Some((workload, slot)) = volume.filter(|_| !removed) {
                 self.detach(g, workload, slot, machine);
             }

@@ -17,7 +17,7 @@ pub(super) type PodEndpoint = (EndpointId, PodId);
 pub struct ServiceSpec {
     /// The routing of calls from pods.
     pub internal: ServiceRouting,
-    /// The routing of connections to its node port.
+    /// The routing of connections to the node port.
     pub external: ServiceRouting,
     /// The sizes of a call from a pod.
     pub call_bytes: CallBytes,
@@ -28,7 +28,7 @@ pub struct ServiceSpec {
 impl ServiceSpec {
     /// A Service without callers keeps the default routing, for which no hints have to be calculated.
     pub(super) fn of(spec: &Cluster, workload: &Workload) -> Self {
-        // A workload without an object may have any Service. Assuming a preference of its own would hide failures.
+        // A workload without an object may have any Service. Assuming its own routing preference would hide failures.
         let known = |routing| match (&workload.object, spec.prefers_same_provider()) {
             (Some(_), _) => routing,
             (None, true) => ServiceRouting::PreferSameProvider,
@@ -53,16 +53,16 @@ impl ServiceSpec {
     }
 }
 
-/// Nodes with the same provider and zone label get the same hints.
+/// A node's provider and zone label. Nodes with the same location get the same hints.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct NodePlace {
+pub(super) struct NodeLocation {
     pub(super) provider: String,
     pub(super) zone: Option<String>,
 }
 
-/// What decides the hints of all Services.
+/// The inputs that determine the hints of all Services.
 pub(super) struct HintInputs<'a> {
-    pub(super) places: &'a [NodePlace],
+    pub(super) locations: &'a [NodeLocation],
     /// The expected share of calls from each provider. It is `None` if the failover agents set no hints.
     pub(super) shares: Option<BTreeMap<&'a str, u32>>,
     /// An avoided provider whose load balancers may still have clients.
@@ -73,20 +73,20 @@ pub(super) struct HintInputs<'a> {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct ServiceRoutes {
     routing: ServiceRouting,
-    /// All lists are in order of machine.
+    /// All lists are ordered by machine.
     all: Vec<PodEndpoint>,
-    /// The endpoints for each place. Places without any use all endpoints.
+    /// The hinted endpoints for each location. Locations without any use all endpoints.
     hinted: Vec<Vec<PodEndpoint>>,
 }
 
 impl ServiceRoutes {
-    /// `draining` has the ready pods at the draining provider, which have been withdrawn from `all`.
+    /// `draining` has the ready pods at the draining provider, which have been removed from `all`.
     pub(super) fn new<'a>(
         routing: ServiceRouting,
         all: Vec<PodEndpoint>,
         draining: &[PodEndpoint],
         inputs: &HintInputs<'a>,
-        place_of: impl Fn(&PodEndpoint) -> &'a NodePlace,
+        location_of: impl Fn(&PodEndpoint) -> &'a NodeLocation,
     ) -> Self {
         if matches!(routing, ServiceRouting::AnyPod | ServiceRouting::Local) {
             return Self {
@@ -96,24 +96,24 @@ impl ServiceRoutes {
             };
         }
         let by_provider = routing == ServiceRouting::PreferSameProvider;
-        let provider_of = |pod: &PodEndpoint| place_of(pod).provider.as_str();
+        let provider_of = |pod: &PodEndpoint| location_of(pod).provider.as_str();
         let locality = inputs.shares.as_ref().and_then(|shares| {
             let no_shares = BTreeMap::new();
             let shares = if by_provider { shares } else { &no_shares };
             let providers = all.iter().chain(draining).map(provider_of);
-            let kept = Locality::of(providers, shares, inputs.draining);
-            if kept.reserved.is_some() {
-                return Some(kept);
+            let with_draining = Locality::of(providers, shares, inputs.draining);
+            if with_draining.reserved.is_some() {
+                return Some(with_draining);
             }
             let shares = quorate_failover::shares_without(shares, |it| Some(it) == inputs.draining);
             by_provider.then(|| Locality::of(all.iter().map(provider_of), &shares, None))
         });
         let is_reserved = locality.as_ref().is_some_and(|it| it.reserved.is_some());
         let reserved = if is_reserved { draining } else { &[] };
-        let hinted = inputs.places.iter().map(|caller| {
+        let hinted = inputs.locations.iter().map(|caller| {
             let is_used = |pod: &PodEndpoint| match &locality {
                 Some(locality) => locality.uses(caller.provider.as_str(), provider_of(pod)),
-                None => !by_provider && caller.zone == place_of(pod).zone,
+                None => !by_provider && caller.zone == location_of(pod).zone,
             };
             let mut used: Vec<_> = all
                 .iter()
@@ -132,10 +132,10 @@ impl ServiceRoutes {
         }
     }
 
-    /// The endpoints among which a node at this place chooses, all with the same probability.
+    /// The endpoints among which a node at this location chooses with equal probability.
     #[inline(always)]
-    pub(super) fn used_by(&self, node: EndpointId, place: usize) -> &[PodEndpoint] {
-        let hinted = self.hinted.get(place).filter(|it| !it.is_empty());
+    pub(super) fn used_by(&self, node: EndpointId, location: usize) -> &[PodEndpoint] {
+        let hinted = self.hinted.get(location).filter(|it| !it.is_empty());
         let used = hinted.unwrap_or(&self.all);
         if !matches!(
             self.routing,
@@ -156,21 +156,22 @@ mod tests {
     use super::*;
     use ServiceRouting::{AnyPod, Local, PreferSameNode, PreferSameProvider, PreferSameZone};
 
-    /// Nodes 0 to 19 are in two zones of `a`. Nodes 20 to 29 are at `b`, whose zone has the name of the first.
+    /// Nodes 0 to 19 are in two zones of `a`. Nodes 20 to 29 are at `b`, in a zone named like the first zone of `a`.
     fn used(routing: ServiceRouting, node: u16, ready: &[u16], draining: &[u16]) -> Vec<u16> {
-        let places = [("a", "1"), ("a", "2"), ("b", "1")].map(|(provider, zone)| NodePlace {
+        let locations = [("a", "1"), ("a", "2"), ("b", "1")].map(|(provider, zone)| NodeLocation {
             provider: provider.to_owned(),
             zone: Some(zone.to_owned()),
         });
         let inputs = HintInputs {
-            places: &places,
+            locations: &locations,
             shares: Some([("a", 500_000), ("b", 500_000)].into()),
             draining: draining.first().map(|_| "b"),
         };
         let pods =
             |nodes: &[u16]| Vec::from_iter(nodes.iter().map(|it| (EndpointId(*it), PodId(0))));
-        let place_of = |pod: &PodEndpoint| &places[usize::from(pod.0) / 10];
-        let routes = ServiceRoutes::new(routing, pods(ready), &pods(draining), &inputs, place_of);
+        let location_of = |pod: &PodEndpoint| &locations[usize::from(pod.0) / 10];
+        let routes =
+            ServiceRoutes::new(routing, pods(ready), &pods(draining), &inputs, location_of);
         let used = routes.used_by(EndpointId(node), usize::from(node / 10));
         used.iter().map(|it| it.0.0).collect()
     }

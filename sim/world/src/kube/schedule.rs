@@ -16,7 +16,7 @@ impl SimKube {
         for (id, machine) in self.choose_nodes(g) {
             let workload = self.pods[&id].workload;
             self.bind(id, machine);
-            self.time_eviction(g, id, machine);
+            self.update_eviction_timer(g, id, machine);
             g.note(KubeNote::Bound { workload, machine });
             if self.kubelet_sees_api(g, machine) {
                 self.begin_start(g, id);
@@ -39,17 +39,17 @@ impl SimKube {
         if pending.is_empty() {
             return Vec::new();
         }
-        self.show_nodes_to_scheduler();
+        self.sync_scheduler_nodes();
         for id in &pending {
             self.update_template(*id);
         }
         pending.sort_by_key(|id| Reverse(self.priority(*id)));
         let seed = self.seed.stream("kube", "scheduler").below(u64::MAX);
         let (mut chosen, mut reserved) = (Vec::new(), Vec::new());
-        // Where one pod of a template fits nowhere, none does in this pass.
+        // If one pod of a template fits nowhere, no other pod of that template fits in this pass.
         let mut refused = BTreeSet::new();
         for id in pending {
-            let pod = self.scheduled(id);
+            let pod = self.scheduler_pod(id);
             if refused.contains(&pod.template) {
                 continue;
             }
@@ -72,7 +72,7 @@ impl SimKube {
         machines.collect()
     }
 
-    /// Deletes the pods that have to go for this one, and returns the node that is kept for it.
+    /// Evicts the preemption victims of a pod, and returns the node that is reserved for it.
     fn preempt<G: KubeEnv>(&mut self, g: &mut G, id: PodId, seed: u64) -> Option<NodeId> {
         let is_victim =
             |pod: &PodId| self.pods[pod].terminating && self.priority(*pod) < self.priority(id);
@@ -80,7 +80,7 @@ impl SimKube {
         if let Some(node) = nominated.filter(|it| it.ready && it.pods.iter().any(is_victim)) {
             return Some(node.id);
         }
-        let preemption = self.scheduler.preemption(self.scheduled(id), seed)?;
+        let preemption = self.scheduler.preemption(self.scheduler_pod(id), seed)?;
         let machine = self.machines[preemption.node.0];
         self.pod_mut(id).nominated = Some(machine);
         for victim in preemption.victims {
@@ -93,8 +93,8 @@ impl SimKube {
         Some(preemption.node)
     }
 
-    /// Gives one pod of each new workload any of the nodes that are as good by its rules. In a cluster
-    /// with a history it could be on each of them, so no verdict may depend on today's emptiest node.
+    /// Moves one pod of each new workload to a random node that is equally good by its scheduling rules. In a
+    /// long-running cluster it could be on any of them, so no verdict may depend on which node is emptiest now.
     fn vary_new_workloads(&mut self, chosen: &mut [(PodId, NodeId)]) {
         let mut new = BTreeMap::<_, Vec<usize>>::new();
         for (at, (id, _)) in chosen.iter().enumerate() {
@@ -108,7 +108,7 @@ impl SimKube {
             let name = &self.workloads[usize::from(workload.0)].spec.name;
             let mut rng = self.seed.stream(name, "history");
             let (id, node) = &mut chosen[pods[rng.below(pods.len() as u64) as usize]];
-            let pod = self.scheduled(*id);
+            let pod = self.scheduler_pod(*id);
             let nodes = self.scheduler.equally_good_nodes(pod, *node);
             self.scheduler.unbind(pod, *node);
             *node = nodes[rng.below(nodes.len() as u64) as usize];
@@ -117,18 +117,18 @@ impl SimKube {
     }
 
     /// Tells the scheduler which nodes are cordoned, and which are not ready.
-    pub(super) fn show_nodes_to_scheduler(&mut self) {
+    pub(super) fn sync_scheduler_nodes(&mut self) {
         for node in self.nodes.iter().flatten() {
-            node.show_to(&mut self.scheduler);
+            node.sync_to(&mut self.scheduler);
         }
     }
 
-    /// The scheduler's state now: all nodes with their pods, whose ids are those of [`PodId`].
+    /// The scheduler's current state: all nodes with their pods, which are identified by their [`PodId`] numbers.
     #[must_use]
     pub fn scheduler(&self) -> Cluster {
         let mut scheduler = self.scheduler.clone();
         for node in self.nodes.iter().flatten() {
-            node.show_to(&mut scheduler);
+            node.sync_to(&mut scheduler);
         }
         scheduler
     }
@@ -142,7 +142,7 @@ impl SimKube {
     }
 
     /// A pod as the scheduler knows it.
-    pub(super) fn scheduled(&self, id: PodId) -> Pod {
+    pub(super) fn scheduler_pod(&self, id: PodId) -> Pod {
         Pod {
             template: self.pods[&id].template,
             id: id.0 as usize,
@@ -153,7 +153,7 @@ impl SimKube {
         self.scheduler.template(self.pods[&id].template).priority
     }
 
-    /// Whether a pending pod has a strict spread constraint: it may run once a place no longer counts.
+    /// Whether a pending pod has a strict spread constraint, so that it may fit once a failure domain no longer counts.
     pub(super) fn waits_for_spread(&self) -> bool {
         let templates = self.pending.iter().map(|id| self.pods[id].template);
         let mut spreads = templates.flat_map(|it| &self.scheduler.template(it).spread);
@@ -164,14 +164,14 @@ impl SimKube {
     /// all pods that fit are bound and ready, and all nodes know the endpoints.
     pub fn settle<G: KubeEnv>(&mut self, g: &mut G) {
         let now = g.now();
-        for machine in self.node_numbers() {
+        for machine in self.node_machines() {
             self.settle_node(g, machine);
         }
         self.settle_leaders(g);
         self.reconcile(g);
         for (id, machine) in self.choose_nodes(g) {
             self.bind(id, machine);
-            self.time_eviction(g, id, machine);
+            self.update_eviction_timer(g, id, machine);
             assert!(
                 self.attach_volume(id).is_some(),
                 "new volumes are attached nowhere"
@@ -190,7 +190,7 @@ impl SimKube {
 }
 
 impl super::node::KubeNodeState {
-    fn show_to(&self, scheduler: &mut Cluster) {
+    fn sync_to(&self, scheduler: &mut Cluster) {
         let state = match (self.removed, self.ready && self.untainted()) {
             (true, _) => NodeState::Deleted,
             (false, true) => NodeState::Present,

@@ -11,52 +11,52 @@ use quorate_rules::Timers;
 pub struct KubeSettings {
     /// Time between renewals of a kubelet's lease: [`NodeTimers::lease`].
     pub lease: Span,
-    /// Jitter of that, in thousandths of it: client-go's lease controller adds up to 4 %.
+    /// The jitter of `lease`, in thousandths: client-go's lease controller adds up to 4 %.
     pub lease_jitter_permille: u64,
-    /// From a node's registration to its first renewal as Ready: the network plugin comes up
+    /// The time from a node's registration to its first renewal as Ready, during which the network plugin starts
     /// (measured on a kubeadm cluster: 7.2 to 7.5 s).
     pub join: Span,
     /// The timers and thresholds of the controllers.
     pub timers: Timers,
     /// `--leader-elect-renew-deadline`: a leader that cannot renew its lease for this time exits.
     pub leader_renew: Span,
-    /// How long a controller that starts waits for the API before it exits.
+    /// How long a starting controller waits for the API before it exits.
     pub api_wait: Span,
     /// kubelet's first back-off for a container that exits again; doubled each time.
     pub crash_backoff: Span,
-    /// Its maximum (`MaxContainerBackOff`).
+    /// The maximum back-off (`MaxContainerBackOff`).
     pub crash_backoff_max: Span,
     /// After this time without an exit a container restarts without back-off (twice the maximum).
     pub crash_backoff_reset: Span,
-    /// The start of a static pod's container until it is ready.
+    /// The time that a static pod's container needs to become ready.
     pub static_start: Span,
-    /// Median of the image pull and start of a pod on a node without the image; lognormal.
+    /// The median time to pull the image and start a pod on a node without the image; lognormal.
     pub start: Span,
-    /// Median of a start with the image on the node; lognormal.
+    /// The median time to start a pod on a node that has the image; lognormal.
     pub restart: Span,
-    /// Shape of both distributions: 90 % are between 0.56 and 1.78 medians, so 5 to 15 s for 8.5 s.
+    /// The shape of both distributions: 90 % are between 0.56 and 1.78 times the median, so 5 to 15 s for 8.5 s.
     pub start_sigma: f64,
-    /// From SIGTERM to the container's end: longer than `proxy_lag`, because of a preStop pause.
+    /// The time from SIGTERM to the container's exit. It exceeds `proxy_lag` because of a preStop pause.
     pub stop: Span,
-    /// Attaching and mounting a volume that is free.
+    /// The time to attach and mount a free volume.
     pub attach: Span,
-    /// From a change of a pod's readiness to the rules of kube-proxy on the nodes.
+    /// The time until a change of a pod's readiness reaches kube-proxy's rules on the nodes.
     pub proxy_lag: Span,
-    /// The same after failover agents have changed the EndpointSlices in one write. kube-proxy takes a first change
-    /// at once, and only later ones wait for its `minSyncPeriod`. Fitted to drills in the lab.
-    pub withdrawal_lag: Span,
-    /// From a change to the next pass of controllers and scheduler over it.
+    /// Like `proxy_lag`, after failover agents have changed the EndpointSlices in one write. kube-proxy applies the
+    /// first change at once, and only later ones wait for its `minSyncPeriod`. Fitted to drills in the lab.
+    pub endpoint_removal_lag: Span,
+    /// The time until the controllers and the scheduler react to a change.
     pub sync: Span,
-    /// `kubectl drain` repeats a refused eviction after this.
+    /// `kubectl drain` retries a refused eviction after this time.
     pub drain_retry: Span,
-    /// Time between its checks whether evicted pods are gone.
+    /// The interval at which `kubectl drain` checks whether evicted pods are gone.
     pub drain_poll: Span,
-    /// A drain that lasts longer ends as stuck.
+    /// A drain that takes longer than this is reported as stuck.
     pub drain_timeout: Span,
 }
 
 impl KubeSettings {
-    /// Those of a manifest's cluster. Without Kubernetes no model uses them.
+    /// The settings of a manifest's cluster. If it has no Kubernetes, no model uses them.
     #[must_use]
     pub fn of(manifest: &Manifest) -> Self {
         match &manifest.spec.kubernetes {
@@ -90,7 +90,7 @@ impl KubeSettings {
             stop: secs(2),
             attach: secs(3),
             proxy_lag: secs(1),
-            withdrawal_lag: Span::from_ms(150),
+            endpoint_removal_lag: Span::from_ms(150),
             sync: Span::from_ms(100),
             drain_retry: secs(5),
             drain_poll: secs(1),

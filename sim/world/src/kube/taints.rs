@@ -1,5 +1,5 @@
-//! The taint eviction controller, for the NoExecute taints of a manifest: it deletes a pod that does not tolerate
-//! one at once, or after its `tolerationSeconds`, and asks no PodDisruptionBudget.
+//! The taint eviction controller, for a manifest's NoExecute taints. It deletes a pod at once if it does not tolerate a
+//! taint, or else after its `tolerationSeconds`, and ignores PodDisruptionBudgets.
 //!
 //! Follows `pkg/controller/tainteviction` of Kubernetes. The taints of nodes that are not ready are in `lifecycle`.
 
@@ -26,25 +26,30 @@ impl SimKube {
     #[must_use]
     pub fn has_pod_evicted_by(&self, machine: EndpointId, taints: &[Taint]) -> bool {
         let mut pods = self.node(machine).into_iter().flat_map(|node| &node.pods);
-        pods.any(|id| !self.pods[id].terminating && self.leaves_for(*id, taints))
+        pods.any(|id| !self.pods[id].terminating && self.is_drained_for(*id, taints))
     }
 
     /// Whether a drain for these taints evicts a pod.
-    pub(super) fn leaves_for(&self, id: PodId, taints: &[Taint]) -> bool {
+    pub(super) fn is_drained_for(&self, id: PodId, taints: &[Taint]) -> bool {
         let template = self.scheduler.template(self.pods[&id].template);
-        self.leaves_in_drain(id) && template.is_evicted_by(taints)
+        self.is_evicted_by_drain(id) && template.is_evicted_by(taints)
     }
 
-    /// The taints of a node may have changed.
-    pub(super) fn time_evictions<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
+    /// Updates the eviction timers of a node's pods, because its taints may have changed.
+    pub(super) fn update_eviction_timers<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
         let pods = self.node(machine).into_iter().flat_map(|node| &node.pods);
         for id in Vec::from_iter(pods.copied()) {
-            self.time_eviction(g, id, machine);
+            self.update_eviction_timer(g, id, machine);
         }
     }
 
-    /// Starts, shortens or cancels the time that a pod has left on its node.
-    pub(super) fn time_eviction<G: KubeEnv>(&mut self, g: &mut G, id: PodId, machine: EndpointId) {
+    /// Starts, shortens or cancels a pod's eviction timer.
+    pub(super) fn update_eviction_timer<G: KubeEnv>(
+        &mut self,
+        g: &mut G,
+        id: PodId,
+        machine: EndpointId,
+    ) {
         let node = self
             .scheduler
             .node(self.node(machine).expect("it has a pod").id);

@@ -1,5 +1,4 @@
-//! Tests of the control loops against Kubernetes' documented times, with a small environment of
-//! their own.
+//! Tests of the control loops against Kubernetes' documented timings, in a small test environment.
 
 mod claims;
 mod controllers;
@@ -61,7 +60,7 @@ struct KubeFixture {
     events: u64,
 }
 
-/// A cluster with zones and their number of workers: machines 0 to 2 are control planes.
+/// A cluster with the given zones and their numbers of workers. Machines 0 to 2 are control planes.
 fn fixture(seed: u64, zones: &[(&str, u16)]) -> KubeFixture {
     let mut fixture = KubeFixture {
         kube: SimKube::new(KubeSettings::of_minor(30), Seed(seed)),
@@ -92,7 +91,7 @@ fn spec(name: &str, replicas: u32) -> WorkloadSpec {
     spec_with(name, replicas, json!({}))
 }
 
-/// A workload whose pods take one core, with more fields of a manifest.
+/// A workload whose pods request one core, with additional manifest `fields`.
 fn spec_with(name: &str, replicas: u32, mut fields: Value) -> WorkloadSpec {
     fields["name"] = json!(name);
     fields["replicas"] = json!(replicas);
@@ -105,14 +104,14 @@ fn spec_with(name: &str, replicas: u32, mut fields: Value) -> WorkloadSpec {
     WorkloadSpec::of(&manifest, &manifest.spec.workloads[0])
 }
 
-/// A node with four cores, whose provider and region are named as its zone.
-fn node_spec(machine: EndpointId, place: &str, control_plane: bool) -> KubeNodeSpec {
-    let (name, zone) = (format!("{:05}", machine.0), format!("{place}-1"));
+/// A node with four cores, whose provider, region and zone are named after `location`.
+fn node_spec(machine: EndpointId, location: &str, control_plane: bool) -> KubeNodeSpec {
+    let (name, zone) = (format!("{:05}", machine.0), format!("{location}-1"));
     let labels = [
         (label::HOSTNAME, name.as_str()),
         (label::ZONE, &zone),
-        (label::REGION, place),
-        (PROVIDER, place),
+        (label::REGION, location),
+        (PROVIDER, location),
     ];
     let taint = control_plane.then(|| Taint::new(label::CONTROL_PLANE, TaintEffect::NoSchedule));
     KubeNodeSpec {
@@ -123,8 +122,8 @@ fn node_spec(machine: EndpointId, place: &str, control_plane: bool) -> KubeNodeS
             allocatable: ResourceList::new(4_000, 8 << 30).with(ResourceList::PODS, 110),
             unschedulable: false,
         },
-        provider: place.to_owned(),
-        region: place.to_owned(),
+        provider: location.to_owned(),
+        region: location.to_owned(),
         zone,
         control_plane,
     }
@@ -154,10 +153,10 @@ impl KubeFixture {
         }
     }
 
-    /// Runs until a condition holds, and returns how long that took. Panics after an hour.
-    fn until(&mut self, holds: impl Fn(&Self) -> bool) -> Span {
+    /// Runs until `condition` is true, and returns how long that took. Panics after an hour.
+    fn until(&mut self, condition: impl Fn(&Self) -> bool) -> Span {
         let from = self.env.now();
-        while !holds(self) {
+        while !condition(self) {
             assert!(self.env.now().since(from) < secs(3_600), "never");
             self.run(Span::from_ms(100));
         }
@@ -173,11 +172,11 @@ impl KubeFixture {
         self.kube.machine_started(&mut self.env, machine);
     }
 
-    /// The times of the notes that `wanted` accepts.
-    fn times(&self, wanted: impl Fn(&KubeNote) -> bool) -> Vec<Time> {
+    /// The times of the notes that satisfy `predicate`.
+    fn times(&self, predicate: impl Fn(&KubeNote) -> bool) -> Vec<Time> {
         let notes = self.env.notes.iter();
         notes
-            .filter(|(_, note)| wanted(note))
+            .filter(|(_, note)| predicate(note))
             .map(|(at, _)| *at)
             .collect()
     }
@@ -191,7 +190,7 @@ impl KubeFixture {
     }
 
     fn ready(&self, machine: EndpointId) -> bool {
-        let views = self.kube.views();
+        let views = self.kube.node_statuses();
         views
             .iter()
             .any(|view| view.machine == machine && view.ready)

@@ -12,20 +12,20 @@ use quorate_manifest::time::Span;
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct ClaimedVolume {
-    /// The pod that uses it.
-    pub(super) claimed: Option<PodId>,
+    /// The pod that uses the volume.
+    pub(super) claimant: Option<PodId>,
     pub(super) attached: Option<EndpointId>,
-    /// It takes no writes, so no container runs with it.
+    /// Whether the volume is not writable, so that no container can run with it.
     pub(super) is_blocked: bool,
-    /// The name of the node on whose disk it is. Such a volume is never attached.
+    /// For a local volume, the name of the node that has its disk. Such a volume is never attached.
     pub(super) node: Option<String>,
-    /// It is a local volume that a person has restored from a backup, and no new pod has used yet.
+    /// Whether this is a local volume that an operator has restored from a backup, and that no new pod has used yet.
     pub(super) is_restored: bool,
-    /// It is a local volume whose node affinity matches no node, so that no pod starts with it.
+    /// Whether this is a local volume whose node affinity matches no node, so that no pod starts with it.
     pub(super) is_fenced: bool,
-    /// Counts attachments and new leaders of the controller: timers of earlier ones are void.
+    /// Counts attachments and new leaders of the controller, so that timers from earlier ones are ignored.
     epoch: u32,
-    /// Its node does not answer, and another pod waits for the volume.
+    /// Whether the volume's node is unreachable while another pod waits for the volume.
     detaching: bool,
 }
 
@@ -46,13 +46,13 @@ impl SimKube {
             return;
         };
         let volume = self.volume_mut(workload, slot);
-        if volume.claimed == Some(id) {
-            volume.claimed = None;
+        if volume.claimant == Some(id) {
+            volume.claimant = None;
         }
     }
 
-    /// Attaches a pod's volume to its node. Returns how long that takes; `None` if another node has
-    /// it, or it takes no writes.
+    /// Attaches a pod's volume to its node, and returns how long that takes. Returns `None` if the volume is attached
+    /// to another node, or is not writable.
     pub(super) fn attach_volume(&mut self, id: PodId) -> Option<Span> {
         let attach = self.settings.attach;
         let pod = &self.pods[&id];
@@ -74,7 +74,7 @@ impl SimKube {
         }
     }
 
-    /// A pod was deleted on a node that does not answer: starts the timeout of the forced detach.
+    /// Starts the force-detach timeout for the volume of a pod that was deleted on an unreachable node.
     pub(super) fn request_detach<G: KubeEnv>(&mut self, g: &mut G, id: PodId) {
         let Some((workload, slot)) = self.pods[&id].volume() else {
             return;
@@ -134,7 +134,7 @@ impl SimKube {
         machine: EndpointId,
     ) {
         let on_machine = |pod: &PodState| pod.node == Some(machine) && !pod.terminating;
-        let claimed = self.volume_mut(workload, slot).claimed;
+        let claimed = self.volume_mut(workload, slot).claimant;
         let stays = claimed.is_some_and(|id| self.pods.get(&id).is_some_and(on_machine));
         let volume = self.volume_mut(workload, slot);
         if volume.attached != Some(machine) {
@@ -151,7 +151,7 @@ impl SimKube {
         }
     }
 
-    /// Starts a pod, if it has waited for its volume.
+    /// Starts a pod if it was waiting for its volume.
     pub(super) fn resume_start<G: KubeEnv>(&mut self, g: &mut G, id: PodId) {
         let waiting = |pod: &&mut PodState| pod.phase == PodPhase::AwaitsVolume;
         let Some(pod) = self.pods.get_mut(&id).filter(waiting) else {
@@ -166,8 +166,8 @@ impl SimKube {
         }
     }
 
-    /// A new leader of the controller manager restarts the timeouts.
-    pub(super) fn restart_detach_clocks<G: KubeEnv>(&mut self, g: &mut G) {
+    /// Restarts the force-detach timeouts, as a new leader of the controller manager does.
+    pub(super) fn restart_detach_timers<G: KubeEnv>(&mut self, g: &mut G) {
         let wait = self.settings.timers.force_detach;
         for (at, state) in self.workloads.iter_mut().enumerate() {
             for (slot, volume) in state.volumes.iter_mut().enumerate() {

@@ -1,4 +1,4 @@
-//! What the move of a local volume does in Kubernetes: it changes the volume's node affinity, and evicts its pod.
+//! The Kubernetes side of moving a local volume: changing the volume's node affinity, and evicting its pod.
 
 use super::env::ElectedComponent;
 use super::ids::{PodId, WorkloadId};
@@ -13,7 +13,7 @@ impl SimKube {
         self.pod_statuses(workload).find(|it| it.pod == id)
     }
 
-    /// Binds a local volume to the name of a node. Without one, the volume is fenced, and no pod starts with it.
+    /// Binds a local volume to the name of a node. With `None`, the volume is fenced, and no pod starts with it.
     pub fn set_volume_node<G: KubeEnv>(
         &mut self,
         g: &mut G,
@@ -24,7 +24,7 @@ impl SimKube {
         let volume = &mut self.workload_mut(workload).volumes[slot as usize];
         volume.is_fenced = node.is_none();
         volume.node = node.or(volume.node.take());
-        if let Some(id) = volume.claimed {
+        if let Some(id) = volume.claimant {
             self.resume_start(g, id);
         }
         self.work.schedule = true;
@@ -33,8 +33,8 @@ impl SimKube {
 
     /// Whether the PodDisruptionBudgets of a pod allow its eviction now.
     pub fn can_evict<G: KubeEnv>(&self, g: &mut G, id: PodId) -> bool {
-        let is_counted = self.component_works(g, ElectedComponent::ControllerManager);
-        self.eviction_refusal(id, is_counted).is_none()
+        let controller_works = self.component_works(g, ElectedComponent::ControllerManager);
+        self.eviction_refusal(id, controller_works).is_none()
     }
 
     /// Evicts the pod that uses a volume, unless it is terminating or has no node.

@@ -1,4 +1,4 @@
-//! Workloads: how many pods they should have, and how many they have.
+//! Workloads: their desired and actual numbers of pods.
 
 use super::ids::{PodId, WorkloadId};
 use super::routing::ServiceSpec;
@@ -16,33 +16,33 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A workload: a Deployment, StatefulSet or DaemonSet, with its PodDisruptionBudgets.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WorkloadSpec {
-    /// Its name.
+    /// The workload's name.
     pub name: String,
     /// The number of pods.
     pub replicas: u32,
-    /// What the scheduler knows of its pods.
+    /// The pod template, as the scheduler sees it.
     pub template: PodTemplate,
-    /// Each pod has a ReadWriteOnce volume.
-    pub data: bool,
-    /// A pod without a volume is replaced only when it is gone, as in a StatefulSet.
-    pub stays: bool,
-    /// The class of these volumes.
+    /// Whether each pod has a ReadWriteOnce volume.
+    pub has_volume: bool,
+    /// Whether a pod without a volume is replaced only once it is gone, as in a StatefulSet.
+    pub is_stateful: bool,
+    /// The class of the pods' volumes.
     pub volumes: VolumeClass,
-    /// The least number of pods that a drain leaves; `None`: all but one.
+    /// The minimum number of pods that a drain leaves available; `None` means all but one.
     pub min_available: Option<u32>,
-    /// The PodDisruptionBudgets of its object. If there are any, they replace `min_available`.
+    /// The PodDisruptionBudgets of the workload's object. If there are any, they replace `min_available`.
     pub budgets: Vec<WorkloadBudget>,
     /// The webhooks that must be up for a pod to be created.
     pub webhooks: Vec<WorkloadWebhook>,
-    /// No pod serves unless a majority of the replicas is running.
+    /// Whether the pods serve only while a majority of the replicas is running.
     pub needs_majority: bool,
     /// The time that probes add to each start of a pod.
     pub ready_delay: Span,
-    /// How long its pods tolerate a NoExecute taint; `None` for the cluster's default.
+    /// How long the pods tolerate a NoExecute taint; `None` for the cluster's default.
     pub toleration: Option<Span>,
-    /// Failover agents may evict its pods.
+    /// Whether failover agents may evict the pods.
     pub is_evicted_early: bool,
-    /// Its Service.
+    /// The workload's Service.
     pub service: ServiceSpec,
 }
 
@@ -51,11 +51,11 @@ impl WorkloadSpec {
         if !self.budgets.is_empty() {
             return self.budgets.clone();
         }
-        let kept = disruption_budget(self.replicas, self.min_available);
-        Vec::from_iter(WorkloadBudget::generated(&self.name, kept))
+        let budget = disruption_budget(self.replicas, self.min_available);
+        Vec::from_iter(WorkloadBudget::generated(&self.name, budget))
     }
 
-    /// A workload of a manifest.
+    /// The spec for a workload of a manifest.
     #[must_use]
     pub fn of(manifest: &Manifest, workload: &Workload) -> Self {
         Self {
@@ -65,8 +65,8 @@ impl WorkloadSpec {
                 is_daemon: workload.is_daemon_set(),
                 ..pod_template(manifest, workload)
             },
-            data: workload.data.is_some(),
-            stays: workload.stays_without_data(),
+            has_volume: workload.data.is_some(),
+            is_stateful: workload.is_stateful_set_without_data(),
             volumes: VolumeClass::default(),
             min_available: workload.own_budget(),
             budgets: workload
@@ -89,23 +89,22 @@ impl WorkloadSpec {
 pub struct WorkloadCounts {
     /// The desired replicas.
     pub desired: u32,
-    /// Ready pods in the API, which notices a dead node late.
+    /// Pods that are ready in the API, which notices a dead node late.
     pub ready: u32,
     /// Pods without a node.
     pub pending: u32,
-    /// Pods that have a node and are not ready: they start, wait for a volume, or their node is
-    /// NotReady.
+    /// Pods that have a node but are not ready: they are starting, wait for a volume, or their node is NotReady.
     pub unready: u32,
 }
 
-/// The last attempt of a controller whose pods are refused.
+/// A controller's last attempt to create pods, which a webhook refused.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct RefusedAttempt {
     /// The index of the webhook among those of the workload.
     pub(super) webhook: usize,
     pub(super) earlier_failures: u32,
     pub(super) retry: Time,
-    /// The counts and the number of all pods. A change of its pods wakes a controller early.
+    /// The counts and the total number of pods at that time. If they change, the controller retries early.
     pub(super) pods: (WorkloadCounts, usize),
 }
 
@@ -113,16 +112,16 @@ pub(super) struct RefusedAttempt {
 pub(super) struct WorkloadState {
     pub(super) spec: WorkloadSpec,
     pub(super) template: TemplateId,
-    /// For pods whose volume is on one node, by the name of that node.
+    /// Templates for pods with a node-local volume, keyed by their node name requirements.
     pub(super) local_templates: BTreeMap<Vec<Requirement>, TemplateId>,
-    /// None of its pods has had a node yet.
+    /// Whether none of the workload's pods has had a node yet.
     pub(super) is_new: bool,
     pub(super) counts: WorkloadCounts,
     pub(super) noted_counts: WorkloadCounts,
     pub(super) series: Vec<(Time, WorkloadCounts)>,
     pub(super) pods: BTreeSet<PodId>,
     pub(super) volumes: Vec<ClaimedVolume>,
-    /// The budgets of its object, or the generated one, which follows its replicas.
+    /// The budgets of the workload's object, or else the generated budget, which follows the replica count.
     pub(super) budgets: Vec<WorkloadBudget>,
     pub(super) refused: Option<RefusedAttempt>,
 }
@@ -136,12 +135,12 @@ impl WorkloadState {
 
     /// Claims the first free volume, or creates one.
     pub(super) fn claim_volume(&mut self, pod: PodId) -> u32 {
-        let free = self.volumes.iter().position(|v| v.claimed.is_none());
+        let free = self.volumes.iter().position(|v| v.claimant.is_none());
         let slot = free.unwrap_or_else(|| {
             self.volumes.push(ClaimedVolume::default());
             self.volumes.len() - 1
         });
-        self.volumes[slot].claimed = Some(pod);
+        self.volumes[slot].claimant = Some(pod);
         slot as u32
     }
 }
@@ -211,14 +210,14 @@ impl SimKube {
         &self.workloads[usize::from(workload.0)].series
     }
 
-    /// Whether a container of the workload really runs there; the API may say otherwise.
+    /// Whether a container of the workload is actually running on `machine`; the API may say otherwise.
     #[inline(always)]
     pub fn serves<G: KubeEnv>(&self, g: &G, workload: WorkloadId, machine: EndpointId) -> bool {
         let up = |node: &super::node::KubeNodeState| node.running[usize::from(workload.0)] > 0;
         self.node(machine).is_some_and(up) && g.machine_runs(machine)
     }
 
-    /// How many containers of the workload really run.
+    /// How many containers of the workload are actually running.
     pub fn running<G: KubeEnv>(&self, g: &G, workload: WorkloadId) -> u32 {
         let alive = |(machine, node): (usize, &Option<super::node::KubeNodeState>)| {
             let node = node

@@ -1,11 +1,11 @@
-//! Which machines have a volume mounted, whatever the API says; and how the orchestrator takes it from one.
+//! Tracks which machines actually have a volume mounted, and lets the orchestrator take a volume from a machine.
 
 use super::ids::{PodId, WorkloadId};
 use super::{KubeEnv, KubeNote, SimKube, VolumeClass};
 use crate::ids::EndpointId;
 
 impl SimKube {
-    /// The container of a pod has started. Reports each other machine on which nothing has ended one with its volume.
+    /// Records that a pod's container has started. Reports each other machine that still has its volume mounted.
     pub(super) fn mount<G: KubeEnv>(&mut self, g: &mut G, id: PodId, machine: EndpointId) {
         let Some((workload, slot)) = self.movable_volume(id) else {
             return;
@@ -22,12 +22,12 @@ impl SimKube {
         }
     }
 
-    /// A machine has booted, was reset or is gone.
+    /// Clears the mounts of a machine that has booted, was reset or is gone.
     pub fn unmount_all(&mut self, machine: EndpointId) {
         self.mounts.retain(|_, (at, ..)| *at != machine);
     }
 
-    /// A kubelet learns of the pods that were deleted by force.
+    /// Clears the mounts of force-deleted pods, once their kubelet learns of the deletion.
     pub(super) fn unmount_deleted(&mut self, machine: EndpointId) {
         self.mounts
             .retain(|id, (at, ..)| *at != machine || self.pods.contains_key(id));
@@ -39,7 +39,7 @@ impl SimKube {
             .filter(|(it, _)| self.workloads[usize::from(it.0)].spec.volumes != VolumeClass::Local)
     }
 
-    /// The pods of a node whose volumes can follow them, each with its volume.
+    /// The pods of a node whose volumes can move with them, each with its volume.
     #[must_use]
     pub fn writers(&self, machine: EndpointId) -> Vec<(PodId, (WorkloadId, u32))> {
         let pods = self.node(machine).into_iter().flat_map(|node| &node.pods);
@@ -47,7 +47,7 @@ impl SimKube {
             .collect()
     }
 
-    /// Marks a node as not ready, and deletes these pods.
+    /// Marks a node as not ready, and deletes its [`Self::writers`].
     pub fn evict_writers<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
         self.set_not_ready(g, machine);
         for (id, (workload, _)) in self.writers(machine) {
@@ -58,21 +58,21 @@ impl SimKube {
         self.queue_follow_ups(g);
     }
 
-    /// Removes those that were deleted, and detaches their volumes, unless the kubelet is back.
+    /// Removes the deleted [`Self::writers`] and detaches their volumes, unless the node is Ready again.
     pub fn detach_writers<G: KubeEnv>(&mut self, g: &mut G, machine: EndpointId) {
         if self.node(machine).is_some_and(|it| it.ready) {
             return;
         }
         for (id, (workload, slot)) in self.writers(machine) {
             if self.pods[&id].terminating {
-                self.forget(id);
+                self.remove_pod(id);
                 self.detach(g, workload, slot, machine);
             }
         }
         self.queue_follow_ups(g);
     }
 
-    /// The storage has other settings.
+    /// Sets the class of all non-local volumes, after the storage settings have changed.
     pub fn set_volume_class(&mut self, class: VolumeClass) {
         for state in &mut self.workloads {
             if state.spec.volumes != VolumeClass::Local {

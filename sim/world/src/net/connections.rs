@@ -1,7 +1,7 @@
 //! TCP connections across links that lose packets.
 //!
-//! A route lists the endpoints that a connection passes. A node port only translates addresses, so the connection of a
-//! load balancer passes a node and ends at the machine of a pod.
+//! A route lists the endpoints that a connection passes through. A node port only translates addresses, so a load
+//! balancer's connection passes through a node and ends at the machine of a pod.
 
 use super::SimNet;
 use super::faults::combined_loss;
@@ -15,14 +15,14 @@ use quorate_manifest::time::{Span, Time};
 const LINEAR_SYN_TIMEOUTS: Span = Span::from_secs(5);
 
 impl SimNet {
-    /// Whether any link loses a part of its packets.
+    /// Whether any link loses a share of its packets.
     #[inline]
     #[must_use]
     pub fn is_lossy(&self) -> bool {
         self.faults.has_loss()
     }
 
-    /// Whether any link loses a part of its packets or delays them.
+    /// Whether any link loses a share of its packets or delays them.
     #[must_use]
     pub fn is_degraded(&self) -> bool {
         self.faults.has_loss_or_delay()
@@ -37,21 +37,21 @@ impl SimNet {
     /// Whether any fault affects the direct link.
     #[must_use]
     pub fn is_faulty(&self, from: EndpointId, to: EndpointId) -> bool {
-        self.faults.hit(usize::from(from), usize::from(to))
+        self.faults.affects(usize::from(from), usize::from(to))
     }
 
     /// The share of small packets that the direct link loses, in thousandths.
     #[must_use]
     pub fn loss_permille(&self, from: EndpointId, to: EndpointId) -> u32 {
         let (from, to) = (usize::from(from), usize::from(to));
-        if self.faults.cut(from, to) {
+        if self.faults.is_cut(from, to) {
             1_000
         } else {
             self.faults.loss(from, to, SMALL_PACKET)
         }
     }
 
-    /// The round trip of one attempt to connect. Returns `None` if either packet is lost.
+    /// The round-trip time of one connection attempt. Returns `None` if either packet is lost.
     #[inline(always)]
     pub(crate) fn handshake(
         &mut self,
@@ -66,7 +66,7 @@ impl SimNet {
         }
     }
 
-    /// The round trip of packets that are not lost. [`Self::loss_delay`] accounts for the others.
+    /// The round-trip time of packets that are not lost. [`Self::loss_delay`] accounts for lost packets.
     #[inline(always)]
     pub(crate) fn lossless_trip(
         &mut self,
@@ -81,7 +81,7 @@ impl SimNet {
         }
     }
 
-    /// The time that a new connection adds to the one round trip of a call. Returns `None` if the call never ends.
+    /// The time that a new connection adds to a call's single round trip. Returns `None` if the call never completes.
     pub(crate) fn new_connection_delay(
         &mut self,
         now: Time,
@@ -106,7 +106,7 @@ impl SimNet {
         None
     }
 
-    /// The time that lost packets add to a call on an established connection. Returns `None` if the call never ends.
+    /// The time that packet loss adds to a call on an open connection. Returns `None` if the call never completes.
     pub(crate) fn loss_delay(
         &mut self,
         now: Time,
@@ -117,7 +117,7 @@ impl SimNet {
         Some(request + response)
     }
 
-    /// The same for the request and the response separately.
+    /// Like [`Self::loss_delay`], for the request and the response separately.
     fn message_delays(
         &mut self,
         now: Time,
@@ -128,14 +128,14 @@ impl SimNet {
             return Some((Span::ZERO, Span::ZERO));
         }
         let hops = route.windows(2).map(|hop| (hop[0], hop[1]));
-        let there = self.lossy_path(now, hops.clone(), call.request)?;
-        let back = self.lossy_path(now, hops.map(|(a, b)| (b, a)), call.response)?;
+        let outbound = self.lossy_path(now, hops.clone(), call.request)?;
+        let inbound = self.lossy_path(now, hops.map(|(a, b)| (b, a)), call.response)?;
         let draws = &mut self
             .link(usize::from(route[0]), usize::from(route[1]))
             .draws;
         Some((
-            there.delay(call.request, draws)?,
-            back.delay(call.response, draws)?,
+            outbound.delay(call.request, draws)?,
+            inbound.delay(call.response, draws)?,
         ))
     }
 
@@ -152,10 +152,10 @@ impl SimNet {
                 ((a, b), packet_size(bytes), &mut data_loss),
                 ((b, a), SMALL_PACKET, &mut ack_loss),
             ] {
-                let (way, length) = self.way(now, ends, false)?;
-                for link in way[..length].windows(2) {
+                let (route, length) = self.route(now, ends, false)?;
+                for link in route[..length].windows(2) {
                     let (from, to) = (usize::from(link[0]), usize::from(link[1]));
-                    let (path, effect) = (self.path(from, to), self.faults.on(from, to));
+                    let (path, effect) = (self.path(from, to), self.faults.added_delay(from, to));
                     round_trip +=
                         path.delay + effect.add + Span((path.jitter + effect.jitter).0 / 2);
                     *loss = combined_loss(*loss, self.faults.loss(from, to, size));

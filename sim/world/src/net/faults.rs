@@ -1,7 +1,7 @@
-//! Faults of the network: which links they hit, and their combined effect on one link.
+//! Network faults: which links they affect, and their combined effect on one link.
 //!
-//! A fault is two sets of endpoints. So a fault on all links of a large cluster takes no more memory
-//! than one on a few, and a link's state follows from the faults when it is asked for.
+//! A fault is stored as two sets of endpoints, so a fault on all links of a large cluster takes no more memory than a
+//! fault on a few. A link's state is derived from the faults on demand.
 
 use super::NetEndpoint;
 use super::mesh::REJECT_AFTER;
@@ -28,7 +28,7 @@ pub enum LinkEffect {
     },
 }
 
-/// The number of an injected fault.
+/// The ID of an injected fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct NetFaultId(u32);
 
@@ -44,12 +44,12 @@ pub(super) fn combined_loss(one: u32, other: u32) -> u32 {
     1_000 - ((1_000 - one) * (1_000 - other)).div_ceil(1_000)
 }
 
-/// The links that a fault hits.
+/// The links that a fault affects.
 #[derive(Debug, Clone)]
 pub(super) struct FaultyLinks {
-    /// By endpoint: whether it is at the begin of a link, and at its end.
+    /// For each endpoint, whether it is among the affected senders, and whether it is among the affected receivers.
     sides: Vec<[bool; 2]>,
-    /// It hits the other direction, too.
+    /// Whether the fault also affects the reverse direction.
     both_ways: bool,
 }
 
@@ -67,11 +67,11 @@ impl FaultyLinks {
         }
     }
 
-    /// Whether the fault hits the link. No endpoint is cut off from itself.
+    /// Whether the fault affects the link. No endpoint is cut off from itself.
     #[inline]
     pub(super) fn contains(&self, from: usize, to: usize) -> bool {
         let (Some(a), Some(b)) = (self.sides.get(from), self.sides.get(to)) else {
-            return false; // one of them is newer than the end of the fault
+            return false; // one of the endpoints was added after the fault ended
         };
         from != to && self.hits(*a, *b)
     }
@@ -102,50 +102,50 @@ struct NetFault {
     links: FaultyLinks,
 }
 
-/// A fault that cuts links begins or ends.
+/// The start or end of a fault that cuts links.
 #[derive(Debug, Clone, Copy)]
 struct CutChange {
     at: Time,
     fault: usize,
-    begins: bool,
+    is_start: bool,
 }
 
 /// The cuts of one link so far.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct CutHistory {
-    /// When the last cut began.
+    /// When the last cut started.
     pub(super) cut_at: Time,
-    /// When it last opened again.
+    /// When the link last reopened.
     pub(super) open_at: Time,
-    /// How often it has opened again.
+    /// How often the link has reopened.
     pub(super) reopenings: u32,
-    /// Its session of the mesh had expired when it last opened again.
+    /// Whether the link's mesh session had expired when it last reopened.
     pub(super) expired: bool,
 }
 
-/// All faults of a run by number, and those that are on.
+/// All faults of a run, indexed by ID, and the IDs of the active ones.
 #[derive(Debug, Clone, Default)]
 pub(super) struct NetFaults {
     all: Vec<NetFault>,
-    on: Vec<usize>,
+    active_ids: Vec<usize>,
     cuts: Vec<CutChange>,
-    /// Since when there has always been a cut somewhere.
+    /// The start of the current period in which some link has always been cut.
     cut_since: Option<Time>,
 }
 
 impl NetFaults {
-    /// Whether no fault is on.
+    /// Whether no fault is active.
     #[inline]
     pub(super) fn is_empty(&self) -> bool {
-        self.on.is_empty()
+        self.active_ids.is_empty()
     }
 
-    /// Whether there was never a fault.
-    pub(super) fn never_any(&self) -> bool {
+    /// Whether no fault was ever injected.
+    pub(super) fn never_had_faults(&self) -> bool {
         self.all.is_empty()
     }
 
-    pub(super) fn begin(
+    pub(super) fn start(
         &mut self,
         now: Time,
         effect: LinkEffect,
@@ -153,7 +153,7 @@ impl NetFaults {
     ) -> NetFaultId {
         let fault = self.all.len();
         self.all.push(NetFault { effect, links });
-        self.on.push(fault);
+        self.active_ids.push(fault);
         if effect == LinkEffect::Cut {
             self.cut_since = self.cut_since.or(Some(now));
             self.note_cut(now, fault, true);
@@ -161,58 +161,61 @@ impl NetFaults {
         NetFaultId(fault as u32)
     }
 
-    /// Ends a fault. Returns its links if some of them may have been cut for so long that their
-    /// sessions of the mesh have expired.
+    /// Ends a fault. Returns its links if some of them may have been cut for so long that their mesh sessions have
+    /// expired.
     pub(super) fn end(&mut self, now: Time, id: NetFaultId) -> Option<FaultyLinks> {
         let fault = id.0 as usize;
-        let at = self.on.iter().position(|on| *on == fault);
-        self.on
+        let at = self.active_ids.iter().position(|active| *active == fault);
+        self.active_ids
             .remove(at.expect("a fault of the network ends once"));
         if self.all[fault].effect != LinkEffect::Cut {
             return None;
         }
         self.note_cut(now, fault, false);
         let since = self.cut_since.expect("a link was cut");
-        let mut on = self.on.iter().map(|fault| self.all[*fault].effect);
-        if on.all(|effect| effect != LinkEffect::Cut) {
+        let mut active = self.active_ids.iter().map(|fault| self.all[*fault].effect);
+        if active.all(|effect| effect != LinkEffect::Cut) {
             self.cut_since = None;
         }
         (now.since(since) >= REJECT_AFTER).then(|| self.all[fault].links.clone())
     }
 
-    /// A new endpoint is on these sides of each fault that is on.
+    /// Adds a new endpoint to the given `sides` of each active fault.
     pub(super) fn add_endpoint(&mut self, sides: impl Fn(NetFaultId) -> [bool; 2]) {
-        for fault in &self.on {
+        for fault in &self.active_ids {
             let known = &mut self.all[*fault].links.sides;
             known.push(sides(NetFaultId(*fault as u32)));
         }
     }
 
-    fn note_cut(&mut self, at: Time, fault: usize, begins: bool) {
-        self.cuts.push(CutChange { at, fault, begins });
+    fn note_cut(&mut self, at: Time, fault: usize, is_start: bool) {
+        self.cuts.push(CutChange {
+            at,
+            fault,
+            is_start,
+        });
     }
 
-    /// Whether a link is cut now.
     #[inline]
-    pub(super) fn cut(&self, from: usize, to: usize) -> bool {
+    pub(super) fn is_cut(&self, from: usize, to: usize) -> bool {
         let mut hits = self.active(from, to);
         hits.any(|effect| effect == LinkEffect::Cut)
     }
 
-    /// Whether any fault is on a link now.
-    pub(super) fn hit(&self, from: usize, to: usize) -> bool {
+    /// Whether any active fault affects a link.
+    pub(super) fn affects(&self, from: usize, to: usize) -> bool {
         self.active(from, to).next().is_some()
     }
 
     /// The effects of the active faults on a link.
     fn active(&self, from: usize, to: usize) -> impl Iterator<Item = LinkEffect> {
-        let on = self.on.iter().map(move |fault| &self.all[*fault]);
-        let hits = on.filter(move |fault| fault.links.contains(from, to));
+        let active = self.active_ids.iter().map(move |fault| &self.all[*fault]);
+        let hits = active.filter(move |fault| fault.links.contains(from, to));
         hits.map(|fault| fault.effect)
     }
 
     /// The sum of the active delays on a link.
-    pub(super) fn on(&self, from: usize, to: usize) -> CombinedEffect {
+    pub(super) fn added_delay(&self, from: usize, to: usize) -> CombinedEffect {
         let mut sum = CombinedEffect::default();
         for effect in self.active(from, to) {
             if let LinkEffect::Delay { add, jitter } = effect {
@@ -223,7 +226,7 @@ impl NetFaults {
         sum
     }
 
-    /// The share of packets with this size that a link loses unless it is cut, in thousandths.
+    /// The share of packets of this size that a link loses, in thousandths. Cuts are not included.
     pub(super) fn loss(&self, from: usize, to: usize, bytes: u32) -> u32 {
         self.active(from, to).fold(0, |sum, effect| match effect {
             LinkEffect::Loss {
@@ -236,18 +239,18 @@ impl NetFaults {
 
     #[inline]
     pub(super) fn has_loss(&self) -> bool {
-        let mut on = self.on.iter();
-        on.any(|fault| matches!(self.all[*fault].effect, LinkEffect::Loss { .. }))
+        let mut active = self.active_ids.iter();
+        active.any(|fault| matches!(self.all[*fault].effect, LinkEffect::Loss { .. }))
     }
 
     pub(super) fn has_only_random_loss(&self) -> bool {
-        let mut on = self.on.iter().map(|fault| self.all[*fault].effect);
-        on.all(|it| matches!(it, LinkEffect::Loss { larger_than: 0, .. }))
+        let mut active = self.active_ids.iter().map(|fault| self.all[*fault].effect);
+        active.all(|it| matches!(it, LinkEffect::Loss { larger_than: 0, .. }))
     }
 
     pub(super) fn has_loss_or_delay(&self) -> bool {
-        let mut on = self.on.iter();
-        on.any(|fault| self.all[*fault].effect != LinkEffect::Cut)
+        let mut active = self.active_ids.iter();
+        active.any(|fault| self.all[*fault].effect != LinkEffect::Cut)
     }
 
     /// All cuts of a link so far. Several faults may cut it at the same time.
@@ -256,7 +259,7 @@ impl NetFaults {
         let mut cuts = 0u32;
         let on_link = |change: &&CutChange| self.all[change.fault].links.contains(from, to);
         for change in self.cuts.iter().filter(on_link) {
-            if change.begins {
+            if change.is_start {
                 cuts += 1;
                 if cuts == 1 {
                     history.cut_at = change.at;

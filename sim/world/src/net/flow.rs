@@ -1,27 +1,27 @@
-//! What one TCP flow carries through the mesh.
+//! The throughput of one TCP flow through the mesh.
 //!
-//! The smaller of what a mesh agent sends in one flow, and one TCP window for each round trip
-//! (RFC 7323, 1.1). Packet loss makes it less. Must not know who sends what.
+//! It is the smaller of a mesh agent's single-flow throughput and one TCP window per round trip (RFC 7323, 1.1). Packet
+//! loss reduces it. Must not know who sends what.
 
 use quorate_manifest::time::Span;
 
 /// The limits of a flow.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct FlowLimits {
-    /// What a mesh agent carries in one flow, in megabits per second.
+    /// The throughput of a mesh agent for one flow, in megabits per second.
     pub agent_mbit_per_s: f64,
-    /// What a flow has under way at most, in bytes.
+    /// The maximum amount of data in flight, in bytes.
     pub window_bytes: f64,
 }
 
 impl FlowLimits {
-    /// The values of the planning tables, `mesh.rate` and `tcp.window`, which have the sources.
-    pub const USUAL: Self = Self {
+    /// The values of the planning tables `mesh.rate` and `tcp.window`, which list their sources.
+    pub const DEFAULT: Self = Self {
         agent_mbit_per_s: 5_000.0,
         window_bytes: 3_145_728.0,
     };
 
-    /// What the window allows, in megabits per second.
+    /// The throughput that the window allows, in megabits per second.
     #[must_use]
     pub fn by_window(self, round_trip_ms: f64) -> f64 {
         // Bytes per millisecond are kilobytes per second.
@@ -34,7 +34,7 @@ impl FlowLimits {
         self.by_window(round_trip_ms).min(self.agent_mbit_per_s)
     }
 
-    /// The bytes that it carries in this time. In integers, so that traces may depend on it.
+    /// The bytes that a flow carries in `span`. Uses integer arithmetic, so that traces may depend on the result.
     #[must_use]
     pub fn bytes_in(self, span: Span, round_trip: Span) -> u64 {
         let by_window = u128::from(self.window_bytes as u64) * u128::from(span.0)
@@ -43,7 +43,7 @@ impl FlowLimits {
         by_window.min(by_agent) as u64
     }
 
-    /// How long so many bytes take.
+    /// How long it takes to transfer `bytes`.
     #[must_use]
     pub fn transfer_time(self, bytes: u64, round_trip: Span) -> Span {
         let rate = self.mbit_per_s(round_trip.0 as f64 / 1e6);
@@ -59,13 +59,13 @@ mod tests {
     #[test]
     fn transfer_time_follows_the_window_or_the_agent() {
         let terabyte = 1_000_000_000_000;
-        let near = FlowLimits::USUAL.transfer_time(terabyte, Span::from_ms(1));
+        let near = FlowLimits::DEFAULT.transfer_time(terabyte, Span::from_ms(1));
         assert_eq!(near, Span::from_secs(1_600), "at 5 Gbit/s");
         // Three MiB every 70 ms are 360 Mbit/s.
-        let far = FlowLimits::USUAL.transfer_time(terabyte, Span::from_ms(70));
+        let far = FlowLimits::DEFAULT.transfer_time(terabyte, Span::from_ms(70));
         assert_eq!(far.as_secs() / 60, 370);
         for (span, round_trip) in [(near, 1), (far, 70)] {
-            let bytes = FlowLimits::USUAL.bytes_in(span, Span::from_ms(round_trip));
+            let bytes = FlowLimits::DEFAULT.bytes_in(span, Span::from_ms(round_trip));
             assert!(bytes.abs_diff(terabyte) < 1_000, "{bytes}");
         }
     }

@@ -1,4 +1,4 @@
-//! Sessions of the WireGuard mesh: a handshake may delay a path that opens again.
+//! WireGuard sessions of the mesh: a handshake may delay a path that reopens.
 //!
 //! A session lasts 180 s without a handshake (`REJECT_AFTER_TIME`). A path that was cut for less
 //! time is usable at once. After a longer cut the first packet starts a handshake, which both sides

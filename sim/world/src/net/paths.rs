@@ -1,9 +1,9 @@
-//! The length of paths between places, without faults.
+//! The latency of paths between locations, without faults.
 //!
-//! Thousands of endpoints are in a few places, so the length is looked up once for each pair of
-//! places. Must not know faults, nor what is sent.
+//! Thousands of endpoints share a few locations, so the latency is looked up once for each pair of locations. Must not
+//! know faults, nor what is sent.
 
-use super::{EndpointPlace, NetEndpoint};
+use super::{EndpointLocation, NetEndpoint};
 use quorate_manifest::time::Span;
 use quorate_model::catalog::{self, Distances};
 use std::collections::BTreeMap;
@@ -11,30 +11,30 @@ use std::collections::BTreeMap;
 /// A path in one direction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct PathLength {
-    /// How long a packet takes at least.
+    /// The minimum latency of a packet.
     pub(super) delay: Span,
-    /// How much longer it may take.
+    /// The maximum random latency on top of `delay`.
     pub(super) jitter: Span,
 }
 
-/// What decides about the paths of an endpoint.
+/// The properties of an endpoint that determine its paths.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct PathPlace {
-    place: Option<EndpointPlace>,
+struct PathLocation {
+    location: Option<EndpointLocation>,
     /// See [`NetEndpoint::distance`].
     distance: Span,
 }
 
-/// The paths between all places with endpoints.
+/// The paths between all locations that have endpoints.
 #[derive(Debug, Clone)]
 pub(super) struct PathLengths {
     distances: Distances,
     /// How much longer the real paths are than the catalogue says.
     stretch_permille: u64,
-    /// Measured round trips between two providers, in order of name. They replace the catalogue's.
+    /// Measured round-trip times for pairs of providers, each pair sorted by name. They replace the catalogue's values.
     measured_rtts: BTreeMap<(String, String), Span>,
-    places: Vec<PathPlace>,
-    /// From a place, to a place.
+    locations: Vec<PathLocation>,
+    /// Indexed by source location, then by destination location.
     lengths: Vec<Vec<PathLength>>,
 }
 
@@ -44,7 +44,7 @@ impl PathLengths {
             distances,
             stretch_permille,
             measured_rtts: BTreeMap::new(),
-            places: Vec::new(),
+            locations: Vec::new(),
             lengths: Vec::new(),
         }
     }
@@ -54,63 +54,66 @@ impl PathLengths {
         self.stretch_permille
     }
 
-    /// The path from one place to another, by their numbers.
+    /// The path from one location to another, by their indices.
     #[inline]
     pub(super) fn between(&self, from: usize, to: usize) -> PathLength {
         self.lengths[from][to]
     }
 
-    /// The number of an endpoint's place; a new place gets the next one.
-    pub(super) fn place_of(&mut self, endpoint: &NetEndpoint) -> usize {
-        let new = PathPlace {
-            place: endpoint.place.clone(),
+    /// The index of an endpoint's location. A new location gets the next index.
+    pub(super) fn location_index(&mut self, endpoint: &NetEndpoint) -> usize {
+        let new = PathLocation {
+            location: endpoint.location.clone(),
             distance: endpoint.distance,
         };
-        let known = self.places.iter().position(|place| *place == new);
+        let known = self.locations.iter().position(|location| *location == new);
         known.unwrap_or_else(|| {
-            self.places.push(new);
-            self.measure();
-            self.places.len() - 1
+            self.locations.push(new);
+            self.add_missing_lengths();
+            self.locations.len() - 1
         })
     }
 
-    /// Sets a measured round trip between the machines of two providers, or within one.
+    /// Sets a measured round-trip time between the machines of two providers, or within one provider.
     pub(super) fn set_measured_rtt(&mut self, between: (&str, &str), rtt: Span) {
         self.measured_rtts
             .insert(ordered(between.0, between.1), rtt);
         self.lengths.clear();
-        self.measure();
+        self.add_missing_lengths();
     }
 
-    /// Adds the missing lengths.
-    fn measure(&mut self) {
-        let size = self.places.len();
+    fn add_missing_lengths(&mut self) {
+        let size = self.locations.len();
         self.lengths.resize(size, Vec::new());
         for from in 0..size {
             for to in self.lengths[from].len()..size {
-                let length = self.length(&self.places[from], &self.places[to]);
+                let length = self.length(&self.locations[from], &self.locations[to]);
                 self.lengths[from].push(length);
             }
         }
     }
 
-    fn length(&self, a: &PathPlace, b: &PathPlace) -> PathLength {
-        let (rtt, jitter, known) = match self.measured_rtt(a, b) {
+    fn length(&self, a: &PathLocation, b: &PathLocation) -> PathLength {
+        let (rtt, jitter, is_measured) = match self.measured_rtt(a, b) {
             Some(rtt) => (rtt, jitter(rtt), true),
             None => round_trip(&self.distances, a, b),
         };
         // Only the catalogue's values are stretched, because they may be wrong; measured ones are
         // not.
-        let stretch = if known { 1_000 } else { self.stretch_permille };
+        let stretch = if is_measured {
+            1_000
+        } else {
+            self.stretch_permille
+        };
         PathLength {
             delay: Span(rtt.0 / 2 * stretch / 1_000),
             jitter: Span(jitter.0 / 2),
         }
     }
 
-    /// The measured round trip between two machines.
-    fn measured_rtt(&self, a: &PathPlace, b: &PathPlace) -> Option<Span> {
-        let (here, there) = (a.place.as_ref()?, b.place.as_ref()?);
+    /// The measured round-trip time between two machines.
+    fn measured_rtt(&self, a: &PathLocation, b: &PathLocation) -> Option<Span> {
+        let (here, there) = (a.location.as_ref()?, b.location.as_ref()?);
         let pair = ordered(&here.provider, &there.provider);
         self.measured_rtts.get(&pair).copied()
     }
@@ -120,14 +123,14 @@ fn ordered(a: &str, b: &str) -> (String, String) {
     (a.min(b).to_owned(), a.max(b).to_owned())
 }
 
-/// The jitter of a round trip without a measured one.
+/// The default jitter of a round trip whose jitter was not measured.
 fn jitter(rtt: Span) -> Span {
     Span(rtt.0 / 20 + Span::from_us(100).0)
 }
 
-/// The round trip between two places, its jitter, and whether the user measured it.
-fn round_trip(known: &Distances, a: &PathPlace, b: &PathPlace) -> (Span, Span, bool) {
-    let (Some(here), Some(there)) = (&a.place, &b.place) else {
+/// The round-trip time between two locations, its jitter, and whether the user measured it.
+fn round_trip(known: &Distances, a: &PathLocation, b: &PathLocation) -> (Span, Span, bool) {
+    let (Some(here), Some(there)) = (&a.location, &b.location) else {
         let rtt = a.distance.max(b.distance);
         return (rtt, jitter(rtt), false);
     };

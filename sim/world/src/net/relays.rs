@@ -1,28 +1,28 @@
-//! Relays of the failover agents, and their pings. As in WireGuard, a packet passes only if its receiver expects
-//! it from the same hub.
+//! The relays that failover agents set, and the agents' pings. As in WireGuard, a packet passes only if its receiver
+//! expects it from the same relay node.
 
 use super::SimNet;
 use super::tcp::SMALL_PACKET;
 use crate::ids::EndpointId;
 use quorate_manifest::time::{Span, Time};
 
-/// The endpoints that a packet passes, and how many they are.
-type Way = ([EndpointId; 3], usize);
+/// The endpoints that a packet passes through, and their number.
+type Route = ([EndpointId; 3], usize);
 
 impl SimNet {
-    /// Sets the hubs through which an endpoint sends, each after the receiver.
+    /// Sets the relays through which an endpoint sends, as pairs of receiver and relay node.
     pub fn set_relays(
         &mut self,
         from: EndpointId,
-        hubs: impl IntoIterator<Item = (EndpointId, EndpointId)>,
+        relays: impl IntoIterator<Item = (EndpointId, EndpointId)>,
     ) {
-        self.change();
+        self.invalidate_links();
         self.relays.retain(|(sender, _), _| *sender != from);
         self.relays
-            .extend(hubs.into_iter().map(|(to, hub)| ((from, to), hub)));
+            .extend(relays.into_iter().map(|(to, relay)| ((from, to), relay)));
     }
 
-    /// Whether any endpoint has one.
+    /// Whether any endpoint uses a relay.
     #[must_use]
     #[inline]
     pub fn has_relays(&self) -> bool {
@@ -33,11 +33,11 @@ impl SimNet {
     pub(crate) fn agreed_relays(&self) -> impl Iterator<Item = (EndpointId, EndpointId)> {
         let relays = self.relays.iter();
         relays
-            .filter(|((a, b), hub)| a < b && self.relays.get(&(*b, *a)) == Some(hub))
+            .filter(|((a, b), relay)| a < b && self.relays.get(&(*b, *a)) == Some(relay))
             .map(|(ends, _)| *ends)
     }
 
-    /// Whether one of the two has a detour to the other.
+    /// Whether either endpoint uses a relay to reach the other.
     #[inline]
     pub(crate) fn is_relayed(&self, a: EndpointId, b: EndpointId) -> bool {
         self.has_relays()
@@ -46,32 +46,32 @@ impl SimNet {
                 .any(|it| self.relays.contains_key(it))
     }
 
-    /// The hub of two endpoints with a detour, if packets pass through it in this direction.
+    /// The relay node of two relayed endpoints, if packets pass through it in this direction.
     pub(super) fn open_relay(
         &self,
         now: Time,
         from: EndpointId,
         to: EndpointId,
     ) -> Option<EndpointId> {
-        let hub_of = |a, b| {
+        let relay_of = |a, b| {
             self.relays
                 .get(&(a, b))
                 .copied()
                 .or(self.relay_node_between(a, b))
         };
-        let hub = hub_of(from, to).filter(|hub| hub_of(to, from) == Some(*hub))?;
+        let relay = relay_of(from, to).filter(|relay| relay_of(to, from) == Some(*relay))?;
         let is_open = |a, b| !self.is_relayed(a, b) && self.is_directly_open(now, a, b);
-        (self.forwards(hub) && is_open(from, hub) && is_open(hub, to)).then_some(hub)
+        (self.forwards(relay) && is_open(from, relay) && is_open(relay, to)).then_some(relay)
     }
 
-    pub(super) fn way(
+    pub(super) fn route(
         &self,
         now: Time,
         (from, to): (EndpointId, EndpointId),
         direct: bool,
-    ) -> Option<Way> {
-        let hub = if direct {
-            // Each end has the address for such pings only during its own detour.
+    ) -> Option<Route> {
+        let relay = if direct {
+            // Each end has the address for direct pings only while it uses a relay itself.
             self.relays.get(&(from, to))?;
             self.is_directly_open(now, from, to).then_some(None)?
         } else if self.is_relayed(from, to) {
@@ -81,12 +81,12 @@ impl SimNet {
                 .then(|| self.relay_node_between(from, to))?
         };
         Some((
-            [from, hub.unwrap_or(to), to],
-            2 + usize::from(hub.is_some()),
+            [from, relay.unwrap_or(to), to],
+            2 + usize::from(relay.is_some()),
         ))
     }
 
-    /// The round trip of a packet that nobody repeats; none if it is lost. `direct`: in spite of a detour.
+    /// The round-trip time of a packet that is not retransmitted; `None` if it is lost. `direct` bypasses the relay.
     pub fn ping(
         &mut self,
         now: Time,
@@ -96,7 +96,7 @@ impl SimNet {
         self.ping_with_size(now, ends, direct, SMALL_PACKET)
     }
 
-    /// The same for a ping whose request and reply have this size.
+    /// Like [`Self::ping`], with a request and a reply of this size.
     pub fn ping_with_size(
         &mut self,
         now: Time,
@@ -106,10 +106,10 @@ impl SimNet {
     ) -> Option<Span> {
         let mut trip = Span::ZERO;
         for ends in [(from, to), (to, from)] {
-            let (way, length) = self.way(now, ends, direct)?;
-            for hop in way[..length].windows(2) {
+            let (route, length) = self.route(now, ends, direct)?;
+            for hop in route[..length].windows(2) {
                 let (from, to) = (usize::from(hop[0]), usize::from(hop[1]));
-                let effect = self.faults.on(from, to);
+                let effect = self.faults.added_delay(from, to);
                 let loss = self.faults.loss(from, to, bytes);
                 let link = self.link(from, to);
                 if link.draws.below(1_000) < u64::from(loss) {

@@ -1,7 +1,7 @@
 //! How long TCP takes for a call: slow start, and the retransmission of lost segments.
 //!
-//! A sender works in flights, one for each round trip. The constants are the defaults of Linux. Must not know
-//! endpoints or routes.
+//! A sender transmits in flights, one per round trip. The constants are Linux's defaults. Must not know endpoints or
+//! routes.
 
 use super::flow::FlowLimits;
 use quorate_manifest::time::Span;
@@ -22,9 +22,9 @@ const SEGMENT: u64 = FULL_PACKET as u64 - HEADERS;
 /// The number of segments in the first flight (RFC 6928).
 const INITIAL_WINDOW: u64 = 10;
 
-const MAX_WINDOW: u64 = FlowLimits::USUAL.window_bytes as u64 / SEGMENT;
+const MAX_WINDOW: u64 = FlowLimits::DEFAULT.window_bytes as u64 / SEGMENT;
 
-/// The least time by which a retransmission timeout exceeds the round trip (`TCP_RTO_MIN`).
+/// The minimum time by which a retransmission timeout exceeds the round trip (`TCP_RTO_MIN`).
 pub(super) const RTO_MIN: Span = Span::from_ms(200);
 
 /// The timeout of a handshake (RFC 6298, 2.1). It also applies until the first data is acknowledged: Linux takes that
@@ -68,7 +68,7 @@ pub fn call_round_trips(request: u64, response: u64) -> u64 {
     2 + CallBytes { request, response }.slow_start_round_trips()
 }
 
-/// The number of flights after the first. Each is twice as large as the one before.
+/// The number of flights after the first. Each flight is twice as large as the previous one.
 #[inline]
 fn further_flights(mut bytes: u64) -> u64 {
     let (mut window, mut flights) = (INITIAL_WINDOW, 0);
@@ -97,13 +97,13 @@ pub(super) fn packet_size(bytes: u64) -> u32 {
     (bytes.min(SEGMENT) + HEADERS) as u32
 }
 
-/// What has become of one flight.
+/// The outcome of one flight.
 #[derive(Default)]
 struct FlightResult {
     arrived: u64,
     /// The number of segments that the sender knows to have arrived.
     acknowledged: u64,
-    /// An acknowledgment has shown that an earlier segment is missing.
+    /// Whether an acknowledgment has shown that an earlier segment is missing.
     shows_gap: bool,
 }
 
@@ -115,9 +115,9 @@ impl LossyPath {
         }
         let without_loss = self.round_trip.times(further_flights(bytes));
         // The first estimate of the variation is half a round trip, and it counts four times (RFC 6298).
-        let usual_timeout = self.round_trip + RTO_MIN.max(self.round_trip.times(2));
+        let normal_timeout = self.round_trip + RTO_MIN.max(self.round_trip.times(2));
         let (mut missing, mut window) = (bytes.div_ceil(SEGMENT).max(1), INITIAL_WINDOW);
-        let (mut elapsed, mut timeout) = (Span::ZERO, usual_timeout.max(INITIAL_TIMEOUT));
+        let (mut elapsed, mut timeout) = (Span::ZERO, normal_timeout.max(INITIAL_TIMEOUT));
         // After a lost acknowledgment, the sender repeats a segment that has already arrived.
         let (mut is_recovering, mut is_duplicate) = (false, false);
         while elapsed - without_loss < MAX_DELAY {
@@ -130,7 +130,7 @@ impl LossyPath {
                 return Some(elapsed - without_loss);
             }
             if flight.acknowledged > 0 {
-                (elapsed, timeout) = (elapsed + self.round_trip, usual_timeout);
+                (elapsed, timeout) = (elapsed + self.round_trip, normal_timeout);
                 is_duplicate = false;
             }
             if flight.shows_gap {

@@ -1,10 +1,10 @@
-//! Delays, faults and handshakes.
+//! Tests of delays, faults and handshakes.
 
 use super::*;
 use crate::ids::EndpointId;
 use quorate_model::catalog;
 
-/// The endpoints of [`net`], and the next one.
+/// The three endpoints of [`net`], and the ID of the next endpoint to be added.
 const A: EndpointId = EndpointId(0);
 const B: EndpointId = EndpointId(1);
 const C: EndpointId = EndpointId(2);
@@ -15,7 +15,7 @@ fn at(secs: u64) -> Time {
 }
 
 fn node(name: &str, provider: &str, region: &str, kind: ProviderKind) -> NetEndpoint {
-    let place = EndpointPlace {
+    let place = EndpointLocation {
         provider: provider.to_owned(),
         kind,
         region: region.to_owned(),
@@ -23,7 +23,7 @@ fn node(name: &str, provider: &str, region: &str, kind: ProviderKind) -> NetEndp
     };
     NetEndpoint {
         name: name.to_owned(),
-        place: Some(place),
+        location: Some(place),
         distance: Span::ZERO,
         meshed: true,
         behind_nat: false,
@@ -70,24 +70,24 @@ fn measured_rtt_is_not_stretched() {
     let row = "hetzner,fsn1,aws,eu-central-1,64.000,0.200,p50,2026-11-22,measured,measured";
     let text = format!("{}\n{row}\n", catalog::COLUMNS);
     let rows = catalog::read_distances(&text).unwrap();
-    let (mut own, mut usual) = (with(Distances::of(&rows)), net());
+    let (mut measured, mut default) = (with(Distances::of(&rows)), net());
     assert_eq!(
-        own.base_rtt(A, B),
+        measured.base_rtt(A, B),
         Span::from_ms(64),
         "nothing is drawn of it"
     );
     let (least, most) = (Span::from_us(32_000), Span::from_us(32_100));
-    assert!((least..=most).contains(&own.packet_delay(at(0), A, B).unwrap()));
-    assert!(usual.packet_delay(at(0), A, B).unwrap() < Span::from_ms(15));
+    assert!((least..=most).contains(&measured.packet_delay(at(0), A, B).unwrap()));
+    assert!(default.packet_delay(at(0), A, B).unwrap() < Span::from_ms(15));
     assert_eq!(
-        own.packet_delay(at(0), B, C),
-        usual.packet_delay(at(0), B, C),
+        measured.packet_delay(at(0), B, C),
+        default.packet_delay(at(0), B, C),
         "others stay"
     );
 }
 
 #[test]
-fn one_way_cut_leaves_the_way_back_open() {
+fn one_way_cut_leaves_the_reverse_path_open() {
     let mut net = net();
     let (id, hit) = net.inject_fault(at(0), LinkEffect::Cut, named("a"), named("b"), false);
     assert_eq!(hit, 1);
@@ -114,7 +114,7 @@ fn mesh_path_needs_a_handshake_after_a_long_cut() {
 fn path_outside_the_mesh_needs_no_handshake() {
     let mut net = net();
     let mut far = node("far", "elsewhere", "fsn1", ProviderKind::Hetzner);
-    (far.meshed, far.place) = (false, None);
+    (far.meshed, far.location) = (false, None);
     let far = net.add(far);
     for round in 0..3 {
         let (cut, hit) =
@@ -232,7 +232,7 @@ fn overlapping_cuts_open_a_link_once() {
         "still cut by the other"
     );
     assert!(net.packet_delay(at(150), C, B).is_some());
-    // The link was cut for 200 s, although no fault lasted so long.
+    // The link was cut for 200 s, although no single fault lasted that long.
     let usable = net.end_fault(at(200), second);
     assert!(usable > at(200) && usable < at(206), "{usable}");
     assert!(!net.is_open(at(200), A, B) && net.is_open(usable, A, B));

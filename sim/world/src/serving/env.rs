@@ -1,4 +1,4 @@
-//! What pods need of the rest of the world to answer requests.
+//! The interface through which pods use the rest of the world to serve requests.
 
 use super::ServingNeed;
 use crate::ids::EndpointId;
@@ -7,15 +7,15 @@ use quorate_manifest::time::{Span, Time};
 /// A pod with its running container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ServingPod {
-    /// Its number.
+    /// The pod's number.
     pub number: u32,
-    /// Counts the starts of its container: a new one has an empty queue.
+    /// Counts the starts of the pod's container. A new container has an empty queue.
     pub start: u32,
-    /// Its machine.
+    /// The pod's machine.
     pub machine: EndpointId,
 }
 
-/// Who connects to a Service.
+/// The kind of caller that connects to a Service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RequestOrigin {
     /// A load balancer, whose connection through a node port is already established.
@@ -31,48 +31,48 @@ pub enum RequestRoute {
     To {
         /// The pod.
         pod: ServingPod,
-        /// The time from the sender to the pod.
-        there: Span,
-        /// The time back.
-        back: Span,
+        /// The latency from the sender to the pod.
+        outbound: Span,
+        /// The latency from the pod back to the sender.
+        inbound: Span,
     },
     /// There is no pod, or its machine's kernel refuses the connection.
     Refused,
-    /// The pod's machine does not answer.
-    Silent,
+    /// The pod's machine is unreachable.
+    Unreachable,
 }
 
-/// The state of a container that has answered or works on a request.
+/// The state of a container that has responded to a request or is working on it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ContainerState {
-    /// It runs.
-    Runs,
-    /// It has ended, and its machine says so.
+    /// The container is running.
+    Running,
+    /// The container has exited, and its machine resets the connection.
     Gone,
-    /// Nothing comes back from its machine.
-    Silent,
+    /// The container's machine is unreachable.
+    Unreachable,
 }
 
-/// The state of a read of the API or of etcd.
+/// The state of a read from the API or from etcd.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReadState {
-    /// It is answered after this time.
+    /// The read succeeds after this time.
     After(Span),
-    /// There is no answer yet.
+    /// There is no response yet.
     Waits,
-    /// It fails.
+    /// The read fails.
     Fails,
 }
 
-/// A step of a request is over: the number of its slot.
+/// The completion of one step of a request, identified by the request's slot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ServingEvent(pub u32);
 
-/// What pods need of the rest of the world.
+/// The services that pods need from the rest of the world.
 pub trait ServingEnv {
     /// The current time.
     fn now(&self) -> Time;
-    /// Passes an event to [`SimServing::handle`](super::SimServing::handle) after this time.
+    /// Passes `event` to [`SimServing::handle`](super::SimServing::handle) after `delay`.
     fn after(&mut self, delay: Span, event: ServingEvent);
     /// Chooses the pod for a request from this machine. `pick` is random.
     fn route(
@@ -84,10 +84,10 @@ pub trait ServingEnv {
     ) -> RequestRoute;
     /// The state of a pod's container, for a request from this machine.
     fn container(&self, pod: ServingPod, from: EndpointId) -> ContainerState;
-    /// A read of the API or of etcd from this machine, which has waited for `waited`.
+    /// Attempts a read from the API or from etcd on this machine. The pod has already waited for `waited`.
     fn read(&mut self, from: EndpointId, need: ServingNeed, pick: u64, waited: Span) -> ReadState;
-    /// How long a pod on this machine works on a request: random around this mean, or else around the usual one.
+    /// How long a pod on this machine works on a request: random around `mean`, or else around the default mean.
     fn work(&mut self, machine: EndpointId, mean: Option<Span>) -> Span;
-    /// The answer to a client's request is back at the machine where it arrived.
-    fn answer(&mut self, request: u64, ok: bool);
+    /// Reports that the response to a client's request is back at the machine where the request arrived.
+    fn respond(&mut self, request: u64, ok: bool);
 }

@@ -1,43 +1,48 @@
 //! The requests that wait for one pod.
 //!
-//! Only the time at which the pod will be free is kept: a request takes its turn whatever its client does
-//! meanwhile.
+//! Only the time at which the pod will be free is stored: a queued request is processed whatever its client does in the
+//! meantime.
 
 use super::WORK;
 use quorate_manifest::time::{Span, Time};
 
-/// More connections than this do not wait: `SOMAXCONN` since Linux 5.4 (`include/linux/socket.h`). Some
-/// servers allow fewer.
+/// The maximum number of waiting connections: `SOMAXCONN` since Linux 5.4 (`include/linux/socket.h`). Some servers
+/// allow fewer.
 const BACKLOG: u64 = 4_096;
 
-/// The queue of a pod.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct PodQueue {
-    /// The start of the container that it belongs to.
+    /// The container start that the queue belongs to.
     start: u32,
     free_at: Time,
 }
 
 impl PodQueue {
-    /// A request joins the queue. Returns how long it waits for its turn; `None` if the queue is full.
+    /// Adds a request to the queue. Returns how long it waits; `None` if the queue is full.
     ///
-    /// `turn` is the mean time that a request takes up, and `work` how long this one takes. A pod that
-    /// answers more requests than the usual time allows works on several at once.
-    pub(super) fn join(&mut self, now: Time, start: u32, turn: Span, work: Span) -> Option<Span> {
+    /// `slot_time` is the mean time that a request occupies the pod, and `work` is how long this request takes. A pod
+    /// whose `slot_time` is shorter than [`WORK`] works on several requests at once.
+    pub(super) fn join(
+        &mut self,
+        now: Time,
+        start: u32,
+        slot_time: Span,
+        work: Span,
+    ) -> Option<Span> {
         if self.start != start {
             (self.start, self.free_at) = (start, now);
         }
-        let waits = self.free_at.since(now);
-        if waits.0 / turn.0.max(1) >= BACKLOG {
+        let wait = self.free_at.since(now);
+        if wait.0 / slot_time.0.max(1) >= BACKLOG {
             return None;
         }
-        let taken = if turn < WORK {
-            Span(work.0 * turn.0 / WORK.0)
+        let occupied = if slot_time < WORK {
+            Span(work.0 * slot_time.0 / WORK.0)
         } else {
             work
         };
-        self.free_at = now + waits + taken;
-        Some(waits)
+        self.free_at = now + wait + occupied;
+        Some(wait)
     }
 }
 
@@ -48,7 +53,7 @@ mod tests {
 
     const TURN: Span = Span::from_ms(20);
 
-    /// The mean wait in milliseconds of Poisson arrivals at this load, in per cent.
+    /// The mean wait in milliseconds for Poisson arrivals at `load` per cent.
     fn mean_wait(load: u64, turn: Span) -> f64 {
         let mut rng = Seed(1).stream("queue", "test");
         let (mut queue, mut now, mut sum) = (PodQueue::default(), Time::ZERO, 0.0);
@@ -63,8 +68,8 @@ mod tests {
         sum / f64::from(requests)
     }
 
-    /// Pollaczek and Khinchine: load / (1 - load) times half the turn times (1 + the squared variation of
-    /// the work, which is 1/12).
+    /// The Pollaczek-Khinchine formula: load / (1 - load) times half the mean service time times (1 + the squared
+    /// coefficient of variation of the work, which is 1/12).
     #[test]
     fn wait_follows_the_formula_for_one_server() {
         for (load, turn) in [(50, TURN), (80, TURN), (80, Span::from_ms(2))] {

@@ -1,6 +1,5 @@
-//! Ceph: one pool whose placement groups are spread over one OSD on each node. Every volume has data in
-//! every group, so it takes writes only while all groups have `min_size` good copies, and the monitors
-//! a quorum.
+//! Ceph: one pool whose placement groups are spread over one OSD on each node. Every volume has data in every group, so
+//! it is writable only while all groups have `min_size` good replicas, and the monitors have a quorum.
 
 mod operator;
 
@@ -18,10 +17,10 @@ use quorate_model::resource::ResourceId;
 /// The name of the pool.
 pub(super) const POOL: &str = "replicated";
 
-/// `osd_heartbeat_grace`: so long writes wait for an OSD.
+/// How long writes wait for an OSD (`osd_heartbeat_grace`).
 pub(super) const GRACE: Span = Span::from_secs(20);
 
-/// What the autoscaler gives one pool on a few OSDs, with its target of 100 copies of groups on each.
+/// The autoscaler's number of placement groups for one pool on a few OSDs, given its target of 100 per OSD.
 const GROUPS: u64 = 128;
 
 #[derive(Debug, Clone, Default)]
@@ -30,13 +29,13 @@ pub(super) struct SimCeph {
     operator: RookOperator,
     /// The placement groups. There are none before the first volume.
     pub(super) groups: Vec<ReplicaSet>,
-    /// The size of all volumes.
+    /// The total size of all volumes.
     bytes: u64,
-    /// The copies of all volumes do not fit on the disks.
+    /// Whether the replicas of all volumes exceed the capacity of the disks.
     is_full: bool,
 }
 
-/// The good copies that a pool of this size needs for writes: `osd_pool_default_min_size`.
+/// The number of good replicas that a pool of this size needs for writes (`osd_pool_default_min_size`).
 pub(super) fn min_size(size: u32) -> u32 {
     size - size / 2
 }
@@ -51,32 +50,34 @@ impl SimCeph {
         self.bytes += bytes;
     }
 
-    /// Whether a pod on this machine can write; without a machine, whether any pod can.
+    /// Whether a pod on the machine `user` can write; with `None`, whether any pod can.
     pub(super) fn serves(
         &self,
         nodes: &StorageNodes,
         env: &impl StorageEnv,
         user: Option<EndpointId>,
     ) -> bool {
-        let is_near = |at: usize| user.is_none_or(|user| env.reaches(user, nodes[at].spec.machine));
-        let near: Vec<bool> = nodes
+        let is_reachable =
+            |at: usize| user.is_none_or(|user| env.reaches(user, nodes[at].spec.machine));
+        let reachable: Vec<bool> = nodes
             .iter()
-            .map(|(at, it)| it.works() && is_near(at))
+            .map(|(at, it)| it.works() && is_reachable(at))
             .collect();
         let is_active = |group: &ReplicaSet| {
-            let good = group.good().filter(|good| near[good.node]);
-            good.count() >= min_size(group.wanted) as usize
+            let good = group.good().filter(|good| reachable[good.node]);
+            good.count() >= min_size(group.desired) as usize
         };
-        let has_monitor = self.monitors.in_quorum().any(|at| near[at]);
+        let has_monitor = self.monitors.in_quorum().any(|at| reachable[at]);
         has_monitor && !self.is_full && !self.groups.is_empty() && self.groups.iter().all(is_active)
     }
 
-    /// Gives the groups their size, and places those that have no data yet.
+    /// Updates the groups' size and replica count, and places the groups if they do not exist yet.
     fn resize(&mut self, nodes: &mut StorageNodes, env: &impl StorageEnv, size: u32) {
         let bytes = self.bytes / GROUPS;
         let osds = nodes.iter().filter(|(_, node)| node.is_listed);
-        let room: Option<u64> = osds.map(|(_, node)| node.spec.room).sum();
-        self.is_full = room.is_some_and(|room| self.bytes.saturating_mul(size.into()) > room);
+        let capacity: Option<u64> = osds.map(|(_, node)| node.spec.capacity).sum();
+        self.is_full =
+            capacity.is_some_and(|capacity| self.bytes.saturating_mul(size.into()) > capacity);
         while self.bytes > 0 && (self.groups.len() as u64) < GROUPS {
             let mut group = ReplicaSet::new(self.groups.len() as u64, bytes, size);
             if !group.create(env.now(), nodes, None) {
@@ -86,11 +87,12 @@ impl SimCeph {
             self.groups.push(group);
         }
         for group in &mut self.groups {
-            (group.bytes, group.wanted) = (bytes, size);
+            (group.bytes, group.desired) = (bytes, size);
         }
     }
 
-    /// An OSD is up while it reaches a monitor of the quorum. True if a recovery has ended.
+    /// Runs one interval of recovery, and returns whether recovery has just finished. An OSD is up while it reaches a
+    /// monitor of the quorum.
     fn recover(&mut self, nodes: &mut StorageNodes, env: &impl StorageEnv, written: u64) -> bool {
         let now = env.now();
         let reaches_monitor = |machine: EndpointId| {
@@ -102,12 +104,12 @@ impl SimCeph {
         let up: Vec<bool> = up.collect();
         let mut has_filled = false;
         for group in &mut self.groups {
-            group.notice(now, |at| up[at]);
+            group.update_reachability(now, |at| up[at]);
             let good = group.good().count();
             if good == 0 || group.is_settled(nodes) {
                 continue;
             }
-            if good >= min_size(group.wanted) as usize {
+            if good >= min_size(group.desired) as usize {
                 group.write(now, nodes, GRACE, written / GROUPS);
             }
             group.add_missing(now, nodes, None);
@@ -124,8 +126,8 @@ impl SimStorage {
         engine == Some(StorageEngine::RookCeph)
     }
 
-    /// Ceph takes none while its monitors have no quorum.
-    pub(super) fn takes_orders(&self) -> Result<(), &'static str> {
+    /// Fails if the storage cannot accept commands, which is the case while Ceph's monitors have no quorum.
+    pub(super) fn check_accepts_commands(&self) -> Result<(), &'static str> {
         if self.has_ceph() && !self.ceph.has_quorum() {
             Err("Ceph's monitors have no quorum")
         } else {
@@ -133,7 +135,7 @@ impl SimStorage {
         }
     }
 
-    /// What the orchestrator could do for Rook.
+    /// The problems of Rook that the orchestrator could fix.
     pub(super) fn ceph_details(&self, now: Time) -> StorageDetails {
         if !self.has_ceph() || !self.ceph.has_quorum() {
             return StorageDetails::default();
@@ -141,19 +143,23 @@ impl SimStorage {
         let name = |at: usize| self.nodes[at].spec.id.clone();
         let overlooked = self.ceph.operator.overlooked(&self.nodes);
         StorageDetails {
-            monitor_to_move: self.ceph.monitors.crowded(&self.nodes, now).map(name),
+            monitor_to_move: self
+                .ceph
+                .monitors
+                .node_to_vacate(&self.nodes, now)
+                .map(name),
             without_osd: overlooked.map(name).collect(),
             ..StorageDetails::default()
         }
     }
 
-    /// Lets Rook replace the monitor on a machine, if that is still the one that should move.
+    /// Lets Rook replace the monitor on a machine, if that monitor still should move.
     ///
     /// # Errors
-    /// Why the storage takes no orders now.
+    /// Why the storage cannot accept commands now.
     pub fn move_monitor(&mut self, now: Time, machine: &ResourceId) -> Result<(), &'static str> {
-        self.takes_orders()?;
-        let crowded = self.ceph.monitors.crowded(&self.nodes, now);
+        self.check_accepts_commands()?;
+        let crowded = self.ceph.monitors.node_to_vacate(&self.nodes, now);
         if let Some(node) = crowded.filter(|at| self.nodes[*at].spec.id == *machine) {
             self.ceph.monitors.remove(node, now);
         }
@@ -163,10 +169,10 @@ impl SimStorage {
     /// Restarts Rook's operator.
     ///
     /// # Errors
-    /// Why the storage takes no orders now.
+    /// Why the storage cannot accept commands now.
     pub fn restart_rook(&mut self) -> Result<(), &'static str> {
         if !self.ceph.monitors.members.is_empty() {
-            self.takes_orders()?;
+            self.check_accepts_commands()?;
         }
         self.ceph.operator = RookOperator::default();
         Ok(())
@@ -187,8 +193,9 @@ impl SimStorage {
         }
         let groups = &self.ceph.groups;
         self.ceph.operator.observe(&mut self.nodes, groups);
-        let writers = uses.iter().filter(|claimed| claimed.is_written);
-        let written = writers.map(|claimed| self.templates[&claimed.id.workload].written());
+        let writers = uses.iter().filter(|claimed| claimed.is_in_use);
+        let written =
+            writers.map(|claimed| self.templates[&claimed.id.workload].bytes_per_interval());
         self.ceph.resize(&mut self.nodes, env, pool.replicas);
         if self.ceph.recover(&mut self.nodes, env, written.sum()) {
             notes.push(StorageNote::Recovered);

@@ -1,17 +1,17 @@
-//! What the storage needs of the rest of the world, and what it reports to it.
+//! The interface between the storage model and the rest of the world: its env, inputs and notes.
 
 use crate::ids::EndpointId;
 use quorate_manifest::time::{Span, Time};
 
-/// What the storage needs of the rest of the world.
+/// The services that the storage model needs from the rest of the world.
 pub trait StorageEnv {
     /// The current time.
     fn now(&self) -> Time;
     /// The state of a machine and of its node.
     fn node(&self, machine: EndpointId) -> NodeCondition;
-    /// Whether packets of pods pass from one machine to another that runs, and back.
+    /// Whether pod traffic passes in both directions between two machines, and `to` is running.
     fn reaches(&self, from: EndpointId, to: EndpointId) -> bool;
-    /// The round trip between two machines.
+    /// The round-trip time between two machines.
     fn round_trip(&self, from: EndpointId, to: EndpointId) -> Span;
     /// Whether a pod on the machine can write to the Kubernetes API.
     fn reaches_api(&self, machine: EndpointId) -> bool;
@@ -20,19 +20,19 @@ pub trait StorageEnv {
 /// The state of a machine and of its node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct NodeCondition {
-    /// The machine is not off, paused or booting.
-    pub runs: bool,
-    /// It has a Node object.
+    /// Whether the machine is running: it is not off, paused or booting.
+    pub is_running: bool,
+    /// Whether the machine has a Node object.
     pub is_registered: bool,
-    /// That is Ready.
+    /// Whether the node is Ready.
     pub is_ready: bool,
-    /// It takes no new pods.
+    /// Whether the node accepts no new pods.
     pub is_cordoned: bool,
-    /// Its pods were evicted, those of the storage among them.
+    /// Whether the node's pods were evicted, including those of the storage system.
     pub is_drained: bool,
 }
 
-/// A volume: that of one pod of a StatefulSet.
+/// The ID of a volume, which belongs to one pod of a StatefulSet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct VolumeId {
     /// The number of the workload.
@@ -52,27 +52,27 @@ impl VolumeId {
 pub struct VolumeUse {
     /// The volume.
     pub id: VolumeId,
-    /// The machine to which it is attached, or on which its pod waits for it.
+    /// The machine to which the volume is attached, or on which its pod waits for it.
     pub machine: Option<EndpointId>,
-    /// The container of its pod runs.
-    pub is_written: bool,
-    /// It is that of a database's replica, which can fetch all data again from its primary.
+    /// Whether the container of the volume's pod is running.
+    pub is_in_use: bool,
+    /// Whether the volume belongs to a database replica, which can fetch all data again from its primary.
     pub has_primary: bool,
 }
 
-/// An event of the storage.
+/// An event that the storage model reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StorageNote {
-    /// A volume takes writes again, or no longer.
+    /// A volume has become writable, or has stopped being writable.
     Writable(VolumeId, bool),
-    /// A replica of Longhorn has all data: the volume, and the machine.
+    /// A Longhorn replica of this volume has been rebuilt on this machine.
     Rebuilt(VolumeId, EndpointId),
-    /// A database's replica has a new, empty volume in the place of a lost one.
+    /// A database replica has a new, empty volume in place of a lost one.
     Emptied(VolumeId),
-    /// Ceph has copied all that it can.
+    /// Ceph has finished recovering as much as it can.
     Recovered,
-    /// A monitor of Ceph has begun on this machine, in the place of another.
+    /// A Ceph monitor has started on this machine, in place of another monitor.
     MonitorMoved(EndpointId),
-    /// Ceph's monitors have a quorum again, or no longer.
+    /// Ceph's monitors have regained or lost their quorum.
     MonitorQuorum(bool),
 }

@@ -1,31 +1,31 @@
-//! Volumes on the disk of one node. The storage neither copies nor moves them.
+//! Local volumes, which are on the disk of one node. The storage system neither replicates nor moves them.
 
 use super::nodes::StorageNodes;
 use super::replicas::{ReplicaSet, VolumeReplica};
 use super::{StorageNote, VolumeUse};
 use crate::ids::EndpointId;
 
-/// A volume on this machine, if that has room.
+/// Creates a volume on this machine, if it has enough free space.
 pub(super) fn create(
     nodes: &mut StorageNodes,
     bytes: u64,
     machine: EndpointId,
 ) -> Option<ReplicaSet> {
-    let node = nodes.on(machine);
-    let node = node.filter(|at| nodes[*at].has_local_room(bytes))?;
+    let node = nodes.index_of(machine);
+    let node = node.filter(|at| nodes[*at].has_local_space(bytes))?;
     nodes[node].store(bytes, true);
     let mut set = ReplicaSet::new(0, bytes, 1);
     set.is_local = true;
     set.replicas.push(VolumeReplica {
         node,
-        lacks: 0,
-        away_since: None,
+        missing_bytes: 0,
+        down_since: None,
     });
     Some(set)
 }
 
-/// The volume is bound to the name of its node, so a successor of that name has an empty directory for
-/// it. That is of use only to the replica of a database.
+/// Recreates a lost volume as an empty one. A volume is bound to its node's name, so a replacement node with that name
+/// has an empty directory for it. Only a database replica can make use of that.
 pub(super) fn refill(
     set: &mut ReplicaSet,
     nodes: &mut StorageNodes,
@@ -37,7 +37,7 @@ pub(super) fn refill(
     Some(StorageNote::Emptied(claimed.id))
 }
 
-/// Whether a pod on this machine has the data; without a machine, whether they exist.
+/// Whether a pod on the machine `user` has the data; with `None`, whether the data exists.
 pub(super) fn serves(set: &ReplicaSet, nodes: &StorageNodes, user: Option<EndpointId>) -> bool {
     let mut holders = set.holders(nodes);
     holders.any(|at| user.is_none_or(|user| user == nodes[at].spec.machine))

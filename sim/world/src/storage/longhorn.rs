@@ -1,4 +1,4 @@
-//! Longhorn: an engine on the node of the pod writes to all replicas, and one of them is enough.
+//! Longhorn: an engine on the pod's node writes to all replicas, and one working replica is enough.
 
 use super::nodes::StorageNodes;
 use super::replicas::{ReplicaSet, VolumeReplica};
@@ -6,11 +6,11 @@ use super::{StorageEnv, StorageNote, VolumeUse};
 use crate::ids::EndpointId;
 use quorate_manifest::time::Span;
 
-/// `engine-replica-timeout`: so long writes wait for a replica.
+/// How long writes wait for a replica (`engine-replica-timeout`).
 pub(super) const TIMEOUT: Span = Span::from_secs(8);
 
-/// Notices replicas that fail, and rebuilds them. Longhorn records both in the Kubernetes API, so neither
-/// happens without it. `written`: the bytes that a pod writes in an interval.
+/// Detects failed replicas and rebuilds them. Longhorn records both in the Kubernetes API, so neither happens without
+/// the API. `written` is the number of bytes that the pod writes per interval.
 pub(super) fn repair(
     set: &mut ReplicaSet,
     nodes: &mut StorageNodes,
@@ -19,15 +19,15 @@ pub(super) fn repair(
     written: u64,
 ) -> Option<StorageNote> {
     let now = env.now();
-    let writer = claimed.machine.filter(|_| claimed.is_written);
+    let writer = claimed.machine.filter(|_| claimed.is_in_use);
     let is_reached = |at: usize, from: Option<EndpointId>| {
         let node = &nodes[at];
-        let is_near = from.is_none_or(|from| env.reaches(from, node.spec.machine));
-        node.works() && node.condition.is_ready && is_near
+        let has_path = from.is_none_or(|from| env.reaches(from, node.spec.machine));
+        node.works() && node.condition.is_ready && has_path
     };
-    // What an engine sees that is cut off counts for nothing.
+    // An engine that is cut off from the API cannot record what it sees.
     let recorder = writer.filter(|writer| env.reaches_api(*writer));
-    set.notice(now, |at| is_reached(at, recorder));
+    set.update_reachability(now, |at| is_reached(at, recorder));
     let is_source = |good: &VolumeReplica| env.reaches_api(nodes[good.node].spec.machine);
     if set.is_settled(nodes) || !set.good().any(is_source) {
         return None;
@@ -41,7 +41,7 @@ pub(super) fn repair(
     filled.map(|node| StorageNote::Rebuilt(claimed.id, nodes[node].spec.machine))
 }
 
-/// Whether a pod on this machine reaches a replica with all data; without a machine, whether one works.
+/// Whether a pod on the machine `user` reaches a complete replica; with `None`, whether such a replica works.
 pub(super) fn serves(
     set: &ReplicaSet,
     nodes: &StorageNodes,

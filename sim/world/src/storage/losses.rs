@@ -1,5 +1,5 @@
-//! Disks that are lost, and the data whose last copy was on them. This is the truth, which the
-//! orchestrator does not see.
+//! Lost disks, and the data whose last replica was on them. This is the ground truth, which the orchestrator does not
+//! see.
 
 use super::ceph::POOL;
 use super::{Backing, SimStorage, SimVolume, VolumeId};
@@ -7,30 +7,30 @@ use crate::ids::EndpointId;
 use quorate_manifest::time::Time;
 use quorate_model::resource::ResourceId;
 
-/// Who takes a disk away.
+/// The cause of a disk's loss.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DiskLoss {
-    /// A fault, or a person.
+    /// A fault, or an operator.
     Fault,
     /// The orchestrator.
     Ordered,
 }
 
-/// Data without any copy that has every acknowledged write.
+/// Data that has no replica left with every acknowledged write.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LostData {
     /// The name of the PersistentVolume, or of Ceph's pool.
     pub name: String,
     /// The volumes that are lost with it.
     pub volumes: Vec<VolumeId>,
-    /// When a fault last took another copy.
-    pub struck_at: Option<Time>,
+    /// When a fault last affected another replica of this data.
+    pub last_fault_at: Option<Time>,
 }
 
 impl SimStorage {
-    /// The disk of a machine is gone. Returns what had its last copy there.
+    /// Records that the disk of a machine is gone. Returns the data whose last replica was on it.
     pub fn lose_disk(&mut self, now: Time, machine: EndpointId, cause: DiskLoss) -> Vec<LostData> {
-        let node = self.nodes.on(machine);
+        let node = self.nodes.index_of(machine);
         node.map(|node| self.wipe(now, node, cause))
             .unwrap_or_default()
     }
@@ -38,11 +38,11 @@ impl SimStorage {
     fn wipe(&mut self, now: Time, node: usize, cause: DiskLoss) -> Vec<LostData> {
         let had_ceph = !self.is_ceph_lost();
         let mut lost = Vec::new();
-        // When a fault last took another copy, if this one is the last.
-        let take = |holders: Vec<usize>, struck_at: &mut Option<Time>| {
-            let before = *struck_at;
+        // If the node has the last replica, returns when a fault last affected another replica.
+        let take = |holders: Vec<usize>, fault_at: &mut Option<Time>| {
+            let before = *fault_at;
             if cause == DiskLoss::Fault && holders.contains(&node) {
-                *struck_at = Some(now);
+                *fault_at = Some(now);
             }
             (holders == [node]).then_some(before)
         };
@@ -50,43 +50,42 @@ impl SimStorage {
             let Some(set) = volume.own_set_mut() else {
                 continue;
             };
-            let last = take(set.holders(&self.nodes).collect(), &mut set.struck_at);
-            lost.extend(last.map(|struck_at| LostData {
+            let last = take(set.holders(&self.nodes).collect(), &mut set.last_fault_at);
+            lost.extend(last.map(|fault_at| LostData {
                 name: volume_name(*id),
                 volumes: vec![*id],
-                struck_at,
+                last_fault_at: fault_at,
             }));
         }
         let monitors = &mut self.ceph.monitors;
         let of_monitors = take(
             monitors.holders(&self.nodes).collect(),
-            &mut monitors.struck_at,
+            &mut monitors.last_fault_at,
         );
         let groups = self.ceph.groups.iter_mut();
         let of_groups =
-            groups.filter_map(|it| take(it.holders(&self.nodes).collect(), &mut it.struck_at));
+            groups.filter_map(|it| take(it.holders(&self.nodes).collect(), &mut it.last_fault_at));
         let last = of_groups.chain(of_monitors).min();
         let volumes = self.ceph_volumes();
-        if let Some(struck_at) = last.filter(|_| had_ceph && !volumes.is_empty()) {
+        if let Some(fault_at) = last.filter(|_| had_ceph && !volumes.is_empty()) {
             lost.push(LostData {
                 name: POOL.to_owned(),
                 volumes,
-                struck_at,
+                last_fault_at: fault_at,
             });
         }
         self.nodes[node].is_wiped = true;
         lost
     }
 
-    /// The replicated storage forgets a machine, with the copies on it. Returns what had its last copy
-    /// there.
+    /// Removes a machine and its replicas from the replicated storage. Returns the data whose last replica was on it.
     ///
     /// # Errors
-    /// Why the storage refuses that now.
+    /// Why the storage refuses the removal now.
     pub fn forget(&mut self, now: Time, id: &ResourceId) -> Result<Vec<LostData>, &'static str> {
-        // A Ceph that has not started knows nothing that it would have to forget.
+        // A Ceph cluster that has not started has nothing to remove, so it needs no quorum.
         if !self.ceph.monitors.members.is_empty() {
-            self.takes_orders()?;
+            self.check_accepts_commands()?;
         }
         let mut known = self.nodes.listed_as(id);
         let is_in_use = |at: &usize| {
@@ -139,7 +138,7 @@ impl SimStorage {
             })
     }
 
-    /// Whether the data of a lost volume are still in another one: a database has them in each.
+    /// Whether the data of a lost volume is still in another volume, as each volume of a database has all data.
     #[must_use]
     pub fn is_replicated_elsewhere(&self, id: VolumeId) -> bool {
         let mut own = self.volumes.keys().filter(|it| it.workload == id.workload);
@@ -147,9 +146,8 @@ impl SimStorage {
         replicates && own.any(|other| !self.is_lost(*other))
     }
 
-    /// A person deletes the volumes that are lost, and sets Ceph up anew if it has lost data or the
-    /// majority of its monitors. Their pods get new volumes, with the data of a backup. Returns the
-    /// volumes that were deleted.
+    /// Simulates an operator who deletes the lost volumes, and reinstalls Ceph if it has lost data or the majority of
+    /// its monitors. The pods get new volumes with the data of a backup. Returns the deleted volumes.
     pub fn restore(&mut self) -> Vec<VolumeId> {
         let monitors = &self.ceph.monitors;
         let is_stuck = !monitors.members.is_empty()
@@ -166,7 +164,7 @@ impl SimStorage {
         }
         lost.retain(|id| self.volumes.remove(id).is_some());
         self.moves.retain(|id, _| !lost.contains(id));
-        self.previous_copies.retain(|(id, _)| !lost.contains(id));
+        self.previous_replicas.retain(|(id, _)| !lost.contains(id));
         lost
     }
 }

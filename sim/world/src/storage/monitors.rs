@@ -1,38 +1,37 @@
-//! Ceph's monitors: three on different workers, each with its data on the disk of its node. Rook replaces
-//! one only while a majority has a quorum (Rook's documentation, "Monitor Health").
+//! Ceph's monitors: three on different workers, each with its data on the disk of its node. Rook replaces a monitor
+//! only while the others have a quorum (Rook's documentation, "Monitor Health").
 
 use super::nodes::StorageNodes;
 use super::{StorageEnv, StorageNote};
 use quorate_manifest::quorum::quorum;
 use quorate_manifest::time::{Span, Time};
-use quorate_model::storage::{MONITOR_REST, monitor_to_move};
+use quorate_model::storage::{MONITOR_COOLDOWN, monitor_to_move};
 
-/// The number of monitors.
 pub(super) const MONITORS: usize = 3;
 
-/// A monitor that is out of the quorum for so long fails over: Rook's `healthCheck.daemonHealth.mon.timeout`.
+/// A monitor fails over after this time out of the quorum (Rook's `healthCheck.daemonHealth.mon.timeout`).
 const FAILOVER: Span = Span::from_secs(600);
 
-/// The same for one whose node is evacuated or deleted: one check of Rook, and the start of a pod.
+/// The failover time of a monitor whose node is evacuated or deleted: one health check, and the start of a pod.
 const MOVE: Span = Span::from_secs(60);
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Monitor {
-    /// The index of its node.
+    /// The index of the monitor's node.
     pub(super) node: usize,
-    /// Since when it is out of the quorum.
+    /// When the monitor left the quorum.
     pub(super) out_since: Option<Time>,
 }
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Monitors {
-    /// Empty until there are nodes for all of them.
+    /// Empty until there are enough nodes for all monitors.
     pub(super) members: Vec<Monitor>,
-    /// When a fault last took the disk of one.
-    pub(super) struck_at: Option<Time>,
-    /// When the youngest one has begun.
+    /// When a fault last destroyed a monitor's disk.
+    pub(super) last_fault_at: Option<Time>,
+    /// When the newest monitor started.
     newest_at: Time,
-    /// When the orchestrator last removed one from Ceph's map.
+    /// When the orchestrator last removed a monitor from Ceph's monitor map.
     removed_at: Option<Time>,
 }
 
@@ -41,7 +40,7 @@ impl Monitors {
         quorum(self.members.len() as u32) as usize
     }
 
-    /// The nodes of those in the quorum.
+    /// The nodes of the monitors in the quorum.
     pub(super) fn in_quorum(&self) -> impl Iterator<Item = usize> {
         let members = self.members.iter().filter(|it| it.out_since.is_none());
         members.map(|monitor| monitor.node)
@@ -51,7 +50,7 @@ impl Monitors {
         self.in_quorum().next().is_some()
     }
 
-    /// The nodes of those that still have their data.
+    /// The nodes of the monitors that still have their data.
     pub(super) fn holders(&self, nodes: &StorageNodes) -> impl Iterator<Item = usize> {
         let members = self.members.iter().map(|monitor| monitor.node);
         members.filter(|at| !nodes[*at].is_wiped)
@@ -76,7 +75,7 @@ impl Monitors {
         if self.has_quorum() != had_quorum {
             notes.push(StorageNote::MonitorQuorum(!had_quorum));
         }
-        let leaving = (0..self.members.len()).find(|at| self.is_leaving(*at, nodes, now));
+        let leaving = (0..self.members.len()).find(|at| self.must_fail_over(*at, nodes, now));
         let is_noticed = self.removed_at.is_none_or(|at| now.since(at) >= MOVE);
         let is_due = leaving.is_some() || (self.members.len() < MONITORS && is_noticed);
         if is_due
@@ -89,7 +88,7 @@ impl Monitors {
         }
     }
 
-    /// The quorum is the first monitor that reaches a majority, with all that it reaches.
+    /// The quorum consists of the first monitor that reaches a majority, and all monitors that it reaches.
     fn elect(&mut self, nodes: &StorageNodes, env: &impl StorageEnv) {
         let follows = |leader: usize, other: usize| {
             let [leader, other] = [&nodes[leader], &nodes[other]];
@@ -105,20 +104,25 @@ impl Monitors {
         }
     }
 
-    fn is_leaving(&self, at: usize, nodes: &StorageNodes, now: Time) -> bool {
+    fn must_fail_over(&self, at: usize, nodes: &StorageNodes, now: Time) -> bool {
         let monitor = self.members[at];
         let node = &nodes[monitor.node];
-        let lasts = |since: Option<Time>, span| since.is_some_and(|since| now.since(since) >= span);
+        let has_elapsed =
+            |since: Option<Time>, span| since.is_some_and(|since| now.since(since) >= span);
         let timeout = if node.condition.is_registered {
             FAILOVER
         } else {
             MOVE
         };
-        lasts(monitor.out_since, timeout) || lasts(node.evacuated_since, MOVE)
+        has_elapsed(monitor.out_since, timeout) || has_elapsed(node.evacuated_since, MOVE)
     }
 
-    /// Whether the monitor on a node, if it has one, can move now.
-    pub(super) fn can_leave(&self, nodes: &StorageNodes, node: usize) -> Result<(), &'static str> {
+    /// Checks that the monitor on a node, if it has one, can move now.
+    pub(super) fn check_can_move(
+        &self,
+        nodes: &StorageNodes,
+        node: usize,
+    ) -> Result<(), &'static str> {
         let own = self.members.iter().position(|it| it.node == node);
         let mut others = self.members.iter().filter(|it| it.node != node);
         if own.is_none() {
@@ -132,48 +136,48 @@ impl Monitors {
         }
     }
 
-    /// The node of the monitor that could move now to a domain without one.
-    pub(super) fn crowded(&self, nodes: &StorageNodes, now: Time) -> Option<usize> {
+    /// The node of a monitor that could now move to a failure domain that has none.
+    pub(super) fn node_to_vacate(&self, nodes: &StorageNodes, now: Time) -> Option<usize> {
         let is_at_rest = self.in_quorum().count() == MONITORS
-            && now.since(self.newest_at) >= MONITOR_REST
-            && self.in_quorum().all(|at| nodes[at].is_open());
+            && now.since(self.newest_at) >= MONITOR_COOLDOWN
+            && self.in_quorum().all(|at| nodes[at].is_schedulable());
         if !is_at_rest {
             return None;
         }
         let domains: Vec<_> = self.in_quorum().map(|at| nodes[at].domain).collect();
-        let open = nodes.iter().filter(|(_, node)| node.is_open());
+        let open = nodes.iter().filter(|(_, node)| node.is_schedulable());
         let at = monitor_to_move(&domains, open.map(|(_, node)| node.domain))?;
         Some(self.members[at].node)
     }
 
-    /// Removes the monitor on a node from Ceph's map. The others are alone until Rook has replaced it.
+    /// Removes the monitor on a node from Ceph's monitor map. One monitor is missing until Rook has replaced it.
     pub(super) fn remove(&mut self, node: usize, now: Time) {
         self.members.retain(|monitor| monitor.node != node);
         self.removed_at = Some(now);
     }
 
-    /// The node for a new monitor in the place of the one at `leaving`: in a domain with few of the others.
-    fn free_node(&self, nodes: &StorageNodes, leaving: Option<usize>) -> Option<usize> {
+    /// The node for a new monitor that replaces the one at index `replaced`, in the domain with the fewest others.
+    fn free_node(&self, nodes: &StorageNodes, replaced: Option<usize>) -> Option<usize> {
         let is_free = |at: usize| self.members.iter().all(|monitor| monitor.node != at);
-        let crowd = |domain: u64| {
+        let monitors_in = |domain: u64| {
             let members = self.members.iter().enumerate();
-            let others = members.filter(|(at, _)| Some(*at) != leaving);
+            let others = members.filter(|(at, _)| Some(*at) != replaced);
             others
                 .filter(|(_, it)| nodes[it.node].domain == domain)
                 .count()
         };
         let free = nodes
             .iter()
-            .filter(|(at, node)| node.is_open() && is_free(*at));
-        let best = free.min_by_key(|(_, node)| (crowd(node.domain), &node.spec.id));
+            .filter(|(at, node)| node.is_schedulable() && is_free(*at));
+        let best = free.min_by_key(|(_, node)| (monitors_in(node.domain), &node.spec.id));
         best.map(|(at, _)| at)
     }
 
-    /// Adds a monitor, in the place of the one at `leaving`. Returns its node.
-    fn add(&mut self, nodes: &StorageNodes, leaving: Option<usize>, now: Time) -> Option<usize> {
-        let node = self.free_node(nodes, leaving)?;
+    /// Adds a monitor in place of the one at index `replaced`. Returns its node.
+    fn add(&mut self, nodes: &StorageNodes, replaced: Option<usize>, now: Time) -> Option<usize> {
+        let node = self.free_node(nodes, replaced)?;
         self.newest_at = now;
-        if let Some(at) = leaving {
+        if let Some(at) = replaced {
             self.members.remove(at);
         }
         self.members.push(Monitor {

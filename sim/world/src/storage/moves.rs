@@ -1,6 +1,6 @@
-//! Local volumes on their way to another node: the record of each move, and what is really on the two disks.
+//! Moves of local volumes to another node: the record of each move, and what is actually on the two disks.
 
-use super::replicas::COMPARED;
+use super::replicas::COMPARE_SPEEDUP;
 use super::{COPY_RATE, SimStorage, StorageEnv, VolumeId, VolumeUse};
 use crate::ids::EndpointId;
 use crate::net::FlowLimits;
@@ -32,7 +32,7 @@ struct CopyPass {
     state: MoveState,
     ends_at: Time,
     result: Option<Result<(), String>>,
-    /// A pod has written to the source since the pass began. The orchestrator does not see this.
+    /// Whether a pod has written to the source since the pass started. The orchestrator does not see this.
     is_outdated: bool,
 }
 
@@ -67,7 +67,7 @@ impl SimStorage {
         local.map(|id| (*id, self.templates[&id.workload].data.size.0))
     }
 
-    /// A move that has not copied anything yet. None if the volume or the disk of the target is lost.
+    /// Creates a move that has not copied anything yet. Returns `None` if the volume or the target's disk is lost.
     pub(crate) fn new_move(&self, id: VolumeId, target: EndpointId) -> Option<SimMove> {
         let end = |disk: usize| MoveEnd {
             id: self.nodes[disk].spec.id.clone(),
@@ -82,14 +82,14 @@ impl SimStorage {
                 .own_set()?
                 .holders(&self.nodes)
                 .next()?),
-            target: end(self.nodes.on(target)?),
+            target: end(self.nodes.index_of(target)?),
             binding: VolumeBinding::Source,
             undoes: None,
             copy: None,
         })
     }
 
-    /// Starts the copy that belongs to the state of a move, unless it has started.
+    /// Starts the copy pass for the current state of a move, unless it has already started.
     pub(crate) fn start_copy(&self, env: &impl StorageEnv, id: VolumeId, moving: &mut SimMove) {
         if moving
             .copy
@@ -99,14 +99,15 @@ impl SimStorage {
             return;
         }
         let has_copy = moving.copy.as_ref().is_some_and(|it| it.result.is_some());
-        let bytes = self.templates[&id.workload].data.size.0 / if has_copy { COMPARED } else { 1 };
+        let bytes =
+            self.templates[&id.workload].data.size.0 / if has_copy { COMPARE_SPEEDUP } else { 1 };
         let round_trip = env.round_trip(moving.source.machine, moving.target.machine);
-        let takes = FlowLimits::USUAL
+        let duration = FlowLimits::DEFAULT
             .transfer_time(bytes, round_trip)
             .max(Span::from_secs(bytes / COPY_RATE));
         moving.copy = Some(CopyPass {
             state: moving.state,
-            ends_at: env.now() + takes,
+            ends_at: env.now() + duration,
             result: None,
             is_outdated: false,
         });
@@ -122,8 +123,9 @@ impl SimStorage {
         else {
             return;
         };
-        copy.is_outdated |= claimed.is_written && claimed.machine == Some(source.machine);
-        let works = |end: &MoveEnd| env.node(end.machine).runs && !self.nodes[end.disk].is_wiped;
+        copy.is_outdated |= claimed.is_in_use && claimed.machine == Some(source.machine);
+        let works =
+            |end: &MoveEnd| env.node(end.machine).is_running && !self.nodes[end.disk].is_wiped;
         if !(works(source) && works(target) && env.reaches(source.machine, target.machine)) {
             copy.result
                 .get_or_insert_with(|| Err("the copy has lost its connection".to_owned()));
@@ -132,7 +134,8 @@ impl SimStorage {
         }
     }
 
-    /// Points the PersistentVolume at the directory on this node, whatever that contains. Returns whether it has changed.
+    /// Points the PersistentVolume at the directory on this node, whatever it contains. Returns whether that is a
+    /// change.
     pub(crate) fn point_at(&mut self, id: VolumeId, end: &MoveEnd) -> bool {
         let set = self.volumes.get_mut(&id).and_then(|it| it.own_set_mut());
         let replica = set.and_then(|set| set.replicas.first_mut());

@@ -1,84 +1,84 @@
-//! Workers as the storage knows them: their disks, and where a new copy can go.
+//! Workers as the storage system sees them: their disks, and where a new replica can go.
 //!
-//! A machine that comes back under its old name with an empty disk is another entry.
+//! A machine that returns under its old name with an empty disk gets a new entry.
 
 use super::{INTERVAL, NodeCondition, SimStorage, StorageEnv};
 use crate::ids::EndpointId;
-use quorate_manifest::manifest::{DiskRoom, Domain, StorageEngine};
+use quorate_manifest::manifest::{DiskCapacity, Domain, StorageEngine};
 use quorate_manifest::time::Time;
 use quorate_model::random::{hash_name, mix};
 use quorate_model::resource::ResourceId;
 use std::ops::{Index, IndexMut};
 
-/// The bytes that copies write to the disk of one machine in a second: the baseline of AWS's gp3.
+/// The rate at which data is copied to one machine's disk, in bytes per second: the baseline of AWS's gp3.
 pub const COPY_RATE: u64 = 125_000_000;
 
 /// A worker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StorageNodeSpec {
-    /// Its name.
+    /// The machine's resource ID.
     pub id: ResourceId,
-    /// Its number in the world.
+    /// The machine's endpoint in the world.
     pub machine: EndpointId,
-    /// Its provider, region and zone.
-    pub place: [String; 3],
-    /// It has no taint that keeps the pods of the storage off.
+    /// The machine's provider, region and zone.
+    pub location: [String; 3],
+    /// Whether the node has no taint that repels the pods of the storage system.
     pub takes_pods: bool,
-    /// The bytes that it has for volumes; `None`: enough.
-    pub room: Option<u64>,
-    /// The room for local volumes, if they do not share `room`.
-    pub local_room: Option<DiskRoom>,
+    /// The capacity for volumes in bytes; `None` means unlimited.
+    pub capacity: Option<u64>,
+    /// The capacity for local volumes, if they do not share `capacity`.
+    pub local_capacity: Option<DiskCapacity>,
 }
 
 #[derive(Debug, Clone)]
 pub(super) struct StorageNode {
     pub(super) spec: StorageNodeSpec,
-    /// A number for its failure domain.
+    /// A hash that identifies the node's failure domain.
     pub(super) domain: u64,
-    /// Its disk is gone.
+    /// Whether the node's disk is gone.
     pub(super) is_wiped: bool,
-    /// The replicated storage knows it.
+    /// Whether the node is registered with the replicated storage.
     pub(super) is_listed: bool,
-    /// It has joined a running Ceph with an empty disk, at which Rook has not looked yet.
+    /// Whether the node has joined a running Ceph cluster with an empty disk that Rook has not examined yet.
     pub(super) awaits_osd: bool,
     pub(super) evacuated_since: Option<Time>,
     pub(super) condition: NodeCondition,
-    /// The bytes of the copies on it.
+    /// The total size of the replicas on the node, in bytes.
     pub(super) used: u64,
-    /// The bytes of the volumes in its `local_room`.
+    /// The bytes that volumes use of the node's `local_capacity`.
     used_locally: u64,
-    /// The bytes that copies may still write to it in this interval.
+    /// The bytes that may still be copied to the node in this interval.
     pub(super) bandwidth: u64,
 }
 
 impl StorageNode {
-    /// Whether the processes of the storage run on it, with its disk.
+    /// Whether the storage system's processes run on the node, and its disk exists.
     pub(super) fn works(&self) -> bool {
         let node = self.condition;
-        node.runs && node.is_registered && !node.is_drained && !self.is_wiped
+        node.is_running && node.is_registered && !node.is_drained && !self.is_wiped
     }
 
-    /// Whether the storage may put something new there.
-    pub(super) fn is_open(&self) -> bool {
+    /// Whether the storage system may place new data on the node.
+    pub(super) fn is_schedulable(&self) -> bool {
         let accepts = self.condition.is_ready && !self.condition.is_cordoned;
         self.works() && accepts && self.is_listed && self.evacuated_since.is_none()
     }
 
-    pub(super) fn has_room(&self, bytes: u64) -> bool {
-        let room = self.spec.room;
-        room.is_none_or(|room| room > 0 && self.used.saturating_add(bytes) <= room)
+    pub(super) fn has_space(&self, bytes: u64) -> bool {
+        let capacity = self.spec.capacity;
+        capacity.is_none_or(|capacity| capacity > 0 && self.used.saturating_add(bytes) <= capacity)
     }
 
-    pub(super) fn has_local_room(&self, bytes: u64) -> bool {
-        let Some(room) = self.spec.local_room else {
-            return self.has_room(bytes);
+    pub(super) fn has_local_space(&self, bytes: u64) -> bool {
+        let Some(capacity) = self.spec.local_capacity else {
+            return self.has_space(bytes);
         };
         let used = self.used_locally.saturating_add(bytes);
-        room.bytes().is_none_or(|room| used <= room)
+        capacity.bytes().is_none_or(|capacity| used <= capacity)
     }
 
     pub(super) fn store(&mut self, bytes: u64, is_local: bool) {
-        if is_local && self.spec.local_room.is_some() {
+        if is_local && self.spec.local_capacity.is_some() {
             self.used_locally += bytes;
         } else {
             self.used += bytes;
@@ -86,11 +86,11 @@ impl StorageNode {
     }
 }
 
-/// All workers that there ever were, by index.
+/// All workers that have ever existed, by index.
 #[derive(Debug, Clone, Default)]
 pub(super) struct StorageNodes {
     all: Vec<StorageNode>,
-    /// The system that is installed, and the domain by which it keeps copies apart.
+    /// The installed storage system, and the failure domain over which it spreads replicas.
     system: Option<(StorageEngine, Domain)>,
 }
 
@@ -112,10 +112,10 @@ impl StorageNodes {
         self.all.iter().enumerate()
     }
 
-    /// The node with the disk that a machine has now.
-    pub(super) fn on(&self, machine: EndpointId) -> Option<usize> {
-        let is_it = |node: &StorageNode| node.spec.machine == machine && !node.is_wiped;
-        self.all.iter().position(is_it)
+    /// The node entry for a machine's current disk.
+    pub(super) fn index_of(&self, machine: EndpointId) -> Option<usize> {
+        let is_current = |node: &StorageNode| node.spec.machine == machine && !node.is_wiped;
+        self.all.iter().position(is_current)
     }
 
     /// The nodes that the replicated storage knows by this name.
@@ -125,15 +125,15 @@ impl StorageNodes {
         named.map(|(at, _)| at).collect()
     }
 
-    /// From now on they are the nodes of this system.
-    pub(super) fn serve(&mut self, engine: StorageEngine, spread: Domain) {
+    /// Registers all nodes with this storage system.
+    pub(super) fn list_all(&mut self, engine: StorageEngine, spread: Domain) {
         self.system = Some((engine, spread));
         for at in 0..self.all.len() {
             self.list(at);
         }
     }
 
-    /// They are nodes of no system any more.
+    /// Deregisters all nodes from the storage system.
     pub(super) fn unlist(&mut self) {
         self.system = None;
         for node in &mut self.all {
@@ -141,8 +141,8 @@ impl StorageNodes {
         }
     }
 
-    /// Lets the replicated storage know a node. Longhorn keeps a name for the disk that it knew by it
-    /// (longhorn-manager, `DiskFilesystemChanged`): a successor stores nothing until that is forgotten.
+    /// Registers a node with the replicated storage. Longhorn ties a node name to the disk that it first saw there
+    /// (longhorn-manager, `DiskFilesystemChanged`), so a replacement stores nothing until the old node is removed.
     pub(super) fn list(&mut self, at: usize) {
         let Some((engine, spread)) = self.system else {
             return;
@@ -152,7 +152,7 @@ impl StorageNodes {
             engine == StorageEngine::Longhorn && !self.listed_as(&node.spec.id).is_empty();
         let node = &mut self.all[at];
         node.is_listed |= node.spec.takes_pods && !node.is_wiped && !is_taken;
-        let [provider, region, zone] = &node.spec.place;
+        let [provider, region, zone] = &node.spec.location;
         node.domain = hash_name(&match spread {
             Domain::Provider => provider.clone(),
             Domain::Region => format!("{provider}/{region}"),
@@ -161,7 +161,7 @@ impl StorageNodes {
         });
     }
 
-    /// Begins an interval.
+    /// Starts an interval: reads each node's condition, and resets its usage and bandwidth.
     pub(super) fn observe(&mut self, env: &impl StorageEnv) {
         for node in &mut self.all {
             node.condition = env.node(node.spec.machine);
@@ -170,20 +170,20 @@ impl StorageNodes {
         }
     }
 
-    /// The node for one more copy: that of the pod if it can be, else one with few data. `draw` decides
-    /// among equal ones.
+    /// The node for a new replica: `preferred` if possible, otherwise the least used one. `draw` breaks ties.
     pub(super) fn best(
         &self,
         bytes: u64,
         fits: impl Fn(usize) -> bool,
-        near: Option<EndpointId>,
+        preferred: Option<EndpointId>,
         draw: u64,
     ) -> Option<usize> {
         let all = self.iter();
-        let takes = |node: &StorageNode| node.is_open() && !node.awaits_osd && node.has_room(bytes);
-        let open = all.filter(|(at, node)| takes(node) && fits(*at));
+        let accepts =
+            |node: &StorageNode| node.is_schedulable() && !node.awaits_osd && node.has_space(bytes);
+        let open = all.filter(|(at, node)| accepts(node) && fits(*at));
         let rank = |(_, node): &(usize, &StorageNode)| {
-            let is_far = Some(node.spec.machine) != near;
+            let is_far = Some(node.spec.machine) != preferred;
             (is_far, node.used, mix(draw ^ node.spec.id.stable_hash()))
         };
         open.min_by_key(rank).map(|(at, _)| at)
@@ -191,11 +191,11 @@ impl StorageNodes {
 }
 
 impl SimStorage {
-    /// A worker has joined the cluster, or was updated.
+    /// Adds a worker that has joined the cluster, or updates its spec.
     pub fn join(&mut self, spec: StorageNodeSpec) {
-        let awaits_osd = self.has_ceph() && spec.room != Some(0);
+        let awaits_osd = self.has_ceph() && spec.capacity != Some(0);
         let nodes = &mut self.nodes;
-        let at = nodes.on(spec.machine).unwrap_or_else(|| {
+        let at = nodes.index_of(spec.machine).unwrap_or_else(|| {
             nodes.all.push(StorageNode {
                 spec: spec.clone(),
                 domain: 0,
@@ -210,16 +210,16 @@ impl SimStorage {
             });
             nodes.all.len() - 1
         });
-        // A machine keeps the disks with which it was made.
-        let room = nodes[at].spec.room.filter(|_| nodes[at].is_listed);
+        // A machine keeps the disks with which it was created.
+        let capacity = nodes[at].spec.capacity.filter(|_| nodes[at].is_listed);
         nodes[at].spec = StorageNodeSpec {
-            room: room.or(spec.room),
+            capacity: capacity.or(spec.capacity),
             ..spec
         };
         nodes.list(at);
     }
 
-    /// A worker that stores nothing, because Longhorn still knows a lost disk by its name.
+    /// A worker that stores nothing, because Longhorn still associates its name with a lost disk.
     #[must_use]
     pub fn blocked_successor(&self) -> Option<&ResourceId> {
         let nodes = self.nodes.iter().map(|(_, node)| node);
@@ -228,15 +228,15 @@ impl SimStorage {
         names.find(|id| !self.nodes.listed_as(id).is_empty())
     }
 
-    /// Moves all copies away from a machine from this time on; `None`: no longer.
+    /// Moves all replicas off a machine, starting at `since`. `None` cancels the evacuation.
     ///
     /// # Errors
-    /// Why the storage takes no orders now.
+    /// Why the storage cannot accept commands now.
     pub fn evacuate(&mut self, id: &ResourceId, since: Option<Time>) -> Result<(), &'static str> {
-        self.takes_orders()?;
+        self.check_accepts_commands()?;
         for at in self.nodes.listed_as(id) {
             if since.is_some() {
-                self.ceph.monitors.can_leave(&self.nodes, at)?;
+                self.ceph.monitors.check_can_move(&self.nodes, at)?;
             }
             let known = &mut self.nodes[at].evacuated_since;
             *known = since.map(|since| known.unwrap_or(since));

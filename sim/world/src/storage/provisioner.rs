@@ -1,23 +1,23 @@
-//! The one pod of the built-in provisioner of local volumes. While it is away, claims get no volume.
+//! The single pod of the built-in provisioner of local volumes. While it is down, claims get no volume.
 
 use super::StorageEnv;
 use crate::ids::EndpointId;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::graph::builtin::PROVISIONER_TOLERATION;
 
-/// From the end of its toleration until the next pod works: the delay of the taint, and its start.
-/// This is an estimate.
+/// The estimated time from the end of the pod's toleration until its replacement works: the delay of the taint, plus
+/// the start of the new pod.
 const REPLACEMENT: Span = Span::from_secs(10);
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Provisioner {
     machine: Option<EndpointId>,
-    /// Since when its node is not Ready.
+    /// When the pod's node stopped being Ready.
     unready_since: Option<Time>,
 }
 
 impl Provisioner {
-    /// Gives the pod a node if it has none, or is evicted. `nodes` are in the order of its preference.
+    /// Assigns the pod a node if it has none or is evicted. `nodes` are ordered by its preference.
     pub(super) fn observe(&mut self, env: &impl StorageEnv, nodes: &[EndpointId]) {
         let (now, node) = (
             env.now(),
@@ -29,16 +29,16 @@ impl Provisioner {
         if node.is_registered && !node.is_drained && !is_evicted {
             return;
         }
-        let takes_it = |machine: &EndpointId| {
+        let is_eligible = |machine: &EndpointId| {
             let node = env.node(*machine);
             node.is_ready && !node.is_cordoned && env.reaches_api(*machine)
         };
-        self.machine = nodes.iter().copied().find(takes_it);
+        self.machine = nodes.iter().copied().find(is_eligible);
         self.unready_since = None;
     }
 
     pub(super) fn works(&self, env: &impl StorageEnv) -> bool {
         self.machine
-            .is_some_and(|it| env.node(it).runs && env.reaches_api(it))
+            .is_some_and(|it| env.node(it).is_running && env.reaches_api(it))
     }
 }

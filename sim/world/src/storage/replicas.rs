@@ -1,5 +1,5 @@
-//! The copies of one piece of data: a volume, or a placement group of Ceph. They fall behind, catch up,
-//! and are made anew on other disks. Must not know which system keeps them.
+//! The replicas of one piece of data: a volume, or a Ceph placement group. Replicas fall behind, catch up, and are
+//! rebuilt on other disks. Must not know which storage system manages them.
 
 use super::nodes::StorageNodes;
 use super::{INTERVAL, StorageEnv};
@@ -9,77 +9,76 @@ use quorate_manifest::time::{Span, Time};
 use quorate_model::random::mix;
 use std::collections::BTreeSet;
 
-/// A copy that is away for so long is made anew elsewhere: Longhorn's `replica-replenishment-wait-interval`,
+/// A replica that is unreachable for this long is rebuilt elsewhere: Longhorn's `replica-replenishment-wait-interval`,
 /// and Ceph's `mon_osd_down_out_interval`.
-const GIVEN_UP_AFTER: Span = Span::from_secs(600);
+const REBUILD_AFTER: Span = Span::from_secs(600);
 
-/// A copy that was away has to compare its blocks, which takes as long as to copy one in so many. An
-/// estimate, not measured.
-pub const COMPARED: u64 = 100;
+/// How many times faster it is to compare a returning replica's blocks than to copy them. This is an estimate, not a
+/// measurement.
+pub const COMPARE_SPEEDUP: u64 = 100;
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct VolumeReplica {
-    /// The index of its node.
+    /// The index of the replica's node.
     pub(super) node: usize,
-    /// The bytes that it lacks; 0: it has every acknowledged write.
-    pub(super) lacks: u64,
-    /// Since when the storage does not reach it.
-    pub(super) away_since: Option<Time>,
+    /// The bytes that the replica is missing; 0 if it has every acknowledged write.
+    pub(super) missing_bytes: u64,
+    /// When the replica became unreachable for the storage system.
+    pub(super) down_since: Option<Time>,
 }
 
 impl VolumeReplica {
-    /// Whether the storage reaches it, and it has every acknowledged write.
+    /// Whether the replica is reachable and has every acknowledged write.
     pub(super) fn is_good(&self) -> bool {
-        self.lacks == 0 && self.away_since.is_none()
+        self.missing_bytes == 0 && self.down_since.is_none()
     }
 
-    pub(super) fn is_away_for(&self, now: Time, span: Span) -> bool {
-        self.away_since
+    pub(super) fn is_down_for(&self, now: Time, span: Span) -> bool {
+        self.down_since
             .is_some_and(|since| now.since(since) >= span)
     }
 }
 
 #[derive(Debug, Clone)]
 pub(super) struct ReplicaSet {
-    /// Decides among equal nodes.
+    /// A random value that breaks ties between nodes.
     draw: u64,
-    /// The size of one copy.
+    /// The size of one replica.
     pub(super) bytes: u64,
-    pub(super) wanted: u32,
+    pub(super) desired: u32,
     pub(super) replicas: Vec<VolumeReplica>,
-    /// When a fault last took a copy with every write.
-    pub(super) struck_at: Option<Time>,
-    /// It lacks a copy for which there is no node.
-    pub(super) lacks_a_node: bool,
-    /// It is a local volume.
+    /// When a fault last affected a replica that had every write.
+    pub(super) last_fault_at: Option<Time>,
+    /// Whether a replica is missing because no node can take it.
+    pub(super) needs_node: bool,
     pub(super) is_local: bool,
 }
 
 impl ReplicaSet {
-    /// A set without copies.
-    pub(super) fn new(number: u64, bytes: u64, wanted: u32) -> Self {
+    /// Creates a set without replicas.
+    pub(super) fn new(number: u64, bytes: u64, desired: u32) -> Self {
         Self {
             draw: mix(number),
             is_local: false,
             bytes,
-            wanted,
+            desired,
             replicas: Vec::new(),
-            struck_at: None,
-            lacks_a_node: false,
+            last_fault_at: None,
+            needs_node: false,
         }
     }
 
-    /// Begins anew with as many empty copies as there are nodes for. False if there is none.
+    /// Replaces all replicas with as many empty ones as there are nodes for. Returns false if there is no node.
     pub(super) fn create(
         &mut self,
         now: Time,
         nodes: &mut StorageNodes,
-        near: Option<EndpointId>,
+        preferred: Option<EndpointId>,
     ) -> bool {
         self.replicas.clear();
-        self.add_missing(now, nodes, near);
+        self.add_missing(now, nodes, preferred);
         for replica in &mut self.replicas {
-            replica.lacks = 0;
+            replica.missing_bytes = 0;
         }
         !self.replicas.is_empty()
     }
@@ -101,75 +100,78 @@ impl ReplicaSet {
 
     /// The nodes whose disks have every acknowledged write, whether they work or not.
     pub(super) fn holders(&self, nodes: &StorageNodes) -> impl Iterator<Item = usize> {
-        let whole = self.replicas.iter().filter(|replica| replica.lacks == 0);
-        whole.map(|it| it.node).filter(|at| !nodes[*at].is_wiped)
+        let complete = self
+            .replicas
+            .iter()
+            .filter(|replica| replica.missing_bytes == 0);
+        complete.map(|it| it.node).filter(|at| !nodes[*at].is_wiped)
     }
 
     pub(super) fn is_lost(&self, nodes: &StorageNodes) -> bool {
         self.holders(nodes).next().is_none()
     }
 
-    /// Notes which nodes the storage reaches now.
-    pub(super) fn notice(&mut self, now: Time, is_reached: impl Fn(usize) -> bool) {
+    /// Records which replicas the storage system reaches now.
+    pub(super) fn update_reachability(&mut self, now: Time, is_reached: impl Fn(usize) -> bool) {
         for replica in &mut self.replicas {
-            let since = replica.away_since.unwrap_or(now);
-            replica.away_since = (!is_reached(replica.node)).then_some(since);
+            let since = replica.down_since.unwrap_or(now);
+            replica.down_since = (!is_reached(replica.node)).then_some(since);
         }
     }
 
-    /// So many bytes were written without the copies that are away for longer than writes wait.
-    pub(super) fn write(&mut self, now: Time, nodes: &StorageNodes, waits: Span, bytes: u64) {
+    /// Records a write of `bytes`, which the replicas that have been down for at least `timeout` miss.
+    pub(super) fn write(&mut self, now: Time, nodes: &StorageNodes, timeout: Span, bytes: u64) {
         for replica in &mut self.replicas {
-            if !replica.is_away_for(now, waits) {
+            if !replica.is_down_for(now, timeout) {
                 continue;
             }
             let node = &nodes[replica.node];
-            if replica.lacks == 0 && !node.is_wiped && !node.condition.is_drained {
-                self.struck_at = Some(now);
+            if replica.missing_bytes == 0 && !node.is_wiped && !node.condition.is_drained {
+                self.last_fault_at = Some(now);
             }
-            let lacks = replica.lacks.max(self.bytes / COMPARED);
-            replica.lacks = lacks.saturating_add(bytes).min(self.bytes).max(1);
+            let missing = replica.missing_bytes.max(self.bytes / COMPARE_SPEEDUP);
+            replica.missing_bytes = missing.saturating_add(bytes).min(self.bytes).max(1);
         }
     }
 
-    /// Adds an empty copy for each that is missing, given up or evacuated, in a domain without one.
+    /// Adds an empty replica for each one that is missing, timed out or evacuated, in a domain without a replica.
     pub(super) fn add_missing(
         &mut self,
         now: Time,
         nodes: &mut StorageNodes,
-        near: Option<EndpointId>,
+        preferred: Option<EndpointId>,
     ) {
         loop {
             let stays = |replica: &&VolumeReplica| {
                 nodes[replica.node].evacuated_since.is_none()
-                    && !replica.is_away_for(now, GIVEN_UP_AFTER)
+                    && !replica.is_down_for(now, REBUILD_AFTER)
             };
             let staying = self.replicas.iter().filter(stays);
             let domains: BTreeSet<u64> = staying.map(|it| nodes[it.node].domain).collect();
-            self.lacks_a_node = domains.len() < self.wanted as usize;
-            if !self.lacks_a_node {
+            self.needs_node = domains.len() < self.desired as usize;
+            if !self.needs_node {
                 return;
             }
             let fits = |at| !domains.contains(&nodes[at].domain) && self.nodes().all(|it| it != at);
-            let Some(node) = nodes.best(self.bytes, fits, near, self.draw) else {
+            let Some(node) = nodes.best(self.bytes, fits, preferred, self.draw) else {
                 return;
             };
             nodes[node].used += self.bytes;
             self.replicas.push(VolumeReplica {
                 node,
-                lacks: self.bytes.max(1),
-                away_since: None,
+                missing_bytes: self.bytes.max(1),
+                down_since: None,
             });
         }
     }
 
-    /// Whether it has its copies, all of them good and on nodes that stay: then nothing is to be done.
+    /// Whether the set needs no work: it has the desired replicas, all good and on nodes that are not evacuated.
     pub(super) fn is_settled(&self, nodes: &StorageNodes) -> bool {
         let stays = |it: &VolumeReplica| it.is_good() && nodes[it.node].evacuated_since.is_none();
-        self.replicas.len() == self.wanted as usize && self.replicas.iter().all(stays)
+        self.replicas.len() == self.desired as usize && self.replicas.iter().all(stays)
     }
 
-    /// Copies for one interval, as fast as the disk and one flow allow. Returns a node that has all now.
+    /// Copies data for one interval, limited by the disk and one flow. Returns a node whose replica is now complete.
     pub(super) fn fill(
         &mut self,
         nodes: &mut StorageNodes,
@@ -178,7 +180,7 @@ impl ReplicaSet {
         let mut filled = None;
         for at in 0..self.replicas.len() {
             let replica = self.replicas[at];
-            if replica.lacks == 0 || replica.away_since.is_some() {
+            if replica.missing_bytes == 0 || replica.down_since.is_some() {
                 continue;
             }
             let target = nodes[replica.node].spec.machine;
@@ -189,31 +191,34 @@ impl ReplicaSet {
                 continue;
             };
             let bandwidth = &mut nodes[replica.node].bandwidth;
-            let flow = FlowLimits::USUAL.bytes_in(INTERVAL, round_trip);
-            let copied = replica.lacks.min(flow).min(*bandwidth);
+            let flow = FlowLimits::DEFAULT.bytes_in(INTERVAL, round_trip);
+            let copied = replica.missing_bytes.min(flow).min(*bandwidth);
             *bandwidth -= copied;
-            self.replicas[at].lacks -= copied;
-            filled = filled.or((copied == replica.lacks).then_some(replica.node));
+            self.replicas[at].missing_bytes -= copied;
+            filled = filled.or((copied == replica.missing_bytes).then_some(replica.node));
         }
         filled
     }
 
-    /// Drops all other copies once it has enough good ones, in different domains and on nodes that stay.
+    /// Drops all other replicas once there are enough good ones in different domains, on nodes that are not evacuated.
     pub(super) fn drop_surplus(&mut self, nodes: &StorageNodes) {
         let mut domains = BTreeSet::new();
         let staying = self.good().filter(|replica| {
             let node = &nodes[replica.node];
             node.evacuated_since.is_none() && domains.insert(node.domain)
         });
-        let kept: Vec<VolumeReplica> = staying.take(self.wanted as usize).copied().collect();
-        if kept.len() == self.wanted as usize {
+        let kept: Vec<VolumeReplica> = staying.take(self.desired as usize).copied().collect();
+        if kept.len() == self.desired as usize {
             self.replicas = kept;
         }
     }
 
     pub(super) fn bytes_to_copy(&self) -> u64 {
-        let reached = self.replicas.iter().filter(|it| it.away_since.is_none());
+        let reached = self.replicas.iter().filter(|it| it.down_since.is_none());
         let has_source = self.good().next().is_some();
-        reached.filter(|_| has_source).map(|it| it.lacks).sum()
+        reached
+            .filter(|_| has_source)
+            .map(|it| it.missing_bytes)
+            .sum()
     }
 }

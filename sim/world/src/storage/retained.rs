@@ -4,7 +4,7 @@ use super::{SimStorage, VolumeId};
 use crate::ids::EndpointId;
 
 impl SimStorage {
-    /// The claim of a local volume on this machine is deleted, and the data stays. The next pod gets an empty volume.
+    /// Deletes the claim of a local volume on this machine, but keeps the data. The next pod gets an empty volume.
     pub fn retain_local(&mut self, id: VolumeId, machine: EndpointId) {
         let volume = self.volumes.remove(&id);
         self.retained.extend(volume.map(|it| ((id, machine), it)));
@@ -20,7 +20,7 @@ impl SimStorage {
         set.is_some_and(|it| !it.is_lost(&self.nodes))
     }
 
-    /// Binds the claim to its retained volume on `machine`. Its volume on `successor` is retained in turn.
+    /// Binds the claim to its retained volume on `machine`. The claim's volume on `successor` is retained instead.
     pub fn return_retained(
         &mut self,
         id: VolumeId,

@@ -1,4 +1,4 @@
-//! Tests of the storage, with a small environment of their own.
+//! Tests of the storage model, in a small test environment.
 
 mod ceph;
 mod longhorn;
@@ -17,7 +17,7 @@ const VOLUME: VolumeId = VolumeId {
     slot: 0,
 };
 
-/// A disk takes 100 s for it.
+/// The size of the volume, which takes 100 s to copy to a disk.
 const SIZE: u64 = 100 * COPY_RATE;
 
 #[derive(Default)]
@@ -33,11 +33,11 @@ impl StorageEnv for TestStorageEnv {
         self.now
     }
     fn node(&self, machine: EndpointId) -> NodeCondition {
-        let runs = !self.off.contains(&machine);
+        let is_running = !self.off.contains(&machine);
         NodeCondition {
-            runs,
+            is_running,
             is_registered: true,
-            is_ready: runs,
+            is_ready: is_running,
             ..NodeCondition::default()
         }
     }
@@ -63,11 +63,11 @@ fn id(name: u16) -> ResourceId {
     ResourceId::new(format!("shop/w/{name}"))
 }
 
-/// Workers from 1 on in these zones, each with so much room.
-fn with_room(
+/// One worker per character of `zones`, numbered from 1, each with this capacity.
+fn with_capacity(
     system: Option<(StorageEngine, u32)>,
     zones: &str,
-    room: Option<u64>,
+    capacity: Option<u64>,
 ) -> StorageFixture {
     let mut fixture = StorageFixture {
         storage: SimStorage::default(),
@@ -75,12 +75,12 @@ fn with_room(
         claim: VolumeUse {
             id: VOLUME,
             machine: Some(EndpointId(1)),
-            is_written: true,
+            is_in_use: true,
             has_primary: false,
         },
     };
     for (machine, zone) in (1..).zip(zones.chars()) {
-        fixture.join(machine, machine, zone, room);
+        fixture.join(machine, machine, zone, capacity);
     }
     if let Some((engine, replicas)) = system {
         fixture.storage.install(StoragePool {
@@ -103,18 +103,18 @@ fn with_room(
 }
 
 fn fixture(engine: StorageEngine, replicas: u32, zones: &str) -> StorageFixture {
-    with_room(Some((engine, replicas)), zones, None)
+    with_capacity(Some((engine, replicas)), zones, None)
 }
 
 impl StorageFixture {
-    fn join(&mut self, machine: u16, name: u16, zone: char, room: Option<u64>) {
+    fn join(&mut self, machine: u16, name: u16, zone: char, capacity: Option<u64>) {
         self.storage.join(StorageNodeSpec {
             id: id(name),
             machine: EndpointId(machine),
-            place: ["p".to_owned(), "r".to_owned(), zone.to_string()],
+            location: ["p".to_owned(), "r".to_owned(), zone.to_string()],
             takes_pods: true,
-            room,
-            local_room: None,
+            capacity,
+            local_capacity: None,
         });
     }
 
@@ -138,13 +138,13 @@ impl StorageFixture {
         self.storage.view(&self.env)
     }
 
-    /// The numbers in the names of the machines with such a copy.
-    fn copies(&self, system: VolumeSystem, state: VolumeReplicaState) -> Vec<u16> {
+    /// The numbers in the names of the machines that have a replica in this state.
+    fn replicas(&self, system: VolumeSystem, state: VolumeReplicaState) -> Vec<u16> {
         let volumes = self.view().volumes.into_iter();
-        let copies = volumes
+        let replicas = volumes
             .filter(|it| it.system == system)
-            .flat_map(|it| it.copies);
-        let machines: Vec<_> = copies
+            .flat_map(|it| it.replicas);
+        let machines: Vec<_> = replicas
             .filter(|it| it.state == state)
             .map(|it| it.machine)
             .collect();
@@ -160,12 +160,12 @@ impl StorageFixture {
 
 #[test]
 fn local_volume_is_lost_with_its_disk_although_a_successor_shows_it_as_good() {
-    let mut fixture = with_room(None, "ab", None);
+    let mut fixture = with_capacity(None, "ab", None);
     assert!(fixture.is_writable());
     assert_eq!(fixture.destroy(2), []);
     assert_eq!(fixture.destroy(1)[0].volumes, [VOLUME]);
     assert_eq!(
-        fixture.copies(VolumeSystem::Local, VolumeReplicaState::Unknown),
+        fixture.replicas(VolumeSystem::Local, VolumeReplicaState::Unknown),
         [1]
     );
     fixture.join(3, 1, 'a', None);
@@ -173,7 +173,7 @@ fn local_volume_is_lost_with_its_disk_although_a_successor_shows_it_as_good() {
     fixture.run(3_600);
     assert!(!fixture.is_writable());
     assert_eq!(
-        fixture.copies(VolumeSystem::Local, VolumeReplicaState::Good),
+        fixture.replicas(VolumeSystem::Local, VolumeReplicaState::Good),
         [1]
     );
 
@@ -183,22 +183,22 @@ fn local_volume_is_lost_with_its_disk_although_a_successor_shows_it_as_good() {
 }
 
 #[test]
-fn volume_that_is_larger_than_every_disk_takes_no_writes() {
+fn volume_that_is_larger_than_every_disk_is_not_writable() {
     let (longhorn, ceph) = (StorageEngine::Longhorn, StorageEngine::RookCeph);
     for system in [None, Some((longhorn, 3)), Some((ceph, 3))] {
         assert!(
-            with_room(system, "abc", Some(SIZE)).is_writable(),
+            with_capacity(system, "abc", Some(SIZE)).is_writable(),
             "{system:?}"
         );
         assert!(
-            !with_room(system, "abc", Some(SIZE - 1)).is_writable(),
+            !with_capacity(system, "abc", Some(SIZE - 1)).is_writable(),
             "{system:?}"
         );
     }
 }
 
 #[test]
-fn lost_volume_serves_again_only_when_a_person_restores_it() {
+fn lost_volume_serves_again_only_when_an_operator_restores_it() {
     for engine in [StorageEngine::Longhorn, StorageEngine::RookCeph] {
         let mut fixture = fixture(engine, 3, "abc");
         assert_eq!(fixture.storage.restore(), []);

@@ -1,5 +1,5 @@
-//! What the storage reports of itself. That is late: a copy on a disk that is gone counts as good until
-//! the storage misses it.
+//! The state that the storage system reports about itself. It lags: a replica on a lost disk counts as good until the
+//! storage system detects the loss.
 
 use super::ceph::{self, POOL, min_size};
 use super::losses::volume_name;
@@ -17,33 +17,33 @@ impl SimStorage {
     /// The volumes and the nodes, as the cluster shows them.
     #[must_use]
     pub fn view(&self, env: &impl StorageEnv) -> DataView {
-        let unread = self.takes_orders().err().map(str::to_owned);
-        let has_begun = !self.ceph.monitors.members.is_empty();
+        let unread = self.check_accepts_commands().err().map(str::to_owned);
+        let has_started = !self.ceph.monitors.members.is_empty();
         DataView {
             engine: self.pool.map(|pool| pool.engine),
             volumes: self.volume_views(env, |_| true),
             nodes: self.node_views(),
             bytes_to_copy: self.bytes_to_copy(),
-            unusable: unread.clone().or_else(|| self.lacks_disks()),
-            unread: unread.filter(|_| has_begun),
+            unusable: unread.clone().or_else(|| self.disk_shortage()),
+            unread: unread.filter(|_| has_started),
             details: self.ceph_details(env.now()),
             ..DataView::default()
         }
     }
 
-    /// The volumes with their copies: those of Ceph, and of the others those that are wanted.
+    /// The volumes with their replicas: all of Ceph's, and the other volumes that `include` selects.
     pub(crate) fn volume_views(
         &self,
         env: &impl StorageEnv,
-        is_wanted: impl Fn(VolumeId) -> bool,
+        include: impl Fn(VolumeId) -> bool,
     ) -> Vec<VolumeView> {
-        let own = self.volumes.iter().filter(|(id, _)| is_wanted(**id));
+        let own = self.volumes.iter().filter(|(id, _)| include(**id));
         let own = own.filter_map(|(id, volume)| self.volume_view(env, *id, volume));
         let mut volumes: Vec<VolumeView> = own.collect();
         if !self.ceph.monitors.members.is_empty() {
             volumes.push(self.monitors_view(env));
         }
-        if !self.ceph.groups.is_empty() && self.takes_orders().is_ok() {
+        if !self.ceph.groups.is_empty() && self.check_accepts_commands().is_ok() {
             volumes.extend(self.group_views(env));
         }
         volumes.sort_by(|one, other| (one.system, &one.name).cmp(&(other.system, &other.name)));
@@ -56,15 +56,15 @@ impl SimStorage {
         id: VolumeId,
         volume: &SimVolume,
     ) -> Option<VolumeView> {
-        let (system, set, needed, copies) = match &volume.backing {
-            Backing::Local(set) => (VolumeSystem::Local, set, 0, self.local_copy(env, set)),
+        let (system, set, needed, replicas) = match &volume.backing {
+            Backing::Local(set) => (VolumeSystem::Local, set, 0, self.local_replica(env, set)),
             Backing::Longhorn(set) => {
-                let copies = self.copies(env, set, longhorn::TIMEOUT);
+                let replicas = self.replica_views(env, set, longhorn::TIMEOUT);
                 (
                     VolumeSystem::Longhorn,
                     set,
                     volume.is_attached.into(),
-                    copies,
+                    replicas,
                 )
             }
             Backing::Ceph => return None,
@@ -72,17 +72,17 @@ impl SimStorage {
         Some(VolumeView {
             system,
             name: volume_name(id),
-            claims: vec![self.claim(id)],
+            claims: vec![self.claim_name(id)],
             bytes: set.bytes,
-            wanted: set.wanted,
+            desired: set.desired,
             needed,
             unused: false,
-            copies,
+            replicas,
         })
     }
 
-    /// Kubernetes knows only the name of the node, and not what is on its disk.
-    fn local_copy(&self, env: &impl StorageEnv, set: &ReplicaSet) -> Vec<VolumeReplicaView> {
+    /// The replica of a local volume. Kubernetes knows only the name of the node, not what is on its disk.
+    fn local_replica(&self, env: &impl StorageEnv, set: &ReplicaSet) -> Vec<VolumeReplicaView> {
         let copy = |at: usize| {
             let id = &self.nodes[at].spec.id;
             let mut named = self.nodes.iter().filter(|(_, node)| node.spec.id == *id);
@@ -95,17 +95,17 @@ impl SimStorage {
         self.by_machine(set.nodes().map(copy))
     }
 
-    /// `missed_after`: how long the storage takes to miss a copy.
-    fn copies(
+    /// The reported replicas of a set. The storage system detects an unreachable replica after `timeout`.
+    fn replica_views(
         &self,
         env: &impl StorageEnv,
         set: &ReplicaSet,
-        missed_after: Span,
+        timeout: Span,
     ) -> Vec<VolumeReplicaView> {
         self.by_machine(set.replicas.iter().map(|replica| {
-            let is_there = env.node(self.nodes[replica.node].spec.machine).is_ready
-                && !replica.is_away_for(env.now(), missed_after);
-            let state = match (is_there, replica.lacks) {
+            let is_up = env.node(self.nodes[replica.node].spec.machine).is_ready
+                && !replica.is_down_for(env.now(), timeout);
+            let state = match (is_up, replica.missing_bytes) {
                 (true, 0) => VolumeReplicaState::Good,
                 (true, _) => VolumeReplicaState::Rebuilding,
                 (false, _) => VolumeReplicaState::Unknown,
@@ -114,13 +114,13 @@ impl SimStorage {
         }))
     }
 
-    /// The best copy under each name, in order.
+    /// The best replica state for each machine name, ordered by name.
     fn by_machine(
         &self,
-        copies: impl Iterator<Item = (usize, VolumeReplicaState)>,
+        replicas: impl Iterator<Item = (usize, VolumeReplicaState)>,
     ) -> Vec<VolumeReplicaView> {
         let mut best: BTreeMap<&ResourceId, VolumeReplicaState> = BTreeMap::new();
-        for (node, state) in copies {
+        for (node, state) in replicas {
             let known = best.entry(&self.nodes[node].spec.id).or_insert(state);
             *known = state.min(*known);
         }
@@ -132,27 +132,30 @@ impl SimStorage {
     }
 
     fn ceph_claims(&self) -> Vec<String> {
-        let claims = self.ceph_volumes().into_iter().map(|id| self.claim(id));
+        let claims = self
+            .ceph_volumes()
+            .into_iter()
+            .map(|id| self.claim_name(id));
         claims.collect::<BTreeSet<_>>().into_iter().collect()
     }
 
-    /// One entry for all placement groups with the same copies.
+    /// One entry for all placement groups with the same replicas.
     fn group_views(&self, env: &impl StorageEnv) -> Vec<VolumeView> {
         let claims = self.ceph_claims();
         let mut views: Vec<VolumeView> = Vec::new();
         for group in &self.ceph.groups {
-            let copies = self.copies(env, group, ceph::GRACE);
-            match views.iter_mut().find(|view| view.copies == copies) {
+            let replicas = self.replica_views(env, group, ceph::GRACE);
+            match views.iter_mut().find(|view| view.replicas == replicas) {
                 Some(view) => view.bytes += group.bytes,
                 None => views.push(VolumeView {
                     system: VolumeSystem::Ceph,
                     name: POOL.to_owned(),
                     claims: claims.clone(),
                     bytes: group.bytes,
-                    wanted: group.wanted,
-                    needed: min_size(group.wanted),
+                    desired: group.desired,
+                    needed: min_size(group.desired),
                     unused: false,
-                    copies,
+                    replicas,
                 }),
             }
         }
@@ -161,7 +164,7 @@ impl SimStorage {
 
     fn monitors_view(&self, env: &impl StorageEnv) -> VolumeView {
         let monitors = &self.ceph.monitors;
-        let copies = monitors.members.iter().map(|monitor| {
+        let replicas = monitors.members.iter().map(|monitor| {
             let is_ready = env.node(self.nodes[monitor.node].spec.machine).is_ready;
             if is_ready && monitor.out_since.is_none() {
                 (monitor.node, VolumeReplicaState::Good)
@@ -174,10 +177,10 @@ impl SimStorage {
             name: "monitors".to_owned(),
             claims: self.ceph_claims(),
             bytes: 0,
-            wanted: MONITORS as u32,
+            desired: MONITORS as u32,
             needed: monitors.majority() as u32,
             unused: false,
-            copies: self.by_machine(copies),
+            replicas: self.by_machine(replicas),
         }
     }
 
@@ -188,26 +191,26 @@ impl SimStorage {
             let view = StorageNodeView {
                 machine: node.spec.id.clone(),
                 evacuating,
-                in_use: evacuating.then(|| self.keeps(at)).flatten(),
+                in_use: evacuating.then(|| self.evacuation_blocker(at)).flatten(),
             };
             (&node.spec.id, view)
         });
         views.collect::<BTreeMap<_, _>>().into_values().collect()
     }
 
-    /// Why something on a node that is evacuated cannot leave it.
-    fn keeps(&self, node: usize) -> Option<String> {
+    /// Why a replica or monitor cannot leave an evacuated node.
+    fn evacuation_blocker(&self, node: usize) -> Option<String> {
         let mut sets = all_sets(&self.volumes, &self.ceph);
-        let why = if sets.any(|set| set.lacks_a_node && set.nodes().any(|at| at == node)) {
+        let why = if sets.any(|set| set.needs_node && set.nodes().any(|at| at == node)) {
             Some("no other node can take a replica")
         } else {
-            self.ceph.monitors.can_leave(&self.nodes, node).err()
+            self.ceph.monitors.check_can_move(&self.nodes, node).err()
         };
         why.map(str::to_owned)
     }
 
-    /// Why there are too few disks for a new volume.
-    fn lacks_disks(&self) -> Option<String> {
+    /// Why there are too few disks for a new volume, if there are.
+    fn disk_shortage(&self) -> Option<String> {
         let pool = self.pool?;
         let needed = if self.has_ceph() {
             min_size(pool.replicas)
@@ -215,7 +218,7 @@ impl SimStorage {
             1
         };
         let nodes = self.nodes.iter().map(|(_, node)| node);
-        let disks = nodes.filter(|it| it.is_listed && it.works() && it.spec.room != Some(0));
+        let disks = nodes.filter(|it| it.is_listed && it.works() && it.spec.capacity != Some(0));
         let domains: BTreeSet<u64> = disks.map(|node| node.domain).collect();
         let found = domains.len();
         (found < needed as usize).then(|| {

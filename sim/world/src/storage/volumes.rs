@@ -1,4 +1,4 @@
-//! Single volumes: when they are made, where their data are, and whether they take writes.
+//! Individual volumes: when they are provisioned, where their data is, and whether they are writable.
 
 use super::replicas::ReplicaSet;
 use super::{
@@ -9,18 +9,17 @@ use quorate_manifest::manifest::{DataSet, StorageEngine};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::resource::ResourceId;
 
-/// What each pod of a workload claims.
+/// The volume that each pod of a workload claims.
 #[derive(Debug, Clone)]
 pub(super) struct VolumeTemplate {
     pub(super) workload: String,
     pub(super) data: DataSet,
-    /// What keeps the volumes; `None`: the node of the pod.
+    /// The storage system that has the volumes; `None` for local volumes on the pod's node.
     pub(super) engine: Option<StorageEngine>,
 }
 
 impl VolumeTemplate {
-    /// Bytes that a pod writes in one interval.
-    pub(super) fn written(&self) -> u64 {
+    pub(super) fn bytes_per_interval(&self) -> u64 {
         // Rates are in thousandths per second.
         let writes = self.data.writes.map_or(0, |rate| rate.0);
         let per_second = writes.saturating_mul(self.data.bytes_per_write().0) / 1_000;
@@ -28,7 +27,7 @@ impl VolumeTemplate {
     }
 }
 
-/// Where the data of a volume are.
+/// Where the data of a volume is stored.
 #[derive(Debug, Clone)]
 pub(super) enum Backing {
     Local(ReplicaSet),
@@ -40,15 +39,15 @@ pub(super) enum Backing {
 #[derive(Debug, Clone)]
 pub(super) struct SimVolume {
     pub(super) backing: Backing,
-    /// A pod has it.
+    /// Whether a pod has the volume attached.
     pub(super) is_attached: bool,
     pub(super) is_writable: bool,
-    /// Since when the writes of its pod wait.
+    /// When the pod's writes started to stall.
     stalled_since: Option<Time>,
 }
 
 impl SimVolume {
-    /// Its copies, unless it shares them with other volumes.
+    /// The volume's replicas, unless it shares them with other volumes.
     pub(super) fn own_set(&self) -> Option<&ReplicaSet> {
         match &self.backing {
             Backing::Local(set) | Backing::Longhorn(set) => Some(set),
@@ -65,7 +64,7 @@ impl SimVolume {
 }
 
 impl SimStorage {
-    /// Makes the volume of a pod that has a node, if there is room for it.
+    /// Provisions the volume of a pod that has a node, if there is enough free space.
     pub(super) fn provision(&mut self, env: &impl StorageEnv, claimed: &VolumeUse) {
         let Some(machine) = claimed.machine else {
             return;
@@ -76,8 +75,8 @@ impl SimStorage {
             None if self.provisioner.as_ref().is_some_and(|it| !it.works(env)) => None,
             None => local::create(&mut self.nodes, bytes, machine).map(Backing::Local),
             Some(StorageEngine::Longhorn) => {
-                let wanted = self.pool.map_or(1, |pool| pool.replicas);
-                let mut set = ReplicaSet::new(claimed.id.number(), bytes, wanted);
+                let desired = self.pool.map_or(1, |pool| pool.replicas);
+                let mut set = ReplicaSet::new(claimed.id.number(), bytes, desired);
                 let is_placed = set.create(env.now(), &mut self.nodes, Some(machine));
                 is_placed.then_some(Backing::Longhorn(set))
             }
@@ -105,7 +104,9 @@ impl SimStorage {
             return;
         };
         let nodes = &mut self.nodes;
-        let user = claimed.machine.filter(|machine| env.node(*machine).runs);
+        let user = claimed
+            .machine
+            .filter(|machine| env.node(*machine).is_running);
         let (is_served, timeout) = match &mut volume.backing {
             Backing::Local(set) => {
                 // The volumes of the built-in provisioner do not mount without their directory.
@@ -115,7 +116,7 @@ impl SimStorage {
                 (local::serves(set, nodes, user), Span::ZERO)
             }
             Backing::Longhorn(set) => {
-                let written = self.templates[&claimed.id.workload].written();
+                let written = self.templates[&claimed.id.workload].bytes_per_interval();
                 notes.extend(longhorn::repair(set, nodes, env, claimed, written));
                 (longhorn::serves(set, nodes, env, user), longhorn::TIMEOUT)
             }
@@ -125,13 +126,13 @@ impl SimStorage {
         let since = volume.stalled_since.unwrap_or(now);
         volume.stalled_since = (!is_served).then_some(since);
         volume.is_attached = claimed.machine.is_some();
-        let is_writable = is_served || (claimed.is_written && now.since(since) < timeout);
+        let is_writable = is_served || (claimed.is_in_use && now.since(since) < timeout);
         if std::mem::replace(&mut volume.is_writable, is_writable) != is_writable {
             notes.push(StorageNote::Writable(claimed.id, is_writable));
         }
     }
 
-    /// The name of the machine to which a volume is bound, if it is a local one.
+    /// The name of the machine to which a volume is bound, if it is a local volume.
     #[must_use]
     pub fn local_machine(&self, id: VolumeId) -> Option<&ResourceId> {
         let Backing::Local(set) = &self.volumes.get(&id)?.backing else {
@@ -148,13 +149,13 @@ impl SimStorage {
 
     /// Whether a machine could take a new local volume of the same size as this one.
     #[must_use]
-    pub fn has_room(&self, like: VolumeId, machine: EndpointId) -> bool {
+    pub fn has_space(&self, like: VolumeId, machine: EndpointId) -> bool {
         let bytes = self.templates[&like.workload].data.size.0;
-        let node = self.nodes.on(machine);
-        node.is_some_and(|at| self.nodes[at].has_local_room(bytes))
+        let node = self.nodes.index_of(machine);
+        node.is_some_and(|at| self.nodes[at].has_local_space(bytes))
     }
 
-    /// The claim of a local volume is deleted, and its data with it. The next pod gets an empty one.
+    /// Deletes the claim of a local volume, and its data. The next pod gets an empty volume.
     #[cfg(test)]
     pub(super) fn delete_local(&mut self, id: VolumeId) {
         self.volumes.remove(&id);

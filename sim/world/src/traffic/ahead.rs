@@ -1,49 +1,49 @@
-//! Requests that begin ahead of the clock. While nothing is in their way, many are worked out at one event, and they are
-//! counted when their time has come. The first one that may meet a fault, or needs a name server, gets an event.
+//! Requests that are computed ahead of the clock. While they can take the fast path, many are computed in one event,
+//! and each is counted when its time comes. The first that may meet a fault or needs a name server gets an event.
 //!
-//! Whatever changes a way takes back those that have not begun yet. They begin again, at the same times and with the same
-//! draws. Only the round robin of load balancers goes on from where it is.
+//! Any change of a path rolls back the requests that have not started yet. They are computed again, with the same times
+//! and the same draws. Only the load balancers' round robin continues from its current position.
 
 use super::SimTraffic;
 use super::draws::ArrivalDraws;
-use crate::traffic::env::{TrafficEnv, TrafficEvent, UnclearPart};
+use crate::traffic::env::{TrafficEnv, TrafficEvent, UncertainPart};
 use crate::traffic::journey::RequestJourney;
-use crate::traffic::stats::{CALM, RequestStats, ServiceChange};
+use crate::traffic::stats::{RECOVERY_PERIOD, RequestStats, ServiceChange};
 use quorate_manifest::time::{Span, Time};
 
-/// The most requests of a population ahead of the clock: a change wastes no more work than that.
-const MOST_AHEAD: usize = 64;
+/// The maximum number of a population's requests ahead of the clock, which limits the work that a change wastes.
+const MAX_AHEAD: usize = 64;
 
-/// How far they may be ahead. None of them can end an outage that begins meanwhile.
-const HORIZON: Span = Span(CALM.0 / 2);
+/// How far ahead requests may be. It is short enough that none of them can end an outage that starts meanwhile.
+const HORIZON: Span = Span(RECOVERY_PERIOD.0 / 2);
 
-/// After trouble with a backend, so many requests go through their stages before the next try.
+/// After a backend problem, this many requests are simulated stage by stage before the fast path is tried again.
 const PAUSE: u16 = 256;
 
 /// A request that succeeds unless something changes.
 #[derive(Debug, Clone)]
 struct RequestAhead {
     journey: RequestJourney,
-    /// None once it is counted.
-    answered_at: Option<Time>,
-    /// The draws of its population before it.
+    /// The time of the response; `None` once it is counted.
+    response_at: Option<Time>,
+    /// The state of the population's random draws before this request.
     draws: ArrivalDraws,
 }
 
-/// Those of one population, in order of their beginning.
+/// The precomputed requests of one population, ordered by start time.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RequestsAhead {
     all: Vec<RequestAhead>,
-    /// So many have begun.
-    begun: usize,
-    /// So many of the first ones are counted as answered.
+    /// The number of requests that have started.
+    started: usize,
+    /// The number of leading requests whose responses are counted.
     counted: usize,
-    /// What is left of [`PAUSE`].
+    /// The remaining requests of [`PAUSE`].
     pause: u16,
 }
 
 impl RequestsAhead {
-    /// Counts what has happened until now.
+    /// Counts the starts and responses up to `now`.
     #[inline(always)]
     pub(super) fn count(&mut self, stats: &mut RequestStats, now: Time) {
         if self.counted < self.all.len() {
@@ -53,56 +53,56 @@ impl RequestsAhead {
 
     #[inline(never)]
     fn count_open(&mut self, stats: &mut RequestStats, now: Time) {
-        let new = self.all[self.begun..]
+        let new = self.all[self.started..]
             .iter()
             .take_while(|it| it.journey.started <= now)
             .count();
-        stats.begun += new as u64;
-        self.begun += new;
-        let open = &mut self.all[self.counted..self.begun];
+        stats.started += new as u64;
+        self.started += new;
+        let open = &mut self.all[self.counted..self.started];
         for request in &mut *open {
-            if let Some(at) = request.answered_at.take_if(|at| *at <= now) {
+            if let Some(at) = request.response_at.take_if(|at| *at <= now) {
                 let change = stats.succeed(request.journey.started, at);
                 assert!(change == ServiceChange::Same, "nobody waited for it");
             }
         }
         self.counted += open
             .iter()
-            .take_while(|it| it.answered_at.is_none())
+            .take_while(|it| it.response_at.is_none())
             .count();
     }
 
     fn forget_counted(&mut self) {
         self.all.drain(..self.counted);
-        (self.begun, self.counted) = (self.begun - self.counted, 0);
+        (self.started, self.counted) = (self.started - self.counted, 0);
     }
 
-    /// The number of those that were under way when they were last counted.
-    pub(super) fn under_way(&self) -> usize {
-        self.all[..self.begun]
+    /// The number of requests that were in flight at the last count.
+    pub(super) fn in_flight(&self) -> usize {
+        self.all[..self.started]
             .iter()
-            .filter(|it| it.answered_at.is_some())
+            .filter(|it| it.response_at.is_some())
             .count()
     }
 }
 
 impl SimTraffic {
-    /// Works out the requests of a population from the one at `at` on. Returns when the first one begins that is left.
+    /// Precomputes a population's requests, starting with the one at `at`. Returns when the first remaining one starts.
     #[inline(always)]
     pub(super) fn run_ahead<G: TrafficEnv>(&mut self, env: &G, population: u16, at: Time) -> Time {
         let clients = &mut self.populations[usize::from(population)];
         clients.ahead.pause = clients.ahead.pause.saturating_sub(1);
-        let is_calm =
+        let is_steady =
             clients.ahead.pause == 0 && !self.front_end.polling && !clients.stats.awaits_success();
-        if is_calm && clients.settings.may_take_clear_ways() {
-            self.take_clear_ways(env, population, at)
+        if is_steady && clients.settings.allows_fast_path() {
+            self.precompute(env, population, at)
         } else {
             at
         }
     }
 
     #[inline(never)]
-    fn take_clear_ways<G: TrafficEnv>(&mut self, env: &G, population: u16, mut at: Time) -> Time {
+    fn precompute<G: TrafficEnv>(&mut self, env: &G, population: u16, mut at: Time) -> Time {
         let clients = &mut self.populations[usize::from(population)];
         let (horizon, resolvers) = (
             env.now() + HORIZON,
@@ -111,7 +111,7 @@ impl SimTraffic {
         let limit = clients.settings.shortest_timeout();
         clients.ahead.forget_counted();
         let earlier = clients.ahead.all.len();
-        for _ in 0..MOST_AHEAD {
+        for _ in 0..MAX_AHEAD {
             if at >= horizon {
                 break;
             }
@@ -119,17 +119,17 @@ impl SimTraffic {
             let draw = clients.next_request(resolvers);
             let times = (at, at + clients.settings.request_timeout);
             let mut journey = RequestJourney::new(population, &draw, times, None);
-            match journey.take_clear_way(&clients.settings, limit, &mut self.front_end, env) {
+            match journey.take_fast_path(&clients.settings, limit, &mut self.front_end, env) {
                 Ok(at) => clients.ahead.all.push(RequestAhead {
                     journey,
-                    answered_at: Some(at),
+                    response_at: Some(at),
                     draws,
                 }),
                 Err(part) => {
                     clients.draws = draws;
                     return match part {
-                        UnclearPart::Front => at,
-                        UnclearPart::Back => self.give_up_ahead(population, earlier).unwrap_or(at),
+                        UncertainPart::Front => at,
+                        UncertainPart::Back => self.undo_ahead(population, earlier).unwrap_or(at),
                     };
                 }
             }
@@ -138,56 +138,56 @@ impl SimTraffic {
         at
     }
 
-    /// Undoes all but the `earlier` requests. Else the round robin would wait at a backend in trouble, and hand that to
-    /// the next request of other clients. Returns when the first one that is undone begins.
+    /// Undoes all but the `earlier` requests, and returns the start of the first undone one. Otherwise the round robin
+    /// would stop at a failing backend, and give it to the next request of other clients.
     #[cold]
-    fn give_up_ahead(&mut self, population: u16, earlier: usize) -> Option<Time> {
+    fn undo_ahead(&mut self, population: u16, earlier: usize) -> Option<Time> {
         let clients = &mut self.populations[usize::from(population)];
         clients.ahead.pause = PAUSE;
         let mut first = None;
         for request in clients.ahead.all.drain(earlier..).rev() {
             request
                 .journey
-                .leave_clear_way(&clients.settings, &mut self.front_end);
+                .undo_fast_path(&clients.settings, &mut self.front_end);
             (clients.draws, first) = (request.draws, Some(request.journey.started));
         }
         first
     }
 
-    /// Brings [`Self::stats`] up to now.
+    /// Updates [`Self::stats`] up to `now`.
     pub fn count_requests(&mut self, now: Time) {
         for clients in &mut self.populations {
             clients.ahead.count(&mut clients.stats, now);
         }
-        self.count_answers(now);
+        self.count_responses(now);
     }
 
-    /// New requests may take another way, or get another answer. Those under way are not concerned: see [`Self::changed`].
-    pub fn ways_changed(&mut self) {
-        self.has_other_ways = true;
+    /// Notes that new requests may get another path or response. For requests in flight, see [`Self::changed`].
+    pub fn paths_changed(&mut self) {
+        self.has_new_paths = true;
     }
 
-    /// Whether [`Self::take_back`] is due. That must be called before the clock moves on.
+    /// Whether [`Self::roll_back`] must be called before the clock advances.
     #[inline]
     #[must_use]
-    pub fn must_take_back(&self) -> bool {
-        self.has_other_ways || self.front_end.load_balancers.has_changed
+    pub fn must_roll_back(&self) -> bool {
+        self.has_new_paths || self.front_end.load_balancers.has_changed
     }
 
-    /// Takes back the requests that have not begun yet. Those under way go on as all others.
-    pub fn take_back(&mut self, env: &mut impl TrafficEnv) {
+    /// Rolls back the precomputed requests that have not started yet. Those in flight continue as normal requests.
+    pub fn roll_back(&mut self, env: &mut impl TrafficEnv) {
         (
-            self.has_other_ways,
+            self.has_new_paths,
             self.front_end.load_balancers.has_changed,
         ) = (false, false);
         let now = env.now();
         for population in 0..self.populations.len() as u16 {
             let clients = &mut self.populations[usize::from(population)];
             clients.ahead.count(&mut clients.stats, now);
-            let RequestsAhead { all, begun, .. } = std::mem::take(&mut clients.ahead);
+            let RequestsAhead { all, started, .. } = std::mem::take(&mut clients.ahead);
             let mut all = all.into_iter();
-            for request in all.by_ref().take(begun) {
-                if let Some(at) = request.answered_at {
+            for request in all.by_ref().take(started) {
+                if let Some(at) = request.response_at {
                     let slot = self.open(env, request.journey);
                     self.wake_after(env, slot, at.since(now));
                 }
@@ -205,10 +205,10 @@ impl SimTraffic {
         }
     }
 
-    /// How many requests have not begun yet.
+    /// Verifies the precomputed requests that have not started yet, and returns their number.
     ///
     /// # Panics
-    /// If one is not as it would be worked out now.
+    /// If a request would now be computed differently.
     #[cfg(test)]
     pub(crate) fn check_ahead(&mut self, env: &impl TrafficEnv) -> usize {
         let (now, mut checked) = (env.now(), 0);
@@ -220,11 +220,10 @@ impl SimTraffic {
                 .filter(|it| it.journey.started > now)
             {
                 assert!(clients.is_running() && !self.front_end.polling, "at {now}");
-                let again =
-                    request
-                        .journey
-                        .answered_now(&clients.settings, &mut self.front_end, env);
-                assert_eq!(again, request.answered_at, "at {now}: {request:?}");
+                let again = request
+                    .journey
+                    .recompute(&clients.settings, &mut self.front_end, env);
+                assert_eq!(again, request.response_at, "at {now}: {request:?}");
                 checked += 1;
             }
         }

@@ -1,6 +1,6 @@
-//! Backends of a load balancer, and HAProxy's counting of their health.
+//! The backends of a load balancer, and how HAProxy tracks their health.
 //!
-//! Must not know timers or the network: results of checks come in, intervals go out.
+//! Must not know timers or the network: check results come in, and intervals go out.
 
 use crate::ids::EndpointId;
 use crate::traffic::env::BackendRef;
@@ -8,17 +8,17 @@ use crate::traffic::forward::ForwardSettings;
 use crate::traffic::steering::BackendSteering;
 use quorate_manifest::time::{Span, Time};
 
-/// A backend of a role.
+/// A backend of a listener.
 #[derive(Debug, Clone)]
 pub(crate) struct BackendState {
     pub(crate) machine: EndpointId,
     pub(crate) serial: u16,
     /// HAProxy's counter: `rise + fall - 1` is fully up, below `rise` is down.
     pub(crate) health: u8,
-    /// When its last check began: paused checks continue in the same phase.
+    /// When the last check started. Paused checks resume in the same phase.
     pub(crate) checked_at: Time,
-    /// While its checks are paused: what each of them would find.
-    pub(crate) resting: Option<KnownCheck>,
+    /// While checks are paused, the result that each of them would have.
+    pub(crate) paused: Option<KnownCheck>,
 }
 
 /// The result of checks that could only confirm the state of a backend.
@@ -29,7 +29,7 @@ pub(crate) enum KnownCheck {
 }
 
 impl KnownCheck {
-    /// The time from the beginning of one such check to that of the next.
+    /// The time from the start of one such check to the start of the next.
     pub(crate) fn period(self, settings: &ForwardSettings) -> Span {
         match self {
             Self::Passes => settings.interval,
@@ -38,7 +38,7 @@ impl KnownCheck {
     }
 }
 
-/// What a check result changes.
+/// The effect of a check result on a backend's state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum BackendTransition {
     Stays,
@@ -98,19 +98,19 @@ impl BackendState {
     }
 }
 
-/// All backends of a section of the configuration, `backend` in HAProxy's.
+/// The backends of one `backend` section in HAProxy's configuration.
 #[derive(Debug, Clone)]
 pub(super) struct BackendList {
     pub(super) settings: ForwardSettings,
-    /// A backend keeps its index: a timer finds it by index and serial.
+    /// A backend keeps its index, because timers identify it by index and serial.
     list: Vec<Option<BackendState>>,
     /// Healthy machines, in order of index.
     up: Vec<EndpointId>,
     pub(super) steering: BackendSteering,
-    /// The order in which they get connections.
+    /// The order in which the healthy machines get connections.
     rotation: Vec<EndpointId>,
-    turn: usize,
-    /// Counts the retries that have left the rotation.
+    cursor: usize,
+    /// Counts the retries that went to a backend outside the rotation.
     retries: usize,
     serial: u16,
 }
@@ -123,13 +123,13 @@ impl BackendList {
             up: Vec::new(),
             steering: BackendSteering::default(),
             rotation: Vec::new(),
-            turn: 0,
+            cursor: 0,
             retries: 0,
             serial: 0,
         }
     }
 
-    fn list_up(&mut self) {
+    fn update_rotation(&mut self) {
         let settings = self.settings;
         self.up.clear();
         let backends = self.list.iter().flatten();
@@ -141,49 +141,52 @@ impl BackendList {
     pub(super) fn steer(&mut self, steering: &BackendSteering) {
         if self.steering != *steering {
             self.steering = steering.clone();
-            self.list_up();
+            self.update_rotation();
         }
     }
 
-    /// Some backends are up, and others are not.
+    /// Whether some backends are up and others are not.
     pub(super) fn is_partly_up(&self) -> bool {
         !self.up.is_empty() && self.up.len() < self.list.iter().flatten().count()
     }
 
-    /// The backend whose turn it is.
+    /// The next backend in the rotation.
     #[inline(always)]
     pub(super) fn next(&self) -> Option<EndpointId> {
-        self.rotation.get(self.place_in_turn()).copied()
+        self.rotation.get(self.next_index()).copied()
     }
 
-    /// That backend gets a connection.
+    /// Advances the rotation, because its next backend gets a connection.
     #[inline(always)]
-    pub(super) fn take_turn(&mut self) {
-        self.turn = self.place_in_turn() + 1;
+    pub(super) fn advance(&mut self) {
+        self.cursor = self.next_index() + 1;
     }
 
-    /// The last connection was not made after all.
-    pub(super) fn give_turn_back(&mut self) {
-        self.turn = self.turn.checked_sub(1).unwrap_or(self.rotation.len() - 1);
+    /// Undoes the last `advance`, because the connection was not made after all.
+    pub(super) fn rewind(&mut self) {
+        self.cursor = self
+            .cursor
+            .checked_sub(1)
+            .unwrap_or(self.rotation.len() - 1);
     }
 
     #[inline(always)]
-    fn place_in_turn(&self) -> usize {
-        if self.turn < self.rotation.len() {
-            self.turn
+    fn next_index(&self) -> usize {
+        if self.cursor < self.rotation.len() {
+            self.cursor
         } else {
             0
         }
     }
 
-    /// The next backend by round robin; not `avoid` if there is another.
+    /// Picks the next backend by round robin, and skips `avoid` if there is another backend.
     pub(super) fn pick(&mut self, avoid: Option<EndpointId>) -> Option<EndpointId> {
         for _ in 0..2 {
             let Some(machine) = self.next() else {
-                self.turn = 0;
+                self.cursor = 0;
                 return None;
             };
-            self.take_turn();
+            self.advance();
             if Some(machine) != avoid || self.up.len() == 1 {
                 return Some(machine);
             }
@@ -201,7 +204,7 @@ impl BackendList {
         self.up.contains(&machine)
     }
 
-    /// Whether another backend than this is up.
+    /// Whether a backend other than `machine` is up.
     pub(super) fn has_other(&self, machine: EndpointId) -> bool {
         self.up.iter().any(|&up| up != machine)
     }
@@ -218,56 +221,56 @@ impl BackendList {
     /// Counts a check result.
     pub(super) fn count(&mut self, at: BackendRef, ok: bool) -> BackendTransition {
         let settings = self.settings;
-        let turn = self
+        let transition = self
             .backend(at)
             .map_or(BackendTransition::Stays, |backend| {
                 backend.count(&settings, ok)
             });
-        if turn != BackendTransition::Stays {
-            self.list_up();
+        if transition != BackendTransition::Stays {
+            self.update_rotation();
         }
-        turn
+        transition
     }
 
-    /// The process has restarted: it considers a backend as up until one check fails.
-    pub(super) fn forget(&mut self, at: BackendRef) {
+    /// Resets one backend as a restart of the process does: it counts as up until one check fails.
+    pub(super) fn reset(&mut self, at: BackendRef) {
         let rise = self.settings.rise;
         if let Some(backend) = self.backend(at) {
             backend.health = rise;
         }
-        self.list_up();
+        self.update_rotation();
     }
 
     /// Indices and serials of backends whose checks are paused.
-    pub(super) fn resting(&self) -> impl Iterator<Item = (u16, u16)> {
-        let places = self.list.iter().enumerate();
-        places.filter_map(|(slot, backend)| {
+    pub(super) fn paused(&self) -> impl Iterator<Item = (u16, u16)> {
+        let slots = self.list.iter().enumerate();
+        slots.filter_map(|(slot, backend)| {
             let backend = backend
                 .as_ref()
-                .filter(|backend| backend.resting.is_some())?;
+                .filter(|backend| backend.paused.is_some())?;
             Some((slot as u16, backend.serial))
         })
     }
 
-    /// The process reloads with these settings, which is a restart for its checks.
+    /// Reloads with new settings, which resets the health checks as a restart does.
     pub(super) fn reload(&mut self, settings: ForwardSettings) {
         self.settings = settings;
         self.restart();
     }
 
-    /// The process has restarted: it considers every backend as up until one check fails.
+    /// Resets all backends, because the process has restarted: each counts as up until one check fails.
     pub(super) fn restart(&mut self) {
         let rise = self.settings.rise;
         for backend in self.list.iter_mut().flatten() {
             backend.health = rise;
         }
-        self.list_up();
+        self.update_rotation();
     }
 
-    /// Sets the backends. Removed ones get no new connections and keep the existing ones. Returns
-    /// the indices of new backends.
+    /// Sets the backends. Removed ones get no new connections but keep their existing ones. Returns the indices and
+    /// serials of the new backends.
     pub(super) fn set(&mut self, machines: &[EndpointId]) -> Vec<(u16, u16)> {
-        // By machine: whether it should be a backend and is none yet.
+        // For each machine, whether it should be a backend but is not one yet.
         let numbers = machines
             .iter()
             .max()
@@ -276,21 +279,21 @@ impl BackendList {
         for &machine in machines {
             missing[usize::from(machine)] = true;
         }
-        for place in &mut self.list {
-            let machine = place.as_ref().map(|backend| usize::from(backend.machine));
-            let wanted = machine.and_then(|machine| missing.get_mut(machine));
-            if !wanted.is_some_and(std::mem::take) {
-                *place = None;
+        for slot in &mut self.list {
+            let machine = slot.as_ref().map(|backend| usize::from(backend.machine));
+            let desired = machine.and_then(|machine| missing.get_mut(machine));
+            if !desired.is_some_and(std::mem::take) {
+                *slot = None;
             }
         }
         let mut new = Vec::new();
-        let mut place = 0;
+        let mut slot = 0;
         for &machine in machines {
             if !std::mem::take(&mut missing[usize::from(machine)]) {
                 continue;
             }
-            while self.list.get(place).is_some_and(Option::is_some) {
-                place += 1;
+            while self.list.get(slot).is_some_and(Option::is_some) {
+                slot += 1;
             }
             self.serial = self.serial.wrapping_add(1);
             let backend = Some(BackendState {
@@ -298,15 +301,15 @@ impl BackendList {
                 serial: self.serial,
                 health: self.settings.rise,
                 checked_at: Time::ZERO,
-                resting: None,
+                paused: None,
             });
-            match self.list.get_mut(place) {
+            match self.list.get_mut(slot) {
                 Some(free) => *free = backend,
                 None => self.list.push(backend),
             }
-            new.push((place as u16, self.serial));
+            new.push((slot as u16, self.serial));
         }
-        self.list_up();
+        self.update_rotation();
         new
     }
 }
@@ -318,12 +321,12 @@ mod tests {
     use quorate_manifest::manifest::{BackendCheck, LbKind};
 
     /// A list with one backend, and the reference for its checks.
-    fn alone(settings: ForwardSettings) -> (BackendList, BackendRef) {
+    fn single_backend(settings: ForwardSettings) -> (BackendList, BackendRef) {
         let mut backends = BackendList::new(settings);
         let (slot, serial) = backends.set(&[7].map(EndpointId))[0];
         let at = BackendRef {
             load_balancer: EndpointId(0),
-            role: ListenerId(0),
+            listener: ListenerId(0),
             slot,
             serial,
             with_etcd: false,
@@ -334,9 +337,9 @@ mod tests {
     #[test]
     fn backend_counts_rise_and_fall_like_haproxy() {
         let settings = ForwardSettings::of(LbKind::Api, &BackendCheck::default());
-        let (mut backends, at) = alone(settings);
+        let (mut backends, at) = single_backend(settings);
         let fast = settings.fast_interval;
-        // (check is good, what it changes, the next check comes after)
+        // (whether the check passes, the transition, the interval to the next check)
         let steps = [
             (true, BackendTransition::Stays, settings.interval),
             (false, BackendTransition::Stays, fast),
@@ -349,8 +352,8 @@ mod tests {
             (true, BackendTransition::Stays, fast),
             (true, BackendTransition::ComesUp, settings.interval),
         ];
-        for (step, (ok, turn, next)) in steps.into_iter().enumerate() {
-            assert_eq!(backends.count(at, ok), turn, "step {step}");
+        for (step, (ok, transition, next)) in steps.into_iter().enumerate() {
+            assert_eq!(backends.count(at, ok), transition, "step {step}");
             let backend = backends.backend(at).expect("it stays configured");
             assert_eq!(backend.next_check_after(&settings), next, "step {step}");
         }
@@ -359,7 +362,7 @@ mod tests {
     #[test]
     fn new_backend_goes_down_at_its_first_failed_check() {
         let settings = ForwardSettings::of(LbKind::Ingress, &BackendCheck::default());
-        let (mut backends, at) = alone(settings);
+        let (mut backends, at) = single_backend(settings);
         assert_eq!(backends.count(at, false), BackendTransition::GoesDown);
         assert!(backends.is_empty());
     }
@@ -382,7 +385,7 @@ mod tests {
     }
 
     #[test]
-    fn set_keeps_the_places_of_backends_that_stay() {
+    fn set_keeps_the_slots_of_remaining_backends() {
         let settings = ForwardSettings::of(LbKind::Api, &BackendCheck::default());
         let mut backends = BackendList::new(settings);
         let first = backends.set(&[4, 5, 6, 7].map(EndpointId));
@@ -392,7 +395,7 @@ mod tests {
             "none is new"
         );
         assert_eq!(backends.up, [5, 7].map(EndpointId));
-        // New ones take the free places first. A machine is a backend once.
+        // New backends fill the free slots first. Duplicate machines are added once.
         let new = backends.set(&[7, 9, 9, 8, 5, 2].map(EndpointId));
         assert_eq!(new, [(0, 5), (2, 6), (4, 7)]);
         assert_eq!(backends.up, [9, 5, 8, 7, 2].map(EndpointId));

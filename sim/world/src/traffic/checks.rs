@@ -1,8 +1,7 @@
 //! Active health checks of a load balancer: when they run, and their results.
 //!
-//! Without polling, checks are paused while their backend is healthy, or down and cut off, because
-//! they could only confirm that. After a change of the environment or of their settings they
-//! continue in the phase that they would have had.
+//! Without polling, checks are paused while their backend is healthy, or down and cut off, because they could only
+//! confirm that. After a change of the environment or of their settings, they resume in their original phase.
 
 use crate::ids::EndpointId;
 use crate::traffic::backend::{BackendList, BackendTransition, KnownCheck};
@@ -13,14 +12,14 @@ use crate::traffic::env::{
 use crate::traffic::load_balancer::LoadBalancerSet;
 use quorate_manifest::time::Span;
 
-/// The result of a check that has just begun.
+/// The result of a check that has just started.
 enum CheckResult {
     /// The backend is healthy.
     Good,
     /// The check fails after this time.
     Bad(Span),
-    /// No answer yet; the state of the backend after this time decides.
-    Silent(Span),
+    /// There is no response yet; the backend's state after this time decides the result.
+    Pending(Span),
 }
 
 fn run_check(
@@ -41,38 +40,38 @@ fn run_check(
         return CheckResult::Bad(trip);
     }
     let to_pod = match settings.service {
-        MachineService::Ingress => env.check_handshake(at.role, machine),
+        MachineService::Ingress => env.check_handshake(at.listener, machine),
         MachineService::Api | MachineService::LoadBalancer => Some(Span::ZERO),
     };
     if to_pod.is_none_or(|it| trip + it > settings.check_connect_timeout) {
         return CheckResult::Bad(settings.check_connect_timeout);
     }
-    let answer = trip + env.health_delay(machine, settings.service);
-    if settings.probe != HealthProbe::Connect && answer > settings.check_timeout {
+    let response_time = trip + env.health_delay(machine, settings.service);
+    if settings.probe != HealthProbe::Connect && response_time > settings.check_timeout {
         return CheckResult::Bad(trip + settings.check_timeout);
     }
     match env.health(machine, settings.service, settings.probe) {
         HealthResponse::Ready => CheckResult::Good,
         HealthResponse::Unready => CheckResult::Bad(trip + trip),
-        HealthResponse::Silent => CheckResult::Silent(trip + settings.check_timeout),
+        HealthResponse::Pending => CheckResult::Pending(trip + settings.check_timeout),
     }
 }
 
 impl LoadBalancerSet {
-    /// Runs a check. `restful`: the environment has no fault now.
+    /// Runs a check, and returns the machine of a backend that went down. With `may_pause`, checks may be paused.
     pub(crate) fn check(
         &mut self,
         env: &mut impl TrafficEnv,
         at: BackendRef,
-        restful: bool,
+        may_pause: bool,
     ) -> Option<EndpointId> {
-        let backends = self.watched(at)?;
+        let backends = self.backend_list(at)?;
         let now = env.now();
         let backend = backends.backend(at)?;
         backend.checked_at = now;
         let machine = backend.machine;
         if !env.listens(at.load_balancer, MachineService::LoadBalancer) {
-            backends.forget(at);
+            backends.reset(at);
             let interval = backends.settings.interval;
             env.after(interval, TrafficEvent::Check(at));
             return None;
@@ -83,20 +82,32 @@ impl LoadBalancerSet {
             return None;
         }
         let backend = backends.backend(at)?;
-        if restful && backend.health == 0 && env.stays_unreachable(at.load_balancer, machine) {
-            backend.resting = Some(KnownCheck::TimesOut);
+        if may_pause && backend.health == 0 && env.stays_unreachable(at.load_balancer, machine) {
+            backend.paused = Some(KnownCheck::TimesOut);
             return None;
         }
         match run_check(env, backends, at, machine) {
-            CheckResult::Good => self.finish(env, at, true, restful),
+            CheckResult::Good => self.finish(env, at, true, may_pause),
             CheckResult::Bad(after) => {
-                let (backend, silent) = (at, false);
-                env.after(after, TrafficEvent::Checked { backend, silent });
+                let (backend, was_pending) = (at, false);
+                env.after(
+                    after,
+                    TrafficEvent::Checked {
+                        backend,
+                        was_pending,
+                    },
+                );
                 None
             }
-            CheckResult::Silent(after) => {
-                let (backend, silent) = (at, true);
-                env.after(after, TrafficEvent::Checked { backend, silent });
+            CheckResult::Pending(after) => {
+                let (backend, was_pending) = (at, true);
+                env.after(
+                    after,
+                    TrafficEvent::Checked {
+                        backend,
+                        was_pending,
+                    },
+                );
                 None
             }
         }
@@ -108,11 +119,11 @@ impl LoadBalancerSet {
         &mut self,
         env: &mut impl TrafficEnv,
         at: BackendRef,
-        silent: bool,
+        was_pending: bool,
     ) -> Option<EndpointId> {
-        let backends = self.watched(at)?;
+        let backends = self.backend_list(at)?;
         let machine = backends.backend(at)?.machine;
-        let ok = silent && matches!(run_check(env, backends, at, machine), CheckResult::Good);
+        let ok = was_pending && matches!(run_check(env, backends, at, machine), CheckResult::Good);
         self.finish(env, at, ok, false)
     }
 
@@ -121,36 +132,36 @@ impl LoadBalancerSet {
         env: &mut impl TrafficEnv,
         at: BackendRef,
         ok: bool,
-        restful: bool,
+        may_pause: bool,
     ) -> Option<EndpointId> {
-        let backends = self.watched(at)?;
-        let turn = backends.count(at, ok);
+        let backends = self.backend_list(at)?;
+        let transition = backends.count(at, ok);
         let settings = backends.settings;
         let none_left = backends.is_empty();
         let backend = backends.backend(at)?;
         let machine = backend.machine;
-        let rests = restful
+        let pauses = may_pause
             && ok
             && backend.is_fully_up(&settings)
-            && env.accepts_every_check(at.role, machine);
-        backend.resting = rests.then_some(KnownCheck::Passes);
-        if !rests {
+            && env.accepts_every_check(at.listener, machine);
+        backend.paused = pauses.then_some(KnownCheck::Passes);
+        if !pauses {
             let next = backend.next_check_after(&settings);
             env.after(next, TrafficEvent::Check(at));
         }
-        self.has_changed |= turn != BackendTransition::Stays;
+        self.has_changed |= transition != BackendTransition::Stays;
         if at.with_etcd {
             // The preference for backends with etcd changes at each election, and closes no
             // connections.
             return None;
         }
-        let (load_balancer, role) = (at.load_balancer, at.role);
-        match turn {
+        let (load_balancer, listener) = (at.load_balancer, at.listener);
+        match transition {
             BackendTransition::Stays => None,
             BackendTransition::ComesUp => {
                 env.note(TrafficNote::BackendUp {
                     load_balancer,
-                    role,
+                    listener,
                     machine,
                 });
                 None
@@ -158,13 +169,13 @@ impl LoadBalancerSet {
             BackendTransition::GoesDown => {
                 env.note(TrafficNote::BackendDown {
                     load_balancer,
-                    role,
+                    listener,
                     machine,
                 });
                 if none_left {
                     env.note(TrafficNote::NoBackend {
                         load_balancer,
-                        role,
+                        listener,
                     });
                 }
                 Some(machine)
@@ -172,20 +183,20 @@ impl LoadBalancerSet {
         }
     }
 
-    /// Continues paused checks of these backends, each at the next time of its own phase.
+    /// Resumes the paused checks of the backends that `filter` selects, each at the next time in its own phase.
     pub(crate) fn wake_checks(
         &mut self,
         env: &mut impl TrafficEnv,
-        which: impl Fn(&BackendRef) -> bool,
+        filter: impl Fn(&BackendRef) -> bool,
     ) {
         let now = env.now();
-        for at in self.resting().into_iter().filter(which) {
-            let Some(backends) = self.watched(at) else {
+        for at in self.paused().into_iter().filter(filter) {
+            let Some(backends) = self.backend_list(at) else {
                 continue;
             };
             let settings = backends.settings;
             if let Some(backend) = backends.backend(at)
-                && let Some(known) = backend.resting.take()
+                && let Some(known) = backend.paused.take()
             {
                 let period = known.period(&settings).0.max(1);
                 let passed = now.since(backend.checked_at).0;

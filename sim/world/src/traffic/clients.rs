@@ -1,8 +1,8 @@
-//! The settings of a population of clients: when its requests begin, and their timeouts.
+//! The settings of a population of clients: when its requests start, and their timeouts.
 //!
-//! Arrivals are open-loop: a slow cluster does not get fewer requests. Must not know what happens
-//! to a request on its way (`journey`). All random draws of a request are made when it begins, so
-//! that a fault does not change the draws of other requests.
+//! Arrivals are open-loop: a slow cluster does not get fewer requests. Must not know what happens to a request in
+//! flight (`journey`). All random draws of a request are made when it starts, so that a fault does not change the draws
+//! of other requests.
 
 use crate::ids::{EndpointId, ListenerId, RecordId};
 use crate::net::CallBytes;
@@ -23,7 +23,7 @@ pub enum Arrivals {
 /// The target of requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ClientTarget {
-    /// A name: this record set.
+    /// The host name of this record set.
     Name(RecordId),
     /// The address of this load balancer.
     LoadBalancer(EndpointId),
@@ -32,14 +32,14 @@ pub enum ClientTarget {
 /// The settings of a population: clients of one kind.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PopulationSettings {
-    /// Their site.
+    /// The clients' site.
     pub site: u16,
-    /// Their group of resolvers.
+    /// The clients' group of resolvers.
     pub resolvers: u16,
     /// The target of their requests.
     pub target: ClientTarget,
-    /// The load balancer's role that takes their connections.
-    pub role: ListenerId,
+    /// The load balancer listener that accepts their connections.
+    pub listener: ListenerId,
     /// The kind of their requests.
     pub kind: RequestKind,
     /// The mean interval between two requests of the whole population.
@@ -48,26 +48,26 @@ pub struct PopulationSettings {
     pub arrivals: Arrivals,
     /// Operating systems and their weights.
     pub os_mix: Vec<(ClientOs, u32)>,
-    /// The timeout of a request from its beginning; with retries, of each attempt.
+    /// The timeout of a request, measured from its start. With retries, it applies to each attempt.
     pub request_timeout: Span,
     /// What clients do after a failed attempt.
     pub retries: RetrySettings,
-    /// The timeout of a connection before the application tries the next address; `None`: that of
-    /// the operating system.
+    /// The connect timeout after which the application tries the next address; `None` for the operating system's
+    /// timeout.
     pub connect_timeout: Option<Span>,
     /// Whether clients race IPv6 against IPv4.
     pub happy_eyeballs: HappyEyeballs,
-    /// The share of requests that use a connection kept open.
+    /// The share of requests that use a keep-alive connection.
     pub keep_alive: f64,
-    /// The number of connections kept open.
+    /// The number of keep-alive connections.
     pub connections: u16,
-    /// A new connection needs one more round trip for TLS 1.3.
+    /// Whether a new connection needs one more round trip for TLS 1.3.
     pub tls: bool,
     /// The sizes of a request and its response.
     pub bytes: CallBytes,
-    /// Time of a request beside the network: cryptography, and queues for a processor at both ends.
+    /// The time that a request spends outside the network: cryptography, and waiting for a CPU at both ends.
     pub work: Span,
-    /// Requests to workloads wait for their turn where they are served, so their order counts.
+    /// Whether requests are queued at the pods that serve them, so that their order matters.
     pub queued: bool,
 }
 
@@ -77,7 +77,7 @@ impl Default for PopulationSettings {
             site: 0,
             resolvers: 0,
             target: ClientTarget::Name(RecordId(0)),
-            role: ListenerId(0),
+            listener: ListenerId(0),
             kind: RequestKind::Ingress,
             interval: Span::from_ms(20),
             arrivals: Arrivals::Poisson,
@@ -97,12 +97,12 @@ impl Default for PopulationSettings {
 }
 
 impl PopulationSettings {
-    /// Answers of the API, and of pods with a queue, depend on the moment at which a request arrives.
-    pub(crate) fn may_take_clear_ways(&self) -> bool {
+    /// Not for the API or for pods with a queue, whose responses depend on when a request arrives.
+    pub(crate) fn allows_fast_path(&self) -> bool {
         self.kind == RequestKind::Ingress && !self.queued
     }
 
-    /// No client gives a request up if each round trip, and its service, take less than this.
+    /// No client times out if each round trip, and the service time, take less than this.
     pub(crate) fn shortest_timeout(&self) -> Span {
         // A request has at most three round trips to its load balancer, three to its pod, its service, and slow start.
         let parts = 7 + self.bytes.slow_start_round_trips();
@@ -114,11 +114,11 @@ impl PopulationSettings {
     }
 }
 
-/// A connection that is kept open for further requests.
+/// A keep-alive connection, which stays open for further requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct KeptConnection {
     pub(crate) load_balancer: EndpointId,
     pub(crate) backend: EndpointId,
-    /// One of its machines has lost its state: a request gets no answer, then a reset.
+    /// Whether one of its machines has lost its state, so that a request gets no response, and later a reset.
     pub(crate) is_lost: bool,
 }

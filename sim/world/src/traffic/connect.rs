@@ -1,12 +1,12 @@
 //! How operating systems open TCP connections: when they send SYNs and when they give up.
 //!
-//! Tables and arithmetic only; must not know addresses or the network. Sources: Linux kernel
-//! documentation `ip-sysctl.rst` (`tcp_syn_retries` 6, `tcp_syn_linear_timeouts` 4 since 6.5). The
-//! other rows are packet captures of single devices, exact to about a second.
+//! Tables and arithmetic only; must not know addresses or the network. Sources: Linux kernel documentation
+//! `ip-sysctl.rst` (`tcp_syn_retries` 6, `tcp_syn_linear_timeouts` 4 since 6.5). The other rows come from packet
+//! captures of single devices, and are accurate to about a second.
 
 use quorate_manifest::time::Span;
 
-/// The operating system of a client; it decides how TCP connects.
+/// The operating system of a client, which determines how TCP connects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ClientOs {
     /// Linux 6.5 and later: four linear retransmissions before the exponential ones.
@@ -36,7 +36,7 @@ impl ClientOs {
         }
     }
 
-    /// From the first SYN to the error that the application sees.
+    /// The time from the first SYN to the error that the application sees.
     ///
     /// Linux waits one more doubled gap after its last SYN: 67 + 64 s, and 63 + 64 s before 6.5;
     /// Android likewise with five retransmissions. macOS stops at its 75 s initial keepalive.
@@ -76,8 +76,8 @@ impl ClientOs {
 
 /// Whether a client races IPv6 against IPv4.
 ///
-/// Clients race address families only, not several IPv4 addresses: a dead one of them costs the
-/// whole connect timeout.
+/// Clients race only address families, not several IPv4 addresses, so a dead IPv4 address costs the whole connect
+/// timeout.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum HappyEyeballs {
     /// IPv4 only, or one address after the other.

@@ -1,8 +1,8 @@
 //! Authoritative DNS: record sets, their health checks, and their providers.
 //!
-//! An address stands for a load balancer. Must not know resolvers and their caches: it gives the
-//! published answer, and whether name servers respond. The control plane of a provider (changes of
-//! records) and its data plane (answers to queries) fail separately.
+//! An address stands for a load balancer. Must not know resolvers and their caches: it provides the published answer,
+//! and whether name servers respond. A provider's control plane (record changes) and its data plane (queries) fail
+//! separately.
 
 mod addresses;
 mod health;
@@ -27,19 +27,19 @@ use std::collections::BTreeMap;
 pub enum DnsProbe {
     /// A TCP handshake with the load balancer; its backends may be down.
     Handshake,
-    /// Whether the load balancer has a backend of this role that is up. An API server must also be ready.
+    /// Whether the load balancer has a backend for this listener that is up. An API server must also be ready.
     LiveBackend {
-        /// The role.
-        role: ListenerId,
+        /// The listener.
+        listener: ListenerId,
     },
 }
 
 /// The settings of a record set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RecordSettings {
-    /// Its DNS provider.
+    /// The DNS provider.
     pub provider: u16,
-    /// How long resolvers may keep an answer.
+    /// How long resolvers may cache an answer.
     pub ttl: Span,
     /// The health check, if there is one.
     pub check: Option<DnsCheck>,
@@ -47,9 +47,9 @@ pub struct RecordSettings {
     pub probe: DnsProbe,
     /// Whether only the healthy addresses with the lowest rank are published.
     pub reads_rank: bool,
-    /// From a change to the moment when all name servers answer with it.
+    /// The time from a change until all name servers return it.
     pub publish_delay: Span,
-    /// Each load balancer has an IPv6 address besides its IPv4 address.
+    /// Whether each load balancer has an IPv6 address besides its IPv4 address.
     pub dual_stack: bool,
 }
 
@@ -89,9 +89,9 @@ struct RecordSetState {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Publication {
     None,
-    Coming,
-    /// It waits for the provider's control plane.
-    Held,
+    Scheduled,
+    /// The change waits for the provider's control plane.
+    Blocked,
 }
 
 impl RecordSetState {
@@ -102,8 +102,8 @@ impl RecordSetState {
             rank: it.rank.filter(|_| self.settings.reads_rank),
         };
         let contains = record_filter(self.addresses.iter().map(state));
-        let given = self.addresses.iter().filter(|it| contains(state(it)));
-        AddressList::of(given.map(|address| address.machine))
+        let published = self.addresses.iter().filter(|it| contains(state(it)));
+        AddressList::of(published.map(|address| address.machine))
     }
 }
 
@@ -113,9 +113,9 @@ pub(crate) struct SimDns {
     seed: Seed,
     records: Vec<RecordSetState>,
     planes: BTreeMap<u16, DnsPlanes>,
-    /// By record set: the one that takes its place, and since when.
+    /// For each record set, the record set that replaces it, and since when.
     successors: BTreeMap<RecordId, (RecordId, Time)>,
-    /// The record sets of each name that several providers answer for.
+    /// The record sets of each host name that several providers serve.
     shared_names: Vec<Vec<RecordId>>,
 }
 
@@ -151,7 +151,7 @@ impl SimDns {
         record
     }
 
-    /// Sets the addresses of a record set; name servers answer with them after the publish delay.
+    /// Sets the addresses of a record set. Name servers return them after the publish delay.
     pub(crate) fn set(
         &mut self,
         env: &mut impl TrafficEnv,
@@ -162,7 +162,7 @@ impl SimDns {
         self.publish_later(env, record);
     }
 
-    /// Changes the settings of a record set. If its health checks have changed, they begin anew.
+    /// Changes the settings of a record set. If its health checks have changed, they restart.
     pub(crate) fn configure(
         &mut self,
         env: &mut impl TrafficEnv,
@@ -180,7 +180,7 @@ impl SimDns {
             set.serial = set.serial.wrapping_add(1);
             *address = CheckedAddress {
                 serial: set.serial,
-                // Without checks every address is given.
+                // Without checks, every address is published.
                 healthy: address.healthy || settings.check.is_none(),
                 streak: 0,
                 ..*address
@@ -219,7 +219,7 @@ impl SimDns {
     fn publish_later(&mut self, env: &mut impl TrafficEnv, record: RecordId) {
         let set = &mut self.records[usize::from(record)];
         if set.publication == Publication::None {
-            set.publication = Publication::Coming;
+            set.publication = Publication::Scheduled;
             let delay = set.settings.publish_delay;
             env.after(delay, TrafficEvent::DnsPublish { record });
         }
@@ -229,23 +229,23 @@ impl SimDns {
     pub(crate) fn publish(&mut self, env: &mut impl TrafficEnv, record: RecordId) {
         let set = &mut self.records[usize::from(record)];
         assert!(
-            set.publication == Publication::Coming,
+            set.publication == Publication::Scheduled,
             "a publication without a change"
         );
         let planes = self.planes.get(&set.settings.provider);
         if !planes.unwrap_or(&ALL_UP).control {
-            set.publication = Publication::Held;
+            set.publication = Publication::Blocked;
             return;
         }
         set.publication = Publication::None;
         let before = set.published;
         let after = set.to_publish();
         set.published = after;
-        let all_sick = set.addresses.iter().all(|address| !address.healthy);
-        if all_sick && !set.all_unhealthy && !after.is_empty() {
+        let all_unhealthy = set.addresses.iter().all(|address| !address.healthy);
+        if all_unhealthy && !set.all_unhealthy && !after.is_empty() {
             env.note(TrafficNote::AllAddressesUnhealthy { record });
         }
-        set.all_unhealthy = all_sick;
+        set.all_unhealthy = all_unhealthy;
         for &machine in before.machines() {
             if !after.machines().contains(&machine) {
                 env.note(TrafficNote::AddressLeft { record, machine });
@@ -258,8 +258,8 @@ impl SimDns {
         }
     }
 
-    /// Whether the name servers of the record's provider answer queries.
-    pub(crate) fn answers(&self, record: RecordId) -> bool {
+    /// Whether the name servers of the record's provider respond to queries.
+    pub(crate) fn responds(&self, record: RecordId) -> bool {
         let provider = self.records[usize::from(record)].settings.provider;
         self.planes.get(&provider).unwrap_or(&ALL_UP).data
     }
@@ -270,7 +270,7 @@ impl SimDns {
         (set.published, set.settings.ttl)
     }
 
-    /// Whether the name has IPv6 addresses too.
+    /// Whether the host name also has IPv6 addresses.
     pub(crate) fn is_dual_stack(&self, record: RecordId) -> bool {
         self.records[usize::from(record)].settings.dual_stack
     }

@@ -1,4 +1,4 @@
-//! Names: record sets, their name servers, and the resolvers of clients.
+//! The DNS interface of the traffic model: record sets, their name servers, and the resolvers of clients.
 
 use super::SimTraffic;
 use super::dns::RecordSettings;
@@ -12,7 +12,7 @@ impl SimTraffic {
         self.front_end.resolvers.add(self.seed, settings)
     }
 
-    /// Adds a record set that answers at once; returns its number, from 0.
+    /// Adds a record set that is published at once; returns its number, from 0.
     ///
     /// # Panics
     /// If there are more than [`MAX_ADDRESSES`](super::dns::MAX_ADDRESSES) addresses.
@@ -32,7 +32,7 @@ impl SimTraffic {
         record: RecordId,
         settings: RecordSettings,
     ) {
-        self.ways_changed();
+        self.paths_changed();
         self.front_end.dns.configure(env, record, settings);
     }
 
@@ -50,17 +50,17 @@ impl SimTraffic {
         self.front_end.dns.set(env, record, machines);
     }
 
-    /// Clients of the record set `old` will use `new`, if both lead to the same load balancer.
+    /// Makes the clients of the record set `old` switch to `new`, if both lead to the same load balancer.
     pub fn replace_record(&mut self, env: &impl TrafficEnv, old: RecordId, new: RecordId) {
         self.front_end.dns.replace(env, old, new);
     }
 
-    /// Each group has the record sets of one name at several providers: resolvers ask any of them.
+    /// Sets the shared host names. Each group has one name's record sets at several providers; resolvers query any.
     pub fn share_names(&mut self, groups: Vec<Vec<RecordId>>) {
         self.front_end.dns.share_names(groups);
     }
 
-    /// The addresses that name servers answer with now.
+    /// The addresses that name servers currently return.
     #[must_use]
     pub fn published(&self, record: RecordId) -> Vec<EndpointId> {
         self.front_end.dns.published(record).0.machines().to_vec()
@@ -78,15 +78,14 @@ impl SimTraffic {
         self.front_end.dns.set_planes(env, provider, control, data);
     }
 
-    /// Freezes the name servers of a provider, which then keep queries without an answer, or lets
-    /// them run again.
-    pub fn set_name_servers_frozen(&mut self, provider: u16, still: bool) {
-        self.front_end.dns.set_frozen(provider, still);
+    /// Freezes or unfreezes the name servers of a provider. Frozen name servers accept queries but do not respond.
+    pub fn set_name_servers_frozen(&mut self, provider: u16, is_frozen: bool) {
+        self.front_end.dns.set_frozen(provider, is_frozen);
     }
 
-    /// Stops some name servers of a provider: `(stopped, all)`. They are back when the provider's
-    /// name servers are frozen or run again.
-    pub fn set_name_servers_down(&mut self, provider: u16, away: (u16, u16)) {
-        self.front_end.dns.set_servers_down(provider, away);
+    /// Stops some name servers of a provider; `counts` is `(stopped, total)`. They are back after the next call of
+    /// [`Self::set_name_servers_frozen`].
+    pub fn set_name_servers_down(&mut self, provider: u16, counts: (u16, u16)) {
+        self.front_end.dns.set_servers_down(provider, counts);
     }
 }

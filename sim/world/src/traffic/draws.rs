@@ -1,9 +1,9 @@
-//! The random draws that decide when a request begins and how its client behaves.
+//! The random draws that determine when a request starts and how its client behaves.
 
 use super::connect::ClientOs;
 use quorate_model::random::{SeededRng, below, mix};
 
-/// What decides about the requests that are still to come.
+/// The random generators that determine future requests.
 #[derive(Debug, Clone)]
 pub(crate) struct ArrivalDraws {
     pub(super) gaps: SeededRng,
@@ -24,15 +24,15 @@ pub(crate) fn bits(seed: u64, n: u64) -> u64 {
     mix(seed.wrapping_add(n.wrapping_mul(0x9E37_79B9_7F4A_7C15)))
 }
 
-/// Its `n`-th draw below `limit`.
+/// The `n`-th draw below `limit` of the request with this seed.
 pub(crate) fn draw(seed: u64, n: u64, limit: u64) -> u64 {
     below(bits(seed, n), limit)
 }
 
-/// The draws of a request by purpose. The halves of its seed choose its system and its resolver.
+/// These constants number a request's draws by purpose. The halves of its seed choose its OS and its resolver.
 pub(crate) const POD: u64 = 0;
 
-/// This and the next one give its times on a clear way.
+/// This draw and the next one determine a request's times on the fast path.
 pub(crate) const TIMES: u64 = 1;
 
 pub(super) const KEEP_ALIVE: u64 = 3;

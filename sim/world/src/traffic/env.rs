@@ -1,15 +1,15 @@
-//! What traffic needs of the rest of the world, and what it reports.
+//! The interface between the traffic model and the rest of the world: its env, events and notes.
 //!
-//! Must not know the other models. The environment decides about network paths, processes and
-//! service times; traffic decides how clients react.
+//! Must not know the other models. The environment determines network paths, processes and service times; the traffic
+//! model determines how clients react.
 
 use crate::ids::{EndpointId, ListenerId, RecordId};
 use crate::net::CallBytes;
 use crate::traffic::stats::RequestError;
 use quorate_manifest::time::{Span, Time};
 
-/// One end of a network path. The environment numbers the ends; numbers must stay small, because
-/// they are indices of arrays.
+/// One end of a network path. The environment numbers the ends; the numbers must stay small, because they are array
+/// indices.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PathEnd {
     /// Clients, and their resolvers, at a site.
@@ -28,7 +28,7 @@ pub enum PathState {
         /// The delay.
         one_way: Span,
     },
-    /// Packets vanish: a partition, a loss, or a machine that is off.
+    /// Packets are dropped: by a partition, by packet loss, or because a machine is off.
     Blackhole,
 }
 
@@ -43,7 +43,7 @@ pub enum MachineService {
     Ingress,
 }
 
-/// The endpoint that a health check asks.
+/// The endpoint that a health check queries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum HealthProbe {
     /// `/readyz` of an API server, which includes etcd: without a leader no server is ready.
@@ -54,18 +54,18 @@ pub enum HealthProbe {
     Connect,
 }
 
-/// The answer of a health endpoint.
+/// The response of a health endpoint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum HealthResponse {
     /// The service is ready.
     Ready,
     /// The service is not ready.
     Unready,
-    /// No answer yet: `/readyz` reads from etcd, and waits while there is no leader.
-    Silent,
+    /// No response yet: `/readyz` reads from etcd, and waits while there is no leader.
+    Pending,
 }
 
-/// The id of an attempt to get an answer. A slot is reused with the next generation, so ids stay unique.
+/// The ID of one attempt of a request. A slot is reused with the next generation, so IDs stay unique.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RequestId {
     /// The slot of the request.
@@ -79,66 +79,66 @@ pub struct RequestId {
 pub enum RequestKind {
     /// A request to a workload, through an ingress.
     Ingress,
-    /// A read of the Kubernetes API: a quorum of etcd confirms that it is current.
+    /// A read from the Kubernetes API: an etcd quorum confirms that the data is current.
     ApiRead,
-    /// A write of the Kubernetes API: it goes through etcd.
+    /// A write to the Kubernetes API, which goes through etcd.
     ApiWrite,
 }
 
-/// The way of a new connection to the port of a workload.
+/// The path of a new connection to the port of a workload.
 #[derive(Debug, Clone, Copy)]
-pub struct RequestWay {
+pub struct RequestPath {
     /// The site of the client.
     pub site: u16,
     /// The load balancer.
     pub load_balancer: EndpointId,
-    /// Its backend.
+    /// The backend that the load balancer chooses.
     pub backend: EndpointId,
-    /// No timeout ends the request if each of its [`WayTimes`] is shorter.
+    /// The request cannot time out if each of its [`PathTimes`] is shorter than this.
     pub limit: Span,
 }
 
-/// The part of a way in which something may happen to a request.
+/// The part of a path that rules out the fast path, because something may happen to a request there.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum UnclearPart {
+pub enum UncertainPart {
     /// From the client to its load balancer.
     Front,
-    /// From there on: it depends on the backend whose turn it is.
+    /// From the load balancer on. This part depends on the next backend in the rotation.
     Back,
 }
 
-/// The times of a request on its way.
+/// The times of a request on its path.
 #[derive(Debug, Clone, Copy)]
-pub struct WayTimes {
+pub struct PathTimes {
     /// The round trip between client and load balancer.
     pub client_trip: Span,
-    /// That between load balancer and backend.
+    /// The round trip between load balancer and backend.
     pub backend_trip: Span,
-    /// That between the backend and the pod to which its node port leads.
+    /// The round trip between the backend and the pod to which its node port leads.
     pub pod_trip: Span,
-    /// From its arrival at the backend to the answer.
+    /// The time from the request's arrival at the backend to the response.
     pub service: Span,
 }
 
-/// A request for the machine that serves it.
+/// A request, as the machine that serves it sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ServedRequest {
-    /// Its id, for [`SimTraffic::served`](crate::traffic::SimTraffic::served).
+    /// The request's ID, for [`SimTraffic::served`](crate::traffic::SimTraffic::served).
     pub id: RequestId,
-    /// The population that sent it.
+    /// The population that sent the request.
     pub population: u16,
-    /// Its kind.
+    /// The request's kind.
     pub kind: RequestKind,
-    /// Random bits of its connection to the machine; another attempt has others. They decide about the pod.
+    /// Random bits of the connection to the machine, which choose the pod. Each attempt has different bits.
     pub connection: u64,
 }
 
 /// How a machine serves a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ServeResult {
-    /// It succeeds after this time.
+    /// The request succeeds after this time.
     After(Span),
-    /// It fails with an error after this time.
+    /// The request fails with an error after this time.
     Fails(Span),
     /// The environment calls [`SimTraffic::served`](crate::traffic::SimTraffic::served) later, or
     /// never.
@@ -148,11 +148,11 @@ pub enum ServeResult {
 /// A timer of the traffic model.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TrafficEvent {
-    /// The next request of a population begins.
+    /// The next request of a population starts.
     Arrival {
         /// The population.
         population: u16,
-        /// The start that this timer belongs to; timers of earlier starts are void.
+        /// The population's start for which the timer was set. Timers from earlier starts are ignored.
         start: u16,
     },
     /// The oldest open request of a population may have timed out.
@@ -165,7 +165,7 @@ pub enum TrafficEvent {
         /// The request.
         request: RequestId,
     },
-    /// A client sends a failed request again.
+    /// A client retries a failed request.
     Retry {
         /// The new attempt.
         request: RequestId,
@@ -176,12 +176,12 @@ pub enum TrafficEvent {
     Checked {
         /// The backend.
         backend: BackendRef,
-        /// Whether the endpoint was silent, so that its state now decides.
-        silent: bool,
+        /// Whether the endpoint had not responded yet, so that its current state decides the result.
+        was_pending: bool,
     },
     /// A DNS provider checks an address.
     DnsCheck(AddressRef),
-    /// The result of such a check.
+    /// The result of a DNS provider's check.
     DnsChecked {
         /// The address.
         address: AddressRef,
@@ -202,13 +202,13 @@ const _: () = assert!(size_of::<TrafficEvent>() <= 24);
 pub struct BackendRef {
     /// The load balancer's machine.
     pub load_balancer: EndpointId,
-    /// The forwarded role.
-    pub role: ListenerId,
+    /// The forwarded listener.
+    pub listener: ListenerId,
     /// The index in the configuration.
     pub slot: u16,
     /// Counts the backends that have had this index.
     pub serial: u16,
-    /// It is the entry in the list of backends with a working etcd, which has checks of its own.
+    /// Whether this is the entry in the list of backends with a working etcd, which has its own checks.
     pub with_etcd: bool,
 }
 
@@ -223,17 +223,17 @@ pub struct AddressRef {
     pub serial: u16,
 }
 
-/// An event of the traffic model for the timeline.
+/// An event that the traffic model reports for the timeline.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TrafficNote {
-    /// Name servers no longer answer with an address.
+    /// Name servers no longer return an address.
     AddressLeft {
         /// The record set.
         record: RecordId,
         /// The load balancer's machine.
         machine: EndpointId,
     },
-    /// Name servers answer with a new address.
+    /// Name servers return a new address.
     AddressEntered {
         /// The record set.
         record: RecordId,
@@ -249,8 +249,8 @@ pub enum TrafficNote {
     BackendDown {
         /// The load balancer's machine.
         load_balancer: EndpointId,
-        /// The forwarded role.
-        role: ListenerId,
+        /// The forwarded listener.
+        listener: ListenerId,
         /// The backend's machine.
         machine: EndpointId,
     },
@@ -258,8 +258,8 @@ pub enum TrafficNote {
     BackendUp {
         /// The load balancer's machine.
         load_balancer: EndpointId,
-        /// The forwarded role.
-        role: ListenerId,
+        /// The forwarded listener.
+        listener: ListenerId,
         /// The backend's machine.
         machine: EndpointId,
     },
@@ -267,14 +267,14 @@ pub enum TrafficNote {
     NoBackend {
         /// The load balancer's machine.
         load_balancer: EndpointId,
-        /// The forwarded role.
-        role: ListenerId,
+        /// The forwarded listener.
+        listener: ListenerId,
     },
-    /// Requests of a population begin to fail.
+    /// Requests of a population start to fail.
     PopulationFails {
         /// The population.
         population: u16,
-        /// The error of the first one.
+        /// The error of the first failed request.
         cause: RequestError,
     },
     /// Requests of a population have succeeded again for a while.
@@ -286,9 +286,9 @@ pub enum TrafficNote {
     },
 }
 
-/// What the traffic model needs of the rest of the world: a virtual clock, a network, machines.
+/// The services that the traffic model needs from the rest of the world: a virtual clock, a network, machines.
 ///
-/// Answers are valid at the time of the call. An implementation must not call the traffic model.
+/// Results are valid at the time of the call. An implementation must not call the traffic model.
 pub trait TrafficEnv {
     /// The current time.
     fn now(&self) -> Time;
@@ -296,40 +296,39 @@ pub trait TrafficEnv {
     /// Passes `event` to [`SimTraffic::handle`](crate::traffic::SimTraffic::handle) after `delay`.
     fn after(&mut self, delay: Span, event: TrafficEvent);
 
-    /// The path in one direction. It is a blackhole, too, if the machine at either end is off.
+    /// The state of a path in one direction. It is also a blackhole if the machine at either end is off.
     fn path(&mut self, from: PathEnd, to: PathEnd) -> PathState;
 
     /// Whether no round trip between two machines succeeds until the next
     /// [`SimTraffic::changed`](crate::traffic::SimTraffic::changed). False if that is not certain.
     fn stays_unreachable(&self, from: EndpointId, to: EndpointId) -> bool;
 
-    /// Whether the process accepts connections. If not, the machine's kernel answers with a reset.
-    fn listens(&self, machine: EndpointId, what: MachineService) -> bool;
+    /// Whether the process accepts connections. If not, the machine's kernel responds with a reset.
+    fn listens(&self, machine: EndpointId, service: MachineService) -> bool;
 
-    /// Whether a listening process is frozen: the kernel accepts connections, but the process does
-    /// not answer.
-    fn is_frozen(&self, _machine: EndpointId, _what: MachineService) -> bool {
+    /// Whether a listening process is frozen: the kernel accepts connections, but the process does not respond.
+    fn is_frozen(&self, _machine: EndpointId, _service: MachineService) -> bool {
         false
     }
 
-    /// The round trip of one attempt to connect. Returns `None` if a packet is lost.
+    /// The round-trip time of one connection attempt. Returns `None` if a packet is lost.
     fn handshake(&mut self, from: PathEnd, to: PathEnd) -> Option<Span> {
         self.round_trip(from, to)
     }
 
-    /// The time that the same attempt spends behind a listening port. The port of a workload leads to
-    /// a pod, perhaps on another machine. Returns `None` if there is no response from there.
+    /// The time that a connection attempt spends behind a listening port: a workload's port leads to a pod, perhaps on
+    /// another machine. Returns `None` if the pod does not respond.
     fn pod_handshake(&mut self, _request: ServedRequest, _machine: EndpointId) -> Option<Span> {
         Some(Span::ZERO)
     }
 
-    /// The same for the connection of a health check of this role.
-    fn check_handshake(&mut self, _role: ListenerId, _machine: EndpointId) -> Option<Span> {
+    /// Like [`Self::pod_handshake`], for the connection of a listener's health check.
+    fn check_handshake(&mut self, _listener: ListenerId, _machine: EndpointId) -> Option<Span> {
         Some(Span::ZERO)
     }
 
-    /// The time that lost packets add to a call from a site through a load balancer and its backend.
-    /// Returns `None` if the call never ends.
+    /// The time that lost packets add to a call from a site through a load balancer and its backend. Returns `None` if
+    /// the call never completes.
     fn loss_delay(
         &mut self,
         _request: ServedRequest,
@@ -339,17 +338,17 @@ pub trait TrafficEnv {
         Some(Span::ZERO)
     }
 
-    /// Whether the result of a health check depends neither on chance nor on the pod that it meets.
-    fn accepts_every_check(&self, _role: ListenerId, _machine: EndpointId) -> bool {
+    /// Whether the result of a health check depends neither on chance nor on the pod that it reaches.
+    fn accepts_every_check(&self, _listener: ListenerId, _machine: EndpointId) -> bool {
         true
     }
 
-    /// Whether any link loses a part of its packets or delays them.
+    /// Whether any link loses a share of its packets or delays them.
     fn is_degraded(&self) -> bool {
         false
     }
 
-    /// The network time of a small HTTPS request on a new connection. Returns `None` if it never ends.
+    /// The network time of a small HTTPS request on a new connection. Returns `None` if it never completes.
     fn https_request(&mut self, from: EndpointId, to: EndpointId) -> Option<Span> {
         Some(
             self.round_trip(PathEnd::Machine(from), PathEnd::Machine(to))?
@@ -357,7 +356,7 @@ pub trait TrafficEnv {
         )
     }
 
-    /// Whether what checks the addresses of this record set runs now.
+    /// Whether the health checker of this record set is running now.
     fn checks_record(&self, _record: RecordId) -> bool {
         true
     }
@@ -367,46 +366,46 @@ pub trait TrafficEnv {
         true
     }
 
-    /// The time that faults of the machine add to the answer of a health endpoint.
-    fn health_delay(&self, _machine: EndpointId, _what: MachineService) -> Span {
+    /// The time that faults of the machine add to the response of a health endpoint.
+    fn health_delay(&self, _machine: EndpointId, _service: MachineService) -> Span {
         Span::ZERO
     }
 
-    /// The answer of a listening process to a health check.
+    /// The response of a listening process to a health check.
     fn health(
         &self,
         machine: EndpointId,
-        what: MachineService,
+        service: MachineService,
         probe: HealthProbe,
     ) -> HealthResponse;
 
-    /// A request reaches the machine that serves it.
+    /// Serves a request that has reached its machine.
     fn serve(&mut self, request: ServedRequest, machine: EndpointId) -> ServeResult;
 
-    /// The times of a request, if it is certain that each is below the limit whatever is drawn, and that it gets a good
-    /// answer without an event. They come from the random bits of `luck`, distributed as those of [`Self::round_trip`]
-    /// and [`Self::serve`]. An environment that gives times must call
-    /// [`SimTraffic::ways_changed`](crate::traffic::SimTraffic::ways_changed) when they no longer hold.
+    /// The fast path: returns a request's times if, for any random draws, each is below the limit and the request
+    /// succeeds without an event. The times come from the random bits in `luck`, and are distributed like those of
+    /// [`Self::round_trip`] and [`Self::serve`]. An environment that returns times must call
+    /// [`SimTraffic::paths_changed`](crate::traffic::SimTraffic::paths_changed) when they are no longer valid.
     ///
     /// # Errors
-    /// The first part of the way of which that is not certain. An error is always safe.
-    fn clear_way(
+    /// The first part of the path for which that is not certain. Returning an error is always safe.
+    fn fast_path(
         &self,
         _request: ServedRequest,
-        _way: RequestWay,
+        _path: RequestPath,
         _luck: [u64; 2],
-    ) -> Result<WayTimes, UnclearPart> {
-        Err(UnclearPart::Front)
+    ) -> Result<PathTimes, UncertainPart> {
+        Err(UncertainPart::Front)
     }
 
     /// Reports an event for the timeline.
     fn note(&mut self, note: TrafficNote);
 
-    /// The round trip, if both directions are open. An implementation may have a faster way.
+    /// The round-trip time, if both directions are open. An implementation may compute it faster.
     fn round_trip(&mut self, from: PathEnd, to: PathEnd) -> Option<Span> {
         match (self.path(from, to), self.path(to, from)) {
-            (PathState::Open { one_way: there }, PathState::Open { one_way: back }) => {
-                Some(there + back)
+            (PathState::Open { one_way: outbound }, PathState::Open { one_way: inbound }) => {
+                Some(outbound + inbound)
             }
             (PathState::Blackhole, _) | (_, PathState::Blackhole) => None,
         }

@@ -1,7 +1,6 @@
-//! The flow of requests: begin, continue, time out, end.
+//! The lifecycle of requests: they start, advance, time out and finish.
 //!
-//! Must not know what happens to a request on its way (`journey`), nor when a client tries again
-//! (`retry`).
+//! Must not know what happens to a request in flight (`journey`), nor when a client retries (`retry`).
 
 use super::SimTraffic;
 use crate::ids::{EndpointId, ListenerId};
@@ -13,17 +12,17 @@ use crate::traffic::stats::{FailedRequest, RequestError, ServiceChange};
 use quorate_manifest::time::Span;
 
 impl SimTraffic {
-    /// A request begins now. Those after it are worked out as far as their way is clear.
+    /// Starts a request now, and precomputes the following requests as long as they can take the fast path.
     #[inline(never)]
     pub(super) fn arrive<G: TrafficEnv>(&mut self, env: &mut G, population: u16, start: u16) {
         let (now, at) = (env.now(), usize::from(population));
         if self.populations[at].start != start {
             return;
         }
-        self.count_first_answers(now);
+        self.count_first_responses(now);
         let clients = &mut self.populations[at];
         clients.ahead.count(&mut clients.stats, now);
-        clients.stats.begun += 1;
+        clients.stats.started += 1;
         let draw = clients.next_request(self.front_end.resolvers_of(&clients.settings));
         let kept = draw
             .connection
@@ -36,19 +35,19 @@ impl SimTraffic {
         env.after(next.since(now), TrafficEvent::Arrival { population, start });
     }
 
-    /// Gives a request that has begun its id and its deadline. Returns its slot.
+    /// Gives a request that has started its ID and its deadline. Returns its slot.
     #[inline(always)]
     pub(super) fn open<G: TrafficEnv>(&mut self, env: &mut G, mut journey: RequestJourney) -> u32 {
         let slot = self.free.pop().unwrap_or(self.journeys.len() as u32);
-        let before = self.journeys.get_mut(slot as usize);
-        let generation = before
+        let previous = self.journeys.get_mut(slot as usize);
+        let generation = previous
             .as_ref()
             .map_or(0, |it| it.id.generation.wrapping_add(1));
         journey.id = RequestId { slot, generation };
         let clients = &mut self.populations[usize::from(journey.population)];
-        clients.await_deadline(env, journey.population, journey.id, journey.deadline);
-        match before {
-            Some(before) => *before = journey,
+        clients.add_deadline(env, journey.population, journey.id, journey.deadline);
+        match previous {
+            Some(previous) => *previous = journey,
             None => self.journeys.push(journey),
         }
         slot
@@ -63,22 +62,22 @@ impl SimTraffic {
         }
     }
 
-    /// One pass through the stages of a request. If it needs another, returns how far it is ahead of the clock.
-    /// Most need one, so the loop stays outside: the compiler would load all settings before it.
+    /// Makes one pass through the stages of a request. If another is needed, returns how far it is ahead of the clock.
+    /// Most requests need one pass, so the loop is in the caller: here the compiler would load all settings before it.
     #[inline(never)]
     fn pass<G: TrafficEnv>(&mut self, env: &mut G, slot: u32, ahead: Span) -> Option<Span> {
         let journey = &mut self.journeys[slot as usize];
         let settings = &self.populations[usize::from(journey.population)].settings;
         let wait = match journey.pass(settings, &mut self.front_end, env, ahead) {
-            (JourneyStep::On(takes), ahead) => return Some(ahead + takes),
-            (JourneyStep::Wait(takes), ahead) => ahead + takes,
+            (JourneyStep::Continue(delay), ahead) => return Some(ahead + delay),
+            (JourneyStep::Wait(delay), ahead) => ahead + delay,
             (JourneyStep::Park, _) => return None,
             (JourneyStep::Done(outcome), Span::ZERO) => {
                 self.finish(env, slot, outcome);
                 return None;
             }
             (JourneyStep::Done(outcome), ahead) => {
-                journey.end_later(outcome);
+                journey.finish_later(outcome);
                 ahead
             }
         };
@@ -86,13 +85,13 @@ impl SimTraffic {
         None
     }
 
-    /// Ends the requests of a population that have timed out.
+    /// Finishes the requests of a population that have timed out.
     pub(super) fn expire<G: TrafficEnv>(&mut self, env: &mut G, population: u16) {
         let now = env.now();
         if self.populations[usize::from(population)].deadline_at != Some(now) {
-            return; // an earlier one took its place
+            return; // superseded by an earlier deadline
         }
-        self.count_answers(now);
+        self.count_responses(now);
         loop {
             let clients = &mut self.populations[usize::from(population)];
             let Some(&(id, deadline)) = clients.pending.front() else {
@@ -131,7 +130,7 @@ impl SimTraffic {
                 outcome.is_ok().then(|| journey.established());
         }
         let (start, end) = (journey.started, env.now());
-        let fortune = match outcome {
+        let change = match outcome {
             Ok(()) => clients.stats.succeed(start, end),
             Err(cause) => clients.stats.fail(FailedRequest {
                 start,
@@ -140,7 +139,7 @@ impl SimTraffic {
                 cause,
             }),
         };
-        match (fortune, outcome) {
+        match (change, outcome) {
             (ServiceChange::Same, _) | (ServiceChange::Fails, Ok(())) => {}
             (ServiceChange::Fails, Err(cause)) => {
                 env.note(TrafficNote::PopulationFails { population, cause });
@@ -157,32 +156,32 @@ impl SimTraffic {
         &mut self,
         env: &mut G,
         at: BackendRef,
-        fell: Option<EndpointId>,
+        went_down: Option<EndpointId>,
     ) {
-        let Some(machine) = fell else {
+        let Some(machine) = went_down else {
             return;
         };
         let forward = self
             .front_end
             .load_balancers
-            .forward(at.load_balancer, at.role);
+            .forward(at.load_balancer, at.listener);
         if forward.is_some_and(|forward| forward.settings.shutdown_sessions) {
-            self.end_connections(env, at.load_balancer, machine, Some(at.role));
+            self.end_connections(env, at.load_balancer, machine, Some(at.listener));
         }
     }
 
-    /// Ends the established connections of a load balancer to a backend: those of one role, or all.
+    /// Closes a load balancer's established connections to a backend, for one listener or for all.
     pub fn end_connections<G: TrafficEnv>(
         &mut self,
         env: &mut G,
         load_balancer: EndpointId,
         machine: EndpointId,
-        role: Option<ListenerId>,
+        listener: Option<ListenerId>,
     ) {
-        self.watch_answers(env);
-        let has_role = |own: ListenerId| role.is_none_or(|role| role == own);
+        self.schedule_responses(env);
+        let has_listener = |own: ListenerId| listener.is_none_or(|listener| listener == own);
         for clients in &mut self.populations {
-            if !has_role(clients.settings.role) {
+            if !has_listener(clients.settings.listener) {
                 continue;
             }
             for connection in &mut clients.connections {
@@ -196,14 +195,14 @@ impl SimTraffic {
         for slot in 0..self.journeys.len() {
             let journey = &self.journeys[slot];
             let settings = &self.populations[usize::from(journey.population)].settings;
-            let concerned = journey.is_open
-                && has_role(settings.role)
+            let is_affected = journey.is_open
+                && has_listener(settings.listener)
                 && journey.goes_through(load_balancer, machine);
             let ends = (
                 PathEnd::Machine(load_balancer),
                 PathEnd::Client(settings.site),
             );
-            if concerned && matches!(env.path(ends.0, ends.1), PathState::Open { .. }) {
+            if is_affected && matches!(env.path(ends.0, ends.1), PathState::Open { .. }) {
                 self.finish(env, slot as u32, Err(RequestError::Reset));
             }
         }

@@ -9,28 +9,28 @@ use quorate_manifest::time::Span;
 /// `tcp-ut` in the configuration of Quorate's load balancers.
 const USER_TIMEOUT: Span = Span::from_secs(10);
 
-/// The settings of a forwarded role and its health checks, with HAProxy's terms.
+/// The settings of a forwarded listener and its health checks, in HAProxy's terms.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ForwardSettings {
     /// The service of the backends.
     pub service: MachineService,
-    /// The endpoint that a check asks.
+    /// The endpoint that a check queries.
     pub probe: HealthProbe,
     /// `inter`: time between checks of a backend that is fully up.
     pub interval: Span,
-    /// `fastinter`: time between checks while its state may change.
+    /// `fastinter`: time between checks while a backend's state may change.
     pub fast_interval: Span,
     /// `downinter`: time between checks of a backend that is down.
     pub down_interval: Span,
     /// The connect timeout of a check. HAProxy: `inter`; with `timeout check`, the smaller of
     /// `timeout connect` and `inter`.
     pub check_connect_timeout: Span,
-    /// The timeout of the answer to a check, counted from the connection. A check that only connects
-    /// has none. HAProxy: `inter`, or `timeout check`.
+    /// The timeout for the response to a check, counted from the connection. A check that only connects has none.
+    /// HAProxy: `inter`, or `timeout check`.
     pub check_timeout: Span,
     /// `fall`: failed checks until a backend is down.
     pub fall: u8,
-    /// `rise`: successful checks until it is up again.
+    /// `rise`: successful checks until a backend is up again.
     pub rise: u8,
     /// `timeout connect`: the timeout of one attempt to connect to a backend.
     pub connect_timeout: Span,
@@ -51,11 +51,11 @@ pub struct ForwardSettings {
 }
 
 impl ForwardSettings {
-    /// The settings of a role in the manifest.
+    /// The settings of a listener in the manifest.
     ///
-    /// A backend is up as long as it accepts connections: the protocol of a workload is not known,
-    /// and if the check of an API server included etcd, all would go down at once while etcd has no
-    /// leader, and clients would not even get an error.
+    /// A backend is up as long as it accepts connections. The protocol of a workload is not known. And if the check of
+    /// an API server included etcd, all API servers would go down at once while etcd has no leader, and clients would
+    /// not even get an error.
     #[must_use]
     pub fn of(kind: LbKind, check: &BackendCheck) -> Self {
         let interval = check.interval.0;
@@ -75,17 +75,16 @@ impl ForwardSettings {
             connect_timeout: check.connect_timeout.0,
             retries: 3,
             redispatch: true,
-            // Connections to workloads stay open: a pod that no longer listens may still answer.
+            // Connections to workloads stay open: a pod that no longer listens may still respond.
             shutdown_sessions: kind == LbKind::Api,
             user_timeout: Some(USER_TIMEOUT),
             prefer_with_etcd: kind == LbKind::Api,
         }
     }
 
-    /// The checks that find backends with a working etcd, if those are preferred. In reality each
-    /// node checks its own API server and load balancers ask the node at the same interval; here
-    /// that is one check.
-    pub(super) fn checking_etcd(&self) -> Option<Self> {
+    /// The settings of the checks that find backends with a working etcd, if those are preferred. In reality each node
+    /// checks its own API server, and load balancers query the node at the same interval; here that is one check.
+    pub(super) fn etcd_checks(&self) -> Option<Self> {
         self.prefer_with_etcd.then_some(Self {
             probe: HealthProbe::Ready,
             shutdown_sessions: false,

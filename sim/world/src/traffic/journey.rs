@@ -1,12 +1,11 @@
-//! A request on its way: name, connection, load balancer, backend, answer.
+//! A request in flight: DNS lookup, connection, load balancer, backend, response.
 //!
-//! A state machine. Without faults it runs ahead of the clock and needs one timer; at a fault it
-//! stops, and continues when a packet would be sent again. Must not know statistics: `flow` records
-//! its result.
+//! The request is a state machine. Without faults it runs ahead of the clock and needs one timer. At a fault it stops,
+//! and continues when a packet would be retransmitted. Must not know statistics: `flow` records its result.
 
-mod clear_way;
 mod connecting;
 mod exchange;
+mod fast_path;
 
 use super::draws::RequestDraw;
 use crate::ids::EndpointId;
@@ -24,54 +23,53 @@ pub(crate) type RequestResult = Result<(), RequestError>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum JourneyStage {
-    /// Its client pauses before the next attempt.
+    /// The client pauses before the next attempt.
     BackOff,
-    /// It uses a connection that was kept open.
+    /// The client reuses a keep-alive connection.
     Reuse,
-    /// It resolves the name.
-    Resolve { silences: u8 },
-    /// It connects to an address.
+    /// The client resolves the host name, after `timeouts` queries that got no response.
+    Resolve { timeouts: u8 },
+    /// The client connects to an address.
     Connect,
     /// The load balancer connects to a backend.
     Dial,
-    /// TLS handshake and request are sent.
+    /// The TLS handshake and the request are sent.
     Travel,
-    /// The request reaches the backend, after `sent_again` repetitions.
-    Serve { sent_again: u8 },
-    /// The environment answers later.
+    /// The request reaches the backend, after `resends` retransmissions.
+    Serve { resends: u8 },
+    /// The environment responds later.
     Waiting,
-    /// The answer returns, after `sent_again` repetitions.
-    Return { ok: bool, sent_again: u8 },
-    /// It ends at the next timer.
+    /// The response returns, after `resends` retransmissions.
+    Return { ok: bool, resends: u8 },
+    /// The request finishes at its next timer.
     Ended(RequestResult),
 }
 
 /// The result of one step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum JourneyStep {
-    /// The next stage begins after this time, counted from the request's own clock.
-    On(Span),
+    /// The next stage starts after this time, counted on the request's own clock.
+    Continue(Span),
     /// The request waits for this time.
     Wait(Span),
     /// The request waits for the environment.
     Park,
-    /// The request has ended.
+    /// The request has finished.
     Done(RequestResult),
 }
 
-/// Time between checks whether a frozen process runs again.
+/// The interval between checks of whether a frozen process is running again.
 const PATH_POLL: Span = Span::from_ms(20);
 
-/// No machine.
 const NO_MACHINE: EndpointId = EndpointId(u16::MAX);
 
-/// A request gets its id when it is opened.
+/// The placeholder ID of a request until it is opened.
 const NO_ID: RequestId = RequestId {
     slot: u32::MAX,
     generation: 0,
 };
 
-/// A request on its way.
+/// A request in flight.
 #[derive(Debug, Clone)]
 pub(crate) struct RequestJourney {
     pub(crate) id: RequestId,
@@ -81,7 +79,7 @@ pub(crate) struct RequestJourney {
     pub(crate) started: Time,
     pub(crate) deadline: Time,
     pub(crate) kept_connection: Option<u16>,
-    /// Failed attempts that its client did not accept.
+    /// The number of failed attempts that the client has retried.
     pub(crate) retries: u8,
     seed: u64,
     resolver: u16,
@@ -97,7 +95,7 @@ pub(crate) struct RequestJourney {
     client_trip: Span,
     backend_trip: Span,
     pod_trip: Span,
-    /// The version of the environment in which its path was open.
+    /// The version of the environment in which the request's path was last open.
     env_version: u32,
     is_lost: bool,
     is_reused: bool,
@@ -117,7 +115,7 @@ impl RequestJourney {
     ) -> Self {
         let stage = match connection {
             Some(_) => JourneyStage::Reuse,
-            None => JourneyStage::Resolve { silences: 0 },
+            None => JourneyStage::Resolve { timeouts: 0 },
         };
         Self {
             id: NO_ID,
@@ -148,7 +146,7 @@ impl RequestJourney {
         }
     }
 
-    /// Its connection, to be kept open.
+    /// The request's connection, to be kept alive.
     pub(crate) fn established(&self) -> KeptConnection {
         KeptConnection {
             load_balancer: self.load_balancer,
@@ -157,7 +155,7 @@ impl RequestJourney {
         }
     }
 
-    /// Whether it has an established connection through this load balancer to this backend.
+    /// Whether the request has an established connection through this load balancer to this backend.
     pub(crate) fn goes_through(&self, load_balancer: EndpointId, backend: EndpointId) -> bool {
         let established = match self.stage {
             JourneyStage::Travel
@@ -170,34 +168,34 @@ impl RequestJourney {
         established && self.load_balancer == load_balancer && self.backend == backend
     }
 
-    /// Whether this machine is the load balancer or the backend of its connection.
+    /// Whether this machine is the load balancer or the backend of the request's connection.
     pub(crate) fn is_carried_by(&self, machine: EndpointId) -> bool {
         let dialling = self.stage == JourneyStage::Dial && self.load_balancer == machine;
         let through = self.load_balancer == machine || self.backend == machine;
         dialling || (through && self.goes_through(self.load_balancer, self.backend))
     }
 
-    /// The load balancer that it has reached.
+    /// The load balancer that the request has reached.
     pub(crate) fn balancer(&self) -> EndpointId {
         self.load_balancer
     }
 
-    /// A machine has lost its state: a request through it never gets an answer.
+    /// Records that a machine has lost its state, so that a request through it never gets a response.
     pub(crate) fn machine_lost(&mut self, machine: EndpointId) {
         self.is_lost |= self.is_carried_by(machine);
     }
 
-    /// The environment answers. False if the request no longer waits for it.
+    /// Records the environment's response. Returns its travel time, or `None` if the request no longer waits for it.
     pub(crate) fn served(&mut self, ok: bool) -> Option<Span> {
         if self.stage != JourneyStage::Waiting {
             return None;
         }
-        self.stage = JourneyStage::Return { ok, sent_again: 0 };
+        self.stage = JourneyStage::Return { ok, resends: 0 };
         Some(half(self.trip()))
     }
 
-    /// An attempt has failed, and another one follows. Timers and answers of the old one are void.
-    /// Returns the seed of the new one.
+    /// Prepares the next attempt after a failed one, and returns its seed. Timers and responses of the failed attempt
+    /// are ignored.
     pub(crate) fn back_off(&mut self) -> u64 {
         self.retries += 1;
         self.id.generation = self.id.generation.wrapping_add(1);
@@ -208,14 +206,14 @@ impl RequestJourney {
         self.seed
     }
 
-    /// The next attempt begins with the name.
-    pub(crate) fn begin_again(&mut self, deadline: Time) {
+    /// Starts the next attempt, with a new DNS lookup.
+    pub(crate) fn restart(&mut self, deadline: Time) {
         self.deadline = deadline;
-        self.stage = JourneyStage::Resolve { silences: 0 };
+        self.stage = JourneyStage::Resolve { timeouts: 0 };
     }
 
-    /// Ends it at its next timer.
-    pub(crate) fn end_later(&mut self, outcome: RequestResult) {
+    /// Makes the request finish at its next timer.
+    pub(crate) fn finish_later(&mut self, outcome: RequestResult) {
         self.stage = JourneyStage::Ended(outcome);
     }
 
@@ -224,8 +222,8 @@ impl RequestJourney {
         self.client_trip + self.backend_trip
     }
 
-    /// Goes once through the stages, in the order of a request without faults. `ahead` is how far it is ahead of the
-    /// clock. Returns the step at which it waits or ends; after `On` it is back at an earlier stage.
+    /// Goes through the stages once, in their fault-free order. `ahead` is how far the request is ahead of the clock.
+    /// Returns the step at which it waits or finishes; `Continue` means that it went back to an earlier stage.
     #[inline]
     pub(crate) fn pass<G: TrafficEnv>(
         &mut self,
@@ -240,7 +238,7 @@ impl RequestJourney {
                 match self.stage { $($stage => {})* }
                 $(if let $stage = self.stage {
                     match $step {
-                        JourneyStep::On(takes) => ahead += takes,
+                        JourneyStep::Continue(takes) => ahead += takes,
                         last => return (last, ahead),
                     }
                 })*
@@ -248,16 +246,16 @@ impl RequestJourney {
         }
         steps! {
             JourneyStage::Reuse => self.reuse(settings, front_end, env),
-            JourneyStage::Resolve { silences } => self.resolve(settings, front_end, env, ahead, silences),
+            JourneyStage::Resolve { timeouts } => self.resolve(settings, front_end, env, ahead, timeouts),
             JourneyStage::Connect => self.connect(settings, front_end, env, ahead),
             JourneyStage::Dial => self.dial(settings, front_end, env, ahead),
             JourneyStage::Travel => self.travel(settings, env),
-            JourneyStage::Serve { sent_again } => self.serve(settings, front_end, env, ahead, sent_again),
-            JourneyStage::Return { ok, sent_again } => self.receive(settings, front_end, env, ok, sent_again),
+            JourneyStage::Serve { resends } => self.serve(settings, front_end, env, ahead, resends),
+            JourneyStage::Return { ok, resends } => self.receive(settings, front_end, env, ok, resends),
             JourneyStage::Ended(outcome) => JourneyStep::Done(outcome),
             JourneyStage::Waiting | JourneyStage::BackOff => self.takes_no_step(),
         }
-        (JourneyStep::On(Span::ZERO), ahead)
+        (JourneyStep::Continue(Span::ZERO), ahead)
     }
 
     #[cold]
@@ -265,9 +263,9 @@ impl RequestJourney {
         panic!("a request takes no step in the stage {:?}", self.stage)
     }
 
-    fn fail_after(&mut self, takes: Span, cause: RequestError) -> JourneyStep {
+    fn fail_after(&mut self, delay: Span, cause: RequestError) -> JourneyStep {
         self.stage = JourneyStage::Ended(Err(cause));
-        JourneyStep::On(takes)
+        JourneyStep::Continue(delay)
     }
 
     #[inline(always)]

@@ -1,4 +1,4 @@
-//! Load balancers with the roles that they forward.
+//! Load balancers and the listeners that they forward.
 //!
 //! Must not know timers or the network; `port_forward` has the behavior of one listener.
 
@@ -14,7 +14,7 @@ use quorate_model::dns_checks::{RANK_IF_AVOIDED, RANK_PER_EMPTY_LISTENER};
 #[derive(Debug, Clone, Default)]
 pub(crate) struct LoadBalancerSet {
     machines: Vec<Vec<Option<PortForward>>>,
-    /// Settings or backends have changed since this was last cleared.
+    /// Whether settings or backends have changed since this flag was last cleared.
     pub(super) has_changed: bool,
 }
 
@@ -22,31 +22,32 @@ impl LoadBalancerSet {
     pub(crate) fn forward(
         &mut self,
         machine: EndpointId,
-        role: ListenerId,
+        listener: ListenerId,
     ) -> Option<&mut PortForward> {
-        let roles = self.machines.get_mut(usize::from(machine))?;
-        roles.get_mut(usize::from(role))?.as_mut()
+        let listeners = self.machines.get_mut(usize::from(machine))?;
+        listeners.get_mut(usize::from(listener))?.as_mut()
     }
 
-    /// The list of a backend.
-    pub(super) fn watched(&mut self, at: BackendRef) -> Option<&mut BackendList> {
-        self.forward(at.load_balancer, at.role)?
-            .watched(at.with_etcd)
+    /// The list that contains a backend.
+    pub(super) fn backend_list(&mut self, at: BackendRef) -> Option<&mut BackendList> {
+        self.forward(at.load_balancer, at.listener)?
+            .backend_list(at.with_etcd)
     }
 
-    /// Whether a role has a backend that is up.
-    pub(crate) fn has_live(&self, machine: EndpointId, role: ListenerId) -> bool {
+    /// Whether a listener has a backend that is up.
+    pub(crate) fn has_live(&self, machine: EndpointId, listener: ListenerId) -> bool {
         let forward = self
             .machines
             .get(usize::from(machine))
-            .and_then(|roles| roles.get(usize::from(role))?.as_ref());
+            .and_then(|listeners| listeners.get(usize::from(listener))?.as_ref());
         forward.is_some_and(|forward| !forward.is_empty())
     }
 
-    /// Whether a request for the readiness of a role's backends can succeed.
-    pub(crate) fn has_ready(&self, machine: EndpointId, role: ListenerId) -> bool {
-        let roles = self.machines.get(usize::from(machine));
-        let forward = roles.and_then(|roles| roles.get(usize::from(role))?.as_ref());
+    /// Whether a readiness request to a listener's backends can succeed.
+    pub(crate) fn has_ready(&self, machine: EndpointId, listener: ListenerId) -> bool {
+        let listeners = self.machines.get(usize::from(machine));
+        let forward =
+            listeners.and_then(|listeners| listeners.get(usize::from(listener))?.as_ref());
         forward.is_some_and(|it| it.lists().all(|(_, backends)| !backends.is_empty()))
     }
 
@@ -67,21 +68,21 @@ impl LoadBalancerSet {
     pub(crate) fn steer(
         &mut self,
         machine: EndpointId,
-        role: ListenerId,
+        listener: ListenerId,
         steering: &BackendSteering,
     ) {
         self.has_changed = true;
-        let forward = self.forward(machine, role).into_iter();
+        let forward = self.forward(machine, listener).into_iter();
         for (_, backends) in forward.flat_map(PortForward::lists_mut) {
             backends.steer(steering);
         }
     }
 
-    /// Sets how a role is forwarded; a load balancer that forwards it already reloads.
+    /// Sets how a listener is forwarded. A load balancer that already forwards it reloads.
     pub(crate) fn set_forward(
         &mut self,
         machine: EndpointId,
-        role: ListenerId,
+        listener: ListenerId,
         settings: ForwardSettings,
     ) {
         assert!(
@@ -89,82 +90,82 @@ impl LoadBalancerSet {
             "rise and fall begin at 1"
         );
         self.has_changed = true;
-        let (machine, role) = (usize::from(machine), usize::from(role));
+        let (machine, listener) = (usize::from(machine), usize::from(listener));
         if self.machines.len() <= machine {
             self.machines.resize_with(machine + 1, Vec::new);
         }
-        let roles = &mut self.machines[machine];
-        if roles.len() <= role {
-            roles.resize_with(role + 1, || None);
+        let listeners = &mut self.machines[machine];
+        if listeners.len() <= listener {
+            listeners.resize_with(listener + 1, || None);
         }
-        match &mut roles[role] {
+        match &mut listeners[listener] {
             Some(forward) => forward.reload(settings),
-            None => roles[role] = Some(PortForward::new(settings)),
+            None => listeners[listener] = Some(PortForward::new(settings)),
         }
     }
 
     /// See [`PortForward::set`].
     ///
     /// # Panics
-    /// If the role is not forwarded there.
+    /// If the load balancer does not forward the listener.
     pub(crate) fn set_backends(
         &mut self,
         load_balancer: EndpointId,
-        role: ListenerId,
+        listener: ListenerId,
         machines: &[EndpointId],
     ) -> Vec<BackendRef> {
         self.has_changed = true;
-        let forward = self.forward(load_balancer, role);
+        let forward = self.forward(load_balancer, listener);
         let forward = forward.expect("backends of a role that is not forwarded");
         let mut new = Vec::new();
-        for (whole, backends) in forward.lists_mut() {
+        for (with_etcd, backends) in forward.lists_mut() {
             new.extend(
                 backends
                     .set(machines)
                     .into_iter()
                     .map(|(slot, serial)| BackendRef {
                         load_balancer,
-                        role,
+                        listener,
                         slot,
                         serial,
-                        with_etcd: whole,
+                        with_etcd,
                     }),
             );
         }
         new
     }
 
-    /// A load balancer's process has restarted.
+    /// Resets the health checks of a load balancer whose process has restarted.
     pub(crate) fn restarted(&mut self, machine: EndpointId) {
         self.has_changed = true;
-        let roles = self.machines.get_mut(usize::from(machine));
-        for forward in roles.into_iter().flatten().flatten() {
+        let listeners = self.machines.get_mut(usize::from(machine));
+        for forward in listeners.into_iter().flatten().flatten() {
             for (_, backends) in forward.lists_mut() {
                 backends.restart();
             }
         }
     }
 
-    /// Removes a load balancer with all its roles.
+    /// Removes a load balancer with all its listeners.
     pub(crate) fn remove(&mut self, machine: EndpointId) {
         self.has_changed = true;
-        if let Some(roles) = self.machines.get_mut(usize::from(machine)) {
-            roles.clear();
+        if let Some(listeners) = self.machines.get_mut(usize::from(machine)) {
+            listeners.clear();
         }
     }
 
     /// All backends whose checks are paused.
-    pub(crate) fn resting(&self) -> Vec<BackendRef> {
+    pub(crate) fn paused(&self) -> Vec<BackendRef> {
         let mut found = Vec::new();
-        for (load_balancer, roles) in self.machines.iter().enumerate() {
-            for (role, forward) in roles.iter().enumerate() {
-                for (whole, backends) in forward.iter().flat_map(PortForward::lists) {
-                    found.extend(backends.resting().map(|(slot, serial)| BackendRef {
+        for (load_balancer, listeners) in self.machines.iter().enumerate() {
+            for (listener, forward) in listeners.iter().enumerate() {
+                for (with_etcd, backends) in forward.iter().flat_map(PortForward::lists) {
+                    found.extend(backends.paused().map(|(slot, serial)| BackendRef {
                         load_balancer: EndpointId::at(load_balancer),
-                        role: ListenerId::at(role),
+                        listener: ListenerId::at(listener),
                         slot,
                         serial,
-                        with_etcd: whole,
+                        with_etcd,
                     }));
                 }
             }

@@ -16,24 +16,24 @@ pub(crate) struct PopulationState {
     pub(crate) settings: PopulationSettings,
     pub(crate) stats: RequestStats,
     pub(crate) connections: Vec<Option<KeptConnection>>,
-    /// Counts starts and stops: arrivals of earlier ones are void; odd while clients send requests. It grows by
-    /// two when requests are taken back.
+    /// Counts starts and stops, so that earlier arrival timers are ignored. It is odd while the clients send requests,
+    /// and grows by two when requests are rolled back.
     pub(crate) start: u16,
-    /// Requests in order of their deadlines; some have ended already.
+    /// Requests ordered by deadline. Some of them have already finished.
     pub(crate) pending: VecDeque<(RequestId, Time)>,
-    /// When they are checked next.
+    /// When the deadlines are checked next.
     pub(crate) deadline_at: Option<Time>,
     pub(crate) ahead: RequestsAhead,
     pub(crate) draws: ArrivalDraws,
-    weight: u64,
+    total_weight: u64,
 }
 
 const MILLIONTHS: u64 = 1_000_000;
 
 impl PopulationState {
     pub(crate) fn new(seed: Seed, number: u16, settings: PopulationSettings) -> Self {
-        let weight = settings.os_mix.iter().map(|(_, w)| u64::from(*w)).sum();
-        assert!(weight > 0, "a population of clients without a system");
+        let total_weight = settings.os_mix.iter().map(|(_, w)| u64::from(*w)).sum();
+        assert!(total_weight > 0, "a population of clients without a system");
         assert!(
             settings.interval > Span::ZERO,
             "requests without a gap between them"
@@ -49,7 +49,7 @@ impl PopulationState {
                 gaps: seed.stream_of(u64::from(number), "traffic-arrivals"),
                 request_seeds: seed.stream_of(u64::from(number), "traffic-requests"),
             },
-            weight,
+            total_weight,
             settings,
         }
     }
@@ -58,8 +58,8 @@ impl PopulationState {
         self.start % 2 == 1
     }
 
-    /// An attempt has begun: its deadline ends it if nothing else does.
-    pub(crate) fn await_deadline<G: TrafficEnv>(
+    /// Registers the deadline of an attempt that has started.
+    pub(crate) fn add_deadline<G: TrafficEnv>(
         &mut self,
         env: &mut G,
         population: u16,
@@ -67,10 +67,10 @@ impl PopulationState {
         deadline: Time,
     ) {
         match self.pending.back() {
-            // It began ahead of the clock.
+            // The request was started ahead of the clock, so its deadline is out of order.
             Some((_, last)) if *last > deadline => {
-                let place = self.pending.partition_point(|(_, it)| *it <= deadline);
-                self.pending.insert(place, (request, deadline));
+                let index = self.pending.partition_point(|(_, it)| *it <= deadline);
+                self.pending.insert(index, (request, deadline));
             }
             _ => self.pending.push_back((request, deadline)),
         }
@@ -94,7 +94,7 @@ impl PopulationState {
     #[inline(always)]
     pub(crate) fn next_request(&mut self, resolvers: u16) -> RequestDraw {
         let rng = self.draws.request_seeds.bits();
-        let mut ticket = below(rng, self.weight);
+        let mut ticket = below(rng, self.total_weight);
         let mut os = self.settings.os_mix[0].0;
         for &(candidate, weight) in &self.settings.os_mix {
             os = candidate;
@@ -103,23 +103,23 @@ impl PopulationState {
             }
             ticket -= u64::from(weight);
         }
-        let lines = self.connections.len() as u64;
-        let kept = || (self.settings.keep_alive * MILLIONTHS as f64) as u64;
-        let keeps = lines > 0 && draw(rng, KEEP_ALIVE, MILLIONTHS) < kept();
+        let pool_size = self.connections.len() as u64;
+        let threshold = || (self.settings.keep_alive * MILLIONTHS as f64) as u64;
+        let reuses = pool_size > 0 && draw(rng, KEEP_ALIVE, MILLIONTHS) < threshold();
         RequestDraw {
             seed: rng,
             os,
             resolver: below(rng << 32, u64::from(resolvers)) as u16,
-            connection: keeps.then(|| draw(rng, CONNECTION, lines) as u16),
+            connection: reuses.then(|| draw(rng, CONNECTION, pool_size) as u16),
         }
     }
 }
 
 impl SimTraffic {
-    /// Adds clients that send no requests yet; returns their number, from 0.
+    /// Adds a population that sends no requests yet; returns its number, from 0.
     ///
     /// # Panics
-    /// If the interval is zero or no system has a weight.
+    /// If the interval is zero or no operating system has a weight.
     pub fn add_population(&mut self, settings: PopulationSettings) -> u16 {
         let number = self.populations.len() as u16;
         self.populations
@@ -127,9 +127,9 @@ impl SimTraffic {
         number
     }
 
-    /// Clients begin to send requests, unless they do already.
+    /// Makes a population start sending requests, unless it already does.
     pub fn start(&mut self, env: &mut impl TrafficEnv, population: u16) {
-        self.take_back(env);
+        self.roll_back(env);
         let clients = &mut self.populations[usize::from(population)];
         if !clients.is_running() {
             clients.start = clients.start.wrapping_add(1);
@@ -141,9 +141,9 @@ impl SimTraffic {
         }
     }
 
-    /// Clients send no new requests; requests under way continue.
+    /// Makes a population stop sending new requests. Requests in flight continue.
     pub fn stop(&mut self, population: u16) {
-        self.ways_changed();
+        self.paths_changed();
         let clients = &mut self.populations[usize::from(population)];
         if clients.is_running() {
             clients.start = clients.start.wrapping_add(1);
@@ -162,16 +162,16 @@ impl SimTraffic {
         &self.populations[usize::from(population)].stats
     }
 
-    /// Marks the current time, for which all populations record when requests succeed again:
+    /// Marks the current time. Each population records its first success after it: see
     /// [`RequestStats::first_success_after`].
     pub fn mark(&mut self, env: &mut impl TrafficEnv) {
-        self.take_back(env);
+        self.roll_back(env);
         for clients in &mut self.populations {
             clients.stats.mark(env.now());
         }
     }
 
-    /// Latencies of requests that begin from now on are kept apart: [`RequestStats::latencies`].
+    /// Records the latencies of requests that start from now on separately: see [`RequestStats::latencies`].
     pub fn begin_part(&mut self, env: &impl TrafficEnv) {
         for clients in &mut self.populations {
             clients.stats.begin_part(env.now());

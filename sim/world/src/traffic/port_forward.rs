@@ -5,14 +5,12 @@ use super::forward::ForwardSettings;
 use super::steering::BackendSteering;
 use crate::ids::EndpointId;
 
-/// A forwarded role.
+/// A forwarded listener.
 #[derive(Debug, Clone)]
 pub(crate) struct PortForward {
     pub(crate) settings: ForwardSettings,
-    /// The backends.
     backends: BackendList,
-    /// The same backends with checks that include etcd: a section of its own in HAProxy's
-    /// configuration.
+    /// The same backends with checks that include etcd. They have their own section in HAProxy's configuration.
     with_etcd: Option<BackendList>,
 }
 
@@ -21,11 +19,11 @@ impl PortForward {
         Self {
             settings,
             backends: BackendList::new(settings),
-            with_etcd: settings.checking_etcd().map(BackendList::new),
+            with_etcd: settings.etcd_checks().map(BackendList::new),
         }
     }
 
-    /// The next backend; not `avoid` if there is another.
+    /// Picks the next backend, and skips `avoid` if there is another backend.
     pub(crate) fn pick(&mut self, avoid: Option<EndpointId>) -> Option<EndpointId> {
         self.preferred().pick(avoid)
     }
@@ -34,12 +32,12 @@ impl PortForward {
     #[inline(always)]
     pub(super) fn preferred(&mut self) -> &mut BackendList {
         match &mut self.with_etcd {
-            Some(whole) if whole.is_partly_up() => whole,
+            Some(with_etcd) if with_etcd.is_partly_up() => with_etcd,
             _ => &mut self.backends,
         }
     }
 
-    /// Whether another backend than this is up.
+    /// Whether a backend other than `machine` is up.
     pub(crate) fn has_other(&self, machine: EndpointId) -> bool {
         self.backends.has_other(machine)
     }
@@ -53,8 +51,8 @@ impl PortForward {
     }
 
     /// The list that a check belongs to: backends with etcd, or all.
-    pub(super) fn watched(&mut self, whole: bool) -> Option<&mut BackendList> {
-        if whole {
+    pub(super) fn backend_list(&mut self, with_etcd: bool) -> Option<&mut BackendList> {
+        if with_etcd {
             self.with_etcd.as_mut()
         } else {
             Some(&mut self.backends)
@@ -66,18 +64,18 @@ impl PortForward {
         std::iter::once((false, &self.backends)).chain(self.with_etcd.iter().map(|it| (true, it)))
     }
 
-    /// Both lists, mutable.
+    /// Like `lists`, but mutable.
     pub(super) fn lists_mut(&mut self) -> impl Iterator<Item = (bool, &mut BackendList)> {
         std::iter::once((false, &mut self.backends))
             .chain(self.with_etcd.iter_mut().map(|it| (true, it)))
     }
 
-    /// The process reloads with these settings.
+    /// Reloads the listener with new settings.
     pub(super) fn reload(&mut self, settings: ForwardSettings) {
         self.settings = settings;
         self.backends.reload(settings);
-        if let (Some(whole), Some(settings)) = (&mut self.with_etcd, settings.checking_etcd()) {
-            whole.reload(settings);
+        if let (Some(with_etcd), Some(settings)) = (&mut self.with_etcd, settings.etcd_checks()) {
+            with_etcd.reload(settings);
         }
     }
 }

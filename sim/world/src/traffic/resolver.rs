@@ -1,8 +1,8 @@
 //! Recursive resolvers and their caches.
 //!
-//! Clients of a site share a group of resolvers; each resolver has its own cache, so expiry is
-//! spread over the TTL. Must not know what clients do with an answer. An application with its own
-//! cache (a JVM keeps answers for 30 s, or for ever) is a group with a minimum TTL.
+//! Clients of a site share a group of resolvers; each resolver has its own cache, so expiry is spread over the TTL.
+//! Must not know what clients do with an answer. An application with its own cache (a JVM keeps answers for 30 s, or
+//! forever) is modelled as a group with a minimum TTL.
 
 use crate::ids::{EndpointId, RecordId};
 use crate::traffic::dns::{AddressList, SimDns};
@@ -10,36 +10,36 @@ use crate::traffic::env::{PathEnd, TrafficEnv};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::Seed;
 
-/// The settings of a group of equal resolvers at one site.
+/// The settings of a group of identical resolvers at one site.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct ResolverSettings {
-    /// Where they are.
+    /// The site of the resolvers.
     pub site: u16,
     /// The number of resolvers; each has its own cache.
     pub resolvers: u16,
-    /// Whether they cache answers; if not, they are the clients' own libraries.
+    /// Whether the resolvers cache answers. If not, they stand for the clients' own resolver libraries.
     pub caches: bool,
     /// The minimum time for which an answer is cached.
     pub ttl_floor: Span,
     /// The share of resolvers that keep answers longer than their TTL: 8.74 % of 8,524 resolvers
     /// (PAM 2023).
     pub extending_share: f64,
-    /// How long those keep an answer with a shorter TTL. The study has no single figure; ten
-    /// minutes is our assumption.
+    /// How long such resolvers keep an answer with a shorter TTL. The study has no single figure; ten minutes is our
+    /// assumption.
     pub extended_ttl: Span,
-    /// How long an expired answer may be used while name servers are silent (RFC 8767).
+    /// How long an expired answer may be used while the name servers are unreachable (RFC 8767).
     pub stale: Option<Span>,
     /// The timeout of one query.
     pub query_timeout: Span,
-    /// Queries without an answer until the name servers count as dead.
+    /// The number of queries without a response after which the name servers count as dead.
     pub attempts: u8,
     /// How long that failure is cached; RFC 2308 allows 5 minutes, common resolvers use 1 to 5 s.
     pub failure_ttl: Span,
 }
 
 impl ResolverSettings {
-    /// Clients that ask the name servers themselves: no cache, and the default timeouts of
-    /// `resolv.conf(5)`, 5 s for each of two queries.
+    /// Clients that query the name servers directly: no cache, and the default timeouts of `resolv.conf(5)`, 5 s for
+    /// each of two queries.
     #[must_use]
     pub fn uncached(site: u16) -> Self {
         Self {
@@ -70,11 +70,11 @@ impl Default for ResolverSettings {
     }
 }
 
-/// A list of addresses that a name server has given. By default the empty one.
+/// The ID of an address list that a name server has returned. The default is the empty list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct AnswerId(u32);
 
-/// All different answers so far. They are few, and caches and requests only keep their numbers.
+/// All distinct answers so far. There are few of them, so caches and requests store only their IDs.
 #[derive(Debug, Clone)]
 struct KnownAnswers(Vec<AddressList>);
 
@@ -101,10 +101,10 @@ impl KnownAnswers {
 struct CachedAnswer {
     answer: AnswerId,
     expires: Time,
-    /// The name servers count as dead until then.
+    /// The name servers count as dead until this time.
     dead_until: Time,
-    /// The name server that is asked first.
-    turn: u16,
+    /// The name server that is queried first.
+    first_server: u16,
 }
 
 #[derive(Debug, Clone)]
@@ -118,7 +118,7 @@ struct ResolverGroup {
 
 impl ResolverGroup {
     #[inline]
-    fn place(&self, resolver: u16, record: RecordId) -> usize {
+    fn index(&self, resolver: u16, record: RecordId) -> usize {
         usize::from(record) * self.extends.len() + usize::from(resolver)
     }
 }
@@ -128,10 +128,10 @@ impl ResolverGroup {
 pub(crate) enum LookupResult {
     /// An answer after this time.
     Answer(AnswerId, Span),
-    /// No answer: ask again after this time.
+    /// No response: query again after this time.
     Retry(Span),
-    /// The name servers are frozen and keep the query: they answer when they run again.
-    Held,
+    /// The name servers are frozen and have queued the query. They respond when they run again.
+    Queued,
     /// SERVFAIL.
     Failed,
 }
@@ -169,7 +169,7 @@ impl ResolverGroups {
         self.answers.0[answer.0 as usize].machines()
     }
 
-    /// Resolves a name; `tries` queries of this lookup had no answer before.
+    /// Resolves a host name. `tries` earlier queries of this lookup got no response.
     #[inline]
     pub(crate) fn look_up(
         &mut self,
@@ -181,7 +181,7 @@ impl ResolverGroups {
     ) -> LookupResult {
         match self.cached((group, resolver), record, env.now()) {
             Some(answer) => LookupResult::Answer(answer, Span::ZERO),
-            None => self.ask(env, dns, (group, resolver), record, tries),
+            None => self.query(env, dns, (group, resolver), record, tries),
         }
     }
 
@@ -194,13 +194,13 @@ impl ResolverGroups {
         now: Time,
     ) -> Option<AnswerId> {
         let known = &self.groups[usize::from(group)];
-        let cached = known.entries.get(known.place(resolver, record))?;
+        let cached = known.entries.get(known.index(resolver, record))?;
         (now < cached.expires).then_some(cached.answer)
     }
 
-    /// Asks the name servers, unless they count as dead.
+    /// Queries the name servers, unless they count as dead.
     #[inline(never)]
-    fn ask(
+    fn query(
         &mut self,
         env: &mut impl TrafficEnv,
         dns: &SimDns,
@@ -210,52 +210,52 @@ impl ResolverGroups {
     ) -> LookupResult {
         let now = env.now();
         let group = &mut self.groups[usize::from(group)];
-        let place = group.place(resolver, record);
-        if group.entries.len() <= place {
-            group.entries.resize(place + 1, CachedAnswer::default());
+        let index = group.index(resolver, record);
+        if group.entries.len() <= index {
+            group.entries.resize(index + 1, CachedAnswer::default());
         }
-        let (settings, cached) = (&group.settings, &mut group.entries[place]);
+        let (settings, cached) = (&group.settings, &mut group.entries[index]);
         if now < cached.dead_until {
             return stale_or_failed(settings, cached, now);
         }
         let record = dns.current_record(record, now);
-        // A resolver with a cache begins with the name server that answered last.
-        let turn = if settings.caches {
-            cached.turn
+        // A resolver with a cache starts with the name server that responded last.
+        let first_server = if settings.caches {
+            cached.first_server
         } else {
             tries.into()
         };
-        let (record, server) = dns.asked_at(record, resolver.wrapping_add(turn));
+        let (record, server) = dns.route_query(record, resolver.wrapping_add(first_server));
         let servers = PathEnd::DnsProvider(dns.provider(record));
-        let is_silent = || !dns.answers(record) || dns.is_frozen(record);
-        let asks_next =
-            dns.is_next_server_down(record, server) || (dns.is_shared(record) && is_silent());
-        if tries < settings.attempts && asks_next {
-            cached.turn = turn.wrapping_add(1);
+        let is_down = || !dns.responds(record) || dns.is_frozen(record);
+        let tries_next =
+            dns.is_next_server_down(record, server) || (dns.is_shared(record) && is_down());
+        if tries < settings.attempts && tries_next {
+            cached.first_server = first_server.wrapping_add(1);
             return LookupResult::Retry(settings.query_timeout);
         }
         let path = env.round_trip(PathEnd::Client(settings.site), servers);
-        let reached = path.filter(|_| !is_silent());
+        let reached = path.filter(|_| !is_down());
         if let Some(trip) = reached {
             let (answer, ttl) = dns.published(record);
             let answer = self.answers.id_of(answer);
-            let mut kept = ttl.max(settings.ttl_floor);
+            let mut cache_ttl = ttl.max(settings.ttl_floor);
             if group.extends[usize::from(resolver)] {
-                kept = kept.max(settings.extended_ttl);
+                cache_ttl = cache_ttl.max(settings.extended_ttl);
             }
             if !settings.caches {
                 return LookupResult::Answer(answer, trip);
             }
             *cached = CachedAnswer {
                 answer,
-                expires: now + trip + kept,
+                expires: now + trip + cache_ttl,
                 dead_until: Time::ZERO,
-                turn,
+                first_server,
             };
             return LookupResult::Answer(answer, trip);
         }
         if path.is_some() && dns.is_frozen(record) {
-            return LookupResult::Held;
+            return LookupResult::Queued;
         }
         if tries < settings.attempts {
             return LookupResult::Retry(settings.query_timeout);

@@ -1,6 +1,6 @@
-//! Answers on their way that nothing can stop. They need no event: they are counted some time after they have arrived.
+//! Responses in flight that are certain to arrive. They need no event, and are counted some time after arrival.
 //!
-//! Whatever could stop one calls [`SimTraffic::watch_answers`] first.
+//! Any change that could stop such a response must call [`SimTraffic::schedule_responses`] first.
 
 use super::SimTraffic;
 use super::env::{RequestId, TrafficEnv, TrafficEvent};
@@ -8,7 +8,7 @@ use super::stats::ServiceChange;
 use quorate_manifest::time::{Span, Time};
 
 impl SimTraffic {
-    /// The next step of a request comes after this time, unless its deadline ends it before.
+    /// Schedules the next step of a request after `wait`, unless its deadline comes first.
     #[inline(always)]
     pub(super) fn wake_after<G: TrafficEnv>(&mut self, env: &mut G, slot: u32, wait: Span) {
         let journey = &self.journeys[slot as usize];
@@ -18,42 +18,42 @@ impl SimTraffic {
         }
         let stats = &self.populations[usize::from(journey.population)].stats;
         if journey.will_succeed(&self.front_end) && !stats.awaits_success() {
-            self.answers.push_back((request, at));
+            self.responses.push_back((request, at));
         } else {
             env.after(wait, TrafficEvent::Wake { request });
         }
     }
 
-    /// Counts the first answers, as far as they have arrived.
+    /// Counts the responses at the front of the queue that have arrived.
     #[inline(always)]
-    pub(super) fn count_first_answers(&mut self, now: Time) {
-        while let Some((request, at)) = self.answers.pop_front_if(|(_, at)| *at <= now) {
-            self.count_answer(request, at);
+    pub(super) fn count_first_responses(&mut self, now: Time) {
+        while let Some((request, at)) = self.responses.pop_front_if(|(_, at)| *at <= now) {
+            self.count_response(request, at);
         }
     }
 
-    /// Counts all answers that have arrived.
-    pub(super) fn count_answers(&mut self, now: Time) {
-        for _ in 0..self.answers.len() {
-            match self.answers.pop_front().expect("counted") {
-                (request, at) if at <= now => self.count_answer(request, at),
-                later => self.answers.push_back(later),
+    /// Counts all responses that have arrived.
+    pub(super) fn count_responses(&mut self, now: Time) {
+        for _ in 0..self.responses.len() {
+            match self.responses.pop_front().expect("counted") {
+                (request, at) if at <= now => self.count_response(request, at),
+                later => self.responses.push_back(later),
             }
         }
     }
 
-    /// Counts those that have arrived, and gives each of the others an event.
-    pub(super) fn watch_answers<G: TrafficEnv>(&mut self, env: &mut G) {
-        self.take_back(env);
+    /// Counts the responses that have arrived, and schedules an event for each of the others.
+    pub(super) fn schedule_responses<G: TrafficEnv>(&mut self, env: &mut G) {
+        self.roll_back(env);
         let now = env.now();
-        self.count_answers(now);
-        while let Some((request, at)) = self.answers.pop_front() {
+        self.count_responses(now);
+        while let Some((request, at)) = self.responses.pop_front() {
             env.after(at.since(now), TrafficEvent::Wake { request });
         }
     }
 
     #[inline(always)]
-    fn count_answer(&mut self, request: RequestId, at: Time) {
+    fn count_response(&mut self, request: RequestId, at: Time) {
         let journey = &mut self.journeys[request.slot as usize];
         assert!(
             journey.is_open && journey.id == request,

@@ -1,39 +1,39 @@
 //! Retries: a client whose request failed sends it again after a pause.
 //!
-//! Each attempt is load for the cluster; results count the user's request once, from the first attempt
-//! to the end of the last. Sources: the standard mode of AWS's clients makes two retries, doubles the
-//! pause and ends at 20 s (AWS CLI user guide, "retries"); the pause is uniform between nothing and
-//! that (Google API extensions, `RetrySettings.BackoffJitter`).
+//! Each attempt is load for the cluster, but results count the user's request once, from the first attempt to the end
+//! of the last. Sources: the standard mode of AWS's clients makes two retries and doubles the pause up to 20 s (AWS CLI
+//! user guide, "retries"); the actual pause is uniform between zero and that value (Google API extensions,
+//! `RetrySettings.BackoffJitter`).
 
 use super::SimTraffic;
 use super::draws::draw;
 use crate::traffic::env::{RequestId, TrafficEnv, TrafficEvent};
 use quorate_manifest::time::Span;
 
-/// No pause is longer, unless the first one is.
+/// The maximum pause, unless the first pause is already longer.
 const PAUSE_MAX: Span = Span::from_secs(20);
 
-/// The draw of the pause; a request has no other with this number.
+/// The number of the draw for the pause. A request has no other draw with this number.
 const PAUSE: u64 = 0;
 
-/// How often a client tries again, and after which pauses.
+/// How often a client retries, and after which pauses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct RetrySettings {
-    /// Attempts after the first.
+    /// The number of attempts after the first.
     pub times: u8,
-    /// The longest pause before the first retry; it doubles with each further one.
+    /// The longest pause before the first retry; it doubles with each further retry.
     pub backoff: Span,
 }
 
 impl RetrySettings {
-    /// The longest pause before a retry, counted from 1.
+    /// The longest pause before retry number `retry`, counted from 1.
     fn longest_pause(self, retry: u8) -> Span {
         let doubled = self.backoff.times(1 << u64::from(retry - 1).min(40));
         doubled.min(PAUSE_MAX.max(self.backoff))
     }
 
-    /// The pause before a retry, counted from 1: a random part of the longest one. `seed` belongs to
-    /// the attempt.
+    /// The pause before retry number `retry`, counted from 1: a random fraction of the longest pause. `seed` is the
+    /// attempt's seed.
     #[must_use]
     pub fn pause(self, retry: u8, seed: u64) -> Span {
         let longest = self.longest_pause(retry);
@@ -49,7 +49,7 @@ impl RetrySettings {
 }
 
 impl SimTraffic {
-    /// An attempt has failed. False if it was the client's last one.
+    /// Schedules a retry after a failed attempt. Returns false if that was the client's last attempt.
     pub(super) fn try_again<G: TrafficEnv>(&mut self, env: &mut G, slot: u32) -> bool {
         let journey = &mut self.journeys[slot as usize];
         let clients = &mut self.populations[usize::from(journey.population)];
@@ -67,8 +67,8 @@ impl SimTraffic {
         true
     }
 
-    /// The pause is over: the next attempt begins.
-    pub(super) fn begin_retry<G: TrafficEnv>(&mut self, env: &mut G, request: RequestId) {
+    /// Starts the next attempt, once the pause is over.
+    pub(super) fn start_retry<G: TrafficEnv>(&mut self, env: &mut G, request: RequestId) {
         let journey = &mut self.journeys[request.slot as usize];
         assert!(
             journey.is_open && journey.id == request,
@@ -77,8 +77,8 @@ impl SimTraffic {
         let population = journey.population;
         let clients = &mut self.populations[usize::from(population)];
         let deadline = env.now() + clients.settings.request_timeout;
-        journey.begin_again(deadline);
-        clients.await_deadline(env, population, request, deadline);
+        journey.restart(deadline);
+        clients.add_deadline(env, population, request, deadline);
         self.advance(env, request.slot);
     }
 }

@@ -1,7 +1,7 @@
 //! Results of requests: counts, latencies, failures with their times, outages.
 //!
-//! Must only know requests that have ended. Failures are kept one by one, so that the duration of
-//! an outage is exact for any fault and any operating system.
+//! Must only know requests that have finished. Each failure is stored, so that the duration of an outage is exact for
+//! any fault and any operating system.
 
 mod latency;
 #[cfg(test)]
@@ -15,7 +15,7 @@ use quorate_manifest::time::{Span, Time};
 /// Why a request failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RequestError {
-    /// The name did not resolve.
+    /// The host name did not resolve.
     Dns,
     /// No address accepted a connection in time.
     ConnectTimeout,
@@ -25,18 +25,18 @@ pub enum RequestError {
     NoBackend,
     /// The load balancer could not connect to any backend that it tried.
     BackendUnreachable,
-    /// The connection was reset under the request.
+    /// The connection was reset during the request.
     Reset,
-    /// The server answered with an error.
+    /// The server responded with an error.
     Error,
-    /// The client's timeout ended first.
+    /// The client's timeout expired first.
     Timeout,
     /// The server's certificate has expired.
     Certificate,
 }
 
 impl RequestError {
-    /// All of them, in the order of their discriminants.
+    /// All errors, in the order of their discriminants.
     pub const ALL: [Self; 9] = [
         Self::Dns,
         Self::ConnectTimeout,
@@ -69,9 +69,9 @@ impl RequestError {
 /// A request that failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FailedRequest {
-    /// When it began.
+    /// When the request started.
     pub start: Time,
-    /// When the client noticed.
+    /// When the client noticed the failure.
     pub end: Time,
     /// The client's operating system.
     pub os: ClientOs,
@@ -79,7 +79,7 @@ pub struct FailedRequest {
     pub cause: RequestError,
 }
 
-/// Ended requests that began in one second of the run.
+/// The finished requests that started in one second of the run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct SecondCounts {
     /// Successful requests.
@@ -88,12 +88,12 @@ pub struct SecondCounts {
     pub failed: u32,
 }
 
-/// Failed requests that are close to each other.
+/// A group of failed requests that are close together in time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ClientOutage {
-    /// When the first of them began.
+    /// When the first failed request started.
     pub start: Time,
-    /// When the last of them ended.
+    /// When the last failed request finished.
     pub end: Time,
     /// The number of failed requests.
     pub failed: u64,
@@ -109,28 +109,28 @@ struct RecoveryMark {
 }
 
 /// The time without a failure after which a population counts as recovered.
-pub const CALM: Span = Span::from_secs(30);
+pub const RECOVERY_PERIOD: Span = Span::from_secs(30);
 
 /// The results of one population's requests.
 #[derive(Debug, Clone)]
 pub struct RequestStats {
-    /// Requests that began.
-    pub begun: u64,
-    /// Requests that succeeded.
+    /// The number of requests that started.
+    pub started: u64,
+    /// The number of requests that succeeded.
     pub ok: u64,
-    /// Requests that failed, by cause in the order of [`RequestError::ALL`].
+    /// The numbers of failed requests by cause, in the order of [`RequestError::ALL`].
     pub failed_by_cause: [u64; RequestError::ALL.len()],
     latency_parts: LatencyParts,
-    /// By second of beginning, from the start of the run.
+    /// The counts by the second in which requests started, from the start of the run.
     pub seconds: Vec<SecondCounts>,
-    /// The failures, in order of their ends.
+    /// The failures, ordered by end time.
     pub failures: Vec<FailedRequest>,
     marks: Vec<RecoveryMark>,
     open_marks: usize,
     failing: bool,
 }
 
-/// Whether requests of a population begin to fail, or have recovered.
+/// Whether a population's requests have started to fail, or have recovered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ServiceChange {
     Same,
@@ -141,7 +141,7 @@ pub(crate) enum ServiceChange {
 impl Default for RequestStats {
     fn default() -> Self {
         Self {
-            begun: 0,
+            started: 0,
             ok: 0,
             failed_by_cause: [0; RequestError::ALL.len()],
             latency_parts: LatencyParts::default(),
@@ -164,7 +164,7 @@ impl RequestStats {
         &mut self.seconds[second]
     }
 
-    /// Whether the time of the next success matters: for a mark, or as the end of failures.
+    /// Whether the time of the next success matters, either for a mark or as the end of a series of failures.
     pub(crate) fn awaits_success(&self) -> bool {
         self.failing || self.open_marks > 0
     }
@@ -194,7 +194,7 @@ impl RequestStats {
         }
         if self.failing
             && let Some(last) = self.failures.last()
-            && start >= last.end + CALM
+            && start >= last.end + RECOVERY_PERIOD
         {
             self.failing = false;
             return ServiceChange::Recovers { since: last.end };
@@ -215,13 +215,12 @@ impl RequestStats {
         ServiceChange::Fails
     }
 
-    /// Counts a request that was not made by the traffic model. Calls must be in order of the
-    /// requests' ends.
+    /// Counts a request that was not made by the traffic model. Calls must be ordered by the requests' end times.
     ///
     /// # Panics
     /// If a failed request ended before the previous one.
     pub fn count(&mut self, start: Time, end: Time, outcome: Result<(), RequestError>) {
-        self.begun += 1;
+        self.started += 1;
         match outcome {
             Ok(()) => self.succeed(start, end),
             Err(cause) => self.fail(FailedRequest {
@@ -242,32 +241,31 @@ impl RequestStats {
         });
     }
 
-    /// From now on latencies are kept apart: see [`Self::latencies`].
+    /// Records latencies separately from now on: see [`Self::latencies`].
     pub fn begin_part(&mut self, at: Time) {
         self.latency_parts.begin(at);
     }
 
-    /// The times from the beginning of a request to its success, in microseconds.
+    /// The latencies of all successful requests, in microseconds.
     #[must_use]
     pub fn latency_us(&self) -> Histogram<u64> {
         self.latency_parts.all()
     }
 
-    /// The latencies, in microseconds, of successful requests that began in parts which begin in
-    /// `[from, to)`.
+    /// The latencies, in microseconds, of successful requests in the parts of the run that start in `[from, to)`.
     #[must_use]
     pub fn latencies(&self, from: Time, to: Time) -> Histogram<u64> {
         self.latency_parts.between(from, to)
     }
 
-    /// Requests that failed.
+    /// The number of requests that failed.
     #[must_use]
     pub fn failed(&self) -> u64 {
         self.failed_by_cause.iter().sum()
     }
 
-    /// The time from `fault` to the end of the last failed request that ended after `fault` and
-    /// began before `until`, for one operating system or for all. `None`: no request failed.
+    /// The time from `fault` to the end of the last failed request that finished after `fault` and started before
+    /// `until`, for one operating system or for all. Returns `None` if no request failed.
     #[cfg(test)]
     pub(crate) fn last_failure_after(
         &self,
@@ -282,22 +280,22 @@ impl RequestStats {
             .map(|failed| failed.end.since(fault))
     }
 
-    /// The time from a mark to the first success of a request that began after it.
+    /// The time from a mark to the first success of a request that started after it.
     #[must_use]
     pub fn first_success_after(&self, mark: Time) -> Option<Span> {
         let mark = self.marks.iter().find(|known| known.at == mark)?;
         Some(mark.first_success?.since(mark.at))
     }
 
-    /// Groups failures into outages: failures less than `calm` apart belong together.
+    /// Groups failures into outages: failures less than `gap` apart belong together.
     #[must_use]
-    pub fn outages(&self, calm: Span) -> Vec<ClientOutage> {
+    pub fn outages(&self, gap: Span) -> Vec<ClientOutage> {
         let mut failures = self.failures.clone();
         failures.sort_by_key(|failed| (failed.start, failed.end));
         let mut outages: Vec<ClientOutage> = Vec::new();
         for failed in failures {
             match outages.last_mut() {
-                Some(outage) if failed.start < outage.end + calm => {
+                Some(outage) if failed.start < outage.end + gap => {
                     outage.end = outage.end.max(failed.end);
                     outage.failed += 1;
                 }
@@ -311,7 +309,7 @@ impl RequestStats {
         outages
     }
 
-    /// The successful and all ended requests that began in `[from, to)`, by whole seconds.
+    /// Counts the successful and all finished requests that started in `[from, to)`, by whole seconds.
     #[must_use]
     pub fn between(&self, from: Time, to: Time) -> (u64, u64) {
         let second = |time: Time| time.since(Time::ZERO).as_secs() as usize;

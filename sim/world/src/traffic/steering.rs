@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 /// The preferences of one listener. By default, all healthy backends get the same share.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct BackendSteering {
-    /// The preference for the load balancer's own provider, and the backends there.
+    /// The preference for the load balancer's own provider, and the backends at that provider.
     pub local: Option<(LocalBackends, BTreeSet<EndpointId>)>,
     /// The backends that are used only if no other one is healthy.
     pub bypassed: BTreeSet<EndpointId>,
@@ -29,7 +29,7 @@ impl BackendSteering {
         usable
     }
 
-    /// The order in which backends get connections. Each occurs in proportion to its share.
+    /// The order in which backends get connections. Each backend occurs in proportion to its share.
     pub(super) fn rotation(&self, healthy: &[EndpointId]) -> Vec<EndpointId> {
         let usable = self.usable(healthy);
         let Some((rule, own)) = &self.local else {
@@ -41,15 +41,15 @@ impl BackendSteering {
             0 => usable,
             1_000 => local,
             reserved => {
-                let turns = (0..1_000 * usable.len().div_ceil(100)).map(|turn| {
-                    let kept = turn * reserved / 1_000;
-                    if (turn + 1) * reserved / 1_000 > kept {
-                        local[kept % local.len()]
+                let slots = (0..1_000 * usable.len().div_ceil(100)).map(|slot| {
+                    let local_slots = slot * reserved / 1_000;
+                    if (slot + 1) * reserved / 1_000 > local_slots {
+                        local[local_slots % local.len()]
                     } else {
-                        usable[(turn - kept) % usable.len()]
+                        usable[(slot - local_slots) % usable.len()]
                     }
                 });
-                turns.collect()
+                slots.collect()
             }
         }
     }
@@ -73,7 +73,7 @@ mod tests {
         };
         assert_eq!(steering.rotation(&nodes[..3]), nodes[..1]);
         assert_eq!(steering.rotation(&nodes[1..]), nodes[1..]);
-        // Of 1,000 connections, 222 are reserved, and it gets a tenth of the others.
+        // Of 1,000 connections, 222 are reserved for the local backend, which also gets a tenth of the others.
         let turns = steering.rotation(&nodes);
         assert_eq!(turns.iter().filter(|it| **it == nodes[0]).count(), 300);
         steering.bypassed.insert(nodes[0]);

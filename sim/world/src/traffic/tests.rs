@@ -1,4 +1,4 @@
-//! Tests of the whole traffic model, with a small environment of their own.
+//! Tests of the whole traffic model, in a small test environment.
 
 mod balancing;
 mod connecting;

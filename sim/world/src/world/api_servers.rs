@@ -1,6 +1,6 @@
-//! Which machines have an API server, and whom it answers now.
+//! Which machines have an API server, and which callers it currently serves.
 //!
-//! Asks for the state of the world and changes nothing but the time at which an API server begins, and who waits for it.
+//! Reads the world's state, and changes only the time at which an API server starts and which kubelets hang on it.
 
 use super::shared::{ORCHESTRATOR, ProcessState, SharedState, SimMachine};
 use crate::etcd::SimEtcd;
@@ -11,12 +11,12 @@ use quorate_manifest::time::Time;
 use quorate_model::resource::ResourceSpec;
 
 impl SharedState {
-    /// Machines with the pod of an API server.
+    /// The machines that have an API server pod.
     pub(crate) fn api_servers(&self) -> impl Iterator<Item = EndpointId> + '_ {
         self.api_servers.iter().copied()
     }
 
-    /// Sets when the machine's API server begins to serve; `None`: it has none any more.
+    /// Sets when the machine's API server starts to serve. `None` means that it no longer has one.
     pub(crate) fn set_api_from(&mut self, endpoint: EndpointId, at: Option<Time>) {
         self.machine_mut(endpoint).api_from = at;
         match at {
@@ -25,8 +25,8 @@ impl SharedState {
         };
     }
 
-    /// The member of etcd beside an API server is gone. The kubelets that are connected to this server, its own
-    /// and its share of the others, keep their connections, and their requests wait.
+    /// Handles the loss of an API server's local etcd member. The kubelets connected to this server (its own, and its
+    /// share of the others) keep their connections, and their requests hang.
     pub(super) fn strand_kubelets(&mut self, server: EndpointId) {
         let servers = self.api_servers.len() as u64;
         for node in self.endpoints() {
@@ -37,17 +37,17 @@ impl SharedState {
                 self.seed.stream_of(both, "API connection").below(servers) == 0
             };
             if connected && self.machine(node).is_some() {
-                self.machine_mut(node).hangs_on = Some(server);
+                self.machine_mut(node).stuck_api_server = Some(server);
             }
         }
     }
 
     fn kubelet_hangs(&self, node: EndpointId) -> bool {
-        let server = self.machine(node).and_then(|it| it.hangs_on);
+        let server = self.machine(node).and_then(|it| it.stuck_api_server);
         server.is_some_and(|at| self.api_listens(at) && self.member_at(at).is_none())
     }
 
-    /// Whether the machine's API server answers those who have a connection to it.
+    /// Whether the machine's API server responds to clients that are already connected.
     pub(crate) fn api_up(&self, endpoint: EndpointId) -> bool {
         self.api_listens(endpoint)
             && self.process_state(endpoint, FaultProcess::KubeApiserver) == ProcessState::Running
@@ -56,16 +56,16 @@ impl SharedState {
 
     /// Whether the machine's API server accepts connections.
     pub(crate) fn api_listens(&self, endpoint: EndpointId) -> bool {
-        let begun = |machine: &SimMachine| {
+        let has_started = |machine: &SimMachine| {
             self.runs(endpoint) && machine.api_from.is_some_and(|at| at <= self.now())
         };
-        self.machine(endpoint).is_some_and(begun)
+        self.machine(endpoint).is_some_and(has_started)
             && self.process_state(endpoint, FaultProcess::KubeApiserver) != ProcessState::Dead
     }
 }
 
-/// Whether the member on a machine runs and knows a leader, and its API server has a connection to
-/// it. A learner serves no API server.
+/// Whether the member on a machine is running and knows a leader, and the local API server is connected to it. A
+/// learner serves no API server.
 fn has_leader(etcd: Option<&SimEtcd>, shared: &SharedState, endpoint: EndpointId) -> bool {
     let serves = |(member, etcd): (_, &SimEtcd)| {
         etcd.status(member).healthy && !etcd.config().learners.contains(member)
@@ -92,14 +92,13 @@ pub(super) fn api_writable(etcd: Option<&SimEtcd>, shared: &SharedState, from: A
         }
         ApiCaller::Operator => {
             let mut servers = shared.api_servers();
-            servers.any(|endpoint| api_answers(etcd, shared, ORCHESTRATOR, endpoint))
+            servers.any(|endpoint| api_responds(etcd, shared, ORCHESTRATOR, endpoint))
         }
     }
 }
 
-/// Whether an API server answers writes of somebody who connects to it now, over the network and not
-/// the mesh.
-pub(super) fn api_answers(
+/// Whether an API server accepts writes from a client that connects now, over the network and not the mesh.
+pub(super) fn api_responds(
     etcd: Option<&SimEtcd>,
     shared: &SharedState,
     from: EndpointId,
@@ -111,8 +110,8 @@ pub(super) fn api_answers(
         && shared.reaches(from, endpoint)
 }
 
-/// The same for the administrator on its own machine.
-pub(super) fn api_answers_locally(
+/// Like `api_responds`, for an administrator on the API server's own machine.
+pub(super) fn api_responds_locally(
     etcd: Option<&SimEtcd>,
     shared: &SharedState,
     endpoint: EndpointId,
@@ -121,17 +120,17 @@ pub(super) fn api_answers_locally(
         && shared.is_certified(endpoint, FaultProcess::KubeApiserver)
 }
 
-/// Whether a write of a pod on this machine to the API would succeed now. Its Service has all API servers.
+/// Whether a write from a pod on this machine to the API would succeed now. The API's Service has all API servers.
 pub(super) fn pod_reaches_api(
     etcd: Option<&SimEtcd>,
     shared: &SharedState,
     node: EndpointId,
 ) -> bool {
     let mut servers = shared.api_servers();
-    servers.any(|server| takes_writes_of(etcd, shared, node, server))
+    servers.any(|server| accepts_writes(etcd, shared, node, server))
 }
 
-/// The same for the kubelet and for kubeadm, which know only the servers in the list of their node's proxy.
+/// Like `pod_reaches_api`, for the kubelet and kubeadm, which only know the servers listed in their node's proxy.
 pub(super) fn proxy_reaches_api(
     etcd: Option<&SimEtcd>,
     shared: &SharedState,
@@ -146,20 +145,20 @@ pub(super) fn proxy_reaches_api(
         machine.is_some_and(|at| !at.is_aside && servers.iter().any(|it| it.machine == at.id))
     };
     let mut servers = shared.api_servers();
-    servers.any(|server| takes_writes_of(etcd, shared, node, server) && is_listed(server))
+    servers.any(|server| accepts_writes(etcd, shared, node, server) && is_listed(server))
 }
 
-fn takes_writes_of(
+fn accepts_writes(
     etcd: Option<&SimEtcd>,
     shared: &SharedState,
     node: EndpointId,
     server: EndpointId,
 ) -> bool {
-    shared.api_up(server) && has_leader(etcd, shared, server) && is_near(shared, node, server)
+    shared.api_up(server) && has_leader(etcd, shared, server) && pods_reach(shared, node, server)
 }
 
-/// Whether packets of pods pass from one machine to another and back.
-pub(super) fn is_near(shared: &SharedState, from: EndpointId, to: EndpointId) -> bool {
+/// Whether pod traffic passes between two machines in both directions.
+pub(super) fn pods_reach(shared: &SharedState, from: EndpointId, to: EndpointId) -> bool {
     from == to || (shared.reaches(from, to) && shared.linked(from, to))
 }
 
@@ -172,7 +171,7 @@ mod tests {
     use std::sync::Arc;
 
     #[test]
-    fn kubelets_wait_at_an_api_server_without_a_member_until_it_is_ended() {
+    fn kubelets_hang_on_an_api_server_without_a_member_until_it_is_stopped() {
         let mut world = built();
         let old = ResourceId::new("shop/control-htz/1");
         let old = world.shared.find(&old).unwrap();
@@ -193,7 +192,7 @@ mod tests {
             !world.shared.api_listens(old),
             "the orchestrator has ended it"
         );
-        // Without that, only its liveness probe does.
+        // Without the orchestrator, only the API server's liveness probe stops it.
         alone.stop_orchestrator();
         alone.run(alone.now() + Span::from_secs(70));
         assert!(!renews(&alone));

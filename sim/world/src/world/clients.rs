@@ -8,18 +8,18 @@ use quorate_manifest::time::Span;
 use quorate_model::graph::record_id;
 use quorate_model::resource::ResourceId;
 
-/// A place with clients.
+/// A location with clients.
 #[derive(Debug, Clone)]
 pub struct ClientSite {
-    /// Its name.
+    /// The site's name.
     pub name: String,
-    /// Round trip to the load balancers, unless it is near a region.
+    /// The round-trip time to the load balancers, unless the site is near a region.
     pub rtt: Span,
-    /// The region that it is near.
+    /// The region that the site is near.
     pub near: Option<Place>,
-    /// Whether its resolvers cache answers.
+    /// Whether the site's resolvers cache answers.
     pub caches: bool,
-    /// None of them caches an answer for longer than its TTL.
+    /// Whether no resolver caches an answer for longer than its TTL.
     pub strict_ttl: bool,
 }
 
@@ -48,14 +48,14 @@ impl WorldView<'_> {
         first.map(ClientTarget::LoadBalancer)
     }
 
-    /// The number of a name's record set in the traffic model, once it exists.
+    /// The ID of a host name's record set in the traffic model, once it exists.
     pub(super) fn record_of(&self, dns: &Dns) -> Option<RecordId> {
         let cluster = &self.manifest.metadata.name;
         let id = record_id(cluster, &dns.provider, &dns.full_name());
-        self.names.number(&id)
+        self.dns_records.number(&id)
     }
 
-    /// The node of a load balancer whose address clients use if it has no name.
+    /// The node of a load balancer whose address clients use if the load balancer has no host name.
     pub(super) fn first_node_of(&self, load_balancer: &LoadBalancer) -> Option<EndpointId> {
         let pool = load_balancer.pools.first()?;
         let first = format!("{}/{pool}/1", self.manifest.metadata.name);

@@ -1,7 +1,7 @@
-//! The cluster's adapter: procedures of nodes, etcd and drains, as the orchestrator uses them.
+//! The simulated cluster adapter: node procedures, etcd and drains, as the orchestrator uses them.
 //!
-//! A call goes to a control plane that is reachable and whose member knows a leader. The engine's
-//! rules for the etcd version decide which changes of membership etcd refuses.
+//! A call goes to a control plane that is reachable and whose member knows a leader. The engine's rules for the etcd
+//! version decide which membership changes etcd refuses.
 
 mod env;
 mod init;
@@ -18,7 +18,7 @@ pub(super) use init::found_cluster;
 pub(super) use members::{add_learner, promote_learner};
 pub use restore::EtcdRestore;
 
-use super::api_servers::api_answers;
+use super::api_servers::api_responds;
 use super::events::{DriverTimer, ModelEffect, WorldEvent};
 use super::shared::ORCHESTRATOR;
 use super::view::WorldView;
@@ -37,10 +37,10 @@ use restore::EtcdRestores;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The orchestrator gives up a connection to an API server after this time.
-const CONNECT: Span = Span::from_secs(5);
+/// The orchestrator's timeout for connecting to an API server.
+const CONNECT_TIMEOUT: Span = Span::from_secs(5);
 
-/// A call to the cluster's adapter under way.
+/// A call to the cluster adapter that is in progress.
 #[derive(Debug, Clone)]
 struct ClusterCall {
     id: CallId,
@@ -51,20 +51,20 @@ struct ClusterCall {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ClusterCallStage {
-    /// The call is sent.
+    /// The call is on its way to the cluster.
     Arrive,
-    /// The cluster works on it.
+    /// The cluster is working on the call.
     Finish,
 }
 
-/// The calls under way.
+/// The calls in progress.
 #[derive(Debug, Clone, Default)]
 struct ClusterCalls {
     next: u64,
     open: BTreeMap<u64, ClusterCall>,
     /// Calls that wait for a drain, by endpoint.
     drains: BTreeMap<EndpointId, u64>,
-    /// The procedures of calls, and those of a restore.
+    /// The running procedures of calls and of a restore.
     work: BTreeMap<u64, RunningWork>,
 }
 
@@ -75,7 +75,7 @@ impl ClusterCalls {
     }
 }
 
-/// What the adapter is doing, and the snapshots that it has taken.
+/// The adapter's calls in progress, and the snapshots that it has taken.
 #[derive(Debug, Clone, Default)]
 pub(super) struct SimCluster {
     calls: ClusterCalls,
@@ -83,7 +83,7 @@ pub(super) struct SimCluster {
 }
 
 impl SimCluster {
-    /// Takes a call to the cluster's adapter.
+    /// Accepts a call to the cluster adapter.
     pub(super) fn call(&mut self, env: &mut impl ClusterEnv, id: CallId, call: &Arc<Call>) {
         let number = self.calls.next_number();
         let job = ClusterCall {
@@ -99,7 +99,7 @@ impl SimCluster {
             }
             return self.begin_work(env, number, Work::Call(Arc::clone(call)));
         }
-        let travel = one_way_delay(env).unwrap_or(CONNECT);
+        let travel = one_way_delay(env).unwrap_or(CONNECT_TIMEOUT);
         schedule_call(env, number, travel);
     }
 
@@ -117,28 +117,28 @@ impl SimCluster {
         }
     }
 
-    /// Nobody waits for the calls under way any more, and their procedures end.
+    /// Drops the calls in progress and their procedures, because nobody waits for them any more.
     fn forget_calls(&mut self) {
         self.calls.open.clear();
         self.calls.drains.clear();
         self.calls.work.clear();
     }
 
-    /// Answers a call, if the orchestrator that made it still runs. While its procedures run, they have asked.
+    /// Responds to a call's running procedures if it has any, or else to its orchestrator, if that is still running.
     fn reply(&mut self, env: &mut impl ClusterEnv, number: u64, outcome: CallResult) {
         if self.calls.work.contains_key(&number) {
-            return self.cluster_answered(env, number, outcome);
+            return self.on_cluster_response(env, number, outcome);
         }
         let Some(job) = self.calls.open.remove(&number) else {
             return;
         };
         if job.driver_start == env.driver().starts() {
-            // The orchestrator hears of it before the models hear of what the call has done.
-            let answer = ModelEffect::Answer {
+            // The orchestrator gets the response before the models learn of the call's effects.
+            let response = ModelEffect::Response {
                 call: job.id,
                 outcome: Box::new(outcome),
             };
-            env.shared_mut().outbox.push_front(answer);
+            env.shared_mut().outbox.push_front(response);
         }
     }
 
@@ -170,8 +170,8 @@ impl SimCluster {
             Verb::Create | Verb::Update | Verb::Delete => {
                 let job = self.calls.open.get_mut(&number).expect("it has arrived");
                 job.stage = ClusterCallStage::Finish;
-                let takes = env.world().work_time(call);
-                schedule_call(env, number, takes);
+                let duration = env.world().work_time(call);
+                schedule_call(env, number, duration);
             }
             Verb::List
             | Verb::Await
@@ -215,12 +215,12 @@ impl SimCluster {
         env.drain(endpoint, taints);
     }
 
-    /// Nodes whose drain the orchestrator has asked for.
+    /// The nodes whose drain the orchestrator has requested.
     pub(super) fn drained_nodes(&self) -> impl Iterator<Item = EndpointId> {
         self.calls.drains.keys().copied()
     }
 
-    /// Whether the pods of a node are drained for the orchestrator.
+    /// Whether a node is being drained for the orchestrator.
     pub(super) fn is_draining(&self, endpoint: EndpointId) -> bool {
         self.calls.drains.contains_key(&endpoint)
     }
@@ -277,7 +277,7 @@ fn install_storage(env: &mut impl ClusterEnv, call: &Call) {
     });
 }
 
-/// Deletes a node in the cluster. Its machine does not notice.
+/// Deletes a Node object. Its machine does not notice.
 fn remove_node(env: &mut impl ClusterEnv, call: &Call) {
     let machine = call.target.machine();
     for endpoint in env.shared().endpoints_of(&machine) {
@@ -288,18 +288,18 @@ fn remove_node(env: &mut impl ClusterEnv, call: &Call) {
 }
 
 impl WorldView<'_> {
-    /// A reachable control plane whose member knows a leader, other than `not`.
-    fn reachable_control_plane(&self, not: Option<EndpointId>) -> Option<EndpointId> {
+    /// A reachable control plane whose member knows a leader, other than `except`.
+    fn reachable_control_plane(&self, except: Option<EndpointId>) -> Option<EndpointId> {
         let etcd = self.etcd;
-        let able = |endpoint: &EndpointId| {
-            Some(*endpoint) != not
+        let is_usable = |endpoint: &EndpointId| {
+            Some(*endpoint) != except
                 && self.shared.ssh_fault(*endpoint).is_none()
-                && api_answers(etcd, self.shared, ORCHESTRATOR, *endpoint)
+                && api_responds(etcd, self.shared, ORCHESTRATOR, *endpoint)
         };
-        self.shared.api_servers().find(able)
+        self.shared.api_servers().find(is_usable)
     }
 
-    /// The duration of work in the cluster: lognormal around the usual value.
+    /// The duration of a call's work in the cluster: lognormal around a typical value.
     fn work_time(&self, call: &Call) -> Span {
         let median = match call.verb {
             Verb::Delete => Span::from_ms(300),

@@ -1,6 +1,6 @@
-//! Databases of workloads: which pod has which copy, and whether it can hold the primary's lock.
+//! The databases of workloads: which pod has which replica, and whether it can hold the primary's lock.
 //!
-//! Only observes the world: the model in `database` decides which copy is the primary.
+//! Only observes the world: the model in `database` decides which replica is the primary.
 
 mod handover;
 mod operator;
@@ -28,30 +28,30 @@ const INTERVAL: Span = Span::from_secs(1);
 #[derive(Debug, Clone)]
 pub(super) struct WorldDatabase {
     name: String,
-    /// What promotes its replicas, if they do not do that themselves.
+    /// The operator that promotes replicas, if they do not promote themselves.
     operator: Option<DatabaseOperator>,
     pub(super) model: SimDatabase,
-    /// The volumes that the orchestrator has marked to be given up.
+    /// The volumes of the replicas that the orchestrator is about to retire. To retire a replica is to remove it.
     pub(super) retiring: BTreeSet<u32>,
-    /// Those that it has given up, each with the machine that had it.
+    /// The volumes of the retired replicas, each with the machine that had it.
     pub(super) retired: BTreeSet<(EndpointId, u32)>,
-    /// Those that were up to date and whose successors have never been, with the time of their removal.
+    /// The retired replicas that were up to date and whose successors have never caught up, with their removal times.
     pub(super) unreplaced: BTreeMap<(EndpointId, u32), Time>,
-    /// The pod of the primary when it last ran, with its machine.
+    /// The pod in which the primary last ran, with its machine.
     primary_pod: Option<(EndpointId, PodId)>,
     /// The date on which failover agents last moved the primary.
     handed_over: Option<Time>,
 }
 
 impl WorldDatabase {
-    /// The pod of the primary, with its machine. It may be lost.
+    /// The pod of the primary, with its machine. The pod may be lost.
     pub(super) fn primary_pod(&self) -> Option<(EndpointId, PodId)> {
         self.primary_pod
     }
 
-    /// Whether the primary takes requests.
+    /// Whether the primary accepts requests.
     pub(super) fn serves(&self) -> bool {
-        self.model.serves()
+        self.model.is_serving()
     }
 
     pub(super) fn replica_name(&self, slot: u32) -> String {
@@ -61,31 +61,31 @@ impl WorldDatabase {
     fn observe(
         &mut self,
         shared: &mut SharedState,
-        copies: &BTreeMap<u32, RunningContainer>,
-        wanted: usize,
+        replicas: &BTreeMap<u32, RunningContainer>,
+        desired: usize,
     ) {
-        let count = copies
+        let count = replicas
             .last_key_value()
             .map_or(0, |(last, _)| *last as usize + 1);
         let connected: Vec<bool> = (0..count)
-            .map(|at| copies.contains_key(&(at as u32)))
+            .map(|at| replicas.contains_key(&(at as u32)))
             .collect();
-        let machine = |at: usize| copies[&(at as u32)].machine;
+        let machine = |at: usize| replicas[&(at as u32)].machine;
         let net = &shared.net;
         let transfer = |from: usize, to: usize, bytes: u64| {
             let round_trip = net.base_rtt(machine(from), machine(to));
-            FlowLimits::USUAL.transfer_time(bytes, round_trip)
+            FlowLimits::DEFAULT.transfer_time(bytes, round_trip)
         };
 
         let now = shared.now();
-        let failover = self.model.observe(now, &connected, wanted, transfer);
+        let failover = self.model.observe(now, &connected, desired, transfer);
         self.unreplaced.retain(|(_, slot), _| {
-            let whole = (0..count).filter(|at| self.model.is_whole(*at));
-            let is_replaced = self.model.is_whole(*slot as usize) || whole.count() >= wanted;
+            let complete = (0..count).filter(|at| self.model.is_in_sync(*at));
+            let is_replaced = self.model.is_in_sync(*slot as usize) || complete.count() >= desired;
             self.retiring.contains(slot) || !is_replaced
         });
         let primary = self.model.primary();
-        let primary = primary.and_then(|primary| copies.get(&(primary as u32)));
+        let primary = primary.and_then(|primary| replicas.get(&(primary as u32)));
         if let Some(pod) = primary {
             self.primary_pod = Some((pod.machine, pod.pod));
             if pod.stopping {
@@ -123,24 +123,24 @@ impl WorldDatabases {
         self.0.get(&workload)
     }
 
-    /// Failover agents mark the primaries that ask for it as not ready, if their machines are gone.
+    /// Failover agents mark the primaries that have opted in as not ready, if their machines are gone.
     pub(super) fn mark_primaries(&mut self, is_gone: impl Fn(EndpointId) -> bool) {
         for database in self.0.values_mut() {
             if let Some((operator, (machine, _))) =
                 database.operator.as_mut().zip(database.primary_pod)
             {
-                operator.is_told = operator.is_told_early && is_gone(machine);
+                operator.is_marked = operator.fast_failover && is_gone(machine);
             }
         }
     }
 
-    /// The pods of operators whose Leases have expired, and have no other holder yet.
+    /// The operator pods whose Leases have expired and have no other holder yet.
     pub(super) fn expired_leaders(&self, now: Time) -> Vec<PodId> {
         let operators = self.0.values().filter_map(|it| it.operator.as_ref());
         operators.filter_map(|it| it.expired_leader(now)).collect()
     }
 
-    /// Whether one of these Leases has expired since the last observation.
+    /// Whether an operator's Lease has expired since the last observation.
     pub(super) fn has_lease_just_expired(&self, now: Time) -> bool {
         let before = Time(now.0.saturating_sub(INTERVAL.0));
         self.expired_leaders(now).len() > self.expired_leaders(before).len()
@@ -154,25 +154,25 @@ impl WorldDatabases {
         self.0.keys().copied()
     }
 
-    /// Whether a volume is that of a replica whose primary takes requests.
+    /// Whether a volume belongs to a replica whose primary accepts requests.
     pub(super) fn has_primary(&self, workload: WorkloadId, slot: u32) -> bool {
         let model = self.get(workload).map(|database| &database.model);
-        model.is_some_and(|model| model.serves() && model.primary() != Some(slot as usize))
+        model.is_some_and(|model| model.is_serving() && model.primary() != Some(slot as usize))
     }
 
-    /// The replica with this volume has to get all data again.
-    pub(super) fn empty_copy(&mut self, workload: WorkloadId, slot: u32) {
+    /// Empties the replica with this volume, which then has to fetch all data again.
+    pub(super) fn empty_replica(&mut self, workload: WorkloadId, slot: u32) {
         if let Some(database) = self.0.get_mut(&workload) {
-            database.model.empty_copy(slot as usize);
+            database.model.empty_replica(slot as usize);
         }
     }
 
-    /// Whether no copy lacks data.
-    pub(super) fn are_whole(&self) -> bool {
+    /// Whether every replica of every database has all data.
+    pub(super) fn are_complete(&self) -> bool {
         let mut latest = self
             .0
             .values()
-            .map(|database| database.model.history().whole.last());
+            .map(|database| database.model.history().in_sync.last());
         latest.all(|whole| whole.is_none_or(|(_, whole)| *whole))
     }
 
@@ -199,7 +199,7 @@ impl WorldDatabases {
         self.0.insert(id, database);
     }
 
-    /// What happened to the database of a workload.
+    /// The history of a workload's database.
     pub(super) fn history(&self, workload: WorkloadId) -> Option<&DatabaseHistory> {
         Some(self.get(workload)?.model.history())
     }
@@ -218,24 +218,26 @@ impl WorldDatabases {
             {
                 let env = KubeReadEnv { shared };
                 let running = kube.containers(&env, pods);
-                let able = running.filter(|it| pod_reaches_api(etcd, shared, it.machine));
-                let able: Vec<_> = able.map(|it| it.pod).collect();
+                let candidates = running.filter(|it| pod_reaches_api(etcd, shared, it.machine));
+                let candidates: Vec<_> = candidates.map(|it| it.pod).collect();
                 let primary = database.primary_pod.map(|(_, pod)| pod);
                 let looks_ready = (kube.pod_statuses(*workload))
                     .any(|it| Some(it.pod) == primary && it.progress == PodProgress::Ready);
-                if !operator.works(shared.now(), &able) || (looks_ready && !operator.is_told) {
+                if !operator.works(shared.now(), &candidates)
+                    || (looks_ready && !operator.is_marked)
+                {
                     database.model.note_unattended(shared.now());
                 }
             }
-            let copies = connected_copies(shared, kube, etcd, *workload);
-            database.observe(shared, &copies, kube.counts(*workload).desired as usize);
+            let replicas = connected_replicas(shared, kube, etcd, *workload);
+            database.observe(shared, &replicas, kube.counts(*workload).desired as usize);
         }
     }
 }
 
-/// The running copies that can hold the lock, by number of their volume. While nobody reaches the API,
-/// the lock stays where it is, so all of them can.
-fn connected_copies(
+/// The running replicas that can hold the lock, by volume number. While no replica reaches the API, the lock stays
+/// where it is, so all of them count.
+fn connected_replicas(
     shared: &SharedState,
     kube: &SimKube,
     etcd: Option<&SimEtcd>,
@@ -244,10 +246,12 @@ fn connected_copies(
     let env = KubeReadEnv { shared };
     let running: Vec<RunningContainer> = kube.containers(&env, workload).collect();
 
-    let able = |copy: &&RunningContainer| pod_reaches_api(etcd, shared, copy.machine);
-    let any = running.iter().any(|copy| able(&copy));
-    let copies = running.iter().filter(|copy| !any || able(copy));
-    copies
-        .filter_map(|copy| Some((copy.volume?, *copy)))
+    let reaches_api = |replica: &&RunningContainer| pod_reaches_api(etcd, shared, replica.machine);
+    let any = running.iter().any(|replica| reaches_api(&replica));
+    let replicas = running
+        .iter()
+        .filter(|replica| !any || reaches_api(replica));
+    replicas
+        .filter_map(|replica| Some((replica.volume?, *replica)))
         .collect()
 }

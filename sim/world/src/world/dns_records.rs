@@ -1,7 +1,7 @@
-//! Record sets that the orchestrator has written become names that clients resolve.
+//! Turns the record sets that the orchestrator has written into host names that clients resolve.
 //!
-//! Clients follow when the manifest gives a load balancer another name, or its name to another
-//! provider. A name at several providers is answered by each of them.
+//! Clients follow when the manifest gives a load balancer another host name, or moves its host name to another
+//! provider. A host name at several providers is served by each of them.
 
 use super::listeners::Listeners;
 use crate::ids::RecordId;
@@ -16,9 +16,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The record sets that exist.
 #[derive(Debug, Clone, Default)]
 pub(super) struct DnsRecords {
-    /// Their numbers in the traffic model.
+    /// The ID of each record set in the traffic model.
     records: BTreeMap<ResourceId, RecordId>,
-    /// Those whose addresses only the orchestrator checks.
+    /// The record sets whose addresses only the orchestrator checks.
     checked_by_orchestrator: BTreeSet<RecordId>,
 }
 
@@ -41,29 +41,29 @@ impl DnsRecords {
         self.records.remove(id)
     }
 
-    /// For each name of the manifest, its record sets at all providers.
+    /// For each host name in the manifest, its record sets at all providers.
     pub(super) fn by_name(&self, manifest: &Manifest) -> Vec<Vec<RecordId>> {
-        let wanted: BTreeSet<_> = record_ids(manifest).collect();
+        let desired: BTreeSet<_> = record_ids(manifest).collect();
         let mut by_name: BTreeMap<&str, Vec<RecordId>> = BTreeMap::new();
-        for id in &wanted {
+        for id in &desired {
             let name = id.as_str().rsplit('/').next().unwrap_or_default();
             by_name.entry(name).or_default().extend(self.number(id));
         }
         by_name.into_values().collect()
     }
 
-    /// Each record set that the manifest no longer has, with each one that it has.
+    /// All pairs of a record set that the manifest no longer has and a record set that it has.
     pub(super) fn successions(&self, manifest: &Manifest) -> Vec<(RecordId, RecordId)> {
-        let wanted: BTreeSet<_> = record_ids(manifest).collect();
+        let desired: BTreeSet<_> = record_ids(manifest).collect();
         let records = self.records.iter();
-        let (new, old): (Vec<_>, Vec<_>) = records.partition(|(id, _)| wanted.contains(*id));
+        let (new, old): (Vec<_>, Vec<_>) = records.partition(|(id, _)| desired.contains(*id));
         let pairs = old
             .iter()
             .flat_map(|(_, old)| new.iter().map(|(_, new)| (**old, **new)));
         pairs.collect()
     }
 
-    /// A record set was written under this number. False if it was known before.
+    /// Records that a record set was written under this ID. Returns false if it was already known.
     pub(super) fn set(
         &mut self,
         manifest: &Manifest,
@@ -87,7 +87,7 @@ impl DnsRecords {
 /// The settings of a record set at the DNS provider with this number.
 pub(super) fn record_settings(
     manifest: &Manifest,
-    roles: &mut Listeners,
+    listeners: &mut Listeners,
     resource: &Resource,
     provider: u16,
 ) -> RecordSettings {
@@ -99,11 +99,11 @@ pub(super) fn record_settings(
         provider,
         ttl: Span::from_secs(u64::from(*ttl_s)),
         check: check.filter(|_| checks),
-        probe: probe_of(manifest, roles, &resource.id),
+        probe: probe_of(manifest, listeners, &resource.id),
         reads_rank: entry_of(manifest, &resource.id)
             .is_some_and(|it| reads_rank(&manifest.spec, it)),
-        publish_delay: Span::ZERO, // the provider's own delay is over
-        dual_stack: true,          // for clients that care; others use IPv4 alone
+        publish_delay: Span::ZERO, // the provider's own delay has already passed
+        dual_stack: true,          // for dual-stack clients; others use only IPv4
     }
 }
 
@@ -118,7 +118,7 @@ fn entry_of<'a>(manifest: &'a Manifest, record: &ResourceId) -> Option<&'a Dns> 
 
 /// The health check of a record set: whether the listener that the real check uses has a live
 /// backend. A provider's own check of an ingress only connects.
-fn probe_of(manifest: &Manifest, roles: &mut Listeners, record: &ResourceId) -> DnsProbe {
+fn probe_of(manifest: &Manifest, listeners: &mut Listeners, record: &ResourceId) -> DnsProbe {
     let role = entry_of(manifest, record).and_then(|dns| {
         let (balancer, listener) = checked_listener(&manifest.spec, dns)?;
         let by_provider = dns.health_check.is_some_and(|check| check.by_provider);
@@ -126,7 +126,7 @@ fn probe_of(manifest: &Manifest, roles: &mut Listeners, record: &ResourceId) -> 
             .then(|| format!("{}/{}", balancer.name, listener.name))
     });
     role.map_or(DnsProbe::Handshake, |role| DnsProbe::LiveBackend {
-        role: roles.number(&role),
+        listener: listeners.register(&role),
     })
 }
 
@@ -147,8 +147,11 @@ mod tests {
                 "shop/dns.cf/www.example.com",
             ]
             .map(|record| {
-                probe_of(&world.manifest, &mut world.roles, &ResourceId::new(record))
-                    == DnsProbe::Handshake
+                probe_of(
+                    &world.manifest,
+                    &mut world.listeners,
+                    &ResourceId::new(record),
+                ) == DnsProbe::Handshake
             })
         };
         assert_eq!(only_connects(&mut world), [false, false]);

@@ -1,9 +1,9 @@
 //! The driver of the engine in the simulated world. It asserts the contract of
 //! `engine/reconcile/src/seam.rs`.
 //!
-//! An entry of the journal takes a synced write; a call starts when all entries before it are
-//! durable; each call gets one answer, at its deadline at the latest. The orchestrator can die at
-//! any entry of its journal, and restarts from the journal only.
+//! A journal entry takes one synced write. A call starts when all entries before it are durable, and gets exactly one
+//! response, at its deadline at the latest. The orchestrator can die at any journal entry, and restarts from the
+//! journal alone.
 
 mod lifecycle;
 mod notices;
@@ -28,15 +28,15 @@ use quorate_reconcile::seam::{Effect, EngineExit, Event};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// A synced write of the journal on an ordinary SSD.
+/// The duration of a synced journal write on a normal SSD.
 const FSYNC: Span = Span::from_ms(2);
 
 /// The point at which the orchestrator dies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CrashPoint {
-    /// The entry of its journal, counted from 1.
+    /// The journal entry, counted from 1.
     pub entry: u32,
-    /// It dies after the entry became durable; else before.
+    /// Whether the orchestrator dies after the entry became durable, or before.
     pub durable: bool,
 }
 
@@ -49,49 +49,49 @@ pub(crate) struct SimDriver {
     engine: Option<Engine>,
     journal: Vec<JournalEntry>,
     crash: Option<CrashPoint>,
-    restart: Span,
-    /// Counts starts of the orchestrator: timers of earlier ones are void.
+    restart_delay: Span,
+    /// Counts the orchestrator's starts, so that timers from earlier starts are ignored.
     starts: u32,
-    /// Calls without an answer.
+    /// The calls that have no response yet, with their deadlines.
     open: BTreeMap<CallId, (Arc<Call>, Time)>,
     durable_at: Time,
     ending: Option<EngineExit>,
     converged_at: Option<Time>,
-    /// The last plan holds some resources, or only switches a machine on and leaves the rest to the next one.
-    holds_some: bool,
+    /// Whether the last plan has blocked resources, or only powers on a machine and leaves the rest to the next plan.
+    is_plan_partial: bool,
     pub(super) waits: waits::OrchestratorWaits,
     crashes: u32,
-    /// It ran when its place was lost, and starts when that is back.
-    awaits_place: bool,
+    /// Whether the orchestrator was running when its location was lost, and starts again when the location is back.
+    awaits_location: bool,
     contract: Contract,
-    /// Events that one engine may need without converging; tests set less.
+    /// The number of events that one engine may use without converging. Tests set a lower budget.
     event_budget: u64,
-    /// Without one, the same process runs with the right manifest all the time.
+    /// The simulated operator. Without one, the same process runs with the correct manifest all the time.
     operator: Option<SimOperator>,
-    /// The running process was asked to stop.
+    /// Whether the running process was asked to stop.
     is_stopping: bool,
-    /// No process runs, and none starts until the operator acts.
+    /// Whether no process is running, and none starts until the operator acts.
     is_idle: bool,
 }
 
 impl SimDriver {
-    pub(super) fn new(task: Task, restart: Span) -> Self {
+    pub(super) fn new(task: Task, restart_delay: Span) -> Self {
         Self {
             manifest_of_plan: Arc::clone(&task.manifest),
             task,
             engine: None,
             journal: Vec::new(),
             crash: None,
-            restart,
+            restart_delay,
             starts: 0,
             open: BTreeMap::new(),
             durable_at: Time::ZERO,
             ending: None,
             converged_at: None,
-            holds_some: false,
+            is_plan_partial: false,
             waits: waits::OrchestratorWaits::default(),
             crashes: 0,
-            awaits_place: false,
+            awaits_location: false,
             contract: Contract::default(),
             event_budget: EVENT_BUDGET,
             operator: None,
@@ -100,12 +100,12 @@ impl SimDriver {
         }
     }
 
-    /// The number of the orchestrator's starts.
+    /// The number of times that the orchestrator has started.
     pub(super) fn starts(&self) -> u32 {
         self.starts
     }
 
-    /// Calls without an answer.
+    /// The calls that have no response yet.
     pub(super) fn open_calls(&self) -> impl Iterator<Item = &Call> {
         self.open.values().map(|(call, _)| &**call)
     }
@@ -115,7 +115,7 @@ impl SimDriver {
         self.engine.as_ref()
     }
 
-    /// A real orchestrator ends its plan before it takes another manifest.
+    /// A real orchestrator finishes its plan before it accepts another manifest.
     pub(super) fn manifest_of_plan(&self) -> &Arc<Manifest> {
         &self.manifest_of_plan
     }
@@ -148,15 +148,15 @@ impl SimDriver {
         self.converged_at
     }
 
-    pub(super) fn holds_some(&self) -> bool {
-        self.holds_some
+    pub(super) fn is_plan_partial(&self) -> bool {
+        self.is_plan_partial
     }
 
     pub(super) fn crashes(&self) -> u32 {
         self.crashes
     }
 
-    /// A call that has no answer yet.
+    /// A call that has no response yet.
     pub(super) fn open_call(&self, id: CallId) -> Option<&Call> {
         self.open.get(&id).map(|(call, _)| &**call)
     }
@@ -164,9 +164,9 @@ impl SimDriver {
     /// Starts the engine from the journal, unless the operator has stopped all processes.
     pub(super) fn start(&mut self, shared: &mut SharedState) {
         if let Some(operator) = &mut self.operator {
-            let begun = operator.begin(shared.now(), &mut self.task, &mut self.journal);
-            (self.is_idle, self.is_stopping) = (begun.is_none(), false);
-            let Some(text) = begun else { return };
+            let started = operator.start_process(shared.now(), &mut self.task, &mut self.journal);
+            (self.is_idle, self.is_stopping) = (started.is_none(), false);
+            let Some(text) = started else { return };
             self.converged_at = None;
             shared.note(TimelineTrack::Engine, text);
         }
@@ -175,22 +175,22 @@ impl SimDriver {
         self.contract = Contract::with_budget(self.event_budget);
     }
 
-    /// Passes an event to the engine, if it runs, and returns its effects.
+    /// Passes an event to the engine, if it is running, and returns its effects.
     pub(super) fn handle(&mut self, now: Time, event: Event) -> Result<Vec<Effect>, NoProgress> {
         let mut effects = Vec::new();
         if let Some(engine) = &mut self.engine {
-            self.contract.before(now, &event)?;
+            self.contract.check_event(now, &event)?;
             if !engine.is_changing() {
                 self.manifest_of_plan.clone_from(&self.task.manifest);
             }
             engine.handle(now, event, &mut effects);
-            self.contract.after(&effects);
+            self.contract.check_effects(&effects);
         }
         Ok(effects)
     }
 
-    /// Carries out an effect; false if the orchestrator dies of it.
-    pub(super) fn carry_out(&mut self, shared: &mut SharedState, effect: Effect) -> bool {
+    /// Executes an effect. Returns false if the orchestrator crashes during it.
+    pub(super) fn execute(&mut self, shared: &mut SharedState, effect: Effect) -> bool {
         let (now, start) = (shared.now(), self.starts);
         let mut set_timer = |at, timer| shared.queue.at(at, WorldEvent::Control(timer));
         match effect {
@@ -209,20 +209,20 @@ impl SimDriver {
                 let is_command = self.operator().is_some_and(SimOperator::runs_command);
                 self.stop(shared);
                 if self.is_stopping || is_command {
-                    self.start_next(shared);
+                    self.schedule_restart(shared);
                 }
             }
         }
         true
     }
 
-    /// Where the orchestrator dies, if it does at the next entry of its journal.
+    /// The crash point, if the orchestrator dies at its next journal entry.
     fn next_crash(&self) -> Option<CrashPoint> {
         let number = self.journal.len() as u32 + 1;
         self.crash.filter(|point| point.entry == number)
     }
 
-    /// Whether the next entry of the journal becomes durable.
+    /// Whether the next journal entry becomes durable.
     pub(super) fn keeps_next_entry(&self) -> bool {
         self.next_crash().is_none_or(|point| point.durable)
     }
@@ -244,14 +244,14 @@ impl SimDriver {
         false
     }
 
-    /// A call starts: returns it with its deadline, if the engine still waits for it.
+    /// Starts a call. Returns the call with its deadline, if the engine still waits for it.
     pub(super) fn launch(&mut self, id: CallId) -> Option<(Arc<Call>, Time)> {
         let (call, deadline) = self.open.get(&id).cloned()?;
-        self.holds_some |= matches!(call.verb, Verb::Start | Verb::Restart);
+        self.is_plan_partial |= matches!(call.verb, Verb::Start | Verb::Restart);
         Some((call, deadline))
     }
 
-    /// A call gets its answer: returns it, if the engine still waits for it.
+    /// Closes a call that gets its response. Returns the call, if the engine still waited for it.
     pub(super) fn close_call(&mut self, id: CallId) -> Option<Arc<Call>> {
         self.open.remove(&id).map(|(call, _)| call)
     }
@@ -271,6 +271,6 @@ mod tests {
         world.run(Time::ZERO + Span::from_secs(3_600));
         let invariants = world.monitor().violations().iter().map(|v| v.invariant);
         assert_eq!(invariants.collect::<Vec<_>>(), [Invariant::Progress]);
-        assert_eq!((world.converged_at(), world.ending()), (None, None));
+        assert_eq!((world.converged_at(), world.engine_exit()), (None, None));
     }
 }

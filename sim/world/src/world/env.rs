@@ -1,4 +1,4 @@
-//! The environments of the models: what each of them may know of the rest of the world.
+//! The models' environments, which define what each model may know about the rest of the world.
 
 mod pods;
 mod serving;
@@ -46,7 +46,7 @@ impl etcd::EtcdEnv for WorldEtcdEnv<'_> {
             return None;
         }
         let now = self.shared.queue.now();
-        // Members speak over TCP.
+        // Members communicate over TCP.
         if self.shared.net.is_stalled(now, from, to) {
             return None;
         }
@@ -78,7 +78,7 @@ impl etcd::EtcdEnv for WorldEtcdEnv<'_> {
     }
 }
 
-/// The part of a [`WorldKubeEnv`] that queries need.
+/// The read-only part of a [`WorldKubeEnv`], for queries.
 pub(super) struct KubeReadEnv<'a> {
     pub(super) shared: &'a SharedState,
 }
@@ -155,14 +155,14 @@ impl cloud::CloudEnv for WorldCloudEnv<'_> {
         self.shared.after(delay, WorldEvent::Cloud(event));
     }
 
-    fn answer(&mut self, call: CallId, outcome: CallResult) {
-        self.shared.outbox.push_back(ModelEffect::Answer {
+    fn respond(&mut self, call: CallId, outcome: CallResult) {
+        self.shared.outbox.push_back(ModelEffect::Response {
             call,
             outcome: Box::new(outcome),
         });
     }
 
-    fn reachable(&mut self, machine: &ResourceId) -> Option<Span> {
+    fn delay_to(&mut self, machine: &ResourceId) -> Option<Span> {
         let Some(endpoint) = self.shared.find(machine) else {
             return Some(Span::from_ms(10)); // a booting machine counts as reachable
         };
@@ -182,7 +182,7 @@ impl cloud::CloudEnv for WorldCloudEnv<'_> {
         self.shared.ssh_fault(self.shared.find(machine)?)
     }
 
-    fn is_heard_by(&self, machine: &ResourceId, peer: &ResourceId) -> bool {
+    fn is_connected_to(&self, machine: &ResourceId, peer: &ResourceId) -> bool {
         let endpoints = self.shared.find(peer).zip(self.shared.find(machine));
         endpoints.is_some_and(|(peer, machine)| self.shared.reaches(peer, machine))
     }

@@ -13,7 +13,7 @@ use quorate_failover::{
 use quorate_manifest::time::{Span, Time};
 use std::collections::BTreeMap;
 
-/// The agents need about half a second to find the leader, and then wait for its own transfer.
+/// The agents need about half a second to find the leader, and then wait for the leader's own transfer.
 const FIRST_ATTEMPT: Span = Span::from_ms(500 + TRANSFER_WAIT_MS);
 
 /// The attempts during one incident.
@@ -24,7 +24,7 @@ pub(super) struct EtcdHandover {
 }
 
 impl EtcdHandover {
-    /// Makes an attempt if one is due. `states` is what a healthy witness knows of each machine.
+    /// Makes an attempt if one is due. `states` is a healthy witness's view of each machine.
     pub(super) fn step(
         &mut self,
         shared: &mut SharedState,

@@ -1,5 +1,5 @@
-//! Numbers of events for the hash chain. They are part of every trace hash: a number must never
-//! change, and a new kind of event gets a new one.
+//! Event numbers for the hash chain. They are part of every trace hash, so a number must never change, and a new kind
+//! of event gets a new number.
 
 use super::WorldEvent;
 use crate::etcd::EtcdEvent;
@@ -7,7 +7,7 @@ use crate::kube::KubeEvent;
 use crate::traffic::{RequestId, TrafficEvent};
 use quorate_model::random::mix;
 
-/// A number for the hash chain: the kind of an event and what it concerns.
+/// Encodes an event's kind and subject as a number for the hash chain.
 #[inline(always)]
 pub(super) fn event_number(event: &WorldEvent) -> u64 {
     match event {
@@ -20,7 +20,7 @@ pub(super) fn event_number(event: &WorldEvent) -> u64 {
         WorldEvent::ApiUp(endpoint, boot) => {
             7 << 60 ^ u64::from(*endpoint) << 32 ^ u64::from(*boot)
         }
-        WorldEvent::ApiEnds(endpoint) => 7 << 60 ^ 1 << 59 ^ u64::from(*endpoint),
+        WorldEvent::ApiDown(endpoint) => 7 << 60 ^ 1 << 59 ^ u64::from(*endpoint),
         WorldEvent::Node(endpoint) => 7 << 60 ^ 1 << 58 ^ u64::from(*endpoint),
         WorldEvent::PathsChanged => 8 << 60,
         WorldEvent::MembersConnected => 9 << 60,
@@ -35,10 +35,10 @@ pub(super) fn event_number(event: &WorldEvent) -> u64 {
         WorldEvent::ObserveStorage => 13 << 60 ^ 2 << 52,
         WorldEvent::FailoverTick => 13 << 60 ^ 3 << 52,
         WorldEvent::FailoverReport => 13 << 60 ^ 4 << 52,
-        WorldEvent::WritePassedOn(id, endpoint) => {
+        WorldEvent::WriteForwarded(id, endpoint) => {
             15 << 60 ^ u64::from(*endpoint) << 44 ^ request_number(*id)
         }
-        WorldEvent::WriteAnswered(id) => 14 << 60 ^ request_number(*id),
+        WorldEvent::WriteApplied(id) => 14 << 60 ^ request_number(*id),
     }
 }
 
@@ -72,9 +72,10 @@ fn traffic_number(event: TrafficEvent) -> u64 {
         TrafficEvent::Deadline { population } => 2 << 52 ^ u64::from(population),
         TrafficEvent::Wake { request: id } => 3 << 52 ^ request_number(id),
         TrafficEvent::Check(at) => 4 << 52 ^ u64::from(at.load_balancer) << 16 ^ u64::from(at.slot),
-        TrafficEvent::Checked { backend, silent } => {
-            5 << 52 ^ u64::from(backend.load_balancer) << 16 ^ u64::from(silent)
-        }
+        TrafficEvent::Checked {
+            backend,
+            was_pending,
+        } => 5 << 52 ^ u64::from(backend.load_balancer) << 16 ^ u64::from(was_pending),
         TrafficEvent::DnsCheck(at) => 6 << 52 ^ u64::from(at.record) << 16 ^ u64::from(at.machine),
         TrafficEvent::DnsChecked { address, ok } => {
             7 << 52 ^ u64::from(address.machine) << 16 ^ u64::from(ok)
@@ -94,7 +95,7 @@ fn kube_number(event: KubeEvent) -> u64 {
         KubeEvent::Sync => 4 << 52,
         KubeEvent::Recreate => 15 << 52,
         KubeEvent::Publish => 5 << 52,
-        KubeEvent::Withdrawn => 13 << 52,
+        KubeEvent::EndpointsRemoved => 13 << 52,
         KubeEvent::Taint { zone } => 6 << 52 ^ u64::from(zone),
         KubeEvent::Evict { pod, epoch } => 7 << 52 ^ u64::from(pod.0) << 16 ^ u64::from(epoch),
         KubeEvent::Untolerated { pod } => 14 << 52 ^ u64::from(pod.0),

@@ -12,55 +12,54 @@ use quorate_model::resource::ResourceId;
 use quorate_node::{NodeResponse, NodeResult};
 use quorate_node_model::NodeEffect;
 
-/// An event in the queue.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum WorldEvent {
-    /// An event of etcd, with the number of clusters before this one.
+    /// An etcd event, with the number of etcd clusters that preceded this one.
     Etcd(u16, EtcdEvent),
     Traffic(TrafficEvent),
     Cloud(CloudEvent),
     Kube(KubeEvent),
     Control(DriverTimer),
-    /// Something is due on a node.
+    /// A node's timer is due.
     Node(EndpointId),
     /// The kubelet of a machine starts: endpoint, boot.
     Boot(EndpointId, u32),
-    /// The API server of a machine begins to serve: endpoint, boot.
+    /// The API server of a machine starts serving: endpoint, boot.
     ApiUp(EndpointId, u32),
-    /// The API server of a machine is killed, because its member of etcd was removed.
-    ApiEnds(EndpointId),
+    /// The API server of a machine is killed, because its etcd member was removed.
+    ApiDown(EndpointId),
     /// A dead process restarts: endpoint, process, boot.
     Respawn(EndpointId, FaultProcess, u32),
-    /// Killed name servers run again: the number of their provider.
+    /// Killed name servers restart. The value is their provider's number.
     NameServersUp(u16),
     /// A mesh path is usable again after its handshake.
     PathsChanged,
     /// A new connection between etcd members is usable.
     MembersConnected,
-    /// A read that etcd could not answer has waited long enough.
+    /// A read that etcd could not serve times out.
     ReadExpires(RequestId),
-    /// A step of a request at a pod is over.
+    /// A request finishes a step at a pod.
     Serving(ServingEvent),
     /// The locks of databases are checked.
     ObserveDatabases,
-    /// The storage checks its copies.
+    /// The storage system checks its replicas.
     ObserveStorage,
     /// The failover agents ping and decide.
     FailoverTick,
-    /// A witness gets the report of another one.
+    /// A witness receives another witness's report.
     FailoverReport,
-    /// An API server with a slow processor sends a write to etcd: request, endpoint.
-    WritePassedOn(RequestId, EndpointId),
-    /// etcd's database on a slow disk has handled a write, which is answered now.
-    WriteAnswered(RequestId),
+    /// An API server with a slow CPU sends a write to etcd: request, endpoint.
+    WriteForwarded(RequestId, EndpointId),
+    /// etcd's database on a slow disk has applied a write, so the response is sent now.
+    WriteApplied(RequestId),
 }
 
 /// A timer of the driver.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum DriverTimer {
-    /// The engine asked to be woken.
+    /// A wake-up that the engine requested.
     Wake(u32),
-    /// The entries before a call are durable: it starts.
+    /// A call starts, because the journal entries before it are durable.
     Launch(u32, CallId),
     /// The deadline of a call.
     Deadline(u32, CallId),
@@ -68,9 +67,9 @@ pub(crate) enum DriverTimer {
     Start(u32),
     /// A call to the cluster's adapter enters its next stage.
     Work(u64),
-    /// A snapshot of etcd may be due.
+    /// An etcd snapshot may be due.
     Snapshot,
-    /// A restore of etcd asks whether the API answers.
+    /// An etcd restore checks whether the API responds.
     Restore,
     /// A process that was asked to stop is killed.
     Handover(u32),
@@ -91,7 +90,7 @@ impl DriverTimer {
     }
 }
 
-/// An effect of one model on the others. Each write to the API has two, so the large answers are boxed.
+/// An effect of one model on the others. Each API write causes two effects, so large responses are boxed.
 #[derive(Debug, Clone)]
 pub(crate) enum ModelEffect {
     Etcd(EtcdNote),
@@ -99,16 +98,16 @@ pub(crate) enum ModelEffect {
     Kube(KubeNote),
     Cloud(cloud::CloudEffect),
     Node(EndpointId, NodeEffect),
-    /// A node has ended the step of a call to the cluster.
-    StepEnded(u64, Box<NodeResult<NodeResponse>>),
-    /// A fault comes before the next change on a node: it reboots, or else the orchestrator dies.
+    /// A node has finished a step of a call to the cluster's adapter.
+    StepFinished(u64, Box<NodeResult<NodeResponse>>),
+    /// A fault occurs before the next change on a node: either the node reboots, or the orchestrator crashes.
     Interrupted {
         endpoint: EndpointId,
         reboots: bool,
     },
-    /// A node has other authorities, or another certificate.
+    /// A node's CAs or certificate have changed.
     TrustChanged(EndpointId),
-    Answer {
+    Response {
         call: CallId,
         outcome: Box<CallResult>,
     },
@@ -116,20 +115,20 @@ pub(crate) enum ModelEffect {
         request: RequestId,
         endpoint: EndpointId,
     },
-    /// A read that etcd cannot answer now.
+    /// A read that etcd cannot serve now.
     Read {
         request: RequestId,
         endpoint: EndpointId,
     },
-    /// A request to a workload whose pods have a limit or need something.
+    /// A request to a workload whose pods have a limit or dependencies.
     Serve {
         request: RequestId,
         endpoint: EndpointId,
         workload: WorkloadId,
-        /// It decides about the pod.
+        /// Determines which pod is picked.
         connection: u64,
     },
-    /// Its answer.
+    /// The response to a `Serve` request.
     Served {
         request: RequestId,
         ok: bool,

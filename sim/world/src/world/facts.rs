@@ -1,4 +1,4 @@
-//! The world as facts of a recording. Only reads.
+//! Describes the world as facts for a recording. Read-only.
 
 use super::monitor::WorldMonitor;
 use super::shared::ProcessState;
@@ -16,7 +16,7 @@ use quorate_model::graph::record_ids;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl WorldView<'_> {
-    /// Every machine that there has been.
+    /// Every machine that has ever existed.
     pub(super) fn recorded_machines(&self) -> BTreeMap<EndpointId, RecordedMachine> {
         let machines = self.shared.endpoints().zip(&self.shared.machines);
         let recorded = machines.filter_map(|(endpoint, machine)| {
@@ -31,7 +31,7 @@ impl WorldView<'_> {
         recorded.collect()
     }
 
-    /// The youngest pod.
+    /// The most recently created pod.
     pub(super) fn last_pod(&self) -> Option<PodId> {
         let workloads = self.manifest.spec.workloads.iter();
         let deployed = workloads.filter_map(|it| self.kube.workload(&it.name));
@@ -39,7 +39,7 @@ impl WorldView<'_> {
         pods.map(|status| status.pod).max()
     }
 
-    /// All that is so now. Pods after `last_old_pod` are new.
+    /// All facts that are true now. Pods after `last_old_pod` are new.
     pub(super) fn facts(
         &self,
         monitor: &WorldMonitor,
@@ -49,18 +49,18 @@ impl WorldView<'_> {
         let lost = self.lost_machines();
         let mut facts = self.machine_facts(&lost);
         facts.extend(self.member_facts(monitor, &lost));
-        facts.extend(self.name_facts(&lost));
-        facts.extend(self.copy_facts(&lost));
+        facts.extend(self.dns_facts(&lost));
+        facts.extend(self.replica_facts(&lost));
         let all = &self.manifest.spec.workloads;
         for workload in all {
-            let lacks = lacking(workload, all, obstacles);
-            facts.extend(self.pod_facts(&workload.name, lacks, &lost, last_old_pod));
+            let outage = first_outage(workload, all, obstacles);
+            facts.extend(self.pod_facts(&workload.name, outage, &lost, last_old_pod));
         }
-        // The obstacle of a lost address lasts as long as the loss, also when no name gives that address any more.
-        let is_given = facts.iter().any(gives_lost_address);
+        // A lost address remains an obstacle as long as the loss lasts, even after DNS has stopped returning it.
+        let is_published = facts.iter().any(publishes_lost_address);
         let current = obstacles
             .iter()
-            .filter(|it| is_given || !is_about_a_name(it));
+            .filter(|it| is_published || !is_dns_obstacle(it));
         facts.extend(current.map(|it| obstacle_fact(it)));
         for (_, claim) in monitor.lost_volumes() {
             let text = format!("{claim} has lost its last replica");
@@ -83,12 +83,12 @@ impl WorldView<'_> {
                 (false, _) => RecordedMachineState::Works,
             };
             facts.push(ClusterFact::Machine(machine, state));
-            for role in self.load_balancers.roles_of(machine) {
-                let number = self.roles.find(role);
+            for role in self.load_balancers.listeners_of(machine) {
+                let number = self.listeners.find(role);
                 let is_up = number.is_some_and(|role| self.traffic.has_live_backend(machine, role));
                 facts.push(ClusterFact::Forward {
                     machine,
-                    role: role.to_owned(),
+                    listener: role.to_owned(),
                     has_backend: (!is_lost).then_some(is_up),
                 });
             }
@@ -125,39 +125,39 @@ impl WorldView<'_> {
         facts.collect()
     }
 
-    fn name_facts(&self, lost: &BTreeSet<EndpointId>) -> Vec<ClusterFact> {
-        let silent = self.name_servers.lost(self.manifest);
+    fn dns_facts(&self, lost: &BTreeSet<EndpointId>) -> Vec<ClusterFact> {
+        let unreachable = self.name_servers.lost(self.manifest);
         let facts = record_ids(self.manifest).filter_map(|id| {
-            let record = self.names.number(&id)?;
+            let record = self.dns_records.number(&id)?;
             let (provider, name) = id.as_str().split_once("/dns.")?.1.split_once('/')?;
             let machines = self.traffic.published(record).into_iter();
             let addresses = machines.map(|machine| (machine, lost.contains(&machine)));
             Some(ClusterFact::Name {
                 name: name.to_owned(),
                 provider: provider.to_owned(),
-                addresses: (!silent.contains(&provider)).then(|| addresses.collect()),
+                addresses: (!unreachable.contains(&provider)).then(|| addresses.collect()),
             })
         });
         facts.collect()
     }
 
-    fn copy_facts(&self, lost: &BTreeSet<EndpointId>) -> Vec<ClusterFact> {
+    fn replica_facts(&self, lost: &BTreeSet<EndpointId>) -> Vec<ClusterFact> {
         if !self.storage.is_active() {
             return Vec::new();
         }
         let mut counts: BTreeMap<RecordedReplica, u32> = BTreeMap::new();
         for volume in &self.data_view().volumes {
-            for copy in &volume.copies {
-                let Some(machine) = self.shared.find(&copy.machine) else {
+            for replica in &volume.replicas {
+                let Some(machine) = self.shared.find(&replica.machine) else {
                     continue;
                 };
                 let recorded = RecordedReplica {
                     owner: owner(volume).to_owned(),
                     machine,
-                    state: (!lost.contains(&machine)).then_some(copy.state),
+                    state: (!lost.contains(&machine)).then_some(replica.state),
                 };
                 let count = counts.entry(recorded).or_default();
-                // An entry of Ceph stands for any number of placement groups.
+                // A Ceph entry represents any number of placement groups.
                 *count = match volume.system {
                     VolumeSystem::Ceph => 1,
                     _ => *count + 1,
@@ -170,11 +170,11 @@ impl WorldView<'_> {
             .collect()
     }
 
-    /// The pods of a workload, and the workload itself. Nothing if it is not deployed.
+    /// Facts about a workload and its pods. Empty if the workload is not deployed.
     fn pod_facts(
         &self,
         name: &str,
-        lacks: Option<String>,
+        outage: Option<String>,
         lost: &BTreeSet<EndpointId>,
         last_old_pod: Option<PodId>,
     ) -> Vec<ClusterFact> {
@@ -196,18 +196,18 @@ impl WorldView<'_> {
             };
             *counts.entry(pod).or_default() += 1;
         }
-        let whole = ClusterFact::Workload {
+        let summary = ClusterFact::Workload {
             name: name.to_owned(),
             working,
             desired: self.kube.counts(id).desired,
-            lacks,
+            down: outage,
         };
         let pods = counts.into_iter().map(|(it, n)| ClusterFact::Pods(it, n));
-        pods.chain([whole]).collect()
+        pods.chain([summary]).collect()
     }
 }
 
-/// Claims are called `default/data-WORKLOAD-NUMBER`.
+/// The workload that owns a volume. Claims are named `default/data-WORKLOAD-NUMBER`.
 fn owner(volume: &VolumeView) -> &str {
     match (volume.system, volume.claims.first()) {
         (VolumeSystem::Ceph, _) => "Ceph",
@@ -218,8 +218,8 @@ fn owner(volume: &VolumeView) -> &str {
     }
 }
 
-/// The workload itself if it is down, or else the first of its needs that is.
-fn lacking(workload: &Workload, all: &[Workload], obstacles: &[&Obstacle]) -> Option<String> {
+/// Returns the workload's name if it is down, or else the name of its first dependency that is down.
+fn first_outage(workload: &Workload, all: &[Workload], obstacles: &[&Obstacle]) -> Option<String> {
     obstacles.iter().find(|it| it.kind.is_outage())?;
     let own = WorkloadNeed::Workload(&workload.name);
     let mut needs = [own].into_iter().chain(workload.all_needs(all));
@@ -233,23 +233,23 @@ fn lacking(workload: &Workload, all: &[Workload], obstacles: &[&Obstacle]) -> Op
     })
 }
 
-fn gives_lost_address(fact: &ClusterFact) -> bool {
+fn publishes_lost_address(fact: &ClusterFact) -> bool {
     let ClusterFact::Name { addresses, .. } = fact else {
         return false;
     };
     addresses.iter().flatten().any(|(_, is_lost)| *is_lost)
 }
 
-fn is_about_a_name(obstacle: &Obstacle) -> bool {
+fn is_dns_obstacle(obstacle: &Obstacle) -> bool {
     matches!(obstacle.kind, ObstacleKind::LostAddress(_))
-        && obstacle.place.as_str().starts_with("spec.dns")
+        && obstacle.path.as_str().starts_with("spec.dns")
 }
 
 fn obstacle_fact(obstacle: &Obstacle) -> ClusterFact {
     let Obstacle { text, wait, .. } = obstacle;
     let text = match &obstacle.kind {
         ObstacleKind::Pods(name) => format!("{name} is down: {text}, and {wait}"),
-        // The same for all workloads: the other facts say which pods these are.
+        // The text is the same for all workloads, because other facts identify the pods.
         ObstacleKind::LostPods(_) => {
             "lost pods get requests until Kubernetes notices the loss".to_owned()
         }

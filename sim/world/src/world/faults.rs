@@ -1,12 +1,11 @@
-//! What a fault does: the choice of its targets, and a step for each. Must not know when a scenario injects
-//! it.
+//! Plans faults: selects their targets, and makes a step for each. Must not know when a scenario injects a fault.
 
 mod clients;
-mod lasting;
 mod machines;
 mod name_servers;
 mod network;
 mod operator;
+mod persistent;
 mod pods;
 mod provider;
 mod sides;
@@ -29,19 +28,19 @@ use quorate_model::random::SeededRng;
 use quorate_model::resource::ResourceId;
 use sides::LinkFault;
 
-/// One thing that a fault does to one model.
+/// One action of a fault on one model.
 pub(super) enum FaultStep {
     Cloud(FaultScope, CloudFault),
     Links(Box<LinkFault>),
-    /// The machines at a place reach nobody.
+    /// Isolates the machines at a location from all endpoints.
     CutOff(FaultTarget, OutageArea),
     /// A fault of a whole machine.
     Machine(FaultVerb, ResourceId),
     KillProcess(EndpointId, FaultProcess),
     Freeze(EndpointId, FaultProcess),
-    Lasting(EndpointId, MachineFault),
+    Persistent(EndpointId, MachineFault),
     KillPod(PodId),
-    Names(DnsOutage),
+    Dns(DnsOutage),
     StopNameServers(StoppedNameServers),
     CrashOrchestrator,
     Interrupt(Interruption),
@@ -49,10 +48,10 @@ pub(super) enum FaultStep {
     Command(OperatorCommand),
 }
 
-/// The steps of a fault, and what the timeline says of it.
+/// The steps of a fault, and its text for the timeline.
 pub(super) struct FaultPlan {
     steps: Vec<FaultStep>,
-    /// The machine of each step, if the timeline names those that are hit.
+    /// The machine of each step, if the timeline names the affected machines.
     machines: Vec<String>,
     text: String,
 }
@@ -83,7 +82,7 @@ impl FaultPlan {
         std::mem::take(&mut self.steps)
     }
 
-    /// The line of the timeline, given for each step whether it has hit something. `None` if none has.
+    /// The timeline entry, given whether each step had an effect. `None` if no step had one.
     pub(super) fn label(self, has_hit: &[bool]) -> Option<String> {
         let machines = self.machines.into_iter().zip(has_hit);
         let hit: Vec<String> = machines.filter(|it| *it.1).map(|it| it.0).collect();
@@ -98,7 +97,7 @@ impl FaultPlan {
 }
 
 impl WorldView<'_> {
-    /// What a fault would do now. `None`, or no step, if nothing matches its target.
+    /// Plans a fault for the current state. Returns `None`, or a plan without steps, if nothing matches the target.
     pub(super) fn plan_fault(&self, fault: &Fault, rng: &mut SeededRng) -> Option<FaultPlan> {
         match fault.verb {
             FaultVerb::ProviderOutage => self.plan_provider_outage(fault),
@@ -123,14 +122,17 @@ impl WorldView<'_> {
             | FaultVerb::LoginRefused
             | FaultVerb::SshDown
             | FaultVerb::NoForwarding
-            | FaultVerb::PodsPartition => self.plan_lasting_fault(fault, rng),
+            | FaultVerb::PodsPartition => self.plan_persistent_fault(fault, rng),
             FaultVerb::Partition | FaultVerb::Delay | FaultVerb::Loss => {
                 self.plan_network_fault(fault, rng)
             }
             FaultVerb::DnsOutage => self.plan_dns_outage(fault),
             FaultVerb::ProcedureCrash | FaultVerb::ProcedureReboot => {
-                let one = Interruption::of(fault, self.shared.seed.0);
-                Some(FaultPlan::new(vec![FaultStep::Interrupt(one)], one.text()))
+                let interruption = Interruption::new(fault, self.shared.seed.0);
+                Some(FaultPlan::new(
+                    vec![FaultStep::Interrupt(interruption)],
+                    interruption.text(),
+                ))
             }
             FaultVerb::DropPool
             | FaultVerb::WrongAccount

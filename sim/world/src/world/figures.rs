@@ -1,19 +1,18 @@
-//! Figures of a world for reports.
+//! Statistics of a world, for reports.
 
 use super::view::WorldView;
 use crate::cloud::CallerResult;
 use quorate_manifest::manifest::{Distance, Manifest, NodePool, ProviderKind};
 use quorate_model::call::AdapterId;
-use quorate_model::catalog::{normal_name, place_pair};
+use quorate_model::catalog::{location_pair, normalize_name};
 use quorate_model::etcd_version::etcd_version;
 use quorate_model::timing::EtcdTiming;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Parameters whose names begin with this were measured, not drawn.
+/// The name prefix of parameters that were measured, not drawn at random.
 pub const MEASURED: &str = "round trip ";
 
 impl WorldView<'_> {
-    /// The number of machines by pool.
     pub(super) fn machines_by_pool(&self) -> BTreeMap<String, u64> {
         let mut pools = BTreeMap::new();
         for fact in self.cloud.machines() {
@@ -29,7 +28,6 @@ impl WorldView<'_> {
         pools
     }
 
-    /// The number of etcd's voters by provider.
     pub(super) fn voters_by_provider(&self) -> BTreeMap<String, u64> {
         let mut providers = BTreeMap::new();
         let Some(etcd) = self.etcd else {
@@ -43,11 +41,11 @@ impl WorldView<'_> {
         providers
     }
 
-    /// The number of calls so far that a provider's API refused, failed or did not answer.
+    /// For each provider, the number of calls so far that were refused, failed or got no response.
     pub(super) fn failed_calls(&self) -> BTreeMap<String, u64> {
         let mut providers = BTreeMap::new();
-        for ((adapter, _, ended), count) in self.cloud.request_ends() {
-            if let (AdapterId::Provider(name), CallerResult::Failed(_) | CallerResult::Unheard) =
+        for ((adapter, _, ended), count) in self.cloud.request_results() {
+            if let (AdapterId::Provider(name), CallerResult::Failed(_) | CallerResult::NoResponse) =
                 (adapter, ended)
             {
                 *providers.entry(name.to_string()).or_insert(0) += count;
@@ -56,7 +54,7 @@ impl WorldView<'_> {
         providers
     }
 
-    /// All parameters that are drawn once for each run.
+    /// All parameters that are drawn at random once per run.
     pub(super) fn parameters(&self) -> Vec<(String, String)> {
         let percent = self.shared.net.stretch_permille() as f64 / 10.0;
         let fsync = self.shared.fsync_median();
@@ -73,12 +71,12 @@ impl WorldView<'_> {
             ("median fsync of etcd's disks".to_owned(), fsync.to_string()),
             ("etcd".to_owned(), etcd),
         ];
-        let places = pool_places(self.manifest);
-        let here = |row: &&Distance| {
-            let (a, b) = place_pair(row);
-            places.contains(&a) && places.contains(&b)
+        let locations = pool_locations(self.manifest);
+        let is_relevant = |row: &&Distance| {
+            let (a, b) = location_pair(row);
+            locations.contains(&a) && locations.contains(&b)
         };
-        let rows = self.manifest.spec.distances.iter().filter(here);
+        let rows = self.manifest.spec.distances.iter().filter(is_relevant);
         all.extend(rows.map(|row| {
             let [a, b] = &row.between;
             let known = [&row.statistic, &row.source, &row.date].map(String::as_str);
@@ -92,13 +90,13 @@ impl WorldView<'_> {
     }
 }
 
-/// The places of pools, with the names that measured distances use.
-fn pool_places(manifest: &Manifest) -> BTreeSet<(ProviderKind, String)> {
+/// The locations of the pools, with the region names that measured distances use.
+fn pool_locations(manifest: &Manifest) -> BTreeSet<(ProviderKind, String)> {
     let spec = &manifest.spec;
     let place = |pool: &NodePool| {
         let provider = spec.providers.iter().find(|p| p.name == pool.provider)?;
         let region = pool.region.as_ref().unwrap_or(&pool.provider);
-        Some((provider.kind, normal_name(region)))
+        Some((provider.kind, normalize_name(region)))
     };
     spec.node_pools.iter().filter_map(place).collect()
 }

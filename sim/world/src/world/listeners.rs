@@ -3,7 +3,7 @@
 use crate::ids::ListenerId;
 use crate::kube::WorkloadId;
 
-/// All listeners that were ever named, as `load_balancer/role`.
+/// All listeners that were ever registered, named `load_balancer/listener`.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Listeners {
     names: Vec<String>,
@@ -11,8 +11,8 @@ pub(super) struct Listeners {
 }
 
 impl Listeners {
-    /// The number of a role; a new role gets the next one.
-    pub(super) fn number(&mut self, name: &str) -> ListenerId {
+    /// Returns a listener's ID, and registers the listener if it is new.
+    pub(super) fn register(&mut self, name: &str) -> ListenerId {
         self.find(name).unwrap_or_else(|| {
             self.names.push(name.to_owned());
             self.workloads.push(None);
@@ -25,16 +25,16 @@ impl Listeners {
         Some(ListenerId::at(at))
     }
 
-    pub(super) fn name(&self, role: ListenerId) -> &str {
-        &self.names[usize::from(role)]
+    pub(super) fn name(&self, listener: ListenerId) -> &str {
+        &self.names[usize::from(listener)]
     }
 
-    pub(super) fn workload(&self, role: ListenerId) -> Option<WorkloadId> {
-        *self.workloads.get(usize::from(role))?
+    pub(super) fn workload(&self, listener: ListenerId) -> Option<WorkloadId> {
+        *self.workloads.get(usize::from(listener))?
     }
 
     pub(super) fn set_workload(&mut self, name: &str, workload: WorkloadId) {
-        let role = self.number(name);
-        self.workloads[usize::from(role)] = Some(workload);
+        let listener = self.register(name);
+        self.workloads[usize::from(listener)] = Some(workload);
     }
 }

@@ -1,7 +1,7 @@
-//! Load balancers: their configuration, and which endpoints their backends are.
+//! Load balancers: their configuration, and the endpoints of their backends.
 //!
-//! A configuration names machines. Their endpoints in the network are known once they have booted,
-//! and a replaced machine has another one.
+//! A configuration names machines. A machine's network endpoint is known only once it has booted, and changes when the
+//! machine is replaced.
 
 use super::listeners::Listeners;
 use super::shared::SharedState;
@@ -14,26 +14,25 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-/// A load balancer with its backends.
 #[derive(Debug, Clone)]
 struct ConfiguredLoadBalancer {
     resource: Arc<Resource>,
     /// The endpoint of each backend, by forwarded port; `None`: its machine has not booted yet.
     backends: Vec<Vec<Option<EndpointId>>>,
-    /// Machines from this number on may be backends that are not known yet.
-    next: usize,
+    /// The first endpoint number that has not yet been checked for new backends.
+    first_unchecked: usize,
 }
 
-/// What the traffic model has to know of one role on one machine.
+/// An update for the traffic model about one listener on one machine.
 pub(super) struct ForwardChange {
     pub(super) endpoint: EndpointId,
-    pub(super) role: ListenerId,
-    /// `None`: they stay.
+    pub(super) listener: ListenerId,
+    /// `None` if the settings are unchanged.
     pub(super) settings: Option<ForwardSettings>,
     pub(super) backends: Vec<EndpointId>,
 }
 
-/// What the failover agent of a machine avoids.
+/// The machines that one failover agent avoids.
 #[derive(Debug, Clone, Default)]
 struct AvoidedMachines {
     machines: BTreeSet<EndpointId>,
@@ -41,11 +40,10 @@ struct AvoidedMachines {
     provider: Option<String>,
 }
 
-/// All load balancers.
 #[derive(Debug, Clone, Default)]
 pub(super) struct SimLoadBalancers {
     configured: BTreeMap<EndpointId, ConfiguredLoadBalancer>,
-    /// By the machine of the agent, which may become a load balancer later.
+    /// Keyed by the agent's machine, which may become a load balancer later.
     avoided: BTreeMap<EndpointId, AvoidedMachines>,
 }
 
@@ -54,7 +52,7 @@ impl SimLoadBalancers {
     pub(super) fn configure(
         &mut self,
         shared: &SharedState,
-        roles: &mut Listeners,
+        listeners: &mut Listeners,
         endpoint: EndpointId,
         resource: &Arc<Resource>,
     ) -> Vec<ForwardChange> {
@@ -69,7 +67,7 @@ impl SimLoadBalancers {
             let backends: Vec<_> = backends.map(|it| shared.find(&it.machine)).collect();
             changes.push(ForwardChange {
                 endpoint,
-                role: roles.number(&forward.role),
+                listener: listeners.register(&forward.listener),
                 settings: Some(ForwardSettings::of(kind, &forward.check)),
                 backends: used_backends(forward, &backends),
             });
@@ -78,7 +76,7 @@ impl SimLoadBalancers {
         let balancer = ConfiguredLoadBalancer {
             resource: Arc::clone(resource),
             backends: all,
-            next: shared.machines.len(),
+            first_unchecked: shared.machines.len(),
         };
         self.configured.insert(endpoint, balancer);
         changes
@@ -131,7 +129,7 @@ impl SimLoadBalancers {
                 is_avoided: is_avoided(own),
                 counts_for_rank: forward.counts_for_rank(),
             };
-            (forward.role.as_str(), steering)
+            (forward.listener.as_str(), steering)
         });
         all.collect()
     }
@@ -144,18 +142,18 @@ impl SimLoadBalancers {
         self.configured.contains_key(&endpoint)
     }
 
-    /// The roles that a machine forwards.
-    pub(super) fn roles_of(&self, endpoint: EndpointId) -> impl Iterator<Item = &str> {
+    /// The names of the listeners on a machine.
+    pub(super) fn listeners_of(&self, endpoint: EndpointId) -> impl Iterator<Item = &str> {
         let balancer = self.configured.get(&endpoint).into_iter();
         let all = balancer.flat_map(|it| forwards(&it.resource));
-        all.map(|forward| forward.role.as_str())
+        all.map(|forward| forward.listener.as_str())
     }
 
-    /// Finds the endpoints of new backends, because a node has joined.
+    /// Finds the endpoints of new backends after a node has joined.
     pub(super) fn refresh(
         &mut self,
         shared: &SharedState,
-        roles: &Listeners,
+        listeners: &Listeners,
     ) -> Vec<ForwardChange> {
         let mut changes = Vec::new();
         for (&endpoint, balancer) in &mut self.configured {
@@ -164,7 +162,7 @@ impl SimLoadBalancers {
                 continue;
             }
             let all = shared.machines.len();
-            let new = std::mem::replace(&mut balancer.next, all)..all;
+            let new = std::mem::replace(&mut balancer.first_unchecked, all)..all;
             for (forward, backends) in forwards(&balancer.resource)
                 .iter()
                 .zip(&mut balancer.backends)
@@ -172,7 +170,9 @@ impl SimLoadBalancers {
                 if find_backends(shared, new.clone(), forward, backends) {
                     changes.push(ForwardChange {
                         endpoint,
-                        role: roles.find(&forward.role).expect("it was configured"),
+                        listener: listeners
+                            .find(&forward.listener)
+                            .expect("it was configured"),
                         settings: None,
                         backends: used_backends(forward, backends),
                     });
@@ -183,7 +183,7 @@ impl SimLoadBalancers {
     }
 }
 
-/// Enters those of the new endpoints that are backends. False if none is.
+/// Records the new endpoints that are backends. Returns whether there were any.
 fn find_backends(
     shared: &SharedState,
     new: Range<usize>,
@@ -195,7 +195,7 @@ fn find_backends(
         let Some(machine) = &shared.machines[number] else {
             continue;
         };
-        // Backends are in order of machine.
+        // Backends are sorted by machine.
         let known = &forward.backends;
         if let Ok(at) = known.binary_search_by(|backend| backend.machine.cmp(&machine.id)) {
             backends[at] = Some(EndpointId::at(number));
@@ -205,7 +205,7 @@ fn find_backends(
     changed
 }
 
-/// HAProxy would still use avoided backends when all others fail.
+/// Omits avoided backends unless all are avoided. Real HAProxy would still use them when all others fail.
 fn used_backends(forward: &ForwardedPort, backends: &[Option<EndpointId>]) -> Vec<EndpointId> {
     let has_others = forward.avoided.len() < backends.len();
     let all = forward.backends.iter().zip(backends);

@@ -27,12 +27,12 @@ use std::net::Ipv4Addr;
 pub enum Invariant {
     /// Raft has one leader in each term, equal committed prefixes, and loses no acknowledged write.
     Raft,
-    /// Members change one at a time, and no change or restart leaves fewer than a quorum healthy.
+    /// Members change one at a time, and no change or restart leaves fewer healthy members than a quorum.
     Guard,
-    /// The orchestrator destroys no last copy of a volume, unless the manifest allows that.
+    /// The orchestrator never destroys the last replica of a volume, unless the manifest allows it.
     DataGuard,
-    /// The orchestrator deletes only a machine that an accepted manifest has dropped, that the autoscaler has given
-    /// up, or that has shown no sign of life for the whole repair timeout.
+    /// The orchestrator deletes a machine only if an accepted manifest has dropped it, the autoscaler has removed it,
+    /// or it has been unreachable for the whole repair timeout.
     Deletion,
     /// With `failover.volumes` no volume ever has two writers.
     OneWriter,
@@ -41,8 +41,7 @@ pub enum Invariant {
     Owned,
     /// After a complete plan, and in a converged world, all machines have tunnels to each other.
     Mesh,
-    /// Every plan passes the independent check and keeps room for pods, and the plan for a converged world
-    /// is empty.
+    /// Every plan passes the independent check and keeps capacity for pods. The plan for a converged world is empty.
     Plan,
     /// The engine does not use up its budget of events without converging.
     Progress,
@@ -65,18 +64,18 @@ pub struct InvariantViolation {
 #[derive(Debug, Clone, Default)]
 pub struct WorldMonitor {
     violations: Vec<InvariantViolation>,
-    /// The leader of etcd with a quorum, from each time on; `None`: no leader.
+    /// The history of the etcd leader that has a quorum; `None` means no leader.
     leader: Vec<(Time, Option<String>)>,
-    /// The number of voters and of healthy ones, from each time on.
+    /// The history of the numbers of voters and healthy voters.
     quorum: Vec<(Time, u32, u32)>,
     elections: Vec<Time>,
     addresses: BTreeMap<ResourceId, Ipv4Addr>,
-    /// Machines that the orchestrator deleted or created again.
+    /// Machines that the orchestrator deleted or recreated.
     replaced: Vec<(Time, ResourceId)>,
-    /// The machines that were deleted, and not created again.
+    /// Machines that were deleted and not recreated.
     deleted: BTreeSet<ResourceId>,
-    made: BTreeSet<ResourceId>,
-    /// Claims whose data are gone, whatever took them.
+    created: BTreeSet<ResourceId>,
+    /// Claims whose data was lost, from any cause.
     lost_volumes: Vec<(Time, String)>,
     populations: Vec<String>,
 
@@ -93,13 +92,13 @@ impl WorldMonitor {
         &self.violations
     }
 
-    /// The leader of etcd with a quorum, from each time on; `None`: no leader.
+    /// The history of the etcd leader that has a quorum; `None` means no leader.
     #[must_use]
     pub fn leader(&self) -> &[(Time, Option<String>)] {
         &self.leader
     }
 
-    /// The number of voters and of healthy ones, from each time on.
+    /// The history of the numbers of voters and healthy voters.
     #[must_use]
     pub fn quorum(&self) -> &[(Time, u32, u32)] {
         &self.quorum
@@ -111,13 +110,13 @@ impl WorldMonitor {
         &self.elections
     }
 
-    /// Machines that the orchestrator deleted or created again, with the time.
+    /// Machines that the orchestrator deleted or recreated, with the time.
     #[must_use]
     pub fn replaced(&self) -> &[(Time, ResourceId)] {
         &self.replaced
     }
 
-    /// Claims whose data are gone, with the time.
+    /// Claims whose data was lost, with the time.
     #[must_use]
     pub fn lost_volumes(&self) -> &[(Time, String)] {
         &self.lost_volumes
@@ -206,8 +205,7 @@ impl WorldMonitor {
         &self.populations
     }
 
-    /// Counts machines that a durable entry of the journal reports as deleted or created again, and
-    /// notes changes of members.
+    /// Records the machines that a durable journal entry reports as deleted or recreated, and membership changes.
     fn note_journal_entry(&mut self, at: Time, entry: &JournalEntry) {
         let JournalEntry::Finished {
             resource,
@@ -226,22 +224,22 @@ impl WorldMonitor {
         if *resource != resource.machine() || resource.as_str().matches('/').count() != 2 {
             return;
         }
-        let shared = resource
+        let is_shared = resource
             .as_str()
             .split('/')
             .nth(1)
             .is_some_and(|part| part.contains('.'));
         let replaced = match verb {
-            _ if shared => false,
-            // Its new creation is part of the same replacement.
+            _ if is_shared => false,
+            // Recreating the machine later is part of the same replacement.
             Verb::Delete => {
-                self.made.remove(resource);
+                self.created.remove(resource);
                 // After a crash, the orchestrator may delete what is already gone.
                 self.deleted.insert(resource.clone())
             }
             Verb::Create => {
                 self.deleted.remove(resource);
-                !self.made.insert(resource.clone())
+                !self.created.insert(resource.clone())
             }
             _ => false,
         };
@@ -251,7 +249,7 @@ impl WorldMonitor {
     }
 }
 
-/// The monitor at work: it reads the world and the orchestrator, and changes only its own records.
+/// The active part of the monitor. It reads the world and the orchestrator, and changes only the monitor's records.
 pub(super) struct Observer<'a> {
     world: WorldView<'a>,
     driver: &'a SimDriver,
@@ -277,14 +275,14 @@ impl<'a> Observer<'a> {
         let Some(etcd) = self.world.etcd else { return };
         let now = self.world.shared.now();
         let voters = etcd.config().voters;
-        // Only a leader that a running quorum follows and is connected with can commit.
+        // A leader can commit only if a quorum of running voters follows it and is connected to it.
         let leader = etcd.leader().filter(|leader| {
             let follows = |m: &crate::etcd::MemberId| {
-                let near = m == leader || etcd.linked(*leader, *m, now);
+                let is_connected = m == leader || etcd.are_connected(*leader, *m, now);
                 let status = etcd.status(*m);
-                near && !status.paused && status.leader == Some(*leader)
+                is_connected && !status.paused && status.leader == Some(*leader)
             };
-            // An only member goes on leading while it is cut off, but for nobody.
+            // A single member remains the leader while it is cut off, but no client can reach it.
             voters.filter(follows).count() as u32 >= quorum(voters.len() as u32)
                 && !self
                     .world
@@ -302,7 +300,7 @@ impl<'a> Observer<'a> {
             let is_lost = label.is_none();
             self.monitor.leader.push((now, label));
             if is_lost {
-                self.leader_is_lost();
+                self.on_leader_lost();
             }
         }
         if !has_quorum {
@@ -320,18 +318,17 @@ impl<'a> Observer<'a> {
     }
 }
 
-/// The number of running voters that are connected with the leader; without a leader, of all
-/// running ones.
+/// The number of running voters that are connected to the leader, or of all running voters if there is no leader.
 fn healthy_voters(etcd: &SimEtcd, leader: Option<crate::etcd::MemberId>, now: Time) -> u32 {
     let runs = |m: crate::etcd::MemberId| {
         let status = etcd.status(m);
         status.running && !status.paused
     };
-    let near = |m: crate::etcd::MemberId| {
-        leader.is_none_or(|leader| m == leader || etcd.linked(leader, m, now))
+    let is_connected = |m: crate::etcd::MemberId| {
+        leader.is_none_or(|leader| m == leader || etcd.are_connected(leader, m, now))
     };
     etcd.config()
         .voters
-        .filter(|m| runs(*m) && near(*m))
+        .filter(|m| runs(*m) && is_connected(*m))
         .count() as u32
 }

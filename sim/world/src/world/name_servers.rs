@@ -1,4 +1,4 @@
-//! DNS providers: their numbers in the traffic model, and how far faults keep their name servers from working.
+//! DNS providers: their numbers in the traffic model, and the effects of faults on their name servers.
 
 use super::events::WorldEvent;
 use super::shared::{SharedState, distant_endpoint};
@@ -13,7 +13,7 @@ const DNS_RTT: Span = Span::from_ms(20);
 /// The planes of a DNS provider that one fault takes down.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct DnsOutage {
-    /// Its number in the traffic model.
+    /// The provider's number in the traffic model.
     pub(super) provider: u16,
     pub(super) control: bool,
     pub(super) data: bool,
@@ -24,42 +24,41 @@ pub(super) struct DnsOutage {
 pub(super) struct StoppedNameServers {
     /// The provider's number in the traffic model.
     pub(super) provider: u16,
-    /// How many, and of how many; none: all of them.
-    pub(super) some: Option<(u16, u16)>,
-    /// Killed, and not paused.
+    /// The number of stopped name servers and their total number, or `None` if all are stopped.
+    pub(super) partial: Option<(u16, u16)>,
+    /// Whether they were killed rather than paused.
     pub(super) killed: bool,
 }
 
 impl StoppedNameServers {
     fn count(self) -> u16 {
-        self.some.map_or(u16::MAX, |(stopped, _)| stopped)
+        self.partial.map_or(u16::MAX, |(stopped, _)| stopped)
     }
 }
 
-/// How far a DNS provider works.
+/// The parts of a DNS provider that are working.
 pub(super) struct NameServerState {
     /// All of its name servers are paused.
     pub(super) frozen: bool,
-    /// How many of them are away, and of how many.
+    /// The number of name servers that are down, and their total number.
     pub(super) some_down: Option<(u16, u16)>,
-    /// It takes changes.
+    /// The control plane accepts changes.
     pub(super) control: bool,
-    /// It answers queries.
+    /// The data plane responds to queries.
     pub(super) data: bool,
 }
 
-/// All DNS providers.
 #[derive(Debug, Clone, Default)]
 pub(super) struct SimNameServers {
     numbers: BTreeMap<String, u16>,
-    /// Outages that have not ended.
+    /// Active outages.
     outages: Vec<DnsOutage>,
     /// Name servers that are paused, or killed and not restarted yet.
     stopped: Vec<StoppedNameServers>,
 }
 
 impl SimNameServers {
-    /// Adds a provider, unless it is known.
+    /// Adds a provider, unless it is already known.
     pub(super) fn add(&mut self, shared: &mut SharedState, name: &str) {
         if !self.numbers.contains_key(name) {
             let endpoint = shared.add_endpoint(distant_endpoint(&format!("dns.{name}"), DNS_RTT));
@@ -73,7 +72,7 @@ impl SimNameServers {
         self.numbers.get(name).copied()
     }
 
-    /// The providers whose names do not resolve now, because of an outage.
+    /// The providers whose DNS records do not resolve now, because of an outage.
     pub(super) fn lost(&self, manifest: &Manifest) -> Vec<&str> {
         let is_lost = |number: u16| {
             let mut outages = self.outages.iter();
@@ -85,7 +84,7 @@ impl SimNameServers {
         lost.map(|(name, _)| name.as_str()).collect()
     }
 
-    pub(super) fn begin_outage(&mut self, outage: DnsOutage) {
+    pub(super) fn start_outage(&mut self, outage: DnsOutage) {
         self.outages.push(outage);
     }
 
@@ -95,41 +94,41 @@ impl SimNameServers {
     }
 
     /// Pauses name servers, or kills them until they restart.
-    pub(super) fn begin_stop(&mut self, shared: &mut SharedState, stop: StoppedNameServers) {
+    pub(super) fn stop_servers(&mut self, shared: &mut SharedState, stop: StoppedNameServers) {
         if stop.killed {
             // A process that was killed is no longer paused.
             let stays = |on: &StoppedNameServers| {
                 on.provider != stop.provider || on.killed || on.count() > stop.count()
             };
             self.stopped.retain(stays);
-            let back = shared.name_server_restart_time();
-            shared.after(back, WorldEvent::NameServersUp(stop.provider));
+            let restart_time = shared.name_server_restart_time();
+            shared.after(restart_time, WorldEvent::NameServersUp(stop.provider));
         }
         self.stopped.push(stop);
     }
 
-    /// Ends a pause of name servers. Another one may go on. False if they were killed meanwhile.
+    /// Ends one pause of name servers; other pauses may continue. Returns false if they were killed in the meantime.
     pub(super) fn end_pause(&mut self, pause: StoppedNameServers) -> bool {
         let at = self.stopped.iter().position(|on| *on == pause);
         at.map(|at| self.stopped.remove(at)).is_some()
     }
 
-    /// Killed name servers run again.
+    /// Records that killed name servers are running again.
     pub(super) fn restarted(&mut self, provider: u16) {
         let stays = |on: &StoppedNameServers| on.provider != provider || !on.killed;
         self.stopped.retain(stays);
     }
 
-    /// How far a DNS provider works under all faults that are on.
+    /// The state of a DNS provider under all active faults.
     pub(super) fn state(&self, provider: u16) -> NameServerState {
         let stopped = self.stopped.iter();
         let stopped = stopped.filter(|stop| stop.provider == provider);
         let all = |killed: bool| {
             let mut stopped = stopped.clone();
-            stopped.any(|stop| stop.some.is_none() && stop.killed == killed)
+            stopped.any(|stop| stop.partial.is_none() && stop.killed == killed)
         };
         let (killed, frozen) = (all(true), all(false));
-        let some = stopped.filter_map(|stop| stop.some).max();
+        let some = stopped.filter_map(|stop| stop.partial).max();
         let (control, data) = self.working_dns_planes(provider);
         NameServerState {
             frozen,

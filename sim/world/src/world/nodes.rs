@@ -1,14 +1,14 @@
-//! The nodes of all machines that were prepared, and the objects that they share.
+//! The node models of all prepared machines, and the cluster objects that they share.
 //!
-//! `quorate-node-model` says what a node does. This file gives each its timers and its env, and keeps in the machine
-//! what other models ask all the time.
+//! `quorate-node-model` defines a node's behaviour. This file gives each node its timers and its env, and caches in the
+//! machine the facts that other models query often.
 
-use super::api_servers::{api_answers_locally, proxy_reaches_api};
+use super::api_servers::{api_responds_locally, proxy_reaches_api};
 use super::events::{ModelEffect, WorldEvent};
 use super::interruptions::Interruptions;
-use super::shared::authorities::NodeCas;
+use super::shared::cas::NodeCas;
 use super::shared::maintenance::SimMaintenance;
-use super::shared::processes::TRY_AGAIN;
+use super::shared::processes::RETRY_DELAY;
 use super::shared::{ProcessState, SharedState};
 use crate::etcd::{MemberId, SimEtcd};
 use crate::fault::FaultProcess;
@@ -23,7 +23,7 @@ use quorate_node_model::{ClusterObjects, NodeEffect, NodeEnv, NodeMembership, Si
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Clones of a world share what they have not changed.
+/// Clones of a world share the nodes that they have not changed.
 #[derive(Debug, Clone, Default)]
 pub(super) struct SimNodes {
     nodes: BTreeMap<EndpointId, PlacedNode>,
@@ -35,12 +35,12 @@ pub(super) struct SimNodes {
 struct PlacedNode {
     node: Arc<SimNode>,
     rng: SeededRng,
-    /// Its earliest timer.
+    /// The node's earliest timer.
     wakes_at: Option<Time>,
 }
 
-/// The models that nodes ask.
-pub(super) struct NodeSurroundings<'a> {
+/// The models that nodes query.
+pub(super) struct NodeModels<'a> {
     pub(super) shared: &'a mut SharedState,
     pub(super) etcd: Option<&'a SimEtcd>,
     pub(super) kube: &'a SimKube,
@@ -51,12 +51,11 @@ impl SimNodes {
         Some(&self.nodes.get(&endpoint)?.node)
     }
 
-    /// Whether no node is at work.
-    pub(super) fn are_at_rest(&self) -> bool {
+    pub(super) fn are_idle(&self) -> bool {
         self.nodes.values().all(|placed| !placed.node.is_busy())
     }
 
-    /// Gives a machine a node, unless it has one.
+    /// Creates a machine's node, unless it already has one.
     pub(super) fn prepare(&mut self, shared: &SharedState, endpoint: EndpointId) {
         let machine = &shared.machine(endpoint).expect("it is prepared").id;
         self.nodes.entry(endpoint).or_insert_with(|| PlacedNode {
@@ -66,65 +65,65 @@ impl SimNodes {
         });
     }
 
-    /// Its files are gone.
+    /// Removes a node whose files are gone.
     pub(super) fn remove(&mut self, shared: &mut SharedState, endpoint: EndpointId) {
         self.nodes.remove(&endpoint);
         let machine = shared.machine_mut(endpoint);
-        (machine.authorities, machine.maintenance) = Default::default();
+        (machine.cas, machine.maintenance) = Default::default();
     }
 
-    /// A new cluster has none of the former one's objects.
+    /// A new cluster has none of the previous cluster's objects.
     pub(super) fn forget_objects(&mut self) {
         self.objects = Arc::default();
     }
 
-    /// Runs `what` on a node, and then all that is due there. None if the machine has none.
+    /// Runs `action` on a node, and then all work that is due on it. Returns `None` if the machine has no node.
     pub(super) fn with<T>(
         &mut self,
-        around: NodeSurroundings<'_>,
+        models: NodeModels<'_>,
         endpoint: EndpointId,
-        what: impl FnOnce(&mut SimNode, &mut dyn NodeEnv) -> T,
+        action: impl FnOnce(&mut SimNode, &mut dyn NodeEnv) -> T,
     ) -> Option<T> {
         let placed = self.nodes.get_mut(&endpoint)?;
-        let (node, now) = (Arc::make_mut(&mut placed.node), around.shared.now());
+        let (node, now) = (Arc::make_mut(&mut placed.node), models.shared.now());
         let changes = node.changes();
         let env = &mut WorldNodeEnv {
-            around,
+            models,
             endpoint,
             objects: &mut self.objects,
             rng: &mut placed.rng,
         };
-        let result = what(node, env);
-        let runs = env.around.shared.runs(endpoint);
+        let result = action(node, env);
+        let runs = env.models.shared.runs(endpoint);
         while runs && node.due().is_some_and(|at| at <= now) {
             let is_detached = node.next_change(now).map(|it| it.is_detached);
             if let Some(reboots) = is_detached.and_then(|it| self.interruptions.before_change(it)) {
                 let interrupted = ModelEffect::Interrupted { endpoint, reboots };
-                env.around.shared.outbox.push_back(interrupted);
+                env.models.shared.outbox.push_back(interrupted);
                 break;
             }
-            if let Some((call, answer)) = node.advance(env) {
-                let ended = ModelEffect::StepEnded(call, Box::new(answer));
-                env.around.shared.outbox.push_back(ended);
+            if let Some((call, response)) = node.advance(env) {
+                let finished = ModelEffect::StepFinished(call, Box::new(response));
+                env.models.shared.outbox.push_back(finished);
             }
         }
-        let shared = &mut *env.around.shared;
+        let shared = &mut *env.models.shared;
         placed.wakes_at = placed.wakes_at.filter(|at| *at > now);
-        // What is due on a paused machine waits.
+        // Work that is due on a paused machine has to wait.
         let due = node
             .due()
-            .map(|at| if at > now { at } else { now + TRY_AGAIN });
+            .map(|at| if at > now { at } else { now + RETRY_DELAY });
         if let Some(at) = due.filter(|at| placed.wakes_at.is_none_or(|known| *at < known)) {
             placed.wakes_at = Some(at);
             shared.queue.at(at, WorldEvent::Node(endpoint));
         }
         if node.changes() != changes {
-            take_facts(shared, endpoint, node);
+            cache_facts(shared, endpoint, node);
         }
         Some(result)
     }
 
-    /// Adds what a probe finds of a node to the report of its machine.
+    /// Adds a probe's findings about a node to the report of its machine.
     pub(super) fn complete_report(
         &self,
         shared: &SharedState,
@@ -143,7 +142,7 @@ impl SimNodes {
         report.maintenance = shared.maintenance_report(endpoint);
         let has = |kind: Kind| report.installed.iter().any(|it| it.0 == kind);
         if has(Kind::EtcdMember) || has(Kind::Worker) {
-            report.authorities = shared.authority_report(endpoint);
+            report.cas = shared.ca_report(endpoint);
         }
         if has(Kind::EtcdMember) {
             report.certificates = shared.certificates(endpoint);
@@ -159,19 +158,19 @@ impl SimNodes {
     }
 }
 
-/// Keeps in the machine what follows from the files of its node.
-fn take_facts(shared: &mut SharedState, endpoint: EndpointId, node: &SimNode) {
+/// Caches in the machine the facts that follow from its node's files.
+fn cache_facts(shared: &mut SharedState, endpoint: EndpointId, node: &SimNode) {
     let machine = shared.machine_mut(endpoint);
     machine.maintenance = SimMaintenance::of(node);
-    let now = node.trust().as_ref().and_then(NodeCas::of);
-    let before = std::mem::replace(&mut machine.authorities, now);
-    if before.is_some() && now.is_some() && before != now {
+    let current = node.trust().as_ref().and_then(NodeCas::of);
+    let previous = std::mem::replace(&mut machine.cas, current);
+    if previous.is_some() && current.is_some() && previous != current {
         shared.outbox.push_back(ModelEffect::TrustChanged(endpoint));
     }
 }
 
 struct WorldNodeEnv<'a> {
-    around: NodeSurroundings<'a>,
+    models: NodeModels<'a>,
     endpoint: EndpointId,
     objects: &'a mut Arc<ClusterObjects>,
     rng: &'a mut SeededRng,
@@ -179,23 +178,23 @@ struct WorldNodeEnv<'a> {
 
 impl WorldNodeEnv<'_> {
     fn member(&self) -> Option<(&SimEtcd, MemberId)> {
-        let member = self.around.shared.member_at(self.endpoint);
-        self.around.etcd.zip(member)
+        let member = self.models.shared.member_at(self.endpoint);
+        self.models.etcd.zip(member)
     }
 }
 
 impl NodeEnv for WorldNodeEnv<'_> {
     fn now(&self) -> Time {
-        self.around.shared.now()
+        self.models.shared.now()
     }
 
     fn date(&self) -> Time {
-        self.around.shared.date()
+        self.models.shared.date()
     }
 
     fn duration(&mut self, usual: Span) -> Span {
         let takes = self.rng.lognormal(usual, 0.2);
-        takes + self.around.shared.extra_work(self.endpoint, takes)
+        takes + self.models.shared.extra_work(self.endpoint, takes)
     }
 
     fn objects(&self) -> &ClusterObjects {
@@ -207,7 +206,7 @@ impl NodeEnv for WorldNodeEnv<'_> {
     }
 
     fn kubelet_runs(&self) -> bool {
-        let shared = &self.around.shared;
+        let shared = &self.models.shared;
         shared.process_state(self.endpoint, FaultProcess::Kubelet) == ProcessState::Running
     }
 
@@ -224,15 +223,15 @@ impl NodeEnv for WorldNodeEnv<'_> {
         }
     }
 
-    /// Validation has refused the settings that are known to be bad.
+    /// Validation has already rejected the settings that are known to be bad.
     fn refuses(&self, _: &str) -> bool {
         false
     }
 
     fn reaches_api(&self, route: ApiRoute) -> bool {
-        let (etcd, shared, at) = (self.around.etcd, &*self.around.shared, self.endpoint);
+        let (etcd, shared, at) = (self.models.etcd, &*self.models.shared, self.endpoint);
         match route {
-            ApiRoute::Local => api_answers_locally(etcd, shared, at),
+            ApiRoute::Local => api_responds_locally(etcd, shared, at),
             ApiRoute::Proxy => proxy_reaches_api(etcd, shared, at),
             ApiRoute::Kubelet => {
                 shared.is_certified(at, FaultProcess::Kubelet)
@@ -250,23 +249,23 @@ impl NodeEnv for WorldNodeEnv<'_> {
     }
 
     fn are_members_healthy(&self) -> bool {
-        self.around.etcd.is_some_and(|etcd| {
+        self.models.etcd.is_some_and(|etcd| {
             let mut voters = etcd.config().voters;
             voters.all(|member| etcd.status(member).healthy)
         })
     }
 
     fn node_is_ready(&self) -> Option<bool> {
-        self.around.kube.readiness(self.endpoint)
+        self.models.kube.readiness(self.endpoint)
     }
 
-    /// Its date.
-    fn name_authority(&self) -> String {
+    /// A CA is named after its creation date.
+    fn new_ca_name(&self) -> String {
         self.date().0.to_string()
     }
 
     fn changed(&mut self, effect: NodeEffect) {
         let effect = ModelEffect::Node(self.endpoint, effect);
-        self.around.shared.outbox.push_back(effect);
+        self.models.shared.outbox.push_back(effect);
     }
 }

@@ -1,5 +1,5 @@
-//! What keeps the cluster from its work now, by the true state of the world. Pods are watched by the run,
-//! which remembers where they were. Only reads.
+//! The obstacles that currently keep the cluster from serving, according to the true state of the world. Read-only.
+//! Pods are tracked by the scenario run instead, which remembers where they were.
 
 mod entries;
 mod volumes;
@@ -28,14 +28,14 @@ impl WorldView<'_> {
         self.shared.endpoints().filter(is_lost).collect()
     }
 
-    /// What is in the way of requests: it changes only with machines and with the timeline.
+    /// The obstacles for requests. They change only when machines or the timeline change.
     pub(super) fn obstacles_of_requests(&self, lost: &BTreeSet<EndpointId>) -> Vec<Obstacle> {
         let populations = 0..self.populations.count();
         let entries = populations.filter_map(|population| self.entry_obstacle(population, lost));
         entries.chain(self.network_obstacle(lost)).collect()
     }
 
-    /// Why etcd has no leader, if so.
+    /// Why etcd has no leader, or `None` if it has one.
     pub(super) fn leader_obstacle(
         &self,
         monitor: &WorldMonitor,
@@ -61,22 +61,22 @@ impl WorldView<'_> {
                 1 => "etcd has no leader: its only member is unreachable".to_owned(),
                 _ => "etcd has no leader".to_owned(),
             };
-            let place = match all {
+            let field_path = match all {
                 1 => self.pool_path(self.shared.label(self.shared.machine_of(voters.min()?))),
                 _ => spec_path("kubernetes").field("etcd"),
             };
-            return Some(Obstacle::new(ObstacleKind::Leader, text, place));
+            return Some(Obstacle::new(ObstacleKind::Leader, text, field_path));
         }
         let text = format!(
             "etcd has no quorum: {}, which leaves {left} of {}",
             are_lost(&gone),
             count_text(all, "member")
         );
-        let place = self.pool_path(pools.iter().rev().max_by_key(size)?);
-        Some(Obstacle::new(ObstacleKind::Leader, text, place).lasting())
+        let field_path = self.pool_path(pools.iter().rev().max_by_key(size)?);
+        Some(Obstacle::new(ObstacleKind::Leader, text, field_path).persistent())
     }
 
-    /// Two of these machines of etcd members that cannot reach each other, because their relay node is lost.
+    /// Finds two machines among `members` that cannot reach each other, because their relay node is lost.
     fn relay_obstacle(
         &self,
         members: &[EndpointId],
@@ -85,21 +85,21 @@ impl WorldView<'_> {
         let left = || members.iter().copied().filter(|it| !lost.contains(it));
         let mut pairs = left().flat_map(|a| left().map(move |b| (a, b)));
         let machines = pairs.find_map(|(a, b)| {
-            let hub = self.shared.net.relay_node_between(a, b)?;
-            (lost.contains(&hub) && !self.shared.reaches(a, b)).then_some([a, b, hub])
+            let relay_node = self.shared.net.relay_node_between(a, b)?;
+            (lost.contains(&relay_node) && !self.shared.reaches(a, b)).then_some([a, b, relay_node])
         })?;
-        let [a, b, hub] = machines.map(|endpoint| self.shared.label(endpoint));
+        let [a, b, relay_node] = machines.map(|endpoint| self.shared.label(endpoint));
         let text = format!(
-            "etcd has no leader: {a} and {b} cannot reach each other without their relay node {hub}"
+            "etcd has no leader: {a} and {b} cannot reach each other without their relay node {relay_node}"
         );
         Some(Obstacle::new(
             ObstacleKind::Leader,
             text,
-            self.pool_path(hub),
+            self.pool_path(relay_node),
         ))
     }
 
-    /// The size of the pool with this name, or of this machine's.
+    /// The manifest path of a pool's size. `label` names the pool or one of its machines.
     fn pool_path(&self, label: &str) -> quorate_manifest::diagnostic::Path {
         let name = label.split('/').next().unwrap_or_default();
         let mut pools = self.manifest.spec.node_pools.iter().enumerate();
@@ -112,10 +112,10 @@ impl WorldView<'_> {
     }
 
     /// The current machines of the pools that a filter accepts.
-    fn machines_of_pools(&self, is_such: impl Fn(&str) -> bool) -> Vec<EndpointId> {
+    fn machines_of_pools(&self, is_selected: impl Fn(&str) -> bool) -> Vec<EndpointId> {
         let machines = self.shared.by_machine.iter();
-        let such = machines.filter(|(id, _): &(&ResourceId, _)| is_such(id.pool()));
-        such.map(|(_, endpoint)| *endpoint).collect()
+        let selected = machines.filter(|(id, _): &(&ResourceId, _)| is_selected(id.pool()));
+        selected.map(|(_, endpoint)| *endpoint).collect()
     }
 
     fn pool_has_role(&self, pool: &str, role: Role) -> bool {
@@ -123,7 +123,7 @@ impl WorldView<'_> {
         pools.any(|it| it.name == pool && it.roles.contains(&role))
     }
 
-    /// Two Ready workers that do not reach each other. One stands for all of its pool and zone.
+    /// Finds two Ready workers that cannot reach each other. One worker represents all workers of its pool and zone.
     fn network_obstacle(&self, lost: &BTreeSet<EndpointId>) -> Option<Obstacle> {
         let mut workers = BTreeMap::new();
         for endpoint in self.machines_of_pools(|pool| self.pool_has_role(pool, Role::Worker)) {
@@ -144,15 +144,15 @@ impl WorldView<'_> {
             .values()
             .flat_map(|a| workers.values().map(|b| (*a, *b)));
         let (a, b) = pairs.find(|(a, b)| a < b && !self.shared.reaches(*a, *b))?;
-        let hub = self
+        let relay_node = self
             .shared
             .net
             .relay_node_between(a, b)
-            .filter(|hub| lost.contains(hub));
+            .filter(|relay_node| lost.contains(relay_node));
         let [a, b] = [a, b].map(|endpoint| self.shared.label(endpoint));
-        let (why, place) = match hub.map(|hub| self.shared.label(hub)) {
-            Some(hub) => (
-                format!(" without their relay node {hub}"),
+        let (why, field_path) = match relay_node.map(|relay_node| self.shared.label(relay_node)) {
+            Some(relay_node) => (
+                format!(" without their relay node {relay_node}"),
                 self.pool_path(a),
             ),
             None => (String::new(), spec_path("providers")),
@@ -161,17 +161,17 @@ impl WorldView<'_> {
             "{a} and {b} cannot reach each other{why}, but both are Ready, so requests still go \
              from one to the pods of the other"
         );
-        Some(Obstacle::new(ObstacleKind::Network, text, place))
+        Some(Obstacle::new(ObstacleKind::Network, text, field_path))
     }
 
-    /// The drains that disruption budgets hold up.
+    /// The drains that PodDisruptionBudgets block.
     pub(super) fn drain_obstacles(
         &self,
         drained: impl Iterator<Item = EndpointId>,
     ) -> Vec<Obstacle> {
         let mut found = Vec::new();
         for node in drained {
-            for (at, why) in self.budgets_in_the_way(node) {
+            for (at, why) in self.blocking_budgets(node) {
                 let workload = &self.manifest.spec.workloads[at];
                 let field = match workload.min_available {
                     Some(_) => "minAvailable",
@@ -187,15 +187,15 @@ impl WorldView<'_> {
         found
     }
 
-    /// The first budget that holds up the drain of a node, for people.
+    /// Describes the first PodDisruptionBudget that blocks the drain of a node.
     pub(super) fn why_drain_waits(&self, node: EndpointId) -> Option<String> {
-        self.budgets_in_the_way(node).next().map(|(_, why)| why)
+        self.blocking_budgets(node).next().map(|(_, why)| why)
     }
 
-    /// Each with the index of its workload.
-    fn budgets_in_the_way(&self, node: EndpointId) -> impl Iterator<Item = (usize, String)> {
-        let kept = self.kube.kept_workloads(node).into_iter();
-        kept.filter_map(|(id, budget)| {
+    /// Describes each PodDisruptionBudget that blocks the drain of a node, with the index of its workload.
+    fn blocking_budgets(&self, node: EndpointId) -> impl Iterator<Item = (usize, String)> {
+        let protected = self.kube.blocked_workloads(node).into_iter();
+        protected.filter_map(|(id, budget)| {
             let mut workloads = self.manifest.spec.workloads.iter();
             let at = workloads.position(|it| it.name == self.kube.workload_name(id))?;
             let mut pods = self.kube.pod_statuses(id);

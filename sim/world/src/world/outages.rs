@@ -1,10 +1,10 @@
-//! Parts of providers whose machines are cut off, and whether the orchestrator is lost with them.
+//! Provider outages that cut machines off, and whether they also stop the orchestrator.
 
-use crate::net::EndpointPlace;
+use crate::net::EndpointLocation;
 use quorate_manifest::manifest::Manifest;
 use quorate_model::domains::{LostServices, OutageArea, SupportService};
 
-/// What an outage does to the orchestrator, at the place that the manifest gives it.
+/// The effect of an outage on the orchestrator, given its location in the manifest.
 pub(super) enum OrchestratorLoss {
     /// No process is left.
     Stops,
@@ -12,13 +12,13 @@ pub(super) enum OrchestratorLoss {
     HandsOver,
 }
 
-/// The outages that have not ended.
+/// The active outages.
 #[derive(Debug, Clone, Default)]
 pub(super) struct ProviderOutages(Vec<OutageArea>);
 
 impl ProviderOutages {
-    /// The machines of an area are cut off from now on.
-    pub(super) fn begin(
+    /// Starts an outage of an area, and returns its effect on the orchestrator.
+    pub(super) fn start(
         &mut self,
         manifest: &Manifest,
         area: OutageArea,
@@ -37,7 +37,7 @@ impl ProviderOutages {
         }
     }
 
-    /// They are back. True if the orchestrator has a place again.
+    /// Ends an outage. Returns true if the orchestrator can run again as a result.
     pub(super) fn end(&mut self, manifest: &Manifest, area: &OutageArea) -> bool {
         let spec = &manifest.spec;
         let stop =
@@ -48,8 +48,8 @@ impl ProviderOutages {
         was_stopped && !stop(&self.0)
     }
 
-    /// Whether machines at this place are cut off.
-    pub(super) fn cover(&self, place: &EndpointPlace) -> bool {
+    /// Whether machines at this location are cut off.
+    pub(super) fn cover(&self, place: &EndpointLocation) -> bool {
         let (region, zone) = (Some(place.region.as_str()), Some(place.zone.as_str()));
         self.0
             .iter()

@@ -3,20 +3,20 @@
 use crate::ids::ListenerId;
 use crate::kube::WorkloadId;
 
-/// The role that each population uses, and the workload that it asks for.
+/// The listener and the workload of each population, by population number.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Populations(Vec<(ListenerId, Option<WorkloadId>)>);
 
 impl Populations {
-    pub(super) fn add(&mut self, role: ListenerId, workload: Option<WorkloadId>) {
-        self.0.push((role, workload));
+    pub(super) fn add(&mut self, listener: ListenerId, workload: Option<WorkloadId>) {
+        self.0.push((listener, workload));
     }
 
     pub(super) fn count(&self) -> u16 {
         self.0.len() as u16
     }
 
-    pub(super) fn role(&self, population: u16) -> ListenerId {
+    pub(super) fn listener(&self, population: u16) -> ListenerId {
         self.0[usize::from(population)].0
     }
 

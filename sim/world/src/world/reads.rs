@@ -1,10 +1,10 @@
-//! Linearizable reads of etcd: a plain `get` of the API needs one, from whatever the API server has
-//! in its cache, and so does the readiness of an API server.
+//! Linearizable etcd reads. A plain `get` from the API needs one, whatever the API server has in its cache, and so does
+//! an API server's readiness check.
 //!
-//! A follower asks the leader for its read index, and the leader answers once a quorum has confirmed
-//! that it still leads. No disk takes part, but a member that writes to a slow one answers late. The
-//! state of etcd at one instant decides about a read, and round trips give its time, so that a read
-//! costs no message in the queue. Must not know who reads.
+//! A follower requests the leader's read index, and the leader responds once a quorum has confirmed its leadership. A
+//! read uses no disk, but a member that is writing to a slow disk responds late. The outcome of a read follows from
+//! etcd's state at one instant, and its duration from round trips, so a read puts no message in the queue. Must not
+//! know who is reading.
 
 use super::events::WorldEvent;
 use super::shared::SharedState;
@@ -14,7 +14,7 @@ use crate::ids::EndpointId;
 use crate::traffic::RequestId;
 use quorate_manifest::time::Span;
 
-/// A read that waits until etcd can answer it.
+/// A read that waits until etcd can serve it.
 #[derive(Debug, Clone, Copy)]
 struct WaitingRead {
     request: RequestId,
@@ -22,8 +22,7 @@ struct WaitingRead {
     endpoint: EndpointId,
 }
 
-/// How long a read takes that begins now at the member of this machine. `None`: etcd cannot answer
-/// it.
+/// The duration of a read that starts now at this machine's member, or `None` if etcd cannot serve it.
 pub(super) fn read_time(
     etcd: Option<&SimEtcd>,
     shared: &SharedState,
@@ -31,20 +30,22 @@ pub(super) fn read_time(
 ) -> Option<Span> {
     let (etcd, member) = (etcd?, shared.member_at(endpoint)?);
     let status = etcd.status(member);
-    let able = status.healthy && shared.keeps_etcd(endpoint);
-    let leader = status.leader.filter(|_| able)?;
+    let can_serve = status.healthy && shared.keeps_etcd(endpoint);
+    let leader = status.leader.filter(|_| can_serve)?;
     let confirmed = confirmation_time(etcd, shared, leader)? + shared.database_wait(endpoint);
     if leader == member {
         return Some(confirmed);
     }
-    let there = shared.machine_of(leader);
-    let near = shared.reaches(endpoint, there);
-    near.then(|| shared.log_wait(endpoint) + shared.net.base_rtt(endpoint, there) + confirmed)
+    let leader_machine = shared.machine_of(leader);
+    let is_reachable = shared.reaches(endpoint, leader_machine);
+    is_reachable.then(|| {
+        shared.log_wait(endpoint) + shared.net.base_rtt(endpoint, leader_machine) + confirmed
+    })
 }
 
-/// Whether an API server is ready. A leader without a quorum may not know that yet, but cannot
-/// answer. Its followers count as ready until they know of no leader: an election is over before
-/// their checks have failed often enough.
+/// Whether an API server is ready. A leader without a quorum cannot serve reads, even before it notices the loss. Its
+/// followers count as ready until they have no leader, because an election finishes before their health checks have
+/// failed often enough.
 pub(super) fn is_ready(etcd: Option<&SimEtcd>, shared: &SharedState, endpoint: EndpointId) -> bool {
     let (Some(etcd), Some(member)) = (etcd, shared.member_at(endpoint)) else {
         return false;
@@ -56,9 +57,8 @@ pub(super) fn is_ready(etcd: Option<&SimEtcd>, shared: &SharedState, endpoint: E
         && (!leads || confirmation_time(etcd, shared, member).is_some())
 }
 
-/// The time until a quorum has confirmed that this member leads: the round trip to the last of the
-/// nearest members that complete it, and the writes to slow disks that hold up either end. `None` if
-/// there is no quorum, or if the member does not lead.
+/// The time until a quorum has confirmed this member's leadership: the round trip to the farthest member of the nearest
+/// quorum, plus writes to slow disks at either end. `None` if there is no quorum, or if the member is not the leader.
 fn confirmation_time(etcd: &SimEtcd, shared: &SharedState, leader: MemberId) -> Option<Span> {
     let status = etcd.status(leader);
     if !status.healthy || status.role != RaftRole::Leader {
@@ -70,31 +70,30 @@ fn confirmation_time(etcd: &SimEtcd, shared: &SharedState, leader: MemberId) -> 
         status.running && !status.paused && shared.reaches(at, shared.machine_of(*peer))
     };
     let others = status.config.voters.without(leader);
-    let able: MemberSet = others.filter(confirms).collect();
+    let reachable: MemberSet = others.filter(confirms).collect();
     let needed = status.config.quorum() - 1;
     let busy = shared.log_wait(at);
     if needed == 0 {
         return Some(busy);
     }
     let trip = |peer: MemberId| {
-        let there = shared.machine_of(peer);
-        let trip = shared.net.base_rtt(at, there) + shared.log_wait(there);
+        let peer_machine = shared.machine_of(peer);
+        let trip = shared.net.base_rtt(at, peer_machine) + shared.log_wait(peer_machine);
         (trip, peer)
     };
-    let nearer = |one: (Span, MemberId)| able.map(trip).filter(|other| *other < one).count();
-    let last = able.map(trip).find(|one| nearer(*one) + 1 == needed);
+    let nearer = |one: (Span, MemberId)| reachable.map(trip).filter(|other| *other < one).count();
+    let last = reachable.map(trip).find(|one| nearer(*one) + 1 == needed);
     last.map(|(trip, _)| busy + trip)
 }
 
-/// The reads that wait for etcd.
 #[derive(Debug, Clone, Default)]
 pub(super) struct ApiReads {
     waiting: Vec<WaitingRead>,
 }
 
 impl ApiReads {
-    /// An API server waits for its member, which cannot answer a read now. False without a running member:
-    /// the read fails at once.
+    /// Queues a read that the API server's etcd member cannot serve now. Returns false if there is no running member,
+    /// in which case the read fails immediately.
     pub(super) fn wait(
         &mut self,
         shared: &mut SharedState,
@@ -113,18 +112,18 @@ impl ApiReads {
         true
     }
 
-    /// Removes and returns the reads that etcd can answer by now.
-    pub(super) fn take_answered(
+    /// Removes and returns the reads that etcd can serve by now.
+    pub(super) fn take_ready(
         &mut self,
         shared: &SharedState,
         etcd: Option<&SimEtcd>,
     ) -> Vec<RequestId> {
-        let is_answered = |read: &mut WaitingRead| read_time(etcd, shared, read.endpoint).is_some();
-        let answered = self.waiting.extract_if(.., is_answered);
-        answered.map(|read| read.request).collect()
+        let is_ready = |read: &mut WaitingRead| read_time(etcd, shared, read.endpoint).is_some();
+        let ready = self.waiting.extract_if(.., is_ready);
+        ready.map(|read| read.request).collect()
     }
 
-    /// etcd gives up a read after its request timeout. False if it no longer waits.
+    /// Removes a read after etcd's request timeout. Returns false if the read was no longer waiting.
     pub(super) fn expire(&mut self, request: RequestId) -> bool {
         let at = self.waiting.iter().position(|read| read.request == request);
         at.map(|at| self.waiting.remove(at)).is_some()
@@ -145,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn read_takes_the_way_to_the_leader_and_to_the_nearest_quorum() {
+    fn read_takes_the_round_trips_to_the_leader_and_to_the_nearest_quorum() {
         let mut world = built();
         let etcd = world.etcd.as_ref().expect("it was built");
         let leader = world.shared.machine_of(etcd.leader().expect("all run"));
@@ -158,7 +157,7 @@ mod tests {
         for (follower, trip) in followers.iter().zip(trips) {
             assert_eq!(read(&world, *follower), Some(trip + confirmed));
         }
-        // The next one completes the quorum, and then there is none.
+        // The other follower completes the quorum. When it is frozen too, there is no quorum.
         assert!(world.freeze(followers[0], FaultProcess::Etcd));
         assert_eq!(read(&world, leader), Some(trips[1]));
         assert_eq!(read(&world, followers[0]), None);

@@ -9,16 +9,16 @@ use quorate_failover::{RESPREAD_CALM_SECONDS, RespreadBudget, concentration, cro
 use quorate_manifest::time::{Span, Time};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The agents evict at most one pod of the cluster in this time.
+/// The agents evict at most one pod in the whole cluster per interval.
 const INTERVAL: Span = Span::from_secs(10);
 
 #[derive(Debug, Clone, Default)]
 struct DisplacedWorkload {
-    /// The providers that have lost its pods.
+    /// The providers at which the workload has lost pods.
     providers: BTreeSet<String>,
     budget: RespreadBudget,
-    /// Its concentration before an eviction whose result is not known yet.
-    before: Option<usize>,
+    /// The workload's concentration before an eviction whose result is not known yet.
+    previous_concentration: Option<usize>,
     paused_until: Time,
 }
 
@@ -45,7 +45,7 @@ impl Respread {
     }
 
     /// Returns whether it is time for a step, and schedules the next one.
-    pub(super) fn take_turn(&mut self, now: Time, is_calm: bool) -> bool {
+    pub(super) fn advance_timer(&mut self, now: Time, is_calm: bool) -> bool {
         let due = self
             .next_step
             .unwrap_or(now + Span::from_secs(RESPREAD_CALM_SECONDS));
@@ -63,7 +63,7 @@ impl Respread {
                 NextStep::Evict(nodes, before)
                     if !has_evicted && kube.evict_one(env, *workload, &nodes) =>
                 {
-                    (has_evicted, displaced.before) = (true, Some(before));
+                    (has_evicted, displaced.previous_concentration) = (true, Some(before));
                     let name = kube.workload_name(*workload);
                     let text =
                         format!("failover agents evict a pod of {name} to restore its spread");
@@ -91,7 +91,7 @@ impl DisplacedWorkload {
         for node in &nodes {
             *pods.entry(shared.provider_of(*node)).or_insert(0) += 1;
         }
-        if let Some(before) = self.before.take() {
+        if let Some(before) = self.previous_concentration.take() {
             match self.budget.record(concentration(&pods) < before) {
                 Some(pause) => self.paused_until = shared.now() + Span::from_secs(pause),
                 None => return NextStep::Finish,

@@ -1,5 +1,5 @@
-//! The only code beside the loop that has the whole world: it passes events, effects and orders on to the
-//! models that they concern, in a fixed order. State and rules belong into a model.
+//! Routes events, effects and commands to the models that they concern, in a fixed order. Apart from the event loop,
+//! this is the only code with access to the whole world. State and rules belong in a model.
 
 mod avoidance;
 mod changes;
@@ -12,7 +12,7 @@ mod nodes;
 mod notes;
 mod operator;
 mod orchestrator;
-mod questions;
+mod queries;
 mod replicas;
 mod retained_replicas;
 mod setup;

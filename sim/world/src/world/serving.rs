@@ -1,4 +1,4 @@
-//! How the pods of a workload answer, if they have a limit or need something.
+//! Serving settings for workloads whose pods have a limit or dependencies.
 
 use super::view::WorldView;
 use crate::kube::WorkloadId;
@@ -7,8 +7,8 @@ use quorate_manifest::manifest::{Workload, WorkloadNeed};
 use quorate_manifest::time::Span;
 
 impl WorldView<'_> {
-    /// How the pods of a workload answer, if they do not simply answer each request at once. All
-    /// workloads are deployed.
+    /// The serving settings of a workload, or `None` if its pods respond to each request immediately. All workloads
+    /// must already be deployed.
     pub(super) fn serving_settings(
         &self,
         id: WorkloadId,
@@ -32,7 +32,7 @@ impl WorldView<'_> {
         };
         Some(ServingSettings {
             // Rates are in thousandths per second.
-            turn: per_pod.map(|each| Span(1_000_000_000_000 / each.0.max(1))),
+            slot_time: per_pod.map(|each| Span(1_000_000_000_000 / each.0.max(1))),
             needs: workload.needs().filter_map(need).collect(),
         })
     }

@@ -3,8 +3,8 @@
 //! Models do not call each other: their effects on others go into [`SharedState::outbox`], which
 //! the world delivers between two events.
 
-pub(super) mod authorities;
 mod calendar;
+pub(super) mod cas;
 mod certificates;
 mod jump_nodes;
 pub(super) mod machine_faults;
@@ -18,10 +18,10 @@ use crate::fault::FaultProcess;
 use crate::ids::EndpointId;
 use crate::kernel::draws::{service_time, write_time};
 use crate::kernel::{HashChain, SimQueue};
-use crate::net::{EndpointPlace, NetEndpoint, NetFaultId, SimNet};
+use crate::net::{EndpointLocation, NetEndpoint, NetFaultId, SimNet};
 use crate::timeline::{TimelineEvent, TimelineNote, TimelineTrack};
-use authorities::{AUTHORITY_LIFE, NodeCas};
 use calendar::Calendar;
+use cas::{CA_LIFE, NodeCas};
 use certificates::{CERTIFICATE_LIFE, SimCertificates};
 use machine_faults::MachineFaults;
 use maintenance::SimMaintenance;
@@ -44,51 +44,47 @@ pub(crate) const ORCHESTRATOR: EndpointId = EndpointId(0);
 /// The state of a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum ProcessState {
-    /// It runs.
     #[default]
     Running,
-    /// It is dead: the kernel refuses connections.
+    /// The kernel refuses connections.
     Dead,
-    /// It is frozen: the kernel accepts connections, but the process does not answer.
+    /// The kernel accepts connections, but the process does not respond.
     Frozen,
 }
 
-/// A machine, as the models that run on it know it. Its number is that of its endpoint.
+/// A machine, as seen by the models that run on it. It is identified by its endpoint.
 #[derive(Debug, Clone)]
 pub(crate) struct SimMachine {
     pub(crate) id: ResourceId,
     /// `control-htz/1`: the id without the cluster's name.
     pub(crate) label: String,
-    pub(crate) place: EndpointPlace,
-    /// When its API server begins to serve; `None`: no pod of one runs. Changed by
+    pub(crate) place: EndpointLocation,
+    /// When its API server starts serving, or `None` if no API server pod is running. Changed by
     /// [`SharedState::set_api_from`].
     pub(crate) api_from: Option<Time>,
-    /// Proxies and load balancers keep away from its API server.
+    /// Its API server is out of rotation at proxies and load balancers.
     pub(super) is_aside: bool,
-    /// Whether a pod of etcd runs.
     pub(super) has_etcd_pod: bool,
     /// Its API proxy, if it is a node.
     pub(super) proxy: Option<Arc<Resource>>,
     /// The settings of its failover agent.
     pub(super) failover: Option<FailoverSettings>,
-    /// What else that agent does.
+    /// The additional duties of its failover agent.
     pub(super) duties: AgentDuties,
-    /// Its kubelet has its connection to the API server on this machine, which has lost its member of etcd.
-    pub(super) hangs_on: Option<EndpointId>,
-    /// Its mesh state.
+    /// The machine of the API server that its kubelet stays connected to, although that server has lost its etcd
+    /// member.
+    pub(super) stuck_api_server: Option<EndpointId>,
     pub(crate) mesh: MeshEnd,
-    /// Its etcd member.
     pub(crate) member: Option<MemberId>,
     /// When the process of its etcd member last started.
-    pub(super) member_from: Option<Time>,
+    pub(super) member_started_at: Option<Time>,
     pub(super) certificates: SimCertificates,
-    /// Its certificate authorities, if it is a node.
-    pub(super) authorities: Option<NodeCas>,
-    /// What its operating system waits for.
+    /// Its CAs, if it is a node.
+    pub(super) cas: Option<NodeCas>,
+    /// The maintenance that its operating system is waiting for.
     pub(super) maintenance: SimMaintenance,
-    /// Counts boots: timers of earlier ones are void.
+    /// Incremented at each boot and shutdown, which invalidates earlier timers.
     pub(crate) boot: u32,
-    /// The states of its processes.
     pub(crate) processes: MachineProcesses,
 }
 
@@ -108,11 +104,11 @@ pub(crate) struct SharedState {
     pub(super) calendar: Calendar,
     pub(crate) chain: HashChain,
     pub(crate) net: SimNet,
-    /// Machines by endpoint; `None` for endpoints that are no machines.
+    /// Machines by endpoint; `None` for endpoints that are not machines.
     pub(crate) machines: Vec<Option<SimMachine>>,
-    /// By endpoint; off for one that is no machine. Apart from the machines, because every packet asks for it.
+    /// By endpoint; `Off` for endpoints that are not machines. Separate from `machines`, because every packet reads it.
     power: Vec<MachineRunState>,
-    /// Machines with the pod of an API server.
+    /// Machines with an API server pod.
     pub(super) api_servers: BTreeSet<EndpointId>,
     /// The endpoint of the current machine of each id.
     pub(crate) by_machine: BTreeMap<ResourceId, EndpointId>,
@@ -125,15 +121,15 @@ pub(crate) struct SharedState {
     noted_once: BTreeSet<String>,
     /// The endpoint of each etcd member, by number.
     pub(crate) members: Vec<EndpointId>,
-    /// The number of clusters before this one: their events are void.
+    /// The number of etcd clusters that preceded this one. Their events are ignored.
     pub(crate) former_clusters: u16,
-    /// What the cluster records about its add-ons. Their pods are workloads of the manifest.
+    /// The cluster's records of its add-ons. The pods of add-ons are workloads of the manifest.
     pub(super) addons: AddonsView,
     /// How long new certificates are valid.
     pub(super) certificate_life: Span,
     /// How long certificate authorities are valid.
-    pub(super) authority_life: Span,
-    /// The manifest wants certificate authorities that were issued later, in seconds.
+    pub(super) ca_life: Span,
+    /// The manifest requires CAs that were issued after this date, in seconds.
     pub(super) ca_issued_after: Option<u64>,
     /// The manifest's maintenance window.
     pub(super) maintenance: Option<Maintenance>,
@@ -141,10 +137,10 @@ pub(crate) struct SharedState {
     routed_networks: BTreeSet<String>,
     /// Faults of machines that keep running.
     pub(crate) machine_faults: MachineFaults,
-    /// The orchestrator has crashed or is lost, and has not started again.
+    /// The orchestrator has crashed or is lost, and has not restarted.
     pub(super) is_orchestrator_down: bool,
 
-    /// The mean time of an answer of a pod that has no limit.
+    /// The mean service time of a pod without a limit.
     pub(super) pod_work: Span,
     disks: Vec<SeededRng>,
     services: SeededRng,
@@ -155,7 +151,7 @@ pub(crate) struct SharedState {
 impl SharedState {
     pub(crate) fn new(seed: Seed, measured: &[Distance], orchestrator: NetEndpoint) -> Self {
         let mut net = SimNet::new(seed, Distances::of(measured));
-        // Other measured distances give another trace hash, even if no packet uses them.
+        // Different measured distances give a different trace hash, even if no packet uses them.
         let mut chain = HashChain::default();
         for row in measured {
             chain.add(hash_name(&csv_line(row)), 0);
@@ -184,7 +180,7 @@ impl SharedState {
             former_clusters: 0,
             addons: AddonsView::default(),
             certificate_life: CERTIFICATE_LIFE,
-            authority_life: AUTHORITY_LIFE,
+            ca_life: CA_LIFE,
             ca_issued_after: None,
             maintenance: None,
             routed_networks: BTreeSet::new(),
@@ -198,8 +194,8 @@ impl SharedState {
         }
     }
 
-    /// Takes what machines need of the manifest for their reports.
-    pub(super) fn take_settings(&mut self, manifest: &Manifest) {
+    /// Copies the manifest's settings that machines need for their reports.
+    pub(super) fn apply_settings(&mut self, manifest: &Manifest) {
         let kubernetes = manifest.spec.kubernetes.as_ref();
         let ca = kubernetes.and_then(|kubernetes| kubernetes.ca_issued_after);
         self.ca_issued_after = ca.map(|date| date.0);
@@ -221,27 +217,27 @@ impl SharedState {
         self.queue.after(delay, event);
     }
 
-    /// Adds a line to the timeline, and its text to the hash chain: texts of refusals and of what the
-    /// engine holds are part of released trace hashes, and never change.
+    /// Adds a line to the timeline, and its text to the hash chain. The texts of refusals and of blocked resources are
+    /// therefore part of released trace hashes, and must never change.
     pub(crate) fn note(&mut self, track: TimelineTrack, text: impl Into<String>) {
         self.note_date();
         self.add_note(track, text.into(), None);
     }
 
-    /// The same for an event that verdicts or reports look for. Only the text enters the hash chain.
+    /// Like `note`, for an event that verdicts or reports look for. Only the text enters the hash chain.
     pub(super) fn note_event(&mut self, event: TimelineEvent, text: impl Into<String>) {
         self.note_date();
         self.add_note(event.track(), text.into(), Some(event));
     }
 
-    /// Adds the line of an event, unless it is there already.
+    /// Adds an event's line to the timeline, unless it was already added.
     pub(super) fn note_event_once(&mut self, event: TimelineEvent, text: String) {
         if self.noted_once.insert(text.clone()) {
             self.note_event(event, text);
         }
     }
 
-    /// Adds a line to the timeline, unless it is there already.
+    /// Adds a line to the timeline, unless it was already added.
     pub(super) fn note_once(&mut self, track: TimelineTrack, text: String) {
         if self.noted_once.insert(text.clone()) {
             self.note(track, text);
@@ -284,18 +280,18 @@ impl SharedState {
         number
     }
 
-    /// Adds a machine, which replaces an earlier one with the same id. `sides`: those that it has in faults of
-    /// the network.
+    /// Adds a machine, which replaces any earlier machine with the same ID. `sides` gives its side in each active
+    /// network fault.
     pub(crate) fn add_machine(
         &mut self,
         machine: &ResourceId,
-        place: EndpointPlace,
+        place: EndpointLocation,
         behind_nat: bool,
         sides: &BTreeMap<NetFaultId, [bool; 2]>,
     ) -> EndpointId {
         let endpoint = NetEndpoint {
             name: format!("{machine}#{}", self.machines.len()),
-            place: Some(place.clone()),
+            location: Some(place.clone()),
             distance: Span::ZERO,
             meshed: true,
             behind_nat,
@@ -309,15 +305,15 @@ impl SharedState {
             api_from: None,
             is_aside: false,
             has_etcd_pod: false,
-            hangs_on: None,
+            stuck_api_server: None,
             proxy: None,
             failover: None,
             duties: AgentDuties::default(),
             mesh: MeshEnd::default(),
             member: None,
-            member_from: None,
+            member_started_at: None,
             certificates: SimCertificates::default(),
-            authorities: None,
+            cas: None,
             maintenance: SimMaintenance::default(),
             boot: 0,
             processes: MachineProcesses::default(),
@@ -331,7 +327,7 @@ impl SharedState {
         number
     }
 
-    /// All endpoints that there are now.
+    /// All current endpoints.
     pub(crate) fn endpoints(&self) -> impl Iterator<Item = EndpointId> + use<> {
         (0..self.machines.len()).map(EndpointId::at)
     }
@@ -353,19 +349,19 @@ impl SharedState {
         self.by_machine.get(machine).copied()
     }
 
-    /// Whether it is a machine whose processes run.
+    /// Whether the endpoint is a machine whose processes are running.
     #[inline]
     pub(crate) fn runs(&self, endpoint: EndpointId) -> bool {
         self.power.get(usize::from(endpoint)) == Some(&MachineRunState::Running)
     }
 
-    /// Whether it is a machine that is on. It may be paused.
+    /// Whether the endpoint is a machine that is powered on. It may be paused.
     pub(crate) fn is_alive(&self, endpoint: EndpointId) -> bool {
         let power = self.power.get(usize::from(endpoint));
         power.is_some_and(|power| *power != MachineRunState::Off)
     }
 
-    /// The machine, if it is on.
+    /// The machine, if it is powered on.
     pub(crate) fn powered_machine(&self, endpoint: EndpointId) -> Option<&SimMachine> {
         self.machine(endpoint).filter(|_| self.is_alive(endpoint))
     }
@@ -374,7 +370,6 @@ impl SharedState {
         self.power[usize::from(endpoint)] = power;
     }
 
-    /// The etcd member on a machine.
     pub(crate) fn member_at(&self, endpoint: EndpointId) -> Option<MemberId> {
         self.machine(endpoint)?.member
     }
@@ -383,12 +378,10 @@ impl SharedState {
         self.machine(endpoint).map_or("?", |machine| &machine.label)
     }
 
-    /// The provider of a machine.
     pub(crate) fn provider_of(&self, endpoint: EndpointId) -> &str {
         self.machine(endpoint).map_or("", |it| &it.place.provider)
     }
 
-    /// The state of a process on a machine.
     pub(crate) fn process_state(
         &self,
         endpoint: EndpointId,
@@ -408,7 +401,7 @@ impl SharedState {
         self.runs(to) && self.net.is_open_both_ways(self.now(), from, to)
     }
 
-    /// Places a member on a machine, with a disk of its own.
+    /// Places a member on a machine, with its own disk.
     pub(crate) fn place_member(&mut self, member: MemberId, endpoint: EndpointId) {
         let at = member.index();
         if self.members.len() <= at {
@@ -422,7 +415,7 @@ impl SharedState {
         self.machine_mut(endpoint).member = Some(member);
     }
 
-    /// Removes the members of a former cluster, before a new one begins.
+    /// Removes the members of the previous cluster, before a new cluster starts.
     pub(crate) fn reset_members(&mut self) {
         self.former_clusters += 1;
         self.members.clear();
@@ -437,8 +430,8 @@ impl SharedState {
 
     /// The duration of a synced write.
     pub(crate) fn fsync(&mut self, member: MemberId) -> Span {
-        let usually = write_time(self.fsync_median, self.disks[member.index()].bits());
-        self.log_write(self.machine_of(member), usually)
+        let normal_time = write_time(self.fsync_median, self.disks[member.index()].bits());
+        self.log_write(self.machine_of(member), normal_time)
     }
 
     /// The service time of a request.
@@ -449,13 +442,13 @@ impl SharedState {
 
     /// All endpoints that a machine with this id has ever had.
     pub(super) fn endpoints_of(&self, machine: &ResourceId) -> Vec<EndpointId> {
-        let is = |(_, known): &(usize, &Option<SimMachine>)| {
+        let has_id = |(_, known): &(usize, &Option<SimMachine>)| {
             known.as_ref().is_some_and(|known| known.id == *machine)
         };
         self.machines
             .iter()
             .enumerate()
-            .filter(is)
+            .filter(has_id)
             .map(|(n, _)| EndpointId::at(n))
             .collect()
     }
@@ -478,7 +471,7 @@ pub(crate) fn label(machine: &ResourceId) -> String {
 pub(super) fn distant_endpoint(name: &str, rtt: Span) -> NetEndpoint {
     NetEndpoint {
         name: name.to_owned(),
-        place: None,
+        location: None,
         distance: rtt,
         meshed: false,
         behind_nat: false,

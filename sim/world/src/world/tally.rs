@@ -71,7 +71,7 @@ fn kind(event: &WorldEvent) -> usize {
             KubeEvent::Election => 12,
             KubeEvent::Sync | KubeEvent::Recreate => 13,
             KubeEvent::Publish
-            | KubeEvent::Withdrawn
+            | KubeEvent::EndpointsRemoved
             | KubeEvent::Taint { .. }
             | KubeEvent::Evict { .. }
             | KubeEvent::Untolerated { .. }
@@ -81,7 +81,7 @@ fn kind(event: &WorldEvent) -> usize {
             | KubeEvent::Drain { .. }
             | KubeEvent::Collect { .. } => 14,
         },
-        WorldEvent::WritePassedOn(..) | WorldEvent::WriteAnswered(_) => 5,
+        WorldEvent::WriteForwarded(..) | WorldEvent::WriteApplied(_) => 5,
         WorldEvent::ReadExpires(_) => 6,
         WorldEvent::Serving(_) => 5,
         WorldEvent::ObserveDatabases | WorldEvent::ObserveStorage => 14,
@@ -90,7 +90,7 @@ fn kind(event: &WorldEvent) -> usize {
         WorldEvent::Boot(..)
         | WorldEvent::Node(_)
         | WorldEvent::ApiUp(..)
-        | WorldEvent::ApiEnds(_)
+        | WorldEvent::ApiDown(_)
         | WorldEvent::Respawn(..)
         | WorldEvent::NameServersUp(_)
         | WorldEvent::FailoverTick

@@ -4,9 +4,9 @@ use super::monitor::WorldMonitor;
 use super::view::WorldView;
 
 impl WorldView<'_> {
-    /// What keeps the world from rest: something is broken, or under way. None: all that goes on is
-    /// periodic, but for the orchestrator's work and requests of clients.
-    pub(super) fn unrest(&self, monitor: &WorldMonitor) -> Option<&'static str> {
+    /// Why the world is not idle: something is broken or in progress. `None` if all activity is periodic, apart from
+    /// the orchestrator's work and the clients' requests.
+    pub(super) fn why_not_idle(&self, monitor: &WorldMonitor) -> Option<&'static str> {
         let members = monitor.quorum().last();
         let leader = monitor.leader().last();
         let mut workloads = self.manifest.spec.workloads.iter();
@@ -22,11 +22,11 @@ impl WorldView<'_> {
             Some("a node is not ready")
         } else if workloads.any(|workload| lacks_pods(&workload.name)) {
             Some("a workload lacks pods")
-        } else if !self.databases.are_whole() {
+        } else if !self.databases.are_complete() {
             Some("a database is repairing its replicas")
         } else if self.storage.bytes_to_copy() > 0 {
             Some("the storage is copying data")
-        } else if self.shared.maintains() {
+        } else if self.shared.is_maintaining() {
             Some("a machine is waiting for its reboot, and the maintenance window is open")
         } else {
             None

@@ -1,5 +1,4 @@
-//! The true state of the world, for everything that only asks: figures, facts, obstacles, the targets of
-//! faults, and invariants.
+//! The true state of the world, for all read-only code: statistics, facts, obstacles, fault targets and invariants.
 
 use super::databases::WorldDatabases;
 use super::dns_records::DnsRecords;
@@ -14,7 +13,7 @@ use crate::cloud::SimCloud;
 use crate::etcd::SimEtcd;
 use crate::ids::EndpointId;
 use crate::kube::{KubeNodeSpec, SimKube};
-use crate::net::EndpointPlace;
+use crate::net::EndpointLocation;
 use crate::storage::SimStorage;
 use crate::traffic::SimTraffic;
 use quorate_manifest::manifest::{Manifest, NodePool, Role, Taint};
@@ -22,7 +21,7 @@ use quorate_model::resource::{ResourceId, ResourceSpec};
 use quorate_model::scheduling::{NodeSite, pool_node};
 use quorate_model::topology::static_host;
 
-/// The models, to be read only. It has neither the orchestrator nor what was measured.
+/// A read-only view of the models. It includes neither the orchestrator nor the measurements.
 #[derive(Clone, Copy)]
 pub(super) struct WorldView<'a> {
     pub(super) shared: &'a SharedState,
@@ -34,10 +33,10 @@ pub(super) struct WorldView<'a> {
     pub(super) traffic: &'a SimTraffic,
     pub(super) storage: &'a SimStorage,
     pub(super) databases: &'a WorldDatabases,
-    pub(super) roles: &'a Listeners,
+    pub(super) listeners: &'a Listeners,
     pub(super) populations: &'a Populations,
     pub(super) load_balancers: &'a SimLoadBalancers,
-    pub(super) names: &'a DnsRecords,
+    pub(super) dns_records: &'a DnsRecords,
     pub(super) name_servers: &'a SimNameServers,
     pub(super) outages: &'a ProviderOutages,
 }
@@ -49,8 +48,8 @@ impl WorldView<'_> {
         machine.is_some_and(|machine| self.outages.cover(&machine.place))
     }
 
-    /// The place of a machine, and whether it is behind NAT.
-    pub(super) fn place_of(&self, machine: &ResourceId) -> (EndpointPlace, bool) {
+    /// The location of a machine, and whether it is behind NAT.
+    pub(super) fn location_of(&self, machine: &ResourceId) -> (EndpointLocation, bool) {
         let fact = self
             .cloud
             .machine(machine)
@@ -64,7 +63,7 @@ impl WorldView<'_> {
         else {
             panic!("{machine} is a machine")
         };
-        let place = EndpointPlace {
+        let place = EndpointLocation {
             provider: fact.account.name.clone(),
             kind: fact.account.kind,
             region: region.clone(),
@@ -82,7 +81,7 @@ impl WorldView<'_> {
         taints: Vec<Taint>,
         control_plane: bool,
     ) -> KubeNodeSpec {
-        let (place, _) = self.place_of(machine);
+        let (place, _) = self.location_of(machine);
         let machine_type = match self.machine_spec(machine) {
             Some(ResourceSpec::Machine { machine_type, .. }) => Some(machine_type),
             _ => None,

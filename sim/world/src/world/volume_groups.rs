@@ -1,4 +1,4 @@
-//! The local volumes that can move, as the cluster shows them. A pod has one volume, so each is a group. Only reads.
+//! The movable local volumes, as the cluster reports them. A pod has one volume, so each volume is a group. Read-only.
 
 use super::view::WorldView;
 use crate::ids::EndpointId;
@@ -19,9 +19,9 @@ impl WorldView<'_> {
             let at = view.volumes.iter().position(|it| it.name == name);
             if let Some((moving, at)) = moving.zip(at) {
                 let mut copy = view.volumes[at].clone();
-                view.volumes[at].copies[0].machine = moving.source.id.clone();
+                view.volumes[at].replicas[0].machine = moving.source.id.clone();
                 if moving.state.protects_target() {
-                    copy.copies[0].machine = moving.target.id.clone();
+                    copy.replicas[0].machine = moving.target.id.clone();
                     view.volumes.insert(at + 1, copy);
                 }
             }
@@ -37,7 +37,7 @@ impl WorldView<'_> {
         VolumeGroupView {
             machine: machine.expect("the volume is local").clone(),
             volumes: vec![volume_name(id)],
-            claims: [self.storage.claim(id)].into(),
+            claims: [self.storage.claim_name(id)].into(),
             capacity,
             usage: None,
             interrupts: self.kube.counts(workload).desired == 1
@@ -55,8 +55,8 @@ impl WorldView<'_> {
         }
     }
 
-    /// The nodes that could take a volume and its pod: first those without another pod of the workload, and among them
-    /// those at the same provider.
+    /// The nodes that could take a volume and its pod. Nodes without another pod of the workload come first, and among
+    /// them those at the same provider.
     pub(super) fn volume_targets(&self, id: VolumeId) -> Vec<EndpointId> {
         let workload = WorkloadId(id.workload);
         let Some(source) = self
@@ -70,7 +70,7 @@ impl WorldView<'_> {
             .kube
             .successor_nodes(workload, id.slot, source)
             .unwrap_or_default();
-        nodes.retain(|it| *it != source && self.storage.has_room(id, *it));
+        nodes.retain(|it| *it != source && self.storage.has_space(id, *it));
         let provider = |node| self.shared.machine(node).map(|it| &it.place.provider);
         let siblings = || {
             self.kube

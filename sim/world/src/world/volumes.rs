@@ -1,4 +1,4 @@
-//! Volumes and their use, as the cluster shows them. Only reads.
+//! Volumes and their use, as the cluster reports them. Read-only.
 
 use super::env::{KubeReadEnv, WorldStorageEnv};
 use super::view::WorldView;
@@ -7,19 +7,19 @@ use crate::storage::{VolumeId, VolumeUse};
 use quorate_model::call::DataView;
 
 impl WorldView<'_> {
-    /// The volumes with their copies, as the cluster shows them.
+    /// The volumes with their replicas, as the cluster reports them.
     pub(super) fn data_view(&self) -> DataView {
         let mut view = self.storage.view(&self.storage_env());
         view.databases = self.database_views();
         self.add_volume_groups(&mut view);
-        if self.manifest.spec.moves_volumes_with_proof() {
-            for node in self.kube.views() {
+        if self.manifest.spec.moves_volumes_with_fencing() {
+            for node in self.kube.node_statuses() {
                 let Some(machine) = self.shared.machine(node.machine) else {
                     continue;
                 };
                 for (_, (WorkloadId(workload), slot)) in self.kube.writers(node.machine) {
                     let claims = view.writers.entry(machine.id.clone()).or_default();
-                    claims.insert(self.storage.claim(VolumeId { workload, slot }));
+                    claims.insert(self.storage.claim_name(VolumeId { workload, slot }));
                 }
             }
         }
@@ -56,7 +56,7 @@ impl WorldView<'_> {
                     slot: claim.slot,
                 },
                 machine: claim.machine,
-                is_written: claim.is_written,
+                is_in_use: claim.is_in_use,
                 has_primary: self.databases.has_primary(WorkloadId(workload), claim.slot),
             }));
         }

@@ -1,7 +1,6 @@
 //! Writes to the Kubernetes API: through an API server to its etcd member, and back.
 //!
-//! Must not know who writes. Slow processors and disks delay a write here; without them it takes no
-//! event of its own.
+//! Must not know who is writing. Slow CPUs and disks delay a write here; without them, a write needs no extra event.
 
 use super::env::WorldEtcdEnv;
 use super::events::WorldEvent;
@@ -12,23 +11,21 @@ use crate::traffic::RequestId;
 use quorate_manifest::time::Span;
 use std::collections::VecDeque;
 
-/// The processor time of an API server for a write, like the one for a read. kube-apiserver 1.34.3
-/// needed 3.1 ms for each of 600 updates of a ConfigMap, on a busy machine. An ordinary processor needs
-/// no event for it.
+/// An API server's CPU time for a write, set equal to that for a read. kube-apiserver 1.34.3 needed 3.1 ms for each of
+/// 600 updates of a ConfigMap, on a busy machine. On a normal CPU, this time needs no event.
 const API_WRITE: Span = Span::from_ms(2);
 
-/// The writes under way in etcd, with the requests that wait for them.
+/// The writes in progress in etcd, with the requests that wait for them.
 #[derive(Debug, Clone, Default)]
 pub(super) struct ApiWrites {
-    /// In the order of their numbers.
-    open: VecDeque<(u64, RequestId)>,
-    /// The number of the last write.
-    last: u64,
+    /// Sorted by write number.
+    pending: VecDeque<(u64, RequestId)>,
+    last_number: u64,
 }
 
 impl ApiWrites {
-    /// An API server handles a write. False if it fails at once.
-    pub(super) fn begin(
+    /// Starts a write at an API server. Returns false if it fails immediately.
+    pub(super) fn start(
         &mut self,
         shared: &mut SharedState,
         etcd: Option<&mut SimEtcd>,
@@ -39,11 +36,11 @@ impl ApiWrites {
         if extra == Span::ZERO {
             return self.propose(shared, etcd, request, endpoint);
         }
-        shared.after(extra, WorldEvent::WritePassedOn(request, endpoint));
+        shared.after(extra, WorldEvent::WriteForwarded(request, endpoint));
         true
     }
 
-    /// An API server passes a write to its etcd member. False if that does not take it.
+    /// Passes a write from an API server to its etcd member. Returns false if the member does not accept it.
     pub(super) fn propose(
         &mut self,
         shared: &mut SharedState,
@@ -51,23 +48,22 @@ impl ApiWrites {
         request: RequestId,
         endpoint: EndpointId,
     ) -> bool {
-        self.last += 1;
+        self.last_number += 1;
         let connected = shared.keeps_etcd(endpoint);
         let member = shared.member_at(endpoint).filter(|_| connected);
         let Some((etcd, member)) = etcd.zip(member) else {
             return false;
         };
-        let is_taken = etcd
-            .propose(&mut WorldEtcdEnv { shared }, member, self.last)
+        let is_accepted = etcd
+            .propose(&mut WorldEtcdEnv { shared }, member, self.last_number)
             .is_ok();
-        if is_taken {
-            self.open.push_back((self.last, request));
+        if is_accepted {
+            self.pending.push_back((self.last_number, request));
         }
-        is_taken
+        is_accepted
     }
 
-    /// A member has applied a write that was proposed there, or has given it up. Returns its request, if
-    /// that gets its answer now.
+    /// Completes a write that its member has applied or abandoned. Returns the request if it gets its response now.
     pub(super) fn complete(
         &mut self,
         shared: &mut SharedState,
@@ -80,17 +76,19 @@ impl ApiWrites {
         } else {
             Span::ZERO
         };
-        let at = self.open.binary_search_by_key(&write, |(write, _)| *write);
-        let (_, request) = self.open.remove(at.ok()?)?;
+        let at = self
+            .pending
+            .binary_search_by_key(&write, |(write, _)| *write);
+        let (_, request) = self.pending.remove(at.ok()?)?;
         if wait == Span::ZERO {
             return Some(request);
         }
-        shared.after(wait, WorldEvent::WriteAnswered(request));
+        shared.after(wait, WorldEvent::WriteApplied(request));
         None
     }
 
-    /// Removes and returns the requests of all writes under way.
+    /// Removes and returns the requests of all writes in progress.
     pub(super) fn take_all(&mut self) -> Vec<RequestId> {
-        self.open.drain(..).map(|(_, request)| request).collect()
+        self.pending.drain(..).map(|(_, request)| request).collect()
     }
 }

@@ -1,8 +1,7 @@
-//! Where a bucket is, and whose credentials sign the requests: its URL says it, or the settings of AWS's
-//! tools.
+//! Resolves a bucket's endpoint and credentials from its URL, or else from the configuration of the AWS tools.
 
 use super::S3Bucket;
-use crate::response::unanswered;
+use crate::response::transport_error;
 use crate::{BucketUrl, ObjectError};
 use quorate_adapter_contract::PreflightProblem;
 use quorate_vendor_http::UserEnvironment;
@@ -17,53 +16,53 @@ const ENDPOINT: [&str; 2] = ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"];
 const REGION: [&str; 2] = ["AWS_REGION", "AWS_DEFAULT_REGION"];
 
 impl S3Bucket {
-    /// Finds the access key as the adapter for AWS does. What the URL says comes first. Runs the
-    /// login's command, if it has one, and sends nothing to the bucket yet.
+    /// Looks up the access key like the AWS adapter does. Settings in the URL take precedence. Runs the profile's
+    /// credential command, if it has one, but sends nothing to the bucket.
     ///
     /// # Errors
-    /// If a setting is missing or wrong, or this machine has no root certificates.
-    pub fn from_env(place: &BucketUrl) -> Result<Self, ObjectError> {
-        Self::of_user(place, &UserEnvironment::of_process())
+    /// If a setting is missing or invalid, or this machine has no root certificates.
+    pub fn from_env(url: &BucketUrl) -> Result<Self, ObjectError> {
+        Self::from_user_env(url, &UserEnvironment::of_process())
     }
 
-    fn of_user(place: &BucketUrl, user: &UserEnvironment) -> Result<Self, ObjectError> {
-        if let Some(endpoint) = place.endpoint.as_ref().filter(|it| is_unencrypted(it)) {
+    fn from_user_env(url: &BucketUrl, user: &UserEnvironment) -> Result<Self, ObjectError> {
+        if let Some(endpoint) = url.endpoint.as_ref().filter(|it| is_unencrypted(it)) {
             return Err(ObjectError::Refused(format!(
                 "{endpoint} would get signed requests unencrypted: use `https://`"
             )));
         }
-        let UserKey { key, region } = access_key(place, user)?;
-        let region = place.region.clone().or(region);
-        let region = region.or_else(|| user.first(&REGION));
+        let UserKey { key, region } = access_key(url, user)?;
+        let region = url.region.clone().or(region);
+        let region = region.or_else(|| user.first_var(&REGION));
         let region = region.unwrap_or_else(|| "us-east-1".to_owned());
-        let endpoint = place.endpoint.clone().or_else(|| user.first(&ENDPOINT));
-        Self::new(place, endpoint.as_deref(), region, key)
+        let endpoint = url.endpoint.clone().or_else(|| user.first_var(&ENDPOINT));
+        Self::new(url, endpoint.as_deref(), region, key)
     }
 
-    /// Without an endpoint it is AWS's own for the region.
+    /// Without an endpoint, uses the AWS endpoint of the region.
     pub(super) fn new(
-        place: &BucketUrl,
+        url: &BucketUrl,
         endpoint: Option<&str>,
         region: String,
         credentials: AwsKeySource,
     ) -> Result<Self, ObjectError> {
-        // A certificate for `*.s3…` has no name with more dots.
-        let path_style = endpoint.is_some() || place.bucket.contains('.');
-        let vendor = || format!("https://s3.{region}.amazonaws.com");
-        let endpoint = endpoint.map_or_else(vendor, str::to_owned);
-        let wrong = || {
+        // The wildcard certificate for `*.s3…` does not cover a bucket name that contains dots.
+        let path_style = endpoint.is_some() || url.bucket.contains('.');
+        let aws_endpoint = || format!("https://s3.{region}.amazonaws.com");
+        let endpoint = endpoint.map_or_else(aws_endpoint, str::to_owned);
+        let invalid = || {
             let why = format!("the endpoint `{endpoint}` is not a URL like `https://host`");
             ObjectError::Refused(why)
         };
-        let base = base_url(&endpoint, &place.bucket, path_style).ok_or_else(wrong)?;
+        let base = base_url(&endpoint, &url.bucket, path_style).ok_or_else(invalid)?;
         let client = client_builder(&base)
             .connect_timeout(CONNECT_TIMEOUT)
             .build()
-            .map_err(|error| unanswered("the TLS client cannot start", error))?;
-        let prefix = if place.prefix.is_empty() {
+            .map_err(|error| transport_error("the TLS client cannot start", error))?;
+        let prefix = if url.prefix.is_empty() {
             String::new()
         } else {
-            format!("{}/", place.prefix)
+            format!("{}/", url.prefix)
         };
         Ok(Self {
             client,
@@ -79,15 +78,15 @@ impl S3Bucket {
 }
 
 impl BucketUrl {
-    /// The endpoint that the environment gives this bucket, if requests to it cross a network unencrypted.
+    /// Returns the bucket's endpoint from the environment, if requests to it would cross a network unencrypted.
     #[must_use]
     pub fn unencrypted_endpoint(&self) -> Option<String> {
-        let endpoint = UserEnvironment::of_process().first(&ENDPOINT);
+        let endpoint = UserEnvironment::of_process().first_var(&ENDPOINT);
         endpoint.filter(|endpoint| self.endpoint.is_none() && is_unencrypted(endpoint))
     }
 }
 
-/// The URL of a bucket: its name is in the path, or else in front of the endpoint's host.
+/// Returns a bucket's URL, with the bucket name either in the path or as a subdomain of the endpoint.
 fn base_url(endpoint: &str, bucket: &str, path_style: bool) -> Option<Url> {
     let mut url = Url::parse(endpoint).ok()?;
     if !matches!(url.scheme(), "http" | "https") {
@@ -101,9 +100,9 @@ fn base_url(endpoint: &str, bucket: &str, path_style: bool) -> Option<Url> {
     Some(url)
 }
 
-fn access_key(place: &BucketUrl, user: &UserEnvironment) -> Result<UserKey, ObjectError> {
-    let found = user_key(user, place.profile.as_deref()).map_err(no_credentials)?;
-    let what = match &place.profile {
+fn access_key(url: &BucketUrl, user: &UserEnvironment) -> Result<UserKey, ObjectError> {
+    let found = user_key(user, url.profile.as_deref()).map_err(no_credentials)?;
+    let what = match &url.profile {
         Some(profile) => format!("~/.aws has no key for `{profile}`"),
         None => "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are not set".to_owned(),
     };
@@ -144,7 +143,8 @@ mod tests {
             variables: [].into(),
             home: Some(home.path().to_owned()),
         };
-        let open = || S3Bucket::of_user(&BucketUrl::parse("s3://states/shop").unwrap(), &user);
+        let open =
+            || S3Bucket::from_user_env(&BucketUrl::parse("s3://states/shop").unwrap(), &user);
         let error = open().map(drop).unwrap_err().to_string();
         assert!(
             error.contains("add an access key to ~/.aws/credentials"),
@@ -158,8 +158,8 @@ mod tests {
         wait_until("the new key is used", || id() == "renewed");
     }
 
-    /// The key's id, the region and the URL. Nothing is sent.
-    fn opened(place: &str, variables: &[(&str, &str)]) -> Result<String, String> {
+    /// Opens a bucket without sending anything, and returns its access key ID, region and URL.
+    fn describe(url: &str, variables: &[(&str, &str)]) -> Result<String, String> {
         let home = tempfile::tempdir().unwrap();
         std::fs::create_dir(home.path().join(".aws")).unwrap();
         std::fs::write(home.path().join(".aws/credentials"), PROFILES).unwrap();
@@ -169,7 +169,7 @@ mod tests {
             variables: variables.collect(),
             home: Some(home.path().to_owned()),
         };
-        let opened = S3Bucket::of_user(&BucketUrl::parse(place).unwrap(), &user);
+        let opened = S3Bucket::from_user_env(&BucketUrl::parse(url).unwrap(), &user);
         let S3Bucket { base, signer, .. } = opened.map_err(|error| error.to_string())?;
         let (key, region) = (signer.key.current().unwrap().id, signer.region);
         Ok(format!("{key} {region} {base}"))
@@ -178,22 +178,22 @@ mod tests {
     #[test]
     fn bucket_uses_the_settings_of_aws_s_tools() {
         let of_file = "usual us-east-1 https://b.s3.us-east-1.amazonaws.com/";
-        assert_eq!(opened("s3://b", &[]).unwrap(), of_file);
+        assert_eq!(describe("s3://b", &[]).unwrap(), of_file);
         let of_variables = "machines eu-west-1 http://store.test/b/";
-        assert_eq!(opened("s3://b", &MACHINES).unwrap(), of_variables);
+        assert_eq!(describe("s3://b", &MACHINES).unwrap(), of_variables);
     }
 
     #[test]
     fn url_gives_a_bucket_its_own_endpoint_region_and_key() {
-        let own = opened("s3://b?endpoint=https://own.test&profile=other", &MACHINES);
+        let own = describe("s3://b?endpoint=https://own.test&profile=other", &MACHINES);
         assert_eq!(own.unwrap(), "other nbg1 https://own.test/b/");
-        let region = opened("s3://b?region=auto", &MACHINES);
+        let region = describe("s3://b?region=auto", &MACHINES);
         assert_eq!(region.unwrap(), "machines auto http://store.test/b/");
-        let error = opened("s3://b?profile=none", &MACHINES).unwrap_err();
+        let error = describe("s3://b?profile=none", &MACHINES).unwrap_err();
         assert!(error.contains("no key for `none`"), "{error}");
     }
 
-    /// Prints keys that last two seconds. Files beside it change what it does.
+    /// A credential command whose keys expire after two seconds. Marker files next to it change its behavior.
     const KEYS: &str = r#"#!/bin/sh
 [ -e "$0.ended" ] && exit 1
 [ -e "$0.next" ] && id=second || id=first
@@ -214,7 +214,7 @@ printf '{"Version": 1, "AccessKeyId": "%s", "SecretAccessKey": "a", "Expiration"
             ..UserEnvironment::default()
         };
         let place = format!("s3://b?endpoint=http://{}", nobody.port(8333));
-        let bucket = S3Bucket::of_user(&BucketUrl::parse(&place).unwrap(), &user).unwrap();
+        let bucket = S3Bucket::from_user_env(&BucketUrl::parse(&place).unwrap(), &user).unwrap();
         let id = || bucket.signer.key.current().ok().map(|key| key.id);
         assert_eq!(id().as_deref(), Some("first"));
         write("keys.next", "");
@@ -227,9 +227,9 @@ printf '{"Version": 1, "AccessKeyId": "%s", "SecretAccessKey": "a", "Expiration"
 
     #[test]
     fn endpoint_of_a_url_is_encrypted_or_on_this_machine() {
-        let error = opened("s3://b?endpoint=http://own.test", &[]).unwrap_err();
+        let error = describe("s3://b?endpoint=http://own.test", &[]).unwrap_err();
         assert!(error.contains("use `https://`"), "{error}");
-        assert!(opened("s3://b?endpoint=https://own.test", &[]).is_ok());
-        assert!(opened("s3://b?endpoint=http://127.0.0.1:8333", &[]).is_ok());
+        assert!(describe("s3://b?endpoint=https://own.test", &[]).is_ok());
+        assert!(describe("s3://b?endpoint=http://127.0.0.1:8333", &[]).is_ok());
     }
 }

@@ -3,10 +3,10 @@
 //! The caller verifies the content: both backups and the records of a state contain checksums.
 
 use super::S3Bucket;
-use super::request::{S3Request, error_of, next_part, text, too_long};
+use super::request::{S3Request, error_of, next_part, read_text, too_long};
 use super::retry::TransferRetries;
 use crate::ObjectError;
-use crate::response::{code, refusal};
+use crate::response::{code, status_error};
 use reqwest::header::{CONTENT_RANGE, ETAG, RANGE};
 use reqwest::{Method, Response, StatusCode};
 
@@ -36,12 +36,12 @@ impl<'a> ObjectDownload<'a> {
                 bytes_max,
             }));
         }
-        let body = text(key, response).await.unwrap_or_default();
+        let body = read_text(key, response).await.unwrap_or_default();
         // The bucket itself may be missing.
         if status == StatusCode::NOT_FOUND && code(&body).as_deref() != Some("NoSuchBucket") {
             Ok(None)
         } else {
-            Err(refusal(key, status.as_u16(), &body))
+            Err(status_error(key, status.as_u16(), &body))
         }
     }
 
@@ -65,7 +65,7 @@ impl<'a> ObjectDownload<'a> {
         Ok(chunk)
     }
 
-    /// Requests the rest. Returns false if the object has changed, or the store does not serve that range.
+    /// Requests the remaining bytes. Returns `false` if the object has changed or the store does not serve that range.
     async fn resume(&mut self) -> Result<bool, ObjectError> {
         let request = S3Request::new(Method::GET, self.key);
         let request = request.header(RANGE, &format!("bytes={}-", self.received));
@@ -73,7 +73,7 @@ impl<'a> ObjectDownload<'a> {
         if !response.status().is_success() {
             return match error_of(self.key, response).await {
                 ObjectError::Refused(_) => Ok(false),
-                error @ ObjectError::Unanswered(_) => Err(error),
+                error @ ObjectError::Transient(_) => Err(error),
             };
         }
         let (version, range) = (
@@ -81,12 +81,12 @@ impl<'a> ObjectDownload<'a> {
             response.headers().get(CONTENT_RANGE),
         );
         let start = format!("bytes {}-", self.received);
-        let continues = version.is_some()
+        let can_resume = version.is_some()
             && version == self.response.headers().get(ETAG)
             && range.is_some_and(|it| it.as_bytes().starts_with(start.as_bytes()));
-        if continues {
+        if can_resume {
             self.response = response;
         }
-        Ok(continues)
+        Ok(can_resume)
     }
 }

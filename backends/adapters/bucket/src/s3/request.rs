@@ -1,12 +1,12 @@
-//! One signed request, and its answer.
+//! Sends one signed request and reads its response.
 //!
-//! The signature is part of the URL, so no log and no error may have one.
+//! The signature is part of the URL, so no log or error may contain the URL.
 
 use super::S3Bucket;
 use super::body::UploadBody;
 use super::connect::no_credentials;
 use crate::ObjectError;
-use crate::response::{refusal, unanswered};
+use crate::response::{status_error, transport_error};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use jiff::Timestamp;
@@ -21,15 +21,14 @@ use tokio::time::timeout;
 
 /// A request fails if it neither sends nor receives anything for this long.
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);
-/// How long a signature is valid. It is checked when a request begins.
+/// How long a signature is valid. The store checks it when a request starts.
 const SIGNATURE_LIFETIME: Duration = Duration::from_secs(900);
-/// A page of a list has 1,000 keys, in less than 2 MB.
+/// A list page has up to 1,000 keys, which take less than 2 MB.
 const TEXT_BYTES_MAX: u64 = 8 << 20;
 
-/// One request.
 pub(super) struct S3Request<'a> {
     method: Method,
-    /// None for the bucket itself.
+    /// `None` for a request to the bucket itself.
     key: Option<&'a str>,
     query: &'a [(&'a str, &'a str)],
     headers: HeaderMap,
@@ -69,7 +68,7 @@ impl<'a> S3Request<'a> {
         self
     }
 
-    /// Asks for a page of the bucket's list.
+    /// Requests a page of the bucket's key list.
     pub(super) fn list(query: &'a [(&'a str, &'a str)]) -> Self {
         Self {
             method: Method::GET,
@@ -81,54 +80,58 @@ impl<'a> S3Request<'a> {
     }
 }
 
-fn late(what: &str) -> ObjectError {
-    ObjectError::Unanswered(format!("{what}: the request timed out"))
+fn timeout_error(what: &str) -> ObjectError {
+    ObjectError::Transient(format!("{what}: the request timed out"))
 }
 
-/// The next part of an answer's body; none after the last one.
+/// Returns the next chunk of a response body, or `None` at its end.
 pub(super) async fn next_part(
     what: &str,
-    answer: &mut Response,
+    response: &mut Response,
 ) -> Result<Option<Vec<u8>>, ObjectError> {
-    let part = timeout(STALL_TIMEOUT, answer.chunk()).await;
-    let part = part.map_err(|_| late(what))?;
-    let part = part.map_err(|error| unanswered(what, error))?;
+    let part = timeout(STALL_TIMEOUT, response.chunk()).await;
+    let part = part.map_err(|_| timeout_error(what))?;
+    let part = part.map_err(|error| transport_error(what, error))?;
     Ok(part.map(|bytes| bytes.to_vec()))
 }
 
-/// The error for an answer with more than `most` bytes.
-pub(super) fn too_long(what: &str, most: u64) -> ObjectError {
+/// The error for a response that exceeds `max_bytes`.
+pub(super) fn too_long(what: &str, max_bytes: u64) -> ObjectError {
     ObjectError::Refused(format!(
         "{what}: the response is longer than {} MiB",
-        most >> 20
+        max_bytes >> 20
     ))
 }
 
-/// The whole body of an answer, if it has at most so many bytes.
-async fn body(what: &str, mut answer: Response, most: u64) -> Result<Vec<u8>, ObjectError> {
+/// Reads a whole response body of at most `max_bytes`.
+async fn read_body(
+    what: &str,
+    mut response: Response,
+    max_bytes: u64,
+) -> Result<Vec<u8>, ObjectError> {
     let mut all = Vec::new();
-    while let Some(part) = next_part(what, &mut answer).await? {
-        if (all.len() + part.len()) as u64 > most {
-            return Err(too_long(what, most));
+    while let Some(part) = next_part(what, &mut response).await? {
+        if (all.len() + part.len()) as u64 > max_bytes {
+            return Err(too_long(what, max_bytes));
         }
         all.extend(part);
     }
     Ok(all)
 }
 
-/// The text of an error, or of a page of a list.
-pub(super) async fn text(what: &str, answer: Response) -> Result<String, ObjectError> {
-    let body = body(what, answer, TEXT_BYTES_MAX).await?;
+/// Reads the body of an error response or a list page as text.
+pub(super) async fn read_text(what: &str, response: Response) -> Result<String, ObjectError> {
+    let body = read_body(what, response, TEXT_BYTES_MAX).await?;
     Ok(String::from_utf8_lossy(&body).into_owned())
 }
 
 /// The error that an unsuccessful response reports.
 pub(super) async fn error_of(what: &str, response: Response) -> ObjectError {
     let status = response.status().as_u16();
-    refusal(
+    status_error(
         what,
         status,
-        &text(what, response).await.unwrap_or_default(),
+        &read_text(what, response).await.unwrap_or_default(),
     )
 }
 
@@ -167,16 +170,16 @@ impl S3Bucket {
             progress = body.progress;
         }
         let what = format!("{method} {}", key.unwrap_or("(the list of objects)"));
-        let answer = tokio::select! {
-            answer = sending.send() => answer,
-            () = stalled(&progress) => return Err(late(&what)),
+        let response = tokio::select! {
+            response = sending.send() => response,
+            () = stalled(&progress) => return Err(timeout_error(&what)),
         };
-        let answer = answer.map_err(|error| unanswered(&what, error))?;
+        let response = response.map_err(|error| transport_error(&what, error))?;
         tracing::debug!(
             request = what,
-            status = answer.status().as_u16(),
+            status = response.status().as_u16(),
             "object store"
         );
-        Ok(answer)
+        Ok(response)
     }
 }

@@ -1,10 +1,10 @@
-//! Decides how long a transfer repeats requests that fail.
+//! Decides how long a transfer retries failed requests.
 
 use crate::ObjectError;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// Requests are repeated for this long after the first failure, which is enough for a router to reconnect.
+/// Requests are retried for this long after the first failure, which is enough for a router to reconnect.
 const RETRY_PERIOD: Duration = Duration::from_secs(120);
 const SHORTEST_PAUSE: Duration = Duration::from_millis(200);
 const LONGEST_PAUSE: Duration = Duration::from_secs(10);
@@ -18,15 +18,15 @@ pub(super) struct TransferRetries {
 impl TransferRetries {
     /// Waits until the next attempt is due, or returns the error if there will be none.
     pub(super) async fn wait_after(&mut self, error: ObjectError) -> Result<(), ObjectError> {
-        let failing = self
+        let failing_for = self
             .first_failure
             .get_or_insert_with(Instant::now)
             .elapsed();
-        if matches!(error, ObjectError::Refused(_)) || failing >= RETRY_PERIOD {
+        if matches!(error, ObjectError::Refused(_)) || failing_for >= RETRY_PERIOD {
             return Err(error);
         }
         tracing::debug!(%error, "retrying a transfer");
-        sleep(failing.clamp(SHORTEST_PAUSE, LONGEST_PAUSE)).await;
+        sleep(failing_for.clamp(SHORTEST_PAUSE, LONGEST_PAUSE)).await;
         Ok(())
     }
 }
@@ -53,12 +53,12 @@ mod tests {
     async fn retries_end_at_a_refusal_or_after_the_retry_period() {
         for (error, least) in [
             (ObjectError::Refused("denied".to_owned()), Duration::ZERO),
-            (ObjectError::Unanswered("lost".to_owned()), RETRY_PERIOD),
+            (ObjectError::Transient("lost".to_owned()), RETRY_PERIOD),
         ] {
-            let begun = Instant::now();
+            let started = Instant::now();
             let result = with_retries(|| async { Err::<(), _>(error.clone()) }).await;
             assert_eq!(result, Err(error));
-            assert!((least..least + LONGEST_PAUSE).contains(&begun.elapsed()));
+            assert!((least..least + LONGEST_PAUSE).contains(&started.elapsed()));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Requests against a small server on loopback that answers as S3 does.
+//! Tests requests against a small fake S3 server on loopback.
 
 mod transfers;
 
@@ -15,7 +15,7 @@ use quorate_vendor_http::aws::{AwsKey, AwsKeySource};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-/// Objects by their paths, and the requests so far.
+/// The objects by path, and the requests received so far.
 #[derive(Default)]
 struct TestServer {
     objects: BTreeMap<String, Vec<u8>>,
@@ -29,7 +29,7 @@ fn refused(status: Status, code: &str) -> (Status, Vec<u8>) {
     (status, body.into_bytes())
 }
 
-async fn answer(
+async fn respond(
     State(server): State<SharedServer>,
     verb: Verb,
     uri: Uri,
@@ -77,7 +77,7 @@ async fn answer(
     }
 }
 
-/// Lists one key a page.
+/// Lists one key per page.
 fn page(server: &TestServer, query: &str) -> String {
     let after = query.split('&').find_map(|pair| {
         let token = pair.strip_prefix("continuation-token=")?;
@@ -99,13 +99,13 @@ fn page(server: &TestServer, query: &str) -> String {
     )
 }
 
-/// The folder `shop` of a bucket.
+/// Opens the prefix `shop` of a bucket.
 fn bucket_at(endpoint: &str, name: &str) -> S3Bucket {
     let place = BucketUrl::parse(&format!("s3://{name}/shop")).unwrap();
     let credentials = AwsKeySource::fixed(AwsKey {
         id: "key".to_owned(),
         secret: Secret::new("a secret"),
-        session: None,
+        session_token: None,
     });
     S3Bucket::new(&place, Some(endpoint), "us-east-1".to_owned(), credentials).unwrap()
 }
@@ -114,7 +114,7 @@ async fn bucket(server: &SharedServer, name: &str) -> S3Bucket {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let endpoint = format!("http://{}", listener.local_addr().unwrap());
     let app = Router::new()
-        .fallback(answer)
+        .fallback(respond)
         .with_state(Arc::clone(server));
     tokio::spawn(async move { axum::serve(listener, app).await });
     bucket_at(&endpoint, name)
@@ -142,9 +142,9 @@ async fn objects_are_created_once_and_read_back() {
 
 #[tokio::test]
 async fn files_move_in_both_directions() {
-    let (folder, server) = (tempfile::tempdir().unwrap(), SharedServer::default());
+    let (dir, server) = (tempfile::tempdir().unwrap(), SharedServer::default());
     let bucket = bucket(&server, "bucket").await;
-    let (from, to) = (folder.path().join("from"), folder.path().join("to"));
+    let (from, to) = (dir.path().join("from"), dir.path().join("to"));
     let content: Vec<u8> = (0..1_000_000_u32).map(|n| (n / 1_000) as u8).collect();
     std::fs::write(&from, &content).unwrap();
     bucket.put_file("backup/a", &from).await.unwrap();
@@ -166,14 +166,14 @@ async fn errors_name_the_cause_and_no_signature() {
     let nobody = quorate_testing::Loopback::reserve();
     let absent = bucket_at(&format!("http://{}", nobody.port(8333)), "bucket");
     let error = absent.create("log/1", b"one").await.unwrap_err();
-    assert!(matches!(error, ObjectError::Unanswered(_)), "{error}");
+    assert!(matches!(error, ObjectError::Transient(_)), "{error}");
     let text = error.to_string();
     assert!(text.starts_with("PUT log/1: "), "{text}");
     assert!(!text.contains("X-Amz"), "{text}");
 }
 
 #[tokio::test]
-async fn list_refuses_an_answer_that_is_too_long() {
+async fn list_refuses_a_response_that_is_too_long() {
     let server = SharedServer::default();
     let key = format!("/bucket/shop/log/{}", "a".repeat(9 << 20));
     server.lock().unwrap().objects.insert(key, Vec::new());
@@ -182,12 +182,12 @@ async fn list_refuses_an_answer_that_is_too_long() {
     assert!(error.to_string().contains("longer than 8 MiB"), "{error}");
 }
 
-/// The time-out passes at once, because nothing else happens.
+/// The clock is paused, so the timeout expires as soon as the runtime is idle.
 #[tokio::test(start_paused = true)]
-async fn get_ends_although_the_server_never_answers() {
-    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let endpoint = format!("http://{}", silent.local_addr().unwrap());
+async fn get_times_out_if_the_server_never_responds() {
+    let hanging = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let endpoint = format!("http://{}", hanging.local_addr().unwrap());
     let bucket = bucket_at(&endpoint, "bucket");
     let error = bucket.get("log/1").await.unwrap_err();
-    assert!(matches!(error, ObjectError::Unanswered(_)), "{error}");
+    assert!(matches!(error, ObjectError::Transient(_)), "{error}");
 }

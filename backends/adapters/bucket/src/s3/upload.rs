@@ -4,10 +4,10 @@
 
 use super::S3Bucket;
 use super::body::{CHUNK_BYTES, UploadBody};
-use super::request::{S3Request, error_of, text};
+use super::request::{S3Request, error_of, read_text};
 use super::retry::with_retries;
 use crate::ObjectError;
-use crate::response::{element, refusal};
+use crate::response::{element, status_error};
 use md5::{Digest as _, Md5};
 use quick_xml::escape::partial_escape;
 use reqwest::header::ETAG;
@@ -101,10 +101,10 @@ impl BucketUpload<'_> {
             .body(UploadBody::of_bytes(document.as_bytes()));
         let response = self.bucket.send(request).await?;
         let status = response.status();
-        let body = text(self.key, response).await?;
+        let body = read_text(self.key, response).await?;
         let succeeded = status == StatusCode::OK && element(&body, "Code").is_none();
         let value = element(&body, expected).filter(|_| succeeded);
-        value.ok_or_else(|| refusal(self.key, status.as_u16(), &body))
+        value.ok_or_else(|| status_error(self.key, status.as_u16(), &body))
     }
 
     async fn open(&self, range: &Range<u64>) -> io::Result<Take<File>> {

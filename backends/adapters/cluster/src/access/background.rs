@@ -39,8 +39,12 @@ impl BackgroundTasks {
         all.remove(name);
     }
 
-    /// Waits for a task until the deadline, and returns whether it has ended.
-    pub(crate) async fn ends_by(&self, name: &str, deadline: Instant) -> Result<bool, ApiError> {
+    /// Waits for a task until the deadline, and returns whether it has finished.
+    pub(crate) async fn finishes_by(
+        &self,
+        name: &str,
+        deadline: Instant,
+    ) -> Result<bool, ApiError> {
         while self.is_running(name)? {
             if Instant::now() >= deadline {
                 return Ok(false);
@@ -56,7 +60,7 @@ impl BackgroundTasks {
         let tasks = all.entry(name.to_owned()).or_default();
         match tasks.try_join_next() {
             None => Ok(!tasks.is_empty()),
-            Some(Ok(ended)) => ended.map(|()| false),
+            Some(Ok(result)) => result.map(|()| false),
             Some(Err(error)) => Err(ApiError::new(ErrorClass::Invalid, error.to_string())),
         }
     }

@@ -15,10 +15,10 @@ use std::sync::Arc;
 use std::time::Instant;
 use tokio::net::UnixStream;
 
-/// A name of the API server that is in every certificate of kubeadm.
+/// The API server's URL, with a host name that kubeadm puts in every API server certificate.
 const API_URL: &str = "https://kubernetes:6443/";
 
-/// All that a client takes from a machine's `admin.conf`: a kubeconfig may also name programs to run.
+/// The only parts of a machine's `admin.conf` that a client uses, because a kubeconfig can also name programs to run.
 pub(crate) struct ApiCredentials<'a> {
     pub(crate) ca: &'a Certificates,
     pub(crate) certificate: &'a Certificates,
@@ -36,8 +36,8 @@ impl<R: JobRunner> ClusterAccess<R> {
     ) -> Result<EtcdGateway, ApiError> {
         let key = (route.machine.clone(), to);
         let open = route.gateways.as_deref();
-        let known = open.and_then(|it| it.lock().ok()?.get(&key).cloned());
-        if let Some(gateway) = known {
+        let cached = open.and_then(|it| it.lock().ok()?.get(&key).cloned());
+        if let Some(gateway) = cached {
             return Ok(gateway);
         }
         let tunnel = self.tunnel(&route.machine, addresses, to).await?;
@@ -97,14 +97,14 @@ impl<R: JobRunner> ClusterAccess<R> {
         let client = tower::service_fn(move |request: http::Request<kube::client::Body>| {
             let (client, machine) = (client.clone(), machine.clone());
             async move {
-                let asked = format!("{} {}", request.method(), request.uri().path());
-                let begun = Instant::now();
+                let request_line = format!("{} {}", request.method(), request.uri().path());
+                let started = Instant::now();
                 let response = client.request(request).await;
                 let status = response
                     .as_ref()
                     .map_or(0, |response| response.status().as_u16());
-                let ms = begun.elapsed().as_millis() as u64;
-                tracing::debug!(%machine, request = asked, status, ms, "Kubernetes API");
+                let ms = started.elapsed().as_millis() as u64;
+                tracing::debug!(%machine, request = request_line, status, ms, "Kubernetes API");
                 response
             }
         });

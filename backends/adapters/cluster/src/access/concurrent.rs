@@ -5,14 +5,13 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use std::time::Duration;
 
-/// One of the futures.
 pub(crate) type BoxedFuture<'a, T> = BoxFuture<'a, T>;
 
 /// Futures that start together, and their head start over the next group.
 pub(crate) type FutureGroup<'a, T> = (Vec<BoxedFuture<'a, T>>, Duration);
 
-/// The first good result; if there is none, all results as they came. A group starts when all
-/// groups before it have ended, or after the head start of the group before.
+/// Returns the first result that satisfies `good`, or else all results in order of completion. A group starts when all
+/// earlier groups have finished, or when the previous group's head start has elapsed.
 pub(crate) async fn first_good<'a, T>(
     groups: Vec<FutureGroup<'a, T>>,
     good: impl Fn(&T) -> bool,
@@ -60,7 +59,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn first_good_waits_one_head_start_for_silent_groups() {
+    async fn first_good_waits_one_head_start_for_hanging_groups() {
         let dead = || Box::pin(std::future::pending()) as BoxedFuture<'static, u32>;
         let start = Duration::from_millis(20);
         let groups = vec![
@@ -80,7 +79,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn first_good_returns_all_answers_when_none_is_good() {
+    async fn first_good_returns_all_results_when_none_is_good() {
         let start = Duration::from_millis(1);
         let groups = vec![(vec![after(30, 1)], start), (vec![after(5, 2)], start)];
         assert_eq!(first_good(groups, |_| false).await, Err(vec![2, 1]));

@@ -1,6 +1,6 @@
 //! The administrator's credentials: read on a control plane, kept in memory only, never printed.
 //!
-//! A machine's answer is data: only certificates and keys are taken from it.
+//! A machine's response is not trusted: only certificates and keys are extracted from it.
 
 use super::pem::{Certificates, private_key};
 use base64::Engine as _;
@@ -12,8 +12,8 @@ use std::fmt;
 use std::time::Duration;
 use zeroize::{Zeroize as _, Zeroizing};
 
-/// Only control planes have what it prints.
-const READ: &str = include_str!("../../scripts/credentials.sh");
+/// Prints files that exist only on control plane nodes.
+const READ_SCRIPT: &str = include_str!("../../scripts/credentials.sh");
 
 /// Longer than any certificate or key, in base64.
 const MAX_BYTES: usize = 64 << 10;
@@ -24,13 +24,13 @@ pub(crate) struct ClusterCredentials {
     pub(crate) ca: Certificates,
     /// The administrator's certificate.
     pub(crate) certificate: Certificates,
-    /// Its key, in PEM.
+    /// The administrator's key, in PEM.
     pub(crate) key: Zeroizing<String>,
     /// The certificate authority of etcd.
     pub(crate) etcd_ca: Certificates,
     /// Certificate and key for etcd, in PEM.
     pub(crate) etcd_identity: Zeroizing<String>,
-    /// New certificate authorities that the control plane has got, if they are being replaced.
+    /// The new CAs that the control plane node has received, during a CA rotation.
     pub(super) next_ca: Option<ClusterCa>,
 }
 
@@ -42,11 +42,15 @@ impl fmt::Debug for ClusterCredentials {
 
 /// The job that reads the credentials.
 pub(super) fn read_credentials(limit: Duration) -> MachineJob<'static> {
-    MachineJob::reading("read the administrator's credentials", &[READ], limit)
+    MachineJob::reading(
+        "read the administrator's credentials",
+        &[READ_SCRIPT],
+        limit,
+    )
 }
 
 impl ClusterCredentials {
-    /// Reads them from the output of the job.
+    /// Parses the credentials from the job's output.
     pub(super) fn from_output(mut output: JobOutput) -> Result<Self, ApiError> {
         let read = Self::parse(&output.stdout);
         output.stdout.zeroize();
@@ -73,12 +77,12 @@ impl ClusterCredentials {
         })
     }
 
-    /// Whether they have no other authorities than the ones that sign.
+    /// Whether each CA bundle contains only its signing CA.
     pub(super) fn has_one_ca(&self) -> bool {
-        self.ca.is_one() && self.etcd_ca.is_one()
+        self.ca.is_single() && self.etcd_ca.is_single()
     }
 
-    /// The cluster that they are for, by the authorities that sign.
+    /// Returns the hashes of the signing CAs, which identify the cluster.
     pub(super) fn cluster_ca(&self) -> ClusterCa {
         ClusterCa {
             kubernetes: self.ca.hash(),
@@ -95,8 +99,8 @@ pub(crate) struct ClientCredentials {
 }
 
 impl ClientCredentials {
-    /// Checks what a machine has issued.
-    pub(crate) fn of(mut issued: IssuedCertificate) -> Result<Self, ApiError> {
+    /// Validates a certificate and key that a machine has issued.
+    pub(crate) fn from_issued(mut issued: IssuedCertificate) -> Result<Self, ApiError> {
         let certificate = Certificates::parse(issued.certificate.as_bytes());
         let key = private_key(issued.key.as_bytes());
         issued.key.zeroize();
@@ -119,7 +123,7 @@ pub(super) fn initial_ca(found: &InitialCas) -> Result<ClusterCa, ApiError> {
     })
 }
 
-/// The authorities in the lines with these names.
+/// Hashes the CAs in the lines named `kubernetes` and `etcd`.
 fn ca(text: &str, kubernetes: &'static str, etcd: &'static str) -> Result<ClusterCa, &'static str> {
     Ok(ClusterCa {
         kubernetes: certificates(text, kubernetes)?.hash(),
@@ -141,7 +145,7 @@ fn key(text: &str, name: &'static str) -> Result<Zeroizing<String>, &'static str
     private_key(&file(text, name)?).ok_or(name)
 }
 
-/// The PEM in the line that begins with a name.
+/// Decodes the PEM in the line that starts with `name`.
 pub(super) fn file(text: &str, name: &'static str) -> Result<Zeroizing<Vec<u8>>, &'static str> {
     let mut lines = text.lines().filter_map(|line| line.split_once(' '));
     let (_, coded) = lines.find(|(first, _)| *first == name).ok_or(name)?;
@@ -158,7 +162,7 @@ pub(super) mod tests {
     use super::*;
     use std::process::Command;
 
-    /// Credentials that lead nowhere.
+    /// Dummy credentials that give access to nothing.
     pub(crate) fn test_credentials() -> ClusterCredentials {
         ClusterCredentials::from_output(output(&all())).unwrap()
     }
@@ -217,17 +221,17 @@ pub(super) mod tests {
                 some[at].1 = wrong;
                 let error = ClusterCredentials::from_output(output(&some)).unwrap_err();
                 assert_eq!(error.class, ErrorClass::Retryable);
-                let told = format!("credentials: {name}");
-                assert!(error.detail.ends_with(&told), "{name}: {error}");
+                let expected = format!("credentials: {name}");
+                assert!(error.detail.ends_with(&expected), "{name}: {error}");
             }
         }
     }
 
-    /// The script of the job, with a control plane's files in another folder.
+    /// Runs the job's script on a control plane node's files in a temporary directory.
     #[test]
     fn credentials_script_prints_nothing_but_certificates_and_keys() {
-        let folder = tempfile::tempdir().unwrap();
-        let kubernetes = folder.path().join("kubernetes");
+        let dir = tempfile::tempdir().unwrap();
+        let kubernetes = dir.path().join("kubernetes");
         std::fs::create_dir_all(kubernetes.join("pki/etcd")).unwrap();
         let code = |at: usize| STANDARD.encode(&all()[at].1);
         let conf = format!(
@@ -249,16 +253,16 @@ pub(super) mod tests {
         let script = read_credentials(Duration::from_secs(1)).text();
         let script = script.replace("/etc/kubernetes", &kubernetes.display().to_string());
         let printed = Command::new("sh").args(["-c", &script]).output().unwrap();
-        let said = String::from_utf8_lossy(&printed.stderr);
+        let message = String::from_utf8_lossy(&printed.stderr);
         let stdout = String::from_utf8(printed.stdout).unwrap();
         let mut lines: Vec<_> = stdout.lines().collect();
         lines.sort_unstable();
         let expected = output(&all()).stdout;
         let mut expected: Vec<_> = expected.lines().collect();
         expected.sort_unstable();
-        assert_eq!(lines, expected, "{said}");
+        assert_eq!(lines, expected, "{message}");
 
-        // While the authorities are replaced, also the new ones, and not their keys.
+        // During a CA rotation, the script also prints the new CAs, but not their keys.
         std::fs::create_dir_all(kubernetes.join("pki/next/etcd")).unwrap();
         for (path, text) in [
             ("ca.crt", pem("CERTIFICATE", "NEW")),

@@ -1,4 +1,4 @@
-//! What the state says about a cluster, and whether a machine's answer fits.
+//! Verifies a machine's credentials against the cluster that is recorded in the state.
 //!
 //! Does not store anything: the engine records the certificate authorities that it observes.
 
@@ -11,43 +11,44 @@ use quorate_node::InitialCas;
 use std::collections::BTreeSet;
 use std::sync::{MutexGuard, PoisonError};
 
-/// What the state says about a cluster.
+/// The facts that the state records about a cluster.
 #[derive(Debug, Clone, Default)]
 pub struct KnownCluster {
-    /// Its certificate authorities. None: those of the first control plane that answers are used.
+    /// The cluster's CAs. If `None`, the CAs of the first control plane node that responds are used.
     pub ca: Option<ClusterCa>,
-    /// Those that are about to replace them. Until then, a machine may show both.
+    /// The CAs that are about to replace `ca`. Until then, a machine may present both.
     pub next_ca: Option<ClusterCa>,
-    /// Machines that have joined as control planes, also if the manifest no longer has their pool.
+    /// Machines that have joined as control plane nodes, even if the manifest no longer has their pool.
     pub control_planes: BTreeSet<ResourceId>,
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Whether a machine may be asked for credentials: a control plane of the manifest, or one that
-    /// has joined before its pool left the manifest.
+    /// Whether credentials may be read from a machine: it is a control plane node in the manifest, or it joined as one
+    /// before its pool was removed from the manifest.
     pub(super) fn is_control_plane(&self, machine: &ResourceId) -> bool {
         self.has_role(machine, Role::ControlPlane) || self.known.control_planes.contains(machine)
     }
 
-    /// Refuses credentials for another cluster than the known one, and keeps no other authorities in them
-    /// than the known ones. As long as none are known, a control plane of the journal has to show them, if
-    /// it has any.
+    /// Rejects credentials of any cluster but the known one, and removes unknown CAs from them. While no CAs are known,
+    /// the machine must be one of the journal's control plane nodes, if the journal has any.
     pub(super) fn check_ca(
         &self,
         machine: &ResourceId,
         credentials: &mut ClusterCredentials,
     ) -> Result<(), ApiError> {
-        let KnownCa { now, next } = *self.lock_ca();
-        let shown = credentials.cluster_ca();
+        let KnownCa { current, next } = *self.lock_ca();
+        let presented = credentials.cluster_ca();
         let joined = &self.known.control_planes;
-        let why = match now {
+        let why = match current {
             None if joined.is_empty() || joined.contains(machine) => return Ok(()),
             None => format!("{machine} has not joined the cluster as a control plane node yet"),
-            Some(now) => {
-                let known = || std::iter::once(now).chain(next);
+            Some(current) => {
+                let known = || std::iter::once(current).chain(next);
                 let kubernetes: Vec<_> = known().map(|ca| ca.kubernetes).collect();
                 let etcd: Vec<_> = known().map(|ca| ca.etcd).collect();
-                if credentials.ca.keep(&kubernetes) && credentials.etcd_ca.keep(&etcd) {
+                if credentials.ca.retain_known(&kubernetes)
+                    && credentials.etcd_ca.retain_known(&etcd)
+                {
                     return Ok(());
                 }
                 format!(
@@ -55,39 +56,38 @@ impl<R: JobRunner> ClusterAccess<R> {
                      instead of {}): it was reinstalled, or another machine responds at its \
                      address. If you have replaced the CAs yourself, `quorate state forget-ca \
                      --state DIR` accepts the new ones",
-                    short(shown),
-                    short(now)
+                    short(presented),
+                    short(current)
                 )
             }
         };
         Err(ApiError::new(ErrorClass::Auth, why))
     }
 
-    /// Compares later answers with these certificate authorities, unless others are known, and with those
-    /// that are about to replace them. A control plane that only shows the new ones proves that all others
-    /// use them, too: see `quorate_reconcile::plan`.
-    pub(super) fn keep_ca(&self, credentials: &ClusterCredentials) {
-        let shown = credentials.cluster_ca();
+    /// Records the CAs in `credentials` to verify later responses, unless CAs are already known, and records their
+    /// successors. A control plane node that presents only the new CAs proves that all other nodes use them too: see
+    /// `quorate_reconcile::plan`.
+    pub(super) fn record_ca(&self, credentials: &ClusterCredentials) {
+        let presented = credentials.cluster_ca();
         let mut known = self.lock_ca();
-        let now = *known.now.get_or_insert(shown);
+        let current = *known.current.get_or_insert(presented);
         if let Some(next) = credentials.next_ca {
-            known.next = Some(next).filter(|next| *next != now);
-        } else if known.next == Some(shown) && credentials.has_one_ca() {
-            *known = KnownCa::new(shown);
+            known.next = Some(next).filter(|next| *next != current);
+        } else if known.next == Some(presented) && credentials.has_one_ca() {
+            *known = KnownCa::new(presented);
         }
     }
 
-    /// Takes the certificate authorities of a cluster that was just initialised.
+    /// Records the CAs of a cluster that was just initialised.
     pub(crate) fn set_initial_ca(&self, found: &InitialCas) -> Result<(), ApiError> {
         *self.lock_ca() = KnownCa::new(credentials::initial_ca(found)?);
         Ok(())
     }
 
-    /// The certificate authorities of the cluster, once it has answered, and those that are about to
-    /// replace them.
+    /// Returns the cluster's CAs, once it has responded, and the CAs that are about to replace them.
     pub(crate) fn cluster_ca(&self) -> (Option<ClusterCa>, Option<ClusterCa>) {
         let known = self.lock_ca();
-        (known.now, known.next)
+        (known.current, known.next)
     }
 
     fn lock_ca(&self) -> MutexGuard<'_, KnownCa> {
@@ -95,31 +95,30 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 }
 
-/// The certificate authorities that machines may show.
+/// The CAs that machines may present.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct KnownCa {
-    now: Option<ClusterCa>,
+    current: Option<ClusterCa>,
     next: Option<ClusterCa>,
 }
 
 impl KnownCa {
     fn new(ca: ClusterCa) -> Self {
         Self {
-            now: Some(ca),
+            current: Some(ca),
             next: None,
         }
     }
 
-    /// Those in the state.
-    pub(super) fn of(known: &KnownCluster) -> Self {
+    pub(super) fn from_state(known: &KnownCluster) -> Self {
         Self {
-            now: known.ca,
+            current: known.ca,
             next: known.next_ca,
         }
     }
 }
 
-/// The beginnings of both hashes, for a message.
+/// Abbreviates both hashes for a message.
 fn short(ca: ClusterCa) -> String {
     format!(
         "{:.12}/{:.12}",
@@ -147,13 +146,13 @@ mod tests {
     }
 
     #[test]
-    fn other_certificate_authorities_are_refused() {
+    fn other_cas_are_refused() {
         let right = test_credentials().cluster_ca();
         let wrong = ClusterCa {
             etcd: CertificateHash([0xAB; 32]),
             ..right
         };
-        for (known, told) in [
+        for (known, expected) in [
             (known(None, &[]), None),
             (known(None, &[1, 2]), None),
             (known(Some(right), &[2]), None),
@@ -163,30 +162,30 @@ mod tests {
             let access = access(&Arc::default()).with_known(known);
             let checked = access.check_ca(&control_plane(1), &mut test_credentials());
             let error = checked.err().map(|error| error.detail);
-            assert_eq!(error.is_some(), told.is_some(), "{error:?}");
+            assert_eq!(error.is_some(), expected.is_some(), "{error:?}");
             let error = error.unwrap_or_default();
-            assert!(error.contains(told.unwrap_or_default()), "{error}");
+            assert!(error.contains(expected.unwrap_or_default()), "{error}");
         }
     }
 
     #[test]
-    fn first_certificate_authorities_are_kept() {
-        let mut shown = test_credentials();
+    fn first_cas_are_recorded() {
+        let mut presented = test_credentials();
         let access = access(&Arc::default());
-        access.keep_ca(&shown);
-        assert_eq!(access.cluster_ca(), (Some(shown.cluster_ca()), None));
+        access.record_ca(&presented);
+        assert_eq!(access.cluster_ca(), (Some(presented.cluster_ca()), None));
         let mut initial = InitialCas {
             kubernetes: pem("CERTIFICATE", "of another cluster"),
             etcd: pem("CERTIFICATE", "of its etcd"),
         };
         access.set_initial_ca(&initial).unwrap();
-        assert!(access.check_ca(&control_plane(1), &mut shown).is_err());
+        assert!(access.check_ca(&control_plane(1), &mut presented).is_err());
         initial.etcd.clear();
         assert!(access.set_initial_ca(&initial).is_err());
     }
 
-    /// Credentials of a control plane that trusts these authorities, and has got others.
-    fn with(trusted: &[&str], next: Option<&str>) -> ClusterCredentials {
+    /// Credentials of a control plane node that trusts the CAs `trusted`, and has received the CAs `next`.
+    fn credentials_with(trusted: &[&str], next: Option<&str>) -> ClusterCredentials {
         let of = |name: &str, part: &str| pem("CERTIFICATE", &format!("{name} {part}"));
         let all = |part: &str| {
             trusted
@@ -207,19 +206,22 @@ mod tests {
     }
 
     #[test]
-    fn both_authorities_are_known_until_one_is_forgotten() {
-        let (old, new) = (with(&["old"], None), with(&["new"], None));
+    fn both_cas_are_known_until_the_rotation_completes() {
+        let (old, new) = (
+            credentials_with(&["old"], None),
+            credentials_with(&["new"], None),
+        );
         let (old, new) = (old.cluster_ca(), new.cluster_ca());
         let known = known(Some(old), &[]);
         let access = access(&Arc::default()).with_known(known);
         let show = |trusted: &[&str], next: Option<&str>| {
-            let mut shown = with(trusted, next);
-            access.check_ca(&control_plane(1), &mut shown).ok()?;
-            access.keep_ca(&shown);
-            Some((shown.ca.der().count(), access.cluster_ca()))
+            let mut presented = credentials_with(trusted, next);
+            access.check_ca(&control_plane(1), &mut presented).ok()?;
+            access.record_ca(&presented);
+            Some((presented.ca.der().count(), access.cluster_ca()))
         };
         assert_eq!(show(&["new"], None), None, "nobody has announced them");
-        // The first answer announces them, and the next ones may use them.
+        // The first response announces the new CAs, and later responses may use them.
         assert_eq!(
             show(&["old", "new"], Some("new")),
             Some((1, (Some(old), Some(new))))

@@ -19,7 +19,7 @@ const EXEC_API: &str = "client.authentication.k8s.io/v1";
 
 /// An open port to an API server. It closes when this value is dropped.
 pub(crate) struct LocalApi {
-    /// It contains no secret, so the administrator's key is never written to a disk.
+    /// Contains no secret, so the administrator's key is never written to disk.
     pub(crate) kubeconfig: String,
     /// The value for [`Self::VARIABLE`].
     pub(crate) credential: Zeroizing<String>,

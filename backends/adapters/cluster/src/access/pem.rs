@@ -1,4 +1,4 @@
-//! Certificates and keys from machines: parsed, and written anew, so that nothing else comes along.
+//! Parses and re-encodes certificates and keys from machines, so that no other content is passed on.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -9,7 +9,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, SubjectPublicKeyInfoDer};
 use sha2::{Digest as _, Sha256};
 use zeroize::Zeroizing;
 
-/// One certificate or several, such as an authority that is being replaced and its successor.
+/// One or more certificates, such as a CA that is being replaced and its successor.
 pub(crate) struct Certificates(Vec<CertificateDer<'static>>);
 
 impl Certificates {
@@ -19,7 +19,7 @@ impl Certificates {
         all.ok().filter(|all| !all.is_empty()).map(Self)
     }
 
-    /// In PEM.
+    /// Encodes all certificates as PEM.
     pub(crate) fn pem(&self) -> String {
         let mut text = String::new();
         for certificate in &self.0 {
@@ -28,30 +28,30 @@ impl Certificates {
         text
     }
 
-    /// The first one, in PEM.
+    /// Encodes the first certificate as PEM.
     pub(super) fn first(&self) -> Option<Zeroizing<String>> {
         Some(encode("CERTIFICATE", self.der().next()?))
     }
 
-    /// In DER.
+    /// Returns each certificate as DER.
     pub(crate) fn der(&self) -> impl Iterator<Item = &[u8]> {
         self.0.iter().map(|der| &**der)
     }
 
-    /// The SHA-256 of the first one's public key, by which kubeadm knows a cluster.
+    /// The SHA-256 of the first certificate's public key, by which kubeadm identifies a cluster.
     pub(crate) fn public_key_hash(&self) -> Option<String> {
         let fields = CertificateFields::read(self.der().next()?)?;
         Some(format!("sha256:{:x}", Sha256::digest(fields.public_key)))
     }
 
-    /// The SHA-256 of the first one. Of several authorities, it is the one that signs.
+    /// The SHA-256 of the first certificate. In a CA bundle, that is the signing CA.
     pub(super) fn hash(&self) -> CertificateHash {
         hash(self.der().take(1))
     }
 
-    /// Keeps those whose SHA-256 is among these. False: none is.
-    pub(super) fn keep(&mut self, known: &[CertificateHash]) -> bool {
-        // Until there was a rotation by plan, the hash of an authority and its successor was that of both.
+    /// Retains the certificates whose SHA-256 is in `known`. Returns whether any remain.
+    pub(super) fn retain_known(&mut self, known: &[CertificateHash]) -> bool {
+        // Before plans rotated CAs, the recorded hash covered a CA and its successor together.
         if !known.contains(&hash(self.der())) {
             self.0
                 .retain(|der| known.contains(&hash(std::iter::once(&**der))));
@@ -59,20 +59,19 @@ impl Certificates {
         !self.0.is_empty()
     }
 
-    /// Whether it is a single one.
-    pub(super) fn is_one(&self) -> bool {
+    pub(super) fn is_single(&self) -> bool {
         self.0.len() == 1
     }
 }
 
-/// The SHA-256 of all of them together.
+/// The SHA-256 of the concatenated certificates.
 fn hash<'a>(certificates: impl Iterator<Item = &'a [u8]>) -> CertificateHash {
     let mut sum = Sha256::new();
     certificates.for_each(|der| sum.update(der));
     CertificateHash(sum.finalize().into())
 }
 
-/// Reads a private key, and returns it in PEM. None if it is not one.
+/// Parses a private key and re-encodes it as PEM. `None` if `pem` has no valid private key.
 pub(super) fn private_key(pem: &[u8]) -> Option<Zeroizing<String>> {
     let key = Zeroizing::new(PrivateKeyDer::from_pem_slice(pem).ok()?);
     let kind = match &*key {
@@ -84,7 +83,7 @@ pub(super) fn private_key(pem: &[u8]) -> Option<Zeroizing<String>> {
     Some(encode(kind, key.secret_der()))
 }
 
-/// Reads a public key, and returns it in PEM. None if it is not one.
+/// Parses a public key and re-encodes it as PEM. `None` if `pem` has no valid public key.
 pub(super) fn public_key(pem: &[u8]) -> Option<Zeroizing<String>> {
     let key = SubjectPublicKeyInfoDer::from_pem_slice(pem).ok()?;
     Some(encode("PUBLIC KEY", &key))
@@ -93,7 +92,7 @@ pub(super) fn public_key(pem: &[u8]) -> Option<Zeroizing<String>> {
 /// DER as PEM, with 64 characters a line (RFC 7468).
 fn encode(kind: &str, der: &[u8]) -> Zeroizing<String> {
     let coded = Zeroizing::new(STANDARD.encode(der));
-    // Enough for all of it: a larger text would leave a copy of the key behind.
+    // Reserve the full size, because a reallocation would leave a copy of the key in memory.
     let mut text = Zeroizing::new(String::with_capacity(coded.len() / 64 * 65 + 200));
     text.push_str("-----BEGIN ");
     text.push_str(kind);
@@ -121,7 +120,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn certificates_are_written_anew_without_anything_else() {
+    fn certificates_are_reencoded_without_other_content() {
         let (one, two) = (pem("CERTIFICATE", "one"), pem("CERTIFICATE", "two"));
         let key = pem("PRIVATE KEY", "key");
         let text = format!("exec: reboot\n{one}{key}\ntokenFile: /etc/shadow\n{two}");
@@ -151,7 +150,7 @@ pub(super) mod tests {
             (&[of("three")], ""),
         ] {
             let mut certificates = read();
-            assert_eq!(certificates.keep(known), !kept.is_empty(), "{kept}");
+            assert_eq!(certificates.retain_known(known), !kept.is_empty(), "{kept}");
             let left: Vec<u8> = certificates.der().flatten().copied().collect();
             assert_eq!(left, kept.as_bytes());
         }

@@ -15,17 +15,17 @@ use std::net::SocketAddrV4;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-/// The head start of the control plane that answered last. A dead one costs this time.
+/// The head start of the control plane node that responded last. If that node is dead, this time is lost.
 const LAST_HEAD_START: Duration = Duration::from_millis(1200);
-/// The head start of the manifest's control planes over former ones: long enough for a login over a
-/// slow connection.
+/// The head start of the manifest's control plane nodes over former ones: long enough for a login over a slow
+/// connection.
 const MANIFEST_HEAD_START: Duration = Duration::from_secs(8);
-/// The limit for all of them together.
+/// The timeout of the whole search.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(20);
-/// The limit for one machine, from the login to the answer of its etcd member.
+/// The timeout for one machine, from the login to the response of its etcd member.
 pub(super) const MACHINE_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// Gateways whose connections stay open, by the machine that they go through and the address of the member.
+/// Gateways whose connections stay open, keyed by the machine that they go through and the member's address.
 pub(crate) type OpenGateways = Arc<Mutex<BTreeMap<(ResourceId, SocketAddrV4), EtcdGateway>>>;
 
 /// A control plane through which the cluster can be reached.
@@ -33,35 +33,35 @@ pub(crate) type OpenGateways = Arc<Mutex<BTreeMap<(ResourceId, SocketAddrV4), Et
 pub(crate) struct ControlPlaneRoute {
     pub(crate) machine: ResourceId,
     pub(crate) credentials: Arc<ClusterCredentials>,
-    /// Whether its API server answers.
-    pub(super) api: bool,
+    /// Whether the machine's API server responds.
+    pub(super) api_responds: bool,
     /// Set only for repeated reads. If a reused connection breaks, it is unknown whether a change was sent.
     pub(crate) gateways: Option<OpenGateways>,
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// A control plane other than `not` that answers over ssh, has the administrator's credentials,
-    /// and whose etcd member knows a leader. A dead machine costs little more than a second.
+    /// Returns a control plane node other than `excluded` that is reachable over SSH, has the administrator's
+    /// credentials, and whose etcd member has a leader. A dead machine delays this by just over a second.
     pub(crate) async fn route(
         &self,
         addresses: &PublicAddresses,
-        not: Option<&ResourceId>,
+        excluded: Option<&ResourceId>,
     ) -> Result<ControlPlaneRoute, ApiError> {
         if let Some((route, seen)) = &self.lock_cache().route
             && seen.elapsed() < ROUTE_LIFETIME
-            && Some(&route.machine) != not
+            && Some(&route.machine) != excluded
         {
             return Ok(route.clone());
         }
-        let groups = self.groups(addresses, not);
+        let groups = self.candidate_groups(addresses, excluded);
         if groups.is_empty() {
             let message = "no control plane node has a known address yet";
             return Err(ApiError::new(ErrorClass::Retryable, message));
         }
-        let asked = first_good(groups, |response| {
-            response.as_ref().is_ok_and(|route| route.api)
+        let search = first_good(groups, |response| {
+            response.as_ref().is_ok_and(|route| route.api_responds)
         });
-        let responses = match tokio::time::timeout(SEARCH_TIMEOUT, asked).await {
+        let responses = match tokio::time::timeout(SEARCH_TIMEOUT, search).await {
             Ok(Ok(route)) => vec![route],
             Ok(Err(responses)) => responses,
             Err(_) => {
@@ -76,9 +76,9 @@ impl<R: JobRunner> ClusterAccess<R> {
         for response in responses {
             match response {
                 Ok(route) => {
-                    let mut kept = self.lock_cache();
-                    kept.last = Some(route.machine.clone());
-                    kept.route = Some((route.clone(), Instant::now()));
+                    let mut cache = self.lock_cache();
+                    cache.last_machine = Some(route.machine.clone());
+                    cache.route = Some((route.clone(), Instant::now()));
                     return Ok(route);
                 }
                 Err(error) => errors.push(error),
@@ -88,41 +88,43 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 
     /// The control planes to try, in groups, each with its head start over the next group.
-    fn groups<'a>(
+    fn candidate_groups<'a>(
         &'a self,
         addresses: &'a PublicAddresses,
-        not: Option<&ResourceId>,
+        excluded: Option<&ResourceId>,
     ) -> Vec<FutureGroup<'a, Result<ControlPlaneRoute, ApiError>>> {
-        let last = self.lock_cache().last.clone();
+        let last = self.lock_cache().last_machine.clone();
         let degraded = self.lock_cache().degraded.clone();
-        let known = addresses.iter().map(|(id, _)| id);
-        let known = known.filter(|id| self.is_control_plane(id));
-        let mut known: Vec<_> = known.filter(|id| Some(*id) != not).collect();
-        let ours = self.control_planes(addresses);
-        // First the one that answered last, then those of the manifest, then degraded and former ones.
+        let candidates = addresses.iter().map(|(id, _)| id);
+        let candidates = candidates.filter(|id| self.is_control_plane(id));
+        let mut candidates: Vec<_> = candidates.filter(|id| Some(*id) != excluded).collect();
+        let in_manifest = self.control_planes(addresses);
+        // Try the node that responded last, then the manifest's nodes, then degraded and former ones.
         let rank = |id: &&ResourceId| match () {
             () if degraded.contains(*id) => 2,
             () if last.as_ref() == Some(*id) => 0,
-            () if ours.contains(id) => 1,
+            () if in_manifest.contains(id) => 1,
             () => 2,
         };
-        known.sort_by_key(|id| (rank(id), *id));
-        known.dedup();
+        candidates.sort_by_key(|id| (rank(id), *id));
+        candidates.dedup();
         let starts = [LAST_HEAD_START, MANIFEST_HEAD_START, Duration::MAX];
         let group = |(number, start)| {
-            let members = known.iter().filter(|id| rank(id) == number);
-            let ask = |id: &&'a ResourceId| {
+            let members = candidates.iter().filter(|id| rank(id) == number);
+            let attempt = |id: &&'a ResourceId| {
                 let id = *id;
                 Box::pin(self.try_machine(id, addresses))
                     as BoxedFuture<'a, Result<ControlPlaneRoute, ApiError>>
             };
-            (members.map(ask).collect::<Vec<_>>(), start)
+            (members.map(attempt).collect::<Vec<_>>(), start)
         };
         let groups = starts.into_iter().enumerate().map(group);
-        groups.filter(|(asked, _)| !asked.is_empty()).collect()
+        groups
+            .filter(|(attempts, _)| !attempts.is_empty())
+            .collect()
     }
 
-    /// Reads the credentials on a control plane, and with them the status of its etcd member.
+    /// Reads the credentials on a control plane node, and uses them to query the status of its etcd member.
     pub(super) async fn connect_to_etcd(
         &self,
         machine: &ResourceId,
@@ -135,7 +137,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         let route = ControlPlaneRoute {
             machine: machine.clone(),
             credentials: Arc::new(credentials),
-            api: false,
+            api_responds: false,
             gateways: None,
         };
         let gateway = self.gateway(&route, addresses, LOCAL_ETCD).await?;
@@ -149,28 +151,28 @@ impl<R: JobRunner> ClusterAccess<R> {
         machine: &ResourceId,
         addresses: &PublicAddresses,
     ) -> Result<ControlPlaneRoute, ApiError> {
-        let asked = async {
+        let attempt = async {
             let (mut route, status) = self.connect_to_etcd(machine, addresses).await?;
             // A learner refuses most requests.
-            let lacks = match () {
+            let problem = match () {
                 () if status.leader == 0 => Some("has no leader"),
                 () if status.learner => Some("is not a voting member yet"),
                 () => None,
             };
-            if let Some(lacks) = lacks {
-                let message = format!("{machine}: its etcd member {lacks}");
+            if let Some(problem) = problem {
+                let message = format!("{machine}: its etcd member {problem}");
                 return Err(ApiError::new(ErrorClass::Retryable, message));
             }
             let client = self.client(&route, addresses).await?;
-            route.api = with_timeout(PING_TIMEOUT, false, client.apiserver_version())
+            route.api_responds = with_timeout(PING_TIMEOUT, false, client.apiserver_version())
                 .await
                 .is_ok();
-            if route.api {
-                self.keep_ca(&route.credentials);
+            if route.api_responds {
+                self.record_ca(&route.credentials);
             }
             Ok(route)
         };
-        match tokio::time::timeout(MACHINE_TIMEOUT, asked).await {
+        match tokio::time::timeout(MACHINE_TIMEOUT, attempt).await {
             Ok(response) => response,
             Err(_) => {
                 let message = format!(
@@ -183,11 +185,11 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 }
 
-/// One error for all machines that were tried.
+/// Combines the errors of all machines that were tried.
 pub(super) fn no_control_plane(errors: &[ApiError]) -> ApiError {
     assert!(!errors.is_empty(), "at least one machine was tried");
-    let closed = errors.iter().all(|error| error.class == ErrorClass::Auth);
-    let class = if closed {
+    let all_denied = errors.iter().all(|error| error.class == ErrorClass::Auth);
+    let class = if all_denied {
         ErrorClass::Auth
     } else {
         ErrorClass::Retryable

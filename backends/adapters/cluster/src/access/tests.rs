@@ -6,18 +6,16 @@ use quorate_model::call::Verb;
 use std::net::SocketAddr;
 
 impl ClusterAccess<quorate_fake_cluster::FakeRunner> {
-    /// The machine of a route.
     async fn route_machine(
         &self,
         addresses: &PublicAddresses,
-        not: Option<&ResourceId>,
+        excluded: Option<&ResourceId>,
     ) -> Result<ResourceId, ApiError> {
-        Ok(self.route(addresses, not).await?.machine)
+        Ok(self.route(addresses, excluded).await?.machine)
     }
 }
 
-/// Control planes 1 to 3 with real etcd and one API server, and machine 4, which is no control
-/// plane.
+/// Control plane nodes 1 to 3 with real etcd and one API server, and machine 4, which is not a control plane node.
 async fn lab(etcd: &TestEtcd) -> (FakeMachines, FakeApi) {
     let api = FakeApi::serve(&etcd.pki).await;
     let mut lab = FakeMachines::default();
@@ -25,7 +23,7 @@ async fn lab(etcd: &TestEtcd) -> (FakeMachines, FakeApi) {
         let machine = control_plane(number);
         let member = SocketAddr::from((etcd.address(number), 2379));
         lab.routes.insert((machine.clone(), LOCAL_ETCD), member);
-        lab.routes.insert((machine.clone(), LOCAL_API), api.at);
+        lab.routes.insert((machine.clone(), LOCAL_API), api.address);
         if number < 4 {
             lab.credentials.insert(machine, credentials(&etcd.pki));
         }
@@ -33,7 +31,7 @@ async fn lab(etcd: &TestEtcd) -> (FakeMachines, FakeApi) {
     (lab, api)
 }
 
-fn known(machines: &[ResourceId]) -> Vec<(ResourceId, Ipv4Addr)> {
+fn addresses_of(machines: &[ResourceId]) -> Vec<(ResourceId, Ipv4Addr)> {
     quorate_fake_cluster::call(Verb::Read, &control_plane(1), machines).addresses
 }
 
@@ -47,7 +45,7 @@ async fn route_is_cached_and_replaced_when_it_fails() {
     let (lab, _api) = lab(&etcd).await;
     let lab = Arc::new(lab);
     let access = access(&lab);
-    let all = known(&[
+    let all = addresses_of(&[
         control_plane(1),
         control_plane(2),
         control_plane(3),
@@ -56,39 +54,43 @@ async fn route_is_cached_and_replaced_when_it_fails() {
 
     let first = access.route_machine(&all, None).await.unwrap();
     assert_ne!(first, control_plane(4), "it is not a control plane node");
-    let asked = lab.asked.lock().unwrap().len();
+    let attempts = lab.job_machines.lock().unwrap().len();
     assert_eq!(
         access.route_machine(&all, None).await.unwrap(),
         first,
         "the route is cached"
     );
     assert_eq!(
-        lab.asked.lock().unwrap().len(),
-        asked,
+        lab.job_machines.lock().unwrap().len(),
+        attempts,
         "no machine is tried again"
     );
     let other = access.route_machine(&all, Some(&first)).await.unwrap();
     assert_ne!(other, first);
 
-    // A dead machine costs only its head start of about a second.
+    // A dead machine delays the search only by its head start of about a second.
     access.forget_route();
     lab.kill(&other);
-    let begun = Instant::now();
+    let started = Instant::now();
     let found = access.route_machine(&all, None).await.unwrap();
     assert_ne!(found, other);
-    assert!(begun.elapsed() < MACHINE_TIMEOUT, "{:?}", begun.elapsed());
+    assert!(
+        started.elapsed() < MACHINE_TIMEOUT,
+        "{:?}",
+        started.elapsed()
+    );
 
     // Without a quorum there is no leader.
     let number = |id: &ResourceId| id.as_str().rsplit('/').next().unwrap().parse().unwrap();
-    let left: u32 = number(&found);
-    for member in (1..=3).filter(|member| *member != left) {
+    let survivor: u32 = number(&found);
+    for member in (1..=3).filter(|member| *member != survivor) {
         etcd.kill(member);
     }
     let limit = Instant::now() + Duration::from_secs(60);
     let error = loop {
         access.forget_route();
         match access
-            .route_machine(&known(std::slice::from_ref(&found)), None)
+            .route_machine(&addresses_of(std::slice::from_ref(&found)), None)
             .await
         {
             Err(error) => break error,
@@ -114,20 +116,20 @@ async fn route_uses_a_control_plane_missing_from_the_manifest() {
     lab.routes
         .insert((old.clone(), LOCAL_ETCD), (etcd.address(1), 2379).into());
     let lab = Arc::new(lab);
-    let all = known(&[control_plane(1), old.clone()]);
+    let all = addresses_of(&[control_plane(1), old.clone()]);
     let access = access(&lab).with_known(KnownCluster {
         ca: None,
         next_ca: None,
         control_planes: [old.clone()].into(),
     });
     assert_eq!(access.route_machine(&all, None).await.unwrap(), old);
-    let order = lab.asked.lock().unwrap().clone();
+    let order = lab.job_machines.lock().unwrap().clone();
     assert_eq!(
         order,
         [control_plane(1), old],
         "control planes of the manifest are tried first"
     );
-    // Its etcd member answers, but no API server does.
+    // The node's etcd member responds, but no API server does.
     let error = access.api(&all).await.err().expect("no API server");
     assert_eq!(error.class, ErrorClass::Retryable);
     assert!(error.detail.contains("no API server responds"), "{error}");
@@ -138,17 +140,17 @@ async fn route_error_names_every_machine() {
     let lab = Arc::new(FakeMachines::default());
     let access = access(&lab);
     let others = ["shop/w/1", "shop/former/1"].map(ResourceId::new);
-    for nobody in [known(&[]), known(&others)] {
+    for nobody in [addresses_of(&[]), addresses_of(&others)] {
         let error = access.route_machine(&nobody, None).await.unwrap_err();
         assert_eq!(error.class, ErrorClass::Retryable);
     }
     assert_eq!(
-        *lab.asked.lock().unwrap(),
+        *lab.job_machines.lock().unwrap(),
         [],
         "only control planes are asked"
     );
     let error = access
-        .route_machine(&known(&[control_plane(1), control_plane(2)]), None)
+        .route_machine(&addresses_of(&[control_plane(1), control_plane(2)]), None)
         .await
         .unwrap_err();
     assert_eq!(error.class, ErrorClass::Retryable);
@@ -184,10 +186,10 @@ async fn degraded_control_plane_node_is_the_last_choice() {
     let (mut lab, machines) = (FakeMachines::default(), [1, 2].map(control_plane));
     for machine in &machines {
         lab.routes
-            .extend([LOCAL_ETCD, LOCAL_API].map(|to| ((machine.clone(), to), api.at)));
+            .extend([LOCAL_ETCD, LOCAL_API].map(|to| ((machine.clone(), to), api.address)));
         lab.credentials.insert(machine.clone(), credentials(&pki));
     }
-    let (access, all) = (access(&Arc::new(lab)), known(&machines));
+    let (access, all) = (access(&Arc::new(lab)), addresses_of(&machines));
     let degraded = access.route_machine(&all, None).await.unwrap();
     assert!(access.set_degraded([degraded.clone()].into()));
     let healthy = access.route_machine(&all, None).await.unwrap();

@@ -1,4 +1,4 @@
-//! What this process remembers about local volumes between calls. No move needs it to be safe.
+//! What this process remembers about local volumes between calls. The safety of a volume move does not depend on it.
 
 use quorate_model::call::VolumeUsage;
 use quorate_model::resource::ResourceId;
@@ -7,18 +7,18 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 #[derive(Default)]
-pub(crate) struct VolumeMemory(Mutex<Remembered>);
+pub(crate) struct VolumeMemory(Mutex<VolumeRecords>);
 
 #[derive(Default)]
-pub(crate) struct Remembered {
+pub(crate) struct VolumeRecords {
     /// The last measurement of each volume group, with its time.
     pub(crate) usage: BTreeMap<ResourceId, (Instant, Option<VolumeUsage>)>,
-    /// Why each attempt has failed that stopped the pods of a volume group.
+    /// For each volume group, the errors of the failed attempts that had stopped its pods.
     pub(crate) failures: BTreeMap<ResourceId, Vec<String>>,
 }
 
 impl VolumeMemory {
-    pub(crate) fn lock(&self) -> MutexGuard<'_, Remembered> {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, VolumeRecords> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

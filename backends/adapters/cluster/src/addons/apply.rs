@@ -13,16 +13,16 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The limit for one request. The API server needs time for a large definition.
+/// The timeout of one request. The API server needs time for a large CustomResourceDefinition.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
-/// The owner of the fields.
+/// Quorate's field manager for server-side apply.
 pub(crate) const FIELD_MANAGER: &str = "quorate";
 
-/// Plural name and whether there are namespaces, by API version and kind.
+/// The plural name of each API version and kind, and whether it is namespaced.
 type ApiKinds = BTreeMap<(String, String), (String, bool)>;
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Creates objects or updates existing ones. Fields that other programs own stay.
+    /// Creates objects or updates existing ones. Fields that other managers own are preserved.
     ///
     /// # Errors
     /// `Busy`: the API server has not processed the definition of a kind yet.
@@ -38,7 +38,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 }
 
-/// Sorts namespaces and definitions to the front. All others, such as the mark at the end, keep
+/// Sorts namespaces, CRDs and other prerequisites to the front. All other objects, such as the marker at the end, keep
 /// their order.
 fn ordered(objects: &[Value]) -> Vec<&Value> {
     let rank = |object: &&Value| match object["kind"].as_str().unwrap_or_default() {
@@ -56,7 +56,7 @@ fn ordered(objects: &[Value]) -> Vec<&Value> {
 pub(super) struct ObjectClient {
     client: Client,
     kinds: ApiKinds,
-    /// The owner of the fields that are applied.
+    /// The field manager for server-side apply.
     pub(super) manager: String,
 }
 
@@ -82,7 +82,7 @@ impl ObjectClient {
         })
     }
 
-    /// None if the object or its kind does not exist.
+    /// Returns `None` if the object or its kind does not exist.
     pub(super) async fn get(&mut self, id: &ObjectId) -> Result<Option<Value>, ApiError> {
         let api = match self.api(id).await {
             Err(error) if error.class == ErrorClass::Busy => return Ok(None),
@@ -113,13 +113,13 @@ impl ObjectClient {
         for object in ordered(objects) {
             let id = ObjectId::of(object, namespace);
             let api = self.api(&id).await?;
-            let mut done = apply_patch(&api, &id.name, &params, object).await;
-            // A class of the user is never deleted.
+            let mut result = apply_patch(&api, &id.name, &params, object).await;
+            // A user's StorageClass is never deleted.
             let is_own_class = id.kind == "StorageClass" && self.manager == FIELD_MANAGER;
-            if is_own_class && matches!(&done, Err(error) if is_immutable_field(error)) {
-                done = replace(&api, &id.name, &params, object).await;
+            if is_own_class && matches!(&result, Err(error) if is_immutable_field(error)) {
+                result = replace(&api, &id.name, &params, object).await;
             }
-            done.map_err(|error| ApiError {
+            result.map_err(|error| ApiError {
                 detail: format!("{} {}: {}", id.kind, id.name, error.detail),
                 ..error
             })?;
@@ -139,17 +139,16 @@ async fn apply_patch(
     done.map(drop)
 }
 
-/// Whether the API server refuses the change of an immutable field. These are the messages of
-/// `ValidateStorageClassUpdate` (kubernetes/kubernetes, pkg/apis/storage/validation). An admission
-/// webhook has others.
+/// Whether the API server rejected a change to an immutable field. Matches the messages of `ValidateStorageClassUpdate`
+/// (kubernetes/kubernetes, pkg/apis/storage/validation), which differ from those of an admission webhook.
 fn is_immutable_field(error: &ApiError) -> bool {
     let says = |words| error.detail.contains(words);
     error.class == ErrorClass::Invalid
         && (says(": Forbidden: updates to ") || says(": field is immutable"))
 }
 
-/// Deletes a storage class and creates it again, which does not affect existing volumes. A dry run
-/// shows first that the API server accepts the new one.
+/// Deletes and recreates a StorageClass, which does not affect existing volumes. A dry run first verifies that the API
+/// server accepts the new class.
 async fn replace(
     api: &Api<DynamicObject>,
     name: &str,
@@ -217,7 +216,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn ordered_puts_definitions_first_and_the_mark_last() {
+    fn ordered_puts_definitions_first_and_the_marker_last() {
         let object = |kind: &str, name: &str| json!({"kind": kind, "metadata": {"name": name}});
         let objects = [
             object("DaemonSet", "d"),

@@ -1,4 +1,4 @@
-//! The objects of built-in add-ons: the releases of their projects, adapted to the cluster.
+//! The objects of built-in add-ons: their upstream releases, adapted to the cluster.
 //!
 //! Does not know how they are applied.
 
@@ -25,7 +25,7 @@ fn release_field(builtin: Builtin) -> &'static str {
 }
 
 /// The URLs of the release that Quorate installs by default.
-pub(super) fn release(builtin: Builtin) -> Vec<String> {
+pub(super) fn release_urls(builtin: Builtin) -> Vec<String> {
     let (owner, files): (_, &[&str]) = match builtin {
         Builtin::NetworkPolicy => ("cloudnativelabs", &["daemonset/kubeadm-kuberouter"]),
         Builtin::LocalStorage => ("rancher", &["deploy/local-path-storage"]),
@@ -50,13 +50,13 @@ pub(super) async fn objects(manifest: &Manifest, builtin: Builtin) -> Result<Vec
     if let Some(path) = release_file(manifest, builtin) {
         objects = manifest_text::parse_objects(&manifest_text::read_file(path).await?)?;
     } else {
-        for url in release(builtin) {
+        for url in release_urls(builtin) {
             let text = manifest_text::fetch(&url, release_field(builtin)).await?;
             objects.extend(manifest_text::parse_objects(&text)?);
         }
     }
     let config = BuiltinConfig::of(manifest, builtin);
-    adapted(
+    adapt(
         objects,
         config.expect("a cluster with an add-on has Kubernetes"),
     )
@@ -73,7 +73,7 @@ pub async fn preflight_builtin(
     Some((release_field(builtin), error))
 }
 
-fn adapted(mut objects: Vec<Value>, config: BuiltinConfig) -> Result<Vec<Value>, ApiError> {
+fn adapt(mut objects: Vec<Value>, config: BuiltinConfig) -> Result<Vec<Value>, ApiError> {
     match config {
         BuiltinConfig::NetworkPolicy {
             services,

@@ -12,7 +12,7 @@ pub(super) use removals::ChartRemovals;
 use super::apply::ObjectClient;
 use super::dry_runs::RenderedChart;
 use super::helm::{HelmRelease, invalid};
-use super::helm_history::{ReleaseHistory, STARTED};
+use super::helm_history::{REVISION_LABEL, ReleaseHistory};
 use kube::Client;
 use quorate_kubernetes::ObjectId;
 use quorate_manifest::manifest::Addon;
@@ -21,13 +21,13 @@ use rendered::objects_of;
 use serde_json::Value;
 
 impl HelmRelease {
-    /// Makes a new revision, and returns its objects and those that have left it. Waits only for the chart's hooks.
-    /// `deletes` may be pruned, and `left` are the objects that earlier revisions have left in the cluster.
+    /// Creates a new revision, and returns its objects and those that it no longer contains. Waits only for the chart's
+    /// hooks. `deletes` may be pruned; `leftovers` remain in the cluster from earlier revisions.
     pub(super) async fn install(
         &self,
         client: &Client,
         deletes: &[String],
-        left: &[ObjectId],
+        leftovers: &[ObjectId],
     ) -> Result<(Vec<Value>, ChartRemovals), ApiError> {
         let (addon, mut api) = (&self.addon, ObjectClient::new(client));
         let history = ReleaseHistory::read(client, addon).await?;
@@ -59,21 +59,21 @@ impl HelmRelease {
         }
         let is_named = |name: &String| deletes.contains(name);
         let removals =
-            ChartRemovals::find(&mut api, addon, &history, &next, left, is_named).await?;
-        if history.installs {
+            ChartRemovals::find(&mut api, addon, &history, &next, leftovers, is_named).await?;
+        if history.needs_install {
             retry::update_objects(&mut api, addon, &history, &next).await?;
             history.limit_attempts(client, addon).await?;
         } else {
             removals.protect(&mut api).await?;
         }
-        let label = format!("--labels={STARTED}={}", history.next_number);
+        let label = format!("--labels={REVISION_LABEL}={}", history.next_number);
         let mut flags = vec![label.as_str()];
         // Server-side apply fails on fields that others have changed, as `kubectl scale` does. Helm's version does not
         // decide this: Helm 4 rejects the flag for a release that Helm 3 has installed.
         if next.is_server_side {
             flags.push("--force-conflicts");
         }
-        let release = self.release(history.installs, &flags).await?;
+        let release = self.release(history.needs_install, &flags).await?;
         Ok((objects_of(&release)?, removals))
     }
 }

@@ -1,6 +1,6 @@
 //! Observes the releases of charts, and what applying a changed chart would do.
 
-use super::addon_mark::{AddonMark, observe_addons};
+use super::addon_marker::{AddonMarker, observe_addons};
 use super::apply::ObjectClient;
 use super::chart::{ChartRemovals, RecreatedHooks, adoption_refusal, names};
 use super::dry_runs::{DryRun, RenderedChart};
@@ -20,11 +20,11 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// Repairs wait for the observation, so a slow chart repository must not delay it for longer.
+/// Repairs wait for the observation, so a slow chart repository may delay it by no more than this.
 const DRY_RUN_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// The marks of all add-ons, with the releases and previews of the manifest's charts.
+    /// Returns the markers of all add-ons, with the releases and previews of the manifest's charts.
     pub(crate) async fn addons_view(
         &self,
         client: &Client,
@@ -55,7 +55,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         view
     }
 
-    /// None if this process will not start Helm for the add-on, or has already started it.
+    /// Previews a chart's change. `None` if this process will not run Helm for the add-on, or has already started it.
     async fn preview(
         &self,
         client: &Client,
@@ -65,9 +65,9 @@ impl<R: JobRunner> ClusterAccess<R> {
         if !matches!(addon.content, AddonContent::Read(_)) || self.background.has(&addon.name) {
             return Ok(None);
         }
-        let (spec, mark) = (
+        let (spec, marker) = (
             AddonSpec::of(addon),
-            AddonMark::read(client, &addon.name).await?,
+            AddonMarker::read(client, &addon.name).await?,
         );
         let mut preview = ChartPreview {
             digest: spec.digest.clone(),
@@ -75,13 +75,13 @@ impl<R: JobRunner> ClusterAccess<R> {
             ..ChartPreview::default()
         };
         let desired = ResourceSpec::Addon(spec).fingerprint();
-        if mark.applied.is_some_and(|it| {
+        if marker.applied.is_some_and(|it| {
             it == desired || is_legacy_fingerprint(&self.manifest, &addon.name, it)
         }) {
             return Ok(None);
         }
         match self
-            .find_effects(client, addresses, addon, &mark.left, &mut preview)
+            .find_effects(client, addresses, addon, &marker.left, &mut preview)
             .await
         {
             // A release that cannot be understood fails in its own step, and does not block the other add-ons.
@@ -95,11 +95,11 @@ impl<R: JobRunner> ClusterAccess<R> {
         client: &Client,
         addresses: &PublicAddresses,
         addon: &Addon,
-        left: &[ObjectId],
+        leftovers: &[ObjectId],
         preview: &mut ChartPreview,
     ) -> Result<(), ApiError> {
         let history = ReleaseHistory::read(client, addon).await?;
-        preview.installs = history.installs;
+        preview.installs = history.needs_install;
         preview.refusal = adoption_refusal(addon, &history);
         if preview.refusal.is_some() {
             return Ok(());
@@ -110,7 +110,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         let (mut api, declared) = (ObjectClient::new(client), &self.manifest.spec.addons);
         let is_in_no_file = |name: &String| declared.iter().all(|it| !it.objects.contains(name));
         let removals =
-            ChartRemovals::find(&mut api, addon, &history, &next, left, is_in_no_file).await?;
+            ChartRemovals::find(&mut api, addon, &history, &next, leftovers, is_in_no_file).await?;
         let hooks = RecreatedHooks::find(&mut api, addon, &history, &next).await?;
         let name = |object| ObjectId::of(object, addon.namespace()).to_string();
         preview.objects = next.objects.iter().map(name).collect();
@@ -128,14 +128,14 @@ impl<R: JobRunner> ClusterAccess<R> {
         addon: &Addon,
         history: &ReleaseHistory,
     ) -> Result<Option<Arc<RenderedChart>>, ApiError> {
-        let known = || {
+        let lock_cache = || {
             self.dry_runs
                 .0
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner)
         };
         let revision = history.next_number;
-        if let Some(run) = known()
+        if let Some(run) = lock_cache()
             .get(&addon.name)
             .filter(|it| it.revision == revision)
         {
@@ -146,7 +146,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         };
         let rendering = async {
             // Helm refuses even a dry run of an upgrade while the last revision is pending.
-            if !history.installs && history.live.last().is_some_and(Revision::is_pending) {
+            if !history.needs_install && history.live.last().is_some_and(Revision::is_pending) {
                 RenderedChart::template(&helm, &["--is-upgrade", "--dry-run=server"]).await
             } else {
                 RenderedChart::dry_run(&helm, history).await
@@ -157,7 +157,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             .ok()
             .and_then(Result::ok)
             .map(Arc::new);
-        known().insert(
+        lock_cache().insert(
             addon.name.clone(),
             DryRun {
                 revision,

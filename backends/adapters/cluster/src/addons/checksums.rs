@@ -1,10 +1,10 @@
-//! Checksums of other projects' manifests, as they were when their releases were chosen. They are
-//! applied with all rights, and a tag can be moved.
+//! Checksums of upstream manifests, recorded when their releases were chosen. They are verified because these manifests
+//! are applied with full privileges, and a Git tag can be moved.
 
 use quorate_model::call::{ApiError, ErrorClass};
 use sha2::{Digest, Sha256};
 
-/// Ends of addresses at `raw.githubusercontent.com`, and the SHA-256 of the files.
+/// The URL path at `raw.githubusercontent.com` and the SHA-256 of each file.
 const KNOWN: [(&str, &str); 18] = [
     (
         "/cloudnativelabs/kube-router/v2.10.0/daemonset/kubeadm-kuberouter.yaml",
@@ -80,22 +80,22 @@ const KNOWN: [(&str, &str); 18] = [
     ),
 ];
 
-/// The known SHA-256 of the file at an address.
+/// Returns the known SHA-256 of the file at `url`.
 pub(super) fn checksum(url: &str) -> Option<&'static str> {
     let path = url.strip_prefix("https://raw.githubusercontent.com")?;
     let found = KNOWN.iter().find(|(known, _)| *known == path);
     found.map(|(_, sum)| *sum)
 }
 
-/// Refuses a file that is not the known one. `instead` is the manifest field that can name another.
-pub(super) fn verify(url: &str, bytes: &[u8], instead: &str) -> Result<(), ApiError> {
+/// Rejects a file that differs from its known checksum. `override_field` is the manifest field that can name another.
+pub(super) fn verify(url: &str, bytes: &[u8], override_field: &str) -> Result<(), ApiError> {
     let found = format!("{:x}", Sha256::digest(bytes));
     match checksum(url) {
         Some(known) if known != found => {
             let message = format!(
                 "{url} has changed since this version of Quorate was released: its SHA-256 is \
                  {found}, not {known}. If you trust the new content, save it to a file and \
-                 specify that file in {instead}"
+                 specify that file in {override_field}"
             );
             Err(ApiError::new(ErrorClass::Invalid, message))
         }
@@ -113,11 +113,15 @@ mod tests {
     #[test]
     fn each_default_release_has_checksums() {
         let plugins = [CniName::Flannel, CniName::Calico];
-        let mut urls = Vec::from(plugins.map(|name| cni::release(name).unwrap().to_owned()));
-        urls.extend(Builtin::ALL.into_iter().flat_map(builtin::release));
+        let mut urls = Vec::from(plugins.map(|name| cni::release_url(name).unwrap().to_owned()));
+        urls.extend(Builtin::ALL.into_iter().flat_map(builtin::release_urls));
         for minor in 20..50 {
-            urls.extend(longhorn::release(release(StorageEngine::Longhorn, minor).0));
-            urls.extend(rook::release(release(StorageEngine::RookCeph, minor).0));
+            urls.extend(longhorn::release_urls(
+                release(StorageEngine::Longhorn, minor).0,
+            ));
+            urls.extend(rook::release_urls(
+                release(StorageEngine::RookCeph, minor).0,
+            ));
         }
         for url in &urls {
             assert!(checksum(url).is_some(), "{url}");
@@ -130,7 +134,7 @@ mod tests {
 
     #[test]
     fn changed_release_is_refused() {
-        let url = cni::release(CniName::Calico).unwrap();
+        let url = cni::release_url(CniName::Calico).unwrap();
         let error = verify(url, b"kind: Pod", "spec.kubernetes.cni.manifest").unwrap_err();
         assert_eq!(error.class, ErrorClass::Invalid);
         assert!(error.detail.contains("cni.manifest"), "{error}");

@@ -1,14 +1,14 @@
-//! CoreDNS on every node. kubeadm starts both of its pods on the first control plane, so that names
-//! inside the cluster would be lost with that machine. To spread these two would not be enough: kube-proxy sends questions
-//! to dead pods for more than 40 seconds, and a resolver waits five seconds for each answer.
+//! Runs CoreDNS on every node. kubeadm starts both of its pods on the first control plane node, so cluster DNS would be
+//! lost with that machine. Spreading the two pods would not be enough: kube-proxy sends queries to dead pods for more
+//! than 40 seconds, and a resolver waits five seconds for each response.
 //!
-//! A DaemonSet takes over kubeadm's pod template, and the service prefers the pod on the client's
-//! own node. kubeadm's Deployment stays without pods, because an upgrade reads and rewrites it. An
-//! upgrade also writes the service anew, without the preference.
+//! A DaemonSet takes over kubeadm's pod template, and the Service prefers the pod on the client's own node. kubeadm's
+//! Deployment is kept with zero replicas, because an upgrade reads and rewrites it. An upgrade also rewrites the
+//! Service, without the preference.
 
 use super::apply::REQUEST_TIMEOUT;
 use super::installed::get_object;
-use super::mark::FINGERPRINT;
+use super::marker::FINGERPRINT;
 use crate::access::PublicAddresses;
 use crate::api::{ResourceClient, is_ready};
 use crate::{ClusterAccess, names};
@@ -24,22 +24,22 @@ use serde_json::{Value, json};
 use std::time::Duration;
 
 const NAMESPACE: &str = "kube-system";
-/// kubeadm's Deployment, and the DaemonSet.
+/// The name of both kubeadm's Deployment and the DaemonSet.
 const COREDNS: &str = "coredns";
-/// The service, and its pods' label `k8s-app`.
+/// The name of the Service, and the value of its pods' `k8s-app` label.
 const KUBE_DNS: &str = "kube-dns";
-/// Kubernetes' label for parts of the cluster.
+/// Kubernetes' label for cluster components.
 const APP: &str = "k8s-app";
 /// A label that only the DaemonSet's pods have.
 const OWN_LABEL: &str = "quorate.dev/coredns";
-/// A node's own endpoint of a service comes first, and others only if it is not ready
+/// Prefers the Service's endpoint on the client's node, and uses others only if that one is not ready
 /// (<https://kubernetes.io/docs/concepts/services-networking/service/#traffic-distribution>).
 const SAME_NODE: &str = "PreferSameNode";
-/// How often to look whether the DaemonSet's first pods are ready.
+/// How often to check whether the DaemonSet's first pods are ready.
 const START_INTERVAL: Duration = Duration::from_secs(1);
 const START_CHECKS: u32 = 20;
 
-/// The objects of CoreDNS as they are.
+/// The live objects of CoreDNS.
 struct Installed {
     deployment: Value,
     daemon_set: Option<Value>,
@@ -47,7 +47,7 @@ struct Installed {
 }
 
 impl Installed {
-    /// None: the cluster has no CoreDNS of kubeadm.
+    /// Returns `None` if the cluster does not have kubeadm's CoreDNS.
     async fn read(client: &Client) -> Result<Option<Self>, ApiError> {
         let objects = [
             reference("apps/v1", "Deployment", COREDNS),
@@ -68,20 +68,20 @@ impl Installed {
         }))
     }
 
-    /// Whether the DaemonSet is as it was installed, and nodes ask their own pod first.
+    /// Whether the DaemonSet is unchanged since it was installed, and nodes query their own pod first.
     fn is_on_each_node(&self) -> bool {
         let Some(daemon_set) = &self.daemon_set else {
             return false;
         };
-        let mark = &self.service["metadata"]["annotations"][FINGERPRINT];
+        let marker = &self.service["metadata"]["annotations"][FINGERPRINT];
         self.service["spec"]["trafficDistribution"] == SAME_NODE
-            && *mark == fingerprint(&self.deployment, daemon_set)
+            && *marker == fingerprint(&self.deployment, daemon_set)
     }
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Whether every node has a pod of CoreDNS and asks it first. None: the cluster has no CoreDNS,
-    /// or its release cannot do that.
+    /// Whether every node has a CoreDNS pod and queries it first. `None` if the cluster has no CoreDNS, or its
+    /// Kubernetes version does not support this.
     pub(crate) async fn cluster_dns_on_each_node(
         &self,
         client: &Client,
@@ -93,7 +93,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         Ok(found.map(|found| found.is_on_each_node()))
     }
 
-    /// Gives every node a pod of CoreDNS that it asks first, in releases that can do that.
+    /// Gives every node a CoreDNS pod that it queries first, if the Kubernetes version supports this.
     ///
     /// # Errors
     /// `Busy`: the new pods have not started yet. Others as for the API.
@@ -115,9 +115,9 @@ impl<R: JobRunner> ClusterAccess<R> {
         if found.is_on_each_node() {
             return Ok(());
         }
-        let wanted = daemon_set(&found.deployment);
-        self.apply_objects(addresses, &[wanted]).await?;
-        let there = started(&client, &found.deployment).await?;
+        let desired = daemon_set(&found.deployment);
+        self.apply_objects(addresses, &[desired]).await?;
+        let live = await_first_pod(&client, &found.deployment).await?;
 
         let deployments =
             ResourceClient::<Deployment>::namespaced(&client, NAMESPACE, REQUEST_TIMEOUT);
@@ -126,7 +126,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             .await?;
         let services = ResourceClient::<Service>::namespaced(&client, NAMESPACE, REQUEST_TIMEOUT);
         let preference = json!({
-            "metadata": {"annotations": {FINGERPRINT: fingerprint(&found.deployment, &there)}},
+            "metadata": {"annotations": {FINGERPRINT: fingerprint(&found.deployment, &live)}},
             "spec": {"trafficDistribution": SAME_NODE},
         });
         services.merge(KUBE_DNS, &preference).await
@@ -140,7 +140,7 @@ fn reference(version: &str, kind: &str, name: &str) -> Value {
     })
 }
 
-/// The DaemonSet with kubeadm's pod template, without the settings that keep pods from a node.
+/// Builds the DaemonSet from kubeadm's pod template, without the settings that keep pods off a node.
 fn daemon_set(deployment: &Value) -> Value {
     let labels = json!({APP: KUBE_DNS, OWN_LABEL: "node"});
     let mut pod = deployment["spec"]["template"]["spec"].clone();
@@ -151,47 +151,47 @@ fn daemon_set(deployment: &Value) -> Value {
     pod["nodeSelector"] = json!({"kubernetes.io/os": "linux"});
     pod["tolerations"] = json!([{"operator": "Exists"}]);
     for container in pod["containers"].as_array_mut().into_iter().flatten() {
-        // The request of NodeLocal DNSCache. kubeadm's is for a pod that serves the whole cluster.
+        // NodeLocal DNSCache's CPU request. kubeadm's is sized for a pod that serves the whole cluster.
         container["resources"]["requests"]["cpu"] = json!("25m");
     }
-    let mut wanted = reference("apps/v1", "DaemonSet", COREDNS);
-    wanted["metadata"]["labels"] = json!({APP: KUBE_DNS});
-    wanted["spec"] = json!({
+    let mut desired = reference("apps/v1", "DaemonSet", COREDNS);
+    desired["metadata"]["labels"] = json!({APP: KUBE_DNS});
+    desired["spec"] = json!({
         "selector": {"matchLabels": labels},
-        // The old pod of a node answers until the new one does.
+        // A node's old pod keeps serving until its new pod does.
         "updateStrategy": {"type": "RollingUpdate",
                            "rollingUpdate": {"maxSurge": "100%", "maxUnavailable": 0}},
         "template": {"metadata": {"labels": labels}, "spec": pod},
     });
-    wanted
+    desired
 }
 
-/// Changes with kubeadm's pod template, and with each edit of the DaemonSet.
-fn fingerprint(deployment: &Value, daemon_set_there: &Value) -> String {
-    let wanted = daemon_set(deployment);
-    let generation = &daemon_set_there["metadata"]["generation"];
-    format!("{:016x}", hash_name(&format!("{wanted} {generation}")))
+/// A hash that changes with kubeadm's pod template, and with each edit of the DaemonSet.
+fn fingerprint(deployment: &Value, live_daemon_set: &Value) -> String {
+    let desired = daemon_set(deployment);
+    let generation = &live_daemon_set["metadata"]["generation"];
+    format!("{:016x}", hash_name(&format!("{desired} {generation}")))
 }
 
-/// The DaemonSet, once a pod of it is ready to take over from those of the Deployment.
-async fn started(client: &Client, deployment: &Value) -> Result<Value, ApiError> {
+/// Waits until one of the DaemonSet's pods is ready to take over from the Deployment, and returns the DaemonSet.
+async fn await_first_pod(client: &Client, deployment: &Value) -> Result<Value, ApiError> {
     let count = |object: &Value, field: &str| object["status"][field].as_u64().unwrap_or(0);
     for check in 0..START_CHECKS {
         if check > 0 {
             tokio::time::sleep(START_INTERVAL).await;
         }
-        let there = get_object(client, &reference("apps/v1", "DaemonSet", COREDNS)).await?;
-        if let Some(there) = there
-            && (count(deployment, "readyReplicas") == 0 || count(&there, "numberReady") > 0)
+        let live = get_object(client, &reference("apps/v1", "DaemonSet", COREDNS)).await?;
+        if let Some(live) = live
+            && (count(deployment, "readyReplicas") == 0 || count(&live, "numberReady") > 0)
         {
-            return Ok(there);
+            return Ok(live);
         }
     }
     let message = "no pod of CoreDNS's new DaemonSet is ready yet";
     Err(ApiError::new(ErrorClass::Busy, message))
 }
 
-/// Machines with a ready pod of CoreDNS, in order.
+/// Returns the machines with a ready CoreDNS pod, sorted.
 pub(crate) fn dns_machines(cluster: &str, pods: &[Pod]) -> Vec<ResourceId> {
     let serves = |pod: &&Pod| {
         let labels = pod.metadata.labels.as_ref();

@@ -1,5 +1,5 @@
-//! Adapts the manifests of network plugins to the mesh. The mesh's interface is the underlay for
-//! packets between nodes, so the MTU of pods is that of the mesh less the overhead of VXLAN.
+//! Adapts the manifests of network plugins to the mesh. The mesh interface is the underlay for packets between nodes,
+//! so the pod MTU is the mesh MTU minus the VXLAN overhead.
 
 use super::release_edits::{container, find_object, unexpected_manifest};
 use quorate_manifest::manifest::{CniName, Kubernetes, Manifest, Mtu};
@@ -17,9 +17,9 @@ pub(super) const CILIUM: &str = "cilium-config";
 pub(super) const CILIUM_POOL: &str = "cluster-pool-ipv4-cidr";
 
 /// The URL of the release that Quorate installs by default.
-pub(super) fn release(name: CniName) -> Option<&'static str> {
+pub(super) fn release_url(name: CniName) -> Option<&'static str> {
     match name {
-        // Since 0.27.4 Flannel makes its interface again when the mesh's was made again.
+        // Since 0.27.4, Flannel recreates its interface when the mesh interface is recreated.
         CniName::Flannel => Some(
             "https://raw.githubusercontent.com/flannel-io/flannel/v0.28.9/Documentation/kustomization/kube-flannel/kube-flannel.yml",
         ),
@@ -43,8 +43,8 @@ fn kubernetes(manifest: &Manifest) -> &Kubernetes {
     kubernetes.expect("a cluster with a network plugin has Kubernetes")
 }
 
-/// Adds the label that Flannel's kustomization adds to the source of a release. Clusters have it in the
-/// selector of their DaemonSet, and Kubernetes refuses to change a selector.
+/// Adds the label that Flannel's kustomization adds to a release's source manifest. Existing clusters have it in the
+/// selector of their DaemonSet, and a selector is immutable.
 pub(super) fn label_flannel(objects: &mut [Value]) {
     let label = |labels: &mut Value| labels["k8s-app"] = json!("flannel");
     for object in objects {
@@ -67,15 +67,15 @@ pub(super) fn flannel(
     let mut net: Value =
         serde_json::from_str(text).map_err(|_| unexpected_manifest("net-conf.json"))?;
     net["Network"] = json!(settings.pod_cidr.to_string());
-    // Flannel wants the MTU of the underlay and subtracts the overhead itself.
-    let under = pod_mtu(manifest, settings) + VXLAN_OVERHEAD;
-    net["Backend"] = json!({"Type": "vxlan", "MTU": under});
+    // Flannel expects the MTU of the underlay and subtracts the overhead itself.
+    let underlay_mtu = pod_mtu(manifest, settings) + VXLAN_OVERHEAD;
+    net["Backend"] = json!({"Type": "vxlan", "MTU": underlay_mtu});
     config["data"]["net-conf.json"] = json!(serde_json::to_string(&net).expect("plain data"));
 
-    let daemons = find_object(&mut objects, "DaemonSet", "kube-flannel-ds")?;
+    let daemon_set = find_object(&mut objects, "DaemonSet", "kube-flannel-ds")?;
     // The release tolerates no NoExecute taint, so the nodes of a pool with one would have no pod network.
-    daemons["spec"]["template"]["spec"]["tolerations"] = json!([{"operator": "Exists"}]);
-    let arguments = container(daemons, "kube-flannel")?["args"].as_array_mut();
+    daemon_set["spec"]["template"]["spec"]["tolerations"] = json!([{"operator": "Exists"}]);
+    let arguments = container(daemon_set, "kube-flannel")?["args"].as_array_mut();
     let arguments = arguments.ok_or_else(|| unexpected_manifest("the arguments of flannel"))?;
     let ours = format!("--iface={INTERFACE}");
     arguments.retain(|argument| !argument.as_str().is_some_and(|a| a.starts_with("--iface=")));
@@ -90,8 +90,8 @@ pub(super) fn calico(mut objects: Vec<Value>, manifest: &Manifest) -> Result<Vec
     config["data"]["veth_mtu"] = json!(pod_mtu(manifest, settings).to_string());
     config["data"]["calico_backend"] = json!("vxlan");
 
-    let daemons = find_object(&mut objects, "DaemonSet", "calico-node")?;
-    let node = container(daemons, "calico-node")?;
+    let daemon_set = find_object(&mut objects, "DaemonSet", "calico-node")?;
+    let node = container(daemon_set, "calico-node")?;
     for probe in ["livenessProbe", "readinessProbe"] {
         if let Some(command) = node[probe]["exec"]["command"].as_array_mut() {
             // Without BGP these probes would always fail.
@@ -113,15 +113,15 @@ pub(super) fn calico(mut objects: Vec<Value>, manifest: &Manifest) -> Result<Vec
     Ok(objects)
 }
 
-/// Sets MTU, pod range and the way to the API servers in the user's manifest of Cilium, and lets
-/// services prefer nodes.
+/// Sets the MTU, the pod range and the API server address in the user's Cilium manifest, and enables topology-aware
+/// Service routing.
 pub(super) fn cilium(mut objects: Vec<Value>, manifest: &Manifest) -> Result<Vec<Value>, ApiError> {
     let settings = kubernetes(manifest);
     let data = &mut find_object(&mut objects, "ConfigMap", CILIUM)?["data"];
-    // Like Flannel, Cilium wants the MTU of the underlay.
+    // Like Flannel, Cilium expects the MTU of the underlay.
     data["mtu"] = json!((pod_mtu(manifest, settings) + VXLAN_OVERHEAD).to_string());
-    // Cilium chooses the pod that answers a service, also beside kube-proxy. Only with this setting
-    // it takes the one of CoreDNS on the client's own node (cilium/cilium#44771, since 1.20).
+    // Cilium selects a Service's endpoint even when kube-proxy runs. It prefers the CoreDNS pod on the client's own
+    // node only with this setting (cilium/cilium#44771, since 1.20).
     data["enable-service-topology"] = json!("true");
     // In other modes Kubernetes assigns the addresses, or the user has configured them.
     if data["ipam"] == "cluster-pool" {
@@ -131,12 +131,11 @@ pub(super) fn cilium(mut objects: Vec<Value>, manifest: &Manifest) -> Result<Vec
     Ok(objects)
 }
 
-/// Lets pods in the node's own network reach the API servers through its proxy, unless they name
-/// another address.
+/// Points host-network pods at their node's API server proxy, unless they already specify another address.
 ///
-/// Cilium's agent cannot use the service `kubernetes` once it has run on a node. It marks its
-/// connections, and its own rule then keeps kube-proxy from masquerading them. So they enter the mesh
-/// with the machine's public address, and are dropped.
+/// Cilium's agent cannot use the Service `kubernetes` once it has run on a node. It marks its connections, and its own
+/// rule then prevents kube-proxy from masquerading them. They therefore enter the mesh with the machine's public
+/// address, and are dropped.
 pub(super) fn use_api_proxy(object: &mut Value) {
     const HOST: &str = "KUBERNETES_SERVICE_HOST";
     const PORT: &str = "KUBERNETES_SERVICE_PORT";

@@ -1,5 +1,5 @@
-//! Controllers of network plugins and storage systems. The files of these projects keep pods on
-//! different nodes at most, which may all be at one provider.
+//! Spreads the controllers of network plugins and storage systems over providers. At best, the upstream manifests put
+//! their pods on different nodes, which may all be at one provider.
 
 use crate::api::CONTROL_PLANE;
 use crate::workloads::placement::constraint;
@@ -8,12 +8,12 @@ use quorate_model::scheduling::{EVENLY, has_minor};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-/// The minor release since which Kubernetes uses `minDomains`.
-const MIN_DOMAINS: u32 = 27;
+/// The first minor version of Kubernetes that honors `minDomains`.
+const MIN_DOMAINS_SINCE: u32 = 27;
 /// The label of the operating system, which is the same on all nodes.
 const OS: &str = "kubernetes.io/os";
 
-/// Spreads the pods of each Deployment over providers if possible, unless it has a rule of its own.
+/// Spreads the pods of each Deployment over providers if possible, unless it has its own spread constraints.
 ///
 /// A network plugin is installed while nodes join, and an even spread counts only the providers that
 /// have nodes by then. So the last pod waits for a node at a second provider, if there will be one.
@@ -29,7 +29,7 @@ pub(super) fn spread(manifest: &Manifest, objects: &mut [Value]) {
             continue;
         }
         let mut constraints = vec![constraint(manifest, EVENLY, &selector, false)];
-        if has_minor(manifest, MIN_DOMAINS) && providers_for(manifest, pod) > 1 {
+        if has_minor(manifest, MIN_DOMAINS_SINCE) && providers_for(manifest, pod) > 1 {
             let one_elsewhere = Spread {
                 max_skew: u32::try_from(replicas - 1).unwrap_or(u32::MAX),
                 when_unsatisfiable: WhenUnsatisfiable::DoNotSchedule,
@@ -43,7 +43,7 @@ pub(super) fn spread(manifest: &Manifest, objects: &mut [Value]) {
     }
 }
 
-/// The number of providers that are sure to have a node for a pod. None if the pod chooses its nodes.
+/// The number of providers that are guaranteed to have a node for a pod. Zero if the pod selects specific nodes.
 fn providers_for(manifest: &Manifest, pod: &Value) -> usize {
     let mut selected = pod["nodeSelector"].as_object().into_iter().flatten();
     if !pod["affinity"]["nodeAffinity"].is_null() || selected.any(|(key, _)| key != OS) {
@@ -53,13 +53,13 @@ fn providers_for(manifest: &Manifest, pod: &Value) -> usize {
     let on_control_planes = tolerations
         .filter(|one| one["operator"] == "Exists")
         .any(|one| one["key"].is_null() || one["key"] == CONTROL_PLANE);
-    let takes_it = |pool: &&NodePool| {
+    let accepts_pod = |pool: &&NodePool| {
         let has_role = |role| pool.roles.contains(&role);
         (has_role(Role::Worker) || (has_role(Role::ControlPlane) && on_control_planes))
             && pool.taints.is_empty()
             && pool.node_range().0 > 0
     };
-    let pools = manifest.spec.node_pools.iter().filter(takes_it);
+    let pools = manifest.spec.node_pools.iter().filter(accepts_pod);
     let providers: BTreeSet<_> = pools.map(|pool| &pool.provider).collect();
     providers.len()
 }
@@ -95,7 +95,7 @@ mod tests {
         assert_eq!(rule["labelSelector"], several["spec"]["selector"]);
     }
 
-    /// The rule that makes a pod wait, for a Deployment of three such pods.
+    /// Returns the `DoNotSchedule` constraint of a Deployment with three replicas of `pod`.
     fn strict_rule(manifest: &Manifest, pod: &Value) -> Value {
         let spec = json!({"replicas": 3, "template": {"spec": pod}});
         let mut objects = [json!({"kind": "Deployment", "spec": spec})];
@@ -122,9 +122,9 @@ mod tests {
         );
         assert_eq!(rule["nodeTaintsPolicy"], "Honor");
 
-        let mut choosy = anywhere.clone();
-        choosy["nodeSelector"]["disk"] = json!("ssd");
-        assert!(strict_rule(&two, &choosy).is_null());
+        let mut selective = anywhere.clone();
+        selective["nodeSelector"]["disk"] = json!("ssd");
+        assert!(strict_rule(&two, &selective).is_null());
         assert!(strict_rule(&two, &json!({})).is_null(), "only on workers");
         let changes: [fn(&mut Manifest); 3] = [
             |manifest| manifest.spec.node_pools[1].hosts.clear(),

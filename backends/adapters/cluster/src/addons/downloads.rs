@@ -8,15 +8,15 @@ use quorate_model::graph::builtin::release_file;
 use quorate_model::resource::{AddonSpec, ResourceSpec};
 use tokio::process::Command;
 
-/// Downloads the release that a resource installs, unless the manifest names a file for it. A control plane installs
-/// the network plugin.
+/// Downloads the release that a resource installs, unless the manifest names a file for it. For a control plane
+/// resource, that release is the network plugin.
 ///
 /// # Errors
 /// The download fails or has the wrong checksum.
 pub async fn check_download(manifest: &Manifest, spec: &ResourceSpec) -> Result<(), ApiError> {
     let plugin = manifest.spec.kubernetes.as_ref().map(|it| &it.cni);
     let downloads_plugin =
-        plugin.is_some_and(|it| it.manifest.is_none() && cni::release(it.name).is_some());
+        plugin.is_some_and(|it| it.manifest.is_none() && cni::release_url(it.name).is_some());
     match spec {
         ResourceSpec::ControlPlane { .. } if downloads_plugin => {
             releases::network(manifest).await.map(drop)

@@ -16,7 +16,7 @@ use tokio::process::Command;
 /// Helm limits the time of each hook, but not that of a whole command.
 const HELM_TIMEOUT: Duration = Duration::from_secs(1800);
 /// The first version with `--labels` and `--dry-run=server`.
-const OLDEST: [u32; 2] = [3, 13];
+const MIN_VERSION: [u32; 2] = [3, 13];
 
 pub(super) fn invalid(message: String) -> ApiError {
     ApiError::new(ErrorClass::Invalid, message)
@@ -30,7 +30,7 @@ pub async fn check_helm() -> Result<(), ApiError> {
     let version = output(Command::new("helm").args(["version", "--short"])).await?;
     let parts = version.trim_start_matches('v').split(['.', '+']);
     let numbers: Vec<u32> = parts.take(2).filter_map(|it| it.parse().ok()).collect();
-    if numbers.len() == 2 && numbers[..] < OLDEST[..] {
+    if numbers.len() == 2 && numbers[..] < MIN_VERSION[..] {
         Err(invalid(format!("Helm {} is too old", version.trim())))
     } else {
         Ok(())
@@ -42,13 +42,13 @@ pub(super) async fn output(command: &mut Command) -> Result<String, ApiError> {
 }
 
 async fn output_within(limit: Duration, command: &mut Command) -> Result<String, ApiError> {
-    // Go programs unblock Ctrl-C and SIGHUP, so in the terminal's process group Helm would end halfway.
+    // Go programs unblock Ctrl-C and SIGHUP, so in the terminal's process group Helm would exit halfway through.
     command.process_group(0);
     let running = command.stdin(Stdio::null()).kill_on_drop(true).output();
-    let ended = tokio::time::timeout(limit, running).await;
-    let ended =
-        ended.map_err(|_| invalid(format!("Helm did not finish within {} s", limit.as_secs())))?;
-    let output = ended.map_err(|error| invalid(format!("`helm` cannot be run: {error}")))?;
+    let result = tokio::time::timeout(limit, running).await;
+    let result =
+        result.map_err(|_| invalid(format!("Helm did not finish within {} s", limit.as_secs())))?;
+    let output = result.map_err(|error| invalid(format!("`helm` cannot be run: {error}")))?;
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
     }
@@ -57,13 +57,13 @@ async fn output_within(limit: Duration, command: &mut Command) -> Result<String,
     let Some((_, why)) = text.split_once("\nError: ") else {
         return Err(invalid(format!("Helm ended with {}", output.status)));
     };
-    let passing = [
+    let transient_errors = [
         "cluster unreachable",
         "failed calling webhook",
         "etcdserver: ",
         "https://127.0.0.1:",
     ];
-    let class = if passing.iter().any(|it| why.contains(it)) {
+    let class = if transient_errors.iter().any(|it| why.contains(it)) {
         ErrorClass::Retryable
     } else {
         ErrorClass::Invalid
@@ -120,7 +120,7 @@ impl HelmRelease {
         Duration::from_secs(self.addon.timeout.map_or(300, |it| it.0.as_secs()))
     }
 
-    /// Runs a command of Helm for this chart and its values.
+    /// Runs a Helm command for this chart and its values.
     pub(super) async fn run(&self, command: &[&str]) -> Result<String, ApiError> {
         let mut helm = Command::new(&self.program);
         // These variables would override the kubeconfig, and could select another cluster.

@@ -14,8 +14,8 @@ use quorate_model::call::{ApiError, ErrorClass, ReleaseView};
 use serde_json::{Value, json};
 use std::io::{BufReader, Read as _};
 
-/// The number of the last revision that Quorate has started. Later revisions inherit the label.
-pub(super) const STARTED: &str = "quorate.dev/revision";
+/// The label with the number of the last revision that Quorate has started. Later revisions inherit it.
+pub(super) const REVISION_LABEL: &str = "quorate.dev/revision";
 /// The default of `helm upgrade --history-max`.
 const HISTORY_MAX: usize = 10;
 
@@ -28,7 +28,7 @@ pub(super) struct Revision {
 }
 
 impl Revision {
-    fn of(secret: Secret) -> Option<Self> {
+    fn from_secret(secret: Secret) -> Option<Self> {
         let compressed = STANDARD
             .decode(&secret.data.as_ref()?.get("release")?.0)
             .ok()?;
@@ -45,12 +45,12 @@ impl Revision {
         self.release["info"]["status"].as_str().unwrap_or_default()
     }
 
-    /// Whether its operation is still running, or was interrupted.
+    /// Whether the revision's operation is still running, or was interrupted.
     pub(super) fn is_pending(&self) -> bool {
         self.status().starts_with("pending") || self.status() == "uninstalling"
     }
 
-    /// The next installation changes the status of such a revision, but not the time of its deletion.
+    /// Checks the deletion time, because the next installation changes the status of an uninstalled revision.
     fn was_uninstalled(&self) -> bool {
         let deleted = self.release["info"]["deleted"].as_str().unwrap_or_default();
         !self.is_pending() && !deleted.is_empty() && !deleted.starts_with("0001-")
@@ -58,16 +58,16 @@ impl Revision {
 
     fn is_own(&self) -> bool {
         self.status() != "uninstalling"
-            && self.secret.labels().get(STARTED) == Some(&self.number.to_string())
+            && self.secret.labels().get(REVISION_LABEL) == Some(&self.number.to_string())
     }
 
-    /// Whether Quorate has made this revision or an earlier one.
+    /// Whether Quorate created this revision or an earlier one.
     pub(super) fn is_managed(&self) -> bool {
-        self.secret.labels().contains_key(STARTED)
+        self.secret.labels().contains_key(REVISION_LABEL)
     }
 
-    /// Helm refuses to upgrade a release whose last operation has not ended. If that was Quorate's own, it was
-    /// interrupted, and is recorded as failed. No object of the release changes.
+    /// Helm refuses to upgrade a release whose last operation has not finished. If Quorate started that operation, it
+    /// was interrupted, so this records it as failed. No object of the release changes.
     pub(super) async fn close_interrupted(
         &self,
         client: &Client,
@@ -89,7 +89,7 @@ impl Revision {
         release["info"]["description"] = json!("Interrupted");
         let patch = json!({
             "metadata": {"resourceVersion": self.secret.resource_version(), "labels": {"status": "failed"}},
-            "data": {"release": encoded(&release)},
+            "data": {"release": encode_release(&release)},
         });
         let secrets =
             ResourceClient::<Secret>::namespaced(client, addon.namespace(), REQUEST_TIMEOUT);
@@ -97,8 +97,8 @@ impl Revision {
     }
 }
 
-/// A release as the data of a Secret, which adds a second layer of base64.
-pub(super) fn encoded(release: &Value) -> String {
+/// Encodes a release as the data of a Secret, which adds a second layer of base64.
+pub(super) fn encode_release(release: &Value) -> String {
     let (text, mut compressed) = (release.to_string(), Vec::new());
     let mut encoder = GzEncoder::new(text.as_bytes(), Compression::best());
     encoder
@@ -112,7 +112,7 @@ pub(super) struct ReleaseHistory {
     /// The revisions whose objects may be in the cluster, oldest first: the last deployed one, and all later ones.
     pub(super) live: Vec<Revision>,
     /// Whether no installation has succeeded, so that the next revision is an installation.
-    pub(super) installs: bool,
+    pub(super) needs_install: bool,
     pub(super) next_number: u64,
 }
 
@@ -128,7 +128,7 @@ impl ReleaseHistory {
         let deployed = last("deployed").or_else(|| last("superseded"));
         Ok(Self {
             live: all.split_off(deployed.unwrap_or(0)),
-            installs: deployed.is_none(),
+            needs_install: deployed.is_none(),
             next_number,
         })
     }
@@ -164,7 +164,7 @@ pub(super) async fn last_revision(
             namespace: addon.namespace().to_owned(),
             revision: labels.get("version")?.parse().ok()?,
             status: labels.get("status")?.clone(),
-            is_own: labels.get(STARTED) == labels.get("version"),
+            is_own: labels.get(REVISION_LABEL) == labels.get("version"),
         })
     });
     Ok(revisions.max_by_key(|it| it.revision))
@@ -182,7 +182,7 @@ async fn revisions(client: &Client, addon: &Addon) -> Result<Vec<Revision>, ApiE
             .get("owner")
             .is_some_and(|owner| owner == "helm")
     });
-    let all: Option<Vec<Revision>> = secrets.into_iter().map(Revision::of).collect();
+    let all: Option<Vec<Revision>> = secrets.into_iter().map(Revision::from_secret).collect();
     let message = "Helm has stored this release in a format that Quorate cannot read";
     let mut all = all.ok_or_else(|| ApiError::new(ErrorClass::Invalid, message))?;
     all.sort_by_key(|it| it.number);

@@ -1,14 +1,14 @@
-//! Answers the call for an add-on: applies it once, and then waits until it is ready.
+//! Handles the call for an add-on: applies the add-on once, and then waits until it is ready.
 //!
-//! Each call is short. The mark records the progress, so the next call continues, also in another process.
+//! Each call is short. The marker records the progress, so the next call can continue, even in another process.
 
-use super::addon_mark::{AddonMark, AwaitedObject};
+use super::addon_marker::{AddonMarker, AwaitedObject};
 use super::apply::{FIELD_MANAGER, ObjectClient};
 use super::builtin;
 use super::chart::names;
 use super::helm::HelmRelease;
-use super::readiness::{Readiness, by_status, expired_result, readiness};
-use super::redaction::for_the_journal;
+use super::readiness::{Readiness, expired_result, readiness, status_readiness};
+use super::redaction::redact_for_journal;
 use super::rollout::{Rollout, RolloutContent};
 use crate::ClusterAccess;
 use crate::access::PublicAddresses;
@@ -50,46 +50,47 @@ impl<R: JobRunner> ClusterAccess<R> {
         let result = Box::pin(self.advance_addon(&client, call)).await;
         let mut addons = self.manifest.spec.addons.iter();
         let addon = addons.find(|it| it.name == call.name);
-        self.forget_route_on_error(result.map_err(|error| for_the_journal(error, addon)))
+        self.forget_route_on_error(result.map_err(|error| redact_for_journal(error, addon)))
     }
 
     async fn advance_addon(&self, client: &Client, call: &AddonCall<'_>) -> CallResult {
         let deadline = Instant::now() + call.wait;
         loop {
-            if !self.background.ends_by(call.name, deadline).await? {
+            if !self.background.finishes_by(call.name, deadline).await? {
                 let message =
                     "its objects are still being applied, or a hook of its chart is running";
                 return Err(ApiError::new(ErrorClass::Busy, message));
             }
-            let mut mark = AddonMark::read(client, call.name).await?;
+            let mut marker = AddonMarker::read(client, call.name).await?;
             let is_legacy = |it| is_legacy_fingerprint(&self.manifest, call.name, it);
-            if mark.applied.is_some_and(is_legacy) {
-                mark.applied = Some(call.fingerprint);
+            if marker.applied.is_some_and(is_legacy) {
+                marker.applied = Some(call.fingerprint);
             }
-            if mark.applied == Some(call.fingerprint) {
-                let mut mark = await_objects(client, call.name, mark, deadline).await?;
-                if !mark.left.is_empty() {
+            if marker.applied == Some(call.fingerprint) {
+                let mut marker = await_objects(client, call.name, marker, deadline).await?;
+                if !marker.left.is_empty() {
                     let view = Box::pin(self.addons_view(client, call.addresses)).await;
-                    let left = view.leftovers(call.name, &self.manifest.spec.addons);
-                    mark.left
-                        .retain(|it| left.contains(&*it.to_string()) && !mark.deleted.contains(it));
+                    let leftovers = view.leftovers(call.name, &self.manifest.spec.addons);
+                    marker.left.retain(|it| {
+                        leftovers.contains(&*it.to_string()) && !marker.deleted.contains(it)
+                    });
                 }
-                return Ok(Reply::Done.with_notes(notes(&mark)));
+                return Ok(Reply::Done.with_notes(notes(&marker)));
             }
             let rollout = self.rollout(client, call).await?;
             self.background
-                .start(call.name, Box::pin(rollout.run(client.clone(), mark)));
+                .start(call.name, Box::pin(rollout.run(client.clone(), marker)));
         }
     }
 
     async fn rollout(&self, client: &Client, call: &AddonCall<'_>) -> Result<Rollout, ApiError> {
-        let own = self
+        let declared = self
             .manifest
             .spec
             .addons
             .iter()
             .find(|it| it.name == call.name);
-        let content = match (own, Builtin::named(call.name)) {
+        let content = match (declared, Builtin::named(call.name)) {
             (Some(addon), _) => self.content_of(addon, call.addresses).await?,
             (None, Some(which)) => {
                 let mut objects = builtin::objects(&self.manifest, which).await?;
@@ -101,7 +102,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         };
         Ok(Rollout {
             name: call.name.to_owned(),
-            namespace: own.map_or("kube-system", Addon::namespace).to_owned(),
+            namespace: declared.map_or("kube-system", Addon::namespace).to_owned(),
             fingerprint: call.fingerprint,
             deletes: call.deletes.to_vec(),
             content,
@@ -134,7 +135,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         for file in &files.objects {
             objects.extend(whole_objects(&file.bytes).map_err(invalid)?);
         }
-        // With a shared owner, an add-on that sets one field of another's object would remove all other fields.
+        // With a shared field manager, an add-on that sets one field of another's object would remove all other fields.
         let manager = format!("{FIELD_MANAGER}-addon-{}", addon.name);
         Ok(RolloutContent::Objects { objects, manager })
     }
@@ -143,23 +144,23 @@ impl<R: JobRunner> ClusterAccess<R> {
 async fn await_objects(
     client: &Client,
     name: &str,
-    mut mark: AddonMark,
+    mut marker: AddonMarker,
     deadline: Instant,
-) -> Result<AddonMark, ApiError> {
+) -> Result<AddonMarker, ApiError> {
     let mut api = ObjectClient::new(client);
     let record = format!("the ConfigMap kube-system/quorate-addon-{name}");
     let (mut result, mut polls) = (Ok(()), 0_u32);
     while result.is_ok()
-        && let Some(AwaitedObject { id, expires }) = mark.waiting.first().cloned()
+        && let Some(AwaitedObject { id, expires }) = marker.waiting.first().cloned()
     {
         let object = api.get(&id).await?;
-        // The last poll finds the cause for the message.
+        // The last poll determines the cause, for the error message.
         let is_last = Instant::now() + READY_POLL >= deadline;
         polls = (polls + 1) % POLLS_PER_LIST;
         let state = match object {
             Some(object) if is_last || polls == 0 => readiness(client, &id, &object).await?,
-            Some(object) => by_status(&id, &object),
-            // It has run, so only the user may start it again. Its last event can still be on its way.
+            Some(object) => status_readiness(&id, &object),
+            // The Job has run, so only the user may start it again. Its last event may not have arrived yet.
             None if expires => expired_result(client, &id).await?.unwrap_or_else(|| {
                 Readiness::Waiting(format!(
                     "no longer exists, and its result is unknown; remove it from the add-on, or delete \
@@ -167,14 +168,16 @@ async fn await_objects(
                 ))
             }),
             None => {
-                mark.applied = None;
+                marker.applied = None;
                 Readiness::Waiting("was deleted before it became ready".to_owned())
             }
         };
         match state {
-            Readiness::Ready => drop(mark.waiting.remove(0)),
-            Readiness::Unreported => mark.unverified.push(mark.waiting.remove(0).id),
-            Readiness::Waiting(_) if mark.applied.is_some() && !is_last => sleep(READY_POLL).await,
+            Readiness::Ready => drop(marker.waiting.remove(0)),
+            Readiness::Unreported => marker.unverified.push(marker.waiting.remove(0).id),
+            Readiness::Waiting(_) if marker.applied.is_some() && !is_last => {
+                sleep(READY_POLL).await
+            }
             Readiness::Waiting(why) => {
                 result = Err(ApiError::new(ErrorClass::Busy, format!("{id} {why}")))
             }
@@ -188,31 +191,31 @@ async fn await_objects(
             }
         }
     }
-    mark.write(client, name).await?;
-    result.map(|()| mark)
+    marker.write(client, name).await?;
+    result.map(|()| marker)
 }
 
-/// What the user has to know about an add-on that is installed.
-fn notes(mark: &AddonMark) -> Vec<String> {
+/// Returns the notes for the user about an installed add-on.
+fn notes(marker: &AddonMarker) -> Vec<String> {
     let mut notes = Vec::new();
-    if !mark.unverified.is_empty() {
-        let names = list_names(&mark.unverified.iter().map(ToString::to_string).collect());
+    if !marker.unverified.is_empty() {
+        let names = list_names(&marker.unverified.iter().map(ToString::to_string).collect());
         notes.push(plain(&format!(
             "readiness is unknown, because there is no Ready condition: {names}"
         )));
     }
-    if !mark.deleted.is_empty() {
+    if !marker.deleted.is_empty() {
         notes.push(plain(&format!(
             "deleted {}",
-            names(&mark.deleted).join(", ")
+            names(&marker.deleted).join(", ")
         )));
     }
-    let left = |id| {
+    let leftover_note = |id| {
         plain(&format!(
             "{id} is no longer part of the add-on, and stays in the cluster"
         ))
     };
-    notes.extend(mark.left.iter().map(left));
+    notes.extend(marker.left.iter().map(leftover_note));
     notes
 }
 

@@ -1,7 +1,7 @@
 //! Reads the installed replicated storage, and keeps settings that an apply must not undo.
 
 use super::apply::REQUEST_TIMEOUT;
-use super::{STORAGE_MARK, releases, rook, versions};
+use super::{STORAGE_MARKER, releases, rook, versions};
 use crate::api::{ResourceClient, unless_missing, with_timeout};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{ApiResource, DynamicObject};
@@ -11,7 +11,7 @@ use quorate_manifest::manifest::StorageEngine;
 use quorate_model::call::ApiError;
 use serde_json::{Value, json};
 
-/// The release that runs, such as `v1.11.2`; if none runs, the one in the mark.
+/// Returns the running release, such as `v1.11.2`. If none is running, returns the release in the marker.
 pub(super) async fn installed_release(
     client: &Client,
     engine: StorageEngine,
@@ -24,32 +24,32 @@ pub(super) async fn installed_release(
         "apiVersion": "apps/v1", "kind": kind,
         "metadata": {"name": name, "namespace": namespace},
     });
-    if let Some(runs) = get_object(client, &controller).await? {
-        let version = versions::release_version(engine, &[runs]);
+    if let Some(live) = get_object(client, &controller).await? {
+        let version = versions::release_version(engine, &[live]);
         if !version.is_empty() {
             return Ok(Some(version));
         }
     }
-    let marks = ResourceClient::<ConfigMap>::namespaced(client, "kube-system", REQUEST_TIMEOUT);
-    let mark = marks.find(STORAGE_MARK).await?;
-    Ok(mark.and_then(|mark| releases::marked_release(engine, &mark)))
+    let markers = ResourceClient::<ConfigMap>::namespaced(client, "kube-system", REQUEST_TIMEOUT);
+    let marker = markers.find(STORAGE_MARKER).await?;
+    Ok(marker.and_then(|marker| releases::marked_release(engine, &marker)))
 }
 
-/// Copies settings that have to stay from the cluster into the new objects.
+/// Copies the settings that must be preserved from the live objects into the new objects.
 pub(super) async fn keep_installed(client: &Client, objects: &mut [Value]) -> Result<(), ApiError> {
     for object in objects {
         if matches!(
             object["kind"].as_str(),
             Some("CephCluster" | "CephBlockPool")
-        ) && let Some(there) = get_object(client, object).await?
+        ) && let Some(live) = get_object(client, object).await?
         {
-            rook::keep(object, &there);
+            rook::prevent_downgrade(object, &live);
         }
     }
     Ok(())
 }
 
-/// Reads an object in a namespace; none if there is none, or if its kind is unknown.
+/// Reads a namespaced object. Returns `None` if it does not exist, or if its kind is unknown.
 pub(super) async fn get_object(client: &Client, object: &Value) -> Result<Option<Value>, ApiError> {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let (version, metadata) = (text(&object["apiVersion"]), &object["metadata"]);

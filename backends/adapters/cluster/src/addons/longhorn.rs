@@ -18,19 +18,19 @@ const FIXED_SETTINGS: [(&str, &str); 4] = [
     ("default-data-locality", "best-effort"),
     ("replica-soft-anti-affinity", "false"),
     ("replica-auto-balance", "best-effort"),
-    // The last replica of a detached volume need not hold up a reboot, and may have no other place.
-    // That its machine is not deleted is up to the engine's guard.
+    // The last replica of a detached volume need not block a reboot, and may have no other node to move to. The
+    // engine's data guard prevents the deletion of its machine.
     ("node-drain-policy", "allow-if-replica-is-stopped"),
 ];
 
 /// The URLs of a release such as `v1.11.2`.
-pub(super) fn release(version: &str) -> Vec<String> {
+pub(super) fn release_urls(version: &str) -> Vec<String> {
     let project = "https://raw.githubusercontent.com/longhorn/longhorn";
     vec![format!("{project}/{version}/deploy/longhorn.yaml")]
 }
 
-/// Puts settings into the objects of a release, beside its own. Longhorn watches both ConfigMaps, and
-/// creates the default storage class from the second one.
+/// Adds settings to those in a release's objects. Longhorn watches both ConfigMaps, and creates the default
+/// StorageClass from the second one.
 pub(super) fn settings(
     mut release: Vec<Value>,
     replicas: u32,
@@ -38,8 +38,8 @@ pub(super) fn settings(
     keeps_pods: bool,
     version: &str,
 ) -> Result<Vec<Value>, ApiError> {
-    // Unless the copies only have to be on different nodes, two must not be in the same zone.
-    let zones = spread == Domain::Node;
+    // Two replicas may share a zone only if they just have to be on different nodes.
+    let may_share_zone = spread == Domain::Node;
     let on_lost_node = if keeps_pods {
         "do-nothing"
     } else {
@@ -49,7 +49,10 @@ pub(super) fn settings(
         ("node-down-pod-deletion-policy", on_lost_node.to_owned()),
         ("default-data-path", PATH.to_owned()),
         ("default-replica-count", replicas.to_string()),
-        ("replica-zone-soft-anti-affinity", zones.to_string()),
+        (
+            "replica-zone-soft-anti-affinity",
+            may_share_zone.to_string(),
+        ),
     ];
     own.extend(FIXED_SETTINGS.map(|(name, value)| (name, value.to_owned())));
     if version_numbers(version).is_none_or(|numbers| numbers[..] >= [1, 9][..]) {
@@ -65,7 +68,7 @@ pub(super) fn settings(
     Ok(release)
 }
 
-/// A text in one of the release's ConfigMaps.
+/// Returns the entry `key` in one of the release's ConfigMaps.
 fn config_text<'a>(
     release: &'a mut [Value],
     map: &str,
@@ -80,7 +83,7 @@ fn config_text<'a>(
     })
 }
 
-/// The settings that a release brings, such as the priority class of its pods.
+/// Parses the release's own settings, such as the priority class of its pods.
 fn release_settings(text: &str) -> Result<BTreeMap<String, String>, ApiError> {
     if text
         .lines()
@@ -98,14 +101,14 @@ fn release_settings(text: &str) -> Result<BTreeMap<String, String>, ApiError> {
     Ok(fields.filter_map(setting).collect())
 }
 
-/// A storage class for each provider, with all copies there. It is fast, but the data are lost with
-/// the provider. Data that have to survive that use the default class.
-pub(super) fn classes(near: &[LocalVolumes]) -> Vec<Value> {
-    let class = |near: &LocalVolumes| {
-        let name = longhorn_class(near);
-        class(&name, near.copies, Some(&near.provider))
+/// Returns a StorageClass for each provider, with all replicas at that provider. Such a class is fast, but its data is
+/// lost with the provider. Data that must survive that loss uses the default class.
+pub(super) fn classes(local: &[LocalVolumes]) -> Vec<Value> {
+    let class = |local: &LocalVolumes| {
+        let name = longhorn_class(local);
+        class(&name, local.replicas, Some(&local.provider))
     };
-    near.iter().map(class).collect()
+    local.iter().map(class).collect()
 }
 
 fn class(name: &str, replicas: u32, provider: Option<&str>) -> Value {
@@ -115,8 +118,7 @@ fn class(name: &str, replicas: u32, provider: Option<&str>) -> Value {
         "provisioner": "driver.longhorn.io",
         "allowVolumeExpansion": true,
         "reclaimPolicy": "Delete",
-        // The volume is created after its pod is scheduled, so that the first copy is on the same
-        // node.
+        // The volume is created after its pod is scheduled, so that the first replica is on the same node.
         "volumeBindingMode": "WaitForFirstConsumer",
         "parameters": {
             "numberOfReplicas": replicas.to_string(),

@@ -1,4 +1,4 @@
-//! Reads manifests of other projects from a file or URL, and parses them into objects.
+//! Reads upstream manifests from a file or URL, and parses them into objects.
 
 use super::{checksums, release_files};
 use crate::root_cause::root_cause;
@@ -12,7 +12,7 @@ use std::time::Duration;
 /// A download fails if nothing arrives for this long.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Reads a file of the user.
+/// Reads a user-supplied file.
 pub(super) async fn read_file(path: &str) -> Result<String, ApiError> {
     let read = tokio::fs::read(path)
         .await
@@ -23,9 +23,9 @@ pub(super) async fn read_file(path: &str) -> Result<String, ApiError> {
     read.map_err(|error| ApiError::new(ErrorClass::Invalid, format!("{path}: {error}")))
 }
 
-/// Downloads a release, unless the user supplies a copy. `instead` is the manifest field that can name
+/// Downloads a release, unless the user supplies a local copy. `override_field` is the manifest field that can name
 /// another source.
-pub(super) async fn fetch(url: &str, instead: &str) -> Result<String, ApiError> {
+pub(super) async fn fetch(url: &str, override_field: &str) -> Result<String, ApiError> {
     let mut no_copy = String::new();
     let directory = std::env::var_os(release_files::VARIABLE).filter(|it| !it.is_empty());
     if let Some((directory, checksum)) = directory.zip(checksums::checksum(url)) {
@@ -39,27 +39,30 @@ pub(super) async fn fetch(url: &str, instead: &str) -> Result<String, ApiError> 
             return Ok(text);
         }
     }
-    let trouble = |why: String| {
-        let what =
-            format!("cannot download {url} ({why}){no_copy}; you can specify a file in {instead}");
+    let download_error = |why: String| {
+        let what = format!(
+            "cannot download {url} ({why}){no_copy}; you can specify a file in {override_field}"
+        );
         ApiError::new(ErrorClass::Retryable, what)
     };
     let client = reqwest::Client::builder()
         .read_timeout(FETCH_TIMEOUT)
         .build();
-    let client = client.map_err(|error| trouble(error.to_string()))?;
+    let client = client.map_err(|error| download_error(error.to_string()))?;
     let bytes = match download(&client, url).await {
         Ok(bytes) if bytes.len() > MAX_BYTES => {
-            return Err(trouble(format!("it has more than {MAX_BYTES} bytes")));
+            return Err(download_error(format!(
+                "it has more than {MAX_BYTES} bytes"
+            )));
         }
         Ok(bytes) => bytes,
-        Err(error) => return Err(trouble(root_cause(&error))),
+        Err(error) => return Err(download_error(root_cause(&error))),
     };
-    checksums::verify(url, &bytes, instead)?;
-    String::from_utf8(bytes).map_err(|error| trouble(error.to_string()))
+    checksums::verify(url, &bytes, override_field)?;
+    String::from_utf8(bytes).map_err(|error| download_error(error.to_string()))
 }
 
-/// The answer to a request, up to the first part beyond [`MAX_BYTES`].
+/// Returns the response body. Stops after the first chunk that exceeds [`MAX_BYTES`].
 async fn download(client: &reqwest::Client, url: &str) -> Result<Vec<u8>, reqwest::Error> {
     let mut response = client.get(url).send().await?.error_for_status()?;
     let mut bytes = Vec::new();
@@ -71,9 +74,9 @@ async fn download(client: &reqwest::Client, url: &str) -> Result<Vec<u8>, reqwes
     Ok(bytes)
 }
 
-/// The documents of a text in YAML, or its first mistake. `what` names the text.
+/// Parses the YAML documents in `text`, or returns the first error. `what` names the text in errors.
 pub(super) fn parse_documents(what: &str, text: &str) -> Result<Vec<Value>, ApiError> {
-    let wrong = |line, message: &str| {
+    let invalid = |line, message: &str| {
         ApiError::new(
             ErrorClass::Invalid,
             format!("{what}: line {line}: {message}"),
@@ -86,18 +89,19 @@ pub(super) fn parse_documents(what: &str, text: &str) -> Result<Vec<Value>, ApiE
         } else {
             &first.finding.message
         };
-        return Err(wrong(first.span.line, message));
+        return Err(invalid(first.span.line, message));
     }
     let documents = parsed.documents.iter().map(yaml::decode);
     let documents = documents.collect::<Result<_, _>>();
-    documents.map_err(|found| wrong(found.span.line, &found.finding.message))
+    documents.map_err(|found| invalid(found.span.line, &found.finding.message))
 }
 
 /// The objects of a manifest, with lists split into their items.
 pub(super) fn parse_objects(text: &str) -> Result<Vec<Value>, ApiError> {
-    let wrong = |what: String| ApiError::new(ErrorClass::Invalid, format!("the manifest: {what}"));
+    let invalid =
+        |what: String| ApiError::new(ErrorClass::Invalid, format!("the manifest: {what}"));
     if text.len() > MAX_BYTES {
-        return Err(wrong(format!("more than {MAX_BYTES} bytes")));
+        return Err(invalid(format!("more than {MAX_BYTES} bytes")));
     }
     let mut objects = Vec::new();
     for object in parse_documents("the manifest", text)? {
@@ -113,7 +117,7 @@ pub(super) fn parse_objects(text: &str) -> Result<Vec<Value>, ApiError> {
     for object in &objects {
         let has = |field: &str| object[field].is_string();
         if !has("apiVersion") || !has("kind") || !object["metadata"]["name"].is_string() {
-            return Err(wrong(
+            return Err(invalid(
                 "an object without apiVersion, kind or name".to_owned(),
             ));
         }
@@ -142,7 +146,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn fetch_stops_reading_an_answer_without_an_end() {
+    async fn fetch_stops_reading_an_endless_response() {
         drop(rustls::crypto::ring::default_provider().install_default());
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}/endless.yaml", listener.local_addr().unwrap());
@@ -151,7 +155,7 @@ mod tests {
             assert!(stream.read(&mut [0; 4096]).unwrap() > 0, "a request");
             let head = "HTTP/1.1 200 OK\r\ncontent-type: text/plain\r\n\r\n";
             stream.write_all(head.as_bytes()).unwrap();
-            // Until the other side has had enough.
+            // Write until the client closes the connection.
             while stream.write_all(&[b'#'; 64 << 10]).is_ok() {}
         });
         let error = fetch(&url, "spec.storage.manifest").await.unwrap_err();
@@ -162,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn parse_objects_names_the_position_of_a_mistake() {
+    fn parse_objects_names_the_position_of_an_error() {
         let error = parse_objects("a: [1\n").unwrap_err();
         assert_eq!(error.class, ErrorClass::Invalid);
         assert!(error.detail.contains("line "), "{error}");

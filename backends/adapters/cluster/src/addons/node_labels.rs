@@ -1,4 +1,4 @@
-//! The labels by which the replicated storage spreads copies, where they differ from a node's real place.
+//! The node labels by which replicated storage spreads replicas, where they differ from a node's real location.
 
 use super::apply::REQUEST_TIMEOUT;
 use crate::access::PublicAddresses;
@@ -10,7 +10,7 @@ use kube::ResourceExt as _;
 use quorate_hosts::JobRunner;
 use quorate_manifest::manifest::{Manifest, StorageEngine};
 use quorate_model::call::ApiError;
-use quorate_model::kubelet::place_label;
+use quorate_model::kubelet::location_label;
 use quorate_model::resource::{NodeMetadata, ResourceId};
 use quorate_model::scheduling::{PROVIDER, with_storage_labels};
 use quorate_model::topology::{Topology, TopologyInputs};
@@ -20,26 +20,26 @@ use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// So many more nodes of a pool reach all zones over which it is spread.
-const MOST_ZONES: u32 = 6;
+/// This many additional nodes are enough to cover all zones over which a pool is spread.
+const MAX_ZONES: u32 = 6;
 
-/// Values of the labels for region and zone.
+/// Pairs of region and zone label values.
 pub(super) type Zones = BTreeSet<(String, String)>;
 
 impl<R: JobRunner> ClusterAccess<R> {
     /// A node's metadata, with the labels that the storage needs.
-    pub(crate) async fn storage_place(
+    pub(crate) async fn storage_metadata(
         &self,
         addresses: &PublicAddresses,
-        place: &NodeMetadata,
+        metadata: &NodeMetadata,
     ) -> Result<NodeMetadata, ApiError> {
         let renamed = self.zones_to_rename(addresses).await?;
-        Ok(workplace(&self.manifest, place, &renamed))
+        Ok(apply_storage_labels(&self.manifest, metadata, &renamed))
     }
 
-    /// Zones that Rook would refuse. A zone with OSDs keeps the name that it has in Ceph's CRUSH map,
-    /// whether that is the plain one or not. But a name with OSDs in two regions is one bucket there,
-    /// which is of use to neither.
+    /// Returns the zones that Rook would reject. A zone with OSDs keeps the name that it has in Ceph's CRUSH map, with
+    /// or without the region prefix. The exception is a name with OSDs in two regions: it forms a single CRUSH bucket,
+    /// which serves neither region.
     async fn zones_to_rename(&self, addresses: &PublicAddresses) -> Result<Zones, ApiError> {
         let engine = self.manifest.spec.storage.as_ref().map(|it| it.engine);
         if engine != Some(StorageEngine::RookCeph) {
@@ -47,7 +47,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         }
         let used = osd_zones(&self.api(addresses).await?).await?;
         let mut renamed = ambiguous_zones(&self.manifest);
-        renamed.retain(|place| !used.iter().filter(|it| it.1 == place.1).eq([place]));
+        renamed.retain(|zone_key| !used.iter().filter(|it| it.1 == zone_key.1).eq([zone_key]));
         renamed.extend(used.iter().filter_map(|(region, zone)| {
             let plain = zone.strip_prefix(region)?.strip_prefix('-')?;
             Some((region.clone(), plain.to_owned()))
@@ -55,7 +55,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         Ok(renamed)
     }
 
-    /// Gives existing nodes these labels, which may change while the specs of the nodes stay.
+    /// Sets the storage labels on existing nodes. These labels can change although the nodes' specs do not.
     pub(super) async fn label_for_storage(
         &self,
         addresses: &PublicAddresses,
@@ -77,16 +77,16 @@ impl<R: JobRunner> ClusterAccess<R> {
             ..TopologyInputs::default()
         };
         let renamed = self.zones_to_rename(addresses).await?;
-        for (machine, place) in places(&self.manifest, &inputs) {
+        for (machine, location) in node_locations(&self.manifest, &inputs) {
             let Some(node) = nodes.get(&machine) else {
                 continue;
             };
-            let wanted = workplace(&self.manifest, &place, &renamed).labels;
-            if has_moved(node, &place, &wanted) {
+            let desired = apply_storage_labels(&self.manifest, &location, &renamed).labels;
+            if has_moved(node, &location, &desired) {
                 continue;
             }
             let differs = |(key, value): &(String, String)| node.labels().get(key) != Some(value);
-            let labels: BTreeMap<_, _> = wanted.into_iter().filter(differs).collect();
+            let labels: BTreeMap<_, _> = desired.into_iter().filter(differs).collect();
             if !labels.is_empty() {
                 let patch = json!({"metadata": {"labels": labels}});
                 api.merge(&node.name_any(), &patch).await?;
@@ -96,50 +96,54 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 }
 
-/// Whether the manifest has the pool of a node elsewhere than its labels say, so that it will be replaced.
-fn has_moved(node: &Node, real: &NodeMetadata, wanted: &[(String, String)]) -> bool {
-    let known = || real.labels.iter().chain(wanted).map(|(_, value)| value);
-    let there = [PROVIDER, REGION, ZONE].map(|key| node.labels().get(key));
-    let mut there = there.into_iter().flatten();
-    there.any(|value| !known().any(|known| known == value))
+/// Whether the manifest puts a node's pool in a different location than the node's labels, so that it will be replaced.
+fn has_moved(node: &Node, real: &NodeMetadata, desired: &[(String, String)]) -> bool {
+    let known = || real.labels.iter().chain(desired).map(|(_, value)| value);
+    let current = [PROVIDER, REGION, ZONE].map(|key| node.labels().get(key));
+    let mut current = current.into_iter().flatten();
+    current.any(|value| !known().any(|known| known == value))
 }
 
-/// The real place of each desired node, as labels.
-fn places(manifest: &Arc<Manifest>, inputs: &TopologyInputs) -> Vec<(ResourceId, NodeMetadata)> {
+/// Returns the real location of each desired node, as labels.
+fn node_locations(
+    manifest: &Arc<Manifest>,
+    inputs: &TopologyInputs,
+) -> Vec<(ResourceId, NodeMetadata)> {
     let resolve = |inputs| Topology::resolve(manifest, inputs).ok();
-    // The mesh may have no room for the additional nodes.
-    let least = TopologyInputs::default();
+    // The mesh may have no free addresses for the additional nodes.
+    let minimal = TopologyInputs::default();
     let nodes = resolve(inputs)
-        .or_else(|| resolve(&least))
+        .or_else(|| resolve(&minimal))
         .map(|it| it.nodes);
-    let place = |node: quorate_model::topology::Node| {
+    let location = |node: quorate_model::topology::Node| {
         let labels = [
             (PROVIDER, node.provider),
             (REGION, node.region),
             (ZONE, node.zone),
         ];
-        let place = NodeMetadata {
+        let location = NodeMetadata {
             labels: labels
-                .map(|(key, value)| (key.to_owned(), place_label(&value)))
+                .map(|(key, value)| (key.to_owned(), location_label(&value)))
                 .to_vec(),
             annotations: Vec::new(),
             taints: Vec::new(),
         };
-        (node.id, place)
+        (node.id, location)
     };
-    nodes.into_iter().flatten().map(place).collect()
+    nodes.into_iter().flatten().map(location).collect()
 }
 
-/// The zones that have the name of a region, or are in two regions. If one node has such a
-/// zone, Rook makes no OSD in a new cluster (`CheckTopologyConflicts`).
+/// Returns the zones that share their name with a region, or exist in two regions. If any node has such a zone, Rook
+/// creates no OSD in a new cluster (`CheckTopologyConflicts`).
 fn ambiguous_zones(manifest: &Arc<Manifest>) -> Zones {
     let pools = manifest.spec.node_pools.iter();
     let inputs = TopologyInputs {
-        surge: pools.map(|it| (it.name.clone(), MOST_ZONES)).collect(),
+        surge: pools.map(|it| (it.name.clone(), MAX_ZONES)).collect(),
         ..TopologyInputs::default()
     };
-    let zone = |(_, place)| region_and_zone(&workplace(manifest, &place, &Zones::new()));
-    let all: Zones = places(manifest, &inputs)
+    let zone =
+        |(_, location)| region_and_zone(&apply_storage_labels(manifest, &location, &Zones::new()));
+    let all: Zones = node_locations(manifest, &inputs)
         .into_iter()
         .filter_map(zone)
         .collect();
@@ -150,36 +154,39 @@ fn ambiguous_zones(manifest: &Arc<Manifest>) -> Zones {
     all.iter().filter(is_ambiguous).cloned().collect()
 }
 
-/// The metadata of a node with the labels for its storage. A `renamed` zone gets its region before its name.
-pub(super) fn workplace(manifest: &Manifest, real: &NodeMetadata, renamed: &Zones) -> NodeMetadata {
-    let mut place = real.clone();
+/// Returns a node's metadata with its storage labels. A zone in `renamed` is prefixed with its region.
+pub(super) fn apply_storage_labels(
+    manifest: &Manifest,
+    real: &NodeMetadata,
+    renamed: &Zones,
+) -> NodeMetadata {
+    let mut metadata = real.clone();
     if manifest.spec.storage.is_none() {
-        return place;
+        return metadata;
     }
     let labels = with_storage_labels(manifest, real.labels.iter().cloned().collect());
-    place.labels = labels.into_iter().collect();
-    if let Some((region, zone)) = region_and_zone(&place).filter(|it| renamed.contains(it)) {
-        set_label(&mut place, ZONE, &format!("{region}-{zone}"));
+    metadata.labels = labels.into_iter().collect();
+    if let Some((region, zone)) = region_and_zone(&metadata).filter(|it| renamed.contains(it)) {
+        set_label(&mut metadata, ZONE, &format!("{region}-{zone}"));
     }
-    place
+    metadata
 }
 
-/// The value of a label.
-fn label<'a>(place: &'a NodeMetadata, key: &str) -> Option<&'a str> {
-    let found = place.labels.iter().find(|(label, _)| label == key);
+fn label<'a>(metadata: &'a NodeMetadata, key: &str) -> Option<&'a str> {
+    let found = metadata.labels.iter().find(|(label, _)| label == key);
     found.map(|(_, value)| value.as_str())
 }
 
-fn set_label(place: &mut NodeMetadata, key: &str, value: &str) {
-    place.labels.retain(|(label, _)| label != key);
-    place.labels.push((key.to_owned(), value.to_owned()));
-    place.labels.sort();
+fn set_label(metadata: &mut NodeMetadata, key: &str, value: &str) {
+    metadata.labels.retain(|(label, _)| label != key);
+    metadata.labels.push((key.to_owned(), value.to_owned()));
+    metadata.labels.sort();
 }
 
 /// The annotation with Longhorn's node tags, which its storage classes select by.
-pub(crate) fn tags(manifest: &Manifest, place: &NodeMetadata) -> Option<(String, String)> {
+pub(crate) fn tags(manifest: &Manifest, metadata: &NodeMetadata) -> Option<(String, String)> {
     match manifest.spec.storage.as_ref()?.engine {
-        StorageEngine::Longhorn => Some(super::longhorn::node_tags(label(place, PROVIDER)?)),
+        StorageEngine::Longhorn => Some(super::longhorn::node_tags(label(metadata, PROVIDER)?)),
         StorageEngine::RookCeph => None,
     }
 }

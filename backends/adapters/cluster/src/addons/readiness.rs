@@ -12,14 +12,14 @@ use serde_json::{Value, json};
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Readiness {
     Ready,
-    /// It has no `Ready` condition. Many kinds never get one, so kstatus does not wait for it either.
+    /// The object has no `Ready` condition. Many kinds never get one, so kstatus does not wait for it either.
     Unreported,
     Waiting(String),
     /// Waiting does not help.
     Failed(String),
 }
 
-/// Whether objects of this kind report their readiness. Claims do not: one may be bound only for a later pod.
+/// Whether objects of this kind are awaited. PersistentVolumeClaims are not: a claim may bind only once a pod uses it.
 pub(super) fn is_awaited(id: &ObjectId) -> bool {
     match id.group() {
         "" | "apps" | "batch" => matches!(
@@ -43,7 +43,7 @@ pub(super) async fn readiness(
     object: &Value,
 ) -> Result<Readiness, ApiError> {
     let (why, labels) = match (
-        by_status(id, object),
+        status_readiness(id, object),
         object["spec"]["selector"]["matchLabels"].as_object(),
     ) {
         (Readiness::Waiting(why), Some(labels)) if is_observed(object) => (why, labels),
@@ -67,13 +67,15 @@ pub(super) async fn readiness(
             return Ok(Readiness::Ready);
         }
     }
-    Ok(Readiness::Waiting(match pods.iter().find_map(obstacle) {
-        Some(cause) => format!("{why} ({cause})"),
-        None => why,
-    }))
+    Ok(Readiness::Waiting(
+        match pods.iter().find_map(pending_reason) {
+            Some(cause) => format!("{why} ({cause})"),
+            None => why,
+        },
+    ))
 }
 
-/// The result of a Job that no longer exists, from its events, which outlive it. None if they do not tell.
+/// Returns the result of a deleted Job from its events, which outlive it. `None` if the events do not show a result.
 pub(super) async fn expired_result(
     client: &Client,
     id: &ObjectId,
@@ -84,10 +86,10 @@ pub(super) async fn expired_result(
     );
     let params = ListParams::default().fields(&fields);
     let events = ResourceClient::<Event>::namespaced(client, &id.namespace, REQUEST_TIMEOUT);
-    Ok(by_events(&events.list(&params).await?))
+    Ok(result_from_events(&events.list(&params).await?))
 }
 
-fn by_events(events: &[Event]) -> Option<Readiness> {
+fn result_from_events(events: &[Event]) -> Option<Readiness> {
     // Earlier Jobs may have had the same name.
     let newest = events
         .iter()
@@ -117,7 +119,7 @@ fn condition<'a>(object: &'a Value, name: &str) -> Option<&'a Value> {
         .find(|it| it["type"] == name)
 }
 
-fn holds(object: &Value, name: &str) -> bool {
+fn has_condition(object: &Value, name: &str) -> bool {
     condition(object, name).is_some_and(|it| it["status"] == "True")
 }
 
@@ -134,13 +136,13 @@ fn is_observed(object: &Value) -> bool {
 }
 
 /// The readiness that the status of an object shows, without looking at its pods.
-pub(super) fn by_status(id: &ObjectId, object: &Value) -> Readiness {
+pub(super) fn status_readiness(id: &ObjectId, object: &Value) -> Readiness {
     let reason = |name: &str| {
         let reason = condition(object, name).and_then(|it| it["reason"].as_str());
         reason.map(|it| format!(" ({it})")).unwrap_or_default()
     };
-    let needs = |name: &str| {
-        if holds(object, name) {
+    let require = |name: &str| {
+        if has_condition(object, name) {
             Readiness::Ready
         } else {
             Readiness::Waiting(format!("is not {}{}", name.to_lowercase(), reason(name)))
@@ -154,26 +156,26 @@ pub(super) fn by_status(id: &ObjectId, object: &Value) -> Readiness {
         _ if object["spec"]["suspend"] == true => Readiness::Ready,
         ("", "Pod") if phase == "Succeeded" => Readiness::Ready,
         ("", "Pod") if phase == "Failed" => Readiness::Failed("has failed".to_owned()),
-        ("", "Pod") => needs("Ready"),
+        ("", "Pod") => require("Ready"),
         _ if !is_observed(object) => Readiness::Waiting("is waiting for its controller".to_owned()),
-        ("apps", _) if holds(object, "ReplicaFailure") => {
+        ("apps", _) if has_condition(object, "ReplicaFailure") => {
             Readiness::Waiting(format!("cannot create pods{}", reason("ReplicaFailure")))
         }
         ("apps", kind) => rollout(kind, object),
-        ("batch", "Job") if holds(object, "Failed") => {
+        ("batch", "Job") if has_condition(object, "Failed") => {
             Readiness::Failed(format!("has failed{}", reason("Failed")))
         }
-        ("batch", "Job") => needs("Complete"),
-        ("apiextensions.k8s.io", _) => needs("Established"),
-        ("apiregistration.k8s.io", _) => needs("Available"),
-        // Not `Failed`, whose remedy is to delete the object: this one may stand for a database.
-        _ if holds(object, "Stalled") => {
+        ("batch", "Job") => require("Complete"),
+        ("apiextensions.k8s.io", _) => require("Established"),
+        ("apiregistration.k8s.io", _) => require("Available"),
+        // Not `Failed`, whose remedy is to delete the object: this object may represent a database.
+        _ if has_condition(object, "Stalled") => {
             Readiness::Waiting(format!("is stalled{}", reason("Stalled")))
         }
-        _ if holds(object, "Reconciling") => {
+        _ if has_condition(object, "Reconciling") => {
             Readiness::Waiting(format!("is being reconciled{}", reason("Reconciling")))
         }
-        _ if condition(object, "Ready").is_some() => needs("Ready"),
+        _ if condition(object, "Ready").is_some() => require("Ready"),
         _ => Readiness::Unreported,
     }
 }
@@ -181,7 +183,7 @@ pub(super) fn by_status(id: &ObjectId, object: &Value) -> Readiness {
 fn rollout(kind: &str, object: &Value) -> Readiness {
     let count = |field: &str| object["status"][field].as_i64().unwrap_or(0);
     let replicas = object["spec"]["replicas"].as_i64().unwrap_or(1);
-    let (wanted, updated, ready) = match kind {
+    let (desired, updated, ready) = match kind {
         "DaemonSet" => (
             count("desiredNumberScheduled"),
             count("updatedNumberScheduled"),
@@ -196,21 +198,21 @@ fn rollout(kind: &str, object: &Value) -> Readiness {
     };
     let strategy = &object["spec"]["updateStrategy"];
     let may_be_old = if strategy["type"] == "OnDelete" {
-        wanted
+        desired
     } else {
         strategy["rollingUpdate"]["partition"].as_i64().unwrap_or(0)
     };
-    if ready < wanted {
-        Readiness::Waiting(format!("has {ready} of {wanted} pods ready"))
-    } else if count("replicas").max(wanted) - updated > may_be_old {
+    if ready < desired {
+        Readiness::Waiting(format!("has {ready} of {desired} pods ready"))
+    } else if count("replicas").max(desired) - updated > may_be_old {
         Readiness::Waiting("still has pods of an earlier version".to_owned())
     } else {
         Readiness::Ready
     }
 }
 
-/// Whether a DaemonSet is a new installation of metrics-server that is older than a node. The other pods serve that
-/// node, too, so the installation does not wait for its pod, which becomes ready only after two scrapes.
+/// Whether a DaemonSet is a first installation of metrics-server and `node` joined after it. The other pods also serve
+/// that node, so the installation does not wait for the node's pod, which becomes ready only after two scrapes.
 fn joined_after_metrics_server(daemon_set: &Value, node: &Node) -> bool {
     let (metadata, joined) = (
         &daemon_set["metadata"],
@@ -228,20 +230,20 @@ fn joined_after_metrics_server(daemon_set: &Value, node: &Node) -> bool {
 fn runs_on_other_nodes(daemon_set: &Value, pods: &[Value], exempt: &[String]) -> bool {
     let generation =
         &daemon_set["metadata"]["annotations"]["deprecated.daemonset.template.generation"];
-    let is_away = |pod: &&Value| exempt.iter().any(|it| pod["spec"]["nodeName"] == *it);
-    let (away, here): (Vec<&Value>, Vec<&Value>) = pods.iter().partition(is_away);
+    let is_exempt = |pod: &&Value| exempt.iter().any(|it| pod["spec"]["nodeName"] == *it);
+    let (exempt_pods, other_pods): (Vec<&Value>, Vec<&Value>) = pods.iter().partition(is_exempt);
     let is_current =
         |pod: &Value| pod["metadata"]["labels"]["pod-template-generation"] == *generation;
-    !away.is_empty()
-        && !here.is_empty()
+    !exempt_pods.is_empty()
+        && !other_pods.is_empty()
         && Some(pods.len() as u64) >= daemon_set["status"]["desiredNumberScheduled"].as_u64()
-        && here
+        && other_pods
             .iter()
-            .all(|pod| holds(pod, "Ready") && is_current(pod))
+            .all(|pod| has_condition(pod, "Ready") && is_current(pod))
 }
 
-/// What keeps a pod from running.
-fn obstacle(pod: &Value) -> Option<String> {
+/// Returns the reason why a pod is not running.
+fn pending_reason(pod: &Value) -> Option<String> {
     let lists = ["initContainerStatuses", "containerStatuses"].into_iter();
     let mut containers = lists
         .filter_map(|it| pod["status"][it].as_array())
@@ -288,7 +290,7 @@ mod tests {
             let id = ObjectId::of(&object, "default");
             assert!(is_awaited(&id));
             assert_eq!(
-                by_status(&id, &object) == Readiness::Ready,
+                status_readiness(&id, &object) == Readiness::Ready,
                 is_ready,
                 "{object}"
             );
@@ -299,7 +301,7 @@ mod tests {
     fn a_custom_resource_waits_for_the_conditions_of_kstatus() {
         for name in ["Stalled", "Reconciling"] {
             let object = json!({"apiVersion": "example.com/v1", "status": {"conditions": [{"type": name, "status": "True"}]}});
-            let state = by_status(&ObjectId::of(&object, "default"), &object);
+            let state = status_readiness(&ObjectId::of(&object, "default"), &object);
             assert!(matches!(state, Readiness::Waiting(_)), "{name}");
         }
     }

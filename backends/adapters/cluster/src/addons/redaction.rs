@@ -6,8 +6,8 @@ use quorate_manifest::redaction::{REMOVED, redact};
 use quorate_manifest::text::plain;
 use quorate_model::call::{ApiError, ErrorClass};
 
-/// Makes an error one line without the secrets of its add-on, and without the objects that an API server quotes.
-pub(super) fn for_the_journal(error: ApiError, addon: Option<&Addon>) -> ApiError {
+/// Reduces an error to one line, and removes its add-on's secrets and any objects that the API server quotes.
+pub(super) fn redact_for_journal(error: ApiError, addon: Option<&Addon>) -> ApiError {
     let redacted = redact(
         &error.detail,
         addon.into_iter().flat_map(addon_secrets),
@@ -63,7 +63,8 @@ mod tests {
             content: AddonContent::Read(files.into()),
             ..Addon::default()
         };
-        let stored = |text| for_the_journal(ApiError::new(ErrorClass::Invalid, text), Some(&addon));
+        let stored =
+            |text| redact_for_journal(ApiError::new(ErrorClass::Invalid, text), Some(&addon));
         for text in [
             ".stringData.pin: expected string, got &value.valueUnstructured{Value:hunter}",
             "patch: Invalid value: \"{\\\"pin\\\":hunter}\": cannot convert",

@@ -1,4 +1,4 @@
-//! Finds and changes parts of another project's objects.
+//! Finds and changes parts of an upstream release's objects.
 
 use quorate_model::call::{ApiError, ErrorClass};
 use serde_json::Value;
@@ -30,7 +30,7 @@ pub(super) fn remove_field(object: &mut Value, field: &str) {
     }
 }
 
-/// Lets a container become ready as soon as it responds. It may fail for at least as long as before.
+/// Makes a container ready as soon as it responds. Its probes tolerate failures for at least as long as before.
 pub(super) fn adapt_probes(container: &mut Value) {
     for name in ["startupProbe", "readinessProbe", "livenessProbe"] {
         let Some(probe) = container.get_mut(name).filter(|it| it.is_object()) else {

@@ -1,4 +1,4 @@
-//! Copies of other projects' manifests on this computer, which take the place of downloads.
+//! Local copies of upstream manifests, which are used instead of downloads.
 
 use quorate_manifest::yaml::MAX_BYTES;
 use sha2::{Digest, Sha256};
@@ -7,7 +7,7 @@ use std::path::Path;
 /// The environment variable that names their directory.
 pub(super) const VARIABLE: &str = "QUORATE_RELEASE_FILES";
 
-/// The text of the file below a directory that has this SHA-256. Links to directories are not
+/// Searches `directory` recursively, and returns the text of the file with this SHA-256. Links to directories are not
 /// followed, because they can form a loop.
 pub(super) fn find(directory: &Path, checksum: &str) -> Option<String> {
     directory.read_dir().ok()?.flatten().find_map(|entry| {

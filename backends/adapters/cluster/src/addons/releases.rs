@@ -1,9 +1,9 @@
-//! Loads the releases of network plugins and storage systems, from the user's file or from the
-//! project, and puts settings into them.
+//! Loads the releases of network plugins and storage systems, from the user's file or from upstream, and configures
+//! them.
 //!
 //! Does not know how they are applied.
 
-use super::mark::RELEASE_ANNOTATION;
+use super::marker::RELEASE_ANNOTATION;
 use super::versions::{image, release_version, version_numbers};
 use super::{cni, longhorn, manifest_text, rook};
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -13,13 +13,13 @@ use quorate_model::resource::ResourceSpec;
 use quorate_model::storage::{first_release, release};
 use serde_json::Value;
 
-/// Whether the network plugin has neither a file of the user nor a release to download.
+/// Whether the network plugin has neither a user-supplied file nor a release to download.
 #[must_use]
-pub fn lacks_network_manifest(kubernetes: &Kubernetes) -> bool {
+pub fn is_network_manifest_missing(kubernetes: &Kubernetes) -> bool {
     let settings = &kubernetes.cni;
     settings.name != CniName::Bridge
         && settings.manifest.is_none()
-        && cni::release(settings.name).is_none()
+        && cni::release_url(settings.name).is_none()
 }
 
 /// The objects of the network plugin; none for the built-in bridge.
@@ -31,7 +31,7 @@ pub(super) async fn network(manifest: &Manifest) -> Result<Vec<Value>, ApiError>
     if settings.name == CniName::Bridge {
         return Ok(Vec::new());
     }
-    let text = match (&settings.manifest, cni::release(settings.name)) {
+    let text = match (&settings.manifest, cni::release_url(settings.name)) {
         (Some(path), _) => manifest_text::read_file(path).await?,
         (None, Some(url)) => manifest_text::fetch(url, "spec.kubernetes.cni.manifest").await?,
         (None, None) => {
@@ -45,7 +45,7 @@ pub(super) async fn network(manifest: &Manifest) -> Result<Vec<Value>, ApiError>
         cni::label_flannel(&mut objects);
     }
     match settings.name {
-        // A file of the user gets only the settings that depend on the mesh.
+        // A user-supplied file gets only the settings that depend on the mesh.
         CniName::Flannel => cni::flannel(objects, manifest),
         CniName::Calico => cni::calico(objects, manifest),
         CniName::Cilium => cni::cilium(objects, manifest),
@@ -53,9 +53,9 @@ pub(super) async fn network(manifest: &Manifest) -> Result<Vec<Value>, ApiError>
     }
 }
 
-/// The installed release according to the mark.
-pub(super) fn marked_release(engine: StorageEngine, mark: &ConfigMap) -> Option<String> {
-    let annotations = mark.metadata.annotations.as_ref();
+/// The installed release according to the marker.
+pub(super) fn marked_release(engine: StorageEngine, marker: &ConfigMap) -> Option<String> {
+    let annotations = marker.metadata.annotations.as_ref();
     let Some(release) = annotations.and_then(|all| all.get(RELEASE_ANNOTATION)) else {
         return Some(first_release(engine).to_owned());
     };
@@ -70,9 +70,9 @@ pub(super) fn default_release(manifest: &Manifest, engine: StorageEngine) -> &'s
     release(engine, minor).0
 }
 
-/// The objects of the replicated storage, and its release for the mark. The `installed` release
-/// stays until the user names another one, because the projects support upgrades by one minor
-/// version only, and some need manual steps.
+/// Returns the objects of the replicated storage, and its release for the marker. The `installed` release is kept until
+/// the user names another one, because the projects support upgrades by one minor version only, and some upgrades need
+/// manual steps.
 pub(super) async fn storage(
     manifest: &Manifest,
     pool: &ResourceSpec,
@@ -83,7 +83,7 @@ pub(super) async fn storage(
         replicas,
         spread,
         manifest: file,
-        near,
+        local_volumes,
         keeps_pods,
     } = pool
     else {
@@ -94,11 +94,11 @@ pub(super) async fn storage(
         objects = manifest_text::parse_objects(&manifest_text::read_file(path).await?)?;
     } else {
         let version = installed.unwrap_or_else(|| default_release(manifest, *engine));
-        let project = match engine {
-            StorageEngine::Longhorn => longhorn::release(version),
-            StorageEngine::RookCeph => rook::release(version),
+        let urls = match engine {
+            StorageEngine::Longhorn => longhorn::release_urls(version),
+            StorageEngine::RookCeph => rook::release_urls(version),
         };
-        for url in &project {
+        for url in &urls {
             let text = manifest_text::fetch(url, "spec.storage.manifest").await?;
             objects.extend(manifest_text::parse_objects(&text)?);
         }
@@ -118,10 +118,10 @@ pub(super) async fn storage(
     match engine {
         StorageEngine::Longhorn => {
             objects = longhorn::settings(objects, *replicas, *spread, *keeps_pods, &version)?;
-            objects.extend(longhorn::classes(near));
+            objects.extend(longhorn::classes(local_volumes));
         }
         StorageEngine::RookCeph => {
-            objects.extend(rook::cluster(near, *replicas, *spread, &version));
+            objects.extend(rook::cluster(local_volumes, *replicas, *spread, &version));
         }
     }
     Ok((objects, format!("{}{version}", image(*engine))))
@@ -136,8 +136,9 @@ pub async fn preflight(
 ) -> Vec<(&'static str, ApiError)> {
     let mut found = Vec::new();
     let settings = manifest.spec.kubernetes.as_ref().map(|k| &k.cni);
-    let here = settings.is_some_and(|it| it.manifest.is_some() || cni::release(it.name).is_none());
-    if here
+    let needs_no_download =
+        settings.is_some_and(|it| it.manifest.is_some() || cni::release_url(it.name).is_none());
+    if needs_no_download
         && installs_network
         && let Err(error) = network(manifest).await
     {

@@ -1,6 +1,6 @@
 //! Applies the content of an add-on in a background task, so that a slow chart never delays a repair.
 
-use super::addon_mark::{AddonMark, AwaitedObject};
+use super::addon_marker::{AddonMarker, AwaitedObject};
 use super::apply::{ObjectClient, REQUEST_TIMEOUT};
 use super::helm::HelmRelease;
 use super::readiness::{is_awaited, is_custom};
@@ -11,11 +11,11 @@ use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// A custom resource without a `Ready` condition is not waited for, so its controller gets this long to add one.
-const FIRST_STATUS: Duration = Duration::from_secs(5);
+/// A custom resource without a `Ready` condition is not awaited, so its controller gets this long to add one.
+const FIRST_STATUS_DELAY: Duration = Duration::from_secs(5);
 
 pub(super) enum RolloutContent {
-    /// Objects, and the owner of their fields.
+    /// Plain objects, and their field manager.
     Objects {
         objects: Vec<Value>,
         manager: String,
@@ -34,15 +34,15 @@ pub(super) struct Rollout {
 }
 
 impl Rollout {
-    pub(super) async fn run(self, client: Client, mut mark: AddonMark) -> Result<(), ApiError> {
+    pub(super) async fn run(self, client: Client, mut marker: AddonMarker) -> Result<(), ApiError> {
         let id = |object: &Value| ObjectId::of(object, &self.namespace);
-        // From here on the earlier version is not installed either, so going back to it is a change.
-        mark.applied = None;
-        mark.deleted.clear();
+        // From here on, the earlier version is no longer fully installed, so rolling back to it counts as a change.
+        marker.applied = None;
+        marker.deleted.clear();
         if let RolloutContent::Objects { objects, .. } = &self.content {
-            mark.set_objects(objects.iter().map(id).collect());
+            marker.set_objects(objects.iter().map(id).collect());
         }
-        mark.write(&client, &self.name).await?;
+        marker.write(&client, &self.name).await?;
         let mut api = ObjectClient::new(&client);
         let namespace =
             json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": self.namespace}});
@@ -56,32 +56,34 @@ impl Rollout {
                 objects
             }
             RolloutContent::Chart(release) => {
-                let (objects, removals) =
-                    release.install(&client, &self.deletes, &mark.left).await?;
-                mark.left.extend(removals.kept);
-                mark.deleted = removals.deleted;
+                let (objects, removals) = release
+                    .install(&client, &self.deletes, &marker.left)
+                    .await?;
+                marker.left.extend(removals.kept);
+                marker.deleted = removals.deleted;
                 objects
             }
         };
-        mark.set_objects(objects.iter().map(id).collect());
-        mark.forget_deleted(&mut api, Instant::now() + REQUEST_TIMEOUT)
+        marker.set_objects(objects.iter().map(id).collect());
+        marker
+            .forget_deleted(&mut api, Instant::now() + REQUEST_TIMEOUT)
             .await;
         let awaited = |object: &Value| AwaitedObject {
             id: id(object),
             expires: object["spec"]["ttlSecondsAfterFinished"].is_number(),
         };
-        mark.waiting = objects
+        marker.waiting = objects
             .iter()
             .map(awaited)
             .filter(|it| is_awaited(&it.id))
             .collect();
         // The controller of a custom resource may be one of the workloads.
-        mark.waiting.sort_by_key(|it| is_custom(&it.id));
-        mark.unverified.clear();
-        if mark.objects.iter().any(is_custom) {
-            sleep(FIRST_STATUS).await;
+        marker.waiting.sort_by_key(|it| is_custom(&it.id));
+        marker.unverified.clear();
+        if marker.objects.iter().any(is_custom) {
+            sleep(FIRST_STATUS_DELAY).await;
         }
-        mark.applied = Some(self.fingerprint);
-        mark.write(&client, &self.name).await
+        marker.applied = Some(self.fingerprint);
+        marker.write(&client, &self.name).await
     }
 }

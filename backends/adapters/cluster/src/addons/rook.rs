@@ -11,31 +11,29 @@ use serde_json::{Value, json};
 pub(crate) const NAMESPACE: &str = "rook-ceph";
 /// The pool of the default storage class.
 pub(crate) const POOL: &str = "replicated";
-/// The label of a node that is evacuated. It keeps new monitors away.
+/// The label of a node that is being evacuated. It keeps new monitors off the node.
 pub(crate) const EVACUATING: &str = "quorate.dev/evacuating";
 const CLASS: &str = quorate_manifest::manifest::StorageEngine::RookCeph.class();
 
-/// Whether a release such as `v1.20.6` is 1.18 or later. Since then Ceph's CSI drivers have their
-/// own operator.
-fn since_18(version: &str) -> bool {
+/// Whether a release such as `v1.20.6` is 1.18 or later, where Ceph's CSI drivers have their own operator.
+fn is_at_least_1_18(version: &str) -> bool {
     version_numbers(version).is_none_or(|numbers| numbers[..] >= [1, 18][..])
 }
 
-/// The URLs of a release.
-pub(super) fn release(version: &str) -> Vec<String> {
+pub(super) fn release_urls(version: &str) -> Vec<String> {
     let project = "https://raw.githubusercontent.com/rook/rook";
     let files = ["crds", "common", "csi-operator", "operator"].into_iter();
-    let files = files.filter(|file| *file != "csi-operator" || since_18(version));
+    let files = files.filter(|file| *file != "csi-operator" || is_at_least_1_18(version));
     files
         .map(|file| format!("{project}/{version}/deploy/examples/{file}.yaml"))
         .collect()
 }
 
-/// The image of Ceph for a release of Rook. Rook 1.19 refuses Ceph 18, and 1.18 is the last one
-/// that can upgrade it. Since Ceph 19.2.6, Linux before 7.0 cannot mount volumes with the new keys
-/// (Rook's documentation, "CephX key rotation").
-fn ceph(version: &str) -> &'static str {
-    if since_18(version) {
+/// The Ceph image for a Rook release. Rook 1.19 refuses Ceph 18, and Rook 1.18 is the last release that can upgrade it.
+/// Since Ceph 19.2.6, Linux before 7.0 cannot mount volumes with the new keys (Rook's documentation, "CephX key
+/// rotation").
+fn ceph_image(version: &str) -> &'static str {
+    if is_at_least_1_18(version) {
         "quay.io/ceph/ceph:v19.2.3"
     } else {
         "quay.io/ceph/ceph:v18.2.4"
@@ -51,11 +49,11 @@ fn bucket(spread: Domain) -> &'static str {
     }
 }
 
-/// The Ceph cluster with its pools and storage classes: one for all nodes, and one for each
-/// provider in `near` that can keep two copies. Ceph never lets the only OSD of a placement group
-/// stop, so a pool with one copy would keep Rook from updating that OSD. `version` is Rook's.
+/// Returns the Ceph cluster with its pools and StorageClasses: one for all nodes, and one for each provider in `local`
+/// that can hold two replicas. Ceph never lets the only OSD of a placement group stop, so a pool with one replica would
+/// prevent Rook from updating that OSD. `version` is Rook's version.
 pub(super) fn cluster(
-    near: &[LocalVolumes],
+    local: &[LocalVolumes],
     replicas: u32,
     spread: Domain,
     version: &str,
@@ -75,7 +73,7 @@ pub(super) fn cluster(
         "apiVersion": "ceph.rook.io/v1", "kind": "CephCluster",
         "metadata": {"name": NAMESPACE, "namespace": NAMESPACE},
         "spec": {
-            "cephVersion": {"image": ceph(version)},
+            "cephVersion": {"image": ceph_image(version)},
             "dataDirHostPath": "/var/lib/rook",
             "mon": {"count": 3, "allowMultiplePerNode": false},
             "mgr": {"count": 2},
@@ -89,8 +87,10 @@ pub(super) fn cluster(
     objects.push(class(CLASS, POOL, true));
     objects.extend(manager_pool(replicas, spread, version));
     for LocalVolumes {
-        provider, copies, ..
-    } in near.iter().filter(|it| it.copies > 1)
+        provider,
+        replicas: copies,
+        ..
+    } in local.iter().filter(|it| it.replicas > 1)
     {
         let name = format!("{POOL}-{provider}");
         objects.push(pool(&name, "host", *copies, Some(provider)));
@@ -99,8 +99,8 @@ pub(super) fn cluster(
     objects
 }
 
-/// Ceph's own pool `.mgr`, which by default may have all copies in one failure domain. Ceph usually
-/// creates it before Rook does, so Rook has to be allowed to change its CRUSH rule.
+/// Ceph's own pool `.mgr`, which by default may have all replicas in one failure domain. Ceph usually creates it before
+/// Rook does, so Rook has to be allowed to change its CRUSH rule.
 fn manager_pool(replicas: u32, spread: Domain, version: &str) -> Option<Value> {
     let changes_rules = version_numbers(version).is_none_or(|it| it[..] >= [1, 15][..]);
     let mut pool = pool("builtin-mgr", bucket(spread), replicas, None);
@@ -109,12 +109,12 @@ fn manager_pool(replicas: u32, spread: Domain, version: &str) -> Option<Value> {
     (replicas > 1 && changes_rules).then_some(pool)
 }
 
-/// The storage class that keeps all copies at this provider.
+/// The StorageClass that keeps all replicas at `provider`.
 pub(crate) fn class_of(provider: &str) -> String {
     format!("{CLASS}-{provider}")
 }
 
-/// The provider at which a pool of this name keeps all copies.
+/// The provider at which the pool with this name keeps all replicas.
 pub(crate) fn provider_of(pool: &str) -> Option<&str> {
     pool.strip_prefix(POOL)?.strip_prefix('-')
 }
@@ -139,20 +139,19 @@ pub(crate) fn replicated(size: u64) -> Value {
     json!({"size": size, "requireSafeReplicaSize": size > 1})
 }
 
-/// Keeps the size of an existing pool and the release of Ceph if the new object has less. When a
-/// pool gets smaller, Ceph deletes copies at once, and the remaining ones may be on the node that
-/// is being removed. A downgrade of Ceph is not possible.
-pub(super) fn keep(object: &mut Value, there: &Value) {
+/// Keeps the live pool size and Ceph release if the new object has lower ones. When a pool shrinks, Ceph deletes
+/// replicas immediately, and the remaining ones may be on the node that is being removed. Ceph cannot be downgraded.
+pub(super) fn prevent_downgrade(object: &mut Value, live: &Value) {
     let size = |pool: &Value| pool["spec"]["replicated"]["size"].as_u64();
-    if let (Some(new), Some(old)) = (size(object), size(there))
+    if let (Some(new), Some(old)) = (size(object), size(live))
         && new < old
     {
         object["spec"]["replicated"] = replicated(old);
     }
     let image = |cluster: &Value| cluster["spec"]["cephVersion"]["image"].clone();
     let release = |image: Value| version_numbers(image.as_str()?.rsplit_once(':')?.1);
-    if release(image(there)) > release(image(object)) {
-        object["spec"]["cephVersion"]["image"] = image(there);
+    if release(image(live)) > release(image(object)) {
+        object["spec"]["cephVersion"]["image"] = image(live);
     }
 }
 
@@ -180,8 +179,8 @@ fn class(name: &str, pool: &str, default: bool) -> Value {
         "parameters": parameters,
     });
     if default {
-        let mark = "storageclass.kubernetes.io/is-default-class";
-        class["metadata"]["annotations"] = json!({mark: "true"});
+        let annotation = "storageclass.kubernetes.io/is-default-class";
+        class["metadata"]["annotations"] = json!({annotation: "true"});
     }
     class
 }

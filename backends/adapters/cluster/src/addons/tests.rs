@@ -59,7 +59,7 @@ spec:
         livenessProbe: {exec: {command: [/bin/calico-node, -felix-live, -bird-live]}}
 "#;
 
-/// As `helm template` writes it, by default.
+/// The default output of `helm template`.
 const CILIUM: &str = r#"
 apiVersion: v1
 kind: ConfigMap
@@ -70,7 +70,7 @@ data:
   cluster-pool-ipv4-mask-size: "24"
 "#;
 
-/// The manifest of tests with another pod network and MTU.
+/// The test manifest with a different pod network and MTU.
 fn with_network(mtu: Mtu, mesh: Mtu) -> Manifest {
     let mut manifest = Manifest::clone(&manifest());
     manifest.spec.mesh.mtu = mesh;
@@ -80,7 +80,7 @@ fn with_network(mtu: Mtu, mesh: Mtu) -> Manifest {
     manifest
 }
 
-/// Two providers with workers: two nodes and one.
+/// A manifest with storage and two providers, which have two workers and one worker.
 fn with_storage(engine: StorageEngine, spread: Domain) -> Manifest {
     let mut manifest = Manifest::clone(&manifest());
     let pools = &mut manifest.spec.node_pools;
@@ -131,11 +131,11 @@ fn flannel_keeps_the_selector_of_its_published_release() {
     assert_eq!(objects[0].get("spec"), None);
 }
 
-/// An agent without WireGuard in the kernel makes the mesh's interface anew whenever it starts, and
-/// Flannel's goes with it. Flannel follows since 0.27.4 (flannel-io/flannel#2247).
+/// Without kernel WireGuard, the agent recreates the mesh interface whenever it starts, which deletes Flannel's
+/// interface. Flannel recreates it since 0.27.4 (flannel-io/flannel#2247).
 #[test]
-fn flannel_returns_with_the_mesh_interface() {
-    let url = cni::release(CniName::Flannel).unwrap();
+fn flannel_recovers_with_the_mesh_interface() {
+    let url = cni::release_url(CniName::Flannel).unwrap();
     let tag = url.split('/').find(|part| part.starts_with('v')).unwrap();
     let version = versions::version_numbers(tag).unwrap();
     assert!(version[..] >= [0, 27, 4][..], "{tag}");
@@ -176,7 +176,7 @@ fn cilium_uses_the_mesh_mtu_and_pod_cidr() {
         "cluster-pool-ipv4-cidr": "10.99.0.0/16", "cluster-pool-ipv4-mask-size": "24",
     });
     assert_eq!(data(CILIUM, &manifest), expected);
-    // These neighbours use a private network with a smaller MTU.
+    // Nodes at this provider use a private network with a smaller MTU.
     manifest.spec.providers[0].kind = ProviderKind::Hetzner;
     assert_eq!(data(CILIUM, &manifest)["mtu"], "1370");
     let other = CILIUM.replace("cluster-pool\"", "kubernetes\"");
@@ -228,16 +228,16 @@ async fn cilium_keeps_the_installed_address_pool() {
     cni.manifest = Some(file.path().to_str().unwrap().to_owned());
 
     let (api, access) = serve_api(manifest).await;
-    let look = call(Verb::Read, &control_plane(1), &[control_plane(1)]);
+    let read_call = call(Verb::Read, &control_plane(1), &[control_plane(1)]);
     let path = "/api/v1/namespaces/kube-system/configmaps/cilium-config";
     let pool = || api.get(path).unwrap()["data"]["cluster-pool-ipv4-cidr"].clone();
 
-    access.install_network(&look.addresses).await.unwrap();
+    access.install_network(&read_call.addresses).await.unwrap();
     assert_eq!(pool(), "10.99.0.0/16");
     let older = json!({"metadata": {"name": "cilium-config"},
                        "data": {"cluster-pool-ipv4-cidr": "10.0.0.0/8"}});
     api.put(path, older);
-    access.install_network(&look.addresses).await.unwrap();
+    access.install_network(&read_call.addresses).await.unwrap();
     assert_eq!(pool(), "10.0.0.0/8");
 }
 
@@ -333,7 +333,7 @@ fn ceph_gets_disruption_budgets() {
 #[test]
 fn storage_of_an_earlier_revision_counts_as_changed() {
     let read = |mark: &Value| marked_fingerprint(&serde_json::from_value(mark.clone()).unwrap());
-    let mut mark = mark::storage_mark(0xABC, "rook/ceph:v1.20.6");
+    let mut mark = marker::storage_marker(0xABC, "rook/ceph:v1.20.6");
     assert_eq!(read(&mark), 0xABC);
     mark["metadata"]["annotations"] = json!({"quorate.dev/fingerprint": "0000000000000abc"});
     assert_eq!(read(&mark), 0);
@@ -341,9 +341,9 @@ fn storage_of_an_earlier_revision_counts_as_changed() {
 
 #[tokio::test]
 async fn storage_reads_the_release_from_a_file() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| {
-        let path = folder.path().join(name);
+        let path = dir.path().join(name);
         std::fs::write(&path, text).unwrap();
         Some(path.to_str().unwrap().to_owned())
     };
@@ -358,7 +358,7 @@ async fn storage_reads_the_release_from_a_file() {
         replicas: 2,
         spread: Domain::Provider,
         manifest: file,
-        near: local_volumes(&manifest),
+        local_volumes: local_volumes(&manifest),
     };
     let of = async |pool: ResourceSpec| {
         let objects = releases::storage(&manifest, &pool, None).await;
@@ -438,13 +438,16 @@ fn ceph_spreads_replicas_by_the_manifest() {
         (&far["crushRoot"], &far["replicated"]["size"]),
         (&json!("far"), &json!(2))
     );
-    let has_one_copy = |it: &Value| it["spec"]["replicated"]["size"] == 1;
-    assert!(!objects.iter().any(has_one_copy));
+    let has_one_replica = |it: &Value| it["spec"]["replicated"]["size"] == 1;
+    assert!(!objects.iter().any(has_one_replica));
     let expected = json!({"name": ".mgr", "failureDomain": "region", "enableCrushUpdates": true,
         "replicated": {"size": 3, "requireSafeReplicaSize": true}});
     assert_eq!(pool("builtin-mgr"), expected);
-    let asked = rook::cluster(&[], 1, Domain::Provider, "v1.20.6");
-    assert_eq!(asked.iter().filter(|it| has_one_copy(it)).count(), 1);
+    let unreplicated = rook::cluster(&[], 1, Domain::Provider, "v1.20.6");
+    assert_eq!(
+        unreplicated.iter().filter(|it| has_one_replica(it)).count(),
+        1
+    );
     for class in objects.iter().filter(|o| o["kind"] == "StorageClass") {
         let named = class["parameters"]["pool"].as_str().unwrap();
         pool(named);
@@ -453,8 +456,8 @@ fn ceph_spreads_replicas_by_the_manifest() {
 }
 
 #[test]
-fn workplace_sets_the_storage_label_to_the_spread_domain() {
-    let place = NodeMetadata {
+fn storage_label_is_set_to_the_spread_domain() {
+    let metadata = NodeMetadata {
         labels: [(PROVIDER, "own"), (REGION, "r"), (ZONE, "z")]
             .map(|(key, value)| (key.to_owned(), value.to_owned()))
             .to_vec(),
@@ -463,8 +466,9 @@ fn workplace_sets_the_storage_label_to_the_spread_domain() {
     };
     let labels = |engine, spread| {
         let manifest = with_storage(engine, spread);
-        let place = node_labels::workplace(&manifest, &place, &node_labels::Zones::new());
-        place
+        let metadata =
+            node_labels::apply_storage_labels(&manifest, &metadata, &node_labels::Zones::new());
+        metadata
             .labels
             .into_iter()
             .map(|(_, value)| value)
@@ -477,37 +481,40 @@ fn workplace_sets_the_storage_label_to_the_spread_domain() {
     assert_eq!(labels(Longhorn, Domain::Provider), "z own r own");
     assert_eq!(labels(RookCeph, Domain::Provider), "own own z");
     assert_eq!(
-        node_labels::workplace(&manifest(), &place, &node_labels::Zones::new()),
-        place,
+        node_labels::apply_storage_labels(&manifest(), &metadata, &node_labels::Zones::new()),
+        metadata,
         "without storage"
     );
 }
 
 #[tokio::test]
 #[ignore = "needs etcd"]
-async fn apply_objects_writes_the_storage_mark() {
+async fn apply_objects_writes_the_storage_marker() {
     if !TestEtcd::is_available() {
         return;
     }
     let (_etcd, api, access) = serve_api_with_etcd().await;
-    let look = call(Verb::Read, &control_plane(1), &[control_plane(1)]);
-    assert_eq!(access.observe(&look).await.unwrap().storage, None);
+    let read_call = call(Verb::Read, &control_plane(1), &[control_plane(1)]);
+    assert_eq!(access.observe(&read_call).await.unwrap().storage, None);
 
     let objects = [
-        mark::storage_mark(0xABC, "longhorn-manager:v1.11.2"),
+        marker::storage_marker(0xABC, "longhorn-manager:v1.11.2"),
         json!({"apiVersion": "v1", "kind": "Namespace",
         "metadata": {"name": "there"}}),
     ];
     access
-        .apply_objects(&look.addresses, &objects)
+        .apply_objects(&read_call.addresses, &objects)
         .await
         .unwrap();
     assert!(api.get("/api/v1/namespaces/there").is_some());
-    assert_eq!(access.observe(&look).await.unwrap().storage, Some(0xABC));
-    let asked = api.store.lock().unwrap().asked.join("\n");
+    assert_eq!(
+        access.observe(&read_call).await.unwrap().storage,
+        Some(0xABC)
+    );
+    let requests = api.store.lock().unwrap().requests.join("\n");
     assert!(
-        asked.contains("fieldManager=quorate") && asked.contains("force=true"),
-        "{asked}"
+        requests.contains("fieldManager=quorate") && requests.contains("force=true"),
+        "{requests}"
     );
 
     let unknown = [
@@ -515,7 +522,7 @@ async fn apply_objects_writes_the_storage_mark() {
         "metadata": {"name": "c"}}),
     ];
     let error = access
-        .apply_objects(&look.addresses, &unknown)
+        .apply_objects(&read_call.addresses, &unknown)
         .await
         .unwrap_err();
     assert_eq!(
@@ -538,7 +545,7 @@ async fn network_plugin_comes_from_the_file_that_a_refusal_asks_for() {
         manifest
     };
     let missing = releases::network(&with(CniName::Cilium, None)).await;
-    let url = cni::release(CniName::Flannel).unwrap();
+    let url = cni::release_url(CniName::Flannel).unwrap();
     let changed = checksums::verify(url, FLANNEL.as_bytes(), field);
     for (name, text, error) in [
         (CniName::Cilium, CILIUM, missing.unwrap_err()),

@@ -3,7 +3,7 @@
 use quorate_manifest::manifest::StorageEngine;
 use serde_json::Value;
 
-/// The name of the project's own image, up to the version.
+/// The name of the project's main image, without the version.
 pub(super) fn image(engine: StorageEngine) -> &'static str {
     match engine {
         StorageEngine::Longhorn => "longhorn-manager:",
@@ -11,7 +11,7 @@ pub(super) fn image(engine: StorageEngine) -> &'static str {
     }
 }
 
-/// The version of a release, from the tag of its own image; empty if there is no such image.
+/// The version of a release, from the tag of its main image. Empty if there is no such image.
 pub(super) fn release_version(engine: StorageEngine, objects: &[Value]) -> String {
     let pods = objects.iter().map(|object| &object["spec"]["template"]);
     let mut containers = pods.filter_map(|pod| pod["spec"]["containers"].as_array());

@@ -11,27 +11,27 @@ use std::collections::BTreeSet;
 /// The namespace of add-ons.
 pub(super) const NAMESPACE: &str = "kube-system";
 
-/// The reasons why a container that is starting normally waits.
+/// The waiting reasons of a container that is starting normally.
 const STARTING: [&str; 2] = ["ContainerCreating", "PodInitializing"];
 
-/// The controller of a pod, by its uid, if the pod belongs to an add-on.
+/// Returns the UID of a pod's controller, if the pod belongs to an add-on.
 pub(super) fn controller(pod: &Pod) -> Option<&str> {
     let mut owners = pod.metadata.owner_references.iter().flatten();
     let owner = owners.find(|owner| owner.controller == Some(true))?;
     (pod.metadata.namespace.as_deref() == Some(NAMESPACE)).then_some(&*owner.uid)
 }
 
-/// The pods that may be evicted now: at most one of each add-on, and none while another one of it
-/// is starting. `all` are the pods of [`NAMESPACE`].
-pub(super) fn one_by_one<'a>(pods: Vec<&'a Pod>, all: &[Pod]) -> Vec<&'a Pod> {
-    let mut going = BTreeSet::new();
+/// Selects the pods that may be evicted now: at most one per add-on, and none while another pod of that add-on is
+/// starting. `all` are the pods in [`NAMESPACE`].
+pub(super) fn one_per_addon<'a>(pods: Vec<&'a Pod>, all: &[Pod]) -> Vec<&'a Pod> {
+    let mut evicting = BTreeSet::new();
     let mut chosen = Vec::new();
     for pod in pods {
         if let Some(addon) = controller(pod) {
             let other = |other: &&Pod| {
                 other.metadata.name != pod.metadata.name && controller(other) == Some(addon)
             };
-            if all.iter().filter(other).any(is_starting) || !going.insert(addon) {
+            if all.iter().filter(other).any(is_starting) || !evicting.insert(addon) {
                 continue;
             }
         }
@@ -40,10 +40,10 @@ pub(super) fn one_by_one<'a>(pods: Vec<&'a Pod>, all: &[Pod]) -> Vec<&'a Pod> {
     chosen
 }
 
-/// Whether a pod will probably be ready soon. One that no node has room for, or whose containers
-/// fail, is not worth waiting for.
+/// Whether a pod will probably be ready soon. A pod that is not scheduled, or whose containers are failing, is not
+/// worth waiting for.
 fn is_starting(pod: &Pod) -> bool {
-    let placed = pod
+    let is_scheduled = pod
         .spec
         .as_ref()
         .is_some_and(|spec| spec.node_name.is_some());
@@ -51,10 +51,13 @@ fn is_starting(pod: &Pod) -> bool {
         .status
         .iter()
         .flat_map(|it| it.container_statuses.iter().flatten());
-    placed && !is_ready(pod) && pod.metadata.deletion_timestamp.is_none() && !containers.any(fails)
+    is_scheduled
+        && !is_ready(pod)
+        && pod.metadata.deletion_timestamp.is_none()
+        && !containers.any(is_failing)
 }
 
-fn fails(container: &ContainerStatus) -> bool {
+fn is_failing(container: &ContainerStatus) -> bool {
     let waiting = container
         .state
         .as_ref()
@@ -85,21 +88,21 @@ mod tests {
 
     fn chosen(here: &[Pod], elsewhere: &[Pod]) -> Vec<String> {
         let all = [here, elsewhere].concat();
-        let chosen = one_by_one(here.iter().collect(), &all).into_iter();
+        let chosen = one_per_addon(here.iter().collect(), &all).into_iter();
         chosen
             .map(|pod| pod.metadata.name.clone().unwrap())
             .collect()
     }
 
     #[test]
-    fn one_pod_of_each_addon_goes_at_a_time() {
+    fn one_pod_of_each_addon_is_evicted_at_a_time() {
         let here = ["dns-1", "dns-2", "metrics-1"].map(|name| {
             let (addon, _) = name.split_once('-').unwrap();
             pod(name, addon, ready())
         });
         assert_eq!(chosen(&here, &[]), ["dns-1", "metrics-1"]);
 
-        // The next one waits for its successor.
+        // The next pod waits for the first one's replacement.
         let next = pod("dns-3", "dns", json!({}));
         assert_eq!(chosen(&here[1..], &[next]), ["metrics-1"]);
         let next = pod("dns-3", "dns", ready());
@@ -122,8 +125,8 @@ mod tests {
             let next = pod("dns-3", "dns", status.clone());
             assert_eq!(chosen(&last, &[next]).is_empty(), waits, "{status}");
         }
-        let mut homeless = pod("dns-3", "dns", json!({}));
-        homeless.spec.as_mut().unwrap().node_name = None;
-        assert_eq!(chosen(&last, &[homeless]), ["dns-2"]);
+        let mut unscheduled = pod("dns-3", "dns", json!({}));
+        unscheduled.spec.as_mut().unwrap().node_name = None;
+        assert_eq!(chosen(&last, &[unscheduled]), ["dns-2"]);
     }
 }

@@ -1,4 +1,4 @@
-//! Finds the disruption budgets that would hold up the drain of a node.
+//! Finds the PodDisruptionBudgets that would block the drain of a node.
 
 use super::error::unless_missing;
 use super::pages::Pages;
@@ -12,21 +12,21 @@ use quorate_model::call::{ApiError, BlockingBudget, BudgetCause};
 use quorate_rules::{BudgetStatus, EvictionRefusal, PodHealth, eviction_refusal};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The label of Longhorn's instance managers. Each has a budget that lets no pod go, and Longhorn deletes
-/// it when the node is cordoned, unless a last replica runs there. The guard for copies reports that.
+/// The label of Longhorn's instance managers. Each has a budget that allows no eviction. Longhorn deletes that budget
+/// when the node is cordoned, unless a last replica runs there, which the data guard reports.
 const INSTANCE_MANAGER: (&str, &str) = ("longhorn.io/component", "instance-manager");
 /// The label by which CloudNativePG's budget selects the primary.
 const PRIMARY: (&str, &str) = ("cnpg.io/instanceRole", "primary");
-/// The beginnings of the names of Rook's budgets. They let no pod go only until Ceph is whole again.
+/// The name prefixes of Rook's budgets. They block evictions only until Ceph is healthy again.
 const ROOK_BUDGETS: [&str; 2] = ["rook-ceph-osd", "rook-ceph-mon-pdb"];
 
-/// A PodDisruptionBudget and the labels of its pods.
+/// A PodDisruptionBudget and its parsed selector.
 pub(super) struct ListedBudget {
     object: PodDisruptionBudget,
-    pods: Selector,
+    pod_selector: Selector,
 }
 
-/// All budgets of the cluster. Before 1.21, Kubernetes has none of this version, and none is named.
+/// Lists all budgets of the cluster. Before 1.21, Kubernetes has no `policy/v1`, so the list is empty.
 pub(super) async fn budgets(client: &Client) -> Result<Vec<ListedBudget>, ApiError> {
     let pages = Pages::new(
         client,
@@ -37,18 +37,18 @@ pub(super) async fn budgets(client: &Client) -> Result<Vec<ListedBudget>, ApiErr
     Ok(listed
         .into_iter()
         .flatten()
-        .filter_map(ListedBudget::of)
+        .filter_map(ListedBudget::parse)
         .collect())
 }
 
-/// A namespace, with a label or without one.
+/// A namespace and an optional label.
 type BudgetKey<'a> = (Option<&'a str>, Option<(&'a String, &'a String)>);
 
 /// Budgets by their namespace and by one label that their pods must have, so that a pod is compared with few of them.
 pub(super) struct BudgetIndex<'a>(BTreeMap<BudgetKey<'a>, Vec<&'a ListedBudget>>);
 
 impl<'a> BudgetIndex<'a> {
-    pub(super) fn of(budgets: &'a [ListedBudget]) -> Self {
+    pub(super) fn new(budgets: &'a [ListedBudget]) -> Self {
         let mut index = BTreeMap::<_, Vec<_>>::new();
         for budget in budgets {
             let namespace = budget.object.metadata.namespace.as_deref();
@@ -64,46 +64,49 @@ impl<'a> BudgetIndex<'a> {
         Self(index)
     }
 
-    fn of_pod(&self, pod: &'a Pod) -> Vec<&'a ListedBudget> {
+    fn budgets_for(&self, pod: &'a Pod) -> Vec<&'a ListedBudget> {
         let namespace = pod.metadata.namespace.as_deref();
         let labels = pod.labels().iter().map(Some).chain([None]);
         let found = labels.filter_map(|label| self.0.get(&(namespace, label)));
         let found = found.flatten().copied();
         found
-            .filter(|budget| budget.pods.matches(pod.labels()))
+            .filter(|budget| budget.pod_selector.matches(pod.labels()))
             .collect()
     }
 }
 
-/// The budgets that would keep one of these pods on its node now, in order.
+/// Returns the budgets that would currently block the eviction of one of `pods`, sorted.
 pub(super) fn blocking_budgets(budgets: &BudgetIndex<'_>, pods: &[&Pod]) -> Vec<BlockingBudget> {
     let runs = |pod: &&&Pod| phase(pod) == "Running" && !is_terminating(pod);
     let guarded = |pod: &&&Pod| runs(pod) && is_evictable(pod);
     let mut blocking = BTreeSet::new();
     for pod in pods.iter().filter(guarded) {
-        let own = budgets.of_pod(pod);
+        let matching = budgets.budgets_for(pod);
         let health = if is_ready(pod) {
             PodHealth::Ready
         } else {
             PodHealth::NotReady
         };
-        let statuses: Vec<_> = own.iter().map(|budget| budget.status()).collect();
+        let statuses: Vec<_> = matching.iter().map(|budget| budget.status()).collect();
         if let Some(refusal) = eviction_refusal(health, &statuses) {
-            blocking.extend(own.iter().map(|it| it.blocking(it.cause(refusal))));
+            blocking.extend(matching.iter().map(|it| it.blocking(it.cause(refusal))));
         }
     }
     blocking.into_iter().collect()
 }
 
 impl ListedBudget {
-    /// None for a budget without a selector, which has no pods, and for one of [`INSTANCE_MANAGER`].
-    pub(super) fn of(object: PodDisruptionBudget) -> Option<Self> {
+    /// Returns `None` for a budget without a selector, which has no pods, and for that of an [`INSTANCE_MANAGER`].
+    pub(super) fn parse(object: PodDisruptionBudget) -> Option<Self> {
         let selector = object.spec.as_ref()?.selector.clone()?;
         if selects(&object, INSTANCE_MANAGER) {
             return None;
         }
-        let pods = Selector::try_from(selector).ok()?;
-        Some(Self { object, pods })
+        let pod_selector = Selector::try_from(selector).ok()?;
+        Some(Self {
+            object,
+            pod_selector,
+        })
     }
 
     fn status(&self) -> BudgetStatus {
@@ -125,9 +128,9 @@ impl ListedBudget {
 
     fn cause(&self, refusal: EvictionRefusal) -> BudgetCause {
         let name = self.object.name_any();
-        let for_now = ROOK_BUDGETS.iter().any(|begin| name.starts_with(begin));
+        let is_temporary = ROOK_BUDGETS.iter().any(|prefix| name.starts_with(prefix));
         match refusal {
-            EvictionRefusal::Never if for_now => BudgetCause::Unhealthy,
+            EvictionRefusal::Never if is_temporary => BudgetCause::Unhealthy,
             EvictionRefusal::Never if selects(&self.object, PRIMARY) => BudgetCause::Primary,
             EvictionRefusal::Never => BudgetCause::Never,
             EvictionRefusal::Unhealthy => BudgetCause::Unhealthy,
@@ -173,8 +176,8 @@ mod tests {
         serde_json::from_value(pod).unwrap()
     }
 
-    /// A budget for the pods of `app`, with the counts of its status: allowed disruptions, healthy
-    /// pods, needed ones, all.
+    /// A budget for the pods of `app`. Its status has these counts: allowed disruptions, healthy pods, required pods
+    /// and total pods.
     fn object(app: &str, [allowed, healthy, needed, all]: [u32; 4]) -> Value {
         json!({
             "metadata": {"name": format!("{app}-{all}"), "namespace": "default"},
@@ -186,11 +189,11 @@ mod tests {
 
     fn budget(app: &str, counts: [u32; 4]) -> ListedBudget {
         let object = serde_json::from_value(object(app, counts)).unwrap();
-        ListedBudget::of(object).expect("it has a selector")
+        ListedBudget::parse(object).expect("it has a selector")
     }
 
     fn causes(budgets: &[ListedBudget], pod: &Pod) -> Vec<BudgetCause> {
-        let found = blocking_budgets(&BudgetIndex::of(budgets), &[pod, pod]);
+        let found = blocking_budgets(&BudgetIndex::new(budgets), &[pod, pod]);
         found.into_iter().map(|budget| budget.cause).collect()
     }
 
@@ -213,7 +216,7 @@ mod tests {
         }
         let two = [budget("db", [1, 2, 1, 2]), budget("db", [1, 3, 2, 3])];
         assert_eq!(causes(&two, &db), [Overlap; 2]);
-        let named = blocking_budgets(&BudgetIndex::of(&two), &[&db]);
+        let named = blocking_budgets(&BudgetIndex::new(&two), &[&db]);
         assert_eq!(named[0].name, "default/db-2");
 
         let elsewhere = json!({"metadata": {"namespace": "kube-system"}});
@@ -229,7 +232,8 @@ mod tests {
             let mut object = object("any", [0, 1, 1, 1]);
             object["metadata"]["name"] = json!(name);
             object["spec"]["selector"]["matchLabels"] = labels.clone();
-            let budgets = Vec::from_iter(ListedBudget::of(serde_json::from_value(object).unwrap()));
+            let budgets =
+                Vec::from_iter(ListedBudget::parse(serde_json::from_value(object).unwrap()));
             causes(&budgets, &pod(labels, "True"))
         };
         let manager = json!({"longhorn.io/component": "instance-manager"});

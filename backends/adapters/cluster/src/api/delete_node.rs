@@ -12,7 +12,7 @@ use quorate_node::node_name;
 use serde_json::json;
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Deletes a node. It is no error if there is none.
+    /// Deletes a node. Succeeds if the node does not exist.
     pub(crate) async fn delete_node(&self, call: &Call, machine: &ResourceId) -> CallResult {
         let client = self.api(&call.addresses).await?;
         self.forget_route_on_error(delete_node(&client, &node_name(machine)).await)
@@ -20,27 +20,26 @@ impl<R: JobRunner> ClusterAccess<R> {
 }
 
 async fn delete_node(client: &Client, name: &str) -> CallResult {
-    // kubeadm's list first: after the node is deleted, this function is not called again.
+    // Update kubeadm's list first, because this function is not called again once the node is deleted.
     remove_from_cluster_status(client, name).await?;
     let nodes = ResourceClient::nodes(client, REQUEST_TIMEOUT);
     unless_missing(nodes.delete(name).await)?;
     Ok(Reply::Done)
 }
 
-/// Removes a node from the `ClusterStatus` of kubeadm before 1.22. Joins contact all API servers in
-/// it.
+/// Removes a node from the `ClusterStatus` of kubeadm before 1.22. A join contacts every API server that it lists.
 async fn remove_from_cluster_status(client: &Client, node: &str) -> Result<(), ApiError> {
     let maps = ResourceClient::<ConfigMap>::namespaced(client, "kube-system", REQUEST_TIMEOUT);
     let Some(map) = maps.find("kubeadm-config").await? else {
         return Ok(());
     };
     let status = map.data.as_ref().and_then(|data| data.get("ClusterStatus"));
-    let Some(left) = status.and_then(|status| without_endpoint(status, node)) else {
+    let Some(remaining) = status.and_then(|status| without_endpoint(status, node)) else {
         return Ok(());
     };
     let patch = json!({
         "metadata": {"resourceVersion": map.metadata.resource_version},
-        "data": {"ClusterStatus": left},
+        "data": {"ClusterStatus": remaining},
     });
     maps.merge("kubeadm-config", &patch).await
 }
@@ -51,7 +50,7 @@ fn without_endpoint(status: &str, node: &str) -> Option<String> {
     let head = format!("  {node}:");
     let mut inside = false;
     let mut found = false;
-    let mut left = String::with_capacity(status.len());
+    let mut remaining = String::with_capacity(status.len());
     for line in status.lines() {
         let depth = line.len() - line.trim_start().len();
         inside = if inside {
@@ -62,11 +61,11 @@ fn without_endpoint(status: &str, node: &str) -> Option<String> {
         if inside {
             found = true;
         } else {
-            left.push_str(line);
-            left.push('\n');
+            remaining.push_str(line);
+            remaining.push('\n');
         }
     }
-    found.then_some(left)
+    found.then_some(remaining)
 }
 
 #[cfg(test)]

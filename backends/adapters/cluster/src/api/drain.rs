@@ -2,7 +2,7 @@
 
 use super::addons;
 use super::error::with_timeout;
-use super::node_state::{DRAINED, node_ready, unschedulable};
+use super::node_state::{DRAINED, is_cordoned, node_ready};
 use super::pages::{Pages, pods_on};
 use super::pod_state::{is_evictable, is_terminating};
 use super::resource_client::{REQUEST_TIMEOUT, ResourceClient};
@@ -27,9 +27,9 @@ const PARALLEL_EVICTIONS: usize = 20;
 const NAMED_BUDGETS: usize = 3;
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Cordons a node and evicts its pods, as far as disruption budgets allow. Returns `Busy` until
-    /// all are gone. Static pods and those of DaemonSets stay. Data in an `emptyDir` are lost. Pods
-    /// of cluster add-ons go one by one. A drain for new taints leaves the pods that tolerate them.
+    /// Cordons a node and evicts its pods, as far as disruption budgets allow. Returns `Busy` until all are gone.
+    /// Static pods and DaemonSet pods stay, and data in an `emptyDir` is lost. Pods of cluster add-ons are evicted one
+    /// at a time. A drain for new taints skips the pods that tolerate them.
     pub(crate) async fn drain(&self, call: &Call, machine: &ResourceId) -> CallResult {
         let client = self.api(&call.addresses).await?;
         let (name, taints) = (node_name(machine), drained_for(call));
@@ -37,7 +37,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 }
 
-/// Cordons a node and marks that, so that a cordon by other people is not removed later.
+/// Cordons a node and annotates it, so that Quorate later removes only its own cordons.
 async fn cordon(nodes: &ResourceClient<Node>, name: &str) -> Result<(), ApiError> {
     let patch = json!({
         "metadata": {"annotations": {DRAINED: "true"}},
@@ -51,28 +51,28 @@ async fn drain(client: &Client, name: &str, taints: Option<&[Taint]>) -> CallRes
     let Some(node) = nodes.find(name).await? else {
         return Ok(Reply::Done);
     };
-    if !unschedulable(&node) {
+    if !is_cordoned(&node) {
         cordon(&nodes, name).await?;
     }
-    let mut here = pods_on(client, name).await?;
-    here.retain(|pod| taints.is_none_or(|taints| is_evicted_by(pod, taints)));
-    // A node that does not report never confirms that a pod has ended.
-    let silent = node_ready(&node).is_none();
-    let left = |pod: &&Pod| is_evictable(pod) && !(silent && is_terminating(pod));
-    let left: Vec<_> = here.iter().filter(left).collect();
-    if left.is_empty() {
+    let mut pods = pods_on(client, name).await?;
+    pods.retain(|pod| taints.is_none_or(|taints| is_evicted_by(pod, taints)));
+    // An unreachable node never confirms that a pod has terminated.
+    let is_unreachable = node_ready(&node).is_none();
+    let remaining = |pod: &&Pod| is_evictable(pod) && !(is_unreachable && is_terminating(pod));
+    let remaining: Vec<_> = pods.iter().filter(remaining).collect();
+    if remaining.is_empty() {
         return Ok(Reply::Done);
     }
-    let version = eviction(client).await?;
-    let staying = left.iter().copied().filter(|pod| !is_terminating(pod));
-    let mut staying: Vec<&Pod> = staying.collect();
-    if !silent && staying.iter().any(|pod| addons::controller(pod).is_some()) {
+    let version = eviction_version(client).await?;
+    let to_evict = remaining.iter().copied().filter(|pod| !is_terminating(pod));
+    let mut to_evict: Vec<&Pod> = to_evict.collect();
+    if !is_unreachable && to_evict.iter().any(|pod| addons::controller(pod).is_some()) {
         let system = format!("metadata.namespace={}", addons::NAMESPACE);
         let system = Pages::pods(client, ListParams::default().fields(&system)).await?;
-        staying = addons::one_by_one(staying, &system);
+        to_evict = addons::one_per_addon(to_evict, &system);
     }
-    let asked = staying.into_iter().take(PARALLEL_EVICTIONS);
-    let responses = join_all(asked.map(|pod| evict(client, pod, &version, silent))).await;
+    let batch = to_evict.into_iter().take(PARALLEL_EVICTIONS);
+    let responses = join_all(batch.map(|pod| evict(client, pod, &version, is_unreachable))).await;
     let mut errors: Vec<_> = responses.into_iter().filter_map(Result::err).collect();
     // An error that affects all evictions matters more than a budget that blocks one.
     if let Some(at) = errors
@@ -88,7 +88,7 @@ async fn drain(client: &Client, name: &str, taints: Option<&[Taint]>) -> CallRes
         .map(|error| error.detail)
         .collect();
     let message = match (budgets.is_empty(), more) {
-        (true, _) => format!("{} pods are still on {name}", left.len()),
+        (true, _) => format!("{} pods are still on {name}", remaining.len()),
         (false, 0) => budgets.join("; "),
         (false, more) => format!("{}; and {more} more", budgets.join("; ")),
     };
@@ -97,7 +97,7 @@ async fn drain(client: &Client, name: &str, taints: Option<&[Taint]>) -> CallRes
 
 /// The API version of evictions that the server accepts: `policy/v1` since 1.22
 /// (<https://kubernetes.io/docs/concepts/scheduling-eviction/api-eviction/>).
-pub(super) async fn eviction(client: &Client) -> Result<String, ApiError> {
+pub(super) async fn eviction_version(client: &Client) -> Result<String, ApiError> {
     let known = with_timeout(REQUEST_TIMEOUT, false, client.list_core_api_resources("v1")).await?;
     let mut resources = known.resources.into_iter();
     let eviction = resources.find(|resource| resource.name == "pods/eviction");
@@ -112,9 +112,9 @@ pub(crate) async fn evict(
     client: &Client,
     pod: &Pod,
     version: &str,
-    silent: bool,
+    is_unreachable: bool,
 ) -> Result<(), ApiError> {
-    let options = if silent {
+    let options = if is_unreachable {
         json!({"gracePeriodSeconds": 1})
     } else {
         json!({})
@@ -122,7 +122,7 @@ pub(crate) async fn evict(
     request_eviction(client, pod, version, options).await
 }
 
-/// Asks whether a pod could be evicted now, without evicting it.
+/// Checks whether a pod could be evicted now, with a dry run.
 pub(crate) async fn try_eviction(client: &Client, pod: &Pod) -> Result<(), ApiError> {
     request_eviction(client, pod, "policy/v1", json!({"dryRun": ["All"]})).await
 }
@@ -136,7 +136,7 @@ async fn request_eviction(
     let meta = &pod.metadata;
     let name = meta.name.as_deref().unwrap_or_default();
     let namespace = meta.namespace.as_deref().unwrap_or_default();
-    // Only this pod, not a new one with the same name.
+    // Evict only this pod, not a new one with the same name.
     options["preconditions"] = json!({"uid": meta.uid});
     let body = json!({
         "apiVersion": version, "kind": "Eviction",

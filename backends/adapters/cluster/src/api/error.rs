@@ -4,16 +4,16 @@ use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, ErrorClass};
 use std::time::Duration;
 
-/// Waits for an answer of the Kubernetes API, up to a limit.
+/// Waits up to `limit` for a response from the Kubernetes API.
 ///
 /// # Errors
 /// See [`api_error`]. After the limit: `Unknown` if the request `mutates`, else `Retryable`.
 pub(crate) async fn with_timeout<T>(
     limit: Duration,
     mutates: bool,
-    asked: impl Future<Output = kube::Result<T>>,
+    request: impl Future<Output = kube::Result<T>>,
 ) -> Result<T, ApiError> {
-    match tokio::time::timeout(limit, asked).await {
+    match tokio::time::timeout(limit, request).await {
         Ok(response) => response.map_err(|error| api_error(&error, mutates)),
         Err(_) => {
             let class = if mutates {
@@ -38,7 +38,7 @@ pub(crate) fn unless_missing<T>(response: Result<T, ApiError>) -> Result<Option<
     }
 }
 
-/// Translates an error. Without an answer, the result of a request that `mutates` is unknown.
+/// Translates an error. Without a response, the outcome of a request that `mutates` is unknown.
 pub(crate) fn api_error(error: &kube::Error, mutates: bool) -> ApiError {
     let kube::Error::Api(status) = error else {
         return transport_error(error, mutates);
@@ -63,7 +63,7 @@ pub(crate) fn api_error(error: &kube::Error, mutates: bool) -> ApiError {
     }
 }
 
-/// An error without a readable answer.
+/// Translates an error that has no readable response.
 fn transport_error(error: &kube::Error, mutates: bool) -> ApiError {
     let mut why: &dyn std::error::Error = error;
     let mut refused = false;

@@ -7,7 +7,7 @@ use kube::{Api, Client};
 use quorate_model::call::{ApiError, ErrorClass};
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 
-/// The limit for each stream of a program. Ceph prints about 3 kB for each placement group.
+/// The size limit of each output stream. Ceph prints about 3 kB for each placement group.
 const MAX_BYTES: u64 = 256 << 20;
 
 /// A container of a running pod.
@@ -18,7 +18,7 @@ pub(crate) struct ExecTarget {
     pub(crate) name: String,
 }
 
-/// Runs a program without a shell, and returns what it prints. The caller limits the time.
+/// Runs a program without a shell, and returns its standard output. The caller must set a timeout.
 ///
 /// # Errors
 /// `Invalid` if it fails, with its last line on standard error. Others as for the API.
@@ -35,8 +35,8 @@ pub(crate) async fn exec(
     let (stdout, stderr) = (process.stdout(), process.stderr());
     // If the connection breaks, the streams stay open, and only the missing status shows it.
     let status = async { status.await.ok_or(std::io::ErrorKind::UnexpectedEof.into()) };
-    let ended = tokio::try_join!(read_all(stdout), read_all(stderr), status);
-    let (stdout, stderr, status) = ended.map_err(|_| {
+    let result = tokio::try_join!(read_all(stdout), read_all(stderr), status);
+    let (stdout, stderr, status) = result.map_err(|_| {
         let message = format!("the connection to the pod {} was lost", container.pod);
         ApiError::new(ErrorClass::Retryable, message)
     })?;

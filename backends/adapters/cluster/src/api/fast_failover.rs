@@ -5,7 +5,7 @@ use kube::ResourceExt as _;
 use quorate_model::call::FAST_FAILOVER;
 use std::collections::BTreeSet;
 
-/// The controllers of the pods with the label, as `namespace/name`.
+/// The controllers of the pods with the `FAST_FAILOVER` label, as `namespace/name`.
 pub(super) fn controllers(pods: &[Pod]) -> BTreeSet<String> {
     let controller = |pod: &Pod| {
         pod.labels().get(FAST_FAILOVER).filter(|it| *it == "true")?;

@@ -1,5 +1,5 @@
-//! The provider ID and the instance type label of a Node. Values that it has already stay: Kubernetes allows no
-//! change of the ID, and pods may select the label.
+//! Sets the provider ID and the instance type label of a Node. Existing values are kept: the ID is immutable, and pods
+//! may select the label.
 
 use super::resource_client::{REQUEST_TIMEOUT, ResourceClient};
 use crate::ClusterAccess;
@@ -30,7 +30,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         Ok(())
     }
 
-    /// The type of a machine whose pool has only one. Otherwise empty, because only its provider knows it.
+    /// Returns a machine's type if its pool has only one. Otherwise empty, because only the provider knows the type.
     pub(super) fn declared_type(&self, machine: &ResourceId) -> &str {
         let mut pools = self.manifest.spec.node_pools.iter();
         let pool = pools.find(|it| it.name == machine.pool() && it.machine_types.is_empty());
@@ -47,7 +47,7 @@ pub(super) fn missing_identity(node: &Node) -> MissingIdentity {
     }
 }
 
-/// Adds what a Node lacks to a merge patch, whose own label takes precedence.
+/// Adds a Node's missing provider ID and instance type to a merge patch. A label in the patch takes precedence.
 pub(super) fn with_identity(
     mut patch: Option<Value>,
     node: &Node,
@@ -82,7 +82,7 @@ mod tests {
         node
     }
 
-    /// Whether Hetzner's cloud controller manager deletes a Node that is not ready and is no server of its project.
+    /// Whether Hetzner's cloud controller manager deletes a Node that is not ready and is not a server in its project.
     /// It searches by name if there is no ID, and by number if the ID has one of its two schemes. Any other ID is an
     /// error (`lookupServer` in `hcloud/instances.go`), after which the node lifecycle controller skips the Node.
     fn hetzner_deletes(node: &Value) -> bool {

@@ -1,12 +1,11 @@
 //! Sets labels, annotations and taints of a node.
 //!
-//! An annotation lists those that Quorate has set. So obsolete ones can be removed, and all others
-//! stay.
+//! An annotation lists the entries that Quorate has set, so that it can remove obsolete ones and keep all others.
 
 use super::identity::with_identity;
 use super::node_state::{CONTROL_PLANE, DRAINED, MASTER, is_control_plane, is_drained};
+use super::rebalance::spread_again;
 use super::resource_client::{REQUEST_TIMEOUT, ResourceClient};
-use super::returns::spread_again;
 use super::taints::ensure_drained;
 use crate::ClusterAccess;
 use crate::access::PublicAddresses;
@@ -22,15 +21,15 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
-/// The kubelet changes its node, too. After a conflict the node is read again.
+/// The kubelet also updates its Node, so after a conflict the Node is read again.
 const ATTEMPTS: usize = 4;
 /// The annotation with [`OwnedLabels`].
 const OWNED: &str = "quorate.dev/labels";
 /// With this label kubeadm keeps control planes out of Services' load balancers.
-const NOT_BALANCED: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
-/// Labels that every kubelet sets. They stay even if Quorate has set them, too: without them, DaemonSets that
+const EXCLUDE_FROM_LB: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
+/// Labels that every kubelet sets. They are never removed, even if Quorate has also set them, because DaemonSets that
 /// select them would lose their pods.
-const OF_KUBELET: [&str; 2] = ["kubernetes.io/arch", "kubernetes.io/os"];
+const KUBELET_LABELS: [&str; 2] = ["kubernetes.io/arch", "kubernetes.io/os"];
 /// Kubernetes' taint of cordoned nodes.
 const UNSCHEDULABLE: &str = "node.kubernetes.io/unschedulable";
 
@@ -45,8 +44,8 @@ struct OwnedLabels {
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Sets labels, annotations and taints of a node, and ends a cordon by Quorate. After that, pods
-    /// that were drained into one place are spread again.
+    /// Sets the labels, annotations and taints of a node, and removes a cordon set by Quorate. Then rebalances pods
+    /// that the drain has concentrated in one location.
     ///
     /// # Errors
     /// `Busy`: the node does not exist yet, another program keeps changing it, or a new taint would evict a pod.
@@ -54,20 +53,20 @@ impl<R: JobRunner> ClusterAccess<R> {
         &self,
         addresses: &PublicAddresses,
         machine: &ResourceId,
-        place: &NodeMetadata,
+        metadata: &NodeMetadata,
     ) -> Result<(), ApiError> {
         let client = self.api(addresses).await?;
         let nodes = ResourceClient::nodes(&client, REQUEST_TIMEOUT);
         let name = node_name(machine);
-        let works = self.has_role(machine, Role::Worker);
-        let place = &Box::pin(self.storage_place(addresses, place)).await?;
-        let tags = node_labels::tags(&self.manifest, place);
+        let is_worker = self.has_role(machine, Role::Worker);
+        let metadata = &Box::pin(self.storage_metadata(addresses, metadata)).await?;
+        let tags = node_labels::tags(&self.manifest, metadata);
         for _ in 0..ATTEMPTS {
             let Some(node) = nodes.find(&name).await? else {
                 let message = format!("there is no node {name} yet");
                 return Err(ApiError::new(ErrorClass::Busy, message));
             };
-            let mut patch = label_patch(&node, place, works, tags.as_ref());
+            let mut patch = label_patch(&node, metadata, is_worker, tags.as_ref());
             if self.has_role(machine, Role::ControlPlane) {
                 patch = as_control_plane(&node, patch);
             }
@@ -75,14 +74,14 @@ impl<R: JobRunner> ClusterAccess<R> {
             let Some(patch) = patch else {
                 return Ok(());
             };
-            ensure_drained(&client, &node, place).await?;
+            ensure_drained(&client, &node, metadata).await?;
             match nodes.merge(&name, &patch).await {
                 Err(error) if error.class == ErrorClass::Busy => {}
                 Err(error) => return Err(error),
-                Ok(()) if works && is_drained(&node) && is_open(place) => {
+                Ok(()) if is_worker && is_drained(&node) && accepts_any_pod(metadata) => {
                     let workloads = self.manifest.spec.workloads.iter();
                     let workloads: Vec<&str> = workloads.map(|it| it.name.as_str()).collect();
-                    // The node is finished without this, too.
+                    // Rebalancing is best effort: the node is complete without it.
                     let _ = spread_again(&client, &workloads, &name).await;
                     return Ok(());
                 }
@@ -94,66 +93,73 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 }
 
-/// Whether a node takes pods without tolerations.
-fn is_open(place: &NodeMetadata) -> bool {
-    let mut taints = place.taints.iter();
+/// Whether a node accepts pods without tolerations.
+fn accepts_any_pod(metadata: &NodeMetadata) -> bool {
+    let mut taints = metadata.taints.iter();
     taints.all(|taint| taint.effect == TaintEffect::PreferNoSchedule)
 }
 
-/// The patch for a node; none if nothing has to change.
+/// Returns the patch for a node, or `None` if nothing has to change.
 fn label_patch(
     node: &Node,
-    place: &NodeMetadata,
-    works: bool,
+    metadata: &NodeMetadata,
+    is_worker: bool,
     tags: Option<&(String, String)>,
 ) -> Option<Value> {
     let meta = &node.metadata;
-    let notes = meta.annotations.clone().unwrap_or_default();
-    let before = notes.get(OWNED);
-    let before: OwnedLabels = before
+    let current_annotations = meta.annotations.clone().unwrap_or_default();
+    let previous = current_annotations.get(OWNED);
+    let previous: OwnedLabels = previous
         .and_then(|text| serde_json::from_str(text).ok())
         .unwrap_or_default();
 
-    let mut wanted = by_key(&place.labels);
-    if works {
-        wanted.insert(WORKER, "");
+    let mut desired = by_key(&metadata.labels);
+    if is_worker {
+        desired.insert(WORKER, "");
     }
-    let there = meta.labels.clone().unwrap_or_default();
-    let mut removable = before.labels.clone();
-    removable.retain(|key| !OF_KUBELET.contains(&key.as_str()));
-    let labels = edits(&there, &wanted, &removable);
-    let noted = by_key(&place.annotations);
-    let mut annotations = edits(&notes, &noted, &before.annotations);
+    let current = meta.labels.clone().unwrap_or_default();
+    let mut removable = previous.labels.clone();
+    removable.retain(|key| !KUBELET_LABELS.contains(&key.as_str()));
+    let labels = edits(&current, &desired, &removable);
+    let desired_annotations = by_key(&metadata.annotations);
+    let mut annotations = edits(
+        &current_annotations,
+        &desired_annotations,
+        &previous.annotations,
+    );
     // The storage system owns this annotation, so it takes precedence over the manifest.
     if let Some((key, value)) = tags {
         annotations.remove(key);
-        if notes.get(key) != Some(value) {
+        if current_annotations.get(key) != Some(value) {
             annotations.insert(key.clone(), json!(value));
         }
     }
 
     let drained = is_drained(node);
-    let now = taints_of(node);
-    let mut taints = taints(&now, place, &before);
+    let live = taints_of(node);
+    let mut taints = taints(&live, metadata, &previous);
     if drained {
-        // Kubernetes removes it soon. Until then no pod would return.
+        // Kubernetes would remove this taint soon, but until then no pod could return.
         taints.retain(|taint| taint["key"] != UNSCHEDULABLE);
     }
-    let ours = OwnedLabels {
-        labels: wanted.keys().map(|key| (*key).to_owned()).collect(),
-        annotations: noted.keys().map(|key| (*key).to_owned()).collect(),
-        taints: place
+    let owned = OwnedLabels {
+        labels: desired.keys().map(|key| (*key).to_owned()).collect(),
+        annotations: desired_annotations
+            .keys()
+            .map(|key| (*key).to_owned())
+            .collect(),
+        taints: metadata
             .taints
             .iter()
             .map(|t| (t.key.clone(), effect(t.effect).to_owned()))
             .collect(),
     };
-    let same = labels.is_empty() && annotations.is_empty() && taints == now && ours == before;
+    let same = labels.is_empty() && annotations.is_empty() && taints == live && owned == previous;
     if same && !drained {
         return None;
     }
-    let ours = serde_json::to_string(&ours).expect("plain data");
-    annotations.insert(OWNED.to_owned(), json!(ours));
+    let owned = serde_json::to_string(&owned).expect("plain data");
+    annotations.insert(OWNED.to_owned(), json!(owned));
     let mut patch = json!({
         "metadata": {
             "resourceVersion": meta.resource_version,
@@ -161,7 +167,7 @@ fn label_patch(
             "annotations": annotations,
         },
     });
-    if taints != now {
+    if taints != live {
         patch["spec"]["taints"] = json!(taints);
     }
     if drained {
@@ -171,14 +177,14 @@ fn label_patch(
     Some(patch)
 }
 
-/// Adds kubeadm's labels for a control plane that its kubelet has registered again, as after a restore from a
-/// snapshot without it. A kubelet may not set them. Quorate does not own them, and never removes them.
+/// Restores kubeadm's labels on a control plane node that its kubelet has registered again, for example after a restore
+/// from a snapshot without that node. A kubelet may not set them. Quorate does not own or remove them.
 fn as_control_plane(node: &Node, patch: Option<Value>) -> Option<Value> {
     if is_control_plane(node) {
         return patch;
     }
     let mut patch = patch.unwrap_or_default();
-    for key in [CONTROL_PLANE, NOT_BALANCED] {
+    for key in [CONTROL_PLANE, EXCLUDE_FROM_LB] {
         patch["metadata"]["labels"][key] = json!("");
     }
     Some(patch)
@@ -191,18 +197,19 @@ fn by_key(pairs: &[(String, String)]) -> BTreeMap<&str, &str> {
         .collect()
 }
 
-/// The changes of labels or annotations. Removes those that Quorate has set and does not want any
-/// more.
+/// Returns the changes to labels or annotations. Removes the `owned` keys that are no longer desired.
 fn edits(
-    there: &BTreeMap<String, String>,
-    wanted: &BTreeMap<&str, &str>,
-    ours: &[String],
+    current: &BTreeMap<String, String>,
+    desired: &BTreeMap<&str, &str>,
+    owned: &[String],
 ) -> Map<String, Value> {
-    let left = ours.iter().filter(|key| !wanted.contains_key(key.as_str()));
-    let left = left.filter(|key| there.contains_key(*key));
-    let mut edits: Map<_, _> = left.map(|key| (key.clone(), Value::Null)).collect();
-    for (key, value) in wanted {
-        if there.get(*key).map(String::as_str) != Some(*value) {
+    let obsolete = owned
+        .iter()
+        .filter(|key| !desired.contains_key(key.as_str()));
+    let obsolete = obsolete.filter(|key| current.contains_key(*key));
+    let mut edits: Map<_, _> = obsolete.map(|key| (key.clone(), Value::Null)).collect();
+    for (key, value) in desired {
+        if current.get(*key).map(String::as_str) != Some(*value) {
             edits.insert((*key).to_owned(), json!(value));
         }
     }
@@ -220,52 +227,56 @@ fn taints_of(node: &Node) -> Vec<Value> {
         .collect()
 }
 
-/// The new taints: first those of others, which include Kubernetes' own for node conditions, then
-/// ours.
-fn taints(now: &[Value], place: &NodeMetadata, before: &OwnedLabels) -> Vec<Value> {
+/// Returns the new taints: first those set by others, including Kubernetes' taints for node conditions, then Quorate's
+/// own.
+fn taints(live: &[Value], metadata: &NodeMetadata, previous: &OwnedLabels) -> Vec<Value> {
     let is =
         |taint: &Value, key: &str, effect: &str| taint["key"] == key && taint["effect"] == effect;
-    let wants_plane = place.taints.iter().any(|taint| taint.key == CONTROL_PLANE);
-    let marked = |key: &str| now.iter().any(|taint| taint["key"] == key);
+    let is_reserved = metadata
+        .taints
+        .iter()
+        .any(|taint| taint.key == CONTROL_PLANE);
+    let has_taint = |key: &str| live.iter().any(|taint| taint["key"] == key);
     // kubeadm before 1.24 uses `master`, and its own pods tolerate only that.
-    let old = marked(MASTER) && !marked(CONTROL_PLANE);
+    let uses_master = has_taint(MASTER) && !has_taint(CONTROL_PLANE);
     let foreign = |taint: &&Value| {
-        let was_ours = before
+        let was_ours = previous
             .taints
             .iter()
             .any(|(key, effect)| is(taint, key, effect));
         let kubeadm = taint["key"] == MASTER || taint["key"] == CONTROL_PLANE;
-        let wanted = place
+        let desired = metadata
             .taints
             .iter()
             .any(|t| is(taint, &t.key, effect(t.effect)));
-        !wanted
+        !desired
             && if kubeadm {
-                wants_plane && taint["key"] == MASTER
+                is_reserved && taint["key"] == MASTER
             } else {
                 !was_ours
             }
     };
-    let mut taints: Vec<_> = now.iter().filter(foreign).cloned().collect();
-    for taint in &place.taints {
-        if taint.key == CONTROL_PLANE && old {
+    let mut taints: Vec<_> = live.iter().filter(foreign).cloned().collect();
+    for taint in &metadata.taints {
+        if taint.key == CONTROL_PLANE && uses_master {
             continue;
         }
-        let there = now
+        let current = live
             .iter()
-            .find(|now| is(now, &taint.key, effect(taint.effect)));
-        let there = there.filter(|now| now["value"].as_str().unwrap_or_default() == taint.value);
-        taints.push(there.cloned().unwrap_or_else(|| {
-            let mut made = json!({"key": taint.key, "effect": effect(taint.effect)});
+            .find(|live| is(live, &taint.key, effect(taint.effect)));
+        let current =
+            current.filter(|live| live["value"].as_str().unwrap_or_default() == taint.value);
+        taints.push(current.cloned().unwrap_or_else(|| {
+            let mut new_taint = json!({"key": taint.key, "effect": effect(taint.effect)});
             if !taint.value.is_empty() {
-                made["value"] = json!(taint.value);
+                new_taint["value"] = json!(taint.value);
             }
-            made
+            new_taint
         }));
     }
     // The order has no meaning, so a different order is no change.
-    let same = taints.len() == now.len() && taints.iter().all(|taint| now.contains(taint));
-    if same { now.to_vec() } else { taints }
+    let same = taints.len() == live.len() && taints.iter().all(|taint| live.contains(taint));
+    if same { live.to_vec() } else { taints }
 }
 
 fn effect(effect: TaintEffect) -> &'static str {

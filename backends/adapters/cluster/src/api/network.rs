@@ -1,5 +1,4 @@
-//! The network of a cluster as its own objects show it. An adopted cluster has no other memory of
-//! it.
+//! Reads a cluster's network settings from its own objects, which are their only record for an adopted cluster.
 
 use super::resource_client::{REQUEST_TIMEOUT, ResourceClient};
 use crate::ClusterAccess;
@@ -11,7 +10,7 @@ use quorate_manifest::yaml;
 use quorate_model::call::{ApiError, ClusterNetwork};
 use serde_json::Value;
 
-/// The ConfigMap of each network plugin that is installed: namespace and name.
+/// The namespace and name of the ConfigMap that shows that a network plugin is installed.
 const PLUGINS: [(CniName, &str, &str); 3] = [
     (CniName::Cilium, "kube-system", "cilium-config"),
     (CniName::Calico, "kube-system", "calico-config"),
@@ -19,8 +18,7 @@ const PLUGINS: [(CniName, &str, &str); 3] = [
 ];
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Reads the network once, because it never changes. None if that fails; the next observation
-    /// tries again.
+    /// Reads the network once, because it never changes. Returns `None` on failure; the next observation tries again.
     pub(super) async fn cluster_network(&self, client: &Client) -> Option<ClusterNetwork> {
         let read = self.network.get_or_try_init(|| read_network(client)).await;
         read.ok().copied()
@@ -61,7 +59,7 @@ async fn config_map(
     maps.find(name).await
 }
 
-/// The network by kubeadm's `ClusterConfiguration` and the installed plugins.
+/// Derives the network from kubeadm's `ClusterConfiguration` and the installed plugins.
 fn network(configuration: &str, plugins: &[CniName]) -> ClusterNetwork {
     let parsed = yaml::parse(configuration.as_bytes());
     let document = parsed.documents.first();
@@ -82,13 +80,13 @@ fn network(configuration: &str, plugins: &[CniName]) -> ClusterNetwork {
         plugin: match plugins {
             [plugin] => Some(*plugin),
             [] if bridged => Some(CniName::Bridge),
-            // Unknown, or what is left of another one.
+            // An unknown plugin, or leftovers of a second one.
             _ => None,
         },
     }
 }
 
-/// Whether a component has an argument: arguments are an object, and since `v1beta4` a list.
+/// Whether a component has an argument. Arguments are a map, or a list since `v1beta4`.
 fn has_argument(arguments: &Value, name: &str, value: &str) -> bool {
     let mut list = arguments.as_array().into_iter().flatten();
     arguments[name] == value || list.any(|one| one["name"] == name && one["value"] == value)

@@ -2,13 +2,13 @@
 
 use k8s_openapi::api::core::v1::Node;
 
-/// kubeadm's labels and taints of control planes; the second one until 1.24.
+/// kubeadm's label and taint keys for control plane nodes. `MASTER` was used until 1.24.
 pub(crate) const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
 pub(super) const MASTER: &str = "node-role.kubernetes.io/master";
-/// The annotation of a node that Quorate has cordoned. Its value may list the replicas that were given up there.
+/// The annotation of a node that Quorate has cordoned. Its value may list the replicas that were abandoned on the node.
 pub(crate) const DRAINED: &str = "quorate.dev/drained";
 
-/// Whether a node is ready; none if its kubelet has stopped reporting.
+/// Whether a node is ready, or `None` if its kubelet has stopped reporting.
 pub(crate) fn node_ready(node: &Node) -> Option<bool> {
     let conditions = node
         .status
@@ -22,13 +22,13 @@ pub(crate) fn node_ready(node: &Node) -> Option<bool> {
     }
 }
 
-pub(crate) fn unschedulable(node: &Node) -> bool {
+pub(crate) fn is_cordoned(node: &Node) -> bool {
     node.spec.as_ref().and_then(|spec| spec.unschedulable) == Some(true)
 }
 
 /// Whether a node is ready and not cordoned.
 pub(crate) fn is_schedulable(node: &Node) -> bool {
-    node_ready(node) == Some(true) && !unschedulable(node)
+    node_ready(node) == Some(true) && !is_cordoned(node)
 }
 
 pub(crate) fn is_control_plane(node: &Node) -> bool {

@@ -3,17 +3,17 @@
 use super::budgets::{BudgetIndex, ListedBudget, blocking_budgets, budgets};
 use super::identity::missing_identity;
 use super::node_state::{
-    internal_addresses, is_control_plane, is_drained, node_ready, unschedulable,
+    internal_addresses, is_control_plane, is_cordoned, is_drained, node_ready,
 };
 use super::pages::Pages;
-use super::pod_state::{has_ended, is_evictable, is_unschedulable, milli, pod_requests};
+use super::pod_state::{is_evictable, is_finished, is_unschedulable, milli, pod_requests};
 use super::pods::{pods_view, related_objects};
 use super::policies::{has_policies, unenforced};
 use super::resource_client::{REQUEST_TIMEOUT, ResourceClient};
 use super::taints::evicting_taints_of;
 use super::{fast_failover, pod_losses, redundancy};
 use crate::access::PublicAddresses;
-use crate::addons::{STORAGE_MARK, dns_machines, marked_fingerprint};
+use crate::addons::{STORAGE_MARKER, dns_machines, marked_fingerprint};
 use crate::{ClusterAccess, names, storage};
 use k8s_openapi::api::core::v1::{ConfigMap, Node, Pod};
 use kube::api::ListParams;
@@ -29,12 +29,12 @@ use std::net::Ipv4Addr;
 /// How much an observation reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Scope {
-    /// What the engine needs.
+    /// Everything that the engine needs.
     WithData,
-    /// What its autoscaler needs, too.
+    /// Also everything that the autoscaler needs.
     WithPods,
-    /// For the adapter's own work on nodes and members, which must wait neither for a storage that hangs nor for
-    /// the pods of a large cluster. The view has no pods.
+    /// For the adapter's own work on nodes and etcd members, which must not wait for hanging storage or for the pods of
+    /// a large cluster. The view has no pods.
     WithoutData,
 }
 
@@ -57,8 +57,8 @@ pub(crate) struct KubernetesView {
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Reads the pods and add-ons, and then nodes, disruption budgets, the storage with its mark, CoreDNS and the network at
-    /// the same time. The pods of a large cluster take long, and the guards need the rest to be recent.
+    /// Reads the pods and add-ons first, then nodes, disruption budgets, the storage and its marker, CoreDNS and the
+    /// network concurrently. Listing a large cluster's pods is slow, and the guards need the rest to be recent.
     pub(crate) async fn kubernetes(
         &self,
         addresses: &PublicAddresses,
@@ -74,7 +74,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             }
             Scope::WithoutData => Default::default(),
         };
-        let marks =
+        let markers =
             ResourceClient::<ConfigMap>::namespaced(&client, "kube-system", REQUEST_TIMEOUT);
         let data = async {
             match scope {
@@ -91,12 +91,12 @@ impl<R: JobRunner> ClusterAccess<R> {
             }
         };
         let policies = async { Ok(scope != Scope::WithoutData && has_policies(&client).await?) };
-        let (related, policies, nodes, budgets, mark, data, dns, network) = tokio::join!(
+        let (related, policies, nodes, budgets, marker, data, dns, network) = tokio::join!(
             related,
             policies,
             Pages::nodes(&client),
             budgets(&client),
-            marks.find(STORAGE_MARK),
+            markers.find(STORAGE_MARKER),
             data,
             self.cluster_dns_on_each_node(&client),
             self.cluster_network(&client),
@@ -109,20 +109,20 @@ impl<R: JobRunner> ClusterAccess<R> {
             }
             None => DataView::default(),
         };
-        // Repairs go on without the autoscaler.
-        let placed = related.and_then(|objects| {
-            let placed = pods_view(self.cluster(), &nodes, &pods, objects);
-            placed
+        // Repairs continue without the autoscaler.
+        let placement = related.and_then(|objects| {
+            let placement = pods_view(self.cluster(), &nodes, &pods, objects);
+            placement
                 .inspect_err(|error| {
                     tracing::warn!("autoscaling and new NoExecute taints are blocked: {error}")
                 })
                 .ok()
         });
         Ok(KubernetesView {
-            pods: placed,
+            pods: placement,
             addons,
             unenforced_policies: unenforced(self.cluster(), &view.nodes, &pods, policies),
-            storage: mark?.as_ref().map(marked_fingerprint),
+            storage: marker?.as_ref().map(marked_fingerprint),
             data,
             dns: dns?.map(|on_each_node| ClusterDns {
                 machines: dns_machines(self.cluster(), &pods).into(),
@@ -135,12 +135,12 @@ impl<R: JobRunner> ClusterAccess<R> {
 }
 
 fn view(cluster: &str, nodes: &[Node], pods: &[Pod], budgets: &[ListedBudget]) -> KubernetesView {
-    let budgets = BudgetIndex::of(budgets);
-    let mut on: BTreeMap<&str, Vec<&Pod>> = BTreeMap::new();
-    for pod in pods.iter().filter(|pod| !has_ended(pod)) {
+    let budgets = BudgetIndex::new(budgets);
+    let mut pods_by_node: BTreeMap<&str, Vec<&Pod>> = BTreeMap::new();
+    for pod in pods.iter().filter(|pod| !is_finished(pod)) {
         let spec = pod.spec.as_ref();
         if let Some(node) = spec.and_then(|spec| spec.node_name.as_deref()) {
-            on.entry(node).or_default().push(pod);
+            pods_by_node.entry(node).or_default().push(pod);
         }
     }
     let mut view = KubernetesView {
@@ -148,7 +148,7 @@ fn view(cluster: &str, nodes: &[Node], pods: &[Pod], budgets: &[ListedBudget]) -
         pod_risks: PodRisks {
             losses: pod_losses::by_machine(cluster, pods),
             fast_failover: fast_failover::controllers(pods),
-            lost_redundancy: redundancy::lost(nodes, pods),
+            lost_redundancy: redundancy::lost_redundancy(nodes, pods),
         },
         ..KubernetesView::default()
     };
@@ -158,19 +158,19 @@ fn view(cluster: &str, nodes: &[Node], pods: &[Pod], budgets: &[ListedBudget]) -
             continue; // Quorate does not manage this node.
         };
         let empty = Vec::new();
-        let here = on.get(name).unwrap_or(&empty);
+        let node_pods = pods_by_node.get(name).unwrap_or(&empty);
         view.mesh_addresses
             .extend(internal_addresses(node).map(|at| (at, machine.clone())));
         view.nodes.push(NodeView {
             machine,
             ready: node_ready(node) == Some(true),
-            schedulable: !unschedulable(node),
-            drained: unschedulable(node) && is_drained(node),
+            schedulable: !is_cordoned(node),
+            drained: is_cordoned(node) && is_drained(node),
             control_plane: is_control_plane(node),
             version: kubelet_version(node),
-            pods: here.iter().filter(|pod| is_evictable(pod)).count() as u32,
-            load_permille: load_permille(node, here),
-            budgets: blocking_budgets(&budgets, here),
+            pods: node_pods.iter().filter(|pod| is_evictable(pod)).count() as u32,
+            load_permille: load_permille(node, node_pods),
+            budgets: blocking_budgets(&budgets, node_pods),
             missing: missing_identity(node),
             evicting_taints: evicting_taints_of(node),
         });
@@ -186,23 +186,25 @@ fn kubelet_version(node: &Node) -> String {
     version.unwrap_or_default().to_owned()
 }
 
-/// Whether a text can be the version of a kubelet, which reports it itself.
+/// Whether `text` is a plausible version. The value is not trusted, because the kubelet reports it.
 fn is_version(text: &str) -> bool {
     let fits = |byte: u8| byte.is_ascii_alphanumeric() || b".-+_~".contains(&byte);
     text.len() <= 64 && text.bytes().all(fits)
 }
 
-/// The requests of a node's pods in thousandths of its capacity; the larger one of CPU and memory.
+/// The requests of a node's pods in thousandths of its allocatable CPU or memory, whichever ratio is higher.
 fn load_permille(node: &Node, pods: &[&Pod]) -> u32 {
-    let has = node
+    let allocatable = node
         .status
         .as_ref()
         .and_then(|status| status.allocatable.as_ref());
     let share = |resource: &str| {
-        let has = has.and_then(|has| has.get(resource)).map_or(0, milli);
+        let allocatable = allocatable
+            .and_then(|allocatable| allocatable.get(resource))
+            .map_or(0, milli);
         let specs = pods.iter().filter_map(|pod| pod.spec.as_ref());
-        let asked: u128 = specs.map(|spec| pod_requests(spec, resource)).sum();
-        (asked * 1000).checked_div(has).unwrap_or(0)
+        let requested: u128 = specs.map(|spec| pod_requests(spec, resource)).sum();
+        (requested * 1000).checked_div(allocatable).unwrap_or(0)
     };
     u32::try_from(share("cpu").max(share("memory"))).unwrap_or(u32::MAX)
 }

@@ -1,4 +1,4 @@
-//! Lists of any length. They are read in compressed pages, and time out only if a page stops arriving.
+//! Reads lists of any length in compressed pages. A read times out only if a page's bytes stop arriving.
 
 use super::error::with_timeout;
 use flate2::read::GzDecoder;
@@ -14,13 +14,13 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use std::io::Read as _;
 use std::time::Duration;
 
-/// The number of objects in one page, as kubectl asks for them.
+/// The number of objects per page, the same as kubectl requests.
 pub(crate) const PAGE_OBJECTS: u32 = 500;
-/// How long the API server may send nothing of a page.
+/// The longest pause allowed while the API server sends a page.
 pub(crate) const PAGE_TIMEOUT: Duration = Duration::from_secs(10);
-/// No page is larger, because etcd stores no object of more than 1.5 MiB.
+/// The size limit of a page. No page exceeds it, because etcd stores no object larger than 1.5 MiB.
 const PAGE_BYTES: u64 = 1 << 30;
-/// The first bytes of gzip, with which no JSON begins.
+/// The gzip magic number, which cannot start a JSON document.
 const GZIP: [u8; 2] = [0x1f, 0x8b];
 /// `kubectl apply` keeps a copy of the whole object in this annotation.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
@@ -64,17 +64,17 @@ impl<'a> Pages<'a> {
         limit: Duration,
     ) -> Result<Vec<T>, ApiError> {
         let json = self.fetch(limit).await?;
-        self.turn(&json)
+        self.parse_page(&json)
     }
 
     /// The next page as JSON.
     pub(super) async fn json(&mut self) -> Result<Vec<u8>, ApiError> {
         let json = self.fetch(PAGE_TIMEOUT).await?;
-        self.turn::<IgnoredAny>(&json)?;
+        self.parse_page::<IgnoredAny>(&json)?;
         Ok(json)
     }
 
-    /// The objects of all pages. `trim` gets each one as soon as its page has arrived.
+    /// Reads the objects of all pages. `trim` is applied to each object as soon as its page has arrived.
     pub(crate) async fn all<T: DeserializeOwned>(
         mut self,
         trim: fn(&mut T),
@@ -94,7 +94,7 @@ impl<'a> Pages<'a> {
         pages.all(trim_node).await
     }
 
-    /// The pods of all namespaces that `params` selects, without what only their kubelet needs.
+    /// The pods of all namespaces that `params` selects, without the fields that only the kubelet needs.
     pub(crate) async fn pods(client: &Client, params: ListParams) -> Result<Vec<Pod>, ApiError> {
         Pages::new(client, "/api/v1/pods", params)
             .all(trim_pod)
@@ -112,7 +112,7 @@ impl<'a> Pages<'a> {
         request.headers_mut().insert(ACCEPT_ENCODING, gzip);
         let stream = with_timeout(limit, false, self.client.request_stream(request)).await?;
         let body = read_body(stream, limit).await?;
-        // The API server compresses only large answers.
+        // The API server compresses only large responses.
         if !body.starts_with(&GZIP) {
             return Ok(body);
         }
@@ -123,8 +123,8 @@ impl<'a> Pages<'a> {
         read.map(|_| json).map_err(|error| self.unexpected(error))
     }
 
-    /// Reads a page, and notes where the next one begins.
-    fn turn<T: DeserializeOwned>(&mut self, json: &[u8]) -> Result<Vec<T>, ApiError> {
+    /// Parses a page, and stores the continue token for the next one.
+    fn parse_page<T: DeserializeOwned>(&mut self, json: &[u8]) -> Result<Vec<T>, ApiError> {
         let page: Page<T> = serde_json::from_slice(json).map_err(|error| self.unexpected(error))?;
         let next = page.metadata.next;
         let params = self.next.take().filter(|_| !next.is_empty());
@@ -164,8 +164,8 @@ async fn read_body(stream: impl AsyncRead, limit: Duration) -> Result<Vec<u8>, A
 
 /// The pods of one node.
 pub(crate) async fn pods_on(client: &Client, node: &str) -> Result<Vec<Pod>, ApiError> {
-    let here = ListParams::default().fields(&format!("spec.nodeName={node}"));
-    Pages::pods(client, here).await
+    let params = ListParams::default().fields(&format!("spec.nodeName={node}"));
+    Pages::pods(client, params).await
 }
 
 fn trim_node(node: &mut Node) {
@@ -175,7 +175,7 @@ fn trim_node(node: &mut Node) {
     }
 }
 
-/// All pods are in memory at once, and these parts are most of their size.
+/// Drops the fields that make up most of a pod's size, because all pods are in memory at once.
 fn trim_pod(pod: &mut Pod) {
     pod.metadata.managed_fields = None;
     if let Some(annotations) = &mut pod.metadata.annotations {

@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn scratch_space_and_pods_that_stay_are_no_loss() {
+    fn scratch_space_and_pods_that_are_not_evicted_are_no_loss() {
         let host = pod(json!({"hostPath": {"path": "/srv"}}));
         let empty = pod(json!({"emptyDir": {}}));
         let mount = |field| format!("/spec/containers/0/volumeMounts/0/{field}");

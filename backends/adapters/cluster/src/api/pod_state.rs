@@ -8,7 +8,7 @@ use quorate_rules::DrainedPod;
 /// The kubelet's annotation of static pods (`pkg/kubelet/types`).
 pub(super) const MIRROR_ANNOTATION: &str = "kubernetes.io/config.mirror";
 
-/// Whether a drain moves a pod: it has not ended, and is neither static nor part of a DaemonSet.
+/// Whether a drain evicts a pod: it has not finished, and is neither static nor part of a DaemonSet.
 pub(crate) fn is_evictable(pod: &Pod) -> bool {
     let meta = &pod.metadata;
     let mirror = meta
@@ -20,7 +20,7 @@ pub(crate) fn is_evictable(pod: &Pod) -> bool {
     let drained = DrainedPod {
         is_daemon: daemon,
         is_static: mirror,
-        is_finished: has_ended(pod),
+        is_finished: is_finished(pod),
     };
     drained.is_evicted()
 }
@@ -33,7 +33,7 @@ pub(super) fn phase(pod: &Pod) -> &str {
     phase.unwrap_or_default()
 }
 
-pub(crate) fn has_ended(pod: &Pod) -> bool {
+pub(crate) fn is_finished(pod: &Pod) -> bool {
     matches!(phase(pod), "Succeeded" | "Failed")
 }
 
@@ -67,22 +67,22 @@ pub(crate) fn is_ready(pod: &Pod) -> bool {
     conditions.any(|it| it.type_ == "Ready" && it.status == "True")
 }
 
-/// What the containers of a pod request of one resource, plus its overhead, in thousandths.
+/// A pod's effective request for one resource, including its overhead, in thousandths.
 pub(super) fn pod_requests(spec: &PodSpec, resource: &str) -> u128 {
-    let of = |container: &Container| {
+    let request_of = |container: &Container| {
         let resources = container.resources.as_ref();
         let requests = resources.and_then(|resources| resources.requests.as_ref());
         requests.and_then(|all| all.get(resource)).map_or(0, milli)
     };
     let init = spec.init_containers.iter().flatten();
     let init = init.map(|it| match it.restart_policy.as_deref() {
-        Some("Always") => (ContainerLifetime::Pod, of(it)),
-        _ => (ContainerLifetime::Init, of(it)),
+        Some("Always") => (ContainerLifetime::Pod, request_of(it)),
+        _ => (ContainerLifetime::Init, request_of(it)),
     });
     let main = spec
         .containers
         .iter()
-        .map(|it| (ContainerLifetime::Pod, of(it)));
+        .map(|it| (ContainerLifetime::Pod, request_of(it)));
     let overhead = spec.overhead.as_ref().and_then(|all| all.get(resource));
     peak_of_containers(init.chain(main)) + overhead.map_or(0, milli)
 }

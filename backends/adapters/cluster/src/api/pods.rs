@@ -1,7 +1,7 @@
 //! Nodes and pods in the scheduler's terms, for the autoscaler and for new taints.
 
 use super::pages::Pages;
-use super::pod_state::{has_ended, is_evictable, is_unschedulable, node_of};
+use super::pod_state::{is_evictable, is_finished, is_unschedulable, node_of};
 use crate::names;
 use k8s_openapi::api::core::v1::{Node, Pod};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -14,11 +14,11 @@ use quorate_placement::PodTemplate;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Cluster Autoscaler's annotation for a node that must stay.
+/// Cluster Autoscaler's annotation for a node that must not be removed.
 const SCALE_DOWN_DISABLED: &str = "cluster-autoscaler.kubernetes.io/scale-down-disabled";
 
-/// What the scheduler reads besides nodes and pods. Without a list, the pods that depend on it have
-/// a rule that is not known.
+/// Reads the objects that the scheduler uses besides nodes and pods. If a list cannot be read, the pods that depend on
+/// it get an unknown scheduling rule.
 pub(super) async fn related_objects(client: &Client) -> Objects {
     let list = async |kind: Kind| {
         let (path, mut all) = (kind.path(), Vec::new());
@@ -57,28 +57,28 @@ pub(super) fn pods_view(
 ) -> Result<PodsView, ApiError> {
     let mut templates = Templates::default();
     let mut on_node = BTreeMap::<_, Vec<PodGroup>>::new();
-    for pod in pods.iter().filter(|pod| !has_ended(pod)) {
+    for pod in pods.iter().filter(|pod| !is_finished(pod)) {
         let nominated = (pod.status.as_ref()).and_then(|it| it.nominated_node_name.as_deref());
         let node = node_of(pod).or(nominated).filter(|name| !name.is_empty());
-        // No other node helps the pod of a DaemonSet.
+        // Another node would not help a pending DaemonSet pod.
         if node.is_none() && !(is_unschedulable(pod) && is_evictable(pod)) {
             continue;
         }
-        let one = group_of(pod, &objects, &mut templates)?;
+        let single = group_of(pod, &objects, &mut templates)?;
         let groups = on_node.entry(node).or_default();
         let is_alike = |it: &&mut PodGroup| {
             PodGroup {
                 count: 1,
                 ..PodGroup::clone(it)
-            } == one
+            } == single
         };
         match groups
             .iter_mut()
-            .filter(|it| it.template == one.template)
+            .filter(|it| it.template == single.template)
             .find(is_alike)
         {
             Some(group) => group.count += 1,
-            None => groups.push(one),
+            None => groups.push(single),
         }
     }
     let mut view = PodsView {
@@ -145,7 +145,7 @@ fn group_of(pod: &Pod, objects: &Objects, templates: &mut Templates) -> Result<P
             annotations: pod.annotations(),
             node_volumes: &node_volumes(pod),
         }
-        .why_it_stays(),
+        .reason_not_to_evict(),
         unknown_rule: spec.unknown_rules.into_iter().next(),
         template: templates.number(spec.template),
         count: 1,
@@ -153,12 +153,12 @@ fn group_of(pod: &Pod, objects: &Objects, templates: &mut Templates) -> Result<P
     })
 }
 
-/// The names of the volumes whose data are on the disk of the pod's node.
+/// The names of the volumes whose data is on the disk of the pod's node.
 fn node_volumes(pod: &Pod) -> Vec<&str> {
     let volumes = pod.spec.iter().flat_map(|it| it.volumes.iter().flatten());
     let on_node = volumes.filter(|volume| {
-        let in_folder = volume.empty_dir.as_ref();
-        let on_disk = in_folder.is_some_and(|it| it.medium.as_deref() != Some("Memory"));
+        let empty_dir = volume.empty_dir.as_ref();
+        let on_disk = empty_dir.is_some_and(|it| it.medium.as_deref() != Some("Memory"));
         on_disk || volume.host_path.is_some()
     });
     on_node.map(|volume| volume.name.as_str()).collect()

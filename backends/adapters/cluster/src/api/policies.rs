@@ -1,4 +1,4 @@
-//! Finds NetworkPolicies that nothing enforces. The API server accepts them all the same.
+//! Finds NetworkPolicies that nothing enforces. The API server accepts them regardless.
 
 use super::error::{unless_missing, with_timeout};
 use super::pod_state::is_ready;
@@ -32,7 +32,7 @@ pub(super) async fn has_policies(client: &Client) -> Result<bool, ApiError> {
     Ok(unless_missing(list)?.is_some_and(|list| !list["items"][0].is_null()))
 }
 
-/// None if there is no policy, or if every ready node enforces policies.
+/// Returns the ready nodes that do not enforce policies. `None` if there is no policy, or no such node.
 pub(super) fn unenforced(
     cluster: &str,
     nodes: &[NodeView],
@@ -53,10 +53,10 @@ pub(super) fn unenforced(
         })
         .filter_map(|spec| names::machine_of_node(cluster, spec.node_name.as_deref()?))
         .collect();
-    let open = nodes
+    let unprotected = nodes
         .iter()
         .filter(|it| it.ready && !enforcing.contains(&it.machine));
-    let machines: Vec<_> = open.map(|it| it.machine.clone()).collect();
+    let machines: Vec<_> = unprotected.map(|it| it.machine.clone()).collect();
     let unknown = has_policies.err().map(|error| error.detail);
     (!machines.is_empty()).then_some(UnenforcedPolicies { machines, unknown })
 }
@@ -73,18 +73,20 @@ mod tests {
     #[tokio::test]
     async fn policy_is_unenforced_until_each_node_has_a_ready_enforcer() {
         let (api, access) = serve_api(Manifest::clone(&manifest())).await;
-        let look = call(Verb::Read, &control_plane(1), &[control_plane(1)]);
+        let read_call = call(Verb::Read, &control_plane(1), &[control_plane(1)]);
         let observed = async || {
-            let view = access.kubernetes(&look.addresses, Scope::WithData).await;
+            let view = access
+                .kubernetes(&read_call.addresses, Scope::WithData)
+                .await;
             view.unwrap().unenforced_policies
         };
         api.store.lock().unwrap().groups.push("networking.k8s.io");
         api.node("shop-cp-1", "10.88.0.1", json!({}));
         assert_eq!(observed().await, None);
 
-        api.store.lock().unwrap().broken.push("networkpolicies");
+        api.store.lock().unwrap().unlistable.push("networkpolicies");
         assert!(observed().await.unwrap().unknown.is_some());
-        api.store.lock().unwrap().broken.clear();
+        api.store.lock().unwrap().unlistable.clear();
 
         let path = "/apis/networking.k8s.io/v1/namespaces/shop/networkpolicies/deny";
         api.put(

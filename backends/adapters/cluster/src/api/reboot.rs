@@ -1,8 +1,8 @@
-//! What a node's API object says after a reboot, and the end of its drain.
+//! Checks a Node's readiness after a reboot, and uncordons it.
 
 use super::node_state::{DRAINED, is_drained, node_ready};
+use super::rebalance::spread_again;
 use super::resource_client::{REQUEST_TIMEOUT, ResourceClient};
-use super::returns::spread_again;
 use crate::ClusterAccess;
 use crate::access::PublicAddresses;
 use quorate_hosts::JobRunner;
@@ -13,8 +13,8 @@ use quorate_node::node_name;
 use serde_json::json;
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Whether the kubelet of a machine has reported since this boot that the node is ready. A machine
-    /// that is no node is.
+    /// Whether a machine's kubelet has reported the node as ready since the boot `boot_id`. True for a machine that is
+    /// not a node.
     pub(crate) async fn is_ready_since(
         &self,
         addresses: &PublicAddresses,
@@ -31,8 +31,8 @@ impl<R: JobRunner> ClusterAccess<R> {
         }))
     }
 
-    /// Lets a node take pods again if Quorate has drained it. After that, pods that were drained into one
-    /// place are spread again.
+    /// Uncordons a node if Quorate has drained it. Then rebalances pods that the drain has concentrated in one
+    /// location.
     pub(crate) async fn end_drain(
         &self,
         addresses: &PublicAddresses,
@@ -53,7 +53,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         if self.has_role(machine, Role::Worker) {
             let workloads = self.manifest.spec.workloads.iter();
             let workloads: Vec<&str> = workloads.map(|it| it.name.as_str()).collect();
-            // The node works without this, too.
+            // Rebalancing is best effort: the node works without it.
             let _ = spread_again(&client, &workloads, &name).await;
         }
         Ok(())
@@ -84,7 +84,7 @@ mod tests {
         assert_eq!(ready("b2").await, Ok(false), "that was before the reboot");
         assert_eq!(ready("b1").await, Ok(true));
 
-        // Somebody else's cordon stays.
+        // A cordon that Quorate did not set is kept.
         access.end_drain(&addresses, &worker).await.unwrap();
         assert_eq!(api.get(path).unwrap(), node);
         node["metadata"]["annotations"] = json!({DRAINED: "true"});

@@ -1,7 +1,7 @@
 //! Finds the Deployments whose pods run at fewer providers than they could, as they do after an outage.
 
 use super::node_state::is_schedulable;
-use super::pod_state::{has_ended, is_terminating};
+use super::pod_state::{is_finished, is_terminating};
 use super::pods::to_json;
 use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::ResourceExt as _;
@@ -12,7 +12,7 @@ use quorate_placement::Cluster;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns each such Deployment with the providers that could run its pods and have none.
-pub(super) fn lost(nodes: &[Node], pods: &[Pod]) -> BTreeMap<String, BTreeSet<String>> {
+pub(super) fn lost_redundancy(nodes: &[Node], pods: &[Pod]) -> BTreeMap<String, BTreeSet<String>> {
     let providers: BTreeMap<_, _> = nodes
         .iter()
         .filter_map(|it| Some((it.metadata.name.as_ref()?, it.labels().get(PROVIDER)?)))
@@ -20,7 +20,7 @@ pub(super) fn lost(nodes: &[Node], pods: &[Pod]) -> BTreeMap<String, BTreeSet<St
     let mut deployments = BTreeMap::<_, (&Pod, BTreeMap<&String, usize>)>::new();
     for pod in pods
         .iter()
-        .filter(|it| !has_ended(it) && !is_terminating(it))
+        .filter(|it| !is_finished(it) && !is_terminating(it))
     {
         let node = pod.spec.as_ref().and_then(|it| it.node_name.as_ref());
         if let Some((name, provider)) =
@@ -56,8 +56,8 @@ fn deployment_of(pod: &Pod) -> Option<String> {
     Some(format!("{}/{name}", pod.namespace()?))
 }
 
-/// Pods that do not ask to be spread are reported only if all of them are at one provider. Pods that follow a volume,
-/// other pods or preferred nodes are together on purpose.
+/// Pods without spread constraints are reported only if all of them are at one provider. Pods that follow a volume,
+/// other pods or preferred nodes are colocated on purpose.
 fn should_spread(pod: &Pod, providers: usize) -> bool {
     let Some(spec) = &pod.spec else { return false };
     let affinity = spec.affinity.clone().unwrap_or_default();
@@ -69,8 +69,8 @@ fn should_spread(pod: &Pod, providers: usize) -> bool {
         .iter()
         .flatten()
         .any(|it| it.persistent_volume_claim.is_some());
-    let is_drawn = preferred.is_some() || affinity.pod_affinity.is_some();
-    !has_volume && (spec.topology_spread_constraints.is_some() || (providers == 1 && !is_drawn))
+    let has_affinity = preferred.is_some() || affinity.pod_affinity.is_some();
+    !has_volume && (spec.topology_spread_constraints.is_some() || (providers == 1 && !has_affinity))
 }
 
 fn available_nodes(nodes: &[Node]) -> Cluster {
@@ -121,7 +121,7 @@ mod tests {
             pod["spec"]["nodeName"] = json!(node);
             from_value(pod).unwrap()
         };
-        let mut lost = lost(&nodes, &Vec::from_iter(providers.chars().map(pod)));
+        let mut lost = lost_redundancy(&nodes, &Vec::from_iter(providers.chars().map(pod)));
         lost.remove("shop/front").into_iter().flatten().collect()
     }
 

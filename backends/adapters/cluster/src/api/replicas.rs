@@ -9,11 +9,11 @@ use serde::{Deserialize, Serialize};
 /// The pods of one Deployment or StatefulSet, as its controller counts them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct WorkloadReplicas {
-    /// Its `namespace/name`.
+    /// The workload's `namespace/name`.
     pub name: String,
-    /// The number of pods that it should have.
+    /// The desired number of pods.
     pub desired: u32,
-    /// The number of its pods that are ready.
+    /// The number of ready pods.
     pub ready: u32,
 }
 

@@ -11,7 +11,7 @@ use serde_json::Value;
 use std::fmt::Debug;
 use std::time::Duration;
 
-/// The usual timeout of one request.
+/// The default timeout of one request.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A client for the objects of one kind. Requests are boxed, which keeps the futures of its callers small.

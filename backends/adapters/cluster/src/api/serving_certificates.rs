@@ -1,4 +1,4 @@
-//! Approves the request of a kubelet for its serving certificate, if it matches its machine.
+//! Approves a kubelet's request for a serving certificate, if the request matches the kubelet's machine.
 //!
 //! Clients trust the cluster's CA for API servers, too. So a certificate for any other name or address would let a
 //! node impersonate them. The addresses in a Node's status are not used, because its kubelet writes them.
@@ -24,7 +24,7 @@ use serde_json::json;
 use std::net::Ipv4Addr;
 
 const REQUESTS: &str = "/apis/certificates.k8s.io/v1/certificatesigningrequests";
-const OF_KUBELETS: &str = "spec.signerName=kubernetes.io/kubelet-serving";
+const KUBELET_SIGNER: &str = "spec.signerName=kubernetes.io/kubelet-serving";
 const NODES: &str = "system:nodes";
 const USAGES: [&str; 3] = ["digital signature", "key encipherment", "server auth"];
 
@@ -37,7 +37,11 @@ impl<R: JobRunner> ClusterAccess<R> {
         mesh_address: Ipv4Addr,
     ) -> Result<(), ApiError> {
         let client = self.api(addresses).await?;
-        let pages = Pages::new(&client, REQUESTS, ListParams::default().fields(OF_KUBELETS));
+        let pages = Pages::new(
+            &client,
+            REQUESTS,
+            ListParams::default().fields(KUBELET_SIGNER),
+        );
         let all = pages.all::<CertificateSigningRequest>(|it| it.metadata.managed_fields = None);
         let all = all.await?;
         let node = node_name(machine);
@@ -61,7 +65,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             );
             return Err(ApiError::new(ErrorClass::Invalid, why));
         }
-        // With the version, another request that has taken this name is not approved.
+        // The resource version prevents approving another request that has since taken this name.
         let patch = Patch::Merge(json!({
             "metadata": {"resourceVersion": request.metadata.resource_version},
             "status": {"conditions": [{
@@ -98,7 +102,7 @@ fn is_issued(request: &CertificateSigningRequest) -> bool {
         .is_some_and(|it| it.certificate.is_some())
 }
 
-/// How a request differs from that of the kubelet with this name and address.
+/// Describes how a request differs from that of the kubelet with this name and address.
 fn mismatch(spec: &CertificateSigningRequestSpec, node: &str, address: Ipv4Addr) -> Option<String> {
     if !spec.groups.iter().flatten().any(|group| group == NODES) {
         return Some(format!("its user is not in the group {NODES}"));

@@ -29,17 +29,17 @@ pub(super) fn is_evicted_by(pod: &Pod, taints: &[Taint]) -> bool {
     read.map_or(true, |read| read.spec.template.is_evicted_by(taints))
 }
 
-/// Succeeds if the NoExecute taints that a node would get with `place` find no pod to evict. The plan has drained
-/// the node, but a person may have uncordoned it since.
+/// Checks that the new NoExecute taints in `metadata` would evict no pod from the node. The plan has drained the node,
+/// but somebody may have uncordoned it since.
 ///
 /// # Errors
-/// `Busy`: they would evict one.
+/// `Busy`: the taints would evict a pod.
 pub(super) async fn ensure_drained(
     client: &Client,
     node: &Node,
-    place: &NodeMetadata,
+    metadata: &NodeMetadata,
 ) -> Result<(), ApiError> {
-    let (old, mut new) = (evicting_taints_of(node), evicting_taints(&place.taints));
+    let (old, mut new) = (evicting_taints_of(node), evicting_taints(&metadata.taints));
     new.retain(|taint| !old.contains(taint));
     if new.is_empty() {
         return Ok(());

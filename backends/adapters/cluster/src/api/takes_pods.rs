@@ -1,5 +1,5 @@
-//! Waits until a new worker takes pods. Plans drain old nodes as soon as new ones have joined, and
-//! a network plugin may need a minute more on those.
+//! Waits until a new worker accepts pods. Plans drain old nodes as soon as new ones have joined, but the network plugin
+//! may need another minute on the new nodes.
 
 use super::network::has_plugin;
 use super::node_state::node_ready;
@@ -14,10 +14,9 @@ use quorate_node::node_name;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The time between two looks at the node.
-const INTERVAL: Duration = Duration::from_secs(1);
-/// Taints that keep pods away until the node's network works, and a little longer than it is not ready.
-const STARTING: [&str; 3] = [
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Taints that keep pods off a node until its network works, which can be shortly after the node is ready.
+const STARTUP_TAINTS: [&str; 3] = [
     "node.kubernetes.io/not-ready",
     "node.kubernetes.io/network-unavailable",
     "node.cilium.io/agent-not-ready",
@@ -28,8 +27,8 @@ impl<R: JobRunner> ClusterAccess<R> {
     /// whose network plugin is not installed yet, because that may be a later step.
     ///
     /// # Errors
-    /// `Busy`: it cannot after `timeout`. Others as for the API.
-    pub(crate) async fn await_takes_pods(
+    /// `Busy`: the node still accepts no pods after `timeout`. Others as for the API.
+    pub(crate) async fn await_schedulable(
         &self,
         addresses: &PublicAddresses,
         machine: &ResourceId,
@@ -43,31 +42,31 @@ impl<R: JobRunner> ClusterAccess<R> {
         }
         let nodes = ResourceClient::nodes(&client, REQUEST_TIMEOUT);
         let name = node_name(machine);
-        let end = Instant::now() + timeout;
+        let deadline = Instant::now() + timeout;
         loop {
             let node = nodes.find(&name).await?;
-            let Some(reason) = obstacle(node.as_ref()) else {
+            let Some(reason) = unschedulable_reason(node.as_ref()) else {
                 return Ok(());
             };
-            if Instant::now() >= end {
+            if Instant::now() >= deadline {
                 let message = format!(
                     "the node {name} cannot run pods yet, because {reason}: if this persists, \
                      check the network plugin's pod on that node"
                 );
                 return Err(ApiError::new(ErrorClass::Busy, message));
             }
-            tokio::time::sleep(INTERVAL).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 }
 
-/// Why a node takes no pods yet.
-fn obstacle(node: Option<&Node>) -> Option<String> {
+/// Returns the reason why a node does not accept pods yet.
+fn unschedulable_reason(node: Option<&Node>) -> Option<String> {
     let Some(node) = node.filter(|node| node_ready(node) == Some(true)) else {
         return Some("it is not ready".to_owned());
     };
     let mut taints = node.spec.iter().flat_map(|it| it.taints.iter().flatten());
-    let taint = taints.find(|taint| STARTING.contains(&taint.key.as_str()))?;
+    let taint = taints.find(|taint| STARTUP_TAINTS.contains(&taint.key.as_str()))?;
     Some(format!("it has the taint {}", taint.key))
 }
 
@@ -89,7 +88,7 @@ mod tests {
         let (worker, path) = (ResourceId::new("shop/w/1"), "/api/v1/nodes/shop-w-1");
         let wait = |seconds| {
             let timeout = Duration::from_secs(seconds);
-            access.await_takes_pods(&addresses, &worker, timeout)
+            access.await_schedulable(&addresses, &worker, timeout)
         };
         api.node("shop-w-1", "10.88.0.4", json!({}));
         let set = |ready: &str, taint: &str| {
@@ -111,7 +110,7 @@ mod tests {
         assert!(error.detail.contains("agent-not-ready"), "{error}");
 
         let started = async {
-            tokio::time::sleep(INTERVAL / 2).await;
+            tokio::time::sleep(POLL_INTERVAL / 2).await;
             set("True", "of-the-pool");
         };
         assert_eq!(tokio::join!(wait(60), started).0, Ok(()));

@@ -7,7 +7,7 @@ use serde_json::json;
 
 const NODE: &str = "/api/v1/nodes/shop-w-1";
 
-/// A control plane with real etcd, an API server with one worker, and a call about that.
+/// A control plane node with real etcd, an API server with one worker, and a call to drain that worker.
 async fn start_lab() -> (
     TestEtcd,
     FakeApi,
@@ -30,7 +30,7 @@ async fn drain_evicts_pods_in_rounds() {
     }
     for old in [false, true] {
         let (_etcd, api, access, call, worker) = start_lab().await;
-        api.store.lock().unwrap().old = old;
+        api.store.lock().unwrap().is_before_1_22 = old;
         let daemon = json!([{"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "d", "uid": "u",
             "controller": true}]);
         api.pod("web-1", "shop-w-1", json!({}));
@@ -41,7 +41,7 @@ async fn drain_evicts_pods_in_rounds() {
             json!({"metadata": {"ownerReferences": daemon}}),
         );
         api.pod("elsewhere", "shop-w-2", json!({}));
-        api.store.lock().unwrap().guarded = vec!["db-1".to_owned()];
+        api.store.lock().unwrap().protected_pods = vec!["db-1".to_owned()];
 
         let error = access.drain(&call, &worker).await.unwrap_err();
         assert_eq!(error.class, ErrorClass::Busy, "{error}");
@@ -57,7 +57,7 @@ async fn drain_evicts_pods_in_rounds() {
             "the pod is evicted"
         );
 
-        api.store.lock().unwrap().guarded.clear();
+        api.store.lock().unwrap().protected_pods.clear();
         let error = access.drain(&call, &worker).await.unwrap_err();
         assert_eq!(
             error.class,
@@ -69,13 +69,13 @@ async fn drain_evicts_pods_in_rounds() {
             let path = format!("/api/v1/namespaces/default/pods/{pod}");
             assert!(api.get(&path).is_some(), "{pod} stays");
         }
-        let place = quorate_model::resource::NodeMetadata {
+        let metadata = quorate_model::resource::NodeMetadata {
             labels: Vec::new(),
             annotations: Vec::new(),
             taints: Vec::new(),
         };
         access
-            .label(&call.addresses, &worker, &place)
+            .label(&call.addresses, &worker, &metadata)
             .await
             .unwrap();
         let node = api.get(NODE).unwrap();
@@ -89,13 +89,13 @@ async fn drain_evicts_pods_in_rounds() {
 
 #[tokio::test]
 #[ignore = "needs etcd"]
-async fn drain_does_not_wait_for_pods_of_a_silent_node() {
+async fn drain_does_not_wait_for_pods_of_an_unreachable_node() {
     if !TestEtcd::is_available() {
         return;
     }
     let (_etcd, api, access, call, worker) = start_lab().await;
-    let going = json!({"metadata": {"deletionTimestamp": "2026-11-22T15:44:00Z"}});
-    api.pod("web-1", "shop-w-1", going);
+    let terminating = json!({"metadata": {"deletionTimestamp": "2026-11-22T15:44:00Z"}});
+    api.pod("web-1", "shop-w-1", terminating);
     let error = access.drain(&call, &worker).await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Busy, "{error}");
     let mut node = api.get(NODE).unwrap();
@@ -124,9 +124,9 @@ async fn pods_are_spread_again_after_a_drain() {
         });
         api.pod(name, "shop-w-2", more);
     }
-    api.store.lock().unwrap().guarded = vec!["db-1".to_owned()];
+    api.store.lock().unwrap().protected_pods = vec!["db-1".to_owned()];
     let client = access.api(&call.addresses).await.unwrap();
-    let again = super::returns::spread_again(&client, &["db", "web"], "shop-w-1");
+    let again = super::rebalance::spread_again(&client, &["db", "web"], "shop-w-1");
     again.await.unwrap();
     let left = ["web-1", "web-2", "db-1", "db-2"].map(|name| {
         let path = format!("/api/v1/namespaces/default/pods/{name}");
@@ -142,13 +142,13 @@ async fn node_is_labelled_and_deleted() {
         return;
     }
     let (_etcd, api, access, call, worker) = start_lab().await;
-    let place = quorate_model::resource::NodeMetadata {
+    let metadata = quorate_model::resource::NodeMetadata {
         labels: vec![("quorate.dev/provider".to_owned(), "own".to_owned())],
         annotations: Vec::new(),
         taints: Vec::new(),
     };
     access
-        .label(&call.addresses, &worker, &place)
+        .label(&call.addresses, &worker, &metadata)
         .await
         .unwrap();
     let labels = &api.get(NODE).unwrap()["metadata"]["labels"];
@@ -156,7 +156,7 @@ async fn node_is_labelled_and_deleted() {
     assert_eq!(*labels, expected);
     let before = api.store.lock().unwrap().bodies.len();
     access
-        .label(&call.addresses, &worker, &place)
+        .label(&call.addresses, &worker, &metadata)
         .await
         .unwrap();
     assert_eq!(
@@ -166,7 +166,7 @@ async fn node_is_labelled_and_deleted() {
     );
     let nobody = ResourceId::new("shop/w/7");
     let error = access
-        .label(&call.addresses, &nobody, &place)
+        .label(&call.addresses, &nobody, &metadata)
         .await
         .unwrap_err();
     assert_eq!(error.class, ErrorClass::Busy, "{error}");
@@ -208,6 +208,6 @@ async fn delete_token_removes_only_that_token() {
         assert_eq!(api.get(&path("abcdef")), None);
         assert!(api.get(&path("fedcba")).is_some());
     }
-    let asked = api.store.lock().unwrap().asked.join("\n");
-    assert!(!asked.contains("0123456789abcdef"), "{asked}");
+    let requests = api.store.lock().unwrap().requests.join("\n");
+    assert!(!requests.contains("0123456789abcdef"), "{requests}");
 }

@@ -9,14 +9,13 @@ use quorate_hosts::JobRunner;
 use quorate_model::call::ApiError;
 use std::time::Duration;
 
-/// The limit for one request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
-/// The limit with the search for an API server.
+/// The total timeout, including the search for an API server.
 const DELETE_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Deletes a token, with which others could join for the rest of its half an hour. That it ends by
-    /// itself then makes a failure no error of the join.
+    /// Deletes a token, with which others could join for the rest of its 30-minute lifetime. Because the token expires
+    /// anyway, a failure here does not fail the join.
     pub(crate) async fn delete_token(&self, addresses: &PublicAddresses, token: &str) {
         let deleted = self.try_delete_token(addresses, token);
         match tokio::time::timeout(DELETE_TIMEOUT, deleted).await {

@@ -1,6 +1,5 @@
-//! A client of etcd's JSON gateway, which has the gRPC requests as `POST` with JSON. Numbers of 64
-//! bits are text. The paths are those of etcd 3.4 and newer
-//! (<https://etcd.io/docs/v3.6/dev-guide/api_grpc_gateway/>).
+//! A client of etcd's JSON gateway, which exposes the gRPC requests as `POST` with JSON. 64-bit numbers are strings.
+//! The paths are those of etcd 3.4 and newer (<https://etcd.io/docs/v3.6/dev-guide/api_grpc_gateway/>).
 //!
 //! Talks to one member and does not know the cluster.
 
@@ -24,20 +23,20 @@ use std::net::SocketAddrV4;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// The limit for a change. etcd's own is 7 s (`ReqTimeout` in `server/config`).
+/// The timeout of a change. etcd's own timeout is 7 s (`ReqTimeout` in `server/config`).
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(12);
 
-/// The longest answer that is read. The longest of all, the metrics, have less than a megabyte.
-const MAX_ANSWER_BYTES: usize = 16 << 20;
+/// The size limit of a response. The largest response, the metrics, is under a megabyte.
+const MAX_RESPONSE_BYTES: usize = 16 << 20;
 
 /// The gateway of one member, reached through a tunnel.
 #[derive(Debug, Clone)]
 pub(crate) struct EtcdGateway {
     client: reqwest::Client,
-    /// The member's address, which its certificate has.
+    /// The member's address, which is listed in its certificate.
     to: SocketAddrV4,
     pub(super) via: ResourceId,
-    /// Kept open as long as this value.
+    /// Keeps the tunnel open for the lifetime of the gateway.
     _tunnel: Arc<SshTunnel>,
 }
 
@@ -77,9 +76,9 @@ impl EtcdGateway {
     /// All members. etcd 3.5 and newer confirm the list with a quorum; older ones ignore that
     /// option.
     pub(crate) async fn members(&self, limit: Duration) -> Result<Vec<ListedMember>, EtcdError> {
-        let wish = json!({"linearizable": true});
-        let answer: MemberList = self.post("cluster/member/list", &wish, limit).await?;
-        Ok(answer.members)
+        let request = json!({"linearizable": true});
+        let response: MemberList = self.post("cluster/member/list", &request, limit).await?;
+        Ok(response.members)
     }
 
     pub(crate) async fn status(&self, limit: Duration) -> Result<MemberStatus, EtcdError> {
@@ -108,38 +107,38 @@ impl EtcdGateway {
             .map(drop)
     }
 
-    /// Reads a path that answers with plain text.
+    /// Reads a path that responds with plain text.
     pub(crate) async fn text(&self, path: &str, limit: Duration) -> Result<String, EtcdError> {
         let url = format!("https://{}/{path}", self.to);
-        let begun = Instant::now();
-        let answer = self.client.get(url).timeout(limit).send().await;
-        let answer = answer.map_err(|error| self.transport_error(&error));
-        self.log(path, begun, answer.as_ref().err());
-        let bytes = self.read(answer?).await?;
+        let started = Instant::now();
+        let response = self.client.get(url).timeout(limit).send().await;
+        let response = response.map_err(|error| self.transport_error(&error));
+        self.log(path, started, response.as_ref().err());
+        let bytes = self.read(response?).await?;
         Ok(String::from_utf8_lossy(&bytes).into_owned())
     }
 
-    /// Reads an answer up to a limit.
-    async fn read(&self, mut answer: reqwest::Response) -> Result<Vec<u8>, EtcdError> {
+    /// Reads a response body of up to `MAX_RESPONSE_BYTES`.
+    async fn read(&self, mut response: reqwest::Response) -> Result<Vec<u8>, EtcdError> {
         let mut bytes = Vec::new();
         loop {
-            let chunk = answer.chunk().await;
+            let chunk = response.chunk().await;
             let chunk = chunk.map_err(|error| self.transport_error(&error))?;
             let Some(chunk) = chunk else {
                 return Ok(bytes);
             };
-            if bytes.len() + chunk.len() > MAX_ANSWER_BYTES {
+            if bytes.len() + chunk.len() > MAX_RESPONSE_BYTES {
                 let text = format!("{}: its response is too long", self.to);
-                return Err(EtcdError::NoAnswer(text));
+                return Err(EtcdError::NoResponse(text));
             }
             bytes.extend_from_slice(&chunk);
         }
     }
 
-    /// Logs a request and its answer.
-    fn log(&self, request: &str, begun: Instant, error: Option<&EtcdError>) {
+    /// Logs a request and its outcome.
+    fn log(&self, request: &str, started: Instant, error: Option<&EtcdError>) {
         let answer = error.map_or("ok".to_owned(), ToString::to_string);
-        let ms = begun.elapsed().as_millis() as u64;
+        let ms = started.elapsed().as_millis() as u64;
         tracing::debug!(member = %self.to, via = %self.via, request, answer, ms, "etcd");
     }
 
@@ -149,25 +148,25 @@ impl EtcdGateway {
         body: &Value,
         limit: Duration,
     ) -> Result<T, EtcdError> {
-        let answer = self.open(path, body, Some(limit)).await?;
-        let bytes = self.read(answer).await?;
+        let response = self.open(path, body, Some(limit)).await?;
+        let bytes = self.read(response).await?;
         let text = String::from_utf8_lossy(&bytes);
         tracing::trace!(member = %self.to, request = path, %text, "etcd's response");
         serde_json::from_slice(&bytes)
-            .map_err(|error| EtcdError::NoAnswer(format!("{}: {error}", self.to)))
+            .map_err(|error| EtcdError::NoResponse(format!("{}: {error}", self.to)))
     }
 
-    /// Sends a request and returns the response, if that is a success. Its body is still unread.
+    /// Sends a request and returns the response if it is successful. The body is not read yet.
     pub(super) async fn open(
         &self,
         path: &str,
         body: &Value,
         limit: Option<Duration>,
     ) -> Result<reqwest::Response, EtcdError> {
-        let begun = Instant::now();
-        let answer = self.send(path, body, limit).await;
-        self.log(path, begun, answer.as_ref().err());
-        answer
+        let started = Instant::now();
+        let response = self.send(path, body, limit).await;
+        self.log(path, started, response.as_ref().err());
+        response
     }
 
     async fn send(
@@ -181,15 +180,15 @@ impl EtcdGateway {
         if let Some(limit) = limit {
             request = request.timeout(limit);
         }
-        let answer = request
+        let response = request
             .send()
             .await
             .map_err(|error| self.transport_error(&error))?;
-        let http = answer.status();
+        let http = response.status();
         if http.is_success() {
-            return Ok(answer);
+            return Ok(response);
         }
-        let text = self.read(answer).await?;
+        let text = self.read(response).await?;
         let refusal: Option<GatewayError> = serde_json::from_slice(&text).ok();
         let refusal = refusal.unwrap_or(GatewayError {
             code: 2,
@@ -210,7 +209,7 @@ impl EtcdGateway {
         if error.is_connect() {
             EtcdError::NotSent(text)
         } else {
-            EtcdError::NoAnswer(text)
+            EtcdError::NoResponse(text)
         }
     }
 }

@@ -1,45 +1,45 @@
-//! Remembers since when each member answers. Like etcd, Quorate counts a member as healthy when it
-//! has answered for 5 s without a break (`HealthInterval`, `server/etcdserver/server.go`).
+//! Tracks how long each member has been responding. Like etcd, Quorate counts a member as healthy once it has responded
+//! continuously for 5 s (`HealthInterval`, `server/etcdserver/server.go`).
 //!
-//! At the first observation there is no history. Then a member counts at once if the asked member
-//! has an active stream to it (`etcd_network_active_peers`). For a member that has never answered, the time with
-//! such a stream counts, as it does for etcd. A member that does not answer is never healthy.
+//! The first observation has no history, so a member counts immediately if the queried member has an active stream to
+//! it (`etcd_network_active_peers`). For a member that has never responded, the time with such a stream counts, as it
+//! does for etcd. A member that does not respond is never healthy.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-/// How long a member has to answer without a break.
+/// How long a member must respond continuously.
 const HEALTH_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Since when each member answers.
+/// The time since which each member has been responding.
 #[derive(Debug, Default)]
 pub(crate) struct HealthySince {
-    begun: bool,
+    has_observed: bool,
     since: BTreeMap<u64, Instant>,
-    /// The members that have answered at some time.
-    known: BTreeSet<u64>,
+    /// The members that have responded at least once.
+    has_responded: BTreeSet<u64>,
 }
 
 impl HealthySince {
-    /// Whether there was no observation yet.
+    /// Whether there has been no observation yet.
     pub(crate) fn is_new(&self) -> bool {
-        !self.begun
+        !self.has_observed
     }
 
-    /// Adds an observation: the members that answer, and those that the asked member has a stream
-    /// to. Returns the healthy ones.
+    /// Records an observation: the members that respond, and those to which the queried member has a stream. Returns
+    /// the healthy members.
     pub(crate) fn update(
         &mut self,
         now: Instant,
-        answering: &BTreeSet<u64>,
+        responding: &BTreeSet<u64>,
         connected: &BTreeSet<u64>,
     ) -> BTreeSet<u64> {
-        let first = !std::mem::replace(&mut self.begun, true);
-        self.known.extend(answering);
-        let present = answering | &(connected - &self.known);
+        let first = !std::mem::replace(&mut self.has_observed, true);
+        self.has_responded.extend(responding);
+        let present = responding | &(connected - &self.has_responded);
         self.since.retain(|id, _| present.contains(id));
         for id in &present {
-            let settled = first && connected.contains(id) && answering.contains(id);
+            let settled = first && connected.contains(id) && responding.contains(id);
             let since = if settled {
                 now.checked_sub(HEALTH_INTERVAL).unwrap_or(now)
             } else {
@@ -48,13 +48,14 @@ impl HealthySince {
             self.since.entry(*id).or_insert(since);
         }
         let settled = |(id, since): (&u64, &Instant)| {
-            (answering.contains(id) && now.duration_since(*since) >= HEALTH_INTERVAL).then_some(*id)
+            (responding.contains(id) && now.duration_since(*since) >= HEALTH_INTERVAL)
+                .then_some(*id)
         };
         self.since.iter().filter_map(settled).collect()
     }
 }
 
-/// The members that a member has an active stream to, from its metrics.
+/// Parses a member's metrics, and returns the peers to which it has an active stream.
 pub(crate) fn active_peers(metrics: &str) -> BTreeSet<u64> {
     let peer = |line: &str| {
         let rest = line.strip_prefix("etcd_network_active_peers{")?;
@@ -78,48 +79,54 @@ mod tests {
 
     #[test]
     fn first_update_trusts_active_peers() {
-        let mut sight = HealthySince::default();
-        assert!(sight.is_new());
+        let mut tracker = HealthySince::default();
+        assert!(tracker.is_new());
         let now = Instant::now() + Duration::from_secs(60);
-        assert_eq!(sight.update(now, &set(&[1, 2]), &set(&[1, 3])), set(&[1]));
-        assert!(!sight.is_new());
+        assert_eq!(tracker.update(now, &set(&[1, 2]), &set(&[1, 3])), set(&[1]));
+        assert!(!tracker.is_new());
         let later = now + Duration::from_secs(5);
-        assert_eq!(sight.update(later, &set(&[1, 2]), &set(&[])), set(&[1, 2]));
-    }
-
-    #[test]
-    fn update_counts_members_after_the_health_interval() {
-        let mut sight = HealthySince::default();
-        let start = Instant::now() + Duration::from_secs(60);
-        let at = |s: u64| start + Duration::from_secs(s);
-        sight.update(at(0), &set(&[1]), &set(&[1]));
-        let connected = set(&[1, 2]);
-        assert_eq!(sight.update(at(1), &set(&[1, 2]), &connected), set(&[1]));
-        assert_eq!(sight.update(at(5), &set(&[1, 2]), &connected), set(&[1]));
-        assert_eq!(sight.update(at(6), &set(&[1, 2]), &connected), set(&[1, 2]));
         assert_eq!(
-            sight.update(at(7), &set(&[1]), &connected),
-            set(&[1]),
-            "it is away"
-        );
-        assert_eq!(sight.update(at(8), &set(&[1, 2]), &connected), set(&[1]));
-        assert_eq!(
-            sight.update(at(13), &set(&[1, 2]), &connected),
+            tracker.update(later, &set(&[1, 2]), &set(&[])),
             set(&[1, 2])
         );
     }
 
     #[test]
-    fn a_new_member_counts_from_its_connection_once_it_answers() {
-        let mut sight = HealthySince::default();
+    fn update_counts_members_after_the_health_interval() {
+        let mut tracker = HealthySince::default();
         let start = Instant::now() + Duration::from_secs(60);
         let at = |s: u64| start + Duration::from_secs(s);
-        sight.update(at(0), &set(&[1]), &set(&[1]));
-        sight.update(at(1), &set(&[1]), &set(&[2, 3]));
-        assert_eq!(sight.update(at(7), &set(&[1]), &set(&[2])), set(&[1]));
-        // The third one has lost its connection in between.
+        tracker.update(at(0), &set(&[1]), &set(&[1]));
+        let connected = set(&[1, 2]);
+        assert_eq!(tracker.update(at(1), &set(&[1, 2]), &connected), set(&[1]));
+        assert_eq!(tracker.update(at(5), &set(&[1, 2]), &connected), set(&[1]));
         assert_eq!(
-            sight.update(at(8), &set(&[1, 2, 3]), &set(&[])),
+            tracker.update(at(6), &set(&[1, 2]), &connected),
+            set(&[1, 2])
+        );
+        assert_eq!(
+            tracker.update(at(7), &set(&[1]), &connected),
+            set(&[1]),
+            "it is away"
+        );
+        assert_eq!(tracker.update(at(8), &set(&[1, 2]), &connected), set(&[1]));
+        assert_eq!(
+            tracker.update(at(13), &set(&[1, 2]), &connected),
+            set(&[1, 2])
+        );
+    }
+
+    #[test]
+    fn a_new_member_counts_from_its_connection_once_it_responds() {
+        let mut tracker = HealthySince::default();
+        let start = Instant::now() + Duration::from_secs(60);
+        let at = |s: u64| start + Duration::from_secs(s);
+        tracker.update(at(0), &set(&[1]), &set(&[1]));
+        tracker.update(at(1), &set(&[1]), &set(&[2, 3]));
+        assert_eq!(tracker.update(at(7), &set(&[1]), &set(&[2])), set(&[1]));
+        // Member 3 has lost its connection in between.
+        assert_eq!(
+            tracker.update(at(8), &set(&[1, 2, 3]), &set(&[])),
             set(&[1, 2])
         );
     }

@@ -1,5 +1,5 @@
-//! Changes of etcd's membership. If etcd refuses one, the error is [`ErrorClass::Refused`] with
-//! etcd's own message. A change that was made before counts as done.
+//! Changes of etcd's membership. If etcd refuses one, the error is [`ErrorClass::Refused`] with etcd's own message. A
+//! change that has already been made counts as done.
 
 use super::observe::{MachinesByAddress, ObservedMembers, machine_of};
 use super::snapshot::ChangeAttempt;
@@ -34,8 +34,9 @@ impl<R: JobRunner> ClusterAccess<R> {
         if !member.learner {
             return Ok(Reply::Done);
         }
-        let attempt = self.attempt(Verb::Promote, member.id);
-        self.snapshot_before(&gateway, addresses, attempt).await?;
+        let attempt = self.record_attempt(Verb::Promote, member.id);
+        self.snapshot_before_change(&gateway, addresses, attempt)
+            .await?;
         match gateway.promote(member.id).await {
             Ok(()) => Ok(Reply::Done),
             Err(refusal) if is_voter(&refusal) => Ok(Reply::Done),
@@ -87,10 +88,10 @@ impl<R: JobRunner> ClusterAccess<R> {
         }
     }
 
-    /// Removes a machine's member, through another member. It is no error if there is none.
+    /// Removes a machine's member, through another member. Succeeds if the machine has no member.
     ///
     /// # Errors
-    /// `Refused`: etcd refuses. `Retryable`: no other control plane answers.
+    /// `Refused`: etcd refuses. `Retryable`: no other control plane node responds.
     pub(crate) async fn remove_member(&self, call: &Call, machine: &ResourceId) -> CallResult {
         self.forget_route_on_error(self.remove_machine(&call.addresses, machine).await)
     }
@@ -106,16 +107,16 @@ impl<R: JobRunner> ClusterAccess<R> {
         let Some(member) = self.member_of(machine, &members, addresses).await? else {
             return Ok(Reply::Done);
         };
-        let attempt = self.attempt(Verb::RemoveMember, member.id);
+        let attempt = self.record_attempt(Verb::RemoveMember, member.id);
         self.remove_with_snapshot(&gateway, addresses, member, attempt)
             .await?;
         Ok(Reply::Done)
     }
 
-    /// Removes a machine's member if it has no vote, which an interrupted join leaves behind. A
-    /// member that never started keeps etcd from accepting another one. One that has started would
-    /// be used again by kubeadm, but cannot start without its former data.
-    pub(crate) async fn remove_voteless(
+    /// Removes a machine's non-voting member, which an interrupted join leaves behind. A member that never started
+    /// prevents etcd from accepting another one. A member that has started would be reused by kubeadm, but cannot start
+    /// without its former data.
+    pub(crate) async fn remove_non_voter(
         &self,
         addresses: &PublicAddresses,
         machine: &ResourceId,
@@ -123,20 +124,20 @@ impl<R: JobRunner> ClusterAccess<R> {
         let route = self.route(addresses, Some(machine)).await?;
         let gateway = self.local_etcd(&route, addresses).await?;
         let members = list_members(&gateway).await?;
-        let voteless = |member: &ListedMember| member.learner || member.name.is_empty();
-        if !members.iter().any(voteless) {
+        let is_non_voter = |member: &ListedMember| member.learner || member.name.is_empty();
+        if !members.iter().any(is_non_voter) {
             return Ok(());
         }
         let machines = self
             .kubernetes(addresses, Scope::WithoutData)
             .await?
             .mesh_addresses;
-        let theirs = |member: &&ListedMember| {
-            voteless(member) && machine_of(self.cluster(), member, &machines) == *machine
+        let is_leftover = |member: &&ListedMember| {
+            is_non_voter(member) && machine_of(self.cluster(), member, &machines) == *machine
         };
-        // The join is tried again, and each attempt leaves a member with another id.
-        let attempt = ChangeAttempt::Again;
-        match members.iter().find(theirs) {
+        // The join is retried, and each attempt leaves a member with a new ID.
+        let attempt = ChangeAttempt::Retry;
+        match members.iter().find(is_leftover) {
             Some(member) => {
                 self.remove_with_snapshot(&gateway, addresses, member, attempt)
                     .await
@@ -152,15 +153,16 @@ impl<R: JobRunner> ClusterAccess<R> {
         member: &ListedMember,
         attempt: ChangeAttempt,
     ) -> Result<(), ApiError> {
-        let asked = gateway
+        let status = gateway
             .status(STATUS_TIMEOUT)
             .await
             .map_err(|e| e.api_error(false))?;
-        if asked.header.member_id == member.id {
+        if status.header.member_id == member.id {
             let message = "the only etcd member that responds is the one to be removed";
             return Err(ApiError::new(ErrorClass::Retryable, message));
         }
-        self.snapshot_before(gateway, addresses, attempt).await?;
+        self.snapshot_before_change(gateway, addresses, attempt)
+            .await?;
         match gateway.remove(member.id).await {
             Ok(()) => Ok(()),
             Err(refusal) if refusal.is_absent() => Ok(()),
@@ -168,7 +170,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         }
     }
 
-    /// A route through another machine; through this one if no other answers.
+    /// Returns a route through another machine, or through `machine` if no other responds.
     async fn other_route(
         &self,
         addresses: &PublicAddresses,
@@ -188,21 +190,24 @@ impl<R: JobRunner> ClusterAccess<R> {
         members: &'a [ListedMember],
         addresses: &PublicAddresses,
     ) -> Result<Option<&'a ListedMember>, ApiError> {
-        let on = |machines: &MachinesByAddress| {
-            let theirs = |m: &&'a ListedMember| machine_of(self.cluster(), m, machines) == *machine;
-            let mut theirs: Vec<_> = members.iter().filter(theirs).collect();
-            // Prefer a member without a vote: losing it changes no quorum.
-            theirs.sort_by_key(|member| (!member.learner, member.id));
-            theirs.first().copied()
+        let find_member = |machines: &MachinesByAddress| {
+            let on_machine =
+                |m: &&'a ListedMember| machine_of(self.cluster(), m, machines) == *machine;
+            let mut on_machine: Vec<_> = members.iter().filter(on_machine).collect();
+            // Prefer a learner, because losing it does not affect the quorum.
+            on_machine.sort_by_key(|member| (!member.learner, member.id));
+            on_machine.first().copied()
         };
-        let found = on(&MachinesByAddress::new());
+        let found = find_member(&MachinesByAddress::new());
         if found.is_some() || members.iter().all(|member| !member.name.is_empty()) {
             return Ok(found);
         }
-        Ok(on(&self
-            .kubernetes(addresses, Scope::WithoutData)
-            .await?
-            .mesh_addresses))
+        Ok(find_member(
+            &self
+                .kubernetes(addresses, Scope::WithoutData)
+                .await?
+                .mesh_addresses,
+        ))
     }
 }
 
@@ -228,10 +233,13 @@ fn is_voter(refusal: &EtcdError) -> bool {
     message.ends_with("can only promote a learner member")
 }
 
-/// The voter with the longest log; among equals the one with the smallest id.
+/// Returns the voter with the longest log. Ties go to the smallest ID.
 fn successor(membership: &ObservedMembers, leader: u64) -> Option<u64> {
     let voters = membership.members.iter().filter(|member| !member.learner);
-    let able = voters.filter(|member| member.id != leader && membership.is_answering(member.id));
+    let candidates =
+        voters.filter(|member| member.id != leader && membership.is_responding(member.id));
     let rank = |id: u64| (membership.statuses[&id].index, std::cmp::Reverse(id));
-    able.map(|member| member.id).max_by_key(|id| rank(*id))
+    candidates
+        .map(|member| member.id)
+        .max_by_key(|id| rank(*id))
 }

@@ -1,8 +1,8 @@
-//! Which keys for encryption at rest the values in a snapshot need. Does not have the keys.
+//! Finds the names of the encryption-at-rest keys that the values in a snapshot need. Does not know the keys.
 //!
-//! A snapshot is a file of bbolt: pages that form B+ trees. The tree `key` has a message `KeyValue` for
-//! each revision, oldest first. Old revisions and free pages may name keys that no value needs any
-//! more, so it is not enough to search the file for names.
+//! A snapshot is a bbolt file, whose pages form B+ trees. The bucket `key` has a `KeyValue` message for each revision,
+//! oldest first. Old revisions and free pages may name keys that no value needs any more, so searching the file for key
+//! names is not enough.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -10,17 +10,17 @@ use std::io;
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
-/// What an API server writes before an encrypted value. The name of the key and a colon follow.
-const ENCRYPTED: &[u8] = b"k8s:enc:secretbox:v1:";
-/// Bytes at the beginning of a page, and of each element after that.
-const HEAD: usize = 16;
+/// The prefix that an API server writes before an encrypted value. The key's name and a colon follow.
+const ENCRYPTED_PREFIX: &[u8] = b"k8s:enc:secretbox:v1:";
+/// The size of a page header, and of each element after it.
+const HEADER_BYTES: usize = 16;
 const BRANCH: u64 = 1;
 const LEAF: u64 = 2;
 const MAGIC: u64 = 0xED0C_DAED;
-/// More than the largest database of etcd has.
+/// A tree depth that even the largest etcd database does not reach.
 const LEVELS_MAX: u32 = 32;
 
-/// The names of the keys.
+/// Returns the names of the keys that the snapshot's current values are encrypted with.
 ///
 /// # Errors
 /// If the file cannot be read, or is not a database of etcd.
@@ -50,13 +50,13 @@ pub(crate) fn needed_keys(snapshot: &Path) -> io::Result<BTreeSet<String>> {
     let bucket = bucket.ok_or_else(damaged)?;
     let tree = match number(&bucket, 0, 8)? {
         // A small tree has no page of its own.
-        0 => bucket.get(HEAD..).ok_or_else(damaged)?.to_vec(),
+        0 => bucket.get(HEADER_BYTES..).ok_or_else(damaged)?.to_vec(),
         page => database.page(page)?,
     };
     let mut encrypted = BTreeMap::new();
     database.walk(&tree, LEVELS_MAX, &mut |_, revision| {
         let name = field(revision, 1).ok_or_else(damaged)?;
-        // A deleted value has a last revision with nothing but its name.
+        // The last revision of a deleted value contains only its name.
         match field(revision, 5).and_then(key_of) {
             Some(key) => encrypted.insert(name.to_vec(), key),
             None => encrypted.remove(name),
@@ -73,18 +73,18 @@ fn damaged() -> io::Error {
 struct Database {
     file: File,
     page_bytes: u64,
-    /// So many pages can be left. Those of a damaged file may form a circle.
+    /// The number of pages that may still be read. This stops cycles in a corrupt file.
     unread: u64,
 }
 
-/// Takes key and value of an entry.
+/// A callback for the key and value of an entry.
 type EntryReader<'a> = dyn FnMut(&[u8], &[u8]) -> io::Result<()> + 'a;
 
 impl Database {
-    /// Reads a page, and those that continue it.
+    /// Reads a page and its overflow pages.
     fn page(&mut self, at: u64) -> io::Result<Vec<u8>> {
         let start = at.checked_mul(self.page_bytes).ok_or_else(damaged)?;
-        let mut head = [0; HEAD];
+        let mut head = [0; HEADER_BYTES];
         self.file.read_exact_at(&mut head, start)?;
         let pages = number(&head, 12, 4)? + 1;
         self.unread = self.unread.checked_sub(pages).ok_or_else(damaged)?;
@@ -93,21 +93,21 @@ impl Database {
         Ok(page)
     }
 
-    /// Passes on key and value of all entries below a page, in their order.
-    fn walk(&mut self, page: &[u8], levels: u32, each: &mut EntryReader<'_>) -> io::Result<()> {
+    /// Calls `visit` with the key and value of every entry below a page, in order.
+    fn walk(&mut self, page: &[u8], levels: u32, visit: &mut EntryReader<'_>) -> io::Result<()> {
         let levels = levels.checked_sub(1).ok_or_else(damaged)?;
         let (kind, count) = (number(page, 8, 2)?, number(page, 10, 2)? as usize);
-        for element in (0..count).map(|index| HEAD + index * 16) {
+        for element in (0..count).map(|index| HEADER_BYTES + index * 16) {
             match kind {
                 BRANCH => {
                     let below = self.page(number(page, element + 8, 8)?)?;
-                    self.walk(&below, levels, each)?;
+                    self.walk(&below, levels, visit)?;
                 }
                 LEAF => {
                     let start = element + number(page, element + 4, 4)? as usize;
                     let key = number(page, element + 8, 4)? as usize;
                     let value = number(page, element + 12, 4)? as usize;
-                    each(bytes(page, start, key)?, bytes(page, start + key, value)?)?;
+                    visit(bytes(page, start, key)?, bytes(page, start + key, value)?)?;
                 }
                 _ => return Err(damaged()),
             }
@@ -121,14 +121,14 @@ fn bytes(all: &[u8], start: usize, length: usize) -> io::Result<&[u8]> {
     found.ok_or_else(damaged)
 }
 
-/// A number of up to eight bytes.
+/// Reads a little-endian number of up to eight bytes.
 fn number(all: &[u8], start: usize, length: usize) -> io::Result<u64> {
     let digits = bytes(all, start, length)?.iter().rev();
     Ok(digits.fold(0, |sum, byte| (sum << 8) | u64::from(*byte)))
 }
 
-/// A field with bytes of a message in protocol buffers.
-fn field(mut message: &[u8], wanted: u64) -> Option<&[u8]> {
+/// Finds a length-delimited field in a protobuf message.
+fn field(mut message: &[u8], field_number: u64) -> Option<&[u8]> {
     while !message.is_empty() {
         let tag = varint(&mut message)?;
         let value = varint(&mut message)?;
@@ -136,7 +136,7 @@ fn field(mut message: &[u8], wanted: u64) -> Option<&[u8]> {
             0 => {}
             2 => {
                 let (found, rest) = message.split_at_checked(value as usize)?;
-                if tag >> 3 == wanted {
+                if tag >> 3 == field_number {
                     return Some(found);
                 }
                 message = rest;
@@ -147,7 +147,7 @@ fn field(mut message: &[u8], wanted: u64) -> Option<&[u8]> {
     None
 }
 
-/// Takes a number from the beginning of a message.
+/// Consumes a varint from the start of `message`.
 fn varint(message: &mut &[u8]) -> Option<u64> {
     let mut value = 0;
     for shift in (0..64).step_by(7) {
@@ -163,7 +163,7 @@ fn varint(message: &mut &[u8]) -> Option<u64> {
 
 /// The name of the key with which a value is encrypted.
 fn key_of(value: &[u8]) -> Option<String> {
-    let named = value.strip_prefix(ENCRYPTED)?;
+    let named = value.strip_prefix(ENCRYPTED_PREFIX)?;
     let end = named.iter().position(|byte| *byte == b':')?;
     Some(String::from_utf8_lossy(&named[..end]).into_owned())
 }

@@ -1,4 +1,4 @@
-//! Observes a cluster through one control plane: members of etcd, nodes and pods.
+//! Observes a cluster through one control plane node: etcd members, nodes and pods.
 
 use super::healthy_since::active_peers;
 use super::{EtcdGateway, ListedMember, MemberStatus, STATUS_TIMEOUT};
@@ -13,8 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::time::{Duration, Instant};
 
-/// If Kubernetes takes longer than this to answer, the members are read again.
-const MEMBERS_RECENT: Duration = Duration::from_secs(2);
+/// If Kubernetes takes longer than this to respond, the members are read again.
+const MEMBERS_MAX_AGE: Duration = Duration::from_secs(2);
 
 /// The machine of each mesh address.
 pub(super) type MachinesByAddress = BTreeMap<Ipv4Addr, ResourceId>;
@@ -22,37 +22,37 @@ pub(super) type MachinesByAddress = BTreeMap<Ipv4Addr, ResourceId>;
 /// The members of etcd and their statuses.
 pub(super) struct ObservedMembers {
     pub(super) members: Vec<ListedMember>,
-    /// By id; only members that answer.
+    /// The statuses of the members that respond, by member ID.
     pub(super) statuses: BTreeMap<u64, MemberStatus>,
-    /// The member that was asked for the list.
+    /// The member that returned the list.
     pub(super) local: u64,
-    /// The leader according to that member.
+    /// The leader according to the `local` member.
     pub(super) leader: u64,
 }
 
 impl ObservedMembers {
-    /// Whether a member answers, follows the same leader, and reports no error of its own.
-    pub(super) fn is_answering(&self, id: u64) -> bool {
-        let own = |error: &String| {
+    /// Whether a member responds, follows the same leader, and reports no error of its own.
+    pub(super) fn is_responding(&self, id: u64) -> bool {
+        let is_own = |error: &String| {
             // Every member lists the alarms of all members, with their ids.
             !error.contains("alarm:") || error.contains(&format!("memberID:{id} "))
         };
         self.statuses
             .get(&id)
-            .is_some_and(|status| status.leader == self.leader && !status.errors.iter().any(own))
+            .is_some_and(|status| status.leader == self.leader && !status.errors.iter().any(is_own))
     }
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Observes members of etcd and their health, and nodes without their pods.
+    /// Observes etcd's members and their health, and nodes without their pods.
     ///
     /// # Errors
-    /// `Retryable`: no control plane answers, or etcd has no leader.
+    /// `Retryable`: no control plane node responds, or etcd has no leader.
     pub(crate) async fn observe(&self, call: &Call) -> Result<ClusterView, ApiError> {
         self.observe_in(call, Scope::WithoutData).await
     }
 
-    /// The same with the data of the cluster, and with its pods if the call asks for them.
+    /// Like [`Self::observe`], but also reads the cluster's data, and its pods if the call requests them.
     pub(crate) async fn observe_with_data(&self, call: &Call) -> Result<ClusterView, ApiError> {
         let scope = if call.reads_pods() {
             Scope::WithPods
@@ -63,10 +63,10 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 
     async fn observe_in(&self, call: &Call, scope: Scope) -> Result<ClusterView, ApiError> {
-        let remembered = self.has_cached_route();
+        let used_cached_route = self.has_cached_route();
         match self.forget_route_on_error(Box::pin(self.observe_once(call, scope)).await) {
             // The cached route may be the cause: try once more with a new one.
-            Err(error) if remembered && error.class == ErrorClass::Retryable => {
+            Err(error) if used_cached_route && error.class == ErrorClass::Retryable => {
                 self.forget_route_on_error(Box::pin(self.observe_once(call, scope)).await)
             }
             seen => seen,
@@ -76,15 +76,15 @@ impl<R: JobRunner> ClusterAccess<R> {
     async fn observe_once(&self, call: &Call, scope: Scope) -> Result<ClusterView, ApiError> {
         let addresses = &call.addresses;
         let route = self.route(addresses, None).await?;
-        let begun = Instant::now();
+        let started = Instant::now();
         let (membership, kubernetes) = tokio::join!(
             Box::pin(self.membership(&route, addresses)),
             Box::pin(self.kubernetes(addresses, scope))
         );
         let (mut membership, mut metrics) = membership?;
         let kubernetes = kubernetes?;
-        // The quorum guard takes the members for as recent as this answer.
-        if begun.elapsed() > MEMBERS_RECENT {
+        // The quorum guard assumes that the member list is as recent as this response.
+        if started.elapsed() > MEMBERS_MAX_AGE {
             (membership, metrics) = Box::pin(self.membership(&route, addresses)).await?;
         }
         let mut machines = kubernetes.mesh_addresses;
@@ -119,8 +119,8 @@ impl<R: JobRunner> ClusterAccess<R> {
         })
     }
 
-    /// Notes which members respond or are connected. A new member replicates the log at once, but may serve clients
-    /// only after etcd's request timeout, if its own announcement reached it in a snapshot.
+    /// Records which members respond or are connected. A new member replicates the log immediately. But if its own
+    /// announcement reached it in a snapshot, it may not serve clients until etcd's request timeout has passed.
     pub(crate) async fn note_members(
         &self,
         addresses: &PublicAddresses,
@@ -137,7 +137,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         Ok(())
     }
 
-    /// The members with their statuses. The first time, the metrics of the asked member, too.
+    /// Reads the members and their statuses. On the first observation, also reads the queried member's metrics.
     async fn membership(
         &self,
         route: &ControlPlaneRoute,
@@ -145,7 +145,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     ) -> Result<(ObservedMembers, Option<String>), ApiError> {
         let gateway = self.local_etcd(route, addresses).await?;
         let membership = self.members(route, addresses, &gateway).await?;
-        let metrics = if self.with_healthy_since(|sight| sight.is_new()) {
+        let metrics = if self.with_healthy_since(|tracker| tracker.is_new()) {
             let text = gateway.text("metrics", STATUS_TIMEOUT * 2).await;
             Some(text.map_err(|refusal| refusal.api_error(false))?)
         } else {
@@ -154,7 +154,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         Ok((membership, metrics))
     }
 
-    /// The members with their statuses, all read through one control plane.
+    /// Reads the members and their statuses, all through one control plane node.
     pub(super) async fn members(
         &self,
         route: &ControlPlaneRoute,
@@ -172,16 +172,16 @@ impl<R: JobRunner> ClusterAccess<R> {
         }
         let (local, leader) = (status.header.member_id, status.leader);
         let others = members.iter().filter(|member| member.id != local);
-        let asked = others.filter_map(|member| {
+        let queries = others.filter_map(|member| {
             let (id, to) = (member.id, member.client()?);
-            let ask = async move {
+            let query = async move {
                 let gateway = self.gateway(route, addresses, to).await.ok()?;
                 Some((id, gateway.status(STATUS_TIMEOUT).await.ok()?))
             };
-            // The limit includes the time to open a tunnel.
-            Some(async move { tokio::time::timeout(STATUS_TIMEOUT, ask).await.ok()? })
+            // The timeout includes the time to open a tunnel.
+            Some(async move { tokio::time::timeout(STATUS_TIMEOUT, query).await.ok()? })
         });
-        let responses = join_all(asked).await;
+        let responses = join_all(queries).await;
         let mut statuses: BTreeMap<_, _> = responses.into_iter().flatten().collect();
         // Another member may have this address by now.
         statuses.retain(|id, status| status.header.member_id == *id);
@@ -200,21 +200,21 @@ impl<R: JobRunner> ClusterAccess<R> {
         metrics: Option<&str>,
     ) -> BTreeSet<u64> {
         let ids = membership.members.iter().map(|member| member.id);
-        let answering: BTreeSet<_> = ids.filter(|id| membership.is_answering(*id)).collect();
+        let responding: BTreeSet<_> = ids.filter(|id| membership.is_responding(*id)).collect();
         let connected = metrics.map(active_peers).unwrap_or_default();
         let now = Instant::now();
         let mut healthy =
-            self.with_healthy_since(|sight| sight.update(now, &answering, &connected));
-        // etcd always counts the asked member itself as healthy.
-        if answering.contains(&membership.local) {
+            self.with_healthy_since(|tracker| tracker.update(now, &responding, &connected));
+        // etcd always counts the queried member itself as healthy.
+        if responding.contains(&membership.local) {
             healthy.insert(membership.local);
         }
         healthy
     }
 }
 
-/// The machine of a member. A member that never started has no name and is found by its address.
-/// For a foreign member this is a made-up id, so that messages can name it.
+/// Returns the machine of a member. A member that never started has no name and is found by its address. An unknown
+/// member gets a synthetic ID, so that messages can name it.
 pub(super) fn machine_of(
     cluster: &str,
     member: &ListedMember,
@@ -223,8 +223,8 @@ pub(super) fn machine_of(
     if let Some(machine) = names::machine_of_node(cluster, &member.name) {
         return machine;
     }
-    let seat = member.peer().and_then(|address| machines.get(&address));
-    match seat {
+    let by_address = member.peer().and_then(|address| machines.get(&address));
+    match by_address {
         Some(machine) if member.name.is_empty() => machine.clone(),
         Some(_) | None => ResourceId::new(format!("{cluster}/etcd-{:x}/0", member.id)),
     }
@@ -246,8 +246,8 @@ mod tests {
 
     #[test]
     fn machine_of_falls_back_to_address_and_id() {
-        let seat = ResourceId::new("shop/htz-cp/2");
-        let machines = MachinesByAddress::from([(Ipv4Addr::new(10, 88, 0, 2), seat)]);
+        let machine_id = ResourceId::new("shop/htz-cp/2");
+        let machines = MachinesByAddress::from([(Ipv4Addr::new(10, 88, 0, 2), machine_id)]);
         let machine = |name, peer| machine_of("shop", &member(name, peer), &machines).to_string();
         let (known, unknown) = ("https://10.88.0.2:2380", "https://10.88.0.9:2380");
         assert_eq!(machine("shop-htz-cp-1", unknown), "shop/htz-cp/1");
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn is_answering_excludes_members_with_errors() {
+    fn is_responding_excludes_members_with_errors() {
         let status = |member_id, leader, errors: &[&str]| MemberStatus {
             header: super::super::gateway::ResponseHeader {
                 member_id,
@@ -285,7 +285,7 @@ mod tests {
             local: 1,
             leader: 1,
         };
-        let answering: Vec<_> = (1..=5).filter(|id| membership.is_answering(*id)).collect();
-        assert_eq!(answering, [1]);
+        let responding: Vec<_> = (1..=5).filter(|id| membership.is_responding(*id)).collect();
+        assert_eq!(responding, [1]);
     }
 }

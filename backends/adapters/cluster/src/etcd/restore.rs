@@ -1,7 +1,7 @@
-//! Takes the steps that restore etcd after a permanent loss of quorum.
+//! Executes the steps that restore etcd after a permanent loss of quorum.
 //!
-//! All data since the snapshot are lost, so only a person can decide this. The command line shows the steps and asks,
-//! and [`RestoreProgress`](super::RestoreProgress) remembers which are done.
+//! All data written since the snapshot is lost, so only a person can decide this. The CLI shows the steps and asks for
+//! confirmation, and [`RestoreProgress`](super::RestoreProgress) records which steps are done.
 
 use crate::ClusterAccess;
 use quorate_hosts::JobRunner;
@@ -11,8 +11,7 @@ use quorate_node::RestoreStep;
 use std::net::Ipv4Addr;
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Carries out one step of the restoration `id`. `mesh` is the machine's mesh address, at which
-    /// etcd's peers reach it.
+    /// Executes one step of the restore `id`. `mesh` is the machine's mesh address, at which etcd's peers reach it.
     ///
     /// # Errors
     /// `Busy`: etcd has not stopped yet. `Invalid`: the snapshot is damaged. Others as for
@@ -26,7 +25,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     ) -> Result<(), ApiError> {
         self.forget_route();
         let node = self.node(&step.machine, addresses, step.timeout())?;
-        step.take(node, id, mesh).await
+        step.execute(node, id, mesh).await
     }
 }
 

@@ -1,7 +1,7 @@
-//! The record of a restoration: what was decided, and how many steps are done.
+//! The record of an etcd restore: what was decided, and how many steps are done.
 //!
-//! It is one file, which is replaced after every step. After a crash the restoration continues from
-//! it, and repeats the interrupted step.
+//! The record is one file, which is replaced after every step. After a crash, the restore continues from that file and
+//! repeats the interrupted step.
 
 use quorate_model::resource::ResourceId;
 use quorate_node::{EtcdRestoreSource, RestoreStep, restore_plan};
@@ -13,48 +13,48 @@ use std::net::Ipv4Addr;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
-/// A restoration and its progress.
+/// An etcd restore and its progress.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RestoreProgress {
-    /// Its id, which is also in the paths on machines.
+    /// The ID of the restore, which also appears in paths on the machines.
     pub id: String,
     /// The name of the cluster.
     pub cluster: String,
     /// The source of the data.
     pub source: EtcdRestoreSource,
-    /// Their revision, if it is known.
+    /// The revision of the data, if it is known.
     pub revision: Option<u64>,
     /// The machine that starts the new cluster.
     pub onto: ResourceId,
-    /// All control planes that take part, with their mesh addresses.
+    /// All control plane nodes that take part, with their mesh addresses.
     #[serde(rename = "planes")]
     pub control_planes: BTreeMap<ResourceId, Ipv4Addr>,
-    /// Control planes that cannot be reached and, as the user has confirmed, never come back.
+    /// Unreachable control plane nodes that the user has confirmed as permanently lost.
     pub gone: Vec<ResourceId>,
     /// How many steps are done.
     pub done: usize,
 }
 
 impl RestoreProgress {
-    /// All its steps.
+    /// Returns all steps of the restore.
     #[must_use]
     pub fn steps(&self) -> Vec<RestoreStep> {
         let control_planes: Vec<_> = self.control_planes.keys().cloned().collect();
         restore_plan(&self.source, &self.onto, &control_planes)
     }
 
-    /// The file of a running restoration, in the state directory.
+    /// The file of a restore in progress, in the state directory.
     #[must_use]
     pub fn file(state: &Path) -> PathBuf {
         state.join("restore.json")
     }
 
-    /// The running restoration, if there is one.
+    /// Loads the restore in progress, if there is one.
     ///
     /// # Errors
     /// If the file cannot be read, or is invalid.
-    pub fn under_way(state: &Path) -> io::Result<Option<Self>> {
+    pub fn in_progress(state: &Path) -> io::Result<Option<Self>> {
         match fs::read(Self::file(state)) {
             Ok(bytes) => Ok(Some(serde_json::from_slice(&bytes)?)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
@@ -68,16 +68,16 @@ impl RestoreProgress {
     /// If the file cannot be written.
     pub fn save(&self, state: &Path) -> io::Result<()> {
         let path = Self::file(state);
-        let beside = path.with_extension("json.new");
+        let temporary = path.with_extension("json.new");
         let mut file = OpenOptions::new()
             .write(true)
             .create(true)
             .truncate(true)
             .mode(0o600)
-            .open(&beside)?;
+            .open(&temporary)?;
         file.write_all(&serde_json::to_vec_pretty(self)?)?;
         file.sync_all()?;
-        fs::rename(&beside, &path)?;
+        fs::rename(&temporary, &path)?;
         fs::File::open(state)?.sync_all()
     }
 
@@ -94,7 +94,7 @@ impl RestoreProgress {
         self.save(state)
     }
 
-    /// Ends the restoration: renames the file and returns its new name.
+    /// Finishes the restore: renames the file and returns its new path.
     ///
     /// # Errors
     /// If the file cannot be renamed.
@@ -103,10 +103,10 @@ impl RestoreProgress {
     /// If not all steps are done.
     pub fn close(&self, state: &Path) -> io::Result<PathBuf> {
         assert_eq!(self.done, self.steps().len(), "all steps are done");
-        let kept = state.join(format!("restored-{}.json", self.id));
-        fs::rename(Self::file(state), &kept)?;
+        let archived = state.join(format!("restored-{}.json", self.id));
+        fs::rename(Self::file(state), &archived)?;
         fs::File::open(state)?.sync_all()?;
-        Ok(kept)
+        Ok(archived)
     }
 }
 
@@ -117,9 +117,9 @@ mod tests {
 
     #[test]
     fn restore_progress_survives_a_crash() {
-        let folder = tempfile::tempdir().unwrap();
-        let state = folder.path();
-        assert_eq!(RestoreProgress::under_way(state).unwrap(), None);
+        let dir = tempfile::tempdir().unwrap();
+        let state = dir.path();
+        assert_eq!(RestoreProgress::in_progress(state).unwrap(), None);
         let address = |n| Ipv4Addr::new(10, 88, 0, n);
         let mut recovery = RestoreProgress {
             id: "00000000000000ab".to_owned(),
@@ -137,22 +137,22 @@ mod tests {
         let steps = recovery.steps();
         for done in 1..=steps.len() {
             recovery.advance(state).unwrap();
-            let found = RestoreProgress::under_way(state).unwrap().unwrap();
+            let found = RestoreProgress::in_progress(state).unwrap().unwrap();
             assert_eq!((found.done, found.steps()), (done, steps.clone()));
         }
         let kept = recovery.close(state).unwrap();
         assert!(kept.exists());
-        assert_eq!(RestoreProgress::under_way(state).unwrap(), None);
+        assert_eq!(RestoreProgress::in_progress(state).unwrap(), None);
         fs::write(RestoreProgress::file(state), "{").unwrap();
         assert!(
-            RestoreProgress::under_way(state).is_err(),
+            RestoreProgress::in_progress(state).is_err(),
             "an incomplete file is an error"
         );
     }
 
     #[test]
-    fn under_way_reads_the_file_of_release_0_1() {
-        let folder = tempfile::tempdir().unwrap();
+    fn in_progress_reads_the_file_of_release_0_1() {
+        let dir = tempfile::tempdir().unwrap();
         let text = r#"{
   "id": "00000000000000ab",
   "cluster": "shop",
@@ -163,8 +163,8 @@ mod tests {
   "gone": ["shop/cp/3"],
   "done": 2
 }"#;
-        fs::write(RestoreProgress::file(folder.path()), text).unwrap();
-        let progress = RestoreProgress::under_way(folder.path()).unwrap().unwrap();
+        fs::write(RestoreProgress::file(dir.path()), text).unwrap();
+        let progress = RestoreProgress::in_progress(dir.path()).unwrap().unwrap();
         assert_eq!(progress.control_planes.len(), 2);
         assert_eq!(progress.gone, [control_plane(3)]);
         assert_eq!(progress.done, 2);

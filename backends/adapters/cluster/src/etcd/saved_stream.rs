@@ -13,7 +13,7 @@ const SCRIPT: &str = include_str!("../../scripts/snapshot.sh");
 
 /// The time limit of one job. Chunks are sized to take a few seconds.
 const JOB_TIMEOUT: Duration = Duration::from_secs(45);
-/// How long a download repeats jobs that fail or return no data.
+/// How long a download retries jobs that fail or return no data.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(120);
 
 const MIN_CHUNK: usize = 16 << 10;
@@ -54,17 +54,17 @@ impl SavedStream {
         (output.stdout == "saving\n").then_some(stream)
     }
 
-    /// Reads the next chunk, and retries until that has made no progress for some time.
+    /// Reads the next chunk. Retries until there has been no progress for `retry_timeout`.
     pub(super) async fn next(&mut self) -> Result<SavedChunk, ApiError> {
         let mut deadline = None;
         loop {
-            let begun = Instant::now();
+            let started = Instant::now();
             let error = match self.job("download an etcd snapshot", "read").await {
                 Ok(output) => match output.stdout.split_once('\n') {
                     Some(("gone", _)) => return Ok(SavedChunk::Gone),
                     Some(("saved", "")) => return Ok(SavedChunk::End),
                     Some(("saving" | "saved", data)) if !data.is_empty() => {
-                        self.advance(data.len(), begun.elapsed());
+                        self.advance(data.len(), started.elapsed());
                         return Ok(SavedChunk::Data(data.to_owned()));
                     }
                     _ => ApiError::new(

@@ -1,10 +1,10 @@
 //! Takes snapshots of etcd through the gateway. A file gets its name only when it is complete and
 //! valid.
 //!
-//! The stream has one JSON object a line, each with a piece of the database in base64. The last 32
-//! bytes are the SHA-256 of all others. The file equals that of `etcdctl snapshot save`.
-//! etcd cannot resume the stream, because each request reads a new state of the database. So the node saves
-//! the stream if it can, and the download resumes from there.
+//! The stream has one JSON object per line, each with a piece of the database in base64. The last 32 bytes are the
+//! SHA-256 of the rest. The file is identical to that of `etcdctl snapshot save`. etcd cannot resume the stream,
+//! because each request reads a new state of the database. So the node saves the stream if it can, and the download
+//! resumes from the saved copy.
 
 use super::saved_stream::{SavedChunk, SavedStream};
 use super::snapshot_dir::{CHECKSUM_BYTES, SnapshotDir, snapshot_name};
@@ -30,20 +30,19 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long a membership change waits for its snapshot before it responds with `Busy`. Its call has 60 s.
+/// How long a membership change waits for its snapshot before it responds with `Busy`. The call's deadline is 60 s.
 const CHANGE_WAIT: Duration = Duration::from_secs(45);
-/// The name of the background task, which is not a valid name for an add-on.
+/// The name of the background task. No add-on can have this name.
 pub(super) const SNAPSHOT_TASK: &str = "etcd snapshot";
-/// How long the stream may stand still.
-const SILENCE_TIMEOUT: Duration = Duration::from_secs(60);
-/// How long a join waits for its snapshot: 100 MB at 40 Mb/s. Most are taken before the join has
-/// its token.
+/// How long the stream may stall.
+const STALL_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long a join waits for its snapshot: 100 MB at 40 Mb/s. Most snapshots finish before the join has its token.
 const JOIN_SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(20);
-/// A join, and a change of membership that is tried again, use an existing snapshot up to this age.
-const RECENT: SignedDuration = SignedDuration::from_hours(1);
-/// A file that was written this long after its snapshot began is taken for a copy, not for a slow download.
+/// A join, or a retried membership change, reuses an existing snapshot up to this age.
+const MAX_REUSE_AGE: SignedDuration = SignedDuration::from_hours(1);
+/// A file that was written this long after its snapshot started is assumed to be a copy, not a slow download.
 const LONGEST_DOWNLOAD: SignedDuration = SignedDuration::from_hours(12);
-/// Twice etcd's largest recommended size: a machine must not fill the disk here.
+/// Twice etcd's largest recommended database size, so that a machine cannot fill the local disk.
 const MAX_SNAPSHOT_BYTES: u64 = 16 << 30;
 /// A line normally has 32 kB. A much longer one is an error.
 const MAX_LINE_BYTES: usize = 4 << 20;
@@ -53,25 +52,24 @@ const MAX_LINE_BYTES: usize = 4 << 20;
 pub struct TakenSnapshot {
     /// The file.
     pub path: PathBuf,
-    /// etcd's revision just before it was taken.
+    /// etcd's revision just before the snapshot was taken.
     pub revision: u64,
-    /// Its size.
+    /// The file's size in bytes.
     pub bytes: u64,
 }
 
-/// Whether a change of membership was tried before.
+/// Whether a membership change has been attempted before.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ChangeAttempt {
     First,
-    Again,
+    Retry,
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
     /// Takes a snapshot.
     ///
     /// # Errors
-    /// `Retryable`: no control plane answers, or the snapshot is damaged. `Invalid`: it cannot be
-    /// written.
+    /// `Retryable`: no control plane node responds, or the snapshot is corrupt. `Invalid`: the file cannot be written.
     pub async fn snapshot(
         &self,
         addresses: &PublicAddresses,
@@ -83,10 +81,10 @@ impl<R: JobRunner> ClusterAccess<R> {
         take_snapshot(&gateway, Some(node), self.cluster(), to, |_| ()).await
     }
 
-    /// Takes the snapshot before a change of membership, if there is a directory for it. Only the first
-    /// attempt needs a new one: each would push an older snapshot out, and attempts follow within seconds.
-    /// A download that takes longer than one call continues in the background.
-    pub(super) async fn snapshot_before(
+    /// Takes the snapshot before a membership change, if a snapshot directory is set. Only the first attempt needs a
+    /// new one: retries follow within seconds, and each snapshot would displace an older one. A download that takes
+    /// longer than one call continues in the background.
+    pub(super) async fn snapshot_before_change(
         &self,
         gateway: &EtcdGateway,
         addresses: &PublicAddresses,
@@ -95,7 +93,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         let Some(to) = &self.snapshots else {
             return Ok(());
         };
-        if attempt == ChangeAttempt::Again && self.has_recent(to) {
+        if attempt == ChangeAttempt::Retry && self.has_recent(to) {
             self.background.cancel(SNAPSHOT_TASK);
             self.snapshot_progress.store(0, Ordering::Relaxed);
             return Ok(());
@@ -116,10 +114,10 @@ impl<R: JobRunner> ClusterAccess<R> {
         }
         let before = self.snapshot_progress.load(Ordering::Relaxed);
         let deadline = Instant::now() + CHANGE_WAIT;
-        if self.background.ends_by(SNAPSHOT_TASK, deadline).await? {
+        if self.background.finishes_by(SNAPSHOT_TASK, deadline).await? {
             return Ok(());
         }
-        // A download that starts over has to get further than before, or the change would be retried forever.
+        // A restarted download must get further than the previous one, or the change would be retried forever.
         let bytes = self.snapshot_progress.load(Ordering::Relaxed);
         let message = format!(
             "downloading an etcd snapshot first: {} MB so far",
@@ -131,41 +129,44 @@ impl<R: JobRunner> ClusterAccess<R> {
         })
     }
 
-    /// Notes an attempt to change a member, and returns which one it is.
-    pub(super) fn attempt(&self, verb: Verb, member: u64) -> ChangeAttempt {
-        let mut tried = self.tried.lock().unwrap_or_else(PoisonError::into_inner);
+    /// Records an attempt to change a member, and returns whether it is the first.
+    pub(super) fn record_attempt(&self, verb: Verb, member: u64) -> ChangeAttempt {
+        let mut tried = self
+            .attempted_changes
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         if tried.insert((verb, member)) {
             ChangeAttempt::First
         } else {
-            ChangeAttempt::Again
+            ChangeAttempt::Retry
         }
     }
 
-    /// The age of a snapshot counts from the end of its download, which can itself take more than [`RECENT`].
+    /// The age of a snapshot counts from the end of its download, which can itself take more than [`MAX_REUSE_AGE`].
     fn has_recent(&self, dir: &SnapshotDir) -> bool {
         let completed = || {
-            let begun = dir.newest(self.cluster()).ok()??;
+            let started = dir.newest(self.cluster()).ok()??;
             let file = dir.files_of(self.cluster()).ok()?.pop()?;
             let written = Timestamp::try_from(file.metadata().ok()?.modified().ok()?).ok()?;
-            (written.duration_since(begun) < LONGEST_DOWNLOAD).then_some(written)
+            (written.duration_since(started) < LONGEST_DOWNLOAD).then_some(written)
         };
-        completed().is_some_and(|at| Timestamp::now().duration_since(at) < RECENT)
+        completed().is_some_and(|at| Timestamp::now().duration_since(at) < MAX_REUSE_AGE)
     }
 
-    /// Takes the snapshot before a control plane joins. A join risks no data and may restore
-    /// redundancy, so it continues without a snapshot that is slow or cannot be written. It also
-    /// uses one of the last hour, so that repeated joins do not replace all older snapshots.
+    /// Takes the snapshot before a control plane node joins. A join risks no data and may restore redundancy, so it
+    /// continues if the snapshot is slow or cannot be written. It also reuses a snapshot from the last hour, so that
+    /// repeated joins do not replace all older snapshots.
     pub(crate) async fn snapshot_before_join(
         &self,
         addresses: &PublicAddresses,
-        joins: &ResourceId,
+        joining: &ResourceId,
     ) {
         let Some(to) = &self.snapshots else { return };
         if self.has_recent(to) {
             return;
         }
         let taken = async {
-            let route = self.route(addresses, Some(joins)).await?;
+            let route = self.route(addresses, Some(joining)).await?;
             let gateway = self.local_etcd(&route, addresses).await?;
             // There is no time to resume this download.
             take_snapshot(&gateway, None, self.cluster(), to, |_| ()).await
@@ -174,7 +175,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 }
 
-/// `node` saves the stream if it can. `report` gets the number of bytes so far.
+/// Takes a snapshot, which `node` saves first if it can. `report` is called with the number of bytes so far.
 pub(super) async fn take_snapshot(
     gateway: &EtcdGateway,
     node: Option<NodeJobs>,
@@ -187,13 +188,13 @@ pub(super) async fn take_snapshot(
         .await
         .map_err(|e| e.api_error(false))?;
     let revision = status.header.revision;
-    let made = fs::DirBuilder::new()
+    let created = fs::DirBuilder::new()
         .recursive(true)
         .mode(0o700)
-        .create(&to.folder);
-    made.map_err(|error| write_error(&to.folder, &error))?;
+        .create(&to.dir);
+    created.map_err(|error| write_error(&to.dir, &error))?;
     let path = to
-        .folder
+        .dir
         .join(snapshot_name(cluster, Timestamp::now(), revision));
     let saved = match node {
         Some(node) => SavedStream::start(node).await,
@@ -210,7 +211,7 @@ pub(super) async fn take_snapshot(
         None => download_directly(gateway, &path, &report).await?,
     };
     to.prune(cluster)
-        .map_err(|error| write_error(&to.folder, &error))?;
+        .map_err(|error| write_error(&to.dir, &error))?;
     Ok(TakenSnapshot {
         path,
         revision,
@@ -243,10 +244,10 @@ async fn download_directly(
     let mut download = Download::new(path)?;
     let body = json!({});
     let response = gateway.open("maintenance/snapshot", &body, None);
-    let response = unless_silent(response).await?;
+    let response = with_stall_timeout(response).await?;
     let mut response = response.map_err(|e| e.api_error(false))?;
     loop {
-        let chunk = unless_silent(response.chunk()).await?;
+        let chunk = with_stall_timeout(response.chunk()).await?;
         match chunk.map_err(|error| gateway.transport_error(&error).api_error(false))? {
             Some(chunk) => report(download.push(&chunk)?),
             None => return download.finish(),
@@ -285,8 +286,8 @@ impl<'a> Download<'a> {
     }
 }
 
-async fn unless_silent<T>(read: impl Future<Output = T>) -> Result<T, ApiError> {
-    let read = tokio::time::timeout(SILENCE_TIMEOUT, read).await;
+async fn with_stall_timeout<T>(read: impl Future<Output = T>) -> Result<T, ApiError> {
+    let read = tokio::time::timeout(STALL_TIMEOUT, read).await;
     read.map_err(|_| damaged("etcd stopped sending it").api_error(false))
 }
 
@@ -298,7 +299,7 @@ fn write_error(path: &Path, error: &io::Error) -> ApiError {
     ApiError::new(ErrorClass::Invalid, message)
 }
 
-/// A file that gets its name when it is complete.
+/// A temporary file that is renamed when it is complete.
 struct PartialFile {
     file: fs::File,
     partial: PathBuf,
@@ -331,15 +332,15 @@ impl PartialFile {
         self.file.sync_all()?;
         fs::rename(&self.partial, &self.path)?;
         self.done = true;
-        let folder = self.path.parent().expect("a file is in a folder");
-        fs::File::open(folder)?.sync_all()
+        let dir = self.path.parent().expect("a file is in a folder");
+        fs::File::open(dir)?.sync_all()
     }
 }
 
 impl Drop for PartialFile {
     fn drop(&mut self) {
         if !self.done {
-            // Its name is not that of a snapshot, so a leftover only takes space.
+            // The file is not named like a snapshot, so a leftover only takes up space.
             drop(fs::remove_file(&self.partial));
         }
     }
@@ -426,7 +427,7 @@ impl SnapshotStream {
 }
 
 fn damaged(why: &str) -> EtcdError {
-    EtcdError::NoAnswer(format!("the snapshot is damaged: {why}"))
+    EtcdError::NoResponse(format!("the snapshot is damaged: {why}"))
 }
 
 #[cfg(test)]
@@ -458,13 +459,13 @@ mod tests {
     fn age_of_a_snapshot_counts_from_the_end_of_its_download() {
         let access = crate::fake::access(&Arc::default());
         let ago = |minutes| Timestamp::now() - SignedDuration::from_mins(minutes);
-        for (begun, written, is_recent) in [(80, 5, true), (80, 70, false), (1_440, 5, false)] {
-            let folder = tempfile::tempdir().unwrap();
-            let path = folder.path().join(snapshot_name("shop", ago(begun), 5));
+        for (started, written, is_recent) in [(80, 5, true), (80, 70, false), (1_440, 5, false)] {
+            let temp = tempfile::tempdir().unwrap();
+            let path = temp.path().join(snapshot_name("shop", ago(started), 5));
             let file = fs::File::create(path).unwrap();
             file.set_modified(ago(written).into()).unwrap();
-            let dir = SnapshotDir::new(folder.path(), 1);
-            assert_eq!(access.has_recent(&dir), is_recent, "{begun}, {written}");
+            let dir = SnapshotDir::new(temp.path(), 1);
+            assert_eq!(access.has_recent(&dir), is_recent, "{started}, {written}");
         }
     }
 

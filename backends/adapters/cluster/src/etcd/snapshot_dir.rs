@@ -1,5 +1,4 @@
-//! The directory with snapshots of etcd: names of files, which of them to keep, and whether they
-//! are valid.
+//! The directory of etcd snapshots: file names, retention and verification.
 //!
 //! Does not know how a snapshot is taken.
 
@@ -11,27 +10,26 @@ use std::fs;
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
-/// Bytes of the checksum at the end of a snapshot.
+/// The size of the checksum at the end of a snapshot.
 pub(super) const CHECKSUM_BYTES: usize = 32;
 
 /// A directory with snapshots.
 #[derive(Debug, Clone)]
 pub struct SnapshotDir {
-    pub(super) folder: PathBuf,
+    pub(super) dir: PathBuf,
     keep: usize,
 }
 
 impl SnapshotDir {
-    /// Uses this folder, which is created if necessary. The newest `keep` snapshots of a cluster
-    /// are kept.
+    /// Uses the directory `dir`, which is created if necessary. The newest `keep` snapshots of a cluster are kept.
     ///
     /// # Panics
     /// If `keep` is 0.
     #[must_use]
-    pub fn new(folder: impl Into<PathBuf>, keep: usize) -> Self {
+    pub fn new(dir: impl Into<PathBuf>, keep: usize) -> Self {
         assert!(keep > 0, "the new snapshot is kept");
         Self {
-            folder: folder.into(),
+            dir: dir.into(),
             keep,
         }
     }
@@ -39,10 +37,10 @@ impl SnapshotDir {
     /// The files of a cluster, oldest first.
     ///
     /// # Errors
-    /// If the folder cannot be read.
+    /// If the directory cannot be read.
     pub fn files_of(&self, cluster: &str) -> io::Result<Vec<PathBuf>> {
         let mut found = Vec::new();
-        for entry in fs::read_dir(&self.folder)? {
+        for entry in fs::read_dir(&self.dir)? {
             let path = entry?.path();
             let name = path.file_name().and_then(|name| name.to_str());
             if name.is_some_and(|name| belongs_to(name, cluster)) {
@@ -56,19 +54,19 @@ impl SnapshotDir {
     /// The snapshots of a cluster, oldest first. Reads and checks all of them.
     ///
     /// # Errors
-    /// If the folder cannot be read.
+    /// If the directory cannot be read.
     pub fn list(&self, cluster: &str) -> io::Result<Vec<StoredSnapshot>> {
         let all = self.files_of(cluster)?;
         Ok(all
             .into_iter()
-            .map(|path| StoredSnapshot::of(cluster, path))
+            .map(|path| StoredSnapshot::from_named_file(cluster, path))
             .collect())
     }
 
     /// The time of the newest snapshot, from its name.
     ///
     /// # Errors
-    /// If the folder exists and cannot be read.
+    /// If the directory exists and cannot be read.
     pub fn newest(&self, cluster: &str) -> io::Result<Option<Timestamp>> {
         match self.files_of(cluster) {
             Ok(all) => Ok(all
@@ -80,8 +78,7 @@ impl SnapshotDir {
         }
     }
 
-    /// Removes old snapshots. If all that would be left are damaged, it also keeps the newest valid
-    /// one.
+    /// Removes old snapshots. If all remaining ones would be corrupt, also keeps the newest valid one.
     pub(super) fn prune(&self, cluster: &str) -> io::Result<()> {
         let all = self.files_of(cluster)?;
         let (old, kept) = all.split_at(all.len().saturating_sub(self.keep));
@@ -89,10 +86,10 @@ impl SnapshotDir {
             return Ok(());
         }
         // The newest one was just taken and is valid, so usually only one file is read.
-        let mut good = kept.iter().rev().any(|path| verify_snapshot(path).is_ok());
+        let mut has_valid = kept.iter().rev().any(|path| verify_snapshot(path).is_ok());
         for path in old.iter().rev() {
-            if !good && verify_snapshot(path).is_ok() {
-                good = true;
+            if !has_valid && verify_snapshot(path).is_ok() {
+                has_valid = true;
                 continue;
             }
             fs::remove_file(path)?;
@@ -106,32 +103,32 @@ impl SnapshotDir {
 pub struct StoredSnapshot {
     /// The file.
     pub path: PathBuf,
-    /// When it was taken.
+    /// When the snapshot was taken.
     pub taken: Timestamp,
-    /// etcd's revision just before that.
+    /// etcd's revision just before the snapshot was taken.
     pub revision: u64,
-    /// Its size.
+    /// The file's size in bytes.
     pub bytes: u64,
-    /// Why it cannot be used; none if it is valid.
+    /// Why the snapshot cannot be used, or `None` if it is valid.
     pub damage: Option<String>,
 }
 
 impl StoredSnapshot {
-    /// Any file with a snapshot. If cluster, time and revision are not in its name, the time is
-    /// that of the file, and the revision is 0.
+    /// Inspects any snapshot file. If its name does not contain the cluster, time and revision, the time is the file's
+    /// modification time and the revision is 0.
     ///
     /// # Errors
     /// If it cannot be read.
-    pub fn at(cluster: &str, path: &Path) -> io::Result<Self> {
+    pub fn from_path(cluster: &str, path: &Path) -> io::Result<Self> {
         let written = fs::metadata(path)?.modified()?;
         if belongs_to(file_name(path), cluster) {
-            return Ok(Self::of(cluster, path.to_owned()));
+            return Ok(Self::from_named_file(cluster, path.to_owned()));
         }
         let taken = Timestamp::try_from(written).unwrap_or(Timestamp::UNIX_EPOCH);
         Ok(Self::inspect(path.to_owned(), taken, 0))
     }
 
-    fn of(cluster: &str, path: PathBuf) -> Self {
+    fn from_named_file(cluster: &str, path: PathBuf) -> Self {
         let (taken, revision) =
             parse_name(file_name(&path), cluster).expect("the name was checked");
         Self::inspect(path, taken, revision)
@@ -158,13 +155,13 @@ impl StoredSnapshot {
 /// Why a file cannot be used as a snapshot.
 #[derive(Debug, thiserror::Error)]
 pub enum SnapshotDamage {
-    /// It cannot be read.
+    /// The file cannot be read.
     #[error(transparent)]
     Unreadable(#[from] io::Error),
     /// No snapshot has this size.
     #[error("its size ({0} bytes) is invalid for a database with a checksum")]
     Size(u64),
-    /// Its content has changed.
+    /// The file's content has changed.
     #[error("its checksum does not match")]
     Checksum,
 }
@@ -197,7 +194,7 @@ fn file_name(path: &Path) -> &str {
     name.unwrap_or_default()
 }
 
-/// A name such as `shop-20261122T154400123Z-r17.db`. Sorted names are sorted by time.
+/// A name such as `shop-20261122T154400123Z-r17.db`. Names sort chronologically.
 pub(super) fn snapshot_name(cluster: &str, at: Timestamp, revision: u64) -> String {
     let (second, ms) = (at.strftime("%Y%m%dT%H%M%S"), at.subsec_millisecond());
     format!("{cluster}-{second}{ms:03}Z-r{revision}.db")
@@ -226,62 +223,65 @@ fn parse_name(name: &str, cluster: &str) -> Option<(Timestamp, u64)> {
 mod tests {
     use super::*;
 
-    /// A file that etcd's tool would take for a snapshot.
-    fn good(path: &Path, fill: u8) {
+    /// Writes a file that etcd's tool would accept as a snapshot.
+    fn write_valid(path: &Path, fill: u8) {
         let body = [fill; 1024];
         fs::write(path, [&body[..], &Sha256::digest(body)].concat()).unwrap();
     }
 
     #[test]
     fn prune_keeps_the_newest_valid_snapshot() {
-        let folder = tempfile::tempdir().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let at = |s: i64| Timestamp::from_second(1_790_000_000 + s).unwrap();
-        let path = |n: i64| folder.path().join(snapshot_name("shop", at(n), 7));
+        let path = |n: i64| dir.path().join(snapshot_name("shop", at(n), 7));
         for n in 0..6 {
-            good(&path(n), n as u8);
+            write_valid(&path(n), n as u8);
         }
         for n in 2..6 {
             let mut bytes = fs::read(path(n)).unwrap();
             bytes[100] ^= 1;
             fs::write(path(n), &bytes[..]).unwrap();
         }
-        let kept = SnapshotDir::new(folder.path(), 2);
-        let state = |kept: &SnapshotDir| -> Vec<_> {
-            let all = kept.list("shop").unwrap();
+        let snapshots = SnapshotDir::new(dir.path(), 2);
+        let state = |snapshots: &SnapshotDir| -> Vec<_> {
+            let all = snapshots.list("shop").unwrap();
             all.iter()
                 .map(|one| (one.taken, one.damage.is_none()))
                 .collect()
         };
-        assert_eq!(state(&kept).iter().filter(|(_, good)| *good).count(), 2);
-        kept.prune("shop").unwrap();
+        assert_eq!(
+            state(&snapshots).iter().filter(|(_, good)| *good).count(),
+            2
+        );
+        snapshots.prune("shop").unwrap();
         let left = [(at(1), true), (at(4), false), (at(5), false)];
-        assert_eq!(state(&kept), left, "the newest good one is the second");
-        good(&path(6), 6);
-        kept.prune("shop").unwrap();
-        assert_eq!(state(&kept), [(at(5), false), (at(6), true)]);
-        assert_eq!(kept.newest("shop").unwrap(), Some(at(6)));
-        let none = SnapshotDir::new(folder.path().join("none"), 1);
+        assert_eq!(state(&snapshots), left, "the newest good one is the second");
+        write_valid(&path(6), 6);
+        snapshots.prune("shop").unwrap();
+        assert_eq!(state(&snapshots), [(at(5), false), (at(6), true)]);
+        assert_eq!(snapshots.newest("shop").unwrap(), Some(at(6)));
+        let none = SnapshotDir::new(dir.path().join("none"), 1);
         assert_eq!(none.newest("shop").unwrap(), None);
     }
 
     #[test]
     fn verify_snapshot_refuses_damaged_files() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("s.db");
-        good(&path, 3);
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("s.db");
+        write_valid(&path, 3);
         assert_eq!(verify_snapshot(&path).unwrap(), 1_056);
         let whole = fs::read(&path).unwrap();
         for broken in [&whole[..1_055], &whole[..32], &whole[32..], &[]] {
             fs::write(&path, broken).unwrap();
             assert!(verify_snapshot(&path).is_err(), "{}", broken.len());
         }
-        assert!(verify_snapshot(&folder.path().join("none")).is_err());
+        assert!(verify_snapshot(&dir.path().join("none")).is_err());
     }
 
     #[test]
     fn prune_removes_only_old_snapshots_of_the_cluster() {
-        let folder = tempfile::tempdir().unwrap();
-        let put = |name: &str| fs::write(folder.path().join(name), "x").unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let put = |name: &str| fs::write(dir.path().join(name), "x").unwrap();
         let at = |s: i64| Timestamp::from_second(1_790_000_000 + s).unwrap();
         for n in 0..5 {
             put(&snapshot_name("shop", at(n), 100 - n as u64));
@@ -292,14 +292,14 @@ mod tests {
             "mine.txt",
         ];
         others.into_iter().for_each(put);
-        let kept = SnapshotDir::new(folder.path(), 2);
-        kept.prune("shop").unwrap();
-        let left = kept.files_of("shop").unwrap();
+        let snapshots = SnapshotDir::new(dir.path(), 2);
+        snapshots.prune("shop").unwrap();
+        let left = snapshots.files_of("shop").unwrap();
         let newest = [
             snapshot_name("shop", at(3), 97),
             snapshot_name("shop", at(4), 96),
         ];
-        assert_eq!(left, newest.map(|name| folder.path().join(name)));
-        assert!(others.iter().all(|name| folder.path().join(name).exists()));
+        assert_eq!(left, newest.map(|name| dir.path().join(name)));
+        assert!(others.iter().all(|name| dir.path().join(name).exists()));
     }
 }

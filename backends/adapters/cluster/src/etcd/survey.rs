@@ -1,5 +1,5 @@
-//! Finds out what is left of etcd after a possible loss of quorum: for each control plane, whether
-//! it can be reached, whether its member runs and knows a leader, and the revision of its data.
+//! Finds out what is left of etcd after a possible loss of quorum: for each control plane node, whether it is
+//! reachable, whether its member runs and has a leader, and the revision of its data.
 //!
 //! Changes nothing.
 
@@ -14,25 +14,25 @@ use quorate_model::resource::ResourceId;
 use quorate_node::EtcdPaths;
 
 /// Long enough to copy 8 GB and read them with etcd's tool.
-const LIMIT: Span = Span::from_secs(180);
+const SURVEY_TIMEOUT: Span = Span::from_secs(180);
 
-/// The state of etcd on one control plane.
+/// The state of etcd on one control plane node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SurveyedMachine {
-    /// The control plane.
+    /// The control plane node.
     pub machine: ResourceId,
-    /// Its member, or why that is not known.
+    /// The node's member, or the error that prevented the survey.
     pub member: Result<SurvivingMember, ApiError>,
 }
 
 /// A member that may have survived.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct SurvivingMember {
-    /// Whether its process runs.
+    /// Whether the etcd process is running.
     pub running: bool,
-    /// Whether it knows a leader, which means that there is a quorum.
+    /// Whether the member has a leader, which means that there is a quorum.
     pub leader: bool,
-    /// The revision of its data, if it has any and etcd's tool is there to read it.
+    /// The revision of the member's data, if it has data and etcd's tool is available to read it.
     pub revision: Option<u64>,
 }
 
@@ -44,14 +44,14 @@ impl<R: JobRunner> ClusterAccess<R> {
         control_planes: &[ResourceId],
     ) -> Vec<SurveyedMachine> {
         self.forget_route();
-        let look = |machine: &ResourceId| {
+        let survey_one = |machine: &ResourceId| {
             let machine = machine.clone();
             Box::pin(async move {
                 let member = self.survey_machine(addresses, &machine).await;
                 SurveyedMachine { machine, member }
             }) as BoxedFuture<'_, SurveyedMachine>
         };
-        let mut found = join_all(control_planes.iter().map(look)).await;
+        let mut found = join_all(control_planes.iter().map(survey_one)).await;
         found.sort_by(|a, b| a.machine.cmp(&b.machine));
         found
     }
@@ -61,7 +61,10 @@ impl<R: JobRunner> ClusterAccess<R> {
         addresses: &PublicAddresses,
         machine: &ResourceId,
     ) -> Result<SurvivingMember, ApiError> {
-        let (node, paths) = (self.node(machine, addresses, LIMIT)?, EtcdPaths::of("look"));
+        let (node, paths) = (
+            self.node(machine, addresses, SURVEY_TIMEOUT)?,
+            EtcdPaths::of("look"),
+        );
         let stopped = Box::pin(quorate_node::survey(node, &paths)).await?.value;
         let mut found = SurvivingMember {
             running: stopped.is_none(),
@@ -69,7 +72,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             revision: stopped.and_then(|it| it.revision),
         };
         if found.running {
-            // A running member may not answer; then its revision is unknown.
+            // If a running member does not respond, its revision is unknown.
             if let Ok((leader, revision)) = self.leader_and_revision(addresses, machine).await {
                 found.leader = leader;
                 found.revision = Some(revision);
@@ -78,7 +81,7 @@ impl<R: JobRunner> ClusterAccess<R> {
         Ok(found)
     }
 
-    /// Whether the member knows a leader, and its revision. It answers both without a quorum, too.
+    /// Returns whether the member has a leader, and its revision. A member reports both even without a quorum.
     async fn leader_and_revision(
         &self,
         addresses: &PublicAddresses,

@@ -35,7 +35,8 @@ async fn start_lab(members: u32) -> EtcdLab {
         let machine = control_plane(number);
         let member = SocketAddr::from((etcd.address(number), 2379));
         lab.routes.insert((machine.clone(), here(2379)), member);
-        lab.routes.insert((machine.clone(), here(6443)), api.at);
+        lab.routes
+            .insert((machine.clone(), here(6443)), api.address);
         lab.credentials.insert(machine, credentials(&etcd.pki));
         let address = etcd.address(number).to_string();
         let labels = json!({"node-role.kubernetes.io/control-plane": ""});
@@ -46,7 +47,7 @@ async fn start_lab(members: u32) -> EtcdLab {
     (etcd, api, lab, access)
 }
 
-fn known(count: u32) -> Vec<ResourceId> {
+fn machines(count: u32) -> Vec<ResourceId> {
     (1..=count).map(control_plane).collect()
 }
 
@@ -54,7 +55,7 @@ async fn observe(
     access: &ClusterAccess<quorate_fake_cluster::FakeRunner>,
     count: u32,
 ) -> ClusterView {
-    let call = call(Verb::Read, &control_plane(1), &known(count));
+    let call = call(Verb::Read, &control_plane(1), &machines(count));
     access.observe(&call).await.unwrap()
 }
 
@@ -64,10 +65,10 @@ async fn observe_death(
     count: u32,
     dead: u32,
 ) -> ClusterView {
-    let call = call(Verb::Read, &control_plane(1), &known(count));
+    let call = call(Verb::Read, &control_plane(1), &machines(count));
     let limit = Instant::now() + Duration::from_secs(60);
     loop {
-        // Without a leader there is an error.
+        // The observation fails while there is no leader.
         let view = access.observe(&call).await;
         if let Ok(view) = &view
             && (1..=2).all(|number| member(view, number).healthy)
@@ -112,8 +113,8 @@ async fn observe_reports_member_health_and_leader() {
     let learner = member(&view, 4);
     assert!(learner.learner && !learner.started && !learner.healthy && !learner.leader);
 
-    // It starts, and is healthy when it has answered for 5 s.
-    let begun = Instant::now();
+    // The learner starts, and is healthy once it has responded for 5 s.
+    let started_at = Instant::now();
     etcd.start(4, "existing", &[1, 2, 3, 4]);
     let limit = Instant::now() + Duration::from_secs(60);
     while !member(&observe(&access, 4).await, 4).started {
@@ -125,9 +126,9 @@ async fn observe_reports_member_health_and_leader() {
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
     assert!(
-        begun.elapsed() > Duration::from_secs(5),
+        started_at.elapsed() > Duration::from_secs(5),
         "{:?}",
-        begun.elapsed()
+        started_at.elapsed()
     );
 
     // A learner cannot be the route, because it refuses most requests.
@@ -139,7 +140,7 @@ async fn observe_reports_member_health_and_leader() {
         "{error}"
     );
 
-    // A dead member is not healthy, also after an election.
+    // A dead member is unhealthy, even after an election.
     etcd.kill(3);
     let view = observe_death(&access, 4, 3).await;
     assert!(member(&view, 3).started, "{view:?}");
@@ -152,13 +153,13 @@ async fn membership_changes_are_idempotent() {
         return;
     }
     let (mut etcd, _api, _lab, access) = start_lab(3).await;
-    let folder = tempfile::tempdir().unwrap();
-    let kept = SnapshotDir::new(folder.path().join("snapshots"), 14);
-    let access = access.with_snapshots(kept.clone());
+    let dir = tempfile::tempdir().unwrap();
+    let snapshots = SnapshotDir::new(dir.path().join("snapshots"), 14);
+    let access = access.with_snapshots(snapshots.clone());
 
     // The leader hands over. The second time there is nothing to do.
     let leader = etcd.leader();
-    let hand_over = call(Verb::MoveLeader, &control_plane(leader), &known(3));
+    let hand_over = call(Verb::MoveLeader, &control_plane(leader), &machines(3));
     let done = access.move_leader(&hand_over, &control_plane(leader)).await;
     assert_eq!(done, Ok(Reply::Done));
     let second = etcd.leader();
@@ -167,7 +168,7 @@ async fn membership_changes_are_idempotent() {
     assert_eq!((done, etcd.leader()), (Ok(Reply::Done), second));
 
     // A promotion is refused until the learner has caught up. A repetition succeeds.
-    let promote = call(Verb::Promote, &control_plane(4), &known(4));
+    let promote = call(Verb::Promote, &control_plane(4), &machines(4));
     let absent = access
         .promote(&promote, &control_plane(4))
         .await
@@ -197,14 +198,14 @@ async fn membership_changes_are_idempotent() {
     assert!(!member(&observe(&access, 4).await, 4).learner);
 
     // A removal is never sent to the member itself. A repetition succeeds.
-    let remove = call(Verb::RemoveMember, &control_plane(2), &known(4));
+    let remove = call(Verb::RemoveMember, &control_plane(2), &machines(4));
     let limit = Instant::now() + Duration::from_secs(60);
     while let Err(error) = access.remove_member(&remove, &control_plane(2)).await {
         assert!(Instant::now() < limit, "{error}");
         assert_eq!(error.class, ErrorClass::Refused, "{error}");
         tokio::time::sleep(Duration::from_millis(300)).await;
     }
-    // If it was the leader, requests fail until there is another one.
+    // If the removed member was the leader, requests fail until a new one is elected.
     let again = loop {
         match access.remove_member(&remove, &control_plane(2)).await {
             Err(error) if error.class == ErrorClass::Retryable && Instant::now() < limit => {
@@ -217,12 +218,12 @@ async fn membership_changes_are_idempotent() {
     let view = observe(&access, 4).await;
     assert_eq!(view.members.len(), 3, "{view:?}");
 
-    // There was one snapshot before each change, however often it was tried.
-    assert_eq!(kept.files_of("shop").unwrap().len(), 2);
+    // There is one snapshot before each change, regardless of the number of attempts.
+    assert_eq!(snapshots.files_of("shop").unwrap().len(), 2);
 }
 
-/// A control plane whose fake etcd has one member and a snapshot, and a machine that can join.
-async fn inviting() -> (FakeApi, Arc<FakeMachines>) {
+/// A control plane node whose fake etcd has one member and a snapshot, and a machine that can join.
+async fn joinable_cluster() -> (FakeApi, Arc<FakeMachines>) {
     let pki = TestPki::new(&[]);
     let api = FakeApi::serve(&pki).await;
     let header = json!({"member_id": "7", "revision": "5"});
@@ -247,7 +248,7 @@ async fn inviting() -> (FakeApi, Arc<FakeMachines>) {
     };
     for port in [2379, 6443] {
         let here = SocketAddrV4::new(Ipv4Addr::LOCALHOST, port);
-        lab.routes.insert((control_plane(1), here), api.at);
+        lab.routes.insert((control_plane(1), here), api.address);
     }
     lab.credentials.insert(control_plane(1), credentials(&pki));
     (api, Arc::new(lab))
@@ -255,7 +256,7 @@ async fn inviting() -> (FakeApi, Arc<FakeMachines>) {
 
 #[tokio::test]
 async fn join_takes_a_snapshot_and_continues_without_one() {
-    let (_api, lab) = inviting().await;
+    let (_api, lab) = joinable_cluster().await;
     let spec = ResourceSpec::EtcdMember {
         address: Ipv4Addr::new(10, 88, 0, 2),
         heartbeat_ms: 100,
@@ -268,25 +269,25 @@ async fn join_takes_a_snapshot_and_continues_without_one() {
     };
     let join = Call {
         resource: Some(Arc::new(resource)),
-        ..call(Verb::AddLearner, &control_plane(2), &known(2))
+        ..call(Verb::AddLearner, &control_plane(2), &machines(2))
     };
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("file"), "").unwrap();
-    for (place, taken) in [("snapshots", 1), ("file/in-the-way", 0)] {
-        let kept = SnapshotDir::new(folder.path().join(place), 2);
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("file"), "").unwrap();
+    for (subdir, taken) in [("snapshots", 1), ("file/in-the-way", 0)] {
+        let snapshots = SnapshotDir::new(dir.path().join(subdir), 2);
         let cluster = ClusterAdapter {
             manifest: manifest(),
-            access: access(&lab).with_snapshots(kept.clone()),
+            access: access(&lab).with_snapshots(snapshots.clone()),
         };
         for attempt in 1..=2 {
-            // The join goes on to its credentials, which this control plane cannot make.
+            // The join proceeds to creating its credentials, which this fake node cannot do.
             let error = cluster.call(&join).await.unwrap_err();
             assert!(
                 error.detail.contains("create credentials for a join"),
-                "{place}: {error}"
+                "{subdir}: {error}"
             );
-            let all = kept.files_of("shop").map_or(0, |all| all.len());
-            assert_eq!(all, taken, "{place}, attempt {attempt}");
+            let all = snapshots.files_of("shop").map_or(0, |all| all.len());
+            assert_eq!(all, taken, "{subdir}, attempt {attempt}");
         }
     }
 }
@@ -302,15 +303,15 @@ async fn remove_member_returns_etcd_s_refusal() {
     etcd.kill(3);
     observe_death(&access, 2, 3).await;
     // With 2 of 3 members alive, a healthy one must stay.
-    let remove = call(Verb::RemoveMember, &control_plane(2), &known(2));
+    let remove = call(Verb::RemoveMember, &control_plane(2), &machines(2));
     let error = access
         .remove_member(&remove, &control_plane(2))
         .await
         .unwrap_err();
     assert_eq!(error.class, ErrorClass::Refused, "{error}");
     assert!(error.detail.contains("etcdserver:"), "{error}");
-    // The dead one can be removed, once etcd has noticed that its connections are gone.
-    let remove = call(Verb::RemoveMember, &control_plane(3), &known(2));
+    // The dead member can be removed once etcd has noticed that its connections are gone.
+    let remove = call(Verb::RemoveMember, &control_plane(3), &machines(2));
     let limit = Instant::now() + Duration::from_secs(60);
     while let Err(error) = access.remove_member(&remove, &control_plane(3)).await {
         assert!(Instant::now() < limit, "{error}");
@@ -321,15 +322,15 @@ async fn remove_member_returns_etcd_s_refusal() {
 
 #[tokio::test]
 #[ignore = "needs etcd"]
-async fn remove_voteless_clears_an_interrupted_join() {
+async fn remove_non_voter_clears_an_interrupted_join() {
     if !TestEtcd::is_available() {
         return;
     }
     let (mut etcd, _api, _lab, access) = start_lab(1).await;
-    let folder = tempfile::tempdir().unwrap();
-    let kept = SnapshotDir::new(folder.path(), 14);
-    let access = access.with_snapshots(kept.clone());
-    let addresses = call(Verb::Read, &control_plane(1), &known(2)).addresses;
+    let dir = tempfile::tempdir().unwrap();
+    let snapshots = SnapshotDir::new(dir.path(), 14);
+    let access = access.with_snapshots(snapshots.clone());
+    let addresses = call(Verb::Read, &control_plane(1), &machines(2)).addresses;
     for started in [false, true] {
         etcd.add_learner(2);
         if started {
@@ -343,18 +344,18 @@ async fn remove_voteless_clears_an_interrupted_join() {
         // The member of another machine stays.
         for (machine, left) in [(3, 2), (2, 1)] {
             let done = access
-                .remove_voteless(&addresses, &control_plane(machine))
+                .remove_non_voter(&addresses, &control_plane(machine))
                 .await;
             assert_eq!(done, Ok(()), "{machine}");
             assert_eq!(observe(&access, 1).await.members.len(), left, "{machine}");
         }
     }
     assert_eq!(
-        kept.files_of("shop").unwrap().len(),
+        snapshots.files_of("shop").unwrap().len(),
         1,
         "one for all attempts"
     );
-    let only = known(1);
+    let only = machines(1);
     let remove = call(Verb::RemoveMember, &control_plane(1), &only);
     let error = access
         .remove_member(&remove, &control_plane(1))
@@ -375,26 +376,26 @@ async fn remove_voteless_clears_an_interrupted_join() {
 
 #[tokio::test]
 async fn snapshot_before_a_change_continues_after_its_call_has_ended() {
-    let (_api, lab) = inviting().await;
-    let folder = tempfile::tempdir().unwrap();
-    let kept = SnapshotDir::new(folder.path(), 14);
-    let access = access(&lab).with_snapshots(kept.clone());
-    let addresses = call(Verb::Read, &control_plane(1), &known(1)).addresses;
+    let (_api, lab) = joinable_cluster().await;
+    let dir = tempfile::tempdir().unwrap();
+    let snapshots = SnapshotDir::new(dir.path(), 14);
+    let access = access(&lab).with_snapshots(snapshots.clone());
+    let addresses = call(Verb::Read, &control_plane(1), &machines(1)).addresses;
     let route = access.route(&addresses, None).await.unwrap();
     let gateway = access.local_etcd(&route, &addresses).await.unwrap();
     let attempt = |which| {
         access
-            .snapshot_before(&gateway, &addresses, which)
+            .snapshot_before_change(&gateway, &addresses, which)
             .now_or_never()
     };
     assert_eq!(attempt(ChangeAttempt::First), None);
-    assert_eq!(attempt(ChangeAttempt::Again), None);
+    assert_eq!(attempt(ChangeAttempt::Retry), None);
     let limit = Instant::now() + Duration::from_secs(60);
-    while kept.files_of("shop").unwrap().is_empty() {
+    while snapshots.files_of("shop").unwrap().is_empty() {
         assert!(Instant::now() < limit);
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
-    assert_eq!(attempt(ChangeAttempt::Again), Some(Ok(())));
+    assert_eq!(attempt(ChangeAttempt::Retry), Some(Ok(())));
 
     // A download that advances once and then stalls extends the step's deadline once.
     tokio::time::pause();
@@ -405,7 +406,7 @@ async fn snapshot_before_a_change_continues_after_its_call_has_ended() {
     });
     for made_progress in [true, false] {
         let waited = access
-            .snapshot_before(&gateway, &addresses, ChangeAttempt::First)
+            .snapshot_before_change(&gateway, &addresses, ChangeAttempt::First)
             .await;
         let error = waited.unwrap_err();
         assert_eq!(
@@ -417,13 +418,13 @@ async fn snapshot_before_a_change_continues_after_its_call_has_ended() {
 
 #[tokio::test]
 async fn saved_snapshot_is_verified_and_a_lost_one_is_replaced_by_etcd_s_stream() {
-    let (_api, lab) = inviting().await;
+    let (_api, lab) = joinable_cluster().await;
     let access = access(&lab);
-    let addresses = call(Verb::Read, &control_plane(1), &known(1)).addresses;
+    let addresses = call(Verb::Read, &control_plane(1), &machines(1)).addresses;
     let route = access.route(&addresses, None).await.unwrap();
     let gateway = access.local_etcd(&route, &addresses).await.unwrap();
     let sum = Sha256::digest([9_u8; 512]);
-    // The bytes of the node's database, its last response, and the bytes of the result. etcd itself sends 7.
+    // Cases: the saved database's fill byte, the node's last response, the result's fill byte. etcd itself sends 7.
     for (byte, end, expected) in [
         (9, "saved\n", Some(9)),
         (9, "gone\n", Some(7)),
@@ -441,13 +442,13 @@ async fn saved_snapshot_is_verified_and_a_lost_one_is_replaced_by_etcd_s_stream(
             };
             Box::pin(std::future::ready(Ok(output)))
         };
-        let folder = tempfile::tempdir().unwrap();
-        let to = SnapshotDir::new(folder.path(), 1);
+        let dir = tempfile::tempdir().unwrap();
+        let to = SnapshotDir::new(dir.path(), 1);
         let taken = take_snapshot(&gateway, Some(Box::new(node)), "shop", &to, |_| ()).await;
         let first = taken.ok().map(|it| std::fs::read(it.path).unwrap()[0]);
         assert_eq!(first, expected, "{byte}, {end}");
         assert_eq!(left.lock().unwrap().len(), 0, "the node deletes its file");
-        let files = folder.path().read_dir().unwrap().count();
+        let files = dir.path().read_dir().unwrap().count();
         assert_eq!(files, usize::from(expected.is_some()));
     }
 }

@@ -1,6 +1,5 @@
-//! A kubeconfig for use outside the cluster, made of certificates, a key, and what the manifest says.
-//! Nothing else of what a machine prints gets into it, because `kubectl` runs the programs that a
-//! kubeconfig names.
+//! Builds a kubeconfig for use outside the cluster from certificates, a key and the manifest. No other output of a
+//! machine goes into it, because `kubectl` runs the programs that a kubeconfig names.
 
 use crate::access::Certificates;
 use base64::Engine as _;
@@ -11,7 +10,7 @@ use quorate_model::jump_nodes::is_in_private_pool;
 use quorate_model::resource::ResourceId;
 use std::net::Ipv4Addr;
 
-/// Port of the API server on control planes.
+/// The port of the API server on control plane nodes.
 const API_PORT: u16 = 6443;
 
 /// Where the API can be reached from outside.
@@ -19,52 +18,52 @@ const API_PORT: u16 = 6443;
 pub(super) struct ApiEndpoint {
     host: String,
     port: u16,
-    /// The name in its certificate, if that differs from the host.
-    name: Option<String>,
+    /// The name in the server's certificate, if it differs from `host`.
+    tls_server_name: Option<String>,
 }
 
-/// The API's DNS name if the manifest has a record for it, else the first load balancer or control
-/// plane with a known address.
+/// Returns the API's DNS name if the manifest has a record for it. Otherwise returns the first load balancer or control
+/// plane node with a known address.
 pub(super) fn api_endpoint(
     manifest: &Manifest,
     control_planes: &[&ResourceId],
     addresses: &[(ResourceId, Ipv4Addr)],
 ) -> Option<ApiEndpoint> {
     let spec = &manifest.spec;
-    let fronts: Vec<_> = spec
+    let api_balancers: Vec<_> = spec
         .load_balancers
         .iter()
         .filter_map(|balancer| {
-            let mut roles = balancer.roles.iter();
-            let role = roles.find(|role| role.kind == LbKind::Api)?;
-            Some((balancer, role.port))
+            let mut listeners = balancer.listeners.iter();
+            let listener = listeners.find(|listener| listener.kind == LbKind::Api)?;
+            Some((balancer, listener.port))
         })
         .collect();
     let name = api_name(manifest);
-    // The DNS record leads to one of the load balancers, so the port is that one's.
+    // The DNS record points to one of the load balancers, so use that load balancer's port.
     let named = spec.dns.iter().find_map(|dns| {
-        let mut fronts = fronts.iter();
-        fronts.find(|(balancer, _)| balancer.name == dns.load_balancer)
+        let mut api_balancers = api_balancers.iter();
+        api_balancers.find(|(balancer, _)| balancer.name == dns.load_balancer)
     });
     if let Some((_, port)) = named {
         return Some(ApiEndpoint {
             host: name,
             port: *port,
-            name: None,
+            tls_server_name: None,
         });
     }
     let host = |host: String, port| ApiEndpoint {
         host,
         port,
-        name: Some(name.clone()),
+        tls_server_name: Some(name.clone()),
     };
-    if let Some((balancer, port)) = fronts.first() {
-        let carries = |id: &ResourceId| {
+    if let Some((balancer, port)) = api_balancers.first() {
+        let is_balancer = |id: &ResourceId| {
             let pool = id.as_str().split('/').nth(1);
             balancer.pools.iter().any(|p| Some(p.as_str()) == pool)
         };
-        let carrier = addresses.iter().find(|(id, _)| carries(id));
-        if let Some((_, address)) = carrier {
+        let machine = addresses.iter().find(|(id, _)| is_balancer(id));
+        if let Some((_, address)) = machine {
             return Some(host(address.to_string(), *port));
         }
     }
@@ -76,7 +75,7 @@ pub(super) fn api_endpoint(
     control_plane.map(|(_, address)| host(address.to_string(), API_PORT))
 }
 
-/// Who uses a kubeconfig.
+/// The user of a kubeconfig.
 pub(super) struct KubeconfigUser<'a> {
     pub(super) name: &'a str,
     pub(super) certificate: &'a Certificates,
@@ -84,16 +83,22 @@ pub(super) struct KubeconfigUser<'a> {
     pub(super) key: &'a str,
 }
 
-/// The kubeconfig of a user for an endpoint. The names are those that kubeadm gives.
-pub(super) fn text(
+/// Renders a user's kubeconfig for an endpoint, with the same names as kubeadm uses.
+pub(super) fn render(
     cluster: &str,
     endpoint: &ApiEndpoint,
     ca: &Certificates,
     user: &KubeconfigUser<'_>,
 ) -> String {
-    let ApiEndpoint { host, port, name } = endpoint;
-    let name = name.as_ref();
-    let name = name.map_or_else(String::new, |name| format!("    tls-server-name: {name}\n"));
+    let ApiEndpoint {
+        host,
+        port,
+        tls_server_name,
+    } = endpoint;
+    let tls_server_name = tls_server_name.as_ref();
+    let tls_server_name = tls_server_name.map_or_else(String::new, |tls_server_name| {
+        format!("    tls-server-name: {tls_server_name}\n")
+    });
     let (ca, certificate, key) = (
         STANDARD.encode(ca.pem()),
         STANDARD.encode(user.certificate.pem()),
@@ -106,7 +111,7 @@ clusters:
 - cluster:
     certificate-authority-data: {ca}
     server: https://{host}:{port}
-{name}  name: \"{cluster}\"
+{tls_server_name}  name: \"{cluster}\"
 contexts:
 - context:
     cluster: \"{cluster}\"
@@ -161,7 +166,7 @@ spec:
             certificate: &credentials.certificate,
             key: &credentials.key,
         };
-        text(cluster, endpoint, &credentials.ca, &user)
+        render(cluster, endpoint, &credentials.ca, &user)
     }
 
     const BALANCER: &str = "
@@ -180,7 +185,7 @@ spec:
             (worker, Ipv4Addr::new(192, 0, 2, 2)),
         ];
         let own = "    tls-server-name: api.shop.internal\n";
-        // The name is that of the second one: so is the port.
+        // The DNS record points to the second load balancer, so its port is used.
         let two = BALANCER
             .replace("api, pools", "old, pools")
             .replace("8443", "7443")
@@ -204,7 +209,7 @@ spec:
         let endpoint = ApiEndpoint {
             host: "192.0.2.1".to_owned(),
             port: 6443,
-            name: Some("api.shop.internal".to_owned()),
+            tls_server_name: Some("api.shop.internal".to_owned()),
         };
         let credentials = test_credentials();
         let text = admin("7", &endpoint, &credentials);

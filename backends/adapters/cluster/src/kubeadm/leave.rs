@@ -1,4 +1,4 @@
-//! Takes a control plane out of service: its member of etcd, and then its API server.
+//! Takes a control plane node out of service: first its etcd member, then its API server.
 
 use crate::ClusterAdapter;
 use crate::node::duration;
@@ -10,8 +10,8 @@ use quorate_model::call::{Call, CallResult};
 const MACHINE_TIMEOUT: Span = Span::from_secs(8);
 
 impl<R: JobRunner> ClusterAdapter<R> {
-    /// Removes a machine's member. If the machine does not answer, the kubelet there ends the API server after
-    /// about 80 s, when its liveness probe has failed.
+    /// Removes a machine's member. If the machine does not respond, its kubelet stops the API server after about 80 s,
+    /// when the liveness probe has failed.
     pub(crate) async fn leave(&self, call: &Call) -> CallResult {
         let machine = call.target.machine();
         let removed = self.access.remove_member(call, &machine).await?;

@@ -1,5 +1,5 @@
-//! The keys for encryption at rest that belong to a snapshot of etcd: without them, nobody can read its
-//! Secrets. Copies of snapshots have them, and a control plane gets them before it gets the data.
+//! The encryption-at-rest keys of an etcd snapshot, without which its Secrets cannot be read. Backups of snapshots
+//! include the keys, and a restore installs them on a control plane node before the data.
 
 use crate::ClusterAdapter;
 use crate::access::PublicAddresses;
@@ -15,8 +15,8 @@ use std::path::Path;
 use tokio::task::spawn_blocking;
 use zeroize::Zeroizing;
 
-/// What to do if nobody has a key.
-const GIVE_KEYS: &str = "pass `/etc/kubernetes/quorate/encryption.yaml` from an old control plane node with \
+/// The remedy for a missing key.
+const MISSING_KEYS_FIX: &str = "pass `/etc/kubernetes/quorate/encryption.yaml` from an old control plane node with \
      `--encryption-keys`, or use another snapshot";
 
 /// Keys for encryption at rest.
@@ -24,10 +24,10 @@ const GIVE_KEYS: &str = "pass `/etc/kubernetes/quorate/encryption.yaml` from an 
 pub struct EncryptionKeys(KeyFile);
 
 impl EncryptionKeys {
-    /// The name of their file, on control planes and in copies of snapshots.
+    /// The name of the key file, on control plane nodes and in backups of snapshots.
     pub const FILE: &'static str = KEY_FILE;
 
-    /// Reads the file of a control plane, or that of a copy. None: it is not such a file.
+    /// Parses the key file of a control plane node or a backup. Returns `None` if it is invalid.
     #[must_use]
     pub fn parse(text: &[u8]) -> Option<Self> {
         let file = KeyFile::parse(std::str::from_utf8(text).ok()?)?;
@@ -37,7 +37,7 @@ impl EncryptionKeys {
             .then_some(Self(file))
     }
 
-    /// The text of the file, which an API server can read, too.
+    /// Returns the file's text, in a format that an API server can read.
     #[must_use]
     pub fn text(&self) -> Zeroizing<String> {
         Zeroizing::new(self.0.to_string())
@@ -49,11 +49,11 @@ impl EncryptionKeys {
     }
 }
 
-/// What a control plane has.
+/// The keys that are stored on a control plane node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct StoredKeys {
     source: KeySource,
-    /// The file that Quorate writes. It stays after the encryption has ended.
+    /// The file that Quorate writes. It is kept after encryption is turned off.
     file: Option<KeyFile>,
 }
 
@@ -64,7 +64,7 @@ impl StoredKeys {
         }
     }
 
-    /// The needed keys that are not there.
+    /// Returns the needed keys that are missing.
     fn missing(&self, needed: &BTreeSet<String>) -> Vec<String> {
         match self.source {
             KeySource::User => Vec::new(),
@@ -73,7 +73,7 @@ impl StoredKeys {
     }
 }
 
-/// What a control plane gets before a snapshot is restored there.
+/// The keys to install on a control plane node before a snapshot is restored on it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RestoredKeys {
     file: KeyFile,
@@ -82,13 +82,13 @@ pub struct RestoredKeys {
 }
 
 impl<R: JobRunner> ClusterAdapter<R> {
-    /// The keys for the Secrets in a snapshot, which was taken before this call: an API server writes
-    /// with a key only after all control planes have it, and they keep it for long. None: the cluster
-    /// has no keys, or the user's own.
+    /// Returns the keys for the Secrets in a snapshot that was taken before this call. An API server writes with a key
+    /// only after all control plane nodes have it, and they keep it for a long time. Returns `None` if the cluster has
+    /// no keys, or uses the user's own.
     ///
     /// # Errors
-    /// `Retryable`: no control plane answers. `Invalid`: the snapshot is so old that no control plane
-    /// has its keys any more. Others as for machines.
+    /// `Retryable`: no control plane node responds. `Invalid`: the snapshot is so old that no control plane node has
+    /// its keys any more. Others as for machines.
     pub async fn keys_of_snapshot(
         &self,
         addresses: &[(ResourceId, Ipv4Addr)],
@@ -97,11 +97,11 @@ impl<R: JobRunner> ClusterAdapter<R> {
         let first = self.access.route(addresses, None).await?.machine;
         let all = self.access.control_planes(addresses).into_iter();
         let others: Vec<_> = all.filter(|id| **id != first).cloned().collect();
-        self.find_copied_keys(addresses, &first, &others, snapshot)
+        self.find_backup_keys(addresses, &first, &others, snapshot)
             .await
     }
 
-    async fn find_copied_keys(
+    async fn find_backup_keys(
         &self,
         addresses: &PublicAddresses,
         first: &ResourceId,
@@ -124,8 +124,8 @@ impl<R: JobRunner> ClusterAdapter<R> {
         Ok(found.file.filter(|_| ours).map(EncryptionKeys))
     }
 
-    /// Finds the keys for a snapshot that will be restored on the control plane `onto`: there, among
-    /// the given ones, or on the others. None: `onto` needs nothing. Changes nothing.
+    /// Finds the keys for a snapshot that will be restored on the node `onto`. Searches that node, `given` and
+    /// `others`. Returns `None` if `onto` needs no keys. Changes nothing.
     ///
     /// # Errors
     /// `Invalid`: the Secrets in the snapshot could not be read. Others as for machines.
@@ -148,7 +148,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
             }
             KeySource::Quorate => format!(
                 "Secrets in the snapshot are encrypted with {}, which no control plane node has: \
-                 {GIVE_KEYS}",
+                 {MISSING_KEYS_FIX}",
                 missing.join(", ")
             ),
             KeySource::Nothing if encrypted => format!(
@@ -160,7 +160,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
         Err(ApiError::new(ErrorClass::Invalid, message))
     }
 
-    /// Brings keys to the control plane that gets the snapshot. Can be repeated.
+    /// Installs keys on the control plane node that receives the snapshot. Idempotent.
     ///
     /// # Errors
     /// As for machines.
@@ -179,8 +179,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
             .map(drop)
     }
 
-    /// The keys of the first control plane and the given ones. The others are asked only if keys are
-    /// missing.
+    /// Collects the keys of the node `first` and those in `given`. Queries `others` only if keys are still missing.
     async fn find_keys(
         &self,
         addresses: &PublicAddresses,
@@ -195,7 +194,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
             if found.missing(needed).is_empty() {
                 break;
             }
-            // If it does not answer, the next one may have them.
+            // If this node does not respond, the next one may have the keys.
             if let Ok(theirs) = self.stored_keys(other, addresses).await {
                 found.add(theirs.file.as_ref());
             }
@@ -227,7 +226,7 @@ pub enum UnreadableSecrets {
     )]
     NoEncryption,
     /// These keys are missing.
-    #[error("its Secrets are encrypted with {}, which the backup does not contain: {GIVE_KEYS}", .0.join(", "))]
+    #[error("its Secrets are encrypted with {}, which the backup does not contain: {MISSING_KEYS_FIX}", .0.join(", "))]
     MissingKeys(Vec<String>),
 }
 
@@ -259,7 +258,7 @@ pub fn check_keys(
     }
 }
 
-/// Whether the user gives the API servers a file with keys.
+/// Whether the user supplies the API servers' key file.
 fn has_own_keys(manifest: &Manifest) -> bool {
     let kubernetes = manifest.spec.kubernetes.as_ref();
     kubernetes.is_some_and(|kubernetes| {
@@ -275,7 +274,7 @@ async fn read_needed(snapshot: &Path) -> BTreeSet<String> {
     read.await.expect("reading does not panic")
 }
 
-/// The keys that a snapshot needs. If its data cannot be read here, etcd's own tool has to judge them.
+/// Returns the keys that a snapshot needs, or none if it cannot be parsed here. etcd's own tool then validates it.
 fn needed_or_none(snapshot: &Path) -> BTreeSet<String> {
     needed_keys(snapshot).unwrap_or_else(|error| {
         let file = snapshot.display();
@@ -286,8 +285,8 @@ fn needed_or_none(snapshot: &Path) -> BTreeSet<String> {
 
 fn missing(needed: &BTreeSet<String>, file: Option<&KeyFile>) -> Vec<String> {
     let keys = || file.into_iter().flat_map(|file| &file.keys);
-    let lacks = |name: &&String| !keys().any(|key| key.is_named(name));
-    needed.iter().filter(lacks).cloned().collect()
+    let is_missing = |name: &&String| !keys().any(|key| key.is_named(name));
+    needed.iter().filter(is_missing).cloned().collect()
 }
 
 fn add_keys(to: &mut KeyFile, others: &KeyFile) {

@@ -1,5 +1,4 @@
-//! Kubeconfigs for people: the administrator's, and one with a certificate in a person's own name, which
-//! ends by itself.
+//! Kubeconfigs for people: the administrator's, and personal ones with a certificate that expires.
 
 use super::kubeconfig::{self, ApiEndpoint, KubeconfigUser};
 use crate::ClusterAdapter;
@@ -15,37 +14,37 @@ const LONGEST_NAME: usize = 64;
 /// kubeadm's own certificates are valid for a year.
 const YEAR: Duration = Duration::from_secs(365 * 24 * 3_600);
 
-/// What the certificate of a client says.
+/// The subject and lifetime of a client certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UserCertificate(ClientCertificate);
 
-/// Why there can be no such certificate.
+/// Why a user certificate cannot be issued.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidUser {
-    /// The name of the user or of a group.
+    /// The name of the user or of a group is invalid.
     #[error(
         "`{}` cannot be a name in a certificate: use up to {LONGEST_NAME} letters, digits \
          and @ . : _ - + /",
         .0.escape_debug()
     )]
     Name(String),
-    /// A name that begins with `system:`.
+    /// A name starts with `system:`.
     #[error(
         "`{0}` is reserved by Kubernetes, and its permissions cannot be revoked: bind a role to \
          a name of your own; without `--user` you get the administrator's credentials"
     )]
     Reserved(String),
-    /// Its time.
+    /// The lifetime is out of range.
     #[error("a certificate's lifetime must be from one minute to 365 days")]
     Validity,
 }
 
 impl UserCertificate {
-    /// A certificate for a name and groups, which Kubernetes' roles are bound to.
+    /// Describes a certificate for a user name and groups, to which Kubernetes roles can be bound.
     ///
     /// # Errors
-    /// If a name is not possible or belongs to Kubernetes, or the time is too short or too long.
-    pub fn new(name: &str, groups: &[String], valid: Duration) -> Result<Self, InvalidUser> {
+    /// If a name is invalid or reserved by Kubernetes, or the lifetime is too short or too long.
+    pub fn new(name: &str, groups: &[String], lifetime: Duration) -> Result<Self, InvalidUser> {
         for word in std::iter::once(name).chain(groups.iter().map(String::as_str)) {
             let simple = |c: char| c.is_alphanumeric() || "@.:_-+/ ".contains(c);
             if word.trim().is_empty()
@@ -58,23 +57,23 @@ impl UserCertificate {
                 return Err(InvalidUser::Reserved(word.to_owned()));
             }
         }
-        if valid < Duration::from_secs(60) || valid > YEAR {
+        if lifetime < Duration::from_secs(60) || lifetime > YEAR {
             return Err(InvalidUser::Validity);
         }
         Ok(Self(ClientCertificate {
             name: name.to_owned(),
             groups: groups.to_vec(),
-            valid: Span::from_secs(valid.as_secs()),
+            validity: Span::from_secs(lifetime.as_secs()),
         }))
     }
 }
 
 impl<R: JobRunner> ClusterAdapter<R> {
-    /// The administrator's kubeconfig for use outside the cluster. It has the API's DNS name if
-    /// there is one, else the address of a load balancer or a control plane.
+    /// The administrator's kubeconfig for use outside the cluster. It has the API's DNS name if there is one, else the
+    /// address of a load balancer or a control plane node.
     ///
     /// # Errors
-    /// `Retryable`: no control plane answers. `Busy`: no such address is known yet.
+    /// `Retryable`: no control plane node responds. `Busy`: no such address is known yet.
     pub async fn kubeconfig(&self, addresses: &PublicAddresses) -> Result<String, ApiError> {
         let endpoint = self.endpoint(addresses)?;
         let route = self.access.route(addresses, None).await?;
@@ -85,7 +84,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
         };
         let cluster = &self.manifest.metadata.name;
         let ca = &route.credentials.ca;
-        Ok(kubeconfig::text(cluster, &endpoint, ca, &admin))
+        Ok(kubeconfig::render(cluster, &endpoint, ca, &admin))
     }
 
     fn endpoint(&self, addresses: &PublicAddresses) -> Result<ApiEndpoint, ApiError> {
@@ -97,7 +96,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
         })
     }
 
-    /// A kubeconfig for a person, with a new certificate that a control plane issues.
+    /// A kubeconfig for a person, with a new certificate that a control plane node issues.
     ///
     /// # Errors
     /// As [`Self::kubeconfig`].
@@ -110,7 +109,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
         let route = self.access.route(addresses, None).await?;
         let node = self.access.node(&route.machine, addresses, SHORT_TIMEOUT)?;
         let issued = Box::pin(quorate_node::issue_certificate(node, user.0.clone())).await?;
-        let issued = ClientCredentials::of(issued.value)?;
+        let issued = ClientCredentials::from_issued(issued.value)?;
         let user = KubeconfigUser {
             name: &user.0.name,
             certificate: &issued.certificate,
@@ -118,7 +117,7 @@ impl<R: JobRunner> ClusterAdapter<R> {
         };
         let cluster = &self.manifest.metadata.name;
         let ca = &route.credentials.ca;
-        Ok(kubeconfig::text(cluster, &endpoint, ca, &user))
+        Ok(kubeconfig::render(cluster, &endpoint, ca, &user))
     }
 }
 
@@ -129,10 +128,10 @@ mod tests {
     const HOURS: Duration = Duration::from_secs(8 * 3_600);
 
     #[test]
-    fn user_certificate_refuses_names_of_kubernetes_and_odd_times() {
+    fn user_certificate_refuses_reserved_names_and_invalid_lifetimes() {
         let new = |name: &str, group: &str, valid| {
             UserCertificate::new(name, &[group.to_owned()], valid)
-                .map(|user| user.0.valid.as_secs())
+                .map(|user| user.0.validity.as_secs())
                 .map_err(|error| error.to_string())
         };
         assert_eq!(new("ann@example.com", "shop:admins", HOURS), Ok(28_800));

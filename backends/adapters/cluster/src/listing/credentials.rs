@@ -1,6 +1,6 @@
 //! Turns a token file or a credential plugin into a token or a certificate.
 //!
-//! The client library would run a plugin three times, hide its messages, and send a token with its line end.
+//! The client library would run a plugin three times, hide its messages, and send a token with its trailing newline.
 
 use super::error::ListingError;
 use base64::Engine as _;

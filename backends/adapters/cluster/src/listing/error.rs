@@ -1,4 +1,4 @@
-//! Why a cluster cannot be listed, in words that contain no credentials.
+//! Errors from listing a cluster. Their messages contain no credentials.
 
 use crate::root_cause::root_cause;
 
@@ -16,7 +16,7 @@ pub enum ListingError {
     Failed(String),
 }
 
-pub(super) fn failed(error: kube::Error) -> ListingError {
+pub(super) fn listing_error(error: kube::Error) -> ListingError {
     match error {
         kube::Error::Api(status) => {
             let why = format!("the server returned {}: {}", status.code, status.message);
@@ -26,7 +26,7 @@ pub(super) fn failed(error: kube::Error) -> ListingError {
                 _ => ListingError::Failed(why),
             }
         }
-        // The error has what an auth provider printed, which may be a token.
+        // The original error contains an auth provider's output, which may be a token.
         kube::Error::Auth(_) => {
             let why = "it provides no credentials; run `kubectl get nodes` with it to see why";
             ListingError::Failed(why.to_owned())

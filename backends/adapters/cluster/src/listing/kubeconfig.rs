@@ -6,11 +6,11 @@ use kube::config::{Kubeconfig, KubeconfigError};
 use std::path::{Path, PathBuf};
 use std::{env, fmt};
 
-/// Where to look for a cluster. It is displayed as the names of the files.
+/// Where to look for a cluster. `Display` prints the names of the files.
 #[derive(Debug)]
 pub struct KubeconfigSearch {
     files: Vec<PathBuf>,
-    /// The files were given by a flag, so they must exist, and no other cluster may take their place.
+    /// The files were given by a flag, so they must exist, and there is no fallback to another cluster.
     is_explicit: bool,
 }
 
@@ -43,7 +43,7 @@ impl KubeconfigSearch {
         }
     }
 
-    fn present(&self) -> impl Iterator<Item = &PathBuf> {
+    fn files_to_read(&self) -> impl Iterator<Item = &PathBuf> {
         self.files
             .iter()
             .filter(|it| self.is_explicit || it.exists())
@@ -60,7 +60,7 @@ impl KubeconfigSearch {
             .or_else(|| merged.current_context.clone());
         let why = match context {
             None if self.may_use_pod() => return in_cluster(),
-            _ if self.present().next().is_none() => {
+            _ if self.files_to_read().next().is_none() => {
                 "there is no kubeconfig; set KUBECONFIG or use `--kubeconfig`"
             }
             None => "it has no current context; choose one with `--context`",
@@ -71,7 +71,7 @@ impl KubeconfigSearch {
 
     /// The first file that sets a value wins.
     fn merged(&self) -> Result<Kubeconfig, ListingError> {
-        self.present()
+        self.files_to_read()
             .try_fold(Kubeconfig::default(), |merged, file| {
                 let mut next =
                     Kubeconfig::read_from(file).map_err(|error| match self.files.len() {
@@ -89,7 +89,7 @@ impl KubeconfigSearch {
 
 impl fmt::Display for KubeconfigSearch {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.may_use_pod() && self.present().next().is_none() {
+        if self.may_use_pod() && self.files_to_read().next().is_none() {
             return formatter.write_str("the service account of this pod");
         }
         let names: Vec<_> = self.files.iter().map(|it| it.to_string_lossy()).collect();
@@ -126,7 +126,7 @@ fn in_context(mut kubeconfig: Kubeconfig, context: String) -> Result<FoundCluste
 
 fn unusable(error: KubeconfigError) -> ListingError {
     ListingError::Failed(match error {
-        // The parser would quote lines, and these may have keys.
+        // The parser's message would quote lines, which may contain keys.
         KubeconfigError::Parse(_) => "it is not a kubeconfig".to_owned(),
         KubeconfigError::ReadConfig(error, _) => format!("it cannot be read: {error}"),
         KubeconfigError::LoadContext(name) => format!("it has no context `{name}`"),

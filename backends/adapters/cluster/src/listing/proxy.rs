@@ -2,7 +2,7 @@
 //!
 //! The client library's own support compares `NO_PROXY` with the proxy instead of the server.
 
-use super::error::{ListingError, failed};
+use super::error::{ListingError, listing_error};
 use http::Uri;
 use hyper_util::client::legacy::connect::proxy::{SocksV5, Tunnel};
 use hyper_util::client::legacy::connect::{Connect, HttpConnector};
@@ -13,7 +13,7 @@ use kube::client::{Body, ConfigExt as _};
 use kube::{Client, Config};
 use tower::{BoxError, ServiceBuilder, ServiceExt as _};
 
-/// The kubeconfig's `proxy_url` always applies. The environment never applies to loopback.
+/// Selects the proxy. The kubeconfig's `proxy_url` always applies; environment variables never apply to loopback.
 pub(super) fn choose(
     server: &Uri,
     proxy_url: Option<String>,
@@ -35,7 +35,7 @@ pub(super) fn choose(
     };
     match Matcher::builder().all(&url).build().intercept(server) {
         Some(proxy) if !url.starts_with("socks4") => Ok(Some(proxy)),
-        // The URL may have a password.
+        // Do not quote the URL, which may contain a password.
         _ => Err(ListingError::Failed(
             "the proxy must be an http://, https:// or socks5:// URL".to_owned(),
         )),
@@ -46,8 +46,8 @@ fn is_https(server: &Uri) -> bool {
     server.scheme_str() == Some("https")
 }
 
-/// The matcher knows domains, addresses and ranges. Go also knows ports and wildcards, and for Go
-/// `.example.com` does not include `example.com`.
+/// Whether `NO_PROXY` exempts the server. `Matcher` supports domains, addresses and ranges. Go also supports ports and
+/// wildcards, and in Go `.example.com` does not match `example.com`.
 fn is_exempt(server: &Uri, no_proxy: &str) -> bool {
     let port = server
         .port_u16()
@@ -72,7 +72,7 @@ pub(super) fn client(
 ) -> Result<Client, ListingError> {
     config.proxy_url = None;
     let Some(proxy) = proxy else {
-        return Client::try_from(config).map_err(failed);
+        return Client::try_from(config).map_err(listing_error);
     };
     let mut tcp = HttpConnector::new();
     tcp.enforce_http(false);
@@ -87,7 +87,7 @@ pub(super) fn client(
             &config,
             config
                 .rustls_https_connector_with_connector(socks)
-                .map_err(failed)?,
+                .map_err(listing_error)?,
         );
     }
     // As in kubectl, the cluster's TLS settings also apply to an https:// proxy.
@@ -95,7 +95,7 @@ pub(super) fn client(
         url,
         config
             .rustls_https_connector_with_connector(tcp)
-            .map_err(failed)?,
+            .map_err(listing_error)?,
     );
     if let Some(header) = proxy.basic_auth() {
         tunnel = tunnel.with_auth(header.clone());
@@ -104,7 +104,7 @@ pub(super) fn client(
         &config,
         config
             .rustls_https_connector_with_connector(tunnel)
-            .map_err(failed)?,
+            .map_err(listing_error)?,
     )
 }
 
@@ -117,8 +117,8 @@ fn client_over(
     let service = ServiceBuilder::new()
         .layer(config.base_uri_layer())
         .retry(RetryPolicy::server_retry())
-        .option_layer(config.auth_layer().map_err(failed)?)
-        .layer(config.extra_headers_layer().map_err(failed)?)
+        .option_layer(config.auth_layer().map_err(listing_error)?)
+        .layer(config.extra_headers_layer().map_err(listing_error)?)
         .service(http.map_err(BoxError::from));
     Ok(Client::new(service, config.default_namespace.clone()))
 }

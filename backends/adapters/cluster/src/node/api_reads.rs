@@ -1,7 +1,7 @@
-//! Answers a procedure's reads of the Kubernetes API through a tunnel, which saves an SSH session and a start of kubectl.
+//! Serves a procedure's reads of the Kubernetes API through a tunnel, which saves an SSH session and a kubectl start.
 //!
 //! Like kubectl, each request opens a new connection to the node's own port, with the credentials in the node's
-//! `admin.conf`. Only a success counts. Otherwise kubectl repeats the request, because procedures know its messages.
+//! `admin.conf`. Only a success is used. Otherwise kubectl repeats the request, as procedures rely on its messages.
 
 use super::script::{api_port, object_path};
 use crate::ClusterAccess;
@@ -16,7 +16,7 @@ use quorate_node::{
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Duration;
 
-/// After this time, kubectl makes this request and the rest of the procedure's requests.
+/// After this timeout, this request and all later ones of the procedure fall back to kubectl.
 const TIMEOUT: Duration = Duration::from_secs(3);
 /// More than etcd stores for one object.
 const MAX_BYTES: u64 = 4 << 20;
@@ -24,14 +24,14 @@ const MAX_BYTES: u64 = 4 << 20;
 /// The reads of one procedure.
 #[derive(Default)]
 pub(super) struct ApiReads {
-    /// Has `admin.conf` while its current content is known.
+    /// Contains `admin.conf` as long as its current content is known.
     files: NodeFiles,
     has_timed_out: bool,
 }
 
 impl ApiReads {
-    /// Follows what a step has done to `admin.conf`. A step without a response may have done anything.
-    pub(super) fn note(&mut self, step: &NodeStep, response: Option<&NodeResponse>) {
+    /// Tracks a step's changes to `admin.conf`. A step without a response may have changed anything.
+    pub(super) fn track(&mut self, step: &NodeStep, response: Option<&NodeResponse>) {
         match (step, response) {
             (_, None) => self.files = NodeFiles::default(),
             (NodeStep::Kubeadm(run), _) if run.command.changes_node() => {
@@ -63,9 +63,9 @@ impl ApiReads {
         };
         let server = SocketAddrV4::new(Ipv4Addr::LOCALHOST, api_port(*route)?);
         let admin = Kubeconfig::parse(self.files.text(ADMIN_CONF)?)?;
-        let ca = Certificates::parse(admin.authorities()?.as_bytes())?;
+        let ca = Certificates::parse(admin.cas()?.as_bytes())?;
         let (certificate, key) = admin.client()?;
-        let user = ClientCredentials::of(IssuedCertificate { certificate, key }).ok()?;
+        let user = ClientCredentials::from_issued(IssuedCertificate { certificate, key }).ok()?;
         let credentials = ApiCredentials {
             ca: &ca,
             certificate: &user.certificate,

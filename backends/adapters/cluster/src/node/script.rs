@@ -12,25 +12,25 @@ use std::time::Duration;
 
 const STEPS: &str = include_str!("../../scripts/steps.sh");
 
-/// The limit of a step that does not work on data and runs no kubeadm.
-const STEP_LIMIT: Duration = Duration::from_secs(45);
-/// How long a step waits for the lock. The call is repeated.
+/// The timeout of a step that neither works on data nor runs kubeadm.
+const STEP_TIMEOUT: Duration = Duration::from_secs(45);
+/// How long a step waits for the lock. After that, the call is retried.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(60);
-/// The same for a failsafe, which has one attempt.
+/// How long a failsafe, which has only one attempt, waits for the lock.
 const FAILSAFE_TIMEOUT: Duration = Duration::from_secs(3_600);
-/// How long a script needs at most to end after its own limit.
+/// The longest time that a script needs to exit after its own timeout.
 const MARGIN: Duration = Duration::from_secs(15);
 
 /// The end of the output of a step that runs no command.
 const SUCCESS: &str = "answer true\n";
 
-/// Makes the jobs of one procedure.
+/// Builds the jobs of one procedure.
 pub(crate) struct StepScript {
-    /// The release that the manifest asks for.
+    /// The Kubernetes version in the manifest.
     release: String,
     /// See [`paths::RUN`].
     run: String,
-    /// The folder whose lock each step holds.
+    /// The directory whose lock each step holds.
     lock: Option<String>,
 }
 
@@ -46,8 +46,8 @@ fn words(all: &[String]) -> impl Iterator<Item = &str> {
     all.iter().map(String::as_str)
 }
 
-fn hold(folder: &str, patience: Duration) -> String {
-    line("hold", [folder, &patience.as_secs().max(1).to_string()])
+fn hold(dir: &str, timeout: Duration) -> String {
+    line("hold", [dir, &timeout.as_secs().max(1).to_string()])
 }
 
 impl StepScript {
@@ -59,27 +59,31 @@ impl StepScript {
         }
     }
 
-    /// From now on each step holds the lock in this folder.
-    pub(crate) fn hold(&mut self, folder: &str) {
-        self.lock = Some(folder.to_owned());
+    /// Makes all later steps hold the lock in `dir`.
+    pub(crate) fn hold(&mut self, dir: &str) {
+        self.lock = Some(dir.to_owned());
     }
 
-    /// The job of a step, for a procedure with so much time left.
+    /// Builds the job of a step. `remaining` is the time that the procedure has left.
     pub(crate) fn job<'a>(
         &self,
         title: &'static str,
         step: &'a NodeStep,
-        left: Duration,
+        remaining: Duration,
     ) -> MachineJob<'a> {
         let mut text = "check_owner\n".to_owned();
-        text.extend(self.lock.iter().map(|it| hold(it, left.min(LOCK_TIMEOUT))));
-        let (mut release, mut limit) = (&self.release, left + MARGIN);
+        text.extend(
+            self.lock
+                .iter()
+                .map(|it| hold(it, remaining.min(LOCK_TIMEOUT))),
+        );
+        let (mut release, mut limit) = (&self.release, remaining + MARGIN);
         match step {
             NodeStep::Kubeadm(run) if run.command.changes_node() => {
                 let work = self.with_steps(&run.release, self.calls(step)).text();
                 text += &line(
                     "in_background",
-                    [&*work, &left.as_secs().max(1).to_string()],
+                    [&*work, &remaining.as_secs().max(1).to_string()],
                 );
             }
             _ => text += &self.calls(step),
@@ -89,19 +93,19 @@ impl StepScript {
             NodeStep::Etcd(_)
             | NodeStep::Change(_)
             | NodeStep::Api(_, ClusterRequest::RewriteSecrets) => {}
-            _ if self.lock.is_some() => limit = limit.min(STEP_LIMIT + LOCK_TIMEOUT),
-            _ => limit = limit.min(STEP_LIMIT),
+            _ if self.lock.is_some() => limit = limit.min(STEP_TIMEOUT + LOCK_TIMEOUT),
+            _ => limit = limit.min(STEP_TIMEOUT),
         }
         MachineJob {
             title,
             limit,
-            mutates: !only_reads(step),
+            mutates: !is_read_only(step),
             ..self.with_steps(release, text)
         }
     }
 
     fn with_steps(&self, release: &str, calls: String) -> MachineJob<'static> {
-        MachineJob::changing("", &[STEPS], STEP_LIMIT)
+        MachineJob::changing("", &[STEPS], STEP_TIMEOUT)
             .with("Q_RELEASE", release.trim_start_matches('v').to_owned())
             .with("Q_RUN", self.run.clone())
             .with("Q_STEP", calls)
@@ -114,7 +118,7 @@ impl StepScript {
                 [paths::PROXY_SOCKET].into_iter().chain(words(orders)),
             )
         };
-        // Load balancers and other nodes read the state in `own`.
+        // Load balancers and other nodes read the state in the proxy's backend `own`.
         let set = |server: &str, state: &str| {
             ["api", "own"].map(|it| format!("set server {it}/{server} state {state}"))
         };
@@ -136,11 +140,11 @@ impl StepScript {
                 line("answer restart_kubelet", [if *kill { "yes" } else { "" }])
             }
             NodeStep::ReloadUnits => "answer systemctl daemon-reload\n".to_owned(),
-            NodeStep::SetAside(server) => {
+            NodeStep::DisableServer(server) => {
                 let close = format!("shutdown sessions server api/{server}");
                 proxy(&[&set(server, "maint")[..], &[close]].concat())
             }
-            NodeStep::UseServer(server) => {
+            NodeStep::EnableServer(server) => {
                 proxy(&[&set(server, "ready")[..], &["show stat".to_owned()]].concat())
             }
             NodeStep::KillApiServer(address) => line("answer kill_api_server", [&**address]),
@@ -151,7 +155,7 @@ impl StepScript {
                 steps,
             } => {
                 let mut later = hold(&self.run, FAILSAFE_TIMEOUT) + &line("is_due", [&**condition]);
-                // The journal of the machine gets its errors, and nothing else.
+                // The machine's journal gets only the failsafe's errors.
                 later += "exec >/dev/null\n";
                 later.extend(steps.iter().map(|it| self.calls(it)));
                 let script = self.with_steps(&self.release, later).text();
@@ -166,8 +170,8 @@ impl StepScript {
     }
 }
 
-/// Whether it is known that nothing has changed if the connection breaks.
-fn only_reads(step: &NodeStep) -> bool {
+/// Whether the step is read-only, so that nothing can have changed if the connection breaks.
+fn is_read_only(step: &NodeStep) -> bool {
     matches!(
         step,
         NodeStep::Read { .. } | NodeStep::Api(_, ClusterRequest::IsReady | ClusterRequest::Get(_))
@@ -188,7 +192,7 @@ fn changes(all: &[FileChange]) -> String {
         FileChange::Move(from, to) => line("mv -fT --", [&**from, to]),
         FileChange::MoveData(from, to) => line("move_data", [&**from, to]),
         FileChange::Link(path, target) => line("set_link", [&**path, target]),
-        FileChange::MakeFolder(path) => line("mkdir -p --", [&**path]),
+        FileChange::CreateDir(path) => line("mkdir -p --", [&**path]),
         FileChange::Remove(path) => line("rm -rf --", [&**path]),
         FileChange::Sync => "sync\n".to_owned(),
     };
@@ -203,7 +207,7 @@ fn kubeadm(run: &KubeadmRun) -> String {
     }
     line("answer logged run_kubeadm", arguments)
         + "[ \"$code\" = 0 ] || exit 0\n"
-        + &changes(&run.then)
+        + &changes(&run.on_success)
 }
 
 /// The loopback port at which the administrator reaches the API. None for the kubelet, whose key stays on the node.
@@ -228,10 +232,10 @@ fn api(route: ApiRoute, request: &ClusterRequest) -> String {
         line("answer api", arguments.chain(more.iter().copied()))
     };
     let each = |fields: &str| format!("jsonpath={{range .items[*]}}{fields}{{\"\\n\"}}{{end}}");
-    let marked = |kinds: &str, kind: &str, pod: &str, more: &str| {
-        let mark = format!("{{{pod}.metadata.annotations.quorate\\.dev/authorities}}");
+    let list_with_ca_marker = |kinds: &str, kind: &str, pod: &str, more: &str| {
+        let marker = format!("{{{pod}.metadata.annotations.quorate\\.dev/authorities}}");
         let form = each(&format!(
-            "{{{kind}}} {{.metadata.namespace}} {{.metadata.name}} {mark}{more}"
+            "{{{kind}}} {{.metadata.namespace}} {{.metadata.name}} {marker}{more}"
         ));
         let others = "app notin (rook-ceph-osd,rook-ceph-mon)";
         kubectl("get --all-namespaces", &[kinds, "-l", others, "-o", &form])
@@ -256,13 +260,13 @@ fn api(route: ApiRoute, request: &ClusterRequest) -> String {
             let form = each("{.spec.containers[0].image}");
             kubectl("-n kube-system get pods -l component=etcd -o", &[&form])
         }
-        ClusterRequest::ListWorkloads => marked(
+        ClusterRequest::ListWorkloads => list_with_ca_marker(
             "deployments,daemonsets,statefulsets",
             ".kind",
             ".spec.template",
             "",
         ),
-        ClusterRequest::ListPods => marked(
+        ClusterRequest::ListPods => list_with_ca_marker(
             "pods",
             ".metadata.ownerReferences[0].kind",
             "",
@@ -283,7 +287,7 @@ pub(super) fn object_path(object: &ClusterObject) -> String {
     format!("/api/v1{namespace}/{}/{}", object.resource, object.name)
 }
 
-/// Where a static pod says whether it is ready: server and path.
+/// The server and path of a static pod's health endpoint.
 fn health_of(component: Component) -> (&'static str, &'static str) {
     match component {
         Component::Etcd => ("http://127.0.0.1:2381", "/readyz"),
@@ -293,7 +297,7 @@ fn health_of(component: Component) -> (&'static str, &'static str) {
     }
 }
 
-/// Like the kubelet, this accepts any certificate, because controller manager and scheduler sign their own.
+/// Like the kubelet, accepts any certificate, because the controller manager and the scheduler sign their own.
 fn probe((server, path): (&str, &str)) -> String {
     let options = [
         "--insecure-skip-tls-verify",
@@ -315,13 +319,13 @@ fn etcd(step: &EtcdStep) -> String {
         EtcdStep::Upload(_, to) => line("answer is_whole", [&**to]),
         EtcdStep::Tool {
             image,
-            folder,
+            dir,
             arguments,
         } => {
-            let place = [image.as_deref().unwrap_or_default(), folder];
+            let location = [image.as_deref().unwrap_or_default(), dir];
             line(
                 "answer etcd_tool",
-                place.into_iter().chain(words(arguments)),
+                location.into_iter().chain(words(arguments)),
             )
         }
     }

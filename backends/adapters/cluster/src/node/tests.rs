@@ -1,6 +1,6 @@
-//! Steps in a real shell, on files of a folder and with stand-ins for programs.
+//! Runs steps in a real shell, on files in a temporary directory and with stand-ins for programs.
 
-use super::answer;
+use super::response;
 use super::script::StepScript;
 use quorate_hosts::MachineJob;
 use quorate_manifest::time::{Span, Time};
@@ -19,31 +19,31 @@ use std::time::{Duration, Instant};
 
 const TOKEN: &str = "abcdef.0123456789abcdef";
 
-/// Carries out steps on this computer.
+/// Executes steps on this computer.
 pub(crate) struct LocalShell {
-    folder: PathBuf,
+    dir: PathBuf,
     script: StepScript,
     /// The time that a procedure has left.
-    left: Duration,
-    begun: Instant,
+    remaining: Duration,
+    started: Instant,
     /// All processes of a step are killed at this time.
-    pub(crate) cut_at: Option<Instant>,
+    pub(crate) kill_at: Option<Instant>,
 }
 
 impl LocalShell {
-    /// Programs in the folder's `bin` come first.
-    pub(crate) fn new(folder: &Path) -> Self {
+    /// Programs in `dir/bin` take precedence.
+    pub(crate) fn new(dir: &Path) -> Self {
         Self {
-            folder: folder.to_owned(),
-            script: StepScript::new("1.35.12", &folder.join("run").display().to_string()),
-            left: Duration::from_secs(60),
-            begun: Instant::now(),
-            cut_at: None,
+            dir: dir.to_owned(),
+            script: StepScript::new("1.35.12", &dir.join("run").display().to_string()),
+            remaining: Duration::from_secs(60),
+            started: Instant::now(),
+            kill_at: None,
         }
     }
 
     fn path(&self, name: &str) -> String {
-        self.folder.join(name).display().to_string()
+        self.dir.join(name).display().to_string()
     }
 
     fn read(&self, name: &str) -> String {
@@ -51,23 +51,23 @@ impl LocalShell {
     }
 
     fn program(&self, name: &str, text: &str) {
-        let text = format!("#!/bin/sh\ncd '{}'\n{text}\n", self.folder.display());
-        write_program(&self.folder.join("bin").join(name), &text);
+        let text = format!("#!/bin/sh\ncd '{}'\n{text}\n", self.dir.display());
+        write_program(&self.dir.join("bin").join(name), &text);
     }
 
     fn start(&mut self, step: &NodeStep) -> Child {
         if let NodeStep::Read {
-            lock: Some(folder), ..
+            lock: Some(dir), ..
         } = step
         {
-            self.script.hold(folder);
+            self.script.hold(dir);
         }
         if let NodeStep::Etcd(EtcdStep::Upload(file, to)) = step {
             fs::copy(file, to).unwrap();
         }
-        let job: MachineJob<'_> = self.script.job("test", step, self.left);
+        let job: MachineJob<'_> = self.script.job("test", step, self.remaining);
         let job = job.with("Q_OWNER", "shop".to_owned());
-        // Neither the owner nor the systemd of this computer has a say.
+        // Ignore this computer's owner file and its systemd.
         let text = job
             .text()
             .replace("etc=/etc/quorate", &format!("etc={}", self.path("etc")));
@@ -82,9 +82,9 @@ impl LocalShell {
         shell.process_group(0).spawn().unwrap()
     }
 
-    fn take(&mut self, step: &NodeStep) -> Result<NodeResponse, ApiError> {
+    fn run_step(&mut self, step: &NodeStep) -> Result<NodeResponse, ApiError> {
         let mut child = self.start(step);
-        while let Some(at) = self.cut_at.filter(|_| child.try_wait().unwrap().is_none()) {
+        while let Some(at) = self.kill_at.filter(|_| child.try_wait().unwrap().is_none()) {
             if Instant::now() >= at {
                 kill(&child);
                 break;
@@ -94,9 +94,10 @@ impl LocalShell {
         let output = child.wait_with_output().unwrap();
         let class = match output.status.code() {
             Some(0) => {
-                let answer = answer::read(step, &String::from_utf8_lossy(&output.stdout)).unwrap();
-                let at = Time::ZERO + super::span(self.begun.elapsed());
-                return Ok(NodeResponse { at, ..answer });
+                let parsed =
+                    response::parse(step, &String::from_utf8_lossy(&output.stdout)).unwrap();
+                let at = Time::ZERO + super::span(self.started.elapsed());
+                return Ok(NodeResponse { at, ..parsed });
             }
             Some(73) => ErrorClass::Exists,
             Some(75) => ErrorClass::Busy,
@@ -108,9 +109,9 @@ impl LocalShell {
         ))
     }
 
-    /// Begins a procedure that has the machine to itself.
+    /// Starts a procedure with exclusive access to the machine.
     fn lock(&mut self) -> Result<NodeResponse, ApiError> {
-        self.take(&NodeStep::Read {
+        self.run_step(&NodeStep::Read {
             lock: Some(self.path("run")),
             texts: Vec::new(),
             names: Vec::new(),
@@ -126,30 +127,30 @@ fn kill(child: &Child) {
 
 impl NodeDriver for LocalShell {
     fn step<'a>(&'a mut self, _: &'static str, step: &'a NodeStep) -> Pending<'a, NodeResponse> {
-        Box::pin(std::future::ready(self.take(step)))
+        Box::pin(std::future::ready(self.run_step(step)))
     }
 }
 
 fn shell() -> (tempfile::TempDir, LocalShell) {
-    let folder = tempfile::tempdir().unwrap();
-    let shell = LocalShell::new(folder.path());
-    (folder, shell)
+    let dir = tempfile::tempdir().unwrap();
+    let shell = LocalShell::new(dir.path());
+    (dir, shell)
 }
 
-fn kubeadm(command: KubeadmCommand, then: Vec<FileChange>) -> NodeStep {
+fn kubeadm(command: KubeadmCommand, on_success: Vec<FileChange>) -> NodeStep {
     NodeStep::Kubeadm(KubeadmRun {
         command,
         release: "v1.35.12".to_owned(),
         arguments: vec!["join".to_owned(), "it's $HOME".to_owned()],
         config: Some(format!("token: {TOKEN}\n")),
         kubeconfig: Some("admin\n".to_owned()),
-        then,
+        on_success,
     })
 }
 
 #[test]
 fn files_change_on_the_disk_as_they_do_in_memory() {
-    let (_folder, mut shell) = shell();
+    let (_dir, mut shell) = shell();
     let [text, copy, empty, public, link] =
         ["a.part/t", "copy", "empty", "public", "link"].map(|it| shell.path(&format!("f/{it}")));
     let changes = vec![
@@ -164,18 +165,18 @@ fn files_change_on_the_disk_as_they_do_in_memory() {
         FileChange::Move(shell.path("f/a.part"), shell.path("f/a")),
         FileChange::MoveData(shell.path("f/a"), shell.path("f/b")),
         FileChange::Link(link.clone(), "/nowhere".to_owned()),
-        FileChange::MakeFolder(shell.path("f/gone/too")),
+        FileChange::CreateDir(shell.path("f/gone/too")),
         FileChange::Remove(shell.path("f/gone")),
     ];
     let mut expected = quorate_node::NodeFiles::default();
     changes.iter().for_each(|it| expected.apply(it));
-    shell.take(&NodeStep::Change(changes)).unwrap();
+    shell.run_step(&NodeStep::Change(changes)).unwrap();
     let read = NodeStep::Read {
         lock: None,
         texts: vec![shell.path("f/*"), shell.path("f/*/*")],
         names: vec![link, shell.path("f/gone")],
     };
-    assert_eq!(shell.take(&read).unwrap().files, expected);
+    assert_eq!(shell.run_step(&read).unwrap().files, expected);
     let mode = |path: &str| fs::metadata(path).unwrap().permissions().mode() & 0o777;
     assert_eq!(
         [&copy, &empty, &public].map(|it| mode(it)),
@@ -186,9 +187,9 @@ fn files_change_on_the_disk_as_they_do_in_memory() {
         FileChange::Copy(shell.path("missing"), copy),
         FileChange::Remove(public),
     ];
-    shell.take(&NodeStep::Change(failing)).unwrap_err();
+    shell.run_step(&NodeStep::Change(failing)).unwrap_err();
     assert_eq!(
-        shell.take(&read).unwrap().files,
+        shell.run_step(&read).unwrap().files,
         expected,
         "nothing follows a change that fails"
     );
@@ -196,11 +197,14 @@ fn files_change_on_the_disk_as_they_do_in_memory() {
 
 #[test]
 fn a_machine_of_another_cluster_is_not_changed() {
-    let (_folder, mut shell) = shell();
+    let (_dir, mut shell) = shell();
     let write = |path: String| NodeStep::Change(vec![FileChange::write(path, "other\n")]);
-    shell.take(&write(shell.path("etc/owner"))).unwrap();
+    shell.run_step(&write(shell.path("etc/owner"))).unwrap();
     assert_eq!(
-        shell.take(&write(shell.path("file"))).unwrap_err().class,
+        shell
+            .run_step(&write(shell.path("file")))
+            .unwrap_err()
+            .class,
         ErrorClass::Exists
     );
     assert_eq!(shell.read("file"), "");
@@ -208,7 +212,7 @@ fn a_machine_of_another_cluster_is_not_changed() {
 
 #[test]
 fn kubeadm_gets_its_files_and_leaves_no_secret() {
-    let (_folder, mut shell) = shell();
+    let (_dir, mut shell) = shell();
     shell.program(
         "kubeadm",
         "echo \"$1|$2|$3|$5\"; cat \"$4\" \"$6\"; cat \"$4\" >&2; test ! -e fail",
@@ -216,7 +220,7 @@ fn kubeadm_gets_its_files_and_leaves_no_secret() {
     shell.lock().unwrap();
     let done = |shell: &LocalShell| vec![FileChange::write(shell.path("done"), "yes")];
     let printed = shell
-        .take(&kubeadm(KubeadmCommand::ListImages, Vec::new()))
+        .run_step(&kubeadm(KubeadmCommand::ListImages, Vec::new()))
         .unwrap();
     assert_eq!(
         printed.output,
@@ -233,7 +237,7 @@ fn kubeadm_gets_its_files_and_leaves_no_secret() {
             fs::remove_file(shell.path("fail"))
         });
         let logged = shell
-            .take(&kubeadm(KubeadmCommand::Join, done(&shell)))
+            .run_step(&kubeadm(KubeadmCommand::Join, done(&shell)))
             .unwrap();
         assert_eq!(
             (logged.has_failed, shell.read("done").is_empty()),
@@ -259,8 +263,8 @@ fn kubeadm_gets_its_files_and_leaves_no_secret() {
 }
 
 #[test]
-fn kubeadm_runs_to_its_end_without_quorate_and_the_next_procedure_waits_for_it() {
-    let (folder, mut shell) = shell();
+fn kubeadm_finishes_without_quorate_and_the_next_procedure_waits_for_it() {
+    let (dir, mut shell) = shell();
     shell.program(
         "kubeadm",
         "echo yes >started; until [ -e go ]; do sleep 0.05; done",
@@ -271,8 +275,8 @@ fn kubeadm_runs_to_its_end_without_quorate_and_the_next_procedure_waits_for_it()
     wait_until("kubeadm starts", || !shell.read("started").is_empty());
     kill(&first);
     first.wait().unwrap();
-    let mut next = LocalShell::new(folder.path());
-    next.left = Duration::from_secs(1);
+    let mut next = LocalShell::new(dir.path());
+    next.remaining = Duration::from_secs(1);
     assert_eq!(next.lock().unwrap_err().class, ErrorClass::Busy);
     fs::write(shell.path("go"), "").unwrap();
     shell.lock().unwrap();
@@ -281,11 +285,11 @@ fn kubeadm_runs_to_its_end_without_quorate_and_the_next_procedure_waits_for_it()
 
 #[test]
 fn a_failsafe_acts_unless_it_was_replaced_or_its_file_is_gone() {
-    let (_folder, mut shell) = shell();
+    let (_dir, mut shell) = shell();
     shell.lock().unwrap();
     // No failsafe is due before all are armed.
     shell.program("sleep", "until [ -e due ]; do /bin/sleep 0.05; done");
-    for (name, condition, mark) in [
+    for (name, condition, marker) in [
         ("a", "run", "replaced"),
         ("a", "run", "acts"),
         ("b", "gone", "needless"),
@@ -295,11 +299,11 @@ fn a_failsafe_acts_unless_it_was_replaced_or_its_file_is_gone() {
             after: Span::from_secs(1),
             condition: shell.path(condition),
             steps: vec![NodeStep::Change(vec![FileChange::write(
-                shell.path(mark),
+                shell.path(marker),
                 "yes",
             )])],
         };
-        assert!(!shell.take(&failsafe).unwrap().has_failed);
+        assert!(!shell.run_step(&failsafe).unwrap().has_failed);
     }
     fs::write(shell.path("due"), "").unwrap();
     let waits = |entry: std::io::Result<fs::DirEntry>| {
@@ -317,7 +321,7 @@ fn a_failsafe_acts_unless_it_was_replaced_or_its_file_is_gone() {
 
 #[test]
 fn secrets_that_others_have_changed_meanwhile_count_as_written() {
-    let (_folder, mut shell) = shell();
+    let (_dir, mut shell) = shell();
     shell.program(
         "kubectl",
         "case $* in *' get '*) echo all ;; *) cat >got; cat errors >&2; exit 1 ;; esac",
@@ -328,13 +332,13 @@ fn secrets_that_others_have_changed_meanwhile_count_as_written() {
         ("(Conflict)\n(Forbidden)\n", true),
     ] {
         fs::write(shell.path("errors"), errors).unwrap();
-        let answer = shell.take(&rewrite).unwrap();
+        let response = shell.run_step(&rewrite).unwrap();
         assert_eq!(
-            (answer.has_failed, answer.errors.contains("Forbidden")),
+            (response.has_failed, response.errors.contains("Forbidden")),
             (fails, fails)
         );
         assert_eq!(
-            (answer.output.as_str(), shell.read("got").as_str()),
+            (response.output.as_str(), shell.read("got").as_str()),
             ("", "all\n")
         );
     }
@@ -342,7 +346,7 @@ fn secrets_that_others_have_changed_meanwhile_count_as_written() {
 
 #[test]
 fn requests_name_their_server_and_their_object() {
-    let (_folder, mut shell) = shell();
+    let (_dir, mut shell) = shell();
     shell.program("kubectl", "printf '%s|' \"$@\"");
     let get = |route, object| NodeStep::Api(route, ClusterRequest::Get(object));
     for (step, expected) in [
@@ -356,11 +360,11 @@ fn requests_name_their_server_and_their_object() {
              --raw|/api/v1/namespaces/a/pods/b|",
         ),
     ] {
-        assert_eq!(shell.take(&step).unwrap().output, expected);
+        assert_eq!(shell.run_step(&step).unwrap().output, expected);
     }
     for list in [ClusterRequest::ListWorkloads, ClusterRequest::ListPods] {
         let output = shell
-            .take(&NodeStep::Api(ApiRoute::Local, list))
+            .run_step(&NodeStep::Api(ApiRoute::Local, list))
             .unwrap()
             .output;
         assert!(
@@ -372,7 +376,7 @@ fn requests_name_their_server_and_their_object() {
 
 #[test]
 fn the_api_server_of_the_node_is_killed_and_that_of_a_pod_is_not() {
-    let (_folder, mut shell) = shell();
+    let (_dir, mut shell) = shell();
     shell.program("kube-apiserver", "read -r _");
     let server = |address: &str| {
         let mut command = Command::new(shell.path("bin/kube-apiserver"));
@@ -382,23 +386,23 @@ fn the_api_server_of_the_node_is_killed_and_that_of_a_pod_is_not() {
     // No other process on this computer has this address.
     let address = format!("test-{}.invalid", std::process::id());
     let (mut own, mut other) = (server(&address), server(&format!("{address}.other")));
-    shell.take(&NodeStep::KillApiServer(address)).unwrap();
-    // Without its input, a process that still runs ends with a code.
+    shell.run_step(&NodeStep::KillApiServer(address)).unwrap();
+    // A process that was not killed exits with a code once its input is closed.
     let ended = [&mut own, &mut other].map(|server| server.wait().unwrap().code());
     assert_eq!(ended, [None, Some(1)]);
 }
 
 #[test]
 fn an_etcdctl_that_cannot_restore_is_not_used() {
-    let (_folder, shell) = shell();
+    let (_dir, shell) = shell();
     let tool = NodeStep::Etcd(EtcdStep::Tool {
         image: Some("r/etcd:3.6.5-0".to_owned()),
-        folder: "keep".to_owned(),
+        dir: "keep".to_owned(),
         arguments: vec!["status".to_owned()],
     });
     let mut job = shell
         .script
-        .job("test", &tool, shell.left)
+        .job("test", &tool, shell.remaining)
         .with("Q_OWNER", String::new());
     // etcdctl 3.6 prints the help of `snapshot` for the commands that it no longer has.
     let programs = "check_owner() { :; }; has() { [ \"$1\" = etcdctl ]; }
@@ -408,9 +412,9 @@ fn an_etcdctl_that_cannot_restore_is_not_used() {
         .args(["-c", &job.text()])
         .output()
         .unwrap();
-    let said = String::from_utf8_lossy(&output.stdout);
+    let stdout = String::from_utf8_lossy(&output.stdout);
     assert!(
-        said.contains("r/etcd:3.6.5-0") && said.contains("etcdutl snapshot status"),
+        stdout.contains("r/etcd:3.6.5-0") && stdout.contains("etcdutl snapshot status"),
         "{output:?}"
     );
 }

@@ -16,7 +16,7 @@ pub use report::BackupResult;
 pub use restore::{ClaimRestore, RestoreTarget, RestoredClaim};
 pub use snapshots::ResticSnapshot;
 
-use super::places::Places;
+use super::node_lookup::NodeLookup;
 use super::requests::ApiRequests;
 use crate::ClusterAccess;
 use crate::access::PublicAddresses;
@@ -29,7 +29,7 @@ use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;
 use std::time::Duration;
 
-/// How often, and after which pause, a request or a job is repeated.
+/// How many times a request or a job is retried, and the pause between attempts.
 const RETRIES: u32 = 12;
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -40,14 +40,14 @@ pub struct VolumeBackupClient<'a, R = SshRunner> {
 }
 
 impl<R: JobRunner> VolumeBackupClient<'_, R> {
-    /// Makes all backups now, and returns their results.
+    /// Runs all backups now, and returns their results.
     ///
     /// # Errors
     /// If the cluster cannot be read.
     pub async fn back_up(&self) -> Result<Vec<BackupResult>, ApiError> {
         let objects = self.objects().await?;
         let mut reports = Vec::new();
-        // Control plane nodes give the others access to the volumes' objects.
+        // Control plane nodes run first, because they give the other nodes access to the volumes' objects.
         for is_first in [true, false] {
             let nodes = objects
                 .nodes
@@ -89,7 +89,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
         self.request(ClusterObjects::read).await
     }
 
-    /// Sends requests that can be repeated. A restore outlasts connections, so each attempt gets its own client.
+    /// Sends idempotent requests, with retries. A restore outlasts connections, so each attempt gets its own client.
     async fn request<T>(
         &self,
         send: impl AsyncFn(&ApiRequests) -> Result<T, ApiError>,
@@ -117,7 +117,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
 
     fn is_usable(&self, objects: &ClusterObjects, node: &str) -> bool {
         self.machine(node).is_some()
-            && Places::new(self.access.cluster(), &objects.nodes).is_ready(node)
+            && NodeLookup::new(self.access.cluster(), &objects.nodes).is_ready(node)
     }
 }
 

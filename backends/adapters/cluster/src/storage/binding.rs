@@ -4,7 +4,7 @@
 //! name and `claimRef`. The claim is Lost in between, and keeps its UID and `volumeName`. Callers have to store the
 //! [`definition`] first, because an interruption can leave the cluster without the PersistentVolume.
 
-use super::places::HOSTNAME;
+use super::node_lookup::HOSTNAME;
 use super::requests::ApiRequests;
 use k8s_openapi::api::core::v1::{
     NodeSelector, NodeSelectorRequirement, NodeSelectorTerm, PersistentVolume,
@@ -16,14 +16,14 @@ use quorate_model::call::{ApiError, ErrorClass};
 use serde_json::json;
 
 const VOLUMES: &str = "/api/v1/persistentvolumes";
-/// A label that no node has. Both the scheduler and the kubelet check a volume's node affinity.
+/// A label that no node has, so requiring it fences a volume: the scheduler and the kubelet check its node affinity.
 const FENCE: &str = "quorate.dev/volume-fence";
-/// local-path-provisioner deletes the directory on this node.
+/// The annotation that names the node on which local-path-provisioner deletes the directory.
 const PROVISIONER_NODE: &str = "local.path.provisioner/selected-node";
 /// A change of this annotation makes Kubernetes check a Lost claim now, and not at its next resync.
 const REBOUND: &str = "quorate.dev/rebound";
 
-/// A volume without what the API server adds.
+/// Returns a volume without the fields that the API server adds.
 pub(super) fn definition(volume: &PersistentVolume) -> PersistentVolume {
     let metadata = volume.metadata.clone();
     PersistentVolume {
@@ -38,7 +38,7 @@ pub(super) fn definition(volume: &PersistentVolume) -> PersistentVolume {
     }
 }
 
-/// The same volume, which no new pod can use and no provisioner deletes.
+/// Returns a copy of the volume that no new pod can use and no provisioner deletes.
 pub(super) fn fenced(definition: &PersistentVolume) -> PersistentVolume {
     let mut volume = definition.clone();
     let spec = volume.spec.get_or_insert_default();
@@ -63,23 +63,23 @@ pub(super) fn fenced(definition: &PersistentVolume) -> PersistentVolume {
 pub(super) fn is_fenced(volume: &PersistentVolume) -> bool {
     let mut rules = super::local::terms(volume)
         .iter()
-        .flat_map(super::local::rules);
+        .flat_map(super::local::requirements);
     rules.any(|rule| rule.key == FENCE)
 }
 
-/// The same volume in a directory of this node.
-pub(super) fn at(definition: &PersistentVolume, node: &str, path: &str) -> PersistentVolume {
+/// Returns a copy of the volume that points to `path` on `node`.
+pub(super) fn relocated(definition: &PersistentVolume, node: &str, path: &str) -> PersistentVolume {
     let mut volume = definition.clone();
     if let Some(name) = volume.annotations_mut().get_mut(PROVISIONER_NODE) {
         node.clone_into(name);
     }
     // The scheduler compares the zone and region labels of a volume with those of nodes.
-    let is_place = |key: &str| {
+    let is_location = |key: &str| {
         ["hostname", "zone", "region"]
             .iter()
             .any(|it| key.ends_with(&format!("kubernetes.io/{it}")))
     };
-    volume.labels_mut().retain(|key, _| !is_place(key));
+    volume.labels_mut().retain(|key, _| !is_location(key));
     let spec = volume.spec.get_or_insert_default();
     if let Some(local) = &mut spec.local {
         path.clone_into(&mut local.path);
@@ -104,10 +104,10 @@ pub(super) fn at(definition: &PersistentVolume, node: &str, path: &str) -> Persi
     volume
 }
 
-/// The current objects for the definition of a volume.
+/// The live objects that correspond to a volume's definition.
 pub(super) struct BindingState {
     pub(super) volume: Option<PersistentVolume>,
-    /// None if the claim was deleted, even if another one has its name.
+    /// `None` if the claim was deleted, even if another claim now has its name.
     pub(super) claim: Option<PersistentVolumeClaim>,
 }
 
@@ -125,17 +125,18 @@ impl BindingState {
         Ok(Self { volume, claim })
     }
 
-    /// Whether the volume has the wanted node affinity and path, or was rightly deleted with its claim.
-    pub(super) fn matches(&self, wanted: &PersistentVolume) -> bool {
+    /// Whether the volume has the desired node affinity and path, or was correctly deleted with its claim.
+    pub(super) fn matches(&self, desired: &PersistentVolume) -> bool {
         let location = |volume: &PersistentVolume| {
             let spec = volume.spec.clone()?;
             Some((spec.node_affinity, spec.local, spec.host_path))
         };
         match &self.volume {
             Some(volume) => {
-                volume.metadata.deletion_timestamp.is_none() && location(volume) == location(wanted)
+                volume.metadata.deletion_timestamp.is_none()
+                    && location(volume) == location(desired)
             }
-            None => self.claim.is_none() && !super::volumes::is_retained(wanted),
+            None => self.claim.is_none() && !super::volumes::is_retained(desired),
         }
     }
 
@@ -149,29 +150,29 @@ impl BindingState {
     }
 }
 
-/// Replaces a PersistentVolume unless it is as wanted. Returns whether it is bound; callers repeat this until then.
+/// Replaces a PersistentVolume unless it matches `desired`. Returns whether it is bound; callers repeat until it is.
 ///
 /// # Errors
 /// `Refused`: a volume of this name belongs to another claim. Others as for the API.
 pub(super) async fn replace(
     requests: &ApiRequests,
-    wanted: &PersistentVolume,
+    desired: &PersistentVolume,
 ) -> Result<bool, ApiError> {
     let (name, state) = (
-        wanted.name_any(),
-        BindingState::read(requests, wanted).await?,
+        desired.name_any(),
+        BindingState::read(requests, desired).await?,
     );
-    if state.matches(wanted) {
+    if state.matches(desired) {
         if let Some(claim) = state.claim.as_ref().filter(|_| !state.is_settled()) {
             let fields = json!({"metadata": {"annotations": {REBOUND: claim.resource_version()}}});
             requests
-                .merge(&claim_path(wanted).0, &claim.name_any(), fields)
+                .merge(&claim_path(desired).0, &claim.name_any(), fields)
                 .await?;
         }
         return Ok(state.is_settled());
     }
     if let Some(current) = &state.volume {
-        if claim_uid(current) != claim_uid(wanted) {
+        if claim_uid(current) != claim_uid(desired) {
             let message = format!("the PersistentVolume {name} now belongs to another claim");
             return Err(ApiError::new(ErrorClass::Refused, message));
         }
@@ -183,7 +184,7 @@ pub(super) async fn replace(
             .merge(VOLUMES, &name, json!({"metadata": {"finalizers": null}}))
             .await?;
     }
-    requests.apply(VOLUMES, &json!(wanted)).await?;
+    requests.apply(VOLUMES, &json!(desired)).await?;
     Ok(false)
 }
 
@@ -191,7 +192,7 @@ fn claim_uid(volume: &PersistentVolume) -> Option<&String> {
     volume.spec.as_ref()?.claim_ref.as_ref()?.uid.as_ref()
 }
 
-/// The collection of a volume's claim, and its name.
+/// The collection path and the name of a volume's claim.
 fn claim_path(volume: &PersistentVolume) -> (String, String) {
     let claim = volume
         .spec

@@ -1,6 +1,5 @@
-//! Ceph with Rook: reads Rook's objects, and asks Ceph itself for its state.
+//! Ceph with Rook: reads Rook's objects, and queries Ceph itself for its state.
 
-mod answers;
 mod command;
 mod evacuation;
 mod groups;
@@ -8,40 +7,41 @@ mod monitors;
 mod new_workers;
 mod pools;
 mod removal;
+mod responses;
 mod rook;
 mod view;
 
 pub(crate) use rook::osd_zones;
 
 use super::CHANGE_TIMEOUT;
-use super::places::Places;
+use super::node_lookup::NodeLookup;
 use super::requests::ApiRequests;
 use crate::ClusterAccess;
-use answers::{CephState, OsdMap, PgList};
-use command::{CephCommand, Question};
+use command::{CephCommand, CephQuery};
 use k8s_openapi::api::core::v1::{Node, PersistentVolume};
 use quorate_hosts::JobRunner;
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
 use quorate_node::node_name;
+use responses::{CephState, OsdMap, PgList};
 use rook::Rook;
 
-/// The end of the names of its CSI drivers.
-pub(super) const DRIVERS: &str = ".csi.ceph.com";
+/// The name suffix of Ceph's CSI drivers.
+pub(super) const DRIVER_SUFFIX: &str = ".csi.ceph.com";
 
-/// One cluster of Ceph.
+/// One Ceph cluster.
 pub(super) struct Ceph {
     rook: Rook,
-    /// Or why Ceph does not answer.
+    /// Ceph's state, or the error if Ceph does not respond.
     state: Result<CephState, ApiError>,
 }
 
-/// What is needed to evacuate a node, or to forget it.
+/// The context for evacuating a node, or for removing it from Ceph.
 pub(super) struct NodeChange<'a> {
     ceph: &'a Ceph,
     requests: &'a ApiRequests,
     manifest: &'a Manifest,
-    places: &'a Places<'a>,
+    lookup: &'a NodeLookup<'a>,
     volumes: &'a [PersistentVolume],
     node: &'a str,
 }
@@ -50,8 +50,8 @@ impl<R: JobRunner> ClusterAccess<R> {
     /// Moves a monitor or restarts Rook's operator, if that is still needed.
     ///
     /// # Errors
-    /// `Busy`: Ceph does not answer, or the operator restarts. Others as for the API.
-    pub(super) async fn look_after_ceph(&self, call: &Call) -> CallResult {
+    /// `Busy`: Ceph does not respond, or the operator is restarting. Others as for the API.
+    pub(super) async fn maintain_ceph(&self, call: &Call) -> CallResult {
         let client = self.api(&call.addresses).await?;
         let requests = ApiRequests::new(&client, CHANGE_TIMEOUT);
         let work = async {
@@ -59,13 +59,13 @@ impl<R: JobRunner> ClusterAccess<R> {
                 requests.list::<Node>("/api/v1/nodes", ""),
                 Box::pin(Ceph::read(&requests)),
             )?;
-            let places = Places::new(self.cluster(), &nodes);
+            let lookup = NodeLookup::new(self.cluster(), &nodes);
             for ceph in &all {
                 if call.target.is_monitor() {
                     let node = node_name(&call.target.machine());
-                    ceph.move_monitor(&requests, &places, &node).await?;
+                    ceph.move_monitor(&requests, &lookup, &node).await?;
                 } else {
-                    ceph.find_new_workers(&requests, &places).await?;
+                    ceph.find_new_workers(&requests, &lookup).await?;
                 }
             }
             Ok(Reply::Done)
@@ -75,8 +75,8 @@ impl<R: JobRunner> ClusterAccess<R> {
 }
 
 impl Ceph {
-    /// The state of Ceph, for a change that has to wait until Ceph answers.
-    fn answered(&self) -> Result<&CephState, ApiError> {
+    /// Returns Ceph's state, or `Busy` for a change that has to wait until Ceph responds.
+    fn state_or_busy(&self) -> Result<&CephState, ApiError> {
         let busy = |why: &ApiError| ApiError::new(ErrorClass::Busy, &why.detail);
         self.state.as_ref().map_err(busy)
     }
@@ -84,7 +84,7 @@ impl Ceph {
     /// The clusters that Rook runs on these nodes.
     ///
     /// # Errors
-    /// If Rook's objects cannot be listed. That Ceph does not answer is no error.
+    /// If Rook's objects cannot be listed. It is not an error if Ceph does not respond.
     pub(super) async fn read(requests: &ApiRequests) -> Result<Vec<Self>, ApiError> {
         let mut all = Vec::new();
         for rook in Rook::read(requests).await? {
@@ -98,7 +98,7 @@ impl Ceph {
         &'a self,
         requests: &'a ApiRequests,
         manifest: &'a Manifest,
-        places: &'a Places<'a>,
+        lookup: &'a NodeLookup<'a>,
         volumes: &'a [PersistentVolume],
         node: &'a str,
     ) -> NodeChange<'a> {
@@ -106,13 +106,13 @@ impl Ceph {
             ceph: self,
             requests,
             manifest,
-            places,
+            lookup,
             volumes,
             node,
         }
     }
 
-    /// Whether it may have data, as far as Kubernetes knows.
+    /// Whether this Ceph cluster may have data, as far as Kubernetes knows.
     fn has_had_osd(&self, volumes: &[PersistentVolume]) -> bool {
         let is_own = |volume| pools::attributes(volume, &self.rook).is_some();
         self.rook.has_had_osd || volumes.iter().any(is_own)
@@ -121,25 +121,25 @@ impl Ceph {
 
 async fn read_state(requests: &ApiRequests, rook: &Rook) -> Result<CephState, ApiError> {
     let ceph = CephCommand::new(requests, rook)?;
-    let mut questions =
-        Vec::from(["osd dump", "osd tree", "quorum_status"].map(Question::to_monitor));
+    let mut queries =
+        Vec::from(["osd dump", "osd tree", "quorum_status"].map(CephQuery::to_monitor));
     // Only a manager knows the placement groups, and a new cluster may have none yet.
-    questions.extend(rook.has_had_osd.then(Question::placement_groups));
+    queries.extend(rook.has_had_osd.then(CephQuery::placement_groups));
     let evacuated = rook.evacuations.iter();
     let evacuated: Vec<_> = evacuated.filter(|(_, it)| !it.osds.is_empty()).collect();
-    questions.extend(
+    queries.extend(
         evacuated
             .iter()
-            .map(|(_, it)| Question::safe_to_destroy(it.osds.keys())),
+            .map(|(_, it)| CephQuery::safe_to_destroy(it.osds.keys())),
     );
-    let answers = ceph.ask(&questions).await?;
-    let (answers, verdicts) = answers.split_at(answers.len() - evacuated.len());
-    let map: OsdMap = answers[0].parse()?;
-    let (tree, quorum) = (answers[1].parse()?, answers[2].parse()?);
-    let listed: Option<PgList> = match answers.get(3) {
+    let responses = ceph.query_all(&queries).await?;
+    let (responses, verdicts) = responses.split_at(responses.len() - evacuated.len());
+    let map: OsdMap = responses[0].parse()?;
+    let (tree, quorum) = (responses[1].parse()?, responses[2].parse()?);
+    let listed: Option<PgList> = match responses.get(3) {
         Some(response) => Some(response.parse()?),
         None if map.osds.iter().all(|osd| osd.up_from == 0) => None,
-        None => Some(ceph.ask(&[Question::placement_groups()]).await?[0].parse()?),
+        None => Some(ceph.query_all(&[CephQuery::placement_groups()]).await?[0].parse()?),
     };
     let verdicts = evacuated.iter().zip(verdicts);
     let in_use = verdicts.filter_map(|((node, _), it)| Some(((*node).clone(), it.refusal()?)));
@@ -158,12 +158,12 @@ async fn read_state(requests: &ApiRequests, rook: &Rook) -> Result<CephState, Ap
 }
 
 impl NodeChange<'_> {
-    /// The state of Ceph and its command. None if it does not answer and never had data.
-    fn reach(&self) -> Result<Option<(&CephState, CephCommand<'_>)>, ApiError> {
+    /// Returns Ceph's state and its command runner. `None` if Ceph does not respond and has never had data.
+    fn connect(&self) -> Result<Option<(&CephState, CephCommand<'_>)>, ApiError> {
         if self.ceph.state.is_err() && !self.ceph.has_had_osd(self.volumes) {
             return Ok(None);
         }
-        let state = self.ceph.answered()?;
+        let state = self.ceph.state_or_busy()?;
         Ok(Some((
             state,
             CephCommand::new(self.requests, &self.ceph.rook)?,

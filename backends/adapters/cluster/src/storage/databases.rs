@@ -1,10 +1,10 @@
-//! Databases whose replicas are on local volumes: those of CloudNativePG, and StatefulSets that say so.
+//! Databases whose replicas are on local volumes: CloudNativePG Clusters, and StatefulSets that are annotated as such.
 //!
-//! What is not understood here is no replica. Its volumes remain plain local volumes, which block their machine.
+//! Anything else is not treated as a replica. Its volumes remain plain local volumes, which block their machine.
 
 mod cnpg;
 mod disk_space;
-mod marks;
+mod markers;
 pub(super) mod pods;
 mod retained;
 mod retirement;
@@ -18,7 +18,7 @@ pub(super) use view::Databases;
 
 use super::local::may_be_local;
 use super::requests::ApiRequests;
-use super::scheduler::PlacementAnswers;
+use super::scheduler::PlacementResponses;
 use super::volumes::was_claimed;
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Pod};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -26,12 +26,12 @@ use kube::ResourceExt as _;
 use quorate_model::call::{ApiError, ReplicaState};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What the API server and the primaries say about the databases.
+/// The responses of the API server and the primaries about the databases.
 #[derive(Default)]
-pub(super) struct DatabaseAnswers {
+pub(super) struct DatabaseResponses {
     workloads: Vec<DatabaseObject>,
     claims: Vec<PersistentVolumeClaim>,
-    placement: PlacementAnswers,
+    placement: PlacementResponses,
 }
 
 /// The object that controls a database.
@@ -41,24 +41,24 @@ enum DatabaseObject {
 }
 
 /// A database as its controller describes it.
-struct Description {
-    wanted: u32,
+struct DatabaseDescription {
+    desired: u32,
     needed: u32,
     unsettled: Option<String>,
     /// The replica that is the primary, healthy or not.
     primary: Option<String>,
-    /// The role of the primary is passing from one replica to another.
+    /// Whether the primary role is passing from one replica to another.
     is_switching: bool,
     lacks_readiness_probe: bool,
     /// The claims that a new replica gets.
     templates: Vec<successor::ClaimTemplate>,
 }
 
-impl DatabaseAnswers {
-    /// Asks nothing in a cluster without local volumes.
+impl DatabaseResponses {
+    /// Sends no requests in a cluster without local volumes.
     ///
     /// # Errors
-    /// A list cannot be read. A primary that does not answer is no error.
+    /// A list cannot be read. It is not an error if a primary does not respond.
     pub(super) async fn read(
         requests: &ApiRequests,
         volumes: &[PersistentVolume],
@@ -83,17 +83,17 @@ impl DatabaseAnswers {
         }
         let (claims, placement) = tokio::try_join!(
             requests.list("/api/v1/persistentvolumeclaims", ""),
-            PlacementAnswers::read(requests),
+            PlacementResponses::read(requests),
         )?;
         workloads.retain(|workload| {
             let mut own = workload.claims(&claims).into_values().flatten();
             own.any(|claim| volume_name(claim).is_some_and(|name| local.contains(name)))
         });
-        let questions = workloads.iter_mut().filter_map(|workload| match workload {
-            DatabaseObject::Cnpg(cluster) => Some(cluster.ask_primary(requests)),
+        let queries = workloads.iter_mut().filter_map(|workload| match workload {
+            DatabaseObject::Cnpg(cluster) => Some(cluster.query_primary(requests)),
             DatabaseObject::StatefulSet(_) => None,
         });
-        futures_util::future::join_all(questions.collect::<Vec<_>>()).await;
+        futures_util::future::join_all(queries.collect::<Vec<_>>()).await;
         Ok(Self {
             workloads,
             claims,
@@ -101,7 +101,7 @@ impl DatabaseAnswers {
         })
     }
 
-    /// What new replicas still have to copy.
+    /// The bytes that new replicas still have to copy.
     pub(super) fn bytes_to_copy(&self) -> u64 {
         let bytes = self.workloads.iter().map(|workload| match workload {
             DatabaseObject::Cnpg(cluster) => cluster.bytes_to_copy(),
@@ -124,7 +124,7 @@ impl DatabaseObject {
         full_name(self.metadata())
     }
 
-    /// Its claims, by the name of the replica's pod.
+    /// The database's claims, by the name of the replica's pod.
     fn claims<'a>(
         &self,
         all: &'a [PersistentVolumeClaim],
@@ -143,16 +143,16 @@ impl DatabaseObject {
         found
     }
 
-    /// `own` are the pods that it controls.
-    fn describe(&self, own: &[&Pod], has_operator: bool) -> Description {
+    /// `pods` are the pods that this object controls.
+    fn describe(&self, pods: &[&Pod], has_operator: bool) -> DatabaseDescription {
         match self {
-            Self::Cnpg(cluster) => cluster.describe(own, has_operator),
-            Self::StatefulSet(set) => stateful_set::describe(set, own),
+            Self::Cnpg(cluster) => cluster.describe(pods, has_operator),
+            Self::StatefulSet(set) => stateful_set::describe(set, pods),
         }
     }
 
     /// The state of a replica whose pod and node are ready.
-    fn state_of_ready(&self, replica: &str, description: &Description) -> ReplicaState {
+    fn state_of_ready(&self, replica: &str, description: &DatabaseDescription) -> ReplicaState {
         match self {
             Self::Cnpg(cluster) => cluster.state_of_ready(replica),
             Self::StatefulSet(_) if description.primary.as_deref() == Some(replica) => {
@@ -168,7 +168,7 @@ fn full_name(metadata: &ObjectMeta) -> String {
     parts.map(|it| it.as_deref().unwrap_or_default()).join("/")
 }
 
-/// Whether this very object controls the other one, and not an earlier one of its name.
+/// Whether `owner` controls `object`. Compares UIDs, so an earlier owner with the same name does not count.
 fn controls(owner: &ObjectMeta, object: &ObjectMeta) -> bool {
     let mut references = object.owner_references.iter().flatten();
     references.any(|it| it.controller == Some(true) && Some(&it.uid) == owner.uid.as_ref())

@@ -1,9 +1,9 @@
 //! Volumes on the disk of one node: `local`, `hostPath`, and those of drivers such as TopoLVM.
 
-use super::places::{HOSTNAME, Places};
-use super::volumes::{claim, claims_of, of_driver, was_claimed};
+use super::node_lookup::{HOSTNAME, NodeLookup};
+use super::volumes::{claim, claims_of, csi_source, was_claimed};
 use super::{ceph, longhorn};
-use crate::api::{has_ended, milli};
+use crate::api::{is_finished, milli};
 use k8s_openapi::api::core::v1::{
     Node, NodeSelectorRequirement, NodeSelectorTerm, PersistentVolume, Pod,
 };
@@ -14,12 +14,16 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The nodes of the pods that use each claim.
 type ClaimNodes<'a> = BTreeMap<String, BTreeSet<&'a str>>;
 
-/// One entry for each volume and node: what a volume has on two nodes are not copies of each other.
-pub(super) fn volumes(places: &Places, all: &[PersistentVolume], pods: &[Pod]) -> Vec<VolumeView> {
+/// Returns one entry per volume and node, because a local volume's directories on two nodes are not replicas.
+pub(super) fn volumes(
+    lookup: &NodeLookup,
+    all: &[PersistentVolume],
+    pods: &[Pod],
+) -> Vec<VolumeView> {
     let users = claim_nodes(pods);
     let mut found = Vec::new();
     for volume in all.iter().filter(|volume| was_claimed(volume)) {
-        let (nodes, state) = nodes_of(volume, places, &users);
+        let (nodes, state) = nodes_of(volume, lookup, &users);
         let capacity = volume.spec.as_ref().and_then(|spec| spec.capacity.as_ref());
         let size = capacity.and_then(|all| all.get("storage")).map_or(0, milli);
         found.extend(nodes.into_iter().map(|node| VolumeView {
@@ -27,24 +31,24 @@ pub(super) fn volumes(places: &Places, all: &[PersistentVolume], pods: &[Pod]) -
             name: volume.name_any(),
             claims: Vec::from_iter(claim(volume)),
             bytes: u64::try_from(size / 1000).unwrap_or(u64::MAX),
-            wanted: 1,
+            desired: 1,
             needed: 0,
             unused: false,
-            copies: places.copies([(node, state)]),
+            replicas: lookup.replicas([(node, state)]),
         }));
     }
     found
 }
 
-/// The local volumes that are older than their Node, and whose pods are all Pending. The successor of a lost machine
-/// has the same name, so nothing else in the API shows that it lacks their data.
+/// Returns the local volumes that are older than their Node and whose pods are all Pending. The successor of a lost
+/// machine has the same name, so nothing else in the API shows that their data is missing.
 pub(super) fn stranded(
-    places: &Places,
+    lookup: &NodeLookup,
     all: &[PersistentVolume],
     pods: &[Pod],
 ) -> BTreeSet<String> {
     let mut are_pending = BTreeMap::new();
-    for pod in pods.iter().filter(|pod| !has_ended(pod)) {
+    for pod in pods.iter().filter(|pod| !is_finished(pod)) {
         let phase = pod.status.as_ref().and_then(|it| it.phase.as_deref());
         for claim in claims_of(pod) {
             *are_pending.entry(claim).or_insert(true) &= phase == Some("Pending");
@@ -52,11 +56,11 @@ pub(super) fn stranded(
     }
     let is_stranded = |volume: &&PersistentVolume| {
         let is_newer = |name: &&str| {
-            let created = places.node(name).and_then(|it| it.creation_timestamp());
+            let created = lookup.node(name).and_then(|it| it.creation_timestamp());
             created > volume.creation_timestamp()
         };
         claim(volume).is_some_and(|it| are_pending.get(&it) == Some(&true)) && {
-            let (nodes, state) = nodes_of(volume, places, &ClaimNodes::new());
+            let (nodes, state) = nodes_of(volume, lookup, &ClaimNodes::new());
             state == VolumeReplicaState::Good && nodes.iter().all(is_newer)
         }
     };
@@ -66,16 +70,16 @@ pub(super) fn stranded(
         .collect()
 }
 
-/// Whether a volume may be on the disk of one node, as far as the volume alone says.
+/// Whether a volume may be on the disk of one node, based only on the PersistentVolume.
 pub(super) fn may_be_local(volume: &PersistentVolume) -> bool {
     let is_of_node = |rule: &NodeSelectorRequirement| {
         !rule.key.ends_with("zone") && !rule.key.ends_with("region")
     };
-    is_path(volume) || terms(volume).iter().flat_map(rules).any(is_of_node)
+    is_path(volume) || terms(volume).iter().flat_map(requirements).any(is_of_node)
 }
 
-/// Whether the pods of a node can use a volume.
-pub(super) fn reaches(node: &Node, volume: &PersistentVolume) -> bool {
+/// Whether the node affinity of a volume allows this node.
+pub(super) fn can_access(node: &Node, volume: &PersistentVolume) -> bool {
     let terms = terms(volume);
     terms.is_empty() || terms.iter().any(|term| selects(term, node))
 }
@@ -94,28 +98,29 @@ pub(super) fn terms(volume: &PersistentVolume) -> &[NodeSelectorTerm] {
     required.map_or(&[], |selector| &selector.node_selector_terms)
 }
 
-/// The nodes that have the data of a volume, or may have them; none if it is not on a node's disk.
+/// Returns the nodes that have, or may have, a volume's data. Empty if the volume is not on a node's disk.
 fn nodes_of<'a>(
     volume: &'a PersistentVolume,
-    places: &Places<'a>,
+    lookup: &NodeLookup<'a>,
     users: &ClaimNodes<'a>,
 ) -> (BTreeSet<&'a str>, VolumeReplicaState) {
-    let replicated = [longhorn::DRIVER, ceph::DRIVERS].map(|driver| of_driver(volume, driver));
+    let replicated =
+        [longhorn::DRIVER, ceph::DRIVER_SUFFIX].map(|driver| csi_source(volume, driver));
     if replicated.iter().any(Option::is_some) {
         return (BTreeSet::new(), VolumeReplicaState::Unknown);
     }
     let terms = terms(volume);
-    let mut possible = named_nodes(terms, places);
-    // A driver that lists several nodes reaches its volume over the network.
+    let mut possible = named_nodes(terms, lookup);
+    // If a driver lists several nodes, the volume is accessed over the network.
     if !is_path(volume) && possible.len() != 1 {
         return (BTreeSet::new(), VolumeReplicaState::Unknown);
     }
     if possible.is_empty() {
         let nodes: Vec<&Node> = match terms {
-            [] => places.worker_nodes().collect(),
+            [] => lookup.worker_nodes().collect(),
             _ => {
-                let fits = |node: &&Node| reaches(node, volume);
-                places.nodes.iter().filter(fits).collect()
+                let fits = |node: &&Node| can_access(node, volume);
+                lookup.nodes.iter().filter(fits).collect()
             }
         };
         possible.extend(nodes.iter().filter_map(|it| it.metadata.name.as_deref()));
@@ -127,27 +132,29 @@ fn nodes_of<'a>(
     }
 }
 
-/// The nodes that an affinity names, whether they exist or not. Drivers have labels of their own for
-/// a node's name.
-fn named_nodes<'a>(terms: &'a [NodeSelectorTerm], places: &Places) -> BTreeSet<&'a str> {
+/// Returns the nodes that a node affinity names, whether they exist or not. CSI drivers use their own labels for a
+/// node's name.
+fn named_nodes<'a>(terms: &'a [NodeSelectorTerm], lookup: &NodeLookup) -> BTreeSet<&'a str> {
     let mut names = BTreeSet::new();
-    for rule in terms.iter().flat_map(rules) {
+    for rule in terms.iter().flat_map(requirements) {
         let is_name = [HOSTNAME, "metadata.name"].contains(&rule.key.as_str());
         let values = rule.values.iter().flatten().map(String::as_str);
-        let values = values.filter(|value| is_name || places.machine(value).is_some());
+        let values = values.filter(|value| is_name || lookup.machine(value).is_some());
         names.extend(values.filter(|_| rule.operator == "In"));
     }
     names
 }
 
-pub(super) fn rules(term: &NodeSelectorTerm) -> impl Iterator<Item = &NodeSelectorRequirement> {
+pub(super) fn requirements(
+    term: &NodeSelectorTerm,
+) -> impl Iterator<Item = &NodeSelectorRequirement> {
     let all = term.match_expressions.iter().chain(&term.match_fields);
     all.flatten()
 }
 
-/// Whether a term may select a node. Comparisons of numbers count as met.
+/// Whether a term may select a node. Numeric comparisons are assumed to match.
 fn selects(term: &NodeSelectorTerm, node: &Node) -> bool {
-    rules(term).all(|rule| {
+    requirements(term).all(|rule| {
         let value = node.labels().get(&rule.key);
         let listed = rule.values.iter().flatten().any(|it| Some(it) == value);
         match rule.operator.as_str() {

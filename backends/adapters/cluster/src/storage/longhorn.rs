@@ -8,7 +8,7 @@ use super::requests::ApiRequests;
 use quorate_model::call::ApiError;
 use resources::{LonghornEngine, LonghornNode, LonghornReplica, LonghornVolume};
 
-/// The name of its CSI driver.
+/// The name of Longhorn's CSI driver.
 pub(super) const DRIVER: &str = "driver.longhorn.io";
 const API: &str = "/apis/longhorn.io/v1beta2";
 
@@ -21,7 +21,7 @@ pub(super) struct Longhorn {
 }
 
 impl Longhorn {
-    /// None if it is not installed.
+    /// Returns `None` if Longhorn is not installed.
     pub(super) async fn read(requests: &ApiRequests) -> Result<Option<Self>, ApiError> {
         let [nodes, volumes, replicas, engines] =
             ["nodes", "volumes", "replicas", "engines"].map(|kind| format!("{API}/{kind}"));

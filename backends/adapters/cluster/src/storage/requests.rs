@@ -1,4 +1,4 @@
-//! Requests to the Kubernetes API that share one deadline, for objects of any kind by their paths.
+//! Requests to the Kubernetes API that share one deadline and address objects of any kind by path.
 
 use crate::api::{PAGE_TIMEOUT, Pages, unless_missing, with_timeout};
 use k8s_openapi::api::core::v1::Pod;
@@ -11,7 +11,7 @@ use serde_json::Value;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-/// A client and the time at which its caller needs all answers.
+/// A client, and the deadline for all its responses.
 pub(super) struct ApiRequests {
     pub(super) client: Client,
     deadline: Mutex<Instant>,
@@ -34,7 +34,7 @@ impl ApiRequests {
         self.deadline.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The objects of a collection that have these labels.
+    /// Lists the objects of a collection that match a label selector.
     pub(super) async fn list<T: DeserializeOwned>(
         &self,
         collection: &str,
@@ -48,15 +48,15 @@ impl ApiRequests {
         let first = async { Ok(pages.objects(self.time_left()).await) };
         let mut all = with_timeout(self.time_left(), false, first).await??;
         while pages.has_more() {
-            let begun = Instant::now();
+            let started = Instant::now();
             all.append(&mut pages.objects(PAGE_TIMEOUT).await?);
-            // The deadline is for a server that hangs, and not for a long list.
-            *self.lock_deadline() += begun.elapsed();
+            // The deadline guards against a server that hangs, so a long list extends it.
+            *self.lock_deadline() += started.elapsed();
         }
         Ok(all)
     }
 
-    /// All objects of a collection; none if the API server does not know their kind.
+    /// Lists all objects of a collection. Returns `None` if the API server does not know their kind.
     pub(super) async fn list_custom<T: DeserializeOwned>(
         &self,
         collection: &str,
@@ -64,7 +64,6 @@ impl ApiRequests {
         unless_missing(self.list(collection, "").await)
     }
 
-    /// One object of a collection.
     pub(super) async fn get<T: DeserializeOwned>(
         &self,
         collection: &str,
@@ -75,7 +74,7 @@ impl ApiRequests {
             .map_err(|error| ApiError::new(ErrorClass::Invalid, format!("{name}: {error}")))
     }
 
-    /// The same, or None if it does not exist.
+    /// Like [`Self::get`], but returns `None` if the object does not exist.
     pub(super) async fn find<T: DeserializeOwned>(
         &self,
         collection: &str,
@@ -96,7 +95,7 @@ impl ApiRequests {
         unless_missing(self.send(request, true).await).map(drop)
     }
 
-    /// Creates an object, or sets its fields.
+    /// Creates or updates an object with server-side apply.
     pub(super) async fn apply(&self, collection: &str, object: &Value) -> Result<(), ApiError> {
         let name = object["metadata"]["name"].as_str().unwrap_or_default();
         let params = PatchParams::apply(crate::addons::FIELD_MANAGER).force();
@@ -110,8 +109,12 @@ impl ApiRequests {
         unless_missing(self.send(request, true).await).map(drop)
     }
 
-    /// Sets fields of a node's status in place of its kubelet.
-    pub(super) async fn report_node(&self, name: &str, status: Value) -> Result<(), ApiError> {
+    /// Sets fields of a node's status on behalf of its kubelet.
+    pub(super) async fn patch_node_status(
+        &self,
+        name: &str,
+        status: Value,
+    ) -> Result<(), ApiError> {
         let (params, patch) = (
             PatchParams::default(),
             Patch::Strategic(serde_json::json!({"status": status})),
@@ -121,15 +124,15 @@ impl ApiRequests {
         unless_missing(self.send(request, true).await).map(drop)
     }
 
-    /// Deletes this very pod, and no later one of its name.
+    /// Deletes exactly this pod, never a later pod with the same name.
     pub(super) async fn delete_pod(&self, pod: &Pod, grace_s: u32) -> Result<(), ApiError> {
-        let same = Preconditions {
+        let same_uid = Preconditions {
             uid: pod.uid(),
             resource_version: None,
         };
         let params = DeleteParams::default()
             .grace_period(grace_s)
-            .preconditions(same);
+            .preconditions(same_uid);
         let pods = format!(
             "/api/v1/namespaces/{}/pods",
             pod.namespace().unwrap_or_default()

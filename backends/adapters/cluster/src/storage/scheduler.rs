@@ -1,4 +1,4 @@
-//! Finds the nodes that a pod fits, for new database replicas, restored volumes and volumes that move.
+//! Finds the nodes on which a pod fits, for new database replicas, restored volumes and volume moves.
 
 mod groups;
 
@@ -13,14 +13,14 @@ use quorate_model::call::ApiError;
 use quorate_placement::{Cluster, NodeId, PodTemplate};
 use std::collections::BTreeMap;
 
-/// What the scheduler reads besides nodes, pods and volumes.
+/// The API objects that the scheduler needs in addition to nodes, pods and volumes.
 #[derive(Default)]
-pub(super) struct PlacementAnswers {
+pub(super) struct PlacementResponses {
     classes: Vec<StorageClass>,
     namespaces: Vec<Namespace>,
 }
 
-impl PlacementAnswers {
+impl PlacementResponses {
     pub(super) async fn read(requests: &ApiRequests) -> Result<Self, ApiError> {
         let (classes, namespaces) = tokio::try_join!(
             requests.list("/apis/storage.k8s.io/v1/storageclasses", ""),
@@ -39,14 +39,14 @@ pub(super) struct Scheduler<'a> {
     objects: Objects,
     pub(super) classes: &'a [StorageClass],
     nodes: BTreeMap<String, (NodeId, &'a Node)>,
-    /// By namespace and name.
+    /// The pods that are bound to a node, by namespace and name.
     bound: BTreeMap<(Option<String>, String), (quorate_placement::Pod, NodeId)>,
-    pub(super) free: Vec<&'a PersistentVolume>,
+    pub(super) available_volumes: Vec<&'a PersistentVolume>,
 }
 
 impl<'a> Scheduler<'a> {
     pub(super) fn new(
-        responses: &'a PlacementAnswers,
+        responses: &'a PlacementResponses,
         nodes: &'a [Node],
         pods: &[Pod],
         volumes: &'a [PersistentVolume],
@@ -63,12 +63,12 @@ impl<'a> Scheduler<'a> {
         }
         let (mut templates, mut bound) = (BTreeMap::new(), BTreeMap::new());
         for (id, pod) in pods.iter().enumerate() {
-            let read = pod_from_json(&to_json(pod))?;
+            let parsed = pod_from_json(&to_json(pod))?;
             let node = node_of(pod).and_then(|name| by_name.get(name));
-            let Some(&(node, _)) = node.filter(|_| !read.has_ended) else {
+            let Some(&(node, _)) = node.filter(|_| !parsed.is_finished) else {
                 continue;
             };
-            let template = templates.entry(objects.resolve(&read.spec).template);
+            let template = templates.entry(objects.resolve(&parsed.spec).template);
             let template = *template.or_insert_with_key(|it| cluster.add_template(it.clone()));
             let placed = quorate_placement::Pod { template, id };
             cluster.bind(placed, node);
@@ -83,16 +83,16 @@ impl<'a> Scheduler<'a> {
             classes: &responses.classes,
             nodes: by_name,
             bound,
-            free: volumes.iter().filter(|it| is_available(it)).collect(),
+            available_volumes: volumes.iter().filter(|it| is_available(it)).collect(),
         })
     }
 
-    /// The nodes other than `leaving` that could take a pod like this one, without `claims` and with new volumes of
-    /// these StorageClasses. There is at least one.
+    /// Returns the nodes other than `source` that could run a pod like this one, without `claims` and with new volumes
+    /// of these StorageClasses. The list is never empty.
     pub(super) fn nodes_for(
         &mut self,
         pod: &Pod,
-        leaving: &str,
+        source: &str,
         claims: &[String],
         classes: &[String],
     ) -> Result<Vec<&'a Node>, String> {
@@ -101,7 +101,7 @@ impl<'a> Scheduler<'a> {
             spec.ephemeral_classes
                 .extend(classes.iter().cloned().map(Some));
         })?;
-        let (own, candidates) = (self.binding_of(pod), self.candidates(leaving));
+        let (own, candidates) = (self.binding_of(pod), self.candidates(source));
         let fitting: Vec<&Node> = self.cluster.trial(|cluster| {
             if let Some((own, node)) = own {
                 cluster.unbind(own, node);
@@ -121,19 +121,19 @@ impl<'a> Scheduler<'a> {
         Ok(fitting)
     }
 
-    /// The schedulable nodes other than `leaving`, in order of name.
-    fn candidates(&self, leaving: &str) -> Vec<(NodeId, &'a Node)> {
-        let others = self.nodes.iter().filter(|(name, _)| *name != leaving);
+    /// Returns the schedulable nodes other than `source`, sorted by name.
+    fn candidates(&self, source: &str) -> Vec<(NodeId, &'a Node)> {
+        let others = self.nodes.iter().filter(|(name, _)| *name != source);
         let others = others.map(|(_, node)| *node);
         others.filter(|(_, node)| is_schedulable(node)).collect()
     }
 
-    /// The place of a pod in the simulated cluster, if it is bound.
+    /// Returns the pod and its node in the simulated cluster, if the pod is bound.
     fn binding_of(&self, pod: &Pod) -> Option<(quorate_placement::Pod, NodeId)> {
         self.bound.get(&(pod.namespace(), pod.name_any())).copied()
     }
 
-    /// The scheduling constraints of a pod after `change_volumes`. An error calls the pod `subject`.
+    /// Returns a pod's scheduling constraints after `change_volumes`. Errors refer to the pod as `subject`.
     fn template_of(
         &self,
         pod: &Pod,

@@ -28,7 +28,7 @@ struct Lab {
     access: ClusterAccess<FakeRunner>,
 }
 
-/// A change of the objects, or of what Ceph answers.
+/// A change to the objects or to Ceph's responses.
 type Change = fn(&Lab);
 
 impl Lab {
@@ -93,7 +93,7 @@ impl Lab {
 
     /// Whether Quorate has changed an object.
     fn has_written(&self) -> bool {
-        let asked = &self.api.store.lock().unwrap().asked;
+        let asked = &self.api.store.lock().unwrap().requests;
         let writes = |it: &String| it.starts_with("PATCH") || it.starts_with("DELETE");
         asked.iter().any(writes)
     }
@@ -109,15 +109,15 @@ impl Lab {
         assert!(removed.is_some(), "{path}");
     }
 
-    fn silence(&self, number: u32) {
-        let silent = json!([{"type": "Ready", "status": "Unknown"}]);
+    fn make_unreachable(&self, number: u32) {
+        let unreachable = json!([{"type": "Ready", "status": "Unknown"}]);
         self.edit(
             &node_path(number),
-            json!({"status": {"conditions": silent}}),
+            json!({"status": {"conditions": unreachable}}),
         );
     }
 
-    /// Adds a PersistentVolume of 1 GiB, of the claim `default/NAME`.
+    /// Adds a PersistentVolume of 1 GiB for the claim `default/NAME`.
     fn volume(&self, name: &str, phase: &str, mut spec: Value) {
         spec["capacity"] = json!({"storage": "1Gi"});
         spec["claimRef"] = json!({"namespace": "default", "name": name});
@@ -151,19 +151,19 @@ fn node_path(number: u32) -> String {
     format!("/api/v1/nodes/{}", node(number))
 }
 
-/// The copies of a volume, as `1:Good 2:Unknown`.
-fn copies(volume: &VolumeView) -> String {
-    let copies = volume.copies.iter().map(|replica| {
+/// Formats the replicas of a volume as `1:Good 2:Unknown`.
+fn replicas_text(volume: &VolumeView) -> String {
+    let replicas = volume.replicas.iter().map(|replica| {
         let machine = replica.machine.as_str().trim_start_matches("shop/w/");
         format!("{machine}:{:?}", replica.state)
     });
-    copies.collect::<Vec<_>>().join(" ")
+    replicas.collect::<Vec<_>>().join(" ")
 }
 
-/// The copies of all entries with this name.
+/// Formats the replicas of each volume with this name.
 fn volume_replicas_of(data: &DataView, name: &str) -> Vec<String> {
     let volumes = data.volumes.iter().filter(|volume| volume.name == name);
-    volumes.map(copies).collect()
+    volumes.map(replicas_text).collect()
 }
 
 fn storage_nodes(data: &DataView) -> Vec<ResourceId> {
@@ -174,7 +174,7 @@ fn storage_nodes(data: &DataView) -> Vec<ResourceId> {
 async fn cluster_without_storage_has_no_data_after_one_round_of_requests() {
     let lab = Lab::start().await;
     assert_eq!(lab.data().await, DataView::default());
-    let asked = lab.api.store.lock().unwrap().asked.clone();
+    let asked = lab.api.store.lock().unwrap().requests.clone();
     let custom = (asked.iter()).filter(|it| it.contains(".io/") && !it.contains(".k8s.io/"));
     assert_eq!(custom.count(), 2, "{asked:?}");
 }
@@ -182,7 +182,7 @@ async fn cluster_without_storage_has_no_data_after_one_round_of_requests() {
 #[tokio::test]
 async fn observation_of_data_fails_without_the_list_of_volumes() {
     let lab = Lab::start().await;
-    lab.api.store.lock().unwrap().broken = vec!["persistentvolumes"];
+    lab.api.store.lock().unwrap().unlistable = vec!["persistentvolumes"];
     let error = lab.try_data().await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Retryable);
     let read = call(Verb::Read, &control_plane(1), &[control_plane(1)]);
@@ -198,7 +198,7 @@ async fn storage_that_cannot_be_listed_may_be_on_any_worker() {
     ] {
         let lab = Lab::start().await;
         lab.api.store.lock().unwrap().groups = vec![group];
-        lab.api.store.lock().unwrap().broken = vec![kind];
+        lab.api.store.lock().unwrap().unlistable = vec![kind];
         let data = lab.data().await;
         assert!(data.unread.as_ref().unwrap().contains("timed out"));
         assert_eq!(

@@ -1,4 +1,4 @@
-//! What a PersistentVolume says about its claim and its driver.
+//! Accessors for the claim and the CSI driver of a PersistentVolume.
 
 use super::requests::ApiRequests;
 use k8s_openapi::api::core::v1::{CSIPersistentVolumeSource, PersistentVolume, Pod, Volume};
@@ -20,18 +20,18 @@ pub(super) fn was_claimed(volume: &PersistentVolume) -> bool {
     matches!(phase(volume), "Bound" | "Released" | "Failed")
 }
 
-/// Whether any claim can get a volume.
+/// Whether a volume is available and not reserved for a particular claim.
 pub(super) fn is_available(volume: &PersistentVolume) -> bool {
     let is_reserved = volume.spec.iter().any(|spec| spec.claim_ref.is_some());
     phase(volume) == "Available" && !is_reserved
 }
 
-/// Its claim, as `namespace/name`. A released volume has none: a claim of that name is another one.
+/// Returns the bound claim as `namespace/name`. A released volume has none, even if a new claim has that name.
 pub(super) fn claim(volume: &PersistentVolume) -> Option<String> {
     reserved_for(volume).filter(|_| phase(volume) == "Bound")
 }
 
-/// The claim that its `claimRef` names.
+/// Returns the claim that the volume's `claimRef` names.
 pub(super) fn reserved_for(volume: &PersistentVolume) -> Option<String> {
     let claim = volume.spec.as_ref()?.claim_ref.as_ref()?;
     Some(format!(
@@ -41,7 +41,7 @@ pub(super) fn reserved_for(volume: &PersistentVolume) -> Option<String> {
     ))
 }
 
-/// Whether it outlives its claim.
+/// Whether the volume outlives its claim.
 pub(super) fn is_retained(volume: &PersistentVolume) -> bool {
     let policy = volume
         .spec
@@ -57,8 +57,8 @@ pub(super) fn directory(volume: &PersistentVolume) -> Option<&str> {
     local.or_else(|| Some(&spec.host_path.as_ref()?.path))
 }
 
-/// What it has for its CSI driver, if the driver's name ends so.
-pub(super) fn of_driver<'a>(
+/// Returns the volume's CSI source if the name of its driver ends with `driver`.
+pub(super) fn csi_source<'a>(
     volume: &'a PersistentVolume,
     driver: &str,
 ) -> Option<&'a CSIPersistentVolumeSource> {
@@ -81,8 +81,8 @@ pub(super) fn claims_of(pod: &Pod) -> Vec<String> {
         .collect()
 }
 
-/// Those of them that outlive the pod, unlike the claims of ephemeral volumes.
-pub(super) fn lasting_claims_of(pod: &Pod) -> Vec<String> {
+/// Returns the claims that outlive the pod, which excludes the claims of ephemeral volumes.
+pub(super) fn persistent_claims_of(pod: &Pod) -> Vec<String> {
     let namespace = pod.namespace().unwrap_or_default();
     let volumes = pod.spec.iter().flat_map(|it| it.volumes.iter().flatten());
     let claims = volumes.filter_map(|it| it.persistent_volume_claim.as_ref());
@@ -91,7 +91,7 @@ pub(super) fn lasting_claims_of(pod: &Pod) -> Vec<String> {
         .collect()
 }
 
-/// The object that would replace a pod, and give the new pod its claims.
+/// Returns the controller that would replace a pod and give the new pod the same claims.
 pub(super) fn controller(pod: &Pod) -> Option<&OwnerReference> {
     pod.owner_references()
         .iter()

@@ -1,5 +1,4 @@
-//! Placement of pods and of copies of data: near their data if possible, and never all in one
-//! place.
+//! Placement of pods and data replicas: near their data if possible, and never all in one failure domain.
 
 use quorate_manifest::manifest::{Manifest, Spread, Workload};
 use quorate_model::scheduling::{
@@ -7,11 +6,11 @@ use quorate_model::scheduling::{
 };
 use serde_json::{Value, json};
 
-/// The minor release since which Kubernetes uses `matchLabelKeys`.
+/// The first minor release of Kubernetes that honors `matchLabelKeys`.
 const MATCH_LABEL_KEYS: u32 = 27;
 
-/// The fields of a workload's pod template that choose nodes. They are preferences, unless the
-/// manifest demands more: after the loss of a provider, its pods have to start at the others.
+/// Returns the scheduling fields of a workload's pod template. They are preferences unless the manifest requires more,
+/// because after the loss of a provider the pods must be able to start at the other providers.
 #[must_use]
 pub(crate) fn affinity(manifest: &Manifest, workload: &Workload) -> Value {
     let mut fields = json!({});
@@ -49,7 +48,7 @@ pub(crate) fn affinity(manifest: &Manifest, workload: &Workload) -> Value {
     fields
 }
 
-/// The PriorityClass of a workload. Its value cannot be changed, so it is part of the name.
+/// Returns the PriorityClass of a workload. A class's value is immutable, so it is part of the name.
 pub(super) fn priority_class(workload: &Workload) -> Option<Value> {
     let value = workload.priority?;
     let name = format!("quorate-priority-{value}").replace("--", "-minus-");
@@ -63,8 +62,8 @@ fn selector(workload: &Workload) -> Value {
     json!({"matchLabels": {NAME: workload.name}})
 }
 
-/// A topology spread constraint (kubernetes.io, "Pod Topology Spread Constraints") for the pods that
-/// `selector` finds. `stateful`: they belong to a StatefulSet, and not to a Deployment.
+/// Returns a topology spread constraint (kubernetes.io, "Pod Topology Spread Constraints") for the pods that match
+/// `selector`. `stateful` is true for the pods of a StatefulSet, and false for those of a Deployment.
 pub(crate) fn constraint(
     manifest: &Manifest,
     spread: Spread,
@@ -78,26 +77,26 @@ pub(crate) fn constraint(
         "labelSelector": selector,
     });
     if has_minor(manifest, TAINTS_POLICY) {
-        // Without this, cordoned nodes and those of a lost place count as places without pods, and
-        // block all others.
+        // Without this, cordoned nodes and the nodes of a lost failure domain count as domains without pods, which
+        // blocks scheduling in all other domains.
         fields["nodeTaintsPolicy"] = json!("Honor");
     }
     if has_minor(manifest, MATCH_LABEL_KEYS) && !stateful {
-        // Without this, old pods count during a rollout, and all new ones could get into one place.
-        // A StatefulSet deletes an old pod before it creates the new one.
+        // Without this, old pods count during a rollout, and all new pods could end up in one failure domain. A
+        // StatefulSet deletes an old pod before it creates the new one.
         fields["matchLabelKeys"] = json!(["pod-template-hash"]);
     }
     fields
 }
 
-/// The PodDisruptionBudget of a workload: the number in the manifest, else all pods but one. None
-/// if that is zero. Its API version is v1 since Kubernetes 1.21, v1beta1 before
+/// Returns the PodDisruptionBudget of a workload, or `None` if `minAvailable` would be zero. That number comes from the
+/// manifest and defaults to all pods but one. The API version is v1 since Kubernetes 1.21, and v1beta1 before
 /// (<https://kubernetes.io/docs/reference/using-api/deprecation-guide/>).
 #[must_use]
 pub(crate) fn disruption_budget(manifest: &Manifest, workload: &Workload) -> Option<Value> {
     let kubernetes = manifest.spec.kubernetes.as_ref()?;
-    let kept = workload.disruption_budget();
-    (kept > 0).then(|| {
+    let min_available = workload.disruption_budget();
+    (min_available > 0).then(|| {
         let version = match kubernetes.minor() {
             Some(..=20) => "policy/v1beta1",
             _ => "policy/v1",
@@ -105,7 +104,7 @@ pub(crate) fn disruption_budget(manifest: &Manifest, workload: &Workload) -> Opt
         json!({
             "apiVersion": version, "kind": "PodDisruptionBudget",
             "metadata": {"name": workload.name},
-            "spec": {"minAvailable": kept, "selector": selector(workload)},
+            "spec": {"minAvailable": min_available, "selector": selector(workload)},
         })
     })
 }

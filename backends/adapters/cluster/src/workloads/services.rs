@@ -1,11 +1,11 @@
-//! Services for the user's workloads, with the settings that keep requests on nodes that work.
+//! Services for the user's workloads, with the settings that route requests to healthy nodes.
 
 use quorate_manifest::manifest::{Manifest, ServiceRouting, Workload};
 use quorate_model::graph::node_ports;
 use quorate_model::scheduling::NAME;
 use serde_json::{Value, json};
 
-/// One for each workload that has clients, or that another one calls. A database has those of its operator.
+/// Returns a Service for each workload that has clients or dependents. A database uses its operator's Services.
 #[must_use]
 pub fn services(manifest: &Manifest) -> Vec<Value> {
     let all = &manifest.spec.workloads;
@@ -26,14 +26,14 @@ fn service(manifest: &Manifest, workload: &Workload) -> Value {
     if manifest.spec.internal_routing(workload) == ServiceRouting::PreferSameNode {
         spec["trafficDistribution"] = json!("PreferSameNode");
     }
-    let listener = manifest.spec.own_listener(workload);
-    if let Some((role, range)) = listener.zip(kubernetes.map(node_ports)) {
-        let protocol = role.protocol.name().to_uppercase();
-        spec["ports"][0] = json!({"name": role.name, "port": role.port, "protocol": protocol, "targetPort": role.name});
-        let target = role.target_port.unwrap_or(role.port);
-        if role.service {
+    let own_listener = manifest.spec.own_listener(workload);
+    if let Some((listener, range)) = own_listener.zip(kubernetes.map(node_ports)) {
+        let protocol = listener.protocol.name().to_uppercase();
+        spec["ports"][0] = json!({"name": listener.name, "port": listener.port, "protocol": protocol, "targetPort": listener.name});
+        let target = listener.target_port.unwrap_or(listener.port);
+        if listener.service {
             spec["type"] = json!("LoadBalancer");
-            // Only this type tells load balancers in time that a node's last pod goes.
+            // Only this type tells load balancers in time that a node's last pod is terminating.
             spec["externalTrafficPolicy"] = json!("Local");
         } else if (range.first..=range.last).contains(&target) {
             spec["type"] = json!("NodePort");
@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_service_has_the_type_that_its_role_needs() {
+    fn each_service_has_the_type_that_its_listener_needs() {
         let text = "{apiVersion: quorate.dev/v1, kind: Cluster, metadata: {name: shop}, spec: {
             kubernetes: {version: 1.35.1}, providers: [], nodePools: [],
             loadBalancers: [{name: in, pools: [], roles: [
@@ -63,21 +63,24 @@ mod tests {
                 .manifest
                 .unwrap(),
         );
-        let of = |field| {
+        let values_of = |field| {
             all.iter()
                 .map(|it| it["spec"][field].clone())
                 .collect::<Value>()
         };
         assert_eq!(
-            of("type"),
+            values_of("type"),
             json!(["LoadBalancer", "NodePort", null, null, null])
         );
         assert_eq!(
-            of("externalTrafficPolicy"),
+            values_of("externalTrafficPolicy"),
             json!(["Local", null, null, null, null])
         );
-        assert_eq!(of("trafficDistribution"), json!(vec!["PreferSameNode"; 5]));
-        assert_eq!(of("ports")[1][0]["nodePort"], 30_081);
+        assert_eq!(
+            values_of("trafficDistribution"),
+            json!(vec!["PreferSameNode"; 5])
+        );
+        assert_eq!(values_of("ports")[1][0]["nodePort"], 30_081);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! What a provider instance has once in each region: a network, a firewall, and parts of the network that the
+//! The resources that a provider instance has once per region: a network, a firewall, and parts of the network that the
 //! engine does not know.
 
 use super::OwnershipLabels;
@@ -32,9 +32,9 @@ pub fn region_of(id: &ResourceId) -> &str {
     path.rsplit_once('/').map_or(path, |(_, region)| region)
 }
 
-/// The labels of a part that goes with its region's network. No spec has their fingerprint.
+/// Returns the labels of a resource that belongs to its region's network. Their fingerprint matches no spec.
 #[must_use]
-pub fn part_of_network(owner: &Owner, region: &str, key: IdempotencyKey) -> OwnershipLabels {
+pub fn network_part_labels(owner: &Owner, region: &str, key: IdempotencyKey) -> OwnershipLabels {
     OwnershipLabels {
         owner: owner.clone(),
         id: network_id(owner, region),
@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ids_of_a_region_are_those_of_the_engine() {
+    fn regional_ids_match_those_of_the_engine() {
         let owner = Owner {
             cluster: "shop".to_owned(),
             uid: 1,

@@ -1,18 +1,17 @@
-//! Ownership labels as one word, for vendors whose objects have no pairs of names and values. It
-//! has only letters, digits, `-`, `_` and `:`, which almost all tags and names allow.
+//! Encodes ownership labels as a single word, for vendors whose objects have no key-value labels. The word has only
+//! letters, digits, `-`, `_` and `:`, which almost all tags and names allow.
 //!
 //! With the longest names that a manifest allows, a word has fewer than 255 characters.
 
 use super::{CLUSTER, FINGERPRINT, HOST_KEY, ID, KEY, KIND, PROVIDER, REGION, UID};
 use std::collections::BTreeMap;
 
-/// Every word starts with it.
 const PREFIX: &str = "quorate";
 
-/// The labels in a word, in their order. The cluster's name is the first part of the id.
+/// The labels that a word encodes, in order. The cluster's name is derived from the first part of the ID.
 const FIELDS: [&str; 8] = [UID, PROVIDER, ID, KIND, FINGERPRINT, KEY, HOST_KEY, REGION];
 
-/// Ignores labels that are not in `FIELDS`.
+/// Encodes labels as a word. Ignores labels that are not in `FIELDS`.
 #[must_use]
 pub fn encode_word(label_map: &BTreeMap<String, String>) -> String {
     let mut word = PREFIX.to_owned();
@@ -20,7 +19,7 @@ pub fn encode_word(label_map: &BTreeMap<String, String>) -> String {
         let value = label_map.get(name).map_or("", String::as_str);
         word.push(':');
         match name {
-            // Names have no underscore, so two of them can stand for a dot.
+            // Names contain no underscores, so `__` can encode a dot.
             ID => word.push_str(&value.replace('.', "__")),
             _ => word.push_str(value),
         }
@@ -28,7 +27,7 @@ pub fn encode_word(label_map: &BTreeMap<String, String>) -> String {
     word.trim_end_matches(':').to_owned()
 }
 
-/// `None` if quorate did not write the word.
+/// Decodes the labels in a word. Returns `None` if Quorate did not write the word.
 #[must_use]
 pub fn decode_word(word: &str) -> Option<BTreeMap<String, String>> {
     let values = word.strip_prefix(PREFIX)?.strip_prefix(':')?.split(':');

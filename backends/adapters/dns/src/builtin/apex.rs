@@ -1,5 +1,5 @@
-//! Records that all name servers of a zone have in common: NS records, their own addresses, and the
-//! peers whose health checks count.
+//! The records that all name servers of a zone share: the NS records, the servers' own addresses, and the peers whose
+//! health checks count.
 
 use hickory_proto::rr::Name;
 use quorate_manifest::manifest::NameServer;
@@ -12,8 +12,7 @@ use std::net::SocketAddr;
 /// The label of a name server's address record in its own zone.
 const NAME_SERVER_LABEL: &str = "quorate.dev/name-server";
 
-/// The name servers of the manifest. If it lists none, the user maintains these records in the
-/// file.
+/// The records for the name servers that the manifest lists. If it lists none, the user maintains these records.
 #[derive(Debug, Default)]
 pub(super) struct ApexRecords {
     names: Vec<String>,
@@ -53,28 +52,28 @@ impl ApexRecords {
             return;
         };
         zone.name_servers.clone_from(&self.names);
-        let own = |record: &&RecordSetConfig| {
+        let is_in_zone = |record: &&RecordSetConfig| {
             parse_fqdn(&record.name).is_some_and(|name| origin.zone_of(&name))
         };
-        let wanted: Vec<_> = self.addresses.iter().filter(own).collect();
-        let marked = |record: &RecordSetConfig| record.labels.contains_key(NAME_SERVER_LABEL);
+        let desired: Vec<_> = self.addresses.iter().filter(is_in_zone).collect();
+        let is_labeled = |record: &RecordSetConfig| record.labels.contains_key(NAME_SERVER_LABEL);
         zone.records
-            .retain(|record| !marked(record) || wanted.contains(&record));
-        for record in wanted {
+            .retain(|record| !is_labeled(record) || desired.contains(&record));
+        for record in desired {
             let name = name_in_zone(&record.name, origin);
-            let same = |known: &RecordSetConfig| {
+            let is_same = |known: &RecordSetConfig| {
                 known.kind == RecordKind::A && name_in_zone(&known.name, origin) == name
             };
-            if !zone.records.iter().any(same) {
+            if !zone.records.iter().any(is_same) {
                 zone.records.push(record.clone());
             }
         }
     }
 
-    /// Whether a zone of a file has exactly these records.
+    /// Returns whether a zone of a file already has exactly these records.
     pub(super) fn is_written(&self, file: &DnsConfig, origin: &Name) -> bool {
-        let mut wanted = file.clone();
-        self.write(&mut wanted, origin);
-        wanted == *file
+        let mut desired = file.clone();
+        self.write(&mut desired, origin);
+        desired == *file
     }
 }

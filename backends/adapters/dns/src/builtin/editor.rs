@@ -1,7 +1,7 @@
-//! Finds, writes and removes our record sets in a name server's file. Pure: a file is a value.
+//! Finds, writes and removes our record sets in a name server's parsed file. This module does no IO.
 
 use super::apex::ApexRecords;
-use crate::adapter::{OwnedRecordSet, WantedRecordSet, owner_labels, zone_and_name};
+use crate::adapter::{DesiredRecordSet, OwnedRecordSet, owner_labels, zone_and_name};
 use hickory_proto::rr::Name;
 use quorate_adapter_contract::labels::OwnershipLabels;
 use quorate_adapter_contract::{Owner, PreflightProblem};
@@ -16,14 +16,14 @@ use quorate_name_server::config::{
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The port of a health check if the manifest does not name one.
-const PORT: u16 = 443;
+/// The port of a health check if the manifest does not specify one.
+const DEFAULT_CHECK_PORT: u16 = 443;
 
 /// Edits the record sets of one owner.
 #[derive(Debug)]
 pub(super) struct RecordEditor {
     pub(super) owner: Owner,
-    /// The health check of each name.
+    /// The health check of each host name.
     pub(super) probes: BTreeMap<String, HealthCheck>,
     pub(super) apex: ApexRecords,
 }
@@ -31,72 +31,73 @@ pub(super) struct RecordEditor {
 /// One of our record sets, in one file.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct ObservedRecordSet {
-    pub(super) seen: ProviderResource,
-    /// The whole record set without its labels, including fields that `observed` lacks.
+    pub(super) observed: ProviderResource,
+    /// The whole record set without its labels, including the fields that `observed` omits.
     record: RecordSetConfig,
 }
 
 impl RecordEditor {
-    /// Our record sets in a file, by id.
+    /// Returns our record sets in a file, by ID.
     pub(super) fn owned(&self, file: &DnsConfig) -> BTreeMap<ResourceId, ObservedRecordSet> {
         let zones = file.zones.iter().filter_map(|zone| parse_fqdn(&zone.zone));
         let outdated: Vec<_> = zones
             .filter(|zone| !self.apex.is_written(file, zone))
             .collect();
         let observe = |(zone, record): (Name, &RecordSetConfig)| {
-            let mut seen = self.owned_record_set(&zone, record)?.observed();
+            let mut observed = self.owned_record_set(&zone, record)?.observed();
             let has_rank_port =
                 record.labels.get(RANK_PORT_LABEL) == self.rank_port(&record.name).as_ref();
             if outdated.contains(&zone) || !has_rank_port {
-                seen.fingerprint = 0;
+                observed.fingerprint = 0;
             }
             let record = RecordSetConfig {
                 labels: BTreeMap::new(),
                 ..record.clone()
             };
-            Some((seen.id.clone(), ObservedRecordSet { seen, record }))
+            Some((observed.id.clone(), ObservedRecordSet { observed, record }))
         };
         all_record_sets(file).filter_map(observe).collect()
     }
 
-    /// Writes a record set into its zone. `like`: the zone in another name server's file, for a
-    /// file without it.
+    /// Writes a record set into its zone. `template` is the zone from another name server's file, which is copied if
+    /// this file does not have the zone.
     ///
     /// # Errors
-    /// The name has another owner.
+    /// If the name belongs to another owner.
     pub(super) fn put(
         &self,
         file: &mut DnsConfig,
-        wanted: &WantedRecordSet,
-        like: Option<&ZoneConfig>,
+        desired: &DesiredRecordSet,
+        template: Option<&ZoneConfig>,
     ) -> Result<ProviderResource, ApiError> {
-        let id = &wanted.labels.id;
-        self.remove(file, id, Some(&wanted.zone));
-        let index = zone_index(file, &wanted.zone, like);
+        let id = &desired.labels.id;
+        self.remove(file, id, Some(&desired.zone));
+        let index = zone_index(file, &desired.zone, template);
         let records = &mut file.zones[index].records;
-        let record = self.to_config(wanted);
-        let made = self.owned_record_set(&wanted.zone, &record);
-        let made = made.expect("a new record set has our labels").observed();
-        let ours = |record: &RecordSetConfig| self.is_owned_as(&wanted.zone, record, id);
-        match records.iter().position(ours) {
-            Some(place) => records[place] = record,
-            None if records.iter().any(|there| conflicts_with(there, wanted)) => {
+        let record = self.to_config(desired);
+        let written = self.owned_record_set(&desired.zone, &record);
+        let written = written.expect("a new record set has our labels").observed();
+        let is_ours = |record: &RecordSetConfig| self.is_owned_as(&desired.zone, record, id);
+        match records.iter().position(is_ours) {
+            Some(position) => records[position] = record,
+            None if records.iter().any(|there| conflicts_with(there, desired)) => {
                 let text = format!(
                     "{} already exists and belongs to another owner",
-                    wanted.name
+                    desired.name
                 );
                 return Err(ApiError::new(ErrorClass::Exists, text));
             }
             None => records.push(record),
         }
-        self.apex.write(file, &wanted.zone);
-        Ok(made)
+        self.apex.write(file, &desired.zone);
+        Ok(written)
     }
 
-    /// Removes a record set from all zones but one.
-    pub(super) fn remove(&self, file: &mut DnsConfig, id: &ResourceId, but: Option<&Name>) {
+    /// Removes a record set from all zones other than `except`.
+    pub(super) fn remove(&self, file: &mut DnsConfig, id: &ResourceId, except: Option<&Name>) {
         for zone in &mut file.zones {
-            let Some(origin) = parse_fqdn(&zone.zone).filter(|origin| Some(origin) != but) else {
+            let Some(origin) = parse_fqdn(&zone.zone).filter(|origin| Some(origin) != except)
+            else {
                 continue;
             };
             zone.records
@@ -104,31 +105,33 @@ impl RecordEditor {
         }
     }
 
-    /// Names that we need and that no file can have.
-    pub(super) fn invalid_names(&self, wanted: &[Arc<Resource>]) -> Vec<PreflightProblem> {
-        let ours = wanted.iter().filter(|r| r.provider == self.owner.provider);
+    /// Reports the desired names that no file can contain.
+    pub(super) fn invalid_names(&self, desired: &[Arc<Resource>]) -> Vec<PreflightProblem> {
+        let ours = desired.iter().filter(|r| r.provider == self.owner.provider);
         let errors = ours.filter_map(|resource| zone_and_name(resource).err());
         errors.map(PreflightProblem::from).collect()
     }
 
-    /// Valid names that we need and that have another owner. `at`: the file, for the message.
+    /// Reports the valid desired names that belong to another owner. `location` names the file in messages.
     pub(super) fn conflicts(
         &self,
         file: &DnsConfig,
-        wanted: &[Arc<Resource>],
-        at: &str,
+        desired: &[Arc<Resource>],
+        location: &str,
     ) -> Vec<PreflightProblem> {
         let mut problems = Vec::new();
-        for resource in wanted.iter().filter(|r| r.provider == self.owner.provider) {
+        for resource in desired.iter().filter(|r| r.provider == self.owner.provider) {
             let Ok((_, name)) = zone_and_name(resource) else {
                 continue;
             };
-            let mut there = all_record_sets(file).filter(|(zone, record)| {
+            let mut existing = all_record_sets(file).filter(|(zone, record)| {
                 name_in_zone(&record.name, zone).as_ref() == Some(&name) && *zone != name
             });
-            if there.any(|(zone, record)| !self.is_owned_as(&zone, record, &resource.id)) {
+            if existing.any(|(zone, record)| !self.is_owned_as(&zone, record, &resource.id)) {
                 problems.push(PreflightProblem {
-                    what: format!("{name} already exists in {at} and belongs to another owner"),
+                    what: format!(
+                        "{name} already exists in {location} and belongs to another owner"
+                    ),
                     fix: "choose another hostname, or remove the existing records".to_owned(),
                 });
             }
@@ -136,13 +139,13 @@ impl RecordEditor {
         problems
     }
 
-    /// Whether it is our record set with this id.
+    /// Returns whether `record` is our record set with this ID.
     fn is_owned_as(&self, zone: &Name, record: &RecordSetConfig, id: &ResourceId) -> bool {
         let found = self.owned_record_set(zone, record);
         found.is_some_and(|found| found.labels.id == *id)
     }
 
-    /// The record set, if we own it.
+    /// Returns the record set if we own it.
     fn owned_record_set(&self, zone: &Name, record: &RecordSetConfig) -> Option<OwnedRecordSet> {
         let labels = OwnershipLabels::from_map(&record.labels)?;
         if labels.owner != self.owner || record.kind != RecordKind::A {
@@ -157,7 +160,7 @@ impl RecordEditor {
                 .iter()
                 .filter_map(|value| value.parse().ok())
                 .collect(),
-            pairs: record.labels.clone(),
+            raw_labels: record.labels.clone(),
             labels,
         })
     }
@@ -168,21 +171,21 @@ impl RecordEditor {
         Some(check.rank_port?.to_string())
     }
 
-    fn to_config(&self, wanted: &WantedRecordSet) -> RecordSetConfig {
-        let name = wanted.name.to_ascii();
-        let check = wanted.check.map(|check| {
+    fn to_config(&self, desired: &DesiredRecordSet) -> RecordSetConfig {
+        let name = desired.name.to_ascii();
+        let check = desired.check.map(|check| {
             let fqdn = name.trim_end_matches('.');
             let probe = self.probes.get(fqdn).cloned();
             HealthCheck {
                 interval: check.interval,
                 timeout: check.timeout,
                 threshold: check.threshold,
-                // The file has it as a label.
+                // The file stores the rank port as a label.
                 rank_port: None,
-                ..probe.unwrap_or_else(|| HealthCheck::new(CheckProtocol::Tcp, PORT))
+                ..probe.unwrap_or_else(|| HealthCheck::new(CheckProtocol::Tcp, DEFAULT_CHECK_PORT))
             }
         });
-        let mut labels = owner_labels(wanted);
+        let mut labels = owner_labels(desired);
         labels.extend(
             self.rank_port(&name)
                 .map(|port| (RANK_PORT_LABEL.to_owned(), port)),
@@ -190,8 +193,8 @@ impl RecordEditor {
         RecordSetConfig {
             name,
             kind: RecordKind::A,
-            ttl: Some(Duration(Span::from_secs(u64::from(wanted.ttl_s)))),
-            values: wanted.addresses.iter().map(ToString::to_string).collect(),
+            ttl: Some(Duration(Span::from_secs(u64::from(desired.ttl_s)))),
+            values: desired.addresses.iter().map(ToString::to_string).collect(),
             check,
             labels,
         }
@@ -210,15 +213,15 @@ pub(super) fn find_zone<'a>(file: &'a DnsConfig, name: &Name) -> Option<&'a Zone
     zones.find(|zone| parse_fqdn(&zone.zone).as_ref() == Some(name))
 }
 
-/// Whether a record excludes our addresses. At the zone's own name, other types may exist beside
+/// Returns whether a record conflicts with our addresses. At the zone apex, records of other types may coexist with
 /// them.
-fn conflicts_with(record: &RecordSetConfig, wanted: &WantedRecordSet) -> bool {
-    let address = matches!(
+fn conflicts_with(record: &RecordSetConfig, desired: &DesiredRecordSet) -> bool {
+    let is_address = matches!(
         record.kind,
         RecordKind::A | RecordKind::Aaaa | RecordKind::Cname
     );
-    let here = name_in_zone(&record.name, &wanted.zone).as_ref() == Some(&wanted.name);
-    here && (address || wanted.name != wanted.zone)
+    let has_same_name = name_in_zone(&record.name, &desired.zone).as_ref() == Some(&desired.name);
+    has_same_name && (is_address || desired.name != desired.zone)
 }
 
 fn all_record_sets(file: &DnsConfig) -> impl Iterator<Item = (Name, &RecordSetConfig)> {
@@ -229,15 +232,16 @@ fn all_record_sets(file: &DnsConfig) -> impl Iterator<Item = (Name, &RecordSetCo
     })
 }
 
-/// The index of a zone in a file; the zone is added if it is missing.
-fn zone_index(file: &mut DnsConfig, name: &Name, like: Option<&ZoneConfig>) -> usize {
+/// Returns the index of a zone in a file, adding the zone if it is missing.
+fn zone_index(file: &mut DnsConfig, name: &Name, template: Option<&ZoneConfig>) -> usize {
     let mut zones = file.zones.iter();
     let known = zones.position(|zone| parse_fqdn(&zone.zone).as_ref() == Some(name));
     known.unwrap_or_else(|| {
-        file.zones.push(like.cloned().unwrap_or_else(|| ZoneConfig {
-            zone: name.to_ascii().trim_end_matches('.').to_owned(),
-            ..ZoneConfig::default()
-        }));
+        file.zones
+            .push(template.cloned().unwrap_or_else(|| ZoneConfig {
+                zone: name.to_ascii().trim_end_matches('.').to_owned(),
+                ..ZoneConfig::default()
+            }));
         file.zones.len() - 1
     })
 }

@@ -1,12 +1,12 @@
-//! The health checks of names: requests that only a backend behind the load balancer can answer.
+//! The health checks of host names: requests that succeed only if a backend behind the load balancer responds.
 
 use quorate_manifest::manifest::{LbKind, LbRole, Manifest};
 use quorate_model::dns_checks::{RANK_PORT, checked_listener, reads_rank};
 use quorate_name_server::check::{CheckProtocol, HealthCheck};
 use std::collections::BTreeMap;
 
-/// The status codes of a working web server: any answer, except the load balancer's 503 for "no
-/// backend".
+/// The status codes of a working web server: any response except the 503 with which the load balancer reports that it
+/// has no backend.
 const WEB_SERVER_STATUS: [u16; 13] = [
     200, 204, 301, 302, 303, 307, 308, 400, 401, 403, 404, 405, 426,
 ];
@@ -14,21 +14,21 @@ const WEB_SERVER_STATUS: [u16; 13] = [
 /// The status codes of an API server that is ready, or that refuses anonymous requests.
 const API_SERVER_STATUS: [u16; 3] = [200, 401, 403];
 
-/// The health check of each name in a manifest: readiness for API servers, any answer for web
-/// servers, a connection for other ports.
+/// Returns the health check of each host name in a manifest: readiness for API servers, any response for web servers,
+/// and a TCP connection for other ports.
 #[must_use]
 pub fn health_checks(manifest: &Manifest) -> BTreeMap<String, HealthCheck> {
     let spec = &manifest.spec;
     let mut probes = BTreeMap::new();
     for dns in &spec.dns {
-        let Some((_, role)) = checked_listener(spec, dns) else {
+        let Some((_, listener)) = checked_listener(spec, dns) else {
             continue;
         };
         for name in dns.full_names() {
             let name = name.to_ascii_lowercase();
             let check = HealthCheck {
                 rank_port: reads_rank(spec, dns).then_some(RANK_PORT),
-                ..health_check(role, &name)
+                ..health_check(listener, &name)
             };
             probes.insert(name, check);
         }
@@ -36,8 +36,8 @@ pub fn health_checks(manifest: &Manifest) -> BTreeMap<String, HealthCheck> {
     probes
 }
 
-/// The health checks of names at one provider that does not check them itself, each with the timing that
-/// the manifest gives it.
+/// Returns the health checks of the host names at a provider that does not run checks itself. Each check has the timing
+/// that the manifest specifies.
 #[must_use]
 pub fn checks_at(manifest: &Manifest, provider: &str) -> BTreeMap<String, HealthCheck> {
     let requests = health_checks(manifest);
@@ -58,7 +58,7 @@ pub fn checks_at(manifest: &Manifest, provider: &str) -> BTreeMap<String, Health
                     interval: timing.interval,
                     timeout: timing.timeout,
                     threshold: timing.threshold,
-                    // Any name will do for a wildcard.
+                    // A wildcard matches any name, so use an arbitrary one.
                     host: request.host.as_ref().map(|host| host.replace('*', "any")),
                     ..request.clone()
                 };
@@ -69,14 +69,14 @@ pub fn checks_at(manifest: &Manifest, provider: &str) -> BTreeMap<String, Health
     checks
 }
 
-fn health_check(role: &LbRole, name: &str) -> HealthCheck {
+fn health_check(listener: &LbRole, name: &str) -> HealthCheck {
     let fetch = |protocol, path: &str, status: &[u16]| HealthCheck {
         path: Some(path.to_owned()),
         host: Some(name.to_owned()),
         status: status.to_vec(),
-        ..HealthCheck::new(protocol, role.port)
+        ..HealthCheck::new(protocol, listener.port)
     };
-    match (role.kind, role.port) {
+    match (listener.kind, listener.port) {
         (LbKind::Api, _) => fetch(CheckProtocol::Https, "/readyz", &API_SERVER_STATUS),
         (LbKind::Ingress, 80 | 8080) => fetch(CheckProtocol::Http, "/", &WEB_SERVER_STATUS),
         (LbKind::Ingress, 443 | 8443) => fetch(CheckProtocol::Https, "/", &WEB_SERVER_STATUS),

@@ -1,4 +1,4 @@
-//! The configuration file in a directory of this machine.
+//! Reads and writes the configuration file in a local directory.
 
 use quorate_model::call::{ApiError, ErrorClass};
 use std::fs;
@@ -9,7 +9,6 @@ use std::path::{Path, PathBuf};
 /// The file that name servers read.
 pub(super) const FILE_NAME: &str = "zones.json";
 
-/// A directory of this machine.
 #[derive(Debug, Clone)]
 pub(super) struct LocalDirectory {
     directory: PathBuf,
@@ -41,7 +40,7 @@ impl LocalDirectory {
         Ok(DirectoryLock(lock))
     }
 
-    /// The file's bytes; none if it does not exist yet.
+    /// Returns the file's contents, which are empty if the file does not exist yet.
     pub(super) fn read(&self) -> Result<Vec<u8>, ApiError> {
         let path = self.path();
         match fs::read(&path) {

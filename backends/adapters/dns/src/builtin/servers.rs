@@ -1,5 +1,5 @@
-//! Reads and writes the files of several name servers at once. Answers of some are enough, and a
-//! name server that does not respond is asked only once in a while.
+//! Reads and writes the files of several name servers in parallel. Responses from some of them are enough, and an
+//! unresponsive name server is retried only occasionally.
 
 use super::store::ZoneStore;
 use quorate_model::call::{ApiError, ErrorClass};
@@ -7,31 +7,31 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// A name server that fails after a longer time is not asked again for [`ASK_AGAIN_AFTER`].
+/// A name server that takes longer than this to fail is skipped for [`RETRY_AFTER`].
 const SLOW_AFTER: Duration = Duration::from_secs(1);
 
-/// Two observations of `quorate run` at its default interval: an unreachable name server delays
-/// only one of several, and a returning one is soon up to date.
-const ASK_AGAIN_AFTER: Duration = Duration::from_secs(60);
+/// Two observations of `quorate run` at its default interval. An unreachable name server thus delays only one of
+/// several observations, and a server that returns is soon up to date.
+const RETRY_AFTER: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
 pub(super) struct ZoneStores {
     stores: Vec<Arc<ZoneStore>>,
-    /// Name servers that did not respond, by index, and since when.
+    /// The name servers that did not respond, by index, each with the time of its failure.
     unresponsive: Mutex<BTreeMap<usize, Instant>>,
 }
 
-/// The answers of the name servers: at least one.
+/// The responses of the name servers. There is at least one.
 #[derive(Debug)]
 pub(super) struct ServerResponses<T> {
-    pub(super) answers: Vec<T>,
-    /// Errors that do not go away by themselves: a user has to help.
+    pub(super) responses: Vec<T>,
+    /// Persistent errors, which the user has to resolve.
     pub(super) errors: Vec<ApiError>,
 }
 
 impl<T> ServerResponses<T> {
     /// # Errors
-    /// The first error that does not go away by itself.
+    /// The first persistent error.
     pub(super) fn into_result(self) -> Result<(), ApiError> {
         self.errors.into_iter().next().map_or(Ok(()), Err)
     }
@@ -45,54 +45,54 @@ impl ZoneStores {
         }
     }
 
-    /// Does the same blocking work at all name servers in parallel.
+    /// Runs the same blocking work for all name servers in parallel.
     ///
     /// # Errors
-    /// No name server could do it.
-    pub(super) async fn each<T: Send + 'static>(
+    /// If the work failed for every name server.
+    pub(super) async fn run_on_all<T: Send + 'static>(
         &self,
         work: impl Fn(&ZoneStore) -> Result<T, ApiError> + Clone + Send + 'static,
     ) -> Result<ServerResponses<T>, ApiError> {
-        let begin = |number| {
-            let (store, work) = (Arc::clone(&self.stores[number]), work.clone());
+        let spawn = |index| {
+            let (store, work) = (Arc::clone(&self.stores[index]), work.clone());
             let task = tokio::task::spawn_blocking(move || {
                 let since = Instant::now();
                 (work(&store), since.elapsed())
             });
-            (number, task)
+            (index, task)
         };
-        let tasks: Vec<_> = self.responsive().into_iter().map(begin).collect();
-        let (mut answers, mut errors, mut silence) = (Vec::new(), Vec::new(), None);
-        for (number, task) in tasks {
+        let tasks: Vec<_> = self.responsive().into_iter().map(spawn).collect();
+        let (mut responses, mut errors, mut transient_error) = (Vec::new(), Vec::new(), None);
+        for (index, task) in tasks {
             let done = task.await;
             let done = done.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()));
             match done {
-                (Ok(answer), _) => answers.push(answer),
+                (Ok(response), _) => responses.push(response),
                 (Err(error), took) if error.class == ErrorClass::Retryable => {
                     if took > SLOW_AFTER {
-                        self.unresponsive().insert(number, Instant::now());
+                        self.unresponsive().insert(index, Instant::now());
                     }
-                    silence = Some(error);
+                    transient_error = Some(error);
                 }
                 (Err(error), _) => errors.push(error),
             }
         }
-        if answers.is_empty() {
-            let why = errors.into_iter().next().or(silence);
+        if responses.is_empty() {
+            let why = errors.into_iter().next().or(transient_error);
             return Err(why.expect("at least one name server is asked"));
         }
-        Ok(ServerResponses { answers, errors })
+        Ok(ServerResponses { responses, errors })
     }
 
-    /// The name servers to ask: all of them if none is known to respond.
+    /// Returns the indices of the name servers to contact. If all are marked unresponsive, returns all.
     fn responsive(&self) -> Vec<usize> {
-        let mut silent = self.unresponsive();
-        silent.retain(|_, since| since.elapsed() < ASK_AGAIN_AFTER);
-        if silent.len() == self.stores.len() {
-            silent.clear();
+        let mut skipped = self.unresponsive();
+        skipped.retain(|_, since| since.elapsed() < RETRY_AFTER);
+        if skipped.len() == self.stores.len() {
+            skipped.clear();
         }
         let all = 0..self.stores.len();
-        all.filter(|number| !silent.contains_key(number)).collect()
+        all.filter(|index| !skipped.contains_key(index)).collect()
     }
 
     fn unresponsive(&self) -> std::sync::MutexGuard<'_, BTreeMap<usize, Instant>> {
@@ -111,12 +111,12 @@ mod tests {
     async fn each_skips_unresponsive_servers_for_a_while() {
         let stores = ["/one", "/two"].map(|place| ZoneStore::new(place).unwrap());
         let servers = ZoneStores::new(stores.into());
-        let asked = Arc::new(AtomicUsize::new(0));
-        let work = |silent: &'static str| {
-            let asked = Arc::clone(&asked);
+        let attempts = Arc::new(AtomicUsize::new(0));
+        let work = |unreachable: &'static str| {
+            let attempts = Arc::clone(&attempts);
             move |store: &ZoneStore| {
-                asked.fetch_add(1, Ordering::Relaxed);
-                if store.to_string().starts_with(silent) {
+                attempts.fetch_add(1, Ordering::Relaxed);
+                if store.to_string().starts_with(unreachable) {
                     std::thread::sleep(SLOW_AFTER + Duration::from_millis(50));
                     return Err(ApiError::new(ErrorClass::Retryable, "no connection"));
                 }
@@ -124,15 +124,15 @@ mod tests {
             }
         };
         for all in [2, 3] {
-            let results = servers.each(work("/two")).await.unwrap();
-            assert_eq!(results.answers, ["/one/zones.json"]);
-            assert_eq!(asked.load(Ordering::Relaxed), all);
+            let results = servers.run_on_all(work("/two")).await.unwrap();
+            assert_eq!(results.responses, ["/one/zones.json"]);
+            assert_eq!(attempts.load(Ordering::Relaxed), all);
         }
-        // Neither responds, so both are asked each time.
+        // Neither server responds, so both are contacted each time.
         for all in [4, 6] {
-            let error = servers.each(work("/")).await.unwrap_err();
+            let error = servers.run_on_all(work("/")).await.unwrap_err();
             assert_eq!(error.class, ErrorClass::Retryable);
-            assert_eq!(asked.load(Ordering::Relaxed), all);
+            assert_eq!(attempts.load(Ordering::Relaxed), all);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The configuration file, local or remote: read, and replaced as a whole.
+//! A name server's configuration file, local or remote, which is read and replaced as a whole.
 
 use super::local::{DirectoryLock, FILE_NAME, LocalDirectory};
 use super::remote::{RemoteDirectory, RemoteDirectoryError};
@@ -14,7 +14,7 @@ pub(super) enum ZoneStore {
     Remote(RemoteDirectory),
 }
 
-/// Why an endpoint names no directory.
+/// Why an endpoint does not name a directory.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum EndpointError {
     #[error("no directory for {FILE_NAME}")]
@@ -23,10 +23,10 @@ pub(super) enum EndpointError {
     Remote(#[from] RemoteDirectoryError),
 }
 
-/// The content of the file, and what prevents lost updates.
+/// The content of the file, and the condition that prevents lost updates.
 struct OpenedFile {
     file: DnsConfig,
-    seal: WriteCondition,
+    condition: WriteCondition,
 }
 
 enum WriteCondition {
@@ -40,7 +40,7 @@ impl ZoneStore {
     /// Parses an endpoint: a directory, or `ssh://user@host/directory`.
     ///
     /// # Errors
-    /// The mistake, with the expected form.
+    /// If the endpoint is malformed. The error shows the expected form.
     pub(super) fn new(endpoint: &str) -> Result<Self, EndpointError> {
         Ok(match endpoint.strip_prefix("ssh://") {
             Some(rest) => Self::Remote(RemoteDirectory::parse(rest)?),
@@ -49,7 +49,7 @@ impl ZoneStore {
         })
     }
 
-    /// The configuration; the default if there is no file.
+    /// Reads the configuration, or returns the default if there is no file.
     pub(super) fn read(&self) -> Result<DnsConfig, ApiError> {
         self.parse(&self.bytes()?)
     }
@@ -57,50 +57,51 @@ impl ZoneStore {
     /// Edits the configuration. Writes nothing if the edit changes nothing.
     ///
     /// # Errors
-    /// An error of the edit, an invalid result, or a directory that is missing or not writable.
+    /// If the edit fails, its result is invalid, or the directory is missing or not writable.
     pub(super) fn change(
         &self,
         change: impl FnOnce(&mut DnsConfig) -> Result<(), ApiError>,
     ) -> Result<(), ApiError> {
-        let mut held = self.open()?;
-        let before = held.file.clone();
-        change(&mut held.file)?;
-        if held.file == before {
+        let mut opened = self.open()?;
+        let before = opened.file.clone();
+        change(&mut opened.file)?;
+        if opened.file == before {
             return Ok(());
         }
-        if let Err(findings) = config::build(&held.file)
+        if let Err(findings) = config::build(&opened.file)
             && let Some(finding) = findings.first()
-            // Without zones a name server would refuse it, but here the last record was removed.
-            && !held.file.zones.is_empty()
+            // A name server would refuse a file without zones, but here that means that the last record was removed.
+            && !opened.file.zones.is_empty()
         {
             let text = format!("{self}: {}: {}", finding.path, finding.message);
             return Err(ApiError::new(ErrorClass::Invalid, text));
         }
-        self.write(held)
+        self.write(opened)
     }
 
     fn open(&self) -> Result<OpenedFile, ApiError> {
-        let (bytes, seal) = match self {
-            Self::Local(near) => {
-                let lock = near.lock()?;
-                (near.read()?, WriteCondition::Lock(lock))
+        let (bytes, condition) = match self {
+            Self::Local(local) => {
+                let lock = local.lock()?;
+                (local.read()?, WriteCondition::Lock(lock))
             }
-            Self::Remote(far) => {
-                let bytes = far.read()?;
+            Self::Remote(remote) => {
+                let bytes = remote.read()?;
                 (bytes.clone(), WriteCondition::Unchanged(bytes))
             }
         };
         let file = self.parse(&bytes)?;
-        Ok(OpenedFile { file, seal })
+        Ok(OpenedFile { file, condition })
     }
 
-    /// Replaces the file.
-    fn write(&self, held: OpenedFile) -> Result<(), ApiError> {
-        let mut text = serde_json::to_vec_pretty(&held.file).expect("a file is plain data");
+    fn write(&self, opened: OpenedFile) -> Result<(), ApiError> {
+        let mut text = serde_json::to_vec_pretty(&opened.file).expect("a file is plain data");
         text.push(b'\n');
-        match (self, held.seal) {
-            (Self::Local(near), WriteCondition::Lock(lock)) => near.write(&text, lock),
-            (Self::Remote(far), WriteCondition::Unchanged(before)) => far.write(&text, &before),
+        match (self, opened.condition) {
+            (Self::Local(local), WriteCondition::Lock(lock)) => local.write(&text, lock),
+            (Self::Remote(remote), WriteCondition::Unchanged(before)) => {
+                remote.write(&text, &before)
+            }
             (Self::Local(_), WriteCondition::Unchanged(_))
             | (Self::Remote(_), WriteCondition::Lock(_)) => {
                 unreachable!("the condition is the store's own")
@@ -111,15 +112,15 @@ impl ZoneStore {
     /// Checks that the directory exists and is writable.
     pub(super) fn check_writable(&self) -> Result<(), ApiError> {
         match self {
-            Self::Local(near) => near.lock().map(drop),
-            Self::Remote(far) => far.writable(),
+            Self::Local(local) => local.lock().map(drop),
+            Self::Remote(remote) => remote.check_writable(),
         }
     }
 
     fn bytes(&self) -> Result<Vec<u8>, ApiError> {
         match self {
-            Self::Local(near) => near.read(),
-            Self::Remote(far) => far.read(),
+            Self::Local(local) => local.read(),
+            Self::Remote(remote) => remote.read(),
         }
     }
 
@@ -127,7 +128,7 @@ impl ZoneStore {
         if bytes.is_empty() {
             return Ok(DnsConfig::default());
         }
-        let wrong = |all: Vec<Diagnostic>| {
+        let invalid = |all: Vec<Diagnostic>| {
             let first = all
                 .first()
                 .map_or("", |first| first.finding.message.as_str());
@@ -135,15 +136,15 @@ impl ZoneStore {
         };
         document::read::<DnsConfig>(bytes, &[])
             .map(|read| read.value)
-            .map_err(wrong)
+            .map_err(invalid)
     }
 }
 
 impl fmt::Display for ZoneStore {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Local(near) => write!(f, "{}", near.path().display()),
-            Self::Remote(far) => write!(f, "{far}/{FILE_NAME}"),
+            Self::Local(local) => write!(f, "{}", local.path().display()),
+            Self::Remote(remote) => write!(f, "{remote}/{FILE_NAME}"),
         }
     }
 }

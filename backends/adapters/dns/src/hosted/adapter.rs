@@ -1,10 +1,10 @@
-//! Record sets at any DNS provider: which requests a call needs, and in which order.
+//! Manages record sets at any hosted DNS provider: which requests a call needs, and in which order.
 
-use super::found::{FoundName, address_set, mark, same};
+use super::found::{FoundName, address_set, have_same_content, owner_txt_set};
 use super::{ClusterZones, HostedRecordSet, HostedZone, HostedZoneApi};
 use crate::adapter::{
-    OwnedRecordSet, WantedRecordSet, made_with, owner_labels, unsupported_verb,
-    wanted_any_record_set, without_last_dot,
+    DesiredRecordSet, OwnedRecordSet, desired_any_record_set, owner_labels, recorded_addresses,
+    unsupported_verb, without_last_dot,
 };
 use hickory_proto::rr::Name;
 use quorate_adapter_contract::{BoxFuture, NoteHandler, Owner, PreflightReport, ProviderAdapter};
@@ -17,99 +17,103 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::RwLock;
 
-/// The adapter to the zones of one account.
+/// The adapter for the zones of one account.
 pub struct HostedAdapter<A> {
     pub(super) api: A,
     pub(super) owner: Owner,
     pub(super) zones: ClusterZones,
-    /// Whether dead addresses are left out of the answer: see `watch.rs`.
-    watched: AtomicBool,
-    /// Calls change different names at the same time. A health check changes a name alone.
-    pub(super) changes: RwLock<()>,
+    /// Whether unhealthy addresses are removed from the record sets; see `watch.rs`.
+    is_watching: AtomicBool,
+    /// Calls share this lock, because they change different names. A health check takes it exclusively.
+    pub(super) change_lock: RwLock<()>,
 }
 
 impl<A: HostedZoneApi> HostedAdapter<A> {
-    /// Sends nothing yet.
+    /// Creates the adapter without sending any request.
     pub fn new(api: A, owner: Owner, zones: ClusterZones) -> Self {
         Self {
             api,
             owner,
             zones,
-            watched: AtomicBool::new(false),
-            changes: RwLock::new(()),
+            is_watching: AtomicBool::new(false),
+            change_lock: RwLock::new(()),
         }
     }
 
-    /// The addresses that one of our names has lost to its health check.
-    fn left_out(&self, ours: &OwnedRecordSet) -> BTreeSet<Ipv4Addr> {
-        let watched = self.watched.load(Ordering::Relaxed) && !ours.addresses.is_empty();
+    /// Returns the addresses that the health check has removed from one of our record sets.
+    fn removed_addresses(&self, ours: &OwnedRecordSet) -> BTreeSet<Ipv4Addr> {
+        let watched = self.is_watching.load(Ordering::Relaxed) && !ours.addresses.is_empty();
         if !watched || self.zones.check(&ours.name).is_none() {
             return BTreeSet::new();
         }
-        let mut missing = made_with(&ours.pairs);
+        let mut missing = recorded_addresses(&ours.raw_labels);
         missing.retain(|address| !ours.addresses.contains(address));
         missing
     }
 
-    /// As the engine observes it: with the addresses that its health check has left out.
+    /// Returns the record set as the engine observes it, including the addresses that its health check has removed.
     pub(super) fn observed(&self, ours: &OwnedRecordSet) -> ProviderResource {
         let mut whole = ours.clone();
-        whole.addresses.extend(self.left_out(ours));
+        whole.addresses.extend(self.removed_addresses(ours));
         whole.observed()
     }
 
-    async fn create(&self, wanted: &WantedRecordSet) -> CallResult {
-        let WantedRecordSet { zone, name, .. } = wanted;
+    async fn create(&self, desired: &DesiredRecordSet) -> CallResult {
+        let DesiredRecordSet { zone, name, .. } = desired;
         let hosted = match self.zone(zone).await? {
             Some(hosted) => hosted,
             None => self.create_zone(zone).await?,
         };
-        let mut found = self.look(hosted.clone(), zone, name).await?;
-        if found.mark.is_none() {
-            if found.has_others() {
-                return Err(taken(name));
+        let mut found = self.look_up(hosted.clone(), zone, name).await?;
+        if found.owner_txt.is_none() {
+            if found.has_conflicts() {
+                return Err(name_taken(name));
             }
-            let claimed = match self.api.create(&hosted, &mark(wanted, A::TEXT_MAX)?).await {
-                // Another program was faster, or an earlier attempt of this call.
+            let claimed = match self
+                .api
+                .create(&hosted, &owner_txt_set(desired, A::TEXT_MAX)?)
+                .await
+            {
+                // Another process, or an earlier attempt of this call, created it first.
                 Err(error) if error.class == ErrorClass::Exists => false,
-                made => made.map(|()| true)?,
+                result => result.map(|()| true)?,
             };
-            found = self.look(hosted, zone, name).await?;
-            let Some(mark) = &found.mark else {
+            found = self.look_up(hosted, zone, name).await?;
+            let Some(record) = &found.owner_txt else {
                 let text = format!("{name}: its new TXT record is not visible yet");
                 return Err(ApiError::new(ErrorClass::Retryable, text));
             };
-            if claimed && found.ours.is_some() && found.has_others() {
-                // Somebody made records between the first look and our claim.
-                self.remove(&found.zone, mark).await?;
-                return Err(taken(name));
+            if claimed && found.ours.is_some() && found.has_conflicts() {
+                // Someone created records between the first lookup and our claim.
+                self.remove(&found.zone, record).await?;
+                return Err(name_taken(name));
             }
         }
         match &found.ours {
-            Some(ours) if ours.labels.id == wanted.labels.id => {
-                // The last attempt may have ended before the addresses, or between two of them.
-                let same_call = ours.labels.key == wanted.labels.key;
+            Some(ours) if ours.labels.id == desired.labels.id => {
+                // The last attempt may have stopped before writing the addresses, or after writing only some.
+                let same_call = ours.labels.key == desired.labels.key;
                 let incomplete = same_call && self.observed(ours).fingerprint == 0;
                 if ours.addresses.is_empty() || incomplete {
-                    self.write(&found, wanted).await?;
-                    return Ok(Reply::Exists(as_written(wanted).observed()));
+                    self.write(&found, desired).await?;
+                    return Ok(Reply::Exists(as_written(desired).observed()));
                 }
                 Ok(Reply::Exists(self.observed(ours)))
             }
-            Some(_) | None => Err(taken(name)),
+            Some(_) | None => Err(name_taken(name)),
         }
     }
 
-    /// Creates a zone, if the manifest asks for it. It stays when its names are deleted: others may have
-    /// records there by then.
+    /// Creates a zone if the manifest requests it. The zone is kept when our records are deleted, because others may
+    /// have added records by then.
     async fn create_zone(&self, zone: &Name) -> Result<HostedZone, ApiError> {
-        if !self.zones.new.contains(zone) {
+        if !self.zones.to_create.contains(zone) {
             return Err(missing_zone::<A>(zone));
         }
         match self.api.create_zone(&without_last_dot(zone)).await {
-            // By the creation of another name.
+            // A call for another name has created the zone.
             Err(error) if error.class == ErrorClass::Exists => {}
-            made => made?,
+            result => result?,
         }
         self.zone(zone).await?.ok_or_else(|| {
             let text = format!("the new zone {zone} is not visible yet");
@@ -117,10 +121,10 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
         })
     }
 
-    async fn update(&self, wanted: &WantedRecordSet) -> CallResult {
-        let WantedRecordSet { zone, name, .. } = wanted;
+    async fn update(&self, desired: &DesiredRecordSet) -> CallResult {
+        let DesiredRecordSet { zone, name, .. } = desired;
         let found = match self.zone(zone).await? {
-            Some(hosted) => Some(self.look(hosted, zone, name).await?),
+            Some(hosted) => Some(self.look_up(hosted, zone, name).await?),
             None => None,
         };
         let ours = found.as_ref().and_then(|found| found.ours.as_ref());
@@ -128,34 +132,34 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
             let text = format!("{name} does not exist, or belongs to another owner");
             return Err(ApiError::new(ErrorClass::NotFound, text));
         };
-        if ours.labels.id != wanted.labels.id {
+        if ours.labels.id != desired.labels.id {
             let text = format!("{name} already belongs to {}", ours.labels.id);
             return Err(ApiError::new(ErrorClass::Exists, text));
         }
-        self.write(found, wanted).await?;
+        self.write(found, desired).await?;
         Ok(Reply::Done)
     }
 
-    /// Brings a name that is ours to what is wanted: the addresses first, so that the owner's record shows
-    /// whether all was done.
-    async fn write(&self, found: &FoundName, wanted: &WantedRecordSet) -> Result<(), ApiError> {
+    /// Updates one of our names to the desired state. Writes the addresses first, so that the owner record shows
+    /// whether the update completed.
+    async fn write(&self, found: &FoundName, desired: &DesiredRecordSet) -> Result<(), ApiError> {
         self.require_access_to_checks(found.set("A")).await?;
-        let left_out = found.ours.as_ref().map(|ours| self.left_out(ours));
-        let ids = self.create_checks(wanted).await?;
-        let left_out = left_out.filter(|_| ids.is_empty()).unwrap_or_default();
+        let removed = found.ours.as_ref().map(|ours| self.removed_addresses(ours));
+        let ids = self.create_checks(desired).await?;
+        let removed = removed.filter(|_| ids.is_empty()).unwrap_or_default();
         let new = HostedRecordSet {
             ids,
-            ..address_set(wanted, &left_out)
+            ..address_set(desired, &removed)
         };
         self.put(&found.zone, found.set("A"), &new).await?;
-        self.delete_checks(&wanted.name, &new.ids).await?;
+        self.delete_checks(&desired.name, &new.ids).await?;
         if let Some(others) = found.set("AAAA") {
             self.remove(&found.zone, others).await?;
         }
         self.put(
             &found.zone,
-            found.mark.as_ref(),
-            &mark(wanted, A::TEXT_MAX)?,
+            found.owner_txt.as_ref(),
+            &owner_txt_set(desired, A::TEXT_MAX)?,
         )
         .await
     }
@@ -168,7 +172,12 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
     ) -> Result<(), ApiError> {
         let checks = |set: &HostedRecordSet| BTreeSet::from_iter(set.ids.clone());
         match old {
-            Some(old) if same(old, new) && (!A::HAS_CHECKS || checks(old) == checks(new)) => Ok(()),
+            Some(old)
+                if have_same_content(old, new)
+                    && (!A::HAS_CHECKS || checks(old) == checks(new)) =>
+            {
+                Ok(())
+            }
             Some(old) => self.api.replace(zone, old, new).await,
             None => self.api.create(zone, new).await,
         }
@@ -190,15 +199,15 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
             for set in sets {
                 self.remove(&found.zone, set).await?;
             }
-            if let Some((ours, mark)) = found.ours.as_ref().zip(found.mark.as_ref()) {
+            if let Some((ours, record)) = found.ours.as_ref().zip(found.owner_txt.as_ref()) {
                 self.delete_checks(&ours.name, &[]).await?;
-                self.remove(&found.zone, mark).await?;
+                self.remove(&found.zone, record).await?;
             }
         }
         Ok(Reply::Done)
     }
 
-    async fn answer(&self, call: &Call) -> CallResult {
+    async fn execute(&self, call: &Call) -> CallResult {
         match call.verb {
             Verb::List => self.list().await.map(Reply::List),
             Verb::Await => {
@@ -207,17 +216,17 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
                 Ok(ours.map_or(Reply::Absent, |ours| Reply::Exists(self.observed(&ours))))
             }
             Verb::Create => {
-                let wanted = wanted_any_record_set(call, &self.owner)?;
-                let _shared = self.changes.read().await;
-                self.create(&wanted).await
+                let desired = desired_any_record_set(call, &self.owner)?;
+                let _shared = self.change_lock.read().await;
+                self.create(&desired).await
             }
             Verb::Update => {
-                let wanted = wanted_any_record_set(call, &self.owner)?;
-                let _shared = self.changes.read().await;
-                self.update(&wanted).await
+                let desired = desired_any_record_set(call, &self.owner)?;
+                let _shared = self.change_lock.read().await;
+                self.update(&desired).await
             }
             Verb::Delete => {
-                let _shared = self.changes.read().await;
+                let _shared = self.change_lock.read().await;
                 self.delete(call).await
             }
             verb => Err(unsupported_verb(verb)),
@@ -230,40 +239,40 @@ pub(super) fn missing_zone<A: HostedZoneApi>(zone: &Name) -> ApiError {
     ApiError::new(ErrorClass::Invalid, text)
 }
 
-pub(super) fn taken(name: &Name) -> ApiError {
+pub(super) fn name_taken(name: &Name) -> ApiError {
     let text = format!("{name} already exists and belongs to another owner");
     ApiError::new(ErrorClass::Exists, text)
 }
 
-/// A record set as the provider shows it from now on.
-fn as_written(wanted: &WantedRecordSet) -> OwnedRecordSet {
+/// Returns the record set as the provider reports it after a write.
+fn as_written(desired: &DesiredRecordSet) -> OwnedRecordSet {
     OwnedRecordSet {
-        zone: wanted.zone.clone(),
-        name: wanted.name.clone(),
-        ttl_s: Some(wanted.ttl_s),
-        addresses: wanted.addresses.clone(),
-        pairs: owner_labels(wanted),
-        labels: wanted.labels.clone(),
+        zone: desired.zone.clone(),
+        name: desired.name.clone(),
+        ttl_s: Some(desired.ttl_s),
+        addresses: desired.addresses.clone(),
+        raw_labels: owner_labels(desired),
+        labels: desired.labels.clone(),
     }
 }
 
 impl<A: HostedZoneApi> ProviderAdapter for HostedAdapter<A> {
     fn call<'a>(&'a self, call: &'a Call) -> BoxFuture<'a, CallResult> {
-        Box::pin(self.answer(call))
+        Box::pin(self.execute(call))
     }
 
-    fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
-        Box::pin(self.preflight_report(wanted))
+    fn preflight<'a>(&'a self, desired: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
+        Box::pin(self.preflight_report(desired))
     }
 
     fn watch(self: Arc<Self>, note: NoteHandler) -> BoxFuture<'static, ()> {
-        self.watched.store(true, Ordering::Relaxed);
+        self.is_watching.store(true, Ordering::Relaxed);
         Box::pin(async move { self.watch_addresses(&note).await })
     }
 
     fn owners(&self) -> BoxFuture<'_, Result<Vec<Owner>, ApiError>> {
         Box::pin(async move {
-            let all = self.all().await?.into_iter();
+            let all = self.all_names().await?.into_iter();
             let owners = all.filter_map(|found| Some(found.labels?.owner));
             Ok(owners.collect::<BTreeSet<_>>().into_iter().collect())
         })

@@ -1,7 +1,7 @@
-//! Names at Route 53, over its API of 2013-04-01.
+//! DNS records at Route 53, through its 2013-04-01 API.
 //!
-//! A request changes all of its records or none, so a record set is replaced in one. Record sets of others
-//! with a routing policy, and aliases of AWS's own resources, are only read: their names are taken.
+//! A request applies all of its changes or none, so a record set is replaced in one request. Other owners' record sets
+//! with a routing policy, and aliases of AWS resources, are only read: their names count as taken.
 
 mod health_checks;
 mod records;
@@ -20,7 +20,7 @@ use quorate_vendor_http::http::{
     typed_field,
 };
 use quorate_vendor_http::xml::{XmlElement, element};
-use records::{RecordSet, plain_name, read_all, record_sets};
+use records::{RecordSet, normalize_name, read_all, record_sets};
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::Value;
@@ -28,24 +28,28 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub(super) const ACCESS: HostedAccess = HostedAccess {
-    open: Some(|site, endpoint, zones| {
-        Ok(hosted_adapter(Route53::new(site, endpoint)?, site, zones))
+    open: Some(|instance, endpoint, zones| {
+        Ok(hosted_adapter(
+            Route53::new(instance, endpoint)?,
+            instance,
+            zones,
+        ))
     }),
-    endpoint: &["AWS_ENDPOINT_URL_ROUTE_53", "AWS_ENDPOINT_URL"],
+    endpoint_vars: &["AWS_ENDPOINT_URL_ROUTE_53", "AWS_ENDPOINT_URL"],
 };
 
 const ENDPOINT: &str = "https://route53.amazonaws.com";
 
-/// The region in the signatures of all requests: Route 53 has no other.
+/// The region in all request signatures. Route 53 has no other region.
 const REGION: &str = "us-east-1";
 
 const NAMESPACE: &str = "https://route53.amazonaws.com/doc/2013-04-01/";
 
-/// An account has five requests a second. A cluster's names need so few that they go out at once, and at that
-/// rate only after a refusal.
+/// An account may send five requests per second. A cluster's records need so few that they are sent at once, and are
+/// limited to that rate only after a request was throttled.
 const LIMIT: ApiRequestLimit<'static> = ApiRequestLimit {
-    counted: "requests",
-    at_once: 1_000,
+    bucket: "requests",
+    burst: 1_000,
     interval: Duration::from_millis(200),
     pause: Span::from_secs(1),
 };
@@ -57,7 +61,7 @@ const DIALECT: ApiDialect = ApiDialect {
     vendor: "Route 53",
     token_fix: "set an access key that can list and change the zone's records in the provider's \
          `credentials` or, without that field, in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
-    answers: ResponseFormat::Xml {
+    response_format: ResponseFormat::Xml {
         items: &[
             "HostedZone",
             "ResourceRecordSet",
@@ -72,7 +76,7 @@ const DIALECT: ApiDialect = ApiDialect {
 };
 
 fn refusal(body: &Value) -> Option<ApiRefusal> {
-    // What is wrong with a batch comes in a form of its own.
+    // Errors in a change batch have their own format.
     let message = body.pointer("/Messages/Message").and_then(Value::as_str);
     if let Some(message) = message {
         return Some(ApiRefusal {
@@ -89,23 +93,23 @@ fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
     if aws::is_policy_denial(refusal) {
         return Some(RefusalMeaning::Fix(ErrorClass::Policy, POLICY_FIX));
     }
-    let says = |words: &str| refusal.message.contains(words);
+    let mentions = |words: &str| refusal.message.contains(words);
     let class = match refusal.code.as_str() {
         "Throttling" | "ThrottlingException" => return Some(RefusalMeaning::Throttled),
         "PriorRequestNotComplete" => ErrorClass::Busy,
         "TooManyHealthChecks" => ErrorClass::Quota,
         "NoSuchHealthCheck" => ErrorClass::NotFound,
-        "InvalidChangeBatch" if says("already exists") => ErrorClass::Exists,
-        "InvalidChangeBatch" if says("not found") => ErrorClass::NotFound,
-        // Somebody has changed it since it was read.
-        "InvalidChangeBatch" if says("do not match") => ErrorClass::Busy,
+        "InvalidChangeBatch" if mentions("already exists") => ErrorClass::Exists,
+        "InvalidChangeBatch" if mentions("not found") => ErrorClass::NotFound,
+        // Someone has changed the record set since it was read.
+        "InvalidChangeBatch" if mentions("do not match") => ErrorClass::Busy,
         "AccessDenied" | "InvalidClientTokenId" | "SignatureDoesNotMatch" => ErrorClass::Auth,
         _ => return None,
     };
     Some(RefusalMeaning::Class(class))
 }
 
-/// A page names the first record set or health check of the next one.
+/// Each page identifies the first record set or health check of the next page.
 fn next_page(body: &Value) -> Option<QueryPairs> {
     if body["IsTruncated"] != "true" {
         return None;
@@ -130,27 +134,27 @@ pub struct Route53 {
 }
 
 impl Route53 {
-    /// Sends nothing yet.
+    /// Creates the client without sending any request.
     ///
     /// # Errors
-    /// The instance has no access key, or the endpoint is not a URL.
+    /// If the instance has no access key, or the endpoint is not a URL.
     pub fn new(
-        site: &ProviderInstance,
+        instance: &ProviderInstance,
         endpoint: Option<String>,
     ) -> Result<Self, PreflightProblem> {
         let signature = AwsSignature {
-            key: aws::key(site)?,
+            key: aws::key(instance)?,
             region: REGION.to_owned(),
             service: "route53",
         };
         let endpoint = endpoint.unwrap_or_else(|| ENDPOINT.to_owned());
         let timeouts = ApiTimeouts::default();
         let api = ApiClient::authorized(&endpoint, Arc::new(signature), DIALECT, timeouts)?;
-        let api = api.limited(|_| Some(LIMIT));
+        let api = api.with_rate_limit(|_| Some(LIMIT));
         Ok(Self { api })
     }
 
-    /// Sends changes, of which all are made or none.
+    /// Sends a batch of changes, which is applied atomically.
     async fn change(
         &self,
         zone: &HostedZone,
@@ -167,7 +171,7 @@ impl Route53 {
         let request = element("ChangeResourceRecordSetsRequest")
             .with_attribute("xmlns", NAMESPACE)
             .with_children([batch]);
-        let (path, document) = (format!("{}/", records_of(zone)), request.write());
+        let (path, document) = (format!("{}/", records_path(zone)), request.write());
         let request = HttpRequest {
             body: ApiBody::Xml(&document),
             action: Some("ChangeResourceRecordSets"),
@@ -200,7 +204,7 @@ struct HealthCheck {
     caller_reference: String,
 }
 
-fn records_of(zone: &HostedZone) -> String {
+fn records_path(zone: &HostedZone) -> String {
     format!("/2013-04-01/hostedzone/{}/rrset", zone.id)
 }
 
@@ -208,10 +212,11 @@ impl HostedZoneApi for Route53 {
     const PROVIDER: &'static str = "Route 53";
 
     async fn zone(&self, name: &str) -> Result<Option<HostedZone>, ApiError> {
-        // The list begins with this name, which any number of private zones may have, too.
+        // The list starts at this name, which any number of private zones may share.
         let path = "/2013-04-01/hostedzonesbyname";
         let is_public = |zone: &Zone| {
-            plain_name(&zone.name) == name && zone.config.as_ref().is_none_or(|it| !it.private_zone)
+            normalize_name(&zone.name) == name
+                && zone.config.as_ref().is_none_or(|it| !it.private_zone)
         };
         let mut next = None::<String>;
         loop {
@@ -227,7 +232,7 @@ impl HostedZoneApi for Route53 {
             }
             let continues = page["NextDNSName"]
                 .as_str()
-                .is_some_and(|it| plain_name(it) == name);
+                .is_some_and(|it| normalize_name(it) == name);
             let following = page["NextHostedZoneId"].as_str().map(str::to_owned);
             if !continues || following.is_none() || following == next {
                 return Ok(None);
@@ -241,12 +246,12 @@ impl HostedZoneApi for Route53 {
         zone: &HostedZone,
         name: Option<&str>,
     ) -> Result<Vec<HostedRecordSet>, ApiError> {
-        let path = records_of(zone);
+        let path = records_path(zone);
         let found: Vec<RecordSet> = match name {
             None => self.api.list(&path, &[], "ResourceRecordSets").await?,
             Some(name) => {
-                // More than a name of ours has, with one record set for each address. Of others the first
-                // ones say enough.
+                // Our names have fewer record sets than this, even with one set for each address. For other owners'
+                // names, the first sets are enough.
                 let query = [("name", name), ("maxitems", "100")];
                 let found: Option<_> = self
                     .api
@@ -268,7 +273,7 @@ impl HostedZoneApi for Route53 {
         old: &HostedRecordSet,
         new: &HostedRecordSet,
     ) -> Result<(), ApiError> {
-        // Fails if somebody has changed it since it was read.
+        // This fails if someone has changed the record set since it was read.
         let (old, new) = (record_sets(old), record_sets(new));
         let without = |sets: &[XmlElement], others: &[XmlElement]| {
             sets.iter()
@@ -303,15 +308,15 @@ impl HostedZoneApi for Route53 {
         reference: &str,
         target: &CheckTarget,
     ) -> Result<String, ApiError> {
-        let document = health_checks::creation(reference, target).write();
+        let document = health_checks::create_request(reference, target).write();
         let request = HttpRequest {
             body: ApiBody::Xml(&document),
             action: Some("CreateHealthCheck"),
             ..HttpRequest::change(Method::POST, health_checks::PATH)
         };
-        let answer = self.api.send(request).await?.body;
+        let response = self.api.send(request).await?.body;
         let check: HealthCheck =
-            typed_field(&answer, "HealthCheck").map_err(FieldError::after_change)?;
+            typed_field(&response, "HealthCheck").map_err(FieldError::after_change)?;
         Ok(check.id)
     }
 

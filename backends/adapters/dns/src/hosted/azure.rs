@@ -1,7 +1,7 @@
 //! Azure DNS, through Azure Resource Manager.
 //!
-//! A record set has a path of its own, and its etag names its version. A change is made only if the record
-//! set is still as it was read.
+//! Each record set has its own path, and its ETag identifies its version. A change is applied only if the record set
+//! has not changed since it was read.
 
 use super::{HostedAccess, HostedRecordSet, HostedZone, HostedZoneApi, hosted_adapter};
 use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
@@ -16,21 +16,25 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 pub(super) const ACCESS: HostedAccess = HostedAccess {
-    open: Some(|site, endpoint, zones| {
-        Ok(hosted_adapter(AzureDns::new(site, endpoint)?, site, zones))
+    open: Some(|instance, endpoint, zones| {
+        Ok(hosted_adapter(
+            AzureDns::new(instance, endpoint)?,
+            instance,
+            zones,
+        ))
     }),
-    endpoint: &["AZURE_RESOURCE_MANAGER_ENDPOINT"],
+    endpoint_vars: &["AZURE_RESOURCE_MANAGER_ENDPOINT"],
 };
 
 const VERSION: &str = "2018-05-01";
 
-/// The name of a zone's own record sets.
+/// The name of the record sets at the zone apex.
 const APEX: &str = "@";
 
-/// The longest string in a TXT record.
+/// The maximum length of one string in a TXT record.
 const STRING_CHARS: usize = 255;
 
-/// The types with values that we read, with the fields of their records and of a record's value.
+/// The record types whose values we read, each with the field that holds its records and the field of a record's value.
 const FIELDS: [(&str, &str, &str); 3] = [
     ("A", "ARecords", "ipv4Address"),
     ("AAAA", "AAAARecords", "ipv6Address"),
@@ -44,22 +48,22 @@ pub struct AzureDns {
 }
 
 impl AzureDns {
-    /// Sends nothing yet.
+    /// Creates the client without sending any request.
     ///
     /// # Errors
-    /// Credentials are missing or malformed, or the endpoint is not a URL.
+    /// If credentials are missing or malformed, or the endpoint is not a URL.
     pub fn new(
-        site: &ProviderInstance,
+        instance: &ProviderInstance,
         endpoint: Option<String>,
     ) -> Result<Self, PreflightProblem> {
-        let mut site = site.clone();
-        site.provider.endpoint = endpoint;
+        let mut instance = instance.clone();
+        instance.provider.endpoint = endpoint;
         let timeouts = ApiTimeouts::default();
         let AzureAccount {
             subscription,
             endpoint,
             authorization,
-        } = account(&site, timeouts)?;
+        } = account(&instance, timeouts)?;
         Ok(Self {
             api: ApiClient::authorized(&endpoint, authorization, DIALECT, timeouts)?,
             subscription,
@@ -71,7 +75,7 @@ impl AzureDns {
         self.api.list(path, &query, "value").await
     }
 
-    /// Changes a record set on a condition.
+    /// Changes a record set, with an optional precondition header.
     async fn change(
         &self,
         method: Method,
@@ -93,14 +97,14 @@ impl AzureDns {
     }
 }
 
-/// The condition that a record set is as it was read.
-fn unchanged(set: &HostedRecordSet) -> Option<(&'static str, &str)> {
+/// Returns the precondition that a record set has not changed since it was read.
+fn if_unchanged(set: &HostedRecordSet) -> Option<(&'static str, &str)> {
     let version = set.ids.first()?;
     Some(("if-match", version.as_str()))
 }
 
-/// Somebody else has changed it meanwhile: the next attempt reads it again.
-fn changed_meanwhile(error: ApiError) -> ApiError {
+/// Maps a failed precondition to `Busy`: someone else has changed the record set, and the next attempt rereads it.
+fn conflict_as_busy(error: ApiError) -> ApiError {
     match error.class {
         ErrorClass::Exists => ApiError {
             class: ErrorClass::Busy,
@@ -111,12 +115,12 @@ fn changed_meanwhile(error: ApiError) -> ApiError {
 }
 
 fn path(zone: &HostedZone, set: &HostedRecordSet) -> String {
-    let inner = set.name.strip_suffix(zone.name.as_str());
-    let inner = inner.and_then(|inner| inner.strip_suffix('.'));
-    format!("{}/{}/{}", zone.id, set.kind, inner.unwrap_or(APEX))
+    let relative = set.name.strip_suffix(zone.name.as_str());
+    let relative = relative.and_then(|relative| relative.strip_suffix('.'));
+    format!("{}/{}/{}", zone.id, set.kind, relative.unwrap_or(APEX))
 }
 
-/// The body of a record set of a type that we write.
+/// Returns the request body for a record set. Fails for a type that we do not write.
 fn body(set: &HostedRecordSet) -> Result<Value, ApiError> {
     let Some((_, records, field)) = FIELDS.iter().find(|(kind, ..)| *kind == set.kind) else {
         let detail = format!(
@@ -126,15 +130,15 @@ fn body(set: &HostedRecordSet) -> Result<Value, ApiError> {
         return Err(ApiError::new(ErrorClass::Invalid, detail));
     };
     let record = |value: &String| match set.kind.as_str() {
-        "TXT" => json!({ *field: strings(value) }),
+        "TXT" => json!({ *field: txt_strings(value) }),
         _ => json!({ *field: value }),
     };
     let all: Vec<_> = set.values.iter().map(record).collect();
     Ok(json!({"properties": {"TTL": set.ttl_s, *records: all}}))
 }
 
-/// A text in parts that fit into a TXT record.
-fn strings(text: &str) -> Vec<String> {
+/// Splits a text into strings that fit into a TXT record.
+fn txt_strings(text: &str) -> Vec<String> {
     let chars: Vec<char> = text.chars().collect();
     let parts = chars.chunks(STRING_CHARS);
     parts.map(|part| part.iter().collect()).collect()
@@ -160,20 +164,20 @@ struct RecordSet {
     #[serde(rename = "type")]
     kind: String,
     etag: Option<String>,
-    /// Each type has its records in a field of another name.
+    /// The field that holds the records depends on the record type.
     properties: Value,
 }
 
-fn record_set(zone: &HostedZone, shown: RecordSet) -> Result<HostedRecordSet, FieldError> {
-    let name = match shown.name.to_ascii_lowercase().as_str() {
+fn record_set(zone: &HostedZone, listed: RecordSet) -> Result<HostedRecordSet, FieldError> {
+    let name = match listed.name.to_ascii_lowercase().as_str() {
         APEX => zone.name.clone(),
         inner => format!("{inner}.{}", zone.name),
     };
-    let kind = shown.kind.rsplit('/').next().unwrap_or_default();
+    let kind = listed.kind.rsplit('/').next().unwrap_or_default();
     let mut values = Vec::new();
     if let Some((_, records, field)) = FIELDS.iter().find(|(known, ..)| *known == kind) {
-        // An alias has none.
-        for record in typed::<Option<Vec<Value>>>(&shown.properties[*records])?
+        // An alias has no records.
+        for record in typed::<Option<Vec<Value>>>(&listed.properties[*records])?
             .iter()
             .flatten()
         {
@@ -186,9 +190,9 @@ fn record_set(zone: &HostedZone, shown: RecordSet) -> Result<HostedRecordSet, Fi
     Ok(HostedRecordSet {
         name,
         kind: kind.to_owned(),
-        ttl_s: typed_field(&shown.properties, "TTL")?,
+        ttl_s: typed_field(&listed.properties, "TTL")?,
         values,
-        ids: Vec::from_iter(shown.etag),
+        ids: Vec::from_iter(listed.etag),
     })
 }
 
@@ -207,7 +211,7 @@ impl HostedZoneApi for AzureDns {
         let Some(id) = ids.next() else {
             return Ok(None);
         };
-        // Each has other name servers, and only the delegation says which of them count.
+        // Each zone has different name servers, and only the delegation shows which zone is in use.
         if let Some(other) = ids.next() {
             let detail = format!("Azure DNS has two zones {name}: delete {id} or {other}");
             return Err(ApiError::new(ErrorClass::Invalid, detail));
@@ -218,21 +222,23 @@ impl HostedZoneApi for AzureDns {
         }))
     }
 
-    /// All of the zone: the API cannot search for a name.
+    /// Returns all record sets of the zone, because the API cannot search by name.
     async fn record_sets(
         &self,
         zone: &HostedZone,
         _: Option<&str>,
     ) -> Result<Vec<HostedRecordSet>, ApiError> {
         let found = self.list(&format!("{}/recordsets", zone.id)).await?;
-        let sets = found.into_iter().map(|shown| record_set(zone, shown));
+        let sets = found.into_iter().map(|listed| record_set(zone, listed));
         let sets = sets.collect::<Result<_, _>>();
-        Ok(sets.map_err(|error| error.of(&format!("a record set of {} at Azure DNS", zone.name)))?)
+        Ok(sets.map_err(|error| {
+            error.within(&format!("a record set of {} at Azure DNS", zone.name))
+        })?)
     }
 
     async fn create(&self, zone: &HostedZone, set: &HostedRecordSet) -> Result<(), ApiError> {
-        let missing = Some(("if-none-match", "*"));
-        self.change(Method::PUT, &path(zone, set), &body(set)?, missing)
+        let if_absent = Some(("if-none-match", "*"));
+        self.change(Method::PUT, &path(zone, set), &body(set)?, if_absent)
             .await
     }
 
@@ -243,14 +249,14 @@ impl HostedZoneApi for AzureDns {
         new: &HostedRecordSet,
     ) -> Result<(), ApiError> {
         let (path, body) = (path(zone, old), body(new)?);
-        let changed = self.change(Method::PUT, &path, &body, unchanged(old));
-        changed.await.map_err(changed_meanwhile)
+        let changed = self.change(Method::PUT, &path, &body, if_unchanged(old));
+        changed.await.map_err(conflict_as_busy)
     }
 
     async fn delete(&self, zone: &HostedZone, set: &HostedRecordSet) -> Result<(), ApiError> {
         let path = path(zone, set);
-        let deleted = self.change(Method::DELETE, &path, &Value::Null, unchanged(set));
-        deleted.await.map_err(changed_meanwhile)
+        let deleted = self.change(Method::DELETE, &path, &Value::Null, if_unchanged(set));
+        deleted.await.map_err(conflict_as_busy)
     }
 }
 
@@ -289,11 +295,11 @@ mod tests {
             };
             let path = path(&zone, &set);
             assert_eq!(path, format!("/s/dnszones/example.test/{kind}/{inner}"));
-            let mut shown = body(&set).unwrap();
-            shown["name"] = json!(inner);
-            shown["type"] = json!(format!("Microsoft.Network/dnszones/{kind}"));
-            shown["etag"] = json!("7");
-            assert_eq!(record_set(&zone, typed(&shown).unwrap()).unwrap(), set);
+            let mut listed = body(&set).unwrap();
+            listed["name"] = json!(inner);
+            listed["type"] = json!(format!("Microsoft.Network/dnszones/{kind}"));
+            listed["etag"] = json!("7");
+            assert_eq!(record_set(&zone, typed(&listed).unwrap()).unwrap(), set);
         }
     }
 }

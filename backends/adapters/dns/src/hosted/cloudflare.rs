@@ -1,7 +1,7 @@
-//! Cloudflare's DNS, over its API v4.
+//! Cloudflare DNS, through its v4 API.
 //!
-//! It keeps single records. All changes of a record set are one request, which is carried out as a whole
-//! or not at all. Source: the vendor's OpenAPI document and its page on batches of changes.
+//! Cloudflare stores individual records. All changes to a record set are sent in one request, which is applied
+//! atomically. Source: the vendor's OpenAPI document and its page on batches of changes.
 
 use super::single_records::{RecordChanges, SingleRecord, record_sets};
 use super::{
@@ -23,14 +23,14 @@ const ENDPOINT: &str = "https://api.cloudflare.com/client/v4";
 const AUTOMATIC_TTL: (u32, u32) = (1, 300);
 
 pub(super) const ACCESS: HostedAccess = HostedAccess {
-    open: Some(|site, endpoint, zones| {
+    open: Some(|instance, endpoint, zones| {
         Ok(hosted_adapter(
-            CloudflareDns::new(site, endpoint)?,
-            site,
+            CloudflareDns::new(instance, endpoint)?,
+            instance,
             zones,
         ))
     }),
-    endpoint: &["CLOUDFLARE_BASE_URL"],
+    endpoint_vars: &["CLOUDFLARE_BASE_URL"],
 };
 
 const DIALECT: ApiDialect = ApiDialect {
@@ -38,14 +38,14 @@ const DIALECT: ApiDialect = ApiDialect {
     token_fix: "create an API token with the permissions Zone Read and DNS Write for the zone (My \
          Profile, API Tokens), and set it in the provider's `credentials` or, without that \
          field, in CLOUDFLARE_API_TOKEN",
-    answers: ResponseFormat::Json,
+    response_format: ResponseFormat::Json,
     refusal,
     meaning,
     next_page,
     reset: RateLimitReset::BucketFull,
 };
 
-/// The first error, with the reasons that the vendor lists below it.
+/// Parses the first error, and appends the causes that the vendor lists below it.
 fn refusal(body: &Value) -> Option<ApiRefusal> {
     let error = body["errors"].get(0)?;
     let mut message = error["message"].as_str().unwrap_or_default().to_owned();
@@ -62,7 +62,7 @@ fn refusal(body: &Value) -> Option<ApiRefusal> {
 
 fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
     let class = match refusal.code.as_str() {
-        // Headers that cannot be a token are answered with 400.
+        // Cloudflare responds with 400 to a header that cannot be a token.
         "6003" | "6111" | "9109" | "10000" => ErrorClass::Auth,
         "1001" | "1002" | "81044" => ErrorClass::NotFound,
         "81045" => ErrorClass::Quota,
@@ -78,7 +78,7 @@ fn next_page(body: &Value) -> Option<QueryPairs> {
     (page < last).then(|| vec![("page".to_owned(), (page + 1).to_string())])
 }
 
-/// The zones that a token reaches.
+/// The zones that a token can access.
 #[derive(Debug)]
 pub struct CloudflareDns {
     api: ApiClient,
@@ -108,15 +108,21 @@ struct CloudflareRecord {
 }
 
 impl CloudflareDns {
-    /// Sends nothing yet.
+    /// Creates the client without sending any request.
     ///
     /// # Errors
-    /// The token is missing or malformed, or the endpoint is not a URL.
+    /// If the token is missing or malformed, or the endpoint is not a URL.
     pub fn new(
-        site: &ProviderInstance,
+        instance: &ProviderInstance,
         endpoint: Option<String>,
     ) -> Result<Self, PreflightProblem> {
-        let api = token_client(site, endpoint, ENDPOINT, DIALECT, ApiTimeouts::default())?;
+        let api = token_client(
+            instance,
+            endpoint,
+            ENDPOINT,
+            DIALECT,
+            ApiTimeouts::default(),
+        )?;
         Ok(Self { api })
     }
 
@@ -143,7 +149,7 @@ impl HostedZoneApi for CloudflareDns {
         let query = [("name", name), ("per_page", "50")];
         let mut zones: Vec<CloudflareZone> = self.api.list("/zones", &query, "result").await?;
         zones.retain(|zone| zone.name == name);
-        // The zone of another account may wait for a delegation that never comes.
+        // Prefer the active zone: a zone in another account may be waiting for a delegation that never comes.
         let zone = zones
             .into_iter()
             .max_by_key(|zone| zone.status.as_deref() == Some("active"));
@@ -166,11 +172,11 @@ impl HostedZoneApi for CloudflareDns {
         };
         let account = json!({"id": account.id});
         let body = json!({"name": name, "account": account, "type": "full"});
-        let made = self.api.change(Method::POST, "/zones", Some(&body)).await;
-        made.map(drop)
+        let created = self.api.change(Method::POST, "/zones", Some(&body)).await;
+        created.map(drop)
     }
 
-    /// Its NS records are not among the others.
+    /// Cloudflare does not list the zone's NS records with its other records.
     async fn name_servers(&self, zone: &HostedZone) -> Result<Vec<String>, ApiError> {
         let zone: Delegation = self
             .api

@@ -1,4 +1,4 @@
-//! Whether clients still ask a provider for a zone from which all names have moved to another one.
+//! Determines whether clients still query a provider for a zone whose names have all moved to another provider.
 
 use super::{HostedAdapter, HostedZone, HostedZoneApi};
 use crate::adapter::without_last_dot;
@@ -7,7 +7,7 @@ use hickory_proto::rr::Name;
 use quorate_model::call::{ApiError, ProviderResource};
 use std::collections::BTreeMap;
 
-/// The resolver of this machine, from `/etc/resolv.conf`.
+/// Returns this machine's resolver, from `/etc/resolv.conf`.
 #[must_use]
 pub fn system_resolver() -> Option<String> {
     first_resolver(&std::fs::read_to_string("/etc/resolv.conf").ok()?)
@@ -22,32 +22,32 @@ fn first_resolver(text: &str) -> Option<String> {
 }
 
 impl<A: HostedZoneApi> HostedAdapter<A> {
-    /// All our record sets. Those of a former zone say whether it is still delegated to this provider.
+    /// Lists all our record sets. The sets in a former zone report whether it is still delegated to this provider.
     pub(super) async fn list(&self) -> Result<Vec<ProviderResource>, ApiError> {
         let mut delegated: BTreeMap<Name, bool> = BTreeMap::new();
         let mut listed = Vec::new();
-        for found in self.all().await? {
+        for found in self.all_names().await? {
             let Some(ours) = &found.ours else { continue };
             let mut resource = self.observed(ours);
             if self.zones.former.contains(&ours.zone) && self.zones.resolver.is_some() {
                 let known = delegated.get(&ours.zone).copied();
-                let here = match known {
-                    Some(here) => here,
+                let is_delegated = match known {
+                    Some(is_delegated) => is_delegated,
                     None => self.is_delegated(&ours.zone, &found.zone).await,
                 };
-                delegated.insert(ours.zone.clone(), here);
+                delegated.insert(ours.zone.clone(), is_delegated);
                 let field = ProviderResource::DELEGATED.to_owned();
-                resource.fields.insert(field, here.to_string());
+                resource.fields.insert(field, is_delegated.to_string());
             }
             listed.push(resource);
         }
         Ok(listed)
     }
 
-    /// If that cannot be found out, it is: so no name is deleted that somebody may ask for.
+    /// Returns `true` if the delegation is unknown, so that no name is deleted while clients may still query it.
     async fn is_delegated(&self, origin: &Name, zone: &HostedZone) -> bool {
-        match self.asked_here(origin, zone).await {
-            Ok(asked) => asked,
+        match self.query_delegation(origin, zone).await {
+            Ok(is_delegated) => is_delegated,
             Err(error) => {
                 tracing::debug!(zone = %origin, %error, "its delegation is not known");
                 true
@@ -55,11 +55,11 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
         }
     }
 
-    async fn asked_here(&self, origin: &Name, zone: &HostedZone) -> Result<bool, ApiError> {
+    async fn query_delegation(&self, origin: &Name, zone: &HostedZone) -> Result<bool, ApiError> {
         let resolver = self.zones.resolver.as_deref().unwrap_or_default();
-        let asked = name_servers(resolver, origin).await?;
+        let delegated_to = name_servers(resolver, origin).await?;
         let ours = self.api.name_servers(zone).await?;
-        Ok(asked
+        Ok(delegated_to
             .iter()
             .any(|server| ours.contains(&without_last_dot(server))))
     }

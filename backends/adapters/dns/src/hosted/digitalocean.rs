@@ -1,10 +1,10 @@
-//! DigitalOcean's DNS, over its API v2.
+//! DigitalOcean DNS, through its v2 API.
 //!
-//! It keeps single records, and each change is a request of its own. Source: the vendor's OpenAPI
+//! DigitalOcean stores individual records, and each change is a separate request. Source: the vendor's OpenAPI
 //! document.
 
 use super::single_records::{RecordChanges, SingleRecord, record_sets};
-use super::text::{relative_name, whole_name};
+use super::text::{absolute_name, relative_name};
 use super::{HostedAccess, HostedRecordSet, HostedZone, HostedZoneApi, hosted_adapter, unquoted};
 use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_model::call::ApiError;
@@ -14,18 +14,18 @@ use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-/// What the vendor takes for records without a TTL.
+/// The TTL that the vendor uses for records without one.
 const DEFAULT_TTL_S: u32 = 1_800;
 
 pub(super) const ACCESS: HostedAccess = HostedAccess {
-    open: Some(|site, endpoint, zones| {
+    open: Some(|instance, endpoint, zones| {
         Ok(hosted_adapter(
-            DigitalOceanDns::new(site, endpoint)?,
-            site,
+            DigitalOceanDns::new(instance, endpoint)?,
+            instance,
             zones,
         ))
     }),
-    endpoint: &["DIGITALOCEAN_API_URL"],
+    endpoint_vars: &["DIGITALOCEAN_API_URL"],
 };
 
 /// The domains of one account.
@@ -46,15 +46,21 @@ struct DigitalOceanRecord {
 }
 
 impl DigitalOceanDns {
-    /// Sends nothing yet.
+    /// Creates the client without sending any request.
     ///
     /// # Errors
-    /// The token is missing or malformed, or the endpoint is not a URL.
+    /// If the token is missing or malformed, or the endpoint is not a URL.
     pub fn new(
-        site: &ProviderInstance,
+        instance: &ProviderInstance,
         endpoint: Option<String>,
     ) -> Result<Self, PreflightProblem> {
-        let api = token_client(site, endpoint, ENDPOINT, DIALECT, ApiTimeouts::default())?;
+        let api = token_client(
+            instance,
+            endpoint,
+            ENDPOINT,
+            DIALECT,
+            ApiTimeouts::default(),
+        )?;
         Ok(Self { api })
     }
 
@@ -67,8 +73,8 @@ impl DigitalOceanDns {
         let mut body = record_body(set, value);
         body["name"] = json!(relative_name(&set.name, zone));
         let path = records_path(zone);
-        let made = self.api.change(Method::POST, &path, Some(&body)).await;
-        made.map(drop)
+        let created = self.api.change(Method::POST, &path, Some(&body)).await;
+        created.map(drop)
     }
 
     /// A missing record counts as removed.
@@ -83,14 +89,14 @@ fn records_path(zone: &HostedZone) -> String {
     format!("/v2/domains/{}/records", zone.id)
 }
 
-/// Texts go without quotes, also those of more than 255 characters.
+/// TXT values are sent without quotes, even if they have more than 255 characters.
 fn record_body(set: &HostedRecordSet, value: &str) -> Value {
     json!({"type": set.kind, "data": value, "ttl": set.ttl_s})
 }
 
 impl HostedZoneApi for DigitalOceanDns {
     const PROVIDER: &'static str = "DigitalOcean";
-    /// The vendor counts its own quotes, too.
+    /// The vendor's limit includes the quotes that it adds.
     const TEXT_MAX: usize = 500;
     const CREATES_ZONES: bool = true;
 
@@ -104,11 +110,11 @@ impl HostedZoneApi for DigitalOceanDns {
 
     async fn create_zone(&self, name: &str) -> Result<(), ApiError> {
         let body = json!({ "name": name });
-        let made = self
+        let created = self
             .api
             .change(Method::POST, "/v2/domains", Some(&body))
             .await;
-        made.map(drop)
+        created.map(drop)
     }
 
     async fn record_sets(
@@ -123,7 +129,7 @@ impl HostedZoneApi for DigitalOceanDns {
             self.api.list(&path, &query, "domain_records").await?;
         let records = records.into_iter().map(|record| SingleRecord {
             id: record.id.to_string(),
-            name: whole_name(&record.name, zone),
+            name: absolute_name(&record.name, zone),
             ttl_s: record.ttl.unwrap_or(DEFAULT_TTL_S),
             value: match record.kind.as_str() {
                 "TXT" => unquoted(&record.data),

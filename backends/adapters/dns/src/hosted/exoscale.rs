@@ -1,11 +1,11 @@
 //! Exoscale's DNS, which has one object for each record. Source: the vendor's OpenAPI document.
 
 use super::single_records::{RecordChanges, SingleRecord, record_sets};
-use super::text::{quoted, relative_name, unquoted, whole_name};
+use super::text::{absolute_name, quoted, relative_name, unquoted};
 use super::{HostedAccess, HostedRecordSet, HostedZone, HostedZoneApi, hosted_adapter};
 use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_model::call::ApiError;
-use quorate_vendor_http::exoscale::{connect, operate};
+use quorate_vendor_http::exoscale::{connect, run_operation};
 use quorate_vendor_http::http::{ApiClient, ApiTimeouts, typed_field, unless_missing};
 use reqwest::Method;
 use serde::Deserialize;
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 pub(super) const ACCESS: HostedAccess = HostedAccess {
     open: Some(|site, url, zones| Ok(hosted_adapter(ExoscaleDns::new(site, url)?, site, zones))),
-    endpoint: &["EXOSCALE_API_ENDPOINT"],
+    endpoint_vars: &["EXOSCALE_API_ENDPOINT"],
 };
 
 /// The domains of one organization.
@@ -37,8 +37,8 @@ impl ExoscaleDns {
     ///
     /// # Errors
     /// The credentials are missing or malformed, or the endpoint is not a URL.
-    pub fn new(site: &ProviderInstance, url: Option<String>) -> Result<Self, PreflightProblem> {
-        Ok(Self(connect(site, url, ApiTimeouts::default())?.1))
+    pub fn new(instance: &ProviderInstance, url: Option<String>) -> Result<Self, PreflightProblem> {
+        Ok(Self(connect(instance, url, ApiTimeouts::default())?.1))
     }
 }
 
@@ -67,7 +67,7 @@ impl HostedZoneApi for ExoscaleDns {
 
     async fn create_zone(&self, name: &str) -> Result<(), ApiError> {
         let body = json!({"unicode-name": name});
-        operate(&self.0, Method::POST, "/dns-domain", &body).await?;
+        run_operation(&self.0, Method::POST, "/dns-domain", &body).await?;
         Ok(())
     }
 
@@ -80,7 +80,7 @@ impl HostedZoneApi for ExoscaleDns {
         let records: Vec<Record> = self.0.list(&path, &[], "dns-domain-records").await?;
         Ok(record_sets(records.into_iter().map(|it| SingleRecord {
             id: it.id,
-            name: whole_name(&it.name, zone),
+            name: absolute_name(&it.name, zone),
             kind: it.r#type,
             ttl_s: it.ttl,
             value: unquoted(&it.content),
@@ -105,17 +105,17 @@ impl HostedZoneApi for ExoscaleDns {
         let changes = RecordChanges::between(old, new);
         for (id, value) in changes.changed {
             let path = format!("{path}/{id}");
-            operate(&self.0, Method::PUT, &path, &content(value)).await?;
+            run_operation(&self.0, Method::PUT, &path, &content(value)).await?;
         }
         for value in changes.added {
             let mut body = content(value);
             body["name"] = json!(relative_name(&new.name, zone).trim_start_matches('@'));
             body["type"] = json!(new.kind);
-            operate(&self.0, Method::POST, &path, &body).await?;
+            run_operation(&self.0, Method::POST, &path, &body).await?;
         }
         for id in changes.removed {
             let path = format!("{path}/{id}");
-            unless_missing(operate(&self.0, Method::DELETE, &path, &Value::Null).await)?;
+            unless_missing(run_operation(&self.0, Method::DELETE, &path, &Value::Null).await)?;
         }
         Ok(())
     }

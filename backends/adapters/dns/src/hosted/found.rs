@@ -1,9 +1,9 @@
-//! A name as a provider shows it: its record sets, and its owner by the TXT record below it.
+//! A DNS name as a provider reports it: its record sets, and its owner according to the TXT record below it.
 
 use super::{HostedRecordSet, HostedZone};
 use crate::OWNER_PREFIX;
 use crate::adapter::{
-    OwnedRecordSet, WantedRecordSet, invalid, owner_labels, owner_record_name, too_long,
+    DesiredRecordSet, OwnedRecordSet, invalid, owner_labels, owner_record_name, too_long,
     without_last_dot,
 };
 use crate::name_error::NameError;
@@ -15,14 +15,14 @@ use quorate_name_server::config::parse_fqdn;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
-/// The TTL of records that only quorate reads.
+/// The TTL of owner records, which only Quorate reads.
 const OWNER_TTL_S: u32 = 60;
 
-/// Stands for `*` in the name of an owner's record: most providers allow a `*` only at the beginning.
+/// Replaces `*` in the name of an owner record, because most providers allow `*` only as the first label.
 const WILDCARD: &str = "_any";
 
-/// The name of the TXT record that names the owner of `name`.
-pub(super) fn mark_name(name: &Name) -> Result<Name, NameError> {
+/// Returns the name of the TXT record that identifies the owner of `name`, which may be a wildcard.
+pub(super) fn owner_txt_name(name: &Name) -> Result<Name, NameError> {
     if !name.is_wildcard() {
         return owner_record_name(name);
     }
@@ -30,42 +30,42 @@ pub(super) fn mark_name(name: &Name) -> Result<Name, NameError> {
     owner_record_name(&any.map_err(|_| too_long(name))?)
 }
 
-/// The name whose owner a TXT record names, if it is such a record.
-pub(super) fn marked_name(mark: &str) -> Option<Name> {
-    let name = mark.strip_prefix(OWNER_PREFIX)?.strip_prefix('.')?;
-    let above = name.strip_prefix(WILDCARD);
-    match above.and_then(|above| above.strip_prefix('.')) {
-        Some(above) => parse_fqdn(&format!("*.{above}")),
+/// The inverse of [`owner_txt_name`]. Returns `None` if `txt_name` is not the name of an owner record.
+pub(super) fn owned_name(txt_name: &str) -> Option<Name> {
+    let name = txt_name.strip_prefix(OWNER_PREFIX)?.strip_prefix('.')?;
+    let parent = name.strip_prefix(WILDCARD);
+    match parent.and_then(|parent| parent.strip_prefix('.')) {
+        Some(parent) => parse_fqdn(&format!("*.{parent}")),
         None => parse_fqdn(name),
     }
 }
 
-/// A name with all its record sets.
+/// A DNS name with all its record sets.
 pub(super) struct FoundName {
     pub(super) zone: HostedZone,
     pub(super) sets: Vec<HostedRecordSet>,
-    /// The TXT record that names its owner.
-    pub(super) mark: Option<HostedRecordSet>,
-    /// What the mark says.
+    /// The TXT record that identifies the name's owner.
+    pub(super) owner_txt: Option<HostedRecordSet>,
+    /// The labels in the owner record.
     pub(super) labels: Option<OwnershipLabels>,
     /// The record set, if it is ours.
     pub(super) ours: Option<OwnedRecordSet>,
 }
 
 impl FoundName {
-    /// `sets` are those of the name itself, `origin` is its zone, and `us` are we.
+    /// `sets` are the record sets of the name itself, `origin` is its zone, and `owner` identifies this cluster.
     pub(super) fn new(
         zone: HostedZone,
         origin: &Name,
         name: &Name,
         sets: Vec<HostedRecordSet>,
-        mark: Option<HostedRecordSet>,
-        us: &Owner,
+        owner_txt: Option<HostedRecordSet>,
+        owner: &Owner,
     ) -> Self {
-        let read = mark.as_ref().and_then(parse_mark);
+        let read = owner_txt.as_ref().and_then(parse_owner_txt);
         let labels = read.as_ref().map(|(_, labels)| labels.clone());
-        let ours = read.filter(|(_, labels)| labels.owner == *us);
-        let ours = ours.map(|(pairs, labels)| {
+        let ours = read.filter(|(_, labels)| labels.owner == *owner);
+        let ours = ours.map(|(raw_labels, labels)| {
             let set = sets.iter().find(|set| set.kind == "A");
             let values = set.map_or(&[][..], |set| set.values.as_slice());
             OwnedRecordSet {
@@ -76,14 +76,14 @@ impl FoundName {
                     .iter()
                     .filter_map(|value| value.parse().ok())
                     .collect(),
-                pairs,
+                raw_labels,
                 labels,
             }
         });
         Self {
             zone,
             sets,
-            mark,
+            owner_txt,
             labels,
             ours,
         }
@@ -93,9 +93,9 @@ impl FoundName {
         self.sets.iter().find(|set| set.kind == kind)
     }
 
-    /// Records that no new record set may replace. The zone's own name always has some, so there only
-    /// addresses count.
-    pub(super) fn has_others(&self) -> bool {
+    /// Returns whether the name has records that a new record set must not replace. The zone apex always has records,
+    /// so only A, AAAA and CNAME records count there.
+    pub(super) fn has_conflicts(&self) -> bool {
         let counts = |set: &HostedRecordSet| {
             set.name != self.zone.name || matches!(set.kind.as_str(), "A" | "AAAA" | "CNAME")
         };
@@ -103,38 +103,46 @@ impl FoundName {
     }
 }
 
-/// The addresses that a name is to have, without those that do not answer. If none is left, all.
-pub(super) fn address_set(wanted: &WantedRecordSet, dead: &BTreeSet<Ipv4Addr>) -> HostedRecordSet {
-    let all = wanted.addresses.iter();
-    let alive: Vec<_> = all.filter(|address| !dead.contains(*address)).collect();
-    let addresses = if alive.is_empty() {
-        wanted.addresses.iter().collect()
+/// Returns the A record set with the desired addresses, except the unhealthy ones. If all are unhealthy, keeps all.
+pub(super) fn address_set(
+    desired: &DesiredRecordSet,
+    unhealthy: &BTreeSet<Ipv4Addr>,
+) -> HostedRecordSet {
+    let all = desired.addresses.iter();
+    let healthy: Vec<_> = all
+        .filter(|address| !unhealthy.contains(*address))
+        .collect();
+    let addresses = if healthy.is_empty() {
+        desired.addresses.iter().collect()
     } else {
-        alive
+        healthy
     };
     HostedRecordSet {
-        name: without_last_dot(&wanted.name),
+        name: without_last_dot(&desired.name),
         kind: "A".to_owned(),
-        ttl_s: wanted.ttl_s,
+        ttl_s: desired.ttl_s,
         values: addresses.into_iter().map(Ipv4Addr::to_string).collect(),
         ids: Vec::new(),
     }
 }
 
-/// The TXT record that names the owner: all labels in one text, so that it is there or not. The provider
-/// takes texts of up to `longest` characters.
-pub(super) fn mark(wanted: &WantedRecordSet, longest: usize) -> Result<HostedRecordSet, ApiError> {
-    let pairs = owner_labels(wanted).into_iter();
+/// Builds the TXT record that identifies the owner. All labels are in one text, so that they are written atomically.
+/// The provider accepts texts of up to `max_len` characters.
+pub(super) fn owner_txt_set(
+    desired: &DesiredRecordSet,
+    max_len: usize,
+) -> Result<HostedRecordSet, ApiError> {
+    let pairs = owner_labels(desired).into_iter();
     let pairs = pairs.map(|(name, value)| format!("{name}={value}"));
     let text = pairs.collect::<Vec<_>>().join(" ");
-    if text.len() > longest {
-        let name = &wanted.name;
+    if text.len() > max_len {
+        let name = &desired.name;
         return Err(invalid(format!(
             "{name} has too many addresses for its TXT record"
         )));
     }
     Ok(HostedRecordSet {
-        name: without_last_dot(&mark_name(&wanted.name)?),
+        name: without_last_dot(&owner_txt_name(&desired.name)?),
         kind: "TXT".to_owned(),
         ttl_s: OWNER_TTL_S,
         values: vec![text],
@@ -142,9 +150,9 @@ pub(super) fn mark(wanted: &WantedRecordSet, longest: usize) -> Result<HostedRec
     })
 }
 
-/// If two clusters made one at the same time, the provider may show both: all take the same one as valid.
-fn parse_mark(mark: &HostedRecordSet) -> Option<(BTreeMap<String, String>, OwnershipLabels)> {
-    let mut texts: Vec<_> = mark.values.iter().collect();
+/// If two clusters created an owner record at the same time, the provider may list both. Sorting picks the same winner.
+fn parse_owner_txt(set: &HostedRecordSet) -> Option<(BTreeMap<String, String>, OwnershipLabels)> {
+    let mut texts: Vec<_> = set.values.iter().collect();
     texts.sort_unstable();
     texts.into_iter().find_map(|text| {
         let pair = |pair: &str| {
@@ -157,8 +165,8 @@ fn parse_mark(mark: &HostedRecordSet) -> Option<(BTreeMap<String, String>, Owner
     })
 }
 
-/// Whether two record sets say the same.
-pub(super) fn same(one: &HostedRecordSet, other: &HostedRecordSet) -> bool {
+/// Returns whether two record sets have the same TTL and values.
+pub(super) fn have_same_content(one: &HostedRecordSet, other: &HostedRecordSet) -> bool {
     let sorted = |set: &HostedRecordSet| {
         let mut values = set.values.clone();
         values.sort_unstable();

@@ -1,5 +1,5 @@
-//! Google Cloud DNS, over its API v1. One request changes all records of a name at once, and only if they
-//! still are as they were read.
+//! Google Cloud DNS, through its v1 API. One request changes all records of a name atomically, and only if they have
+//! not changed since they were read.
 
 use super::{
     HostedAccess, HostedRecordSet, HostedZone, HostedZoneApi, hosted_adapter, quoted, unquoted,
@@ -13,10 +13,14 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 pub(super) const ACCESS: HostedAccess = HostedAccess {
-    open: Some(|site, endpoint, zones| {
-        Ok(hosted_adapter(CloudDns::new(site, endpoint)?, site, zones))
+    open: Some(|instance, endpoint, zones| {
+        Ok(hosted_adapter(
+            CloudDns::new(instance, endpoint)?,
+            instance,
+            zones,
+        ))
     }),
-    endpoint: &["CLOUDSDK_API_ENDPOINT_OVERRIDES_DNS"],
+    endpoint_vars: &["CLOUDSDK_API_ENDPOINT_OVERRIDES_DNS"],
 };
 
 const ENDPOINT: &str = "https://dns.googleapis.com";
@@ -27,35 +31,35 @@ pub struct CloudDns {
 }
 
 impl CloudDns {
-    /// Sends nothing yet.
+    /// Creates the client without sending any request.
     ///
     /// # Errors
-    /// The credentials are missing or incomplete, or the endpoint is not a URL.
+    /// If the credentials are missing or incomplete, or the endpoint is not a URL.
     pub fn new(
-        site: &ProviderInstance,
+        instance: &ProviderInstance,
         endpoint: Option<String>,
     ) -> Result<Self, PreflightProblem> {
         let timeouts = ApiTimeouts::default();
         let GoogleAccount {
             project,
             authorization,
-        } = google::account(site, endpoint.as_deref(), timeouts)?;
+        } = google::account(instance, endpoint.as_deref(), timeouts)?;
         let endpoint = endpoint.unwrap_or_else(|| ENDPOINT.to_owned());
         let host = google::host(&endpoint);
-        let own = format!("{host}/dns/v1/projects/{project}");
-        let api = ApiClient::authorized(&own, authorization, google::DIALECT, timeouts)?;
+        let base_url = format!("{host}/dns/v1/projects/{project}");
+        let api = ApiClient::authorized(&base_url, authorization, google::DIALECT, timeouts)?;
         Ok(Self { api })
     }
 
-    /// Deletes and adds record sets, all or none.
+    /// Deletes and adds record sets atomically.
     async fn change(
         &self,
         zone: &HostedZone,
-        gone: &[&HostedRecordSet],
+        deleted: &[&HostedRecordSet],
         new: &[&HostedRecordSet],
     ) -> Result<(), ApiError> {
         let bodies = |sets: &[&HostedRecordSet]| sets.iter().map(|set| body(set)).collect();
-        let [deletions, additions]: [Vec<Value>; 2] = [bodies(gone), bodies(new)];
+        let [deletions, additions]: [Vec<Value>; 2] = [bodies(deleted), bodies(new)];
         let change = json!({"deletions": deletions, "additions": additions});
         let path = format!("/managedZones/{}/changes", zone.id);
         self.api.change(Method::POST, &path, Some(&change)).await?;
@@ -89,44 +93,44 @@ struct RecordSet {
     name: String,
     #[serde(rename = "type")]
     kind: String,
-    /// Google leaves out zero, and a record set with a routing policy has no values.
+    /// Google omits a zero value, and a record set with a routing policy has no values.
     #[serde(default)]
     ttl: u32,
     #[serde(default)]
     rrdatas: Vec<String>,
 }
 
-fn record_set(shown: RecordSet) -> HostedRecordSet {
-    let values = shown
+fn record_set(listed: RecordSet) -> HostedRecordSet {
+    let values = listed
         .rrdatas
         .into_iter()
-        .map(|value| match shown.kind.as_str() {
+        .map(|value| match listed.kind.as_str() {
             "TXT" => unquoted(&value),
             _ => value,
         });
     HostedRecordSet {
-        name: plain(&shown.name),
+        name: normalize_name(&listed.name),
         values: values.collect(),
-        kind: shown.kind,
-        ttl_s: shown.ttl,
+        kind: listed.kind,
+        ttl_s: listed.ttl,
         ids: Vec::new(),
     }
 }
 
-/// A name without its last dot.
-fn plain(name: &str) -> String {
+/// Converts a name to lower case without a trailing dot.
+fn normalize_name(name: &str) -> String {
     name.trim_end_matches('.').to_ascii_lowercase()
 }
 
 impl HostedZoneApi for CloudDns {
     const PROVIDER: &'static str = "Google Cloud DNS";
 
-    /// A network may have private zones of the same name.
+    /// Skips private zones, which a network may have under the same name.
     async fn zone(&self, name: &str) -> Result<Option<HostedZone>, ApiError> {
         let query = [("dnsName".to_owned(), format!("{name}."))];
         let zones = google::list(&self.api, "/managedZones", &query, "managedZones").await?;
         let is_public = |zone: &ManagedZone| {
-            zone.visibility.as_deref() != Some("private") && plain(&zone.dns_name) == name
+            zone.visibility.as_deref() != Some("private") && normalize_name(&zone.dns_name) == name
         };
         Ok(zones.into_iter().find(is_public).map(|zone| HostedZone {
             id: zone.name,

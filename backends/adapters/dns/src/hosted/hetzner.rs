@@ -1,9 +1,9 @@
-//! Hetzner's DNS, whose zones are part of the API of Hetzner Cloud.
+//! Hetzner DNS, whose zones are part of the Hetzner Cloud API.
 //!
-//! It keeps record sets as they are. A change goes on as an action after the answer: until its end the
-//! record set is locked, and a list may show the old one. Source: the vendor's OpenAPI document.
+//! Hetzner stores whole record sets. A change continues as an action after the response. Until that action finishes,
+//! the record set is locked, and a list may show its old state. Source: the vendor's OpenAPI document.
 
-use super::text::{relative_name, whole_name};
+use super::text::{absolute_name, relative_name};
 use super::{
     HostedAccess, HostedRecordSet, HostedZone, HostedZoneApi, hosted_adapter, quoted, unquoted,
 };
@@ -15,18 +15,18 @@ use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-/// The default TTL of a zone, for record sets without one of their own. Ours always have one.
+/// A zone's default TTL, for record sets that do not specify one. Our record sets always do.
 const ZONE_TTL_S: u32 = 3_600;
 
 pub(super) const ACCESS: HostedAccess = HostedAccess {
-    open: Some(|site, endpoint, zones| {
+    open: Some(|instance, endpoint, zones| {
         Ok(hosted_adapter(
-            HetznerDns::new(site, endpoint)?,
-            site,
+            HetznerDns::new(instance, endpoint)?,
+            instance,
             zones,
         ))
     }),
-    endpoint: &["HCLOUD_ENDPOINT"],
+    endpoint_vars: &["HCLOUD_ENDPOINT"],
 };
 
 /// The zones of one project.
@@ -50,15 +50,21 @@ struct HetznerRecord {
 }
 
 impl HetznerDns {
-    /// Sends nothing yet.
+    /// Creates the client without sending any request.
     ///
     /// # Errors
-    /// The token is missing or malformed, or the endpoint is not a URL.
+    /// If the token is missing or malformed, or the endpoint is not a URL.
     pub fn new(
-        site: &ProviderInstance,
+        instance: &ProviderInstance,
         endpoint: Option<String>,
     ) -> Result<Self, PreflightProblem> {
-        let api = token_client(site, endpoint, ENDPOINT, DIALECT, ApiTimeouts::default())?;
+        let api = token_client(
+            instance,
+            endpoint,
+            ENDPOINT,
+            DIALECT,
+            ApiTimeouts::default(),
+        )?;
         Ok(Self { api })
     }
 
@@ -68,8 +74,8 @@ impl HetznerDns {
         path: &str,
         body: Option<&Value>,
     ) -> Result<(), ApiError> {
-        let answer = self.api.change(method, path, body).await?;
-        match failed_action(&answer) {
+        let response = self.api.change(method, path, body).await?;
+        match failed_action(&response) {
             Some((command, why)) => Err(self.api.action_error(&why, &command)),
             None => Ok(()),
         }
@@ -120,7 +126,7 @@ impl HostedZoneApi for HetznerDns {
         query.extend(name.map(|name| ("name", relative_name(name, zone))));
         let sets: Vec<HetznerRecordSet> = self.api.list(&path, &query, "rrsets").await?;
         let sets = sets.into_iter().map(|set| HostedRecordSet {
-            name: whole_name(&set.name, zone),
+            name: absolute_name(&set.name, zone),
             ttl_s: set.ttl.unwrap_or(ZONE_TTL_S),
             values: set
                 .records

@@ -1,4 +1,4 @@
-//! One provider for machines and names, whose adapters know nothing of each other.
+//! Combines a provider's machine adapter and DNS adapter, which know nothing of each other.
 
 use quorate_adapter_contract::{BoxFuture, NoteHandler, Owner, PreflightReport, ProviderAdapter};
 use quorate_model::call::{AdapterLimits, ApiError, Call, CallResult, Reply, Verb};
@@ -9,29 +9,27 @@ use std::sync::Arc;
 /// Sends each call to the adapter for its kind of resource.
 pub struct MachinesAndDns {
     machines: Arc<dyn ProviderAdapter>,
-    names: Arc<dyn ProviderAdapter>,
+    dns: Arc<dyn ProviderAdapter>,
 }
 
 impl MachinesAndDns {
-    /// From both adapters of one provider instance.
+    /// Combines the two adapters of one provider instance.
     #[must_use]
-    pub fn new(machines: Arc<dyn ProviderAdapter>, names: Arc<dyn ProviderAdapter>) -> Self {
-        Self { machines, names }
+    pub fn new(machines: Arc<dyn ProviderAdapter>, dns: Arc<dyn ProviderAdapter>) -> Self {
+        Self { machines, dns }
     }
 
-    async fn answer(&self, call: &Call) -> CallResult {
+    async fn execute(&self, call: &Call) -> CallResult {
         match (call.verb, call.kind) {
             (Verb::List, _) => {
-                let (mut all, names) = (
-                    self.machines.call(call).await?,
-                    self.names.call(call).await?,
-                );
-                if let (Reply::List(all), Reply::List(names)) = (&mut all, names) {
-                    all.extend(names);
+                let (mut all, records) =
+                    (self.machines.call(call).await?, self.dns.call(call).await?);
+                if let (Reply::List(all), Reply::List(records)) = (&mut all, records) {
+                    all.extend(records);
                 }
                 Ok(all)
             }
-            (_, Kind::RecordSet) => self.names.call(call).await,
+            (_, Kind::RecordSet) => self.dns.call(call).await,
             _ => self.machines.call(call).await,
         }
     }
@@ -39,17 +37,17 @@ impl MachinesAndDns {
 
 impl ProviderAdapter for MachinesAndDns {
     fn call<'a>(&'a self, call: &'a Call) -> BoxFuture<'a, CallResult> {
-        Box::pin(self.answer(call))
+        Box::pin(self.execute(call))
     }
 
-    fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
+    fn preflight<'a>(&'a self, desired: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
         Box::pin(async move {
-            let is_name = |it: &&Arc<Resource>| it.spec.kind() == Kind::RecordSet;
-            let names: Vec<_> = wanted.iter().filter(is_name).cloned().collect();
-            let others = wanted.iter().filter(|it| !is_name(it));
+            let is_record = |it: &&Arc<Resource>| it.spec.kind() == Kind::RecordSet;
+            let records: Vec<_> = desired.iter().filter(is_record).cloned().collect();
+            let others = desired.iter().filter(|it| !is_record(it));
             let others: Vec<_> = others.cloned().collect();
             let mut report = self.machines.preflight(&others).await;
-            report.merge(self.names.preflight(&names).await);
+            report.merge(self.dns.preflight(&records).await);
             report
         })
     }
@@ -57,7 +55,7 @@ impl ProviderAdapter for MachinesAndDns {
     fn owners(&self) -> BoxFuture<'_, Result<Vec<Owner>, ApiError>> {
         Box::pin(async move {
             let mut owners = BTreeSet::from_iter(self.machines.owners().await?);
-            owners.extend(self.names.owners().await?);
+            owners.extend(self.dns.owners().await?);
             Ok(owners.into_iter().collect())
         })
     }
@@ -66,12 +64,12 @@ impl ProviderAdapter for MachinesAndDns {
         self.machines.account()
     }
 
-    /// Machines are watched by the engine.
+    /// Watches only DNS records, because the engine watches the machines.
     fn watch(self: Arc<Self>, note: NoteHandler) -> BoxFuture<'static, ()> {
-        Arc::clone(&self.names).watch(note)
+        Arc::clone(&self.dns).watch(note)
     }
 
-    /// Calls for names are few.
+    /// DNS calls are few, so only the machine adapter's limits apply.
     fn limit(&self) -> Option<AdapterLimits> {
         self.machines.limit()
     }

@@ -1,4 +1,4 @@
-//! OCI's DNS. It lists single records, and changes whole record sets.
+//! OCI DNS, which lists individual records but changes whole record sets.
 
 use super::single_records::{SingleRecord, record_sets};
 use super::{
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 pub(super) const ACCESS: HostedAccess = HostedAccess {
     open: Some(|site, url, zones| Ok(hosted_adapter(OciDns::new(site, url)?, site, zones))),
-    endpoint: &["OCI_ENDPOINT"],
+    endpoint_vars: &["OCI_ENDPOINT"],
 };
 
 /// The public zones of one compartment.
@@ -33,8 +33,8 @@ impl OciDns {
     ///
     /// # Errors
     /// The credentials are incomplete, or the endpoint is not a URL.
-    pub fn new(site: &ProviderInstance, url: Option<String>) -> Result<Self, PreflightProblem> {
-        let account = OciAccount::new(site, url, ApiTimeouts::default())?;
+    pub fn new(instance: &ProviderInstance, url: Option<String>) -> Result<Self, PreflightProblem> {
+        let account = OciAccount::new(instance, url, ApiTimeouts::default())?;
         account.open("dns", None).map(Self)
     }
 }

@@ -1,10 +1,10 @@
-//! Health checks that the provider makes: one for each address of a name.
+//! Health checks that the provider runs, one for each address of a name.
 //!
-//! The reference of a check says whose it is and what it checks. So a repeated call finds the checks of an
-//! interrupted one, and deletes those that no record names. Knows no provider.
+//! A check's reference string encodes its owner and its target. A repeated call can therefore find the checks of an
+//! interrupted call, and delete those that no record refers to. This module is independent of the provider.
 
 use super::{HostedAdapter, HostedCheck, HostedRecordSet, HostedZoneApi};
-use crate::adapter::{WantedRecordSet, invalid};
+use crate::adapter::{DesiredRecordSet, invalid};
 use hickory_proto::rr::Name;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::random::hash_name;
@@ -14,10 +14,13 @@ use std::net::IpAddr;
 use std::time::SystemTime;
 
 impl<A: HostedZoneApi> HostedAdapter<A> {
-    /// How the references of a name's checks begin.
+    /// Returns the prefix that the references of a name's checks share.
     fn reference_prefix(&self, name: &Name) -> String {
-        let whose = format!("{:016x} {} {name}", self.owner.uid, self.owner.provider);
-        format!("quorate-{:016x}-", hash_name(&whose.to_ascii_lowercase()))
+        let identity = format!("{:016x} {} {name}", self.owner.uid, self.owner.provider);
+        format!(
+            "quorate-{:016x}-",
+            hash_name(&identity.to_ascii_lowercase())
+        )
     }
 
     async fn checks_of(&self, name: &Name) -> Result<Vec<HostedCheck>, ApiError> {
@@ -26,34 +29,35 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
         Ok(checks)
     }
 
-    /// The ids of the checks for the addresses of a record set, in their order; none if the provider is not to
-    /// check them. Creates those that are missing.
+    /// Creates the missing checks for a record set's addresses, and returns the IDs of all checks in address order.
+    /// Returns no IDs if the provider is not meant to check them.
     pub(super) async fn create_checks(
         &self,
-        wanted: &WantedRecordSet,
+        desired: &DesiredRecordSet,
     ) -> Result<Vec<String>, ApiError> {
-        let Some(timing) = wanted.check.filter(|check| check.by_provider) else {
+        let Some(timing) = desired.check.filter(|check| check.by_provider) else {
             return Ok(Vec::new());
         };
-        let name = &wanted.name;
+        let name = &desired.name;
         let request = self.zones.checks.get(name);
         let request = request.ok_or_else(|| invalid(format!("{name} has no TCP port to check")))?;
         let mut check = request.clone();
         (check.interval, check.threshold) = (timing.interval, timing.threshold);
-        let (known, mut ids) = (self.checks_of(name).await?, Vec::new());
-        for address in &wanted.addresses {
+        let (existing, mut ids) = (self.checks_of(name).await?, Vec::new());
+        for address in &desired.addresses {
             let target = CheckTarget {
                 address: IpAddr::V4(*address),
                 check: check.clone(),
             };
-            let what = hash_name(&format!("{target} {} {}", check.interval, check.threshold));
-            let begins = format!("{}{what:016x}-", self.reference_prefix(name));
-            let id = match known.iter().find(|it| it.reference.starts_with(&begins)) {
+            let target_hash =
+                hash_name(&format!("{target} {} {}", check.interval, check.threshold));
+            let prefix = format!("{}{target_hash:016x}-", self.reference_prefix(name));
+            let id = match existing.iter().find(|it| it.reference.starts_with(&prefix)) {
                 Some(found) => found.id.clone(),
                 None => {
-                    // The reference of a deleted check is refused for some days.
+                    // The reference of a deleted check cannot be reused for some days, so append a timestamp.
                     let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-                    let reference = format!("{begins}{:x}", now.as_micros());
+                    let reference = format!("{prefix}{:x}", now.as_micros());
                     self.api.create_health_check(&reference, &target).await?
                 }
             };
@@ -62,8 +66,8 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
         Ok(ids)
     }
 
-    /// Fails if this record set has checks that the account may not list. They would stay, and be billed,
-    /// when no record shows any more that they exist.
+    /// Fails if the record set has checks that the account may not list. Otherwise those checks would remain, and be
+    /// billed, after the last record that refers to them is gone.
     pub(super) async fn require_access_to_checks(
         &self,
         set: Option<&HostedRecordSet>,
@@ -74,19 +78,19 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
         Ok(())
     }
 
-    /// Deletes the checks of a name, except for these.
-    pub(super) async fn delete_checks(&self, name: &Name, kept: &[String]) -> Result<(), ApiError> {
+    /// Deletes the checks of a name, except those whose IDs are in `keep`.
+    pub(super) async fn delete_checks(&self, name: &Name, keep: &[String]) -> Result<(), ApiError> {
         let checks = match self.checks_of(name).await {
-            // Names without such checks need no permission for them.
+            // A name without provider checks needs no permission for health checks.
             Err(error)
                 if matches!(error.class, ErrorClass::Auth | ErrorClass::Policy)
-                    && kept.is_empty() =>
+                    && keep.is_empty() =>
             {
                 return Ok(());
             }
             checks => checks?,
         };
-        for check in checks.iter().filter(|check| !kept.contains(&check.id)) {
+        for check in checks.iter().filter(|check| !keep.contains(&check.id)) {
             unless_missing(self.api.delete_health_check(&check.id).await)?;
         }
         Ok(())

@@ -1,6 +1,6 @@
-//! Finds names at a provider, and who owns them.
+//! Looks up DNS names at a provider, and their owners.
 
-use super::found::{FoundName, mark_name, marked_name};
+use super::found::{FoundName, owned_name, owner_txt_name};
 use super::{HostedAdapter, HostedRecordSet, HostedZone, HostedZoneApi};
 use crate::adapter::{without_last_dot, zone_and_any_name};
 use hickory_proto::rr::Name;
@@ -23,30 +23,37 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
         Ok(sets)
     }
 
-    /// A name in a zone that the provider has.
-    pub(super) async fn look(
+    /// Reads a name's record sets and owner record from an existing zone.
+    pub(super) async fn look_up(
         &self,
         zone: HostedZone,
         origin: &Name,
         name: &Name,
     ) -> Result<FoundName, ApiError> {
         let sets = self.sets_at(&zone, name).await?;
-        let marks = self.sets_at(&zone, &mark_name(name)?).await?;
-        let mark = marks.into_iter().find(|set| set.kind == "TXT");
-        Ok(FoundName::new(zone, origin, name, sets, mark, &self.owner))
+        let owner_sets = self.sets_at(&zone, &owner_txt_name(name)?).await?;
+        let owner_txt = owner_sets.into_iter().find(|set| set.kind == "TXT");
+        Ok(FoundName::new(
+            zone,
+            origin,
+            name,
+            sets,
+            owner_txt,
+            &self.owner,
+        ))
     }
 
-    /// All names that any cluster has created.
-    pub(super) async fn all(&self) -> Result<Vec<FoundName>, ApiError> {
+    /// Returns all names that any cluster has created.
+    pub(super) async fn all_names(&self) -> Result<Vec<FoundName>, ApiError> {
         let mut all = Vec::new();
         for origin in self.zones.all() {
-            // A zone that the provider does not have has no names.
+            // Skip a zone that does not exist at the provider.
             let Some(zone) = self.zone(origin).await? else {
                 continue;
             };
             let sets = self.api.record_sets(&zone, None).await?;
-            for mark in sets.iter().filter(|set| set.kind == "TXT") {
-                let name = marked_name(&mark.name);
+            for owner_txt in sets.iter().filter(|set| set.kind == "TXT") {
+                let name = owned_name(&owner_txt.name);
                 let Some(name) = name.filter(|name| origin.zone_of(name)) else {
                     continue;
                 };
@@ -61,7 +68,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
                     origin,
                     &name,
                     at_name,
-                    Some(mark.clone()),
+                    Some(owner_txt.clone()),
                     &self.owner,
                 );
                 all.push(found);
@@ -70,7 +77,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
         Ok(all)
     }
 
-    /// Our record set with this id. If the call does not say where it is, all are read.
+    /// Finds our record set with this ID. Without `resource`, which gives its name, this reads all zones.
     pub(super) async fn find(
         &self,
         id: &ResourceId,
@@ -81,7 +88,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
             ours.is_some_and(|ours| ours.labels.id == *id)
         };
         let Some(resource) = resource else {
-            return Ok(self.all().await?.into_iter().find(is_ours));
+            return Ok(self.all_names().await?.into_iter().find(is_ours));
         };
         // An invalid name cannot exist.
         let Ok((origin, name)) = zone_and_any_name(resource) else {
@@ -90,6 +97,6 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
         let Some(zone) = self.zone(&origin).await? else {
             return Ok(None);
         };
-        Ok(Some(self.look(zone, &origin, &name).await?).filter(is_ours))
+        Ok(Some(self.look_up(zone, &origin, &name).await?).filter(is_ours))
     }
 }

@@ -1,21 +1,21 @@
-//! Record sets at providers that keep single records, each with an id.
+//! Record sets at providers that store individual records, each with its own ID.
 
 use super::HostedRecordSet;
 use std::collections::BTreeMap;
 
-/// A record as such a provider shows it.
+/// A record as such a provider lists it.
 pub(super) struct SingleRecord {
     pub(super) id: String,
-    /// The whole name.
+    /// The fully qualified name.
     pub(super) name: String,
     pub(super) kind: String,
     pub(super) ttl_s: u32,
-    /// That of a TXT record without quotes.
+    /// A TXT value has no quotes.
     pub(super) value: String,
 }
 
-/// All records of one name and type together. If their TTLs differ, resolvers may keep the set for the
-/// longest one.
+/// Groups records by name and type. If their TTLs differ, the set gets the longest, because resolvers may cache it that
+/// long.
 pub(super) fn record_sets(records: impl Iterator<Item = SingleRecord>) -> Vec<HostedRecordSet> {
     let mut sets: BTreeMap<(String, String), HostedRecordSet> = BTreeMap::new();
     for record in records {
@@ -35,14 +35,14 @@ pub(super) fn record_sets(records: impl Iterator<Item = SingleRecord>) -> Vec<Ho
     sets.into_values().collect()
 }
 
-/// The changes that turn one record set into another. In this order the name always has an answer.
+/// The changes that turn one record set into another. If they are applied in field order, the name always resolves.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct RecordChanges<'a> {
-    /// Ids of records, and the value of each from now on.
+    /// The IDs of the records to update, each with its new value.
     pub(super) changed: Vec<(&'a str, &'a str)>,
-    /// Values of new records.
+    /// The values of the records to create.
     pub(super) added: Vec<&'a str>,
-    /// Ids of records that are deleted.
+    /// The IDs of the records to delete.
     pub(super) removed: Vec<&'a str>,
 }
 
@@ -51,9 +51,9 @@ impl<'a> RecordChanges<'a> {
         let mut added: Vec<&str> = new.values.iter().map(String::as_str).collect();
         let (mut changed, mut removed) = (Vec::new(), Vec::new());
         for (id, value) in old.ids.iter().zip(&old.values) {
-            match added.iter().position(|wanted| wanted == value) {
-                Some(place) => {
-                    added.remove(place);
+            match added.iter().position(|desired| desired == value) {
+                Some(position) => {
+                    added.remove(position);
                     if old.ttl_s != new.ttl_s {
                         changed.push((id.as_str(), value.as_str()));
                     }
@@ -120,12 +120,12 @@ mod tests {
             (set(30, &["b"]), vec![("2", "b")], vec![], vec!["1", "3"]),
         ];
         for (new, changed, added, removed) in table {
-            let wanted = RecordChanges {
+            let expected = RecordChanges {
                 changed,
                 added,
                 removed,
             };
-            assert_eq!(RecordChanges::between(&old, &new), wanted, "{new:?}");
+            assert_eq!(RecordChanges::between(&old, &new), expected, "{new:?}");
         }
     }
 }

@@ -1,12 +1,12 @@
-//! Texts of TXT records and names in a zone, as most providers write them.
+//! Formats TXT values and zone-relative names as most providers expect them.
 
 use super::HostedZone;
 
-/// The longest string in a TXT record (RFC 1035, section 3.3).
+/// The maximum length of one string in a TXT record (RFC 1035, section 3.3).
 const STRING_MAX: usize = 255;
 
-/// A text in quotes, in as many strings as it needs: `"..." "..."`. For texts without quotes,
-/// backslashes and letters beyond ASCII.
+/// Quotes a text, split into as many strings as needed: `"..." "..."`. The text must not contain quotes, backslashes or
+/// non-ASCII characters.
 #[must_use]
 pub fn quoted(text: &str) -> String {
     let parts = text.as_bytes().chunks(STRING_MAX);
@@ -14,7 +14,7 @@ pub fn quoted(text: &str) -> String {
     parts.collect::<Vec<_>>().join(" ")
 }
 
-/// The text of such strings; the value itself if it has no quotes.
+/// The inverse of [`quoted`]. A value without quotes is returned unchanged.
 #[must_use]
 pub fn unquoted(value: &str) -> String {
     let inner = value.trim().strip_prefix('"');
@@ -24,17 +24,17 @@ pub fn unquoted(value: &str) -> String {
     }
 }
 
-/// A whole name as one of its zone: `www`, and `@` for the zone itself.
+/// Returns a name relative to its zone, such as `www`, or `@` for the zone apex.
 pub(super) fn relative_name<'a>(name: &'a str, zone: &HostedZone) -> &'a str {
-    let above = name.strip_suffix(zone.name.as_str());
-    above.map_or(name, |above| match above.strip_suffix('.') {
+    let prefix = name.strip_suffix(zone.name.as_str());
+    prefix.map_or(name, |prefix| match prefix.strip_suffix('.') {
         Some(relative) => relative,
         None => "@",
     })
 }
 
-/// The whole name, in lower case.
-pub(super) fn whole_name(relative: &str, zone: &HostedZone) -> String {
+/// Returns the fully qualified name, in lower case.
+pub(super) fn absolute_name(relative: &str, zone: &HostedZone) -> String {
     match relative {
         "@" | "" => zone.name.clone(),
         _ => format!("{}.{}", relative.to_ascii_lowercase(), zone.name),
@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_survive_their_zone() {
+    fn relative_names_round_trip() {
         let zone = HostedZone {
             id: "1".to_owned(),
             name: "example.test".to_owned(),
@@ -58,12 +58,12 @@ mod tests {
         ];
         for (whole, relative) in table {
             assert_eq!(relative_name(whole, &zone), relative);
-            assert_eq!(whole_name(relative, &zone), whole);
+            assert_eq!(absolute_name(relative, &zone), whole);
         }
     }
 
     #[test]
-    fn texts_survive_their_quotes() {
+    fn quoted_texts_round_trip() {
         assert_eq!(quoted("a=b c=d"), "\"a=b c=d\"");
         let long = "a".repeat(600);
         assert_eq!(quoted(&long).matches('"').count(), 6);

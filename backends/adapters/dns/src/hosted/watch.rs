@@ -1,11 +1,11 @@
-//! The health checks of `quorate run`, for providers that answer with what they were given: a dead
-//! address leaves its record set, and comes back when it answers again.
+//! The health checks that `quorate run` performs for providers that serve only static records. An unhealthy address is
+//! removed from its record set, and is added back when it responds again.
 //!
-//! If all addresses of a name are dead, all are in the answer, as at Quorate's own name servers: it may be
-//! this machine that has no network. Knows no provider, and decides nothing about machines.
+//! If all addresses of a name are unhealthy, all are published, as with Quorate's own name servers, because this
+//! machine may have lost its network. This module knows no provider, and decides nothing about machines.
 
 use super::{HostedAdapter, HostedRecordSet, HostedZoneApi};
-use crate::adapter::{made_with, without_last_dot};
+use crate::adapter::{recorded_addresses, without_last_dot};
 use hickory_proto::rr::Name;
 use quorate_adapter_contract::NoteHandler;
 use quorate_manifest::time::Time;
@@ -23,10 +23,10 @@ use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
-/// How often names are read again: the engine may have changed their addresses.
+/// How often the names are reread, because the engine may have changed their addresses.
 const READ_INTERVAL: Duration = Duration::from_secs(60);
 
-/// How often a change that failed is tried again.
+/// How often a failed change is retried.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
 /// One of our names that has a health check.
@@ -34,12 +34,12 @@ struct WatchedName {
     origin: Name,
     name: Name,
     check: HealthCheck,
-    /// The addresses that it is to have.
-    made: BTreeSet<Ipv4Addr>,
-    /// Those that the provider answers with.
-    shown: BTreeSet<Ipv4Addr>,
-    /// The last change has failed, and people know it.
-    failed: bool,
+    /// The addresses that the engine has written for the name.
+    desired: BTreeSet<Ipv4Addr>,
+    /// The addresses that the provider currently serves.
+    published: BTreeSet<Ipv4Addr>,
+    /// Whether a change has failed, and the failure has been reported.
+    is_failure_reported: bool,
 }
 
 impl WatchedName {
@@ -50,16 +50,16 @@ impl WatchedName {
         }
     }
 
-    /// The addresses that are to be in the answer.
-    fn answer(&self, health: &HealthTracker) -> BTreeSet<Ipv4Addr> {
-        let made = self.made.iter().copied();
+    /// Returns the addresses that should be published.
+    fn addresses_to_publish(&self, health: &HealthTracker) -> BTreeSet<Ipv4Addr> {
+        let desired = self.desired.iter().copied();
         let state = |address| health.state(&self.target(address));
-        let contains = record_filter(made.clone().map(state));
-        made.filter(|it| contains(state(*it))).collect()
+        let contains = record_filter(desired.clone().map(state));
+        desired.filter(|it| contains(state(*it))).collect()
     }
 }
 
-/// One result for an address.
+/// One check result for an address.
 enum Reading {
     Healthy(bool),
     Rank(Option<u8>),
@@ -83,7 +83,7 @@ impl RunningChecks {
         (checks, results)
     }
 
-    fn follow(&mut self, targets: &BTreeSet<CheckTarget>) {
+    fn set_targets(&mut self, targets: &BTreeSet<CheckTarget>) {
         let Self {
             tasks,
             running,
@@ -122,16 +122,16 @@ async fn check_periodically(target: CheckTarget, results: Sender<(CheckTarget, R
             }
         }
     };
-    // If the queue is full, the next reading takes the place of this one.
+    // If the queue is full, drop this reading. The next one replaces it.
     let report = |rank| drop(results.try_send((target.clone(), Reading::Rank(rank))));
     tokio::join!(checks, watch_rank(KernelNetwork, &target, report));
 }
 
 impl<A: HostedZoneApi> HostedAdapter<A> {
-    /// Never ends.
+    /// Runs the health checks forever.
     pub(super) async fn watch_addresses(&self, note: &NoteHandler) {
-        let began = Instant::now();
-        let now = || Time(began.elapsed().as_nanos() as u64);
+        let started = Instant::now();
+        let now = || Time(started.elapsed().as_nanos() as u64);
         let mut names: Vec<WatchedName> = Vec::new();
         let mut health = HealthTracker::default();
         let (mut checks, mut results) = RunningChecks::new();
@@ -143,7 +143,7 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
                 _ = reads.tick() => match self.watched_names().await {
                     Ok(found) => {
                         names = found;
-                        checks.follow(&watch(&mut health, now(), &names));
+                        checks.set_targets(&track_names(&mut health, now(), &names));
                     }
                     Err(error) => tracing::debug!(%error, "cannot read the DNS records"),
                 },
@@ -154,20 +154,20 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
                         Reading::Rank(rank) => health.observe_rank(&target, rank),
                     };
                     match change {
-                        Some(change) => note(&told(&change)),
+                        Some(change) => note(&change_message(&change)),
                         None => continue,
                     }
                 }
             }
             for name in &mut names {
-                let answer = name.answer(&health);
-                if answer == name.shown {
+                let addresses = name.addresses_to_publish(&health);
+                if addresses == name.published {
                     continue;
                 }
-                match self.show(name, &answer).await {
-                    Ok(()) => name.shown = answer,
-                    Err(error) if !name.failed => {
-                        name.failed = true;
+                match self.publish(name, &addresses).await {
+                    Ok(()) => name.published = addresses,
+                    Err(error) if !name.is_failure_reported => {
+                        name.is_failure_reported = true;
                         let name = without_last_dot(&name.name);
                         note(&format!("{name} keeps its addresses for now: {error}"));
                     }
@@ -178,36 +178,47 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
     }
 
     async fn watched_names(&self) -> Result<Vec<WatchedName>, ApiError> {
-        let all = self.all().await?.into_iter().filter_map(|found| found.ours);
+        let all = self
+            .all_names()
+            .await?
+            .into_iter()
+            .filter_map(|found| found.ours);
         let watched = all.filter_map(|ours| {
             let check = self.zones.check(&ours.name)?;
             Some(WatchedName {
                 check: check.clone(),
-                made: made_with(&ours.pairs),
-                shown: ours.addresses.iter().copied().collect(),
-                failed: false,
+                desired: recorded_addresses(&ours.raw_labels),
+                published: ours.addresses.iter().copied().collect(),
+                is_failure_reported: false,
                 origin: ours.zone,
                 name: ours.name,
             })
         });
-        // One without addresses was changed by hand, or its creation is not complete.
-        Ok(watched.filter(|name| !name.shown.is_empty()).collect())
+        // A name without addresses was changed manually, or is not fully created yet.
+        Ok(watched.filter(|name| !name.published.is_empty()).collect())
     }
 
-    /// Changes which addresses a name has in the answer.
-    async fn show(&self, name: &WatchedName, answer: &BTreeSet<Ipv4Addr>) -> Result<(), ApiError> {
-        let _alone = self.changes.write().await;
+    /// Sets the addresses that the provider serves for a name.
+    async fn publish(
+        &self,
+        name: &WatchedName,
+        addresses: &BTreeSet<Ipv4Addr>,
+    ) -> Result<(), ApiError> {
+        let _exclusive = self.change_lock.write().await;
         let Some(zone) = self.zone(&name.origin).await? else {
             return Ok(());
         };
-        let found = self.look(zone, &name.origin, &name.name).await?;
-        let made = found.ours.as_ref().map(|ours| made_with(&ours.pairs));
-        let (Some(old), true) = (found.set("A"), made.as_ref() == Some(&name.made)) else {
-            // The engine has changed it meanwhile. It is read again soon.
+        let found = self.look_up(zone, &name.origin, &name.name).await?;
+        let desired = found
+            .ours
+            .as_ref()
+            .map(|ours| recorded_addresses(&ours.raw_labels));
+        let (Some(old), true) = (found.set("A"), desired.as_ref() == Some(&name.desired)) else {
+            // The engine has changed the name in the meantime. It will be reread soon.
             return Ok(());
         };
         let new = HostedRecordSet {
-            values: answer.iter().map(Ipv4Addr::to_string).collect(),
+            values: addresses.iter().map(Ipv4Addr::to_string).collect(),
             ids: Vec::new(),
             ..old.clone()
         };
@@ -215,21 +226,25 @@ impl<A: HostedZoneApi> HostedAdapter<A> {
     }
 }
 
-/// Follows these names. An address that is missing in the answer was found dead by an earlier run.
-fn watch(health: &mut HealthTracker, now: Time, names: &[WatchedName]) -> BTreeSet<CheckTarget> {
+/// Tracks the health of these names. An address that is not published was found unhealthy by an earlier run.
+fn track_names(
+    health: &mut HealthTracker,
+    now: Time,
+    names: &[WatchedName],
+) -> BTreeSet<CheckTarget> {
     let all = names.iter().flat_map(|name| {
-        let made = name.made.iter();
-        made.map(move |at| (name.target(*at), name.shown.contains(at)))
+        let desired = name.desired.iter();
+        desired.map(move |at| (name.target(*at), name.published.contains(at)))
     });
     let all: Vec<_> = all.collect();
     health.watch(all.iter().map(|(target, _)| target));
-    for (target, _) in all.iter().filter(|(_, shown)| !shown) {
-        health.assume_sick(now, target);
+    for (target, _) in all.iter().filter(|(_, published)| !published) {
+        health.assume_unhealthy(now, target);
     }
     all.into_iter().map(|(target, _)| target).collect()
 }
 
-fn told(change: &HealthChange) -> String {
+fn change_message(change: &HealthChange) -> String {
     match change {
         HealthChange::Sick { target, .. } => format!("{target} does not respond"),
         HealthChange::Well { target } => format!("{target} responds again"),

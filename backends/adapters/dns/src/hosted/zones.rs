@@ -1,4 +1,4 @@
-//! The zones of a cluster at one provider, and what its manifest says about their names.
+//! The zones of a cluster at one provider, and the manifest's settings for the names in them.
 
 use hickory_proto::rr::Name;
 use quorate_adapter_contract::PreflightProblem;
@@ -6,26 +6,26 @@ use quorate_name_server::check::HealthCheck;
 use quorate_name_server::config::parse_fqdn;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The zones that may have names of a cluster.
+/// The zones that may contain DNS records of a cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ClusterZones {
-    /// Those of the manifest.
+    /// The zones in the current manifest.
     pub(super) current: Vec<Name>,
-    /// Those of earlier manifests. The provider may no longer have them.
+    /// The zones in earlier manifests. They may no longer exist at the provider.
     pub(super) former: Vec<Name>,
-    /// The health checks of names.
+    /// The health check of each name.
     pub(super) checks: BTreeMap<Name, HealthCheck>,
-    /// Names whose checks the provider makes. `quorate run` makes the others.
+    /// The names whose checks the provider runs. `quorate run` runs the other checks.
     pub(super) checked_by_provider: BTreeSet<Name>,
-    /// Zones that are created if the provider does not have them.
-    pub(super) new: Vec<Name>,
-    /// Says where zones are delegated.
+    /// The zones that are created if they do not exist at the provider.
+    pub(super) to_create: Vec<Name>,
+    /// The resolver that is queried for the delegation of zones.
     pub(super) resolver: Option<String>,
 }
 
 impl ClusterZones {
     /// # Errors
-    /// A zone of the manifest is not a name.
+    /// If a zone in the manifest is not a valid DNS name.
     pub fn new(current: &[String], former: &[String]) -> Result<Self, PreflightProblem> {
         let read = |zone: &String| {
             parse_fqdn(zone).ok_or_else(|| PreflightProblem {
@@ -43,22 +43,22 @@ impl ClusterZones {
         })
     }
 
-    /// With zones that are created if the provider does not have them.
+    /// Sets the zones that are created if they do not exist at the provider.
     #[must_use]
     pub fn with_new(mut self, zones: &[String]) -> Self {
-        self.new = zones.iter().filter_map(|zone| parse_fqdn(zone)).collect();
+        self.to_create = zones.iter().filter_map(|zone| parse_fqdn(zone)).collect();
         self
     }
 
-    /// With a resolver (`HOST` or `HOST:PORT`), which is asked where a zone is delegated from which all
-    /// names have moved to another provider.
+    /// Sets the resolver (`HOST` or `HOST:PORT`) that is queried for the delegation of a zone whose names have all
+    /// moved to another provider.
     #[must_use]
     pub fn with_resolver(mut self, resolver: Option<String>) -> Self {
         self.resolver = resolver;
         self
     }
 
-    /// With the health checks of names.
+    /// Sets the health check of each name.
     #[must_use]
     pub fn with_checks(mut self, checks: BTreeMap<String, HealthCheck>) -> Self {
         let checks = checks.into_iter();
@@ -67,14 +67,14 @@ impl ClusterZones {
         self
     }
 
-    /// With names whose health checks the provider makes.
+    /// Sets the names whose health checks the provider runs.
     #[must_use]
     pub fn with_provider_checks(mut self, names: impl Iterator<Item = String>) -> Self {
         self.checked_by_provider = names.filter_map(|name| parse_fqdn(&name)).collect();
         self
     }
 
-    /// The health check of a name, if `quorate run` makes it.
+    /// Returns the health check of a name if `quorate run` runs it.
     pub(super) fn check(&self, name: &Name) -> Option<&HealthCheck> {
         let check = self.checks.get(name);
         check.filter(|_| !self.checked_by_provider.contains(name))

@@ -1,4 +1,4 @@
-//! A TCP connection to a name server: signed queries and updates, one after the other.
+//! A TCP connection to a name server, which sends signed queries and updates one at a time.
 
 use super::TsigKey;
 use super::update::ZoneUpdate;
@@ -23,77 +23,78 @@ impl UpdateConnection {
     pub(super) async fn open(
         server: &str,
         key: Option<TsigKey>,
-        patience: Duration,
+        time_limit: Duration,
     ) -> Result<Self, ApiError> {
-        let lost = |why: String| ApiError::new(ErrorClass::Retryable, format!("{server}: {why}"));
-        let stream = timeout(patience, TcpStream::connect(server)).await;
-        let stream = stream.map_err(|_| lost("the connection timed out".to_owned()))?;
-        let stream = stream.map_err(|error| lost(error.to_string()))?;
+        let retryable =
+            |why: String| ApiError::new(ErrorClass::Retryable, format!("{server}: {why}"));
+        let stream = timeout(time_limit, TcpStream::connect(server)).await;
+        let stream = stream.map_err(|_| retryable("the connection timed out".to_owned()))?;
+        let stream = stream.map_err(|error| retryable(error.to_string()))?;
         stream
             .set_nodelay(true)
-            .map_err(|error| lost(error.to_string()))?;
+            .map_err(|error| retryable(error.to_string()))?;
         Ok(Self {
             stream,
             server: server.to_owned(),
             key,
-            timeout: patience,
+            timeout: time_limit,
         })
     }
 
-    /// The records of one type at a name; empty if there are none.
+    /// Returns the records of one type at a name, which may be none.
     pub(super) async fn read(
         &mut self,
         name: &Name,
         kind: RecordType,
     ) -> Result<Vec<Record>, ApiError> {
-        let answer = self.ask(name, kind).await?;
-        match answer.metadata.response_code {
+        let response = self.query(name, kind).await?;
+        match response.metadata.response_code {
             ResponseCode::NoError | ResponseCode::NXDomain => {}
             code => return Err(self.response_error(code)),
         }
-        let fits = |record: &Record| record.record_type() == kind && record.name == *name;
-        Ok(answer.answers.into_iter().filter(fits).collect())
+        let is_match = |record: &Record| record.record_type() == kind && record.name == *name;
+        Ok(response.answers.into_iter().filter(is_match).collect())
     }
 
-    /// Whether a name has records of the usual types.
+    /// Returns whether a name has A, AAAA, CNAME or TXT records.
     pub(super) async fn exists(&mut self, name: &Name) -> Result<bool, ApiError> {
-        let mut there = false;
+        let mut exists = false;
         for kind in [
             RecordType::A,
             RecordType::AAAA,
             RecordType::CNAME,
             RecordType::TXT,
         ] {
-            there |= !self.ask(name, kind).await?.answers.is_empty();
+            exists |= !self.query(name, kind).await?.answers.is_empty();
         }
-        Ok(there)
+        Ok(exists)
     }
 
     /// Whether the server is authoritative for the zone.
     pub(super) async fn serves(&mut self, zone: &Name) -> Result<bool, ApiError> {
-        let answer = self.ask(zone, RecordType::SOA).await?;
+        let response = self.query(zone, RecordType::SOA).await?;
         let soa = |record: &Record| record.record_type() == RecordType::SOA;
-        Ok(answer.metadata.authoritative && answer.answers.iter().any(soa))
+        Ok(response.metadata.authoritative && response.answers.iter().any(soa))
     }
 
-    async fn ask(&mut self, name: &Name, kind: RecordType) -> Result<Message, ApiError> {
+    async fn query(&mut self, name: &Name, kind: RecordType) -> Result<Message, ApiError> {
         let mut message = Message::new(random_id()?, MessageType::Query, OpCode::Query);
         message.add_query(Query::query(name.clone(), kind));
-        // A name server ignores it; a resolver needs it.
+        // An authoritative server ignores this flag, but a resolver needs it.
         message.metadata.recursion_desired = true;
         self.exchange(message, ErrorClass::Retryable).await
     }
 
-    /// Sends an update. Returns [`ResponseCode::NoError`], or the code of a condition that did not
-    /// hold; then nothing was changed.
+    /// Sends an update. Returns [`ResponseCode::NoError`], or the code of an unmet prerequisite, in which case nothing
+    /// was changed.
     pub(super) async fn update(&mut self, update: ZoneUpdate) -> Result<ResponseCode, ApiError> {
         let mut message = Message::new(random_id()?, MessageType::Query, OpCode::Update);
         // In an update, the sections are zone, prerequisite and update (RFC 2136, section 2).
         message.add_query(Query::query(update.zone, RecordType::SOA));
         message.answers = update.conditions;
         message.authorities = update.changes;
-        let answer = self.exchange(message, ErrorClass::Unknown).await?;
-        match answer.metadata.response_code {
+        let response = self.exchange(message, ErrorClass::Unknown).await?;
+        match response.metadata.response_code {
             code @ (ResponseCode::NoError
             | ResponseCode::YXDomain
             | ResponseCode::YXRRSet
@@ -103,20 +104,24 @@ impl UpdateConnection {
         }
     }
 
-    /// Sends a message and waits for its answer. `lost`: the error class if none comes.
-    async fn exchange(&mut self, message: Message, lost: ErrorClass) -> Result<Message, ApiError> {
-        let (begun, server) = (Instant::now(), self.server.clone());
+    /// Sends a message and waits for its response. `on_loss` is the error class to use if no valid response arrives.
+    async fn exchange(
+        &mut self,
+        message: Message,
+        on_loss: ErrorClass,
+    ) -> Result<Message, ApiError> {
+        let (started, server) = (Instant::now(), self.server.clone());
         let question = message.queries.first().map(ToString::to_string);
         let request = format!(
             "{:?} {}",
             message.metadata.op_code,
             question.unwrap_or_default()
         );
-        let result = self.exchange_signed(message, lost).await;
-        let ms = begun.elapsed().as_millis() as u64;
+        let result = self.exchange_signed(message, on_loss).await;
+        let ms = started.elapsed().as_millis() as u64;
         match &result {
-            Ok(answer) => {
-                let status = answer.metadata.response_code;
+            Ok(response) => {
+                let status = response.metadata.response_code;
                 tracing::debug!(server, request, %status, ms, "answered");
             }
             Err(error) => tracing::debug!(server, request, %error, ms, "failed"),
@@ -127,7 +132,7 @@ impl UpdateConnection {
     async fn exchange_signed(
         &mut self,
         mut message: Message,
-        lost: ErrorClass,
+        on_loss: ErrorClass,
     ) -> Result<Message, ApiError> {
         let now = SystemTime::now().duration_since(UNIX_EPOCH);
         let now = now.map_err(|_| {
@@ -144,19 +149,19 @@ impl UpdateConnection {
         let bytes = message.to_vec();
         let bytes =
             bytes.map_err(|error| self.api_error(ErrorClass::Invalid, &error.to_string()))?;
-        let answer = timeout(self.timeout, self.exchange_bytes(&bytes)).await;
-        let answer = answer.map_err(|_| self.api_error(lost, "the request timed out"))?;
-        let answer = answer.map_err(|error| self.api_error(lost, &error.to_string()))?;
-        let broken =
-            |line: &Self, why: &str| line.api_error(lost, &format!("invalid response: {why}"));
-        let read = Message::from_vec(&answer);
-        let read = read.map_err(|error| broken(self, &error.to_string()))?;
-        if read.metadata.id != message.metadata.id
-            || read.metadata.message_type != MessageType::Response
+        let response = timeout(self.timeout, self.exchange_bytes(&bytes)).await;
+        let response = response.map_err(|_| self.api_error(on_loss, "the request timed out"))?;
+        let response = response.map_err(|error| self.api_error(on_loss, &error.to_string()))?;
+        let invalid =
+            |conn: &Self, why: &str| conn.api_error(on_loss, &format!("invalid response: {why}"));
+        let parsed = Message::from_vec(&response);
+        let parsed = parsed.map_err(|error| invalid(self, &error.to_string()))?;
+        if parsed.metadata.id != message.metadata.id
+            || parsed.metadata.message_type != MessageType::Response
         {
-            return Err(broken(self, "it belongs to another request"));
+            return Err(invalid(self, "it belongs to another request"));
         }
-        if let Some(error) = read
+        if let Some(error) = parsed
             .signature
             .as_ref()
             .and_then(|signature| signature.data.error)
@@ -165,33 +170,33 @@ impl UpdateConnection {
         }
         match verifier {
             None => {}
-            // A server cannot sign its answer with a key that it does not know.
+            // A server cannot sign its response with a key that it does not know.
             Some(_)
-                if read.signature.is_none()
-                    && read.metadata.response_code != ResponseCode::NoError => {}
+                if parsed.signature.is_none()
+                    && parsed.metadata.response_code != ResponseCode::NoError => {}
             Some(mut verifier) => {
-                let verified = verifier.verify(&answer);
+                let verified = verifier.verify(&response);
                 verified.map_err(|_| {
-                    self.api_error(lost, "the response is not signed with the TSIG key")
+                    self.api_error(on_loss, "the response is not signed with the TSIG key")
                 })?;
             }
         }
-        Ok(read)
+        Ok(parsed)
     }
 
     async fn exchange_bytes(&mut self, bytes: &[u8]) -> io::Result<Vec<u8>> {
         let length = u16::try_from(bytes.len());
         let length =
             length.map_err(|_| io::Error::other("the update is too large for one message"))?;
-        let mut whole = Vec::with_capacity(bytes.len() + 2);
-        whole.extend(length.to_be_bytes());
-        whole.extend(bytes);
-        self.stream.write_all(&whole).await?;
+        let mut frame = Vec::with_capacity(bytes.len() + 2);
+        frame.extend(length.to_be_bytes());
+        frame.extend(bytes);
+        self.stream.write_all(&frame).await?;
         let mut length = [0; 2];
         self.stream.read_exact(&mut length).await?;
-        let mut answer = vec![0; usize::from(u16::from_be_bytes(length))];
-        self.stream.read_exact(&mut answer).await?;
-        Ok(answer)
+        let mut response = vec![0; usize::from(u16::from_be_bytes(length))];
+        self.stream.read_exact(&mut response).await?;
+        Ok(response)
     }
 
     fn api_error(&self, class: ErrorClass, why: &str) -> ApiError {
@@ -216,7 +221,7 @@ impl UpdateConnection {
     }
 }
 
-/// The server's error for a signature (RFC 8945, section 5.2).
+/// Describes the TSIG error that the server reported (RFC 8945, section 5.2).
 fn tsig_error_text(error: TsigError) -> &'static str {
     match error {
         TsigError::BadSig => "the server has a different secret for the TSIG key (BADSIG)",
@@ -229,7 +234,7 @@ fn tsig_error_text(error: TsigError) -> &'static str {
     }
 }
 
-/// A random id, so that others cannot guess it.
+/// Returns a random message ID, so that others cannot guess it.
 fn random_id() -> Result<u16, ApiError> {
     let mut bytes = [0; 2];
     getrandom::fill(&mut bytes).map_err(|error| {

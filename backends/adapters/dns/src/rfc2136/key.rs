@@ -6,19 +6,19 @@ use hickory_proto::rr::TSigner;
 use hickory_proto::rr::rdata::tsig::TsigAlgorithm;
 use std::fmt;
 
-/// The largest difference between clocks, in seconds (RFC 8945, section 10).
+/// The maximum allowed clock skew, in seconds (RFC 8945, section 10).
 const FUDGE_S: u16 = 300;
 
-/// Signs our messages and verifies the server's.
+/// A TSIG key, which signs our messages and verifies the server's responses.
 #[derive(Clone)]
 pub struct TsigKey {
     pub(super) signer: TSigner,
 }
 
-/// Why a text is not a key. Never contains the text.
+/// Why a string is not a valid key. The error never contains the string.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TsigKeyError {
-    /// Parts are missing.
+    /// The string does not have the form `ALGORITHM:NAME:SECRET`.
     #[error("the TSIG key is not of the form `ALGORITHM:NAME:SECRET`")]
     Form,
     /// The algorithm is unknown or insecure.
@@ -37,7 +37,7 @@ impl TsigKey {
     /// default algorithm is hmac-sha256.
     ///
     /// # Errors
-    /// The first mistake.
+    /// Returns the first error in `text`.
     pub fn parse(text: &str) -> Result<Self, TsigKeyError> {
         let parts: Vec<_> = text.trim().split(':').collect();
         let (algorithm, name, secret) = match parts.as_slice() {

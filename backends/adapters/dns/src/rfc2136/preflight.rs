@@ -1,4 +1,4 @@
-//! Checks before a run that the server serves the zones and that no name belongs to others.
+//! Checks before a run that the server is authoritative for the zones, and that no name belongs to another owner.
 
 use super::Rfc2136;
 use super::records::NameOwnership;
@@ -12,12 +12,12 @@ use std::sync::Arc;
 impl Rfc2136 {
     pub(super) async fn preflight_problems(
         &self,
-        wanted: &[Arc<Resource>],
+        desired: &[Arc<Resource>],
     ) -> Result<Vec<PreflightProblem>, ApiError> {
         let mut problems = Vec::new();
-        let mut line = self.connect().await?;
+        let mut conn = self.connect().await?;
         let mut served = BTreeMap::new();
-        for resource in wanted.iter().filter(|r| r.provider == self.owner.provider) {
+        for resource in desired.iter().filter(|r| r.provider == self.owner.provider) {
             let names = zone_and_name(resource)
                 .and_then(|(zone, name)| owner_record_name(&name).map(|_| (zone, name)));
             let (zone, name) = match names {
@@ -28,22 +28,22 @@ impl Rfc2136 {
                 }
             };
             if !served.contains_key(&zone) {
-                let here = line.serves(&zone).await?;
-                if !here {
+                let is_served = conn.serves(&zone).await?;
+                if !is_served {
                     problems.push(PreflightProblem {
                         what: format!("{} is not authoritative for {zone}", self.server),
                         fix: "configure the zone's primary name server".to_owned(),
                     });
                 }
-                served.insert(zone.clone(), here);
+                served.insert(zone.clone(), is_served);
             }
             if !served[&zone] {
                 continue;
             }
-            let taken = match self.ownership(&mut line, &zone, &name).await? {
+            let taken = match self.ownership(&mut conn, &zone, &name).await? {
                 NameOwnership::Ours(..) => false,
                 NameOwnership::Theirs => true,
-                NameOwnership::Unmarked => line.exists(&name).await? && name != zone,
+                NameOwnership::Unowned => conn.exists(&name).await? && name != zone,
             };
             if taken {
                 problems.push(PreflightProblem {

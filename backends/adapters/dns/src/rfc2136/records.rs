@@ -1,4 +1,4 @@
-//! Finds record sets in a name server, and their owners.
+//! Looks up record sets and their owners on a name server.
 
 use super::Rfc2136;
 use super::connection::UpdateConnection;
@@ -11,37 +11,38 @@ use quorate_model::resource::{Resource, ResourceId};
 use quorate_name_server::config::parse_fqdn;
 use std::collections::BTreeSet;
 
-/// The owner of a name.
 pub(super) enum NameOwnership {
-    /// No record names an owner.
-    Unmarked,
-    /// Another owner.
+    /// The name has no owner record.
+    Unowned,
+    /// The name belongs to another owner.
     Theirs,
-    /// We own it; with its TXT record as read.
+    /// We own the name. Contains its record set, and its owner record as it was read.
     Ours(Box<OwnedRecordSet>, Box<Record>),
 }
 
 impl Rfc2136 {
-    /// The owner of a name, and its records if we own it.
+    /// Returns the owner of a name, and its records if we own it.
     pub(super) async fn ownership(
         &self,
-        line: &mut UpdateConnection,
+        conn: &mut UpdateConnection,
         zone: &Name,
         name: &Name,
     ) -> Result<NameOwnership, ApiError> {
-        let marks = line
+        let txt_records = conn
             .read(&owner_record_name(name)?, RecordType::TXT)
             .await?;
-        let read =
-            |record: &Record| parse_owner_record(&record.data).map(|pairs| (record.clone(), pairs));
-        let Some((mark, pairs)) = marks.iter().find_map(read) else {
-            return Ok(NameOwnership::Unmarked);
+        let read = |record: &Record| {
+            parse_owner_record(&record.data).map(|raw_labels| (record.clone(), raw_labels))
         };
-        let labels = OwnershipLabels::from_map(&pairs).filter(|labels| labels.owner == self.owner);
+        let Some((owner_txt, raw_labels)) = txt_records.iter().find_map(read) else {
+            return Ok(NameOwnership::Unowned);
+        };
+        let labels =
+            OwnershipLabels::from_map(&raw_labels).filter(|labels| labels.owner == self.owner);
         let Some(labels) = labels else {
             return Ok(NameOwnership::Theirs);
         };
-        let records = line.read(name, RecordType::A).await?;
+        let records = conn.read(name, RecordType::A).await?;
         let address = |record: &Record| match record.data {
             RData::A(address) => Some(address.0),
             _ => None,
@@ -51,18 +52,18 @@ impl Rfc2136 {
             name: name.clone(),
             ttl_s: records.first().map(|record| record.ttl),
             addresses: records.iter().filter_map(address).collect(),
-            pairs,
+            raw_labels,
             labels,
         };
-        Ok(NameOwnership::Ours(Box::new(found), Box::new(mark)))
+        Ok(NameOwnership::Ours(Box::new(found), Box::new(owner_txt)))
     }
 
-    /// All names in a zone that any cluster has created.
+    /// Returns all names that any cluster has created in a zone.
     pub(super) async fn index(
-        line: &mut UpdateConnection,
+        conn: &mut UpdateConnection,
         zone: &Name,
     ) -> Result<BTreeSet<Name>, ApiError> {
-        let records = line
+        let records = conn
             .read(&index_record_name(zone)?, RecordType::TXT)
             .await?;
         let name = |record: &Record| match &record.data {
@@ -75,45 +76,45 @@ impl Rfc2136 {
         Ok(records.iter().filter_map(name).collect())
     }
 
-    pub(super) async fn all(&self) -> Result<Vec<(OwnedRecordSet, Record)>, ApiError> {
-        let mut line = self.connect().await?;
+    pub(super) async fn all_owned(&self) -> Result<Vec<(OwnedRecordSet, Record)>, ApiError> {
+        let mut conn = self.connect().await?;
         let mut zones = self.zones.clone();
         for zone in &self.former_zones {
-            if line.serves(zone).await? {
+            if conn.serves(zone).await? {
                 zones.push(zone.clone());
             }
         }
         let mut all = Vec::new();
         for zone in &zones {
-            for name in Self::index(&mut line, zone).await? {
-                match self.ownership(&mut line, zone, &name).await? {
-                    NameOwnership::Ours(found, mark) => all.push((*found, *mark)),
-                    NameOwnership::Theirs | NameOwnership::Unmarked => {}
+            for name in Self::index(&mut conn, zone).await? {
+                match self.ownership(&mut conn, zone, &name).await? {
+                    NameOwnership::Ours(found, owner_txt) => all.push((*found, *owner_txt)),
+                    NameOwnership::Theirs | NameOwnership::Unowned => {}
                 }
             }
         }
         Ok(all)
     }
 
-    /// Our record set with this id. If the call does not say where it is, all are read.
+    /// Finds our record set with this ID. Without `resource`, which gives its name, this reads all record sets.
     pub(super) async fn find(
         &self,
         id: &ResourceId,
         resource: Option<&Resource>,
     ) -> Result<Option<(OwnedRecordSet, Record)>, ApiError> {
-        let ours = |found: &OwnedRecordSet| found.labels.id == *id;
+        let has_id = |found: &OwnedRecordSet| found.labels.id == *id;
         let Some(resource) = resource else {
-            let all = self.all().await?;
-            return Ok(all.into_iter().find(|(found, _)| ours(found)));
+            let all = self.all_owned().await?;
+            return Ok(all.into_iter().find(|(found, _)| has_id(found)));
         };
         // An invalid name cannot exist.
         let Ok((zone, name)) = zone_and_name(resource) else {
             return Ok(None);
         };
-        let mut line = self.connect().await?;
-        Ok(match self.ownership(&mut line, &zone, &name).await? {
-            NameOwnership::Ours(found, mark) if ours(&found) => Some((*found, *mark)),
-            NameOwnership::Ours(..) | NameOwnership::Theirs | NameOwnership::Unmarked => None,
+        let mut conn = self.connect().await?;
+        Ok(match self.ownership(&mut conn, &zone, &name).await? {
+            NameOwnership::Ours(found, owner_txt) if has_id(&found) => Some((*found, *owner_txt)),
+            NameOwnership::Ours(..) | NameOwnership::Theirs | NameOwnership::Unowned => None,
         })
     }
 }

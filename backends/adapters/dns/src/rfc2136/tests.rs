@@ -1,5 +1,4 @@
-//! The content of updates, and mistakes in the configuration. `tests/adapters` has the tests with real
-//! name servers.
+//! Tests the content of updates, and configuration errors. The tests with real name servers are in `tests/adapters`.
 
 use super::update::{create, delete, replace};
 use super::*;
@@ -10,7 +9,7 @@ use quorate_model::call::IdempotencyKey as CallKey;
 use quorate_model::resource::{Kind, ResourceId};
 use serde_json::json;
 
-fn site(endpoint: Option<&str>, secret: Option<&str>) -> ProviderInstance {
+fn instance(endpoint: Option<&str>, secret: Option<&str>) -> ProviderInstance {
     let mut provider = json!({"name": "ns", "type": "rfc2136"});
     if let Some(endpoint) = endpoint {
         provider["endpoint"] = json!(endpoint);
@@ -19,15 +18,15 @@ fn site(endpoint: Option<&str>, secret: Option<&str>) -> ProviderInstance {
     ProviderInstance::new("shop", 7, provider, secret.map(Secret::new))
 }
 
-fn wanted_at(name: &str) -> WantedRecordSet {
+fn desired_at(name: &str) -> DesiredRecordSet {
     let labels = OwnershipLabels {
-        owner: site(None, None).owner,
+        owner: instance(None, None).owner,
         id: ResourceId::new("shop/dns.ns/www.example.test"),
         kind: Kind::RecordSet,
         fingerprint: 9,
         key: CallKey(3),
     };
-    WantedRecordSet {
+    DesiredRecordSet {
         zone: parse_fqdn("example.test").unwrap(),
         name: parse_fqdn(name).unwrap(),
         ttl_s: 30,
@@ -37,7 +36,7 @@ fn wanted_at(name: &str) -> WantedRecordSet {
     }
 }
 
-fn shown(records: &[Record]) -> Vec<String> {
+fn describe(records: &[Record]) -> Vec<String> {
     let line = |record: &Record| {
         let (name, kind, class) = (&record.name, record.record_type(), record.dns_class);
         format!("{name} {class} {kind}")
@@ -47,16 +46,16 @@ fn shown(records: &[Record]) -> Vec<String> {
 
 #[test]
 fn create_adds_the_owner_record_in_the_same_update() {
-    let update = create(&wanted_at("www.example.test")).unwrap();
+    let update = create(&desired_at("www.example.test")).unwrap();
     assert_eq!(
-        shown(&update.conditions),
+        describe(&update.conditions),
         [
             "_quorate.www.example.test. NONE TXT",
             "www.example.test. NONE ANY"
         ]
     );
     assert_eq!(
-        shown(&update.changes),
+        describe(&update.changes),
         [
             "www.example.test. IN A",
             "www.example.test. IN A",
@@ -64,9 +63,9 @@ fn create_adds_the_owner_record_in_the_same_update() {
             "_quorate-index.example.test. IN TXT",
         ]
     );
-    let apex = create(&wanted_at("example.test")).unwrap();
+    let apex = create(&desired_at("example.test")).unwrap();
     assert_eq!(
-        shown(&apex.conditions),
+        describe(&apex.conditions),
         [
             "_quorate.example.test. NONE TXT",
             "example.test. NONE A",
@@ -77,21 +76,21 @@ fn create_adds_the_owner_record_in_the_same_update() {
 
 #[test]
 fn replace_and_delete_require_the_owner_record_unchanged() {
-    let wanted = wanted_at("www.example.test");
-    let made = create(&wanted).unwrap();
-    let seen = &made.changes[2];
-    let pairs = parse_owner_record(&seen.data).unwrap();
+    let desired = desired_at("www.example.test");
+    let created = create(&desired).unwrap();
+    let seen = &created.changes[2];
+    let raw_labels = parse_owner_record(&seen.data).unwrap();
     assert_eq!(
-        OwnershipLabels::from_map(&pairs),
-        Some(wanted.labels.clone())
+        OwnershipLabels::from_map(&raw_labels),
+        Some(desired.labels.clone())
     );
     let found = OwnedRecordSet {
-        zone: wanted.zone.clone(),
-        name: wanted.name.clone(),
+        zone: desired.zone.clone(),
+        name: desired.name.clone(),
         ttl_s: Some(30),
-        addresses: wanted.addresses.clone(),
-        labels: wanted.labels.clone(),
-        pairs,
+        addresses: desired.addresses.clone(),
+        labels: desired.labels.clone(),
+        raw_labels,
     };
     assert_eq!(found.observed().fingerprint, 9);
     let changed = OwnedRecordSet {
@@ -104,13 +103,13 @@ fn replace_and_delete_require_the_owner_record_unchanged() {
         "it was changed outside of quorate"
     );
     for update in [
-        replace(&wanted, seen).unwrap(),
+        replace(&desired, seen).unwrap(),
         delete(&found, seen).unwrap(),
     ] {
         let condition = &update.conditions[..];
-        assert_eq!(shown(condition), ["_quorate.www.example.test. IN TXT"]);
+        assert_eq!(describe(condition), ["_quorate.www.example.test. IN TXT"]);
         assert_eq!((condition[0].ttl, &condition[0].data), (0, &seen.data));
-        let first = shown(&update.changes[..3]);
+        let first = describe(&update.changes[..3]);
         assert!(
             first.iter().all(|line| line.contains(" ANY ")),
             "all old records are deleted: {first:?}"
@@ -122,31 +121,31 @@ fn replace_and_delete_require_the_owner_record_unchanged() {
 }
 
 #[test]
-fn new_reports_mistakes_without_the_secret() {
+fn new_reports_errors_without_the_secret() {
     let zones = ["example.test".to_owned()];
     let cases = [
-        (site(None, None), "has no name server"),
-        (site(Some("ns1"), Some("hunter2")), "not of the form"),
+        (instance(None, None), "has no name server"),
+        (instance(Some("ns1"), Some("hunter2")), "not of the form"),
         (
-            site(Some("ns1"), Some("hmac-md5:k:aHVudGVyMg==")),
+            instance(Some("ns1"), Some("hmac-md5:k:aHVudGVyMg==")),
             "algorithm",
         ),
         (
-            site(Some("ns1"), Some("hmac-sha256:k:hunter2!")),
+            instance(Some("ns1"), Some("hmac-sha256:k:hunter2!")),
             "not base64",
         ),
         (
-            site(Some("ns1"), Some("hmac-sha256:a..b:aHVudGVyMg==")),
+            instance(Some("ns1"), Some("hmac-sha256:a..b:aHVudGVyMg==")),
             "not a domain name",
         ),
     ];
-    for (site, said) in cases {
+    for (site, expected) in cases {
         let problem = Rfc2136::new(site, &zones).unwrap_err();
-        assert!(problem.what.contains(said), "{problem:?}");
+        assert!(problem.what.contains(expected), "{problem:?}");
         assert!(!format!("{problem:?}").contains("hunter2"), "{problem:?}");
     }
     let good = Rfc2136::new(
-        site(Some("ns1"), Some("hmac-sha512:k:aHVudGVyMg==")),
+        instance(Some("ns1"), Some("hmac-sha512:k:aHVudGVyMg==")),
         &zones,
     );
     let shown = format!("{:?}", good.unwrap());
@@ -164,8 +163,8 @@ fn with_port_adds_the_dns_port() {
         ("2001:db8::1", "[2001:db8::1]:53"),
         ("[2001:db8::1]:5353", "[2001:db8::1]:5353"),
     ];
-    for (given, meant) in cases {
-        assert_eq!(with_port(given), meant);
+    for (given, expected) in cases {
+        assert_eq!(with_port(given), expected);
     }
 }
 
@@ -173,7 +172,7 @@ fn with_port_adds_the_dns_port() {
 async fn unreachable_server_is_retryable() {
     let host = quorate_testing::Loopback::reserve();
     let endpoint = host.port(53).to_string();
-    let provider = Rfc2136::new(site(Some(&endpoint), None), &["e.test".to_owned()]);
+    let provider = Rfc2136::new(instance(Some(&endpoint), None), &["e.test".to_owned()]);
     let error = provider.unwrap().owners().await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Retryable, "{error}");
 }

@@ -1,32 +1,31 @@
-//! Builds updates: conditions and changes in one message.
+//! Builds dynamic updates, which combine prerequisites and changes in one message.
 
 use crate::OWNER_PREFIX;
-use crate::adapter::{OwnedRecordSet, WantedRecordSet, owner_labels, owner_record_name, too_long};
+use crate::adapter::{DesiredRecordSet, OwnedRecordSet, owner_labels, owner_record_name, too_long};
 use hickory_proto::rr::rdata::TXT;
 use hickory_proto::rr::{DNSClass, Name, RData, Record, RecordType};
 use quorate_model::call::ApiError;
 use std::collections::BTreeMap;
 
-/// The TTL of records that only quorate reads.
+/// The TTL of owner and index records, which only Quorate reads.
 const OWNER_TTL_S: u32 = 60;
 
-/// An update message.
 #[derive(Debug, Clone)]
 pub(super) struct ZoneUpdate {
     pub(super) zone: Name,
-    /// If one does not hold, nothing is changed (RFC 2136, section 2.4).
+    /// The prerequisites. If any is not met, nothing is changed (RFC 2136, section 2.4).
     pub(super) conditions: Vec<Record>,
     /// Applied in order (RFC 2136, section 2.5).
     pub(super) changes: Vec<Record>,
 }
 
-/// The name of the TXT records that list all names of a zone.
+/// Returns the name of the TXT records that list all names of a zone.
 pub(super) fn index_record_name(zone: &Name) -> Result<Name, ApiError> {
     let label = format!("{OWNER_PREFIX}-index");
     zone.prepend_label(label).map_err(|_| too_long(zone).into())
 }
 
-/// The labels in an owner record.
+/// Parses the labels in an owner record.
 pub(super) fn parse_owner_record(data: &RData) -> Option<BTreeMap<String, String>> {
     let RData::TXT(text) = data else { return None };
     let pair = |bytes: &[u8]| {
@@ -37,16 +36,16 @@ pub(super) fn parse_owner_record(data: &RData) -> Option<BTreeMap<String, String
     text.txt_data.iter().map(|bytes| pair(bytes)).collect()
 }
 
-/// The longest string in a TXT record (RFC 1035, section 3.3).
+/// The maximum length of one string in a TXT record (RFC 1035, section 3.3).
 const STRING_MAX: usize = 255;
 
-fn owner_record(wanted: &WantedRecordSet) -> Result<RData, ApiError> {
-    let texts: Vec<String> = owner_labels(wanted)
+fn owner_record(desired: &DesiredRecordSet) -> Result<RData, ApiError> {
+    let texts: Vec<String> = owner_labels(desired)
         .into_iter()
         .map(|(name, value)| format!("{name}={value}"))
         .collect();
     if texts.iter().any(|text| text.len() > STRING_MAX) {
-        let text = format!("{} has too many addresses for its TXT record", wanted.name);
+        let text = format!("{} has too many addresses for its TXT record", desired.name);
         return Err(crate::adapter::invalid(text));
     }
     Ok(RData::TXT(TXT::new(texts)))
@@ -61,7 +60,7 @@ fn index_record(zone: &Name, name: &Name) -> Result<Record, ApiError> {
     ))
 }
 
-/// In updates, the class says what to do with a record.
+/// In an update, a record's class specifies the operation.
 fn with_class(class: DNSClass, mut record: Record) -> Record {
     record.dns_class = class;
     record.ttl = 0;
@@ -76,67 +75,70 @@ fn delete_all(name: &Name, kind: RecordType) -> Record {
     with_class(DNSClass::ANY, Record::update0(name.clone(), 0, kind))
 }
 
-fn added_records(wanted: &WantedRecordSet) -> Result<Vec<Record>, ApiError> {
+fn added_records(desired: &DesiredRecordSet) -> Result<Vec<Record>, ApiError> {
     let address = |address: &std::net::Ipv4Addr| {
         Record::from_rdata(
-            wanted.name.clone(),
-            wanted.ttl_s,
+            desired.name.clone(),
+            desired.ttl_s,
             RData::A((*address).into()),
         )
     };
-    let mut records: Vec<_> = wanted.addresses.iter().map(address).collect();
-    let mark = Record::from_rdata(
-        owner_record_name(&wanted.name)?,
+    let mut records: Vec<_> = desired.addresses.iter().map(address).collect();
+    let owner_txt = Record::from_rdata(
+        owner_record_name(&desired.name)?,
         OWNER_TTL_S,
-        owner_record(wanted)?,
+        owner_record(desired)?,
     );
-    records.push(mark);
-    records.push(index_record(&wanted.zone, &wanted.name)?);
+    records.push(owner_txt);
+    records.push(index_record(&desired.zone, &desired.name)?);
     Ok(records)
 }
 
-/// Creates a record set if the name has no records. The zone's own name always has some, so there
-/// only addresses are excluded.
-pub(super) fn create(wanted: &WantedRecordSet) -> Result<ZoneUpdate, ApiError> {
-    let name = &wanted.name;
+/// Creates a record set if the name has no records. The zone apex always has records, so there the prerequisite is only
+/// that it has no addresses.
+pub(super) fn create(desired: &DesiredRecordSet) -> Result<ZoneUpdate, ApiError> {
+    let name = &desired.name;
     let mut conditions = vec![must_not_exist(&owner_record_name(name)?, RecordType::TXT)];
-    if *name == wanted.zone {
+    if *name == desired.zone {
         conditions.push(must_not_exist(name, RecordType::A));
         conditions.push(must_not_exist(name, RecordType::AAAA));
     } else {
         conditions.push(must_not_exist(name, RecordType::ANY));
     }
     Ok(ZoneUpdate {
-        zone: wanted.zone.clone(),
+        zone: desired.zone.clone(),
         conditions,
-        changes: added_records(wanted)?,
+        changes: added_records(desired)?,
     })
 }
 
 /// Replaces a record set if its owner record has not changed since it was read.
-pub(super) fn replace(wanted: &WantedRecordSet, seen: &Record) -> Result<ZoneUpdate, ApiError> {
+pub(super) fn replace(
+    desired: &DesiredRecordSet,
+    owner_txt: &Record,
+) -> Result<ZoneUpdate, ApiError> {
     let mut changes = vec![
-        delete_all(&wanted.name, RecordType::A),
-        delete_all(&wanted.name, RecordType::AAAA),
-        delete_all(&seen.name, RecordType::TXT),
+        delete_all(&desired.name, RecordType::A),
+        delete_all(&desired.name, RecordType::AAAA),
+        delete_all(&owner_txt.name, RecordType::TXT),
     ];
-    changes.extend(added_records(wanted)?);
+    changes.extend(added_records(desired)?);
     Ok(ZoneUpdate {
-        zone: wanted.zone.clone(),
-        conditions: vec![with_class(DNSClass::IN, seen.clone())],
+        zone: desired.zone.clone(),
+        conditions: vec![with_class(DNSClass::IN, owner_txt.clone())],
         changes,
     })
 }
 
 /// Removes a record set if its owner record has not changed since it was read.
-pub(super) fn delete(found: &OwnedRecordSet, seen: &Record) -> Result<ZoneUpdate, ApiError> {
+pub(super) fn delete(found: &OwnedRecordSet, owner_txt: &Record) -> Result<ZoneUpdate, ApiError> {
     Ok(ZoneUpdate {
         zone: found.zone.clone(),
-        conditions: vec![with_class(DNSClass::IN, seen.clone())],
+        conditions: vec![with_class(DNSClass::IN, owner_txt.clone())],
         changes: vec![
             delete_all(&found.name, RecordType::A),
             delete_all(&found.name, RecordType::AAAA),
-            delete_all(&seen.name, RecordType::TXT),
+            delete_all(&owner_txt.name, RecordType::TXT),
             with_class(DNSClass::NONE, index_record(&found.zone, &found.name)?),
         ],
     })

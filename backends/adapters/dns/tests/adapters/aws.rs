@@ -1,4 +1,4 @@
-//! Route 53 with a simulated API, with moto, and against its service description.
+//! Tests Route 53 against a simulated API, against moto, and against its service description.
 
 mod health_checks;
 mod simulated;
@@ -11,7 +11,7 @@ use quorate_model::call::{ErrorClass, Verb};
 use quorate_testing::conformance::conform;
 use quorate_vendor_http::xml::{XmlElement, element};
 use serde_json::Value;
-use simulated::{SimulatedZone, place};
+use simulated::{SimulatedZone, record_key};
 use std::process::Command;
 
 const ZONE: &str = "example.test";
@@ -57,7 +57,7 @@ async fn advice_on_the_access_key_helps() {
     logins.follow_advice(Route53::new).await;
 }
 
-/// `ci/vendors/contract/moto_aws.py` starts moto and makes the zone.
+/// `ci/vendors/contract/moto_aws.py` starts moto and creates the zone.
 #[tokio::test]
 #[ignore = "needs moto: run `ci/vendors/cloud-contract moto`"]
 async fn route53_works_with_moto() {
@@ -84,7 +84,7 @@ async fn route53_keeps_records_that_somebody_has_changed() {
         element("Type").with_text("MX"),
         element("TTL").with_text(60),
     ]);
-    let at = place("www.example.test", "MX", "");
+    let at = record_key("www.example.test", "MX", "");
     zone.sets.lock().unwrap().insert(at, mail);
     let www = record("www.example.test", ZONE, 30, &[1]);
     let refused = ours.call(&super::call(Verb::Create, &www, true)).await;
@@ -92,8 +92,8 @@ async fn route53_keeps_records_that_somebody_has_changed() {
     assert_eq!(zone.sets.lock().unwrap().len(), 1);
 }
 
-/// What is unknown or missing in an element, by the vendor's service description.
-fn mistakes(model: &Value, shape: &str, found: &XmlElement) -> Vec<String> {
+/// Lists the unknown and missing parts of an element, according to the vendor's service description.
+fn violations(model: &Value, shape: &str, found: &XmlElement) -> Vec<String> {
     let shape = &model["shapes"][shape];
     let mut all = Vec::new();
     if let Some(member) = shape["member"]["shape"].as_str() {
@@ -101,7 +101,7 @@ fn mistakes(model: &Value, shape: &str, found: &XmlElement) -> Vec<String> {
             if shape["member"]["locationName"] != child.name.as_str() {
                 all.push(format!("{} in {}", child.name, found.name));
             }
-            all.extend(mistakes(model, member, child));
+            all.extend(violations(model, member, child));
         }
         return all;
     }
@@ -109,7 +109,7 @@ fn mistakes(model: &Value, shape: &str, found: &XmlElement) -> Vec<String> {
     let members = shape["members"].as_object().unwrap_or(&none);
     for child in &found.children {
         match members.get(&child.name) {
-            Some(member) => all.extend(mistakes(
+            Some(member) => all.extend(violations(
                 model,
                 member["shape"].as_str().unwrap_or_default(),
                 child,
@@ -134,11 +134,11 @@ fn mistakes(model: &Value, shape: &str, found: &XmlElement) -> Vec<String> {
 #[tokio::test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 async fn route53_requests_match_the_service_description() {
-    let Some(folder) = std::env::var_os("QUORATE_SPECS") else {
+    let Some(dir) = std::env::var_os("QUORATE_SPECS") else {
         quorate_testing::skip(quorate_testing::NO_SPECS);
         return;
     };
-    let path = std::path::Path::new(&folder).join("aws/route53.service-2.json.gz");
+    let path = std::path::Path::new(&dir).join("aws/route53.service-2.json.gz");
     let unpacked = Command::new("gzip").arg("-dc").arg(path).output().unwrap();
     let model: Value = serde_json::from_slice(&unpacked.stdout).unwrap();
     let zone = SimulatedZone::default();
@@ -150,12 +150,12 @@ async fn route53_requests_match_the_service_description() {
     assert!(requests.len() > 10, "{requests:?}");
     for request in &requests {
         let request = XmlElement::parse(request).unwrap();
-        let found = mistakes(&model, &request.name, &request);
+        let found = violations(&model, &request.name, &request);
         assert_eq!(found, Vec::<String>::new(), "{request:?}");
     }
     let mut wrong = XmlElement::parse(&requests[0]).unwrap();
     wrong.children[0].children[0].children[0].children[0].text = "REPLACE".to_owned();
-    assert!(!mistakes(&model, "ChangeResourceRecordSetsRequest", &wrong).is_empty());
+    assert!(!violations(&model, "ChangeResourceRecordSetsRequest", &wrong).is_empty());
 }
 
 #[tokio::test]
@@ -175,7 +175,7 @@ async fn public_zone_is_found_after_a_page_of_private_zones_with_its_name() {
             "<R><HostedZones><HostedZone><Id>/hostedzone/{id}</Id><Name>{ZONE}.</Name><Config>\
              <PrivateZone>{is_first}</PrivateZone></Config></HostedZone></HostedZones>{next}</R>"
         );
-        FakeReaction::Answer(200, Vec::new(), page)
+        FakeReaction::Respond(200, Vec::new(), page)
     })
     .await;
     let secret = format!(r#"{{"AccessKeyId": "AKIDEXAMPLE", "SecretAccessKey": "{KEY}"}}"#);

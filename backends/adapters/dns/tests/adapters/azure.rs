@@ -1,6 +1,6 @@
-//! Azure DNS with one simulated zone: conditions, pages and tokens as the vendor has them.
+//! Tests Azure DNS with one simulated zone, which handles preconditions, pages and tokens like the real API.
 
-use super::{call, creates, owner, record, sample, site};
+use super::{assert_creates, call, owner, record, sample, site};
 use quorate_adapter_contract::ProviderAdapter;
 use quorate_dns::hosted::{AzureDns, ClusterZones, HostedAdapter, HostedZoneApi};
 use quorate_model::call::{ErrorClass, Reply, Verb};
@@ -16,7 +16,7 @@ const ZONES: &str = "/subscriptions/s-1/providers/Microsoft.Network/dnszones";
 const ZONE_ID: &str =
     "/subscriptions/s-1/resourceGroups/names/providers/Microsoft.Network/dnszones/example.test";
 
-/// Record sets in one answer. The vendor has more.
+/// The number of record sets in one response. The real API returns more.
 const PAGE: usize = 2;
 
 /// The zone's record sets by type and relative name, and all bodies that were sent.
@@ -89,9 +89,9 @@ impl FakeZone {
 
     fn change(&mut self, request: &ReceivedRequest, rest: &str) -> FakeReaction {
         let header = |name: &str| request.headers.get(name).map(String::as_str);
-        let there = self.sets.get(rest).map(|set| set["etag"].clone());
-        let wrong = header("if-match").is_some_and(|version| there != Some(json!(version)));
-        if wrong || (there.is_some() && header("if-none-match") == Some("*")) {
+        let etag = self.sets.get(rest).map(|set| set["etag"].clone());
+        let wrong = header("if-match").is_some_and(|version| etag != Some(json!(version)));
+        if wrong || (etag.is_some() && header("if-none-match") == Some("*")) {
             return refusal(412, "PreconditionFailed");
         }
         if request.method == "DELETE" {
@@ -101,7 +101,7 @@ impl FakeZone {
             };
         }
         let set = self.put(rest, request.body.clone());
-        FakeReaction::json(if there.is_some() { 200 } else { 201 }, &set)
+        FakeReaction::json(if etag.is_some() { 200 } else { 201 }, &set)
     }
 
     /// Stores a record set with a new version, and returns it.
@@ -148,7 +148,7 @@ impl FakeAzureDns {
 }
 
 #[tokio::test]
-async fn names_at_azure_pass_provider_conformance() {
+async fn azure_dns_passes_provider_conformance() {
     let fake = FakeAzureDns::start().await;
     let other = fake.adapter(2);
     let secrets = vec![SECRET.to_owned(), "token-1".to_owned()];
@@ -180,8 +180,8 @@ async fn a_record_set_that_has_changed_is_not_overwritten() {
     assert!(!refused.detail.contains("hunter3"), "{refused}");
 }
 
-/// The fields of a body that a model does not have, and those of a wrong type.
-fn mistakes(body: &Value, model: &Value, schema: &Value) -> Vec<String> {
+/// Lists the fields of a body that the model does not have, or that have the wrong type.
+fn violations(body: &Value, model: &Value, schema: &Value) -> Vec<String> {
     let model = match model["$ref"].as_str() {
         Some(name) => &schema["definitions"][name.rsplit('/').next().unwrap()],
         None => model,
@@ -197,10 +197,10 @@ fn mistakes(body: &Value, model: &Value, schema: &Value) -> Vec<String> {
         return vec![format!("{body} is no {}", model["type"])];
     }
     let items = body.as_array().into_iter().flatten();
-    let items = items.flat_map(|item| mistakes(item, &model["items"], schema));
+    let items = items.flat_map(|item| violations(item, &model["items"], schema));
     let fields = body.as_object().into_iter().flatten();
     let fields = fields.flat_map(|(name, value)| match model["properties"].get(name) {
-        Some(model) => mistakes(value, model, schema),
+        Some(model) => violations(value, model, schema),
         None => vec![format!("there is no {name}")],
     });
     items.chain(fields).collect()
@@ -209,11 +209,11 @@ fn mistakes(body: &Value, model: &Value, schema: &Value) -> Vec<String> {
 #[tokio::test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 async fn azure_dns_requests_match_the_models() {
-    let Some(folder) = std::env::var_os("QUORATE_SPECS") else {
+    let Some(dir) = std::env::var_os("QUORATE_SPECS") else {
         quorate_testing::skip(quorate_testing::NO_SPECS);
         return;
     };
-    let file = std::path::PathBuf::from(folder).join("azure/arm.schema.json");
+    let file = std::path::PathBuf::from(dir).join("azure/arm.schema.json");
     let schema: Value = serde_json::from_str(&std::fs::read_to_string(file).unwrap()).unwrap();
     let model = &schema["definitions"]["dns.RecordSet"];
     let fake = FakeAzureDns::start().await;
@@ -223,11 +223,11 @@ async fn azure_dns_requests_match_the_models() {
     let sent = fake.zone().sent.clone();
     assert!(sent.len() >= 3, "{sent:?}");
     for body in &sent {
-        assert_eq!(mistakes(body, model, &schema), Vec::<String>::new());
+        assert_eq!(violations(body, model, &schema), Vec::<String>::new());
     }
-    // The search finds mistakes.
+    // Check that `violations` detects errors.
     let wrong = json!({"properties": {"ttl": 30, "ARecords": [{"ipv4Address": 1}]}});
-    assert_eq!(mistakes(&wrong, model, &schema).len(), 2);
+    assert_eq!(violations(&wrong, model, &schema).len(), 2);
 }
 
 #[tokio::test]
@@ -241,5 +241,5 @@ async fn advice_on_a_duplicate_zone_helps() {
     assert!(problems[0].what.ends_with(&advice), "{problems:?}");
     assert!(!problems[0].fix.contains("create the zone"), "{problems:?}");
     azure.zone().duplicate = None;
-    creates(&adapter, &www).await;
+    assert_creates(&adapter, &www).await;
 }

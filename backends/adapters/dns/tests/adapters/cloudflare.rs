@@ -1,14 +1,14 @@
-//! The adapter for Cloudflare with a small model of its API, and its requests against the vendor's
-//! OpenAPI document.
+//! Tests the Cloudflare adapter against a small model of its API, and checks its requests against the vendor's OpenAPI
+//! document.
 
 use super::credentials::Logins;
 use super::vendor::{TOKEN, Vendor, VendorModel, ZONE, page};
-use super::{call, creates, record};
+use super::{assert_creates, call, record};
 use quorate_adapter_contract::ProviderAdapter as _;
 use quorate_dns::hosted::{CloudflareDns, HostedZone, HostedZoneApi as _};
 use quorate_model::call::{ErrorClass, Verb};
 use quorate_testing::fake_server::{FakeReaction, ReceivedRequest};
-use quorate_testing::openapi::{read, specs_folder, violations};
+use quorate_testing::openapi::{read, specs_dir, violations};
 use serde_json::{Value, json};
 
 /// One zone with the id 7.
@@ -18,7 +18,7 @@ struct CloudflareModel {
     last_id: u64,
     without_zone: bool,
     has_second_account: bool,
-    /// The token lacks the permission DNS Write.
+    /// The token is missing the permission DNS Write.
     is_read_only: bool,
 }
 
@@ -36,7 +36,7 @@ fn listed(all: &[Value], request: &ReceivedRequest) -> FakeReaction {
 }
 
 impl CloudflareModel {
-    /// All changes or none, in the order of the vendor.
+    /// Applies a batch atomically, in the same order as the vendor.
     fn batch(&mut self, changes: &Value) -> FakeReaction {
         let list = |name: &str| changes[name].as_array().cloned().unwrap_or_default();
         let missing = || refused(404, 81044, "Record does not exist.");
@@ -72,12 +72,12 @@ impl CloudflareModel {
 }
 
 impl VendorModel for CloudflareModel {
-    fn answer(&mut self, request: &ReceivedRequest) -> FakeReaction {
+    fn respond(&mut self, request: &ReceivedRequest) -> FakeReaction {
         let name = request.query.get("name");
         let named = |it: &&Value| name.is_none_or(|name| it["name"] == *name);
         match (request.method.as_str(), request.path.as_str()) {
             ("GET", "/v1/zones") => {
-                // Another account waits for the same zone.
+                // Another account has a pending zone with the same name.
                 let zones = [
                     json!({"id": "6", "name": ZONE, "status": "pending"}),
                     json!({"id": "7", "name": ZONE, "status": "active"}),
@@ -115,7 +115,7 @@ async fn cloudflare_passes_provider_conformance() {
     let mail = json!({"id": "1", "name": ZONE, "type": "MX", "content": "mail.test", "ttl": 1});
     vendor.model.lock().unwrap().records.push(mail);
     vendor.model.lock().unwrap().last_id = 1;
-    vendor.conforms(CloudflareDns::new).await;
+    vendor.run_conformance(CloudflareDns::new).await;
 }
 
 fn without_zone() -> CloudflareModel {
@@ -128,7 +128,7 @@ fn without_zone() -> CloudflareModel {
 #[tokio::test]
 async fn cloudflare_gets_a_zone_where_the_manifest_asks_for_it() {
     let vendor = Vendor::start(without_zone()).await;
-    vendor.creates_a_zone(CloudflareDns::new).await;
+    vendor.assert_creates_zone(CloudflareDns::new).await;
 }
 
 #[tokio::test]
@@ -199,11 +199,11 @@ async fn advice_on_the_account_helps() {
     let error = adapter.call(&create).await.unwrap_err();
     assert!(error.detail.contains("DNS Write"), "{error}");
     vendor.model.lock().unwrap().is_read_only = false;
-    creates(&adapter, &www).await;
+    assert_creates(&adapter, &www).await;
 }
 
-/// The document is older than batches of changes: each change as a request of its own. Accounts are not in
-/// it.
+/// Splits a batch into one request for each change, because the OpenAPI document predates batches. Drops requests for
+/// accounts, which the document does not cover.
 fn single_changes(request: &ReceivedRequest) -> Vec<ReceivedRequest> {
     if request.path == "/v1/accounts" {
         return Vec::new();
@@ -236,14 +236,14 @@ fn single_changes(request: &ReceivedRequest) -> Vec<ReceivedRequest> {
 #[tokio::test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 async fn cloudflare_requests_match_the_openapi_document() {
-    let Some(folder) = specs_folder("cloudflare") else {
+    let Some(dir) = specs_dir("cloudflare") else {
         return;
     };
-    let document = read(&folder.join("dns-trimmed.json"));
+    let document = read(&dir.join("dns-trimmed.json"));
     let vendor = Vendor::start(CloudflareModel::default()).await;
-    vendor.conforms(CloudflareDns::new).await;
+    vendor.run_conformance(CloudflareDns::new).await;
     let other = Vendor::start(without_zone()).await;
-    other.creates_a_zone(CloudflareDns::new).await;
+    other.assert_creates_zone(CloudflareDns::new).await;
     let mut requests = vendor.server.requests();
     requests.extend(other.server.requests());
     let changes: Vec<_> = requests.iter().flat_map(single_changes).collect();
@@ -261,11 +261,11 @@ async fn cloudflare_requests_match_the_openapi_document() {
 
 #[tokio::test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
-async fn recorded_answers_of_cloudflare_are_read() {
-    let Some(folder) = specs_folder("cloudflare") else {
+async fn recorded_responses_of_cloudflare_are_read() {
+    let Some(dir) = specs_dir("cloudflare") else {
         return;
     };
-    let recorded = folder.join("recorded");
+    let recorded = dir.join("recorded");
     let server = quorate_testing::fake_server::FakeHttpServer::start(move |request| {
         let second = request.query.get("page").is_some_and(|page| page == "2");
         let file = match (request.path.ends_with("/zones"), second) {

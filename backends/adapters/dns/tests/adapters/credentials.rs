@@ -1,7 +1,7 @@
 //! Follows the advice on credentials that a DNS provider refuses.
 
 use super::vendor::{OpenApi, ZONE};
-use super::{creates, owner, record, site};
+use super::{assert_creates, owner, record, site};
 use quorate_adapter_contract::{ProviderAdapter as _, Secret};
 use quorate_dns::hosted::{ClusterZones, HostedAdapter, HostedZoneApi};
 use quorate_vendor_http::{UserEnvironment, aws, cloudflare};
@@ -13,9 +13,9 @@ pub(crate) struct Logins<'a> {
     pub(crate) endpoint: &'a str,
     /// A value of `credentials` that the account refuses.
     pub(crate) refused: &'a str,
-    /// One that it accepts.
+    /// A value of `credentials` that the account accepts.
     pub(crate) accepted: &'a str,
-    /// Environment variables that it accepts.
+    /// Environment variables that the account accepts.
     pub(crate) variables: &'a [(&'a str, &'a str)],
 }
 
@@ -43,7 +43,7 @@ impl Logins<'_> {
         };
         let [www, api] =
             ["www.example.test", "api.example.test"].map(|name| record(name, ZONE, 60, &[1]));
-        // The variables do not count while the field is set.
+        // The variables are ignored while the field is set.
         let refused = adapter(Some(self.refused), self.variables);
         let problems = refused.preflight(&[Arc::clone(&www)]).await.problems;
         let names: Vec<_> = self.variables.iter().map(|(name, _)| *name).collect();
@@ -52,7 +52,7 @@ impl Logins<'_> {
             names.join(" and ")
         );
         assert!(problems[0].what.contains(&advice), "{problems:?}");
-        creates(&adapter(Some(self.accepted), &[]), &www).await;
-        creates(&adapter(None, self.variables), &api).await;
+        assert_creates(&adapter(Some(self.accepted), &[]), &www).await;
+        assert_creates(&adapter(None, self.variables), &api).await;
     }
 }

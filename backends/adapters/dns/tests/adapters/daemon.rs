@@ -7,10 +7,10 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use tempfile::TempDir;
 
-/// The key that may update; the same name with another secret; and an unknown key.
+/// TSIG keys: one that may update the zone, one with the same name but a wrong secret, and an unknown one.
 pub(crate) const KEY: &str = "hmac-sha256:upd:c2VjcmV0IGZvciB0ZXN0cyBvbmx5";
-pub(crate) const WRONG: &str = "hmac-sha256:upd:b3RoZXIgc2VjcmV0IGZvciB0ZXN0cw==";
-pub(crate) const UNKNOWN: &str = "hmac-sha256:stranger:c2VjcmV0IGZvciB0ZXN0cyBvbmx5";
+pub(crate) const WRONG_KEY: &str = "hmac-sha256:upd:b3RoZXIgc2VjcmV0IGZvciB0ZXN0cw==";
+pub(crate) const UNKNOWN_KEY: &str = "hmac-sha256:stranger:c2VjcmV0IGZvciB0ZXN0cyBvbmx5";
 
 const SECRET: &str = "c2VjcmV0IGZvciB0ZXN0cyBvbmx5";
 
@@ -21,7 +21,7 @@ const ZONE: &str = "$ORIGIN example.test.\n$TTL 60\n@ SOA ns1 hostmaster 1 3600 
 pub(crate) struct Daemon {
     pub(crate) address: SocketAddr,
     child: Child,
-    folder: TempDir,
+    dir: TempDir,
     _host: Loopback,
 }
 
@@ -32,20 +32,20 @@ impl Drop for Daemon {
     }
 }
 
-/// The port of name servers, each on an address of its own.
+/// All name servers can use this port, because each has its own address.
 const PORT: u16 = 5_300;
 
-fn started(
+fn start_daemon(
     program: &str,
     arguments: &[&str],
-    folder: TempDir,
+    dir: TempDir,
     address: SocketAddr,
     host: Loopback,
 ) -> Daemon {
-    let log = fs::File::create(folder.path().join("log")).unwrap();
+    let log = fs::File::create(dir.path().join("log")).unwrap();
     let child = Command::new(program)
         .args(arguments)
-        .current_dir(folder.path())
+        .current_dir(dir.path())
         .stdin(Stdio::null())
         .stdout(log.try_clone().unwrap())
         .stderr(log)
@@ -54,22 +54,22 @@ fn started(
     let mut daemon = Daemon {
         address,
         child,
-        folder,
+        dir,
         _host: host,
     };
-    // It listens before it has read its zone.
+    // The daemon listens before it has loaded its zone, so wait for a response.
     wait_until("the name server answers", || {
-        let log = daemon.folder.path().join("log");
+        let log = daemon.dir.path().join("log");
         let ended = daemon.child.try_wait().unwrap();
         assert!(ended.is_none(), "{}", fs::read_to_string(log).unwrap());
-        answers(daemon.address)
+        responds(daemon.address)
     });
     daemon
 }
 
-fn answers(address: SocketAddr) -> bool {
+fn responds(address: SocketAddr) -> bool {
     let (host, port) = (format!("@{}", address.ip()), address.port().to_string());
-    let said = Command::new("dig")
+    let output = Command::new("dig")
         .args([
             &host,
             "-p",
@@ -82,21 +82,21 @@ fn answers(address: SocketAddr) -> bool {
         .arg("ns1.example.test")
         .output()
         .expect("dig is there: apt-get install bind9-dnsutils");
-    said.stdout.starts_with(b"127.0.0.1")
+    output.stdout.starts_with(b"127.0.0.1")
 }
 
-fn found(program: &str) -> Option<String> {
-    let places = ["/usr/sbin", "/usr/bin", "/usr/local/sbin"];
-    let paths = places.map(|place| format!("{place}/{program}"));
+fn find_program(program: &str) -> Option<String> {
+    let dirs = ["/usr/sbin", "/usr/bin", "/usr/local/sbin"];
+    let paths = dirs.map(|dir| format!("{dir}/{program}"));
     paths.into_iter().find(|path| Path::new(path).exists())
 }
 
 /// BIND, if it is installed.
 pub(crate) fn bind() -> Option<Daemon> {
-    let program = found("named")?;
-    let (folder, host) = (tempfile::tempdir().unwrap(), Loopback::reserve());
-    fs::write(folder.path().join("zone"), ZONE).unwrap();
-    // BIND listens only on addresses of an interface: the reserved address gives the port.
+    let program = find_program("named")?;
+    let (dir, host) = (tempfile::tempdir().unwrap(), Loopback::reserve());
+    fs::write(dir.path().join("zone"), ZONE).unwrap();
+    // BIND listens only on addresses of an interface, so derive a port from the reserved address instead.
     let [.., high, low] = host
         .port(PORT)
         .ip()
@@ -114,11 +114,11 @@ pub(crate) fn bind() -> Option<Daemon> {
          zone \"example.test\" {{ type primary; file \"zone\"; \
          update-policy {{ grant upd zonesub ANY; }}; }};\n"
     );
-    fs::write(folder.path().join("named.conf"), text).unwrap();
-    Some(started(
+    fs::write(dir.path().join("named.conf"), text).unwrap();
+    Some(start_daemon(
         &program,
         &["-c", "named.conf", "-g"],
-        folder,
+        dir,
         address,
         host,
     ))
@@ -126,10 +126,10 @@ pub(crate) fn bind() -> Option<Daemon> {
 
 /// Knot, if it is installed.
 pub(crate) fn knot() -> Option<Daemon> {
-    let program = found("knotd")?;
-    let (folder, host) = (tempfile::tempdir().unwrap(), Loopback::reserve());
-    fs::write(folder.path().join("example.test.zone"), ZONE).unwrap();
-    let (here, ip) = (folder.path().display(), host.ip());
+    let program = find_program("knotd")?;
+    let (dir, host) = (tempfile::tempdir().unwrap(), Loopback::reserve());
+    fs::write(dir.path().join("example.test.zone"), ZONE).unwrap();
+    let (here, ip) = (dir.path().display(), host.ip());
     let text = format!(
         "server:\n  rundir: {here}\n  listen: {ip}@{PORT}\n  user: root:root\n\
          log:\n - target: stderr\n   any: info\n\
@@ -139,12 +139,12 @@ pub(crate) fn knot() -> Option<Daemon> {
          template:\n - id: default\n   storage: {here}\n\
          zone:\n - domain: example.test\n   acl: upd\n"
     );
-    fs::write(folder.path().join("knot.conf"), text).unwrap();
+    fs::write(dir.path().join("knot.conf"), text).unwrap();
     let address = host.port(PORT);
-    Some(started(
+    Some(start_daemon(
         &program,
         &["-c", "knot.conf"],
-        folder,
+        dir,
         address,
         host,
     ))

@@ -1,10 +1,10 @@
-//! The adapter for DigitalOcean's DNS with a small model of its API, and its requests against the
-//! vendor's OpenAPI document.
+//! Tests the DigitalOcean DNS adapter against a small model of the API, and checks its requests against the vendor's
+//! OpenAPI document.
 
 use super::vendor::{Vendor, VendorModel, ZONE, page};
 use quorate_dns::hosted::{DigitalOceanDns, HostedZoneApi as _};
 use quorate_testing::fake_server::{FakeReaction, ReceivedRequest};
-use quorate_testing::openapi::{read, specs_folder, violations};
+use quorate_testing::openapi::{read, specs_dir, violations};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -18,18 +18,18 @@ struct DigitalOceanModel {
 
 const RECORDS: &str = "/v1/v2/domains/example.test/records";
 
-fn refused(status: u16, id: &str) -> FakeReaction {
+fn error_response(status: u16, id: &str) -> FakeReaction {
     FakeReaction::json(status, &json!({"id": id, "message": id}))
 }
 
 impl DigitalOceanModel {
     fn list(&self, request: &ReceivedRequest) -> FakeReaction {
-        let whole = |record: &Value| match record["name"].as_str().unwrap() {
+        let full_name = |record: &Value| match record["name"].as_str().unwrap() {
             "@" => ZONE.to_owned(),
             name => format!("{name}.{ZONE}"),
         };
         let name = request.query.get("name");
-        let named = |record: &&Value| name.is_none_or(|name| whole(record) == *name);
+        let named = |record: &&Value| name.is_none_or(|name| full_name(record) == *name);
         let records: Vec<_> = self.records.iter().filter(named).cloned().collect();
         let (shown, number, pages) = page(&records, request);
         let next = format!("https://api.digitalocean.com{RECORDS}?page={}", number + 1);
@@ -44,7 +44,7 @@ impl DigitalOceanModel {
     fn create(&mut self, new: &Value) -> FakeReaction {
         let text = new["data"].as_str().unwrap();
         if text.len() > 500 || text.contains('"') {
-            return refused(422, "unprocessable_entity");
+            return error_response(422, "unprocessable_entity");
         }
         self.last_id += 1;
         let mut new = new.clone();
@@ -55,14 +55,14 @@ impl DigitalOceanModel {
 
     fn change(&mut self, request: &ReceivedRequest, id: &str) -> FakeReaction {
         let is_it = |record: &Value| format!("{}", record["id"]) == id;
-        let Some(place) = self.records.iter().position(is_it) else {
-            return refused(404, "not_found");
+        let Some(index) = self.records.iter().position(is_it) else {
+            return error_response(404, "not_found");
         };
         if request.method == "DELETE" {
-            self.records.remove(place);
-            return FakeReaction::Answer(204, Vec::new(), String::new());
+            self.records.remove(index);
+            return FakeReaction::Respond(204, Vec::new(), String::new());
         }
-        let record = &mut self.records[place];
+        let record = &mut self.records[index];
         for field in ["data", "ttl"] {
             record[field] = request.body[field].clone();
         }
@@ -71,7 +71,7 @@ impl DigitalOceanModel {
 }
 
 impl VendorModel for DigitalOceanModel {
-    fn answer(&mut self, request: &ReceivedRequest) -> FakeReaction {
+    fn respond(&mut self, request: &ReceivedRequest) -> FakeReaction {
         match (request.method.as_str(), request.path.as_str()) {
             ("POST", "/v1/v2/domains") => {
                 self.without_zone = false;
@@ -84,7 +84,7 @@ impl VendorModel for DigitalOceanModel {
             ("POST", RECORDS) => self.create(&request.body),
             (_, path) => match path.strip_prefix(RECORDS) {
                 Some(id) => self.change(request, id.trim_start_matches('/')),
-                None => refused(404, "not_found"),
+                None => error_response(404, "not_found"),
             },
         }
     }
@@ -99,7 +99,7 @@ async fn digitalocean_dns_passes_provider_conformance() {
     let vendor = Vendor::start(DigitalOceanModel::default()).await;
     let own = json!({"id": 0, "name": "@", "type": "NS", "data": "ns1.digitalocean.com"});
     vendor.model.lock().unwrap().records.push(own);
-    vendor.conforms(DigitalOceanDns::new).await;
+    vendor.run_conformance(DigitalOceanDns::new).await;
 }
 
 fn without_zone() -> DigitalOceanModel {
@@ -112,20 +112,20 @@ fn without_zone() -> DigitalOceanModel {
 #[tokio::test]
 async fn digitalocean_gets_a_zone_where_the_manifest_asks_for_it() {
     let vendor = Vendor::start(without_zone()).await;
-    vendor.creates_a_zone(DigitalOceanDns::new).await;
+    vendor.assert_creates_zone(DigitalOceanDns::new).await;
 }
 
 #[tokio::test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 async fn digitalocean_dns_requests_match_the_openapi_document() {
-    let Some(folder) = specs_folder("digitalocean") else {
+    let Some(dir) = specs_dir("digitalocean") else {
         return;
     };
-    let document = read(&folder.join("do-trimmed.json"));
+    let document = read(&dir.join("do-trimmed.json"));
     let vendor = Vendor::start(DigitalOceanModel::default()).await;
-    vendor.conforms(DigitalOceanDns::new).await;
+    vendor.run_conformance(DigitalOceanDns::new).await;
     let other = Vendor::start(without_zone()).await;
-    other.creates_a_zone(DigitalOceanDns::new).await;
+    other.assert_creates_zone(DigitalOceanDns::new).await;
     let mut requests = vendor.server.requests();
     requests.extend(other.server.requests());
     let mut methods = BTreeSet::new();
@@ -139,10 +139,10 @@ async fn digitalocean_dns_requests_match_the_openapi_document() {
 #[tokio::test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 async fn recorded_records_of_digitalocean_are_read() {
-    let Some(folder) = specs_folder("digitalocean") else {
+    let Some(dir) = specs_dir("digitalocean") else {
         return;
     };
-    let recorded = folder.join("recorded");
+    let recorded = dir.join("recorded");
     let server = quorate_testing::fake_server::FakeHttpServer::start(move |request| {
         let file = if request.path.ends_with("/records") {
             "_v2_domains_testdomain_records.json"

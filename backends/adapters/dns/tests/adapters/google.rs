@@ -1,4 +1,4 @@
-//! The adapter for Google Cloud DNS with a small model of its API, and both against the vendor's discovery
+//! Tests the Google Cloud DNS adapter against a small model of the API, and checks both against the vendor's discovery
 //! document.
 
 use super::{call, owner, record, sample, site};
@@ -16,29 +16,28 @@ const TOKEN: &str = "ya29.hunter2";
 const PROJECT: &str = "/dns/v1/projects/lab/";
 const PER_PAGE: usize = 3;
 
-/// A request with its answer.
-struct Exchanged {
+struct LoggedExchange {
     request: ReceivedRequest,
     status: u16,
-    answer: Value,
+    response: Value,
 }
 
 /// A public and a private zone for `example.test`. Only the public one has record sets.
 #[derive(Default)]
 struct CloudDnsModel {
     sets: Mutex<Vec<Value>>,
-    log: Mutex<Vec<Exchanged>>,
+    log: Mutex<Vec<LoggedExchange>>,
 }
 
-type Answer = (u16, Value);
+type ModelResponse = (u16, Value);
 
-fn refused(status: u16, reason: &str) -> Answer {
+fn error_response(status: u16, reason: &str) -> ModelResponse {
     let one = json!({"domain": "global", "reason": reason, "message": reason});
     let error = json!({"code": status, "message": reason, "errors": [one]});
     (status, json!({ "error": error }))
 }
 
-fn page(all: Vec<Value>, field: &str, query: &BTreeMap<String, String>) -> Answer {
+fn page(all: Vec<Value>, field: &str, query: &BTreeMap<String, String>) -> ModelResponse {
     let token = query.get("pageToken");
     let skipped: usize = token.map_or(0, |token| token.parse().unwrap());
     let next = skipped + PER_PAGE;
@@ -52,11 +51,15 @@ fn page(all: Vec<Value>, field: &str, query: &BTreeMap<String, String>) -> Answe
 }
 
 impl CloudDnsModel {
-    fn answer(&self, request: &ReceivedRequest, path: &str) -> Answer {
+    fn respond(&self, request: &ReceivedRequest, path: &str) -> ModelResponse {
         let query = &request.query;
         let named = |field: &'static str| {
-            let wanted = query.get(field).cloned();
-            move |it: &Value| wanted.as_ref().is_none_or(|wanted| it[field] == **wanted)
+            let expected = query.get(field).cloned();
+            move |it: &Value| {
+                expected
+                    .as_ref()
+                    .is_none_or(|expected| it[field] == **expected)
+            }
         };
         match (request.method.as_str(), path) {
             ("GET", "managedZones") => {
@@ -71,50 +74,50 @@ impl CloudDnsModel {
                 page(sets, "rrsets", query)
             }
             ("POST", "managedZones/outside/changes") => self.change(&request.body),
-            _ => refused(404, "notFound"),
+            _ => error_response(404, "notFound"),
         }
     }
 
-    /// All changes or none.
-    fn change(&self, change: &Value) -> Answer {
-        let mut held = self.sets.lock().unwrap();
-        let mut sets = held.clone();
+    /// Applies all deletions and additions atomically.
+    fn change(&self, change: &Value) -> ModelResponse {
+        let mut stored = self.sets.lock().unwrap();
+        let mut sets = stored.clone();
         let list = |name: &str| change[name].as_array().cloned().unwrap_or_default();
         let same = |a: &Value, b: &Value| a["name"] == b["name"] && a["type"] == b["type"];
         for gone in list("deletions") {
             let Some(at) = sets.iter().position(|set| same(set, &gone)) else {
-                return refused(404, "notFound");
+                return error_response(404, "notFound");
             };
             if sets[at] != gone {
-                return refused(412, "conditionNotMet");
+                return error_response(412, "conditionNotMet");
             }
             sets.remove(at);
         }
         for new in list("additions") {
             if sets.iter().any(|set| same(set, &new)) {
-                return refused(409, "alreadyExists");
+                return error_response(409, "alreadyExists");
             }
             sets.push(new);
         }
-        *held = sets;
-        let mut answer = change.clone();
-        answer["status"] = json!("pending");
-        (200, answer)
+        *stored = sets;
+        let mut response = change.clone();
+        response["status"] = json!("pending");
+        (200, response)
     }
 }
 
 fn receive(model: &CloudDnsModel, request: &ReceivedRequest) -> FakeReaction {
     let sent = request.headers.get("authorization");
     let is_known = sent.is_some_and(|sent| *sent == format!("Bearer {TOKEN}"));
-    let (status, answer) = match request.path.strip_prefix(PROJECT).filter(|_| is_known) {
-        Some(path) => model.answer(request, path),
-        None => refused(401, "authError"),
+    let (status, response) = match request.path.strip_prefix(PROJECT).filter(|_| is_known) {
+        Some(path) => model.respond(request, path),
+        None => error_response(401, "authError"),
     };
-    let reaction = FakeReaction::json(status, &answer);
-    model.log.lock().unwrap().push(Exchanged {
+    let reaction = FakeReaction::json(status, &response);
+    model.log.lock().unwrap().push(LoggedExchange {
         request: request.clone(),
         status,
-        answer,
+        response,
     });
     reaction
 }
@@ -139,30 +142,30 @@ fn adapter(endpoint: &str, uid: u64, token: &str) -> HostedAdapter<CloudDns> {
     HostedAdapter::new(api, owner(uid), zones.unwrap())
 }
 
-async fn conforms() -> Arc<CloudDnsModel> {
+async fn run_conformance() -> Arc<CloudDnsModel> {
     let (model, endpoint) = start();
     let other = adapter(&endpoint, 2, TOKEN);
     let ours = adapter(&endpoint, 1, TOKEN);
-    let broken = conform(&ours, sample(&other, vec![TOKEN.to_owned()])).await;
-    assert_eq!(broken, Vec::<String>::new());
+    let failures = conform(&ours, sample(&other, vec![TOKEN.to_owned()])).await;
+    assert_eq!(failures, Vec::<String>::new());
     assert_eq!(model.sets.lock().unwrap().len(), 1);
     model
 }
 
 #[tokio::test]
-async fn google_names_pass_provider_conformance() {
-    conforms().await;
+async fn google_dns_passes_provider_conformance() {
+    run_conformance().await;
 }
 
 #[tokio::test]
-async fn addresses_change_at_once_and_only_as_they_were_read() {
+async fn addresses_change_atomically_and_only_if_unchanged_since_read() {
     let (model, endpoint) = start();
     let ours = adapter(&endpoint, 1, TOKEN);
-    let of = |machines: &[u8]| record("www.example.test", "example.test", 60, machines);
-    ours.call(&call(Verb::Create, &of(&[1]), true))
+    let www = |machines: &[u8]| record("www.example.test", "example.test", 60, machines);
+    ours.call(&call(Verb::Create, &www(&[1]), true))
         .await
         .unwrap();
-    ours.call(&call(Verb::Update, &of(&[2]), true))
+    ours.call(&call(Verb::Update, &www(&[2]), true))
         .await
         .unwrap();
     let log = model.log.lock().unwrap();
@@ -194,11 +197,11 @@ async fn a_refused_token_is_named_with_its_fix() {
 
 #[tokio::test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
-async fn google_names_match_the_discovery_document() {
+async fn google_dns_matches_the_discovery_document() {
     let Some(document) = Discovery::open("dns.v1.json") else {
         return;
     };
-    let model = conforms().await;
+    let model = run_conformance().await;
     let log = model.log.lock().unwrap();
     assert!(
         log.iter()
@@ -212,13 +215,16 @@ async fn google_names_match_the_discovery_document() {
             query: &query,
             body: &it.request.body,
         };
-        assert_eq!(document.request_mistakes(sent), Vec::<String>::new());
+        assert_eq!(document.request_errors(sent), Vec::<String>::new());
         if it.status == 200 {
-            let answered = Exchange {
-                body: &it.answer,
+            let response_exchange = Exchange {
+                body: &it.response,
                 ..sent
             };
-            assert_eq!(document.answer_mistakes(answered), Vec::<String>::new());
+            assert_eq!(
+                document.response_errors(response_exchange),
+                Vec::<String>::new()
+            );
         }
     }
 }

@@ -1,10 +1,10 @@
-//! The adapter for Hetzner's DNS with a small model of its API, and its requests against the vendor's
-//! OpenAPI document.
+//! Tests the Hetzner DNS adapter against a small model of the API, and checks its requests against the vendor's OpenAPI
+//! document.
 
 use super::vendor::{Vendor, VendorModel, ZONE, page};
 use quorate_dns::hosted::{HetznerDns, HostedZone, HostedZoneApi as _};
 use quorate_testing::fake_server::{FakeReaction, ReceivedRequest};
-use quorate_testing::openapi::{read, specs_folder, violations};
+use quorate_testing::openapi::{read, specs_dir, violations};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -17,55 +17,55 @@ struct HetznerModel {
 
 const SETS: &str = "/v1/zones/42/rrsets";
 
-fn refused(status: u16, code: &str) -> FakeReaction {
+fn error_response(status: u16, code: &str) -> FakeReaction {
     FakeReaction::json(status, &json!({"error": {"code": code, "message": code}}))
 }
 
-fn done() -> FakeReaction {
+fn action_response() -> FakeReaction {
     let action = json!({"id": 1, "command": "x", "status": "running", "error": null});
     FakeReaction::json(201, &json!({ "action": action }))
 }
 
 impl HetznerModel {
-    /// A request about one record set: `www/A`, or an action of it.
+    /// Handles a request for one record set (`www/A`) or for one of its actions.
     fn change(&mut self, request: &ReceivedRequest, path: &str) -> FakeReaction {
         let mut parts = path.split('/');
         let (name, kind) = (parts.next().unwrap(), parts.next().unwrap_or_default());
         let is_it = |set: &Value| set["name"] == name && set["type"] == kind;
-        let Some(place) = self.sets.iter().position(is_it) else {
-            return refused(404, "not_found");
+        let Some(index) = self.sets.iter().position(is_it) else {
+            return error_response(404, "not_found");
         };
-        let set = &mut self.sets[place];
+        let set = &mut self.sets[index];
         match (request.method.as_str(), parts.next_back()) {
-            ("DELETE", None) => drop(self.sets.remove(place)),
+            ("DELETE", None) => drop(self.sets.remove(index)),
             ("POST", Some("set_records")) => set["records"] = request.body["records"].clone(),
             ("POST", Some("change_ttl")) => set["ttl"] = request.body["ttl"].clone(),
-            _ => return refused(404, "not_found"),
+            _ => return error_response(404, "not_found"),
         }
-        done()
+        action_response()
     }
 
     fn create(&mut self, new: &Value) -> FakeReaction {
         let same = |set: &Value| set["name"] == new["name"] && set["type"] == new["type"];
         if self.sets.iter().any(same) {
-            return refused(409, "uniqueness_error");
+            return error_response(409, "uniqueness_error");
         }
         let text = new["records"][0]["value"].as_str().unwrap();
         let short = new["ttl"].as_u64().is_some_and(|ttl| ttl < 60);
         if short || new["type"] == "TXT" && !text.starts_with('"') {
-            return refused(422, "invalid_input");
+            return error_response(422, "invalid_input");
         }
         self.sets.push(new.clone());
-        done()
+        action_response()
     }
 }
 
 impl VendorModel for HetznerModel {
-    fn answer(&mut self, request: &ReceivedRequest) -> FakeReaction {
+    fn respond(&mut self, request: &ReceivedRequest) -> FakeReaction {
         match (request.method.as_str(), request.path.as_str()) {
             ("POST", "/v1/zones") => {
                 self.without_zone = false;
-                done()
+                action_response()
             }
             ("GET", "/v1/zones/example.test") if !self.without_zone => {
                 FakeReaction::json(200, &json!({"zone": {"id": 42, "name": ZONE}}))
@@ -82,7 +82,7 @@ impl VendorModel for HetznerModel {
             ("POST", SETS) => self.create(&request.body),
             (_, path) => match path.strip_prefix(SETS) {
                 Some(path) => self.change(request, path.trim_start_matches('/')),
-                None => refused(404, "not_found"),
+                None => error_response(404, "not_found"),
             },
         }
     }
@@ -98,7 +98,7 @@ async fn hetzner_dns_passes_provider_conformance() {
     let servers = json!([{"value": "hydrogen.ns.hetzner.com."}]);
     let own = json!({"name": "@", "type": "NS", "ttl": null, "records": servers});
     vendor.model.lock().unwrap().sets.push(own);
-    vendor.conforms(HetznerDns::new).await;
+    vendor.run_conformance(HetznerDns::new).await;
 }
 
 fn without_zone() -> HetznerModel {
@@ -111,20 +111,20 @@ fn without_zone() -> HetznerModel {
 #[tokio::test]
 async fn hetzner_gets_a_zone_where_the_manifest_asks_for_it() {
     let vendor = Vendor::start(without_zone()).await;
-    vendor.creates_a_zone(HetznerDns::new).await;
+    vendor.assert_creates_zone(HetznerDns::new).await;
 }
 
 #[tokio::test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 async fn hetzner_dns_requests_match_the_openapi_document() {
-    let Some(folder) = specs_folder("hetzner") else {
+    let Some(dir) = specs_dir("hetzner") else {
         return;
     };
-    let document = read(&folder.join("hcloud.json"));
+    let document = read(&dir.join("hcloud.json"));
     let vendor = Vendor::start(HetznerModel::default()).await;
-    vendor.conforms(HetznerDns::new).await;
+    vendor.run_conformance(HetznerDns::new).await;
     let other = Vendor::start(without_zone()).await;
-    other.creates_a_zone(HetznerDns::new).await;
+    other.assert_creates_zone(HetznerDns::new).await;
     let mut requests = vendor.server.requests();
     requests.extend(other.server.requests());
     let mut shapes = BTreeSet::new();
@@ -140,10 +140,10 @@ async fn hetzner_dns_requests_match_the_openapi_document() {
 #[tokio::test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 async fn recorded_record_sets_of_hetzner_are_read() {
-    let Some(folder) = specs_folder("hetzner") else {
+    let Some(dir) = specs_dir("hetzner") else {
         return;
     };
-    let fixture = |name: &str| read(&folder.join("fixtures").join(name));
+    let fixture = |name: &str| read(&dir.join("fixtures").join(name));
     let sets = json!({"rrsets": [fixture("zones.zone_rrset1.json")], "meta": {}});
     let zone = json!({ "zone": fixture("zones.zone1.json") });
     let server = quorate_testing::fake_server::FakeHttpServer::start(move |request| {

@@ -1,6 +1,6 @@
-//! The adapter for DNS providers over HTTP, with zones in memory.
+//! Tests the adapter for DNS providers with an HTTP API, using in-memory zones.
 
-use super::{TAKEN_FIX, advises, call, creates, machine, owner, record, sample};
+use super::{TAKEN_FIX, assert_advice, assert_creates, call, machine, owner, record, sample};
 use quorate_adapter_contract::ProviderAdapter;
 use quorate_dns::hosted::{
     ClusterZones, HostedAdapter, HostedRecordSet, HostedZone, HostedZoneApi, MachinesAndDns,
@@ -27,8 +27,8 @@ const ZONE: &str = "example.test";
 #[derive(Clone, Default)]
 struct MemoryZone {
     sets: Arc<Mutex<Vec<HostedRecordSet>>>,
-    /// The next creation of this type of record fails.
-    broken: Arc<Mutex<Option<&'static str>>>,
+    /// The next attempt to create a record of this type fails.
+    failing_kind: Arc<Mutex<Option<&'static str>>>,
 }
 
 impl MemoryZone {
@@ -46,7 +46,7 @@ impl MemoryZone {
         HostedAdapter::new(self.clone(), owner(uid), zones)
     }
 
-    /// The only addresses in the zone.
+    /// The sorted addresses of the zone's only A record set.
     fn addresses(&self) -> Vec<String> {
         let sets = self.sets();
         let set = sets.iter().find(|set| set.kind == "A");
@@ -100,7 +100,7 @@ impl HostedZoneApi for MemoryZone {
 
     async fn create(&self, _: &HostedZone, new: &HostedRecordSet) -> Result<(), ApiError> {
         let broken = self
-            .broken
+            .failing_kind
             .lock()
             .unwrap()
             .take_if(|kind| *kind == new.kind);
@@ -131,7 +131,7 @@ impl HostedZoneApi for MemoryZone {
 }
 
 #[tokio::test]
-async fn hosted_names_pass_provider_conformance() {
+async fn hosted_dns_passes_provider_conformance() {
     let account = MemoryZone::default();
     account.put(ZONE, "NS", "ns1.example.test");
     let other = account.adapter(2);
@@ -146,18 +146,18 @@ async fn a_repeated_call_completes_a_creation() {
         let account = MemoryZone::default();
         let adapter = account.adapter(1);
         let resource = record("www.example.test", ZONE, 30, &[1, 2]);
-        *account.broken.lock().unwrap() = Some(kind);
+        *account.failing_kind.lock().unwrap() = Some(kind);
         let create = call(Verb::Create, &resource, true);
         let error = adapter.call(&create).await.unwrap_err();
         assert_eq!(error.class, ErrorClass::Unknown, "{kind}");
-        let made = adapter.call(&create).await;
-        let Ok(Reply::Exists(made)) = made else {
-            panic!("{kind}: {made:?}");
+        let created = adapter.call(&create).await;
+        let Ok(Reply::Exists(created)) = created else {
+            panic!("{kind}: {created:?}");
         };
-        assert_ne!(made.fingerprint, 0, "{kind}");
+        assert_ne!(created.fingerprint, 0, "{kind}");
         let seen = adapter.call(&call(Verb::Await, &resource, true)).await;
-        assert_eq!(seen, Ok(Reply::Exists(made)), "{kind}");
-        // Without a spec, as for a record set that no manifest has any more.
+        assert_eq!(seen, Ok(Reply::Exists(created)), "{kind}");
+        // Delete without a spec, as for a record set that is no longer in any manifest.
         let deleted = adapter.call(&call(Verb::Delete, &resource, false)).await;
         assert_eq!(deleted, Ok(Reply::Done), "{kind}");
         assert!(account.sets().is_empty(), "{kind}");
@@ -179,11 +179,11 @@ async fn records_of_others_are_kept_and_changes_are_repaired() {
         .problems;
     assert_eq!(problems.len(), 2, "{problems:?}");
     assert_eq!(account.kinds_at("taken.example.test"), ["MX"]);
-    advises(&adapter, &taken, TAKEN_FIX).await;
+    assert_advice(&adapter, &taken, TAKEN_FIX).await;
 
     let resource = record("www.example.test", ZONE, 30, &[1, 2]);
-    let made = adapter.call(&call(Verb::Create, &resource, true)).await;
-    assert!(made.is_ok(), "{made:?}");
+    let created = adapter.call(&call(Verb::Create, &resource, true)).await;
+    assert!(created.is_ok(), "{created:?}");
     let of_www = |set: &&mut HostedRecordSet| set.kind == "A";
     account.sets().iter_mut().find(of_www).unwrap().values.pop();
     let seen = adapter.call(&call(Verb::Await, &resource, true)).await;
@@ -192,7 +192,7 @@ async fn records_of_others_are_kept_and_changes_are_repaired() {
     assert_eq!(repaired, Ok(Reply::Done));
     assert_eq!(account.addresses(), ["192.0.2.1", "192.0.2.2"]);
     account.sets().retain(|set| set.kind != "MX");
-    creates(&adapter, &taken).await;
+    assert_creates(&adapter, &taken).await;
 }
 
 #[test]
@@ -207,17 +207,17 @@ async fn wildcards_have_an_owner_like_other_names() {
     let account = MemoryZone::default();
     let adapter = account.adapter(1);
     let resource = record("*.example.test", ZONE, 60, &[1]);
-    let made = adapter.call(&call(Verb::Create, &resource, true)).await;
-    assert!(made.is_ok(), "{made:?}");
+    let created = adapter.call(&call(Verb::Create, &resource, true)).await;
+    assert!(created.is_ok(), "{created:?}");
     assert_eq!(account.kinds_at("*.example.test"), ["A"]);
     assert_eq!(account.kinds_at("_quorate._any.example.test"), ["TXT"]);
-    // Without a spec it is found by its owner's record.
+    // Without a spec, the record set is found through its ownership record.
     let deleted = adapter.call(&call(Verb::Delete, &resource, false)).await;
     assert_eq!(deleted, Ok(Reply::Done));
     assert!(account.sets().is_empty());
 }
 
-/// A name server on loopback to which `example.test` is delegated, as a resolver would say.
+/// Starts a name server on loopback that acts as a resolver and reports `example.test` as delegated to `server`.
 async fn delegated_to(server: &str) -> DnsServerHandle {
     let text = format!(r#"{{"zones": [{{"zone": "{ZONE}", "nameServers": ["{server}"]}}]}}"#);
     let settings = DnsServerSettings {
@@ -269,12 +269,12 @@ async fn dead_addresses_leave_the_answer_and_the_last_one_stays() {
     let checks = BTreeMap::from([("www.example.test".to_owned(), check)]);
     let adapter = Arc::new(account.adapter_with(1, checks));
     let resource = record("www.example.test", ZONE, 60, &[1, 2]);
-    let told = |verb| {
+    let call_with_spec = |verb| {
         let mut call = call(verb, &resource, true);
         call.addresses = vec![(machine(1), one.ip()), (machine(2), two.ip())];
         call
     };
-    adapter.call(&told(Verb::Create)).await.unwrap();
+    adapter.call(&call_with_spec(Verb::Create)).await.unwrap();
     let both = account.addresses();
     assert_eq!(both.len(), 2);
 
@@ -284,19 +284,19 @@ async fn dead_addresses_leave_the_answer_and_the_last_one_stays() {
     wait_until("the dead address is left out", || {
         account.addresses() == only_first
     });
-    // The engine sees no difference, and its own changes leave the address out, too.
-    let seen = adapter.call(&told(Verb::Await)).await;
+    // The engine sees no drift, and its own updates also omit the address.
+    let seen = adapter.call(&call_with_spec(Verb::Await)).await;
     assert!(matches!(seen, Ok(Reply::Exists(seen)) if seen.fingerprint != 0));
-    adapter.call(&told(Verb::Update)).await.unwrap();
+    adapter.call(&call_with_spec(Verb::Update)).await.unwrap();
     assert_eq!(account.addresses(), only_first);
-    // Without anyone who watches it, the name is to have all addresses.
-    let seen = account.adapter(1).call(&told(Verb::Await)).await;
+    // An adapter that runs no health checks expects the name to have all addresses.
+    let seen = account.adapter(1).call(&call_with_spec(Verb::Await)).await;
     assert!(matches!(seen, Ok(Reply::Exists(seen)) if seen.fingerprint == 0));
 
     let second = TcpListener::bind(two.port(PORT)).unwrap();
     wait_until("the address is back", || account.addresses() == both);
     let rank = FakeHttpServer::start_at(two.port(7_447), |_| {
-        FakeReaction::Answer(200, vec![("quorate-rank", "1".to_owned())], String::new())
+        FakeReaction::Respond(200, vec![("quorate-rank", "1".to_owned())], String::new())
     })
     .await;
     wait_until("the demoted address is left out", || {

@@ -77,7 +77,7 @@ fn sample(other: &dyn ProviderAdapter, secrets: Vec<String>) -> ConformanceSampl
     ConformanceSample {
         cluster: ResourceId::new("shop"),
         owner: owner(1),
-        lane: AdapterId::Provider(Arc::from(PROVIDER)),
+        adapter_id: AdapterId::Provider(Arc::from(PROVIDER)),
         resources: vec![Arc::clone(&www), Arc::clone(&api)],
         updates: vec![record("www.example.test", zone, 90, &[2, 3])],
         in_use: Vec::new(),
@@ -104,8 +104,8 @@ fn sample(other: &dyn ProviderAdapter, secrets: Vec<String>) -> ConformanceSampl
     }
 }
 
-/// Asserts that the only problem of a record set comes with this advice.
-async fn advises(adapter: &dyn ProviderAdapter, resource: &Arc<Resource>, advice: &str) {
+/// Asserts that preflight finds exactly one problem with the record set, and that its fix contains `advice`.
+async fn assert_advice(adapter: &dyn ProviderAdapter, resource: &Arc<Resource>, advice: &str) {
     let problems = adapter.preflight(&[Arc::clone(resource)]).await.problems;
     assert!(
         problems.len() == 1 && problems[0].fix.contains(advice),
@@ -113,8 +113,8 @@ async fn advises(adapter: &dyn ProviderAdapter, resource: &Arc<Resource>, advice
     );
 }
 
-/// Asserts that a record set has no problem and can be created.
-async fn creates(adapter: &dyn ProviderAdapter, resource: &Arc<Resource>) {
+/// Asserts that a record set passes preflight and can be created.
+async fn assert_creates(adapter: &dyn ProviderAdapter, resource: &Arc<Resource>) {
     assert_eq!(
         adapter.preflight(&[Arc::clone(resource)]).await.problems,
         []
@@ -125,13 +125,13 @@ async fn creates(adapter: &dyn ProviderAdapter, resource: &Arc<Resource>) {
         .unwrap();
 }
 
-fn call(verb: Verb, resource: &Arc<Resource>, told: bool) -> Call {
+fn call(verb: Verb, resource: &Arc<Resource>, with_spec: bool) -> Call {
     Call {
         adapter: AdapterId::Provider(Arc::from(PROVIDER)),
         verb,
         target: resource.id.clone(),
         kind: resource.spec.kind(),
-        resource: told.then(|| Arc::clone(resource)),
+        resource: with_spec.then(|| Arc::clone(resource)),
         key: IdempotencyKey(77),
         addresses: addresses(),
         peers: PeerTable::default(),

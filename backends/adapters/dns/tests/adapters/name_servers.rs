@@ -1,4 +1,4 @@
-//! The `builtin` provider with several name servers: two directories, and one behind ssh that does not answer.
+//! The `builtin` provider with several name servers: two local directories, and an unreachable SSH endpoint.
 
 use super::{call, record, sample, site};
 use quorate_adapter_contract::ProviderAdapter as _;
@@ -14,8 +14,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// No server listens there, so ssh fails at once.
-const NOWHERE: &str = "ssh://root@127.0.0.1:1/dns";
+/// No server listens at this address, so SSH fails immediately.
+const UNREACHABLE: &str = "ssh://root@127.0.0.1:1/dns";
 
 fn provider(uid: u64, endpoints: &[&str]) -> Builtin {
     let mut site = site("builtin", uid, "", None);
@@ -29,27 +29,26 @@ fn provider(uid: u64, endpoints: &[&str]) -> Builtin {
     Builtin::new(site, BTreeMap::new()).unwrap()
 }
 
-/// Directories for two name servers.
-fn two() -> (tempfile::TempDir, [PathBuf; 2]) {
-    let place = tempfile::tempdir().unwrap();
-    let both = ["one", "two"].map(|name| place.path().join(name));
+fn server_dirs() -> (tempfile::TempDir, [PathBuf; 2]) {
+    let dir = tempfile::tempdir().unwrap();
+    let both = ["one", "two"].map(|name| dir.path().join(name));
     both.iter().for_each(|at| fs::create_dir(at).unwrap());
-    (place, both)
+    (dir, both)
 }
 
-fn texts(places: &[PathBuf; 2]) -> [&str; 2] {
-    [places[0].to_str().unwrap(), places[1].to_str().unwrap()]
+fn as_endpoints(dirs: &[PathBuf; 2]) -> [&str; 2] {
+    [dirs[0].to_str().unwrap(), dirs[1].to_str().unwrap()]
 }
 
-fn read(place: &Path) -> (DnsConfig, DnsZones) {
-    config::load(&fs::read(place.join("zones.json")).unwrap()).unwrap()
+fn read(dir: &Path) -> (DnsConfig, DnsZones) {
+    config::load(&fs::read(dir.join("zones.json")).unwrap()).unwrap()
 }
 
-fn serial(place: &Path) -> u32 {
-    read(place).1.zones.values().next().unwrap().soa.serial
+fn serial(dir: &Path) -> u32 {
+    read(dir).1.zones.values().next().unwrap().soa.serial
 }
 
-async fn seen(provider: &Builtin, resource: &Arc<Resource>) -> Option<ProviderResource> {
+async fn observe(provider: &Builtin, resource: &Arc<Resource>) -> Option<ProviderResource> {
     match provider.call(&call(Verb::Await, resource, false)).await {
         Ok(Reply::Exists(seen)) => Some(seen),
         Ok(Reply::Absent) => None,
@@ -59,10 +58,10 @@ async fn seen(provider: &Builtin, resource: &Arc<Resource>) -> Option<ProviderRe
 
 #[tokio::test]
 async fn several_name_servers_pass_provider_conformance() {
-    let (_place, places) = two();
-    let [one, two] = texts(&places);
-    // The third never answers.
-    let all = [one, two, NOWHERE];
+    let (_root, dirs) = server_dirs();
+    let [one, two] = as_endpoints(&dirs);
+    // The third name server never responds.
+    let all = [one, two, UNREACHABLE];
     let other = provider(2, &all);
     let broken = conform(&provider(1, &all), sample(&other, Vec::new())).await;
     assert_eq!(broken, Vec::<String>::new());
@@ -70,18 +69,18 @@ async fn several_name_servers_pass_provider_conformance() {
 
 #[tokio::test]
 async fn all_name_servers_get_the_same_zone() {
-    let (_place, places) = two();
-    let provider = provider(1, &texts(&places));
+    let (_root, dirs) = server_dirs();
+    let provider = provider(1, &as_endpoints(&dirs));
     let (www, api) = (
         record("www.example.test", "example.test", 30, &[1, 2]),
         record("api.example.test", "example.test", 30, &[1]),
     );
     for resource in [&www, &api] {
-        let made = provider.call(&call(Verb::Create, resource, true)).await;
-        assert!(matches!(made, Ok(Reply::Exists(_))), "{made:?}");
+        let created = provider.call(&call(Verb::Create, resource, true)).await;
+        assert!(matches!(created, Ok(Reply::Exists(_))), "{created:?}");
     }
-    let (file, zones) = read(&places[0]);
-    assert_eq!(file, read(&places[1]).0);
+    let (file, zones) = read(&dirs[0]);
+    assert_eq!(file, read(&dirs[1]).0);
     assert_eq!(file.peers.len(), 2);
     let servers = ["ns1.example.test", "ns2.example.test"];
     assert_eq!(file.zones[0].name_servers, servers);
@@ -90,75 +89,75 @@ async fn all_name_servers_get_the_same_zone() {
         let name = config::parse_fqdn(name).unwrap();
         assert!(zone.nodes.contains_key(&(&name).into()), "{name} is found");
     }
-    let as_made = seen(&provider, &www).await.unwrap().fingerprint;
+    let as_made = observe(&provider, &www).await.unwrap().fingerprint;
     assert_ne!(as_made, 0);
     // The order of records does not change the serial.
     let mut file = file;
     file.zones[0].records.reverse();
     let text = serde_json::to_vec(&file).unwrap();
-    fs::write(places[1].join("zones.json"), text).unwrap();
-    assert_eq!(serial(&places[0]), serial(&places[1]));
-    // Another list of name servers is a difference; an update writes it everywhere.
-    let alone = self::provider(1, &texts(&places)[..1]);
-    assert_eq!(seen(&alone, &www).await.unwrap().fingerprint, 0);
+    fs::write(dirs[1].join("zones.json"), text).unwrap();
+    assert_eq!(serial(&dirs[0]), serial(&dirs[1]));
+    // A different list of name servers counts as drift, and an update writes the new list to every server.
+    let alone = self::provider(1, &as_endpoints(&dirs)[..1]);
+    assert_eq!(observe(&alone, &www).await.unwrap().fingerprint, 0);
     let updated = alone.call(&call(Verb::Update, &www, true)).await;
     assert_eq!(updated, Ok(Reply::Done));
-    let api = seen(&alone, &api).await.unwrap();
+    let api = observe(&alone, &api).await.unwrap();
     assert_ne!(api.fingerprint, 0, "it is in the same zone");
-    let records = &read(&places[0]).0.zones[0].records;
+    let records = &read(&dirs[0]).0.zones[0].records;
     assert_eq!(records.len(), 3, "ns2 is gone: {records:?}");
 }
 
 #[tokio::test]
 async fn returning_name_server_is_brought_up_to_date() {
-    let (_place, places) = two();
-    let [one, two] = texts(&places);
+    let (_root, dirs) = server_dirs();
+    let [one, two] = as_endpoints(&dirs);
     let www = record("www.example.test", "example.test", 30, &[1, 2]);
-    // The zone already has a mail server, at the first name server only.
+    // The zone already has an MX record, but only on the first name server.
     let mail = r#"{"zones": [{"zone": "example.test", "records":
         [{"name": "@", "type": "MX", "values": ["10 mail.example.net"]}]}]}"#;
-    fs::write(places[0].join("zones.json"), mail).unwrap();
-    let away = provider(1, &[one, NOWHERE]);
-    let made = away.call(&call(Verb::Create, &www, true)).await;
-    assert!(matches!(made, Ok(Reply::Exists(_))), "{made:?}");
-    assert_ne!(seen(&away, &www).await.unwrap().fingerprint, 0);
+    fs::write(dirs[0].join("zones.json"), mail).unwrap();
+    let away = provider(1, &[one, UNREACHABLE]);
+    let created = away.call(&call(Verb::Create, &www, true)).await;
+    assert!(matches!(created, Ok(Reply::Exists(_))), "{created:?}");
+    assert_ne!(observe(&away, &www).await.unwrap().fingerprint, 0);
     let back = provider(1, &[one, two]);
-    assert_eq!(seen(&back, &www).await.unwrap().fingerprint, 0);
+    assert_eq!(observe(&back, &www).await.unwrap().fingerprint, 0);
     let updated = back.call(&call(Verb::Update, &www, true)).await;
     assert_eq!(updated, Ok(Reply::Done));
-    assert_ne!(seen(&back, &www).await.unwrap().fingerprint, 0);
+    assert_ne!(observe(&back, &www).await.unwrap().fingerprint, 0);
     assert_eq!(
-        read(&places[0]).0,
-        read(&places[1]).0,
+        read(&dirs[0]).0,
+        read(&dirs[1]).0,
         "including the mail server"
     );
-    // A record set that was deleted meanwhile is found at the returning server.
+    // A record set that was deleted during the outage is still found on the server that returns.
     let deleted = away.call(&call(Verb::Delete, &www, false)).await;
     assert_eq!(deleted, Ok(Reply::Done));
-    assert_eq!(seen(&away, &www).await, None);
-    assert_eq!(seen(&back, &www).await.unwrap().fingerprint, 0);
+    assert_eq!(observe(&away, &www).await, None);
+    assert_eq!(observe(&back, &www).await.unwrap().fingerprint, 0);
     back.call(&call(Verb::Delete, &www, false)).await.unwrap();
-    assert_eq!(seen(&back, &www).await, None);
+    assert_eq!(observe(&back, &www).await, None);
 }
 
 #[tokio::test]
 async fn unwritable_name_server_is_reported_and_others_are_written() {
-    let (_place, places) = two();
-    fs::remove_dir(&places[1]).unwrap();
-    let provider = provider(1, &texts(&places));
+    let (_root, dirs) = server_dirs();
+    fs::remove_dir(&dirs[1]).unwrap();
+    let provider = provider(1, &as_endpoints(&dirs));
     let www = record("www.example.test", "example.test", 30, &[1, 2]);
     let problems = provider.preflight(&[Arc::clone(&www)]).await.problems;
     assert!(problems[0].what.contains("two"), "{problems:?}");
-    let made = provider.call(&call(Verb::Create, &www, true)).await;
-    assert_eq!(made.unwrap_err().class, ErrorClass::Invalid);
-    assert_eq!(read(&places[0]).1.watches.len(), 2);
-    let seen = seen(&provider, &www).await.unwrap();
+    let created = provider.call(&call(Verb::Create, &www, true)).await;
+    assert_eq!(created.unwrap_err().class, ErrorClass::Invalid);
+    assert_eq!(read(&dirs[0]).1.watches.len(), 2);
+    let seen = observe(&provider, &www).await.unwrap();
     assert_eq!(seen.fingerprint, 0, "the next plan tries it again");
 }
 
 #[tokio::test]
 async fn no_reachable_name_server_is_an_error() {
-    let provider = provider(1, &[NOWHERE]);
+    let provider = provider(1, &[UNREACHABLE]);
     let www = record("www.example.test", "example.test", 30, &[1]);
     for verb in [Verb::List, Verb::Create, Verb::Delete] {
         let error = provider.call(&call(verb, &www, true)).await.unwrap_err();

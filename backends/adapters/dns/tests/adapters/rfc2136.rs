@@ -1,7 +1,7 @@
 //! The `rfc2136` provider with BIND and Knot.
 
-use super::daemon::{Daemon, KEY, UNKNOWN, WRONG, bind, knot};
-use super::{TAKEN_FIX, advises, call, creates, record, sample, site};
+use super::daemon::{Daemon, KEY, UNKNOWN_KEY, WRONG_KEY, bind, knot};
+use super::{TAKEN_FIX, assert_advice, assert_creates, call, record, sample, site};
 use quorate_adapter_contract::ProviderAdapter as _;
 use quorate_dns::rfc2136::Rfc2136;
 use quorate_model::call::{ErrorClass, Reply, Verb};
@@ -13,10 +13,10 @@ fn provider(server: &Daemon, uid: u64, key: Option<&str>) -> Rfc2136 {
     Rfc2136::new(site, &["example.test".to_owned()]).unwrap()
 }
 
-/// Every name server that is installed.
+/// Starts every name server that is installed.
 fn servers() -> Vec<(&'static str, Daemon)> {
     let all = [("bind9", bind()), ("knot", knot())];
-    let there = |(name, server): (&'static str, Option<Daemon>)| {
+    let if_installed = |(name, server): (&'static str, Option<Daemon>)| {
         if server.is_none() {
             quorate_testing::skip(format_args!(
                 "{name} is not installed: apt-get install {name}"
@@ -24,7 +24,7 @@ fn servers() -> Vec<(&'static str, Daemon)> {
         }
         Some((name, server?))
     };
-    all.into_iter().filter_map(there).collect()
+    all.into_iter().filter_map(if_installed).collect()
 }
 
 #[tokio::test]
@@ -44,7 +44,7 @@ async fn rfc2136_passes_provider_conformance() {
 async fn wrong_keys_are_auth_errors() {
     for (name, server) in servers() {
         let resource = record("www.example.test", "example.test", 30, &[1]);
-        for key in [Some(WRONG), Some(UNKNOWN), None] {
+        for key in [Some(WRONG_KEY), Some(UNKNOWN_KEY), None] {
             let provider = provider(&server, 1, key);
             let error = provider
                 .call(&call(Verb::Create, &resource, true))
@@ -58,19 +58,19 @@ async fn wrong_keys_are_auth_errors() {
         assert_eq!(seen, Ok(Reply::Absent), "{name}");
         let elsewhere = record("www.other.test", "other.test", 30, &[1]);
         let provider = provider(&server, 1, Some(KEY));
-        let made = provider.call(&call(Verb::Create, &elsewhere, true)).await;
+        let created = provider.call(&call(Verb::Create, &elsewhere, true)).await;
         assert_eq!(
-            made.unwrap_err().class,
+            created.unwrap_err().class,
             ErrorClass::Auth,
             "{name}: no such zone"
         );
-        advises(
-            &self::provider(&server, 1, Some(WRONG)),
+        assert_advice(
+            &self::provider(&server, 1, Some(WRONG_KEY)),
             &resource,
             "the key may update the zone",
         )
         .await;
-        creates(&provider, &resource).await;
+        assert_creates(&provider, &resource).await;
     }
 }
 
@@ -80,10 +80,13 @@ async fn names_in_former_zones_are_listed() {
     for (name, server) in servers() {
         let resource = record("www.example.test", "example.test", 30, &[1]);
         let before = provider(&server, 1, Some(KEY));
-        let made = before.call(&call(Verb::Create, &resource, true)).await;
-        assert!(matches!(made, Ok(Reply::Exists(_))), "{name}: {made:?}");
+        let created = before.call(&call(Verb::Create, &resource, true)).await;
+        assert!(
+            matches!(created, Ok(Reply::Exists(_))),
+            "{name}: {created:?}"
+        );
 
-        // The manifest has no name here any more, and `gone.test` has left the server.
+        // The manifest no longer has records at this provider, and `gone.test` was removed from the server.
         let site = site("rfc2136", 1, &server.address.to_string(), Some(KEY));
         let former = ["example.test", "gone.test"].map(str::to_owned);
         let after = Rfc2136::new(site, &[]).unwrap().with_former_zones(&former);
@@ -110,7 +113,7 @@ async fn records_of_others_are_kept() {
             .await
             .unwrap_err();
         assert_eq!(error.class, ErrorClass::Exists, "{name}: {error}");
-        advises(&provider, &taken, TAKEN_FIX).await;
+        assert_advice(&provider, &taken, TAKEN_FIX).await;
         let deleted = provider.call(&call(Verb::Delete, &taken, true)).await;
         assert_eq!(deleted, Ok(Reply::Done), "{name}: we own nothing there");
         assert_eq!(
@@ -118,13 +121,13 @@ async fn records_of_others_are_kept() {
             ["198.51.100.1"],
             "{name}"
         );
-        creates(
+        assert_creates(
             &provider,
             &record("free.example.test", "example.test", 30, &[1]),
         )
         .await;
         nsupdate(&server, "update delete taken.example.test");
-        creates(&provider, &taken).await;
+        assert_creates(&provider, &taken).await;
     }
 }
 
@@ -134,8 +137,11 @@ async fn changes_of_others_are_observed_and_deleted() {
     for (name, server) in servers() {
         let provider = provider(&server, 1, Some(KEY));
         let resource = record("www.example.test", "example.test", 30, &[1, 2]);
-        let made = provider.call(&call(Verb::Create, &resource, true)).await;
-        assert!(matches!(made, Ok(Reply::Exists(_))), "{name}: {made:?}");
+        let created = provider.call(&call(Verb::Create, &resource, true)).await;
+        assert!(
+            matches!(created, Ok(Reply::Exists(_))),
+            "{name}: {created:?}"
+        );
         assert_eq!(
             dig(&server, "www.example.test"),
             ["192.0.2.1", "192.0.2.2"],
@@ -154,7 +160,7 @@ async fn changes_of_others_are_observed_and_deleted() {
             ["192.0.2.1", "192.0.2.2"],
             "{name}"
         );
-        // Without a spec, as for a record set that no manifest has any more.
+        // Delete without a spec, as for a record set that is no longer in any manifest.
         let deleted = provider.call(&call(Verb::Delete, &resource, false)).await;
         assert_eq!(deleted, Ok(Reply::Done), "{name}");
         assert!(dig(&server, "www.example.test").is_empty(), "{name}");
@@ -178,10 +184,10 @@ fn advice_shows_valid_settings() {
     let open = |[endpoint, key, zone]: [&str; 3]| {
         Rfc2136::new(site("rfc2136", 1, endpoint, Some(key)), &[zone.to_owned()]).map(drop)
     };
-    for (index, mistake) in ["", "c2VjcmV0", "a..b"].into_iter().enumerate() {
+    for (index, invalid) in ["", "c2VjcmV0", "a..b"].into_iter().enumerate() {
         let mut settings = ["127.0.0.1", KEY, "example.test"];
-        settings[index] = mistake;
-        let fix = open(settings).unwrap_err().fix.replace("SECRET", mistake);
+        settings[index] = invalid;
+        let fix = open(settings).unwrap_err().fix.replace("SECRET", invalid);
         settings[index] = fix
             .split('`')
             .nth(1)
@@ -193,7 +199,7 @@ fn advice_shows_valid_settings() {
 
 fn dig(server: &Daemon, name: &str) -> Vec<String> {
     let (host, port) = (server.address.ip(), server.address.port().to_string());
-    let said = Command::new("dig")
+    let output = Command::new("dig")
         .args([
             &format!("@{host}"),
             "-p",
@@ -205,7 +211,7 @@ fn dig(server: &Daemon, name: &str) -> Vec<String> {
         ])
         .output()
         .expect("dig is there: apt-get install bind9-dnsutils");
-    let text = String::from_utf8(said.stdout).unwrap();
+    let text = String::from_utf8(output.stdout).unwrap();
     let mut lines: Vec<_> = text.lines().map(str::to_owned).collect();
     lines.sort();
     lines

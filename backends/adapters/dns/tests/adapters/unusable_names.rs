@@ -1,24 +1,24 @@
-//! Follows the advice on names that a provider cannot have.
+//! Checks that following the advice for an unusable host name solves the problem.
 
 use super::vendor::ZONE;
-use super::{advises, creates, record};
+use super::{assert_advice, assert_creates, record};
 use quorate_adapter_contract::ProviderAdapter;
 
-async fn follow(adapter: &dyn ProviderAdapter, wrong: &str, advice: &str, right: &str) {
+async fn follow_advice(adapter: &dyn ProviderAdapter, wrong: &str, advice: &str, right: &str) {
     let named = |hostname: &str| record(&format!("{hostname}.{ZONE}"), ZONE, 60, &[1]);
-    advises(adapter, &named(wrong), advice).await;
-    creates(adapter, &named(right)).await;
+    assert_advice(adapter, &named(wrong), advice).await;
+    assert_creates(adapter, &named(right)).await;
 }
 
 pub(crate) async fn invalid_and_reserved(adapter: &dyn ProviderAdapter) {
-    advises(
+    assert_advice(
         adapter,
         &record("www.a..b", "a..b", 60, &[1]),
         "write the zone like",
     )
     .await;
-    follow(adapter, &"a".repeat(64), "such as `www`", "www").await;
-    follow(
+    follow_advice(adapter, &"a".repeat(64), "such as `www`", "www").await;
+    follow_advice(
         adapter,
         "_quorate-a",
         "does not begin with `_quorate`",
@@ -28,12 +28,12 @@ pub(crate) async fn invalid_and_reserved(adapter: &dyn ProviderAdapter) {
 }
 
 pub(crate) async fn wildcard(adapter: &dyn ProviderAdapter) {
-    follow(adapter, "*.apps", "list each hostname", "shop.apps").await;
+    follow_advice(adapter, "*.apps", "list each hostname", "shop.apps").await;
 }
 
-/// The name has 248 characters, which leaves no room for that of its ownership record.
+/// The name has 248 characters, so the name of its ownership record would be too long.
 pub(crate) async fn too_long(adapter: &dyn ProviderAdapter) {
     let label = "a".repeat(58);
     let long = [label.as_str(); 4].join(".");
-    follow(adapter, &long, "choose a shorter hostname", &label).await;
+    follow_advice(adapter, &long, "choose a shorter hostname", &label).await;
 }

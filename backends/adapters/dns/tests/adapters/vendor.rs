@@ -1,5 +1,5 @@
-//! What the tests of all vendors share: a model of the API behind a server on loopback, and the
-//! conformance suite in front of it.
+//! Shared test setup for all vendors: a model of the API behind a server on loopback, and the conformance suite that
+//! runs against it.
 
 use super::{call, owner, record, sample, site};
 use quorate_adapter_contract::{PreflightProblem, ProviderAdapter as _, ProviderInstance};
@@ -18,10 +18,10 @@ pub(crate) const TOKEN: &str = "t0ken-of-the-account";
 
 /// A model of a vendor's API.
 pub(crate) trait VendorModel: Send + 'static {
-    /// Answers a request that has the right token.
-    fn answer(&mut self, request: &ReceivedRequest) -> FakeReaction;
+    /// Responds to a request that has the correct token.
+    fn respond(&mut self, request: &ReceivedRequest) -> FakeReaction;
 
-    /// All records that it has.
+    /// Returns all stored records.
     fn records(&self) -> Vec<Value>;
 }
 
@@ -31,7 +31,7 @@ pub(crate) struct Vendor<M> {
     pub(crate) model: Arc<Mutex<M>>,
 }
 
-/// How a vendor's client is made.
+/// The constructor of a vendor's client.
 pub(crate) type OpenApi<A> = fn(&ProviderInstance, Option<String>) -> Result<A, PreflightProblem>;
 
 impl<M: VendorModel> Vendor<M> {
@@ -43,7 +43,7 @@ impl<M: VendorModel> Vendor<M> {
             if sent.is_none_or(|sent| *sent != format!("Bearer {TOKEN}")) {
                 return FakeReaction::json(401, &Value::Null);
             }
-            shared.lock().unwrap().answer(request)
+            shared.lock().unwrap().respond(request)
         });
         Self {
             server: server.await,
@@ -55,37 +55,36 @@ impl<M: VendorModel> Vendor<M> {
         self.adapter_with(uid, open, &[])
     }
 
-    /// `new` are the zones that may be created.
     pub(crate) fn adapter_with<A: HostedZoneApi>(
         &self,
         uid: u64,
         open: OpenApi<A>,
-        new: &[String],
+        creatable_zones: &[String],
     ) -> HostedAdapter<A> {
         let url = self.server.url();
         let site = site("cloudflare", uid, &url, Some(TOKEN));
         let api = open(&site, Some(url)).unwrap();
         let zones = ClusterZones::new(&[ZONE.to_owned()], &["gone.test".to_owned()]);
-        HostedAdapter::new(api, owner(uid), zones.unwrap().with_new(new))
+        HostedAdapter::new(api, owner(uid), zones.unwrap().with_new(creatable_zones))
     }
 
-    /// Runs the conformance suite. It leaves the account as it was.
-    pub(crate) async fn conforms<A: HostedZoneApi>(&self, open: OpenApi<A>) {
+    /// Runs the conformance suite, and asserts that it leaves the account unchanged.
+    pub(crate) async fn run_conformance<A: HostedZoneApi>(&self, open: OpenApi<A>) {
         let before = self.model.lock().unwrap().records();
         let other = self.adapter(2, open);
         let secrets = vec![TOKEN.to_owned()];
-        let broken = conform(&self.adapter(1, open), sample(&other, secrets)).await;
-        assert_eq!(broken, Vec::<String>::new());
+        let failures = conform(&self.adapter(1, open), sample(&other, secrets)).await;
+        assert_eq!(failures, Vec::<String>::new());
         assert_eq!(self.model.lock().unwrap().records(), before);
     }
 
-    /// Creates a name in a zone that the provider does not have yet.
-    pub(crate) async fn creates_a_zone<A: HostedZoneApi>(&self, open: OpenApi<A>) {
+    /// Creates a record set in a zone that does not exist at the provider yet.
+    pub(crate) async fn assert_creates_zone<A: HostedZoneApi>(&self, open: OpenApi<A>) {
         let resource = record("www.example.test", ZONE, 60, &[1]);
         let create = call(Verb::Create, &resource, true);
         let refused = self.adapter(1, open).call(&create).await.unwrap_err();
         assert_eq!(refused.class, ErrorClass::Invalid, "{refused}");
-        crate::advises(&self.adapter(1, open), &resource, "set `createZone`").await;
+        crate::assert_advice(&self.adapter(1, open), &resource, "set `createZone`").await;
         let adapter = self.adapter_with(1, open, &[ZONE.to_owned()]);
         assert_eq!(adapter.preflight(&[resource]).await.problems, []);
         let made = adapter.call(&create).await;
@@ -93,7 +92,7 @@ impl<M: VendorModel> Vendor<M> {
     }
 }
 
-/// The part of a list that a page shows, the page's number, and how many there are.
+/// Returns the items of the requested page, its number, and the number of pages.
 pub(crate) fn page<'a>(all: &'a [Value], request: &ReceivedRequest) -> (&'a [Value], usize, usize) {
     const PER_PAGE: usize = 3;
     let number = request.query.get("page");

@@ -1,18 +1,18 @@
-//! Certificates as `kubeadm` writes them, and what time makes of them.
+//! Tests of how certificates written by `kubeadm` age.
 
 use super::*;
 use crate::x509::tests::certificate;
 use std::time::Duration;
 
 const JANUARY_2026: u64 = 1_767_225_600;
-/// Days of 2028 and 2029 in seconds since the Unix epoch.
+/// Dates in 2028 and 2029, in seconds since the Unix epoch.
 const JANUARY: u64 = 1_830_297_600;
 const FEBRUARY: u64 = 1_832_976_000;
 const END_OF_AUGUST: u64 = 1_851_292_800;
 const SEPTEMBER: u64 = 1_851_465_600;
 const NEXT_JANUARY: u64 = 1_861_920_000;
 
-/// A certificate that was renewed in January 2028 for a year, by an authority from 2026.
+/// A certificate that was renewed in January 2028 for a year, by a CA from 2026.
 fn probe() -> String {
     let der = STANDARD.encode(certificate(JANUARY_2026, NEXT_JANUARY));
     let (first, rest) = der.split_at(64);
@@ -46,7 +46,7 @@ fn renewed_certificate_is_due_after_two_thirds_of_its_own_life() {
 }
 
 #[test]
-fn first_certificate_to_end_counts() {
+fn first_certificate_to_expire_counts() {
     let der = STANDARD.encode(certificate(JANUARY_2026, 1_851_379_200));
     let more = format!("certificate /etc/kubernetes/pki/etcd/peer.crt {der}\n");
     for probe in [probe() + &more, more.clone() + &probe()] {

@@ -1,4 +1,4 @@
-//! Which machines have a program, and where the next machine gets it from. Does not run any job.
+//! Tracks which machines have a program, and chooses the source for the next machine. Does not run any job.
 
 use crate::destination::SshDestination;
 use crate::host_keys::HostKeyStore;
@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// After so many failed copies, a machine gets its own upload.
+/// After this many failed copies, the program is uploaded directly to the machine.
 const COPY_ATTEMPTS: usize = 3;
 
 /// The programs on all machines, by the paths of their archives.
@@ -21,18 +21,18 @@ pub(crate) struct ProgramSources {
 
 struct StoredPrograms {
     destination: SshDestination,
-    /// A machine that was deleted or replaced no longer has this pinned key, and its address may be somebody else's.
+    /// The pinned host key. A deleted or replaced machine no longer has it, and its address may have been reassigned.
     host_key: Option<String>,
     complete: BTreeSet<String>,
-    /// Uploads that have begun.
+    /// Uploads that have started but not finished.
     partial: BTreeSet<String>,
     /// The sources from which this machine could not copy.
     failed_sources: Vec<ResourceId>,
     is_reserved: bool,
 }
 
-/// What a machine that needs a program does next.
-pub(super) enum DeliveryTurn<'a> {
+/// The next action for a machine that needs a program.
+pub(super) enum DeliveryAction<'a> {
     Done,
     Wait,
     UploadTo(Reservation<'a>),
@@ -69,14 +69,14 @@ impl ProgramSources {
 
     fn update<R, T>(
         &self,
-        at: &RemoteMachine<'_, R>,
+        remote: &RemoteMachine<'_, R>,
         change: impl FnOnce(&mut StoredPrograms) -> T,
     ) -> T {
         let mut machines = self.lock();
-        let stored = machines.entry(at.machine.clone());
+        let stored = machines.entry(remote.machine.clone());
         change(stored.or_insert_with(|| StoredPrograms {
-            destination: at.destination.clone(),
-            host_key: self.host_keys.get(&at.machine),
+            destination: remote.destination.clone(),
+            host_key: self.host_keys.get(&remote.machine),
             complete: BTreeSet::new(),
             partial: BTreeSet::new(),
             failed_sources: Vec::new(),
@@ -89,31 +89,31 @@ impl ProgramSources {
     }
 
     /// Records the archives that `scripts/probe.sh` has listed.
-    pub(crate) fn observe<R>(&self, at: &RemoteMachine<'_, R>, probe: &str) {
+    pub(crate) fn observe<R>(&self, remote: &RemoteMachine<'_, R>, probe: &str) {
         for file in probe.lines().filter_map(|it| it.strip_prefix("archive ")) {
             // See `scripts/receive.sh`.
             let upload = file
                 .strip_suffix(".part")
                 .and_then(|it| it.rsplit_once('.'));
-            self.update(at, |stored| match upload {
+            self.update(remote, |stored| match upload {
                 Some((path, _checksum)) => stored.partial.insert(path.to_owned()),
                 None => stored.complete.insert(file.to_owned()),
             });
         }
     }
 
-    /// Records that a machine lacks a program, and returns [`Self::progress`].
-    pub(super) fn request<R>(&self, at: &RemoteMachine<'_, R>, path: &str) -> u64 {
+    /// Records that a program is missing on a machine, and returns [`Self::progress`].
+    pub(super) fn request<R>(&self, remote: &RemoteMachine<'_, R>, path: &str) -> u64 {
         self.lock().retain(|machine, stored| {
             stored.host_key == self.host_keys.get(machine)
-                && (*machine != at.machine || stored.destination == at.destination)
+                && (*machine != remote.machine || stored.destination == remote.destination)
         });
-        self.update(at, |stored| stored.complete.remove(path));
+        self.update(remote, |stored| stored.complete.remove(path));
         self.progress()
     }
 
-    pub(super) fn add<R>(&self, at: &RemoteMachine<'_, R>, path: &str) {
-        self.update(at, |stored| {
+    pub(super) fn add<R>(&self, remote: &RemoteMachine<'_, R>, path: &str) {
+        self.update(remote, |stored| {
             stored.partial.remove(path);
             stored.complete.insert(path.to_owned());
             stored.failed_sources.clear();
@@ -121,9 +121,13 @@ impl ProgramSources {
         self.note_progress();
     }
 
-    /// Returns whether that was the machine's last attempt.
-    pub(super) fn copy_failed<R>(&self, at: &RemoteMachine<'_, R>, source: &ResourceId) -> bool {
-        self.update(at, |stored| {
+    /// Records a failed copy, and returns whether it was the machine's last attempt.
+    pub(super) fn copy_failed<R>(
+        &self,
+        remote: &RemoteMachine<'_, R>,
+        source: &ResourceId,
+    ) -> bool {
+        self.update(remote, |stored| {
             stored.failed_sources.push(source.clone());
             stored.failed_sources.len() == COPY_ATTEMPTS
         })
@@ -137,33 +141,40 @@ impl ProgramSources {
         self.progress.load(Relaxed)
     }
 
-    pub(super) fn next_turn<R>(&self, at: &RemoteMachine<'_, R>, path: &str) -> DeliveryTurn<'_> {
-        let (is_done, failed) = self.update(at, |it| {
+    pub(super) fn next_action<R>(
+        &self,
+        remote: &RemoteMachine<'_, R>,
+        path: &str,
+    ) -> DeliveryAction<'_> {
+        let (is_done, failed) = self.update(remote, |it| {
             (it.complete.contains(path), it.failed_sources.clone())
         });
         if is_done {
-            return DeliveryTurn::Done;
+            return DeliveryAction::Done;
         }
         let mut machines = self.lock();
         let may_copy = failed.len() < COPY_ATTEMPTS;
         let holders = machines
             .iter()
             .filter(|(_, it)| may_copy && it.complete.contains(path));
-        // A source in the same node pool is near, and costs no egress.
+        // A source in the same node pool is close, and causes no egress costs.
         let source = holders.min_by_key(|(id, it)| {
             (
                 failed.contains(id),
                 it.is_reserved,
-                id.pool() != at.machine.pool(),
+                id.pool() != remote.machine.pool(),
             )
         });
-        let begun = machines
+        let partial_upload = machines
             .iter()
             .find(|(_, it)| may_copy && it.partial.contains(path));
         let is_copy = source.is_some();
-        let machine = source.or(begun).map_or(&at.machine, |(id, _)| id).clone();
+        let machine = source
+            .or(partial_upload)
+            .map_or(&remote.machine, |(id, _)| id)
+            .clone();
         let Some(stored) = machines.get_mut(&machine).filter(|it| !it.is_reserved) else {
-            return DeliveryTurn::Wait;
+            return DeliveryAction::Wait;
         };
         stored.is_reserved = true;
         let reservation = Reservation {
@@ -172,9 +183,9 @@ impl ProgramSources {
             destination: stored.destination.clone(),
         };
         if is_copy {
-            return DeliveryTurn::CopyFrom(reservation);
+            return DeliveryAction::CopyFrom(reservation);
         }
         stored.partial.insert(path.to_owned());
-        DeliveryTurn::UploadTo(reservation)
+        DeliveryAction::UploadTo(reservation)
     }
 }

@@ -1,4 +1,4 @@
-//! The configuration of the proxy on every node that leads to the API servers, and the names of these.
+//! The configuration of each node's proxy to the API servers, and their entries in `/etc/hosts`.
 
 use super::{
     BackendKind, READINESS_PORT, READYZ_PATH, backend_checks, common_config, prefer_ready,
@@ -13,26 +13,25 @@ use std::net::IpAddr;
 /// TCP port of API servers.
 const API_PORT: u16 = 6443;
 
-/// Time between a node's checks whether API servers on other machines are alive. It is long because
-/// there may be a thousand nodes. A failed connection triggers a check at once.
+/// Time between a node's liveness checks of the API servers on other machines. It is long because there may be a
+/// thousand nodes. A failed connection triggers a check at once.
 const REMOTE_INTERVAL: Span = Span::from_secs(5);
 
-/// The same for their readiness, which a failed connection does not reveal.
+/// Time between readiness checks of those API servers. A failed connection does not reveal readiness.
 const REMOTE_READY_INTERVAL: Span = Span::from_secs(1);
 
-/// Where the member of etcd on a control plane says whether it can read. kubeadm's configuration
-/// has the same address.
+/// The health endpoint of the local etcd member, which reports whether it can read. kubeadm's configuration has the
+/// same address.
 const ETCD_HEALTH: &str = "addr 127.0.0.1 port 2381";
 
-/// With a full database, all members still read and delete.
+/// Ignores the `NOSPACE` alarm, because with a full database all members can still read and delete.
 const ETCD_HEALTH_PATH: &str = "/health?exclude=NOSPACE&serializable=false";
 
-/// The configuration of a node's proxy to the API servers. A server on the node itself is
-/// preferred: a kubelet must not be newer than its API server, and during an upgrade only that one
-/// is certainly new enough. Other nodes pick a random server: each kubelet has one connection, and
-/// round robin would lead all of them to the first server.
+/// The configuration of a node's proxy to the API servers. A server on the node itself is preferred: a kubelet must not
+/// be newer than its API server, and during an upgrade only the local server is certain to be new enough. Other nodes
+/// pick a random server: each kubelet has one connection, and round robin would send all of them to the first server.
 ///
-/// It listens on IPv4 loopback only, because certificates are valid for that.
+/// The proxy listens only on the IPv4 loopback address, because the certificates are valid for that address.
 #[must_use]
 pub(crate) fn api_proxy(machine: &ResourceId, port: u16, servers: &[ProxyBackend]) -> String {
     let mut text = common_config("api-proxy", 4_000);
@@ -79,17 +78,17 @@ pub(crate) fn api_proxy(machine: &ResourceId, port: u16, servers: &[ProxyBackend
     text
 }
 
-/// A backend without connections, in which a control plane asks its member of etcd and then its API
-/// server. The server alone is not enough: it waits 2 s for etcd, and meanwhile answers other checks
-/// with its last result.
+/// Adds a backend without connections, in which a control plane node checks its etcd member and then its API server.
+/// Checking only the server is not enough: it waits 2 s for etcd, and meanwhile responds to other checks with its last
+/// result.
 ///
-/// The answer only steers new connections, whose clients verify the server themselves; nothing secret
-/// is sent. To verify it here, too, could lock a cluster out:
-/// - HAProxy does not start without its `ca-file`. `kubeadm reset` deletes that before an interrupted
-///   join is repeated, and the join needs this proxy.
-/// - A running HAProxy keeps the authority that it has read. While somebody replaces that, servers
-///   with new certificates would count as not ready. All clients would be led to those with old ones,
-///   and clients that know only the new authority refuse these.
+/// The result only steers new connections, whose clients verify the server themselves, and nothing secret is sent.
+/// Verifying the certificate here as well could lock a cluster out:
+/// - HAProxy does not start without its `ca-file`. `kubeadm reset` deletes that file before an interrupted join is
+///   repeated, and the join needs this proxy.
+/// - A running HAProxy keeps the CA that it read at startup. During a CA rotation, servers with new certificates would
+///   count as not ready. All clients would be sent to servers with old certificates, which clients that trust only the
+///   new CA reject.
 fn check_own_server(text: &mut String, own: &ProxyBackend) {
     text.push_str("\nbackend own\n");
     backend_checks(text, &BackendCheck::default(), BackendKind::Other, false);
@@ -119,10 +118,9 @@ frontend whole
     )
 }
 
-/// Lines for `/etc/hosts` with the addresses of the API servers for the API's name and for the
-/// `internal` one, which kubeadm wrote into files before the cluster had another name. The node's
-/// own server is the first; the order of the others differs from node to node. Empty if the name is
-/// an address.
+/// Returns `/etc/hosts` lines that map the API's `name` and the `internal` name to the API servers. kubeadm wrote the
+/// internal name into files before the cluster had another name. The node's own server comes first; the order of the
+/// others differs from node to node. Empty if `name` is an IP address.
 #[must_use]
 pub(crate) fn hosts_lines(
     machine: &ResourceId,
@@ -147,9 +145,9 @@ fn own_first<'a>(
     servers: &'a [ProxyBackend],
 ) -> impl Iterator<Item = &'a ProxyBackend> {
     let count = servers.len().max(1) as u64;
-    let begin =
+    let start =
         usize::try_from(machine.stable_hash() % count).expect("less than there are servers");
-    let (late, early) = servers.split_at(begin.min(servers.len()));
+    let (late, early) = servers.split_at(start.min(servers.len()));
     let is_own = |backend: &&ProxyBackend| backend.machine == *machine;
     let others = early.iter().chain(late).filter(move |b| !is_own(b));
     servers.iter().filter(is_own).chain(others)

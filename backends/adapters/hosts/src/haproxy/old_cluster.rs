@@ -13,7 +13,7 @@ use std::net::{IpAddr, SocketAddr};
 
 const SHARE_MAP: &str = "/etc/quorate/share.map";
 
-/// The number of addresses of one DNS name that are used.
+/// The maximum number of addresses that are used for one DNS name.
 const ADDRESSES_PER_NAME: u8 = 8;
 
 /// The minimum interval and timeouts for the old cluster. It is reached over the internet and may
@@ -44,25 +44,25 @@ pub(super) fn resolvers(text: &mut String, forwards: &[ForwardedPort]) {
 
 /// Ends a frontend with the rules that choose a cluster, and adds the old cluster's backends.
 pub(super) fn route(text: &mut String, name: &str, forward: &ForwardedPort, old: &OldCluster) {
-    let (role, port, target) = (&forward.role, forward.port, forward.target_port);
+    let (listener, port, target) = (&forward.listener, forward.port, forward.target_port);
     let old_port = old.port.unwrap_or(port);
-    let number = if forward.sticky {
+    let bucket = if forward.sticky {
         "src,crc32(1),mod(100)"
     } else {
         "rand(100)"
     };
     // If no server passes the HTTP check, the old cluster may still serve some requests.
-    let last = old.health_path.as_ref().map_or("old", |_| "old_tcp");
-    // A process that stops for a reload counts no servers, but still routes the connections that it has accepted.
+    let fallback = old.health_path.as_ref().map_or("old", |_| "old_tcp");
+    // A process that is stopping for a reload counts no servers, but still routes the connections it has accepted.
     *text += &format!(
-        "    # old-cluster {role} {name} {port} {target} {old_port}
+        "    # old-cluster {listener} {name} {port} {target} {old_port}
     tcp-request session set-var(sess.share) str(percent),map_str_int({SHARE_MAP},0)
     acl new_is_up nbsrv({name}) gt 0
-    acl in_share {number},sub(sess.share) -m int lt 0
+    acl in_share {bucket},sub(sess.share) -m int lt 0
     use_backend {name} if !{{ stopping }} new_is_up in_share || {{ stopping }} in_share
     use_backend {name}_old if {{ nbsrv({name}_old) gt 0 }}
     use_backend {name} if new_is_up {{ str(step),map_str_int({SHARE_MAP},0) -m int gt 0 }}
-    default_backend {name}_{last}
+    default_backend {name}_{fallback}
 "
     );
     backend_header(text, &format!("{name}_old"), forward.sticky);

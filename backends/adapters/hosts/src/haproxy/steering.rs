@@ -1,8 +1,8 @@
 //! The parts of a load balancer's configuration that prefer local backends and bypass avoided ones.
 //!
-//! A listener always has a backend with all servers, and can have two more. In `NAME_steered`, the failover agent
-//! sets the weights. In `NAME_local`, it does too, and the servers at other providers are backups. HAProxy keeps the
-//! last weights when the agent stops, so both are used only while the agent responds.
+//! A listener always has a backend with all servers, and can have two more. The failover agent sets the weights in both
+//! `NAME_steered` and `NAME_local`; in `NAME_local`, the servers at other providers are backups. HAProxy keeps the last
+//! weights when the agent stops, so both backends are used only while the agent responds.
 
 use super::{BackendKind, backend_checks, backend_header, backend_name, server_line, server_name};
 use quorate_model::dns_checks::{RANK_HEADER, RANK_IF_AVOIDED, RANK_PER_EMPTY_LISTENER, RANK_PORT};
@@ -10,8 +10,8 @@ use quorate_model::graph::FAILOVER_PORT;
 use quorate_model::resource::{ForwardedPort, ProxyBackend};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
-/// Where HAProxy asks the failover agent for weights. It sends a line with the mesh address of a backend, or `self`
-/// for the load balancer, and gets a line such as `100%`. The agent's webhook has the same port on 127.0.0.1.
+/// The address at which HAProxy queries the failover agent for weights. It sends a line with a backend's mesh address,
+/// or `self` for the load balancer, and gets a line such as `100%`. The agent's webhook has the same port on 127.0.0.1.
 pub const WEIGHTS_ADDRESS: SocketAddrV4 =
     SocketAddrV4::new(Ipv4Addr::new(127, 0, 0, 2), FAILOVER_PORT);
 
@@ -53,11 +53,11 @@ pub(super) fn publish_rank(text: &mut String, ports: &[ForwardedPort]) {
         &format!("{AGENT_RESPONDS} {{ nbsrv(self) eq 0 }}"),
     );
     for port in ports.iter().filter(|it| it.counts_for_rank()) {
-        // A process that stops for a reload counts no servers.
+        // A process that is stopping for a reload counts no servers.
         let is_empty = format!("!{{ stopping }} {{ nbsrv({}) eq 0 }}", backend_name(port));
         rules += &add(RANK_PER_EMPTY_LISTENER, &is_empty);
     }
-    let agent = ask_agent("self");
+    let agent = agent_check_options("self");
     *text += &format!(
         "
 backend self
@@ -104,7 +104,7 @@ pub(super) fn route(text: &mut String, port: &ForwardedPort) {
 /// Adds the backends that [`route`] refers to.
 pub(super) fn backends(text: &mut String, port: &ForwardedPort, kind: BackendKind) {
     let name = backend_name(port);
-    let begin = |text: &mut String, suffix: &str| {
+    let start_backend = |text: &mut String, suffix: &str| {
         backend_header(text, &format!("{name}_{suffix}"), port.sticky);
         backend_checks(text, &port.check, kind, port.proxy_protocol);
         text.push_str("    option allbackups\n");
@@ -115,7 +115,7 @@ pub(super) fn backends(text: &mut String, port: &ForwardedPort, kind: BackendKin
     };
     let is_last_resort = |server: &ProxyBackend| port.avoided.contains(&server.address);
     if port.steering.follows_agent {
-        begin(text, "steered");
+        start_backend(text, "steered");
         for server in &port.backends {
             weighted_server(text, port, server, tracking(server, is_last_resort(server)));
         }
@@ -123,7 +123,7 @@ pub(super) fn backends(text: &mut String, port: &ForwardedPort, kind: BackendKin
     let Some(local) = port.local_backends() else {
         return;
     };
-    begin(text, "local");
+    start_backend(text, "local");
     // A retry reaches a backup only after all local servers are down, so one failed connection marks a server down.
     *text += &format!("    retries {}\n", local.addresses.len() + 3);
     for server in port.backends.iter().filter(|it| !is_last_resort(it)) {
@@ -143,14 +143,14 @@ fn weighted_server(
     mut options: String,
 ) {
     if port.steering.follows_agent {
-        // A larger weight can grow in steps, but it would change the hash of sticky sessions.
+        // A larger weight can be raised in steps, but it would change the hash of sticky sessions.
         options += if port.sticky { "" } else { " weight 10" };
-        options += &ask_agent(&server.address.to_string());
+        options += &agent_check_options(&server.address.to_string());
     }
     server_line(text, server, port.target_port, &options);
 }
 
-fn ask_agent(subject: &str) -> String {
+fn agent_check_options(subject: &str) -> String {
     let (address, port) = (WEIGHTS_ADDRESS.ip(), WEIGHTS_ADDRESS.port());
     format!(r#" agent-check agent-addr {address} agent-port {port} agent-send "{subject}\n""#)
 }

@@ -15,9 +15,9 @@ fn backends(count: u8) -> Vec<ProxyBackend> {
     (1..=count).map(backend).collect()
 }
 
-fn forward(role: &str, port: u16) -> ForwardedPort {
+fn forward(listener: &str, port: u16) -> ForwardedPort {
     ForwardedPort {
-        role: role.to_owned(),
+        listener: listener.to_owned(),
         api: false,
         port,
         target_port: port + 10_000,
@@ -62,8 +62,8 @@ fn section<'a>(text: &'a str, head: &str) -> Vec<&'a str> {
     own.map(str::trim).collect()
 }
 
-/// Whether HAProxy accepts a configuration; none if it is not installed.
-fn taken(text: &str) -> Option<Result<(), String>> {
+/// Validates a configuration with HAProxy. Returns `None` if HAProxy is not installed.
+fn validate(text: &str) -> Option<Result<(), String>> {
     let mut file = tempfile::NamedTempFile::new().unwrap();
     file.write_all(text.as_bytes()).unwrap();
     let mut command = Command::new("haproxy");
@@ -73,15 +73,16 @@ fn taken(text: &str) -> Option<Result<(), String>> {
         quorate_testing::skip("no haproxy here (apt install haproxy)");
         return None;
     };
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    Some(if output.status.success() && !said.contains("[WARNING]") {
-        Ok(())
-    } else {
-        Err(said)
-    })
+    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+    Some(
+        if output.status.success() && !stderr.contains("[WARNING]") {
+            Ok(())
+        } else {
+            Err(stderr)
+        },
+    )
 }
 
-/// A configuration of each form.
 fn every_config() -> [String; 5] {
     let node = ResourceId::new("shop/w/1");
     [
@@ -97,10 +98,10 @@ fn every_config() -> [String; 5] {
 #[ignore = "needs haproxy"]
 fn generated_config_is_valid_for_haproxy() {
     for text in every_config() {
-        if let Some(outcome) = taken(&text) {
+        if let Some(outcome) = validate(&text) {
             assert_eq!(outcome, Ok(()), "{text}");
             assert!(
-                taken(&text.replace("mode tcp", "mode odd"))
+                validate(&text.replace("mode tcp", "mode odd"))
                     .unwrap()
                     .is_err()
             );
@@ -108,8 +109,8 @@ fn generated_config_is_valid_for_haproxy() {
     }
 }
 
-/// HAProxy rejects two frontends or two backends of one name, and since 3.3 a frontend and a
-/// backend, too.
+/// HAProxy rejects two frontends or two backends with the same name. Since 3.3 it also rejects a frontend and a backend
+/// with the same name.
 #[test]
 fn frontends_and_backends_have_different_names() {
     for text in every_config() {
@@ -140,9 +141,10 @@ fn load_balancer_checks_readyz_of_api_servers() {
     );
     let whole = section(&text, "backend web-api-whole");
     assert!(whole.contains(&"option httpchk GET /readyz"), "{whole:?}");
-    let told = whole.iter().find(|line| line.starts_with("default-server"));
+    let defaults = whole.iter().find(|line| line.starts_with("default-server"));
     assert!(
-        told.is_some_and(|line| line.contains(" fall 1 rise 1 ") && line.ends_with(" port 7444"))
+        defaults
+            .is_some_and(|line| line.contains(" fall 1 rise 1 ") && line.ends_with(" port 7444"))
     );
     assert!(!text.contains("web-https-whole"), "{text}");
     assert_eq!(
@@ -165,7 +167,7 @@ fn load_balancer_checks_readyz_of_api_servers() {
 }
 
 #[test]
-fn load_balancer_options_apply_to_their_role_only() {
+fn load_balancer_options_apply_to_their_listener_only() {
     let text = load_balancer(&forwards());
     for (backend, proxy, sticky) in [
         ("backend web-api", false, false),
@@ -255,12 +257,12 @@ fn api_proxy_checks_the_local_api_server_and_publishes_readiness() {
         .filter_map(|line| line.strip_prefix("http-check connect "))
         .collect();
     assert_eq!(connects, ["addr 127.0.0.1 port 2381", "port 6443 ssl"]);
-    let told = section(&text, "frontend whole");
+    let frontend = section(&text, "frontend whole");
     assert!(
-        told.contains(&"bind 10.88.0.2:7444 transparent"),
-        "{told:?}"
+        frontend.contains(&"bind 10.88.0.2:7444 transparent"),
+        "{frontend:?}"
     );
-    assert!(told.contains(&"monitor fail unless { srv_is_up(own/shop-htz-cp-2) }"));
+    assert!(frontend.contains(&"monitor fail unless { srv_is_up(own/shop-htz-cp-2) }"));
 
     let elsewhere = api_proxy(&ResourceId::new("shop/w/1"), 7443, &servers);
     assert!(!elsewhere.contains("backend own") && !elsewhere.contains("monitor"));

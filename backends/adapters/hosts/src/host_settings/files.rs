@@ -13,8 +13,8 @@ use std::io::Read as _;
 use std::path::PathBuf;
 use std::{env, fs, io};
 
-/// Files are sent as a part of a script.
-const LARGEST_FILE: usize = 1 << 20;
+/// The size is limited because files are sent as part of a script.
+const MAX_FILE_BYTES: usize = 1 << 20;
 
 /// `scripts/registries.sh` copies the logins from this directory into containerd's configuration.
 const LOGINS: &str = "/var/lib/quorate/host-settings/logins";
@@ -36,11 +36,11 @@ pub enum ContentError {
     InCluster(String),
     /// A login is malformed.
     #[error("{0} does not have the form USERNAME:PASSWORD")]
-    NoLogin(String),
-    /// The password of backups is too short, or has several lines.
+    MalformedLogin(String),
+    /// The backup password is too short, or has several lines.
     #[error("{0} must be one line of at least 16 characters; `openssl rand -hex 32` prints one")]
     WeakPassword(String),
-    /// A CA file has other content.
+    /// A CA file contains no certificate, or contains a private key.
     #[error("{0} must contain certificates in PEM format, and no private key")]
     NoCertificates(String),
     /// The content is still encrypted, or is only a pointer.
@@ -59,7 +59,7 @@ enum ContentSource<'a> {
 
 /// A file on a machine.
 pub(super) struct ManagedFile<'a> {
-    /// The key of the setting that it belongs to.
+    /// The key of the setting that the file belongs to.
     pub(super) key: String,
     pub(super) path: String,
     pub(super) mode: &'a str,
@@ -67,12 +67,12 @@ pub(super) struct ManagedFile<'a> {
 }
 
 impl ManagedFile<'_> {
-    /// Whether the manifest alone determines its content.
+    /// Whether the manifest alone determines the file's content.
     pub(super) fn is_inline(&self) -> bool {
         matches!(self.source, ContentSource::Text(_))
     }
 
-    /// Reads its content anew, so that a service notices a rotated password.
+    /// Reads the content on every call, so that a long-running service notices a rotated password.
     pub(super) fn content(&self) -> Result<Vec<u8>, ContentError> {
         match &self.source {
             ContentSource::Text(text) => Ok(text.clone().into_bytes()),
@@ -83,7 +83,7 @@ impl ManagedFile<'_> {
                     None => Ok(bytes),
                 }
             }
-            // containerd accepts base64, which TOML need not escape.
+            // containerd accepts base64, which needs no escaping in TOML.
             ContentSource::Login(source) => Ok(STANDARD.encode(read_login(source)?).into_bytes()),
             ContentSource::EtcdPassword(source) => read_password(source).map(String::into_bytes),
             ContentSource::VolumesPassword(source) => {
@@ -157,7 +157,7 @@ fn registry_files(registry: &ImageRegistry) -> Vec<ManagedFile<'_>> {
         hosts.push_str(&format!("ca = \"{path}\"\n"));
         sources.push((path, ContentSource::Certificates(ca)));
     }
-    for (at, mirror) in registry.mirrors.iter().enumerate() {
+    for (index, mirror) in registry.mirrors.iter().enumerate() {
         let url = mirror.url.trim_end_matches('/');
         hosts.push_str(&format!("[host.\"{url}\"]\n"));
         hosts.push_str("capabilities = [\"pull\", \"resolve\"]\n");
@@ -166,7 +166,7 @@ fn registry_files(registry: &ImageRegistry) -> Vec<ManagedFile<'_>> {
             hosts.push_str("override_path = true\n");
         }
         if let Some(ca) = &mirror.ca {
-            let path = format!("{directory}/mirror-{at}.pem");
+            let path = format!("{directory}/mirror-{index}.pem");
             hosts.push_str(&format!("ca = \"{path}\"\n"));
             sources.push((path, ContentSource::Certificates(ca)));
         }
@@ -192,7 +192,7 @@ fn registry_files(registry: &ImageRegistry) -> Vec<ManagedFile<'_>> {
     files.collect()
 }
 
-/// Returns the name of a secret, and its text.
+/// Returns the name and the text of a secret.
 fn read_secret(credentials: &Credentials) -> Result<(&String, String), ContentError> {
     let (name, text) = match credentials {
         Credentials::Env(name) => {
@@ -211,11 +211,11 @@ fn read_secret(credentials: &Credentials) -> Result<(&String, String), ContentEr
 /// Reads the password of volume backups.
 ///
 /// # Errors
-/// If it cannot be read, or is not one line of at least 16 characters.
+/// If the password cannot be read, or is not one line of at least 16 characters.
 pub fn read_password(source: &Credentials) -> Result<String, ContentError> {
     let (name, text) = read_secret(source)?;
     let password = text.trim();
-    // Bytes that are not UTF-8 were replaced, so restic would read another password from the same file.
+    // Invalid UTF-8 was replaced during reading, so restic would read a different password from the same file.
     let is_invalid = |it: char| it.is_control() || it == char::REPLACEMENT_CHARACTER;
     if password.chars().count() < 16 || password.contains(is_invalid) {
         return Err(ContentError::WeakPassword(name.clone()));
@@ -226,14 +226,14 @@ pub fn read_password(source: &Credentials) -> Result<String, ContentError> {
 /// Reads `USERNAME:PASSWORD`, or an access key in that form.
 ///
 /// # Errors
-/// If it cannot be read, or has another form.
+/// If the login cannot be read, or has a different form.
 pub fn read_login(credentials: &Credentials) -> Result<String, ContentError> {
     let (name, text) = read_secret(credentials)?;
     let (user, password) = text.trim().split_once(':').unwrap_or_default();
-    // JSON and YAML have colons, too.
+    // Reject JSON and YAML documents, which also contain colons.
     let is_document = user.contains(['"', '\n']) || password.starts_with([' ', '\r', '\n']);
     if user.is_empty() || password.is_empty() || is_document {
-        return Err(ContentError::NoLogin(name.clone()));
+        return Err(ContentError::MalformedLogin(name.clone()));
     }
     Ok(text.trim().to_owned())
 }
@@ -245,18 +245,18 @@ fn read_text(path: &str) -> Result<String, ContentError> {
 
 fn read_bytes(path: &str) -> Result<Vec<u8>, ContentError> {
     let mut bytes = Vec::new();
-    fs::File::open(expanded(path))
-        .and_then(|file| file.take(LARGEST_FILE as u64 + 1).read_to_end(&mut bytes))
+    fs::File::open(expand_home(path))
+        .and_then(|file| file.take(MAX_FILE_BYTES as u64 + 1).read_to_end(&mut bytes))
         .map_err(|error| ContentError::Unreadable(path.to_owned(), error))?;
-    if bytes.len() > LARGEST_FILE {
+    if bytes.len() > MAX_FILE_BYTES {
         return Err(ContentError::TooLarge(path.to_owned()));
     }
     Ok(bytes)
 }
 
-/// A path of the manifest, in which `~/` is the home directory, as in a shell.
+/// Expands a leading `~/` in a path from the manifest to the home directory, as a shell does.
 #[must_use]
-pub fn expanded(path: &str) -> PathBuf {
+pub fn expand_home(path: &str) -> PathBuf {
     match (path.strip_prefix("~/"), env::home_dir()) {
         (Some(rest), Some(home)) => home.join(rest),
         _ => PathBuf::from(path),

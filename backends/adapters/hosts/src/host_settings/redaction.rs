@@ -1,4 +1,4 @@
-//! Removes the content of local files and logins from what a machine prints when its settings fail.
+//! Redacts the content of local files and logins from a machine's output when its settings fail to apply.
 
 use super::HostSettingsSource;
 use super::files::managed_files;
@@ -8,7 +8,7 @@ use quorate_model::call::ApiError;
 use quorate_model::resource::ResourceId;
 
 impl HostSettingsSource {
-    /// A program that rejects a file usually quotes one of its lines.
+    /// Redacts an error message, because a program that rejects a file usually quotes one of its lines.
     pub(crate) fn redacted(&self, machine: &ResourceId, mut error: ApiError) -> ApiError {
         let files = self
             .pool(machine)

@@ -1,4 +1,4 @@
-//! The jobs for host settings, run in a directory that stands for a machine.
+//! Runs the jobs for host settings in a directory that stands in for a machine.
 
 mod rollback;
 
@@ -48,18 +48,18 @@ fn source(mut pool: Value, registries: &Value) -> HostSettingsSource {
     }
 }
 
-fn of_pool(pool: Value) -> HostSettingsSource {
+fn source_for_pool(pool: Value) -> HostSettingsSource {
     source(pool, &json!([]))
 }
 
-fn wanted(source: &HostSettingsSource) -> NodeSettings {
+fn desired(source: &HostSettingsSource) -> NodeSettings {
     host_settings(&source.manifest, &source.manifest.spec.node_pools[0])
 }
 
 fn trial(source: &HostSettingsSource) -> SettingsTrial {
     let machine = ResourceId::new("shop/w/1");
     source
-        .trial(&machine, &wanted(source), Duration::ZERO)
+        .trial(&machine, &desired(source), Duration::ZERO)
         .unwrap()
 }
 
@@ -81,18 +81,18 @@ impl MachineDirectory {
         fs::read_to_string(self.0.path().join(path)).ok()
     }
 
-    /// Returns the output, or the errors of a job that fails.
+    /// Returns the standard output, or the standard error if the job fails.
     fn run(&self, job: &MachineJob<'_>) -> Result<String, String> {
         let (root, mut text) = (self.0.path().to_str().unwrap(), job.text());
         for top in ["/etc/", "/var/lib/", "/proc/sys/"] {
             text = text.replace(top, &format!("{root}{top}"));
         }
         let output = Command::new("sh").args(["-c", &text]).output().unwrap();
-        let shown = |bytes: &[u8]| String::from_utf8_lossy(bytes).replace(root, "");
+        let to_text = |bytes: &[u8]| String::from_utf8_lossy(bytes).replace(root, "");
         if output.status.success() {
-            Ok(shown(&output.stdout))
+            Ok(to_text(&output.stdout))
         } else {
-            Err(shown(&output.stderr))
+            Err(to_text(&output.stderr))
         }
     }
 
@@ -109,13 +109,13 @@ impl MachineDirectory {
     fn changes(&self, source: &HostSettingsSource) -> Option<String> {
         let probe = MachineJob::reading("probe", &[PROBE_HOST_SETTINGS], LIMIT);
         let reported = source.report(&ResourceId::new("shop/w/1"), &self.run(&probe).unwrap());
-        wanted(source).changes_since(&reported)
+        desired(source).changes_since(&reported)
     }
 }
 
 #[test]
 fn workers_get_backups_without_the_password_of_etcd() {
-    let (machine, mut source) = (MachineDirectory::new(), of_pool(json!({})));
+    let (machine, mut source) = (MachineDirectory::new(), source_for_pool(json!({})));
     let password = machine.write("password", "short\n");
     let key = machine.write("key", "id:secret");
     let backups =
@@ -141,7 +141,7 @@ fn removed_entries_restore_what_the_machine_had() {
     let motd = machine.write("etc/motd", "original");
     machine.write("proc/sys/vm/a", "1\t2\n");
     let text = "it's $(false) `x` \\n\r\nEND\nü";
-    let tuned = of_pool(json!({
+    let tuned = source_for_pool(json!({
         "files": [{"path": "/etc/motd", "content": text, "mode": "0750"}, {"path": "/etc/a/b", "content": ""}],
         "sysctls": {"vm.a": "3 4"}, "packages": ["present", "jq"], "kernelModules": ["known"],
     }));
@@ -170,7 +170,7 @@ fn removed_entries_restore_what_the_machine_had() {
         "{changes}"
     );
 
-    machine.apply(&of_pool(json!({}))).unwrap();
+    machine.apply(&source_for_pool(json!({}))).unwrap();
     assert_eq!(machine.read("etc/motd").unwrap(), "original");
     assert_eq!(machine.read("proc/sys/vm/a").unwrap(), "1\t2\n");
     assert!(added.iter().all(|(path, _)| machine.read(path).is_none()));
@@ -178,7 +178,7 @@ fn removed_entries_restore_what_the_machine_had() {
 
 #[test]
 fn a_failed_update_names_its_cause_and_is_rolled_back() {
-    let (machine, plain) = (MachineDirectory::new(), of_pool(json!({})));
+    let (machine, plain) = (MachineDirectory::new(), source_for_pool(json!({})));
     machine.write("etc/data/kept", "");
     for (pool, cause) in [
         (json!({"sysctls": {"vm.typo": 1}}), "no sysctl vm.typo"),
@@ -191,7 +191,7 @@ fn a_failed_update_names_its_cause_and_is_rolled_back() {
             "not a regular file",
         ),
     ] {
-        let error = machine.apply(&of_pool(pool)).unwrap_err();
+        let error = machine.apply(&source_for_pool(pool)).unwrap_err();
         assert!(error.contains(cause), "{error}");
         assert_eq!(machine.changes(&plain), None);
     }
@@ -229,7 +229,7 @@ fn a_login_is_added_rotated_and_removed_beside_those_of_the_user() {
         assert_eq!(machine.changes(&source), None);
         assert_eq!(machine.apply(&source).unwrap(), "restarted\n");
         assert!(has_login("ana:new"));
-        machine.apply(&of_pool(json!({}))).unwrap();
+        machine.apply(&source_for_pool(json!({}))).unwrap();
         assert!(machine.read(CONFIG).unwrap().ends_with(&own));
     }
 }
@@ -244,7 +244,7 @@ fn containerd_gets_its_configuration_back_if_it_rejects_the_new_one() {
     let error = machine.apply(&source(json!({}), &registries)).unwrap_err();
     assert!(error.contains("was restored"), "{error}");
     assert_eq!(machine.read(CONFIG).unwrap(), config);
-    assert_eq!(machine.apply(&of_pool(json!({}))).unwrap(), "");
+    assert_eq!(machine.apply(&source_for_pool(json!({}))).unwrap(), "");
 }
 
 #[test]

@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 /// Packages may come from a slow mirror.
 const UPDATE_LIMIT: Duration = Duration::from_secs(720);
 
-/// The time for a rollback, and for the health checks of an update whose connection has broken.
+/// The time allowed for a rollback, and for the health checks of an update whose connection broke.
 const ROLLBACK_TIME: Duration = Duration::from_secs(120);
 
 const ROLLBACK: &str = r#"case ${1:-} in
@@ -73,25 +73,25 @@ impl SettingsTrial {
             )
     }
 
-    /// If logins fail, this waits for the rollback, so that the next plan does not take the machine for lost.
+    /// If logins fail, this waits for the rollback, so that the next plan does not consider the machine lost.
     pub(crate) async fn run<R: JobRunner>(
         &self,
-        at: &RemoteMachine<'_, R>,
+        remote: &RemoteMachine<'_, R>,
     ) -> Result<(), ApiError> {
-        match at.run_with_packages(self.update.clone()).await {
+        match remote.run_with_packages(self.update.clone()).await {
             Err(error) if error.class != ErrorClass::Unknown => return Err(error),
             // The settings may have broken the connection.
             _ => {}
         }
         let (deadline, mut login_failed) = (Instant::now() + self.timeout + ROLLBACK_TIME, false);
         loop {
-            at.runner.disconnect(&at.machine).await;
-            let error = match at.run(self.confirmation(login_failed)).await {
+            remote.runner.disconnect(&remote.machine).await;
+            let error = match remote.run(self.confirmation(login_failed)).await {
                 Ok(output) if output.value("wants").is_none() => return Ok(()),
                 Ok(_) => {
                     let message = format!(
                         "{}: the update of its host settings was interrupted, and rolled back",
-                        at.machine
+                        remote.machine
                     );
                     return Err(ApiError::new(ErrorClass::Retryable, message));
                 }
@@ -113,7 +113,7 @@ impl SettingsTrial {
                 }
                 _ => return Err(error),
             }
-            // Few attempts, because sshd and fail2ban block an address after repeated failures.
+            // Retry rarely, because sshd and fail2ban block an address after repeated failures.
             sleep(self.timeout / 3).await;
         }
     }

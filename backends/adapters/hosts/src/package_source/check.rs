@@ -1,7 +1,7 @@
-//! Asks the source of the packages whether it has a release, before any machine is created.
+//! Checks that the package source has a release, before any machine is created.
 //!
-//! The requests come from this computer, whose way to the server is not that of the machines. So only an answer that
-//! would be the same for them is a refusal.
+//! The requests come from this computer, whose network path to the server differs from that of the machines. So the
+//! check refuses only if the machines would get the same response.
 
 use super::key_expiry::key_expiry;
 use super::{Binaries, PackageSource};
@@ -12,18 +12,18 @@ use reqwest::{Client, StatusCode};
 use std::time::{Duration, SystemTime};
 
 const TIMEOUT: Duration = Duration::from_secs(8);
-/// More than a key or the index of one minor version has.
+/// Larger than a key or the package index of one minor version.
 const MAX_BYTES: usize = 4 << 20;
-/// A minor version that the project's repository has. Its server answers 403 both to a blocked address and for a missing
-/// file, so a request for this one tells them apart. `kubernetes_release.sh` does the same.
+/// A minor version that exists in the project's repository. The server responds with 403 both to a blocked client and
+/// for a missing file, so a request for this version tells the cases apart. `kubernetes_release.sh` does the same.
 const KNOWN_MINOR: &str = "1.34";
 
-/// What the source of the packages says about a release.
+/// The result of checking the package source for a release.
 #[derive(Debug, PartialEq, Eq)]
 pub enum SourceCheck {
-    /// It has the release, or machines download nothing.
+    /// The source has the release, or machines download nothing.
     Available,
-    /// The plan can start, and people should read this.
+    /// The plan can start, but the user should read this note.
     Note(String),
     /// No machine could install the release.
     Refused {
@@ -82,12 +82,12 @@ fn cause(error: &reqwest::Error) -> Failure {
     Failure::Other(cause.to_string())
 }
 
-struct Asker<'a> {
+struct SourceClient<'a> {
     client: Client,
     version: &'a str,
 }
 
-impl Asker<'_> {
+impl SourceClient<'_> {
     async fn open(&self, url: &str) -> Result<reqwest::Response, Failure> {
         let response = self.client.get(url).send().await;
         let response = response.map_err(|error| cause(&error.without_url()))?;
@@ -110,8 +110,8 @@ impl Asker<'_> {
         Ok(String::from_utf8_lossy(&bytes).into_owned())
     }
 
-    /// Whether one of these files exists. A mirror may have only one architecture.
-    async fn any(&self, source: &str, urls: &[String]) -> SourceCheck {
+    /// Checks that one of these files exists. A mirror may have only one architecture.
+    async fn any_file(&self, source: &str, urls: &[String]) -> SourceCheck {
         for url in urls {
             match self.open(url).await {
                 Ok(_) => return SourceCheck::Available,
@@ -125,10 +125,10 @@ impl Asker<'_> {
     async fn binaries(&self, binaries: &Binaries) -> SourceCheck {
         let (url, version) = (binaries.url(), self.version);
         let kubelet = |it| format!("{url}/release/v{version}/bin/linux/{it}/kubelet.sha256");
-        self.any(url, &["amd64", "arm64"].map(kubelet)).await
+        self.any_file(url, &["amd64", "arm64"].map(kubelet)).await
     }
 
-    /// The key of a minor version. A mirror may have only RPM packages.
+    /// Downloads the signing key of a minor version. A mirror may have only RPM packages.
     async fn key(&self, url: &str, minor: &str) -> Result<String, Failure> {
         match self.text(&format!("{url}/v{minor}/deb/Release.key")).await {
             Err(Failure::NotFound | Failure::Forbidden) => {
@@ -149,9 +149,9 @@ impl Asker<'_> {
             }
             Err(failure) => return failure.verdict(url, version),
         };
-        if let Some(end) = key_expiry(&key).filter(|end| *end <= now) {
+        if let Some(expiry) = key_expiry(&key).filter(|expiry| *expiry <= now) {
             let what = format!(
-                "the key that signs {} has expired ({end})",
+                "the key that signs {} has expired ({expiry})",
                 without_secrets(url)
             );
             let Some(binaries) = fallback else {
@@ -183,29 +183,29 @@ impl Asker<'_> {
 
 impl PackageSource {
     async fn check(&self, version: &str, now: Date) -> SourceCheck {
-        // A malformed version is refused with the manifest.
+        // Validation of the manifest refuses a malformed version.
         let (Some(url), Some(version)) = (self.url(), exact_version(version)) else {
             return SourceCheck::Available;
         };
         let _ = rustls::crypto::ring::default_provider().install_default();
-        let asker = match Client::builder().timeout(TIMEOUT).build() {
-            Ok(client) => Asker { client, version },
+        let source_client = match Client::builder().timeout(TIMEOUT).build() {
+            Ok(client) => SourceClient { client, version },
             Err(error) => return cause(&error).verdict(url, version),
         };
         match self {
             Self::Repository { fallback, .. } => {
-                asker.repository(url, fallback.as_ref(), now).await
+                source_client.repository(url, fallback.as_ref(), now).await
             }
-            Self::Binaries(binaries) => asker.binaries(binaries).await,
+            Self::Binaries(binaries) => source_client.binaries(binaries).await,
             Self::Archive(_) | Self::Directory { .. } | Self::Preinstalled(_) => {
-                asker.any(url, &[url.to_owned()]).await
+                source_client.any_file(url, &[url.to_owned()]).await
             }
         }
     }
 }
 
 impl<R: JobRunner> MachineAdapter<R> {
-    /// Asks the server from which machines download Kubernetes whether it has this release.
+    /// Checks that the server from which machines download Kubernetes has this release.
     pub async fn check_source(&self, version: &str) -> SourceCheck {
         let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
         self.release
@@ -229,7 +229,7 @@ mod tests {
     );
     const KUBELET: (&str, &str) = ("/release/v1.35.2/bin/linux/arm64/kubelet.sha256", "");
 
-    /// A server with these files, which answers with the status `otherwise` for all others.
+    /// Starts a server with these files, which responds with the status `otherwise` for any other path.
     fn serve(files: &[(&'static str, &'static str)], otherwise: u16) -> String {
         let files = files.to_vec();
         let server = FakeHttpServer::start_in_background(move |request| {

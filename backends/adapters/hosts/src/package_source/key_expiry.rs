@@ -9,7 +9,7 @@ const PUBLIC_SUBKEY: u8 = 14;
 const CREATION_TIME: u8 = 2;
 const KEY_LIFETIME: u8 = 9;
 
-/// The end of the primary key by its newest signature with a lifetime; none if there is none, or if this is no key.
+/// Returns the expiry of the primary key, from its newest signature with a lifetime, or `None` if there is none.
 pub(super) fn key_expiry(armored: &str) -> Option<Date> {
     let is_data = |line: &&str| !line.starts_with(['-', '=']) && !line.contains(':');
     let data: String = armored.lines().map(str::trim).filter(is_data).collect();
@@ -17,8 +17,8 @@ pub(super) fn key_expiry(armored: &str) -> Option<Date> {
     let mut rest = bytes.as_slice();
     let created = number(packet(&mut rest)?.1.get(1..5)?);
     let packets = std::iter::from_fn(|| packet(&mut rest));
-    let of_primary = packets.take_while(|(tag, _)| *tag != PUBLIC_SUBKEY);
-    let signatures = of_primary.filter(|(tag, _)| *tag == SIGNATURE);
+    let primary_packets = packets.take_while(|(tag, _)| *tag != PUBLIC_SUBKEY);
+    let signatures = primary_packets.filter(|(tag, _)| *tag == SIGNATURE);
     let lifetime = |(_, body)| {
         Some((
             subpacket(body, CREATION_TIME)?,
@@ -37,8 +37,8 @@ fn take<'a>(rest: &mut &'a [u8], count: u64) -> Option<&'a [u8]> {
     rest.split_off(..usize::try_from(count).ok()?)
 }
 
-/// The bytes after a length in the format of new packets and of subpackets.
-fn sized<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
+/// Takes a length-prefixed body, in the length encoding of new-format packets and of subpackets.
+fn take_sized<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
     let length = match number(take(rest, 1)?) {
         short @ ..192 => short,
         255 => number(take(rest, 4)?),
@@ -47,22 +47,22 @@ fn sized<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
     take(rest, length)
 }
 
-/// The tag and the body of the next packet.
+/// Takes the next packet, and returns its tag and its body.
 fn packet<'a>(rest: &mut &'a [u8]) -> Option<(u8, &'a [u8])> {
     let first = *rest.split_off_first()?;
     if first & 0x40 != 0 {
-        return Some((first & 0x3f, sized(rest)?));
+        return Some((first & 0x3f, take_sized(rest)?));
     }
     let length = number(take(rest, 1 << (first & 3))?);
     Some((first >> 2 & 0xf, take(rest, length)?))
 }
 
-/// A number among the hashed subpackets of a signature of version 4.
+/// Returns the number in the hashed subpacket of this kind, in a version 4 signature.
 fn subpacket(signature: &[u8], kind: u8) -> Option<u64> {
     let mut rest = signature.strip_prefix(&[4])?.get(3..)?;
     let length = number(take(&mut rest, 2)?);
     let mut hashed = take(&mut rest, length)?;
-    let mut all = std::iter::from_fn(|| sized(&mut hashed)?.split_first());
+    let mut all = std::iter::from_fn(|| take_sized(&mut hashed)?.split_first());
     let (_, value) = all.find(|(it, value)| **it & 0x7f == kind && value.len() == 4)?;
     Some(number(value))
 }
@@ -71,7 +71,7 @@ fn subpacket(signature: &[u8], kind: u8) -> Option<u64> {
 pub(super) mod tests {
     use super::*;
 
-    /// Made by `gpg --quick-gen-key`, which prints 2025-01-01 as its end.
+    /// Created by `gpg --quick-gen-key`, which prints 2025-01-01 as its expiry.
     pub(crate) const EXPIRED: &str = "\
 -----BEGIN PGP PUBLIC KEY BLOCK-----
 Version: GnuPG
@@ -98,16 +98,16 @@ Y87K5iIZBUJ2DtOxYPqEkT1ZmAs=
 ";
 
     #[test]
-    fn the_end_of_a_key_is_the_one_that_gpg_prints() {
-        let end = |text: &str| key_expiry(text).map(|it| it.to_string());
-        assert_eq!(end(EXPIRED).unwrap(), "2025-01-01T12:00Z");
+    fn expiry_of_a_key_is_the_one_that_gpg_prints() {
+        let expiry = |text: &str| key_expiry(text).map(|it| it.to_string());
+        assert_eq!(expiry(EXPIRED).unwrap(), "2025-01-01T12:00Z");
         assert_eq!(
-            end(&PROLONGED.replace('\n', "\r\n")).unwrap(),
+            expiry(&PROLONGED.replace('\n', "\r\n")).unwrap(),
             "2027-01-01T12:00Z"
         );
-        assert_eq!(end("<html>Not found</html>"), None);
+        assert_eq!(expiry("<html>Not found</html>"), None);
         for length in 0..PROLONGED.len() - 70 {
-            assert_eq!(end(&PROLONGED[..length]), None, "{length}");
+            assert_eq!(expiry(&PROLONGED[..length]), None, "{length}");
         }
     }
 }

@@ -19,24 +19,23 @@ const CONTROL_PLANE_IMAGES: [&str; 4] = [
 /// A selection of files.
 #[derive(Clone)]
 pub(super) struct PackageFiles {
-    pub(super) folder: PathBuf,
-    /// The folders to read.
-    pub(super) folders: &'static [&'static str],
+    pub(super) dir: PathBuf,
+    pub(super) subdirs: &'static [&'static str],
     /// Whether to include a file.
     pub(super) includes: fn(&Path) -> bool,
 }
 
 impl PackageFiles {
-    /// Writes the tar and returns its digest and the writer. Equal files give an equal tar: it is
-    /// sorted and has no owners and times.
-    pub(super) fn write<W: Write>(&self, to: W) -> io::Result<(String, W)> {
+    /// Writes the tar, and returns its digest and the writer. The same files always give the same tar, because it is
+    /// sorted and has no owners or timestamps.
+    pub(super) fn write<W: Write>(&self, writer: W) -> io::Result<(String, W)> {
         let mut tar = tar::Builder::new(HashingWriter {
-            to,
-            sum: Sha256::new(),
+            inner: writer,
+            hasher: Sha256::new(),
         });
         let files = self.files()?;
         if files.is_empty() {
-            let message = format!("no file in any of {}/", self.folders.join("/, "));
+            let message = format!("no file in any of {}/", self.subdirs.join("/, "));
             return Err(io::Error::other(message));
         }
         for (name, path) in files {
@@ -46,41 +45,41 @@ impl PackageFiles {
                 return Err(io::Error::other(format!("{name} {opaque}")));
             }
             let file = File::open(&path)?;
-            let about = file.metadata()?;
-            let mut head = tar::Header::new_gnu();
-            head.set_size(about.len());
-            head.set_mode(match about.permissions().mode() & 0o111 {
+            let metadata = file.metadata()?;
+            let mut header = tar::Header::new_gnu();
+            header.set_size(metadata.len());
+            header.set_mode(match metadata.permissions().mode() & 0o111 {
                 0 => 0o644,
                 _ => 0o755,
             });
-            // One byte more, to notice a file that has grown.
-            let mut text = file.take(about.len() + 1);
-            tar.append_data(&mut head, &name, &mut text)?;
-            if text.limit() != 1 {
+            // Read one extra byte to detect a file that has grown.
+            let mut content = file.take(metadata.len() + 1);
+            tar.append_data(&mut header, &name, &mut content)?;
+            if content.limit() != 1 {
                 return Err(io::Error::other(format!(
                     "{name} changed while it was read"
                 )));
             }
         }
-        let mut to = tar.into_inner()?;
-        to.flush()?;
-        Ok((format!("{:x}", to.sum.finalize()), to.to))
+        let mut writer = tar.into_inner()?;
+        writer.flush()?;
+        Ok((format!("{:x}", writer.hasher.finalize()), writer.inner))
     }
 
     /// The selected files, with their names in the tar.
     fn files(&self) -> io::Result<Vec<(String, PathBuf)>> {
         let mut all = Vec::new();
-        for part in self.folders {
-            all.extend(files(&self.folder.join(part), part)?);
+        for subdir in self.subdirs {
+            all.extend(files(&self.dir.join(subdir), subdir)?);
         }
         all.retain(|(_, path)| (self.includes)(path));
         Ok(all)
     }
 }
 
-/// Files of one folder, sorted.
-fn files(folder: &Path, part: &str) -> io::Result<Vec<(String, PathBuf)>> {
-    let entries = match fs::read_dir(folder) {
+/// The files of one subdirectory, sorted.
+fn files(dir: &Path, subdir: &str) -> io::Result<Vec<(String, PathBuf)>> {
+    let entries = match fs::read_dir(dir) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         entries => entries?,
     };
@@ -94,21 +93,21 @@ fn files(folder: &Path, part: &str) -> io::Result<Vec<(String, PathBuf)>> {
         let name = path.file_name().and_then(|name| name.to_str());
         let name =
             name.ok_or_else(|| io::Error::other(format!("{path:?}: its name is not UTF-8")))?;
-        files.push((format!("{part}/{name}"), path));
+        files.push((format!("{subdir}/{name}"), path));
     }
     files.sort_unstable();
     Ok(files)
 }
 
-/// Whether a file is an archive from `docker save` with images for control planes only. An
-/// unreadable file is not.
+/// Whether a file is an archive from `docker save` that contains only control plane images. False if the file is
+/// unreadable.
 pub(super) fn runs_on_control_planes_only(file: &Path) -> bool {
     let names = image_names(file).unwrap_or_default();
-    let of_planes = |name: &String| {
+    let is_control_plane_image = |name: &String| {
         let image = name.rsplit('/').next().unwrap_or_default();
         CONTROL_PLANE_IMAGES.contains(&image.split([':', '@']).next().unwrap_or_default())
     };
-    !names.is_empty() && names.iter().all(of_planes)
+    !names.is_empty() && names.iter().all(is_control_plane_image)
 }
 
 fn image_names(file: &Path) -> Option<Vec<String>> {
@@ -122,26 +121,26 @@ fn image_names(file: &Path) -> Option<Vec<String>> {
     }
     let mut archive = tar::Archive::new(File::open(file).ok()?);
     let mut entries = archive.entries_with_seek().ok()?.flatten();
-    let about = entries.find(|it| it.path().is_ok_and(|it| it == Path::new("manifest.json")))?;
-    let images: Vec<ArchiveImage> = serde_json::from_reader(about).ok()?;
+    let manifest = entries.find(|it| it.path().is_ok_and(|it| it == Path::new("manifest.json")))?;
+    let images: Vec<ArchiveImage> = serde_json::from_reader(manifest).ok()?;
     Some(images.into_iter().flat_map(|it| it.repo_tags).collect())
 }
 
-/// Computes the digest of all that is written.
+/// Computes the digest of everything that is written.
 struct HashingWriter<W> {
-    to: W,
-    sum: Sha256,
+    inner: W,
+    hasher: Sha256,
 }
 
 impl<W: Write> Write for HashingWriter<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let count = self.to.write(bytes)?;
-        self.sum.update(&bytes[..count]);
+        let count = self.inner.write(bytes)?;
+        self.hasher.update(&bytes[..count]);
         Ok(count)
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        self.to.flush()
+        self.inner.flush()
     }
 }
 
@@ -150,7 +149,7 @@ pub(crate) mod tests {
     use super::*;
     use tempfile::TempDir;
 
-    /// Writes an archive of images with these names, a JSON list; none: without a manifest.
+    /// Writes an image archive. `tags` is a JSON list of image names; with `None`, the archive has no manifest.
     pub(crate) fn archive(path: &Path, tags: Option<&str>) {
         let mut tar = tar::Builder::new(File::create(path).unwrap());
         let mut put = |name: &str, text: &[u8]| {
@@ -168,8 +167,8 @@ pub(crate) mod tests {
 
     #[test]
     fn control_plane_images_are_recognised_by_name() {
-        let folder = TempDir::new().unwrap();
-        let path = folder.path().join("some.tar");
+        let dir = TempDir::new().unwrap();
+        let path = dir.path().join("some.tar");
         let two = r#"["here:5000/k/kube-apiserver:v1.35.2","kube-scheduler@sha256:0"]"#;
         for (tags, only) in [
             (Some(r#"["registry.k8s.io/etcd:3.5.15-0"]"#), true),
@@ -184,7 +183,7 @@ pub(crate) mod tests {
             archive(&path, tags);
             assert_eq!(runs_on_control_planes_only(&path), only, "{tags:?}");
         }
-        let program = folder.path().join("kubelet");
+        let program = dir.path().join("kubelet");
         fs::write(&program, "kube-apiserver").unwrap();
         assert!(!runs_on_control_planes_only(&program));
     }

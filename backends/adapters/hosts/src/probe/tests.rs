@@ -1,4 +1,4 @@
-//! The output of a probe, and every difference between a machine and what was installed.
+//! Tests that a probe's output reveals every difference between a machine and what was installed.
 
 use super::*;
 use quorate_model::mesh::{MeshKey, MeshTunnel};
@@ -55,7 +55,7 @@ fn probe() -> String {
 #[test]
 fn parse_probe_lists_installed_resources() {
     let view = parse_probe(&probe(), OWNER);
-    let prints = [
+    let fingerprints = [
         (Kind::Host, 0xAA),
         (Kind::Peer, 0xBB),
         (Kind::Links, 0xCC),
@@ -66,7 +66,7 @@ fn parse_probe_lists_installed_resources() {
         (Kind::ApiProxy, 0xE2),
         (Kind::FailoverAgent, 0xE3),
     ];
-    assert_eq!(view.installed, prints);
+    assert_eq!(view.installed, fingerprints);
     assert_eq!(view.mesh_key, Some(MeshKey([1; 32])));
     assert_eq!(view.mesh_address, Some([10, 88, 0, 1].into()));
     assert_eq!(view.settings.get("kubelet.podPidsLimit"), Some("4096"));
@@ -76,7 +76,7 @@ fn parse_probe_lists_installed_resources() {
 }
 
 #[test]
-fn cluster_identity_reads_the_owner_mark() {
+fn cluster_identity_reads_the_owner_marker() {
     assert_eq!(cluster_identity(&probe(), "shop"), Some(7));
     assert_eq!(cluster_identity(&probe(), "home"), None);
     assert_eq!(cluster_identity("host 00000000000000aa 1\n", "shop"), None);
@@ -144,7 +144,7 @@ fn parse_probe_reports_changed_mesh_and_haproxy() {
             Kind::Links,
         ),
     ];
-    seen(&cases);
+    assert_detected(&cases);
 }
 
 #[test]
@@ -180,19 +180,19 @@ fn parse_probe_reports_changed_kubernetes() {
         ("s3 s3 yes", "s3 s3 no".to_owned(), Kind::ApiProxy),
         ("s4 s4 yes", "s4 s4 no".to_owned(), Kind::FailoverAgent),
     ];
-    seen(&cases);
+    assert_detected(&cases);
 }
 
-/// A line, its replacement, and the kind of resource that this breaks.
-fn seen(cases: &[(&str, String, Kind)]) {
-    for (was, is, failure) in cases {
-        let changed = probe().replace(was, is);
-        assert_ne!(changed, probe(), "{was}");
+/// Each case has a line, its replacement, and the kind of resource that the change breaks.
+fn assert_detected(cases: &[(&str, String, Kind)]) {
+    for (original, replacement, failure) in cases {
+        let changed = probe().replace(original, replacement);
+        assert_ne!(changed, probe(), "{original}");
         for (kind, fingerprint) in parse_probe(&changed, OWNER).installed {
             assert_eq!(
                 fingerprint == 0,
                 kind == *failure,
-                "{kind} after `{was}` became `{is}`"
+                "{kind} after `{original}` became `{replacement}`"
             );
         }
     }

@@ -16,14 +16,14 @@ async fn text_of(program: Result<&NodeProgram, MissingProgram>) -> String {
 
 #[tokio::test]
 async fn each_architecture_gets_its_own_agent_and_standbys_get_the_whole_program() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let file = |name: &str, machine| {
-        let path = folder.path().join(name);
+        let path = dir.path().join(name);
         fs::write(&path, elf(machine, name)).unwrap();
         path
     };
     let (own, embedded) = (file("own", 62), [&*elf(62, "embedded").leak()]);
-    let with = |given| NodePrograms::of(given, &embedded, Some(&own));
+    let with = |given| NodePrograms::from_sources(given, &embedded, Some(&own));
     let plain = with(None);
     assert_eq!(text_of(plain.agent(X86_64)).await, "embedded");
     assert_eq!(text_of(plain.standby(X86_64)).await, "own");
@@ -34,7 +34,7 @@ async fn each_architecture_gets_its_own_agent_and_standbys_get_the_whole_program
 
     file("quorate-agent-aarch64", 183);
     let whole = file("quorate", 62);
-    let mixed = with(Some(folder.path()));
+    let mixed = with(Some(dir.path()));
     assert_eq!(text_of(mixed.agent(X86_64)).await, "embedded");
     assert_eq!(text_of(mixed.agent(Aarch64)).await, "quorate-agent-aarch64");
     assert_eq!(text_of(mixed.standby(X86_64)).await, "quorate");
@@ -43,7 +43,7 @@ async fn each_architecture_gets_its_own_agent_and_standbys_get_the_whole_program
         Err(MissingProgram::Standby(_))
     ));
 
-    // A file is used for everything, and does not change when an upgrade replaces it.
+    // A single file is used for both roles, and does not change when an upgrade replaces it.
     let named = with(Some(&whole));
     fs::rename(file("newer", 62), &whole).unwrap();
     assert_eq!(text_of(named.agent(X86_64)).await, "quorate");
@@ -51,15 +51,15 @@ async fn each_architecture_gets_its_own_agent_and_standbys_get_the_whole_program
 
 #[test]
 fn an_unusable_agent_is_not_replaced_by_the_embedded_one() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("mac"), [0xcf, 0xfa, 0xed, 0xfe]).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("mac"), [0xcf, 0xfa, 0xed, 0xfe]).unwrap();
     for (name, cause) in [
         ("mac", "for macOS"),
         ("missing", "No such file"),
         ("", "no Linux program"),
     ] {
         let programs =
-            NodePrograms::of(Some(&folder.path().join(name)), &[elf(62, "").leak()], None);
+            NodePrograms::from_sources(Some(&dir.path().join(name)), &[elf(62, "").leak()], None);
         let error = programs.agent(X86_64).err().unwrap().to_string();
         assert!(error.contains(cause), "{error}");
     }

@@ -1,7 +1,7 @@
-//! Carries out the steps of a key rotation on machines. The state machine above decides the steps.
+//! Executes the steps of a key rotation on machines. The state machine in the parent module decides the steps.
 
 use super::{
-    DEAD_MAN_TIMEOUT, Rotation, RotationAction, RotationAnswer, RotationEnd, RotationStep,
+    DEAD_MAN_TIMEOUT, Rotation, RotationAction, RotationOutcome, RotationResponse, RotationStep,
 };
 use crate::job::{self, JobRunner};
 use crate::scripts::MESH_UP;
@@ -23,12 +23,12 @@ struct RotationContext<'a> {
     /// The tunnel of each peer to the node.
     tunnels: BTreeMap<ResourceId, MeshTunnel>,
     addresses: &'a [(ResourceId, Ipv4Addr)],
-    dead_man: Duration,
+    dead_man_timeout: Duration,
 }
 
 impl<R: JobRunner> MachineAdapter<R> {
-    /// Replaces the mesh key of `machine`. `peers` are all peers of the mesh. Takes a few seconds,
-    /// or up to two minutes if the node stops answering.
+    /// Replaces the mesh key of `machine`. `peers` are all peers of the mesh. Takes a few seconds, or up to two minutes
+    /// if the node stops responding.
     ///
     /// # Panics
     /// If the machine is not among the peers.
@@ -37,19 +37,19 @@ impl<R: JobRunner> MachineAdapter<R> {
         machine: &ResourceId,
         peers: &[MeshPeer],
         addresses: &[(ResourceId, Ipv4Addr)],
-    ) -> RotationEnd {
+    ) -> RotationOutcome {
         self.rotate_within(machine, peers, addresses, DEAD_MAN_TIMEOUT)
             .await
     }
 
-    /// As [`Self::rotate`], with another timeout for the dead man's switch.
+    /// Like [`Self::rotate`], with a custom timeout for the dead man's switch.
     pub async fn rotate_within(
         &self,
         machine: &ResourceId,
         peers: &[MeshPeer],
         addresses: &[(ResourceId, Ipv4Addr)],
-        dead_man: Duration,
-    ) -> RotationEnd {
+        dead_man_timeout: Duration,
+    ) -> RotationOutcome {
         let table: PeerTable = peers.iter().cloned().collect();
         let own = table
             .get(machine)
@@ -57,29 +57,29 @@ impl<R: JobRunner> MachineAdapter<R> {
         let others = tunnels(machine, &table)
             .into_iter()
             .map(|tunnel| tunnel.machine);
-        let seen = others.filter_map(|peer| {
+        let reverse_tunnels = others.filter_map(|peer| {
             let back = tunnels(&peer, &table)
                 .into_iter()
                 .find(|back| back.machine == *machine);
             Some((peer, back?))
         });
-        let around = RotationContext {
+        let context = RotationContext {
             old: own.key,
-            tunnels: seen.collect(),
+            tunnels: reverse_tunnels.collect(),
             addresses,
-            dead_man,
+            dead_man_timeout,
         };
-        let told = around.tunnels.keys().cloned().collect();
-        let (mut rotation, mut steps) = Rotation::begin(machine, own.key, told);
+        let peer_ids = context.tunnels.keys().cloned().collect();
+        let (mut rotation, mut steps) = Rotation::start(machine, own.key, peer_ids);
         loop {
-            if let Some(ending) = rotation.end_state() {
-                return ending.clone();
+            if let Some(outcome) = rotation.outcome() {
+                return outcome.clone();
             }
             assert!(!steps.is_empty(), "a running rotation has a next step");
             let mut next = Vec::new();
             let new = rotation.new_key();
-            for (step, response) in self.run_steps(&around, new, steps).await {
-                next.extend(rotation.handle_answer(&step, response));
+            for (step, response) in self.run_steps(&context, new, steps).await {
+                next.extend(rotation.handle_response(&step, response));
             }
             steps = next;
         }
@@ -88,15 +88,16 @@ impl<R: JobRunner> MachineAdapter<R> {
     /// Runs all steps at the same time.
     async fn run_steps(
         &self,
-        around: &RotationContext<'_>,
+        context: &RotationContext<'_>,
         new: Option<MeshKey>,
         steps: Vec<RotationStep>,
-    ) -> Vec<(RotationStep, Result<RotationAnswer, ApiError>)> {
+    ) -> Vec<(RotationStep, Result<RotationResponse, ApiError>)> {
         let mut running: Vec<_> = steps
             .iter()
-            .map(|step| Box::pin(self.run_step(around, new, step)))
+            .map(|step| Box::pin(self.run_step(context, new, step)))
             .collect();
-        let mut responses: Vec<Option<Result<RotationAnswer, ApiError>>> = vec![None; steps.len()];
+        let mut responses: Vec<Option<Result<RotationResponse, ApiError>>> =
+            vec![None; steps.len()];
         std::future::poll_fn(|waker| {
             for (job, response) in running.iter_mut().zip(&mut responses) {
                 if response.is_none()
@@ -121,37 +122,38 @@ impl<R: JobRunner> MachineAdapter<R> {
 
     async fn run_step(
         &self,
-        around: &RotationContext<'_>,
+        context: &RotationContext<'_>,
         new: Option<MeshKey>,
         step: &RotationStep,
-    ) -> Result<RotationAnswer, ApiError> {
+    ) -> Result<RotationResponse, ApiError> {
         // This rotation may have another timeout for the dead man's switch.
         let wait = if step.wait == DEAD_MAN_TIMEOUT {
-            around.dead_man
+            context.dead_man_timeout
         } else {
             step.wait
         };
         tokio::time::sleep(wait).await;
-        let at = self.machine(&step.machine, around.addresses)?;
+        let at = self.machine(&step.machine, context.addresses)?;
         let new_text = new.map(|key| key.to_string()).unwrap_or_default();
-        let job = match around.tunnels.get(&step.machine) {
+        let job = match context.tunnels.get(&step.machine) {
             Some(tunnel) => {
                 let allowed: Vec<_> = tunnel.allowed.iter().map(ToString::to_string).collect();
                 let endpoint = tunnel.endpoint.map_or("-".to_owned(), |at| at.to_string());
                 MachineJob::changing("change a peer's mesh key", &[CHANGE_PEER_KEY], LIMIT)
-                    .with("Q_OLD", around.old.to_string())
+                    .with("Q_OLD", context.old.to_string())
                     .with("Q_ENDPOINT", endpoint)
                     .with("Q_ALLOWED", allowed.join(","))
             }
             None => {
-                let back = job::standalone_script(&[MESH_UP, &format!("want={new_text}"), REVERT]);
+                let revert_script =
+                    job::standalone_script(&[MESH_UP, &format!("want={new_text}"), REVERT]);
                 MachineJob::changing("rotate the mesh key", &[MESH_UP, ROTATE], LIMIT)
-                    .with("Q_RETURN", back)
-                    .with("Q_PATIENCE", around.dead_man.as_secs().to_string())
+                    .with("Q_RETURN", revert_script)
+                    .with("Q_PATIENCE", context.dead_man_timeout.as_secs().to_string())
             }
         };
         let job = job
-            .with("Q_DO", script_word(step.action).to_owned())
+            .with("Q_DO", script_action(step.action).to_owned())
             .with("Q_NEW", new_text);
         let output = at.run(job).await?.stdout;
         let key = || {
@@ -161,9 +163,9 @@ impl<R: JobRunner> MachineAdapter<R> {
             key.ok_or_else(|| ApiError::new(ErrorClass::Unknown, message))
         };
         Ok(match step.action {
-            RotationAction::MakeKey | RotationAction::QueryKey => RotationAnswer::Key(key()?),
+            RotationAction::MakeKey | RotationAction::QueryKey => RotationResponse::Key(key()?),
             RotationAction::CheckHandshake => {
-                RotationAnswer::Handshake(output.lines().any(|line| line == "shaken"))
+                RotationResponse::Handshake(output.lines().any(|line| line == "shaken"))
             }
             RotationAction::Announce
             | RotationAction::Switch
@@ -171,14 +173,13 @@ impl<R: JobRunner> MachineAdapter<R> {
             | RotationAction::Confirm
             | RotationAction::DropOldKey
             | RotationAction::Revert
-            | RotationAction::RevertPeer => RotationAnswer::Done,
+            | RotationAction::RevertPeer => RotationResponse::Done,
         })
     }
 }
 
-/// The name of an action in the scripts.
-fn script_word(act: RotationAction) -> &'static str {
-    match act {
+fn script_action(action: RotationAction) -> &'static str {
+    match action {
         RotationAction::MakeKey => "make",
         RotationAction::Announce => "announce",
         RotationAction::Switch => "switch",

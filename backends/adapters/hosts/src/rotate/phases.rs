@@ -1,16 +1,19 @@
-//! What each phase of a rotation does with an answer, and which phase follows.
+//! How each phase of a rotation handles a response, and which phase follows.
 
 use super::{
     DEAD_MAN_TIMEOUT, HANDSHAKE_CHECKS, KEY_QUERIES, KeyChange, Rotation, RotationAction,
-    RotationAnswer, RotationEnd, RotationPhase, RotationStep,
+    RotationOutcome, RotationPhase, RotationResponse, RotationStep,
 };
 use quorate_model::call::{ApiError, ErrorClass};
 use std::time::Duration;
 
 impl Rotation {
-    pub(super) fn made(&mut self, response: Result<RotationAnswer, ApiError>) -> Vec<RotationStep> {
+    pub(super) fn on_key_created(
+        &mut self,
+        response: Result<RotationResponse, ApiError>,
+    ) -> Vec<RotationStep> {
         match response {
-            Ok(RotationAnswer::Key(key)) => {
+            Ok(RotationResponse::Key(key)) => {
                 assert_ne!(key, self.old, "the new key differs from the old one");
                 self.new = Some(key);
                 if self.announced.is_empty() {
@@ -19,23 +22,23 @@ impl Rotation {
                 self.phase = RotationPhase::Announcing;
                 self.peer_steps(RotationAction::Announce, Duration::ZERO)
             }
-            Ok(RotationAnswer::Done | RotationAnswer::Handshake(_)) => {
+            Ok(RotationResponse::Done | RotationResponse::Handshake(_)) => {
                 panic!("the answer to MakeKey is a key")
             }
-            Err(why) => self.end(RotationEnd::Kept { why }),
+            Err(why) => self.finish(RotationOutcome::Kept { why }),
         }
     }
 
-    pub(super) fn announced(
+    pub(super) fn on_announced(
         &mut self,
         step: &RotationStep,
-        response: Result<RotationAnswer, ApiError>,
+        response: Result<RotationResponse, ApiError>,
     ) -> Vec<RotationStep> {
         if let Err(error) = response {
             self.announced.remove(&step.machine);
             self.outdated.insert(step.machine.clone(), error);
         }
-        if !self.open.is_empty() {
+        if !self.pending.is_empty() {
             return Vec::new();
         }
         if let Some(why) = self.outdated.values().next()
@@ -43,7 +46,7 @@ impl Rotation {
         {
             // No peer could check the new key, so the rotation would be a risk.
             let why = why.clone();
-            return self.end(RotationEnd::Kept { why });
+            return self.finish(RotationOutcome::Kept { why });
         }
         self.switch()
     }
@@ -53,12 +56,12 @@ impl Rotation {
         self.node_step(RotationAction::Switch, Duration::ZERO)
     }
 
-    pub(super) fn switched(
+    pub(super) fn on_switched(
         &mut self,
-        response: Result<RotationAnswer, ApiError>,
+        response: Result<RotationResponse, ApiError>,
     ) -> Vec<RotationStep> {
         match response {
-            Ok(_) => self.move_on(),
+            Ok(_) => self.move_addresses(),
             Err(why) if why.class == ErrorClass::Unknown => {
                 self.query_key(KeyChange::Switch, 1, why, Duration::ZERO)
             }
@@ -67,47 +70,51 @@ impl Rotation {
         }
     }
 
-    /// Asks the node for its key, for the `asked`th time after a change without an answer.
+    /// Queries the node's key after a change that got no response.
     fn query_key(
         &mut self,
         change: KeyChange,
-        asked: u32,
+        attempt: u32,
         why: ApiError,
         wait: Duration,
     ) -> Vec<RotationStep> {
-        self.phase = RotationPhase::KeyUnknown { change, asked, why };
+        self.phase = RotationPhase::KeyUnknown {
+            change,
+            attempt,
+            why,
+        };
         self.node_step(RotationAction::QueryKey, wait)
     }
 
-    /// A node that has the new key has made the change. One that does not answer is asked again.
-    pub(super) fn key_queried(
+    /// If the node has the new key, the change succeeded. A node that does not respond is queried again.
+    pub(super) fn on_key_queried(
         &mut self,
         change: KeyChange,
-        asked: u32,
+        attempt: u32,
         why: ApiError,
-        response: Result<RotationAnswer, ApiError>,
+        response: Result<RotationResponse, ApiError>,
     ) -> Vec<RotationStep> {
-        let has_new_key = response.map(|key| Some(key) == self.new.map(RotationAnswer::Key));
+        let has_new_key = response.map(|key| Some(key) == self.new.map(RotationResponse::Key));
         match (has_new_key, change) {
-            (Ok(true), KeyChange::Switch) => self.move_on(),
+            (Ok(true), KeyChange::Switch) => self.move_addresses(),
             (Ok(true), KeyChange::Confirm) => self.drop_old(),
-            (Err(_), _) if asked < KEY_QUERIES => {
+            (Err(_), _) if attempt < KEY_QUERIES => {
                 let wait = match change {
                     KeyChange::Switch => Duration::from_secs(2),
                     KeyChange::Confirm => Duration::from_secs(10),
                 };
-                self.query_key(change, asked + 1, why, wait)
+                self.query_key(change, attempt + 1, why, wait)
             }
             (_, KeyChange::Switch) => self.revert(why),
             (Ok(false), KeyChange::Confirm) => self.revert_peers(why),
             (Err(_), KeyChange::Confirm) => {
                 let key = self.new.expect("the node has created the key");
-                self.end(RotationEnd::Unknown { key, why })
+                self.finish(RotationOutcome::Unknown { key, why })
             }
         }
     }
 
-    fn move_on(&mut self) -> Vec<RotationStep> {
+    fn move_addresses(&mut self) -> Vec<RotationStep> {
         if self.announced.is_empty() {
             return self.confirm();
         }
@@ -116,45 +123,47 @@ impl Rotation {
         self.peer_steps(RotationAction::MoveAddresses, Duration::ZERO)
     }
 
-    pub(super) fn moved(
+    pub(super) fn on_moved(
         &mut self,
-        response: Result<RotationAnswer, ApiError>,
+        response: Result<RotationResponse, ApiError>,
     ) -> Vec<RotationStep> {
         if let Err(error) = response {
             self.error.get_or_insert(error);
         }
-        if !self.open.is_empty() {
+        if !self.pending.is_empty() {
             return Vec::new();
         }
         match self.error.take() {
             Some(why) => self.revert(why),
             None => {
-                self.phase = RotationPhase::Checking { asked: 1 };
+                self.phase = RotationPhase::Checking { attempt: 1 };
                 self.peer_steps(RotationAction::CheckHandshake, Duration::ZERO)
             }
         }
     }
 
-    pub(super) fn checked(
+    pub(super) fn on_checked(
         &mut self,
         step: &RotationStep,
-        asked: u32,
-        response: Result<RotationAnswer, ApiError>,
+        attempt: u32,
+        response: Result<RotationResponse, ApiError>,
     ) -> Vec<RotationStep> {
-        if response != Ok(RotationAnswer::Handshake(true)) {
+        if response != Ok(RotationResponse::Handshake(true)) {
             let message = format!("{}: no handshake with the new key", step.machine);
             let why = response
                 .err()
                 .unwrap_or_else(|| ApiError::new(ErrorClass::Retryable, message));
             self.error.get_or_insert(why);
         }
-        if !self.open.is_empty() {
+        if !self.pending.is_empty() {
             return Vec::new();
         }
         match self.error.take() {
             None => self.confirm(),
-            Some(_) if asked < HANDSHAKE_CHECKS => {
-                self.phase = RotationPhase::Checking { asked: asked + 1 };
+            Some(_) if attempt < HANDSHAKE_CHECKS => {
+                self.phase = RotationPhase::Checking {
+                    attempt: attempt + 1,
+                };
                 self.peer_steps(RotationAction::CheckHandshake, Duration::from_secs(1))
             }
             Some(why) => self.revert(why),
@@ -166,15 +175,15 @@ impl Rotation {
         self.node_step(RotationAction::Confirm, Duration::ZERO)
     }
 
-    pub(super) fn confirmed(
+    pub(super) fn on_confirmed(
         &mut self,
-        response: Result<RotationAnswer, ApiError>,
+        response: Result<RotationResponse, ApiError>,
     ) -> Vec<RotationStep> {
         match response {
             Ok(_) => self.drop_old(),
             Err(why) => {
-                // The node has confirmed, or the dead man's switch restores the old key: ask after
-                // that.
+                // Either the node has confirmed, or the dead man's switch will restore the old key. Query the key after
+                // that timeout.
                 self.query_key(KeyChange::Confirm, 1, why, DEAD_MAN_TIMEOUT)
             }
         }
@@ -183,30 +192,33 @@ impl Rotation {
     fn drop_old(&mut self) -> Vec<RotationStep> {
         self.phase = RotationPhase::Dropping;
         if self.announced.is_empty() {
-            return self.rotated();
+            return self.finish_rotated();
         }
         self.peer_steps(RotationAction::DropOldKey, Duration::ZERO)
     }
 
-    pub(super) fn dropped(
+    pub(super) fn on_dropped(
         &mut self,
         step: &RotationStep,
-        response: Result<RotationAnswer, ApiError>,
+        response: Result<RotationResponse, ApiError>,
     ) -> Vec<RotationStep> {
         if let Err(error) = response {
             self.outdated.insert(step.machine.clone(), error);
         }
-        if self.open.is_empty() {
-            self.rotated()
+        if self.pending.is_empty() {
+            self.finish_rotated()
         } else {
             Vec::new()
         }
     }
 
-    fn rotated(&mut self) -> Vec<RotationStep> {
+    fn finish_rotated(&mut self) -> Vec<RotationStep> {
         let key = self.new.expect("the node has created the key");
-        let behind = std::mem::take(&mut self.outdated).into_iter().collect();
-        self.end(RotationEnd::Rotated { key, behind })
+        let outdated_peers = std::mem::take(&mut self.outdated).into_iter().collect();
+        self.finish(RotationOutcome::Rotated {
+            key,
+            outdated_peers,
+        })
     }
 
     fn revert(&mut self, why: ApiError) -> Vec<RotationStep> {
@@ -216,15 +228,15 @@ impl Rotation {
 
     pub(super) fn revert_peers(&mut self, why: ApiError) -> Vec<RotationStep> {
         if self.announced.is_empty() {
-            return self.end(RotationEnd::Kept { why });
+            return self.finish(RotationOutcome::Kept { why });
         }
         self.phase = RotationPhase::RevertingPeers { why };
         self.peer_steps(RotationAction::RevertPeer, Duration::ZERO)
     }
 
-    pub(super) fn end_when_peers_reverted(&mut self, why: ApiError) -> Vec<RotationStep> {
-        if self.open.is_empty() {
-            self.end(RotationEnd::Kept { why })
+    pub(super) fn on_peer_reverted(&mut self, why: ApiError) -> Vec<RotationStep> {
+        if self.pending.is_empty() {
+            self.finish(RotationOutcome::Kept { why })
         } else {
             Vec::new()
         }

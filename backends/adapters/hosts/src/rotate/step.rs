@@ -1,4 +1,4 @@
-//! The steps of a key rotation, their answers, and its end.
+//! The steps of a key rotation, their responses, and its outcome.
 
 use quorate_model::call::ApiError;
 use quorate_model::mesh::MeshKey;
@@ -8,7 +8,7 @@ use std::time::Duration;
 /// An action on the node or on a peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RotationAction {
-    /// Node: create a new key. The answer is a [`RotationAnswer::Key`].
+    /// Node: create a new key. The response is a [`RotationResponse::Key`].
     MakeKey,
     /// Peer: add the new key, without addresses.
     Announce,
@@ -16,7 +16,7 @@ pub enum RotationAction {
     Switch,
     /// Peer: move the node's addresses to the new key.
     MoveAddresses,
-    /// Peer: check for a handshake with the new key. The answer is a [`RotationAnswer::Handshake`].
+    /// Peer: check for a handshake with the new key. The response is a [`RotationResponse::Handshake`].
     CheckHandshake,
     /// Node: keep the new key and delete the old one.
     Confirm,
@@ -26,7 +26,7 @@ pub enum RotationAction {
     Revert,
     /// Peer: move the addresses back to the old key, and remove the new one.
     RevertPeer,
-    /// Node: query the key in use. The answer is a [`RotationAnswer::Key`].
+    /// Node: query the key in use. The response is a [`RotationResponse::Key`].
     QueryKey,
 }
 
@@ -37,14 +37,14 @@ pub struct RotationStep {
     pub machine: ResourceId,
     /// The action.
     pub action: RotationAction,
-    /// How long to wait before it.
+    /// How long to wait before the action.
     pub wait: Duration,
 }
 
-/// The answer to a successful step.
+/// The response to a successful step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum RotationAnswer {
-    /// It is done.
+pub enum RotationResponse {
+    /// The action is complete.
     Done,
     /// A public key.
     Key(MeshKey),
@@ -52,23 +52,22 @@ pub enum RotationAnswer {
     Handshake(bool),
 }
 
-/// The end of a rotation.
+/// The outcome of a rotation.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum RotationEnd {
+pub enum RotationOutcome {
     /// The node has the new key, and the old one is deleted.
     Rotated {
         /// The new key. The caller has to record it, and to update the links of all peers.
         key: MeshKey,
         /// Peers without the new key, with the reason.
-        behind: Vec<(ResourceId, ApiError)>,
+        outdated_peers: Vec<(ResourceId, ApiError)>,
     },
     /// The node has the old key, or restores it within [`DEAD_MAN_TIMEOUT`](super::DEAD_MAN_TIMEOUT).
     Kept {
         /// What failed.
         why: ApiError,
     },
-    /// The node stopped answering before it had confirmed the new key. The next observation shows
-    /// which key it has.
+    /// The node stopped responding before it had confirmed the new key. The next observation shows which key it has.
     Unknown {
         /// The new key.
         key: MeshKey,

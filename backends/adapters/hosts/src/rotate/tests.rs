@@ -15,10 +15,10 @@ fn machine(n: u8) -> ResourceId {
 enum StepOutcome {
     /// Not done, with an error.
     Refused,
-    /// Done, but the answer is lost.
-    DoneUnheard,
-    /// Not done, and there is no answer.
-    LostUnheard,
+    /// Done, but the response is lost.
+    ResponseLost,
+    /// Not done, and there is no response.
+    RequestLost,
 }
 
 /// A node that knows its key, and peers that know which key has the node's address.
@@ -26,10 +26,9 @@ struct RotationWorld {
     live: MeshKey,
     confirmed: bool,
     known: BTreeMap<ResourceId, (BTreeSet<MeshKey>, MeshKey)>,
-    /// Machines that never answer.
+    /// Machines that never respond.
     dead: BTreeSet<ResourceId>,
-    /// Peers that get no handshake.
-    deaf: BTreeSet<ResourceId>,
+    without_handshake: BTreeSet<ResourceId>,
     fails: Option<(RotationAction, StepOutcome)>,
     trace: Vec<RotationAction>,
 }
@@ -42,20 +41,20 @@ impl RotationWorld {
             confirmed: false,
             known: [(machine(2), knows()), (machine(3), knows())].into(),
             dead: BTreeSet::new(),
-            deaf: BTreeSet::new(),
+            without_handshake: BTreeSet::new(),
             fails: None,
             trace: Vec::new(),
         }
     }
 
-    fn apply(&mut self, step: &RotationStep) -> RotationAnswer {
+    fn apply(&mut self, step: &RotationStep) -> RotationResponse {
         if step.action == RotationAction::QueryKey
             && step.wait == DEAD_MAN_TIMEOUT
             && !self.confirmed
         {
             self.live = OLD;
         }
-        let shaken = self.live == NEW && !self.deaf.contains(&step.machine);
+        let has_handshake = self.live == NEW && !self.without_handshake.contains(&step.machine);
         if let Some((keys, address)) = self.known.get_mut(&step.machine) {
             match step.action {
                 RotationAction::Announce => drop(keys.insert(NEW)),
@@ -65,36 +64,38 @@ impl RotationWorld {
                     *address = OLD;
                     keys.remove(&NEW);
                 }
-                RotationAction::CheckHandshake => return RotationAnswer::Handshake(shaken),
-                act => panic!("{act:?} on a peer"),
+                RotationAction::CheckHandshake => {
+                    return RotationResponse::Handshake(has_handshake);
+                }
+                action => panic!("{action:?} on a peer"),
             }
-            return RotationAnswer::Done;
+            return RotationResponse::Done;
         }
         match step.action {
-            RotationAction::MakeKey => return RotationAnswer::Key(NEW),
-            RotationAction::QueryKey => return RotationAnswer::Key(self.live),
+            RotationAction::MakeKey => return RotationResponse::Key(NEW),
+            RotationAction::QueryKey => return RotationResponse::Key(self.live),
             RotationAction::Switch => self.live = NEW,
             RotationAction::Confirm => self.confirmed = true,
             RotationAction::Revert => {
                 assert!(!self.confirmed, "a confirmed key is never reverted");
                 self.live = OLD;
             }
-            act => panic!("{act:?} on the node"),
+            action => panic!("{action:?} on the node"),
         }
-        RotationAnswer::Done
+        RotationResponse::Done
     }
 
-    fn answer(&mut self, step: &RotationStep) -> Result<RotationAnswer, ApiError> {
+    fn respond(&mut self, step: &RotationStep) -> Result<RotationResponse, ApiError> {
         self.trace.push(step.action);
         let error = |class| Err(ApiError::new(class, format!("{:?} failed", step.action)));
         if self.dead.contains(&step.machine) {
             return error(ErrorClass::Retryable);
         }
         match self.fails {
-            Some((act, fate)) if act == step.action => match fate {
+            Some((action, step_outcome)) if action == step.action => match step_outcome {
                 StepOutcome::Refused => error(ErrorClass::Retryable),
-                StepOutcome::LostUnheard => error(ErrorClass::Unknown),
-                StepOutcome::DoneUnheard => {
+                StepOutcome::RequestLost => error(ErrorClass::Unknown),
+                StepOutcome::ResponseLost => {
                     self.apply(step);
                     error(ErrorClass::Unknown)
                 }
@@ -103,24 +104,24 @@ impl RotationWorld {
         }
     }
 
-    fn run(&mut self) -> RotationEnd {
+    fn run(&mut self) -> RotationOutcome {
         let peers = self.known.keys().cloned().collect();
-        let (mut rotation, mut steps) = Rotation::begin(&machine(1), OLD, peers);
+        let (mut rotation, mut steps) = Rotation::start(&machine(1), OLD, peers);
         for _ in 0..100 {
-            if let Some(ending) = rotation.end_state() {
-                return ending.clone();
+            if let Some(outcome) = rotation.outcome() {
+                return outcome.clone();
             }
             let mut next = Vec::new();
             for step in steps {
-                let answer = self.answer(&step);
-                next.extend(rotation.handle_answer(&step, answer));
+                let response = self.respond(&step);
+                next.extend(rotation.handle_response(&step, response));
             }
             steps = next;
         }
         panic!("the rotation does not end: {:?}", self.trace);
     }
 
-    /// Checks that every peer that answers has the node's address behind the node's current key.
+    /// Checks that every responding peer routes the node's address to the node's current key.
     fn assert_reachable(&mut self, message: &str) {
         if !self.confirmed {
             // The dead man's switch.
@@ -138,11 +139,11 @@ impl RotationWorld {
 #[test]
 fn rotation_runs_its_steps_in_order() {
     let mut world = RotationWorld::new();
-    let ending = RotationEnd::Rotated {
+    let outcome = RotationOutcome::Rotated {
         key: NEW,
-        behind: Vec::new(),
+        outdated_peers: Vec::new(),
     };
-    assert_eq!(world.run(), ending);
+    assert_eq!(world.run(), outcome);
     use RotationAction::{
         Announce, CheckHandshake, Confirm, DropOldKey, MakeKey, MoveAddresses, Switch,
     };
@@ -166,7 +167,7 @@ fn rotation_runs_its_steps_in_order() {
 
 #[test]
 fn rotation_keeps_keys_consistent_after_any_failure() {
-    let acts = [
+    let actions = [
         RotationAction::MakeKey,
         RotationAction::Announce,
         RotationAction::Switch,
@@ -174,26 +175,26 @@ fn rotation_keeps_keys_consistent_after_any_failure() {
         RotationAction::CheckHandshake,
         RotationAction::Confirm,
     ];
-    for act in acts {
-        for fate in [
+    for action in actions {
+        for step_outcome in [
             StepOutcome::Refused,
-            StepOutcome::DoneUnheard,
-            StepOutcome::LostUnheard,
+            StepOutcome::ResponseLost,
+            StepOutcome::RequestLost,
         ] {
             let mut world = RotationWorld::new();
-            world.fails = Some((act, fate));
-            let ending = world.run();
-            let message = format!("{act:?} {fate:?}");
-            let done = fate == StepOutcome::DoneUnheard
-                && matches!(act, RotationAction::Switch | RotationAction::Confirm);
+            world.fails = Some((action, step_outcome));
+            let outcome = world.run();
+            let message = format!("{action:?} {step_outcome:?}");
+            let done = step_outcome == StepOutcome::ResponseLost
+                && matches!(action, RotationAction::Switch | RotationAction::Confirm);
             assert_eq!(
-                matches!(ending, RotationEnd::Rotated { .. }),
+                matches!(outcome, RotationOutcome::Rotated { .. }),
                 done,
-                "{message}: {ending:?}"
+                "{message}: {outcome:?}"
             );
             assert!(
-                done || matches!(ending, RotationEnd::Kept { .. }),
-                "{message}: {ending:?}"
+                done || matches!(outcome, RotationOutcome::Kept { .. }),
+                "{message}: {outcome:?}"
             );
             world.assert_reachable(&message);
         }
@@ -202,19 +203,23 @@ fn rotation_keeps_keys_consistent_after_any_failure() {
 
 #[test]
 fn rotation_ignores_failures_after_confirmation() {
-    for fate in [StepOutcome::Refused, StepOutcome::LostUnheard] {
+    for step_outcome in [StepOutcome::Refused, StepOutcome::RequestLost] {
         let mut world = RotationWorld::new();
-        world.fails = Some((RotationAction::DropOldKey, fate));
-        let RotationEnd::Rotated { key, behind } = world.run() else {
+        world.fails = Some((RotationAction::DropOldKey, step_outcome));
+        let RotationOutcome::Rotated {
+            key,
+            outdated_peers,
+        } = world.run()
+        else {
             panic!("the rotation was not confirmed");
         };
-        assert_eq!((key, behind.len()), (NEW, 2));
+        assert_eq!((key, outdated_peers.len()), (NEW, 2));
         world.assert_reachable("a peer still has the old key");
 
         let mut world = RotationWorld::new();
-        world.deaf.insert(machine(2));
-        world.fails = Some((RotationAction::Revert, fate));
-        assert!(matches!(world.run(), RotationEnd::Kept { .. }));
+        world.without_handshake.insert(machine(2));
+        world.fails = Some((RotationAction::Revert, step_outcome));
+        assert!(matches!(world.run(), RotationOutcome::Kept { .. }));
         world.assert_reachable("the dead man's switch restored the old key");
     }
 }
@@ -223,19 +228,26 @@ fn rotation_ignores_failures_after_confirmation() {
 fn rotation_continues_without_an_unreachable_peer() {
     let mut world = RotationWorld::new();
     world.dead.insert(machine(3));
-    let RotationEnd::Rotated { key, behind } = world.run() else {
+    let RotationOutcome::Rotated {
+        key,
+        outdated_peers,
+    } = world.run()
+    else {
         panic!("the other peer has the new key");
     };
     assert_eq!(key, NEW);
     assert_eq!(
-        behind.into_iter().map(|(id, _)| id).collect::<Vec<_>>(),
+        outdated_peers
+            .into_iter()
+            .map(|(id, _)| id)
+            .collect::<Vec<_>>(),
         [machine(3)]
     );
     world.assert_reachable("one peer is unreachable");
 
     world = RotationWorld::new();
     world.dead.extend([machine(2), machine(3)]);
-    assert!(matches!(world.run(), RotationEnd::Kept { .. }));
+    assert!(matches!(world.run(), RotationOutcome::Kept { .. }));
     assert_eq!(world.live, OLD, "no peer could check the new key");
     assert!(!world.trace.contains(&RotationAction::Switch));
 }
@@ -243,8 +255,8 @@ fn rotation_continues_without_an_unreachable_peer() {
 #[test]
 fn rotation_reverts_when_one_peer_has_no_handshake() {
     let mut world = RotationWorld::new();
-    world.deaf.insert(machine(3));
-    let RotationEnd::Kept { why } = world.run() else {
+    world.without_handshake.insert(machine(3));
+    let RotationOutcome::Kept { why } = world.run() else {
         panic!("one peer had no handshake");
     };
     assert!(why.detail.contains("shop/w/3"), "{why}");
@@ -252,7 +264,7 @@ fn rotation_reverts_when_one_peer_has_no_handshake() {
     let checks = world
         .trace
         .iter()
-        .filter(|act| **act == RotationAction::CheckHandshake)
+        .filter(|action| **action == RotationAction::CheckHandshake)
         .count();
     assert_eq!(checks as u32, 2 * HANDSHAKE_CHECKS);
     world.assert_reachable("the old key was restored");
@@ -260,30 +272,30 @@ fn rotation_reverts_when_one_peer_has_no_handshake() {
 }
 
 #[test]
-fn rotation_queries_the_key_of_a_silent_node() {
+fn rotation_queries_the_key_of_an_unreachable_node() {
     // After the switch the node restores its old key by itself, and the peers restore it, too.
-    let (mut rotation, mut steps) = Rotation::begin(&machine(1), OLD, [machine(2)].into());
-    let silent = || Err(ApiError::new(ErrorClass::Unknown, "silent"));
+    let (mut rotation, mut steps) = Rotation::start(&machine(1), OLD, [machine(2)].into());
+    let no_response = || Err(ApiError::new(ErrorClass::Unknown, "silent"));
     let mut trace = Vec::new();
-    while rotation.end_state().is_none() {
+    while rotation.outcome().is_none() {
         let step = steps.remove(0);
         trace.push(step.action);
-        let answer = match step.action {
-            RotationAction::MakeKey => Ok(RotationAnswer::Key(NEW)),
-            RotationAction::CheckHandshake => Ok(RotationAnswer::Handshake(true)),
-            RotationAction::Confirm | RotationAction::QueryKey => silent(),
-            _ => Ok(RotationAnswer::Done),
+        let response = match step.action {
+            RotationAction::MakeKey => Ok(RotationResponse::Key(NEW)),
+            RotationAction::CheckHandshake => Ok(RotationResponse::Handshake(true)),
+            RotationAction::Confirm | RotationAction::QueryKey => no_response(),
+            _ => Ok(RotationResponse::Done),
         };
-        steps = rotation.handle_answer(&step, answer);
+        steps = rotation.handle_response(&step, response);
     }
     assert!(matches!(
-        rotation.end_state(),
-        Some(RotationEnd::Unknown { key: NEW, .. })
+        rotation.outcome(),
+        Some(RotationOutcome::Unknown { key: NEW, .. })
     ));
     assert_eq!(
         trace
             .iter()
-            .filter(|act| **act == RotationAction::QueryKey)
+            .filter(|action| **action == RotationAction::QueryKey)
             .count() as u32,
         KEY_QUERIES
     );
@@ -299,7 +311,10 @@ fn rotation_queries_the_key_of_a_silent_node() {
 fn rotation_works_without_peers() {
     let mut world = RotationWorld::new();
     world.known.clear();
-    assert!(matches!(world.run(), RotationEnd::Rotated { key: NEW, .. }));
+    assert!(matches!(
+        world.run(),
+        RotationOutcome::Rotated { key: NEW, .. }
+    ));
     assert_eq!(
         world.trace,
         [

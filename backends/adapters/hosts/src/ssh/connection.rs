@@ -1,11 +1,11 @@
 //! One ssh connection to one machine, which all its jobs share.
 //!
-//! This file starts OpenSSH's master process itself, to be able to kill it while it connects. The
-//! `openssh` crate runs commands over it. What an error means is decided in `error.rs`.
+//! This file starts OpenSSH's master process itself, so that it can kill the process while it connects. The `openssh`
+//! crate runs commands over it. `error.rs` classifies the errors.
 
 use super::SshTimeouts;
 use super::key_exchange::fast_option;
-use super::master::{ConnectError, SHOWN_KEY, key_file, master_command};
+use super::master::{ConnectError, PRESENTED_KEY_FILE, key_file, master_command};
 use crate::destination::{SshDestination, SshIdentity};
 use crate::host_keys::{self, AcceptedKeys};
 use crate::job::{JobOutput, MachineJob, shell_quoted};
@@ -27,30 +27,28 @@ const UPLOAD_BUFFER: usize = 512 << 10;
 const STDERR_TAIL: usize = 4 << 10;
 
 /// How many bytes of standard output are kept. A probe with 1000 peers has 300 KiB.
-const STDOUT_MOST: u64 = 8 << 20;
+const MAX_STDOUT_BYTES: u64 = 8 << 20;
 
-/// How long to wait beyond a job's limit, in which the machine kills it and reports that.
+/// Extra time after a job's limit, for the machine to kill the job and report it.
 const GRACE: Duration = Duration::from_secs(15);
 
-/// Why a socket is not forwarded.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ForwardError {
     #[error(transparent)]
     Ssh(#[from] Error),
     #[error("no response")]
-    NoAnswer,
+    NoResponse,
 }
 
-/// How a job ended.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum JobEnd {
-    /// With this exit code.
+pub(super) enum JobOutcome {
+    /// The job exited with this code.
     Exited(i32, JobOutput),
-    /// It has not started, because the connection was dead.
+    /// The job did not start, because the connection was dead.
     NeverStarted,
-    /// The connection broke during the job, or a signal killed it. Has standard error until then.
+    /// The connection broke during the job, or a signal killed the job. Contains the standard error so far.
     Lost(String),
-    /// It did not end within its limit.
+    /// The job did not finish within its limit.
     Timeout,
     /// The machine has no `sh`, `timeout` or `sudo`.
     NoProgram(String),
@@ -59,7 +57,7 @@ pub(super) enum JobEnd {
 }
 
 /// The last hop to a private machine: a channel in the connection to a jump node. All private machines share that
-/// connection, so they count neither for the jump node's `MaxStartups` nor for its `MaxSessions`.
+/// connection, so they count toward neither the jump node's `MaxStartups` nor its `MaxSessions`.
 pub(super) struct JumpHop {
     pub(super) connection: Arc<SshConnection>,
     pub(super) address: Ipv4Addr,
@@ -71,7 +69,7 @@ impl JumpHop {
         let socket = self.connection.session.control_socket().to_string_lossy();
         // Both ssh processes expand `%`.
         let socket = shell_quoted(&socket.replace('%', "%%%%"));
-        // If the shared connection has died, ssh must not open one of its own, without the pinned key.
+        // If the shared connection has died, ssh must not open its own connection without the pinned key.
         let proxy = format!(
             "ProxyCommand=ssh -F /dev/null -o ProxyCommand=false -S {socket} -W {}:%p jump-node",
             self.address
@@ -101,14 +99,14 @@ impl SshConnection {
         fast_login: bool,
         hop: Option<JumpHop>,
     ) -> Result<Self, ConnectError> {
-        let here = |error: io::Error| ConnectError::Local(error.to_string());
-        let folder = socket_directory::create("quorate-ssh-").map_err(here)?;
-        let known = folder.path().join("known_hosts");
+        let local_error = |error: io::Error| ConnectError::Local(error.to_string());
+        let dir = socket_directory::create("quorate-ssh-").map_err(local_error)?;
+        let known_hosts_path = dir.path().join("known_hosts");
         let hosts = keys.known_hosts(machine).map_err(ConnectError::HostKey)?;
-        fs::write(&known, hosts).map_err(here)?;
-        let key_file = key_file(&destination.key, folder.path())?;
+        fs::write(&known_hosts_path, hosts).map_err(local_error)?;
+        let key_file = key_file(&destination.key, dir.path())?;
 
-        let command = || master_command(machine, destination, keys, timeouts, folder.path());
+        let command = || master_command(machine, destination, keys, timeouts, dir.path());
         let mut ssh = command();
         if fast_login && let Some(option) = fast_option(command(), &destination.address).await {
             ssh.arg("-o").arg(option);
@@ -123,7 +121,7 @@ impl SshConnection {
         let limit = timeouts.connect * 2;
         let status = tokio::time::timeout(limit, ssh.status()).await;
         if let (SshIdentity::Text(_), Some(path)) = (&destination.key, &key_file) {
-            fs::remove_file(path).map_err(here)?;
+            fs::remove_file(path).map_err(local_error)?;
         }
         let status = status
             .map_err(|_| ConnectError::Timeout(limit))?
@@ -133,7 +131,7 @@ impl SshConnection {
                 ))
             })?;
         if !status.success() {
-            let log = fs::read(folder.path().join("log")).map_err(here)?;
+            let log = fs::read(dir.path().join("log")).map_err(local_error)?;
             return Err(ConnectError::Ssh(
                 String::from_utf8_lossy(&log).into_owned(),
             ));
@@ -142,16 +140,17 @@ impl SshConnection {
         let new_host_key = match keys {
             AcceptedKeys::Pinned(_) => None,
             AcceptedKeys::Any => {
-                let hosts = fs::read_to_string(&known).map_err(here)?;
+                let hosts = fs::read_to_string(&known_hosts_path).map_err(local_error)?;
                 Some(host_keys::learned_key(machine, &hosts).ok_or_else(missing)?)
             }
             AcceptedKeys::Known(_) => {
-                let shown = fs::read_to_string(folder.path().join(SHOWN_KEY)).map_err(here)?;
-                Some(host_keys::plain_key(&shown).ok_or_else(missing)?)
+                let presented =
+                    fs::read_to_string(dir.path().join(PRESENTED_KEY_FILE)).map_err(local_error)?;
+                Some(host_keys::plain_key(&presented).ok_or_else(missing)?)
             }
         };
         Ok(Self {
-            session: Session::new_process_mux(folder),
+            session: Session::new_process_mux(dir),
             destination: destination.clone(),
             new_host_key,
             _hop: hop,
@@ -164,12 +163,12 @@ impl SshConnection {
         String::from_utf8_lossy(&fs::read(path).unwrap_or_default()).into_owned()
     }
 
-    /// The host key, if the machine had no pinned one.
+    /// The host key, if the machine had no pinned key.
     pub(super) fn new_host_key(&self) -> Option<&str> {
         self.new_host_key.as_deref()
     }
 
-    /// Whether this is a connection to `reach`. It may be dead.
+    /// Whether this is a connection to `destination`. The connection may be dead.
     pub(super) fn leads_to(&self, destination: &SshDestination) -> bool {
         self.destination == *destination && self.session.control_socket().exists()
     }
@@ -181,23 +180,23 @@ impl SshConnection {
         to: SocketAddrV4,
     ) -> Result<(), ForwardError> {
         let local = openssh::ForwardType::Local;
-        let asked = self
+        let request = self
             .session
             .request_port_forward(local, socket, SocketAddr::from(to));
-        match tokio::time::timeout(GRACE, asked).await {
+        match tokio::time::timeout(GRACE, request).await {
             Ok(response) => Ok(response?),
-            Err(_) => Err(ForwardError::NoAnswer),
+            Err(_) => Err(ForwardError::NoResponse),
         }
     }
 
-    /// Runs a command or a shell as the user who has logged in, with this process's standard input and output.
+    /// Runs a command or a shell as the login user, with this process's standard input and output.
     pub(super) async fn attach(
         &self,
         command: &[String],
         force_terminal: bool,
     ) -> io::Result<ExitStatus> {
         let mut ssh = tokio::process::Command::new("ssh");
-        // If the shared connection has died, ssh must not open one of its own, without the pinned key.
+        // If the shared connection has died, ssh must not open its own connection without the pinned key.
         ssh.args(["-F", "/dev/null", "-o", "ProxyCommand=false", "-S"])
             .arg(self.session.control_socket())
             .args(force_terminal.then_some("-t"))
@@ -207,9 +206,13 @@ impl SshConnection {
     }
 
     /// Runs a job as root.
-    pub(super) async fn run(&self, destination: &SshDestination, job: &MachineJob<'_>) -> JobEnd {
+    pub(super) async fn run(
+        &self,
+        destination: &SshDestination,
+        job: &MachineJob<'_>,
+    ) -> JobOutcome {
         if !self.session.control_socket().exists() {
-            return JobEnd::NeverStarted;
+            return JobOutcome::NeverStarted;
         }
         let text = job.text();
         // The machine kills the job at its limit, so that it does not continue unnoticed.
@@ -237,7 +240,7 @@ impl SshConnection {
         );
         match tokio::time::timeout(job.limit + GRACE, run_command(command, input)).await {
             Ok(end) => end,
-            Err(_) => JobEnd::Timeout,
+            Err(_) => JobOutcome::Timeout,
         }
     }
 }
@@ -249,10 +252,10 @@ enum JobInput {
 
 type RemoteCommand<'a> = openssh::OwningCommand<&'a Session>;
 
-async fn run_command(mut command: RemoteCommand<'_>, input: JobInput) -> JobEnd {
+async fn run_command(mut command: RemoteCommand<'_>, input: JobInput) -> JobOutcome {
     let mut child = match command.spawn().await {
         Ok(child) => child,
-        Err(error) => return JobEnd::Local(error.to_string()),
+        Err(error) => return JobOutcome::Local(error.to_string()),
     };
     let (Some(mut stdin), Some(stdout), Some(stderr)) = (
         child.stdin().take(),
@@ -262,7 +265,7 @@ async fn run_command(mut command: RemoteCommand<'_>, input: JobInput) -> JobEnd 
         unreachable!("all three are pipes");
     };
     let feed = async move {
-        // A job that ends early does not read all its input. Its exit code says why.
+        // A job that exits early does not read all its input. Its exit code gives the reason.
         match input {
             JobInput::Text(text) => drop(stdin.write_all(text.as_bytes()).await),
             JobInput::File(path) => {
@@ -273,28 +276,28 @@ async fn run_command(mut command: RemoteCommand<'_>, input: JobInput) -> JobEnd 
         }
         io::Result::Ok(())
     };
-    let (fed, stdout, stderr) = tokio::join!(feed, whole(stdout), tail(stderr));
-    let ended = child.wait().await;
-    if let Err(error) = fed {
-        return JobEnd::Local(error.to_string());
+    let (input_result, stdout, stderr) = tokio::join!(feed, read_head(stdout), read_tail(stderr));
+    let exit = child.wait().await;
+    if let Err(error) = input_result {
+        return JobOutcome::Local(error.to_string());
     }
-    match ended {
+    match exit {
         Ok(status) => match status.code() {
-            Some(code) => JobEnd::Exited(code, JobOutput { stdout, stderr }),
-            None => JobEnd::Lost(stderr),
+            Some(code) => JobOutcome::Exited(code, JobOutput { stdout, stderr }),
+            None => JobOutcome::Lost(stderr),
         },
         Err(Error::Remote(error)) if error.kind() == io::ErrorKind::NotFound => {
-            JobEnd::NoProgram(stderr)
+            JobOutcome::NoProgram(stderr)
         }
         Err(Error::RemoteProcessTerminated | Error::Disconnected) if never_started(&stderr) => {
-            JobEnd::NeverStarted
+            JobOutcome::NeverStarted
         }
-        Err(_) => JobEnd::Lost(stderr),
+        Err(_) => JobOutcome::Lost(stderr),
     }
 }
 
-/// Whether the job has not started: the command found no master process and tried a host called
-/// `none` itself, or the server allows the master no more channels.
+/// Whether the job never started: either the command found no master process and tried to connect to a host called
+/// `none`, or the server allows the master no more channels.
 fn never_started(stderr: &str) -> bool {
     [
         "Could not resolve hostname none",
@@ -305,10 +308,10 @@ fn never_started(stderr: &str) -> bool {
     .any(|sign| stderr.contains(sign))
 }
 
-async fn whole(stream: impl AsyncRead + Unpin) -> String {
+async fn read_head(stream: impl AsyncRead + Unpin) -> String {
     let mut bytes = Vec::new();
-    let mut limited = stream.take(STDOUT_MOST);
-    // An error here means that the connection has ended, which the command's own end shows.
+    let mut limited = stream.take(MAX_STDOUT_BYTES);
+    // An error here means that the connection has closed, which the command's exit status also shows.
     drop(limited.read_to_end(&mut bytes).await);
     // The rest is read and dropped, so that the other side is not blocked.
     let rest = tokio::io::copy(&mut limited.into_inner(), &mut tokio::io::sink()).await;
@@ -318,12 +321,12 @@ async fn whole(stream: impl AsyncRead + Unpin) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-async fn tail(mut stream: impl AsyncRead + Unpin) -> String {
-    let (mut kept, mut chunk) = (Vec::new(), vec![0; STDERR_TAIL]);
+async fn read_tail(mut stream: impl AsyncRead + Unpin) -> String {
+    let (mut bytes, mut chunk) = (Vec::new(), vec![0; STDERR_TAIL]);
     while let Ok(count @ 1..) = stream.read(&mut chunk).await {
-        kept.extend_from_slice(&chunk[..count]);
-        let excess = kept.len().saturating_sub(STDERR_TAIL);
-        kept.drain(..excess);
+        bytes.extend_from_slice(&chunk[..count]);
+        let excess = bytes.len().saturating_sub(STDERR_TAIL);
+        bytes.drain(..excess);
     }
-    String::from_utf8_lossy(&kept).into_owned()
+    String::from_utf8_lossy(&bytes).into_owned()
 }

@@ -1,9 +1,9 @@
 //! Translates errors of ssh and of scripts into the engine's error classes.
 //!
-//! OpenSSH has only one exit code for its own errors, so they are recognised by their messages.
-//! Those are listed in this file only.
+//! OpenSSH has only one exit code for its own errors, so they are recognized by their messages. Only this file lists
+//! those messages.
 
-use super::connection::JobEnd;
+use super::connection::JobOutcome;
 use super::master::ConnectError;
 use crate::destination::SshDestination;
 use crate::host_keys::{AcceptedKeys, key_fingerprint};
@@ -15,8 +15,8 @@ use quorate_model::resource::ResourceId;
 /// How many bytes at the end of ssh's messages go into an error.
 const MESSAGE_BYTES: usize = 1 << 10;
 
-/// Messages of OpenSSH's client (`sshconnect.c`, `sshconnect2.c`, `kex.c`) when the host key is not
-/// the pinned one.
+/// Messages of OpenSSH's client (`sshconnect.c`, `sshconnect2.c`, `kex.c`) when the host key differs from the pinned
+/// key.
 const HOST_KEY_CHANGED: [&str; 4] = [
     "REMOTE HOST IDENTIFICATION HAS CHANGED",
     "Host key verification failed",
@@ -33,7 +33,7 @@ const LOGIN_REFUSED: [&str; 5] = [
     "Bad owner or permissions on",
 ];
 
-/// Returns whether the host has shown another key than the expected one.
+/// Returns whether the host presented a different key than expected.
 pub(super) fn is_wrong_host_key(failure: &ConnectError) -> bool {
     matches!(failure, ConnectError::Ssh(log) if HOST_KEY_CHANGED.iter().any(|it| log.contains(it)))
 }
@@ -43,7 +43,6 @@ pub(super) fn forbids_forwarding(log: &str) -> bool {
     log.contains("administratively prohibited")
 }
 
-/// The error of a failed connection.
 pub(super) fn connect_error(
     machine: &ResourceId,
     destination: &SshDestination,
@@ -70,7 +69,7 @@ pub(super) fn connect_error(
     ApiError::new(class, format!("{machine} ({destination}): {message}"))
 }
 
-/// An error is printed as one line, in which a line break would show as a replacement character.
+/// Joins lines, because an error is printed as one line, where a line break would show as a replacement character.
 fn one_line(text: &str) -> String {
     let lines = text.split(['\n', '\t']).map(str::trim);
     let lines: Vec<_> = lines.filter(|line| !line.is_empty()).collect();
@@ -97,7 +96,7 @@ fn classify_ssh_log(log: &str) -> (ErrorClass, String) {
             format!("`ssh` rejects your SSH configuration: {words}"),
         );
     }
-    // Refused, timed out, no route, unknown name, closed during key exchange: it may be booting.
+    // Refused, timed out, no route, unknown host name, or closed during key exchange: the machine may be booting.
     (ErrorClass::Retryable, format!("no connection: {words}"))
 }
 
@@ -107,11 +106,11 @@ fn host_key_changed(
     log: &str,
     keys: &AcceptedKeys,
 ) -> ApiError {
-    let shown = log.find("SHA256:").map(|at| {
+    let presented = log.find("SHA256:").map(|at| {
         let end = |c: char| !(c.is_ascii_alphanumeric() || matches!(c, ':' | '+' | '/'));
         log[at..].split(end).next().unwrap_or_default()
     });
-    let new = shown.unwrap_or("a key of another type");
+    let new = presented.unwrap_or("a key of another type");
     let (old, fix) = match keys {
         AcceptedKeys::Known(keys) => {
             let old: Vec<_> = keys.iter().filter_map(|it| key_fingerprint(it)).collect();
@@ -142,45 +141,48 @@ fn host_key_changed(
     }
 }
 
-/// The exit code of a script that has downloaded a part of its files.
+/// The exit code of a script that has downloaded some of its files.
 const MADE_PROGRESS: i32 = 76;
 
-/// The output of a job, or the error that its end means.
+/// Converts the outcome of a job into its output or an error.
 pub(super) fn job_result(
     machine: &ResourceId,
     destination: &SshDestination,
     job: &MachineJob<'_>,
-    end: JobEnd,
+    outcome: JobOutcome,
 ) -> Result<JobOutput, ApiError> {
     let title = job.title;
-    let unsure = if job.mutates {
+    let interrupted_class = if job.mutates {
         ErrorClass::Unknown
     } else {
         ErrorClass::Retryable
     };
-    let made_progress = matches!(end, JobEnd::Exited(MADE_PROGRESS, _));
-    let (class, message) = match end {
-        JobEnd::Exited(0, mut output) => {
+    let made_progress = matches!(outcome, JobOutcome::Exited(MADE_PROGRESS, _));
+    let (class, message) = match outcome {
+        JobOutcome::Exited(0, mut output) => {
             output.stderr = without_keys(&output.stderr);
             return Ok(output);
         }
-        JobEnd::Exited(code, output) => classify_exit(code, job, &output.stderr),
-        JobEnd::NeverStarted => {
+        JobOutcome::Exited(code, output) => classify_exit(code, job, &output.stderr),
+        JobOutcome::NeverStarted => {
             let message = "the connection closes immediately".to_owned();
             (ErrorClass::Retryable, message)
         }
-        JobEnd::Lost(stderr) => (
-            unsure,
+        JobOutcome::Lost(stderr) => (
+            interrupted_class,
             format!(
                 "the connection was lost during the job: {}",
                 without_keys(&stderr)
             ),
         ),
-        JobEnd::Timeout => {
+        JobOutcome::Timeout => {
             let limit = job.limit.as_secs();
-            (unsure, format!("it did not finish within {limit} s"))
+            (
+                interrupted_class,
+                format!("it did not finish within {limit} s"),
+            )
         }
-        JobEnd::NoProgram(stderr) => {
+        JobOutcome::NoProgram(stderr) => {
             let message =
                 "the machine needs `sh` and `timeout`, and `sudo` for users other than root";
             (
@@ -188,7 +190,7 @@ pub(super) fn job_result(
                 format!("{message}: {}", without_keys(&stderr)),
             )
         }
-        JobEnd::Local(message) => (
+        JobOutcome::Local(message) => (
             ErrorClass::Retryable,
             format!("on this computer: {message}"),
         ),
@@ -212,7 +214,7 @@ fn classify_exit(code: i32, job: &MachineJob<'_>, stderr: &str) -> (ErrorClass, 
     if any(&[
         "sudo: a password is required",
         "sudo: a terminal is required",
-        // The words of sudo-rs.
+        // The message of sudo-rs.
         "interactive authentication is required",
         "sudoers",
         "run sudo",
@@ -225,7 +227,7 @@ fn classify_exit(code: i32, job: &MachineJob<'_>, stderr: &str) -> (ErrorClass, 
         65 => (ErrorClass::Invalid, words),
         73 => (ErrorClass::Exists, words),
         75 | MADE_PROGRESS => (ErrorClass::Busy, words),
-        // timeout(1) and its SIGKILL: the job has certainly ended.
+        // timeout(1) and its SIGKILL: the job has certainly stopped.
         124 | 137 => {
             let limit = job.limit.as_secs();
             (
@@ -241,23 +243,23 @@ fn classify_exit(code: i32, job: &MachineJob<'_>, stderr: &str) -> (ErrorClass, 
     }
 }
 
-/// The end of a text without anything that may be a key of WireGuard: 43 characters of base64 and
-/// `=`. That removes public keys, too.
+/// Returns the end of a text, with anything that may be a WireGuard key redacted: 43 base64 characters and `=`. Public
+/// keys are also redacted.
 fn without_keys(text: &str) -> String {
     let mut start = text.len().saturating_sub(MESSAGE_BYTES);
     while !text.is_char_boundary(start) {
         start += 1;
     }
-    // Start with a whole word: half a key would not be recognised.
+    // Start at a word boundary, because half a key would not be recognized.
     if start > 0 {
         start += text[start..]
             .find(char::is_whitespace)
             .unwrap_or(text.len() - start);
     }
-    let digit = |c: char| c.is_ascii_alphanumeric() || matches!(c, '+' | '/');
+    let is_base64 = |c: char| c.is_ascii_alphanumeric() || matches!(c, '+' | '/');
     let (mut clean, mut run) = (String::new(), String::new());
     for c in text[start..].trim().chars().filter(|c| *c != '\r') {
-        if digit(c) {
+        if is_base64(c) {
             run.push(c);
             continue;
         }

@@ -1,6 +1,6 @@
 //! Logs in to a private machine on the first of its routes that works.
 //!
-//! A route that hangs gets a head start, and then the next one is tried at the same time.
+//! Each route gets a head start. If it hangs, the next route is tried concurrently.
 
 use super::connection::{JumpHop, SshConnection};
 use super::error::{forbids_forwarding, is_wrong_host_key};
@@ -14,11 +14,10 @@ use quorate_model::resource::ResourceId;
 use std::sync::Arc;
 use tokio::time::{sleep, timeout};
 
-/// Why a route has failed.
 enum RouteFailure {
     /// The machine has refused the login, or ssh fails on this computer. No other route would work.
     Final(ApiError),
-    /// The host at the machine's address in its own network has another host key.
+    /// The host at the machine's private address has a different host key.
     WrongHostKey(ApiError),
     /// The route does not lead to the machine, for this reason.
     Unusable(String),
@@ -43,11 +42,11 @@ impl SshRunner {
                     async move { (route, self.try_route(machine, destination, route).await) },
                 );
             }
-            let ended = tokio::select! {
-                ended = attempts.next() => ended,
+            let finished = tokio::select! {
+                finished = attempts.next() => finished,
                 () = self.head_start(next) => continue,
             };
-            match ended {
+            match finished {
                 Some((route, Ok(connection))) => {
                     tracing::debug!(%machine, %route, "ssh route");
                     self.history.remember(machine, route);
@@ -76,7 +75,7 @@ impl SshRunner {
         }))
     }
 
-    /// Waits until the route after this one is due.
+    /// Waits until it is time to try the next route.
     async fn head_start(&self, route: Option<&MachineRoute>) {
         let Some(route) = route else {
             return std::future::pending().await;
@@ -115,7 +114,7 @@ impl SshRunner {
             Some(cause) if is_wrong_host_key(cause) => RouteFailure::WrongHostKey(failure.error),
             Some(_) if failure.error.class == ErrorClass::Retryable => {
                 let why = if forbids_forwarding(&connection.log()) {
-                    self.history.doubt(&jump_node.machine);
+                    self.history.mark_failing(&jump_node.machine);
                     "the jump node does not forward connections: set `AllowTcpForwarding yes` for its sshd"
                 } else {
                     "the machine does not respond to the jump node"
@@ -126,13 +125,13 @@ impl SshRunner {
         })
     }
 
-    /// Any host in this computer's own network may have the private address, so only a known host key is accepted.
+    /// Any host in this computer's network may have the same private address, so only a known host key is accepted.
     async fn try_directly(
         &self,
         machine: &ResourceId,
         destination: &SshDestination,
     ) -> RouteResult {
-        if AcceptedKeys::of(&*self.pins, machine, destination) == AcceptedKeys::Any {
+        if AcceptedKeys::for_machine(&*self.pins, machine, destination) == AcceptedKeys::Any {
             let why = "not tried, because the machine has no pinned host key";
             return Err(RouteFailure::Unusable(why.to_owned()));
         }
@@ -154,7 +153,7 @@ impl SshRunner {
             machine,
             destination,
         } = jump_node;
-        let slot = self.jump_connections.of(machine);
+        let slot = self.jump_connections.slot(machine);
         let mut slot = slot.lock().await;
         if let Some(connection) = slot.as_ref()
             && connection.leads_to(destination)
@@ -162,15 +161,15 @@ impl SshRunner {
             return Ok(Arc::clone(connection));
         }
         *slot = None;
-        // Jobs on all private machines behind it hang until this connection ends, and then use another route.
+        // Jobs on all machines behind the jump node hang until this connection closes, and then use another route.
         let timeouts = SshTimeouts {
             keepalive: self.timeouts.keepalive / 5,
             ..self.timeouts
         };
-        self.history.doubt(machine);
+        self.history.mark_failing(machine);
         let login = self.log_in(machine, destination, timeouts, None);
         let connection = login.await.map_err(|failure| failure.error)?;
-        self.history.trust(machine);
+        self.history.mark_healthy(machine);
         *slot = Some(Arc::clone(&connection));
         Ok(connection)
     }

@@ -6,8 +6,8 @@
 use std::process::Stdio;
 use tokio::process::Command;
 
-/// The option that offers sntrup761 last. It allows exactly the algorithms that the user's configuration allows for
-/// the command `ssh`.
+/// Returns the ssh option that offers sntrup761 last. It allows exactly the algorithms that the user's configuration
+/// allows for the `ssh` command.
 pub(super) async fn fast_option(mut ssh: Command, address: &str) -> Option<String> {
     let query = ssh.args(["-G", "--", address]).stdout(Stdio::piped());
     reordered(str::from_utf8(&query.output().await.ok()?.stdout).ok()?)

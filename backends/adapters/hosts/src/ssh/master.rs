@@ -12,26 +12,26 @@ use std::process::Stdio;
 use std::time::Duration;
 use tokio::process::Command;
 
-/// The file with the host key that the machine has shown, if one of several was expected.
-pub(super) const SHOWN_KEY: &str = "shown";
+/// The file with the host key that the machine presented, if several keys were acceptable.
+pub(super) const PRESENTED_KEY_FILE: &str = "shown";
 
 /// Why a connection cannot be opened.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum ConnectError {
     /// ssh failed with these messages.
     Ssh(String),
-    /// It took longer than this.
+    /// The login took longer than this limit.
     Timeout(Duration),
     /// Something is wrong on this computer.
     Local(String),
     /// The private key file is missing or not readable.
     KeyFile(String),
-    /// A key that the machine has to show cannot be read.
+    /// An expected host key of the machine cannot be parsed.
     HostKey(InvalidHostKey),
 }
 
-/// The file with the private key for ssh. The text of a key goes into a private temporary file.
-pub(super) fn key_file(key: &SshIdentity, folder: &Path) -> Result<Option<PathBuf>, ConnectError> {
+/// Returns the path of the private key for ssh. A key given as text is written to a private temporary file.
+pub(super) fn key_file(key: &SshIdentity, dir: &Path) -> Result<Option<PathBuf>, ConnectError> {
     match key {
         SshIdentity::Agent => Ok(None),
         SshIdentity::File(path) => match fs::File::open(path) {
@@ -42,7 +42,7 @@ pub(super) fn key_file(key: &SshIdentity, folder: &Path) -> Result<Option<PathBu
             ))),
         },
         SshIdentity::Text(text) => {
-            let path = folder.join("key");
+            let path = dir.join("key");
             let mut file = fs::OpenOptions::new();
             let written = file
                 .write(true)
@@ -56,39 +56,39 @@ pub(super) fn key_file(key: &SshIdentity, folder: &Path) -> Result<Option<PathBu
     }
 }
 
-/// The command of the master process, without key and destination. The options here take precedence
-/// over the user's ssh configuration, which is read, too.
+/// The command of the master process, without key and destination. These options take precedence over the user's ssh
+/// configuration, which is also read.
 pub(super) fn master_command(
     machine: &ResourceId,
     destination: &SshDestination,
     keys: &AcceptedKeys,
     timeouts: SshTimeouts,
-    folder: &Path,
+    dir: &Path,
 ) -> Command {
     let mut ssh = Command::new("ssh");
     ssh.env("LC_ALL", "C").kill_on_drop(true);
     ssh.stdin(Stdio::null())
         .stdout(Stdio::null())
         .stderr(Stdio::null());
-    ssh.args(["-M", "-N", "-f", "-E"]).arg(folder.join("log"));
-    ssh.arg("-S").arg(folder.join("master"));
-    // ssh writes only new keys to a file. This command gets the type and the text of all.
-    let note = || {
-        let file = folder.join(SHOWN_KEY);
+    ssh.args(["-M", "-N", "-f", "-E"]).arg(dir.join("log"));
+    ssh.arg("-S").arg(dir.join("master"));
+    // ssh writes only new keys to a file, but passes the type and text of every presented key to this command.
+    let record_key = || {
+        let file = dir.join(PRESENTED_KEY_FILE);
         let script = "echo \"$1 $2\" >\"$0\"";
         format!("/bin/sh -c '{script}' \"{}\" %t %K", file.display())
     };
     let (check, command) = match keys {
         AcceptedKeys::Any => ("accept-new", "none".to_owned()),
         AcceptedKeys::Pinned(_) => ("yes", "none".to_owned()),
-        AcceptedKeys::Known(_) => ("yes", note()),
+        AcceptedKeys::Known(_) => ("yes", record_key()),
     };
     let options = [
         // The identity of the machine.
         format!("HostKeyAlias={}", host_keys::host_key_alias(machine)),
         format!(
             "UserKnownHostsFile=\"{}\"",
-            folder.join("known_hosts").display()
+            dir.join("known_hosts").display()
         ),
         format!("StrictHostKeyChecking={check}"),
         "GlobalKnownHostsFile=/dev/null".to_owned(),
@@ -104,7 +104,7 @@ pub(super) fn master_command(
             timeouts.keepalive.as_secs().max(1)
         ),
         "ServerAliveCountMax=3".to_owned(),
-        // No questions to a user, and no features for interactive sessions.
+        // No prompts, and no features for interactive sessions.
         "BatchMode=yes".to_owned(),
         "LogLevel=INFO".to_owned(),
         "ForwardAgent=no".to_owned(),

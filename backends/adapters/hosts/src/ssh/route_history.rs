@@ -12,10 +12,10 @@ use tokio::time::Instant;
 pub(super) const JUMP_NODE_HEAD_START: Duration = Duration::from_secs(2);
 
 /// After this time, the preferred routes are tried first again.
-const MEMORY: Duration = Duration::from_secs(600);
+const RETENTION: Duration = Duration::from_secs(600);
 
-/// How many routes of each kind one login tries. The next login begins with other jump nodes if these have failed.
-const ROUTES_OF_A_KIND: usize = 2;
+/// How many routes of each kind one login tries. If they fail, the next login starts with other jump nodes.
+const ROUTES_PER_KIND: usize = 2;
 
 #[derive(Default)]
 pub(super) struct RouteHistory(Mutex<Records>);
@@ -34,14 +34,16 @@ impl RouteHistory {
     }
 
     /// Records a jump node as failing. Call it before a login, because a login that hangs is cancelled.
-    pub(super) fn doubt(&self, jump_node: &ResourceId) {
+    pub(super) fn mark_failing(&self, jump_node: &ResourceId) {
         let mut records = self.records();
-        records.failing.retain(|_, since| since.elapsed() < MEMORY);
+        records
+            .failing
+            .retain(|_, since| since.elapsed() < RETENTION);
         let since = records.failing.entry(jump_node.clone());
         since.or_insert_with(Instant::now);
     }
 
-    pub(super) fn trust(&self, jump_node: &ResourceId) {
+    pub(super) fn mark_healthy(&self, jump_node: &ResourceId) {
         self.records().failing.remove(jump_node);
     }
 
@@ -54,13 +56,14 @@ impl RouteHistory {
     pub(super) fn remember(&self, machine: &ResourceId, route: &MachineRoute) {
         let working = &mut self.records().working;
         working.retain(|id, (known, since)| {
-            since.elapsed() < MEMORY && (id != machine || known == route)
+            since.elapsed() < RETENTION && (id != machine || known == route)
         });
         let entry = working.entry(machine.clone());
         entry.or_insert_with(|| (route.clone(), Instant::now()));
     }
 
-    /// Returns the routes to try: first the one that has worked, and those through failing jump nodes after the others.
+    /// Returns the routes to try. The route that last worked comes first; failing jump nodes follow the other jump
+    /// nodes.
     pub(super) fn select(
         &self,
         machine: &ResourceId,
@@ -68,12 +71,12 @@ impl RouteHistory {
     ) -> Vec<MachineRoute> {
         let records = self.records();
         let working = records.working.get(machine);
-        let working = working.filter(|(_, since)| since.elapsed() < MEMORY);
+        let working = working.filter(|(_, since)| since.elapsed() < RETENTION);
         routes.sort_by_cached_key(|route| {
             let jump_node = route.jump_node.as_ref();
             let since = jump_node.and_then(|it| records.failing.get(&it.machine));
             let is_failing =
-                since.is_some_and(|it| (JUMP_NODE_HEAD_START..MEMORY).contains(&it.elapsed()));
+                since.is_some_and(|it| (JUMP_NODE_HEAD_START..RETENTION).contains(&it.elapsed()));
             let is_working = !is_failing && working.is_some_and(|(it, _)| it == route);
             (!is_working, route.kind == RouteKind::Direct, is_failing)
         });
@@ -81,7 +84,7 @@ impl RouteHistory {
         routes.retain(|route| {
             let count = counts.entry(route.kind).or_default();
             *count += 1;
-            *count <= ROUTES_OF_A_KIND
+            *count <= ROUTES_PER_KIND
         });
         routes
     }
@@ -127,15 +130,15 @@ mod tests {
             let pools = jump_nodes.map(|it| it.map_or("direct", |it| it.machine.pool()));
             pools.collect::<Vec<_>>().join(" ")
         };
-        history.doubt(&id("near"));
-        history.doubt(&id("a"));
+        history.mark_failing(&id("near"));
+        history.mark_failing(&id("a"));
         assert_eq!(order(), "near a b direct");
         tokio::time::advance(JUMP_NODE_HEAD_START).await;
         assert_eq!(order(), "b c near direct");
         history.remember(&id("w"), &routes[4]);
-        history.trust(&id("a"));
+        history.mark_healthy(&id("a"));
         assert_eq!(order(), "direct a b near");
-        tokio::time::advance(MEMORY).await;
+        tokio::time::advance(RETENTION).await;
         assert_eq!(order(), "near a b direct");
     }
 }

@@ -9,16 +9,20 @@ async fn call_uploads_the_mesh_agent_once() {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), "abc").unwrap();
     let key = format!("key {}", MeshKey([5; 32]));
-    let says = [
+    let outputs = [
         "wants program x86_64\n",
         "wants offset 0\n",
         "received 0",
         &format!("note: SELinux may not let it be used\n{key}"),
     ];
     let create = call(Verb::Create, Some(peer()), Kind::Peer, &[]);
-    let error = hosts(&says, None, true).0.call(&create).await.unwrap_err();
+    let error = hosts(&outputs, None, true)
+        .0
+        .call(&create)
+        .await
+        .unwrap_err();
     assert!(error.detail.contains("no agent for x86_64"), "{error}");
-    let (hosts, asked) = hosts(&says, Some(file.path().to_owned()), true);
+    let (hosts, jobs) = hosts(&outputs, Some(file.path().to_owned()), true);
     let outcome = hosts.call(&create).await;
     let view = MachineReport {
         installed: vec![(Kind::Peer, peer().fingerprint())],
@@ -27,18 +31,18 @@ async fn call_uploads_the_mesh_agent_once() {
         ..MachineReport::default()
     };
     assert_eq!(outcome, Ok(Reply::Machine(view)));
-    let asked = asked.lock().unwrap();
-    let titles: Vec<_> = asked
+    let jobs = jobs.lock().unwrap();
+    let titles: Vec<_> = jobs
         .iter()
-        .map(|asked| (asked.title, asked.input))
+        .map(|jobs| (jobs.title, jobs.has_input))
         .collect();
-    let make = ("set up the mesh peer", false);
+    let set_up = ("set up the mesh peer", false);
     let upload = |has_chunk| ("upload the agent", has_chunk);
-    assert_eq!(titles, [make, upload(false), upload(true), make]);
+    assert_eq!(titles, [set_up, upload(false), upload(true), set_up]);
     // FIPS 180-2, appendix B.1.
     let digest = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
-    assert!(argument(&asked[0], "Q_PROGRAMS").unwrap().contains(digest));
-    assert!(argument(&asked[2], "Q_TO").unwrap().contains(digest));
+    assert!(argument(&jobs[0], "Q_PROGRAMS").unwrap().contains(digest));
+    assert!(argument(&jobs[2], "Q_TO").unwrap().contains(digest));
 }
 
 #[tokio::test]
@@ -61,10 +65,10 @@ async fn call_confirms_filter_and_keys_of_a_peer() {
     };
     access.keys = Some(vec!["ssh-ed25519 AAAA ana".to_owned()]);
     let create = call(Verb::Create, Some(spec), Kind::Peer, &[]);
-    let (hosts, asked) = hosts(&[&key, "", &key], None, true);
+    let (hosts, jobs) = hosts(&[&key, "", &key], None, true);
     assert!(hosts.call(&create).await.is_ok());
     let lost = ApiError::new(ErrorClass::Retryable, "no connection");
-    hosts.runner.says.lock().unwrap().push_back(Err(lost));
+    hosts.runner.outputs.lock().unwrap().push_back(Err(lost));
     let error = hosts.call(&create).await.unwrap_err();
     assert_eq!(
         error.class,
@@ -74,35 +78,32 @@ async fn call_confirms_filter_and_keys_of_a_peer() {
     for part in ["spec.firewall.ssh", "rolls them back", "no connection"] {
         assert!(error.detail.contains(part), "{part} in {error}");
     }
-    let asked = asked.lock().unwrap();
-    assert_eq!(
-        argument(&asked[0], "Q_KEYS"),
-        Some("ssh-ed25519 AAAA ana\n")
-    );
-    assert_eq!(argument(&asked[0], "Q_KEYS_SET"), Some("yes"));
+    let jobs = jobs.lock().unwrap();
+    assert_eq!(argument(&jobs[0], "Q_KEYS"), Some("ssh-ed25519 AAAA ana\n"));
+    assert_eq!(argument(&jobs[0], "Q_KEYS_SET"), Some("yes"));
     assert!(
-        argument(&asked[0], "Q_RULES")
+        argument(&jobs[0], "Q_RULES")
             .unwrap()
             .contains("tcp dport $ssh")
     );
-    assert_eq!(asked[1].title, "confirm the host firewall and the keys");
-    assert_eq!(
-        argument(&asked[1], "Q_PRINT"),
-        argument(&asked[0], "Q_PRINT")
-    );
+    assert_eq!(jobs[1].title, "confirm the host firewall and the keys");
+    assert_eq!(argument(&jobs[1], "Q_PRINT"), argument(&jobs[0], "Q_PRINT"));
 }
 
 #[tokio::test]
 async fn call_sends_links_with_the_fingerprint_of_the_peer_table() {
-    let (hosts, asked) = hosts(&[""], None, true);
+    let (hosts, jobs) = hosts(&[""], None, true);
     let spec = ResourceSpec::Links { keepalive_s: 25 };
-    let links = call(Verb::Create, Some(spec.clone()), Kind::Links, &facts());
+    let links = call(Verb::Create, Some(spec.clone()), Kind::Links, &mesh_peers());
     assert_eq!(hosts.call(&links).await, Ok(Reply::Done));
-    let asked = asked.lock().unwrap();
-    let list = argument(&asked[0], "Q_LINKS").unwrap();
+    let jobs = jobs.lock().unwrap();
+    let list = argument(&jobs[0], "Q_LINKS").unwrap();
     let fingerprint = links_fingerprint(
         spec.fingerprint(),
-        facts().into_iter().collect::<PeerTable>().fingerprint(),
+        mesh_peers()
+            .into_iter()
+            .collect::<PeerTable>()
+            .fingerprint(),
         &ResourceId::new("shop/w/1"),
     );
     let (read, peers) = links::read_links(list).unwrap();

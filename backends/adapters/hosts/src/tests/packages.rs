@@ -9,11 +9,11 @@ const UNPACK: (&str, bool) = ("unpack the packages", false);
 
 #[tokio::test]
 async fn call_uploads_kubernetes_packages_on_request() {
-    let folder = tempfile::TempDir::new().unwrap();
-    std::fs::create_dir(folder.path().join("bin")).unwrap();
-    std::fs::write(folder.path().join("bin/kubeadm"), "x").unwrap();
-    let path = folder.path().to_str().unwrap().to_owned();
-    let says = [
+    let dir = tempfile::TempDir::new().unwrap();
+    std::fs::create_dir(dir.path().join("bin")).unwrap();
+    std::fs::write(dir.path().join("bin/kubeadm"), "x").unwrap();
+    let path = dir.path().to_str().unwrap().to_owned();
+    let outputs = [
         "wants packages\n",
         "wants offset 0",
         "received 0",
@@ -22,14 +22,14 @@ async fn call_uploads_kubernetes_packages_on_request() {
         "",
     ];
     let packages = Some(Packages::Directory(path));
-    let (hosts, asked) = hosts_with(&says, None, true, packages);
+    let (hosts, jobs) = hosts_with(&outputs, None, true, packages);
     let spec = kubernetes("v1.35.2");
     let create = call(Verb::Create, Some(spec.clone()), Kind::Host, &[]);
     for _ in 0..2 {
         assert_eq!(hosts.call(&create).await, Ok(Reply::Done));
     }
-    let asked = asked.lock().unwrap();
-    let titles: Vec<_> = asked.iter().map(|a| (a.title, a.input)).collect();
+    let jobs = jobs.lock().unwrap();
+    let titles: Vec<_> = jobs.iter().map(|a| (a.title, a.has_input)).collect();
     let prepare = ("prepare the machine for Kubernetes", false);
     let upload = |has_chunk| ("upload the packages of Kubernetes", has_chunk);
     assert_eq!(
@@ -43,9 +43,9 @@ async fn call_uploads_kubernetes_packages_on_request() {
             prepare
         ]
     );
-    let digest = argument(&asked[0], "Q_FROM").unwrap();
+    let digest = argument(&jobs[0], "Q_FROM").unwrap();
     assert_eq!(digest.len(), 64);
-    assert_eq!(argument(&asked[4], "Q_FROM"), Some(digest));
+    assert_eq!(argument(&jobs[4], "Q_FROM"), Some(digest));
     for (name, value) in [
         ("Q_KUBERNETES", "1.35.2"),
         ("Q_SOURCE", "directory"),
@@ -55,9 +55,9 @@ async fn call_uploads_kubernetes_packages_on_request() {
         ("Q_PODS", "10.244.7.0/24 10.244.0.0/16"),
         ("Q_PRINT", &format!("{:016x}", spec.fingerprint())),
     ] {
-        assert_eq!(argument(&asked[0], name), Some(value), "{name}");
+        assert_eq!(argument(&jobs[0], name), Some(value), "{name}");
     }
-    let net = argument(&asked[0], "Q_POD_NET").unwrap();
+    let net = argument(&jobs[0], "Q_POD_NET").unwrap();
     for part in [r#""subnet": "10.244.7.0/24""#, r#""mtu": 1420"#] {
         assert!(net.contains(part), "{net}");
     }
@@ -65,13 +65,13 @@ async fn call_uploads_kubernetes_packages_on_request() {
 
 #[tokio::test]
 async fn call_uploads_distribution_packages_on_request() {
-    let folder = tempfile::TempDir::new().unwrap();
-    std::fs::create_dir(folder.path().join("debs")).unwrap();
-    std::fs::write(folder.path().join("debs/haproxy.deb"), "x").unwrap();
-    let path = folder.path().to_str().unwrap().to_owned();
+    let dir = tempfile::TempDir::new().unwrap();
+    std::fs::create_dir(dir.path().join("debs")).unwrap();
+    std::fs::write(dir.path().join("debs/haproxy.deb"), "x").unwrap();
+    let path = dir.path().to_str().unwrap().to_owned();
     let request = "wants packages of its distribution\n";
     let packages = Some(Packages::Directory(path));
-    let (hosts, asked) = hosts_with(
+    let (hosts, jobs) = hosts_with(
         &[
             request,
             "received 0",
@@ -97,30 +97,32 @@ async fn call_uploads_distribution_packages_on_request() {
         ErrorClass::Retryable,
         "a second request is an error"
     );
-    let asked = asked.lock().unwrap();
-    let titles: Vec<_> = asked.iter().map(|a| (a.title, a.input)).collect();
-    let work = ("configure HAProxy", false);
-    let bring = ("upload packages of the distribution", false);
+    let jobs = jobs.lock().unwrap();
+    let titles: Vec<_> = jobs.iter().map(|a| (a.title, a.has_input)).collect();
+    let configure = ("configure HAProxy", false);
+    let upload = ("upload packages of the distribution", false);
     assert_eq!(
         titles,
-        [work, bring, UNPACK, work, work, bring, UNPACK, work]
+        [
+            configure, upload, UNPACK, configure, configure, upload, UNPACK, configure
+        ]
     );
-    let digest = argument(&asked[0], "Q_UPLOADED").unwrap();
-    assert_eq!(argument(&asked[3], "Q_UPLOADED"), Some(digest));
+    let digest = argument(&jobs[0], "Q_UPLOADED").unwrap();
+    assert_eq!(argument(&jobs[3], "Q_UPLOADED"), Some(digest));
     assert_eq!(
-        argument(&asked[2], "Q_TO"),
+        argument(&jobs[2], "Q_TO"),
         Some("/opt/quorate/packages.tar")
     );
 }
 
 #[tokio::test]
 async fn call_fails_when_uploaded_packages_are_requested_again() {
-    let folder = tempfile::TempDir::new().unwrap();
-    std::fs::create_dir(folder.path().join("bin")).unwrap();
-    std::fs::write(folder.path().join("bin/kubeadm"), "x").unwrap();
-    let path = folder.path().to_str().unwrap().to_owned();
-    let says = ["wants packages\n", "received 0", "", "wants packages\n"];
-    let (hosts, _) = hosts_with(&says, None, true, Some(Packages::Directory(path)));
+    let dir = tempfile::TempDir::new().unwrap();
+    std::fs::create_dir(dir.path().join("bin")).unwrap();
+    std::fs::write(dir.path().join("bin/kubeadm"), "x").unwrap();
+    let path = dir.path().to_str().unwrap().to_owned();
+    let outputs = ["wants packages\n", "received 0", "", "wants packages\n"];
+    let (hosts, _) = hosts_with(&outputs, None, true, Some(Packages::Directory(path)));
     let create = call(Verb::Create, Some(kubernetes("1.35.2")), Kind::Host, &[]);
     let error = hosts.call(&create).await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Retryable);
@@ -134,7 +136,7 @@ async fn call_sends_the_package_source() {
         url: url.clone(),
         sha256: "ab12".to_owned(),
     });
-    let beside = PackageArchive::Address(url.clone());
+    let unpinned = PackageArchive::Address(url.clone());
     let project = "https://pkgs.k8s.io/core:/stable:";
     let key = "DE15B14486CD377B9E876E1A234654DA9A296436";
     let repository = |url: Option<&str>, fingerprint: Option<&str>| {
@@ -159,7 +161,7 @@ async fn call_sends_the_package_source() {
             "https://dl.k8s.io",
             "",
         ),
-        (Some(Packages::Archive(beside)), "archive", &*url, ""),
+        (Some(Packages::Archive(unpinned)), "archive", &*url, ""),
         (Some(Packages::Archive(pinned)), "archive", &*url, "ab12"),
         (
             Some(Packages::Preinstalled(path.clone())),
@@ -169,36 +171,39 @@ async fn call_sends_the_package_source() {
         ),
     ] {
         let uses_binaries = packages.is_none() || source == "binaries";
-        let (hosts, asked) = hosts_with(&[""], None, true, packages);
+        let (hosts, jobs) = hosts_with(&[""], None, true, packages);
         let create = call(Verb::Create, Some(kubernetes("1.35.2")), Kind::Host, &[]);
         assert_eq!(hosts.call(&create).await, Ok(Reply::Done));
-        let asked = asked.lock().unwrap();
-        assert_eq!(argument(&asked[0], "Q_SOURCE"), Some(source));
-        assert_eq!(argument(&asked[0], "Q_SUM"), Some(sum));
-        assert_eq!(argument(&asked[0], "Q_FROM"), Some(from));
-        let binaries = argument(&asked[0], "Q_BINARIES");
+        let jobs = jobs.lock().unwrap();
+        assert_eq!(argument(&jobs[0], "Q_SOURCE"), Some(source));
+        assert_eq!(argument(&jobs[0], "Q_SUM"), Some(sum));
+        assert_eq!(argument(&jobs[0], "Q_FROM"), Some(from));
+        let binaries = argument(&jobs[0], "Q_BINARIES");
         assert_eq!(binaries == Some("https://dl.k8s.io"), uses_binaries);
     }
 }
 
 #[tokio::test]
 async fn call_sends_workers_no_control_plane_images() {
-    let folder = tempfile::TempDir::new().unwrap();
-    let images = folder.path().join("images");
+    let dir = tempfile::TempDir::new().unwrap();
+    let images = dir.path().join("images");
     std::fs::create_dir(&images).unwrap();
     std::fs::write(images.join("pause.tar"), "x").unwrap();
     archive(&images.join("etcd.tar"), Some(r#"["etcd:3.5.15-0"]"#));
     let digest = async |control_plane| {
-        let path = folder.path().to_str().unwrap().to_owned();
-        let (hosts, asked) = hosts_with(&[""], None, true, Some(Packages::Directory(path)));
+        let path = dir.path().to_str().unwrap().to_owned();
+        let (hosts, jobs) = hosts_with(&[""], None, true, Some(Packages::Directory(path)));
         let mut spec = kubernetes("1.35.2");
-        if let ResourceSpec::Host { plane, .. } = &mut spec {
-            *plane = control_plane;
+        if let ResourceSpec::Host {
+            is_control_plane, ..
+        } = &mut spec
+        {
+            *is_control_plane = control_plane;
         }
         let create = call(Verb::Create, Some(spec), Kind::Host, &[]);
         assert_eq!(hosts.call(&create).await, Ok(Reply::Done));
-        let asked = asked.lock().unwrap();
-        argument(&asked[0], "Q_FROM").unwrap().to_owned()
+        let jobs = jobs.lock().unwrap();
+        argument(&jobs[0], "Q_FROM").unwrap().to_owned()
     };
     let worker = digest(false).await;
     assert_ne!(digest(true).await, worker);

@@ -12,10 +12,9 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
-/// Returns prepared output and records the jobs.
 pub(super) struct ScriptedRunner {
-    pub(super) says: Mutex<VecDeque<Result<String, ApiError>>>,
-    asked: Arc<Mutex<Vec<RecordedJob>>>,
+    pub(super) outputs: Mutex<VecDeque<Result<String, ApiError>>>,
+    jobs: Arc<Mutex<Vec<RecordedJob>>>,
 }
 
 #[derive(Debug, Clone)]
@@ -23,7 +22,7 @@ pub(super) struct RecordedJob {
     pub(super) title: &'static str,
     pub(super) parts: Vec<&'static str>,
     arguments: Vec<(&'static str, String)>,
-    pub(super) input: bool,
+    pub(super) has_input: bool,
     pub(super) mutates: bool,
 }
 
@@ -34,14 +33,14 @@ impl JobRunner for ScriptedRunner {
         _: &SshDestination,
         job: &MachineJob<'_>,
     ) -> Result<JobOutput, ApiError> {
-        self.asked.lock().unwrap().push(RecordedJob {
+        self.jobs.lock().unwrap().push(RecordedJob {
             title: job.title,
             parts: job.parts.clone(),
             arguments: job.arguments.clone(),
-            input: job.input.is_some(),
+            has_input: job.input.is_some(),
             mutates: job.mutates,
         });
-        let output = self.says.lock().unwrap().pop_front();
+        let output = self.outputs.lock().unwrap().pop_front();
         let stdout = output.expect("no more jobs than expected")?;
         Ok(JobOutput {
             stderr: stdout.clone(),
@@ -65,27 +64,27 @@ impl JobRunner for ScriptedRunner {
 type RecordedJobs = Arc<Mutex<Vec<RecordedJob>>>;
 
 pub(super) fn hosts(
-    says: &[&str],
+    outputs: &[&str],
     agent: Option<PathBuf>,
-    known: bool,
+    has_address: bool,
 ) -> (MachineAdapter<ScriptedRunner>, RecordedJobs) {
-    hosts_with(says, agent, known, None)
+    hosts_with(outputs, agent, has_address, None)
 }
 
 pub(super) fn hosts_with(
-    says: &[&str],
+    outputs: &[&str],
     agent: Option<PathBuf>,
-    known: bool,
+    has_address: bool,
     packages: Option<Packages>,
 ) -> (MachineAdapter<ScriptedRunner>, RecordedJobs) {
-    let asked = RecordedJobs::default();
-    let says = says.iter().map(|text| Ok((*text).to_owned())).collect();
+    let jobs = RecordedJobs::default();
+    let outputs = outputs.iter().map(|text| Ok((*text).to_owned())).collect();
     let script = ScriptedRunner {
-        says: Mutex::new(says),
-        asked: Arc::clone(&asked),
+        outputs: Mutex::new(outputs),
+        jobs: Arc::clone(&jobs),
     };
     let destination = move |_: &ResourceId, _: &[(ResourceId, Ipv4Addr)]| {
-        known.then(|| SshDestination {
+        has_address.then(|| SshDestination {
             address: "192.0.2.1".to_owned(),
             port: None,
             user: None,
@@ -103,10 +102,10 @@ pub(super) fn hosts_with(
         parallel: 1,
         timeouts: SshTimeouts::default(),
     };
-    (MachineAdapter::with_runner(script, settings), asked)
+    (MachineAdapter::with_runner(script, settings), jobs)
 }
 
-pub(super) fn argument<'a>(asked: &'a RecordedJob, name: &str) -> Option<&'a str> {
-    let found = asked.arguments.iter().find(|(known, _)| *known == name);
+pub(super) fn argument<'a>(job: &'a RecordedJob, name: &str) -> Option<&'a str> {
+    let found = job.arguments.iter().find(|(known, _)| *known == name);
     found.map(|(_, value)| value.as_str())
 }

@@ -13,7 +13,7 @@ fn probe(share: &str) -> String {
     )
 }
 
-fn way_back(epoch: u64) -> TrafficShare {
+fn rollback_share(epoch: u64) -> TrafficShare {
     TrafficShare {
         epoch,
         ..TrafficShare::default()
@@ -47,7 +47,7 @@ async fn new_load_balancer_gets_the_newest_share() {
         (4, "", "5 1 10", ""),
     ] {
         let (adapter, jobs) = hosts(&[probe("5 1 10").as_str(), response, ""], None, true);
-        let adapter = adapter.with_shares(false, move || Some(way_back(recorded)));
+        let adapter = adapter.with_shares(false, move || Some(rollback_share(recorded)));
         let observe = call(Verb::Probe, None, Kind::Host, &[]);
         adapter
             .host_keys
@@ -67,11 +67,11 @@ async fn new_load_balancer_gets_the_newest_share() {
 }
 
 #[tokio::test]
-async fn load_balancer_that_missed_the_way_back_has_drifted() {
+async fn load_balancer_that_missed_a_rollback_has_drifted() {
     for (is_service, recorded, expected) in [(false, 4, 0xe1), (false, 6, 0), (true, 4, 0)] {
         let (current, outdated) = (probe("6 0 0"), probe("5 2 50"));
         let (adapter, _) = hosts(&[current.as_str(), outdated.as_str()], None, true);
-        let adapter = adapter.with_shares(is_service, move || Some(way_back(recorded)));
+        let adapter = adapter.with_shares(is_service, move || Some(rollback_share(recorded)));
         let observe = call(Verb::Probe, None, Kind::Host, &[]);
         for fingerprint in [0xe1_u64, expected] {
             let Ok(Reply::Machine(report)) = adapter.call(&observe).await else {

@@ -16,12 +16,11 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::Poll;
 use std::time::Duration;
 
-/// How long an installation waits for other load balancers. The one that it replaces may be down.
+/// How long an installation waits for other load balancers. The load balancer that it replaces may be down.
 const READ_LIMIT: Duration = Duration::from_secs(5);
 
 type RecordedShare = Box<dyn Fn() -> Option<TrafficShare> + Send + Sync>;
 
-/// What an adapter knows about the share.
 #[derive(Default)]
 pub(crate) struct KnownShares {
     recorded: Option<RecordedShare>,
@@ -66,17 +65,17 @@ impl KnownShares {
     /// Remembers the share in the output of a probe. If it is outdated, reports the load balancer as drifted.
     pub(crate) fn observe<R>(
         &self,
-        at: &RemoteMachine<'_, R>,
+        remote: &RemoteMachine<'_, R>,
         probe: &str,
         report: &mut MachineReport,
     ) {
         let Some((share, _)) = parse_share(probe) else {
-            self.observed().balancers.remove(&at.machine);
+            self.observed().balancers.remove(&remote.machine);
             return;
         };
         self.observed()
             .balancers
-            .insert(at.machine.clone(), at.destination.clone());
+            .insert(remote.machine.clone(), remote.destination.clone());
         let observed = self.learn(share);
         // A plan that the user confirms must not depend on the order in which machines respond.
         let newest = self
@@ -91,8 +90,8 @@ impl KnownShares {
 }
 
 impl<R: JobRunner> MachineAdapter<R> {
-    /// Sets the function that reads the share that was last recorded. A service observes repeatedly,
-    /// so it also detects a load balancer that is behind the other ones.
+    /// Sets the function that reads the last recorded share. A long-running service observes repeatedly, so it also
+    /// detects a load balancer that lags behind the others.
     #[must_use]
     pub fn with_shares(
         mut self,
@@ -104,18 +103,18 @@ impl<R: JobRunner> MachineAdapter<R> {
         self
     }
 
-    /// Returns the arguments about the share for the installation of a load balancer.
+    /// Returns the share-related script arguments for installing a load balancer.
     pub(crate) async fn share_arguments(
         &self,
         forwards: &[ForwardedPort],
     ) -> [(&'static str, String); 3] {
         let shifted = self.read_balancers().await;
         let share = self.shares.learn(self.shares.recorded());
-        let ports = |is_meant: &dyn Fn(&ForwardedPort) -> bool| {
-            let meant = forwards
+        let ports = |is_selected: &dyn Fn(&ForwardedPort) -> bool| {
+            let selected = forwards
                 .iter()
-                .filter(|it| it.protocol.is_tcp() && is_meant(it));
-            meant
+                .filter(|it| it.protocol.is_tcp() && is_selected(it));
+            selected
                 .map(|it| it.port.to_string())
                 .collect::<Vec<_>>()
                 .join(" ")
@@ -123,7 +122,7 @@ impl<R: JobRunner> MachineAdapter<R> {
         [
             ("Q_SHARE", share_argument(share)),
             ("Q_DIRECT", ports(&|it| it.old_cluster.is_none())),
-            ("Q_SHIFTED", ports(&|it| shifted.contains(&it.role))),
+            ("Q_SHIFTED", ports(&|it| shifted.contains(&it.listener))),
         ]
     }
 

@@ -9,7 +9,7 @@ use std::os::unix::fs::FileExt as _;
 use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
-/// Runs jobs on this computer. `damage` changes each chunk, and the connection breaks if that shortens the chunk.
+/// Runs jobs on this computer. `damage` changes each chunk, and the connection breaks if the chunk gets shorter.
 struct UnreliableLink {
     damage: fn(&mut Vec<u8>),
     delivered: AtomicUsize,
@@ -74,7 +74,7 @@ async fn upload(
         damage,
         delivered: AtomicUsize::new(0),
     };
-    let at = RemoteMachine {
+    let remote = RemoteMachine {
         runner: &link,
         machine: ResourceId::new("shop/w/1"),
         destination: SshDestination {
@@ -91,7 +91,7 @@ async fn upload(
     let mut file = tempfile::tempfile().unwrap();
     file.write_all(&content()).unwrap();
     let file = LocalFile::read(file).unwrap();
-    let result = at
+    let result = remote
         .upload("upload", &file, to.to_str().unwrap(), until)
         .await;
     (result, link.delivered.load(Relaxed))
@@ -99,8 +99,8 @@ async fn upload(
 
 #[tokio::test(start_paused = true)]
 async fn an_upload_survives_any_number_of_broken_connections_while_it_advances() {
-    let folder = tempfile::tempdir().unwrap();
-    let to = folder.path().join("new/file");
+    let dir = tempfile::tempdir().unwrap();
+    let to = dir.path().join("new/file");
     let (result, bytes) = upload(&to, |it| it.truncate(35_000), None).await;
     assert_eq!(result, Ok(()));
     assert!(
@@ -112,8 +112,8 @@ async fn an_upload_survives_any_number_of_broken_connections_while_it_advances()
 
 #[tokio::test(start_paused = true)]
 async fn a_later_call_sends_only_the_rest() {
-    let folder = tempfile::tempdir().unwrap();
-    let to = folder.path().join("file");
+    let dir = tempfile::tempdir().unwrap();
+    let to = dir.path().join("file");
     let (result, first) = upload(&to, |_| {}, Some(Instant::now())).await;
     assert_eq!(result, Err(unfinished("upload: 0.5 of 0.6 MB".to_owned())));
     let (stalled, _) = upload(&to, Vec::clear, Some(Instant::now())).await;
@@ -124,8 +124,8 @@ async fn a_later_call_sends_only_the_rest() {
 
 #[tokio::test(start_paused = true)]
 async fn a_damaged_upload_does_not_replace_the_file_and_starts_again() {
-    let folder = tempfile::tempdir().unwrap();
-    let to = folder.path().join("file");
+    let dir = tempfile::tempdir().unwrap();
+    let to = dir.path().join("file");
     fs::write(&to, "old").unwrap();
     let (result, _) = upload(&to, |it| it.reverse(), None).await;
     assert!(result.unwrap_err().detail.contains("wrong checksum"));

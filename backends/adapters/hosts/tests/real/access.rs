@@ -1,7 +1,7 @@
 //! The packet filter of a machine and the keys that may log in, on machines in network namespaces.
 
 use super::lab::{self, program};
-use super::net::{TestMachine, TestNetwork, ask};
+use super::net::{TestMachine, TestNetwork, machine_call};
 use quorate_hosts::{MachineAdapter, SshTimeouts};
 use quorate_manifest::manifest::Protocol;
 use quorate_model::call::{CallResult, ErrorClass, MachineReport, Reply, Verb};
@@ -14,13 +14,13 @@ use std::time::Duration;
 const KEYS: &str = "/root/.ssh/authorized_keys";
 
 struct AccessLab {
-    /// Dropped before the network, so that its connections end properly.
+    /// Dropped before the network, so that its connections close cleanly.
     hosts: MachineAdapter,
     net: TestNetwork,
 }
 
 fn adapter(net: &TestNetwork, timeouts: SshTimeouts) -> MachineAdapter {
-    let (mut settings, _) = lab::settings(net.reaches());
+    let (mut settings, _) = lab::settings(net.destinations());
     settings.agent_binary = Some(net.agent());
     settings.timeouts = timeouts;
     MachineAdapter::new(settings)
@@ -31,10 +31,10 @@ impl AccessLab {
         program("nft", "nftables")?;
         program("curl", "curl")?;
         let net = TestNetwork::start(2)?;
-        let hosts = adapter(&net, lab::patience());
+        let hosts = adapter(&net, lab::long_timeouts());
         let lab = Self { hosts, net };
         let host = lab::host_without_kubernetes();
-        assert_eq!(lab.make(host).await, Ok(Reply::Done));
+        assert_eq!(lab.create(host).await, Ok(Reply::Done));
         Some(lab)
     }
 
@@ -43,16 +43,16 @@ impl AccessLab {
         &self.net.nodes[0]
     }
 
-    async fn ask(&self, verb: Verb, kind: Kind, spec: Option<ResourceSpec>) -> CallResult {
-        let call = ask(verb, self.machine(), kind, spec, &[]);
+    async fn call(&self, verb: Verb, kind: Kind, spec: Option<ResourceSpec>) -> CallResult {
+        let call = machine_call(verb, self.machine(), kind, spec, &[]);
         self.hosts.call(&call).await
     }
 
-    async fn make(&self, spec: ResourceSpec) -> CallResult {
-        self.ask(Verb::Create, spec.kind(), Some(spec)).await
+    async fn create(&self, spec: ResourceSpec) -> CallResult {
+        self.call(Verb::Create, spec.kind(), Some(spec)).await
     }
 
-    async fn admit(&self, access: MachineAccess) -> CallResult {
+    async fn apply_access(&self, access: MachineAccess) -> CallResult {
         let peer = ResourceSpec::Peer {
             address: self.machine().mesh(),
             port: 51820,
@@ -62,18 +62,18 @@ impl AccessLab {
             pods: None,
             access,
         };
-        self.make(peer).await
+        self.create(peer).await
     }
 
     async fn report(&self) -> MachineReport {
-        match self.ask(Verb::Probe, Kind::Host, None).await {
+        match self.call(Verb::Probe, Kind::Host, None).await {
             Ok(Reply::Machine(report)) => report,
             other => panic!("{other:?}"),
         }
     }
 
-    /// Whether the peer is as it was installed.
-    async fn is_sound(&self) -> bool {
+    /// Whether the mesh peer is unchanged since it was installed.
+    async fn peer_is_valid(&self) -> bool {
         let report = self.report().await;
         let peer = report
             .installed
@@ -82,15 +82,14 @@ impl AccessLab {
         peer.expect("it was installed").1 != 0
     }
 
-    /// The ports of these that let a neighbour in. One without a program refuses at once; one that is
-    /// filtered says nothing. All are asked at the same time, because this waits long enough for a busy
-    /// machine.
-    fn open(&self, ports: &[u16]) -> Vec<u16> {
+    /// Returns those of `ports` that a neighbor can reach. A port without a listener refuses at once; a filtered port
+    /// times out. All ports are probed concurrently, because the timeout is long enough for a busy machine.
+    fn open_ports(&self, ports: &[u16]) -> Vec<u16> {
         let [machine, neighbour] = &self.net.nodes[..] else {
             unreachable!("two machines")
         };
         let all: Vec<_> = ports.iter().map(u16::to_string).collect();
-        let output = neighbour.by_hand(&format!(
+        let output = neighbour.shell(&format!(
             "ask() {{
                 code=0
                 curl -q -s --noproxy '*' -o /dev/null -m 5 http://{}:$1/ || code=$?
@@ -132,7 +131,7 @@ async fn own_server_closes_only_ports_of_the_cluster() {
         return;
     };
     let ports = |of: &str, ports: &str| ClusterPorts {
-        of: of.to_owned(),
+        component: of.to_owned(),
         protocol: Protocol::Tcp,
         ports: ports.parse().unwrap(),
     };
@@ -140,25 +139,25 @@ async fn own_server_closes_only_ports_of_the_cluster() {
         ports("kubelet", "10250"),
         ports("node ports", "30000-32767"),
     ];
-    // A load balancer may have a port among the others.
+    // A load balancer's port may be within the closed range.
     let access = MachineAccess {
         ports: vec![port(30080, &[])],
         ..filtered(HostFirewall::Only(cluster))
     };
-    lab.admit(access).await.unwrap();
-    assert!(lab.is_sound().await);
-    let open = lab.open(&[
+    lab.apply_access(access).await.unwrap();
+    assert!(lab.peer_is_valid().await);
+    let open = lab.open_ports(&[
         22, 80, 5432, 10249, 10250, 29999, 30000, 30080, 32767, 32768,
     ]);
     assert_eq!(open, [22, 80, 5432, 10249, 29999, 30080, 32768]);
 
-    // With a firewall in the manifest it is closed like all others.
+    // With a firewall in the manifest, the server is closed like any other machine.
     let access = MachineAccess {
         public_ports: vec!["30000-30100".parse().unwrap()],
         ..MachineAccess::default()
     };
-    lab.admit(access).await.unwrap();
-    let open = lab.open(&[22, 80, 10250, 29999, 30000, 30100, 30101]);
+    lab.apply_access(access).await.unwrap();
+    let open = lab.open_ports(&[22, 80, 10250, 29999, 30000, 30100, 30101]);
     assert_eq!(open, [22, 30000, 30100]);
 }
 
@@ -168,26 +167,29 @@ async fn machine_of_an_earlier_release_stays_open_until_a_filter_is_wanted() {
     let Some(lab) = AccessLab::start().await else {
         return;
     };
-    lab.admit(MachineAccess::default()).await.unwrap();
+    lab.apply_access(MachineAccess::default()).await.unwrap();
     assert!(
         !lab.report().await.unfiltered,
         "a new machine gets a filter"
     );
-    // What an earlier release leaves: the peer alone.
+    // An earlier release leaves only the peer, without a filter.
     let earlier = "nft delete table inet quorate; rm -r /var/lib/quorate/access";
-    lab.machine().by_hand(earlier);
-    assert!(lab.report().await.unfiltered && !lab.is_sound().await);
-    let later = lab.admit(filtered(HostFirewall::Later)).await.unwrap();
-    let asks = later
+    lab.machine().shell(earlier);
+    assert!(lab.report().await.unfiltered && !lab.peer_is_valid().await);
+    let later = lab
+        .apply_access(filtered(HostFirewall::Later))
+        .await
+        .unwrap();
+    let has_note = later
         .notes()
         .iter()
         .any(|note| note.contains("quorate apply"));
-    assert!(asks, "{later:?}");
-    assert!(lab.report().await.unfiltered && lab.is_sound().await);
-    assert_eq!(lab.open(&[22, 30080]), [22, 30080]);
-    lab.admit(MachineAccess::default()).await.unwrap();
-    assert!(!lab.report().await.unfiltered && lab.is_sound().await);
-    assert_eq!(lab.open(&[22, 30080]), [22]);
+    assert!(has_note, "{later:?}");
+    assert!(lab.report().await.unfiltered && lab.peer_is_valid().await);
+    assert_eq!(lab.open_ports(&[22, 30080]), [22, 30080]);
+    lab.apply_access(MachineAccess::default()).await.unwrap();
+    assert!(!lab.report().await.unfiltered && lab.peer_is_valid().await);
+    assert_eq!(lab.open_ports(&[22, 30080]), [22]);
 }
 
 #[tokio::test]
@@ -197,39 +199,39 @@ async fn machine_lets_in_what_its_spec_opens() {
         return;
     };
     let all = [22, 443, 6443, 10250, 30080];
-    assert_eq!(lab.open(&all), all, "before there is a filter");
+    assert_eq!(lab.open_ports(&all), all, "before there is a filter");
     let access = MachineAccess {
         ports: vec![port(443, &[]), port(6443, &["192.0.2.0/24"])],
         ..MachineAccess::default()
     };
-    lab.admit(access.clone()).await.unwrap();
-    assert!(lab.is_sound().await);
-    assert_eq!(lab.open(&all), [22, 443]);
-    assert!(lab.net.nodes[1].tries(&format!("ping -q -c 1 -w 5 {}", lab.machine().public)));
+    lab.apply_access(access.clone()).await.unwrap();
+    assert!(lab.peer_is_valid().await);
+    assert_eq!(lab.open_ports(&all), [22, 443]);
+    assert!(lab.net.nodes[1].succeeds(&format!("ping -q -c 1 -w 5 {}", lab.machine().public)));
 
-    // What others change is noticed, and repaired.
+    // Manual changes are detected and repaired.
     for change in [
         "nft flush ruleset",
         "nft insert rule inet quorate outside accept",
     ] {
-        lab.machine().by_hand(change);
-        assert!(!lab.is_sound().await, "{change}");
-        lab.admit(access.clone()).await.unwrap();
-        assert!(lab.is_sound().await, "{change}");
-        assert_eq!(lab.open(&all), [22, 443], "{change}");
+        lab.machine().shell(change);
+        assert!(!lab.peer_is_valid().await, "{change}");
+        lab.apply_access(access.clone()).await.unwrap();
+        assert!(lab.peer_is_valid().await, "{change}");
+        assert_eq!(lab.open_ports(&all), [22, 443], "{change}");
     }
-    lab.admit(filtered(HostFirewall::Off)).await.unwrap();
-    assert!(lab.is_sound().await);
-    assert_eq!(lab.open(&all), all);
-    lab.admit(access).await.unwrap();
-    let reset = lab.ask(Verb::Delete, Kind::Host, None).await;
+    lab.apply_access(filtered(HostFirewall::Off)).await.unwrap();
+    assert!(lab.peer_is_valid().await);
+    assert_eq!(lab.open_ports(&all), all);
+    lab.apply_access(access).await.unwrap();
+    let reset = lab.call(Verb::Delete, Kind::Host, None).await;
     assert_eq!(reset, Ok(Reply::Done));
-    assert_eq!(lab.open(&all), all, "nothing is left after a reset");
+    assert_eq!(lab.open_ports(&all), all, "nothing is left after a reset");
 }
 
 #[tokio::test]
 #[ignore = "needs root, sshd, nftables and WireGuard"]
-async fn machine_takes_a_filter_back_that_locks_quorate_out() {
+async fn machine_rolls_back_a_filter_that_locks_quorate_out() {
     let Some(mut lab) = AccessLab::start().await else {
         return;
     };
@@ -237,40 +239,40 @@ async fn machine_takes_a_filter_back_that_locks_quorate_out() {
         ssh: vec![ssh.parse().unwrap()],
         ..MachineAccess::default()
     };
-    lab.admit(access("10.0.0.0/8")).await.unwrap();
-    // It will wait in vain for a connection.
-    let mut timeouts = lab::patience();
+    lab.apply_access(access("10.0.0.0/8")).await.unwrap();
+    // The next connection will time out, so shorten the limit.
+    let mut timeouts = lab::long_timeouts();
     timeouts.connect = Duration::from_secs(10);
     lab.hosts = adapter(&lab.net, timeouts);
-    let error = lab.admit(access("192.0.2.0/24")).await.unwrap_err();
+    let error = lab.apply_access(access("192.0.2.0/24")).await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Invalid, "{error}");
     assert!(error.detail.contains("spec.firewall.ssh"), "{error}");
-    assert_eq!(lab.open(&[22]), [0; 0]);
+    assert_eq!(lab.open_ports(&[22]), [0; 0]);
     lab.machine().end_sleep(timeouts.trial);
     let old = "nft list table inet quorate | grep -q 10.0.0.0";
-    wait_until("the old filter is back", || lab.machine().tries(old));
-    lab.hosts = adapter(&lab.net, lab::patience());
-    assert_eq!(lab.open(&[22]), [22]);
+    wait_until("the old filter is back", || lab.machine().succeeds(old));
+    lab.hosts = adapter(&lab.net, lab::long_timeouts());
+    assert_eq!(lab.open_ports(&[22]), [22]);
     assert!(
-        !lab.is_sound().await,
+        !lab.peer_is_valid().await,
         "the plan shows that it is not as wanted"
     );
-    lab.admit(access("10.0.0.0/8")).await.unwrap();
-    assert!(lab.is_sound().await);
+    lab.apply_access(access("10.0.0.0/8")).await.unwrap();
+    assert!(lab.peer_is_valid().await);
 }
 
 #[tokio::test]
 #[ignore = "needs root, sshd, nftables and WireGuard"]
-async fn login_keys_come_and_go_and_those_of_others_stay() {
+async fn login_keys_are_added_and_removed_and_unmanaged_keys_stay() {
     let Some(lab) = AccessLab::start().await else {
         return;
     };
     let by_hand = "ssh-ed25519 AAAAhand";
-    // Without a line break at its end.
+    // The file has no trailing newline.
     let write = format!("mkdir -p /root/.ssh; printf '{by_hand}' >{KEYS}; chmod 640 {KEYS}");
-    lab.machine().by_hand(&write);
+    lab.machine().shell(&write);
     let keys = || {
-        let lines = lab.machine().by_hand(&format!("grep -v '^#' {KEYS}"));
+        let lines = lab.machine().shell(&format!("grep -v '^#' {KEYS}"));
         lines.lines().map(str::to_owned).collect::<Vec<_>>()
     };
     let access = |keys: Option<&[&str]>| MachineAccess {
@@ -278,29 +280,29 @@ async fn login_keys_come_and_go_and_those_of_others_stay() {
         ..MachineAccess::default()
     };
     let (ana, bob) = ("ssh-ed25519 AAAAana", "ssh-ed25519 AAAAbob it's bob");
-    for (wanted, expected) in [
+    for (desired, expected) in [
         (None, vec![by_hand]),
         (Some(&[ana, bob][..]), vec![by_hand, ana, bob]),
         (Some(&[bob][..]), vec![by_hand, bob]),
         (Some(&[][..]), vec![by_hand]),
         (Some(&[ana][..]), vec![by_hand, ana]),
     ] {
-        lab.admit(access(wanted)).await.unwrap();
-        assert!(lab.is_sound().await);
+        lab.apply_access(access(desired)).await.unwrap();
+        assert!(lab.peer_is_valid().await);
         assert_eq!(keys(), expected);
     }
-    assert_eq!(lab.machine().by_hand(&format!("stat -c %a {KEYS}")), "640");
-    // A key that somebody takes out comes back.
-    lab.machine().by_hand(&format!("sed -i /AAAAana/d {KEYS}"));
-    assert!(!lab.is_sound().await);
-    lab.admit(access(Some(&[ana]))).await.unwrap();
+    assert_eq!(lab.machine().shell(&format!("stat -c %a {KEYS}")), "640");
+    // A key that somebody removes is restored.
+    lab.machine().shell(&format!("sed -i /AAAAana/d {KEYS}"));
+    assert!(!lab.peer_is_valid().await);
+    lab.apply_access(access(Some(&[ana]))).await.unwrap();
     assert_eq!(keys(), [by_hand, ana]);
-    lab.admit(access(None)).await.unwrap();
-    assert_eq!(lab.machine().by_hand(&format!("cat {KEYS}")), by_hand);
+    lab.apply_access(access(None)).await.unwrap();
+    assert_eq!(lab.machine().shell(&format!("cat {KEYS}")), by_hand);
 
     // After a reset somebody must still be able to log in.
-    lab.machine().by_hand(&format!(": >{KEYS}"));
-    lab.admit(access(Some(&[ana]))).await.unwrap();
-    lab.ask(Verb::Delete, Kind::Host, None).await.unwrap();
+    lab.machine().shell(&format!(": >{KEYS}"));
+    lab.apply_access(access(Some(&[ana]))).await.unwrap();
+    lab.call(Verb::Delete, Kind::Host, None).await.unwrap();
     assert_eq!(keys(), [ana]);
 }

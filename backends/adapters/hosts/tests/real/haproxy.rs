@@ -6,7 +6,7 @@ mod dead_servers;
 mod haproxy_lab;
 
 use clients::{connect, get, load, open_to_each};
-use haproxy_lab::{HaproxyLab, PLAIN, STICKY, TOLD, balancer};
+use haproxy_lab::{HaproxyLab, PLAIN, PROXIED, STICKY, balancer};
 use quorate_model::call::{ErrorClass, Reply, Verb};
 use quorate_model::resource::{Kind, ResourceSpec};
 use quorate_testing::wait_until;
@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-/// Reloads the configuration, and waits until all processes with the old one have ended.
+/// Reloads the configuration, and waits until all processes with the old configuration have exited.
 const RELOAD: &str = "\
     read -r master </run/quorate-balancer.pid
     workers() { grep -l \"^PPid:[[:space:]]*$master\\$\" /proc/[0-9]*/status 2>/dev/null || true; }
@@ -35,17 +35,17 @@ async fn load_balancer_reload_loses_no_requests() {
         return;
     };
     let nodes = &world.net.nodes;
-    let (front, at) = (&nodes[0], nodes[0].public);
+    let (front, address) = (&nodes[0], nodes[0].public);
     let one = balancer(&nodes[1..2]);
-    world.make(front, &one).await;
+    world.create(front, &one).await;
     assert_eq!(
         world.probe(front, Kind::LoadBalancer).await,
         Some(one.fingerprint())
     );
-    assert_eq!(get(at, PLAIN).as_deref(), Ok("n2"));
+    assert_eq!(get(address, PLAIN).as_deref(), Ok("n2"));
 
     // A second server is added and removed under load. No request fails.
-    let mut kept = connect(at, PLAIN).expect("a connection");
+    let mut open_stream = connect(address, PLAIN).expect("a connection");
     let (stop, count) = (
         Arc::new(AtomicBool::new(false)),
         Arc::new(AtomicU32::new(0)),
@@ -53,12 +53,12 @@ async fn load_balancer_reload_loses_no_requests() {
     let loads: Vec<_> = (0..4)
         .map(|_| {
             let (stop, count) = (Arc::clone(&stop), Arc::clone(&count));
-            tokio::task::spawn_blocking(move || load(at, PLAIN, &stop, &count))
+            tokio::task::spawn_blocking(move || load(address, PLAIN, &stop, &count))
         })
         .collect();
     let both = balancer(&nodes[1..]);
     for spec in [&both, &one, &both] {
-        world.make(front, spec).await;
+        world.create(front, spec).await;
         let before = count.load(Ordering::Relaxed);
         wait_until("requests reach the new configuration", || {
             count.load(Ordering::Relaxed) > before + 20
@@ -69,24 +69,27 @@ async fn load_balancer_reload_loses_no_requests() {
         let failed = load.await.expect("it does not panic");
         assert_eq!(failed, Vec::<String>::new());
     }
-    kept.write_all(b"GET / HTTP/1.0\r\n\r\n")
+    open_stream
+        .write_all(b"GET / HTTP/1.0\r\n\r\n")
         .expect("it is open");
     let mut text = String::new();
-    kept.read_to_string(&mut text).expect("it is open");
+    open_stream.read_to_string(&mut text).expect("it is open");
     assert!(text.ends_with("n2"), "{text}");
-    drop(kept);
+    drop(open_stream);
 
     // Requests go to both servers; the PROXY protocol has the client's address; a sticky client
     // keeps its server after a reload.
-    let names: std::collections::BTreeSet<_> = (0..6).map(|_| get(at, PLAIN)).collect();
+    let names: std::collections::BTreeSet<_> = (0..6).map(|_| get(address, PLAIN)).collect();
     assert_eq!(names.len(), 2, "{names:?}");
-    let told = get(at, TOLD).expect("an answer");
-    let own = connect(at, TOLD).expect("a connection").local_addr();
-    assert_eq!(told, own.expect("an address").ip().to_string());
-    let chosen = get(at, STICKY);
-    front.by_hand(RELOAD);
+    let client_address = get(address, PROXIED).expect("an answer");
+    let own = connect(address, PROXIED)
+        .expect("a connection")
+        .local_addr();
+    assert_eq!(client_address, own.expect("an address").ip().to_string());
+    let chosen = get(address, STICKY);
+    front.shell(RELOAD);
     for _ in 0..10 {
-        assert_eq!(get(at, STICKY), chosen);
+        assert_eq!(get(address, STICKY), chosen);
     }
 }
 
@@ -97,32 +100,32 @@ async fn load_balancer_update_waits_for_open_connections() {
         return;
     };
     let nodes = &world.net.nodes;
-    let (front, at) = (&nodes[0], nodes[0].public);
+    let (front, address) = (&nodes[0], nodes[0].public);
     let (one, both) = (balancer(&nodes[1..2]), balancer(&nodes[1..]));
-    let open = || open_to_each(&nodes[1..], at, PLAIN);
-    world.make(front, &both).await;
+    let open = || open_to_each(&nodes[1..], address, PLAIN);
+    world.create(front, &both).await;
     let under_way = open();
-    let begun = Instant::now();
-    let ends = tokio::task::spawn_blocking(move || {
+    let started = Instant::now();
+    let closer = tokio::task::spawn_blocking(move || {
         std::thread::sleep(Duration::from_millis(1_500));
         drop(under_way);
     });
-    world.make(front, &one).await;
-    let took = begun.elapsed();
+    world.create(front, &one).await;
+    let took = started.elapsed();
     assert!(
         took >= Duration::from_millis(1_400),
         "it did not wait: {took:?}"
     );
-    ends.await.expect("it does not panic");
+    closer.await.expect("it does not panic");
 
-    world.make(front, &both).await;
-    let mut kept = open();
-    let begun = Instant::now();
-    world.make(front, &one).await;
-    let took = begun.elapsed();
+    world.create(front, &both).await;
+    let mut open_streams = open();
+    let started = Instant::now();
+    world.create(front, &one).await;
+    let took = started.elapsed();
     assert!(took >= Duration::from_secs(3), "it did not wait: {took:?}");
-    // It waits for 3 s only: the connections are still open.
-    for stream in &mut kept {
+    // The update waits for only 3 s, so the connections are still open.
+    for stream in &mut open_streams {
         stream
             .write_all(b"GET / HTTP/1.0\r\n\r\n")
             .expect("it is open");
@@ -139,26 +142,26 @@ async fn load_balancer_repairs_edits_reports_taken_ports_and_is_removed() {
         return;
     };
     let nodes = &world.net.nodes;
-    let (front, at) = (&nodes[0], nodes[0].public);
+    let (front, address) = (&nodes[0], nodes[0].public);
     let spec = balancer(&nodes[1..]);
-    let before = front.by_hand("ls -A /etc /opt /var/lib /run | sort");
-    world.make(front, &spec).await;
-    let master = front.by_hand("cat /run/quorate-balancer.pid");
-    world.make(front, &spec).await;
-    assert_eq!(front.by_hand("cat /run/quorate-balancer.pid"), master);
+    let before = front.shell("ls -A /etc /opt /var/lib /run | sort");
+    world.create(front, &spec).await;
+    let master = front.shell("cat /run/quorate-balancer.pid");
+    world.create(front, &spec).await;
+    assert_eq!(front.shell("cat /run/quorate-balancer.pid"), master);
 
-    front.by_hand("echo '# by hand' >>/etc/quorate/balancer.cfg");
+    front.shell("echo '# by hand' >>/etc/quorate/balancer.cfg");
     assert_eq!(world.probe(front, Kind::LoadBalancer).await, Some(0));
-    world.make(front, &spec).await;
+    world.create(front, &spec).await;
     let fingerprint = Some(spec.fingerprint());
     assert_eq!(world.probe(front, Kind::LoadBalancer).await, fingerprint);
-    front.by_hand(&format!("kill -9 {master}"));
+    front.shell(&format!("kill -9 {master}"));
     assert_eq!(world.probe(front, Kind::LoadBalancer).await, Some(0));
-    world.make(front, &spec).await;
+    world.create(front, &spec).await;
     assert_eq!(world.probe(front, Kind::LoadBalancer).await, fingerprint);
 
-    // Another program uses a port of the new configuration: the old one stays in use.
-    front.by_hand(
+    // If another program uses a port of the new configuration, the old configuration stays in use.
+    front.shell(
         "printf 'defaults\\n mode http\\n timeout client 1s\\nfrontend x\\n bind 127.0.0.1:9000\\n' \
          >/run/other.cfg && haproxy -D -f /run/other.cfg -p /run/other.pid 2>/dev/null",
     );
@@ -168,27 +171,24 @@ async fn load_balancer_repairs_edits_reports_taken_ports_and_is_removed() {
     forwards[1].port = 9000;
     let taken = ResourceSpec::LoadBalancer { forwards };
     let outcome = world
-        .ask(Verb::Update, front, Kind::LoadBalancer, Some(&taken))
+        .call(Verb::Update, front, Kind::LoadBalancer, Some(&taken))
         .await;
     let error = outcome.expect_err("the port is taken");
     assert_eq!(error.class, ErrorClass::Invalid, "{error}");
     assert!(error.detail.contains("9000"), "{error}");
     assert_eq!(world.probe(front, Kind::LoadBalancer).await, fingerprint);
-    assert_eq!(get(at, PLAIN).as_deref(), Ok("n2"));
-    front.by_hand("kill $(cat /run/other.pid); rm /run/other.*");
+    assert_eq!(get(address, PLAIN).as_deref(), Ok("n2"));
+    front.shell("kill $(cat /run/other.pid); rm /run/other.*");
 
     let gone = world
-        .ask(Verb::Delete, front, Kind::LoadBalancer, None)
+        .call(Verb::Delete, front, Kind::LoadBalancer, None)
         .await;
     assert_eq!(gone, Ok(Reply::Done));
     assert_eq!(world.probe(front, Kind::LoadBalancer).await, None);
-    assert!(get(at, PLAIN).is_err());
+    assert!(get(address, PLAIN).is_err());
     let gone = world
-        .ask(Verb::Delete, front, Kind::LoadBalancer, None)
+        .call(Verb::Delete, front, Kind::LoadBalancer, None)
         .await;
     assert_eq!(gone, Ok(Reply::Done));
-    assert_eq!(
-        front.by_hand("ls -A /etc /opt /var/lib /run | sort"),
-        before
-    );
+    assert_eq!(front.shell("ls -A /etc /opt /var/lib /run | sort"), before);
 }

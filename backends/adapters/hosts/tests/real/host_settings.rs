@@ -1,7 +1,7 @@
-//! Host settings that end logins at a real sshd.
+//! Tests host settings that block logins at a real sshd.
 
 use super::lab;
-use super::net::{TestNetwork, ask};
+use super::net::{TestNetwork, machine_call};
 use quorate_hosts::{HostSettingsSource, MachineAdapter};
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::{CallResult, Verb};
@@ -20,14 +20,14 @@ async fn deny(net: &TestNetwork, rule: &str, trial: Duration) -> CallResult {
     let manifest: Arc<Manifest> = Arc::new(serde_json::from_value(manifest).expect("a manifest"));
     let settings = host_settings(&manifest, &manifest.spec.node_pools[0]);
     let spec = ResourceSpec::HostSettings { settings };
-    let (mut settings, _) = lab::settings(net.reaches());
+    let (mut settings, _) = lab::settings(net.destinations());
     settings.timeouts.trial = trial;
     let hosts = MachineAdapter::new(settings).with_host_settings(HostSettingsSource {
         manifest,
         compares_local_files: true,
     });
     hosts
-        .call(&ask(
+        .call(&machine_call(
             Verb::Update,
             &net.nodes[0],
             Kind::Host,
@@ -39,16 +39,16 @@ async fn deny(net: &TestNetwork, rule: &str, trial: Duration) -> CallResult {
 
 #[tokio::test]
 #[ignore = "needs root, and an sshd with TCP wrappers"]
-async fn a_file_that_ends_logins_is_rolled_back_by_the_machine() {
+async fn a_file_that_blocks_logins_is_rolled_back_by_the_machine() {
     let Some(net) = TestNetwork::start(1) else {
         return;
     };
     let machine = &net.nodes[0];
     let owner = format!("{} {:016x} {}", lab::CLUSTER, lab::UID, machine.machine());
-    machine.by_hand(&format!(
+    machine.shell(&format!(
         "mkdir -p /etc/quorate; echo {owner} >/etc/quorate/owner"
     ));
-    let long = lab::patience().trial;
+    let long = lab::long_timeouts().trial;
     deny(&net, "ALL: 192.0.2.1\n", long).await.unwrap();
 
     // The second attempt must not wait for another trial.
@@ -57,7 +57,7 @@ async fn a_file_that_ends_logins_is_rolled_back_by_the_machine() {
         let error = attempt.await.unwrap().unwrap_err();
         assert!(error.detail.contains("could not log in"), "{error}");
         assert_eq!(
-            machine.by_hand("cat /etc/hosts.deny").trim(),
+            machine.shell("cat /etc/hosts.deny").trim(),
             "ALL: 192.0.2.1"
         );
     }

@@ -1,6 +1,6 @@
 //! Logins to a private machine through real jump nodes, which fail in different ways.
 
-use super::lab::{self, TestSshd, patience};
+use super::lab::{self, TestSshd, long_timeouts};
 use quorate_hosts::{
     HostKeyStore, JumpNode, MachineAdapter, MachineJob, MachineRoute, MemoryHostKeys,
     SshDestination, SshDestinations,
@@ -21,7 +21,7 @@ fn jump_node(number: usize) -> ResourceId {
     ResourceId::new(format!("shop/lb/{number}"))
 }
 
-/// All machines are the same private one.
+/// Resolves every machine to the same private machine.
 struct Routes(SshDestination, Vec<MachineRoute>);
 
 impl SshDestinations for Routes {
@@ -48,7 +48,7 @@ fn adapter(
     };
     let mut routes = Vec::new();
     for (number, sshd) in jump_nodes.iter().enumerate() {
-        let (machine, destination) = (jump_node(number), sshd.reach());
+        let (machine, destination) = (jump_node(number), sshd.destination());
         pins.put(&machine, &sshd.host_key).unwrap();
         let jump_node = JumpNode {
             machine,
@@ -59,7 +59,7 @@ fn adapter(
     routes.push(route(RouteKind::Direct, None, direct));
     let destination = SshDestination {
         address: direct.address.clone(),
-        ..target.reach()
+        ..target.destination()
     };
     settings.destinations = Arc::new(Routes(destination, routes));
     (MachineAdapter::new(settings), pins)
@@ -79,7 +79,7 @@ async fn run(hosts: &MachineAdapter, machine: &ResourceId) -> Result<(), ApiErro
     hosts.run(machine, &[], job).await.map(drop)
 }
 
-/// The server neither responds nor closes a connection.
+/// Stops a server's processes, so that it neither responds nor closes connections.
 fn freeze(sshd: &TestSshd) {
     for pid in sshd.sessions().into_iter().chain([sshd.pid()]) {
         lab::must("kill", &["-STOP", &pid.to_string()]);
@@ -97,12 +97,12 @@ async fn jobs_continue_through_another_jump_node_if_one_freezes() {
     assert_eq!(pins.get(&machine()), Some(target.host_key.clone()));
     freeze(&first);
     // Only the jump node's own keepalives and the head start can end the waits before a minute has passed.
-    let begun = Instant::now();
+    let started = Instant::now();
     run(&hosts, &machine()).await.unwrap();
     assert!(
-        begun.elapsed() < patience().connect,
+        started.elapsed() < long_timeouts().connect,
         "{:?}",
-        begun.elapsed()
+        started.elapsed()
     );
     assert!(!second.sessions().is_empty());
 }
@@ -153,7 +153,7 @@ async fn stranger_at_the_private_address_is_never_trusted() {
 
 #[tokio::test]
 #[ignore = "needs root and sshd"]
-async fn each_hop_has_to_show_its_own_pinned_key() {
+async fn each_hop_has_to_present_its_own_pinned_key() {
     let Some([target, jump, stranger, _]) = servers() else {
         return;
     };
@@ -176,8 +176,8 @@ async fn jump_node_that_forbids_forwarding_is_named_and_skipped() {
     let Some([target, strict, other, stranger]) = servers() else {
         return;
     };
-    // sshd reads its configuration again only when it restarts, but this file for every login.
-    let keys = strict.folder.path().join("authorized");
+    // sshd rereads its configuration only when it restarts, but reads this file for every login.
+    let keys = strict.dir.path().join("authorized");
     let key = std::fs::read_to_string(&keys).unwrap();
     std::fs::write(&keys, format!("no-port-forwarding {key}")).unwrap();
     let (hosts, _) = adapter(&target, &[&strict], &stranger);
@@ -207,7 +207,7 @@ fn other_programs_log_in_through_the_jump_node_that_works() {
             &target.port.to_string(),
             "-i",
         ])
-        .arg(target.folder.path().join("user"))
+        .arg(target.dir.path().join("user"))
         .args([login.destination.address.as_str(), "true"])
         .output()
         .unwrap();

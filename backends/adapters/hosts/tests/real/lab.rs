@@ -1,5 +1,5 @@
-//! A real sshd for tests: on a loopback port or in a network namespace, with keys of its own,
-//! started by the test and gone with it.
+//! A real sshd for tests, on a loopback port or in a network namespace. It has its own keys, and stops when the test
+//! ends.
 
 use quorate_hosts::{
     HostKeyStore, MachineSettings, MemoryHostKeys, SshDestination, SshDestinations, SshIdentity,
@@ -15,12 +15,12 @@ use std::sync::Arc;
 use std::time::Duration;
 use tempfile::TempDir;
 
-/// The program, where it is; else says how to get it.
+/// Returns the path of a program, or skips the test and says how to install the program.
 pub(crate) fn program(name: &str, package: &str) -> Option<PathBuf> {
-    let folders = ["/usr/sbin", "/usr/bin", "/sbin", "/bin", "/usr/local/bin"];
-    let found = folders
+    let dirs = ["/usr/sbin", "/usr/bin", "/sbin", "/bin", "/usr/local/bin"];
+    let found = dirs
         .iter()
-        .map(|folder| Path::new(folder).join(name))
+        .map(|dir| Path::new(dir).join(name))
         .find(|p| p.exists());
     if found.is_none() {
         quorate_testing::skip(format_args!("no {name} here (apt install {package})"));
@@ -28,16 +28,16 @@ pub(crate) fn program(name: &str, package: &str) -> Option<PathBuf> {
     found
 }
 
-/// Runs a program to its end; panics with what it said if it fails.
+/// Runs a program to completion. Panics with its standard error if it fails.
 pub(crate) fn must(program: &str, arguments: &[&str]) -> String {
     let output = Command::new(program).args(arguments).output();
     let output = output.unwrap_or_else(|error| panic!("{program}: {error}"));
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(output.status.success(), "{program} {arguments:?}: {said}");
+    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert!(output.status.success(), "{program} {arguments:?}: {stderr}");
     String::from_utf8(output.stdout).expect("text")
 }
 
-/// An ed25519 key pair in a file; the public half as text.
+/// Creates an ed25519 key pair in a file, and returns the public key.
 pub(crate) fn keygen(path: &Path) -> String {
     let text = path.to_str().expect("text");
     must(
@@ -50,75 +50,75 @@ pub(crate) fn keygen(path: &Path) -> String {
 
 /// A running sshd.
 pub(crate) struct TestSshd {
-    pub(crate) folder: TempDir,
+    pub(crate) dir: TempDir,
     pub(crate) address: String,
     pub(crate) port: u16,
     pub(crate) host_key: String,
     process: Child,
     stopped: bool,
-    /// The loopback address, if it has one of its own.
+    /// Its reserved loopback address, if it has one.
     _loopback: Option<Loopback>,
 }
 
-/// The port of sshd on loopback, where 22 may belong to this computer's own.
+/// The port of sshd on loopback, because this computer's own sshd may use 22.
 const LOOPBACK_PORT: u16 = 2222;
 
-/// The mark of a cluster that tests use.
+/// The name and the identity of the test cluster.
 pub(crate) const CLUSTER: &str = "shop";
 pub(crate) const UID: u64 = 7;
 
 impl TestSshd {
-    /// Starts one on loopback; none if sshd is not installed.
+    /// Starts an sshd on loopback. Returns `None` if sshd is not installed.
     pub(crate) fn start() -> Option<Self> {
         let loopback = Loopback::reserve();
         let address = loopback.ip().to_string();
         Self::launch(&[], &address, LOOPBACK_PORT, Some(loopback))
     }
 
-    /// Starts one with a command that prepares its environment, such as `ip netns exec NAME`.
-    pub(crate) fn with(before: &[&str], address: &str, port: u16) -> Option<Self> {
-        Self::launch(before, address, port, None)
+    /// Starts an sshd through a wrapper command, such as `ip netns exec NAME`.
+    pub(crate) fn start_with(wrapper: &[&str], address: &str, port: u16) -> Option<Self> {
+        Self::launch(wrapper, address, port, None)
     }
 
     fn launch(
-        before: &[&str],
+        wrapper: &[&str],
         address: &str,
         port: u16,
         loopback: Option<Loopback>,
     ) -> Option<Self> {
         let sshd = program("sshd", "openssh-server")?;
-        // sshd demands this folder.
+        // sshd requires this directory.
         fs::create_dir_all("/run/sshd").expect("root can");
-        let folder = tempfile::Builder::new()
+        let dir = tempfile::Builder::new()
             .prefix("qhosts-")
             .tempdir()
             .expect("a folder");
-        let host_key = keygen(&folder.path().join("host"));
-        let user_key = keygen(&folder.path().join("user"));
-        fs::write(folder.path().join("authorized"), user_key + "\n").expect("written");
-        let at = folder.path().display();
-        // bash reads this computer's `.bashrc` for ssh, unless another shell is around it.
+        let host_key = keygen(&dir.path().join("host"));
+        let user_key = keygen(&dir.path().join("user"));
+        fs::write(dir.path().join("authorized"), user_key + "\n").expect("written");
+        let root = dir.path().display();
+        // bash reads this computer's `.bashrc` under ssh, unless `SHLVL` shows that it is a nested shell.
         let settings = format!(
-            "Port {port}\nListenAddress {address}\nHostKey {at}/host\nPidFile none\n\
-             AuthorizedKeysFile {at}/authorized .ssh/authorized_keys\nStrictModes no\nUsePAM no\n\
+            "Port {port}\nListenAddress {address}\nHostKey {root}/host\nPidFile none\n\
+             AuthorizedKeysFile {root}/authorized .ssh/authorized_keys\nStrictModes no\nUsePAM no\n\
              PasswordAuthentication no\nPermitRootLogin yes\nLoginGraceTime 120\n\
              MaxSessions 10\nMaxStartups 100\nPermitUserRC no\nSetEnv SHLVL=2\n"
         );
-        fs::write(folder.path().join("settings"), settings).expect("written");
-        let mut words: Vec<_> = before.iter().map(|word| (*word).to_owned()).collect();
+        fs::write(dir.path().join("settings"), settings).expect("written");
+        let mut words: Vec<_> = wrapper.iter().map(|word| (*word).to_owned()).collect();
         words.push(sshd.display().to_string());
-        let log = fs::File::create(folder.path().join("log")).expect("a log");
+        let log = fs::File::create(dir.path().join("log")).expect("a log");
         let process = Command::new(&words[0])
             .args(&words[1..])
             .args(["-D", "-e", "-f"])
-            .arg(folder.path().join("settings"))
+            .arg(dir.path().join("settings"))
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(log)
             .spawn()
             .expect("sshd starts");
         let mut sshd = Self {
-            folder,
+            dir,
             address: address.to_owned(),
             port,
             host_key,
@@ -132,14 +132,14 @@ impl TestSshd {
 
     fn await_port(&mut self) {
         wait_until("sshd accepts connections", || {
-            let ended = self.process.try_wait().expect("a child of ours");
-            let log = || fs::read_to_string(self.folder.path().join("log")).unwrap_or_default();
-            assert!(ended.is_none(), "sshd ended: {}", log());
+            let exit = self.process.try_wait().expect("a child of ours");
+            let log = || fs::read_to_string(self.dir.path().join("log")).unwrap_or_default();
+            assert!(exit.is_none(), "sshd ended: {}", log());
             TcpStream::connect((self.address.as_str(), self.port)).is_ok()
         });
     }
 
-    /// Waits until no client has a connection to it, as far as the kernel knows.
+    /// Waits until the kernel lists no client connection to this sshd.
     pub(crate) fn await_no_clients(&self) {
         let ip: Ipv4Addr = self.address.parse().expect("an address");
         let ip = u32::from_ne_bytes(ip.octets());
@@ -154,17 +154,17 @@ impl TestSshd {
         });
     }
 
-    /// The destination, with the key that it accepts.
-    pub(crate) fn reach(&self) -> SshDestination {
+    /// The destination of this sshd, with the key that it accepts.
+    pub(crate) fn destination(&self) -> SshDestination {
         SshDestination {
             address: self.address.clone(),
             port: Some(self.port),
             user: Some("root".to_owned()),
-            key: SshIdentity::File(self.folder.path().join("user")),
+            key: SshIdentity::File(self.dir.path().join("user")),
         }
     }
 
-    /// The processes of its sessions, without the listening one.
+    /// The session processes, without the listening process.
     pub(crate) fn sessions(&self) -> Vec<u32> {
         let parent = self.process.id().to_string();
         let output = Command::new("pgrep").args(["-P", &parent]).output();
@@ -177,7 +177,7 @@ impl TestSshd {
         self.process.id()
     }
 
-    /// Kills its sessions and itself, once: later its process id may belong to another process.
+    /// Kills the sessions and the listening process, only once: later its process ID may belong to another process.
     pub(crate) fn stop(&mut self) {
         if self.stopped {
             return;
@@ -201,8 +201,8 @@ impl Drop for TestSshd {
     }
 }
 
-/// Time limits that no busy machine reaches. Tests that wait for one of them set that one.
-pub(crate) fn patience() -> SshTimeouts {
+/// Time limits that even a busy machine does not reach. A test that waits for a limit shortens it.
+pub(crate) fn long_timeouts() -> SshTimeouts {
     SshTimeouts {
         connect: Duration::from_secs(60),
         keepalive: Duration::from_secs(20),
@@ -217,7 +217,7 @@ pub(crate) fn settings(
 ) -> (MachineSettings, Arc<MemoryHostKeys>) {
     let find = move |machine: &ResourceId, _: &[(ResourceId, Ipv4Addr)]| {
         let found = machines.iter().find(|(id, _)| id == machine);
-        found.map(|(_, reach)| reach.clone())
+        found.map(|(_, destination)| destination.clone())
     };
     let pins = Arc::new(MemoryHostKeys::default());
     let machines: Arc<dyn SshDestinations> = Arc::new(find);
@@ -230,7 +230,7 @@ pub(crate) fn settings(
         packages: None,
         image_repository: None,
         parallel: 8,
-        timeouts: patience(),
+        timeouts: long_timeouts(),
     };
     (settings, pins)
 }
@@ -238,7 +238,7 @@ pub(crate) fn settings(
 pub(crate) fn host_without_kubernetes() -> ResourceSpec {
     ResourceSpec::Host {
         kubernetes: String::new(),
-        plane: false,
+        is_control_plane: false,
         pods: None,
         iscsi: false,
         egress: quorate_manifest::manifest::Egress::default(),

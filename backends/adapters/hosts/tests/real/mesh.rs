@@ -5,8 +5,8 @@ mod mesh_lab;
 mod refusals;
 mod rotation;
 
-use super::net::{TestMachine, ask};
-use mesh_lab::{LINKS, MeshLab, host, peer, prints};
+use super::net::{TestMachine, machine_call};
+use mesh_lab::{LINKS, MeshLab, fingerprints, host, peer};
 use quorate_model::call::{MachineReport, Reply, Verb};
 use quorate_model::mesh::MeshPeer;
 use quorate_model::resource::Kind;
@@ -22,54 +22,50 @@ async fn mesh_machines_join_are_repaired_and_leave() {
         unreachable!("three")
     };
     assert_eq!(world.probe(a).await, MachineReport::default());
-    let before = a.by_hand("ls -A /etc /opt /var/lib /run | grep -v '^/run' | sort");
+    let before = a.shell("ls -A /etc /opt /var/lib /run | grep -v '^/run' | sort");
 
     // Two machines.
-    let [fact_a, fact_b] = [world.join(a).await, world.join(b).await];
-    let two = [fact_a.clone(), fact_b.clone()];
+    let [peer_a, peer_b] = [world.join(a).await, world.join(b).await];
+    let two = [peer_a.clone(), peer_b.clone()];
     world.link(a, &two).await;
     world.link(b, &two).await;
-    assert!(
-        a.pings(b) && b.pings(a),
-        "{}",
-        a.by_hand("wg show quorate0")
-    );
+    assert!(a.pings(b) && b.pings(a), "{}", a.shell("wg show quorate0"));
     let view = world.probe(a).await;
-    assert_eq!(view.installed, prints(&a.machine(), a, &two));
-    assert_eq!(view.mesh_key, Some(fact_a.key));
-    assert_eq!(a.by_hand("cat /proc/sys/net/ipv4/ip_forward"), "1");
-    assert_eq!(a.by_hand("cat /sys/class/net/quorate0/mtu"), "1380");
-    let private = a.by_hand("stat -c %a /var/lib/quorate /var/lib/quorate/mesh/key");
+    assert_eq!(view.installed, fingerprints(&a.machine(), a, &two));
+    assert_eq!(view.mesh_key, Some(peer_a.key));
+    assert_eq!(a.shell("cat /proc/sys/net/ipv4/ip_forward"), "1");
+    assert_eq!(a.shell("cat /sys/class/net/quorate0/mtu"), "1380");
+    let private = a.shell("stat -c %a /var/lib/quorate /var/lib/quorate/mesh/key");
     assert_eq!(private, "700\n600");
 
-    // A repetition changes nothing: process and session stay.
+    // Repeating the calls changes nothing: the process and the session stay.
     let state = "cat /run/quorate-mesh.pid; wg show quorate0 latest-handshakes";
-    let lives = a.by_hand(state);
-    assert_eq!(world.join(a).await, fact_a);
+    let initial_state = a.shell(state);
+    assert_eq!(world.join(a).await, peer_a);
     world.link(a, &two).await;
-    assert_eq!(a.by_hand(state), lives);
+    assert_eq!(a.shell(state), initial_state);
 
-    // A third machine joins. The session between the first two survives, with packets all the time.
-    let flow = a.by_hand("ping -n -i 0.05 -c 60 10.88.0.2 >/run/flow 2>&1 & echo $!");
-    let fact_c = world.join(c).await;
-    let three = [fact_a.clone(), fact_b.clone(), fact_c.clone()];
+    // A third machine joins. The session between the first two survives, and loses no packets.
+    let flow = a.shell("ping -n -i 0.05 -c 60 10.88.0.2 >/run/flow 2>&1 & echo $!");
+    let peer_c = world.join(c).await;
+    let three = [peer_a.clone(), peer_b.clone(), peer_c.clone()];
     for node in [a, b, c] {
         world.link(node, &three).await;
     }
     assert!(c.pings(a) && c.pings(b) && a.pings(c));
     assert!(
-        a.by_hand("wg show quorate0 latest-handshakes")
-            .contains(&lives[lives.len() - 10..])
+        a.shell("wg show quorate0 latest-handshakes")
+            .contains(&initial_state[initial_state.len() - 10..])
     );
-    a.by_hand(&format!(
+    a.shell(&format!(
         "while kill -0 {flow} 2>/dev/null; do sleep 0.1; done"
     ));
-    let flow = a.by_hand("cat /run/flow; rm /run/flow");
+    let flow = a.shell("cat /run/flow; rm /run/flow");
     assert!(flow.contains(" 0% packet loss"), "{flow}");
-    healthy(&world, &three).await;
-    mended(&world, a, &three).await;
+    check_link_health(&world, &three).await;
+    check_repairs(&world, a, &three).await;
 
-    // All leave, one after the other.
+    // The machines are removed one after the other.
     for kind in [Kind::Links, Kind::Peer, Kind::Host, Kind::Host] {
         assert_eq!(world.delete(a, kind).await, Ok(Reply::Done), "{kind}");
     }
@@ -77,19 +73,19 @@ async fn mesh_machines_join_are_repaired_and_leave() {
     for node in [a, b] {
         assert_eq!(world.probe(node).await, MachineReport::default());
         assert!(
-            !node.tries("ip link show quorate0"),
+            !node.succeeds("ip link show quorate0"),
             "the interface is removed"
         );
-        assert_eq!(node.by_hand("ls /run/wireguard"), "");
+        assert_eq!(node.shell("ls /run/wireguard"), "");
         assert_eq!(node.agents(), Vec::<String>::new());
-        assert_eq!(node.by_hand("cat /proc/sys/net/ipv4/ip_forward"), "0");
-        let after = node.by_hand("ls -A /etc /opt /var/lib /run | grep -v '^/run' | sort");
+        assert_eq!(node.shell("cat /proc/sys/net/ipv4/ip_forward"), "0");
+        let after = node.shell("ls -A /etc /opt /var/lib /run | grep -v '^/run' | sort");
         assert_eq!(after, before);
     }
 }
 
-/// The health of every link is reported, also of one that loses large packets.
-async fn healthy(world: &MeshLab, peers: &[MeshPeer]) {
+/// Checks that the health of every link is reported, including a link that loses large packets.
+async fn check_link_health(world: &MeshLab, peers: &[MeshPeer]) {
     let [a, b, c] = &world.net.nodes[..] else {
         unreachable!("three")
     };
@@ -109,9 +105,9 @@ async fn healthy(world: &MeshLab, peers: &[MeshPeer]) {
         );
         assert!(link.rx > 0 && link.tx > 0 && link.rtt.is_some(), "{link:?}");
     }
-    // The MTU of its network is smaller than configured.
-    b.by_hand("ip link set eth0 mtu 1000");
-    c.by_hand("ip link set quorate0 down");
+    // The MTU of the network of `b` is smaller than configured.
+    b.shell("ip link set eth0 mtu 1000");
+    c.shell("ip link set quorate0 down");
     let seen = health().await;
     let [to_b, to_c] = &seen[..] else {
         unreachable!("two peers")
@@ -122,14 +118,14 @@ async fn healthy(world: &MeshLab, peers: &[MeshPeer]) {
         (Some(true), Some(false))
     );
     assert_eq!((to_c.ping_ok, to_c.rtt), (Some(false), None));
-    b.by_hand("ip link set eth0 mtu 1500");
-    world.make(c, peer(c), &[]).await.expect("mended");
+    b.shell("ip link set eth0 mtu 1500");
+    world.create(c, peer(c), &[]).await.expect("mended");
 }
 
-/// Changes by hand are noticed, and an update repairs them.
-async fn mended(world: &MeshLab, node: &TestMachine, peers: &[MeshPeer]) {
-    let sound = prints(&node.machine(), node, peers);
-    assert_eq!(world.probe(node).await.installed, sound);
+/// Checks that manual changes are detected, and that an update repairs them.
+async fn check_repairs(world: &MeshLab, node: &TestMachine, peers: &[MeshPeer]) {
+    let expected = fingerprints(&node.machine(), node, peers);
+    assert_eq!(world.probe(node).await.installed, expected);
     let other = peers[1].key;
     let cases = [
         (Kind::Links, format!("wg set quorate0 peer {other} remove")),
@@ -173,7 +169,7 @@ async fn mended(world: &MeshLab, node: &TestMachine, peers: &[MeshPeer]) {
         ),
     ];
     for (kind, script) in cases {
-        node.by_hand(&script);
+        node.shell(&script);
         let view = world.probe(node).await;
         for (seen, fingerprint) in view.installed {
             assert_eq!(fingerprint == 0, seen == kind, "{seen} after `{script}`");
@@ -183,27 +179,31 @@ async fn mended(world: &MeshLab, node: &TestMachine, peers: &[MeshPeer]) {
             Kind::Peer => peer(node),
             _ => host(),
         };
-        let call = ask(Verb::Update, node, kind, Some(spec), peers);
+        let call = machine_call(Verb::Update, node, kind, Some(spec), peers);
         world
             .hosts
             .call(&call)
             .await
             .unwrap_or_else(|error| panic!("{script}: {error}"));
-        assert_eq!(world.probe(node).await.installed, sound, "after `{script}`");
+        assert_eq!(
+            world.probe(node).await.installed,
+            expected,
+            "after `{script}`"
+        );
     }
-    revived(world, node, &sound).await;
+    check_agent_restart(world, node, &expected).await;
 }
 
 /// After the death of the mesh agent, one update of the peer repairs everything.
-async fn revived(world: &MeshLab, node: &TestMachine, sound: &[(Kind, u64)]) {
-    node.by_hand("kill -9 $(cat /run/quorate-mesh.pid)");
+async fn check_agent_restart(world: &MeshLab, node: &TestMachine, expected: &[(Kind, u64)]) {
+    node.shell("kill -9 $(cat /run/quorate-mesh.pid)");
     wait_until("the agent's interface is gone", || {
-        !node.tries("ip link show quorate0")
+        !node.succeeds("ip link show quorate0")
     });
     let view = world.probe(node).await;
     assert_eq!(view.installed[1..], [(Kind::Peer, 0), (Kind::Links, 0)]);
-    world.make(node, peer(node), &[]).await.unwrap();
-    assert_eq!(world.probe(node).await.installed, sound);
+    world.create(node, peer(node), &[]).await.unwrap();
+    assert_eq!(world.probe(node).await.installed, expected);
     assert!(node.pings(&world.net.nodes[1]));
 }
 
@@ -217,11 +217,11 @@ async fn pod_routes_are_set_and_removed() {
         unreachable!("two")
     };
     let bare = [world.join(a).await, world.join(b).await];
-    let mut facts = bare.clone();
-    for (fact, node) in facts.iter_mut().zip([a, b]) {
+    let mut peers = bare.clone();
+    for (peer, node) in peers.iter_mut().zip([a, b]) {
         let subnet = format!("10.244.{}.0/24", node.number);
-        fact.pods = Some(subnet.parse().expect("a network"));
-        node.by_hand(&format!(
+        peer.pods = Some(subnet.parse().expect("a network"));
+        node.shell(&format!(
             "ip address add 10.244.{}.1/32 dev lo",
             node.number
         ));
@@ -230,22 +230,19 @@ async fn pod_routes_are_set_and_removed() {
     let routes = "ip -4 route show dev quorate0 | cut -d ' ' -f 1 | sort";
     for _ in 0..2 {
         for node in [a, b] {
-            world.link(node, &facts).await;
+            world.link(node, &peers).await;
         }
-        assert_eq!(a.by_hand(routes), "10.244.2.0/24\n10.88.0.2");
-        assert!(a.tries(ping), "pods do not reach each other");
+        assert_eq!(a.shell(routes), "10.244.2.0/24\n10.88.0.2");
+        assert!(a.succeeds(ping), "pods do not reach each other");
         assert_eq!(
             world.probe(a).await.installed,
-            prints(&a.machine(), a, &facts)
+            fingerprints(&a.machine(), a, &peers)
         );
-        // Again, and back.
-        a.by_hand("ip route delete 10.244.2.0/24 dev quorate0");
+        // A deleted route is detected, and the next iteration restores it.
+        a.shell("ip route delete 10.244.2.0/24 dev quorate0");
         assert_eq!(world.probe(a).await.installed[2], (Kind::Links, 0));
     }
     world.link(a, &bare).await;
-    assert_eq!(a.by_hand(routes), "10.88.0.2");
-    assert!(
-        !a.by_hand("wg show quorate0 allowed-ips")
-            .contains("10.244.")
-    );
+    assert_eq!(a.shell(routes), "10.88.0.2");
+    assert!(!a.shell("wg show quorate0 allowed-ips").contains("10.244."));
 }

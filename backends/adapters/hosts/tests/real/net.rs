@@ -1,5 +1,5 @@
-//! Machines for tests: network namespaces on one bridge, each with its own sshd, interface and
-//! folders. All is removed at the end of the test.
+//! Machines for tests: network namespaces on one bridge, each with its own sshd, interface and directories. Everything
+//! is removed at the end of the test.
 
 use super::lab::{TestSshd, must, program};
 use quorate_hosts::SshDestination;
@@ -21,10 +21,9 @@ pub(crate) struct TestNetwork {
     pub(crate) nodes: Vec<TestMachine>,
     bridge: String,
     prefix: String,
-    folder: TempDir,
+    dir: TempDir,
 }
 
-/// One machine.
 pub(crate) struct TestMachine {
     pub(crate) number: u8,
     pub(crate) namespace: String,
@@ -32,9 +31,9 @@ pub(crate) struct TestMachine {
     pub(crate) public: Ipv4Addr,
 }
 
-/// Prepares the mounts of a machine before its sshd starts: private copies of this computer's
-/// folders, without a Kubernetes cluster that it may have.
-const SURROUNDINGS: &str = "\
+/// Prepares the mounts of a machine before its sshd starts: private overlays of this computer's directories, which hide
+/// any Kubernetes cluster that this computer has.
+const PREPARE_MOUNTS: &str = "\
     mount -t tmpfs qhosts \"$1\"
     for folder in etc opt root var/lib usr/local; do
         mkdir -p \"$1/$folder\" \"$1/scratch/$folder\"
@@ -51,25 +50,24 @@ const SURROUNDINGS: &str = "\
     shift
     exec \"$@\"";
 
-/// How many subnets there are.
-const SUBNETS: u32 = 20 * 250;
+const SUBNET_COUNT: u32 = 20 * 250;
 
 fn bridge_of(subnet: u32) -> String {
     format!("qh{subnet}b")
 }
 
-/// Makes the bridge of a subnet that no other test has, also none that was killed: while a bridge
-/// exists, nobody else can make one of its name. None if bridges cannot be made here.
+/// Reserves a subnet that no other test uses, not even a killed one, by creating its bridge: two bridges cannot have
+/// the same name. Returns `None` if bridges cannot be created here.
 fn reserve_subnet() -> Option<u32> {
-    // Tests begin at different numbers, so that few have to be tried.
+    // Tests start at different numbers, so that few subnets have to be tried.
     static COUNT: AtomicU32 = AtomicU32::new(0);
     let first =
-        std::process::id().wrapping_mul(7) % SUBNETS + COUNT.fetch_add(1, Ordering::Relaxed);
-    for subnet in (first..first + SUBNETS).map(|number| number % SUBNETS) {
+        std::process::id().wrapping_mul(7) % SUBNET_COUNT + COUNT.fetch_add(1, Ordering::Relaxed);
+    for subnet in (first..first + SUBNET_COUNT).map(|number| number % SUBNET_COUNT) {
         let bridge = bridge_of(subnet);
         let mut add = Command::new("ip");
-        let made = add.args(["link", "add", &bridge, "type", "bridge"]);
-        if made.output().is_ok_and(|made| made.status.success()) {
+        let result = add.args(["link", "add", &bridge, "type", "bridge"]);
+        if result.output().is_ok_and(|result| result.status.success()) {
             return Some(subnet);
         }
         if !Path::new("/sys/class/net").join(bridge).exists() {
@@ -80,7 +78,7 @@ fn reserve_subnet() -> Option<u32> {
 }
 
 impl TestNetwork {
-    /// Starts this many machines; none if a program or a permission is missing.
+    /// Starts this many machines. Returns `None` if a program or a permission is missing.
     pub(crate) fn start(count: u8) -> Option<Self> {
         program("sshd", "openssh-server")?;
         program("ip", "iproute2")?;
@@ -104,7 +102,7 @@ impl TestNetwork {
             ],
         );
         must("ip", &["link", "set", &bridge, "up"]);
-        let folder = tempfile::Builder::new()
+        let dir = tempfile::Builder::new()
             .prefix("qhosts-net-")
             .tempdir()
             .expect("a folder");
@@ -112,7 +110,7 @@ impl TestNetwork {
             nodes: Vec::new(),
             bridge,
             prefix,
-            folder,
+            dir,
         };
         for number in 1..=count {
             let public = Ipv4Addr::new(10, upper, subnet, number);
@@ -124,13 +122,17 @@ impl TestNetwork {
 
     fn node(&self, number: u8, public: Ipv4Addr) -> Option<TestMachine> {
         let namespace = format!("{}{number}", self.prefix);
-        let (near, far) = (format!("{}{number}", self.bridge), "eth0");
+        let (host_veth, guest_veth) = (format!("{}{number}", self.bridge), "eth0");
         must("ip", &["netns", "add", &namespace]);
         let veth = [
-            "link", "add", &near, "type", "veth", "peer", "name", far, "netns", &namespace,
+            "link", "add", &host_veth, "type", "veth", "peer", "name", guest_veth, "netns",
+            &namespace,
         ];
         must("ip", &veth);
-        must("ip", &["link", "set", &near, "master", &self.bridge, "up"]);
+        must(
+            "ip",
+            &["link", "set", &host_veth, "master", &self.bridge, "up"],
+        );
         must(
             "ip",
             &[
@@ -140,12 +142,12 @@ impl TestNetwork {
                 "add",
                 &format!("{public}/24"),
                 "dev",
-                far,
+                guest_veth,
             ],
         );
-        must("ip", &["-n", &namespace, "link", "set", far, "up"]);
+        must("ip", &["-n", &namespace, "link", "set", guest_veth, "up"]);
         must("ip", &["-n", &namespace, "link", "set", "lo", "up"]);
-        let own = self.folder.path().join(number.to_string());
+        let own = self.dir.path().join(number.to_string());
         fs::create_dir(&own).expect("a folder");
         let own = own.to_str().expect("text");
         let exec = [
@@ -155,11 +157,11 @@ impl TestNetwork {
             &namespace,
             "sh",
             "-euc",
-            SURROUNDINGS,
+            PREPARE_MOUNTS,
             "sh",
             own,
         ];
-        let sshd = TestSshd::with(&exec, &public.to_string(), 22)?;
+        let sshd = TestSshd::start_with(&exec, &public.to_string(), 22)?;
         Some(TestMachine {
             number,
             namespace,
@@ -170,7 +172,7 @@ impl TestNetwork {
 
     /// A replacement for the mesh agent with the same command line, which runs wireguard-go.
     pub(crate) fn agent(&self) -> PathBuf {
-        let path = self.folder.path().join("quorate");
+        let path = self.dir.path().join("quorate");
         let text = "#!/bin/sh\n\
             [ \"$1 $2 $3 $5\" = 'mesh run --interface --mtu' ] || exit 64\n\
             exec wireguard-go -f \"$4\"\n";
@@ -178,9 +180,9 @@ impl TestNetwork {
         path
     }
 
-    pub(crate) fn reaches(&self) -> Vec<(ResourceId, SshDestination)> {
-        let reach = |node: &TestMachine| (node.machine(), node.sshd.reach());
-        self.nodes.iter().map(reach).collect()
+    pub(crate) fn destinations(&self) -> Vec<(ResourceId, SshDestination)> {
+        let destination = |node: &TestMachine| (node.machine(), node.sshd.destination());
+        self.nodes.iter().map(destination).collect()
     }
 }
 
@@ -194,7 +196,7 @@ impl TestMachine {
     }
 
     fn command(&self, script: &str) -> Command {
-        // In the mounts of its sshd, too, not only in its network.
+        // Enter the mount namespace of its sshd as well as the network namespace.
         let pid = self.sshd.pid().to_string();
         let mut command = Command::new("nsenter");
         command.args(["-t", &pid, "-m", "-n", "sh", "-euc", script]);
@@ -202,12 +204,12 @@ impl TestMachine {
     }
 
     /// Runs a script on the machine and returns its output.
-    pub(crate) fn by_hand(&self, script: &str) -> String {
+    pub(crate) fn shell(&self, script: &str) -> String {
         let output = self.command(script).output().expect("nsenter runs");
-        let said = String::from_utf8_lossy(&output.stderr).into_owned();
+        let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
         assert!(
             output.status.success(),
-            "{}: {script}: {said}",
+            "{}: {script}: {stderr}",
             self.namespace
         );
         String::from_utf8(output.stdout)
@@ -217,7 +219,7 @@ impl TestMachine {
     }
 
     /// Whether a script succeeds on the machine.
-    pub(crate) fn tries(&self, script: &str) -> bool {
+    pub(crate) fn succeeds(&self, script: &str) -> bool {
         self.command(script)
             .output()
             .expect("nsenter runs")
@@ -225,7 +227,7 @@ impl TestMachine {
             .success()
     }
 
-    /// The processes on the machine: their numbers and command lines.
+    /// The processes on the machine: their IDs and command lines.
     fn processes(&self) -> Vec<(String, String)> {
         let pids = must("ip", &["netns", "pids", &self.namespace]);
         let process = |pid: &str| {
@@ -241,8 +243,8 @@ impl TestMachine {
         lines.filter(|line| line.contains("quorate0")).collect()
     }
 
-    /// Lets the time pass for which scripts on the machine sleep. So a test can look at what is there
-    /// before, however busy this computer is.
+    /// Ends the `sleep` processes on the machine that have this duration. A test can thus inspect the state before a
+    /// timeout, however busy this computer is.
     pub(crate) fn end_sleep(&self, time: Duration) {
         let sleep = format!("sleep\0{}\0", time.as_secs());
         wait_until("a script sleeps on the machine", || {
@@ -255,10 +257,9 @@ impl TestMachine {
         });
     }
 
-    /// Whether a packet comes back over the mesh, twice as long as WireGuard waits before it
-    /// repeats a handshake (5 s).
+    /// Whether a ping over the mesh gets a reply within 10 s, twice the time after which WireGuard retries a handshake.
     pub(crate) fn pings(&self, other: &Self) -> bool {
-        self.tries(&format!("ping -q -n -c 1 -i 0.3 -w 10 {}", other.mesh()))
+        self.succeeds(&format!("ping -q -n -c 1 -i 0.3 -w 10 {}", other.mesh()))
     }
 }
 
@@ -274,8 +275,12 @@ impl Drop for TestNetwork {
                 drop(Command::new("kill").args(["-9", pid]).status());
             }
             // The namespace may exist until its last TCP connection has timed out.
-            let near = format!("{}{}", self.bridge, node.number);
-            drop(Command::new("ip").args(["link", "delete", &near]).status());
+            let host_veth = format!("{}{}", self.bridge, node.number);
+            drop(
+                Command::new("ip")
+                    .args(["link", "delete", &host_veth])
+                    .status(),
+            );
             drop(
                 Command::new("ip")
                     .args(["netns", "delete", &node.namespace])
@@ -290,8 +295,8 @@ impl Drop for TestNetwork {
     }
 }
 
-/// The call that asks for something on this machine.
-pub(crate) fn ask(
+/// Builds a call for a resource on this machine.
+pub(crate) fn machine_call(
     verb: Verb,
     node: &TestMachine,
     kind: Kind,

@@ -1,6 +1,6 @@
-//! Jobs on a real sshd: host keys, refused logins, silent servers, broken connections, full disks.
+//! Jobs on a real sshd: host keys, refused logins, unresponsive servers, broken connections, full disks.
 
-use super::lab::{self, TestSshd, patience};
+use super::lab::{self, TestSshd, long_timeouts};
 use quorate_hosts::{
     HostKeyStore, JobOutput, JobRunner, MachineJob, MemoryHostKeys, SshDestination, SshIdentity,
     SshRunner, SshTimeouts, key_fingerprint,
@@ -29,22 +29,25 @@ fn script(part: &'static str) -> MachineJob<'static> {
 }
 
 fn ssh(pins: &Arc<MemoryHostKeys>) -> SshRunner {
-    SshRunner::new(Arc::clone(pins) as Arc<dyn HostKeyStore>, patience(), 8)
+    SshRunner::new(
+        Arc::clone(pins) as Arc<dyn HostKeyStore>,
+        long_timeouts(),
+        8,
+    )
 }
 
 async fn run(
     ssh: &SshRunner,
-    reach: &SshDestination,
+    destination: &SshDestination,
     job: MachineJob<'_>,
 ) -> Result<JobOutput, ApiError> {
-    ssh.run(&machine(), reach, &job).await
+    ssh.run(&machine(), destination, &job).await
 }
 
-/// Runs until the test removes the file that it makes.
+/// Creates a file, and runs until the test removes it.
 const UNTIL_REMOVED: &str = "echo >\"$Q_AT\"; while [ -e \"$Q_AT\" ]; do sleep 0.1; done";
 
-/// Waits until a file exists.
-async fn exists(path: &std::path::Path) {
+async fn wait_for_file(path: &std::path::Path) {
     let deadline = quorate_testing::Deadline::start("the file exists");
     while !path.exists() {
         deadline.check();
@@ -59,21 +62,21 @@ async fn first_host_key_is_pinned_and_another_refused() {
         return;
     };
     let pins = Arc::new(MemoryHostKeys::default());
-    let output = run(&ssh(&pins), &first.reach(), script("echo hello")).await;
+    let output = run(&ssh(&pins), &first.destination(), script("echo hello")).await;
     assert_eq!(output.unwrap().stdout, "hello\n");
     assert_eq!(
         pins.get(&machine()).as_deref(),
         Some(first.host_key.as_str())
     );
     // The same machine again, with its pinned key.
-    run(&ssh(&pins), &first.reach(), script("true"))
+    run(&ssh(&pins), &first.destination(), script("true"))
         .await
         .unwrap();
 
     let Some(second) = TestSshd::start() else {
         return;
     };
-    let error = run(&ssh(&pins), &second.reach(), script("true"))
+    let error = run(&ssh(&pins), &second.destination(), script("true"))
         .await
         .unwrap_err();
     assert_eq!(error.class, ErrorClass::Auth);
@@ -109,12 +112,12 @@ async fn delivered_host_key_admits_only_its_machine() {
     ] {
         let pins = Arc::new(MemoryHostKeys::default());
         pins.put(&machine(), &pin).unwrap();
-        let outcome = run(&ssh(&pins), &sshd.reach(), script("true")).await;
+        let outcome = run(&ssh(&pins), &sshd.destination(), script("true")).await;
         assert_eq!(outcome.err().map(|error| error.class), class, "{pin}");
     }
 }
 
-/// Knows keys before the first connection.
+/// A store that knows some keys before the first connection.
 struct KnownKeys(MemoryHostKeys, Vec<String>);
 
 impl HostKeyStore for KnownKeys {
@@ -137,15 +140,15 @@ async fn first_connection_accepts_only_known_host_keys() {
     let Some(sshd) = TestSshd::start() else {
         return;
     };
-    let folder = tempfile::tempdir().unwrap();
-    let others = ["a", "b"].map(|name| lab::keygen(&folder.path().join(name)));
+    let dir = tempfile::tempdir().unwrap();
+    let others = ["a", "b"].map(|name| lab::keygen(&dir.path().join(name)));
     let mut known = others.to_vec();
     for expected in [None, Some(&sshd.host_key)] {
         known.extend(expected.cloned());
         let keys = Arc::new(KnownKeys(MemoryHostKeys::default(), known.clone()));
         let store = Arc::clone(&keys) as Arc<dyn HostKeyStore>;
-        let ssh = SshRunner::new(store, patience(), 8);
-        let outcome = run(&ssh, &sshd.reach(), script("true")).await;
+        let ssh = SshRunner::new(store, long_timeouts(), 8);
+        let outcome = run(&ssh, &sshd.destination(), script("true")).await;
         let class = outcome.err().map(|error| error.class);
         let refused = expected.is_none().then_some(ErrorClass::Auth);
         assert_eq!(class, refused, "{known:?}");
@@ -159,29 +162,29 @@ async fn text_identity_logs_in_and_leaves_no_key_file() {
     let Some(sshd) = TestSshd::start() else {
         return;
     };
-    let text = fs::read_to_string(sshd.folder.path().join("user")).unwrap();
+    let text = fs::read_to_string(sshd.dir.path().join("user")).unwrap();
     let secret = text.lines().nth(2).unwrap().to_owned();
-    let reach = SshDestination {
+    let destination = SshDestination {
         key: SshIdentity::Text(text),
-        ..sshd.reach()
+        ..sshd.destination()
     };
     let ssh = ssh(&Arc::default());
-    run(&ssh, &reach, script("true")).await.unwrap();
+    run(&ssh, &destination, script("true")).await.unwrap();
     // While the connection is open, no temporary file has the key.
     let ours = fs::read_dir(std::env::temp_dir()).unwrap().flatten();
     let ours = ours.filter(|e| e.file_name().to_string_lossy().starts_with("quorate-ssh-"));
-    let mut folders = 0;
-    for folder in ours {
-        let Ok(entries) = fs::read_dir(folder.path()) else {
+    let mut dirs = 0;
+    for dir in ours {
+        let Ok(entries) = fs::read_dir(dir.path()) else {
             continue;
         };
-        // Other tests may have such folders, too.
-        let hosts = fs::read_to_string(folder.path().join("known_hosts"));
+        // Other tests may also have such directories.
+        let hosts = fs::read_to_string(dir.path().join("known_hosts"));
         if !hosts.is_ok_and(|hosts| hosts.contains(&sshd.host_key)) {
             continue;
         }
-        folders += 1;
-        assert_eq!(folder.metadata().unwrap().permissions().mode() & 0o77, 0);
+        dirs += 1;
+        assert_eq!(dir.metadata().unwrap().permissions().mode() & 0o77, 0);
         for file in entries
             .flatten()
             .filter(|e| e.file_type().is_ok_and(|t| t.is_file()))
@@ -194,7 +197,7 @@ async fn text_identity_logs_in_and_leaves_no_key_file() {
             );
         }
     }
-    assert_eq!(folders, 1, "the connection has a folder");
+    assert_eq!(dirs, 1, "the connection has a folder");
 }
 
 #[tokio::test]
@@ -203,21 +206,23 @@ async fn wrong_or_missing_identity_is_an_auth_error() {
     let Some(sshd) = TestSshd::start() else {
         return;
     };
-    let folder = tempfile::tempdir().unwrap();
-    lab::keygen(&folder.path().join("wrong"));
+    let dir = tempfile::tempdir().unwrap();
+    lab::keygen(&dir.path().join("wrong"));
     for (file, part) in [
         ("wrong", "check the user and the key"),
         ("missing", "missing"),
     ] {
-        let reach = SshDestination {
-            key: SshIdentity::File(folder.path().join(file)),
-            ..sshd.reach()
+        let destination = SshDestination {
+            key: SshIdentity::File(dir.path().join(file)),
+            ..sshd.destination()
         };
         let pins = Arc::default();
-        let error = run(&ssh(&pins), &reach, script("true")).await.unwrap_err();
+        let error = run(&ssh(&pins), &destination, script("true"))
+            .await
+            .unwrap_err();
         assert_eq!(error.class, ErrorClass::Auth, "{error}");
         assert!(error.detail.contains(part), "{error}");
-        run(&ssh(&pins), &sshd.reach(), script("true"))
+        run(&ssh(&pins), &sshd.destination(), script("true"))
             .await
             .unwrap();
     }
@@ -230,7 +235,7 @@ async fn refused_connection_is_retryable() {
         return;
     };
     sshd.stop();
-    let error = run(&ssh(&Arc::default()), &sshd.reach(), script("true"))
+    let error = run(&ssh(&Arc::default()), &sshd.destination(), script("true"))
         .await
         .unwrap_err();
     assert_eq!(error.class, ErrorClass::Retryable);
@@ -238,27 +243,27 @@ async fn refused_connection_is_retryable() {
 }
 
 #[tokio::test]
-async fn silent_server_times_out() {
-    // The kernel accepts the connection, and no program answers.
-    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let reach = SshDestination {
+async fn unresponsive_server_times_out() {
+    // The kernel accepts the connection, but no program responds.
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let destination = SshDestination {
         address: "127.0.0.1".to_owned(),
-        port: Some(silent.local_addr().unwrap().port()),
+        port: Some(listener.local_addr().unwrap().port()),
         user: None,
         key: SshIdentity::Agent,
     };
     let timeouts = SshTimeouts {
         connect: Duration::from_secs(2),
-        ..patience()
+        ..long_timeouts()
     };
     let ssh = SshRunner::new(Arc::<MemoryHostKeys>::default(), timeouts, 1);
-    let begun = Instant::now();
-    let error = run(&ssh, &reach, script("true")).await.unwrap_err();
+    let started = Instant::now();
+    let error = run(&ssh, &destination, script("true")).await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Retryable, "{error}");
     assert!(
-        begun.elapsed() < patience().connect,
+        started.elapsed() < long_timeouts().connect,
         "{:?}",
-        begun.elapsed()
+        started.elapsed()
     );
 }
 
@@ -269,29 +274,31 @@ async fn hanging_job_is_killed_on_the_machine() {
         return;
     };
     let ssh = ssh(&Arc::default());
-    let note = sshd.folder.path().join("pid");
-    // On a busy machine the first limit may pass before the job notes its number.
+    let pid_file = sshd.dir.path().join("pid");
+    // On a busy machine the first limit may expire before the job records its process ID.
     for seconds in [3, 60] {
         let mut job = script("echo $$ >\"$Q_AT\"; sleep 1000");
         job.limit = Duration::from_secs(seconds);
-        let job = job.with("Q_AT", note.display().to_string());
-        let error = run(&ssh, &sshd.reach(), job).await.unwrap_err();
+        let job = job.with("Q_AT", pid_file.display().to_string());
+        let error = run(&ssh, &sshd.destination(), job).await.unwrap_err();
         assert_eq!(
             error.class,
             ErrorClass::Retryable,
             "the job has certainly ended: {error}"
         );
-        if fs::metadata(&note).is_ok_and(|note| note.len() > 0) {
+        if fs::metadata(&pid_file).is_ok_and(|pid_file| pid_file.len() > 0) {
             break;
         }
     }
-    let pid = fs::read_to_string(&note).unwrap();
+    let pid = fs::read_to_string(&pid_file).unwrap();
     assert!(
         !std::path::Path::new("/proc").join(pid.trim()).exists(),
         "{pid} is still running"
     );
     // The connection still works.
-    run(&ssh, &sshd.reach(), script("true")).await.unwrap();
+    run(&ssh, &sshd.destination(), script("true"))
+        .await
+        .unwrap();
     assert_eq!(sshd.sessions().len(), 1);
 }
 
@@ -303,28 +310,32 @@ async fn broken_connection_leaves_a_change_unknown() {
     };
     let ssh = ssh(&Arc::default());
     for (mutates, class) in [(true, ErrorClass::Unknown), (false, ErrorClass::Retryable)] {
-        let begun = sshd.folder.path().join("begun");
-        drop(fs::remove_file(&begun));
-        let mut job = script(UNTIL_REMOVED).with("Q_AT", begun.display().to_string());
+        let marker = sshd.dir.path().join("begun");
+        drop(fs::remove_file(&marker));
+        let mut job = script(UNTIL_REMOVED).with("Q_AT", marker.display().to_string());
         job.mutates = mutates;
-        let reach = sshd.reach();
+        let destination = sshd.destination();
         let breaks = async {
-            exists(&begun).await;
+            wait_for_file(&marker).await;
             for pid in sshd.sessions() {
                 lab::must("kill", &["-9", &pid.to_string()]);
             }
         };
-        let (outcome, ()) = tokio::join!(run(&ssh, &reach, job), breaks);
+        let (outcome, ()) = tokio::join!(run(&ssh, &destination, job), breaks);
         let error = outcome.unwrap_err();
         assert_eq!(error.class, class, "{error}");
     }
     // Between two jobs a new connection is opened.
-    run(&ssh, &sshd.reach(), script("true")).await.unwrap();
+    run(&ssh, &sshd.destination(), script("true"))
+        .await
+        .unwrap();
     for pid in sshd.sessions() {
         lab::must("kill", &["-9", &pid.to_string()]);
     }
     sshd.await_no_clients();
-    run(&ssh, &sshd.reach(), script("true")).await.unwrap();
+    run(&ssh, &sshd.destination(), script("true"))
+        .await
+        .unwrap();
 }
 
 #[tokio::test]
@@ -335,7 +346,7 @@ async fn frozen_machine_is_detected_by_keepalives() {
     };
     let timeouts = SshTimeouts {
         keepalive: Duration::from_secs(3),
-        ..patience()
+        ..long_timeouts()
     };
     let ssh = SshRunner::new(Arc::<MemoryHostKeys>::default(), timeouts, 8);
     let freeze = || {
@@ -343,24 +354,24 @@ async fn frozen_machine_is_detected_by_keepalives() {
             lab::must("kill", &["-STOP", &pid.to_string()]);
         }
     };
-    let reach = sshd.reach();
+    let destination = sshd.destination();
     // Frozen between two jobs: the next job has not started, and runs over a new connection.
-    run(&ssh, &reach, script("true")).await.unwrap();
+    run(&ssh, &destination, script("true")).await.unwrap();
     freeze();
-    run(&ssh, &reach, script("true")).await.unwrap();
+    run(&ssh, &destination, script("true")).await.unwrap();
     // Frozen during a change: its result is unknown.
-    let sign = sshd.folder.path().join("begun");
+    let marker = sshd.dir.path().join("begun");
     let freezes = async {
-        exists(&sign).await;
+        wait_for_file(&marker).await;
         freeze();
     };
-    let mut job = script(UNTIL_REMOVED).with("Q_AT", sign.display().to_string());
+    let mut job = script(UNTIL_REMOVED).with("Q_AT", marker.display().to_string());
     job.limit = Duration::from_secs(600);
-    let (begun, limit) = (Instant::now(), job.limit);
-    let (outcome, ()) = tokio::join!(run(&ssh, &reach, job), freezes);
+    let (started, limit) = (Instant::now(), job.limit);
+    let (outcome, ()) = tokio::join!(run(&ssh, &destination, job), freezes);
     let error = outcome.unwrap_err();
     assert_eq!(error.class, ErrorClass::Unknown, "{error}");
-    assert!(begun.elapsed() < limit, "{:?}", begun.elapsed());
+    assert!(started.elapsed() < limit, "{:?}", started.elapsed());
 }
 
 #[tokio::test]
@@ -369,7 +380,7 @@ async fn full_disk_is_a_quota_error() {
     let Some(sshd) = TestSshd::start() else {
         return;
     };
-    let disk = sshd.folder.path().join("disk");
+    let disk = sshd.dir.path().join("disk");
     fs::create_dir(&disk).unwrap();
     let at = disk.to_str().unwrap().to_owned();
     let mount = ["-t", "tmpfs", "-o", "size=1m", "qhosts", &at];
@@ -384,7 +395,7 @@ async fn full_disk_is_a_quota_error() {
     }
     let job =
         script("head -c 2000000 /dev/zero | write_file \"$Q_AT/file\"").with("Q_AT", at.clone());
-    let outcome = run(&ssh(&Arc::default()), &sshd.reach(), job).await;
+    let outcome = run(&ssh(&Arc::default()), &sshd.destination(), job).await;
     let half = disk.join("file").exists();
     lab::must("umount", &[&at]);
     let error = outcome.unwrap_err();
@@ -398,17 +409,17 @@ async fn parallel_jobs_stay_within_the_limit() {
     let Some(sshd) = TestSshd::start() else {
         return;
     };
-    let ssh = SshRunner::new(Arc::<MemoryHostKeys>::default(), patience(), 2);
-    let at = sshd.folder.path().display().to_string();
-    // The first two jobs wait for each other, so that two run at the same time for sure.
+    let ssh = SshRunner::new(Arc::<MemoryHostKeys>::default(), long_timeouts(), 2);
+    let at = sshd.dir.path().display().to_string();
+    // The first two jobs wait for each other, so that two are certain to run at the same time.
     let begin = "echo + >>\"$Q_AT/trace\"
         until [ \"$(grep -c + \"$Q_AT/trace\")\" -ge 2 ]; do sleep 0.05; done
         sleep 0.3; echo - >>\"$Q_AT/trace\"";
-    let reach = sshd.reach();
-    let one = || run(&ssh, &reach, script(begin).with("Q_AT", at.clone()));
+    let destination = sshd.destination();
+    let one = || run(&ssh, &destination, script(begin).with("Q_AT", at.clone()));
     let (a, b, c, d, e, f) = tokio::join!(one(), one(), one(), one(), one(), one());
     assert!([a, b, c, d, e, f].iter().all(Result::is_ok));
-    let trace = fs::read_to_string(sshd.folder.path().join("trace")).unwrap();
+    let trace = fs::read_to_string(sshd.dir.path().join("trace")).unwrap();
     let (mut running, mut most) = (0i32, 0);
     for line in trace.lines() {
         running += if line == "+" { 1 } else { -1 };
@@ -425,16 +436,16 @@ async fn job_input_and_arguments_arrive_unchanged() {
         return;
     };
     let ssh = ssh(&Arc::default());
-    let file = sshd.folder.path().join("input");
+    let file = sshd.dir.path().join("input");
     let bytes: Vec<u8> = (0..3_000_000u32).map(|n| ((n * 7) >> 3) as u8).collect();
     fs::write(&file, &bytes).unwrap();
     let mut job = script("cat >\"$Q_AT\"; echo \"$Q_WORD\"");
     job.input = Some(&file);
-    let copy = sshd.folder.path().join("it's a $copy");
+    let copy = sshd.dir.path().join("it's a $copy");
     let job = job
         .with("Q_AT", copy.display().to_string())
         .with("Q_WORD", "\"$(id)\" it's\n!".to_owned());
-    let output = run(&ssh, &sshd.reach(), job).await.unwrap();
+    let output = run(&ssh, &sshd.destination(), job).await.unwrap();
     assert_eq!(output.stdout, "\"$(id)\" it's\n!\n");
     assert_eq!(fs::read(copy).unwrap(), bytes);
 }
@@ -447,11 +458,15 @@ async fn idle_connection_closes_itself() {
     };
     let idle = SshTimeouts {
         idle: Duration::from_secs(10),
-        ..patience()
+        ..long_timeouts()
     };
     let ssh = SshRunner::new(Arc::<MemoryHostKeys>::default(), idle, 2);
-    run(&ssh, &sshd.reach(), script("true")).await.unwrap();
+    run(&ssh, &sshd.destination(), script("true"))
+        .await
+        .unwrap();
     assert_eq!(sshd.sessions().len(), 1);
     wait_until("the idle connection closes", || sshd.sessions().is_empty());
-    run(&ssh, &sshd.reach(), script("true")).await.unwrap();
+    run(&ssh, &sshd.destination(), script("true"))
+        .await
+        .unwrap();
 }

@@ -1,4 +1,4 @@
-//! A script that fails says what to do. After exactly that, it succeeds on the same machine.
+//! A script that fails prints advice. After that advice is followed exactly, it succeeds on the same machine.
 
 use super::binaries::serve;
 use super::release::program;
@@ -27,7 +27,7 @@ const MACHINE: &str = r#"
     plugins() { mkdir -p "$1"; for it in bridge host-local loopback portmap; do stand_in "$1/$it" :; done; }
 "#;
 
-/// Without the proxy, one server refuses the machine and another one has no address unless a name server is set.
+/// Without the proxy, one server refuses the machine, and another resolves only if a name server is set.
 const CURL: &str = r#"while [ $# -gt 1 ]; do [ "$1" != -o ] || to=$2; shift; done
     [ "${https_proxy:-}" = http://proxy.example ] || case $1 in
         https://blocks.example/*) printf 403; exit ;;
@@ -37,7 +37,7 @@ const CURL: &str = r#"while [ $# -gt 1 ]; do [ "$1" != -o ] || to=$2; shift; don
 
 const PROXY: &str = "Q_HTTP_PROXY=http://proxy.example";
 
-/// The mistake, words of the advice, and each way to follow it.
+/// The faulty setup, a phrase from the advice, and each remedy that follows the advice.
 type Case<'a> = (&'a str, &'a str, &'a [&'a str]);
 
 fn run(sandbox: &Path, tools: &str, script: &str) -> Output {
@@ -59,10 +59,10 @@ fn run(sandbox: &Path, tools: &str, script: &str) -> Output {
 }
 
 fn assert_helps(script: &str, cases: &[Case<'_>]) {
-    for (mistake, advice, ways) in cases {
-        for way in *ways {
-            let folder = tempfile::tempdir().expect("a folder");
-            let sandbox = folder.path();
+    for (fault, advice, remedies) in cases {
+        for remedy in *remedies {
+            let dir = tempfile::tempdir().expect("a folder");
+            let sandbox = dir.path();
             let tools = serve(sandbox);
             program(&sandbox.join("bin/curl"), CURL);
             let extract =
@@ -71,14 +71,14 @@ fn assert_helps(script: &str, cases: &[Case<'_>]) {
             for name in ["kubeadm", "kubelet", "kubectl"] {
                 program(&sandbox.join("image/bin").join(name), "echo v1.35.2");
             }
-            let before = run(sandbox, &tools, &format!("pack; {mistake}\n{script}"));
+            let before = run(sandbox, &tools, &format!("pack; {fault}\n{script}"));
             let is_advised = String::from_utf8_lossy(&before.stderr).contains(advice);
             assert!(
                 !before.status.success() && is_advised,
                 "{advice}: {before:?}"
             );
-            let after = run(sandbox, &tools, &format!("{mistake}; {way}\n{script}"));
-            assert!(after.status.success(), "{advice}: {way}: {after:?}");
+            let after = run(sandbox, &tools, &format!("{fault}; {remedy}\n{script}"));
+            assert!(after.status.success(), "{advice}: {remedy}: {after:?}");
         }
     }
 }
@@ -128,7 +128,8 @@ fn advice_on_downloads_and_images_helps() {
 
 #[test]
 fn advice_on_repositories_helps() {
-    let apt = |says| format!("repository $KEY; stand_in bin/apt-get 'echo \"{says}\"; exit 100'");
+    let apt =
+        |message| format!("repository $KEY; stand_in bin/apt-get 'echo \"{message}\"; exit 100'");
     let outdated = apt(r"The repository '\''a'\'' is not signed: v3 is not considered secure");
     let (expired, binaries) = (apt("EXPKEYSIG 1"), "write `packages: { binaries: {} }`");
     let cases: [Case<'_>; 4] = [
@@ -144,7 +145,7 @@ fn advice_on_repositories_helps() {
     assert_helps(INSTALL, &cases);
 }
 
-/// The lines of a script from one text up to another.
+/// Returns the part of a script from one text up to another.
 fn part(script: &'static str, from: &str, to: &str) -> &'static str {
     let rest = &script[script.find(from).expect(from)..];
     &rest[..rest.find(to).expect(to)]
@@ -244,7 +245,7 @@ fn advice_on_rpms_helps() {
     assert_helps("install_packages socat; [ -e installed/socat.rpm ]", &cases);
 }
 
-/// A machine with apt. Each file in sources/ has what apt says against that source.
+/// A machine with apt. Each file in sources/ contains apt's error for that source.
 const WITH_APT: &str = r#"image() { rm -rf sources; mkdir sources; printf %s "$1" >sources/main; }
     stand_in bin/apt-get 'if grep -h . sources/*; then exit 100; fi; echo "$@" >asked'
 "#;
@@ -372,7 +373,7 @@ fn advice_on_unfit_programs_helps() {
     );
 }
 
-/// A note does not stop a script. Here it does, so success means that it is gone.
+/// Notes do not normally stop a script. Here they do, so success means that the note is gone.
 #[test]
 fn advice_in_notes_helps() {
     let helps = |script: &str, case: Case<'_>| {

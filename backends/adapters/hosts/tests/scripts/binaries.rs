@@ -1,4 +1,4 @@
-//! `scripts/kubernetes_release.sh`: the release binaries, by themselves and in place of a repository whose key has expired.
+//! `scripts/kubernetes_release.sh`: the release binaries, as the source and as the fallback for an expired key.
 
 use super::release::{program, script};
 use super::repository_key::{FINGERPRINT, KEY};
@@ -8,7 +8,7 @@ use std::process::{Command, Output};
 
 const BINARIES: &str = "served/release/v1.35.2/bin/linux/arm64";
 
-/// Fills the folder `served` for a machine with an ARM processor, and returns `Q_TOOLS`.
+/// Fills the directory `served` for a machine with an ARM processor, and returns `Q_TOOLS`.
 pub(super) fn serve(sandbox: &Path) -> String {
     program(&sandbox.join("bin/uname"), "echo aarch64");
     let curl = "while [ $# -gt 1 ]; do [ \"$1\" != -o ] || to=$2; shift; done
@@ -37,9 +37,9 @@ fn install(sandbox: &Path, source: &str, binaries: &str, tools: &str) -> Output 
 }
 
 fn installed(sandbox: &Path) -> Vec<String> {
-    let folders =
+    let dirs =
         ["bin", "cni"].map(|it| fs::read_dir(sandbox.join("opt/kubernetes/1.35.2").join(it)));
-    let files = folders.into_iter().flatten().flatten().flatten();
+    let files = dirs.into_iter().flatten().flatten().flatten();
     let mut names: Vec<_> = files
         .map(|it| it.file_name().display().to_string())
         .collect();
@@ -53,8 +53,8 @@ const ALL: [&str; 5] = ["bridge", "crictl", "kubeadm", "kubectl", "kubelet"];
 fn binaries_are_installed_only_with_their_checksums() {
     let kubelet = format!("{BINARIES}/kubelet");
     for damaged in [None, Some(&*kubelet), Some("served/cni.tgz")] {
-        let folder = tempfile::tempdir().unwrap();
-        let sandbox = folder.path();
+        let dir = tempfile::tempdir().unwrap();
+        let sandbox = dir.path();
         let tools = serve(sandbox);
         if let Some(file) = damaged {
             fs::write(sandbox.join(file), "other").unwrap();
@@ -72,7 +72,7 @@ fn binaries_are_installed_only_with_their_checksums() {
 
 #[test]
 fn binaries_replace_only_the_default_repository_and_only_if_its_key_has_expired() {
-    for (apt, binaries, expected, said) in [
+    for (apt, binaries, expected, message) in [
         (
             "EXPKEYSIG 1",
             "https://example.com",
@@ -82,8 +82,8 @@ fn binaries_replace_only_the_default_repository_and_only_if_its_key_has_expired(
         ("EXPKEYSIG 1", "", &[], "packages: { binaries: {} }"),
         ("BADSIG 1", "https://example.com", &[], "BADSIG"),
     ] {
-        let folder = tempfile::tempdir().unwrap();
-        let sandbox = folder.path();
+        let dir = tempfile::tempdir().unwrap();
+        let sandbox = dir.path();
         let tools = serve(sandbox);
         program(
             &sandbox.join("bin/apt-get"),
@@ -91,7 +91,7 @@ fn binaries_replace_only_the_default_repository_and_only_if_its_key_has_expired(
         );
         let output = install(sandbox, "repository", binaries, &tools);
         assert!(
-            String::from_utf8_lossy(&output.stderr).contains(said),
+            String::from_utf8_lossy(&output.stderr).contains(message),
             "{output:?}"
         );
         assert_eq!(installed(sandbox), expected, "{output:?}");

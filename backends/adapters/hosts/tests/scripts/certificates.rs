@@ -6,7 +6,7 @@ use std::process::Command;
 
 const SCRIPT: &str = concat!(
     include_str!("../../scripts/common.sh"),
-    // Nothing of this machine's own.
+    // Isolates the script from this computer.
     "\netc=$SANDBOX/etc\nvar=$SANDBOX/var\nmesh=$var/mesh\nsystemd() { false; }\n",
     include_str!("../../scripts/haproxy_lib.sh"),
     include_str!("../../scripts/probe.sh"),
@@ -14,8 +14,8 @@ const SCRIPT: &str = concat!(
 
 #[test]
 fn probe_script_prints_certificates_without_keys() {
-    let folder = tempfile::tempdir().unwrap();
-    let sandbox = folder.path().display().to_string();
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = dir.path().display().to_string();
     let pem =
         |kind: &str, lines: &str| format!("-----BEGIN {kind}-----\n{lines}-----END {kind}-----\n");
     let chain = pem("CERTIFICATE", "AAAA\nBBBB\n") + &pem("CERTIFICATE", "CCCC\n");
@@ -34,7 +34,7 @@ fn probe_script_prints_certificates_without_keys() {
             &pem("CERTIFICATE", "EEEE\n"),
         ),
     ] {
-        let path = folder.path().join(path);
+        let path = dir.path().join(path);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, text).unwrap();
     }
@@ -62,25 +62,25 @@ fn probe_script_prints_certificates_without_keys() {
     );
     let written = facts.lines().filter(|line| line.starts_with("written "));
     assert_eq!(written.count(), 3, "{facts}");
-    let authorities = facts.lines().filter(|line| line.starts_with("authority "));
-    assert_eq!(authorities.collect::<Vec<_>>(), ["authority ca AUTHORITY"]);
+    let cas = facts.lines().filter(|line| line.starts_with("authority "));
+    assert_eq!(cas.collect::<Vec<_>>(), ["authority ca AUTHORITY"]);
     assert!(!facts.contains("SECRET") && !facts.contains("new-authorities"));
     assert!(!facts.contains("renewal"), "{facts}");
 
-    fs::write(folder.path().join("var/renewing"), "").unwrap();
+    fs::write(dir.path().join("var/renewing"), "").unwrap();
     assert!(output().contains("\nrenewal interrupted\n"));
-    let new = folder.path().join("kubernetes/pki/apiserver.new");
+    let new = dir.path().join("kubernetes/pki/apiserver.new");
     fs::create_dir(&new).unwrap();
     for (name, is_half_done) in [("apiserver.crt", true), ("apiserver.key", false)] {
         fs::write(new.join(name), "").unwrap();
         assert_eq!(output().contains("exchange interrupted"), is_half_done);
     }
-    fs::write(folder.path().join("var/new-authorities"), "trusted\n").unwrap();
-    let next = folder.path().join("kubernetes/pki/next");
+    fs::write(dir.path().join("var/new-authorities"), "trusted\n").unwrap();
+    let next = dir.path().join("kubernetes/pki/next");
     fs::create_dir(&next).unwrap();
     fs::write(next.join("ca.crt"), pem("CERTIFICATE", "FFFF\n")).unwrap();
     let next = "authority next/ca FFFF\nnew-authorities trusted\n";
     assert!(output().contains(next));
-    fs::remove_file(folder.path().join("var/etcd")).unwrap();
+    fs::remove_file(dir.path().join("var/etcd")).unwrap();
     assert!(!output().contains("certificate"), "it is no control plane");
 }

@@ -22,8 +22,8 @@ fn sh(calls: &str, file: &Path) -> Result<String, String> {
     }
 }
 
-/// Up to 2.0, and Docker's package of it.
-const TWO: &str = r#"disabled_plugins = ["cri"]
+/// The format up to containerd 2.0, as in Docker's package.
+const CONFIG_V2: &str = r#"disabled_plugins = ["cri"]
 version = 2
 
 [plugins]
@@ -36,8 +36,8 @@ version = 2
       SystemdCgroup = false
 "#;
 
-/// Since 2.1.
-const THREE: &str = r"version = 3
+/// The format since containerd 2.1.
+const CONFIG_V3: &str = r"version = 3
 disabled_plugins = ['io.containerd.grpc.v1.cri']
 
 [plugins]
@@ -61,11 +61,11 @@ disabled_plugins = ['io.containerd.grpc.v1.cri']
 
 #[test]
 fn runtime_script_changes_only_kubernetes_settings() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("config.toml");
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("config.toml");
     for (text, changes) in [
         (
-            TWO,
+            CONFIG_V2,
             &[
                 (r#"["cri"]"#, "[]"),
                 ("registry.k8s.io/pause:3.8", PAUSE),
@@ -74,7 +74,7 @@ fn runtime_script_changes_only_kubernetes_settings() {
             ][..],
         ),
         (
-            THREE,
+            CONFIG_V3,
             &[
                 ("['io.containerd.grpc.v1.cri']", "[]"),
                 ("'registry.k8s.io/pause:3.10'", &format!("'{PAUSE}'")),
@@ -94,7 +94,7 @@ fn runtime_script_changes_only_kubernetes_settings() {
         fs::write(&file, &corrected).unwrap();
         sh("is_suitable \"$0\"", &file).unwrap();
         for (from, to) in changes {
-            // Each of them matters.
+            // Each change is required.
             fs::write(&file, corrected.replace(to, from)).unwrap();
             assert!(sh("is_suitable \"$0\"", &file).is_err(), "{from}");
         }
@@ -103,21 +103,21 @@ fn runtime_script_changes_only_kubernetes_settings() {
 
 #[test]
 fn runtime_script_adds_the_cgroup_driver_where_containerd_prints_none() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("config.toml");
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("config.toml");
     let corrected = |text: &str| {
         fs::write(&file, text).unwrap();
         sh("corrected_config \"$0\"", &file).unwrap()
     };
-    let without = THREE.replace("      SystemdCgroup = false\n", "");
-    assert_ne!(without, THREE);
-    assert_eq!(corrected(&without), corrected(THREE));
+    let without = CONFIG_V3.replace("      SystemdCgroup = false\n", "");
+    assert_ne!(without, CONFIG_V3);
+    assert_eq!(corrected(&without), corrected(CONFIG_V3));
 }
 
 #[test]
 fn runtime_script_compares_containerd_with_the_release_of_kubernetes() {
     let tested = "1.7.28 2.1.5 2.2.0";
-    for (version, required, said) in [
+    for (version, required, message) in [
         // As packages of Debian, Docker and containerd itself print it.
         (
             "github.com/containerd/containerd 1.6.20~ds1 1.6.20~ds1-1+deb12u2",
@@ -146,10 +146,10 @@ fn runtime_script_compares_containerd_with_the_release_of_kubernetes() {
             check_containerd"
         );
         let output = sh(&calls, Path::new("none"));
-        assert_eq!(output.is_err(), said.contains(" needs "), "{version}");
-        let output = output.unwrap_or_else(|said| said);
-        assert_eq!(output.is_empty(), said.is_empty(), "{version}: {output}");
-        assert!(output.contains(said), "{version}: {output}");
+        assert_eq!(output.is_err(), message.contains(" needs "), "{version}");
+        let output = output.unwrap_or_else(|message| message);
+        assert_eq!(output.is_empty(), message.is_empty(), "{version}: {output}");
+        assert!(output.contains(message), "{version}: {output}");
     }
 }
 
@@ -166,9 +166,9 @@ impl Drop for RunningContainerd {
 #[test]
 #[ignore = "needs root and containerd"]
 fn installed_containerd_accepts_the_settings() {
-    let there = |program: &str| Command::new(program).arg("--version").output().is_ok();
+    let is_installed = |program: &str| Command::new(program).arg("--version").output().is_ok();
     let root = fs::read_to_string("/proc/self/status").is_ok_and(|s| s.contains("\nUid:\t0\t"));
-    if !there("containerd") || !there("ctr") || !root {
+    if !is_installed("containerd") || !is_installed("ctr") || !root {
         quorate_testing::skip_outside(
             "ci/interop/releases",
             "needs root, and containerd in the PATH",
@@ -178,12 +178,12 @@ fn installed_containerd_accepts_the_settings() {
     let newest = "Q_KUBERNETES=1.35.2 Q_CONTAINERD_REQUIRED=99.0.0 Q_CONTAINERD_TESTED=
         fail() { shift && echo \"$*\" >&2 && exit 65; }
         check_containerd";
-    let said = sh(newest, Path::new("none")).expect_err("it is older than that");
-    assert!(said.contains("needs 99.0.0 or newer"), "{said}");
+    let message = sh(newest, Path::new("none")).expect_err("it is older than that");
+    assert!(message.contains("needs 99.0.0 or newer"), "{message}");
 
-    let folder = tempfile::Builder::new().prefix("quorate-ctd-").tempdir();
-    let folder = folder.unwrap();
-    let path = |name: &str| folder.path().join(name);
+    let dir = tempfile::Builder::new().prefix("quorate-ctd-").tempdir();
+    let dir = dir.unwrap();
+    let path = |name: &str| dir.path().join(name);
     // As on a machine without a configuration file.
     let missing = format!("containerd_config={}\n", path("none").display());
     let shown = sh(&format!("{missing}containerd_settings"), &path("none")).unwrap();

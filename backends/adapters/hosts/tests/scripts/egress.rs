@@ -9,12 +9,12 @@ const LIBRARIES: &str = concat!(
     include_str!("../../scripts/common.sh"),
     include_str!("../../scripts/egress.sh"),
     include_str!("../../scripts/other_firewalls.sh"),
-    // Nothing of this machine's own.
+    // Isolates the script from this computer.
     "\nPATH=$SANDBOX/bin:/usr/bin:/bin\nsystemd() { true; }\n",
     "has() { [ -x \"$SANDBOX/bin/$1\" ]; }\n",
 );
 
-/// Runs a script. Returns what it prints, and the calls of stand-ins that change something.
+/// Runs a script. Returns its output, and the mutating calls that the stand-ins received.
 fn run(sandbox: &Path, script: &str) -> (String, String) {
     let text = LIBRARIES.replace("/var/lib/quorate", "$SANDBOX");
     let text = text.replace("/etc/", "$SANDBOX/etc/") + script;
@@ -39,9 +39,9 @@ fn stand_in(sandbox: &Path, name: &str) {
 }
 
 #[test]
-fn a_proxy_reaches_downloads_and_containerd_and_goes_again() {
-    let folder = tempfile::tempdir().unwrap();
-    let sandbox = folder.path();
+fn a_proxy_applies_to_downloads_and_containerd_and_is_removed_again() {
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = dir.path();
     for name in ["systemctl", "containerd"] {
         stand_in(sandbox, name);
     }
@@ -63,8 +63,8 @@ fn a_proxy_reaches_downloads_and_containerd_and_goes_again() {
 
 #[test]
 fn a_node_restores_its_proxy_and_resolvers_if_it_loses_its_registry() {
-    let folder = tempfile::tempdir().unwrap();
-    let sandbox = folder.path();
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = dir.path();
     stand_in(sandbox, "systemctl");
     let curl = r#"[ "$https_proxy" != typo ] && ! grep -rq typo "$SANDBOX/etc""#;
     program(&sandbox.join("bin/curl"), curl);
@@ -76,10 +76,10 @@ fn a_node_restores_its_proxy_and_resolvers_if_it_loses_its_registry() {
         run(sandbox, &script).0
     };
     let first = set("first", "192.0.2.1");
-    for said in [set("typo", "192.0.2.1"), set("first", "typo")] {
+    for output in [set("typo", "192.0.2.1"), set("first", "typo")] {
         assert!(
-            said.starts_with(&first) && said.contains("rolled back"),
-            "{said}"
+            output.starts_with(&first) && output.contains("rolled back"),
+            "{output}"
         );
     }
     assert_eq!(set("second", "192.0.2.1"), first.replace("first", "second"));
@@ -87,8 +87,8 @@ fn a_node_restores_its_proxy_and_resolvers_if_it_loses_its_registry() {
 
 #[test]
 fn resolvers_go_to_systemd_resolved() {
-    let folder = tempfile::tempdir().unwrap();
-    let sandbox = folder.path();
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = dir.path();
     stand_in(sandbox, "systemctl");
     let (_, calls) = run(sandbox, "Q_RESOLVERS='192.0.2.1 192.0.2.2'; set_resolvers");
     assert_eq!(calls, "restart systemd-resolved.service\n");
@@ -103,8 +103,8 @@ fn resolvers_go_to_systemd_resolved() {
 
 #[test]
 fn ufw_gets_the_rules_of_the_mesh_once_and_loses_them_again() {
-    let folder = tempfile::tempdir().unwrap();
-    let sandbox = folder.path();
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = dir.path();
     stand_in(sandbox, "ufw");
     let open = |port: u16, inside: &str| {
         run(
@@ -119,13 +119,13 @@ fn ufw_gets_the_rules_of_the_mesh_once_and_loses_them_again() {
     );
     fs::create_dir_all(sandbox.join("etc/ufw")).unwrap();
     fs::write(sandbox.join("etc/ufw/ufw.conf"), "ENABLED=yes\n").unwrap();
-    let (said, calls) = open(1, "");
+    let (output, calls) = open(1, "");
     assert!(
-        said.contains("it must allow UDP port 1") && calls.is_empty(),
-        "{said}{calls}"
+        output.contains("it must allow UDP port 1") && calls.is_empty(),
+        "{output}{calls}"
     );
-    let (said, calls) = open(1, "quorate+");
-    assert!(said.contains("open 6443/tcp in it yourself"), "{said}");
+    let (output, calls) = open(1, "quorate+");
+    assert!(output.contains("open 6443/tcp in it yourself"), "{output}");
     assert_eq!(calls.lines().count(), 3, "{calls}");
     assert_eq!(open(1, "quorate+").1, "");
     assert_eq!(
@@ -146,8 +146,8 @@ fn ufw_gets_the_rules_of_the_mesh_once_and_loses_them_again() {
 
 #[test]
 fn iptables_rules_of_the_owner_are_reported_and_not_changed() {
-    let folder = tempfile::tempdir().unwrap();
-    let sandbox = folder.path();
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = dir.path();
     let iptables = r#"[ "$2" = -S ] || echo "$*" >>"$SANDBOX/calls"; cat "$SANDBOX/$3""#;
     program(&sandbox.join("bin/iptables"), iptables);
     let reject = "-A FORWARD -j REJECT --reject-with icmp-host-prohibited";
@@ -158,11 +158,11 @@ fn iptables_rules_of_the_owner_are_reported_and_not_changed() {
         (["-P FORWARD ACCEPT", ""], false),
     ] {
         fs::write(sandbox.join("FORWARD"), rules.join("\n")).unwrap();
-        let (said, calls) = run(sandbox, "Q_PORT=1 Q_INSIDE=quorate+; open_other_firewall");
+        let (output, calls) = run(sandbox, "Q_PORT=1 Q_INSIDE=quorate+; open_other_firewall");
         assert_eq!(
-            said.contains("can block the cluster"),
+            output.contains("can block the cluster"),
             is_reported,
-            "{said}"
+            "{output}"
         );
         assert_eq!(calls, "");
     }
@@ -177,27 +177,27 @@ const ACCESS: &str = concat!(
 
 #[test]
 fn a_machine_without_a_provider_firewall_is_never_left_unfiltered() {
-    let folder = tempfile::tempdir().unwrap();
-    let sandbox = folder.path();
-    let said = |script: &str| run(sandbox, &format!("{ACCESS}{script}")).0;
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = dir.path();
+    let output_of = |script: &str| run(sandbox, &format!("{ACCESS}{script}")).0;
     let store = "Q_RULES='fib daddr accept\nct state established accept\ndrop'; (store_next)";
-    let refusal = said(&format!("{store} || echo $?"));
+    let refusal = output_of(&format!("{store} || echo $?"));
     assert!(
         refusal.starts_with("65\n") && refusal.contains("supports nftables"),
         "{refusal}"
     );
 
     program(&sandbox.join("bin/nft"), "cat");
-    let rules = said(&format!("{store}; cat \"$access/next/rules\""));
+    let rules = output_of(&format!("{store}; cat \"$access/next/rules\""));
     assert_eq!(rules, "ct state established accept\nfib daddr drop\ndrop\n");
-    let loaded = said("revert_access \"$(cat \"$access/next/trial\")\"");
+    let loaded = output_of("revert_access \"$(cat \"$access/next/trial\")\"");
     assert!(loaded.ends_with("only-ssh\n"), "{loaded}");
 }
 
 #[test]
 fn firewalld_trusts_the_mesh_now_and_after_a_reboot() {
-    let folder = tempfile::tempdir().unwrap();
-    let sandbox = folder.path();
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = dir.path();
     stand_in(sandbox, "firewall-cmd");
     let (_, calls) = run(
         sandbox,

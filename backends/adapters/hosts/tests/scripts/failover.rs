@@ -30,7 +30,7 @@ const SCRIPT: &str = concat!(
     include_str!("../../scripts/install_failover.sh"),
 );
 
-/// Returns the error message, which is empty after a success.
+/// Returns the error message, which is empty on success.
 fn install(machine: &Path, agent: &str, update: &str) -> String {
     let mut shell = Command::new("sh");
     shell
@@ -54,8 +54,8 @@ fn read(machine: &Path, name: &str) -> String {
 
 #[test]
 fn only_an_update_or_a_repair_replaces_the_binary() {
-    let folder = tempfile::tempdir().unwrap();
-    let machine = folder.path();
+    let dir = tempfile::tempdir().unwrap();
+    let machine = dir.path();
     for (agent, update, running) in [
         ("one", "", "one"),
         ("two", "", "one"),
@@ -78,8 +78,8 @@ fn an_agent_that_does_not_start_leaves_the_machine_as_it_was() {
         ("deaf", "was restored"),
         ("crashing", "was restored"),
     ] {
-        let folder = tempfile::tempdir().unwrap();
-        let machine = folder.path();
+        let dir = tempfile::tempdir().unwrap();
+        let machine = dir.path();
         let state = || {
             [
                 "running",

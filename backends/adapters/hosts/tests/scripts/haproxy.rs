@@ -1,5 +1,5 @@
-//! `scripts/install_haproxy.sh` with the HAProxy that is installed here, and what `scripts/probe.sh`
-//! says about configurations of earlier versions.
+//! `scripts/install_haproxy.sh` with the HAProxy that is installed here, and how `scripts/probe.sh` reports
+//! configurations of earlier versions.
 
 use quorate_testing::Loopback;
 use std::fs;
@@ -9,7 +9,7 @@ use tempfile::TempDir;
 
 const LIBRARY: &str = concat!(
     include_str!("../../scripts/common.sh"),
-    // Nothing of this machine's own.
+    // Isolates the script from this computer.
     "\netc=$SANDBOX\nvar=$SANDBOX\nmesh=$SANDBOX/mesh\nsystemd() { false; }\n",
     "check_prepared() { :; }\n",
     include_str!("../../scripts/haproxy_lib.sh"),
@@ -18,7 +18,7 @@ const LIBRARY: &str = concat!(
 const INSTALL: &str = include_str!("../../scripts/install_haproxy.sh");
 const PROBE: &str = include_str!("../../scripts/probe.sh");
 
-/// A load balancer in a folder of its own. It ends with the test.
+/// A load balancer in its own directory. It is removed when the test ends.
 struct TestProxy(TempDir);
 
 impl TestProxy {
@@ -74,7 +74,7 @@ fn haproxy_reload_succeeds_only_if_the_new_worker_serves() {
     assert!(installed.status.success(), "{installed:?}");
     TcpStream::connect(first).expect("it serves");
 
-    // A client's port: no server listens there, so HAProxy itself has to find out.
+    // Use a client's port: no server listens there, so only HAProxy itself can detect the conflict.
     let server = TcpListener::bind((own.ip(), 0)).expect("a port");
     let client = TcpStream::connect(server.local_addr().expect("an address")).expect("it listens");
     let taken = client.local_addr().expect("an address");
@@ -98,7 +98,7 @@ fn haproxy_reload_succeeds_only_if_the_new_worker_serves() {
     assert!(!proxy.0.path().join(before).exists());
 }
 
-/// HAProxy 3.3 and newer would not start with such a configuration any more.
+/// HAProxy 3.3 and newer do not start with such a configuration.
 #[test]
 fn probe_reports_a_frontend_and_a_backend_of_one_name() {
     let proxy = TestProxy::new();

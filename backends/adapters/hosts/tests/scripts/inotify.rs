@@ -22,7 +22,7 @@ fn limits_are_raised_unless_they_are_higher_or_set_by_the_node_pool() {
             "524288\n",
         ),
     ] {
-        let folder = tempfile::tempdir().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let text = format!(
             "mkdir -p fs/inotify; for it in instances watches; do echo 128 >fs/inotify/max_user_$it; done
             {change}\nset_sysctl() {{ echo $2; }}\n{function}\n}}\n{}",
@@ -30,7 +30,7 @@ fn limits_are_raised_unless_they_are_higher_or_set_by_the_node_pool() {
         );
         let output = Command::new("sh")
             .args(["-euc", &text])
-            .current_dir(&folder)
+            .current_dir(&dir)
             .output()
             .unwrap();
         assert_eq!(String::from_utf8_lossy(&output.stdout), expected);

@@ -7,14 +7,14 @@ use std::process::{Command, Output};
 
 const SCRIPT: &str = concat!(
     include_str!("../../scripts/common.sh"),
-    // Nothing of this machine's own.
+    // Isolates the script from this computer.
     "\nvar=$SANDBOX\nmultipath_more=$SANDBOX/multipath/quorate.conf\n",
     "has() { [ -x \"$SANDBOX/bin/$1\" ]; }\n",
     include_str!("../../scripts/packages.sh"),
     include_str!("../../scripts/iscsi.sh"),
 );
 
-/// A machine's programs, all of them stand-ins: each call of one is a line in `did`.
+/// Stand-ins for a machine's programs. Each call appends a line to the file `did`.
 const PROGRAMS: [(&str, &str); 7] = [
     (
         "apt-get",
@@ -38,7 +38,7 @@ const PROGRAMS: [(&str, &str); 7] = [
     ("rpcbind", "true"),
 ];
 
-/// A machine with these programs and these files.
+/// Runs the script on a machine with these programs and the files in `sandbox`.
 fn run(sandbox: &Path, programs: &[&str]) -> Output {
     run_script(sandbox, programs, SCRIPT)
 }
@@ -58,7 +58,7 @@ fn run_script(sandbox: &Path, programs: &[&str], script: &str) -> Output {
         .expect("there is a shell")
 }
 
-fn did(sandbox: &Path) -> String {
+fn calls(sandbox: &Path) -> String {
     fs::read_to_string(sandbox.join("did")).unwrap()
 }
 
@@ -66,38 +66,38 @@ const ALL: [&str; 4] = ["apt-get", "modprobe", "multipathd", "systemctl"];
 
 #[test]
 fn iscsi_script_enables_iscsid_and_excludes_volumes_from_multipathd() {
-    let folder = tempfile::tempdir().unwrap();
-    let sandbox = folder.path();
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = dir.path();
     fs::write(sandbox.join("sources"), "").unwrap();
-    for begun in ["for the first time", "again"] {
+    for attempt in ["for the first time", "again"] {
         let output = run(sandbox, &ALL);
-        assert!(output.status.success(), "{begun}: {output:?}");
+        assert!(output.status.success(), "{attempt}: {output:?}");
     }
-    let did = did(sandbox);
-    let times = |message: &str| did.lines().filter(|line| line.contains(message)).count();
-    assert_eq!(did.matches("install open-iscsi\n").count(), 1, "{did}");
-    assert_eq!(times("--now iscsid.service"), 2, "{did}");
-    assert_eq!(times("try-reload-or-restart multipathd"), 1, "{did}");
+    let log = calls(sandbox);
+    let times = |message: &str| log.lines().filter(|line| line.contains(message)).count();
+    assert_eq!(log.matches("install open-iscsi\n").count(), 1, "{log}");
+    assert_eq!(times("--now iscsid.service"), 2, "{log}");
+    assert_eq!(times("try-reload-or-restart multipathd"), 1, "{log}");
     let blacklist = fs::read_to_string(sandbox.join("multipath/quorate.conf")).unwrap();
     assert!(blacklist.contains("vendor \"IET\""), "{blacklist}");
 }
 
 #[test]
 fn iscsi_script_reloads_multipathd_after_an_interrupted_run() {
-    let folder = tempfile::tempdir().unwrap();
-    let sandbox = folder.path();
-    let there = ["iscsiadm", "modprobe", "multipathd", "systemctl"];
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = dir.path();
+    let programs = ["iscsiadm", "modprobe", "multipathd", "systemctl"];
     fs::write(sandbox.join("cut"), "").unwrap();
-    assert!(!run(sandbox, &there).status.success());
+    assert!(!run(sandbox, &programs).status.success());
     assert!(sandbox.join("multipath/quorate.conf").exists());
     fs::remove_file(sandbox.join("cut")).unwrap();
     for _ in 0..2 {
-        let output = run(sandbox, &there);
+        let output = run(sandbox, &programs);
         assert!(output.status.success(), "{output:?}");
     }
-    let did = did(sandbox);
-    let reloads = did.lines().filter(|line| line.contains("reload")).count();
-    assert_eq!(reloads, 2, "one failed, one done, none after: {did}");
+    let log = calls(sandbox);
+    let reloads = log.lines().filter(|line| line.contains("reload")).count();
+    assert_eq!(reloads, 2, "one failed, one done, none after: {log}");
 }
 
 #[test]
@@ -113,33 +113,33 @@ fn iscsi_script_installs_packages_in_one_step() {
     let packages = &kubernetes[from..to];
     let given = "check_containerd() { :; }\nQ_SOURCE=directory\nQ_ISCSI=yes\n";
     let script = format!("{common}\n{given}{packages}\n#{iscsi}");
-    let folder = tempfile::tempdir().unwrap();
-    let sandbox = folder.path();
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = dir.path();
     fs::write(sandbox.join("sources"), "").unwrap();
     let output = run_script(sandbox, &ALL, &script);
     assert!(output.status.success(), "{output:?}");
-    let did = did(sandbox);
-    let mut installs = (did.lines())
+    let log = calls(sandbox);
+    let mut installs = (log.lines())
         .filter(|line| line.contains(" install ") && !line.ends_with("--download-only"));
     let first = installs.next().unwrap();
-    assert!(first.ends_with(" containerd open-iscsi"), "{did}");
+    assert!(first.ends_with(" containerd open-iscsi"), "{log}");
     let optional: Vec<_> = installs.filter_map(|it| it.rsplit(' ').next()).collect();
-    assert_eq!(optional, ["nfs-common"], "{did}");
+    assert_eq!(optional, ["nfs-common"], "{log}");
 }
 
 #[test]
 fn iscsi_script_installs_nothing_when_the_programs_exist() {
-    let folder = tempfile::tempdir().unwrap();
-    let there = ["apt-get", "iscsiadm", "modprobe", "mount.nfs4", "systemctl"];
-    let output = run(folder.path(), &there);
+    let dir = tempfile::tempdir().unwrap();
+    let programs = ["apt-get", "iscsiadm", "modprobe", "mount.nfs4", "systemctl"];
+    let output = run(dir.path(), &programs);
     assert!(output.status.success(), "{output:?}");
-    assert!(!did(folder.path()).contains("apt-get"));
+    assert!(!calls(dir.path()).contains("apt-get"));
 }
 
 #[test]
 fn iscsi_script_names_what_is_missing_and_the_fix() {
-    let folder = tempfile::tempdir().unwrap();
-    let output = run(folder.path(), &ALL);
+    let dir = tempfile::tempdir().unwrap();
+    let output = run(dir.path(), &ALL);
     let message = String::from_utf8(output.stderr).unwrap();
     assert!(message.contains("use an image that has it"), "{message}");
     assert_ne!(output.status.code(), Some(65), "a mirror may be back soon");
@@ -147,13 +147,13 @@ fn iscsi_script_names_what_is_missing_and_the_fix() {
     let output = run(image.path(), &[&ALL[..], &["iscsiadm"]].concat());
     assert!(output.status.success(), "{output:?}");
     assert!(message.contains("give this machine a package source"));
-    fs::write(folder.path().join("sources"), "").unwrap();
-    let output = run(folder.path(), &ALL);
+    fs::write(dir.path().join("sources"), "").unwrap();
+    let output = run(dir.path(), &ALL);
     assert!(output.status.success(), "{output:?}");
 
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("container"), "").unwrap();
-    let output = run(folder.path(), &["iscsiadm", "modprobe", "systemctl"]);
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("container"), "").unwrap();
+    let output = run(dir.path(), &["iscsiadm", "modprobe", "systemctl"]);
     let message = String::from_utf8(output.stderr).unwrap();
     assert!(
         message.contains("it cannot run in a container"),
@@ -165,23 +165,23 @@ fn iscsi_script_names_what_is_missing_and_the_fix() {
 #[test]
 fn iscsi_script_installs_the_nfs_client_and_stops_only_its_own_rpcbind() {
     for had_rpcbind in [false, true] {
-        let folder = tempfile::tempdir().unwrap();
-        fs::write(folder.path().join("sources"), "").unwrap();
-        let mut there = ALL.to_vec();
-        there.extend(had_rpcbind.then_some("rpcbind"));
-        let output = run(folder.path(), &there);
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join("sources"), "").unwrap();
+        let mut programs = ALL.to_vec();
+        programs.extend(had_rpcbind.then_some("rpcbind"));
+        let output = run(dir.path(), &programs);
         assert!(output.status.success(), "{output:?}");
-        let did = did(folder.path());
-        assert!(did.contains("install nfs-common"), "{did}");
-        assert_eq!(did.contains("--now rpcbind.socket"), !had_rpcbind, "{did}");
+        let log = calls(dir.path());
+        assert!(log.contains("install nfs-common"), "{log}");
+        assert_eq!(log.contains("--now rpcbind.socket"), !had_rpcbind, "{log}");
     }
 }
 
 #[test]
-fn iscsi_script_goes_on_without_a_source_for_the_nfs_client() {
-    let folder = tempfile::tempdir().unwrap();
-    let there = ["apt-get", "iscsiadm", "modprobe", "systemctl"];
-    let output = run(folder.path(), &there);
+fn iscsi_script_continues_without_a_source_for_the_nfs_client() {
+    let dir = tempfile::tempdir().unwrap();
+    let programs = ["apt-get", "iscsiadm", "modprobe", "systemctl"];
+    let output = run(dir.path(), &programs);
     assert!(output.status.success(), "{output:?}");
     assert!(format!("{output:?}").contains("ReadWriteMany cannot be mounted"));
 }

@@ -11,7 +11,7 @@ mod haproxy;
 mod inotify;
 mod iscsi;
 mod maintenance;
-mod marks;
+mod markers;
 mod other_cluster;
 mod outdated_peer;
 mod packages;

@@ -1,4 +1,4 @@
-//! `scripts/maintain.sh` with a stand-in for apt: what it says of a machine, installs, and reboots.
+//! `scripts/maintain.sh` with a stand-in for apt: reporting a machine's state, installing updates, and rebooting.
 
 use quorate_testing::{wait_until, write_program};
 use std::fs;
@@ -7,14 +7,14 @@ use std::process::Command;
 
 const SCRIPT: &str = concat!(
     include_str!("../../scripts/common.sh"),
-    // Nothing of this machine's own.
+    // Isolates the script from this computer.
     "\netc=$SANDBOX/etc\nvar=$SANDBOX/var\n",
     include_str!("../../scripts/packages.sh"),
     include_str!("../../scripts/updates.sh"),
     include_str!("../../scripts/maintain.sh"),
 );
 
-/// Lists one update of Debian's and one of somebody else until it has installed them.
+/// Lists one Debian security update and one third-party update, until an installation has run.
 const APT: &str = r#"#!/bin/sh
 case " $* " in
 *" -s "*)
@@ -34,7 +34,7 @@ esac
 const SYSTEMCTL: &str = "#!/bin/sh\necho \"$*\" >>\"$SANDBOX/reboots\"\n";
 
 /// Runs the script, and returns the words that it prints.
-fn maintain(sandbox: &Path, what: &str) -> Vec<String> {
+fn maintain(sandbox: &Path, action: &str) -> Vec<String> {
     let here = sandbox.display().to_string();
     let script = SCRIPT
         .replace("/proc/sys/kernel/random/boot_id", &format!("{here}/boot"))
@@ -43,7 +43,11 @@ fn maintain(sandbox: &Path, what: &str) -> Vec<String> {
     let path = std::env::var("PATH").expect("there is a PATH");
     let output = Command::new("sh")
         .args(["-c", &script])
-        .envs([("Q_DO", what), ("Q_UPDATES", "security"), ("Q_OWNER", "o")])
+        .envs([
+            ("Q_DO", action),
+            ("Q_UPDATES", "security"),
+            ("Q_OWNER", "o"),
+        ])
         .env("PATH", format!("{here}/bin:{path}"))
         .env("SANDBOX", sandbox)
         .output()
@@ -53,7 +57,7 @@ fn maintain(sandbox: &Path, what: &str) -> Vec<String> {
     output.split_whitespace().map(str::to_owned).collect()
 }
 
-/// The number of lines, once there are so many.
+/// Waits until the file has at least `expected` lines, and returns the number of lines.
 fn count(file: &Path, expected: usize) -> usize {
     let lines = || fs::read_to_string(file).unwrap_or_default().lines().count();
     wait_until("the lines are written", || lines() >= expected);
@@ -62,13 +66,13 @@ fn count(file: &Path, expected: usize) -> usize {
 
 #[test]
 fn machine_installs_security_updates_and_reboots() {
-    let folder = tempfile::tempdir().unwrap();
-    let sandbox = folder.path();
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = dir.path();
     for name in ["bin", "etc", "var", "dpkg"] {
         fs::create_dir(sandbox.join(name)).unwrap();
     }
     write_program(&sandbox.join("bin/apt-get"), APT);
-    // Without the pause that lets the answer leave a real machine.
+    // Skip the pause that lets a real machine send its response.
     write_program(&sandbox.join("bin/sleep"), "#!/bin/sh\n");
     write_program(&sandbox.join("bin/systemctl"), SYSTEMCTL);
     fs::write(sandbox.join("etc/owner"), "o\n").unwrap();

@@ -7,7 +7,7 @@ use tempfile::TempDir;
 const LIBRARIES: &str = concat!(
     include_str!("../../scripts/common.sh"),
     include_str!("../../scripts/other_cluster.sh"),
-    // Nothing of this machine's own.
+    // Isolates the script from this computer.
     "
     systemd() { true; }
     has() { false; }
@@ -34,18 +34,18 @@ const LISTENER: File = (
     "   0: 00000000000000000000000000000000:280A 00000000000000000000000000000000:0000 0A 0",
 );
 
-/// A folder that stands for a machine with these files.
+/// A directory that stands in for a machine with these files.
 fn machine(files: &[File]) -> TempDir {
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a folder");
     for (name, text) in files {
-        let path = folder.path().join(name);
+        let path = dir.path().join(name);
         fs::create_dir_all(path.parent().expect("it is in the folder")).expect("it is ours");
         fs::write(path, text).expect("it is ours");
     }
-    folder
+    dir
 }
 
-/// Runs a script whose paths lead into the folder.
+/// Runs a script with its paths redirected into the directory.
 fn run(machine: &TempDir, script: &str) -> Output {
     let mut text = format!("{LIBRARIES}\n{script}");
     for top in ["/etc/", "/opt/", "/proc/", "/run/", "/usr/", "/var/"] {
@@ -61,8 +61,8 @@ fn refusal(machine: &TempDir, arguments: &str, script: &str) -> Option<String> {
     let (checks, _) = script.split_once("\nlock\n").expect("it takes the lock");
     let output = run(machine, &format!("{arguments}\n{checks}\nlock"));
     assert!(matches!(output.status.code(), Some(0 | 73)), "{output:?}");
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    (!output.status.success()).then_some(said)
+    let message = String::from_utf8_lossy(&output.stderr).into_owned();
+    (!output.status.success()).then_some(message)
 }
 
 fn refusal_of_node(machine: &TempDir) -> Option<String> {
@@ -84,13 +84,13 @@ fn server_of_another_cluster_is_refused_and_neither_prepared_nor_reset() {
     ];
     for (files, sign) in cases {
         let server = machine(files);
-        let said = refusal_of_node(&server).expect(sign);
-        assert!(said.contains(sign), "{said}");
-        // Without its libraries, the script fails if it begins to remove anything.
+        let message = refusal_of_node(&server).expect(sign);
+        assert!(message.contains(sign), "{message}");
+        // Without its libraries, the script fails if it starts to remove anything.
         let reset = run(&server, RESET);
         assert!(reset.status.success(), "{reset:?}");
         assert!(!server.path().join("var/lib/quorate").exists(), "{sign}");
-        assert!(said.contains("remove that cluster from it"), "{said}");
+        assert!(message.contains("remove that cluster from it"), "{message}");
         for top in files.iter().filter_map(|(path, _)| path.split('/').next()) {
             run(&server, &format!("rm -r ./{top}"));
         }
@@ -102,8 +102,8 @@ fn server_of_another_cluster_is_refused_and_neither_prepared_nor_reset() {
 fn server_with_another_etcd_is_refused_as_a_node_until_the_data_has_moved() {
     let data = ("var/lib/etcd/default/member/snap/db", "");
     let server = machine(&[data, ("var/lib/etcd/lost+found/1", "")]);
-    let said = refusal_of_node(&server).expect("a refusal");
-    assert!(said.contains("move the data out of"), "{said}");
+    let message = refusal_of_node(&server).expect("a refusal");
+    assert!(message.contains("move the data out of"), "{message}");
     assert_eq!(refusal(&server, "", PREPARE), None);
     run(&server, "mv /var/lib/etcd/default moved");
     assert_eq!(refusal_of_node(&server), None);
@@ -115,33 +115,36 @@ fn server_with_another_etcd_is_refused_as_a_node_until_the_data_has_moved() {
 fn load_balancer_of_claudie_is_refused_for_every_role() {
     let envoy = ("var/lib/envoy/docker-compose.yml", "");
     let server = machine(&[envoy, ("etc/wireguard/wg0.conf", "")]);
-    let said = refusal(&server, "", PREPARE).unwrap();
-    assert!(said.contains("load balancer of Claudie"), "{said}");
+    let message = refusal(&server, "", PREPARE).unwrap();
+    assert!(message.contains("load balancer of Claudie"), "{message}");
     run(&server, "rm -r /var/lib/envoy");
     assert_eq!(refusal(&server, "", PREPARE), None);
 }
 
 #[test]
 fn unused_machines_and_nodes_of_quorate_are_not_refused() {
-    // A connection to a kubelet, one that has ended, and a listener on another port.
+    // A connection to a kubelet, a closed connection, and a listener on another port.
     let sockets = "   0: 0100007F:9C40 0200007F:280A 01 0\n   \
                    1: 0100007F:280A 0200007F:9C40 06 0\n   \
                    2: 00000000:0016 00000000:0000 0A 0\n";
     let unused = [("proc/net/tcp", sockets), ("units", "kubelet.service")];
     assert_eq!(refusal_of_node(&machine(&unused)), None);
-    let mark = ("var/lib/quorate/kubernetes", "1.35.2 5e1f\n");
-    let node = machine(&[OWNER, mark, KUBEADM, LISTENER, K3S]);
+    let marker = ("var/lib/quorate/kubernetes", "1.35.2 5e1f\n");
+    let node = machine(&[OWNER, marker, KUBEADM, LISTENER, K3S]);
     assert_eq!(refusal_of_node(&node), None);
     assert_eq!(refusal(&node, "Q_RULES=drop", INSTALL_PEER), None);
 }
 
 #[test]
-fn machine_that_is_no_node_is_refused_only_as_a_new_peer_with_a_filter() {
+fn machine_that_is_not_a_node_is_refused_only_as_a_new_peer_with_a_filter() {
     let server = machine(&[OWNER, K3S]);
     assert_eq!(refusal(&server, "", PREPARE), None);
-    let said = refusal(&server, "Q_RULES=drop", INSTALL_PEER).expect("a refusal");
-    assert!(said.contains("k3s has created"), "{said}");
-    assert!(said.contains("`spec.firewall.machines` to false"), "{said}");
+    let message = refusal(&server, "Q_RULES=drop", INSTALL_PEER).expect("a refusal");
+    assert!(message.contains("k3s has created"), "{message}");
+    assert!(
+        message.contains("`spec.firewall.machines` to false"),
+        "{message}"
+    );
     assert_eq!(refusal(&server, "Q_RULES=", INSTALL_PEER), None);
     let peer = machine(&[OWNER, K3S, ("var/lib/quorate/mesh/peer", "")]);
     assert_eq!(refusal(&peer, "Q_RULES=drop", INSTALL_PEER), None);
@@ -168,12 +171,12 @@ fn machine_of_a_former_cluster_is_accepted_after_the_advice() {
         (OWNER.0, "bank\n"),
         ("var/lib/quorate/kubeadm", "init done\n"),
     ]);
-    let said = refusal_of_node(&server).expect("a refusal");
+    let message = refusal_of_node(&server).expect("a refusal");
     assert!(
-        said.contains("`kubeadm reset` and remove ./var/lib/quorate/kubeadm"),
-        "{said}"
+        message.contains("`kubeadm reset` and remove ./var/lib/quorate/kubeadm"),
+        "{message}"
     );
-    for path in said
+    for path in message
         .split([' ', ';', '\n'])
         .filter(|it| it.starts_with("./"))
     {

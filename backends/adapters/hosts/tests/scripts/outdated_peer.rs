@@ -1,26 +1,26 @@
-//! `scripts/probe.sh`: a peer that an earlier release has set up is set up again only where it would fail.
+//! `scripts/probe.sh`: a peer from an earlier release is set up again only where it would otherwise fail.
 
 use std::fs;
 use std::process::Command;
 
 const PROBE: &str = include_str!("../../scripts/probe.sh");
 
-/// The answer of the probe's function on a machine with these files.
+/// Runs the probe's function `peer_is_outdated` on a machine with these files.
 fn is_outdated(files: &[(&str, &str)]) -> bool {
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a folder");
     for (name, text) in files {
-        let path = folder.path().join(name);
+        let path = dir.path().join(name);
         fs::create_dir_all(path.parent().expect("it is in the folder")).expect("it is ours");
         fs::write(path, text).expect("it is ours");
     }
-    let begin = PROBE.find("peer_is_outdated() {").expect("it is there");
-    let (function, _) = PROBE[begin..].split_once("\n}\n").expect("it ends");
+    let start = PROBE.find("peer_is_outdated() {").expect("it is there");
+    let (function, _) = PROBE[start..].split_once("\n}\n").expect("it ends");
     let function = function
         .replace(" /etc/", " etc/")
         .replace(" /run/", " run/");
     let script = format!("access=. mesh=.\n{function}\n}}\npeer_is_outdated");
     let mut shell = Command::new("sh");
-    let output = shell.args(["-c", &script]).current_dir(&folder).output();
+    let output = shell.args(["-c", &script]).current_dir(&dir).output();
     output.expect("there is a shell").status.success()
 }
 

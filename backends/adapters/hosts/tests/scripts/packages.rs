@@ -1,5 +1,4 @@
-//! `scripts/packages.sh` with uploaded packages and Debian's own tools, which only
-//! say what they would install.
+//! `scripts/packages.sh` with uploaded packages and Debian's own tools, which only simulate the installation.
 
 use quorate_testing::write_program;
 use std::fs;
@@ -8,7 +7,7 @@ use std::process::{Command, Output};
 
 const SCRIPT: &str = concat!(
     include_str!("../../scripts/common.sh"),
-    // Nothing of this machine's own.
+    // Isolates the script from this computer.
     "\nopt=$SANDBOX/opt\nvar=$SANDBOX/var\n",
     "has() { [ -x \"$SANDBOX/bin/$1\" ]; }\n",
     include_str!("../../scripts/packages.sh"),
@@ -22,12 +21,12 @@ case " $* " in
 esac
 "#;
 
-fn install(sandbox: &Path, wanted: &str, uploaded: &str) -> Output {
+fn install(sandbox: &Path, packages: &str, uploaded: &str) -> Output {
     let path = std::env::var("PATH").expect("there is a PATH");
     Command::new("sh")
-        // An installation that runs on this machine meanwhile would count as an interrupted one.
+        // Otherwise a concurrent installation on this computer would count as an interrupted one.
         .args(["-c", &SCRIPT.replace(" /var/", " $SANDBOX/system/")])
-        .envs([("WANTED", wanted), ("Q_UPLOADED", uploaded)])
+        .envs([("WANTED", packages), ("Q_UPLOADED", uploaded)])
         .env("PATH", format!("{}/bin:{path}", sandbox.display()))
         .env("SANDBOX", sandbox)
         .output()
@@ -42,7 +41,7 @@ fn shell(sandbox: &Path, text: &str) -> String {
     String::from_utf8(output.stdout).unwrap().trim().to_owned()
 }
 
-/// What apt 3 says about a signature that its policy refuses.
+/// The output of apt 3 for a signature that its policy refuses.
 const REFUSES: &str = "#!/bin/sh
 echo \"Err:1 https://packages.example/deb  InRelease\"
 echo '  Sub-process /usr/bin/sqv returned an error code (1), error message is:'
@@ -53,8 +52,8 @@ exit 100
 
 #[test]
 fn packages_script_names_a_source_with_a_refused_signature() {
-    let folder = tempfile::tempdir().unwrap();
-    let sandbox = folder.path();
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = dir.path();
     for name in ["bin", "opt", "var"] {
         fs::create_dir(sandbox.join(name)).unwrap();
     }
@@ -67,7 +66,7 @@ fn packages_script_names_a_source_with_a_refused_signature() {
         "{output}"
     );
 
-    // Without that reason it may be a server that is being updated.
+    // Without that reason, the cause may be a server that is being updated.
     let other = REFUSES.replace("is not considered secure", "is unknown");
     write_program(&sandbox.join("bin/apt-get"), &other);
     let failed = install(sandbox, "quorate-tool", "");
@@ -75,16 +74,16 @@ fn packages_script_names_a_source_with_a_refused_signature() {
 }
 
 #[test]
-fn packages_script_names_what_no_repetition_or_only_patience_mends() {
-    let folder = tempfile::tempdir().unwrap();
-    let sandbox = folder.path();
+fn packages_script_distinguishes_permanent_from_transient_errors() {
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = dir.path();
     for name in ["bin", "opt", "var"] {
         fs::create_dir(sandbox.join(name)).unwrap();
     }
     let expired = "The following signatures were invalid: EXPKEYSIG 234654DA9A296436";
     let locked = "dpkg: error: dpkg frontend lock was locked by another process with pid 520";
     let unresolved = "W: Failed to fetch http://mirror.example/InRelease  Temporary failure resolving 'mirror.example'";
-    // What `update` prints and its exit code. After it, no package is found.
+    // The output and the exit code of `update`. Afterwards, no package is found.
     for (printed, exit, code, advice) in [
         (expired, 100, 65, "has expired"),
         (locked, 2, 75, "another program is using"),
@@ -96,9 +95,9 @@ fn packages_script_names_what_no_repetition_or_only_patience_mends() {
         );
         write_program(&sandbox.join("bin/apt-get"), &apt);
         let output = install(sandbox, "quorate-tool", "");
-        let said = String::from_utf8_lossy(&output.stderr);
+        let message = String::from_utf8_lossy(&output.stderr);
         assert!(
-            output.status.code() == Some(code) && said.contains(advice),
+            output.status.code() == Some(code) && message.contains(advice),
             "{output:?}"
         );
     }
@@ -127,8 +126,8 @@ fn packages_script_continues_a_download_only_while_it_makes_progress() {
         ("apt-get", "apt/archives", "stalls", [1, 1, 1]),
         ("apt-get", "apt/archives", "cleans", [76, 1, 1]),
     ] {
-        let folder = tempfile::tempdir().unwrap();
-        let sandbox = folder.path();
+        let dir = tempfile::tempdir().unwrap();
+        let sandbox = dir.path();
         shell(
             sandbox,
             &format!("mkdir bin opt var; touch {obstacle}; echo {cache} >cache"),
@@ -148,13 +147,13 @@ fn packages_script_uses_only_uploaded_packages() {
         quorate_testing::skip("needs Debian's tools");
         return;
     }
-    let folder = tempfile::tempdir().unwrap();
-    let sandbox = folder.path();
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = dir.path();
     for name in ["bin", "opt", "var"] {
         fs::create_dir(sandbox.join(name)).unwrap();
     }
     write_program(&sandbox.join("bin/apt-get"), APT);
-    // One needs the other, and has an epoch, which stands in the file's name as `%3a`.
+    // One package depends on the other, and has an epoch, which appears in the file name as `%3a`.
     let digest = shell(
         sandbox,
         "mkdir debs
@@ -169,9 +168,9 @@ fn packages_script_uses_only_uploaded_packages() {
         tar -cf uploaded.tar debs
         sha256sum <uploaded.tar | cut -d ' ' -f 1",
     );
-    let asks = install(sandbox, "quorate-tool", &digest);
-    assert!(asks.status.success(), "{asks:?}");
-    assert_eq!(asks.stdout, b"wants packages of its distribution\n");
+    let request = install(sandbox, "quorate-tool", &digest);
+    assert!(request.status.success(), "{request:?}");
+    assert_eq!(request.stdout, b"wants packages of its distribution\n");
     fs::rename(
         sandbox.join("uploaded.tar"),
         sandbox.join("opt/packages.tar"),
@@ -186,11 +185,10 @@ fn packages_script_uses_only_uploaded_packages() {
         assert!(would.contains(&format!("Inst {package}")), "{would}");
     }
 
-    // A game that no machine of this kind has installed. Its own sources, which have it, are not
-    // asked.
-    let lacks = install(sandbox, "quorate-tool 0ad", &digest);
-    assert_eq!(lacks.status.code(), Some(65), "{lacks:?}");
-    let output = String::from_utf8_lossy(&lacks.stderr);
+    // A game that no such machine has installed. The machine's own sources have it, but are not used.
+    let incomplete = install(sandbox, "quorate-tool 0ad", &digest);
+    assert_eq!(incomplete.status.code(), Some(65), "{incomplete:?}");
+    let output = String::from_utf8_lossy(&incomplete.stderr);
     assert!(
         output.contains("lacks packages for quorate-tool 0ad"),
         "{output}"
@@ -204,8 +202,11 @@ fn packages_script_uses_only_uploaded_packages() {
         );
         install(sandbox, "quorate-tool 0ad", &shell(sandbox, &pack))
     };
-    let lacks = format!("{:?}", add("0ad", "0ad-data"));
-    assert!(lacks.contains("with their dependencies"), "{lacks}");
+    let incomplete = format!("{:?}", add("0ad", "0ad-data"));
+    assert!(
+        incomplete.contains("with their dependencies"),
+        "{incomplete}"
+    );
     let done = add("0ad-data", "dpkg");
     assert!(done.status.success() && done.stdout.is_empty(), "{done:?}");
 }

@@ -11,14 +11,14 @@ use std::process::{Command, Output};
 
 const SCRIPT: &str = concat!(
     include_str!("../../scripts/common.sh"),
-    // Nothing of this machine's own.
+    // Isolates the script from this computer.
     "\nopt=$SANDBOX/opt\nkubernetes=$opt/kubernetes\nvar=$SANDBOX\n",
     include_str!("../../scripts/packages.sh"),
     include_str!("../../scripts/kubernetes_release.sh"),
     "\ninstall_release\n",
 );
 
-/// Installs 1.35.2, with fake programs in the folder's bin/.
+/// Installs 1.35.2, with fake programs in the sandbox's bin/.
 fn get(sandbox: &Path, source: &str, from: &str) -> Output {
     get_pinned(sandbox, source, from, "")
 }
@@ -43,8 +43,8 @@ pub(super) fn script(sandbox: &Path, source: &str, from: &str, sum: &str) -> Com
 /// Each attempt of dnf downloads one more package, and then runs out of time.
 #[test]
 fn download_of_rpm_packages_keeps_its_files_and_reports_progress() {
-    let folder = tempfile::tempdir().unwrap();
-    let sandbox = folder.path();
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = dir.path();
     fs::create_dir(sandbox.join("bin")).unwrap();
     let dnf = r#"for it; do case $it in --destdir=*) to=${it#*=} ;; esac; done
         [ -n "$to" ] || exit 0
@@ -75,8 +75,8 @@ pub(super) fn program(path: &Path, text: &str) {
 
 #[test]
 fn release_script_labels_files_before_moving_them() {
-    let folder = tempfile::tempdir().unwrap();
-    let sandbox = folder.path();
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = dir.path();
     for name in ["kubeadm", "kubelet", "kubectl"] {
         program(&sandbox.join("image/bin").join(name), "echo v1.35.2");
     }
@@ -92,7 +92,7 @@ fn release_script_labels_files_before_moving_them() {
     assert!(releases.join("1.35.2/bin/kubelet").exists());
 }
 
-/// An archive that a user with number 1000 has packed, and its SHA-256.
+/// Creates an archive whose files belong to user ID 1000, and returns its SHA-256.
 fn archive(sandbox: &Path) -> String {
     for name in ["kubeadm", "kubelet", "kubectl"] {
         program(&sandbox.join("image/bin").join(name), "echo v1.35.2");
@@ -104,7 +104,7 @@ fn archive(sandbox: &Path) -> String {
         .output();
     let output = output.expect("there is a shell");
     assert!(output.status.success(), "{output:?}");
-    // Answers with the archive, and has nothing else.
+    // This curl serves the archive, and responds with 404 to everything else.
     let curl = "while [ $# -gt 1 ]; do [ \"$1\" != -o ] || to=$2; shift; done
         case $1 in *.tar) cp \"$SANDBOX/k.tar\" \"$to\"; printf 200 ;; *) printf 404 ;; esac";
     program(&sandbox.join("bin/curl"), curl);
@@ -113,8 +113,8 @@ fn archive(sandbox: &Path) -> String {
 
 #[test]
 fn release_script_refuses_an_archive_with_another_checksum() {
-    let folder = tempfile::tempdir().unwrap();
-    let sandbox = folder.path();
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = dir.path();
     let sum = archive(sandbox);
     let wrong = "0".repeat(64);
     for (sum, installed) in [(&*wrong, false), ("", true), (&*sum, true)] {
@@ -131,11 +131,11 @@ fn release_script_refuses_an_archive_with_another_checksum() {
     }
 }
 
-/// Else the user of the machine with the same number could replace the kubelet, which runs as root.
+/// Otherwise the machine's user with the same ID could replace the kubelet, which runs as root.
 #[test]
 fn release_script_gives_the_files_of_an_archive_to_root() {
-    let folder = tempfile::tempdir().unwrap();
-    let sandbox = folder.path();
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = dir.path();
     archive(sandbox);
     let output = get(sandbox, "archive", "https://example.com/k.tar");
     assert!(output.status.success(), "{output:?}");
@@ -144,7 +144,7 @@ fn release_script_gives_the_files_of_an_archive_to_root() {
     assert_eq!(fs::metadata(kubelet).unwrap().uid(), own, "not 1000");
 }
 
-/// The server of the Kubernetes project answers 403 both for a release that does not exist and to an address that it blocks.
+/// The Kubernetes project's server responds with 403 both for a missing release and to a blocked address.
 #[test]
 #[ignore = "needs curl"]
 fn release_script_tells_a_missing_release_from_a_blocked_address() {
@@ -152,8 +152,8 @@ fn release_script_tells_a_missing_release_from_a_blocked_address() {
         quorate_testing::skip("needs curl in the PATH");
         return;
     }
-    let folder = tempfile::tempdir().unwrap();
-    let sandbox = folder.path();
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = dir.path();
     program(&sandbox.join("bin/apt-get"), "exit 1");
     let keys = ["1.35", "1.34"].map(|minor| format!("/core:/stable:/v{minor}/deb/Release.key"));
     for (statuses, code, cause) in [
@@ -174,9 +174,9 @@ fn release_script_tells_a_missing_release_from_a_blocked_address() {
         let output = get(sandbox, "repository", &from);
         let targets: Vec<_> = server.requests().into_iter().map(|it| it.target).collect();
         assert_eq!(targets, keys[..statuses.len()]);
-        let said = String::from_utf8_lossy(&output.stderr);
+        let message = String::from_utf8_lossy(&output.stderr);
         assert!(
-            output.status.code() == Some(code) && said.contains(cause),
+            output.status.code() == Some(code) && message.contains(cause),
             "{statuses:?}: {output:?}"
         );
     }
@@ -186,8 +186,8 @@ fn release_script_tells_a_missing_release_from_a_blocked_address() {
 #[ignore = "needs curl"]
 fn a_broken_download_reports_progress_and_resumes_if_the_server_supports_ranges() {
     for supports_ranges in [true, false] {
-        let folder = tempfile::tempdir().unwrap();
-        let sandbox = folder.path();
+        let dir = tempfile::tempdir().unwrap();
+        let sandbox = dir.path();
         fs::create_dir_all(sandbox.join("image/bin")).unwrap();
         fs::write(sandbox.join("image/bin/large"), "#".repeat(1 << 20)).unwrap();
         let sum = archive(sandbox);

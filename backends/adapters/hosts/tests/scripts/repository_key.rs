@@ -4,7 +4,7 @@ use super::release::{get_pinned, program};
 use std::fs;
 use std::path::Path;
 
-/// Made by `gpg --armor --export`.
+/// Created by `gpg --armor --export`.
 pub(super) const KEY: &str = "\
 -----BEGIN PGP PUBLIC KEY BLOCK-----
 
@@ -32,7 +32,7 @@ cC+dCdvmgvXaUOEG
 ";
 pub(super) const OTHER_FINGERPRINT: &str = "38785321BB75F22D87011488985A1161BBDBA47C";
 
-/// Installs from a repository that serves this key. Returns what the script says, and the key that apt gets.
+/// Installs from a repository that serves this key. Returns the script's messages, and the key that apt gets.
 fn install(sandbox: &Path, served: &str) -> (String, Option<String>) {
     fs::write(sandbox.join("served"), served).expect("the folder is ours");
     let curl = "while [ $# -gt 1 ]; do [ \"$1\" != -o ] || to=$2; shift; done
@@ -41,17 +41,17 @@ fn install(sandbox: &Path, served: &str) -> (String, Option<String>) {
     let apt = "cp \"${APT_CONFIG%/*}/key.asc\" \"$SANDBOX/trusted\"; exit 1";
     program(&sandbox.join("bin/apt-get"), apt);
     let output = get_pinned(sandbox, "repository", "https://example.com", FINGERPRINT);
-    let said = String::from_utf8(output.stderr).expect("text");
-    (said, fs::read_to_string(sandbox.join("trusted")).ok())
+    let message = String::from_utf8(output.stderr).expect("text");
+    (message, fs::read_to_string(sandbox.join("trusted")).ok())
 }
 
 #[test]
 fn expected_key_is_trusted() {
     let commented = KEY.replacen("-\n\n", "-\nVersion: GnuPG v1.4.5\n\n", 1);
     for served in [KEY, &commented, &KEY.replace('\n', "\r\n")] {
-        let folder = tempfile::tempdir().unwrap();
-        let (said, trusted) = install(folder.path(), served);
-        assert_eq!(trusted.as_deref(), Some(KEY), "{said}");
+        let dir = tempfile::tempdir().unwrap();
+        let (message, trusted) = install(dir.path(), served);
+        assert_eq!(trusted.as_deref(), Some(KEY), "{message}");
     }
 }
 
@@ -64,9 +64,9 @@ fn other_keys_are_refused_also_beside_the_expected_one() {
         (&KEY[..167], "not exactly one"),
         ("<html>Not found</html>", "not exactly one"),
     ] {
-        let folder = tempfile::tempdir().unwrap();
-        let (said, trusted) = install(folder.path(), served);
-        assert!(said.contains(reason), "{said}");
+        let dir = tempfile::tempdir().unwrap();
+        let (message, trusted) = install(dir.path(), served);
+        assert!(message.contains(reason), "{message}");
         assert_eq!(trusted, None, "{served}");
     }
 }

@@ -4,11 +4,11 @@ use std::process::Command;
 
 const SCRIPT: &str = include_str!("../../scripts/kubernetes.sh");
 
-/// The settings that the script makes if the kernel has these in `net.ipv4`.
+/// Returns the sysctls that the script sets if the kernel has the `known` sysctls in `net.ipv4`.
 fn settings(known: &[&str]) -> String {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     for name in known {
-        std::fs::write(folder.path().join(name), "").unwrap();
+        std::fs::write(dir.path().join(name), "").unwrap();
     }
     let name = "limit_retransmission_timeout";
     let function = &SCRIPT[SCRIPT.find(&format!("{name}() {{")).unwrap()..];
@@ -16,7 +16,7 @@ fn settings(known: &[&str]) -> String {
     let function = function.replace("/proc/sys/net/ipv4", ".");
     let text = format!("set -eu\nset_sysctl() {{ echo \"$1=$2\"; }}\n{function}\n}}\n{name}");
     let mut shell = Command::new("sh");
-    let output = shell.args(["-c", &text]).current_dir(&folder).output();
+    let output = shell.args(["-c", &text]).current_dir(&dir).output();
     let output = output.unwrap();
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).unwrap()

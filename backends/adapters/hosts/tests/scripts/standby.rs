@@ -6,7 +6,7 @@ use std::process::Command;
 
 const SCRIPT: &str = concat!(
     include_str!("../../scripts/common.sh"),
-    // Nothing of this machine's own.
+    // Isolates the script from this computer.
     "\nopt=$PWD\nvar=$PWD/var\ncheck_prepared() { :; }\nsystemd() { :; }\nsha256() { echo same; }\n",
     include_str!("../../scripts/programs.sh"),
     include_str!("../../scripts/standby_lib.sh"),
@@ -15,9 +15,9 @@ const SCRIPT: &str = concat!(
 );
 
 #[test]
-fn update_without_the_folder_keeps_the_home_and_its_digest() {
-    let folder = tempfile::tempdir().unwrap();
-    let sandbox = folder.path();
+fn update_without_the_directory_keeps_the_home_and_its_digest() {
+    let dir = tempfile::tempdir().unwrap();
+    let sandbox = dir.path();
     for name in ["systemctl", "systemd-run", "quorate-standby"] {
         program(&sandbox.join("bin").join(name), "");
     }

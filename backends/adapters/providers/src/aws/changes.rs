@@ -1,4 +1,4 @@
-//! Changes of objects: by one action of the API, or by several requests that have a name here.
+//! Changes to objects: either a single API action, or a compound change that takes several requests.
 
 use super::AwsApi;
 use super::network::NetworkOrder;
@@ -12,12 +12,12 @@ use quorate_vendor_http::http::FieldError;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-/// Changes of several requests, in place of an action's name.
+/// The names of compound changes, which are used in place of an action's name.
 const COMPLETE_NETWORK: &str = "complete network";
 const MOVE_INSTANCE: &str = "move instance";
 const EMPTY_GROUP: &str = "empty group";
 
-fn several(name: &str, body: Value) -> ApiChange {
+fn compound_change(name: &str, body: Value) -> ApiChange {
     ApiChange {
         method: Method::POST,
         path: name.to_owned(),
@@ -25,44 +25,44 @@ fn several(name: &str, body: Value) -> ApiChange {
     }
 }
 
-/// Gives a VPC the parts and tags of an order that [`NetworkOrder::body`] made.
+/// Returns the change that gives a VPC the parts and tags of an order from [`NetworkOrder::body`].
 pub(super) fn network_change(vpc: &CloudObject, order: &Value) -> ApiChange {
-    several(COMPLETE_NETWORK, json!({"vpc": vpc.body, "order": order}))
+    compound_change(COMPLETE_NETWORK, json!({"vpc": vpc.body, "order": order}))
 }
 
-/// Puts an instance into the group for a role's firewall, or takes it from there; none if it is as wanted.
+/// Adds an instance to the security group of a role's firewall, or removes it. `None` if nothing needs to change.
 pub(super) fn role_change(
     instance: &CloudObject,
     firewall: &ResourceId,
-    member: bool,
+    is_member: bool,
 ) -> Result<Option<ApiChange>, FieldError> {
     let Some((_, role)) = labels::role_of_firewall(firewall) else {
         return Ok(None);
     };
     let label = labels::role_label(role);
     let labelled = instance.all_labels.contains_key(label);
-    if instance.read::<Member>()?.is_behind(firewall) == member && labelled == member {
+    if instance.read::<Member>()?.is_behind(firewall) == is_member && labelled == is_member {
         return Ok(None);
     }
     let body = json!({
         "instance": instance.body,
         "firewall": labels::object_name(firewall),
         "label": label,
-        "member": member,
+        "member": is_member,
     });
-    Ok(Some(several(MOVE_INSTANCE, body)))
+    Ok(Some(compound_change(MOVE_INSTANCE, body)))
 }
 
-/// Takes the cluster's instances out of a group.
-pub(super) fn group_exit(group: &CloudObject) -> ApiChange {
+/// Returns the change that removes the cluster's instances from a security group.
+pub(super) fn detach_group_change(group: &CloudObject) -> ApiChange {
     let uid = group.all_labels.get(labels::UID);
     let body = json!({"region": group.body["region"], "group": group.id, "uid": uid});
-    several(EMPTY_GROUP, body)
+    compound_change(EMPTY_GROUP, body)
 }
 
 impl AwsApi {
-    /// Carries out one of the changes that this module makes.
-    pub(super) async fn carry_out(&self, change: &ApiChange) -> Result<Value, ApiError> {
+    /// Executes a change that this module has built.
+    pub(super) async fn execute_change(&self, change: &ApiChange) -> Result<Value, ApiError> {
         let body = &change.body;
         match change.path.as_str() {
             COMPLETE_NETWORK => {

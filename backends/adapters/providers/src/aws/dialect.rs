@@ -1,4 +1,4 @@
-//! Refusals of the APIs of EC2, Systems Manager and STS.
+//! Interprets the error responses of EC2, Systems Manager and STS.
 //!
 //! Source: "Error codes for the Amazon EC2 API" in the EC2 API reference.
 
@@ -12,17 +12,17 @@ use serde_json::Value;
 pub(super) const DIALECT: ApiDialect = ApiDialect {
     vendor: "AWS",
     token_fix: KEY_FIX,
-    answers: ResponseFormat::Xml { items: &["item"] },
+    response_format: ResponseFormat::Xml { items: &["item"] },
     refusal,
     meaning: meaning_of,
-    // Its requests are forms, so pages are read by `query.rs`.
+    // EC2's requests are forms, so `query.rs` handles pagination.
     next_page: |_| None,
     reset: RateLimitReset::BucketFull,
 };
 
 /// The services that use the JSON protocol, such as Systems Manager and Service Quotas.
-pub(super) const PARAMETERS: ApiDialect = ApiDialect {
-    answers: ResponseFormat::Json,
+pub(super) const JSON_DIALECT: ApiDialect = ApiDialect {
+    response_format: ResponseFormat::Json,
     refusal: |body| {
         let code = body["__type"].as_str()?;
         let message = body["message"]
@@ -34,7 +34,7 @@ pub(super) const PARAMETERS: ApiDialect = ApiDialect {
     ..DIALECT
 };
 
-/// EC2 has one code for a session that has ended and for a signature of another time.
+/// EC2 uses the same code for an expired session and for a signature with the wrong time.
 const CLOCK_FIX: &str = "if you use temporary keys, for example from single sign-on, they have expired: get new \
      ones; otherwise, correct this machine's clock";
 
@@ -55,21 +55,21 @@ fn meaning_of(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
     if is_policy_denial(refusal) {
         return Some(RefusalMeaning::Fix(ErrorClass::Policy, policy_fix(refusal)));
     }
-    // Its code, InvalidParameterCombination, has many other causes.
+    // Match the message, because its code, `InvalidParameterCombination`, has many other causes.
     if refusal.message.contains("not eligible for Free Tier") {
         return Some(RefusalMeaning::Fix(ErrorClass::Invalid, FREE_PLAN_FIX));
     }
     meaning(&refusal.code)
 }
 
-/// A denial names the action and the resource, but not the condition. So this returns the fields on which policies
-/// usually decide for them.
+/// A denial names the action and the resource, but not the condition. So the fix names the manifest fields that
+/// policies usually restrict for that action and resource.
 fn policy_fix(refusal: &ApiRefusal) -> &'static str {
-    let says = |words: &[&str]| words.iter().any(|it| refusal.message.contains(it));
-    let launches = |resources: &[&str]| says(&["ec2:RunInstances"]) && says(resources);
-    if refusal.code == "TagPolicyViolation" || says(&["ec2:CreateTags", "ec2:DeleteTags"]) {
+    let mentions = |words: &[&str]| words.iter().any(|it| refusal.message.contains(it));
+    let launches = |resources: &[&str]| mentions(&["ec2:RunInstances"]) && mentions(resources);
+    if refusal.code == "TagPolicyViolation" || mentions(&["ec2:CreateTags", "ec2:DeleteTags"]) {
         "set the provider's `tags` to keys and values that the policy allows"
-    } else if says(&[
+    } else if mentions(&[
         "ec2:CreateVpc",
         "ec2:CreateSubnet",
         "ec2:CreateRoute",
@@ -78,7 +78,7 @@ fn policy_fix(refusal: &ApiRefusal) -> &'static str {
     ]) {
         "list existing subnets in `regions.REGION.subnets` of the provider, so that Quorate creates no network, or \
          add the `tags` that the policy requires"
-    } else if launches(&[":volume/"]) || says(&["perform: kms:"]) {
+    } else if launches(&[":volume/"]) || mentions(&["perform: kms:"]) {
         "the policy may require `tags` or `regions.REGION.diskEncryptionKey` on the provider, or smaller disks"
     } else if launches(&[":network-interface/"]) {
         "the policy may require `publicAddress: false` on the node pool, or `tags` on the provider"
@@ -86,9 +86,9 @@ fn policy_fix(refusal: &ApiRefusal) -> &'static str {
         "list subnets that the policy allows in `regions.REGION.subnets` of the provider"
     } else if launches(&[":image/", ":snapshot/"]) {
         "set the node pool's `image` to one that the policy allows"
-    } else if says(&["ec2:RunInstances", "ec2:Create"]) {
+    } else if mentions(&["ec2:RunInstances", "ec2:Create"]) {
         "the policy may require `tags` on the provider, or another `machineType` or `region` on the node pool"
-    } else if says(&["ec2:DescribeRegions"]) {
+    } else if mentions(&["ec2:DescribeRegions"]) {
         "set AWS_REGION, or the `region` of the AWS profile, to a region that the policy allows"
     } else {
         "use a `region` that the policy allows, or ask the organization's administrators to exempt this login \
@@ -96,7 +96,7 @@ fn policy_fix(refusal: &ApiRefusal) -> &'static str {
     }
 }
 
-/// The meaning of a code, for every HTTP status. For other codes the status decides.
+/// Returns the meaning of an error code, regardless of the HTTP status. For unknown codes, the status decides.
 pub(super) fn meaning(code: &str) -> Option<RefusalMeaning> {
     use ErrorClass::{Auth, Busy, Capacity, Exists, Invalid, NotFound, Quota, Retryable};
     let class = match code {
@@ -104,7 +104,7 @@ pub(super) fn meaning(code: &str) -> Option<RefusalMeaning> {
             return Some(RefusalMeaning::Throttled);
         }
         "InternalError" | "InternalFailure" | "InternalServerError" => {
-            return Some(RefusalMeaning::Broken);
+            return Some(RefusalMeaning::ServerError);
         }
         "RequestExpired" => return Some(RefusalMeaning::Fix(Auth, CLOCK_FIX)),
         "UnauthorizedOperation" | "AccessDeniedException" => {
@@ -118,7 +118,7 @@ pub(super) fn meaning(code: &str) -> Option<RefusalMeaning> {
         "Unavailable" | "ServiceUnavailable" => Retryable,
         "IdempotentParameterMismatch" => Exists,
         "InvalidGroup.Duplicate" | "InvalidPlacementGroup.Duplicate" => Exists,
-        // Somebody else was faster, or the last change is not known everywhere yet.
+        // Another client made the change first, or the last change has not propagated yet.
         "InvalidPermission.Duplicate" | "InvalidPermission.NotFound" => Busy,
         "InvalidSubnet.Conflict" | "RouteAlreadyExists" | "Resource.AlreadyAssociated" => Busy,
         "DependencyViolation" | "IncorrectState" | "IncorrectInstanceState" => Busy,
@@ -126,7 +126,7 @@ pub(super) fn meaning(code: &str) -> Option<RefusalMeaning> {
         "InsufficientInstanceCapacity" | "InsufficientCapacity" => Capacity,
         "InsufficientHostCapacity" | "InsufficientAddressCapacity" => Capacity,
         "InsufficientVolumeCapacity" | "SpotMaxPriceTooLow" => Capacity,
-        // This zone will not have the machine type tomorrow either. The message names those that do.
+        // The zone does not offer the machine type, so retrying will not help. The message lists the zones that do.
         "Unsupported" => Invalid,
         "MaxSpotInstanceCountExceeded" | "InsufficientFreeAddressesInSubnet" => Quota,
         "InvalidAMIID.NotFound" | "InvalidAMIID.Unavailable" => Invalid,
@@ -139,8 +139,8 @@ pub(super) fn meaning(code: &str) -> Option<RefusalMeaning> {
     Some(RefusalMeaning::Class(class))
 }
 
-/// Parts of what was just created may not be known everywhere yet.
-pub(super) fn not_known_yet(error: ApiError) -> ApiError {
+/// Turns `NotFound` into `Busy`, because a newly created object may not have propagated yet.
+pub(super) fn not_found_as_busy(error: ApiError) -> ApiError {
     match error.class {
         ErrorClass::NotFound => ApiError {
             class: ErrorClass::Busy,

@@ -17,10 +17,10 @@ use std::collections::BTreeSet;
 
 impl AwsApi {
     async fn subnet_by_id(&self, region: &str, id: &str) -> Result<Option<Value>, ApiError> {
-        let one = Parameters::default().filter("subnet-id", &[id]);
+        let by_id = Parameters::default().filter("subnet-id", &[id]);
         let found = self
             .clients
-            .describe(region, "DescribeSubnets", "subnetSet", &one);
+            .describe(region, "DescribeSubnets", "subnetSet", &by_id);
         Ok(found.await?.pop())
     }
 
@@ -29,25 +29,25 @@ impl AwsApi {
         region: &str,
         id: &str,
     ) -> Result<Option<ExistingSubnet>, ApiError> {
-        let Some(shown) = self.subnet_by_id(region, id).await? else {
+        let Some(body) = self.subnet_by_id(region, id).await? else {
             return Ok(None);
         };
         let unusable = |why: &str| {
             let detail = format!("the subnet {id} {why}: remove it from `regions.{region}`");
             ApiError::new(ErrorClass::Invalid, detail)
         };
-        let labels = OwnershipLabels::from_map(&labels_of(&shown));
+        let labels = OwnershipLabels::from_map(&labels_of(&body));
         if labels.is_some_and(|it| it.owner == self.owner) {
             return Err(unusable(
                 "is in this cluster's own VPC, which Quorate deletes",
             ));
         }
-        let subnet: Subnet = typed(&shown)?;
+        let subnet: Subnet = typed(&body)?;
         let cidr = subnet.cidr_block;
         Ok(Some(ExistingSubnet {
             cidr: cidr.ok_or_else(|| unusable("has no IPv4 addresses"))?,
             id: subnet.subnet_id,
-            network: typed_field(&shown, "vpcId")?,
+            network: typed_field(&body, "vpcId")?,
             zone: Some(subnet.availability_zone),
         }))
     }
@@ -62,10 +62,10 @@ impl AwsApi {
         let fix = format!(
             "list public subnets in `regions.{region}.publicSubnets`, or set `publicAddress: false` on the node pool"
         );
-        let here = Parameters::default().filter("vpc-id", &[&subnet.network]);
+        let in_vpc = Parameters::default().filter("vpc-id", &[&subnet.network]);
         let tables = self
             .clients
-            .describe(region, "DescribeRouteTables", "routeTableSet", &here);
+            .describe(region, "DescribeRouteTables", "routeTableSet", &in_vpc);
         let tables: Vec<Value> = tables.await?;
         if route_table_of(&tables, id).is_some_and(is_private) {
             let what = format!(
@@ -74,7 +74,7 @@ impl AwsApi {
             return Err(Obstacle::invalid(what, fix));
         }
         match self.subnet_by_id(region, id).await? {
-            Some(shown) => typed::<Subnet>(&shown)
+            Some(body) => typed::<Subnet>(&body)
                 .map_err(ApiError::from)?
                 .check_public_access(),
             None => Ok(()),
@@ -127,7 +127,7 @@ pub(super) fn subnet_for<'a>(
     })
 }
 
-/// Checks that a region's firewall is in the VPC of its new machines. `vpc` is `None` if Quorate has yet to create that.
+/// Checks that a region's firewall is in the VPC of its new machines. `vpc` is `None` if that VPC is yet to be created.
 pub(super) fn check_same_vpc(
     region: &str,
     firewall: &CloudObject,

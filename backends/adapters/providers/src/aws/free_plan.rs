@@ -18,7 +18,7 @@ pub(super) async fn check(
     report: &mut PreflightReport,
 ) {
     let has_plans = |region: &str| !OTHER_PARTITIONS.iter().any(|it| region.starts_with(it));
-    // The refusal is only known for On-Demand Instances.
+    // This restriction is only known to apply to On-Demand Instances.
     let paid = machines
         .iter()
         .filter(|it| it.needs_paid_plan && !it.spot && has_plans(it.region));
@@ -29,7 +29,7 @@ pub(super) async fn check(
     let (target, body) = ("AWSFreeTierService.GetAccountPlanState", json!({}));
     let clients = &cloud.vendor().clients;
     let state = clients.read_json("freetier", "us-east-1", target, &body);
-    // Accounts that are older than the plans have none.
+    // Accounts that predate the plans have no plan state.
     match unless_missing(state.await) {
         Ok(Some(state)) if state["accountPlanType"] == "FREE" => {
             report
@@ -40,6 +40,8 @@ pub(super) async fn check(
                 }));
         }
         Ok(_) => {}
-        Err(error) => report.unchecked("whether the account is on the Free plan", &error.detail),
+        Err(error) => {
+            report.note_unchecked("whether the account is on the Free plan", &error.detail)
+        }
     }
 }

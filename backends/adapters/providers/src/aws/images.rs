@@ -1,4 +1,4 @@
-//! Images by id, by name, or by the parameter in which a distribution publishes its newest one.
+//! Finds images by ID, by name, or by the parameter in which a distribution publishes its latest image.
 
 use super::AwsApi;
 use super::obstacle::Obstacle;
@@ -8,18 +8,17 @@ use quorate_model::call::ApiError;
 use quorate_vendor_http::http::{from_text, or_empty};
 use serde::Deserialize;
 
-/// How RunInstances and manifests name a parameter of Systems Manager.
-const PARAMETER: &str = "resolve:ssm:";
+/// The prefix of a Systems Manager parameter, in `RunInstances` and in manifests.
+const PARAMETER_PREFIX: &str = "resolve:ssm:";
 
-/// Accounts that may be named by a word.
-const OWNERS: [&str; 3] = ["self", "amazon", "aws-marketplace"];
+const OWNER_ALIASES: [&str; 3] = ["self", "amazon", "aws-marketplace"];
 
-/// The owners whose images count, and the name. Anybody can give an image any name, so a name alone means
-/// one of the account's own or of Amazon's.
+/// Returns the owners to search, and the image name. Anybody can give an image any name, so a name without an owner
+/// matches only the account's own images and Amazon's.
 fn owners_and_name(image: &str) -> (Vec<&str>, &str) {
     let named = image.split_once('/').filter(|(owner, _)| {
         let is_account = owner.len() == 12 && owner.bytes().all(|byte| byte.is_ascii_digit());
-        is_account || OWNERS.contains(owner)
+        is_account || OWNER_ALIASES.contains(owner)
     });
     match named {
         Some((owner, name)) => (vec![owner], name),
@@ -36,7 +35,7 @@ pub(super) struct Image {
     boot_mode: Option<String>,
     architecture: String,
     creation_date: Option<String>,
-    /// An image whose root is no volume has none.
+    /// `None` if the image's root device is not a volume.
     pub(super) root_device_name: Option<String>,
     #[serde(default, deserialize_with = "or_empty")]
     block_device_mapping: Vec<Disk>,
@@ -126,13 +125,13 @@ impl AwsApi {
         Ok(())
     }
 
-    /// The images that fit, the newest one first.
+    /// Returns the matching images, newest first.
     pub(super) async fn images_in(
         &self,
         region: &str,
         image: &str,
     ) -> Result<Vec<Image>, ApiError> {
-        let id = match image.strip_prefix(PARAMETER) {
+        let id = match image.strip_prefix(PARAMETER_PREFIX) {
             Some(name) => match self.clients.parameter(region, name).await? {
                 Some(id) => Some(id),
                 None => return Ok(Vec::new()),
@@ -173,7 +172,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_counts_only_with_its_owner() {
+    fn an_image_name_is_restricted_to_its_owners() {
         let canonical = "099720109477/ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-*";
         let (owners, name) = owners_and_name(canonical);
         assert_eq!(owners, ["099720109477"]);

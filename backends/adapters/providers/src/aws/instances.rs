@@ -1,12 +1,12 @@
-//! Instances: what they are created from, and how a repeated creation finds the first one.
+//! Creates instances, and finds the original instance when a creation is repeated.
 
-use super::dialect::not_known_yet;
+use super::dialect::not_found_as_busy;
 use super::existing_subnets::{check_same_vpc, subnet_for};
-use super::launch::{self, PRIVATE};
-use super::listing::{Located, Reservation, created, shown};
-use super::machine_types::zones_with;
+use super::launch::{self, PRIVATE_TAG};
+use super::listing::{CommonFields, Reservation, created_object, normalize};
+use super::machine_types::zones_offering;
 use super::query::Parameters;
-use super::{AwsApi, GROUPS};
+use super::{AwsApi, PLACEMENT_GROUPS};
 use crate::cloud::{
     ApiCollection, CloudAdapter, CloudObject, LabelMap, MachineOrder, MachineView, VendorApi,
 };
@@ -22,14 +22,14 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
-/// Instances that may end at once before a creation fails.
+/// A creation fails after this many of its instances have terminated immediately.
 const ATTEMPTS: u32 = 8;
 
 /// AWS runs at most seven instances of a spread group in one zone.
 const GROUP_SIZE: u32 = 7;
 
-/// The begin of a creation's tokens. Requests with the same token make one instance.
-fn client_token(label_map: &LabelMap) -> String {
+/// Returns the prefix of a creation's client tokens. Requests with the same token create only one instance.
+fn client_token_prefix(label_map: &LabelMap) -> String {
     let id = hash_name(&format!(
         "{}/{}",
         label_map[labels::PROVIDER],
@@ -42,10 +42,10 @@ fn client_token(label_map: &LabelMap) -> String {
     )
 }
 
-/// A pool's machines are on different hardware, by their numbers. Its name ends with the region, as those of
-/// all regional objects.
+/// Returns the name of a machine's spread placement group, which depends on its pool and its number. The name ends with
+/// the region, like the names of all regional objects.
 pub(super) fn group_name(machine: &ResourceId, region: &str) -> String {
-    let (pool, number) = split(machine);
+    let (pool, number) = pool_and_number(machine);
     let group = number.saturating_sub(1) / GROUP_SIZE + 1;
     let pool = labels::object_name(&ResourceId::new(pool));
     format!("{pool}-spread{group}-{region}")
@@ -53,7 +53,7 @@ pub(super) fn group_name(machine: &ResourceId, region: &str) -> String {
 
 /// Returns the id of a machine's pool.
 pub(super) fn pool_of(machine: &ResourceId) -> &str {
-    split(machine).0
+    pool_and_number(machine).0
 }
 
 /// Returns the parameters that create a placement group.
@@ -64,13 +64,13 @@ pub(super) fn spread_parameters(name: &str, labels: &LabelMap) -> Parameters {
         .tagged("placement-group", name, labels)
 }
 
-fn split(machine: &ResourceId) -> (&str, u32) {
+fn pool_and_number(machine: &ResourceId) -> (&str, u32) {
     let path = machine.as_str();
     let (pool, number) = path.rsplit_once('/').unwrap_or((path, "1"));
     (pool, number.parse().unwrap_or(1))
 }
 
-/// The fields of an instance on which Quorate decides. One that does not run has no addresses.
+/// The instance fields that Quorate uses. An instance that is not running has no addresses.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Instance {
@@ -87,13 +87,13 @@ pub(super) struct InstanceState {
     pub(super) name: String,
 }
 
-/// Leaves the image out: a name leads to another one with each release.
+/// Omits the image, because an image name resolves to a different image with each release.
 pub(super) fn view(instance: &CloudObject) -> Result<MachineView, FieldError> {
-    let is_private = instance.all_labels.contains_key(PRIVATE);
+    let is_private = instance.all_labels.contains_key(PRIVATE_TAG);
     let instance: Instance = instance.read()?;
     let (public, status) = (instance.ip_address, instance.instance_state.name.as_str());
     Ok(MachineView {
-        // Hibernation can only be allowed at the launch, which we do not.
+        // Hibernation can only be enabled at launch, and Quorate does not enable it.
         powered_off: status == "stopped",
         state: match status {
             "running" if public.is_some() || is_private => MachineState::Running,
@@ -110,7 +110,7 @@ pub(super) fn view(instance: &CloudObject) -> Result<MachineView, FieldError> {
     })
 }
 
-/// The parameters of RunInstances, and what `run_instance` needs beside them.
+/// Returns the parameters of `RunInstances`, and the other values that `run_instance` needs.
 pub(super) async fn body(
     cloud: &CloudAdapter<AwsApi>,
     order: &MachineOrder<'_>,
@@ -129,7 +129,7 @@ pub(super) async fn body(
         .first()
         .map_or(&order.network.id, |it| &it.network);
     check_same_vpc(region, &order.firewall, Some(vpc.as_str()))?;
-    let offered = zones_with(cloud, region, order.machine_type).await?;
+    let offered = zones_offering(cloud, region, order.machine_type).await?;
     let subnet = if order.subnets.is_empty() {
         let subnet = api.own_subnet_for(order, &offered).await?;
         subnet.check_public_access()?;
@@ -143,21 +143,23 @@ pub(super) async fn body(
     };
     let group = group_name(&machine.resource.id, region);
     let spread = json!({"name": group, "region": region, "labels": order.extra_labels});
-    cloud.ensure_extra(&GROUPS, &group, &spread).await?;
+    cloud
+        .ensure_extra(&PLACEMENT_GROUPS, &group, &spread)
+        .await?;
     let groups = api.groups_for(order, vpc).await?;
-    let all = launch::parameters(order, &image, Some(subnet.as_str()), &groups)?
+    let parameters = launch::parameters(order, &image, Some(subnet.as_str()), &groups)?
         .with("UserData", STANDARD.encode(order.user_data.reveal()))
         .with("Placement.GroupName", &group);
     Ok(json!({
         "region": region,
         "machine": machine.labels[labels::ID],
-        "token": client_token(machine.labels),
-        "parameters": all.to_json(),
+        "token": client_token_prefix(machine.labels),
+        "parameters": parameters.to_json(),
     }))
 }
 
 impl AwsApi {
-    /// The groups of the region's firewall and of those for the machine's roles, as far as they exist.
+    /// Returns the IDs of the existing security groups for the region's firewall and for the machine's roles.
     async fn groups_for(
         &self,
         order: &MachineOrder<'_>,
@@ -167,18 +169,20 @@ impl AwsApi {
         let firewalls = order.role_firewalls();
         let names: BTreeSet<String> = firewalls.iter().map(labels::object_name).collect();
         if !names.is_empty() {
-            let here = [("vpc-id".to_owned(), vpc.to_owned())];
-            let found = self.list_in(order.region, &Self::FIREWALLS, &here).await?;
+            let in_vpc = [("vpc-id".to_owned(), vpc.to_owned())];
+            let found = self
+                .list_in(order.region, &Self::FIREWALLS, &in_vpc)
+                .await?;
             for group in &found {
-                let Located { id, name, .. } = typed(group)?;
+                let CommonFields { id, name, .. } = typed(group)?;
                 ids.extend(names.contains(&name).then_some(id));
             }
         }
         Ok(ids)
     }
 
-    /// The host key is another one in each request, so AWS refuses a repetition with the same token, and the
-    /// first instance is looked up. If that has ended already, the next token makes another one.
+    /// Each request has a different host key, so AWS rejects a repeated request with the same token. In that case the
+    /// original instance is looked up. If it has already terminated, the next token creates a new instance.
     pub(super) async fn run_instance(&self, body: &Value) -> Result<Value, ApiError> {
         let text = |name: &str| body[name].as_str().unwrap_or_default();
         let region = text("region");
@@ -189,31 +193,32 @@ impl AwsApi {
             let sent = self.clients.change(region, "RunInstances", &parameters);
             let instance = match sent.await {
                 Ok(response) => {
-                    let made = typed(&response).and_then(|it| instance_of(region, it));
-                    let made = made.map_err(FieldError::after_change)?;
-                    self.memory.created(&Self::MACHINES, &made);
-                    Some(made)
+                    let created = typed(&response).and_then(|it| instance_of(region, it));
+                    let created = created.map_err(FieldError::after_change)?;
+                    self.memory.record_created(&Self::MACHINES, &created);
+                    Some(created)
                 }
                 Err(error) if error.class == ErrorClass::Exists => {
                     refused = Some(error);
                     self.first_instance(region, &token).await?
                 }
-                Err(error) => return Err(not_known_yet(error)),
+                Err(error) => return Err(not_found_as_busy(error)),
             };
             if let Some(instance) = instance {
-                self.memory.launched(text("machine"), region, &instance);
-                return Ok(json!({ (Self::MACHINES.one): instance }));
+                self.memory
+                    .record_launch(text("machine"), region, &instance);
+                return Ok(json!({ (Self::MACHINES.singular): instance }));
             }
         }
         Err(refused.expect("every attempt was refused"))
     }
 
-    /// The instance of an earlier request with this token; none if it has ended.
+    /// Returns the instance of an earlier request with this token, or `None` if it has terminated.
     async fn first_instance(&self, region: &str, token: &str) -> Result<Option<Value>, ApiError> {
-        let same = Parameters::default().filter("client-token", &[token]);
+        let by_token = Parameters::default().filter("client-token", &[token]);
         let found = self
             .clients
-            .describe(region, "DescribeInstances", "reservationSet", &same)
+            .describe(region, "DescribeInstances", "reservationSet", &by_token)
             .await?;
         let instance = found.into_iter().next().map(|it| instance_of(region, it));
         match instance.transpose()? {
@@ -228,23 +233,23 @@ impl AwsApi {
         }
     }
 
-    /// Whether an object still has instances. A VPC stays until its firewalls are deleted, too.
-    pub(super) async fn has_users(
+    /// Returns whether instances still use an object. A VPC is also in use until its firewalls are deleted.
+    pub(super) async fn is_in_use(
         &self,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         object: &CloudObject,
     ) -> Result<bool, ApiError> {
-        let region = &object.read::<Located>()?.region;
-        let users = [user_filter(of, object)];
+        let region = &object.read::<CommonFields>()?.region;
+        let users = [user_filter(collection, object)];
         let machines = self.list_in(region, &Self::MACHINES, &users).await?;
         if !machines.is_empty() {
             return Ok(true);
         }
-        if *of != Self::NETWORKS {
+        if *collection != Self::NETWORKS {
             return Ok(false);
         }
         let groups = self.list_in(region, &Self::FIREWALLS, &users).await?;
-        // Every VPC has a group of this name, which goes with it.
+        // Every VPC has a default security group, which is deleted with the VPC.
         Ok(groups.iter().any(|group| group["groupName"] != "default"))
     }
 
@@ -253,32 +258,32 @@ impl AwsApi {
         let (region, name) = (text("region"), text("name"));
         let labels: LabelMap =
             serde_json::from_value(body["labels"].clone()).expect("`body` wrote them");
-        let new = spread_parameters(name, &labels);
+        let parameters = spread_parameters(name, &labels);
         let response = self
             .clients
-            .change(region, "CreatePlacementGroup", &new)
+            .change(region, "CreatePlacementGroup", &parameters)
             .await?;
-        let group = created(&GROUPS, region, &response, "placementGroup")?;
+        let group = created_object(&PLACEMENT_GROUPS, region, &response, "placementGroup")?;
         let group = super::network::with_tags(group, name, &labels);
-        Ok(json!({ (GROUPS.one): shown(&GROUPS, region, group)? }))
+        Ok(json!({ (PLACEMENT_GROUPS.singular): normalize(&PLACEMENT_GROUPS, region, group)? }))
     }
 }
 
 /// The only instance of a reservation.
 fn instance_of(region: &str, reservation: Reservation) -> Result<Value, FieldError> {
     let instance = reservation.instances_set.into_iter().next();
-    shown(
+    normalize(
         &AwsApi::MACHINES,
         region,
         instance.ok_or_else(|| FieldError::missing("instancesSet"))?,
     )
 }
 
-/// The filter for instances that need an object.
-fn user_filter(of: &ApiCollection, object: &CloudObject) -> (String, String) {
-    let name = match *of {
+/// Returns the filter for the instances that use an object.
+fn user_filter(collection: &ApiCollection, object: &CloudObject) -> (String, String) {
+    let name = match *collection {
         AwsApi::FIREWALLS => "instance.group-id",
-        GROUPS => "placement-group-name",
+        PLACEMENT_GROUPS => "placement-group-name",
         _ => "vpc-id",
     };
     (name.to_owned(), object.id.clone())
@@ -289,7 +294,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_client_token_is_that_of_one_call_and_short_enough() {
+    fn a_client_token_is_unique_to_its_call_and_short_enough() {
         let token = |id: &str| {
             let pairs = [
                 (labels::UID, "0000000000000001"),
@@ -297,7 +302,7 @@ mod tests {
                 (labels::ID, id),
                 (labels::KEY, "0000000000000002"),
             ];
-            client_token(
+            client_token_prefix(
                 &pairs
                     .map(|(name, value)| (name.to_owned(), value.to_owned()))
                     .into(),

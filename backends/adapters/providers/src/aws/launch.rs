@@ -1,4 +1,4 @@
-//! The request that launches an instance, and the reason why EC2 has ended a new instance.
+//! Builds the request that launches an instance, and explains why EC2 terminated a new instance.
 
 use super::AwsApi;
 use super::images::Image;
@@ -11,12 +11,12 @@ use quorate_model::resource::ResourceId;
 use serde_json::Value;
 
 /// The tag of an instance that needs no public address. EC2 does not show whether the launch asked for one.
-pub(super) const PRIVATE: &str = "quorate.dev/private";
+pub(super) const PRIVATE_TAG: &str = "quorate.dev/private";
 
 const KEY_FIX: &str = "set `regions.REGION.diskEncryptionKey` of the provider to an enabled AWS KMS key that this \
      login may use, or ask for the KMS permissions that the manual lists for the account's default EBS key";
 
-/// Returns the parameters of RunInstances on which policies decide. A dry run may lack the subnet and the groups.
+/// Returns the `RunInstances` parameters that policies evaluate. A dry run may omit the subnet and the groups.
 pub(super) fn parameters(
     order: &MachineOrder<'_>,
     image: &Image,
@@ -25,10 +25,10 @@ pub(super) fn parameters(
 ) -> Result<Parameters, ApiError> {
     let (name, mut labels) = (order.machine.name, order.machine.labels.clone());
     if !order.has_public_address {
-        labels.insert(PRIVATE.to_owned(), "yes".to_owned());
+        labels.insert(PRIVATE_TAG.to_owned(), "yes".to_owned());
     }
     let interface = |field: &str| format!("NetworkInterface.1.{field}");
-    let mut all = Parameters::default()
+    let mut parameters = Parameters::default()
         .with("ImageId", &image.image_id)
         .with("InstanceType", order.machine_type)
         .with("MinCount", 1)
@@ -48,52 +48,50 @@ pub(super) fn parameters(
         .tagged("volume", name, &order.extra_labels)
         .tagged("network-interface", name, &order.extra_labels);
     if let Some(subnet) = subnet {
-        all = all.with(interface("SubnetId"), subnet);
+        parameters = parameters.with(interface("SubnetId"), subnet);
     }
     for (number, id) in (1..).zip(groups) {
-        all = all.with(interface(&format!("SecurityGroupId.{number}")), id);
+        parameters = parameters.with(interface(&format!("SecurityGroupId.{number}")), id);
     }
     for (number, (device, gib)) in (1..).zip(disks(image, order)?) {
         let field = |field: &str| format!("BlockDeviceMapping.{number}.{field}");
-        all = all
+        parameters = parameters
             .with(field("DeviceName"), device)
             .with(field("Ebs.Encrypted"), true);
         if let Some(key) = order.disk_key {
-            all = all.with(field("Ebs.KmsKeyId"), key);
+            parameters = parameters.with(field("Ebs.KmsKeyId"), key);
         }
         if let Some(gib) = gib {
-            all = all
+            parameters = parameters
                 .with(field("Ebs.VolumeSize"), gib)
                 .with(field("Ebs.VolumeType"), "gp3")
                 .with(field("Ebs.DeleteOnTermination"), true);
         }
     }
     if order.spot {
-        all = all.with("InstanceMarketOptions.MarketType", "spot").tagged(
-            "spot-instances-request",
-            name,
-            &order.extra_labels,
-        );
+        parameters = parameters
+            .with("InstanceMarketOptions.MarketType", "spot")
+            .tagged("spot-instances-request", name, &order.extra_labels);
     }
-    Ok(all)
+    Ok(parameters)
 }
 
 /// Returns the device name and the GiB of each volume. The image's own additional volumes come last, and keep their size.
 fn disks(image: &Image, order: &MachineOrder<'_>) -> Result<Vec<(String, Option<u64>)>, ApiError> {
     let names: Vec<String> = ('f'..='z').map(|it| format!("/dev/sd{it}")).collect();
     if order.disks_gib.len() > names.len() {
-        let (id, most) = (&order.machine.resource.id, names.len());
-        let detail = format!("{id}: a machine at AWS can have at most {most} `disks`");
+        let (id, max) = (&order.machine.resource.id, names.len());
+        let detail = format!("{id}: a machine at AWS can have at most {max} `disks`");
         return Err(ApiError::new(ErrorClass::Invalid, detail));
     }
     let gib = order.system_disk_gib.unwrap_or(AWS_BOOT_GIB);
     // No disk may be smaller than its image.
     let root = image.root_device_name.clone();
     let root = root.map(|device| (device, Some(image.root_gib().max(gib))));
-    let further = names
+    let additional = names
         .into_iter()
         .zip(order.disks_gib.iter().copied().map(Some));
-    let mut all: Vec<_> = root.into_iter().chain(further).collect();
+    let mut all: Vec<_> = root.into_iter().chain(additional).collect();
     for device in image.volume_devices() {
         if all.iter().all(|(known, _)| known != device) {
             all.push((device.to_owned(), None));
@@ -103,21 +101,21 @@ fn disks(image: &Image, order: &MachineOrder<'_>) -> Result<Vec<(String, Option<
 }
 
 impl AwsApi {
-    /// Fails once if EC2 has ended the instance that this process launched last for a machine, before it ever ran.
+    /// Returns an error, once, if EC2 terminated this process's latest instance for a machine before it ever ran.
     pub(super) async fn report_failed_launch(&self, machine: &ResourceId) -> Result<(), ApiError> {
         let Some((region, id)) = self.memory.launch_of(machine) else {
             return Ok(());
         };
-        let one = Parameters::default().filter("instance-id", &[&id]);
+        let by_id = Parameters::default().filter("instance-id", &[&id]);
         let found = self
             .clients
-            .describe(&region, "DescribeInstances", "reservationSet", &one);
+            .describe(&region, "DescribeInstances", "reservationSet", &by_id);
         let found: Vec<Reservation> = found.await?;
         let instance = found.iter().flat_map(|it| &it.instances_set).next();
         let Some(error) = instance.and_then(|it| launch_failure(&id, it)) else {
             return Ok(());
         };
-        self.memory.deleted(&id);
+        self.memory.record_deleted(&id);
         Err(error)
     }
 }
@@ -125,7 +123,7 @@ impl AwsApi {
 fn launch_failure(id: &str, instance: &Value) -> Option<ApiError> {
     let state = instance["instanceState"]["name"].as_str()?;
     let code = instance["stateReason"]["code"].as_str()?;
-    // An instance that was shut down or reclaimed is only absent.
+    // An instance that was shut down or reclaimed is just absent; its launch did not fail.
     let has_run = code.contains("Initiated") || code.contains("SpotInstance");
     if has_run || !matches!(state, "shutting-down" | "terminated") {
         return None;

@@ -1,4 +1,4 @@
-//! How many requests AWS admits: it has a bucket for each action in each region of an account.
+//! AWS's rate limits. Each action has a token bucket in each region of an account.
 //!
 //! Sources: "Request throttling for the Amazon EC2 API" in the EC2 developer guide; for parameters, the quotas
 //! of Systems Manager.
@@ -7,13 +7,13 @@ use quorate_manifest::time::Span;
 use quorate_vendor_http::http::{ApiRequestLimit, HttpRequest};
 use std::time::Duration;
 
-/// Most buckets have earned a request again by then.
+/// Most buckets refill by at least one token in this time.
 const PAUSE: Span = Span::from_secs(1);
 
 /// The limit for a request's action.
 pub(super) fn limit<'a>(request: &HttpRequest<'a>) -> Option<ApiRequestLimit<'a>> {
     let action = request.action?;
-    let (at_once, each_second) = match action {
+    let (burst, per_second) = match action {
         "RunInstances" | "StartInstances" => (5, 2),
         "CreateTags" | "DeleteTags" => (100, 10),
         "TerminateInstances" => (100, 5),
@@ -23,9 +23,9 @@ pub(super) fn limit<'a>(request: &HttpRequest<'a>) -> Option<ApiRequestLimit<'a>
         _ => (50, 5),
     };
     Some(ApiRequestLimit {
-        counted: action,
-        at_once,
-        interval: Duration::from_secs(1) / each_second,
+        bucket: action,
+        burst,
+        interval: Duration::from_secs(1) / per_second,
         pause: PAUSE,
     })
 }

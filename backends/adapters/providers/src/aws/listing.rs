@@ -1,11 +1,11 @@
-//! Finds objects in all regions of the account. EC2 has one API for each region, and none for all.
+//! Finds objects in all regions of the account. EC2 has one API per region, and no global one.
 //!
-//! A region whose API fails makes a list incomplete, and then there is no answer. A failure does not count
-//! where no manifest of the cluster has machines, or where this process has seen that nothing of ours is:
-//! another region's outage must not stop a cluster. Unused regions are looked at only every few minutes.
+//! If a region's API fails, the list would be incomplete, so the listing fails. The failure is ignored if no manifest
+//! of the cluster has machines in that region, or if this process has seen that none of our objects are there: an
+//! outage in another region must not stop a cluster. Unused regions are queried only every few minutes.
 
 use super::query::Parameters;
-use super::{AwsApi, GATEWAYS, GROUPS};
+use super::{AwsApi, GATEWAYS, PLACEMENT_GROUPS};
 use crate::cloud::{ApiCollection, LabelMap, ObjectFilter, VendorApi};
 use futures_util::future::join_all;
 use quorate_adapter_contract::Owner;
@@ -16,16 +16,16 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// An unused region is looked at again after this time.
-const LOOK_AGAIN: Duration = Duration::from_secs(300);
+/// How often an unused region is queried.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(300);
 
-/// How long a region outside the manifests may take. An observation lists several collections in its time.
-const ELSEWHERE_MAX: Duration = Duration::from_secs(3);
+/// The timeout for a region outside the manifests. An observation must list several collections within its own timeout.
+const OTHER_REGION_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Of instances that exist. Ended ones are listed for about an hour.
-const LIVE: [&str; 5] = ["pending", "running", "shutting-down", "stopping", "stopped"];
+/// The states of instances that exist. Terminated instances remain listed for about an hour.
+const LIVE_STATES: [&str; 5] = ["pending", "running", "shutting-down", "stopping", "stopped"];
 
-/// All tags of an object; AWS leaves them out if there is none. What is not complete yet has no fingerprint, and counts as one of no spec.
+/// Returns all tags of an object; AWS omits an empty list. An incomplete object gets fingerprint 0, which no spec has.
 pub(super) fn labels_of(body: &Value) -> LabelMap {
     let tags = body["tagSet"].as_array().into_iter().flatten();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
@@ -51,45 +51,47 @@ pub(super) fn query(owner: &Owner, search: ObjectFilter<'_>) -> QueryPairs {
     }
 }
 
-/// The fields of an answer that have a collection's objects, and an object's id.
-fn fields(of: &ApiCollection) -> (&'static str, &'static str) {
-    match *of {
+/// Returns the names of the response fields that hold a collection's objects and an object's ID.
+fn response_fields(collection: &ApiCollection) -> (&'static str, &'static str) {
+    match *collection {
         AwsApi::MACHINES => ("reservationSet", "instanceId"),
         AwsApi::NETWORKS => ("vpcSet", "vpcId"),
         AwsApi::FIREWALLS => ("securityGroupInfo", "groupId"),
-        GROUPS => ("placementGroupSet", "groupName"),
+        PLACEMENT_GROUPS => ("placementGroupSet", "groupName"),
         GATEWAYS => ("internetGatewaySet", "internetGatewayId"),
-        other => panic!("{} are not listed in regions", other.many),
+        other => panic!("{} are not listed in regions", other.plural),
     }
 }
 
-/// An object with its id, its region, and the name in its tags.
-pub(super) fn shown(
-    of: &ApiCollection,
+/// Adds `id`, `region` and `name` (from the tags) to an object.
+pub(super) fn normalize(
+    collection: &ApiCollection,
     region: &str,
     mut object: Value,
 ) -> Result<Value, FieldError> {
-    let id: String = typed_field(&object, fields(of).1).map_err(|error| error.of(of.one))?;
+    let id: String = typed_field(&object, response_fields(collection).1)
+        .map_err(|error| error.within(collection.singular))?;
     object["name"] = json!(labels_of(&object).get("Name").unwrap_or(&id));
     object["id"] = json!(id);
     object["region"] = json!(region);
     Ok(object)
 }
 
-/// The same for the object in a `field` of the answer to its creation.
-pub(super) fn created(
-    of: &ApiCollection,
+/// Normalizes the object in `field` of the response to its creation.
+pub(super) fn created_object(
+    collection: &ApiCollection,
     region: &str,
     response: &Value,
     field: &str,
 ) -> Result<Value, ApiError> {
-    let object = typed_field(response, field).and_then(|object| shown(of, region, object));
+    let object =
+        typed_field(response, field).and_then(|object| normalize(collection, region, object));
     object.map_err(FieldError::after_change)
 }
 
-/// What [`shown`] adds to an object.
+/// The fields that [`normalize`] adds to an object.
 #[derive(Debug, Deserialize)]
-pub(super) struct Located {
+pub(super) struct CommonFields {
     pub(super) id: String,
     pub(super) name: String,
     pub(super) region: String,
@@ -101,7 +103,7 @@ struct Region {
     region_name: String,
 }
 
-/// Instances come in reservations.
+/// EC2 groups instances into reservations.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Reservation {
@@ -115,159 +117,163 @@ impl AwsApi {
         let none = Parameters::default();
         let found = self
             .clients
-            .describe(&self.home, "DescribeRegions", "regionInfo", &none)
+            .describe(&self.home_region, "DescribeRegions", "regionInfo", &none)
             .await?;
         let names = found.into_iter().map(|it: Region| it.region_name);
         let names: Vec<_> = names.collect();
-        self.memory.known().regions = names.clone();
+        self.memory.lock().regions = names.clone();
         Ok(names)
     }
 
-    /// Objects of one region. All but `tag` filters are those of the collection's own action.
+    /// Lists the objects of one region. Except for `tag` filters, the filters are specific to the collection's action.
     pub(super) async fn list_in(
         &self,
         region: &str,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         filters: &[(String, String)],
     ) -> Result<Vec<Value>, ApiError> {
         let pairs = filters.iter();
         let mut parameters = pairs.fold(Parameters::default(), |all, (name, value)| {
             all.filter(name, &[value])
         });
-        if *of == Self::MACHINES {
-            parameters = parameters.filter("instance-state-name", &LIVE);
-        } else if *of == GROUPS {
+        if *collection == Self::MACHINES {
+            parameters = parameters.filter("instance-state-name", &LIVE_STATES);
+        } else if *collection == PLACEMENT_GROUPS {
             parameters = parameters.filter("state", &["pending", "available"]);
         }
-        let field = fields(of).0;
+        let field = response_fields(collection).0;
         let found = self
             .clients
-            .describe(region, of.path, field, &parameters)
+            .describe(region, collection.path, field, &parameters)
             .await?;
-        Ok(objects(region, of, found)?)
+        Ok(normalize_all(region, collection, found)?)
     }
 
-    /// Objects of all regions in which there may be some.
+    /// Lists the objects of all regions that may have any.
     pub(super) async fn list_everywhere(
         &self,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         query: &[(String, String)],
     ) -> Result<Vec<Value>, ApiError> {
-        let known = self.memory.known().regions.clone();
+        let known = self.memory.lock().regions.clone();
         let regions = if known.is_empty() {
             self.read_regions().await?
         } else {
             known
         };
-        if let Some(region) = self.only_region(of, query, &regions) {
-            let mut found = self.list_in(&region, of, query).await?;
-            self.memory.complete(&region, of, &mut found);
-            if !found.is_empty() || *of != Self::MACHINES {
+        if let Some(region) = self.only_region(collection, query, &regions) {
+            let mut found = self.list_in(&region, collection, query).await?;
+            self.memory
+                .merge_with_listing(&region, collection, &mut found);
+            if !found.is_empty() || *collection != Self::MACHINES {
                 return Ok(found);
             }
         }
-        let asks = |label: &str| query.iter().any(|(name, _)| name.ends_with(label));
-        let (ours, all_of_ours) = (asks(UID), asks(PROVIDER));
-        let unused = self.memory.unused_regions(&regions, of);
-        let places = regions.iter().filter(|region| {
-            let since = unused.get(*region).filter(|_| ours);
-            since.is_none_or(|since| since.elapsed() >= LOOK_AGAIN)
+        let filters_by = |label: &str| query.iter().any(|(name, _)| name.ends_with(label));
+        let (filters_by_cluster, lists_all_owned) = (filters_by(UID), filters_by(PROVIDER));
+        let unused = self.memory.unused_regions(&regions, collection);
+        let targets = regions.iter().filter(|region| {
+            let since = unused.get(*region).filter(|_| filters_by_cluster);
+            since.is_none_or(|since| since.elapsed() >= RECHECK_INTERVAL)
         });
-        let places: Vec<&String> = places.collect();
-        let mut each = Vec::new();
-        for region in &places {
-            each.push(self.list_in_time(region, of, query));
+        let targets: Vec<&String> = targets.collect();
+        let mut requests = Vec::new();
+        for region in &targets {
+            requests.push(self.list_with_timeout(region, collection, query));
         }
         let mut all = Vec::new();
-        for (region, response) in places.iter().zip(join_all(each).await) {
+        for (region, response) in targets.iter().zip(join_all(requests).await) {
             let is_unused = unused.contains_key(*region);
             let mut found = match response {
-                Err(error) if self.can_lack(region, is_unused, query, &error) => Vec::new(),
+                Err(error) if self.can_skip_region(region, is_unused, query, &error) => Vec::new(),
                 response => response?,
             };
-            self.memory.complete(region, of, &mut found);
-            if all_of_ours {
-                self.memory.searched(region, of, found.is_empty());
+            self.memory
+                .merge_with_listing(region, collection, &mut found);
+            if lists_all_owned {
+                self.memory
+                    .record_search(region, collection, found.is_empty());
             }
             all.extend(found);
         }
         Ok(all)
     }
 
-    /// Whether no manifest of the cluster has machines in a region.
-    fn is_elsewhere(&self, region: &str) -> bool {
-        !self.expected.is_empty() && !self.expected.contains(region)
+    /// Returns whether a region is outside those in which the cluster's manifests have machines.
+    fn is_other_region(&self, region: &str) -> bool {
+        !self.expected_regions.is_empty() && !self.expected_regions.contains(region)
     }
 
-    /// As [`Self::list_in`], but does not wait long for a region outside the manifests.
-    async fn list_in_time(
+    /// Like [`Self::list_in`], but with a short timeout for a region outside the manifests.
+    async fn list_with_timeout(
         &self,
         region: &str,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         query: &[(String, String)],
     ) -> Result<Vec<Value>, ApiError> {
-        let list = self.list_in(region, of, query);
-        if !self.is_elsewhere(region) {
+        let list = self.list_in(region, collection, query);
+        if !self.is_other_region(region) {
             return list.await;
         }
-        let late = || {
+        let timeout_error = || {
             ApiError::new(
                 ErrorClass::Retryable,
                 format!("AWS: {region} does not respond"),
             )
         };
-        tokio::time::timeout(ELSEWHERE_MAX, list)
+        tokio::time::timeout(OTHER_REGION_TIMEOUT, list)
             .await
-            .map_err(|_| late())?
+            .map_err(|_| timeout_error())?
     }
 
-    /// The region that has what a query names, if that is known.
+    /// Returns the region of the object that a query names, if it is known.
     fn only_region(
         &self,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         query: &[(String, String)],
         regions: &[String],
     ) -> Option<String> {
         let mut named = query.iter();
         let (_, text) = named.find(|(name, _)| name == "tag:Name" || name.ends_with(ID))?;
-        if *of == Self::MACHINES {
-            return self.memory.known().machines.get(text).cloned();
+        if *collection == Self::MACHINES {
+            return self.memory.lock().machine_regions.get(text).cloned();
         }
-        // All but machines have their region's name at the end of their own.
+        // The names of all objects except machines end with their region.
         let ends = |region: &&String| text.ends_with(region.as_str());
         regions.iter().find(ends).cloned()
     }
 
-    /// Whether a list may lack a region that gave this error: nothing of ours is expected there.
-    fn can_lack(
+    /// Returns whether a list may omit a region that returned this error, because none of our objects are expected
+    /// there.
+    fn can_skip_region(
         &self,
         region: &str,
         is_unused: bool,
         query: &[(String, String)],
         error: &ApiError,
     ) -> bool {
-        let elsewhere = self.is_elsewhere(region);
-        // A cluster whose state is lost may be anywhere.
-        let of_all_owners = query.iter().any(|(name, _)| name == "tag-key");
+        let is_other = self.is_other_region(region);
+        // A cluster whose state is lost may be in any region.
+        let lists_all_owners = query.iter().any(|(name, _)| name == "tag-key");
         match error.class {
-            // Organisations forbid the regions that they do not use.
-            ErrorClass::Auth | ErrorClass::Policy => elsewhere,
-            ErrorClass::Retryable if of_all_owners && elsewhere => {
+            // Organizations deny access to the regions that they do not use.
+            ErrorClass::Auth | ErrorClass::Policy => is_other,
+            ErrorClass::Retryable if lists_all_owners && is_other => {
                 tracing::warn!("{}: the search for clusters skips {region}", error.detail);
                 true
             }
-            ErrorClass::Retryable => (elsewhere || is_unused) && !of_all_owners,
+            ErrorClass::Retryable => (is_other || is_unused) && !lists_all_owners,
             _ => false,
         }
     }
 }
 
-fn objects(
+fn normalize_all(
     region: &str,
-    of: &ApiCollection,
+    collection: &ApiCollection,
     mut found: Vec<Value>,
 ) -> Result<Vec<Value>, FieldError> {
-    if *of == AwsApi::MACHINES {
+    if *collection == AwsApi::MACHINES {
         let reservations = found
             .iter()
             .map(typed)
@@ -279,6 +285,6 @@ fn objects(
     }
     found
         .into_iter()
-        .map(|object| shown(of, region, object))
+        .map(|object| normalize(collection, region, object))
         .collect()
 }

@@ -1,4 +1,4 @@
-//! The machine types on offer, and their zones. Each account has its own names for zones, so only AWS knows.
+//! The available machine types and their zones. Zone names differ between accounts, so they must be read from AWS.
 
 use super::AwsAdapter;
 use super::query::Parameters;
@@ -46,13 +46,13 @@ struct Offering {
     location: String,
 }
 
-/// Only of the wanted regions: the wanted types, and some that a message can name.
+/// Returns the desired machine types, and a few more for error messages to suggest. Queries only the desired regions.
 pub(super) async fn machine_types(
     cloud: &AwsAdapter,
-    wanted: &[Arc<Resource>],
+    desired: &[Arc<Resource>],
 ) -> Result<Vec<MachineTypeOffer>, ApiError> {
     let mut regions = BTreeMap::<&str, BTreeSet<&str>>::new();
-    for resource in wanted {
+    for resource in desired {
         if let ResourceSpec::Machine {
             region,
             machine_type,
@@ -61,16 +61,16 @@ pub(super) async fn machine_types(
         {
             let types = regions.entry(region).or_default();
             types.extend([machine_type.as_str(), "t3.*", "m7i.*"]);
-            // The answer is noted.
-            zones_with(cloud, region, machine_type).await?;
+            // This call caches the zones.
+            zones_offering(cloud, region, machine_type).await?;
         }
     }
     let mut offers = BTreeMap::<String, MachineTypeOffer>::new();
     for (region, types) in regions {
         let types: Vec<&str> = types.into_iter().collect();
         let found = describe(cloud, region, &types).await?;
-        for shown in found.into_iter().map(offer) {
-            let known = offers.entry(shown.name.clone()).or_insert(shown);
+        for type_offer in found.into_iter().map(offer) {
+            let known = offers.entry(type_offer.name.clone()).or_insert(type_offer);
             known
                 .regions
                 .get_or_insert_default()
@@ -93,7 +93,7 @@ async fn describe(
 }
 
 /// Looks up the type of each machine. Unknown types are omitted, because another check reports them.
-pub(super) async fn described<'a>(
+pub(super) async fn describe_machines<'a>(
     cloud: &AwsAdapter,
     machines: &'a [Arc<Resource>],
     report: &mut PreflightReport,
@@ -118,9 +118,12 @@ pub(super) async fn described<'a>(
         let Some(found) = describe(cloud, region, &[machine_type]).await?.pop() else {
             continue;
         };
-        if zones_with(cloud, region, machine_type).await?.is_empty() {
+        if zones_offering(cloud, region, machine_type)
+            .await?
+            .is_empty()
+        {
             let reason = "AWS lists none; this requires ec2:DescribeInstanceTypeOfferings";
-            report.unchecked(&format!("the zones that offer {machine_type}"), reason);
+            report.note_unchecked(&format!("the zones that offer {machine_type}"), reason);
         }
         all.extend(spots.into_iter().map(|spot| NewMachine {
             region,
@@ -133,20 +136,22 @@ pub(super) async fn described<'a>(
     Ok(all)
 }
 
-/// A type as the list shows it.
-pub(super) fn offer(shown: InstanceType) -> MachineTypeOffer {
-    let mut all = shown.processor_info.supported_architectures.into_iter();
+pub(super) fn offer(instance_type: InstanceType) -> MachineTypeOffer {
+    let mut all = instance_type
+        .processor_info
+        .supported_architectures
+        .into_iter();
     MachineTypeOffer {
-        name: shown.instance_type,
-        // Some types run programs of 32 bits, too.
+        name: instance_type.instance_type,
+        // Some types also support 32-bit programs.
         architecture: all.find(|name| name != "i386"),
         regions: None,
     }
 }
 
-/// The zones of a region that offer a machine type. Empty if the key may not ask, as with the policy of an
-/// earlier release.
-pub(super) async fn zones_with(
+/// Returns the zones of a region that offer a machine type. Empty if the credentials may not query them, as with the
+/// IAM policy of an earlier release.
+pub(super) async fn zones_offering(
     cloud: &AwsAdapter,
     region: &str,
     machine_type: &str,
@@ -165,6 +170,6 @@ pub(super) async fn zones_with(
     };
     let zones: BTreeSet<String> = found.into_iter().map(|it: Offering| it.location).collect();
     let noted = zones.clone();
-    cloud.offered_zones().note(region, machine_type, noted);
+    cloud.offered_zones().record(region, machine_type, noted);
     Ok(zones)
 }

@@ -1,7 +1,7 @@
-//! What this process has learnt about an account: its regions, where machines are, and what is so new that
-//! lists lack it.
+//! Caches what this process knows about an account: its regions, the region of each machine, and objects that are too
+//! new to be listed.
 //!
-//! Sends nothing.
+//! This module sends no requests.
 
 use super::AwsApi;
 use super::listing::labels_of;
@@ -13,96 +13,99 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Lists may lack a new object for so long.
-const SETTLE: Duration = Duration::from_secs(10);
+/// How long a new object may be missing from lists.
+const PROPAGATION_DELAY: Duration = Duration::from_secs(10);
 
-/// So long after its last use, a region in which nothing is found counts as unused.
-const USED: Duration = Duration::from_secs(60);
-
-/// What this process has learnt about the account.
-#[derive(Debug, Default)]
-pub(super) struct Memory(Mutex<Known>);
+/// A region in which nothing is found counts as unused only this long after its last use.
+const UNUSED_AFTER: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Default)]
-pub(super) struct Known {
+pub(super) struct AccountCache(Mutex<CacheData>);
+
+#[derive(Debug, Default)]
+pub(super) struct CacheData {
     /// All regions of the account.
     pub(super) regions: Vec<String>,
-    /// The regions of machines, by the label with their id.
-    pub(super) machines: BTreeMap<String, String>,
-    /// Regions and collections without an object of ours, and when that was seen.
+    /// The region of each machine, by the value of its ID label.
+    pub(super) machine_regions: BTreeMap<String, String>,
+    /// The regions and collections that have none of our objects, and when that was observed.
     unused: BTreeMap<(String, &'static str), Instant>,
-    /// When this process last made something in a region.
-    used: BTreeMap<String, Instant>,
-    /// With the time of their creation, and their collection.
-    new: Vec<(Instant, &'static str, Value)>,
-    /// Client tokens whose instances were not listed, from the first time on.
+    /// When this process last created an object in each region.
+    last_used: BTreeMap<String, Instant>,
+    /// Recently created objects, each with its creation time and its collection.
+    new_objects: Vec<(Instant, &'static str, Value)>,
+    /// Client tokens whose instances were not listed, and when that was first observed.
     unlisted: BTreeMap<String, Instant>,
-    /// The region and the ID of each new instance that no list has shown running, by the label with its machine's id.
+    /// The region and the ID of each new instance that no list has shown as running, by its machine's ID label.
     launches: BTreeMap<String, (String, String)>,
 }
 
-impl Memory {
-    pub(super) fn known(&self) -> MutexGuard<'_, Known> {
+impl AccountCache {
+    pub(super) fn lock(&self) -> MutexGuard<'_, CacheData> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Keeps an object that lists may not show yet.
-    pub(super) fn created(&self, of: &ApiCollection, object: &Value) {
-        let mut known = self.known();
+    pub(super) fn record_created(&self, collection: &ApiCollection, object: &Value) {
+        let mut known = self.lock();
         let is_other = |other: &Value| other["id"] != object["id"];
         known
-            .new
-            .retain(|(since, _, other)| since.elapsed() < SETTLE && is_other(other));
-        known.new.push((Instant::now(), of.path, object.clone()));
+            .new_objects
+            .retain(|(since, _, other)| since.elapsed() < PROPAGATION_DELAY && is_other(other));
+        known
+            .new_objects
+            .push((Instant::now(), collection.path, object.clone()));
     }
 
-    pub(super) fn deleted(&self, id: &str) {
-        let mut known = self.known();
-        known.new.retain(|(_, _, object)| object["id"] != id);
+    pub(super) fn record_deleted(&self, id: &str) {
+        let mut known = self.lock();
+        known
+            .new_objects
+            .retain(|(_, _, object)| object["id"] != id);
         known.launches.retain(|_, (_, instance)| instance != id);
     }
 
-    /// Keeps the ID of a machine's new instance, because lists omit it if EC2 ends it at once.
-    pub(super) fn launched(&self, machine: &str, region: &str, instance: &Value) {
+    /// Records the ID of a machine's new instance, because lists omit the instance if EC2 terminates it immediately.
+    pub(super) fn record_launch(&self, machine: &str, region: &str, instance: &Value) {
         let id = instance["id"].as_str().unwrap_or_default();
         let launch = (region.to_owned(), id.to_owned());
-        self.known().launches.insert(machine.to_owned(), launch);
+        self.lock().launches.insert(machine.to_owned(), launch);
     }
 
     /// Returns the region and the ID of a machine's instance that has not run yet.
     pub(super) fn launch_of(&self, machine: &ResourceId) -> Option<(String, String)> {
         let label = machine.as_str().replace('/', "_");
-        self.known().launches.get(&label).cloned()
+        self.lock().launches.get(&label).cloned()
     }
 
-    /// Something is about to be made in a region.
+    /// Records that an object is about to be created in a region.
     pub(super) fn use_region(&self, region: &str) {
-        let mut known = self.known();
+        let mut known = self.lock();
         known.unused.retain(|(other, _), _| other != region);
-        known.used.insert(region.to_owned(), Instant::now());
+        known.last_used.insert(region.to_owned(), Instant::now());
     }
 
-    /// A region was searched for all objects of ours.
-    pub(super) fn searched(&self, region: &str, of: &ApiCollection, is_empty: bool) {
-        let mut known = self.known();
-        let place = (region.to_owned(), of.path);
-        let used = known.used.get(region);
-        if is_empty && used.is_none_or(|used| used.elapsed() > USED) {
-            known.unused.insert(place, Instant::now())
+    /// Records the result of searching a region for all of our objects.
+    pub(super) fn record_search(&self, region: &str, collection: &ApiCollection, is_empty: bool) {
+        let mut known = self.lock();
+        let key = (region.to_owned(), collection.path);
+        let used = known.last_used.get(region);
+        if is_empty && used.is_none_or(|used| used.elapsed() > UNUSED_AFTER) {
+            known.unused.insert(key, Instant::now())
         } else {
-            known.unused.remove(&place)
+            known.unused.remove(&key)
         };
     }
 
-    /// Regions without an object of ours, and when that was seen; none if no region has any.
+    /// Returns the regions without our objects, and when that was observed. Empty if all regions are unused.
     pub(super) fn unused_regions(
         &self,
         regions: &[String],
-        of: &ApiCollection,
+        collection: &ApiCollection,
     ) -> BTreeMap<String, Instant> {
-        let known = self.known();
+        let known = self.lock();
         let unused = regions.iter().filter_map(|region| {
-            let since = known.unused.get(&(region.clone(), of.path))?;
+            let since = known.unused.get(&(region.clone(), collection.path))?;
             Some((region.clone(), *since))
         });
         let unused: BTreeMap<_, _> = unused.collect();
@@ -113,24 +116,31 @@ impl Memory {
         }
     }
 
-    /// Whether the instance of a client token should have been listed long ago. Then it has ended, or was
-    /// never made.
+    /// Returns whether the instance of a client token should have been listed long ago. If so, it has terminated or was
+    /// never created.
     pub(super) fn is_overdue(&self, token: &str) -> bool {
-        let mut known = self.known();
+        let mut known = self.lock();
         let since = known.unlisted.entry(token.to_owned());
-        since.or_insert_with(Instant::now).elapsed() > SETTLE * 3
+        since.or_insert_with(Instant::now).elapsed() > PROPAGATION_DELAY * 3
     }
 
-    /// Adds what is new in a region, and remembers where machines are.
-    pub(super) fn complete(&self, region: &str, of: &ApiCollection, found: &mut Vec<Value>) {
-        let mut known = self.known();
-        for (since, path, object) in &known.new {
-            let here = *path == of.path && object["region"] == region && since.elapsed() < SETTLE;
-            if here && found.iter().all(|other| other["id"] != object["id"]) {
+    /// Adds the region's new objects to `found`, and records the region of each machine.
+    pub(super) fn merge_with_listing(
+        &self,
+        region: &str,
+        collection: &ApiCollection,
+        found: &mut Vec<Value>,
+    ) {
+        let mut known = self.lock();
+        for (since, path, object) in &known.new_objects {
+            let applies = *path == collection.path
+                && object["region"] == region
+                && since.elapsed() < PROPAGATION_DELAY;
+            if applies && found.iter().all(|other| other["id"] != object["id"]) {
                 found.push(object.clone());
             }
         }
-        if *of == AwsApi::MACHINES {
+        if *collection == AwsApi::MACHINES {
             for object in found.iter() {
                 if object["instanceState"]["name"] == "running" {
                     known
@@ -138,7 +148,7 @@ impl Memory {
                         .retain(|_, (_, id)| object["id"] != id.as_str());
                 }
                 if let Some(id) = labels_of(object).remove(ID) {
-                    known.machines.insert(id, region.to_owned());
+                    known.machine_regions.insert(id, region.to_owned());
                 }
             }
         }

@@ -1,10 +1,10 @@
-//! A private network: a VPC with a subnet in each zone, a gateway to the internet and a route to it.
+//! A private network: a VPC with a subnet in each zone, an internet gateway and a route to that gateway.
 //!
-//! Each part is looked up before it is made, so that a repetition continues where the last attempt ended.
-//! The fingerprint comes last: a VPC without it is not complete.
+//! Each part is looked up before it is created, so a retry continues where the previous attempt stopped. The
+//! fingerprint is written last: a VPC without it is incomplete.
 
-use super::dialect::not_known_yet;
-use super::listing::{created, labels_of};
+use super::dialect::not_found_as_busy;
+use super::listing::{created_object, labels_of};
 use super::own_vpc::OwnVpc;
 use super::query::{Parameters, with_name};
 use super::{AwsApi, GATEWAYS};
@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 
 const ANYWHERE: &str = "0.0.0.0/0";
 
-/// What the shared adapter wants: made by `network_body`, and read here.
+/// The network that the shared adapter requests. `network_body` serializes it, and this module reads it.
 pub(super) struct NetworkOrder {
     pub(super) name: String,
     pub(super) region: String,
@@ -43,16 +43,16 @@ impl NetworkOrder {
         read().expect("`body` wrote it")
     }
 
-    /// The labels of an object that is not complete.
-    pub(super) fn first_labels(&self) -> LabelMap {
+    /// Returns the labels of an incomplete object, which has no fingerprint.
+    pub(super) fn initial_labels(&self) -> LabelMap {
         let mut labels = self.labels.clone();
         labels.remove(FINGERPRINT);
         labels
     }
 }
 
-/// Whether an object was begun for the same resource, and not completed.
-pub(super) fn is_begun(object: &Value, labels: &LabelMap) -> bool {
+/// Returns whether an object belongs to the same resource and its creation was not completed.
+pub(super) fn is_incomplete(object: &Value, labels: &LabelMap) -> bool {
     let found = labels_of(object);
     let same = |name: &&str| found.contains_key(*name) && found.get(*name) == labels.get(*name);
     let unfinished = found
@@ -61,7 +61,7 @@ pub(super) fn is_begun(object: &Value, labels: &LabelMap) -> bool {
     unfinished && [UID, PROVIDER, ID].iter().all(same)
 }
 
-/// An object after all its tags were written.
+/// Returns the object as it looks after all its tags are written.
 pub(super) fn with_tags(mut object: Value, name: &str, labels: &LabelMap) -> Value {
     let all = with_name(name, labels);
     let tags = all
@@ -101,7 +101,7 @@ pub(super) struct RouteTable {
     route_set: Vec<Route>,
 }
 
-/// Other routes have other kinds of destinations and targets.
+/// The fields are optional, because routes can have other kinds of destinations and targets.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Route {
@@ -112,36 +112,39 @@ struct Route {
 impl AwsApi {
     pub(super) async fn create_network(&self, body: &Value) -> Result<Value, ApiError> {
         let order = NetworkOrder::read(body);
-        let (of, region) = (&Self::NETWORKS, order.region.as_str());
+        let (collection, region) = (&Self::NETWORKS, order.region.as_str());
         let query = [("tag:Name".to_owned(), order.name.clone())];
-        let found = self.list_everywhere(of, &query).await?;
+        let found = self.list_everywhere(collection, &query).await?;
         let is_named = |vpc: &Value| vpc["name"] == order.name.as_str();
         let vpc = match found.into_iter().find(is_named) {
-            Some(vpc) if is_begun(&vpc, &order.labels) => vpc,
+            Some(vpc) if is_incomplete(&vpc, &order.labels) => vpc,
             Some(_) => {
-                let detail = format!("the name {} is taken by an existing {}", order.name, of.one);
+                let detail = format!(
+                    "the name {} is taken by an existing {}",
+                    order.name, collection.singular
+                );
                 return Err(ApiError::new(ErrorClass::Exists, detail));
             }
             None => {
                 let parameters = Parameters::default().with("CidrBlock", order.cidr).tagged(
                     "vpc",
                     &order.name,
-                    &order.first_labels(),
+                    &order.initial_labels(),
                 );
                 let response = self.clients.change(region, "CreateVpc", &parameters);
-                let vpc = created(of, region, &response.await?, "vpc")?;
-                let vpc = with_tags(vpc, &order.name, &order.first_labels());
-                self.memory.created(of, &vpc);
+                let vpc = created_object(collection, region, &response.await?, "vpc")?;
+                let vpc = with_tags(vpc, &order.name, &order.initial_labels());
+                self.memory.record_created(collection, &vpc);
                 vpc
             }
         };
         self.complete_network(&vpc, &order).await
     }
 
-    /// Completes a network before its first machine, if its creation was interrupted. It keeps its labels, so
-    /// that an update still follows.
-    pub(super) async fn complete_begun(&self, vpc: &CloudObject) -> Result<(), ApiError> {
-        if !is_begun(&vpc.body, &vpc.all_labels) {
+    /// Completes a network before its first machine is created, if its own creation was interrupted. Its labels are
+    /// unchanged, so an update still follows.
+    pub(super) async fn complete_if_interrupted(&self, vpc: &CloudObject) -> Result<(), ApiError> {
+        if !is_incomplete(&vpc.body, &vpc.all_labels) {
             return Ok(());
         }
         let Vpc { cidr_block, region } = vpc.read()?;
@@ -155,28 +158,28 @@ impl AwsApi {
         Ok(())
     }
 
-    /// Makes all parts that a VPC lacks, and labels it.
+    /// Creates the missing parts of a VPC, and then labels it.
     pub(super) async fn complete_network(
         &self,
         vpc: &Value,
         order: &NetworkOrder,
     ) -> Result<Value, ApiError> {
-        let own = OwnVpc::of(&self.owner, vpc)?;
+        let own = OwnVpc::verify(&self.owner, vpc)?;
         self.memory.use_region(&order.region);
-        // Both to their ends: half a request would leave a part that nobody knows.
+        // Run both to completion: a cancelled request could leave an untracked part behind.
         let (subnets, gateway) = tokio::join!(
             self.ensure_subnets(&own, order),
             self.ensure_gateway(&own, order)
         );
-        subnets.and(gateway).map_err(not_known_yet)?;
+        subnets.and(gateway).map_err(not_found_as_busy)?;
         self.tag(&order.region, own.id(), &order.name, &order.labels)
             .await?;
-        let whole = with_tags(vpc.clone(), &order.name, &order.labels);
-        self.memory.created(&Self::NETWORKS, &whole);
-        Ok(json!({ (Self::NETWORKS.one): whole }))
+        let completed = with_tags(vpc.clone(), &order.name, &order.labels);
+        self.memory.record_created(&Self::NETWORKS, &completed);
+        Ok(json!({ (Self::NETWORKS.singular): completed }))
     }
 
-    /// Writes tags; others stay.
+    /// Writes tags, and keeps the object's other tags.
     pub(super) async fn tag(
         &self,
         region: &str,
@@ -197,28 +200,28 @@ impl AwsApi {
         let gateway = match found.into_iter().next() {
             Some(gateway) => gateway,
             None => {
-                // It belongs to the network, and has the labels of an extra.
+                // The gateway belongs to the network, and is labeled as an extra object of the region.
                 let mut labels = order.labels.clone();
                 labels.insert(FINGERPRINT.to_owned(), format!("{:016x}", 0));
                 let tags = Parameters::default().tagged("internet-gateway", &order.name, &labels);
                 let response = self.clients.change(region, "CreateInternetGateway", &tags);
-                created(&GATEWAYS, region, &response.await?, "internetGateway")?
+                created_object(&GATEWAYS, region, &response.await?, "internetGateway")?
             }
         };
         let gateway: Gateway = typed(&gateway)?;
         let id = &gateway.id;
         if gateway.attachment_set.is_empty() {
-            let both = Parameters::default()
+            let parameters = Parameters::default()
                 .with("InternetGatewayId", id)
                 .with("VpcId", vpc.id());
             self.clients
-                .change(region, "AttachInternetGateway", &both)
+                .change(region, "AttachInternetGateway", &parameters)
                 .await?;
         }
         self.ensure_route(vpc, id).await
     }
 
-    /// The main route table is that of all subnets without one of their own.
+    /// The main route table applies to all subnets that have no route table of their own.
     pub(super) async fn main_route_table(&self, vpc: &OwnVpc) -> Result<RouteTable, ApiError> {
         let main = Parameters::default()
             .filter("vpc-id", &[vpc.id()])
@@ -235,20 +238,22 @@ impl AwsApi {
 
     async fn ensure_route(&self, vpc: &OwnVpc, gateway: &str) -> Result<(), ApiError> {
         let (region, table) = (vpc.region(), self.main_route_table(vpc).await?);
-        // AWS creates the table with the VPC, and without its tags.
+        // AWS creates the table together with the VPC, but does not copy the VPC's tags.
         let tags = TagChange {
             set: self.tags.clone(),
             ..TagChange::default()
         };
         let id = std::slice::from_ref(&table.route_table_id);
         self.retag(region, id, &tags).await?;
-        let is_out = |route: &&Route| route.destination_cidr_block.as_deref() == Some(ANYWHERE);
-        let out = table.route_set.iter().find(is_out);
-        if out.is_some_and(|out| out.gateway_id.as_deref() == Some(gateway)) {
+        let is_default = |route: &&Route| route.destination_cidr_block.as_deref() == Some(ANYWHERE);
+        let default_route = table.route_set.iter().find(is_default);
+        if default_route
+            .is_some_and(|default_route| default_route.gateway_id.as_deref() == Some(gateway))
+        {
             return Ok(());
         }
-        // The route to a deleted gateway stays.
-        let action = match out {
+        // A route to a deleted gateway remains in the table, and must be replaced.
+        let action = match default_route {
             Some(_) => "ReplaceRoute",
             None => "CreateRoute",
         };
@@ -260,32 +265,41 @@ impl AwsApi {
         Ok(())
     }
 
-    /// Deletes an empty VPC. Its gateway is an extra, and goes before it.
+    /// Deletes an empty VPC. Its gateway is an extra object, which is deleted first.
     pub(super) async fn delete_network(&self, vpc: &OwnVpc) -> Result<Value, ApiError> {
         self.delete_subnets(vpc).await?;
-        let one = Parameters::default().with("VpcId", vpc.id());
-        self.clients.change(vpc.region(), "DeleteVpc", &one).await
+        let parameters = Parameters::default().with("VpcId", vpc.id());
+        self.clients
+            .change(vpc.region(), "DeleteVpc", &parameters)
+            .await
     }
 
-    /// Detaches and deletes a gateway. Its VPC is not complete from then on.
+    /// Detaches and deletes a gateway, and marks its VPC as incomplete.
     pub(super) async fn delete_gateway(&self, gateway: &Value) -> Result<Value, ApiError> {
         let gateway: Gateway = typed(gateway)?;
         let (region, id) = (&gateway.region, &gateway.id);
         if let Some(Attachment { vpc_id: vpc }) = gateway.attachment_set.first() {
-            // Somebody may have attached it to another VPC. One that is not listed is new, or has been deleted.
+            // Somebody may have attached the gateway to another VPC. A VPC that is not listed is new, or has been
+            // deleted.
             let one = [("vpc-id".to_owned(), vpc.clone())];
-            for shown in self.list_in(region, &Self::NETWORKS, &one).await? {
-                OwnVpc::of(&self.owner, &shown)?;
+            for listed in self.list_in(region, &Self::NETWORKS, &one).await? {
+                OwnVpc::verify(&self.owner, &listed)?;
             }
-            let mark = Parameters::default()
+            let fingerprint_tag = Parameters::default()
                 .with("ResourceId.1", vpc)
                 .with("Tag.1.Key", FINGERPRINT);
-            unless_missing(self.clients.change(region, "DeleteTags", &mark).await)?;
-            let both = Parameters::default()
+            unless_missing(
+                self.clients
+                    .change(region, "DeleteTags", &fingerprint_tag)
+                    .await,
+            )?;
+            let attachment = Parameters::default()
                 .with("InternetGatewayId", id)
                 .with("VpcId", vpc);
-            // Lists show a gateway as attached for some time.
-            let detached = self.clients.change(region, "DetachInternetGateway", &both);
+            // Lists can show a detached gateway as attached for some time.
+            let detached = self
+                .clients
+                .change(region, "DetachInternetGateway", &attachment);
             unless_missing(detached.await)?;
         }
         let one = Parameters::default().with("InternetGatewayId", id);

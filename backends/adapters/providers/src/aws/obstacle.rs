@@ -6,14 +6,14 @@ use quorate_model::call::{ApiError, ErrorClass};
 /// The reason why a check did not pass.
 #[derive(Debug)]
 pub(super) enum Obstacle {
-    /// The check found a problem, which ends a creation with this class.
+    /// The check found a problem, which makes a creation fail with this error class.
     Found(ErrorClass, PreflightProblem),
     /// A request failed, so the result of the check is unknown.
     Unchecked(ApiError),
 }
 
 impl Obstacle {
-    /// Returns a mistake in the manifest.
+    /// Returns an error in the manifest.
     pub(super) fn invalid(what: String, fix: impl Into<String>) -> Self {
         let fix = fix.into();
         Self::Found(ErrorClass::Invalid, PreflightProblem { what, fix })

@@ -1,6 +1,6 @@
 //! The proof that a VPC belongs to this cluster. Every function that changes a VPC or its parts requires it.
 
-use super::listing::{Located, labels_of};
+use super::listing::{CommonFields, labels_of};
 use quorate_adapter_contract::Owner;
 use quorate_adapter_contract::labels::OwnershipLabels;
 use quorate_model::call::{ApiError, ErrorClass};
@@ -8,32 +8,32 @@ use quorate_model::resource::Kind;
 use quorate_vendor_http::http::typed;
 use serde_json::Value;
 
-/// A VPC that this provider instance has created. An ID alone cannot become one.
+/// A VPC that this provider instance has created. It cannot be constructed from an ID alone.
 #[derive(Debug)]
 pub(super) struct OwnVpc {
-    place: Located,
+    fields: CommonFields,
 }
 
 impl OwnVpc {
-    /// Checks the tags of a VPC as a list shows it.
-    pub(super) fn of(owner: &Owner, vpc: &Value) -> Result<Self, ApiError> {
-        let place: Located = typed(vpc)?;
+    /// Checks the ownership tags of a listed VPC.
+    pub(super) fn verify(owner: &Owner, vpc: &Value) -> Result<Self, ApiError> {
+        let fields: CommonFields = typed(vpc)?;
         let labels = OwnershipLabels::from_map(&labels_of(vpc));
         if labels.is_some_and(|it| it.owner == *owner && it.kind == Kind::Network) {
-            return Ok(Self { place });
+            return Ok(Self { fields });
         }
         let detail = format!(
             "this cluster did not create the VPC {}, so Quorate does not change it",
-            place.id
+            fields.id
         );
         Err(ApiError::new(ErrorClass::Invalid, detail))
     }
 
     pub(super) fn id(&self) -> &str {
-        &self.place.id
+        &self.fields.id
     }
 
     pub(super) fn region(&self) -> &str {
-        &self.place.region
+        &self.fields.region
     }
 }

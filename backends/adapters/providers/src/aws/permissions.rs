@@ -1,8 +1,8 @@
-//! From firewall rules to the permissions of a security group, and back.
+//! Converts between firewall rules and the permissions of a security group.
 //!
-//! Sends nothing. Outgoing traffic is free in every new group.
+//! This module sends no requests. A new group allows all outgoing traffic.
 
-use super::listing::Located;
+use super::listing::CommonFields;
 use super::query::{Parameters, change};
 use crate::cloud::{ApiChange, FirewallRule};
 use quorate_vendor_http::http::{FieldError, from_text, or_empty, typed};
@@ -10,21 +10,21 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// One kind of traffic with one block of addresses.
+/// A protocol and port range that is allowed for one peer.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Permission {
     /// `tcp`, `udp`, `icmp`, `icmpv6`, or `-1` for all.
     protocol: String,
     /// First and last port; `-1` and `-1` for all.
     ports: (i64, i64),
-    /// A block, or another group.
+    /// A CIDR block, or another security group.
     peer: String,
 }
 
 pub(super) type Permissions = BTreeSet<Permission>;
 
-/// All outgoing traffic, as every new group allows it.
-fn free() -> Permissions {
+/// The default of a new group, which allows all outgoing traffic.
+fn default_egress() -> Permissions {
     BTreeSet::from([Permission {
         protocol: "-1".to_owned(),
         ports: (-1, -1),
@@ -32,7 +32,7 @@ fn free() -> Permissions {
     }])
 }
 
-/// Stands for the group that has the permission, whose ID is not known before its creation.
+/// A placeholder for the permission's own group, whose ID is unknown until the group is created.
 const SAME_GROUP: &str = "self";
 
 /// Returns the permission with which a jump node reaches the SSH port of a private machine.
@@ -44,7 +44,7 @@ pub(super) fn from_same_group(port: u16) -> Permission {
     }
 }
 
-/// What these rules let in.
+/// Returns the permissions for the inbound rules.
 pub(super) fn permissions_of(rules: &BTreeSet<FirewallRule>) -> Permissions {
     let mut all = Permissions::new();
     for rule in rules.iter().filter(|rule| rule.inbound) {
@@ -75,7 +75,7 @@ struct Group {
     outgoing: Vec<Entry>,
 }
 
-/// One kind of traffic with all its peers. One for all protocols has no ports.
+/// A protocol and port range with all its peers. An entry for all protocols has no ports.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Entry {
@@ -105,7 +105,7 @@ fn all_ports() -> i64 {
     -1
 }
 
-fn allowed(entries: Vec<Entry>) -> Permissions {
+fn flatten_entries(entries: Vec<Entry>) -> Permissions {
     let mut all = Permissions::new();
     for entry in entries {
         let lists = [
@@ -136,12 +136,12 @@ pub(super) fn rules(group: &Value) -> Result<BTreeSet<FirewallRule>, FieldError>
     // No spec has the permission of `from_same_group`, so it must not be shown as a difference.
     let is_for_jump_nodes =
         |it: &Permission| *id == it.peer && it.protocol == "tcp" && it.ports.0 == it.ports.1;
-    let incoming = allowed(group.incoming).into_iter();
+    let incoming = flatten_entries(group.incoming).into_iter();
     let incoming = incoming.filter(|it| !is_for_jump_nodes(it));
     let incoming = incoming.map(|it| (true, it));
-    let mut outgoing = allowed(group.outgoing);
-    if outgoing == free() {
-        // Other rules for outgoing traffic are shown as a difference.
+    let mut outgoing = flatten_entries(group.outgoing);
+    if outgoing == default_egress() {
+        // Only egress rules other than the default are reported as a difference.
         outgoing.clear();
     }
     let outgoing = outgoing.into_iter().map(|it| (false, it));
@@ -191,12 +191,12 @@ fn parameters(group: &str, permissions: &Permissions) -> Parameters {
     all
 }
 
-/// The changes that give a group these permissions. It opens before it closes.
+/// Returns the changes that give a group these permissions. Permissions are added before others are revoked.
 pub(super) fn rule_changes(
     group: &Value,
-    wanted: &Permissions,
+    desired: &Permissions,
 ) -> Result<Vec<ApiChange>, FieldError> {
-    let Located { id, region, .. } = typed(group)?;
+    let CommonFields { id, region, .. } = typed(group)?;
     let group: Group = typed(group)?;
     let with_id = |mut it: Permission| {
         if it.peer == SAME_GROUP {
@@ -204,18 +204,18 @@ pub(super) fn rule_changes(
         }
         it
     };
-    let wanted: Permissions = wanted.iter().cloned().map(with_id).collect();
-    let both = [
-        ("Ingress", allowed(group.incoming), wanted),
-        ("Egress", allowed(group.outgoing), free()),
+    let desired: Permissions = desired.iter().cloned().map(with_id).collect();
+    let directions = [
+        ("Ingress", flatten_entries(group.incoming), desired),
+        ("Egress", flatten_entries(group.outgoing), default_egress()),
     ];
-    let (mut open, mut close) = (Vec::new(), Vec::new());
-    for (direction, existing, wanted) in both {
-        let missing: Permissions = wanted.difference(&existing).cloned().collect();
-        let surplus: Permissions = existing.difference(&wanted).cloned().collect();
+    let (mut authorizations, mut revocations) = (Vec::new(), Vec::new());
+    for (direction, existing, desired) in directions {
+        let missing: Permissions = desired.difference(&existing).cloned().collect();
+        let surplus: Permissions = existing.difference(&desired).cloned().collect();
         let parts = [
-            (&mut open, "Authorize", missing),
-            (&mut close, "Revoke", surplus),
+            (&mut authorizations, "Authorize", missing),
+            (&mut revocations, "Revoke", surplus),
         ];
         for (changes, verb, part) in parts {
             if !part.is_empty() {
@@ -224,8 +224,8 @@ pub(super) fn rule_changes(
             }
         }
     }
-    open.extend(close);
-    Ok(open)
+    authorizations.extend(revocations);
+    Ok(authorizations)
 }
 
 #[cfg(test)]
@@ -235,15 +235,15 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_group_allows_what_its_rules_say() {
-        let wanted = FirewallRule::for_all(&ResourceSpec::Firewall {
+    fn rules_and_permissions_round_trip() {
+        let desired = FirewallRule::for_all(&ResourceSpec::Firewall {
             region: "eu-central-1".to_owned(),
             mesh_port: 51_820,
             public_ports: vec![443_u16.into(), "30000-32767".parse().unwrap()],
             ssh: OpenPort::ssh(),
             roles: Vec::new(),
         });
-        let entries = permissions_of(&wanted);
+        let entries = permissions_of(&desired);
         let entries = entries.iter().map(|it| {
             let (list, name) = if it.peer.contains(':') {
                 ("ipv6Ranges", "cidrIpv6")
@@ -257,11 +257,11 @@ mod tests {
         let egress = json!([{"ipProtocol": "-1", "ipRanges": [{"cidrIp": "0.0.0.0/0"}]}]);
         let entries: Vec<_> = entries.collect();
         let mut group = json!({"id": "g", "name": "g", "region": "r", "ipPermissions": entries, "ipPermissionsEgress": egress});
-        assert_eq!(rules(&group).unwrap(), wanted);
-        assert_eq!(rule_changes(&group, &permissions_of(&wanted)).unwrap(), []);
+        assert_eq!(rules(&group).unwrap(), desired);
+        assert_eq!(rule_changes(&group, &permissions_of(&desired)).unwrap(), []);
         // Somebody has forbidden outgoing traffic.
         group["ipPermissionsEgress"] = Value::Null;
-        let opened = rule_changes(&group, &permissions_of(&wanted)).unwrap();
+        let opened = rule_changes(&group, &permissions_of(&desired)).unwrap();
         assert_eq!(opened.len(), 1);
         assert_eq!(opened[0].path, "AuthorizeSecurityGroupEgress");
         group.as_object_mut().unwrap().remove("ipPermissions");

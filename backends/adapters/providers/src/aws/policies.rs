@@ -1,16 +1,17 @@
-//! Finds out in advance whether the account allows new resources, with EC2's dry runs and the checks of a creation.
+//! Checks in advance whether the account allows new resources, using EC2's dry runs and the checks that a creation
+//! runs.
 //!
-//! A dry run cannot refer to objects that do not exist yet. EC2 then uses the default VPC or the default security group,
-//! so a denial that names one of those is only a note.
+//! A dry run cannot refer to objects that do not exist yet. EC2 then uses the default VPC or the default security
+//! group, so a denial that names either is reported only as a note.
 
 use super::existing_subnets::{check_same_vpc, subnet_for};
 use super::instances::{group_name, pool_of, spread_parameters};
-use super::machine_types::zones_with;
+use super::machine_types::zones_offering;
 use super::obstacle::Obstacle;
 use super::own_vpc::OwnVpc;
 use super::query::Parameters;
 use super::subnets::{Subnet, check_block_mode, zone_for};
-use super::{AwsAdapter, AwsApi, GROUPS, launch, security_groups};
+use super::{AwsAdapter, AwsApi, PLACEMENT_GROUPS, launch, security_groups};
 use crate::cloud::{
     CloudObject, DesiredObject, ExistingSubnet, LabelMap, MachineOrder, ObjectFilter, VendorApi,
 };
@@ -26,11 +27,11 @@ const NETWORK_ARNS: [&str; 3] = [":security-group/", ":subnet/", ":network-inter
 
 pub(super) async fn check(
     cloud: &AwsAdapter,
-    wanted: &[Arc<Resource>],
+    desired: &[Arc<Resource>],
     report: &mut PreflightReport,
 ) -> Result<(), ApiError> {
     let mut regions = BTreeMap::<&str, Vec<&Resource>>::new();
-    for resource in wanted {
+    for resource in desired {
         if let ResourceSpec::Network { region, .. }
         | ResourceSpec::Firewall { region, .. }
         | ResourceSpec::Machine { region, .. } = &resource.spec
@@ -39,30 +40,35 @@ pub(super) async fn check(
         }
     }
     for (region, resources) in regions {
-        let site = RegionCheck::read(cloud, region).await?;
-        let same_vpc = check_same_vpc(region, &site.firewall, site.vpc());
+        let region_check = RegionCheck::read(cloud, region).await?;
+        let same_vpc = check_same_vpc(region, &region_check.firewall, region_check.vpc());
         if same_vpc.is_err() {
             record(report, region, same_vpc);
             continue;
         }
         // The machines of a pool differ only in their zones.
-        let (mut pools, mut places) = (BTreeSet::new(), BTreeSet::new());
+        let (mut pools, mut pool_zones) = (BTreeSet::new(), BTreeSet::new());
         for resource in resources {
             match &resource.spec {
                 ResourceSpec::Network { cidr, .. } => {
-                    record(report, region, site.check_network(resource, *cidr).await);
+                    record(
+                        report,
+                        region,
+                        region_check.check_network(resource, *cidr).await,
+                    );
                 }
                 ResourceSpec::Machine { zone, creation, .. } => {
                     let pool = pool_of(&resource.id);
                     let planned = creation.zones.is_empty().then_some(zone);
                     for zone in creation.zones.iter().chain(planned) {
-                        if places.insert((pool, zone)) {
-                            let outcome = site.check_machine(resource, zone, pools.insert(pool));
+                        if pool_zones.insert((pool, zone)) {
+                            let outcome =
+                                region_check.check_machine(resource, zone, pools.insert(pool));
                             record(report, region, outcome.await);
                         }
                     }
                 }
-                _ => record(report, region, site.check_firewall(resource).await),
+                _ => record(report, region, region_check.check_firewall(resource).await),
             }
         }
     }
@@ -74,19 +80,19 @@ fn record(report: &mut PreflightReport, region: &str, outcome: Result<(), Obstac
         Ok(()) => {}
         Err(Obstacle::Found(_, problem)) => report.problems.push(problem),
         Err(Obstacle::Unchecked(error)) => {
-            report.unchecked(&format!("all policies in {region}"), &error.detail);
+            report.note_unchecked(&format!("all policies in {region}"), &error.detail);
         }
     }
 }
 
-/// What the cluster already has in one region. A missing network or firewall is an empty object.
+/// The cluster's existing objects in one region. A missing network or firewall is an empty object.
 struct RegionCheck<'a> {
     cloud: &'a AwsAdapter,
     region: &'a str,
     network: CloudObject,
     firewall: CloudObject,
-    existing: Vec<ExistingSubnet>,
-    /// These have the same keys and tags as the labels of a real request.
+    existing_subnets: Vec<ExistingSubnet>,
+    /// Labels with the same keys and tags as a real request.
     labels: LabelMap,
 }
 
@@ -94,7 +100,7 @@ impl<'a> RegionCheck<'a> {
     async fn read(cloud: &'a AwsAdapter, region: &'a str) -> Result<Self, ApiError> {
         let network = labels::network_id(cloud.owner(), region);
         let firewall = labels::firewall_id(cloud.owner(), region);
-        let (mut networks, mut firewalls, existing) = tokio::try_join!(
+        let (mut networks, mut firewalls, existing_subnets) = tokio::try_join!(
             cloud.search(&AwsApi::NETWORKS, ObjectFilter::Id(&network)),
             cloud.search(&AwsApi::FIREWALLS, ObjectFilter::Id(&firewall)),
             cloud.existing_subnets(region),
@@ -105,18 +111,18 @@ impl<'a> RegionCheck<'a> {
             region,
             network: networks.pop().unwrap_or_default(),
             firewall: firewalls.pop().unwrap_or_default(),
-            existing,
+            existing_subnets,
             labels: cloud.with_tags(&AwsApi::MACHINES, ownership.to_map()),
         })
     }
 
-    /// Returns the ID of the VPC for new machines, if that exists.
+    /// Returns the ID of the VPC for new machines, if the VPC exists.
     fn vpc(&self) -> Option<&str> {
-        let existing = self.existing.first().map(|it| it.network.as_str());
+        let existing = self.existing_subnets.first().map(|it| it.network.as_str());
         existing.or_else(|| self.network.body["vpcId"].as_str())
     }
 
-    /// A denial that names one of the `substitutes` says nothing about the real request.
+    /// Dry-runs an action. A denial that names one of the `substitutes` says nothing about the real request.
     async fn dry_run(
         &self,
         action: &str,
@@ -144,10 +150,10 @@ impl<'a> RegionCheck<'a> {
         self.dry_run("CreateInternetGateway", gateway, &[]).await?;
         let clients = &self.cloud.vendor().clients;
         let action = "DescribeVpcBlockPublicAccessOptions";
-        let shown = clients
+        let response = clients
             .read(self.region, action, &Parameters::default())
             .await?;
-        let mode = shown["vpcBlockPublicAccessOptions"]["internetGatewayBlockMode"].as_str();
+        let mode = response["vpcBlockPublicAccessOptions"]["internetGatewayBlockMode"].as_str();
         check_block_mode(&format!("new VPCs in {}", self.region), mode)
     }
 
@@ -156,7 +162,7 @@ impl<'a> RegionCheck<'a> {
             return Ok(());
         };
         let name = labels::object_name(&firewall.id);
-        let group = security_groups::creation(&name, vpc, &self.labels);
+        let group = security_groups::create_parameters(&name, vpc, &self.labels);
         self.dry_run("CreateSecurityGroup", group, &[]).await
     }
 
@@ -186,7 +192,9 @@ impl<'a> RegionCheck<'a> {
         let instance = launch::parameters(&order, &image, subnet.as_deref(), group.as_slice())?;
         self.dry_run("RunInstances", instance, substitutes).await?;
         let spread = group_name(&machine.id, self.region);
-        let found = self.cloud.search(&GROUPS, ObjectFilter::Name(&spread));
+        let found = self
+            .cloud
+            .search(&PLACEMENT_GROUPS, ObjectFilter::Name(&spread));
         if !found.await?.is_empty() {
             return Ok(());
         }
@@ -197,8 +205,8 @@ impl<'a> RegionCheck<'a> {
     /// Checks the subnet that a machine would get, and returns its ID if it exists already.
     async fn subnet(&self, order: &MachineOrder<'_>) -> Result<Option<String>, Obstacle> {
         let api = self.cloud.vendor();
-        let offered = zones_with(self.cloud, self.region, order.machine_type).await?;
-        if !self.existing.is_empty() {
+        let offered = zones_offering(self.cloud, self.region, order.machine_type).await?;
+        if !self.existing_subnets.is_empty() {
             let subnet = subnet_for(order, &offered)?;
             if order.has_public_address {
                 api.check_reachable(self.region, subnet).await?;
@@ -208,7 +216,7 @@ impl<'a> RegionCheck<'a> {
         if self.vpc().is_none() {
             return Ok(None);
         }
-        let vpc = OwnVpc::of(&api.owner, &self.network.body)?;
+        let vpc = OwnVpc::verify(&api.owner, &self.network.body)?;
         let subnets: Vec<Subnet> = api.subnets(&vpc).await?;
         let zones = subnets.iter().map(|it| it.availability_zone.clone());
         let zone = zone_for(order, &offered, zones.collect());
@@ -231,10 +239,13 @@ impl<'a> RegionCheck<'a> {
             name,
             labels,
         };
-        let order = MachineOrder::of(provider, machine);
+        let order = MachineOrder::from_spec(provider, machine);
         let settings = provider.regions.get(self.region);
         let ids = settings.map_or(&[][..], |it| it.subnets_for(order.has_public_address));
-        let subnets = self.existing.iter().filter(|it| ids.contains(&it.id));
+        let subnets = self
+            .existing_subnets
+            .iter()
+            .filter(|it| ids.contains(&it.id));
         MachineOrder {
             zone,
             network: self.network.clone(),

@@ -1,8 +1,8 @@
 //! The prices of instances and volumes from the Price List API, and spot prices from EC2.
 
-use super::dialect::PARAMETERS;
+use super::dialect::JSON_DIALECT;
 use super::query::{AwsClients, Parameters};
-use crate::prices::{ListedPrices, MachineItem, PriceQuestion, failed};
+use crate::prices::{ListedPrices, MachineItem, PriceQuery, to_problem};
 use jiff::Timestamp;
 use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_model::call::{ApiError, ErrorClass};
@@ -15,17 +15,17 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// It has the prices of all regions.
+/// This endpoint serves the prices of all regions.
 const ENDPOINT: &str = "https://api.pricing.us-east-1.amazonaws.com";
 
 const ACCESS_FIX: &str = "use a valid access key, of a user with the permissions pricing:GetProducts \
     and ec2:DescribeSpotPriceHistory";
 
-/// One product has far fewer.
+/// A query for one product returns far fewer pages than this.
 const PAGES_MAX: usize = 20;
 
-/// Of all products of an instance type, the usual one with Linux.
-const LINUX: [(&str, &str); 5] = [
+/// Selects the standard Linux product among the products of an instance type.
+const LINUX_FILTERS: [(&str, &str); 5] = [
     ("operatingSystem", "Linux"),
     ("tenancy", "Shared"),
     ("preInstalledSw", "NA"),
@@ -36,7 +36,7 @@ const LINUX: [(&str, &str); 5] = [
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct ProductPage {
-    /// Each is a [`Product`] as JSON.
+    /// Each element is a [`Product`] encoded as JSON.
     price_list: Vec<String>,
     next_token: Option<String>,
 }
@@ -48,7 +48,7 @@ struct Product {
 
 #[derive(Deserialize)]
 struct Terms {
-    /// Missing if it is only reserved.
+    /// Missing if the product is only sold as a reservation.
     #[serde(default, rename = "OnDemand")]
     on_demand: BTreeMap<String, Term>,
 }
@@ -82,7 +82,7 @@ struct SpotPrice {
 pub(crate) async fn list_prices(
     instance: &ProviderInstance,
     endpoint: Option<String>,
-    question: &PriceQuestion,
+    query: &PriceQuery,
 ) -> Result<ListedPrices, PreflightProblem> {
     let (key, timeouts) = (aws::key(instance)?, ApiTimeouts::default());
     let signature = AwsSignature {
@@ -91,37 +91,40 @@ pub(crate) async fn list_prices(
         service: "pricing",
     };
     let base = endpoint.as_deref().unwrap_or(ENDPOINT);
-    let api = ApiClient::authorized(base, Arc::new(signature), PARAMETERS, timeouts)?;
+    let api = ApiClient::authorized(base, Arc::new(signature), JSON_DIALECT, timeouts)?;
     let ec2 = AwsClients::new(key, endpoint, timeouts);
-    let listed = ask(&api, &ec2, question).await;
-    listed.map_err(failed(instance, ACCESS_FIX))
+    let listed = query_prices(&api, &ec2, query).await;
+    listed.map_err(to_problem(instance, ACCESS_FIX))
 }
 
-async fn ask(
+async fn query_prices(
     api: &ApiClient,
     ec2: &AwsClients,
-    question: &PriceQuestion,
+    query: &PriceQuery,
 ) -> Result<ListedPrices, ApiError> {
-    let mut listed = ListedPrices::of("AWS Price List API; spot from the price history of EC2");
-    for item in &question.machines {
+    let mut listed = ListedPrices::new("AWS Price List API; spot from the price history of EC2");
+    for item in &query.machines {
         let mut fields = vec![("instanceType", item.machine_type.as_str())];
-        fields.extend(LINUX);
-        let price = on_demand(api, &item.region, &fields, "Hrs").await?;
-        // EC2 refuses a question about a type that does not exist.
+        fields.extend(LINUX_FILTERS);
+        let price = on_demand_price(api, &item.region, &fields, "Hrs").await?;
+        // EC2 rejects a request for an instance type that does not exist.
         if price.is_some() {
-            listed.add_machine(item, price, spot(ec2, item).await?);
+            listed.add_machine(item, price, spot_price(ec2, item).await?);
         }
     }
-    for item in &question.disks {
+    for item in &query.disks {
         let fields = [("productFamily", "Storage"), ("volumeApiName", "gp3")];
-        // AWS's GB are GiB.
-        listed.add_disk(item, on_demand(api, &item.region, &fields, "GB-Mo").await?);
+        // AWS's "GB" means GiB.
+        listed.add_disk(
+            item,
+            on_demand_price(api, &item.region, &fields, "GB-Mo").await?,
+        );
     }
     Ok(listed)
 }
 
-/// The dollars for a unit of the product with these fields.
-async fn on_demand(
+/// Returns the price in US dollars per `unit` of the product with these fields.
+async fn on_demand_price(
     api: &ApiClient,
     region: &str,
     fields: &[(&str, &str)],
@@ -139,18 +142,18 @@ async fn on_demand(
                 ("x-amz-target", "AWSPriceListService.GetProducts"),
             ],
             body: ApiBody::Json(&body),
-            changes: false,
+            mutates: false,
             action: Some("GetProducts"),
             ..HttpRequest::change(Method::POST, "/")
         };
         let page: ProductPage = typed(&api.send(request).await?.body)?;
         for text in &page.price_list {
             let product: Product = typed(&serde_json::from_str::<Value>(text).unwrap_or_default())
-                .map_err(|error| error.of("PriceList"))?;
+                .map_err(|error| error.within("PriceList"))?;
             let terms = product.terms.on_demand.values();
             let all = terms.flat_map(|term| term.price_dimensions.values());
-            let fit = all.filter(|it| it.unit.eq_ignore_ascii_case(unit));
-            let mut dollars = fit.filter_map(|it| it.price_per_unit.get("USD"));
+            let matching = all.filter(|it| it.unit.eq_ignore_ascii_case(unit));
+            let mut dollars = matching.filter_map(|it| it.price_per_unit.get("USD"));
             if let Some(price) = dollars.find(|amount| amount.0 > 0.0) {
                 return Ok(Some(price.0));
             }
@@ -164,8 +167,8 @@ async fn on_demand(
     Err(ApiError::new(ErrorClass::Invalid, detail))
 }
 
-/// The mean of the zones' spot prices, as of now.
-async fn spot(ec2: &AwsClients, item: &MachineItem) -> Result<Option<f64>, ApiError> {
+/// Returns the mean of the zones' current spot prices.
+async fn spot_price(ec2: &AwsClients, item: &MachineItem) -> Result<Option<f64>, ApiError> {
     let parameters = Parameters::default()
         .with("InstanceType.1", &item.machine_type)
         .with("ProductDescription.1", "Linux/UNIX")

@@ -1,8 +1,8 @@
-//! Requests to EC2's Query API in each region: forms, answers with pages, tags and filters.
+//! Requests to EC2's Query API in each region: forms, paginated responses, tags and filters.
 //!
-//! Knows no kind of object.
+//! Does not know any kind of object.
 
-use super::dialect::{DIALECT, PARAMETERS};
+use super::dialect::{DIALECT, JSON_DIALECT};
 use super::limits::limit;
 use crate::cloud::{ApiChange, LabelMap};
 use quorate_adapter_contract::PreflightProblem;
@@ -18,10 +18,10 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// The version of the API; its description has the same.
+/// The API version, which is also the version of the service description.
 const VERSION: &str = "2016-11-15";
 
-/// More pages than any list of one region has.
+/// An upper bound on the pages of any list in one region.
 const PAGES_MAX: usize = 1_000;
 
 /// The parameters of an action, by name.
@@ -34,7 +34,7 @@ impl Parameters {
         self
     }
 
-    /// One more filter: any of these values.
+    /// Adds a filter that matches any of `values`.
     pub(super) fn filter(mut self, name: &str, values: &[&str]) -> Self {
         let number = |(known, _): &&(String, String)| known.ends_with(".Name");
         let number = self.0.iter().filter(number).count() + 1;
@@ -45,7 +45,7 @@ impl Parameters {
         self
     }
 
-    /// The tags of one type of new objects.
+    /// Adds the tags for new objects of one resource type.
     pub(super) fn tagged(mut self, kind: &str, name: &str, label_map: &LabelMap) -> Self {
         let types = |(known, _): &&(String, String)| known.ends_with(".ResourceType");
         let number = self.0.iter().filter(types).count() + 1;
@@ -54,7 +54,8 @@ impl Parameters {
         self.tags(&format!("{prefix}."), &with_name(name, label_map))
     }
 
-    /// Tags, for names like `Tag.1.Key` with this prefix. AWS adds tags with the prefix `aws:`, and refuses them in requests.
+    /// Adds tags as parameters like `Tag.1.Key`, after `prefix`. Skips keys that start with `aws:`, which AWS sets
+    /// itself and rejects in requests.
     pub(super) fn tags(mut self, prefix: &str, label_map: &LabelMap) -> Self {
         let labels = label_map.iter().filter(|(key, _)| !key.starts_with("aws:"));
         for (at, (key, value)) in labels.enumerate() {
@@ -65,7 +66,7 @@ impl Parameters {
         self
     }
 
-    /// As the body of a change.
+    /// Serializes the parameters for the body of a change.
     pub(super) fn to_json(&self) -> Value {
         json!(self.0)
     }
@@ -76,7 +77,7 @@ impl Parameters {
     }
 }
 
-/// Returns the labels together with the tag that has an object's name.
+/// Returns the labels together with the `Name` tag.
 pub(super) fn with_name(name: &str, label_map: &LabelMap) -> LabelMap {
     let mut all = label_map.clone();
     all.insert("Name".to_owned(), name.to_owned());
@@ -92,10 +93,10 @@ struct PublicParameter {
 /// The clients for all regions of one account.
 pub(super) struct AwsClients {
     key: AwsKeySource,
-    /// For all services and regions, in place of AWS's own.
+    /// Overrides AWS's endpoints for all services and regions.
     endpoint: Option<String>,
     timeouts: ApiTimeouts,
-    open: Mutex<BTreeMap<(&'static str, String), Arc<ApiClient>>>,
+    clients: Mutex<BTreeMap<(&'static str, String), Arc<ApiClient>>>,
 }
 
 impl AwsClients {
@@ -104,45 +105,45 @@ impl AwsClients {
             key,
             endpoint,
             timeouts,
-            open: Mutex::new(BTreeMap::new()),
+            clients: Mutex::new(BTreeMap::new()),
         }
     }
 
-    /// A new client for one service in one region.
+    /// Creates a client for one service in one region.
     pub(super) fn connect(
         &self,
         service: &'static str,
         region: &str,
         dialect: ApiDialect,
     ) -> Result<ApiClient, PreflightProblem> {
-        let own = || match service {
+        let default_endpoint = || match service {
             "freetier" => format!("https://{service}.{region}.api.aws"),
             _ => format!("https://{service}.{region}.{}", domain(region)),
         };
-        let endpoint = self.endpoint.clone().unwrap_or_else(own);
+        let endpoint = self.endpoint.clone().unwrap_or_else(default_endpoint);
         let signature = AwsSignature {
             key: self.key.clone(),
             region: region.to_owned(),
             service,
         };
         let client = ApiClient::authorized(&endpoint, Arc::new(signature), dialect, self.timeouts)?;
-        Ok(client.limited(limit))
+        Ok(client.with_rate_limit(limit))
     }
 
     fn client(&self, service: &'static str, region: &str) -> Result<Arc<ApiClient>, ApiError> {
-        let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
-        let place = (service, region.to_owned());
-        if let Some(client) = open.get(&place) {
+        let mut clients = self.clients.lock().unwrap_or_else(PoisonError::into_inner);
+        let key = (service, region.to_owned());
+        if let Some(client) = clients.get(&key) {
             return Ok(Arc::clone(client));
         }
         let dialect = match service {
             "ec2" | "sts" => DIALECT,
-            _ => PARAMETERS,
+            _ => JSON_DIALECT,
         };
         let client = self.connect(service, region, dialect);
         let client = client.map_err(|it| ApiError::new(ErrorClass::Invalid, it.what))?;
         let client = Arc::new(client);
-        open.insert(place, Arc::clone(&client));
+        clients.insert(key, Arc::clone(&client));
         Ok(client)
     }
 
@@ -151,14 +152,14 @@ impl AwsClients {
         region: &str,
         action: &str,
         parameters: &Parameters,
-        changes: bool,
+        mutates: bool,
     ) -> Result<Value, ApiError> {
         let client = self.client("ec2", region)?;
-        let whole = parameters.clone().with("Action", action);
-        let whole = whole.with("Version", VERSION);
+        let form = parameters.clone().with("Action", action);
+        let form = form.with("Version", VERSION);
         let request = HttpRequest {
-            body: ApiBody::Form(&whole.0),
-            changes,
+            body: ApiBody::Form(&form.0),
+            mutates,
             action: Some(action),
             ..HttpRequest::change(Method::POST, "/")
         };
@@ -205,7 +206,7 @@ impl AwsClients {
         }
     }
 
-    /// All pages of a list; `field` has its items.
+    /// Reads all pages of a list. `field` names the response field that holds the items.
     pub(super) async fn describe<T: DeserializeOwned>(
         &self,
         region: &str,
@@ -222,7 +223,7 @@ impl AwsClients {
             let response = self.read(region, action, &page).await?;
             // An empty list is null.
             let items: Option<Vec<T>> =
-                typed_field(&response, field).map_err(|error| error.of(action))?;
+                typed_field(&response, field).map_err(|error| error.within(action))?;
             all.extend(items.into_iter().flatten());
             next = response["nextToken"].as_str().map(str::to_owned);
             if next.is_none() {
@@ -233,20 +234,20 @@ impl AwsClients {
         Err(ApiError::new(ErrorClass::Invalid, detail))
     }
 
-    /// The number of the account. The request needs no permission.
+    /// Returns the account ID. The request needs no permission.
     pub(super) async fn account(&self, region: &str) -> Result<String, ApiError> {
         let action = "GetCallerIdentity";
         let form = Parameters::default().with("Action", action);
         let form = form.with("Version", "2011-06-15");
         let request = HttpRequest {
             body: ApiBody::Form(&form.0),
-            changes: false,
+            mutates: false,
             action: Some(action),
             ..HttpRequest::change(Method::POST, "/")
         };
         let response = self.client("sts", region)?.send(request).await?.body;
         let identity = &response["GetCallerIdentityResult"];
-        Ok(typed_field(identity, "Account").map_err(|error| error.of(action))?)
+        Ok(typed_field(identity, "Account").map_err(|error| error.within(action))?)
     }
 
     /// Sends a read-only action to a service that uses the JSON protocol.
@@ -264,14 +265,14 @@ impl AwsClients {
         let request = HttpRequest {
             headers: &[("content-type", content_type), ("x-amz-target", target)],
             body: ApiBody::Json(body),
-            changes: false,
+            mutates: false,
             action: target.rsplit('.').next(),
             ..HttpRequest::change(Method::POST, "/")
         };
         Ok(self.client(service, region)?.send(request).await?.body)
     }
 
-    /// A public parameter of Systems Manager; `None` if there is none of this name.
+    /// Reads a public parameter of Systems Manager. Returns `None` if it does not exist.
     pub(super) async fn parameter(
         &self,
         region: &str,
@@ -297,7 +298,7 @@ fn domain(region: &str) -> &'static str {
     }
 }
 
-/// A change by one action.
+/// Returns a change that consists of a single action.
 pub(super) fn change(action: &str, region: &str, parameters: &Parameters) -> ApiChange {
     let parameters = parameters.to_json();
     ApiChange {

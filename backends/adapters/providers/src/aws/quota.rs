@@ -28,23 +28,26 @@ pub(super) async fn check(
     for machine in machines {
         match quota_code(machine.machine_type, machine.spot).zip(machine.vcpus) {
             Some((code, vcpus)) => {
-                let needs = regions.entry(machine.region).or_default();
-                *needs.entry(code).or_default() += vcpus;
+                let vcpus_by_quota = regions.entry(machine.region).or_default();
+                *vcpus_by_quota.entry(code).or_default() += vcpus;
             }
-            None => report.unchecked(
+            None => report.note_unchecked(
                 &format!("the vCPU quota for {}", machine.machine_type),
                 "Quorate does not know how this type is counted",
             ),
         }
     }
     let api = cloud.vendor();
-    for (region, needs) in regions {
+    for (region, vcpus_by_quota) in regions {
         let instances = api.list_in(region, &AwsApi::MACHINES, &[]).await?;
-        for (code, needed) in needs {
+        for (code, needed) in vcpus_by_quota {
             let quota = match read_quota(api, region, code).await {
                 Ok(quota) => quota,
                 Err(error) => {
-                    report.unchecked(&format!("the vCPU quota {code} in {region}"), &error.detail);
+                    report.note_unchecked(
+                        &format!("the vCPU quota {code} in {region}"),
+                        &error.detail,
+                    );
                     continue;
                 }
             };

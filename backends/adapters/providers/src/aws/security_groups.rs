@@ -1,10 +1,10 @@
-//! Security groups: created, changed, and put around instances. `permissions.rs` has their rules.
+//! Creates and changes security groups, and attaches them to instances. `permissions.rs` handles their rules.
 //!
-//! A group is complete when it has its fingerprint, which comes last.
+//! A group is complete when it has its fingerprint, which is written last.
 
-use super::dialect::not_known_yet;
-use super::listing::shown;
-use super::network::is_begun;
+use super::dialect::not_found_as_busy;
+use super::listing::normalize;
+use super::network::is_incomplete;
 use super::permissions::{Permissions, from_same_group, permissions_of, rule_changes};
 use super::query::{Parameters, change, with_name};
 use super::{AwsAdapter, AwsApi};
@@ -19,18 +19,18 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-/// The name of the group for a firewall. No name may begin with `sg-`.
+/// Returns the group name for a firewall. The prefix is needed because a name must not start with `sg-`.
 fn group_name(name: &str) -> String {
     format!("quorate {name}")
 }
 
-/// An instance with its groups.
+/// An instance with its security groups.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Member {
     id: String,
     region: String,
-    /// One that ends has none.
+    /// `None` for an instance that is terminating.
     vpc_id: Option<String>,
     #[serde(deserialize_with = "or_empty")]
     group_set: Vec<Membership>,
@@ -44,28 +44,28 @@ struct Membership {
 }
 
 impl Member {
-    /// Whether it is in the group for this firewall.
+    /// Returns whether the instance is in the security group of this firewall.
     pub(super) fn is_behind(&self, firewall: &ResourceId) -> bool {
         let name = group_name(&labels::object_name(firewall));
         self.group_set.iter().any(|group| group.group_name == name)
     }
 }
 
-/// A text of a body that this adapter wrote.
+/// Returns a string field of a body that this adapter wrote.
 fn text<'a>(body: &'a Value, name: &str) -> &'a str {
     body[name].as_str().expect("the adapter wrote it")
 }
 
-/// The body of a new firewall, for `create_group`. All groups of a region are in one VPC, which is the cluster's own
-/// unless the body names another.
+/// Returns the body of a new firewall, for `create_group`. All groups of a region are in one VPC, which is the
+/// cluster's own unless the body names another.
 pub(super) async fn body(
     cloud: &AwsAdapter,
-    wanted: DesiredObject<'_>,
+    desired: DesiredObject<'_>,
     region: &str,
     rules: &BTreeSet<FirewallRule>,
 ) -> Result<Value, ApiError> {
-    let whole = labels::firewall_id(cloud.owner(), region);
-    let found = cloud.search(&AwsApi::FIREWALLS, ObjectFilter::Id(&whole));
+    let region_firewall = labels::firewall_id(cloud.owner(), region);
+    let found = cloud.search(&AwsApi::FIREWALLS, ObjectFilter::Id(&region_firewall));
     let vpc: Option<String> = match found.await?.pop() {
         Some(group) => Some(group.field("vpcId")?),
         None => cloud
@@ -75,24 +75,24 @@ pub(super) async fn body(
             .map(|it| it.network),
     };
     Ok(json!({
-        "name": wanted.name,
+        "name": desired.name,
         "region": region,
         "vpc": vpc,
-        "labels": wanted.labels,
-        "permissions": permissions(cloud, wanted, rules),
+        "labels": desired.labels,
+        "permissions": permissions(cloud, desired, rules),
     }))
 }
 
-/// Returns what a group admits. In existing subnets, the region's group also admits SSH from the cluster's own machines.
+/// Returns a group's permissions. In existing subnets, the region's group also allows SSH from the cluster's machines.
 fn permissions(
     cloud: &AwsAdapter,
-    wanted: DesiredObject<'_>,
+    desired: DesiredObject<'_>,
     rules: &BTreeSet<FirewallRule>,
 ) -> Permissions {
     let mut all = permissions_of(rules);
-    if let ResourceSpec::Firewall { region, ssh, .. } = &wanted.resource.spec
+    if let ResourceSpec::Firewall { region, ssh, .. } = &desired.resource.spec
         && cloud.provider().uses_existing_subnets(region)
-        && labels::role_of_firewall(&wanted.resource.id).is_none()
+        && labels::role_of_firewall(&desired.resource.id).is_none()
     {
         all.insert(from_same_group(ssh.port));
     }
@@ -100,7 +100,7 @@ fn permissions(
 }
 
 /// Returns the parameters that create a group.
-pub(super) fn creation(name: &str, vpc: &str, labels: &LabelMap) -> Parameters {
+pub(super) fn create_parameters(name: &str, vpc: &str, labels: &LabelMap) -> Parameters {
     Parameters::default()
         .with("GroupName", group_name(name))
         .with("GroupDescription", "made by quorate")
@@ -112,11 +112,11 @@ pub(super) fn creation(name: &str, vpc: &str, labels: &LabelMap) -> Parameters {
 pub(super) fn changes(
     cloud: &AwsAdapter,
     group: &CloudObject,
-    wanted: DesiredObject<'_>,
+    desired: DesiredObject<'_>,
     rules: &BTreeSet<FirewallRule>,
 ) -> Result<Vec<ApiChange>, FieldError> {
-    let labels = wanted.labels;
-    let mut changes = rule_changes(&group.body, &permissions(cloud, wanted, rules))?;
+    let labels = desired.labels;
+    let mut changes = rule_changes(&group.body, &permissions(cloud, desired, rules))?;
     if group.all_labels != *labels {
         let tags = Parameters::default().with("ResourceId.1", &group.id);
         let tags = tags.tags("", &with_name(&group.name, labels));
@@ -127,55 +127,69 @@ pub(super) fn changes(
 
 impl AwsApi {
     pub(super) async fn create_group(&self, body: &Value) -> Result<Value, ApiError> {
-        let (of, region, name) = (&Self::FIREWALLS, text(body, "region"), text(body, "name"));
+        let (collection, region, name) =
+            (&Self::FIREWALLS, text(body, "region"), text(body, "name"));
         let read = |field: &str| body[field].clone();
         let labels: LabelMap = serde_json::from_value(read("labels")).expect("`body` wrote them");
-        let wanted: Permissions =
+        let desired: Permissions =
             serde_json::from_value(read("permissions")).expect("`body` wrote them");
         let vpc = match body["vpc"].as_str() {
             Some(vpc) => vpc.to_owned(),
             None => self.vpc_for(region, &labels).await?,
         };
-        let here = [
+        let filters = [
             ("vpc-id".to_owned(), vpc.clone()),
             ("group-name".to_owned(), group_name(name)),
         ];
-        let found = self.list_in(region, of, &here).await?;
+        let found = self.list_in(region, collection, &filters).await?;
         let group = match found.into_iter().next() {
-            Some(group) if is_begun(&group, &labels) => group,
+            Some(group) if is_incomplete(&group, &labels) => group,
             Some(_) => {
-                let detail = format!("the name {name} is taken by an existing {}", of.one);
+                let detail = format!(
+                    "the name {name} is taken by an existing {}",
+                    collection.singular
+                );
                 return Err(ApiError::new(ErrorClass::Exists, detail));
             }
             None => {
-                let mut first = labels.clone();
-                first.remove(labels::FINGERPRINT);
-                let new = creation(name, &vpc, &first);
-                let made = self.clients.change(region, "CreateSecurityGroup", &new);
-                let made = made.await.map_err(not_known_yet)?;
+                let mut initial_labels = labels.clone();
+                initial_labels.remove(labels::FINGERPRINT);
+                let new = create_parameters(name, &vpc, &initial_labels);
+                let response = self.clients.change(region, "CreateSecurityGroup", &new);
+                let response = response.await.map_err(not_found_as_busy)?;
                 let egress = json!([{"ipProtocol": "-1", "ipRanges": [{"cidrIp": "0.0.0.0/0"}]}]);
-                let id: &str = typed_field(&made, "groupId").map_err(FieldError::after_change)?;
-                shown(
-                    of,
+                let id: &str =
+                    typed_field(&response, "groupId").map_err(FieldError::after_change)?;
+                normalize(
+                    collection,
                     region,
                     json!({"groupId": id, "ipPermissions": null, "ipPermissionsEgress": egress}),
                 )?
             }
         };
-        for change in rule_changes(&group, &wanted)? {
-            self.carry_out(&change).await.map_err(not_known_yet)?;
+        for change in rule_changes(&group, &desired)? {
+            self.execute_change(&change)
+                .await
+                .map_err(not_found_as_busy)?;
         }
         let id = text(&group, "id");
         let tagged = self.tag(region, id, name, &labels).await;
-        tagged.map_err(not_known_yet)?;
-        let whole = self
-            .list_in(region, of, &[("group-id".to_owned(), id.to_owned())])
+        tagged.map_err(not_found_as_busy)?;
+        let listed = self
+            .list_in(
+                region,
+                collection,
+                &[("group-id".to_owned(), id.to_owned())],
+            )
             .await?;
-        let whole = whole.into_iter().next().ok_or_else(|| {
-            let detail = format!("AWS does not list the new {} {name} yet", of.one);
+        let listed = listed.into_iter().next().ok_or_else(|| {
+            let detail = format!(
+                "AWS does not list the new {} {name} yet",
+                collection.singular
+            );
             ApiError::new(ErrorClass::Busy, detail)
         })?;
-        Ok(json!({ (of.one): whole }))
+        Ok(json!({ (collection.singular): listed }))
     }
 
     /// The id of the cluster's own VPC in a region.
@@ -199,33 +213,34 @@ impl AwsApi {
         Err(ApiError::new(ErrorClass::Exists, detail))
     }
 
-    /// Puts an instance into the group of a firewall, or takes it from there; its labels say so, too.
-    pub(super) async fn move_instance(&self, wanted: &Value) -> Result<Value, ApiError> {
-        let instance: Member = typed_field(wanted, "instance")?;
+    /// Adds an instance to a firewall's security group or removes it, and updates the instance's role label to match.
+    pub(super) async fn move_instance(&self, body: &Value) -> Result<Value, ApiError> {
+        let instance: Member = typed_field(body, "instance")?;
         let (region, name, label) = (
             &instance.region,
-            text(wanted, "firewall"),
-            text(wanted, "label"),
+            text(body, "firewall"),
+            text(body, "label"),
         );
         let vpc = instance
             .vpc_id
             .clone()
-            .ok_or_else(|| FieldError::missing("vpcId").of(&instance.id))?;
-        let member = wanted["member"] == true;
-        let here = [
+            .ok_or_else(|| FieldError::missing("vpcId").within(&instance.id))?;
+        let is_member = body["member"] == true;
+        let filters = [
             ("vpc-id".to_owned(), vpc),
             ("group-name".to_owned(), group_name(name)),
         ];
-        let found = self.list_in(region, &Self::FIREWALLS, &here).await?;
+        let found = self.list_in(region, &Self::FIREWALLS, &filters).await?;
         let Some(group) = found.first() else {
             let detail = format!("AWS does not list the firewall {name} yet");
             return Err(ApiError::new(ErrorClass::Busy, detail));
         };
-        self.regroup(&instance, text(group, "id"), member).await?;
+        self.set_membership(&instance, text(group, "id"), is_member)
+            .await?;
         let tag = Parameters::default()
             .with("ResourceId.1", &instance.id)
             .with("Tag.1.Key", label);
-        if member {
+        if is_member {
             let tag = tag.with("Tag.1.Value", "yes");
             self.clients.change(region, "CreateTags", &tag).await
         } else {
@@ -233,26 +248,31 @@ impl AwsApi {
         }
     }
 
-    /// Takes the cluster's instances out of a group. If somebody else's instance is in it, the group stays in use.
-    pub(super) async fn empty_group(&self, wanted: &Value) -> Result<Value, ApiError> {
-        let (region, group) = (text(wanted, "region"), text(wanted, "group"));
-        let inside = [
+    /// Removes the cluster's instances from a group. If the group has other instances, it stays in use.
+    pub(super) async fn empty_group(&self, body: &Value) -> Result<Value, ApiError> {
+        let (region, group) = (text(body, "region"), text(body, "group"));
+        let filters = [
             ("instance.group-id".to_owned(), group.to_owned()),
-            (format!("tag:{UID}"), text(wanted, "uid").to_owned()),
+            (format!("tag:{UID}"), text(body, "uid").to_owned()),
         ];
-        for instance in self.list_in(region, &Self::MACHINES, &inside).await? {
-            unless_missing(self.regroup(&typed(&instance)?, group, false).await)?;
+        for instance in self.list_in(region, &Self::MACHINES, &filters).await? {
+            unless_missing(self.set_membership(&typed(&instance)?, group, false).await)?;
         }
         Ok(Value::Null)
     }
 
-    async fn regroup(&self, instance: &Member, group: &str, member: bool) -> Result<(), ApiError> {
+    async fn set_membership(
+        &self,
+        instance: &Member,
+        group: &str,
+        is_member: bool,
+    ) -> Result<(), ApiError> {
         let mut ids: BTreeSet<&str> = instance
             .group_set
             .iter()
             .map(|it| it.group_id.as_str())
             .collect();
-        let changed = if member {
+        let changed = if is_member {
             ids.insert(group)
         } else {
             ids.remove(group)

@@ -1,7 +1,7 @@
-//! The subnets of the cluster's own VPC: one in each zone, and another one where that is full.
+//! The subnets of the cluster's own VPC: one in each zone, and another in any zone whose subnet is full.
 
 use super::AwsApi;
-use super::dialect::not_known_yet;
+use super::dialect::not_found_as_busy;
 use super::network::{NetworkOrder, Vpc};
 use super::obstacle::Obstacle;
 use super::own_vpc::OwnVpc;
@@ -16,19 +16,19 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::collections::BTreeSet;
 
-/// A range has eight parts for subnets: no region has more zones, and a zone whose subnet is full gets
-/// another one.
-const PART_BITS: u8 = 3;
+/// A network's range is divided into eight subnet ranges. No region has more zones than that, and a zone whose subnet
+/// is full gets another range.
+const SUBNET_BITS: u8 = 3;
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Subnet {
     pub(super) subnet_id: String,
     pub(super) availability_zone: String,
-    /// One that has only IPv6 lacks it.
+    /// `None` for an IPv6-only subnet.
     pub(super) cidr_block: Option<Ipv4Net>,
     #[serde(rename = "availableIpAddressCount", deserialize_with = "from_text")]
-    free: u32,
+    free_addresses: u32,
     block_public_access_states: Option<BlockStates>,
 }
 
@@ -47,7 +47,7 @@ impl Subnet {
     }
 }
 
-/// Checks the mode of VPC Block Public Access for a `subject`. This setting refuses no request, and only drops packets.
+/// Checks the mode of VPC Block Public Access for `subject`. This setting rejects no request; it only drops packets.
 pub(super) fn check_block_mode(subject: &str, mode: Option<&str>) -> Result<(), Obstacle> {
     match mode {
         None | Some("off") => Ok(()),
@@ -61,8 +61,8 @@ pub(super) fn check_block_mode(subject: &str, mode: Option<&str>) -> Result<(), 
     }
 }
 
-/// Returns a machine's zone. `offered` are the zones that have its type, as far as they are known, and `zones` are those
-/// with a subnet. A zone that only the plan has chosen gives way if it lacks the type.
+/// Returns a machine's zone. `offered` are the zones that offer its type, if known, and `zones` are the zones with a
+/// subnet. A zone that only the plan has chosen is replaced if it does not offer the type.
 pub(super) fn zone_for(
     order: &MachineOrder<'_>,
     offered: &BTreeSet<String>,
@@ -72,7 +72,7 @@ pub(super) fn zone_for(
         return order.zone.to_owned();
     }
     zones.retain(|zone| offered.is_empty() || offered.contains(zone));
-    order.open_zone(ProviderKind::Aws, &zones)
+    order.effective_zone(ProviderKind::Aws, &zones)
 }
 
 #[derive(Deserialize)]
@@ -86,18 +86,18 @@ impl AwsApi {
         &self,
         vpc: &OwnVpc,
     ) -> Result<Vec<T>, ApiError> {
-        let here = Parameters::default().filter("vpc-id", &[vpc.id()]);
+        let in_vpc = Parameters::default().filter("vpc-id", &[vpc.id()]);
         self.clients
-            .describe(vpc.region(), "DescribeSubnets", "subnetSet", &here)
+            .describe(vpc.region(), "DescribeSubnets", "subnetSet", &in_vpc)
             .await
     }
 
     pub(super) async fn delete_subnets(&self, vpc: &OwnVpc) -> Result<(), ApiError> {
         for subnet in self.subnets::<Subnet>(vpc).await? {
-            let one = Parameters::default().with("SubnetId", subnet.subnet_id);
+            let parameters = Parameters::default().with("SubnetId", subnet.subnet_id);
             unless_missing(
                 self.clients
-                    .change(vpc.region(), "DeleteSubnet", &one)
+                    .change(vpc.region(), "DeleteSubnet", &parameters)
                     .await,
             )?;
         }
@@ -122,7 +122,7 @@ impl AwsApi {
                 &usable,
             )
             .await?;
-        let (subnets, labels) = (self.subnets::<Subnet>(vpc).await?, order.first_labels());
+        let (subnets, labels) = (self.subnets::<Subnet>(vpc).await?, order.initial_labels());
         let mut taken = ranges(&subnets);
         let mut missing = Vec::new();
         for zone in &zones {
@@ -133,27 +133,27 @@ impl AwsApi {
             {
                 continue;
             }
-            let Some(part) = free_part(order.cidr, &taken) else {
+            let Some(range) = free_range(order.cidr, &taken) else {
                 break;
             };
-            taken.push(part);
-            missing.push(self.create_subnet(vpc, zone, part, &order.name, &labels));
+            taken.push(range);
+            missing.push(self.create_subnet(vpc, zone, range, &order.name, &labels));
         }
-        let made: Result<Vec<_>, _> = join_all(missing).await.into_iter().collect();
-        made.map(drop)
+        let created: Result<Vec<_>, _> = join_all(missing).await.into_iter().collect();
+        created.map(drop)
     }
 
     async fn create_subnet(
         &self,
         vpc: &OwnVpc,
         zone: &str,
-        part: Ipv4Net,
+        range: Ipv4Net,
         name: &str,
         labels: &LabelMap,
     ) -> Result<Subnet, ApiError> {
         let parameters = Parameters::default()
             .with("VpcId", vpc.id())
-            .with("CidrBlock", part)
+            .with("CidrBlock", range)
             .with("AvailabilityZone", zone)
             .tagged("subnet", name, labels);
         let response = self
@@ -163,35 +163,35 @@ impl AwsApi {
         typed_field(&response, "subnet").map_err(FieldError::after_change)
     }
 
-    /// The subnet for a machine: in its zone, with the most free addresses. `offered` are the zones that
-    /// have its type, as far as they are known.
+    /// Returns the subnet with the most free addresses in a machine's zone, and creates one if none has any. `offered`
+    /// are the zones that offer the machine's type, if known.
     pub(super) async fn own_subnet_for(
         &self,
         order: &MachineOrder<'_>,
         offered: &BTreeSet<String>,
     ) -> Result<Subnet, ApiError> {
         let network = &order.network;
-        let vpc = OwnVpc::of(&self.owner, &network.body)?;
-        self.complete_begun(network).await?;
+        let vpc = OwnVpc::verify(&self.owner, &network.body)?;
+        self.complete_if_interrupted(network).await?;
         let subnets: Vec<Subnet> = self.subnets(&vpc).await?;
         let taken = ranges(&subnets);
         let zones = subnets.iter().map(|it| it.availability_zone.clone());
         let zone = zone_for(order, offered, zones.collect());
-        let here = subnets
+        let candidates = subnets
             .into_iter()
-            .filter(|it| it.availability_zone == zone && it.free > 0);
-        if let Some(best) = here.max_by_key(|subnet| subnet.free) {
+            .filter(|it| it.availability_zone == zone && it.free_addresses > 0);
+        if let Some(best) = candidates.max_by_key(|subnet| subnet.free_addresses) {
             return Ok(best);
         }
-        let Some(part) = free_part(network.read::<Vpc>()?.cidr_block, &taken) else {
+        let Some(range) = free_range(network.read::<Vpc>()?.cidr_block, &taken) else {
             let detail = format!(
                 "the network {} has no addresses left for {zone}",
                 network.name
             );
             return Err(ApiError::new(ErrorClass::Quota, detail));
         };
-        let made = self.create_subnet(&vpc, &zone, part, &network.name, &order.extra_labels);
-        made.await.map_err(not_known_yet)
+        let created = self.create_subnet(&vpc, &zone, range, &network.name, &order.extra_labels);
+        created.await.map_err(not_found_as_busy)
     }
 }
 
@@ -202,16 +202,16 @@ fn ranges(subnets: &[Subnet]) -> Vec<Ipv4Net> {
         .collect()
 }
 
-/// A part of a network's range that is not taken.
-fn free_part(whole: Ipv4Net, taken: &[Ipv4Net]) -> Option<Ipv4Net> {
-    let meets = |part: &Ipv4Net| {
+/// Returns a subnet range of the network that overlaps none of `taken`.
+fn free_range(network: Ipv4Net, taken: &[Ipv4Net]) -> Option<Ipv4Net> {
+    let overlaps = |range: &Ipv4Net| {
         let mut taken = taken.iter();
-        taken.any(|other| other.contains(part) || part.contains(other))
+        taken.any(|other| other.contains(range) || range.contains(other))
     };
-    whole
-        .subnets(whole.prefix_len() + PART_BITS)
+    network
+        .subnets(network.prefix_len() + SUBNET_BITS)
         .ok()?
-        .find(|part| !meets(part))
+        .find(|range| !overlaps(range))
 }
 
 #[cfg(test)]
@@ -219,11 +219,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn free_part_divides_a_range_among_zones() {
+    fn free_range_divides_a_network_among_zones() {
         let whole: Ipv4Net = "10.0.0.0/24".parse().unwrap();
         let mut subnets = Vec::new();
-        while let Some(part) = free_part(whole, &subnets) {
-            subnets.push(part);
+        while let Some(range) = free_range(whole, &subnets) {
+            subnets.push(range);
         }
         assert_eq!(
             (subnets.len(), subnets[7].to_string()),

@@ -1,9 +1,9 @@
 //! Changes the tags of an object, and of the parts that were created for it.
 
-use super::listing::{Located, labels_of};
+use super::listing::{CommonFields, labels_of};
 use super::own_vpc::OwnVpc;
 use super::query::Parameters;
-use super::{AwsApi, GROUPS};
+use super::{AwsApi, PLACEMENT_GROUPS};
 use crate::cloud::{ApiCollection, CloudObject, TagChange, VendorApi};
 use quorate_adapter_contract::labels::UID;
 use quorate_model::call::{ApiError, ErrorClass};
@@ -12,17 +12,17 @@ use serde_json::Value;
 impl AwsApi {
     pub(super) async fn retag_with_parts(
         &self,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         object: &CloudObject,
         change: &TagChange,
     ) -> Result<(), ApiError> {
-        let Located { mut id, region, .. } = object.read()?;
+        let CommonFields { mut id, region, .. } = object.read()?;
         let mut parts = Vec::new();
-        match *of {
+        match *collection {
             Self::MACHINES => parts = parts_of_instance(object)?,
             Self::NETWORKS => parts = self.parts_of_vpc(object).await?,
             // All other requests refer to a placement group by its name.
-            GROUPS => id = object.field("groupId")?,
+            PLACEMENT_GROUPS => id = object.field("groupId")?,
             _ => {}
         }
         self.retag(&region, &parts, change).await?;
@@ -59,7 +59,7 @@ impl AwsApi {
 
     /// Returns the IDs of the main route table and of the subnets that Quorate has created.
     async fn parts_of_vpc(&self, object: &CloudObject) -> Result<Vec<String>, ApiError> {
-        let vpc = OwnVpc::of(&self.owner, &object.body)?;
+        let vpc = OwnVpc::verify(&self.owner, &object.body)?;
         let mut subnets: Vec<Value> = self.subnets(&vpc).await?;
         subnets.retain(|it| labels_of(it).get(UID) == object.all_labels.get(UID));
         let ids = subnets.iter().filter_map(|it| it["subnetId"].as_str());
@@ -70,7 +70,7 @@ impl AwsApi {
 }
 
 /// Returns the IDs of the volumes and interfaces that are deleted with an instance, and of its Spot request. Volumes
-/// that a CSI driver has attached outlive the instance, so they are not among them.
+/// that a CSI driver has attached outlive the instance, so they are excluded.
 fn parts_of_instance(instance: &CloudObject) -> Result<Vec<String>, ApiError> {
     let body = &instance.body;
     if body["instanceState"]["name"] == "pending" && body["blockDeviceMapping"].is_null() {

@@ -1,4 +1,4 @@
-//! What the adapter makes of answers that the fake cloud does not give.
+//! Tests how the adapter handles responses that the fake cloud never sends.
 
 use super::*;
 use quorate_adapter_contract::Secret;
@@ -16,25 +16,25 @@ fn adapter(fake: &FakeHttpServer, regions: &[&str]) -> AwsAdapter {
     AwsAdapter::new(instance, Some(fake.url())).unwrap()
 }
 
-fn answer(status: u16, inner: &str) -> FakeReaction {
-    FakeReaction::Answer(status, Vec::new(), format!("<R>{inner}</R>"))
+fn xml_response(status: u16, inner: &str) -> FakeReaction {
+    FakeReaction::Respond(status, Vec::new(), format!("<R>{inner}</R>"))
 }
 
 fn refusal(code: &str) -> FakeReaction {
-    answer(
+    xml_response(
         400,
         &format!("<Errors><Error><Code>{code}</Code></Error></Errors>"),
     )
 }
 
-/// Lists show a gateway as attached for some time. It must not stay without its VPC.
+/// Lists show a detached gateway as attached for some time. The gateway must not outlive its VPC.
 #[tokio::test]
 async fn a_gateway_is_deleted_if_it_is_detached_already() {
     let fake = FakeHttpServer::start(|request: &ReceivedRequest| {
         if request.text.contains("Action=DetachInternetGateway") {
             refusal("Gateway.NotAttached")
         } else {
-            answer(200, "<return>true</return><vpcSet/>")
+            xml_response(200, "<return>true</return><vpcSet/>")
         }
     })
     .await;
@@ -50,7 +50,7 @@ async fn a_gateway_is_deleted_if_it_is_detached_already() {
 #[tokio::test]
 async fn a_vpc_of_somebody_else_is_neither_deleted_nor_detached() {
     let listed = "<vpcSet><item><vpcId>vpc-1</vpcId></item></vpcSet><subnetSet/>";
-    let fake = FakeHttpServer::start(move |_: &ReceivedRequest| answer(200, listed)).await;
+    let fake = FakeHttpServer::start(move |_: &ReceivedRequest| xml_response(200, listed)).await;
     let cloud = adapter(&fake, &[]);
     let body = json!({"region": "eu-west-1", "id": "vpc-1", "name": "company"});
     let vpc = CloudObject::parse::<AwsApi>(body).unwrap();
@@ -68,26 +68,26 @@ async fn a_vpc_of_somebody_else_is_neither_deleted_nor_detached() {
     );
 }
 
-/// Organisations forbid regions, and every region has outages.
+/// Organizations deny access to some regions, and any region can have an outage.
 #[tokio::test]
 async fn a_region_without_machines_may_fail() {
     let fake = FakeHttpServer::start(|request: &ReceivedRequest| {
         if request.text.contains("Action=DescribeRegions") {
             let region = |name: &str| format!("<item><regionName>{name}</regionName></item>");
             let all = ["eu-central-1", "eu-west-1", "eu-west-2", "us-east-1"].map(region);
-            return answer(200, &format!("<regionInfo>{}</regionInfo>", all.concat()));
+            return xml_response(200, &format!("<regionInfo>{}</regionInfo>", all.concat()));
         }
-        let proof = &request.headers["authorization"];
-        if proof.contains("/eu-west-1/") {
+        let authorization = &request.headers["authorization"];
+        if authorization.contains("/eu-west-1/") {
             refusal("UnauthorizedOperation")
-        } else if proof.contains("/eu-west-2/") {
+        } else if authorization.contains("/eu-west-2/") {
             let message = "<Message>with an explicit deny in a service control policy</Message>";
             let error = format!("<Code>UnauthorizedOperation</Code>{message}");
-            answer(403, &format!("<Errors><Error>{error}</Error></Errors>"))
-        } else if proof.contains("/us-east-1/") {
+            xml_response(403, &format!("<Errors><Error>{error}</Error></Errors>"))
+        } else if authorization.contains("/us-east-1/") {
             refusal("Unavailable")
         } else {
-            answer(200, "<reservationSet></reservationSet>")
+            xml_response(200, "<reservationSet></reservationSet>")
         }
     })
     .await;
@@ -119,10 +119,10 @@ async fn a_region_without_machines_may_fail() {
 }
 
 #[tokio::test]
-async fn a_silent_region_without_machines_is_not_waited_for() {
+async fn an_unreachable_region_without_machines_is_not_waited_for() {
     let fake = FakeHttpServer::start(|request: &ReceivedRequest| {
         if request.text.contains("Action=DescribeRegions") {
-            return answer(
+            return xml_response(
                 200,
                 "<regionInfo><item><regionName>me-south-1</regionName></item></regionInfo>",
             );
@@ -132,7 +132,7 @@ async fn a_silent_region_without_machines_is_not_waited_for() {
     .await;
     let cloud = adapter(&fake, &["eu-central-1"]);
     let list = cloud.vendor().list_everywhere(&AwsApi::MACHINES, &[]);
-    // The time of an observation.
+    // This is the timeout of an observation.
     let found = tokio::time::timeout(std::time::Duration::from_secs(15), list).await;
     assert_eq!(found, Ok(Ok(Vec::new())));
 }

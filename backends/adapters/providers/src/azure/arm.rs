@@ -1,5 +1,4 @@
-//! Requests to Azure Resource Manager: every path has its own version of the API, and every object the
-//! path as its id.
+//! Requests to Azure Resource Manager. The API version depends on the path, and an object's path is its ID.
 
 use quorate_model::call::ApiError;
 use quorate_vendor_http::http::{
@@ -11,7 +10,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::time::Duration;
 
-/// The versions for paths with these words, in lower case. The first one that fits counts.
+/// API versions by a lowercase fragment of the path. The first match is used.
 const VERSIONS: [(&str, &str); 8] = [
     ("/microsoft.authorization/", "2022-04-01"),
     ("/microsoft.policyinsights/", "2024-10-01"),
@@ -24,32 +23,32 @@ const VERSIONS: [(&str, &str); 8] = [
     ("/locations", "2022-12-01"),
 ];
 
-/// The version for resource groups.
+/// The API version for resource groups.
 const GROUPS_VERSION: &str = "2025-04-01";
 
 pub(super) fn version(path: &str) -> &'static str {
     let path = path.to_ascii_lowercase();
     let mut all = VERSIONS.iter();
-    let found = all.find(|(words, _)| path.contains(words));
+    let found = all.find(|(fragment, _)| path.contains(fragment));
     found.map_or(GROUPS_VERSION, |(_, version)| *version)
 }
 
-/// The bucket of a subscription that counts requests with this method. Source: "Understand how Azure Resource Manager
-/// throttles requests".
+/// Returns the subscription's token bucket for requests with this method. Source: "Understand how Azure Resource
+/// Manager throttles requests".
 pub(super) fn limit(method: &Method) -> ApiRequestLimit<'static> {
-    let (counted, at_once, interval_ms) = match *method {
+    let (bucket, at_once, interval_ms) = match *method {
         Method::GET => ("reads", 250, 40),
         Method::DELETE => ("deletions", 200, 100),
         _ => ("writes", 200, 100),
     };
     ApiRequestLimit {
-        counted,
-        ..ApiRequestLimit::of_all(at_once, Duration::from_millis(interval_ms))
+        bucket,
+        ..ApiRequestLimit::global(at_once, Duration::from_millis(interval_ms))
     }
 }
 
-/// Ids are the same in all letters, and lists write them in others than single answers.
-fn with_plain_id(mut object: Value) -> Value {
+/// IDs are case-insensitive, and lists use different capitalization than responses for a single object.
+fn with_lowercase_id(mut object: Value) -> Value {
     let id = object["id"].as_str().map(str::to_ascii_lowercase);
     if let Some(id) = id {
         object["id"] = Value::String(id);
@@ -57,7 +56,7 @@ fn with_plain_id(mut object: Value) -> Value {
     object
 }
 
-/// All objects below a path.
+/// Lists all objects below a path.
 pub(super) async fn list<T: DeserializeOwned>(
     api: &ApiClient,
     path: &str,
@@ -68,30 +67,30 @@ pub(super) async fn list<T: DeserializeOwned>(
     let found: Vec<Value> = api.list(path, &query, "value").await?;
     found
         .into_iter()
-        .map(|object| as_type(api, path, object))
+        .map(|object| decode(api, path, object))
         .collect()
 }
 
-fn as_type<T: DeserializeOwned>(api: &ApiClient, path: &str, object: Value) -> Result<T, ApiError> {
-    typed(&with_plain_id(object)).map_err(|error| api.unreadable(path, error))
+fn decode<T: DeserializeOwned>(api: &ApiClient, path: &str, object: Value) -> Result<T, ApiError> {
+    typed(&with_lowercase_id(object)).map_err(|error| api.unreadable(path, error))
 }
 
-/// An object whose facts are in its `properties`.
+/// An object whose data is in its `properties` field.
 #[derive(Deserialize)]
 pub(super) struct ArmObject<P> {
     pub(super) properties: P,
 }
 
-/// An object of any type, as the list of a resource group shows it.
+/// An object of any type, as listed in a resource group.
 #[derive(Deserialize)]
-pub(super) struct Listed {
+pub(super) struct ListedResource {
     pub(super) id: String,
     pub(super) name: String,
     #[serde(rename = "type")]
     pub(super) kind: String,
 }
 
-/// What a path answers; `None` if there is nothing.
+/// Reads the object at a path. Returns `None` if it does not exist.
 pub(super) async fn read<T: DeserializeOwned>(
     api: &ApiClient,
     path: &str,
@@ -100,10 +99,10 @@ pub(super) async fn read<T: DeserializeOwned>(
     let mut query = query.to_vec();
     query.push(("api-version", version(path)));
     let found = unless_missing(api.get(path, &query).await)?;
-    found.map(|object| as_type(api, path, object)).transpose()
+    found.map(|object| decode(api, path, object)).transpose()
 }
 
-/// Changes the object with this path. `headers` are conditions.
+/// Changes the object at this path. `headers` are the request's preconditions.
 pub(super) async fn change(
     api: &ApiClient,
     method: Method,
@@ -121,10 +120,10 @@ pub(super) async fn change(
         },
         ..HttpRequest::change(method, path)
     };
-    Ok(with_plain_id(api.send(request).await?.body))
+    Ok(with_lowercase_id(api.send(request).await?.body))
 }
 
-/// The path of the resource group that has this object.
+/// Returns the path of the resource group that contains this object.
 pub(super) fn group_of(id: &str) -> &str {
     id.split_once("/providers/").map_or(id, |(group, _)| group)
 }

@@ -4,7 +4,7 @@ use super::networks::Prefixes;
 use super::{AzureAdapter, arm, groups, tags};
 use crate::cloud::ExistingSubnet;
 use quorate_model::call::{ApiError, ErrorClass};
-use quorate_model::catalog::normal_name;
+use quorate_model::catalog::normalize_name;
 use quorate_vendor_http::http::{typed, typed_field};
 use serde_json::Value;
 
@@ -22,7 +22,7 @@ async fn find(
     let Some((network_id, _)) = path.rsplit_once("/subnets/") else {
         return Ok(None);
     };
-    let subscription = &cloud.vendor().path;
+    let subscription = &cloud.vendor().subscription_path;
     if !path.starts_with(&format!("{subscription}/").to_ascii_lowercase()) {
         let why = format!(
             "is not in {subscription}: Azure connects machines only to networks of their own subscription"
@@ -37,7 +37,7 @@ async fn find(
             "is in a network that this provider created and would delete: remove it from `regions`";
         return Err(invalid(id, why));
     }
-    if normal_name(typed_field(&network, "location")?) != normal_name(region) {
+    if normalize_name(typed_field(&network, "location")?) != normalize_name(region) {
         return Ok(None);
     }
     let subnets: Vec<Value> = typed_field(&network["properties"], "subnets")?;
@@ -65,8 +65,8 @@ pub(super) async fn read(
     }))
 }
 
-/// Returns whether the subnet shows no way to the internet for a machine without a public address. It may still learn
-/// a route from a gateway.
+/// Returns whether the subnet shows no route to the internet for a machine without a public address. The subnet may
+/// still learn a route from a gateway.
 pub(super) async fn lacks_outbound_access(
     cloud: &AzureAdapter,
     region: &str,

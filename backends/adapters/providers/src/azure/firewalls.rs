@@ -1,4 +1,4 @@
-//! Network security groups, with the groups of machines for the rules of single roles.
+//! Network security groups, and the application security groups that role-specific rules refer to.
 
 use super::rules::{RoleRules, SecurityGroup};
 use super::{AzureAdapter, arm, groups, isolation, rules, subnet_group, tags};
@@ -9,16 +9,16 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-/// Returns a firewall with these rules. `existing` is its present state.
+/// Returns the request body for a firewall with these rules. `existing` is its current state.
 pub(super) fn request(
     cloud: &AzureAdapter,
     id: &str,
-    wanted: DesiredObject<'_>,
-    all: &[RoleRules],
+    desired: DesiredObject<'_>,
+    all_rules: &[RoleRules],
     existing: Option<&SecurityGroup>,
 ) -> Value {
-    let region = rules::region(wanted);
-    let mut written = rules::write(id, all, &rules::ssh_sources(wanted), existing);
+    let region = rules::region(desired);
+    let mut written = rules::write(id, all_rules, &rules::ssh_sources(desired), existing);
     if cloud.provider().uses_existing_subnets(region)
         || existing.is_some_and(SecurityGroup::is_isolated)
     {
@@ -26,7 +26,7 @@ pub(super) fn request(
     }
     json!({
         "location": region,
-        "tags": tags::write(wanted.labels),
+        "tags": tags::write(desired.labels),
         "properties": {"securityRules": written},
     })
 }
@@ -35,80 +35,81 @@ pub(super) fn request(
 async fn ensure_machine_groups(
     cloud: &AzureAdapter,
     id: &str,
-    wanted: DesiredObject<'_>,
-    all: &[RoleRules],
+    desired: DesiredObject<'_>,
+    all_rules: &[RoleRules],
 ) -> Result<(), ApiError> {
-    let region = rules::region(wanted);
-    let of_roles = all
+    let region = rules::region(desired);
+    let role_groups = all_rules
         .iter()
         .filter_map(|(role, _)| rules::role_group(id, (*role)?));
-    let mut groups: Vec<_> = of_roles.collect();
+    let mut groups: Vec<_> = role_groups.collect();
     if cloud.provider().uses_existing_subnets(region) {
         groups.push(isolation::machine_group(id));
     }
     for group in &groups {
-        rules::ensure_role_group(cloud, group, region, wanted.labels).await?;
+        rules::ensure_role_group(cloud, group, region, desired.labels).await?;
     }
     Ok(())
 }
 
 pub(super) async fn body(
     cloud: &AzureAdapter,
-    wanted: DesiredObject<'_>,
-    everywhere: &BTreeSet<FirewallRule>,
+    desired: DesiredObject<'_>,
+    common_rules: &BTreeSet<FirewallRule>,
 ) -> Result<Value, ApiError> {
-    let region = rules::region(wanted);
-    let group = groups::ensure(cloud, wanted, region).await?;
-    let name = wanted.name;
+    let region = rules::region(desired);
+    let group = groups::ensure(cloud, desired, region).await?;
+    let name = desired.name;
     let id = format!("{group}/providers/microsoft.network/networksecuritygroups/{name}");
-    let all = rules::wanted(wanted, everywhere, None);
-    ensure_machine_groups(cloud, &id, wanted, &all).await?;
-    // An existing firewall refuses the creation, so its subnet keeps the same rules.
+    let all_rules = rules::desired_rules(desired, common_rules, None);
+    ensure_machine_groups(cloud, &id, desired, &all_rules).await?;
+    // If the firewall exists, its creation will be rejected, so leave its subnet's rules unchanged.
     if !cloud.provider().uses_existing_subnets(region)
         && arm::read::<Value>(cloud.api(), &id, &[]).await?.is_none()
     {
-        subnet_group::prepare(cloud, &id, wanted, &all).await?;
+        subnet_group::prepare(cloud, &id, desired, &all_rules).await?;
     }
-    let mut body = request(cloud, &id, wanted, &all, None);
+    let mut body = request(cloud, &id, desired, &all_rules, None);
     body["id"] = json!(id);
     Ok(body)
 }
 
-/// Returns the requests that give an existing firewall and its subnet these rules, and the firewall its tags.
+/// Returns the requests that give an existing firewall and its subnet these rules, and update the firewall's tags.
 pub(super) async fn changes(
     cloud: &AzureAdapter,
     firewall: &CloudObject,
-    wanted: DesiredObject<'_>,
-    everywhere: &BTreeSet<FirewallRule>,
+    desired: DesiredObject<'_>,
+    common_rules: &BTreeSet<FirewallRule>,
 ) -> Result<Vec<ApiChange>, ApiError> {
     let (id, group) = (&firewall.id, SecurityGroup::read(&firewall.body)?);
-    let all = rules::wanted(wanted, everywhere, Some((firewall, &group)));
+    let all_rules = rules::desired_rules(desired, common_rules, Some((firewall, &group)));
     let mut changes = Vec::new();
-    if let Some(change) = subnet_group::change(cloud, id, wanted, &all).await? {
-        // Lists do not show the subnet's rules. If the update is interrupted and the manifest is reverted, only this
-        // fingerprint shows that they differ.
-        if firewall.all_labels.get(FINGERPRINT) != wanted.labels.get(FINGERPRINT) {
+    if let Some(change) = subnet_group::change(cloud, id, desired, &all_rules).await? {
+        // Lists do not show the subnet's rules, so clear the fingerprint first. If the update is interrupted and the
+        // manifest is reverted, nothing else shows that the rules differ.
+        if firewall.all_labels.get(FINGERPRINT) != desired.labels.get(FINGERPRINT) {
             let mut labels = firewall.all_labels.clone();
             labels.insert(FINGERPRINT.to_owned(), format!("{:016x}", 0));
             changes.push(tags::replacement(id, &labels));
         }
         changes.push(change);
     }
-    if rules::read_all(&group) == all {
-        changes.extend(tags::change(firewall, wanted));
+    if rules::read_all(&group) == all_rules {
+        changes.extend(tags::change(firewall, desired));
         return Ok(changes);
     }
-    ensure_machine_groups(cloud, id, wanted, &all).await?;
+    ensure_machine_groups(cloud, id, desired, &all_rules).await?;
     changes.push(ApiChange {
         method: Method::PUT,
         path: id.clone(),
-        body: request(cloud, id, wanted, &all, Some(&group)),
+        body: request(cloud, id, desired, &all_rules, Some(&group)),
     });
     Ok(changes)
 }
 
-/// Returns the request that closes a firewall from Quorate's own network, before it gets a machine in an existing one.
-pub(super) fn isolation_of(firewall: &CloudObject, group: &SecurityGroup) -> ApiChange {
+/// Returns the request that isolates a firewall made for Quorate's own network, before a machine in an existing one
+/// uses it.
+pub(super) fn isolation_change(firewall: &CloudObject, group: &SecurityGroup) -> ApiChange {
     let mut written = group.written_rules();
     isolation::isolate(&firewall.id, &mut written);
     ApiChange {

@@ -1,11 +1,11 @@
-//! Resource groups: one for each region of a cluster, with all that the region has.
+//! Resource groups: one for each region of a cluster, which contains all of the region's objects.
 //!
-//! It is made for the first network or firewall there, and deleted with the network, or with the firewall if
-//! the region has existing subnets. Azure deletes a group with everything in it, so this module
-//! looks first whether something in it is not ours. A list shows only what the caller may read, while the
-//! deletion needs no right on the contents.
+//! A group is created for the region's first network or firewall. It is deleted with the network, or with the firewall
+//! if the region uses existing subnets. Azure deletes a group with all its contents, so this module first checks for
+//! objects that are not ours. A list shows only what the caller may read, whereas deleting the group needs no
+//! permission on its contents.
 
-use super::arm::{self, Listed, is_deleting};
+use super::arm::{self, ListedResource, is_deleting};
 use super::{AzureAdapter, tags};
 use crate::cloud::{ApiCollection, CloudObject, DesiredObject, LabelMap};
 use quorate_adapter_contract::labels::{self, OwnershipLabels};
@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 pub(super) const GROUPS: ApiCollection =
     ApiCollection::new("/resourcegroups", "resource groups", "resource group");
 
-/// Returns the labels that name the owner, without those of a resource.
+/// Returns the labels that identify the owner, without the resource-specific labels.
 pub(super) fn owner_labels(cloud: &AzureAdapter) -> LabelMap {
     let owner = cloud.owner();
     LabelMap::from([
@@ -36,54 +36,54 @@ pub(super) fn is_ours(cloud: &AzureAdapter, labels: &LabelMap) -> bool {
         .all(|(name, value)| labels.get(name) == Some(value))
 }
 
-/// The network of the region that has this network or firewall.
+/// Returns the ID of the network in the same region as this network or firewall.
 fn network_of(id: &ResourceId) -> ResourceId {
     ResourceId::new(id.as_str().replacen("/firewall.", "/network.", 1))
 }
 
-/// The path of a network or firewall below the subscription's.
-pub(super) fn path_of(of: &ApiCollection, id: &ResourceId) -> String {
+/// Returns the path of a network or firewall, relative to the subscription.
+pub(super) fn path_of(collection: &ApiCollection, id: &ResourceId) -> String {
     let (group, name) = (
         labels::object_name(&network_of(id)),
         labels::object_name(id),
     );
-    let (groups, kind) = (GROUPS.path, of.path);
+    let (groups, kind) = (GROUPS.path, collection.path);
     format!("{groups}/{group}/providers/Microsoft.Network{kind}/{name}")
 }
 
-/// The path of the region's group, which is created if it is missing. `wanted` is the region's network or
+/// Creates the region's resource group if it is missing, and returns its path. `desired` is the region's network or
 /// firewall.
 pub(super) async fn ensure(
     cloud: &AzureAdapter,
-    wanted: DesiredObject<'_>,
+    desired: DesiredObject<'_>,
     region: &str,
 ) -> Result<String, ApiError> {
-    let network = network_of(&wanted.resource.id);
+    let network = network_of(&desired.resource.id);
     let name = labels::object_name(&network);
-    let ownership = OwnershipLabels::from_map(wanted.labels).expect("a new object has all labels");
+    let ownership = OwnershipLabels::from_map(desired.labels).expect("a new object has all labels");
     let ownership = cloud.extra_ownership(region, ownership.key);
     let body = json!({
-        "id": format!("{}{}/{name}", cloud.vendor().path, GROUPS.path),
+        "id": format!("{}{}/{name}", cloud.vendor().subscription_path, GROUPS.path),
         "location": region,
         "tags": tags::write(&cloud.with_tags(&GROUPS, ownership.to_map())),
     });
     Ok(cloud.ensure_extra(&GROUPS, &name, &body).await?.id)
 }
 
-/// The groups of the subscription, or the one with this name. A group that is being deleted counts as
-/// gone, unless it is asked for by its name: until its end nothing can be created there.
+/// Lists the subscription's groups, or the one with this name. A group that is being deleted is omitted unless it is
+/// requested by name, because nothing can be created under that name until the deletion finishes.
 pub(super) async fn list(cloud: &AzureAdapter, name: Option<&str>) -> Result<Vec<Value>, ApiError> {
-    let all = format!("{}{}", cloud.vendor().path, GROUPS.path);
+    let path = format!("{}{}", cloud.vendor().subscription_path, GROUPS.path);
     if let Some(name) = name {
-        let found: Option<Value> = arm::read(cloud.api(), &format!("{all}/{name}"), &[]).await?;
+        let found: Option<Value> = arm::read(cloud.api(), &format!("{path}/{name}"), &[]).await?;
         return Ok(found.into_iter().collect());
     }
-    let mut found: Vec<Value> = arm::list(cloud.api(), &all, &[]).await?;
+    let mut found: Vec<Value> = arm::list(cloud.api(), &path, &[]).await?;
     found.retain(|group| !is_deleting(group));
     Ok(found)
 }
 
-/// What one role of the caller allows.
+/// The permissions of one of the caller's roles.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Permission {
@@ -102,8 +102,8 @@ impl Permission {
     }
 }
 
-/// Refuses unless the caller sees all that is in a group.
-async fn check_sight(cloud: &AzureAdapter, group: &CloudObject) -> Result<(), ApiError> {
+/// Fails unless the caller may read everything in a group.
+async fn check_read_access(cloud: &AzureAdapter, group: &CloudObject) -> Result<(), ApiError> {
     let path = format!("{}/providers/Microsoft.Authorization/permissions", group.id);
     let roles: Vec<Permission> = match arm::list(cloud.api(), &path, &[]).await {
         Err(error) if error.class == ErrorClass::Auth => Vec::new(),
@@ -121,9 +121,9 @@ async fn check_sight(cloud: &AzureAdapter, group: &CloudObject) -> Result<(), Ap
     Err(ApiError::new(ErrorClass::Invalid, detail))
 }
 
-/// Gives a network's group to the firewall if the region has changed to existing subnets, because the firewall and
-/// new machines stay in it. Returns whether it did.
-async fn hand_over(cloud: &AzureAdapter, group: &CloudObject) -> Result<bool, ApiError> {
+/// Transfers a network's group to the firewall if the region has switched to existing subnets, because the firewall and
+/// new machines still need the group. Returns whether it was transferred.
+async fn transfer_to_firewall(cloud: &AzureAdapter, group: &CloudObject) -> Result<bool, ApiError> {
     let Some(old) = group
         .ownership
         .as_ref()
@@ -143,18 +143,18 @@ async fn hand_over(cloud: &AzureAdapter, group: &CloudObject) -> Result<bool, Ap
     Ok(true)
 }
 
-/// Deletes a group with all of ours in it.
+/// Deletes a group together with our objects in it.
 pub(super) async fn delete(cloud: &AzureAdapter, group: &CloudObject) -> Result<Value, ApiError> {
-    if hand_over(cloud, group).await? {
+    if transfer_to_firewall(cloud, group).await? {
         return Ok(Value::Null);
     }
-    let inside = format!("{}/resources", group.id);
-    for object in arm::list::<Value>(cloud.api(), &inside, &[]).await? {
+    let contents_path = format!("{}/resources", group.id);
+    for object in arm::list::<Value>(cloud.api(), &contents_path, &[]).await? {
         let ours = is_ours(cloud, &tags::read(&object));
-        let Listed {
+        let ListedResource {
             name: what, kind, ..
         } = typed(&object)?;
-        // Waiting does not help here. Other objects, such as extensions, disappear with their machines.
+        // Waiting does not help with a vault. Other objects, such as extensions, are deleted with their machines.
         if kind.eq_ignore_ascii_case("Microsoft.RecoveryServices/vaults") {
             let detail = format!(
                 "the resource group {} has the backup vault {what}, which this cluster did not create: \
@@ -178,11 +178,11 @@ pub(super) async fn delete(cloud: &AzureAdapter, group: &CloudObject) -> Result<
         );
         return Err(ApiError::new(ErrorClass::Busy, detail));
     }
-    check_sight(cloud, group).await?;
+    check_read_access(cloud, group).await?;
     arm::change(cloud.api(), Method::DELETE, &group.id, &Value::Null, &[]).await
 }
 
-/// Deletes a network or firewall, unless it disappears with its group.
+/// Deletes a network or firewall, unless its group is already being deleted or is gone.
 pub(super) async fn delete_member(
     cloud: &AzureAdapter,
     member: &CloudObject,

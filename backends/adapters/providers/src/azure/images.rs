@@ -1,9 +1,9 @@
-//! Names of images: the URN of one that a publisher offers, or the id of one's own.
+//! Image names: the URN of a published image, or the ID of a custom image.
 
 use quorate_model::call::{ApiError, ErrorClass};
 use serde_json::{Value, json};
 
-/// An image as manifests name it: its URN, or the id of an image of one's own.
+/// Returns an image's name as manifests write it: its URN, or the ID of a custom image.
 pub(super) fn image_name(reference: &Value) -> Option<String> {
     let parts = ["publisher", "offer", "sku", "version"].map(|name| reference[name].as_str());
     let urn: Option<Vec<_>> = parts.into_iter().collect();
@@ -11,7 +11,7 @@ pub(super) fn image_name(reference: &Value) -> Option<String> {
     urn.or_else(|| reference["id"].as_str().map(str::to_owned))
 }
 
-/// The four parts of a URN.
+/// Splits a URN into its four parts.
 pub(super) fn urn(image: &str) -> Option<[&str; 4]> {
     let parts: Vec<_> = image.split(':').collect();
     let is_word = |part: &&str| {
@@ -22,8 +22,8 @@ pub(super) fn urn(image: &str) -> Option<[&str; 4]> {
     parts.iter().all(is_word).then_some(parts)
 }
 
-/// The id of an image of one's own.
-pub(super) fn own_image(image: &str) -> Option<&str> {
+/// Returns `image` if it is the ID of a custom image.
+pub(super) fn custom_image_id(image: &str) -> Option<&str> {
     let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"/-_.()".contains(&byte);
     (image.starts_with("/subscriptions/") && image.bytes().all(plain)).then_some(image)
 }
@@ -33,7 +33,7 @@ pub(super) fn image_reference(image: &str) -> Result<Value, ApiError> {
         let named = json!({"publisher": publisher, "offer": offer, "sku": sku, "version": version});
         return Ok(named);
     }
-    own_image(image)
+    custom_image_id(image)
         .map(|id| json!({ "id": id }))
         .ok_or_else(|| {
             let detail = format!("image {image}: Azure has no such image");

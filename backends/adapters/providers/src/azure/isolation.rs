@@ -1,4 +1,4 @@
-//! The rules that close Quorate's machines to the rest of a company's network.
+//! The rules that isolate Quorate's machines from the rest of a company's network.
 //!
 //! Every security group has the default rule `AllowVnetInBound`, which opens all ports to the virtual network, to its
 //! peers and to the networks behind its gateways. In an existing subnet, two more rules limit that to Quorate's own
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 pub(super) const OWN_MACHINES: &str = "quorate-own-machines";
 pub(super) const OTHER_MACHINES: &str = "quorate-other-machines";
 
-/// Azure's name for all that the default rule lets in.
+/// Azure's service tag for all sources that the default rule allows.
 pub(super) const VIRTUAL_NETWORK: &str = "VirtualNetwork";
 
 const LAST_PRIORITY: u64 = 4_096;
@@ -22,7 +22,7 @@ pub(super) fn machine_group(firewall: &str) -> String {
     format!("{group}/providers/microsoft.network/applicationsecuritygroups/machines")
 }
 
-/// Adds both rules after all others.
+/// Adds the two isolation rules, with a lower priority than all other rules.
 pub(super) fn isolate(firewall: &str, rules: &mut Vec<Value>) {
     rules.retain(|rule| rule["name"] != OWN_MACHINES && rule["name"] != OTHER_MACHINES);
     let members = json!([{"id": machine_group(firewall)}]);

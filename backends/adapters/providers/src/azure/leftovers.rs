@@ -1,7 +1,7 @@
-//! What a refused creation of a machine may leave: Azure can make the interface and the address before it
-//! finds that the machine is not possible.
+//! Cleans up after a rejected machine creation. Azure can create the interface and the public address before it finds
+//! that it cannot create the machine.
 
-use super::arm::Listed;
+use super::arm::ListedResource;
 use super::{AzureAdapter, arm, tags};
 use quorate_adapter_contract::labels;
 use quorate_model::call::ApiError;
@@ -9,34 +9,35 @@ use quorate_vendor_http::http::{typed, unless_missing};
 use reqwest::Method;
 use serde_json::Value;
 
-/// An interface uses its address, so it goes first.
+/// An interface uses its address, so the interface is deleted first.
 const PARTS: [&str; 2] = [
     "Microsoft.Network/networkInterfaces",
     "Microsoft.Network/publicIPAddresses",
 ];
 
-/// Deletes the parts of the machine that `body` wanted at this path.
+/// Deletes the parts of the machine that `body` was meant to create at this path.
 pub(super) async fn delete(cloud: &AzureAdapter, path: &str, body: &Value) -> Result<(), ApiError> {
-    let wanted = tags::read(body);
-    let inside = format!("{}/resources", arm::group_of(path));
-    let mut found: Vec<Value> = arm::list(cloud.api(), &inside, &[]).await?;
+    let desired = tags::read(body);
+    let contents_path = format!("{}/resources", arm::group_of(path));
+    let mut found: Vec<Value> = arm::list(cloud.api(), &contents_path, &[]).await?;
     found.retain(|object| {
         let found = tags::read(object);
-        // Also the key of the call, which a later machine of this name does not have.
-        let same = |label: &str| found.contains_key(label) && found.get(label) == wanted.get(label);
+        // Also compare the call's idempotency key, which a later machine with the same name does not share.
+        let same =
+            |label: &str| found.contains_key(label) && found.get(label) == desired.get(label);
         [labels::UID, labels::ID, labels::KEY].into_iter().all(same)
     });
     let found = found
         .iter()
         .map(typed)
-        .collect::<Result<Vec<Listed>, _>>()?;
+        .collect::<Result<Vec<ListedResource>, _>>()?;
     for kind in PARTS {
         for part in found
             .iter()
             .filter(|part| part.kind.eq_ignore_ascii_case(kind))
         {
-            let gone = arm::change(cloud.api(), Method::DELETE, &part.id, &Value::Null, &[]);
-            unless_missing(gone.await)?;
+            let deletion = arm::change(cloud.api(), Method::DELETE, &part.id, &Value::Null, &[]);
+            unless_missing(deletion.await)?;
         }
     }
     Ok(())

@@ -1,5 +1,5 @@
-//! The body of a request that creates a machine, with an interface, a public address and disks that come
-//! and go with it.
+//! The body of a request that creates a machine. Its interface, public address and disks are created and deleted with
+//! it.
 
 use super::arm::group_of;
 use super::images::image_reference;
@@ -15,11 +15,10 @@ use quorate_model::catalog::azure_has_premium_disks;
 use quorate_model::resource::ResourceSpec;
 use serde_json::{Value, json};
 
-/// Azure wants a user of its own and refuses `root`. The first boot makes the user of the manifest
-/// instead.
+/// Azure requires an admin user and rejects `root`. The first boot creates the manifest's user instead.
 const API_USER: &str = "quorate";
 
-/// The types of keys that the API takes. The first boot installs all.
+/// The key types that the API accepts. The first boot installs keys of all types.
 const KEY_TYPES: [&str; 2] = ["ssh-ed25519", "ssh-rsa"];
 
 /// Creates the application security groups of a new machine, and returns its body.
@@ -38,8 +37,8 @@ pub(super) async fn body(
         .iter()
         .filter_map(|role| role_group(id, *role))
         .collect();
-    let lacks_isolation = !order.subnets.is_empty() && !firewall.is_isolated();
-    if firewall.is_isolated() || lacks_isolation {
+    let needs_isolation = !order.subnets.is_empty() && !firewall.is_isolated();
+    if firewall.is_isolated() || needs_isolation {
         groups.push(isolation::machine_group(id));
     }
     let body = request(
@@ -51,16 +50,16 @@ pub(super) async fn body(
     for group in &groups {
         ensure_role_group(cloud, group, order.region, &order.extra_labels).await?;
     }
-    if lacks_isolation {
+    if needs_isolation {
         cloud
-            .send_change(&firewalls::isolation_of(&order.firewall, &firewall))
+            .send_change(&firewalls::isolation_change(&order.firewall, &firewall))
             .await?;
     }
     Ok(body)
 }
 
-/// Returns a new machine in the resource group of its firewall. Interface, address and disks are parts of it, so that
-/// one request creates them all, and one deletes them.
+/// Returns the body of a new machine in its firewall's resource group. The interface, address and disks are parts of
+/// the machine, so a single request creates or deletes them all.
 pub(super) fn request(
     cloud: &AzureAdapter,
     order: &MachineOrder<'_>,
@@ -96,7 +95,7 @@ pub(super) fn request(
     if order.spot {
         body["properties"]["priority"] = json!("Spot");
         body["properties"]["evictionPolicy"] = json!("Delete");
-        // Up to the price of a machine that is not taken back.
+        // Pay up to the price of a regular machine.
         body["properties"]["billingProfile"] = json!({"maxPrice": -1.0});
     }
     if order.secure_boot {
@@ -105,16 +104,16 @@ pub(super) fn request(
             "uefiSettings": {"secureBootEnabled": true, "vTpmEnabled": true},
         });
     }
-    // A region without zones has the region's name there.
+    // In a region without zones, `zone` is the region's name.
     if order.zone != order.region {
         let offered = cloud.offered_zones().get(order.region, order.machine_type);
         let offered = offered.unwrap_or_default();
-        body["zones"] = json!([order.open_zone(ProviderKind::Azure, &offered)]);
+        body["zones"] = json!([order.effective_zone(ProviderKind::Azure, &offered)]);
     }
     Ok(body)
 }
 
-/// The disks of a new machine, which get the machine's tags. Azure's GB are GiB.
+/// Returns the disks of a new machine, which get the machine's tags. Azure's "GB" means GiB.
 fn storage(order: &MachineOrder<'_>, image: &Value) -> Value {
     let class = if azure_has_premium_disks(order.machine_type) {
         "Premium_LRS"
@@ -130,13 +129,13 @@ fn storage(order: &MachineOrder<'_>, image: &Value) -> Value {
     if let Some(gib) = order.system_disk_gib {
         profile["osDisk"]["diskSizeGB"] = json!(gib);
     }
-    let further = order.disks_gib.iter().enumerate().map(|(lun, gib)| {
+    let data_disks = order.disks_gib.iter().enumerate().map(|(lun, gib)| {
         let mut disk = disk("Empty");
         (disk["lun"], disk["diskSizeGB"]) = (json!(lun), json!(gib));
         disk
     });
     if !order.disks_gib.is_empty() {
-        profile["dataDisks"] = further.collect();
+        profile["dataDisks"] = data_disks.collect();
     }
     profile
 }
@@ -177,19 +176,19 @@ fn interface(order: &MachineOrder<'_>, tags: &Value, groups: &[Value]) -> Value 
     })
 }
 
-/// The API refuses a machine without a key and without a password.
+/// The API rejects a machine that has neither a key nor a password.
 fn public_keys(lines: &[String]) -> Result<Vec<Value>, ApiError> {
-    let plain = lines.iter().filter_map(|line| {
+    let keys = lines.iter().filter_map(|line| {
         let mut words = line.split_whitespace();
         let kind = words.find(|word| KEY_TYPES.contains(word))?;
         let key = format!("{kind} {}", words.next()?);
         let path = format!("/home/{API_USER}/.ssh/authorized_keys");
         Some(json!({"path": path, "keyData": key}))
     });
-    let plain: Vec<_> = plain.collect();
-    if plain.is_empty() {
+    let keys: Vec<_> = keys.collect();
+    if keys.is_empty() {
         let detail = "Azure needs a key of type ssh-ed25519 or ssh-rsa among the SSH keys";
         return Err(ApiError::new(ErrorClass::Invalid, detail));
     }
-    Ok(plain)
+    Ok(keys)
 }

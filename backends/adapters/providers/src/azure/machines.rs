@@ -1,5 +1,4 @@
-//! Virtual machines as the API shows them, joined with what belongs to each: its power state, its
-//! interface and its public address.
+//! Virtual machines as the API lists them, joined with their power state, interface and public address.
 
 use super::arm::{self, ArmObject, same_id};
 use super::images::image_name;
@@ -12,10 +11,10 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
 
-/// In place of the power state of a machine that is known to have none: it never got a host.
+/// The placeholder for a machine that is known to have no power state, because it never got a host.
 const NO_POWER: &str = "none";
 
-/// `power` is missing if the list of states is older than that of machines.
+/// `power` is `None` if the list of states is older than the list of machines.
 fn state(provisioning: &str, power: Option<&str>) -> MachineState {
     match (provisioning, power) {
         ("Creating", _) => MachineState::Building,
@@ -28,15 +27,15 @@ fn state(provisioning: &str, power: Option<&str>) -> MachineState {
     }
 }
 
-/// Machines with what belongs to them: their power state in `power`, their interface in `interface`, and
-/// its public address in `public`.
+/// Lists machines, and adds the power state as `power`, the interface as `interface`, and the interface's public
+/// address as `public`.
 pub(super) async fn list(
     cloud: &AzureAdapter,
     query: &[(String, String)],
 ) -> Result<Vec<Value>, ApiError> {
     let (api, vendor) = (cloud.api(), cloud.vendor());
-    let all = vendor.all("Microsoft.Compute/virtualMachines");
-    let mut machines: Vec<Value> = arm::list(api, &all, &[]).await?;
+    let path = vendor.collection_path("Microsoft.Compute/virtualMachines");
+    let mut machines: Vec<Value> = arm::list(api, &path, &[]).await?;
     machines.retain(|machine| {
         let labels = tags::read(machine);
         let fits = |(name, value): &(String, String)| match name.as_str() {
@@ -48,36 +47,36 @@ pub(super) async fn list(
     if machines.is_empty() {
         return Ok(machines);
     }
-    let interfaces = vendor.all("Microsoft.Network/networkInterfaces");
-    let addresses = vendor.all("Microsoft.Network/publicIPAddresses");
+    let interfaces = vendor.collection_path("Microsoft.Network/networkInterfaces");
+    let addresses = vendor.collection_path("Microsoft.Network/publicIPAddresses");
     let (states, interfaces, addresses): (Vec<Value>, Vec<Value>, Vec<Value>) = tokio::try_join!(
-        arm::list(api, &all, &[("statusOnly", "true")]),
+        arm::list(api, &path, &[("statusOnly", "true")]),
         arm::list(api, &interfaces, &[]),
         arm::list(api, &addresses, &[]),
     )?;
     for machine in &mut machines {
         let Identified::<String> { id } = typed(machine)?;
         let interface = find(&interfaces, "/properties/virtualMachine/id", &id);
-        let addressed = interface.map(ip_configuration).transpose()?;
-        let public = addressed
+        let ip_config = interface.map(ip_configuration).transpose()?;
+        let public = ip_config
             .as_ref()
             .and_then(|it| find(&addresses, "/id", &it.public.as_ref()?.id));
         let public = public.map(typed::<ArmObject<PublicAddress>>).transpose()?;
         let with_view = find(&states, "/id", &id);
-        machine["power"] = json!(with_view.map(power).transpose()?);
+        machine["power"] = json!(with_view.map(power_state).transpose()?);
         machine["failure"] = json!(with_view.and_then(failure));
         machine["public"] = json!(public.and_then(|it| it.properties.ip_address));
-        machine["private"] = json!(addressed.and_then(|it| it.private));
+        machine["private"] = json!(ip_config.and_then(|it| it.private));
         machine["interface"] = json!(interface);
     }
     Ok(machines)
 }
 
-/// The object that has this id at a place.
-fn find<'a>(all: &'a [Value], place: &str, id: &str) -> Option<&'a Value> {
+/// Finds the object that has this ID at a JSON pointer.
+fn find<'a>(all: &'a [Value], id_pointer: &str, id: &str) -> Option<&'a Value> {
     let is_it = |object: &&Value| {
         object
-            .pointer(place)
+            .pointer(id_pointer)
             .and_then(Value::as_str)
             .is_some_and(|it| same_id(it, id))
     };
@@ -100,8 +99,8 @@ struct Status {
     code: String,
 }
 
-/// `running`, `stopped`, `deallocated`, ...; none while Azure does not know.
-fn power(machine: &Value) -> Result<Option<String>, FieldError> {
+/// Returns the power state, such as `running`, `stopped` or `deallocated`, or `None` while Azure does not know it.
+fn power_state(machine: &Value) -> Result<Option<String>, FieldError> {
     let view = typed::<ArmObject<WithView>>(machine)?
         .properties
         .instance_view;
@@ -124,7 +123,7 @@ fn failure(machine: &Value) -> Option<Value> {
     })
 }
 
-/// Returns the denial of a part, such as a disk, that ended a machine's creation after Azure had accepted it.
+/// Returns the policy denial of a part, such as a disk, that failed a machine's creation after Azure accepted it.
 pub(super) fn denial(machine: &CloudObject) -> Option<ApiError> {
     view(machine)
         .ok()
@@ -158,7 +157,7 @@ struct PublicAddress {
     ip_address: Option<String>,
 }
 
-/// The first addresses of an interface.
+/// Returns the first IP configuration of an interface.
 pub(super) fn ip_configuration(interface: &Value) -> Result<IpConfiguration, FieldError> {
     let all = typed::<ArmObject<Interface>>(interface)?
         .properties
@@ -167,7 +166,7 @@ pub(super) fn ip_configuration(interface: &Value) -> Result<IpConfiguration, Fie
     first.ok_or_else(|| FieldError::missing("ipConfigurations"))
 }
 
-/// The fields of a virtual machine on which Quorate decides. [`list`] adds the last three.
+/// The fields of a virtual machine that Quorate uses. [`list`] adds the last three.
 #[derive(Deserialize)]
 pub(super) struct VirtualMachine {
     pub(super) location: String,
@@ -195,7 +194,8 @@ struct Capabilities {
 }
 
 impl Capabilities {
-    /// A recorded response has the boolean as text. Fencing must not rely on a value that is not understood.
+    /// A recorded response has this boolean as a string. Unknown values count as true, because fencing must not rely on
+    /// them.
     fn may_hibernate(&self) -> bool {
         match &self.hibernation_enabled {
             Value::Null | Value::Bool(false) => false,

@@ -1,4 +1,4 @@
-//! Virtual networks: each has one subnet, over its whole range.
+//! Virtual networks. Each has one subnet, which covers its whole range.
 
 use super::arm::ArmObject;
 use super::{AzureAdapter, groups, subnet_group, tags};
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 /// The name of a network's only subnet.
 pub(super) const SUBNET: &str = "machines";
 
-/// Azure keeps five addresses of a subnet for itself, and has none smaller than this.
+/// Azure reserves five addresses of each subnet, and allows no smaller subnet than this.
 pub(super) const LONGEST_PREFIX: u8 = 29;
 
 #[derive(Deserialize)]
@@ -45,7 +45,7 @@ impl Prefixes {
 
     fn first(self, network: &CloudObject) -> Result<String, FieldError> {
         let first = self.all().next();
-        first.ok_or_else(|| FieldError::missing("addressPrefixes").of(&network.name))
+        first.ok_or_else(|| FieldError::missing("addressPrefixes").within(&network.name))
     }
 }
 
@@ -57,7 +57,7 @@ pub(super) fn range(network: &CloudObject) -> Result<String, FieldError> {
         .first(network)
 }
 
-/// The range of the subnet. Without one no machine can be made.
+/// Returns the subnet's range. Without the subnet, no machine can be created.
 pub(super) fn subnet_range(network: &CloudObject) -> Result<String, FieldError> {
     let mut subnets = network
         .read::<ArmObject<Network>>()?
@@ -74,12 +74,12 @@ fn subnet_properties(network: &str, cidr: Ipv4Net) -> Value {
     json!({"addressPrefix": cidr, "networkSecurityGroup": {"id": subnet_group::id(network)}})
 }
 
-/// Returns a new network with this ID.
-pub(super) fn request(id: &str, wanted: DesiredObject<'_>, region: &str, cidr: Ipv4Net) -> Value {
+/// Returns the request body for a new network with this ID.
+pub(super) fn request(id: &str, desired: DesiredObject<'_>, region: &str, cidr: Ipv4Net) -> Value {
     json!({
         "id": id,
         "location": region,
-        "tags": tags::write(wanted.labels),
+        "tags": tags::write(desired.labels),
         "properties": {
             "addressSpace": {"addressPrefixes": [cidr]},
             "subnets": [{"name": SUBNET, "properties": subnet_properties(id, cidr)}],
@@ -89,22 +89,22 @@ pub(super) fn request(id: &str, wanted: DesiredObject<'_>, region: &str, cidr: I
 
 pub(super) async fn body(
     cloud: &AzureAdapter,
-    wanted: DesiredObject<'_>,
+    desired: DesiredObject<'_>,
     region: &str,
     cidr: Ipv4Net,
 ) -> Result<Value, ApiError> {
-    let group = groups::ensure(cloud, wanted, region).await?;
-    let name = wanted.name;
+    let group = groups::ensure(cloud, desired, region).await?;
+    let name = desired.name;
     let id = format!("{group}/providers/microsoft.network/virtualnetworks/{name}");
     subnet_group::ensure(cloud, &id, region).await?;
-    Ok(request(&id, wanted, region, cidr))
+    Ok(request(&id, desired, region, cidr))
 }
 
-/// What gives an existing network its subnet and its tags.
+/// Returns the changes that give an existing network its subnet and its tags.
 pub(super) async fn changes(
     cloud: &AzureAdapter,
     network: &CloudObject,
-    wanted: DesiredObject<'_>,
+    desired: DesiredObject<'_>,
     region: &str,
     cidr: Ipv4Net,
 ) -> Result<Vec<ApiChange>, ApiError> {
@@ -117,6 +117,6 @@ pub(super) async fn changes(
             body: json!({"properties": subnet_properties(&network.id, cidr)}),
         });
     }
-    changes.extend(tags::change(network, wanted));
+    changes.extend(tags::change(network, desired));
     Ok(changes)
 }

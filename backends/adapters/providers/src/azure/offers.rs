@@ -1,11 +1,11 @@
-//! What Azure offers: machine types by region, and images by their URN.
+//! The machine types that Azure offers in each region, and its images by URN.
 
 use super::arm::ArmObject;
-use super::images::{own_image, urn};
+use super::images::{custom_image_id, urn};
 use super::{AzureAdapter, arm};
 use crate::cloud::{ImageOffer, MachineTypeOffer};
 use quorate_model::call::{ApiError, ErrorClass, ErrorOrigin};
-use quorate_model::catalog::normal_name;
+use quorate_model::catalog::normalize_name;
 use quorate_model::resource::{Resource, ResourceSpec};
 use quorate_vendor_http::http::{Named, or_empty};
 use serde::Deserialize;
@@ -13,15 +13,15 @@ use serde::de::IgnoredAny;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// Azure has hundreds of types. Messages list those that begin like a wanted one: `Standard_D`.
+/// Azure has hundreds of types. Messages list only those that share a prefix with a desired type, such as `Standard_D`.
 const FAMILY_CHARS: usize = 10;
 
-/// An entry of the list of types.
+/// An entry in the list of SKUs.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Sku {
     name: String,
-    /// Disks are in the list, too.
+    /// The list also contains disks.
     resource_type: String,
     locations: Vec<String>,
     family: Option<String>,
@@ -58,7 +58,7 @@ struct Restriction {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct OwnImage {
+struct CustomImage {
     architecture: Option<String>,
     provisioning_state: String,
 }
@@ -77,22 +77,22 @@ struct Deprecation {
     image_state: Option<String>,
 }
 
-/// What the list of types says about one of them in one region.
+/// The properties of one machine type in one region.
 #[derive(Debug, Clone)]
 pub(super) struct TypeInRegion {
     /// The name of the quota for its cores.
     pub(super) family: Option<String>,
     pub(super) cores: Option<u64>,
-    /// The region has zones, and all are closed to the subscription.
-    pub(super) zones_closed: bool,
+    /// The region has zones, but all of them are restricted for the subscription.
+    pub(super) all_zones_restricted: bool,
 }
 
-/// The types that [`machine_types`] has read, by region and name in lower case.
+/// The types that [`machine_types`] has read, by region and lowercase name.
 #[derive(Debug, Default)]
 pub(super) struct KnownTypes(Mutex<BTreeMap<(String, String), TypeInRegion>>);
 
 impl KnownTypes {
-    fn note(&self, region: &str, name: &str, offer: &Sku) {
+    fn insert(&self, region: &str, name: &str, offer: &Sku) {
         let cores = capability(offer, "vCPUs");
         let has_zones = offer
             .location_info
@@ -101,15 +101,15 @@ impl KnownTypes {
         let facts = TypeInRegion {
             family: offer.family.clone(),
             cores: cores.and_then(|cores| cores.parse().ok()),
-            zones_closed: has_zones && zones_of(offer).is_empty(),
+            all_zones_restricted: has_zones && zones_of(offer).is_empty(),
         };
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        all.insert((normal_name(region), name.to_ascii_lowercase()), facts);
+        all.insert((normalize_name(region), name.to_ascii_lowercase()), facts);
     }
 
     pub(super) fn get(&self, region: &str, name: &str) -> Option<TypeInRegion> {
         let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        all.get(&(normal_name(region), name.to_ascii_lowercase()))
+        all.get(&(normalize_name(region), name.to_ascii_lowercase()))
             .cloned()
     }
 }
@@ -118,13 +118,13 @@ fn capability<'a>(offer: &'a Sku, name: &str) -> Option<&'a str> {
     Some(&offer.capabilities.iter().find(|it| it.name == name)?.value)
 }
 
-/// The types of the wanted machines, and similar ones, in the wanted regions.
+/// Returns the desired machines' types, and similar types, in the desired regions.
 pub(super) async fn machine_types(
     cloud: &AzureAdapter,
-    wanted: &[Arc<Resource>],
+    desired: &[Arc<Resource>],
 ) -> Result<Vec<MachineTypeOffer>, ApiError> {
     let (mut regions, mut families) = (BTreeSet::new(), BTreeSet::new());
-    for resource in wanted {
+    for resource in desired {
         if let ResourceSpec::Machine {
             region,
             machine_type,
@@ -136,18 +136,18 @@ pub(super) async fn machine_types(
         }
     }
     let mut offers = BTreeMap::<String, MachineTypeOffer>::new();
-    let all = cloud.vendor().all("Microsoft.Compute/skus");
+    let path = cloud.vendor().collection_path("Microsoft.Compute/skus");
     for region in regions {
-        let filter = format!("location eq '{}'", normal_name(region));
+        let filter = format!("location eq '{}'", normalize_name(region));
         let filter = [("$filter", filter.as_str())];
-        let found: Vec<Sku> = arm::list(cloud.api(), &all, &filter).await?;
-        for (shown, offer) in found.iter().filter_map(|it| Some((it, machine_type(it)?))) {
+        let found: Vec<Sku> = arm::list(cloud.api(), &path, &filter).await?;
+        for (sku, offer) in found.iter().filter_map(|it| Some((it, machine_type(it)?))) {
             if !families.contains(&family(&offer.name)) {
                 continue;
             }
-            cloud.vendor().types.note(region, &offer.name, shown);
-            let zones = zones_of(shown);
-            cloud.offered_zones().note(region, &offer.name, zones);
+            cloud.vendor().types.insert(region, &offer.name, sku);
+            let zones = zones_of(sku);
+            cloud.offered_zones().record(region, &offer.name, zones);
             match offers.get_mut(&offer.name) {
                 Some(known) => {
                     let regions = known.regions.get_or_insert_default();
@@ -161,14 +161,14 @@ pub(super) async fn machine_types(
 }
 
 fn family(machine_type: &str) -> String {
-    let begin = machine_type.chars().take(FAMILY_CHARS);
-    begin.collect::<String>().to_ascii_lowercase()
+    let prefix = machine_type.chars().take(FAMILY_CHARS);
+    prefix.collect::<String>().to_ascii_lowercase()
 }
 
-/// `None` for what is no machine type, such as a disk.
+/// Returns `None` for a SKU that is not a machine type, such as a disk.
 pub(super) fn machine_type(offer: &Sku) -> Option<MachineTypeOffer> {
-    let closed = offer.restrictions.iter().filter(|it| it.kind == "Location");
-    let closed: Vec<_> = closed
+    let restricted = offer.restrictions.iter().filter(|it| it.kind == "Location");
+    let restricted: Vec<_> = restricted
         .flat_map(|it| &it.values)
         .map(|it| it.to_ascii_lowercase())
         .collect();
@@ -176,11 +176,15 @@ pub(super) fn machine_type(offer: &Sku) -> Option<MachineTypeOffer> {
     (offer.resource_type == "virtualMachines").then(|| MachineTypeOffer {
         name: offer.name.clone(),
         architecture: capability(offer, "CpuArchitectureType").map(str::to_owned),
-        regions: Some(regions.filter(|region| !closed.contains(region)).collect()),
+        regions: Some(
+            regions
+                .filter(|region| !restricted.contains(region))
+                .collect(),
+        ),
     })
 }
 
-/// The zones of one type in one region, without those that are closed to the subscription.
+/// Returns the zones of one type in one region, except those that are restricted for the subscription.
 fn zones_of(offer: &Sku) -> BTreeSet<String> {
     let mut zones = offer
         .location_info
@@ -193,14 +197,14 @@ fn zones_of(offer: &Sku) -> BTreeSet<String> {
     zones
 }
 
-/// An image has to be in all regions.
+/// Returns the offers of an image, which must exist in all `regions`.
 pub(super) async fn images(
     cloud: &AzureAdapter,
     image: &str,
     regions: &BTreeSet<String>,
 ) -> Result<Vec<ImageOffer>, ApiError> {
-    if let Some(id) = own_image(image) {
-        let found: Option<ArmObject<OwnImage>> = arm::read(cloud.api(), id, &[]).await?;
+    if let Some(id) = custom_image_id(image) {
+        let found: Option<ArmObject<CustomImage>> = arm::read(cloud.api(), id, &[]).await?;
         let found = found
             .into_iter()
             .map(|ArmObject { properties }| ImageOffer {
@@ -214,7 +218,7 @@ pub(super) async fn images(
     };
     let mut all = Vec::new();
     for region in regions {
-        match image_in(cloud, urn, &normal_name(region)).await {
+        match image_in(cloud, urn, &normalize_name(region)).await {
             Ok(Some(offer)) => all.push(offer),
             Ok(None) => return Ok(Vec::new()),
             // A part of the URN is malformed.
@@ -235,14 +239,14 @@ async fn image_in(
     [publisher, offer, sku, version]: [&str; 4],
     region: &str,
 ) -> Result<Option<ImageOffer>, ApiError> {
-    let all = cloud.vendor().all(&format!(
+    let versions_path = cloud.vendor().collection_path(&format!(
         "Microsoft.Compute/locations/{region}/publishers/{publisher}/artifacttypes/vmimage/offers/\
          {offer}/skus/{sku}/versions"
     ));
     let version = match version {
         "latest" => {
             let newest = [("$top", "1"), ("$orderby", "name desc")];
-            let found: Option<Vec<Named>> = arm::read(cloud.api(), &all, &newest).await?;
+            let found: Option<Vec<Named>> = arm::read(cloud.api(), &versions_path, &newest).await?;
             let Some(newest) = found.into_iter().flatten().next() else {
                 return Ok(None);
             };
@@ -251,8 +255,8 @@ async fn image_in(
         version => version.to_owned(),
     };
     let image: Option<ArmObject<PublishedImage>> =
-        arm::read(cloud.api(), &format!("{all}/{version}"), &[]).await?;
-    // One with a plan has to be bought first.
+        arm::read(cloud.api(), &format!("{versions_path}/{version}"), &[]).await?;
+    // An image with a purchase plan must be bought first.
     let image = image
         .map(|it| it.properties)
         .filter(|image| image.plan.is_none());
@@ -293,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn zones_that_are_closed_to_the_subscription_do_not_count() {
+    fn restricted_zones_do_not_count() {
         let mut offer = json!({
             "resourceType": "virtualMachines",
             "locations": ["westeurope"],

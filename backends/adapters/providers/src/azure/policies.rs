@@ -1,7 +1,7 @@
 //! Asks Azure Policy whether it would deny new resources, with `checkPolicyRestrictions`, which needs only read access.
 //!
-//! Azure evaluates a machine's interface and public address as resources of their own, so each gets a request. Disks
-//! and Azure's own rules, such as closed regions, are not covered.
+//! Azure evaluates a machine's interface and public address as separate resources, so each gets a request. Disks and
+//! Azure's own rules, such as restricted regions, are not covered.
 
 use super::groups::{self, GROUPS};
 use super::{
@@ -23,13 +23,13 @@ type PlannedObject = (&'static str, Value);
 
 pub(super) async fn check(
     cloud: &AzureAdapter,
-    wanted: &[Arc<Resource>],
+    desired: &[Arc<Resource>],
     report: &mut PreflightReport,
 ) -> Result<(), ApiError> {
     let mut regions = BTreeMap::<&str, BTreeMap<&str, &Resource>>::new();
-    for resource in wanted {
+    for resource in desired {
         let id = resource.id.as_str();
-        // The first machine of a pool stands for all of them.
+        // The first machine of a pool represents the whole pool.
         let (region, subject) = match &resource.spec {
             ResourceSpec::Machine { region, .. } => {
                 (region, id.rsplit_once('/').map_or(id, |it| it.0))
@@ -49,14 +49,14 @@ pub(super) async fn check(
         let ownership = cloud.extra_ownership(region, IdempotencyKey(0));
         let labels = cloud.with_tags(&GROUPS, ownership.to_map());
         let name = labels::object_name(&labels::network_id(cloud.owner(), region));
-        let group = format!("{}{}/{name}", cloud.vendor().path, GROUPS.path);
-        // An existing group may have assignments and exemptions of its own.
+        let group = format!("{}{}/{name}", cloud.vendor().subscription_path, GROUPS.path);
+        // An existing resource group may have its own policy assignments and exemptions.
         let mut scope = &group;
         if arm::read::<Value>(cloud.api(), &group, &[])
             .await?
             .is_none()
         {
-            scope = &cloud.vendor().path;
+            scope = &cloud.vendor().subscription_path;
             let body = json!({"name": name, "location": region, "tags": tags::write(&labels)});
             let object = ("Microsoft.Resources/subscriptions/resourceGroups", body);
             evaluate(
@@ -70,12 +70,12 @@ pub(super) async fn check(
         }
         for (subject, resource) in resources {
             let name = labels::object_name(&resource.id);
-            let wanted = DesiredObject {
+            let desired = DesiredObject {
                 resource,
                 name: &name,
                 labels: &labels,
             };
-            for (kind, mut body) in planned_objects(cloud, &group, wanted, report).await? {
+            for (kind, mut body) in planned_objects(cloud, &group, desired, report).await? {
                 body["name"] = json!(name);
                 evaluate(cloud, scope, subject, (kind, body), report).await?;
             }
@@ -87,30 +87,31 @@ pub(super) async fn check(
 async fn planned_objects(
     cloud: &AzureAdapter,
     group: &str,
-    wanted: DesiredObject<'_>,
+    desired: DesiredObject<'_>,
     report: &mut PreflightReport,
 ) -> Result<Vec<PlannedObject>, ApiError> {
-    let path = |of| {
+    let path = |collection| {
         format!(
             "{}{}",
-            cloud.vendor().path,
-            groups::path_of(&of, &wanted.resource.id)
+            cloud.vendor().subscription_path,
+            groups::path_of(&collection, &desired.resource.id)
         )
     };
-    Ok(match &wanted.resource.spec {
+    Ok(match &desired.resource.spec {
         ResourceSpec::Network { region, cidr } => {
-            let body = networks::request(&path(AzureApi::NETWORKS), wanted, region, *cidr);
+            let body = networks::request(&path(AzureApi::NETWORKS), desired, region, *cidr);
             vec![("Microsoft.Network/virtualNetworks", body)]
         }
         spec @ ResourceSpec::Firewall { .. } => {
-            let all = rules::wanted(wanted, &FirewallRule::for_all(spec), None);
-            let body = firewalls::request(cloud, &path(AzureApi::FIREWALLS), wanted, &all, None);
+            let all_rules = rules::desired_rules(desired, &FirewallRule::for_all(spec), None);
+            let body =
+                firewalls::request(cloud, &path(AzureApi::FIREWALLS), desired, &all_rules, None);
             vec![("Microsoft.Network/networkSecurityGroups", body)]
         }
-        _ => match machine_order(cloud, wanted).await? {
+        _ => match machine_order(cloud, desired).await? {
             Some(order) => {
                 check_references(cloud, &order, report).await?;
-                parts(group, machine_body::request(cloud, &order, &[], &[])?)
+                machine_with_parts(group, machine_body::request(cloud, &order, &[], &[])?)
             }
             None => Vec::new(),
         },
@@ -122,12 +123,18 @@ async fn machine_order<'a>(
     cloud: &'a AzureAdapter,
     machine: DesiredObject<'a>,
 ) -> Result<Option<MachineOrder<'a>>, ApiError> {
-    let mut order = MachineOrder::of(cloud.provider(), machine);
+    let mut order = MachineOrder::from_spec(cloud.provider(), machine);
     if !AzureApi::supports_image(order.image) {
         return Ok(None);
     }
     let (owner, region) = (cloud.owner(), order.region);
-    let path = |of, id| format!("{}{}", cloud.vendor().path, groups::path_of(&of, &id));
+    let path = |collection, id| {
+        format!(
+            "{}{}",
+            cloud.vendor().subscription_path,
+            groups::path_of(&collection, &id)
+        )
+    };
     order.network.id = path(AzureApi::NETWORKS, labels::network_id(owner, region));
     order.firewall.id = path(AzureApi::FIREWALLS, labels::firewall_id(owner, region));
     let settings = cloud.provider().regions.get(region);
@@ -151,7 +158,7 @@ async fn check_references(
             "the subnet {} has neither a NAT gateway nor a route table",
             subnet.id
         );
-        report.unchecked("whether private machines reach the internet", &reason);
+        report.note_unchecked("whether private machines reach the internet", &reason);
     }
     if let Some(key) = order.disk_key {
         match arm::read::<Value>(cloud.api(), key, &[]).await {
@@ -160,14 +167,14 @@ async fn check_references(
                 what: format!("the disk encryption set {key} does not exist"),
                 fix: format!("correct `regions.{region}.diskEncryptionKey`"),
             }),
-            Err(error) => report.unchecked("the disk encryption set", &error.detail),
+            Err(error) => report.note_unchecked("the disk encryption set", &error.detail),
         }
     }
     Ok(())
 }
 
 /// Returns a machine together with the interface and the public address that Azure would create for it.
-fn parts(group: &str, machine: Value) -> Vec<PlannedObject> {
+fn machine_with_parts(group: &str, machine: Value) -> Vec<PlannedObject> {
     let profile = &machine["properties"]["networkProfile"];
     let mut interface = profile["networkInterfaceConfigurations"][0].clone();
     interface["location"] = machine["location"].clone();
@@ -223,7 +230,7 @@ async fn evaluate(
                 fix: policy_fix(&assignment).to_owned(),
             });
         } else {
-            report.unchecked(&assignment, &format!("Azure's result is {result}"));
+            report.note_unchecked(&assignment, &format!("Azure's result is {result}"));
         }
     }
     Ok(())

@@ -1,6 +1,6 @@
 //! The prices of machines and managed disks, from the Retail Prices API. It needs no credentials.
 
-use crate::prices::{ListedPrices, PriceQuestion, failed, public_client};
+use crate::prices::{ListedPrices, PriceQuery, public_client, to_problem};
 use jiff::Timestamp;
 use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_model::call::ApiError;
@@ -11,8 +11,8 @@ use serde_json::json;
 
 const ENDPOINT: &str = "https://prices.azure.com";
 
-const PRICES: ApiDialect = ApiDialect {
-    token_fix: PreflightProblem::NO_ANSWER_FIX,
+const PRICES_DIALECT: ApiDialect = ApiDialect {
+    token_fix: PreflightProblem::NO_RESPONSE_FIX,
     next_page: |page| (DIALECT.next_page)(&json!({"nextLink": page["NextPageLink"]})),
     ..DIALECT
 };
@@ -31,29 +31,29 @@ struct Meter {
 pub(crate) async fn list_prices(
     instance: &ProviderInstance,
     endpoint: Option<String>,
-    question: &PriceQuestion,
+    query: &PriceQuery,
 ) -> Result<ListedPrices, PreflightProblem> {
-    let api = public_client(endpoint.as_deref(), ENDPOINT, PRICES)?;
-    let listed = ask(&api, question).await;
-    listed.map_err(failed(instance, PRICES.token_fix))
+    let api = public_client(endpoint.as_deref(), ENDPOINT, PRICES_DIALECT)?;
+    let listed = query_prices(&api, query).await;
+    listed.map_err(to_problem(instance, PRICES_DIALECT.token_fix))
 }
 
-async fn ask(api: &ApiClient, question: &PriceQuestion) -> Result<ListedPrices, ApiError> {
+async fn query_prices(api: &ApiClient, query: &PriceQuery) -> Result<ListedPrices, ApiError> {
     let mut listed = ListedPrices {
-        disks_per: "month",
-        ..ListedPrices::of("Azure Retail Prices API")
+        disk_unit: "month",
+        ..ListedPrices::new("Azure Retail Prices API")
     };
-    for item in &question.machines {
+    for item in &query.machines {
         let name = ("armSkuName", item.machine_type.as_str());
         let mut found = meters(api, "Virtual Machines", &item.region, name).await?;
-        // The same type is listed with Windows, for Cloud Services, and for Batch.
+        // The same type is also listed with Windows, for Cloud Services, and for Batch.
         found.retain(|it| {
             it.product_name.starts_with("Virtual Machines")
                 && !it.product_name.contains("Windows")
                 && !it.sku_name.ends_with("Low Priority")
         });
         let price = |spot| {
-            current(
+            current_price(
                 found
                     .iter()
                     .filter(|it| it.sku_name.ends_with(" Spot") == spot),
@@ -61,14 +61,14 @@ async fn ask(api: &ApiClient, question: &PriceQuestion) -> Result<ListedPrices, 
         };
         listed.add_machine(item, price(false), price(true));
     }
-    for item in &question.disks {
+    for item in &query.disks {
         let sku = format!("{} LRS", item.disk_type.as_deref().unwrap_or_default());
         let found = meters(api, "Storage", &item.region, ("skuName", &sku)).await?;
         // Other meters are for operations, and for mounts of shared disks.
         let disks = found.iter().filter(|it| {
             it.product_name.ends_with("Managed Disks") && it.meter_name == format!("{sku} Disk")
         });
-        listed.add_disk(item, current(disks));
+        listed.add_disk(item, current_price(disks));
     }
     Ok(listed)
 }
@@ -91,10 +91,10 @@ async fn meters(
         .await
 }
 
-/// The price that counts now. Earlier and announced ones are listed, too.
-fn current<'a>(meters: impl Iterator<Item = &'a Meter>) -> Option<f64> {
+/// Returns the price that is in effect now. The list also has past and announced prices.
+fn current_price<'a>(meters: impl Iterator<Item = &'a Meter>) -> Option<f64> {
     let now = Timestamp::now().to_string();
-    let begun = meters.filter(|it| it.effective_start_date <= now);
-    let newest = begun.max_by_key(|it| it.effective_start_date.as_str());
+    let effective = meters.filter(|it| it.effective_start_date <= now);
+    let newest = effective.max_by_key(|it| it.effective_start_date.as_str());
     newest.map(|it| it.retail_price)
 }

@@ -1,17 +1,17 @@
-//! Whether a subscription may have the wanted machines: their cores, and their zones.
+//! Checks the subscription's core quotas and zone restrictions for the desired machines.
 
 use super::{AzureAdapter, arm};
 use crate::cloud::QuotaNeed;
 use quorate_adapter_contract::{PreflightProblem, PreflightReport};
 use quorate_model::call::ApiError;
-use quorate_model::catalog::normal_name;
+use quorate_model::catalog::normalize_name;
 use quorate_model::resource::{Resource, ResourceSpec};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The names of the quotas for cores of all types: of usual machines, and of spot machines.
-const CORES: [&str; 2] = ["cores", "lowPriorityCores"];
+/// The names of the core quotas that cover all types: for regular machines, and for spot machines.
+const TOTAL_CORE_QUOTAS: [&str; 2] = ["cores", "lowPriorityCores"];
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -26,24 +26,26 @@ struct UsageName {
     value: String,
 }
 
-/// Reports regions in which new machines need more cores than are left, or have no zone.
+/// Reports regions in which new machines need more cores than remain, or have no usable zone.
 pub(super) async fn check(
     cloud: &AzureAdapter,
     machines: &[Arc<Resource>],
     report: &mut PreflightReport,
 ) -> Result<(), ApiError> {
-    let closed = machines.iter().filter_map(|it| closed_zones(cloud, it));
-    report.problems.extend(closed);
-    for (region, quotas) in cores(cloud, machines) {
+    let restricted = machines
+        .iter()
+        .filter_map(|it| restricted_zones_problem(cloud, it));
+    report.problems.extend(restricted);
+    for (region, quotas) in cores_by_quota(cloud, machines) {
         let usages = format!("Microsoft.Compute/locations/{region}/usages");
-        let usages = cloud.vendor().all(&usages);
+        let usages = cloud.vendor().collection_path(&usages);
         let found: Vec<Usage> = arm::list(cloud.api(), &usages, &[]).await?;
         for (quota, needed) in &quotas {
             let Some(usage) = found
                 .iter()
                 .find(|it| it.name.value.eq_ignore_ascii_case(quota))
             else {
-                report.unchecked(
+                report.note_unchecked(
                     &format!("the quota `{quota}` in {region}"),
                     "Azure does not list it",
                 );
@@ -65,9 +67,8 @@ pub(super) async fn check(
     Ok(())
 }
 
-/// The cores of machines by region and quota. Each family of types has a quota of its own, which does not count
-/// spot machines.
-fn cores(
+/// Sums the machines' cores by region and quota. Each family of types has its own quota, which excludes spot machines.
+fn cores_by_quota(
     cloud: &AzureAdapter,
     machines: &[Arc<Resource>],
 ) -> BTreeMap<String, BTreeMap<String, u64>> {
@@ -82,11 +83,11 @@ fn cores(
             && let Some(known) = cloud.vendor().types.get(region, machine_type)
             && let Some(cores) = known.cores
         {
-            let of_region = all.entry(normal_name(region)).or_default();
+            let of_region = all.entry(normalize_name(region)).or_default();
             let family = known.family.filter(|_| !spot);
             for quota in family
                 .into_iter()
-                .chain([CORES[usize::from(*spot)].to_owned()])
+                .chain([TOTAL_CORE_QUOTAS[usize::from(*spot)].to_owned()])
             {
                 *of_region.entry(quota).or_insert(0) += cores;
             }
@@ -95,9 +96,9 @@ fn cores(
     all
 }
 
-/// A machine that is to be in a zone, while all are closed to each type that it may have. It is not created without
-/// one, because plans and reports count on its zone.
-fn closed_zones(cloud: &AzureAdapter, machine: &Resource) -> Option<PreflightProblem> {
+/// Reports a machine that needs a zone, if all zones are restricted for each of its types. The machine is not created
+/// without a zone, because plans and reports rely on it.
+fn restricted_zones_problem(cloud: &AzureAdapter, machine: &Resource) -> Option<PreflightProblem> {
     let ResourceSpec::Machine {
         region,
         zone,
@@ -109,14 +110,14 @@ fn closed_zones(cloud: &AzureAdapter, machine: &Resource) -> Option<PreflightPro
         return None;
     };
     let mut types = creation.further_types.iter().chain([machine_type]);
-    let is_closed = |name: &String| {
+    let is_restricted = |name: &String| {
         cloud
             .vendor()
             .types
             .get(region, name)
-            .is_some_and(|it| it.zones_closed)
+            .is_some_and(|it| it.all_zones_restricted)
     };
-    (zone != region && types.all(is_closed)).then(|| PreflightProblem {
+    (zone != region && types.all(is_restricted)).then(|| PreflightProblem {
         what: format!(
             "machine type {machine_type}: all zones of {region} are restricted for this \
              subscription"

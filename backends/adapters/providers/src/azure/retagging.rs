@@ -1,9 +1,9 @@
 //! Changes the manifest's tags on an object and on its parts.
 //!
-//! A new disk copies the tags of its machine, but later changes do not reach it. A request replaces all tags, so each
-//! part is read first.
+//! A new disk copies its machine's tags, but does not follow later changes. A request replaces all tags, so each part
+//! is read first.
 
-use super::arm::{self, Listed};
+use super::arm::{self, ListedResource};
 use super::groups::{self, GROUPS};
 use super::{AzureAdapter, AzureApi, machines, tags};
 use crate::cloud::{ApiCollection, CloudObject, TagChange, VendorApi};
@@ -13,13 +13,13 @@ use serde_json::Value;
 
 pub(super) async fn change(
     cloud: &AzureAdapter,
-    of: &ApiCollection,
+    collection: &ApiCollection,
     object: &CloudObject,
     change: &TagChange,
 ) -> Result<(), ApiError> {
-    let parts = if *of == AzureApi::MACHINES {
+    let parts = if *collection == AzureApi::MACHINES {
         parts_of_machine(object)?
-    } else if *of == GROUPS {
+    } else if *collection == GROUPS {
         parts_of_group(cloud, object).await?
     } else {
         Vec::new()
@@ -30,11 +30,11 @@ pub(super) async fn change(
         if let Some(labels) = part.as_ref().map(tags::read)
             && groups::is_ours(cloud, &labels)
         {
-            let labels = tags::changed(&labels, change);
+            let labels = tags::with_change(&labels, change);
             cloud.send_change(&tags::replacement(id, &labels)).await?;
         }
     }
-    let labels = tags::changed(&object.all_labels, change);
+    let labels = tags::with_change(&object.all_labels, change);
     cloud
         .send_change(&tags::replacement(&object.id, &labels))
         .await
@@ -71,7 +71,7 @@ async fn parts_of_group(
 ) -> Result<Vec<String>, ApiError> {
     let mut ids = vec![super::subnet_group::id(&group.id)];
     for object in arm::list::<Value>(cloud.api(), &format!("{}/resources", group.id), &[]).await? {
-        let Listed { id, kind, .. } = typed(&object)?;
+        let ListedResource { id, kind, .. } = typed(&object)?;
         if kind.eq_ignore_ascii_case("Microsoft.Network/applicationSecurityGroups") {
             ids.push(id);
         }

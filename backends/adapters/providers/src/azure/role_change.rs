@@ -1,4 +1,4 @@
-//! Puts existing machines into the application security group of a role, and takes them out.
+//! Adds existing machines to a role's application security group, and removes them from it.
 
 use super::arm::{self, same_id};
 use super::groups::GROUPS;
@@ -13,15 +13,16 @@ use quorate_vendor_http::http::{FieldError, typed_field};
 use reqwest::Method;
 use serde_json::{Value, json};
 
-/// The change that puts a machine into the group of a role, or takes it out. [`change_role`] reads it.
+/// Returns the change that adds a machine to a role's group or removes it. [`change_role`] executes the change.
 pub(super) fn role_change(
     machine: &CloudObject,
     firewall: &ResourceId,
-    member: bool,
+    is_member: bool,
 ) -> Result<Option<ApiChange>, FieldError> {
     let mut interface = machine.body["interface"].clone();
-    // Without an interface the machine is being made or deleted: the next update finds it.
-    let (Some((whole, role)), false) = (labels::role_of_firewall(firewall), interface.is_null())
+    // A machine without an interface is being created or deleted. The next update handles it.
+    let (Some((region_firewall, role)), false) =
+        (labels::role_of_firewall(firewall), interface.is_null())
     else {
         return Ok(None);
     };
@@ -33,14 +34,14 @@ pub(super) fn role_change(
         labels::role_label(role),
         ip_configuration(&interface)?.groups,
     );
-    let inside = groups.iter().any(|it| same_id(&it.id, &group));
-    if inside == member && machine.all_labels.contains_key(label) == member {
+    let is_in_group = groups.iter().any(|it| same_id(&it.id, &group));
+    if is_in_group == is_member && machine.all_labels.contains_key(label) == is_member {
         return Ok(None);
     }
     let others = groups.iter().filter(|it| !same_id(&it.id, &group));
     let mut groups: Vec<_> = others.map(|it| json!({"id": it.id})).collect();
     let mut label_map = machine.all_labels.clone();
-    if member {
+    if is_member {
         groups.push(json!({ "id": group }));
         label_map.insert(label.to_owned(), "yes".to_owned());
     } else {
@@ -49,7 +50,7 @@ pub(super) fn role_change(
     interface["properties"]["ipConfigurations"][0]["properties"]["applicationSecurityGroups"] =
         json!(groups);
     let ownership = OwnershipLabels {
-        id: whole,
+        id: region_firewall,
         kind: Kind::Firewall,
         fingerprint: 0,
         ..ownership
@@ -67,7 +68,7 @@ pub(super) fn role_change(
     }))
 }
 
-/// Carries out a change of [`role_change`]: the machine's tags last, so that an interrupted one is seen.
+/// Executes a change from [`role_change`]. The machine's tags are written last, so that an interruption is detected.
 pub(super) async fn change_role(
     cloud: &AzureAdapter,
     change: &ApiChange,

@@ -1,7 +1,7 @@
-//! Security rules, and the groups of machines with one role, to which some of them apply.
+//! Security rules, and the application security groups that limit some rules to the machines with one role.
 //!
-//! An interface has one network security group, so the rules for single roles are in that of the region.
-//! Other programs' rules that deny traffic stay.
+//! An interface has only one network security group, so role-specific rules are in the region's group. Deny rules of
+//! other programs are kept.
 
 use super::arm::{self, ArmObject, group_of};
 use super::isolation::{OTHER_MACHINES, OWN_MACHINES, VIRTUAL_NETWORK};
@@ -17,8 +17,7 @@ use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The roles whose machines may have ports of their own, with the names of their application security
-/// groups.
+/// The roles that can have their own ports, with the names of their application security groups.
 const ROLE_GROUPS: [(Role, &str); 2] = [
     (Role::ControlPlane, "control-planes"),
     (Role::LoadBalancer, "load-balancers"),
@@ -26,22 +25,22 @@ const ROLE_GROUPS: [(Role, &str); 2] = [
 
 const ANY_PROTOCOL: &str = "any protocol";
 
-/// The smallest number comes first. Azure takes 100 to 4096: the lower ones are left to others.
+/// Rules with lower numbers are evaluated first. Azure accepts 100 to 4096; numbers below this one are left to others.
 const FIRST_PRIORITY: u64 = 1_000;
 
-/// The description of an ICMP rule that is limited to the sources of SSH, and takes the place of the spec's rule for all
-/// addresses. An ICMP rule must have the port `*`, and the landing zones' policy for management ports denies that port
-/// from the internet, whatever the protocol is.
+/// The description of an ICMP rule that is limited to the SSH sources, and replaces the spec's rule for all addresses.
+/// An ICMP rule must have the port `*`, and the landing zones' policy for management ports denies that port from the
+/// internet for every protocol.
 const LIMITED_ICMP: &str = "ping from the sources of SSH";
 
-/// A role, or none for all machines, with its rules.
+/// The rules of a role, or of all machines if the role is `None`.
 pub(super) type RoleRules = (Option<Role>, BTreeSet<FirewallRule>);
 
-/// The id of a role's application security group, beside another object of the region. `None` if machines
-/// with this role have no ports of their own.
-pub(super) fn role_group(beside: &str, role: Role) -> Option<String> {
+/// Returns the ID of a role's application security group, given the ID of another object in the region. Returns `None`
+/// if the role has no ports of its own.
+pub(super) fn role_group(sibling_id: &str, role: Role) -> Option<String> {
     let (_, name) = ROLE_GROUPS.iter().find(|(known, _)| *known == role)?;
-    let group = group_of(beside);
+    let group = group_of(sibling_id);
     Some(format!(
         "{group}/providers/microsoft.network/applicationsecuritygroups/{name}"
     ))
@@ -58,44 +57,43 @@ pub(super) async fn ensure_role_group(
         return Ok(());
     }
     let body = json!({"location": region, "tags": tags::write(labels)});
-    let made = arm::change(cloud.api(), Method::PUT, id, &body, &[]).await;
-    made.map(drop)
+    let result = arm::change(cloud.api(), Method::PUT, id, &body, &[]).await;
+    result.map(drop)
 }
 
-fn spec(wanted: DesiredObject<'_>) -> (&str, &[RolePorts]) {
-    match &wanted.resource.spec {
+fn spec(desired: DesiredObject<'_>) -> (&str, &[RolePorts]) {
+    match &desired.resource.spec {
         ResourceSpec::Firewall { region, roles, .. } => (region.as_str(), roles.as_slice()),
         other => panic!("a {} has no rules", other.kind()),
     }
 }
 
-/// Returns the addresses that may use SSH through a wanted firewall.
-pub(super) fn ssh_sources(wanted: DesiredObject<'_>) -> BTreeSet<String> {
-    match &wanted.resource.spec {
+/// Returns the addresses from which a desired firewall allows SSH.
+pub(super) fn ssh_sources(desired: DesiredObject<'_>) -> BTreeSet<String> {
+    match &desired.resource.spec {
         ResourceSpec::Firewall { ssh, .. } => ssh.blocks(),
         other => panic!("a {} has no rules", other.kind()),
     }
 }
 
-/// The region of a wanted firewall.
-pub(super) fn region(wanted: DesiredObject<'_>) -> &str {
-    spec(wanted).0
+pub(super) fn region(desired: DesiredObject<'_>) -> &str {
+    spec(desired).0
 }
 
-/// Returns the rules that a spec wants for single roles, followed by those for all machines.
-pub(super) fn wanted(
-    wanted: DesiredObject<'_>,
-    everywhere: &BTreeSet<FirewallRule>,
+/// Returns a spec's role-specific rules, followed by its rules for all machines.
+pub(super) fn desired_rules(
+    desired: DesiredObject<'_>,
+    common_rules: &BTreeSet<FirewallRule>,
     existing: Option<(&CloudObject, &SecurityGroup)>,
 ) -> Vec<RoleRules> {
-    // Of the same spec, so that what is missing was closed by somebody.
-    let same = existing.filter(|(firewall, _)| {
+    // If the firewall already has this spec's fingerprint, somebody has closed the missing ports.
+    let same_spec = existing.filter(|(firewall, _)| {
         let labels = firewall.ownership.as_ref();
-        labels.is_some_and(|labels| labels.fingerprint == wanted.resource.spec.fingerprint())
+        labels.is_some_and(|labels| labels.fingerprint == desired.resource.spec.fingerprint())
     });
-    let parts = spec(wanted).1.iter().map(|part| {
+    let parts = spec(desired).1.iter().map(|part| {
         let rules = FirewallRule::for_role(&part.ports);
-        let rules = match same {
+        let rules = match same_spec {
             Some((_, group)) => without_closed(rules, &read(group, Some(part.role))),
             None => rules,
         };
@@ -103,19 +101,19 @@ pub(super) fn wanted(
     });
     let mut parts: Vec<_> = parts.filter(|(_, rules)| !rules.is_empty()).collect();
     parts.sort();
-    parts.push((None, everywhere.clone()));
+    parts.push((None, common_rules.clone()));
     parts
 }
 
-/// Returns the rules of an existing firewall, in the order of [`wanted`].
+/// Returns the rules of an existing firewall, in the order of [`desired_rules`].
 pub(super) fn read_all(firewall: &SecurityGroup) -> Vec<RoleRules> {
-    let mut all = of_roles(firewall);
+    let mut all = read_role_rules(firewall);
     all.push((None, read(firewall, None)));
     all
 }
 
-/// The rules that an existing firewall has for single roles, in their order.
-pub(super) fn of_roles(firewall: &SecurityGroup) -> Vec<RoleRules> {
+/// Returns the role-specific rules of an existing firewall, ordered by role.
+pub(super) fn read_role_rules(firewall: &SecurityGroup) -> Vec<RoleRules> {
     let roles = ROLE_GROUPS.iter().map(|(role, _)| Some(*role));
     let all = roles.map(|role| (role, read(firewall, role)));
     all.filter(|(_, rules)| !rules.is_empty()).collect()
@@ -123,7 +121,7 @@ pub(super) fn of_roles(firewall: &SecurityGroup) -> Vec<RoleRules> {
 
 /// A network security group.
 pub(super) struct SecurityGroup {
-    /// Each also as it came: rules of others are written back.
+    /// Each rule with its raw JSON, which is needed to write back the rules of other programs.
     rules: Vec<(Rule, Value)>,
     pub(super) has_interfaces: bool,
 }
@@ -137,18 +135,18 @@ impl SecurityGroup {
             #[serde(default)]
             network_interfaces: Vec<IgnoredAny>,
         }
-        let shown = typed::<ArmObject<Properties>>(firewall)?.properties;
-        let rules = shown.security_rules.into_iter();
-        let rules = rules.map(|whole| Ok((typed::<ArmObject<Rule>>(&whole)?.properties, whole)));
+        let properties = typed::<ArmObject<Properties>>(firewall)?.properties;
+        let rules = properties.security_rules.into_iter();
+        let rules = rules.map(|raw| Ok((typed::<ArmObject<Rule>>(&raw)?.properties, raw)));
         Ok(Self {
             rules: rules.collect::<Result<_, FieldError>>()?,
-            has_interfaces: !shown.network_interfaces.is_empty(),
+            has_interfaces: !properties.network_interfaces.is_empty(),
         })
     }
 
-    /// Returns all rules as a request has them.
+    /// Returns all rules in the format of a request.
     pub(super) fn written_rules(&self) -> Vec<Value> {
-        let rules = self.rules.iter().map(|(_, whole)| whole);
+        let rules = self.rules.iter().map(|(_, raw)| raw);
         rules
             .map(|it| json!({"name": it["name"], "properties": it["properties"]}))
             .collect()
@@ -164,16 +162,16 @@ impl SecurityGroup {
     fn has_rule(&self, name: &str, access: &str) -> bool {
         self.rules
             .iter()
-            .any(|(rule, whole)| whole["name"] == name && rule.access == access)
+            .any(|(rule, raw)| raw["name"] == name && rule.access == access)
     }
 
-    /// Returns whether it was given the rules of [`super::isolation`].
+    /// Returns whether the group has the rules of [`super::isolation`].
     pub(super) fn is_isolated(&self) -> bool {
         self.has_rule(OWN_MACHINES, "Allow") || self.has_rule(OTHER_MACHINES, "Deny")
     }
 }
 
-/// It has one port and source, or a list of them.
+/// A security rule. The port and the source are each either a single value or a list.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Rule {
@@ -191,7 +189,7 @@ struct Rule {
     destination_application_security_groups: Vec<Identified>,
 }
 
-/// What a firewall lets in on machines with a role, or on all.
+/// Returns the rules with which a firewall allows traffic to the machines with `role`, or to all machines.
 pub(super) fn read(firewall: &SecurityGroup, role: Option<Role>) -> BTreeSet<FirewallRule> {
     let mut merged = BTreeMap::<_, BTreeSet<String>>::new();
     if role.is_none() && firewall.is_isolated() && !firewall.has_rule(OTHER_MACHINES, "Deny") {
@@ -199,9 +197,9 @@ pub(super) fn read(firewall: &SecurityGroup, role: Option<Role>) -> BTreeSet<Fir
         let peers = BTreeSet::from([VIRTUAL_NETWORK.to_owned()]);
         merged.insert((true, ANY_PROTOCOL.to_owned(), None), peers);
     }
-    for (rule, whole) in &firewall.rules {
-        let is_internal = whole["name"] == OWN_MACHINES
-            && whole["properties"]["sourceApplicationSecurityGroups"][0].is_object();
+    for (rule, raw) in &firewall.rules {
+        let is_internal = raw["name"] == OWN_MACHINES
+            && raw["properties"]["sourceApplicationSecurityGroups"][0].is_object();
         if rule.access != "Allow" || role_of(rule) != role || is_internal {
             continue;
         }
@@ -219,7 +217,7 @@ pub(super) fn read(firewall: &SecurityGroup, role: Option<Role>) -> BTreeSet<Fir
             Some(one) => peers.extend([one.to_owned()]),
         }
         peers.extend(rule.source_address_prefixes.iter().cloned());
-        if rule.protocol == "Icmp" && whole["properties"]["description"] == LIMITED_ICMP {
+        if rule.protocol == "Icmp" && raw["properties"]["description"] == LIMITED_ICMP {
             peers.clear();
             peers.extend(ANYWHERE.map(str::to_owned));
         }
@@ -249,24 +247,24 @@ fn role_of(rule: &Rule) -> Option<Role> {
     found.map(|(role, _)| *role)
 }
 
-/// The field `securityRules` of a firewall with this id. `existing` are the rules that it has.
+/// Returns the `securityRules` field of the firewall with this ID. `existing` is its current state.
 pub(super) fn write(
     id: &str,
-    all: &[RoleRules],
+    all_rules: &[RoleRules],
     ssh_sources: &BTreeSet<String>,
     existing: Option<&SecurityGroup>,
 ) -> Vec<Value> {
     let existing = existing.into_iter().flat_map(|group| &group.rules);
     let denials = existing.filter(|(rule, _)| rule.access == "Deny");
     let (taken, mut written): (BTreeSet<u64>, Vec<Value>) = denials
-        .map(|(rule, whole)| (rule.priority, whole.clone()))
+        .map(|(rule, raw)| (rule.priority, raw.clone()))
         .unzip();
     let mut free = (FIRST_PRIORITY..).filter(|priority| !taken.contains(priority));
     // The machines have no IPv6 addresses.
     let ipv4 = ssh_sources.iter().filter(|it| !it.contains(':'));
     let icmp_sources: BTreeSet<_> = ipv4.cloned().collect();
     let limits_icmp = !is_anywhere(ssh_sources) && !icmp_sources.is_empty();
-    for (role, rules) in all {
+    for (role, rules) in all_rules {
         for rule in rules {
             let (peers, description) =
                 if limits_icmp && rule.protocol == "icmp" && is_anywhere(&rule.peers) {
@@ -312,14 +310,13 @@ fn api_protocol(name: &str) -> &'static str {
     }
 }
 
-/// The fields for the other end, of as many rules as they need: one rule cannot have blocks of both
-/// families.
+/// Returns the source fields for `peers`, one value per rule. A rule cannot mix IPv4 and IPv6 blocks.
 fn sources(peers: &BTreeSet<String>) -> Vec<Value> {
     if is_anywhere(peers) {
         return vec![json!({"sourceAddressPrefix": "*"})];
     }
-    let (six, four): (Vec<_>, Vec<_>) = peers.iter().partition(|peer| peer.contains(':'));
-    let families = [four, six].into_iter();
+    let (ipv6, ipv4): (Vec<_>, Vec<_>) = peers.iter().partition(|peer| peer.contains(':'));
+    let families = [ipv4, ipv6].into_iter();
     let fields = families.filter_map(|blocks| match blocks.as_slice() {
         [] => None,
         [one] => Some(json!({ "sourceAddressPrefix": one })),
@@ -374,11 +371,11 @@ mod tests {
             .iter()
             .map(|rule| rule["properties"]["priority"].as_u64())
             .collect();
-        // Ssh needs two: one for each family.
+        // SSH needs two rules: one for each address family.
         assert_eq!((numbers.len(), written.len()), (7, 7));
         let firewall = json!({"properties": {"securityRules": written}});
         let firewall = SecurityGroup::read(&firewall).unwrap();
         assert_eq!(read(&firewall, None), everywhere);
-        assert_eq!(of_roles(&firewall), [(role, balancers)]);
+        assert_eq!(read_role_rules(&firewall), [(role, balancers)]);
     }
 }

@@ -1,9 +1,9 @@
 //! The security group of the subnet that Quorate creates. Landing zones deny subnets without one.
 //!
-//! Traffic has to pass both this group and the firewall on a machine's interface, so it has the same rules. It cannot
-//! be the firewall itself, which is created and deleted independently of the network. It has only the owner's labels,
-//! so no list shows it as a firewall, and it is deleted with the resource group. Subnets from earlier releases have
-//! no security group, and get none.
+//! Traffic must pass both this group and the firewall on a machine's interface, so they have the same rules. The subnet
+//! cannot use the firewall itself, which is created and deleted independently of the network. The group has only the
+//! owner's labels, so it is never listed as a firewall, and it is deleted with the resource group. Subnets from earlier
+//! releases have no security group, and do not get one.
 
 use super::arm::{self, group_of};
 use super::groups::{self, GROUPS};
@@ -15,9 +15,9 @@ use quorate_model::call::ApiError;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-/// Returns the group's ID, given that of another object in the region.
-pub(super) fn id(beside: &str) -> String {
-    let group = group_of(beside);
+/// Returns the group's ID, given the ID of another object in the region.
+pub(super) fn id(sibling_id: &str) -> String {
+    let group = group_of(sibling_id);
     let name = group.rsplit('/').next().unwrap_or_default();
     format!("{group}/providers/microsoft.network/networksecuritygroups/{name}-subnet")
 }
@@ -45,14 +45,14 @@ pub(super) async fn ensure(
     network: &str,
     region: &str,
 ) -> Result<(), ApiError> {
-    let _alone = cloud.vendor().subnet_groups.lock().await;
+    let _guard = cloud.vendor().subnet_group_lock.lock().await;
     let id = id(network);
     if arm::read::<Value>(cloud.api(), &id, &[]).await?.is_some() {
         return Ok(());
     }
     let firewall = labels::firewall_id(cloud.owner(), region);
     let path = groups::path_of(&AzureApi::FIREWALLS, &firewall);
-    let path = format!("{}{path}", cloud.vendor().path);
+    let path = format!("{}{path}", cloud.vendor().subscription_path);
     let firewall: Option<Value> = arm::read(cloud.api(), &path, &[]).await?;
     let firewall = firewall.as_ref().map(SecurityGroup::read).transpose()?;
     let rules = firewall.map(|it| it.allowing_rules()).unwrap_or_default();
@@ -63,35 +63,35 @@ pub(super) async fn ensure(
 pub(super) async fn prepare(
     cloud: &AzureAdapter,
     firewall: &str,
-    wanted: DesiredObject<'_>,
-    all: &[RoleRules],
+    desired: DesiredObject<'_>,
+    all_rules: &[RoleRules],
 ) -> Result<(), ApiError> {
-    let _alone = cloud.vendor().subnet_groups.lock().await;
+    let _guard = cloud.vendor().subnet_group_lock.lock().await;
     let id = id(firewall);
     if arm::read::<Value>(cloud.api(), &id, &[]).await?.is_none() {
-        let written = rules::write(&id, all, &rules::ssh_sources(wanted), None);
-        return create(cloud, &id, rules::region(wanted), &written).await;
+        let written = rules::write(&id, all_rules, &rules::ssh_sources(desired), None);
+        return create(cloud, &id, rules::region(desired), &written).await;
     }
-    match change(cloud, firewall, wanted, all).await? {
+    match change(cloud, firewall, desired, all_rules).await? {
         Some(change) => AzureApi::send_change(cloud, &change).await.map(drop),
         None => Ok(()),
     }
 }
 
-/// Returns the request that gives the group these rules, unless it has them or does not exist.
+/// Returns the request that gives the group these rules, or `None` if the group already has them or does not exist.
 pub(super) async fn change(
     cloud: &AzureAdapter,
     firewall: &str,
-    wanted: DesiredObject<'_>,
-    all: &[RoleRules],
+    desired: DesiredObject<'_>,
+    all_rules: &[RoleRules],
 ) -> Result<Option<ApiChange>, ApiError> {
     let id = id(firewall);
     let Some(existing) = arm::read::<Value>(cloud.api(), &id, &[]).await? else {
         return Ok(None);
     };
     let group = SecurityGroup::read(&existing)?;
-    let written = rules::write(&id, all, &rules::ssh_sources(wanted), Some(&group));
-    Ok((rules::read_all(&group) != all).then(|| ApiChange {
+    let written = rules::write(&id, all_rules, &rules::ssh_sources(desired), Some(&group));
+    Ok((rules::read_all(&group) != all_rules).then(|| ApiChange {
         method: Method::PUT,
         body: json!({
             "location": existing["location"],

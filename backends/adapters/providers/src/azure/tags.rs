@@ -1,37 +1,37 @@
-//! Labels as Azure's tags, whose names may have no slash and ignore case.
+//! Converts between labels and Azure's tags, whose names are case-insensitive and cannot contain a slash.
 
 use crate::cloud::{ApiChange, CloudObject, DesiredObject, LabelMap, TagChange};
 use reqwest::Method;
 use serde_json::{Value, json};
 
-/// The beginning of our labels, and of the tags for them.
-const LABEL: &str = "quorate.dev/";
-const TAG: &str = "quorate.dev_";
+/// The prefixes of our labels, and of the tags that store them.
+const LABEL_PREFIX: &str = "quorate.dev/";
+const TAG_PREFIX: &str = "quorate.dev_";
 
-/// Labels as an object's field `tags`.
+/// Converts labels to an object's `tags` field.
 pub(super) fn write(labels: &LabelMap) -> Value {
     let tag = |(name, value): (&String, &String)| {
-        let ours = name.strip_prefix(LABEL);
-        let name = ours.map_or_else(|| name.clone(), |rest| format!("{TAG}{rest}"));
+        let ours = name.strip_prefix(LABEL_PREFIX);
+        let name = ours.map_or_else(|| name.clone(), |rest| format!("{TAG_PREFIX}{rest}"));
         (name, Value::String(value.clone()))
     };
     Value::Object(labels.iter().map(tag).collect())
 }
 
-/// The labels of an object, with the tags of other programs.
+/// Returns an object's labels, including the tags of other programs.
 pub(super) fn read(object: &Value) -> LabelMap {
     let tags = object["tags"].as_object().into_iter().flatten();
     let label = |(name, value): (&String, &Value)| {
-        let ours = name.strip_prefix(TAG);
-        let name = ours.map_or_else(|| name.clone(), |rest| format!("{LABEL}{rest}"));
+        let ours = name.strip_prefix(TAG_PREFIX);
+        let name = ours.map_or_else(|| name.clone(), |rest| format!("{LABEL_PREFIX}{rest}"));
         Some((name, value.as_str()?.to_owned()))
     };
     tags.filter_map(label).collect()
 }
 
-/// The request that gives an object its wanted tags; none if it has them.
-pub(super) fn change(object: &CloudObject, wanted: DesiredObject<'_>) -> Option<ApiChange> {
-    (object.all_labels != *wanted.labels).then(|| replacement(&object.id, wanted.labels))
+/// Returns the request that gives an object its desired tags, or `None` if it already has them.
+pub(super) fn change(object: &CloudObject, desired: DesiredObject<'_>) -> Option<ApiChange> {
+    (object.all_labels != *desired.labels).then(|| replacement(&object.id, desired.labels))
 }
 
 /// Returns the request that replaces all tags of an object.
@@ -43,8 +43,8 @@ pub(super) fn replacement(id: &str, labels: &LabelMap) -> ApiChange {
     }
 }
 
-/// Returns the labels after a change, which also applies to names in another case.
-pub(super) fn changed(labels: &LabelMap, change: &TagChange) -> LabelMap {
+/// Returns the labels after a change. Names are matched case-insensitively.
+pub(super) fn with_change(labels: &LabelMap, change: &TagChange) -> LabelMap {
     let mut labels = labels.clone();
     labels.retain(|name, _| {
         let mut changed = change.remove.iter().chain(change.set.keys());
@@ -54,7 +54,7 @@ pub(super) fn changed(labels: &LabelMap, change: &TagChange) -> LabelMap {
     labels
 }
 
-/// Spells the names of an object's tags as the manifest does, because Azure may keep an earlier spelling.
+/// Capitalizes an object's tag names as the manifest does, because Azure may keep an earlier capitalization.
 pub(super) fn respell(object: &mut Value, manifest: &LabelMap) {
     let Some(tags) = object.get_mut("tags").and_then(Value::as_object_mut) else {
         return;
@@ -93,7 +93,7 @@ mod tests {
         let mut object = json!({"tags": {"team": "shop", "OLD": "1", "backup": "daily"}});
         let remove = vec!["old".to_owned()];
         let change = TagChange { remove, set };
-        let labels = changed(&read(&object), &change);
+        let labels = with_change(&read(&object), &change);
         assert_eq!(write(&labels), json!({"Team": "web", "backup": "daily"}));
         respell(&mut object, &change.set);
         assert_eq!(

@@ -1,4 +1,4 @@
-//! Finds what is wrong with the wanted resources, given what the account has and the vendor offers.
+//! Finds problems with the desired resources, given the account's inventory and the vendor's offers.
 //!
 //! Makes no requests: `preflight.rs` collects the data.
 
@@ -10,10 +10,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;
 use std::sync::Arc;
 
-/// What the account has, of every owner.
+/// The objects in the account, regardless of their owner.
 pub(super) struct AccountInventory<V> {
     pub(super) regions: Vec<String>,
-    /// `None` if the account may not list them.
+    /// `None` if the account may not list machine types.
     pub(super) types: Option<Vec<MachineTypeOffer>>,
     /// Whether each name belongs to this cluster, by kind and name.
     pub(super) names: BTreeMap<(Kind, String), bool>,
@@ -32,8 +32,7 @@ pub(super) fn problem(what: String, fix: impl Into<String>) -> PreflightProblem 
 }
 
 impl<V: VendorApi> AccountInventory<V> {
-    /// Whether the resource exists and belongs to this cluster.
-    pub(super) fn has(&self, resource: &Resource) -> bool {
+    pub(super) fn owns(&self, resource: &Resource) -> bool {
         let name = labels::object_name(&resource.id);
         self.names.get(&(resource.spec.kind(), name)) == Some(&true)
     }
@@ -86,11 +85,11 @@ impl<V: VendorApi> AccountInventory<V> {
                 existing,
                 creation,
                 ..
-            } if !self.has(resource) => {
-                let further = &creation.further_types;
+            } if !self.owns(resource) => {
+                let fallback_types = &creation.further_types;
                 match self.region_problem(region) {
                     Some(unknown) => found.push(unknown),
-                    None => found.extend(self.type_problems(machine_type, further, region)),
+                    None => found.extend(self.type_problems(machine_type, fallback_types, region)),
                 }
                 let no_spot = *spot && !V::SPOT;
                 if no_spot || existing.is_some() {
@@ -110,26 +109,26 @@ impl<V: VendorApi> AccountInventory<V> {
         found
     }
 
-    /// Regions that would have more machines than the vendor attaches to one network.
-    pub(super) fn crowded_regions(&self, wanted: &[Arc<Resource>]) -> Vec<PreflightProblem> {
+    /// Reports regions that would have more machines than the vendor can attach to one network.
+    pub(super) fn network_size_problems(&self, desired: &[Arc<Resource>]) -> Vec<PreflightProblem> {
         let mut regions = BTreeMap::<&str, BTreeSet<&ResourceId>>::new();
-        let wanted = wanted.iter().filter_map(|resource| match &resource.spec {
+        let desired = desired.iter().filter_map(|resource| match &resource.spec {
             ResourceSpec::Machine { region, .. } => Some((&resource.id, region)),
             _ => None,
         });
-        for (machine, region) in self.machines.iter().chain(wanted) {
+        for (machine, region) in self.machines.iter().chain(desired) {
             regions.entry(region).or_default().insert(machine);
         }
-        let most = V::MACHINES_PER_NETWORK;
+        let max = V::MACHINES_PER_NETWORK;
         let crowded = regions
             .into_iter()
-            .filter(|(_, machines)| machines.len() > most);
+            .filter(|(_, machines)| machines.len() > max);
         let vendor = V::DIALECT.vendor;
         let crowded = crowded.map(|(region, machines)| {
             problem(
                 format!(
                     "region {region}: it would have {} machines, and {vendor} attaches at most \
-                     {most} to a network",
+                     {max} to a network",
                     machines.len()
                 ),
                 "move pools to another region, or to a second provider with the same credentials",
@@ -140,10 +139,10 @@ impl<V: VendorApi> AccountInventory<V> {
 
     fn rules_problem(id: &ResourceId, rules: &BTreeSet<FirewallRule>) -> Option<PreflightProblem> {
         let count: usize = rules.iter().map(|rule| rule.peers.len()).sum();
-        let (vendor, most) = (V::DIALECT.vendor, V::RULES_PER_FIREWALL);
-        (count > most).then(|| {
+        let (vendor, max) = (V::DIALECT.vendor, V::RULES_PER_FIREWALL);
+        (count > max).then(|| {
             problem(
-                format!("{id}: it needs {count} rules, and {vendor} allows at most {most}"),
+                format!("{id}: it needs {count} rules, and {vendor} allows at most {max}"),
                 "combine ports into ranges, and addresses into CIDR blocks",
             )
         })
@@ -154,7 +153,10 @@ impl<V: VendorApi> AccountInventory<V> {
         (!known).then(|| {
             let vendor = V::DIALECT.vendor;
             problem(
-                format!("region {region}: {vendor} has no such {}", V::REGIONS.one),
+                format!(
+                    "region {region}: {vendor} has no such {}",
+                    V::REGIONS.singular
+                ),
                 format!("use one of {}", self.regions.join(", ")),
             )
         })
@@ -162,14 +164,14 @@ impl<V: VendorApi> AccountInventory<V> {
 
     fn address_problem(&self, resource: &Resource, cidr: Ipv4Net) -> Option<PreflightProblem> {
         let (id, name) = (&resource.id, labels::object_name(&resource.id));
-        let there = self.networks.get(&name).filter(|_| self.has(resource));
-        if let Some(there) = there
-            && *there != cidr.to_string()
+        let current = self.networks.get(&name).filter(|_| self.owns(resource));
+        if let Some(current) = current
+            && *current != cidr.to_string()
         {
             return Some(problem(
-                format!("{id}: its address range is {there} and cannot change to {cidr}"),
+                format!("{id}: its address range is {current} and cannot change to {cidr}"),
                 format!(
-                    "give the provider its old `networkCidr` ({there} per region), or remove \
+                    "give the provider its old `networkCidr` ({current} per region), or remove \
                      the machines there first"
                 ),
             ));
@@ -186,30 +188,30 @@ impl<V: VendorApi> AccountInventory<V> {
         Some(problem(format!("{id}: {cidr} {why}"), fix))
     }
 
-    /// Every type has to exist, and one has to be available.
+    /// Checks that every type exists, and that at least one is available.
     fn type_problems(
         &self,
         first: &str,
-        further: &[String],
+        fallbacks: &[String],
         region: &str,
     ) -> Vec<PreflightProblem> {
-        let types = std::iter::once(first).chain(further.iter().map(String::as_str));
-        let each: Vec<_> = types
+        let types = std::iter::once(first).chain(fallbacks.iter().map(String::as_str));
+        let checked: Vec<_> = types
             .map(|name| (name, self.type_problem(name, region)))
             .collect();
-        let available = each.iter().any(|(_, problem)| problem.is_none());
-        let each = each.into_iter();
-        let serious = each.filter(|(name, _)| !available || self.machine_type(name).is_none());
+        let available = checked.iter().any(|(_, problem)| problem.is_none());
+        let checked = checked.into_iter();
+        let serious = checked.filter(|(name, _)| !available || self.machine_type(name).is_none());
         serious.filter_map(|(_, problem)| problem).collect()
     }
 
-    /// Whether the region offers the machine type.
+    /// Checks that the region offers the machine type.
     fn type_problem(&self, machine_type: &str, region: &str) -> Option<PreflightProblem> {
         let types = self.types.as_ref()?;
         let Some(offered) = self.machine_type(machine_type) else {
             let names: Vec<_> = types.iter().map(|it| it.name.as_str()).collect();
             let vendor = V::DIALECT.vendor;
-            // Some vendors are asked only about the types of the manifest.
+            // Some vendors are queried only for the manifest's types.
             let fix = if names.is_empty() {
                 format!("use a type that {vendor} offers in {region}")
             } else {
@@ -218,30 +220,33 @@ impl<V: VendorApi> AccountInventory<V> {
             let what = format!("machine type {machine_type}: {vendor} has no such type");
             return Some(problem(what, fix));
         };
-        let open = offered.regions.as_ref()?;
-        if open.iter().any(|name| name == region) {
+        let offering_regions = offered.regions.as_ref()?;
+        if offering_regions.iter().any(|name| name == region) {
             return None;
         }
-        let is_here = |other: &&MachineTypeOffer| {
+        let is_alternative = |other: &&MachineTypeOffer| {
             let mut regions = other.regions.iter().flatten();
             other.architecture == offered.architecture && regions.any(|name| name == region)
         };
-        let here: Vec<_> = self
+        let alternatives: Vec<_> = self
             .types
             .iter()
             .flatten()
-            .filter(is_here)
+            .filter(is_alternative)
             .map(|it| &*it.name)
             .collect();
-        let mut fix = if open.is_empty() {
+        let mut fix = if offering_regions.is_empty() {
             "choose another type: no region offers this one now".to_owned()
         } else {
-            format!("choose another type, or one of {}", open.join(", "))
+            format!(
+                "choose another type, or one of {}",
+                offering_regions.join(", ")
+            )
         };
-        if !here.is_empty() {
+        if !alternatives.is_empty() {
             fix = format!(
                 "{fix}; available there, also for `machineTypes`: {}",
-                here.join(", ")
+                alternatives.join(", ")
             );
         }
         let what = format!("machine type {machine_type}: not available in {region} now");

@@ -1,6 +1,6 @@
-//! An object as an API shows it, reduced to what all vendors have: an id, a name and labels.
+//! An object of a cloud's API, reduced to the fields that all vendors have: an ID, a name and labels.
 //!
-//! The vendor's file reads the rest into its own types.
+//! Each vendor's module deserializes the other fields into its own types.
 
 use ipnet::Ipv4Net;
 use quorate_adapter_contract::labels::OwnershipLabels;
@@ -20,27 +20,27 @@ pub struct CloudObject {
     pub id: String,
     /// The name at the vendor.
     pub name: String,
-    /// All its labels, also those of other programs.
+    /// All its labels, including those of other programs.
     pub all_labels: LabelMap,
-    /// Its ownership labels, if quorate created it.
+    /// Its ownership labels, if Quorate created it.
     pub ownership: Option<OwnershipLabels>,
     /// The complete JSON object.
     pub body: Value,
 }
 
 impl CloudObject {
-    /// Whether it was last brought to this spec.
-    pub(super) fn is_of(&self, spec: &ResourceSpec) -> bool {
+    /// Returns whether the object's fingerprint is that of `spec`.
+    pub(super) fn has_fingerprint_of(&self, spec: &ResourceSpec) -> bool {
         let labels = self.ownership.as_ref();
         labels.is_some_and(|labels| labels.fingerprint == spec.fingerprint())
     }
 
-    /// Its fields as a type.
+    /// Deserializes the object's body.
     ///
     /// # Errors
     /// A field is missing, or has another type.
     pub fn read<'a, T: Deserialize<'a>>(&'a self) -> Result<T, FieldError> {
-        typed(&self.body).map_err(|error| error.of(&self.name))
+        typed(&self.body).map_err(|error| error.within(&self.name))
     }
 
     /// Reads one field. Use it for a field that only some calls need, so that lists work without that field.
@@ -48,7 +48,7 @@ impl CloudObject {
     /// # Errors
     /// The field is missing, or has another type.
     pub fn field<'a, T: Deserialize<'a>>(&'a self, name: &str) -> Result<T, FieldError> {
-        typed_field(&self.body, name).map_err(|error| error.of(&self.name))
+        typed_field(&self.body, name).map_err(|error| error.within(&self.name))
     }
 }
 
@@ -58,7 +58,7 @@ impl CloudObject {
 pub struct ExistingSubnet {
     /// The ID by which the vendor's requests refer to the subnet.
     pub id: String,
-    /// The ID by which they refer to its network.
+    /// The ID by which the vendor's requests refer to the subnet's network.
     pub network: String,
     /// Its zone, unless it spans the region.
     pub zone: Option<String>,
@@ -66,10 +66,10 @@ pub struct ExistingSubnet {
     pub cidr: Ipv4Net,
 }
 
-/// A change of an object's labels, in the spelling of [`CloudObject::all_labels`].
+/// A change to an object's labels, with keys spelled as in [`CloudObject::all_labels`].
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct TagChange {
-    /// The keys to remove. A vendor that needs two requests removes first, while the record still has these keys.
+    /// The keys to remove. A vendor that needs two requests removes first, while the tag record still lists these keys.
     pub remove: Vec<String>,
     /// The labels to add or overwrite.
     pub set: LabelMap,

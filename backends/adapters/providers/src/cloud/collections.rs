@@ -1,28 +1,32 @@
-//! The words of requests to a vendor: collections, searches in them, and changes of their objects.
+//! The types that describe requests to a vendor: collections, filters, and changes to objects.
 
 use quorate_model::resource::ResourceId;
 use reqwest::Method;
 use serde_json::Value;
 
-/// A collection of objects, as paths and answers name it.
+/// A collection of objects, with its names in paths and responses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ApiCollection {
-    /// Below the endpoint, with a leading slash.
+    /// The path relative to the endpoint, with a leading slash.
     pub path: &'static str,
-    /// The field of an answer that lists objects.
-    pub many: &'static str,
-    /// The field of an answer about one object.
-    pub one: &'static str,
+    /// The response field that holds a list of objects.
+    pub plural: &'static str,
+    /// The response field that holds a single object.
+    pub singular: &'static str,
 }
 
 impl ApiCollection {
-    /// For a vendor without such objects.
+    /// A placeholder for a collection that the vendor does not have.
     pub const NONE: Self = Self::new("", "", "");
 
-    /// From the path, the field of a list, and the field of a single object.
+    /// Creates a collection from its path and its two response fields.
     #[must_use]
-    pub const fn new(path: &'static str, many: &'static str, one: &'static str) -> Self {
-        Self { path, many, one }
+    pub const fn new(path: &'static str, plural: &'static str, singular: &'static str) -> Self {
+        Self {
+            path,
+            plural,
+            singular,
+        }
     }
 }
 
@@ -31,7 +35,7 @@ impl ApiCollection {
 pub enum ObjectFilter<'a> {
     /// Our object with this id.
     Id(&'a ResourceId),
-    /// All objects with this name, of every owner.
+    /// All objects with this name, regardless of their owner.
     Name(&'a str),
     /// All objects of this provider instance.
     Ours,
@@ -46,8 +50,8 @@ pub enum ObjectFilter<'a> {
 pub struct ApiChange {
     /// The HTTP method.
     pub method: Method,
-    /// Below the endpoint.
+    /// The path relative to the endpoint.
     pub path: String,
-    /// Null for no body.
+    /// The request body, or null if there is none.
     pub body: Value,
 }

@@ -1,6 +1,6 @@
-//! Converts a vendor's JSON to an [`CloudObject`], and that to the resource that the engine observes.
+//! Converts a vendor's JSON to a [`CloudObject`], and a `CloudObject` to the resource that the engine observes.
 
-use super::firewall_rule::show_rules;
+use super::firewall_rule::add_observed_rules;
 use super::{CloudAdapter, CloudObject, LabelMap, VendorApi};
 use quorate_adapter_contract::labels::{HOST_KEY, OwnershipLabels};
 use quorate_model::call::{MachineState, ProviderResource};
@@ -29,7 +29,7 @@ impl CloudObject {
 }
 
 impl<V: VendorApi> CloudAdapter<V> {
-    /// One of our objects as the engine expects it.
+    /// Converts one of our objects to the resource that the engine observes.
     pub(super) fn to_resource(
         &self,
         kind: Kind,
@@ -54,14 +54,14 @@ impl<V: VendorApi> CloudAdapter<V> {
         };
         match kind {
             Kind::Machine => {
-                let shows = V::machine(object)?;
-                observed.state = shows.state;
-                observed.powered_off = shows.powered_off && shows.state == MachineState::Stopped;
-                (observed.address, observed.private) = (shows.public, shows.private);
+                let view = V::machine(object)?;
+                observed.state = view.state;
+                observed.powered_off = view.powered_off && view.state == MachineState::Stopped;
+                (observed.address, observed.private) = (view.public, view.private);
                 let fields = [
-                    ("region", shows.region),
-                    ("machine_type", shows.machine_type),
-                    ("image", shows.image),
+                    ("region", view.region),
+                    ("machine_type", view.machine_type),
+                    ("image", view.image),
                 ];
                 let fields = fields.into_iter();
                 observed.fields = fields
@@ -70,7 +70,7 @@ impl<V: VendorApi> CloudAdapter<V> {
             }
             Kind::Firewall => {
                 let mut rules = FirewallRules::default();
-                show_rules(&mut rules, None, &V::rules(object)?);
+                add_observed_rules(&mut rules, None, &V::rules(object)?);
                 observed.fields.insert(RULES.to_owned(), rules.to_text());
             }
             _ => {

@@ -1,7 +1,7 @@
-//! Creates resources, once for all repetitions of a call.
+//! Creates resources idempotently: repeating a call does not create a second resource.
 //!
-//! A resource that exists is looked up first. If a name is taken, the existing resource is read
-//! before it counts as foreign.
+//! Where a repetition could create a duplicate, the resource is looked up first. If a name is taken, the existing
+//! resource is read before it is treated as another owner's.
 
 use super::choices::MachineChoice;
 use super::{
@@ -24,10 +24,10 @@ impl<V: VendorApi> CloudAdapter<V> {
         // A name may be unique only within a zone.
         let creation = resource.spec.creation();
         let has_zones = creation.is_some_and(|it| !it.zones.is_empty());
-        // The vendor may refuse a repetition for its attached disks, before it checks the name.
+        // The vendor may reject a repeated request because its disks are already attached, before it checks the name.
         let has_disks = V::SEPARATE_DISKS && creation.is_some_and(|it| !it.disks_gib.is_empty());
         if (!V::UNIQUE_NAMES || has_zones || has_disks)
-            && let Some(response) = self.existing(call, kind).await?
+            && let Some(response) = self.earlier_result(call, kind).await?
         {
             return Ok(response);
         }
@@ -35,25 +35,25 @@ impl<V: VendorApi> CloudAdapter<V> {
             labels::object_name(&resource.id),
             self.new_labels(call, resource),
         );
-        let wanted = DesiredObject {
+        let desired = DesiredObject {
             resource,
             name: &name,
             labels: &label_map,
         };
         match &resource.spec {
             ResourceSpec::Network { region, cidr } => {
-                let body = V::network_body(self, wanted, region, *cidr).await?;
+                let body = V::network_body(self, desired, region, *cidr).await?;
                 self.create_once(call, kind, &body).await
             }
             ResourceSpec::Firewall { .. } => {
                 let rules = FirewallRule::for_all(&resource.spec);
-                let body = V::firewall_body(self, wanted, &rules).await?;
+                let body = V::firewall_body(self, desired, &rules).await?;
                 self.put_role_firewalls(call, resource).await?;
                 self.create_once(call, kind, &body).await
             }
             ResourceSpec::Machine { .. } => {
-                let outcome = self.create_machine(call, wanted).await;
-                if has_disks && outcome.as_ref().is_err_and(ends_creation) {
+                let outcome = self.create_machine(call, desired).await;
+                if has_disks && outcome.as_ref().is_err_and(is_final_creation_error) {
                     V::delete_disks(self, call).await?;
                 }
                 outcome
@@ -62,23 +62,23 @@ impl<V: VendorApi> CloudAdapter<V> {
         }
     }
 
-    /// Asks for one type and zone after the other, as long as they are sold out.
-    async fn create_machine(&self, call: &Call, wanted: DesiredObject<'_>) -> CallResult {
-        let (id, choices) = (&call.target, self.choices(wanted.resource));
-        let mut at = self.sold_out.count(id).min(choices.len() - 1);
+    /// Tries each type and zone in turn, until one is not sold out.
+    async fn create_machine(&self, call: &Call, desired: DesiredObject<'_>) -> CallResult {
+        let (id, choices) = (&call.target, self.choices(desired.resource));
+        let mut index = self.sold_out.count(id).min(choices.len() - 1);
         loop {
-            let body = self.machine_body(call, wanted, choices[at]).await?;
+            let body = self.machine_body(call, desired, choices[index]).await?;
             let outcome = self.create_once(call, Kind::Machine, &body).await;
-            at += 1;
+            index += 1;
             match outcome {
-                Err(error) if error.class == ErrorClass::Capacity && at < choices.len() => {
-                    self.sold_out.note(id, at);
+                Err(error) if error.class == ErrorClass::Capacity && index < choices.len() => {
+                    self.sold_out.set(id, index);
                 }
-                Err(error) if names_a_missing_key(&error) => {
+                Err(error) if is_missing_key_error(&error) => {
                     let class = ErrorClass::Busy;
                     return Err(ApiError { class, ..error });
                 }
-                Err(error) if !ends_creation(&error) => return Err(error),
+                Err(error) if !is_final_creation_error(&error) => return Err(error),
                 outcome => {
                     self.sold_out.forget(id);
                     return outcome;
@@ -87,13 +87,13 @@ impl<V: VendorApi> CloudAdapter<V> {
         }
     }
 
-    /// For APIs that would create a second resource of the same name: the result of the same call,
-    /// if it exists already.
-    async fn existing(&self, call: &Call, kind: Kind) -> Result<Option<Reply>, ApiError> {
-        let (of, name) = (collection_of::<V>(kind), labels::object_name(&call.target));
+    /// Returns the result of an earlier attempt of this call, if there is one. For APIs that would create a second
+    /// resource with the same name.
+    async fn earlier_result(&self, call: &Call, kind: Kind) -> Result<Option<Reply>, ApiError> {
+        let (collection, name) = (collection_of::<V>(kind), labels::object_name(&call.target));
         let (ours, named) = tokio::try_join!(
             self.find(kind, &call.target),
-            self.search(&of, ObjectFilter::Name(&name)),
+            self.search(&collection, ObjectFilter::Name(&name)),
         )?;
         let Some(object) = ours.or_else(|| named.into_iter().next()) else {
             return Ok(None);
@@ -107,15 +107,18 @@ impl<V: VendorApi> CloudAdapter<V> {
             }
             return Ok(Some(Reply::Exists(self.to_resource(kind, &object)?)));
         }
-        let detail = format!("the name {name} is taken by an existing {}", of.one);
+        let detail = format!(
+            "the name {name} is taken by an existing {}",
+            collection.singular
+        );
         Err(ApiError::new(ErrorClass::Exists, detail))
     }
 
-    /// Creates the resource. If its name is taken, the result of an earlier attempt of the same
-    /// call is the answer.
+    /// Creates the resource. If its name is taken by an earlier attempt of the same call, returns that attempt's
+    /// result.
     async fn create_once(&self, call: &Call, kind: Kind, body: &Value) -> CallResult {
-        let of = collection_of::<V>(kind);
-        let response = match V::create_object(self, &of, body).await {
+        let collection = collection_of::<V>(kind);
+        let response = match V::create_object(self, &collection, body).await {
             Ok(response) => response,
             Err(error) if error.class == ErrorClass::Exists => {
                 let found = self.find(kind, &call.target).await?;
@@ -131,11 +134,11 @@ impl<V: VendorApi> CloudAdapter<V> {
             Err(error) => return Err(error),
         };
         self.check_actions(&response)?;
-        // The resource was created, but the answer is unreadable: only a new read shows the result.
-        let object = created_object::<V>(&of, &response)?;
+        // The resource now exists. If the response is unreadable, the outcome is unknown until it is read again.
+        let object = created_object::<V>(&collection, &response)?;
         if self.our_labels(&object).is_none() {
             return Err(FieldError::missing("labels")
-                .of(&object.name)
+                .within(&object.name)
                 .after_change());
         }
         let observed = self.to_resource(kind, &object);
@@ -147,10 +150,10 @@ impl<V: VendorApi> CloudAdapter<V> {
     async fn machine_body(
         &self,
         call: &Call,
-        wanted: DesiredObject<'_>,
+        desired: DesiredObject<'_>,
         MachineChoice { machine_type, zone }: MachineChoice<'_>,
     ) -> Result<Value, ApiError> {
-        let resource = wanted.resource;
+        let resource = desired.resource;
         let ResourceSpec::Machine {
             region,
             spot,
@@ -176,7 +179,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         let extra_labels = self.extra_ownership(region, call.key).to_map();
         let extra_labels = self.with_tags(&V::MACHINES, extra_labels);
         let key = HostKey::generate();
-        let mut label_map = wanted.labels.clone();
+        let mut label_map = desired.labels.clone();
         label_map.insert(HOST_KEY.to_owned(), key.label());
         if let Some(firewall) = &firewall.ownership {
             label_map.insert(FIREWALL.to_owned(), labels::object_name(&firewall.id));
@@ -186,7 +189,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         }
         let machine = DesiredObject {
             labels: &label_map,
-            ..wanted
+            ..desired
         };
         let order = MachineOrder {
             zone,
@@ -197,7 +200,7 @@ impl<V: VendorApi> CloudAdapter<V> {
             keys: self.ensure_ssh_keys(&extra_labels).await?,
             extra_labels,
             user_data: self.first_boot(&key, creation),
-            ..MachineOrder::of(self.provider(), machine)
+            ..MachineOrder::from_spec(self.provider(), machine)
         };
         V::machine_body(self, &order).await
     }
@@ -239,8 +242,8 @@ impl<V: VendorApi> CloudAdapter<V> {
         }
     }
 
-    /// Explains why a machine cannot be created without its network and firewall. If they are
-    /// missing because another owner has all the names, the machine's own name is taken, too.
+    /// Explains why a machine cannot be created without its network and firewall. If they are missing because another
+    /// owner uses the same names, the machine's own name is taken too.
     async fn missing_network_error(&self, id: &ResourceId) -> Result<ApiError, ApiError> {
         let name = labels::object_name(id);
         let taken = self.search(&V::MACHINES, ObjectFilter::Name(&name)).await?;
@@ -248,9 +251,9 @@ impl<V: VendorApi> CloudAdapter<V> {
             .iter()
             .any(|machine| self.our_labels(machine).is_none())
         {
-            let one = V::MACHINES.one;
+            let noun = V::MACHINES.singular;
             let detail =
-                format!("the name {name} is taken by a {one} that this cluster did not create");
+                format!("the name {name} is taken by a {noun} that this cluster did not create");
             return Ok(ApiError::new(ErrorClass::Exists, detail));
         }
         let detail = format!("{id}: its network or firewall was deleted: run again");
@@ -258,26 +261,29 @@ impl<V: VendorApi> CloudAdapter<V> {
     }
 }
 
-/// The new object in a creation's answer.
+/// Returns the new object in the response to its creation.
 pub(super) fn created_object<V: VendorApi>(
-    of: &ApiCollection,
+    collection: &ApiCollection,
     response: &Value,
 ) -> Result<CloudObject, ApiError> {
-    let object = typed_field(response, of.one).and_then(CloudObject::parse::<V>);
-    object.map_err(|error| error.of(&format!("POST {}", of.path)).after_change())
+    let object = typed_field(response, collection.singular).and_then(CloudObject::parse::<V>);
+    object.map_err(|error| {
+        error
+            .within(&format!("POST {}", collection.path))
+            .after_change()
+    })
 }
 
-/// Whether a creation failed with this error for a reason that may stay. Then nothing is to be left of it:
-/// an address would cost money although nobody makes the machine.
+/// Returns whether this error of a creation may be persistent. If so, the creation must leave nothing behind: an
+/// address, for example, would cost money although its machine is never created.
 #[must_use]
-pub fn ends_creation(error: &ApiError) -> bool {
+pub fn is_final_creation_error(error: &ApiError) -> bool {
     use ErrorClass::{Capacity, Invalid, Policy, Quota};
     matches!(error.class, Capacity | Invalid | Policy | Quota)
 }
 
-/// An ssh key may be deleted with its network between its lookup and its use. The next attempt
-/// creates it again.
-fn names_a_missing_key(error: &ApiError) -> bool {
+/// An SSH key may be deleted with its network between its lookup and its use. The next attempt recreates it.
+fn is_missing_key_error(error: &ApiError) -> bool {
     let refused = matches!(error.class, ErrorClass::Invalid | ErrorClass::NotFound);
     refused
         && ["ssh_key", "SSH key", "ssh key"]
@@ -290,8 +296,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_a_missing_key_knows_only_missing_ssh_keys() {
-        let error = |class, detail: &str| names_a_missing_key(&ApiError::new(class, detail));
+    fn only_missing_ssh_keys_are_missing_key_errors() {
+        let error = |class, detail: &str| is_missing_key_error(&ApiError::new(class, detail));
         assert!(error(ErrorClass::NotFound, "SSH key not found"));
         assert!(error(
             ErrorClass::Invalid,

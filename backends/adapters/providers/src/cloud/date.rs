@@ -1,10 +1,10 @@
-//! Whether a vendor's date is over.
+//! Checks whether a date from a vendor is in the past.
 
 use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
-/// Whether the day of an RFC 3339 date is over in UTC; false for malformed dates.
+/// Returns whether the day of an RFC 3339 date has passed in UTC. Returns false for a malformed date.
 #[must_use]
 pub fn is_past(date: &str) -> bool {
     let day = date.get(..10).and_then(|day| day.parse::<Date>().ok());

@@ -1,5 +1,5 @@
-//! Deletes resources. What is in use stays, a missing resource counts as deleted, and a network's
-//! extras are deleted before it, so that nothing is left unlisted.
+//! Deletes resources. A resource in use is kept, and a missing one counts as deleted. A network's extras are deleted
+//! before the network, so that nothing is left that no list shows.
 
 use super::{ApiCollection, CloudAdapter, CloudObject, ObjectFilter, VendorApi, collection_of};
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
@@ -12,20 +12,20 @@ impl<V: VendorApi> CloudAdapter<V> {
         if kind == Kind::Machine {
             return self.delete_machine(call).await;
         }
-        let of = collection_of::<V>(kind);
+        let collection = collection_of::<V>(kind);
         let found = self.find(kind, id).await?;
         // A firewall has extras only in a region with existing subnets.
         let extras = self.extras(ObjectFilter::Id(id)).await?;
         // The extras of a deleted network may still be in use.
-        let rest = extras.first().map(|(_, extra)| extra);
-        if let Some(object) = found.as_ref().or(rest)
-            && V::in_use(self, &of, object).await?
+        let first_extra = extras.first().map(|(_, extra)| extra);
+        if let Some(object) = found.as_ref().or(first_extra)
+            && V::in_use(self, &collection, object).await?
         {
-            let detail = format!("{id} still has {}", V::MACHINES.many);
+            let detail = format!("{id} still has {}", V::MACHINES.plural);
             return Err(ApiError::new(ErrorClass::Busy, detail));
         }
-        for (of, extra) in extras {
-            self.remove(&of, &extra).await?;
+        for (collection, extra) in extras {
+            self.remove(&collection, &extra).await?;
         }
         if kind == Kind::Firewall {
             self.remove_role_firewalls(id).await?;
@@ -35,12 +35,12 @@ impl<V: VendorApi> CloudAdapter<V> {
         };
         match kind {
             Kind::Firewall => self.remove_firewall(&object).await?,
-            _ => self.remove(&of, &object).await?,
+            _ => self.remove(&collection, &object).await?,
         }
         Ok(Reply::Done)
     }
 
-    /// The disks come last, so a machine that the vendor refuses to delete keeps its data.
+    /// The disks are deleted last, so a machine that the vendor refuses to delete keeps its data.
     async fn delete_machine(&self, call: &Call) -> CallResult {
         if let Some(object) = self.find(Kind::Machine, &call.target).await?
             && !V::machine(&object).is_ok_and(|machine| machine.deleting)
@@ -52,18 +52,22 @@ impl<V: VendorApi> CloudAdapter<V> {
         Ok(Reply::Done)
     }
 
-    /// Takes a firewall from all machines, and deletes it.
+    /// Detaches a firewall from all machines, and deletes it.
     pub(super) async fn remove_firewall(&self, object: &CloudObject) -> Result<(), ApiError> {
         for change in V::detach_firewall(object)? {
-            // What is missing may be a machine, and the firewall is still there.
+            // The missing object may be a machine rather than the firewall, so continue.
             unless_missing(self.send_change(&change).await)?;
         }
         self.remove(&V::FIREWALLS, object).await
     }
 
     /// Deletes one object by the vendor's id. A missing object counts as deleted.
-    async fn remove(&self, of: &ApiCollection, object: &CloudObject) -> Result<(), ApiError> {
-        match unless_missing(V::delete_object(self, of, object).await)? {
+    async fn remove(
+        &self,
+        collection: &ApiCollection,
+        object: &CloudObject,
+    ) -> Result<(), ApiError> {
+        match unless_missing(V::delete_object(self, collection, object).await)? {
             Some(response) => self.check_actions(&response),
             None => Ok(()),
         }

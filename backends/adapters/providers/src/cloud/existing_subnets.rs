@@ -32,7 +32,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         self.read_subnets(region, &ids).await
     }
 
-    /// Reads the existing subnets among which a new machine gets one.
+    /// Reads the existing subnets that a new machine may use.
     pub(super) async fn subnets_for(
         &self,
         region: &str,
@@ -40,7 +40,7 @@ impl<V: VendorApi> CloudAdapter<V> {
     ) -> Result<Vec<ExistingSubnet>, ApiError> {
         let settings = self.provider().regions.get(region);
         let ids = settings.map_or(&[][..], |it| it.subnets_for(has_public_address));
-        // Without a subnet, the vendor would choose one of its default network.
+        // Without a subnet, the vendor would choose one from its default network.
         if ids.is_empty() && self.provider().uses_existing_subnets(region) {
             return Err(invalid(format!(
                 "{region} has no subnet for machines without a public address: set \

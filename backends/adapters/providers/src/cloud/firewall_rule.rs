@@ -1,4 +1,4 @@
-//! What firewalls allow: from a spec to rules, and from existing rules to what the engine compares.
+//! Derives firewall rules from a spec, and converts existing rules to the form that the engine compares.
 //!
 //! Does not know how a vendor writes a rule.
 
@@ -7,21 +7,21 @@ use quorate_manifest::units::PortRange;
 use quorate_model::resource::{ANYWHERE, FirewallRules, OpenPort, ResourceSpec, is_inside};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A firewall rule, so that wanted and existing rules can be compared.
+/// A firewall rule in a vendor-neutral form, so that desired and existing rules can be compared.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FirewallRule {
-    /// Incoming traffic; quorate creates no other rules.
+    /// Whether the rule is for incoming traffic. Quorate creates only such rules.
     pub inbound: bool,
     /// `tcp`, `udp`, `icmp`.
     pub protocol: String,
     /// A port or a range; `None` for all ports.
     pub port: Option<String>,
-    /// Address blocks of the other end.
+    /// The CIDR blocks of the remote end.
     pub peers: BTreeSet<String>,
 }
 
 impl FirewallRule {
-    /// What the rule is for, as people read it at the vendor.
+    /// Returns the rule's description, which users see at the vendor.
     #[must_use]
     pub fn purpose(&self) -> &'static str {
         match self.protocol.as_str() {
@@ -32,8 +32,8 @@ impl FirewallRule {
         }
     }
 
-    /// All incoming traffic that a firewall's spec allows on every machine. Other incoming traffic is
-    /// dropped, all outgoing traffic is allowed.
+    /// Returns the incoming traffic that a firewall's spec allows on every machine. Other incoming traffic is dropped,
+    /// and all outgoing traffic is allowed.
     ///
     /// # Panics
     /// If the spec is not that of a firewall.
@@ -57,10 +57,10 @@ impl FirewallRule {
         let public = public_ports
             .iter()
             .flat_map(|port| ["tcp", "udp"].map(|protocol| (protocol, Some(*port), anywhere())));
-        Self::merged(fixed.into_iter().chain(public))
+        Self::merge_by_port(fixed.into_iter().chain(public))
     }
 
-    /// The traffic that only machines with one role let in.
+    /// Returns the rules for ports that are open only on machines with one role.
     #[must_use]
     pub fn for_role(ports: &[OpenPort]) -> BTreeSet<Self> {
         let rules = ports.iter().map(|open| {
@@ -70,11 +70,11 @@ impl FirewallRule {
                 open.blocks(),
             )
         });
-        Self::merged(rules)
+        Self::merge_by_port(rules)
     }
 
-    /// One rule for each port: vendors refuse or merge two.
-    fn merged(
+    /// Merges the rules into one per port, because vendors reject or merge duplicates.
+    fn merge_by_port(
         rules: impl Iterator<Item = (&'static str, Option<PortRange>, BTreeSet<String>)>,
     ) -> BTreeSet<Self> {
         let mut ports = BTreeMap::<_, BTreeSet<String>>::new();
@@ -95,40 +95,40 @@ impl FirewallRule {
     }
 }
 
-/// The wanted rules without what somebody else has closed since they were set: a rule that is gone, and
-/// peers that a narrower rule keeps out.
+/// Returns the desired rules without the traffic that somebody else has blocked since they were set. Deleted rules are
+/// dropped, and rules with narrowed peers stay narrow.
 #[must_use]
 pub fn without_closed(
-    wanted: BTreeSet<FirewallRule>,
+    desired: BTreeSet<FirewallRule>,
     existing: &BTreeSet<FirewallRule>,
 ) -> BTreeSet<FirewallRule> {
-    let still_open = wanted.into_iter().filter_map(|wanted| {
-        let found = existing.iter().find(|rule| rule.same_traffic(&wanted))?;
+    let still_open = desired.into_iter().filter_map(|desired| {
+        let found = existing.iter().find(|rule| rule.same_traffic(&desired))?;
         let narrower = found
             .peers
             .iter()
-            .all(|peer| is_inside(peer, &wanted.peers));
-        Some(if narrower { found.clone() } else { wanted })
+            .all(|peer| is_inside(peer, &desired.peers));
+        Some(if narrower { found.clone() } else { desired })
     });
     still_open.collect()
 }
 
-/// Adds existing rules to what the engine compares; with a role, those for machines with it.
-pub(super) fn show_rules(
-    shown: &mut FirewallRules,
+/// Adds existing rules to the set that the engine compares. `role` limits them to the machines with that role.
+pub(super) fn add_observed_rules(
+    observed: &mut FirewallRules,
     role: Option<Role>,
     rules: &BTreeSet<FirewallRule>,
 ) {
     for rule in rules {
-        let mut what = rule.protocol.clone();
+        let mut traffic = rule.protocol.clone();
         if !rule.inbound {
-            what.insert_str(0, "outgoing ");
+            traffic.insert_str(0, "outgoing ");
         }
         if let Some(port) = &rule.port {
-            what.push(' ');
-            what.push_str(port);
+            traffic.push(' ');
+            traffic.push_str(port);
         }
-        shown.add(what, role, rule.peers.iter().cloned());
+        observed.add(traffic, role, rule.peers.iter().cloned());
     }
 }
 
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn shown_rules_are_those_of_the_spec() {
+    fn observed_rules_match_the_spec() {
         let office = ["192.0.2.0/24"];
         let [ssh, http, https] = [22_u16, 80, 443].map(PortRange::from);
         let node_ports = "30000-32767".parse().unwrap();
@@ -177,22 +177,22 @@ mod tests {
             };
             let balancers = [open(443, &[]), quic, open(6443, &office)];
             let spec = spec(ssh, public, &balancers);
-            let mut shown = FirewallRules::default();
-            show_rules(&mut shown, None, &FirewallRule::for_all(&spec));
+            let mut observed = FirewallRules::default();
+            add_observed_rules(&mut observed, None, &FirewallRule::for_all(&spec));
             let part = FirewallRule::for_role(&balancers);
-            show_rules(&mut shown, Some(Role::LoadBalancer), &part);
-            assert_eq!(Some(shown), FirewallRules::of(&spec));
+            add_observed_rules(&mut observed, Some(Role::LoadBalancer), &part);
+            assert_eq!(Some(observed), FirewallRules::of(&spec));
         }
     }
 
     #[test]
     fn without_closed_opens_nothing_again_and_closes_the_rest() {
         let [http, https, other] = [80_u16, 443, 8080].map(PortRange::from);
-        let wanted = FirewallRule::for_all(&spec(OpenPort::ssh(), &[http, https], &[]));
-        assert_eq!(without_closed(wanted.clone(), &wanted), wanted);
-        // Somebody has narrowed ssh, closed 80 and opened 8080.
+        let desired = FirewallRule::for_all(&spec(OpenPort::ssh(), &[http, https], &[]));
+        assert_eq!(without_closed(desired.clone(), &desired), desired);
+        // Somebody has restricted SSH, closed 80 and opened 8080.
         let theirs = spec(open(22, &["192.0.2.0/24"]), &[https, other], &[]);
-        let kept = without_closed(wanted, &FirewallRule::for_all(&theirs));
+        let kept = without_closed(desired, &FirewallRule::for_all(&theirs));
         let expected = spec(open(22, &["192.0.2.0/24"]), &[https], &[]);
         assert_eq!(kept, FirewallRule::for_all(&expected));
     }

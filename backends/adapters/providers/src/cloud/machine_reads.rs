@@ -1,8 +1,8 @@
-//! Reads of single machines: many steps wait for one each, and share a list.
+//! Batches reads of single machines, so that many waiting steps share one list request.
 //!
-//! A few machines are asked for one by one. If many are waited for, all reads of a moment get their answer
-//! from one list of all our machines. It is sent after the last of them began, so no answer is older than
-//! its question.
+//! A few machines are queried individually. If many are being polled, concurrent reads are served from one list of all
+//! our machines. That list is requested after the last of these reads started, so no response is older than its
+//! request.
 
 use super::{CloudAdapter, CloudObject, ObjectFilter, VendorApi};
 use quorate_model::call::ApiError;
@@ -12,35 +12,34 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
-/// So many machines are asked for one by one.
-const FEW: usize = 4;
+/// Up to this many machines are queried individually.
+const INDIVIDUAL_READS_MAX: usize = 4;
 
-/// A machine is waited for if it was asked for within this time.
-const WAITED: Duration = Duration::from_secs(10);
+/// A machine counts as being polled if it was read within this time.
+const POLL_WINDOW: Duration = Duration::from_secs(10);
 
-/// The shortest time between two lists.
-const GAP: Duration = Duration::from_secs(1);
+const MIN_LIST_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Reads that begin together do so within this time.
-const TOGETHER: Duration = Duration::from_millis(50);
+/// How long a read waits for concurrent reads that can share its list.
+const BATCH_DELAY: Duration = Duration::from_millis(50);
 
-/// What an adapter knows of reads: which there were, and the last list for them.
+/// An adapter's recent reads of machines, and the last list that served them.
 #[derive(Default)]
 pub(super) struct MachineReads {
-    waited: Mutex<WaitedMachines>,
-    /// Who holds it makes the next list, and the others wait for that.
-    last: tokio::sync::Mutex<Option<SharedList>>,
+    polled: Mutex<PolledMachines>,
+    /// The holder of this lock requests the next list, while other reads wait for it.
+    last_list: tokio::sync::Mutex<Option<SharedList>>,
 }
 
 #[derive(Default)]
-struct WaitedMachines {
-    asked: BTreeMap<ResourceId, Instant>,
-    /// The number of all our machines, as last listed.
-    listed: usize,
+struct PolledMachines {
+    last_read: BTreeMap<ResourceId, Instant>,
+    /// The number of our machines in the last list.
+    machine_count: usize,
 }
 
 struct SharedList {
-    sent: Instant,
+    sent_at: Instant,
     machines: Result<Arc<BTreeMap<ResourceId, CloudObject>>, ApiError>,
 }
 
@@ -52,47 +51,47 @@ impl SharedList {
 }
 
 impl MachineReads {
-    /// Notes how long a list is.
-    pub(super) fn listed(&self, machines: usize) {
-        let mut waited = self.waited.lock().unwrap_or_else(PoisonError::into_inner);
-        waited.listed = machines;
+    pub(super) fn set_machine_count(&self, machines: usize) {
+        let mut polled = self.polled.lock().unwrap_or_else(PoisonError::into_inner);
+        polled.machine_count = machines;
     }
 
-    /// Whether a list for all costs less than one request for each machine that is waited for. This one is
-    /// among them from now on.
-    fn are_many(&self, id: &ResourceId, per_page: usize) -> bool {
-        let mut waited = self.waited.lock().unwrap_or_else(PoisonError::into_inner);
-        waited.asked.retain(|_, at| at.elapsed() < WAITED);
-        waited.asked.insert(id.clone(), Instant::now());
-        let pages = waited.listed / per_page + 1;
-        waited.asked.len() > FEW.max(pages)
+    /// Records that `id` is being polled, and returns whether one list costs less than a request per polled machine.
+    fn should_batch(&self, id: &ResourceId, per_page: usize) -> bool {
+        let mut polled = self.polled.lock().unwrap_or_else(PoisonError::into_inner);
+        polled.last_read.retain(|_, at| at.elapsed() < POLL_WINDOW);
+        polled.last_read.insert(id.clone(), Instant::now());
+        let pages = polled.machine_count / per_page + 1;
+        polled.last_read.len() > INDIVIDUAL_READS_MAX.max(pages)
     }
 }
 
 impl<V: VendorApi> CloudAdapter<V> {
-    /// Our machine with this id.
+    /// Reads our machine with this ID.
     pub(super) async fn read_machine(
         &self,
         id: &ResourceId,
     ) -> Result<Option<CloudObject>, ApiError> {
-        // Some vendors choose the size of pages.
+        // Some vendors choose the page size themselves.
         let per_page = V::PER_PAGE.parse().unwrap_or(usize::MAX);
-        if !self.reads.are_many(id, per_page) {
+        if !self.reads.should_batch(id, per_page) {
             return self.find(Kind::Machine, id).await;
         }
-        let asked = Instant::now();
-        let mut last = self.reads.last.lock().await;
-        if let Some(list) = last.as_ref().filter(|list| list.sent >= asked) {
+        let started_at = Instant::now();
+        let mut last = self.reads.last_list.lock().await;
+        if let Some(list) = last.as_ref().filter(|list| list.sent_at >= started_at) {
             return list.find(id);
         }
-        let next = last.as_ref().map_or(asked, |list| list.sent + GAP);
-        sleep_until(next.max(asked + TOGETHER)).await;
-        let sent = Instant::now();
+        let next = last
+            .as_ref()
+            .map_or(started_at, |list| list.sent_at + MIN_LIST_INTERVAL);
+        sleep_until(next.max(started_at + BATCH_DELAY)).await;
+        let sent_at = Instant::now();
         let found = self.search(&V::MACHINES, ObjectFilter::Ours).await;
         let list = last.insert(SharedList {
-            sent,
+            sent_at,
             machines: found.map(|machines| {
-                self.reads.listed(machines.len());
+                self.reads.set_machine_count(machines.len());
                 let owned = machines.into_iter().filter_map(|machine| {
                     let id = machine.ownership.as_ref()?.id.clone();
                     Some((id, machine))

@@ -1,4 +1,4 @@
-//! What a vendor shows of machines, and of the types and images from which it makes them.
+//! Vendor-neutral views of machines, machine types and images.
 
 use super::ApiChange;
 use quorate_model::call::MachineState;
@@ -7,33 +7,33 @@ use std::net::Ipv4Addr;
 /// A machine as the API shows it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MachineView {
-    /// Whether it runs. An error leads to a deletion, so that is only for a machine that has never run
-    /// or is being deleted. A state that is not known counts as building.
+    /// The lifecycle state. `Error` leads to a deletion, so it is only for a machine that has never run or is being
+    /// deleted. An unknown state counts as `Building`.
     pub state: MachineState,
-    /// Its processes have ended for good: it is neither still stopping nor suspended.
+    /// Whether its processes have exited permanently: it is neither still stopping nor suspended.
     pub powered_off: bool,
-    /// A deletion is in progress; only waiting is left.
+    /// Whether a deletion is already in progress.
     pub deleting: bool,
     /// Public address.
     pub public: Option<Ipv4Addr>,
     /// Address in the private network.
     pub private: Option<Ipv4Addr>,
-    /// As a spec names it.
+    /// The region, as a spec names it.
     pub region: Option<String>,
-    /// As a spec names it.
+    /// The machine type, as a spec names it.
     pub machine_type: Option<String>,
-    /// As a spec names it.
+    /// The image, as a spec names it.
     pub image: Option<String>,
 }
 
 /// A machine type that the vendor offers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MachineTypeOffer {
-    /// As specs name it.
+    /// The type's name in specs.
     pub name: String,
     /// The architecture that an image must have; `None` if the vendor has only one.
     pub architecture: Option<String>,
-    /// Where the type is available now; `None` if only a creation shows it.
+    /// The regions in which the type is available now; `None` if only a creation can tell.
     pub regions: Option<Vec<String>>,
 }
 
@@ -42,7 +42,7 @@ pub struct MachineTypeOffer {
 pub struct ImageOffer {
     /// The architecture; `None` if it fits every machine type.
     pub architecture: Option<String>,
-    /// It can be used now.
+    /// Whether the image can be used now.
     pub ready: bool,
 }
 
@@ -53,24 +53,24 @@ impl ImageOffer {
         ready: true,
     };
 
-    /// Offers an image only if the lookup in each region has found it.
+    /// Returns an offer only if the lookup found the image in every region.
     pub(crate) fn if_all_found<T>(lookups: &[Option<T>]) -> Vec<Self> {
         Vec::from_iter(lookups.iter().all(Option::is_some).then_some(Self::READY))
     }
 }
 
-/// What can be done with a machine in its present state.
+/// The power action that is possible in a machine's current state.
 #[derive(Debug, Clone, PartialEq)]
 pub enum PowerOptions {
-    /// It runs, and this request resets it.
+    /// The machine is running, and this request resets it.
     On(PowerRequest),
-    /// It does not run, and this request starts it.
+    /// The machine is off, and this request starts it.
     Off(PowerRequest),
-    /// It boots already.
+    /// The machine is already booting.
     Starting,
-    /// It stops, is moved or repaired, or the vendor does not know: its word for the state.
+    /// The machine is stopping, being moved or repaired, or in an unknown state. Holds the vendor's name for the state.
     Changing(String),
-    /// Only a person can start it, for this reason.
+    /// Only a person can start the machine, for this reason.
     Blocked(&'static str),
 }
 
@@ -79,6 +79,6 @@ pub enum PowerOptions {
 pub struct PowerRequest {
     /// The request.
     pub change: ApiChange,
-    /// What the credentials need for it, in the vendor's words.
+    /// The permission that the request requires, as the vendor names it.
     pub permission: &'static str,
 }

@@ -1,4 +1,4 @@
-//! Reads what exists: by labels, as a list, and with its owners.
+//! Reads existing resources: finds one by its labels, lists all, and lists their owners.
 
 use super::api_object::CloudObject;
 use super::{ApiCollection, CloudAdapter, ObjectFilter, VendorApi, collection_of};
@@ -11,30 +11,34 @@ impl<V: VendorApi> CloudAdapter<V> {
     /// All objects of a collection that match a query.
     async fn list_collection(
         &self,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         query: &[(String, String)],
     ) -> Result<Vec<CloudObject>, ApiError> {
-        if *of == ApiCollection::NONE {
+        if *collection == ApiCollection::NONE {
             return Ok(Vec::new());
         }
-        let found = V::list_objects(self, of, query).await?;
+        let found = V::list_objects(self, collection, query).await?;
         let objects = found.into_iter().map(|body| {
             let object = CloudObject::parse::<V>(body)?;
-            V::check_listed(of, &object).map(|()| object)
+            V::check_listed(collection, &object).map(|()| object)
         });
         let objects = objects.collect::<Result<_, _>>();
-        objects.map_err(|error| self.api().unreadable(of.path, error.of(of.one)))
+        objects.map_err(|error| {
+            self.api()
+                .unreadable(collection.path, error.within(collection.singular))
+        })
     }
 
+    /// Returns the objects of a collection that match a filter.
     ///
     /// # Errors
     /// The list cannot be read.
     pub async fn search(
         &self,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         search: ObjectFilter<'_>,
     ) -> Result<Vec<CloudObject>, ApiError> {
-        let fits = |object: &CloudObject| match search {
+        let is_match = |object: &CloudObject| match search {
             ObjectFilter::Id(id) => self
                 .our_labels(object)
                 .is_some_and(|labels| labels.id == *id),
@@ -44,9 +48,9 @@ impl<V: VendorApi> CloudAdapter<V> {
             ObjectFilter::All => true,
         };
         let mut found = Vec::new();
-        for query in V::queries(of, &self.instance.owner, search) {
-            found = self.list_collection(of, &query).await?;
-            found.retain(fits);
+        for query in V::queries(collection, &self.instance.owner, search) {
+            found = self.list_collection(collection, &query).await?;
+            found.retain(is_match);
             if !found.is_empty() {
                 break;
             }
@@ -54,8 +58,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         Ok(found)
     }
 
-    /// Finds our resource by its labels and not by its name: somebody may have renamed it, and it
-    /// must still be deleted.
+    /// Finds our resource by its labels rather than its name, because a renamed resource must still be deleted.
     pub(super) async fn find(
         &self,
         kind: Kind,
@@ -67,9 +70,9 @@ impl<V: VendorApi> CloudAdapter<V> {
         Ok(found.into_iter().next())
     }
 
-    /// A network or firewall with the fingerprint 0 is not complete, and counts as absent: after a
-    /// creation with an unknown outcome, the engine asks here whether to repeat it. Lists show what
-    /// there is, so that an update completes it or a deletion removes it.
+    /// A network or firewall with fingerprint 0 is incomplete and counts as absent, because the engine uses this read
+    /// to decide whether to repeat a creation with an unknown outcome. Lists do show it, so that an update completes it
+    /// or a deletion removes it.
     pub(super) async fn read(&self, kind: Kind, id: &ResourceId) -> CallResult {
         let found = match kind {
             Kind::Firewall => {
@@ -87,7 +90,7 @@ impl<V: VendorApi> CloudAdapter<V> {
                 if let (Kind::Machine, Some(machine)) = (kind, &object)
                     && V::machine(machine).is_ok_and(|it| it.state == MachineState::Running)
                 {
-                    V::started(self, machine).await?;
+                    V::after_start(self, machine).await?;
                 }
                 object
                     .map(|object| self.to_resource(kind, &object))
@@ -98,8 +101,8 @@ impl<V: VendorApi> CloudAdapter<V> {
         if kind == Kind::Machine && found.as_ref().is_none_or(has_failed) {
             V::check_launch(self, id).await?;
         }
-        let whole = found.filter(|it| kind == Kind::Machine || it.fingerprint != 0);
-        Ok(whole.map_or(Reply::Absent, Reply::Exists))
+        let complete = found.filter(|it| kind == Kind::Machine || it.fingerprint != 0);
+        Ok(complete.map_or(Reply::Absent, Reply::Exists))
     }
 
     /// All resources of one kind that belong to this provider instance.
@@ -108,7 +111,7 @@ impl<V: VendorApi> CloudAdapter<V> {
             .search(&collection_of::<V>(kind), ObjectFilter::Ours)
             .await?;
         if kind == Kind::Firewall {
-            return self.by_region(objects);
+            return self.merge_by_region(objects);
         }
         let resources = objects.iter().map(|object| self.to_resource(kind, object));
         Ok(resources.collect::<Result<_, _>>()?)
@@ -121,25 +124,25 @@ impl<V: VendorApi> CloudAdapter<V> {
             self.list_of(Kind::Firewall),
             self.extras(ObjectFilter::Ours),
         )?;
-        self.reads.listed(machines.len());
+        self.reads.set_machine_count(machines.len());
         let known: BTreeSet<_> = networks
             .iter()
             .chain(&firewalls)
             .map(|observed| observed.id.clone())
             .collect();
         let mut all = networks;
-        all.extend(self.networks_of_leftovers(&extras, known));
+        all.extend(self.leftover_placeholders(&extras, known));
         all.extend(firewalls);
         all.extend(machines);
-        V::show_disks(&extras, &mut all)?;
+        V::add_disk_fields(&extras, &mut all)?;
         Ok(Reply::List(all))
     }
 
     pub(super) async fn all_owners(&self) -> Result<Vec<Owner>, ApiError> {
         let mut owners = BTreeSet::new();
         let kinds = [V::MACHINES, V::NETWORKS, V::FIREWALLS];
-        for of in kinds.iter().chain(V::REGION_EXTRAS) {
-            let objects = self.search(of, ObjectFilter::Owned).await?;
+        for collection in kinds.iter().chain(V::REGION_EXTRAS) {
+            let objects = self.search(collection, ObjectFilter::Owned).await?;
             let labels = objects.into_iter().filter_map(|object| object.ownership);
             owners.extend(labels.map(|labels| labels.owner));
         }

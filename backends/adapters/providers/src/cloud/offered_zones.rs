@@ -1,7 +1,7 @@
-//! The zones that offer a machine type, as far as the vendor was asked. If the manifest names no zone, the
-//! plan has chosen one, and another will do if that lacks the type.
+//! Caches the zones that offer each machine type. If the manifest names no zone, the plan has chosen one, and another
+//! zone may replace it if it does not offer the type.
 //!
-//! Asks no vendor.
+//! This module sends no requests.
 
 use quorate_adapter_contract::PreflightProblem;
 use quorate_manifest::manifest::ProviderKind;
@@ -13,13 +13,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 /// Names of zones by region and machine type.
 type ZonesByType = BTreeMap<(String, String), BTreeSet<String>>;
 
-/// The zones that offer a machine type, as a vendor's own part notes them. Other types are taken to be
-/// offered everywhere.
+/// The zones that offer each machine type, as recorded by the vendor's module. Other types are assumed to be offered
+/// everywhere.
 #[derive(Debug, Default)]
 pub struct OfferedZones(Mutex<ZonesByType>);
 
-/// Region, zone and type of a machine.
-pub(crate) fn place(machine: &Resource) -> [&str; 3] {
+/// Returns the region, zone and type of a machine.
+pub(crate) fn region_zone_type(machine: &Resource) -> [&str; 3] {
     match &machine.spec {
         ResourceSpec::Machine {
             region,
@@ -36,53 +36,58 @@ pub(super) fn number_in_pool(machine: &Resource) -> u32 {
     number.and_then(|number| number.parse().ok()).unwrap_or(1)
 }
 
-/// Whether the plan has chosen a machine's zone. A region without known zones stands for any of them.
+/// Returns whether the plan, not the manifest, chose a machine's zone. If a region's zones are unknown, its name stands
+/// for any zone.
 #[must_use]
 pub fn has_planned_zone(kind: ProviderKind, machine: &Resource) -> bool {
-    let [region, zone, machine_type] = place(machine);
+    let [region, zone, machine_type] = region_zone_type(machine);
     let spread = ZoneSpread::of(kind, region, Some(machine_type));
     zone == region || spread.zone(number_in_pool(machine)) == Some(zone)
 }
 
-/// The zone for a new machine: that of its spec, or one of those that are `open` to it. The spec's, too, if
-/// none is.
+/// Returns the zone for a new machine: its spec's zone or, if that is a planned zone and not `available`, one of the
+/// `available` zones. Falls back to the spec's zone if none is available.
 #[must_use]
-pub(super) fn open_zone(kind: ProviderKind, machine: &Resource, open: &BTreeSet<String>) -> String {
-    let [_, zone, _] = place(machine);
-    if open.contains(zone) || !has_planned_zone(kind, machine) {
+pub(super) fn choose_zone(
+    kind: ProviderKind,
+    machine: &Resource,
+    available: &BTreeSet<String>,
+) -> String {
+    let [_, zone, _] = region_zone_type(machine);
+    if available.contains(zone) || !has_planned_zone(kind, machine) {
         return zone.to_owned();
     }
-    let turn = number_in_pool(machine).saturating_sub(1) as usize;
-    let other = open.iter().nth(turn % open.len().max(1));
+    let offset = number_in_pool(machine).saturating_sub(1) as usize;
+    let other = available.iter().nth(offset % available.len().max(1));
     other.map_or(zone, String::as_str).to_owned()
 }
 
 impl OfferedZones {
-    fn known(&self) -> MutexGuard<'_, ZonesByType> {
+    fn lock(&self) -> MutexGuard<'_, ZonesByType> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Keeps the vendor's answer. Without zones, nothing is known.
-    pub fn note(&self, region: &str, machine_type: &str, zones: BTreeSet<String>) {
-        let place = (region.to_owned(), machine_type.to_owned());
-        self.known().insert(place, zones);
+    /// Records the vendor's response. An empty set means that the zones are unknown.
+    pub fn record(&self, region: &str, machine_type: &str, zones: BTreeSet<String>) {
+        let key = (region.to_owned(), machine_type.to_owned());
+        self.lock().insert(key, zones);
     }
 
-    /// `None` if the vendor was not asked.
+    /// Returns the zones that offer a type, or `None` if the vendor has not been queried.
     #[must_use]
     pub fn get(&self, region: &str, machine_type: &str) -> Option<BTreeSet<String>> {
-        let place = (region.to_owned(), machine_type.to_owned());
-        self.known().get(&place).cloned()
+        let key = (region.to_owned(), machine_type.to_owned());
+        self.lock().get(&key).cloned()
     }
 
-    /// Machines whose type is not offered in the zone that the manifest names.
+    /// Reports machines whose type is not offered in the zone that the manifest names.
     pub(super) fn problems(
         &self,
         kind: ProviderKind,
         machines: &[Arc<Resource>],
     ) -> Vec<PreflightProblem> {
         let problem = |machine: &Arc<Resource>| {
-            let [region, zone, machine_type] = place(machine);
+            let [region, zone, machine_type] = region_zone_type(machine);
             let offered = self.get(region, machine_type).unwrap_or_default();
             if offered.is_empty() || offered.contains(zone) || has_planned_zone(kind, machine) {
                 return None;
@@ -104,7 +109,7 @@ mod tests {
     use quorate_model::resource::ResourceId;
 
     #[test]
-    fn only_a_planned_zone_gives_way() {
+    fn only_a_planned_zone_is_replaced() {
         let machine = |id: &str, zone: &str| Resource {
             id: ResourceId::new(id),
             provider: "azure".to_owned(),
@@ -122,21 +127,21 @@ mod tests {
         };
         let offered = BTreeSet::from(["2", "3"].map(str::to_owned));
         let kind = ProviderKind::Azure;
-        let zone = |id, zone| open_zone(kind, &machine(id, zone), &offered);
+        let zone = |id, zone| choose_zone(kind, &machine(id, zone), &offered);
         assert_eq!(zone("shop/w/1", "1"), "2");
         assert_eq!(zone("shop/w/4", "1"), "3");
         assert_eq!(zone("shop/w/2", "2"), "2");
         assert_eq!(zone("shop/w/3", "westeurope"), "2");
-        // The manifest names it.
+        // The manifest names this zone.
         assert_eq!(zone("shop/w/2", "1"), "1");
-        let unknown = open_zone(kind, &machine("shop/w/1", "1"), &BTreeSet::new());
+        let unknown = choose_zone(kind, &machine("shop/w/1", "1"), &BTreeSet::new());
         assert_eq!(unknown, "1");
 
         let machines = [("shop/w/1", "1"), ("shop/w/2", "1")];
         let machines = machines.map(|(id, zone)| Arc::new(machine(id, zone)));
         let zones = OfferedZones::default();
         assert_eq!(zones.problems(kind, &machines), []);
-        zones.note("westeurope", "Standard_D2s_v5", offered);
+        zones.record("westeurope", "Standard_D2s_v5", offered);
         let problems = zones.problems(kind, &machines);
         assert_eq!(problems.len(), 1, "{problems:?}");
         assert!(problems[0].fix.ends_with("one of 2, 3"), "{problems:?}");

@@ -1,4 +1,4 @@
-//! Finds what a cloud refuses in every account, without credentials or requests.
+//! Finds problems that a cloud would reject in any account. Needs no credentials and sends no requests.
 
 use super::account_check::{AccountInventory, problem};
 use super::{MachineTypeOffer, VendorApi};
@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;
 use std::sync::Arc;
 
-/// Runs the preflight check against an empty account that offers every wanted region and machine type.
-pub(crate) fn offline_problems<V: VendorApi>(wanted: &[Arc<Resource>]) -> Vec<PreflightProblem> {
+/// Runs the preflight check against an empty account that offers every desired region and machine type.
+pub(crate) fn offline_problems<V: VendorApi>(desired: &[Arc<Resource>]) -> Vec<PreflightProblem> {
     let (mut regions, mut types, mut images) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
-    for resource in wanted {
+    for resource in desired {
         if let ResourceSpec::Network { region, .. } | ResourceSpec::Machine { region, .. } =
             &resource.spec
         {
@@ -41,10 +41,10 @@ pub(crate) fn offline_problems<V: VendorApi>(wanted: &[Arc<Resource>]) -> Vec<Pr
         machines: BTreeMap::new(),
         vendor: PhantomData,
     };
-    let mut found = account.crowded_regions(wanted);
+    let mut found = account.network_size_problems(desired);
     // The machines of a pool have the same problems.
     let mut pools = BTreeSet::new();
-    let distinct = wanted.iter().filter(|it| {
+    let distinct = desired.iter().filter(|it| {
         !matches!(it.spec, ResourceSpec::Machine { .. }) || pools.insert(it.id.pool())
     });
     found.extend(distinct.flat_map(|it| account.problems_of(it)));

@@ -1,7 +1,7 @@
-//! What a vendor gets to create: an object with its name and labels, and for a machine all that it refers to.
+//! The input for a vendor's creations: an object with its name and labels, and everything that a new machine refers to.
 
 use super::api_object::LabelMap;
-use super::offered_zones::open_zone;
+use super::offered_zones::choose_zone;
 use super::{CloudObject, ExistingSubnet};
 use quorate_adapter_contract::Secret;
 use quorate_adapter_contract::labels::role_firewall;
@@ -9,10 +9,10 @@ use quorate_manifest::manifest::{Provider, ProviderKind, Role};
 use quorate_model::resource::{Resource, ResourceId, ResourceSpec};
 use std::collections::BTreeSet;
 
-/// An object to create, or to update to.
+/// The desired state of an object that is to be created or updated.
 #[derive(Debug, Clone, Copy)]
 pub struct DesiredObject<'a> {
-    /// What the engine wants.
+    /// The resource that the engine requests.
     pub resource: &'a Resource,
     /// Its name at the vendor.
     pub name: &'a str,
@@ -33,25 +33,25 @@ pub struct MachineOrder<'a> {
     pub machine_type: &'a str,
     /// The vendor's image, by name or id.
     pub image: &'a str,
-    /// The vendor may take it back at any time.
+    /// Whether the vendor may reclaim the machine at any time.
     pub spot: bool,
     /// The size of its boot disk in GiB, if that is not the default.
     pub system_disk_gib: Option<u64>,
     /// The sizes of its additional disks, in GiB. They are deleted with it.
     pub disks_gib: &'a [u64],
-    /// The customer's key for all its disks.
+    /// The customer-managed encryption key for all its disks.
     pub disk_key: Option<&'a str>,
-    /// It uses Secure Boot.
+    /// Whether it uses Secure Boot.
     pub secure_boot: bool,
-    /// It gets a public address.
+    /// Whether it gets a public address.
     pub has_public_address: bool,
     /// Its private network; an empty object if the vendor has none, or if there are `subnets`.
     pub network: CloudObject,
-    /// The existing subnets among which it gets one; empty if it is in Quorate's own network.
+    /// The existing subnets that it may use; empty if it is in Quorate's own network.
     pub subnets: Vec<ExistingSubnet>,
     /// Its firewall; an empty object if the vendor has none.
     pub firewall: CloudObject,
-    /// The ssh keys that may log in.
+    /// The SSH keys that may log in.
     pub keys: Vec<CloudObject>,
     /// Labels for extras that are created with the machine.
     pub extra_labels: LabelMap,
@@ -60,8 +60,8 @@ pub struct MachineOrder<'a> {
 }
 
 impl<'a> MachineOrder<'a> {
-    /// Returns the order as far as the manifest determines it. It has no network, subnet, firewall or secret yet.
-    pub(crate) fn of(provider: &'a Provider, machine: DesiredObject<'a>) -> Self {
+    /// Returns the part of the order that the manifest determines. It has no network, subnet, firewall or secret yet.
+    pub(crate) fn from_spec(provider: &'a Provider, machine: DesiredObject<'a>) -> Self {
         let ResourceSpec::Machine {
             region,
             zone,
@@ -97,22 +97,26 @@ impl<'a> MachineOrder<'a> {
         }
     }
 
-    /// Whether its zone is one of a list in the manifest, and not that of its spec.
+    /// Returns whether the zone comes from a list in the manifest, and differs from the spec's zone.
     pub(crate) fn has_listed_zone(&self) -> bool {
         let spec = &self.machine.resource.spec;
         matches!(spec, ResourceSpec::Machine { zone, .. } if zone != self.zone)
     }
 
-    /// Its zone; or one of those that are `open` to it, if only the plan has chosen the zone.
-    pub(crate) fn open_zone(&self, kind: ProviderKind, open: &BTreeSet<String>) -> String {
+    /// Returns the order's zone. A zone that only the plan has chosen may be replaced by one that is `available`.
+    pub(crate) fn effective_zone(
+        &self,
+        kind: ProviderKind,
+        available: &BTreeSet<String>,
+    ) -> String {
         if self.has_listed_zone() {
             self.zone.to_owned()
         } else {
-            open_zone(kind, self.machine.resource, open)
+            choose_zone(kind, self.machine.resource, available)
         }
     }
 
-    /// The firewalls for the machine's roles beside that of its region, whether or not they exist.
+    /// Returns the IDs of the firewalls for the machine's roles, whether or not they exist.
     pub(crate) fn role_firewalls(&self) -> Vec<ResourceId> {
         let spec = &self.machine.resource.spec;
         let (ResourceSpec::Machine { roles, .. }, Some(region)) = (spec, &self.firewall.ownership)

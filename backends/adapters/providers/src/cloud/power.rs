@@ -1,7 +1,7 @@
-//! Starts and restarts machines. The vendor says which request fits a machine's state.
+//! Starts and restarts machines. The vendor decides which request suits a machine's state.
 //!
-//! No request carries the call's key, which a later restart of the same machine may have, too. A repeated
-//! start finds the machine starting. A restart whose answer was lost may be made twice.
+//! No request carries the call's idempotency key, because a later restart of the same machine may have the same key. A
+//! repeated start finds the machine already starting. A restart whose response was lost may happen twice.
 
 use super::machine_view::PowerOptions;
 use super::{CloudAdapter, VendorApi};
@@ -9,8 +9,8 @@ use quorate_model::call::{ApiError, CallResult, ErrorClass, Reply, Verb};
 use quorate_model::resource::{Kind, ResourceId};
 
 impl<V: VendorApi> CloudAdapter<V> {
-    /// Carries out [`Verb::Start`] or [`Verb::Restart`]. Both start a machine that is off.
-    pub(super) async fn switch(&self, verb: Verb, id: &ResourceId) -> CallResult {
+    /// Executes [`Verb::Start`] or [`Verb::Restart`]. Both start a machine that is off.
+    pub(super) async fn start_or_restart(&self, verb: Verb, id: &ResourceId) -> CallResult {
         let refused = |class, why: &str| Err(ApiError::new(class, format!("{id} {why}")));
         let Some(machine) = self.find(Kind::Machine, id).await? else {
             return refused(ErrorClass::NotFound, "does not exist");

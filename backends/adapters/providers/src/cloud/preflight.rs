@@ -1,10 +1,10 @@
-//! Reads what the account has and the vendor offers, and lets `account_check.rs` find problems
-//! before anything is created.
+//! Reads the account's inventory and the vendor's offers, so that `account_check.rs` can find problems before anything
+//! is created.
 //!
-//! Changes nothing. Some vendors report quotas only when a request exceeds them.
+//! This module changes nothing. Some vendors report quotas only when a request exceeds them.
 
 use super::account_check::{AccountInventory, problem};
-use super::choices::with_further_types;
+use super::choices::with_fallback_types;
 use super::{CloudAdapter, CloudObject, ImageOffer, MachineTypeOffer, ObjectFilter, VendorApi};
 use quorate_adapter_contract::{PreflightProblem, PreflightReport, labels};
 use quorate_model::call::{ApiError, ErrorClass};
@@ -14,8 +14,8 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 
 impl<V: VendorApi> CloudAdapter<V> {
-    pub(super) async fn preflight_report(&self, wanted: &[Arc<Resource>]) -> PreflightReport {
-        match self.find_problems(wanted).await {
+    pub(super) async fn preflight_report(&self, desired: &[Arc<Resource>]) -> PreflightReport {
+        match self.find_problems(desired).await {
             Ok(found) => found,
             Err(error) => self.unreadable_account_report(&error),
         }
@@ -28,7 +28,7 @@ impl<V: VendorApi> CloudAdapter<V> {
             ErrorClass::Policy => PreflightProblem::POLICY_FIX,
             ErrorClass::Retryable | ErrorClass::Unknown | ErrorClass::Busy => {
                 report.is_retryable = true;
-                PreflightProblem::NO_ANSWER_FIX
+                PreflightProblem::NO_RESPONSE_FIX
             }
             ErrorClass::Exists
             | ErrorClass::Capacity
@@ -43,25 +43,25 @@ impl<V: VendorApi> CloudAdapter<V> {
         report
     }
 
-    async fn find_problems(&self, wanted: &[Arc<Resource>]) -> Result<PreflightReport, ApiError> {
+    async fn find_problems(&self, desired: &[Arc<Resource>]) -> Result<PreflightReport, ApiError> {
         let mut report = PreflightReport::default();
-        // Alone and first, so that a wrong token is reported once.
+        // Send this request first and alone, so that a wrong token is reported only once.
         let regions = V::list_objects(self, &V::REGIONS, &[]).await?;
         let regions = regions.iter().map(V::region).collect::<Result<Vec<_>, _>>();
         let regions = regions.map_err(|error| self.api().unreadable(V::REGIONS.path, error))?;
-        // An unknown region offers nothing, and is a problem of its own.
-        let mut machines = wanted.to_vec();
+        // An unknown region offers nothing, and is reported separately.
+        let mut machines = desired.to_vec();
         machines.retain(|resource| match &resource.spec {
             ResourceSpec::Machine { region, .. } => regions.contains(region),
             _ => false,
         });
-        let all_types = with_further_types(&machines);
+        let all_types = with_fallback_types(&machines);
         let account = self.read_account(regions, &all_types, &mut report).await?;
-        machines.retain(|machine| !account.has(machine));
-        let mut found = account.crowded_regions(wanted);
-        found.extend(wanted.iter().flat_map(|it| account.problems_of(it)));
-        let useless = machines.iter().flat_map(|it| self.useless_zones(it));
-        found.extend(useless.map(|zone| {
+        machines.retain(|machine| !account.owns(machine));
+        let mut found = account.network_size_problems(desired);
+        found.extend(desired.iter().flat_map(|it| account.problems_of(it)));
+        let unusable = machines.iter().flat_map(|it| self.unusable_zones(it));
+        found.extend(unusable.map(|zone| {
             let what = format!("zone {zone}: it offers none of the machine types of its pool");
             problem(
                 what,
@@ -73,24 +73,24 @@ impl<V: VendorApi> CloudAdapter<V> {
         if !machines.is_empty()
             && let Err(error) = V::check_quotas(self, &machines, &mut report).await
         {
-            report.unchecked("the quotas", &error.detail);
+            report.note_unchecked("the quotas", &error.detail);
         }
-        let subnet_problems = self.subnet_problems(&account, wanted).await?;
-        let mut new = wanted.to_vec();
-        new.retain(|it| it.spec.kind().at_provider() && !account.has(it));
+        let subnet_problems = self.subnet_problems(&account, desired).await?;
+        let mut new = desired.to_vec();
+        new.retain(|it| it.spec.kind().at_provider() && !account.owns(it));
         // A dry run of an invalid request would only repeat these problems.
         if found.is_empty()
             && subnet_problems.is_empty()
             && !new.is_empty()
             && let Err(error) = V::check_policies(self, &new, &mut report).await
         {
-            report.unchecked("the account's policies", &error.detail);
+            report.note_unchecked("the account's policies", &error.detail);
         }
         found.extend(subnet_problems);
         found.append(&mut report.problems);
-        let all_types = with_further_types(&machines);
+        let all_types = with_fallback_types(&machines);
         found.extend(self.image_problems(&account, &all_types).await?);
-        // Machines of a pool have the same ones.
+        // Remove duplicates, because the machines of a pool have the same problems.
         let found = found.into_iter().map(|it| (it.what, it.fix));
         let found: BTreeMap<_, _> = found.collect();
         let found = found.into_iter().map(|(what, fix)| problem(what, fix));
@@ -102,9 +102,9 @@ impl<V: VendorApi> CloudAdapter<V> {
     async fn subnet_problems(
         &self,
         account: &AccountInventory<V>,
-        wanted: &[Arc<Resource>],
+        desired: &[Arc<Resource>],
     ) -> Result<Vec<PreflightProblem>, ApiError> {
-        let regions = wanted.iter().filter_map(|it| match &it.spec {
+        let regions = desired.iter().filter_map(|it| match &it.spec {
             ResourceSpec::Machine { region, .. } | ResourceSpec::Firewall { region, .. } => {
                 Some(region.clone())
             }
@@ -130,15 +130,15 @@ impl<V: VendorApi> CloudAdapter<V> {
     /// Returns `None` if the account may create machines without being allowed to list their types.
     async fn read_types(
         &self,
-        wanted: &[Arc<Resource>],
+        desired: &[Arc<Resource>],
         report: &mut PreflightReport,
     ) -> Result<Option<Vec<MachineTypeOffer>>, ApiError> {
-        match V::machine_types(self, wanted).await {
+        match V::machine_types(self, desired).await {
             Err(error)
                 if matches!(error.class, ErrorClass::Auth | ErrorClass::Policy)
                     && !V::CREATION_READS_TYPES =>
             {
-                report.unchecked("the machine types", &error.detail);
+                report.note_unchecked("the machine types", &error.detail);
                 Ok(None)
             }
             types => types.map(Some),
@@ -148,19 +148,19 @@ impl<V: VendorApi> CloudAdapter<V> {
     async fn read_account(
         &self,
         regions: Vec<String>,
-        wanted: &[Arc<Resource>],
+        desired: &[Arc<Resource>],
         report: &mut PreflightReport,
     ) -> Result<AccountInventory<V>, ApiError> {
         let (types, machines, networks, firewalls) = tokio::try_join!(
-            self.read_types(wanted, report),
+            self.read_types(desired, report),
             self.search(&V::MACHINES, ObjectFilter::All),
             self.search(&V::NETWORKS, ObjectFilter::All),
             self.search(&V::FIREWALLS, ObjectFilter::All),
         )?;
         let mut names = BTreeMap::new();
-        self.note_names(&mut names, Kind::Machine, &machines);
-        self.note_names(&mut names, Kind::Network, &networks);
-        self.note_names(&mut names, Kind::Firewall, &firewalls);
+        self.record_names(&mut names, Kind::Machine, &machines);
+        self.record_names(&mut names, Kind::Network, &networks);
+        self.record_names(&mut names, Kind::Firewall, &firewalls);
         let networks = networks.into_iter();
         let ours = machines.iter().filter_map(|machine| {
             let region = V::machine(machine).ok()?.region?;
@@ -178,7 +178,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         })
     }
 
-    fn note_names(
+    fn record_names(
         &self,
         names: &mut BTreeMap<(Kind, String), bool>,
         kind: Kind,
@@ -187,13 +187,12 @@ impl<V: VendorApi> CloudAdapter<V> {
         for object in objects {
             let ours = self.our_labels(object);
             let ours = ours.is_some_and(|labels| labels::object_name(&labels.id) == object.name);
-            // If two objects have the same name, the foreign one matters.
+            // If two objects have the same name, the other owner's object decides.
             let name = names.entry((kind, object.name.clone())).or_insert(true);
             *name &= ours;
         }
     }
 
-    /// Problems with the images of new machines.
     async fn image_problems(
         &self,
         account: &AccountInventory<V>,
@@ -219,7 +218,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         &self,
         image: &str,
         regions: &BTreeSet<String>,
-        for_type: Option<&str>,
+        architecture: Option<&str>,
     ) -> Result<Option<PreflightProblem>, ApiError> {
         let found = V::images(self, image, regions).await?;
         let named = format!("image {image}");
@@ -227,17 +226,17 @@ impl<V: VendorApi> CloudAdapter<V> {
             let what = format!("{named}: {} has no such image", V::DIALECT.vendor);
             return Ok(Some(problem(what, V::IMAGE_FIX)));
         }
-        let fits = |image: &ImageOffer| match (image.architecture.as_deref(), for_type) {
-            (Some(has), Some(needs)) => has == needs,
+        let fits = |image: &ImageOffer| match (image.architecture.as_deref(), architecture) {
+            (Some(actual), Some(required)) => actual == required,
             _ => true,
         };
-        let wrong = if found.iter().filter(|image| image.ready).any(fits) {
+        let missing = if found.iter().filter(|image| image.ready).any(fits) {
             return Ok(None);
         } else {
-            for_type.unwrap_or("any")
+            architecture.unwrap_or("any")
         };
         let what =
-            format!("{named}: not available for the architecture of the machine type, {wrong}");
+            format!("{named}: not available for the architecture of the machine type, {missing}");
         Ok(Some(problem(what, V::IMAGE_FIX)))
     }
 }

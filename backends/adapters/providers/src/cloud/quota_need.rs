@@ -1,27 +1,27 @@
-//! A quota of an account, and what new machines need of it.
+//! Compares an account's quota with the amount that new machines need.
 
 use super::account_check::problem;
 use quorate_adapter_contract::PreflightProblem;
 
-/// What new machines need of one quota.
+/// The amount of one quota that new machines need.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct QuotaNeed<'a> {
-    /// The region that has the quota; none if it counts for the whole account.
+    /// The quota's region, or `None` if it applies to the whole account.
     pub region: Option<&'a str>,
-    /// The vendor's name of the quota.
+    /// The vendor's name for the quota.
     pub quota: &'a str,
-    /// What it counts: `cores`.
+    /// The unit, such as `cores`.
     pub unit: &'a str,
-    /// So much the new machines need.
+    /// The amount that the new machines need.
     pub needed: u64,
-    /// So much is used already.
+    /// The amount that is already in use.
     pub used: u64,
-    /// So much is allowed in all.
+    /// The total amount that is allowed.
     pub limit: u64,
 }
 
 impl QuotaNeed<'_> {
-    /// The problem, if the quota has too little left. `fix` says who raises it.
+    /// Returns a problem if too little of the quota remains. `fix` explains how to raise it.
     #[must_use]
     pub fn problem(&self, fix: &str) -> Option<PreflightProblem> {
         let Self {
@@ -34,9 +34,9 @@ impl QuotaNeed<'_> {
         } = self;
         let left = limit.saturating_sub(*used);
         (*needed > left).then(|| {
-            let place = region.map_or("the account".to_owned(), |name| format!("region {name}"));
+            let scope = region.map_or("the account".to_owned(), |name| format!("region {name}"));
             let what = format!(
-                "{place}: the new machines need {needed} {unit}, and the quota `{quota}` has \
+                "{scope}: the new machines need {needed} {unit}, and the quota `{quota}` has \
                  {left} of {limit} left"
             );
             let alternative = match (left, *unit) {

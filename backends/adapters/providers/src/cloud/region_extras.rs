@@ -1,5 +1,5 @@
-//! Objects that machines need and the engine does not know: ssh keys, and whatever else a vendor
-//! requires. They are created on demand and deleted with the network of their region.
+//! Regional extras: objects that machines need but the engine does not know, such as SSH keys. They are created on
+//! demand, and deleted with their region's network.
 
 use super::create::created_object;
 use super::{ApiCollection, CloudAdapter, CloudObject, LabelMap, ObjectFilter, VendorApi};
@@ -28,7 +28,7 @@ struct SshKey {
 impl<V: VendorApi> CloudAdapter<V> {
     /// Returns the ownership labels of a new extra, without the manifest's tags.
     pub(crate) fn extra_ownership(&self, region: &str, key: IdempotencyKey) -> OwnershipLabels {
-        let mut ownership = labels::part_of_network(self.owner(), region, key);
+        let mut ownership = labels::network_part_labels(self.owner(), region, key);
         if self.provider().uses_existing_subnets(region) {
             ownership.id = labels::firewall_id(self.owner(), region);
             ownership.kind = Kind::Firewall;
@@ -42,33 +42,32 @@ impl<V: VendorApi> CloudAdapter<V> {
         search: ObjectFilter<'_>,
     ) -> Result<Vec<(ApiCollection, CloudObject)>, ApiError> {
         let mut all = Vec::new();
-        for of in V::REGION_EXTRAS {
-            let found = self.search(of, search).await?;
-            all.extend(found.into_iter().map(|extra| (*of, extra)));
+        for collection in V::REGION_EXTRAS {
+            let found = self.search(collection, search).await?;
+            all.extend(found.into_iter().map(|extra| (*collection, extra)));
         }
         Ok(all)
     }
 
-    /// A stand-in for each network or firewall that was deleted while its extras are left. `known` are those
-    /// that exist.
-    pub(super) fn networks_of_leftovers(
+    /// Returns a placeholder for each deleted network or firewall whose extras remain. `known` are the IDs that exist.
+    pub(super) fn leftover_placeholders(
         &self,
         extras: &[(ApiCollection, CloudObject)],
         mut known: BTreeSet<ResourceId>,
     ) -> Vec<ProviderResource> {
-        let mut left = Vec::new();
-        for (of, extra) in extras {
+        let mut placeholders = Vec::new();
+        for (collection, extra) in extras {
             if let Some(labels) = self.our_labels(extra)
                 && known.insert(labels.id.clone())
             {
-                let provider_id = format!("{}/{}", of.many, extra.id);
-                left.push(leftover(&labels.id, labels.kind, provider_id));
+                let provider_id = format!("{}/{}", collection.plural, extra.id);
+                placeholders.push(leftover(&labels.id, labels.kind, provider_id));
             }
         }
-        left
+        placeholders
     }
 
-    /// Finds the ssh keys that may log in, and creates those that are missing.
+    /// Finds the SSH keys that may log in, and creates any that are missing.
     pub(super) async fn ensure_ssh_keys(
         &self,
         label_map: &LabelMap,
@@ -76,23 +75,24 @@ impl<V: VendorApi> CloudAdapter<V> {
         if V::KEYS == ApiCollection::NONE {
             return Ok(Vec::new());
         }
-        let wanted = self.instance.ssh_keys.iter();
-        let mut missing: Vec<String> = wanted.filter_map(|line| plain_key(line)).collect();
+        let desired = self.instance.ssh_keys.iter();
+        let mut missing: Vec<String> = desired.filter_map(|line| plain_key(line)).collect();
         let (mut keys, mut refused) = (Vec::new(), None);
-        // A second round, because another process may create the same key at the same time.
+        // Try twice, because another process may create the same key at the same time.
         for _ in 0..2 {
             if missing.is_empty() {
                 break;
             }
-            let there = self.search(&V::KEYS, ObjectFilter::All).await?;
-            let lines = there
+            let existing = self.search(&V::KEYS, ObjectFilter::All).await?;
+            let lines = existing
                 .iter()
                 .map(|extra| Ok((extra, plain_key(&extra.read::<SshKey>()?.public_key))));
-            let there: Vec<_> = lines.collect::<Result<_, ApiError>>()?;
-            let mut still = Vec::new();
+            let existing: Vec<_> = lines.collect::<Result<_, ApiError>>()?;
+            let mut still_missing = Vec::new();
             for key in missing {
-                if let Some((extra, _)) =
-                    there.iter().find(|(_, known)| known.as_ref() == Some(&key))
+                if let Some((extra, _)) = existing
+                    .iter()
+                    .find(|(_, known)| known.as_ref() == Some(&key))
                 {
                     keys.push(CloudObject::clone(extra));
                     continue;
@@ -103,12 +103,12 @@ impl<V: VendorApi> CloudAdapter<V> {
                     Ok(extra) => keys.push(extra),
                     Err(error) if error.class == ErrorClass::Exists => {
                         refused = Some(error);
-                        still.push(key);
+                        still_missing.push(key);
                     }
                     Err(error) => return Err(error),
                 }
             }
-            missing = still;
+            missing = still_missing;
         }
         match refused.filter(|_| !missing.is_empty()) {
             Some(error) => Err(error),
@@ -116,16 +116,16 @@ impl<V: VendorApi> CloudAdapter<V> {
         }
     }
 
-    /// The extra with this name; created from `body` if it is missing.
+    /// Returns the extra with this name, and creates it from `body` if it is missing.
     pub(crate) async fn ensure_extra(
         &self,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         name: &str,
         body: &Value,
     ) -> Result<CloudObject, ApiError> {
         let mut refused = None;
         for _ in 0..2 {
-            let found = self.search(of, ObjectFilter::Name(name)).await?;
+            let found = self.search(collection, ObjectFilter::Name(name)).await?;
             if let Some(extra) = found.into_iter().next() {
                 return match self.our_labels(&extra) {
                     Some(_) => Ok(extra),
@@ -133,12 +133,12 @@ impl<V: VendorApi> CloudAdapter<V> {
                         ErrorClass::Exists,
                         format!(
                             "the {} {name} was not created by this cluster: rename or delete it",
-                            of.one
+                            collection.singular
                         ),
                     )),
                 };
             }
-            match self.create_extra(of, body).await {
+            match self.create_extra(collection, body).await {
                 Err(error) if error.class == ErrorClass::Exists => refused = Some(error),
                 outcome => return outcome,
             }
@@ -148,16 +148,16 @@ impl<V: VendorApi> CloudAdapter<V> {
 
     async fn create_extra(
         &self,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         body: &Value,
     ) -> Result<CloudObject, ApiError> {
-        let response = V::create_object(self, of, body).await?;
-        created_object::<V>(of, &response)
+        let response = V::create_object(self, collection, body).await?;
+        created_object::<V>(collection, &response)
     }
 }
 
-/// A resource of which only parts are left. No spec has its fingerprint, so the engine either creates it
-/// again or deletes it.
+/// Returns a placeholder for a resource of which only parts remain. No spec has its fingerprint, so the engine either
+/// recreates or deletes it.
 pub(super) fn leftover(id: &ResourceId, kind: Kind, provider_id: String) -> ProviderResource {
     ProviderResource {
         id: id.clone(),
@@ -173,8 +173,8 @@ pub(super) fn leftover(id: &ResourceId, kind: Kind, provider_id: String) -> Prov
     }
 }
 
-/// Type and key of a line of `authorized_keys`, without options and comment; `None` if APIs do not
-/// accept the type.
+/// Returns the type and key of an `authorized_keys` line, without options and comment. Returns `None` if the APIs do
+/// not accept the type.
 pub(crate) fn plain_key(line: &str) -> Option<String> {
     let mut words = line.split_whitespace();
     let kind = words.find(|word| KEY_TYPES.contains(word))?;

@@ -1,4 +1,4 @@
-//! The requests of a REST API with collections: what a vendor gets that has no requests of its own.
+//! The default requests, for vendors that have a conventional REST API with collections.
 
 use super::{ApiChange, ApiCollection, CloudAdapter, CloudObject, VendorApi};
 use quorate_model::call::ApiError;
@@ -10,35 +10,39 @@ impl<V: VendorApi> CloudAdapter<V> {
     /// `GET /servers?...`, with all pages.
     pub(crate) async fn list_by_get<T: DeserializeOwned>(
         &self,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         query: &[(String, String)],
     ) -> Result<Vec<T>, ApiError> {
-        let whole = [("per_page", V::PER_PAGE)];
+        let page_size = [("per_page", V::PER_PAGE)];
         let query = query.iter().map(|(name, value)| (&**name, &**value));
-        let query: Vec<_> = query.chain(whole).collect();
-        self.api().list(of.path, &query, of.many).await
+        let query: Vec<_> = query.chain(page_size).collect();
+        self.api()
+            .list(collection.path, &query, collection.plural)
+            .await
     }
 
     /// `POST /servers`.
     pub(super) async fn create_by_post(
         &self,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         body: &Value,
     ) -> Result<Value, ApiError> {
-        self.api().change(Method::POST, of.path, Some(body)).await
+        self.api()
+            .change(Method::POST, collection.path, Some(body))
+            .await
     }
 
     /// `DELETE /servers/1`.
     pub(crate) async fn delete_by_id(
         &self,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         object: &CloudObject,
     ) -> Result<Value, ApiError> {
-        let path = format!("{}/{}", of.path, object.id);
+        let path = format!("{}/{}", collection.path, object.id);
         self.api().change(Method::DELETE, &path, None).await
     }
 
-    /// The change as it is written.
+    /// Sends the change without modifying it.
     pub(crate) async fn change_as_written(&self, change: &ApiChange) -> Result<Value, ApiError> {
         let ApiChange { method, path, body } = change;
         let body = Some(body).filter(|body| !body.is_null());

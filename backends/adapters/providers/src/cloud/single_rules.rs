@@ -5,7 +5,7 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 
 impl FirewallRule {
-    /// Returns a rule with one peer. The first and the last port are null if it has none.
+    /// Returns a rule with one peer. `ports` are the first and the last port, or null if the rule has none.
     pub(crate) fn single(inbound: bool, protocol: &str, ports: [&Value; 2], peer: String) -> Self {
         Self {
             inbound,
@@ -19,7 +19,7 @@ impl FirewallRule {
         }
     }
 
-    /// Returns its first and its last port.
+    /// Returns the rule's first and last port.
     pub(crate) fn port_bounds(&self) -> Option<[u16; 2]> {
         let port = self.port.as_deref()?;
         let (first, last) = port.split_once('-').unwrap_or((port, port));

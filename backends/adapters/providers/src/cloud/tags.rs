@@ -1,7 +1,7 @@
 //! Sets the manifest's `tags` on objects, and leaves the tags of other programs alone.
 //!
-//! Each object records which keys Quorate has set, so a removed tag can be told from a foreign one without the state.
-//! The record consists of hashes, because label values are short and allow few characters.
+//! Each object records which keys Quorate has set, so a removed tag can be distinguished from another program's tag
+//! without the state. The record holds hashes, because label values are short and allow few characters.
 
 use super::{
     ApiCollection, CloudAdapter, CloudObject, LabelMap, ObjectFilter, TagChange, VendorApi,
@@ -13,30 +13,30 @@ use quorate_model::random::hash_name;
 use quorate_model::resource::{Kind, ResourceId};
 use quorate_vendor_http::http::unless_missing;
 
-/// The hexadecimal digits of one key's hash, and the hashes that fit into the 63 characters of a label.
+/// The number of hex digits in a key's hash, and the number of hashes that fit in a label's 63 characters.
 const HASH_DIGITS: usize = 7;
 const HASHES_PER_LABEL: usize = 9;
 
 impl TagChange {
     /// Returns the change that gives an object with these `labels` the manifest's `tags`.
     fn between(labels: &LabelMap, tags: &LabelMap) -> Self {
-        let wanted = with_record(tags);
+        let desired = with_record(tags);
         let records = labels.iter().filter(|(key, _)| is_record(key));
         let recorded: Vec<&[u8]> = records
             .flat_map(|(_, hashes)| hashes.as_bytes().chunks(HASH_DIGITS))
             .collect();
         let is_ours = |key: &str| is_record(key) || recorded.contains(&key_hash(key).as_bytes());
-        let obsolete = labels.keys().filter(|key| !wanted.contains_key(*key));
+        let obsolete = labels.keys().filter(|key| !desired.contains_key(*key));
         let remove: Vec<_> = obsolete.filter(|key| is_ours(key)).cloned().collect();
         let is_current =
-            remove.is_empty() && wanted.iter().all(|(key, it)| labels.get(key) == Some(it));
+            remove.is_empty() && desired.iter().all(|(key, it)| labels.get(key) == Some(it));
         if is_current {
             return Self::default();
         }
-        // All tags, because a machine's disks may lack one that the machine has.
+        // Set all tags, because a machine's disks may be missing a tag that the machine has.
         Self {
             remove,
-            set: wanted,
+            set: desired,
         }
     }
 
@@ -72,19 +72,19 @@ fn with_record(tags: &LabelMap) -> LabelMap {
 
 impl<V: VendorApi> CloudAdapter<V> {
     /// Adds the manifest's tags to the labels of a new object of this collection.
-    pub(crate) fn with_tags(&self, of: &ApiCollection, mut labels: LabelMap) -> LabelMap {
-        if V::has_tags(of) {
+    pub(crate) fn with_tags(&self, collection: &ApiCollection, mut labels: LabelMap) -> LabelMap {
+        if V::has_tags(collection) {
             labels.extend(with_record(&self.provider().tags));
         }
         labels
     }
 
-    fn tag_change(&self, of: &ApiCollection, object: &CloudObject) -> Option<TagChange> {
+    fn tag_change(&self, collection: &ApiCollection, object: &CloudObject) -> Option<TagChange> {
         let change = TagChange::between(&object.all_labels, &self.provider().tags);
-        (V::has_tags(of) && !change.is_empty()).then_some(change)
+        (V::has_tags(collection) && !change.is_empty()).then_some(change)
     }
 
-    /// Names the tags that an update of the object would change.
+    /// Returns the keys of the tags that an update of the object would change.
     pub(super) fn outdated_tags(&self, kind: Kind, object: &CloudObject) -> Option<String> {
         let TagChange { remove, set } = self.tag_change(&collection_of::<V>(kind), object)?;
         let differs = |key: &&String| object.all_labels.get(*key) != set.get(*key);
@@ -96,16 +96,16 @@ impl<V: VendorApi> CloudAdapter<V> {
         Some(keys.join(", "))
     }
 
-    /// Updates the tags of a resource's object and of all objects that belong to it.
-    /// Lists show only the tags of the object itself, so it comes last, and an interrupted update is repeated.
+    /// Updates the tags of a resource's object and of all objects that belong to it. Lists show only the main object's
+    /// tags, so it is updated last, and an interrupted update is repeated.
     pub(super) async fn update_tags(
         &self,
         kind: Kind,
         id: &ResourceId,
         object: &CloudObject,
     ) -> Result<(), ApiError> {
-        let of = collection_of::<V>(kind);
-        if self.tag_change(&of, object).is_none() {
+        let collection = collection_of::<V>(kind);
+        if self.tag_change(&collection, object).is_none() {
             return Ok(());
         }
         let mut objects = Vec::new();
@@ -120,20 +120,27 @@ impl<V: VendorApi> CloudAdapter<V> {
                     .and_then(|it| labels::role_of_firewall(&it.id));
                 role.is_some_and(|(region, _)| region == *id)
             };
-            let firewalls = self.search(&of, ObjectFilter::Ours).await?.into_iter();
-            objects.extend(firewalls.filter(has_role).map(|it| (of, it)));
+            let firewalls = self
+                .search(&collection, ObjectFilter::Ours)
+                .await?
+                .into_iter();
+            objects.extend(firewalls.filter(has_role).map(|it| (collection, it)));
         }
-        for (of, part) in &objects {
+        for (collection, part) in &objects {
             // A volume may be deleted with its machine in the meantime.
-            unless_missing(self.retag(of, part).await)?;
+            unless_missing(self.retag(collection, part).await)?;
         }
-        self.retag(&of, object).await
+        self.retag(&collection, object).await
     }
 
     /// Gives one object the manifest's tags.
-    async fn retag(&self, of: &ApiCollection, object: &CloudObject) -> Result<(), ApiError> {
-        match self.tag_change(of, object) {
-            Some(change) => V::change_tags(self, of, object, &change).await,
+    async fn retag(
+        &self,
+        collection: &ApiCollection,
+        object: &CloudObject,
+    ) -> Result<(), ApiError> {
+        match self.tag_change(collection, object) {
+            Some(change) => V::change_tags(self, collection, object, &change).await,
             None => Ok(()),
         }
     }

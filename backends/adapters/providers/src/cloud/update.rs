@@ -4,7 +4,7 @@
 use super::firewall_rule::{FirewallRule, without_closed};
 use super::{CloudAdapter, CloudObject, DesiredObject, ObjectFilter, VendorApi, invalid};
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
-use quorate_model::drift::is_only_closed;
+use quorate_model::drift::is_stricter_than_spec;
 use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 
 impl<V: VendorApi> CloudAdapter<V> {
@@ -12,13 +12,13 @@ impl<V: VendorApi> CloudAdapter<V> {
         let resource = call.resource.as_ref().expect("an update has a spec");
         let (id, kind) = (&resource.id, resource.spec.kind());
         let _no_role_changes = if kind == Kind::Machine {
-            Some(self.machine_labels.read().await)
+            Some(self.machine_labels_lock.read().await)
         } else {
             None
         };
         let Some(mut object) = self.find(kind, id).await? else {
-            // Create it again if something that belongs to it is left.
-            let left = match resource.spec {
+            // Recreate the resource if any of its parts remain.
+            let has_leftovers = match resource.spec {
                 ResourceSpec::Network { .. } => {
                     !self.extras(ObjectFilter::Id(id)).await?.is_empty()
                 }
@@ -28,7 +28,7 @@ impl<V: VendorApi> CloudAdapter<V> {
                 }
                 _ => false,
             };
-            return if left {
+            return if has_leftovers {
                 self.create(call).await
             } else {
                 Err(not_found(id))
@@ -36,11 +36,11 @@ impl<V: VendorApi> CloudAdapter<V> {
         };
         let has_outdated_tags = self.outdated_tags(kind, &object).is_some();
         if kind == Kind::Machine {
-            if !object.is_of(&resource.spec) {
+            if !object.has_fingerprint_of(&resource.spec) {
                 return Err(invalid(format!(
                     "{id}: a {} cannot be changed in place: remove it from the manifest, apply, \
                      and add it again",
-                    V::MACHINES.one
+                    V::MACHINES.singular
                 )));
             }
         } else if !has_outdated_tags {
@@ -54,19 +54,19 @@ impl<V: VendorApi> CloudAdapter<V> {
         Ok(Reply::Done)
     }
 
-    /// Returns whether a firewall differs from its spec only by ports that somebody has closed. An update of its
-    /// tags must not open them, for example by creating the deleted firewall of a role again.
+    /// Returns whether a firewall differs from its spec only by ports that somebody has closed. A tag update must not
+    /// reopen them, for example by recreating a role's deleted firewall.
     async fn has_only_closed_ports(
         &self,
         resource: &Resource,
         object: &CloudObject,
     ) -> Result<bool, ApiError> {
         let spec = &resource.spec;
-        if spec.kind() != Kind::Firewall || !object.is_of(spec) {
+        if spec.kind() != Kind::Firewall || !object.has_fingerprint_of(spec) {
             return Ok(false);
         }
-        let shown = self.read(Kind::Firewall, &resource.id).await?;
-        Ok(matches!(shown, Reply::Exists(it) if is_only_closed(spec, &it)))
+        let observed = self.read(Kind::Firewall, &resource.id).await?;
+        Ok(matches!(observed, Reply::Exists(it) if is_stricter_than_spec(spec, &it)))
     }
 
     async fn update_in_place(
@@ -76,7 +76,7 @@ impl<V: VendorApi> CloudAdapter<V> {
         object: &CloudObject,
     ) -> CallResult {
         let label_map = self.updated_labels(call, resource, object);
-        let wanted = DesiredObject {
+        let desired = DesiredObject {
             resource,
             name: &object.name,
             labels: &label_map,
@@ -91,17 +91,17 @@ impl<V: VendorApi> CloudAdapter<V> {
                         resource.id
                     )));
                 }
-                V::network_changes(self, object, wanted, region, *cidr).await?
+                V::network_changes(self, object, desired, region, *cidr).await?
             }
             spec => {
                 let mut rules = FirewallRule::for_all(spec);
-                if object.is_of(spec) {
+                if object.has_fingerprint_of(spec) {
                     rules = without_closed(rules, &V::rules(object)?);
                 }
                 let roles_changed = self.put_role_firewalls(call, resource).await?;
-                let changes = V::firewall_changes(self, object, wanted, &rules).await?;
+                let changes = V::firewall_changes(self, object, desired, &rules).await?;
                 if roles_changed && !changes.is_empty() {
-                    // Vendors apply them in the background. Nothing closes until then.
+                    // Vendors apply role firewalls asynchronously, so close no port until they have taken effect.
                     let id = &resource.id;
                     let message =
                         format!("{id}: waiting for the per-role firewalls to take effect first");

@@ -1,15 +1,15 @@
-//! What a vendor's API has of its own: everything that a new cloud has to implement.
+//! The vendor-specific part of a cloud adapter: everything that a new cloud must implement.
 //!
-//! Most of it translates: names of collections, objects, request bodies. Methods that few clouds
-//! need have a default: that of a REST API with collections. The order of requests, ownership and
-//! error handling are shared and not the vendor's.
+//! Most items translate collection names, objects and request bodies. Methods that few clouds need default to the
+//! conventions of a REST API with collections. The order of requests, ownership and error handling are shared, not
+//! vendor-specific.
 //!
-//! A vendor whose API is no set of collections writes `list_objects`, `create_object`, `send_change`
-//! and `delete_object` itself. An object of this module may then be several at the vendor, such as a
-//! machine with its address and its interface.
+//! A vendor whose API is not a set of collections implements `list_objects`, `create_object`, `send_change` and
+//! `delete_object` itself. One object of this module may then be several objects at the vendor, such as a machine with
+//! its address and its interface.
 //!
-//! A vendor without networks and firewalls leaves out all items about them. Its machines get
-//! [`crate::first_boot::script`], which installs a packet filter.
+//! A vendor without networks and firewalls omits all items about them. Its machines get [`crate::first_boot::script`],
+//! which installs a packet filter.
 
 use super::{
     ApiChange, ApiCollection, CloudAdapter, CloudObject, DesiredObject, ExistingSubnet,
@@ -37,15 +37,15 @@ use std::sync::Arc;
     reason = "a `FieldError` always means the same"
 )]
 pub trait VendorApi: Sized + Send + Sync + 'static {
-    /// How the API refuses requests and returns pages.
+    /// How the API reports errors and paginates lists.
     const DIALECT: ApiDialect;
     /// The default endpoint, for [`quorate_vendor_http::http::token_client`].
     const ENDPOINT: &'static str;
-    /// What to do if something else answers at the endpoint.
+    /// The advice for an endpoint at which a different service responds.
     const ENDPOINT_FIX: &'static str;
-    /// How to find a valid image.
+    /// The advice for finding a valid image.
     const IMAGE_FIX: &'static str;
-    /// Calls at the same time. Most of them wait: for a turn, or until a machine has started.
+    /// The maximum number of concurrent calls. Most of them wait for the rate limit, or for a machine to start.
     const IN_FLIGHT: u32 = 50;
     /// The largest page size; empty if requests do not set one.
     const PER_PAGE: &'static str = "";
@@ -53,29 +53,28 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
     const SETTLE: Span = Span::from_secs(10);
     /// A shell script that adapts the vendor's images at the first boot.
     const BOOT_SCRIPT: Option<&'static str> = None;
-    /// The API refuses a second object of the same name, for every kind. If it does not, the
-    /// adapter searches before it creates.
+    /// Whether the API rejects a second object with the same name, for every kind. If not, the adapter searches before
+    /// it creates.
     const UNIQUE_NAMES: bool;
 
-    /// The most machines that can be attached to one network.
+    /// The maximum number of machines in one network.
     const MACHINES_PER_NETWORK: usize = usize::MAX;
 
-    /// The most rules in one firewall, if each source of a port needs its own rule.
+    /// The maximum number of rules in one firewall, if each source of a port needs its own rule.
     const RULES_PER_FIREWALL: usize = usize::MAX;
 
-    /// Creating a machine requires the permission to list machine types.
+    /// Whether creating a machine requires the permission to list machine types.
     const CREATION_READS_TYPES: bool = true;
 
-    /// There are spot machines.
+    /// Whether the vendor offers spot machines.
     const SPOT: bool = false;
 
-    /// Additional disks are objects of their own, which the vendor does not delete with their machine.
+    /// Whether additional disks are separate objects, which the vendor does not delete with their machine.
     /// [`Self::machine_body`] creates them, and [`Self::delete_disks`] deletes them.
     const SEPARATE_DISKS: bool = false;
 
-    /// The ports of single roles are in firewalls of their own. If not, those of the region have them:
-    /// `firewall_body` and `firewall_changes` find them in the spec, and [`Self::role_rules`] shows
-    /// them.
+    /// Whether role-specific ports are in separate firewalls. If not, they are in the region's firewall:
+    /// `firewall_body` and `firewall_changes` take them from the spec, and [`Self::role_rules`] reads them back.
     const ROLE_FIREWALLS: bool = true;
 
     /// Machines.
@@ -84,18 +83,16 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
     const NETWORKS: ApiCollection = ApiCollection::NONE;
     /// Firewalls.
     const FIREWALLS: ApiCollection = ApiCollection::NONE;
-    /// Public ssh keys of the account. Where machines refer to none, the first boot alone installs
-    /// them.
+    /// The account's public SSH keys. If machines do not refer to any, only the first boot installs the keys.
     const KEYS: ApiCollection = ApiCollection::NONE;
-    /// Extras that machines need in a region, ssh keys included. They are created on demand and
-    /// deleted with the region's network.
+    /// Extras that machines need in a region, including SSH keys. They are created on demand and deleted with the
+    /// region's network.
     const REGION_EXTRAS: &'static [ApiCollection] = &[];
     /// Regions, in the order in which messages list them.
     const REGIONS: ApiCollection;
 
-    /// Checks the credentials, as far as that needs no request, and makes the client for the API. Most
-    /// vendors need only [`quorate_vendor_http::http::token_client`]. `endpoint` is that of the manifest or of the
-    /// environment.
+    /// Validates the credentials without sending a request, and creates the API client. Most vendors need only
+    /// [`quorate_vendor_http::http::token_client`]. `endpoint` comes from the manifest or the environment.
     ///
     /// # Errors
     /// Credentials are missing or malformed, or the endpoint is not a URL.
@@ -105,7 +102,7 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
         timeouts: ApiTimeouts,
     ) -> Result<(Self, ApiClient), PreflightProblem>;
 
-    /// The vendor's rate limit for a request; `None` if none is known. Requests wait for their turn.
+    /// Returns the vendor's rate limit for a request, or `None` if none is known. Requests wait for the limit.
     fn rate_limit<'a>(_request: &HttpRequest<'a>) -> Option<ApiRequestLimit<'a>> {
         None
     }
@@ -124,16 +121,16 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
         std::future::ready(Ok(Vec::new()))
     }
 
-    /// Removes what only the creation of a machine needed. It is called when a wait finds the machine
-    /// running, and never for a list.
-    fn started(
+    /// Removes anything that was needed only to create a machine. It is called when a wait finds the machine running,
+    /// and never for a list.
+    fn after_start(
         _cloud: &CloudAdapter<Self>,
         _machine: &CloudObject,
     ) -> impl Future<Output = Result<(), ApiError>> + Send {
         std::future::ready(Ok(()))
     }
 
-    /// Fails with the reason if the vendor has accepted a new machine and then ended it. It is called when a read
+    /// Fails with the reason if the vendor accepted a new machine and then terminated it. It is called when a read
     /// finds the machine absent or failed, and never for a list.
     fn check_launch(
         _cloud: &CloudAdapter<Self>,
@@ -142,25 +139,25 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
         std::future::ready(Ok(()))
     }
 
-    /// All objects of a collection that match a query; more are filtered out. Each has its `name`,
-    /// and its `id` if that is another.
+    /// Lists the objects of a collection that match a query; the caller filters out any others. Each object has a
+    /// `name`, and an `id` if that differs from the name.
     fn list_objects(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         query: &[(String, String)],
     ) -> impl Future<Output = Result<Vec<Value>, ApiError>> + Send {
-        cloud.list_by_get(of, query)
+        cloud.list_by_get(collection, query)
     }
 
-    /// Creates an object from what `network_body`, `firewall_body`, `machine_body` or `key_body` made.
-    /// Answers with the object in the field `of.one`. If it needs several requests, a repetition
-    /// continues where the last attempt ended.
+    /// Creates an object from the result of `network_body`, `firewall_body`, `machine_body` or `key_body`, and returns
+    /// it in the field `collection.singular`. If the creation takes several requests, a retry continues where the
+    /// previous attempt stopped.
     fn create_object(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         body: &Value,
     ) -> impl Future<Output = Result<Value, ApiError>> + Send {
-        cloud.create_by_post(of, body)
+        cloud.create_by_post(collection, body)
     }
 
     /// Whether a repeated creation has to call [`Self::create_object`] again for this existing object.
@@ -168,13 +165,13 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
         false
     }
 
-    /// Whether a machine lacks parts that only a repeated creation adds. A read reports it as absent,
-    /// while lists show it.
+    /// Whether a machine is missing parts that only a repeated creation adds. A read reports such a machine as absent,
+    /// but lists show it.
     fn is_unfinished(_machine: &CloudObject) -> bool {
         false
     }
 
-    /// Carries out one of the changes that this vendor's other methods return.
+    /// Executes a change that one of this vendor's other methods has returned.
     fn send_change(
         cloud: &CloudAdapter<Self>,
         change: &ApiChange,
@@ -182,29 +179,29 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
         cloud.change_as_written(change)
     }
 
-    /// Deletes an object, with all that was created for it alone. If the object itself is missing: class
-    /// not found. A missing part of it is no error: see [`quorate_vendor_http::http::unless_missing`].
+    /// Deletes an object and the parts that were created only for it. Fails with `NotFound` if the object itself is
+    /// missing. A missing part is not an error: see [`quorate_vendor_http::http::unless_missing`].
     fn delete_object(
         cloud: &CloudAdapter<Self>,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         object: &CloudObject,
     ) -> impl Future<Output = Result<Value, ApiError>> + Send {
-        cloud.delete_by_id(of, object)
+        cloud.delete_by_id(collection, object)
     }
 
     /// Adds the [`Self::SEPARATE_DISKS`] among the regional extras to the fields of listed resources.
     ///
     /// # Errors
     /// A disk lacks a required field.
-    fn show_disks(
+    fn add_disk_fields(
         _extras: &[(ApiCollection, CloudObject)],
         _listed: &mut [ProviderResource],
     ) -> Result<(), FieldError> {
         Ok(())
     }
 
-    /// Marks the [`Self::SEPARATE_DISKS`] of a machine that this call is about to delete, so that a
-    /// retry still knows them when the machine is gone.
+    /// Marks the [`Self::SEPARATE_DISKS`] of a machine that this call is about to delete, so that a retry can still
+    /// find them when the machine is gone.
     fn mark_disks(
         _cloud: &CloudAdapter<Self>,
         _machine: &CloudObject,
@@ -213,7 +210,7 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
         std::future::ready(Ok(()))
     }
 
-    /// Deletes the [`Self::SEPARATE_DISKS`] that this call has marked, or has created in vain.
+    /// Deletes the [`Self::SEPARATE_DISKS`] that this call has marked, or created for a machine that failed.
     fn delete_disks(
         _cloud: &CloudAdapter<Self>,
         _call: &Call,
@@ -221,15 +218,15 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
         std::future::ready(Ok(()))
     }
 
-    /// The machine types on offer, at least in the regions of these `machines`. The regions exist. Where
-    /// zones differ, this notes their offers in [`CloudAdapter::offered_zones`].
+    /// Returns the offered machine types, at least for the regions of `machines`, which are known to exist. If offers
+    /// differ between zones, records them in [`CloudAdapter::offered_zones`].
     fn machine_types(
         cloud: &CloudAdapter<Self>,
         machines: &[Arc<Resource>],
     ) -> impl Future<Output = Result<Vec<MachineTypeOffer>, ApiError>> + Send;
 
-    /// Reports the quotas that have no room for these new `machines`. See [`super::QuotaNeed`]. An
-    /// error becomes a note. The default is for APIs that do not show quotas.
+    /// Reports the quotas that these new `machines` would exceed. See [`super::QuotaNeed`]. An error is reported as a
+    /// note. The default is for APIs that do not show quotas.
     fn check_quotas(
         _cloud: &CloudAdapter<Self>,
         _machines: &[Arc<Resource>],
@@ -238,11 +235,11 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
         std::future::ready(Ok(()))
     }
 
-    /// Asks the vendor whether its policies and account settings allow these new resources, without creating
-    /// them. An error becomes a note. The default is for APIs without a dry run.
+    /// Checks whether the vendor's policies and account settings allow these new resources, without creating them. An
+    /// error is reported as a note. The default is for APIs without a dry run.
     fn check_policies(
         _cloud: &CloudAdapter<Self>,
-        _wanted: &[Arc<Resource>],
+        _desired: &[Arc<Resource>],
         _report: &mut PreflightReport,
     ) -> impl Future<Output = Result<(), ApiError>> + Send {
         std::future::ready(Ok(()))
@@ -259,40 +256,44 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
 
     /// Whether objects of this collection get the manifest's tags. Requires [`Self::change_tags`].
     #[must_use]
-    fn has_tags(_of: &ApiCollection) -> bool {
+    fn has_tags(_collection: &ApiCollection) -> bool {
         false
     }
 
-    /// Changes the tags of all that was created for this object alone, such as a machine's disks and
-    /// interfaces, and then those of the object.
+    /// Changes the tags of the parts that were created only for this object, such as a machine's disks and interfaces,
+    /// and then the tags of the object itself.
     fn change_tags(
         _cloud: &CloudAdapter<Self>,
-        _of: &ApiCollection,
+        _collection: &ApiCollection,
         _object: &CloudObject,
         _change: &TagChange,
     ) -> impl Future<Output = Result<(), ApiError>> + Send {
         std::future::ready(Err(unsupported::<Self>("tags")))
     }
 
-    /// Queries for a search, the most precise one first. The next one is used only if the one
-    /// before finds nothing. They may return too much: the results are filtered again.
-    fn queries(_of: &ApiCollection, _owner: &Owner, _search: ObjectFilter<'_>) -> Vec<QueryPairs> {
+    /// Returns the queries for a search, the most precise first. Each is used only if the previous ones found nothing.
+    /// They may match too much, because the results are filtered again.
+    fn queries(
+        _collection: &ApiCollection,
+        _owner: &Owner,
+        _search: ObjectFilter<'_>,
+    ) -> Vec<QueryPairs> {
         vec![Vec::new()]
     }
 
     /// The labels of an object, wherever the vendor stores them.
     fn labels_of(body: &Value) -> LabelMap;
 
-    /// Checks that a listed object has the fields whose absence would look like "none": its labels, its rules,
-    /// its machines. Vendors that leave out empty fields have nothing to check.
-    fn check_listed(_of: &ApiCollection, _object: &CloudObject) -> Result<(), FieldError> {
+    /// Checks that a listed object has the fields whose absence would be mistaken for "none": its labels, rules and
+    /// machines. Vendors that omit empty fields have nothing to check.
+    fn check_listed(_collection: &ApiCollection, _object: &CloudObject) -> Result<(), FieldError> {
         Ok(())
     }
 
     /// Reads a machine.
     fn machine(machine: &CloudObject) -> Result<MachineView, FieldError>;
 
-    /// How a machine is started or reset in its present state. It is not being deleted.
+    /// Returns how a machine can be started or reset in its current state. Not called while it is being deleted.
     fn power(machine: &CloudObject) -> Result<PowerOptions, FieldError>;
 
     /// The address range of a network, which never changes.
@@ -305,12 +306,12 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
         Self::network_cidr(network)
     }
 
-    /// The rules of a firewall for all its machines.
+    /// Returns the rules of a firewall that apply to all its machines.
     fn rules(_firewall: &CloudObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
         Err(FieldError::missing("rules"))
     }
 
-    /// Its rules for machines with one role, without [`Self::ROLE_FIREWALLS`].
+    /// Returns a firewall's role-specific rules, for vendors without [`Self::ROLE_FIREWALLS`].
     fn role_rules(
         _firewall: &CloudObject,
     ) -> Result<Vec<(Role, BTreeSet<FirewallRule>)>, FieldError> {
@@ -322,20 +323,19 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
         Ok(typed::<Named>(body)?.name)
     }
 
-    /// The images with this name or id. Where each region has its own, they have to be in all
-    /// `regions`.
+    /// Returns the images with this name or ID. If images are regional, the image must exist in all `regions`.
     fn images(
         cloud: &CloudAdapter<Self>,
         image: &str,
         regions: &BTreeSet<String>,
     ) -> impl Future<Output = Result<Vec<ImageOffer>, ApiError>> + Send;
 
-    /// Why a network cannot have this private range, given the `others` of the account.
+    /// Returns why a network cannot use this private range, given the ranges of the account's other networks.
     fn cidr_problem(_cidr: Ipv4Net, _others: &[Ipv4Net]) -> Option<String> {
         None
     }
 
-    /// Whether an image can be usable, as far as its name shows. [`Self::images`] finds no other images.
+    /// Whether an image may be usable, based only on its name. [`Self::images`] finds no other images.
     #[must_use]
     fn supports_image(_image: &str) -> bool {
         true
@@ -349,7 +349,7 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
     /// The body of a request that creates a network.
     fn network_body(
         _cloud: &CloudAdapter<Self>,
-        _wanted: DesiredObject<'_>,
+        _desired: DesiredObject<'_>,
         _region: &str,
         _cidr: Ipv4Net,
     ) -> impl Future<Output = Result<Value, ApiError>> + Send {
@@ -359,7 +359,7 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
     /// The body of a request that creates a firewall.
     fn firewall_body(
         _cloud: &CloudAdapter<Self>,
-        _wanted: DesiredObject<'_>,
+        _desired: DesiredObject<'_>,
         _rules: &BTreeSet<FirewallRule>,
     ) -> impl Future<Output = Result<Value, ApiError>> + Send {
         std::future::ready(Err(unsupported::<Self>("firewalls")))
@@ -371,34 +371,34 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
         order: &MachineOrder<'_>,
     ) -> impl Future<Output = Result<Value, ApiError>> + Send;
 
-    /// The requests that update a network, its labels last; none if it is up to date.
+    /// Returns the requests that update a network, with its labels last. Empty if it is up to date.
     fn network_changes(
         _cloud: &CloudAdapter<Self>,
         _network: &CloudObject,
-        _wanted: DesiredObject<'_>,
+        _desired: DesiredObject<'_>,
         _region: &str,
         _cidr: Ipv4Net,
     ) -> impl Future<Output = Result<Vec<ApiChange>, ApiError>> + Send {
         std::future::ready(Err(unsupported::<Self>("networks")))
     }
 
-    /// The requests that update a firewall, its labels last; none if it is up to date.
+    /// Returns the requests that update a firewall, with its labels last. Empty if it is up to date.
     fn firewall_changes(
         _cloud: &CloudAdapter<Self>,
         _firewall: &CloudObject,
-        _wanted: DesiredObject<'_>,
+        _desired: DesiredObject<'_>,
         _rules: &BTreeSet<FirewallRule>,
     ) -> impl Future<Output = Result<Vec<ApiChange>, ApiError>> + Send {
         std::future::ready(Err(unsupported::<Self>("firewalls")))
     }
 
-    /// The request that puts a machine behind the firewall of one role, or takes it from there; none if
-    /// it is as wanted.
+    /// Returns the request that attaches a role's firewall to a machine or detaches it, or `None` if nothing needs to
+    /// change.
     fn role_change(
         _owner: &Owner,
         _machine: &CloudObject,
         _firewall: &ResourceId,
-        _member: bool,
+        _is_member: bool,
     ) -> Result<Option<ApiChange>, FieldError> {
         Ok(None)
     }
@@ -406,7 +406,7 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
     /// Whether a network or firewall still has machines.
     fn in_use(
         _cloud: &CloudAdapter<Self>,
-        _of: &ApiCollection,
+        _collection: &ApiCollection,
         _object: &CloudObject,
     ) -> impl Future<Output = Result<bool, ApiError>> + Send {
         std::future::ready(Err(unsupported::<Self>("networks")))
@@ -417,8 +417,8 @@ pub trait VendorApi: Sized + Send + Sync + 'static {
         Ok(Vec::new())
     }
 
-    /// The failed action in a successful answer, and why it failed.
-    fn failed_action(_answer: &Value) -> Option<(String, ApiRefusal)> {
+    /// Returns the failed action in a successful response, and why it failed.
+    fn failed_action(_response: &Value) -> Option<(String, ApiRefusal)> {
         None
     }
 }

@@ -1,9 +1,9 @@
 //! Volumes, which are the additional disks of servers at vendors with [`VendorApi::SEPARATE_DISKS`].
 //!
-//! They are created before their server, so that its first boot finds them, and deleted after it.
-//! Only the call that deletes a server deletes its volumes. Any other volume may hold data whose loss no
-//! plan has shown: it is listed with its network, and blocks the deletion of that network until the user
-//! has decided. Volumes without the cluster's labels, such as those of a CSI driver, are never changed.
+//! Volumes are created before their server, so that its first boot finds them, and deleted after it. Only the call that
+//! deletes a server deletes its volumes. Any other volume may hold data whose loss no plan has shown, so it is listed
+//! with its network, and blocks the deletion of that network until the user has decided. Volumes without the cluster's
+//! labels, such as a CSI driver's, are never changed.
 
 use super::{
     ApiChange, ApiCollection, CloudAdapter, CloudObject, LabelMap, MachineOrder, ObjectFilter,
@@ -18,10 +18,10 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 /// The label that names the server of a volume.
-const MACHINE: &str = "quorate.dev/machine";
+const MACHINE_LABEL: &str = "quorate.dev/machine";
 
 /// The label with the idempotency key of the call that deletes a volume and its server.
-const DELETION: &str = "quorate.dev/deletion";
+const DELETION_LABEL: &str = "quorate.dev/deletion";
 
 /// A volume as the API shows it.
 pub(crate) struct VolumeView {
@@ -29,9 +29,9 @@ pub(crate) struct VolumeView {
     pub(crate) gib: Option<u64>,
     /// The ID of the server to which it is attached.
     pub(crate) server: Option<String>,
-    /// The creation of its server can proceed. Lists do not need this field, so an error waits until it is used.
+    /// Whether its server's creation can proceed. Lists do not need this field, so an error is deferred until its use.
     pub(crate) is_ready: Result<bool, FieldError>,
-    /// A user has protected it from deletion. Only a deletion needs this field.
+    /// Whether a user has protected it from deletion. Only a deletion needs this field.
     pub(crate) is_protected: Result<bool, FieldError>,
 }
 
@@ -52,17 +52,17 @@ pub(crate) trait VolumeApi: VendorApi {
     /// Returns the path of a volume, for [`VendorApi::send_change`].
     fn volume_path(volume: &CloudObject) -> String;
 
-    /// Reads an object in the region of a volume by its ID; `None` if it does not exist.
-    fn read_beside(
+    /// Reads an object by its ID, in the same region as `volume`. Returns `None` if it does not exist.
+    fn read_in_same_region(
         cloud: &CloudAdapter<Self>,
         volume: &CloudObject,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         id: &str,
     ) -> impl Future<Output = Result<Option<Value>, ApiError>> + Send;
 }
 
-/// Returns a name of at most 64 characters. A repeated call gets the same one, and a later server
-/// of the same name gets another, so it never inherits data.
+/// Returns a name of at most 64 characters. A repeated call gets the same name, but a later server with the same name
+/// gets a different one, so it never inherits data.
 fn volume_name(order: &MachineOrder<'_>, index: usize) -> String {
     let (key, gib) = (&order.extra_labels[labels::KEY], order.disks_gib[index]);
     let hash = hash_name(&format!("{key} {} {index} {gib}", order.region));
@@ -81,7 +81,7 @@ pub(crate) async fn ensure<V: VolumeApi>(
     let server = order.machine.name;
     let not_ready = || busy(format!("the volumes of {server} are not available yet"));
     let mut label_map = order.extra_labels.clone();
-    label_map.insert(MACHINE.to_owned(), server.to_owned());
+    label_map.insert(MACHINE_LABEL.to_owned(), server.to_owned());
     let mut volumes = Vec::new();
     for (index, gib) in order.disks_gib.iter().enumerate() {
         let name = volume_name(order, index);
@@ -101,30 +101,33 @@ pub(crate) async fn ensure<V: VolumeApi>(
     Ok(volumes)
 }
 
-/// Adds to each machine the sizes of its volumes, and to each network the volumes that no machine has.
-pub(crate) fn show<V: VolumeApi>(
+/// Adds each machine's volume sizes to its fields. Volumes that no machine uses are added to their network's fields.
+pub(crate) fn add_fields<V: VolumeApi>(
     extras: &[(ApiCollection, CloudObject)],
     listed: &mut [ProviderResource],
 ) -> Result<(), FieldError> {
-    let mut left = Vec::new();
-    for (_, object) in extras.iter().filter(|(of, _)| *of == V::VOLUMES) {
-        left.push((object, V::volume(object)?));
+    let mut unclaimed = Vec::new();
+    for (_, object) in extras
+        .iter()
+        .filter(|(collection, _)| *collection == V::VOLUMES)
+    {
+        unclaimed.push((object, V::volume(object)?));
     }
     for machine in listed.iter_mut().filter(|it| it.kind == Kind::Machine) {
         let is_own = |volume: &VolumeView| volume.is_attached_to(&machine.provider_id);
-        let own = left.iter().filter(|(_, volume)| is_own(volume));
+        let own = unclaimed.iter().filter(|(_, volume)| is_own(volume));
         let sizes: Option<Vec<u64>> = own.map(|(_, volume)| volume.gib).collect();
-        left.retain(|(_, volume)| !is_own(volume));
+        unclaimed.retain(|(_, volume)| !is_own(volume));
         let field = ProviderResource::DISKS.to_owned();
         machine
             .fields
             .extend(sizes.map(|it| (field, json!(it).to_string())));
     }
     for network in listed.iter_mut().filter(|it| it.kind == Kind::Network) {
-        let is_here = |it: &OwnershipLabels| it.id == network.id;
-        let names: Vec<String> = left
+        let is_in_network = |it: &OwnershipLabels| it.id == network.id;
+        let names: Vec<String> = unclaimed
             .iter()
-            .filter(|(object, _)| object.ownership.as_ref().is_some_and(is_here))
+            .filter(|(object, _)| object.ownership.as_ref().is_some_and(is_in_network))
             .map(|(object, volume)| match volume.gib {
                 Some(gib) => format!("{} ({gib} GiB)", object.name),
                 None => object.name.clone(),
@@ -152,7 +155,7 @@ pub(crate) async fn mark<V: VolumeApi>(
         let is_own = object.all_labels.get(labels::KEY) == server.all_labels.get(labels::KEY);
         if is_own && V::volume(&object)?.is_attached_to(&server.id) {
             let mut label_map = object.all_labels.clone();
-            label_map.insert(DELETION.to_owned(), deletion_label(call));
+            label_map.insert(DELETION_LABEL.to_owned(), deletion_label(call));
             let change = ApiChange {
                 method: Method::PUT,
                 path: V::volume_path(&object),
@@ -175,9 +178,9 @@ pub(crate) async fn delete<V: VolumeApi>(
     for object in cloud.search(&V::VOLUMES, ObjectFilter::Ours).await? {
         let is_selected = match call.verb {
             Verb::Create => object.ownership.as_ref().map(|it| it.key) == Some(call.key),
-            _ => object.all_labels.get(DELETION) == Some(&deletion_label(call)),
+            _ => object.all_labels.get(DELETION_LABEL) == Some(&deletion_label(call)),
         };
-        if object.all_labels.get(MACHINE) != Some(&name) || !is_selected {
+        if object.all_labels.get(MACHINE_LABEL) != Some(&name) || !is_selected {
             continue;
         }
         let volume = V::volume(&object)?;
@@ -197,14 +200,14 @@ pub(crate) async fn delete<V: VolumeApi>(
     Ok(())
 }
 
-/// Returns whether a server exists and is not this machine.
+/// Returns whether a server exists and is not `machine`.
 async fn is_another_server<V: VolumeApi>(
     cloud: &CloudAdapter<V>,
     volume: &CloudObject,
     server: &str,
     machine: &ResourceId,
 ) -> Result<bool, ApiError> {
-    let Some(found) = V::read_beside(cloud, volume, &V::MACHINES, server).await? else {
+    let Some(found) = V::read_in_same_region(cloud, volume, &V::MACHINES, server).await? else {
         return Ok(false);
     };
     let label_map: LabelMap = typed_field(&found, "labels")?;
@@ -212,12 +215,12 @@ async fn is_another_server<V: VolumeApi>(
     Ok(!OwnershipLabels::from_map(&label_map).is_some_and(is_machine))
 }
 
-/// Refuses to delete a volume with its network. Lists may still show a volume that is gone.
+/// Fails if a volume still exists, so that it is not deleted with its network. Lists may still show a deleted volume.
 pub(crate) async fn check_gone<V: VolumeApi>(
     cloud: &CloudAdapter<V>,
     object: &CloudObject,
 ) -> Result<(), ApiError> {
-    let found = V::read_beside(cloud, object, &V::VOLUMES, &object.id).await?;
+    let found = V::read_in_same_region(cloud, object, &V::VOLUMES, &object.id).await?;
     if found.is_none() {
         return Ok(());
     }

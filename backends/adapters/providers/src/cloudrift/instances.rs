@@ -50,7 +50,7 @@ impl Instance {
         }
     }
 
-    /// The usual ports of a shared address lead to somebody else's machine.
+    /// Returns whether the public address is shared. Its standard ports then lead to somebody else's machine.
     fn shares_address(&self) -> bool {
         let mut ports = self.port_mappings.iter().flatten();
         ports.any(|(inner, outer)| inner != outer)

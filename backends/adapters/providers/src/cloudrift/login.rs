@@ -19,8 +19,8 @@ struct Credentials {
 
 /// Reads the variables of the vendor's tools and of the Terraform provider.
 pub(super) fn from_environment(user: &UserEnvironment) -> Option<String> {
-    let token = user.first(&["CLOUDRIFT_API_KEY", "CLOUDRIFT_TOKEN"])?;
-    let team = user.first(&["CLOUDRIFT_TEAM_ID"]);
+    let token = user.first_var(&["CLOUDRIFT_API_KEY", "CLOUDRIFT_TOKEN"])?;
+    let team = user.first_var(&["CLOUDRIFT_TEAM_ID"]);
     Some(json!({"token": token, "teamid": team}).to_string())
 }
 

@@ -3,7 +3,7 @@
 use super::login;
 use super::protocol::{DIALECT, read, read_data};
 use crate::cloud::MachineTypeOffer;
-use crate::prices::{ListedPrices, PriceQuestion, failed};
+use crate::prices::{ListedPrices, PriceQuery, to_problem};
 use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::{Resource, ResourceSpec};
@@ -66,14 +66,14 @@ impl Offers {
         names.iter().map(|name| json!({ "name": name })).collect()
     }
 
-    /// The data centers in which some variant has, or lacks, a dedicated public address.
+    /// Returns the data centers in which some variant's offer of a dedicated public address equals `public_ips`.
     fn regions(&self, public_ips: bool) -> BTreeSet<&str> {
         let all = self.0.iter().flat_map(|it| &it.ip_availability_per_dc);
         let matching = all.filter(|(_, it)| it.public_ips == public_ips);
         matching.map(|(name, _)| name.as_str()).collect()
     }
 
-    /// The regions of these machines that have only shared addresses.
+    /// Returns those regions of `machines` that offer only shared addresses.
     fn shared_regions(&self, machines: &[Arc<Resource>]) -> BTreeSet<&str> {
         let mut shared = &self.regions(false) - &self.regions(true);
         shared.retain(|name| {
@@ -84,10 +84,10 @@ impl Offers {
     }
 
     pub(super) fn machine_types(&self, machines: &[Arc<Resource>]) -> Vec<MachineTypeOffer> {
-        // `address_problems` reports these, so their types are not also reported as sold out.
+        // `address_problems` reports these regions, so their types are not also reported as sold out.
         let reported = self.shared_regions(machines);
         let offer = |variant: &Variant| {
-            let open = variant
+            let available = variant
                 .available_nodes_per_dc
                 .iter()
                 .filter(|(name, free)| {
@@ -97,7 +97,7 @@ impl Offers {
             MachineTypeOffer {
                 name: variant.name.clone(),
                 architecture: None,
-                regions: Some(open.map(|(name, _)| name.clone()).collect()),
+                regions: Some(available.map(|(name, _)| name.clone()).collect()),
             }
         };
         self.0.iter().map(offer).collect()
@@ -175,13 +175,13 @@ pub(super) async fn image(api: &ApiClient, name: &str) -> Result<Option<Image>, 
 pub(crate) async fn list_prices(
     instance: &ProviderInstance,
     endpoint: Option<String>,
-    question: &PriceQuestion,
+    query: &PriceQuery,
 ) -> Result<ListedPrices, PreflightProblem> {
     let (api, _) = login::connect(instance, endpoint, ApiTimeouts::default())?;
     let offers = Offers::read(&api).await;
-    let offers = offers.map_err(failed(instance, DIALECT.token_fix))?;
-    let mut listed = ListedPrices::of("CloudRift API");
-    for item in &question.machines {
+    let offers = offers.map_err(to_problem(instance, DIALECT.token_fix))?;
+    let mut listed = ListedPrices::new("CloudRift API");
+    for item in &query.machines {
         let variant = offers.variant(&item.machine_type);
         listed.add_machine(item, variant.map(|it| it.cost_per_hour / 100.0), None);
     }

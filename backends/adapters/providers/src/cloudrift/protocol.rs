@@ -15,16 +15,16 @@ use std::sync::LazyLock;
 
 pub(super) const ENDPOINT: &str = "https://api.cloudrift.ai";
 
-/// With a date, an incompatible server rejects requests. With `~upcoming`, their meaning could change.
+/// A dated version makes an incompatible server reject requests. With `~upcoming`, their meaning could change.
 const DEFAULT_VERSION: &str = "2026-10-12";
 
 /// The protocol version of this process.
 pub(super) static VERSION: LazyLock<String> =
     LazyLock::new(|| version_in(&UserEnvironment::of_process()));
 
-/// CloudRift retires versions faster than users upgrade Quorate, so they can select another one.
+/// CloudRift retires versions faster than users upgrade Quorate, so the environment can select another version.
 pub(super) fn version_in(user: &UserEnvironment) -> String {
-    let version = user.first(&["CLOUDRIFT_API_VERSION"]);
+    let version = user.first_var(&["CLOUDRIFT_API_VERSION"]);
     version.map_or_else(|| DEFAULT_VERSION.to_owned(), |it| it.trim().to_owned())
 }
 
@@ -43,7 +43,7 @@ pub(super) const DIALECT: ApiDialect = ApiDialect {
     vendor: "CloudRift",
     token_fix: "create an API key in CloudRift's console (Settings, API Keys), and set it in the \
          provider's `credentials` or, without that field, in CLOUDRIFT_API_KEY",
-    answers: ResponseFormat::Json,
+    response_format: ResponseFormat::Json,
     refusal,
     meaning,
     next_page: |_| None,
@@ -83,7 +83,7 @@ pub(super) async fn read<T: DeserializeOwned>(
     field: &str,
 ) -> Result<T, ApiError> {
     let response = read_data(api, path, data).await?;
-    Ok(typed_field(&response, field).map_err(|error| error.of(path))?)
+    Ok(typed_field(&response, field).map_err(|error| error.within(path))?)
 }
 
 /// Sends a request that changes nothing, and returns the response's data.
@@ -95,11 +95,11 @@ pub(super) async fn read_data(
     let body = data.map(envelope);
     let request = HttpRequest {
         body: body.as_ref().map_or(ApiBody::Empty, ApiBody::Json),
-        changes: false,
+        mutates: false,
         ..HttpRequest::change(Method::POST, path)
     };
     let response = api.send(request).await?.body;
-    Ok(typed_field(&response, "data").map_err(|error| error.of(path))?)
+    Ok(typed_field(&response, "data").map_err(|error| error.within(path))?)
 }
 
 /// Returns a request that acts on exactly one machine. The API accepts other selectors here, and

@@ -1,5 +1,5 @@
-//! Rents and lists machines. The API lists a new machine late, and may omit any machine after an
-//! internal error. So a known machine that a list omits is looked up by its ID.
+//! Rents and lists machines. The API lists a new machine only after a delay, and may omit any machine after an internal
+//! error. So a known machine that a list omits is looked up by its ID.
 
 use super::instances::labels_of;
 use super::protocol::{envelope, read};
@@ -18,12 +18,12 @@ pub(super) const LIST: &str = "/api/v1/instances/list";
 pub(super) const UNLISTED: &str = "Unlisted";
 
 /// A machine that is still not listed after this time does not exist.
-const UNLISTED_MAX: Duration = Duration::from_secs(600);
+const UNLISTED_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// Lists have no pages, and the server's default limit is not documented.
+/// The limit for list requests. Lists are not paginated, and the server's default limit is not documented.
 const LIST_MAX: usize = 1_000;
 
-/// Machines by ID. Until one is listed, it has the time of its creation and a placeholder.
+/// Machines by ID. A machine that is not listed yet has its creation time and a placeholder.
 type KnownMachines = BTreeMap<String, Option<(Instant, Value)>>;
 
 /// The machines with ownership labels that this process has rented or seen.
@@ -31,7 +31,7 @@ type KnownMachines = BTreeMap<String, Option<(Instant, Value)>>;
 pub(super) struct Rentals(Mutex<KnownMachines>);
 
 impl Rentals {
-    fn known(&self) -> MutexGuard<'_, KnownMachines> {
+    fn lock(&self) -> MutexGuard<'_, KnownMachines> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -59,7 +59,7 @@ impl Rentals {
             "virtual_machines": [],
         });
         let unlisted = (Instant::now(), placeholder.clone());
-        self.known().insert(id, Some(unlisted));
+        self.lock().insert(id, Some(unlisted));
         Ok(placeholder)
     }
 
@@ -69,7 +69,7 @@ impl Rentals {
         api: &ApiClient,
         team: Option<&str>,
     ) -> Result<Vec<Value>, ApiError> {
-        let mut missing = self.known().clone();
+        let mut missing = self.lock().clone();
         let statuses = ["Initializing", "Active", "Failed", "Deactivating"];
         let scope = team.map(|team| json!({"Teams": [team]}));
         let filter = json!({"statuses": statuses, "scope": scope, "limit": LIST_MAX});
@@ -80,10 +80,10 @@ impl Rentals {
             found.extend(select(api, json!({ "ById": ids })).await?);
             missing.retain(|id, _| !found.contains_key(id));
         }
-        let (mut known, mut machines) = (self.known(), Vec::new());
+        let (mut known, mut machines) = (self.lock(), Vec::new());
         for (id, unlisted) in missing {
             if let Some((since, placeholder)) = unlisted
-                && since.elapsed() < UNLISTED_MAX
+                && since.elapsed() < UNLISTED_TIMEOUT
             {
                 machines.push(placeholder);
             } else {
@@ -104,7 +104,7 @@ impl Rentals {
     }
 }
 
-/// Only the status says that a machine type is sold out. An HTML page comes from a gateway.
+/// Only the HTTP status indicates that a machine type is sold out. An HTML page comes from a gateway instead.
 fn is_sold_out(error: &ApiError) -> bool {
     error.origin == ErrorOrigin::HttpStatus(503) && !error.detail.contains("<html")
 }
@@ -128,7 +128,7 @@ async fn select(api: &ApiClient, selector: Value) -> Result<BTreeMap<String, Val
     for mut machine in machines {
         let id: String = typed_field(&machine, "id")?;
         // Without this field, a machine of the cluster would appear to be deleted.
-        typed_field::<Vec<String>>(&machine, "tags").map_err(|error| error.of(&id))?;
+        typed_field::<Vec<String>>(&machine, "tags").map_err(|error| error.within(&id))?;
         machine["name"] = json!(machine["instance_name"].as_str().unwrap_or(&id));
         found.insert(id, machine);
     }

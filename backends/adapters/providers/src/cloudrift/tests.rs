@@ -134,7 +134,7 @@ async fn a_changed_api_is_an_error_and_not_an_empty_account() {
         (200, "{}".to_owned(), "missing field `data`"),
     ] {
         let server =
-            FakeHttpServer::start(move |_| FakeReaction::Answer(status, Vec::new(), body.clone()))
+            FakeHttpServer::start(move |_| FakeReaction::Respond(status, Vec::new(), body.clone()))
                 .await;
         let cloud = open("hunter2", &server.url()).unwrap();
         let detail = list(&cloud).await.unwrap_err().detail;

@@ -1,4 +1,4 @@
-//! Firewalls of DigitalOcean: from rules to requests, and from answers to rules.
+//! Converts firewall rules to DigitalOcean's requests, and its responses to rules.
 
 use super::DigitalOceanAdapter;
 use super::tags::TAGS;
@@ -10,15 +10,14 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Protocols to allow for outgoing traffic: a firewall drops what it does not list.
+/// The protocols to allow for outgoing traffic, because a firewall drops all traffic that it does not list.
 const PROTOCOLS: [&str; 3] = ["icmp", "tcp", "udp"];
 
 const ANYWHERE: [&str; 2] = ["0.0.0.0/0", "::/0"];
 
-/// Stands for all ports of a protocol.
 const ALL_PORTS: &str = "0";
 
-/// Its lists may be null.
+/// A firewall, whose lists may be null.
 #[derive(Deserialize)]
 pub(super) struct Firewall {
     #[serde(deserialize_with = "or_empty")]
@@ -32,9 +31,9 @@ pub(super) struct Firewall {
 #[derive(Deserialize)]
 struct Rule {
     protocol: String,
-    /// ICMP has none.
+    /// `None` for ICMP.
     ports: Option<String>,
-    /// By their kind: addresses, tags, droplets.
+    /// The peers by kind: addresses, tags or droplets.
     #[serde(alias = "destinations")]
     sources: BTreeMap<String, Option<Vec<Value>>>,
 }
@@ -52,9 +51,9 @@ pub(super) fn rules(firewall: &CloudObject) -> Result<BTreeSet<FirewallRule>, Fi
         .iter()
         .map(|it| rule(it, false))
         .collect();
-    let free = PROTOCOLS.map(|protocol| rule_for_all_ports(false, protocol));
-    if outbound != BTreeSet::from(free) {
-        // quorate allows all outgoing traffic, so other rules are shown as a difference.
+    let allow_all = PROTOCOLS.map(|protocol| rule_for_all_ports(false, protocol));
+    if outbound != BTreeSet::from(allow_all) {
+        // Quorate allows all outgoing traffic, so any other rules are reported as a difference.
         rules.extend(outbound);
     }
     Ok(rules)
@@ -69,8 +68,8 @@ fn rule_for_all_ports(inbound: bool, protocol: &str) -> FirewallRule {
     }
 }
 
-fn rule(shown: &Rule, inbound: bool) -> FirewallRule {
-    let peers = shown.sources.iter().flat_map(|(kind, all)| {
+fn rule(api_rule: &Rule, inbound: bool) -> FirewallRule {
+    let peers = api_rule.sources.iter().flat_map(|(kind, all)| {
         all.iter()
             .flatten()
             .map(move |one| match (kind.as_str(), one.as_str()) {
@@ -80,19 +79,19 @@ fn rule(shown: &Rule, inbound: bool) -> FirewallRule {
     });
     FirewallRule {
         peers: peers.collect(),
-        port: shown.ports.clone().filter(|ports| ports != ALL_PORTS),
-        ..rule_for_all_ports(inbound, &shown.protocol)
+        port: api_rule.ports.clone().filter(|ports| ports != ALL_PORTS),
+        ..rule_for_all_ports(inbound, &api_rule.protocol)
     }
 }
 
-/// The whole firewall, applied to `tags` and to one more tag with its own labels.
+/// Returns the request for the whole firewall, which applies to `tags` and to one more tag that holds its labels.
 pub(super) async fn firewall_request(
     cloud: &DigitalOceanAdapter,
-    wanted: DesiredObject<'_>,
+    desired: DesiredObject<'_>,
     rules: &BTreeSet<FirewallRule>,
     mut tags: Vec<String>,
 ) -> Result<Value, ApiError> {
-    tags.push(labels::encode_word(wanted.labels));
+    tags.push(labels::encode_word(desired.labels));
     for tag in tags.iter().filter(|tag| labels::decode_word(tag).is_some()) {
         // The API refuses unknown tags.
         cloud
@@ -109,7 +108,7 @@ pub(super) async fn firewall_request(
         json!({"protocol": protocol, "ports": ALL_PORTS, "destinations": destinations})
     });
     Ok(json!({
-        "name": wanted.name,
+        "name": desired.name,
         "tags": tags,
         "inbound_rules": inbound.collect::<Vec<_>>(),
         "outbound_rules": outbound,

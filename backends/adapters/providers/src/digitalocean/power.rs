@@ -1,4 +1,4 @@
-//! The actions that start and reset a droplet. While another action locks it, the API refuses them.
+//! The actions that start and reset a droplet. The API rejects them while another action locks the droplet.
 
 use super::responses::Droplet;
 use super::{DigitalOceanApi, change};
@@ -7,7 +7,7 @@ use quorate_vendor_http::http::FieldError;
 use reqwest::Method;
 use serde_json::json;
 
-pub(super) fn of(droplet: &CloudObject) -> Result<PowerOptions, FieldError> {
+pub(super) fn options(droplet: &CloudObject) -> Result<PowerOptions, FieldError> {
     let actions = format!("{}/actions", droplet.id);
     let request = |kind: &str| PowerRequest {
         change: change(

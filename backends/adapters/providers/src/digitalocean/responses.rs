@@ -1,4 +1,4 @@
-//! The fields of DigitalOcean's objects on which Quorate decides, as the vendor's OpenAPI document requires them.
+//! The fields of DigitalOcean's objects that Quorate uses. They are required as in the vendor's OpenAPI document.
 
 use super::{DigitalOceanAdapter, DigitalOceanApi};
 use crate::cloud::{
@@ -16,7 +16,7 @@ pub(super) struct Droplet {
     size_slug: Option<String>,
     region: Option<Region>,
     networks: Networks,
-    /// They say whose it is.
+    /// The tags identify the owner.
     pub(super) tags: Vec<String>,
 }
 
@@ -45,7 +45,7 @@ struct Account {
 
 #[derive(Deserialize)]
 struct Region {
-    /// The answer to a creation may have an empty region.
+    /// The response to a creation may have an empty region.
     slug: Option<String>,
 }
 
@@ -87,21 +87,25 @@ pub(super) fn view(droplet: &CloudObject) -> Result<MachineView, FieldError> {
     })
 }
 
-/// Sizes with a GPU are reported as unavailable: their droplets have a list of their own, so the adapter would not
-/// find them and create them again and again.
+/// GPU sizes are reported as unavailable. Their droplets are in a separate list, so the adapter would not find them and
+/// would create them repeatedly.
 pub(super) fn machine_type(size: Size) -> MachineTypeOffer {
-    let is_open = size.available && !size.slug.starts_with("gpu-");
+    let is_available = size.available && !size.slug.starts_with("gpu-");
     MachineTypeOffer {
         name: size.slug,
         architecture: None,
-        regions: Some(if is_open { size.regions } else { Vec::new() }),
+        regions: Some(if is_available {
+            size.regions
+        } else {
+            Vec::new()
+        }),
     }
 }
 
-/// Whether the account may have so many more droplets. This requires the scope `account:read`.
+/// Checks that the account's limit allows `new_droplets` more droplets. This requires the scope `account:read`.
 pub(super) async fn limit_problem(
     cloud: &DigitalOceanAdapter,
-    new: usize,
+    new_droplets: usize,
 ) -> Result<Option<PreflightProblem>, ApiError> {
     let account: Account = cloud
         .api()
@@ -112,7 +116,7 @@ pub(super) async fn limit_problem(
         region: None,
         quota: "droplet_limit",
         unit: "instances",
-        needed: new as u64,
+        needed: new_droplets as u64,
         used: all.await?.len() as u64,
         limit: account.droplet_limit,
     };

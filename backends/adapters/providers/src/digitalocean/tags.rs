@@ -14,21 +14,21 @@ pub(super) fn tags(body: &Value) -> impl Iterator<Item = &str> {
     tags.filter_map(Value::as_str)
 }
 
-/// The tag of all droplets of a region, which selects them for their firewall.
+/// Returns the tag that all droplets of a region share, and by which their firewall selects them.
 pub(super) fn shared_tag(owner: &Owner, region: &str) -> String {
-    let labels = labels::part_of_network(owner, region, IdempotencyKey(0));
+    let labels = labels::network_part_labels(owner, region, IdempotencyKey(0));
     labels::encode_word(&labels.to_map())
 }
 
-/// The tag of the droplets behind a firewall: all of its region, or those with one role.
-pub(super) fn tag_behind(owner: &Owner, firewall: &ResourceId) -> String {
+/// Returns the tag by which a firewall selects its droplets: all droplets of its region, or those with one role.
+pub(super) fn firewall_tag(owner: &Owner, firewall: &ResourceId) -> String {
     if role_of_firewall(firewall).is_none() {
         return shared_tag(owner, region_of(firewall));
     }
     let labels = OwnershipLabels {
         owner: owner.clone(),
         id: firewall.clone(),
-        // As every tag that droplets share, it goes with the network.
+        // Like every tag that droplets share, this one is deleted with the network.
         kind: Kind::Network,
         fingerprint: 0,
         key: IdempotencyKey(0),
@@ -36,7 +36,7 @@ pub(super) fn tag_behind(owner: &Owner, firewall: &ResourceId) -> String {
     labels::encode_word(&labels.to_map())
 }
 
-/// A tag belongs to the network of its region, whichever object has it.
+/// Returns the labels of a tag, which belongs to its region's network regardless of which object has it.
 pub(super) fn network_labels(label_map: LabelMap) -> LabelMap {
     let Some(mut labels) = OwnershipLabels::from_map(&label_map) else {
         return label_map;

@@ -4,11 +4,11 @@ use super::*;
 
 #[test]
 fn cidr_problem_finds_unusable_vpc_ranges() {
-    let unfit = |cidr: &str| {
+    let problem = |cidr: &str| {
         let others = ["10.116.0.0/20".parse().unwrap()];
         DigitalOceanApi::cidr_problem(cidr.parse().unwrap(), &others).unwrap_or_default()
     };
-    assert_eq!(unfit("10.0.0.0/24"), "");
+    assert_eq!(problem("10.0.0.0/24"), "");
     for (cidr, why) in [
         ("10.0.0.0/15", "between a /16 and a /28"),
         ("10.0.0.0/29", "between a /16 and a /28"),
@@ -16,6 +16,6 @@ fn cidr_problem_finds_unusable_vpc_ranges() {
         ("10.116.0.0/16", "another VPC"),
         ("10.116.3.0/24", "another VPC"),
     ] {
-        assert!(unfit(cidr).contains(why), "{cidr}: {}", unfit(cidr));
+        assert!(problem(cidr).contains(why), "{cidr}: {}", problem(cidr));
     }
 }

@@ -1,7 +1,7 @@
 //! Security groups, which get one rule for each port and source.
 //!
-//! The ownership labels are in the group's description, which cannot change. The fingerprint is therefore
-//! in the description of a marker rule that admits no real address. That rule is written last.
+//! The ownership labels are in the group's description, which cannot change. The fingerprint is therefore in the
+//! description of a marker rule that matches no real address. That rule is written last.
 
 use super::{ApiResult, Cloud, GROUPS, INSTANCES, zones};
 use crate::cloud::{ApiChange, CloudObject, DesiredObject, FirewallRule, LabelMap, ObjectFilter};
@@ -11,7 +11,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-/// An address for documentation (RFC 5737).
+/// An address that is reserved for documentation (RFC 5737).
 const MARKER_SOURCE: &str = "192.0.2.0/32";
 const MARKER_PREFIX: &str = "quorate fingerprint ";
 
@@ -69,24 +69,24 @@ fn rule_body(protocol: &str, ports: Option<[u16; 2]>, peer: &str, description: &
 }
 
 /// Returns the desired group with all its rules.
-pub(super) fn body(wanted: DesiredObject<'_>, rules: &BTreeSet<FirewallRule>) -> Value {
+pub(super) fn body(desired: DesiredObject<'_>, rules: &BTreeSet<FirewallRule>) -> Value {
     let mut all = Vec::new();
     for rule in rules {
         let (protocol, ports) = (&rule.protocol, rule.port_bounds());
         let peers = rule.peers.iter();
         all.extend(peers.map(|peer| rule_body(protocol, ports, peer, rule.purpose())));
     }
-    let marker = format!("{MARKER_PREFIX}{}", wanted.labels[FINGERPRINT]);
+    let marker = format!("{MARKER_PREFIX}{}", desired.labels[FINGERPRINT]);
     all.push(rule_body("tcp", Some([9, 9]), MARKER_SOURCE, &marker));
-    json!({"name": wanted.name, "description": encode_word(wanted.labels), "rules": all})
+    json!({"name": desired.name, "description": encode_word(desired.labels), "rules": all})
 }
 
-/// Returns the rules of one group that the other lacks.
-fn only_in<'a>(one: &'a Value, other: &Value) -> Result<Vec<&'a Value>, FieldError> {
+/// Returns the rules of `group` that are missing from `other`.
+fn only_in<'a>(group: &'a Value, other: &Value) -> Result<Vec<&'a Value>, FieldError> {
     let key = |rule: &Value| read(rule).map(|it| (it, fingerprint(rule).map(str::to_owned)));
     let known: Result<BTreeSet<_>, _> = rules_of(other).iter().map(key).collect();
     let (known, mut found) = (known?, Vec::new());
-    for rule in rules_of(one) {
+    for rule in rules_of(group) {
         if !known.contains(&key(rule)?) {
             found.push(rule);
         }
@@ -95,38 +95,38 @@ fn only_in<'a>(one: &'a Value, other: &Value) -> Result<Vec<&'a Value>, FieldErr
 }
 
 /// Removes an outdated marker, opens ports, closes ports, and then adds the new marker.
-pub(super) fn changes(group: &CloudObject, wanted: &Value) -> Result<Vec<ApiChange>, FieldError> {
+pub(super) fn changes(group: &CloudObject, desired: &Value) -> Result<Vec<ApiChange>, FieldError> {
     let path = format!("{}/{}/rules", GROUPS.path, group.id);
     let mut phases: [Vec<ApiChange>; 4] = Default::default();
-    for rule in only_in(&group.body, wanted)? {
+    for rule in only_in(&group.body, desired)? {
         let id: &str = typed_field(rule, "id")?;
         phases[fingerprint(rule).map_or(2, |_| 0)].push(zones::delete(format!("{path}/{id}")));
     }
-    for rule in only_in(wanted, &group.body)? {
+    for rule in only_in(desired, &group.body)? {
         let (method, path, body) = (Method::POST, path.clone(), rule.clone());
         phases[fingerprint(rule).map_or(1, |_| 3)].push(ApiChange { method, path, body });
     }
     Ok(phases.concat())
 }
 
-pub(super) async fn create(cloud: &Cloud, wanted: &Value) -> ApiResult<Value> {
-    let empty = json!({"name": wanted["name"], "description": wanted["description"]});
-    let mut group = match zones::earlier(cloud, &GROUPS, wanted).await? {
+pub(super) async fn create(cloud: &Cloud, desired: &Value) -> ApiResult<Value> {
+    let empty = json!({"name": desired["name"], "description": desired["description"]});
+    let mut group = match zones::find_earlier(cloud, &GROUPS, desired).await? {
         Some(group) => group,
         None => zones::create(cloud, &GROUPS, empty).await?,
     };
-    for change in changes(&group, wanted)? {
+    for change in changes(&group, desired)? {
         zones::send(cloud, &change).await?;
     }
-    group.body["rules"] = wanted["rules"].clone();
+    group.body["rules"] = desired["rules"].clone();
     Ok(group.body)
 }
 
 /// Returns the request that adds a machine to a group or removes it, if one is needed.
-pub(super) fn membership(machine: &CloudObject, group: &str, member: bool) -> Option<ApiChange> {
+pub(super) fn membership(machine: &CloudObject, group: &str, is_member: bool) -> Option<ApiChange> {
     let groups = zones::ids(&machine.body, &GROUPS);
-    let verb = if member { "attach" } else { "detach" };
-    let differs = groups.iter().any(|it| it == group) != member;
+    let verb = if is_member { "attach" } else { "detach" };
+    let differs = groups.iter().any(|it| it == group) != is_member;
     differs.then(|| zones::link(machine, verb, &GROUPS, group))
 }
 

@@ -1,10 +1,11 @@
-//! Instances. A creation cannot name a private network or volumes, so an instance is created stopped,
-//! attached to them, and then started. A repeated call continues where the last one ended.
+//! Instances. A creation request cannot include a private network or volumes, so an instance is created stopped,
+//! attached to them, and then started. A repeated call continues where the previous one stopped.
 
 use super::zones::{self, invalid, path_of, put, zone_of};
 use super::{ApiResult, Cloud, INSTANCES, NETWORKS, VOLUMES, offers};
 use crate::cloud::{
-    CloudObject, MachineOrder, MachineView, PowerOptions, PowerRequest, ends_creation, volumes,
+    CloudObject, MachineOrder, MachineView, PowerOptions, PowerRequest, is_final_creation_error,
+    volumes,
 };
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -15,7 +16,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-/// Lists instances, and adds to ours what other objects have: `type-name`, `private-ip` and `firewalls`.
+/// Lists instances. Ours also get `type-name`, `private-ip` and `firewalls`, which are read from other objects.
 pub(super) async fn list(cloud: &Cloud, with_firewalls: bool) -> ApiResult<Vec<Value>> {
     let mut all = zones::list(cloud, &INSTANCES).await?;
     let (mut networks, mut firewalls) = (BTreeMap::<String, Value>::new(), Value::Null);
@@ -53,7 +54,7 @@ pub(super) fn view(machine: &CloudObject) -> Result<MachineView, FieldError> {
         state: match state {
             _ if deleting => MachineState::Error,
             "running" | "migrating" => MachineState::Running,
-            // An instance in error may hold data. The engine replaces a stopped one only if it is new.
+            // An instance in the error state may hold data. The engine replaces a stopped instance only if it is new.
             "stopping" | "stopped" | "error" => MachineState::Stopped,
             _ => MachineState::Building,
         },
@@ -84,17 +85,17 @@ pub(super) fn power(machine: &CloudObject) -> Result<PowerOptions, FieldError> {
 /// Returns the request for an instance, with the network and the volumes to attach.
 pub(super) async fn body(cloud: &Cloud, order: &MachineOrder<'_>) -> ApiResult<Value> {
     let (zone, image, type_name) = (order.region, order.image, order.machine_type);
-    let lacks =
+    let missing_error =
         |what: &str, name: &str| invalid(format!("Exoscale has no {what} {name} in {zone}"));
     let mut types = offers::types(cloud).await?.into_iter();
     let instance_type = types.find(|it| it.name() == type_name);
-    let instance_type = instance_type.ok_or_else(|| lacks("instance type", type_name))?;
+    let instance_type = instance_type.ok_or_else(|| missing_error("instance type", type_name))?;
     if !instance_type.zones.iter().any(|it| it == zone) {
-        let detail = lacks("instance type", type_name).detail;
+        let detail = missing_error("instance type", type_name).detail;
         return Err(ApiError::new(ErrorClass::Capacity, detail));
     }
     let template = offers::template(cloud, zone, image).await?;
-    let template = template.ok_or_else(|| lacks("template", image))?;
+    let template = template.ok_or_else(|| missing_error("template", image))?;
     let mut groups = vec![json!({"id": order.firewall.id})];
     for firewall in order.role_firewalls() {
         let found = zones::our_groups(cloud).await?.remove(&firewall);
@@ -113,25 +114,26 @@ pub(super) async fn body(cloud: &Cloud, order: &MachineOrder<'_>) -> ApiResult<V
 }
 
 pub(super) async fn create(cloud: &Cloud, body: &Value) -> ApiResult<Value> {
-    let (mut machine, is_new) = match zones::earlier(cloud, &INSTANCES, &body["instance"]).await? {
-        Some(machine) if view(&machine)?.deleting => {
-            let detail = format!("an earlier {} is still being deleted", machine.name);
-            return Err(ApiError::new(ErrorClass::Busy, detail));
-        }
-        Some(machine) => (machine, false),
-        None => (
-            zones::create(cloud, &INSTANCES, body["instance"].clone()).await?,
-            true,
-        ),
-    };
+    let (mut machine, is_new) =
+        match zones::find_earlier(cloud, &INSTANCES, &body["instance"]).await? {
+            Some(machine) if view(&machine)?.deleting => {
+                let detail = format!("an earlier {} is still being deleted", machine.name);
+                return Err(ApiError::new(ErrorClass::Busy, detail));
+            }
+            Some(machine) => (machine, false),
+            None => (
+                zones::create(cloud, &INSTANCES, body["instance"].clone()).await?,
+                true,
+            ),
+        };
     let Err(mut error) = attach_and_start(cloud, &machine, body).await else {
         machine.body["state"] = json!("starting");
         return Ok(machine.body);
     };
-    if is_new && ends_creation(&error) {
-        // It has never run, and another type may take its place.
+    if is_new && is_final_creation_error(&error) {
+        // The instance has never run, so delete it. Another type may replace it.
         zones::send(cloud, &zones::delete(path_of(&INSTANCES, &machine))).await?;
-    } else if error.class == ErrorClass::Unknown || ends_creation(&error) {
+    } else if error.class == ErrorClass::Unknown || is_final_creation_error(&error) {
         // The instance is known to exist, and only a repeated creation completes it.
         error.class = ErrorClass::Retryable;
     }

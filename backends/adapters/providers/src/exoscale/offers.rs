@@ -43,7 +43,7 @@ pub(super) async fn types(cloud: &Cloud) -> ApiResult<Vec<InstanceType>> {
     Ok(all)
 }
 
-/// The name is only information, so an unreadable list of types is no error here.
+/// Returns a type's name. The name is only informational, so an unreadable list of types is not an error here.
 pub(super) async fn type_name(cloud: &Cloud, id: &str) -> ApiResult<Option<String>> {
     let read = || async move {
         let all = match types(cloud).await {
@@ -102,7 +102,7 @@ pub(super) async fn quota_problems(
     }
     let problems = needs.into_iter().filter_map(|((quota, unit), needed)| {
         let found = quotas.iter().find(|it| it["resource"] == quota)?;
-        // A limit of -1 means that there is none.
+        // A limit of -1 means unlimited.
         let (used, limit) = (
             found["usage"].as_u64().unwrap_or(0),
             found["limit"].as_u64()?,

@@ -1,6 +1,6 @@
 //! Sends each request to the API of its zone.
 //!
-//! Objects get the field `zone` here, and the path of a change begins with it: `de-fra-1/instance/ID`.
+//! This module adds a `zone` field to objects, and the path of a change starts with the zone: `de-fra-1/instance/ID`.
 //! The zone is empty for security groups, which belong to the organization.
 
 use super::{ApiResult, Cloud, GROUPS};
@@ -9,7 +9,7 @@ use futures_util::future::try_join_all;
 use quorate_adapter_contract::labels::{OwnershipLabels, region_of};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;
-use quorate_vendor_http::exoscale::{DIALECT, ExoscaleKey, operate};
+use quorate_vendor_http::exoscale::{DIALECT, ExoscaleKey, run_operation};
 use quorate_vendor_http::http::{ApiClient, ApiTimeouts, FieldError, typed_field};
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::OnceCell;
 
-/// Exoscale's side of the shared adapter.
+/// The Exoscale-specific part of the shared adapter.
 #[derive(Debug)]
 pub struct ExoscaleApi {
     key: Arc<ExoscaleKey>,
@@ -30,7 +30,7 @@ pub struct ExoscaleApi {
 #[derive(Debug)]
 struct Zone {
     endpoint: String,
-    /// A manifest or a security group of the cluster names the zone.
+    /// Whether a manifest or a security group of the cluster names the zone.
     is_used: bool,
     api: OnceCell<ApiClient>,
 }
@@ -84,7 +84,7 @@ pub(super) fn invalid(detail: String) -> ApiError {
     ApiError::new(ErrorClass::Invalid, detail)
 }
 
-/// Returns the resource that an object stands for, if it belongs to this provider instance.
+/// Returns an object's resource ID, if it belongs to this provider instance.
 pub(super) fn our_id(cloud: &Cloud, body: &Value) -> Option<ResourceId> {
     let labels = OwnershipLabels::from_map(&ExoscaleApi::labels_of(body))?;
     (labels.owner == *cloud.owner()).then_some(labels.id)
@@ -92,13 +92,13 @@ pub(super) fn our_id(cloud: &Cloud, body: &Value) -> Option<ResourceId> {
 
 /// Returns the vendor's ID for each of our security groups.
 pub(super) async fn our_groups(cloud: &Cloud) -> ApiResult<BTreeMap<ResourceId, Value>> {
-    let all: Vec<Value> = cloud.api().list(GROUPS.path, &[], GROUPS.many).await?;
+    let all: Vec<Value> = cloud.api().list(GROUPS.path, &[], GROUPS.plural).await?;
     let entry = |it: &Value| Some((our_id(cloud, it)?, it["id"].clone()));
     Ok(all.iter().filter_map(entry).collect())
 }
 
 /// Adds the zone, and the fields that the API omits when they are empty.
-fn located(mut body: Value, zone: &str) -> Result<Value, FieldError> {
+fn normalize(mut body: Value, zone: &str) -> Result<Value, FieldError> {
     typed_field::<&str>(&body, "id")?;
     for (field, value) in [
         ("zone", json!(zone)),
@@ -115,19 +115,22 @@ fn located(mut body: Value, zone: &str) -> Result<Value, FieldError> {
 pub(super) async fn list_in(
     cloud: &Cloud,
     zone: &str,
-    of: &ApiCollection,
+    collection: &ApiCollection,
 ) -> ApiResult<Vec<Value>> {
-    let mut all: Vec<Value> = api(cloud, zone).await?.list(of.path, &[], of.many).await?;
+    let mut all: Vec<Value> = api(cloud, zone)
+        .await?
+        .list(collection.path, &[], collection.plural)
+        .await?;
     all.retain(|it| it["state"] != "destroyed" && it["state"] != "deleted");
-    all.into_iter().map(|it| Ok(located(it, zone)?)).collect()
+    all.into_iter().map(|it| Ok(normalize(it, zone)?)).collect()
 }
 
-/// Lists a collection in the zones of the cluster, and in those that have had a request.
-pub(super) async fn list(cloud: &Cloud, of: &ApiCollection) -> ApiResult<Vec<Value>> {
+/// Lists a collection in the cluster's zones, and in any zone to which a request has been sent.
+pub(super) async fn list(cloud: &Cloud, collection: &ApiCollection) -> ApiResult<Vec<Value>> {
     let mut lists = Vec::new();
     for (name, zone) in zones(cloud).await? {
         if zone.is_used || zone.api.initialized() {
-            lists.push(list_in(cloud, name, of));
+            lists.push(list_in(cloud, name, collection));
         }
     }
     Ok(try_join_all(lists).await?.into_iter().flatten().collect())
@@ -136,63 +139,69 @@ pub(super) async fn list(cloud: &Cloud, of: &ApiCollection) -> ApiResult<Vec<Val
 pub(super) async fn get(
     cloud: &Cloud,
     zone: &str,
-    of: &ApiCollection,
+    collection: &ApiCollection,
     id: &str,
 ) -> ApiResult<Value> {
-    let path = format!("{}/{id}", of.path);
+    let path = format!("{}/{id}", collection.path);
     let body = api(cloud, zone).await?.get(&path, &[]).await?;
-    Ok(located(body, zone)?)
+    Ok(normalize(body, zone)?)
 }
 
 /// Creates an object in the `zone` of the body, and reads it.
 pub(super) async fn create(
     cloud: &Cloud,
-    of: &ApiCollection,
+    collection: &ApiCollection,
     mut body: Value,
 ) -> ApiResult<CloudObject> {
     let zone = body.as_object_mut().and_then(|it| it.remove("zone"));
     let zone = zone.as_ref().and_then(Value::as_str).unwrap_or_default();
-    let operation = operate(api(cloud, zone).await?, Method::POST, of.path, &body).await?;
+    let operation = run_operation(
+        api(cloud, zone).await?,
+        Method::POST,
+        collection.path,
+        &body,
+    )
+    .await?;
     let id = typed_field(&operation["reference"], "id").map_err(FieldError::after_change)?;
-    let (created, class) = (get(cloud, zone, of, id).await, ErrorClass::Unknown);
+    let (created, class) = (get(cloud, zone, collection, id).await, ErrorClass::Unknown);
     let created = created.map_err(|error| ApiError { class, ..error })?;
     CloudObject::parse::<ExoscaleApi>(created).map_err(FieldError::after_change)
 }
 
-/// Finds what an earlier attempt has created from this body.
-pub(super) async fn earlier(
+/// Finds the object that an earlier attempt has created from this body.
+pub(super) async fn find_earlier(
     cloud: &Cloud,
-    of: &ApiCollection,
+    collection: &ApiCollection,
     body: &Value,
 ) -> ApiResult<Option<CloudObject>> {
     let identity = |it: &Value| {
         OwnershipLabels::from_map(&ExoscaleApi::labels_of(it)).map(|it| (it.owner, it.id, it.key))
     };
-    let all = list_in(cloud, body["zone"].as_str().unwrap_or_default(), of).await?;
-    let wanted = identity(body).expect("a new object has ownership labels");
+    let all = list_in(cloud, body["zone"].as_str().unwrap_or_default(), collection).await?;
+    let desired = identity(body).expect("a new object has ownership labels");
     let found = all
         .into_iter()
-        .find(|it| identity(it).as_ref() == Some(&wanted));
+        .find(|it| identity(it).as_ref() == Some(&desired));
     Ok(found.map(CloudObject::parse::<ExoscaleApi>).transpose()?)
 }
 
 pub(super) async fn send(cloud: &Cloud, change: &ApiChange) -> ApiResult<Value> {
     let (zone, path) = change.path.split_at(change.path.find('/').unwrap_or(0));
     let api = api(cloud, zone).await?;
-    operate(api, change.method.clone(), path, &change.body).await
+    run_operation(api, change.method.clone(), path, &change.body).await
 }
 
 pub(super) fn zone_of(object: &CloudObject) -> &str {
     object.body["zone"].as_str().unwrap_or_default()
 }
 
-pub(super) fn path_of(of: &ApiCollection, object: &CloudObject) -> String {
-    format!("{}{}/{}", zone_of(object), of.path, object.id)
+pub(super) fn path_of(collection: &ApiCollection, object: &CloudObject) -> String {
+    format!("{}{}/{}", zone_of(object), collection.path, object.id)
 }
 
 /// Returns the IDs of an instance's networks or security groups.
-pub(super) fn ids(instance: &Value, of: &ApiCollection) -> Vec<String> {
-    let all = instance[of.many].as_array().into_iter().flatten();
+pub(super) fn ids(instance: &Value, collection: &ApiCollection) -> Vec<String> {
+    let all = instance[collection.plural].as_array().into_iter().flatten();
     let ids = all.filter_map(|it| it["id"].as_str());
     ids.map(str::to_owned).collect()
 }
@@ -208,7 +217,12 @@ pub(super) fn delete(path: String) -> ApiChange {
 }
 
 /// Returns the request that attaches an instance to an object, or detaches it.
-pub(super) fn link(machine: &CloudObject, verb: &str, of: &ApiCollection, id: &str) -> ApiChange {
-    let path = format!("{}{}/{id}:{verb}", zone_of(machine), of.path);
+pub(super) fn link(
+    machine: &CloudObject,
+    verb: &str,
+    collection: &ApiCollection,
+    id: &str,
+) -> ApiChange {
+    let path = format!("{}{}/{id}:{verb}", zone_of(machine), collection.path);
     put(path, json!({"instance": {"id": machine.id}}))
 }

@@ -21,8 +21,8 @@ fn ssh_rule(ssh: &OpenPort) -> String {
     }
 }
 
-/// Returns a script for root that closes all ports except `ssh`, runs the commands, and then installs
-/// the login and the host key. It contains the private half of that key.
+/// Returns a script for root that closes all ports except `ssh`, runs the commands, and then installs the login and the
+/// host key. The script contains the private host key.
 #[must_use]
 pub fn script(
     user: &str,
@@ -65,7 +65,7 @@ mod tests {
         };
         let commands = crate::first_boot::commands(Some("echo 'it ran' >>log"), None);
         let text = script("admin", &[login.to_owned()], &key, &ssh, &commands);
-        // The script gets a directory of its own, and functions in place of the system's programs.
+        // Run the script in its own directory, with shell functions in place of the system's programs.
         let steps = STEPS.replace("/etc/", "etc/");
         let text = text.reveal().replace(STEPS, &steps);
         let boot = |nft: &str| {

@@ -1,13 +1,13 @@
-//! Firewalls of Compute Engine: from rules to the vendor's, and back. A rule there has one set of sources,
-//! so a firewall is several rules.
+//! Converts between Quorate's firewall rules and Compute Engine's. A Compute Engine rule has only one set of sources,
+//! so one firewall consists of several rules.
 //!
-//! One more rule has the firewall's own name and its labels. It is disabled, so it lets nothing in.
+//! An additional main rule has the firewall's own name and its labels. It is disabled, so it allows nothing.
 //!
 //! A rule without a target applies to all instances of its network. In an existing network, each rule therefore
 //! targets a tag that only the machines of its firewall have.
 //!
-//! A rule takes no IPv4 and IPv6 sources together. The networks have IPv4 only, so the IPv6 sources of a
-//! rule are in its description.
+//! A rule cannot mix IPv4 and IPv6 sources. The networks are IPv4-only, so a rule's IPv6 sources are only recorded in
+//! its description.
 
 use super::names::{
     described_labels, full_name, last_part, project_of, role_tag, unique_name, unique_tag,
@@ -26,7 +26,7 @@ use std::collections::BTreeSet;
 
 pub(super) const PATH: &str = "/global/firewalls";
 
-/// A rule at the vendor, which leaves out what is empty or false.
+/// A Compute Engine firewall rule. The API omits fields that are empty or false.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Rule {
@@ -55,7 +55,7 @@ struct Allowed {
     ports: Vec<String>,
 }
 
-/// All rules of a firewall, as the shared adapter gets them.
+/// All rules of one firewall, in the form that the shared adapter receives.
 #[derive(Serialize, Deserialize)]
 pub(super) struct GoogleFirewall {
     name: String,
@@ -67,7 +67,7 @@ pub(super) struct GoogleFirewall {
 }
 
 impl Rule {
-    /// The name of the firewall whose labels it has.
+    /// Returns the firewall's name, if this is its main rule.
     fn firewall_name(&self) -> Option<String> {
         let name = full_name(&described_labels(&self.description)?)?;
         let is_unique_name = |it: OwnershipLabels| self.name == unique_tag(it.owner.uid, &it.id);
@@ -81,7 +81,7 @@ impl Rule {
         OwnershipLabels::from_map(&described_labels(&self.description)?)
     }
 
-    /// The path of its collection, which is in the project of its network.
+    /// Returns the path of the rule's collection, which is in its network's project.
     pub(super) fn collection(&self) -> String {
         let project = project_of(&self.network).map(|it| format!("/projects/{it}"));
         format!("{}{PATH}", project.unwrap_or_default())
@@ -91,22 +91,22 @@ impl Rule {
         format!("{}/{}", self.collection(), self.name)
     }
 
-    pub(super) fn is_like(&self, other: &Self) -> bool {
-        self.lets_in() == other.lets_in()
+    pub(super) fn is_equivalent(&self, other: &Self) -> bool {
+        self.allowed_traffic() == other.allowed_traffic()
             && self.description == other.description
             && self.target_tags == other.target_tags
             && self.source_tags == other.source_tags
             && self.disabled == other.disabled
     }
 
-    fn lets_in(&self) -> BTreeSet<FirewallRule> {
-        let noted = self.description.split(' ');
-        let noted = noted.filter(|word| word.parse::<Ipv6Net>().is_ok());
+    fn allowed_traffic(&self) -> BTreeSet<FirewallRule> {
+        let ipv6_sources = self.description.split(' ');
+        let ipv6_sources = ipv6_sources.filter(|word| word.parse::<Ipv6Net>().is_ok());
         let peers = self
             .source_ranges
             .iter()
             .cloned()
-            .chain(noted.map(str::to_owned));
+            .chain(ipv6_sources.map(str::to_owned));
         // The spec does not list the cluster's own machines as a source.
         let tagged = self
             .source_tags
@@ -129,7 +129,7 @@ impl Rule {
     }
 }
 
-/// The firewall that consists of these rules; none without the one with its labels.
+/// Assembles a firewall from its rules. Returns `None` if the main rule is missing.
 pub(super) fn firewall_of(rules: &[Rule]) -> Option<Value> {
     let (name, main) = rules
         .iter()
@@ -144,23 +144,23 @@ pub(super) fn firewall_of(rules: &[Rule]) -> Option<Value> {
     }))
 }
 
-/// What an existing firewall lets in.
+/// Returns the traffic that an existing firewall allows.
 pub(super) fn rules(firewall: &CloudObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
     let parts = firewall.read::<GoogleFirewall>()?.parts;
-    Ok(parts.iter().flat_map(Rule::lets_in).collect())
+    Ok(parts.iter().flat_map(Rule::allowed_traffic).collect())
 }
 
-/// A firewall as its rules at the vendor, the one with its labels last.
+/// Converts a firewall to Compute Engine rules, with the main rule last.
 pub(super) fn vendor_rules(
     owner: &Owner,
-    wanted: DesiredObject<'_>,
+    desired: DesiredObject<'_>,
     network: &str,
     rules: &BTreeSet<FirewallRule>,
 ) -> Vec<Rule> {
-    let word = unfinished_word(wanted.labels);
-    let id = &wanted.resource.id;
-    let (base_name, unique) = if is_own_network(owner, region(wanted), network) {
-        (wanted.name.to_owned(), None)
+    let word = unfinished_word(desired.labels);
+    let id = &desired.resource.id;
+    let (base_name, unique) = if is_own_network(owner, region(desired), network) {
+        (desired.name.to_owned(), None)
     } else {
         (unique_name(owner.uid, id), Some(unique_tag(owner.uid, id)))
     };
@@ -168,7 +168,7 @@ pub(super) fn vendor_rules(
     let tag = unique.clone().or(role);
     let main = Rule {
         name: vendor_name(&base_name),
-        description: labels::encode_word(wanted.labels),
+        description: labels::encode_word(desired.labels),
         network: network.to_owned(),
         direction: "INGRESS".to_owned(),
         allowed: vec![Allowed {
@@ -180,8 +180,8 @@ pub(super) fn vendor_rules(
         target_tags: Vec::from_iter(unique.clone()),
         disabled: true,
     };
-    let one = |rule: &FirewallRule| {
-        let (sixth, fourth): (Vec<&str>, Vec<&str>) = rule
+    let to_vendor_rule = |rule: &FirewallRule| {
+        let (ipv6, ipv4): (Vec<&str>, Vec<&str>) = rule
             .peers
             .iter()
             .map(String::as_str)
@@ -189,48 +189,48 @@ pub(super) fn vendor_rules(
         let port = rule.port.as_deref();
         let name = [Some(base_name.as_str()), Some(rule.protocol.as_str()), port];
         let name: Vec<_> = name.into_iter().flatten().collect();
-        let noted = if fourth.is_empty() {
+        let ipv6_note = if ipv4.is_empty() {
             String::new()
         } else {
-            sixth.iter().map(|peer| format!(" {peer}")).collect()
+            ipv6.iter().map(|peer| format!(" {peer}")).collect()
         };
-        // Without any, the vendor would let in everybody.
-        let sources = if fourth.is_empty() { sixth } else { fourth };
+        // A rule without sources would allow traffic from everywhere.
+        let sources = if ipv4.is_empty() { ipv6 } else { ipv4 };
         Rule {
             name: vendor_name(&name.join("-")),
-            description: format!("{word} {}{noted}", rule.purpose()),
+            description: format!("{word} {}{ipv6_note}", rule.purpose()),
             allowed: vec![Allowed {
                 protocol: rule.protocol.clone(),
                 ports: Vec::from_iter(rule.port.clone()),
             }],
             source_ranges: sources.into_iter().map(str::to_owned).collect(),
             // A jump node connects from its private address, which `firewall.ssh` need not list.
-            source_tags: Vec::from_iter(unique.clone().filter(|_| is_ssh(wanted, rule))),
+            source_tags: Vec::from_iter(unique.clone().filter(|_| is_ssh(desired, rule))),
             target_tags: Vec::from_iter(tag.clone()),
             disabled: false,
             ..main.clone()
         }
     };
-    let mut all: Vec<Rule> = rules.iter().map(one).collect();
+    let mut all: Vec<Rule> = rules.iter().map(to_vendor_rule).collect();
     all.push(main);
     all
 }
 
-fn is_ssh(wanted: DesiredObject<'_>, rule: &FirewallRule) -> bool {
-    let ResourceSpec::Firewall { ssh, .. } = &wanted.resource.spec else {
+fn is_ssh(desired: DesiredObject<'_>, rule: &FirewallRule) -> bool {
+    let ResourceSpec::Firewall { ssh, .. } = &desired.resource.spec else {
         return false;
     };
     rule.protocol == "tcp" && rule.port == Some(ssh.port.to_string())
 }
 
-pub(super) fn region(wanted: DesiredObject<'_>) -> &str {
-    match &wanted.resource.spec {
+pub(super) fn region(desired: DesiredObject<'_>) -> &str {
+    match &desired.resource.spec {
         ResourceSpec::Firewall { region, .. } => region,
         other => panic!("a {} is no firewall", other.kind()),
     }
 }
 
-/// The labels of something that is not whole.
+/// Encodes labels with fingerprint 0, which marks an object as incomplete.
 pub(super) fn unfinished_word(label_map: &LabelMap) -> String {
     let mut label_map = label_map.clone();
     label_map.insert(labels::FINGERPRINT.to_owned(), format!("{:016x}", 0));

@@ -1,7 +1,7 @@
-//! Requests for firewalls, each of which is several rules at the vendor: see `firewall_rules.rs`.
+//! Requests for firewalls, each of which consists of several Compute Engine rules: see `firewall_rules.rs`.
 //!
-//! The rule with the labels is made last and deleted last. Rules without it are the rest of something
-//! unfinished: another creation completes them, and otherwise they are deleted as extras of their region.
+//! The main rule, which has the labels, is created last and deleted last. Rules without a main rule are left over from
+//! an unfinished operation. A repeated creation completes them; otherwise they are deleted as extras of their region.
 
 use super::GoogleAdapter;
 use super::firewall_rules::{
@@ -9,7 +9,7 @@ use super::firewall_rules::{
 };
 use super::names::described_labels;
 use super::networks::{ensure_vpc, is_own_network};
-use super::requests::{client_for, complete, read};
+use super::requests::{client_for, read, wait_for_success};
 use super::shared_vpc::host_rules;
 use super::subnets::{check_firewall_network, network_of};
 use crate::cloud::{ApiChange, CloudObject, DesiredObject, FirewallRule};
@@ -21,7 +21,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Returns all rules of the project, and ours in the host project of a Shared VPC.
+/// Returns all rules of the project, and our rules in the host project of a Shared VPC.
 async fn all_rules(cloud: &GoogleAdapter) -> Result<Vec<Rule>, ApiError> {
     let mut rules: Vec<Rule> = list(cloud.api(), PATH, &[], "items").await?;
     rules.extend(host_rules(cloud).await?);
@@ -39,15 +39,15 @@ pub(super) async fn send(
     client_for(cloud, path).change(method, path, body).await
 }
 
-/// The rules of each firewall of ours, and all other rules.
-async fn by_firewall(cloud: &GoogleAdapter) -> Result<(Vec<Vec<Rule>>, Vec<Rule>), ApiError> {
+/// Returns Quorate's rules grouped by firewall, and all other rules.
+async fn rules_by_firewall(cloud: &GoogleAdapter) -> Result<(Vec<Vec<Rule>>, Vec<Rule>), ApiError> {
     let (mut ours, mut others) = (BTreeMap::<_, Vec<Rule>>::new(), Vec::new());
     for rule in all_rules(cloud).await? {
         match described_labels(&rule.description) {
             Some(label_map) => {
-                let of = [labels::UID, labels::PROVIDER, labels::ID];
-                let of = of.map(|name| label_map.get(name).cloned());
-                ours.entry(of).or_default().push(rule);
+                let firewall_key = [labels::UID, labels::PROVIDER, labels::ID];
+                let firewall_key = firewall_key.map(|name| label_map.get(name).cloned());
+                ours.entry(firewall_key).or_default().push(rule);
             }
             None => others.push(rule),
         }
@@ -55,44 +55,44 @@ async fn by_firewall(cloud: &GoogleAdapter) -> Result<(Vec<Vec<Rule>>, Vec<Rule>
     Ok((ours.into_values().collect(), others))
 }
 
-/// All firewalls that are whole, and the rules of others.
+/// Lists all complete firewalls, and the rules of other programs.
 pub(super) async fn firewalls(cloud: &GoogleAdapter) -> Result<Vec<Value>, ApiError> {
-    let (ours, others) = by_firewall(cloud).await?;
+    let (ours, others) = rules_by_firewall(cloud).await?;
     let ours = ours.iter().filter_map(|rules| firewall_of(rules));
     let others = others.iter().map(|rule| json!({"name": rule.name}));
     Ok(ours.chain(others).collect())
 }
 
-/// Our rules that belong to no whole firewall.
+/// Returns our rules that belong to no complete firewall.
 pub(super) async fn unfinished_rules(cloud: &GoogleAdapter) -> Result<Vec<Rule>, ApiError> {
-    let (ours, _) = by_firewall(cloud).await?;
+    let (ours, _) = rules_by_firewall(cloud).await?;
     let unfinished = ours
         .into_iter()
         .filter(|rules| firewall_of(rules).is_none());
     Ok(unfinished.flatten().collect())
 }
 
-/// What [`create_firewall`] reads.
+/// Returns the body for [`create_firewall`].
 pub(super) async fn firewall_body(
     cloud: &GoogleAdapter,
-    wanted: DesiredObject<'_>,
+    desired: DesiredObject<'_>,
     rules: &BTreeSet<FirewallRule>,
 ) -> Result<Value, ApiError> {
-    let network = wanted_network(cloud, region(wanted)).await?;
-    let rules = vendor_rules(cloud.owner(), wanted, &network, rules);
-    Ok(json!({"region": region(wanted), "rules": rules}))
+    let network = desired_network(cloud, region(desired)).await?;
+    let rules = vendor_rules(cloud.owner(), desired, &network, rules);
+    Ok(json!({"region": region(desired), "rules": rules}))
 }
 
-async fn wanted_network(cloud: &GoogleAdapter, region: &str) -> Result<String, ApiError> {
+async fn desired_network(cloud: &GoogleAdapter, region: &str) -> Result<String, ApiError> {
     let subnets = cloud.existing_subnets(region).await?;
     Ok(network_of(cloud, region, &subnets))
 }
 
-/// The request that brings one rule to what is wanted, if it needs any.
+/// Returns the request that creates or updates one rule, or `None` if the rule is up to date.
 fn rule_change(old: Option<&Rule>, new: &Rule) -> Option<ApiChange> {
     let (method, path) = match old {
         None => (Method::POST, new.collection()),
-        Some(old) if old.is_like(new) => return None,
+        Some(old) if old.is_equivalent(new) => return None,
         Some(old) => (Method::PATCH, old.path()),
     };
     Some(ApiChange {
@@ -102,13 +102,13 @@ fn rule_change(old: Option<&Rule>, new: &Rule) -> Option<ApiChange> {
     })
 }
 
-/// Creates the rules that are missing; that with the labels shows that all are there.
+/// Creates the missing rules. The main rule comes last, and shows that the firewall is complete.
 pub(super) async fn create_firewall(
     cloud: &GoogleAdapter,
     body: &Value,
 ) -> Result<Value, ApiError> {
-    let wanted: Vec<Rule> = typed_field(body, "rules").expect("`firewall_body` wrote them");
-    let (main, parts) = wanted.split_last().expect("the last rule has the labels");
+    let desired: Vec<Rule> = typed_field(body, "rules").expect("`firewall_body` wrote them");
+    let (main, parts) = desired.split_last().expect("the last rule has the labels");
     let region = body["region"].as_str().unwrap_or_default();
     let existing = all_rules(cloud).await?;
     for rule in &existing {
@@ -131,20 +131,20 @@ pub(super) async fn create_firewall(
     for new in parts {
         operations.extend(put_part(cloud, old(new), new).await?);
     }
-    // A rule that fails later would count as one that somebody has closed.
+    // Wait for each rule, because one that fails later would look as if somebody had closed its port.
     for operation in &operations {
-        complete(cloud, operation).await?;
+        wait_for_success(cloud, operation).await?;
     }
     let operation = send(cloud, Method::POST, &main.collection(), &json!(main)).await?;
-    complete(cloud, &operation).await?;
-    firewall_of(&wanted).ok_or_else(|| {
+    wait_for_success(cloud, &operation).await?;
+    firewall_of(&desired).ok_or_else(|| {
         let detail = "Google Cloud: a new firewall has lost its labels";
         ApiError::new(ErrorClass::Unknown, detail)
     })
 }
 
-/// Begins to make one rule, and returns the operation. If its answer is lost, the rule is read: the firewall is
-/// whole only if all are there.
+/// Starts to create or update one rule, and returns the operation. If the response is lost, the rule is read back,
+/// because the firewall is complete only if all its rules exist.
 async fn put_part(
     cloud: &GoogleAdapter,
     old: Option<&Rule>,
@@ -155,8 +155,8 @@ async fn put_part(
     };
     match send(cloud, method, &path, &body).await {
         Err(error) if error.class == ErrorClass::Unknown => {
-            let made: Option<Rule> = read(client_for(cloud, &path), &new.path()).await?;
-            if made.is_some_and(|made| rule_change(Some(&made), new).is_none()) {
+            let current: Option<Rule> = read(client_for(cloud, &path), &new.path()).await?;
+            if current.is_some_and(|current| rule_change(Some(&current), new).is_none()) {
                 Ok(None)
             } else {
                 Err(error)
@@ -166,22 +166,23 @@ async fn put_part(
     }
 }
 
-/// The requests that update a firewall: what opens, what closes, and its labels.
+/// Returns the requests that update a firewall: first those that open ports, then those that close ports, then the
+/// labels.
 pub(super) async fn firewall_changes(
     cloud: &GoogleAdapter,
     firewall: &CloudObject,
-    wanted: DesiredObject<'_>,
+    desired: DesiredObject<'_>,
     rules: &BTreeSet<FirewallRule>,
 ) -> Result<Vec<ApiChange>, ApiError> {
-    let network = wanted_network(cloud, region(wanted)).await?;
-    let mut new = vendor_rules(cloud.owner(), wanted, &network, rules);
+    let network = desired_network(cloud, region(desired)).await?;
+    let mut new = vendor_rules(cloud.owner(), desired, &network, rules);
     let main = new.pop().expect("the last rule has the labels");
     let GoogleFirewall {
         main: old_main,
         parts,
         ..
     } = firewall.read()?;
-    check_firewall_network(cloud, region(wanted), &old_main.network, &network)?;
+    check_firewall_network(cloud, region(desired), &old_main.network, &network)?;
     let opened = new.iter().filter_map(|rule| {
         let old = parts.iter().find(|old| old.name == rule.name);
         rule_change(old, rule)
@@ -196,8 +197,8 @@ pub(super) async fn firewall_changes(
     Ok(opened.chain(closed).chain(labels).collect())
 }
 
-/// Deletes all rules of a firewall. Its labels say first that it is not whole any more: if the rest is
-/// never deleted, nobody takes the closed ports for a wish.
+/// Deletes all rules of a firewall. The firewall is first marked as incomplete, so that if the deletion is interrupted,
+/// its closed ports are not mistaken for deliberately closed ones.
 pub(super) async fn delete_firewall(
     cloud: &GoogleAdapter,
     firewall: &CloudObject,

@@ -21,7 +21,7 @@ struct AcceleratorType {
 }
 
 /// The zones of a region that offer both the machine type and the GPUs.
-async fn zones_with(
+async fn zones_offering(
     cloud: &GoogleAdapter,
     region: &str,
     machine_type: &str,
@@ -38,22 +38,22 @@ async fn zones_with(
     Ok(zones)
 }
 
-/// The zone for a new machine with these GPUs.
+/// Chooses the zone for a new machine with these GPUs.
 pub(super) async fn zone_with_gpus(
     cloud: &GoogleAdapter,
     order: &MachineOrder<'_>,
     gpus: &AttachedGpus,
 ) -> Result<String, ApiError> {
-    let open = zones_with(cloud, order.region, order.machine_type, gpus).await?;
-    if open.is_empty() {
-        // The vendor then refuses the creation, and says why.
+    let available = zones_offering(cloud, order.region, order.machine_type, gpus).await?;
+    if available.is_empty() {
+        // The vendor will reject the creation and give the reason.
         zone_of(cloud, order).await
     } else {
-        Ok(order.open_zone(ProviderKind::Gcp, &open))
+        Ok(order.effective_zone(ProviderKind::Gcp, &available))
     }
 }
 
-/// Finds the machines whose region, or a zone that the manifest names, lacks their GPUs.
+/// Reports machines whose GPUs are not offered in their region, or in a zone that the manifest names.
 pub(super) async fn problems(
     cloud: &GoogleAdapter,
     machines: &[Arc<Resource>],
@@ -79,22 +79,22 @@ pub(super) async fn problems(
     }
     let mut problems = Vec::new();
     for ((region, machine_type, gpus), named) in named_zones {
-        let open = zones_with(cloud, &region, &machine_type, &gpus).await?;
-        let (place, fix) = if open.is_empty() {
+        let available = zones_offering(cloud, &region, &machine_type, &gpus).await?;
+        let (location, fix) = if available.is_empty() {
             let fix = "choose a region, a GPU type and a count that \
                        `gcloud compute accelerator-types list` shows";
             (&region, fix.to_owned())
-        } else if let Some(zone) = named.difference(&open).next() {
-            let open: Vec<&str> = open.iter().map(String::as_str).collect();
+        } else if let Some(zone) = named.difference(&available).next() {
+            let available: Vec<&str> = available.iter().map(String::as_str).collect();
             (
                 zone,
-                format!("specify no zone, or one of {}", open.join(", ")),
+                format!("specify no zone, or one of {}", available.join(", ")),
             )
         } else {
             continue;
         };
         let AttachedGpus { kind, count } = gpus;
-        let what = format!("{machine_type} with {count} {kind}: not available in {place}");
+        let what = format!("{machine_type} with {count} {kind}: not available in {location}");
         problems.push(PreflightProblem { what, fix });
     }
     Ok(problems)

@@ -6,14 +6,15 @@ use crate::cloud::ImageOffer;
 use quorate_model::call::ApiError;
 use serde::Deserialize;
 
-/// The projects with the vendor's public images, by the beginnings of their names.
-const PUBLIC: [(&str, &str); 2] = [("debian-", DEBIAN), ("ubuntu-", "ubuntu-os-cloud")];
+/// The projects with the vendor's public images, by the prefix of the image name.
+const PUBLIC_PROJECTS: [(&str, &str); 2] =
+    [("debian-", DEBIAN_PROJECT), ("ubuntu-", "ubuntu-os-cloud")];
 
-/// Its images have no cloud-init, as their makers say: no key would be installed.
-const DEBIAN: &str = "debian-cloud";
+/// According to their maintainers, this project's images have no cloud-init, so no key would be installed.
+const DEBIAN_PROJECT: &str = "debian-cloud";
 
-/// The path of an image, below the API or below the own project. A plain name is that of a public image or
-/// family, or of an image of the project.
+/// Returns an image's path, relative to the API or to the provider's project. A plain name refers to a public image or
+/// family, or to an image of the project.
 pub(super) fn image_path(image: &str) -> String {
     if let Some((_, path)) = image.split_once("/compute/v1/") {
         return path.to_owned();
@@ -24,7 +25,9 @@ pub(super) fn image_path(image: &str) -> String {
             None => image.to_owned(),
         };
     }
-    let public = PUBLIC.iter().find(|(begin, _)| image.starts_with(begin));
+    let public = PUBLIC_PROJECTS
+        .iter()
+        .find(|(prefix, _)| image.starts_with(prefix));
     let Some((_, project)) = public else {
         return format!("global/images/{image}");
     };
@@ -37,7 +40,7 @@ pub(super) fn image_path(image: &str) -> String {
 }
 
 pub(super) fn is_supported(image: &str) -> bool {
-    !image_path(image).starts_with(&format!("projects/{DEBIAN}/"))
+    !image_path(image).starts_with(&format!("projects/{DEBIAN_PROJECT}/"))
 }
 
 pub(super) async fn images(
@@ -53,7 +56,7 @@ pub(super) async fn images(
     } else {
         format!("/projects/{}/{path}", cloud.vendor().project)
     };
-    let found = read(&cloud.vendor().root, &path).await?;
+    let found = read(&cloud.vendor().root_client, &path).await?;
     Ok(found.into_iter().map(offer).collect())
 }
 

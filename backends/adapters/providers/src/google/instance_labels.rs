@@ -2,7 +2,7 @@
 
 use super::GoogleAdapter;
 use super::names::{path_of, stored_labels, vendor_labels};
-use super::requests::complete;
+use super::requests::wait_for_success;
 use crate::cloud::{CloudObject, TagChange};
 use quorate_model::call::ApiError;
 use quorate_vendor_http::http::typed_field;
@@ -50,5 +50,5 @@ async fn set_labels(
     let fingerprint: &str = typed_field(object, "labelFingerprint")?;
     let body = json!({"labels": vendor_labels(&new), "labelFingerprint": fingerprint});
     let operation = cloud.api().change(Method::POST, &path, Some(&body)).await?;
-    complete(cloud, &operation).await
+    wait_for_success(cloud, &operation).await
 }

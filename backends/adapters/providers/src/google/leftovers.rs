@@ -1,4 +1,4 @@
-//! Finds the parts that an interrupted creation of a network or firewall has left.
+//! Finds the parts that an interrupted creation of a network or firewall has left behind.
 
 use super::GoogleAdapter;
 use super::firewalls::unfinished_rules;
@@ -10,30 +10,30 @@ use quorate_model::resource::Kind;
 use quorate_vendor_http::google::list;
 use serde_json::{Value, json};
 
-/// What is there of ours without being whole: VPC networks without a subnet, and rules of firewalls. Each
-/// has the labels of the resource with which it is deleted: the region's network, or its firewall if the network is an
-/// existing one. The rule decides that, because the manifest may no longer have the region.
+/// Lists our incomplete objects: VPC networks without a subnet, and rules of incomplete firewalls. Each is labeled with
+/// the resource with which it is deleted: the region's network, or its firewall if the region uses an existing network.
+/// That is derived from the rule, because the manifest may no longer have the region.
 pub(super) async fn unfinished(
     cloud: &GoogleAdapter,
     query: &[(String, String)],
 ) -> Result<Vec<Value>, ApiError> {
-    let (rules, whole): (_, Vec<Vpc>) = tokio::try_join!(
+    let (rules, vpcs): (_, Vec<Vpc>) = tokio::try_join!(
         unfinished_rules(cloud),
         list(cloud.api(), UNFINISHED.path, query, "items"),
     )?;
     let rules = rules.iter().filter_map(|rule| {
         let ours = rule.ownership()?;
         let (owner, region) = (&ours.owner, labels::region_of(&ours.id));
-        let mut whole = labels::part_of_network(owner, region, IdempotencyKey(0));
+        let mut vpcs = labels::network_part_labels(owner, region, IdempotencyKey(0));
         if !is_own_network(owner, region, &rule.network) {
-            (whole.id, whole.kind) = (labels::firewall_id(owner, region), Kind::Firewall);
+            (vpcs.id, vpcs.kind) = (labels::firewall_id(owner, region), Kind::Firewall);
         }
-        let word = labels::encode_word(&whole.to_map());
+        let word = labels::encode_word(&vpcs.to_map());
         Some(json!({"name": rule.name, "description": word, "network": last_part(&rule.network), "path": rule.path()}))
     });
     let is_unfinished =
         |vpc: &&Vpc| vpc.subnetworks.is_empty() && described_labels(&vpc.description).is_some();
-    let networks = whole.iter().filter(is_unfinished).map(|vpc| {
+    let networks = vpcs.iter().filter(is_unfinished).map(|vpc| {
         let path = format!("{}/{}", UNFINISHED.path, vpc.name);
         json!({"id": vpc.id, "name": vpc.name, "description": vpc.description, "network": vpc.name, "path": path})
     });

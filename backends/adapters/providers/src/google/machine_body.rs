@@ -16,12 +16,12 @@ use quorate_model::call::ApiError;
 use quorate_model::catalog::{GCP_BOOT_GIB, gcp_disk_type};
 use serde_json::{Value, json};
 
-/// The roles with firewalls of their own.
-const TAGGED: [Role; 2] = [Role::ControlPlane, Role::LoadBalancer];
+/// The roles that have their own firewalls.
+const TAGGED_ROLES: [Role; 2] = [Role::ControlPlane, Role::LoadBalancer];
 
 /// Returns the network tags by which firewall rules select the machine.
 fn network_tags(owner: &Owner, order: &MachineOrder<'_>) -> Vec<String> {
-    let roles = TAGGED.into_iter();
+    let roles = TAGGED_ROLES.into_iter();
     let roles = roles.filter(|role| order.machine.labels.contains_key(labels::role_label(*role)));
     if order.subnets.is_empty() {
         return roles.map(role_tag).collect();
@@ -33,11 +33,14 @@ fn network_tags(owner: &Owner, order: &MachineOrder<'_>) -> Vec<String> {
 }
 
 fn interface(order: &MachineOrder<'_>) -> Value {
-    let own = || {
+    let own_subnet = || {
         let name = vendor_name(&order.network.name);
         format!("regions/{}/subnetworks/{name}", order.region)
     };
-    let subnet = order.subnets.first().map_or_else(own, |it| it.id.clone());
+    let subnet = order
+        .subnets
+        .first()
+        .map_or_else(own_subnet, |it| it.id.clone());
     let mut interface = json!({ "subnetwork": subnet });
     if order.has_public_address {
         interface["accessConfigs"] = json!([{"name": "External NAT", "type": "ONE_TO_ONE_NAT"}]);
@@ -50,7 +53,7 @@ fn metadata(order: &MachineOrder<'_>, allows_os_login: bool) -> Vec<Value> {
     let mut entries = vec![
         ("user-data", order.user_data.reveal()),
         (HOST_KEY_ENTRY, host_key.map_or("", String::as_str)),
-        // By default, only the manifest's keys can log in, and neither the project's keys nor Google accounts.
+        // By default, only the manifest's keys can log in, not the project's keys or Google accounts.
         ("block-project-ssh-keys", "TRUE"),
     ];
     if !allows_os_login {
@@ -62,7 +65,7 @@ fn metadata(order: &MachineOrder<'_>, allows_os_login: bool) -> Vec<Value> {
         .collect()
 }
 
-/// The boot disk and the additional ones. Google's GB are GiB.
+/// Returns the boot disk and the additional disks. Google's "GB" means GiB.
 fn disks(order: &MachineOrder<'_>, zone: &str, tags: &LabelMap) -> Vec<Value> {
     let kind = format!(
         "zones/{zone}/diskTypes/{}",
@@ -83,11 +86,11 @@ fn disks(order: &MachineOrder<'_>, zone: &str, tags: &LabelMap) -> Vec<Value> {
     let mut boot = disk(&order.system_disk_gib.unwrap_or(GCP_BOOT_GIB).to_string());
     boot["boot"] = json!(true);
     boot["initializeParams"]["sourceImage"] = json!(image_path(order.image));
-    let further = order.disks_gib.iter().map(|gib| disk(&gib.to_string()));
-    std::iter::once(boot).chain(further).collect()
+    let additional = order.disks_gib.iter().map(|gib| disk(&gib.to_string()));
+    std::iter::once(boot).chain(additional).collect()
 }
 
-/// What [`super::machines::create_machine`] reads.
+/// Returns the body for [`super::machines::create_machine`].
 pub(super) async fn machine_body(
     cloud: &GoogleAdapter,
     order: &MachineOrder<'_>,
@@ -101,11 +104,11 @@ pub(super) async fn machine_body(
         Some(gpus) => zone_with_gpus(cloud, order, gpus).await?,
         None => zone_of(cloud, order).await?,
     };
-    let given = order.machine.labels;
+    let machine_labels = order.machine.labels;
     let tags = cloud.with_tags(&GoogleApi::MACHINES, LabelMap::new());
     let mut instance = json!({
         "name": vendor_name(order.machine.name),
-        "labels": vendor_labels(given),
+        "labels": vendor_labels(machine_labels),
         "tags": {"items": network_tags(cloud.owner(), order)},
         "machineType": format!("zones/{zone}/machineTypes/{}", order.machine_type),
         "disks": disks(order, &zone, &tags),
@@ -128,10 +131,10 @@ pub(super) async fn machine_body(
             "automaticRestart": false,
         });
     } else if gpus.is_some() || has_gpus(order.machine_type) {
-        // The vendor cannot move such a machine to another host, and refuses the default, which does that.
+        // Machines with GPUs cannot be live-migrated, so the vendor rejects the default maintenance policy.
         instance["scheduling"] =
             json!({"onHostMaintenance": "TERMINATE", "automaticRestart": true});
     }
-    let key = given.get(labels::KEY);
+    let key = machine_labels.get(labels::KEY);
     Ok(json!({"zone": zone, "key": key, "instance": instance}))
 }

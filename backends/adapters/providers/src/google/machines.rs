@@ -15,10 +15,9 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
 
-/// Series whose types come with GPUs.
-const WITH_GPUS: [&str; 6] = ["a2", "a3", "a4", "a4x", "g2", "g4"];
+const GPU_SERIES: [&str; 6] = ["a2", "a3", "a4", "a4x", "g2", "g4"];
 
-/// All instances that match, in all zones.
+/// Lists the matching instances in all zones.
 pub(super) async fn machines(
     cloud: &GoogleAdapter,
     query: &[(String, String)],
@@ -32,7 +31,7 @@ pub(super) async fn machines(
     Ok(all)
 }
 
-/// The fields of an instance on which Quorate decides. One that does not run may lack its addresses.
+/// The instance fields that Quorate uses. An instance that is not running may have no addresses.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Instance {
@@ -44,7 +43,7 @@ pub(super) struct Instance {
 }
 
 impl Instance {
-    /// The region decides which firewall the instance gets, so its link is a second source.
+    /// Returns the region. It determines the instance's firewall, so the link is a fallback if the zone is missing.
     fn region(&self) -> Option<&str> {
         let linked = || path_of(self.self_link.as_deref()?).split('/').nth(2);
         self.zone
@@ -103,13 +102,13 @@ pub(super) fn view(machine: &CloudObject) -> Result<MachineView, FieldError> {
             MachineState::Stopped
         }
         "SUSPENDING" | "SUSPENDED" => MachineState::Stopped,
-        // Starting, or in repair.
+        // The instance is starting or being repaired.
         _ => MachineState::Building,
     };
     Ok(MachineView {
         powered_off: matches!(status, "STOPPED" | "TERMINATED"),
         state,
-        // A stop looks the same.
+        // A deletion is indistinguishable from a stop.
         deleting: false,
         public,
         private,
@@ -118,25 +117,25 @@ pub(super) fn view(machine: &CloudObject) -> Result<MachineView, FieldError> {
             .machine_type
             .as_deref()
             .map(|it| last_part(it).to_owned()),
-        // The image's name is not shown, and a family moves to its next image.
+        // The API does not show the image's name, and a family moves on to newer images.
         image: None,
     })
 }
 
 pub(super) fn has_gpus(machine_type: &str) -> bool {
     let series = machine_type.split('-').next();
-    series.is_some_and(|series| WITH_GPUS.contains(&series))
+    series.is_some_and(|series| GPU_SERIES.contains(&series))
 }
 
-/// What the disks of a machine take of the quota for flash. The newer kind has a quota of its own.
-pub(super) fn ssd_gb(machine_type: &str, boot_gib: Option<u64>, further_gib: &[u64]) -> u64 {
+/// Returns how much of the SSD quota a machine's disks use. The newer disk type has its own quota.
+pub(super) fn ssd_gb(machine_type: &str, boot_gib: Option<u64>, additional_gib: &[u64]) -> u64 {
     match gcp_disk_type(machine_type) {
-        "pd-balanced" => boot_gib.unwrap_or(GCP_BOOT_GIB) + further_gib.iter().sum::<u64>(),
+        "pd-balanced" => boot_gib.unwrap_or(GCP_BOOT_GIB) + additional_gib.iter().sum::<u64>(),
         _ => 0,
     }
 }
 
-/// Creates an instance. The answer comes when it has started, or when the vendor has none left.
+/// Creates an instance. Returns when the instance has started, or when the vendor reports that it is sold out.
 pub(super) async fn create_machine(cloud: &GoogleAdapter, body: &Value) -> Result<Value, ApiError> {
     let zone = body["zone"].as_str().unwrap_or_default();
     let instance = &body["instance"];
@@ -146,9 +145,9 @@ pub(super) async fn create_machine(cloud: &GoogleAdapter, body: &Value) -> Resul
         body: instance,
         key: body["key"].as_str().unwrap_or_default(),
     };
-    let made = requests::create(cloud, new).await;
-    made.map_err(|error| match error.class {
-        // Its image does not exist.
+    let result = requests::create(cloud, new).await;
+    result.map_err(|error| match error.class {
+        // The missing object is the image.
         ErrorClass::NotFound => ApiError {
             class: ErrorClass::Invalid,
             ..error
@@ -157,12 +156,12 @@ pub(super) async fn create_machine(cloud: &GoogleAdapter, body: &Value) -> Resul
     })
 }
 
-/// A tag puts a machine behind the firewall of a role.
+/// Returns the change that adds or removes the network tag by which a role's firewall selects a machine.
 pub(super) fn role_change(
     owner: &Owner,
     machine: &CloudObject,
     firewall: &ResourceId,
-    member: bool,
+    is_member: bool,
 ) -> Result<Option<ApiChange>, FieldError> {
     let Some((_, role)) = labels::role_of_firewall(firewall) else {
         return Ok(None);
@@ -177,10 +176,10 @@ pub(super) fn role_change(
         mut items,
         fingerprint,
     } = machine.field("tags")?;
-    if items.contains(&tag) == member {
+    if items.contains(&tag) == is_member {
         return Ok(None);
     }
-    if member {
+    if is_member {
         items.push(tag)
     } else {
         items.retain(|other| *other != tag)
@@ -188,7 +187,7 @@ pub(super) fn role_change(
     Ok(Some(ApiChange {
         method: Method::POST,
         path: format!("{}/setTags", path_of(machine.field("selfLink")?)),
-        // The vendor refuses the change if somebody else has changed them since.
+        // The fingerprint makes the change fail if somebody else has changed the tags since they were read.
         body: json!({"items": items, "fingerprint": fingerprint}),
     }))
 }

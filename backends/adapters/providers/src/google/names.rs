@@ -1,7 +1,7 @@
-//! Names, labels and links of Google Cloud, and what they stand for here.
+//! Converts between Google Cloud's names, labels and links and Quorate's.
 //!
-//! Machines have labels, with names of lower-case letters, digits and `_`. Networks and firewalls have
-//! only a description, which begins with the labels as one word.
+//! Machines have labels, whose names consist of lowercase letters, digits and `_`. Networks and firewalls have only a
+//! description, which starts with the labels encoded as one word.
 
 use crate::cloud::LabelMap;
 use quorate_adapter_contract::labels::{self, HOST_KEY, TAG_KEYS};
@@ -10,11 +10,10 @@ use quorate_model::random::hash_name;
 use quorate_model::resource::ResourceId;
 use serde_json::Value;
 
-/// The longest name of an object.
 const NAME_MAX: usize = 63;
 
-/// The labels that machines have at the vendor. Roles are tags, and the host key has capitals.
-const ON_MACHINES: [&str; 7] = [
+/// The labels that are stored on machines. Roles are network tags instead, and the host key contains capital letters.
+const MACHINE_LABELS: [&str; 7] = [
     labels::CLUSTER,
     labels::UID,
     labels::PROVIDER,
@@ -28,13 +27,14 @@ const ON_MACHINES: [&str; 7] = [
 const PREFIX: &str = "quorate.dev/";
 const VENDOR_PREFIX: &str = "quorate_";
 
-/// The entry of a machine's metadata with its host key.
+/// The metadata entry that holds a machine's host key.
 pub(super) const HOST_KEY_ENTRY: &str = "quorate-host-key";
 
-/// An object's name at the vendor: it begins with a letter, and a long one ends with its hash.
+/// Returns an object's name at the vendor, which must start with a letter. A long name is truncated and ends with its
+/// hash.
 pub(super) fn vendor_name(name: &str) -> String {
-    let begins_well = name.starts_with(|first: char| first.is_ascii_lowercase());
-    let mut name = if begins_well {
+    let starts_with_letter = name.starts_with(|first: char| first.is_ascii_lowercase());
+    let mut name = if starts_with_letter {
         name.to_owned()
     } else {
         format!("q-{name}")
@@ -47,13 +47,13 @@ pub(super) fn vendor_name(name: &str) -> String {
     name
 }
 
-/// The name of one of our objects as the rest of the program knows it.
+/// Returns the name by which the rest of Quorate knows one of our objects.
 pub(super) fn full_name(label_map: &LabelMap) -> Option<String> {
     let id = label_map.get(labels::ID)?;
     Some(id.replace(['_', '.'], "-"))
 }
 
-/// The same, if it still has that name; otherwise the name that it has.
+/// Returns the [`full_name`] of one of our objects, or `name` if that does not match the labels.
 pub(super) fn known_name(name: &str, label_map: &LabelMap) -> String {
     let full = full_name(label_map).filter(|full| vendor_name(full) == name);
     full.unwrap_or_else(|| name.to_owned())
@@ -66,7 +66,7 @@ pub(super) fn vendor_label(name: &str) -> String {
 
 /// Returns whether this is one of Quorate's own labels that instances and disks have at the vendor.
 fn is_stored(name: &str) -> bool {
-    ON_MACHINES.contains(&name) || name.starts_with(TAG_KEYS)
+    MACHINE_LABELS.contains(&name) || name.starts_with(TAG_KEYS)
 }
 
 /// Converts the labels of an instance or a disk to the vendor's spelling. Other programs' keys do not change.
@@ -108,7 +108,7 @@ pub(super) fn labels_of(body: &Value) -> LabelMap {
     label_map
 }
 
-/// The labels in a description; none if quorate did not write it.
+/// Returns the labels in a description, or `None` if Quorate did not write it.
 pub(super) fn described_labels(description: &str) -> Option<LabelMap> {
     labels::decode_word(description.split(' ').next()?)
 }
@@ -118,7 +118,7 @@ pub(super) fn role_tag(role: Role) -> String {
     labels::role_label(role).replace(['.', '/'], "-")
 }
 
-/// The name of a firewall in an existing network, where other clusters may have the same name as this one.
+/// Returns a firewall's name in an existing network, which other clusters with the same name may also use.
 pub(super) fn unique_name(uid: u64, firewall: &ResourceId) -> String {
     format!("{}-{uid:016x}", labels::object_name(firewall))
 }
@@ -140,19 +140,19 @@ pub(super) fn project_of(link: &str) -> Option<&str> {
     rest.split('/').next()
 }
 
-/// The last part of a link: the name of what it leads to.
+/// Returns the last segment of a link, which is the name of its object.
 pub(super) fn last_part(link: &str) -> &str {
     link.rsplit('/').next().unwrap_or_default()
 }
 
-/// The path of a link below its project: `/zones/europe-west3-a/instances/shop-cp-1`.
+/// Returns a link's path relative to its project: `/zones/europe-west3-a/instances/shop-cp-1`.
 pub(super) fn path_of(link: &str) -> &str {
     let in_project = link.split_once("/projects/").map(|(_, rest)| rest);
     let path = in_project.and_then(|rest| rest.find('/').map(|at| &rest[at..]));
     path.unwrap_or_default()
 }
 
-/// The region of a zone: `europe-west3` of `europe-west3-a`.
+/// Returns the region of a zone: `europe-west3` for `europe-west3-a`.
 pub(super) fn region_of(zone: &str) -> &str {
     zone.rsplit_once('-').map_or(zone, |(region, _)| region)
 }

@@ -1,12 +1,12 @@
-//! A region's network: a VPC network with one subnet, both of the same name.
+//! A region's network: a VPC network with one subnet, both with the same name.
 //!
-//! The subnet is the main part, because it is made last: its description has the labels of the call.
-//! A firewall needs the VPC network, too, so whichever comes first creates it. One without a subnet is
-//! an extra of its region, and is deleted with it.
+//! The subnet is the main part, because it is created last: its description has the labels of the call. A firewall also
+//! needs the VPC network, so whichever comes first creates it. A VPC network without a subnet is an extra of its
+//! region, and is deleted with the other extras.
 
 use super::GoogleAdapter;
 use super::names::{described_labels, known_name, last_part, path_of, vendor_name};
-use super::requests::{self, NewObject, client_for, finish, list_everywhere, read};
+use super::requests::{self, NewObject, client_for, list_everywhere, read, wait_for_operation};
 use crate::cloud::{ApiCollection, CloudObject, DesiredObject};
 use ipnet::Ipv4Net;
 use quorate_adapter_contract::Owner;
@@ -19,7 +19,7 @@ use reqwest::Method;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// VPC networks of ours without a subnet, and rules of unfinished firewalls.
+/// Our VPC networks without a subnet, and the rules of unfinished firewalls.
 pub(super) const UNFINISHED: ApiCollection =
     ApiCollection::new("/global/networks", "networks", "VPC network");
 
@@ -42,7 +42,7 @@ pub(super) struct Subnet {
     description: String,
     network: String,
     region: String,
-    /// One that has only IPv6 lacks it.
+    /// `None` for an IPv6-only subnet.
     pub(super) ip_cidr_range: Option<String>,
     self_link: String,
 }
@@ -52,62 +52,62 @@ pub(super) fn network_name(owner: &Owner, region: &str) -> String {
     vendor_name(&labels::object_name(&labels::network_id(owner, region)))
 }
 
-/// Returns whether a link leads to the VPC network that Quorate creates for a region.
+/// Returns whether a link refers to the VPC network that Quorate creates for a region.
 pub(super) fn is_own_network(owner: &Owner, region: &str, link: &str) -> bool {
     last_part(link) == network_name(owner, region)
 }
 
-/// All networks: ours with their subnets, those of others as they are.
+/// Lists all networks. Ours are represented by their subnets, and others only by their ID and name.
 pub(super) async fn networks(
     cloud: &GoogleAdapter,
     query: &[(String, String)],
 ) -> Result<Vec<Value>, ApiError> {
-    let (whole, subnets): (Vec<Vpc>, Vec<Subnet>) = tokio::try_join!(
+    let (vpcs, subnets): (Vec<Vpc>, Vec<Subnet>) = tokio::try_join!(
         list(cloud.api(), UNFINISHED.path, query, "items"),
         list_everywhere(cloud, "subnetworks", query),
     )?;
-    let one = |vpc: &Vpc| {
-        let is_its =
+    let to_object = |vpc: &Vpc| {
+        let is_its_subnet =
             |subnet: &&Subnet| subnet.name == vpc.name && last_part(&subnet.network) == vpc.name;
-        match subnets.iter().find(is_its) {
-            Some(subnet) => Some(shown(subnet)),
+        match subnets.iter().find(is_its_subnet) {
+            Some(subnet) => Some(subnet_as_network(subnet)),
             None if described_labels(&vpc.description).is_some() => None,
             None => Some(json!({"id": vpc.id, "name": vpc.name})),
         }
     };
-    Ok(whole.iter().filter_map(one).collect())
+    Ok(vpcs.iter().filter_map(to_object).collect())
 }
 
-/// The labels of a region's network on its parts.
+/// Returns the encoded labels for the parts of a region's network.
 fn network_word(owner: &Owner, region: &str) -> String {
-    let labels = labels::part_of_network(owner, region, IdempotencyKey(0));
+    let labels = labels::network_part_labels(owner, region, IdempotencyKey(0));
     labels::encode_word(&labels.to_map())
 }
 
-/// A subnet as the network that it is for the rest of the program.
-fn shown(subnet: &Subnet) -> Value {
+/// Converts a subnet to the network object that the rest of Quorate sees.
+fn subnet_as_network(subnet: &Subnet) -> Value {
     let label_map = described_labels(&subnet.description).unwrap_or_default();
-    let mut shown = json!(subnet);
-    shown["name"] = json!(known_name(&subnet.name, &label_map));
-    shown["network"] = json!(last_part(&subnet.network));
-    shown["region"] = json!(last_part(&subnet.region));
-    shown
+    let mut object = json!(subnet);
+    object["name"] = json!(known_name(&subnet.name, &label_map));
+    object["network"] = json!(last_part(&subnet.network));
+    object["region"] = json!(last_part(&subnet.region));
+    object
 }
 
-/// What [`create_network`] reads.
-pub(super) fn network_body(wanted: DesiredObject<'_>, region: &str, cidr: Ipv4Net) -> Value {
+/// Returns the body for [`create_network`].
+pub(super) fn network_body(desired: DesiredObject<'_>, region: &str, cidr: Ipv4Net) -> Value {
     json!({
         "region": region,
-        "key": wanted.labels.get(labels::KEY),
+        "key": desired.labels.get(labels::KEY),
         "subnet": {
-            "name": vendor_name(wanted.name),
-            "description": labels::encode_word(wanted.labels),
+            "name": vendor_name(desired.name),
+            "description": labels::encode_word(desired.labels),
             "ipCidrRange": cidr,
         },
     })
 }
 
-/// Creates the VPC network and its subnet, or what is missing of them.
+/// Creates the VPC network and its subnet, or whichever is missing.
 pub(super) async fn create_network(cloud: &GoogleAdapter, body: &Value) -> Result<Value, ApiError> {
     let region = body["region"].as_str().unwrap_or_default();
     let name = ensure_vpc(cloud, region).await?;
@@ -119,11 +119,13 @@ pub(super) async fn create_network(cloud: &GoogleAdapter, body: &Value) -> Resul
         body: &subnet,
         key: body["key"].as_str().unwrap_or_default(),
     };
-    let made = typed(&requests::create(cloud, new).await?);
-    Ok(shown(&made.map_err(FieldError::after_change)?))
+    let created = typed(&requests::create(cloud, new).await?);
+    Ok(subnet_as_network(
+        &created.map_err(FieldError::after_change)?,
+    ))
 }
 
-/// The name of the VPC network of a region, which exists afterwards.
+/// Creates a region's VPC network if it is missing, and returns its name.
 pub(super) async fn ensure_vpc(cloud: &GoogleAdapter, region: &str) -> Result<String, ApiError> {
     let owner = cloud.owner();
     let name = network_name(owner, region);
@@ -136,16 +138,16 @@ pub(super) async fn ensure_vpc(cloud: &GoogleAdapter, region: &str) -> Result<St
         // Calls for the network and for the firewall wait for the same operation.
         key: &word,
     };
-    let made = match requests::create(cloud, new).await {
+    let created = match requests::create(cloud, new).await {
         Err(error) if error.class == ErrorClass::Exists => {
             let path = format!("{}/{name}", UNFINISHED.path);
             read(cloud.api(), &path).await?.ok_or(error)?
         }
-        made => made?,
+        created => created?,
     };
-    let there = described_labels(&typed::<Vpc>(&made)?.description)
+    let ownership = described_labels(&typed::<Vpc>(&created)?.description)
         .and_then(|label_map| OwnershipLabels::from_map(&label_map));
-    if there.is_some_and(|there| there.owner == *owner) {
+    if ownership.is_some_and(|ownership| ownership.owner == *owner) {
         Ok(name)
     } else {
         let detail = format!("the name {name} is taken by a VPC network of another owner");
@@ -153,7 +155,7 @@ pub(super) async fn ensure_vpc(cloud: &GoogleAdapter, region: &str) -> Result<St
     }
 }
 
-/// Deletes the subnet, and then the VPC network, which must not have any.
+/// Deletes the subnet and then the VPC network, which can only be deleted without subnets.
 pub(super) async fn delete_network(
     cloud: &GoogleAdapter,
     network: &CloudObject,
@@ -167,19 +169,20 @@ pub(super) async fn delete_network(
     delete_part(cloud, &format!("{}/{vpc}", UNFINISHED.path)).await
 }
 
-/// Deletes one object, and waits until others can do without it. A missing one counts as deleted.
+/// Deletes one object and waits for the operation, so that later deletions can proceed. A missing object is not an
+/// error.
 pub(super) async fn delete_part(cloud: &GoogleAdapter, path: &str) -> Result<Value, ApiError> {
     let deleted = client_for(cloud, path)
         .change(Method::DELETE, path, None)
         .await;
     if let Some(operation) = unless_missing(deleted)? {
-        finish(cloud, &operation).await?;
+        wait_for_operation(cloud, &operation).await?;
     }
     Ok(Value::Null)
 }
 
-/// The fingerprint of a network's spec. No description of a network can be changed, so it is calculated
-/// from what the network is.
+/// Returns the fingerprint of a network's spec. A network's description cannot be changed, so the fingerprint is
+/// computed from its region and range.
 pub(super) fn fingerprint(network: &Value) -> Option<u64> {
     let spec = ResourceSpec::Network {
         region: network["region"].as_str()?.to_owned(),

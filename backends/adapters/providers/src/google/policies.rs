@@ -69,7 +69,8 @@ struct PolicyValues {
 }
 
 impl Policy {
-    /// `value` is the end of a listed value, because an instance's zone is not known before its creation.
+    /// `value` is matched as a suffix of the listed values, because an instance's zone is not known before its
+    /// creation.
     fn denies(&self, value: &str) -> bool {
         let rules = &self.spec.rules;
         let lists = |values: &[String]| values.iter().any(|it| it.ends_with(value));
@@ -108,14 +109,15 @@ fn constraints_of(provider: &Provider, machine: &Resource) -> Vec<(&'static str,
             "compute.googleapis.com",
         ),
     ];
-    let open = all.into_iter().filter(|(is_satisfied, ..)| !is_satisfied);
-    open.map(|(_, name, value)| (name, value.to_owned()))
+    let unsatisfied = all.into_iter().filter(|(is_satisfied, ..)| !is_satisfied);
+    unsatisfied
+        .map(|(_, name, value)| (name, value.to_owned()))
         .collect()
 }
 
 pub(super) async fn check(
     cloud: &GoogleAdapter,
-    wanted: &[Arc<Resource>],
+    desired: &[Arc<Resource>],
     report: &mut PreflightReport,
 ) -> Result<(), ApiError> {
     let provider = cloud.provider();
@@ -124,11 +126,11 @@ pub(super) async fn check(
             Ok(project) => report
                 .problems
                 .extend(login_problem(&provider.name, &project)),
-            Err(error) => report.unchecked("the project's OS Login settings", &error.detail),
+            Err(error) => report.note_unchecked("the project's OS Login settings", &error.detail),
         }
     }
     let mut constraints = BTreeMap::<&str, Vec<(&str, String)>>::new();
-    for machine in wanted {
+    for machine in desired {
         let pool = machine.id.as_str().split('/').nth(1).unwrap_or_default();
         for (name, value) in constraints_of(provider, machine) {
             constraints.entry(name).or_default().push((pool, value));
@@ -136,7 +138,11 @@ pub(super) async fn check(
     }
     for (name, machines) in constraints {
         let path = format!("/policies/{name}:getEffectivePolicy");
-        let policy: Policy = cloud.vendor().policies.get_as(&path, &[], None).await?;
+        let policy: Policy = cloud
+            .vendor()
+            .policy_client
+            .get_as(&path, &[], None)
+            .await?;
         let denied = machines.iter().filter(|(_, value)| policy.denies(value));
         let pools: BTreeSet<_> = denied.map(|(pool, _)| *pool).collect();
         report

@@ -3,14 +3,14 @@
 use super::GoogleAdapter;
 use super::machines::Instance;
 use super::names::path_of;
-use super::requests::{finish, post_nothing};
+use super::requests::{empty_post, wait_for_operation};
 use crate::cloud::{ApiChange, CloudObject, PowerOptions, PowerRequest};
 use quorate_model::call::ApiError;
 use quorate_vendor_http::http::FieldError;
 use reqwest::Method;
 use serde_json::Value;
 
-pub(super) fn of(machine: &CloudObject) -> Result<PowerOptions, FieldError> {
+pub(super) fn options(machine: &CloudObject) -> Result<PowerOptions, FieldError> {
     let instance: Instance = machine.read()?;
     let path = path_of(machine.field("selfLink")?);
     let request = |method: &str, permission| PowerRequest {
@@ -30,14 +30,14 @@ pub(super) fn of(machine: &CloudObject) -> Result<PowerOptions, FieldError> {
     })
 }
 
-/// Whether a change is one of this module: no other is a POST without a body.
+/// Returns whether a change comes from this module. No other change is a POST without a body.
 pub(super) fn is_request(change: &ApiChange) -> bool {
     change.method == Method::POST && change.body.is_null()
 }
 
-/// Waits for the operation, because only its end tells whether there was quota and room.
+/// Waits for the operation, because only its result shows whether there was enough quota and capacity.
 pub(super) async fn send(cloud: &GoogleAdapter, change: &ApiChange) -> Result<Value, ApiError> {
-    let operation = cloud.api().send(post_nothing(&change.path)).await?.body;
-    finish(cloud, &operation).await?;
+    let operation = cloud.api().send(empty_post(&change.path)).await?.body;
+    wait_for_operation(cloud, &operation).await?;
     Ok(Value::Null)
 }

@@ -1,12 +1,12 @@
 //! The prices of machines and disks, from the catalog of Cloud Billing.
 //!
-//! The catalog has no machine types. It prices a core, a GiB of memory and a GPU of each series, and says which
-//! only in its descriptions. Compute Engine says how many of them a type has.
+//! The catalog has no machine types. It prices a core, a GiB of memory and a GPU for each series, and identifies them
+//! only in its descriptions. Compute Engine provides the amounts for each type.
 
 use super::GoogleAdapter;
 use super::requests::read;
 use super::zones::zones;
-use crate::prices::{ListedPrices, MachineItem, PriceQuestion, failed};
+use crate::prices::{ListedPrices, MachineItem, PriceQuery, to_problem};
 use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_model::call::ApiError;
 use quorate_vendor_http::google::{DIALECT, account_with_scopes, host};
@@ -16,7 +16,7 @@ use serde::de::IgnoredAny;
 
 const ENDPOINT: &str = "https://cloudbilling.googleapis.com";
 
-/// The prices of the service Compute Engine.
+/// The SKUs of the Compute Engine service.
 const SKUS: &str = "/v1/services/6F81-5844-456A/skus";
 
 const SCOPE: &str = "https://www.googleapis.com/auth/cloud-billing.readonly";
@@ -24,12 +24,12 @@ const SCOPE: &str = "https://www.googleapis.com/auth/cloud-billing.readonly";
 const ACCESS_FIX: &str = "use valid credentials, and enable the API for prices in their project: \
     gcloud services enable cloudbilling.googleapis.com";
 
-/// The part of a core that types with shared cores pay for.
+/// The fraction of a core that each shared-core type is billed for.
 const SHARED_CORES: [(&str, f64); 3] = [("e2-micro", 0.25), ("e2-small", 0.5), ("e2-medium", 1.0)];
 
-/// GPUs and disks by their names in Compute Engine and in the catalog. Types with other GPUs have local
-/// disks, too, and get no price.
-const NAMES: [(&str, &str); 4] = [
+/// The names of GPUs and disks in Compute Engine and in the catalog. Types with other GPUs also have local disks, and
+/// get no price.
+const CATALOG_NAMES: [(&str, &str); 4] = [
     ("nvidia-l4", "Nvidia L4 GPU"),
     ("nvidia-tesla-a100", "Nvidia Tesla A100 GPU"),
     ("pd-balanced", "Balanced PD Capacity"),
@@ -43,7 +43,7 @@ struct Sku {
     category: Category,
     #[serde(default)]
     service_regions: Vec<String>,
-    /// The current one is the last.
+    /// The last entry is the current one.
     #[serde(default)]
     pricing_info: Vec<PricingInfo>,
 }
@@ -65,7 +65,7 @@ struct PricingInfo {
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct PricingExpression {
-    /// Free ones come first.
+    /// Free tiers come first.
     #[serde(default)]
     tiered_rates: Vec<TierRate>,
 }
@@ -106,7 +106,7 @@ struct Accelerator {
 pub(crate) async fn list_prices(
     instance: &ProviderInstance,
     endpoint: Option<String>,
-    question: &PriceQuestion,
+    price_query: &PriceQuery,
 ) -> Result<ListedPrices, PreflightProblem> {
     let timeouts = ApiTimeouts::default();
     let account = account_with_scopes(instance, endpoint.as_deref(), timeouts, SCOPE)?;
@@ -114,25 +114,25 @@ pub(crate) async fn list_prices(
     let base = simulated.map_or(ENDPOINT, host);
     let catalog = ApiClient::authorized(base, account.authorization, DIALECT, timeouts)?;
     let cloud = GoogleAdapter::new(instance.clone(), endpoint)?;
-    let listed = ask(&catalog, &cloud, question).await;
-    listed.map_err(failed(instance, ACCESS_FIX))
+    let listed = query_prices(&catalog, &cloud, price_query).await;
+    listed.map_err(to_problem(instance, ACCESS_FIX))
 }
 
-async fn ask(
+async fn query_prices(
     catalog: &ApiClient,
     cloud: &GoogleAdapter,
-    question: &PriceQuestion,
+    price_query: &PriceQuery,
 ) -> Result<ListedPrices, ApiError> {
     let query = [("currencyCode", "USD"), ("pageSize", "5000")];
     let skus: Vec<Sku> = catalog.list(SKUS, &query, "skus").await?;
-    let mut listed = ListedPrices::of("Google Cloud Billing Catalog API");
-    for item in &question.machines {
+    let mut listed = ListedPrices::new("Google Cloud Billing Catalog API");
+    for item in &price_query.machines {
         if let Some(shape) = shape(cloud, item).await? {
             let price = |usage| machine_price(&skus, item, &shape, usage);
             listed.add_machine(item, price("OnDemand"), price("Preemptible"));
         }
     }
-    for item in &question.disks {
+    for item in &price_query.disks {
         let name = item.disk_type.as_deref().and_then(catalog_name);
         let price = |name| rate(&skus, &item.region, "OnDemand", &[name]);
         listed.add_disk(item, name.and_then(price));
@@ -140,7 +140,7 @@ async fn ask(
     Ok(listed)
 }
 
-/// A type as the first zone shows it that has it.
+/// Reads a machine type from the first zone that offers it.
 async fn shape(
     cloud: &GoogleAdapter,
     item: &MachineItem,
@@ -155,11 +155,13 @@ async fn shape(
 }
 
 fn catalog_name(name: &str) -> Option<String> {
-    let (_, there) = NAMES.into_iter().find(|(here, _)| *here == name)?;
-    Some(there.to_owned())
+    let (_, in_catalog) = CATALOG_NAMES
+        .into_iter()
+        .find(|(in_compute, _)| *in_compute == name)?;
+    Some(in_catalog.to_owned())
 }
 
-/// The sum of a type's parts; none if one has no price.
+/// Returns the sum of the prices of a type's parts, or `None` if any part has no price.
 fn machine_price(
     skus: &[Sku],
     item: &MachineItem,
@@ -167,7 +169,7 @@ fn machine_price(
     usage: &str,
 ) -> Option<f64> {
     let name = item.machine_type.as_str();
-    // Custom types, and local disks, have prices of their own.
+    // Custom types and local disks are priced separately.
     if name.contains("custom") || name.ends_with("lssd") || shape.bundled_local_ssds.is_some() {
         return None;
     }
@@ -196,7 +198,7 @@ fn machine_price(
     Some(sum)
 }
 
-/// The price of a unit of what has one of these names. If a region has it twice, the higher one.
+/// Returns the unit price of the SKU with one of these names. If several match in the region, returns the highest.
 fn rate(skus: &[Sku], region: &str, usage: &str, names: &[String]) -> Option<f64> {
     let fits = |sku: &&Sku| {
         sku.category.usage_type == usage
@@ -215,7 +217,8 @@ fn rate(skus: &[Sku], region: &str, usage: &str, names: &[String]) -> Option<f64
     skus.iter().filter(fits).filter_map(price).reduce(f64::max)
 }
 
-/// `N2 Instance Core` of `Spot Preemptible N2 Instance Core running in Frankfurt`.
+/// Returns what a description is about: `N2 Instance Core` for `Spot Preemptible N2 Instance Core running in
+/// Frankfurt`.
 fn subject(description: &str) -> &str {
     let name = description.trim_start_matches("Spot Preemptible ");
     let ends = [" attached to Spot", " running in ", " in "];

@@ -1,4 +1,4 @@
-//! Whether a project may have the wanted machines. The project and each region show their quotas.
+//! Checks the quotas of the project and of each region for the desired machines.
 //!
 //! Source: "Compute Engine quotas and limits", and the metrics in the vendor's discovery document.
 
@@ -15,12 +15,12 @@ use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Series whose cores count towards the quota `CPUS`. Others have one of their own, such as `N2_CPUS`, or
-/// one that the region does not show.
-const SHARED: [&str; 4] = ["e2", "f1", "g1", "n1"];
+/// The series whose cores count towards the `CPUS` quota. Each other series has its own quota, such as `N2_CPUS`, which
+/// the region may not show.
+const CPUS_QUOTA_SERIES: [&str; 4] = ["e2", "f1", "g1", "n1"];
 
-/// Spot machines count towards this quota, if the project has any of it.
-const SPOT: &str = "PREEMPTIBLE_CPUS";
+/// Spot machines count towards this quota, unless its limit is zero.
+const SPOT_QUOTA: &str = "PREEMPTIBLE_CPUS";
 
 const FIX: &str = "ask for a higher quota in the Google Cloud console (IAM, Quotas)";
 
@@ -31,7 +31,7 @@ struct WithQuotas {
     quotas: Vec<Quota>,
 }
 
-/// The vendor writes whole numbers as fractions.
+/// The API writes integers as floating-point numbers.
 #[derive(Deserialize)]
 struct Quota {
     metric: String,
@@ -66,7 +66,7 @@ pub(super) async fn check(
                 .problems
                 .extend(problems_in(None, &project.quotas, &all));
         }
-        Err(error) => report.unchecked("the project-wide quotas", &error.detail),
+        Err(error) => report.note_unchecked("the project-wide quotas", &error.detail),
     }
     Ok(())
 }
@@ -80,15 +80,15 @@ fn note_unknown_cores(quotas: &[Quota], machines: &[&ResourceSpec], report: &mut
         let subject = format!("the vCPU quota for {machine_type}");
         let metric = cores_metric(machine_type, false);
         if catalog::machine(ProviderKind::Gcp, machine_type).is_none() {
-            report.unchecked(&subject, "Quorate does not know the size of this type");
+            report.note_unchecked(&subject, "Quorate does not know the size of this type");
         } else if quotas.iter().all(|it| it.metric != metric) {
-            report.unchecked(&subject, "the Compute Engine API does not list it");
+            report.note_unchecked(&subject, "the Compute Engine API does not list it");
         }
     }
 }
 
-/// The quotas of a region, or of the whole project, that have no room for these machines. Each of the two shows
-/// other metrics.
+/// Reports the quotas of a region, or of the whole project, that these machines would exceed. Regions and projects have
+/// different metrics.
 fn problems_in(
     region: Option<&str>,
     quotas: &[Quota],
@@ -119,7 +119,7 @@ fn problems_in(
         );
         let disks = ssd_gb(machine_type, *system_disk_gib, &creation.disks_gib);
         need("SSD_TOTAL_GB", "GB of disks", disks);
-        // At least one each.
+        // A type with built-in GPUs has at least one.
         need("GPUS_ALL_REGIONS", "GPUs", has_gpus(machine_type).into());
         if let Some(gpus) = &creation.gpus {
             // `nvidia-tesla-t4` counts towards `NVIDIA_T4_GPUS`.
@@ -135,7 +135,7 @@ fn problems_in(
             need("GPUS_ALL_REGIONS", "GPUs", gpus.count.get().into());
         }
         if let Some(known) = catalog::machine(ProviderKind::Gcp, machine_type) {
-            let metric = cores_metric(machine_type, *spot && is_granted(SPOT));
+            let metric = cores_metric(machine_type, *spot && is_granted(SPOT_QUOTA));
             need(&metric, "cores", known.cpu.0 / 1_000);
             if !spot {
                 need("CPUS_ALL_REGIONS", "cores", known.cpu.0 / 1_000);
@@ -159,8 +159,8 @@ fn problems_in(
 fn cores_metric(machine_type: &str, spot: bool) -> String {
     let series = machine_type.split('-').next().unwrap_or_default();
     match series {
-        _ if spot => SPOT.to_owned(),
-        shared if SHARED.contains(&shared) => "CPUS".to_owned(),
+        _ if spot => SPOT_QUOTA.to_owned(),
+        shared if CPUS_QUOTA_SERIES.contains(&shared) => "CPUS".to_owned(),
         series => format!("{}_CPUS", series.to_ascii_uppercase()),
     }
 }
@@ -172,7 +172,7 @@ mod tests {
     use serde_json::{Value, json};
 
     #[test]
-    fn quotas_without_room_are_named() {
+    fn exceeded_quotas_are_named() {
         let machine = |machine_type: &str, spot: bool| ResourceSpec::Machine {
             region: "europe-west3".to_owned(),
             zone: "europe-west3".to_owned(),
@@ -209,7 +209,7 @@ mod tests {
         assert_eq!(named(&quotas, &three), ["CPUS"]);
         quotas[1]["limit"] = json!(24.0);
         assert_eq!(named(&quotas, &three), none);
-        // Its series has a quota of its own, which this region does not show.
+        // The N2 series has its own quota, which this region does not show.
         let four = vec![machine("n2-standard-2", false); 4];
         assert_eq!(named(&quotas, &four), ["IN_USE_ADDRESSES"]);
         let mut private = four;

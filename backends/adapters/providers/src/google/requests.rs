@@ -1,7 +1,7 @@
-//! Requests to Compute Engine: lists of all zones, creations with a request id, and operations.
+//! Requests to Compute Engine: aggregated lists, creations with a request ID, and operations.
 //!
-//! A creation answers before its work is done, and a missing quota or a sold-out zone is found during
-//! the work. So it is followed by a request that the vendor answers when the operation has ended.
+//! A creation responds before its work is done, and an exhausted quota or a sold-out zone is only detected during that
+//! work. So each creation is followed by a request that waits for its operation to finish.
 
 use super::GoogleAdapter;
 use super::names::{path_of, region_of, relative_link};
@@ -17,15 +17,15 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// A page of a list of all zones or regions.
+/// A page of a list that covers all zones or regions.
 #[derive(Deserialize)]
 struct AggregatedPage {
     #[serde(default, deserialize_with = "or_empty")]
     items: BTreeMap<String, Value>,
 }
 
-/// A collection in all zones or regions. If one of them does not answer, the list would lack its
-/// objects: that is an error, unless no manifest of the cluster has machines in its region.
+/// Lists a collection in all zones or regions. An unreachable location would make the list incomplete, which is an
+/// error unless no manifest of the cluster has machines in its region.
 pub(super) async fn list_everywhere<T: DeserializeOwned>(
     cloud: &GoogleAdapter,
     collection: &str,
@@ -33,9 +33,9 @@ pub(super) async fn list_everywhere<T: DeserializeOwned>(
 ) -> Result<Vec<T>, ApiError> {
     let path = format!("/aggregated/{collection}");
     let mut all = Vec::new();
-    // As `zones/europe-west3-a` or `regions/europe-west3`.
-    let matters = |place: &str| {
-        let region = match place.split_once('/') {
+    // `scope` looks like `zones/europe-west3-a` or `regions/europe-west3`.
+    let matters = |scope: &str| {
+        let region = match scope.split_once('/') {
             Some(("zones", zone)) => region_of(zone),
             Some(("regions", region)) => region,
             _ => return true,
@@ -44,9 +44,9 @@ pub(super) async fn list_everywhere<T: DeserializeOwned>(
     };
     let unreadable = |error| cloud.api().unreadable(&path, error);
     for page in pages(cloud.api(), &path, query).await? {
-        for (place, part) in typed::<AggregatedPage>(&page).map_err(unreadable)?.items {
-            if part["warning"]["code"] == "UNREACHABLE" && matters(&place) {
-                let detail = format!("Google Cloud: GET {path}: {place} does not respond");
+        for (scope, part) in typed::<AggregatedPage>(&page).map_err(unreadable)?.items {
+            if part["warning"]["code"] == "UNREACHABLE" && matters(&scope) {
+                let detail = format!("Google Cloud: GET {path}: {scope} does not respond");
                 return Err(ApiError::new(ErrorClass::Retryable, detail));
             }
             all.extend(entries(&part, collection).map_err(unreadable)?);
@@ -55,16 +55,16 @@ pub(super) async fn list_everywhere<T: DeserializeOwned>(
     Ok(all)
 }
 
-/// Returns the client for a path, which either names its project or is below the provider's own project.
+/// Returns the client for a path, which either includes its project or is relative to the provider's project.
 pub(super) fn client_for<'a>(cloud: &'a GoogleAdapter, path: &str) -> &'a ApiClient {
     if path.starts_with("/projects/") {
-        &cloud.vendor().root
+        &cloud.vendor().root_client
     } else {
         cloud.api()
     }
 }
 
-/// Reads one object; none if it does not exist.
+/// Reads one object. Returns `None` if it does not exist.
 pub(super) async fn read<T: DeserializeOwned>(
     api: &ApiClient,
     path: &str,
@@ -72,7 +72,7 @@ pub(super) async fn read<T: DeserializeOwned>(
     unless_missing(api.get_as(path, &[], None).await)
 }
 
-/// The work that a change has begun.
+/// The asynchronous work that a change has started.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Operation {
@@ -81,8 +81,8 @@ struct Operation {
 }
 
 impl Operation {
-    fn of(response: &Value) -> Result<Self, ApiError> {
-        typed(response).map_err(|error| error.of("an operation of Google Cloud").after_change())
+    fn parse(response: &Value) -> Result<Self, ApiError> {
+        typed(response).map_err(|error| error.within("an operation of Google Cloud").after_change())
     }
 
     fn is_done(&self) -> bool {
@@ -90,36 +90,36 @@ impl Operation {
     }
 }
 
-/// An object to create once, however often it is requested.
+/// An object that must be created only once, however often it is requested.
 pub(super) struct NewObject<'a> {
     /// Its collection: `/zones/europe-west3-a/instances`.
     pub(super) collection: &'a str,
     /// Its name at the vendor.
     pub(super) name: &'a str,
     pub(super) body: &'a Value,
-    /// The same for every repetition.
+    /// The idempotency key, which is the same for every retry.
     pub(super) key: &'a str,
 }
 
-/// Creates an object and waits until that is done, or until the vendor answers that it takes longer.
+/// Creates an object and waits for its operation to finish, or for the vendor's wait to time out.
 pub(super) async fn create(cloud: &GoogleAdapter, new: NewObject<'_>) -> Result<Value, ApiError> {
     let path = format!("{}/{}", new.collection, new.name);
     let id = request_id(hash_name(new.key), hash_name(&path));
     let mut operation = post(cloud, &new, id).await?;
-    if Operation::of(&operation)?.is_done() {
-        // It is the operation of an earlier request with this id.
+    if Operation::parse(&operation)?.is_done() {
+        // An operation that is already done belongs to an earlier request with this ID.
         if failed_operation(&operation).is_none()
-            && let Some(made) = read(cloud.api(), &path).await?
+            && let Some(object) = read(cloud.api(), &path).await?
         {
-            return Ok(made);
+            return Ok(object);
         }
-        // That one failed, or somebody deleted its object: only a new id makes another attempt.
+        // That request failed, or somebody deleted its object. Only a new ID starts another attempt.
         operation = post(cloud, &new, new_request_id()).await?;
     }
-    let ended = finish(cloud, &operation).await?;
+    let is_done = wait_for_operation(cloud, &operation).await?;
     match read::<Value>(cloud.api(), &path).await? {
-        // A machine shows its progress itself.
-        Some(made) if ended || made["status"].is_string() => Ok(made),
+        // A machine reports its progress in its own status.
+        Some(object) if is_done || object["status"].is_string() => Ok(object),
         _ => {
             let detail = format!("Google Cloud is still creating {path}");
             Err(ApiError::new(ErrorClass::Busy, detail))
@@ -137,40 +137,46 @@ async fn post(cloud: &GoogleAdapter, new: &NewObject<'_>, id: String) -> Result<
     Ok(cloud.api().send(request).await?.body)
 }
 
-/// A POST without a body. The vendor refuses one that does not say how long it is.
-pub(super) fn post_nothing(path: &str) -> HttpRequest<'_> {
+/// Returns a POST without a body. The vendor rejects a POST that has no `Content-Length` header.
+pub(super) fn empty_post(path: &str) -> HttpRequest<'_> {
     HttpRequest {
         headers: &[("content-length", "0")],
         ..HttpRequest::change(Method::POST, path)
     }
 }
 
-/// One request that is answered when the operation has ended, or after two minutes. Whether it has
-/// ended.
-pub(super) async fn finish(cloud: &GoogleAdapter, operation: &Value) -> Result<bool, ApiError> {
-    let begun = Operation::of(operation)?;
-    let path = format!("/{}/wait", relative_link(&begun.self_link));
-    let ended = if begun.is_done() {
+/// Waits for an operation with one request, which takes at most two minutes. Returns whether the operation has
+/// finished.
+pub(super) async fn wait_for_operation(
+    cloud: &GoogleAdapter,
+    operation: &Value,
+) -> Result<bool, ApiError> {
+    let started = Operation::parse(operation)?;
+    let path = format!("/{}/wait", relative_link(&started.self_link));
+    let latest = if started.is_done() {
         operation.clone()
     } else {
         let request = HttpRequest {
-            changes: false,
-            ..post_nothing(&path)
+            mutates: false,
+            ..empty_post(&path)
         };
-        cloud.vendor().patient.send(request).await?.body
+        cloud.vendor().long_poll_client.send(request).await?.body
     };
-    match failed_operation(&ended) {
-        Some((work, why)) => {
-            let about = format!("Google Cloud: {work} failed");
-            Err(cloud.api().action_error(&why, &about))
+    match failed_operation(&latest) {
+        Some((action, why)) => {
+            let context = format!("Google Cloud: {action} failed");
+            Err(cloud.api().action_error(&why, &context))
         }
-        None => Ok(Operation::of(&ended)?.is_done()),
+        None => Ok(Operation::parse(&latest)?.is_done()),
     }
 }
 
 /// Waits until an operation has succeeded.
-pub(super) async fn complete(cloud: &GoogleAdapter, operation: &Value) -> Result<(), ApiError> {
-    if finish(cloud, operation).await? {
+pub(super) async fn wait_for_success(
+    cloud: &GoogleAdapter,
+    operation: &Value,
+) -> Result<(), ApiError> {
+    if wait_for_operation(cloud, operation).await? {
         return Ok(());
     }
     let target = typed_field(operation, "targetLink").map_err(FieldError::after_change)?;
@@ -178,7 +184,7 @@ pub(super) async fn complete(cloud: &GoogleAdapter, operation: &Value) -> Result
     Err(ApiError::new(ErrorClass::Busy, detail))
 }
 
-/// A UUID of version 4 as the vendor wants it.
+/// Formats a request ID as a version 4 UUID, as the vendor requires.
 fn request_id(high: u64, low: u64) -> String {
     let (high, low) = (mix(high ^ mix(low)), mix(low ^ mix(high)));
     format!(

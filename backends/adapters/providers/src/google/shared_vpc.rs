@@ -35,7 +35,7 @@ pub(super) async fn host_rules(cloud: &GoogleAdapter) -> Result<Vec<Rule>, ApiEr
 
 async fn rules_in(cloud: &GoogleAdapter, host: &str) -> Result<Vec<Rule>, ApiError> {
     let path = format!("/projects/{host}/global/firewalls");
-    let listed = list(&cloud.vendor().root, &path, &[], "items").await;
+    let listed = list(&cloud.vendor().root_client, &path, &[], "items").await;
     let mut rules: Vec<Rule> = listed.map_err(|error| ApiError {
         detail: format!(
             "cannot list the firewall rules in {host}, the host project of the Shared VPC: {}",
@@ -50,8 +50,8 @@ async fn rules_in(cloud: &GoogleAdapter, host: &str) -> Result<Vec<Rule>, ApiErr
     Ok(rules)
 }
 
-/// Returns the host project if an earlier manifest has left rules there. Most clusters do not use the host project
-/// and have no permission in it, so a refusal is an error only if the cluster has a machine in its networks.
+/// Returns the host project if an earlier manifest has left rules there. Most clusters do not use the host project and
+/// have no permission in it, so a denied request is an error only if the cluster has a machine in its networks.
 async fn former_host(cloud: &GoogleAdapter) -> Result<Option<String>, ApiError> {
     let linked = match cloud.api().get("/getXpnHost", &[]).await {
         Err(error) if is_refusal(&error) => return Ok(None),

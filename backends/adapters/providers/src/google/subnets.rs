@@ -27,10 +27,11 @@ pub(super) async fn read_subnet(
 ) -> Result<Option<ExistingSubnet>, ApiError> {
     let id = relative_link(id);
     let parts: Vec<_> = id.split('/').collect();
-    if !matches!(parts[..], ["projects", _, "regions", its, "subnetworks", _] if its == region) {
+    if !matches!(parts[..], ["projects", _, "regions", subnet_region, "subnetworks", _] if subnet_region == region)
+    {
         return Ok(None);
     }
-    let Some(subnet) = read::<Subnet>(&cloud.vendor().root, &format!("/{id}")).await? else {
+    let Some(subnet) = read::<Subnet>(&cloud.vendor().root_client, &format!("/{id}")).await? else {
         return Ok(None);
     };
     if described_labels(&subnet.description).is_some() {
@@ -49,7 +50,7 @@ pub(super) async fn read_subnet(
     }))
 }
 
-/// Returns the link of the network of these subnets. Without subnets, that is Quorate's own network.
+/// Returns the link to the network of these subnets, or to Quorate's own network if there are none.
 pub(super) fn network_of(
     cloud: &GoogleAdapter,
     region: &str,
@@ -62,20 +63,20 @@ pub(super) fn network_of(
     subnets.first().map_or_else(own, |it| it.network.clone())
 }
 
-/// Fails if a region's firewall is not in the `wanted` network, where its rules would have no effect.
+/// Fails if a region's firewall is not in the `desired` network, because its rules would have no effect.
 pub(super) fn check_firewall_network(
     cloud: &GoogleAdapter,
     region: &str,
     actual: &str,
-    wanted: &str,
+    desired: &str,
 ) -> Result<(), ApiError> {
     let actual = relative_link(actual);
     let is_own = |link: &str| is_own_network(cloud.owner(), region, link);
-    if actual == wanted || is_own(actual) && is_own(wanted) {
+    if actual == desired || is_own(actual) && is_own(desired) {
         return Ok(());
     }
     let detail = format!(
-        "the firewall of {region} is in the network {actual}, and cannot move to {wanted}: restore \
+        "the firewall of {region} is in the network {actual}, and cannot move to {desired}: restore \
          `regions.{region}.subnets` of provider {}, or add a second provider and move the node pools to it",
         cloud.provider().name
     );

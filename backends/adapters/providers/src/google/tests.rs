@@ -18,15 +18,15 @@ fn user(pairs: &[(&str, &str)]) -> UserEnvironment {
     }
 }
 
-fn found(named: Option<&str>, user: &UserEnvironment) -> Value {
+fn find_credentials(named: Option<&str>, user: &UserEnvironment) -> Value {
     let found = credentials(named.map(str::to_owned), user).unwrap();
     found.map_or(Value::Null, |text| serde_json::from_str(&text).unwrap())
 }
 
 #[test]
 fn credentials_are_found_as_googles_tools_find_them() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("key.json");
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("key.json");
     std::fs::write(
         &file,
         r#"{"type": "service_account", "project_id": "home"}"#,
@@ -37,24 +37,24 @@ fn credentials_are_found_as_googles_tools_find_them() {
         ("GOOGLE_APPLICATION_CREDENTIALS", path),
         ("GOOGLE_CLOUD_PROJECT", "other"),
     ]);
-    assert_eq!(found(None, &set)["project_id"], "other");
-    // Credentials of the manifest know their project best.
+    assert_eq!(find_credentials(None, &set)["project_id"], "other");
+    // The project in the manifest's credentials takes precedence.
     let named = r#"{"type": "service_account", "project_id": "named"}"#;
-    assert_eq!(found(Some(named), &set)["project_id"], "named");
-    let token = found(Some(" ya29.a\n"), &set);
+    assert_eq!(find_credentials(Some(named), &set)["project_id"], "named");
+    let token = find_credentials(Some(" ya29.a\n"), &set);
     let expected = json!({"type": "access_token", "token": "ya29.a", "project_id": "other"});
     assert_eq!(token, expected);
-    assert_eq!(found(None, &user(&[])), Value::Null);
+    assert_eq!(find_credentials(None, &user(&[])), Value::Null);
 
-    let gcloud = folder.path().join("configurations");
+    let gcloud = dir.path().join("configurations");
     std::fs::create_dir(&gcloud).unwrap();
     let text = "[compute]\nregion = a\n[core]\naccount = me\nproject = mine\n";
     std::fs::write(gcloud.join("config_default"), text).unwrap();
     let login = r#"{"type": "authorized_user"}"#;
-    let file = folder.path().join("application_default_credentials.json");
+    let file = dir.path().join("application_default_credentials.json");
     std::fs::write(file, login).unwrap();
-    let folder = folder.path().to_str().unwrap();
-    let found = found(None, &user(&[("CLOUDSDK_CONFIG", folder)]));
+    let dir = dir.path().to_str().unwrap();
+    let found = find_credentials(None, &user(&[("CLOUDSDK_CONFIG", dir)]));
     assert_eq!(
         found,
         json!({"type": "authorized_user", "project_id": "mine"})
@@ -79,13 +79,16 @@ async fn the_quota_project_is_a_header_and_never_the_project() {
     .await;
     let login = r#"{"type": "authorized_user", "quota_project_id": "pays", "client_id": "a",
         "client_secret": "hunter2", "refresh_token": "hunter3"}"#;
-    assert_eq!(found(Some(login), &user(&[]))["project_id"], Value::Null);
-    let folder = tempfile::tempdir().unwrap();
-    let gcloud = folder.path().join("configurations");
+    assert_eq!(
+        find_credentials(Some(login), &user(&[]))["project_id"],
+        Value::Null
+    );
+    let dir = tempfile::tempdir().unwrap();
+    let gcloud = dir.path().join("configurations");
     std::fs::create_dir(&gcloud).unwrap();
     std::fs::write(gcloud.join("config_default"), "[core]\nproject = prod\n").unwrap();
-    let configured = user(&[("CLOUDSDK_CONFIG", folder.path().to_str().unwrap())]);
-    let secret = found(Some(login), &configured);
+    let configured = user(&[("CLOUDSDK_CONFIG", dir.path().to_str().unwrap())]);
+    let secret = find_credentials(Some(login), &configured);
     let adapter = GoogleAdapter::new(instance(&secret), Some(fake.url())).unwrap();
     assert_eq!(adapter.owners().await, Ok(Vec::new()));
     let requests = fake.requests();
@@ -95,9 +98,15 @@ async fn the_quota_project_is_a_header_and_never_the_project() {
 
     let set = user(&[("GOOGLE_CLOUD_QUOTA_PROJECT", "other")]);
     let key = r#"{"type": "service_account", "quota_project_id": "pays"}"#;
-    assert_eq!(found(Some(login), &set)["quota_project_id"], "other");
-    assert_eq!(found(Some(key), &set)["quota_project_id"], "other");
-    let without = found(Some(key), &user(&[]));
+    assert_eq!(
+        find_credentials(Some(login), &set)["quota_project_id"],
+        "other"
+    );
+    assert_eq!(
+        find_credentials(Some(key), &set)["quota_project_id"],
+        "other"
+    );
+    let without = find_credentials(Some(key), &user(&[]));
     assert_eq!(without, json!({"type": "service_account"}));
 }
 
@@ -118,7 +127,7 @@ async fn a_service_account_gets_its_token_first() {
         "project_id": "lab",
         "client_email": "quorate@lab.iam.gserviceaccount.com",
         "private_key": quorate_testing::RSA_KEY,
-        // A rehearsal does not ask the real server.
+        // A simulated run does not contact the real token server.
         "token_uri": "https://oauth.invalid/token",
     });
     let adapter = GoogleAdapter::new(instance(&key), Some(fake.url())).unwrap();
@@ -149,8 +158,8 @@ async fn a_workload_exchanges_its_token_and_acts_as_a_service_account() {
         }
     })
     .await;
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("token");
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("token");
     std::fs::write(&file, r#"{"id": "hunter2"}"#).unwrap();
     let format = json!({"type": "json", "subject_token_field_name": "id"});
     let credentials = json!({
@@ -237,7 +246,7 @@ async fn a_user_and_a_job_of_github_act_as_a_service_account() {
         let adapter = GoogleAdapter::new(instance(credentials), Some(fake.url())).unwrap();
         assert_eq!(adapter.owners().await, Ok(Vec::new()), "{credentials}");
     }
-    // This kind has a URL, too, which is that of a metadata server.
+    // This kind of source also has a URL, but it belongs to a metadata server.
     job["credential_source"]["environment_id"] = json!("aws1");
     let problem = GoogleAdapter::new(instance(&job), Some(fake.url())).unwrap_err();
     assert!(problem.what.contains("neither from a file"), "{problem:?}");

@@ -1,4 +1,4 @@
-//! Whether regions offer the machine types that are wanted.
+//! Checks which regions offer the desired machine types.
 
 use super::GoogleAdapter;
 use super::zones::{MachineType, types_in, zones};
@@ -9,37 +9,40 @@ use quorate_vendor_http::google::list;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The wanted types, each with the regions that have it in a zone. If a type is nowhere, those that are like
-/// it come, too: a message names them.
+/// Returns the desired types, each with the regions that offer it in some zone. If a type is offered nowhere, returns
+/// similar types instead, for an error message to suggest.
 pub(super) async fn machine_types(
     cloud: &GoogleAdapter,
-    wanted: &[Arc<Resource>],
+    desired: &[Arc<Resource>],
 ) -> Result<Vec<MachineTypeOffer>, ApiError> {
-    let mut places = BTreeMap::<_, BTreeSet<_>>::new();
-    for resource in wanted {
+    let mut regions_by_type = BTreeMap::<_, BTreeSet<_>>::new();
+    for resource in desired {
         if let ResourceSpec::Machine {
             region,
             machine_type,
             ..
         } = &resource.spec
         {
-            places.entry(machine_type).or_default().insert(region);
+            regions_by_type
+                .entry(machine_type)
+                .or_default()
+                .insert(region);
         }
     }
     let mut offers = Vec::new();
-    for (name, regions) in places {
-        let (mut here, mut shown) = (Vec::new(), None);
+    for (name, regions) in regions_by_type {
+        let (mut offering, mut details) = (Vec::new(), None);
         for region in &regions {
             if let Some((_, first)) = types_in(cloud, region, name).await?.pop_first() {
-                here.push((*region).clone());
-                shown = Some(first);
+                offering.push((*region).clone());
+                details = Some(first);
             }
         }
-        if let Some(shown) = shown {
+        if let Some(details) = details {
             offers.push(MachineTypeOffer {
-                regions: Some(here),
+                regions: Some(offering),
                 name: name.clone(),
-                ..offer(shown)
+                ..offer(details)
             });
             continue;
         }
@@ -53,13 +56,13 @@ pub(super) async fn machine_types(
     Ok(offers)
 }
 
-/// Types of the same series in a zone; of a common series, if there is none.
+/// Returns a zone's types of the same series as `name`, or of a common series if there are none.
 async fn similar(
     cloud: &GoogleAdapter,
     name: &str,
-    types: &str,
+    types_path: &str,
 ) -> Result<Vec<MachineTypeOffer>, ApiError> {
-    let mut all: Vec<MachineType> = list(cloud.api(), types, &[], "items").await?;
+    let mut all: Vec<MachineType> = list(cloud.api(), types_path, &[], "items").await?;
     let is_of = |found: &MachineType, series: &str| found.name.split('-').next() == Some(series);
     let series = name.split('-').next().unwrap_or_default();
     let known = all.iter().any(|found| is_of(found, series));

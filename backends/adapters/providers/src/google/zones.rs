@@ -1,4 +1,4 @@
-//! The zones of a region, those that offer a machine type, and the one for a new machine.
+//! Lists the zones of a region and those that offer a machine type, and chooses the zone for a new machine.
 
 use super::GoogleAdapter;
 use super::names::last_part;
@@ -20,7 +20,7 @@ struct Region {
     zones: Vec<String>,
 }
 
-/// The zones of a region, in order; none if there is no such region.
+/// Returns the sorted zones of a region. Empty if the region does not exist.
 pub(super) async fn zones(cloud: &GoogleAdapter, region: &str) -> Result<Vec<String>, ApiError> {
     let found: Option<Region> = read(cloud.api(), &format!("/regions/{region}")).await?;
     let zones = found.iter().flat_map(|region| &region.zones);
@@ -29,7 +29,7 @@ pub(super) async fn zones(cloud: &GoogleAdapter, region: &str) -> Result<Vec<Str
     Ok(zones)
 }
 
-/// A machine type as the zones of a region show it, as far as they offer it.
+/// Reads a machine type in each zone of a region that offers it.
 pub(super) async fn types_in(
     cloud: &GoogleAdapter,
     region: &str,
@@ -38,17 +38,17 @@ pub(super) async fn types_in(
     let mut found = BTreeMap::new();
     for zone in zones(cloud, region).await? {
         let path = format!("/zones/{zone}/machineTypes/{machine_type}");
-        if let Some(shown) = read(cloud.api(), &path).await? {
-            found.insert(zone, shown);
+        if let Some(details) = read(cloud.api(), &path).await? {
+            found.insert(zone, details);
         }
     }
     let offered = found.keys().cloned().collect();
-    cloud.offered_zones().note(region, machine_type, offered);
+    cloud.offered_zones().record(region, machine_type, offered);
     Ok(found)
 }
 
-/// The zone of a machine. If the manifest names none, the machines of a pool take turns, and each gets the
-/// same zone again.
+/// Returns a machine's zone. If the manifest names none, the machines of a pool are assigned round-robin, and each
+/// always gets the same zone.
 pub(super) async fn zone_of(
     cloud: &GoogleAdapter,
     order: &MachineOrder<'_>,
@@ -57,20 +57,20 @@ pub(super) async fn zone_of(
     if order.has_listed_zone() || !has_planned_zone(ProviderKind::Gcp, machine) {
         return Ok(order.zone.to_owned());
     }
-    let mut open = match cloud.offered_zones().get(region, order.machine_type) {
+    let mut available = match cloud.offered_zones().get(region, order.machine_type) {
         Some(known) => known,
         None => {
             let found = types_in(cloud, region, order.machine_type).await?;
             found.into_keys().collect()
         }
     };
-    if open.is_empty() && order.zone == region {
-        // Any zone will do: the refusal of the creation says why there is no machine.
-        open.extend(zones(cloud, region).await?);
-        if open.is_empty() {
+    if available.is_empty() && order.zone == region {
+        // Use any zone: the creation's error will explain why the machine is not available.
+        available.extend(zones(cloud, region).await?);
+        if available.is_empty() {
             let detail = format!("Google Cloud has no region `{region}`");
             return Err(ApiError::new(ErrorClass::Invalid, detail));
         }
     }
-    Ok(order.open_zone(ProviderKind::Gcp, &open))
+    Ok(order.effective_zone(ProviderKind::Gcp, &available))
 }

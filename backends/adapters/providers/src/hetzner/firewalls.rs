@@ -1,7 +1,7 @@
 //! Firewalls of Hetzner Cloud: their rules, and the label selectors that apply them to servers.
 
 use super::responses::{Application, Firewall, Rule};
-use super::{HetznerApi, action, label_change, of_cluster};
+use super::{HetznerApi, action, cluster_selector, label_change};
 use crate::cloud::{ApiChange, CloudObject, DesiredObject, FirewallRule, VendorApi};
 use quorate_adapter_contract::Owner;
 use quorate_adapter_contract::labels::{self, FIREWALL};
@@ -10,16 +10,16 @@ use quorate_vendor_http::http::FieldError;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-/// The selector for the servers behind a firewall: those that name it in their labels, and for one role
-/// those that have that, too.
+/// Returns the label selector for a firewall's servers, whose labels name their region's firewall. A role's firewall
+/// also requires the role label.
 fn server_selector(owner: &Owner, firewall: &ResourceId) -> String {
     let of_role = labels::role_of_firewall(firewall);
     let region = of_role.as_ref().map_or(firewall, |(region, _)| region);
     let name = labels::object_name(region);
-    let all = format!("{},{FIREWALL}=={name}", of_cluster(owner));
+    let selector = format!("{},{FIREWALL}=={name}", cluster_selector(owner));
     match of_role {
-        Some((_, role)) => format!("{all},{}", labels::role_label(role)),
-        None => all,
+        Some((_, role)) => format!("{selector},{}", labels::role_label(role)),
+        None => selector,
     }
 }
 
@@ -49,7 +49,6 @@ pub(super) fn rule_body(rule: &FirewallRule) -> Value {
     body
 }
 
-/// The rules that a firewall has.
 pub(super) fn rules(firewall: &CloudObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
     let rule = |rule: Rule| FirewallRule {
         inbound: rule.direction == "in",
@@ -67,22 +66,22 @@ pub(super) fn rules(firewall: &CloudObject) -> Result<BTreeSet<FirewallRule>, Fi
 
 pub(super) fn body(
     owner: &Owner,
-    wanted: DesiredObject<'_>,
+    desired: DesiredObject<'_>,
     rules: &BTreeSet<FirewallRule>,
 ) -> Value {
     json!({
-        "name": wanted.name,
-        "labels": wanted.labels,
+        "name": desired.name,
+        "labels": desired.labels,
         "rules": rules.iter().map(rule_body).collect::<Vec<_>>(),
-        "apply_to": [selector_body(&server_selector(owner, &wanted.resource.id))],
+        "apply_to": [selector_body(&server_selector(owner, &desired.resource.id))],
     })
 }
 
-/// What gives an existing firewall these rules, its servers and its labels.
+/// Returns the changes that give an existing firewall these rules, its selector and its labels.
 pub(super) fn changes(
     owner: &Owner,
     firewall: &CloudObject,
-    wanted: DesiredObject<'_>,
+    desired: DesiredObject<'_>,
     rules: &BTreeSet<FirewallRule>,
 ) -> Result<Vec<ApiChange>, FieldError> {
     let act = |name, body| action(&HetznerApi::FIREWALLS, firewall, name, body);
@@ -91,17 +90,17 @@ pub(super) fn changes(
         let rules: Vec<_> = rules.iter().map(rule_body).collect();
         changes.push(act("set_rules", json!({ "rules": rules })));
     }
-    let covered = server_selector(owner, &wanted.resource.id);
-    if !selectors(firewall)?.contains(&covered) {
-        let body = json!({"apply_to": [selector_body(&covered)]});
+    let selector = server_selector(owner, &desired.resource.id);
+    if !selectors(firewall)?.contains(&selector) {
+        let body = json!({"apply_to": [selector_body(&selector)]});
         changes.push(act("apply_to_resources", body));
     }
-    changes.extend(label_change(&HetznerApi::FIREWALLS, firewall, wanted));
+    changes.extend(label_change(&HetznerApi::FIREWALLS, firewall, desired));
     Ok(changes)
 }
 
-/// Takes all selectors off a firewall: the API refuses to delete one that a selector still applies.
-pub(super) fn release(firewall: &CloudObject) -> Result<Option<ApiChange>, FieldError> {
+/// Removes all selectors from a firewall, because the API refuses to delete a firewall that is still applied.
+pub(super) fn detach_change(firewall: &CloudObject) -> Result<Option<ApiChange>, FieldError> {
     let selectors: Vec<_> = selectors(firewall)?
         .iter()
         .map(|it| selector_body(it))

@@ -1,4 +1,4 @@
-//! Networks: each has one subnet for servers, over its whole range.
+//! Networks. Each has one subnet for servers, which covers its whole range.
 
 use super::responses::Network;
 use super::{HetznerAdapter, HetznerApi, action, label_change};
@@ -16,7 +16,7 @@ const GATEWAY: Ipv4Addr = Ipv4Addr::new(172, 31, 1, 1);
 /// The prefix length of the smallest network.
 const LONGEST_PREFIX: u8 = 24;
 
-/// Why no network can have this range.
+/// Returns why a network cannot use this range.
 pub(super) fn range_problem(cidr: Ipv4Net) -> Option<&'static str> {
     if cidr.prefix_len() > LONGEST_PREFIX {
         Some("is smaller than a /24")
@@ -27,13 +27,13 @@ pub(super) fn range_problem(cidr: Ipv4Net) -> Option<&'static str> {
     }
 }
 
-/// The range of the subnet, from which servers get their addresses; without one they get none.
+/// Returns the range of the subnet from which servers get their addresses. Without that subnet, they get none.
 pub(super) fn subnet_range(network: &CloudObject) -> Result<String, FieldError> {
     let mut subnets = network.read::<Network>()?.subnets.into_iter();
     match subnets.find(|subnet| subnet.kind == "cloud") {
         Some(subnet) => subnet
             .ip_range
-            .ok_or_else(|| FieldError::missing("ip_range").of(&network.name)),
+            .ok_or_else(|| FieldError::missing("ip_range").within(&network.name)),
         None => Ok("no subnet".to_owned()),
     }
 }
@@ -46,7 +46,10 @@ struct Location {
 async fn subnet(cloud: &HetznerAdapter, region: &str, cidr: Ipv4Net) -> Result<Value, ApiError> {
     let regions = HetznerApi::REGIONS;
     let query = [("name", region)];
-    let found: Vec<Location> = cloud.api().list(regions.path, &query, regions.many).await?;
+    let found: Vec<Location> = cloud
+        .api()
+        .list(regions.path, &query, regions.plural)
+        .await?;
     let Some(zone) = found.first().map(|it| &it.network_zone) else {
         let detail = format!("Hetzner Cloud has no location `{region}`");
         return Err(ApiError::new(ErrorClass::Invalid, detail));
@@ -56,23 +59,23 @@ async fn subnet(cloud: &HetznerAdapter, region: &str, cidr: Ipv4Net) -> Result<V
 
 pub(super) async fn body(
     cloud: &HetznerAdapter,
-    wanted: DesiredObject<'_>,
+    desired: DesiredObject<'_>,
     region: &str,
     cidr: Ipv4Net,
 ) -> Result<Value, ApiError> {
     Ok(json!({
-        "name": wanted.name,
-        "labels": wanted.labels,
+        "name": desired.name,
+        "labels": desired.labels,
         "ip_range": cidr,
         "subnets": [subnet(cloud, region, cidr).await?],
     }))
 }
 
-/// What gives an existing network its subnet and its labels.
+/// Returns the changes that give an existing network its subnet and its labels.
 pub(super) async fn changes(
     cloud: &HetznerAdapter,
     network: &CloudObject,
-    wanted: DesiredObject<'_>,
+    desired: DesiredObject<'_>,
     region: &str,
     cidr: Ipv4Net,
 ) -> Result<Vec<ApiChange>, ApiError> {
@@ -81,6 +84,6 @@ pub(super) async fn changes(
         let body = subnet(cloud, region, cidr).await?;
         changes.push(action(&HetznerApi::NETWORKS, network, "add_subnet", body));
     }
-    changes.extend(label_change(&HetznerApi::NETWORKS, network, wanted));
+    changes.extend(label_change(&HetznerApi::NETWORKS, network, desired));
     Ok(changes)
 }

@@ -1,4 +1,4 @@
-//! Server types and images on offer.
+//! The server types and images that Hetzner offers.
 
 use super::HetznerAdapter;
 use crate::cloud::{ImageOffer, MachineTypeOffer, is_past};
@@ -9,7 +9,7 @@ use serde::Deserialize;
 pub(super) struct ServerType {
     name: String,
     architecture: String,
-    /// Missing in older answers. Where the type is on sale is then not known.
+    /// Missing in older responses, in which case the type's availability is unknown.
     #[serde(default)]
     locations: Vec<TypeAtLocation>,
 }
@@ -17,7 +17,7 @@ pub(super) struct ServerType {
 #[derive(Deserialize)]
 struct TypeAtLocation {
     name: String,
-    /// Missing in answers from before April 2026.
+    /// Missing in responses from before April 2026.
     available: Option<bool>,
     deprecation: Option<Deprecation>,
 }
@@ -33,23 +33,23 @@ pub(super) struct Image {
     status: String,
 }
 
-pub(super) fn machine_type(shown: ServerType) -> MachineTypeOffer {
-    let open = shown.locations.iter().filter(|offer| {
-        let has_ended = offer
+pub(super) fn machine_type(server_type: ServerType) -> MachineTypeOffer {
+    let available = server_type.locations.iter().filter(|offer| {
+        let is_discontinued = offer
             .deprecation
             .as_ref()
             .is_some_and(|it| is_past(&it.unavailable_after));
-        offer.available != Some(false) && !has_ended
+        offer.available != Some(false) && !is_discontinued
     });
-    let open = open.map(|offer| offer.name.clone());
+    let available = available.map(|offer| offer.name.clone());
     MachineTypeOffer {
-        regions: (!shown.locations.is_empty()).then(|| open.collect()),
-        name: shown.name,
-        architecture: Some(shown.architecture),
+        regions: (!server_type.locations.is_empty()).then(|| available.collect()),
+        name: server_type.name,
+        architecture: Some(server_type.architecture),
     }
 }
 
-/// A snapshot has no name: manifests give its id.
+/// Finds images by name, or a snapshot by its ID, because snapshots have no name.
 pub(super) async fn images(
     cloud: &HetznerAdapter,
     image: &str,
@@ -61,10 +61,10 @@ pub(super) async fn images(
         let query = [("name", image), ("include_deprecated", "true")];
         cloud.api().list("/images", &query, "images").await?
     };
-    Ok(found.into_iter().map(image_of).collect())
+    Ok(found.into_iter().map(image_offer).collect())
 }
 
-pub(super) fn image_of(image: Image) -> ImageOffer {
+pub(super) fn image_offer(image: Image) -> ImageOffer {
     ImageOffer {
         ready: image.status != "unavailable",
         architecture: Some(image.architecture),

@@ -1,7 +1,7 @@
 //! The prices of server types and volumes, in the currency of the account.
 
 use super::{DIALECT, HetznerAdapter};
-use crate::prices::{ListedPrices, PriceQuestion, failed};
+use crate::prices::{ListedPrices, PriceQuery, to_problem};
 use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_vendor_http::http::from_text;
 use serde::Deserialize;
@@ -22,7 +22,7 @@ struct ServerType {
 #[derive(Deserialize)]
 struct LocationPrice {
     location: String,
-    /// The most that the hours of a month cost.
+    /// The monthly cap on the hourly charges.
     price_monthly: Price,
 }
 
@@ -40,27 +40,27 @@ struct Price {
 pub(crate) async fn list_prices(
     instance: &ProviderInstance,
     endpoint: Option<String>,
-    question: &PriceQuestion,
+    query: &PriceQuery,
 ) -> Result<ListedPrices, PreflightProblem> {
     let cloud = HetznerAdapter::new(instance.clone(), endpoint)?;
     let response = cloud.api().get_as("/pricing", &[], Some("pricing")).await;
-    let pricing: Pricing = response.map_err(failed(instance, DIALECT.token_fix))?;
+    let pricing: Pricing = response.map_err(to_problem(instance, DIALECT.token_fix))?;
     let mut listed = ListedPrices {
         currency: pricing.currency,
-        machines_per: "month",
+        machine_unit: "month",
         // Hetzner writes GB for GiB.
-        disks_per: "GiB-month",
-        ..ListedPrices::of("Hetzner Cloud API")
+        disk_unit: "GiB-month",
+        ..ListedPrices::new("Hetzner Cloud API")
     };
-    for item in &question.machines {
+    for item in &query.machines {
         let types = pricing.server_types.iter();
         let same = types.filter(|it| it.name.eq_ignore_ascii_case(&item.machine_type));
-        let here = same
+        let price = same
             .flat_map(|it| &it.prices)
             .find(|it| it.location == item.region);
-        listed.add_machine(item, here.map(|it| it.price_monthly.net), None);
+        listed.add_machine(item, price.map(|it| it.price_monthly.net), None);
     }
-    for item in &question.disks {
+    for item in &query.disks {
         listed.add_disk(item, Some(pricing.volume.price_per_gb_month.net));
     }
     Ok(listed)

@@ -1,4 +1,4 @@
-//! The fields of Hetzner's objects on which Quorate decides. The vendor's OpenAPI document requires each.
+//! The fields of Hetzner's objects that Quorate uses. The vendor's OpenAPI document requires all of them.
 
 use super::HetznerApi;
 use crate::cloud::{ApiCollection, CloudObject, LabelMap, VendorApi};
@@ -14,7 +14,7 @@ pub(super) struct Server {
     pub(super) locked: bool,
     pub(super) public_net: PublicNet,
     pub(super) private_net: Vec<Address>,
-    /// Answers from before July 2026 have a data centre in its place.
+    /// Responses from before July 2026 have a data center instead.
     pub(super) location: Option<Named>,
     pub(super) server_type: Option<Named>,
     /// Null once the image is deleted.
@@ -23,7 +23,7 @@ pub(super) struct Server {
 
 #[derive(Deserialize)]
 pub(super) struct PublicNet {
-    /// Null for a server without one, and never missing.
+    /// Null for a server without a public IPv4 address, but never missing.
     #[serde(deserialize_with = "Option::deserialize")]
     pub(super) ipv4: Option<Address>,
 }
@@ -40,8 +40,8 @@ pub(super) struct Named {
 }
 
 impl Named {
-    /// As a spec names it: a snapshot has only an id.
-    pub(super) fn text(self) -> Option<String> {
+    /// Returns the name that a spec uses: the name, or the ID for a snapshot.
+    pub(super) fn name_or_id(self) -> Option<String> {
         self.name.or_else(|| Some(self.id?.to_string()))
     }
 }
@@ -71,7 +71,7 @@ pub(super) struct Rule {
     pub(super) source_ips: BTreeSet<String>,
 }
 
-/// A firewall applies to one server, or to those that a selector finds.
+/// What a firewall is applied to: one server, or the servers that match a selector.
 #[derive(Deserialize)]
 pub(super) struct Application {
     pub(super) server: Option<IgnoredAny>,
@@ -85,11 +85,11 @@ pub(super) struct Selector {
     pub(super) selector: String,
 }
 
-/// Without its labels an object would look like one of somebody else. Only a firewall may lack them.
-/// Without its ID, a deletion would find nothing and count as done.
-pub(super) fn check(of: &ApiCollection, object: &CloudObject) -> Result<(), FieldError> {
+/// Checks the required fields of a listed object. Without labels, which only a firewall may omit, it would look like
+/// another owner's. Without an ID, a deletion would find nothing and count as done.
+pub(super) fn check(collection: &ApiCollection, object: &CloudObject) -> Result<(), FieldError> {
     object.field::<u64>("id")?;
-    match *of {
+    match *collection {
         HetznerApi::FIREWALLS => Ok(()),
         _ => typed_field::<LabelMap>(&object.body, "labels").map(drop),
     }

@@ -1,7 +1,7 @@
-//! Servers: their request, their state, and the labels that put them behind firewalls.
+//! Servers: their creation request, their state, and the labels by which firewalls select them.
 
 use super::responses::{Named, Server};
-use super::{GROUPS, HetznerAdapter, HetznerApi, action, put_labels};
+use super::{HetznerAdapter, HetznerApi, PLACEMENT_GROUPS, action, put_labels};
 use crate::cloud::{
     ApiChange, CloudObject, MachineOrder, MachineView, ObjectFilter, PowerOptions, PowerRequest,
     VendorApi, volumes,
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 /// The vendor's limit of servers in one placement group.
 const GROUP_SIZE: u32 = 10;
 
-/// A placement group holds ten machines of a pool, by their numbers, on different hosts.
+/// Returns a machine's placement group. Each group spreads ten consecutive machines of a pool over different hosts.
 pub(super) fn group_name(machine: &ResourceId) -> String {
     let path = machine.as_str();
     let (pool, number) = path.rsplit_once('/').unwrap_or((path, "1"));
@@ -36,9 +36,9 @@ pub(super) fn view(server: &CloudObject) -> Result<MachineView, FieldError> {
         deleting: server.status == "deleting",
         public: server.public_net.ipv4.and_then(|net| net.ip),
         private,
-        region: server.location.and_then(Named::text),
-        machine_type: server.server_type.and_then(Named::text),
-        image: server.image.and_then(Named::text),
+        region: server.location.and_then(Named::name_or_id),
+        machine_type: server.server_type.and_then(Named::name_or_id),
+        image: server.image.and_then(Named::name_or_id),
     })
 }
 
@@ -58,14 +58,14 @@ pub(super) async fn any_in(cloud: &HetznerAdapter, network: &ResourceId) -> Resu
 
 fn state(status: &str, locked: bool, attached: bool) -> MachineState {
     match status {
-        // The last actions of the creation lock the server; they attach it to the network.
+        // The last actions of a creation lock the server while they attach it to the network.
         "running" if locked && !attached => MachineState::Building,
         "running" => MachineState::Running,
         // The server is off between its creation and its start, while an action still locks it.
         "off" | "stopping" if locked => MachineState::Building,
         "off" | "stopping" => MachineState::Stopped,
         "deleting" => MachineState::Error,
-        // initializing, starting, rebuilding, migrating; unknown while the vendor cannot reach it.
+        // `initializing`, `starting`, `rebuilding`, `migrating`, or `unknown` while the vendor cannot reach the server.
         _ => MachineState::Building,
     }
 }
@@ -89,8 +89,8 @@ pub(super) async fn body(
 ) -> Result<Value, ApiError> {
     let group = group_name(&order.machine.resource.id);
     let body = json!({"name": group, "type": "spread", "labels": order.extra_labels});
-    let group = cloud.ensure_extra(&GROUPS, &group, &body).await?;
-    let number = |object: &CloudObject| object.read().map(|it: Identified<u64>| it.id);
+    let group = cloud.ensure_extra(&PLACEMENT_GROUPS, &group, &body).await?;
+    let numeric_id = |object: &CloudObject| object.read().map(|it: Identified<u64>| it.id);
     let keys = order.keys.iter().map(|key| &key.name);
     let mut server = json!({
         "name": order.machine.name,
@@ -98,10 +98,10 @@ pub(super) async fn body(
         "server_type": order.machine_type,
         "image": order.image,
         "location": order.region,
-        "networks": [number(&order.network)?],
-        // The label selector covers the server, too, but only some moments after its creation.
-        "firewalls": [{"firewall": number(&order.firewall)?}],
-        "placement_group": number(&group)?,
+        "networks": [numeric_id(&order.network)?],
+        // The label selector also covers the server, but only some time after its creation.
+        "firewalls": [{"firewall": numeric_id(&order.firewall)?}],
+        "placement_group": numeric_id(&group)?,
         "ssh_keys": keys.collect::<Vec<_>>(),
         "user_data": order.user_data.reveal(),
         "start_after_create": true,
@@ -110,26 +110,26 @@ pub(super) async fn body(
     });
     if !order.disks_gib.is_empty() {
         let created = volumes::ensure(cloud, order).await?;
-        let ids: Result<Vec<u64>, _> = created.iter().map(number).collect();
+        let ids: Result<Vec<u64>, _> = created.iter().map(numeric_id).collect();
         server["volumes"] = json!(ids?);
         server["automount"] = json!(false);
     }
     Ok(server)
 }
 
-/// The labels that a server needs for the firewall of a role: a selector applies that.
+/// Returns the change that adds or removes the label by which a role's firewall selects a server.
 pub(super) fn role_change(
     server: &CloudObject,
     firewall: &ResourceId,
-    member: bool,
+    is_member: bool,
 ) -> Option<ApiChange> {
     let (_, role) = labels::role_of_firewall(firewall)?;
     let label = labels::role_label(role);
-    if server.all_labels.contains_key(label) == member {
+    if server.all_labels.contains_key(label) == is_member {
         return None;
     }
     let mut label_map = server.all_labels.clone();
-    if member {
+    if is_member {
         label_map.insert(label.to_owned(), "yes".to_owned())
     } else {
         label_map.remove(label)

@@ -1,5 +1,5 @@
-//! The adapter against a small project in memory, which knows names and labels: enough to check
-//! what is requested and what is left. The fake cloud tests the vendor's behaviour.
+//! Tests the adapter against a small in-memory project that knows only names and labels, which is enough to check what
+//! is requested and what remains. The fake cloud tests the vendor's behaviour.
 
 mod lifecycle;
 mod observation;
@@ -25,125 +25,135 @@ pub(super) const KEY_LINE: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIMe me@ho
 /// All objects, by collection.
 #[derive(Default)]
 pub(super) struct ProjectStore {
-    things: BTreeMap<String, Vec<Value>>,
+    objects: BTreeMap<String, Vec<Value>>,
     serial: u64,
-    /// Answers that replace the normal ones, by method and path.
+    /// Responses that replace the normal ones, by method and path.
     pub(super) refusals: BTreeMap<String, (u16, Value)>,
 }
 
 impl ProjectStore {
-    fn answer(&mut self, request: &ReceivedRequest) -> (u16, Value) {
+    fn respond(&mut self, request: &ReceivedRequest) -> (u16, Value) {
         let path = request.path.strip_prefix("/v1").unwrap_or(&request.path);
         if let Some(refusal) = self.refusals.get(&format!("{} {path}", request.method)) {
             return refusal.clone();
         }
         let parts: Vec<_> = path.trim_start_matches('/').split('/').collect();
         match (request.method.as_str(), parts.as_slice()) {
-            ("GET", [many]) => self.list(many, request),
-            ("POST", [many]) => self.create(many, &request.body),
-            ("POST", [many, id, "actions", action]) => self.act(many, id, action, &request.body),
-            ("PUT", [many, id]) => {
+            ("GET", [collection]) => self.list(collection, request),
+            ("POST", [collection]) => self.create(collection, &request.body),
+            ("POST", [collection, id, "actions", action]) => {
+                self.act(collection, id, action, &request.body)
+            }
+            ("PUT", [collection, id]) => {
                 let labels = request.body["labels"].clone();
-                let thing = self.by_id(many, id).expect("it is there");
-                thing["labels"] = labels;
+                let object = self.by_id(collection, id).expect("it is there");
+                object["labels"] = labels;
                 (200, json!({}))
             }
-            ("GET", [many, id]) => match self.by_id(many, id) {
-                Some(thing) => (200, json!({ singular(many): thing })),
+            ("GET", [collection, id]) => match self.by_id(collection, id) {
+                Some(object) => (200, json!({ singular(collection): object })),
                 None => (
                     404,
                     json!({"error": {"code": "not_found", "message": "none"}}),
                 ),
             },
-            ("DELETE", [many, id]) => {
+            ("DELETE", [collection, id]) => {
                 self.alter("volumes", |volume| {
                     if volume["server"].as_u64() == id.parse().ok() {
                         volume["server"] = Value::Null;
                     }
                 });
-                let many = self.things.entry((*many).to_owned()).or_default();
-                many.retain(|thing| !is(thing, id));
+                let collection = self.objects.entry((*collection).to_owned()).or_default();
+                collection.retain(|object| !has_id(object, id));
                 (204, Value::Null)
             }
             other => panic!("unexpected request {other:?}"),
         }
     }
 
-    fn by_id(&mut self, many: &str, id: &str) -> Option<&mut Value> {
-        let things = self.things.get_mut(many)?.iter_mut();
-        things.into_iter().find(|thing| is(thing, id))
+    fn by_id(&mut self, collection: &str, id: &str) -> Option<&mut Value> {
+        let objects = self.objects.get_mut(collection)?.iter_mut();
+        objects.into_iter().find(|object| has_id(object, id))
     }
 
-    fn list(&mut self, many: &str, request: &ReceivedRequest) -> (u16, Value) {
-        let holding: Vec<Value> = self.of("servers").to_vec();
-        let fits = |thing: &&Value| {
+    fn list(&mut self, collection: &str, request: &ReceivedRequest) -> (u16, Value) {
+        let servers: Vec<Value> = self.objects_in("servers").to_vec();
+        let fits = |object: &&Value| {
             let name = request.query.get("name");
             let selector = request.query.get("label_selector");
-            name.is_none_or(|name| thing["name"] == **name)
-                && selector.is_none_or(|selector| selects(selector, thing))
+            name.is_none_or(|name| object["name"] == **name)
+                && selector.is_none_or(|selector| selects(selector, object))
         };
-        let mut found: Vec<Value> = self.of(many).iter().filter(fits).cloned().collect();
-        for network in found.iter_mut().filter(|_| many == "networks") {
+        let mut found: Vec<Value> = self
+            .objects_in(collection)
+            .iter()
+            .filter(fits)
+            .cloned()
+            .collect();
+        for network in found.iter_mut().filter(|_| collection == "networks") {
             let inside = |server: &&Value| server["private_net"][0]["network"] == network["id"];
-            let ids = holding
+            let ids = servers
                 .iter()
                 .filter(inside)
                 .map(|server| server["id"].clone());
             network["servers"] = ids.collect();
         }
         let page = json!({"pagination": {"page": 1, "next_page": null, "last_page": null}});
-        (200, json!({ many: found, "meta": page }))
+        (200, json!({ collection: found, "meta": page }))
     }
 
-    fn create(&mut self, many: &str, body: &Value) -> (u16, Value) {
+    fn create(&mut self, collection: &str, body: &Value) -> (u16, Value) {
         let taken = self
-            .of(many)
+            .objects_in(collection)
             .iter()
-            .any(|thing| thing["name"] == body["name"]);
+            .any(|object| object["name"] == body["name"]);
         if taken {
             let error = json!({"code": "uniqueness_error", "message": "name is already used"});
             return (409, json!({ "error": error }));
         }
         self.serial += 1;
-        let mut thing = body.clone();
-        thing["id"] = json!(self.serial);
-        if many == "servers" {
-            thing["status"] = json!("initializing");
-            thing["locked"] = json!(false);
-            thing["server_type"] = json!({"id": 1, "name": body["server_type"]});
-            thing["image"] = json!({"id": 2, "name": body["image"]});
-            thing["location"] = json!({"name": body["location"]});
-            thing["public_net"] = json!({"ipv4": {"ip": "192.0.2.7"}});
+        let mut object = body.clone();
+        object["id"] = json!(self.serial);
+        if collection == "servers" {
+            object["status"] = json!("initializing");
+            object["locked"] = json!(false);
+            object["server_type"] = json!({"id": 1, "name": body["server_type"]});
+            object["image"] = json!({"id": 2, "name": body["image"]});
+            object["location"] = json!({"name": body["location"]});
+            object["public_net"] = json!({"ipv4": {"ip": "192.0.2.7"}});
             let net = json!({"network": body["networks"][0], "ip": "10.0.0.2"});
-            thing["private_net"] = json!([net]);
+            object["private_net"] = json!([net]);
             for id in body["volumes"].as_array().into_iter().flatten() {
                 let volume = self.by_id("volumes", &id.to_string()).expect("it is there");
-                volume["server"] = thing["id"].clone();
+                volume["server"] = object["id"].clone();
             }
         }
-        if many == "volumes" {
-            thing["status"] = json!("available");
-            thing["server"] = Value::Null;
-            thing["protection"] = json!({"delete": false});
+        if collection == "volumes" {
+            object["status"] = json!("available");
+            object["server"] = Value::Null;
+            object["protection"] = json!({"delete": false});
         }
-        if many == "networks" {
-            thing["servers"] = json!([]);
+        if collection == "networks" {
+            object["servers"] = json!([]);
         }
-        if many == "firewalls" {
-            thing["applied_to"] = body["apply_to"].clone();
+        if collection == "firewalls" {
+            object["applied_to"] = body["apply_to"].clone();
         }
-        self.insert(many, thing.clone());
-        (201, json!({ singular(many): thing, "root_password": null }))
+        self.insert(collection, object.clone());
+        (
+            201,
+            json!({ singular(collection): object, "root_password": null }),
+        )
     }
 
-    fn act(&mut self, many: &str, id: &str, action: &str, body: &Value) -> (u16, Value) {
-        let thing = self.by_id(many, id).expect("it is there");
+    fn act(&mut self, collection: &str, id: &str, action: &str, body: &Value) -> (u16, Value) {
+        let object = self.by_id(collection, id).expect("it is there");
         match action {
-            "set_rules" => thing["rules"] = body["rules"].clone(),
-            "add_subnet" => thing["subnets"] = json!([body]),
-            "apply_to_resources" => thing["applied_to"] = body["apply_to"].clone(),
-            "remove_from_resources" => thing["applied_to"] = json!([]),
-            "poweron" | "reset" => thing["status"] = json!("running"),
+            "set_rules" => object["rules"] = body["rules"].clone(),
+            "add_subnet" => object["subnets"] = json!([body]),
+            "apply_to_resources" => object["applied_to"] = body["apply_to"].clone(),
+            "remove_from_resources" => object["applied_to"] = json!([]),
+            "poweron" | "reset" => object["status"] = json!("running"),
             other => panic!("unexpected action {other}"),
         }
         (
@@ -152,23 +162,26 @@ impl ProjectStore {
         )
     }
 
-    pub(super) fn of(&self, many: &str) -> &[Value] {
-        self.things.get(many).map_or(&[], Vec::as_slice)
+    pub(super) fn objects_in(&self, collection: &str) -> &[Value] {
+        self.objects.get(collection).map_or(&[], Vec::as_slice)
     }
 
-    pub(super) fn insert(&mut self, many: &str, thing: Value) {
-        self.things.entry(many.to_owned()).or_default().push(thing);
+    pub(super) fn insert(&mut self, collection: &str, object: Value) {
+        self.objects
+            .entry(collection.to_owned())
+            .or_default()
+            .push(object);
     }
 
     /// Changes all objects of a collection.
-    pub(super) fn alter(&mut self, many: &str, change: impl Fn(&mut Value)) {
-        for thing in self.things.get_mut(many).into_iter().flatten() {
-            change(thing);
+    pub(super) fn alter(&mut self, collection: &str, change: impl Fn(&mut Value)) {
+        for object in self.objects.get_mut(collection).into_iter().flatten() {
+            change(object);
         }
     }
 
     fn count(&self) -> usize {
-        let made = [
+        let collections = [
             "servers",
             "networks",
             "firewalls",
@@ -176,19 +189,23 @@ impl ProjectStore {
             "placement_groups",
             "volumes",
         ];
-        made.iter().map(|many| self.of(many).len()).sum()
+        collections
+            .iter()
+            .map(|collection| self.objects_in(collection).len())
+            .sum()
     }
 }
 
-fn singular(many: &str) -> &str {
-    many.strip_suffix('s')
+fn singular(collection: &str) -> &str {
+    collection
+        .strip_suffix('s')
         .expect("a collection's name is a plural")
 }
 
-fn selects(selector: &str, thing: &Value) -> bool {
+fn selects(selector: &str, object: &Value) -> bool {
     selector.split(',').all(|term| match term.split_once("==") {
-        Some((name, value)) => thing["labels"][name] == value,
-        None => thing["labels"].get(term).is_some(),
+        Some((name, value)) => object["labels"][name] == value,
+        None => object["labels"].get(term).is_some(),
     })
 }
 
@@ -211,11 +228,11 @@ impl FakeProject {
             json!({"id": 2, "name": "debian-12", "architecture": "x86", "status": "available"});
         store.insert("images", image);
         let store = Arc::new(Mutex::new(store));
-        let held = Arc::clone(&store);
+        let shared = Arc::clone(&store);
         let fake = FakeHttpServer::start(move |request| {
-            let (status, body) = held.lock().unwrap().answer(request);
+            let (status, body) = shared.lock().unwrap().respond(request);
             match body {
-                Value::Null => FakeReaction::Answer(status, Vec::new(), String::new()),
+                Value::Null => FakeReaction::Respond(status, Vec::new(), String::new()),
                 body => FakeReaction::json(status, &body),
             }
         })
@@ -223,23 +240,23 @@ impl FakeProject {
         Self { fake, store }
     }
 
-    pub(super) fn with<R>(&self, look: impl FnOnce(&mut ProjectStore) -> R) -> R {
-        look(&mut self.store.lock().unwrap())
+    pub(super) fn with<R>(&self, f: impl FnOnce(&mut ProjectStore) -> R) -> R {
+        f(&mut self.store.lock().unwrap())
     }
 
     pub(super) fn adapter(&self, uid: u64) -> HetznerAdapter {
-        self.adapter_called("htz", uid)
+        self.adapter_named("htz", uid)
     }
 
-    pub(super) fn adapter_called(&self, name: &str, uid: u64) -> HetznerAdapter {
+    pub(super) fn adapter_named(&self, name: &str, uid: u64) -> HetznerAdapter {
         HetznerAdapter::new(instance(name, uid), Some(self.fake.url())).expect("a good instance")
     }
 
-    pub(super) fn holds(&self, many: &str) -> usize {
-        self.store.lock().unwrap().of(many).len()
+    pub(super) fn count(&self, collection: &str) -> usize {
+        self.store.lock().unwrap().objects_in(collection).len()
     }
 
-    pub(super) fn holds_all(&self) -> usize {
+    pub(super) fn count_all(&self) -> usize {
         self.store.lock().unwrap().count()
     }
 
@@ -256,8 +273,8 @@ impl FakeProject {
     /// Creates a network, a firewall and one machine.
     pub(super) async fn create_all(&self, adapter: &HetznerAdapter) {
         for resource in [network("10.0.0.0/24"), firewall(&[80, 443]), machine(1)] {
-            let made = adapter.call(&call(Verb::Create, &resource)).await;
-            assert!(matches!(made, Ok(Reply::Exists(_))), "{made:?}");
+            let created = adapter.call(&call(Verb::Create, &resource)).await;
+            assert!(matches!(created, Ok(Reply::Exists(_))), "{created:?}");
         }
     }
 }
@@ -359,10 +376,10 @@ pub(super) async fn listed(adapter: &HetznerAdapter) -> Vec<ProviderResource> {
     }
 }
 
-fn is(thing: &Value, id: &str) -> bool {
-    thing["id"].as_u64() == id.parse().ok()
+fn has_id(object: &Value, id: &str) -> bool {
+    object["id"].as_u64() == id.parse().ok()
 }
 
-pub(super) fn thing(body: Value) -> CloudObject {
+pub(super) fn parse_object(body: Value) -> CloudObject {
     CloudObject::parse::<HetznerApi>(body).expect("it has an id and a name")
 }

@@ -1,4 +1,4 @@
-//! The format of volumes. [`crate::cloud::volumes`] decides when they are created and deleted.
+//! Hetzner's volume format. [`crate::cloud::volumes`] decides when volumes are created and deleted.
 
 use super::{HetznerAdapter, HetznerApi, VOLUMES};
 use crate::cloud::volumes::{VolumeApi, VolumeView};
@@ -30,7 +30,7 @@ fn attachment(volume: &Value) -> Result<Option<String>, FieldError> {
     let assignee: Option<Assignee> = typed_field(volume, "assignee")?;
     Ok(assignee.map(|Assignee { id, kind }| match kind.as_str() {
         "server" => id.to_string(),
-        // A server may have the same ID.
+        // Include the kind, because a server may have the same ID.
         _ => format!("{kind}-{id}"),
     }))
 }
@@ -40,7 +40,7 @@ impl VolumeApi for HetznerApi {
     const REGION_FIELD: &'static str = "location";
 
     fn volume(object: &CloudObject) -> Result<VolumeView, FieldError> {
-        let (body, named) = (&object.body, |error: FieldError| error.of(&object.name));
+        let (body, named) = (&object.body, |error: FieldError| error.within(&object.name));
         let server = attachment(body).map_err(named)?;
         let status = typed_field::<&str>(body, "status").map_err(named);
         let protection = typed_field::<Protection>(body, "protection").map_err(named);
@@ -57,13 +57,15 @@ impl VolumeApi for HetznerApi {
         format!("{}/{}", VOLUMES.path, volume.id)
     }
 
-    async fn read_beside(
+    async fn read_in_same_region(
         cloud: &HetznerAdapter,
         _: &CloudObject,
-        of: &ApiCollection,
+        collection: &ApiCollection,
         id: &str,
     ) -> Result<Option<Value>, ApiError> {
-        cloud.get_one(&format!("{}/{id}", of.path), of.one).await
+        cloud
+            .get_one(&format!("{}/{id}", collection.path), collection.singular)
+            .await
     }
 }
 

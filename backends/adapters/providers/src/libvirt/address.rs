@@ -1,4 +1,4 @@
-//! Chooses the address of a machine: always the same one, as long as it is free.
+//! Chooses a machine's address, which is always the same as long as it is free.
 //!
 //! A pure function of the machine's id and the used addresses.
 
@@ -8,7 +8,7 @@ use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
-/// What to do about a full network. The address range of an existing network cannot change.
+/// The advice for a full network. The address range of an existing network cannot change.
 pub(super) const FULL_FIX: &str = "use fewer machines, or give the provider a larger `networkCidr` \
     after removing all machines of the region";
 
@@ -19,19 +19,19 @@ pub(super) fn capacity(cidr: Ipv4Net) -> usize {
     (1_usize << bits).saturating_sub(3)
 }
 
-/// The first free address from the one that the id hashes to; `None` if all are used.
+/// Returns the first free address, starting from the one that `id` hashes to. Returns `None` if all are used.
 pub(super) fn choose_address(
     cidr: Ipv4Net,
     id: &ResourceId,
     taken: &BTreeSet<Ipv4Addr>,
 ) -> Option<Ipv4Addr> {
-    let room = u32::try_from(capacity(cidr))
+    let size = u32::try_from(capacity(cidr))
         .ok()
-        .filter(|&room| room > 0)?;
+        .filter(|&size| size > 0)?;
     let first = gateway(cidr).to_bits() + 1;
-    let start = u32::try_from(id.stable_hash() % u64::from(room)).expect("less than the capacity");
-    let probe = |step| Ipv4Addr::from_bits(first + (start + step) % room);
-    (0..room)
+    let start = u32::try_from(id.stable_hash() % u64::from(size)).expect("less than the capacity");
+    let probe = |step| Ipv4Addr::from_bits(first + (start + step) % size);
+    (0..size)
         .map(probe)
         .find(|address| !taken.contains(address))
 }

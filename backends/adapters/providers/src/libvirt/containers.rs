@@ -1,12 +1,11 @@
 //! Containers with addresses that the caller chooses: the machines of a simulated cloud.
 //!
-//! Public addresses are in one network, which the host routes. Each private network is a bridge on which
-//! the host has no address, so two clouds may use the same range. Behind 1:1 NAT a machine has only its
-//! private address, and a router in a network namespace translates (`networks.sh`). The machines without a public
-//! address share one outbound address of that router. A cloud's own
-//! firewall is not there: the machines' packet filters are real.
+//! Public addresses are in one network, which the host routes. Each private network is a bridge on which the host has
+//! no address, so two clouds may use the same range. Behind 1:1 NAT, a machine has only its private address, and a
+//! router in a network namespace translates it (`networks.sh`). Machines without a public address share one outbound
+//! address of that router. A cloud's own firewall is not simulated, but the machines' packet filters are real.
 //!
-//! Everything has one prefix in its name. What has it when a host is opened is left over from an earlier
+//! All names share one prefix. Any object that has this prefix when a host is opened is left over from an earlier
 //! process, and is removed.
 
 mod boot;
@@ -30,12 +29,12 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-const NETWORKS: &str = include_str!("containers/networks.sh");
+const NETWORKS_SCRIPT: &str = include_str!("containers/networks.sh");
 
 /// An address in a private network.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ContainerInterface {
-    /// The network, by any name.
+    /// An arbitrary name that identifies the network.
     pub network: String,
     /// The network's range. Its first address is the gateway.
     pub range: Ipv4Net,
@@ -46,13 +45,13 @@ pub struct ContainerInterface {
 /// A container to start.
 #[derive(Debug, Clone)]
 pub struct ContainerOrder {
-    /// Unique among all containers of the host.
+    /// An ID that is unique among the host's containers.
     pub id: String,
     /// The host name.
     pub name: String,
-    /// How others reach it.
+    /// The public address, if it has one.
     pub public: Option<Ipv4Addr>,
-    /// The public address is not on its interface: the first private network translates it.
+    /// Whether the public address is translated by the first private network, instead of being on an interface.
     pub nat: bool,
     /// Its private networks.
     pub private: Vec<ContainerInterface>,
@@ -87,8 +86,8 @@ fn problem(what: String, fix: &str) -> PreflightProblem {
 }
 
 impl ContainerHost {
-    /// Opens libvirt at `endpoint` (`lxc:///`) and makes the network for the public addresses in `range`.
-    /// Containers are copies of the folder `image`. `prefix` begins every name.
+    /// Opens libvirt at `endpoint` (`lxc:///`) and creates the network for the public addresses in `range`. Containers
+    /// are copies of the directory `image`. Every name starts with `prefix`.
     ///
     /// # Errors
     /// libvirt or the image cannot be used.
@@ -98,12 +97,13 @@ impl ContainerHost {
         prefix: &str,
         range: Ipv4Net,
     ) -> Result<Self, PreflightProblem> {
-        let form = "write it like `lxc:///`: machines are containers on this computer";
-        let target = LibvirtUri::parse(endpoint).map_err(|bad| problem(bad.to_string(), form))?;
-        if (target.driver, &target.place) != (HypervisorDriver::Lxc, &LibvirtHost::Local) {
+        let uri_fix = "write it like `lxc:///`: machines are containers on this computer";
+        let target =
+            LibvirtUri::parse(endpoint).map_err(|bad| problem(bad.to_string(), uri_fix))?;
+        if (target.driver, &target.host) != (HypervisorDriver::Lxc, &LibvirtHost::Local) {
             return Err(problem(
                 format!("`{endpoint}` has no local containers"),
-                form,
+                uri_fix,
             ));
         }
         if let Some(what) = rootfs::image_problem(image, "root") {
@@ -120,8 +120,9 @@ impl ContainerHost {
         let ready = async {
             host.clear().await?;
             let session = host.session().await?;
-            host.network(&session, &host.prefix, Some(range)).await?;
-            host.networks(&["out", &host.prefix, &range.to_string()])
+            host.ensure_network(&session, &host.prefix, Some(range))
+                .await?;
+            host.run_networks_script(&["out", &host.prefix, &range.to_string()])
                 .await
         };
         let fix = "run as root on a host with libvirt's LXC driver, iproute2 and nftables";
@@ -135,17 +136,18 @@ impl ContainerHost {
     /// Starts a container that does not exist yet.
     ///
     /// # Errors
-    /// Its files cannot be made, or libvirt refuses it.
+    /// Its files cannot be created, or libvirt rejects it.
     pub async fn start(&self, order: &ContainerOrder) -> Result<(), ApiError> {
         let session = self.session().await?;
         for net in &order.private {
-            self.network(&session, &self.private(net), None).await?;
+            self.ensure_network(&session, &self.private_network_name(net), None)
+                .await?;
             if order.uses_dhcp() {
-                self.lease(net).await?;
+                self.add_lease(net).await?;
             }
         }
         let root = self.root(&order.id);
-        // Without our user data nobody can log in, as at the cloud.
+        // Without our user data, nobody can log in, just as in a real cloud.
         let boot = FirstBoot::read(&order.user_data).unwrap_or_else(|| FirstBoot {
             user: boot::default_user(order.image_of).to_owned(),
             authorized_keys: Vec::new(),
@@ -158,60 +160,60 @@ impl ContainerHost {
             host_key: boot.host_key,
             nameserver: gateway(self.range),
         };
-        rootfs::make(&root, &self.image, &files).await?;
+        rootfs::create(&root, &self.image, &files).await?;
         if let (true, Some(net)) = (order.nat, order.private.first()) {
-            self.translate(order.public, net).await?;
+            self.add_nat(order.public, net).await?;
         }
-        let doing = format!("starting {}", order.name);
+        let action = format!("starting {}", order.name);
         let added = boot::add_files(&root, order.image_of, &order.user_data);
-        added.map_err(|error| disk_error(&doing, &error))?;
-        let init = rootfs::init(&self.image);
+        added.map_err(|error| disk_error(&action, &error))?;
+        let init = rootfs::init_program(&self.image);
         let init =
             init.ok_or_else(|| ApiError::new(ErrorClass::Invalid, "the image has no init"))?;
         let document = domain_document(self, order, &root, &init);
         let domain = session.define_domain(&document.write()).await;
-        let domain = domain.map_err(error_while(&doing))?;
+        let domain = domain.map_err(error_while(&action))?;
         let started = session.start_domain(&domain).await;
-        started.map_err(error_while(&doing))
+        started.map_err(error_while(&action))
     }
 
-    /// Stops a container and deletes its files. One that does not exist is no error.
+    /// Stops a container and deletes its files. A missing container is not an error.
     ///
     /// # Errors
     /// libvirt refuses it, or files remain.
     pub async fn stop(&self, id: &str) -> Result<(), ApiError> {
         let session = self.session().await?;
-        self.remove_domain(&session, &self.named(id)).await?;
+        self.remove_domain(&session, &self.prefixed(id)).await?;
         rootfs::remove(&self.root(id)).await
     }
 
     /// Removes all containers and networks.
     ///
     /// # Errors
-    /// Something of them remains.
+    /// A container, network or file cannot be removed.
     pub async fn clear(&self) -> Result<(), ApiError> {
         let session = self.session().await?;
-        let doing = error_while("listing leftover resources");
-        let ours = |name: &str| {
+        let action = error_while("listing leftover resources");
+        let is_ours = |name: &str| {
             let rest = name.strip_prefix(&self.prefix);
             rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
         };
-        for domain in session.domains().await.map_err(&doing)? {
-            if ours(&domain.name) {
+        for domain in session.domains().await.map_err(&action)? {
+            if is_ours(&domain.name) {
                 self.remove_domain(&session, &domain.name).await?;
             }
         }
-        self.networks(&["end", &self.prefix]).await?;
-        for net in session.networks().await.map_err(&doing)? {
-            if ours(&net.name) {
-                let doing = format!("removing the network {}", net.name);
+        self.run_networks_script(&["end", &self.prefix]).await?;
+        for net in session.networks().await.map_err(&action)? {
+            if is_ours(&net.name) {
+                let action = format!("removing the network {}", net.name);
                 let stopped = session.destroy_network(&net).await;
-                stopped.map_err(error_while(&doing))?;
+                stopped.map_err(error_while(&action))?;
                 let gone = session.undefine_network(&net).await;
-                gone.map_err(error_while(&doing))?;
+                gone.map_err(error_while(&action))?;
             }
         }
-        rootfs::remove(&Path::new(&self.target.roots).join(&self.prefix)).await
+        rootfs::remove(&Path::new(&self.target.roots_dir).join(&self.prefix)).await
     }
 
     async fn session(&self) -> Result<HypervisorSession, ApiError> {
@@ -219,45 +221,47 @@ impl ContainerHost {
         opened.map_err(error_while(&format!("connecting to {}", self.target.uri)))
     }
 
-    fn named(&self, id: &str) -> String {
+    fn prefixed(&self, id: &str) -> String {
         format!("{}-{id}", self.prefix)
     }
 
     fn root(&self, id: &str) -> PathBuf {
-        Path::new(&self.target.roots).join(&self.prefix).join(id)
+        Path::new(&self.target.roots_dir)
+            .join(&self.prefix)
+            .join(id)
     }
 
-    /// libvirt's name of a private network.
-    fn private(&self, net: &ContainerInterface) -> String {
-        self.named(&format!("net-{:016x}", hash_name(&net.network)))
+    /// Returns libvirt's name for a private network.
+    fn private_network_name(&self, net: &ContainerInterface) -> String {
+        self.prefixed(&format!("net-{:016x}", hash_name(&net.network)))
     }
 
-    /// Makes a network unless it exists. One with a range is routed by this host.
-    async fn network(
+    /// Creates a network unless it exists. If it has a range, this host routes it.
+    async fn ensure_network(
         &self,
         session: &HypervisorSession,
         name: &str,
         routed: Option<Ipv4Net>,
     ) -> Result<(), ApiError> {
-        let doing = format!("creating the network {name}");
-        let known = session.network(name).await.map_err(error_while(&doing))?;
+        let action = format!("creating the network {name}");
+        let known = session.network(name).await.map_err(error_while(&action))?;
         if known.is_some() {
             return Ok(());
         }
         let document = network_document(name, routed).write();
         let defined = session.define_network(&document).await;
-        let defined = defined.map_err(error_while(&doing))?;
+        let defined = defined.map_err(error_while(&action))?;
         let started = session.start_network(&defined).await;
-        started.map_err(error_while(&doing))
+        started.map_err(error_while(&action))
     }
 
     async fn remove_domain(&self, session: &HypervisorSession, name: &str) -> Result<(), ApiError> {
-        let doing = format!("removing {name}");
-        let found = session.domain(name).await.map_err(error_while(&doing))?;
+        let action = format!("removing {name}");
+        let found = session.domain(name).await.map_err(error_while(&action))?;
         let Some(domain) = found else {
             return Ok(());
         };
-        // libvirt gives up if the processes take long to exit, or if a pod's control group disappears meanwhile.
+        // Retry, because libvirt gives up if the processes are slow to exit, or if a pod's cgroup disappears meanwhile.
         let mut stopped = Ok(());
         for _ in 0..5 {
             stopped = session.destroy_domain(&domain).await;
@@ -265,9 +269,9 @@ impl ContainerHost {
                 break;
             }
         }
-        stopped.map_err(error_while(&doing))?;
+        stopped.map_err(error_while(&action))?;
         let gone = session.undefine_domain(&domain, 0).await;
-        gone.map_err(error_while(&doing))
+        gone.map_err(error_while(&action))
     }
 
     /// Returns the address that the private machines of a network share. It is at the end of the public range.
@@ -281,8 +285,8 @@ impl ContainerHost {
         Ipv4Addr::from(u32::from(self.range.broadcast()) - 1 - earlier as u32)
     }
 
-    /// Leads a public address to a machine in a private network. Without one, the machine gets only outbound NAT.
-    async fn translate(
+    /// Maps a public address to a machine in a private network. Without an address, the machine gets only outbound NAT.
+    async fn add_nat(
         &self,
         public: Option<Ipv4Addr>,
         net: &ContainerInterface,
@@ -291,9 +295,9 @@ impl ContainerHost {
             Some(public) => ("nat", public),
             None => ("snat", self.outbound_address(net)),
         };
-        let name = self.private(net);
+        let name = self.private_network_name(net);
         let inside = format!("{}/{}", gateway(net.range), net.range.prefix_len());
-        self.networks(&[
+        self.run_networks_script(&[
             verb,
             &self.prefix,
             &name,
@@ -308,16 +312,16 @@ impl ContainerHost {
     }
 
     /// Offers a machine its private address by DHCP.
-    async fn lease(&self, net: &ContainerInterface) -> Result<(), ApiError> {
-        let name = self.private(net);
+    async fn add_lease(&self, net: &ContainerInterface) -> Result<(), ApiError> {
+        let name = self.private_network_name(net);
         let server = format!("{}/{}", gateway(net.range), net.range.prefix_len());
         let lease = format!("{},{}", mac(net.address), net.address);
-        self.networks(&["dhcp", &self.prefix, &name, &bridge(&name), &server, &lease])
+        self.run_networks_script(&["dhcp", &self.prefix, &name, &bridge(&name), &server, &lease])
             .await
     }
 
-    async fn networks(&self, arguments: &[&str]) -> Result<(), ApiError> {
-        let script = ["-c", NETWORKS, "networks.sh"];
+    async fn run_networks_script(&self, arguments: &[&str]) -> Result<(), ApiError> {
+        let script = ["-c", NETWORKS_SCRIPT, "networks.sh"];
         let words = script.iter().chain(arguments);
         let words: Vec<&Path> = words.map(|word| Path::new(*word)).collect();
         rootfs::run("sh", &words, "setting up the networks of machines").await

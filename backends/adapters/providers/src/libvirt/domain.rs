@@ -1,12 +1,12 @@
-//! libvirt's XML of domains: written from a spec here, and read back by `read`.
+//! Writes libvirt's domain XML from a spec. The `read` module parses it again.
 //!
-//! Knows no connection, and neither chooses addresses nor creates files.
+//! Does not know the connection, and neither chooses addresses nor creates files.
 
 mod read;
 mod size;
 
-pub(super) use read::{addresses, filtered_by, leftover_machine, machine_resource, networks};
-pub(super) use size::{MachineSize, TYPE_FORM};
+pub(super) use read::{addresses, is_filtered_by, leftover_machine, machine_resource, networks};
+pub(super) use size::{MachineSize, TYPE_FORMAT_FIX};
 
 use super::metadata::{LibvirtMetadata, interface_name, uuid, uuid_text};
 use super::uri::HypervisorDriver;
@@ -26,16 +26,16 @@ pub(super) struct DomainSpec {
     /// The network's address range.
     pub(super) cidr: Ipv4Net,
     pub(super) address: Ipv4Addr,
-    /// The nwfilter in front of it, if the driver has any.
+    /// The nwfilter in front of the domain, if the driver supports one.
     pub(super) filter: Option<String>,
     pub(super) storage: DomainStorage,
 }
 
-/// What a domain starts from.
+/// The storage that a domain boots from.
 #[derive(Debug, Clone)]
 pub(super) enum DomainStorage {
-    /// A root file system, and the program for process 1.
-    Root { folder: String, init: String },
+    /// A root file system, and the program that runs as PID 1.
+    Root { dir: String, init: String },
     /// Two volumes of a pool.
     Volumes {
         pool: String,
@@ -45,17 +45,17 @@ pub(super) enum DomainStorage {
         accelerator: String,
         arch: String,
     },
-    /// Only simulated.
+    /// No storage, because the domain is only simulated.
     Mock,
 }
 
-/// The first address of a network, for its bridge, which is the machines' gateway.
+/// Returns the first address of a network, which belongs to its bridge and is the machines' gateway.
 pub(super) fn gateway(cidr: Ipv4Net) -> Ipv4Addr {
     cidr.hosts().next().unwrap_or(cidr.addr())
 }
 
-/// The MAC address is derived from the IP address. A new one with every definition would leave
-/// stale neighbour entries on the host for some 15 seconds. `52:54:00` is QEMU's prefix.
+/// Derives a MAC address from an IP address. A new MAC address for every definition would leave stale neighbour entries
+/// on the host for about 15 seconds. `52:54:00` is QEMU's prefix.
 pub(super) fn mac(address: Ipv4Addr) -> String {
     let [_, b, c, d] = address.octets();
     format!("52:54:00:{b:02x}:{c:02x}:{d:02x}")
@@ -81,14 +81,14 @@ impl DomainSpec {
                 element("vcpu").with_text(self.size.vcpus),
             ]);
         let domain = domain.with_children(self.system());
-        let ends = [
+        let lifecycle = [
             ("on_poweroff", "destroy"),
             ("on_reboot", "restart"),
             ("on_crash", "destroy"),
         ];
-        let ends = ends.map(|(name, does)| element(name).with_text(does));
+        let lifecycle = lifecycle.map(|(name, action)| element(name).with_text(action));
         domain
-            .with_children(ends)
+            .with_children(lifecycle)
             .with_children([element("devices").with_children(self.devices())])
             .write()
     }
@@ -127,7 +127,7 @@ impl DomainSpec {
 
     fn devices(&self) -> Vec<XmlElement> {
         let mut devices = match &self.storage {
-            DomainStorage::Root { folder, .. } => container_devices(folder),
+            DomainStorage::Root { dir, .. } => container_devices(dir),
             DomainStorage::Volumes {
                 pool, disk, seed, ..
             } => vec![
@@ -153,8 +153,8 @@ impl DomainSpec {
             element("mac").with_attribute("address", mac(self.address)),
             element("source").with_attribute("network", &self.network),
         ];
-        // libvirt's filters for containers do not know ports that libvirt named itself (9.0:
-        // "filter binding has no port dev name").
+        // For containers, libvirt's filters do not work with ports that libvirt has named itself (9.0: "filter binding
+        // has no port dev name").
         if self.driver != HypervisorDriver::Test {
             let port = interface_name(&labels.owner, &labels.id, 'm');
             parts.push(element("target").with_attribute("dev", port));
@@ -182,7 +182,7 @@ impl DomainSpec {
     }
 }
 
-/// How a container starts: its process 1, and its own network.
+/// Returns the elements that define a container's PID 1 and its private network namespace.
 pub(super) fn container_system(init: &str) -> Vec<XmlElement> {
     vec![
         element("os").with_children([
@@ -197,16 +197,16 @@ pub(super) fn container_system(init: &str) -> Vec<XmlElement> {
 }
 
 /// The devices of a container, except for its interfaces.
-pub(super) fn container_devices(folder: &str) -> Vec<XmlElement> {
+pub(super) fn container_devices(dir: &str) -> Vec<XmlElement> {
     vec![
         element("filesystem")
             .with_attribute("type", "mount")
             .with_attribute("accessmode", "passthrough")
             .with_children([
-                element("source").with_attribute("dir", folder),
+                element("source").with_attribute("dir", dir),
                 element("target").with_attribute("dir", "/"),
             ]),
-        // Creates the device and allows it in the domain's device group; the mesh needs it.
+        // Creates the TUN device, which the mesh needs, and allows it in the domain's device cgroup.
         element("hostdev")
             .with_attribute("mode", "capabilities")
             .with_attribute("type", "misc")

@@ -1,14 +1,13 @@
-//! The engine's error class for each error of libvirt.
+//! Maps libvirt's errors to the engine's error classes.
 //!
-//! Codes are `virErrorNumber` in libvirt's `virterror.h`. Some errors have no code of their own and
-//! are recognised by their message. Messages over the protocol are English unless the daemon runs
-//! in another language.
+//! The codes are `virErrorNumber` from libvirt's `virterror.h`. Some errors have no specific code, and are recognised
+//! by their message. Messages are in English unless the daemon runs in another locale.
 
 use super::message::LibvirtError;
 use super::rpc::RpcError;
 use quorate_model::call::{ApiError, ErrorClass};
 
-/// The members of `virErrorNumber` that are used one by one.
+/// The members of `virErrorNumber` that are referred to by name.
 pub(super) mod code {
     pub(crate) const NO_SUPPORT: i32 = 3;
     pub(crate) const NO_DOMAIN: i32 = 42;
@@ -19,8 +18,8 @@ pub(super) mod code {
     pub(crate) const NO_NWFILTER: i32 = 62;
 }
 
-/// Parts of messages that are more precise than the code.
-const WORDS: [(&str, ErrorClass); 9] = [
+/// Message fragments that classify an error more precisely than its code.
+const MESSAGE_CLASSES: [(&str, ErrorClass); 9] = [
     ("no space left", ErrorClass::Quota),
     ("not enough free space", ErrorClass::Quota),
     ("disk quota exceeded", ErrorClass::Quota),
@@ -34,7 +33,10 @@ const WORDS: [(&str, ErrorClass); 9] = [
 
 pub(super) fn class(error: &LibvirtError) -> ErrorClass {
     let message = error.message.to_lowercase();
-    if let Some((_, class)) = WORDS.iter().find(|(words, _)| message.contains(words)) {
+    if let Some((_, class)) = MESSAGE_CLASSES
+        .iter()
+        .find(|(words, _)| message.contains(words))
+    {
         return *class;
     }
     match error.code {
@@ -45,7 +47,7 @@ pub(super) fn class(error: &LibvirtError) -> ErrorClass {
         | code::NO_NWFILTER => ErrorClass::NotFound,
         // Operation denied, authentication failed, cancelled, unavailable, access denied.
         29 | 45 | 79 | 88 | 94 => ErrorClass::Auth,
-        // Domain, network, volume exist.
+        // The domain, network or volume already exists.
         28 | 37 | 90 => ErrorClass::Exists,
         // Operation invalid in this state, operation timed out, resource busy.
         code::OPERATION_INVALID | 68 | 87 => ErrorClass::Busy,
@@ -62,20 +64,20 @@ pub(super) fn class(error: &LibvirtError) -> ErrorClass {
     }
 }
 
-/// `doing` names the failed operation.
-pub(super) fn api_error(doing: &str, error: &RpcError) -> ApiError {
+/// Converts an RPC error. `action` describes the operation that failed.
+pub(super) fn api_error(action: &str, error: &RpcError) -> ApiError {
     let class = match error {
         RpcError::Remote(error) => class(error),
         RpcError::Connect(error) if error.denied => ErrorClass::Auth,
         RpcError::Connect(_) | RpcError::Unsent(_) => ErrorClass::Retryable,
-        // The call was sent; whether it was carried out is unknown.
+        // The call was sent, but it is unknown whether it was executed.
         RpcError::Lost(_) | RpcError::Malformed(_) => ErrorClass::Unknown,
     };
-    ApiError::new(class, format!("{doing}: {error}"))
+    ApiError::new(class, format!("{action}: {error}"))
 }
 
-/// An error of the file system that has the containers' roots.
-pub(super) fn disk_error(doing: &str, error: &std::io::Error) -> ApiError {
+/// Converts an error of the file system that holds the containers' root directories.
+pub(super) fn disk_error(action: &str, error: &std::io::Error) -> ApiError {
     use std::io::ErrorKind;
     let class = match error.kind() {
         ErrorKind::StorageFull | ErrorKind::QuotaExceeded => ErrorClass::Quota,
@@ -83,7 +85,7 @@ pub(super) fn disk_error(doing: &str, error: &std::io::Error) -> ApiError {
         ErrorKind::NotFound | ErrorKind::NotADirectory => ErrorClass::Invalid,
         _ => ErrorClass::Retryable,
     };
-    ApiError::new(class, format!("{doing}: {error}"))
+    ApiError::new(class, format!("{action}: {error}"))
 }
 
 #[cfg(test)]

@@ -1,11 +1,11 @@
 //! Packet filters: one nwfilter for all machines of a region.
 //!
-//! Filters have no metadata, so the comments of their rules hold the labels. Without nwfilter a
-//! network that is never started stores them.
+//! Filters have no metadata, so the labels are stored in the comments of their rules. Without nwfilter, they are stored
+//! in a network that is never started.
 
 mod document;
 
-use super::domain::filtered_by;
+use super::domain::is_filtered_by;
 use super::metadata::{LibvirtMetadata, note, uuid_text};
 use super::network::not_found;
 use super::session::{HypervisorSession, LibvirtObject};
@@ -27,61 +27,61 @@ pub(super) enum FirewallStorage {
 }
 
 pub(super) struct LibvirtFirewall {
-    pub(super) kept_in: FirewallStorage,
+    pub(super) storage: FirewallStorage,
     pub(super) record: LibvirtMetadata,
     mesh_port: Option<String>,
     public_ports: Option<String>,
 }
 
 impl LibvirtFirewall {
-    pub(super) fn of_filter(named: LibvirtObject, xml: &XmlElement) -> Option<Self> {
+    pub(super) fn from_filter(handle: LibvirtObject, xml: &XmlElement) -> Option<Self> {
         let (mesh_port, public_ports) = ports(xml);
         Some(Self {
-            kept_in: FirewallStorage::Filter(named),
+            storage: FirewallStorage::Filter(handle),
             record: record_of(xml)?,
             mesh_port,
             public_ports,
         })
     }
 
-    pub(super) fn of_note(named: LibvirtObject, record: LibvirtMetadata) -> Self {
+    pub(super) fn from_network(handle: LibvirtObject, record: LibvirtMetadata) -> Self {
         let noted = |name| record.get(name).map(str::to_owned);
         Self {
-            kept_in: FirewallStorage::Network(named),
+            storage: FirewallStorage::Network(handle),
             mesh_port: noted(note::MESH_PORT),
             public_ports: noted(note::PUBLIC_PORTS),
             record,
         }
     }
 
-    /// The filter for machines; `None` without nwfilter.
+    /// Returns the name of the filter for machines, or `None` without nwfilter.
     pub(super) fn filter_name(&self) -> Option<String> {
-        match &self.kept_in {
-            FirewallStorage::Filter(named) => Some(named.name.clone()),
+        match &self.storage {
+            FirewallStorage::Filter(handle) => Some(handle.name.clone()),
             FirewallStorage::Network(_) => None,
         }
     }
 
     pub(super) fn to_resource(&self) -> ProviderResource {
         let labels = &self.record.labels;
-        let (FirewallStorage::Filter(named) | FirewallStorage::Network(named)) = &self.kept_in;
-        let shown = [
+        let (FirewallStorage::Filter(handle) | FirewallStorage::Network(handle)) = &self.storage;
+        let fields = [
             ("region", self.record.get(note::REGION).map(str::to_owned)),
             ("mesh_port", self.mesh_port.clone()),
             ("public_ports", self.public_ports.clone()),
         ];
-        let shown = shown.into_iter();
+        let fields = fields.into_iter();
         ProviderResource {
             id: labels.id.clone(),
             kind: Kind::Firewall,
-            provider_id: uuid_text(named.uuid),
+            provider_id: uuid_text(handle.uuid),
             fingerprint: labels.fingerprint,
             state: MachineState::Running,
             address: None,
             private: None,
             powered_off: false,
             host_key: None,
-            fields: shown
+            fields: fields
                 .filter_map(|(name, value)| Some((name.to_owned(), value?)))
                 .collect(),
         }
@@ -89,8 +89,8 @@ impl LibvirtFirewall {
 }
 
 impl LibvirtAdapter {
-    /// Whether packet filters are available and wanted.
-    pub(super) async fn filters(&self, session: &HypervisorSession) -> Result<bool, ApiError> {
+    /// Returns whether packet filters are both enabled and supported.
+    pub(super) async fn uses_filters(&self, session: &HypervisorSession) -> Result<bool, ApiError> {
         if !self.target()?.filters {
             return Ok(false);
         }
@@ -100,54 +100,55 @@ impl LibvirtAdapter {
             .is_some())
     }
 
-    /// `None` if it does not exist; [`ErrorClass::Exists`] if a foreign object has its name.
+    /// Returns `None` if the firewall does not exist, and [`ErrorClass::Exists`] if another owner's object has its
+    /// name.
     pub(super) async fn find_firewall(
         &self,
         session: &HypervisorSession,
         id: &ResourceId,
     ) -> Result<Option<LibvirtFirewall>, ApiError> {
         let (name, owner) = (labels::object_name(id), &self.instance.owner);
-        let doing = format!("looking for {id}");
-        let filters = session.filters().await.map_err(error_while(&doing))?;
-        if let Some(named) = filters
+        let action = format!("looking for {id}");
+        let filters = session.filters().await.map_err(error_while(&action))?;
+        if let Some(handle) = filters
             .into_iter()
             .flatten()
             .find(|filter| filter.name == name)
         {
             let xml = session
-                .filter_xml(&named)
+                .filter_xml(&handle)
                 .await
-                .map_err(error_while(&doing))?;
+                .map_err(error_while(&action))?;
             let Some(xml) = xml.as_deref().and_then(XmlElement::parse) else {
                 return Ok(None);
             };
-            let firewall = LibvirtFirewall::of_filter(named, &xml);
+            let firewall = LibvirtFirewall::from_filter(handle, &xml);
             let firewall = firewall.filter(|firewall| firewall.record.belongs_to(owner, id));
             return firewall
                 .map(Some)
                 .ok_or_else(|| name_taken(&name, "filter"));
         }
-        let Some(named) = session.network(&name).await.map_err(error_while(&doing))? else {
+        let Some(handle) = session.network(&name).await.map_err(error_while(&action))? else {
             return Ok(None);
         };
         let xml = session
-            .network_xml(&named)
+            .network_xml(&handle)
             .await
-            .map_err(error_while(&doing))?;
+            .map_err(error_while(&action))?;
         let Some(xml) = xml.as_deref().and_then(XmlElement::parse) else {
             return Ok(None);
         };
         let record =
             LibvirtMetadata::from_element(&xml).filter(|record| record.belongs_to(owner, id));
         let record = record.ok_or_else(|| name_taken(&name, "network"))?;
-        Ok(Some(LibvirtFirewall::of_note(named, record)))
+        Ok(Some(LibvirtFirewall::from_network(handle, record)))
     }
 
     pub(super) async fn put_firewall(
         &self,
         resource: &Resource,
         key: IdempotencyKey,
-        creates: bool,
+        is_create: bool,
     ) -> CallResult {
         let ResourceSpec::Firewall {
             region,
@@ -159,11 +160,11 @@ impl LibvirtAdapter {
             panic!("{} is a firewall", resource.id);
         };
         let id = &resource.id;
-        let turn = self.lock_for(id);
-        let _held = turn.lock().await;
+        let lock = self.lock_for(id);
+        let _guard = lock.lock().await;
         let session = self.session().await?;
         let found = self.find_firewall(&session, id).await;
-        let found = if creates {
+        let found = if is_create {
             found?
         } else {
             self.ignore_foreign(found)?
@@ -172,8 +173,8 @@ impl LibvirtAdapter {
             .record_of(resource, key)
             .with_note(note::REGION, region);
         match &found {
-            None if !creates => return Err(not_found(id)),
-            Some(firewall) if creates => {
+            None if !is_create => return Err(not_found(id)),
+            Some(firewall) if is_create => {
                 if firewall.record.labels.fingerprint != record.labels.fingerprint {
                     let message = format!("{id} exists with another spec");
                     return Err(ApiError::new(ErrorClass::Exists, message));
@@ -182,17 +183,17 @@ impl LibvirtAdapter {
             }
             Some(_) | None => {}
         }
-        let filters = match &found {
-            Some(firewall) => matches!(firewall.kept_in, FirewallStorage::Filter(_)),
-            None => self.filters(&session).await?,
+        let use_filter = match &found {
+            Some(firewall) => matches!(firewall.storage, FirewallStorage::Filter(_)),
+            None => self.uses_filters(&session).await?,
         };
-        let doing = format!("defining {id}");
-        if filters {
+        let action = format!("defining {id}");
+        if use_filter {
             let xml = filter_document(&record, &resource.spec);
             session
                 .define_filter(&xml)
                 .await
-                .map_err(error_while(&doing))?;
+                .map_err(error_while(&action))?;
         } else {
             let ports = serde_json::to_string(public_ports).expect("numbers are plain data");
             let record = record
@@ -202,7 +203,7 @@ impl LibvirtAdapter {
             session
                 .define_network(&xml)
                 .await
-                .map_err(error_while(&doing))?;
+                .map_err(error_while(&action))?;
         }
         let firewall = self.find_firewall(&session, id).await?;
         firewall
@@ -219,26 +220,26 @@ impl LibvirtAdapter {
     }
 
     pub(super) async fn delete_firewall(&self, id: &ResourceId) -> CallResult {
-        let turn = self.lock_for(id);
-        let _held = turn.lock().await;
+        let lock = self.lock_for(id);
+        let _guard = lock.lock().await;
         let session = self.session().await?;
         let Some(firewall) = self.ignore_foreign(self.find_firewall(&session, id).await)? else {
             return Ok(Reply::Done);
         };
-        let doing = format!("deleting {id}");
-        match firewall.kept_in {
-            FirewallStorage::Filter(named) => {
-                let behind = |xml: &XmlElement| filtered_by(xml, &named.name);
-                if let Some(user) = self.domains_where(&session, behind).await?.first() {
+        let action = format!("deleting {id}");
+        match firewall.storage {
+            FirewallStorage::Filter(handle) => {
+                let is_filtered = |xml: &XmlElement| is_filtered_by(xml, &handle.name);
+                if let Some(user) = self.domains_where(&session, is_filtered).await?.first() {
                     let message = format!("{id} is in use by the domain {user}");
                     return Err(ApiError::new(ErrorClass::Busy, message));
                 }
-                let gone = session.undefine_filter(&named).await;
-                gone.map_err(error_while(&doing))?;
+                let gone = session.undefine_filter(&handle).await;
+                gone.map_err(error_while(&action))?;
             }
-            FirewallStorage::Network(named) => {
-                let gone = session.undefine_network(&named).await;
-                gone.map_err(error_while(&doing))?;
+            FirewallStorage::Network(handle) => {
+                let gone = session.undefine_network(&handle).await;
+                gone.map_err(error_while(&action))?;
             }
         }
         Ok(Reply::Done)

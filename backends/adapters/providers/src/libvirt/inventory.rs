@@ -1,9 +1,9 @@
-//! Lists all resources of ours, complete or not, and all owners on the host.
+//! Lists all our resources, whether complete or not, and all owners on the host.
 
 use super::domain::leftover_machine;
 use super::firewall::LibvirtFirewall;
 use super::machine::LibvirtDomain;
-use super::metadata::{LibvirtMetadata, id_of_folder, owner_folder};
+use super::metadata::{LibvirtMetadata, id_from_dir_name, owner_dir_name};
 use super::network::LibvirtNetwork;
 use super::session::HypervisorSession;
 use super::uri::HypervisorDriver;
@@ -18,15 +18,15 @@ use std::path::Path;
 const LISTING: &str = "listing resources";
 
 impl LibvirtAdapter {
-    /// Names of all domains, also foreign ones, whose XML matches.
+    /// Returns the names of all domains whose XML matches, including those of other owners.
     pub(super) async fn domains_where(
         &self,
         session: &HypervisorSession,
-        like: impl Fn(&XmlElement) -> bool,
+        predicate: impl Fn(&XmlElement) -> bool,
     ) -> Result<Vec<String>, ApiError> {
         let all = self.domain_documents(session).await?;
-        let like = all.into_iter().filter(|(_, xml)| like(xml));
-        Ok(like.map(|(name, _)| name).collect())
+        let predicate = all.into_iter().filter(|(_, xml)| predicate(xml));
+        Ok(predicate.map(|(name, _)| name).collect())
     }
 
     /// All domains with their XML.
@@ -35,13 +35,13 @@ impl LibvirtAdapter {
         session: &HypervisorSession,
     ) -> Result<Vec<(String, XmlElement)>, ApiError> {
         let mut documents = Vec::new();
-        for named in session.domains().await.map_err(error_while(LISTING))? {
+        for handle in session.domains().await.map_err(error_while(LISTING))? {
             let xml = session
-                .domain_xml(&named)
+                .domain_xml(&handle)
                 .await
                 .map_err(error_while(LISTING))?;
             if let Some(xml) = xml.as_deref().and_then(XmlElement::parse) {
-                documents.push((named.name, xml));
+                documents.push((handle.name, xml));
             }
         }
         Ok(documents)
@@ -56,9 +56,9 @@ impl LibvirtAdapter {
             .map(|observed| observed.id.clone())
             .collect();
         list.extend(machines);
-        for (id, place) in self.leftovers(&session).await? {
+        for (id, path) in self.leftovers(&session).await? {
             if !known.contains(&id) {
-                list.push(leftover_machine(id, &place));
+                list.push(leftover_machine(id, &path));
             }
         }
         list.sort_by(|a, b| a.id.cmp(&b.id));
@@ -73,7 +73,7 @@ impl LibvirtAdapter {
         (record.labels.owner == self.instance.owner).then_some((xml, record))
     }
 
-    /// Networks and firewalls.
+    /// Lists networks and firewalls.
     async fn list_networks(
         &self,
         session: &HypervisorSession,
@@ -84,22 +84,22 @@ impl LibvirtAdapter {
                 list.push(firewall.to_resource());
             }
         }
-        for named in session.networks().await.map_err(error_while(LISTING))? {
+        for handle in session.networks().await.map_err(error_while(LISTING))? {
             let xml = session
-                .network_xml(&named)
+                .network_xml(&handle)
                 .await
                 .map_err(error_while(LISTING))?;
             let Some((xml, record)) = self.parse_if_ours(xml.as_deref()) else {
                 continue;
             };
             if record.labels.kind == Kind::Firewall {
-                list.push(LibvirtFirewall::of_note(named, record).to_resource());
+                list.push(LibvirtFirewall::from_network(handle, record).to_resource());
                 continue;
             }
-            let active = session.network_active(&named).await;
+            let active = session.is_network_active(&handle).await;
             let net = LibvirtNetwork {
-                active: active.map_err(error_while(LISTING))?,
-                named,
+                is_active: active.map_err(error_while(LISTING))?,
+                handle,
                 record,
                 xml,
             };
@@ -112,17 +112,17 @@ impl LibvirtAdapter {
         &self,
         session: &HypervisorSession,
     ) -> Result<Vec<LibvirtFirewall>, ApiError> {
-        let mut walls = Vec::new();
+        let mut firewalls = Vec::new();
         let filters = session.filters().await.map_err(error_while(LISTING))?;
-        for named in filters.into_iter().flatten() {
+        for handle in filters.into_iter().flatten() {
             let xml = session
-                .filter_xml(&named)
+                .filter_xml(&handle)
                 .await
                 .map_err(error_while(LISTING))?;
             let xml = xml.as_deref().and_then(XmlElement::parse);
-            walls.extend(xml.and_then(|xml| LibvirtFirewall::of_filter(named, &xml)));
+            firewalls.extend(xml.and_then(|xml| LibvirtFirewall::from_filter(handle, &xml)));
         }
-        Ok(walls)
+        Ok(firewalls)
     }
 
     async fn list_machines(
@@ -130,15 +130,15 @@ impl LibvirtAdapter {
         session: &HypervisorSession,
     ) -> Result<Vec<ProviderResource>, ApiError> {
         let mut list = Vec::new();
-        for named in session.domains().await.map_err(error_while(LISTING))? {
+        for handle in session.domains().await.map_err(error_while(LISTING))? {
             let xml = session
-                .domain_xml(&named)
+                .domain_xml(&handle)
                 .await
                 .map_err(error_while(LISTING))?;
             let Some((xml, record)) = self.parse_if_ours(xml.as_deref()) else {
                 continue;
             };
-            let domain = LibvirtDomain::observe(session, named, xml, record).await?;
+            let domain = LibvirtDomain::observe(session, handle, xml, record).await?;
             let state = if domain.is_complete() {
                 domain.state()
             } else {
@@ -149,17 +149,17 @@ impl LibvirtAdapter {
         Ok(list)
     }
 
-    /// Files of our machines, each with its path. Most of them have a domain.
+    /// Lists the files of our machines, as machine IDs with paths. Most of these machines also have a domain.
     async fn leftovers(
         &self,
         session: &HypervisorSession,
     ) -> Result<Vec<(ResourceId, String)>, ApiError> {
         let target = self.target()?;
-        let prefix = owner_folder(&self.instance.owner);
+        let prefix = owner_dir_name(&self.instance.owner);
         match target.driver {
             HypervisorDriver::Lxc => {
-                let folder = Path::new(&target.roots).join(prefix);
-                rootfs::leftover_machines(&folder)
+                let dir = Path::new(&target.roots_dir).join(prefix);
+                rootfs::leftover_machines(&dir)
             }
             HypervisorDriver::Qemu => {
                 let pool = session
@@ -172,8 +172,8 @@ impl LibvirtAdapter {
                 let all = session.volumes(&pool).await;
                 let all = all.map_err(error_while(LISTING))?;
                 let ours = all.into_iter().filter_map(|volume| {
-                    let machine = volumes::machine_folder_of(&prefix, &volume.name)?;
-                    Some((id_of_folder(machine), volume.key))
+                    let machine = volumes::machine_dir_of(&prefix, &volume.name)?;
+                    Some((id_from_dir_name(machine), volume.key))
                 });
                 Ok(ours.collect())
             }
@@ -187,9 +187,9 @@ impl LibvirtAdapter {
         for firewall in self.all_filters(&session).await? {
             owners.insert(firewall.record.labels.owner);
         }
-        for named in session.networks().await.map_err(error_while(LISTING))? {
+        for handle in session.networks().await.map_err(error_while(LISTING))? {
             let xml = session
-                .network_xml(&named)
+                .network_xml(&handle)
                 .await
                 .map_err(error_while(LISTING))?;
             let xml = xml.as_deref().and_then(XmlElement::parse);

@@ -1,9 +1,9 @@
 //! Machines: domains and their files.
 //!
-//! The order matters. Creation: definition with the mark "unfinished" (which reserves the address),
-//! files, start, autostart, definition without the mark. Deletion: the mark, autostart off, stop, files,
-//! definition. A domain that runs, has autostart or lacks the mark is complete; the creation of any
-//! other starts again.
+//! The order matters. A creation defines the domain with the "unfinished" marker (which reserves the address), creates
+//! the files, starts it, enables autostart, and removes the marker. A deletion sets the marker, disables autostart,
+//! stops the domain, and removes the files and then the definition. A domain that is running, has autostart or has no
+//! marker is complete; any other is created again.
 
 mod desired;
 mod observed;
@@ -13,7 +13,7 @@ pub(super) use desired::DesiredMachine;
 pub(super) use observed::LibvirtDomain;
 
 use super::domain::MachineSize;
-use super::metadata::{LibvirtMetadata, machine_folder, note, owner_folder};
+use super::metadata::{LibvirtMetadata, machine_dir_name, note, owner_dir_name};
 use super::network::{not_found, start_network};
 use super::session::HypervisorSession;
 use super::uri::{HypervisorDriver, LibvirtHost};
@@ -35,10 +35,10 @@ impl LibvirtAdapter {
         resource: &Resource,
         key: IdempotencyKey,
     ) -> CallResult {
-        let wanted = DesiredMachine::of(resource)?;
-        let id = wanted.id;
-        let turn = self.lock_for(id);
-        let _held = turn.lock().await;
+        let desired = DesiredMachine::from_resource(resource)?;
+        let id = desired.id;
+        let lock = self.lock_for(id);
+        let _guard = lock.lock().await;
         let session = self.session().await?;
         let record = self.record_of(resource, key);
         let found = self.find_domain(&session, id).await?;
@@ -49,61 +49,62 @@ impl LibvirtAdapter {
             }
             return self.ensure_running(&session, id).await;
         }
-        let mut net = self.network_of(&session, &wanted).await?;
-        if !net.active {
+        let mut net = self.network_of(&session, &desired).await?;
+        if !net.is_active {
             start_network(&session, &mut net).await?;
         }
         let host_key = HostKey::generate();
-        let kept = found.as_ref().map(|domain| &domain.xml);
-        let blueprint = self.define(&session, &wanted, &net, record, kept, &host_key);
-        let blueprint = blueprint.await?;
-        self.make_files(&session, &wanted, &blueprint, host_key)
+        let previous_xml = found.as_ref().map(|domain| &domain.xml);
+        let domain_spec =
+            self.define_machine(&session, &desired, &net, record, previous_xml, &host_key);
+        let domain_spec = domain_spec.await?;
+        self.create_files(&session, &desired, &domain_spec, host_key)
             .await?;
         self.ensure_running(&session, id).await
     }
 
-    pub(super) fn root_folder(&self, id: &ResourceId) -> Result<PathBuf, ApiError> {
-        let roots = Path::new(&self.target()?.roots);
+    pub(super) fn root_dir(&self, id: &ResourceId) -> Result<PathBuf, ApiError> {
+        let roots = Path::new(&self.target()?.roots_dir);
         Ok(roots
-            .join(owner_folder(&self.instance.owner))
-            .join(machine_folder(id)))
+            .join(owner_dir_name(&self.instance.owner))
+            .join(machine_dir_name(id)))
     }
 
-    /// Starts the machine if it does not run, and has libvirt start it with the host.
+    /// Starts the machine unless it is running, and enables autostart.
     async fn ensure_running(&self, session: &HypervisorSession, id: &ResourceId) -> CallResult {
         let domain = self.find_domain(session, id).await?;
         let domain = domain.ok_or_else(|| not_found(id))?;
         domain.switch_on(session, domain.power).await?;
         if !domain.autostarts {
-            let kept = session.set_autostart(&domain.named, true).await;
-            kept.map_err(error_while(&format!("starting {id}")))?;
+            let result = session.set_autostart(&domain.handle, true).await;
+            result.map_err(error_while(&format!("starting {id}")))?;
         }
         domain.mark_unfinished(session, false).await?;
-        let shown = domain.resource(MachineState::Running);
-        Ok(Reply::Exists(shown))
+        let observed = domain.resource(MachineState::Running);
+        Ok(Reply::Exists(observed))
     }
 
-    /// Changes the labels, the size (from the next start on), and starts the machine. Another type,
-    /// image or region needs another machine.
+    /// Updates the labels and the size (effective at the next start), and starts the machine. A different type, image
+    /// or region requires a new machine.
     pub(super) async fn update_machine(
         &self,
         resource: &Resource,
         key: IdempotencyKey,
     ) -> CallResult {
-        let wanted = DesiredMachine::of(resource)?;
-        let id = wanted.id;
-        let turn = self.lock_for(id);
-        let _held = turn.lock().await;
+        let desired = DesiredMachine::from_resource(resource)?;
+        let id = desired.id;
+        let lock = self.lock_for(id);
+        let _guard = lock.lock().await;
         let session = self.session().await?;
         let Some(domain) = self.find_complete_domain(&session, id).await? else {
             return Err(not_found(id));
         };
-        let same = [
-            (note::REGION, wanted.region),
-            (note::IMAGE, wanted.image),
-            (note::MACHINE_TYPE, wanted.machine_type),
+        let immutable = [
+            (note::REGION, desired.region),
+            (note::IMAGE, desired.image),
+            (note::MACHINE_TYPE, desired.machine_type),
         ];
-        if let Some((what, _)) = same
+        if let Some((what, _)) = immutable
             .into_iter()
             .find(|(name, value)| domain.record.get(name) != Some(value))
         {
@@ -112,7 +113,7 @@ impl LibvirtAdapter {
         }
         let mut record = domain.record.clone();
         record.labels = self.record_of(resource, key).labels;
-        let xml = resized(&domain.xml, &record, wanted.size);
+        let xml = resized(&domain.xml, &record, desired.size);
         let defined = session.define_domain(&xml.write()).await;
         defined.map_err(error_while(&format!("updating {id}")))?;
         self.ensure_running(&session, id).await?;
@@ -128,33 +129,33 @@ impl LibvirtAdapter {
     }
 
     pub(super) async fn delete_machine(&self, id: &ResourceId) -> CallResult {
-        let turn = self.lock_for(id);
-        let _held = turn.lock().await;
+        let lock = self.lock_for(id);
+        let _guard = lock.lock().await;
         let session = self.session().await?;
-        let doing = format!("deleting {id}");
+        let action = format!("deleting {id}");
         let found = self.ignore_foreign(self.find_domain(&session, id).await)?;
         if let Some(domain) = &found {
-            // A host whose disk is full cannot store the mark, and needs the deletion most.
+            // A host whose disk is full cannot store the marker, but needs the deletion most.
             match domain.mark_unfinished(&session, true).await {
                 Err(error) if error.class != ErrorClass::Quota => return Err(error),
                 Ok(()) | Err(_) => {}
             }
             // From here on the domain counts as incomplete, so an interrupted deletion is repeated.
-            let marked = session.set_autostart(&domain.named, false).await;
-            marked.map_err(error_while(&doing))?;
-            let stopped = session.destroy_domain(&domain.named).await;
-            stopped.map_err(error_while(&doing))?;
+            let marked = session.set_autostart(&domain.handle, false).await;
+            marked.map_err(error_while(&action))?;
+            let stopped = session.destroy_domain(&domain.handle).await;
+            stopped.map_err(error_while(&action))?;
         }
         let target = self.target()?;
-        match (target.driver, &target.place) {
+        match (target.driver, &target.host) {
             (HypervisorDriver::Lxc, LibvirtHost::Local) => {
-                rootfs::remove(&self.root_folder(id)?).await?
+                rootfs::remove(&self.root_dir(id)?).await?
             }
             (HypervisorDriver::Qemu, _) => {
                 let pool = session
                     .pool(&target.pool)
                     .await
-                    .map_err(error_while(&doing))?;
+                    .map_err(error_while(&action))?;
                 if let Some(pool) = pool {
                     let (disk, seed) = volumes::names(&self.instance.owner, id);
                     volumes::remove(&session, &pool, &disk, &seed).await?;
@@ -167,14 +168,14 @@ impl LibvirtAdapter {
                 HypervisorDriver::Qemu => UNDEFINE_ALL,
                 HypervisorDriver::Lxc | HypervisorDriver::Test => 0,
             };
-            let gone = session.undefine_domain(&domain.named, flags).await;
-            gone.map_err(error_while(&doing))?;
+            let gone = session.undefine_domain(&domain.handle, flags).await;
+            gone.map_err(error_while(&action))?;
         }
         Ok(Reply::Done)
     }
 }
 
-/// The domain's XML with other metadata and another size.
+/// Returns the domain's XML with the given metadata and size.
 fn resized(domain: &XmlElement, record: &LibvirtMetadata, size: MachineSize) -> XmlElement {
     let mut domain = with_record(domain, record);
     for child in &mut domain.children {

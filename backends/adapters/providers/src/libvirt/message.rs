@@ -1,7 +1,7 @@
 //! Messages of libvirt's protocol: a length, a header of six words, a payload.
 //!
-//! The numbers are from `virnetprotocol.x`, `virkeepaliveprotocol.x` and `virterror.h` of libvirt
-//! and never change. Knows no procedure and no socket.
+//! The numbers come from libvirt's `virnetprotocol.x`, `virkeepaliveprotocol.x` and `virterror.h`, and never change.
+//! Does not know any procedure or socket.
 
 use super::xdr::{XdrDecoder, XdrEncoder, XdrError};
 
@@ -13,7 +13,7 @@ pub(super) const PING: i32 = 1;
 pub(super) const PONG: i32 = 2;
 /// The version of both programs.
 const VERSION: u32 = 1;
-/// Length and header.
+/// The size of the length field and the header together.
 pub(super) const HEADER_BYTES: usize = 28;
 /// The protocol's limit.
 pub(super) const MESSAGE_BYTES_MAX: usize = 33_554_432 + 4;
@@ -73,7 +73,7 @@ impl RpcMessage {
             .i32(kind)
             .u32(self.serial)
             .i32(status);
-        let mut bytes = head.done();
+        let mut bytes = head.into_bytes();
         bytes.extend(&self.payload);
         bytes
     }
@@ -140,7 +140,7 @@ impl LibvirtError {
         })
     }
 
-    /// As a daemon sends it.
+    /// Encodes the error as a daemon sends it.
     #[cfg(test)]
     pub(super) fn encode(&self) -> Vec<u8> {
         let fields = XdrEncoder::new()
@@ -149,7 +149,7 @@ impl LibvirtError {
             .some_text(&self.message);
         // Level, domain, three strings, two numbers, network.
         let rest = [2, 0, 0, 0, 0, 0, 0, 0];
-        rest.into_iter().fold(fields, XdrEncoder::i32).done()
+        rest.into_iter().fold(fields, XdrEncoder::i32).into_bytes()
     }
 }
 
@@ -211,7 +211,7 @@ mod tests {
         assert_eq!(RpcMessage::length([0, 0, 0, 27]), None);
         assert_eq!(RpcMessage::length([0, 0, 0, 28]), Some(28));
         assert_eq!(RpcMessage::length([255; 4]), None);
-        assert_eq!(RpcMessage::decode(&[0; 20]), Err(XdrError::Short));
+        assert_eq!(RpcMessage::decode(&[0; 20]), Err(XdrError::Truncated));
         let mut with_descriptors = AUTH_LIST;
         with_descriptors[19] = 5;
         assert_eq!(RpcMessage::decode(&with_descriptors[4..]), Ok(None));
@@ -225,7 +225,7 @@ mod tests {
             message: "Domain not found".to_owned(),
         };
         assert_eq!(LibvirtError::decode(&error.encode()), Ok(error));
-        let silent = XdrEncoder::new().i32(1).i32(0).u32(0).done();
-        assert_eq!(LibvirtError::decode(&silent).unwrap().message, "");
+        let without_message = XdrEncoder::new().i32(1).i32(0).u32(0).into_bytes();
+        assert_eq!(LibvirtError::decode(&without_message).unwrap().message, "");
     }
 }

@@ -1,6 +1,6 @@
-//! Our `<metadata>` in domains and networks, and names and numbers that are derived from an id.
+//! Quorate's `<metadata>` in domains and networks, and the names and UUIDs that are derived from a resource ID.
 //!
-//! Knows no connection and no other part of a machine.
+//! Does not know the connection, or any other part of a machine.
 
 use super::xml::{XmlElement, element};
 use quorate_adapter_contract::Owner;
@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 /// The XML namespace of our elements.
 pub(super) const NAMESPACE: &str = "https://quorate.dev/libvirt/1";
 
-/// Names of values that are stored beside the labels.
+/// The names of the values that are stored alongside the labels.
 pub(super) mod note {
     pub(crate) const ADDRESS: &str = "address";
     pub(crate) const HOST_KEY: &str = "host-key";
@@ -21,7 +21,7 @@ pub(super) mod note {
     pub(crate) const MESH_PORT: &str = "mesh-port";
     pub(crate) const PUBLIC_PORTS: &str = "public-ports";
     pub(crate) const REGION: &str = "region";
-    /// A machine has it while its files may be incomplete.
+    /// Set on a machine while its files may be incomplete.
     pub(crate) const UNFINISHED: &str = "unfinished";
 }
 
@@ -85,24 +85,27 @@ impl LibvirtMetadata {
         element("metadata").with_children([record])
     }
 
-    /// Reads the metadata of a domain or network; `None` if it is foreign or incomplete.
-    pub(super) fn from_element(thing: &XmlElement) -> Option<Self> {
-        let ours = |child: &&XmlElement| {
+    /// Reads the metadata of a domain or network. Returns `None` if it is not Quorate's or is incomplete.
+    pub(super) fn from_element(object: &XmlElement) -> Option<Self> {
+        let is_ours = |child: &&XmlElement| {
             let prefix = child.name.split_once(':').map(|(prefix, _)| prefix);
-            let space = prefix.map(|prefix| format!("xmlns:{prefix}"));
-            space.is_some_and(|space| child.get(&space) == Some(NAMESPACE))
+            let namespace_attribute = prefix.map(|prefix| format!("xmlns:{prefix}"));
+            namespace_attribute.is_some_and(|namespace_attribute| {
+                child.get(&namespace_attribute) == Some(NAMESPACE)
+            })
         };
-        let record = thing.at("metadata")?.children.iter().find(ours)?;
+        let record = object.at("metadata")?.children.iter().find(is_ours)?;
         let pairs = |tag: &str| -> BTreeMap<String, String> {
-            let mine = record.children.iter().filter(|child| {
+            let matching = record.children.iter().filter(|child| {
                 let local = child.name.rsplit(':').next();
                 local == Some(tag)
             });
-            mine.filter_map(|child| {
-                let (name, value) = (child.get("name")?, child.get("value")?);
-                Some((name.to_owned(), value.to_owned()))
-            })
-            .collect()
+            matching
+                .filter_map(|child| {
+                    let (name, value) = (child.get("name")?, child.get("value")?);
+                    Some((name.to_owned(), value.to_owned()))
+                })
+                .collect()
         };
         Some(Self {
             labels: OwnershipLabels::from_map(&pairs("label"))?,
@@ -115,7 +118,7 @@ impl LibvirtMetadata {
     }
 }
 
-/// A number that depends only on the owner, the id and the `salt`.
+/// Returns a hash that depends only on the owner, the ID and the `salt`.
 fn stable_hash(owner: &Owner, id: &ResourceId, salt: &str) -> u64 {
     let Owner { cluster, uid, .. } = owner;
     hash_name(&format!("{salt} {cluster} {uid:016x} {id}"))
@@ -143,24 +146,24 @@ pub(super) fn uuid_text(uuid: [u8; 16]) -> String {
     text
 }
 
-/// The name of a network's bridge or of a machine's port. Linux allows 15 characters, and libvirt
-/// uses names like `vnet0` itself.
-pub(super) fn interface_name(owner: &Owner, id: &ResourceId, what: char) -> String {
+/// Returns the name of a network's bridge or of a machine's port. Linux allows 15 characters, and libvirt itself uses
+/// names like `vnet0`.
+pub(super) fn interface_name(owner: &Owner, id: &ResourceId, kind: char) -> String {
     let short = stable_hash(owner, id, "device") & 0xffff_ffff_ffff;
-    format!("q{what}{short:012x}")
+    format!("q{kind}{short:012x}")
 }
 
-/// The folder for an owner's root file systems, and the prefix of its volumes' names.
-pub(super) fn owner_folder(owner: &Owner) -> String {
+/// Returns the directory name for an owner's root file systems, which is also the prefix of its volume names.
+pub(super) fn owner_dir_name(owner: &Owner) -> String {
     format!("{}.{}-{:016x}", owner.provider, owner.cluster, owner.uid)
 }
 
-/// The name of a machine's folder or volume. [`id_of_folder`] reads it back.
-pub(super) fn machine_folder(id: &ResourceId) -> String {
+/// Returns the name of a machine's directory or volume. [`id_from_dir_name`] is the inverse.
+pub(super) fn machine_dir_name(id: &ResourceId) -> String {
     id.as_str().replace('/', "_")
 }
 
-pub(super) fn id_of_folder(name: &str) -> ResourceId {
+pub(super) fn id_from_dir_name(name: &str) -> ResourceId {
     ResourceId::new(name.replace('_', "/"))
 }
 
@@ -234,7 +237,7 @@ mod tests {
         let bridge = interface_name(&owner(1), &id, 'b');
         assert!(bridge.len() <= 15 && bridge.starts_with("qb"), "{bridge}");
         assert_ne!(bridge, interface_name(&owner(2), &id, 'b'));
-        assert_eq!(id_of_folder(&machine_folder(&id)), id);
-        assert_eq!(owner_folder(&owner(1)), "a.shop-0000000000000001");
+        assert_eq!(id_from_dir_name(&machine_dir_name(&id)), id);
+        assert_eq!(owner_dir_name(&owner(1)), "a.shop-0000000000000001");
     }
 }

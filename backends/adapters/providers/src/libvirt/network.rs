@@ -1,4 +1,4 @@
-//! Networks: a bridge with the first address, and libvirt's forwarding behind it.
+//! Networks: a bridge that has the range's first address, and libvirt's forwarding.
 
 use super::domain::{gateway, networks as networks_of};
 use super::metadata::{LibvirtMetadata, interface_name, note, uuid, uuid_text};
@@ -14,13 +14,12 @@ use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-/// A network of ours.
+/// A network that belongs to this cluster.
 pub(super) struct LibvirtNetwork {
-    pub(super) named: LibvirtObject,
+    pub(super) handle: LibvirtObject,
     pub(super) record: LibvirtMetadata,
     pub(super) xml: XmlElement,
-    /// It runs.
-    pub(super) active: bool,
+    pub(super) is_active: bool,
 }
 
 /// The address range of a network.
@@ -71,9 +70,9 @@ impl LibvirtNetwork {
         ProviderResource {
             id: labels.id.clone(),
             kind: Kind::Network,
-            provider_id: uuid_text(self.named.uuid),
+            provider_id: uuid_text(self.handle.uuid),
             fingerprint: labels.fingerprint,
-            state: if self.active {
+            state: if self.is_active {
                 MachineState::Running
             } else {
                 MachineState::Stopped
@@ -98,33 +97,34 @@ impl LibvirtAdapter {
         })
     }
 
-    /// `None` if it does not exist; [`ErrorClass::Exists`] if a foreign network has its name.
+    /// Returns `None` if the network does not exist, and [`ErrorClass::Exists`] if another owner's network has its
+    /// name.
     pub(super) async fn find_network(
         &self,
         session: &HypervisorSession,
         id: &ResourceId,
     ) -> Result<Option<LibvirtNetwork>, ApiError> {
-        let doing = || format!("looking for {id}");
+        let action = || format!("looking for {id}");
         let found = session.network(&labels::object_name(id)).await;
-        let Some(named) = found.map_err(error_while(&doing()))? else {
+        let Some(handle) = found.map_err(error_while(&action()))? else {
             return Ok(None);
         };
         let document = session
-            .network_xml(&named)
+            .network_xml(&handle)
             .await
-            .map_err(error_while(&doing()))?;
+            .map_err(error_while(&action()))?;
         let Some(xml) = document.as_deref().and_then(XmlElement::parse) else {
             return Ok(None);
         };
         let record = LibvirtMetadata::from_element(&xml)
             .filter(|record| record.belongs_to(&self.instance.owner, id));
         let Some(record) = record else {
-            return Err(name_taken(&named.name, "network"));
+            return Err(name_taken(&handle.name, "network"));
         };
-        let active = session.network_active(&named).await;
+        let active = session.is_network_active(&handle).await;
         Ok(Some(LibvirtNetwork {
-            active: active.map_err(error_while(&doing()))?,
-            named,
+            is_active: active.map_err(error_while(&action()))?,
+            handle,
             record,
             xml,
         }))
@@ -139,8 +139,8 @@ impl LibvirtAdapter {
             panic!("{} is a network", resource.id);
         };
         let id = &resource.id;
-        let turn = self.lock_for(id);
-        let _held = turn.lock().await;
+        let lock = self.lock_for(id);
+        let _guard = lock.lock().await;
         let session = self.session().await?;
         let record = self
             .record_of(resource, key)
@@ -171,26 +171,26 @@ impl LibvirtAdapter {
     ) -> CallResult {
         let ResourceSpec::Network {
             region,
-            cidr: wanted,
+            cidr: desired,
         } = &resource.spec
         else {
             panic!("{} is a network", resource.id);
         };
         let id = &resource.id;
-        let turn = self.lock_for(id);
-        let _held = turn.lock().await;
+        let lock = self.lock_for(id);
+        let _guard = lock.lock().await;
         let session = self.session().await?;
         let Some(mut net) = self.ignore_foreign(self.find_network(&session, id).await)? else {
             return Err(not_found(id));
         };
-        if cidr(&net.xml) != Some(wanted.trunc()) {
+        if cidr(&net.xml) != Some(desired.trunc()) {
             let message = format!("the addresses of {id} cannot be changed in place");
             return Err(ApiError::new(ErrorClass::Invalid, message));
         }
         let record = self
             .record_of(resource, key)
             .with_note(note::REGION, region);
-        let xml = network_document(&record, *wanted, &self.target()?.forward);
+        let xml = network_document(&record, *desired, &self.target()?.forward);
         let defined = session.define_network(&xml).await;
         defined.map_err(error_while(&format!("updating {id}")))?;
         start_network(&session, &mut net).await?;
@@ -200,32 +200,32 @@ impl LibvirtAdapter {
     pub(super) async fn read_network(&self, id: &ResourceId) -> CallResult {
         let session = self.session().await?;
         let found = self.ignore_foreign(self.find_network(&session, id).await)?;
-        // A stopped network counts as absent: the engine creates it again, and that starts it.
-        Ok(match found.filter(|net| net.active) {
+        // A stopped network counts as absent, so that the engine repeats its creation, which starts it.
+        Ok(match found.filter(|net| net.is_active) {
             Some(net) => Reply::Exists(net.to_resource()),
             None => Reply::Absent,
         })
     }
 
     pub(super) async fn delete_network(&self, id: &ResourceId) -> CallResult {
-        let turn = self.lock_for(id);
-        let _held = turn.lock().await;
+        let lock = self.lock_for(id);
+        let _guard = lock.lock().await;
         let session = self.session().await?;
         let Some(net) = self.ignore_foreign(self.find_network(&session, id).await)? else {
             return Ok(Reply::Done);
         };
         let users = self.domains_where(&session, |xml| {
-            networks_of(xml).any(|network| network == net.named.name)
+            networks_of(xml).any(|network| network == net.handle.name)
         });
         if let Some(user) = users.await?.first() {
             let message = format!("{id} is in use by the domain {user}");
             return Err(ApiError::new(ErrorClass::Busy, message));
         }
-        let doing = format!("deleting {id}");
-        let stopped = session.destroy_network(&net.named).await;
-        stopped.map_err(error_while(&doing))?;
-        let gone = session.undefine_network(&net.named).await;
-        gone.map_err(error_while(&doing))?;
+        let action = format!("deleting {id}");
+        let stopped = session.destroy_network(&net.handle).await;
+        stopped.map_err(error_while(&action))?;
+        let gone = session.undefine_network(&net.handle).await;
+        gone.map_err(error_while(&action))?;
         Ok(Reply::Done)
     }
 }
@@ -234,19 +234,19 @@ pub(super) fn not_found(id: &ResourceId) -> ApiError {
     ApiError::new(ErrorClass::NotFound, format!("{id} does not exist"))
 }
 
-/// Starts the network if it does not run, and has libvirt start it with the host.
+/// Starts the network unless it is running, and enables autostart.
 pub(super) async fn start_network(
     session: &HypervisorSession,
     net: &mut LibvirtNetwork,
 ) -> Result<(), ApiError> {
-    let doing = format!("starting {}", net.record.labels.id);
-    if !net.active {
-        let started = session.start_network(&net.named).await;
-        started.map_err(error_while(&doing))?;
-        net.active = true;
+    let action = format!("starting {}", net.record.labels.id);
+    if !net.is_active {
+        let started = session.start_network(&net.handle).await;
+        started.map_err(error_while(&action))?;
+        net.is_active = true;
     }
-    let kept = session.autostart_network(&net.named).await;
-    kept.map_err(error_while(&doing))
+    let result = session.autostart_network(&net.handle).await;
+    result.map_err(error_while(&action))
 }
 
 #[cfg(test)]
@@ -267,18 +267,18 @@ mod tests {
             fingerprint: 1,
             key: IdempotencyKey(2),
         });
-        let wanted: Ipv4Net = "10.5.0.0/24".parse().unwrap();
-        let xml = XmlElement::parse(&network_document(&record, wanted, "nat")).unwrap();
+        let desired: Ipv4Net = "10.5.0.0/24".parse().unwrap();
+        let xml = XmlElement::parse(&network_document(&record, desired, "nat")).unwrap();
         assert_eq!(xml.at("name").unwrap().text, "shop-network-a-r1");
         assert_eq!(xml.at("forward").unwrap().get("mode"), Some("nat"));
         assert_eq!(xml.at("ip").unwrap().get("address"), Some("10.5.0.1"));
         assert!(xml.at("bridge").unwrap().get("name").unwrap().len() <= 15);
-        assert_eq!(cidr(&xml), Some(wanted));
+        assert_eq!(cidr(&xml), Some(desired));
         assert_eq!(LibvirtMetadata::from_element(&xml), Some(record.clone()));
-        let alone = XmlElement::parse(&network_document(&record, wanted, "isolated")).unwrap();
+        let alone = XmlElement::parse(&network_document(&record, desired, "isolated")).unwrap();
         assert!(alone.at("forward").is_none());
         let by_prefix = "<network><ip address='10.5.0.1' prefix='24'/></network>";
-        assert_eq!(cidr(&XmlElement::parse(by_prefix).unwrap()), Some(wanted));
+        assert_eq!(cidr(&XmlElement::parse(by_prefix).unwrap()), Some(desired));
         let none = "<network><ip family='ipv6' address='fd00::1' prefix='64'/></network>";
         assert_eq!(cidr(&XmlElement::parse(none).unwrap()), None);
     }

@@ -1,7 +1,7 @@
 //! Finds problems before anything is created. Changes nothing.
 
 use super::address::{FULL_FIX, capacity};
-use super::domain::{MachineSize, TYPE_FORM};
+use super::domain::{MachineSize, TYPE_FORMAT_FIX};
 use super::error_class::api_error;
 use super::metadata::LibvirtMetadata;
 use super::network::cidr;
@@ -30,9 +30,9 @@ fn overlap(a: &Ipv4Net, b: &Ipv4Net) -> bool {
     a.contains(b) || b.contains(a)
 }
 
-/// All machines to create, each with its type and image.
-fn machines(wanted: &[Arc<Resource>]) -> impl Iterator<Item = (&Resource, &str, &str)> {
-    wanted.iter().filter_map(|resource| match &resource.spec {
+/// Returns all machines to create, each with its type and image.
+fn machines(desired: &[Arc<Resource>]) -> impl Iterator<Item = (&Resource, &str, &str)> {
+    desired.iter().filter_map(|resource| match &resource.spec {
         ResourceSpec::Machine {
             machine_type,
             image,
@@ -45,7 +45,7 @@ fn machines(wanted: &[Arc<Resource>]) -> impl Iterator<Item = (&Resource, &str, 
 
 impl LibvirtAdapter {
     /// The problems that can be found without a connection.
-    pub(crate) fn offline_problems(&self, wanted: &[Arc<Resource>]) -> Vec<PreflightProblem> {
+    pub(crate) fn offline_problems(&self, desired: &[Arc<Resource>]) -> Vec<PreflightProblem> {
         let name = &self.instance.provider.name;
         let target = match &self.target {
             Ok(target) => target,
@@ -54,10 +54,10 @@ impl LibvirtAdapter {
                 return vec![problem(what, "correct `endpoint` in the manifest")];
             }
         };
-        let mut problems = type_problems(wanted);
-        problems.extend(capacity_problems(wanted));
-        if let (HypervisorDriver::Lxc, LibvirtHost::Ssh { .. }) = (target.driver, &target.place)
-            && machines(wanted).next().is_some()
+        let mut problems = type_problems(desired);
+        problems.extend(capacity_problems(desired));
+        if let (HypervisorDriver::Lxc, LibvirtHost::Ssh { .. }) = (target.driver, &target.host)
+            && machines(desired).next().is_some()
         {
             problems.push(problem(
                 format!("provider {name} is on another host"),
@@ -69,14 +69,14 @@ impl LibvirtAdapter {
 
     pub(super) async fn preflight_problems(
         &self,
-        wanted: &[Arc<Resource>],
+        desired: &[Arc<Resource>],
     ) -> Vec<PreflightProblem> {
         let name = &self.instance.provider.name;
-        let mut problems = self.offline_problems(wanted);
+        let mut problems = self.offline_problems(desired);
         let Ok(target) = &self.target else {
             return problems;
         };
-        problems.extend(self.missing_key_problem(wanted));
+        problems.extend(self.missing_key_problem(desired));
         let session = match self.session_with(target).await {
             Ok(session) => session,
             Err(error) => {
@@ -84,13 +84,13 @@ impl LibvirtAdapter {
                 return problems;
             }
         };
-        let looked = [
-            self.image_problems(&session, target, wanted).await,
-            self.name_problems(&session, wanted).await,
-            self.address_problems(&session, wanted).await,
+        let results = [
+            self.image_problems(&session, target, desired).await,
+            self.name_problems(&session, desired).await,
+            self.address_problems(&session, desired).await,
         ];
-        for looked in looked {
-            match looked {
+        for results in results {
+            match results {
                 Ok(found) => problems.extend(found),
                 Err(error) => problems.push(problem(
                     format!("provider {name}: {}", error.detail),
@@ -105,10 +105,10 @@ impl LibvirtAdapter {
         let name = &self.instance.provider.name;
         let doing = format!("provider {name}: connecting to {}", target.uri);
         if let RpcError::Connect(error) = error {
-            return problem(format!("{doing}: {}", error.what), error.fix.as_str());
+            return problem(format!("{doing}: {}", error.message), error.fix.as_str());
         }
         let error = api_error(&doing, error);
-        let fix = match (&target.place, error.class) {
+        let fix = match (&target.host, error.class) {
             (LibvirtHost::Ssh { host, port }, _) => format!(
                 "`ssh {}{host} virsh -c {} list` must work without a prompt",
                 port.map_or_else(String::new, |port| format!("-p {port} ")),
@@ -123,9 +123,9 @@ impl LibvirtAdapter {
         problem(error.detail, fix)
     }
 
-    fn missing_key_problem(&self, wanted: &[Arc<Resource>]) -> Option<PreflightProblem> {
-        let needs = machines(wanted).next().is_some() && self.instance.ssh_keys.is_empty();
-        needs.then(|| {
+    fn missing_key_problem(&self, desired: &[Arc<Resource>]) -> Option<PreflightProblem> {
+        let is_missing = machines(desired).next().is_some() && self.instance.ssh_keys.is_empty();
+        is_missing.then(|| {
             problem(
                 format!(
                     "provider {}: there is no SSH key for the machines",
@@ -140,27 +140,27 @@ impl LibvirtAdapter {
         &self,
         session: &HypervisorSession,
         target: &LibvirtUri,
-        wanted: &[Arc<Resource>],
+        desired: &[Arc<Resource>],
     ) -> Result<Vec<PreflightProblem>, ApiError> {
-        let images: BTreeSet<_> = machines(wanted).map(|(_, _, image)| image).collect();
+        let images: BTreeSet<_> = machines(desired).map(|(_, _, image)| image).collect();
         let mut problems = Vec::new();
-        match (target.driver, &target.place) {
+        match (target.driver, &target.host) {
             (HypervisorDriver::Test, _) | (HypervisorDriver::Lxc, LibvirtHost::Ssh { .. }) => {}
             (HypervisorDriver::Lxc, _) => {
                 let fix = "`image` must be a directory with a root file system, created by debootstrap \
                      or a similar tool";
                 let user = &self.instance.ssh_user;
-                let lacks = |image: &&str| rootfs::image_problem(Path::new(image), user);
-                let lacking = images.iter().filter_map(lacks);
-                problems.extend(lacking.map(|lacks| problem(lacks, fix)));
+                let check = |image: &&str| rootfs::image_problem(Path::new(image), user);
+                let found = images.iter().filter_map(check);
+                problems.extend(found.map(|check| problem(check, fix)));
             }
-            (HypervisorDriver::Qemu, place) if !images.is_empty() => {
+            (HypervisorDriver::Qemu, host) if !images.is_empty() => {
                 let pool = match self.pool(session).await {
                     Ok(pool) => pool,
                     Err(error) => return Ok(vec![problem(error.detail, pool_fix(target))]),
                 };
                 for image in images {
-                    if let Err(error) = volumes::image(session, &pool, image, place).await {
+                    if let Err(error) = volumes::find_image(session, &pool, image, host).await {
                         let fix = "`image` must be a cloud image: a volume of the pool or, if libvirt \
                              runs on this host, the absolute path of a file";
                         problems.push(problem(error.detail, fix));
@@ -172,14 +172,14 @@ impl LibvirtAdapter {
         Ok(problems)
     }
 
-    /// Names that foreign objects have.
+    /// Reports names that other owners' objects already have.
     async fn name_problems(
         &self,
         session: &HypervisorSession,
-        wanted: &[Arc<Resource>],
+        desired: &[Arc<Resource>],
     ) -> Result<Vec<PreflightProblem>, ApiError> {
         let mut problems = Vec::new();
-        for resource in wanted {
+        for resource in desired {
             let id = &resource.id;
             let found = match resource.spec.kind() {
                 Kind::Network => self.find_network(session, id).await.map(drop),
@@ -216,27 +216,27 @@ impl LibvirtAdapter {
         Ok(problems)
     }
 
-    /// Address ranges that overlap with other networks of the host.
+    /// Reports address ranges that overlap with other networks of the host.
     async fn address_problems(
         &self,
         session: &HypervisorSession,
-        wanted: &[Arc<Resource>],
+        desired: &[Arc<Resource>],
     ) -> Result<Vec<PreflightProblem>, ApiError> {
         let mut ours = BTreeMap::new();
-        for resource in wanted {
+        for resource in desired {
             if let ResourceSpec::Network { cidr, .. } = &resource.spec {
                 ours.insert(resource.id.clone(), cidr.trunc());
             }
         }
         let mut problems = Vec::new();
-        let looking = "listing networks";
+        let action = "listing networks";
         let all = session
             .networks()
             .await
-            .map_err(super::error_while(looking))?;
-        for named in all {
-            let xml = session.network_xml(&named).await;
-            let xml = xml.map_err(super::error_while(looking))?;
+            .map_err(super::error_while(action))?;
+        for handle in all {
+            let xml = session.network_xml(&handle).await;
+            let xml = xml.map_err(super::error_while(action))?;
             let Some(xml) = xml.as_deref().and_then(XmlElement::parse) else {
                 continue;
             };
@@ -249,7 +249,7 @@ impl LibvirtAdapter {
                 if !itself && overlap(mine, &theirs) {
                     let what = format!(
                         "{id}: its addresses {mine} overlap with those of the network {} ({theirs})",
-                        named.name
+                        handle.name
                     );
                     problems.push(problem(what, "give the provider another `networkCidr`"));
                 }
@@ -259,32 +259,37 @@ impl LibvirtAdapter {
     }
 }
 
-/// How to get a storage pool. libvirt refuses a second pool in the folder of the default one.
+/// Returns the advice for creating a storage pool. libvirt rejects a second pool in the default pool's directory.
 fn pool_fix(LibvirtUri { uri, pool, .. }: &LibvirtUri) -> String {
-    let folder = if pool == "default" { "" } else { pool };
+    let dir = if pool == "default" { "" } else { pool };
     format!(
         "create it on the libvirt host: `virsh -c {uri} 'pool-define-as {pool} dir --target \
-         /var/lib/libvirt/images/{folder}; pool-build {pool}; pool-start {pool}; pool-autostart \
+         /var/lib/libvirt/images/{dir}; pool-build {pool}; pool-start {pool}; pool-autostart \
          {pool}'`, or select another pool with `?pool=`"
     )
 }
 
-/// Machine types that are not a size.
-fn type_problems(wanted: &[Arc<Resource>]) -> Vec<PreflightProblem> {
-    let wrong = machines(wanted).filter(|(_, text, _)| MachineSize::parse(text).is_none());
+/// Reports machine types that are not a valid size.
+fn type_problems(desired: &[Arc<Resource>]) -> Vec<PreflightProblem> {
+    let wrong = machines(desired).filter(|(_, text, _)| MachineSize::parse(text).is_none());
     let wrong: BTreeMap<_, _> = wrong
         .map(|(machine, text, _)| (text, &machine.id))
         .collect();
     let wrong = wrong.into_iter();
     wrong
-        .map(|(text, id)| problem(format!("{id}: `{text}` is not a machine type"), TYPE_FORM))
+        .map(|(text, id)| {
+            problem(
+                format!("{id}: `{text}` is not a machine type"),
+                TYPE_FORMAT_FIX,
+            )
+        })
         .collect()
 }
 
-/// Regions with more machines than addresses.
-fn capacity_problems(wanted: &[Arc<Resource>]) -> Vec<PreflightProblem> {
+/// Reports regions with more machines than addresses.
+fn capacity_problems(desired: &[Arc<Resource>]) -> Vec<PreflightProblem> {
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
-    for resource in wanted {
+    for resource in desired {
         if let ResourceSpec::Machine {
             region,
             existing: None,
@@ -294,7 +299,7 @@ fn capacity_problems(wanted: &[Arc<Resource>]) -> Vec<PreflightProblem> {
             *counts.entry(region).or_default() += 1;
         }
     }
-    let small = wanted.iter().filter_map(|resource| {
+    let problems = desired.iter().filter_map(|resource| {
         let ResourceSpec::Network { region, cidr } = &resource.spec else {
             return None;
         };
@@ -308,5 +313,5 @@ fn capacity_problems(wanted: &[Arc<Resource>]) -> Vec<PreflightProblem> {
             problem(what, FULL_FIX)
         })
     });
-    small.collect()
+    problems.collect()
 }

@@ -1,4 +1,4 @@
-//! The parts of a machine: its definition with an address, and its files.
+//! Creates the parts of a machine: its definition with an address, and its files.
 //!
 //! The caller decides the order, and what to do with an incomplete machine.
 
@@ -30,76 +30,78 @@ impl LibvirtAdapter {
     pub(super) async fn network_of(
         &self,
         session: &HypervisorSession,
-        wanted: &DesiredMachine<'_>,
+        desired: &DesiredMachine<'_>,
     ) -> Result<LibvirtNetwork, ApiError> {
-        let id = wanted.region_resource("network", &self.instance.provider.name);
+        let id = desired.region_resource("network", &self.instance.provider.name);
         let found = self.find_network(session, &id).await?;
         found.ok_or_else(|| not_found(&id))
     }
 
     /// Defines the domain, which reserves its address.
-    pub(super) async fn define(
+    pub(super) async fn define_machine(
         &self,
         session: &HypervisorSession,
-        wanted: &DesiredMachine<'_>,
+        desired: &DesiredMachine<'_>,
         net: &LibvirtNetwork,
         record: LibvirtMetadata,
-        kept: Option<&XmlElement>,
+        previous_xml: Option<&XmlElement>,
         host_key: &HostKey,
     ) -> Result<DomainSpec, ApiError> {
-        let id = wanted.id;
+        let id = desired.id;
         let Some(cidr) = cidr(&net.xml) else {
             let message = format!("the network of {id} has no address range");
             return Err(ApiError::new(ErrorClass::Invalid, message));
         };
-        let body = self.storage(session, wanted).await?;
-        let filter = self.filter_of(session, wanted).await?;
-        let _choosing = self.address_lock.lock().await;
-        let name = &net.named.name;
-        let address = self.address(session, id, name, cidr, kept).await?;
+        let storage = self.storage(session, desired).await?;
+        let filter = self.filter_of(session, desired).await?;
+        let _guard = self.address_lock.lock().await;
+        let name = &net.handle.name;
+        let address = self
+            .allocate_address(session, id, name, cidr, previous_xml)
+            .await?;
         let record = record
             .with_note(note::UNFINISHED, true)
             .with_note(note::ADDRESS, address)
             .with_note(note::HOST_KEY, &host_key.public);
-        let blueprint = DomainSpec {
+        let domain_spec = DomainSpec {
             driver: self.target()?.driver,
-            record: with_machine_notes(record, wanted),
-            size: wanted.size,
+            record: with_machine_notes(record, desired),
+            size: desired.size,
             network: name.clone(),
             cidr,
             address,
             filter,
-            storage: body,
+            storage,
         };
-        let defined = session.define_domain(&blueprint.write()).await;
+        let defined = session.define_domain(&domain_spec.write()).await;
         defined.map_err(error_while(&format!("defining {id}")))?;
-        Ok(blueprint)
+        Ok(domain_spec)
     }
 
-    /// The filter in front of a machine; `None` without packet filters.
+    /// Returns the name of a machine's filter, or `None` without packet filters.
     async fn filter_of(
         &self,
         session: &HypervisorSession,
-        wanted: &DesiredMachine<'_>,
+        desired: &DesiredMachine<'_>,
     ) -> Result<Option<String>, ApiError> {
-        if !self.filters(session).await? {
+        if !self.uses_filters(session).await? {
             return Ok(None);
         }
-        let id = wanted.region_resource("firewall", &self.instance.provider.name);
+        let id = desired.region_resource("firewall", &self.instance.provider.name);
         match self.find_firewall(session, &id).await? {
             Some(firewall) => Ok(firewall.filter_name()),
             None => Err(not_found(&id)),
         }
     }
 
-    /// The address that the machine had in this network before, or a free one.
-    async fn address(
+    /// Returns the machine's previous address in this network, or else a free one.
+    async fn allocate_address(
         &self,
         session: &HypervisorSession,
         id: &ResourceId,
         network: &str,
         cidr: Ipv4Net,
-        kept: Option<&XmlElement>,
+        previous: Option<&XmlElement>,
     ) -> Result<Ipv4Addr, ApiError> {
         let name = labels::object_name(id);
         let mut taken = BTreeSet::new();
@@ -108,10 +110,10 @@ impl LibvirtAdapter {
                 taken.extend(addresses(&xml));
             }
         }
-        let kept = kept.into_iter().flat_map(addresses).find(|address| {
+        let previous = previous.into_iter().flat_map(addresses).find(|address| {
             cidr.contains(address) && *address != gateway(cidr) && !taken.contains(address)
         });
-        let free = kept.or_else(|| address::choose_address(cidr, id, &taken));
+        let free = previous.or_else(|| address::choose_address(cidr, id, &taken));
         free.ok_or_else(|| {
             let message = format!(
                 "no address is left for {id} in {cidr}: {} of {} are taken; {}",
@@ -126,22 +128,22 @@ impl LibvirtAdapter {
     async fn storage(
         &self,
         session: &HypervisorSession,
-        wanted: &DesiredMachine<'_>,
+        desired: &DesiredMachine<'_>,
     ) -> Result<DomainStorage, ApiError> {
         let target = self.target()?;
         match target.driver {
             HypervisorDriver::Test => Ok(DomainStorage::Mock),
             HypervisorDriver::Lxc => {
-                let message = match target.place {
+                let message = match target.host {
                     LibvirtHost::Local => {
-                        rootfs::image_problem(Path::new(wanted.image), &self.instance.ssh_user)
+                        rootfs::image_problem(Path::new(desired.image), &self.instance.ssh_user)
                     }
                     LibvirtHost::Ssh { .. } => Some(REMOTE_LXC.to_owned()),
                 };
-                let image = Path::new(wanted.image);
-                match (message, rootfs::init(image)) {
+                let image = Path::new(desired.image);
+                match (message, rootfs::init_program(image)) {
                     (None, Some(init)) => Ok(DomainStorage::Root {
-                        folder: self.root_folder(wanted.id)?.display().to_string(),
+                        dir: self.root_dir(desired.id)?.display().to_string(),
                         init,
                     }),
                     (message, _) => {
@@ -152,11 +154,11 @@ impl LibvirtAdapter {
             }
             HypervisorDriver::Qemu => {
                 let pool = self.pool(session).await?;
-                volumes::image(session, &pool, wanted.image, &target.place).await?;
+                volumes::find_image(session, &pool, desired.image, &target.host).await?;
                 let host = session.capabilities().await;
                 let host = host.map_err(error_while("reading the host's capabilities"))?;
                 let (accelerator, arch) = hypervisor(&host, target.emulated);
-                let (disk, seed) = volumes::names(&self.instance.owner, wanted.id);
+                let (disk, seed) = volumes::names(&self.instance.owner, desired.id);
                 Ok(DomainStorage::Volumes {
                     pool: target.pool.clone(),
                     disk,
@@ -168,45 +170,46 @@ impl LibvirtAdapter {
         }
     }
 
-    pub(super) async fn make_files(
+    pub(super) async fn create_files(
         &self,
         session: &HypervisorSession,
-        wanted: &DesiredMachine<'_>,
-        blueprint: &DomainSpec,
+        desired: &DesiredMachine<'_>,
+        domain_spec: &DomainSpec,
         host_key: HostKey,
     ) -> Result<(), ApiError> {
-        let (id, instance) = (wanted.id, &self.instance);
-        match &blueprint.storage {
+        let (id, instance) = (desired.id, &self.instance);
+        match &domain_spec.storage {
             DomainStorage::Mock => {}
-            DomainStorage::Root { folder, .. } => {
-                let delivery = RootfsFiles {
+            DomainStorage::Root { dir, .. } => {
+                let files = RootfsFiles {
                     hostname: labels::object_name(id),
                     user: instance.ssh_user.clone(),
                     keys: instance.ssh_keys.clone(),
                     host_key,
-                    nameserver: gateway(blueprint.cidr),
+                    nameserver: gateway(domain_spec.cidr),
                 };
-                rootfs::make(Path::new(folder), Path::new(wanted.image), &delivery).await?;
+                rootfs::create(Path::new(dir), Path::new(desired.image), &files).await?;
             }
             DomainStorage::Volumes { disk, seed, .. } => {
                 let target = self.target()?;
                 let pool = self.pool(session).await?;
-                let image = volumes::image(session, &pool, wanted.image, &target.place).await?;
-                let image = image.grown_to(wanted.system_disk_gib);
+                let image =
+                    volumes::find_image(session, &pool, desired.image, &target.host).await?;
+                let image = image.grown_to(desired.system_disk_gib);
                 let content = CloudInitSeed {
-                    instance: uuid_text(uuid(&instance.owner, id)),
+                    instance_id: uuid_text(uuid(&instance.owner, id)),
                     hostname: labels::object_name(id),
                     user_data: user_data(&instance.ssh_user, &instance.ssh_keys, &host_key, &[]),
-                    mac: mac(blueprint.address),
-                    address: blueprint.address,
-                    cidr: blueprint.cidr,
-                    gateway: gateway(blueprint.cidr),
+                    mac: mac(domain_spec.address),
+                    address: domain_spec.address,
+                    cidr: domain_spec.cidr,
+                    gateway: gateway(domain_spec.cidr),
                 };
                 let content = content.volume().map_err(|error| {
                     let message = format!("writing the cloud-init seed image of {id}: {error}");
                     ApiError::new(ErrorClass::Invalid, message)
                 })?;
-                volumes::make(session, &pool, disk, seed, &image, &content).await?;
+                volumes::create(session, &pool, disk, seed, &image, &content).await?;
             }
         }
         Ok(())
@@ -226,23 +229,23 @@ impl LibvirtAdapter {
     }
 }
 
-fn with_machine_notes(record: LibvirtMetadata, wanted: &DesiredMachine<'_>) -> LibvirtMetadata {
+fn with_machine_notes(record: LibvirtMetadata, desired: &DesiredMachine<'_>) -> LibvirtMetadata {
     record
-        .with_note(note::REGION, wanted.region)
-        .with_note(note::IMAGE, wanted.image)
-        .with_note(note::MACHINE_TYPE, wanted.machine_type)
+        .with_note(note::REGION, desired.region)
+        .with_note(note::IMAGE, desired.image)
+        .with_note(note::MACHINE_TYPE, desired.machine_type)
 }
 
-/// The hypervisor and the architecture: KVM if the host has it for its own architecture, else
-/// software emulation.
+/// Returns the hypervisor and the architecture. Uses KVM if the host supports it for its own architecture, and software
+/// emulation otherwise.
 fn hypervisor(capabilities: &str, emulated: bool) -> (String, String) {
     let host = XmlElement::parse(capabilities);
     let arch = host.as_ref().and_then(|host| host.at("host/cpu/arch"));
     let arch = arch.map_or("x86_64", |arch| arch.text.as_str());
-    let guests = host.iter().flat_map(|host| host.all("guest"));
+    let guests = host.iter().flat_map(|host| host.children_named("guest"));
     let kvm = guests.filter_map(|guest| guest.at("arch")).any(|guest| {
         let kvm = |domain: &XmlElement| domain.get("type") == Some("kvm");
-        guest.get("name") == Some(arch) && guest.all("domain").any(kvm)
+        guest.get("name") == Some(arch) && guest.children_named("domain").any(kvm)
     });
     let accelerator = if kvm && !emulated { "kvm" } else { "qemu" };
     (accelerator.to_owned(), arch.to_owned())

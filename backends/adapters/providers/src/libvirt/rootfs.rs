@@ -1,16 +1,16 @@
-//! Root file systems of containers: one clone of an image folder per machine.
+//! The root file systems of containers: one clone of an image directory per machine.
 //!
-//! Files under `/usr` are hard links to the image if both are on one file system: packages replace
-//! such files and never edit them in place. All other files are copied. A clone is created under a
-//! temporary name and renamed when it is complete; a deletion renames it first.
+//! Files under `/usr` are hard links to the image if both are on one file system, because packages replace such files
+//! and never edit them in place. All other files are copied. A clone is created under a temporary name and renamed when
+//! it is complete; a deletion renames it first.
 //!
-//! `cp` and `rm` of coreutils do the work: they keep owners, times, device nodes and extended
-//! attributes, and end with their call. Knows nothing of libvirt.
+//! Coreutils' `cp` and `rm` do the work, because they preserve owners, times, device nodes and extended attributes, and
+//! are killed when their call is cancelled. Does not know libvirt.
 
 mod new_user;
 
 use super::error_class::disk_error;
-use super::metadata::id_of_folder;
+use super::metadata::id_from_dir_name;
 use crate::host_key::HostKey;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::ResourceId;
@@ -22,8 +22,8 @@ use std::time::Instant;
 use std::{fs, io};
 use tokio::process::Command;
 
-const MAKING: &str = "~making";
-const DELETED: &str = "~gone";
+const CREATING_SUFFIX: &str = "~making";
+const DELETED_SUFFIX: &str = "~gone";
 
 /// The files that differ between machines.
 pub(super) struct RootfsFiles {
@@ -56,13 +56,13 @@ fn passwd_entry(root: &Path, user: &str) -> io::Result<Option<PasswdEntry>> {
     }))
 }
 
-/// What is wrong with an image, as a sentence; `None` if it is valid.
+/// Returns a sentence that describes what is wrong with an image, or `None` if it is valid.
 pub(super) fn image_problem(image: &Path, user: &str) -> Option<String> {
     let shown = image.display();
     if !image.is_dir() {
         return Some(format!("the image {shown} is not a directory on this host"));
     }
-    if init(image).is_none() {
+    if init_program(image).is_none() {
         return Some(format!(
             "the image {shown} has neither /sbin/init nor /init-wrap"
         ));
@@ -76,23 +76,23 @@ pub(super) fn image_problem(image: &Path, user: &str) -> Option<String> {
     }
 }
 
-/// The program for process 1: the image's own wrapper, if it has one.
-pub(super) fn init(image: &Path) -> Option<String> {
-    let there = |path: &&str| {
+/// Returns the program for PID 1, preferring the image's own wrapper.
+pub(super) fn init_program(image: &Path) -> Option<String> {
+    let exists = |path: &&str| {
         // Links inside an image are absolute and must not be followed on this host.
         fs::symlink_metadata(image.join(path.trim_start_matches('/'))).is_ok()
     };
-    let init = ["/init-wrap", "/sbin/init"].into_iter().find(there);
+    let init = ["/init-wrap", "/sbin/init"].into_iter().find(exists);
     init.map(str::to_owned)
 }
 
-/// Creates a folder inside a root file system. Refuses links, which could lead out of it.
-fn folder_inside(root: &Path, folder: &Path) -> io::Result<PathBuf> {
+/// Creates a directory inside a root file system. Rejects symbolic links, which could lead outside it.
+fn create_dir_inside(root: &Path, dir: &Path) -> io::Result<PathBuf> {
     let mut at = root.to_path_buf();
-    for part in folder.components() {
+    for part in dir.components() {
         at.push(part);
         if at.is_symlink() {
-            let message = format!("/{} in the image is a link", folder.display());
+            let message = format!("/{} in the image is a link", dir.display());
             return Err(io::Error::other(message));
         }
         if !at.exists() {
@@ -102,9 +102,9 @@ fn folder_inside(root: &Path, folder: &Path) -> io::Result<PathBuf> {
     Ok(at)
 }
 
-/// Replaces a file and never writes into the old one, which may be shared with the image.
-fn replace_file(folder: &Path, name: &str, content: &str, mode: u32) -> io::Result<()> {
-    let path = folder.join(name);
+/// Replaces a file without writing into the old one, which may be shared with the image.
+fn replace_file(dir: &Path, name: &str, content: &str, mode: u32) -> io::Result<()> {
+    let path = dir.join(name);
     match fs::remove_file(&path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         Ok(()) | Err(_) => {}
@@ -114,33 +114,33 @@ fn replace_file(folder: &Path, name: &str, content: &str, mode: u32) -> io::Resu
     io::Write::write_all(&mut &file, content.as_bytes())
 }
 
-/// Writes a file at a relative path of a root file system. A script is executable.
+/// Writes a file at a relative path in a root file system. Scripts are made executable.
 pub(super) fn add_file(root: &Path, path: &str, content: &str) -> io::Result<()> {
-    let (folder, name) = path.rsplit_once('/').unwrap_or(("", path));
+    let (dir, name) = path.rsplit_once('/').unwrap_or(("", path));
     let mode = if content.starts_with("#!") {
         0o700
     } else {
         0o644
     };
     replace_file(
-        &folder_inside(root, Path::new(folder))?,
+        &create_dir_inside(root, Path::new(dir))?,
         name,
         content,
         mode,
     )
 }
 
-fn write_files(root: &Path, delivery: &RootfsFiles) -> io::Result<()> {
-    let etc = folder_inside(root, Path::new("etc"))?;
-    let name = &delivery.hostname;
+fn write_files(root: &Path, files: &RootfsFiles) -> io::Result<()> {
+    let etc = create_dir_inside(root, Path::new("etc"))?;
+    let name = &files.hostname;
     replace_file(&etc, "hostname", &format!("{name}\n"), 0o644)?;
     let hosts = format!("127.0.0.1 localhost\n127.0.1.1 {name}\n::1 localhost\n");
     replace_file(&etc, "hosts", &hosts, 0o644)?;
-    let resolver = format!("nameserver {}\n", delivery.nameserver);
+    let resolver = format!("nameserver {}\n", files.nameserver);
     replace_file(&etc, "resolv.conf", &resolver, 0o644)?;
-    // An empty file: systemd writes a new id at the first start.
+    // Leave the file empty, so that systemd writes a new ID at the first start.
     replace_file(&etc, "machine-id", "", 0o644)?;
-    let ssh = folder_inside(root, Path::new("etc/ssh"))?;
+    let ssh = create_dir_inside(root, Path::new("etc/ssh"))?;
     for entry in fs::read_dir(&ssh)? {
         let entry = entry?;
         let name = entry.file_name();
@@ -148,21 +148,21 @@ fn write_files(root: &Path, delivery: &RootfsFiles) -> io::Result<()> {
             fs::remove_file(entry.path())?;
         }
     }
-    let private = delivery.host_key.private.reveal();
+    let private = files.host_key.private.reveal();
     replace_file(&ssh, "ssh_host_ed25519_key", private, 0o600)?;
-    let public = format!("{}\n", delivery.host_key.public);
+    let public = format!("{}\n", files.host_key.public);
     replace_file(&ssh, "ssh_host_ed25519_key.pub", &public, 0o644)?;
-    let user = match passwd_entry(root, &delivery.user)? {
+    let user = match passwd_entry(root, &files.user)? {
         Some(user) => user,
-        None => new_user::add(root, &delivery.user)?,
+        None => new_user::add(root, &files.user)?,
     };
-    let folder = folder_inside(root, &user.home.join(".ssh"))?;
-    let mut keys = delivery.keys.join("\n");
+    let dir = create_dir_inside(root, &user.home.join(".ssh"))?;
+    let mut keys = files.keys.join("\n");
     keys.push('\n');
-    replace_file(&folder, "authorized_keys", &keys, 0o600)?;
-    fs::set_permissions(&folder, fs::Permissions::from_mode(0o700))?;
-    chown(&folder, Some(user.uid), Some(user.gid))?;
-    let keys = folder.join("authorized_keys");
+    replace_file(&dir, "authorized_keys", &keys, 0o600)?;
+    fs::set_permissions(&dir, fs::Permissions::from_mode(0o700))?;
+    chown(&dir, Some(user.uid), Some(user.gid))?;
+    let keys = dir.join("authorized_keys");
     lchown(keys, Some(user.uid), Some(user.gid))
 }
 
@@ -206,39 +206,40 @@ fn sibling(root: &Path, suffix: &str) -> PathBuf {
     root.with_file_name(name)
 }
 
-async fn erase(folder: &Path, doing: &str) -> Result<(), ApiError> {
+async fn erase(dir: &Path, action: &str) -> Result<(), ApiError> {
     let options = ["-rf", "--one-file-system", "--"].map(Path::new);
-    run("rm", &[&options[..], &[folder]].concat(), doing).await
+    run("rm", &[&options[..], &[dir]].concat(), action).await
 }
 
-/// Creates the root file system of a machine from the start.
-pub(super) async fn make(
-    root: &Path,
-    image: &Path,
-    delivery: &RootfsFiles,
-) -> Result<(), ApiError> {
-    let doing = format!("cloning {}", image.display());
-    let failed = |error: io::Error| disk_error(&doing, &error);
+/// Creates a machine's root file system from scratch.
+pub(super) async fn create(root: &Path, image: &Path, files: &RootfsFiles) -> Result<(), ApiError> {
+    let action = format!("cloning {}", image.display());
+    let failed = |error: io::Error| disk_error(&action, &error);
     remove(root).await?;
     let parent = root.parent().expect("a root is in a folder");
     fs::create_dir_all(parent).map_err(failed)?;
     // The files contain host keys and secrets of clusters.
     let private = fs::Permissions::from_mode(0o711);
     fs::set_permissions(parent, private).map_err(failed)?;
-    let making = sibling(root, MAKING);
-    fs::create_dir(&making).map_err(failed)?;
+    let temp_root = sibling(root, CREATING_SUFFIX);
+    fs::create_dir(&temp_root).map_err(failed)?;
     let meta = fs::metadata(image).map_err(failed)?;
-    fs::set_permissions(&making, fs::Permissions::from_mode(meta.mode() & 0o7777))
+    fs::set_permissions(&temp_root, fs::Permissions::from_mode(meta.mode() & 0o7777))
         .map_err(failed)?;
-    let near = fs::metadata(&making).map_err(failed)?.dev();
+    let device = fs::metadata(&temp_root).map_err(failed)?.dev();
     let mut copied = Vec::new();
     for entry in fs::read_dir(image).map_err(failed)? {
         let path = entry.map_err(failed)?.path();
-        let real = !path.is_symlink() && path.is_dir();
-        let usr = path.file_name() == Some("usr".as_ref());
-        if real && usr && fs::metadata(&path).map_err(failed)?.dev() == near {
+        let is_dir = !path.is_symlink() && path.is_dir();
+        let is_usr = path.file_name() == Some("usr".as_ref());
+        if is_dir && is_usr && fs::metadata(&path).map_err(failed)?.dev() == device {
             let options = ["-al", "--"].map(Path::new);
-            run("cp", &[&options[..], &[&path, &making]].concat(), &doing).await?;
+            run(
+                "cp",
+                &[&options[..], &[&path, &temp_root]].concat(),
+                &action,
+            )
+            .await?;
         } else {
             copied.push(path);
         }
@@ -246,46 +247,46 @@ pub(super) async fn make(
     if !copied.is_empty() {
         let mut arguments = vec![Path::new("-a"), Path::new("--")];
         arguments.extend(copied.iter().map(PathBuf::as_path));
-        arguments.push(&making);
-        run("cp", &arguments, &doing).await?;
+        arguments.push(&temp_root);
+        run("cp", &arguments, &action).await?;
     }
-    write_files(&making, delivery).map_err(failed)?;
-    fs::rename(&making, root).map_err(failed)
+    write_files(&temp_root, files).map_err(failed)?;
+    fs::rename(&temp_root, root).map_err(failed)
 }
 
-/// Deletes a machine's root file system, and the owner's folder if it is empty afterwards.
+/// Deletes a machine's root file system, and the owner's directory if it is then empty.
 pub(super) async fn remove(root: &Path) -> Result<(), ApiError> {
-    let doing = format!("removing {}", root.display());
-    let gone = sibling(root, DELETED);
-    erase(&gone, &doing).await?;
-    match fs::rename(root, &gone) {
+    let action = format!("removing {}", root.display());
+    let trash = sibling(root, DELETED_SUFFIX);
+    erase(&trash, &action).await?;
+    match fs::rename(root, &trash) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            return Err(disk_error(&doing, &error));
+            return Err(disk_error(&action, &error));
         }
         Ok(()) | Err(_) => {}
     }
-    erase(&gone, &doing).await?;
-    erase(&sibling(root, MAKING), &doing).await?;
+    erase(&trash, &action).await?;
+    erase(&sibling(root, CREATING_SUFFIX), &action).await?;
     if let Some(parent) = root.parent() {
-        // Fails if the folder has other machines or is gone already.
-        let _stays = fs::remove_dir(parent);
+        // This fails if the directory has other machines or is already gone.
+        let _ignored = fs::remove_dir(parent);
     }
     Ok(())
 }
 
-/// The machines that have files in an owner's folder, complete or not, each with its path.
+/// Lists the machines that have files in an owner's directory, whether complete or not, each with its path.
 pub(super) fn leftover_machines(parent: &Path) -> Result<Vec<(ResourceId, String)>, ApiError> {
-    let doing = format!("listing {}", parent.display());
+    let action = format!("listing {}", parent.display());
     let entries = match fs::read_dir(parent) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-        entries => entries.map_err(|error| disk_error(&doing, &error))?,
+        entries => entries.map_err(|error| disk_error(&action, &error))?,
     };
     let mut machines = Vec::new();
     for entry in entries {
-        let path = entry.map_err(|error| disk_error(&doing, &error))?.path();
+        let path = entry.map_err(|error| disk_error(&action, &error))?.path();
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let machine = name.split('~').next().unwrap_or_default();
-        machines.push((id_of_folder(machine), path.display().to_string()));
+        machines.push((id_from_dir_name(machine), path.display().to_string()));
     }
     Ok(machines)
 }

@@ -1,5 +1,4 @@
-//! A connection to libvirt for any number of calls at once. Replies are matched to calls by their
-//! serial number.
+//! A connection to libvirt for any number of concurrent calls. Replies are matched to calls by serial number.
 //!
 //! One task writes whole messages and another one reads them, so a cancelled call never leaves half
 //! a message on the wire. Knows neither the procedures nor the transport.
@@ -24,7 +23,7 @@ use tokio::time::{sleep, timeout};
 /// The largest piece of a stream that all versions accept (`VIR_NET_MESSAGE_LEGACY_PAYLOAD_MAX`).
 const CHUNK_BYTES: usize = 262_120;
 
-/// How long to wait for the error output of a program that ended.
+/// How long to wait for the error output of a program that has exited.
 const STDERR_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// Why a call has no result.
@@ -39,7 +38,7 @@ pub(super) enum RpcError {
     /// No session could be opened, for a known reason: the call was not sent.
     #[error(transparent)]
     Connect(#[from] LibvirtConnectError),
-    /// The connection ended after the call and before its reply.
+    /// The connection closed after the call was sent and before its reply arrived.
     #[error("the connection to libvirt ended before the response: {0}")]
     Lost(String),
     /// The reply is malformed.
@@ -74,8 +73,8 @@ pub(super) struct RpcConnection {
     shared: Arc<RpcConnectionState>,
     serial: AtomicU32,
     tasks: [JoinHandle<()>; 2],
-    /// Ends the ssh process, if there is one.
-    _link: super::transport::TransportProcess,
+    /// Kills the ssh process, if there is one, when dropped.
+    _process: super::transport::TransportProcess,
 }
 
 #[derive(Default)]
@@ -87,8 +86,8 @@ struct RpcConnectionState {
 #[derive(Default)]
 struct RpcCalls {
     waiting: BTreeMap<u32, UnboundedSender<RpcMessage>>,
-    /// Why the connection ended.
-    ended: Option<String>,
+    /// Why the connection closed.
+    close_reason: Option<String>,
 }
 
 impl RpcConnectionState {
@@ -97,9 +96,9 @@ impl RpcConnectionState {
         self.calls.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn end(&self, why: String) {
+    fn close(&self, why: String) {
         let mut calls = self.calls();
-        calls.ended.get_or_insert(why);
+        calls.close_reason.get_or_insert(why);
         calls.waiting.clear();
     }
 }
@@ -117,14 +116,14 @@ struct RpcCall<'a> {
     connection: &'a RpcConnection,
     serial: u32,
     procedure: i32,
-    answers: UnboundedReceiver<RpcMessage>,
-    over: bool,
+    replies: UnboundedReceiver<RpcMessage>,
+    is_finished: bool,
 }
 
 impl Drop for RpcCall<'_> {
     fn drop(&mut self) {
         self.connection.shared.calls().waiting.remove(&self.serial);
-        if !self.over {
+        if !self.is_finished {
             self.connection
                 .shared
                 .abandoned
@@ -134,21 +133,21 @@ impl Drop for RpcCall<'_> {
 }
 
 impl RpcCall<'_> {
-    async fn answer(&mut self) -> Result<Vec<u8>, RpcError> {
-        let Some(message) = self.answers.recv().await else {
-            self.over = true;
+    async fn reply(&mut self) -> Result<Vec<u8>, RpcError> {
+        let Some(message) = self.replies.recv().await else {
+            self.is_finished = true;
             let calls = self.connection.shared.calls();
-            let why = calls.ended.clone().unwrap_or_default();
+            let why = calls.close_reason.clone().unwrap_or_default();
             return Err(RpcError::Lost(why));
         };
-        self.over = true;
+        self.is_finished = true;
         match message.status {
             MessageStatus::Error => Err(RpcError::Remote(LibvirtError::decode(&message.payload)?)),
             MessageStatus::Ok | MessageStatus::Continue => Ok(message.payload),
         }
     }
 
-    fn stream(&self, status: MessageStatus, payload: &[u8]) {
+    fn send_stream(&self, status: MessageStatus, payload: &[u8]) {
         let message = RpcMessage {
             program: REMOTE,
             procedure: self.procedure,
@@ -157,38 +156,38 @@ impl RpcCall<'_> {
             status,
             payload: payload.to_vec(),
         };
-        // If the writer has ended, the next reply reports why.
+        // If the writer has exited, the next reply reports why.
         let _gone = self.connection.out.send(message.encode());
     }
 }
 
 impl RpcConnection {
-    pub(super) fn new(link: LibvirtTransport) -> Self {
+    pub(super) fn new(transport: LibvirtTransport) -> Self {
         let shared = Arc::new(RpcConnectionState::default());
         let (out, queue) = unbounded_channel();
-        let stderr = link.stderr;
-        let reader = read(link.input, stderr, Arc::clone(&shared), out.clone());
-        let writer = write(link.output, Arc::clone(&shared), queue);
+        let stderr = transport.stderr;
+        let reader = read(transport.input, stderr, Arc::clone(&shared), out.clone());
+        let writer = write(transport.output, Arc::clone(&shared), queue);
         Self {
             out,
             shared,
             serial: AtomicU32::new(1),
             tasks: [tokio::spawn(reader), tokio::spawn(writer)],
-            _link: link.process,
+            _process: transport.process,
         }
     }
 
-    /// The connection ended, or a call on it was cancelled: the next call needs a new one.
+    /// Returns whether the next call needs a new connection, because this one closed or a call on it was cancelled.
     pub(super) fn must_reconnect(&self) -> bool {
-        self.shared.abandoned.load(Ordering::Relaxed) || self.shared.calls().ended.is_some()
+        self.shared.abandoned.load(Ordering::Relaxed) || self.shared.calls().close_reason.is_some()
     }
 
-    fn ask(&self, procedure: i32, payload: Vec<u8>) -> Result<RpcCall<'_>, RpcError> {
+    fn start_call(&self, procedure: i32, payload: Vec<u8>) -> Result<RpcCall<'_>, RpcError> {
         let serial = self.serial.fetch_add(1, Ordering::Relaxed);
-        let (send, answers) = unbounded_channel();
+        let (send, replies) = unbounded_channel();
         {
             let mut calls = self.shared.calls();
-            if let Some(why) = &calls.ended {
+            if let Some(why) = &calls.close_reason {
                 return Err(RpcError::Unsent(why.clone()));
             }
             calls.waiting.insert(serial, send);
@@ -205,11 +204,11 @@ impl RpcConnection {
             connection: self,
             serial,
             procedure,
-            answers,
-            over: false,
+            replies,
+            is_finished: false,
         };
         if self.out.send(message.encode()).is_err() {
-            call.over = true;
+            call.is_finished = true;
             let why = "the connection to libvirt has ended".to_owned();
             return Err(RpcError::Unsent(why));
         }
@@ -217,7 +216,7 @@ impl RpcConnection {
     }
 
     pub(super) async fn call(&self, procedure: i32, payload: Vec<u8>) -> Result<Vec<u8>, RpcError> {
-        self.ask(procedure, payload)?.answer().await
+        self.start_call(procedure, payload)?.reply().await
     }
 
     /// Calls a procedure that accepts a stream, and sends `data` on it.
@@ -227,14 +226,14 @@ impl RpcConnection {
         payload: Vec<u8>,
         data: &[u8],
     ) -> Result<(), RpcError> {
-        let mut call = self.ask(procedure, payload)?;
-        call.answer().await?;
-        call.over = false;
+        let mut call = self.start_call(procedure, payload)?;
+        call.reply().await?;
+        call.is_finished = false;
         for piece in data.chunks(CHUNK_BYTES) {
-            call.stream(MessageStatus::Continue, piece);
+            call.send_stream(MessageStatus::Continue, piece);
         }
-        call.stream(MessageStatus::Ok, &[]);
-        call.answer().await.map(drop)
+        call.send_stream(MessageStatus::Ok, &[]);
+        call.reply().await.map(drop)
     }
 }
 
@@ -249,10 +248,9 @@ async fn write(
             sent = output.flush().await;
         }
         if let Err(error) = sent {
-            // The other end closed the connection. The reader knows the reason, so it reports
-            // first.
+            // The other end closed the connection. The reader knows the reason, so let it report first.
             sleep(2 * STDERR_TIMEOUT).await;
-            return shared.end(error.to_string());
+            return shared.close(error.to_string());
         }
     }
 }
@@ -267,7 +265,7 @@ async fn read(
         let message = match receive(&mut input).await {
             Ok(Some(message)) => message,
             Ok(None) => continue,
-            Err(why) => return shared.end(explain(why, stderr).await),
+            Err(why) => return shared.close(explain(why, stderr).await),
         };
         match (message.program, message.kind) {
             (KEEPALIVE, MessageType::Event) if message.procedure == PING => {
@@ -275,7 +273,7 @@ async fn read(
                     procedure: PONG,
                     ..message
                 };
-                // If the writer has ended, it has reported why.
+                // If the writer has exited, it has already reported why.
                 let _gone = out.send(pong.encode());
             }
             (REMOTE, MessageType::Reply | MessageType::Stream) => {
@@ -294,29 +292,29 @@ async fn read(
     }
 }
 
-/// The reason for a closed connection, with the last line of the process's error output. Does not
-/// wait for a process that keeps its output open.
+/// Returns why the connection closed, with the last line of the process's error output. Does not wait for a process
+/// that keeps its output open.
 async fn explain(why: ReceiveError, stderr: Option<ChildStderr>) -> String {
     let Some(mut stderr) = stderr else {
         return why.to_string();
     };
     let mut output = [0; 4096];
     let read = async {
-        let mut held = 0;
-        while let Ok(more @ 1..) = stderr.read(&mut output[held..]).await {
-            held += more;
+        let mut len = 0;
+        while let Ok(count @ 1..) = stderr.read(&mut output[len..]).await {
+            len += count;
         }
-        held
+        len
     };
-    let held = timeout(STDERR_TIMEOUT, read).await.unwrap_or_default();
-    let output = String::from_utf8_lossy(&output[..held]);
+    let len = timeout(STDERR_TIMEOUT, read).await.unwrap_or_default();
+    let output = String::from_utf8_lossy(&output[..len]);
     match output.lines().map(str::trim).rfind(|line| !line.is_empty()) {
         Some(line) => format!("{why}: {line}"),
         None => why.to_string(),
     }
 }
 
-/// The next message; `None` for a type that this client does not use.
+/// Reads the next message. Returns `None` for a type that this client does not use.
 async fn receive(
     input: &mut (dyn AsyncRead + Send + Unpin),
 ) -> Result<Option<RpcMessage>, ReceiveError> {

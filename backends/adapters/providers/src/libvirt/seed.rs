@@ -1,8 +1,7 @@
 //! The seed volume for cloud-init in virtual machines (data source `NoCloud`): a FAT file system
 //! labelled `cidata` with three files.
 //!
-//! The files are JSON, which is valid YAML and needs no quoting of our own. Does not know the
-//! content of the user data.
+//! The files are JSON, which is valid YAML and needs no custom quoting. Does not know the content of the user data.
 
 use fatfs::{FileSystem, FormatVolumeOptions, FsOptions};
 use ipnet::Ipv4Net;
@@ -11,13 +10,13 @@ use serde_json::json;
 use std::io::{self, Cursor, Write as _};
 use std::net::Ipv4Addr;
 
-/// Enough for some kilobytes of files and FAT's own sectors.
+/// Enough for a few kilobytes of files and for FAT's own sectors.
 const SIZE: usize = 1 << 20;
 
 /// The content of a seed volume.
 pub(super) struct CloudInitSeed {
-    /// cloud-init starts from the beginning if this id changes.
-    pub(super) instance: String,
+    /// cloud-init runs again from the beginning if this ID changes.
+    pub(super) instance_id: String,
     pub(super) hostname: String,
     /// See [`crate::first_boot`].
     pub(super) user_data: Secret,
@@ -29,7 +28,7 @@ pub(super) struct CloudInitSeed {
 
 impl CloudInitSeed {
     fn meta_data(&self) -> String {
-        json!({"instance-id": self.instance, "local-hostname": self.hostname}).to_string()
+        json!({"instance-id": self.instance_id, "local-hostname": self.hostname}).to_string()
     }
 
     fn network_config(&self) -> String {
@@ -76,7 +75,7 @@ mod tests {
     #[test]
     fn volume_has_the_three_files_of_cloud_init() {
         let seed = CloudInitSeed {
-            instance: "i-1".to_owned(),
+            instance_id: "i-1".to_owned(),
             hostname: "shop-w-1".to_owned(),
             user_data: Secret::new("#cloud-config\n{}\n"),
             mac: "52:54:00:01:02:03".to_owned(),

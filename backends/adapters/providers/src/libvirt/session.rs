@@ -1,4 +1,4 @@
-//! The procedures of libvirt that quorate uses, with their arguments and results.
+//! The libvirt procedures that Quorate uses, with their arguments and results.
 //!
 //! The types are from `remote_protocol.x` of libvirt and never change. Does not know the content of
 //! the XML documents.
@@ -28,30 +28,30 @@ const NETWORK_INACTIVE: u32 = 1;
 pub(super) struct LibvirtObject {
     pub(super) name: String,
     pub(super) uuid: [u8; 16],
-    /// Only for domains: the number while it runs.
-    number: i32,
+    /// A domain's runtime ID while it is running. Unused for other objects.
+    runtime_id: i32,
 }
 
-fn domain(from: &mut XdrDecoder<'_>) -> Result<LibvirtObject, XdrError> {
-    let mut named = named(from)?;
-    named.number = from.i32()?;
-    Ok(named)
+fn decode_domain(from: &mut XdrDecoder<'_>) -> Result<LibvirtObject, XdrError> {
+    let mut object = decode_object(from)?;
+    object.runtime_id = from.i32()?;
+    Ok(object)
 }
 
-fn named(from: &mut XdrDecoder<'_>) -> Result<LibvirtObject, XdrError> {
+fn decode_object(from: &mut XdrDecoder<'_>) -> Result<LibvirtObject, XdrError> {
     Ok(LibvirtObject {
         name: from.text()?,
         uuid: from.fixed()?,
-        number: -1,
+        runtime_id: -1,
     })
 }
 
 impl LibvirtObject {
-    fn as_domain(&self) -> XdrEncoder {
-        self.plain().i32(self.number)
+    fn encode_domain(&self) -> XdrEncoder {
+        self.encode().i32(self.runtime_id)
     }
 
-    fn plain(&self) -> XdrEncoder {
+    fn encode(&self) -> XdrEncoder {
         XdrEncoder::new().text(&self.name).fixed(&self.uuid)
     }
 }
@@ -63,8 +63,8 @@ fn decode<'a, T>(
     Ok(value(&mut XdrDecoder::new(payload))?)
 }
 
-/// The name of the object that a call is about, for the log: the first argument of most procedures.
-fn named_in(arguments: &[u8]) -> Option<String> {
+/// Returns the name of a call's object, for the log. That name is the first argument of most procedures.
+fn object_name_in(arguments: &[u8]) -> Option<String> {
     let name = XdrDecoder::new(arguments).text().ok()?;
     let plain = |c: char| !c.is_control() && !c.is_whitespace();
     (!name.is_empty() && name.len() <= 255 && name.chars().all(plain)).then_some(name)
@@ -78,31 +78,34 @@ fn log(procedure: Procedure, object: Option<&str>, started: Instant, error: Opti
     }
 }
 
-/// `None` if libvirt reports the error `none`: the object does not exist.
-fn unless_missing<T>(result: Result<T, RpcError>, none: i32) -> Result<Option<T>, RpcError> {
+/// Returns `None` if libvirt reports `missing_code`, which means that the object does not exist.
+fn unless_missing<T>(
+    result: Result<T, RpcError>,
+    missing_code: i32,
+) -> Result<Option<T>, RpcError> {
     match result {
         Ok(found) => Ok(Some(found)),
-        Err(RpcError::Remote(error)) if error.code == none => Ok(None),
+        Err(RpcError::Remote(error)) if error.code == missing_code => Ok(None),
         Err(error) => Err(error),
     }
 }
 
 pub(super) struct HypervisorSession {
     connection: RpcConnection,
-    /// For reading a network's XML. The mock driver accepts no flag.
+    /// The flags for reading a network's XML. The mock driver accepts none.
     network_flags: u32,
 }
 
-/// Connections through ssh also end at the daemon's local socket.
+/// This advice also applies to connections through SSH, which end at the daemon's local socket.
 const SASL_FIX: &str =
     "set `auth_unix_rw = \"polkit\"` in the daemon's configuration file, and restart it";
 
 impl HypervisorSession {
     /// Connects and opens the hypervisor.
     pub(super) async fn open(target: &LibvirtUri, ssh: &str) -> Result<Self, RpcError> {
-        let link = transport::connect(target, ssh).await?;
+        let connection = transport::connect(target, ssh).await?;
         let session = Self {
-            connection: RpcConnection::new(link),
+            connection: RpcConnection::new(connection),
             network_flags: match target.driver {
                 HypervisorDriver::Lxc | HypervisorDriver::Qemu => NETWORK_INACTIVE,
                 HypervisorDriver::Test => 0,
@@ -126,7 +129,7 @@ impl HypervisorSession {
             let message =
                 "libvirt asks for a user and a password (SASL), which Quorate does not support";
             return Err(RpcError::Connect(transport::LibvirtConnectError {
-                what: message.to_owned(),
+                message: message.to_owned(),
                 fix: SASL_FIX.to_owned(),
                 denied: true,
             }));
@@ -139,7 +142,7 @@ impl HypervisorSession {
         self.connection.must_reconnect()
     }
 
-    /// A call that changes nothing: without a reply it can be repeated.
+    /// Makes a call that changes nothing, so it can be repeated if its reply is lost.
     async fn read(&self, procedure: Procedure, arguments: XdrEncoder) -> Result<Vec<u8>, RpcError> {
         match self.change(procedure, arguments).await {
             Err(RpcError::Lost(why)) => Err(RpcError::Unsent(format!(
@@ -149,20 +152,24 @@ impl HypervisorSession {
         }
     }
 
-    /// A call that changes something: without a reply its outcome is unknown.
+    /// Makes a call that changes something, so its outcome is unknown if its reply is lost.
     async fn change(
         &self,
         procedure: Procedure,
         arguments: XdrEncoder,
     ) -> Result<Vec<u8>, RpcError> {
-        let (arguments, started) = (arguments.done(), Instant::now());
-        let object = named_in(&arguments);
+        let (arguments, started) = (arguments.into_bytes(), Instant::now());
+        let object = object_name_in(&arguments);
         let result = self.connection.call(procedure as i32, arguments).await;
         log(procedure, object.as_deref(), started, result.as_ref().err());
         result
     }
 
-    async fn text(&self, procedure: Procedure, arguments: XdrEncoder) -> Result<String, RpcError> {
+    async fn read_text(
+        &self,
+        procedure: Procedure,
+        arguments: XdrEncoder,
+    ) -> Result<String, RpcError> {
         decode(&self.read(procedure, arguments).await?, XdrDecoder::text)
     }
 
@@ -170,16 +177,16 @@ impl HypervisorSession {
         &self,
         procedure: Procedure,
         name: &str,
-        none: i32,
+        missing_code: i32,
     ) -> Result<Option<LibvirtObject>, RpcError> {
-        let found_it = self.read(procedure, XdrEncoder::new().text(name)).await;
-        unless_missing(found_it, none)?
+        let result = self.read(procedure, XdrEncoder::new().text(name)).await;
+        unless_missing(result, missing_code)?
             .map(|payload| {
                 decode(
                     &payload,
                     match procedure {
-                        Procedure::DomainLookupByName => domain,
-                        _ => named,
+                        Procedure::DomainLookupByName => decode_domain,
+                        _ => decode_object,
                     },
                 )
             })
@@ -189,14 +196,15 @@ impl HypervisorSession {
     async fn list<T>(
         &self,
         procedure: Procedure,
-        of: XdrEncoder,
+        arguments: XdrEncoder,
         item: impl FnMut(&mut XdrDecoder<'_>) -> Result<T, XdrError>,
     ) -> Result<Vec<T>, RpcError> {
-        let payload = self.read(procedure, of.i32(1).u32(0)).await?;
+        let payload = self.read(procedure, arguments.i32(1).u32(0)).await?;
         decode(&payload, |from| from.list(item))
     }
 
     pub(super) async fn capabilities(&self) -> Result<String, RpcError> {
-        self.text(Procedure::Capabilities, XdrEncoder::new()).await
+        self.read_text(Procedure::Capabilities, XdrEncoder::new())
+            .await
     }
 }

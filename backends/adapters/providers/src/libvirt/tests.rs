@@ -108,7 +108,7 @@ pub(super) fn list_of(cluster: &str) -> Call {
     }
 }
 
-pub(super) async fn ask(
+pub(super) async fn send_call(
     libvirt: &LibvirtAdapter,
     verb: Verb,
     resource: &Arc<Resource>,
@@ -116,7 +116,7 @@ pub(super) async fn ask(
     libvirt.call(&call(verb, resource, 7)).await
 }
 
-/// As `virsh destroy` does.
+/// Returns a callback that powers a machine off, as `virsh destroy` does.
 fn switch_off(target: LibvirtUri) -> SwitchOff {
     Box::new(move |machine| {
         let (target, name) = (target.clone(), labels::object_name(&machine.id));
@@ -159,7 +159,7 @@ pub(super) fn sample<'a>(
             uid: 1,
             provider: "a".to_owned(),
         },
-        lane: AdapterId::Provider(Arc::from("lab")),
+        adapter_id: AdapterId::Provider(Arc::from("lab")),
         updates: vec![firewall(cluster, &[80, 443])],
         in_use: vec![resources[0].id.clone()],
         refused: vec![

@@ -19,29 +19,29 @@ pub(super) struct LibvirtTransport {
     pub(super) process: TransportProcess,
 }
 
-/// The ssh process, which ends when this is dropped.
+/// The ssh process, which is killed on drop.
 pub(super) struct TransportProcess(
     #[expect(dead_code, reason = "dropping it ends the process")] Option<Child>,
 );
 
 /// libvirt cannot be reached.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{what}; {fix}")]
+#[error("{message}; {fix}")]
 pub(super) struct LibvirtConnectError {
-    /// What was tried, and the errors.
-    pub(super) what: String,
-    /// What the user can do about it.
+    /// The connection attempts and their errors.
+    pub(super) message: String,
+    /// How the user can fix the problem.
     pub(super) fix: String,
-    /// libvirt runs and refuses this user.
+    /// Whether the user was denied access to libvirt's socket.
     pub(super) denied: bool,
 }
 
-/// Possible sockets, the most likely one first: one daemon for all drivers, or one for each.
-pub(super) fn sockets(target: &LibvirtUri) -> Vec<PathBuf> {
+/// Returns the candidate sockets, most likely first: the monolithic daemon's, then the per-driver daemon's.
+pub(super) fn socket_paths(target: &LibvirtUri) -> Vec<PathBuf> {
     if let Some(socket) = &target.socket {
         return vec![PathBuf::from(socket)];
     }
-    let folder = match (target.session, std::env::var_os("XDG_RUNTIME_DIR")) {
+    let dir = match (target.session, std::env::var_os("XDG_RUNTIME_DIR")) {
         (true, Some(runtime)) => PathBuf::from(runtime).join("libvirt"),
         (true, None) | (false, _) => PathBuf::from("/var/run/libvirt"),
     };
@@ -50,25 +50,25 @@ pub(super) fn sockets(target: &LibvirtUri) -> Vec<PathBuf> {
         HypervisorDriver::Qemu => &["libvirt-sock", "virtqemud-sock"],
         HypervisorDriver::Test => &["libvirt-sock"],
     };
-    names.iter().map(|name| folder.join(name)).collect()
+    names.iter().map(|name| dir.join(name)).collect()
 }
 
-/// `ssh` is the program for remote hosts.
+/// Connects to libvirt. `ssh` is the program that is used for remote hosts.
 pub(super) async fn connect(
     target: &LibvirtUri,
     ssh: &str,
 ) -> Result<LibvirtTransport, LibvirtConnectError> {
-    tracing::debug!(uri = target.uri, host = ?target.place, "connecting to libvirt");
-    match &target.place {
-        LibvirtHost::Local => local(target).await,
-        LibvirtHost::Ssh { host, port } => remote(target, ssh, host, *port),
+    tracing::debug!(uri = target.uri, host = ?target.host, "connecting to libvirt");
+    match &target.host {
+        LibvirtHost::Local => connect_local(target).await,
+        LibvirtHost::Ssh { host, port } => connect_ssh(target, ssh, host, *port),
     }
 }
 
-async fn local(target: &LibvirtUri) -> Result<LibvirtTransport, LibvirtConnectError> {
-    let mut tried = Vec::new();
+async fn connect_local(target: &LibvirtUri) -> Result<LibvirtTransport, LibvirtConnectError> {
+    let mut failures = Vec::new();
     let mut denied = false;
-    for socket in sockets(target) {
+    for socket in socket_paths(target) {
         match UnixStream::connect(&socket).await {
             Ok(stream) => {
                 let (input, output) = stream.into_split();
@@ -81,7 +81,7 @@ async fn local(target: &LibvirtUri) -> Result<LibvirtTransport, LibvirtConnectEr
             }
             Err(error) => {
                 denied |= error.kind() == std::io::ErrorKind::PermissionDenied;
-                tried.push(format!("{}: {error}", socket.display()));
+                failures.push(format!("{}: {error}", socket.display()));
             }
         }
     }
@@ -104,20 +104,20 @@ async fn local(target: &LibvirtUri) -> Result<LibvirtTransport, LibvirtConnectEr
         }
     };
     Err(LibvirtConnectError {
-        what: format!(
+        message: format!(
             "cannot connect to libvirt at {}: {}",
             target.uri,
-            tried.join("; ")
+            failures.join("; ")
         ),
         fix: fix.to_owned(),
         denied,
     })
 }
 
-/// The remote command. The URI and the socket contain no characters that a shell interprets.
+/// Returns the command to run over ssh. The URI and the socket path contain no shell metacharacters.
 fn remote_command(target: &LibvirtUri) -> String {
     let uri = &target.uri;
-    let tries: Vec<_> = sockets(target)
+    let attempts: Vec<_> = socket_paths(target)
         .iter()
         .map(|socket| {
             let socket = socket.display();
@@ -125,7 +125,7 @@ fn remote_command(target: &LibvirtUri) -> String {
         })
         .collect();
     let helper = match target.socket {
-        // The helper finds the socket itself and accepts no other.
+        // The helper finds the socket itself and cannot be given another path.
         Some(_) => String::new(),
         None => format!(
             "if command -v virt-ssh-helper >/dev/null 2>&1; then exec virt-ssh-helper '{uri}'; fi; "
@@ -133,18 +133,18 @@ fn remote_command(target: &LibvirtUri) -> String {
     };
     format!(
         "{helper}{}echo no libvirt socket >&2; exit 1",
-        tries.concat()
+        attempts.concat()
     )
 }
 
-fn remote(
+fn connect_ssh(
     target: &LibvirtUri,
     ssh: &str,
     host: &str,
     port: Option<u16>,
 ) -> Result<LibvirtTransport, LibvirtConnectError> {
     let mut command = Command::new(ssh);
-    // Gives up on a silent host after a minute, and never asks for a password.
+    // Give up on an unresponsive host after a minute, and never prompt for a password.
     command.args(["-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=20"]);
     command.args([
         "-o",
@@ -162,7 +162,7 @@ fn remote(
         .stderr(Stdio::piped())
         .kill_on_drop(true);
     let mut child = command.spawn().map_err(|error| LibvirtConnectError {
-        what: format!("`{ssh}` to {host} cannot be run: {error}"),
+        message: format!("`{ssh}` to {host} cannot be run: {error}"),
         fix: "install OpenSSH's client".to_owned(),
         denied: false,
     })?;

@@ -1,10 +1,7 @@
-//! The `endpoint` of a libvirt provider: a libvirt URI with parameters of our own.
-//!
-//! Opens no connection.
+//! Parses the `endpoint` of a libvirt provider: a libvirt URI with additional parameters for Quorate.
 
 use quorate_adapter_contract::SshAddress;
 
-/// The hypervisor's driver.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum HypervisorDriver {
     /// Containers on the libvirt host itself.
@@ -20,7 +17,7 @@ pub(super) enum HypervisorDriver {
 pub(super) enum LibvirtHost {
     /// On this host.
     Local,
-    /// On another host, behind ssh.
+    /// On another host, reached over ssh.
     Ssh {
         /// `user@host` or `host`.
         host: String,
@@ -29,40 +26,40 @@ pub(super) enum LibvirtHost {
     },
 }
 
-/// The parts of an endpoint.
+/// A parsed endpoint.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct LibvirtUri {
     pub(super) driver: HypervisorDriver,
-    pub(super) place: LibvirtHost,
-    /// The URI for libvirt itself, without transport, host and our parameters.
+    pub(super) host: LibvirtHost,
+    /// The URI to pass to libvirt, without the transport, the host and Quorate's parameters.
     pub(super) uri: String,
     /// The socket, if the URI names one.
     pub(super) socket: Option<String>,
-    /// The user's own daemon instead of the system's.
+    /// Whether to use the user's session daemon instead of the system daemon.
     pub(super) session: bool,
     /// The storage pool for volumes.
     pub(super) pool: String,
-    /// The folder for root file systems of containers.
-    pub(super) roots: String,
+    /// The directory for the root file systems of containers.
+    pub(super) roots_dir: String,
     /// The `mode` of `<forward>` in networks.
     pub(super) forward: String,
-    /// Use packet filters if the driver has them.
+    /// Whether to use packet filters if the driver supports them.
     pub(super) filters: bool,
-    /// Emulate virtual machines even if the host reports KVM: inside some virtual machines KVM
-    /// exists, but its guests never start.
+    /// Whether to emulate virtual machines even if the host reports KVM. Inside some virtual machines KVM exists, but
+    /// its guests never start.
     pub(super) emulated: bool,
 }
 
-/// An endpoint that is not a URI which Quorate can use.
+/// An endpoint that is not a supported libvirt URI.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("`{endpoint}`: {mistake}: write it like {FORMS}")]
+#[error("`{endpoint}`: {cause}: write it like {FORMS}")]
 pub(super) struct LibvirtUriError {
     endpoint: String,
-    mistake: UriMistake,
+    cause: UriErrorKind,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-enum UriMistake {
+enum UriErrorKind {
     #[error("it has a character that libvirt URIs do not use")]
     Character,
     #[error("it is not a libvirt URI")]
@@ -85,19 +82,19 @@ const FORMS: &str = "`lxc:///system`, `qemu:///system`, `qemu+ssh://user@host/sy
 
 impl LibvirtUri {
     pub(super) fn parse(endpoint: &str) -> Result<Self, LibvirtUriError> {
-        Self::from_parts(endpoint).map_err(|mistake| LibvirtUriError {
+        Self::from_parts(endpoint).map_err(|cause| LibvirtUriError {
             endpoint: endpoint.to_owned(),
-            mistake,
+            cause,
         })
     }
 
-    fn from_parts(endpoint: &str) -> Result<Self, UriMistake> {
-        let plain = |c: char| c.is_ascii_alphanumeric() || "+:/?&=._-@[]%,~".contains(c);
-        if !endpoint.chars().all(plain) {
-            return Err(UriMistake::Character);
+    fn from_parts(endpoint: &str) -> Result<Self, UriErrorKind> {
+        let is_allowed = |c: char| c.is_ascii_alphanumeric() || "+:/?&=._-@[]%,~".contains(c);
+        if !endpoint.chars().all(is_allowed) {
+            return Err(UriErrorKind::Character);
         }
         let (front, query) = endpoint.split_once('?').unwrap_or((endpoint, ""));
-        let (scheme, rest) = front.split_once("://").ok_or(UriMistake::NoScheme)?;
+        let (scheme, rest) = front.split_once("://").ok_or(UriErrorKind::NoScheme)?;
         let (driver, transport) = match scheme.split_once('+') {
             Some((driver, transport)) => (driver, Some(transport)),
             None => (scheme, None),
@@ -106,45 +103,45 @@ impl LibvirtUri {
             "lxc" => HypervisorDriver::Lxc,
             "qemu" => HypervisorDriver::Qemu,
             "test" => HypervisorDriver::Test,
-            other => return Err(UriMistake::Driver(other.to_owned())),
+            other => return Err(UriErrorKind::Driver(other.to_owned())),
         };
         let (host, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
         let place = match (transport, host) {
             (None | Some("unix"), "") => LibvirtHost::Local,
             (Some("ssh"), host) if !host.is_empty() => match SshAddress::parse(host) {
                 Some(SshAddress { host, port }) => LibvirtHost::Ssh { host, port },
-                None => return Err(UriMistake::Host(host.to_owned())),
+                None => return Err(UriErrorKind::Host(host.to_owned())),
             },
-            (Some("ssh"), _) => return Err(UriMistake::NoHost),
-            (None | Some("unix"), _) => return Err(UriMistake::HostWithoutSsh),
-            (Some(other), _) => return Err(UriMistake::Transport(other.to_owned())),
+            (Some("ssh"), _) => return Err(UriErrorKind::NoHost),
+            (None | Some("unix"), _) => return Err(UriErrorKind::HostWithoutSsh),
+            (Some(other), _) => return Err(UriErrorKind::Transport(other.to_owned())),
         };
         let path = if path.is_empty() { "/" } else { path };
         let mut target = Self {
             driver: kind,
-            place,
+            host: place,
             uri: String::new(),
             socket: None,
             session: path == "/session",
             pool: "default".to_owned(),
-            roots: "/var/lib/quorate/roots".to_owned(),
+            roots_dir: "/var/lib/quorate/roots".to_owned(),
             forward: "nat".to_owned(),
             filters: true,
             emulated: false,
         };
-        let passed = target.parameters(query)?;
-        target.uri = format!("{driver}://{path}{passed}");
+        let libvirt_query = target.apply_parameters(query)?;
+        target.uri = format!("{driver}://{path}{libvirt_query}");
         Ok(target)
     }
 
-    /// Removes our own parameters and returns the others, for libvirt.
-    fn parameters(&mut self, query: &str) -> Result<String, UriMistake> {
-        let mut passed = String::new();
+    /// Stores Quorate's parameters, and returns the rest of the query string for libvirt.
+    fn apply_parameters(&mut self, query: &str) -> Result<String, UriErrorKind> {
+        let mut libvirt_query = String::new();
         for pair in query.split('&').filter(|pair| !pair.is_empty()) {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
             match (name, value) {
                 ("pool", value) if !value.is_empty() => value.clone_into(&mut self.pool),
-                ("roots", value) if value.starts_with('/') => value.clone_into(&mut self.roots),
+                ("roots", value) if value.starts_with('/') => value.clone_into(&mut self.roots_dir),
                 ("forward", "nat" | "open" | "route" | "isolated") => {
                     value.clone_into(&mut self.forward);
                 }
@@ -155,16 +152,16 @@ impl LibvirtUri {
                 ("accel", "tcg") => self.emulated = true,
                 ("pool" | "roots" | "forward" | "firewall" | "accel", _) => {
                     let (name, value) = (name.to_owned(), value.to_owned());
-                    return Err(UriMistake::Parameter { name, value });
+                    return Err(UriErrorKind::Parameter { name, value });
                 }
                 ("socket", value) => self.socket = Some(value.to_owned()),
                 _ => {
-                    passed.push(if passed.is_empty() { '?' } else { '&' });
-                    passed.push_str(pair);
+                    libvirt_query.push(if libvirt_query.is_empty() { '?' } else { '&' });
+                    libvirt_query.push_str(pair);
                 }
             }
         }
-        Ok(passed)
+        Ok(libvirt_query)
     }
 }
 
@@ -180,12 +177,12 @@ mod tests {
         .unwrap();
         assert_eq!(target.uri, "lxc:///system?no_verify=1");
         assert_eq!(target.driver, HypervisorDriver::Lxc);
-        assert_eq!(target.place, LibvirtHost::Local);
-        let ours = [&*target.pool, &target.roots, &target.forward];
+        assert_eq!(target.host, LibvirtHost::Local);
+        let ours = [&*target.pool, &target.roots_dir, &target.forward];
         assert_eq!(ours, ["fast", "/srv/q", "open"]);
         assert!(!target.filters);
         let plain = LibvirtUri::parse("test:///default").unwrap();
-        let ours = [&*plain.pool, &plain.roots, &plain.forward];
+        let ours = [&*plain.pool, &plain.roots_dir, &plain.forward];
         assert_eq!(ours, ["default", "/var/lib/quorate/roots", "nat"]);
         assert_eq!(plain.uri, "test:///default");
         assert!(plain.filters && !plain.session);
@@ -206,13 +203,13 @@ mod tests {
         for (endpoint, host, port) in cases {
             let target = LibvirtUri::parse(endpoint).unwrap();
             let host = host.to_owned();
-            assert_eq!(target.place, LibvirtHost::Ssh { host, port }, "{endpoint}");
+            assert_eq!(target.host, LibvirtHost::Ssh { host, port }, "{endpoint}");
             assert_eq!(target.uri, "qemu:///system");
         }
     }
 
     #[test]
-    fn parse_names_each_mistake() {
+    fn parse_describes_each_error() {
         let cases = [
             ("system", "not a libvirt URI"),
             ("xen:///system", "`xen`"),

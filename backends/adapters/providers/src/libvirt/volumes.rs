@@ -1,8 +1,8 @@
-//! Volumes of virtual machines: a disk on top of a cloud image, and the seed for cloud-init.
+//! The volumes of a virtual machine: a disk backed by a cloud image, and the cloud-init seed.
 
 use super::error_class::disk_error;
 use super::error_while;
-use super::metadata::{machine_folder, owner_folder};
+use super::metadata::{machine_dir_name, owner_dir_name};
 use super::session::{HypervisorSession, LibvirtObject, VolumeRef};
 use super::uri::LibvirtHost;
 use super::xml::{XmlElement, element};
@@ -12,23 +12,23 @@ use quorate_model::resource::ResourceId;
 use std::fs::File;
 use std::io::Read as _;
 
-/// The default size of a disk. It uses only the space that is written.
+/// The default disk size. Disks are thinly provisioned.
 const DEFAULT_DISK_GIB: u64 = 20;
 
 const DISK_SUFFIX: &str = ".qcow2";
 const SEED_SUFFIX: &str = "-seed.img";
 
-/// The names of a machine's disk and seed.
+/// Returns the names of a machine's disk and seed volumes.
 pub(super) fn names(owner: &Owner, id: &ResourceId) -> (String, String) {
-    let stem = format!("{}-{}", owner_folder(owner), machine_folder(id));
+    let stem = format!("{}-{}", owner_dir_name(owner), machine_dir_name(id));
     (
         format!("{stem}{DISK_SUFFIX}"),
         format!("{stem}{SEED_SUFFIX}"),
     )
 }
 
-/// The machine's part of a volume's name; `None` for volumes of other owners.
-pub(super) fn machine_folder_of<'a>(prefix: &str, name: &'a str) -> Option<&'a str> {
+/// Returns the part of a volume's name that identifies the machine, or `None` if the volume has another owner.
+pub(super) fn machine_dir_of<'a>(prefix: &str, name: &'a str) -> Option<&'a str> {
     let rest = name.strip_prefix(prefix)?.strip_prefix('-')?;
     rest.strip_suffix(DISK_SUFFIX)
         .or_else(|| rest.strip_suffix(SEED_SUFFIX))
@@ -39,42 +39,41 @@ pub(super) fn machine_folder_of<'a>(prefix: &str, name: &'a str) -> Option<&'a s
 pub(super) struct VolumeImage {
     path: String,
     format: String,
-    /// The size of its disk in bytes.
+    /// The virtual disk size in bytes.
     size: u64,
 }
 
 impl VolumeImage {
-    /// Returns the image with the size of a machine's disk, which is never smaller than its own.
+    /// Sets the size to that of a machine's disk, unless the image is already larger.
     pub(super) fn grown_to(mut self, gib: Option<u64>) -> Self {
         self.size = self.size.max(gib.unwrap_or(DEFAULT_DISK_GIB) << 30);
         self
     }
 }
 
-/// An image is a volume of the pool by its name, a volume of any pool by its path, or a file on
-/// this host.
-pub(super) async fn image(
+/// Finds an image: a volume in `pool` by name, a volume in any pool by path, or a file on this host.
+pub(super) async fn find_image(
     session: &HypervisorSession,
     pool: &LibvirtObject,
     name: &str,
-    place: &LibvirtHost,
+    host: &LibvirtHost,
 ) -> Result<VolumeImage, ApiError> {
-    let doing = format!("looking for the image {name}");
+    let action = format!("looking for the image {name}");
     let found = if name.starts_with('/') {
         session.volume_at(name).await
     } else {
         session.volume(pool, name).await
     };
-    if let Some(volume) = found.map_err(error_while(&doing))? {
+    if let Some(volume) = found.map_err(error_while(&action))? {
         let xml = session
             .volume_xml(&volume)
             .await
-            .map_err(error_while(&doing))?;
-        let read = XmlElement::parse(&xml).and_then(|xml| of_volume(&xml));
-        return read.ok_or_else(|| ApiError::new(ErrorClass::Invalid, format!("{doing}: {xml}")));
+            .map_err(error_while(&action))?;
+        let image = XmlElement::parse(&xml).and_then(|xml| image_from_volume(&xml));
+        return image.ok_or_else(|| ApiError::new(ErrorClass::Invalid, format!("{action}: {xml}")));
     }
-    if name.starts_with('/') && *place == LibvirtHost::Local {
-        return of_file(name).map_err(|error| disk_error(&doing, &error));
+    if name.starts_with('/') && *host == LibvirtHost::Local {
+        return image_from_file(name).map_err(|error| disk_error(&action, &error));
     }
     let message = format!(
         "there is no image {name} in the pool {}: upload it to that pool",
@@ -83,7 +82,7 @@ pub(super) async fn image(
     Err(ApiError::new(ErrorClass::Invalid, message))
 }
 
-fn of_volume(xml: &XmlElement) -> Option<VolumeImage> {
+fn image_from_volume(xml: &XmlElement) -> Option<VolumeImage> {
     let target = xml.at("target")?;
     Some(VolumeImage {
         path: target.at("path")?.text.clone(),
@@ -92,15 +91,15 @@ fn of_volume(xml: &XmlElement) -> Option<VolumeImage> {
     })
 }
 
-/// A qcow2 file begins with `QFI\xfb` and has the disk's size at offset 24; any other file is the
-/// disk itself. Source: QEMU's `docs/interop/qcow2.txt`.
-fn of_file(path: &str) -> std::io::Result<VolumeImage> {
+/// Reads the format and size of an image file. A qcow2 file starts with `QFI\xfb` and has the disk size at offset 24;
+/// any other file is a raw disk. Source: QEMU's `docs/interop/qcow2.txt`.
+fn image_from_file(path: &str) -> std::io::Result<VolumeImage> {
     let mut head = Vec::with_capacity(32);
     let file = File::open(path)?;
     let length = file.metadata()?.len();
     file.take(32).read_to_end(&mut head)?;
-    let qcow2 = head.len() == 32 && head.starts_with(b"QFI\xfb");
-    let (format, size) = if qcow2 {
+    let is_qcow2 = head.len() == 32 && head.starts_with(b"QFI\xfb");
+    let (format, size) = if is_qcow2 {
         let size = head[24..].try_into().expect("eight bytes");
         ("qcow2", u64::from_be_bytes(size))
     } else {
@@ -143,8 +142,8 @@ fn seed_document(name: &str, size: usize) -> String {
         .write()
 }
 
-/// Creates both volumes from the start.
-pub(super) async fn make(
+/// Creates the disk and seed volumes, replacing any existing ones.
+pub(super) async fn create(
     session: &HypervisorSession,
     pool: &LibvirtObject,
     disk: &str,
@@ -153,24 +152,24 @@ pub(super) async fn make(
     content: &[u8],
 ) -> Result<(), ApiError> {
     remove(session, pool, disk, seed).await?;
-    let doing = format!("creating the volume {disk}");
-    let made = session
+    let action = format!("creating the volume {disk}");
+    let created = session
         .create_volume(pool, &disk_document(disk, image))
         .await;
-    made.map_err(error_while(&doing))?;
-    let doing = format!("creating the volume {seed}");
-    let made = session
+    created.map_err(error_while(&action))?;
+    let action = format!("creating the volume {seed}");
+    let created = session
         .create_volume(pool, &seed_document(seed, content.len()))
         .await;
-    let made = made.map_err(error_while(&doing))?;
+    let created = created.map_err(error_while(&action))?;
     session
-        .upload(&made, content)
+        .upload(&created, content)
         .await
-        .map_err(error_while(&doing))
+        .map_err(error_while(&action))
 }
 
-/// Deletes both volumes. libvirt reads the pool's folder first, because it does not know files that
-/// a crash left there.
+/// Deletes the disk and seed volumes. Refreshes the pool first, because libvirt does not know about files that a crash
+/// left in the pool's directory.
 pub(super) async fn remove(
     session: &HypervisorSession,
     pool: &LibvirtObject,
@@ -180,16 +179,16 @@ pub(super) async fn remove(
     let refreshed = session.refresh_pool(pool).await;
     refreshed.map_err(error_while(&format!("reading the pool {}", pool.name)))?;
     for name in [disk, seed] {
-        let doing = format!("deleting the volume {name}");
+        let action = format!("deleting the volume {name}");
         let found: Option<VolumeRef> = session
             .volume(pool, name)
             .await
-            .map_err(error_while(&doing))?;
+            .map_err(error_while(&action))?;
         if let Some(volume) = found {
             session
                 .delete_volume(&volume)
                 .await
-                .map_err(error_while(&doing))?;
+                .map_err(error_while(&action))?;
         }
     }
     Ok(())
@@ -200,7 +199,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn machine_folder_of_finds_the_machine_of_a_volume() {
+    fn machine_dir_of_finds_the_machine_of_a_volume() {
         let owner = Owner {
             cluster: "shop".to_owned(),
             uid: 7,
@@ -209,29 +208,32 @@ mod tests {
         let (disk, seed) = names(&owner, &ResourceId::new("shop/w/1"));
         for name in [&disk, &seed] {
             assert_eq!(
-                machine_folder_of(&owner_folder(&owner), name),
+                machine_dir_of(&owner_dir_name(&owner), name),
                 Some("shop_w_1"),
                 "{name}"
             );
         }
         let other = Owner { uid: 8, ..owner };
-        assert_eq!(machine_folder_of(&owner_folder(&other), &disk), None);
+        assert_eq!(machine_dir_of(&owner_dir_name(&other), &disk), None);
         assert_eq!(
-            machine_folder_of(&owner_folder(&other), "debian.qcow2"),
+            machine_dir_of(&owner_dir_name(&other), "debian.qcow2"),
             None
         );
     }
 
     #[test]
-    fn of_file_reads_format_and_size() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = |name: &str| folder.path().join(name).display().to_string();
+    fn image_from_file_reads_format_and_size() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = |name: &str| dir.path().join(name).display().to_string();
         let mut head = b"QFI\xfb\0\0\0\x03".to_vec();
         head.resize(24, 0);
         head.extend((30_u64 << 30).to_be_bytes());
         std::fs::write(path("a"), &head).unwrap();
         std::fs::write(path("b"), [0; 512]).unwrap();
-        let (a, b) = (of_file(&path("a")).unwrap(), of_file(&path("b")).unwrap());
+        let (a, b) = (
+            image_from_file(&path("a")).unwrap(),
+            image_from_file(&path("b")).unwrap(),
+        );
         assert_eq!((a.format.as_str(), a.size), ("qcow2", 30 << 30));
         assert_eq!((b.format.as_str(), b.size), ("raw", 512));
         let capacity = |image: &VolumeImage, gib| {
@@ -246,6 +248,6 @@ mod tests {
         );
         assert_eq!(capacity(&b, None), (20_u64 << 30).to_string());
         assert_eq!(capacity(&a, Some(100)), (100_u64 << 30).to_string());
-        assert!(of_file(&path("none")).is_err());
+        assert!(image_from_file(&path("none")).is_err());
     }
 }

@@ -1,17 +1,17 @@
 //! The part of XDR (RFC 4506) that libvirt's protocol uses: integers, booleans, strings, opaque
 //! bytes, optional values.
 //!
-//! Knows no message and no procedure.
+//! Independent of libvirt's messages and procedures.
 
 /// Malformed XDR.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum XdrError {
     /// The input ends in the middle of a value.
     #[error("a message from libvirt ends in the middle of a value")]
-    Short,
+    Truncated,
     /// A string is not UTF-8.
     #[error("a message from libvirt has a string that is not UTF-8")]
-    NotText,
+    NotUtf8,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -36,14 +36,14 @@ impl XdrEncoder {
         self
     }
 
-    /// Bytes of a length that both sides know, padded to whole words.
+    /// Encodes fixed-length opaque data, padded to a multiple of four bytes.
     pub(super) fn fixed(mut self, bytes: &[u8]) -> Self {
         self.0.extend(bytes);
         self.0.resize(self.0.len().next_multiple_of(4), 0);
         self
     }
 
-    /// The length in bytes, then the bytes.
+    /// Encodes a string: its length in bytes, then the bytes.
     ///
     /// # Panics
     /// If the text has 4 GiB or more.
@@ -52,12 +52,12 @@ impl XdrEncoder {
         self.u32(length).fixed(text.as_bytes())
     }
 
-    /// An optional string that is present.
+    /// Encodes an optional string that is present.
     pub(super) fn some_text(self, text: &str) -> Self {
         self.u32(1).text(text)
     }
 
-    pub(super) fn done(self) -> Vec<u8> {
+    pub(super) fn into_bytes(self) -> Vec<u8> {
         self.0
     }
 }
@@ -71,7 +71,7 @@ impl<'a> XdrDecoder<'a> {
     }
 
     fn take(&mut self, count: usize) -> Result<&'a [u8], XdrError> {
-        let (taken, rest) = self.0.split_at_checked(count).ok_or(XdrError::Short)?;
+        let (taken, rest) = self.0.split_at_checked(count).ok_or(XdrError::Truncated)?;
         self.0 = rest;
         Ok(taken)
     }
@@ -101,10 +101,9 @@ impl<'a> XdrDecoder<'a> {
         let length = self.u32()? as usize;
         let bytes = self.take(length)?;
         self.take(length.next_multiple_of(4) - length)?;
-        String::from_utf8(bytes.to_vec()).map_err(|_| XdrError::NotText)
+        String::from_utf8(bytes.to_vec()).map_err(|_| XdrError::NotUtf8)
     }
 
-    /// An optional value.
     pub(super) fn option<T>(
         &mut self,
         value: impl FnOnce(&mut Self) -> Result<T, XdrError>,
@@ -115,13 +114,13 @@ impl<'a> XdrDecoder<'a> {
         }
     }
 
-    /// The length, then the values.
+    /// Decodes a variable-length array: the length, then the values.
     pub(super) fn list<T>(
         &mut self,
         mut value: impl FnMut(&mut Self) -> Result<T, XdrError>,
     ) -> Result<Vec<T>, XdrError> {
         let length = self.u32()?;
-        // The length may be wrong, so it allocates no memory.
+        // The length may be wrong, so no memory is allocated for it in advance.
         (0..length).map(|_| value(self)).collect()
     }
 }
@@ -139,32 +138,32 @@ mod tests {
             .text("hello")
             .some_text("")
             .fixed(&[9; 16])
-            .done();
+            .into_bytes();
         let words: Vec<_> = bytes.chunks(4).collect();
         assert_eq!(words[0], [0, 0, 0, 7]);
         assert_eq!(words[1], [255, 255, 255, 254]);
         assert_eq!(words[2..4].concat(), [0, 0, 0, 1, 0, 0, 0, 0]);
         assert_eq!(words[4..7].concat(), *b"\0\0\0\x05hello\0\0\0");
         assert_eq!(words[7..9].concat(), [0, 0, 0, 1, 0, 0, 0, 0]);
-        let mut back = XdrDecoder::new(&bytes);
-        assert_eq!(back.u32(), Ok(7));
-        assert_eq!(back.i32(), Ok(-2));
-        assert_eq!(back.u64(), Ok(1 << 32));
-        assert_eq!(back.text().as_deref(), Ok("hello"));
-        assert_eq!(back.option(XdrDecoder::text), Ok(Some(String::new())));
-        assert_eq!(back.fixed(), Ok([9; 16]));
-        assert_eq!(back.u32(), Err(XdrError::Short));
+        let mut decoder = XdrDecoder::new(&bytes);
+        assert_eq!(decoder.u32(), Ok(7));
+        assert_eq!(decoder.i32(), Ok(-2));
+        assert_eq!(decoder.u64(), Ok(1 << 32));
+        assert_eq!(decoder.text().as_deref(), Ok("hello"));
+        assert_eq!(decoder.option(XdrDecoder::text), Ok(Some(String::new())));
+        assert_eq!(decoder.fixed(), Ok([9; 16]));
+        assert_eq!(decoder.u32(), Err(XdrError::Truncated));
     }
 
     #[test]
     fn decoding_refuses_lengths_beyond_the_input() {
-        let long = XdrEncoder::new().u32(u32::MAX).done();
-        assert_eq!(XdrDecoder::new(&long).text(), Err(XdrError::Short));
+        let long = XdrEncoder::new().u32(u32::MAX).into_bytes();
+        assert_eq!(XdrDecoder::new(&long).text(), Err(XdrError::Truncated));
         assert_eq!(
             XdrDecoder::new(&long).list(XdrDecoder::u32),
-            Err(XdrError::Short)
+            Err(XdrError::Truncated)
         );
-        let odd = XdrEncoder::new().u32(2).fixed(&[0xc3, 0x28]).done();
-        assert_eq!(XdrDecoder::new(&odd).text(), Err(XdrError::NotText));
+        let odd = XdrEncoder::new().u32(2).fixed(&[0xc3, 0x28]).into_bytes();
+        assert_eq!(XdrDecoder::new(&odd).text(), Err(XdrError::NotUtf8));
     }
 }

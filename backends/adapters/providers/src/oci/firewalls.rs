@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 const RULES_PER_REQUEST: usize = 25;
 
-pub(super) fn requests(rules: &BTreeSet<FirewallRule>) -> Vec<Value> {
+pub(super) fn rule_bodies(rules: &BTreeSet<FirewallRule>) -> Vec<Value> {
     let request = |rule: &FirewallRule, source: &String| {
         let protocol = match rule.protocol.as_str() {
             "tcp" => "6",
@@ -31,7 +31,7 @@ pub(super) fn requests(rules: &BTreeSet<FirewallRule>) -> Vec<Value> {
     all.collect()
 }
 
-fn read(rule: &Value) -> Result<FirewallRule, FieldError> {
+fn parse_rule(rule: &Value) -> Result<FirewallRule, FieldError> {
     let inbound = typed_field::<&str>(rule, "direction")? == "INGRESS";
     let protocol = match typed_field::<&str>(rule, "protocol")? {
         "6" => "tcp",
@@ -45,32 +45,32 @@ fn read(rule: &Value) -> Result<FirewallRule, FieldError> {
     Ok(FirewallRule::single(inbound, protocol, ports, peer))
 }
 
-pub(super) fn read_all(rules: &[Value]) -> Result<Vec<FirewallRule>, FieldError> {
-    rules.iter().map(read).collect()
+pub(super) fn parse_rules(rules: &[Value]) -> Result<Vec<FirewallRule>, FieldError> {
+    rules.iter().map(parse_rule).collect()
 }
 
 /// Adds rules before it removes any, so that allowed traffic is never interrupted.
-pub(super) fn changes(group: &CloudObject, wanted: &[Value]) -> ApiResult<Vec<ApiChange>> {
+pub(super) fn changes(group: &CloudObject, desired: &[Value]) -> ApiResult<Vec<ApiChange>> {
     require_available(&group.body)?;
     let existing: Vec<Value> = typed_field(&group.body, "rules")?;
-    let (old, new) = (read_all(&existing)?, read_all(wanted)?);
-    let added = wanted.iter().zip(&new).filter(|it| !old.contains(it.1));
+    let (old, new) = (parse_rules(&existing)?, parse_rules(desired)?);
+    let added = desired.iter().zip(&new).filter(|it| !old.contains(it.1));
     let removed = existing.iter().zip(&old).filter(|it| !new.contains(it.1));
     let added: Vec<_> = added.map(|(rule, _)| rule).collect();
     let removed: Vec<_> = removed.map(|(rule, _)| &rule["id"]).collect();
     let (id, mut changes) = (&group.id, Vec::new());
-    for (verb, suffix, all) in [("add", "s", added), ("remove", "Ids", removed)] {
+    for (verb, suffix, rules) in [("add", "s", added), ("remove", "Ids", removed)] {
         let field = &format!("securityRule{suffix}");
         let path = format!("/networkSecurityGroups/{id}/actions/{verb}SecurityRules");
-        for some in all.chunks(RULES_PER_REQUEST) {
-            changes.push(change(Method::POST, group, &path, json!({ field: some })));
+        for chunk in rules.chunks(RULES_PER_REQUEST) {
+            changes.push(change(Method::POST, group, &path, json!({ field: chunk })));
         }
     }
     Ok(changes)
 }
 
 /// Returns the request that adds an instance to a group or removes it, if one is needed.
-pub(super) fn membership(
+pub(super) fn membership_change(
     instance: &CloudObject,
     group: &str,
     member: bool,
@@ -78,8 +78,8 @@ pub(super) fn membership(
     let vnic = &instance.body["vnic"];
     let Some(id) = vnic["id"].as_str() else {
         let (method, path, body) = (Method::PUT, String::new(), Value::Null);
-        let waits = member && instance.body["lifecycleState"] != "TERMINATING";
-        return Ok(waits.then_some(ApiChange { method, path, body }));
+        let must_wait = member && instance.body["lifecycleState"] != "TERMINATING";
+        return Ok(must_wait.then_some(ApiChange { method, path, body }));
     };
     let mut groups: BTreeSet<&str> = typed_field(vnic, "nsgIds")?;
     let differs = if member {

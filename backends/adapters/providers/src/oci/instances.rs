@@ -58,11 +58,13 @@ pub(super) async fn image_id(
 
 pub(super) async fn launch_body(cloud: &OciAdapter, order: &MachineOrder<'_>) -> ApiResult<Value> {
     let (region, machine_type) = (order.region, order.machine_type);
-    let lacks = |what| ApiError::new(ErrorClass::Invalid, format!("{region} has no {what}"));
+    let missing_error =
+        |what| ApiError::new(ErrorClass::Invalid, format!("{region} has no {what}"));
     let shape = shapes::find(cloud, region, machine_type).await?;
-    let shape = shape.ok_or_else(|| lacks(format!("machine type {machine_type}")))?;
+    let shape = shape.ok_or_else(|| missing_error(format!("machine type {machine_type}")))?;
     let image = image_id(cloud, region, order.image, Some(&shape.name)).await?;
-    let image = image.ok_or_else(|| lacks(format!("image {} for {machine_type}", order.image)))?;
+    let image =
+        image.ok_or_else(|| missing_error(format!("image {} for {machine_type}", order.image)))?;
     let subnet = networks::ensure(cloud, &order.network, networks::SUBNETS).await?;
     let (roles, mut groups) = (order.role_firewalls(), vec![order.firewall.id.clone()]);
     if !roles.is_empty() {
@@ -82,7 +84,7 @@ pub(super) async fn launch_body(cloud: &OciAdapter, order: &MachineOrder<'_>) ->
     });
     let boot_gib = order.system_disk_gib.unwrap_or(DEFAULT_BOOT_GIB);
     let mut body = json!({
-        "availabilityDomain": order.open_zone(ProviderKind::Oci, &shape.domains),
+        "availabilityDomain": order.effective_zone(ProviderKind::Oci, &shape.domains),
         "shape": shape.name,
         "sourceDetails": {"sourceType": "image", "imageId": image, "bootVolumeSizeInGBs": boot_gib},
         "createVnicDetails": {"subnetId": subnet, "assignPublicIp": true, "nsgIds": groups},
@@ -90,7 +92,7 @@ pub(super) async fn launch_body(cloud: &OciAdapter, order: &MachineOrder<'_>) ->
         "instanceOptions": {"areLegacyImdsEndpointsDisabled": true},
         "metadata": {"user_data": STANDARD.encode(order.user_data.reveal())},
     });
-    if let Some((_, ocpus, memory)) = shapes::flexible(machine_type) {
+    if let Some((_, ocpus, memory)) = shapes::parse_flexible(machine_type) {
         body["shapeConfig"] = json!({"ocpus": ocpus, "memoryInGBs": memory});
     }
     if order.spot {

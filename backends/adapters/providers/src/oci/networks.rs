@@ -1,6 +1,8 @@
 //! The parts of a VCN: a regional subnet, an internet gateway, and the default route and security list.
 
-use super::objects::{change, incomplete, post, region_of, relabel, require_available, retry_404};
+use super::objects::{
+    change, mark_incomplete, post, region_of, relabel, require_available, retry_404,
+};
 use super::tags::{self, TAG};
 use super::{OciAdapter, OciApi};
 use crate::cloud::{ApiChange, ApiCollection, CloudObject, TagChange, VendorApi};
@@ -14,7 +16,7 @@ pub(super) const SUBNETS: &str = "/subnets";
 const GATEWAYS: &str = "/internetGateways";
 
 /// Returns the subnet or the gateway that Quorate created in a VCN.
-async fn part(cloud: &OciAdapter, vcn: &CloudObject, path: &str) -> ApiResult<Option<Value>> {
+async fn find_part(cloud: &OciAdapter, vcn: &CloudObject, path: &str) -> ApiResult<Option<Value>> {
     let api = cloud.iaas(region_of(vcn))?;
     let mut all = api.list(path, &[("vcnId", &vcn.id)]).await?.into_iter();
     Ok(all.find(|it| it["freeformTags"][TAG].is_string()))
@@ -27,10 +29,10 @@ pub(super) async fn ensure(cloud: &OciAdapter, vcn: &CloudObject, path: &str) ->
         SUBNETS => body["cidrBlock"] = vcn.body["cidrBlock"].clone(),
         _ => body["isEnabled"] = true.into(),
     }
-    // A part does not inherit the tags that other programs have given the VCN.
+    // A part does not inherit the tags that other tools have added to the VCN.
     let ownership = vcn.ownership.as_ref().map(OwnershipLabels::to_map);
     let label_map = cloud.with_tags(&OciApi::NETWORKS, ownership.expect("the VCN is ours"));
-    let part = match part(cloud, vcn, path).await? {
+    let part = match find_part(cloud, vcn, path).await? {
         Some(part) => part,
         None => {
             post(cloud, path, region_of(vcn), body, &label_map)
@@ -41,7 +43,7 @@ pub(super) async fn ensure(cloud: &OciAdapter, vcn: &CloudObject, path: &str) ->
     require_available(&part).map(|()| part["id"].clone())
 }
 
-fn routes(vcn: &CloudObject, rules: &[Value]) -> Result<ApiChange, FieldError> {
+fn route_table_change(vcn: &CloudObject, rules: &[Value]) -> Result<ApiChange, FieldError> {
     let id: &str = typed_field(&vcn.body, "defaultRouteTableId")?;
     let (path, body) = (format!("/routeTables/{id}"), json!({ "routeRules": rules }));
     Ok(change(Method::PUT, vcn, &path, body))
@@ -58,11 +60,11 @@ pub(super) async fn complete(cloud: &OciAdapter, vcn: &CloudObject) -> ApiResult
     let egress = json!([{"destination": "0.0.0.0/0", "protocol": "all"}]);
     let rules = json!({"ingressSecurityRules": [], "egressSecurityRules": egress});
     let close = change(Method::PUT, vcn, &format!("/securityLists/{id}"), rules);
-    Ok(vec![close, routes(vcn, &[route])?])
+    Ok(vec![close, route_table_change(vcn, &[route])?])
 }
 
-async fn remove(cloud: &OciAdapter, vcn: &CloudObject, path: &str) -> ApiResult<()> {
-    let found = part(cloud, vcn, path).await?;
+async fn delete_part(cloud: &OciAdapter, vcn: &CloudObject, path: &str) -> ApiResult<()> {
+    let found = find_part(cloud, vcn, path).await?;
     if let Some(part) = found.filter(|it| it["lifecycleState"] != "TERMINATING") {
         let path = format!("{path}/{}", typed_field::<&str>(&part, "id")?);
         let deletion = change(Method::DELETE, vcn, &path, Value::Null);
@@ -71,36 +73,40 @@ async fn remove(cloud: &OciAdapter, vcn: &CloudObject, path: &str) -> ApiResult<
     Ok(())
 }
 
-/// Deletes the parts of a VCN. The route stays as long as any subnet may use it.
-pub(super) async fn dismantle(cloud: &OciAdapter, vcn: &CloudObject) -> ApiResult<()> {
-    if let Some(mark) = relabel(&OciApi::NETWORKS, vcn, &incomplete(vcn.all_labels.clone())) {
-        cloud.send_change(&mark).await?;
+/// Deletes the parts of a VCN. The default route is kept while any subnet may still use it.
+pub(super) async fn delete_parts(cloud: &OciAdapter, vcn: &CloudObject) -> ApiResult<()> {
+    if let Some(relabeling) = relabel(
+        &OciApi::NETWORKS,
+        vcn,
+        &mark_incomplete(vcn.all_labels.clone()),
+    ) {
+        cloud.send_change(&relabeling).await?;
     }
-    remove(cloud, vcn, SUBNETS).await?;
+    delete_part(cloud, vcn, SUBNETS).await?;
     let api = cloud.iaas(region_of(vcn))?;
-    if let Some(left) = api.list(SUBNETS, &[("vcnId", &vcn.id)]).await?.first() {
-        let detail = format!("the VCN {} still has the subnet {}", vcn.name, left["id"]);
+    if let Some(subnet) = api.list(SUBNETS, &[("vcnId", &vcn.id)]).await?.first() {
+        let detail = format!("the VCN {} still has the subnet {}", vcn.name, subnet["id"]);
         return Err(ApiError::new(ErrorClass::Busy, detail));
     }
-    cloud.send_change(&routes(vcn, &[])?).await?;
-    remove(cloud, vcn, GATEWAYS).await
+    cloud.send_change(&route_table_change(vcn, &[])?).await?;
+    delete_part(cloud, vcn, GATEWAYS).await
 }
 
-/// Changes the tags of an object. The subnet and the gateway of a VCN come first.
+/// Changes the tags of an object. For a VCN, its subnet and gateway are changed first.
 pub(super) async fn update_tags(
     cloud: &OciAdapter,
-    of: &ApiCollection,
+    collection: &ApiCollection,
     object: &CloudObject,
     tag_change: &TagChange,
 ) -> ApiResult<()> {
     let mut targets = Vec::new();
-    if *of == OciApi::NETWORKS {
+    if *collection == OciApi::NETWORKS {
         for path in [SUBNETS, GATEWAYS] {
-            let part = part(cloud, object, path).await?;
+            let part = find_part(cloud, object, path).await?;
             targets.extend(part.map(|part| (path, part)));
         }
     }
-    targets.push((of.path, object.body.clone()));
+    targets.push((collection.path, object.body.clone()));
     for (path, target) in targets {
         let path = format!("{path}/{}", typed_field::<&str>(&target, "id")?);
         let body =

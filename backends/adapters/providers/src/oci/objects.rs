@@ -12,34 +12,38 @@ use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
 /// How long a VNIC is cached. Reading it takes two requests for each instance.
-const VNIC_AGE: Duration = Duration::from_secs(300);
+const VNIC_CACHE_TTL: Duration = Duration::from_secs(300);
 
 pub(super) fn region_of(object: &CloudObject) -> &str {
     object.body["region"].as_str().unwrap_or_default()
 }
 
-/// Returns a request in the region of an object.
-pub(super) fn change(method: Method, at: &CloudObject, path: &str, body: Value) -> ApiChange {
-    let path = format!("{} {path}", region_of(at));
+/// Builds a change request for the region of `object`.
+pub(super) fn change(method: Method, object: &CloudObject, path: &str, body: Value) -> ApiChange {
+    let path = format!("{} {path}", region_of(object));
     ApiChange { method, path, body }
 }
 
-/// Returns the request that gives an object these labels, unless it has them. Other tags stay.
-pub(super) fn relabel(of: &ApiCollection, it: &CloudObject, to: &LabelMap) -> Option<ApiChange> {
-    let mut label_map = it.all_labels.clone();
-    label_map.extend(to.clone());
+/// Returns the request that sets `labels` on an object, unless it already has them. Other tags are preserved.
+pub(super) fn relabel(
+    collection: &ApiCollection,
+    object: &CloudObject,
+    labels: &LabelMap,
+) -> Option<ApiChange> {
+    let mut label_map = object.all_labels.clone();
+    label_map.extend(labels.clone());
     let body = json!({"freeformTags": tags::write(&label_map)});
-    let path = format!("{}/{}", of.path, it.id);
-    (it.all_labels != label_map).then(|| change(Method::PUT, it, &path, body))
+    let path = format!("{}/{}", collection.path, object.id);
+    (object.all_labels != label_map).then(|| change(Method::PUT, object, &path, body))
 }
 
-/// Returns the labels of an object that is not complete.
-pub(super) fn incomplete(mut label_map: LabelMap) -> LabelMap {
+/// Sets the fingerprint label to 0, which marks an object as incomplete.
+pub(super) fn mark_incomplete(mut label_map: LabelMap) -> LabelMap {
     label_map.insert(FINGERPRINT.to_owned(), "0".to_owned());
     label_map
 }
 
-/// A 404 about an object that was just listed or created may pass.
+/// Makes a 404 retryable: for an object that was just listed or created, it may be transient.
 pub(super) fn retry_404(error: ApiError) -> ApiError {
     if error.origin == ErrorOrigin::HttpStatus(404) {
         ApiError::new(ErrorClass::Retryable, error.detail)
@@ -54,12 +58,12 @@ pub(super) fn require_available(object: &Value) -> ApiResult<()> {
     (state == "AVAILABLE").then_some(()).ok_or(error)
 }
 
-/// Returns the subscribed regions. Without the permission to list them, those of the manifest count.
+/// Returns the subscribed regions or, without permission to list them, the regions of the manifest.
 pub(super) async fn regions(cloud: &OciAdapter) -> ApiResult<Vec<Value>> {
     let tenancy = &cloud.vendor().account.tenancy;
     let path = format!("/tenancies/{tenancy}/regionSubscriptions");
     let response = cloud.api().list::<Value>(&path, &[], "").await;
-    let known = &mut cloud.oci_memory().regions;
+    let known = &mut cloud.oci_cache().regions;
     let name = |it: &Value| typed_field::<String>(it, "regionName");
     let names: Vec<String> = match response {
         Err(error) if error.detail.contains("NotAuthorized") => Vec::from_iter(known.clone()),
@@ -78,33 +82,33 @@ fn parse(mut body: Value, region: &str) -> Result<CloudObject, FieldError> {
 
 pub(super) async fn list_in(
     cloud: &OciAdapter,
-    of: &ApiCollection,
+    collection: &ApiCollection,
     region: &str,
 ) -> ApiResult<Vec<CloudObject>> {
-    let all = cloud.iaas(region)?.list(of.path, &[]).await?;
+    let all = cloud.iaas(region)?.list(collection.path, &[]).await?;
     all.into_iter().map(|it| Ok(parse(it, region)?)).collect()
 }
 
-/// Adds the rules to a group, and the VNIC and our groups to an instance.
+/// Adds details to a listed object: a group's rules, or an instance's VNIC and the OCIDs of our groups.
 pub(super) async fn add_details(
     cloud: &OciAdapter,
-    of: &ApiCollection,
+    collection: &ApiCollection,
     object: &mut CloudObject,
 ) -> ApiResult<()> {
     let (api, id) = (cloud.iaas(region_of(object))?, &object.id);
     let state = &object.body["lifecycleState"];
     let has_parts = state != "PROVISIONING" && state != "TERMINATING";
-    if let (OciApi::FIREWALLS, Some(ours)) = (*of, &object.ownership) {
+    if let (OciApi::FIREWALLS, Some(ours)) = (*collection, &object.ownership) {
         let firewall = ours.id.to_string();
-        cloud.oci_memory().groups.insert(firewall, id.clone());
-        let path = format!("{}/{id}/securityRules", of.path);
+        cloud.oci_cache().groups.insert(firewall, id.clone());
+        let path = format!("{}/{id}/securityRules", collection.path);
         object.body["rules"] = Value::Array(if has_parts {
             api.pages(&path, &[], "").await.map_err(retry_404)?
         } else {
             Vec::new()
         });
-    } else if *of == OciApi::MACHINES {
-        object.body["groups"] = json!(cloud.oci_memory().groups);
+    } else if *collection == OciApi::MACHINES {
+        object.body["groups"] = json!(cloud.oci_cache().groups);
         if has_parts {
             object.body["vnic"] = primary_vnic(cloud, &api, id).await.map_err(retry_404)?;
         }
@@ -113,9 +117,10 @@ pub(super) async fn add_details(
 }
 
 async fn primary_vnic(cloud: &OciAdapter, api: &OciService, id: &str) -> ApiResult<Value> {
-    let fresh = |it: &(Instant, Value)| it.0.elapsed() < VNIC_AGE && it.1["publicIp"].is_string();
-    cloud.oci_memory().vnics.retain(|_, it| fresh(it));
-    if let Some((_, vnic)) = cloud.oci_memory().vnics.get(id) {
+    let is_fresh =
+        |it: &(Instant, Value)| it.0.elapsed() < VNIC_CACHE_TTL && it.1["publicIp"].is_string();
+    cloud.oci_cache().vnics.retain(|_, it| is_fresh(it));
+    if let Some((_, vnic)) = cloud.oci_cache().vnics.get(id) {
         return Ok(vnic.clone());
     }
     let mut attachments = api.list("/vnicAttachments", &[("instanceId", id)]).await?;
@@ -125,53 +130,58 @@ async fn primary_vnic(cloud: &OciAdapter, api: &OciService, id: &str) -> ApiResu
         let vnic = api.api.get(&path, &[]).await?;
         if typed_field::<bool>(&vnic, "isPrimary")? {
             let entry = (Instant::now(), vnic.clone());
-            cloud.oci_memory().vnics.insert(id.to_owned(), entry);
+            cloud.oci_cache().vnics.insert(id.to_owned(), entry);
             return Ok(vnic);
         }
     }
     Ok(Value::Null)
 }
 
-/// Returns an order for [`find_or_create`].
-pub(super) fn new_body(wanted: DesiredObject<'_>, region: &str, body: &Value) -> Value {
-    json!({"name": wanted.name, "labels": wanted.labels, "region": region, "body": body})
+/// Builds the `order` argument of [`find_or_create`].
+pub(super) fn new_body(desired: DesiredObject<'_>, region: &str, body: &Value) -> Value {
+    json!({"name": desired.name, "labels": desired.labels, "region": region, "body": body})
 }
 
-/// Returns the object that an earlier attempt of the call has created, or else a new one.
+/// Returns the object that an earlier attempt of the call created, or creates a new one.
 pub(super) async fn find_or_create(
     cloud: &OciAdapter,
-    of: &ApiCollection,
+    collection: &ApiCollection,
     order: &Value,
 ) -> ApiResult<CloudObject> {
     let region: &str = typed_field(order, "region")?;
-    let (name, mut wanted) = (&order["name"], typed_field::<LabelMap>(order, "labels")?);
-    cloud.oci_memory().regions.insert(region.to_owned());
-    let mut all = list_in(cloud, of, region).await?;
-    let has = |it: &CloudObject, label: &str| it.all_labels.get(label) == wanted.get(label);
-    all.retain(|it| (has(it, UID) && has(it, ID)) || *name == it.name);
-    let is_repeated = |it: &CloudObject| [UID, ID, KEY].iter().all(|label| has(it, label));
-    let earlier = all.iter().find(|it| is_repeated(it)).cloned();
-    if earlier.is_none() && !all.is_empty() {
-        let detail = format!("the name {name} is taken by an existing {}", of.one);
+    let (name, mut desired) = (&order["name"], typed_field::<LabelMap>(order, "labels")?);
+    cloud.oci_cache().regions.insert(region.to_owned());
+    let mut candidates = list_in(cloud, collection, region).await?;
+    let label_matches =
+        |it: &CloudObject, label: &str| it.all_labels.get(label) == desired.get(label);
+    candidates.retain(|it| (label_matches(it, UID) && label_matches(it, ID)) || *name == it.name);
+    let is_same_call =
+        |it: &CloudObject| [UID, ID, KEY].iter().all(|label| label_matches(it, label));
+    let earlier = candidates.iter().find(|it| is_same_call(it)).cloned();
+    if earlier.is_none() && !candidates.is_empty() {
+        let detail = format!(
+            "the name {name} is taken by an existing {}",
+            collection.singular
+        );
         return Err(ApiError::new(ErrorClass::Exists, detail));
     }
     let mut object = if let Some(object) = earlier {
         object
     } else {
         let mut body = order["body"].clone();
-        if *of == OciApi::FIREWALLS {
+        if *collection == OciApi::FIREWALLS {
             let mut vcns = list_in(cloud, &OciApi::NETWORKS, region).await?.into_iter();
             let missing = ApiError::new(ErrorClass::Busy, format!("{region} has no VCN yet"));
             let vcn = vcns.find(|it| cloud.our_labels(it).is_some());
             body["vcnId"] = vcn.ok_or(missing)?.id.into();
         }
-        if *of != OciApi::MACHINES {
-            wanted = incomplete(wanted);
+        if *collection != OciApi::MACHINES {
+            desired = mark_incomplete(desired);
         }
         body["displayName"] = name.clone();
-        post(cloud, of.path, region, body, &wanted).await?
+        post(cloud, collection.path, region, body, &desired).await?
     };
-    add_details(cloud, of, &mut object).await?;
+    add_details(cloud, collection, &mut object).await?;
     Ok(object)
 }
 
@@ -195,7 +205,7 @@ pub(super) async fn post(
     let created = match api.api.send(request).await {
         Ok(response) if response.body["lifecycleState"] != "TERMINATED" => response.body,
         Err(error) if !error.detail.contains("InvalidatedRetryToken") => return Err(error),
-        // The object that the token created has been deleted.
+        // The object that was created with this token has since been deleted.
         _ => api.send(Method::POST, path, &body).await?,
     };
     parse(created, region).map_err(FieldError::after_change)

@@ -1,7 +1,7 @@
 //! The prices of flexible shapes and block volumes. They are public, and equal in all commercial regions.
 
-use super::shapes::flexible;
-use crate::prices::{ListedPrices, PriceQuestion, failed, public_client};
+use super::shapes::parse_flexible;
+use crate::prices::{ListedPrices, PriceQuery, public_client, to_problem};
 use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_vendor_http::oci::DIALECT;
 use serde_json::Value;
@@ -20,11 +20,12 @@ const PARTS: [[&str; 3]; 5] = [
 pub(crate) async fn list_prices(
     instance: &ProviderInstance,
     endpoint: Option<String>,
-    question: &PriceQuestion,
+    query: &PriceQuery,
 ) -> Result<ListedPrices, PreflightProblem> {
     let api = public_client(endpoint.as_deref(), "https://apexapps.oracle.com", DIALECT)?;
     let parts = api.list(PATH, &[("currencyCode", "USD")], "items").await;
-    let parts: Vec<Value> = parts.map_err(failed(instance, PreflightProblem::NO_ANSWER_FIX))?;
+    let parts: Vec<Value> =
+        parts.map_err(to_problem(instance, PreflightProblem::NO_RESPONSE_FIX))?;
     let cost = |number: &str, units: u32| {
         let part = parts.iter().find(|it| it["partNumber"] == number)?;
         let mut currencies = part["currencyCodeLocalizations"].as_array()?.iter();
@@ -33,9 +34,9 @@ pub(crate) async fn list_prices(
         let prices = tiers.iter().filter_map(|it| it["value"].as_f64());
         Some(prices.reduce(f64::max)? * f64::from(units))
     };
-    let mut listed = ListedPrices::of("Oracle Cloud price list");
-    for item in &question.machines {
-        let price = flexible(&item.machine_type).and_then(|(shape, ocpus, memory)| {
+    let mut listed = ListedPrices::new("Oracle Cloud price list");
+    for item in &query.machines {
+        let price = parse_flexible(&item.machine_type).and_then(|(shape, ocpus, memory)| {
             let part = PARTS.iter().find(|it| it[0].eq_ignore_ascii_case(shape))?;
             Some(cost(part[1], ocpus)? + cost(part[2], memory)?)
         });
@@ -43,7 +44,7 @@ pub(crate) async fn list_prices(
     }
     // By default, each GB has ten performance units.
     let volume = cost("B91961", 1).zip(cost("B91962", 10));
-    for item in &question.disks {
+    for item in &query.disks {
         listed.add_disk(item, volume.map(|(storage, units)| storage + units));
     }
     Ok(listed)

@@ -3,7 +3,7 @@
 //! The machine type of a flexible shape includes its vCPUs and its memory: `VM.Standard.E4.Flex 2/8`.
 
 use super::OciAdapter;
-use crate::cloud::{MachineTypeOffer, QuotaNeed, place};
+use crate::cloud::{MachineTypeOffer, QuotaNeed, region_zone_type};
 use quorate_adapter_contract::PreflightReport;
 use quorate_model::call::ErrorClass;
 use quorate_model::resource::Resource;
@@ -31,7 +31,7 @@ fn vcpus_per_ocpu(shape: &str) -> u32 {
 }
 
 /// Returns the shape, the OCPUs and the GB of memory of a flexible machine type.
-pub(super) fn flexible(machine_type: &str) -> Option<(&str, u32, u32)> {
+pub(super) fn parse_flexible(machine_type: &str) -> Option<(&str, u32, u32)> {
     let (shape, size) = machine_type.split_once(' ')?;
     let (vcpus, memory) = size.split_once('/')?;
     let threads = vcpus_per_ocpu(shape);
@@ -53,9 +53,9 @@ pub(super) fn type_of(instance: &Value) -> Result<String, FieldError> {
 
 /// Returns the shape of a machine type, if the region offers it.
 pub(super) async fn find(cloud: &OciAdapter, region: &str, kind: &str) -> ApiResult<Option<Shape>> {
-    let name = flexible(kind).map_or(kind, |(shape, ..)| shape);
-    let known = || cloud.oci_memory().shapes.get(region)?.get(name).cloned();
-    if known().is_none() {
+    let name = parse_flexible(kind).map_or(kind, |(shape, ..)| shape);
+    let cached = || cloud.oci_cache().shapes.get(region)?.get(name).cloned();
+    if cached().is_none() {
         let identity = cloud.vendor().account.service("identity", region)?;
         let mut shapes = BTreeMap::new();
         for domain in identity.list("/availabilityDomains", &[]).await? {
@@ -67,25 +67,27 @@ pub(super) async fn find(cloud: &OciAdapter, region: &str, kind: &str) -> ApiRes
                 shape.domains.insert(domain.clone());
             }
         }
-        cloud.oci_memory().shapes.insert(region.to_owned(), shapes);
+        cloud.oci_cache().shapes.insert(region.to_owned(), shapes);
     }
-    Ok(known().filter(|_| !kind.ends_with("Flex")))
+    Ok(cached().filter(|_| !kind.ends_with("Flex")))
 }
 
 pub(super) async fn offers(
     cloud: &OciAdapter,
     machines: &[Arc<Resource>],
 ) -> ApiResult<Vec<MachineTypeOffer>> {
-    let places: BTreeSet<_> = machines.iter().map(|it| place(it)).collect();
+    let placements: BTreeSet<_> = machines.iter().map(|it| region_zone_type(it)).collect();
     let mut offered = BTreeMap::<String, BTreeSet<String>>::new();
-    for [region, _, wanted] in places {
+    for [region, _, requested] in placements {
         let mut offer = |name| offered.entry(name).or_default().insert(region.to_owned());
-        if let Some(shape) = find(cloud, region, wanted).await? {
-            cloud.offered_zones().note(region, wanted, shape.domains);
-            offer(wanted.to_owned());
+        if let Some(shape) = find(cloud, region, requested).await? {
+            cloud
+                .offered_zones()
+                .record(region, requested, shape.domains);
+            offer(requested.to_owned());
         }
-        for name in cloud.oci_memory().shapes[region].keys() {
-            // Messages list the offers, and this example shows how to write a size.
+        for name in cloud.oci_cache().shapes[region].keys() {
+            // Error messages list the offers, so append an example that shows how to write a size.
             let size = if name.ends_with("Flex") { " 2/8" } else { "" };
             offer(format!("{name}{size}"));
         }
@@ -106,7 +108,7 @@ pub(super) async fn check_quotas(
 ) -> ApiResult<()> {
     let mut needs = BTreeMap::<_, u64>::new();
     for machine in machines {
-        let [region, zone, machine_type] = place(machine);
+        let [region, zone, machine_type] = region_zone_type(machine);
         let Some(mut shape) = find(cloud, region, machine_type).await? else {
             continue;
         };
@@ -114,15 +116,15 @@ pub(super) async fn check_quotas(
             shape.domains.retain(|domain| domain == zone);
         }
         let fixed = ("", shape.ocpus.unwrap_or_default() as u32, 0);
-        let (_, ocpus, memory) = flexible(machine_type).unwrap_or(fixed);
+        let (_, ocpus, memory) = parse_flexible(machine_type).unwrap_or(fixed);
         for quota in shape.quotas.unwrap_or_default() {
-            let (unit, each) = match quota.rsplit('-').nth(1) {
+            let (unit, per_machine) = match quota.rsplit('-').nth(1) {
                 Some("core") => ("OCPUs", ocpus),
                 Some("memory") => ("GB of memory", memory),
                 _ => continue,
             };
             let key = (region, quota, unit, shape.domains.clone());
-            *needs.entry(key).or_default() += u64::from(each);
+            *needs.entry(key).or_default() += u64::from(per_machine);
         }
     }
     'quotas: for ((region, quota, unit, domains), needed) in needs {
@@ -132,17 +134,17 @@ pub(super) async fn check_quotas(
         for domain in &domains {
             let compartment = ("compartmentId", limits.compartment.as_str());
             let query = [compartment, ("availabilityDomain", domain.as_str())];
-            let shown = match limits.api.get(&path, &query).await {
+            let usage = match limits.api.get(&path, &query).await {
                 Err(error) if error.class == ErrorClass::Retryable => return Err(error),
-                shown => shown.unwrap_or_default(),
+                usage => usage.unwrap_or_default(),
             };
-            let Some(left) = shown["available"].as_u64() else {
+            let Some(remaining) = usage["available"].as_u64() else {
                 let reason = "OCI does not show it; this requires `read resource-availability`";
-                report.unchecked(&format!("the limit `{quota}` in {region}"), reason);
+                report.note_unchecked(&format!("the limit `{quota}` in {region}"), reason);
                 continue 'quotas;
             };
-            used += shown["used"].as_u64().unwrap_or_default();
-            available += left;
+            used += usage["used"].as_u64().unwrap_or_default();
+            available += remaining;
         }
         let need = QuotaNeed {
             region: Some(region),

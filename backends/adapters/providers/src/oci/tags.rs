@@ -1,6 +1,6 @@
 //! Converts between labels and free-form tags, whose keys cannot contain a dot.
 //!
-//! The ownership labels are one word in one tag. The manifest's tags and those of other programs keep their keys.
+//! The ownership labels are encoded as one word in one tag. Tags of the manifest and of other tools keep their keys.
 
 use crate::cloud::LabelMap;
 use quorate_adapter_contract::labels::{TAG_KEYS, decode_word, encode_word};
@@ -11,13 +11,13 @@ use serde_json::Value;
 pub(super) const TAG: &str = "quorate";
 
 /// The spelling of [`TAG_KEYS`] in free-form tags.
-const RECORD: &str = "quorate-tags-";
+const TAG_KEYS_PREFIX: &str = "quorate-tags-";
 
 /// Returns the labels in an object's free-form tags.
 pub(super) fn read(body: &Value) -> LabelMap {
     let mut tags: LabelMap = typed_field(body, "freeformTags").unwrap_or_default();
     let word = tags.remove(TAG).and_then(|word| decode_word(&word));
-    let label = |(key, value): (String, String)| match key.strip_prefix(RECORD) {
+    let label = |(key, value): (String, String)| match key.strip_prefix(TAG_KEYS_PREFIX) {
         Some(number) => (format!("{TAG_KEYS}{number}"), value),
         None => (key, value),
     };
@@ -31,7 +31,7 @@ pub(super) fn write(label_map: &LabelMap) -> LabelMap {
     let mut tags = LabelMap::from([(TAG.to_owned(), encode_word(label_map))]);
     for (key, value) in label_map {
         if let Some(number) = key.strip_prefix(TAG_KEYS) {
-            tags.insert(format!("{RECORD}{number}"), value.clone());
+            tags.insert(format!("{TAG_KEYS_PREFIX}{number}"), value.clone());
         } else if !key.starts_with("quorate.dev/") {
             tags.insert(key.clone(), value.clone());
         }

@@ -1,7 +1,7 @@
-//! The account at a cloud, as OpenStack's own tools find it: variables like `OS_AUTH_URL`, or a cloud
-//! of a `clouds.yaml`.
+//! Finds the account settings where OpenStack's own tools do: in variables such as `OS_AUTH_URL`, or in an entry of
+//! `clouds.yaml`.
 //!
-//! Sends nothing. The settings travel as JSON, in place of a token.
+//! Sends no request. The settings are passed on as JSON, in place of a token.
 
 use quorate_adapter_contract::{PreflightProblem, Secret};
 use quorate_manifest::yaml::{self, YamlNode, YamlValue};
@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The settings that are read. As variables they are in capitals, after `OS_`.
+/// The settings that are read. Their environment variables are in upper case, with the prefix `OS_`.
 const SETTINGS: [&str; 26] = [
     "auth_url",
     "auth_type",
@@ -41,66 +41,69 @@ const SETTINGS: [&str; 26] = [
     "floating_ip_source",
 ];
 
-/// Older names of settings, each with the present one, which has priority.
-const OLDER_NAMES: [(&str, &str); 2] =
+/// Deprecated setting names, each with the current name, which takes precedence.
+const DEPRECATED_NAMES: [(&str, &str); 2] =
     [("tenant_name", "project_name"), ("tenant_id", "project_id")];
 
 /// The settings whose values are secret.
 const SECRETS: [&str; 2] = ["password", "application_credential_secret"];
 
-/// Names and values of settings.
+/// An account's settings, by name.
 #[derive(Default, Clone)]
 pub(super) struct Account(BTreeMap<String, String>);
 
-/// For `VendorAccess`: `named` is the text of a `clouds.yaml`, or a secret alone whose user is in the
-/// environment.
+/// Implements `VendorAccess::credentials`. `configured` is the text of a `clouds.yaml`, or a bare secret whose user is
+/// set in the environment.
 pub(super) fn credentials(
-    named: Option<String>,
+    configured: Option<String>,
     user: &UserEnvironment,
 ) -> Result<Option<String>, PreflightProblem> {
-    let cloud = user.first(&["OS_CLOUD"]);
-    let mut account = match (named, &cloud) {
-        (Some(text), _) => match clouds(&text) {
-            Some(clouds) => of_cloud(&clouds, cloud.as_deref())?,
-            None => Account::of_variables(user).with_secret(text.trim()),
+    let cloud = user.first_var(&["OS_CLOUD"]);
+    let mut account = match (configured, &cloud) {
+        (Some(text), _) => match parse_clouds(&text) {
+            Some(clouds) => account_from_cloud(&clouds, cloud.as_deref())?,
+            None => Account::from_environment(user).with_secret(text.trim()),
         },
-        (None, Some(cloud)) => of_files(cloud, user)?,
-        (None, None) => Account::of_variables(user),
+        (None, Some(cloud)) => account_from_files(cloud, user)?,
+        (None, None) => Account::from_environment(user),
     };
-    for (older, name) in OLDER_NAMES {
+    for (older, name) in DEPRECATED_NAMES {
         if let Some(value) = account.0.remove(older)
             && account.get(name).is_none()
         {
             account.0.insert(name.to_owned(), value);
         }
     }
-    if let Some(region) = user.first(&["OS_REGION_NAME"]) {
+    if let Some(region) = user.first_var(&["OS_REGION_NAME"]) {
         account.0.insert("region_name".to_owned(), region);
     }
-    account.choose_method()?;
-    // The provider's `endpoint` may have the address, and the adapter names what is missing.
-    let mut needed = SECRETS.iter().chain(&["auth_url"]);
-    let found = needed.any(|name| account.get(name).is_some());
+    account.choose_auth_method()?;
+    // The URL may be in the provider's `endpoint` instead, and the adapter reports any missing setting.
+    let mut required = SECRETS.iter().chain(&["auth_url"]);
+    let found = required.any(|name| account.get(name).is_some());
     Ok(found.then(|| json!(account.0).to_string()))
 }
 
 impl Account {
-    /// From the text that [`credentials`] made.
+    /// Parses the JSON that [`credentials`] returned.
     pub(super) fn read(secret: &Secret) -> Option<Self> {
         serde_json::from_str(secret.reveal()).ok().map(Self)
     }
 
-    fn of_variables(user: &UserEnvironment) -> Self {
+    fn from_environment(user: &UserEnvironment) -> Self {
         let variable = |name: &&str| {
-            let value = user.first(&[&format!("OS_{}", name.to_uppercase())])?;
+            let value = user.first_var(&[&format!("OS_{}", name.to_uppercase())])?;
             Some(((*name).to_owned(), value))
         };
         Self(SETTINGS.iter().filter_map(variable).collect())
     }
 
     fn with_secret(mut self, secret: &str) -> Self {
-        let of_application = ["application_credential_id", "application_credential_name"];
-        let (name, method) = if of_application.iter().any(|name| self.get(name).is_some()) {
+        let application_settings = ["application_credential_id", "application_credential_name"];
+        let (name, method) = if application_settings
+            .iter()
+            .any(|name| self.get(name).is_some())
+        {
             ("application_credential_secret", "v3applicationcredential")
         } else {
             ("password", "password")
@@ -110,8 +113,8 @@ impl Account {
         self
     }
 
-    /// Drops the secret that openstacksdk would not use, and refuses a login that it would make as somebody else.
-    fn choose_method(&mut self) -> Result<(), PreflightProblem> {
+    /// Drops the secret that openstacksdk would not use, and rejects settings with which it would log in differently.
+    fn choose_auth_method(&mut self) -> Result<(), PreflightProblem> {
         let unsupported = |setting: &str| PreflightProblem {
             what: format!("Quorate does not support {setting} of OpenStack"),
             fix: "remove that setting and any password, and log in with an application \
@@ -138,7 +141,7 @@ impl Account {
         Ok(())
     }
 
-    /// A setting; none if it is missing or empty.
+    /// Returns a setting, or `None` if it is missing or empty.
     pub(super) fn get(&self, name: &str) -> Option<&str> {
         let value = self.0.get(name).map(|value| value.trim());
         value.filter(|value| !value.is_empty())
@@ -149,27 +152,27 @@ impl Account {
         secrets.map(Secret::new).collect()
     }
 
-    /// Whether machines get an address of the public network itself.
-    pub(super) fn no_floating_addresses(&self) -> bool {
+    /// Whether machines get an address directly on the public network instead of a floating IP.
+    pub(super) fn floating_ips_disabled(&self) -> bool {
         let source = self.get("floating_ip_source").unwrap_or_default();
         source.eq_ignore_ascii_case("none")
     }
 
-    /// A setting that must be there. The error names it, and the `other` one that would do as well.
-    fn needed(&self, name: &str, other: &str) -> Result<&str, String> {
+    /// Returns a required setting. The error names the setting and its `alternative`.
+    fn require(&self, name: &str, alternative: &str) -> Result<&str, String> {
         self.get(name).ok_or_else(|| {
-            let variables = format!("OS_{name}, OS_{other}").to_uppercase();
-            format!("{name} or {other} ({variables})")
+            let variables = format!("OS_{name}, OS_{alternative}").to_uppercase();
+            format!("{name} or {alternative} ({variables})")
         })
     }
 
-    /// The body of the request for a token. The error names the first setting that is missing.
+    /// Builds the body of the token request. The error names the first missing setting.
     pub(super) fn token_request(&self) -> Result<Value, String> {
         if let Some(secret) = self.get("application_credential_secret") {
             let credential = match self.get("application_credential_id") {
                 Some(id) => json!({"id": id, "secret": secret}),
                 None => json!({
-                    "name": self.needed("application_credential_name", "application_credential_id")?,
+                    "name": self.require("application_credential_name", "application_credential_id")?,
                     "user": self.entity("user", "username")?,
                     "secret": secret,
                 }),
@@ -178,10 +181,10 @@ impl Account {
                 "methods": ["application_credential"],
                 "application_credential": credential,
             });
-            // It belongs to one project, so the request names none.
+            // An application credential belongs to one project, so the request has no scope.
             return Ok(json!({"auth": {"identity": identity}}));
         }
-        let password = self.needed("password", "application_credential_secret")?;
+        let password = self.require("password", "application_credential_secret")?;
         let mut user = self.entity("user", "username")?;
         user["password"] = json!(password);
         let project = self.entity("project", "project_name")?;
@@ -191,7 +194,7 @@ impl Account {
         }}))
     }
 
-    /// A user or a project: by its id, or by its name within a domain.
+    /// Identifies a user or a project by its ID, or by its name and domain.
     fn entity(&self, kind: &str, name: &str) -> Result<Value, String> {
         let by_id = format!("{kind}_id");
         if let Some(id) = self.get(&by_id) {
@@ -208,18 +211,18 @@ impl Account {
         .map(|(setting, field)| Some(json!({ field: self.get(setting)? })));
         let domain = settings.into_iter().flatten().next();
         let domain = domain.unwrap_or_else(|| json!({"id": "default"}));
-        Ok(json!({"name": self.needed(name, &by_id)?, "domain": domain}))
+        Ok(json!({"name": self.require(name, &by_id)?, "domain": domain}))
     }
 }
 
-/// The clouds of a `clouds.yaml`; `None` if the text is something else.
-fn clouds(text: &str) -> Option<YamlNode> {
+/// Returns the `clouds` entry of a `clouds.yaml`, or `None` if the text is not such a file.
+fn parse_clouds(text: &str) -> Option<YamlNode> {
     let documents = yaml::parse(text.as_bytes()).documents;
     documents.first()?.get("clouds").cloned()
 }
 
-/// One cloud; without a name the only one.
-fn of_cloud(clouds: &YamlNode, name: Option<&str>) -> Result<Account, PreflightProblem> {
+/// Returns the account of the cloud `name` or, without a name, of the only cloud.
+fn account_from_cloud(clouds: &YamlNode, name: Option<&str>) -> Result<Account, PreflightProblem> {
     let YamlValue::Mapping(entries) = &clouds.value else {
         return Err(problem("`clouds` is not a mapping in clouds.yaml", ""));
     };
@@ -237,20 +240,20 @@ fn of_cloud(clouds: &YamlNode, name: Option<&str>) -> Result<Account, PreflightP
         return Err(problem(&what, &names.join(", ")));
     };
     let setting = |name: &&str| {
-        let own = cloud.get("auth").and_then(|auth| auth.get(name));
-        let value = own.or_else(|| cloud.get(name))?.text()?;
+        let in_auth = cloud.get("auth").and_then(|auth| auth.get(name));
+        let value = in_auth.or_else(|| cloud.get(name))?.text()?;
         Some(((*name).to_owned(), value.to_owned()))
     };
     let mut account = Account(SETTINGS.iter().filter_map(setting).collect());
     if let Some(YamlValue::Sequence(networks)) = cloud.get("networks").map(|list| &list.value) {
-        let is = |network: &YamlNode, flag: &str| {
+        let has_flag = |network: &YamlNode, flag: &str| {
             let text = network.get(flag).and_then(YamlNode::text);
             text.is_some_and(|text| text.eq_ignore_ascii_case("true"))
         };
         let external = networks
             .iter()
-            .filter(|network| is(network, "routes_externally"))
-            .min_by_key(|network| !is(network, "default_interface"));
+            .filter(|network| has_flag(network, "routes_externally"))
+            .min_by_key(|network| !has_flag(network, "default_interface"));
         if let Some(name) = external.and_then(|network| network.get("name")?.text()) {
             let setting = "external_network".to_owned();
             account.0.insert(setting, name.to_owned());
@@ -269,19 +272,20 @@ fn problem(what: &str, names: &str) -> PreflightProblem {
     }
 }
 
-/// A cloud of the first `clouds.yaml` that exists. A `secure.yaml` beside it may have the secrets.
-fn of_files(cloud: &str, user: &UserEnvironment) -> Result<Account, PreflightProblem> {
-    let below = |folder: PathBuf| folder.join("clouds.yaml");
-    let here = user.first(&["PWD"]).map(|folder| below(folder.into()));
+/// Reads a cloud's account from the first `clouds.yaml` that exists. A `secure.yaml` beside it may hold the secrets.
+fn account_from_files(cloud: &str, user: &UserEnvironment) -> Result<Account, PreflightProblem> {
+    let file_in = |dir: PathBuf| dir.join("clouds.yaml");
+    let in_working_dir = user.first_var(&["PWD"]).map(|dir| file_in(dir.into()));
     let home = user.home.as_ref();
-    let places = [
-        user.first(&["OS_CLIENT_CONFIG_FILE"]).map(PathBuf::from),
-        here,
-        home.map(|home| below(home.join(".config/openstack"))),
+    let candidates = [
+        user.first_var(&["OS_CLIENT_CONFIG_FILE"])
+            .map(PathBuf::from),
+        in_working_dir,
+        home.map(|home| file_in(home.join(".config/openstack"))),
         Some(PathBuf::from("/etc/openstack/clouds.yaml")),
     ];
-    let read = |path: &Path| clouds(&fs::read_to_string(path).ok()?);
-    let mut found = places.into_iter().flatten();
+    let read = |path: &Path| parse_clouds(&fs::read_to_string(path).ok()?);
+    let mut found = candidates.into_iter().flatten();
     let found = found.find_map(|path| {
         let clouds = read(&path)?;
         Some((path, clouds))
@@ -293,9 +297,9 @@ fn of_files(cloud: &str, user: &UserEnvironment) -> Result<Account, PreflightPro
                 .to_owned(),
         });
     };
-    let mut account = of_cloud(&clouds, Some(cloud))?;
+    let mut account = account_from_cloud(&clouds, Some(cloud))?;
     if let Some(secure) = read(&path.with_file_name("secure.yaml"))
-        && let Ok(secrets) = of_cloud(&secure, Some(cloud))
+        && let Ok(secrets) = account_from_cloud(&secure, Some(cloud))
     {
         account.0.extend(secrets.0);
     }

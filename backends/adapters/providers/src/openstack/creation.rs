@@ -1,4 +1,4 @@
-//! Creations that take several requests, and that a later attempt can continue.
+//! Creations that take several requests, and that a later attempt can resume.
 
 use super::ownership::LabeledObject;
 use crate::cloud::{ApiCollection, LabelMap};
@@ -10,32 +10,32 @@ use reqwest::Method;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-/// Finds what an earlier attempt began to create under this name. `label_map` has the labels of the finished object.
+/// Finds the unfinished object that an earlier attempt left under `name`. `label_map` has the finished object's labels.
 ///
 /// # Errors
 /// `Exists`: the object is finished, or another owner has the name.
 pub(super) async fn find_unfinished<T: DeserializeOwned>(
     api: &ApiClient,
-    of: &ApiCollection,
+    collection: &ApiCollection,
     owner: &Owner,
     name: &str,
     label_map: &LabelMap,
 ) -> Result<Option<T>, ApiError> {
-    let found: Vec<Value> = api.list(of.path, &[], of.many).await?;
-    let wanted = OwnershipLabels::from_map(label_map);
+    let found: Vec<Value> = api.list(collection.path, &[], collection.plural).await?;
+    let desired = OwnershipLabels::from_map(label_map);
     let mut unfinished = None;
     for body in &found {
         let object = LabeledObject::read(body);
         let ours = object.labels_from(owner);
-        let named = object.name.as_deref() == Some(name);
+        let has_name = object.name.as_deref() == Some(name);
         if ours.is_some() && object.is_dependent() {
-            if named {
+            if has_name {
                 unfinished = Some(body);
             }
             continue;
         }
-        let same = ours.is_some_and(|ours| wanted.as_ref().is_some_and(|it| it.id == ours.id));
-        if named || same {
+        let has_id = ours.is_some_and(|ours| desired.as_ref().is_some_and(|it| it.id == ours.id));
+        if has_name || has_id {
             let detail = format!("OpenStack: the name {} is taken", json!(name));
             return Err(ApiError::new(ErrorClass::Exists, detail));
         }
@@ -43,8 +43,8 @@ pub(super) async fn find_unfinished<T: DeserializeOwned>(
     Ok(unfinished.map(typed).transpose()?)
 }
 
-/// The outcome of a request that is not the last one of a creation. If it is unknown, a repeated
-/// creation finds out.
+/// Makes an unknown outcome retryable. For all but the last request of a creation, because the next attempt finds out
+/// what happened.
 pub(super) fn retry_if_unknown<T>(outcome: Result<T, ApiError>) -> Result<T, ApiError> {
     outcome.map_err(|error| match error.class {
         ErrorClass::Unknown => ApiError {
@@ -55,16 +55,15 @@ pub(super) fn retry_if_unknown<T>(outcome: Result<T, ApiError>) -> Result<T, Api
     })
 }
 
-/// Creates an object with such a request, and reads it from the response.
+/// Creates an object as an intermediate step of a creation, and parses it from the response.
 pub(super) async fn create_dependent<T: DeserializeOwned>(
     api: &ApiClient,
-    of: &ApiCollection,
+    collection: &ApiCollection,
     fields: Value,
 ) -> Result<T, ApiError> {
-    let body = json!({ of.one: fields });
-    let outcome = api.change(Method::POST, of.path, Some(&body)).await;
-    retry_if_unknown(
-        outcome
-            .and_then(|response| typed_field(&response, of.one).map_err(FieldError::after_change)),
-    )
+    let body = json!({ collection.singular: fields });
+    let outcome = api.change(Method::POST, collection.path, Some(&body)).await;
+    retry_if_unknown(outcome.and_then(|response| {
+        typed_field(&response, collection.singular).map_err(FieldError::after_change)
+    }))
 }

@@ -1,4 +1,4 @@
-//! Refusals and pages of OpenStack's services. Each service has its own form.
+//! The error and pagination formats of OpenStack's services, which differ between services.
 
 use quorate_model::call::ErrorClass;
 use quorate_vendor_http::http::{
@@ -12,7 +12,7 @@ pub(super) const DIALECT: ApiDialect = ApiDialect {
     token_fix: "set a clouds.yaml in the provider's `credentials`, or select a cloud of your \
          clouds.yaml with OS_CLOUD, or source the openrc file of your project; Quorate uses only \
          the first of these that is set, and the user needs the role `member` in the project",
-    answers: ResponseFormat::Json,
+    response_format: ResponseFormat::Json,
     refusal,
     meaning,
     next_page,
@@ -21,8 +21,8 @@ pub(super) const DIALECT: ApiDialect = ApiDialect {
 
 const NO_DISK_FIX: &str = "choose a machine type that has a disk of its own";
 
-/// The only field of a refusal is an object with the message. Neutron has a type in it, Keystone a
-/// title; at Nova the field's name says what happened.
+/// Parses an error response, whose only field is an object with the message. The code is that object's `type` in
+/// Neutron, its `title` in Keystone, and the field's name in Nova.
 pub(super) fn refusal(body: &Value) -> Option<ApiRefusal> {
     let mut fields = body.as_object()?.iter();
     let (name, refusal) = fields.find(|(_, refusal)| refusal["message"].is_string())?;
@@ -33,22 +33,22 @@ pub(super) fn refusal(body: &Value) -> Option<ApiRefusal> {
     })
 }
 
-/// Nova tells its reasons only in messages.
+/// Classifies an error. Nova gives the cause only in the message.
 pub(super) fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
     let message = refusal.message.to_lowercase();
-    let says = |words: &str| message.contains(words);
+    let mentions = |words: &str| message.contains(words);
     let class = match refusal.code.as_str() {
         "OverQuota" => ErrorClass::Quota,
-        _ if says("quota exceeded") => ErrorClass::Quota,
+        _ if mentions("quota exceeded") => ErrorClass::Quota,
         "overLimit" => return Some(RefusalMeaning::Throttled),
         "IpAddressGenerationFailure" | "ExternalIpAddressExhausted" => ErrorClass::Capacity,
-        _ if says("no valid host") => ErrorClass::Capacity,
-        _ if says("zero disk") => {
+        _ if mentions("no valid host") => ErrorClass::Capacity,
+        _ if mentions("zero disk") => {
             return Some(RefusalMeaning::Fix(ErrorClass::Invalid, NO_DISK_FIX));
         }
         // The key pair was deleted with its network between its creation and its use.
-        _ if says("invalid key_name") => ErrorClass::Busy,
-        "conflictingRequest" if says("already exists") => ErrorClass::Exists,
+        _ if mentions("invalid key_name") => ErrorClass::Busy,
+        "conflictingRequest" if mentions("already exists") => ErrorClass::Exists,
         _ => return None,
     };
     Some(RefusalMeaning::Class(class))

@@ -1,7 +1,7 @@
-//! Security groups: from rules to requests, and from answers to rules.
+//! Security groups: converts firewall rules to Neutron's requests, and its responses to firewall rules.
 
 use super::creation::{create_dependent, find_unfinished, retry_if_unknown};
-use super::ownership::{dependent_description, described_labels};
+use super::ownership::{dependent_description, description_labels};
 use super::responses::Port;
 use super::services::{Services, services};
 use super::{OpenStackAdapter, OpenStackApi};
@@ -25,17 +25,17 @@ struct Group {
     security_group_rules: Vec<Rule>,
 }
 
-/// A security group that is to be created.
+/// A security group to create.
 #[derive(Serialize, Deserialize)]
 pub(super) struct NewGroup {
     name: String,
     description: String,
-    /// The description that it has until it is finished.
+    /// The group's description until it is finished.
     dependent_description: String,
-    rules: BTreeSet<Allowed>,
+    rules: BTreeSet<NormalizedRule>,
 }
 
-/// What is null stands for all.
+/// A rule as Neutron returns it. A null field matches everything.
 #[derive(Deserialize)]
 struct Rule {
     id: Option<String>,
@@ -48,19 +48,19 @@ struct Rule {
     remote_ip_prefix: Option<String>,
 }
 
-/// What a rule of a group allows, so that ours and Neutron's can be compared.
+/// A rule in a normalized form, in which desired rules can be compared with Neutron's.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-struct Allowed {
+struct NormalizedRule {
     inbound: bool,
-    /// Empty for all.
+    /// Empty for all protocols.
     protocol: String,
-    /// First and last.
+    /// The first and the last port.
     ports: Option<(u64, u64)>,
-    /// An address block, or the id of another group.
+    /// A CIDR block, or the ID of another group.
     peer: String,
 }
 
-impl Allowed {
+impl NormalizedRule {
     fn read(rule: &Rule) -> Self {
         let family = FAMILIES.iter().find(|(name, _)| rule.ethertype == *name);
         let anywhere = family.map_or("", |(_, all)| *all);
@@ -68,7 +68,7 @@ impl Allowed {
             .remote_group_id
             .as_ref()
             .map(|id| format!("group {id}"));
-        let block = || block(rule.remote_ip_prefix.as_deref().unwrap_or(anywhere));
+        let block = || to_cidr(rule.remote_ip_prefix.as_deref().unwrap_or(anywhere));
         let protocol = match rule.protocol.as_deref().unwrap_or_default() {
             "icmpv6" | "ipv6-icmp" | "58" | "1" => "icmp",
             "6" => "tcp",
@@ -83,7 +83,7 @@ impl Allowed {
         }
     }
 
-    fn outgoing() -> [Self; 2] {
+    fn all_egress() -> [Self; 2] {
         FAMILIES.map(|(_, all)| Self {
             inbound: false,
             protocol: String::new(),
@@ -92,9 +92,9 @@ impl Allowed {
         })
     }
 
-    /// One rule of a group for each peer, and all outgoing traffic.
-    fn wanted(rules: &BTreeSet<FirewallRule>) -> BTreeSet<Self> {
-        let each = rules.iter().flat_map(|rule| {
+    /// Returns one rule for each peer of `rules`, plus the rules that allow all egress traffic.
+    fn desired(rules: &BTreeSet<FirewallRule>) -> BTreeSet<Self> {
+        let per_peer = rules.iter().flat_map(|rule| {
             let port = rule.port.as_deref();
             let ports = port.map(|port| port.split_once('-').unwrap_or((port, port)));
             let ports = ports.and_then(|(low, high)| Some((low.parse().ok()?, high.parse().ok()?)));
@@ -102,10 +102,10 @@ impl Allowed {
                 inbound: rule.inbound,
                 protocol: rule.protocol.clone(),
                 ports,
-                peer: block(peer),
+                peer: to_cidr(peer),
             })
         });
-        each.chain(Self::outgoing()).collect()
+        per_peer.chain(Self::all_egress()).collect()
     }
 
     fn request(&self, group: &str) -> Value {
@@ -130,35 +130,37 @@ impl Allowed {
     }
 }
 
-/// A block or a single address, always written as a block.
-fn block(text: &str) -> String {
+/// Normalizes a CIDR block or a single address to CIDR notation.
+fn to_cidr(text: &str) -> String {
     let address = || text.parse::<IpAddr>().map(IpNet::from);
     let block = text.parse::<IpNet>().or_else(|_| address());
     block.map_or_else(|_| text.to_owned(), |block| block.to_string())
 }
 
-/// The rules of a group, each with its id.
-fn existing(group: &Group) -> Result<BTreeMap<Allowed, &str>, FieldError> {
+/// Returns a group's rules, each with its ID.
+fn existing_rules(group: &Group) -> Result<BTreeMap<NormalizedRule, &str>, FieldError> {
     let rules = group.security_group_rules.iter().map(|rule| {
         let id = rule
             .id
             .as_deref()
-            .ok_or_else(|| FieldError::missing("id").of("security_group_rules"));
-        Ok((Allowed::read(rule), id?))
+            .ok_or_else(|| FieldError::missing("id").within("security_group_rules"));
+        Ok((NormalizedRule::read(rule), id?))
     });
     rules.collect()
 }
 
-/// The rules of an existing group.
 pub(super) fn rules(group: &CloudObject) -> Result<BTreeSet<FirewallRule>, FieldError> {
     let group = group.read()?;
-    let existing = existing(&group)?;
-    // Quorate allows all outgoing traffic, so other rules are shown as a difference.
-    let free = Allowed::outgoing()
+    let existing = existing_rules(&group)?;
+    // Quorate allows all egress traffic. If the group does not, its egress rules are reported as a difference.
+    let egress_is_open = NormalizedRule::all_egress()
         .iter()
         .all(|rule| existing.contains_key(rule));
     let mut merged = BTreeMap::<_, BTreeSet<String>>::new();
-    for rule in existing.into_keys().filter(|rule| rule.inbound || !free) {
+    for rule in existing
+        .into_keys()
+        .filter(|rule| rule.inbound || !egress_is_open)
+    {
         let key = (rule.inbound, rule.protocol, rule.ports);
         merged.entry(key).or_default().insert(rule.peer);
     }
@@ -185,46 +187,53 @@ pub(super) fn rules(group: &CloudObject) -> Result<BTreeSet<FirewallRule>, Field
 
 pub(super) fn body(
     cloud: &OpenStackAdapter,
-    wanted: DesiredObject<'_>,
+    desired: DesiredObject<'_>,
     rules: &BTreeSet<FirewallRule>,
 ) -> Value {
-    let (rules, region) = (Allowed::wanted(rules), region_of(&wanted.resource.id));
+    let (rules, region) = (
+        NormalizedRule::desired(rules),
+        region_of(&desired.resource.id),
+    );
     json!(NewGroup {
-        name: wanted.name.to_owned(),
-        description: labels::encode_word(wanted.labels),
+        name: desired.name.to_owned(),
+        description: labels::encode_word(desired.labels),
         dependent_description: dependent_description(cloud.owner(), region),
         rules,
     })
 }
 
-/// Creates a group with its rules. Its own labels come last.
+/// Creates a group with its rules. The final labels are set last.
 pub(super) async fn create(cloud: &OpenStackAdapter, new: &NewGroup) -> Result<Value, ApiError> {
     let Services { network: api, .. } = services(cloud).await?;
-    let (of, label_map) = (&OpenStackApi::FIREWALLS, described_labels(&new.description));
-    let group: Group = match find_unfinished(api, of, cloud.owner(), &new.name, &label_map).await? {
-        Some(group) => group,
-        None => {
-            let fields = json!({"name": new.name, "description": new.dependent_description});
-            create_dependent(api, of, fields).await?
-        }
-    };
+    let (collection, label_map) = (
+        &OpenStackApi::FIREWALLS,
+        description_labels(&new.description),
+    );
+    let group: Group =
+        match find_unfinished(api, collection, cloud.owner(), &new.name, &label_map).await? {
+            Some(group) => group,
+            None => {
+                let fields = json!({"name": new.name, "description": new.dependent_description});
+                create_dependent(api, collection, fields).await?
+            }
+        };
     let id = &group.id;
-    if let Some(change) = add_missing_rules(id, &new.rules, &existing(&group)?) {
+    if let Some(change) = add_missing_rules(id, &new.rules, &existing_rules(&group)?) {
         let ApiChange { method, path, body } = change;
         retry_if_unknown(api.change(method, &path, Some(&body)).await)?;
     }
-    let wanted = json!({"security_group": {"description": new.description}});
-    let path = format!("{}/{id}", of.path);
-    api.change(Method::PUT, &path, Some(&wanted)).await
+    let desired = json!({"security_group": {"description": new.description}});
+    let path = format!("{}/{id}", collection.path);
+    api.change(Method::PUT, &path, Some(&desired)).await
 }
 
-/// Creates the rules that are missing, all or none.
+/// Returns one atomic request that creates the missing rules, if there are any.
 fn add_missing_rules(
     group: &str,
-    wanted: &BTreeSet<Allowed>,
-    existing: &BTreeMap<Allowed, &str>,
+    desired: &BTreeSet<NormalizedRule>,
+    existing: &BTreeMap<NormalizedRule, &str>,
 ) -> Option<ApiChange> {
-    let missing = wanted.iter().filter(|rule| !existing.contains_key(*rule));
+    let missing = desired.iter().filter(|rule| !existing.contains_key(*rule));
     let missing: Vec<_> = missing.map(|rule| rule.request(group)).collect();
     (!missing.is_empty()).then(|| ApiChange {
         method: Method::POST,
@@ -233,14 +242,14 @@ fn add_missing_rules(
     })
 }
 
-/// Opens before it closes.
+/// Returns the requests that update a group. Rules are added before any are removed.
 pub(super) fn changes(
     group: &CloudObject,
-    wanted: DesiredObject<'_>,
+    desired: DesiredObject<'_>,
     rules: &BTreeSet<FirewallRule>,
 ) -> Result<Vec<ApiChange>, FieldError> {
     let group: Group = group.read()?;
-    let (rules, existing) = (Allowed::wanted(rules), existing(&group)?);
+    let (rules, existing) = (NormalizedRule::desired(rules), existing_rules(&group)?);
     let mut changes: Vec<_> = add_missing_rules(&group.id, &rules, &existing)
         .into_iter()
         .collect();
@@ -250,7 +259,7 @@ pub(super) fn changes(
         path: format!("/security-group-rules/{id}"),
         body: Value::Null,
     }));
-    let description = labels::encode_word(wanted.labels);
+    let description = labels::encode_word(desired.labels);
     if group.description != description {
         changes.push(ApiChange {
             method: Method::PUT,
@@ -261,7 +270,7 @@ pub(super) fn changes(
     Ok(changes)
 }
 
-/// Deletes a group. Ports that still have it are taken from it first.
+/// Deletes a group. If ports still use it, it is removed from them first.
 pub(super) async fn delete(cloud: &OpenStackAdapter, id: &str) -> Result<Value, ApiError> {
     let Services { network: api, .. } = services(cloud).await?;
     let path = format!("/security-groups/{id}");
@@ -277,9 +286,9 @@ pub(super) async fn delete(cloud: &OpenStackAdapter, id: &str) -> Result<Value, 
             .filter(|group| *group != id)
             .collect();
         if others.len() < port.security_groups.len() {
-            let wanted = json!({"port": {"security_groups": others}});
+            let desired = json!({"port": {"security_groups": others}});
             let path = format!("/ports/{}", port.id);
-            unless_missing(api.change(Method::PUT, &path, Some(&wanted)).await)?;
+            unless_missing(api.change(Method::PUT, &path, Some(&desired)).await)?;
         }
     }
     api.change(Method::DELETE, &path, None).await
@@ -289,7 +298,7 @@ pub(super) async fn delete(cloud: &OpenStackAdapter, id: &str) -> Result<Value, 
 mod tests {
     use super::*;
 
-    /// The rules of a group at Neutron with these entries.
+    /// Parses the rules of a Neutron group that has these entries.
     fn rules_of(entries: &[Value]) -> BTreeSet<FirewallRule> {
         let mut entries = entries.to_vec();
         entries
@@ -311,20 +320,20 @@ mod tests {
 
     #[test]
     fn rules_survive_a_round_trip() {
-        let rules_wanted = BTreeSet::from([
+        let desired = BTreeSet::from([
             rule("icmp", None, &["0.0.0.0/0", "::/0"]),
             rule("tcp", Some("22"), &["192.0.2.1/32"]),
             rule("udp", Some("30000-32767"), &["0.0.0.0/0", "::/0"]),
         ]);
-        let requests = Allowed::wanted(&rules_wanted);
+        let requests = NormalizedRule::desired(&desired);
         let requests: Vec<_> = requests.iter().map(|rule| rule.request("g")).collect();
-        assert_eq!(rules_of(&requests), rules_wanted);
+        assert_eq!(rules_of(&requests), desired);
         assert_eq!(requests.len(), 7, "with two for outgoing traffic");
     }
 
-    /// Neutron leaves out what stands for everything, and some releases write numbers.
+    /// Neutron omits fields that match everything, and some releases give protocols as numbers.
     #[test]
-    fn rules_reads_what_neutron_makes_of_them() {
+    fn rules_reads_neutrons_normalized_form() {
         let any = |family: &str| json!({"direction": "egress", "ethertype": family});
         let ping = json!({"direction": "ingress", "ethertype": "IPv6", "protocol": "58"});
         let both = [any("IPv4"), any("IPv6"), ping.clone()];

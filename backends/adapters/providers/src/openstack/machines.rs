@@ -1,19 +1,20 @@
-//! Servers, each with a port and a public address that are created before it, so that a server is whole
-//! from its first moment.
+//! Servers. A server's port and public address are created before it, so that the server is complete as soon as it
+//! exists.
 
 use super::creation::find_unfinished;
-use super::dependents::delete_if_there;
+use super::dependents::delete_if_exists;
 use super::networks::public_network;
 use super::ownership::{dependent_description, key_pair_name, metadata};
 use super::ports::{
-    PORT, PUBLIC_PORT, ServerDependents, delete_floating_addresses, delete_ports,
+    PORT_SUFFIX, PUBLIC_PORT_SUFFIX, ServerDependents, delete_floating_addresses, delete_ports,
     ensure_floating_address, ensure_port,
 };
 use super::responses::{Server, is_uuid};
 use super::services::{Services, services};
 use super::{OpenStackAdapter, OpenStackApi, power};
 use crate::cloud::{
-    CloudObject, LabelMap, MachineOrder, MachineView, ObjectFilter, VendorApi, ends_creation,
+    CloudObject, LabelMap, MachineOrder, MachineView, ObjectFilter, VendorApi,
+    is_final_creation_error,
 };
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -27,14 +28,14 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::net::{IpAddr, Ipv4Addr};
 
-/// A server that is to be created.
+/// A server to create.
 #[derive(Serialize, Deserialize)]
 pub(super) struct NewServer {
     name: String,
     labels: LabelMap,
     /// The request for Nova, without the ports.
     server: Value,
-    /// The id of its private network.
+    /// The ID of the server's private network.
     network: String,
     dependents: ServerDependents,
 }
@@ -59,51 +60,51 @@ impl Image {
     }
 }
 
-/// Reads a server. Nova lists addresses by the names of networks.
+/// Reads a server. Nova lists addresses by network name.
 pub(super) fn view(server: &CloudObject) -> Result<MachineView, FieldError> {
-    let read: Server = server.read()?;
+    let parsed: Server = server.read()?;
     let region = server.all_labels.get(labels::REGION);
-    let own = own_network(server, region.map_or("", String::as_str));
-    let own = own.as_ref();
-    let addresses = read.addresses.iter().flat_map(|(network, all)| {
-        all.iter().filter_map(move |one| {
-            let IpAddr::V4(address) = one.addr else {
+    let private_net = private_network_name(server, region.map_or("", String::as_str));
+    let private_net = private_net.as_ref();
+    let addresses = parsed.addresses.iter().flat_map(|(network, all)| {
+        all.iter().filter_map(move |entry| {
+            let IpAddr::V4(address) = entry.addr else {
                 return None;
             };
-            let floating = one.kind.as_deref() == Some("floating");
-            Some((address, floating, Some(network) == own))
+            let floating = entry.kind.as_deref() == Some("floating");
+            Some((address, floating, Some(network) == private_net))
         })
     });
     let addresses: Vec<_> = addresses.collect();
-    let find = |is: fn(&(Ipv4Addr, bool, bool)) -> bool| {
-        let found = addresses.iter().find(|address| is(address));
+    let find = |matches: fn(&(Ipv4Addr, bool, bool)) -> bool| {
+        let found = addresses.iter().find(|address| matches(address));
         found.map(|(address, ..)| *address)
     };
     let floating = find(|(_, floating, _)| *floating);
     let public = floating.or_else(|| find(|(_, _, private)| !private));
     let private = match floating {
-        // Also if somebody has renamed the network.
+        // This also works if the network has been renamed.
         Some(_) => find(|(_, floating, _)| !floating),
         None => find(|(_, _, private)| *private),
     };
     Ok(MachineView {
         powered_off: matches!(
-            read.status.as_str(),
+            parsed.status.as_str(),
             "SHUTOFF" | "SHELVED" | "SHELVED_OFFLOADED"
         ),
-        state: power::state(&read, public.is_some() && private.is_some()),
-        deleting: power::is_deleting(&read),
+        state: power::state(&parsed, public.is_some() && private.is_some()),
+        deleting: power::is_deleting(&parsed),
         public,
         private,
         region: region.cloned(),
-        machine_type: read.flavor.and_then(|it| it.original_name),
+        machine_type: parsed.flavor.and_then(|it| it.original_name),
         // Nova shows only the id.
         image: None,
     })
 }
 
-/// The name of the private network of one of our servers.
-fn own_network(server: &CloudObject, region: &str) -> Option<String> {
+/// Returns the name of the private network of a server that Quorate owns.
+fn private_network_name(server: &CloudObject, region: &str) -> Option<String> {
     let owner = &server.ownership.as_ref()?.owner;
     Some(labels::object_name(&labels::network_id(owner, region)))
 }
@@ -113,7 +114,7 @@ pub(super) async fn flavors(cloud: &OpenStackAdapter) -> Result<Vec<Flavor>, Api
     compute.list("/flavors/detail", &[], "flavors").await
 }
 
-/// The images with this name or id, the newest first.
+/// Returns the images with this name or ID, newest first.
 pub(super) async fn images(cloud: &OpenStackAdapter, image: &str) -> Result<Vec<Image>, ApiError> {
     let Services { image: api, .. } = services(cloud).await?;
     if !is_uuid(image) {
@@ -160,7 +161,7 @@ pub(super) async fn body(
         server["imageRef"] = json!(image.id);
     }
     if order.system_disk_gib.is_some() || !order.disks_gib.is_empty() {
-        server["block_device_mapping_v2"] = disks(&image.id, order);
+        server["block_device_mapping_v2"] = block_devices(&image.id, order);
     }
     let key = cloud.vendor().ssh_key.as_ref();
     let key_name = key.map(|key| key_pair_name(cloud.owner(), order.region, hash_name(key)));
@@ -181,47 +182,47 @@ pub(super) async fn body(
     }))
 }
 
-/// The image on the flavor's own disk or on a volume, and empty volumes. Nova creates and deletes
-/// the volumes in Cinder.
-fn disks(image: &str, order: &MachineOrder<'_>) -> Value {
+/// Returns the block device mapping: the image on the flavor's local disk or on a volume, then empty data volumes. Nova
+/// creates and deletes the volumes in Cinder.
+fn block_devices(image: &str, order: &MachineOrder<'_>) -> Value {
     let mut root = json!({"source_type": "image", "uuid": image, "destination_type": "local",
         "boot_index": 0, "delete_on_termination": true});
     if let Some(gib) = order.system_disk_gib {
         root["destination_type"] = json!("volume");
         root["volume_size"] = json!(gib);
     }
-    let further = order.disks_gib.iter().map(|gib| {
+    let data_volumes = order.disks_gib.iter().map(|gib| {
         json!({"source_type": "blank", "destination_type": "volume", "volume_size": gib,
             "boot_index": -1, "delete_on_termination": true})
     });
-    std::iter::once(root).chain(further).collect()
+    std::iter::once(root).chain(data_volumes).collect()
 }
 
-/// The security groups of the region and of the machine's roles.
+/// Returns the IDs of the security groups of the region and of the machine's roles.
 async fn groups(
     cloud: &OpenStackAdapter,
     order: &MachineOrder<'_>,
 ) -> Result<Vec<String>, ApiError> {
     let mut groups = vec![order.firewall.id.clone()];
-    let wanted = order.role_firewalls();
-    if !wanted.is_empty() {
-        let of = OpenStackApi::FIREWALLS;
-        let ours = cloud.search(&of, ObjectFilter::Ours).await?;
-        let behind = ours.into_iter().filter(|group| {
+    let role_ids = order.role_firewalls();
+    if !role_ids.is_empty() {
+        let collection = OpenStackApi::FIREWALLS;
+        let ours = cloud.search(&collection, ObjectFilter::Ours).await?;
+        let role_groups = ours.into_iter().filter(|group| {
             let labels = group.ownership.as_ref();
-            labels.is_some_and(|labels| wanted.contains(&labels.id))
+            labels.is_some_and(|labels| role_ids.contains(&labels.id))
         });
-        groups.extend(behind.map(|group| group.id));
+        groups.extend(role_groups.map(|group| group.id));
     }
     Ok(groups)
 }
 
-/// Creates a server, after its port and its public address. If it cannot be made, these are deleted.
+/// Creates a server after its port and public address, which are deleted if the server cannot be created.
 pub(super) async fn create(cloud: &OpenStackAdapter, new: &NewServer) -> Result<Value, ApiError> {
     let created = create_with_ports(cloud, new).await;
-    if created.as_ref().is_err_and(ends_creation) {
+    if created.as_ref().is_err_and(is_final_creation_error) {
         let name = &new.name;
-        // What cannot be deleted now goes with the network.
+        // Anything that cannot be deleted now is deleted with the network.
         if let Ok(ports) = delete_floating_addresses(cloud, name).await {
             let _ = delete_ports(cloud, &ports).await;
         }
@@ -232,14 +233,15 @@ pub(super) async fn create(cloud: &OpenStackAdapter, new: &NewServer) -> Result<
 async fn create_with_ports(cloud: &OpenStackAdapter, new: &NewServer) -> Result<Value, ApiError> {
     let public = public_network(cloud).await?;
     let Services { compute, .. } = services(cloud).await?;
-    let of = &OpenStackApi::MACHINES;
+    let collection = &OpenStackApi::MACHINES;
     // Nova would create a second server of the same name.
-    find_unfinished::<IgnoredAny>(compute, of, cloud.owner(), &new.name, &new.labels).await?;
+    find_unfinished::<IgnoredAny>(compute, collection, cloud.owner(), &new.name, &new.labels)
+        .await?;
     let name = &new.name;
     let port = ensure_port(
         cloud,
         &new.dependents,
-        &format!("{name}{PORT}"),
+        &format!("{name}{PORT_SUFFIX}"),
         &new.network,
     )
     .await?;
@@ -248,7 +250,7 @@ async fn create_with_ports(cloud: &OpenStackAdapter, new: &NewServer) -> Result<
         let port = ensure_port(
             cloud,
             &new.dependents,
-            &format!("{name}{PUBLIC_PORT}"),
+            &format!("{name}{PUBLIC_PORT_SUFFIX}"),
             &public.id,
         )
         .await?;
@@ -256,31 +258,31 @@ async fn create_with_ports(cloud: &OpenStackAdapter, new: &NewServer) -> Result<
     } else {
         ensure_floating_address(cloud, &new.dependents, &port, public).await?;
     }
-    let mut wanted = new.server.clone();
-    wanted["networks"] = json!(networks);
-    let wanted = json!({ "server": wanted });
+    let mut body = new.server.clone();
+    body["networks"] = json!(networks);
+    let body = json!({ "server": body });
     let created = compute
-        .change(Method::POST, "/servers", Some(&wanted))
+        .change(Method::POST, "/servers", Some(&body))
         .await?;
     let Identified::<String> { id } =
         typed_field(&created, "server").map_err(FieldError::after_change)?;
     let path = format!("/servers/{id}");
-    // The server exists, whatever happens from here on.
+    // The server now exists, so any later error is an unknown outcome.
     let unknown = |error: ApiError| ApiError {
         class: ErrorClass::Unknown,
         ..error
     };
-    let shown = compute.get(&path, &[]).await.map_err(unknown)?;
-    let server = typed_field(&shown, "server").map_err(FieldError::after_change)?;
-    if let Some(refusal) = no_host(&server) {
-        delete_if_there(compute, &path).await.map_err(unknown)?;
+    let response = compute.get(&path, &[]).await.map_err(unknown)?;
+    let server = typed_field(&response, "server").map_err(FieldError::after_change)?;
+    if let Some(refusal) = no_host_error(&server) {
+        delete_if_exists(compute, &path).await.map_err(unknown)?;
         return Err(compute.action_error(&refusal, "OpenStack: POST /servers"));
     }
-    Ok(shown)
+    Ok(response)
 }
 
-/// Why a server will never run, if no host has room for it.
-fn no_host(server: &Server) -> Option<ApiRefusal> {
+/// Returns the error of a server that will never run because no host has capacity for it.
+fn no_host_error(server: &Server) -> Option<ApiRefusal> {
     let message = &server.fault.as_ref()?.message;
     let failed = server.status == "ERROR" && message.contains("No valid host");
     failed.then(|| ApiRefusal {
@@ -289,8 +291,8 @@ fn no_host(server: &Server) -> Option<ApiRefusal> {
     })
 }
 
-/// Deletes a server with its ports and addresses. Floating addresses cost money, so they go first;
-/// a port that is left goes with its network.
+/// Deletes a server with its ports and addresses. Floating IPs cost money, so they are deleted first; a leftover port
+/// is deleted with its network.
 pub(super) async fn delete(
     cloud: &OpenStackAdapter,
     server: &CloudObject,
@@ -302,7 +304,7 @@ pub(super) async fn delete(
         |labels| labels::object_name(&labels.id),
     );
     let ports = delete_floating_addresses(cloud, &name).await?;
-    delete_if_there(compute, &format!("/servers/{}", server.id)).await?;
+    delete_if_exists(compute, &format!("/servers/{}", server.id)).await?;
     delete_ports(cloud, &ports).await?;
     Ok(Value::Null)
 }

@@ -1,10 +1,10 @@
-//! Private networks with a subnet and a router, and the public network that gives addresses.
+//! Private networks with a subnet and a router, and the network that provides public addresses.
 //!
-//! The description of a network has its address range after the labels, so that a list shows it
-//! without the subnets.
+//! A network's description has its CIDR after the labels, so that listing networks shows the CIDR without a request for
+//! the subnets.
 
 use super::creation::{create_dependent, find_unfinished, retry_if_unknown};
-use super::ownership::{dependent_description, described_labels};
+use super::ownership::{dependent_description, description_labels};
 use super::responses::{Port, is_uuid};
 use super::services::{Services, services};
 use super::{OpenStackAdapter, OpenStackApi};
@@ -20,12 +20,12 @@ use serde_json::{Value, json};
 const SUBNETS: ApiCollection = ApiCollection::new("/subnets", "subnets", "subnet");
 const ROUTERS: ApiCollection = ApiCollection::new("/routers", "routers", "router");
 
-/// A private network that is to be created.
+/// A private network to create.
 #[derive(Serialize, Deserialize)]
 pub(super) struct NewNetwork {
     name: String,
     description: String,
-    /// The description that it has until it is finished, and that its dependent objects keep.
+    /// The network's description until it is finished. Its dependent objects keep this description.
     dependent_description: String,
     cidr: Ipv4Net,
 }
@@ -35,7 +35,7 @@ struct Network {
     id: String,
     name: String,
     subnets: Vec<String>,
-    /// These two come with extensions of Neutron.
+    /// This field and the next one come from Neutron extensions.
     is_default: Option<bool>,
     #[serde(rename = "router:external")]
     is_external: Option<bool>,
@@ -45,12 +45,12 @@ struct Network {
 #[derive(Debug, Clone)]
 pub(super) struct PublicNetwork {
     pub(super) id: String,
-    /// Machines get an address of the network itself, on an interface of their own. Otherwise their
-    /// router translates a floating address.
+    /// Whether machines get an address directly on this network, on a separate interface. Otherwise their router
+    /// translates a floating IP.
     pub(super) direct: bool,
 }
 
-/// Finds the network that the account names, or the only external one. It is read once.
+/// Finds the network that the account names, or else the only or default external network. The result is cached.
 pub(super) async fn public_network(cloud: &OpenStackAdapter) -> Result<&PublicNetwork, ApiError> {
     let read = || async {
         let Services { network, .. } = services(cloud).await?;
@@ -80,14 +80,14 @@ pub(super) async fn public_network(cloud: &OpenStackAdapter) -> Result<&PublicNe
         })?;
         Ok::<_, ApiError>(PublicNetwork {
             id: network.id.clone(),
-            direct: network.is_external != Some(true) || account.no_floating_addresses(),
+            direct: network.is_external != Some(true) || account.floating_ips_disabled(),
         })
     };
-    cloud.vendor().public.get_or_try_init(read).await
+    cloud.vendor().public_network.get_or_try_init(read).await
 }
 
-fn description(wanted: DesiredObject<'_>, cidr: &str) -> String {
-    format!("{} {cidr}", labels::encode_word(wanted.labels))
+fn description(desired: DesiredObject<'_>, cidr: &str) -> String {
+    format!("{} {cidr}", labels::encode_word(desired.labels))
 }
 
 pub(super) fn cidr(network: &CloudObject) -> Result<String, FieldError> {
@@ -95,75 +95,79 @@ pub(super) fn cidr(network: &CloudObject) -> Result<String, FieldError> {
     let cidr = description
         .split_once(' ')
         .and_then(|(_, cidr)| cidr.parse::<Ipv4Net>().ok());
-    let missing =
-        || FieldError::missing("address range").of(&format!("the description of {}", network.name));
+    let missing = || {
+        FieldError::missing("address range").within(&format!("the description of {}", network.name))
+    };
     Ok(cidr.ok_or_else(missing)?.to_string())
 }
 
 pub(super) fn body(
     cloud: &OpenStackAdapter,
-    wanted: DesiredObject<'_>,
+    desired: DesiredObject<'_>,
     region: &str,
     cidr: Ipv4Net,
 ) -> Value {
     json!(NewNetwork {
-        name: wanted.name.to_owned(),
-        description: description(wanted, &cidr.to_string()),
+        name: desired.name.to_owned(),
+        description: description(desired, &cidr.to_string()),
         dependent_description: dependent_description(cloud.owner(), region),
         cidr,
     })
 }
 
-/// The change of a network's labels; `None` if they are up to date.
+/// Returns the request body that updates a network's labels, or `None` if they are up to date.
 pub(super) fn new_description(
     network: &CloudObject,
-    wanted: DesiredObject<'_>,
+    desired: DesiredObject<'_>,
 ) -> Result<Option<Value>, FieldError> {
-    let text = description(wanted, &cidr(network)?);
+    let text = description(desired, &cidr(network)?);
     let current: &str = typed_field(&network.body, "description")?;
     Ok((current != text).then(|| json!({"network": {"description": text}})))
 }
 
-/// Creates a network with its subnet and router. Its own labels come last.
+/// Creates a network with its subnet and router. The final labels are set last.
 pub(super) async fn create(cloud: &OpenStackAdapter, new: &NewNetwork) -> Result<Value, ApiError> {
     let public = public_network(cloud).await?;
     let Services { network: api, .. } = services(cloud).await?;
-    let (of, label_map) = (&OpenStackApi::NETWORKS, described_labels(&new.description));
-    let found = find_unfinished(api, of, cloud.owner(), &new.name, &label_map).await?;
+    let (collection, label_map) = (
+        &OpenStackApi::NETWORKS,
+        description_labels(&new.description),
+    );
+    let found = find_unfinished(api, collection, cloud.owner(), &new.name, &label_map).await?;
     let network: Network = match found {
         Some(network) => network,
         None => {
             let fields = json!({"name": new.name, "description": new.dependent_description});
-            create_dependent(api, of, fields).await?
+            create_dependent(api, collection, fields).await?
         }
     };
     let id = network.id.as_str();
     let subnet = match network.subnets.first() {
         Some(subnet) => subnet.clone(),
         None => {
-            let mut wanted = json!({
+            let mut body = json!({
                 "name": new.name,
                 "network_id": id,
                 "ip_version": 4,
                 "cidr": new.cidr,
             });
             if public.direct {
-                // The way out is the other interface.
-                wanted["gateway_ip"] = Value::Null;
+                // The default route uses the public interface.
+                body["gateway_ip"] = Value::Null;
             }
-            let subnet: Identified = create_dependent(api, &SUBNETS, wanted).await?;
+            let subnet: Identified = create_dependent(api, &SUBNETS, body).await?;
             subnet.id
         }
     };
     if !public.direct {
         connect(cloud, new, id, &subnet, &public.id).await?;
     }
-    let wanted = json!({"network": {"description": new.description}});
+    let body = json!({"network": {"description": new.description}});
     let path = format!("/networks/{id}");
-    api.change(Method::PUT, &path, Some(&wanted)).await
+    api.change(Method::PUT, &path, Some(&body)).await
 }
 
-/// Connects a subnet with the public network, by a router of its own.
+/// Connects a subnet to the public network through a dedicated router.
 async fn connect(
     cloud: &OpenStackAdapter,
     new: &NewNetwork,
@@ -172,7 +176,7 @@ async fn connect(
     public: &str,
 ) -> Result<(), ApiError> {
     let Services { network: api, .. } = services(cloud).await?;
-    let label_map = described_labels(&new.description);
+    let label_map = description_labels(&new.description);
     let found = find_unfinished(api, &ROUTERS, cloud.owner(), &new.name, &label_map).await?;
     let router: Identified = match found {
         Some(router) => router,
@@ -188,10 +192,10 @@ async fn connect(
     let id = router.id.as_str();
     let query = [("device_id", id), ("network_id", network)];
     let ports: Vec<Port> = api.list("/ports", &query, "ports").await?;
-    if !ports.iter().any(Port::is_interface) {
+    if !ports.iter().any(Port::is_router_interface) {
         let path = format!("/routers/{id}/add_router_interface");
-        let wanted = json!({ "subnet_id": subnet });
-        retry_if_unknown(api.change(Method::PUT, &path, Some(&wanted)).await)?;
+        let body = json!({ "subnet_id": subnet });
+        retry_if_unknown(api.change(Method::PUT, &path, Some(&body)).await)?;
     }
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! Ownership labels of OpenStack's objects.
 //!
-//! Servers have metadata, whose names have no slash. Key pairs have only a name, without colons. All other objects have
-//! a description.
+//! Servers store them in metadata, whose keys cannot contain a slash. Key pairs store them in the name, without colons.
+//! All other objects store them in the description.
 
 use super::responses::if_readable;
 use crate::cloud::LabelMap;
@@ -39,26 +39,26 @@ impl LabeledObject {
     pub(super) fn labels(&self) -> LabelMap {
         if let Some(metadata) = &self.metadata {
             let pairs = metadata.iter().filter_map(|(name, value)| {
-                let own = name.strip_prefix("quorate.dev:");
-                let name = own.map_or_else(|| name.clone(), |it| format!("quorate.dev/{it}"));
+                let suffix = name.strip_prefix("quorate.dev:");
+                let name = suffix.map_or_else(|| name.clone(), |it| format!("quorate.dev/{it}"));
                 Some((name, value.as_str()?.to_owned()))
             });
             return pairs.collect();
         }
         if self.public_key.is_some() {
-            return described_labels(&self.name.as_deref().unwrap_or_default().replace(' ', ":"));
+            return description_labels(&self.name.as_deref().unwrap_or_default().replace(' ', ":"));
         }
-        described_labels(self.description.as_deref().unwrap_or_default())
+        description_labels(self.description.as_deref().unwrap_or_default())
     }
 
-    /// Its ownership labels, if this owner created it.
+    /// Returns the ownership labels, if `owner` created the object.
     pub(super) fn labels_from(&self, owner: &Owner) -> Option<OwnershipLabels> {
         OwnershipLabels::from_map(&self.labels()).filter(|labels| labels.owner == *owner)
     }
 
     /// Whether Quorate created the object, and it is unfinished or belongs to another object.
     pub(super) fn is_dependent(&self) -> bool {
-        // Somebody may have deleted the subnet of a network.
+        // A network is also unfinished if its subnet has been deleted.
         let no_subnet = self.subnets.as_ref().is_some_and(Vec::is_empty);
         self.labels()
             .get(labels::FINGERPRINT)
@@ -66,13 +66,13 @@ impl LabeledObject {
     }
 }
 
-/// The labels in the first word of a description.
-pub(super) fn described_labels(description: &str) -> LabelMap {
+/// Decodes the labels in the first word of a description.
+pub(super) fn description_labels(description: &str) -> LabelMap {
     let word = description.split(' ').next();
     word.and_then(labels::decode_word).unwrap_or_default()
 }
 
-/// Labels as the metadata of a server.
+/// Converts labels to server metadata.
 pub(super) fn metadata(label_map: &LabelMap) -> LabelMap {
     let pairs = label_map.iter();
     pairs
@@ -81,16 +81,15 @@ pub(super) fn metadata(label_map: &LabelMap) -> LabelMap {
 }
 
 fn dependent_word(owner: &Owner, region: &str, key: u64) -> String {
-    let labels = labels::part_of_network(owner, region, IdempotencyKey(key));
+    let labels = labels::network_part_labels(owner, region, IdempotencyKey(key));
     labels::encode_word(&labels.to_map())
 }
 
-/// The description of a dependent object.
 pub(super) fn dependent_description(owner: &Owner, region: &str) -> String {
     dependent_word(owner, region, 0)
 }
 
-/// The name of the key pair for a region; `key` tells public keys apart.
+/// Returns the name of a region's key pair. `key` distinguishes different public keys.
 pub(super) fn key_pair_name(owner: &Owner, region: &str, key: u64) -> String {
     dependent_word(owner, region, key).replace(':', " ")
 }

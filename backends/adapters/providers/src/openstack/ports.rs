@@ -1,8 +1,8 @@
-//! Ports and floating addresses of machines, which are created before a server and deleted with it.
+//! The ports and floating IPs of machines, which are created before a server and deleted with it.
 
 use super::OpenStackAdapter;
 use super::creation::{create_dependent, retry_if_unknown};
-use super::dependents::delete_if_there;
+use super::dependents::delete_if_exists;
 use super::networks::PublicNetwork;
 use super::ownership::LabeledObject;
 use super::responses::Port;
@@ -15,11 +15,11 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// Behind a server's name, the name of its port in the private network.
-pub(super) const PORT: &str = "-port";
+/// Appended to a server's name to name its port in the private network.
+pub(super) const PORT_SUFFIX: &str = "-port";
 
-/// The same for a port in the public network.
-pub(super) const PUBLIC_PORT: &str = "-public";
+/// Appended to a server's name to name its port in the public network.
+pub(super) const PUBLIC_PORT_SUFFIX: &str = "-public";
 
 const PORTS: ApiCollection = ApiCollection::new("/ports", "ports", "port");
 
@@ -27,13 +27,13 @@ const PORTS: ApiCollection = ApiCollection::new("/ports", "ports", "port");
 #[derive(Serialize, Deserialize)]
 pub(super) struct ServerDependents {
     pub(super) description: String,
-    /// The ids of the security groups of its ports.
+    /// The IDs of the security groups of the server's ports.
     pub(super) groups: Vec<String>,
-    /// The name of its key pair.
+    /// The name of the server's key pair.
     pub(super) key_name: Option<String>,
 }
 
-/// The id of the port with this name. A new one comes after the key pair, which the server needs, too.
+/// Finds or creates a port, and returns its ID. Before creating the port, it creates the server's key pair.
 pub(super) async fn ensure_port(
     cloud: &OpenStackAdapter,
     settings: &ServerDependents,
@@ -53,9 +53,9 @@ pub(super) async fn ensure_port(
         .filter(|port| settings.description == port.description && network == port.network_id);
     if let Some(port) = ours.next() {
         if port.security_groups != *groups {
-            let wanted = json!({"port": {"security_groups": groups}});
+            let body = json!({"port": {"security_groups": groups}});
             let path = format!("/ports/{}", port.id);
-            retry_if_unknown(api.change(Method::PUT, &path, Some(&wanted)).await)?;
+            retry_if_unknown(api.change(Method::PUT, &path, Some(&body)).await)?;
         }
         return Ok(port.id);
     }
@@ -66,18 +66,18 @@ pub(super) async fn ensure_port(
             .change(Method::POST, "/os-keypairs", Some(&pair))
             .await;
         match retry_if_unknown(created) {
-            // All machines of the region share it.
+            // All machines of the region share the key pair.
             Err(error) if error.class == ErrorClass::Exists => {}
             outcome => drop(outcome?),
         }
     }
-    let wanted = json!({
+    let body = json!({
         "name": name,
         "description": settings.description,
         "network_id": network,
         "security_groups": groups,
     });
-    let port: Identified = create_dependent(api, &PORTS, wanted).await?;
+    let port: Identified = create_dependent(api, &PORTS, body).await?;
     Ok(port.id)
 }
 
@@ -91,33 +91,31 @@ pub(super) async fn ensure_floating_address(
     let query = [("port_id", port)];
     let found: Vec<IgnoredAny> = api.list("/floatingips", &query, "floatingips").await?;
     if found.is_empty() {
-        let wanted = json!({"floatingip": {
+        let body = json!({"floatingip": {
             "description": settings.description,
             "floating_network_id": public.id,
             "port_id": port,
         }});
-        let created = api
-            .change(Method::POST, "/floatingips", Some(&wanted))
-            .await;
+        let created = api.change(Method::POST, "/floatingips", Some(&body)).await;
         retry_if_unknown(created)?;
     }
     Ok(())
 }
 
-/// Deletes the floating addresses of a machine's ports, and returns the ids of those ports. It finds them by name,
-/// because a server that has found no host has no ports.
+/// Deletes the floating IPs of a machine's ports, and returns the IDs of those ports. The ports are found by name,
+/// because none is attached to a server that could not be scheduled.
 pub(super) async fn delete_floating_addresses(
     cloud: &OpenStackAdapter,
     machine: &str,
 ) -> Result<Vec<String>, ApiError> {
     let Services { network, .. } = services(cloud).await?;
-    let names = [PORT, PUBLIC_PORT].map(|end| format!("{machine}{end}"));
+    let names = [PORT_SUFFIX, PUBLIC_PORT_SUFFIX].map(|suffix| format!("{machine}{suffix}"));
     let query = names.each_ref().map(|name| ("name", name.as_str()));
     let ports = our_dependents(cloud, "/ports", &query).await?;
     for port in &ports {
         let query = [("port_id", port.as_str())];
         for address in our_dependents(cloud, "/floatingips", &query).await? {
-            delete_if_there(network, &format!("/floatingips/{address}")).await?;
+            delete_if_exists(network, &format!("/floatingips/{address}")).await?;
         }
     }
     Ok(ports)
@@ -129,20 +127,20 @@ pub(super) async fn delete_ports(
 ) -> Result<(), ApiError> {
     let Services { network, .. } = services(cloud).await?;
     for port in ports {
-        delete_if_there(network, &format!("/ports/{port}")).await?;
+        delete_if_exists(network, &format!("/ports/{port}")).await?;
     }
     Ok(())
 }
 
-/// The ids of this cluster's dependent objects that match a query.
+/// Returns the IDs of this cluster's dependent objects that match a query.
 async fn our_dependents(
     cloud: &OpenStackAdapter,
     path: &str,
     query: &[(&str, &str)],
 ) -> Result<Vec<String>, ApiError> {
     let Services { network, .. } = services(cloud).await?;
-    let many = path.trim_start_matches('/');
-    let found: Vec<Value> = network.list(path, query, many).await?;
+    let list_field = path.trim_start_matches('/');
+    let found: Vec<Value> = network.list(path, query, list_field).await?;
     let ours = found.iter().filter(|body| {
         let object = LabeledObject::read(body);
         object.is_dependent() && object.labels_from(cloud.owner()).is_some()

@@ -1,6 +1,6 @@
 //! The state of a server, and the actions that start and reset it.
 //!
-//! Nova keeps a status until a task has ended, and refuses other actions meanwhile.
+//! While a task runs, Nova keeps the server's previous status and refuses other actions.
 
 use super::responses::Server;
 use crate::cloud::{ApiChange, PowerOptions, PowerRequest};
@@ -8,8 +8,8 @@ use quorate_model::call::MachineState;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-/// Tasks after which a server runs.
-const STARTING: [&str; 8] = [
+/// The tasks that leave a server running.
+const STARTING_TASKS: [&str; 8] = [
     "powering-on",
     "unpausing",
     "resuming",
@@ -20,14 +20,14 @@ const STARTING: [&str; 8] = [
     "reboot_started_hard",
 ];
 
-/// How the names of tasks begin after which it does not.
-const STOPPING: [&str; 4] = ["powering-off", "pausing", "suspending", "shelving"];
+/// The name prefixes of the tasks that leave a server not running.
+const STOPPING_TASKS: [&str; 4] = ["powering-off", "pausing", "suspending", "shelving"];
 
 const IN_RESCUE: &str =
     "it is in rescue mode; run `openstack server unrescue <name>` to leave that mode";
 
-/// The status and the task. An error after the server has run, such as that of a migration, leaves its
-/// disks as they are.
+/// Returns the status and the task. `ERROR` becomes `NEVER_RAN` if the server was never launched; a later error, such
+/// as a failed migration, leaves its disks intact.
 fn status_of(server: &Server) -> (&str, &str) {
     let status = match server.status.as_str() {
         "ERROR" if server.launched_at.is_none() => "NEVER_RAN",
@@ -44,19 +44,19 @@ pub(super) fn is_deleting(server: &Server) -> bool {
 }
 
 pub(super) fn state(server: &Server, has_addresses: bool) -> MachineState {
-    match (status_of(server).0, of(server)) {
+    match (status_of(server).0, options(server)) {
         _ if is_deleting(server) => MachineState::Error,
         ("NEVER_RAN", _) => MachineState::Error,
         ("ACTIVE" | "REBOOT" | "HARD_REBOOT" | "PASSWORD", _) if has_addresses => {
             MachineState::Running
         }
         (_, PowerOptions::Off(_) | PowerOptions::Blocked(_)) => MachineState::Stopped,
-        // Also during a migration or a resize, and while Nova does not know.
+        // Includes migrations, resizes and the status `UNKNOWN`.
         (_, _) => MachineState::Building,
     }
 }
 
-pub(super) fn of(server: &Server) -> PowerOptions {
+pub(super) fn options(server: &Server) -> PowerOptions {
     let request = |body: Value, permission| PowerRequest {
         change: ApiChange {
             method: Method::POST,
@@ -74,9 +74,9 @@ pub(super) fn of(server: &Server) -> PowerOptions {
     };
     let (status, task) = status_of(server);
     match status {
-        _ if STARTING.contains(&task) => PowerOptions::Starting,
+        _ if STARTING_TASKS.contains(&task) => PowerOptions::Starting,
         "BUILD" | "HARD_REBOOT" => PowerOptions::Starting,
-        "ACTIVE" if STOPPING.iter().any(|begin| task.starts_with(begin)) => {
+        "ACTIVE" if STOPPING_TASKS.iter().any(|prefix| task.starts_with(prefix)) => {
             PowerOptions::Changing(task.to_owned())
         }
         "ACTIVE" | "REBOOT" | "PASSWORD" => PowerOptions::On(reset()),
@@ -131,7 +131,7 @@ mod tests {
         let launched = Some("2026-11-01T10:00:00.000000");
         for (status, task, expected, power) in table {
             let server = server(status, task, launched);
-            let found = match of(&server) {
+            let found = match options(&server) {
                 PowerOptions::On(request) => format!("on: {}", action(request)),
                 PowerOptions::Off(request) => format!("off: {}", action(request)),
                 PowerOptions::Starting => "starting".to_owned(),

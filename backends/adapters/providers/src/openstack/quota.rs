@@ -1,4 +1,4 @@
-//! Whether a project may have the wanted machines. Nova counts instances, cores and memory.
+//! Checks the desired machines against the project's Nova quotas for instances, cores and memory.
 
 use super::OpenStackAdapter;
 use super::machines::flavors;
@@ -15,7 +15,7 @@ struct Limits {
     absolute: Absolute,
 }
 
-/// Without a limit the number is -1.
+/// A maximum of -1 means unlimited.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Absolute {
@@ -38,22 +38,22 @@ pub(super) async fn problems(
     } = services(cloud).await?;
     let flavors = flavors(cloud).await?;
     let Limits { absolute: it } = compute.get_as("/limits", &[], Some("limits")).await?;
-    let wanted = machines.iter().filter_map(|machine| match &machine.spec {
+    let desired = machines.iter().filter_map(|machine| match &machine.spec {
         ResourceSpec::Machine { machine_type, .. } => Some(machine_type.as_str()),
         _ => None,
     });
     // Another check reports an unknown type.
-    let wanted = wanted.filter_map(|name| flavors.iter().find(|flavor| flavor.name == name));
-    let wanted: Vec<_> = wanted.collect();
+    let desired = desired.filter_map(|name| flavors.iter().find(|flavor| flavor.name == name));
+    let desired: Vec<_> = desired.collect();
     let (cores, ram) = (
-        wanted.iter().map(|it| it.vcpus),
-        wanted.iter().map(|it| it.ram),
+        desired.iter().map(|it| it.vcpus),
+        desired.iter().map(|it| it.ram),
     );
     let quotas = [
         (
             "instances",
             "instances",
-            wanted.len() as u64,
+            desired.len() as u64,
             it.total_instances_used,
             it.max_total_instances,
         ),

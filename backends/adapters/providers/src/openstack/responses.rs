@@ -1,4 +1,4 @@
-//! The fields of servers and ports on which Quorate decides.
+//! The fields of server and port responses that Quorate uses.
 
 use quorate_vendor_http::http::{Named, or_empty};
 use serde::de::DeserializeOwned;
@@ -7,7 +7,6 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-/// The fields of a server on which Quorate decides.
 #[derive(Deserialize)]
 pub(super) struct Server {
     pub(super) id: String,
@@ -16,11 +15,11 @@ pub(super) struct Server {
     pub(super) task: Option<String>,
     #[serde(rename = "OS-SRV-USG:launched_at")]
     pub(super) launched_at: Option<String>,
-    /// By the names of networks. Missing while the server's cell does not answer.
+    /// By network name. Missing while the server's cell does not respond.
     #[serde(default)]
     pub(super) addresses: BTreeMap<String, Vec<Address>>,
     pub(super) flavor: Option<ServerFlavor>,
-    /// Missing while it has no port.
+    /// Missing while the server has no port.
     #[serde(default)]
     pub(super) security_groups: Vec<Named>,
     pub(super) fault: Option<Fault>,
@@ -55,20 +54,19 @@ pub(super) struct Port {
 }
 
 impl Port {
-    /// Whether it connects a router with a network. Routers of some clouds are distributed or have a standby.
-    pub(super) fn is_interface(&self) -> bool {
+    /// Whether the port is a router interface. `device_owner` differs for distributed and highly available routers.
+    pub(super) fn is_router_interface(&self) -> bool {
         self.device_owner.starts_with("network:") && self.device_owner.contains("interface")
     }
 }
 
-/// For `deserialize_with`: a value of another type counts as missing, and does not hide the other fields.
+/// For `deserialize_with`: treats a value of the wrong type as missing, so that the other fields are still parsed.
 pub(super) fn if_readable<'de, D: Deserializer<'de>, T: DeserializeOwned>(
-    from: D,
+    deserializer: D,
 ) -> Result<Option<T>, D::Error> {
-    Ok(serde_json::from_value(Value::deserialize(from)?).ok())
+    Ok(serde_json::from_value(Value::deserialize(deserializer)?).ok())
 }
 
-/// Whether a name is an id.
 pub(super) fn is_uuid(name: &str) -> bool {
     let allowed = |byte: u8| byte == b'-' || byte.is_ascii_hexdigit();
     name.len() == 36 && name.bytes().all(allowed)

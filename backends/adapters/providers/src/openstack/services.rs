@@ -1,4 +1,4 @@
-//! Keystone's tokens and catalogue, and a client for each service of one region.
+//! Keystone's tokens and service catalog, and a client for each service of one region.
 
 use super::OpenStackAdapter;
 use super::account::Account;
@@ -19,11 +19,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Nova's API of 2017 (Pike), the first that shows the name of a server's flavor.
+/// The Nova microversion of 2017 (Pike), the first that includes the name of a server's flavor.
 const MICROVERSION: &str = "compute 2.47";
 
-/// The validity of a token without dates.
-const VALID: Duration = Duration::from_secs(300);
+/// The lifetime that is assumed for a token without timestamps.
+const DEFAULT_VALIDITY: Duration = Duration::from_secs(300);
 
 /// The services of one region.
 #[derive(Debug)]
@@ -37,7 +37,7 @@ pub(super) struct Services {
     pub(super) image: ApiClient,
 }
 
-/// An entry of the catalogue.
+/// An entry of the service catalog.
 #[derive(Deserialize)]
 struct Service {
     #[serde(rename = "type")]
@@ -50,11 +50,11 @@ struct Endpoint {
     interface: String,
     url: String,
     region_id: Option<String>,
-    /// The older name of that.
+    /// The older name of `region_id`.
     region: Option<String>,
 }
 
-/// What Keystone says about a token.
+/// A token's details, as Keystone returns them.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Token {
@@ -76,7 +76,7 @@ struct Keystone {
 impl TokenSource for Keystone {
     fn fetch(&self) -> BoxFuture<'_, Result<ExpiringToken, ApiError>> {
         Box::pin(async move {
-            let response = self.api.send(login(&self.request)).await?;
+            let response = self.api.send(login_request(&self.request)).await?;
             let token = response.headers.get("x-subject-token");
             let Some(token) = token.and_then(|token| token.to_str().ok()) else {
                 let detail = "OpenStack: POST /auth/tokens returned no token";
@@ -84,7 +84,7 @@ impl TokenSource for Keystone {
             };
             Ok(ExpiringToken {
                 token: Secret::new(token),
-                valid: validity(&typed_field(&response.body, "token").unwrap_or_default()),
+                valid_for: validity(&typed_field(&response.body, "token").unwrap_or_default()),
             })
         })
     }
@@ -94,35 +94,35 @@ impl TokenSource for Keystone {
     }
 }
 
-fn login(body: &Value) -> HttpRequest<'_> {
+fn login_request(body: &Value) -> HttpRequest<'_> {
     HttpRequest {
         body: ApiBody::Json(body),
-        changes: false,
+        mutates: false,
         ..HttpRequest::change(Method::POST, "/auth/tokens")
     }
 }
 
-/// The id of the login's project. The settings may have only its name, or an application credential.
+/// Gets the project's ID from Keystone, because the settings may have only its name or an application credential.
 pub(super) async fn project(cloud: &OpenStackAdapter) -> Result<String, ApiError> {
     let invalid = |why: &str| ApiError::new(ErrorClass::Invalid, format!("OpenStack: {why}"));
     let body = cloud.vendor().account.token_request();
     let body = body.map_err(|setting| invalid(&setting))?;
-    let response = cloud.api().send(login(&body)).await?.body;
+    let response = cloud.api().send(login_request(&body)).await?.body;
     let token: Token = typed_field(&response, "token").unwrap_or_default();
     let id = token.project.map(|project| project.id);
     id.ok_or_else(|| invalid("the token has no project"))
 }
 
-/// Both dates are the server's, so that a wrong clock here does no harm.
+/// Returns a token's lifetime. Both timestamps come from the server, so a wrong local clock has no effect.
 fn validity(token: &Token) -> Duration {
     let date = |text: &Option<String>| text.as_ref()?.parse::<Timestamp>().ok();
     let seconds = date(&token.expires_at)
         .zip(date(&token.issued_at))
-        .and_then(|(end, begin)| u64::try_from(end.as_second() - begin.as_second()).ok());
-    seconds.map_or(VALID, Duration::from_secs)
+        .and_then(|(end, start)| u64::try_from(end.as_second() - start.as_second()).ok());
+    seconds.map_or(DEFAULT_VALIDITY, Duration::from_secs)
 }
 
-/// Adds the version of Nova's API that answers are to have.
+/// Adds the header that selects Nova's microversion.
 fn with_microversion(inner: Arc<dyn Authorize>) -> Arc<dyn Authorize> {
     Arc::new(WithHeader {
         name: HeaderName::from_static("openstack-api-version"),
@@ -131,7 +131,7 @@ fn with_microversion(inner: Arc<dyn Authorize>) -> Arc<dyn Authorize> {
     })
 }
 
-/// Makes the client for Keystone, whose token all services take.
+/// Creates the client for Keystone, and the token that all services accept.
 pub(super) fn identity(
     account: &Account,
     auth_url: &str,
@@ -152,7 +152,7 @@ pub(super) fn identity(
     Ok((token, api))
 }
 
-/// An address with its version, which not every catalogue has.
+/// Appends `version` to a URL that has none, as in some catalogs.
 fn versioned(url: &str, version: &str) -> String {
     let url = url.trim_end_matches('/');
     let is_version = |part: &str| {
@@ -166,7 +166,7 @@ fn versioned(url: &str, version: &str) -> String {
     }
 }
 
-/// The services of the account's region, from the catalogue. It is read once.
+/// Returns the services of the account's region. The catalog is read only once.
 pub(super) async fn services(cloud: &OpenStackAdapter) -> Result<&Services, ApiError> {
     let read = || async {
         let all: Vec<Service> = cloud
@@ -179,9 +179,9 @@ pub(super) async fn services(cloud: &OpenStackAdapter) -> Result<&Services, ApiE
     cloud.vendor().services.get_or_try_init(read).await
 }
 
-/// Why the catalogue does not give the services of one region.
+/// Why the services of one region cannot be determined from the catalog.
 #[derive(Debug, thiserror::Error)]
-enum CatalogueError {
+enum CatalogError {
     #[error("there is no region {name}: set one of {} in OS_REGION_NAME", .known.join(", "))]
     UnknownRegion { name: String, known: Vec<String> },
     #[error("set one of the regions {} in OS_REGION_NAME, or in all pools of this provider", .0.join(", "))]
@@ -193,21 +193,18 @@ enum CatalogueError {
         region: String,
         service: &'static str,
     },
-    /// A service has an address that no client may use.
+    /// A service has a URL that the client rejects.
     #[error("{}; {}", .0.what, .0.fix)]
     Endpoint(PreflightProblem),
 }
 
-fn find_services(
-    cloud: &OpenStackAdapter,
-    catalogue: &[Service],
-) -> Result<Services, CatalogueError> {
+fn find_services(cloud: &OpenStackAdapter, catalog: &[Service]) -> Result<Services, CatalogError> {
     let vendor = cloud.vendor();
     let account = &vendor.account;
     let interface = account.get("interface").unwrap_or("public");
     let interface = interface.trim_end_matches("URL");
     let endpoints = |service: &'static str| {
-        let all = catalogue.iter().filter(move |entry| entry.kind == service);
+        let all = catalog.iter().filter(move |entry| entry.kind == service);
         all.flat_map(|entry| &entry.endpoints)
             .filter(move |endpoint| endpoint.interface == interface)
     };
@@ -218,24 +215,24 @@ fn find_services(
             .unwrap_or_default()
     };
     let regions: BTreeSet<String> = endpoints("compute").map(region_of).collect();
-    let mut of_pools: Vec<String> = regions.intersection(cloud.regions()).cloned().collect();
+    let mut pool_regions: Vec<String> = regions.intersection(cloud.regions()).cloned().collect();
     let mut known: Vec<String> = regions.into_iter().collect();
     let region = match account.get("region_name").map(str::to_owned) {
         Some(name) if known.contains(&name) => name,
-        Some(name) => return Err(CatalogueError::UnknownRegion { name, known }),
-        None if of_pools.len() == 1 => of_pools.remove(0),
-        None if known.len() > 1 => return Err(CatalogueError::SeveralRegions(known)),
-        None => known.pop().ok_or(CatalogueError::NoCompute)?,
+        Some(name) => return Err(CatalogError::UnknownRegion { name, known }),
+        None if pool_regions.len() == 1 => pool_regions.remove(0),
+        None if known.len() > 1 => return Err(CatalogError::SeveralRegions(known)),
+        None => known.pop().ok_or(CatalogError::NoCompute)?,
     };
     let client = |service: &'static str, version: &str, token: Arc<dyn Authorize>| {
-        let mut here = endpoints(service).filter(|endpoint| region_of(endpoint) == region);
-        let url = here.next().map(|endpoint| &endpoint.url);
-        let url = url.ok_or_else(|| CatalogueError::NoService {
+        let mut in_region = endpoints(service).filter(|endpoint| region_of(endpoint) == region);
+        let url = in_region.next().map(|endpoint| &endpoint.url);
+        let url = url.ok_or_else(|| CatalogError::NoService {
             region: region.clone(),
             service,
         })?;
         ApiClient::authorized(&versioned(url, version), token, DIALECT, vendor.timeouts)
-            .map_err(CatalogueError::Endpoint)
+            .map_err(CatalogError::Endpoint)
     };
     let token = || Arc::clone(&vendor.token);
     Ok(Services {
@@ -274,6 +271,6 @@ mod tests {
         });
         let validity = |token: &Value| validity(&Token::deserialize(token).unwrap());
         assert_eq!(validity(&token), Duration::from_secs(3_600));
-        assert_eq!(validity(&json!({})), VALID);
+        assert_eq!(validity(&json!({})), DEFAULT_VALIDITY);
     }
 }

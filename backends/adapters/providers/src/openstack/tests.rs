@@ -1,5 +1,5 @@
-//! How the services' refusals and pages are read, where an account comes from, and our requests and
-//! readings against the samples of Nova's own tests.
+//! Tests the parsing of errors and pages and the lookup of accounts, and compares requests and response parsing with
+//! the samples from Nova's own tests.
 
 use super::account::credentials;
 use super::dialect::{meaning, next_page, refusal};
@@ -7,7 +7,7 @@ use super::*;
 use quorate_adapter_contract::Secret;
 use quorate_model::call::{ErrorClass, MachineState};
 use quorate_testing::nova::sample;
-use quorate_testing::openapi::specs_folder;
+use quorate_testing::openapi::specs_dir;
 use quorate_vendor_http::UserEnvironment;
 use std::fs;
 use std::path::Path;
@@ -43,7 +43,7 @@ fn meaning_reads_the_refusals_of_each_service() {
         let meaning = meaning(&parsed).unwrap_or_else(|| panic!("{body}"));
         assert_eq!(meaning.class(true), class, "{body}");
     }
-    // The status says enough.
+    // The HTTP status is enough to classify these.
     for other in [neutron("NetworkInUse"), nova("itemNotFound", "Instance a")] {
         assert_eq!(meaning(&refusal(&other).unwrap()), None);
     }
@@ -76,8 +76,8 @@ fn user(variables: &[(&str, &str)], home: Option<&Path>) -> UserEnvironment {
     }
 }
 
-fn token_request(named: Option<&str>, user: &UserEnvironment) -> Value {
-    let text = credentials(named.map(str::to_owned), user)
+fn token_request(configured: Option<&str>, user: &UserEnvironment) -> Value {
+    let text = credentials(configured.map(str::to_owned), user)
         .unwrap()
         .unwrap();
     let account = Account::read(&Secret::new(text)).unwrap();
@@ -107,22 +107,22 @@ fn credentials_come_from_variables_or_a_clouds_yaml() {
         ("OS_PROJECT_ID", "c"),
         ("OS_USER_DOMAIN_NAME", "Default"),
     ];
-    let of_variables = user(&variables, None);
-    let request = token_request(None, &of_variables);
+    let environment = user(&variables, None);
+    let request = token_request(None, &environment);
     let person = json!({"name": "a", "domain": {"name": "Default"}, "password": "b"});
     let password = |request: &Value| request["auth"]["identity"]["password"]["user"].clone();
     assert_eq!(password(&request), person);
     assert_eq!(request["auth"]["scope"], json!({"project": {"id": "c"}}));
-    // A password alone: the rest is in the environment.
-    let named = token_request(Some("own"), &of_variables);
-    assert_eq!(password(&named)["password"], "own");
+    // With a bare password, the other settings come from the environment.
+    let configured = token_request(Some("own"), &environment);
+    assert_eq!(password(&configured)["password"], "own");
 
     let home = tempfile::tempdir().unwrap();
-    let folder = home.path().join(".config/openstack");
-    fs::create_dir_all(&folder).unwrap();
-    fs::write(folder.join("clouds.yaml"), CLOUDS).unwrap();
+    let dir = home.path().join(".config/openstack");
+    fs::create_dir_all(&dir).unwrap();
+    fs::write(dir.join("clouds.yaml"), CLOUDS).unwrap();
     let secure = "clouds: {lab: {auth: {password: from-secure}}}";
-    fs::write(folder.join("secure.yaml"), secure).unwrap();
+    fs::write(dir.join("secure.yaml"), secure).unwrap();
     let lab = user(&[("OS_CLOUD", "lab")], Some(home.path()));
     assert_eq!(
         password(&token_request(None, &lab))["password"],
@@ -132,7 +132,7 @@ fn credentials_come_from_variables_or_a_clouds_yaml() {
     let account = Account::read(&Secret::new(text)).unwrap();
     assert_eq!(account.get("external_network"), Some("outer"));
     assert_eq!(account.get("region_name"), Some("one"));
-    assert!(account.no_floating_addresses());
+    assert!(account.floating_ips_disabled());
     let other = token_request(Some(CLOUDS), &user(&[("OS_CLOUD", "other")], None));
     let credential = json!({"id": "c1", "secret": "s1"});
     assert_eq!(
@@ -149,10 +149,10 @@ fn credentials_come_from_variables_or_a_clouds_yaml() {
 
 #[test]
 fn a_tenant_is_a_project_unless_a_project_is_named() {
-    let project = |named: Option<&str>, more: &[(&str, &str)]| {
+    let project = |configured: Option<&str>, more: &[(&str, &str)]| {
         let mut variables = vec![("OS_USERNAME", "a"), ("OS_PASSWORD", "b")];
         variables.extend_from_slice(more);
-        let request = token_request(named, &user(&variables, None));
+        let request = token_request(configured, &user(&variables, None));
         request["auth"]["scope"]["project"].clone()
     };
     let openrc = [("OS_TENANT_ID", "c"), ("OS_TENANT_NAME", "d")];
@@ -207,10 +207,10 @@ fn the_providers_endpoint_is_the_authentication_address() {
 #[test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 fn actions_match_novas_samples() {
-    let Some(folder) = specs_folder("openstack") else {
+    let Some(dir) = specs_dir("openstack") else {
         return;
     };
-    let mut server = sample(&folder, "v2.47/server-get-resp")["server"].take();
+    let mut server = sample(&dir, "v2.47/server-get-resp")["server"].take();
     let mut action_for = |status: &str| {
         server["status"] = json!(status);
         match OpenStackApi::power(&CloudObject::parse::<OpenStackApi>(server.clone()).unwrap())
@@ -221,22 +221,22 @@ fn actions_match_novas_samples() {
         }
     };
     // The variable in this sample is the name of the action.
-    let start = sample(&folder, "server-action-start")["1"].take();
+    let start = sample(&dir, "server-action-start")["1"].take();
     assert_eq!(action_for("SHUTOFF"), json!({ "os-start": start }));
-    let mut reboot = sample(&folder, "server-action-reboot");
+    let mut reboot = sample(&dir, "server-action-reboot");
     reboot["reboot"]["type"] = json!("HARD");
     assert_eq!(action_for("ACTIVE"), reboot);
-    // The sample says when the server has first run.
+    // The sample has a launch time, so the server has run before.
     assert_eq!(action_for("ERROR"), reboot);
 }
 
 #[test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 fn novas_samples_are_read() {
-    let Some(folder) = specs_folder("openstack") else {
+    let Some(dir) = specs_dir("openstack") else {
         return;
     };
-    let page = sample(&folder, "v2.47/servers-details-resp");
+    let page = sample(&dir, "v2.47/servers-details-resp");
     let next = next_page(&page).unwrap();
     assert!(
         next.contains(&("limit".to_owned(), "1".to_owned())),
@@ -248,7 +248,7 @@ fn novas_samples_are_read() {
     // None of its networks is ours.
     assert_eq!((view.state, view.deleting), (MachineState::Building, false));
     let path = "../nova-samples-flavors/flavors-detail-resp";
-    let flavors = sample(&folder, path);
+    let flavors = sample(&dir, path);
     let flavors = flavors["flavors"].as_array().unwrap();
     let names: Vec<_> = flavors
         .iter()

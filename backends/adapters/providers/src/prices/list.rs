@@ -1,4 +1,4 @@
-//! The prices that a vendor is asked for, and the list that it returns.
+//! A price query, and the price list that a vendor returns for it.
 
 use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_model::call::{ApiError, ErrorClass};
@@ -9,93 +9,93 @@ use std::sync::Arc;
 /// A machine type in a region.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct MachineItem {
-    /// The region, by its name in the API.
+    /// The region's name in the vendor's API.
     pub region: String,
-    /// The type.
+    /// The machine type.
     pub machine_type: String,
 }
 
 /// A type of disk in a region.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct DiskItem {
-    /// The region, by its name in the API.
+    /// The region's name in the vendor's API.
     pub region: String,
-    /// As [`quorate_model::catalog::billed_disk_type`] names it.
+    /// The disk type, as [`quorate_model::catalog::billed_disk_type`] returns it.
     pub disk_type: Option<String>,
 }
 
-/// What a vendor is asked for.
+/// The items whose prices are requested from a vendor.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct PriceQuestion {
-    /// Machines with Linux.
+pub struct PriceQuery {
+    /// The machine types, priced with Linux.
     pub machines: BTreeSet<MachineItem>,
-    /// Disks.
+    /// The disk types.
     pub disks: BTreeSet<DiskItem>,
 }
 
 /// The price of a machine.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct MachineRate {
-    /// On demand.
+    /// The on-demand price.
     pub price: f64,
-    /// As a spot machine, now.
+    /// The current spot price.
     pub spot: Option<f64>,
 }
 
-/// A vendor's answer. It lacks what the vendor does not list.
+/// A vendor's response to a price query. Items that the vendor does not list are missing.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ListedPrices {
     /// The name of the API.
     pub source: &'static str,
-    /// The currency, by ISO 4217.
+    /// The ISO 4217 currency code.
     pub currency: String,
-    /// What prices of machines are for: `hour` or `month`.
-    pub machines_per: &'static str,
-    /// What prices of disks are for: `GB-month`, `GiB-month`, or `month` for a whole disk.
-    pub disks_per: &'static str,
-    /// Machines.
+    /// The unit of machine prices: `hour` or `month`.
+    pub machine_unit: &'static str,
+    /// The unit of disk prices: `GB-month`, `GiB-month`, or `month` for a whole disk.
+    pub disk_unit: &'static str,
+    /// The machine prices.
     pub machines: BTreeMap<MachineItem, MachineRate>,
-    /// Disks.
+    /// The disk prices.
     pub disks: BTreeMap<DiskItem, f64>,
 }
 
 impl ListedPrices {
-    /// No price yet, in dollars for an hour and for a GiB in a month.
-    pub(crate) fn of(source: &'static str) -> Self {
+    /// Creates an empty list in US dollars, per hour for machines and per GiB-month for disks.
+    pub(crate) fn new(source: &'static str) -> Self {
         Self {
             source,
             currency: "USD".to_owned(),
-            machines_per: "hour",
-            disks_per: "GiB-month",
+            machine_unit: "hour",
+            disk_unit: "GiB-month",
             machines: BTreeMap::new(),
             disks: BTreeMap::new(),
         }
     }
 
-    /// Adds the price of a machine, if there is one. Vendors list 0 for what they do not sell yet.
+    /// Adds the price of a machine, if there is one. Vendors list 0 for types that they do not sell yet.
     pub(crate) fn add_machine(
         &mut self,
         item: &MachineItem,
         price: Option<f64>,
         spot: Option<f64>,
     ) {
-        let real = |price: &f64| price.is_finite() && *price > 0.0;
-        if let Some(price) = price.filter(real) {
-            let spot = spot.filter(real);
+        let is_valid = |price: &f64| price.is_finite() && *price > 0.0;
+        if let Some(price) = price.filter(is_valid) {
+            let spot = spot.filter(is_valid);
             self.machines
                 .insert(item.clone(), MachineRate { price, spot });
         }
     }
 
-    /// The same for a disk.
+    /// Adds the price of a disk, if it is positive.
     pub(crate) fn add_disk(&mut self, item: &DiskItem, price: Option<f64>) {
         let price = price.filter(|price| price.is_finite() && *price > 0.0);
         self.disks.extend(price.map(|price| (item.clone(), price)));
     }
 }
 
-/// Returns a client without credentials for the price list at `public_url`. A provider's `endpoint` with plain HTTP
-/// is a simulated cloud, which replaces that URL: a rehearsal sends no request elsewhere.
+/// Returns a client without credentials for the price list at `public_url`. An `endpoint` with plain HTTP is a
+/// simulated cloud and replaces that URL, so that a rehearsal sends no request elsewhere.
 pub(crate) fn public_client(
     endpoint: Option<&str>,
     public_url: &str,
@@ -107,7 +107,7 @@ pub(crate) fn public_client(
 }
 
 /// Turns a failed request into a problem. `access_fix` says how to get access to the price API.
-pub(crate) fn failed(
+pub(crate) fn to_problem(
     instance: &ProviderInstance,
     access_fix: &'static str,
 ) -> impl Fn(ApiError) -> PreflightProblem {
@@ -116,7 +116,7 @@ pub(crate) fn failed(
         fix: match error.class {
             ErrorClass::Auth => access_fix,
             ErrorClass::Invalid => "add its prices to your price tables by hand",
-            _ => PreflightProblem::NO_ANSWER_FIX,
+            _ => PreflightProblem::NO_RESPONSE_FIX,
         }
         .to_owned(),
     }

@@ -1,5 +1,5 @@
-//! Each vendor's prices from a server on loopback. With `$QUORATE_SPECS`, our requests and that server's answers
-//! are compared with the vendors' descriptions. Azure has none of its price API.
+//! Reads each vendor's prices from a server on loopback. With `$QUORATE_SPECS`, the requests and that server's
+//! responses are checked against the vendors' API descriptions. Azure's price API has no such description.
 
 mod aws;
 mod google;
@@ -7,7 +7,7 @@ mod google;
 use super::*;
 use quorate_adapter_contract::Secret;
 use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
-use quorate_testing::openapi::{plain, read, resolved, specs_folder, violations};
+use quorate_testing::openapi::{read, resolved, specs_dir, to_json_schema, violations};
 use serde_json::{Value, json};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,7 +17,7 @@ fn instance(kind: &str, secret: &str) -> ProviderInstance {
     ProviderInstance::new("shop", 1, provider, Some(Secret::new(secret)))
 }
 
-fn question(region: &str, types: &[&str], disks: &[Option<&str>]) -> PriceQuestion {
+fn query(region: &str, types: &[&str], disks: &[Option<&str>]) -> PriceQuery {
     let machine = |name: &&str| MachineItem {
         region: region.to_owned(),
         machine_type: (*name).to_owned(),
@@ -26,52 +26,52 @@ fn question(region: &str, types: &[&str], disks: &[Option<&str>]) -> PriceQuesti
         region: region.to_owned(),
         disk_type: name.map(str::to_owned),
     };
-    PriceQuestion {
+    PriceQuery {
         machines: types.iter().map(machine).collect(),
         disks: disks.iter().map(disk).collect(),
     }
 }
 
-/// Asks the server at this address, and returns a line for each price.
-async fn ask(instance: &ProviderInstance, url: String, question: &PriceQuestion) -> Vec<String> {
-    let listed = list_prices(instance, Some(url), question).await;
+/// Queries the server at `url`, and returns a line for each price.
+async fn fetch_prices(instance: &ProviderInstance, url: String, query: &PriceQuery) -> Vec<String> {
+    let listed = list_prices(instance, Some(url), query).await;
     let listed = listed.unwrap().expect("a price API");
-    let (currency, machines_per, disks_per) =
-        (listed.currency, listed.machines_per, listed.disks_per);
+    let (currency, machine_unit, disk_unit) =
+        (listed.currency, listed.machine_unit, listed.disk_unit);
     let machines = listed.machines.iter().map(|(item, rate)| {
         let spot = rate.spot.map(|spot| format!(", spot {spot:.4}"));
         let (name, price, spot) = (&item.machine_type, rate.price, spot.unwrap_or_default());
-        format!("{name} {price:.4} {currency}/{machines_per}{spot}")
+        format!("{name} {price:.4} {currency}/{machine_unit}{spot}")
     });
     let disks = listed.disks.iter().map(|(item, price)| {
         let name = item.disk_type.as_deref().unwrap_or("disk");
-        format!("{name} {price:.4} {currency}/{disks_per}")
+        format!("{name} {price:.4} {currency}/{disk_unit}")
     });
     machines.chain(disks).collect()
 }
 
-/// The vendor refuses until the user has granted the access that `advice` names.
+/// Asserts that a refusal's fix contains `advice`, and that the query succeeds once access is granted.
 async fn assert_access_helps(
     instance: &ProviderInstance,
-    question: &PriceQuestion,
+    query: &PriceQuery,
     advice: &str,
-    answer: fn(&ReceivedRequest) -> FakeReaction,
+    response: fn(&ReceivedRequest) -> FakeReaction,
 ) {
     let granted = Arc::new(AtomicBool::new(false));
     let access = Arc::clone(&granted);
     let server = FakeHttpServer::start(move |request| {
         if access.load(Ordering::SeqCst) {
-            answer(request)
+            response(request)
         } else {
             FakeReaction::json(403, &json!({}))
         }
     });
     let server = server.await;
-    let refused = list_prices(instance, Some(server.url()), question).await;
+    let refused = list_prices(instance, Some(server.url()), query).await;
     let problem = refused.unwrap_err();
     assert!(problem.fix.contains(advice), "{problem:?}");
     granted.store(true, Ordering::SeqCst);
-    assert_eq!(ask(instance, server.url(), question).await.len(), 1);
+    assert_eq!(fetch_prices(instance, server.url(), query).await.len(), 1);
 }
 
 fn hetzner_pricing() -> Value {
@@ -92,11 +92,11 @@ fn hetzner_pricing() -> Value {
     }})
 }
 
-/// Asks for prices and checks them. The server has the requests.
-async fn hetzner_asked() -> FakeHttpServer {
+/// Queries the prices and checks them. Returns the server, which has recorded the requests.
+async fn query_hetzner() -> FakeHttpServer {
     let server = FakeHttpServer::start(|_| FakeReaction::json(200, &hetzner_pricing())).await;
-    let question = question("sin", &["CPX32", "cx23"], &[None]);
-    let found = ask(&instance("hetzner", "t"), server.url(), &question).await;
+    let price_query = query("sin", &["CPX32", "cx23"], &[None]);
+    let found = fetch_prices(&instance("hetzner", "t"), server.url(), &price_query).await;
     assert_eq!(
         found,
         ["CPX32 40.0000 EUR/month", "disk 0.0500 EUR/GiB-month"]
@@ -106,26 +106,26 @@ async fn hetzner_asked() -> FakeHttpServer {
 
 #[tokio::test]
 async fn hetzner_gives_net_prices_of_the_location() {
-    hetzner_asked().await;
+    query_hetzner().await;
 }
 
 #[tokio::test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 async fn hetzner_prices_match_the_description() {
-    let server = hetzner_asked().await;
-    let Some(folder) = specs_folder("hetzner") else {
+    let server = query_hetzner().await;
+    let Some(dir) = specs_dir("hetzner") else {
         return;
     };
-    let document = read(&folder.join("hcloud.json"));
+    let document = read(&dir.join("hcloud.json"));
     assert_eq!(violations(&server.requests()[0], &document), [""; 0]);
     assert_eq!(
-        answer_violations("/pricing", &hetzner_pricing(), &document),
+        response_violations("/pricing", &hetzner_pricing(), &document),
         [""; 0]
     );
 }
 
 #[tokio::test]
-async fn answer_without_a_price_and_refusal_are_problems() {
+async fn response_without_a_price_and_refusal_are_problems() {
     let mut broken = hetzner_pricing();
     broken["pricing"]["server_types"][0]["prices"][0]["price_monthly"] = json!({"gross": "1"});
     let refusal = json!({"error": {"code": "unauthorized", "message": "unable to authenticate"}});
@@ -134,11 +134,9 @@ async fn answer_without_a_price_and_refusal_are_problems() {
         (401, refusal, "unable to authenticate", "HCLOUD_TOKEN"),
     ] {
         let server = FakeHttpServer::start(move |_| FakeReaction::json(status, &body)).await;
-        let (instance, question) = (
-            instance("hetzner", "s3cr3t"),
-            question("fsn1", &["cx23"], &[]),
-        );
-        let problem = list_prices(&instance, Some(server.url()), &question)
+        let (instance, price_query) =
+            (instance("hetzner", "s3cr3t"), query("fsn1", &["cx23"], &[]));
+        let problem = list_prices(&instance, Some(server.url()), &price_query)
             .await
             .unwrap_err();
         assert!(
@@ -160,14 +158,14 @@ fn digitalocean_sizes(page: Option<&String>) -> Value {
     }
 }
 
-/// Asks for prices and checks them. The server has the requests.
-async fn digitalocean_asked() -> FakeHttpServer {
+/// Queries the prices and checks them. Returns the server, which has recorded the requests.
+async fn query_digitalocean() -> FakeHttpServer {
     let server = FakeHttpServer::start(|request| {
         FakeReaction::json(200, &digitalocean_sizes(request.query.get("page")))
     });
     let server = server.await;
-    let question = question("fra1", &["c-4", "s-2vcpu-4gb", "huge"], &[None]);
-    let found = ask(&instance("digitalocean", "t"), server.url(), &question).await;
+    let price_query = query("fra1", &["c-4", "s-2vcpu-4gb", "huge"], &[None]);
+    let found = fetch_prices(&instance("digitalocean", "t"), server.url(), &price_query).await;
     assert_eq!(
         found,
         ["c-4 80.5000 USD/month", "s-2vcpu-4gb 20.0000 USD/month"]
@@ -177,21 +175,24 @@ async fn digitalocean_asked() -> FakeHttpServer {
 
 #[tokio::test]
 async fn digitalocean_gives_the_sizes_of_all_pages() {
-    digitalocean_asked().await;
+    query_digitalocean().await;
 }
 
 #[tokio::test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 async fn digitalocean_prices_match_the_description() {
-    let server = digitalocean_asked().await;
-    let Some(folder) = specs_folder("digitalocean") else {
+    let server = query_digitalocean().await;
+    let Some(dir) = specs_dir("digitalocean") else {
         return;
     };
-    let document = read(&folder.join("do-trimmed.json"));
+    let document = read(&dir.join("do-trimmed.json"));
     for request in server.requests() {
         assert_eq!(violations(&request, &document), [""; 0]);
-        let answer = digitalocean_sizes(request.query.get("page"));
-        assert_eq!(answer_violations("/v2/sizes", &answer, &document), [""; 0]);
+        let response = digitalocean_sizes(request.query.get("page"));
+        assert_eq!(
+            response_violations("/v2/sizes", &response, &document),
+            [""; 0]
+        );
     }
 }
 
@@ -257,8 +258,8 @@ async fn azure_gives_todays_price_for_linux() {
         FakeReaction::json(200, &azure_meters(&request.query["$filter"], next_page))
     });
     let server = server.await;
-    let question = question("westeurope", &["Standard_D2s_v5", "it's"], &[Some("P4")]);
-    let found = ask(&instance("azure", ""), server.url(), &question).await;
+    let price_query = query("westeurope", &["Standard_D2s_v5", "it's"], &[Some("P4")]);
+    let found = fetch_prices(&instance("azure", ""), server.url(), &price_query).await;
     let expected = [
         "Standard_D2s_v5 0.1100 USD/hour, spot 0.0200",
         "P4 5.5000 USD/month",
@@ -271,15 +272,15 @@ async fn azure_gives_todays_price_for_linux() {
     assert!(!odd.headers.contains_key("authorization"));
 }
 
-/// The mistakes in the answer to a GET of a path without parameters.
-fn answer_violations(path: &str, answer: &Value, document: &Value) -> Vec<String> {
+/// Returns the schema violations in the response to a GET of a path without parameters.
+fn response_violations(path: &str, body: &Value, document: &Value) -> Vec<String> {
     let response = resolved(
         &document["paths"][path]["get"]["responses"]["200"],
         document,
     );
     let schema = &response["content"]["application/json"]["schema"];
-    let validator = jsonschema::validator_for(&plain(schema, document)).unwrap();
-    let errors = validator.iter_errors(answer);
+    let validator = jsonschema::validator_for(&to_json_schema(schema, document)).unwrap();
+    let errors = validator.iter_errors(body);
     errors
         .map(|e| format!("{path}: {} {e}", e.instance_path()))
         .collect()

@@ -6,8 +6,8 @@ use quorate_model::call::ApiError;
 use quorate_vendor_http::http::typed_field;
 use serde::Deserialize;
 
-/// A balance is low if it does not last over a long weekend.
-const LOW_HOURS: f64 = 72.0;
+/// A balance is low if it would run out within this time: a long weekend.
+const LOW_BALANCE_HOURS: f64 = 72.0;
 
 #[derive(Deserialize)]
 struct Balance {
@@ -27,28 +27,28 @@ pub(super) async fn warnings(cloud: &VerdaAdapter) -> Result<Vec<String>, ApiErr
     for instance in instances.iter().filter(|it| it["contract"] != "LONG_TERM") {
         hourly += typed_field::<Amount>(instance, "price_per_hour")?.0;
     }
-    let mut all = Vec::from_iter(low_balance(&balance, hourly));
+    let mut messages = Vec::from_iter(low_balance(&balance, hourly));
     let prefix = api::owner_prefix(cloud.owner());
-    let kept: Vec<_> = volumes
+    let orphaned: Vec<_> = volumes
         .iter()
         .filter(|it| it.is_detached() && it.name.starts_with(&prefix))
         .map(|it| format!("{} ({} GiB)", it.name, it.size))
         .collect();
-    if !kept.is_empty() {
-        all.push(format!(
+    if !orphaned.is_empty() {
+        messages.push(format!(
             "Verda bills you for volumes that no machine of the cluster uses: {}. Quorate keeps them \
              because they may hold data. Delete them at Verda if you do not need them.",
-            kept.join(", ")
+            orphaned.join(", ")
         ));
     }
-    Ok(all)
+    Ok(messages)
 }
 
 fn low_balance(balance: &Balance, hourly: f64) -> Option<String> {
     let (amount, currency) = (balance.amount.0, balance.currency.to_uppercase());
     let lasts = if amount <= 0.0 {
         "is used up".to_owned()
-    } else if amount < hourly * LOW_HOURS {
+    } else if amount < hourly * LOW_BALANCE_HOURS {
         format!("lasts about {:.1} hours", amount / hourly)
     } else {
         return None;

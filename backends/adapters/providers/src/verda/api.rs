@@ -23,7 +23,7 @@ pub(super) const DIALECT: ApiDialect = ApiDialect {
     token_fix: "create Cloud API credentials in Verda's console, and set them in the provider's \
          `credentials`, in VERDA_CLIENT_ID and VERDA_CLIENT_SECRET, or in ~/.verda/credentials; \
          Quorate uses only the first of these",
-    answers: ResponseFormat::JsonOrId,
+    response_format: ResponseFormat::JsonOrId,
     refusal,
     meaning,
     next_page: |_| None,
@@ -46,19 +46,19 @@ fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
     }
 }
 
-/// Verda admits 60 requests a minute for each method and path. This limit stays below that in any minute.
+/// Verda allows 60 requests a minute for each method and path. This limit stays below that in any minute.
 pub(super) fn rate_limit<'a>(request: &HttpRequest<'a>) -> ApiRequestLimit<'a> {
-    // All objects of a collection count together. The leading slash tells reads from changes.
+    // All objects of a collection share one limit. The key of a change omits the leading slash that a read's has.
     let path = request.path;
     let end = path.rfind('/').filter(|at| *at > 0);
     let path = end.map_or(path, |at| &path[..=at]);
     ApiRequestLimit {
-        counted: &path[usize::from(request.changes)..],
-        ..ApiRequestLimit::of_all(28, Duration::from_secs(2))
+        bucket: &path[usize::from(request.mutates)..],
+        ..ApiRequestLimit::global(28, Duration::from_secs(2))
     }
 }
 
-/// Reads a list. A list that has pages reports its length in a header.
+/// Reads all pages of a list. A paginated list reports its total length in a header.
 pub(super) async fn list<T: DeserializeOwned>(
     api: &ApiClient,
     path: &str,
@@ -94,8 +94,8 @@ pub(super) async fn create(api: &ApiClient, path: &str, body: &Value) -> Result<
 pub(super) struct Amount(pub(super) f64);
 
 impl<'de> Deserialize<'de> for Amount {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let number = match Value::deserialize(from)? {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let number = match Value::deserialize(deserializer)? {
             Value::String(text) => text.parse::<f64>().ok(),
             other => other.as_f64(),
         };
@@ -124,10 +124,10 @@ mod tests {
     fn rate_limit_counts_by_collection_and_admits_at_most_60_requests_a_minute() {
         let read = |path| rate_limit(&HttpRequest::read(path));
         let change = |path| rate_limit(&HttpRequest::change(Method::DELETE, path));
-        assert_eq!(change("/scripts/a").counted, change("/scripts/b").counted);
-        assert_ne!(read("/scripts").counted, read("/scripts/a").counted);
-        assert_ne!(read("/scripts").counted, change("/scripts").counted);
+        assert_eq!(change("/scripts/a").bucket, change("/scripts/b").bucket);
+        assert_ne!(read("/scripts").bucket, read("/scripts/a").bucket);
+        assert_ne!(read("/scripts").bucket, change("/scripts").bucket);
         let limit = read(INSTANCES);
-        assert!(u64::from(limit.at_once) + 60 / limit.interval.as_secs() <= 60);
+        assert!(u64::from(limit.burst) + 60 / limit.interval.as_secs() <= 60);
     }
 }

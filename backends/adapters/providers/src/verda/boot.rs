@@ -1,4 +1,4 @@
-//! The startup script and the SSH key of an instance, which are objects of the project.
+//! An instance's startup script and SSH key, which are separate objects in the project.
 //!
 //! The script contains the private host key. Verda copies it when it accepts the instance, so it is
 //! deleted right afterwards. The SSH key is deleted with the instance.
@@ -22,8 +22,8 @@ struct BootObject {
     name: String,
 }
 
-/// Replaces the field `script` in the request for an instance with the IDs of a script and a key.
-/// Returns the ID of the script.
+/// Uploads the script and the SSH key, and replaces the field `script` of the instance request with their IDs. Returns
+/// the script's ID.
 pub(super) async fn upload(
     cloud: &VerdaAdapter,
     hostname: &str,
@@ -31,7 +31,7 @@ pub(super) async fn upload(
 ) -> Result<String, ApiError> {
     let (client, name) = (cloud.api(), api::owned_name(cloud.owner(), hostname));
     // An earlier attempt may have left a key.
-    remove(cloud, KEYS, |it| it == name).await?;
+    remove_matching(cloud, KEYS, |it| it == name).await?;
     let key = json!({"name": name, "key": cloud.vendor().ssh_key});
     let key = api::create(client, KEYS, &key).await?;
     let script = request.as_object_mut().and_then(|it| it.remove("script"));
@@ -42,7 +42,7 @@ pub(super) async fn upload(
     Ok(script)
 }
 
-/// Deletes a script by its ID, because a list with pages may skip it while other scripts are deleted.
+/// Deletes a script by its ID, because a paginated list may skip it while other scripts are being deleted.
 pub(super) async fn remove_script(cloud: &VerdaAdapter, id: &str) -> Result<(), ApiError> {
     delete(cloud, SCRIPTS, id).await
 }
@@ -50,23 +50,26 @@ pub(super) async fn remove_script(cloud: &VerdaAdapter, id: &str) -> Result<(), 
 /// Removes the scripts that interrupted creations of an instance have left.
 pub(super) async fn remove_scripts(cloud: &VerdaAdapter, hostname: &str) -> Result<(), ApiError> {
     let name = api::owned_name(cloud.owner(), hostname);
-    remove(cloud, SCRIPTS, |it| it == name).await
+    remove_matching(cloud, SCRIPTS, |it| it == name).await
 }
 
 /// Removes the script and the key of an instance that was refused.
-pub(super) async fn remove_both(cloud: &VerdaAdapter, hostname: &str) -> Result<(), ApiError> {
+pub(super) async fn remove_script_and_key(
+    cloud: &VerdaAdapter,
+    hostname: &str,
+) -> Result<(), ApiError> {
     let name = api::owned_name(cloud.owner(), hostname);
-    remove(cloud, SCRIPTS, |it| it == name).await?;
-    remove(cloud, KEYS, |it| it == name).await
+    remove_matching(cloud, SCRIPTS, |it| it == name).await?;
+    remove_matching(cloud, KEYS, |it| it == name).await
 }
 
-/// Removes the scripts and keys of a deleted machine, and of all others that do not exist, such as
-/// reclaimed spot instances.
+/// Removes the scripts and keys of a deleted machine, and of all other machines that no longer exist, such as reclaimed
+/// spot instances.
 pub(super) async fn remove_unused(
     cloud: &VerdaAdapter,
     deleted: &ResourceId,
 ) -> Result<(), ApiError> {
-    let _no_creations = cloud.vendor().creations.write().await;
+    let _no_creations = cloud.vendor().creation_lock.write().await;
     let mut used = Vec::new();
     for machine in cloud
         .search(&VerdaApi::MACHINES, ObjectFilter::Ours)
@@ -79,20 +82,20 @@ pub(super) async fn remove_unused(
     let prefix = api::owner_prefix(cloud.owner());
     let is_unused = |name: &str| name.starts_with(&prefix) && used.iter().all(|it| it != name);
     tokio::try_join!(
-        remove(cloud, SCRIPTS, is_unused),
-        remove(cloud, KEYS, is_unused)
+        remove_matching(cloud, SCRIPTS, is_unused),
+        remove_matching(cloud, KEYS, is_unused)
     )?;
     Ok(())
 }
 
-async fn remove(
+async fn remove_matching(
     cloud: &VerdaAdapter,
     path: &str,
     is_selected: impl Fn(&str) -> bool + Send,
 ) -> Result<(), ApiError> {
     // Only the list of scripts is known to take a page size.
-    let largest_pages = Vec::from_iter((path == SCRIPTS).then_some(("pageSize", "100")));
-    for object in api::list::<BootObject>(cloud.api(), path, &largest_pages).await? {
+    let page_size = Vec::from_iter((path == SCRIPTS).then_some(("pageSize", "100")));
+    for object in api::list::<BootObject>(cloud.api(), path, &page_size).await? {
         if is_selected(&object.name) {
             delete(cloud, path, &object.id).await?;
         }

@@ -88,12 +88,12 @@ pub(super) fn view(machine: &CloudObject) -> Result<MachineView, FieldError> {
         private: None,
         region: instance.location,
         machine_type: instance.instance_type,
-        // An image has several names, and the API may return another one than the manifest has.
+        // An image has several names, and the API may return a different one than the manifest uses.
         image: None,
     })
 }
 
-/// Returns the request for an instance. [`create`] moves its field `script` to an object of its own.
+/// Builds the request for an instance. [`create`] uploads its field `script` as a separate object.
 pub(super) fn request(owner: &Owner, order: &MachineOrder<'_>) -> Value {
     let word = labels::encode_word(order.machine.labels);
     let parts = word.as_bytes().chunks(TAG_VALUE_MAX).zip(TAG_KEYS);
@@ -115,18 +115,18 @@ pub(super) fn request(owner: &Owner, order: &MachineOrder<'_>) -> Value {
 }
 
 pub(super) async fn create(cloud: &VerdaAdapter, body: &Value) -> Result<Value, ApiError> {
-    let _no_cleanup = cloud.vendor().creations.read().await;
+    let _no_cleanup = cloud.vendor().creation_lock.read().await;
     let hostname: String = typed_field(body, "hostname")?;
-    let (id, script) = match order(cloud, &hostname, body.clone()).await {
+    let (id, script) = match request_instance(cloud, &hostname, body.clone()).await {
         Ok(ids) => ids,
         // Verda may still be reading the script.
         Err(error) if error.class == ErrorClass::Unknown => return Err(error),
         Err(error) => {
-            boot::remove_both(cloud, &hostname).await?;
+            boot::remove_script_and_key(cloud, &hostname).await?;
             return Err(error);
         }
     };
-    // The instance exists now, so no error may look like a refusal.
+    // The instance now exists, so any later error is an unknown outcome.
     let unknown = |error: ApiError| ApiError::new(ErrorClass::Unknown, error.detail);
     boot::remove_script(cloud, &script).await.map_err(unknown)?;
     let instance = cloud.api().get(&format!("{INSTANCES}/{id}"), &[]).await;
@@ -134,8 +134,8 @@ pub(super) async fn create(cloud: &VerdaAdapter, body: &Value) -> Result<Value, 
     Ok(json!({"instance": instance}))
 }
 
-/// Returns the IDs of the new instance and of its script.
-async fn order(
+/// Requests an instance. Returns the IDs of the new instance and of its script.
+async fn request_instance(
     cloud: &VerdaAdapter,
     hostname: &str,
     mut body: Value,
@@ -170,7 +170,7 @@ pub(super) async fn delete(cloud: &VerdaAdapter, machine: &CloudObject) -> Resul
         "id": [machine.id], "action": "delete", "volume_ids": volumes, "delete_permanently": true,
     });
     let is_starting = power(machine)? == PowerOptions::Starting;
-    match act(cloud, &body).await {
+    match send_action(cloud, &body).await {
         // Verda is reported to respond with 403 until the instance has started.
         Err(error) if is_starting && error.class == ErrorClass::Auth => {
             Err(ApiError::new(ErrorClass::Busy, error.detail))
@@ -181,7 +181,7 @@ pub(super) async fn delete(cloud: &VerdaAdapter, machine: &CloudObject) -> Resul
 
 /// Sends an action. The API has no reset, so a restart powers the instance off and fails as busy. The
 /// engine's retry then finds the instance offline, and starts it.
-pub(super) async fn act(cloud: &VerdaAdapter, body: &Value) -> Result<Value, ApiError> {
+pub(super) async fn send_action(cloud: &VerdaAdapter, body: &Value) -> Result<Value, ApiError> {
     let response = cloud
         .api()
         .change(Method::PUT, INSTANCES, Some(body))
@@ -201,7 +201,7 @@ fn check_results(response: &Value) -> Result<(), ApiError> {
     let Some(failed) = results.find(|it| it.status != "success") else {
         return Ok(());
     };
-    let class = RefusalMeaning::of_status(failed.status_code.unwrap_or(500)).class(true);
+    let class = RefusalMeaning::from_status(failed.status_code.unwrap_or(500)).class(true);
     let why = failed.error.unwrap_or(failed.status);
     Err(ApiError::new(
         class,
@@ -235,9 +235,9 @@ mod tests {
                 body: json!({"status": status, "os_volume_id": disk, "location": "", "instance_type": ""}),
                 ..CloudObject::default()
             };
-            let shown = view(&machine).unwrap();
+            let observed = view(&machine).unwrap();
             assert_eq!(
-                (shown.state, shown.powered_off),
+                (observed.state, observed.powered_off),
                 (expected, false),
                 "{status}"
             );

@@ -36,18 +36,18 @@ fn problem(what: String, fix: &str) -> PreflightProblem {
 
 /// Returns the credentials as JSON: from the text that the manifest names, from the environment, or
 /// from the file of Verda's CLI.
-pub(super) fn find(
-    named: Option<String>,
+pub(super) fn find_credentials(
+    configured: Option<String>,
     user: &UserEnvironment,
 ) -> Result<Option<String>, PreflightProblem> {
-    let variables = ["VERDA_CLIENT_ID", "VERDA_CLIENT_SECRET"].map(|name| user.first(&[name]));
-    let text = match (named, variables) {
+    let variables = ["VERDA_CLIENT_ID", "VERDA_CLIENT_SECRET"].map(|name| user.first_var(&[name]));
+    let text = match (configured, variables) {
         (Some(text), _) => Some(text),
         (None, [Some(id), Some(secret)]) => {
             Some(json!({"clientid": id, "clientsecret": secret}).to_string())
         }
         (None, [None, None]) => {
-            let text = ini::file(user, "VERDA_SHARED_CREDENTIALS_FILE", ".verda/credentials");
+            let text = ini::read_file(user, "VERDA_SHARED_CREDENTIALS_FILE", ".verda/credentials");
             Some(text).filter(|text| !text.is_empty())
         }
         (None, _) => {
@@ -77,7 +77,7 @@ fn profile_name(user: &UserEnvironment) -> String {
             .find_map(|it| it.trim().strip_prefix("profile:"))?;
         Some(unquoted(name).to_owned())
     };
-    let name = user.first(&["VERDA_PROFILE"]).or_else(selected);
+    let name = user.first_var(&["VERDA_PROFILE"]).or_else(selected);
     name.unwrap_or_else(|| "default".to_owned())
 }
 
@@ -92,7 +92,7 @@ fn profile(text: &str, name: &str) -> Result<String, PreflightProblem> {
     Ok(json!({"clientid": id, "clientsecret": secret, "baseurl": url}).to_string())
 }
 
-/// Returns a client that logs in at its first request. `endpoint` overrides that of the credentials.
+/// Returns a client that logs in on its first request. `endpoint` overrides the URL in the credentials.
 pub(super) fn client(
     instance: &ProviderInstance,
     endpoint: Option<String>,
@@ -111,9 +111,9 @@ pub(super) fn client(
     let endpoint = endpoint.or(found.baseurl).filter(|it| !it.is_empty());
     let endpoint = endpoint.as_deref().unwrap_or(ENDPOINT).trim();
     let secret = Secret::new(found.clientsecret.trim());
-    let hidden = Arc::new(SecretsInBody(vec![secret.clone()]));
+    let redactor = Arc::new(SecretsInBody(vec![secret.clone()]));
     let login = VerdaLogin {
-        api: ApiClient::authorized(endpoint, hidden, DIALECT, timeouts)?,
+        api: ApiClient::authorized(endpoint, redactor, DIALECT, timeouts)?,
         id: found.clientid.trim().to_owned(),
         secret,
     };
@@ -137,14 +137,14 @@ impl TokenSource for VerdaLogin {
             });
             let request = HttpRequest {
                 body: ApiBody::Json(&body),
-                changes: false,
-                is_secret: true,
+                mutates: false,
+                has_secret_response: true,
                 ..HttpRequest::change(Method::POST, "/oauth2/token")
             };
             let response = self.api.send(request).await?.body;
             Ok(ExpiringToken {
                 token: Secret::new(typed_field::<String>(&response, "access_token")?),
-                valid: ExpiringToken::lifetime(&response),
+                valid_for: ExpiringToken::lifetime(&response),
             })
         })
     }
@@ -161,22 +161,22 @@ mod tests {
     #[test]
     fn the_selected_profile_is_read_from_a_file_saved_on_windows() {
         let home = tempfile::tempdir().unwrap();
-        let folder = home.path().join(".verda");
-        fs::create_dir(&folder).unwrap();
+        let dir = home.path().join(".verda");
+        fs::create_dir(&dir).unwrap();
         let text = "\u{feff}[default]\r\nverda_client_id = a\r\nverda_client_secret = b=\r\n\
             [work]\r\nverda_client_id=c\r\nverda_client_secret=\"d\"\r\nverda_base_url=http://localhost\r\n";
-        fs::write(folder.join("credentials"), text).unwrap();
+        fs::write(dir.join("credentials"), text).unwrap();
         let user = UserEnvironment {
             home: Some(home.path().to_owned()),
             ..UserEnvironment::default()
         };
         let found = || {
-            let text = find(None, &user).unwrap().unwrap();
+            let text = find_credentials(None, &user).unwrap().unwrap();
             let it: ClientCredentials = serde_json::from_str(&text).unwrap();
             [it.clientid, it.clientsecret, it.baseurl.unwrap_or_default()]
         };
         assert_eq!(found(), ["a", "b=", ""]);
-        fs::write(folder.join("config.yaml"), "auth:\n  profile: work\n").unwrap();
+        fs::write(dir.join("config.yaml"), "auth:\n  profile: work\n").unwrap();
         assert_eq!(found(), ["c", "d", "http://localhost"]);
     }
 }

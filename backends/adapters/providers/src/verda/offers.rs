@@ -4,7 +4,7 @@ use super::VerdaAdapter;
 use super::api::{self, Amount, DIALECT};
 use super::volumes::VOLUME_TYPE;
 use crate::cloud::{ImageOffer, MachineTypeOffer};
-use crate::prices::{ListedPrices, PriceQuestion, failed};
+use crate::prices::{ListedPrices, PriceQuery, to_problem};
 use quorate_adapter_contract::{PreflightProblem, ProviderInstance};
 use quorate_model::call::ApiError;
 use quorate_model::resource::{Resource, ResourceSpec};
@@ -51,7 +51,7 @@ async fn availability(client: &ApiClient, spot: &str) -> Result<Vec<Availability
     api::list(client, "/instance-availability", &query).await
 }
 
-/// Spot capacity is separate. It decides about a type in the locations where a spot machine needs it.
+/// Spot capacity is separate. It determines whether a type is offered in the locations where a spot machine needs it.
 pub(super) async fn machine_types(
     client: &ApiClient,
     machines: &[Arc<Resource>],
@@ -63,16 +63,16 @@ pub(super) async fn machine_types(
     )?;
     let offer = |offered: InstanceType| {
         let name = offered.instance_type;
-        let needs_spot = |place: &Availability| {
+        let needs_spot = |location: &Availability| {
             machines.iter().any(|machine| {
                 matches!(&machine.spec, ResourceSpec::Machine { spot: true, machine_type, region, .. }
-                    if *machine_type == name && *region == place.location_code)
+                    if *machine_type == name && *region == location.location_code)
             })
         };
-        let places = on_demand.iter().filter(|it| !needs_spot(it));
-        let places = places.chain(spot.iter().filter(|it| needs_spot(it)));
-        let places = places.filter(|it| it.availabilities.contains(&name));
-        let regions = Some(places.map(|it| it.location_code.clone()).collect());
+        let locations = on_demand.iter().filter(|it| !needs_spot(it));
+        let locations = locations.chain(spot.iter().filter(|it| needs_spot(it)));
+        let locations = locations.filter(|it| it.availabilities.contains(&name));
+        let regions = Some(locations.map(|it| it.location_code.clone()).collect());
         MachineTypeOffer {
             name,
             architecture: None,
@@ -91,11 +91,11 @@ pub(super) async fn images(client: &ApiClient, image: &str) -> Result<Vec<ImageO
     Ok(offers.collect())
 }
 
-/// Returns the general list prices. A location can have its own, which are not read.
+/// Returns the general list prices. Location-specific prices are not read.
 pub(crate) async fn list_prices(
     instance: &ProviderInstance,
     endpoint: Option<String>,
-    question: &PriceQuestion,
+    price_query: &PriceQuery,
 ) -> Result<ListedPrices, PreflightProblem> {
     let cloud = VerdaAdapter::new(instance.clone(), endpoint)?;
     let (client, query) = (cloud.api(), [("currency", "usd")]);
@@ -103,9 +103,9 @@ pub(crate) async fn list_prices(
         api::list::<InstanceType>(client, TYPES, &query),
         api::list::<VolumeType>(client, "/volume-types", &[]),
     );
-    let (types, volumes) = responses.map_err(failed(instance, DIALECT.token_fix))?;
-    let mut listed = ListedPrices::of("Verda API");
-    for item in &question.machines {
+    let (types, volumes) = responses.map_err(to_problem(instance, DIALECT.token_fix))?;
+    let mut listed = ListedPrices::new("Verda API");
+    for item in &price_query.machines {
         let mut all = types.iter();
         if let Some(found) =
             all.find(|it| it.instance_type.eq_ignore_ascii_case(&item.machine_type))
@@ -117,7 +117,7 @@ pub(crate) async fn list_prices(
     let mut all = volumes.iter();
     let disk =
         all.find(|it| it.name == VOLUME_TYPE && it.price.currency.eq_ignore_ascii_case("usd"));
-    for item in &question.disks {
+    for item in &price_query.disks {
         listed.add_disk(item, disk.map(|it| it.price.price_per_month_per_gb.0));
     }
     Ok(listed)

@@ -34,7 +34,7 @@ pub(super) async fn list(client: &ApiClient) -> Result<Vec<VerdaVolume>, ApiErro
     api::list(client, "/volumes", &[]).await
 }
 
-/// A later machine with the same ID has another idempotency key, so it inherits no volume.
+/// Includes the idempotency key, so that a later machine with the same ID inherits no volume.
 fn name_prefix(machine: &OwnershipLabels) -> String {
     let creation = format!("{} {}", machine.id, machine.key);
     format!("{}-", api::owned_name(&machine.owner, &creation))
@@ -71,12 +71,12 @@ pub(super) async fn owned_by(
     let mut all = list(client).await?;
     all.retain(|volume| {
         let number = volume.name.strip_prefix(&prefix);
-        let is_here = match &volume.instance_id {
+        let is_on_machine = match &volume.instance_id {
             Some(id) => *id == machine.id,
             None if machine.body["os_volume_id"] == volume.id => true,
             None => matches!(volume.status.as_str(), "ordered" | "creating"),
         };
-        is_here && number.is_some_and(|it| it.parse::<u32>().is_ok())
+        is_on_machine && number.is_some_and(|it| it.parse::<u32>().is_ok())
     });
     Ok(all.into_iter().map(|volume| volume.id).collect())
 }

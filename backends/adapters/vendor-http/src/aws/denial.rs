@@ -1,13 +1,13 @@
-//! Tells a denial by an organization's policy from a missing permission, for all services of AWS.
+//! Distinguishes a denial by an organization's policy from a missing permission, for all AWS services.
 //!
 //! Sources: "Troubleshoot access denied error messages" in the IAM user guide, the AWS Organizations user guide, and
 //! users' published logs.
 
 use crate::http::ApiRefusal;
 
-/// These words follow both `explicit deny in a` and `because no`. Administrators can replace the third message, which is
-/// that of a declarative policy.
-const POLICY_WORDS: [&str; 3] = [
+/// Phrases that indicate a policy denial. The first two follow `explicit deny in a` or `because no`. The third is the
+/// message of a declarative policy, which administrators can replace.
+const POLICY_PHRASES: [&str; 3] = [
     "service control policy",
     "resource control policy",
     "denied due to an organizational policy",
@@ -16,12 +16,12 @@ const POLICY_WORDS: [&str; 3] = [
 /// Returns whether a policy of the organization denied the request, so that no IAM permission helps.
 #[must_use]
 pub fn is_policy_denial(refusal: &ApiRefusal) -> bool {
-    let says = |words: &&str| refusal.message.contains(words);
-    refusal.code == "TagPolicyViolation" || POLICY_WORDS.iter().any(says)
+    let mentions = |words: &&str| refusal.message.contains(words);
+    refusal.code == "TagPolicyViolation" || POLICY_PHRASES.iter().any(mentions)
 }
 
-/// Returns the refusal with this code and message. The ARN of a policy comes last in a denial, so the caller's name
-/// and the encoded details are removed. Otherwise, the ARN would be cut off when the message is shown.
+/// Builds a refusal from a code and a message. The encoded details are removed and, in a policy denial, the caller's
+/// name too. Otherwise the policy's ARN, which comes last, would be cut off when the message is shown.
 #[must_use]
 pub fn refusal_of(code: &str, message: &str) -> ApiRefusal {
     let encoded = message.find("Encoded authorization failure message");

@@ -5,10 +5,10 @@ use quorate_adapter_contract::Secret;
 /// An access key of an AWS account.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AwsKey {
-    /// `AKIA...`; it is no secret.
+    /// The access key ID (`AKIA...`), which is not secret.
     pub id: String,
     /// The secret access key.
     pub secret: Secret,
     /// The session token of temporary credentials.
-    pub session: Option<Secret>,
+    pub session_token: Option<Secret>,
 }

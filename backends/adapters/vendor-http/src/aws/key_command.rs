@@ -17,7 +17,7 @@ use tokio::time::timeout;
 
 const INSTALL_FIX: &str = "install version 2 of the AWS CLI in a directory of PATH";
 
-/// Phrases in the error output of a command, in lower case, and the causes that they stand for.
+/// Lower-case phrases in a command's error output, and the causes that they indicate.
 const CAUSES: [(&str, &str); 6] = [
     (
         "invalid choice",
@@ -30,7 +30,7 @@ const CAUSES: [(&str, &str); 6] = [
     ("could not connect", "it cannot reach AWS"),
 ];
 
-/// A way to log in other than a fixed key.
+/// A login method other than a static key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum LoginMethod {
     Role,
@@ -67,7 +67,7 @@ impl From<KeyFields> for AwsKey {
         Self {
             id: fields.access_key_id,
             secret: Secret::new(fields.secret_access_key),
-            session: session.map(Secret::new),
+            session_token: session.map(Secret::new),
         }
     }
 }
@@ -81,11 +81,11 @@ struct CommandOutput {
     expiration: Option<String>,
 }
 
-/// An access key with its end.
+/// An access key with its expiry time.
 #[derive(Debug)]
 pub(super) struct ExpiringKey {
     pub(super) key: AwsKey,
-    /// In seconds since 1970; `None` if the key does not expire.
+    /// A Unix timestamp in seconds, or `None` if the key does not expire.
     pub(super) expires: Option<i64>,
 }
 
@@ -101,21 +101,21 @@ pub(super) struct KeyCommand {
 }
 
 impl KeyCommand {
-    /// Blocks until the command has ended, and kills it after `limit`.
+    /// Runs the command and blocks until it exits. Kills it after `limit`.
     pub(super) fn run(&self, limit: Duration) -> Result<ExpiringKey, PreflightProblem> {
         let started = Timestamp::now().as_second();
         let output = self.output(limit);
-        let output = output.map_err(|error| self.unfinished(&error, limit))?;
+        let output = output.map_err(|error| self.io_problem(&error, limit))?;
         if !output.status.success() {
-            let said = String::from_utf8_lossy(&output.stderr).to_lowercase();
-            let known = CAUSES.iter().find(|(phrase, _)| said.contains(*phrase));
+            let stderr = String::from_utf8_lossy(&output.stderr).to_lowercase();
+            let known = CAUSES.iter().find(|(phrase, _)| stderr.contains(*phrase));
             let cause = known.map_or_else(String::new, |(_, cause)| format!(": {cause}"));
             return Err(self.problem(&format!("fails ({}){cause}", output.status)));
         }
-        let printed = read_key(&output.stdout);
+        let printed = parse_key(&output.stdout);
         let printed = printed
             .ok_or_else(|| self.problem("does not print an access key in format version 1"))?;
-        if printed.expires.is_some_and(|end| end <= started) {
+        if printed.expires.is_some_and(|expiry| expiry <= started) {
             return Err(
                 self.problem("prints a key that has expired according to this machine's clock")
             );
@@ -138,11 +138,11 @@ impl KeyCommand {
             runtime.block_on(async { timeout(limit, command.output()).await })?
         };
         // The caller may be inside another runtime, whose threads cannot start a second one.
-        let ended = thread::scope(|scope| scope.spawn(run).join());
-        ended.expect("running a command does not panic")
+        let joined = thread::scope(|scope| scope.spawn(run).join());
+        joined.expect("running a command does not panic")
     }
 
-    fn unfinished(&self, error: &io::Error, limit: Duration) -> PreflightProblem {
+    fn io_problem(&self, error: &io::Error, limit: Duration) -> PreflightProblem {
         match error.kind() {
             ErrorKind::TimedOut => {
                 self.problem(&format!("does not finish within {} s", limit.as_secs()))
@@ -176,11 +176,11 @@ impl KeyCommand {
     }
 }
 
-/// `None` if the output has another form. The parser's own error might show a part of the key.
-fn read_key(output: &[u8]) -> Option<ExpiringKey> {
+/// Parses a command's output. Returns `None` instead of the parser's error, which might quote part of the key.
+fn parse_key(output: &[u8]) -> Option<ExpiringKey> {
     let printed: CommandOutput = serde_json::from_slice(output).ok()?;
-    let end = printed.expiration.map(|text| text.parse::<Timestamp>());
-    let expires = end.transpose().ok()?.map(|end| end.as_second());
+    let expiry = printed.expiration.map(|text| text.parse::<Timestamp>());
+    let expires = expiry.transpose().ok()?.map(|expiry| expiry.as_second());
     let key = AwsKey::from(printed.key);
     (printed.version == 1).then_some(ExpiringKey { key, expires })
 }
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn command_that_hangs_is_ended() {
+    fn command_that_hangs_is_killed() {
         let text = failure("exec sleep 600", Duration::from_millis(50));
         assert!(text.contains("does not finish within"), "{text}");
     }

@@ -1,7 +1,7 @@
-//! Holds the access key that signs requests, and renews the key of a command before it expires.
+//! Holds the access key that signs requests, and renews a key from a command before it expires.
 //!
-//! A thread of its own renews the key, so that no request waits for a command: the lease of a state in a
-//! bucket is shorter than a command may take.
+//! A dedicated thread renews the key, so that no request waits for the command, which may take longer than the lease on
+//! a state in a bucket lasts.
 
 use super::AwsKey;
 use super::key_command::{ExpiringKey, KeyCommand};
@@ -11,75 +11,74 @@ use std::time::Duration;
 use std::{mem, thread};
 use tokio::sync::watch;
 
-/// The time limit of a command.
-const COMMAND_MAX: Duration = Duration::from_secs(30);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// How many seconds before its end a key is renewed.
-const AHEAD_S: i64 = 600;
+/// How many seconds before its expiry a key is renewed.
+const RENEW_AHEAD_S: i64 = 600;
 
-/// The seconds between a failure of the command and the next try.
+/// The delay in seconds before a failed command is retried.
 const RETRY_S: i64 = 15;
 
-/// How often the thread reads the date. One long sleep would not count the time in which the machine is
+/// How often the thread reads the wall clock. One long sleep would not count the time during which the machine is
 /// suspended.
 const TICK: Duration = Duration::from_secs(1);
 
-/// The access key of an account over time. Renewal ends when the last clone is dropped.
+/// Provides an account's current access key. Renewal stops when the last clone is dropped.
 #[derive(Debug, Clone)]
 pub struct AwsKeySource(watch::Receiver<CachedKey>);
 
-/// Times are in seconds since 1970.
+/// The current key and its renewal schedule. Times are Unix timestamps in seconds.
 #[derive(Debug)]
 struct CachedKey {
     current: Result<AwsKey, PreflightProblem>,
-    /// Answers to requests that it signed may still arrive.
+    /// The previous key. Responses to requests that it signed may still arrive.
     previous: Option<AwsKey>,
     expires: Option<i64>,
     /// When the command runs next.
-    due: Option<i64>,
+    renew_at: Option<i64>,
 }
 
 impl AwsKeySource {
     /// A key that never changes.
     #[must_use]
     pub fn fixed(key: AwsKey) -> Self {
-        let held = CachedKey::of(Ok(ExpiringKey { key, expires: None }), now());
-        Self(watch::channel(held).1)
+        let cache = CachedKey::new(Ok(ExpiringKey { key, expires: None }), now());
+        Self(watch::channel(cache).1)
     }
 
-    /// Blocks until the command has run once. Its failure is an error of each request, so that the other
-    /// providers of a cluster stay usable.
-    pub(super) fn of_command(command: KeyCommand) -> Self {
-        let first = CachedKey::of(command.run(COMMAND_MAX), now());
+    /// Blocks until the command has run once. If it fails, each request returns the error, so that the cluster's other
+    /// providers stay usable.
+    pub(super) fn from_command(command: KeyCommand) -> Self {
+        let first = CachedKey::new(command.run(COMMAND_TIMEOUT), now());
         let (sender, receiver) = watch::channel(first);
         thread::spawn(move || renew(&command, &sender));
         Self(receiver)
     }
 
-    /// A key that another program may replace in its file. `read` has to give the new one twice, because the file may
-    /// be half written.
-    pub(super) fn of_files(
+    /// A key that another program may replace in its file. `read` must return a new key twice in a row before it is
+    /// used, because the file may be partly written.
+    pub(super) fn from_files(
         key: AwsKey,
         read: impl Fn() -> Option<AwsKey> + Send + 'static,
     ) -> Self {
-        let lasting = |key| Ok(ExpiringKey { key, expires: None });
-        let (sender, receiver) = watch::channel(CachedKey::of(lasting(key), now()));
+        let without_expiry = |key| Ok(ExpiringKey { key, expires: None });
+        let (sender, receiver) = watch::channel(CachedKey::new(without_expiry(key), now()));
         thread::spawn(move || {
-            let mut before = None;
+            let mut last_read = None;
             while !sender.is_closed() {
                 thread::sleep(TICK);
                 let found = read();
-                let is_steady = mem::replace(&mut before, found.clone()) == found;
+                let is_stable = mem::replace(&mut last_read, found.clone()) == found;
                 let is_new = sender.borrow().current.as_ref().ok() != found.as_ref();
-                if let Some(key) = found.filter(|_| is_steady && is_new) {
-                    sender.send_modify(|it| it.update(lasting(key), now()));
+                if let Some(key) = found.filter(|_| is_stable && is_new) {
+                    sender.send_modify(|it| it.update(without_expiry(key), now()));
                 }
             }
         });
         Self(receiver)
     }
 
-    /// The key for a request that is sent now.
+    /// Returns the key with which to sign a request now.
     ///
     /// # Errors
     /// The command fails, and no earlier key is valid.
@@ -87,43 +86,43 @@ impl AwsKeySource {
         self.0.borrow().current.clone()
     }
 
-    /// All that no log, error or report may show, as of now.
+    /// Returns the secrets of the current and the previous key, which no log, error or report may show.
     pub(super) fn secrets(&self) -> Vec<Secret> {
-        let held = self.0.borrow();
+        let cache = self.0.borrow();
         let mut all = Vec::new();
-        for key in held.current.iter().chain(&held.previous) {
+        for key in cache.current.iter().chain(&cache.previous) {
             all.push(key.secret.clone());
-            all.extend(key.session.clone());
+            all.extend(key.session_token.clone());
         }
         all
     }
 }
 
 impl CachedKey {
-    fn of(printed: Result<ExpiringKey, PreflightProblem>, now: i64) -> Self {
-        let expires = printed.as_ref().ok().and_then(|it| it.expires);
-        // A command may print the same key from its cache until shortly before the end.
-        let pause = |left: i64| (left - AHEAD_S).max(left / 2).max(1);
-        let due = if printed.is_ok() {
-            expires.map(|end| now + pause(end - now))
+    fn new(result: Result<ExpiringKey, PreflightProblem>, now: i64) -> Self {
+        let expires = result.as_ref().ok().and_then(|it| it.expires);
+        // A command may print the same key from its cache until shortly before the key expires.
+        let delay = |remaining: i64| (remaining - RENEW_AHEAD_S).max(remaining / 2).max(1);
+        let renew_at = if result.is_ok() {
+            expires.map(|expiry| now + delay(expiry - now))
         } else {
             Some(now + RETRY_S)
         };
         Self {
-            current: printed.map(|it| it.key),
+            current: result.map(|it| it.key),
             previous: None,
             expires,
-            due,
+            renew_at,
         }
     }
 
-    /// After a failure, the key stays in use if it lasts until the next try.
-    fn update(&mut self, printed: Result<ExpiringKey, PreflightProblem>, now: i64) {
-        if printed.is_err() && self.expires.is_some_and(|end| end > now + RETRY_S) {
-            self.due = Some(now + RETRY_S);
+    /// Stores the result of a renewal. After a failure, the key stays in use if it is valid until the next attempt.
+    fn update(&mut self, result: Result<ExpiringKey, PreflightProblem>, now: i64) {
+        if result.is_err() && self.expires.is_some_and(|expiry| expiry > now + RETRY_S) {
+            self.renew_at = Some(now + RETRY_S);
             return;
         }
-        let old = mem::replace(self, Self::of(printed, now));
+        let old = mem::replace(self, Self::new(result, now));
         self.previous = old.current.ok().or(old.previous);
     }
 }
@@ -132,18 +131,18 @@ fn now() -> i64 {
     Timestamp::now().as_second()
 }
 
-fn renew(command: &KeyCommand, held: &watch::Sender<CachedKey>) {
-    while !held.is_closed() {
-        let due = held.borrow().due;
+fn renew(command: &KeyCommand, cache: &watch::Sender<CachedKey>) {
+    while !cache.is_closed() {
+        let due = cache.borrow().renew_at;
         match due {
             None => return,
             Some(due) if now() < due => thread::sleep(TICK),
             Some(_) => {
-                let printed = command.run(COMMAND_MAX);
-                if let Err(problem) = &printed {
+                let result = command.run(COMMAND_TIMEOUT);
+                if let Err(problem) = &result {
                     tracing::warn!("{}; {}", problem.what, problem.fix);
                 }
-                held.send_modify(|it| it.update(printed, now()));
+                cache.send_modify(|it| it.update(result, now()));
             }
         }
     }
@@ -157,7 +156,7 @@ mod tests {
         let key = AwsKey {
             id: id.to_owned(),
             secret: Secret::new(format!("secret of {id}")),
-            session: None,
+            session_token: None,
         };
         let expires = Some(expires);
         ExpiringKey { key, expires }
@@ -169,19 +168,19 @@ mod tests {
             what: "it fails".to_owned(),
             fix: "log in".to_owned(),
         };
-        let mut held = CachedKey::of(Ok(key("first", 3_600)), 0);
-        assert_eq!(held.due, Some(3_000));
-        held.update(Ok(key("first", 3_600)), 3_000);
-        assert_eq!(held.due, Some(3_300));
-        held.update(Err(problem.clone()), 3_300);
-        assert_eq!((held.current.is_ok(), held.due), (true, Some(3_315)));
-        held.update(Err(problem.clone()), 3_590);
+        let mut cache = CachedKey::new(Ok(key("first", 3_600)), 0);
+        assert_eq!(cache.renew_at, Some(3_000));
+        cache.update(Ok(key("first", 3_600)), 3_000);
+        assert_eq!(cache.renew_at, Some(3_300));
+        cache.update(Err(problem.clone()), 3_300);
+        assert_eq!((cache.current.is_ok(), cache.renew_at), (true, Some(3_315)));
+        cache.update(Err(problem.clone()), 3_590);
         assert_eq!(
-            (held.current.clone(), held.due),
+            (cache.current.clone(), cache.renew_at),
             (Err(problem), Some(3_605))
         );
-        held.update(Ok(key("second", 7_200)), 3_605);
-        let source = AwsKeySource(watch::channel(held).1);
+        cache.update(Ok(key("second", 7_200)), 3_605);
+        let source = AwsKeySource(watch::channel(cache).1);
         assert_eq!(source.current().unwrap().id, "second");
         let both = ["secret of second", "secret of first"].map(Secret::new);
         assert_eq!(source.secrets(), both);

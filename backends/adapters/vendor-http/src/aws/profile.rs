@@ -1,8 +1,8 @@
-//! Reads a profile from the files of AWS's tools, with the syntax that botocore accepts. A setting that
-//! is overlooked here could be the one that selects a role.
+//! Reads a profile from the files of AWS's tools. It accepts all of botocore's syntax, because an overlooked setting
+//! could be the one that selects a role.
 
 use crate::ini::section;
-pub(super) use crate::ini::{Settings, file};
+pub(super) use crate::ini::{Settings, read_file};
 
 /// The settings of one profile in each of the two files.
 pub(super) struct AwsProfile {
@@ -13,14 +13,14 @@ pub(super) struct AwsProfile {
 }
 
 impl AwsProfile {
-    /// `shared` and `config` are the texts of the files. If neither has the profile under its own form
-    /// of header, the form of the other file counts.
+    /// Reads a profile from the contents of the two files. If neither has the profile under its own header format
+    /// (`[name]` or `[profile name]`), the other file's format is tried.
     pub(super) fn read(name: &str, shared: &str, config: &str) -> Self {
         let plain = |text: &str| section(text, |header| header == name);
         let prefixed = |text: &str| {
             section(text, |header| {
                 let is_default = header == "default" && name == "default";
-                is_default || words(header).is_some_and(|words| words == ["profile", name])
+                is_default || shell_words(header).is_some_and(|words| words == ["profile", name])
             })
         };
         let (shared, config) = match (plain(shared), prefixed(config)) {
@@ -33,37 +33,37 @@ impl AwsProfile {
         }
     }
 
-    /// A setting. The credentials file has priority.
+    /// Returns a setting. The credentials file takes precedence.
     pub(super) fn get(&self, name: &str) -> Option<&str> {
         let value = self.shared.get(name).or_else(|| self.config.get(name));
         value.map(String::as_str)
     }
 }
 
-/// Splits a line into words by the quoting rules of a shell, and expands nothing. `None` if a quotation
-/// or an escape is incomplete.
-pub(super) fn words(line: &str) -> Option<Vec<String>> {
+/// Splits a line into words by a shell's quoting rules, without expansion. Returns `None` if a quotation or an escape
+/// is incomplete.
+pub(super) fn shell_words(line: &str) -> Option<Vec<String>> {
     let mut all = Vec::new();
     let mut word: Option<String> = None;
     let mut quote: Option<char> = None;
-    let mut letters = line.chars();
-    while let Some(letter) = letters.next() {
-        if quote.is_none() && letter.is_ascii_whitespace() {
+    let mut chars = line.chars();
+    while let Some(ch) = chars.next() {
+        if quote.is_none() && ch.is_ascii_whitespace() {
             all.extend(word.take());
             continue;
         }
         let text = word.get_or_insert_with(String::new);
-        match (quote, letter) {
-            (None, '\'' | '"') => quote = Some(letter),
-            (Some(open), _) if open == letter => quote = None,
+        match (quote, ch) {
+            (None, '\'' | '"') => quote = Some(ch),
+            (Some(open), _) if open == ch => quote = None,
             (None | Some('"'), '\\') => {
-                let escaped = letters.next()?;
+                let escaped = chars.next()?;
                 if quote.is_some() && !matches!(escaped, '"' | '\\') {
                     text.push('\\');
                 }
                 text.push(escaped);
             }
-            _ => text.push(letter),
+            _ => text.push(ch),
         }
     }
     all.extend(word);
@@ -91,8 +91,8 @@ mod tests {
 
     #[test]
     fn words_follow_the_quoting_of_a_shell() {
-        let split = words(r#" "/a b/c" --d='e "f"' g\ h "" "\i\"" $J"#).unwrap();
+        let split = shell_words(r#" "/a b/c" --d='e "f"' g\ h "" "\i\"" $J"#).unwrap();
         assert_eq!(split, ["/a b/c", "--d=e \"f\"", "g h", "", "\\i\"", "$J"]);
-        assert_eq!(words("a 'b"), None);
+        assert_eq!(shell_words("a 'b"), None);
     }
 }

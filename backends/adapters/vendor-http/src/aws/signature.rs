@@ -19,9 +19,9 @@ const TIME_FORMAT: &str = "%Y%m%dT%H%M%SZ";
 
 /// Signs requests to one service in one region.
 pub struct AwsSignature {
-    /// Whose requests they are.
+    /// The access key to sign with.
     pub key: AwsKeySource,
-    /// `eu-central-1`; for Route 53 `us-east-1`.
+    /// The region, such as `eu-central-1`. Route 53 uses `us-east-1`.
     pub region: String,
     /// `ec2`, `route53` or `s3`.
     pub service: &'static str,
@@ -40,7 +40,7 @@ impl Authorize for AwsSignature {
 }
 
 impl AwsSignature {
-    /// `now` as in `20150830T123600Z`.
+    /// Adds the signature headers to a request. `now` has the format `20150830T123600Z`.
     fn sign(&self, request: &mut Request, now: &str) -> Result<(), ApiError> {
         let access = self.key.current().map_err(|problem| {
             let detail = format!("{}; {}", problem.what, problem.fix);
@@ -53,14 +53,14 @@ impl AwsSignature {
             value.map_err(|_| ApiError::new(ErrorClass::Auth, detail))
         };
         request.headers_mut().insert("x-amz-date", header(now)?);
-        if let Some(session) = &access.session {
+        if let Some(session) = &access.session_token {
             let mut session = header(session.reveal())?;
             session.set_sensitive(true);
             request
                 .headers_mut()
                 .insert("x-amz-security-token", session);
         }
-        // A form's `+` for a space would be signed as a plus.
+        // Normalize the query: form encoding writes a space as `+`, which would be signed as a plus sign.
         let query = canonical_query(request.url());
         request.url_mut().set_query(query.as_deref());
         let (names, headers) = canonical_headers(request.url(), request.headers());
@@ -72,13 +72,13 @@ impl AwsSignature {
             query.unwrap_or_default(),
             hash(body.unwrap_or_default()),
         );
-        let proof = header(&format!(
+        let authorization = header(&format!(
             "{ALGORITHM} Credential={}/{}, SignedHeaders={names}, Signature={}",
             access.id,
             self.scope(now).join("/"),
             self.signature(&access, now, &canonical),
         ))?;
-        request.headers_mut().insert(AUTHORIZATION, proof);
+        request.headers_mut().insert(AUTHORIZATION, authorization);
         Ok(())
     }
 
@@ -105,7 +105,7 @@ impl AwsSignature {
             .append_pair("X-Amz-Date", &now)
             .append_pair("X-Amz-Expires", &lifetime.as_secs().to_string())
             .append_pair("X-Amz-SignedHeaders", &names);
-        if let Some(session) = &access.session {
+        if let Some(session) = &access.session_token {
             url.query_pairs_mut()
                 .append_pair("X-Amz-Security-Token", session.reveal());
         }
@@ -129,27 +129,27 @@ impl AwsSignature {
         let scope = self.scope(now);
         let digest = hash(canonical.as_bytes());
         let text = format!("{ALGORITHM}\n{now}\n{}\n{digest}", scope.join("/"));
-        let first = format!("AWS4{}", access.secret.reveal()).into_bytes();
+        let initial_key = format!("AWS4{}", access.secret.reveal()).into_bytes();
         let parts = scope.into_iter().chain([text.as_str()]);
-        hex(&parts.fold(first, |key, part| {
+        hex(&parts.fold(initial_key, |key, part| {
             let key = hmac::Key::new(hmac::HMAC_SHA256, &key);
             hmac::sign(&key, part.as_bytes()).as_ref().to_vec()
         }))
     }
 }
 
-/// Percent-encodes a path or an object's key as signatures require it. Slashes stay.
+/// Percent-encodes a path or an object key as signatures require. Slashes are preserved.
 #[must_use]
 pub fn encode_path(path: &str) -> String {
-    encoded(path, "/")
+    percent_encode(path, "/")
 }
 
-/// Names and values in their order; `None` without a query.
+/// Returns the query with its parameters encoded and sorted, or `None` if there are none.
 fn canonical_query(url: &Url) -> Option<String> {
     let pairs = url.query_pairs();
-    let pairs = pairs.map(|(name, value)| (encoded(&name, ""), encoded(&value, "")));
+    let pairs = pairs.map(|(name, value)| (percent_encode(&name, ""), percent_encode(&value, "")));
     let mut pairs: Vec<_> = pairs.collect();
-    // By name first: `-` comes before `=`.
+    // Sort the pairs by name before joining them, because `-` sorts before `=`.
     pairs.sort_unstable();
     let pairs: Vec<_> = pairs
         .iter()
@@ -158,7 +158,7 @@ fn canonical_query(url: &Url) -> Option<String> {
     (!pairs.is_empty()).then(|| pairs.join("&"))
 }
 
-/// All headers so far and the host: their names, and a line for each.
+/// Returns the signed header names and the canonical header lines, for `headers` and the host.
 fn canonical_headers(url: &Url, headers: &HeaderMap) -> (String, String) {
     let host = url.host_str().unwrap_or_default().to_owned();
     let host = match url.port() {
@@ -175,16 +175,16 @@ fn canonical_headers(url: &Url, headers: &HeaderMap) -> (String, String) {
     (names.join(";"), lines.collect())
 }
 
-/// Percent-encodes all but unreserved characters (RFC 3986, section 2.3) and those in `kept`.
-fn encoded(text: &str, kept: &str) -> String {
-    let letter = |byte: u8| match byte {
+/// Percent-encodes everything except unreserved characters (RFC 3986, section 2.3) and those in `preserved`.
+fn percent_encode(text: &str, preserved: &str) -> String {
+    let encode_byte = |byte: u8| match byte {
         b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' => {
             char::from(byte).to_string()
         }
-        _ if kept.as_bytes().contains(&byte) => char::from(byte).to_string(),
+        _ if preserved.as_bytes().contains(&byte) => char::from(byte).to_string(),
         _ => format!("%{byte:02X}"),
     };
-    text.bytes().map(letter).collect()
+    text.bytes().map(encode_byte).collect()
 }
 
 fn hash(bytes: &[u8]) -> String {
@@ -199,20 +199,20 @@ fn hex(bytes: &[u8]) -> String {
 mod tests {
     use super::*;
 
-    /// The signature of a request, with the credentials of the vendor's test suite.
+    /// Signs a request with the credentials of the vendor's test suite, and returns the signature.
     fn signature(request: &mut Request, session: Option<&str>) -> String {
         let signer = AwsSignature {
             key: AwsKeySource::fixed(AwsKey {
                 id: "AKIDEXAMPLE".to_owned(),
                 secret: Secret::new("wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY"),
-                session: session.map(Secret::new),
+                session_token: session.map(Secret::new),
             }),
             region: "us-east-1".to_owned(),
             service: "service",
         };
         signer.sign(request, "20150830T123600Z").unwrap();
-        let proof = request.headers()[AUTHORIZATION].to_str().unwrap();
-        proof.rsplit_once('=').unwrap().1.to_owned()
+        let authorization = request.headers()[AUTHORIZATION].to_str().unwrap();
+        authorization.rsplit_once('=').unwrap().1.to_owned()
     }
 
     fn request(method: Method, path: &str) -> Request {
@@ -255,7 +255,7 @@ mod tests {
         let mut spaced = request(Method::GET, "/a%3D?name=a+b&empty");
         signature(&mut spaced, None);
         assert_eq!(spaced.url().query(), Some("empty=&name=a%20b"));
-        assert_eq!(encoded(spaced.url().path(), "/"), "/a%253D");
+        assert_eq!(percent_encode(spaced.url().path(), "/"), "/a%253D");
     }
 
     /// Presigns with the key, time and lifetime of the example in the S3 API reference.
@@ -264,7 +264,7 @@ mod tests {
             key: AwsKeySource::fixed(AwsKey {
                 id: "AKIAIOSFODNN7EXAMPLE".to_owned(),
                 secret: Secret::new("wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"),
-                session: session.map(Secret::new),
+                session_token: session.map(Secret::new),
             }),
             region: "us-east-1".to_owned(),
             service: "s3",

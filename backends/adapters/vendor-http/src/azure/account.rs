@@ -1,12 +1,12 @@
-//! Credentials in Azure's own forms, and the tokens that they fetch.
+//! Reads credentials in Azure's own formats, and chooses the source of access tokens.
 //!
-//! Machines and names use the same account. Nothing is asked of a metadata server unless the credentials
-//! name a managed identity.
+//! Machines and DNS records use the same account. The metadata server is queried only if the credentials name a managed
+//! identity.
 
 use super::cli_login::{CliLogin, subscriptions};
 use super::dialect::DIALECT;
 use super::managed_identity::ManagedIdentity;
-use super::service_principal::{PrincipalProof, ServicePrincipal};
+use super::service_principal::{PrincipalCredential, ServicePrincipal};
 use crate::UserEnvironment;
 use crate::http::{ApiTimeouts, Authorize, FetchedToken};
 use quorate_adapter_contract::{PreflightProblem, ProviderInstance, Secret};
@@ -14,13 +14,13 @@ use reqwest::header::AUTHORIZATION;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// The address of Azure Resource Manager in the public cloud.
-pub const MANAGER: &str = "https://management.azure.com";
+/// The URL of Azure Resource Manager in the public cloud.
+pub const MANAGER_URL: &str = "https://management.azure.com";
 /// Microsoft's token service.
 const AUTHORITY: &str = "https://login.microsoftonline.com";
 
-/// Azure's other clouds: the name in the Azure CLI, the Resource Manager, and the token service.
-const OTHER_CLOUDS: [[&str; 3]; 2] = [
+/// Azure's sovereign clouds: the name in the Azure CLI, the Resource Manager URL, and the token service URL.
+const SOVEREIGN_CLOUDS: [[&str; 3]; 2] = [
     [
         "AzureChinaCloud",
         "https://management.chinacloudapi.cn",
@@ -33,25 +33,27 @@ const OTHER_CLOUDS: [[&str; 3]; 2] = [
     ],
 ];
 
-/// Variables with which azure-identity logs in before it tries the Azure CLI, and Quorate does not.
-const UNSUPPORTED: [&str; 2] = ["AZURE_CLIENT_CERTIFICATE_PATH", "AZURE_PASSWORD"];
+/// Variables for logins that azure-identity tries before the Azure CLI, and that Quorate does not support.
+const UNSUPPORTED_VARIABLES: [&str; 2] = ["AZURE_CLIENT_CERTIFICATE_PATH", "AZURE_PASSWORD"];
 
 fn authority_of(manager: &str) -> &'static str {
-    let other = OTHER_CLOUDS.into_iter().find(|[_, it, _]| *it == manager);
+    let other = SOVEREIGN_CLOUDS
+        .into_iter()
+        .find(|[_, it, _]| *it == manager);
     other.map_or(AUTHORITY, |[_, _, authority]| authority)
 }
 
-/// A subscription, and how requests prove that they may use it.
+/// A subscription, and the authorization for requests to it.
 pub struct AzureAccount {
-    /// The id of the subscription.
+    /// The subscription ID.
     pub subscription: String,
-    /// The address of Azure Resource Manager.
+    /// The URL of Azure Resource Manager.
     pub endpoint: String,
     /// Adds a token to each request.
     pub authorization: Arc<dyn Authorize>,
 }
 
-/// What `az ad sp create-for-rbac` prints, with and without `--json-auth`.
+/// The output of `az ad sp create-for-rbac`, with or without `--json-auth`.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 struct AzureCredentials {
@@ -62,46 +64,49 @@ struct AzureCredentials {
     #[serde(alias = "password")]
     client_secret: String,
     subscription_id: String,
-    /// A file with a token of another identity provider, in place of the secret.
+    /// A file with a token from another identity provider, which is used instead of the secret.
     federated_token_file: String,
-    /// `system`, or the client id of an identity that is assigned to this machine.
+    /// `system`, or the client ID of a user-assigned identity of this machine.
     managed_identity: String,
-    /// The PATH with the Azure CLI, if its login is used.
+    /// The PATH in which to find the Azure CLI. Set only if the CLI's login is used.
     cli_path: Option<String>,
     active_directory_endpoint_url: String,
     resource_manager_endpoint_url: String,
 }
 
 impl AzureCredentials {
-    /// The name of a field that is needed and empty.
-    fn missing(&self) -> Option<&'static str> {
-        let principal = self.managed_identity.is_empty() && self.cli_path.is_none();
-        let with_secret = principal && self.federated_token_file.is_empty();
+    /// Returns the environment variable for the first required field that is empty.
+    fn missing_variable(&self) -> Option<&'static str> {
+        let is_principal = self.managed_identity.is_empty() && self.cli_path.is_none();
+        let needs_secret = is_principal && self.federated_token_file.is_empty();
         let fields = [
             (&self.subscription_id, true, "AZURE_SUBSCRIPTION_ID"),
-            (&self.tenant_id, principal, "AZURE_TENANT_ID"),
-            (&self.client_id, principal, "AZURE_CLIENT_ID"),
-            (&self.client_secret, with_secret, "AZURE_CLIENT_SECRET"),
+            (&self.tenant_id, is_principal, "AZURE_TENANT_ID"),
+            (&self.client_id, is_principal, "AZURE_CLIENT_ID"),
+            (&self.client_secret, needs_secret, "AZURE_CLIENT_SECRET"),
         ];
         let mut missing = fields.into_iter();
         let missing = missing.find(|(value, needed, _)| *needed && value.is_empty());
         missing.map(|(_, _, name)| name)
     }
 
-    /// Chooses the login of the Azure CLI. Returns whether there is one.
+    /// Switches to the Azure CLI's login. Returns `false` if the CLI is not logged in.
     fn use_cli(&mut self, user: &UserEnvironment) -> Result<bool, PreflightProblem> {
-        if let Some(name) = UNSUPPORTED.iter().find(|it| user.first(&[it]).is_some()) {
+        if let Some(name) = UNSUPPORTED_VARIABLES
+            .iter()
+            .find(|it| user.first_var(&[it]).is_some())
+        {
             return Err(PreflightProblem {
                 what: format!("{name} is set, and Quorate does not support this login"),
                 fix: format!("log in with `az login`, which supports it, and unset {name}"),
             });
         }
-        let (known, wanted) = (subscriptions(user), &self.subscription_id);
+        let (known, requested) = (subscriptions(user), &self.subscription_id);
         let chosen = known.iter().find(|it| {
-            if wanted.is_empty() {
+            if requested.is_empty() {
                 it.is_default
             } else {
-                it.id.eq_ignore_ascii_case(wanted)
+                it.id.eq_ignore_ascii_case(requested)
             }
         });
         let Some(chosen) = chosen else {
@@ -109,24 +114,24 @@ impl AzureCredentials {
                 Ok(false)
             } else {
                 Err(PreflightProblem {
-                    what: if wanted.is_empty() {
+                    what: if requested.is_empty() {
                         "the Azure CLI has no default subscription".to_owned()
                     } else {
-                        format!("the Azure CLI is not logged in to the subscription {wanted}")
+                        format!("the Azure CLI is not logged in to the subscription {requested}")
                     },
                     fix: "set an ID that `az account list` prints in AZURE_SUBSCRIPTION_ID"
                         .to_owned(),
                 })
             };
         };
-        let cloud = OTHER_CLOUDS
+        let cloud = SOVEREIGN_CLOUDS
             .iter()
             .find(|it| it[0] == chosen.environment_name);
         cloud
             .map_or("", |it| it[1])
             .clone_into(&mut self.resource_manager_endpoint_url);
         self.subscription_id.clone_from(&chosen.id);
-        self.cli_path = Some(user.first(&["PATH"]).unwrap_or_default());
+        self.cli_path = Some(user.first_var(&["PATH"]).unwrap_or_default());
         Ok(true)
     }
 }
@@ -138,17 +143,17 @@ fn problem(what: String) -> PreflightProblem {
     }
 }
 
-/// All that the adapters need, as one JSON object. `named` is such an object, or a client secret alone.
-/// What it lacks comes from the environment variables of Azure's own tools. Without `named` and without a secret or token
-/// in these, the Azure CLI logs in.
+/// Returns the complete credentials as a JSON object. `configured` is such an object, or a bare client secret. Missing
+/// fields come from the environment variables of Azure's own tools. Without `configured`, and without a secret or token
+/// file in the environment, the Azure CLI's login is used.
 ///
 /// # Errors
 /// The credentials are incomplete or cannot be read.
 pub fn credentials(
-    named: Option<String>,
+    configured: Option<String>,
     user: &UserEnvironment,
 ) -> Result<Option<String>, PreflightProblem> {
-    let mut all = match named.as_deref().map(str::trim) {
+    let mut login = match configured.as_deref().map(str::trim) {
         None => AzureCredentials::default(),
         Some(text) if text.starts_with('{') => parse(text)?,
         Some(secret) => AzureCredentials {
@@ -157,41 +162,41 @@ pub fn credentials(
         },
     };
     // A text that a manifest refers to must not run a command.
-    all.cli_path = None;
+    login.cli_path = None;
     let fields = [
-        (&mut all.tenant_id, "AZURE_TENANT_ID"),
-        (&mut all.client_id, "AZURE_CLIENT_ID"),
-        (&mut all.client_secret, "AZURE_CLIENT_SECRET"),
-        (&mut all.subscription_id, "AZURE_SUBSCRIPTION_ID"),
+        (&mut login.tenant_id, "AZURE_TENANT_ID"),
+        (&mut login.client_id, "AZURE_CLIENT_ID"),
+        (&mut login.client_secret, "AZURE_CLIENT_SECRET"),
+        (&mut login.subscription_id, "AZURE_SUBSCRIPTION_ID"),
         (
-            &mut all.active_directory_endpoint_url,
+            &mut login.active_directory_endpoint_url,
             "AZURE_AUTHORITY_HOST",
         ),
     ];
     for (field, name) in fields {
         if field.is_empty() {
-            let found = user.first(&[name]).unwrap_or_default();
+            let found = user.first_var(&[name]).unwrap_or_default();
             found.trim().clone_into(field);
         }
     }
-    if all.client_secret.is_empty() && all.federated_token_file.is_empty() {
-        let file = user.first(&["AZURE_FEDERATED_TOKEN_FILE"]);
-        all.federated_token_file = file.unwrap_or_default();
+    if login.client_secret.is_empty() && login.federated_token_file.is_empty() {
+        let file = user.first_var(&["AZURE_FEDERATED_TOKEN_FILE"]);
+        login.federated_token_file = file.unwrap_or_default();
     }
-    let proven = !all.client_secret.is_empty() || !all.federated_token_file.is_empty();
-    if named.is_none() && !proven && !all.use_cli(user)? {
+    let has_credential = !login.client_secret.is_empty() || !login.federated_token_file.is_empty();
+    if configured.is_none() && !has_credential && !login.use_cli(user)? {
         return Ok(None);
     }
-    if let Some(name) = all.missing() {
+    if let Some(name) = login.missing_variable() {
         return Err(problem(format!(
             "the credentials for Azure lack the value that corresponds to {name}"
         )));
     }
-    let text = serde_json::to_string(&all).expect("credentials are plain data");
+    let text = serde_json::to_string(&login).expect("credentials are plain data");
     Ok(Some(text))
 }
 
-/// The error does not show the text, which has a secret.
+/// Parses credentials. The error does not quote the text, which contains a secret.
 fn parse(text: &str) -> Result<AzureCredentials, PreflightProblem> {
     serde_json::from_str(text).map_err(|error| {
         let (line, column) = (error.line(), error.column());
@@ -202,7 +207,7 @@ fn parse(text: &str) -> Result<AzureCredentials, PreflightProblem> {
     })
 }
 
-/// The account of a provider. Sends nothing yet.
+/// Returns a provider's account. Sends no request.
 ///
 /// # Errors
 /// Credentials are missing or malformed, or the address of the token service is not a URL.
@@ -213,7 +218,7 @@ pub fn account(
     account_at(instance, instance.provider.endpoint.clone(), timeouts)
 }
 
-/// The same, with an endpoint that may come from outside the manifest.
+/// Like [`account`], with an endpoint that may come from outside the manifest.
 ///
 /// # Errors
 /// The credentials are incomplete or cannot be read.
@@ -231,17 +236,19 @@ pub fn account_at(
         return Err(problem(format!("{name}: no credentials for Azure")));
     };
     let credentials = parse(secret)?;
-    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-.".contains(&byte);
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-.".contains(&byte);
     let in_paths = [&credentials.subscription_id, &credentials.tenant_id];
-    if credentials.missing().is_some() || !in_paths.iter().all(|id| id.bytes().all(plain)) {
+    if credentials.missing_variable().is_some()
+        || !in_paths.iter().all(|id| id.bytes().all(is_allowed))
+    {
         let what = format!("{name}: the credentials for Azure are incomplete or malformed");
         return Err(problem(what));
     }
-    let given = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
-    let manager = given(&credentials.resource_manager_endpoint_url);
-    let manager = manager.unwrap_or_else(|| MANAGER.to_owned());
-    // Plain http leads to this machine: the simulated Azure, which has a token service of its own. A
-    // rehearsal asks nobody else.
+    let non_empty = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
+    let manager = non_empty(&credentials.resource_manager_endpoint_url);
+    let manager = manager.unwrap_or_else(|| MANAGER_URL.to_owned());
+    // A plain HTTP endpoint is on this machine: it is the simulated Azure, which has its own token service. A rehearsal
+    // sends no request elsewhere.
     let simulated = endpoint.clone().filter(|it| it.starts_with("http://"));
     if simulated.is_some() && !credentials.managed_identity.is_empty() {
         let what = format!("{name}: a simulated Azure has no managed identities");
@@ -250,7 +257,7 @@ pub fn account_at(
     let real = endpoint.clone().filter(|_| simulated.is_none());
     let resource = real.unwrap_or_else(|| manager.clone());
     let resource = resource.trim_end_matches('/');
-    let authority = simulated.or_else(|| given(&credentials.active_directory_endpoint_url));
+    let authority = simulated.or_else(|| non_empty(&credentials.active_directory_endpoint_url));
     let authority = authority.unwrap_or_else(|| authority_of(resource).to_owned());
     let authorization: Arc<dyn Authorize> = if let Some(path) = credentials.cli_path {
         let source = CliLogin {
@@ -260,14 +267,14 @@ pub fn account_at(
         };
         Arc::new(FetchedToken::new(source, AUTHORIZATION, "Bearer "))
     } else if credentials.managed_identity.is_empty() {
-        let proof = match credentials.client_secret.as_str() {
-            "" => PrincipalProof::TokenFile(credentials.federated_token_file.into()),
-            secret => PrincipalProof::Secret(Secret::new(secret)),
+        let credential = match credentials.client_secret.as_str() {
+            "" => PrincipalCredential::TokenFile(credentials.federated_token_file.into()),
+            secret => PrincipalCredential::Secret(Secret::new(secret)),
         };
         let source = ServicePrincipal::new(
             &credentials.tenant_id,
             &credentials.client_id,
-            proof,
+            credential,
             &authority,
             resource,
             timeouts,
@@ -301,7 +308,7 @@ mod tests {
     fn the_token_service_is_that_of_the_endpoint() {
         let china = authority_of("https://management.chinacloudapi.cn");
         assert_eq!(china, "https://login.chinacloudapi.cn");
-        assert_eq!(authority_of(MANAGER), AUTHORITY);
+        assert_eq!(authority_of(MANAGER_URL), AUTHORITY);
     }
 
     const ALL: [(&str, &str); 4] = [
@@ -313,16 +320,16 @@ mod tests {
 
     #[test]
     fn the_azure_cli_logs_in_only_if_nothing_else_is_set() {
-        let folder = tempfile::tempdir().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let known = json!([{"id": "s-1"}, {"id": "s-2", "isDefault": true}]);
         let profile = format!("\u{feff}{}", json!({"subscriptions": known}));
-        std::fs::write(folder.path().join("azureProfile.json"), profile).unwrap();
+        std::fs::write(dir.path().join("azureProfile.json"), profile).unwrap();
         let cli = [
-            ("AZURE_CONFIG_DIR", folder.path().to_str().unwrap()),
+            ("AZURE_CONFIG_DIR", dir.path().to_str().unwrap()),
             ("PATH", "/bin"),
         ];
         let planted = r#"{"cliPath": "/tmp", "subscriptionId": "s-1"}"#;
-        for (named, variables, expected) in [
+        for (configured, variables, expected) in [
             (None, &[][..], "s-2 Some(\"/bin\")"),
             (
                 None,
@@ -343,7 +350,7 @@ mod tests {
             (Some(planted), &[], "corresponds to AZURE_TENANT_ID"),
         ] {
             let user = user(&[variables, &cli].concat());
-            let found = match credentials(named.map(str::to_owned), &user) {
+            let found = match credentials(configured.map(str::to_owned), &user) {
                 Ok(text) => {
                     let all = parse(&text.unwrap()).unwrap();
                     format!("{} {:?}", all.subscription_id, all.cli_path)
@@ -356,15 +363,15 @@ mod tests {
 
     #[test]
     fn credentials_come_from_a_file_or_from_the_environment() {
-        let read = |named: Option<&str>, variables: &[(&str, &str)]| {
-            let text = credentials(named.map(str::to_owned), &user(variables));
+        let read = |configured: Option<&str>, variables: &[(&str, &str)]| {
+            let text = credentials(configured.map(str::to_owned), &user(variables));
             text.map(|text| text.map(|text| serde_json::from_str::<Value>(&text).unwrap()))
         };
         assert_eq!(read(None, &[]), Ok(None));
         let found = read(None, &ALL).unwrap().unwrap();
         assert_eq!(found["clientSecret"], "hunter2");
         assert_eq!(found["managedIdentity"], "", "nobody has asked for it");
-        // As `az ad sp create-for-rbac` prints it, which knows no subscription.
+        // The output of `az ad sp create-for-rbac`, which has no subscription.
         let file = json!({"appId": "c-2", "password": "hunter3", "tenant": "t-2"}).to_string();
         let found = read(Some(&file), &ALL).unwrap().unwrap();
         let expected = ["c-2", "hunter3", "t-2", "s-1"];
@@ -372,14 +379,14 @@ mod tests {
         assert_eq!(names.map(|name| found[name].as_str().unwrap()), expected);
         let found = read(Some("hunter4"), &ALL).unwrap().unwrap();
         assert_eq!(found["clientSecret"], "hunter4");
-        // As on a machine of Kubernetes with a workload identity.
+        // As in Kubernetes with a workload identity.
         let mut federated = ALL;
         federated[2] = ("AZURE_FEDERATED_TOKEN_FILE", "/var/run/token");
         let found = read(None, &federated).unwrap().unwrap();
         assert_eq!(found["federatedTokenFile"], "/var/run/token");
         let wrong = "{\"clientSecret\": 5}";
-        for (named, variables) in [(None, &ALL[..3]), (Some(wrong), &ALL[..])] {
-            let problem = read(named, variables).unwrap_err();
+        for (configured, variables) in [(None, &ALL[..3]), (Some(wrong), &ALL[..])] {
+            let problem = read(configured, variables).unwrap_err();
             assert!(!format!("{problem:?}").contains("hunter"), "{problem:?}");
         }
     }

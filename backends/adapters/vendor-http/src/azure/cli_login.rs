@@ -14,9 +14,9 @@ use std::time::Duration;
 use tokio::process::Command;
 use tokio::time::timeout;
 
-const COMMAND_MAX: Duration = Duration::from_secs(30);
-/// The Azure CLI prints no token that is valid for fewer seconds. Before its version 2.54 it gives the end only in local time.
-const LEAST_VALID_S: u64 = 300;
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
+/// The minimum validity of a token from the Azure CLI, which before version 2.54 prints the expiry only in local time.
+const MIN_VALIDITY_S: u64 = 300;
 
 /// A subscription that the Azure CLI is logged in to.
 #[derive(Deserialize)]
@@ -25,21 +25,21 @@ pub(super) struct Subscription {
     pub(super) id: String,
     #[serde(default)]
     pub(super) is_default: bool,
-    /// Its cloud, such as `AzureCloud`.
+    /// The subscription's cloud, such as `AzureCloud`.
     #[serde(default)]
     pub(super) environment_name: String,
 }
 
-/// What `az account list` prints. The file is read instead, because a service looks for new credentials every few seconds.
+/// Reads the CLI's file instead of running `az account list`, because a service reloads credentials every few seconds.
 pub(super) fn subscriptions(user: &UserEnvironment) -> Vec<Subscription> {
     #[derive(Deserialize)]
     struct Profile {
         subscriptions: Vec<Subscription>,
     }
     let read = || {
-        let folder = user.first(&["AZURE_CONFIG_DIR"]).map(PathBuf::from);
-        let folder = folder.or_else(|| Some(user.home.as_ref()?.join(".azure")))?;
-        let text = std::fs::read_to_string(folder.join("azureProfile.json")).ok()?;
+        let dir = user.first_var(&["AZURE_CONFIG_DIR"]).map(PathBuf::from);
+        let dir = dir.or_else(|| Some(user.home.as_ref()?.join(".azure")))?;
+        let text = std::fs::read_to_string(dir.join("azureProfile.json")).ok()?;
         serde_json::from_str::<Profile>(text.trim_start_matches('\u{feff}')).ok()
     };
     read().map_or_else(Vec::new, |it| it.subscriptions)
@@ -48,7 +48,7 @@ pub(super) fn subscriptions(user: &UserEnvironment) -> Vec<Subscription> {
 /// Runs `az account get-access-token`.
 pub(super) struct CliLogin {
     pub(super) subscription: String,
-    /// The address of the API that gets the tokens.
+    /// The URL of the API that the tokens are for.
     pub(super) resource: String,
     /// The user's PATH.
     pub(super) path: String,
@@ -57,7 +57,7 @@ pub(super) struct CliLogin {
 impl CliLogin {
     async fn fetch_token(&self) -> Result<ExpiringToken, ApiError> {
         #[derive(Deserialize)]
-        struct Printed {
+        struct TokenOutput {
             #[serde(rename = "accessToken")]
             token: String,
             expires_on: Option<i64>,
@@ -75,28 +75,33 @@ impl CliLogin {
             .env("PATH", &self.path)
             .stdin(Stdio::null())
             .kill_on_drop(true);
-        let output = timeout(COMMAND_MAX, command.output()).await;
+        let output = timeout(COMMAND_TIMEOUT, command.output()).await;
         let output =
             output.map_err(|_| error(ErrorClass::Retryable, "does not print a token in time"))?;
         let output =
             output.map_err(|why| error(ErrorClass::Auth, &format!("cannot start: {why}")))?;
         if !output.status.success() {
-            let said = String::from_utf8_lossy(&output.stderr);
-            return Err(if said.contains("az login") || said.contains("AADSTS") {
-                error(ErrorClass::Auth, "has no valid login: run `az login`")
-            } else {
-                error(
-                    ErrorClass::Retryable,
-                    "fails: run `az account get-access-token` to see why",
-                )
-            });
+            let stderr = String::from_utf8_lossy(&output.stderr);
+            return Err(
+                if stderr.contains("az login") || stderr.contains("AADSTS") {
+                    error(ErrorClass::Auth, "has no valid login: run `az login`")
+                } else {
+                    error(
+                        ErrorClass::Retryable,
+                        "fails: run `az account get-access-token` to see why",
+                    )
+                },
+            );
         }
-        let printed = serde_json::from_slice::<Printed>(&output.stdout);
+        let printed = serde_json::from_slice::<TokenOutput>(&output.stdout);
         let printed = printed.map_err(|_| error(ErrorClass::Invalid, "prints no token"))?;
-        let left = |end: i64| u64::try_from(end - Timestamp::now().as_second()).unwrap_or(0);
+        let seconds_until =
+            |expiry: i64| u64::try_from(expiry - Timestamp::now().as_second()).unwrap_or(0);
         Ok(ExpiringToken {
             token: Secret::new(printed.token),
-            valid: Duration::from_secs(printed.expires_on.map_or(LEAST_VALID_S, left)),
+            valid_for: Duration::from_secs(
+                printed.expires_on.map_or(MIN_VALIDITY_S, seconds_until),
+            ),
         })
     }
 }

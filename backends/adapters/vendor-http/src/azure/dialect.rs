@@ -1,6 +1,6 @@
-//! Refusals and pages of Azure Resource Manager, and refusals of Microsoft's token service.
+//! The error and pagination formats of Azure Resource Manager, and the error format of Microsoft's token service.
 
-use super::policy::{BY_AZURE, BY_POLICY, policy_denial, policy_fix};
+use super::policy::{DENIED_BY_AZURE, DENIED_BY_POLICY, policy_denial, policy_fix};
 use crate::http::{
     ApiDialect, ApiRefusal, QueryPairs, RateLimitReset, RefusalMeaning, ResponseFormat,
 };
@@ -15,11 +15,11 @@ pub const DIALECT: ApiDialect = ApiDialect {
          create-for-rbac) and set it in the provider's `credentials`, or in AZURE_TENANT_ID, \
          AZURE_CLIENT_ID, AZURE_CLIENT_SECRET and AZURE_SUBSCRIPTION_ID, or run `az login`; \
          Quorate uses only the first of these that is set",
-    answers: ResponseFormat::Json,
+    response_format: ResponseFormat::Json,
     refusal,
     meaning,
     next_page,
-    // No header tells how many requests are left for this caller.
+    // No header reports how many requests this caller has left.
     reset: RateLimitReset::BucketFull,
 };
 
@@ -29,7 +29,7 @@ const LOCK_FIX: &str = "it has a lock: remove the lock (az lock delete), and run
 const SUBSCRIPTION_FIX: &str = "check that `subscriptionId` in the credentials or, without that field, \
      AZURE_SUBSCRIPTION_ID is a subscription of this tenant";
 
-/// The token service has a word where Resource Manager has an object.
+/// Parses an error response. Its `error` is a string from the token service, and an object from Resource Manager.
 fn refusal(body: &Value) -> Option<ApiRefusal> {
     let error = body.get("error")?;
     if let Some(denial) = policy_denial(error) {
@@ -45,7 +45,7 @@ fn refusal(body: &Value) -> Option<ApiRefusal> {
     })
 }
 
-/// The meaning of a code, for every HTTP status. For other codes the status decides.
+/// Classifies an error by its code, regardless of the HTTP status. For other codes, the status decides.
 fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
     use ErrorClass::{Auth, Busy, Capacity, Exists, Invalid, NotFound, Policy, Quota, Retryable};
     let code = refusal.code.as_str();
@@ -53,11 +53,11 @@ fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
         "MissingSubscriptionRegistration" => {
             return Some(RefusalMeaning::Fix(Invalid, REGISTER_FIX));
         }
-        BY_POLICY | BY_AZURE => {
+        DENIED_BY_POLICY | DENIED_BY_AZURE => {
             return Some(RefusalMeaning::Fix(Policy, policy_fix(&refusal.message)));
         }
         "ScopeLocked" => return Some(RefusalMeaning::Fix(Invalid, LOCK_FIX)),
-        // Not a missing object: nothing can be said about what is there.
+        // Not `NotFound`: the response says nothing about whether the object exists.
         "SubscriptionNotFound" | "InvalidSubscriptionId" => {
             return Some(RefusalMeaning::Fix(Auth, SUBSCRIPTION_FIX));
         }
@@ -66,14 +66,14 @@ fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
         _ if code.contains("QuotaExceeded") || code.ends_with("CountLimitReached") => Quota,
         "SkuNotAvailable" | "AllocationFailed" | "ZonalAllocationFailed" => Capacity,
         "OverconstrainedAllocationRequest" | "OverconstrainedZonalAllocationRequest" => Capacity,
-        // A PUT to a machine that is there already, with other user data.
+        // A PUT to a machine that already exists, with different user data.
         "PreconditionFailed" | "PropertyChangeNotAllowed" => Exists,
         "ResourceGroupBeingDeleted" | "AnotherOperationInProgress" => Busy,
         "ReferencedResourceNotProvisioned" | "NicReservedForAnotherVm" => Busy,
         _ if code.starts_with("InUse") => Busy,
         "RetryableError" => Retryable,
         "InvalidResourceReference" => NotFound,
-        // With a status of its own that says something else.
+        // The HTTP status of these errors would suggest another class.
         "PlatformImageNotFound" | "ImageNotFound" | "GalleryImageNotFound" => Invalid,
         _ => return None,
     };

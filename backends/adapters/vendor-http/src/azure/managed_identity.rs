@@ -1,5 +1,5 @@
-//! Tokens of the identity that Azure gives to the machine on which this program runs. Used only if the
-//! credentials name one.
+//! Tokens of the managed identity of the Azure machine that this program runs on. Used only if the credentials name a
+//! managed identity.
 
 use super::service_principal::expiring_token;
 use crate::http::{ExpiringToken, TokenSource};
@@ -9,11 +9,11 @@ use reqwest::{Client, StatusCode, Url};
 use serde_json::Value;
 use std::time::Duration;
 
-/// The metadata server of a machine at Azure, which only the machine itself reaches.
-const METADATA: &str = "http://169.254.169.254/metadata/identity/oauth2/token";
+/// The token endpoint of Azure's instance metadata service, which is reachable only from the machine itself.
+const METADATA_URL: &str = "http://169.254.169.254/metadata/identity/oauth2/token";
 
-/// The name of the machine's own identity; others have a client id.
-const SYSTEM: &str = "system";
+/// The name of the system-assigned identity. User-assigned identities have a client ID instead.
+const SYSTEM_IDENTITY: &str = "system";
 
 /// Fetches tokens from the machine's metadata server.
 pub(super) struct ManagedIdentity {
@@ -21,21 +21,21 @@ pub(super) struct ManagedIdentity {
 }
 
 impl ManagedIdentity {
-    /// `identity` is `system`, or the client id of an assigned identity.
+    /// `identity` is `system`, or the client ID of a user-assigned identity.
     pub(super) fn new(identity: &str, resource: &str) -> Self {
-        let mut address = Url::parse(METADATA).expect("a constant");
+        let mut address = Url::parse(METADATA_URL).expect("a constant");
         let resource = format!("{resource}/");
         let mut query = address.query_pairs_mut();
         query.append_pair("api-version", "2018-02-01");
         query.append_pair("resource", &resource);
-        if identity != SYSTEM {
+        if identity != SYSTEM_IDENTITY {
             query.append_pair("client_id", identity);
         }
         drop(query);
         Self { address }
     }
 
-    async fn ask(&self) -> Result<Value, reqwest::Error> {
+    async fn request_token(&self) -> Result<Value, reqwest::Error> {
         let client = Client::builder()
             .no_proxy()
             .timeout(Duration::from_secs(10));
@@ -48,8 +48,8 @@ impl ManagedIdentity {
 impl TokenSource for ManagedIdentity {
     fn fetch(&self) -> BoxFuture<'_, Result<ExpiringToken, ApiError>> {
         Box::pin(async move {
-            let response = self.ask().await.map_err(|error| {
-                // It answers 400 if the machine has no such identity.
+            let response = self.request_token().await.map_err(|error| {
+                // The server responds with 400 if the machine has no such identity.
                 let class = match error.status() {
                     Some(StatusCode::BAD_REQUEST | StatusCode::FORBIDDEN) => ErrorClass::Auth,
                     Some(_) | None => ErrorClass::Retryable,

@@ -1,15 +1,15 @@
-//! Denials by Azure Policy and by Azure's own rules: which policy it is, and what satisfies it.
+//! Denials by Azure Policy and by Azure's own rules: which policy denied a request, and how to comply with it.
 //!
-//! Azure's message begins with long IDs, or has no policy at all. It is rewritten, so that the assignment's name
-//! survives when the message is shortened.
+//! Azure's message starts with long IDs, or names no policy at all. It is rewritten so that the assignment's name is
+//! still visible when the message is truncated.
 
 use crate::http::ApiRefusal;
 use serde_json::{Deserializer, Value};
 
-pub(super) const BY_POLICY: &str = "RequestDisallowedByPolicy";
-pub(super) const BY_AZURE: &str = "RequestDisallowedByAzure";
+pub(super) const DENIED_BY_POLICY: &str = "RequestDisallowedByPolicy";
+pub(super) const DENIED_BY_AZURE: &str = "RequestDisallowedByAzure";
 
-/// Words in the names of policies and in the fields that they check, each with its fix. The first match counts.
+/// Keywords in the names of policies and in the fields that they check, each with its fix. The first match is used.
 const FIXES: [(&[&str], &str); 9] = [
     (
         &[" mfa ", "multi factor", "multifactor"],
@@ -59,7 +59,7 @@ const FIXES: [(&[&str], &str); 9] = [
 const EXEMPTION_FIX: &str =
     "ask the subscription's administrators for an exemption from this policy assignment";
 
-/// Returns what satisfies the policy that a denial describes.
+/// Returns advice on how to comply with the policy that a denial describes.
 #[must_use]
 pub fn policy_fix(denial: &str) -> &'static str {
     let words = denial
@@ -68,7 +68,7 @@ pub fn policy_fix(denial: &str) -> &'static str {
     let words = format!(" {words} ");
     let found = FIXES
         .iter()
-        .find(|(signs, _)| signs.iter().any(|sign| words.contains(sign)));
+        .find(|(keywords, _)| keywords.iter().any(|keyword| words.contains(keyword)));
     found.map_or(EXEMPTION_FIX, |(_, fix)| fix)
 }
 
@@ -135,11 +135,11 @@ pub fn policy_denial(error: &Value) -> Option<ApiRefusal> {
     }
     let message = error["message"].as_str().unwrap_or_default();
     let mut codes = [
-        (BY_POLICY, "disallowed by policy"),
-        (BY_AZURE, "disallowed by Azure"),
+        (DENIED_BY_POLICY, "disallowed by policy"),
+        (DENIED_BY_AZURE, "disallowed by Azure"),
     ]
     .into_iter();
-    // A failed operation may have a code of its own, and quote the denial.
+    // A failed operation may have a different code, and quote the denial in its message.
     let (code, phrase) =
         codes.find(|(code, phrase)| error["code"] == *code || message.contains(phrase))?;
     let assignments = assignments(error, message);
@@ -172,7 +172,7 @@ mod tests {
         let list = json!([{"policyAssignment": {"id": id, "name": "No public IPs on interfaces"}}]);
         let message =
             format!("Resource 'tag-1' was disallowed by policy. Policy identifiers: '{list}'.");
-        let denial = json!({"code": BY_POLICY, "message": message});
+        let denial = json!({"code": DENIED_BY_POLICY, "message": message});
         let quoted = json!({"code": "NetworkingInternalOperationError", "message": message});
         let nested = json!({"code": "DeploymentFailed", "details": [{"details": [denial]}]});
         for error in [denial, quoted, nested] {
@@ -213,7 +213,7 @@ mod tests {
             let info = json!({"policyAssignmentId": "/policyAssignments/stage-1",
                 "evaluationDetails": {"evaluatedExpressions": [kind, {"path": path}]}});
             let violation = json!({"type": "PolicyViolation", "info": info});
-            let advice = advice(&json!({"code": BY_POLICY, "additionalInfo": [violation]}));
+            let advice = advice(&json!({"code": DENIED_BY_POLICY, "additionalInfo": [violation]}));
             assert!(
                 advice.contains("stage-1") && advice.contains(fix),
                 "{advice}"
@@ -234,7 +234,7 @@ mod tests {
             ),
         ] {
             let message = format!("Resource 'mfa-tags' was disallowed by Azure: {reason}");
-            let advice = advice(&json!({"code": BY_AZURE, "message": message}));
+            let advice = advice(&json!({"code": DENIED_BY_AZURE, "message": message}));
             assert!(advice.contains(reason) && advice.contains(fix), "{advice}");
         }
     }

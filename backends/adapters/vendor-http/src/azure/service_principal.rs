@@ -1,5 +1,5 @@
-//! Tokens of a service principal, from Microsoft's token service. It proves itself by a secret, or by a token
-//! of another identity provider that Azure trusts (workload identity federation).
+//! Fetches a service principal's tokens from Microsoft's token service. The principal authenticates with a secret, or
+//! with a token from another identity provider that Azure trusts (workload identity federation).
 
 use super::dialect::DIALECT;
 use crate::http::{
@@ -12,14 +12,14 @@ use serde_json::Value;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// The type of a token that stands for a secret (RFC 7523).
-const ASSERTION: &str = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer";
+/// The assertion type of a token that is used instead of a secret (RFC 7523).
+const ASSERTION_TYPE: &str = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer";
 
-/// How a service principal proves itself.
-pub(super) enum PrincipalProof {
-    /// By a secret.
+/// How a service principal authenticates.
+pub(super) enum PrincipalCredential {
+    /// With a client secret.
     Secret(Secret),
-    /// By the token in this file, which others renew.
+    /// With the token in this file, which another program renews.
     TokenFile(PathBuf),
 }
 
@@ -28,7 +28,7 @@ pub(super) struct ServicePrincipal {
     api: ApiClient,
     path: String,
     form: Vec<(String, String)>,
-    proof: PrincipalProof,
+    credential: PrincipalCredential,
 }
 
 fn pair(name: &str, value: &str) -> (String, String) {
@@ -36,50 +36,51 @@ fn pair(name: &str, value: &str) -> (String, String) {
 }
 
 impl ServicePrincipal {
-    /// `authority` is the address of the token service, and `resource` that of the API which gets the
-    /// tokens.
+    /// `authority` is the URL of the token service, and `resource` is the URL of the API that the tokens are for.
     pub(super) fn new(
         tenant: &str,
         client: &str,
-        proof: PrincipalProof,
+        credential: PrincipalCredential,
         authority: &str,
         resource: &str,
         timeouts: ApiTimeouts,
     ) -> Result<Self, PreflightProblem> {
-        let hidden = match &proof {
-            PrincipalProof::Secret(secret) => vec![secret.clone()],
-            PrincipalProof::TokenFile(_) => Vec::new(),
+        let redacted = match &credential {
+            PrincipalCredential::Secret(secret) => vec![secret.clone()],
+            PrincipalCredential::TokenFile(_) => Vec::new(),
         };
-        let hidden = Arc::new(SecretsInBody(hidden));
-        // AZURE_AUTHORITY_HOST is often a host's name alone.
+        let redacted = Arc::new(SecretsInBody(redacted));
+        // AZURE_AUTHORITY_HOST is often a bare host name.
         let authority = if authority.contains("://") {
             authority.to_owned()
         } else {
             format!("https://{authority}")
         };
         Ok(Self {
-            api: ApiClient::authorized(&authority, hidden, DIALECT, timeouts)?,
+            api: ApiClient::authorized(&authority, redacted, DIALECT, timeouts)?,
             path: format!("/{tenant}/oauth2/v2.0/token"),
             form: vec![
                 pair("grant_type", "client_credentials"),
                 pair("client_id", client),
                 pair("scope", &format!("{resource}/.default")),
             ],
-            proof,
+            credential,
         })
     }
 
-    /// The form for one more token.
-    async fn proven_form(&self) -> Result<Vec<(String, String)>, ApiError> {
+    /// Builds the form of a token request, including the credential.
+    async fn token_form(&self) -> Result<Vec<(String, String)>, ApiError> {
         let mut form = self.form.clone();
-        match &self.proof {
-            PrincipalProof::Secret(secret) => form.push(pair("client_secret", secret.reveal())),
-            PrincipalProof::TokenFile(path) => {
+        match &self.credential {
+            PrincipalCredential::Secret(secret) => {
+                form.push(pair("client_secret", secret.reveal()))
+            }
+            PrincipalCredential::TokenFile(path) => {
                 let token = tokio::fs::read_to_string(path).await.map_err(|error| {
                     let detail = format!("Azure: {}: {error}", path.display());
                     ApiError::new(ErrorClass::Auth, detail)
                 })?;
-                form.push(pair("client_assertion_type", ASSERTION));
+                form.push(pair("client_assertion_type", ASSERTION_TYPE));
                 form.push(pair("client_assertion", token.trim()));
             }
         }
@@ -90,10 +91,10 @@ impl ServicePrincipal {
 impl TokenSource for ServicePrincipal {
     fn fetch(&self) -> BoxFuture<'_, Result<ExpiringToken, ApiError>> {
         Box::pin(async move {
-            let form = self.proven_form().await?;
+            let form = self.token_form().await?;
             let request = HttpRequest {
                 body: ApiBody::Form(&form),
-                changes: false,
+                mutates: false,
                 action: Some("the request for a token"),
                 ..HttpRequest::change(Method::POST, &self.path)
             };
@@ -102,14 +103,14 @@ impl TokenSource for ServicePrincipal {
     }
 
     fn secrets(&self) -> Vec<Secret> {
-        match &self.proof {
-            PrincipalProof::Secret(secret) => vec![secret.clone()],
-            PrincipalProof::TokenFile(_) => Vec::new(),
+        match &self.credential {
+            PrincipalCredential::Secret(secret) => vec![secret.clone()],
+            PrincipalCredential::TokenFile(_) => Vec::new(),
         }
     }
 }
 
-/// The token in an answer.
+/// Extracts the access token from a response.
 pub(super) fn expiring_token(response: &Value) -> Result<ExpiringToken, ApiError> {
     let Some(token) = response["access_token"].as_str() else {
         let detail = "Azure: the token service returned no token";
@@ -117,7 +118,7 @@ pub(super) fn expiring_token(response: &Value) -> Result<ExpiringToken, ApiError
     };
     Ok(ExpiringToken {
         token: Secret::new(token),
-        valid: ExpiringToken::lifetime(response),
+        valid_for: ExpiringToken::lifetime(response),
     })
 }
 
@@ -134,12 +135,12 @@ mod tests {
             FakeReaction::json(200, &json!({"access_token": "a", "expires_in": 3_599}))
         })
         .await;
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("token");
-        let proof = PrincipalProof::TokenFile(file.clone());
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("token");
+        let credential = PrincipalCredential::TokenFile(file.clone());
         let (url, timeouts) = (fake.url(), ApiTimeouts::default());
         let resource = "https://management.azure.com";
-        let source = ServicePrincipal::new("t", "c", proof, &url, resource, timeouts);
+        let source = ServicePrincipal::new("t", "c", credential, &url, resource, timeouts);
         let source = source.unwrap_or_else(|problem| panic!("{problem:?}"));
         assert_eq!(source.fetch().await.unwrap_err().class, ErrorClass::Auth);
         for token in ["first", "second"] {
@@ -155,14 +156,14 @@ mod tests {
     }
 
     #[test]
-    fn tokens_have_an_end() {
+    fn tokens_have_a_lifetime() {
         for seconds in [json!(3_599), json!("3599")] {
             let response = json!({"access_token": "a", "expires_in": seconds});
             let token = expiring_token(&response).unwrap();
-            assert_eq!(token.valid, Duration::from_secs(3_599));
+            assert_eq!(token.valid_for, Duration::from_secs(3_599));
         }
         let short = expiring_token(&json!({"access_token": "a"})).unwrap();
-        assert_eq!(short.valid, Duration::from_secs(300));
+        assert_eq!(short.valid_for, Duration::from_secs(300));
         assert!(expiring_token(&json!({"expires_in": 3_599})).is_err());
     }
 }

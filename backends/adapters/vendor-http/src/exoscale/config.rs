@@ -1,6 +1,6 @@
-//! Finds an API key where the `exo` CLI does: in variables, and then in its configuration file.
+//! Finds an API key where the `exo` CLI does: in environment variables, then in its configuration file.
 //!
-//! The file can name a command, so one in the working directory is ignored. No message quotes a value.
+//! The file can name a command to run, so a file in the working directory is ignored. No message quotes a value.
 
 use crate::UserEnvironment;
 use quorate_adapter_contract::PreflightProblem;
@@ -12,16 +12,16 @@ use std::process::Command;
 /// The strings of each key in a TOML table. Keys are in lowercase, because the CLI ignores their case.
 type Table = BTreeMap<String, Vec<String>>;
 
-/// Returns the credentials: `named` from the manifest, or else those of the `exo` CLI.
+/// Returns the credentials: `configured` from the manifest, or else those of the `exo` CLI.
 ///
 /// # Errors
 /// Only one of the two variables is set, or the selected account cannot be read.
 pub fn credentials(
-    named: Option<String>,
+    configured: Option<String>,
     user: &UserEnvironment,
 ) -> Result<Option<String>, PreflightProblem> {
-    let key = user.first(&["EXOSCALE_API_KEY", "EXOSCALE_KEY"]);
-    let secret = user.first(&[
+    let key = user.first_var(&["EXOSCALE_API_KEY", "EXOSCALE_KEY"]);
+    let secret = user.first_var(&[
         "EXOSCALE_API_SECRET",
         "EXOSCALE_SECRET",
         "EXOSCALE_SECRET_KEY",
@@ -33,9 +33,9 @@ pub fn credentials(
         })
     };
     match (key, secret) {
-        _ if named.is_some() => Ok(named),
+        _ if configured.is_some() => Ok(configured),
         (Some(key), Some(secret)) => Ok(Some(format!("{key}:{secret}"))),
-        (None, None) => file(user).map(read).transpose(),
+        (None, None) => config_path(user).map(read).transpose(),
         _ => Err(PreflightProblem {
             what: "only one of EXOSCALE_API_KEY and EXOSCALE_API_SECRET is set".to_owned(),
             fix: "set both variables, or neither".to_owned(),
@@ -43,29 +43,29 @@ pub fn credentials(
     }
 }
 
-fn file(user: &UserEnvironment) -> Option<PathBuf> {
-    let variable = |name: &str| user.first(&[name]).map(PathBuf::from);
-    let home = |folder: &str| user.home.as_ref().map(|it| it.join(folder));
+fn config_path(user: &UserEnvironment) -> Option<PathBuf> {
+    let variable = |name: &str| user.first_var(&[name]).map(PathBuf::from);
+    let home = |dir: &str| user.home.as_ref().map(|it| it.join(dir));
     let config = if cfg!(target_os = "macos") {
         home("Library/Application Support")
     } else {
         variable("XDG_CONFIG_HOME").or_else(|| home(".config"))
     };
-    let folders = [
+    let dirs = [
         config.map(|it| it.join("exoscale")),
         home(".exoscale"),
         home(""),
     ];
-    let mut files = folders.iter().flatten().map(|it| it.join("exoscale.toml"));
+    let mut files = dirs.iter().flatten().map(|it| it.join("exoscale.toml"));
     variable("EXOSCALE_CONFIG").or_else(|| files.find(|it| it.exists()))
 }
 
 fn from_file(path: &Path, user: &UserEnvironment) -> Result<String, String> {
     let text = std::fs::read_to_string(path).map_err(|error| error.to_string())?;
-    let tables = tables(text.trim_start_matches('\u{feff}'))?;
+    let tables = parse_tables(text.trim_start_matches('\u{feff}'))?;
     let get =
         |table: &Table, key: &str| table.get(key)?.first().filter(|it| !it.is_empty()).cloned();
-    let name = user.first(&["EXOSCALE_ACCOUNT"]);
+    let name = user.first_var(&["EXOSCALE_ACCOUNT"]);
     let name = name.or_else(|| get(&tables[0].1, "defaultaccount"));
     let name = name.ok_or("there is no default account")?;
     let mut accounts = tables.iter().filter(|it| it.0 == "accounts");
@@ -80,14 +80,14 @@ fn from_file(path: &Path, user: &UserEnvironment) -> Result<String, String> {
         },
         None => get(account, "secret").ok_or("the account has no secret")?,
     };
-    // Old files have the address of API v1.
+    // Ignore the URL of API v1, which old files have.
     let endpoint = get(account, "endpoint").filter(|it| !it.starts_with("https://api.exoscale."));
     let fields = json!({"apikey": key, "apisecret": secret, "endpoint": endpoint});
     Ok(fields.to_string())
 }
 
-/// Reads the part of TOML that the CLI writes. The first table has the top-level keys.
-fn tables(text: &str) -> Result<Vec<(String, Table)>, String> {
+/// Parses the subset of TOML that the CLI writes. The first table has the top-level keys.
+fn parse_tables(text: &str) -> Result<Vec<(String, Table)>, String> {
     let mut tables = vec![(String::new(), Table::new())];
     let mut lines = text.lines().map(str::trim).zip(1..);
     while let Some((line, number)) = lines.next() {
@@ -97,7 +97,7 @@ fn tables(text: &str) -> Result<Vec<(String, Table)>, String> {
             tables.push((name.trim_matches(['[', ' ']).to_lowercase(), Table::new()));
         } else if !line.is_empty() && !line.starts_with('#') {
             let (key, value) = line.split_once('=').ok_or_else(unreadable)?;
-            let values = strings(value, || Some(lines.next()?.0)).ok_or_else(unreadable)?;
+            let values = parse_strings(value, || Some(lines.next()?.0)).ok_or_else(unreadable)?;
             let (_, table) = tables.last_mut().expect("there is a first table");
             table.insert(key.trim().to_lowercase(), values);
         }
@@ -106,14 +106,14 @@ fn tables(text: &str) -> Result<Vec<(String, Table)>, String> {
 }
 
 /// Returns the strings in a value. An array may continue on the next lines.
-fn strings<'a>(
+fn parse_strings<'a>(
     mut rest: &'a str,
-    mut next: impl FnMut() -> Option<&'a str>,
+    mut next_line: impl FnMut() -> Option<&'a str>,
 ) -> Option<Vec<String>> {
     let (mut found, mut in_array) = (Vec::new(), false);
     loop {
         rest = match rest.chars().next() {
-            None | Some('#') if in_array => next()?,
+            None | Some('#') if in_array => next_line()?,
             None | Some('#' | ']') => return Some(found),
             Some('\'') => {
                 let (text, after) = rest[1..].split_once('\'')?;

@@ -1,4 +1,4 @@
-//! An API key, and the signature that it gives to a request.
+//! An Exoscale API key, which signs requests.
 
 use crate::http::Authorize;
 use base64::Engine as _;
@@ -13,7 +13,7 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 
 /// How long a signature is valid, as in the vendor's clients.
-const VALID_S: i64 = 600;
+const SIGNATURE_VALIDITY_S: i64 = 600;
 
 /// An API key with its secret.
 #[derive(Debug)]
@@ -35,14 +35,14 @@ impl ExoscaleKey {
         let fields = json["apikey"].as_str().zip(json["apisecret"].as_str());
         let (id, secret) = fields.or_else(|| text.split_once(':')).unwrap_or_default();
         let (id, secret) = (id.trim(), secret.trim());
-        let is_id = !id.is_empty()
+        let is_valid_id = !id.is_empty()
             && id
                 .chars()
                 .all(|it| it.is_ascii_alphanumeric() || "-_".contains(it));
         if text.is_empty() {
             return Err("no API key for Exoscale");
         }
-        if !is_id || secret.is_empty() || secret.contains('\n') {
+        if !is_valid_id || secret.is_empty() || secret.contains('\n') {
             return Err(
                 "the credentials are neither `KEY:SECRET` nor JSON with `apikey` and `apisecret`",
             );
@@ -54,7 +54,7 @@ impl ExoscaleKey {
         })
     }
 
-    /// Returns the Authorization header for a request. `expires` is in seconds since 1970.
+    /// Returns the Authorization header for a request. `expires` is a Unix timestamp in seconds.
     #[must_use]
     pub fn header(&self, method: &str, url: &Url, body: &[u8], expires: i64) -> String {
         let query: BTreeMap<String, String> = url.query_pairs().into_owned().collect();
@@ -63,20 +63,22 @@ impl ExoscaleKey {
         let message = format!("{method} {path}\n{body}\n{values}\n\n{expires}");
         let key = hmac::Key::new(hmac::HMAC_SHA256, self.secret.reveal().as_bytes());
         let signature = STANDARD.encode(hmac::sign(&key, message.as_bytes()));
-        let signed = if names.is_empty() {
+        let signed_args = if names.is_empty() {
             String::new()
         } else {
             format!(",signed-query-args={}", names.join(";"))
         };
         let id = &self.id;
-        format!("EXO2-HMAC-SHA256 credential={id}{signed},expires={expires},signature={signature}")
+        format!(
+            "EXO2-HMAC-SHA256 credential={id}{signed_args},expires={expires},signature={signature}"
+        )
     }
 }
 
 impl Authorize for ExoscaleKey {
     fn authorize<'a>(&'a self, request: &'a mut Request) -> BoxFuture<'a, Result<(), ApiError>> {
         let body = request.body().and_then(Body::as_bytes).unwrap_or_default();
-        let expires = Timestamp::now().as_second() + VALID_S;
+        let expires = Timestamp::now().as_second() + SIGNATURE_VALIDITY_S;
         let header = self.header(request.method().as_str(), request.url(), body, expires);
         let mut header = HeaderValue::from_str(&header).expect("the key is plain text");
         header.set_sensitive(true);

@@ -44,7 +44,7 @@ fn the_login_follows_variables_and_then_the_account_of_the_cli() {
         secretCommand = [\n'echo', # comment\n\"printed\",\n]\n[[accounts]]\nname = 'b'\nclientTimeout = 20\n\
         key = 'EXOb'\nsecret = \"s#b\"\n[accounts.customHeaders]\nkey = 'header'\n";
     std::fs::write(home.path().join(".exoscale/exoscale.toml"), config).unwrap();
-    for (variables, named, expected) in [
+    for (variables, configured, expected) in [
         ("", None, r#""EXOb","apisecret":"s#b""#),
         ("ACCOUNT=c", None, "there is no account `c`"),
         ("ACCOUNT=a", None, r#""EXOa","apisecret":"printed"#),
@@ -59,7 +59,7 @@ fn the_login_follows_variables_and_then_the_account_of_the_cli() {
             variables: pairs.collect(),
             home: Some(home.path().to_owned()),
         };
-        let found = credentials(named.map(str::to_owned), &user);
+        let found = credentials(configured.map(str::to_owned), &user);
         let found = found.map_or_else(|problem| problem.what, Option::unwrap);
         assert!(found.contains(expected), "{variables}: {found}");
     }
@@ -89,7 +89,8 @@ async fn only_a_successful_operation_counts_as_done() {
             DIALECT,
             ApiTimeouts::default(),
         );
-        let outcome = operate(&api.unwrap(), Method::DELETE, "/instance/1", &Value::Null).await;
+        let outcome =
+            run_operation(&api.unwrap(), Method::DELETE, "/instance/1", &Value::Null).await;
         assert_eq!(outcome.err().map(|it| it.class), class, "{state} {reason}");
     }
 }

@@ -43,12 +43,13 @@ const EXEMPTION_FIX: &str =
 const PERIMETER_FIX: &str = "VPC Service Controls denied the request: run Quorate inside the service \
     perimeter, or ask for an ingress rule for its identity";
 
-/// Returns what satisfies the first constraint in a text.
+/// Returns advice on how to comply with the first constraint that a text names.
 #[must_use]
 pub fn constraint_fix(text: &str) -> &'static str {
-    let named = FIXES.iter();
-    let named = named.filter_map(|(name, fix)| Some((text.find(&format!(".{name}"))?, *fix)));
-    match named.min() {
+    let mentioned = FIXES.iter();
+    let mentioned =
+        mentioned.filter_map(|(name, fix)| Some((text.find(&format!(".{name}"))?, *fix)));
+    match mentioned.min() {
         Some((_, fix)) => fix,
         None if text.contains("customConstraints/") => LABELS_FIX,
         None => EXEMPTION_FIX,

@@ -1,8 +1,8 @@
-//! Credentials as Google's own tools find them: the key file of a service account, application default
-//! credentials, or an access token.
+//! Finds credentials as Google's own tools do: a service account key file, application default credentials, or an
+//! access token.
 //!
-//! They stay in the vendor's format, a JSON object. The project is added as its `project_id`, if it has
-//! none. The metadata server of a machine at Google is never asked.
+//! The credentials stay in the vendor's format, a JSON object, with the project added as `project_id` if it is missing.
+//! The metadata server of a Google Cloud machine is never queried.
 
 mod impersonation;
 mod workload_identity;
@@ -11,7 +11,7 @@ use super::tokens::{SCOPES, ServiceAccount, TOKEN_URI, UserAccount, token_client
 use super::{DIALECT, host};
 use crate::UserEnvironment;
 use crate::http::{ApiTimeouts, Authorize, BearerToken, FetchedToken, TokenSource, WithHeader};
-use impersonation::{Impersonation, PLATFORM, URL_FIELD};
+use impersonation::{Impersonation, PLATFORM_SCOPE, URL_FIELD};
 use quorate_adapter_contract::{PreflightProblem, ProviderInstance, Secret};
 use reqwest::header::{AUTHORIZATION, HeaderName, HeaderValue};
 use serde_json::{Value, json};
@@ -20,15 +20,15 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use workload_identity::WorkloadIdentity;
 
-/// A project, and the right to use it.
+/// A project, and the authorization for requests to it.
 pub struct GoogleAccount {
-    /// The project's id.
+    /// The project ID.
     pub project: String,
-    /// For Compute Engine and Cloud DNS.
+    /// Authorizes requests to Compute Engine and Cloud DNS.
     pub authorization: Arc<dyn Authorize>,
 }
 
-const PROJECT_NAMES: [&str; 4] = [
+const PROJECT_VARIABLES: [&str; 4] = [
     "GOOGLE_CLOUD_PROJECT",
     "GCLOUD_PROJECT",
     "GOOGLE_PROJECT",
@@ -38,7 +38,7 @@ const PROJECT_NAMES: [&str; 4] = [
 const PROJECT_FIX: &str =
     "set it in GOOGLE_CLOUD_PROJECT, or as `project_id` in the credentials file";
 
-/// The field with the project that pays for requests. It does not say where resources are.
+/// The field that names the project which is billed for requests. It does not determine where resources are.
 const QUOTA_PROJECT: &str = "quota_project_id";
 
 fn problem(what: String, fix: &str) -> PreflightProblem {
@@ -48,24 +48,29 @@ fn problem(what: String, fix: &str) -> PreflightProblem {
     }
 }
 
-/// The credentials with their project. `named` is the text that the manifest refers to. Its own project
-/// counts before that of the environment: another provider may have another one.
+/// Returns the credentials with their project. `configured` is the text that the manifest refers to. Its project takes
+/// precedence over the environment's, because each provider may use a different project.
 ///
 /// # Errors
 /// The credentials are incomplete or cannot be read.
 pub fn credentials(
-    named: Option<String>,
+    configured: Option<String>,
     user: &UserEnvironment,
 ) -> Result<Option<String>, PreflightProblem> {
-    let is_named = named.is_some();
-    let Some(text) = named.map_or_else(|| default_credentials(user), |text| Ok(Some(text)))? else {
+    let is_configured = configured.is_some();
+    let Some(text) = configured.map_or_else(|| default_credentials(user), |text| Ok(Some(text)))?
+    else {
         return Ok(None);
     };
     let mut credentials = parse(&text)?;
-    let own = credentials["project_id"].as_str().map(str::to_owned);
-    let set = user.first(&PROJECT_NAMES);
-    let project = if is_named { own.or(set) } else { set.or(own) };
-    let project = project.or_else(|| configured_project(user));
+    let in_file = credentials["project_id"].as_str().map(str::to_owned);
+    let in_env = user.first_var(&PROJECT_VARIABLES);
+    let project = if is_configured {
+        in_file.or(in_env)
+    } else {
+        in_env.or(in_file)
+    };
+    let project = project.or_else(|| gcloud_project(user));
     if let Some(project) = project {
         credentials["project_id"] = json!(project);
     }
@@ -77,59 +82,61 @@ pub fn credentials(
     Ok(Some(credentials.to_string()))
 }
 
-/// The quota project that google-auth uses with these credentials.
+/// Returns the quota project that google-auth would use with these credentials.
 fn quota_project(credentials: &Value, user: &UserEnvironment) -> Option<String> {
-    let set = user.first(&["GOOGLE_CLOUD_QUOTA_PROJECT"]);
-    let own = credentials[QUOTA_PROJECT].as_str().map(str::to_owned);
+    let in_env = user.first_var(&["GOOGLE_CLOUD_QUOTA_PROJECT"]);
+    let in_file = credentials[QUOTA_PROJECT].as_str().map(str::to_owned);
     match credentials["type"].as_str()? {
-        "authorized_user" | "external_account" | "impersonated_service_account" => set.or(own),
-        "service_account" => set,
+        "authorized_user" | "external_account" | "impersonated_service_account" => {
+            in_env.or(in_file)
+        }
+        "service_account" => in_env,
         _ => None,
     }
 }
 
-/// A text that is no JSON object is an access token.
+/// Parses credentials. A text that is not a JSON object is an access token.
 fn parse(text: &str) -> Result<Value, PreflightProblem> {
     let text = text.trim();
     if !text.starts_with('{') {
         return Ok(json!({"type": "access_token", "token": text}));
     }
-    // The error itself might show a part of the key.
+    // The parser's error might quote part of the key.
     serde_json::from_str(text).map_err(|_| {
         let what = "the credentials for Google Cloud are not valid JSON".to_owned();
         problem(what, DIALECT.token_fix)
     })
 }
 
-/// Application default credentials, or an access token as Terraform reads it.
+/// Returns an access token from the variable that Terraform reads, or else the application default credentials.
 fn default_credentials(user: &UserEnvironment) -> Result<Option<String>, PreflightProblem> {
-    if let Some(token) = user.first(&["GOOGLE_OAUTH_ACCESS_TOKEN"]) {
+    if let Some(token) = user.first_var(&["GOOGLE_OAUTH_ACCESS_TOKEN"]) {
         return Ok(Some(token));
     }
-    if let Some(path) = user.first(&["GOOGLE_APPLICATION_CREDENTIALS"]) {
+    if let Some(path) = user.first_var(&["GOOGLE_APPLICATION_CREDENTIALS"]) {
         let text = fs::read_to_string(&path).map_err(|error| {
             let what = format!("GOOGLE_APPLICATION_CREDENTIALS names {path}: {error}");
             problem(what, DIALECT.token_fix)
         })?;
         return Ok(Some(text));
     }
-    let file = gcloud_folder(user).map(|it| it.join("application_default_credentials.json"));
+    let file = gcloud_dir(user).map(|it| it.join("application_default_credentials.json"));
     Ok(file.and_then(|file| fs::read_to_string(file).ok()))
 }
 
-fn gcloud_folder(user: &UserEnvironment) -> Option<PathBuf> {
-    let set = user.first(&["CLOUDSDK_CONFIG"]).map(PathBuf::from);
-    set.or_else(|| Some(user.home.as_ref()?.join(".config/gcloud")))
+fn gcloud_dir(user: &UserEnvironment) -> Option<PathBuf> {
+    let in_env = user.first_var(&["CLOUDSDK_CONFIG"]).map(PathBuf::from);
+    in_env.or_else(|| Some(user.home.as_ref()?.join(".config/gcloud")))
 }
 
-/// The project that `gcloud config set project` has stored.
-fn configured_project(user: &UserEnvironment) -> Option<String> {
-    let folder = gcloud_folder(user)?;
-    let active = user.first(&["CLOUDSDK_ACTIVE_CONFIG_NAME"]);
-    let active = active.or_else(|| fs::read_to_string(folder.join("active_config")).ok());
+/// Returns the project that `gcloud config set project` has stored.
+fn gcloud_project(user: &UserEnvironment) -> Option<String> {
+    let dir = gcloud_dir(user)?;
+    let active = user.first_var(&["CLOUDSDK_ACTIVE_CONFIG_NAME"]);
+    let active = active.or_else(|| fs::read_to_string(dir.join("active_config")).ok());
     let active = active.unwrap_or_else(|| "default".to_owned());
     let file = format!("configurations/config_{}", active.trim());
-    project_in(&folder.join(file))
+    project_in(&dir.join(file))
 }
 
 fn project_in(configuration: &Path) -> Option<String> {
@@ -143,7 +150,7 @@ fn project_in(configuration: &Path) -> Option<String> {
     })
 }
 
-/// The account of a provider instance, for an API at this endpoint. Sends nothing yet.
+/// Returns the account of a provider instance, for an API at `endpoint`. Sends no request.
 ///
 /// # Errors
 /// The credentials are missing, incomplete or of an unknown type, or no project is known.
@@ -155,7 +162,7 @@ pub fn account(
     account_with_scopes(instance, endpoint, timeouts, SCOPES)
 }
 
-/// The same with tokens for other APIs.
+/// Like [`account`], with the OAuth scopes of other APIs.
 ///
 /// # Errors
 /// The credentials are incomplete or cannot be read.
@@ -176,7 +183,7 @@ pub fn account_with_scopes(
         provider,
         fields: parse(secret)?,
         scopes,
-        simulated: endpoint.filter(|endpoint| endpoint.starts_with("http://")),
+        simulated_endpoint: endpoint.filter(|endpoint| endpoint.starts_with("http://")),
     };
     let no_project = |_| {
         problem(
@@ -194,11 +201,11 @@ pub fn account_with_scopes(
 struct GoogleCredentials<'a> {
     provider: &'a str,
     fields: Value,
-    /// What its tokens may be used for.
+    /// The OAuth scopes of the access tokens.
     scopes: &'static str,
-    /// The endpoint, if it is a simulated Google: plain http leads to this machine. It gives tokens, too, and
-    /// a rehearsal asks nobody else.
-    simulated: Option<&'a str>,
+    /// The endpoint, if it uses plain HTTP and is therefore a simulated Google Cloud on this machine. It also issues
+    /// tokens, so that a rehearsal sends no request elsewhere.
+    simulated_endpoint: Option<&'a str>,
 }
 
 impl GoogleCredentials<'_> {
@@ -208,17 +215,17 @@ impl GoogleCredentials<'_> {
         problem(what, DIALECT.token_fix)
     }
 
-    /// A field that must be there.
+    /// Returns a required field.
     fn text(&self, field: &str) -> Result<String, PreflightProblem> {
         let text = self.fields[field].as_str().filter(|text| !text.is_empty());
         text.map(str::to_owned)
             .ok_or_else(|| self.problem(&format!("have no `{field}`")))
     }
 
-    /// A field with an address that gets a token.
+    /// Returns a field with a URL that tokens are sent to. In a simulation, the URL must not be a real server.
     fn url(&self, field: &str) -> Result<String, PreflightProblem> {
         let url = self.text(field)?;
-        if self.simulated.is_some() && !url.starts_with("http://") {
+        if self.simulated_endpoint.is_some() && !url.starts_with("http://") {
             return Err(self.problem(&format!(
                 "refer to a real server in `{field}`, but the endpoint is a simulated Google Cloud"
             )));
@@ -246,7 +253,7 @@ impl GoogleCredentials<'_> {
         {
             return Err(self.problem("are for a `universe_domain` other than googleapis.com"));
         }
-        let token_uri = match self.simulated {
+        let token_uri = match self.simulated_endpoint {
             Some(endpoint) => format!("{}/token", host(endpoint)),
             None => self
                 .text("token_uri")
@@ -254,12 +261,12 @@ impl GoogleCredentials<'_> {
         };
         Ok(match self.text("type")?.as_str() {
             "service_account" => {
-                let private = Secret::new(self.text("private_key")?);
-                let client = token_client(&token_uri, vec![private.clone()], timeouts)?;
+                let private_key = Secret::new(self.text("private_key")?);
+                let client = token_client(&token_uri, vec![private_key.clone()], timeouts)?;
                 let email = self.text("client_email")?;
                 let key_id = self.text("private_key_id").ok();
                 let source =
-                    ServiceAccount::new(client, email, key_id, private, token_uri, self.scopes);
+                    ServiceAccount::new(client, email, key_id, private_key, token_uri, self.scopes);
                 Box::new(source.ok_or_else(|| self.problem("have no RSA key"))?)
             }
             "authorized_user" => {
@@ -269,14 +276,14 @@ impl GoogleCredentials<'_> {
                 Box::new(UserAccount::new(client, self.text("client_id")?, secrets))
             }
             "external_account" if self.text(URL_FIELD).is_ok() => {
-                let source = Box::new(WorkloadIdentity::new(self, PLATFORM, timeouts)?);
+                let source = Box::new(WorkloadIdentity::new(self, PLATFORM_SCOPE, timeouts)?);
                 Box::new(Impersonation::new(source, self, timeouts)?)
             }
             "external_account" => Box::new(WorkloadIdentity::new(self, self.scopes, timeouts)?),
             "impersonated_service_account" => {
                 let source = GoogleCredentials {
                     fields: self.fields["source_credentials"].clone(),
-                    scopes: PLATFORM,
+                    scopes: PLATFORM_SCOPE,
                     ..*self
                 };
                 Box::new(Impersonation::new(

@@ -1,4 +1,4 @@
-//! Refusals and pages of Google's APIs, and the errors of operations.
+//! The error and pagination formats of Google's APIs, and the errors of operations.
 
 use super::constraints::denial_fix;
 use crate::http::{
@@ -7,14 +7,14 @@ use crate::http::{
 use quorate_model::call::ErrorClass;
 use serde_json::Value;
 
-/// That of Compute Engine and Cloud DNS.
+/// How Compute Engine and Cloud DNS report errors and pages.
 pub const DIALECT: ApiDialect = ApiDialect {
     vendor: "Google Cloud",
     token_fix: "set the key file of a service account in the provider's `credentials`, or a token in \
          GOOGLE_OAUTH_ACCESS_TOKEN, or the key file in GOOGLE_APPLICATION_CREDENTIALS, or run \
          `gcloud auth application-default login`; Quorate uses only the first of these that is \
          set",
-    answers: ResponseFormat::Json,
+    response_format: ResponseFormat::Json,
     refusal,
     meaning,
     next_page,
@@ -37,7 +37,7 @@ fn denial(errors: &Value) -> Option<&Value> {
     errors.find(|it| it["message"].as_str().and_then(denial_fix).is_some())
 }
 
-/// The first reason says more than the status, which is a number here.
+/// Parses an error response. The first error's reason is more specific than the status, which is a number here.
 fn refusal(body: &Value) -> Option<ApiRefusal> {
     let error = body.get("error")?;
     let reason = error.pointer("/errors/0/reason").and_then(Value::as_str);
@@ -48,18 +48,18 @@ fn refusal(body: &Value) -> Option<ApiRefusal> {
     })
 }
 
-/// The error of an operation, with the work that failed.
+/// Returns the type and the error of an operation that has failed.
 pub fn failed_operation(operation: &Value) -> Option<(String, ApiRefusal)> {
     let errors = operation.pointer("/error/errors")?;
     let error = denial(errors).or(errors.get(0))?;
-    let work = operation["operationType"]
+    let operation_type = operation["operationType"]
         .as_str()
         .unwrap_or("an operation");
     let why = ApiRefusal {
         code: error["code"].as_str().unwrap_or_default().to_owned(),
         message: error["message"].as_str().unwrap_or_default().to_owned(),
     };
-    Some((work.to_owned(), why))
+    Some((operation_type.to_owned(), why))
 }
 
 fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
@@ -72,7 +72,7 @@ fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
     meaning_of_code(&refusal.code)
 }
 
-/// The meaning of a reason, and of the code of an operation's error. For others the status decides.
+/// Classifies an error's reason, or the code of an operation's error. For unknown codes, the HTTP status decides.
 fn meaning_of_code(code: &str) -> Option<RefusalMeaning> {
     use ErrorClass::{Auth, Busy, Capacity, Exists, Invalid, NotFound, Quota};
     let class = match code {
@@ -80,7 +80,7 @@ fn meaning_of_code(code: &str) -> Option<RefusalMeaning> {
             return Some(RefusalMeaning::Throttled);
         }
         "backendError" | "internalError" | "INTERNAL_ERROR" => {
-            return Some(RefusalMeaning::Broken);
+            return Some(RefusalMeaning::ServerError);
         }
         "accessNotConfigured" => return Some(RefusalMeaning::Fix(Auth, DISABLED_FIX)),
         "cannotDeleteProtectedResource" => {

@@ -6,13 +6,13 @@ use quorate_model::call::{ApiError, ErrorClass};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-/// More pages than any list of one project has.
+/// The page limit, which is more than any list of one project needs.
 const PAGES_MAX: usize = 1_000;
 
 /// Reads all pages of a list.
 ///
 /// # Errors
-/// A request fails, or the list has no end.
+/// A request fails, or the list has too many pages.
 pub async fn pages(
     api: &ApiClient,
     path: &str,
@@ -35,10 +35,10 @@ pub async fn pages(
     Err(ApiError::new(ErrorClass::Invalid, detail))
 }
 
-/// Reads a list with all its pages: `field` of every page. Google leaves out the field of an empty list.
+/// Reads all pages of a list, and returns the entries in `field`. Google omits the field if the list is empty.
 ///
 /// # Errors
-/// Every class except unknown; invalid if the list has no end or is unreadable.
+/// Any class except `Unknown`; `Invalid` if the list has too many pages or is unreadable.
 pub async fn list<T: DeserializeOwned>(
     api: &ApiClient,
     path: &str,

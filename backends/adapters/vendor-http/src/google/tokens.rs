@@ -1,5 +1,5 @@
-//! Access tokens of Google's OAuth server: for a service account with a signed JWT, for a user with a
-//! refresh token.
+//! Fetches access tokens from Google's OAuth server: with a signed JWT for a service account, or with a refresh token
+//! for a user.
 //!
 //! Sources: RFC 7523, and "Using OAuth 2.0 for server to server applications".
 
@@ -19,21 +19,21 @@ use ring::signature::RsaKeyPair;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// Where tokens come from, if the credentials do not say it.
+/// The default token endpoint, for credentials that name none.
 pub(super) const TOKEN_URI: &str = "https://oauth2.googleapis.com/token";
 
-/// What a service account may do with its token: its roles limit that further.
+/// The OAuth scopes of a service account's token. The account's roles restrict access further.
 pub(super) const SCOPES: &str = "https://www.googleapis.com/auth/compute \
     https://www.googleapis.com/auth/ndev.clouddns.readwrite";
 
 /// How long an assertion and its token are valid, in seconds: the longest time that the vendor allows.
-const VALID_S: i64 = 3_600;
+const TOKEN_VALIDITY_S: i64 = 3_600;
 
 const DIALECT: ApiDialect = ApiDialect {
     vendor: "Google's OAuth server",
     token_fix: "create a new key for the service account, or run `gcloud auth application-default \
          login` again; check that this machine's clock is correct",
-    answers: ResponseFormat::Json,
+    response_format: ResponseFormat::Json,
     refusal,
     meaning,
     next_page: |_| None,
@@ -55,18 +55,18 @@ fn refusal(body: &Value) -> Option<ApiRefusal> {
 }
 
 fn meaning(refusal: &ApiRefusal) -> Option<RefusalMeaning> {
-    let wrong = [
+    let auth_failures = [
         "invalid_grant",
         "invalid_client",
         "unauthorized_client",
         "deleted_client",
     ];
-    let is_wrong = wrong.contains(&refusal.code.as_str());
-    let wrong = is_wrong.then_some(RefusalMeaning::Class(ErrorClass::Auth));
-    wrong.or_else(|| (dialect::DIALECT.meaning)(refusal))
+    let is_auth_failure = auth_failures.contains(&refusal.code.as_str());
+    let auth_failures = is_auth_failure.then_some(RefusalMeaning::Class(ErrorClass::Auth));
+    auth_failures.or_else(|| (dialect::DIALECT.meaning)(refusal))
 }
 
-/// A client for requests that have these secrets in their bodies.
+/// Returns a client for requests that have these secrets in their bodies.
 pub(super) fn token_client(
     uri: &str,
     secrets: Vec<Secret>,
@@ -75,7 +75,7 @@ pub(super) fn token_client(
     ApiClient::authorized(uri, Arc::new(SecretsInBody(secrets)), DIALECT, timeouts)
 }
 
-/// The same for one request to an address that was checked before.
+/// Like [`token_client`], for a single request to a URL that has already been validated.
 pub(super) fn secret_client(
     uri: &str,
     secrets: Vec<Secret>,
@@ -94,7 +94,7 @@ pub(super) async fn fetch(
     let pairs: Vec<_> = pairs.collect();
     let request = HttpRequest {
         body: ApiBody::Form(&pairs),
-        changes: false,
+        mutates: false,
         action: Some("the request for an access token"),
         ..HttpRequest::change(Method::POST, "")
     };
@@ -105,7 +105,7 @@ pub(super) async fn fetch(
     })?;
     Ok(ExpiringToken {
         token: Secret::new(token),
-        valid: ExpiringToken::lifetime(&response),
+        valid_for: ExpiringToken::lifetime(&response),
     })
 }
 
@@ -115,35 +115,35 @@ pub(super) struct ServiceAccount {
     email: String,
     key_id: Option<String>,
     key: RsaKeyPair,
-    private: Secret,
-    /// Where tokens come from, which the assertion names, too.
+    private_pem: Secret,
+    /// The token endpoint, which is also the assertion's audience.
     uri: String,
     scopes: &'static str,
 }
 
 impl ServiceAccount {
-    /// None if `private` is not an RSA key in PEM format.
+    /// Returns `None` if `private_pem` is not an RSA key in PEM format.
     pub(super) fn new(
         client: ApiClient,
         email: String,
         key_id: Option<String>,
-        private: Secret,
+        private_pem: Secret,
         uri: String,
         scopes: &'static str,
     ) -> Option<Self> {
-        let key = rsa::private_key(private.reveal())?;
+        let key = rsa::private_key(private_pem.reveal())?;
         Some(Self {
             client,
             email,
             key_id,
             key,
-            private,
+            private_pem,
             uri,
             scopes,
         })
     }
 
-    /// A signed JWT. `now` is in seconds since 1970.
+    /// Returns a signed JWT. `now` is a Unix timestamp in seconds.
     fn assertion(&self, now: i64) -> Result<String, ApiError> {
         let mut header = json!({"alg": "RS256", "typ": "JWT"});
         if let Some(id) = &self.key_id {
@@ -154,7 +154,7 @@ impl ServiceAccount {
             "scope": self.scopes,
             "aud": self.uri,
             "iat": now,
-            "exp": now + VALID_S,
+            "exp": now + TOKEN_VALIDITY_S,
         });
         let encoded = |part: Value| URL_SAFE_NO_PAD.encode(part.to_string());
         let text = format!("{}.{}", encoded(header), encoded(claims));
@@ -174,7 +174,7 @@ impl TokenSource for ServiceAccount {
     }
 
     fn secrets(&self) -> Vec<Secret> {
-        vec![self.private.clone()]
+        vec![self.private_pem.clone()]
     }
 }
 
@@ -182,7 +182,7 @@ impl TokenSource for ServiceAccount {
 pub(super) struct UserAccount {
     client: ApiClient,
     id: String,
-    /// The client's secret and the refresh token.
+    /// The client secret and the refresh token.
     secrets: [Secret; 2],
 }
 
@@ -224,11 +224,11 @@ mod tests {
     fn an_assertion_is_signed_and_names_the_account() {
         let uri = "http://127.0.0.1:9/token";
         let client = token_client(uri, Vec::new(), ApiTimeouts::default()).unwrap();
-        let private = Secret::new(quorate_testing::RSA_KEY);
+        let private_pem = Secret::new(quorate_testing::RSA_KEY);
         let email = "quorate@lab.iam.gserviceaccount.com".to_owned();
         let id = Some("4711".to_owned());
         let account =
-            ServiceAccount::new(client, email, id, private, uri.to_owned(), SCOPES).unwrap();
+            ServiceAccount::new(client, email, id, private_pem, uri.to_owned(), SCOPES).unwrap();
         let token = account.assertion(1_700_000_000).unwrap();
         let (text, signature) = token.rsplit_once('.').unwrap();
         let signature = URL_SAFE_NO_PAD.decode(signature).unwrap();

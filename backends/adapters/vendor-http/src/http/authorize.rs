@@ -1,6 +1,6 @@
-//! How requests prove who sends them: a token in a header, or a signature over the whole request.
+//! Request authentication: a token in a header, or a signature over the whole request.
 //!
-//! Knows no vendor. Tokens that expire are in `fetched_token.rs`.
+//! Independent of vendors. Tokens that expire are in `fetched_token.rs`.
 
 use quorate_adapter_contract::{BoxFuture, Secret};
 use quorate_model::call::ApiError;
@@ -8,23 +8,23 @@ use reqwest::Request;
 use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue, InvalidHeaderValue};
 use std::sync::Arc;
 
-/// Proves to an API who sends a request.
+/// Authenticates requests to an API.
 pub trait Authorize: Send + Sync {
-    /// Adds headers to a request that is complete otherwise: method, URL, headers and body may be
-    /// signed. The client adds only `accept`, `user-agent` and `host` afterwards.
+    /// Adds authentication headers to an otherwise complete request, so its method, URL, headers and body can be
+    /// signed. Afterwards the client adds only `accept`, `user-agent` and `host`.
     fn authorize<'a>(&'a self, request: &'a mut Request) -> BoxFuture<'a, Result<(), ApiError>>;
 
-    /// All that no log, error or report may show, as of now.
+    /// Returns the current secrets, which no log, error or report may show.
     fn secrets(&self) -> Vec<Secret>;
 
-    /// The API answered 401 to a request with these headers. Whether the next request will prove it
-    /// in another way, so that it is worth a try.
-    fn refused(&self, _sent: &HeaderMap) -> bool {
+    /// Handles a 401 response to a request with these headers. Returns whether the next request will use different
+    /// credentials, so that a retry may succeed.
+    fn on_unauthorized(&self, _sent: &HeaderMap) -> bool {
         false
     }
 }
 
-/// A token that never changes: `Authorization: Bearer ...`.
+/// A static token, sent as `Authorization: Bearer ...`.
 pub struct BearerToken {
     token: Secret,
     header: HeaderValue,
@@ -32,7 +32,7 @@ pub struct BearerToken {
 
 impl BearerToken {
     /// # Errors
-    /// The token has characters that no header may have.
+    /// The token has characters that are invalid in a header.
     pub fn new(token: Secret) -> Result<Self, InvalidHeaderValue> {
         let mut header = HeaderValue::from_str(&format!("Bearer {}", token.reveal()))?;
         header.set_sensitive(true);
@@ -52,13 +52,13 @@ impl Authorize for BearerToken {
     }
 }
 
-/// Adds one header to each request, beside those of another authorisation.
+/// Adds one header to each request, in addition to those of another authorization.
 pub struct WithHeader {
     /// The header's name.
     pub name: HeaderName,
-    /// Its value, which is no secret.
+    /// The header's value, which must not be a secret.
     pub value: HeaderValue,
-    /// Proves who sends the request.
+    /// The authorization that authenticates the request.
     pub inner: Arc<dyn Authorize>,
 }
 
@@ -73,12 +73,12 @@ impl Authorize for WithHeader {
         self.inner.secrets()
     }
 
-    fn refused(&self, sent: &HeaderMap) -> bool {
-        self.inner.refused(sent)
+    fn on_unauthorized(&self, sent: &HeaderMap) -> bool {
+        self.inner.on_unauthorized(sent)
     }
 }
 
-/// Adds nothing, for requests that have these secrets in their bodies: those that fetch a token.
+/// Adds no header, and only redacts these secrets. For token requests, which have their secrets in the body.
 pub struct SecretsInBody(pub Vec<Secret>);
 
 impl Authorize for SecretsInBody {

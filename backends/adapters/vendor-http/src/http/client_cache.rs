@@ -18,15 +18,15 @@ impl<T> ClientCache<T> {
     /// Returns the client with this name, and opens it on first use.
     ///
     /// # Errors
-    /// Invalid, if `open` fails.
+    /// The class `Invalid`, if `open` fails.
     pub fn get(
         &self,
         name: String,
         open: impl FnOnce() -> Result<T, PreflightProblem>,
     ) -> Result<Arc<T>, ApiError> {
         let mut clients = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(known) = clients.get(&name) {
-            return Ok(Arc::clone(known));
+        if let Some(cached) = clients.get(&name) {
+            return Ok(Arc::clone(cached));
         }
         let new = open().map_err(|problem| ApiError::new(ErrorClass::Invalid, problem.what))?;
         Ok(Arc::clone(clients.entry(name).or_insert(Arc::new(new))))

@@ -5,7 +5,7 @@ use reqwest::redirect::Policy;
 use reqwest::{Client, ClientBuilder, Url};
 use std::net::Ipv4Addr;
 
-/// Whether the URL leads to this machine.
+/// Returns whether the URL's host is `localhost` or a loopback address.
 #[must_use]
 pub fn is_loopback(url: &Url) -> bool {
     let host = url.host_str().unwrap_or_default();
@@ -13,29 +13,29 @@ pub fn is_loopback(url: &Url) -> bool {
     host == "localhost" || host == "[::1]" || address.is_ok_and(|it| it.is_loopback())
 }
 
-/// Allows unencrypted endpoints only on this machine.
+/// Parses an endpoint URL. Plain HTTP is allowed only for loopback.
 ///
 /// # Errors
-/// The text is not the URL of such an endpoint.
+/// The text is not an HTTPS URL or a loopback HTTP URL.
 pub fn check_endpoint(base: &str) -> Result<Url, PreflightProblem> {
     let url = Url::parse(base).ok().filter(|url| url.host().is_some());
-    let wrong = |why: &str| PreflightProblem {
+    let invalid = |why: &str| PreflightProblem {
         what: format!("the endpoint `{base}` {why}"),
         fix: "use a URL like `https://host/path`; `http` is allowed only for localhost".to_owned(),
     };
-    let url = url.ok_or_else(|| wrong("is not a URL"))?;
+    let url = url.ok_or_else(|| invalid("is not a URL"))?;
     match url.scheme() {
         "https" => Ok(url),
         "http" if is_loopback(&url) => Ok(url),
-        "http" => Err(wrong("would send the token unencrypted over a network")),
-        _ => Err(wrong("is neither https nor http")),
+        "http" => Err(invalid("would send the token unencrypted over a network")),
+        _ => Err(invalid("is neither https nor http")),
     }
 }
 
 /// Prepares a client that sends credentials to this endpoint. It uses the proxy of the environment, unless the
 /// endpoint is on this machine.
 pub fn client_builder(endpoint: &Url) -> ClientBuilder {
-    // Fails if this process has a TLS provider already, which is as good.
+    // This fails only if the process already has a TLS provider, which is fine.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let builder = Client::builder()
         .user_agent(concat!("quorate/", env!("CARGO_PKG_VERSION")))

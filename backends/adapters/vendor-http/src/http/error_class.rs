@@ -1,24 +1,24 @@
-//! From a failed request to the engine's error class.
+//! Maps a failed request to the engine's error class.
 //!
-//! Two questions decide: was the request sent, and does it change something? If a change may have
-//! been made, the outcome is unknown. Otherwise the request can be repeated.
+//! The class depends on whether the request was sent and whether it is mutating. If a change may have been applied, the
+//! outcome is unknown. Otherwise the request can be retried.
 
 use quorate_model::call::{ApiError, ErrorClass};
 use std::error::Error;
 use std::fmt;
 
-/// Code and message of a refusal.
+/// The code and the message of an API's error response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ApiRefusal {
-    /// For programs.
+    /// The machine-readable error code.
     pub code: String,
-    /// For people.
+    /// The human-readable message.
     pub message: String,
 }
 
 impl fmt::Display for ApiRefusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // Cuts messages that contain a whole request.
+        // Truncate the message, because some quote the whole request.
         let mut short: String = self.message.chars().take(400).collect();
         if short.len() < self.message.len() {
             short.push('…');
@@ -27,59 +27,59 @@ impl fmt::Display for ApiRefusal {
     }
 }
 
-/// The meaning of a refusal.
+/// The classification of a refusal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RefusalMeaning {
-    /// Nothing was done, for this reason.
+    /// The request had no effect, and the error has this class.
     Class(ErrorClass),
-    /// Nothing was done, for this reason; the text says how to fix it.
+    /// Like `Class`, with advice on how to fix the error.
     Fix(ErrorClass, &'static str),
-    /// Too many requests; nothing was done.
+    /// The rate limit was exceeded, and the request had no effect.
     Throttled,
-    /// The server failed: a change may have been made.
-    Broken,
+    /// The server failed, so a change may have been applied.
+    ServerError,
 }
 
 impl RefusalMeaning {
-    /// If no code says more.
+    /// Classifies a refusal by its HTTP status, for when no error code is more specific.
     #[must_use]
-    pub fn of_status(status: u16) -> Self {
+    pub fn from_status(status: u16) -> Self {
         match status {
             401 | 403 => Self::Class(ErrorClass::Auth),
             404 => Self::Class(ErrorClass::NotFound),
             409 | 423 => Self::Class(ErrorClass::Busy),
             429 => Self::Throttled,
-            // The service says that it did not start the work.
+            // 503 means that the service did not start the work.
             503 => Self::Class(ErrorClass::Retryable),
-            408 | 500.. => Self::Broken,
+            408 | 500.. => Self::ServerError,
             0..500 => Self::Class(ErrorClass::Invalid),
         }
     }
 
-    /// `mutates`: the request changes something.
+    /// Returns the error class. `mutates` is whether the request is mutating.
     #[must_use]
     pub fn class(self, mutates: bool) -> ErrorClass {
         match self {
             Self::Class(class) | Self::Fix(class, _) => class,
             Self::Throttled => ErrorClass::Retryable,
-            Self::Broken => SendStage::Sent.class(mutates),
+            Self::ServerError => SendStage::Sent.class(mutates),
         }
     }
 
     pub(super) fn fix(self) -> Option<&'static str> {
         match self {
             Self::Fix(_, fix) => Some(fix),
-            Self::Class(_) | Self::Throttled | Self::Broken => None,
+            Self::Class(_) | Self::Throttled | Self::ServerError => None,
         }
     }
 }
 
-/// How far an unanswered request came.
+/// How far a request without a response got.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum SendStage {
-    /// No byte was sent: name resolution, connection or TLS failed.
+    /// No byte was sent: DNS resolution, connecting or the TLS handshake failed.
     NotSent,
-    /// The server may have received it.
+    /// The server may have received the request.
     Sent,
 }
 
@@ -100,11 +100,11 @@ impl SendStage {
     }
 }
 
-/// The outcome of a request about something that may not exist; `None` if it does not. Also for parts that
-/// are deleted before the whole: a missing part does not mean that the whole is gone.
+/// Turns a `NotFound` error into `None`. Also used when an object's parts are deleted before it, because a missing part
+/// does not mean that the object is gone.
 ///
 /// # Errors
-/// Every class except not found.
+/// Any class except `NotFound`.
 pub fn unless_missing<T>(outcome: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
     match outcome {
         Ok(found) => Ok(Some(found)),
@@ -113,7 +113,7 @@ pub fn unless_missing<T>(outcome: Result<T, ApiError>) -> Result<Option<T>, ApiE
     }
 }
 
-/// An error with all its causes: the first message is often vague.
+/// Formats an error with its chain of causes, because the outermost message is often vague.
 pub(super) fn causes(error: &dyn Error) -> String {
     let mut text = error.to_string();
     let mut next = error.source();
@@ -133,7 +133,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_status_gives_each_status_its_class() {
+    fn from_status_gives_each_status_its_class() {
         use ErrorClass::{Auth, Busy, Invalid, NotFound, Retryable, Unknown};
         let table = [
             (301, Invalid, Invalid),
@@ -153,7 +153,7 @@ mod tests {
             (504, Retryable, Unknown),
         ];
         for (status, reading, changing) in table {
-            let meaning = RefusalMeaning::of_status(status);
+            let meaning = RefusalMeaning::from_status(status);
             assert_eq!(meaning.class(false), reading, "{status}, reading");
             assert_eq!(meaning.class(true), changing, "{status}, changing");
         }

@@ -1,5 +1,5 @@
-//! Tokens that expire: fetched before the first request, and again before their end or after the
-//! API has refused one.
+//! Tokens that expire. A token is fetched before the first request, and again before it expires or after the API has
+//! rejected it.
 
 use super::Authorize;
 use quorate_adapter_contract::{BoxFuture, Secret};
@@ -9,20 +9,20 @@ use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-/// A token younger than this that is refused is wrong, and not outdated: another one would be, too.
-const FRESH: Duration = Duration::from_secs(60);
+/// A rejected token that is younger than this is invalid rather than expired, so fetching another would not help.
+const MIN_REFETCH_AGE: Duration = Duration::from_secs(60);
 
-/// A token with its end.
+/// A token with its lifetime.
 #[derive(Debug, Clone)]
 pub struct ExpiringToken {
     /// The token.
     pub token: Secret,
-    /// How long it is valid from now on.
-    pub valid: Duration,
+    /// How long the token is valid from now.
+    pub valid_for: Duration,
 }
 
 impl ExpiringToken {
-    /// Returns the lifetime in an OAuth response. It is optional there (RFC 6749), and a metadata server writes it as text.
+    /// Reads `expires_in` of an OAuth response. It is optional (RFC 6749); a metadata server writes it as a string.
     #[must_use]
     pub fn lifetime(response: &serde_json::Value) -> Duration {
         let seconds = &response["expires_in"];
@@ -31,12 +31,12 @@ impl ExpiringToken {
     }
 }
 
-/// Where tokens come from: Google's or Microsoft's OAuth, or OpenStack's Keystone.
+/// A source of tokens, such as Google's or Microsoft's OAuth server, or OpenStack's Keystone.
 pub trait TokenSource: Send + Sync {
     /// Fetches a new token, with one request of an [`super::ApiClient`].
     fn fetch(&self) -> BoxFuture<'_, Result<ExpiringToken, ApiError>>;
 
-    /// The password or key with which it is fetched.
+    /// Returns the passwords or keys with which tokens are fetched.
     fn secrets(&self) -> Vec<Secret>;
 }
 
@@ -50,64 +50,64 @@ impl TokenSource for Box<dyn TokenSource> {
     }
 }
 
-/// Sends a token that expires in a header.
+/// Authorizes requests with an expiring token in a header.
 pub struct FetchedToken<S> {
     source: S,
     header: HeaderName,
-    /// Before the token: `Bearer `, or nothing.
+    /// The text before the token in the header: `Bearer `, or nothing.
     prefix: &'static str,
-    /// One request fetches a token, and the others wait for it.
-    fetching: tokio::sync::Mutex<()>,
-    held: Mutex<Option<CachedToken>>,
+    /// Held while one request fetches a token, so that the others wait for that token.
+    fetch_lock: tokio::sync::Mutex<()>,
+    cached: Mutex<Option<CachedToken>>,
 }
 
 struct CachedToken {
     token: Secret,
     value: HeaderValue,
-    since: Instant,
-    renewed_after: Duration,
+    fetched_at: Instant,
+    renew_after: Duration,
 }
 
 impl<S: TokenSource> FetchedToken<S> {
-    /// For example `AUTHORIZATION` and `"Bearer "`, or `x-auth-token` and `""`. Fetches nothing yet.
+    /// Fetches no token yet. Example arguments: `AUTHORIZATION` and `"Bearer "`, or `x-auth-token` and `""`.
     pub fn new(source: S, header: HeaderName, prefix: &'static str) -> Self {
         Self {
             source,
             header,
             prefix,
-            fetching: tokio::sync::Mutex::new(()),
-            held: Mutex::new(None),
+            fetch_lock: tokio::sync::Mutex::new(()),
+            cached: Mutex::new(None),
         }
     }
 
-    fn held(&self) -> MutexGuard<'_, Option<CachedToken>> {
-        self.held.lock().unwrap_or_else(PoisonError::into_inner)
+    fn cached(&self) -> MutexGuard<'_, Option<CachedToken>> {
+        self.cached.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn current(&self) -> Option<HeaderValue> {
-        let held = self.held();
-        let held = held.as_ref()?;
-        (held.since.elapsed() < held.renewed_after).then(|| held.value.clone())
+        let cached = self.cached();
+        let cached = cached.as_ref()?;
+        (cached.fetched_at.elapsed() < cached.renew_after).then(|| cached.value.clone())
     }
 
     async fn value(&self) -> Result<HeaderValue, ApiError> {
-        let _alone = self.fetching.lock().await;
+        let _guard = self.fetch_lock.lock().await;
         if let Some(value) = self.current() {
             return Ok(value);
         }
-        let ExpiringToken { token, valid } = self.source.fetch().await?;
+        let ExpiringToken { token, valid_for } = self.source.fetch().await?;
         let value = HeaderValue::from_str(&format!("{}{}", self.prefix, token.reveal()));
         let mut value = value.map_err(|_| {
             let detail = "the fetched token contains characters that are invalid in an HTTP header";
             ApiError::new(ErrorClass::Invalid, detail)
         })?;
         value.set_sensitive(true);
-        *self.held() = Some(CachedToken {
+        *self.cached() = Some(CachedToken {
             token,
             value: value.clone(),
-            since: Instant::now(),
-            // A request that is sent just before the end arrives after it.
-            renewed_after: valid.mul_f64(0.9),
+            fetched_at: Instant::now(),
+            // Renew early: a request that is sent just before the expiry would arrive after it.
+            renew_after: valid_for.mul_f64(0.9),
         });
         Ok(value)
     }
@@ -124,21 +124,21 @@ impl<S: TokenSource> Authorize for FetchedToken<S> {
 
     fn secrets(&self) -> Vec<Secret> {
         let mut all = self.source.secrets();
-        all.extend(self.held().as_ref().map(|held| held.token.clone()));
+        all.extend(self.cached().as_ref().map(|cached| cached.token.clone()));
         all
     }
 
-    fn refused(&self, sent: &HeaderMap) -> bool {
-        let mut held = self.held();
-        match held.as_ref() {
-            Some(now) if sent.get(&self.header) == Some(&now.value) => {
-                let outdated = now.since.elapsed() >= FRESH;
+    fn on_unauthorized(&self, sent: &HeaderMap) -> bool {
+        let mut cached = self.cached();
+        match cached.as_ref() {
+            Some(current) if sent.get(&self.header) == Some(&current.value) => {
+                let outdated = current.fetched_at.elapsed() >= MIN_REFETCH_AGE;
                 if outdated {
-                    *held = None;
+                    *cached = None;
                 }
                 outdated
             }
-            // Another request has replaced it already.
+            // Another request has already replaced the token.
             _ => true,
         }
     }
@@ -164,13 +164,13 @@ mod tests {
                 let form = [("client_secret".to_owned(), PASSWORD.to_owned())];
                 let request = HttpRequest {
                     body: ApiBody::Form(&form),
-                    changes: false,
+                    mutates: false,
                     ..HttpRequest::change(Method::POST, "/token")
                 };
                 let response = self.0.send(request).await?;
                 Ok(ExpiringToken {
                     token: Secret::new(response.body["access_token"].as_str().unwrap()),
-                    valid: Duration::from_secs(3_600),
+                    valid_for: Duration::from_secs(3_600),
                 })
             })
         }
@@ -201,7 +201,7 @@ mod tests {
         let api = client(Arc::new(FetchedToken::new(source, header, "")));
         api.get("/things", &[]).await.unwrap();
         let error = api.get("/closed", &[]).await.unwrap_err();
-        // It is new: another one would be refused, too.
+        // The token is new, so another one would be rejected too.
         assert_eq!(error.class, ErrorClass::Auth);
         assert!(!error.detail.contains("hunter"), "{error}");
         let requests = fake.requests();
@@ -217,18 +217,18 @@ mod tests {
         let header = HeaderName::from_static("x-auth-token");
         let tokens = FetchedToken::new(source, header.clone(), "");
         let sent = HeaderMap::from_iter([(header, HeaderValue::from_static("old"))]);
-        let hold = |age: Duration| {
-            *tokens.held() = Some(CachedToken {
+        let cache_token = |age: Duration| {
+            *tokens.cached() = Some(CachedToken {
                 token: Secret::new("old"),
                 value: HeaderValue::from_static("old"),
-                since: Instant::now().checked_sub(age).unwrap(),
-                renewed_after: Duration::from_secs(3_600),
+                fetched_at: Instant::now().checked_sub(age).unwrap(),
+                renew_after: Duration::from_secs(3_600),
             });
         };
-        hold(Duration::ZERO);
-        assert!(!tokens.refused(&sent));
-        hold(FRESH);
-        assert!(tokens.refused(&sent));
+        cache_token(Duration::ZERO);
+        assert!(!tokens.on_unauthorized(&sent));
+        cache_token(MIN_REFETCH_AGE);
+        assert!(tokens.on_unauthorized(&sent));
         assert!(tokens.current().is_none());
     }
 }

@@ -1,4 +1,4 @@
-//! The client of providers whose API takes one token that never changes.
+//! The client for providers whose API uses one static token.
 
 use super::{ApiClient, ApiDialect, ApiTimeouts};
 use quorate_adapter_contract::{PreflightProblem, ProviderInstance, Secret};

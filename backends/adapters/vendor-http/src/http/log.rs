@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 use std::time::Instant;
 use tracing::{Level, debug, enabled, trace};
 
-/// Fields of requests and answers that hold secrets, in lower case without separators: cloud-init has
-/// the private host key.
+/// The request and response fields that hold secrets, in lower case and without separators. User data is among them
+/// because the cloud-init configuration contains the private host key.
 const SECRET_FIELDS: [&str; 17] = [
     "userdata",
     "customdata",
@@ -37,8 +37,8 @@ pub(super) struct RequestLog<'a> {
 }
 
 impl<'a> RequestLog<'a> {
-    pub(super) fn start(client: &'a ApiClient, what: &str, query: Option<&str>) -> Self {
-        let request = query.map_or_else(|| what.to_owned(), |query| format!("{what}?{query}"));
+    pub(super) fn start(client: &'a ApiClient, name: &str, query: Option<&str>) -> Self {
+        let request = query.map_or_else(|| name.to_owned(), |query| format!("{name}?{query}"));
         Self {
             client,
             request,
@@ -46,30 +46,37 @@ impl<'a> RequestLog<'a> {
         }
     }
 
-    fn ms(&self) -> u64 {
+    fn elapsed_ms(&self) -> u64 {
         u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX)
     }
 
-    pub(super) fn answered(&self, status: StatusCode, body: &Value) {
+    pub(super) fn responded(&self, status: StatusCode, body: &Value) {
         let (vendor, request) = (self.client.dialect.vendor, self.request.as_str());
         debug!(
             vendor,
             request,
             status = status.as_u16(),
-            ms = self.ms(),
+            ms = self.elapsed_ms(),
             "answered"
         );
         self.body("answer", body);
     }
 
-    /// `status` is missing if the request has no answer.
+    /// Logs a failure. `status` is `None` if there was no response.
     pub(super) fn failed(&self, status: Option<StatusCode>, error: &ApiError) {
         let (vendor, request) = (self.client.dialect.vendor, self.request.as_str());
         let (status, error) = (status.map(|status| status.as_u16()), error.detail.as_str());
-        debug!(vendor, request, status, ms = self.ms(), error, "failed");
+        debug!(
+            vendor,
+            request,
+            status,
+            ms = self.elapsed_ms(),
+            error,
+            "failed"
+        );
     }
 
-    /// `of` says whose body it is.
+    /// Logs a body. `of` says whether it belongs to the request or the response.
     pub(super) fn body(&self, of: &str, body: &Value) {
         if enabled!(Level::TRACE) {
             let (request, body) = (self.request.as_str(), without_secrets(self.client, body));
@@ -78,7 +85,7 @@ impl<'a> RequestLog<'a> {
     }
 }
 
-/// The body as JSON that is safe to print: serde_json does not escape all control characters.
+/// Renders a body as JSON without secrets or control characters, some of which serde_json does not escape.
 fn without_secrets(client: &ApiClient, body: &Value) -> String {
     let mut body = body.clone();
     hide_fields(&mut body);
@@ -87,18 +94,18 @@ fn without_secrets(client: &ApiClient, body: &Value) -> String {
 }
 
 fn is_secret(name: &str) -> bool {
-    let plain = name.replace(['_', '-'], "").to_ascii_lowercase();
-    SECRET_FIELDS.contains(&plain.as_str())
+    let normalized = name.replace(['_', '-'], "").to_ascii_lowercase();
+    SECRET_FIELDS.contains(&normalized.as_str())
 }
 
 fn hide_fields(value: &mut Value) {
     match value {
         Value::Object(fields) => {
             // Some vendors list names and values: {"key": "user-data", "value": "..."}.
-            let listed = fields.get("key").and_then(Value::as_str);
-            let listed = listed.is_some_and(is_secret);
+            let has_secret_key = fields.get("key").and_then(Value::as_str);
+            let has_secret_key = has_secret_key.is_some_and(is_secret);
             for (name, value) in fields {
-                if is_secret(name) || (listed && name == "value") {
+                if is_secret(name) || (has_secret_key && name == "value") {
                     *value = json!("(hidden)")
                 } else {
                     hide_fields(value)

@@ -6,28 +6,28 @@ use quorate_manifest::time::Span;
 use reqwest::header::{HeaderMap, HeaderValue};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// After a refusal, wait until this many requests are allowed again. One would be used up by the
-/// first waiting call, and the next call would be refused.
+/// After a throttled request, wait until this many requests are allowed again. A single request would be used up by the
+/// first waiting call, and the next call would be throttled.
 const REFILL_REQUESTS: u64 = 10;
 
-/// Bounds of the wait for a bucket that fills, because clocks differ.
-const AFTER_MIN: Span = Span::from_secs(1);
-const AFTER_MAX: Span = Span::from_secs(60);
+/// The bounds of the wait for a token bucket to refill, because clocks may differ.
+const REFILL_WAIT_MIN: Span = Span::from_secs(1);
+const REFILL_WAIT_MAX: Span = Span::from_secs(60);
 const FULL_IN_MAX_S: u64 = 86_400;
 
 /// How long a request counts towards an hourly limit.
 const HOUR: Span = Span::from_secs(3_600);
 
-/// The wait after a refusal although the hourly limit has room, or if no header reports any limit: there
-/// is one for each minute, which no header describes.
-pub(super) const AFTER_BURST: Span = Span::from_secs(15);
+/// The wait after a throttled request if the hourly limit is not used up, or if no header reports a limit. The cause is
+/// then a per-minute limit, which no header describes.
+pub(super) const BURST_WAIT: Span = Span::from_secs(15);
 
 /// What a vendor calls the "reset" of its rate limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RateLimitReset {
-    /// The bucket is full again. Until then it fills evenly.
+    /// The time at which the token bucket is full again. Until then it refills evenly.
     BucketFull,
-    /// The oldest request of the last hour does not count any more. The others follow, each an hour
+    /// The time at which the oldest request of the last hour stops counting. The other requests follow, each an hour
     /// after it was made.
     OldestExpires,
 }
@@ -35,16 +35,16 @@ pub enum RateLimitReset {
 /// A rate limit, from the `RateLimit-*` headers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ApiRateLimit {
-    /// Requests that a full bucket allows.
+    /// The number of requests that a full bucket allows.
     pub limit: u32,
-    /// Requests that are left.
+    /// The number of requests that are left.
     pub remaining: u32,
     /// Seconds until the reset: see [`RateLimitReset`].
     pub reset_in_s: u64,
 }
 
 impl ApiRateLimit {
-    /// Reads the headers with or without the prefix `X-`; `None` if one is missing.
+    /// Reads the headers, with or without the prefix `X-`. Returns `None` if one is missing.
     #[must_use]
     pub fn from_headers(headers: &HeaderMap) -> Option<Self> {
         let now = SystemTime::now().duration_since(UNIX_EPOCH);
@@ -58,7 +58,7 @@ impl ApiRateLimit {
             number(value)
         };
         let reset = number("reset")?;
-        // Seconds from now (IETF draft), or seconds since 1970 (most vendors).
+        // Either seconds from now (IETF draft), or a Unix timestamp (most vendors).
         let reset_in_s = if reset >= 1_000_000_000 {
             reset.saturating_sub(unix_s)
         } else {
@@ -71,20 +71,20 @@ impl ApiRateLimit {
         })
     }
 
-    /// The time until `REFILL_REQUESTS` more requests are allowed, after a refusal.
+    /// Returns how long to wait after a throttled request until `REFILL_REQUESTS` more requests are allowed.
     #[must_use]
     pub fn time_to_refill(self, reset: RateLimitReset) -> Span {
         match reset {
             RateLimitReset::BucketFull => {
                 let missing = u64::from(self.limit.saturating_sub(self.remaining)).max(1);
-                let worth = REFILL_REQUESTS.min(missing);
+                let needed = REFILL_REQUESTS.min(missing);
                 let full_in_ms = self.reset_in_s.min(FULL_IN_MAX_S) * 1_000;
-                let span = Span::from_ms(full_in_ms * worth / missing);
-                span.clamp(AFTER_MIN, AFTER_MAX)
+                let span = Span::from_ms(full_in_ms * needed / missing);
+                span.clamp(REFILL_WAIT_MIN, REFILL_WAIT_MAX)
             }
-            RateLimitReset::OldestExpires if self.remaining > 0 => AFTER_BURST,
+            RateLimitReset::OldestExpires if self.remaining > 0 => BURST_WAIT,
             RateLimitReset::OldestExpires => {
-                // When the others were made is not known: on average they are spread over the hour.
+                // The times of the other requests are unknown, so assume that they are spread evenly over the hour.
                 let others = HOUR.as_ms() * REFILL_REQUESTS / u64::from(self.limit.max(1));
                 let oldest = self.reset_in_s.min(HOUR.as_secs()) * 1_000;
                 Span::from_ms(oldest + others).min(HOUR)
@@ -93,7 +93,7 @@ impl ApiRateLimit {
     }
 }
 
-/// `Retry-After` in seconds; dates are ignored.
+/// Parses `Retry-After` as seconds. Dates are ignored.
 pub(super) fn retry_after(value: Option<&HeaderValue>) -> Option<Span> {
     number(value).map(Span::from_secs)
 }
@@ -161,21 +161,21 @@ mod tests {
         let wait = |rate: ApiRateLimit| rate.time_to_refill(RateLimitReset::BucketFull);
         // Hetzner Cloud with an empty bucket: 3600 requests an hour.
         assert_eq!(wait(rate(3600, 0, 3600)), Span::from_secs(10));
-        assert_eq!(wait(rate(60, 0, 3600)), AFTER_MAX);
-        assert_eq!(wait(rate(3600, 0, 0)), AFTER_MIN);
+        assert_eq!(wait(rate(60, 0, 3600)), REFILL_WAIT_MAX);
+        assert_eq!(wait(rate(3600, 0, 0)), REFILL_WAIT_MIN);
         assert_eq!(wait(rate(3600, 3600, 30)), Span::from_secs(30));
-        assert_eq!(wait(rate(1, 7, u64::MAX)), AFTER_MAX);
+        assert_eq!(wait(rate(1, 7, u64::MAX)), REFILL_WAIT_MAX);
     }
 
-    /// DigitalOcean after 5000 requests of this account, by whatever program.
+    /// DigitalOcean after 5000 requests from this account, by any program.
     #[test]
-    fn time_to_refill_reaches_the_end_of_the_oldest_request() {
+    fn time_to_refill_waits_until_the_oldest_request_expires() {
         let wait = |rate: ApiRateLimit| rate.time_to_refill(RateLimitReset::OldestExpires);
         assert_eq!(wait(rate(5000, 0, 1_500)), Span::from_ms(1_507_200));
         assert_eq!(wait(rate(5000, 0, 0)), Span::from_ms(7_200));
         assert_eq!(wait(rate(0, 0, u64::MAX)), HOUR);
-        // Only the limit for each minute is used up.
-        assert_eq!(wait(rate(5000, 4_700, 1_500)), AFTER_BURST);
+        // Only the per-minute limit is used up.
+        assert_eq!(wait(rate(5000, 4_700, 1_500)), BURST_WAIT);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! A request in the form in which vendors' files write it.
+//! The description of a request, as the vendor-specific code builds it.
 
 use super::QueryPairs;
 use reqwest::header::CONTENT_TYPE;
@@ -6,25 +6,25 @@ use reqwest::{Client, Method, Request, Url};
 use serde_json::Value;
 use std::borrow::Cow;
 
-/// A request, of any kind. Most need only [`Self::read`] or [`Self::change`], and one or two fields.
+/// An API request. Most callers start from [`Self::read`] or [`Self::change`] and set one or two fields.
 #[derive(Debug, Clone)]
 pub struct HttpRequest<'a> {
     /// The HTTP method.
     pub method: Method,
-    /// Below the endpoint, with a leading slash.
+    /// The path relative to the endpoint, with a leading slash.
     pub path: &'a str,
     /// The URL's query.
     pub query: &'a [(String, String)],
-    /// More headers, with names in lower case. Their values are not hidden.
+    /// Additional headers, with lower-case names. Their values are not redacted.
     pub headers: &'a [(&'a str, &'a str)],
     /// The body.
     pub body: ApiBody<'a>,
-    /// It changes something: without an answer its outcome is unknown.
-    pub changes: bool,
-    /// Its name in messages, where method and path do not tell it: `RunInstances`.
+    /// Whether the request is mutating. If so, its outcome is unknown without a response.
+    pub mutates: bool,
+    /// The request's name in messages, such as `RunInstances`, if the method and path do not identify it.
     pub action: Option<&'a str>,
-    /// Its answer has a secret in a field of any name, so the log leaves it out.
-    pub is_secret: bool,
+    /// Whether the response has a secret in a field of any name, so that its body must not be logged.
+    pub has_secret_response: bool,
     /// An error code of the vendor that means a lack of capacity only for this request.
     pub capacity_code: Option<&'a str>,
 }
@@ -32,27 +32,27 @@ pub struct HttpRequest<'a> {
 /// The body of a request.
 #[derive(Debug, Clone, Copy)]
 pub enum ApiBody<'a> {
-    /// None.
+    /// No body.
     Empty,
     /// JSON.
     Json(&'a Value),
-    /// Names and values, as a web form sends them.
+    /// URL-encoded form fields.
     Form(&'a [(String, String)]),
     /// XML.
     Xml(&'a str),
 }
 
 impl<'a> HttpRequest<'a> {
-    /// A GET.
+    /// Creates a GET request.
     #[must_use]
     pub fn read(path: &'a str) -> Self {
         Self {
-            changes: false,
+            mutates: false,
             ..Self::change(Method::GET, path)
         }
     }
 
-    /// A request that changes something.
+    /// Creates a mutating request.
     #[must_use]
     pub fn change(method: Method, path: &'a str) -> Self {
         Self {
@@ -61,14 +61,14 @@ impl<'a> HttpRequest<'a> {
             query: &[],
             headers: &[],
             body: ApiBody::Empty,
-            changes: true,
+            mutates: true,
             action: None,
-            is_secret: false,
+            has_secret_response: false,
             capacity_code: None,
         }
     }
 
-    /// For messages.
+    /// Returns the request's name for messages.
     pub(super) fn name(&self) -> String {
         match self.action {
             Some(action) => action.to_owned(),
@@ -94,7 +94,7 @@ impl<'a> HttpRequest<'a> {
             ApiBody::Json(body) => request.json(body),
             ApiBody::Form(pairs) => request
                 .header(CONTENT_TYPE, "application/x-www-form-urlencoded")
-                .body(encoded(pairs)),
+                .body(encode_form(pairs)),
             ApiBody::Xml(text) => request
                 .header(CONTENT_TYPE, "application/xml")
                 .body(text.to_owned()),
@@ -104,7 +104,7 @@ impl<'a> HttpRequest<'a> {
 }
 
 impl ApiBody<'_> {
-    /// For the log.
+    /// Returns the body as JSON, for the log.
     pub(super) fn as_json(&self) -> Option<Cow<'_, Value>> {
         let text = |text: &str| Value::String(text.to_owned());
         match self {
@@ -121,17 +121,16 @@ impl ApiBody<'_> {
     }
 }
 
-/// `a=1&b=2`: the same encoding as in a query.
-fn encoded(pairs: &[(String, String)]) -> String {
+/// Encodes form fields like a query string: `a=1&b=2`.
+fn encode_form(pairs: &[(String, String)]) -> String {
     let mut url = Url::parse("http://form").expect("a constant");
     url.query_pairs_mut().extend_pairs(pairs);
-    // As RFC 3986 and the vendors' own clients: some servers encode a form again to check its signature.
+    // Encode as RFC 3986 and the vendors' clients do: some servers re-encode a form to check its signature.
     let form = url.query().unwrap_or_default();
     form.replace('*', "%2A").replace("%7E", "~")
 }
 
-/// Names and values that own their text.
-pub(super) fn owned(query: &[(&str, &str)]) -> QueryPairs {
+pub(super) fn to_query_pairs(query: &[(&str, &str)]) -> QueryPairs {
     let pair = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
     query.iter().map(pair).collect()
 }

@@ -1,25 +1,25 @@
-//! JSON or XML, read as JSON, so that vendors' files look the same for both.
+//! Parses JSON and XML responses into JSON values, so that the vendor-specific code is the same for both.
 
 use crate::xml::XmlElement;
 use serde_json::{Map, Value};
 
-/// The format of an API's answers.
+/// The format of an API's responses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ResponseFormat {
     /// JSON.
     Json,
     /// JSON, or a bare UUID, which is read as a string.
     JsonOrId,
-    /// XML. The root's children are the fields of an object; an element with text is a string, and
-    /// an empty one null. An element with only `items` in it is an array. Attributes are left out,
-    /// and of other elements that are repeated the last one counts.
+    /// XML. The root's children become the fields of an object. An element with text becomes a string, an empty element
+    /// null, and an element that contains only `items` an array. Attributes are ignored; if any other element is
+    /// repeated, the last one is used.
     Xml {
-        /// The names of elements in lists: `["item"]` at EC2.
+        /// The element names of list entries, such as `["item"]` for EC2.
         items: &'static [&'static str],
     },
 }
 
-/// An answer is not in the format of its API. The message continues a sentence about the request.
+/// A response is not in its API's format. The message continues a sentence that starts with the request's name.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ResponseFormatError {
     #[error("did not return JSON ({0})")]
@@ -29,15 +29,15 @@ pub(super) enum ResponseFormatError {
 }
 
 impl ResponseFormat {
-    /// The media types for `accept`.
-    pub(super) fn media(self) -> &'static str {
+    /// Returns the media types for the `Accept` header.
+    pub(super) fn media_types(self) -> &'static str {
         match self {
             Self::Json | Self::JsonOrId => "application/json",
             Self::Xml { .. } => "application/xml, text/xml",
         }
     }
 
-    /// An answer as JSON.
+    /// Parses a response body into a JSON value.
     pub(super) fn read(self, bytes: &[u8]) -> Result<Value, ResponseFormatError> {
         match self {
             Self::Json => Ok(serde_json::from_slice(bytes)?),
@@ -59,7 +59,7 @@ impl ResponseFormat {
         }
     }
 
-    /// The entries of a list. XML does not tell an empty one from an empty text.
+    /// Returns the entries of a list. In XML, an empty list looks like an empty string, and is parsed as null.
     pub(super) fn entries(self, list: Value) -> Option<Vec<Value>> {
         match (list, self) {
             (Value::Array(entries), _) => Some(entries),
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_list_is_one_in_xml_only() {
+    fn null_is_an_empty_list_only_in_xml() {
         let read = EC2.read(b"<R><vpcSet/></R>").unwrap();
         assert_eq!(EC2.entries(read["vpcSet"].clone()), Some(Vec::new()));
         assert_eq!(ResponseFormat::Json.entries(Value::Null), None);

@@ -1,6 +1,6 @@
-//! One request and its answer: its turn, the log entry, the error class, and no secret in either.
+//! Sends one request: waits for a rate limit slot, logs it, classifies a failure, and redacts secrets.
 //!
-//! Knows neither pages nor what an answer means.
+//! Does not handle pagination or interpret successful responses.
 
 use super::error_class::{self, RefusalMeaning, SendStage};
 use super::log::RequestLog;
@@ -14,36 +14,36 @@ use serde_json::Value;
 use std::sync::PoisonError;
 use tokio::time::Instant;
 
-/// The most bytes of an answer that are read. A page of 200 machines has about half a megabyte.
-const ANSWER_MAX: usize = 8 << 20;
+/// The maximum size of a response body in bytes. A page of 200 machines has about half a megabyte.
+const RESPONSE_MAX: usize = 8 << 20;
 
-/// The body of an answer, up to the first part beyond [`ANSWER_MAX`].
-async fn read(mut response: Response) -> Result<Vec<u8>, reqwest::Error> {
+/// Reads a response body, and stops after the first chunk that exceeds [`RESPONSE_MAX`].
+async fn read_body(mut response: Response) -> Result<Vec<u8>, reqwest::Error> {
     let mut bytes = Vec::new();
-    while bytes.len() <= ANSWER_MAX
-        && let Some(part) = response.chunk().await?
+    while bytes.len() <= RESPONSE_MAX
+        && let Some(chunk) = response.chunk().await?
     {
-        bytes.extend_from_slice(&part);
+        bytes.extend_from_slice(&chunk);
     }
     Ok(bytes)
 }
 
-/// The rate limit that counts a request, and when the request was sent.
-type RequestTurn<'a> = (ApiRequestLimit<'a>, Instant);
+/// The rate limit that applies to a request, and when the request was sent.
+type RequestSlot<'a> = (ApiRequestLimit<'a>, Instant);
 
-/// A successful answer.
+/// A successful response.
 #[derive(Debug, Clone)]
 pub struct ApiResponse {
     /// The HTTP status.
     pub status: u16,
-    /// Its headers: some vendors name an operation there.
+    /// The headers, in which some vendors name an asynchronous operation.
     pub headers: HeaderMap,
     /// The body; null if it is empty.
     pub body: Value,
 }
 
 impl ApiResponse {
-    /// Returns the query for the next page, if this header has a value for its parameter.
+    /// Returns the query for the next page: `parameter` set to the value of `header`, if that is present.
     #[must_use]
     pub fn next_page(&self, header: &str, parameter: &str) -> Option<QueryPairs> {
         let next = String::from_utf8_lossy(self.headers.get(header)?.as_bytes());
@@ -55,36 +55,36 @@ impl ApiClient {
     /// Sends a request of any kind.
     ///
     /// # Errors
-    /// Every class; unknown only if the request changes something and may have done so.
+    /// Any class; `Unknown` only if the request is mutating and may have been applied.
     pub async fn send(&self, request: HttpRequest<'_>) -> Result<ApiResponse, ApiError> {
-        let (what, mutates) = (request.name(), request.changes);
-        let turn = self.wait_for_turn(&request).await;
-        let url = request.url(&self.base);
-        let log = RequestLog::start(self, &what, url.query());
+        let (name, mutates) = (request.name(), request.mutates);
+        let slot = self.wait_for_slot(&request).await;
+        let url = request.url(&self.base_url);
+        let log = RequestLog::start(self, &name, url.query());
         if let Some(body) = request.body.as_json() {
             log.body("request", &body);
         }
-        let (sent, response) = match self.deliver(&what, &request, url).await {
+        let (sent_headers, response) = match self.deliver(&name, &request, url).await {
             Ok(delivered) => delivered,
             Err(error) => {
                 log.failed(None, &error);
                 return Err(error);
             }
         };
-        let rate = self.note_rate_limit(response.headers());
+        let rate = self.record_rate_limit(response.headers());
         let (status, headers) = (response.status(), response.headers().clone());
         let result = if status.is_success() {
-            if let Some((limit, _)) = &turn {
-                self.turns.admitted(limit, rate);
+            if let Some((limit, _)) = &slot {
+                self.throttle.record_accepted(limit, rate);
             }
-            self.body(&what, mutates, response).await
+            self.parse_body(&name, mutates, response).await
         } else {
-            let error = self.refusal_error(&request, &sent, turn, response);
+            let error = self.refusal_error(&request, &sent_headers, slot, response);
             Err(error.await)
         };
         match &result {
-            Ok(_) if request.is_secret => log.answered(status, &Value::Null),
-            Ok(body) => log.answered(status, body),
+            Ok(_) if request.has_secret_response => log.responded(status, &Value::Null),
+            Ok(body) => log.responded(status, body),
             Err(error) => log.failed(Some(status), error),
         }
         result.map(|body| ApiResponse {
@@ -94,72 +94,77 @@ impl ApiClient {
         })
     }
 
-    /// `None` if no limit is known for the request.
-    async fn wait_for_turn<'a>(&self, request: &HttpRequest<'a>) -> Option<RequestTurn<'a>> {
+    /// Waits until the rate limit allows the request. Returns `None` if no limit is known for it.
+    async fn wait_for_slot<'a>(&self, request: &HttpRequest<'a>) -> Option<RequestSlot<'a>> {
         let limit = (self.limit)(request)?;
-        let longest = if request.changes {
-            self.longest_turn
+        let max_wait = if request.mutates {
+            self.max_slot_wait
         } else {
-            self.longest_turn / 4
+            self.max_slot_wait / 4
         };
-        self.turns.wait(&limit, longest).await;
+        self.throttle.wait(&limit, max_wait).await;
         Some((limit, Instant::now()))
     }
 
-    /// Authorises and sends a request. Returns the headers that it had, and the answer.
+    /// Authorizes and sends a request. Returns the headers that were sent, and the response.
     async fn deliver(
         &self,
-        what: &str,
+        name: &str,
         request: &HttpRequest<'_>,
         url: Url,
     ) -> Result<(HeaderMap, Response), ApiError> {
-        let missing = |error| self.missing_answer_error(what, request.changes, error);
-        let mut ready = request.build(&self.client, url).map_err(missing)?;
-        let authorized = self.authorization.authorize(&mut ready).await;
+        let no_response = |error| self.no_response_error(name, request.mutates, error);
+        let mut prepared = request.build(&self.client, url).map_err(no_response)?;
+        let authorized = self.authorization.authorize(&mut prepared).await;
         authorized.map_err(|error| match error.class {
-            // Only the request for a token may have arrived.
+            // At most the token request has arrived, so this request can be retried.
             ErrorClass::Unknown => ApiError {
                 class: ErrorClass::Retryable,
                 ..error
             },
             _ => error,
         })?;
-        let sent = ready.headers().clone();
-        let response = self.client.execute(ready).await.map_err(missing)?;
+        let sent = prepared.headers().clone();
+        let response = self.client.execute(prepared).await.map_err(no_response)?;
         Ok((sent, response))
     }
 
-    async fn body(&self, what: &str, mutates: bool, response: Response) -> Result<Value, ApiError> {
-        let bytes = read(response)
+    async fn parse_body(
+        &self,
+        name: &str,
+        mutates: bool,
+        response: Response,
+    ) -> Result<Value, ApiError> {
+        let bytes = read_body(response)
             .await
-            .map_err(|error| self.missing_answer_error(what, mutates, error))?;
-        if bytes.len() > ANSWER_MAX {
-            let message = format!("{what} returned more than {} MiB", ANSWER_MAX >> 20);
+            .map_err(|error| self.no_response_error(name, mutates, error))?;
+        if bytes.len() > RESPONSE_MAX {
+            let message = format!("{name} returned more than {} MiB", RESPONSE_MAX >> 20);
             let class = SendStage::Sent.class(mutates);
             return Err(ApiError::new(class, self.detail(&message)));
         }
         if bytes.is_empty() {
             return Ok(Value::Null);
         }
-        self.dialect.answers.read(&bytes).map_err(|why| {
-            let message = format!("{what} {why}; is the endpoint right?");
+        self.dialect.response_format.read(&bytes).map_err(|why| {
+            let message = format!("{name} {why}; is the endpoint right?");
             ApiError::new(SendStage::Sent.class(mutates), self.detail(&message))
         })
     }
 
-    /// `sent` are the headers of the refused request.
+    /// Builds the error for an error response. `sent` are the headers of the refused request.
     async fn refusal_error(
         &self,
         request: &HttpRequest<'_>,
         sent: &HeaderMap,
-        turn: Option<RequestTurn<'_>>,
+        slot: Option<RequestSlot<'_>>,
         response: Response,
     ) -> ApiError {
-        let (what, status) = (request.name(), response.status().as_u16());
+        let (name, status) = (request.name(), response.status().as_u16());
         let retry_after = rate_limit::retry_after(response.headers().get(RETRY_AFTER));
         // A refusal without a readable body is still a refusal.
-        let body = read(response).await.unwrap_or_default();
-        let parsed = self.dialect.answers.read(&body);
+        let body = read_body(response).await.unwrap_or_default();
+        let parsed = self.dialect.response_format.read(&body);
         let parsed = parsed.unwrap_or_else(|_| String::from_utf8_lossy(&body).into());
         let refusal = (self.dialect.refusal)(&parsed);
         let meaning = refusal.as_ref().and_then(|refusal| {
@@ -168,14 +173,14 @@ impl ApiClient {
             }
             (self.dialect.meaning)(refusal)
         });
-        let meaning = meaning.unwrap_or_else(|| RefusalMeaning::of_status(status));
-        let mut detail = format!("{} returned {status} for {what}", self.dialect.vendor);
+        let meaning = meaning.unwrap_or_else(|| RefusalMeaning::from_status(status));
+        let mut detail = format!("{} returned {status} for {name}", self.dialect.vendor);
         if let Some(refusal) = &refusal {
             detail.push_str(&format!(": {refusal}"));
         }
         let cause_length = self.redact(&detail).len();
-        let mut class = meaning.class(request.changes);
-        if status == 401 && self.authorization.refused(sent) {
+        let mut class = meaning.class(request.mutates);
+        if status == 401 && self.authorization.on_unauthorized(sent) {
             class = ErrorClass::Retryable;
         }
         if class == ErrorClass::Auth {
@@ -189,31 +194,34 @@ impl ApiClient {
         error.advice_length = error.detail.len().saturating_sub(cause_length);
         if class == ErrorClass::Retryable {
             let throttled = meaning == RefusalMeaning::Throttled;
-            let earned = || match (self.rate_limit(), &turn) {
+            let refill_wait = || match (self.rate_limit(), &slot) {
                 (Some(rate), _) => rate.time_to_refill(self.dialect.reset),
                 (None, Some((limit, _))) => limit.pause,
-                (None, None) => rate_limit::AFTER_BURST,
+                (None, None) => rate_limit::BURST_WAIT,
             };
-            error.retry_after = retry_after.or_else(|| throttled.then(earned));
-            if let (true, Some((limit, sent_at))) = (throttled, &turn) {
+            error.retry_after = retry_after.or_else(|| throttled.then(refill_wait));
+            if let (true, Some((limit, sent_at))) = (throttled, &slot) {
                 let pause = error.retry_after.unwrap_or(Span::ZERO);
-                self.turns.refused(limit, *sent_at, pause);
+                self.throttle.record_throttled(limit, *sent_at, pause);
             }
         }
         error
     }
 
-    /// The error if no answer or only a part of it came.
-    fn missing_answer_error(&self, what: &str, mutates: bool, error: reqwest::Error) -> ApiError {
+    /// Builds the error for a request whose response is missing or incomplete.
+    fn no_response_error(&self, name: &str, mutates: bool, error: reqwest::Error) -> ApiError {
         let stage = SendStage::of(&error);
         let causes = error_class::causes(&error.without_url());
-        let detail = format!("{what} at {}: {causes}", self.base);
+        let detail = format!("{name} at {}: {causes}", self.base_url);
         ApiError::new(stage.class(mutates), self.redact(&detail))
     }
 
-    fn note_rate_limit(&self, headers: &HeaderMap) -> Option<ApiRateLimit> {
+    fn record_rate_limit(&self, headers: &HeaderMap) -> Option<ApiRateLimit> {
         let rate = ApiRateLimit::from_headers(headers)?;
-        *self.rate.lock().unwrap_or_else(PoisonError::into_inner) = Some(rate);
+        *self
+            .last_rate_limit
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner) = Some(rate);
         Some(rate)
     }
 

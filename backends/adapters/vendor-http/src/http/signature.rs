@@ -35,11 +35,14 @@ pub(crate) fn sign_request(
     let (names, lines): (Vec<_>, Vec<_>) = lines.unzip();
     let signature = STANDARD.encode(rsa::sign(key, &lines.join("\n"))?);
     let names = names.join(" ");
-    let proof = format!(
+    let authorization = format!(
         r#"Signature algorithm="rsa-sha256",headers="{names}",keyId="{id}",signature="{signature}",version="1""#
     );
     headers.retain(|(name, _)| !matches!(*name, "(request-target)" | "host"));
-    for (name, value) in headers.into_iter().chain([("authorization", proof)]) {
+    for (name, value) in headers
+        .into_iter()
+        .chain([("authorization", authorization)])
+    {
         let mut value = HeaderValue::try_from(value).map_err(|_| {
             ApiError::new(ErrorClass::Auth, "the ID of the key has invalid characters")
         })?;

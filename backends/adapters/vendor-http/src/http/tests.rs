@@ -1,4 +1,4 @@
-//! The client against a server that fails in all the ways a network can.
+//! Tests the client against a server that fails in all the ways that a network can.
 
 use super::*;
 use quorate_manifest::time::Span;
@@ -23,12 +23,12 @@ fn next_page(body: &Value) -> Option<QueryPairs> {
     Some(vec![("page".to_owned(), body["next"].as_str()?.to_owned())])
 }
 
-/// A client with timeouts that no busy machine reaches.
+/// A client whose timeouts are too long to expire, even on a busy machine.
 pub(super) fn client_at(endpoint: &str) -> ApiClient {
     client_with(endpoint, Duration::from_secs(54), Duration::from_secs(60))
 }
 
-/// Lets the client's time pass after each of two requests has arrived.
+/// Advances the clock past the client's timeout after each of two requests has arrived.
 async fn let_two_time_out(fake: &FakeHttpServer) {
     for arrived in 1..=2 {
         let deadline = quorate_testing::Deadline::start("the request arrives");
@@ -42,32 +42,32 @@ async fn let_two_time_out(fake: &FakeHttpServer) {
     }
 }
 
-/// A client for a server that never hears a request, however long it waits. If a busy machine let both of
-/// its timeouts pass at once, nobody could say that the request never left.
-fn impatient_client_at(endpoint: &str) -> ApiClient {
+/// A client for a server that never receives a request. Its total timeout is long: if both timeouts expired together on
+/// a busy machine, the client could not tell that the request was never sent.
+fn short_connect_client_at(endpoint: &str) -> ApiClient {
     client_with(endpoint, Duration::from_secs(1), Duration::from_secs(600))
 }
 
 pub(super) const DIALECT: ApiDialect = ApiDialect {
     vendor: "Testcloud",
     token_fix: "give another token",
-    answers: ResponseFormat::Json,
+    response_format: ResponseFormat::Json,
     refusal,
     meaning,
     next_page,
     reset: RateLimitReset::BucketFull,
 };
 
-fn client_with(endpoint: &str, connect: Duration, whole: Duration) -> ApiClient {
+fn client_with(endpoint: &str, connect: Duration, total: Duration) -> ApiClient {
     let timeouts = ApiTimeouts {
         connect,
-        whole,
+        total,
         ..ApiTimeouts::default()
     };
     ApiClient::new(endpoint, Secret::new(SECRET), DIALECT, timeouts).unwrap()
 }
 
-async fn errors_of_both(api: &ApiClient) -> (ApiError, ApiError) {
+async fn read_and_change_errors(api: &ApiClient) -> (ApiError, ApiError) {
     let read = api.get("/things", &[]).await.unwrap_err();
     let body = json!({"name": "a"});
     let change = api.change(Method::POST, "/things", Some(&body)).await;
@@ -75,7 +75,7 @@ async fn errors_of_both(api: &ApiClient) -> (ApiError, ApiError) {
 }
 
 async fn classes(api: &ApiClient) -> (ErrorClass, ErrorClass) {
-    let (read, change) = errors_of_both(api).await;
+    let (read, change) = read_and_change_errors(api).await;
     for error in [&read, &change] {
         assert!(!format!("{error:?}").contains(SECRET), "{error:?}");
     }
@@ -83,9 +83,9 @@ async fn classes(api: &ApiClient) -> (ErrorClass, ErrorClass) {
 }
 
 #[tokio::test]
-async fn an_unanswered_change_has_an_unknown_outcome() {
+async fn a_change_without_a_response_has_an_unknown_outcome() {
     let expected = (ErrorClass::Retryable, ErrorClass::Unknown);
-    for make in [|| FakeReaction::Cut, || FakeReaction::Half] {
+    for make in [|| FakeReaction::Cut, || FakeReaction::Truncate] {
         let fake = FakeHttpServer::start(move |_| make()).await;
         assert_eq!(classes(&client_at(&fake.url())).await, expected);
         assert_eq!(fake.requests().len(), 2, "an adapter does not retry");
@@ -97,18 +97,18 @@ async fn an_unanswered_change_has_an_unknown_outcome() {
 }
 
 #[tokio::test]
-async fn a_request_that_never_left_is_retryable() {
+async fn a_request_that_was_never_sent_is_retryable() {
     let retryable = (ErrorClass::Retryable, ErrorClass::Retryable);
     let address = Loopback::reserve();
     let no_server = format!("http://{}", address.port(8_080));
     assert_eq!(classes(&client_at(&no_server)).await, retryable);
-    // The resolver refuses such a long name itself and asks no name server.
+    // The resolver rejects such a long host name itself, and queries no name server.
     let no_name = format!("https://{}.invalid", "n".repeat(64));
     assert_eq!(classes(&client_at(&no_name)).await, retryable);
     // A server without TLS never receives the token.
     let fake = FakeHttpServer::start(|_| FakeReaction::Hang).await;
     let plain = format!("https://{}", fake.address);
-    assert_eq!(classes(&impatient_client_at(&plain)).await, retryable);
+    assert_eq!(classes(&short_connect_client_at(&plain)).await, retryable);
     assert!(fake.requests().is_empty());
 }
 
@@ -117,19 +117,19 @@ async fn the_code_of_a_refusal_outranks_its_status() {
     let body = json!({"code": "taken", "message": format!("{SECRET} has that name")});
     let fake = FakeHttpServer::start(move |_| FakeReaction::json(422, &body)).await;
     let api = client_at(&fake.url());
-    let (_, error) = errors_of_both(&api).await;
+    let (_, error) = read_and_change_errors(&api).await;
     assert_eq!(error.class, ErrorClass::Exists);
     assert_eq!(
         error.detail,
         "Testcloud returned 422 for POST /things: (token) has that name (taken)"
     );
     let fake = FakeHttpServer::start(|_| FakeReaction::json(401, &json!({}))).await;
-    let (error, _) = errors_of_both(&client_at(&fake.url())).await;
+    let (error, _) = read_and_change_errors(&client_at(&fake.url())).await;
     assert_eq!(error.class, ErrorClass::Auth);
     assert!(error.detail.ends_with("give another token"), "{error}");
     let key = json!({"code": "odd", "message": "-----BEGIN OPENSSH PRIVATE KEY-----"});
     let fake = FakeHttpServer::start(move |_| FakeReaction::json(400, &key)).await;
-    let (error, _) = errors_of_both(&client_at(&fake.url())).await;
+    let (error, _) = read_and_change_errors(&client_at(&fake.url())).await;
     assert_eq!(error.class, ErrorClass::Invalid);
     assert!(!error.detail.contains("OPENSSH"), "{error}");
 }
@@ -151,7 +151,7 @@ async fn a_redirect_is_not_followed() {
     let elsewhere = FakeHttpServer::start(|_| FakeReaction::json(200, &json!({}))).await;
     let url = elsewhere.url();
     let fake = FakeHttpServer::start(move |_| {
-        FakeReaction::Answer(307, vec![("location", url.clone())], String::new())
+        FakeReaction::Respond(307, vec![("location", url.clone())], String::new())
     })
     .await;
     let expected = (ErrorClass::Invalid, ErrorClass::Invalid);
@@ -171,13 +171,13 @@ async fn a_throttled_request_says_how_long_to_wait() {
     let fake =
         FakeHttpServer::start(
             move |request: &ReceivedRequest| match request.path.as_str() {
-                "/v1/fine" => FakeReaction::Answer(200, limits("3599"), "{}".to_owned()),
-                "/v1/full" => FakeReaction::Answer(429, limits("0"), String::new()),
+                "/v1/fine" => FakeReaction::Respond(200, limits("3599"), "{}".to_owned()),
+                "/v1/full" => FakeReaction::Respond(429, limits("0"), String::new()),
                 "/v1/wait" => {
-                    FakeReaction::Answer(429, vec![("retry-after", "7".to_owned())], String::new())
+                    FakeReaction::Respond(429, vec![("retry-after", "7".to_owned())], String::new())
                 }
                 _ => {
-                    FakeReaction::Answer(503, vec![("retry-after", "9".to_owned())], String::new())
+                    FakeReaction::Respond(503, vec![("retry-after", "9".to_owned())], String::new())
                 }
             },
         )
@@ -237,19 +237,19 @@ async fn list_refuses_endless_and_malformed_listings() {
         assert_eq!(listed.unwrap_err().class, ErrorClass::Invalid, "{body}");
         assert!(fake.requests().len() <= 2, "{body}");
     }
-    // Something else answered, perhaps a proxy: the next attempt may succeed.
-    let page = || FakeReaction::Answer(200, Vec::new(), "<html>".to_owned());
+    // Something else responded, perhaps a proxy, so the next attempt may succeed.
+    let page = || FakeReaction::Respond(200, Vec::new(), "<html>".to_owned());
     let fake = FakeHttpServer::start(move |_| page()).await;
     let expected = (ErrorClass::Retryable, ErrorClass::Unknown);
     assert_eq!(classes(&client_at(&fake.url())).await, expected);
 }
 
-/// It would be valid JSON.
+/// The whole body would be valid JSON.
 #[tokio::test]
-async fn an_answer_without_measure_is_not_read_to_its_end() {
-    let huge = || FakeReaction::Answer(200, Vec::new(), " ".repeat(9 << 20) + "{}");
+async fn an_oversized_response_is_not_read_to_its_end() {
+    let huge = || FakeReaction::Respond(200, Vec::new(), " ".repeat(9 << 20) + "{}");
     let fake = FakeHttpServer::start(move |_| huge()).await;
-    let (read, change) = errors_of_both(&client_at(&fake.url())).await;
+    let (read, change) = read_and_change_errors(&client_at(&fake.url())).await;
     let found = (read.class, change.class);
     assert_eq!(found, (ErrorClass::Retryable, ErrorClass::Unknown));
     assert!(read.detail.contains("more than 8 MiB"), "{read}");

@@ -1,7 +1,7 @@
-//! Reads answers into types. A field that is missing is an error that names it, never an empty value.
+//! Deserializes responses into types. A missing field is an error that names the field, never an empty value.
 //!
-//! A type has the fields on which Quorate decides. It gives a default only to those that the vendor leaves out when
-//! they are empty.
+//! A response type has only the fields that Quorate uses. A field has a default only if the vendor omits it when it is
+//! empty.
 
 use quorate_model::call::{ApiError, ErrorClass, ErrorOrigin};
 use serde::de::Error as _;
@@ -10,42 +10,42 @@ use serde_json::Value;
 use std::fmt::Display;
 use std::str::FromStr;
 
-/// A field of an answer is missing or has another type. It names the field.
+/// A field of a response is missing or has the wrong type. The error names the field.
 #[derive(Debug, thiserror::Error)]
 pub enum FieldError {
     /// The field with this name is missing.
     #[error("missing field `{0}`")]
     Missing(String),
-    /// The answer does not fit a type, at some path.
+    /// The response does not match the expected type at some path.
     #[error(transparent)]
     Mismatch(#[from] serde_path_to_error::Error<serde_json::Error>),
-    /// One of these, in a part of an answer.
+    /// An error in a named part of a response.
     #[error("{subject}: {error}")]
     Within {
-        /// The field, object or request that it is about.
+        /// The field, object or request that contains the error.
         subject: String,
-        /// What is wrong there.
+        /// The underlying error.
         error: Box<FieldError>,
     },
 }
 
 impl FieldError {
-    /// For a field that only some objects of a type need.
+    /// Creates the error for a missing field that only some objects of a type require.
     #[must_use]
     pub fn missing(field: &str) -> Self {
         Self::Missing(field.to_owned())
     }
 
-    /// The same, with the object or request that it is about.
+    /// Adds the object or request that contains the error.
     #[must_use]
-    pub fn of(self, subject: &str) -> Self {
+    pub fn within(self, subject: &str) -> Self {
         Self::Within {
             subject: subject.to_owned(),
             error: Box::new(self),
         }
     }
 
-    /// For the answer to a change, which may have been made.
+    /// Converts an error in the response to a mutating request. The change may have been applied, so it is `Unknown`.
     #[must_use]
     pub fn after_change(self) -> ApiError {
         ApiError {
@@ -64,18 +64,18 @@ impl From<FieldError> for ApiError {
     }
 }
 
-/// Reads an answer, or a part of it, into a type.
+/// Deserializes a response, or a part of it.
 ///
 /// # Errors
-/// A field that the type requires is missing, or has another type.
+/// A field that the type requires is missing, or has the wrong type.
 pub fn typed<'a, T: Deserialize<'a>>(response: &'a Value) -> Result<T, FieldError> {
     Ok(serde_path_to_error::deserialize(response)?)
 }
 
-/// The same for a field of an answer, such as `server` or `result`.
+/// Deserializes one field of a response, such as `server` or `result`.
 ///
 /// # Errors
-/// That field is missing, or one in it.
+/// The field, or a required field inside it, is missing or has the wrong type.
 pub fn typed_field<'a, T: Deserialize<'a>>(
     response: &'a Value,
     field: &str,
@@ -83,39 +83,41 @@ pub fn typed_field<'a, T: Deserialize<'a>>(
     let part = response
         .get(field)
         .ok_or_else(|| FieldError::missing(field))?;
-    typed(part).map_err(|error| error.of(field))
+    typed(part).map_err(|error| error.within(field))
 }
 
-/// Any object of which only the name counts.
+/// Any object of which only the name is needed.
 #[derive(Debug, Clone, Deserialize)]
 pub struct Named {
-    /// Its name.
+    /// The object's name.
     pub name: String,
 }
 
-/// Any object of which only the id counts.
+/// Any object of which only the ID is needed.
 #[derive(Debug, Clone, Deserialize)]
 pub struct Identified<T = String> {
-    /// Its id.
+    /// The object's ID.
     pub id: T,
 }
 
-/// For `deserialize_with`: null is an empty value. XML has no other way to write an empty list.
+/// For `deserialize_with`: treats null as the default value. XML has no other way to write an empty list.
 ///
 /// # Errors
-/// The field has another type.
+/// The field has the wrong type.
 pub fn or_empty<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(
-    from: D,
+    deserializer: D,
 ) -> Result<T, D::Error> {
-    Ok(Option::deserialize(from)?.unwrap_or_default())
+    Ok(Option::deserialize(deserializer)?.unwrap_or_default())
 }
 
-/// For `deserialize_with`: a number or a truth value of XML, which has only text.
+/// For `deserialize_with`: parses a number or a boolean from a string, because XML has only text.
 ///
 /// # Errors
-/// The text is something else.
+/// The text is not a valid value of the type.
 pub fn from_text<'de, D: Deserializer<'de>, T: FromStr<Err: Display>>(
-    from: D,
+    deserializer: D,
 ) -> Result<T, D::Error> {
-    String::deserialize(from)?.parse().map_err(D::Error::custom)
+    String::deserialize(deserializer)?
+        .parse()
+        .map_err(D::Error::custom)
 }

@@ -1,7 +1,7 @@
 //! Finds credentials as the `oci` CLI does: variables override a profile of its configuration file.
 
 use crate::http::{Authorize, sign_request};
-use crate::ini::{expanded, file, section};
+use crate::ini::{expand_path, read_file, section};
 use crate::{UserEnvironment, rsa};
 use quorate_adapter_contract::{BoxFuture, PreflightProblem, Secret};
 use quorate_model::call::{ApiError, ErrorClass};
@@ -43,20 +43,20 @@ impl OciLogin {
     }
 }
 
-/// Returns the credentials as JSON. `named` is the text that the manifest refers to: JSON, or a
-/// configuration file. Variables do not override its settings.
+/// Returns the credentials as JSON. `configured` is the text that the manifest refers to: JSON, or a configuration
+/// file. Environment variables do not override its settings.
 ///
 /// # Errors
 /// The profile or its key cannot be read, or the authentication method is not supported.
 pub fn credentials(
-    named: Option<String>,
+    configured: Option<String>,
     user: &UserEnvironment,
 ) -> Result<Option<String>, PreflightProblem> {
-    let variable = |name: &str| user.first(&[&format!("OCI_CLI_{}", name.to_uppercase())]);
-    let is_named = named.is_some();
-    let text = named.unwrap_or_else(|| file(user, "OCI_CLI_CONFIG_FILE", ".oci/config"));
+    let variable = |name: &str| user.first_var(&[&format!("OCI_CLI_{}", name.to_uppercase())]);
+    let is_configured = configured.is_some();
+    let text = configured.unwrap_or_else(|| read_file(user, "OCI_CLI_CONFIG_FILE", ".oci/config"));
     let text = text.trim_start_matches('\u{feff}');
-    let rc = (!is_named).then(|| file(user, "OCI_CLI_RC_FILE", ".oci/oci_cli_rc"));
+    let rc = (!is_configured).then(|| read_file(user, "OCI_CLI_RC_FILE", ".oci/oci_cli_rc"));
     let rc = |name: &str| section(rc.as_ref()?, |header| header == name || header == "DEFAULT");
     let preferred = || rc("OCI_CLI_SETTINGS")?.remove("default_profile");
     let chosen = variable("profile").or_else(preferred);
@@ -70,9 +70,10 @@ pub fn credentials(
     settings.extend(rc(name).unwrap_or_default());
     let names = "auth user tenancy fingerprint region key_file key_content security_token_file";
     let variables = names.split(' ').map(|name| (name, variable(name)));
-    for (name, value) in variables.chain([("compartment-id", user.first(&["OCI_COMPARTMENT_ID"]))])
+    for (name, value) in
+        variables.chain([("compartment-id", user.first_var(&["OCI_COMPARTMENT_ID"]))])
     {
-        if !is_named || (name == "region" && !settings.contains_key(name)) {
+        if !is_configured || (name == "region" && !settings.contains_key(name)) {
             settings.extend(value.map(|value| (name.to_owned(), value.trim().to_owned())));
         }
     }
@@ -86,10 +87,10 @@ pub fn credentials(
     let token = settings.remove("security_token_file");
     let mut login = json!(settings);
     if let Some(path) = token.filter(|_| is_session) {
-        login["security_token_file"] = expanded(&path, user).to_string_lossy().into();
+        login["security_token_file"] = expand_path(&path, user).to_string_lossy().into();
     }
     if let (Some(path), None) = (settings.get("key_file"), settings.get("key_content")) {
-        let key = std::fs::read_to_string(expanded(path, user));
+        let key = std::fs::read_to_string(expand_path(path, user));
         let key = key.map_err(|error| problem(&format!("cannot read `key_file`: {error}")))?;
         login["key_content"] = key.into();
     }
@@ -118,7 +119,7 @@ impl OciSigner {
         Ok(signer)
     }
 
-    /// Reads a session's token each time, because `oci session refresh` replaces it.
+    /// Returns the signature's key ID. A session token is read each time, because `oci session refresh` replaces it.
     fn key_id(&self) -> Result<String, String> {
         let login = &self.login;
         match (&login.security_token_file, &login.user, &login.fingerprint) {
@@ -151,7 +152,7 @@ mod tests {
     const CONFIG: &str = "\u{feff}[DEFAULT]\r\ntenancy=t\r\nuser=ann\r\nkey_file=~/key\r\n\
         [work]\r\nuser=bob\r\nsecurity_token_file=~/token\r\n";
 
-    fn login(named: Option<&str>, variables: &str) -> Result<OciLogin, String> {
+    fn login(configured: Option<&str>, variables: &str) -> Result<OciLogin, String> {
         let home = tempfile::tempdir().unwrap();
         std::fs::create_dir(home.path().join(".oci")).unwrap();
         let rc = "[OCI_CLI_SETTINGS]\ndefault_profile=work\n[work]\ncompartment-id=c\n";
@@ -169,7 +170,7 @@ mod tests {
                 .collect(),
             home: Some(home.path().to_owned()),
         };
-        let text = credentials(named.map(str::to_owned), &user);
+        let text = credentials(configured.map(str::to_owned), &user);
         text.and_then(|text| OciLogin::parse(&text.unwrap()))
             .map_err(|problem| problem.what)
     }
@@ -177,14 +178,14 @@ mod tests {
     #[test]
     fn variables_override_the_profile_but_not_the_manifest() {
         let secret = r#"{"tenancyocid": "t", "userocid": "dan", "privatekey": "k"}"#;
-        for (named, variables, user, compartment) in [
+        for (configured, variables, user, compartment) in [
             (None, "", "bob", Some("c")),
             (None, "PROFILE=DEFAULT", "ann", None),
             (None, "USER=eve", "eve", Some("c")),
             (Some(CONFIG), "USER=eve", "ann", None),
             (Some(secret), "USER=eve KEY_CONTENT=other", "dan", None),
         ] {
-            let found = login(named, variables).unwrap();
+            let found = login(configured, variables).unwrap();
             assert_eq!(found.user.as_deref(), Some(user));
             assert_eq!(found.compartment.as_deref(), compartment);
             assert_eq!(found.key_content, "k");

@@ -1,7 +1,7 @@
-//! Which API servers this machine stops using. A watch over a bad link delivers new endpoints late or never.
+//! Decides which API servers this machine stops using. A watch over a bad link delivers new endpoints late or never.
 
 use crate::http_health::{Health, health};
-use crate::system::Stored;
+use crate::system::StoredConfig;
 use quorate_failover::Avoidance;
 use quorate_hosts::{READINESS_PORT, READYZ_PATH};
 use std::collections::BTreeSet;
@@ -14,8 +14,8 @@ use tokio::time::timeout;
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 const CHECK_TIMEOUT: Duration = Duration::from_secs(1);
 
-pub(super) async fn keep(
-    stored: watch::Receiver<Stored>,
+pub(super) async fn run_loop(
+    stored: watch::Receiver<StoredConfig>,
     mut avoidance: watch::Receiver<Avoidance>,
     blocked: &watch::Sender<BTreeSet<Ipv4Addr>>,
 ) -> Infallible {
@@ -38,8 +38,8 @@ pub(super) async fn keep(
     }
 }
 
-/// Returns the avoided API servers, if another one is ready. The one on this machine does not count, because an
-/// upgrade takes it out of the API proxy. An avoided machine blocks nothing, because its other links are no better.
+/// Returns the avoided API servers, if another API server is ready. The local one does not count, because an upgrade
+/// takes it out of the API proxy. An avoided machine blocks nothing, because its other links are no better.
 async fn to_block<F: Future<Output = bool>>(
     own: Ipv4Addr,
     servers: &[Ipv4Addr],

@@ -1,4 +1,4 @@
-//! The TCP connections that the kernel tracks: how to delete them, and how to make a client speak that only waits.
+//! The TCP connections that the kernel tracks: lists and deletes their entries, and makes idle clients send a packet.
 
 use crate::checksum::internet_checksum;
 use crate::system::run;
@@ -6,11 +6,11 @@ use socket2::{Domain, Protocol, Socket, Type};
 use std::io::{self, Read as _};
 use std::net::SocketAddrV4;
 
-/// Sequence and acknowledgement number of a probe, by which our rules know it.
+/// The sequence and acknowledgement number of a probe, by which the nftables rules recognize it.
 const PROBE_NUMBER: u32 = 0x5155_4F52;
 
-/// kube-router's mark for packets that a NetworkPolicy allows. A probe belongs to no tracked connection, so without it
-/// none would reach a client that has a policy for ingress.
+/// kube-router's mark for packets that a NetworkPolicy allows. A probe belongs to no tracked connection, so without the
+/// mark it would not reach a client that has an ingress policy.
 const POLICY_ALLOWS: &str = "meta mark set meta mark | 0x10000";
 
 const IPPROTO_TCP: u8 = 6;
@@ -22,16 +22,16 @@ const ENOENT: i32 = 2;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct TrackedConnection {
     pub(super) client: SocketAddrV4,
-    /// What the client has asked for, such as a Service.
-    pub(super) dialled: SocketAddrV4,
-    /// Where that has led.
+    /// The address that the client connected to, such as a Service.
+    pub(super) original_destination: SocketAddrV4,
+    /// The destination after translation.
     pub(crate) server: SocketAddrV4,
     /// The client as the server sees it, after masquerading.
     peer: SocketAddrV4,
 }
 
-/// Those in this state of conntrack.
-pub(crate) async fn tracked(state: &str) -> io::Result<Vec<TrackedConnection>> {
+/// Lists the connections in this conntrack state.
+pub(crate) async fn list_tracked(state: &str) -> io::Result<Vec<TrackedConnection>> {
     let listed = run(&format!("conntrack --dump --proto tcp --state {state}"), "").await?;
     Ok(listed
         .lines()
@@ -39,13 +39,13 @@ pub(crate) async fn tracked(state: &str) -> io::Result<Vec<TrackedConnection>> {
         .collect())
 }
 
-/// Deletes their entries. `conntrack --delete` would need a process for each pod, and each reads the whole table.
-pub(super) fn forget(connections: &[TrackedConnection]) -> io::Result<()> {
+/// Deletes conntrack entries. `conntrack --delete` would need a process for each pod, and each reads the whole table.
+pub(super) fn delete_entries(connections: &[TrackedConnection]) -> io::Result<()> {
     let mut socket = Socket::new(AF_NETLINK.into(), Type::RAW, Some(NETLINK_NETFILTER.into()))?;
-    // The kernel answers before `send` returns.
+    // The kernel responds before `send` returns.
     socket.set_nonblocking(true)?;
     for connection in connections {
-        socket.send(&connection.deletion())?;
+        socket.send(&connection.delete_message())?;
         let mut response = [0; 20];
         socket.read_exact(&mut response)?;
         let [.., a, b, c, d] = response;
@@ -68,14 +68,14 @@ pub(crate) fn probes_chain(marks_probes: bool) -> String {
     )
 }
 
-/// Sends each client a segment outside of its window, as a keepalive of its server. The client answers with an ACK
+/// Sends each client a segment outside its window, like a keepalive from its server. The client responds with an ACK
 /// (RFC 9293, 3.10.7.4), which has the sequence number that a reset needs.
 pub(crate) fn probe(connections: impl Iterator<Item = TrackedConnection>) -> io::Result<()> {
     let socket = Socket::new(Domain::IPV4, Type::RAW, Some(Protocol::from(IPPROTO_RAW)))?;
     socket.set_nonblocking(true)?;
     for connection in connections {
-        // The client may be gone. Others are probed again.
-        let _ = socket.send_to(&connection.probe(), &connection.client.into());
+        // Errors are ignored: the client may be gone, and remaining clients are probed again.
+        let _ = socket.send_to(&connection.probe_packet(), &connection.client.into());
     }
     Ok(())
 }
@@ -95,15 +95,15 @@ impl TrackedConnection {
         };
         Some(Self {
             client: end("src=", "sport=", 0)?,
-            dialled: end("dst=", "dport=", 0)?,
+            original_destination: end("dst=", "dport=", 0)?,
             server: end("src=", "sport=", 1)?,
             peer: end("dst=", "dport=", 1)?,
         })
     }
 
-    /// The netlink message that deletes it, with the numbers of `linux/netfilter/nfnetlink_conntrack.h`. It names the
-    /// server, so it does not match a later connection from the same port that has reached another pod.
-    fn deletion(self) -> Vec<u8> {
+    /// Returns the netlink message that deletes the entry, with constants from `linux/netfilter/nfnetlink_conntrack.h`.
+    /// It names the server, so it does not match a later connection from the same port that has reached another pod.
+    fn delete_message(self) -> Vec<u8> {
         let attribute = |kind: u16, value: &[u8]| {
             let length = 4 + value.len() as u16;
             let mut bytes = [&length.to_ne_bytes(), &kind.to_ne_bytes(), value].concat();
@@ -129,13 +129,13 @@ impl TrackedConnection {
         [&length.to_ne_bytes()[..], &header, &[0; 8], &family, &tuple].concat()
     }
 
-    /// The kernel fills in length and checksum of the IP header.
-    fn probe(self) -> Vec<u8> {
-        let ends = [self.dialled, self.client];
+    /// Returns the probe's packet. The kernel fills in the length and checksum of the IP header.
+    fn probe_packet(self) -> Vec<u8> {
+        let ends = [self.original_destination, self.client];
         let addresses = ends.map(|it| it.ip().octets()).concat();
         let ports = ends.map(|it| it.port().to_be_bytes()).concat();
         let number = PROBE_NUMBER.to_be_bytes();
-        // Five words, ACK, and a window.
+        // A header length of five words, the ACK flag, and a window size.
         let tcp = [&ports[..], &number, &number, &[0x50, 0x10, 1, 0]].concat();
         let sum = internet_checksum(&[&addresses[..], &[0, IPPROTO_TCP, 0, 20], &tcp].concat());
         let ip = [0x45, 0, 0, 0, 0, 0, 0, 0, 64, IPPROTO_TCP, 0, 0];
@@ -152,14 +152,14 @@ mod tests {
         let line = "tcp      6 118 SYN_SENT src=10.244.4.2 dst=10.96.0.80 sport=41000 dport=80 \
                     [UNREPLIED] src=10.244.5.3 dst=10.244.4.2 sport=8080 dport=41000 mark=0 use=1";
         let it = TrackedConnection::parse(line).unwrap();
-        let ends = [it.client, it.dialled, it.server].map(|end| end.to_string());
+        let ends = [it.client, it.original_destination, it.server].map(|end| end.to_string());
         assert_eq!(
             ends,
             ["10.244.4.2:41000", "10.96.0.80:80", "10.244.5.3:8080"]
         );
     }
 
-    /// Runs itself again in a network namespace of its own.
+    /// The test runs itself again in a new network namespace.
     #[tokio::test]
     #[ignore = "needs root and conntrack"]
     async fn the_kernel_forgets_only_the_named_connections() {
@@ -181,8 +181,8 @@ mod tests {
             );
             run(&masqueraded, "").await.unwrap();
         }
-        let all = tracked("SYN_SENT").await.unwrap();
-        forget(&[all[0], all[0], all[2]]).unwrap();
-        assert_eq!(tracked("SYN_SENT").await.unwrap(), [all[1]]);
+        let all = list_tracked("SYN_SENT").await.unwrap();
+        delete_entries(&[all[0], all[0], all[2]]).unwrap();
+        assert_eq!(list_tracked("SYN_SENT").await.unwrap(), [all[1]]);
     }
 }

@@ -1,19 +1,19 @@
-//! From Kubernetes' objects to the patches that withdraw pods, bring them back and set hints. Sends nothing.
+//! Computes the patches that remove pods from endpoints, restore them and set hints. Sends nothing.
 
 use super::layout::{Layout, Policies};
 use super::policy::{EndpointCounts, Policy};
 use super::slice::{Cause, Endpoint, Metadata, Record, Slice, count_endpoints};
 use crate::api::is_object_name;
-use crate::exchange::WithdrawnPods;
+use crate::exchange::RemovedPods;
 use crate::situation::Situation;
 use crate::writes::{ObjectPatch, PatchSequence};
-use quorate_failover::{PeerHealth, ServiceEndpoint, pods_to_withdraw};
+use quorate_failover::{PeerHealth, ServiceEndpoint, endpoints_to_remove};
 use serde::Deserialize;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
-/// The owner of another slice would fight over it.
+/// Only the slices of this controller are changed. The owner of any other slice would revert the change.
 const CONTROLLER: &str = "endpointslice-controller.k8s.io";
 
 /// With one of these annotations, Kubernetes decides on the hints of a Service. That includes the value `Disabled`.
@@ -30,7 +30,7 @@ pub(super) struct ClusterLists {
     pub(super) nodes: BTreeMap<String, Ipv4Addr>,
     pub(super) services: Vec<WatchedService>,
     pub(super) slices: Vec<Slice>,
-    /// It is `None` if Services get no hints.
+    /// `None` if Services get no hints.
     pub(super) layout: Option<Layout>,
 }
 
@@ -53,34 +53,33 @@ struct ServiceSpec {
 
 #[derive(Debug, Default)]
 pub(super) struct Changes<'a> {
-    /// The patches for each Service that needs some, with its name.
+    /// The urgent patches of each Service that needs any, with its name.
     pub(super) services: Vec<(String, PatchSequence)>,
-    /// The same for Services whose patches can wait, because they only change preferences.
+    /// The patches that can wait, because they only change preferences.
     pub(super) hints: Vec<(String, PatchSequence)>,
-    /// Ready pods of nodes that are gone, which all their Services have already withdrawn.
+    /// The ready pods of nodes that are gone, which were already removed from all their Services.
     pub(super) gone_pods: Vec<PodRef<'a>>,
     /// The pods of lost nodes that none of their Services needs.
-    pub(super) withdrawn: WithdrawnPods,
+    pub(super) removed_pods: RemovedPods,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct PodRef<'a> {
-    /// That of the slice: whoever may write a slice must not reach the pods of other namespaces.
+    /// The slice's namespace: whoever may write a slice must not be able to affect the pods of other namespaces.
     pub(super) namespace: &'a str,
     pub(super) name: &'a str,
     pub(super) uid: &'a str,
     pub(super) node: Ipv4Addr,
 }
 
-/// Slices whose endpoints can stand in for each other. Not every pod of a Service need have each of its ports and
-/// families of addresses.
+/// Slices whose endpoints can replace each other. A pod need not have each port and address family of its Service.
 struct SliceGroup<'a> {
     service: &'a WatchedService,
-    /// Each with its record.
+    /// Each slice with its record.
     slices: Vec<(&'a Slice, Record)>,
 }
 
-/// What all Services say about a pod of a lost node.
+/// The state of a lost node's pod across all Services.
 #[derive(Default)]
 struct LostPod<'a> {
     addresses: BTreeSet<&'a str>,
@@ -90,38 +89,41 @@ struct LostPod<'a> {
 }
 
 impl ClusterLists {
-    pub(super) fn changes(&self, now: &Situation) -> Changes<'_> {
+    pub(super) fn changes(&self, situation: &Situation) -> Changes<'_> {
         let (mut changes, mut lost) = (Changes::default(), BTreeMap::<_, LostPod<'_>>::new());
-        let policies = self.layout.as_ref().map(|it| it.policies(&self.nodes, now));
+        let policies = self
+            .layout
+            .as_ref()
+            .map(|it| it.policies(&self.nodes, situation));
         let policies = policies.unwrap_or_default();
         for group in self.groups() {
             let state = |it: &Endpoint| {
-                let state = now.state_of(self.nodes.get(&it.node_name).copied());
+                let state = situation.state_of(self.nodes.get(&it.node_name).copied());
                 group.service.spec.state_of(it, state)
             };
-            let mut withdrawn = group.withdrawn(state);
-            let policy = group.policy(&policies, &mut withdrawn);
+            let mut removed_pods = group.removed_pods(state);
+            let policy = group.choose_policy(&policies, &mut removed_pods);
             for (slice, record) in &group.slices {
                 for endpoint in slice.endpoints().iter().filter(|it| state(it).is_lost()) {
                     if let Some(pod) = self.pod(slice, endpoint) {
                         let it = lost.entry(pod).or_default();
                         it.addresses
                             .extend(endpoint.addresses.iter().map(String::as_str));
-                        it.is_needed |= !withdrawn.contains_key(pod.uid);
+                        it.is_needed |= !removed_pods.contains_key(pod.uid);
                         it.gets_traffic |= endpoint.is_shown_ready();
                         it.is_recorded |= record.cause(endpoint).is_some();
                     }
                 }
             }
-            let (patches, is_urgent) = group.patches(&withdrawn, policy.as_ref());
+            let (patches, is_urgent) = group.patches(&removed_pods, policy.as_ref());
             if !patches.is_empty() {
-                let of = &group.service.metadata;
+                let metadata = &group.service.metadata;
                 let list = if is_urgent {
                     &mut changes.services
                 } else {
                     &mut changes.hints
                 };
-                list.push((format!("{}/{}", of.namespace, of.name), patches));
+                list.push((format!("{}/{}", metadata.namespace, metadata.name), patches));
             }
         }
         for (pod, it) in lost.into_iter().filter(|(_, it)| !it.is_needed) {
@@ -130,11 +132,11 @@ impl ClusterLists {
                 .iter()
                 .filter_map(|it| it.parse::<Ipv4Addr>().ok());
             changes
-                .withdrawn
+                .removed_pods
                 .entry(pod.node)
                 .or_default()
                 .extend(addresses);
-            let is_gone = now.state_of(Some(pod.node)) == PeerHealth::Gone;
+            let is_gone = situation.state_of(Some(pod.node)) == PeerHealth::Gone;
             changes
                 .gone_pods
                 .extend((is_gone && it.is_recorded && !it.gets_traffic).then_some(pod));
@@ -192,14 +194,14 @@ impl WatchedService {
 }
 
 impl ServiceSpec {
-    /// The state of an endpoint's node, as far as this Service is concerned. Pods that go on working at an avoided
-    /// provider keep their node-local Services, and the DNS records by which their peers find them.
+    /// Returns the state of an endpoint's node as it applies to this Service. Pods that keep working at an avoided
+    /// provider stay in node-local Services, and keep the DNS records by which their peers find them.
     fn state_of(&self, endpoint: &Endpoint, node: PeerHealth) -> PeerHealth {
         let has_own_name = self.cluster_ip == "None" && endpoint.hostname.is_some();
         match node {
-            _ if self.publish_not_ready_addresses => PeerHealth::Answers,
+            _ if self.publish_not_ready_addresses => PeerHealth::Responds,
             PeerHealth::Avoided if has_own_name || self.internal_traffic_policy == "Local" => {
-                PeerHealth::Answers
+                PeerHealth::Responds
             }
             other => other,
         }
@@ -207,8 +209,8 @@ impl ServiceSpec {
 }
 
 impl<'a> SliceGroup<'a> {
-    /// By the uid of the pod.
-    fn withdrawn(&self, state: impl Fn(&Endpoint) -> PeerHealth) -> BTreeMap<&'a str, Cause> {
+    /// Returns the pods to remove from the endpoints, by UID.
+    fn removed_pods(&self, state: impl Fn(&Endpoint) -> PeerHealth) -> BTreeMap<&'a str, Cause> {
         let mut endpoints = Vec::new();
         for (slice, record) in &self.slices {
             let pods = slice
@@ -229,43 +231,44 @@ impl<'a> SliceGroup<'a> {
                 }
             }));
         }
-        pods_to_withdraw(&endpoints).into_iter().collect()
+        endpoints_to_remove(&endpoints).into_iter().collect()
     }
 
-    /// Chooses the policy for its hints. If they reserve the pods of the draining provider for that provider's own
-    /// callers, those pods are removed from `withdrawn`.
-    fn policy(
+    /// Chooses the policy for the group's hints. If the hints reserve the draining provider's pods for its own callers,
+    /// those pods are taken out of `removed_pods`.
+    fn choose_policy(
         &self,
         policies: &Policies,
-        withdrawn: &mut BTreeMap<&'a str, Cause>,
+        removed_pods: &mut BTreeMap<&'a str, Cause>,
     ) -> Option<Policy> {
         if !self.service.accepts_hints() || self.slices.len() > MAX_HINTED_SLICES {
             return None;
         }
-        let has_own = self.service.spec.traffic_distribution.is_some();
+        let has_distribution = self.service.spec.traffic_distribution.is_some();
         let reserving = policies.draining.clone().and_then(|mut policy| {
-            if has_own {
+            if has_distribution {
                 // The Service has asked for local traffic regardless of the load.
                 policy.shares.clear();
                 policy.overrides = true;
             }
-            *withdrawn = self.without_reserved(&policy, withdrawn)?;
+            *removed_pods = self.without_reserved(&policy, removed_pods)?;
             Some(policy)
         });
-        let mut policy = reserving.or_else(|| policies.usual.clone().filter(|_| !has_own))?;
+        let mut policy =
+            reserving.or_else(|| policies.normal.clone().filter(|_| !has_distribution))?;
         if self.slices.len() > 1 {
-            policy.counts = Some(self.counts(&policy, withdrawn)?);
+            policy.counts = Some(self.counts(&policy, removed_pods)?);
         }
         Some(policy)
     }
 
-    /// Returns the pods that are still withdrawn, or `None` if hints cannot reserve those of the draining provider.
+    /// Returns the pods that are still removed, or `None` if hints cannot reserve the draining provider's pods.
     fn without_reserved(
         &self,
         policy: &Policy,
-        withdrawn: &BTreeMap<&'a str, Cause>,
+        removed_pods: &BTreeMap<&'a str, Cause>,
     ) -> Option<BTreeMap<&'a str, Cause>> {
-        let mut rest = withdrawn.clone();
+        let mut rest = removed_pods.clone();
         for endpoint in self.slices.iter().flat_map(|(it, _)| it.endpoints()) {
             let uid = endpoint.target_ref.uid.as_str();
             if rest.get(uid) == Some(&Cause::Avoided)
@@ -277,52 +280,56 @@ impl<'a> SliceGroup<'a> {
         let counts = self.counts(policy, &rest)?;
         let reserves =
             policy.locality(&counts).reserved.is_some() && !policy.hints(&counts).is_empty();
-        (reserves && rest.len() < withdrawn.len()).then_some(rest)
+        (reserves && rest.len() < removed_pods.len()).then_some(rest)
     }
 
-    fn counts(&self, policy: &Policy, withdrawn: &BTreeMap<&str, Cause>) -> Option<EndpointCounts> {
+    fn counts(
+        &self,
+        policy: &Policy,
+        removed_pods: &BTreeMap<&str, Cause>,
+    ) -> Option<EndpointCounts> {
         let slices = self.slices.iter();
         let ready = slices
             .flat_map(|(slice, record)| slice.endpoints().iter().filter(|it| it.is_ready(record)));
         count_endpoints(
             policy,
-            ready.filter(|it| !withdrawn.contains_key(it.target_ref.uid.as_str())),
+            ready.filter(|it| !removed_pods.contains_key(it.target_ref.uid.as_str())),
         )
     }
 
     /// Returns the patches, and whether they are urgent.
     ///
     /// Each patch is refused if its slice has changed since it was read, so two witnesses with different views cannot
-    /// both change it. A slice is emptied only after a change of the slice that takes its traffic. So of two witnesses
-    /// that rely on the slices which the other one empties, one is refused, too.
+    /// both change a slice. A slice is emptied only after a write to the slice that takes over its traffic. So if each
+    /// of two witnesses relies on the slice that the other empties, one of them is refused too.
     fn patches(
         &self,
-        withdrawn: &BTreeMap<&str, Cause>,
+        removed_pods: &BTreeMap<&str, Cause>,
         policy: Option<&Policy>,
     ) -> (PatchSequence, bool) {
         let mut is_urgent = policy.is_some_and(|it| it.draining.is_some());
         let (mut serving, mut emptied, mut others) = (Vec::new(), Vec::new(), Vec::new());
         let mut unchanged = None;
         for (slice, record) in &self.slices {
-            let (mut wanted, mut serves) = (Record::default(), false);
+            let (mut desired, mut serves) = (Record::default(), false);
             for endpoint in slice.endpoints().iter().filter(|it| it.is_ready(record)) {
                 let uid = &endpoint.target_ref.uid;
-                match withdrawn.get(uid.as_str()) {
-                    Some(cause) => drop(wanted.pods.insert(uid.clone(), *cause)),
+                match removed_pods.get(uid.as_str()) {
+                    Some(cause) => drop(desired.pods.insert(uid.clone(), *cause)),
                     None => serves = true,
                 }
             }
-            wanted.others_serve = !serves && !wanted.pods.is_empty();
-            let has_label = !wanted.pods.is_empty();
-            let withdraws = wanted != *record || has_label != slice.stamp().is_some();
-            is_urgent |= withdraws;
-            if withdraws || is_outdated(slice, record, policy) {
-                let list = match (serves, wanted.others_serve) {
+            desired.others_serve = !serves && !desired.pods.is_empty();
+            let has_label = !desired.pods.is_empty();
+            let changes_record = desired != *record || has_label != slice.stamp().is_some();
+            is_urgent |= changes_record;
+            if changes_record || is_outdated(slice, record, policy) {
+                let list = match (serves, desired.others_serve) {
                     (true, _) => &mut serving,
                     (false, true) => &mut emptied,
                     (false, false) => &mut others,
                 };
-                list.push(patch(slice, &wanted, has_label, policy));
+                list.push(patch(slice, &desired, has_label, policy));
             } else if serves {
                 unchanged = Some((slice, record));
             }
@@ -344,14 +351,14 @@ fn is_outdated(slice: &Slice, record: &Record, policy: Option<&Policy>) -> bool 
         || slice.hints(record, stored.as_ref()) != slice.hints(record, policy)
 }
 
-fn patch(slice: &Slice, wanted: &Record, has_label: bool, policy: Option<&Policy>) -> ObjectPatch {
+fn patch(slice: &Slice, desired: &Record, has_label: bool, policy: Option<&Policy>) -> ObjectPatch {
     let Metadata {
         namespace,
         name,
         resource_version,
         ..
     } = &slice.metadata;
-    let mut operations = slice.operations(wanted, has_label.then_some(resource_version), policy);
+    let mut operations = slice.operations(desired, has_label.then_some(resource_version), policy);
     operations
         .push(json!({"op": "add", "path": "/metadata/resourceVersion", "value": resource_version}));
     ObjectPatch {

@@ -11,7 +11,7 @@ use std::net::Ipv4Addr;
 
 const ZONE: &str = "topology.kubernetes.io/zone";
 
-/// Where the nodes and the callers of a cluster are.
+/// The locations of a cluster's nodes and callers.
 pub(super) struct Layout {
     nodes: Vec<HintedNode>,
     shares: BTreeMap<String, u32>,
@@ -20,14 +20,14 @@ pub(super) struct Layout {
 /// The policies that are available to the Services in one round.
 #[derive(Default)]
 pub(super) struct Policies {
-    /// The policy for a Service whose lost and avoided pods are withdrawn.
-    pub(super) usual: Option<Policy>,
+    /// The policy for a Service whose lost and avoided pods are removed from the endpoints.
+    pub(super) normal: Option<Policy>,
     /// The policy for a Service that keeps its pods at the draining provider.
     pub(super) draining: Option<Policy>,
 }
 
 impl Layout {
-    /// Takes the labels from the Node objects, because kube-proxy does so, too.
+    /// Reads the labels from the Node objects, as kube-proxy does.
     pub(super) fn new(nodes: &[Node], shares: BTreeMap<String, u32>) -> Self {
         let hinted = |node: &Node| {
             let labels = node.metadata.labels.as_ref()?;
@@ -44,22 +44,22 @@ impl Layout {
     pub(super) fn policies(
         &self,
         addresses: &BTreeMap<String, Ipv4Addr>,
-        now: &Situation,
+        situation: &Situation,
     ) -> Policies {
         let (mut serving, mut draining) = (BTreeSet::new(), None);
         for node in &self.nodes {
             let address = addresses.get(&node.name).copied();
             if matches!(
-                now.state_of(address),
-                PeerHealth::Answers | PeerHealth::Unknown
+                situation.state_of(address),
+                PeerHealth::Responds | PeerHealth::Unknown
             ) {
                 serving.insert(node.provider.as_str());
-            } else if address.is_some_and(|it| now.draining.contains(&it)) {
+            } else if address.is_some_and(|it| situation.draining.contains(&it)) {
                 draining = Some(node.provider.as_str());
             }
         }
         Policies {
-            usual: Some(self.policy(&serving, None)),
+            normal: Some(self.policy(&serving, None)),
             draining: draining.map(|it| self.policy(&serving, Some(it))),
         }
     }

@@ -9,8 +9,8 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// An agent begins no further Service in an interval after this many writes.
-const WRITES: usize = 8;
+/// After this many writes in an interval, an agent starts on no further Service.
+const WRITES_PER_INTERVAL: usize = 8;
 pub(super) const INTERVAL: Duration = Duration::from_secs(5);
 
 /// The delay between two writes for one Service doubles up to this limit. While the webhook is down, the controller
@@ -26,7 +26,7 @@ pub(super) struct Pacing {
 
 impl Pacing {
     /// Takes the pending writes of each Service, and returns those that are due.
-    pub(super) fn take<T>(
+    pub(super) fn select_due<T>(
         &mut self,
         own: Ipv4Addr,
         mut pending: Vec<(String, Vec<T>)>,
@@ -40,9 +40,11 @@ impl Pacing {
         pending.sort_by_cached_key(|(name, _)| hash_name(&format!("{own}/{name}")));
         let (mut due, mut writes, now) = (Vec::new(), 0, Instant::now());
         for (name, patches) in pending {
-            let before = self.backoffs.get(&name);
-            if writes < WRITES && before.is_none_or(|(at, delay)| at.elapsed() >= *delay) {
-                let delay = before.map_or(INTERVAL, |(_, delay)| MAX_BACKOFF.min(*delay * 2));
+            let backoff = self.backoffs.get(&name);
+            if writes < WRITES_PER_INTERVAL
+                && backoff.is_none_or(|(at, delay)| at.elapsed() >= *delay)
+            {
+                let delay = backoff.map_or(INTERVAL, |(_, delay)| MAX_BACKOFF.min(*delay * 2));
                 self.backoffs.insert(name, (now, delay));
                 self.last_batch = Some(now);
                 writes += patches.len();
@@ -57,12 +59,16 @@ impl Pacing {
 mod tests {
     use super::*;
 
-    /// Returns the seconds of all writes, if the hints of so many Services are removed after each write.
+    /// Returns the second of each write, if the hints of all `services` are removed after each write.
     async fn writes(services: u32, seconds: u32) -> Vec<u32> {
         let (mut pacing, mut writes) = (Pacing::default(), Vec::new());
         for second in 0..seconds {
             let pending = (0..services).map(|it| (it.to_string(), vec![second]));
-            writes.extend(pacing.take(Ipv4Addr::LOCALHOST, pending.collect()).concat());
+            writes.extend(
+                pacing
+                    .select_due(Ipv4Addr::LOCALHOST, pending.collect())
+                    .concat(),
+            );
             tokio::time::advance(Duration::from_secs(1)).await;
         }
         writes

@@ -1,4 +1,4 @@
-//! The policy from which the topology hints of an EndpointSlice follow.
+//! The policy that determines the topology hints of an EndpointSlice.
 //!
 //! Each slice stores its policy, so the webhook can calculate hints for changed endpoints without any other input.
 //! kube-proxy uses all ready endpoints if one of them has no hint, or if no hint names its node or zone. So a missing
@@ -10,13 +10,13 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The hint of an endpoint that no caller prefers. An empty hint would disable those of all other endpoints.
+/// The hint of an endpoint that no caller prefers. An empty hint would disable the hints of all other endpoints.
 const NOBODY: &str = "none.quorate.dev";
 
 /// The number of ready endpoints at each provider.
 pub(super) type EndpointCounts = BTreeMap<String, u16>;
 
-/// Agents of different releases read it, so new fields need a default.
+/// Agents of different releases read this format, so new fields need a default.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(super) struct Policy {
@@ -25,7 +25,7 @@ pub(super) struct Policy {
     pub(super) shares: BTreeMap<String, u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) draining: Option<String>,
-    /// The counts of a Service with several slices. They all have to reach the same decision.
+    /// The endpoint counts of a Service with several slices, so that all its slices reach the same decision.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) counts: Option<EndpointCounts>,
     /// Whether the hints replace those of the Service's own `trafficDistribution`.
@@ -49,7 +49,7 @@ impl Policy {
     }
 
     /// Returns the `hints` field for the endpoints at each provider. The result is empty if all callers use all
-    /// endpoints, or if the API server would refuse so many names.
+    /// endpoints, or if a hint would have more names than the API server accepts.
     pub(super) fn hints(&self, counts: &EndpointCounts) -> BTreeMap<String, Value> {
         let locality = self.locality(counts);
         let mut callers = BTreeMap::<_, HintNames>::new();

@@ -1,7 +1,7 @@
-//! An EndpointSlice, its record of the endpoints that witnesses have withdrawn, and its topology hints.
+//! An EndpointSlice, its record of the endpoints that witnesses have removed, and its topology hints.
 //!
 //! The record names only endpoints that Kubernetes considers ready. So any witness can tell from a slice alone what
-//! Kubernetes' controller has written, and can bring that back.
+//! Kubernetes' controller has written, and can restore it.
 
 use super::policy::{EndpointCounts, Policy};
 use serde::de::IgnoredAny;
@@ -9,12 +9,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// The name of the annotation with the record, and of a label. The record counts only together with the label:
-/// Kubernetes' controller removes that whenever it writes the slice, and keeps annotations.
-pub(super) const WITHDRAWN: &str = "quorate.dev/withdrawn";
+/// The key of the annotation with the record, and of a label. The record counts only together with the label, because
+/// Kubernetes' controller removes the label whenever it writes the slice, but keeps annotations.
+pub(super) const RECORD_KEY: &str = "quorate.dev/withdrawn";
 
-/// The name of the annotation with the [`Policy`], and of a label without which that does not count either.
-pub(super) const HINTS: &str = "quorate.dev/topology-hints";
+/// The key of the annotation with the [`Policy`], and of the label without which the policy does not count.
+pub(super) const HINTS_KEY: &str = "quorate.dev/topology-hints";
 
 /// Only the fields that are needed, because a witness reads all slices of the cluster in each round.
 #[derive(Debug, Default, Deserialize)]
@@ -65,13 +65,13 @@ pub(super) struct EndpointTarget {
     pub(super) uid: String,
 }
 
-/// Agents of different releases read it: add fields only with a default.
+/// The endpoints that were removed from a slice. Agents of different releases read it, so new fields need a default.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(super) struct Record {
-    /// By the uid of the pod.
+    /// The cause of each removal, by pod UID.
     pub(super) pods: BTreeMap<String, Cause>,
-    /// This slice has no ready endpoint left, and another slice of the Service has one.
+    /// Whether this slice has no ready endpoint left, while another slice of the Service has one.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) others_serve: bool,
 }
@@ -103,12 +103,12 @@ impl Endpoint {
         policy.provider_of(&self.node_name, &self.zone)
     }
 
-    /// Whether it gets traffic now.
+    /// Whether the endpoint currently gets traffic.
     pub(super) fn is_shown_ready(&self) -> bool {
         self.conditions.ready != Some(false)
     }
 
-    /// Whether Kubernetes considers it ready, given the record of its slice.
+    /// Whether Kubernetes considers the endpoint ready, given the record of its slice.
     pub(super) fn is_ready(&self, record: &Record) -> bool {
         self.is_shown_ready() || record.cause(self).is_some()
     }
@@ -125,7 +125,7 @@ impl Slice {
         self.endpoints.as_deref().unwrap_or_default()
     }
 
-    /// In order of name.
+    /// Returns the port names, sorted.
     pub(super) fn port_names(&self) -> Vec<Option<&str>> {
         let ports = self.ports.iter().flatten();
         let mut names: Vec<_> = ports.map(|it| it.name.as_deref()).collect();
@@ -133,32 +133,32 @@ impl Slice {
         names
     }
 
-    /// The value of the label: the version of the slice that a witness changed last.
+    /// The value of the record's label: the slice's resource version when a witness last changed it.
     pub(super) fn stamp(&self) -> Option<&str> {
-        self.metadata.labels.get(WITHDRAWN).map(String::as_str)
+        self.metadata.labels.get(RECORD_KEY).map(String::as_str)
     }
 
     pub(super) fn record(&self) -> Record {
-        let text = self.stamp().and(self.metadata.annotations.get(WITHDRAWN));
+        let text = self.stamp().and(self.metadata.annotations.get(RECORD_KEY));
         let record = text.and_then(|it| serde_json::from_str(it).ok());
         record.unwrap_or_default()
     }
 
     pub(super) fn policy(&self) -> Option<Policy> {
-        self.metadata.labels.get(HINTS)?;
-        serde_json::from_str(self.metadata.annotations.get(HINTS)?).ok()
+        self.metadata.labels.get(HINTS_KEY)?;
+        serde_json::from_str(self.metadata.annotations.get(HINTS_KEY)?).ok()
     }
 
     /// Whether it has hints that Kubernetes' controller has set.
     pub(super) fn has_native_hints(&self) -> bool {
-        !self.metadata.labels.contains_key(HINTS)
+        !self.metadata.labels.contains_key(HINTS_KEY)
             && self.endpoints().iter().any(|it| it.hints.is_some())
     }
 
-    /// The hints of each endpoint under a policy, after these endpoints are withdrawn.
-    pub(super) fn hints(&self, wanted: &Record, policy: Option<&Policy>) -> Vec<Option<Value>> {
+    /// Returns the hints of each endpoint under a policy, once the endpoints in `desired` are removed.
+    pub(super) fn hints(&self, desired: &Record, policy: Option<&Policy>) -> Vec<Option<Value>> {
         let (record, endpoints) = (self.record(), self.endpoints().iter());
-        let serves = |it: &&Endpoint| it.is_ready(&record) && wanted.cause(it).is_none();
+        let serves = |it: &&Endpoint| it.is_ready(&record) && desired.cause(it).is_none();
         let by_provider = policy.and_then(|policy| {
             let own = || count_endpoints(policy, endpoints.clone().filter(serves));
             Some(policy.hints(&policy.counts.clone().or_else(own)?))
@@ -169,18 +169,18 @@ impl Slice {
             .collect()
     }
 
-    /// The operations of a JSON patch after which exactly these endpoints are withdrawn, and the others have the hints
-    /// of the policy. Without a stamp, the label and the record are removed.
+    /// Returns the JSON patch operations after which exactly the endpoints in `desired` are removed, and the others
+    /// have the policy's hints. Without a stamp, the label and the record are deleted.
     pub(super) fn operations(
         &self,
-        wanted: &Record,
+        desired: &Record,
         stamp: Option<&str>,
         policy: Option<&Policy>,
     ) -> Vec<Value> {
         let add = |path: &str, value: Value| json!({"op": "add", "path": path, "value": value});
         let with = |map: &BTreeMap<String, String>, values: [Option<String>; 2]| {
             let mut map = map.clone();
-            for (key, value) in [WITHDRAWN, HINTS].into_iter().zip(values) {
+            for (key, value) in [RECORD_KEY, HINTS_KEY].into_iter().zip(values) {
                 map.remove(key);
                 map.extend(value.map(|it| (key.to_owned(), it)));
             }
@@ -188,7 +188,7 @@ impl Slice {
         };
         let labels = [stamp.map(str::to_owned), policy.map(|_| "true".to_owned())];
         let annotations = [
-            stamp.map(|_| serde_json::to_string(wanted).expect("a record is plain data")),
+            stamp.map(|_| serde_json::to_string(desired).expect("a record is plain data")),
             policy.map(|it| serde_json::to_string(it).expect("a policy is plain data")),
         ];
         let mut operations = vec![
@@ -199,7 +199,7 @@ impl Slice {
             ),
         ];
         if policy.is_some() || !self.has_native_hints() {
-            for (at, hints) in self.hints(wanted, policy).into_iter().enumerate() {
+            for (at, hints) in self.hints(desired, policy).into_iter().enumerate() {
                 let path = format!("/endpoints/{at}/hints");
                 if let Some(hints) = hints {
                     operations.push(add(&path, hints));
@@ -210,7 +210,7 @@ impl Slice {
         }
         let record = self.record();
         for (at, endpoint) in self.endpoints().iter().enumerate() {
-            let cause = wanted.cause(endpoint);
+            let cause = desired.cause(endpoint);
             if cause != record.cause(endpoint) {
                 operations.push(add(
                     &format!("/endpoints/{at}/conditions"),
@@ -222,12 +222,12 @@ impl Slice {
     }
 }
 
-/// An avoided pod is shown like one that is shutting down. kube-proxy then keeps its connections, and still uses it if
-/// the traffic policy of a Service leaves no other.
-fn conditions(withdrawn: Option<Cause>) -> Value {
+/// An avoided pod appears to be terminating. kube-proxy then keeps its connections, and still uses it if the traffic
+/// policy of a Service leaves no other pod.
+fn conditions(removal: Option<Cause>) -> Value {
     json!({
-        "ready": withdrawn.is_none(),
-        "serving": withdrawn != Some(Cause::Lost),
-        "terminating": withdrawn == Some(Cause::Avoided),
+        "ready": removal.is_none(),
+        "serving": removal != Some(Cause::Lost),
+        "terminating": removal == Some(Cause::Avoided),
     })
 }

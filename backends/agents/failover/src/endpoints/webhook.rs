@@ -1,16 +1,16 @@
-//! The admission webhook that keeps withdrawals and topology hints in place when Kubernetes' controller writes a slice.
+//! The admission webhook that keeps endpoint removals and topology hints when Kubernetes' controller writes a slice.
 //!
-//! Each API server asks `identity` on its own machine, and only about slices with a record or a policy. The webhook
-//! withdraws nothing new and refuses nothing. If it does not answer, the controller's write goes through as it is.
+//! Each API server calls `identity` on its own machine, and only for slices with a record or a policy. The webhook
+//! removes no new endpoint and refuses nothing. If it does not respond, the controller's write goes through unchanged.
 
-use super::slice::{Cause, HINTS, Record, Slice, WITHDRAWN};
+use super::slice::{Cause, HINTS_KEY, RECORD_KEY, Record, Slice};
 use crate::api;
 use crate::system::ErrorLog;
 use crate::writes::{FIELD_MANAGER, ObjectPatch};
 use axum::{Json, Router, routing};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use quorate_failover::{PeerHealth, ServiceEndpoint, pods_to_withdraw};
+use quorate_failover::{PeerHealth, ServiceEndpoint, endpoints_to_remove};
 use quorate_model::graph::FAILOVER_PORT;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -30,14 +30,14 @@ use tokio_rustls::server::TlsStream;
 pub(crate) const NAME: &str = "quorate-withdrawn-endpoints";
 const GROUP: &str = "admissionregistration.k8s.io/v1";
 
-/// The API server's own certificate is also for 127.0.0.1, and Quorate renews it.
+/// The API server's own certificate is also valid for 127.0.0.1, and Quorate renews it.
 const CERTIFICATE: &str = "/etc/kubernetes/pki/apiserver.crt";
 const KEY: &str = "/etc/kubernetes/pki/apiserver.key";
 pub(crate) const CA: &str = "/etc/kubernetes/pki/ca.crt";
 
 /// How long an API server waits for an agent that hangs.
 const TIMEOUT: Duration = Duration::from_secs(3);
-const RETRY: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 #[derive(Deserialize)]
 struct Review {
@@ -58,12 +58,12 @@ fn collection() -> String {
     format!("/apis/{GROUP}/mutatingwebhookconfigurations")
 }
 
-/// The path of its configuration.
+/// The API path of the webhook's configuration.
 pub(crate) fn path() -> String {
     format!("{}/{NAME}", collection())
 }
 
-/// Creates the webhook's configuration, or gives it the present CA.
+/// Returns the patch that creates the webhook's configuration, or updates it with the current CA.
 pub(crate) fn registration(ca: &str) -> ObjectPatch {
     let url = format!("https://{}:{FAILOVER_PORT}/", Ipv4Addr::LOCALHOST);
     let webhook = json!({
@@ -75,7 +75,7 @@ pub(crate) fn registration(ca: &str) -> ObjectPatch {
             "operations": ["UPDATE"],
             "resources": ["endpointslices"],
         }],
-        "objectSelector": {"matchExpressions": [{"key": WITHDRAWN, "operator": "Exists"}]},
+        "objectSelector": {"matchExpressions": [{"key": RECORD_KEY, "operator": "Exists"}]},
         "failurePolicy": "Ignore",
         "timeoutSeconds": TIMEOUT.as_secs(),
         "sideEffects": "None",
@@ -85,8 +85,8 @@ pub(crate) fn registration(ca: &str) -> ObjectPatch {
     let mut for_hints = webhook.clone();
     for_hints["name"] = json!("topology-hints.quorate.dev");
     for_hints["objectSelector"]["matchExpressions"] = json!([
-        {"key": HINTS, "operator": "Exists"},
-        {"key": WITHDRAWN, "operator": "DoesNotExist"},
+        {"key": HINTS_KEY, "operator": "Exists"},
+        {"key": RECORD_KEY, "operator": "DoesNotExist"},
     ]);
     let body = json!({"apiVersion": GROUP, "webhooks": [webhook, for_hints]});
     ObjectPatch::apply(&collection(), "MutatingWebhookConfiguration", NAME, body)
@@ -98,11 +98,11 @@ pub(crate) async fn unregister(client: &kube::Client) -> io::Result<()> {
         .map(drop)
 }
 
-pub(crate) async fn keep() -> Infallible {
+pub(crate) async fn run_loop() -> Infallible {
     let mut errors = ErrorLog::default();
     loop {
         errors.check("serve the admission webhook", serve().await);
-        sleep(RETRY).await;
+        sleep(RETRY_DELAY).await;
     }
 }
 
@@ -112,52 +112,52 @@ async fn serve() -> io::Result<()> {
         handshakes: JoinSet::new(),
         errors: ErrorLog::default(),
     };
-    let answer = async |Json(review): Json<Review>| Json(answer(&review.request));
-    axum::serve(listener, Router::new().route("/", routing::post(answer))).await
+    let handler = async |Json(review): Json<Review>| Json(review_response(&review.request));
+    axum::serve(listener, Router::new().route("/", routing::post(handler))).await
 }
 
-fn answer(request: &Request) -> Value {
+fn review_response(request: &Request) -> Value {
     let mut response = json!({"uid": request.uid, "allowed": true});
     if request.options["fieldManager"] != FIELD_MANAGER {
-        let operations = json!(kept_withdrawn(&request.old_object, &request.object));
+        let operations = json!(reapply_removals(&request.old_object, &request.object));
         response["patchType"] = json!("JSONPatch");
         response["patch"] = json!(BASE64.encode(operations.to_string()));
     }
     json!({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "response": response})
 }
 
-/// The operations that withdraw again what the old slice had withdrawn, as far as the new one can do without it.
-/// They also apply the policy of the old slice, unless the Service now has a setting of its own.
-pub(super) fn kept_withdrawn(old: &Slice, new: &Slice) -> Vec<Value> {
-    let (before, written) = (old.record(), new.record());
+/// Returns the operations that repeat the old slice's removals, as far as the new slice can spare those endpoints. They
+/// also apply the policy of the old slice, unless the Service now has a setting of its own.
+pub(super) fn reapply_removals(old: &Slice, new: &Slice) -> Vec<Value> {
+    let (previous, written) = (old.record(), new.record());
     let ready = new.endpoints().iter().filter(|it| it.is_ready(&written));
-    let ready = ready.map(|it| Some((&it.target_ref.uid, before.cause(it)?)));
-    let elsewhere = before.others_serve.then_some(None);
+    let ready = ready.map(|it| Some((&it.target_ref.uid, previous.cause(it)?)));
+    let elsewhere = previous.others_serve.then_some(None);
     let endpoints = ready.chain(elsewhere).map(|pod| ServiceEndpoint {
         pod,
         ready: true,
         node: match pod {
             Some((_, Cause::Lost)) => PeerHealth::Lost,
             Some((_, Cause::Avoided)) => PeerHealth::Avoided,
-            None => PeerHealth::Answers,
+            None => PeerHealth::Responds,
         },
         was_lost: false,
     });
-    let pods = pods_to_withdraw(&endpoints.collect::<Vec<_>>())
+    let pods = endpoints_to_remove(&endpoints.collect::<Vec<_>>())
         .into_iter()
         .flatten();
-    let wanted = Record {
+    let desired = Record {
         pods: pods.map(|(uid, cause)| (uid.clone(), cause)).collect(),
-        others_serve: before.others_serve,
+        others_serve: previous.others_serve,
     };
     let policy = old
         .policy()
         .filter(|it| it.overrides || !new.has_native_hints());
-    let stamp = old.stamp().filter(|_| !wanted.pods.is_empty());
-    new.operations(&wanted, stamp, policy.as_ref())
+    let stamp = old.stamp().filter(|_| !desired.pods.is_empty());
+    new.operations(&desired, stamp, policy.as_ref())
 }
 
-/// A client that does not finish its handshake delays no other.
+/// Runs TLS handshakes concurrently, so that a client that does not finish its handshake delays no other client.
 struct TlsListener {
     tcp: TcpListener,
     handshakes: JoinSet<io::Result<(TlsStream<TcpStream>, SocketAddr)>>,

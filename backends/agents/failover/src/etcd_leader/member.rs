@@ -13,7 +13,7 @@ use tokio::time::timeout;
 const PKI: &str = "/etc/kubernetes/pki/etcd";
 const CLIENT_PORT: u16 = 2379;
 const PEER_PORT: u16 = 2380;
-const LIMIT: Duration = Duration::from_secs(2);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Voter {
@@ -32,8 +32,8 @@ pub(super) struct MemberStatus {
 }
 
 impl MemberStatus {
-    /// The member's term after a campaign that began in `previous`, or 0 for none. etcd reports the term of the last
-    /// applied entry, which a lost election does not raise.
+    /// Returns the member's term after a campaign that started in term `previous` (0 if there was none). etcd reports
+    /// the term of the last applied entry, which a lost election does not raise.
     pub(super) fn term_after(&self, previous: u64) -> u64 {
         (self.term + u64::from(self.leader == 0)).max(previous + 1)
     }
@@ -72,7 +72,7 @@ impl Member {
         voters(&list).ok_or_else(|| io::Error::other("a member's peer URL has no mesh address"))
     }
 
-    /// Only the leader accepts this. It drops proposals until the transfer ends, for at most an election timeout.
+    /// Only the leader accepts this request. It drops proposals during the transfer, for at most an election timeout.
     pub(super) async fn transfer_to(&self, successor: Voter) -> io::Result<()> {
         let body = json!({"targetID": successor.id.to_string()});
         self.post("/v3/maintenance/transfer-leadership", body)
@@ -80,8 +80,8 @@ impl Member {
             .map(drop)
     }
 
-    /// Sends the message with which a leader ends a transfer. The member starts an election, in which the others vote
-    /// although they still hear from the leader. It ignores the message if it is already in a later term.
+    /// Sends the message with which a leader completes a transfer. The member starts an election, in which the others
+    /// vote although they still hear from the leader. It ignores the message if it is already in a later term.
     pub(super) async fn campaign(
         &self,
         status: &MemberStatus,
@@ -95,12 +95,12 @@ impl Member {
             .body(timeout_now(status.id, leader.id, term))
             .map_err(io::Error::other)?;
         let peer = client(self.address, PEER_PORT)?;
-        let response = timeout(LIMIT, peer.request_text(request)).await?;
+        let response = timeout(REQUEST_TIMEOUT, peer.request_text(request)).await?;
         response.map(drop).map_err(io::Error::other)
     }
 
     async fn post(&self, path: &str, body: Value) -> io::Result<Value> {
-        timeout(LIMIT, api::post(&self.gateway, path, &body)).await?
+        timeout(REQUEST_TIMEOUT, api::post(&self.gateway, path, &body)).await?
     }
 }
 
@@ -142,7 +142,7 @@ fn voters(list: &Value) -> Option<Vec<Voter>> {
         .collect()
 }
 
-/// A `raftpb.Message` of the type `MsgTimeoutNow`. Its first four fields are varints of Protocol Buffers.
+/// Encodes a `raftpb.Message` of the type `MsgTimeoutNow`. Its first four fields are Protocol Buffers varints.
 fn timeout_now(to: u64, from: u64, term: u64) -> Vec<u8> {
     const TYPE: u64 = 14;
     let mut bytes = Vec::new();

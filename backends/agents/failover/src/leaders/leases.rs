@@ -1,8 +1,8 @@
 //! Finds Leases that have expired, and releases them.
 //!
-//! A witness follows the rule of every candidate in a leader election: it has seen a Lease unchanged for the Lease's
-//! duration, by its own clock, and writes only to that version. So no successor begins sooner than a standby replica
-//! could have.
+//! A witness follows the same rule as every candidate in a leader election: it must have seen a Lease unchanged for the
+//! Lease's duration, by its own clock, and writes only to that version. So no successor starts sooner than a standby
+//! replica could have.
 
 use crate::api::{self, is_object_name};
 use http::Method;
@@ -15,7 +15,7 @@ use std::io;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// All Leases but those of nodes, from the API server's cache.
+/// Lists all Leases except node Leases, from the API server's cache.
 pub(super) const LIST: &str = "/apis/coordination.k8s.io/v1/leases?resourceVersion=0&fieldSelector=metadata.namespace!%3Dkube-node-lease";
 
 /// The Leases that have a holder, by path.
@@ -24,12 +24,12 @@ pub(super) struct LeaseWatch(BTreeMap<String, SeenLease>);
 
 struct SeenLease {
     lease: Lease,
-    /// When this version expires; none if it needs nothing more.
+    /// When this version expires, or `None` if it needs no further action.
     expires: Option<Instant>,
 }
 
 impl LeaseWatch {
-    pub(super) fn see(&mut self, leases: Vec<Lease>) {
+    pub(super) fn observe(&mut self, leases: Vec<Lease>) {
         let mut known = std::mem::take(&mut self.0);
         for lease in leases.into_iter().filter(|it| holder_name(it).is_some()) {
             let path = path(&lease);
@@ -49,7 +49,7 @@ impl LeaseWatch {
         expired.map(|it| it.lease.clone()).collect()
     }
 
-    /// This version needs nothing more.
+    /// Records that this version needs no further action.
     pub(super) fn finish(&mut self, lease: &Lease) {
         if let Some(seen) = self.0.get_mut(&path(lease)) {
             seen.expires = None;
@@ -62,7 +62,7 @@ fn path(lease: &Lease) -> String {
     format!("/apis/coordination.k8s.io/v1/namespaces/{namespace}/leases/{name}")
 }
 
-/// Holders call themselves as their pod is called, and most add `_` and a random number.
+/// Returns the holder's pod name. Holders use that name as their identity, and most add `_` and a random number.
 fn holder_name(lease: &Lease) -> Option<&str> {
     let identity = lease.spec.as_ref()?.holder_identity.as_deref()?;
     identity.split('_').next().filter(|it| is_object_name(it))
@@ -80,7 +80,7 @@ pub(super) async fn holder(client: &Client, lease: &Lease) -> io::Result<Option<
     Ok(api::list(client, &url).await?.pop())
 }
 
-/// As a holder does when it ends in order. Nothing happens if the Lease has changed since it was read.
+/// Releases a Lease as its holder does on a graceful shutdown, unless it has changed since it was read.
 pub(super) async fn release(client: &Client, lease: &Lease) -> io::Result<()> {
     let patch = json!({
         "metadata": {"resourceVersion": lease.resource_version()},
@@ -97,7 +97,7 @@ pub(super) async fn release(client: &Client, lease: &Lease) -> io::Result<()> {
 }
 
 /// Passes the Lease of a pod to its successor without waiting for it to expire. The pod must be fenced.
-pub(super) async fn pass(client: &Client, name: &str, from: &Pod, to: &str) -> io::Result<()> {
+pub(super) async fn transfer(client: &Client, name: &str, from: &Pod, to: &str) -> io::Result<()> {
     let namespace = from.namespace().unwrap_or_default();
     let url = format!(
         "/apis/coordination.k8s.io/v1/namespaces/{namespace}/leases?fieldSelector=metadata.name%3D{name}"
@@ -132,7 +132,7 @@ mod tests {
         let spec = |holder| json!({"holderIdentity": holder, "leaseDurationSeconds": 15, "renewTime": "2001-01-01T00:00:00.000000Z"});
         let (mut watch, mut expired) = (LeaseWatch::default(), Vec::new());
         for second in 0..30 {
-            watch.see(vec![
+            watch.observe(vec![
                 lease("silent", 1, spec("db-1")),
                 lease("renewed-until-10", second.min(10), spec("operator-5d_1f")),
                 lease("renewed", second / 2, spec("db-2")),

@@ -1,8 +1,8 @@
-//! Adds the successor of a lost primary of CloudNativePG to the Service for writes as soon as it reports its promotion.
+//! Adds the successor of a lost CloudNativePG primary to the Service for writes as soon as it reports its promotion.
 //!
-//! The operator alone decides on a failover and chooses the successor. A witness acts only after the operator has removed
-//! the label from the former primary, so the Service for writes never selects two pods. It sets the label, and then makes
-//! the change of the EndpointSlice that follows from it, because the leader of the controller manager may be lost, too.
+//! Only the operator decides on a failover and chooses the successor. A witness acts only after the operator has
+//! removed the label from the former primary, so the Service for writes never selects two pods. The witness sets the
+//! label, and then updates the EndpointSlice itself, because the controller manager's leader may be lost too.
 
 use super::node_of;
 use crate::api::{self, is_object_name};
@@ -24,17 +24,17 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-const POLL: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// A Cluster that has an instance on a node that is gone or avoided, and no pod with the label of the primary.
+/// A Cluster that has an instance on a node that is gone or avoided, and no pod that is labelled as the primary.
 pub(super) struct DatabaseFailover {
-    /// The path of the Cluster.
+    /// The API path of the Cluster.
     pub(super) cluster: String,
-    /// Its instances on nodes that answer.
+    /// Its instances on nodes that are not lost.
     pub(super) candidates: Vec<Pod>,
 }
 
-/// The instances among these pods, by the path of their Cluster.
+/// Groups the instances among these pods by the API path of their Cluster.
 pub(super) fn by_cluster(pods: &[Pod]) -> BTreeMap<String, Vec<&Pod>> {
     let mut clusters = BTreeMap::<String, Vec<&Pod>>::new();
     for pod in pods {
@@ -47,17 +47,18 @@ pub(super) fn by_cluster(pods: &[Pod]) -> BTreeMap<String, Vec<&Pod>> {
     clusters
 }
 
-/// The failovers that are the work of this witness.
+/// Returns the failovers that are assigned to this witness.
 pub(super) fn failovers(
     pods: &[Pod],
     addresses: &BTreeMap<String, Ipv4Addr>,
-    now: &Situation,
+    situation: &Situation,
     own: Ipv4Addr,
 ) -> Vec<DatabaseFailover> {
     let mut clusters = by_cluster(pods);
-    let state = |pod: &Pod| now.state_of(node_of(pod).and_then(|it| addresses.get(it)).copied());
+    let state =
+        |pod: &Pod| situation.state_of(node_of(pod).and_then(|it| addresses.get(it)).copied());
     clusters.retain(|cluster, pods| {
-        now.is_work_of(own, cluster)
+        situation.is_assigned_to(own, cluster)
             && pods.iter().any(|it| state(it) == PeerHealth::Gone)
             && !pods.iter().any(|it| is_labelled_primary(it.labels()))
     });
@@ -78,14 +79,14 @@ impl DatabaseFailover {
         candidates.find(|it| primaries.is_promoted(&it.name_any()))
     }
 
-    /// Returns whether a successor is promoted.
+    /// Labels the promoted successor as the primary, and returns whether there is one.
     pub(super) async fn label(&self, client: &Client) -> io::Result<bool> {
         #[derive(Deserialize)]
         struct Cluster {
             #[serde(default)]
             status: Primaries,
         }
-        // Not from the cache, which could be older than the pods.
+        // Bypass the cache, which could be older than the pods.
         let Cluster { status } = api::get(client, &self.cluster).await?;
         let Some(pod) = self.promoted(&status) else {
             return Ok(false);
@@ -120,21 +121,21 @@ pub(super) async fn replace_endpoint(
     Ok(())
 }
 
-/// Ends when each of these failovers has promoted a successor, or after the first attempt that ends later than `time`. It
-/// must not be cancelled: a failover is no longer found once its pod has the label, so its slice would stay as it is.
+/// Returns when each failover has promoted a successor, or after the first attempt that finishes later than `budget`.
+/// Must not be cancelled: a failover is no longer found once its pod has the label, so its slice would stay unchanged.
 pub(super) async fn label(
     client: &Client,
     mut failovers: Vec<DatabaseFailover>,
-    time: Duration,
+    budget: Duration,
 ) -> io::Result<()> {
-    let end = Instant::now() + time;
-    while !failovers.is_empty() && Instant::now() < end {
+    let deadline = Instant::now() + budget;
+    while !failovers.is_empty() && Instant::now() < deadline {
         for failover in std::mem::take(&mut failovers) {
             if !failover.label(client).await? {
                 failovers.push(failover);
             }
         }
-        sleep(POLL).await;
+        sleep(POLL_INTERVAL).await;
     }
     Ok(())
 }
@@ -142,7 +143,7 @@ pub(super) async fn label(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use PeerHealth::{Answers, Gone, Lost};
+    use PeerHealth::{Gone, Lost, Responds};
     use serde_json::from_value;
 
     #[test]
@@ -157,7 +158,7 @@ mod tests {
             (Lost, "unhealthy", "db-1", "db-1", None),
         ] {
             let (nodes, now) =
-                super::super::taints::tests::nodes(&[state, Answers, Answers], &json!([]));
+                super::super::taints::tests::nodes(&[state, Responds, Responds], &json!([]));
             let pod = |(n, role): (usize, &str)| {
                 let labels = json!({"cnpg.io/cluster": "db", "cnpg.io/podRole": "instance", "cnpg.io/instanceRole": role});
                 let metadata =

@@ -1,8 +1,8 @@
-//! Moves the primary of a CloudNativePG Cluster away from an avoided machine, without the operator, which may be there.
+//! Moves a CloudNativePG primary away from an avoided machine, without the operator, which may run on that machine.
 //!
-//! An annotation on the primary's pod begins the attempt. The nodes then fence the primary, and a witness requests a
-//! switchover to the replica with the longest log. Each step follows from the objects, and each write applies only to
-//! the version that was read, so all healthy witnesses can work at once and any of them can stop.
+//! An annotation on the primary's pod starts the attempt. The nodes then fence the primary, and a witness requests a
+//! switchover to the replica with the longest log. Each step is derived from the objects, and each write applies only
+//! to the version that was read, so all healthy witnesses can work at once and any of them can stop.
 
 mod database;
 mod replicas;
@@ -12,7 +12,7 @@ mod tests;
 use super::{labelled_pods, leases, primaries};
 use crate::exchange::Fences;
 use crate::situation::Situation;
-use crate::system::{ErrorLog, Stored};
+use crate::system::{ErrorLog, StoredConfig};
 use crate::{api, events};
 use database::{ATTEMPT, Database, Stage, View};
 use http::Method;
@@ -35,10 +35,10 @@ use tokio::time::{Instant, sleep, timeout};
 const PAUSE: Duration = Duration::from_secs(2);
 /// The pause while a database accepts no writes.
 const SHORT_PAUSE: Duration = Duration::from_millis(300);
-/// A write that went to the former leader of etcd gets no response.
-const STEP_LIMIT: Duration = Duration::from_secs(4);
+/// A write that went to the former etcd leader gets no response.
+const STEP_TIMEOUT: Duration = Duration::from_secs(4);
 /// A witness that cannot read the objects keeps its fences for this time.
-const BLIND_LIMIT: Duration = Duration::from_secs(30);
+const STALE_FENCES_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Debug, PartialEq, Eq)]
 enum Outcome {
@@ -48,9 +48,9 @@ enum Outcome {
     Refused(String),
 }
 
-/// What a witness keeps while machines are avoided.
+/// The state of a witness while machines are avoided.
 struct Incident {
-    begun: Instant,
+    started: Instant,
     last_read: Instant,
     client: Option<Client>,
     fences: watch::Sender<Fences>,
@@ -58,8 +58,8 @@ struct Incident {
     refusals: BTreeMap<String, String>,
 }
 
-pub(crate) async fn keep(
-    stored: watch::Receiver<Stored>,
+pub(crate) async fn run_loop(
+    stored: watch::Receiver<StoredConfig>,
     situation: watch::Receiver<Situation>,
     avoidance: watch::Receiver<Avoidance>,
     fences: watch::Sender<Fences>,
@@ -68,13 +68,13 @@ pub(crate) async fn keep(
     let has_work = || {
         let avoided = &avoidance.borrow().machines;
         let is_witness = stored.borrow().settings.witnesses.contains(&own);
-        !fences.borrow().wanted.is_empty()
+        !fences.borrow().desired.is_empty()
             || (is_witness && !avoided.is_empty() && !avoided.contains_key(&own))
     };
     loop {
         sleep(SHORT_PAUSE).await;
         let mut incident = Incident {
-            begun: Instant::now(),
+            started: Instant::now(),
             last_read: Instant::now(),
             client: None,
             fences: fences.clone(),
@@ -84,14 +84,14 @@ pub(crate) async fn keep(
             let view = View {
                 situation: situation.borrow().clone(),
                 avoided: avoidance.borrow().machines.keys().copied().collect(),
-                incident: incident.begun.elapsed(),
+                incident_duration: incident.started.elapsed(),
                 addresses: BTreeMap::new(),
             };
             let is_busy = errors.check("move a database primary", incident.round(own, view).await);
-            if incident.last_read.elapsed() > BLIND_LIMIT {
-                fences.send_modify(|it| it.wanted.clear());
+            if incident.last_read.elapsed() > STALE_FENCES_TIMEOUT {
+                fences.send_modify(|it| it.desired.clear());
             }
-            let is_busy = is_busy.unwrap_or_else(|| !fences.borrow().wanted.is_empty());
+            let is_busy = is_busy.unwrap_or_else(|| !fences.borrow().desired.is_empty());
             sleep(if is_busy { SHORT_PAUSE } else { PAUSE }).await;
         }
     }
@@ -104,16 +104,19 @@ impl Incident {
             Some(client) => client,
             None => api::connect(own).await?,
         };
-        let databases = read(&client, view).await?;
+        let databases = read_databases(&client, view).await?;
         (self.client, self.last_read) = (Some(client.clone()), Instant::now());
-        let wanted = databases.iter().filter_map(Database::fenced).collect();
-        self.fences.send_modify(|it| it.wanted = wanted);
+        let desired = databases
+            .iter()
+            .filter_map(Database::address_to_fence)
+            .collect();
+        self.fences.send_modify(|it| it.desired = desired);
         let mut steps = JoinSet::new();
         for database in databases {
             let (client, fences) = (client.clone(), self.fences.subscribe());
             steps.spawn(async move {
                 let replicas = LiveReplicas { own, fences };
-                let outcome = timeout(STEP_LIMIT, step(&client, &database, &replicas)).await;
+                let outcome = timeout(STEP_TIMEOUT, step(&client, &database, &replicas)).await;
                 (database, outcome.unwrap_or_else(|late| Err(late.into())))
             });
         }
@@ -146,11 +149,12 @@ impl Incident {
     }
 }
 
-/// Reads from the API server's cache, so that fences end in time without etcd.
-async fn read(client: &Client, mut view: View) -> io::Result<Vec<Database>> {
+/// Reads from the API server's cache, so that fences are lifted in time even without etcd.
+async fn read_databases(client: &Client, mut view: View) -> io::Result<Vec<Database>> {
     let (pods, mut databases) = (labelled_pods(client).await?, Vec::new());
     if !pods.is_empty() {
-        view.addresses = api::mesh_addresses(&api::cached::<Node>(client, "/api/v1/nodes").await?);
+        view.addresses =
+            api::mesh_addresses(&api::list_cached::<Node>(client, "/api/v1/nodes").await?);
     }
     for (path, pods) in primaries::by_cluster(&pods) {
         let cluster = match api::get(client, &format!("{path}?resourceVersion=0")).await {
@@ -175,7 +179,7 @@ async fn step(
 ) -> io::Result<Outcome> {
     match database.stage() {
         Stage::Idle | Stage::Expiring(_) => return Ok(Outcome::Idle),
-        Stage::Spent => {
+        Stage::AlreadyAttempted => {
             let why = "a switchover was already attempted during this incident or in the last ten minutes";
             return Ok(Outcome::Refused(why.to_owned()));
         }
@@ -187,9 +191,9 @@ async fn step(
             patch_metadata(client, primary, json!({"annotations": {ATTEMPT: now}})).await?;
         }
         Stage::Fencing(primary) => match replicas::successor(database, replicas).await {
-            // The replicas may have taken so long that the fences are about to end.
+            // The replicas may have taken so long that the fences are about to expire.
             Ok(target) if matches!(database.stage(), Stage::Fencing(_)) => {
-                request(client, database, primary, &target).await?;
+                request_switchover(client, database, primary, &target).await?;
             }
             Ok(_) => {}
             Err(why) => {
@@ -206,7 +210,7 @@ async fn step(
                 let lease = database.cluster["metadata"]["name"]
                     .as_str()
                     .unwrap_or_default();
-                leases::pass(client, lease, former, database.status("targetPrimary")).await?;
+                leases::transfer(client, lease, former, database.status("targetPrimary")).await?;
             }
         }
         Stage::Promoted { former, primary } => {
@@ -230,8 +234,8 @@ async fn step(
     Ok(Outcome::InProgress)
 }
 
-/// The request carries the time of the attempt, which tells it apart from those of the operator and of users.
-async fn request(
+/// Requests the switchover. The attempt's timestamp distinguishes this request from those of the operator and of users.
+async fn request_switchover(
     client: &Client,
     database: &Database,
     primary: &Pod,

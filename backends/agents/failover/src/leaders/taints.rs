@@ -1,10 +1,10 @@
 //! Keeps the successor of an evicted controller away from lost nodes that Kubernetes still considers ready.
 //!
-//! The taint only expresses a preference, so one that is left behind keeps no pod from running.
+//! The taint only expresses a preference, so a leftover taint keeps no pod from running.
 
 use crate::api::{self, mesh_node};
 use crate::situation::Situation;
-use crate::system::Intent;
+use crate::system::UndoMarker;
 use http::Method;
 use k8s_openapi::api::core::v1::{Node, Taint};
 use kube::{Client, ResourceExt as _};
@@ -12,52 +12,62 @@ use quorate_failover::{LOST_TAINT, PeerHealth};
 use serde_json::{Value, json};
 use std::io;
 
-pub(crate) const INTENT: Intent = Intent("/var/lib/quorate-failover/tainted-nodes");
+pub(crate) const UNDO_MARKER: UndoMarker = UndoMarker("/var/lib/quorate-failover/tainted-nodes");
 
 /// Taints all lost nodes.
-pub(super) async fn add(client: &Client, nodes: &[Node], now: &Situation) -> io::Result<()> {
-    INTENT.record()?;
+pub(super) async fn add(client: &Client, nodes: &[Node], situation: &Situation) -> io::Result<()> {
+    UNDO_MARKER.create()?;
     send(
         client,
-        patches(nodes, now, |state, has| has || state.is_lost()),
+        patches(nodes, situation, |state, is_tainted| {
+            is_tainted || state.is_lost()
+        }),
     )
     .await
 }
 
-/// Removes the taint from the nodes that answer.
-pub(super) async fn remove(client: &Client, nodes: &[Node], now: &Situation) -> io::Result<()> {
-    // Another witness may have set it, and be lost itself before the node returns.
+/// Removes the taint from the nodes that respond.
+pub(super) async fn remove(
+    client: &Client,
+    nodes: &[Node],
+    situation: &Situation,
+) -> io::Result<()> {
+    // Another witness may have set the taint, and may itself be lost before the node returns.
     let has_any = nodes
         .iter()
         .any(|it| taints(it).any(|it| it.key == LOST_TAINT));
     if has_any {
-        INTENT.record()?;
-    } else if INTENT.exists() && !now.has(PeerHealth::is_lost) {
-        INTENT.remove()?;
+        UNDO_MARKER.create()?;
+    } else if UNDO_MARKER.exists() && !situation.has(PeerHealth::is_lost) {
+        UNDO_MARKER.remove()?;
     }
-    let stays = |state, has| has && state >= PeerHealth::Unknown;
-    send(client, patches(nodes, now, stays)).await
+    let stays = |state, is_tainted| is_tainted && state >= PeerHealth::Unknown;
+    send(client, patches(nodes, situation, stays)).await
 }
 
 fn taints(node: &Node) -> impl Iterator<Item = &Taint> {
     node.spec.iter().flat_map(|it| &it.taints).flatten()
 }
 
-/// `is_wanted` gets the state of a node, and whether it has the taint. Returns names of nodes with their patches.
+/// Returns node names with their patches. `should_taint` gets a node's state, and whether it has the taint.
 fn patches(
     nodes: &[Node],
-    now: &Situation,
-    is_wanted: impl Fn(PeerHealth, bool) -> bool,
+    situation: &Situation,
+    should_taint: impl Fn(PeerHealth, bool) -> bool,
 ) -> Vec<(String, Value)> {
     let patch = |node: &Node| {
-        let has = taints(node).any(|it| it.key == LOST_TAINT);
-        if is_wanted(now.state_of(mesh_node(node).map(|it| it.1)), has) == has {
+        let is_tainted = taints(node).any(|it| it.key == LOST_TAINT);
+        if should_taint(
+            situation.state_of(mesh_node(node).map(|it| it.1)),
+            is_tainted,
+        ) == is_tainted
+        {
             return None;
         }
         let others = taints(node)
             .filter(|it| it.key != LOST_TAINT)
             .map(|it| json!(it));
-        let own = (!has).then(|| json!({"key": LOST_TAINT, "effect": "PreferNoSchedule"}));
+        let own = (!is_tainted).then(|| json!({"key": LOST_TAINT, "effect": "PreferNoSchedule"}));
         let patch = json!({
             "metadata": {"resourceVersion": node.resource_version()},
             "spec": {"taints": others.chain(own).collect::<Vec<_>>()},
@@ -83,18 +93,18 @@ async fn send(client: &Client, patches: Vec<(String, Value)>) -> io::Result<()> 
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
-    use PeerHealth::{Answers, Gone};
+    use PeerHealth::{Gone, Responds};
     use std::net::Ipv4Addr;
 
-    /// A node in each of these states. All have these taints.
+    /// Returns one node in each of these states, all with these taints.
     pub(in crate::leaders) fn nodes(
         states: &[PeerHealth],
         taints: &Value,
     ) -> (Vec<Node>, Situation) {
-        let (mut nodes, mut now) = (Vec::new(), Situation::default());
+        let (mut nodes, mut situation) = (Vec::new(), Situation::default());
         for (n, state) in (0..).zip(states) {
             let address = Ipv4Addr::new(10, 88, 0, n);
-            now.states.insert(address, *state);
+            situation.states.insert(address, *state);
             let node = json!({
                 "metadata": {"name": format!("node-{n}"), "resourceVersion": "7"},
                 "spec": {"taints": taints},
@@ -102,7 +112,7 @@ pub(super) mod tests {
             });
             nodes.push(serde_json::from_value(node).unwrap());
         }
-        (nodes, now)
+        (nodes, situation)
     }
 
     #[test]
@@ -111,9 +121,9 @@ pub(super) mod tests {
         let ours = json!({"key": LOST_TAINT, "effect": "PreferNoSchedule"});
         let (without, with) = (json!([theirs]), json!([theirs, ours]));
         for (before, changed, after) in [(&without, "node-0", &with), (&with, "node-1", &without)] {
-            let (nodes, now) = nodes(&[Gone, Answers], before);
+            let (nodes, situation) = nodes(&[Gone, Responds], before);
             let patch = json!({"metadata": {"resourceVersion": "7"}, "spec": {"taints": after}});
-            let found = patches(&nodes, &now, |state, _| state.is_lost());
+            let found = patches(&nodes, &situation, |state, _| state.is_lost());
             assert_eq!(found, [(changed.to_owned(), patch)]);
         }
     }

@@ -1,6 +1,6 @@
 //! The ConfigMap in which the witnesses record the Deployments that an outage has displaced.
 //!
-//! A write applies only to the version that was read, so only one witness can begin an eviction.
+//! A write applies only to the version that was read, so only one witness can start an eviction.
 
 use crate::api;
 use crate::writes::ObjectPatch;
@@ -14,13 +14,13 @@ use std::io;
 pub(crate) const NAME: &str = "quorate-failover-spread";
 const COLLECTION: &str = "/api/v1/namespaces/kube-system/configmaps";
 /// Each Deployment costs a list of the pods in its namespace.
-const MOST_PER_ROUND: usize = 5;
+const MAX_PER_ROUND: usize = 5;
 
-/// Agents of different releases share it. Times are in seconds since the Unix epoch.
+/// Agents of different releases share this format. Times are in seconds since the Unix epoch.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(super) struct Entry {
-    /// When the outage began. Older pods are never evicted.
+    /// When the outage started. Older pods are never evicted.
     pub(super) since: i64,
     /// The providers at which the Deployment lost pods.
     pub(super) providers: BTreeSet<String>,
@@ -33,7 +33,7 @@ pub(super) struct Entry {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Eviction {
     pub(super) at: i64,
-    /// The concentration of the pods before it.
+    /// The concentration of the pods before the eviction.
     pub(super) concentration: usize,
 }
 
@@ -44,8 +44,8 @@ pub(super) struct Ledger {
     version: Value,
 }
 
-/// Creates the ConfigMap if it is missing, and keeps its data.
-pub(crate) fn creation() -> ObjectPatch {
+/// Returns a patch that creates the ConfigMap if it is missing, and keeps its data otherwise.
+pub(crate) fn creation_patch() -> ObjectPatch {
     ObjectPatch::apply(COLLECTION, "ConfigMap", NAME, json!({"apiVersion": "v1"}))
 }
 
@@ -67,7 +67,7 @@ impl Ledger {
         })
     }
 
-    /// The entries to look at, those that have waited longest first. During an eviction, all others wait.
+    /// Returns the entries to process, longest waiting first. During an eviction, all other entries wait.
     pub(super) fn due(&self, now: i64) -> Vec<(String, Entry)> {
         let is_evicting = self.entries.values().any(|it| it.eviction.is_some());
         let due = self
@@ -75,7 +75,7 @@ impl Ledger {
             .iter()
             .filter(|(_, it)| it.eviction.is_some() == is_evicting && it.not_before <= now);
         let due: BTreeSet<_> = due.map(|(key, it)| (it.not_before, key)).collect();
-        let first = due.into_iter().take(MOST_PER_ROUND);
+        let first = due.into_iter().take(MAX_PER_ROUND);
         first
             .map(|(_, key)| (key.clone(), self.entries[key].clone()))
             .collect()

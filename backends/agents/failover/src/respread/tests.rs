@@ -30,7 +30,7 @@ impl Cluster {
             "metadata": {"name": name, "labels": {PROVIDER: name[..1]}}, "spec": {"taints": []},
             "status": {"addresses": [{"type": "InternalIP", "address": format!("10.88.0.{n}")}]},
         }));
-        // A request gets the first value whose key it contains.
+        // The response to a request is the value of the first key that the request contains.
         let keys = [
             "PATCH",
             "POST",

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::io;
 
 const TEMPLATE_HASH: &str = "pod-template-hash";
-/// The longest key of a ConfigMap.
+/// The maximum length of a ConfigMap key.
 const MAX_KEY_LENGTH: usize = 253;
 
 pub(super) struct Workload<'a> {
@@ -66,7 +66,7 @@ impl<'a> Workload<'a> {
                 other => replica_set = Some(other?),
             }
         }
-        let services = api::cached(client, &format!("/api/v1/{namespace}/services")).await?;
+        let services = api::list_cached(client, &format!("/api/v1/{namespace}/services")).await?;
         Ok(Self {
             pods,
             replica_set,
@@ -75,7 +75,7 @@ impl<'a> Workload<'a> {
         })
     }
 
-    /// Whether it is deleted, or has all of its pods available and no rollout in progress.
+    /// Whether the Deployment was deleted, or has all of its pods available and no rollout in progress.
     pub(super) fn is_settled(&self) -> bool {
         self.replica_set.as_ref().is_none_or(|set| {
             set["spec"]["replicas"] == self.pods.len()
@@ -88,7 +88,7 @@ impl<'a> Workload<'a> {
         })
     }
 
-    /// The number of its pods at each provider.
+    /// Returns the number of pods at each provider.
     pub(super) fn counts(&self) -> BTreeMap<&str, usize> {
         let mut counts = BTreeMap::new();
         for provider in self.pods.iter().filter_map(|it| self.provider_of(it)) {
@@ -111,14 +111,14 @@ impl<'a> Workload<'a> {
                     .iter()
                     .filter(|it| self.provider_of(it) == Some(provider));
                 let movable = pods.filter(|it| self.may_move(it, entry.since, toleration));
-                movable.max_by_key(|it| self.pods_beside(it))
+                movable.max_by_key(|it| self.pods_on_same_node(it))
             })
         };
         let Some(any) = candidate(nodes.iter().map(|it| it.0).collect()) else {
             return Choice::Done;
         };
-        let open = nodes.iter().filter(|it| accepts(it.1, any));
-        candidate(open.map(|it| it.0).collect()).map_or(Choice::Wait, Choice::Evict)
+        let schedulable = nodes.iter().filter(|it| accepts(it.1, any));
+        candidate(schedulable.map(|it| it.0).collect()).map_or(Choice::Wait, Choice::Evict)
     }
 
     /// Creates an Event for its ReplicaSet.
@@ -165,7 +165,7 @@ impl<'a> Workload<'a> {
         selects(pod) && serving.count() == 1
     }
 
-    fn pods_beside(&self, pod: &Pod) -> usize {
+    fn pods_on_same_node(&self, pod: &Pod) -> usize {
         self.pods
             .iter()
             .filter(|it| node_of(it) == node_of(pod))
@@ -189,7 +189,7 @@ fn provider(node: &Node) -> Option<&str> {
     node.labels().get(PROVIDER).map(String::as_str)
 }
 
-/// Whether the node's taints let such a pod start. A node that is cordoned or not ready has a taint, too.
+/// Whether the node's taints let this pod start. A node that is cordoned or not ready also has a taint.
 fn accepts(node: &Node, pod: &Pod) -> bool {
     let is_tolerated = |taint: &Taint| {
         let mut tolerations = pod.spec.iter().flat_map(|it| &it.tolerations).flatten();

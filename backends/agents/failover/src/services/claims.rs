@@ -1,7 +1,7 @@
-//! Which Service gets which port, and what its status says. Sends nothing.
+//! Decides which Service gets which port, and computes its status. Sends nothing.
 //!
-//! The status is the only memory: a Service keeps the ports that stand there. Free ones go to the oldest. A reserved
-//! port goes only to its own Service, whoever has it.
+//! The status is the only stored state: a Service keeps the ports that its status lists. Free ports go to the oldest
+//! Service. A reserved port goes only to the Service that it is reserved for, even if another Service has it.
 
 use super::{EntryPoint, Port, ServicePort};
 use ipnet::IpNet;
@@ -18,19 +18,19 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
-/// With the name of a load balancer after it: a `loadBalancerClass`, and the type of our condition.
+/// Followed by the name of a load balancer, this is a `loadBalancerClass`, and the type of Quorate's condition.
 const PREFIX: &str = "quorate.dev/";
-/// In place of that name, which has no capitals.
+/// Replaces that name if there is no load balancer. Real names have no capitals.
 const NO_BALANCER: &str = "LoadBalancer";
 const PROXY_PROTOCOL: &str = "quorate.dev/proxy-protocol";
 const SOURCE_RANGES: &str = "service.beta.kubernetes.io/load-balancer-source-ranges";
 
-/// What a Service gets.
+/// The load balancer and ports that a Service gets.
 pub(super) struct PortAssignment<'a> {
     pub(super) service: &'a Service,
     balancer: Option<&'a ServiceBalancer>,
     pub(super) ports: Vec<ServicePort>,
-    /// Why it does not get all.
+    /// Why the Service does not get all of its ports.
     pub(super) refusals: Vec<String>,
 }
 
@@ -38,7 +38,7 @@ pub(super) struct PortAssignment<'a> {
 #[derive(Debug, thiserror::Error)]
 enum PortRefusal<'a> {
     #[error("needs a role with `service: true` at the load balancer {0}")]
-    NoRole(&'a str),
+    NoListener(&'a str),
     #[error("of the load balancer {0} belongs to another Service")]
     Taken(&'a str),
     #[error("of the load balancer {0} is reserved for the Service {1}")]
@@ -47,10 +47,10 @@ enum PortRefusal<'a> {
     NoNodePort,
 }
 
-/// The uid of the Service at each port of each load balancer.
+/// The UID of the Service at each port of each load balancer.
 type Owners<'a> = BTreeMap<(&'a str, Port), Option<String>>;
 
-pub(super) fn claims<'a>(
+pub(super) fn assign_ports<'a>(
     services: &'a [Service],
     balancers: &'a [ServiceBalancer],
 ) -> Vec<PortAssignment<'a>> {
@@ -67,9 +67,9 @@ pub(super) fn claims<'a>(
     ours.sort_by_key(|(it, _)| (it.creation_timestamp(), it.uid()));
     let mut owners = Owners::new();
     for (service, _) in &ours {
-        let held = ingress(service).iter().flat_map(|it| &it.ports).flatten();
-        let held = held.filter_map(|it| port_of(it.port, &it.protocol));
-        for key in held.filter_map(|port| Some((current_balancer(service)?, port))) {
+        let current_ports = ingress(service).iter().flat_map(|it| &it.ports).flatten();
+        let current_ports = current_ports.filter_map(|it| port_of(it.port, &it.protocol));
+        for key in current_ports.filter_map(|port| Some((current_balancer(service)?, port))) {
             owners.entry(key).or_insert(service.uid());
         }
     }
@@ -102,7 +102,7 @@ pub(super) fn claims<'a>(
     ours.into_iter().map(claim).collect()
 }
 
-/// What it would get at one load balancer.
+/// Returns the assignment that a Service would get at one load balancer.
 fn offer<'a>(
     service: &'a Service,
     spec: &ServiceSpec,
@@ -121,9 +121,9 @@ fn offer<'a>(
     });
     let namespace = service.namespace().unwrap_or_default();
     let full_name = format!("{namespace}/{}", service.name_any());
-    let granted = |wanted: &core::ServicePort, protocol| {
-        let port = port_of(wanted.port, protocol).filter(|it| balancer.ports.contains(it));
-        let port = port.ok_or(PortRefusal::NoRole(name))?;
+    let grant = |desired: &core::ServicePort, protocol| {
+        let port = port_of(desired.port, protocol).filter(|it| balancer.ports.contains(it));
+        let port = port.ok_or(PortRefusal::NoListener(name))?;
         let is_taken = (owners.get(&(name, port))).is_some_and(|it| *it != service.uid());
         match balancer.reserved.iter().find(|(it, _)| *it == port) {
             Some((_, owner)) if *owner != full_name => {
@@ -132,7 +132,7 @@ fn offer<'a>(
             None if is_taken => return Err(PortRefusal::Taken(name)),
             Some(_) | None => {}
         }
-        let node_port = wanted.node_port.and_then(|it| it.try_into().ok());
+        let node_port = desired.node_port.and_then(|it| it.try_into().ok());
         Ok(ServicePort {
             balancer: name.clone(),
             port,
@@ -147,11 +147,11 @@ fn offer<'a>(
             },
         })
     };
-    for wanted in spec.ports.iter().flatten() {
-        let protocol = wanted.protocol.as_deref().unwrap_or("TCP");
-        match granted(wanted, protocol) {
+    for desired in spec.ports.iter().flatten() {
+        let protocol = desired.protocol.as_deref().unwrap_or("TCP");
+        match grant(desired, protocol) {
             Ok(port) => ports.push(port),
-            Err(why) => refusals.push(format!("{protocol} port {} {why}", wanted.port)),
+            Err(why) => refusals.push(format!("{protocol} port {} {why}", desired.port)),
         }
     }
     PortAssignment {
@@ -162,7 +162,7 @@ fn offer<'a>(
     }
 }
 
-/// A range that cannot be read lets nobody in.
+/// Returns the allowed source ranges. A range that cannot be parsed admits no client.
 fn sources(service: &Service, spec: &ServiceSpec) -> Option<Vec<IpNet>> {
     let field = spec
         .load_balancer_source_ranges
@@ -201,14 +201,14 @@ fn conditions(service: &Service) -> impl Iterator<Item = &Condition> {
         .flatten()
 }
 
-/// Without one, addresses in its status are those of another controller.
+/// Returns the load balancer in Quorate's condition. Without one, addresses in the status are another controller's.
 fn current_balancer(service: &Service) -> Option<&str> {
     let name = conditions(service).find_map(|it| it.type_.strip_prefix(PREFIX));
     name.filter(|it| *it != NO_BALANCER)
 }
 
 impl PortAssignment<'_> {
-    /// The merge patch for its status, unless that is right. `entries`: the load balancers that answer.
+    /// Returns the merge patch for the status, unless it is up to date. `entries` are the load balancers that respond.
     pub(super) fn status_patch(
         &self,
         entries: &BTreeMap<Ipv4Addr, EntryPoint>,
@@ -223,13 +223,13 @@ impl PortAssignment<'_> {
             let is_ip = address.parse::<Ipv4Addr>().is_ok();
             LoadBalancerIngress {
                 ip: is_ip.then(|| address.to_owned()),
-                // Else kube-proxy would lead pods past the load balancer, without the PROXY protocol.
+                // Otherwise kube-proxy would route pods around the load balancer, without the PROXY protocol.
                 ip_mode: is_ip.then(|| "Proxy".to_owned()),
                 hostname: (!is_ip).then(|| address.to_owned()),
                 ports: Some(ports.clone().collect()),
             }
         };
-        let wanted: Vec<_> = self.addresses(entries).into_iter().map(entry).collect();
+        let desired: Vec<_> = self.addresses(entries).into_iter().map(entry).collect();
         let (status, reason) = if self.refusals.is_empty() {
             ("True", "PortsGranted")
         } else {
@@ -246,21 +246,21 @@ impl PortAssignment<'_> {
             last_transition_time: now,
             observed_generation: None,
         };
-        let said =
+        let existing =
             conditions(self.service).find(|it| it.type_ == own.type_ && it.message == own.message);
-        if said.is_some() && ingress(self.service) == wanted {
+        if existing.is_some() && ingress(self.service) == desired {
             return None;
         }
         let others = conditions(self.service).filter(|it| !it.type_.starts_with(PREFIX));
-        let conditions: Vec<_> = others.chain([said.unwrap_or(&own)]).collect();
+        let conditions: Vec<_> = others.chain([existing.unwrap_or(&own)]).collect();
         Some(json!({
             "metadata": {"resourceVersion": self.service.resource_version()},
-            "status": {"loadBalancer": {"ingress": wanted}, "conditions": conditions},
+            "status": {"loadBalancer": {"ingress": desired}, "conditions": conditions},
         }))
     }
 
-    /// An address comes when it serves. None goes while a load balancer is silent: another control plane may
-    /// reach that, and would bring its address back.
+    /// An address is added once it serves. No address is removed while a load balancer is unreachable, because another
+    /// control plane node may reach that load balancer, and would add its address again.
     fn addresses<'a>(&'a self, entries: &'a BTreeMap<Ipv4Addr, EntryPoint>) -> BTreeSet<&'a str> {
         let machines = self.balancer.iter().flat_map(|it| &it.machines);
         let entries: Vec<_> = machines.map(|it| entries.get(it)).collect();

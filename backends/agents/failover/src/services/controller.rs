@@ -1,9 +1,9 @@
-//! The part of a control plane: reads Services, offers the table, and writes their status.
+//! The part that runs on a control plane node: reads Services, publishes the table, and writes their status.
 
-use super::claims::{PortAssignment, claims};
-use super::{EntryPoint, INTERVAL, ServiceReport, ServiceTable, ask_all};
+use super::claims::{PortAssignment, assign_ports};
+use super::{EntryPoint, INTERVAL, ServiceReport, ServiceTable, query_all};
 use crate::api;
-use crate::system::{ErrorLog, Stored};
+use crate::system::{ErrorLog, StoredConfig};
 use http::Method;
 use k8s_openapi::api::core::v1::{Node, Service};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -19,35 +19,35 @@ use tokio::sync::watch;
 
 const EXCLUDED: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
 
-/// Not from the cache, so a control plane that is cut off has no table, rather than an old one.
+/// Bypasses the cache, so that a control plane node that is cut off has no table rather than an outdated one.
 const SERVICES: &str = "/api/v1/services";
 const BY_TYPE: &str = "?fieldSelector=spec.type%3DLoadBalancer";
 
-const SESSION_LIFE: Duration = Duration::from_secs(20);
+const SESSION_TTL: Duration = Duration::from_secs(20);
 
-/// What is too dear for each round.
+/// The client and the node list, which are too expensive to renew in each round.
 struct Session {
     client: Client,
     nodes: BTreeMap<Ipv4Addr, bool>,
     since: Instant,
 }
 
-pub(super) async fn keep(
-    stored: &watch::Receiver<Stored>,
+pub(super) async fn run_loop(
+    stored: &watch::Receiver<StoredConfig>,
     report: &watch::Sender<ServiceReport>,
 ) -> Infallible {
     let (own, mut session) = (stored.borrow().settings.address, None);
-    let (mut reads, mut writes) = (ErrorLog::default(), ErrorLog::default());
+    let (mut read_errors, mut write_errors) = (ErrorLog::default(), ErrorLog::default());
     loop {
         let balancers = stored.borrow().duties.balancers.clone();
         let read = if balancers.is_empty() {
             None
         } else {
-            reads.check("read Services", read(own, session.take()).await)
+            read_errors.check("read Services", read(own, session.take()).await)
         };
         if let Some((open, services)) = read {
             let written = round(&open, &services, &balancers, own, report).await;
-            writes.check("write the status of a Service", written);
+            write_errors.check("write the status of a Service", written);
             session = Some(open);
         } else {
             report.send_modify(|it| it.table = None);
@@ -57,11 +57,11 @@ pub(super) async fn keep(
 }
 
 async fn read(own: Ipv4Addr, session: Option<Session>) -> io::Result<(Session, Vec<Service>)> {
-    let session = match session.filter(|it| it.since.elapsed() < SESSION_LIFE) {
+    let session = match session.filter(|it| it.since.elapsed() < SESSION_TTL) {
         Some(session) => session,
         None => {
             let client = api::connect(own).await?;
-            let nodes: Vec<Node> = api::cached(&client, "/api/v1/nodes").await?;
+            let nodes: Vec<Node> = api::list_cached(&client, "/api/v1/nodes").await?;
             let node =
                 |it: &Node| Some((api::mesh_node(it)?.1, !it.labels().contains_key(EXCLUDED)));
             Session {
@@ -75,7 +75,7 @@ async fn read(own: Ipv4Addr, session: Option<Session>) -> io::Result<(Session, V
     Ok((session, services))
 }
 
-/// The Services of type LoadBalancer. API servers before 1.31 refuse to select by type, and send all Services.
+/// Lists the Services of type LoadBalancer. API servers before 1.31 cannot select by type, so all Services are listed.
 async fn load_balancers(client: &Client) -> io::Result<Vec<Service>> {
     let mut services: Vec<Service> = match api::list(client, &format!("{SERVICES}{BY_TYPE}")).await
     {
@@ -97,7 +97,7 @@ async fn round(
     own: Ipv4Addr,
     report: &watch::Sender<ServiceReport>,
 ) -> io::Result<()> {
-    let claims = claims(services, balancers);
+    let claims = assign_ports(services, balancers);
     let table = ServiceTable {
         ports: claims.iter().flat_map(|it| it.ports.clone()).collect(),
         nodes: session.nodes.clone(),
@@ -107,7 +107,7 @@ async fn round(
         .iter()
         .flat_map(|it| it.machines.clone())
         .collect();
-    let reports = ask_all(&machines, own, report).await.into_iter();
+    let reports = query_all(&machines, own, report).await.into_iter();
     let entries = reports
         .filter_map(|(at, it)| Some((at, it.entry?)))
         .collect();
@@ -132,7 +132,7 @@ async fn write_status(
         service.namespace().unwrap_or_default()
     );
     let path = format!("{namespace}/services/{}/status", service.name_any());
-    // `kubectl describe` shows no conditions of a Service.
+    // Also create an Event, because `kubectl describe` does not show the conditions of a Service.
     if api::send(client, Method::PATCH, &path, &patch).await? && !claim.refusals.is_empty() {
         let event = json!({
             "metadata": {"generateName": "quorate-"}, "involvedObject": service.object_ref(&()),
@@ -149,7 +149,7 @@ mod tests {
     use super::*;
     use crate::fake_api;
 
-    /// An API server that answers a field selector with this error, and any other request with two Services.
+    /// An API server that responds to a field selector with this error, and to any other request with two Services.
     async fn refusing_selectors(code: u16) -> Client {
         let respond = move |request: &str| {
             let service = |kind| json!({"metadata": {"name": kind}, "spec": {"type": kind}});

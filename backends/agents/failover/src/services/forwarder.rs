@@ -1,10 +1,10 @@
-//! The part of a load balancer: joins its roles with the table of Services, and sets up the result.
+//! The part that runs on a load balancer: joins its listeners with the table of Services, and applies the result.
 //!
-//! Only roles open ports, whatever a table says. The last table is stored, so nothing closes while no control plane
-//! answers, also after a reboot.
+//! Only listeners open ports, whatever a table says. The last table is stored, so no port closes while no control plane
+//! node responds, even after a reboot.
 
-use super::{EntryPoint, INTERVAL, ServiceReport, ServiceTable, ask_all};
-use crate::system::{ErrorLog, Stored, read, run};
+use super::{EntryPoint, INTERVAL, ServiceReport, ServiceTable, query_all};
+use crate::system::{ErrorLog, StoredConfig, read, run};
 use quorate_hosts::{ServiceOptions, services_script};
 use quorate_model::resource::{ForwardedPort, ProxyBackend, ResourceId};
 use std::convert::Infallible;
@@ -12,26 +12,26 @@ use std::path::Path;
 use std::{fs, io};
 use tokio::sync::watch;
 
-const ROLES: &str = "/var/lib/quorate/balancer.json";
-const TABLE: &str = "/var/lib/quorate/service-table.json";
-const PUBLIC: &str = "/var/lib/quorate/public";
-const OWNER: &str = "/etc/quorate/owner";
-/// It exists while HAProxy for Services runs.
-const RUNNING: &str = "/run/quorate-services.pid";
+const LISTENERS_FILE: &str = "/var/lib/quorate/balancer.json";
+const TABLE_FILE: &str = "/var/lib/quorate/service-table.json";
+const PUBLIC_ADDRESS_FILE: &str = "/var/lib/quorate/public";
+const OWNER_FILE: &str = "/etc/quorate/owner";
+/// This file exists while the HAProxy for Services runs.
+const PID_FILE: &str = "/run/quorate-services.pid";
 
 pub(super) type OpenPorts = Vec<(ForwardedPort, ServiceOptions)>;
 
-pub(super) async fn keep(
-    stored: &watch::Receiver<Stored>,
+pub(super) async fn run_loop(
+    stored: &watch::Receiver<StoredConfig>,
     report: &watch::Sender<ServiceReport>,
     udp: &watch::Sender<Option<OpenPorts>>,
 ) -> Infallible {
     let (own, mut errors) = (stored.borrow().settings.address, ErrorLog::default());
-    let mut table: Option<ServiceTable> = read(TABLE, |it| serde_json::from_str(it).ok()).ok();
+    let mut table: Option<ServiceTable> = read(TABLE_FILE, |it| serde_json::from_str(it).ok()).ok();
     let mut in_haproxy = None;
     loop {
         let controllers = stored.borrow().duties.controllers.clone();
-        let reports = ask_all(&controllers, own, report).await;
+        let reports = query_all(&controllers, own, report).await;
         if let Some(new) = reports.into_values().find_map(|it| it.table)
             && !controllers.is_empty()
             && table.as_ref() != Some(&new)
@@ -46,29 +46,29 @@ pub(super) async fn keep(
 }
 
 fn store(table: &ServiceTable) -> io::Result<()> {
-    let new = format!("{TABLE}.new");
+    let new = format!("{TABLE_FILE}.new");
     fs::write(&new, serde_json::to_vec(table)?)?;
-    fs::rename(new, TABLE)
+    fs::rename(new, TABLE_FILE)
 }
 
-/// Returns nothing on a machine without roles for Services.
+/// Returns `None` on a machine without listeners for Services.
 async fn set_up(
     table: Option<&ServiceTable>,
     in_haproxy: &mut Option<OpenPorts>,
     udp: &watch::Sender<Option<OpenPorts>>,
 ) -> io::Result<Option<EntryPoint>> {
     let line = |path| read(path, |text| Some(text.trim().to_owned()));
-    let roles: Vec<ForwardedPort> = if Path::new(ROLES).try_exists()? {
-        read(ROLES, |text| serde_json::from_str(text).ok())?
+    let listeners: Vec<ForwardedPort> = if Path::new(LISTENERS_FILE).try_exists()? {
+        read(LISTENERS_FILE, |text| serde_json::from_str(text).ok())?
     } else {
         Vec::new()
     };
-    let has_services = roles.iter().any(|role| role.service);
-    let ports = roles.into_iter().filter_map(|role| {
-        if role.service {
-            of_service(role, table?)
+    let has_services = listeners.iter().any(|listener| listener.service);
+    let ports = listeners.into_iter().filter_map(|listener| {
+        if listener.service {
+            with_service(listener, table?)
         } else {
-            Some((role, ServiceOptions::default()))
+            Some((listener, ServiceOptions::default()))
         }
     });
     let (over_tcp, over_udp): (OpenPorts, OpenPorts) = ports.partition(|it| it.0.protocol.is_tcp());
@@ -78,44 +78,44 @@ async fn set_up(
         .collect();
     udp.send_replace(Some(over_udp));
     let has_stopped = !over_tcp.is_empty() && !is_running();
-    // The unit of any other agent does not let it change HAProxy.
+    // On any other machine, the agent's systemd unit does not let it change HAProxy.
     let is_in_charge = (has_services && table.is_some()) || (!has_services && is_running());
     if is_in_charge && (has_stopped || in_haproxy.as_ref() != Some(&over_tcp)) {
-        run("sh", &services_script(&line(OWNER)?, &over_tcp)).await?;
+        run("sh", &services_script(&line(OWNER_FILE)?, &over_tcp)).await?;
         *in_haproxy = Some(over_tcp);
     }
     has_services
-        .then(|| line(PUBLIC).map(|address| EntryPoint { address, open }))
+        .then(|| line(PUBLIC_ADDRESS_FILE).map(|address| EntryPoint { address, open }))
         .transpose()
 }
 
 fn is_running() -> bool {
-    let pid = read(RUNNING, |text| text.trim().parse::<u32>().ok());
+    let pid = read(PID_FILE, |text| text.trim().parse::<u32>().ok());
     pid.is_ok_and(|pid| Path::new(&format!("/proc/{pid}")).exists())
 }
 
-fn of_service(
-    mut role: ForwardedPort,
+fn with_service(
+    mut listener: ForwardedPort,
     table: &ServiceTable,
 ) -> Option<(ForwardedPort, ServiceOptions)> {
-    let (balancer, _) = role.role.split_once('/')?;
+    let (balancer, _) = listener.listener.split_once('/')?;
     let mut ports = table.ports.iter();
-    let service =
-        ports.find(|it| it.balancer == balancer && it.port == (role.port, role.protocol))?;
-    role.target_port = service.node_port;
-    role.sticky |= service.sticky;
-    role.proxy_protocol = service.proxy_protocol.unwrap_or(role.proxy_protocol);
+    let service = ports
+        .find(|it| it.balancer == balancer && it.port == (listener.port, listener.protocol))?;
+    listener.target_port = service.node_port;
+    listener.sticky |= service.sticky;
+    listener.proxy_protocol = service.proxy_protocol.unwrap_or(listener.proxy_protocol);
     for (&address, is_included) in &table.nodes {
-        if role.backends.iter().any(|it| it.address == address) {
-            role.avoided.extend((!is_included).then_some(address));
+        if listener.backends.iter().any(|it| it.address == address) {
+            listener.avoided.extend((!is_included).then_some(address));
         } else if service.options.health_port.is_some() && *is_included {
-            // Workers leave a role before they are drained, and may have the only pods until then.
+            // Workers are removed from a listener before they are drained, and may have the only pods until then.
             let machine = ResourceId::new(format!("node/{address}"));
-            role.backends.push(ProxyBackend { machine, address });
-            role.avoided.push(address);
+            listener.backends.push(ProxyBackend { machine, address });
+            listener.avoided.push(address);
         }
     }
-    Some((role, service.options.clone()))
+    Some((listener, service.options.clone()))
 }
 
 #[cfg(test)]
@@ -124,8 +124,8 @@ mod tests {
     use serde_json::{from_value, json};
 
     #[test]
-    fn a_worker_that_leaves_is_the_last_resort_of_a_local_service() {
-        let role = |name| {
+    fn a_worker_being_removed_is_the_last_resort_of_a_local_service() {
+        let listener = |name| {
             let backends = [1, 2].map(
                 |it| json!({"machine": format!("shop/w/{it}"), "address": format!("10.88.0.{it}")}),
             );
@@ -137,8 +137,8 @@ mod tests {
                        "options": {"health_port": 31_000, "sources": ["192.0.2.0/24"]}}],
         }))
         .unwrap();
-        assert_eq!(of_service(role("other/web"), &table), None);
-        let script = services_script("", &[of_service(role("edge/web"), &table).unwrap()]);
+        assert_eq!(with_service(listener("other/web"), &table), None);
+        let script = services_script("", &[with_service(listener("edge/web"), &table).unwrap()]);
         let servers = script.lines().filter(|it| it.contains(":30080 id "));
         assert_eq!(
             servers

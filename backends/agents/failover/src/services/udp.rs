@@ -1,6 +1,6 @@
-//! UDP ports of a load balancer. HAProxy has none, so the kernel translates addresses, and the agent checks backends.
+//! A load balancer's UDP ports. HAProxy has none, so the kernel translates addresses and the agent checks backends.
 //!
-//! The rules stay when the agent ends.
+//! The rules stay in place when the agent exits.
 
 use super::forwarder::OpenPorts;
 use super::weights::Weights;
@@ -18,7 +18,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-/// Where kube-proxy says whether it works. In a cluster without kube-proxy, all nodes refuse the connection.
+/// kube-proxy's health port. In a cluster without kube-proxy, all nodes refuse the connection.
 const KUBE_PROXY_PORT: u16 = 10_256;
 
 const NO_RULES: &str = "table ip quorate-udp\ndelete table ip quorate-udp\n";
@@ -26,7 +26,7 @@ const NO_RULES: &str = "table ip quorate-udp\ndelete table ip quorate-udp\n";
 /// The health at each checked address, and how many checks in a row have differed from it.
 type Checks = BTreeMap<SocketAddrV4, (Health, u8)>;
 
-/// What the kernel does at one port.
+/// The address translation of one port.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Translation {
     port: u16,
@@ -39,18 +39,18 @@ struct Translation {
     sources: Option<Vec<IpNet>>,
 }
 
-pub(super) async fn keep(
-    wanted: watch::Receiver<Option<OpenPorts>>,
+pub(super) async fn run_loop(
+    desired: watch::Receiver<Option<OpenPorts>>,
     weights: watch::Receiver<Weights>,
 ) -> Infallible {
     let (mut checks, mut errors) = (Checks::new(), ErrorLog::default());
     let mut applied: Option<Vec<Translation>> = None;
     loop {
-        let ports = wanted.borrow().clone();
+        let ports = desired.borrow().clone();
         let timings = ports.iter().flatten().map(|it| it.0.check);
         let timing = timings.min_by_key(|it| it.interval.0).unwrap_or_default();
         if let Some(ports) = ports {
-            checks = checked(&checks, &ports, timing).await;
+            checks = run_checks(&checks, &ports, timing).await;
             let next: Vec<_> = ports
                 .iter()
                 .map(|it| translation(it, &checks, &weights.borrow()))
@@ -60,7 +60,7 @@ pub(super) async fn keep(
                     .check("forward UDP", run("nft -f -", &rules(&next)).await)
                     .is_some()
             {
-                forget_flows(applied.as_deref().unwrap_or_default(), &next).await;
+                delete_flows(applied.as_deref().unwrap_or_default(), &next).await;
                 applied = Some(next);
             }
         }
@@ -72,7 +72,7 @@ fn check_address(node: Ipv4Addr, options: &ServiceOptions) -> SocketAddrV4 {
     SocketAddrV4::new(node, options.health_port.unwrap_or(KUBE_PROXY_PORT))
 }
 
-async fn checked(before: &Checks, ports: &OpenPorts, timing: BackendCheck) -> Checks {
+async fn run_checks(previous: &Checks, ports: &OpenPorts, timing: BackendCheck) -> Checks {
     let mut addresses = BTreeSet::new();
     for (port, options) in ports {
         addresses.extend(
@@ -82,22 +82,39 @@ async fn checked(before: &Checks, ports: &OpenPorts, timing: BackendCheck) -> Ch
         );
     }
     let limit = Duration::from_nanos((timing.connect_timeout.0 + timing.timeout.0).0);
-    let asked = addresses
+    let requests = addresses
         .into_iter()
         .map(|at| async move { (at, health(at, "/healthz", limit).await) });
-    let responses = asked.collect::<JoinSet<_>>().join_all().await.into_iter();
+    let responses = requests
+        .collect::<JoinSet<_>>()
+        .join_all()
+        .await
+        .into_iter();
     responses
-        .map(|(at, now)| (at, counted(before.get(&at).copied(), now, timing)))
+        .map(|(at, current)| {
+            (
+                at,
+                count_result(previous.get(&at).copied(), current, timing),
+            )
+        })
         .collect()
 }
 
-fn counted(before: Option<(Health, u8)>, now: Health, timing: BackendCheck) -> (Health, u8) {
-    let (was, count) = before.unwrap_or((now, 0));
-    let needed = if now < was { timing.rise } else { timing.fall };
-    if now != was && count + 1 < needed {
+fn count_result(
+    previous: Option<(Health, u8)>,
+    current: Health,
+    timing: BackendCheck,
+) -> (Health, u8) {
+    let (was, count) = previous.unwrap_or((current, 0));
+    let needed = if current < was {
+        timing.rise
+    } else {
+        timing.fall
+    };
+    if current != was && count + 1 < needed {
         (was, count + 1)
     } else {
-        (now, 0)
+        (current, 0)
     }
 }
 
@@ -109,7 +126,7 @@ fn translation(
     let rank = |node: Ipv4Addr| {
         (
             checks[&check_address(node, options)].0,
-            port.steering.follows_agent && weights.of(node) < 100,
+            port.steering.follows_agent && weights.percent_of(node) < 100,
             port.avoided.contains(&node),
         )
     };
@@ -135,7 +152,7 @@ fn translation(
 fn pick(backends: &BTreeSet<Ipv4Addr>, sticky: bool) -> String {
     let (count, numbered) = (backends.len(), backends.iter().enumerate());
     let map = list(numbered.map(|(at, it)| format!("{at} : {it}")));
-    // With one seed, a client has the same backend at each load balancer.
+    // With a fixed seed, a client gets the same backend at each load balancer.
     if sticky {
         format!("jhash ip saddr mod {count} seed 1 map {{ {map} }}")
     } else {
@@ -188,23 +205,23 @@ fn rules(ports: &[Translation]) -> String {
     )
 }
 
-/// Rules decide only about the first packet of a client.
-async fn forget_flows(before: &[Translation], now: &[Translation]) {
-    // Clients that have begun while the port was closed for them.
+/// Deletes the conntrack entries of outdated flows, because the rules apply only to the first packet of a flow.
+async fn delete_flows(previous: &[Translation], current: &[Translation]) {
+    // Flows that started while the port was closed to their clients.
     let is_known = |new: &Translation| {
-        before
+        previous
             .iter()
             .any(|it| (it.port, &it.sources) == (new.port, &new.sources))
     };
-    for port in now.iter().filter(|it| !is_known(it)).map(|it| it.port) {
+    for port in current.iter().filter(|it| !is_known(it)).map(|it| it.port) {
         let _ = run(
             &format!("conntrack --delete --proto udp --dport {port} --reply-port-src {port}"),
             "",
         )
         .await;
     }
-    for (port, backend) in outdated_flows(before, now) {
-        // It fails if there is none.
+    for (port, backend) in outdated_flows(previous, current) {
+        // The command fails if there is no such entry.
         let _ = run(
             &format!("conntrack --delete --proto udp --dport {port} --reply-src {backend}"),
             "",
@@ -213,11 +230,11 @@ async fn forget_flows(before: &[Translation], now: &[Translation]) {
     }
 }
 
-fn outdated_flows(before: &[Translation], now: &[Translation]) -> Vec<(u16, Ipv4Addr)> {
+fn outdated_flows(previous: &[Translation], current: &[Translation]) -> Vec<(u16, Ipv4Addr)> {
     let mut flows = Vec::new();
-    for old in before {
+    for old in previous {
         let key = |it: &Translation| (it.port, it.target_port, it.sources.clone());
-        let same = now.iter().find(|it| key(it) == key(old));
+        let same = current.iter().find(|it| key(it) == key(old));
         let gone = old
             .backends
             .iter()
@@ -230,7 +247,7 @@ fn outdated_flows(before: &[Translation], now: &[Translation]) -> Vec<(u16, Ipv4
 #[cfg(test)]
 mod tests {
     use super::*;
-    use Health::{Refuses, Serves, Silent};
+    use Health::{Refuses, Serves, Unreachable};
     use serde_json::json;
 
     fn node(number: u8) -> Ipv4Addr {
@@ -245,11 +262,11 @@ mod tests {
     fn with_weights(health: [Health; 3], weights: &Weights) -> Translation {
         let local = json!({"addresses": [node(1)], "balancers": 1, "all_balancers": 3});
         let backends = [1, 2, 3].map(|it| json!({"machine": "shop/w/1", "address": node(it)}));
-        let role = json!({"role": "a/b", "api": false, "port": 53, "target_port": 30_053, "check": {},
+        let listener = json!({"role": "a/b", "api": false, "port": 53, "target_port": 30_053, "check": {},
                           "backends": backends, "avoided": [node(3)],
                           "steering": {"local": local, "follows_agent": true}});
         let port = (
-            serde_json::from_value(role).unwrap(),
+            serde_json::from_value(listener).unwrap(),
             ServiceOptions::default(),
         );
         let checks = (1..)
@@ -262,7 +279,7 @@ mod tests {
     fn a_local_backend_is_preferred_unless_it_fails_or_is_avoided() {
         let local = "<= 999 dnat to numgen random mod 1 map { 0 : 10.88.0.1 } : 30053\n";
         assert!(rules(&[with_nodes([Serves; 3])]).contains(local));
-        assert!(!rules(&[with_nodes([Silent, Serves, Serves])]).contains("10.88.0.1"));
+        assert!(!rules(&[with_nodes([Unreachable, Serves, Serves])]).contains("10.88.0.1"));
         let avoidance = quorate_failover::Avoidance {
             machines: [(node(1), quorate_failover::Symptom::Pods)].into(),
             ..Default::default()
@@ -274,43 +291,45 @@ mod tests {
             &avoidance,
         );
         assert!(!rules(&[with_weights([Serves; 3], &weights)]).contains("10.88.0.1"));
-        assert!(rules(&[with_weights([Serves, Silent, Silent], &weights)]).contains(local));
+        assert!(
+            rules(&[with_weights([Serves, Unreachable, Unreachable], &weights)]).contains(local)
+        );
     }
 
     #[test]
     fn the_healthiest_backends_get_the_packets() {
         for (health, expected) in [
             ([Serves, Serves, Serves], &[1, 2][..]),
-            ([Silent, Refuses, Serves], &[3]),
-            ([Silent, Refuses, Refuses], &[2]),
-            ([Silent, Silent, Silent], &[1, 2]),
+            ([Unreachable, Refuses, Serves], &[3]),
+            ([Unreachable, Refuses, Refuses], &[2]),
+            ([Unreachable, Unreachable, Unreachable], &[1, 2]),
         ] {
             assert_eq!(
                 with_nodes(health).backends,
                 expected.iter().copied().map(node).collect()
             );
         }
-        let once = counted(Some((Serves, 0)), Silent, BackendCheck::default());
+        let once = count_result(Some((Serves, 0)), Unreachable, BackendCheck::default());
         assert_eq!(
             (
                 once.0,
-                counted(Some(once), Silent, BackendCheck::default()).0
+                count_result(Some(once), Unreachable, BackendCheck::default()).0
             ),
-            (Serves, Silent)
+            (Serves, Unreachable)
         );
     }
 
     #[test]
     fn clients_leave_a_dead_backend_and_lose_a_closed_port() {
-        let before = [with_nodes([Serves; 3])];
+        let previous = [with_nodes([Serves; 3])];
         assert_eq!(
-            outdated_flows(&before, &[with_nodes([Serves, Silent, Serves])]),
+            outdated_flows(&previous, &[with_nodes([Serves, Unreachable, Serves])]),
             [(53, node(2))]
         );
-        let mut closed = before.clone();
+        let mut closed = previous.clone();
         closed[0].sources = Some(vec!["2001:db8::/32".parse().unwrap()]);
         assert_eq!(
-            (outdated_flows(&before, &closed).len(), &*rules(&closed)),
+            (outdated_flows(&previous, &closed).len(), &*rules(&closed)),
             (2, NO_RULES)
         );
     }

@@ -1,8 +1,8 @@
 //! The weights of a load balancer's backends, which keep new connections away from avoided machines.
 //!
-//! HAProxy asks for them on loopback, and ignores them while the agent does not respond.
+//! HAProxy queries the weights on loopback, and ignores them while the agent does not respond.
 
-use crate::system::{ErrorLog, Stored};
+use crate::system::{ErrorLog, StoredConfig};
 use quorate_failover::{Avoidance, TICK_MS, bypasses_backend, returning_weight};
 use quorate_hosts::WEIGHTS_ADDRESS;
 use std::collections::BTreeMap;
@@ -29,7 +29,7 @@ pub(super) struct Weights {
 
 impl Weights {
     /// Returns the weight of a machine in percent.
-    pub(super) fn of(&self, machine: Ipv4Addr) -> u64 {
+    pub(super) fn percent_of(&self, machine: Ipv4Addr) -> u64 {
         self.reduced
             .get(&machine)
             .map_or(100, |it| returning_weight(*it))
@@ -55,8 +55,8 @@ impl Weights {
     }
 }
 
-pub(super) async fn keep(
-    stored: &watch::Receiver<Stored>,
+pub(super) async fn run_loop(
+    stored: &watch::Receiver<StoredConfig>,
     avoidance: &watch::Receiver<Avoidance>,
     weights: &watch::Sender<Weights>,
 ) -> Infallible {
@@ -95,7 +95,9 @@ async fn respond(
     request.read_line(&mut line).await?;
     let percent = match line.trim() {
         "self" if weights.borrow().is_self_avoided => 0,
-        subject => subject.parse().map_or(100, |it| weights.borrow().of(it)),
+        subject => subject
+            .parse()
+            .map_or(100, |it| weights.borrow().percent_of(it)),
     };
     stream.write_all(format!("{percent}%\n").as_bytes()).await
 }
@@ -108,7 +110,7 @@ mod tests {
         Ipv4Addr::new(10, 88, 0, number)
     }
 
-    /// Returns what the agent on `own` says about itself and two backends, some ticks after provider `a` was avoided.
+    /// Returns the weights that the agent on `own` reports for itself and two backends, `ticks` after `a` was avoided.
     async fn responses(own: u8, ticks: u32) -> String {
         let providers = [("a", [1, 2]), ("b", [3, 4])];
         let providers = providers

@@ -21,8 +21,8 @@ use tokio::time::MissedTickBehavior;
 
 /// boringtun's timers need to be updated about this often.
 const TICK: Duration = Duration::from_millis(250);
-/// The longest request: enough for ten thousand peers.
-const REQUEST_BYTES: u64 = 4 << 20;
+/// Enough for ten thousand peers.
+const MAX_REQUEST_BYTES: u64 = 4 << 20;
 
 /// Why the agent stops.
 pub(super) enum StopReason {
@@ -69,18 +69,18 @@ impl ConfigSocket {
         let bind = || -> io::Result<UnixListener> {
             let dir = &settings.socket_dir;
             DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
-            // Created in a private directory, restricted to the owner, and then moved to its place,
-            // where it replaces the socket of an agent that was killed.
+            // The socket is created in a private directory, restricted to the owner, and then moved to its path, where
+            // it replaces the socket of an agent that was killed.
             let private = dir.join(format!(".{}.{}", settings.interface, std::process::id()));
             DirBuilder::new().mode(0o700).create(&private)?;
-            let made = private.join("sock");
-            let bound = UnixListener::bind(&made).and_then(|socket| {
-                std::fs::set_permissions(&made, Permissions::from_mode(0o600))?;
-                std::fs::rename(&made, &path)?;
+            let temporary = private.join("sock");
+            let bound = UnixListener::bind(&temporary).and_then(|socket| {
+                std::fs::set_permissions(&temporary, Permissions::from_mode(0o600))?;
+                std::fs::rename(&temporary, &path)?;
                 Ok(socket)
             });
             if bound.is_err() {
-                let _absent = std::fs::remove_file(&made);
+                let _absent = std::fs::remove_file(&temporary);
             }
             std::fs::remove_dir(&private)?;
             bound
@@ -99,31 +99,31 @@ impl Drop for ConfigSocket {
     }
 }
 
-/// A request, and the channel for its answer.
+/// A request, and the channel for its response.
 type PendingRequest = (UapiRequest, oneshot::Sender<String>);
 
 /// Runs until there is a reason to stop.
 pub(super) async fn serve(
     shared: &Arc<AgentState>,
-    crew: &mut WorkerPool,
+    pool: &mut WorkerPool,
     listener: &ConfigSocket,
     mut signals: StopSignals,
 ) -> StopReason {
     let mut ticks = tokio::time::interval(TICK);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut net = DatagramBatch::default();
-    let (asks, mut asked) = mpsc::channel::<PendingRequest>(1);
+    let (request_sender, mut requests) = mpsc::channel::<PendingRequest>(1);
     loop {
         tokio::select! {
             () = signals.any() => return StopReason::Signal,
-            () = crew.any_ended() => return StopReason::Worker,
+            () = pool.any_exited() => return StopReason::Worker,
             _ = ticks.tick() => shared.device().tick(&shared.now(), &mut net),
             Ok((stream, _)) = listener.socket.accept() => {
-                tokio::spawn(serve_client(stream, asks.clone()));
+                tokio::spawn(serve_client(stream, request_sender.clone()));
             }
-            Some((request, answer)) = asked.recv() => {
+            Some((request, responder)) = requests.recv() => {
                 // The client may have disconnected.
-                let _gone = answer.send(handle_request(request, shared, crew, &mut net));
+                let _gone = responder.send(handle_request(request, shared, pool, &mut net));
             }
         }
         send(shared, &mut net);
@@ -131,22 +131,25 @@ pub(super) async fn serve(
 }
 
 fn send(shared: &AgentState, net: &mut DatagramBatch) {
-    for moved in shared.sockets().of(0).send(net) {
+    for moved in shared.sockets().for_worker(0).send(net) {
         shared.device().forget_local(moved);
     }
 }
 
-/// Serves one client: request after request, until it disconnects or its request is too long.
-async fn serve_client(stream: UnixStream, asks: mpsc::Sender<PendingRequest>) -> io::Result<()> {
+/// Serves the requests of one client, until it disconnects or sends a request that is too long.
+async fn serve_client(
+    stream: UnixStream,
+    request_sender: mpsc::Sender<PendingRequest>,
+) -> io::Result<()> {
     let (reader, mut writer) = stream.into_split();
     let mut reader = BufReader::new(reader);
     loop {
         let mut request = Vec::new();
-        let mut limited = (&mut reader).take(REQUEST_BYTES);
+        let mut limited = (&mut reader).take(MAX_REQUEST_BYTES);
         loop {
             let read = limited.read_until(b'\n', &mut request).await?;
             if limited.limit() == 0 {
-                let refusal = uapi::answer(uapi::ERRNO_TOO_LONG);
+                let refusal = uapi::errno_response(uapi::ERRNO_TOO_LONG);
                 return writer.write_all(refusal.as_bytes()).await;
             }
             if request == b"\n" || request.ends_with(b"\n\n") {
@@ -160,13 +163,13 @@ async fn serve_client(stream: UnixStream, asks: mpsc::Sender<PendingRequest>) ->
         request.pop();
         let text = String::from_utf8_lossy(&request);
         let reply = match uapi::parse(&text) {
-            Err(_mistake) => uapi::answer(uapi::ERRNO_INVALID),
+            Err(_invalid) => uapi::errno_response(uapi::ERRNO_INVALID),
             Ok(request) => {
-                let (answer, answered) = oneshot::channel();
-                if asks.send((request, answer)).await.is_err() {
+                let (responder, response) = oneshot::channel();
+                if request_sender.send((request, responder)).await.is_err() {
                     return Ok(());
                 }
-                match answered.await {
+                match response.await {
                     Ok(reply) => reply,
                     Err(_) => return Ok(()),
                 }
@@ -179,11 +182,11 @@ async fn serve_client(stream: UnixStream, asks: mpsc::Sender<PendingRequest>) ->
 fn handle_request(
     request: UapiRequest,
     shared: &AgentState,
-    crew: &mut WorkerPool,
+    pool: &mut WorkerPool,
     net: &mut DatagramBatch,
 ) -> String {
     match request {
-        UapiRequest::Get => shared.device().view().answer(),
+        UapiRequest::Get => shared.device().view().to_response(),
         UapiRequest::Set(change) => match rebind(&change, shared) {
             Ok(rebound) => {
                 let mut device = shared.device_mut();
@@ -197,52 +200,51 @@ fn handle_request(
                     *current = Arc::new(sockets);
                     drop(current);
                     drop(device);
-                    crew.notify();
+                    pool.notify();
                 }
-                uapi::answer(0)
+                uapi::errno_response(0)
             }
-            Err(error) => uapi::answer(error.raw_os_error().unwrap_or(uapi::ERRNO_IO)),
+            Err(error) => uapi::errno_response(error.raw_os_error().unwrap_or(uapi::ERRNO_IO)),
         },
     }
 }
 
-/// New sockets if a change needs another port.
+/// Returns new sockets if the change needs another port. If only the fwmark changes, updates the current sockets.
 fn rebind(change: &DeviceChange, shared: &AgentState) -> io::Result<Option<SocketSet>> {
     let device = shared.device();
     let (port, fwmark) = (device.listen_port(), device.fwmark());
     drop(device);
-    let asked_port = change.listen_port.unwrap_or(port);
-    let asked_mark = change.fwmark.unwrap_or(fwmark);
+    let new_port = change.listen_port.unwrap_or(port);
+    let new_mark = change.fwmark.unwrap_or(fwmark);
     let current = shared.sockets();
-    if asked_port == port && asked_mark == fwmark {
+    if new_port == port && new_mark == fwmark {
         return Ok(None);
     }
-    if asked_port == port {
+    if new_port == port {
         for worker in 0..current.workers() {
-            current.of(worker).mark(asked_mark)?;
+            current.for_worker(worker).set_fwmark(new_mark)?;
         }
         return Ok(None);
     }
-    SocketSet::bind(asked_port, asked_mark, current.workers()).map(Some)
+    SocketSet::bind(new_port, new_mark, current.workers()).map(Some)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// Sends `text`, disconnects, and reads the answers. `get` is answered with `shown`, a change
-    /// with 0.
-    async fn said(text: Vec<u8>) -> String {
+    /// Sends `text`, disconnects, and reads the responses. The response to `get` is `shown`, and to a change 0.
+    async fn exchange(text: Vec<u8>) -> String {
         let (client, agent) = UnixStream::pair().unwrap();
-        let (asks, mut asked) = mpsc::channel::<PendingRequest>(1);
-        tokio::spawn(serve_client(agent, asks));
+        let (request_sender, mut requests) = mpsc::channel::<PendingRequest>(1);
+        tokio::spawn(serve_client(agent, request_sender));
         tokio::spawn(async move {
-            while let Some((request, answer)) = asked.recv().await {
+            while let Some((request, responder)) = requests.recv().await {
                 let reply = match request {
                     UapiRequest::Get => "shown\n\n".to_owned(),
-                    UapiRequest::Set(_) => uapi::answer(0),
+                    UapiRequest::Set(_) => uapi::errno_response(0),
                 };
-                answer.send(reply).unwrap();
+                responder.send(reply).unwrap();
             }
         });
         let (mut reader, mut writer) = client.into_split();
@@ -250,15 +252,15 @@ mod tests {
             // The server may disconnect before it has read everything.
             let _cut = writer.write_all(&text).await;
         });
-        let mut answers = Vec::new();
+        let mut responses = Vec::new();
         // Unread requests cause a reset at the end.
-        let _reset = reader.read_to_end(&mut answers).await;
+        let _reset = reader.read_to_end(&mut responses).await;
         writing.await.unwrap();
-        String::from_utf8(answers).unwrap()
+        String::from_utf8(responses).unwrap()
     }
 
     #[tokio::test]
-    async fn serve_client_answers_several_requests() {
+    async fn serve_client_responds_to_several_requests() {
         let cases = [
             ("get=1\n\n", "shown\n\n"),
             (
@@ -270,22 +272,22 @@ mod tests {
                 "errno=-22\n\nshown\n\n",
             ),
             ("\n", "errno=-22\n\n"),
-            // An incomplete request is not carried out.
+            // An incomplete request is not executed.
             ("set=1\nlisten_port=1\n", ""),
             ("get=1", ""),
             ("", ""),
         ];
-        for (text, answers) in cases {
-            assert_eq!(said(text.into()).await, answers, "{text}");
+        for (text, responses) in cases {
+            assert_eq!(exchange(text.into()).await, responses, "{text}");
         }
     }
 
     #[tokio::test]
     async fn serve_client_refuses_a_request_that_is_too_long() {
-        let endless = "set=1\n".repeat(REQUEST_BYTES as usize / 6 + 2);
-        assert_eq!(said(endless.into()).await, "errno=-7\n\n");
-        let one_line = "x".repeat(REQUEST_BYTES as usize + 9);
-        assert_eq!(said(one_line.into()).await, "errno=-7\n\n");
-        assert_eq!(said(vec![0xff, b'\n', b'\n']).await, "errno=-22\n\n");
+        let endless = "set=1\n".repeat(MAX_REQUEST_BYTES as usize / 6 + 2);
+        assert_eq!(exchange(endless.into()).await, "errno=-7\n\n");
+        let one_line = "x".repeat(MAX_REQUEST_BYTES as usize + 9);
+        assert_eq!(exchange(one_line.into()).await, "errno=-7\n\n");
+        assert_eq!(exchange(vec![0xff, b'\n', b'\n']).await, "errno=-22\n\n");
     }
 }

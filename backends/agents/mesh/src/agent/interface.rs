@@ -1,4 +1,4 @@
-//! The TUN interface: one queue per worker. Does not look into packets.
+//! The TUN interface, with one queue per worker. This module does not inspect packets.
 
 use super::{AgentError, AgentSettings};
 use std::io;
@@ -12,14 +12,19 @@ const DOWN: i32 = 5;
 /// One queue of the interface, non-blocking.
 pub(super) struct TunQueue {
     pub(super) tun: SyncDevice,
-    /// Each packet has an offload header, and may be large.
+    /// Whether each packet has an offload header, and may exceed the MTU.
     pub(super) offload: bool,
 }
 
 /// Refuses names that Linux refuses (`dev_valid_name`), and `%`, which it replaces.
 pub(super) fn check_name(name: &str) -> Result<(), AgentError> {
-    let odd = |c: char| "/:%".contains(c) || c.is_whitespace() || c.is_control();
-    if name.is_empty() || name.len() > 15 || name == "." || name == ".." || name.contains(odd) {
+    let is_forbidden = |c: char| "/:%".contains(c) || c.is_whitespace() || c.is_control();
+    if name.is_empty()
+        || name.len() > 15
+        || name == "."
+        || name == ".."
+        || name.contains(is_forbidden)
+    {
         return Err(AgentError::Name(name.to_owned()));
     }
     Ok(())
@@ -39,7 +44,7 @@ pub(super) fn open(settings: &AgentSettings, workers: usize) -> Result<Vec<TunQu
             .build_sync()
     };
     let queues = || -> io::Result<Vec<TunQueue>> {
-        // Without offload, packets are carried one at a time.
+        // Without offload, packets are forwarded one at a time.
         let first = build(true).or_else(|_| build(false))?;
         let mut queues = vec![first];
         for _ in 1..workers {
@@ -64,7 +69,7 @@ pub(super) fn is_removed(error: &io::Error) -> bool {
 
 /// Whether only this packet failed, and the next one may succeed.
 pub(super) fn is_transient(error: &io::Error) -> bool {
-    let refused = [
+    let transient = [
         DOWN,
         nix::libc::EINVAL,
         nix::libc::ENOBUFS,
@@ -73,5 +78,5 @@ pub(super) fn is_transient(error: &io::Error) -> bool {
     error.kind() == io::ErrorKind::WouldBlock
         || error
             .raw_os_error()
-            .is_some_and(|errno| refused.contains(&errno))
+            .is_some_and(|errno| transient.contains(&errno))
 }

@@ -1,7 +1,7 @@
 //! UDP sockets on one port: one per worker and address family.
 //!
-//! The kernel distributes senders over the sockets of a port (SO_REUSEPORT), so one worker receives
-//! everything of a peer. Does not know what datagrams contain.
+//! The kernel distributes senders over the sockets of a port (SO_REUSEPORT), so one worker receives all datagrams of a
+//! peer. This module does not know what datagrams contain.
 
 mod socket;
 #[cfg(test)]
@@ -14,7 +14,7 @@ use nix::libc;
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
-/// How often another port is tried if a port that is free for IPv4 is in use for IPv6.
+/// How many ports are tried if a port that is free for IPv4 is in use for IPv6.
 const PORT_TRIES: usize = 10;
 
 /// The sockets of one worker.
@@ -25,8 +25,7 @@ pub(super) struct WorkerSockets {
 }
 
 impl WorkerSockets {
-    /// Sets the fwmark of its datagrams.
-    pub(super) fn mark(&self, fwmark: u32) -> io::Result<()> {
+    pub(super) fn set_fwmark(&self, fwmark: u32) -> io::Result<()> {
         self.v4.socket.set_mark(fwmark)?;
         self.v6
             .as_ref()
@@ -46,10 +45,10 @@ impl WorkerSockets {
             };
             // A datagram that cannot be sent is lost, as on any network: sessions recover.
             if socket.send(to, bytes, segment).is_err() && to.local.is_some() {
-                let anywhere = PeerEndpoint { local: None, ..to };
+                let from_any_address = PeerEndpoint { local: None, ..to };
                 let _lost = socket
                     .reset_state()
-                    .and_then(|()| socket.send(anywhere, bytes, segment));
+                    .and_then(|()| socket.send(from_any_address, bytes, segment));
                 moved.push(to);
             }
         }
@@ -88,16 +87,16 @@ impl SocketSet {
         let first = v4(port, false)?;
         let address = first.socket.local_addr()?.as_socket();
         let port = address.expect("an address of IPv4").port();
-        let absent = |error: io::Error| {
-            let none = [libc::EAFNOSUPPORT, libc::EADDRNOTAVAIL];
+        let ignore_missing_ipv6 = |error: io::Error| {
+            let unsupported = [libc::EAFNOSUPPORT, libc::EADDRNOTAVAIL];
             match error.raw_os_error() {
-                Some(errno) if none.contains(&errno) => Ok(None),
+                Some(errno) if unsupported.contains(&errno) => Ok(None),
                 Some(_) | None => Err(error),
             }
         };
         let mut pairs = vec![WorkerSockets {
             v4: first,
-            v6: v6(port, false).map(Some).or_else(absent)?,
+            v6: v6(port, false).map(Some).or_else(ignore_missing_ipv6)?,
         }];
         for _ in 1..workers {
             let v6 = match pairs[0].v6 {
@@ -118,7 +117,7 @@ impl SocketSet {
         self.pairs.len()
     }
 
-    pub(super) fn of(&self, worker: usize) -> &WorkerSockets {
+    pub(super) fn for_worker(&self, worker: usize) -> &WorkerSockets {
         &self.pairs[worker]
     }
 }

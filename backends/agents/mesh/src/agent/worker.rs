@@ -1,6 +1,6 @@
-//! A thread that carries packets in both directions, in batches.
+//! A thread that forwards packets in both directions, in batches.
 //!
-//! Knows neither keys nor peers, and makes no decision about a packet.
+//! It knows neither keys nor peers, and makes no decision about a packet.
 
 use super::AgentState;
 use super::interface::{self, TunQueue};
@@ -16,11 +16,10 @@ use std::sync::Arc;
 
 /// The largest packet, and the largest train of datagrams that the kernel delivers at once.
 const LARGEST_BYTES: usize = 65_536;
-/// Trains taken per system call.
-const TRAINS: usize = 8;
+const TRAINS_PER_CALL: usize = 8;
 /// The most packets that are read from the interface before the network is served.
-const READS: usize = 64;
-/// Encrypted bytes that are sent without waiting for more packets.
+const READS_PER_BATCH: usize = 64;
+/// Once this many encrypted bytes are pending, they are sent without waiting for more packets.
 const SEND_BYTES: usize = 60_000;
 
 pub(super) struct PacketWorker<'a> {
@@ -59,13 +58,13 @@ impl<'a> PacketWorker<'a> {
             shared,
             sockets: shared.sockets(),
             packet: vec![0; HEADER_BYTES + LARGEST_BYTES],
-            trains: vec![0; TRAINS * LARGEST_BYTES],
+            trains: vec![0; TRAINS_PER_CALL * LARGEST_BYTES],
             net: DatagramBatch::default(),
             host,
         }
     }
 
-    /// Carries packets until the other end of `wake` is closed.
+    /// Forwards packets until the other end of `wake` is closed.
     ///
     /// # Errors
     /// If the interface was removed.
@@ -73,20 +72,20 @@ impl<'a> PacketWorker<'a> {
         loop {
             let ready = self.wait()?;
             if ready.wake {
-                let mut bell = [0; 64];
-                if self.wake.read(&mut bell)? == 0 {
+                let mut wake_bytes = [0; 64];
+                if self.wake.read(&mut wake_bytes)? == 0 {
                     return Ok(());
                 }
                 self.sockets = self.shared.sockets();
             }
             if ready.v4 || ready.v6 {
                 let sockets = self.sockets.clone();
-                let pair = sockets.of(self.number);
-                let heard = [
+                let pair = sockets.for_worker(self.number);
+                let readable = [
                     ready.v4.then_some(&pair.v4),
                     pair.v6.as_ref().filter(|_| ready.v6),
                 ];
-                for udp in heard.into_iter().flatten() {
+                for udp in readable.into_iter().flatten() {
                     self.inbound(udp)?;
                 }
             }
@@ -97,7 +96,7 @@ impl<'a> PacketWorker<'a> {
     }
 
     fn wait(&self) -> io::Result<ReadySources> {
-        let pair = self.sockets.of(self.number);
+        let pair = self.sockets.for_worker(self.number);
         let input = PollFlags::POLLIN;
         let v6 = pair.v6.as_ref().unwrap_or(&pair.v4);
         let mut fds = [
@@ -120,10 +119,10 @@ impl<'a> PacketWorker<'a> {
         })
     }
 
-    /// Encrypts and sends packets of the host.
+    /// Encrypts and sends the packets from the host.
     fn outbound(&mut self) -> io::Result<()> {
         let now = self.shared.now();
-        for _ in 0..READS {
+        for _ in 0..READS_PER_BATCH {
             let len = match self.queue.tun.recv(&mut self.packet) {
                 Ok(len) => len,
                 Err(error) if interface::is_transient(&error) => break,
@@ -134,7 +133,7 @@ impl<'a> PacketWorker<'a> {
                 let (header, packet) = self.packet[..len].split_at_mut(HEADER_BYTES.min(len));
                 match Offload::read(header) {
                     Ok(offload) => (offload, packet),
-                    // An invalid packet of the kernel is dropped.
+                    // An invalid packet from the kernel is dropped.
                     Err(_) => continue,
                 }
             } else {
@@ -143,7 +142,7 @@ impl<'a> PacketWorker<'a> {
             let device = self.shared.device();
             let _dropped = device.outbound(packet, offload, &now, &mut self.net);
             drop(device);
-            if self.net.waiting() >= SEND_BYTES {
+            if self.net.pending_bytes() >= SEND_BYTES {
                 self.send();
             }
         }
@@ -151,25 +150,28 @@ impl<'a> PacketWorker<'a> {
         Ok(())
     }
 
-    /// Decrypts datagrams of the network and passes the packets to the host.
+    /// Decrypts the datagrams from the network, and passes the packets to the host.
     fn inbound(&mut self, udp: &TunnelSocket) -> io::Result<()> {
-        let mut about = [RecvMeta::default(); TRAINS];
-        let mut places = self.trains.chunks_mut(LARGEST_BYTES).map(IoSliceMut::new);
-        let mut buffers: [_; TRAINS] =
-            std::array::from_fn(|_| places.next().expect("a buffer for each train"));
-        let count = match udp.receive(&mut buffers, &mut about) {
+        let mut metadata = [RecvMeta::default(); TRAINS_PER_CALL];
+        let mut slices = self.trains.chunks_mut(LARGEST_BYTES).map(IoSliceMut::new);
+        let mut buffers: [_; TRAINS_PER_CALL] =
+            std::array::from_fn(|_| slices.next().expect("a buffer for each train"));
+        let count = match udp.receive(&mut buffers, &mut metadata) {
             Ok(count) => count,
             // Errors of earlier sends are reported here, for example a closed port.
             Err(_) => return Ok(()),
         };
         let now = self.shared.now();
-        for (about, bytes) in about[..count].iter().zip(self.trains.chunks(LARGEST_BYTES)) {
+        for (metadata, bytes) in metadata[..count]
+            .iter()
+            .zip(self.trains.chunks(LARGEST_BYTES))
+        {
             let from = PeerEndpoint {
-                remote: about.addr,
-                local: about.dst_ip,
+                remote: metadata.addr,
+                local: metadata.dst_ip,
             };
-            if about.len > 0 {
-                let trains = (&bytes[..about.len], about.stride.max(1));
+            if metadata.len > 0 {
+                let trains = (&bytes[..metadata.len], metadata.stride.max(1));
                 let device = self.shared.device();
                 device.inbound(trains, from, &now, &mut self.net, &mut self.host);
             }
@@ -179,7 +181,7 @@ impl<'a> PacketWorker<'a> {
     }
 
     fn send(&mut self) {
-        for moved in self.sockets.of(self.number).send(&mut self.net) {
+        for moved in self.sockets.for_worker(self.number).send(&mut self.net) {
             self.shared.device().forget_local(moved);
         }
     }

@@ -1,4 +1,4 @@
-//! Applies changes of the configuration to a device and its peers.
+//! Applies configuration changes to a device and its peers.
 
 use super::{ClockReading, Device, PeerCell};
 use crate::datagrams::DatagramBatch;
@@ -65,28 +65,28 @@ impl Device {
 
     /// Gives a peer a new tunnel with a new index.
     fn reset_tunnel(&mut self, cell: &Arc<PeerCell>) {
-        let index = self.draw_index();
+        let index = self.allocate_index();
         cell.lock().reset_tunnel(self.identity.as_ref(), index);
         self.index_tunnel(cell, index);
     }
 
-    /// The same after a change of the preshared key: the established session continues.
+    /// Gives a peer a new tunnel after a change of the preshared key. The established session continues.
     fn replace_tunnel(&mut self, cell: &Arc<PeerCell>) {
-        let index = self.draw_index();
+        let index = self.allocate_index();
         cell.lock().replace_tunnel(self.identity.as_ref(), index);
         self.index_tunnel(cell, index);
     }
 
-    /// Assigns the index, and those of the peer's former tunnels, to the peer.
+    /// Maps `index` to the peer, and drops the indices that none of its tunnels uses any more.
     fn index_tunnel(&mut self, cell: &Arc<PeerCell>, index: u32) {
         let peer = cell.lock();
         self.by_index
-            .retain(|index, held| !Arc::ptr_eq(held, cell) || peer.listens_under(*index));
+            .retain(|index, owner| !Arc::ptr_eq(owner, cell) || peer.has_index(*index));
         drop(peer);
         self.by_index.insert(index, cell.clone());
     }
 
-    fn draw_index(&mut self) -> u32 {
+    fn allocate_index(&mut self) -> u32 {
         loop {
             self.next_index = self.next_index.wrapping_add(1) & ((1 << INDEX_BITS) - 1);
             if !self.by_index.contains_key(&self.next_index) {
@@ -95,10 +95,10 @@ impl Device {
         }
     }
 
-    fn remove_peers(&mut self, gone: impl Fn(&MeshKey) -> bool) {
-        self.peers.retain(|key, _| !gone(key));
-        self.by_index.retain(|_, cell| !gone(&cell.key));
-        self.allowed.retain(|cell| !gone(&cell.key));
+    fn remove_peers(&mut self, is_removed: impl Fn(&MeshKey) -> bool) {
+        self.peers.retain(|key, _| !is_removed(key));
+        self.by_index.retain(|_, cell| !is_removed(&cell.key));
+        self.allowed.retain(|cell| !is_removed(&cell.key));
     }
 
     fn configure_peer(&mut self, change: &PeerChange, now: &ClockReading, out: &mut DatagramBatch) {
@@ -110,7 +110,7 @@ impl Device {
         if own == Some(change.key) || (known.is_none() && change.update_only) {
             return;
         }
-        let fresh = known.is_none();
+        let is_new = known.is_none();
         let cell = known.unwrap_or_else(|| {
             let peer = Mutex::new(TunnelPeer::new(change.key));
             let key = change.key;
@@ -119,27 +119,27 @@ impl Device {
         self.peers.insert(change.key, cell.clone());
         let mut peer = cell.lock();
         let preshared = change.preshared_key.unwrap_or(peer.preshared);
-        let outdated = preshared != peer.preshared;
+        let has_new_preshared = preshared != peer.preshared;
         peer.preshared = preshared;
         if let Some(remote) = change.endpoint {
             peer.endpoint = Some(remote.into());
         }
-        let asked = change.keepalive_s.unwrap_or(peer.keepalive_s);
-        let switched_on = peer.keepalive_s == 0 && asked > 0;
-        peer.keepalive_s = asked;
+        let keepalive_s = change.keepalive_s.unwrap_or(peer.keepalive_s);
+        let switched_on = peer.keepalive_s == 0 && keepalive_s > 0;
+        peer.keepalive_s = keepalive_s;
         drop(peer);
-        if fresh {
+        if is_new {
             self.reset_tunnel(&cell);
-        } else if outdated {
+        } else if has_new_preshared {
             self.replace_tunnel(&cell);
         }
-        self.allow(change, &cell);
+        self.update_allowed_ips(change, &cell);
         if switched_on {
             cell.lock().start_keepalive(now, out);
         }
     }
 
-    fn allow(&mut self, change: &PeerChange, cell: &Arc<PeerCell>) {
+    fn update_allowed_ips(&mut self, change: &PeerChange, cell: &Arc<PeerCell>) {
         if change.replace_allowed {
             self.allowed.retain(|owner| !Arc::ptr_eq(owner, cell));
         }

@@ -1,4 +1,4 @@
-//! What a device does with packets, datagrams and the passing of time.
+//! The data path and timers of a device.
 
 use super::{ClockReading, Device, PeerCell};
 use crate::datagrams::{DatagramBatch, PeerEndpoint};
@@ -12,7 +12,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::{Arc, MutexGuard};
 
 impl Device {
-    /// Encrypts a packet of the host, or a large one that contains many segments.
+    /// Encrypts a packet from the host, which may be a large packet that contains many segments.
     ///
     /// # Errors
     /// If the packet contradicts its offload header. Then nothing is sent.
@@ -44,16 +44,16 @@ impl Device {
         net: &mut DatagramBatch,
         host: &mut PacketBatch,
     ) {
-        let mut held: Option<(u32, &Arc<PeerCell>, MutexGuard<'_, TunnelPeer>)> = None;
-        // Consecutive packets mostly have one source, which is looked up once.
-        let mut known: Option<(IpAddr, bool)> = None;
+        let mut locked: Option<(u32, &Arc<PeerCell>, MutexGuard<'_, TunnelPeer>)> = None;
+        // Consecutive packets mostly have the same source, which is looked up once.
+        let mut last_source: Option<(IpAddr, bool)> = None;
         for datagram in bytes.chunks(stride) {
             let Ok(packet) = Tunn::parse_incoming_packet(datagram) else {
                 continue;
             };
             let index = match packet {
                 Packet::HandshakeInit(_) => {
-                    held = None;
+                    locked = None;
                     self.handle_initiation(datagram, from, now, net, host);
                     continue;
                 }
@@ -61,25 +61,25 @@ impl Device {
                 Packet::PacketCookieReply(message) => message.receiver_idx >> 8,
                 Packet::PacketData(message) => message.receiver_idx >> 8,
             };
-            if held.as_ref().is_none_or(|(held, ..)| *held != index) {
+            if locked.as_ref().is_none_or(|(locked, ..)| *locked != index) {
                 // Unlocks one peer before the next is locked, so that two threads cannot deadlock.
-                drop(held.take());
-                known = None;
-                held = self
+                drop(locked.take());
+                last_source = None;
+                locked = self
                     .by_index
                     .get(&index)
                     .map(|cell| (index, cell, cell.lock()));
             }
-            if let Some((_, cell, peer)) = &mut held {
-                let behind = |source| match known {
-                    Some((address, behind)) if address == source => behind,
+            if let Some((_, cell, peer)) = &mut locked {
+                let is_allowed = |source| match last_source {
+                    Some((address, is_allowed)) if address == source => is_allowed,
                     Some(_) | None => {
-                        let behind = self.is_allowed_source(source, cell);
-                        known = Some((source, behind));
-                        behind
+                        let is_allowed = self.is_allowed_source(source, cell);
+                        last_source = Some((source, is_allowed));
+                        is_allowed
                     }
                 };
-                peer.open(datagram, from, now, behind, (net, host));
+                peer.open(datagram, from, now, is_allowed, (net, host));
             }
         }
     }
@@ -116,8 +116,9 @@ impl Device {
             return;
         };
         if let Some(cell) = self.peers.get(&MeshKey(half.peer_static_public)) {
-            let behind = |source| self.is_allowed_source(source, cell);
-            cell.lock().open(datagram, from, now, behind, (net, host));
+            let is_allowed = |source| self.is_allowed_source(source, cell);
+            cell.lock()
+                .open(datagram, from, now, is_allowed, (net, host));
         }
     }
 
@@ -131,8 +132,8 @@ impl Device {
         }
     }
 
-    /// The local address that peers at this endpoint used no longer exists: the host's routes
-    /// choose another one for answers.
+    /// Records that the local address that peers at this endpoint used no longer exists. The host's routes then choose
+    /// another address for responses.
     pub fn forget_local(&self, endpoint: PeerEndpoint) {
         for cell in self.peers.values() {
             let mut peer = cell.lock();

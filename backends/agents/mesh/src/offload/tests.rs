@@ -1,8 +1,8 @@
-//! Segments of large packets; their checksums are computed in a second way.
+//! Tests of segmentation. Checksums are verified with an independent implementation.
 
 use super::*;
 
-/// RFC 1071, as it is written there: 16-bit words, carries folded at the end.
+/// The literal algorithm of RFC 1071: 16-bit words, with carries folded at the end.
 fn sum(parts: &[&[u8]]) -> u16 {
     let bytes: Vec<u8> = parts.concat();
     let word = |pair: &[u8]| u32::from(pair[0]) << 8 | u32::from(*pair.get(1).unwrap_or(&0));
@@ -13,8 +13,7 @@ fn sum(parts: &[&[u8]]) -> u16 {
     sum as u16
 }
 
-/// Whether all checksums of a packet are right.
-pub(crate) fn sound(packet: &[u8]) -> bool {
+pub(crate) fn has_valid_checksums(packet: &[u8]) -> bool {
     let (start, addresses, protocol) = match packet[0] >> 4 {
         4 => (usize::from(packet[0] & 15) * 4, 12..20, packet[9]),
         _ => (40, 8..40, packet[6]),
@@ -31,7 +30,7 @@ pub(crate) fn tcp(version: u8, sequence: u32, flags: u8, payload: &[u8]) -> Vec<
     packet.extend([0x30, 0x39, 0x1f, 0x90]);
     packet.extend(sequence.to_be_bytes());
     packet.extend([0, 0, 0, 77, 0x80, flags, 1, 0, 0, 0, 0, 0]);
-    // Time stamps, as every Linux sends them.
+    // Timestamps, as Linux always sends them.
     packet.extend([1, 1, 8, 10, 0, 0, 0, 1, 0, 0, 0, 2]);
     packet.extend(payload);
     packet
@@ -72,7 +71,7 @@ fn start(version: u8) -> usize {
     if version == 4 { 20 } else { 40 }
 }
 
-fn cut(mut packet: Vec<u8>, offload: Offload) -> Vec<Vec<u8>> {
+fn split_all(mut packet: Vec<u8>, offload: Offload) -> Vec<Vec<u8>> {
     let mut segments = Vec::new();
     split(&mut packet, offload, |segment| {
         segments.push(segment.to_vec())
@@ -88,7 +87,7 @@ fn split_makes_valid_tcp_segments() {
         let flags = TCP_ACK | TCP_PSH | TCP_FIN | TCP_CWR;
         let packet = tcp(version, u32::MAX - 2000, flags, &payload);
         let (protocol, start, size) = (PROTOCOL_TCP, start(version), 1368);
-        let segments = cut(
+        let segments = split_all(
             packet,
             Offload::Segments {
                 protocol,
@@ -99,7 +98,10 @@ fn split_makes_valid_tcp_segments() {
         assert_eq!(segments.len(), 8);
         let mut gathered: Vec<u8> = Vec::new();
         for (index, segment) in segments.iter().enumerate() {
-            assert!(sound(segment), "segment {index} of IPv{version}");
+            assert!(
+                has_valid_checksums(segment),
+                "segment {index} of IPv{version}"
+            );
             let tcp = &segment[start..];
             let sequence = u32::from_be_bytes(tcp[4..8].try_into().unwrap());
             assert_eq!(
@@ -111,7 +113,7 @@ fn split_makes_valid_tcp_segments() {
             let end = if last { TCP_PSH | TCP_FIN } else { 0 };
             assert_eq!(tcp[TCP_FLAGS], TCP_ACK | first | end, "segment {index}");
             if version == 4 {
-                // 0xfffe on: the identification counts on and wraps around.
+                // The identification starts at 0xfffe, increments and wraps around.
                 let id = u16::from_be_bytes([segment[4], segment[5]]);
                 assert_eq!(id, 0xfffe_u16.wrapping_add(index as u16));
             }
@@ -131,13 +133,13 @@ fn split_makes_valid_udp_datagrams() {
             start,
             size,
         };
-        let segments = cut(udp(version, &payload), offload);
+        let segments = split_all(udp(version, &payload), offload);
         let lens: Vec<_> = segments
             .iter()
             .map(|segment| segment.len() - start)
             .collect();
         assert_eq!(lens, [1208, 1208, 608]);
-        assert!(segments.iter().all(|segment| sound(segment)));
+        assert!(segments.iter().all(|segment| has_valid_checksums(segment)));
         let gathered: Vec<u8> = segments
             .iter()
             .flat_map(|s| s[start + 8..].to_vec())
@@ -161,14 +163,14 @@ fn split_completes_a_partial_checksum() {
                 PROTOCOL_UDP
             };
             let pseudo = pseudo_header(&packet[addresses], protocol, (packet.len() - start) as u16);
-            put(&mut packet, start + offset, pseudo as u16);
+            put_u16(&mut packet, start + offset, pseudo as u16);
             if version == 4 {
                 let sum = !sum(&[&packet[..20]]);
-                put(&mut packet, 10, sum);
+                put_u16(&mut packet, 10, sum);
             }
-            assert!(!sound(&packet));
-            let whole = cut(packet, Offload::Checksum { start, offset });
-            assert!(sound(&whole[0]), "IPv{version}, {protocol}");
+            assert!(!has_valid_checksums(&packet));
+            let whole = split_all(packet, Offload::Checksum { start, offset });
+            assert!(has_valid_checksums(&whole[0]), "IPv{version}, {protocol}");
         }
     }
 }
@@ -176,7 +178,7 @@ fn split_completes_a_partial_checksum() {
 #[test]
 fn split_without_offload_keeps_the_packet() {
     let packet = udp(4, b"hello");
-    assert_eq!(cut(packet.clone(), Offload::None), [packet]);
+    assert_eq!(split_all(packet.clone(), Offload::None), [packet]);
 }
 
 #[test]
@@ -272,9 +274,9 @@ fn split_refuses_a_packet_that_contradicts_its_header() {
         ),
     ];
     for (number, (mut packet, offload)) in cases.into_iter().enumerate() {
-        let mut handed = 0;
-        let refused = split(&mut packet, offload, |_| handed += 1);
+        let mut emitted = 0;
+        let refused = split(&mut packet, offload, |_| emitted += 1);
         assert!(refused.is_err(), "case {number}");
-        assert_eq!(handed, 0, "case {number}");
+        assert_eq!(emitted, 0, "case {number}");
     }
 }

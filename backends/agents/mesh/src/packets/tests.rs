@@ -1,20 +1,20 @@
 //! Joining segments, and splitting them again.
 
 use super::*;
-use crate::offload::tests::{bytes, sound, tcp};
+use crate::offload::tests::{bytes, has_valid_checksums, tcp};
 use crate::offload::{Offload, TCP_FIN, split};
 use proptest::prelude::*;
 
 fn batch(packets: &[Vec<u8>]) -> PacketBatch {
     let mut batch = PacketBatch::new(true);
     for packet in packets {
-        batch.room(packet.len())[..packet.len()].copy_from_slice(packet);
+        batch.next_buffer(packet.len())[..packet.len()].copy_from_slice(packet);
         batch.commit(packet.len());
     }
     batch
 }
 
-/// Each frame: its header, and its bytes in one.
+/// Returns the header and the concatenated bytes of each frame.
 fn frames(batch: &mut PacketBatch) -> Vec<(Vec<u8>, Vec<u8>)> {
     let used = batch.used;
     let frame = |index| {
@@ -40,20 +40,20 @@ fn lens(packets: &[Vec<u8>]) -> Vec<usize> {
     frames.iter().map(|(_, frame)| frame.len()).collect()
 }
 
-/// Segments of one flow from 1 on, with checksums.
+/// Returns segments of one flow, with checksums and sequence numbers from 1.
 fn stream(version: u8, sizes: &[usize]) -> Vec<Vec<u8>> {
     let mut sequence = 1;
     let segment = |size: &usize| {
         let mut packet = tcp(version, sequence, TCP_ACK, &bytes(*size));
         sequence += *size as u32;
-        seal(&mut packet);
+        fill_checksums(&mut packet);
         packet
     };
     sizes.iter().map(segment).collect()
 }
 
-/// Fills the checksums in, by way of a segmentation that yields one segment.
-fn seal(packet: &mut Vec<u8>) {
+/// Fills in the checksums, by running a segmentation that yields one segment.
+fn fill_checksums(packet: &mut Vec<u8>) {
     let start = if packet[0] >> 4 == 4 { 20 } else { 40 };
     if packet.len() == start + 32 {
         return;
@@ -76,14 +76,14 @@ fn consecutive_segments_are_joined_and_split_again() {
         let mut batch = batch(&sent);
         assert_eq!(batch.frames(), 1);
         let seen = resplit(&mut batch);
-        assert!(seen.iter().all(|packet| sound(packet)));
+        assert!(seen.iter().all(|packet| has_valid_checksums(packet)));
         if version == 4 {
-            // Splitting numbers IPv4's identification anew, which a receiver does not see.
+            // Splitting renumbers IPv4's identification, which a receiver does not notice.
             for (number, packet) in sent.iter_mut().enumerate() {
-                put(packet, 4, 0xfffe_u16.wrapping_add(number as u16));
-                put(packet, 10, 0);
+                put_u16(packet, 4, 0xfffe_u16.wrapping_add(number as u16));
+                put_u16(packet, 10, 0);
                 let sum = !checksum(&packet[..20], 0);
-                put(packet, 10, sum);
+                put_u16(packet, 10, sum);
             }
         }
         assert_eq!(seen, sent);
@@ -167,7 +167,7 @@ fn clear_makes_a_batch_reusable() {
     batch.clear();
     assert_eq!(batch.frames(), 0);
     let other = &stream(6, &[10])[0];
-    batch.room(other.len())[..other.len()].copy_from_slice(other);
+    batch.next_buffer(other.len())[..other.len()].copy_from_slice(other);
     batch.commit(other.len());
     assert_eq!(frames(&mut batch), [(vec![0; HEADER_BYTES], other.clone())]);
 }
@@ -177,7 +177,7 @@ fn segments_are_not_joined_without_offload() {
     let sent = stream(4, &[1000, 1000]);
     let mut plain = PacketBatch::new(false);
     for packet in &sent {
-        plain.room(packet.len())[..packet.len()].copy_from_slice(packet);
+        plain.next_buffer(packet.len())[..packet.len()].copy_from_slice(packet);
         plain.commit(packet.len());
     }
     let seen: Vec<_> = frames(&mut plain)
@@ -213,8 +213,8 @@ proptest! {
                 packet[0] = first;
                 packet[6] = PROTOCOL_TCP;
                 packet[9] = PROTOCOL_TCP;
-                put(&mut packet, 2, len as u16);
-                put(&mut packet, 4, len.saturating_sub(40) as u16);
+                put_u16(&mut packet, 2, len as u16);
+                put_u16(&mut packet, 4, len.saturating_sub(40) as u16);
             }
             packet
         }).collect();

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 pub(crate) struct TestNode {
     pub(crate) device: Device,
-    pub(crate) at: SocketAddr,
+    pub(crate) address: SocketAddr,
     pub(crate) number: u8,
     pub(crate) key: PrivateKey,
 }
@@ -50,7 +50,7 @@ impl TestNode {
         let key = PrivateKey::from_bytes([number; 32]);
         let mut node = Self {
             device: Device::new(u32::from(number) * 1000),
-            at: SocketAddr::from(([192, 0, 2, number], 51820)),
+            address: SocketAddr::from(([192, 0, 2, number], 51820)),
             number,
             key: key.clone(),
         };
@@ -86,8 +86,8 @@ impl TestNode {
     /// Adds `other` as a peer with its endpoint.
     pub(crate) fn add_peer(&mut self, other: &Self) {
         self.change_peer(PeerChange {
-            endpoint: Some(other.at),
-            ..behind(other)
+            endpoint: Some(other.address),
+            ..peer_change_for(other)
         });
     }
 
@@ -129,7 +129,7 @@ impl TestNode {
         }
     }
 
-    pub(crate) fn sees(&self, other: &Self) -> PeerView {
+    pub(crate) fn view_of(&self, other: &Self) -> PeerView {
         let mut peers = self.device.view().peers.into_iter();
         peers
             .find(|peer| peer.key == other.public())
@@ -137,11 +137,11 @@ impl TestNode {
     }
 }
 
-pub(crate) fn behind(node: &TestNode) -> PeerChange {
+pub(crate) fn peer_change_for(node: &TestNode) -> PeerChange {
     let network = format!("10.88.0.{}/32", node.number).parse().unwrap();
     PeerChange {
         allowed: vec![(network, true)],
-        ..PeerChange::of(node.public())
+        ..PeerChange::new(node.public())
     }
 }
 
@@ -157,23 +157,27 @@ pub(crate) fn packet(from: u8, to: u8, payload: &[u8]) -> Vec<u8> {
 /// Delivers datagrams until none are left; returns the packets that arrived.
 pub(crate) fn settle(nodes: &[&TestNode], from: &TestNode, first: DeviceOutput) -> Vec<Vec<u8>> {
     let mut packets = Vec::new();
-    let mut underway: Vec<_> = first.sent.into_iter().map(|sent| (from.at, sent)).collect();
+    let mut underway: Vec<_> = first
+        .sent
+        .into_iter()
+        .map(|sent| (from.address, sent))
+        .collect();
     for _ in 0..100 {
         let Some((from, (to, datagram))) = underway.pop() else {
             return packets;
         };
-        let Some(node) = nodes.iter().find(|node| node.at == to) else {
+        let Some(node) = nodes.iter().find(|node| node.address == to) else {
             continue;
         };
-        let came = node.receive(from, &datagram);
-        underway.extend(came.sent.into_iter().map(|sent| (to, sent)));
-        packets.extend(came.packets);
+        let output = node.receive(from, &datagram);
+        underway.extend(output.sent.into_iter().map(|sent| (to, sent)));
+        packets.extend(output.packets);
     }
     panic!("datagrams without end");
 }
 
 /// Two devices that are peers.
-pub(crate) fn two() -> (TestNode, TestNode) {
+pub(crate) fn peer_pair() -> (TestNode, TestNode) {
     let (mut a, mut b) = (TestNode::new(1), TestNode::new(2));
     a.add_peer(&b);
     b.add_peer(&a);
@@ -181,8 +185,8 @@ pub(crate) fn two() -> (TestNode, TestNode) {
 }
 
 /// Two devices with an established session.
-pub(crate) fn two_connected() -> (TestNode, TestNode) {
-    let (a, b) = two();
+pub(crate) fn connected_pair() -> (TestNode, TestNode) {
+    let (a, b) = peer_pair();
     let arrived = settle(&[&a, &b], &a, a.send(2, b"first"));
     assert_eq!(arrived, [packet(1, 2, b"first")]);
     (a, b)

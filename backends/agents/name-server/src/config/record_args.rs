@@ -6,16 +6,16 @@ use std::collections::BTreeMap;
 
 const FORM: &str = "write it like `www A 192.0.2.1` or `www A 192.0.2.1 300`";
 
-/// An argument `--record` that is not a record.
+/// A `--record` argument that is not a valid record.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("--record '{text}': {mistake}")]
+#[error("--record '{text}': {reason}")]
 pub struct RecordArgumentError {
     text: String,
-    mistake: RecordMistake,
+    reason: InvalidRecord,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-enum RecordMistake {
+enum InvalidRecord {
     /// It has fewer than three words.
     #[error("{FORM}")]
     Incomplete,
@@ -25,11 +25,10 @@ enum RecordMistake {
     Ttl(String),
 }
 
-/// The configuration of one zone. Records with the same name and type become one record set with
-/// the lowest TTL.
+/// Builds the configuration of one zone. Records with the same name and type become one record set with the lowest TTL.
 ///
 /// # Errors
-/// The first mistake, with the expected form.
+/// Returns the first error, with the expected form.
 pub fn from_lines(
     zone: &str,
     servers: &[String],
@@ -37,9 +36,9 @@ pub fn from_lines(
 ) -> Result<DnsConfig, RecordArgumentError> {
     let mut sets: Vec<RecordSetConfig> = Vec::new();
     for text in records {
-        let record = parse_record(text).map_err(|mistake| RecordArgumentError {
+        let record = parse_record(text).map_err(|reason| RecordArgumentError {
             text: text.clone(),
-            mistake,
+            reason,
         })?;
         let same = |set: &&mut RecordSetConfig| {
             set.kind == record.kind && set.name.eq_ignore_ascii_case(&record.name)
@@ -64,21 +63,21 @@ pub fn from_lines(
     })
 }
 
-fn parse_record(text: &str) -> Result<RecordSetConfig, RecordMistake> {
+fn parse_record(text: &str) -> Result<RecordSetConfig, InvalidRecord> {
     let (name, rest) = text
         .trim()
         .split_once(char::is_whitespace)
-        .ok_or(RecordMistake::Incomplete)?;
+        .ok_or(InvalidRecord::Incomplete)?;
     let (kind, rest) = rest
         .trim()
         .split_once(char::is_whitespace)
-        .ok_or(RecordMistake::Incomplete)?;
+        .ok_or(InvalidRecord::Incomplete)?;
     let kind: RecordKind = serde_json::from_value(kind.to_ascii_uppercase().into())
-        .map_err(|_| RecordMistake::Type(kind.to_owned()))?;
+        .map_err(|_| InvalidRecord::Type(kind.to_owned()))?;
     let (value, ttl) = split_ttl(kind, rest.trim());
     let ttl = match ttl {
         None => None,
-        Some(ttl) => Some(parse_ttl(ttl).ok_or_else(|| RecordMistake::Ttl(ttl.to_owned()))?),
+        Some(ttl) => Some(parse_ttl(ttl).ok_or_else(|| InvalidRecord::Ttl(ttl.to_owned()))?),
     };
     Ok(RecordSetConfig {
         name: name.to_owned(),
@@ -90,7 +89,7 @@ fn parse_record(text: &str) -> Result<RecordSetConfig, RecordMistake> {
     })
 }
 
-/// The value and the TTL after it.
+/// Splits the text into the value and the TTL that follows it.
 fn split_ttl(kind: RecordKind, text: &str) -> (&str, Option<&str>) {
     let words = match kind {
         RecordKind::A | RecordKind::Aaaa | RecordKind::Cname => 1,
@@ -160,14 +159,14 @@ mod tests {
             .iter()
             .map(|(n, v, t)| (*n, v.as_str(), t.as_deref()))
             .collect();
-        let meant = [
+        let expected = [
             ("www", "192.0.2.1 | 192.0.2.2", Some("5m")),
             ("www", "2001:db8::1", Some("5m")),
             ("@", "10 mail.example.test", Some("1m")),
             ("t", "\"one two\" \"three\"", Some("7s")),
             ("_s._tcp", "0 5 443 www", None),
         ];
-        assert_eq!(shown, meant);
+        assert_eq!(shown, expected);
         assert!(super::super::build(&file).is_ok());
     }
 
@@ -178,11 +177,11 @@ mod tests {
             ("www NS ns1", "`NS` is not a supported record type"),
             ("www A 192.0.2.1 soon", "`soon` is not a TTL"),
         ];
-        for (line, said) in cases {
+        for (line, expected) in cases {
             let refused = from_lines("example.test", &[], &[line.to_owned()]).unwrap_err();
             let refused = refused.to_string();
             assert!(
-                refused.contains(said) && refused.contains(line),
+                refused.contains(expected) && refused.contains(line),
                 "{refused}"
             );
         }

@@ -1,4 +1,4 @@
-//! Converts a record set of the configuration to one of a zone.
+//! Converts the record sets of the configuration to those of a zone.
 
 use super::{RecordKind, RecordSetConfig, ZoneBuilder, parse_fqdn, txt};
 use crate::check::{HealthCheck, RANK_PORT_LABEL};
@@ -11,12 +11,12 @@ use quorate_manifest::diagnostic::Path;
 use quorate_manifest::units::Duration;
 use std::net::IpAddr;
 
-/// The most bytes of values in one record set: an answer over TCP must hold all of them.
-const SET_MAX: usize = 48_000;
+/// The most bytes of values in one record set. A response over TCP must fit all of them.
+const SET_BYTES_MAX: usize = 48_000;
 
 /// Bytes before each value in an answer: name, type, class, TTL and length (RFC 1035, section
 /// 4.1.3), with the name compressed.
-const BEFORE_VALUE: usize = 12;
+const RECORD_HEADER_BYTES: usize = 12;
 
 /// Why a text is not a value of its record's type. The message is the fix.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -47,7 +47,7 @@ pub(super) fn unwatched_value(data: RData) -> RecordValue {
 }
 
 impl ZoneBuilder {
-    pub(super) fn record(
+    pub(super) fn add_record_set(
         &mut self,
         zone: &mut DnsZone,
         default_ttl: Duration,
@@ -64,21 +64,25 @@ impl ZoneBuilder {
             return self.add_finding(path, text, "put all values into one record set");
         }
         let ttl = file.ttl.unwrap_or(default_ttl);
-        let Some(ttl_s) = self.seconds(ttl, &path.field("ttl")) else {
+        let Some(ttl_s) = self.ttl_seconds(ttl, &path.field("ttl")) else {
             return;
         };
         self.validate_record_set(file, path);
         let mut members: Vec<RecordValue> = Vec::new();
         for (index, text) in file.values.iter().enumerate() {
-            let place = path.field("values").index(index);
+            let item_path = path.field("values").index(index);
             match self.record_value(zone, file, text) {
                 Ok(member) if members.contains(&member) => {
-                    self.add_finding(&place, format!("`{text}` is listed twice"), "remove one");
+                    self.add_finding(
+                        &item_path,
+                        format!("`{text}` is listed twice"),
+                        "remove one",
+                    );
                 }
                 Ok(member) => members.push(member),
                 Err(fix) => {
                     let text = format!("`{text}` is not a value of type {kind}");
-                    self.add_finding(&place, text, &fix.to_string());
+                    self.add_finding(&item_path, text, &fix.to_string());
                 }
             }
         }
@@ -87,16 +91,16 @@ impl ZoneBuilder {
                 .data
                 .to_bytes()
                 .map_or(usize::MAX / 2, |bytes| bytes.len())
-                + BEFORE_VALUE
+                + RECORD_HEADER_BYTES
         };
-        if members.iter().map(length).sum::<usize>() > SET_MAX {
+        if members.iter().map(length).sum::<usize>() > SET_BYTES_MAX {
             let text = format!("{name} {kind} does not fit into one DNS response");
             self.add_finding(path, text, "remove some values");
         }
         zone.insert(&name, kind, ZoneRecordSet { ttl_s, members });
     }
 
-    /// Reports mistakes that do not depend on single values.
+    /// Reports errors that do not depend on individual values.
     fn validate_record_set(&mut self, file: &RecordSetConfig, path: &Path) {
         let values = file.values.len();
         if values == 0 {
@@ -137,7 +141,7 @@ impl ZoneBuilder {
         file: &RecordSetConfig,
         path: &Path,
     ) -> Option<LowerName> {
-        let place = path.field("name");
+        let item_path = path.field("name");
         let name = name_in_zone(&file.name, &zone.origin).map(|name| LowerName::new(&name));
         let Some(name) = name.filter(|name| zone.apex.zone_of(name)) else {
             let text = format!(
@@ -145,7 +149,7 @@ impl ZoneBuilder {
                 file.name, zone.apex
             );
             self.add_finding(
-                &place,
+                &item_path,
                 text,
                 "write it like `www`, or `@` for the zone itself",
             );
@@ -153,7 +157,7 @@ impl ZoneBuilder {
         };
         if name.is_wildcard() {
             let fix = "list every hostname; this server does not support wildcards";
-            self.add_finding(&place, format!("{name} is a wildcard"), fix);
+            self.add_finding(&item_path, format!("{name} is a wildcard"), fix);
             return None;
         }
         Some(name)
@@ -220,8 +224,8 @@ fn v6(address: IpAddr) -> Option<RData> {
     }
 }
 
-/// Parses a record's name: complete if it ends in the zone's name or a dot, otherwise inside the
-/// zone.
+/// Parses a record's name, which is fully qualified if it ends in the zone's name or a dot, and otherwise relative to
+/// the zone.
 pub fn name_in_zone(text: &str, origin: &Name) -> Option<Name> {
     if text == "@" {
         return Some(origin.clone());
@@ -233,7 +237,7 @@ pub fn name_in_zone(text: &str, origin: &Name) -> Option<Name> {
     append_origin(&name, origin)
 }
 
-/// Parses a name in a value: complete if it has a dot, otherwise inside the zone.
+/// Parses a name in a value, which is fully qualified if it has a dot, and otherwise relative to the zone.
 fn target_name(text: &str, origin: &Name) -> Option<Name> {
     match text {
         "@" => Some(origin.clone()),
@@ -250,19 +254,19 @@ fn append_origin(name: &Name, origin: &Name) -> Option<Name> {
 
 /// Parses a value as written in zone files.
 fn parse_value(kind: RecordType, text: &str, origin: &Name) -> Result<RData, ValueError> {
-    let mistake = ValueError::ZoneFile(kind);
-    let data = RData::try_from_str(kind, text).map_err(|_| mistake)?;
-    let named = |name: Name| target_name(&name.to_ascii(), origin).ok_or(mistake);
+    let invalid = ValueError::ZoneFile(kind);
+    let data = RData::try_from_str(kind, text).map_err(|_| invalid)?;
+    let resolve = |name: Name| target_name(&name.to_ascii(), origin).ok_or(invalid);
     match data {
         RData::MX(mut mx) => {
-            mx.exchange = named(mx.exchange)?;
+            mx.exchange = resolve(mx.exchange)?;
             Ok(RData::MX(mx))
         }
         RData::SRV(mut srv) => {
-            srv.target = named(srv.target)?;
+            srv.target = resolve(srv.target)?;
             Ok(RData::SRV(srv))
         }
         data @ RData::CAA(_) => Ok(data),
-        _ => Err(mistake),
+        _ => Err(invalid),
     }
 }

@@ -5,7 +5,7 @@ use super::*;
 fn problems(text: &str) -> Vec<String> {
     match load(text.as_bytes()) {
         Ok(_) => Vec::new(),
-        Err(all) => crate::serve::lines(&all),
+        Err(all) => crate::serve::format_diagnostics(&all),
     }
 }
 
@@ -48,17 +48,17 @@ fn serial_changes_only_with_the_zone() {
 }
 
 fn expect(cases: &[(String, &str)]) {
-    for (text, said) in cases {
+    for (text, message) in cases {
         let problems = problems(text);
         let found = problems
             .iter()
-            .any(|p| p.contains(said) && p.starts_with("line "));
-        assert!(found, "`{said}` is not said of {text}: {problems:?}");
+            .any(|p| p.contains(message) && p.starts_with("line "));
+        assert!(found, "`{message}` is not said of {text}: {problems:?}");
     }
 }
 
 #[test]
-fn load_reports_mistakes_in_zones() {
+fn load_reports_errors_in_zones() {
     let cases = [
         ("zones: []", "there is no zone"),
         ("zones:\n- {zone: 'a b..c'}", "not a valid zone name"),
@@ -72,11 +72,11 @@ fn load_reports_mistakes_in_zones() {
         ),
         ("zones:\n- {zone: a.test, negativeTtl: 99999d}", "too long"),
     ];
-    expect(&cases.map(|(text, said)| (text.to_owned(), said)));
+    expect(&cases.map(|(text, message)| (text.to_owned(), message)));
 }
 
 #[test]
-fn load_reports_mistakes_in_records() {
+fn load_reports_errors_in_records() {
     let www = "{name: www, type: A, values: [192.0.2.1]}";
     let alias = "{name: www, type: CNAME, values: [a]}";
     let one = |name: &str, kind: &str, value: &str| {
@@ -111,7 +111,7 @@ fn load_reports_mistakes_in_records() {
 }
 
 #[test]
-fn load_reports_mistakes_in_checks() {
+fn load_reports_errors_in_checks() {
     let cases = [
         ("protocol: tcp, port: 0", "port 0"),
         ("protocol: tcp, port: 1, threshold: 0", "threshold"),
@@ -143,7 +143,7 @@ fn load_reports_mistakes_in_checks() {
             "{{name: a, type: A, values: [192.0.2.1], check: {{{check}}}}}"
         ))
     };
-    expect(&cases.map(|(check, said)| (text(check), said)));
+    expect(&cases.map(|(check, message)| (text(check), message)));
 }
 
 #[test]
@@ -161,12 +161,12 @@ fn record_names_are_relative_or_absolute() {
         .filter(|(name, _)| **name != zone.apex)
         .map(|(name, set)| format!("{name} {}", set.members[0].data))
         .collect();
-    let meant = [
+    let expected = [
         "a.example.test. b.example.test.",
         "b.example.test. c.example.net.",
         "c.d.example.test. 5 mail.example.test.",
     ];
-    assert_eq!(shown, meant);
+    assert_eq!(shown, expected);
 }
 
 #[test]

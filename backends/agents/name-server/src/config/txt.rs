@@ -15,8 +15,8 @@ pub(super) enum TxtError {
     Quotes,
 }
 
-/// Text without quotes is one string: a zone file would split it at spaces and end it at a semicolon,
-/// and readers of SPF and DKIM join strings without spaces. For that reason a long string can be split.
+/// Text without quotes is one string, which a zone file would split at spaces and end at a semicolon. Readers of SPF
+/// and DKIM join strings without spaces, so a long string can be split safely.
 pub(super) fn parse(text: &str) -> Result<RData, TxtError> {
     let lines: Vec<&str> = text.trim().lines().map(str::trim).collect();
     let line = lines.join(" ");
@@ -40,7 +40,7 @@ pub(super) fn parse(text: &str) -> Result<RData, TxtError> {
 }
 
 fn quoted_strings(text: &str) -> Result<Vec<Vec<u8>>, TxtError> {
-    // Programs that make DKIM keys print the strings in parentheses.
+    // Programs that generate DKIM keys print the strings in parentheses.
     let inner = text.strip_prefix('(').and_then(|it| it.strip_suffix(')'));
     match RData::try_from_str(RecordType::TXT, inner.unwrap_or(text)) {
         Ok(RData::TXT(txt)) if !txt.txt_data.is_empty() => {

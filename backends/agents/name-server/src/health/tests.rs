@@ -23,7 +23,7 @@ fn at(secs: u64) -> Time {
 
 #[test]
 fn observe_changes_the_vote_after_the_threshold() {
-    // Results of checks, and after each whether the address is sick.
+    // The result of each check, and whether the address is unhealthy afterwards.
     let results = [
         (false, false),
         (false, false),
@@ -40,19 +40,23 @@ fn observe_changes_the_vote_after_the_threshold() {
         (false, false),
     ];
     let (mut health, target) = watched();
-    for (index, (well, sick)) in results.into_iter().enumerate() {
-        let before = health.is_sick(&target);
-        let notice = health.observe(at(index as u64), &target, well);
-        assert_eq!(health.is_sick(&target), sick, "after result {index}");
+    for (index, (healthy, unhealthy)) in results.into_iter().enumerate() {
+        let before = health.is_unhealthy(&target);
+        let notice = health.observe(at(index as u64), &target, healthy);
+        assert_eq!(
+            health.is_unhealthy(&target),
+            unhealthy,
+            "after result {index}"
+        );
         assert_eq!(
             notice.is_some(),
-            before != sick,
+            before != unhealthy,
             "a change is reported once: {index}"
         );
     }
 }
 
-/// Our vote, the votes of peers with their age in seconds, and the result. `true` is sick.
+/// The own vote, the votes of peers with their age in seconds, and the result. `true` means unhealthy.
 type Case = (Option<bool>, &'static [(bool, u64)], bool);
 
 #[test]
@@ -69,37 +73,41 @@ fn majority_of_fresh_votes_decides() {
         (None, &[(true, 1)], true),
         (None, &[(true, 40)], false),
     ];
-    for (own, others, sick) in cases {
+    for (own, others, unhealthy) in cases {
         let (mut health, target) = watched();
         let now = at(100);
-        for (index, &(sick, age)) in others.iter().enumerate() {
-            let said = HealthVote {
-                sick,
+        for (index, &(unhealthy, age)) in others.iter().enumerate() {
+            let vote = HealthVote {
+                unhealthy,
                 at: at(100 - age),
             };
-            health.add_peer_vote(now, &format!("peer {index}"), &target, said);
+            health.add_peer_vote(now, &format!("peer {index}"), &target, vote);
         }
         if let Some(own) = own {
             for _ in 0..3 {
                 health.observe(now, &target, !own);
             }
         }
-        assert_eq!(health.is_sick(&target), sick, "{own:?} {others:?}");
+        assert_eq!(
+            health.is_unhealthy(&target),
+            unhealthy,
+            "{own:?} {others:?}"
+        );
     }
 }
 
 #[test]
-fn old_votes_of_a_silent_peer_expire() {
+fn old_votes_of_an_unreachable_peer_expire() {
     let (mut health, target) = watched();
-    let well = HealthVote {
-        sick: false,
+    let healthy = HealthVote {
+        unhealthy: false,
         at: at(0),
     };
-    health.add_peer_vote(at(0), "other", &target, well);
+    health.add_peer_vote(at(0), "other", &target, healthy);
     for secs in [10, 20, 30] {
         health.observe(at(secs), &target, false);
     }
-    assert!(!health.is_sick(&target), "one against one");
+    assert!(!health.is_unhealthy(&target), "one against one");
     assert!(health.expire_votes(at(32)).is_empty());
     let notices = health.expire_votes(at(33));
     assert!(
@@ -114,9 +122,9 @@ fn health_stays_without_fresh_votes() {
     for secs in [1, 2, 3] {
         health.observe(at(secs), &target, false);
     }
-    assert!(health.is_sick(&target));
+    assert!(health.is_unhealthy(&target));
     assert!(health.expire_votes(at(10_000)).is_empty());
-    assert!(health.is_sick(&target));
+    assert!(health.is_unhealthy(&target));
 }
 
 #[test]
@@ -130,7 +138,7 @@ fn watch_keeps_the_health_of_known_targets() {
         ..target.clone()
     };
     health.watch([&other, &target]);
-    assert!(health.is_sick(&target) && !health.is_sick(&other));
+    assert!(health.is_unhealthy(&target) && !health.is_unhealthy(&other));
     health.watch([&other]);
     assert_eq!(
         health.observe(at(4), &target, false),

@@ -1,4 +1,4 @@
-//! Encodes answers: complete within their limit, or truncated to the question.
+//! Encodes DNS responses. A response that exceeds its size limit is truncated to the question section.
 
 use super::HEADER_BYTES;
 use async_trait::async_trait;
@@ -13,14 +13,14 @@ use hickory_server::server::{ResponseHandler, ResponseInfo};
 use hickory_server::zone_handler::{MessageResponse, MessageResponseBuilder, Queries};
 use std::sync::{Arc, OnceLock};
 
-/// Enough for an answer with three addresses; the buffer grows for more.
-const USUAL_BYTES: usize = 256;
+/// Enough for a response with three addresses. The buffer grows if needed.
+const INITIAL_CAPACITY: usize = 256;
 
-/// Receives the answer to one request from hickory.
+/// Receives the response to one request from hickory.
 #[derive(Clone)]
 pub(super) struct ResponseSink {
     question: Option<Name>,
-    /// The largest answer, in bytes.
+    /// The maximum response size, in bytes.
     limit: u16,
     bytes: Arc<OnceLock<Vec<u8>>>,
 }
@@ -34,10 +34,10 @@ impl ResponseSink {
         }
     }
 
-    /// The answer; none if it could not be encoded.
+    /// Returns the response, or `None` if it could not be encoded.
     ///
     /// # Panics
-    /// If a copy of the sink is still in use.
+    /// If a clone of the sink is still in use.
     pub(super) fn into_bytes(self) -> Option<Vec<u8>> {
         let bytes = Arc::into_inner(self.bytes).expect("the answer is complete");
         bytes.into_inner()
@@ -64,8 +64,7 @@ impl ResponseHandler for ResponseSink {
     }
 }
 
-/// Encodes an answer in at most `limit` bytes. `question`: the name that the records may be
-/// compressed with.
+/// Encodes a response in at most `limit` bytes. Record names may be compressed as pointers into `question`.
 ///
 /// # Errors
 /// A message that cannot be encoded.
@@ -82,27 +81,27 @@ pub(super) fn encode<'a>(
     limit: u16,
 ) -> Result<(ResponseInfo, Vec<u8>), ProtoError> {
     let (mut metadata, edns) = (*response.metadata(), response.edns());
-    let mut bytes = Vec::with_capacity(USUAL_BYTES);
+    let mut bytes = Vec::with_capacity(INITIAL_CAPACITY);
     let mut encoder = BinEncoder::new(&mut bytes);
     if let Some(question) = question {
-        // hickory-server 0.26 remembers the question for compression together with its type and
-        // class, which matches no name: so the name is written once before, at its later position.
+        // hickory-server 0.26 stores the question for compression together with its type and class, so no name matches
+        // it. Work around this by first writing the name alone, at its final position.
         encoder.emit_vec(&[0; HEADER_BYTES])?;
         question.emit(&mut encoder)?;
         encoder.set_offset(0);
     }
     let info = response.destructive_emit(&mut encoder)?;
-    let whole = info.truncation == metadata.truncation;
-    if whole && bytes.len() <= usize::from(limit) {
+    let is_complete = info.truncation == metadata.truncation;
+    if is_complete && bytes.len() <= usize::from(limit) {
         return Ok((info, bytes));
     }
-    // A client that retries over TCP needs no records now. Some clients take a part for the whole,
-    // and a victim of spoofed queries gets less traffic.
+    // Drop all records: the client retries over TCP anyway. Some clients mistake a partial answer for a complete one,
+    // and the victim of spoofed queries receives less traffic.
     let mut decoder = BinDecoder::new(&bytes);
     let header = Header::read(&mut decoder)?;
     let queries = Queries::read(&mut decoder, usize::from(header.counts.queries))?;
     metadata.truncation = true;
-    let mut truncated = Vec::with_capacity(USUAL_BYTES);
+    let mut truncated = Vec::with_capacity(INITIAL_CAPACITY);
     let builder = MessageResponseBuilder::new(&queries, edns);
     let truncated_response = builder.build_no_records(metadata);
     let info = truncated_response.destructive_emit(&mut BinEncoder::new(&mut truncated))?;

@@ -1,11 +1,11 @@
-//! Recognises plain queries, whose answers can be remembered: one question of class IN, no
-//! signature, and at most an EDNS record whose options no answer depends on.
+//! Recognises plain queries, whose responses can be cached: one question of class IN, no signature, and at most one
+//! EDNS record whose options do not affect the response.
 //!
-//! hickory answers all other packets, valid or not. So in doubt, a query is not plain.
+//! hickory handles all other packets, valid or not, so it is always safe to treat a query as not plain.
 
 use super::{HEADER_BYTES, QUESTION_TAIL};
 
-/// The bits of a header that say that a packet is a response, or something else than a query.
+/// The header bits that are set in a response, or for an opcode other than QUERY.
 const RESPONSE_OR_OPCODE: u8 = 0xF8;
 
 /// The longest name (RFC 1035, section 2.3.4).
@@ -17,7 +17,7 @@ const CHECKED_OPTIONS: [usize; 2] = [3, 8];
 /// A plain query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct PlainQuery<'a> {
-    /// Its header and its question.
+    /// The header and the question section.
     pub(super) head: &'a [u8],
     /// The largest UDP payload that the client accepts, if it uses EDNS.
     pub(super) payload: Option<u16>,
@@ -26,7 +26,7 @@ pub(super) struct PlainQuery<'a> {
 }
 
 impl<'a> PlainQuery<'a> {
-    /// None if the packet is anything else.
+    /// Returns `None` if the packet is not a plain query.
     pub(super) fn parse(packet: &'a [u8]) -> Option<Self> {
         // ID, flags, and the counts of questions, answers, authorities and additional records.
         let [_, _, flags, _, 0, 1, 0, 0, 0, 0, 0, additionals, rest @ ..] = packet else {
@@ -44,7 +44,9 @@ impl<'a> PlainQuery<'a> {
             (0, []) => (None, false),
             // The root, type OPT, payload, extended response code, version 0, flags, and then the
             // length and the options (RFC 6891, section 6.1.2).
-            (1, [0, 0, 41, high, low, _, 0, flags, _, rest @ ..]) if are_ignored(rest) => {
+            (1, [0, 0, 41, high, low, _, 0, flags, _, rest @ ..])
+                if are_ignorable_options(rest) =>
+            {
                 (Some(u16::from_be_bytes([*high, *low])), flags & 0x80 != 0)
             }
             _ => return None,
@@ -58,7 +60,7 @@ impl<'a> PlainQuery<'a> {
     }
 }
 
-/// The length of the name at the beginning. None if it is compressed or not valid.
+/// Returns the length of the name at the start of `bytes`, or `None` if it is compressed or invalid.
 fn name_len(bytes: &[u8]) -> Option<usize> {
     let mut at = 0;
     while at < NAME_BYTES_MAX {
@@ -71,9 +73,9 @@ fn name_len(bytes: &[u8]) -> Option<usize> {
     None
 }
 
-/// Whether these are a length and as many bytes of valid EDNS options that no answer depends on,
-/// such as cookies.
-fn are_ignored(options: &[u8]) -> bool {
+/// Whether `options` is a length followed by exactly that many bytes of valid EDNS options that do not affect the
+/// response, such as cookies.
+fn are_ignorable_options(options: &[u8]) -> bool {
     let Some((length, mut options)) = split_u16(options) else {
         return false;
     };

@@ -1,4 +1,4 @@
-//! The zones as queries are answered now, in hickory's catalog. Knows no encoded messages.
+//! The zones as currently served, in hickory's catalog. Does not know about encoded messages.
 
 use crate::answer::{AnswerOrder, RoundRobin};
 use crate::zone::DnsZones;
@@ -9,13 +9,13 @@ use quorate_model::dns_checks::AddressState;
 use std::fmt;
 use std::sync::Arc;
 
-/// The zones as queries are answered now, without unhealthy addresses.
+/// The zones as currently served, without unhealthy addresses.
 #[derive(Clone, Default)]
 pub struct ServedZones {
-    /// Answers have a new order each time.
+    /// Shuffles the records of each response.
     catalog: Arc<Catalog>,
-    /// The same zones, but answers have the order of the configuration.
-    in_order: Arc<Catalog>,
+    /// The same zones, with records in configuration order.
+    unshuffled: Arc<Catalog>,
     pub(super) order: Arc<AnswerOrder>,
 }
 
@@ -29,7 +29,7 @@ impl ServedZones {
     /// `states` has the state of each watched address.
     ///
     /// # Panics
-    /// If its length differs from the number of watched addresses.
+    /// If the length of `states` differs from the number of watched addresses.
     #[must_use]
     pub fn new(zones: &Arc<DnsZones>, states: Vec<AddressState>, order: &Arc<AnswerOrder>) -> Self {
         assert_eq!(
@@ -53,25 +53,25 @@ impl ServedZones {
         };
         Self {
             catalog: catalog(Some(order)),
-            in_order: catalog(None),
+            unshuffled: catalog(None),
             order: Arc::clone(order),
         }
     }
 
-    /// The same zones, whose answers have the order of the configuration.
-    pub(super) fn in_order(&self) -> Self {
+    /// Returns the same zones, with records in configuration order.
+    pub(super) fn unshuffled(&self) -> Self {
         Self {
-            catalog: Arc::clone(&self.in_order),
+            catalog: Arc::clone(&self.unshuffled),
             ..self.clone()
         }
     }
 
-    /// Whether these are the answers of `zones` in the order of the configuration.
-    pub(super) fn is_in_order_of(&self, zones: &Self) -> bool {
-        Arc::ptr_eq(&self.catalog, &zones.in_order)
+    /// Whether `self` is the unshuffled view of `zones`.
+    pub(super) fn is_unshuffled_view_of(&self, zones: &Self) -> bool {
+        Arc::ptr_eq(&self.catalog, &zones.unshuffled)
     }
 
-    /// The zone's answer to a request that was not refused.
+    /// Returns the zone's response to a request that was not refused.
     pub(super) async fn lookup(&self, request: &Request) -> Result<Message, ResponseCode> {
         let [query] = request.queries.queries() else {
             panic!("requests without exactly one question are refused earlier");
@@ -80,8 +80,8 @@ impl ServedZones {
         let [zone] = zones.map(Vec::as_slice).ok_or(ResponseCode::Refused)? else {
             panic!("the catalog has one zone for each name");
         };
-        let (said, _) = zone.search(request, LookupOptions::default()).await;
-        match said.map_result() {
+        let (result, _) = zone.search(request, LookupOptions::default()).await;
+        match result.map_result() {
             Some(Ok(AuthLookup::Response(message))) => Ok(message),
             Some(Err(LookupError::ResponseCode(code))) => Err(code),
             other => panic!("our zones always return messages: {other:?}"),

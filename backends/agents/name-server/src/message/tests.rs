@@ -1,4 +1,4 @@
-//! Answers to valid, unsupported and damaged queries.
+//! Responses to valid, unsupported and corrupted queries.
 
 use super::*;
 use crate::answer::AnswerOrder;
@@ -16,7 +16,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::str::FromStr;
 use std::sync::{Arc, LazyLock};
 
-/// The zone of all tests, built once: without optimisation that takes long.
+/// The zone for all tests. It is built once, because that is slow without optimisation.
 static ZONES: LazyLock<Arc<DnsZones>> = LazyLock::new(|| {
     let mut lines: Vec<String> = [
         "www A 192.0.2.1 30",
@@ -40,7 +40,7 @@ static ZONES: LazyLock<Arc<DnsZones>> = LazyLock::new(|| {
     .to_vec();
     lines.extend((0..80).map(|n| format!("many A 198.51.100.{n}")));
     lines.extend((0..25).map(|n| format!("some A 198.51.100.{n}")));
-    // With EDNS, their answer is 2 bytes longer than the smallest payload.
+    // With EDNS, this response is 2 bytes longer than the smallest payload.
     lines.extend((0..29).map(|n| format!("boundary A 198.51.100.{n}")));
     let servers = ["ns1.example.test".to_owned()];
     let file = from_lines("example.test", &servers, &lines).unwrap();
@@ -48,15 +48,15 @@ static ZONES: LazyLock<Arc<DnsZones>> = LazyLock::new(|| {
 });
 
 pub(super) fn view(draw: u64) -> ServedZones {
-    ServedZones::new(&ZONES, Vec::new(), &Arc::new(AnswerOrder::from(draw)))
+    ServedZones::new(&ZONES, Vec::new(), &Arc::new(AnswerOrder::from_seed(draw)))
 }
 
-/// A client's address, from a network for documentation.
-pub(super) const ASKER: SocketAddr =
+/// A client's address, from a range reserved for documentation.
+pub(super) const CLIENT: SocketAddr =
     SocketAddr::new(IpAddr::V4(Ipv4Addr::new(198, 51, 100, 7)), 4_053);
 
 fn respond(view: &ServedZones, packet: &[u8], transport: Transport) -> Option<Vec<u8>> {
-    super::respond(view, packet, transport, ASKER)
+    super::respond(view, packet, transport, CLIENT)
 }
 
 pub(super) fn question(name: &str, kind: RecordType) -> Message {
@@ -66,13 +66,13 @@ pub(super) fn question(name: &str, kind: RecordType) -> Message {
     message
 }
 
-fn asked(message: &Message, transport: Transport, draw: u64) -> (Message, usize) {
+fn exchange(message: &Message, transport: Transport, draw: u64) -> (Message, usize) {
     let bytes = respond(&view(draw), &message.to_vec().unwrap(), transport).unwrap();
     (Message::from_vec(&bytes).unwrap(), bytes.len())
 }
 
-fn ask(name: &str, kind: RecordType) -> Message {
-    let (answer, _) = asked(&question(name, kind), Transport::Udp, 1);
+fn resolve(name: &str, kind: RecordType) -> Message {
+    let (answer, _) = exchange(&question(name, kind), Transport::Udp, 1);
     assert_eq!(answer.metadata.id, 0x1234);
     assert_eq!(answer.metadata.message_type, MessageType::Response);
     assert!(answer.metadata.recursion_desired && !answer.metadata.recursion_available);
@@ -85,7 +85,7 @@ fn addresses(answer: &Message) -> Vec<String> {
 }
 
 #[test]
-fn answers_have_every_order_equally_often() {
+fn addresses_are_shuffled_uniformly() {
     let mut orders: BTreeMap<Vec<String>, u32> = BTreeMap::new();
     let view = view(3);
     let packet = question("www.example.test.", RecordType::A).to_vec();
@@ -97,7 +97,7 @@ fn answers_have_every_order_equally_often() {
         *orders.entry(addresses(&answer)).or_default() += 1;
     }
     assert_eq!(orders.len(), 6, "3! orders: {orders:?}");
-    // 1,000 expected each, deviation 29: five of them.
+    // Each order is expected 1,000 times, with a standard deviation of 29. Allow five deviations.
     assert!(
         orders.values().all(|n| (850..1_150).contains(n)),
         "{orders:?}"
@@ -118,8 +118,8 @@ fn one_seed_gives_one_sequence_of_orders_of_records() {
 }
 
 #[test]
-fn answer_keeps_the_case_of_the_question() {
-    let answer = ask("wWw.ExAmPlE.TeSt.", RecordType::A);
+fn response_keeps_the_case_of_the_question() {
+    let answer = resolve("wWw.ExAmPlE.TeSt.", RecordType::A);
     assert_eq!(answer.metadata.response_code, ResponseCode::NoError);
     assert!(answer.metadata.authoritative);
     assert_eq!(answer.queries[0].name.to_ascii(), "wWw.ExAmPlE.TeSt.");
@@ -144,7 +144,7 @@ fn negative_answers_are_nxdomain_nodata_or_refused() {
             ResponseCode::NoError,
             true,
         ),
-        // Only names below it have records.
+        // Only its subdomains have records.
         (
             "below.example.test.",
             RecordType::A,
@@ -179,13 +179,13 @@ fn negative_answers_are_nxdomain_nodata_or_refused() {
         ),
     ];
     for (name, kind, code, ours) in cases {
-        let answer = ask(name, kind);
+        let answer = resolve(name, kind);
         assert_eq!(answer.metadata.response_code, code, "{name} {kind}");
         assert_eq!(answer.metadata.authoritative, ours, "{name} {kind}");
         assert!(answer.answers.is_empty(), "{name} {kind}");
         let soa: Vec<_> = answer.authorities.iter().map(Record::record_type).collect();
-        let meant = if ours { vec![RecordType::SOA] } else { vec![] };
-        assert_eq!(soa, meant, "{name} {kind}");
+        let expected = if ours { vec![RecordType::SOA] } else { vec![] };
+        assert_eq!(soa, expected, "{name} {kind}");
         assert!(
             answer.authorities.iter().all(|soa| soa.ttl == 30),
             "the lesser of 30 and 60"
@@ -198,36 +198,36 @@ fn cnames_are_followed_within_served_zones() {
     let kinds =
         |answer: &Message| -> Vec<_> { answer.answers.iter().map(Record::record_type).collect() };
     let (a, cname) = (RecordType::A, RecordType::CNAME);
-    let inside = ask("alias.example.test.", a);
+    let inside = resolve("alias.example.test.", a);
     assert_eq!(kinds(&inside), [cname, a, a, a]);
-    let outside = ask("far.example.test.", a);
+    let outside = resolve("far.example.test.", a);
     assert_eq!(kinds(&outside), [cname]);
     assert!(outside.authorities.is_empty());
-    let itself = ask("alias.example.test.", cname);
+    let itself = resolve("alias.example.test.", cname);
     assert_eq!(kinds(&itself), [cname]);
-    let dead = ask("dead.example.test.", a);
+    let dead = resolve("dead.example.test.", a);
     assert_eq!(dead.metadata.response_code, ResponseCode::NXDomain);
     assert_eq!(kinds(&dead), [cname]);
-    let ring = ask("ring.example.test.", a);
+    let ring = resolve("ring.example.test.", a);
     assert_eq!(ring.metadata.response_code, ResponseCode::NoError);
     assert_eq!(kinds(&ring), [cname; 8]);
-    let none = ask("alias.example.test.", RecordType::TXT);
+    let none = resolve("alias.example.test.", RecordType::TXT);
     assert_eq!((kinds(&none), none.authorities.len()), (vec![cname], 1));
 }
 
 #[test]
 fn soa_and_ns_are_answered_at_the_apex() {
-    let ns = ask("example.test.", RecordType::NS);
+    let ns = resolve("example.test.", RecordType::NS);
     assert_eq!(addresses(&ns), ["ns1.example.test."]);
     assert_eq!(ns.additionals[0].data.to_string(), "192.0.2.53");
-    let soa = ask("example.test.", RecordType::SOA);
+    let soa = resolve("example.test.", RecordType::SOA);
     assert_eq!(soa.answers.len(), 1);
-    let any = ask("www.example.test.", RecordType::ANY);
+    let any = resolve("www.example.test.", RecordType::ANY);
     assert!(matches!(&any.answers[..], [one] if matches!(one.data, RData::HINFO(_))));
 }
 
 #[test]
-fn answer_over_the_limit_is_truncated() {
+fn response_over_the_limit_is_truncated() {
     let cases = [
         ("some", None, Transport::Udp, false, 25),
         ("many", None, Transport::Udp, true, 0),
@@ -242,7 +242,7 @@ fn answer_over_the_limit_is_truncated() {
             edns.set_max_payload(payload);
             message.edns = Some(edns);
         }
-        let (answer, length) = asked(&message, transport, 3);
+        let (answer, length) = exchange(&message, transport, 3);
         let case = format!("{label} {payload:?} {transport:?}: {length}");
         assert_eq!(answer.metadata.truncation, truncated, "{case}");
         assert_eq!(answer.answers.len(), records, "{case}");
@@ -260,13 +260,13 @@ fn answer_over_the_limit_is_truncated() {
 }
 
 #[test]
-fn names_in_an_answer_are_compressed() {
+fn names_in_a_response_are_compressed() {
     let message = question("www.example.test.", RecordType::A);
-    let (_, length) = asked(&message, Transport::Udp, 1);
+    let (_, length) = exchange(&message, Transport::Udp, 1);
     // Header, question, and three addresses whose owner is a pointer of two bytes.
     assert_eq!(length, 12 + 18 + 4 + 3 * 16);
     let message = question(".", RecordType::A);
-    assert_eq!(asked(&message, Transport::Udp, 1).1, 12 + 1 + 4);
+    assert_eq!(exchange(&message, Transport::Udp, 1).1, 12 + 1 + 4);
 }
 
 #[test]
@@ -277,22 +277,22 @@ fn compressed_question_is_formerr() {
     let answer = Message::from_vec(&answer).unwrap();
     assert_eq!(answer.metadata.response_code, ResponseCode::FormErr);
     assert!(answer.queries.is_empty());
-    assert_eq!(slip(&packet, ASKER), None);
+    assert_eq!(slip(&packet, CLIENT), None);
 }
 
 #[test]
-fn edns_query_gets_an_edns_answer() {
+fn edns_query_gets_an_edns_response() {
     let mut message = question("www.example.test.", RecordType::A);
     let mut edns = Edns::new();
     edns.set_dnssec_ok(true);
     message.edns = Some(edns.clone());
-    let (answer, _) = asked(&message, Transport::Udp, 0);
+    let (answer, _) = exchange(&message, Transport::Udp, 0);
     let ours = answer.edns.unwrap();
     assert!(ours.flags().dnssec_ok);
     assert_eq!((ours.version(), ours.max_payload()), (0, PAYLOAD_MAX));
     edns.set_version(1);
     message.edns = Some(edns);
-    let (answer, _) = asked(&message, Transport::Udp, 0);
+    let (answer, _) = exchange(&message, Transport::Udp, 0);
     // 16 is BADVERS in EDNS and BADSIG in TSIG.
     assert_eq!(u16::from(answer.metadata.response_code), 16);
     assert!(answer.answers.is_empty());
@@ -318,7 +318,7 @@ fn unsupported_queries_get_their_response_code() {
         (none, ResponseCode::FormErr),
     ];
     for (message, code) in cases {
-        let (answer, _) = asked(&message, Transport::Udp, 0);
+        let (answer, _) = exchange(&message, Transport::Udp, 0);
         assert_eq!(answer.metadata.response_code, code);
         assert_eq!((answer.metadata.id, answer.answers.len()), (0x1234, 0));
     }
@@ -339,7 +339,7 @@ fn signed_query_gets_badkey() {
     let mut record = Record::from_rdata(Name::from_str("key.").unwrap(), 0, tsig);
     record.dns_class = DNSClass::ANY;
     message.set_signature(Box::new(record));
-    let (answer, _) = asked(&message, Transport::Udp, 0);
+    let (answer, _) = exchange(&message, Transport::Udp, 0);
     assert_eq!(answer.metadata.response_code, ResponseCode::NotAuth);
     let signature = answer.signature.unwrap();
     assert_eq!(signature.data.error, Some(TsigError::BadKey));
@@ -359,18 +359,18 @@ fn responses_and_short_packets_are_not_answered() {
 }
 
 #[test]
-fn slip_answers_truncated() {
+fn slip_response_is_truncated() {
     let bytes = question("www.example.test.", RecordType::A)
         .to_vec()
         .unwrap();
-    let slipped = slip(&bytes, ASKER).unwrap();
+    let slipped = slip(&bytes, CLIENT).unwrap();
     assert!(slipped.len() <= bytes.len(), "no more than was asked");
     let slipped = Message::from_vec(&slipped).unwrap();
     assert!(slipped.metadata.truncation && slipped.answers.is_empty());
-    assert_eq!(slip(&bytes[..20], ASKER), None);
+    assert_eq!(slip(&bytes[..20], CLIENT), None);
 }
 
-pub(super) fn watched(addresses: &[&str]) -> Arc<DnsZones> {
+pub(super) fn zones_with_checks(addresses: &[&str]) -> Arc<DnsZones> {
     let text = format!(
         "{{zones: [{{zone: e.test, records: [{{name: www, type: A, values: [{}],
            check: {{protocol: tcp, port: 443, threshold: 1}}}}]}}]}}",
@@ -381,8 +381,8 @@ pub(super) fn watched(addresses: &[&str]) -> Arc<DnsZones> {
 }
 
 #[test]
-fn sick_addresses_are_left_out_unless_all_are_sick() {
-    let zones = watched(&["192.0.2.1", "192.0.2.2", "192.0.2.3"]);
+fn unhealthy_addresses_are_omitted_unless_all_are_unhealthy() {
+    let zones = zones_with_checks(&["192.0.2.1", "192.0.2.2", "192.0.2.3"]);
     let targets = &zones.watches;
     let bytes = question("www.e.test.", RecordType::A).to_vec().unwrap();
     let given = |view: &ServedZones| -> BTreeSet<String> {
@@ -410,8 +410,8 @@ fn sick_addresses_are_left_out_unless_all_are_sick() {
     }
 }
 
-/// What must hold for the answer to any packet.
-fn sane(packet: &[u8], transport: Transport, draw: u64) -> Result<(), TestCaseError> {
+/// Checks the invariants of the response to any packet.
+fn check_response(packet: &[u8], transport: Transport, draw: u64) -> Result<(), TestCaseError> {
     let Some(bytes) = respond(&view(draw), packet, transport) else {
         prop_assert!(
             packet.len() < 12 || packet[2] & 0x80 != 0,
@@ -425,12 +425,12 @@ fn sane(packet: &[u8], transport: Transport, draw: u64) -> Result<(), TestCaseEr
     prop_assert!(transport == Transport::Tcp || bytes.len() <= usize::from(PAYLOAD_MAX));
     let read = Message::from_vec(&bytes);
     prop_assert!(read.is_ok(), "{:?}: {:?}", read, bytes);
-    let slipped = slip(packet, ASKER).map(|bytes| Message::from_vec(&bytes));
+    let slipped = slip(packet, CLIENT).map(|bytes| Message::from_vec(&bytes));
     prop_assert!(slipped.is_none_or(|read| read.is_ok_and(|read| read.metadata.truncation)));
     Ok(())
 }
 
-fn valid() -> impl Strategy<Value = Vec<u8>> {
+fn valid_query() -> impl Strategy<Value = Vec<u8>> {
     let names = [
         "www.example.test.",
         "MANY.example.test.",
@@ -471,12 +471,12 @@ proptest! {
     fn random_bytes_get_a_valid_answer_or_none(
         packet in prop::collection::vec(any::<u8>(), 0..600), transport in transport(), draw: u64,
     ) {
-        sane(&packet, transport, draw)?;
+        check_response(&packet, transport, draw)?;
     }
 
     #[test]
     fn damaged_queries_get_a_valid_answer_or_none(
-        mut packet in valid(), transport in transport(), draw: u64,
+        mut packet in valid_query(), transport in transport(), draw: u64,
         damage in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 0..6),
         end in any::<prop::sample::Index>(), cut: bool,
         more in prop::collection::vec(any::<u8>(), 0..40),
@@ -489,11 +489,11 @@ proptest! {
             packet.truncate(end.index(packet.len() + 1));
         }
         packet.extend(more);
-        sane(&packet, transport, draw)?;
+        check_response(&packet, transport, draw)?;
     }
 
     #[test]
-    fn valid_queries_are_always_answered(packet in valid(), draw: u64) {
+    fn valid_queries_are_always_answered(packet in valid_query(), draw: u64) {
         prop_assert!(respond(&view(draw), &packet, Transport::Udp).is_some());
     }
 }

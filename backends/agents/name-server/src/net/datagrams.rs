@@ -1,4 +1,4 @@
-//! Datagrams in buffers that are used again, so that none needs memory of its own.
+//! Reusable datagram buffers, which avoid an allocation per datagram.
 
 use std::io;
 use std::net::SocketAddr;
@@ -6,45 +6,44 @@ use std::net::SocketAddr;
 /// The most datagrams that are received or sent at once.
 pub(super) const BATCH: usize = 32;
 
-/// The datagrams that were received last.
+/// The most recently received batch of datagrams.
 #[derive(Debug)]
 pub struct ReceivedDatagrams {
-    /// Room for a batch.
+    /// The buffer for a whole batch.
     pub(super) bytes: Vec<u8>,
-    /// The part of it that each datagram has.
-    pub(super) room: usize,
+    /// The size of each datagram's slot in `bytes`.
+    pub(super) slot_size: usize,
     /// The length and the sender of each datagram.
     pub(super) heads: Vec<(usize, SocketAddr)>,
 }
 
 impl ReceivedDatagrams {
-    /// Room for datagrams of up to `room` bytes. Longer ones are cut off.
+    /// Allocates a buffer for datagrams of up to `slot_size` bytes. Longer ones are truncated.
     #[must_use]
-    pub fn new(room: usize) -> Self {
+    pub fn new(slot_size: usize) -> Self {
         Self {
-            bytes: vec![0; BATCH * room],
-            room,
+            bytes: vec![0; BATCH * slot_size],
+            slot_size,
             heads: Vec::with_capacity(BATCH),
         }
     }
 
     /// The datagrams and their senders.
     pub fn iter(&self) -> impl Iterator<Item = (&[u8], SocketAddr)> {
-        let places = self.bytes.chunks_exact(self.room).zip(&self.heads);
-        places.map(|(place, &(length, from))| (&place[..length], from))
+        let slots = self.bytes.chunks_exact(self.slot_size).zip(&self.heads);
+        slots.map(|(slot, &(length, from))| (&slot[..length], from))
     }
 
-    /// Receives one datagram, from a network that has no batches. `receive` returns its length and
-    /// its sender.
+    /// Receives one datagram, for networks without batching. `receive` returns the datagram's length and sender.
     ///
     /// # Errors
-    /// Those of `receive`.
+    /// Any error of `receive`.
     pub fn receive_one(
         &mut self,
         receive: impl FnOnce(&mut [u8]) -> io::Result<(usize, SocketAddr)>,
     ) -> io::Result<usize> {
         self.heads.clear();
-        self.heads.push(receive(&mut self.bytes[..self.room])?);
+        self.heads.push(receive(&mut self.bytes[..self.slot_size])?);
         Ok(1)
     }
 }
@@ -53,7 +52,7 @@ impl ReceivedDatagrams {
 #[derive(Debug, Default)]
 pub struct OutgoingDatagrams {
     bytes: Vec<u8>,
-    /// Where each datagram ends, and its receiver.
+    /// The end offset and the destination of each datagram.
     pub(super) ends: Vec<(usize, SocketAddr)>,
 }
 
@@ -76,7 +75,7 @@ impl OutgoingDatagrams {
         Some(datagram)
     }
 
-    /// The datagrams and their receivers.
+    /// The datagrams and their destinations.
     pub fn iter(&self) -> impl Iterator<Item = (&[u8], SocketAddr)> {
         let mut start = 0;
         self.ends.iter().map(move |&(end, to)| {

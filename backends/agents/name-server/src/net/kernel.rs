@@ -52,7 +52,7 @@ impl NetworkStack for KernelNetwork {
 /// A UDP socket of this machine. On Linux, one system call receives or sends a batch of datagrams.
 #[derive(Debug)]
 pub struct KernelUdpSocket {
-    /// Nothing waits for room to send. If the runtime asked for that, each answer would wake it.
+    /// Registered for reading only. With write interest, each response would wake the runtime.
     socket: AsyncFd<UdpSocket>,
     ipv6: bool,
 }
@@ -77,9 +77,9 @@ impl StreamListener for TcpListener {
     type Stream = TcpStream;
 
     async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
-        let (line, from) = Self::accept(self).await?;
-        line.set_nodelay(true)?;
-        Ok((line, from))
+        let (stream, from) = Self::accept(self).await?;
+        stream.set_nodelay(true)?;
+        Ok((stream, from))
     }
 
     fn local_addr(&self) -> io::Result<SocketAddr> {
@@ -103,7 +103,7 @@ fn bind_sockets(
             socket.set_reuse_address(true)?;
         } else {
             socket.set_reuse_port(true)?;
-            // Holds a burst of queries while others are answered.
+            // Buffers a burst of queries while earlier ones are processed.
             let _ = socket.set_recv_buffer_size(4 << 20);
         }
         socket.set_nonblocking(true)?;

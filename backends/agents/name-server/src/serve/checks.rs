@@ -33,11 +33,11 @@ pub(super) async fn watch(net: impl NetworkStack, shared: Arc<DnsServerState>) {
         }
         let targets = Arc::clone(&watched.borrow_and_update());
         running.retain(|target, task| {
-            let stays = targets.contains(target);
-            if !stays {
+            let is_watched = targets.contains(target);
+            if !is_watched {
                 task.abort();
             }
-            stays
+            is_watched
         });
         for target in targets.iter() {
             running.entry(target.clone()).or_insert_with(|| {

@@ -1,4 +1,4 @@
-//! Counts queries and answers.
+//! Counts queries and responses.
 
 use super::metrics::Metric;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -8,31 +8,30 @@ use std::sync::atomic::{AtomicU64, Ordering};
 pub struct QueryCounters {
     udp: AtomicU64,
     tcp: AtomicU64,
-    silent: AtomicU64,
+    unanswered: AtomicU64,
     truncated: AtomicU64,
     codes: [AtomicU64; 16],
 }
 
-/// The answers to some queries. Tasks add many at once, because access to the shared counters is
-/// slow while others use them.
+/// Task-local counts of responses. Tasks add them in batches, because contended access to the shared counters is slow.
 #[derive(Debug, Default)]
-pub(super) struct AnswerCounts {
+pub(super) struct ResponseCounts {
     queries: u64,
-    silent: u64,
+    unanswered: u64,
     truncated: u64,
     codes: [u64; 16],
 }
 
-impl AnswerCounts {
-    pub(super) fn add(&mut self, answer: Option<&[u8]>) {
+impl ResponseCounts {
+    pub(super) fn add(&mut self, response: Option<&[u8]>) {
         self.queries += 1;
-        let Some(answer) = answer else {
-            self.silent += 1;
+        let Some(response) = response else {
+            self.unanswered += 1;
             return;
         };
-        assert!(answer.len() >= 12, "an answer has a header");
-        self.truncated += u64::from(answer[2] & 2 != 0);
-        self.codes[usize::from(answer[3] & 15)] += 1;
+        assert!(response.len() >= 12, "an answer has a header");
+        self.truncated += u64::from(response[2] & 2 != 0);
+        self.codes[usize::from(response[3] & 15)] += 1;
     }
 }
 
@@ -48,27 +47,27 @@ const CODES: [(usize, &str); 7] = [
 ];
 
 impl QueryCounters {
-    pub(super) fn udp(&self, answers: &AnswerCounts) {
-        self.udp.fetch_add(answers.queries, Ordering::Relaxed);
-        self.add(answers);
+    pub(super) fn record_udp(&self, counts: &ResponseCounts) {
+        self.udp.fetch_add(counts.queries, Ordering::Relaxed);
+        self.add(counts);
     }
 
-    pub(super) fn tcp(&self, answer: Option<&[u8]>) {
-        let mut answers = AnswerCounts::default();
-        answers.add(answer);
-        self.tcp.fetch_add(answers.queries, Ordering::Relaxed);
-        self.add(&answers);
+    pub(super) fn record_tcp(&self, response: Option<&[u8]>) {
+        let mut counts = ResponseCounts::default();
+        counts.add(response);
+        self.tcp.fetch_add(counts.queries, Ordering::Relaxed);
+        self.add(&counts);
     }
 
-    fn add(&self, answers: &AnswerCounts) {
+    fn add(&self, counts: &ResponseCounts) {
         let others = [
-            (&self.silent, answers.silent),
-            (&self.truncated, answers.truncated),
+            (&self.unanswered, counts.unanswered),
+            (&self.truncated, counts.truncated),
         ];
-        let codes = self.codes.iter().zip(answers.codes);
-        for (counter, more) in others.into_iter().chain(codes) {
-            if more != 0 {
-                counter.fetch_add(more, Ordering::Relaxed);
+        let codes = self.codes.iter().zip(counts.codes);
+        for (counter, increment) in others.into_iter().chain(codes) {
+            if increment != 0 {
+                counter.fetch_add(increment, Ordering::Relaxed);
             }
         }
     }
@@ -79,7 +78,7 @@ impl QueryCounters {
         self.udp.load(Ordering::Relaxed) + self.tcp.load(Ordering::Relaxed)
     }
 
-    /// Their values at this moment.
+    /// Returns the current values as metrics.
     pub(super) fn metrics(&self) -> [Metric; 4] {
         let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         let transports = [("udp", read(&self.udp)), ("tcp", read(&self.tcp))];
@@ -89,22 +88,22 @@ impl QueryCounters {
                 "quorate_dns_queries_total",
                 "Queries received, by `transport`: `udp` or `tcp`.",
             )
-            .by("transport", transports),
+            .with_label("transport", transports),
             Metric::counter(
                 "quorate_dns_unanswered_total",
                 "Queries that got no response, such as those above the rate limit.",
             )
-            .at(read(&self.silent)),
+            .with_value(read(&self.unanswered)),
             Metric::counter(
                 "quorate_dns_truncated_total",
                 "Truncated responses, which tell the client to retry over TCP.",
             )
-            .at(read(&self.truncated)),
+            .with_value(read(&self.truncated)),
             Metric::counter(
                 "quorate_dns_answers_total",
                 "Responses sent, by response code.",
             )
-            .by("rcode", codes),
+            .with_label("rcode", codes),
         ]
     }
 }

@@ -1,4 +1,4 @@
-//! HTTP connections of the status port: a limited number, which end when they are idle.
+//! Limits the number of HTTP connections to the status port, and closes idle ones.
 
 use axum::serve::Listener;
 use std::io;
@@ -12,21 +12,24 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, Sleep, sleep};
 
-/// Accepts connections.
 pub(super) struct LimitedListener {
     listener: TcpListener,
-    free: Arc<Semaphore>,
-    idle: Duration,
+    permits: Arc<Semaphore>,
+    idle_timeout: Duration,
 }
 
 impl LimitedListener {
-    /// At most `most` connections at a time: later ones wait in the kernel's queue. One ends when it has
-    /// been idle for this time.
-    pub(super) fn new(listener: TcpListener, most: usize, idle: Duration) -> Self {
+    /// Accepts up to `max_connections` at a time; further ones wait in the kernel's queue. A connection is closed after
+    /// `idle_timeout` without traffic.
+    pub(super) fn new(
+        listener: TcpListener,
+        max_connections: usize,
+        idle_timeout: Duration,
+    ) -> Self {
         Self {
             listener,
-            free: Arc::new(Semaphore::new(most)),
-            idle,
+            permits: Arc::new(Semaphore::new(max_connections)),
+            idle_timeout,
         }
     }
 }
@@ -36,13 +39,13 @@ impl Listener for LimitedListener {
     type Addr = SocketAddr;
 
     async fn accept(&mut self) -> (LimitedStream, SocketAddr) {
-        let permit = Arc::clone(&self.free).acquire_owned().await;
+        let permit = Arc::clone(&self.permits).acquire_owned().await;
         let permit = permit.expect("the semaphore is never closed");
         let (stream, from) = Listener::accept(&mut self.listener).await;
         let stream = LimitedStream {
             stream,
-            idle: self.idle,
-            end: Box::pin(sleep(self.idle)),
+            idle_timeout: self.idle_timeout,
+            idle_timer: Box::pin(sleep(self.idle_timeout)),
             _permit: permit,
         };
         (stream, from)
@@ -53,26 +56,27 @@ impl Listener for LimitedListener {
     }
 }
 
-/// A connection.
 pub(super) struct LimitedStream {
     stream: TcpStream,
-    idle: Duration,
-    end: Pin<Box<Sleep>>,
+    idle_timeout: Duration,
+    idle_timer: Pin<Box<Sleep>>,
     _permit: OwnedSemaphorePermit,
 }
 
 impl LimitedStream {
-    /// Passes a result on, and an error if there has been none for too long.
-    fn limited<T>(
+    /// Returns `result`, or a timeout error if the stream has been idle for too long.
+    fn check_idle<T>(
         &mut self,
         cx: &mut Context<'_>,
-        done: Poll<io::Result<T>>,
+        result: Poll<io::Result<T>>,
     ) -> Poll<io::Result<T>> {
-        if done.is_ready() {
-            self.end.as_mut().reset(Instant::now() + self.idle);
-            return done;
+        if result.is_ready() {
+            self.idle_timer
+                .as_mut()
+                .reset(Instant::now() + self.idle_timeout);
+            return result;
         }
-        let end = self.end.as_mut().poll(cx);
+        let end = self.idle_timer.as_mut().poll(cx);
         end.map(|()| Err(io::ErrorKind::TimedOut.into()))
     }
 }
@@ -83,8 +87,8 @@ impl AsyncRead for LimitedStream {
         cx: &mut Context<'_>,
         into: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let done = Pin::new(&mut self.stream).poll_read(cx, into);
-        self.limited(cx, done)
+        let result = Pin::new(&mut self.stream).poll_read(cx, into);
+        self.check_idle(cx, result)
     }
 }
 
@@ -94,8 +98,8 @@ impl AsyncWrite for LimitedStream {
         cx: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        let done = Pin::new(&mut self.stream).poll_write(cx, bytes);
-        self.limited(cx, done)
+        let result = Pin::new(&mut self.stream).poll_write(cx, bytes);
+        self.check_idle(cx, result)
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -114,14 +118,14 @@ mod tests {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
     #[tokio::test]
-    async fn silent_client_makes_room_for_another() {
+    async fn idle_client_is_disconnected_for_the_next_one() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let at = listener.local_addr().unwrap();
         let listener = LimitedListener::new(listener, 1, Duration::from_millis(100));
         let routes = axum::Router::new().route("/", axum::routing::get(|| async { "hello" }));
         let server = tokio::spawn(async move { axum::serve(listener, routes).await });
-        let mut silent = TcpStream::connect(at).await.unwrap();
-        silent.write_all(b"GET / HT").await.unwrap();
+        let mut idle = TcpStream::connect(at).await.unwrap();
+        idle.write_all(b"GET / HT").await.unwrap();
         let mut other = TcpStream::connect(at).await.unwrap();
         let request = b"GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n";
         other.write_all(request).await.unwrap();
@@ -130,9 +134,9 @@ mod tests {
         let read = tokio::time::timeout(Duration::from_secs(60), read).await;
         read.expect("the silent client does not stay").unwrap();
         assert!(answer.ends_with("hello"), "{answer}");
-        // Only one at a time: the silent one has been disconnected before.
-        let mut silent = silent.into_std().unwrap();
-        let end = silent.read(&mut [0; 1]).map_err(|error| error.kind());
+        // The limit is one connection, so the idle client must have been disconnected by now.
+        let mut idle = idle.into_std().unwrap();
+        let end = idle.read(&mut [0; 1]).map_err(|error| error.kind());
         assert_ne!(end, Err(io::ErrorKind::WouldBlock));
         server.abort();
     }

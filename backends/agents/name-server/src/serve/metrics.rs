@@ -1,7 +1,7 @@
 //! Metrics in Prometheus' text format 0.0.4.
 //!
-//! `prometheus-client` writes OpenMetrics, where `# TYPE` names a counter without its `_total`. Readers of
-//! 0.0.4 would take such a counter for untyped. So a metric has one name in all its lines, and no `# EOF` follows.
+//! `prometheus-client` writes OpenMetrics, where `# TYPE` names a counter without its `_total`. A 0.0.4 parser would
+//! treat such a counter as untyped, so here all lines of a metric use the same name, and there is no `# EOF`.
 
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
@@ -24,7 +24,7 @@ pub(super) struct Metric {
 
 #[derive(Debug)]
 struct Sample {
-    /// The name and the value of its label.
+    /// The label's name and value.
     label: Option<(&'static str, String)>,
     value: u64,
 }
@@ -48,14 +48,14 @@ impl Metric {
         }
     }
 
-    /// With one value, without a label.
-    pub(super) fn at(self, value: u64) -> Self {
+    /// Sets a single value without a label.
+    pub(super) fn with_value(self, value: u64) -> Self {
         let samples = vec![Sample { label: None, value }];
         Self { samples, ..self }
     }
 
-    /// With one value for each value of a label.
-    pub(super) fn by<'a>(
+    /// Sets one sample for each value of `label`.
+    pub(super) fn with_label<'a>(
         self,
         label: &'static str,
         values: impl IntoIterator<Item = (&'a str, u64)>,
@@ -85,7 +85,7 @@ impl Collector for Metric {
     }
 }
 
-/// These metrics, in their order.
+/// Encodes `metrics` in the given order.
 pub(super) fn text(metrics: impl IntoIterator<Item = Metric>) -> String {
     let mut registry = Registry::default();
     for metric in metrics {
@@ -103,9 +103,9 @@ mod tests {
     #[test]
     fn text_is_that_of_version_0_0_4() {
         let metrics = [
-            Metric::counter("a_total", "One.").at(3),
-            Metric::counter("b_total", "Two.").by("path", [("/\"x\"\\", 1), ("/", 0)]),
-            Metric::gauge("c", "Three.").by("zone", []),
+            Metric::counter("a_total", "One.").with_value(3),
+            Metric::counter("b_total", "Two.").with_label("path", [("/\"x\"\\", 1), ("/", 0)]),
+            Metric::gauge("c", "Three.").with_label("zone", []),
         ];
         let expected = r#"# HELP a_total One.
 # TYPE a_total counter

@@ -11,10 +11,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
 
-/// The interval between two requests to a peer, and the time limit of one.
+/// The interval between requests to a peer, and the timeout of each request.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The largest status of a peer, in bytes.
+/// The maximum size of a peer's status, in bytes.
 const STATUS_MAX: usize = 4 << 20;
 
 /// Runs until the server stops.
@@ -41,11 +41,11 @@ pub(super) async fn poll_peers(shared: Arc<DnsServerState>) {
 }
 
 async fn poll_peer(address: SocketAddr, client: Client, shared: Arc<DnsServerState>) {
-    let ourselves = instance(&shared);
+    let own_instance = instance(&shared);
     loop {
-        // The votes of a peer that does not answer expire.
+        // If a peer does not respond, its votes expire.
         if let Some(status) = fetch_status(address, &client).await
-            && status.instance != ourselves
+            && status.instance != own_instance
         {
             add_votes(&shared, address, &status);
         }
@@ -53,8 +53,8 @@ async fn poll_peer(address: SocketAddr, client: Client, shared: Arc<DnsServerSta
     }
 }
 
-/// Counts the votes of a peer by its configured address. By the name in its answer, one peer could
-/// have any number of votes.
+/// Records a peer's votes under its configured address. If they were keyed by the name in its response, one peer could
+/// cast any number of votes.
 fn add_votes(shared: &DnsServerState, address: SocketAddr, status: &DnsServerStatus) {
     let watched = Arc::clone(&shared.watched.borrow());
     let peer = address.to_string();
@@ -62,10 +62,10 @@ fn add_votes(shared: &DnsServerState, address: SocketAddr, status: &DnsServerSta
 }
 
 async fn fetch_status(address: SocketAddr, client: &Client) -> Option<DnsServerStatus> {
-    let answer = client.get(format!("http://{address}/status")).send();
-    let mut answer = answer.await.ok()?.error_for_status().ok()?;
+    let response = client.get(format!("http://{address}/status")).send();
+    let mut response = response.await.ok()?.error_for_status().ok()?;
     let mut text = Vec::new();
-    while let Some(part) = answer.chunk().await.ok()? {
+    while let Some(part) = response.chunk().await.ok()? {
         text.extend(part);
         if text.len() > STATUS_MAX {
             return None;
@@ -74,20 +74,29 @@ async fn fetch_status(address: SocketAddr, client: &Client) -> Option<DnsServerS
     serde_json::from_slice(&text).ok()
 }
 
-/// The peer's votes about addresses that we watch, too.
+/// Returns the peer's votes on the addresses that this server also watches.
 fn peer_votes(
     status: &DnsServerStatus,
     watched: &[CheckTarget],
     now: Time,
 ) -> Vec<(CheckTarget, HealthVote)> {
-    let opinion = |target: &CheckTarget| {
+    let vote_on = |target: &CheckTarget| {
         let name = target.to_string();
-        let said = status.addresses.iter().find(|said| said.target == name)?;
-        let own = said.own?;
+        let reported = status
+            .addresses
+            .iter()
+            .find(|reported| reported.target == name)?;
+        let own = reported.own?;
         let at = Time(now.0.saturating_sub(Span::from_ms(own.age_ms).0));
-        Some((target.clone(), HealthVote { sick: own.sick, at }))
+        Some((
+            target.clone(),
+            HealthVote {
+                unhealthy: own.sick,
+                at,
+            },
+        ))
     };
-    watched.iter().filter_map(opinion).collect()
+    watched.iter().filter_map(vote_on).collect()
 }
 
 #[cfg(test)]
@@ -126,7 +135,8 @@ mod tests {
         for (port, name, votes) in [(1, "a", 1), (1, "b", 1), (2, "b", 2)] {
             status.instance = name.to_owned();
             add_votes(&shared, SocketAddr::from(([192, 0, 2, 1], port)), &status);
-            let health = shared.with_authority(|authority, now| authority.condition(now, &target));
+            let health =
+                shared.with_authority(|authority, now| authority.target_health(now, &target));
             assert_eq!(health.unwrap().votes.1, votes, "port {port}, name {name}");
         }
     }

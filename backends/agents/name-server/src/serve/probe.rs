@@ -19,7 +19,7 @@ const HOLD_OPEN: Duration = Duration::from_millis(300);
 /// Why an address is not healthy.
 #[derive(Debug, thiserror::Error)]
 pub enum ProbeError {
-    /// The check's certificates, host or path make no HTTP client. All probes share this cause.
+    /// No HTTP client can be built from the check's certificates, host or path. All probes share this error.
     #[error(transparent)]
     Client(Arc<dyn Error + Send + Sync>),
     /// No result arrived within the timeout.
@@ -31,7 +31,7 @@ pub enum ProbeError {
     /// The peer accepted the connection and closed it.
     #[error("the connection was closed immediately")]
     Closed,
-    /// Only the debug form of reqwest's error has its causes.
+    /// The HTTP request failed. Only the debug format of reqwest's error includes its causes.
     #[error("{0:?}")]
     Request(reqwest::Error),
     /// The check does not accept this HTTP status.
@@ -47,12 +47,12 @@ pub struct HealthProber<N> {
 }
 
 impl<N: NetworkStack> HealthProber<N> {
-    /// Prepares the check of one address. It sends nothing yet.
+    /// Prepares the check of one address, without sending anything.
     pub fn new(net: N, target: &CheckTarget) -> Self {
         let client = match target.check.protocol {
             CheckProtocol::Tcp => Ok(None),
             CheckProtocol::Http | CheckProtocol::Https => {
-                client(target).map(Some).map_err(Arc::from)
+                build_client(target).map(Some).map_err(Arc::from)
             }
         };
         Self {
@@ -67,22 +67,22 @@ impl<N: NetworkStack> HealthProber<N> {
     /// # Errors
     /// Why the address is not healthy.
     pub async fn check(&self) -> Result<(), ProbeError> {
-        let most = Duration::from_nanos(self.target.check.timeout.0.0);
+        let time_limit = Duration::from_nanos(self.target.check.timeout.0.0);
         let result = async {
             match &self.client {
-                Ok(None) => self.connect(most).await,
+                Ok(None) => self.connect(time_limit).await,
                 Ok(Some((client, url))) => self.get(client, url).await,
                 Err(problem) => Err(ProbeError::Client(Arc::clone(problem))),
             }
         };
-        let result = timeout(most, result).await;
+        let result = timeout(time_limit, result).await;
         result.unwrap_or(Err(ProbeError::Timeout))
     }
 
-    async fn connect(&self, most: Duration) -> Result<(), ProbeError> {
+    async fn connect(&self, time_limit: Duration) -> Result<(), ProbeError> {
         let at = SocketAddr::new(self.target.address, self.target.check.port);
-        let mut line = self.net.connect(at).await?;
-        match timeout(HOLD_OPEN.min(most / 2), line.read(&mut [0; 1])).await {
+        let mut stream = self.net.connect(at).await?;
+        match timeout(HOLD_OPEN.min(time_limit / 2), stream.read(&mut [0; 1])).await {
             // The server waits for a request, or has sent a greeting.
             Err(_) | Ok(Ok(1..)) => Ok(()),
             Ok(Ok(0)) => Err(ProbeError::Closed),
@@ -91,9 +91,9 @@ impl<N: NetworkStack> HealthProber<N> {
     }
 
     async fn get(&self, client: &Client, url: &Url) -> Result<(), ProbeError> {
-        let answer = client.get(url.clone()).send().await;
-        let answer = answer.map_err(|error| ProbeError::Request(error.without_url()))?;
-        let status = answer.status().as_u16();
+        let response = client.get(url.clone()).send().await;
+        let response = response.map_err(|error| ProbeError::Request(error.without_url()))?;
+        let status = response.status().as_u16();
         if self.target.check.accepts_status(status) {
             Ok(())
         } else {
@@ -102,7 +102,7 @@ impl<N: NetworkStack> HealthProber<N> {
     }
 }
 
-fn client(target: &CheckTarget) -> Result<(Client, Url), Box<dyn Error + Send + Sync>> {
+fn build_client(target: &CheckTarget) -> Result<(Client, Url), Box<dyn Error + Send + Sync>> {
     let check = &target.check;
     let at = SocketAddr::new(target.address, check.port);
     let mut builder = direct_client()
@@ -119,7 +119,7 @@ fn client(target: &CheckTarget) -> Result<(Client, Url), Box<dyn Error + Send + 
         CheckProtocol::Https => "https",
         CheckProtocol::Http | CheckProtocol::Tcp => "http",
     };
-    let place = match &check.host {
+    let url_host = match &check.host {
         None => at.to_string(),
         Some(host) => {
             builder = builder.resolve(host, at);
@@ -127,6 +127,6 @@ fn client(target: &CheckTarget) -> Result<(Client, Url), Box<dyn Error + Send + 
         }
     };
     let path = check.path.as_deref().unwrap_or("/");
-    let url = Url::parse(&format!("{scheme}://{place}{path}"))?;
+    let url = Url::parse(&format!("{scheme}://{url_host}{path}"))?;
     Ok((builder.build()?, url))
 }

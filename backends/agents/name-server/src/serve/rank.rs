@@ -10,10 +10,10 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 
 const MAX_RESPONSE_BYTES: u64 = 1_024;
 
-/// Reports the rank of an address in each interval of its check. Returns at once if the check reads no rank.
+/// Reports the rank of an address once per check interval. Returns immediately if the check has no rank port.
 ///
-/// A load balancer has no rank if it is of an earlier release, or if a firewall blocks the port.
-/// Run it concurrently with the health check, so that such a firewall does not delay that.
+/// A load balancer has no rank if it runs an earlier release, or if a firewall blocks the port. Run this concurrently
+/// with the health check, so that such a firewall does not delay the check.
 pub async fn watch_rank(net: impl NetworkStack, target: &CheckTarget, report: impl Fn(Option<u8>)) {
     let check = &target.check;
     let Some(port) = check.rank_port else { return };

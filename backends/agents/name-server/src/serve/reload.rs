@@ -1,7 +1,7 @@
 //! Watches the configuration file, and loads it when it changes.
 
 use super::state::DnsServerState;
-use super::{ConfigRefused, DnsServerEvent, lines};
+use super::{ConfigRefused, DnsServerEvent, format_diagnostics};
 use crate::config;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -10,11 +10,11 @@ use std::time::Duration;
 /// How often the file is read.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Loads the file when its content changes, and on request. `known` is the content that is served.
-pub(super) async fn watch_file(path: PathBuf, mut known: Vec<u8>, shared: Arc<DnsServerState>) {
+/// Loads the file when its content changes, and on request. `last_text` is the content that is being served.
+pub(super) async fn watch_file(path: PathBuf, mut last_text: Vec<u8>, shared: Arc<DnsServerState>) {
     let mut unreadable = false;
     loop {
-        let asked = tokio::select! {
+        let is_requested = tokio::select! {
             () = shared.stopped() => return,
             () = shared.reload.notified() => true,
             () = tokio::time::sleep(POLL_INTERVAL) => false,
@@ -23,9 +23,9 @@ pub(super) async fn watch_file(path: PathBuf, mut known: Vec<u8>, shared: Arc<Dn
             Ok(text) => text,
             Err(error) => {
                 // Reported once, and again for each request to reload.
-                if asked || !unreadable {
+                if is_requested || !unreadable {
                     let problem = format!("{} cannot be read: {error}", path.display());
-                    shared.tell(&DnsServerEvent::Refused(ConfigRefused {
+                    shared.emit(&DnsServerEvent::Refused(ConfigRefused {
                         problems: vec![problem],
                     }));
                 }
@@ -34,16 +34,16 @@ pub(super) async fn watch_file(path: PathBuf, mut known: Vec<u8>, shared: Arc<Dn
             }
         };
         unreadable = false;
-        if text == known && !asked {
+        if text == last_text && !is_requested {
             continue;
         }
         match config::load(&text) {
             Ok((file, zones)) => shared.load(file, zones),
             Err(all) => {
-                let problems = lines(&all);
-                shared.tell(&DnsServerEvent::Refused(ConfigRefused { problems }));
+                let problems = format_diagnostics(&all);
+                shared.emit(&DnsServerEvent::Refused(ConfigRefused { problems }));
             }
         }
-        known = text;
+        last_text = text;
     }
 }

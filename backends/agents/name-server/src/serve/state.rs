@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
-/// What a query needs: the zones and the rate limit.
+/// The zones and the rate limiter that queries use.
 pub(super) struct QueryContext {
     pub(super) view: ServedZones,
     /// None if there is no rate limit.
@@ -23,20 +23,20 @@ pub(super) struct QueryContext {
 }
 
 pub(super) struct DnsServerState {
-    /// The seed of the order of records and of the limiter's table.
+    /// Seeds the record order and the limiter's table.
     pub(super) seed: Seed,
     pub(super) counters: QueryCounters,
-    /// Requests that the file is read again.
+    /// Requests a reload of the configuration file.
     pub(super) reload: Notify,
     authority: Mutex<Authority>,
-    serving: RwLock<Arc<QueryContext>>,
+    query_context: RwLock<Arc<QueryContext>>,
     rate: Mutex<Option<RateLimit>>,
     /// The watched addresses and the peers, which change with the configuration.
     pub(super) watched: watch::Sender<Arc<Vec<CheckTarget>>>,
     pub(super) peers: watch::Sender<Arc<Vec<SocketAddr>>>,
     stopped: watch::Sender<bool>,
-    began: Instant,
-    tell: EventHandler,
+    started: Instant,
+    on_event: EventHandler,
 }
 
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -44,7 +44,7 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl DnsServerState {
-    pub(super) fn new(seed: u64, tell: EventHandler) -> Self {
+    pub(super) fn new(seed: u64, on_event: EventHandler) -> Self {
         let seed = Seed(seed);
         let serving = QueryContext {
             view: ServedZones::default(),
@@ -56,28 +56,31 @@ impl DnsServerState {
             counters: QueryCounters::default(),
             reload: Notify::new(),
             authority: Mutex::new(Authority::new(order)),
-            serving: RwLock::new(Arc::new(serving)),
+            query_context: RwLock::new(Arc::new(serving)),
             rate: Mutex::new(None),
             watched: watch::Sender::new(Arc::default()),
             peers: watch::Sender::new(Arc::default()),
             stopped: watch::Sender::new(false),
-            began: Instant::now(),
-            tell,
+            started: Instant::now(),
+            on_event,
         }
     }
 
     /// Time since the server's start. Never goes back.
     pub(super) fn now(&self) -> Time {
-        Time(self.began.elapsed().as_nanos() as u64)
+        Time(self.started.elapsed().as_nanos() as u64)
     }
 
-    pub(super) fn serving(&self) -> Arc<QueryContext> {
-        let serving = self.serving.read().unwrap_or_else(PoisonError::into_inner);
+    pub(super) fn query_context(&self) -> Arc<QueryContext> {
+        let serving = self
+            .query_context
+            .read()
+            .unwrap_or_else(PoisonError::into_inner);
         Arc::clone(&serving)
     }
 
-    pub(super) fn tell(&self, event: &DnsServerEvent) {
-        (self.tell)(event);
+    pub(super) fn emit(&self, event: &DnsServerEvent) {
+        (self.on_event)(event);
     }
 
     /// Replaces the configuration.
@@ -99,17 +102,17 @@ impl DnsServerState {
         };
         self.watched.send_replace(Arc::new(zones.watches.clone()));
         self.peers.send_replace(Arc::new(file.peers));
-        self.tell(&DnsServerEvent::Loaded(loaded));
+        self.emit(&DnsServerEvent::Loaded(loaded));
         self.report(notices);
     }
 
-    /// The limiter for this rate. An existing one with the same rate is kept with its table.
+    /// Returns the limiter for `rate`. If the rate is unchanged, keeps the existing limiter and its table.
     fn limiter(&self, rate: RateLimit) -> Option<Arc<Mutex<Limiter>>> {
-        let mut known = locked(&self.rate);
-        if *known == Some(rate) {
-            return self.serving().limiter.clone();
+        let mut current_rate = locked(&self.rate);
+        if *current_rate == Some(rate) {
+            return self.query_context().limiter.clone();
         }
-        *known = Some(rate);
+        *current_rate = Some(rate);
         let seed = self.seed.stream("limiter", "table").bits();
         (rate.per_second != 0).then(|| Arc::new(Mutex::new(Limiter::new(rate, seed))))
     }
@@ -148,23 +151,25 @@ impl DnsServerState {
         self.report(notices);
     }
 
-    /// Publishes the zones and health for queries. `limiter`: the new one, if it changes.
+    /// Publishes the zones and their health to the query tasks. `limiter` is `Some` to replace the limiter.
     fn publish(&self, authority: &Authority, limiter: Option<Option<Arc<Mutex<Limiter>>>>) {
         let view = authority.view();
-        let mut serving = self.serving.write().unwrap_or_else(PoisonError::into_inner);
+        let mut serving = self
+            .query_context
+            .write()
+            .unwrap_or_else(PoisonError::into_inner);
         let limiter = limiter.unwrap_or_else(|| serving.limiter.clone());
         *serving = Arc::new(QueryContext { view, limiter });
     }
 
-    /// Reads from the authority.
-    pub(super) fn with_authority<T>(&self, ask: impl FnOnce(&Authority, Time) -> T) -> T {
+    pub(super) fn with_authority<T>(&self, read: impl FnOnce(&Authority, Time) -> T) -> T {
         let authority = locked(&self.authority);
-        ask(&authority, self.now())
+        read(&authority, self.now())
     }
 
     fn report(&self, notices: Vec<HealthChange>) {
         for notice in notices {
-            self.tell(&DnsServerEvent::Health(notice));
+            self.emit(&DnsServerEvent::Health(notice));
         }
     }
 

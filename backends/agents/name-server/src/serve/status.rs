@@ -15,25 +15,23 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
 
-/// Connections at a time, so that others keep enough file descriptors for queries and checks.
+/// The connection limit, which leaves enough file descriptors for queries and health checks.
 const CONNECTIONS_MAX: usize = 64;
 
 /// How long a connection may be idle.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The whole status.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct DnsServerStatus {
-    /// A random name for each start, by which an instance recognises itself.
+    /// A random name, new at each start, by which an instance recognises its own status.
     pub(super) instance: String,
     pub(super) zones: Vec<ZoneStatus>,
     pub(super) addresses: Vec<AddressStatus>,
-    /// Record sets without a healthy address: all their addresses are in answers.
+    /// Record sets without a healthy address. All of their addresses are served.
     pub(super) all_sick: Vec<String>,
 }
 
-/// A zone.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(super) struct ZoneStatus {
     pub(super) zone: String,
@@ -47,13 +45,13 @@ pub(super) struct ZoneStatus {
 pub(super) struct AddressStatus {
     /// The address and its check.
     pub(super) target: String,
-    /// Whether the address is left out of answers.
+    /// Whether the address is omitted from responses.
     pub(super) sick: bool,
     /// This instance's vote; none before its first check.
     pub(super) own: Option<OwnVoteStatus>,
-    /// Votes that say that it is sick.
+    /// The number of votes that the address is unhealthy.
     pub(super) votes_against: usize,
-    /// All recent votes.
+    /// The number of recent votes.
     pub(super) votes: usize,
 }
 
@@ -62,7 +60,7 @@ pub(super) struct AddressStatus {
 #[serde(rename_all = "camelCase")]
 pub(super) struct OwnVoteStatus {
     pub(super) sick: bool,
-    /// Milliseconds since its last check.
+    /// Milliseconds since the instance's last check.
     pub(super) age_ms: u64,
 }
 
@@ -71,7 +69,7 @@ pub(super) fn instance(shared: &DnsServerState) -> String {
 }
 
 /// Runs until the server stops.
-pub(super) async fn answer(listener: TcpListener, shared: Arc<DnsServerState>) {
+pub(super) async fn serve_status(listener: TcpListener, shared: Arc<DnsServerState>) {
     let routes = Router::new()
         .route("/status", get(status))
         .route("/metrics", get(all_metrics))
@@ -80,7 +78,7 @@ pub(super) async fn answer(listener: TcpListener, shared: Arc<DnsServerState>) {
     let listener = LimitedListener::new(listener, CONNECTIONS_MAX, IDLE_TIMEOUT);
     let served = axum::serve(listener, routes);
     tokio::select! {
-        // It ends by itself only if its socket breaks: the name server continues without it.
+        // The HTTP server exits only if its socket breaks. The name server then continues without it.
         _ = served.into_future() => {}
         () = shared.stopped() => {}
     }
@@ -94,14 +92,14 @@ async fn status(State(shared): State<Arc<DnsServerState>>) -> Json<DnsServerStat
 fn server_status(authority: &Authority, now: Time, instance: String) -> DnsServerStatus {
     let zones = authority.zones();
     let address = |target: &crate::health::CheckTarget| {
-        let condition = authority.condition(now, target)?;
+        let condition = authority.target_health(now, target)?;
         let own = condition.own.map(|own| OwnVoteStatus {
-            sick: own.sick,
+            sick: own.unhealthy,
             age_ms: now.since(own.at).as_ms(),
         });
         Some(AddressStatus {
             target: target.to_string(),
-            sick: condition.sick,
+            sick: condition.unhealthy,
             own,
             votes_against: condition.votes.0,
             votes: condition.votes.1,
@@ -116,7 +114,7 @@ fn server_status(authority: &Authority, now: Time, instance: String) -> DnsServe
         instance,
         zones: zones.zones.values().map(zone).collect(),
         addresses: zones.watches.iter().filter_map(address).collect(),
-        all_sick: authority.all_sick().iter().cloned().collect(),
+        all_sick: authority.unhealthy_sets().iter().cloned().collect(),
     }
 }
 
@@ -133,16 +131,16 @@ fn gauges(status: &DnsServerStatus) -> [Metric; 3] {
     let addresses = status.addresses.iter();
     [
         Metric::gauge("quorate_dns_zone_serial", "The serial number of the zone.")
-            .by("zone", serials),
+            .with_label("zone", serials),
         Metric::gauge(
             "quorate_dns_address_sick",
             "1 while the address is omitted from DNS responses.",
         )
-        .by("target", addresses.map(|it| (&*it.target, it.sick.into()))),
+        .with_label("target", addresses.map(|it| (&*it.target, it.sick.into()))),
         Metric::gauge(
             "quorate_dns_all_sick_record_sets",
             "Record sets without a healthy address.",
         )
-        .at(status.all_sick.len() as u64),
+        .with_value(status.all_sick.len() as u64),
     ]
 }

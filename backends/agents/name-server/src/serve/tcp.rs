@@ -15,19 +15,19 @@ use tokio::time::timeout;
 /// Concurrent connections. Later ones wait in the kernel's queue.
 const CONNECTIONS_MAX: usize = 512;
 
-/// How long a connection may be idle, or may not accept an answer.
+/// How long a connection may be idle, or may block the sending of a response.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Runs until the server stops, and then completes open requests.
-pub(super) async fn answer<L>(listener: L, shared: Arc<DnsServerState>)
+pub(super) async fn serve_queries<L>(listener: L, shared: Arc<DnsServerState>)
 where
     L: StreamListener<Stream: AsyncRead + AsyncWrite + Unpin + Send + 'static>,
 {
-    let free = Arc::new(Semaphore::new(CONNECTIONS_MAX));
-    let mut open = JoinSet::new();
+    let permits = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    let mut connections = JoinSet::new();
     loop {
         let accepted = async {
-            let permit = Arc::clone(&free).acquire_owned().await;
+            let permit = Arc::clone(&permits).acquire_owned().await;
             let permit = permit.expect("the semaphore is never closed");
             (listener.accept().await, permit)
         };
@@ -35,25 +35,25 @@ where
             biased;
             () = shared.stopped() => break,
             (accepted, permit) = accepted => match accepted {
-                Ok((line, from)) => {
+                Ok((stream, from)) => {
                     let shared = Arc::clone(&shared);
-                    open.spawn(async move {
+                    connections.spawn(async move {
                         let _permit = permit;
                         // A connection that breaks or is idle is closed.
-                        let _ = serve_connection(line, from, &shared).await;
+                        let _ = serve_connection(stream, from, &shared).await;
                     });
                 }
-                // For example, no free file descriptor: other connections may end meanwhile.
+                // For example, no file descriptor is free. Wait for other connections to close.
                 Err(_) => tokio::time::sleep(Duration::from_millis(50)).await,
             }
         }
-        while open.try_join_next().is_some() {}
+        while connections.try_join_next().is_some() {}
     }
-    while open.join_next().await.is_some() {}
+    while connections.join_next().await.is_some() {}
 }
 
 async fn serve_connection<L>(
-    mut line: L,
+    mut stream: L,
     from: SocketAddr,
     shared: &DnsServerState,
 ) -> io::Result<()>
@@ -65,23 +65,23 @@ where
         tokio::select! {
             biased;
             () = shared.stopped() => return Ok(()),
-            read = timeout(IDLE_TIMEOUT, line.read_exact(&mut length)) => { read??; }
+            read = timeout(IDLE_TIMEOUT, stream.read_exact(&mut length)) => { read??; }
         }
         let mut packet = vec![0; usize::from(u16::from_be_bytes(length))];
-        timeout(IDLE_TIMEOUT, line.read_exact(&mut packet)).await??;
-        let serving = shared.serving();
-        let answer = respond(&serving.view, &packet, Transport::Tcp, from);
-        shared.counters.tcp(answer.as_deref());
-        let Some(answer) = answer else {
+        timeout(IDLE_TIMEOUT, stream.read_exact(&mut packet)).await??;
+        let serving = shared.query_context();
+        let response = respond(&serving.view, &packet, Transport::Tcp, from);
+        shared.counters.record_tcp(response.as_deref());
+        let Some(response) = response else {
             // A client that does not speak DNS is disconnected.
             return Err(io::Error::other(format!(
                 "{from} sent an invalid DNS message"
             )));
         };
-        let length = u16::try_from(answer.len()).expect("an answer fits into a message");
-        let mut whole = Vec::with_capacity(answer.len() + 2);
-        whole.extend(length.to_be_bytes());
-        whole.extend(answer);
-        timeout(IDLE_TIMEOUT, line.write_all(&whole)).await??;
+        let length = u16::try_from(response.len()).expect("an answer fits into a message");
+        let mut frame = Vec::with_capacity(response.len() + 2);
+        frame.extend(length.to_be_bytes());
+        frame.extend(response);
+        timeout(IDLE_TIMEOUT, stream.write_all(&frame)).await??;
     }
 }

@@ -1,43 +1,43 @@
 //! Queries over UDP: one socket, one task, and many datagrams with each system call.
 
-use super::counters::AnswerCounts;
+use super::counters::ResponseCounts;
 use super::state::{DnsServerState, QueryContext};
 use crate::authority::answer_packet;
 use crate::limit::Allowance;
-use crate::message::{AnswerTable, PAYLOAD_MAX};
+use crate::message::{PAYLOAD_MAX, ResponseCache};
 use crate::net::{DatagramSocket, OutgoingDatagrams, ReceivedDatagrams};
 use std::io;
 use std::sync::{Arc, PoisonError};
 
-/// About how many queries are answered before other tasks run.
-const TURN: usize = 128;
+/// The approximate number of queries to handle before yielding to other tasks.
+const YIELD_AFTER: usize = 128;
 
-/// Queries that are answered after the stop: more than any buffer holds.
+/// The maximum number of queries to handle during shutdown. No socket buffer holds more.
 const DRAIN_MAX: usize = 100_000;
 
-/// Runs until the server stops, and then answers the queries that have arrived.
-pub(super) async fn answer(socket: impl DatagramSocket, shared: Arc<DnsServerState>) {
+/// Runs until the server stops, and then responds to the pending queries.
+pub(super) async fn serve_queries(socket: impl DatagramSocket, shared: Arc<DnsServerState>) {
     let mut worker = UdpWorker {
         shared: Arc::clone(&shared),
-        // A longer query is cut off, and malformed.
+        // A longer query is truncated, and therefore malformed.
         queries: ReceivedDatagrams::new(usize::from(PAYLOAD_MAX)),
         allowances: Vec::new(),
-        answers: OutgoingDatagrams::default(),
-        known: AnswerTable::default(),
+        responses: OutgoingDatagrams::default(),
+        cache: ResponseCache::default(),
     };
-    let ended = shared.stopped();
-    tokio::pin!(ended);
+    let stopped = shared.stopped();
+    tokio::pin!(stopped);
     loop {
         tokio::select! {
             biased;
-            () = &mut ended => {
+            () = &mut stopped => {
                 worker.drain(&socket, DRAIN_MAX);
                 return;
             }
             // Only the runtime can fail here, not the network.
             ready = socket.readable() => if ready.is_err() { return },
         }
-        if worker.drain(&socket, TURN) {
+        if worker.drain(&socket, YIELD_AFTER) {
             tokio::task::yield_now().await;
         }
     }
@@ -46,58 +46,58 @@ pub(super) async fn answer(socket: impl DatagramSocket, shared: Arc<DnsServerSta
 struct UdpWorker {
     shared: Arc<DnsServerState>,
     queries: ReceivedDatagrams,
-    /// What the rate limit says about each query.
+    /// The rate limiter's decision for each query.
     allowances: Vec<Allowance>,
-    answers: OutgoingDatagrams,
-    known: AnswerTable,
+    responses: OutgoingDatagrams,
+    cache: ResponseCache,
 }
 
 impl UdpWorker {
-    /// Answers about as many waiting queries as `most`. Returns whether more may be waiting.
-    fn drain(&mut self, socket: &impl DatagramSocket, most: usize) -> bool {
-        let serving = self.shared.serving();
+    /// Responds to about `limit` pending queries. Returns whether more may be pending.
+    fn drain(&mut self, socket: &impl DatagramSocket, limit: usize) -> bool {
+        let serving = self.shared.query_context();
         let mut taken = 0;
-        while taken < most {
+        while taken < limit {
             match socket.try_receive(&mut self.queries) {
                 Ok(received) => {
                     taken += received;
-                    self.answer_all(&serving);
-                    socket.try_send(&self.answers);
+                    self.respond_to_batch(&serving);
+                    socket.try_send(&self.responses);
                 }
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return false,
-                // For example, an ICMP error for an earlier answer: the next packet is independent.
+                // For example, an ICMP error for an earlier response. The next packet is not affected.
                 Err(_) => taken += 1,
             }
         }
         true
     }
 
-    /// Answers the queries that were received last.
-    fn answer_all(&mut self, serving: &QueryContext) {
+    /// Builds the responses to the last batch of queries.
+    fn respond_to_batch(&mut self, serving: &QueryContext) {
         let (queries, allowances) = (&self.queries, &mut self.allowances);
-        // No answer can be sent to port 0.
+        // No response can be sent to port 0.
         let queries = || queries.iter().filter(|(_, from)| from.port() != 0);
         allowances.clear();
         match &serving.limiter {
             None => allowances.extend(queries().map(|_| Allowance::Answer)),
             Some(limiter) => {
-                // Other tasks wait for it, so it is not kept while answers are made.
+                // Other tasks wait for this lock, so release it before building the responses.
                 let mut limiter = limiter.lock().unwrap_or_else(PoisonError::into_inner);
                 let now = self.shared.now();
                 allowances.extend(queries().map(|(_, from)| limiter.allowance(now, from.ip())));
             }
         }
-        let mut counts = AnswerCounts::default();
-        self.answers.clear();
+        let mut counts = ResponseCounts::default();
+        self.responses.clear();
         for ((query, from), &allowance) in queries().zip(&*allowances) {
-            let known = &mut self.known;
-            let answer = self.answers.add(from, |to| {
-                answer_packet(&serving.view, known, allowance, query, from, to);
+            let cache = &mut self.cache;
+            let answer = self.responses.add(from, |to| {
+                answer_packet(&serving.view, cache, allowance, query, from, to);
             });
             counts.add(answer);
         }
-        // Before the answers are sent: a client that has one finds it counted.
-        self.shared.counters.udp(&counts);
+        // Count before sending, so that a client never sees a response that is not counted yet.
+        self.shared.counters.record_udp(&counts);
     }
 }
 
@@ -120,7 +120,7 @@ mod tests {
         let (listener, sockets) = KernelNetwork.bind(any, 1).await.unwrap();
         let mut tasks = tokio::task::JoinSet::new();
         for socket in sockets {
-            tasks.spawn(answer(socket, Arc::clone(&shared)));
+            tasks.spawn(serve_queries(socket, Arc::clone(&shared)));
         }
         let client = UdpSocket::bind(any).await.unwrap();
         client

@@ -1,5 +1,5 @@
-//! Adapters as the driver sees them: functions that answer the engine's calls. Its caller makes
-//! them from the crates that talk to providers, machines and the cluster.
+//! Adapters as the driver sees them: functions that respond to the engine's calls. The driver's caller builds them from
+//! the crates that talk to providers, machines and the cluster.
 
 use quorate_model::call::{AdapterId, Call, CallResult};
 use std::collections::BTreeMap;
@@ -7,19 +7,19 @@ use std::fmt;
 use std::pin::Pin;
 use std::sync::Arc;
 
-/// Answers one call. The driver may drop the future at any await; the next observation finds out
-/// what the call has done by then.
+/// Executes one call. The driver may drop the future at any await point; the next observation finds out what the call
+/// had done by then.
 pub type Adapter =
     Arc<dyn Fn(Arc<Call>) -> Pin<Box<dyn Future<Output = CallResult> + Send>> + Send + Sync>;
 
 /// All adapters of a run.
 #[derive(Clone)]
 pub struct Adapters {
-    /// Providers, by the name of the instance.
+    /// The adapters for providers, by provider name.
     pub providers: BTreeMap<Arc<str>, Adapter>,
-    /// Machines, over ssh.
+    /// The adapter that reaches machines over SSH.
     pub machines: Adapter,
-    /// The Kubernetes API and etcd, where there is a cluster.
+    /// The adapter for the Kubernetes API and etcd, if the manifest has Kubernetes.
     pub cluster: Option<Adapter>,
 }
 
@@ -37,8 +37,8 @@ impl Adapters {
     /// The adapter with this id.
     ///
     /// # Panics
-    /// If there is none: the driver checks that before it starts the engine.
-    pub(super) fn of(&self, id: &AdapterId) -> &Adapter {
+    /// If there is no such adapter. The driver rules that out before it starts the engine.
+    pub(super) fn get(&self, id: &AdapterId) -> &Adapter {
         let adapter = match id {
             AdapterId::Provider(name) => self.providers.get(name),
             AdapterId::Machines => Some(&self.machines),

@@ -1,8 +1,8 @@
 //! The engine's time: the wall clock when the driver started, plus the monotonic clock since then,
 //! in nanoseconds since the Unix epoch.
 //!
-//! It never goes back. A change of the wall clock does not matter within a run, and a run starts
-//! after the last instant of the run before.
+//! The time never goes back: a change of the wall clock has no effect within a run, and a run starts after the last
+//! timestamp of the previous run.
 
 use quorate_manifest::time::{Span, Time};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -14,28 +14,31 @@ const LONGEST_SLEEP: Duration = Duration::from_secs(24 * 3600);
 #[derive(Debug)]
 pub(super) struct EngineClock {
     base: Time,
-    began: Instant,
+    started: Instant,
 }
 
 impl EngineClock {
-    /// A clock that starts now, but later than `latest`, the last instant of the run before.
+    /// A clock that starts now, but no earlier than just after `latest`, the last timestamp of the previous run.
     pub(super) fn after(latest: u64) -> Self {
         let since = SystemTime::now().duration_since(UNIX_EPOCH);
         let wall = since.map_or(0, |since| since.as_nanos() as u64);
         Self {
             base: Time(wall.max(latest + 1)),
-            began: Instant::now(),
+            started: Instant::now(),
         }
     }
 
     pub(super) fn now(&self) -> Time {
-        self.base + Span(self.began.elapsed().as_nanos() as u64)
+        self.base + Span(self.started.elapsed().as_nanos() as u64)
     }
 
-    /// Sleeps until `at`, or [`LONGEST_SLEEP`] if there is no such instant.
+    /// Sleeps until `at`, or for [`LONGEST_SLEEP`] if `at` is `None`.
     pub(super) fn sleep_until(&self, at: Option<Time>) -> tokio::time::Sleep {
         let span = at.map(|at| Duration::from_nanos(at.since(self.base).0));
-        let until = span.map_or_else(|| Instant::now() + LONGEST_SLEEP, |span| self.began + span);
+        let until = span.map_or_else(
+            || Instant::now() + LONGEST_SLEEP,
+            |span| self.started + span,
+        );
         tokio::time::sleep_until(until)
     }
 }

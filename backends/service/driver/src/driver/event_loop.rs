@@ -1,10 +1,10 @@
-//! The loop of a run: hands the engine one event at a time and carries out its effects.
+//! The event loop of a run: passes the engine one event at a time and executes its effects.
 
 use super::clock::EngineClock;
 use super::recorder::RunWriter;
-use super::running_calls::{CallEnd, RunningCalls};
+use super::running_calls::{CallOutcome, RunningCalls};
 use super::{
-    Adapters, DriveError, RunNews, RunObserver, RunResult, RunningCall, StopRequest, StopRequests,
+    Adapters, DriveError, RunEvent, RunObserver, RunResult, RunningCall, StopRequest, StopRequests,
 };
 use quorate_manifest::time::Time;
 use quorate_model::call::{ApiError, CallResult, ErrorClass};
@@ -15,8 +15,8 @@ use quorate_reconcile::seam::{Effect, EngineExit, Event};
 use quorate_state::StoreError;
 use std::collections::BTreeSet;
 
-/// Logs a call and whether it succeeded. Its data can have secrets.
-fn log_answer(call: &RunningCall, now: Time, result: &CallResult) {
+/// Logs a call and whether it succeeded, but not its data, which can contain secrets.
+fn log_response(call: &RunningCall, now: Time, result: &CallResult) {
     let (adapter, title) = (&call.call.adapter, call.title());
     let answer = result
         .as_ref()
@@ -29,13 +29,13 @@ fn log_answer(call: &RunningCall, now: Time, result: &CallResult) {
 pub(super) struct EventLoop<'a> {
     engine: Engine,
     clock: EngineClock,
-    /// None for an observation, which writes nothing.
+    /// `None` if the run only observes, and so writes nothing.
     recorder: Option<RunWriter<'a>>,
     calls: RunningCalls,
-    wakes: BTreeSet<Time>,
+    wake_ups: BTreeSet<Time>,
     contract: Contract,
     cancelled: bool,
-    /// Whether a request other than a hangup has arrived. The next such request stops the run at once.
+    /// Whether a stop request other than a hangup has arrived. The next such request stops the run immediately.
     interrupted: bool,
     mode: Mode,
     adapters: &'a Adapters,
@@ -56,7 +56,7 @@ impl<'a> EventLoop<'a> {
             clock,
             recorder,
             calls: RunningCalls::default(),
-            wakes: BTreeSet::new(),
+            wake_ups: BTreeSet::new(),
             contract: Contract::default(),
             cancelled: false,
             interrupted: false,
@@ -67,7 +67,7 @@ impl<'a> EventLoop<'a> {
     }
 
     pub(super) async fn run(mut self, signals: &mut StopRequests) -> Result<RunResult, DriveError> {
-        let mut ending = self.handle_event(Event::Start)?;
+        let mut exit = self.handle_event(Event::Start)?;
         let mut listening = true;
         let lost = self.recorder.as_ref().map(|recorder| recorder.lost());
         let lost = async move {
@@ -78,12 +78,12 @@ impl<'a> EventLoop<'a> {
         };
         tokio::pin!(lost);
         loop {
-            if let Some(ending) = ending {
-                self.assert_ended();
+            if let Some(exit) = exit {
+                self.assert_finished();
                 let engine = self.engine;
-                return Ok(RunResult { ending, engine });
+                return Ok(RunResult { exit, engine });
             }
-            let due = self.due();
+            let due = self.next_timer();
             assert!(
                 due.is_some() || !self.calls.is_empty(),
                 "an engine that is not done waits for a call or a wake-up"
@@ -94,20 +94,20 @@ impl<'a> EventLoop<'a> {
                 // Running calls are dropped with the driver.
                 error = &mut lost => return Err(error.into()),
                 signal = signals.recv(), if listening => match signal {
-                    Some(signal) => ending = self.stop_requested(signal)?,
+                    Some(signal) => exit = self.stop_requested(signal)?,
                     None => listening = false,
                 },
-                end = self.calls.next_end(), if !self.calls.is_empty() => {
-                    ending = self.call_ended(end)?;
+                end = self.calls.join_next(), if !self.calls.is_empty() => {
+                    exit = self.call_finished(end)?;
                 }
-                () = sleep => ending = self.timer_fired()?,
+                () = sleep => exit = self.timer_fired()?,
             }
         }
     }
 
-    /// The next wake-up or deadline.
-    fn due(&self) -> Option<Time> {
-        let wake = self.wakes.first().copied();
+    /// The time of the next wake-up or deadline.
+    fn next_timer(&self) -> Option<Time> {
+        let wake = self.wake_ups.first().copied();
         wake.into_iter().chain(self.calls.deadline()).min()
     }
 
@@ -119,7 +119,8 @@ impl<'a> EventLoop<'a> {
         if !first && !is_repeated {
             return Ok(None);
         }
-        self.observer.notify(now, RunNews::Signal { signal, first });
+        self.observer
+            .notify(now, RunEvent::Signal { signal, first });
         if first {
             return self.handle_event(Event::Cancel);
         }
@@ -128,27 +129,27 @@ impl<'a> EventLoop<'a> {
         Err(DriveError::Stopped { in_flight })
     }
 
-    /// Ends the run before the engine is done.
+    /// Records that the run stops before the engine is done.
     fn stop(&mut self, why: &str) -> Result<(), StoreError> {
         let recorder = self.recorder.as_mut();
         recorder.map_or(Ok(()), |recorder| recorder.stop(why))
     }
 
-    fn call_ended(&mut self, end: CallEnd) -> Result<Option<EngineExit>, DriveError> {
+    fn call_finished(&mut self, end: CallOutcome) -> Result<Option<EngineExit>, DriveError> {
         let now = self.clock.now();
         match end {
-            CallEnd::Late => Ok(None),
-            CallEnd::Answered(running, outcome) => {
+            CallOutcome::Late => Ok(None),
+            CallOutcome::Responded(running, outcome) => {
                 self.observer
-                    .notify(now, RunNews::Answered(&running, &outcome));
-                log_answer(&running, now, &outcome);
+                    .notify(now, RunEvent::Responded(&running, &outcome));
+                log_response(&running, now, &outcome);
                 if let Some(recorder) = &mut self.recorder {
                     recorder.observe(&running.call, &outcome);
                 }
                 let call = running.id;
-                self.handle_event(Event::Answer { call, outcome })
+                self.handle_event(Event::Response { call, outcome })
             }
-            CallEnd::Panicked(running, panic) => {
+            CallOutcome::Panicked(running, panic) => {
                 let title = running.title();
                 self.stop(&format!(
                     "bug in Quorate: the adapter panicked during `{title}`"
@@ -158,66 +159,66 @@ impl<'a> EventLoop<'a> {
         }
     }
 
-    /// A deadline or a wake-up is due.
+    /// Handles a deadline or a wake-up that is due.
     fn timer_fired(&mut self) -> Result<Option<EngineExit>, DriveError> {
         let now = self.clock.now();
         if let Some(running) = self.calls.expire(now) {
             let error = ApiError::new(ErrorClass::Unknown, "the call timed out");
             let outcome = Err(error);
             self.observer
-                .notify(now, RunNews::Answered(&running, &outcome));
-            log_answer(&running, now, &outcome);
+                .notify(now, RunEvent::Responded(&running, &outcome));
+            log_response(&running, now, &outcome);
             let call = running.id;
-            return self.handle_event(Event::Answer { call, outcome });
+            return self.handle_event(Event::Response { call, outcome });
         }
-        let before = self.wakes.len();
-        self.wakes.retain(|at| *at > now);
-        if self.wakes.len() == before {
+        let before = self.wake_ups.len();
+        self.wake_ups.retain(|at| *at > now);
+        if self.wake_ups.len() == before {
             return Ok(None);
         }
         self.handle_event(Event::Wake)
     }
 
-    /// Hands an event to the engine and carries out its effects, in order.
+    /// Passes an event to the engine and executes its effects, in order.
     fn handle_event(&mut self, event: Event) -> Result<Option<EngineExit>, DriveError> {
         let now = self.clock.now();
-        if let Err(error) = self.contract.before(now, &event) {
+        if let Err(error) = self.contract.check_event(now, &event) {
             self.stop("bug in Quorate: the engine makes no progress")?;
             return Err(error.into());
         }
         let mut effects = Vec::new();
         self.engine.handle(now, event.clone(), &mut effects);
-        self.contract.after(&effects);
+        self.contract.check_effects(&effects);
         match &mut self.recorder {
             Some(recorder) => recorder.save(now, &event, &effects)?,
             None => assert_changes_nothing(&effects),
         }
         self.show_plan(now, &effects);
-        let mut ending = None;
+        let mut exit = None;
         for effect in effects {
             match effect {
-                Effect::Record(entry) => self.observer.notify(now, RunNews::Recorded(&entry)),
+                Effect::Record(entry) => self.observer.notify(now, RunEvent::Recorded(&entry)),
                 Effect::Call { id, call, deadline } => {
-                    let adapter = self.adapters.of(&call.adapter);
+                    let adapter = self.adapters.get(&call.adapter);
                     let running = RunningCall::new(id, call, now, deadline);
-                    self.observer.notify(now, RunNews::Called(&running));
+                    self.observer.notify(now, RunEvent::Called(&running));
                     self.calls.start(running, adapter);
                 }
                 Effect::WakeAt(at) => {
-                    self.wakes.insert(at);
+                    self.wake_ups.insert(at);
                 }
-                Effect::Notify(notice) => self.observer.notify(now, RunNews::Notice(&notice)),
-                Effect::Done(how) => ending = Some(how),
+                Effect::Notify(notice) => self.observer.notify(now, RunEvent::Notice(&notice)),
+                Effect::Done(how) => exit = Some(how),
             }
         }
         let running: Vec<&RunningCall> = self.calls.iter().collect();
-        self.observer.notify(now, RunNews::InFlight(&running));
-        Ok(ending)
+        self.observer.notify(now, RunEvent::InFlight(&running));
+        Ok(exit)
     }
 
-    /// Shows the plan of a run that starts.
+    /// If these effects start a run, shows its plan to the observer.
     fn show_plan(&mut self, now: Time, effects: &[Effect]) {
-        let begun = effects.iter().find_map(|effect| match effect {
+        let started = effects.iter().find_map(|effect| match effect {
             Effect::Record(JournalEntry::RunStarted { plan, .. }) => Some(*plan),
             Effect::Record(_)
             | Effect::Call { .. }
@@ -225,18 +226,18 @@ impl<'a> EventLoop<'a> {
             | Effect::Notify(_)
             | Effect::Done(_) => None,
         });
-        let Some(fingerprint) = begun else { return };
-        // A preview from the same observation is the plan that has just started. Only a pool that
-        // is being resized can make them differ: then no plan is shown.
+        let Some(fingerprint) = started else { return };
+        // A preview from the same observation equals the plan that has just started, unless a pool is being resized. In
+        // that case no plan is shown.
         let preview = self.engine.preview(self.mode).ok();
         let plan = preview.map(|preview| preview.plan);
         if let Some(plan) = plan.filter(|plan| plan.fingerprint() == fingerprint) {
-            self.observer.notify(now, RunNews::Plan(&plan));
+            self.observer.notify(now, RunEvent::Plan(&plan));
         }
     }
 
-    /// Rules 2 and 4 of the seam, when the engine is done.
-    fn assert_ended(&self) {
+    /// Asserts rules 2 and 4 of the contract in `seam.rs` when the engine is done.
+    fn assert_finished(&self) {
         assert!(
             self.calls.is_empty(),
             "the engine got an answer to every call"
@@ -290,7 +291,7 @@ mod tests {
             }),
             seed: Seed(1),
             uid: 1,
-            agreed: None,
+            approved: None,
             safeguards: None,
         };
         // Every call fails, so the engine repeats it.

@@ -1,6 +1,6 @@
-//! What a run reports while it runs, for progress displays and metrics.
+//! The updates that a run reports while it runs, for progress displays and metrics.
 //!
-//! Everything is durable before it is reported. Does not know how it is displayed.
+//! Every update is durable before it is reported. This module does not know how updates are displayed.
 
 use super::StopRequest;
 use quorate_manifest::time::{Span, Time};
@@ -10,16 +10,16 @@ use quorate_reconcile::plan::{Plan, expected_duration};
 use quorate_reconcile::seam::Notice;
 use std::sync::Arc;
 
-/// A call that has no answer yet.
+/// A call that has no response yet.
 #[derive(Debug, Clone)]
 pub struct RunningCall {
-    /// Its number.
+    /// The call's ID.
     pub id: CallId,
-    /// What it asks for.
+    /// The request.
     pub call: Arc<Call>,
-    /// When it was made.
+    /// When the call started.
     pub since: Time,
-    /// When the driver stops waiting for it.
+    /// When the driver stops waiting for the response.
     pub deadline: Time,
     /// How long such a call usually takes.
     pub expected: Span,
@@ -36,53 +36,53 @@ impl RunningCall {
         }
     }
 
-    /// `create shop/cp/1`.
+    /// The call's verb and target, such as `create shop/cp/1`.
     #[must_use]
     pub fn title(&self) -> String {
         format!("{} {}", self.call.verb, self.call.target)
     }
 }
 
-/// What happened.
+/// An event in a run, as reported to a [`RunObserver`].
 #[derive(Debug, Clone, Copy)]
-pub enum RunNews<'a> {
-    /// The run starts to carry out this plan.
+pub enum RunEvent<'a> {
+    /// The run starts to execute this plan.
     Plan(&'a Plan),
-    /// The engine decided something.
+    /// The engine reports a decision.
     Notice(&'a Notice),
-    /// This entry is durable now.
+    /// This journal entry is now durable.
     Recorded(&'a JournalEntry),
-    /// The driver makes this call now.
+    /// The driver is starting this call.
     Called(&'a RunningCall),
-    /// A call was answered, or its deadline has passed.
-    Answered(&'a RunningCall, &'a CallResult),
-    /// All running calls, oldest first; after every event.
+    /// A call got its response, or its deadline has passed.
+    Responded(&'a RunningCall, &'a CallResult),
+    /// All running calls, oldest first. Reported after every event of the engine.
     InFlight(&'a [&'a RunningCall]),
-    /// A signal asks the run to stop: the first one cancels, the second one stops at once.
+    /// A stop request has arrived: the first cancels the run, and the second stops it immediately.
     Signal {
-        /// Which one.
+        /// The kind of request.
         signal: StopRequest,
-        /// Whether it is the first one.
+        /// Whether this is the first request.
         first: bool,
     },
 }
 
-/// Is told what a run does. Must not block, because the run waits for it.
+/// Receives the events of a run. Must not block, because the run waits for the observer.
 pub trait RunObserver: Send {
-    /// `now` is the engine's time.
-    fn notify(&mut self, now: Time, news: RunNews<'_>);
+    /// Reports an event. `now` is the engine's time.
+    fn notify(&mut self, now: Time, event: RunEvent<'_>);
 }
 
-/// Ignores everything.
+/// An observer that ignores all events.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct NoopObserver;
 
 impl RunObserver for NoopObserver {
-    fn notify(&mut self, _now: Time, _news: RunNews<'_>) {}
+    fn notify(&mut self, _now: Time, _event: RunEvent<'_>) {}
 }
 
-impl<F: FnMut(Time, RunNews<'_>) + Send> RunObserver for F {
-    fn notify(&mut self, now: Time, news: RunNews<'_>) {
-        self(now, news);
+impl<F: FnMut(Time, RunEvent<'_>) + Send> RunObserver for F {
+    fn notify(&mut self, now: Time, event: RunEvent<'_>) {
+        self(now, event);
     }
 }

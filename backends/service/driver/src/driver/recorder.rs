@@ -1,11 +1,11 @@
-//! Writes journal entries, trace and inventory of a run.
+//! Writes the journal entries, the trace and the inventory of a run.
 //!
-//! Each event that has journal entries costs one synced transaction, whatever their number. Lines
-//! of the trace and observations of machines wait for the next such transaction.
+//! Each event with journal entries costs one synced transaction, however many entries it has. Trace lines and
+//! observations of machines are buffered until the next such transaction.
 //!
-//! A service writes lines only together with journal entries, so the state does not grow while the
-//! cluster is at rest. A replay needs every line up to a change, so they wait in memory. The first
-//! convergence of a service is noted in the record of its run.
+//! A service writes trace lines only together with journal entries, so the state does not grow while the cluster is
+//! idle. A replay needs every line up to a change, so the lines stay buffered in memory. A service's first convergence
+//! is noted in the record of its run.
 
 use crate::trace::TraceRecorder;
 use quorate_manifest::time::Time;
@@ -16,59 +16,55 @@ use quorate_reconcile::seam::{Effect, Event, Notice};
 use quorate_state::{MachineObservation, RunUpdate, StateStore, StoreError};
 use std::collections::BTreeSet;
 
-/// After so many events without a journal entry, what waits is written nevertheless.
-const MAX_WAITING_EVENTS: usize = 256;
+/// After this many events without a journal entry, the buffered data is written anyway.
+const MAX_BUFFERED_EVENTS: usize = 256;
 
 /// Writes one run into the state.
 pub(super) struct RunWriter<'a> {
     store: &'a mut StateStore,
     run: u64,
-    /// Whether the run goes on when the cluster matches its manifest.
-    service: bool,
+    /// Whether the run continues after the cluster matches its manifest.
+    is_service: bool,
     /// The task that a service stores at its first convergence.
     converged_task: Option<String>,
-    /// Events since the last write.
+    /// The number of events since the last write.
     events: usize,
     recorder: TraceRecorder,
     observations: Vec<MachineObservation>,
-    /// Machines that their providers still delete. Answers bring them back into the inventory until they are gone.
-    deleted: BTreeSet<ResourceId>,
+    /// Machines that their providers are still deleting. Responses add them to the inventory again until they are gone.
+    deleting: BTreeSet<ResourceId>,
 }
 
 impl<'a> RunWriter<'a> {
-    /// For a run that starts. Only a service has a `converged_task`.
-    pub(super) fn of_run(
-        store: &'a mut StateStore,
-        run: u64,
-        converged_task: Option<String>,
-    ) -> Self {
+    /// Creates the writer for a new run. Only a service has a `converged_task`.
+    pub(super) fn new(store: &'a mut StateStore, run: u64, converged_task: Option<String>) -> Self {
         Self {
             store,
             run,
-            service: converged_task.is_some(),
+            is_service: converged_task.is_some(),
             converged_task,
             events: 0,
-            recorder: TraceRecorder::of_run(run),
+            recorder: TraceRecorder::new(run),
             observations: Vec::new(),
-            deleted: BTreeSet::new(),
+            deleting: BTreeSet::new(),
         }
     }
 
-    /// Returns when this process must not act any more, because it has lost the state.
+    /// Resolves when this process has lost the state, and so must not act any more.
     pub(super) fn lost(&self) -> impl Future<Output = StoreError> + Send + use<> {
-        self.store.lost()
+        self.store.lease_lost()
     }
 
-    /// Keeps what an answer says about machines.
+    /// Buffers the information about machines in a response.
     pub(super) fn observe(&mut self, call: &Call, outcome: &CallResult) {
         self.observations
-            .extend(MachineObservation::of(call, outcome));
+            .extend(MachineObservation::from_response(call, outcome));
         let machine = &call.target;
         if call.verb == Verb::Delete && call.kind == Kind::Machine && outcome.is_ok() {
-            self.deleted.insert(machine.clone());
+            self.deleting.insert(machine.clone());
         } else if call.verb == Verb::Create {
-            self.deleted.remove(machine);
-        } else if matches!(outcome, Ok(Reply::Absent)) && self.deleted.remove(machine) {
+            self.deleting.remove(machine);
+        } else if matches!(outcome, Ok(Reply::Absent)) && self.deleting.remove(machine) {
             self.observations
                 .push(MachineObservation::Removed(machine.clone()));
         }
@@ -81,7 +77,7 @@ impl<'a> RunWriter<'a> {
         event: &Event,
         effects: &[Effect],
     ) -> Result<(), StoreError> {
-        self.recorder.line(now, event, effects);
+        self.recorder.record(now, event, effects);
         let mut entries = Vec::new();
         let mut ending = None;
         let mut task = None;
@@ -96,19 +92,19 @@ impl<'a> RunWriter<'a> {
             }
         }
         self.events += 1;
-        let few = self.events < MAX_WAITING_EVENTS;
-        if entries.is_empty() && ending.is_none() && task.is_none() && few {
+        let can_buffer = self.events < MAX_BUFFERED_EVENTS;
+        if entries.is_empty() && ending.is_none() && task.is_none() && can_buffer {
             return Ok(());
         }
         self.write(&entries, task.as_deref(), ending.as_deref())
     }
 
-    /// Ends the run before the engine is done.
+    /// Records that the run stops before the engine is done.
     pub(super) fn stop(&mut self, why: &str) -> Result<(), StoreError> {
         self.write(&[], None, Some(why))
     }
 
-    /// The journal in the file.
+    /// Reads the journal from the state file.
     pub(super) fn journal(&self) -> Vec<JournalEntry> {
         let journal = self.store.journal();
         journal.expect("the journal that was just written is readable")
@@ -121,8 +117,12 @@ impl<'a> RunWriter<'a> {
         ending: Option<&str>,
     ) -> Result<(), StoreError> {
         let (run, observations) = (self.run, &self.observations);
-        let rests = self.service && entries.is_empty();
-        let lines = if rests { &[] } else { self.recorder.waiting() };
+        let is_idle = self.is_service && entries.is_empty();
+        let lines = if is_idle {
+            &[]
+        } else {
+            self.recorder.buffered()
+        };
         self.store.update_run(&RunUpdate {
             run,
             entries,
@@ -131,8 +131,8 @@ impl<'a> RunWriter<'a> {
             task,
             ending,
         })?;
-        if !rests {
-            self.recorder.written();
+        if !is_idle {
+            self.recorder.mark_written();
         }
         self.events = 0;
         self.observations.clear();

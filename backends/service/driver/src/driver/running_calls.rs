@@ -1,6 +1,6 @@
-//! Running calls: each is a task that answers once or is dropped at its deadline.
+//! Running calls: each is a task that responds once or is dropped at its deadline.
 //!
-//! Does not know what calls are about.
+//! Does not know the content of calls.
 
 use super::{Adapter, RunningCall};
 use quorate_manifest::time::Time;
@@ -9,38 +9,36 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use tokio::task::{AbortHandle, JoinSet};
 
-/// The running calls.
 #[derive(Debug, Default)]
 pub(super) struct RunningCalls {
-    open: BTreeMap<CallId, (RunningCall, AbortHandle)>,
+    in_flight: BTreeMap<CallId, (RunningCall, AbortHandle)>,
     tasks: JoinSet<(CallId, CallResult)>,
 }
 
-/// How the task of a call ended.
-pub(super) enum CallEnd {
-    /// With an answer before its deadline.
-    Answered(RunningCall, CallResult),
-    /// After its deadline.
+/// How the task of a call finished.
+pub(super) enum CallOutcome {
+    /// The call responded before its deadline.
+    Responded(RunningCall, CallResult),
+    /// The task finished after the call's deadline.
     Late,
-    /// With a panic.
     Panicked(RunningCall, Box<dyn Any + Send>),
 }
 
 impl RunningCalls {
     pub(super) fn is_empty(&self) -> bool {
-        self.open.is_empty()
+        self.in_flight.is_empty()
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &RunningCall> {
-        self.open.values().map(|(running, _)| running)
+        self.in_flight.values().map(|(running, _)| running)
     }
 
-    /// Such as `create shop/cp/1`.
+    /// The titles of the calls, such as `create shop/cp/1`.
     pub(super) fn titles(&self) -> Vec<String> {
         self.iter().map(RunningCall::title).collect()
     }
 
-    /// The earliest one.
+    /// The earliest deadline.
     pub(super) fn deadline(&self) -> Option<Time> {
         self.iter().map(|running| running.deadline).min()
     }
@@ -49,31 +47,35 @@ impl RunningCalls {
         let id = running.id;
         let response = adapter(running.call.clone());
         let abort = self.tasks.spawn(async move { (id, response.await) });
-        let before = self.open.insert(id, (running, abort));
-        assert!(before.is_none(), "the driver starts a call once");
+        let previous = self.in_flight.insert(id, (running, abort));
+        assert!(previous.is_none(), "the driver starts a call once");
     }
 
-    /// Waits for the next task to end.
-    pub(super) async fn next_end(&mut self) -> CallEnd {
+    /// Waits for the next task to finish.
+    pub(super) async fn join_next(&mut self) -> CallOutcome {
         let joined = self.tasks.join_next().await;
         match joined.expect("a call is running") {
-            Ok((id, outcome)) => match self.open.remove(&id) {
-                Some((running, _)) => CallEnd::Answered(running, outcome),
-                None => CallEnd::Late,
+            Ok((id, outcome)) => match self.in_flight.remove(&id) {
+                Some((running, _)) => CallOutcome::Responded(running, outcome),
+                None => CallOutcome::Late,
             },
             Err(error) => {
-                let of = |(_, abort): &&(RunningCall, AbortHandle)| abort.id() == error.id();
-                let id = self.open.values().find(of).map(|(running, _)| running.id);
+                let is_failed = |(_, abort): &&(RunningCall, AbortHandle)| abort.id() == error.id();
+                let id = self
+                    .in_flight
+                    .values()
+                    .find(is_failed)
+                    .map(|(running, _)| running.id);
                 match (
-                    id.and_then(|id| self.open.remove(&id)),
+                    id.and_then(|id| self.in_flight.remove(&id)),
                     error.try_into_panic(),
                 ) {
-                    (Some((running, _)), Ok(panic)) => CallEnd::Panicked(running, panic),
+                    (Some((running, _)), Ok(panic)) => CallOutcome::Panicked(running, panic),
                     (Some((running, _)), Err(_)) => {
                         panic!("only the driver aborts a call: {}", running.title())
                     }
-                    // The driver aborted it at its deadline.
-                    (None, Ok(_) | Err(_)) => CallEnd::Late,
+                    // The driver aborted the task at its deadline.
+                    (None, Ok(_) | Err(_)) => CallOutcome::Late,
                 }
             }
         }
@@ -85,7 +87,7 @@ impl RunningCalls {
         let first = late
             .min_by_key(|running| (running.deadline, running.id))?
             .id;
-        let (running, abort) = self.open.remove(&first)?;
+        let (running, abort) = self.in_flight.remove(&first)?;
         abort.abort();
         Some(running)
     }
@@ -100,7 +102,7 @@ mod tests {
     use std::sync::Arc;
 
     #[tokio::test(start_paused = true)]
-    async fn expired_call_ignores_a_late_answer() {
+    async fn expired_call_ignores_a_late_response() {
         let adapter: Adapter = Arc::new(|_| Box::pin(async { Ok(Reply::Done) }));
         let call = Call {
             adapter: AdapterId::Machines,
@@ -122,13 +124,13 @@ mod tests {
         let expired = running.expire(Time(9)).expect("its deadline has passed");
         assert_eq!((expired.id, running.is_empty()), (CallId(1), true));
         assert!(
-            matches!(running.next_end().await, CallEnd::Late),
+            matches!(running.join_next().await, CallOutcome::Late),
             "the answer came after the call had expired"
         );
         running.start(new(2), &adapter);
-        let CallEnd::Answered(answered, Ok(Reply::Done)) = running.next_end().await else {
+        let CallOutcome::Responded(responded, Ok(Reply::Done)) = running.join_next().await else {
             panic!("the second call is answered in time");
         };
-        assert_eq!(answered.id, CallId(2));
+        assert_eq!(responded.id, CallId(2));
     }
 }

@@ -1,4 +1,4 @@
-//! Requests to stop a run: signals of the process, or a test's own.
+//! Requests to stop a run, which come from the process's signals or from a test.
 
 use std::fmt;
 use std::io;
@@ -13,8 +13,8 @@ pub enum StopRequest {
     Interrupt,
     /// SIGTERM.
     Terminate,
-    /// The terminal or the output has closed. This never stops running calls, because it often accompanies
-    /// another request: Ctrl-C also ends the reader of a pipe.
+    /// The terminal or the output has closed. This never aborts running calls, because it often accompanies another
+    /// request: Ctrl-C also terminates the reader of a pipe.
     Hangup,
 }
 
@@ -28,10 +28,10 @@ impl fmt::Display for StopRequest {
     }
 }
 
-/// A channel with requests to stop. A closed one means that none will come.
+/// A channel of stop requests. If it is closed, no request will come.
 pub type StopRequests = mpsc::UnboundedReceiver<StopRequest>;
 
-/// The channels that wait for a hangup. None after it has happened.
+/// The channels that wait for a hangup, or `None` after the hangup has happened.
 fn hangup_listeners() -> MutexGuard<'static, Option<Vec<mpsc::UnboundedSender<StopRequest>>>> {
     static LISTENERS: Mutex<Option<Vec<mpsc::UnboundedSender<StopRequest>>>> =
         Mutex::new(Some(Vec::new()));
@@ -51,8 +51,8 @@ pub fn has_hung_up() -> bool {
     hangup_listeners().is_none()
 }
 
-/// SIGINT and SIGTERM of this process from now on, and [`hang_up`]. SIGHUP is left to the caller, because services
-/// reload on it.
+/// Returns a channel that receives this process's future SIGINT and SIGTERM signals, and [`hang_up`]. SIGHUP is left to
+/// the caller, because services reload on it.
 ///
 /// # Errors
 /// If the operating system refuses a handler.

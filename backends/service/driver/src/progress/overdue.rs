@@ -1,61 +1,61 @@
-//! Steps that take so much longer than usual that no estimate holds.
+//! Steps that take so much longer than normal that no estimate is valid.
 
 use super::{PlanProgress, TrackedStep};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{AdapterId, ApiError};
 use quorate_reconcile::plan::WaitCondition;
 
-/// A step is overdue after twice its usual time, and at least this much more than that time.
+/// A step is overdue after twice its typical duration, but only if it is also late by at least this much.
 const DELAY_MIN: Span = Span::from_secs(60);
 
 /// A step that is long overdue.
 #[derive(Debug, Clone, PartialEq)]
 pub struct OverdueStep {
-    /// Such as `create shop/cp/1`.
+    /// The step's title, such as `create shop/cp/1`.
     pub title: String,
-    /// The time since it began.
+    /// The time since the step started.
     pub spent: Span,
-    /// How long it usually takes.
+    /// The step's typical duration.
     pub expected: Span,
-    /// What it waits for, such as `an answer of the machine`.
+    /// What the step waits for, such as `a response from the machine`.
     pub waits_for: String,
     /// The error of its last failed attempt.
     pub last_error: Option<ApiError>,
 }
 
 impl PlanProgress {
-    /// The steps that are long overdue, in the order of the plan.
+    /// The steps that are long overdue, in plan order.
     pub fn overdue(&self, now: Time) -> impl Iterator<Item = OverdueStep> {
-        let open = self.steps.iter().filter(|part| part.end.is_none());
-        open.filter_map(move |part| {
-            let (spent, expected) = (now.since(part.begun?), part.step.expected);
+        let unfinished = self.steps.iter().filter(|tracked| tracked.result.is_none());
+        unfinished.filter_map(move |tracked| {
+            let (spent, expected) = (now.since(tracked.started?), tracked.step.expected);
             (spent > expected + expected.max(DELAY_MIN)).then_some(())?;
             Some(OverdueStep {
-                title: part.step.title(),
+                title: tracked.step.title(),
                 spent,
                 expected,
-                waits_for: self.waits_for(part)?,
-                last_error: part.last_error.clone(),
+                waits_for: self.waits_for(tracked)?,
+                last_error: tracked.last_error.clone(),
             })
         })
     }
 
-    /// None for a step that waits on purpose.
-    fn waits_for(&self, part: &TrackedStep) -> Option<String> {
-        if let Some(reason) = &part.data_wait {
-            if part.step.resource.is_of_databases() {
+    /// Describes what a step waits for. Returns `None` for a step that waits on purpose.
+    fn waits_for(&self, tracked: &TrackedStep) -> Option<String> {
+        if let Some(reason) = &tracked.data_wait {
+            if tracked.step.resource.is_of_databases() {
                 return Some(format!("the database ({reason})"));
             }
             return Some(format!("the storage system ({reason})"));
         }
-        let step = &part.step;
+        let step = &tracked.step;
         let who = match &step.adapter {
             AdapterId::Provider(name) => &**name,
             AdapterId::Machines => "the machine",
             AdapterId::Cluster => "the cluster",
         };
         let mut calls = self.calls.iter().map(|running| &running.call);
-        let is_asking = calls.any(|call| call.verb == step.verb && call.target == step.resource);
+        let has_call = calls.any(|call| call.verb == step.verb && call.target == step.resource);
         Some(match step.until {
             Some(WaitCondition::Elapsed(_)) => return None,
             Some(WaitCondition::Running) => format!("{who} to report that the machine is running"),
@@ -65,10 +65,10 @@ impl PlanProgress {
                 "the storage system".to_owned()
             }
             Some(WaitCondition::Replicated) => "the new replica".to_owned(),
-            Some(WaitCondition::MeshChanged) | None if is_asking => {
+            Some(WaitCondition::MeshChanged) | None if has_call => {
                 format!("a response from {who}")
             }
-            Some(WaitCondition::MeshChanged) | None if part.last_error.is_some() => {
+            Some(WaitCondition::MeshChanged) | None if tracked.last_error.is_some() => {
                 "its next attempt".to_owned()
             }
             Some(WaitCondition::MeshChanged) => return None,

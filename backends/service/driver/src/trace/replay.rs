@@ -1,7 +1,7 @@
 //! Replay: a new engine gets the events of an old run and must produce the same effects.
 //!
-//! Stops at the first difference and shows both sides. Another release may decide otherwise, so its runs
-//! are only named then. Makes no call and writes nothing.
+//! Stops at the first difference and shows both sides. Another release may decide differently, so if its runs differ,
+//! they are only listed. Makes no call and writes nothing.
 
 use super::{EventForm, chain_start, effect_lines, next_chain};
 use quorate_manifest::time::Time;
@@ -17,15 +17,15 @@ use std::thread;
 /// The result of a replay.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReplayResult {
-    /// How many runs were replayed: all that still have a trace, but for those in `of_other_releases`.
+    /// The number of replayed runs: all that still have a trace, except those in `from_other_releases`.
     pub runs: u32,
     /// How many events were replayed.
     pub events: u64,
-    /// Events and effects in order, for people.
+    /// The events and effects in order, as human-readable lines.
     pub lines: Vec<String>,
-    /// Runs in which another release has decided otherwise, with its version.
-    pub of_other_releases: Vec<(u64, String)>,
-    /// Runs that have changed something after the end of their trace.
+    /// The runs in which another release decided differently, each with that release's version.
+    pub from_other_releases: Vec<(u64, String)>,
+    /// The runs that made changes after the end of their trace.
     pub incomplete: Vec<u64>,
     /// Whether the effects were the same.
     pub verdict: ReplayVerdict,
@@ -36,7 +36,7 @@ pub struct ReplayResult {
 pub enum ReplayVerdict {
     /// The same effects in the same order.
     Same,
-    /// Other effects; this is the first difference.
+    /// The effects differ; this is the first difference.
     Different(Box<ReplayDifference>),
 }
 
@@ -45,10 +45,10 @@ pub enum ReplayVerdict {
 pub struct ReplayDifference {
     /// The number of the run.
     pub run: u64,
-    /// The number of the event, from 1; 0: before the first one.
+    /// The number of the event, counted from 1. It is 0 for a difference before the first event.
     pub event: u64,
-    /// The event.
-    pub told: String,
+    /// A description of the event.
+    pub description: String,
     /// The effect in the run.
     pub recorded: String,
     /// The effect in the replay.
@@ -60,11 +60,11 @@ impl fmt::Display for ReplayDifference {
         let Self {
             run,
             event,
-            told,
+            description,
             recorded,
             replayed,
         } = self;
-        writeln!(f, "run {run} differs at event {event}: {told}")?;
+        writeln!(f, "run {run} differs at event {event}: {description}")?;
         writeln!(f, "  recorded: {recorded}")?;
         write!(f, "  replayed: {replayed}")
     }
@@ -81,7 +81,7 @@ pub fn replay(store: &StateStore) -> Result<ReplayResult, StoreError> {
         runs: 0,
         events: 0,
         lines: Vec::new(),
-        of_other_releases: Vec::new(),
+        from_other_releases: Vec::new(),
         incomplete: Vec::new(),
         verdict: ReplayVerdict::Same,
     };
@@ -90,8 +90,8 @@ pub fn replay(store: &StateStore) -> Result<ReplayResult, StoreError> {
         if lines.is_empty() {
             continue;
         }
-        let before = (replayed.events, replayed.lines.len());
-        let mut again = RunReplay {
+        let checkpoint = (replayed.events, replayed.lines.len());
+        let mut run_replay = RunReplay {
             run,
             journal: &journal,
             end: runs
@@ -99,13 +99,13 @@ pub fn replay(store: &StateStore) -> Result<ReplayResult, StoreError> {
                 .map_or(journal.len(), |next| next.journal as usize),
             replayed: &mut replayed,
         };
-        match again.run(&lines) {
+        match run_replay.run(&lines) {
             Ok(()) => replayed.runs += 1,
             Err(_) if run.program != PROGRAM => {
-                replayed.events = before.0;
-                replayed.lines.truncate(before.1);
+                replayed.events = checkpoint.0;
+                replayed.lines.truncate(checkpoint.1);
                 let other = (run.id, run.program.clone());
-                replayed.of_other_releases.push(other);
+                replayed.from_other_releases.push(other);
             }
             Err(difference) => {
                 replayed.runs += 1;
@@ -121,7 +121,7 @@ pub fn replay(store: &StateStore) -> Result<ReplayResult, StoreError> {
 struct RunReplay<'a> {
     run: &'a RunRecord,
     journal: &'a [JournalEntry],
-    /// The number of journal entries when the next run began.
+    /// The number of journal entries when the next run started.
     end: usize,
     replayed: &'a mut ReplayResult,
 }
@@ -134,13 +134,13 @@ impl RunReplay<'_> {
             .push(format!("run {id}: {}", self.run.command));
         let mut engine = self.engine()?;
         let (mut chain, mut entries) = (chain_start(id), self.run.journal as usize);
-        let mut before = 0;
+        let mut last_time = 0;
         for (nth, line) in lines.iter().enumerate() {
             let differs = |recorded: &str, replayed: &str| {
                 Err(Box::new(ReplayDifference {
                     run: id,
                     event: line.seq,
-                    told: format!("{} at {}", line.event, line.at),
+                    description: format!("{} at {}", line.event, line.at),
                     recorded: recorded.to_owned(),
                     replayed: replayed.to_owned(),
                 }))
@@ -151,10 +151,10 @@ impl RunReplay<'_> {
                     &format!("event {}", nth + 1),
                 );
             }
-            if line.at < before {
+            if line.at < last_time {
                 return differs("an earlier time", "time never goes back");
             }
-            before = line.at;
+            last_time = line.at;
             let event = match serde_json::from_str::<EventForm>(&line.event) {
                 Ok(form) => Event::from(form),
                 Err(error) => return differs(&line.event, &format!("an invalid event: {error}")),
@@ -166,8 +166,8 @@ impl RunReplay<'_> {
                     return differs(&line.effects, &format!("a panic: {panic}"));
                 }
             };
-            let now = effect_lines(&effects);
-            if let Some((recorded, replayed)) = first_difference(&line.effects, &now) {
+            let rendered = effect_lines(&effects);
+            if let Some((recorded, replayed)) = first_difference(&line.effects, &rendered) {
                 return differs(&recorded, &replayed);
             }
             chain = next_chain(chain, Time(line.at), &line.event, &effects);
@@ -179,15 +179,15 @@ impl RunReplay<'_> {
                     ),
                 );
             }
-            for entry in recorded(&effects) {
+            for entry in journal_entries(&effects) {
                 if self.journal.get(entries) != Some(entry) {
-                    let there = format!("{:?}", self.journal.get(entries));
-                    return differs(&there, &format!("{entry:?} as entry {}", entries + 1));
+                    let stored = format!("{:?}", self.journal.get(entries));
+                    return differs(&stored, &format!("{entry:?} as entry {}", entries + 1));
                 }
                 entries += 1;
             }
             self.replayed.events += 1;
-            self.tell(line, &now);
+            self.append_lines(line, &rendered);
         }
         let later = self.journal.get(entries..self.end).unwrap_or_default();
         if later
@@ -204,7 +204,7 @@ impl RunReplay<'_> {
             Box::new(ReplayDifference {
                 run: self.run.id,
                 event: 0,
-                told: "the start".to_owned(),
+                description: "the start".to_owned(),
                 recorded,
                 replayed,
             })
@@ -215,27 +215,27 @@ impl RunReplay<'_> {
             .map_err(|error| differs(self.run.task.clone(), format!("an invalid task: {error}")))?;
         let length = self.run.journal as usize;
         let prefix = self.journal.get(..length).ok_or_else(|| {
-            let there = format!("{} entries", self.journal.len());
-            differs(format!("{length} entries in the journal"), there)
+            let stored = format!("{} entries", self.journal.len());
+            differs(format!("{length} entries in the journal"), stored)
         })?;
         Ok(Engine::new(task, prefix))
     }
 
-    fn tell(&mut self, line: &TraceLine, effects: &[String]) {
+    fn append_lines(&mut self, line: &TraceLine, effects: &[String]) {
         let lines = &mut self.replayed.lines;
         lines.push(format!("{} {} {}", line.run, line.seq, line.event));
         lines.extend(effects.iter().map(|effect| format!("  {effect}")));
     }
 }
 
-fn recorded(effects: &[Effect]) -> impl Iterator<Item = &JournalEntry> {
+fn journal_entries(effects: &[Effect]) -> impl Iterator<Item = &JournalEntry> {
     effects.iter().filter_map(|effect| match effect {
         Effect::Record(entry) => Some(entry),
         Effect::Call { .. } | Effect::WakeAt(_) | Effect::Notify(_) | Effect::Done(_) => None,
     })
 }
 
-/// Hands an event to the engine. A panic of the engine counts as a difference.
+/// Passes an event to the engine. A panic of the engine counts as a difference.
 fn handle(engine: &mut Engine, now: Time, event: Event) -> thread::Result<Vec<Effect>> {
     let work = || {
         let mut effects = Vec::new();
@@ -252,16 +252,19 @@ fn panic_message(panic: &(dyn Any + Send)) -> &str {
 }
 
 /// The first pair of effects that differ.
-fn first_difference(recorded: &str, now: &[String]) -> Option<(String, String)> {
+fn first_difference(recorded: &str, replayed: &[String]) -> Option<(String, String)> {
     let mut recorded = recorded.lines().map(str::to_owned);
-    let mut now = now.iter().cloned();
+    let mut replayed = replayed.iter().cloned();
     let nothing = || "nothing more".to_owned();
     loop {
-        match (recorded.next(), now.next()) {
+        match (recorded.next(), replayed.next()) {
             (None, None) => return None,
-            (Some(then), Some(now)) if then == now => {}
-            (then, now) => {
-                return Some((then.unwrap_or_else(nothing), now.unwrap_or_else(nothing)));
+            (Some(then), Some(replayed)) if then == replayed => {}
+            (then, replayed) => {
+                return Some((
+                    then.unwrap_or_else(nothing),
+                    replayed.unwrap_or_else(nothing),
+                ));
             }
         }
     }

@@ -1,7 +1,7 @@
-//! Which run has the last manifest whose plan was allowed to start.
+//! Tests which run has the last accepted manifest, that is, the last one whose plan was allowed to start.
 
-use super::world::{CallFate, SharedProviders, manifest, run, run_task, task, tempdir, world};
-use quorate_driver::{RunNews, StopRequest};
+use super::world::{CallBehavior, SharedProviders, manifest, run, run_task, task, tempdir, world};
+use quorate_driver::{RunEvent, StopRequest};
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::Span;
 use quorate_reconcile::engine::{Mode, Safeguards, Task};
@@ -23,13 +23,13 @@ fn without_a_pool() -> Arc<Manifest> {
     changed(|manifest| manifest.spec.node_pools.truncate(1))
 }
 
-/// Runs a service with a notice of five minutes, and stops it at the first news that `stops` it.
+/// Runs a service with a notice period of five minutes, and stops it at the first event for which `stops` is true.
 fn serve(
     dir: &Path,
     world: &SharedProviders,
     command: &str,
     manifest: &Arc<Manifest>,
-    stops: fn(RunNews<'_>) -> bool,
+    stops: fn(RunEvent<'_>) -> bool,
 ) {
     let interval = Span::from_secs(30);
     let safeguards = Safeguards {
@@ -42,8 +42,8 @@ fn serve(
     };
     let (stop, signals) = unbounded_channel();
     let mut sent = false;
-    let observer = |_, news: RunNews<'_>| {
-        if stops(news) && !std::mem::replace(&mut sent, true) {
+    let observer = |_, event: RunEvent<'_>| {
+        if stops(event) && !std::mem::replace(&mut sent, true) {
             stop.send(StopRequest::Terminate).unwrap();
         }
     };
@@ -51,16 +51,16 @@ fn serve(
     assert_eq!(ended.unwrap().unwrap(), EngineExit::Cancelled);
 }
 
-fn at_once(_: RunNews<'_>) -> bool {
+fn at_once(_: RunEvent<'_>) -> bool {
     true
 }
 
-fn when_withheld(news: RunNews<'_>) -> bool {
-    matches!(news, RunNews::Notice(Notice::Withheld { .. }))
+fn when_awaiting_approval(event: RunEvent<'_>) -> bool {
+    matches!(event, RunEvent::Notice(Notice::AwaitingApproval { .. }))
 }
 
-fn when_planned(news: RunNews<'_>) -> bool {
-    matches!(news, RunNews::Notice(Notice::Planned { .. }))
+fn when_planned(event: RunEvent<'_>) -> bool {
+    matches!(event, RunEvent::Notice(Notice::Planned { .. }))
 }
 
 fn accepted(dir: &Path) -> Arc<Manifest> {
@@ -71,13 +71,13 @@ fn accepted(dir: &Path) -> Arc<Manifest> {
 
 #[test]
 fn manifest_of_a_service_is_accepted_only_when_its_notice_has_ended() {
-    let (dir, world) = (tempdir().unwrap(), world(|_, _| CallFate::Fine));
+    let (dir, world) = (tempdir().unwrap(), world(|_, _| CallBehavior::Fine));
     let (dir, smaller) = (dir.path(), without_a_pool());
     run(dir, &world, Mode::Apply).unwrap();
-    serve(dir, &world, SERVICE, &smaller, when_withheld);
+    serve(dir, &world, SERVICE, &smaller, when_awaiting_approval);
     assert_eq!(accepted(dir), manifest());
 
-    // The plan of a later run says nothing about the withdrawn manifest.
+    // The plan of a later run does not make the reverted manifest accepted.
     world.lock().unwrap().lose("shop/right/1");
     serve(dir, &world, LockHolder::STANDBY, &manifest(), when_planned);
     assert_eq!(accepted(dir), manifest());
@@ -88,7 +88,7 @@ fn manifest_of_a_service_is_accepted_only_when_its_notice_has_ended() {
 
 #[test]
 fn manifest_with_an_empty_plan_stays_accepted_when_idle_runs_are_replaced() {
-    let (dir, world) = (tempdir().unwrap(), world(|_, _| CallFate::Fine));
+    let (dir, world) = (tempdir().unwrap(), world(|_, _| CallBehavior::Fine));
     let dir = dir.path();
     let paused = changed(|manifest| manifest.spec.paused = true);
     run(dir, &world, Mode::Apply).unwrap();
@@ -106,11 +106,11 @@ fn manifest_with_an_empty_plan_stays_accepted_when_idle_runs_are_replaced() {
 
 #[test]
 fn manifest_of_a_stale_plan_is_not_accepted() {
-    let (dir, world) = (tempdir().unwrap(), world(|_, _| CallFate::Fine));
+    let (dir, world) = (tempdir().unwrap(), world(|_, _| CallBehavior::Fine));
     let dir = dir.path();
     run(dir, &world, Mode::Apply).unwrap();
     let stale = Task {
-        agreed: Some(1),
+        approved: Some(1),
         ..task(without_a_pool(), Mode::Apply)
     };
     let ended = run_task(dir, &world, "quorate apply", stale, |_, _| {}, None);

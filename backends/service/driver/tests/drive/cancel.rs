@@ -1,7 +1,9 @@
-//! Signals: the first one cancels a run, the second one stops it at once.
+//! Signals: the first cancels a run, and the second stops it immediately.
 
-use super::world::{CallFate, SharedProviders, assert_complete, run, run_driver, tempdir, world};
-use quorate_driver::{DriveError, RunNews, StopRequest, process_signals};
+use super::world::{
+    CallBehavior, SharedProviders, assert_complete, run, run_driver, tempdir, world,
+};
+use quorate_driver::{DriveError, RunEvent, StopRequest, process_signals};
 use quorate_model::call::Verb;
 use quorate_reconcile::engine::Mode;
 use quorate_reconcile::journal::{JournalEntry, JournalState};
@@ -12,16 +14,16 @@ use std::process::Command;
 use std::time::Duration;
 use tokio::sync::mpsc::unbounded_channel;
 
-/// Sends these requests while the first machine is being created.
-fn stopped(
+/// Runs `apply`, and sends these stop requests while the first machine is being created.
+fn apply_and_stop(
     dir: &Path,
     world: &SharedProviders,
     requests: &[StopRequest],
 ) -> Result<EngineExit, DriveError> {
     let (sender, signals) = unbounded_channel();
     let mut sent = false;
-    let observe = |_, news: RunNews<'_>| {
-        if let RunNews::Called(running) = news
+    let observe = |_, event: RunEvent<'_>| {
+        if let RunEvent::Called(running) = event
             && running.title() == "create shop/left/1"
             && !std::mem::replace(&mut sent, true)
         {
@@ -37,9 +39,9 @@ fn stopped(
 #[test]
 fn first_signal_finishes_running_calls() {
     let dir = tempdir().unwrap();
-    let world = world(|_, _| CallFate::Fine);
+    let world = world(|_, _| CallBehavior::Fine);
     assert_eq!(
-        stopped(dir.path(), &world, &[StopRequest::Interrupt]).unwrap(),
+        apply_and_stop(dir.path(), &world, &[StopRequest::Interrupt]).unwrap(),
         EngineExit::Cancelled
     );
     {
@@ -71,10 +73,10 @@ fn first_signal_finishes_running_calls() {
 fn second_signal_stops_at_once_and_the_next_run_adopts() {
     let dir = tempdir().unwrap();
     let world = world(|call, nth| match (call.verb, nth) {
-        (Verb::Create, 1) if call.target.as_str() == "shop/left/1" => CallFate::DoneAndLost,
-        _ => CallFate::Fine,
+        (Verb::Create, 1) if call.target.as_str() == "shop/left/1" => CallBehavior::DoneAndLost,
+        _ => CallBehavior::Fine,
     });
-    let error = stopped(dir.path(), &world, &[StopRequest::Interrupt; 2]).unwrap_err();
+    let error = apply_and_stop(dir.path(), &world, &[StopRequest::Interrupt; 2]).unwrap_err();
     let DriveError::Stopped { in_flight } = &error else {
         panic!("another error: {error}");
     };
@@ -105,8 +107,8 @@ fn second_signal_stops_at_once_and_the_next_run_adopts() {
 fn hangup_never_counts_as_a_second_signal() {
     use StopRequest::{Hangup, Interrupt, Terminate};
     for requests in [[Interrupt, Hangup], [Hangup, Terminate]] {
-        let (dir, world) = (tempdir().unwrap(), world(|_, _| CallFate::Fine));
-        let ending = stopped(dir.path(), &world, &requests).unwrap();
+        let (dir, world) = (tempdir().unwrap(), world(|_, _| CallBehavior::Fine));
+        let ending = apply_and_stop(dir.path(), &world, &requests).unwrap();
         assert_eq!(ending, EngineExit::Cancelled);
         assert_eq!(world.lock().unwrap().dropped, 0);
     }

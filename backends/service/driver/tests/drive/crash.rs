@@ -1,7 +1,7 @@
 //! The driver is killed at every important point, and continues from its state alone.
 
-use super::world::{CallFate, SharedProviders, assert_complete, run_driver, tempdir, world};
-use quorate_driver::{ReplayVerdict, RunNews, replay};
+use super::world::{CallBehavior, SharedProviders, assert_complete, run_driver, tempdir, world};
+use quorate_driver::{ReplayVerdict, RunEvent, replay};
 use quorate_model::call::{Call, ErrorClass, Verb};
 use quorate_reconcile::engine::Mode;
 use quorate_reconcile::journal::JournalState;
@@ -16,24 +16,25 @@ enum DriverCrashPoint {
     Recorded,
     /// After a call is recorded, while earlier ones are running.
     Called,
-    /// After an answer that is not recorded yet.
-    Answered,
+    /// After a response that is not recorded yet.
+    Responded,
 }
 
 /// The panic that kills the driver.
 struct DriverKill;
 
-fn is_at(point: DriverCrashPoint, news: RunNews<'_>) -> bool {
-    match (point, news) {
-        (DriverCrashPoint::Recorded, RunNews::Recorded(_))
-        | (DriverCrashPoint::Called, RunNews::Called(_)) => true,
-        (DriverCrashPoint::Answered, RunNews::Answered(running, _)) => running.call.verb.mutates(),
+fn is_at(point: DriverCrashPoint, event: RunEvent<'_>) -> bool {
+    match (point, event) {
+        (DriverCrashPoint::Recorded, RunEvent::Recorded(_))
+        | (DriverCrashPoint::Called, RunEvent::Called(_)) => true,
+        (DriverCrashPoint::Responded, RunEvent::Responded(running, _)) => {
+            running.call.verb.mutates()
+        }
         _ => false,
     }
 }
 
-/// Runs the driver until the engine is done, and kills it at every `every`th point. Returns how
-/// often that was.
+/// Runs the driver until the engine is done, and kills it at every `every`th point. Returns the number of kills.
 fn run_until_end(
     dir: &Path,
     world: &SharedProviders,
@@ -45,8 +46,8 @@ fn run_until_end(
         let mut seen = 0;
         // Very short runs might never make progress, so each one may run a little longer.
         let until = every + deaths / 4;
-        let observe = |_, news: RunNews<'_>| {
-            seen += u32::from(is_at(point, news));
+        let observe = |_, event: RunEvent<'_>| {
+            seen += u32::from(is_at(point, event));
             if seen == until {
                 std::panic::resume_unwind(Box::new(DriverKill));
             }
@@ -63,7 +64,7 @@ fn run_until_end(
 }
 
 fn assert_nothing_left(dir: &Path, world: &SharedProviders) {
-    let left = world.lock().unwrap().copies();
+    let left = world.lock().unwrap().creation_counts();
     assert!(left.is_empty(), "orphans: {left:?}");
     let journal =
         JournalState::replay(&StateStore::open_read_only(dir).unwrap().journal().unwrap());
@@ -82,11 +83,11 @@ fn crash_at_any_point_creates_and_deletes_everything_once() {
     for (point, steps) in [
         (DriverCrashPoint::Recorded, [1, 3, 7]),
         (DriverCrashPoint::Called, [2, 5, 11]),
-        (DriverCrashPoint::Answered, [1, 2, 5]),
+        (DriverCrashPoint::Responded, [1, 2, 5]),
     ] {
         for every in steps {
             let dir = tempdir().unwrap();
-            let world = world(|_, _| CallFate::Fine);
+            let world = world(|_, _| CallBehavior::Fine);
             deaths += run_until_end(dir.path(), &world, Mode::Apply, point, every);
             assert_complete(&world);
             deaths += run_until_end(dir.path(), &world, Mode::Destroy, point, every);
@@ -99,25 +100,25 @@ fn crash_at_any_point_creates_and_deletes_everything_once() {
 
 #[test]
 fn crash_with_failing_calls_creates_and_deletes_everything_once() {
-    // Depends on target and attempt, so that a repetition can succeed.
-    let fates = |call: &Call, nth: u32| {
+    // The outcome depends on the target and the attempt, so that a retry can succeed.
+    let outcomes = |call: &Call, nth: u32| {
         let rng = call.target.stable_hash().wrapping_add(u64::from(nth) * 7) % 11;
         match (rng, call.verb.mutates()) {
-            (0, true) => CallFate::DoneAndLost,
-            (1, true) => CallFate::Hangs,
-            (2, _) => CallFate::Fault(ErrorClass::Retryable),
-            (3, true) if call.verb != Verb::Delete => CallFate::Fault(ErrorClass::Busy),
-            _ => CallFate::Fine,
+            (0, true) => CallBehavior::DoneAndLost,
+            (1, true) => CallBehavior::Hangs,
+            (2, _) => CallBehavior::Fault(ErrorClass::Retryable),
+            (3, true) if call.verb != Verb::Delete => CallBehavior::Fault(ErrorClass::Busy),
+            _ => CallBehavior::Fine,
         }
     };
     for (point, every) in [
         (DriverCrashPoint::Recorded, 3),
         (DriverCrashPoint::Recorded, 7),
         (DriverCrashPoint::Called, 6),
-        (DriverCrashPoint::Answered, 2),
+        (DriverCrashPoint::Responded, 2),
     ] {
         let dir = tempdir().unwrap();
-        let world = world(fates);
+        let world = world(outcomes);
         let mut deaths = run_until_end(dir.path(), &world, Mode::Apply, point, every);
         assert_complete(&world);
         deaths += run_until_end(dir.path(), &world, Mode::Destroy, point, every);

@@ -1,7 +1,7 @@
-//! The size of a state: at rest, and with the traces of an earlier release.
+//! The size of a state while the cluster is idle, and with the traces of an earlier release.
 
-use super::world::{CallFate, SharedProviders, run, run_driver, tempdir, world};
-use quorate_driver::{ReplayVerdict, RunNews, StopRequest, replay};
+use super::world::{CallBehavior, SharedProviders, run, run_driver, tempdir, world};
+use quorate_driver::{ReplayVerdict, RunEvent, StopRequest, replay};
 use quorate_manifest::time::Span;
 use quorate_reconcile::engine::Mode;
 use quorate_reconcile::seam::Notice;
@@ -10,12 +10,12 @@ use rusqlite::Connection;
 use std::path::Path;
 use tokio::sync::mpsc::unbounded_channel;
 
-/// Runs a service until it has found the cluster converged so many times.
+/// Runs a service until it has found the cluster converged `rounds` times.
 fn serve(dir: &Path, world: &SharedProviders, rounds: u32, mut each: impl FnMut(u32) + Send) {
     let (stop, signals) = unbounded_channel();
     let mut round = 0;
-    let observer = |_, news: RunNews<'_>| {
-        if matches!(news, RunNews::Notice(Notice::Converged)) {
+    let observer = |_, event: RunEvent<'_>| {
+        if matches!(event, RunEvent::Notice(Notice::Converged)) {
             round += 1;
             each(round);
             if round == rounds {
@@ -34,7 +34,7 @@ fn size(dir: &Path) -> u64 {
 
 #[test]
 fn state_does_not_grow_at_rest() {
-    let (dir, world) = (tempdir().unwrap(), world(|_, _| CallFate::Fine));
+    let (dir, world) = (tempdir().unwrap(), world(|_, _| CallBehavior::Fine));
     run(dir.path(), &world, Mode::Apply).unwrap();
     serve(dir.path(), &world, 1, drop);
     serve(dir.path(), &world, 1, drop);
@@ -49,8 +49,8 @@ fn state_does_not_grow_at_rest() {
 }
 
 #[test]
-fn repair_after_a_rest_is_replayed() {
-    let (dir, world) = (tempdir().unwrap(), world(|_, _| CallFate::Fine));
+fn repair_after_an_idle_period_is_replayed() {
+    let (dir, world) = (tempdir().unwrap(), world(|_, _| CallBehavior::Fine));
     run(dir.path(), &world, Mode::Apply).unwrap();
     serve(dir.path(), &world, 102, |round| {
         if round == 100 {
@@ -71,7 +71,7 @@ fn repair_after_a_rest_is_replayed() {
 
 #[test]
 fn long_traces_of_an_earlier_release_are_dropped() {
-    let (dir, world) = (tempdir().unwrap(), world(|_, _| CallFate::Fine));
+    let (dir, world) = (tempdir().unwrap(), world(|_, _| CallBehavior::Fine));
     for _ in 0..2 {
         run(dir.path(), &world, Mode::Apply).unwrap();
     }

@@ -1,9 +1,9 @@
-//! Calls that fail or never answer, and how the driver ends.
+//! Calls that fail or never respond, and how the driver exits.
 
 use super::world::{
-    CallFate, adapters, assert_complete, observe_world, run, run_driver, task, tempdir, world,
+    CallBehavior, adapters, assert_complete, observe_world, run, run_driver, task, tempdir, world,
 };
-use quorate_driver::{DriveError, NoopObserver, RunNews, drive};
+use quorate_driver::{DriveError, NoopObserver, RunEvent, drive};
 use quorate_model::call::{ErrorClass, Verb};
 use quorate_model::resource::Kind;
 use quorate_reconcile::engine::Mode;
@@ -14,7 +14,7 @@ use std::time::Duration;
 #[test]
 fn apply_creates_once_and_destroy_leaves_nothing() {
     let dir = tempdir().unwrap();
-    let world = world(|_, _| CallFate::Fine);
+    let world = world(|_, _| CallBehavior::Fine);
     world.lock().unwrap().announced = Some(dir.path().join("state.db"));
     assert_eq!(
         run(dir.path(), &world, Mode::Apply).unwrap(),
@@ -55,7 +55,7 @@ fn apply_creates_once_and_destroy_leaves_nothing() {
         EngineExit::Converged
     );
     assert!(
-        world.lock().unwrap().copies().is_empty(),
+        world.lock().unwrap().creation_counts().is_empty(),
         "all resources are deleted"
     );
     let store = StateStore::open_read_only(dir.path()).unwrap();
@@ -67,32 +67,32 @@ fn apply_creates_once_and_destroy_leaves_nothing() {
 
 #[test]
 fn apply_converges_despite_failing_calls() {
-    let fates = |call: &quorate_model::call::Call, nth: u32| match (call.kind, call.verb, nth) {
-        (Kind::Network, Verb::Create, 1) => CallFate::DoneAndLost,
-        (Kind::Firewall, Verb::Create, 1) => CallFate::Hangs,
-        (Kind::Machine, Verb::Create, 1) => CallFate::Fault(ErrorClass::Retryable),
-        (Kind::Machine, Verb::Create, 2) => CallFate::DoneAndLost,
-        (Kind::Host, Verb::Create, 1 | 2) => CallFate::Fault(ErrorClass::Busy),
-        (Kind::Host, Verb::Create, 3) => CallFate::DoneAndLost,
-        (Kind::Peer, Verb::Create, 1) => CallFate::Hangs,
-        (_, Verb::List, 1) => CallFate::Fault(ErrorClass::Retryable),
-        _ => CallFate::Fine,
+    let outcomes = |call: &quorate_model::call::Call, nth: u32| match (call.kind, call.verb, nth) {
+        (Kind::Network, Verb::Create, 1) => CallBehavior::DoneAndLost,
+        (Kind::Firewall, Verb::Create, 1) => CallBehavior::Hangs,
+        (Kind::Machine, Verb::Create, 1) => CallBehavior::Fault(ErrorClass::Retryable),
+        (Kind::Machine, Verb::Create, 2) => CallBehavior::DoneAndLost,
+        (Kind::Host, Verb::Create, 1 | 2) => CallBehavior::Fault(ErrorClass::Busy),
+        (Kind::Host, Verb::Create, 3) => CallBehavior::DoneAndLost,
+        (Kind::Peer, Verb::Create, 1) => CallBehavior::Hangs,
+        (_, Verb::List, 1) => CallBehavior::Fault(ErrorClass::Retryable),
+        _ => CallBehavior::Fine,
     };
     let dir = tempdir().unwrap();
-    let world = world(fates);
+    let world = world(outcomes);
     let (mut unknown, mut dropped) = (0, 0);
     let watched = std::sync::Arc::clone(&world);
     let mut oldest = Duration::ZERO;
-    let observe = |_, news: RunNews<'_>| match news {
-        RunNews::Answered(running, Err(error)) if error.class == ErrorClass::Unknown => {
+    let observe = |_, event: RunEvent<'_>| match event {
+        RunEvent::Responded(running, Err(error)) if error.class == ErrorClass::Unknown => {
             assert_eq!(error.detail, "the call timed out");
             oldest = oldest.max(Duration::from_nanos(
                 running.deadline.since(running.since).0,
             ));
             unknown += 1;
         }
-        // Counted while the driver runs, because its end drops all futures.
-        RunNews::InFlight(_) => dropped = watched.lock().unwrap().dropped,
+        // Counted while the driver runs, because all futures are dropped when it exits.
+        RunEvent::InFlight(_) => dropped = watched.lock().unwrap().dropped,
         _ => {}
     };
     let ending = run_driver(dir.path(), &world, Mode::Apply, observe, None).unwrap();
@@ -114,8 +114,8 @@ fn apply_converges_despite_failing_calls() {
 fn apply_reports_a_failed_branch_and_finishes_the_others() {
     let dir = tempdir().unwrap();
     let world = world(|call, _| match (call.target.as_str(), call.verb) {
-        ("shop/right/2", Verb::Create) => CallFate::Fault(ErrorClass::Quota),
-        _ => CallFate::Fine,
+        ("shop/right/2", Verb::Create) => CallBehavior::Fault(ErrorClass::Quota),
+        _ => CallBehavior::Fine,
     });
     let EngineExit::Incomplete(undone) = run(dir.path(), &world, Mode::Apply).unwrap() else {
         panic!("one machine cannot be created");
@@ -123,7 +123,7 @@ fn apply_reports_a_failed_branch_and_finishes_the_others() {
     let titles: Vec<_> = undone.iter().map(|(title, _)| title.as_str()).collect();
     assert_eq!(titles, ["create shop/right/2"]);
     let world = world.lock().unwrap();
-    assert_eq!(world.copies().len(), 7);
+    assert_eq!(world.creation_counts().len(), 7);
     assert_eq!(world.installed(), 9, "three machines are complete");
 }
 
@@ -131,8 +131,8 @@ fn apply_reports_a_failed_branch_and_finishes_the_others() {
 fn panicking_adapter_stops_the_run_and_the_next_continues() {
     let dir = tempdir().unwrap();
     let world = world(|call, nth| match (call.target.as_str(), call.verb, nth) {
-        ("shop/left/2/host", Verb::Create, 1) => CallFate::Panics,
-        _ => CallFate::Fine,
+        ("shop/left/2/host", Verb::Create, 1) => CallBehavior::Panics,
+        _ => CallBehavior::Fine,
     });
     let panic = run_driver(dir.path(), &world, Mode::Apply, |_, _| {}, None).unwrap_err();
     let text = panic.downcast_ref::<String>().expect("a text");
@@ -172,11 +172,11 @@ async fn missing_adapter_is_reported_before_any_call() {
 #[test]
 fn unwritable_state_stops_the_run_before_the_call() {
     let dir = tempdir().unwrap();
-    let world = world(|_, _| CallFate::Fine);
+    let world = world(|_, _| CallBehavior::Fine);
     let mut announced = 0;
     // `unlock --force` takes the lock during the run.
-    let observe = |_, news: RunNews<'_>| {
-        if let RunNews::Recorded(_) = news {
+    let observe = |_, event: RunEvent<'_>| {
+        if let RunEvent::Recorded(_) = event {
             announced += 1;
             if announced == 9 {
                 quorate_state::unlock(dir.path(), true).unwrap();
@@ -206,11 +206,11 @@ fn unwritable_state_stops_the_run_before_the_call() {
 #[test]
 fn advice_after_a_lost_lock_helps() {
     let dir = tempdir().unwrap();
-    let world = world(|_, _| CallFate::Fine);
+    let world = world(|_, _| CallBehavior::Fine);
     let open = || StateStore::open(dir.path(), "shop", "quorate apply");
     let (mut recorded, mut other) = (0, None);
-    let observe = |_, news: RunNews<'_>| {
-        recorded += u32::from(matches!(news, RunNews::Recorded(_)));
+    let observe = |_, event: RunEvent<'_>| {
+        recorded += u32::from(matches!(event, RunEvent::Recorded(_)));
         if recorded == 9 && other.is_none() {
             quorate_state::unlock(dir.path(), true).unwrap();
             other = Some(open().unwrap());
@@ -235,7 +235,7 @@ fn advice_after_a_lost_lock_helps() {
 #[test]
 fn observe_reads_and_writes_nothing() {
     let dir = tempdir().unwrap();
-    let world = world(|_, _| CallFate::Fine);
+    let world = world(|_, _| CallBehavior::Fine);
     run(dir.path(), &world, Mode::Apply).unwrap();
     world.lock().unwrap().lose("shop/right/1");
     let file = dir.path().join("state.db");
@@ -247,7 +247,7 @@ fn observe_reads_and_writes_nothing() {
         .journal()
         .unwrap();
     let ended = observe_world(&world, &journal);
-    assert_eq!(ended.ending, EngineExit::Converged);
+    assert_eq!(ended.exit, EngineExit::Converged);
     let preview = ended.engine.preview(Mode::Apply).unwrap();
     let titles: Vec<_> = preview.plan.steps.iter().map(|step| step.title()).collect();
     assert!(
@@ -261,7 +261,7 @@ fn observe_reads_and_writes_nothing() {
 fn drive_future_is_send() {
     fn moves<T: Send>(_: T) {}
     let dir = tempdir().unwrap();
-    let world = world(|_, _| CallFate::Fine);
+    let world = world(|_, _| CallBehavior::Fine);
     let mut store = StateStore::open(dir.path(), "shop", "quorate test").unwrap();
     let mut signals = tokio::sync::mpsc::unbounded_channel().1;
     let (adapters, task) = (

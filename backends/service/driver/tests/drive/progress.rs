@@ -1,7 +1,7 @@
 //! The progress that a run reports.
 
-use super::world::{CallFate, run_driver, tempdir, world};
-use quorate_driver::{PlanProgress, ProgressRow, RunNews, RunObserver as _, StepProgress};
+use super::world::{CallBehavior, run_driver, tempdir, world};
+use quorate_driver::{PlanProgress, ProgressRow, RunEvent, RunObserver as _, StepProgress};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{AdapterId, ErrorClass, Verb};
 use quorate_model::resource::{Kind, ResourceId};
@@ -10,8 +10,8 @@ use quorate_reconcile::plan::{Plan, Reversibility, Step, WaitCondition};
 use quorate_reconcile::seam::{EngineExit, Notice};
 
 /// The states of a step in all snapshots, without repetitions.
-fn stages<'a>(pictures: &'a [Vec<ProgressRow>], title: &str) -> Vec<&'a StepProgress> {
-    let rows = pictures.iter().flatten().filter(|row| row.title == title);
+fn stages<'a>(snapshots: &'a [Vec<ProgressRow>], title: &str) -> Vec<&'a StepProgress> {
+    let rows = snapshots.iter().flatten().filter(|row| row.title == title);
     let mut stages: Vec<&StepProgress> = rows.map(|row| &row.stage).collect();
     stages.dedup();
     stages
@@ -21,21 +21,21 @@ fn stages<'a>(pictures: &'a [Vec<ProgressRow>], title: &str) -> Vec<&'a StepProg
 fn plan_progress_shows_running_and_waiting_steps() {
     let dir = tempdir().unwrap();
     let world = world(|call, nth| match (call.target.as_str(), call.verb, nth) {
-        ("shop/left/1/host", Verb::Create, 1) => CallFate::Fault(ErrorClass::Busy),
-        ("shop/right/2", Verb::Create, _) => CallFate::Fault(ErrorClass::Quota),
-        _ => CallFate::Fine,
+        ("shop/left/1/host", Verb::Create, 1) => CallBehavior::Fault(ErrorClass::Busy),
+        ("shop/right/2", Verb::Create, _) => CallBehavior::Fault(ErrorClass::Quota),
+        _ => CallBehavior::Fine,
     });
-    let (mut board, mut pictures, mut remaining) =
+    let (mut board, mut snapshots, mut remaining) =
         (PlanProgress::default(), Vec::new(), Vec::new());
     let mut longest = 0;
-    let observe = |now, news: RunNews<'_>| {
-        board.notify(now, news);
-        if let RunNews::InFlight(calls) = news
+    let observe = |now, event: RunEvent<'_>| {
+        board.notify(now, event);
+        if let RunEvent::InFlight(calls) = event
             && board.plans() == 1
         {
             assert_eq!(board.calls().len(), calls.len());
             longest = longest.max(calls.len());
-            pictures.push(board.rows());
+            snapshots.push(board.rows());
             remaining.push(board.remaining(now));
         }
     };
@@ -43,7 +43,7 @@ fn plan_progress_shows_running_and_waiting_steps() {
     assert!(matches!(ended.unwrap(), EngineExit::Incomplete(_)));
     assert!(longest >= 4, "steps run at the same time");
 
-    let host = stages(&pictures, "create shop/left/1/host");
+    let host = stages(&snapshots, "create shop/left/1/host");
     let waits = StepProgress::Waiting(vec!["await shop/left/1".to_owned()]);
     assert_eq!(host[0], &waits);
     let kinds: Vec<_> = host
@@ -59,16 +59,16 @@ fn plan_progress_shows_running_and_waiting_steps() {
         matches!(host.last(), Some(StepProgress::Done { took }) if *took >= Span::from_secs(5))
     );
 
-    let lost = stages(&pictures, "create shop/right/2/peer");
+    let lost = stages(&snapshots, "create shop/right/2/peer");
     let skipped = StepProgress::Skipped("create shop/right/2".to_owned());
     assert_eq!(lost.last(), Some(&&skipped));
-    let failed = stages(&pictures, "create shop/right/2");
+    let failed = stages(&snapshots, "create shop/right/2");
     assert!(
         matches!(failed.last(), Some(StepProgress::Failed(error)) if error.class == ErrorClass::Quota)
     );
 
     assert!(remaining[0] > Span::from_secs(60), "{}", remaining[0]);
-    let last = pictures.last().unwrap();
+    let last = snapshots.last().unwrap();
     let open = last.iter().filter(|row| {
         matches!(
             row.stage,
@@ -104,27 +104,27 @@ fn waiting(until: WaitCondition) -> Step {
 }
 
 #[test]
-fn plan_progress_tells_steps_with_the_same_title_apart() {
+fn plan_progress_distinguishes_steps_with_the_same_title() {
     let pause = WaitCondition::Elapsed(Span::from_secs(60));
     let plan = Plan {
         steps: vec![waiting(WaitCondition::Running), waiting(pause)],
         ..Plan::default()
     };
     let mut board = PlanProgress::default();
-    board.notify(Time(0), RunNews::Plan(&plan));
+    board.notify(Time(0), RunEvent::Plan(&plan));
     let step = plan.steps[0].title();
-    let begun = Notice::Started { step, index: 0 };
-    board.notify(Time(0), RunNews::Notice(&begun));
+    let started = Notice::Started { step, index: 0 };
+    board.notify(Time(0), RunEvent::Notice(&started));
     let stages: Vec<_> = board.rows().into_iter().map(|row| row.stage).collect();
     let running = StepProgress::Running { since: Time(0) };
     assert_eq!(stages, [running, StepProgress::Waiting(Vec::new())]);
 
-    // While the engine observes, its steps have indices of their own.
+    // The steps of an observation have their own indices.
     let read = Notice::Finished {
         step: "list shop".to_owned(),
         index: 1,
         took: Span::ZERO,
     };
-    board.notify(Time(0), RunNews::Notice(&read));
+    board.notify(Time(0), RunEvent::Notice(&read));
     assert_eq!(board.rows()[1].stage, StepProgress::Waiting(Vec::new()));
 }

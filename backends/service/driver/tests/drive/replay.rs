@@ -1,6 +1,6 @@
 //! Replays of real runs: the same effects in the same order, or the first difference.
 
-use super::world::{CallFate, run, run_driver, tempdir, world};
+use super::world::{CallBehavior, run, run_driver, tempdir, world};
 use quorate_driver::{ReplayResult, ReplayVerdict, StopRequest, replay};
 use quorate_model::call::{ErrorClass, Verb};
 use quorate_model::resource::Kind;
@@ -14,13 +14,13 @@ fn replayed(dir: &Path) -> ReplayResult {
     replay(&StateStore::open_read_only(dir).unwrap()).unwrap()
 }
 
-/// A state with failed calls, a cancelled run, a lost machine and a destroyed cluster.
+/// Creates a state with failed calls, a cancelled run, a lost machine and a destroyed cluster.
 fn eventful(dir: &Path) {
     let world = world(|call, nth| match (call.kind, call.verb, nth) {
-        (Kind::Machine, Verb::Create, 1) => CallFate::DoneAndLost,
-        (Kind::Host, Verb::Create, 1) => CallFate::Fault(ErrorClass::Busy),
-        (Kind::Peer, Verb::Create, 1) => CallFate::Fault(ErrorClass::Unknown),
-        _ => CallFate::Fine,
+        (Kind::Machine, Verb::Create, 1) => CallBehavior::DoneAndLost,
+        (Kind::Host, Verb::Create, 1) => CallBehavior::Fault(ErrorClass::Busy),
+        (Kind::Peer, Verb::Create, 1) => CallBehavior::Fault(ErrorClass::Unknown),
+        _ => CallBehavior::Fine,
     });
     let (sender, signals) = unbounded_channel();
     sender.send(StopRequest::Terminate).unwrap();
@@ -41,7 +41,7 @@ fn replay_repeats_every_decision() {
     assert_eq!(replayed.verdict, ReplayVerdict::Same);
     assert_eq!(replayed.runs, 4);
     assert!(replayed.events > 100, "{} events", replayed.events);
-    let told = replayed.lines.join("\n");
+    let transcript = replayed.lines.join("\n");
     let parts = [
         "\"cancel\"",
         "the call timed out",
@@ -51,11 +51,11 @@ fn replay_repeats_every_decision() {
         "done \"Cancelled\"",
     ];
     for part in parts {
-        assert!(told.contains(part), "{part} in {told}");
+        assert!(transcript.contains(part), "{part} in {transcript}");
     }
 }
 
-/// Replays after a change of the file with SQL, and restores the file.
+/// Modifies the state file with `sql`, replays it, and restores the file.
 fn tampered(dir: &Path, sql: &str) -> quorate_driver::ReplayDifference {
     let file = dir.join("state.db");
     let before = std::fs::read(&file).unwrap();
@@ -143,7 +143,7 @@ fn run_of_another_release_is_no_difference() {
                    UPDATE trace SET effects = 'wake at 1' WHERE run = 2 AND seq = 3";
     file.execute_batch(earlier).unwrap();
     let found = replayed(dir.path());
-    assert_eq!(found.of_other_releases, [(2, "0.1.0".to_owned())]);
+    assert_eq!(found.from_other_releases, [(2, "0.1.0".to_owned())]);
     assert_eq!((found.verdict, found.runs), (ReplayVerdict::Same, 3));
     let later = "UPDATE trace SET effects = 'wake at 1' WHERE run = 3 AND seq = 3";
     assert_eq!(tampered(dir.path(), later).run, 3);

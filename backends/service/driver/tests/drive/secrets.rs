@@ -1,18 +1,18 @@
 //! The state has no secrets, neither from the environment nor from the manifest.
 
-use super::world::{CallFate, run, tempdir, world};
+use super::world::{CallBehavior, run, tempdir, world};
 use quorate_reconcile::engine::Mode;
 use quorate_state::StateStore;
 use std::path::Path;
 use std::process::Command;
 
-/// Every byte of every file below.
-fn bytes(dir: &Path) -> Vec<(std::path::PathBuf, Vec<u8>)> {
+/// The path and content of every file below `dir`.
+fn read_files(dir: &Path) -> Vec<(std::path::PathBuf, Vec<u8>)> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() {
-            found.extend(bytes(&path));
+            found.extend(read_files(&path));
         } else {
             let content = std::fs::read(&path).unwrap();
             found.push((path, content));
@@ -21,7 +21,7 @@ fn bytes(dir: &Path) -> Vec<(std::path::PathBuf, Vec<u8>)> {
     found
 }
 
-fn holds(content: &[u8], text: &str) -> bool {
+fn contains(content: &[u8], text: &str) -> bool {
     content
         .windows(text.len())
         .any(|part| part == text.as_bytes())
@@ -35,16 +35,16 @@ const SECRET: &str = "qlive-7f3a-not-for-any-file";
 #[ignore = "runs as a child process of another test"]
 fn run_with_a_secret() {
     let (Ok(dir), Ok(token)) = (std::env::var("QLIVE_DIR"), std::env::var("QLIVE_TOKEN")) else {
-        // The test below starts this one as a child process. Without that there is no secret.
+        // The test below starts this test as a child process. Otherwise there is no secret.
         return;
     };
     let world = world(move |_, nth| {
         let presented = std::env::var("QLIVE_TOKEN").expect("the adapter finds its credentials");
         assert_eq!(presented, token);
         match nth {
-            2 => CallFate::Fault(quorate_model::call::ErrorClass::Retryable),
-            3 => CallFate::DoneAndLost,
-            _ => CallFate::Fine,
+            2 => CallBehavior::Fault(quorate_model::call::ErrorClass::Retryable),
+            3 => CallBehavior::DoneAndLost,
+            _ => CallBehavior::Fine,
         }
     });
     run(Path::new(&dir), &world, Mode::Apply).unwrap();
@@ -76,20 +76,20 @@ fn secret_is_in_no_file_and_no_output() {
         .output()
         .unwrap();
     assert!(child.status.success(), "{child:?}");
-    let mut places = bytes(dir.path());
-    assert!(places.len() >= 3, "state, lock, export");
-    places.push(("stdout".into(), child.stdout));
-    places.push(("stderr".into(), child.stderr));
-    for (path, content) in &places {
+    let mut outputs = read_files(dir.path());
+    assert!(outputs.len() >= 3, "state, lock, export");
+    outputs.push(("stdout".into(), child.stdout));
+    outputs.push(("stderr".into(), child.stderr));
+    for (path, content) in &outputs {
         assert!(
-            !holds(content, SECRET),
+            !contains(content, SECRET),
             "the secret is in {}",
             path.display()
         );
     }
-    let named = places
+    let named = outputs
         .iter()
-        .filter(|(_, content)| holds(content, "QLIVE_TOKEN"));
+        .filter(|(_, content)| contains(content, "QLIVE_TOKEN"));
     assert!(
         named.count() >= 2,
         "the state has the name of the variable, so the search works"

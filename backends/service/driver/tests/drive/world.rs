@@ -1,10 +1,10 @@
 //! Simulated providers and machines for the driver.
 //!
-//! They create a resource again for every request with a new key, so that duplicates are noticed. A
-//! request is carried out even if the driver does not wait for its answer any more.
+//! They create a resource again for every request with a new key, so that tests notice duplicates. A request is
+//! executed even if the driver no longer waits for its response.
 
 use quorate_driver::{
-    Adapters, DriveError, NoopObserver, RunNews, RunResult, StopRequests, drive, observe,
+    Adapters, DriveError, NoopObserver, RunEvent, RunResult, StopRequests, drive, observe,
 };
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::{Span, Time};
@@ -31,64 +31,66 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// How long a machine needs until it runs.
-const BUILD: Duration = Duration::from_secs(7);
+/// The time from a machine's creation until it is running.
+const BOOT_TIME: Duration = Duration::from_secs(7);
 
-/// What happens to a call.
+/// How the simulated world handles a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum CallFate {
-    /// Done and answered.
+pub(crate) enum CallBehavior {
+    /// The call is executed and gets a response.
     Fine,
-    /// Not done, and answered with this error.
+    /// The call is not executed, and fails with this error.
     Fault(ErrorClass),
-    /// Done, and never answered.
+    /// The call is executed, but its response is lost.
     DoneAndLost,
-    /// Neither done nor answered.
+    /// The call is not executed and gets no response.
     Hangs,
     /// The adapter has a bug.
     Panics,
 }
 
-type CallFates = Box<dyn FnMut(&Call, u32) -> CallFate + Send>;
+type CallBehaviors = Box<dyn FnMut(&Call, u32) -> CallBehavior + Send>;
 
 struct TestResource {
     seen: ProviderResource,
     provider: String,
     ready: Duration,
-    copies: u32,
+    instances: u32,
 }
 
-/// What there is.
+/// The state of the simulated providers and machines.
 pub(crate) struct TestProviders {
-    fates: CallFates,
-    /// The time before the current run, and the start of that.
+    behaviors: CallBehaviors,
+    /// The simulated time before the current run. `epoch` is when the current run started.
     base: Duration,
     epoch: Option<Instant>,
     sent: Vec<(Duration, Arc<Call>)>,
     done: BTreeSet<IdempotencyKey>,
-    things: BTreeMap<ResourceId, TestResource>,
+    resources: BTreeMap<ResourceId, TestResource>,
     installed: BTreeMap<ResourceId, BTreeMap<Kind, u64>>,
     keys: BTreeMap<ResourceId, MeshKey>,
     tries: BTreeMap<(ResourceId, Verb), u32>,
     /// Every call with its time.
     pub(crate) calls: Vec<(Duration, Arc<Call>)>,
-    /// Calls whose futures were dropped before they answered.
+    /// The number of calls whose futures were dropped before they responded.
     pub(crate) dropped: u32,
-    /// The state file. If it is set, every change has to be in its journal before the call.
+    /// The state file. If it is set, every mutating call must already be in its journal.
     pub(crate) announced: Option<PathBuf>,
 }
 
 pub(crate) type SharedProviders = Arc<Mutex<TestProviders>>;
 
-/// Providers whose calls end as `fates` says, by call and number of the attempt, from 1.
-pub(crate) fn world(fates: impl FnMut(&Call, u32) -> CallFate + Send + 'static) -> SharedProviders {
+/// Creates providers whose behavior is a function of the call and the number of its attempt, counted from 1.
+pub(crate) fn world(
+    behaviors: impl FnMut(&Call, u32) -> CallBehavior + Send + 'static,
+) -> SharedProviders {
     Arc::new(Mutex::new(TestProviders {
-        fates: Box::new(fates),
+        behaviors: Box::new(behaviors),
         base: Duration::ZERO,
         epoch: None,
         sent: Vec::new(),
         done: BTreeSet::new(),
-        things: BTreeMap::new(),
+        resources: BTreeMap::new(),
         installed: BTreeMap::new(),
         keys: BTreeMap::new(),
         tries: BTreeMap::new(),
@@ -112,51 +114,50 @@ impl TestProviders {
         self.base + epoch.elapsed()
     }
 
-    /// Another run starts, in its own runtime.
-    fn enter(&mut self) {
+    /// Starts another run, which has its own runtime.
+    fn start_run(&mut self) {
         self.epoch = Some(Instant::now());
     }
 
-    /// The run has ended. Ten seconds pass.
-    fn leave(&mut self, lived: Duration) {
-        self.base += lived + Duration::from_secs(10);
+    /// Finishes a run that took `duration`. Ten more seconds pass.
+    fn finish_run(&mut self, duration: Duration) {
+        self.base += duration + Duration::from_secs(10);
         self.epoch = None;
         let base = self.base;
-        self.happen(base);
+        self.execute_due(base);
     }
 
-    /// Carries out all requests that are due.
-    fn happen(&mut self, now: Duration) {
+    fn execute_due(&mut self, now: Duration) {
         let (due, later) = self.sent.drain(..).partition(|(at, _)| *at <= now);
         self.sent = later;
         let mut due: Vec<(Duration, Arc<Call>)> = due;
         due.sort_by_key(|(at, _)| *at);
         for (at, call) in due {
-            self.carry_out(at, &call);
+            self.execute(at, &call);
         }
     }
 
-    fn carry_out(&mut self, at: Duration, call: &Call) {
+    fn execute(&mut self, at: Duration, call: &Call) {
         if !self.done.insert(call.key) {
             return;
         }
         let machine = call.target.machine();
         match (&call.adapter, call.verb) {
             (AdapterId::Provider(name), Verb::Create) => {
-                let seen = self.seen(call);
-                let thing = self
-                    .things
+                let seen = self.new_resource(call);
+                let item = self
+                    .resources
                     .entry(call.target.clone())
                     .or_insert(TestResource {
                         seen,
                         provider: name.to_string(),
-                        ready: at + BUILD,
-                        copies: 0,
+                        ready: at + BOOT_TIME,
+                        instances: 0,
                     });
-                thing.copies += 1;
+                item.instances += 1;
             }
             (AdapterId::Provider(_), Verb::Delete) => {
-                self.things.remove(&call.target);
+                self.resources.remove(&call.target);
                 if call.target == machine {
                     self.installed.remove(&machine);
                     self.keys.remove(&machine);
@@ -189,9 +190,9 @@ impl TestProviders {
         }
     }
 
-    fn seen(&self, call: &Call) -> ProviderResource {
+    fn new_resource(&self, call: &Call) -> ProviderResource {
         let resource = call.resource.as_ref().expect("what to make");
-        let number = self.things.len() as u8 + 1;
+        let number = self.resources.len() as u8 + 1;
         let machine = call.kind == Kind::Machine;
         ProviderResource {
             id: call.target.clone(),
@@ -207,31 +208,31 @@ impl TestProviders {
         }
     }
 
-    fn shown(&self, thing: &TestResource) -> ProviderResource {
-        let mut seen = thing.seen.clone();
-        if thing.ready <= self.now() {
+    fn current_state(&self, item: &TestResource) -> ProviderResource {
+        let mut seen = item.seen.clone();
+        if item.ready <= self.now() {
             seen.state = MachineState::Running;
         }
         seen
     }
 
-    fn answer(&self, call: &Call) -> CallResult {
+    fn respond(&self, call: &Call) -> CallResult {
         let machine = call.target.machine();
         Ok(match (&call.adapter, call.verb) {
             (AdapterId::Provider(name), Verb::List) => {
                 let ours = self
-                    .things
+                    .resources
                     .values()
-                    .filter(|thing| *thing.provider == **name);
-                Reply::List(ours.map(|thing| self.shown(thing)).collect())
+                    .filter(|item| *item.provider == **name);
+                Reply::List(ours.map(|item| self.current_state(item)).collect())
             }
             (AdapterId::Provider(_), Verb::Create | Verb::Await) => {
-                match self.things.get(&call.target) {
-                    Some(thing) => Reply::Exists(self.shown(thing)),
+                match self.resources.get(&call.target) {
+                    Some(item) => Reply::Exists(self.current_state(item)),
                     None => Reply::Absent,
                 }
             }
-            (AdapterId::Machines, _) if !self.things.contains_key(&machine) => {
+            (AdapterId::Machines, _) if !self.resources.contains_key(&machine) => {
                 return Err(ApiError::new(ErrorClass::Retryable, "no route to host"));
             }
             (AdapterId::Machines, Verb::Probe) => Reply::Machine(self.view(&machine)),
@@ -251,30 +252,30 @@ impl TestProviders {
         }
     }
 
-    /// What is at providers: how many copies of each thing.
-    pub(crate) fn copies(&self) -> BTreeMap<String, u32> {
-        let copies = |(id, thing): (&ResourceId, &TestResource)| (id.to_string(), thing.copies);
-        self.things.iter().map(copies).collect()
+    /// The number of times that each existing provider resource was created.
+    pub(crate) fn creation_counts(&self) -> BTreeMap<String, u32> {
+        let instances = |(id, item): (&ResourceId, &TestResource)| (id.to_string(), item.instances);
+        self.resources.iter().map(instances).collect()
     }
 
-    /// How many things are installed on machines.
+    /// The number of resources that are installed on machines.
     pub(crate) fn installed(&self) -> usize {
         self.installed.values().map(BTreeMap::len).sum()
     }
 
-    /// A machine disappears without Quorate.
+    /// Deletes a machine behind Quorate's back.
     pub(crate) fn lose(&mut self, machine: &str) {
         let machine = ResourceId::new(machine);
-        self.things.remove(&machine).expect("it is there");
+        self.resources.remove(&machine).expect("it is there");
         self.installed.remove(&machine);
         self.keys.remove(&machine);
     }
 }
 
-/// Notes whether a call's future was dropped before it answered.
-struct UnansweredRequest(SharedProviders, bool);
+/// Counts a call whose future is dropped before it has responded.
+struct PendingRequest(SharedProviders, bool);
 
-impl Drop for UnansweredRequest {
+impl Drop for PendingRequest {
     fn drop(&mut self) {
         if !self.1 && !std::thread::panicking() {
             self.0.lock().unwrap().dropped += 1;
@@ -283,45 +284,45 @@ impl Drop for UnansweredRequest {
 }
 
 async fn request(world: SharedProviders, call: Arc<Call>) -> CallResult {
-    let mut waits = UnansweredRequest(Arc::clone(&world), false);
+    let mut pending = PendingRequest(Arc::clone(&world), false);
     let ms = Duration::from_millis;
-    let (fate, name) = {
+    let (behavior, name) = {
         let mut world = world.lock().unwrap();
         let now = world.now();
-        world.happen(now);
+        world.execute_due(now);
         let tries = world
             .tries
             .entry((call.target.clone(), call.verb))
             .or_default();
         *tries += 1;
         let nth = *tries;
-        let fate = (world.fates)(&call, nth);
+        let behavior = (world.behaviors)(&call, nth);
         world.calls.push((now, Arc::clone(&call)));
-        let acts = matches!(fate, CallFate::Fine | CallFate::DoneAndLost);
+        let acts = matches!(behavior, CallBehavior::Fine | CallBehavior::DoneAndLost);
         if acts && call.verb.mutates() {
             world.sent.push((now + ms(200), Arc::clone(&call)));
         }
-        (fate, format!("{} {}", call.verb, call.target))
+        (behavior, format!("{} {}", call.verb, call.target))
     };
     sleep(ms(300)).await;
-    match fate {
-        CallFate::Fine | CallFate::Fault(_) => {}
-        CallFate::DoneAndLost | CallFate::Hangs => std::future::pending().await,
+    match behavior {
+        CallBehavior::Fine | CallBehavior::Fault(_) => {}
+        CallBehavior::DoneAndLost | CallBehavior::Hangs => std::future::pending().await,
         // `resume_unwind` does not print the panic, which is intended here.
-        CallFate::Panics => std::panic::resume_unwind(Box::new(format!("a bug over {name}"))),
+        CallBehavior::Panics => std::panic::resume_unwind(Box::new(format!("a bug over {name}"))),
     }
     let mut world = world.lock().unwrap();
     let now = world.now();
-    world.happen(now);
-    waits.1 = true;
-    match fate {
-        CallFate::Fault(class) => Err(ApiError::new(class, "the world says so")),
-        _ => world.answer(&call),
+    world.execute_due(now);
+    pending.1 = true;
+    match behavior {
+        CallBehavior::Fault(class) => Err(ApiError::new(class, "the world says so")),
+        _ => world.respond(&call),
     }
 }
 
-/// In memory if possible: these tests do not depend on a disk, and thousands of synced writes take
-/// long.
+/// Creates a directory in memory if possible: these tests do not depend on a disk, and thousands of synced writes are
+/// slow.
 pub(crate) fn tempdir() -> std::io::Result<tempfile::TempDir> {
     match tempfile::tempdir_in("/dev/shm") {
         Ok(dir) => Ok(dir),
@@ -329,7 +330,7 @@ pub(crate) fn tempdir() -> std::io::Result<tempfile::TempDir> {
     }
 }
 
-/// Reads the file through another connection at the time of a call: its intent has to be there.
+/// Asserts, through a second connection to the state file, that the journal recorded the call before it was made.
 fn assert_announced(file: &Path, call: &Call) {
     let last = "SELECT entry FROM journal WHERE entry ->> '$.resource' = ?1
                 ORDER BY seq DESC LIMIT 1";
@@ -399,7 +400,7 @@ pub(crate) fn task(manifest: Arc<Manifest>, mode: Mode) -> Task {
         }),
         seed: Seed(11),
         uid: 7,
-        agreed: None,
+        approved: None,
         safeguards: None,
     }
 }
@@ -413,20 +414,20 @@ pub(crate) fn run_driver(
     dir: &Path,
     world: &SharedProviders,
     mode: Mode,
-    observer: impl FnMut(Time, RunNews<'_>) + Send,
+    observer: impl FnMut(Time, RunEvent<'_>) + Send,
     signals: Option<StopRequests>,
 ) -> Result<Result<EngineExit, DriveError>, DriverPanic> {
     let task = task(manifest(), mode);
     run_task(dir, world, "quorate test", task, observer, signals)
 }
 
-/// As `run_driver`, for any command and task.
+/// Like `run_driver`, for any command and task.
 pub(crate) fn run_task(
     dir: &Path,
     world: &SharedProviders,
     command: &str,
     task: Task,
-    mut observer: impl FnMut(Time, RunNews<'_>) + Send,
+    mut observer: impl FnMut(Time, RunEvent<'_>) + Send,
     signals: Option<StopRequests>,
 ) -> Result<Result<EngineExit, DriveError>, DriverPanic> {
     let attempt = || {
@@ -436,20 +437,20 @@ pub(crate) fn run_task(
             .build()
             .expect("a runtime");
         runtime.block_on(async {
-            world.lock().unwrap().enter();
+            world.lock().unwrap().start_run();
             let mut store = StateStore::open(dir, "shop", command).expect("a state");
             let mut signals = signals.unwrap_or_else(|| tokio::sync::mpsc::unbounded_channel().1);
-            let mut observe = |now, news: RunNews<'_>| observer(now, news);
+            let mut observe = |now, event: RunEvent<'_>| observer(now, event);
             let adapters = adapters(world);
             let work = drive(task, &mut store, &adapters, &mut observe, &mut signals);
             let work = tokio::time::timeout(Duration::from_secs(36_000), work);
             let ended = work.await.expect("it ends in ten hours");
-            ended.map(|ended| ended.ending)
+            ended.map(|ended| ended.exit)
         })
     };
     let ended = std::panic::catch_unwind(std::panic::AssertUnwindSafe(attempt));
     let mut world = world.lock().unwrap();
-    world.leave(Duration::from_secs(3_600));
+    world.finish_run(Duration::from_secs(3_600));
     ended
 }
 
@@ -461,7 +462,7 @@ pub(crate) fn observe_world(world: &SharedProviders, journal: &[JournalEntry]) -
         .build()
         .expect("a runtime");
     runtime.block_on(async {
-        world.lock().unwrap().enter();
+        world.lock().unwrap().start_run();
         let task = task(manifest(), Mode::Apply);
         let adapters = adapters(world);
         let mut quiet = NoopObserver;
@@ -470,7 +471,7 @@ pub(crate) fn observe_world(world: &SharedProviders, journal: &[JournalEntry]) -
     })
 }
 
-/// As `run_driver`, for a run that ends by itself.
+/// Like `run_driver`, for a run that finishes by itself.
 pub(crate) fn run(
     dir: &Path,
     world: &SharedProviders,
@@ -483,17 +484,20 @@ pub(crate) fn run(
 /// Checks that everything in the manifest exists exactly once.
 pub(crate) fn assert_complete(world: &SharedProviders) {
     let world = world.lock().unwrap();
-    let copies = world.copies();
-    for (id, count) in &copies {
+    let instances = world.creation_counts();
+    for (id, count) in &instances {
         assert_eq!(*count, 1, "{id} exists once");
     }
     for machine in ["shop/left/1", "shop/left/2", "shop/right/1", "shop/right/2"] {
-        assert!(copies.contains_key(machine), "{machine} exists: {copies:?}");
+        assert!(
+            instances.contains_key(machine),
+            "{machine} exists: {instances:?}"
+        );
     }
     assert_eq!(
-        copies.len(),
+        instances.len(),
         8,
-        "four machines, two networks, two firewalls: {copies:?}"
+        "four machines, two networks, two firewalls: {instances:?}"
     );
     assert_eq!(world.installed(), 12, "a host, a peer and links on each");
 }

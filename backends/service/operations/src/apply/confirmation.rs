@@ -1,18 +1,18 @@
-//! What happens before the first change of `apply` and `destroy`: observe, show the plan, report
-//! problems and ask.
+//! The steps before the first change of `apply` and `destroy`: observe, show the plan, report problems and ask for
+//! confirmation.
 
 use super::{ApplyFrontend, ApplyOperation, stale_plan};
 use crate::error::{OperationError, require_none};
 use crate::unfinished::{self, WritableData};
-use crate::world::{RealWorld, refusals};
+use crate::world::{RealWorld, fixed_setting_problems};
 use crate::{observe, preflight};
 use quorate_adapter_contract::PreflightProblem;
 use quorate_manifest::text::plain;
 use quorate_reconcile::engine::{Engine, Mode, Preview};
 
 impl<F: ApplyFrontend> ApplyOperation<'_, F> {
-    /// Observes, shows the plan and asks for confirmation. Returns the fingerprint of the plan if no
-    /// other plan may be executed. After an error the command ends, and nothing was changed.
+    /// Observes, shows the plan and asks for confirmation. Returns the plan's fingerprint if no other plan may be
+    /// executed. After an error the command exits, and nothing has been changed.
     pub(super) async fn confirm_plan(
         &self,
         world: &RealWorld,
@@ -33,7 +33,7 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
         Ok(binding_fingerprint(found, saved.is_some(), yes))
     }
 
-    /// Shows the plan and its problems. After an error the command ends.
+    /// Shows the plan and its problems. After an error the command exits.
     async fn show_plan(
         &self,
         world: &RealWorld,
@@ -48,8 +48,8 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
         let observed = engine.observation().expect("the world was observed");
         let command_line = |it: &str| self.frontend.command_line(it);
         let operations = unfinished::observed(observed, &self.context.manifest, &command_line);
-        messages.write(&unfinished::text(&operations));
-        require_none(refusals(&preview.refused))?;
+        messages.write(&unfinished::render(&operations));
+        require_none(fixed_setting_problems(&preview.refused))?;
         self.frontend.show_plan(world, &preview.plan, observed);
         if !preview.problems.is_empty() {
             let list: Vec<_> = preview.problems.iter().map(ToString::to_string).collect();
@@ -60,7 +60,7 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
         require_none(preflight::preflight(world, engine, preview, messages).await)
     }
 
-    /// Asks the user, unless nothing is at stake or the command line has the answer.
+    /// Asks the user for confirmation, unless nothing would change or `--yes` is given.
     async fn ask_if_needed(
         &self,
         engine: &Engine,
@@ -69,7 +69,7 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
         let messages = self.context.messages;
         let protected = preview.removals.unconfirmed();
         if let Some(what) = &protected {
-            // Jobs give `--yes` and `--plan` for every plan, so neither is a person's word on this one.
+            // CI jobs pass `--yes` and `--plan` for every plan, so neither shows that a person approved this one.
             if self.options.yes {
                 let code = preview.removals.code;
                 return Err(OperationError::Problems(vec![PreflightProblem {
@@ -80,11 +80,11 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
             messages.write(&format!("\nwarning: {}\n", plain(what)));
         }
         let destroys = self.mode == Mode::Destroy;
-        // Even without a step, the state forgets the cluster.
+        // Even if the plan is empty, `destroy` removes the cluster from the state.
         let forgets = destroys && !engine.journal_state().created.is_empty();
-        let is_grave = protected.is_some() || destroys;
-        let matters = !preview.plan.is_empty() || protected.is_some() || forgets;
-        if matters && !self.options.yes && !self.frontend.confirm(is_grave).await {
+        let deletes = protected.is_some() || destroys;
+        let has_effect = !preview.plan.is_empty() || protected.is_some() || forgets;
+        if has_effect && !self.options.yes && !self.frontend.confirm(deletes).await {
             messages.write("Nothing was changed.\n");
             return Err(OperationError::Stopped);
         }
@@ -92,9 +92,9 @@ impl<F: ApplyFrontend> ApplyOperation<'_, F> {
     }
 }
 
-/// A plan that the user has seen is executed as it was shown, or not at all. `--yes` without a
-/// saved plan accepts any plan, because the world can change at any time: after a crash, for
-/// example, machines still finish their work.
+/// A plan that the user has seen is executed as it was shown, or not at all. `--yes` without a saved plan accepts any
+/// plan, because the world can change at any time: after a crash, for example, machines continue the work that they
+/// have started.
 fn binding_fingerprint(found: u64, saved: bool, yes: bool) -> Option<u64> {
     (saved || !yes).then_some(found)
 }

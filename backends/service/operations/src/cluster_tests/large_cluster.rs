@@ -3,7 +3,7 @@
 //! `QUORATE_NODES=1000` sets the number of its nodes; with `--nocapture` the test prints how long each part takes.
 
 use super::{observe, serve};
-use quorate_fake_cluster::large::{PODS_OF_NODE, PODS_OF_WORKLOAD, fill};
+use quorate_fake_cluster::large::{PODS_PER_NODE, PODS_PER_WORKLOAD, fill};
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::{MissingIdentity, PodsView};
 use quorate_model::graph::Desired;
@@ -33,17 +33,17 @@ async fn check_of_a_large_cluster_sees_all_pods() {
     let nodes = std::env::var("QUORATE_NODES").map_or(30, |it| it.parse().unwrap());
     let (api, adapter) = serve().await;
     fill(&api, nodes);
-    let begun = Instant::now();
+    let started = Instant::now();
     let view = observe(&adapter, ResourceId::new("shop").child(PodsView::TARGET)).await;
-    println!("observation: {:.1?}", begun.elapsed());
+    println!("observation: {:.1?}", started.elapsed());
     assert_eq!(view.nodes.len(), nodes);
     assert!(
         view.nodes
             .iter()
-            .all(|node| node.pods as usize == PODS_OF_NODE)
+            .all(|node| node.pods as usize == PODS_PER_NODE)
     );
     let blocked = view.nodes.iter().filter(|node| !node.budgets.is_empty());
-    assert_eq!(blocked.count(), PODS_OF_WORKLOAD);
+    assert_eq!(blocked.count(), PODS_PER_WORKLOAD);
 
     let fixed = with_workers(&json!({"count": nodes}));
     let topology = Topology::resolve(&fixed, &TopologyInputs::default()).unwrap();
@@ -57,9 +57,9 @@ async fn check_of_a_large_cluster_sees_all_pods() {
     }
     cluster.pods = view.pods;
     let scaled = with_workers(&json!({"autoscale": {"min": 1, "max": nodes}}));
-    let begun = Instant::now();
+    let started = Instant::now();
     let preview = Preview::of(&scaled, &observed).unwrap();
-    println!("autoscaler, plan and check: {:.1?}", begun.elapsed());
+    println!("autoscaler, plan and check: {:.1?}", started.elapsed());
     assert!(preview.plan.is_empty());
     let kept = &preview.scaling.kept;
     assert!(

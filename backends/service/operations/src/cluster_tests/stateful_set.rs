@@ -26,8 +26,8 @@ fn add_stateful_set(api: &FakeApi) {
     api.put("/apis/storage.k8s.io/v1/storageclasses/local", class);
     for node in (1..=4).map(|number| format!("shop-w-{number}")) {
         api.node(&node, "10.88.0.4", json!({HOSTNAME: node}));
-        let room = json!({"status": {"allocatable": {"pods": "110"}}});
-        edit(api, &format!("/api/v1/nodes/{node}"), room);
+        let capacity = json!({"status": {"allocatable": {"pods": "110"}}});
+        edit(api, &format!("/api/v1/nodes/{node}"), capacity);
     }
     let claim = json!({"metadata": {"name": "data"}, "spec": {"storageClassName": "local"}});
     let container = json!({"name": "c", "readinessProbe": {}, "volumeMounts": [{"name": "data", "mountPath": "/d"}]});
@@ -41,7 +41,7 @@ fn add_stateful_set(api: &FakeApi) {
     (1..=3).for_each(|number| add_replica(api, number));
 }
 
-/// Adds a ready replica whose pod keeps the others off its node.
+/// Adds a ready replica whose pod has an anti-affinity to the other replicas.
 fn add_replica(api: &FakeApi, number: u32) {
     let [pod, claim, volume, node] =
         ["db", "data-db", "pv", "shop-w"].map(|it| format!("{it}-{number}"));
@@ -77,17 +77,17 @@ async fn only_an_annotated_stateful_set_has_its_replica_replaced() {
     const NEEDED: &str = "quorate.dev/replicas-needed";
     let (api, adapter) = serve().await;
     add_stateful_set(&api);
-    // What the data guard says to the removal of worker 2.
+    // The data guard's verdict on the removal of worker 2.
     let removal = async |steps: &[Disruption]| {
         let view = ClusterView {
             data: observe(&adapter, ResourceId::new("shop")).await.data,
             ..ClusterView::default()
         };
-        let (mut copies, machine) = (DataGuard::of(&view), ResourceId::new("shop/w/2"));
+        let (mut guard, machine) = (DataGuard::of(&view), ResourceId::new("shop/w/2"));
         for &step in steps {
-            let allowed = copies.allow(&machine, step, &VolumeConsent::default());
-            allowed.map_err(|refusal| refusal.with_way_out(&machine))?;
-            copies.disrupt(&machine, step);
+            let allowed = guard.allow(&machine, step, &VolumeConsent::default());
+            allowed.map_err(|refusal| refusal.with_remedy(&machine))?;
+            guard.disrupt(&machine, step);
         }
         Ok::<(), String>(())
     };

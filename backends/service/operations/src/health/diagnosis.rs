@@ -1,7 +1,7 @@
-//! Finds the fewest faults that explain what the machines measure.
+//! Finds the smallest set of faults that explains the machines' measurements.
 //!
-//! It tries providers, regions, nodes and paths in this order. Each fault that it finds removes the tunnels that it
-//! explains, so that a dead node does not look like packet loss at its provider.
+//! Tries providers, regions, nodes and paths, in this order. The tunnels that a fault explains are then ignored, so
+//! that a dead node does not look like packet loss at its provider.
 
 use super::incident::{Cause, Incident, IncidentScope, TrafficResponse};
 use super::network::{MeasuredLink, MeshMachine, NetworkView, touches};
@@ -43,13 +43,13 @@ pub fn diagnose(manifest: &Manifest, network: &NetworkView) -> Vec<Incident> {
     [diagnosis.incidents, recovered].concat()
 }
 
-/// The machines that are at fault now.
+/// The machines that are part of an active incident.
 pub fn degraded_machines(incidents: &[Incident]) -> BTreeSet<ResourceId> {
     let active = incidents.iter().filter(|it| it.is_active());
     active.flat_map(|it| it.machines.iter().cloned()).collect()
 }
 
-/// All places where a fault can be, in the order in which they are tried.
+/// All scopes in which a fault can be, in the order in which they are tried.
 fn scopes(network: &NetworkView) -> Vec<IncidentScope> {
     let providers = network.providers();
     let regions: BTreeSet<_> = network
@@ -84,7 +84,7 @@ fn paths(network: &NetworkView) -> Vec<IncidentScope> {
 struct Diagnosis<'a> {
     manifest: &'a Manifest,
     network: &'a NetworkView,
-    /// The witnesses that are not at fault themselves.
+    /// The witnesses that are outside the scopes of all faults found so far.
     witnesses: Vec<(&'a MeshMachine, AgentStatus)>,
     unexplained: Vec<MeasuredLink<'a>>,
     incidents: Vec<Incident>,
@@ -170,7 +170,7 @@ impl<'a> Diagnosis<'a> {
         is_located.then_some(cause)
     }
 
-    /// Whether all machines in the scope have the symptom, and most machines at each provider at the other ends.
+    /// Whether the symptom affects nearly all machines in the scope, and most machines at each provider outside it.
     fn is_uniform(&self, scope: &IncidentScope, cause: Cause) -> bool {
         let mut machines = BTreeMap::<_, PingTotals>::new();
         let mut sides = BTreeMap::<_, PingTotals>::new();
@@ -185,7 +185,7 @@ impl<'a> Diagnosis<'a> {
             }
         }
         sides.iter().all(|(side, totals)| {
-            // One machine has too few pings to prove slight loss, so it only needs a third of the average.
+            // A single machine has too few pings to prove slight loss, so a third of the average loss is enough.
             let is_affected = |it: &&PingTotals| match cause {
                 Cause::Loss => it.loss() >= totals.loss().map(|average| average / 3.0),
                 _ => it.cause() == Some(cause),

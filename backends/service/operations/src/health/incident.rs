@@ -1,4 +1,4 @@
-//! A fault of the network: where it is, what it is, and what happens to traffic.
+//! A network fault: its scope, its cause, and its effect on traffic.
 
 use quorate_failover::Obstacle;
 use quorate_model::resource::ResourceId;
@@ -22,39 +22,39 @@ pub enum IncidentScope {
     AllPaths,
 }
 
-/// What is wrong.
+/// The symptom of a fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Cause {
-    /// No ping returns.
+    /// No ping gets a reply.
     Unreachable,
-    /// Pings return only through a relay node.
+    /// Pings get replies only through a relay node.
     Relayed,
     /// Some pings are lost.
     Loss,
-    /// Small pings return, and full-size pings do not.
+    /// Small pings get replies, but full-size pings do not.
     LargePackets,
     /// Every round trip is slow.
     Delay,
-    /// Machines reply, and their pods do not.
+    /// Machines reply, but their pods do not.
     Pods,
     /// Machines were lost several times within minutes.
     Flapping,
 }
 
-/// What the cluster does about a fault.
+/// How the cluster routes traffic in response to a fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TrafficResponse {
-    /// The witnesses keep traffic away.
+    /// The witnesses route traffic away from the fault.
     Avoided,
-    /// The fault has ended, and the witnesses keep traffic away for this many more seconds.
+    /// The fault has ended, but the witnesses keep traffic away for this many more seconds.
     ReturnsIn(u64),
     /// The manifest has `avoid: true` for the provider.
     AvoidedByManifest,
-    /// Traffic takes another path.
+    /// Traffic is relayed around the fault.
     Relayed,
-    /// The witnesses have a reason not to act.
+    /// The witnesses do not act, for this reason.
     Refused(Obstacle),
     /// The witnesses do not act, and give no reason.
     Undecided,
@@ -67,19 +67,19 @@ pub enum TrafficResponse {
 /// One fault, which explains the problems of many tunnels.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Incident {
-    /// Where it is.
+    /// The part of the cluster that is affected.
     pub scope: IncidentScope,
-    /// What it is.
+    /// The symptom.
     pub cause: Cause,
-    /// The machines that are at fault. A path has none.
+    /// The machines that are at fault. Empty for a path.
     pub machines: BTreeSet<ResourceId>,
     /// The share of pings that are lost in either direction, from 0 to 1.
     pub loss: Option<f64>,
-    /// The shortest round trip, in milliseconds.
+    /// The shortest round-trip time, in milliseconds.
     pub rtt_ms: Option<f64>,
-    /// The seconds since it began. Only witnesses know that.
+    /// The seconds since the fault started. Only witnesses know this.
     pub age_s: Option<u64>,
-    /// What happens to traffic.
+    /// The effect on traffic.
     pub traffic: TrafficResponse,
 }
 
@@ -89,7 +89,7 @@ impl Incident {
         !matches!(self.traffic, TrafficResponse::ReturnsIn(_))
     }
 
-    /// Describes it in two sentences. `since` is the time at which it began.
+    /// Describes the incident in two sentences. `since` is the time at which it started.
     pub fn summary(&self, since: Option<&str>) -> String {
         if !self.is_active() {
             return format!("{} has recovered. {}.", self.scope, self.traffic_text());

@@ -1,4 +1,4 @@
-//! Decides whether each listener serves, from the health checks of its load balancers.
+//! Determines whether each listener is serving, from the health checks of its load balancers.
 
 use super::incident::{Cause, Incident};
 use super::network::NetworkView;
@@ -11,15 +11,15 @@ use std::collections::BTreeMap;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ListenerState {
-    /// A backend passes its health check.
+    /// At least one backend passes its health check.
     Serving,
-    /// No backend does.
+    /// No backend passes its health check.
     NoBackend,
     /// Neither Quorate nor other machines can reach the load balancer.
     Unreachable,
     /// The listener is for Services, and no Service has taken its port.
     Unused,
-    /// The health checks do not tell: the protocol is UDP, or only one side of a migration is healthy.
+    /// The health checks are inconclusive: the protocol is UDP, or only one side of a migration is healthy.
     Unchecked,
     /// The health checks could not be read.
     Unknown,
@@ -28,9 +28,9 @@ pub enum ListenerState {
 /// One listener of a load balancer in the manifest.
 #[derive(Debug, Clone, Serialize)]
 pub struct ListenerStatus {
-    /// Its name, such as `web/https`.
+    /// The listener's name, such as `web/https`.
     pub name: String,
-    /// Its state on each machine.
+    /// The listener's state on each machine.
     pub machines: BTreeMap<ResourceId, ListenerState>,
 }
 
@@ -46,7 +46,7 @@ pub(super) fn listeners(
     };
     let mut all = Vec::new();
     for balancer in &manifest.spec.load_balancers {
-        for listener in &balancer.roles {
+        for listener in &balancer.listeners {
             let backend = format!("{}-{}", balancer.name, listener.name);
             let state_on = |id: &ResourceId| match network.report(id) {
                 Some(report) => state(listener, &backend, &report.backends),

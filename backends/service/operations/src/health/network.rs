@@ -1,4 +1,4 @@
-//! Collects what the machines know about the network between them.
+//! Collects the machines' measurements of the network between them.
 
 use super::incident::IncidentScope;
 use super::pings::PingTotals;
@@ -17,7 +17,7 @@ use std::sync::Arc;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
-/// Half of the SSH sessions, so that an observation can run at the same time.
+/// The number of machines in a sample: half of the SSH sessions, so that an observation can run at the same time.
 const SAMPLE_SIZE: usize = 16;
 
 /// A service reads this many machines at once, and leaves the other SSH sessions to repairs.
@@ -29,7 +29,7 @@ pub(super) type MachineResponse = (ResourceId, Result<NetworkReport, ApiError>);
 /// A machine in the mesh.
 #[derive(Debug, Clone)]
 pub struct MeshMachine {
-    /// Its id.
+    /// The machine's ID.
     pub id: ResourceId,
     /// The name of its provider.
     pub provider: String,
@@ -50,16 +50,16 @@ pub(super) struct MeasuredLink<'a> {
 pub struct ProviderPath {
     /// The share of pings without a reply, from 0 to 1.
     pub loss: f64,
-    /// The shortest round trip in milliseconds, if a ping has returned.
+    /// The shortest round-trip time in milliseconds, if any ping got a reply.
     pub rtt_ms: Option<f64>,
 }
 
-/// The machines of the mesh, and the reports of those that were asked.
+/// The machines of the mesh, and the reports of those that were queried.
 #[derive(Debug, Default)]
 pub struct NetworkView {
     /// The machines whose node pool is in the manifest.
     pub machines: BTreeMap<ResourceId, MeshMachine>,
-    /// Their reports.
+    /// The report of each queried machine, or the error of the request.
     pub reports: BTreeMap<ResourceId, Result<NetworkReport, ApiError>>,
 }
 
@@ -90,28 +90,28 @@ impl NetworkView {
         }
     }
 
-    pub(super) fn of_peers(manifest: &Manifest, peers: &[MeshPeer]) -> Self {
+    pub(super) fn from_peers(manifest: &Manifest, peers: &[MeshPeer]) -> Self {
         Self::new(
             manifest,
             peers.iter().map(|it| (it.machine.clone(), it.address)),
         )
     }
 
-    /// Reads the `asked` machines at a low cost: only a sample of the machines ping each other.
+    /// Reads the reports of the `queried` machines cheaply: only a sample of the machines ping each other.
     pub async fn read_in_background(
         world: &RealWorld,
         peers: &[MeshPeer],
-        asked: &BTreeSet<ResourceId>,
+        queried: &BTreeSet<ResourceId>,
     ) -> Self {
-        let mut view = Self::of_peers(&world.manifest, peers);
+        let mut view = Self::from_peers(&world.manifest, peers);
         let sample = view.sample();
         let pinged = peers
             .iter()
             .filter(|it| sample.contains(&it.machine))
             .cloned()
             .collect();
-        for (machines, pinged) in [(asked - &sample, Vec::new()), (asked & &sample, pinged)] {
-            let responses = ask(world, &machines, peers, &pinged, BACKGROUND_SESSIONS);
+        for (machines, pinged) in [(queried - &sample, Vec::new()), (queried & &sample, pinged)] {
+            let responses = request_reports(world, &machines, peers, &pinged, BACKGROUND_SESSIONS);
             view.reports.extend(responses.join_all().await);
         }
         view
@@ -123,14 +123,14 @@ impl NetworkView {
         machines.sort_by_key(|it| {
             [Role::ControlPlane, Role::LoadBalancer].map(|role| !it.roles.contains(&role))
         });
-        let mut turns = BTreeMap::<_, usize>::new();
+        let mut ranks = BTreeMap::<_, usize>::new();
         let mut ordered = BTreeSet::new();
         for machine in machines {
-            let turn = turns
+            let rank = ranks
                 .entry((&machine.provider, &machine.region))
                 .or_default();
-            *turn += 1;
-            ordered.insert((*turn, &machine.id));
+            *rank += 1;
+            ordered.insert((*rank, &machine.id));
         }
         ordered
             .into_iter()
@@ -186,7 +186,8 @@ impl NetworkView {
         witnesses.collect()
     }
 
-    /// The paths by their providers. Witnesses are preferred, because they measure the direct path while it is relayed.
+    /// The paths between providers. Witnesses' measurements take precedence, because they cover the direct path even
+    /// while it is relayed.
     pub fn provider_paths(&self) -> BTreeMap<[String; 2], ProviderPath> {
         let mut totals = BTreeMap::<_, PingTotals>::new();
         for link in self.links() {
@@ -246,8 +247,8 @@ pub(super) fn touches(scope: &IncidentScope, ends: [&MeshMachine; 2]) -> bool {
     }
 }
 
-/// Asks machines for their reports, with at most `sessions` at once. Dropping the result cancels the requests.
-pub(super) fn ask(
+/// Requests reports from machines, at most `sessions` at a time. Dropping the result cancels the requests.
+pub(super) fn request_reports(
     world: &RealWorld,
     machines: &BTreeSet<ResourceId>,
     peers: &[MeshPeer],

@@ -16,30 +16,30 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// After the first response, other machines get half of its time again, and at least this long.
+/// After the first response, the other machines get half of its response time as a grace period, but at least this.
 const MIN_GRACE: Duration = Duration::from_secs(2);
 
-/// The time for Kubernetes during an outage, unless the connection is slow or the cluster is large.
-const CLUSTER_TIME: Duration = Duration::from_secs(8);
-const CLUSTER_TIME_PER_MACHINE: Duration = Duration::from_millis(250);
+/// The timeout for Kubernetes during an outage. It is longer if the connection is slow or the cluster is large.
+const CLUSTER_TIMEOUT: Duration = Duration::from_secs(8);
+const TIMEOUT_PER_MACHINE: Duration = Duration::from_millis(250);
 
-/// A request that fails is repeated for this long.
+/// How long a failing request is retried.
 const RETRY_PERIOD: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
-/// What Quorate no longer waits for.
+/// The machines and APIs that Quorate no longer waits for.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Outage {
     pub(super) machines: BTreeSet<ResourceId>,
     /// The providers at which a whole region is down.
     pub(super) providers: BTreeSet<String>,
     cluster_deadline: Option<Instant>,
-    /// Requests to Kubernetes have to start again, through another control plane node.
+    /// Whether requests to Kubernetes must be restarted through another control plane node.
     pub(super) is_rerouted: bool,
 }
 
 impl Outage {
-    fn of(network: &NetworkView, asked: &BTreeSet<ResourceId>) -> Self {
+    fn detect(network: &NetworkView, queried: &BTreeSet<ResourceId>) -> Self {
         let mut pings = BTreeMap::<_, Vec<_>>::new();
         for link in network.links() {
             pings
@@ -61,9 +61,9 @@ impl Outage {
         let mut outage = Self::default();
         outage
             .machines
-            .extend(asked.iter().filter(|it| is_down(it)).cloned());
+            .extend(queried.iter().filter(|it| is_down(it)).cloned());
         for ((provider, _), machines) in regions {
-            if machines.iter().all(is_down) && machines.iter().any(|it| asked.contains(it)) {
+            if machines.iter().all(is_down) && machines.iter().any(|it| queried.contains(it)) {
                 outage.providers.insert(provider.clone());
                 outage.machines.extend(machines);
             }
@@ -72,24 +72,25 @@ impl Outage {
     }
 }
 
-/// Adds the responses of the `asked` machines to `network`, until only machines that are down are missing.
+/// Adds the responses of the `queried` machines to `network`, until the only missing ones are from machines that are
+/// down.
 pub(super) async fn collect(
     network: &mut NetworkView,
-    asked: &BTreeSet<ResourceId>,
+    queried: &BTreeSet<ResourceId>,
     mut responses: JoinSet<MachineResponse>,
 ) -> Outage {
     let started = Instant::now();
     let mut first: Option<Duration> = None;
     loop {
-        let mut outage = Outage::of(network, asked);
-        let is_complete = asked
+        let mut outage = Outage::detect(network, queried);
+        let is_complete = queried
             .iter()
             .all(|it| network.reports.contains_key(it) || outage.machines.contains(it));
-        let usual = first.unwrap_or_default();
+        let baseline = first.unwrap_or_default();
         let grace = if outage.machines.is_empty() {
             Duration::ZERO
         } else {
-            MIN_GRACE.max(usual / 2)
+            MIN_GRACE.max(baseline / 2)
         };
         tokio::select! {
             Some(response) = responses.join_next() => {
@@ -97,9 +98,9 @@ pub(super) async fn collect(
                 first = first.or(report.is_ok().then(|| started.elapsed()));
                 network.reports.insert(machine, report);
             }
-            () = sleep_until(started + usual + grace), if is_complete => {
-                let for_pods = CLUSTER_TIME_PER_MACHINE * network.machines.len() as u32;
-                let time = CLUSTER_TIME.max(for_pods).max(usual * 5 / 2);
+            () = sleep_until(started + baseline + grace), if is_complete => {
+                let for_pods = TIMEOUT_PER_MACHINE * network.machines.len() as u32;
+                let time = CLUSTER_TIMEOUT.max(for_pods).max(baseline * 5 / 2);
                 outage.cluster_deadline = (!outage.providers.is_empty()).then_some(started + time);
                 return outage;
             }
@@ -107,18 +108,18 @@ pub(super) async fn collect(
     }
 }
 
-/// Runs requests until they end or an outage affects them.
+/// Runs requests until they finish or an outage affects them.
 #[derive(Clone)]
 pub(super) struct OutageWatch(pub(super) watch::Receiver<Outage>);
 
 impl OutageWatch {
-    async fn until(&self, holds: impl Fn(&Outage) -> bool) {
-        if self.0.clone().wait_for(holds).await.is_err() {
+    async fn until(&self, condition: impl Fn(&Outage) -> bool) {
+        if self.0.clone().wait_for(condition).await.is_err() {
             pending::<()>().await;
         }
     }
 
-    /// Returns the reason when Quorate stops waiting for an adapter or a machine.
+    /// Resolves, with the reason, when Quorate stops waiting for an adapter or a machine.
     pub(super) async fn expiry(
         &self,
         adapter: &AdapterId,
@@ -143,7 +144,7 @@ impl OutageWatch {
         }
     }
 
-    /// Sends a read-only request, and repeats it after temporary errors.
+    /// Sends a read-only request, and retries it after transient errors.
     pub(super) async fn read<T, F: Future<Output = Result<T, ApiError>>>(
         &self,
         adapter: &AdapterId,
@@ -169,7 +170,7 @@ impl OutageWatch {
                 () = self.until(|it| it.is_rerouted), if may_reroute => continue,
             };
             match result {
-                Err(error) if is_temporary(&error) && started.elapsed() < RETRY_PERIOD => {
+                Err(error) if is_transient(&error) && started.elapsed() < RETRY_PERIOD => {
                     last_error = Some(error)
                 }
                 result => return result,
@@ -204,8 +205,8 @@ impl OutageWatch {
     }
 }
 
-/// The engine itself waits for rate limits.
-fn is_temporary(error: &ApiError) -> bool {
+/// Rate limits do not count, because the engine itself waits for them.
+fn is_transient(error: &ApiError) -> bool {
     matches!(error.class, ErrorClass::Retryable | ErrorClass::Unknown)
         && error.retry_after.is_none()
 }

@@ -1,4 +1,4 @@
-//! Decides what the pings through one tunnel, or through many, show.
+//! Derives a symptom from the pings through one or more tunnels.
 
 use super::incident::Cause;
 use quorate_hosts::LinkHealth;
@@ -7,12 +7,12 @@ use std::time::Duration;
 /// No healthy path between two data centers is this slow.
 const SLOW_ROUND_TRIP: Duration = Duration::from_millis(450);
 
-/// The sums over some tunnels.
+/// The sums of the ping statistics of several tunnels.
 #[derive(Debug, Default)]
 pub(crate) struct PingTotals {
     links: u32,
     relayed: u32,
-    without_large: u32,
+    losing_large: u32,
     sent: u32,
     lost: u32,
     min_rtt: Option<Duration>,
@@ -29,8 +29,8 @@ impl PingTotals {
 
     pub(super) fn add(&mut self, link: &LinkHealth) {
         self.links += 1;
-        self.relayed += u32::from(link.detour.is_some());
-        self.without_large += u32::from(link.ping_large_ok == Some(false));
+        self.relayed += u32::from(link.relay.is_some());
+        self.losing_large += u32::from(link.ping_large_ok == Some(false));
         self.sent += link.pings_sent;
         self.lost += link.pings_lost;
         self.min_rtt = self.min_rtt.into_iter().chain(link.min_rtt).min();
@@ -44,14 +44,14 @@ impl PingTotals {
         self.min_rtt.map(|it| it.as_secs_f64() * 1e3)
     }
 
-    /// Returns what is wrong, if anything. Loss comes first, because it affects large packets, too.
+    /// Returns the symptom, if any. Loss takes precedence, because it affects large packets too.
     pub(crate) fn cause(&self) -> Option<Cause> {
         // A healthy path may lose 3%, and three more pings by chance.
         let is_lossy = self.lost > 3 + self.sent * 3 / 100 || self.lost * 2 >= self.sent;
         let causes = [
             (self.lost == self.sent, Cause::Unreachable),
             (is_lossy, Cause::Loss),
-            (self.without_large == self.links, Cause::LargePackets),
+            (self.losing_large == self.links, Cause::LargePackets),
             (self.min_rtt >= Some(SLOW_ROUND_TRIP), Cause::Delay),
             (self.relayed == self.links, Cause::Relayed),
         ];

@@ -1,9 +1,9 @@
-//! Reads everything that `quorate status` shows, at the same time.
+//! Reads, concurrently, everything that `quorate status` shows.
 
 use super::diagnosis::{degraded_machines, diagnose};
 use super::incident::Incident;
 use super::listeners::{ListenerStatus, listeners};
-use super::network::{NetworkView, ask};
+use super::network::{NetworkView, request_reports};
 use super::outage::{Outage, OutageWatch, collect};
 use crate::world::{RealWorld, provider_warnings};
 use quorate_cluster::WorkloadReplicas;
@@ -18,10 +18,10 @@ use std::sync::Arc;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-/// What an observation does not show.
+/// The health information that an observation does not include.
 #[derive(Debug, Default)]
 pub struct ClusterHealth {
-    /// The measurements of the machines. It is empty if the mesh was not tested.
+    /// The machines' measurements. Empty if the mesh was not tested.
     pub network: NetworkView,
     /// The faults that explain those measurements.
     pub incidents: Vec<Incident>,
@@ -43,9 +43,9 @@ pub async fn survey(
     let tested = if tests_mesh { &peers[..] } else { &[] };
     let (outage, watch) = watch::channel(Outage::default());
     let watch = OutageWatch(watch);
-    let adapters = watch.guard(&world.ports);
+    let adapters = watch.guard(&world.driver_adapters);
     let mut task = world.task(Mode::Observe, None, false);
-    // These adapters repeat calls themselves.
+    // These adapters retry calls themselves.
     task.limits.attempts = 1;
     let (engine, mut network, workloads, account_warnings) = tokio::join!(
         Box::pin(world.observe_through(task, &adapters)),
@@ -54,15 +54,15 @@ pub async fn survey(
         account_warnings(world, &watch),
     );
     let engine = engine?;
-    // While a region is down, the sample has to be enough: tests from all machines of a large cluster take too long.
+    // While a region is down, the sample must suffice: tests from all machines of a large cluster take too long.
     if outage.borrow().providers.is_empty() {
         let seen = engine.observation().expect("the world was observed");
         let others = tested.iter().map(|it| it.machine.clone());
         let others: BTreeSet<_> = others
-            .filter(|it| seen.answers(it) && network.report(it).is_none())
+            .filter(|it| seen.responds(it) && network.report(it).is_none())
             .collect();
         network.reports.extend(
-            ask(world, &others, tested, tested, others.len())
+            request_reports(world, &others, tested, tested, others.len())
                 .join_all()
                 .await,
         );
@@ -78,24 +78,24 @@ pub async fn survey(
     Ok((engine, health))
 }
 
-/// Tests the mesh from a few machines, and tells the other requests what is down.
+/// Tests the mesh from a sample of machines, and publishes the outage to the other requests.
 async fn measure_sample(
     world: &RealWorld,
     peers: &[MeshPeer],
-    news: &watch::Sender<Outage>,
+    updates: &watch::Sender<Outage>,
 ) -> NetworkView {
-    let mut network = NetworkView::of_peers(&world.manifest, peers);
+    let mut network = NetworkView::from_peers(&world.manifest, peers);
     let sample = network.sample();
-    let responses = ask(world, &sample, peers, peers, sample.len());
+    let responses = request_reports(world, &sample, peers, peers, sample.len());
     let mut outage = collect(&mut network, &sample, responses).await;
     let mut degraded = degraded_machines(&diagnose(&world.manifest, &network));
-    // No request can be using a machine that is down.
+    // No request can be using a machine that is down, so such a machine causes no rerouting.
     degraded.retain(|it| !outage.machines.contains(it));
     outage.is_rerouted = world
         .cluster
         .as_ref()
         .is_some_and(|it| it.set_degraded(degraded));
-    news.send_replace(outage);
+    updates.send_replace(outage);
     network
 }
 

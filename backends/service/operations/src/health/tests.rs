@@ -57,7 +57,8 @@ fn network(workers: u8) -> NetworkView {
     network
 }
 
-/// Changes the tunnels from machines whose names begin with `one` to all other machines that begin with `other`, and back.
+/// Changes the tunnels, in both directions, between machines whose names start with `one` and the remaining machines
+/// whose names start with `other`.
 fn damaged(
     mut network: NetworkView,
     [one, other]: [&str; 2],
@@ -101,7 +102,7 @@ fn assert_explains(network: &NetworkView, expected: &[&str]) {
         && found
             .iter()
             .zip(expected)
-            .all(|(it, begin)| it.starts_with(begin));
+            .all(|(it, prefix)| it.starts_with(prefix));
     assert!(matches, "{found:#?} are not {expected:#?}");
 }
 
@@ -185,7 +186,7 @@ fn random_loss_is_located_and_background_loss_is_ignored() {
     }
 }
 
-/// Gives the witnesses at b and c this status. The one at a considers all others degraded.
+/// Gives the witnesses at b and c this status. The witness at a considers all others degraded.
 fn witnessed(mut network: NetworkView, status: &Value) -> NetworkView {
     let bad = json!({"loss": 0.5, "degradation": {"symptom": "loss", "ageSeconds": 7}});
     let at_a = if status["links"].is_null() {
@@ -259,7 +260,7 @@ fn listener_serves_only_with_a_healthy_backend() {
     );
 }
 
-/// The outage and the seconds until it is known, if the machines at a and the others respond after these times.
+/// The outage and the seconds until it is detected, if the machines at a and the others respond after these times.
 async fn outage_after(mut network: NetworkView, at_a: u64, others: u64) -> (Outage, u64) {
     let (sample, started) = (network.sample(), Instant::now());
     let reports = std::mem::take(&mut network.reports).into_iter();
@@ -316,12 +317,12 @@ async fn outage_ends_only_the_requests_that_it_affects() {
 
 #[tokio::test(start_paused = true)]
 async fn request_through_a_degraded_control_plane_node_starts_again() {
-    let (news, watch) = tokio::sync::watch::channel(Outage::default());
+    let (updates, watch) = tokio::sync::watch::channel(Outage::default());
     let is_first = Cell::new(true);
     let request = || async {
         let hangs = is_first.replace(false);
         if hangs {
-            news.send_modify(|it| it.is_rerouted = true);
+            updates.send_modify(|it| it.is_rerouted = true);
             sleep(Duration::from_secs(600)).await;
         }
         Ok::<_, ApiError>(hangs)

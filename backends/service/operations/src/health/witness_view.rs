@@ -1,21 +1,21 @@
-//! What the witnesses have measured and decided about one provider, region, node or path.
+//! The witnesses' measurements and decisions for one provider, region, node or path.
 
 use super::incident::{Cause, IncidentScope, TrafficResponse};
 use super::network::{MeshMachine, NetworkView};
 use quorate_failover::{AgentStatus, Degradation, LinkStatus, Obstacle, Symptom};
 use quorate_manifest::manifest::{Manifest, Role};
 
-/// The statuses of the witnesses that can judge a scope.
+/// The statuses of the witnesses that can evaluate a scope.
 pub(super) struct WitnessView<'a> {
     scope: &'a IncidentScope,
     members: Vec<&'a MeshMachine>,
     statuses: Vec<&'a AgentStatus>,
-    /// The votes that a decision needs.
+    /// The number of votes that a decision needs.
     majority: usize,
 }
 
 impl<'a> WitnessView<'a> {
-    /// Leaves out the witnesses inside the scope, to which everything else looks degraded.
+    /// Excludes the witnesses inside the scope, because everything else looks degraded to them.
     pub(super) fn new(
         network: &'a NetworkView,
         witnesses: &'a [(&MeshMachine, AgentStatus)],
@@ -34,7 +34,7 @@ impl<'a> WitnessView<'a> {
         }
     }
 
-    /// What a witness measures across the scope.
+    /// A witness's measurement of its link to the scope, or along the scope if that is a path.
     fn link(&self, status: &'a AgentStatus) -> Option<&'a LinkStatus> {
         let own = status.provider.as_ref()?;
         match self.scope {
@@ -75,7 +75,7 @@ impl<'a> WitnessView<'a> {
         })
     }
 
-    /// Whether enough witnesses measure a symptom now. Only the witnesses at its ends can measure a path.
+    /// Whether enough witnesses currently measure a symptom. A path can be measured only by the witnesses at its ends.
     pub(super) fn is_degraded(&self) -> bool {
         let active = self
             .degradations()
@@ -103,8 +103,8 @@ impl<'a> WitnessView<'a> {
         !self.members.is_empty() && self.statuses.iter().any(avoids)
     }
 
-    /// The seconds since the last reply from any machine, for each witness that has lost all of them.
-    fn silences(&self) -> impl Iterator<Item = u64> {
+    /// For each witness that has lost all machines of the scope, the seconds since the last reply from any of them.
+    fn unreachable_for(&self) -> impl Iterator<Item = u64> {
         self.statuses.iter().filter_map(|status| {
             self.members
                 .iter()
@@ -114,11 +114,11 @@ impl<'a> WitnessView<'a> {
     }
 
     pub(super) fn age(&self, cause: Cause) -> Option<u64> {
-        let silence = self
-            .silences()
+        let lost_for = self
+            .unreachable_for()
             .min()
             .filter(|_| cause == Cause::Unreachable);
-        silence.or(self.degradations().map(|it| it.age_seconds).max())
+        lost_for.or(self.degradations().map(|it| it.age_seconds).max())
     }
 
     /// The average of a measurement over the witnesses.
@@ -137,7 +137,8 @@ impl<'a> WitnessView<'a> {
             if relays.any(|it| it.between.contains(one) && it.between.contains(other)));
         let failover = manifest.spec.failover;
         // An agent reports a machine as lost only after a majority has agreed.
-        let is_lost = failover.is_some_and(|it| it.endpoints) && self.silences().next().is_some();
+        let is_lost =
+            failover.is_some_and(|it| it.endpoints) && self.unreachable_for().next().is_some();
         if is_lost || self.is_avoided() {
             TrafficResponse::Avoided
         } else if is_relayed || cause == Cause::Relayed {

@@ -1,4 +1,4 @@
-//! The load balancers that divide traffic between the two clusters. They come from the state, so no provider is asked.
+//! The load balancers that split traffic between the two clusters. They come from the state; no provider is queried.
 
 use crate::context::ClusterContext;
 use crate::error::OperationError;
@@ -15,10 +15,10 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-/// How long a load balancer can take to respond. The others do not wait for it.
-const LIMIT: Duration = Duration::from_secs(5);
-/// The limit of the first call, which includes the login. A jump host or a hardware key can make that slow.
-const FIRST_LIMIT: Duration = Duration::from_secs(25);
+/// The timeout for one load balancer's response. The other load balancers do not wait for it.
+const TIMEOUT: Duration = Duration::from_secs(5);
+/// The timeout of the first call, which includes the login. A jump host or a hardware key can make the login slow.
+const FIRST_TIMEOUT: Duration = Duration::from_secs(25);
 
 pub(super) struct Balancers {
     hosts: Arc<MachineAdapter>,
@@ -29,7 +29,11 @@ pub(super) struct Balancers {
 /// The pools that have a listener with `oldCluster`.
 pub(super) fn shifting_pools(manifest: &Manifest) -> Vec<&str> {
     let all = manifest.spec.load_balancers.iter();
-    let shifting = all.filter(|it| it.roles.iter().any(|role| role.old_cluster.is_some()));
+    let shifting = all.filter(|it| {
+        it.listeners
+            .iter()
+            .any(|listener| listener.old_cluster.is_some())
+    });
     shifting
         .flat_map(|it| &it.pools)
         .map(String::as_str)
@@ -53,12 +57,12 @@ impl Balancers {
         Ok(Self {
             hosts,
             machines,
-            limit: Cell::new(FIRST_LIMIT),
+            limit: Cell::new(FIRST_TIMEOUT),
         })
     }
 
     pub(super) async fn call(&self, call: BalancerCall) -> BalancerResponses {
-        let limit = self.limit.replace(LIMIT);
+        let limit = self.limit.replace(TIMEOUT);
         let mut tasks = JoinSet::new();
         for machine in &self.machines {
             let (hosts, machine) = (Arc::clone(&self.hosts), machine.clone());
@@ -83,9 +87,9 @@ async fn call_one(
 ) -> Result<BalancerTraffic, ApiError> {
     let share = match call {
         BalancerCall::Read => return hosts.traffic(machine, &[]).await,
-        BalancerCall::Close(side) => return hosts.end_connections(machine, &[], side).await,
+        BalancerCall::Close(side) => return hosts.close_connections(machine, &[], side).await,
         BalancerCall::Set(share) => hosts.set_share(machine, &[], share).await?,
-        BalancerCall::TakeBack(epoch) => hosts.take_back_share(machine, &[], epoch).await?,
+        BalancerCall::TakeBack(epoch) => hosts.roll_back_share(machine, &[], epoch).await?,
     };
     Ok(BalancerTraffic {
         share,

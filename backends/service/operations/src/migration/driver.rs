@@ -23,7 +23,7 @@ use tokio::runtime::Runtime;
 
 pub(super) struct MigrationDriver {
     pub(super) balancers: Option<Balancers>,
-    /// The final share of a shift, until it is recorded together with the first one.
+    /// The target share of a shift. It is kept here until it is recorded together with the shift's first share.
     pub(super) shift_goal: Option<u8>,
     pub(super) store: StateStore,
     record: MigrationRecord,
@@ -42,8 +42,8 @@ fn interrupted(why: impl Display) -> MigrationError {
 }
 
 impl MigrationDriver {
-    /// Opens an existing state, and with `locks` waits until no earlier command runs. A new state is never created,
-    /// because it would not know an unfinished switchover.
+    /// Opens an existing state. With `locks`, also locks it and waits until no earlier command is running. A new state
+    /// is never created, because it would not know about an unfinished switchover.
     pub(super) fn open(
         context: &ClusterContext,
         directory: &Path,
@@ -73,7 +73,7 @@ impl MigrationDriver {
         })
     }
 
-    /// Waits until the time limit has ended any command that another computer may still run.
+    /// Waits until any command that another computer may still be running has timed out.
     pub(super) fn wait_for_other_computer(&mut self, command_timeout: Span) {
         let entries = unfinished(&self.record.journal);
         if entries.iter().any(|it| !self.shell.ran_phase(it.at_ms)) {
@@ -98,9 +98,7 @@ impl MigrationDriver {
                     self.finish(MigrationGoal::Data(ClusterSide::New), sets)?;
                 }
                 self.record.shift = None;
-                self.store
-                    .remember_migration(&self.record)
-                    .map_err(interrupted)
+                self.store.save_migration(&self.record).map_err(interrupted)
             }
             MigrationGoal::Data(to) => sets.iter().try_for_each(|set| self.record_writer(set, to)),
         }
@@ -159,10 +157,10 @@ impl MigrationWorld for MigrationDriver {
     }
 
     fn append(&mut self, entry: SwitchoverEntry) -> MigrationResult<()> {
-        // Without the note, a resumed switchover only waits longer.
+        // If the note is not written, a resumed switchover only waits longer.
         drop(self.shell.note_phase(entry.at_ms));
         self.record.journal.push(entry);
-        let stored = self.store.remember_migration(&self.record);
+        let stored = self.store.save_migration(&self.record);
         stored.map_err(|error| interrupted(format!("{error}; writes may be paused")))
     }
 
@@ -173,7 +171,7 @@ impl MigrationWorld for MigrationDriver {
         side: ClusterSide,
         limit: Span,
     ) -> MigrationResult<String> {
-        let changes = !command.only_reads();
+        let changes = !command.is_read_only();
         if changes {
             self.store.check_lock().map_err(interrupted)?;
         }
@@ -203,8 +201,8 @@ impl MigrationWorld for MigrationDriver {
         let stored = self
             .store
             .check_lock()
-            .and_then(|()| self.store.remember_migration(&self.record));
-        // For the way back, the file is enough.
+            .and_then(|()| self.store.save_migration(&self.record));
+        // For a rollback to 0%, the share file is enough.
         if share.percent > 0 {
             stored.map_err(interrupted)?;
         }
@@ -235,7 +233,7 @@ mod tests {
                 .manifest
                 .unwrap()
                 .into(),
-            place: dir.path().join("state"),
+            state_location: dir.path().join("state"),
             agent: None,
             messages: Messages(|_| {}),
         };
@@ -247,7 +245,7 @@ mod tests {
         };
         let mut driver = MigrationDriver::open(&context, dir.path(), true).unwrap();
         driver.shift_goal = Some(50);
-        // The second epoch is that of a retreat, which has to supersede the goal.
+        // The second epoch belongs to a rollback, which must supersede the goal.
         for epoch in [7, 8] {
             driver
                 .record_share(TrafficShare::default().continued(epoch, 0))

@@ -1,8 +1,8 @@
-//! Runs the shell commands of data sets, so that none can act after a later step.
+//! Runs the shell commands of data sets, and ensures that no command is still running when a later step starts.
 //!
-//! Each command has a supervising shell and a process group of its own. The supervisor outlives a Quorate that is
-//! killed, enforces the time limit, and holds a lock that the next Quorate waits for. Killing such a command instead
-//! would not stop what it has started on another computer.
+//! Each command has a supervising shell and its own process group. The supervisor outlives a killed Quorate process,
+//! enforces the timeout, and holds a lock that the next Quorate process waits for. Killing such a command instead would
+//! not stop the work that it has started on another computer.
 
 use crate::messages::Messages;
 use crate::secret_filter::SecretFilter;
@@ -19,17 +19,17 @@ use std::process::{Child, Command};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// Its standard input is the file that gets the exit code. The command does not inherit that file, so a daemon cannot
-/// keep the lock. `kill 0` signals the supervisor's own process group.
+/// The supervisor's standard input is the file that receives the exit code. The command does not inherit that file, so
+/// a daemon cannot keep the lock. `kill 0` signals the supervisor's own process group.
 const SUPERVISOR: &str = r#"(sleep "$2" && kill -s KILL 0) </dev/null &
 sh -c "$1" </dev/null
 echo $? >&0
 kill -s KILL 0"#;
 
 const LOCK_FILE: &str = "migration-command";
-/// Has the start times of the phases whose commands ran on this computer.
+/// The file with the start times of the phases whose commands ran on this computer.
 const PHASES_FILE: &str = "migration-phases";
-const MOST_OUTPUT: u64 = 1 << 20;
+const MAX_OUTPUT_BYTES: u64 = 1 << 20;
 
 pub(super) struct Shell {
     /// The working directory of the commands.
@@ -49,14 +49,14 @@ impl Shell {
         file.unlock()
     }
 
-    /// Notes that the commands of a phase run on this computer, where the lock shows whether they have ended.
+    /// Records that the commands of a phase run on this computer, where the lock shows whether they have exited.
     pub(super) fn note_phase(&self, at_ms: u64) -> io::Result<()> {
         self.open(PHASES_FILE)?
             .write_all(format!("{at_ms}\n").as_bytes())
     }
 
     pub(super) fn ran_phase(&self, at_ms: u64) -> bool {
-        let noted = self.open(PHASES_FILE).and_then(text_of);
+        let noted = self.open(PHASES_FILE).and_then(read_text);
         noted.is_ok_and(|text| text.lines().any(|it| it.parse() == Ok(at_ms)))
     }
 
@@ -71,12 +71,12 @@ impl Shell {
         let code = if changes {
             self.open(LOCK_FILE)?
         } else {
-            self.unnamed()?
+            self.temp_file()?
         };
         code.lock()?;
         code.set_len(0)?;
-        // With pipes, the command would fail halfway when Quorate is killed.
-        let (stdout, stderr) = (self.unnamed()?, self.unnamed()?);
+        // Output goes to files: with pipes, the command would fail halfway if Quorate were killed.
+        let (stdout, stderr) = (self.temp_file()?, self.temp_file()?);
         let mut supervisor = Command::new("sh");
         supervisor
             .args(["-c", SUPERVISOR, "sh", line])
@@ -97,13 +97,13 @@ impl Shell {
             }
             thread::sleep(Duration::from_millis(2));
         }
-        let mut why = match text_of(code)?.trim() {
-            "0" if changes => return text_of(stdout),
-            "0" => return text_of(stdout).map(|it| quotable(line, it)),
+        let mut why = match read_text(code)?.trim() {
+            "0" if changes => return read_text(stdout),
+            "0" => return read_text(stdout).map(|it| redact(line, it)),
             "" => "it was killed".to_owned(),
             code => format!("exit code {code}"),
         };
-        let errors = SecretFilter::of_command(line).text(&text_of(stderr)?);
+        let errors = SecretFilter::for_command(line).redact_text(&read_text(stderr)?);
         let words: Vec<_> = errors.split_whitespace().collect();
         if !words.is_empty() {
             why = format!(
@@ -123,7 +123,7 @@ impl Shell {
             .open(self.scratch.join(name))
     }
 
-    fn unnamed(&self) -> io::Result<File> {
+    fn temp_file(&self) -> io::Result<File> {
         let name = format!("output-{:016x}", random_u64());
         let file = self.open(&name)?;
         fs::remove_file(self.scratch.join(name))?;
@@ -131,7 +131,7 @@ impl Shell {
     }
 }
 
-/// Starts a command without the blocked signals of this thread. It may start a server that reloads on SIGHUP.
+/// Starts a command without this thread's signal mask, because the command may start a server that reloads on SIGHUP.
 fn spawn_unblocked(command: &mut Command) -> io::Result<Child> {
     let blocked = SigSet::empty().thread_swap_mask(SigmaskHow::SIG_SETMASK)?;
     let child = command.spawn();
@@ -139,21 +139,21 @@ fn spawn_unblocked(command: &mut Command) -> io::Result<Child> {
     child
 }
 
-/// The output of a query without secrets, because an error quotes it. A Boolean or a position is never changed.
-fn quotable(line: &str, output: String) -> String {
-    let answer = output.trim();
+/// Removes secrets from a query's output, because errors quote it. A Boolean or a position is never changed.
+fn redact(line: &str, output: String) -> String {
+    let response = output.trim();
     let is_number = |it: &str| u32::from_str_radix(it, 16).is_ok() || it.parse::<u128>().is_ok();
-    if answer.len() <= "false".len() || answer.split('/').all(is_number) {
+    if response.len() <= "false".len() || response.split('/').all(is_number) {
         output
     } else {
-        SecretFilter::of_command(line).text(&output)
+        SecretFilter::for_command(line).redact_text(&output)
     }
 }
 
-fn text_of(mut file: File) -> io::Result<String> {
+fn read_text(mut file: File) -> io::Result<String> {
     let mut bytes = Vec::new();
     file.rewind()?;
-    file.take(MOST_OUTPUT).read_to_end(&mut bytes)?;
+    file.take(MAX_OUTPUT_BYTES).read_to_end(&mut bytes)?;
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 

@@ -1,4 +1,4 @@
-//! Where the traffic and the data of a migration are now.
+//! The current location of a migration's traffic and data.
 
 use crate::unfinished::UnfinishedOperation;
 use quorate_manifest::manifest::Migration;
@@ -12,7 +12,7 @@ use serde::Serialize;
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct MigrationStatus {
-    /// The newest share that is recorded or in force, in percent.
+    /// The newest share that is recorded or in effect, in percent.
     pub share: u8,
     /// Each listener on each load balancer that responded.
     pub listeners: Vec<ListenerStatus>,
@@ -31,24 +31,24 @@ pub struct MigrationStatus {
 pub struct ListenerStatus {
     /// The listener and its machine.
     pub name: String,
-    /// The share that is in force there.
+    /// The share that is in effect on this load balancer.
     pub share: u8,
-    /// Its backends in the old cluster.
+    /// The listener's backends in the old cluster.
     pub old: SideTraffic,
-    /// Its backends in the new cluster.
+    /// The listener's backends in the new cluster.
     pub new: SideTraffic,
 }
 
 /// The two sides of a data set.
 #[derive(Debug, Serialize)]
 pub struct DataSetStatus {
-    /// Its name in the manifest.
+    /// The data set's name in the manifest.
     pub name: String,
     /// Whether the old cluster is writable, if that is known.
     pub old: Option<bool>,
     /// Whether the new cluster is writable, if that is known.
     pub new: Option<bool>,
-    /// The phase of a switchover that has not ended.
+    /// The phase of an unfinished switchover.
     pub unfinished: Option<String>,
 }
 
@@ -56,10 +56,10 @@ impl MigrationStatus {
     pub(super) fn read(
         world: &mut dyn MigrationWorld,
         settings: &Migration,
-        open: &[UnfinishedOperation],
+        pending: &[UnfinishedOperation],
     ) -> MigrationResult<Self> {
         let mut status = Self {
-            problems: open
+            problems: pending
                 .iter()
                 .map(|it| format!("{}; {}", it.summary(), it.fix))
                 .collect(),
@@ -72,12 +72,12 @@ impl MigrationStatus {
     }
 
     fn read_data(&mut self, world: &mut dyn MigrationWorld, settings: &Migration) {
-        let open = unfinished(&self.journal);
+        let pending = unfinished(&self.journal);
         for set in &settings.data_sets {
             let mut commands = DataSetCommands::new(world, settings, set);
             let [old, new] = [ClusterSide::Old, ClusterSide::New].map(|side| {
                 commands
-                    .writable(side)
+                    .is_writable(side)
                     .inspect_err(|why| self.problems.push(why.to_string()))
                     .ok()
             });
@@ -91,7 +91,7 @@ impl MigrationStatus {
                     .push(format!("{name}: neither cluster is writable")),
                 _ => {}
             }
-            let unfinished = open
+            let unfinished = pending
                 .iter()
                 .find(|it| it.data_set == name)
                 .map(SwitchoverEntry::text);

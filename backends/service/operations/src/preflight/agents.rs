@@ -44,25 +44,25 @@ async fn check_pool(checks: &mut Checks<'_>, pool: &NodePool, kind: Kind) {
         }
         return;
     }
-    let mut lacking = ARCHITECTURES.to_vec();
-    lacking.retain(|it| missing(*it).is_some());
-    let Some(first) = lacking.first().copied() else {
+    let mut unsupported = ARCHITECTURES.to_vec();
+    unsupported.retain(|it| missing(*it).is_some());
+    let Some(first) = unsupported.first().copied() else {
         return;
     };
     if found.is_empty() && !pool.hosts.is_empty() {
         found = architectures_of_hosts(checks, machines).await;
     }
-    if found.is_empty() && lacking == ARCHITECTURES {
+    if found.is_empty() && unsupported == ARCHITECTURES {
         found.push(first);
     } else if found.is_empty() && is_requested {
         let reason = format!("it is not known yet, and Quorate has no {kind} for {first}");
-        checks.report.unchecked(
+        checks.report.note_unchecked(
             &format!("the CPU architecture of node pool {name}"),
             &reason,
         );
     }
-    lacking.retain(|it| found.contains(it));
-    let problems = lacking.into_iter().filter_map(|architecture| {
+    unsupported.retain(|it| found.contains(it));
+    let problems = unsupported.into_iter().filter_map(|architecture| {
         Some(PreflightProblem {
             what: format!("node pool {name}: its machines need a {kind} for {architecture}"),
             fix: missing(architecture)?.to_string(),
@@ -71,7 +71,7 @@ async fn check_pool(checks: &mut Checks<'_>, pool: &NodePool, kind: Kind) {
     checks.add(Vec::from_iter(problems).into(), is_requested);
 }
 
-/// Returns nothing if the names of the provider's machine types do not determine the architecture.
+/// Returns an empty list if the names of the provider's machine types do not determine the architecture.
 fn architectures_of_types(manifest: &Manifest, pool: &NodePool) -> Vec<Architecture> {
     use ProviderKind::{Aws, Azure, Digitalocean, Exoscale, Gcp, Hetzner, Oci};
     let is_known = manifest.spec.providers.iter().any(|it| {

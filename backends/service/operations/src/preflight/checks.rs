@@ -57,7 +57,8 @@ impl Checks<'_> {
         self.installed(kind).next().is_some()
     }
 
-    /// Whether the plan adds machines to a pool that is new or changed. In other pools, it only repairs and autoscales.
+    /// Whether the plan adds machines to a new or changed pool. In other pools, new machines are repairs or
+    /// autoscaling.
     pub(super) fn requests_machines(&self, pool: &NodePool) -> bool {
         let mut machines = self
             .created()

@@ -50,12 +50,12 @@ pub(super) async fn check(checks: &mut Checks<'_>) {
         }
     }
     if let Some(Packages::Directory(path)) = &kubernetes.packages {
-        let lacking = quorate_hosts::missing_programs(Path::new(path));
-        if !lacking.is_empty() {
+        let missing = quorate_hosts::missing_programs(Path::new(path));
+        if !missing.is_empty() {
             checks.report.problems.push(PreflightProblem {
                 what: format!(
                     "spec.kubernetes.packages.directory: {path} has no {}",
-                    lacking.join(", no ")
+                    missing.join(", no ")
                 ),
                 fix: "put the release's binaries there; relative paths start at the current \
                       directory"

@@ -8,7 +8,7 @@ use quorate_manifest::text::plain;
 use quorate_model::resource::ResourceSpec;
 use std::collections::BTreeSet;
 
-/// Reports problems with the sources that the plan needs. The other ones cause only a warning.
+/// Reports unreadable sources as problems if the plan needs them, and otherwise as warnings.
 pub(super) fn check(checks: &mut Checks<'_>) {
     let (manifest, messages) = (checks.manifest, checks.messages);
     let pools = &manifest.spec.node_pools;
@@ -32,7 +32,7 @@ pub(super) fn check(checks: &mut Checks<'_>) {
     ));
 }
 
-/// The sources that a standby lacks. It may have to replace a machine of any pool.
+/// Reports the sources that are missing on a standby, which may have to replace a machine of any pool.
 pub fn missing_on_standby(manifest: &Manifest) -> Vec<PreflightProblem> {
     let missing = unreadable_sources(manifest, &manifest.spec.node_pools);
     with_fix(missing, "add it to the directory `spec.standbys.home`")

@@ -1,15 +1,15 @@
-//! Which backup `quorate recover` restores. It never guesses which cluster of a name is meant: the newest
-//! backup may be that of an empty rehearsal.
+//! Selects the backup that `quorate recover` restores. It never guesses between clusters with the same name, because
+//! the newest backup may be from an empty rehearsal.
 
 use crate::messages::joined;
 use quorate_backup::StoredBackup;
 
-/// What the command line and the state say about the backup.
+/// The criteria for a backup, from the command line and the state.
 pub(super) struct BackupRequest<'a> {
     pub(super) cluster: &'a str,
     pub(super) uid: Option<u64>,
     pub(super) snapshot: Option<&'a str>,
-    /// The identity that the state has.
+    /// The cluster UID in the state.
     pub(super) known: Option<u64>,
 }
 
@@ -18,19 +18,22 @@ pub(super) struct BackupRequest<'a> {
 pub(super) enum BackupChoiceError {
     #[error("the bucket has no backup of the cluster {0}")]
     NoBackups(String),
-    #[error("there is no backup {wanted}; available backups: {}", .names.join(", "))]
-    UnknownName { wanted: String, names: Vec<String> },
-    #[error("{doubt}: choose one with `--uid UID` or `--backup NAME`. The bucket has {}", clusters(.all, *known))]
+    #[error("there is no backup {requested}; available backups: {}", .names.join(", "))]
+    UnknownName {
+        requested: String,
+        names: Vec<String>,
+    },
+    #[error("{reason}: choose one with `--uid UID` or `--backup NAME`. The bucket has {}", clusters(.all, *known))]
     Unclear {
-        doubt: BackupDoubt,
+        reason: BackupAmbiguity,
         all: Vec<StoredBackup>,
         known: Option<u64>,
     },
 }
 
-/// Why the user has to name the cluster.
+/// Why the user has to specify the cluster.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum BackupDoubt {
+pub(super) enum BackupAmbiguity {
     #[error("the backups may belong to several clusters")]
     SeveralClusters,
     #[error("the backups and the state belong to different clusters")]
@@ -39,60 +42,60 @@ pub(super) enum BackupDoubt {
     UnknownUid { uid: Option<u64> },
 }
 
-/// The cluster of a backup, for people.
+/// Describes the cluster that a backup belongs to, for messages.
 pub(super) fn whose(uid: Option<u64>) -> String {
     let unknown = || "written by an earlier release, without a uid".to_owned();
     uid.map_or_else(unknown, |uid| format!("uid {uid:016x}"))
 }
 
 impl BackupRequest<'_> {
-    /// `all` are sorted by cluster, then by time.
+    /// `all` must be sorted by cluster, then by time.
     pub(super) fn choose(&self, all: &[StoredBackup]) -> Result<StoredBackup, BackupChoiceError> {
         let (Some(first), Some(last)) = (all.first(), all.last()) else {
             return Err(BackupChoiceError::NoBackups(self.cluster.to_owned()));
         };
         if self.uid.is_some() || self.snapshot.is_some() {
-            return self.named(all);
+            return self.find_requested(all);
         }
         if first.uid != last.uid {
-            return Err(self.ask(BackupDoubt::SeveralClusters, all));
+            return Err(self.ambiguous(BackupAmbiguity::SeveralClusters, all));
         }
         if last
             .uid
             .zip(self.known)
             .is_some_and(|(its, own)| its != own)
         {
-            return Err(self.ask(BackupDoubt::OtherCluster, all));
+            return Err(self.ambiguous(BackupAmbiguity::OtherCluster, all));
         }
         Ok(last.clone())
     }
 
-    fn named(&self, all: &[StoredBackup]) -> Result<StoredBackup, BackupChoiceError> {
+    fn find_requested(&self, all: &[StoredBackup]) -> Result<StoredBackup, BackupChoiceError> {
         let of_cluster = |backup: &&StoredBackup| self.uid.is_none() || backup.uid == self.uid;
         let backups: Vec<_> = all.iter().filter(of_cluster).collect();
         let Some(newest) = backups.last() else {
-            return Err(self.ask(BackupDoubt::UnknownUid { uid: self.uid }, all));
+            return Err(self.ambiguous(BackupAmbiguity::UnknownUid { uid: self.uid }, all));
         };
-        let wanted = self.snapshot.unwrap_or(&newest.name);
-        let found = backups.iter().find(|backup| backup.name == wanted);
+        let requested = self.snapshot.unwrap_or(&newest.name);
+        let found = backups.iter().find(|backup| backup.name == requested);
         found
             .map(|backup| (*backup).clone())
             .ok_or_else(|| BackupChoiceError::UnknownName {
-                wanted: wanted.to_owned(),
+                requested: requested.to_owned(),
                 names: backups.iter().map(|backup| backup.name.clone()).collect(),
             })
     }
 
-    fn ask(&self, doubt: BackupDoubt, all: &[StoredBackup]) -> BackupChoiceError {
+    fn ambiguous(&self, reason: BackupAmbiguity, all: &[StoredBackup]) -> BackupChoiceError {
         BackupChoiceError::Unclear {
-            doubt,
+            reason,
             all: all.to_vec(),
             known: self.known,
         }
     }
 }
 
-/// The newest backup of each cluster, for people.
+/// Lists the newest backup of each cluster, for messages.
 fn clusters(all: &[StoredBackup], known: Option<u64>) -> String {
     let clusters = all.chunk_by(|one, next| one.uid == next.uid);
     let clusters = clusters.filter_map(|backups| {
@@ -123,23 +126,23 @@ mod tests {
     const REHEARSAL: [(Option<u64>, &str); 2] = [(Some(8), "e"), (Some(8), "f")];
 
     fn chosen(
-        wish: &BackupRequest<'_>,
+        request: &BackupRequest<'_>,
         all: &[[(Option<u64>, &str); 2]],
     ) -> Result<String, BackupChoiceError> {
         let backups = all.iter().flatten().map(|(uid, name)| StoredBackup {
             uid: *uid,
             name: (*name).to_owned(),
         });
-        let chosen = wish.choose(&backups.collect::<Vec<_>>());
+        let chosen = request.choose(&backups.collect::<Vec<_>>());
         chosen.map(|backup| backup.name)
     }
 
     #[test]
     fn newest_backup_of_the_only_cluster_is_chosen() {
         for known in [None, Some(7)] {
-            let wish = BackupRequest { known, ..ANY };
-            assert_eq!(chosen(&wish, &[OLD]).unwrap(), "b");
-            assert_eq!(chosen(&wish, &[PRODUCTION]).unwrap(), "d");
+            let request = BackupRequest { known, ..ANY };
+            assert_eq!(chosen(&request, &[OLD]).unwrap(), "b");
+            assert_eq!(chosen(&request, &[PRODUCTION]).unwrap(), "d");
         }
         assert!(matches!(
             chosen(&ANY, &[]),
@@ -170,12 +173,12 @@ mod tests {
             (Some(7), Some("e"), None),
             (Some(9), None, None),
         ] {
-            let wish = BackupRequest {
+            let request = BackupRequest {
                 uid,
                 snapshot,
                 ..ANY
             };
-            let found = chosen(&wish, &[OLD, PRODUCTION, REHEARSAL]);
+            let found = chosen(&request, &[OLD, PRODUCTION, REHEARSAL]);
             assert_eq!(found.ok().as_deref(), expected, "{uid:?} {snapshot:?}");
         }
     }

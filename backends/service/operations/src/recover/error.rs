@@ -1,4 +1,4 @@
-//! Why a recovery does not begin, or stops.
+//! The errors of `quorate recover`.
 
 use super::choice::BackupChoiceError;
 use super::restic::ResticError;
@@ -9,7 +9,6 @@ use quorate_cluster::EncryptionKeys;
 use std::io;
 use std::path::PathBuf;
 
-/// Why a cluster was not recovered.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum RecoverError {
     #[error(transparent)]
@@ -52,11 +51,11 @@ pub(super) enum RecoverError {
     )]
     SeparateRestore(String),
     #[error("{backup} has no valid certificate authority {path}")]
-    InvalidAuthority { backup: String, path: String },
+    InvalidCa { backup: String, path: String },
     #[error("{backup} has no valid {}", EncryptionKeys::FILE)]
     InvalidKeys { backup: String },
     #[error("{backup} cannot be restored: {why}")]
-    UnfitKeys {
+    UnusableKeys {
         backup: String,
         why: quorate_cluster::UnreadableSecrets,
     },

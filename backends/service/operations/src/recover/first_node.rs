@@ -1,8 +1,8 @@
-//! The first part of `quorate recover`: an apply that ends when the first control plane runs, with the
-//! certificate authorities of the lost cluster. Then its data can be restored before others join.
+//! The first part of `quorate recover`: an apply that stops once the first control plane node runs with the lost
+//! cluster's CAs. The etcd data can then be restored before other nodes join.
 
 use crate::world::RealWorld;
-use quorate_cluster::ClusterAuthorities;
+use quorate_cluster::ClusterCas;
 use quorate_driver::{
     Adapter, Adapters, DriveError, RunObserver, RunResult, StopRequest, StopRequests, drive,
 };
@@ -16,14 +16,14 @@ use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 /// Runs the task until `kubeadm init` has succeeded.
 pub(crate) async fn drive_until_initialized(
     task: Task,
-    authorities: &Arc<ClusterAuthorities>,
+    cas: &Arc<ClusterCas>,
     world: &RealWorld,
     store: &mut StateStore,
     observer: &mut dyn RunObserver,
     signals: &mut StopRequests,
 ) -> Result<RunResult, DriveError> {
     let (stop, mut stops) = unbounded_channel();
-    let ports = stopping_after_init(world, authorities, &stop);
+    let ports = adapters_stopping_after_init(world, cas, &stop);
     let forward = async {
         while let Some(signal) = signals.recv().await {
             let _ended = stop.send(signal);
@@ -32,38 +32,38 @@ pub(crate) async fn drive_until_initialized(
     };
     tokio::select! {
         biased;
-        ended = drive(task, store, &ports, observer, &mut stops) => ended,
+        result = drive(task, store, &ports, observer, &mut stops) => result,
         () = forward => unreachable!("it waits for ever"),
     }
 }
 
-/// Whether the state knows a cluster that was initialised.
+/// Whether the state records that the cluster was initialized.
 pub(crate) fn is_initialized(store: &StateStore) -> bool {
     let journal = store.journal().unwrap_or_default();
     JournalState::replay(&journal).initialised
 }
 
-/// The adapters of this world. The request to stop is there before the answer of `kubeadm init`, so the
-/// engine starts nothing that follows from it.
-fn stopping_after_init(
+/// Returns the world's adapters, wrapped to install the CAs before `kubeadm init` and to request a stop after it. The
+/// request precedes the response, so the engine starts no step that depends on the init.
+fn adapters_stopping_after_init(
     world: &RealWorld,
-    authorities: &Arc<ClusterAuthorities>,
+    cas: &Arc<ClusterCas>,
     stop: &UnboundedSender<StopRequest>,
 ) -> Adapters {
-    let mut ports = world.ports.clone();
+    let mut ports = world.driver_adapters.clone();
     let (Some(port), Some(cluster)) = (ports.cluster.take(), &world.cluster) else {
         return ports;
     };
-    let (cluster, authorities) = (Arc::clone(cluster), Arc::clone(authorities));
+    let (cluster, cas) = (Arc::clone(cluster), Arc::clone(cas));
     let stop = stop.clone();
     let wrapped: Adapter = Arc::new(move |call| {
         if call.verb != Verb::Init {
             return port(call);
         }
         let (port, cluster) = (Arc::clone(&port), Arc::clone(&cluster));
-        let (authorities, stop) = (Arc::clone(&authorities), stop.clone());
+        let (cas, stop) = (Arc::clone(&cas), stop.clone());
         Box::pin(async move {
-            cluster.put_cas(&call, &authorities).await?;
+            cluster.put_cas(&call, &cas).await?;
             let response = port(call).await;
             if response.is_ok() {
                 let _ended = stop.send(StopRequest::Terminate);

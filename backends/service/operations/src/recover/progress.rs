@@ -6,17 +6,17 @@ use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-/// A recovery that has begun.
+/// The progress of a recovery that has started.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct RecoveryProgress {
     /// The name of the backup.
     pub(super) snapshot: String,
-    /// The identity of the backup's cluster; none for a backup of an earlier release.
+    /// The UID of the backup's cluster, or `None` for a backup from an earlier release.
     #[serde(default)]
     pub(super) uid: Option<u64>,
-    /// Whether the first control plane has its data.
+    /// Whether the etcd data has been restored on the first control plane node.
     pub(crate) restored: bool,
-    /// Whether the backup is one of `spec.volumeBackups`, which needs no age identity.
+    /// Whether the backup comes from `spec.volumeBackups`, and so needs no age identity.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) from_volume_backups: bool,
     /// The claims in the restored etcd, if the manifest has volume backups.
@@ -44,7 +44,7 @@ impl RecoveryProgress {
         dir.join("recover.json")
     }
 
-    pub(crate) fn under_way(dir: &Path) -> io::Result<Option<Self>> {
+    pub(crate) fn load(dir: &Path) -> io::Result<Option<Self>> {
         match fs::read(Self::file(dir)) {
             Ok(bytes) => Ok(Some(serde_json::from_slice(&bytes)?)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),

@@ -31,7 +31,7 @@ pub(super) enum ResticError {
     File(#[from] io::Error),
 }
 
-/// The repository with the etcd backups of all clusters that have one name.
+/// The restic repository with the etcd backups of all clusters that share a name.
 pub(super) struct EtcdRepository {
     location: BackupLocation,
     login: Zeroizing<String>,
@@ -56,7 +56,7 @@ impl EtcdRepository {
         let backups = ResticSnapshot::parse_list(&output)?
             .into_iter()
             .filter_map(|it| {
-                // The name becomes that of a file.
+                // The name is used as a file name.
                 let name = it.tag("name").filter(|it| !it.contains('/'))?.to_owned();
                 Some((
                     StoredBackup {
@@ -71,27 +71,27 @@ impl EtcdRepository {
         Ok(backups)
     }
 
-    /// Downloads the snapshot into a folder, and the keys into memory.
+    /// Downloads the snapshot into `dir`, and the keys into memory.
     pub(super) fn fetch(
         &self,
         backup: &StoredBackup,
-        folder: &Path,
+        dir: &Path,
     ) -> Result<OpenedBackup, ResticError> {
         let found = self.list()?.into_iter().find(|it| it.0 == *backup);
         let (_, id) = found.ok_or_else(|| ResticError::Expired(backup.name.clone()))?;
         let archive = self.run(&["dump", &id, "/etcd/pki"], Stdio::piped())?;
-        let mut beside = Vec::new();
+        let mut secret_files = Vec::new();
         for entry in tar::Archive::new(&archive[..]).entries()? {
             let (mut entry, mut contents) = (entry?, Zeroizing::new(Vec::new()));
             entry.read_to_end(&mut contents)?;
             if let Some((_, path)) = entry.path()?.to_string_lossy().split_once("pki/") {
-                beside.push(SecretFile {
+                secret_files.push(SecretFile {
                     path: path.to_owned(),
                     contents,
                 });
             }
         }
-        let (partial, snapshot) = (folder.join("download.partial"), folder.join(&backup.name));
+        let (partial, snapshot) = (dir.join("download.partial"), dir.join(&backup.name));
         let file = fs::File::options()
             .write(true)
             .create(true)
@@ -103,7 +103,10 @@ impl EtcdRepository {
             return Err(error);
         }
         fs::rename(&partial, &snapshot)?;
-        Ok(OpenedBackup { snapshot, beside })
+        Ok(OpenedBackup {
+            snapshot,
+            secrets: secret_files,
+        })
     }
 
     fn run(&self, arguments: &[&str], output: Stdio) -> Result<Zeroizing<Vec<u8>>, ResticError> {
@@ -133,14 +136,14 @@ impl EtcdRepository {
                     .iter()
                     .map(|it| ("AWS_DEFAULT_REGION", it)),
             );
-        let ended = command
+        let result = command
             .stdout(output)
             .output()
             .map_err(ResticError::NotInstalled)?;
-        if ended.status.success() {
-            return Ok(ended.stdout.into());
+        if result.status.success() {
+            return Ok(result.stdout.into());
         }
-        let errors = String::from_utf8_lossy(&ended.stderr);
+        let errors = String::from_utf8_lossy(&result.stderr);
         let cause = errors.lines().take(3).collect::<Vec<_>>().join(" ");
         Err(ResticError::Failed { repository, cause })
     }

@@ -1,4 +1,4 @@
-//! Where the backup of etcd comes from.
+//! The sources of an etcd backup.
 
 use super::RecoverOptions;
 use super::error::RecoverError;
@@ -31,11 +31,11 @@ impl<'a> BackupSource<'a> {
                 .ok_or(RecoverError::NoIdentity)?;
             return Ok(Self::Restic(EtcdRepository::open(backups, cluster)?));
         };
-        let named = backup_of(manifest).map(|backups| &backups.to);
+        let configured = backup_of(manifest).map(|backups| &backups.to);
         let from = options
             .from
             .as_ref()
-            .or(named)
+            .or(configured)
             .ok_or(RecoverError::NoBucket)?;
         let bucket = BackupBucket::open(&BucketUrl::parse(from)?, cluster)?;
         Ok(Self::Age(Box::new(bucket), identity))
@@ -51,13 +51,11 @@ impl<'a> BackupSource<'a> {
     pub(super) fn fetch(
         &self,
         backup: &StoredBackup,
-        folder: &Path,
+        dir: &Path,
     ) -> Result<OpenedBackup, RecoverError> {
         Ok(match self {
-            Self::Age(bucket, identity) => {
-                runtime::block_on(bucket.fetch(backup, identity, folder))?
-            }
-            Self::Restic(repository) => repository.fetch(backup, folder)?,
+            Self::Age(bucket, identity) => runtime::block_on(bucket.fetch(backup, identity, dir))?,
+            Self::Restic(repository) => repository.fetch(backup, dir)?,
         })
     }
 }

@@ -1,4 +1,4 @@
-//! The part of a recovery that gives claims their data back.
+//! The part of a recovery that restores the data of PersistentVolumeClaims.
 
 use super::error::RecoverError;
 use super::{RECOVER_COMMAND, RecoveryProgress};
@@ -6,15 +6,15 @@ use crate::context::ClusterContext;
 use crate::error::OperationError;
 use crate::messages::Messages;
 use crate::observe;
-use crate::volumes::{describe, with_client};
+use crate::volumes::{report_restored, with_client};
 use quorate_cluster::{ClaimRecovery, RecoveredClaims};
 use quorate_model::call::Verb;
 use quorate_model::resource::Kind;
 use quorate_reconcile::engine::Mode;
 use std::path::Path;
 
-/// The restore disconnects the kubelet of the first node, which must start no pod before its volumes are fenced. The
-/// restored etcd may lack that Node, so the first call records its name.
+/// The restore disconnects the first node's kubelet, which must start no pod before its volumes are fenced. That Node
+/// may be missing from the restored etcd, so the first call records its name.
 pub(super) fn is_first_node_disconnected(
     context: &ClusterContext,
     dir: &Path,
@@ -72,7 +72,7 @@ pub(super) fn have_all_workers_joined(context: &ClusterContext) -> Result<bool, 
             .any(|it| (it.verb, it.kind) == (Verb::Create, Kind::Worker)))
 }
 
-/// Restores the pending claims. One that fails stays pending, and does not stop the others.
+/// Restores the pending claims. A claim that fails stays pending, and does not stop the others.
 pub(super) fn restore(
     context: &ClusterContext,
     dir: &Path,
@@ -86,7 +86,9 @@ pub(super) fn restore(
         for claim in pending {
             store.check_lock()?;
             match client.recover(&claim, progress.uid).await {
-                Ok(ClaimRecovery::Restored(restored)) => describe(messages, &claim, &restored),
+                Ok(ClaimRecovery::Restored(restored)) => {
+                    report_restored(messages, &claim, &restored)
+                }
                 Ok(ClaimRecovery::Kept(node)) => messages.line(&format!(
                     "{claim} keeps the data that is already on {node}."
                 )),
@@ -111,8 +113,11 @@ pub(super) fn restore(
     })
 }
 
-/// Names the claims that have no data, and fails if one of them should have it.
-pub(super) fn conclude(messages: Messages, claims: &RecoveredClaims) -> Result<(), RecoverError> {
+/// Warns about the claims that the backups do not cover, and fails if any claim is still pending.
+pub(super) fn report_unrestored(
+    messages: Messages,
+    claims: &RecoveredClaims,
+) -> Result<(), RecoverError> {
     if !claims.databases.is_empty() {
         messages.line(&format!(
             "warning: these claims of CloudNativePG were not restored: {}. Recreate each Cluster from its own \

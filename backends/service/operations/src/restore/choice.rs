@@ -1,7 +1,7 @@
-//! Decides which data are restored onto which machine, and says what that loses.
+//! Decides which data is restored onto which machine, and describes the data loss.
 //!
-//! Pure. Without the user's confirmation it refuses to replace a living quorum, or to continue
-//! while unreachable machines may come back.
+//! This module is pure. Without the user's confirmation, it refuses to replace a working quorum, or to continue while
+//! unreachable machines may come back.
 
 mod refusal;
 #[cfg(test)]
@@ -13,111 +13,111 @@ use quorate_cluster::{StoredSnapshot, SurveyedMachine, SurvivingMember};
 use quorate_model::resource::ResourceId;
 use quorate_node::EtcdRestoreSource;
 
-/// The data that are left.
+/// The remaining copies of the etcd data.
 pub(super) struct RestoreSources<'a> {
-    pub(super) found: &'a [SurveyedMachine],
+    pub(super) machines: &'a [SurveyedMachine],
     /// The newest intact snapshot.
     pub(super) snapshot: Option<&'a StoredSnapshot>,
 }
 
-/// What the user asks for.
+/// The user's options that affect the choice.
 #[derive(Default)]
 pub(super) struct RestoreRequest<'a> {
     pub(super) snapshot: bool,
     pub(super) survivor: Option<&'a str>,
     pub(super) onto: Option<&'a str>,
-    pub(super) gone: &'a [String],
+    pub(super) lost_nodes: &'a [String],
     pub(super) despite_quorum: bool,
 }
 
-/// What is restored, and where.
+/// The data to restore, and the target machine.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct RestoreChoice {
     pub(super) source: EtcdRestoreSource,
     pub(super) revision: Option<u64>,
     pub(super) onto: ResourceId,
-    pub(super) gone: Vec<ResourceId>,
-    /// What is lost, as a text for the user.
+    pub(super) lost_nodes: Vec<ResourceId>,
+    /// A description of the data loss, for the user.
     pub(super) loss: String,
 }
 
-/// Decides what is restored.
+/// Chooses the data to restore and the target machine.
 ///
 /// # Errors
-/// The reason for a refusal, with what to do.
+/// Returns the reason for a refusal, with a remedy.
 pub(super) fn choose(
-    given: &RestoreSources<'_>,
-    wish: &RestoreRequest<'_>,
+    sources: &RestoreSources<'_>,
+    request: &RestoreRequest<'_>,
 ) -> Result<RestoreChoice, RestoreRefusal> {
-    quorum(given, wish)?;
-    let gone = unreachable_machines(given, wish)?;
-    let mut reached = Vec::new();
-    for one in given.found {
-        if let Ok(member) = one.member {
-            reached.push((&one.machine, member));
+    require_no_quorum(sources, request)?;
+    let lost_nodes = unreachable_machines(sources, request)?;
+    let mut reachable = Vec::new();
+    for surveyed in sources.machines {
+        if let Ok(member) = surveyed.member {
+            reachable.push((&surveyed.machine, member));
         }
     }
-    if reached.is_empty() {
+    if reachable.is_empty() {
         return Err(RestoreRefusal::NoneReachable);
     }
-    let best = most_recent_member(&reached);
-    let ahead =
+    let best = most_recent_member(&reachable);
+    let is_newest =
         |snapshot: &StoredSnapshot| best.is_none_or(|(_, revision)| snapshot.revision >= revision);
-    let by_snapshot = match (wish.survivor, given.snapshot) {
+    let chosen_snapshot = match (request.survivor, sources.snapshot) {
         (Some(_), _) | (None, None) => None,
         (None, Some(snapshot)) => {
-            let asked = wish.snapshot || wish.onto.is_some();
-            (asked || ahead(snapshot)).then_some(snapshot)
+            let is_requested = request.snapshot || request.onto.is_some();
+            (is_requested || is_newest(snapshot)).then_some(snapshot)
         }
     };
-    match by_snapshot {
+    match chosen_snapshot {
         Some(snapshot) => {
-            let onto = match wish.onto {
-                Some(name) => named(&reached, name)?.0,
-                None => first_with_etcd(&reached),
+            let onto = match request.onto {
+                Some(name) => find_reachable(&reachable, name)?.0,
+                None => first_with_etcd(&reachable),
             };
             Ok(RestoreChoice {
                 source: EtcdRestoreSource::Snapshot(snapshot.path.clone()),
                 revision: Some(snapshot.revision),
                 onto: onto.clone(),
-                gone,
+                lost_nodes,
                 loss: loss_of_snapshot(snapshot, best),
             })
         }
-        None => from_disk(&reached, wish, best, gone),
+        None => from_disk(&reachable, request, best, lost_nodes),
     }
 }
 
-/// The first machine that has etcd. One that was made again after the loss has no pods of a control
-/// plane, so nothing would start there.
-fn first_with_etcd<'a>(reached: &[(&'a ResourceId, SurvivingMember)]) -> &'a ResourceId {
+/// Returns the first machine that has etcd. A machine that was recreated after the loss has no control plane pods, so
+/// nothing would start there.
+fn first_with_etcd<'a>(reachable: &[(&'a ResourceId, SurvivingMember)]) -> &'a ResourceId {
     let has_etcd =
         |(_, member): &&(_, SurvivingMember)| member.running || member.revision.is_some();
-    reached.iter().find(has_etcd).unwrap_or(&reached[0]).0
+    reachable.iter().find(has_etcd).unwrap_or(&reachable[0]).0
 }
 
 /// The member with the newest data.
 fn most_recent_member<'a>(
-    reached: &[(&'a ResourceId, SurvivingMember)],
+    reachable: &[(&'a ResourceId, SurvivingMember)],
 ) -> Option<(&'a ResourceId, u64)> {
-    let known = reached.iter();
+    let known = reachable.iter();
     let known = known.filter_map(|(machine, member)| Some((*machine, member.revision?)));
-    // The first of those with the same revision.
+    // Among members with the same revision, the first wins.
     known.rev().max_by_key(|(_, revision)| *revision)
 }
 
 fn from_disk(
-    reached: &[(&ResourceId, SurvivingMember)],
-    wish: &RestoreRequest<'_>,
+    reachable: &[(&ResourceId, SurvivingMember)],
+    request: &RestoreRequest<'_>,
     best: Option<(&ResourceId, u64)>,
-    gone: Vec<ResourceId>,
+    lost_nodes: Vec<ResourceId>,
 ) -> Result<RestoreChoice, RestoreRefusal> {
-    if let Some(name) = wish.onto {
+    if let Some(name) = request.onto {
         return Err(RestoreRefusal::NoSnapshot(name.to_owned()));
     }
-    let (onto, revision) = match (wish.survivor, best) {
+    let (onto, revision) = match (request.survivor, best) {
         (Some(name), _) => {
-            let (machine, member) = named(reached, name)?;
+            let (machine, member) = find_reachable(reachable, name)?;
             if member.revision.is_none() && !member.running {
                 return Err(RestoreRefusal::EmptySurvivor(machine.clone()));
             }
@@ -127,12 +127,12 @@ fn from_disk(
         (None, None) => return Err(RestoreRefusal::NoData),
     };
     let loss = match (revision, best) {
-        (Some(own), Some((other, most))) if most > own => format!(
+        (Some(restored), Some((other, newest))) if newest > restored => format!(
             "Lost: {} revisions that are on the disk of {other}, but not on that of {onto}.",
-            most - own
+            newest - restored
         ),
-        (Some(own), _) => format!(
-            "Kept: everything up to revision {own}, the newest on any remaining disk. Lost: \
+        (Some(restored), _) => format!(
+            "Kept: everything up to revision {restored}, the newest on any remaining disk. Lost: \
              writes that only the lost etcd members had."
         ),
         (None, _) => format!("Kept: the data on the disk of {onto}. Its revision is unknown."),
@@ -141,78 +141,97 @@ fn from_disk(
         source: EtcdRestoreSource::Disk,
         revision,
         onto: onto.clone(),
-        gone,
+        lost_nodes,
         loss,
     })
 }
 
 fn loss_of_snapshot(snapshot: &StoredSnapshot, best: Option<(&ResourceId, u64)>) -> String {
-    let own = snapshot.revision;
+    let restored = snapshot.revision;
     match best {
-        Some((machine, most)) if most > own => format!(
-            "Lost: everything after revision {own} of {:.0}. The disk of {machine} is {} \
+        Some((machine, newest)) if newest > restored => format!(
+            "Lost: everything after revision {restored} of {:.0}. The disk of {machine} is {} \
              revisions ahead: to keep them, use `--survivor {machine}` in place of --snapshot \
              and --first-node.",
             snapshot.taken,
-            most - own
+            newest - restored
         ),
         Some(_) => format!(
             "Lost: nothing that is still on a disk; the snapshot of {:.0} has at least revision \
-             {own}.",
+             {restored}.",
             snapshot.taken
         ),
         None => format!(
-            "Lost: everything written after {:.0} (revision {own}). The amount is unknown, \
+            "Lost: everything written after {:.0} (revision {restored}). The amount is unknown, \
              because no disk has a readable revision.",
             snapshot.taken
         ),
     }
 }
 
-fn quorum(given: &RestoreSources<'_>, wish: &RestoreRequest<'_>) -> Result<(), RestoreRefusal> {
-    let leads = |one: &&SurveyedMachine| one.member.as_ref().is_ok_and(|member| member.leader);
-    match given.found.iter().find(leads) {
-        Some(one) if !wish.despite_quorum => Err(RestoreRefusal::HasQuorum(one.machine.clone())),
+fn require_no_quorum(
+    sources: &RestoreSources<'_>,
+    request: &RestoreRequest<'_>,
+) -> Result<(), RestoreRefusal> {
+    let has_leader =
+        |surveyed: &&SurveyedMachine| surveyed.member.as_ref().is_ok_and(|member| member.leader);
+    match sources.machines.iter().find(has_leader) {
+        Some(surveyed) if !request.despite_quorum => {
+            Err(RestoreRefusal::HasQuorum(surveyed.machine.clone()))
+        }
         Some(_) | None => Ok(()),
     }
 }
 
-/// Control planes that cannot be reached. The user has to name each of them by `--lost-node`.
+/// Returns the unreachable control plane nodes. The user must confirm each with `--lost-node`.
 fn unreachable_machines(
-    given: &RestoreSources<'_>,
-    wish: &RestoreRequest<'_>,
+    sources: &RestoreSources<'_>,
+    request: &RestoreRequest<'_>,
 ) -> Result<Vec<ResourceId>, RestoreRefusal> {
-    let (mut gone, mut open) = (Vec::new(), Vec::new());
-    for one in given.found.iter().filter(|one| one.member.is_err()) {
-        if wish.gone.iter().any(|name| name == one.machine.as_str()) {
-            gone.push(one.machine.clone());
+    let (mut lost_nodes, mut unconfirmed) = (Vec::new(), Vec::new());
+    for surveyed in sources
+        .machines
+        .iter()
+        .filter(|surveyed| surveyed.member.is_err())
+    {
+        if request
+            .lost_nodes
+            .iter()
+            .any(|name| name == surveyed.machine.as_str())
+        {
+            lost_nodes.push(surveyed.machine.clone());
         } else {
-            open.push(one.machine.clone());
+            unconfirmed.push(surveyed.machine.clone());
         }
     }
-    for name in wish.gone {
-        let one = given.found.iter().find(|one| one.machine.as_str() == name);
-        match one {
-            None => return Err(RestoreRefusal::GoneUnknown(name.clone())),
-            Some(one) if one.member.is_ok() => {
-                return Err(RestoreRefusal::GoneReachable(name.clone()));
+    for name in request.lost_nodes {
+        let surveyed = sources
+            .machines
+            .iter()
+            .find(|surveyed| surveyed.machine.as_str() == name);
+        match surveyed {
+            None => return Err(RestoreRefusal::LostNodeUnknown(name.clone())),
+            Some(surveyed) if surveyed.member.is_ok() => {
+                return Err(RestoreRefusal::LostNodeReachable(name.clone()));
             }
             Some(_) => {}
         }
     }
-    if open.is_empty() {
-        return Ok(gone);
+    if unconfirmed.is_empty() {
+        return Ok(lost_nodes);
     }
-    Err(RestoreRefusal::MayComeBack(open))
+    Err(RestoreRefusal::MayComeBack(unconfirmed))
 }
 
-fn named<'a>(
-    reached: &[(&'a ResourceId, SurvivingMember)],
+fn find_reachable<'a>(
+    reachable: &[(&'a ResourceId, SurvivingMember)],
     name: &str,
 ) -> Result<(&'a ResourceId, SurvivingMember), RestoreRefusal> {
-    let found = reached.iter().find(|(machine, _)| machine.as_str() == name);
+    let found = reachable
+        .iter()
+        .find(|(machine, _)| machine.as_str() == name);
     found.copied().ok_or_else(|| RestoreRefusal::NotReachable {
         name: name.to_owned(),
-        reached: reached.iter().map(|it| it.0.clone()).collect(),
+        reachable: reachable.iter().map(|it| it.0.clone()).collect(),
     })
 }

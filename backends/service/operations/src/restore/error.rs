@@ -1,4 +1,4 @@
-//! Why a restore does not begin, or stops.
+//! The errors of `quorate etcd restore`.
 
 use super::choice::RestoreRefusal;
 use quorate_cluster::EncryptionKeys;
@@ -26,7 +26,7 @@ pub enum RestoreError {
     #[error("{0}: {1}")]
     File(PathBuf, #[source] io::Error),
     #[error("the snapshot directory cannot be read: {0}")]
-    SnapshotFolder(#[source] io::Error),
+    SnapshotDir(#[source] io::Error),
     #[error(transparent)]
     SnapshotPath(io::Error),
     #[error("{snapshot} cannot be restored: {damage}")]
@@ -46,11 +46,11 @@ pub enum RestoreError {
     #[error(
         "a restore onto {onto} was interrupted: to continue it, run the command without \
          --snapshot, --survivor and --first-node{}",
-        way_back(.deletable.as_deref())
+        start_over_hint(.deletable.as_deref())
     )]
     AlreadyDecided {
         onto: ResourceId,
-        /// The file with the decision, if no step is done.
+        /// The progress file, if no step has finished yet.
         deletable: Option<PathBuf>,
     },
     #[error("{0}: {1}; resolve this error and run the command again to resume at this step")]
@@ -63,7 +63,7 @@ pub enum RestoreError {
     NotServing { onto: ResourceId, waited: Duration },
 }
 
-fn way_back(deletable: Option<&Path>) -> String {
+fn start_over_hint(deletable: Option<&Path>) -> String {
     deletable.map_or_else(String::new, |file| {
         let file = file.display();
         format!("; nothing was changed yet, so you can also delete {file} to start over")

@@ -1,5 +1,5 @@
-//! Keys for encryption at rest: the Secrets in a snapshot may have other ones than the control plane on
-//! which it is restored.
+//! Keys for encryption at rest. The Secrets in a snapshot may be encrypted with keys that the target control plane node
+//! does not have.
 
 use super::{RestoreContext, RestoreError};
 use quorate_cluster::{EncryptionKeys, RestoreProgress, RestoredKeys};
@@ -7,28 +7,28 @@ use quorate_model::resource::ResourceId;
 use quorate_node::EtcdRestoreSource;
 use std::path::Path;
 
-/// Reads the file of an old control plane.
+/// Reads an encryption key file that was copied from an old control plane node.
 pub fn read_keys(path: &Path) -> Result<EncryptionKeys, RestoreError> {
     let text = std::fs::read(path).map_err(|error| RestoreError::File(path.to_owned(), error))?;
     EncryptionKeys::parse(&text).ok_or_else(|| RestoreError::NoKeysInFile(path.to_owned()))
 }
 
 impl RestoreContext {
-    /// Finds the keys for a snapshot, or says why it could not be read. A disk is restored where it is,
-    /// and its keys are there.
+    /// Finds the keys for a snapshot, or returns why it could not be read. A restore from a disk needs none, because
+    /// the keys are already on that node.
     pub(super) async fn find_keys(
         &self,
-        recovery: &RestoreProgress,
+        progress: &RestoreProgress,
         given: Option<&EncryptionKeys>,
     ) -> Result<Option<RestoredKeys>, RestoreError> {
-        let EtcdRestoreSource::Snapshot(snapshot) = &recovery.source else {
+        let EtcdRestoreSource::Snapshot(snapshot) = &progress.source else {
             return Ok(None);
         };
-        let all = recovery.control_planes.keys();
-        let others: Vec<_> = all.filter(|id| **id != recovery.onto).cloned().collect();
+        let all = progress.control_planes.keys();
+        let others: Vec<_> = all.filter(|id| **id != progress.onto).cloned().collect();
         let found = self.cluster.find_restored_keys(
             &self.addresses,
-            &recovery.onto,
+            &progress.onto,
             &others,
             snapshot,
             given,
@@ -36,8 +36,8 @@ impl RestoreContext {
         found.await.map_err(RestoreError::FindKeys)
     }
 
-    /// Brings them to the control plane. Done before the first step, because no file here may have
-    /// them.
+    /// Copies the keys to the control plane node. This happens before the first step, because the keys must not be
+    /// stored in a local file.
     pub(super) async fn put_keys(
         &self,
         onto: &ResourceId,
@@ -57,8 +57,8 @@ mod tests {
 
     #[test]
     fn read_keys_refuses_other_files() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("encryption.yaml");
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("encryption.yaml");
         assert!(
             read_keys(&path)
                 .unwrap_err()

@@ -1,4 +1,4 @@
-//! Carries out the steps of a restore, and waits until the API is served again.
+//! Executes the steps of a restore, and waits until the API server responds again.
 
 use super::{RestoreContext, RestoreError};
 use quorate_cluster::RestoreProgress;
@@ -9,74 +9,77 @@ use quorate_node::RestoreStep;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-/// The pause between two tries of a step, and their number. etcd may take 30 s to stop.
+/// The pause between attempts of a step, and the number of attempts. etcd may take 30 s to stop.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 const RETRIES_MAX: u32 = 6;
 
-/// How long the first control plane may take to load the data and serve the API.
+/// How long the first control plane node may take to load the data and serve the API.
 const API_TIMEOUT: Duration = Duration::from_secs(300);
 
 impl RestoreContext {
-    pub(super) async fn carry_out(
+    pub(super) async fn run_step(
         &self,
-        recovery: &RestoreProgress,
+        progress: &RestoreProgress,
         step: &RestoreStep,
     ) -> Result<(), RestoreError> {
-        let mesh = recovery.control_planes[&step.machine];
-        let id = &recovery.id;
-        let mut left = RETRIES_MAX;
+        let mesh_address = progress.control_planes[&step.machine];
+        let id = &progress.id;
+        let mut attempts_left = RETRIES_MAX;
         loop {
             self.store.check_lock()?;
-            left -= 1;
-            let fault = match self.cluster.restore(&self.addresses, step, id, mesh).await {
+            attempts_left -= 1;
+            let error = match self
+                .cluster
+                .restore(&self.addresses, step, id, mesh_address)
+                .await
+            {
                 Ok(()) => return Ok(()),
-                Err(fault) => fault,
+                Err(error) => error,
             };
-            // An upload of several hours may survive any number of interruptions.
-            if fault.made_progress {
-                left = RETRIES_MAX;
+            // An upload can take hours, so it may be interrupted any number of times if it makes progress.
+            if error.made_progress {
+                attempts_left = RETRIES_MAX;
             }
-            if left == 0 || !is_retryable(&fault) {
-                return Err(RestoreError::Step(step.clone(), fault));
+            if attempts_left == 0 || !is_retryable(&error) {
+                return Err(RestoreError::Step(step.clone(), error));
             }
             self.messages.write(&format!(
                 "    {}; retrying in {} s\n",
-                plain(&fault.to_string()),
+                plain(&error.to_string()),
                 RETRY_INTERVAL.as_secs()
             ));
             tokio::time::sleep(RETRY_INTERVAL).await;
         }
     }
 
-    /// Waits until the first control plane serves the API.
-    pub(super) async fn await_service(
+    /// Waits until the first control plane node serves the API.
+    pub(super) async fn wait_for_api(
         &self,
-        recovery: &RestoreProgress,
+        progress: &RestoreProgress,
     ) -> Result<(), RestoreError> {
         self.messages.write(&format!(
             "    waiting until {} serves the API ...\n",
-            recovery.onto
+            progress.onto
         ));
-        let only = |(machine, _): &&(ResourceId, Ipv4Addr)| *machine == recovery.onto;
+        let only = |(machine, _): &&(ResourceId, Ipv4Addr)| *machine == progress.onto;
         let only: Vec<_> = self.addresses.iter().filter(only).cloned().collect();
         let served = async {
-            while !self.cluster.api_answers(&only).await {
+            while !self.cluster.api_responds(&only).await {
                 tokio::time::sleep(RETRY_INTERVAL).await;
             }
         };
         tokio::time::timeout(API_TIMEOUT, served)
             .await
             .map_err(|_| RestoreError::NotServing {
-                onto: recovery.onto.clone(),
+                onto: progress.onto.clone(),
                 waited: API_TIMEOUT,
             })
     }
 }
 
-/// Whether trying again may help.
-fn is_retryable(fault: &ApiError) -> bool {
+fn is_retryable(error: &ApiError) -> bool {
     matches!(
-        fault.class,
+        error.class,
         ErrorClass::Busy | ErrorClass::Retryable | ErrorClass::Unknown
     )
 }

@@ -9,12 +9,12 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// How long an unreachable cluster is left alone. Otherwise each Secret would wait for a timeout.
+/// How long to wait before retrying an unreachable cluster. Otherwise each Secret would wait for a timeout.
 const RETRY_DELAY: Duration = Duration::from_secs(60);
 
 static RESPONSES: Mutex<Responses> = Mutex::new(Responses::NONE);
 
-/// What a cluster has returned so far.
+/// The cached responses of the cluster.
 pub(super) struct Responses {
     secrets: BTreeMap<String, SecretValues>,
     failure: Option<(Instant, ListingError)>,
@@ -91,6 +91,6 @@ fn request(
     })?;
     let documents = yaml::parse(text.as_bytes()).documents;
     let secret = documents.first().filter(|it| it.get("metadata").is_some());
-    let values = secret.map(SecretValues::of);
+    let values = secret.map(SecretValues::from_yaml);
     values.ok_or_else(|| ListingError::Failed("the response is not a Secret".to_owned()))
 }

@@ -23,9 +23,9 @@ pub(super) struct SecretFiles {
 }
 
 struct Definition {
-    /// Whether it has no namespace, and whether it is outside the manifest's file. The lowest wins.
+    /// Whether the namespace is missing, and whether it is outside the manifest's file. The lowest rank wins.
     rank: (bool, bool),
-    place: String,
+    position: String,
     values: SecretValues,
 }
 
@@ -39,14 +39,14 @@ struct Search<'a> {
 }
 
 impl SecretFiles {
-    pub(super) fn at(path: PathBuf) -> Self {
+    pub(super) fn at_path(path: PathBuf) -> Self {
         let manifest = None;
         Self { manifest, path }
     }
 
-    /// For a manifest from a pipe, `contents` and the current directory are searched.
-    pub(super) fn beside(file: &Path, contents: &[u8]) -> Self {
-        let current = contents_of(file).ok();
+    /// Searches the manifest and its directory. For a pipe, searches `contents` and the current directory.
+    pub(super) fn near_manifest(file: &Path, contents: &[u8]) -> Self {
+        let current = read_limited(file).ok();
         let is_usable = |it: &&Path| current.is_some() && !it.as_os_str().is_empty();
         let directory = file.parent().filter(is_usable).unwrap_or(Path::new("."));
         let contents = current.unwrap_or_else(|| contents.to_vec());
@@ -76,7 +76,7 @@ impl SecretFiles {
             others.retain(|it| it != file);
         }
         for file in others {
-            match contents_of(&file) {
+            match read_limited(&file) {
                 Ok(contents) => search.read(&file, &contents, true),
                 Err(error) => search
                     .skipped
@@ -88,15 +88,15 @@ impl SecretFiles {
 }
 
 impl Search<'_> {
-    fn read(&mut self, file: &Path, contents: &[u8], is_other: bool) {
+    fn read(&mut self, file: &Path, contents: &[u8], is_other_file: bool) {
         let (file, contents) = (file.display(), to_utf8(contents));
         let text = String::from_utf8_lossy(&contents);
         if !text.contains(self.name) || !has_secret(&text) {
             return;
         }
         let parsed = yaml::parse(&contents);
-        let mut mistakes = parsed.diagnostics.iter();
-        if let Some(error) = mistakes.find(|it| it.finding.severity == Severity::Error) {
+        let mut diagnostics = parsed.diagnostics.iter();
+        if let Some(error) = diagnostics.find(|it| it.finding.severity == Severity::Error) {
             // The parser's message could quote a value.
             let (line, code) = (error.span.line, error.finding.code);
             self.skipped
@@ -116,26 +116,27 @@ impl Search<'_> {
                 {
                     continue;
                 }
-                let place = format!("{file}:{}", item.span.line);
+                let position = format!("{file}:{}", item.span.line);
                 match metadata("namespace").filter(|it| !it.is_empty()) {
                     Some(other) if other != self.namespace => {
                         self.skipped
-                            .push(format!("{place} has the namespace {other}"));
+                            .push(format!("{position} has the namespace {other}"));
                     }
                     _ if root.get("sops").is_some() => {
-                        self.skipped.push(format!("{place} is encrypted with SOPS"));
+                        self.skipped
+                            .push(format!("{position} is encrypted with SOPS"));
                     }
                     namespace => self.found.push(Definition {
-                        rank: (namespace.is_none(), is_other),
-                        place,
-                        values: SecretValues::of(item),
+                        rank: (namespace.is_none(), is_other_file),
+                        position,
+                        values: SecretValues::from_yaml(item),
                     }),
                 }
             }
         }
     }
 
-    /// Two different definitions are refused, because they may belong to different accounts.
+    /// Returns the best definition. Conflicting ones are refused, because they may belong to different accounts.
     fn result(self, path: &Path) -> Result<SecretValues, PreflightProblem> {
         let Some(best) = self.found.iter().min_by_key(|it| it.rank) else {
             let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
@@ -147,7 +148,10 @@ impl Search<'_> {
         match all.find(|it| it.rank == best.rank && it.values != best.values) {
             None => Ok(best.values.clone()),
             Some(other) => Err(problem(
-                format!("has different values in {} and {}", best.place, other.place),
+                format!(
+                    "has different values in {} and {}",
+                    best.position, other.position
+                ),
                 "remove one of them, or set QUORATE_SECRETS to the right file",
             )),
         }
@@ -161,17 +165,17 @@ fn files_at(path: &Path) -> Vec<PathBuf> {
     };
     let mut files: Vec<_> = entries.flatten().map(|it| it.path()).collect();
     files.retain(|file| {
-        let ending = file.extension().unwrap_or_default();
+        let extension = file.extension().unwrap_or_default();
         ["yaml", "yml", "json"]
             .iter()
-            .any(|it| ending.eq_ignore_ascii_case(it))
+            .any(|it| extension.eq_ignore_ascii_case(it))
     });
     files.sort();
     files
 }
 
 /// Reads at most one byte more than the parser accepts.
-fn contents_of(file: &Path) -> io::Result<Vec<u8>> {
+fn read_limited(file: &Path) -> io::Result<Vec<u8>> {
     // A pipe would wait for a writer, and could be read only once.
     if !fs::metadata(file)?.is_file() {
         return Err(io::Error::other("it is not a regular file"));

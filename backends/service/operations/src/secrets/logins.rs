@@ -41,7 +41,7 @@ pub(super) fn login(
             "auth_url": secret.required("authurl")?,
             "application_credential_id": secret.required("applicationcredentialid")?,
             "application_credential_secret": secret.required("applicationcredentialsecret")?,
-            "external_network": user.first(&["OS_EXTERNAL_NETWORK"]).unwrap_or_default(),
+            "external_network": user.first_var(&["OS_EXTERNAL_NETWORK"]).unwrap_or_default(),
         }}}),
         ProviderKind::Oci => {
             let keys = [
@@ -51,23 +51,23 @@ pub(super) fn login(
                 "userocid",
                 "compartmentocid",
             ];
-            same_keys(secret, &keys, &[])?
+            copy_keys(secret, &keys, &[])?
         }
-        ProviderKind::Exoscale => same_keys(secret, &["apikey", "apisecret"], &[])?,
-        ProviderKind::Verda => same_keys(secret, &["clientid", "clientsecret"], &["baseurl"])?,
-        ProviderKind::Cloudrift => same_keys(secret, &["token"], &["teamid"])?,
+        ProviderKind::Exoscale => copy_keys(secret, &["apikey", "apisecret"], &[])?,
+        ProviderKind::Verda => copy_keys(secret, &["clientid", "clientsecret"], &["baseurl"])?,
+        ProviderKind::Cloudrift => copy_keys(secret, &["token"], &["teamid"])?,
     };
     Ok(login.to_string())
 }
 
-/// Secrets of the type `kubernetes.io/ssh-auth` have another key than those of Claudie.
+/// Secrets of the type `kubernetes.io/ssh-auth` use a different data key than Claudie's Secrets.
 pub(super) fn ssh_key(secret: &SecretValues) -> Result<String, PreflightProblem> {
     let key = secret.required("privatekey");
     let key = key.or_else(|missing| secret.optional("ssh-privatekey")?.ok_or(missing))?;
     Ok(format!("{key}\n"))
 }
 
-/// A service account can belong to another project than the machines.
+/// A service account can belong to a different project than the machines.
 fn google(secret: &SecretValues) -> Result<Value, PreflightProblem> {
     let Ok(mut key) = serde_json::from_str::<Map<String, Value>>(secret.required("credentials")?)
     else {
@@ -81,7 +81,7 @@ fn google(secret: &SecretValues) -> Result<Value, PreflightProblem> {
     Ok(key.into())
 }
 
-fn same_keys(
+fn copy_keys(
     secret: &SecretValues,
     required: &[&str],
     optional: &[&str],

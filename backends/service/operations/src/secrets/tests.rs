@@ -17,7 +17,7 @@ fn secret(namespace: &str, fields: &str) -> String {
 }
 
 fn values(fields: &str) -> SecretValues {
-    SecretValues::of(&yaml::parse(secret("ns", fields).as_bytes()).documents[0])
+    SecretValues::from_yaml(&yaml::parse(secret("ns", fields).as_bytes()).documents[0])
 }
 
 /// Returns the value of `key` in `ns/login`, or the message. The first file is the manifest's.
@@ -26,7 +26,8 @@ fn found_in(files: &[&str]) -> String {
     for (number, text) in files.iter().enumerate() {
         fs::write(directory.path().join(format!("{number}.yaml")), text).unwrap();
     }
-    let found = SecretFiles::beside(&directory.path().join("0.yaml"), b"").find("ns", "login");
+    let found =
+        SecretFiles::near_manifest(&directory.path().join("0.yaml"), b"").find("ns", "login");
     let value = found.and_then(|it| it.required("key").map(str::to_owned));
     value.unwrap_or_else(|problem| problem.what)
 }
@@ -144,7 +145,7 @@ fn ssh_key_gets_the_line_endings_that_openssh_needs() {
 }
 
 #[tokio::test]
-async fn named_context_is_asked_once_for_a_secret() {
+async fn named_context_is_queried_once_for_a_secret() {
     let secret = json!({"metadata": {}, "data": {"key": "b25l"}});
     let server = FakeHttpServer::start_in_background(move |_| FakeReaction::json(200, &secret));
     let kubeconfig = json!({

@@ -21,13 +21,16 @@ pub(super) struct SecretValues(BTreeMap<String, Option<String>>);
 
 impl SecretValues {
     /// As in Kubernetes, `stringData` overrides `data`.
-    pub(super) fn of(secret: &YamlNode) -> Self {
+    pub(super) fn from_yaml(secret: &YamlNode) -> Self {
         let mut values = BTreeMap::new();
         for entry in entries(secret, "data") {
-            values.insert(entry.key.clone(), entry.value.text().and_then(decoded));
+            values.insert(
+                entry.key.clone(),
+                entry.value.text().and_then(decode_base64),
+            );
         }
         for entry in entries(secret, "stringData") {
-            values.insert(entry.key.clone(), entry.value.text().map(cleaned));
+            values.insert(entry.key.clone(), entry.value.text().map(normalize));
         }
         Self(values)
     }
@@ -60,14 +63,14 @@ fn entries<'a>(secret: &'a YamlNode, field: &str) -> &'a [YamlEntry] {
 }
 
 /// The `base64` command wraps its output in lines.
-fn decoded(encoded: &str) -> Option<String> {
+fn decode_base64(encoded: &str) -> Option<String> {
     let joined: String = encoded.split_whitespace().collect();
     let bytes = STANDARD.decode(joined).ok()?;
-    str::from_utf8(&to_utf8(&bytes)).ok().map(cleaned)
+    str::from_utf8(&to_utf8(&bytes)).ok().map(normalize)
 }
 
-/// OpenSSH refuses a key with the line endings of Windows.
-fn cleaned(value: &str) -> String {
+/// OpenSSH refuses a key with Windows line endings.
+fn normalize(value: &str) -> String {
     let value = value.trim_start_matches('\u{feff}').trim();
     value.replace("\r\n", "\n")
 }

@@ -1,4 +1,4 @@
-//! The checks of the test's machines and records, once they were created as far as possible.
+//! Checks the test's machines and DNS records, after as many as possible were created.
 
 use crate::mesh_health;
 use crate::world::RealWorld;
@@ -26,7 +26,7 @@ pub struct CheckResult {
     pub provider: String,
     /// The name of the check.
     pub check: &'static str,
-    /// None if it has passed.
+    /// Why the check failed, or `None` if it passed.
     pub problem: Option<String>,
 }
 
@@ -46,7 +46,7 @@ impl CheckResult {
 
 type Addresses = Vec<(ResourceId, Ipv4Addr)>;
 
-/// Runs all checks, those of different machines at the same time. The world's manifest has the user's Kubernetes.
+/// Runs all checks, on different machines concurrently. The world's manifest has the user's `spec.kubernetes`.
 pub(super) async fn check_all(world: Arc<RealWorld>, inventory: Inventory) -> Vec<CheckResult> {
     let known = inventory.iter();
     let addresses: Addresses = known
@@ -101,7 +101,7 @@ async fn check_machine(
 ) -> Vec<CheckResult> {
     let provider = facts.provider.as_deref().unwrap_or_default();
     let mut results = Vec::new();
-    let mut note = |check, outcome: Result<(), ApiError>| {
+    let mut record = |check, outcome: Result<(), ApiError>| {
         let passed = outcome.is_ok();
         results.push(CheckResult::new(
             provider,
@@ -114,24 +114,24 @@ async fn check_machine(
         Ok(machine) => machine,
         Err(error) => return vec![CheckResult::new(provider, "login", Err(error.detail))],
     };
-    if !note("login", machine.log_in().await.map(drop)) {
+    if !record("login", machine.log_in().await.map(drop)) {
         return results;
     }
     if let Some(private) = facts.private {
-        note("private address", machine.has_address(private).await);
+        record("private address", machine.check_address(private).await);
     }
     let spec = &world.manifest.spec;
     if let Some(kubernetes) = &spec.kubernetes {
-        if let Some(name) = world.hosts.first_name(&spec.egress) {
-            note("resolver", machine.resolves(&name).await);
+        if let Some(name) = world.hosts.first_host_name(&spec.egress) {
+            record("resolver", machine.resolve(&name).await);
         }
-        let installed = machine.installs(&kubernetes.version, &spec.egress).await;
-        if note("packages", installed) && !quorate_node::brings_images(kubernetes) {
-            note("registry", machine.pulls().await);
+        let installed = machine.install(&kubernetes.version, &spec.egress).await;
+        if record("packages", installed) && !quorate_node::has_bundled_images(kubernetes) {
+            record("registry", machine.pull_image().await);
         }
     }
-    if note("reboot", machine.reboots().await) {
-        // Both logins have accepted only the pinned key.
+    if record("reboot", machine.reboot().await) {
+        // The logins before and after the reboot accepted only the pinned key.
         let is_delivered = facts
             .pin
             .as_ref()
@@ -142,7 +142,7 @@ async fn check_machine(
                 "the provider does not report the host key that it was given",
             )
         };
-        note("host key", is_delivered.then_some(()).ok_or_else(unknown));
+        record("host key", is_delivered.then_some(()).ok_or_else(unknown));
     }
     results
 }
@@ -151,8 +151,8 @@ async fn check_machine(
 #[derive(Debug, thiserror::Error)]
 enum TunnelError {
     #[error("{}", .0.detail)]
-    NoAnswer(ApiError),
-    #[error("{}", mesh_health::trouble(.0).unwrap_or_default())]
+    NoResponse(ApiError),
+    #[error("{}", mesh_health::describe_problem(.0).unwrap_or_default())]
     Broken(LinkHealth),
 }
 
@@ -168,8 +168,8 @@ async fn check_tunnels(
             .hosts
             .mesh_health(&from.machine, &peers, mtu, addresses)
             .await;
-        let mut links = links.map_err(TunnelError::NoAnswer)?.into_iter();
-        match links.find(|link| mesh_health::trouble(link).is_some()) {
+        let mut links = links.map_err(TunnelError::NoResponse)?.into_iter();
+        match links.find(|link| mesh_health::describe_problem(link).is_some()) {
             Some(link) => outcome = Err(TunnelError::Broken(link)),
             None => return Ok(()),
         }

@@ -1,7 +1,7 @@
-//! The cluster by which `quorate providers test --create` tests accounts: one machine at each provider that
-//! creates machines, and one record at each that keeps names.
+//! The test cluster of `quorate providers test --create`: one machine at each provider that creates machines, and one
+//! DNS record at each DNS provider.
 //!
-//! A pure function of the user's manifest. It shares no name with the user's cluster, so both can exist.
+//! It is a pure function of the user's manifest, and shares no name with the user's cluster, so both can coexist.
 
 use ipnet::Ipv4Net;
 use quorate_manifest::manifest::{Cluster, Dns, LoadBalancer, Manifest, NodePool, Provider};
@@ -9,13 +9,13 @@ use quorate_model::catalog;
 use quorate_model::graph::PROVIDER_NETWORK;
 use serde_json::json;
 
-/// The range of one region's network.
+/// The prefix length of one region's network.
 const REGION_PREFIX: u8 = 24;
 
-/// The manifest of the test, with this name. None if no provider creates machines.
-pub(super) fn trial_manifest(of: &Manifest, name: &str) -> Option<Manifest> {
-    let providers = of.spec.providers.iter();
-    let pools: Vec<_> = providers.flat_map(|it| trial_pools(of, it)).collect();
+/// Returns the manifest of a test cluster with this name, or `None` if no provider creates machines.
+pub(super) fn trial_manifest(source: &Manifest, name: &str) -> Option<Manifest> {
+    let providers = source.spec.providers.iter();
+    let pools: Vec<_> = providers.flat_map(|it| trial_pools(source, it)).collect();
     if pools.is_empty() {
         return None;
     }
@@ -23,11 +23,11 @@ pub(super) fn trial_manifest(of: &Manifest, name: &str) -> Option<Manifest> {
     let target = public.map(|pool| LoadBalancer {
         name: name.to_owned(),
         pools: vec![pool.name.clone()],
-        roles: Vec::new(),
+        listeners: Vec::new(),
         health_check: quorate_manifest::manifest::BackendCheck::default(),
     });
     // A record needs a public address.
-    let records = public.map_or_else(Vec::new, |_| records(of, name));
+    let records = public.map_or_else(Vec::new, |_| records(source, name));
     let is_used = |provider: &&Provider| {
         let mut users = pools
             .iter()
@@ -35,7 +35,7 @@ pub(super) fn trial_manifest(of: &Manifest, name: &str) -> Option<Manifest> {
             .chain(records.iter().map(|it| &it.provider));
         users.any(|user| *user == provider.name)
     };
-    let providers = of
+    let providers = source
         .spec
         .providers
         .iter()
@@ -46,17 +46,17 @@ pub(super) fn trial_manifest(of: &Manifest, name: &str) -> Option<Manifest> {
             )),
             ..provider.clone()
         });
-    // All else has its default, so that a new field of manifests changes no test.
+    // All other fields have their defaults, so that a new manifest field does not change the test.
     let empty = serde_json::from_value(json!({"providers": [], "nodePools": []}));
-    let mut manifest = of.clone();
+    let mut manifest = source.clone();
     name.clone_into(&mut manifest.metadata.name);
     manifest.spec = Cluster {
         providers: providers.collect(),
         node_pools: pools,
-        ssh: of.spec.ssh.clone(),
-        firewall: of.spec.firewall.clone(),
-        egress: of.spec.egress.clone(),
-        mesh: of.spec.mesh.clone(),
+        ssh: source.spec.ssh.clone(),
+        firewall: source.spec.firewall.clone(),
+        egress: source.spec.egress.clone(),
+        mesh: source.spec.mesh.clone(),
         load_balancers: target.into_iter().collect(),
         dns: records,
         ..empty.expect("all other fields have defaults")
@@ -65,22 +65,23 @@ pub(super) fn trial_manifest(of: &Manifest, name: &str) -> Option<Manifest> {
 }
 
 /// Returns the pools of the test at one provider. A private machine gets a jump node if its region has a public pool.
-fn trial_pools(of: &Manifest, provider: &Provider) -> Vec<NodePool> {
-    let tested = smallest_pool(of, provider, |_| true);
+fn trial_pools(source: &Manifest, provider: &Provider) -> Vec<NodePool> {
+    let tested = smallest_pool(source, provider, |_| true);
     let private = tested.as_ref().filter(|pool| pool.is_private());
     let jump_node = private.and_then(|private| {
-        let is_near = |pool: &NodePool| !pool.is_private() && pool.region == private.region;
+        let is_public_in_region =
+            |pool: &NodePool| !pool.is_private() && pool.region == private.region;
         Some(NodePool {
             name: format!("{}-jump", provider.name),
-            ..smallest_pool(of, provider, is_near)?
+            ..smallest_pool(source, provider, is_public_in_region)?
         })
     });
     tested.into_iter().chain(jump_node).collect()
 }
 
-/// One machine like those of a provider's pool with the smallest type. So type and image are the user's own.
+/// Returns a one-machine copy of the provider's smallest pool, so that the user's own type and image are tested.
 fn smallest_pool(
-    of: &Manifest,
+    source: &Manifest,
     provider: &Provider,
     fits: impl Fn(&NodePool) -> bool,
 ) -> Option<NodePool> {
@@ -88,10 +89,10 @@ fn smallest_pool(
         let known = catalog::machine(provider.kind, pool.machine_type.as_deref()?);
         known.or(pool.capacity).map(|size| (size.cpu, size.memory))
     };
-    let pools = of.spec.node_pools.iter();
-    let made = pools.filter(|pool| pool.provider == provider.name && pool.hosts.is_empty());
-    let made = made.filter(|pool| fits(pool));
-    let pool = made.min_by_key(|pool| (size(pool).is_none(), size(pool)))?;
+    let pools = source.spec.node_pools.iter();
+    let candidates = pools.filter(|pool| pool.provider == provider.name && pool.hosts.is_empty());
+    let candidates = candidates.filter(|pool| fits(pool));
+    let pool = candidates.min_by_key(|pool| (size(pool).is_none(), size(pool)))?;
     Some(NodePool {
         name: provider.name.clone(),
         provider: provider.name.clone(),
@@ -108,10 +109,10 @@ fn smallest_pool(
     })
 }
 
-/// A record in one zone of each provider. A zone that the first `apply` is to create may not exist yet.
-fn records(of: &Manifest, name: &str) -> Vec<Dns> {
+/// Returns a record in one zone of each provider. Skips zones that `apply` creates, which may not exist yet.
+fn records(source: &Manifest, name: &str) -> Vec<Dns> {
     let mut records: Vec<Dns> = Vec::new();
-    for dns in of.spec.dns.iter().filter(|dns| !dns.create_zone) {
+    for dns in source.spec.dns.iter().filter(|dns| !dns.create_zone) {
         if records.iter().all(|other| other.provider != dns.provider) {
             records.push(Dns {
                 hostname: name.to_owned(),
@@ -125,7 +126,7 @@ fn records(of: &Manifest, name: &str) -> Vec<Dns> {
     records
 }
 
-/// The networks of the user's cluster begin at the other end of the range.
+/// Returns the last network of `range`. The user's cluster allocates its networks from the other end.
 fn last_network(range: Ipv4Net) -> Ipv4Net {
     let prefix = range.prefix_len().max(REGION_PREFIX);
     Ipv4Net::new_assert(range.broadcast(), prefix).trunc()

@@ -10,30 +10,30 @@ use std::collections::BTreeSet;
 
 /// The operations that the nodes and the cluster record. Callers report what could not be observed at all.
 pub fn observed(
-    seen: &Observation,
+    observation: &Observation,
     manifest: &Manifest,
     command: CommandLine<'_>,
 ) -> Vec<UnfinishedOperation> {
-    let mut cas = seen
+    let mut cas = observation
         .machines
         .values()
         .flatten()
-        .filter_map(|it| it.authorities);
+        .filter_map(|it| it.cas);
     let rotation = cas.any(|it| it.stage != CaRotationStage::Alone).then(|| {
         let what = "the rotation of the cluster's CAs; nodes still trust the old CAs".to_owned();
         UnfinishedOperation::new(CaRotation, what, command("apply"))
     });
-    let renewals = (seen.machines.iter())
+    let renewals = (observation.machines.iter())
         .filter(|(_, report)| report.as_ref().is_ok_and(|it| it.is_renewing))
         .map(|(machine, _)| {
             let what = format!("the renewal of the certificates of {machine}");
             UnfinishedOperation::new(CertificateRenewal, what, command("apply"))
         });
-    let groups = seen
+    let groups = observation
         .cluster()
         .into_iter()
         .flat_map(|it| &it.data.volume_groups);
-    let claims = seen
+    let claims = observation
         .cluster()
         .into_iter()
         .flat_map(|it| &it.data.backups.restoring);
@@ -50,8 +50,8 @@ pub fn observed(
         .chain(restores)
         .chain(rotation)
         .chain(renewals)
-        .chain(addons(seen, manifest, command))
-        .chain(foreign_releases(seen))
+        .chain(addons(observation, manifest, command))
+        .chain(foreign_releases(observation))
         .collect()
 }
 
@@ -73,13 +73,13 @@ fn volume_move(group: &VolumeGroupView, command: CommandLine<'_>) -> Option<Unfi
     Some(UnfinishedOperation::new(VolumeMove, what, command("apply")))
 }
 
-/// No command finishes an add-on that has left the manifest. The plan lists it among what stays in the cluster.
+/// Skips add-ons that were removed from the manifest: no command finishes them, and the plan lists them as remaining.
 fn addons(
-    seen: &Observation,
+    observation: &Observation,
     manifest: &Manifest,
     command: CommandLine<'_>,
 ) -> Option<UnfinishedOperation> {
-    let view = &seen.cluster()?.addons;
+    let view = &observation.cluster()?.addons;
     let builtins = manifest.spec.builtins().map(|it| it.name().to_owned());
     let declared = manifest.spec.addons.iter().map(|it| it.name.clone());
     let mut names: BTreeSet<String> = declared.chain(builtins).collect();
@@ -109,9 +109,9 @@ fn addons(
     Some(UnfinishedOperation::new(Addon, what, command("apply")))
 }
 
-/// Releases that somebody has changed with Helm after their add-on was ready. No plan has a step for these.
-fn foreign_releases(seen: &Observation) -> Vec<UnfinishedOperation> {
-    let Some(view) = seen.cluster().map(|it| &it.addons) else {
+/// Returns the releases that were changed with Helm after their add-on was ready. No plan has a step for them.
+fn foreign_releases(observation: &Observation) -> Vec<UnfinishedOperation> {
+    let Some(view) = observation.cluster().map(|it| &it.addons) else {
         return Vec::new();
     };
     let is_ready = |name: &str| {
@@ -119,11 +119,11 @@ fn foreign_releases(seen: &Observation) -> Vec<UnfinishedOperation> {
             .get(name)
             .is_some_and(|it| it.fingerprint.is_some())
     };
-    let open = view
+    let unfinished = view
         .releases
         .iter()
         .filter(|(name, it)| it.is_unfinished() && is_ready(name));
-    open.map(|(name, it)| {
+    unfinished.map(|(name, it)| {
         let namespace = &it.namespace;
         UnfinishedOperation {
             kind: Addon,

@@ -58,7 +58,7 @@ pub(super) fn restore(
 }
 
 fn read_restore(dir: &Path) -> io::Result<Option<RestoreProgress>> {
-    match RestoreProgress::under_way(dir)? {
+    match RestoreProgress::in_progress(dir)? {
         Some(it) if !it.control_planes.contains_key(&it.onto) || it.done > it.steps().len() => {
             Err(io::Error::other("its fields contradict each other"))
         }
@@ -72,13 +72,13 @@ pub(super) fn recovery(
     command: CommandLine<'_>,
 ) -> Option<UnfinishedOperation> {
     let file = RecoveryProgress::file(dir);
-    let progress = RecoveryProgress::under_way(dir).transpose()?;
+    let progress = RecoveryProgress::load(dir).transpose()?;
     // The file also stays if the user declines the plan, or builds another cluster instead. Advice to continue
     // would then overwrite that cluster's data.
     let is_last =
         |runs: Vec<RunRecord>| runs.last().is_some_and(|it| it.command == RECOVER_COMMAND);
     let is_current = store.runs().map_or(true, is_last);
-    let lacks_volumes = progress.iter().any(|it| !it.pending_claims().is_empty());
+    let has_pending_claims = progress.iter().any(|it| !it.pending_claims().is_empty());
     let mut line = command("recover");
     if !progress.iter().any(|it| it.from_volume_backups) {
         line.push_str(" --identity FILE");
@@ -86,7 +86,7 @@ pub(super) fn recovery(
     let (state, blocks_changes) = match progress.map(|it| it.restored) {
         Ok(false) if is_current => ("etcd does not have the data of the backup yet", true),
         Ok(true) if !has_converged_since(store, &file) => ("the other nodes have to join", false),
-        Ok(true) if lacks_volumes => ("volumes have to be restored", false),
+        Ok(true) if has_pending_claims => ("volumes have to be restored", false),
         Ok(_) => return None,
         Err(why) => {
             return Some(UnfinishedOperation {
@@ -176,7 +176,7 @@ fn unreadable(
     UnfinishedOperation::unknown(kind, subject, why, fix)
 }
 
-/// Whether a run that began after the last change of a file is known to have converged.
+/// Whether a run that started after the file's last change is known to have converged.
 fn has_converged_since(store: &StateStore, file: &Path) -> bool {
     let (Ok(changed), Ok(runs)) = (
         fs::metadata(file).and_then(|it| it.modified()),

@@ -40,7 +40,11 @@ pub(super) fn operations(
 }
 
 fn has_old_cluster(manifest: &Manifest) -> bool {
-    let mut listeners = manifest.spec.load_balancers.iter().flat_map(|it| &it.roles);
+    let mut listeners = manifest
+        .spec
+        .load_balancers
+        .iter()
+        .flat_map(|it| &it.listeners);
     listeners.any(|it| it.old_cluster.is_some())
 }
 
@@ -91,7 +95,7 @@ fn shift(
         let operation = UnfinishedOperation::new(Shift, what, line(goal.percent));
         return Some(operation.with_advice("a shift to another share also ends it"));
     }
-    // The way back cannot store a goal without the state lock. Its last step takes the new cluster out of service.
+    // A rollback cannot store a goal without the state lock. Its last step takes the new cluster out of service.
     (share.percent == 0 && share.step > 0).then(|| {
         let what = "the traffic shift to 0%; the new cluster may still have connections".to_owned();
         UnfinishedOperation::new(Shift, what, line(0))
@@ -106,8 +110,8 @@ pub(crate) struct WritableData {
 }
 
 impl WritableData {
-    /// None if the journal has left all data sets writable in the old cluster.
-    pub(crate) fn of(
+    /// Returns `None` if, according to the journal, all data sets are writable in the old cluster.
+    pub(crate) fn find(
         store: &StateStore,
         manifest: &Manifest,
         command: CommandLine<'_>,
@@ -147,7 +151,7 @@ impl WritableData {
         })
     }
 
-    /// Refuses the plan during a migration, unless the user has given its code. Otherwise names the data sets.
+    /// Refuses the plan during a migration, unless the user has given its confirmation code. Otherwise warns.
     pub(crate) fn guard(
         &self,
         removals: &Removals,

@@ -43,24 +43,24 @@ fn shift_is_unfinished_until_a_later_one_has_ended() {
     let mut store = open(dir.path(), "test");
     let without_goal = r#"{"uid":null,"share":{"epoch":1,"step":1,"percent":10},"journal":[]}"#;
     let mut record: MigrationRecord = serde_json::from_str(without_goal).unwrap();
-    store.remember_migration(&record).unwrap();
+    store.save_migration(&record).unwrap();
     assert_eq!(advice(&store), "");
     record.shift = Some(ShiftGoal {
         epoch: 1,
         percent: 50,
     });
-    store.remember_migration(&record).unwrap();
+    store.save_migration(&record).unwrap();
     assert_eq!(advice(&store), "traffic shift 50");
     let mut without_old_cluster = manifest();
     without_old_cluster.spec.load_balancers.clear();
     assert_eq!(recorded(&store, &without_old_cluster, &str::to_owned), []);
     for (epoch, step, expected) in [(2, 1, "traffic shift 0"), (3, 0, "")] {
-        let way_back = TrafficShare {
+        let rollback = TrafficShare {
             epoch,
             step,
             percent: 0,
         };
-        ShareFile::of(&store, &record).write(way_back).unwrap();
+        ShareFile::of(&store, &record).write(rollback).unwrap();
         assert_eq!(advice(&store), expected);
     }
     fs::write(dir.path().join("state/share-0000000000000000.json"), "{").unwrap();
@@ -86,7 +86,7 @@ fn restore_blocks_changes_only_while_etcd_may_be_stopped() {
 }
 
 #[test]
-fn recovery_that_was_declined_or_given_up_is_never_advised() {
+fn declined_or_abandoned_recovery_is_never_advised() {
     let dir = tempfile::tempdir().unwrap();
     let mut store = open(dir.path(), RECOVER_COMMAND);
     let write = |restored: bool| {
@@ -95,11 +95,11 @@ fn recovery_that_was_declined_or_given_up_is_never_advised() {
     };
     write(false);
     assert_eq!(advice(&store), "");
-    store.begin_run("{}".to_owned(), None).unwrap();
+    store.start_run("{}".to_owned(), None).unwrap();
     assert_eq!(advice(&store), "recover --identity FILE (blocks)");
     drop(store);
     let mut store = open(dir.path(), "quorate apply");
-    store.begin_run("{}".to_owned(), None).unwrap();
+    store.start_run("{}".to_owned(), None).unwrap();
     assert_eq!(advice(&store), "");
     write(true);
     assert_eq!(advice(&store), "recover --identity FILE");

@@ -1,6 +1,6 @@
-//! Finds the account of each provider's login, and refuses a provider whose account is not the one in the state.
+//! Finds the account of each provider's login, and refuses a provider whose account differs from the stored one.
 //!
-//! The refusal is the answer to the provider's list, so the engine leaves that provider alone in every command.
+//! The refusal is returned as the response to the provider's list call, so every command leaves that provider alone.
 
 use super::adapters::OpenedAdapters;
 use quorate_adapter_contract::{BoxFuture, NoteHandler, Owner, PreflightReport, ProviderAdapter};
@@ -15,23 +15,23 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// AWS names the account at another endpoint, which a firewall may block.
+/// AWS reports the account at a separate endpoint, which a firewall may block.
 const ACCOUNT_TIMEOUT: Duration = Duration::from_secs(10);
 
 struct Login {
-    /// The provider's key in the state. It has the type, because a provider may get another one.
+    /// The provider's key in the state. It includes the provider's type, because that can change.
     key: String,
     expected: Option<String>,
-    /// The provider's last answer, if it was asked.
-    found: Option<Result<Option<String>, ApiError>>,
+    /// The provider's last response to the account query, if it was queried.
+    reported: Option<Result<Option<String>, ApiError>>,
 }
 
-/// The logins of a manifest, by the names of their providers.
+/// The logins of a manifest, by provider name.
 #[derive(Default)]
 pub struct Logins(Mutex<BTreeMap<String, Login>>);
 
 impl Logins {
-    /// Puts the check in front of each adapter.
+    /// Wraps each adapter in the account check.
     pub(super) fn guard(
         manifest: &Manifest,
         known: &Accounts,
@@ -44,12 +44,12 @@ impl Logins {
             };
             let key = format!("{}/{}", provider.kind, provider.name);
             let expected = known.get(&key).cloned();
-            logins.all().insert(
+            logins.lock().insert(
                 provider.name.clone(),
                 Login {
                     key,
                     expected,
-                    found: None,
+                    reported: None,
                 },
             );
             *adapter = Arc::new(GuardedAdapter {
@@ -61,47 +61,49 @@ impl Logins {
         logins
     }
 
-    fn all(&self) -> MutexGuard<'_, BTreeMap<String, Login>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Login>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Lets this provider have any account.
-    pub(crate) fn give_up(&self, provider: &str) {
-        if let Some(login) = self.all().get_mut(provider) {
+    /// Accepts any account for this provider.
+    pub(crate) fn allow_any_account(&self, provider: &str) {
+        if let Some(login) = self.lock().get_mut(provider) {
             login.expected = None;
         }
     }
 
-    /// Takes the accounts of the providers whose lists fit the state.
-    pub(super) fn accept(&self, seen: &Observation) {
-        for (name, login) in self.all().iter_mut() {
-            if let (Some(Ok(_)), Some(Ok(Some(found)))) = (seen.providers.get(name), &login.found) {
+    /// Records the account of each provider that was listed successfully, unless one is already expected.
+    pub(super) fn accept(&self, observation: &Observation) {
+        for (name, login) in self.lock().iter_mut() {
+            if let (Some(Ok(_)), Some(Ok(Some(found)))) =
+                (observation.providers.get(name), &login.reported)
+            {
                 login.expected.get_or_insert_with(|| found.clone());
             }
         }
     }
 
-    /// The account that a provider has named.
+    /// Returns the account that a provider has reported.
     pub fn account(&self, provider: &str) -> Option<String> {
-        self.all().get(provider)?.found.clone()?.ok()?
+        self.lock().get(provider)?.reported.clone()?.ok()?
     }
 
-    /// What the state has to remember.
+    /// Returns the accounts to store in the state.
     pub fn accounts(&self) -> Accounts {
         let account = |it: &Login| Some((it.key.clone(), it.expected.clone()?));
-        self.all().values().filter_map(account).collect()
+        self.lock().values().filter_map(account).collect()
     }
 
-    /// A line for each provider that has named its account, or has failed to.
-    pub fn text(&self) -> String {
+    /// Renders a line for each provider that has reported its account, or failed to.
+    pub fn render(&self) -> String {
         let line = |(name, login): (&String, &Login)| {
-            let line = match login.found.as_ref()? {
+            let line = match login.reported.as_ref()? {
                 Ok(account) => format!("Provider {name} uses the {}.", account.as_ref()?),
                 Err(error) => format!("The account of provider {name} is unknown: {error}"),
             };
             Some(format!("{}\n", plain(&line)))
         };
-        self.all().iter().filter_map(line).collect()
+        self.lock().iter().filter_map(line).collect()
     }
 }
 
@@ -112,18 +114,18 @@ struct GuardedAdapter {
 }
 
 impl GuardedAdapter {
-    fn login<T>(&self, read: impl FnOnce(&mut Login) -> T) -> T {
+    fn with_login<T>(&self, read: impl FnOnce(&mut Login) -> T) -> T {
         read(
             self.logins
-                .all()
+                .lock()
                 .get_mut(&self.name)
                 .expect("each adapter has a login"),
         )
     }
 
-    /// Asks until the provider has answered once. An account that is unknown stops nothing.
+    /// Queries the account until the provider has responded once, and compares it. An unknown account is no error.
     async fn check(&self) -> Result<(), ApiError> {
-        if !self.login(|it| matches!(it.found, Some(Ok(_)))) {
+        if !self.with_login(|it| matches!(it.reported, Some(Ok(_)))) {
             let found = timeout(ACCOUNT_TIMEOUT, self.inner.account()).await;
             let unreachable = |_| {
                 Err(ApiError::new(
@@ -131,9 +133,9 @@ impl GuardedAdapter {
                     "its API does not respond",
                 ))
             };
-            self.login(|it| it.found = Some(found.unwrap_or_else(unreachable)));
+            self.with_login(|it| it.reported = Some(found.unwrap_or_else(unreachable)));
         }
-        self.login(|it| match (&it.expected, &it.found) {
+        self.with_login(|it| match (&it.expected, &it.reported) {
             (Some(expected), Some(Ok(Some(found)))) if expected != found => {
                 let detail =
                     format!("the login is for the {found}, but the cluster is in the {expected}");
@@ -143,7 +145,7 @@ impl GuardedAdapter {
         })
     }
 
-    async fn checked<T>(
+    async fn with_check<T>(
         &self,
         read: impl Future<Output = Result<T, ApiError>>,
     ) -> Result<T, ApiError> {
@@ -155,13 +157,13 @@ impl GuardedAdapter {
 impl ProviderAdapter for GuardedAdapter {
     fn call<'a>(&'a self, call: &'a Call) -> BoxFuture<'a, CallResult> {
         match call.verb {
-            Verb::List => Box::pin(self.checked(self.inner.call(call))),
+            Verb::List => Box::pin(self.with_check(self.inner.call(call))),
             _ => self.inner.call(call),
         }
     }
 
-    fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
-        self.inner.preflight(wanted)
+    fn preflight<'a>(&'a self, desired: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
+        self.inner.preflight(desired)
     }
 
     fn owners(&self) -> BoxFuture<'_, Result<Vec<Owner>, ApiError>> {

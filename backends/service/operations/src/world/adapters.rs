@@ -23,33 +23,37 @@ pub(super) fn adapters_for(
     cluster: Option<&Arc<ClusterAdapter>>,
     sites: &Arc<MachineSites>,
 ) -> Adapters {
-    let port = |adapter: &Arc<dyn ProviderAdapter>| -> Adapter {
+    let wrap = |adapter: &Arc<dyn ProviderAdapter>| -> Adapter {
         let (adapter, sites) = (Arc::clone(adapter), Arc::clone(sites));
         Arc::new(move |call| {
             let (adapter, sites) = (Arc::clone(&adapter), Arc::clone(&sites));
             Box::pin(async move {
                 let result = adapter.call(&call).await;
-                sites.learn(&call, &result);
+                sites.record_response(&call, &result);
                 result
             })
         })
     };
-    let (hosts, joined, sites) = (Arc::clone(hosts), cluster.cloned(), Arc::clone(sites));
+    let (hosts, joined_cluster, sites) = (Arc::clone(hosts), cluster.cloned(), Arc::clone(sites));
     Adapters {
         providers: adapters
             .iter()
-            .map(|(name, adapter)| (Arc::clone(name), port(adapter)))
+            .map(|(name, adapter)| (Arc::clone(name), wrap(adapter)))
             .collect(),
         machines: Arc::new(move |call| {
-            let (hosts, joined, sites) = (Arc::clone(&hosts), joined.clone(), Arc::clone(&sites));
+            let (hosts, joined_cluster, sites) = (
+                Arc::clone(&hosts),
+                joined_cluster.clone(),
+                Arc::clone(&sites),
+            );
             Box::pin(async move {
-                let result = match joined {
+                let result = match joined_cluster {
                     Some(cluster) if ClusterAdapter::<SshRunner>::handles_worker(&call) => {
                         cluster.call(&call).await
                     }
                     Some(_) | None => hosts.call(&call).await,
                 };
-                sites.learn(&call, &result);
+                sites.record_response(&call, &result);
                 result
             })
         }),
@@ -66,9 +70,8 @@ pub(super) fn adapters_for(
 pub(crate) type OpenedAdapters =
     BTreeMap<Arc<str>, Result<Arc<dyn ProviderAdapter>, Vec<PreflightProblem>>>;
 
-/// Opens the adapter of each provider. `former` are earlier manifests, and `former_records` their names that
-/// still exist.
-/// `problems` gets those that belong to no single provider.
+/// Opens the adapter of each provider. `former` are earlier manifests, and `former_records` their DNS records that
+/// still exist. Problems that are not specific to one provider are added to `problems`.
 pub(super) fn open_adapters(
     manifest: &Manifest,
     former: &[Manifest],
@@ -77,19 +80,19 @@ pub(super) fn open_adapters(
     problems: &mut Vec<PreflightProblem>,
 ) -> OpenedAdapters {
     let providers = manifest.spec.providers.iter();
-    let creating: Vec<_> = providers
+    let non_static: Vec<_> = providers
         .filter(|provider| provider.kind != ProviderKind::Static)
         .collect();
     // Only machines that Quorate creates get login keys: static hosts already have theirs.
-    let login = if creating.is_empty() {
+    let ssh_keys = if non_static.is_empty() {
         Vec::new()
     } else {
         login_keys(&manifest.spec.ssh, problems)
     };
     let user = UserEnvironment::of_process();
     let open = |provider: &Provider| {
-        let mut found = Vec::new();
-        let site = ProviderInstance {
+        let mut own_problems = Vec::new();
+        let instance = ProviderInstance {
             owner: Owner {
                 cluster: manifest.metadata.name.clone(),
                 uid,
@@ -97,32 +100,33 @@ pub(super) fn open_adapters(
             },
             provider: provider.clone(),
             regions: regions_at(&provider.name, former.iter().chain([manifest])),
-            secret: credentials::token(provider, &user, &mut found),
+            secret: credentials::token(provider, &user, &mut own_problems),
             ssh_user: manifest.spec.ssh.user.clone(),
-            ssh_keys: login.clone(),
+            ssh_keys: ssh_keys.clone(),
             cluster_ranges: ProviderInstance::ranges_of(manifest),
         };
-        if !found.is_empty() && matches!(provider.credentials, Some(Credentials::Secret(_))) {
+        if !own_problems.is_empty() && matches!(provider.credentials, Some(Credentials::Secret(_)))
+        {
             // The adapter would advise environment variables, which do not replace a Secret.
-            return Err(found);
+            return Err(own_problems);
         }
-        let opened = open_adapter(manifest, former_records, site, &user);
+        let opened = open_adapter(manifest, former_records, instance, &user);
         match opened {
-            Ok(adapter) if found.is_empty() => Ok(adapter),
-            Ok(_) => Err(found),
+            Ok(adapter) if own_problems.is_empty() => Ok(adapter),
+            Ok(_) => Err(own_problems),
             Err(problem) => {
-                found.push(problem);
-                Err(found)
+                own_problems.push(problem);
+                Err(own_problems)
             }
         }
     };
-    let creating = creating.into_iter();
-    creating
+    let non_static = non_static.into_iter();
+    non_static
         .map(|provider| (provider.name.as_str().into(), open(provider)))
         .collect()
 }
 
-/// The regions of a provider in which these manifests have machines.
+/// Returns the regions of a provider in which these manifests have machines.
 fn regions_at<'a>(
     provider: &str,
     manifests: impl Iterator<Item = &'a Manifest>,
@@ -132,27 +136,26 @@ fn regions_at<'a>(
     pools.filter_map(|pool| pool.region.clone()).collect()
 }
 
-/// Opens the adapter of a provider. Those for name servers need the zones and names that the
-/// manifest gives them.
+/// Opens the adapter of a provider. DNS adapters also need their zones and records from the manifest.
 fn open_adapter(
     manifest: &Manifest,
     former_records: &[Dns],
-    site: ProviderInstance,
+    instance: ProviderInstance,
     user: &UserEnvironment,
 ) -> Result<Arc<dyn ProviderAdapter>, PreflightProblem> {
-    let zones = |names: &[Dns]| -> Vec<String> {
-        let here = names
+    let zones = |records: &[Dns]| -> Vec<String> {
+        let here = records
             .iter()
-            .filter(|dns| dns.provider == site.owner.provider);
+            .filter(|dns| dns.provider == instance.owner.provider);
         let zones: BTreeSet<String> = here.map(|dns| dns.zone.clone()).collect();
         zones.into_iter().collect()
     };
     let (zones, former) = (zones(&manifest.spec.dns), zones(former_records));
-    match site.provider.kind {
+    match instance.provider.kind {
         ProviderKind::Rfc2136 => Ok(Arc::new(
-            Rfc2136::new(site, &zones)?.with_former_zones(&former),
+            Rfc2136::new(instance, &zones)?.with_former_zones(&former),
         )),
-        ProviderKind::Builtin => Ok(Arc::new(Builtin::new(site, health_checks(manifest))?)),
+        ProviderKind::Builtin => Ok(Arc::new(Builtin::new(instance, health_checks(manifest))?)),
         ProviderKind::Hetzner
         | ProviderKind::Aws
         | ProviderKind::Gcp
@@ -167,42 +170,47 @@ fn open_adapter(
         | ProviderKind::Cloudrift
         | ProviderKind::Verda
         | ProviderKind::Cloudflare => {
-            let checks = checks_at(manifest, &site.owner.provider);
-            let names = manifest.spec.dns.iter();
-            let new = names.filter(|dns| dns.provider == site.owner.provider && dns.create_zone);
-            let new: Vec<_> = new.map(|dns| dns.zone.clone()).collect();
+            let checks = checks_at(manifest, &instance.owner.provider);
+            let records = manifest.spec.dns.iter();
+            let new_zones =
+                records.filter(|dns| dns.provider == instance.owner.provider && dns.create_zone);
+            let new_zones: Vec<_> = new_zones.map(|dns| dns.zone.clone()).collect();
             let by_provider = manifest.spec.dns.iter().filter(|dns| {
-                let asked = dns.health_check.is_some_and(|check| check.by_provider);
-                asked && dns.provider == site.owner.provider
+                let is_requested = dns.health_check.is_some_and(|check| check.by_provider);
+                is_requested && dns.provider == instance.owner.provider
             });
             let zones = ClusterZones::new(&zones, &former)?
                 .with_checks(checks)
                 .with_provider_checks(by_provider.flat_map(|dns| dns.full_names()))
-                .with_new(&new)
+                .with_new(&new_zones)
                 .with_resolver(hosted::system_resolver());
-            hosted::open(site, user, zones, |site| {
-                let endpoint = quorate_providers::endpoint(site.provider.kind, user);
-                quorate_providers::open(site, endpoint)
+            hosted::open(instance, user, zones, |instance| {
+                let endpoint = quorate_providers::endpoint(instance.provider.kind, user);
+                quorate_providers::open(instance, endpoint)
             })
         }
     }
 }
 
-/// Providers that the manifest no longer names, but that still have machines of the cluster.
+/// Reports providers that were removed from the manifest but still have machines of the cluster.
 pub(super) fn abandoned_providers(
     manifest: &Manifest,
     inventory: &Inventory,
     journal: &JournalState,
 ) -> Vec<PreflightProblem> {
-    let mut left: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut machine_counts: BTreeMap<&str, usize> = BTreeMap::new();
     for (id, machine) in inventory {
         // A provider may have listed a machine once more after its deletion.
         if !journal.created.contains(id) && !journal.in_flight.contains_key(id) {
             continue;
         }
-        let named = |name: &str| manifest.spec.providers.iter().any(|p| p.name == name);
-        if let Some(provider) = machine.provider.as_deref().filter(|name| !named(name)) {
-            *left.entry(provider).or_default() += 1;
+        let is_declared = |name: &str| manifest.spec.providers.iter().any(|p| p.name == name);
+        if let Some(provider) = machine
+            .provider
+            .as_deref()
+            .filter(|name| !is_declared(name))
+        {
+            *machine_counts.entry(provider).or_default() += 1;
         }
     }
     let problem = |(name, count): (&str, usize)| PreflightProblem {
@@ -215,5 +223,5 @@ pub(super) fn abandoned_providers(
              `providers`, without pools, until its machines are deleted"
         ),
     };
-    left.into_iter().map(problem).collect()
+    machine_counts.into_iter().map(problem).collect()
 }

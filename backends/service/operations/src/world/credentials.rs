@@ -1,10 +1,10 @@
-//! Reads credentials from where the manifest says, or from where the vendor's own tools read them.
+//! Reads credentials from the source in the manifest, or from where the vendor's own tools read them.
 //!
 //! Only the adapter that needs a secret gets it.
 
 use crate::secrets;
 use quorate_adapter_contract::{PreflightProblem, Secret};
-use quorate_hosts::{SshIdentity, expanded};
+use quorate_hosts::{SshIdentity, expand_home};
 use quorate_manifest::manifest::{Credentials, Manifest, Provider, Ssh};
 use quorate_manifest::opaque::Opaque;
 use quorate_vendor_http::UserEnvironment;
@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs, io};
 
-/// Names of key files that ssh itself tries, in its order of preference today.
+/// The key files that ssh tries by default, in its current order of preference.
 const KEY_FILES: [&str; 3] = ["id_ed25519", "id_ecdsa", "id_rsa"];
 
 /// The token or key of a provider, if it needs one.
@@ -23,17 +23,19 @@ pub fn token(
     problems: &mut Vec<PreflightProblem>,
 ) -> Option<Secret> {
     let mut user = user.clone();
-    let named = match &provider.credentials {
+    let configured = match &provider.credentials {
         Some(Credentials::Secret(name)) => {
-            // These belong to another login, and would select another cloud or region.
+            // These variables belong to another login, and would select another cloud or region.
             user.variables.remove("OS_CLOUD");
             user.variables.remove("OS_REGION_NAME");
             secrets::provider_login(provider, name, &user).map(Some)
         }
-        Some(credentials) => text(credentials, &format!("provider {}", provider.name)),
+        Some(credentials) => read_credentials(credentials, &format!("provider {}", provider.name)),
         None => Ok(None),
     };
-    match named.and_then(|named| quorate_providers::credentials(provider, named, &user)) {
+    match configured
+        .and_then(|configured| quorate_providers::credentials(provider, configured, &user))
+    {
         Ok(secret) => secret,
         Err(problem) => {
             problems.push(problem);
@@ -42,7 +44,7 @@ pub fn token(
     }
 }
 
-/// The tokens and keys of providers as they are now, by name. It lacks those that are empty or cannot be read.
+/// Returns the current tokens and keys by provider name. Omits those that are empty or unreadable.
 pub fn provider_secrets(manifest: &Manifest) -> BTreeMap<String, Secret> {
     let user = UserEnvironment::of_process();
     let secrets = manifest.spec.providers.iter().filter_map(|provider| {
@@ -52,15 +54,17 @@ pub fn provider_secrets(manifest: &Manifest) -> BTreeMap<String, Secret> {
     secrets.collect()
 }
 
-/// The key that logs in to machines.
-pub(super) fn key(
+/// Returns the SSH identity for logging in to machines. `owner` names the key's user in messages.
+pub(super) fn ssh_identity(
     credentials: Option<&Credentials>,
-    whose: &str,
+    owner: &str,
 ) -> Result<SshIdentity, PreflightProblem> {
     match credentials {
         None => Ok(SshIdentity::Agent),
-        Some(Credentials::File(path)) => Ok(SshIdentity::File(expanded(path))),
-        Some(other) => Ok(SshIdentity::Text(text(other, whose)?.unwrap_or_default())),
+        Some(Credentials::File(path)) => Ok(SshIdentity::File(expand_home(path))),
+        Some(other) => Ok(SshIdentity::Text(
+            read_credentials(other, owner)?.unwrap_or_default(),
+        )),
     }
 }
 
@@ -69,8 +73,10 @@ pub(super) fn login_keys(ssh: &Ssh, problems: &mut Vec<PreflightProblem>) -> Vec
     let listed = ssh.authorized_keys.as_deref().unwrap_or_default();
     let found = match &ssh.credentials {
         None => offered_keys().map(|keys| listed_keys(keys, listed)),
-        Some(Credentials::File(path)) => public_of_file(&expanded(path)),
-        Some(other) => text(other, "spec.ssh").and_then(|t| public_of(&t.unwrap_or_default())),
+        Some(Credentials::File(path)) => public_key_of_file(&expand_home(path)),
+        Some(other) => {
+            read_credentials(other, "spec.ssh").and_then(|t| public_key_of(&t.unwrap_or_default()))
+        }
     };
     match found {
         Ok(keys) => keys,
@@ -81,8 +87,8 @@ pub(super) fn login_keys(ssh: &Ssh, problems: &mut Vec<PreflightProblem>) -> Vec
     }
 }
 
-/// Those of an agent's keys that the manifest lists: others may be for other machines. All if it lists
-/// none of them, because one has to log in.
+/// Returns the agent's keys that the manifest lists, because others may be for other machines. If it lists none of
+/// them, returns all, because some key must be able to log in.
 fn listed_keys(keys: Vec<String>, listed: &[String]) -> Vec<String> {
     let listed: BTreeSet<_> = listed.iter().filter_map(|line| key_data(line)).collect();
     let is_listed = |key: &&String| key_data(key).is_some_and(|data| listed.contains(&data));
@@ -96,21 +102,24 @@ pub(super) fn key_data(line: &str) -> Option<&str> {
         .find(|word| word.starts_with("AAAA"))
 }
 
-fn text(credentials: &Credentials, whose: &str) -> Result<Option<String>, PreflightProblem> {
+fn read_credentials(
+    credentials: &Credentials,
+    owner: &str,
+) -> Result<Option<String>, PreflightProblem> {
     match credentials {
         Credentials::Env(name) => env::var(name).map(Some).map_err(|_| PreflightProblem {
-            what: format!("{whose}: the environment variable {name} is not set"),
+            what: format!("{owner}: the environment variable {name} is not set"),
             fix: format!("export {name}, or name a file with `credentials: {{ file: ... }}`"),
         }),
         Credentials::File(path) => {
-            read_plain(&expanded(path))
+            read_plain(&expand_home(path))
                 .map(Some)
                 .map_err(|error| PreflightProblem {
-                    what: format!("{whose}: {path} cannot be read: {error}"),
+                    what: format!("{owner}: {path} cannot be read: {error}"),
                     fix: "specify a readable file".to_owned(),
                 })
         }
-        Credentials::Secret(name) => secrets::private_key(name, whose).map(Some),
+        Credentials::Secret(name) => secrets::private_key(name, owner).map(Some),
     }
 }
 
@@ -123,20 +132,20 @@ fn read_plain(path: &Path) -> io::Result<String> {
 }
 
 /// The public key of a key file: from the `.pub` file next to it, or from the private key.
-fn public_of_file(path: &Path) -> Result<Vec<String>, PreflightProblem> {
-    let mut beside = path.as_os_str().to_owned();
-    beside.push(".pub");
-    if let Ok(text) = read_plain(beside.as_ref()) {
+fn public_key_of_file(path: &Path) -> Result<Vec<String>, PreflightProblem> {
+    let mut public_path = path.as_os_str().to_owned();
+    public_path.push(".pub");
+    if let Ok(text) = read_plain(public_path.as_ref()) {
         return Ok(vec![text.trim().to_owned()]);
     }
     let text = read_plain(path).map_err(|error| PreflightProblem {
         what: format!("spec.ssh: {} cannot be read: {error}", path.display()),
         fix: "specify a readable private key file".to_owned(),
     })?;
-    public_of(&text)
+    public_key_of(&text)
 }
 
-fn public_of(text: &str) -> Result<Vec<String>, PreflightProblem> {
+fn public_key_of(text: &str) -> Result<Vec<String>, PreflightProblem> {
     let key = ssh_key::PrivateKey::from_openssh(text).map_err(|error| PreflightProblem {
         what: format!("spec.ssh: the private key cannot be read: {error}"),
         fix: "create one with `ssh-keygen -t ed25519`".to_owned(),
@@ -148,9 +157,9 @@ fn public_of(text: &str) -> Result<Vec<String>, PreflightProblem> {
 /// The public keys that the SSH agent holds.
 pub(super) fn agent_keys() -> Vec<String> {
     let agent = Command::new("ssh-add").arg("-L").output();
-    let held = agent.ok().filter(|output| output.status.success());
-    let held = held.map(|output| output.stdout).unwrap_or_default();
-    String::from_utf8_lossy(&held)
+    let loaded = agent.ok().filter(|output| output.status.success());
+    let loaded = loaded.map(|output| output.stdout).unwrap_or_default();
+    String::from_utf8_lossy(&loaded)
         .lines()
         .map(|line| line.trim().to_owned())
         .collect()
@@ -165,11 +174,11 @@ pub(super) fn default_key() -> Option<(PathBuf, String)> {
     })
 }
 
-/// The keys of the ssh agent, or one of the user's key files if the agent has none.
+/// Returns the keys of the SSH agent, or the user's default key if the agent has none.
 fn offered_keys() -> Result<Vec<String>, PreflightProblem> {
-    let held = agent_keys();
-    if !held.is_empty() {
-        return Ok(held);
+    let loaded = agent_keys();
+    if !loaded.is_empty() {
+        return Ok(loaded);
     }
     let keys = default_key().map(|(_, public)| vec![public]);
     keys.ok_or_else(|| PreflightProblem {
@@ -186,16 +195,16 @@ mod tests {
 
     #[test]
     fn listed_keys_leaves_out_keys_for_other_machines() {
-        let held = ["ssh-ed25519 AAAAa me", "ssh-rsa AAAAb me@customer"].map(str::to_owned);
+        let loaded = ["ssh-ed25519 AAAAa me", "ssh-rsa AAAAb me@customer"].map(str::to_owned);
         let keys = |listed: &[&str]| {
             let listed: Vec<_> = listed.iter().map(|line| (*line).to_owned()).collect();
-            listed_keys(held.to_vec(), &listed)
+            listed_keys(loaded.to_vec(), &listed)
         };
         assert_eq!(
             keys(&["restrict,pty ssh-ed25519 AAAAa ann", "ssh-rsa AAAAc"]),
-            held[..1]
+            loaded[..1]
         );
-        assert_eq!(keys(&["ssh-rsa AAAAc"]), held);
-        assert_eq!(keys(&[]), held);
+        assert_eq!(keys(&["ssh-rsa AAAAc"]), loaded);
+        assert_eq!(keys(&[]), loaded);
     }
 }

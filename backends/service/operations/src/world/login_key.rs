@@ -2,15 +2,15 @@
 //!
 //! The SSH configuration can provide keys in ways that only a login can test. In that case, the result is a note.
 
-use super::credentials::{agent_keys, default_key, key, key_data, login_keys};
+use super::credentials::{agent_keys, default_key, key_data, login_keys, ssh_identity};
 use quorate_adapter_contract::{PreflightProblem, PreflightReport};
-use quorate_hosts::{SshIdentity, expanded};
+use quorate_hosts::{SshIdentity, expand_home};
 use quorate_manifest::manifest::Ssh;
 use std::path::Path;
 use std::process::Command;
 use std::{env, fs, io};
 
-/// Stands for a machine whose address is not known yet. `ssh -G` does not connect to it.
+/// A placeholder for a machine whose address is not known yet. `ssh -G` does not connect to it.
 const EXAMPLE_ADDRESS: &str = "192.0.2.1";
 
 const UNLOCK_FIX: &str = "add the key to an SSH agent with `ssh-add`, or specify a key without a passphrase in \
@@ -27,7 +27,7 @@ pub(crate) fn check_login_key(ssh: &Ssh) -> PreflightReport {
         return vec![problem("`ssh` is not in PATH", "install an OpenSSH client")].into();
     }
     let accepted = login_keys(ssh, &mut Vec::new()).join("\n");
-    let identity = key(ssh.credentials.as_ref(), "spec.ssh");
+    let identity = ssh_identity(ssh.credentials.as_ref(), "spec.ssh");
     let Some(identity) = identity.ok().filter(|_| !accepted.is_empty()) else {
         return report;
     };
@@ -44,7 +44,10 @@ pub(crate) fn check_login_key(ssh: &Ssh) -> PreflightReport {
         SshIdentity::Text(text) => {
             let is_locked =
                 ssh_key::PrivateKey::from_openssh(text).is_ok_and(|it| it.is_encrypted());
-            ("/dev/null".into(), Ok(is_locked.then(|| locked("the key"))))
+            (
+                "/dev/null".into(),
+                Ok(is_locked.then(|| passphrase_problem("the key"))),
+            )
         }
         SshIdentity::File(path) => (path.clone(), file_problem(&path, &accepted)),
         SshIdentity::Agent => {
@@ -55,7 +58,7 @@ pub(crate) fn check_login_key(ssh: &Ssh) -> PreflightReport {
     match found {
         Ok(None) => {}
         Ok(Some(found)) => match other_key_source(&configuration(ssh, &path), &path) {
-            Some(option) => report.unchecked(
+            Some(option) => report.note_unchecked(
                 "the SSH login",
                 &format!(
                     "{}, but the SSH option `{option}` might provide a key",
@@ -64,7 +67,7 @@ pub(crate) fn check_login_key(ssh: &Ssh) -> PreflightReport {
             ),
             None => report.problems.push(found),
         },
-        Err(error) => report.unchecked(
+        Err(error) => report.note_unchecked(
             "the SSH key",
             &format!("`ssh-keygen` cannot be run: {error}"),
         ),
@@ -79,7 +82,7 @@ fn problem(what: &str, fix: &str) -> PreflightProblem {
     }
 }
 
-fn locked(key: &str) -> PreflightProblem {
+fn passphrase_problem(key: &str) -> PreflightProblem {
     problem(
         &format!("{key} has a passphrase and is not in an SSH agent"),
         UNLOCK_FIX,
@@ -91,7 +94,7 @@ fn contains_key(lines: &str, public: &str) -> bool {
 }
 
 /// Returns the public key of a private key file, or the error that OpenSSH prints for it.
-fn load(path: &Path) -> io::Result<Result<String, String>> {
+fn derive_public_key(path: &Path) -> io::Result<Result<String, String>> {
     let mut keygen = Command::new("ssh-keygen");
     let output = keygen.args(["-y", "-P", "", "-f"]).arg(path).output()?;
     Ok(if output.status.success() {
@@ -103,13 +106,13 @@ fn load(path: &Path) -> io::Result<Result<String, String>> {
 
 fn file_problem(path: &Path, accepted: &str) -> io::Result<Option<PreflightProblem>> {
     let name = path.display();
-    Ok(Some(match load(path)? {
+    Ok(Some(match derive_public_key(path)? {
         Ok(public) if contains_key(accepted, &public) => return Ok(None),
         Ok(_) => problem(
             &format!("{name}.pub is not the public key of {name}"),
             &format!("run `ssh-keygen -y -f {name} >{name}.pub`"),
         ),
-        Err(why) if why.contains("incorrect passphrase") => locked(&name.to_string()),
+        Err(why) if why.contains("incorrect passphrase") => passphrase_problem(&name.to_string()),
         Err(why) if why.contains("bad permissions") => problem(
             &format!("ssh ignores {name}, because other users can access it"),
             &format!("run `chmod 600 {name}`"),
@@ -130,8 +133,8 @@ fn configuration(ssh: &Ssh, key: &Path) -> String {
         .output()
         .map(|it| it.stdout)
         .unwrap_or_default();
-    let own = fs::read_to_string(expanded("~/.ssh/config")).unwrap_or_default();
-    format!("{own}\n{}", String::from_utf8_lossy(&effective))
+    let user_config = fs::read_to_string(expand_home("~/.ssh/config")).unwrap_or_default();
+    format!("{user_config}\n{}", String::from_utf8_lossy(&effective))
 }
 
 /// Finds an option through which `ssh` might log in although it cannot load the `unusable` key.
@@ -144,8 +147,9 @@ fn other_key_source<'a>(configuration: &'a str, unusable: &Path) -> Option<&'a s
                 !matches!(value, "no" | "none")
             }
             "identityfile" => {
-                let path = expanded(value);
-                value.contains(['%', '$']) || (path != unusable && matches!(load(&path), Ok(Ok(_))))
+                let path = expand_home(value);
+                value.contains(['%', '$'])
+                    || (path != unusable && matches!(derive_public_key(&path), Ok(Ok(_))))
             }
             _ => false,
         }

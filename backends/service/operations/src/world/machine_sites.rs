@@ -1,7 +1,7 @@
-//! The networks and addresses of machines, from which the routes to private machines follow.
+//! The networks and addresses of machines, which determine the routes to private machines.
 //!
-//! They come from the state, and from the responses to this process's calls. So a jump node that a plan creates
-//! serves the later steps of the same plan.
+//! They come from the state and from the responses to this process's calls, so later steps of a plan can use a jump
+//! node that the same plan has created.
 
 use quorate_manifest::manifest::Manifest;
 use quorate_model::call::{AdapterId, Call, CallResult, MachineState, Verb};
@@ -17,14 +17,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 pub(crate) struct MachineSites {
     manifest: Arc<Manifest>,
     known: Mutex<BTreeMap<ResourceId, KnownSite>>,
-    /// The machines in the state, which decides about their host keys.
+    /// The machines in the state. Their host keys come from the state only.
     stored: BTreeSet<ResourceId>,
 }
 
 struct KnownSite {
     site: MachineSite,
     public: Option<Ipv4Addr>,
-    /// It was created without a public address. A stopped machine may lack one, too.
+    /// Whether it was created without a public address. A stopped public machine may also have none.
     is_private: bool,
     /// The host key that its provider has reported to this process, if the state does not know the machine.
     host_key: Option<String>,
@@ -48,7 +48,7 @@ impl MachineSites {
         };
         for (machine, facts) in inventory {
             if let Some(state) = facts.state {
-                sites.listed(machine, state, facts.public, facts.private);
+                sites.record_listed(machine, state, facts.public, facts.private);
             }
         }
         sites
@@ -58,7 +58,7 @@ impl MachineSites {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn listed(
+    fn record_listed(
         &self,
         machine: &ResourceId,
         state: MachineState,
@@ -100,19 +100,19 @@ impl MachineSites {
     }
 
     /// Records what the response to a call says about machines.
-    pub(super) fn learn(&self, call: &Call, result: &CallResult) {
-        for observation in MachineObservation::of(call, result) {
+    pub(super) fn record_response(&self, call: &Call, result: &CallResult) {
+        for observation in MachineObservation::from_response(call, result) {
             match observation {
                 MachineObservation::Listed(_, it) => {
-                    self.listed(&it.id, it.state, it.address, it.private);
+                    self.record_listed(&it.id, it.state, it.address, it.private);
                     if let Some(known) = self.known().get_mut(&it.id) {
                         known.host_key = it.host_key.filter(|_| !self.stored.contains(&it.id));
                     }
                 }
-                MachineObservation::Answered(machine, report) if call.verb == Verb::Probe => {
+                MachineObservation::Responded(machine, report) if call.verb == Verb::Probe => {
                     self.set_mesh_address(&machine, report.mesh_address);
                 }
-                MachineObservation::Answered(..) => {}
+                MachineObservation::Responded(..) => {}
                 MachineObservation::Removed(machine) => drop(self.known().remove(&machine)),
             }
         }
@@ -186,7 +186,7 @@ mod tests {
             peers: PeerTable::default(),
             serial: None,
         };
-        sites.learn(&call, &Ok(reply));
+        sites.record_response(&call, &Ok(reply));
     }
 
     fn show(sites: &MachineSites, pool: &str, state: MachineState, is_public: bool) {

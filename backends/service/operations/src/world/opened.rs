@@ -1,14 +1,14 @@
-//! Opens each provider of a manifest, and ssh. The problems of a provider stay with it, so that the others
-//! can be used.
+//! Opens each provider of a manifest, and SSH. Problems are kept per provider, so that the other providers remain
+//! usable.
 
 use super::adapters::{OpenedAdapters, abandoned_providers, open_adapters};
 use super::machine_sites::MachineSites;
-use super::{Logins, problem, ssh_access};
+use super::{Logins, ssh_access, store_problem};
 use crate::former_manifests::{abandoned_records, former_manifests, former_records};
 use crate::migration_record::share_reader;
 use quorate_adapter_contract::PreflightProblem;
 use quorate_hosts::{
-    HostSettingsSource, MachineAdapter, MachineSettings, SshTimeouts, StandbySetup, expanded,
+    HostSettingsSource, MachineAdapter, MachineSettings, SshTimeouts, StandbySetup, expand_home,
 };
 use quorate_manifest::manifest::{Manifest, Role, StorageEngine};
 use quorate_model::catalog::has_networks;
@@ -34,13 +34,13 @@ fn late_login_pools(manifest: &Manifest) -> Vec<String> {
     late.map(|pool| pool.name.clone()).collect()
 }
 
-/// What is needed to reach the providers and machines of a manifest.
+/// The adapters that reach the providers and machines of a manifest.
 pub(crate) struct OpenedProviders {
     /// Static hosts have no adapter of their own: `hosts` reaches them.
     pub(crate) adapters: OpenedAdapters,
     pub(crate) logins: Arc<Logins>,
     pub(crate) hosts: Arc<MachineAdapter>,
-    /// Problems that belong to no single provider.
+    /// Problems that are not specific to one provider.
     pub(crate) problems: Vec<PreflightProblem>,
     pub(super) sites: Arc<MachineSites>,
     pub(super) journal: Vec<JournalEntry>,
@@ -52,23 +52,23 @@ impl OpenedProviders {
     /// Opens everything that the manifest names.
     ///
     /// # Errors
-    /// The state cannot be read.
+    /// Fails if the state cannot be read.
     pub(crate) fn open(
         manifest: &Arc<Manifest>,
         store: Option<&StateStore>,
         agent: Option<&Path>,
     ) -> Result<Self, Vec<PreflightProblem>> {
-        let unreadable = |error: StoreError| vec![problem(&error)];
+        let unreadable = |error: StoreError| vec![store_problem(&error)];
         let stored = StoredCluster::read(manifest, store).map_err(unreadable)?;
         let (state, former, uid) = (&stored.state, &stored.former, stored.uid);
-        let names = former_records(former, state);
+        let records = former_records(former, state);
         let mut problems = abandoned_providers(manifest, &stored.inventory, state);
         problems.extend(abandoned_records(manifest, former, state));
-        let mut adapters = open_adapters(manifest, former, &names, uid, &mut problems);
-        let living = store.filter(|_| !state.created.is_empty() || !state.in_flight.is_empty());
-        let accounts = living.map_or(Ok(Accounts::new()), StateStore::accounts);
+        let mut adapters = open_adapters(manifest, former, &records, uid, &mut problems);
+        let running = store.filter(|_| !state.created.is_empty() || !state.in_flight.is_empty());
+        let accounts = running.map_or(Ok(Accounts::new()), StateStore::accounts);
         let logins = Logins::guard(manifest, &accounts.map_err(unreadable)?, &mut adapters);
-        let hosts = Arc::new(stored.hosts(manifest, store, agent, &mut problems));
+        let hosts = Arc::new(stored.open_hosts(manifest, store, agent, &mut problems));
         Ok(Self {
             adapters,
             logins,
@@ -82,7 +82,7 @@ impl OpenedProviders {
     }
 }
 
-/// What the state knows about a cluster.
+/// The information that the state has about a cluster.
 pub(crate) struct StoredCluster {
     pub(crate) inventory: Inventory,
     sites: Arc<MachineSites>,
@@ -111,7 +111,7 @@ impl StoredCluster {
     }
 
     /// Prepares SSH without opening any provider. A machine whose key has a problem is tried with the SSH agent.
-    pub(crate) fn hosts(
+    pub(crate) fn open_hosts(
         &self,
         manifest: &Arc<Manifest>,
         store: Option<&StateStore>,
@@ -119,7 +119,7 @@ impl StoredCluster {
         problems: &mut Vec<PreflightProblem>,
     ) -> MachineAdapter {
         let pins = store.map_or_else(PinnedKeys::default, StateStore::pins);
-        let machines = ssh_access::machines(
+        let machines = ssh_access::destinations(
             manifest,
             &self.former,
             &self.inventory,
@@ -159,7 +159,7 @@ impl StoredCluster {
             .with_agent_updates(!is_standby)
             .with_maintenance(manifest.spec.maintenance.clone())
             .with_network_plugin(kubernetes.map(|k| k.cni.name))
-            .with_authorities_after(kubernetes.and_then(|k| k.ca_issued_after))
+            .with_cas_issued_after(kubernetes.and_then(|k| k.ca_issued_after))
     }
 }
 
@@ -169,7 +169,11 @@ fn with_shares(
     manifest: &Manifest,
     store: Option<&StateStore>,
 ) -> MachineAdapter {
-    let mut listeners = manifest.spec.load_balancers.iter().flat_map(|it| &it.roles);
+    let mut listeners = manifest
+        .spec
+        .load_balancers
+        .iter()
+        .flat_map(|it| &it.listeners);
     let is_migrating = listeners.any(|it| it.old_cluster.is_some());
     let Some(store) = store.filter(|_| is_migrating) else {
         return hosts;
@@ -178,13 +182,13 @@ fn with_shares(
     hosts.with_shares(is_service, share_reader(store))
 }
 
-/// None if the manifest has no standbys, or the state is in no bucket.
+/// Returns `None` if the manifest has no standbys, or the state is not in a bucket.
 fn standby_setup(manifest: &Manifest, store: &StateStore) -> Option<StandbySetup> {
     let standbys = manifest.spec.standbys.as_ref()?;
-    let state = quorate_bucket::BucketUrl::parse(store.place().to_str()?).ok()?;
-    // A standby passes its own home on.
+    let state = quorate_bucket::BucketUrl::parse(store.location().to_str()?).ok()?;
+    // A standby passes on its own home directory.
     let is_standby = store.command() == LockHolder::STANDBY;
-    let home = expanded(if is_standby { "." } else { &standbys.home });
+    let home = expand_home(if is_standby { "." } else { &standbys.home });
     Some(StandbySetup::new(
         state.to_string(),
         PROGRAM,

@@ -1,7 +1,7 @@
 //! How to log in to machines: to static hosts as the manifest says, to others at the address that
 //! their provider lists, and to private machines through jump nodes.
 
-use super::credentials::key;
+use super::credentials::ssh_identity;
 use super::machine_sites::MachineSites;
 use quorate_adapter_contract::PreflightProblem;
 use quorate_hosts::{
@@ -18,8 +18,8 @@ use std::io;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-/// Finds the ssh destination of each machine.
-pub(super) fn machines(
+/// Finds the SSH destination of each machine.
+pub(super) fn destinations(
     manifest: &Manifest,
     former: &[Manifest],
     inventory: &Inventory,
@@ -27,57 +27,60 @@ pub(super) fn machines(
     problems: &mut Vec<PreflightProblem>,
 ) -> Arc<dyn SshDestinations> {
     let ssh = &manifest.spec.ssh;
-    let made = SshDestination {
+    let created_login = SshDestination {
         address: String::new(),
         port: Some(ssh.port),
         user: Some(ssh.user.clone()),
-        key: key_or_problem(key(ssh.credentials.as_ref(), "spec.ssh"), problems),
+        key: key_or_problem(ssh_identity(ssh.credentials.as_ref(), "spec.ssh"), problems),
     };
-    let mut own = static_destinations(manifest, problems);
-    // Hosts that were removed from the manifest have to be reset. Only former manifests have them,
-    // and the newest one is right.
+    let mut static_hosts_by_id = static_destinations(manifest, problems);
+    // Hosts that were removed from the manifest still have to be reset. They are only in former manifests, of which the
+    // newest wins.
     for former in former {
-        for (machine, reach) in static_destinations(former, &mut Vec::new()) {
-            own.entry(machine).or_insert(reach);
+        for (machine, destination) in static_destinations(former, &mut Vec::new()) {
+            static_hosts_by_id.entry(machine).or_insert(destination);
         }
     }
-    let known = inventory
+    let public_addresses = inventory
         .iter()
         .filter_map(|(id, machine)| Some((id.clone(), machine.public?)))
         .collect();
     Arc::new(ClusterDestinations {
-        made,
-        own,
-        known,
+        created_login,
+        static_hosts_by_id,
+        public_addresses,
         sites: Arc::clone(sites),
     })
 }
 
 struct ClusterDestinations {
     /// The login of machines that Quorate creates, without an address.
-    made: SshDestination,
-    /// Static hosts.
-    own: BTreeMap<ResourceId, SshDestination>,
+    created_login: SshDestination,
+    static_hosts_by_id: BTreeMap<ResourceId, SshDestination>,
     /// The public addresses in the state.
-    known: BTreeMap<ResourceId, Ipv4Addr>,
+    public_addresses: BTreeMap<ResourceId, Ipv4Addr>,
     sites: Arc<MachineSites>,
 }
 
 impl ClusterDestinations {
-    fn at(&self, machine: &ResourceId, address: Option<Ipv4Addr>) -> Option<SshDestination> {
-        if let Some(own) = self.own.get(machine) {
-            return Some(own.clone());
+    fn destination_at(
+        &self,
+        machine: &ResourceId,
+        address: Option<Ipv4Addr>,
+    ) -> Option<SshDestination> {
+        if let Some(static_hosts_by_id) = self.static_hosts_by_id.get(machine) {
+            return Some(static_hosts_by_id.clone());
         }
         Some(SshDestination {
             address: address?.to_string(),
-            ..self.made.clone()
+            ..self.created_login.clone()
         })
     }
 
     fn with_login(&self, route: SshRoute) -> Option<MachineRoute> {
         let jump_node = match route.jump_node {
             Some(machine) => Some(JumpNode {
-                destination: self.at(&machine, self.sites.public_address(&machine))?,
+                destination: self.destination_at(&machine, self.sites.public_address(&machine))?,
                 machine,
             }),
             None => None,
@@ -99,8 +102,8 @@ impl SshDestinations for ClusterDestinations {
         let given = addresses.iter().find(|(id, _)| id == machine);
         let given = given.map(|(_, address)| *address);
         let given = given.filter(|it| !self.sites.is_internal_address(machine, *it));
-        let known = self.known.get(machine).copied();
-        self.at(
+        let known = self.public_addresses.get(machine).copied();
+        self.destination_at(
             machine,
             self.sites.private_address(machine).or(given).or(known),
         )
@@ -112,27 +115,26 @@ impl SshDestinations for ClusterDestinations {
     }
 }
 
-/// Static hosts, by machine.
 fn static_destinations(
     manifest: &Manifest,
     problems: &mut Vec<PreflightProblem>,
 ) -> BTreeMap<ResourceId, SshDestination> {
-    let mut own = BTreeMap::new();
+    let mut static_hosts_by_id = BTreeMap::new();
     for (machine, pool, host) in static_hosts(manifest) {
         let mut providers = manifest.spec.providers.iter();
         let provider = providers.find(|provider| provider.name == pool.provider);
-        let theirs = provider.and_then(|provider| provider.credentials.as_ref());
-        let credentials = host.credentials.as_ref().or(theirs);
+        let provider_credentials = provider.and_then(|provider| provider.credentials.as_ref());
+        let credentials = host.credentials.as_ref().or(provider_credentials);
         let credentials = credentials.or(manifest.spec.ssh.credentials.as_ref());
-        let reach = SshDestination {
+        let destination = SshDestination {
             address: host.address.clone(),
             port: Some(host.ssh_port),
             user: Some(host.ssh_user.clone()),
-            key: key_or_problem(key(credentials, &host.address), problems),
+            key: key_or_problem(ssh_identity(credentials, &host.address), problems),
         };
-        own.insert(machine, reach);
+        static_hosts_by_id.insert(machine, destination);
     }
-    own
+    static_hosts_by_id
 }
 
 fn key_or_problem(
@@ -147,35 +149,41 @@ fn key_or_problem(
     })
 }
 
-/// Host keys: those in the manifest, and those in the state.
+/// The host keys in the manifest and in the state.
 pub(super) struct StoredHostKeys {
     pins: PinnedKeys,
     /// The static hosts, with the keys that the manifest gives them.
-    own: BTreeMap<ResourceId, Option<String>>,
+    static_hosts_by_id: BTreeMap<ResourceId, Option<String>>,
     sites: Arc<MachineSites>,
 }
 
 impl StoredHostKeys {
-    /// Those of all machines. Removed hosts are in former manifests only.
+    /// Collects the keys of all machines. Removed hosts appear only in former manifests.
     pub(super) fn new(
         pins: PinnedKeys,
         manifest: &Manifest,
         former: &[Manifest],
         sites: Arc<MachineSites>,
     ) -> Self {
-        let mut own = BTreeMap::new();
+        let mut static_hosts_by_id = BTreeMap::new();
         for manifest in std::iter::once(manifest).chain(former) {
             for (machine, _, host) in static_hosts(manifest) {
-                own.entry(machine).or_insert_with(|| host.host_key.clone());
+                static_hosts_by_id
+                    .entry(machine)
+                    .or_insert_with(|| host.host_key.clone());
             }
         }
-        Self { pins, own, sites }
+        Self {
+            pins,
+            static_hosts_by_id,
+            sites,
+        }
     }
 }
 
 impl HostKeyStore for StoredHostKeys {
     fn get(&self, machine: &ResourceId) -> Option<String> {
-        let given = self.own.get(machine).cloned().flatten();
+        let given = self.static_hosts_by_id.get(machine).cloned().flatten();
         given.or_else(|| self.pins.get(machine).map(|pin| pin.key))
     }
 
@@ -183,10 +191,10 @@ impl HostKeyStore for StoredHostKeys {
         self.pins.trust(machine, key).map_err(io::Error::other)
     }
 
-    /// The user may have logged in to a static host before. The address of another machine may have
-    /// belonged to somebody else's.
+    /// Uses the user's known hosts only for static hosts, to which the user may have logged in before. The address of
+    /// any other machine may have belonged to someone else's machine.
     fn known(&self, machine: &ResourceId, destination: &SshDestination) -> Vec<String> {
-        if self.own.contains_key(machine) {
+        if self.static_hosts_by_id.contains_key(machine) {
             keys_known_to_user(destination)
         } else {
             self.sites.reported_host_key(machine).into_iter().collect()

@@ -1,41 +1,45 @@
-//! Metrics of whether the service has its state.
+//! The metrics that show whether the service holds the state lock.
 
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 
-/// Who has the state.
+/// The service's access to the state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum StateAccess {
-    /// This service.
-    Own,
-    /// Another process.
+    /// This service holds the lock.
+    Active,
+    /// Another process holds the lock.
     Standby,
-    /// Its bucket does not answer.
-    Away,
+    /// The state bucket does not respond.
+    Unreachable,
 }
 
 pub(super) struct AccessMetrics {
     standby: Gauge,
-    away: Gauge,
+    unreachable: Gauge,
 }
 
 impl AccessMetrics {
     pub(super) fn new(registry: &mut Registry) -> Self {
-        let (standby, away) = (Gauge::default(), Gauge::default());
+        let (standby, unreachable) = (Gauge::default(), Gauge::default());
         let help = "1 while the service is waiting to acquire the state lock";
         registry.register("standby", help, standby.clone());
         let help = "1 while the state bucket is unavailable";
-        registry.register("state_unreachable", help, away.clone());
-        Self { standby, away }
+        registry.register("state_unreachable", help, unreachable.clone());
+        Self {
+            standby,
+            unreachable,
+        }
     }
 
     pub(super) fn set(&self, access: StateAccess) {
-        self.standby.set(i64::from(access != StateAccess::Own));
-        self.away.set(i64::from(access == StateAccess::Away));
+        self.standby.set(i64::from(access != StateAccess::Active));
+        self.unreachable
+            .set(i64::from(access == StateAccess::Unreachable));
     }
 
-    pub(super) fn is_away(&self) -> bool {
-        self.away.get() == 1
+    pub(super) fn is_unreachable(&self) -> bool {
+        self.unreachable.get() == 1
     }
 
     pub(super) fn is_standby(&self) -> bool {

@@ -17,10 +17,10 @@ struct ClaimLabels {
     claim: String,
 }
 
-/// What the last answer of the cluster said about its data.
+/// The state of the cluster's data, according to the cluster's last response.
 #[derive(Default)]
 pub(super) struct DataMetrics {
-    /// Without series while there is no replicated volume: any number would be taken for a tolerance.
+    /// Has no series while there is no replicated volume, because any value would be read as a failure tolerance.
     slack: Family<SlackLabels, Gauge>,
     unprotected: Family<ClaimLabels, Gauge>,
     backup_failures: Gauge,
@@ -93,9 +93,9 @@ impl DataMetrics {
                 .get_or_create(&ClaimLabels { claim })
                 .set(1);
         }
-        let lacks_etcd = backups.lacks_etcd && !backups.failures.contains_key("etcd");
+        let is_etcd_missing = backups.lacks_etcd && !backups.failures.contains_key("etcd");
         self.backup_failures
-            .set(backups.failures.len() as i64 + i64::from(lacks_etcd));
+            .set(backups.failures.len() as i64 + i64::from(is_etcd_missing));
         let local = data
             .volumes
             .iter()
@@ -117,22 +117,22 @@ mod tests {
     fn series_exist_only_while_they_apply() {
         let mut registry = Registry::default();
         let metrics = DataMetrics::new(&mut registry);
-        let shown = |view: &ClusterView| {
+        let render = |view: &ClusterView| {
             metrics.observe(view);
             let mut text = String::new();
             encode(&mut text, &registry).unwrap();
             text
         };
-        let copies =
+        let replicas =
             [1, 2, 3].map(|number| json!({"machine": format!("shop/w/{number}"), "state": "good"}));
         let data = json!({"volumes": [
-            {"system": "ceph", "name": "replicated", "claims": [], "bytes": 0, "wanted": 3, "needed": 2, "copies": copies},
+            {"system": "ceph", "name": "replicated", "claims": [], "bytes": 0, "wanted": 3, "needed": 2, "copies": replicas},
         ]});
         let mut view = ClusterView {
             data: serde_json::from_value(data).unwrap(),
             ..ClusterView::default()
         };
-        let text = shown(&view);
+        let text = render(&view);
         assert!(
             text.contains("data_slack{before=\"unwritable\"} 1\n"),
             "{text}"
@@ -140,11 +140,11 @@ mod tests {
         assert!(text.contains("data_slack{before=\"lost\"} 2\n"), "{text}");
         let gap = quorate_model::call::BackupGap::Outdated;
         view.data.backups.unprotected = [("shop/db".to_owned(), gap)].into();
-        assert!(shown(&view).contains("claim_unprotected{claim=\"shop/db\"} 1\n"));
+        assert!(render(&view).contains("claim_unprotected{claim=\"shop/db\"} 1\n"));
         view.data.backups.unprotected.clear();
-        assert!(!shown(&view).contains("claim_unprotected{"));
+        assert!(!render(&view).contains("claim_unprotected{"));
         view.data.unread = Some("no answer".to_owned());
-        let text = shown(&view);
+        let text = render(&view);
         assert!(
             !text.contains("data_slack{") && text.contains("storage_unread 1\n"),
             "{text}"

@@ -5,7 +5,7 @@ use quorate_model::call::ClusterView;
 use serde_json::json;
 use std::time::Duration;
 
-/// The text of `/metrics` with every metric. One with labels is served only after it has got a value.
+/// Returns the text of `/metrics` with every metric. A metric with labels is served only once it has a value.
 pub fn example_metrics() -> String {
     let metrics = ServiceMetrics::new(Duration::from_secs(30));
     let [lane, verb, outcome] = ["hosts", "read", "ok"].map(str::to_owned);
@@ -16,20 +16,20 @@ pub fn example_metrics() -> String {
     };
     metrics.calls.get_or_create(&call).inc();
     metrics.network.add_examples();
-    metrics.step("ok");
-    metrics.reloaded(true);
-    metrics.took_snapshot(None);
-    let copies = [1, 2].map(|at| json!({"machine": format!("shop/w/{at}"), "state": "good"}));
+    metrics.record_step("ok");
+    metrics.record_reload(true);
+    metrics.record_snapshot(None);
+    let replicas = [1, 2].map(|at| json!({"machine": format!("shop/w/{at}"), "state": "good"}));
     let volume = json!({"system": "ceph", "name": "replicated", "claims": [], "bytes": 0,
-        "wanted": 2, "needed": 1, "copies": copies});
+        "wanted": 2, "needed": 1, "copies": replicas});
     let data = json!({"volumes": [volume], "backups": {"unprotected": {"shop/db": "missing"}}});
-    metrics.cluster(&ClusterView {
+    metrics.observe_cluster(&ClusterView {
         data: serde_json::from_value(data).expect("the example is valid"),
         ..ClusterView::default()
     });
-    let text = metrics.text();
+    let text = metrics.render();
     let served = text.matches("# TYPE ").count();
-    // A registry shows what it has only by `Debug`.
+    // A registry exposes its contents only through `Debug`.
     let registered = format!("{:?}", metrics.registry);
     let registered = registered.matches("Descriptor {").count();
     assert_eq!(served, registered, "give each metric a value above");

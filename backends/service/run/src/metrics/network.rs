@@ -1,4 +1,4 @@
-//! The metrics of providers, of the paths between them, and of the spread of pods over them.
+//! The metrics of providers, of the paths between them, and of how pods are spread across them.
 
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -74,7 +74,7 @@ impl NetworkMetrics {
         metrics
     }
 
-    pub(super) fn note_response(&self, call: &Call, result: &CallResult) {
+    pub(super) fn record_response(&self, call: &Call, result: &CallResult) {
         let responding = &mut self.history().responding;
         if call.verb == Verb::Probe && result.is_ok() {
             let address = call.addresses.iter().find(|it| it.0 == call.target);
@@ -84,8 +84,8 @@ impl NetworkMetrics {
         }
     }
 
-    /// The peers that a measurement may log in to. Each machine has one SSH connection, so a login that hangs, or that
-    /// uses an old address, would delay its repair.
+    /// Returns the peers that a measurement may log in to. Each machine has one SSH connection, so a login that hangs
+    /// or uses an old address would delay the machine's repair.
     pub(crate) fn responding(&self, peers: &[MeshPeer]) -> BTreeSet<ResourceId> {
         let responding = &self.history().responding;
         let responds = |peer: &&MeshPeer| {
@@ -167,8 +167,8 @@ impl NetworkMetrics {
                 let Some(to) = network.machines.get(&link.machine) else {
                     continue;
                 };
-                let before = last.insert([from, to].map(|it| it.id.clone()), link.tx);
-                let increase = before.map_or(0, |it| link.tx.checked_sub(it).unwrap_or(link.tx));
+                let previous = last.insert([from, to].map(|it| it.id.clone()), link.tx);
+                let increase = previous.map_or(0, |it| link.tx.checked_sub(it).unwrap_or(link.tx));
                 self.sent
                     .get_or_create(&path_labels([from, to].map(|it| it.provider.clone())))
                     .inc_by(increase);

@@ -15,7 +15,7 @@ const NOTICE: &str = "notice";
 #[derive(Default)]
 pub(super) struct WaitingPlanMetric {
     gauges: Family<[(&'static str, &'static str); 1], Gauge>,
-    /// A manifest that the engine does not have yet waits for a confirmation.
+    /// Whether a manifest that the engine has not received yet is waiting for a confirmation.
     has_unconfirmed_manifest: AtomicBool,
 }
 
@@ -29,7 +29,7 @@ impl WaitingPlanMetric {
         metric
     }
 
-    /// Sets what the engine waits for. None: it carries out its plans.
+    /// Sets what the engine is waiting for. `None` means that it executes its plans.
     pub(super) fn set(&self, cause: Option<WaitReason>) {
         let current = cause.map(|cause| match cause {
             WaitReason::OtherState => OTHER_STATE,
@@ -39,19 +39,19 @@ impl WaitingPlanMetric {
         });
         let unconfirmed = self.has_unconfirmed_manifest.load(Ordering::Relaxed);
         for cause in [OTHER_STATE, CONFIRMATION, PAUSE, NOTICE] {
-            let holds = current == Some(cause) || (unconfirmed && cause == CONFIRMATION);
-            self.gauge(cause).set(i64::from(holds));
+            let applies = current == Some(cause) || (unconfirmed && cause == CONFIRMATION);
+            self.gauge(cause).set(i64::from(applies));
         }
     }
 
     /// Sets whether a changed manifest waits for a confirmation.
-    pub(super) fn set_for_manifest(&self, waits: bool) {
+    pub(super) fn set_for_manifest(&self, is_waiting: bool) {
         let unconfirmed = &self.has_unconfirmed_manifest;
-        unconfirmed.store(waits, Ordering::Relaxed);
-        self.gauge(CONFIRMATION).set(i64::from(waits));
+        unconfirmed.store(is_waiting, Ordering::Relaxed);
+        self.gauge(CONFIRMATION).set(i64::from(is_waiting));
     }
 
-    /// Whether machines know another state.
+    /// Whether the machines were last changed from a different state.
     pub(super) fn has_other_state(&self) -> bool {
         self.gauge(OTHER_STATE).get() == 1
     }

@@ -1,26 +1,24 @@
 //! The log of a shared state in an object store, which is also its lock.
 //!
-//! `log/N` is record N. Records are created once and never replaced, so of two processes that write
-//! number N only one succeeds. A process takes over by a record that begins a new term, and whoever
-//! wrote before then finds the next number taken. So nothing of an earlier term can get into the log
-//! after that.
+//! `log/N` is record N. Records are created once and never replaced, so if two processes write number N, only one
+//! succeeds. A process takes over by writing a record that starts a new term, and the previous writer then finds its
+//! next number taken. So no record of an earlier term can enter the log after a takeover.
 //!
-//! `snapshot/N` is the whole file after record N. Old records are deleted, and then there is a newer
-//! snapshot. So a process for which the log ends looks for one: if there is one, it reads on from there,
-//! and what it has just written at a number that was free again does not count.
+//! `snapshot/N` is the whole file after record N. Old records are deleted only if a newer snapshot exists. So a process
+//! that reaches the end of the log looks for such a snapshot. If there is one, it continues from there, and a record
+//! that it has just written under a reused number does not count.
 //!
-//! Reading order: this file (reads and writes records), `takeover` (the lock), `pruning` (snapshots, and
-//! what is deleted). Knows neither SQLite nor threads. The tests simulate it with lost answers, delays
-//! and crashes.
+//! Reading order: this file (reads and writes records), `takeover` (the lock), `pruning` (snapshots and deletion). This
+//! module knows neither SQLite nor threads. The tests simulate it with lost responses, delays and crashes.
 
 mod pruning;
 mod takeover;
 
 pub(crate) use takeover::IfHeld;
 
-use super::lease::{Clock, LEASE, Lease};
+use super::background::{ATTEMPTS_MAX, BucketRequests, RETRY_DELAY};
+use super::lease::{Clock, LEASE_DURATION, Lease};
 use super::record::{self, LockTerm, RecordError};
-use super::requests::{BucketRequests, RETRY, TRIES};
 use crate::lock::LockHolder;
 use pruning::SNAPSHOT_EVERY;
 use quorate_bucket::{ObjectError, ObjectStore};
@@ -36,15 +34,14 @@ const RECORD_BYTES: usize = 1 << 20;
 /// Why the log cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum LogError {
-    /// Its holder is alive.
+    /// A running process holds the lock.
     #[error("it is in use by {0}")]
     Held(LockHolder),
-    /// Another process has taken over.
     #[error("another process has taken over")]
     Overtaken,
-    /// The lease ended before the object store answered.
-    #[error("the object store did not respond for {} s", LEASE.as_secs())]
-    LeaseOver,
+    /// The lease expired before the object store responded.
+    #[error("the object store did not respond for {} s", LEASE_DURATION.as_secs())]
+    LeaseExpired,
     #[error(transparent)]
     Objects(#[from] ObjectError),
     /// A record is unusable.
@@ -58,19 +55,19 @@ pub(super) struct SharedLog {
     clock: Clock,
     /// The state's file after the last record.
     file: Vec<u8>,
-    /// Who wrote that; none in an empty log.
+    /// The term of the last record, or `None` in an empty log.
     term: Option<LockTerm>,
-    /// From whom this process has taken the lock.
-    before: Option<LockHolder>,
-    /// The number of the next record, from 1.
-    next: u64,
-    /// Until then, no other process has deleted a record that this one does not know.
+    /// The process from which this process took the lock.
+    previous_holder: Option<LockHolder>,
+    /// The number of the next record. Numbers start at 1.
+    next_index: u64,
+    /// Until this time, no other process can have deleted a record that this process has not read.
     unpruned_until: Duration,
-    /// From then on, this process may delete old records.
+    /// From this time on, this process may delete old records.
     prunes_from: Duration,
-    /// The last record in a snapshot.
-    kept: u64,
-    /// How many records may have to be read after a snapshot.
+    /// The number of the last record that is included in a snapshot.
+    snapshot_index: u64,
+    /// The number of records after which a new snapshot is stored.
     snapshot_every: u64,
 }
 
@@ -82,7 +79,7 @@ fn snapshot_key(number: u64) -> String {
     format!("snapshot/{number:020}")
 }
 
-/// The number at the end of a key; none for objects of others.
+/// Returns the number at the end of a key, or `None` for a foreign object.
 fn number_of(key: &str) -> Option<u64> {
     key.rsplit('/').next()?.parse().ok()
 }
@@ -94,11 +91,11 @@ impl SharedLog {
             clock,
             file: Vec::new(),
             term: None,
-            before: None,
-            next: 1,
+            previous_holder: None,
+            next_index: 1,
             unpruned_until: Duration::ZERO,
             prunes_from: Duration::MAX,
-            kept: 0,
+            snapshot_index: 0,
             snapshot_every: SNAPSHOT_EVERY,
         }
     }
@@ -108,9 +105,8 @@ impl SharedLog {
         &self.file
     }
 
-    /// The holder before this process.
-    pub(super) fn before(&self) -> Option<&LockHolder> {
-        self.before.as_ref()
+    pub(super) fn previous_holder(&self) -> Option<&LockHolder> {
+        self.previous_holder.as_ref()
     }
 
     fn term_number(&self) -> u64 {
@@ -123,16 +119,16 @@ impl SharedLog {
             error,
         })?;
         self.term = Some(term);
-        self.next = number + 1;
+        self.next_index = number + 1;
         Ok(())
     }
 
-    /// Reads all records that this process does not know yet.
+    /// Reads all records that this process has not read yet.
     pub(super) async fn catch_up(&mut self) -> Result<(), LogError> {
         self.load_newer_snapshot().await?;
         loop {
             let read = self.read_records().await;
-            // Then the log went on where this process found a gap, or a record that does not count.
+            // A newer snapshot means that the log continues past the gap or stale record that this process found.
             if !self.load_newer_snapshot().await? {
                 return read;
             }
@@ -142,13 +138,13 @@ impl SharedLog {
     /// Reads records until one is missing.
     async fn read_records(&mut self) -> Result<(), LogError> {
         loop {
-            let numbers = self.next..self.next + READ_AHEAD;
+            let numbers = self.next_index..self.next_index + READ_AHEAD;
             let reads = numbers.map(|number| {
                 let (requests, key) = (self.requests.clone(), log_key(number));
                 let read = async move {
                     // The first attempt has a time limit, so that a lost request does not delay a takeover for long.
                     match requests.get(&key, RECORD_BYTES).await {
-                        Err(ObjectError::Unanswered(_)) => requests.download(&key).await,
+                        Err(ObjectError::Transient(_)) => requests.download(&key).await,
                         response => response,
                     }
                 };
@@ -163,63 +159,63 @@ impl SharedLog {
         }
     }
 
-    /// Begins again at the newest snapshot. Returns false if it has nothing new.
+    /// Restarts from the newest snapshot. Returns false if that snapshot contains nothing new.
     async fn load_newer_snapshot(&mut self) -> Result<bool, LogError> {
-        for _ in 0..TRIES {
+        for _ in 0..ATTEMPTS_MAX {
             match self.newest_snapshot().await {
-                Ok(number) if number < self.next => return Ok(false),
+                Ok(number) if number < self.next_index => return Ok(false),
                 Ok(number) => {
                     let key = snapshot_key(number);
-                    // One that was deleted meanwhile has a successor.
+                    // If the snapshot was deleted meanwhile, a newer one exists.
                     if let Some(record) = self.requests.download(&key).await? {
                         self.apply(&key, &record, number)?;
-                        self.kept = number;
+                        self.snapshot_index = number;
                         return Ok(true);
                     }
                 }
-                Err(ObjectError::Unanswered(_)) => sleep(RETRY).await,
+                Err(ObjectError::Transient(_)) => sleep(RETRY_DELAY).await,
                 Err(error) => return Err(error.into()),
             }
         }
         let why = "listing the snapshots returned no usable response";
-        Err(ObjectError::Unanswered(why.to_owned()).into())
+        Err(ObjectError::Transient(why.to_owned()).into())
     }
 
-    /// The last record in a snapshot; 0 if there is none.
+    /// Returns the number of the last record in the newest snapshot, or 0 if there is no snapshot.
     async fn newest_snapshot(&self) -> Result<u64, ObjectError> {
         let keys = self.requests.list("snapshot/").await?;
         let numbers = keys.iter().filter_map(|key| number_of(key));
         Ok(numbers.max().unwrap_or(0))
     }
 
-    /// Creates the next record; false if another process has done so. After a lost answer it
-    /// repeats the request as long as `again` says, and recognises its own record.
+    /// Creates the next record, or returns false if another process has done so. After a lost response, it retries
+    /// while `should_retry` returns true, and recognizes its own record.
     async fn create_next(
         &mut self,
         record: &[u8],
-        mut again: impl FnMut() -> bool,
+        mut should_retry: impl FnMut() -> bool,
     ) -> Result<bool, ObjectError> {
         let sent = (self.clock)();
         loop {
             match self.try_to_create(record).await {
                 Ok(true) => break,
-                Err(ObjectError::Unanswered(_)) if again() => sleep(RETRY).await,
+                Err(ObjectError::Transient(_)) if should_retry() => sleep(RETRY_DELAY).await,
                 response => return response,
             }
         }
-        self.next += 1;
-        self.unpruned_until = sent + LEASE;
+        self.next_index += 1;
+        self.unpruned_until = sent + LEASE_DURATION;
         Ok(true)
     }
 
     async fn try_to_create(&self, record: &[u8]) -> Result<bool, ObjectError> {
-        let key = log_key(self.next);
+        let key = log_key(self.next_index);
         if !self.requests.create(&key, record).await? {
             match self.requests.get(&key, record.len()).await? {
-                Some(there) if there == record => {}
+                Some(existing) if existing == record => {}
                 Some(_) => return Ok(false),
                 None => {
-                    return Err(ObjectError::Unanswered(format!(
+                    return Err(ObjectError::Transient(format!(
                         "{key} keeps appearing and disappearing"
                     )));
                 }
@@ -228,32 +224,32 @@ impl SharedLog {
         if (self.clock)() < self.unpruned_until {
             return Ok(true);
         }
-        // Others may have written this number long ago, and deleted it.
-        Ok(self.newest_snapshot().await? < self.next)
+        // Another process may have written this number long ago, and deleted it since.
+        Ok(self.newest_snapshot().await? < self.next_index)
     }
 
-    /// Makes a change of the file durable. After any error this process must not act any more.
+    /// Makes a change of the file durable. After any error, this process must stop acting.
     pub(super) async fn append(&mut self, file: Vec<u8>, lease: &Lease) -> Result<(), LogError> {
         if !lease.is_valid() {
-            return Err(LogError::LeaseOver);
+            return Err(LogError::LeaseExpired);
         }
         let term = self.term.clone().expect("the lock was taken");
         let record = record::encode(&term, Some(&self.file), &file);
         match self.create_next(&record, || lease.is_valid()).await {
             Ok(true) => {}
             Ok(false) => return Err(LogError::Overtaken),
-            Err(ObjectError::Unanswered(_)) => return Err(LogError::LeaseOver),
+            Err(ObjectError::Transient(_)) => return Err(LogError::LeaseExpired),
             Err(error) => return Err(error.into()),
         }
         self.file = file;
-        if self.next > self.kept + self.snapshot_every {
-            self.keep_snapshot(&term).await;
+        if self.next_index > self.snapshot_index + self.snapshot_every {
+            self.store_snapshot(&term).await;
         }
-        // Last, because the caller acts on it.
+        // Check the lease last, because the caller acts on the result.
         if lease.is_valid() {
             Ok(())
         } else {
-            Err(LogError::LeaseOver)
+            Err(LogError::LeaseExpired)
         }
     }
 }

@@ -1,7 +1,7 @@
 //! One record of a shared state: the pages of the SQLite file that a transaction has changed.
 //!
-//! A line of JSON says who wrote it and which pages follow, compressed by zlib. Records know nothing
-//! of tables: what applies them in order has the same file, byte by byte.
+//! A line of JSON names the writer and the pages that follow, which are compressed with zlib. Records know nothing of
+//! tables: applying them in order reproduces the file byte for byte.
 
 use crate::lock::LockHolder;
 use flate2::Compression;
@@ -12,17 +12,17 @@ use std::io::{Read as _, Write as _};
 
 const FORMAT: &str = "quorate.dev/state-log";
 const VERSION: u32 = 1;
-/// SQLite's default, which every state has.
-const PAGE: usize = 4096;
-/// A file with more was not written by Quorate.
+/// SQLite's default page size, which every state uses.
+const PAGE_BYTES: usize = 4096;
+/// A larger file was not written by Quorate.
 const MAX_FILE_BYTES: u64 = 4 << 30;
 
-/// Who writes, and since which takeover.
+/// The period from one takeover to the next, and its writer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct LockTerm {
-    /// Rises with every takeover.
+    /// Increases with every takeover.
     pub(super) number: u64,
-    /// Random, so that a process recognises its own records.
+    /// A random ID by which a process recognizes its own records.
     pub(super) writer: String,
     pub(super) holder: LockHolder,
 }
@@ -34,7 +34,7 @@ struct RecordHeader {
     term: LockTerm,
     /// The length of the file after this record.
     bytes: u64,
-    /// The numbers of the pages that follow, from 0; none if the whole file follows.
+    /// The zero-based numbers of the pages that follow, or `None` if the whole file follows.
     pages: Option<Vec<u32>>,
     /// CRC-32 of the file after this record.
     sum: u32,
@@ -49,7 +49,7 @@ pub(crate) enum RecordError {
     Damaged(&'static str),
 }
 
-/// A record with what changes `before` into `after`; with the whole file if there is no `before`.
+/// Encodes a record that changes `before` into `after`. Without `before`, the record contains the whole file.
 pub(super) fn encode(term: &LockTerm, before: Option<&[u8]>, after: &[u8]) -> Vec<u8> {
     let pages = before.map(|before| changed_pages(before, after));
     let header = RecordHeader {
@@ -58,7 +58,7 @@ pub(super) fn encode(term: &LockTerm, before: Option<&[u8]>, after: &[u8]) -> Ve
         term: term.clone(),
         bytes: after.len() as u64,
         pages: pages.clone(),
-        sum: sum(after),
+        sum: checksum(after),
     };
     let mut record = serde_json::to_vec(&header).expect("a header is plain data");
     record.push(b'\n');
@@ -71,7 +71,7 @@ pub(super) fn encode(term: &LockTerm, before: Option<&[u8]>, after: &[u8]) -> Ve
     packed.finish().expect("memory takes it")
 }
 
-/// Changes a file as a record says. Returns who wrote the record.
+/// Applies a record to a file. Returns the term in which the record was written.
 pub(super) fn apply(record: &[u8], file: &mut Vec<u8>) -> Result<LockTerm, RecordError> {
     let damaged = RecordError::Damaged;
     let end = record.iter().position(|byte| *byte == b'\n');
@@ -100,8 +100,8 @@ pub(super) fn apply(record: &[u8], file: &mut Vec<u8>) -> Result<LockTerm, Recor
             file.resize(header.bytes as usize, 0);
             let mut rest = &content[..];
             for page in pages {
-                let at = page as usize * PAGE;
-                let length = PAGE.min(file.len().saturating_sub(at));
+                let at = page as usize * PAGE_BYTES;
+                let length = PAGE_BYTES.min(file.len().saturating_sub(at));
                 if length == 0 || rest.len() < length {
                     return Err(damaged("a page is missing"));
                 }
@@ -110,16 +110,16 @@ pub(super) fn apply(record: &[u8], file: &mut Vec<u8>) -> Result<LockTerm, Recor
             }
         }
     }
-    if file.len() as u64 != header.bytes || sum(file) != header.sum {
+    if file.len() as u64 != header.bytes || checksum(file) != header.sum {
         return Err(damaged("its checksum does not match"));
     }
     Ok(header.term)
 }
 
 fn changed_pages(before: &[u8], after: &[u8]) -> Vec<u32> {
-    let count = after.len().div_ceil(PAGE) as u32;
+    let count = after.len().div_ceil(PAGE_BYTES) as u32;
     let changed = |page: &u32| {
-        let at = *page as usize * PAGE;
+        let at = *page as usize * PAGE_BYTES;
         let new = page_of(after, *page);
         before.get(at..at + new.len()) != Some(new)
     };
@@ -127,11 +127,11 @@ fn changed_pages(before: &[u8], after: &[u8]) -> Vec<u32> {
 }
 
 fn page_of(file: &[u8], page: u32) -> &[u8] {
-    let at = page as usize * PAGE;
-    &file[at..(at + PAGE).min(file.len())]
+    let at = page as usize * PAGE_BYTES;
+    &file[at..(at + PAGE_BYTES).min(file.len())]
 }
 
-fn sum(bytes: &[u8]) -> u32 {
+fn checksum(bytes: &[u8]) -> u32 {
     let mut sum = flate2::Crc::new();
     sum.update(bytes);
     sum.sum()
@@ -145,25 +145,30 @@ mod tests {
         LockTerm {
             number: 3,
             writer: "ab".to_owned(),
-            holder: LockHolder::of_this_process("quorate test"),
+            holder: LockHolder::for_this_process("quorate test"),
         }
     }
 
     #[test]
-    fn apply_makes_the_file_that_encode_was_given() {
+    fn apply_reproduces_the_file_that_encode_was_given() {
         let term = term();
-        let mut before = vec![7; 5 * PAGE];
-        for change in [(0, 1), (PAGE, 2), (4 * PAGE + 9, 3), (2 * PAGE, 0)] {
+        let mut before = vec![7; 5 * PAGE_BYTES];
+        for change in [
+            (0, 1),
+            (PAGE_BYTES, 2),
+            (4 * PAGE_BYTES + 9, 3),
+            (2 * PAGE_BYTES, 0),
+        ] {
             let mut after = before.clone();
             after[change.0] ^= change.1;
             let mut file = before.clone();
             let record = encode(&term, Some(&before), &after);
-            assert!(record.len() < PAGE, "only the changed page is in it");
+            assert!(record.len() < PAGE_BYTES, "only the changed page is in it");
             assert_eq!(apply(&record, &mut file), Ok(term.clone()));
             assert!(file == after);
             before = after;
         }
-        for length in [9 * PAGE, 2 * PAGE, 0, PAGE + 100] {
+        for length in [9 * PAGE_BYTES, 2 * PAGE_BYTES, 0, PAGE_BYTES + 100] {
             let after: Vec<u8> = (0..length).map(|at| (at / 100) as u8).collect();
             for known in [None, Some(&before[..])] {
                 let mut file = before.clone();
@@ -175,21 +180,21 @@ mod tests {
         }
     }
 
-    /// The file has the format of version 1: every later release reads it.
+    /// The fixture has format version 1, which every later release must read.
     #[test]
     fn apply_reads_version_1() {
         let record = include_bytes!("../../tests/store/record-1.bin");
-        let mut file = vec![1; 3 * PAGE];
+        let mut file = vec![1; 3 * PAGE_BYTES];
         let term = apply(record, &mut file).unwrap();
         assert_eq!((term.number, term.holder.pid), (3, 7));
         assert_eq!(term.holder.host.as_deref(), Some("laptop"));
-        let expected = [[1; PAGE], [7; PAGE], [1; PAGE]].concat();
+        let expected = [[1; PAGE_BYTES], [7; PAGE_BYTES], [1; PAGE_BYTES]].concat();
         assert!(file == expected);
     }
 
     #[test]
     fn apply_refuses_damaged_foreign_and_newer_records() {
-        let (before, after) = (vec![1; 3 * PAGE], vec![2; 3 * PAGE]);
+        let (before, after) = (vec![1; 3 * PAGE_BYTES], vec![2; 3 * PAGE_BYTES]);
         let good = encode(&term(), Some(&before), &after);
         let text = String::from_utf8_lossy(&good).into_owned();
         let line = text.lines().next().unwrap().to_owned();
@@ -201,7 +206,7 @@ mod tests {
             ]
             .concat()
         };
-        for (record, told) in [
+        for (record, expected) in [
             (good[..good.len() - 9].to_vec(), ""),
             (b"{}".to_vec(), "incomplete"),
             (b"{}\n".to_vec(), "not a state record"),
@@ -210,12 +215,12 @@ mod tests {
             (changed("[0,1,2]", "[0,1]"), "checksum"),
         ] {
             let error = apply(&record, &mut before.clone()).unwrap_err();
-            assert!(error.to_string().contains(told), "{told}: {error}");
+            assert!(error.to_string().contains(expected), "{expected}: {error}");
         }
-        let other = vec![9; 4 * PAGE];
+        let other = vec![9; 4 * PAGE_BYTES];
         let small = encode(&term(), Some(&after), &other);
         assert!(
-            apply(&small, &mut vec![3; PAGE]).is_ok(),
+            apply(&small, &mut vec![3; PAGE_BYTES]).is_ok(),
             "all pages differ"
         );
     }

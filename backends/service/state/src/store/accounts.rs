@@ -1,4 +1,4 @@
-//! The accounts in which the cluster was built, so that a login for another one is noticed.
+//! The accounts in which the cluster was built, which are stored to detect a login for a different account.
 
 use super::error::StoreError;
 use super::{StateStore, WriteTransaction};
@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 /// The account, project or subscription of each provider. States of earlier releases have none.
 pub type Accounts = BTreeMap<String, String>;
 
-/// Each is a row of the table `meta`, whose key is this and the provider.
+/// Each account is a row of the table `meta`, whose key is this prefix and the provider.
 const PREFIX: &str = "account ";
 
 impl StateStore {
@@ -24,11 +24,11 @@ impl StateStore {
         Ok(rows.into_iter().filter_map(account).collect())
     }
 
-    /// Replaces them.
+    /// Replaces the stored accounts.
     ///
     /// # Errors
     /// If they cannot be written.
-    pub fn remember_accounts(&mut self, accounts: &Accounts) -> Result<(), StoreError> {
+    pub fn save_accounts(&mut self, accounts: &Accounts) -> Result<(), StoreError> {
         if self.accounts()? == *accounts {
             return Ok(());
         }
@@ -38,10 +38,10 @@ impl StateStore {
 
 impl WriteTransaction<'_> {
     pub(super) fn put_accounts(&self, accounts: &Accounts) -> Result<(), StoreError> {
-        self.run("DELETE FROM meta WHERE key LIKE ?1 || '%'", [PREFIX])?;
+        self.execute("DELETE FROM meta WHERE key LIKE ?1 || '%'", [PREFIX])?;
         for (provider, account) in accounts {
             let sql = "INSERT INTO meta (key, value) VALUES (?1 || ?2, ?3)";
-            self.run(sql, [PREFIX, provider, account])?;
+            self.execute(sql, [PREFIX, provider, account])?;
         }
         Ok(())
     }

@@ -7,13 +7,13 @@ use quorate_model::random::hash_name;
 pub(super) struct JournalTip {
     /// The number of entries.
     pub(super) length: u64,
-    /// The checksum of the last one.
+    /// The checksum of the last entry.
     pub(super) chain: u64,
 }
 
 impl JournalTip {
     /// The end of an empty journal.
-    pub(super) fn first(lineage: &str) -> Self {
+    pub(super) fn empty(lineage: &str) -> Self {
         Self {
             length: 0,
             chain: chain_start(lineage),

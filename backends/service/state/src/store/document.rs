@@ -1,15 +1,14 @@
-//! Export and import of the whole state as one JSON document: for backups, for another computer,
-//! for other tools.
+//! Export and import of the whole state as one JSON document, for backups, other computers and other tools.
 //!
-//! The document has the checksum of the journal, so an import notices changes. It replaces the
-//! state in one transaction.
+//! The document contains the journal's checksum, so an import detects changes. An import replaces the state in one
+//! transaction.
 
 use super::accounts::Accounts;
 use super::chain::JournalTip;
 use super::error::StoreError;
 use super::inventory::Inventory;
 use super::pins::PinnedKeys;
-use super::runs::{NO_RUN, RunRecord, TraceLine, oldest_kept};
+use super::runs::{NO_RUN, RunRecord, TraceLine, oldest_kept_run};
 use super::{STATE_FILE, StateStore, create, schema};
 use crate::shared::IfHeld;
 use quorate_reconcile::journal::{JournalEntry, JournalState};
@@ -39,7 +38,7 @@ pub struct StateDocument {
     pub journal: Vec<JournalEntry>,
     /// Every run.
     pub runs: Vec<RunRecord>,
-    /// What was last seen of each machine.
+    /// The last observation of each machine.
     pub inventory: Inventory,
     #[serde(default, skip_serializing_if = "Accounts::is_empty")]
     accounts: Accounts,
@@ -48,7 +47,7 @@ pub struct StateDocument {
     trace: Vec<TraceLine>,
 }
 
-/// What every version of the document has. Reading it takes no memory for the rest.
+/// The fields that all versions of the document have. Parsing them allocates no memory for the rest.
 #[derive(Default, Deserialize)]
 struct DocumentHead {
     format: String,
@@ -61,12 +60,12 @@ impl StateDocument {
     /// # Errors
     /// If it is not an export, comes from a newer version, or was changed.
     pub fn parse(text: &str) -> Result<Self, StoreError> {
-        let wrong = |message: String| StoreError::Document(message);
+        let invalid = |message: String| StoreError::Document(message);
         let head = match serde_json::from_str(text) {
             Ok(head) => head,
             Err(error) if error.is_data() => DocumentHead::default(),
             Err(error) => {
-                return Err(wrong(format!(
+                return Err(invalid(format!(
                     "it is not valid JSON, or incomplete: {error}"
                 )));
             }
@@ -74,7 +73,7 @@ impl StateDocument {
         if head.format != FORMAT {
             let message =
                 "it is not an export of Quorate's state (`quorate state export --state DIR`)";
-            return Err(wrong(message.to_owned()));
+            return Err(invalid(message.to_owned()));
         }
         if head.version > u64::from(schema::VERSION) {
             let message = format!(
@@ -83,19 +82,19 @@ impl StateDocument {
                 head.version,
                 schema::VERSION
             );
-            return Err(wrong(message));
+            return Err(invalid(message));
         }
         let mut document: Self = serde_json::from_str(text)
-            .map_err(|error| wrong(format!("it has an invalid part: {error}")))?;
+            .map_err(|error| invalid(format!("it has an invalid part: {error}")))?;
         document.drop_old_traces();
         if document.chain != format!("{:016x}", document.tip().chain) {
             let message = "its journal was changed after the export: the checksum does not match";
-            return Err(wrong(message.to_owned()));
+            return Err(invalid(message.to_owned()));
         }
         Ok(document)
     }
 
-    /// The text that [`Self::parse`] reads.
+    /// Returns the text that [`Self::parse`] reads.
     #[must_use]
     pub fn to_text(&self) -> String {
         let text = serde_json::to_string_pretty(self).expect("a document is plain data");
@@ -108,13 +107,13 @@ impl StateDocument {
         for line in &self.trace {
             *sizes.entry(line.run).or_default() += line.bytes();
         }
-        let oldest = oldest_kept(&sizes);
+        let oldest = oldest_kept_run(&sizes);
         self.trace.retain(|line| line.run >= oldest);
     }
 
     fn tip(&self) -> JournalTip {
         let text = |entry| serde_json::to_string(entry).expect("an entry is plain data");
-        let first = JournalTip::first(&self.lineage);
+        let first = JournalTip::empty(&self.lineage);
         self.journal
             .iter()
             .fold(first, |tip, entry| tip.next(&text(entry)))
@@ -122,7 +121,7 @@ impl StateDocument {
 }
 
 impl StateStore {
-    /// The whole state, without the traces that the next run would delete.
+    /// Exports the whole state, without the traces that the next run would delete.
     ///
     /// # Errors
     /// If it cannot be read.
@@ -143,52 +142,51 @@ impl StateStore {
         })
     }
 
-    /// Replaces the state at a place by the document. Without `force` the document has to be a
-    /// later state of the same lineage.
+    /// Replaces the state at `location` with the document. Without `force`, the document must be a later state of the
+    /// same lineage.
     ///
     /// # Errors
     /// If the document has an impossible journal or is not a later state, or as with
     /// [`StateStore::open`].
     pub fn import(
-        place: &Path,
+        location: &Path,
         document: &StateDocument,
         command: &str,
         force: bool,
     ) -> Result<Self, StoreError> {
-        // Whoever changes the document can compute a new checksum, so the engine checks the
-        // journal.
+        // Anyone who edits the document can compute a new checksum, so the engine also validates the journal.
         JournalState::read(&document.journal)
-            .map_err(|misfit| StoreError::Document(misfit.to_string()))?;
-        let locked = Self::prepare(place, command, IfHeld::Refuse)?;
+            .map_err(|error| StoreError::Document(error.to_string()))?;
+        let locked = Self::lock_location(location, command, IfHeld::Refuse)?;
         let path = locked.dir.join(STATE_FILE);
-        let there = path
+        let exists = path
             .try_exists()
             .map_err(|e| StoreError::io(&path, "look for", e))?;
-        if !there {
-            let birth = schema::NewState::again(&document.cluster, &document.lineage);
-            create(&locked.dir, &birth)?;
+        if !exists {
+            let new_state = schema::NewState::with_lineage(&document.cluster, &document.lineage);
+            create(&locked.dir, &new_state)?;
         }
-        let mut store = Self::of_locked(locked, place)?;
+        let mut store = Self::from_locked(locked, location)?;
         if store.cluster != document.cluster {
             return Err(StoreError::OtherCluster {
-                path: store.place.clone(),
+                path: store.location.clone(),
                 found: store.cluster.clone(),
-                wanted: document.cluster.clone(),
+                expected: document.cluster.clone(),
             });
         }
         if store.lineage != document.lineage && !force {
             return Err(StoreError::Lineage {
-                path: store.place.clone(),
+                path: store.location.clone(),
                 ours: store.lineage.clone(),
                 theirs: document.lineage.clone(),
             });
         }
-        if there && document.serial <= store.serial && !force {
+        if exists && document.serial <= store.serial && !force {
             if store.export()? == *document {
                 return Ok(store);
             }
             return Err(StoreError::Older {
-                path: store.place.clone(),
+                path: store.location.clone(),
                 ours: store.serial,
                 theirs: document.serial,
             });
@@ -200,27 +198,27 @@ impl StateStore {
     fn replace(&mut self, document: &StateDocument) -> Result<(), StoreError> {
         // The serial never decreases, so a process that has the old state notices the change.
         let serial = document.serial.max(self.serial + 1);
-        self.write("import into", |writing| {
+        self.write("import into", |transaction| {
             for table in ["trace", "runs", "inventory", "journal"] {
-                writing.run(&format!("DELETE FROM {table}"), [])?;
+                transaction.execute(&format!("DELETE FROM {table}"), [])?;
             }
-            writing.lineage.clone_from(&document.lineage);
-            writing.serial = serial;
-            writing.tip = JournalTip::first(&document.lineage);
-            writing.append(&document.journal)?;
+            transaction.lineage.clone_from(&document.lineage);
+            transaction.serial = serial;
+            transaction.tip = JournalTip::empty(&document.lineage);
+            transaction.append(&document.journal)?;
             for run in &document.runs {
-                writing.put_run(run)?;
+                transaction.put_run(run)?;
             }
             for line in &document.trace {
-                writing.put_line(line)?;
+                transaction.put_line(line)?;
             }
             for (id, machine) in &document.inventory {
-                writing.put_machine(id, machine)?;
+                transaction.put_machine(id, machine)?;
             }
-            writing.put_migration(document.migration.as_ref())?;
-            writing.put_accounts(&document.accounts)
+            transaction.put_migration(document.migration.as_ref())?;
+            transaction.put_accounts(&document.accounts)
         })?;
-        self.pins = PinnedKeys::of(&document.inventory);
+        self.pins = PinnedKeys::from_inventory(&document.inventory);
         Ok(())
     }
 }

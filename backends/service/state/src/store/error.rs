@@ -38,9 +38,9 @@ pub enum StoreError {
         /// The file.
         path: PathBuf,
     },
-    /// Written by a newer version.
+    /// The file was written by a newer version.
     #[error(
-        "{path} has version {found}, and this binary reads versions up to {known}: use the newer \
+        "{path} has version {found}, and this binary reads versions up to {supported}: use the newer \
          release that wrote the state; nothing was changed"
     )]
     Newer {
@@ -49,7 +49,7 @@ pub enum StoreError {
         /// Its version.
         found: u32,
         /// The newest version that this program reads.
-        known: u32,
+        supported: u32,
     },
     /// The file is damaged.
     #[error(
@@ -62,9 +62,9 @@ pub enum StoreError {
         /// What is wrong.
         message: String,
     },
-    /// The state of another cluster.
+    /// The state belongs to another cluster.
     #[error(
-        "{path} is the state of the cluster `{found}`, not of `{wanted}`: use another `--state DIR`; if you have \
+        "{path} is the state of the cluster `{found}`, not of `{expected}`: use another `--state DIR`; if you have \
          renamed the cluster in its manifest, write `previousName: {found}` under `metadata`"
     )]
     OtherCluster {
@@ -73,7 +73,7 @@ pub enum StoreError {
         /// Its cluster.
         found: String,
         /// The expected cluster.
-        wanted: String,
+        expected: String,
     },
     /// Another process has written to the state or taken the lock, so this process is out of date.
     #[error(
@@ -84,21 +84,21 @@ pub enum StoreError {
         /// The file.
         path: PathBuf,
     },
-    /// The place in a bucket did not answer for so long that another process may have taken over.
+    /// The bucket did not respond for so long that another process may have taken over.
     #[error(
-        "the lock expired because {place} did not respond, and another process may be using the \
+        "the lock expired because {location} did not respond, and another process may be using the \
          state now, so this command stopped: run this command again"
     )]
-    LeaseOver {
-        /// The place.
-        place: PathBuf,
+    LeaseExpired {
+        /// The location of the state.
+        location: PathBuf,
     },
-    /// The place in a bucket cannot be used.
-    #[error("{place}: {source}")]
-    Objects {
-        /// The place.
-        place: PathBuf,
-        /// Why.
+    /// The bucket cannot be used.
+    #[error("{location}: {source}")]
+    ObjectStore {
+        /// The location of the state.
+        location: PathBuf,
+        /// The underlying error.
         source: ObjectError,
     },
     /// The document cannot be imported.
@@ -112,9 +112,9 @@ pub enum StoreError {
     Lineage {
         /// The file.
         path: PathBuf,
-        /// The file's.
+        /// The file's lineage.
         ours: String,
-        /// The document's.
+        /// The document's lineage.
         theirs: String,
     },
     /// The document is not newer than the state.
@@ -125,37 +125,37 @@ pub enum StoreError {
     Older {
         /// The file.
         path: PathBuf,
-        /// The file's.
+        /// The file's serial.
         ours: u64,
-        /// The document's.
+        /// The document's serial.
         theirs: u64,
     },
-    /// The lock cannot be taken.
+    /// The lock cannot be acquired.
     #[error(transparent)]
     Lock(#[from] LockError),
-    /// An operation of the file system failed.
-    #[error("cannot {doing} {path}: {source}")]
+    /// A file system operation failed.
+    #[error("cannot {operation} {path}: {source}")]
     Io {
         /// The file.
         path: PathBuf,
         /// The operation.
-        doing: &'static str,
-        /// Why.
+        operation: &'static str,
+        /// The underlying error.
         source: io::Error,
     },
-    /// An operation of SQLite failed.
-    #[error("cannot {doing} {path}: {source}{}", hint(.source))]
+    /// An SQLite operation failed.
+    #[error("cannot {operation} {path}: {source}{}", hint(.source))]
     Sql {
         /// The file.
         path: PathBuf,
         /// The operation.
-        doing: &'static str,
-        /// Why.
+        operation: &'static str,
+        /// The underlying error.
         source: rusqlite::Error,
     },
 }
 
-/// What the user can do, if that is known.
+/// Returns a remedy for the error, if one is known.
 fn hint(error: &rusqlite::Error) -> &'static str {
     match error.sqlite_error_code() {
         Some(ErrorCode::DiskFull) => "; free space on that file system and run the command again",
@@ -170,36 +170,36 @@ fn hint(error: &rusqlite::Error) -> &'static str {
 }
 
 impl StoreError {
-    pub(super) fn io(path: &Path, doing: &'static str, source: io::Error) -> Self {
+    pub(super) fn io(path: &Path, operation: &'static str, source: io::Error) -> Self {
         let path = path.to_owned();
         Self::Io {
             path,
-            doing,
+            operation,
             source,
         }
     }
 
-    pub(crate) fn of_log(place: &Path, error: LogError) -> Self {
-        let path = place.to_owned();
+    pub(crate) fn from_log_error(location: &Path, error: LogError) -> Self {
+        let path = location.to_owned();
         match error {
             LogError::Held(holder) => {
                 let holder = Some(holder);
                 Self::Lock(LockError::Held { path, holder })
             }
             LogError::Overtaken => Self::Overtaken { path },
-            LogError::LeaseOver => Self::LeaseOver { place: path },
-            LogError::Objects(source) => Self::Objects {
-                place: path,
+            LogError::LeaseExpired => Self::LeaseExpired { location: path },
+            LogError::Objects(source) => Self::ObjectStore {
+                location: path,
                 source,
             },
-            LogError::Record { .. } => Self::corrupt(place, error.to_string()),
+            LogError::Record { .. } => Self::corrupt(location, error.to_string()),
         }
     }
 
-    pub(super) fn of_shared(place: &Path, error: SaveError) -> Self {
+    pub(super) fn from_save_error(location: &Path, error: SaveError) -> Self {
         match error {
-            SaveError::Log(error) => Self::of_log(place, error),
-            SaveError::Copy(error) => Self::io(place, "copy", error),
+            SaveError::Log(error) => Self::from_log_error(location, error),
+            SaveError::Copy(error) => Self::io(location, "copy", error),
         }
     }
 
@@ -215,12 +215,12 @@ impl StoreError {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ErrorContext<'a> {
     path: &'a Path,
-    doing: &'static str,
+    operation: &'static str,
 }
 
 impl<'a> ErrorContext<'a> {
-    pub(super) fn new(path: &'a Path, doing: &'static str) -> Self {
-        Self { path, doing }
+    pub(super) fn new(path: &'a Path, operation: &'static str) -> Self {
+        Self { path, operation }
     }
 
     pub(super) fn sql(self, source: rusqlite::Error) -> StoreError {
@@ -230,7 +230,7 @@ impl<'a> ErrorContext<'a> {
             }
             Some(_) | None => StoreError::Sql {
                 path: self.path.to_owned(),
-                doing: self.doing,
+                operation: self.operation,
                 source,
             },
         }

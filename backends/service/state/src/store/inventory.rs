@@ -1,6 +1,6 @@
-//! The inventory: the last observation of each machine, and its pinned ssh host key.
+//! The inventory: the last observation of each machine, and its pinned SSH host key.
 //!
-//! It serves people and ssh. The engine decides nothing from it, but observes the world itself.
+//! It is used for display and for SSH. The engine decides nothing from it, but observes the world itself.
 
 use super::error::StoreError;
 use super::pins::{PinSource, PinnedKey, PinnedKeys};
@@ -24,9 +24,9 @@ pub type Inventory = BTreeMap<ResourceId, MachineFacts>;
 /// The last observation of a machine.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct MachineFacts {
-    /// The provider in the manifest; none for a static host.
+    /// The provider in the manifest, or `None` for a static host.
     pub provider: Option<String>,
-    /// The provider's own id.
+    /// The machine's ID at the provider.
     pub external: Option<String>,
     /// Its state at the provider.
     pub state: Option<MachineState>,
@@ -34,9 +34,9 @@ pub struct MachineFacts {
     pub public: Option<Ipv4Addr>,
     /// Address in the provider's private network.
     pub private: Option<Ipv4Addr>,
-    /// The ssh host key that it has to show.
+    /// The SSH host key that the machine must present.
     pub pin: Option<PinnedKey>,
-    /// The key that its provider names is not the machine's any more: a person has given it up.
+    /// Whether a user has unpinned the host key that the provider reports, so that it must not be pinned again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub delivered_key_given_up: bool,
     /// The public key of its mesh interface.
@@ -45,34 +45,34 @@ pub struct MachineFacts {
     pub seen_ms: u64,
 }
 
-/// What an answer says about a machine.
+/// What a response reveals about a machine.
 #[derive(Debug, Clone)]
 pub enum MachineObservation {
-    /// A provider has it.
+    /// A provider has listed the machine.
     Listed(String, ProviderResource),
-    /// It answered over ssh.
-    Answered(ResourceId, MachineReport),
-    /// It was removed.
+    /// The machine responded over SSH.
+    Responded(ResourceId, MachineReport),
+    /// The machine was removed.
     Removed(ResourceId),
 }
 
 impl MachineObservation {
-    /// What the answer to a call says about machines.
-    pub fn of(call: &Call, outcome: &CallResult) -> Vec<Self> {
-        let removal = call.verb == Verb::Delete && call.kind == Kind::Machine;
+    /// Extracts the observations of machines from the response to a call.
+    pub fn from_response(call: &Call, outcome: &CallResult) -> Vec<Self> {
+        let is_removal = call.verb == Verb::Delete && call.kind == Kind::Machine;
         let gone = || vec![Self::Removed(call.target.clone())];
         match (&call.adapter, outcome) {
-            (_, Ok(Reply::Done | Reply::Absent)) if removal => gone(),
-            (_, Err(error)) if removal && error.class == ErrorClass::NotFound => gone(),
-            (AdapterId::Provider(name), Ok(Reply::Exists(seen))) => {
-                Self::listed(name, std::slice::from_ref(seen))
+            (_, Ok(Reply::Done | Reply::Absent)) if is_removal => gone(),
+            (_, Err(error)) if is_removal && error.class == ErrorClass::NotFound => gone(),
+            (AdapterId::Provider(name), Ok(Reply::Exists(resource))) => {
+                Self::listed(name, std::slice::from_ref(resource))
             }
             (AdapterId::Provider(name), Ok(Reply::List(list))) => Self::listed(name, list),
-            // Answers to other changes only have notes for people.
+            // Responses to other changes contain only notes for users.
             (AdapterId::Machines, Ok(Reply::Machine(view)))
                 if call.verb == Verb::Probe || call.kind == Kind::Peer =>
             {
-                vec![Self::Answered(call.target.machine(), view.clone())]
+                vec![Self::Responded(call.target.machine(), view.clone())]
             }
             (AdapterId::Provider(_) | AdapterId::Machines | AdapterId::Cluster, Ok(_) | Err(_)) => {
                 Vec::new()
@@ -81,38 +81,40 @@ impl MachineObservation {
     }
 
     fn listed(provider: &str, list: &[ProviderResource]) -> Vec<Self> {
-        let machines = list.iter().filter(|seen| seen.kind == Kind::Machine);
+        let machines = list
+            .iter()
+            .filter(|resource| resource.kind == Kind::Machine);
         machines
-            .map(|seen| Self::Listed(provider.to_owned(), seen.clone()))
+            .map(|resource| Self::Listed(provider.to_owned(), resource.clone()))
             .collect()
     }
 
     fn machine(&self) -> &ResourceId {
         match self {
-            Self::Listed(_, seen) => &seen.id,
-            Self::Answered(id, _) | Self::Removed(id) => id,
+            Self::Listed(_, resource) => &resource.id,
+            Self::Responded(id, _) | Self::Removed(id) => id,
         }
     }
 
-    /// The facts after this observation; none if the machine is gone.
-    fn apply_to(&self, before: Option<MachineFacts>, now_ms: u64) -> Option<MachineFacts> {
+    /// Returns the facts after this observation, or `None` if the machine was removed.
+    fn apply_to(&self, previous: Option<MachineFacts>, now_ms: u64) -> Option<MachineFacts> {
         match self {
             Self::Removed(_) => None,
-            Self::Answered(_, view) => Some(MachineFacts {
+            Self::Responded(_, view) => Some(MachineFacts {
                 mesh_key: view.mesh_key,
                 seen_ms: now_ms,
-                ..before.unwrap_or_default()
+                ..previous.unwrap_or_default()
             }),
-            Self::Listed(provider, seen) => {
+            Self::Listed(provider, resource) => {
                 // A new id at the provider means a new machine: the old facts do not apply to it.
-                let same = |known: &MachineFacts| {
+                let is_same_machine = |known: &MachineFacts| {
                     known
                         .external
                         .as_ref()
-                        .is_none_or(|id| *id == seen.provider_id)
+                        .is_none_or(|id| *id == resource.provider_id)
                 };
-                let known = before.filter(same).unwrap_or_default();
-                let delivered = seen
+                let known = previous.filter(is_same_machine).unwrap_or_default();
+                let delivered = resource
                     .host_key
                     .as_ref()
                     .filter(|_| !known.delivered_key_given_up);
@@ -122,10 +124,10 @@ impl MachineObservation {
                 });
                 Some(MachineFacts {
                     provider: Some(provider.clone()),
-                    external: Some(seen.provider_id.clone()),
-                    state: Some(seen.state),
-                    public: seen.address,
-                    private: seen.private,
+                    external: Some(resource.provider_id.clone()),
+                    state: Some(resource.state),
+                    public: resource.address,
+                    private: resource.private,
                     pin: delivered.or(known.pin),
                     delivered_key_given_up: known.delivered_key_given_up,
                     mesh_key: known.mesh_key,
@@ -142,7 +144,7 @@ impl StateStore {
     /// # Errors
     /// If it cannot be read.
     pub fn inventory(&self) -> Result<Inventory, StoreError> {
-        let rows = self.query_all(&format!("{SELECT} ORDER BY machine"), machine_of)?;
+        let rows = self.query_all(&format!("{SELECT} ORDER BY machine"), read_row)?;
         let mut inventory = Inventory::new();
         for (id, text) in rows {
             inventory.insert(ResourceId::new(&id), parse(self, &id, &text)?);
@@ -150,7 +152,7 @@ impl StateStore {
         Ok(inventory)
     }
 
-    /// The pinned ssh host keys; stays up to date while the driver runs.
+    /// Returns the pinned SSH host keys. The handle stays up to date while the driver runs.
     #[must_use]
     pub fn pins(&self) -> PinnedKeys {
         self.pins.clone()
@@ -162,20 +164,20 @@ impl StateStore {
     /// # Errors
     /// If it cannot be written.
     pub fn unpin(&mut self, machine: &ResourceId) -> Result<bool, StoreError> {
-        let known = self.pins.get(machine).is_some();
+        let was_pinned = self.pins.get(machine).is_some();
         self.pins.set(machine, None);
         let row = self.inventory()?.remove(machine);
         if let Some(row) = row {
-            let bare = MachineFacts {
+            let unpinned = MachineFacts {
                 pin: None,
                 delivered_key_given_up: row.external.is_some(),
                 ..row
             };
-            self.write("drop a host key in", |writing| {
-                writing.put_machine(machine, &bare)
+            self.write("drop a host key in", |transaction| {
+                transaction.put_machine(machine, &unpinned)
             })?;
         }
-        Ok(known)
+        Ok(was_pinned)
     }
 
     /// Appends the entry that forgets a machine, and removes the machine's facts and host key.
@@ -189,16 +191,16 @@ impl StateStore {
         let JournalEntry::Forgotten { machine, .. } = entry else {
             panic!("not an entry that forgets a machine: {}", entry.title())
         };
-        self.write("forget a machine in", |writing| {
-            writing.append(std::slice::from_ref(entry))?;
-            writing.record_observations(&[MachineObservation::Removed(machine.clone())])
+        self.write("forget a machine in", |transaction| {
+            transaction.append(std::slice::from_ref(entry))?;
+            transaction.record_observations(&[MachineObservation::Removed(machine.clone())])
         })
     }
 }
 
 const SELECT: &str = "SELECT machine, facts FROM inventory";
 
-fn machine_of(row: &Row<'_>) -> rusqlite::Result<(String, String)> {
+fn read_row(row: &Row<'_>) -> rusqlite::Result<(String, String)> {
     Ok((row.get(0)?, row.get(1)?))
 }
 
@@ -226,7 +228,7 @@ impl WriteTransaction<'_> {
                 Some(machine) => self.put_machine(id, &machine)?,
                 None => {
                     let sql = "DELETE FROM inventory WHERE machine = ?1";
-                    self.run(sql, [id.as_str()])?;
+                    self.execute(sql, [id.as_str()])?;
                 }
             }
         }
@@ -234,8 +236,8 @@ impl WriteTransaction<'_> {
     }
 
     /// Writes the host keys that were pinned since the last write.
-    pub(super) fn put_fresh_pins(&self) -> Result<(), StoreError> {
-        for (id, pin) in self.pins.take_fresh() {
+    pub(super) fn put_unsaved_pins(&self) -> Result<(), StoreError> {
+        for (id, pin) in self.pins.take_unsaved() {
             let known = self.machine(&id)?.unwrap_or_default();
             self.put_machine(&id, &MachineFacts { pin, ..known })?;
         }
@@ -257,13 +259,13 @@ impl WriteTransaction<'_> {
         let sql = "INSERT INTO inventory (machine, facts) VALUES (?1, ?2)
                    ON CONFLICT (machine) DO UPDATE SET facts = excluded.facts";
         let facts = serde_json::to_string(machine).expect("a machine is plain data");
-        self.run(sql, params![id.as_str(), facts])?;
+        self.execute(sql, params![id.as_str(), facts])?;
         Ok(())
     }
 }
 
 impl PinnedKeys {
-    pub(super) fn of(inventory: &Inventory) -> Self {
+    pub(super) fn from_inventory(inventory: &Inventory) -> Self {
         let pins = Self::default();
         for (id, machine) in inventory {
             pins.set(id, machine.pin.as_ref());
@@ -276,8 +278,8 @@ impl PinnedKeys {
 mod tests {
     use super::*;
 
-    fn seen(external: &str, host_key: Option<&str>) -> MachineObservation {
-        let seen = ProviderResource {
+    fn resource(external: &str, host_key: Option<&str>) -> MachineObservation {
+        let resource = ProviderResource {
             id: ResourceId::new("shop/w/1"),
             kind: Kind::Machine,
             provider_id: external.to_owned(),
@@ -289,21 +291,23 @@ mod tests {
             host_key: host_key.map(str::to_owned),
             fields: BTreeMap::new(),
         };
-        MachineObservation::Listed("a".to_owned(), seen)
+        MachineObservation::Listed("a".to_owned(), resource)
     }
 
-    fn held_to(machine: Option<&MachineFacts>) -> Option<&str> {
+    fn pinned_key(machine: Option<&MachineFacts>) -> Option<&str> {
         machine?.pin.as_ref().map(|pin| pin.key.as_str())
     }
 
     #[test]
-    fn a_key_that_was_given_up_is_not_pinned_again_by_the_next_list() {
+    fn unpinned_key_is_not_pinned_again_by_the_next_list() {
         let dir = tempfile::tempdir().unwrap();
         let mut store = StateStore::open(dir.path(), "shop", "test").unwrap();
         let machine = ResourceId::new("shop/w/1");
         let list = |store: &mut StateStore, external: &str| {
-            let listed = [seen(external, Some("ssh-ed25519 A"))];
-            let written = store.write("list", |writing| writing.record_observations(&listed));
+            let listed = [resource(external, Some("ssh-ed25519 A"))];
+            let written = store.write("list", |transaction| {
+                transaction.record_observations(&listed)
+            });
             written.unwrap();
             store
                 .pins()
@@ -322,22 +326,26 @@ mod tests {
 
     #[test]
     fn apply_to_keeps_the_pinned_key_of_the_same_machine() {
-        let first = seen("i-1", Some("ssh-ed25519 A")).apply_to(None, 1);
-        assert_eq!(held_to(first.as_ref()), Some("ssh-ed25519 A"));
-        let later = seen("i-1", None).apply_to(first.clone(), 2);
-        assert_eq!(held_to(later.as_ref()), Some("ssh-ed25519 A"), "not shown");
-        let other = seen("i-2", None).apply_to(first.clone(), 3);
+        let first = resource("i-1", Some("ssh-ed25519 A")).apply_to(None, 1);
+        assert_eq!(pinned_key(first.as_ref()), Some("ssh-ed25519 A"));
+        let later = resource("i-1", None).apply_to(first.clone(), 2);
         assert_eq!(
-            held_to(other.as_ref()),
+            pinned_key(later.as_ref()),
+            Some("ssh-ed25519 A"),
+            "not shown"
+        );
+        let other = resource("i-2", None).apply_to(first.clone(), 3);
+        assert_eq!(
+            pinned_key(other.as_ref()),
             None,
             "it is another machine with the same name"
         );
         let host =
-            MachineObservation::Answered(ResourceId::new("shop/w/1"), MachineReport::default());
-        let answered = host.apply_to(first.clone(), 4).unwrap();
-        assert_eq!(held_to(Some(&answered)), Some("ssh-ed25519 A"));
+            MachineObservation::Responded(ResourceId::new("shop/w/1"), MachineReport::default());
+        let responded = host.apply_to(first.clone(), 4).unwrap();
+        assert_eq!(pinned_key(Some(&responded)), Some("ssh-ed25519 A"));
         assert_eq!(
-            (answered.seen_ms, answered.external.as_deref()),
+            (responded.seen_ms, responded.external.as_deref()),
             (4, Some("i-1"))
         );
         let gone = MachineObservation::Removed(ResourceId::new("shop/w/1"));

@@ -1,9 +1,8 @@
-//! The journal in the file: entries as JSON, each with a checksum over itself and all entries
-//! before.
+//! The stored journal: entries as JSON, each with a checksum over itself and all earlier entries.
 //!
-//! The checksums reveal entries that a disk or an editor has changed, moved or lost. They do not
-//! protect against someone who computes new ones, so the engine also checks that the entries are
-//! possible in this order. This file does not know what entries mean.
+//! The checksums reveal entries that a disk or an editor has changed, moved or lost. They do not protect against
+//! someone who computes new checksums, so the engine also checks that the entries are possible in this order. This file
+//! does not know what entries mean.
 
 use super::chain::JournalTip;
 use super::error::{ErrorContext, StoreError};
@@ -21,15 +20,14 @@ impl WriteTransaction<'_> {
             let text = serde_json::to_string(entry).expect("an entry is plain data");
             self.tip = self.tip.next(&text);
             let chain = format!("{:016x}", self.tip.chain);
-            self.run(sql, params![self.tip.length, text, chain])?;
+            self.execute(sql, params![self.tip.length, text, chain])?;
         }
         Ok(())
     }
 }
 
 impl StateStore {
-    /// The number of entries.
-    pub(crate) fn length(&self) -> u64 {
+    pub(crate) fn journal_length(&self) -> u64 {
         self.tip.length
     }
 
@@ -41,9 +39,9 @@ impl StateStore {
 
 /// Every entry with its number and its checksum, as text.
 fn rows(connection: &Connection) -> rusqlite::Result<Vec<(u64, String, String)>> {
-    let _gate = super::gate();
-    let mut ask = connection.prepare("SELECT seq, entry, chain FROM journal ORDER BY seq")?;
-    let rows = ask.query_map([], |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?)))?;
+    let _gate = super::lock_file();
+    let mut statement = connection.prepare("SELECT seq, entry, chain FROM journal ORDER BY seq")?;
+    let rows = statement.query_map([], |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?)))?;
     rows.collect()
 }
 
@@ -53,7 +51,7 @@ pub(super) fn verify(
     path: &Path,
     meta: &StateMeta,
 ) -> Result<JournalTip, StoreError> {
-    let mut tip = JournalTip::first(&meta.lineage);
+    let mut tip = JournalTip::empty(&meta.lineage);
     let rows =
         rows(connection).map_err(|e| ErrorContext::new(path, "read the journal of").sql(e))?;
     for (seq, entry, chain) in rows {
@@ -81,10 +79,10 @@ pub(super) fn verify(
 pub(super) fn verify_order(connection: &Connection, path: &Path) -> Result<(), StoreError> {
     let entries = read(connection, path)?;
     let read = JournalState::read(&entries).map(drop);
-    read.map_err(|misfit| StoreError::corrupt(path, misfit.to_string()))
+    read.map_err(|error| StoreError::corrupt(path, error.to_string()))
 }
 
-/// Every entry.
+/// Reads and parses all entries.
 pub(super) fn read(connection: &Connection, path: &Path) -> Result<Vec<JournalEntry>, StoreError> {
     let rows =
         rows(connection).map_err(|e| ErrorContext::new(path, "read the journal of").sql(e))?;

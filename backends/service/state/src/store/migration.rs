@@ -28,7 +28,7 @@ impl StateStore {
     ///
     /// # Errors
     /// If it cannot be written.
-    pub fn remember_migration(&mut self, record: &MigrationRecord) -> Result<(), StoreError> {
+    pub fn save_migration(&mut self, record: &MigrationRecord) -> Result<(), StoreError> {
         self.write("store the migration in", |it| {
             it.put_migration(Some(record))
         })
@@ -37,10 +37,10 @@ impl StateStore {
 
 impl WriteTransaction<'_> {
     pub(super) fn put_migration(&self, record: Option<&MigrationRecord>) -> Result<(), StoreError> {
-        self.run("DELETE FROM meta WHERE key = 'migration'", [])?;
+        self.execute("DELETE FROM meta WHERE key = 'migration'", [])?;
         if let Some(record) = record {
             let text = serde_json::to_string(record).expect("a record is plain data");
-            self.run(
+            self.execute(
                 "INSERT INTO meta (key, value) VALUES ('migration', ?1)",
                 [text],
             )?;

@@ -1,17 +1,17 @@
-//! Pinned ssh host keys. The store writes them into the inventory, and ssh connections read them
-//! while the driver has the store.
+//! Pinned SSH host keys. The store writes them into the inventory, and SSH connections read them while the driver is
+//! using the store.
 
 use quorate_model::resource::ResourceId;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// The ssh host key that a machine has to show.
+/// The SSH host key that a machine must present.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PinnedKey {
-    /// As in an OpenSSH public key file.
+    /// The key in the format of an OpenSSH public key file.
     pub key: String,
-    /// Where it is from.
+    /// How the key became known.
     pub source: PinSource,
 }
 
@@ -21,7 +21,7 @@ pub struct PinnedKey {
 pub enum PinSource {
     /// The provider delivered it to the machine, so nothing in between can have changed it.
     Provider,
-    /// The machine showed it at the first connection.
+    /// The machine presented it at the first connection.
     FirstUse,
 }
 
@@ -33,10 +33,10 @@ pub struct PinnedKeys(Arc<Mutex<PinTable>>);
 struct PinTable {
     known: BTreeMap<ResourceId, PinnedKey>,
     /// Machines whose keys were pinned since the last write.
-    fresh: BTreeSet<ResourceId>,
+    unsaved: BTreeSet<ResourceId>,
 }
 
-/// A machine shows another host key than the pinned one.
+/// A machine presents a host key that differs from the pinned one.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "the SSH host key of {machine} has changed: it was reinstalled, or another machine responds \
@@ -60,7 +60,7 @@ impl PinnedKeys {
         self.lock_table().known.get(machine).cloned()
     }
 
-    /// Pins the key that a machine shows; durable with the driver's next write.
+    /// Pins the key that a machine presents. The pin becomes durable with the driver's next write.
     ///
     /// # Errors
     /// If another key is pinned.
@@ -77,16 +77,16 @@ impl PinnedKeys {
                     source: PinSource::FirstUse,
                 };
                 table.known.insert(machine.clone(), pin);
-                table.fresh.insert(machine.clone());
+                table.unsaved.insert(machine.clone());
                 Ok(())
             }
         }
     }
 
     /// Takes the keys that were pinned since the last write.
-    pub(super) fn take_fresh(&self) -> Vec<(ResourceId, Option<PinnedKey>)> {
+    pub(super) fn take_unsaved(&self) -> Vec<(ResourceId, Option<PinnedKey>)> {
         let mut table = self.lock_table();
-        let ids = std::mem::take(&mut table.fresh);
+        let ids = std::mem::take(&mut table.unsaved);
         let pin = |id: ResourceId| (id.clone(), table.known.get(&id).cloned());
         ids.into_iter().map(pin).collect()
     }
@@ -97,7 +97,7 @@ impl PinnedKeys {
             Some(pin) => table.known.insert(machine.clone(), pin.clone()),
             None => table.known.remove(machine),
         };
-        table.fresh.remove(machine);
+        table.unsaved.remove(machine);
     }
 }
 

@@ -1,4 +1,4 @@
-//! What the driver stores after an event, in one transaction.
+//! The data that the driver stores after an event, in one transaction.
 
 use super::StateStore;
 use super::error::StoreError;
@@ -23,23 +23,23 @@ pub struct RunUpdate<'a> {
 }
 
 impl StateStore {
-    /// Makes all of the update durable, or none of it.
+    /// Stores the update durably and atomically.
     ///
     /// # Errors
     /// If it cannot be written, or another process has written since.
     pub fn update_run(&mut self, update: &RunUpdate<'_>) -> Result<(), StoreError> {
-        self.write("record in", |writing| {
-            writing.append(update.entries)?;
+        self.write("record in", |transaction| {
+            transaction.append(update.entries)?;
             for line in update.lines {
-                writing.put_line(line)?;
+                transaction.put_line(line)?;
             }
-            writing.record_observations(update.observations)?;
+            transaction.record_observations(update.observations)?;
             if let Some(task) = update.task {
-                writing.set_task(update.run, task)?;
+                transaction.set_task(update.run, task)?;
             }
             update
                 .ending
-                .map_or(Ok(()), |ending| writing.end_run(update.run, ending))
+                .map_or(Ok(()), |ending| transaction.end_run(update.run, ending))
         })
     }
 }

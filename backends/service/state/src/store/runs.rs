@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// What runs record as their program. Builds of one version can have different engines.
+/// The program version that runs record. It includes a checksum, because builds of one version can differ in engine.
 pub const PROGRAM: &str = concat!(env!("CARGO_PKG_VERSION"), "+", env!("ENGINE_CHECKSUM"));
 
 /// How many runs keep their traces; older ones keep only the record.
@@ -18,25 +18,25 @@ const MAX_TRACES: usize = 50;
 pub const MAX_TRACE_BYTES: usize = 32 << 20;
 /// A file with more unused bytes than this is rewritten without them.
 const MAX_UNUSED_BYTES: u64 = 16 << 20;
-/// After every run, and still a number of SQLite.
+/// A number that is greater than any run's, and still fits an SQLite integer.
 pub(super) const NO_RUN: u64 = i64::MAX as u64;
 
 /// One run of the driver.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunRecord {
-    /// From 1.
+    /// The number of the run, starting at 1.
     pub id: u64,
     /// The command, such as `quorate apply`.
     pub command: String,
-    /// The version of the program; later ones add a checksum of their engine after a `+`.
+    /// The version of the program. Later releases append `+` and a checksum of their engine.
     pub program: String,
     /// Its process id.
     pub pid: u32,
     /// Its start, in milliseconds since the Unix epoch.
     pub began_ms: u64,
-    /// Its end; none while it runs, and if the process was killed.
+    /// Its end, or `None` if it is still running or the process was killed.
     pub ended_ms: Option<u64>,
-    /// How it ended: the engine's own answer as JSON, or a text if the driver stopped first.
+    /// How it ended: the engine's `EngineExit` as JSON, or a text if the driver stopped first.
     pub ending: Option<String>,
     /// The number of journal entries at its start.
     pub journal: u64,
@@ -49,27 +49,27 @@ pub struct RunRecord {
 pub struct TraceLine {
     /// The number of the run.
     pub run: u64,
-    /// From 1.
+    /// The number of the line, starting at 1.
     pub seq: u64,
     /// The engine's time, in nanoseconds.
     pub at: u64,
     /// The event, as JSON.
     pub event: String,
-    /// The effects, a line each.
+    /// The effects, one per line.
     pub effects: String,
     /// The checksum of all lines so far.
     pub chain: String,
 }
 
 impl TraceLine {
-    /// About what it takes in the file.
+    /// The approximate size of the line in the file.
     pub fn bytes(&self) -> usize {
         self.event.len() + self.effects.len() + self.chain.len()
     }
 }
 
-/// The oldest run whose trace is kept, from the bytes of each trace by its run.
-pub(super) fn oldest_kept(sizes: &BTreeMap<u64, usize>) -> u64 {
+/// Returns the oldest run whose trace is kept, given the size of each run's trace in bytes.
+pub(super) fn oldest_kept_run(sizes: &BTreeMap<u64, usize>) -> u64 {
     let mut sum = 0;
     let newest = sizes.iter().rev().take(MAX_TRACES);
     let kept = newest.take_while(|(_, bytes)| {
@@ -109,12 +109,12 @@ impl StateStore {
         })
     }
 
-    /// The oldest run whose trace outlives the start of the next one.
+    /// Returns the oldest run whose trace is still kept after the next run starts.
     pub(super) fn oldest_kept_trace(&self) -> Result<u64, StoreError> {
         let sql = "SELECT run, sum(octet_length(event) + octet_length(effects) + length(chain))
                    FROM trace GROUP BY run";
         let sizes = self.query_all(sql, |row| Ok((row.get(0)?, row.get(1)?)))?;
-        Ok(oldest_kept(&sizes.into_iter().collect()))
+        Ok(oldest_kept_run(&sizes.into_iter().collect()))
     }
 
     /// The lines of the traces of these runs, in order.
@@ -138,15 +138,15 @@ impl StateStore {
     }
 
     /// The latest time in any trace, in nanoseconds.
-    pub fn latest(&self) -> Result<u64, StoreError> {
+    pub fn latest_trace_time(&self) -> Result<u64, StoreError> {
         let sql = "SELECT coalesce(max(at), 0) FROM trace";
         Ok(self.query_all(sql, |row| row.get(0))?.pop().unwrap_or(0))
     }
 
-    /// Records the start of a run and returns its number. Only a service has a `converged_task`,
-    /// which later replaces its task. Its run takes the place of the last one if that had the same
-    /// command and task and changed nothing. It keeps that one's text, so a convergence stays known.
-    pub fn begin_run(
+    /// Records the start of a run and returns its number. Only a service has a `converged_task`, which later replaces
+    /// its task. A service's run replaces the last run if that had the same command and task and changed nothing. It
+    /// keeps the task text of that run, so that an earlier convergence stays recorded.
+    pub fn start_run(
         &mut self,
         task: String,
         converged_task: Option<&str>,
@@ -156,7 +156,7 @@ impl StateStore {
         let idle = last.filter(|run| {
             converged_task.is_some_and(|converged| run.task == converged || run.task == task)
                 && run.command == self.command()
-                && run.journal == self.length()
+                && run.journal == self.journal_length()
         });
         let task = idle.as_ref().map_or(task, |run| run.task.clone());
         let run = RunRecord {
@@ -167,32 +167,32 @@ impl StateStore {
             began_ms: unix_ms(),
             ended_ms: None,
             ending: None,
-            journal: self.length(),
+            journal: self.journal_length(),
             task,
         };
         let oldest = self.oldest_kept_trace()?;
-        self.write("begin a run in", |writing| {
+        self.write("begin a run in", |transaction| {
             if let Some(idle) = idle {
-                writing.run("DELETE FROM runs WHERE id = ?1", [idle.id])?;
+                transaction.execute("DELETE FROM runs WHERE id = ?1", [idle.id])?;
             }
-            writing.run("DELETE FROM trace WHERE run < ?1", [oldest])?;
-            writing.put_run(&run)
+            transaction.execute("DELETE FROM trace WHERE run < ?1", [oldest])?;
+            transaction.put_run(&run)
         })?;
         self.compact()?;
         Ok(id)
     }
 
-    /// Lets the file shrink after much was deleted: each command reads all of a state in a bucket.
+    /// Shrinks the file after large deletions, because each command downloads all of a state in a bucket.
     fn compact(&mut self) -> Result<(), StoreError> {
         let sql = "SELECT freelist_count * page_size FROM pragma_freelist_count, pragma_page_size";
         let unused: Vec<u64> = self.query_all(sql, |row| row.get(0))?;
         if unused.iter().all(|bytes| *bytes <= MAX_UNUSED_BYTES) {
             return Ok(());
         }
-        let _gate = super::gate();
-        // It needs space for a copy. Without that the file stays as it is.
+        let _guard = super::lock_file();
+        // `VACUUM` needs free space for a copy. If it fails, the file stays as it is.
         drop(self.connection.execute_batch("VACUUM"));
-        self.share()
+        self.save_to_bucket()
     }
 
     pub(super) fn query_all<T>(
@@ -200,13 +200,13 @@ impl StateStore {
         sql: &str,
         row: impl FnMut(&Row<'_>) -> rusqlite::Result<T>,
     ) -> Result<Vec<T>, StoreError> {
-        let _gate = super::gate();
-        let ask = || {
-            let mut ask = self.connection.prepare_cached(sql)?;
-            let rows = ask.query_map([], row)?;
+        let _guard = super::lock_file();
+        let query = || {
+            let mut query = self.connection.prepare_cached(sql)?;
+            let rows = query.query_map([], row)?;
             rows.collect::<rusqlite::Result<Vec<T>>>()
         };
-        ask().map_err(|e| ErrorContext::new(&self.path, "read").sql(e))
+        query().map_err(|e| ErrorContext::new(&self.path, "read").sql(e))
     }
 }
 
@@ -215,7 +215,7 @@ impl WriteTransaction<'_> {
         let sql = "INSERT INTO runs
             (id, command, program, pid, began_ms, ended_ms, ending, journal, task)
             VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)";
-        self.run(
+        self.execute(
             sql,
             params![
                 run.id,
@@ -236,7 +236,7 @@ impl WriteTransaction<'_> {
     pub(crate) fn put_line(&self, line: &TraceLine) -> Result<(), StoreError> {
         let sql = "INSERT INTO trace (run, seq, at, event, effects, chain)
                    VALUES (?1, ?2, ?3, ?4, ?5, ?6)";
-        self.run(
+        self.execute(
             sql,
             params![
                 line.run,
@@ -253,7 +253,7 @@ impl WriteTransaction<'_> {
     /// Replaces the text of a run's task.
     pub(crate) fn set_task(&self, run: u64, task: &str) -> Result<(), StoreError> {
         let sql = "UPDATE runs SET task = ?2 WHERE id = ?1";
-        let changed = self.run(sql, params![run, task])?;
+        let changed = self.execute(sql, params![run, task])?;
         assert_eq!(changed, 1, "run {run} has a record");
         Ok(())
     }
@@ -261,7 +261,7 @@ impl WriteTransaction<'_> {
     /// Records the end of a run.
     pub(crate) fn end_run(&self, run: u64, ending: &str) -> Result<(), StoreError> {
         let sql = "UPDATE runs SET ended_ms = ?2, ending = ?3 WHERE id = ?1";
-        let changed = self.run(sql, params![run, unix_ms(), ending])?;
+        let changed = self.execute(sql, params![run, unix_ms(), ending])?;
         assert_eq!(changed, 1, "run {run} has a record");
         Ok(())
     }

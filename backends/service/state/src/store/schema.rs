@@ -14,10 +14,10 @@ use std::path::Path;
 /// The newest version of the schema.
 pub(super) const VERSION: u32 = 2;
 
-/// "quor": identifies our files.
+/// The ASCII bytes "quor", which identify Quorate's files.
 const APPLICATION_ID: u32 = 0x7175_6F72;
 
-/// The migration from each version to the next; the first one creates version 1.
+/// The migration from each version to the next. The first one creates version 1.
 const MIGRATIONS: [&str; VERSION as usize] = [V1, V2];
 
 const V1: &str = "
@@ -53,12 +53,12 @@ CREATE TABLE trace (
 CREATE TABLE inventory (machine TEXT PRIMARY KEY, facts TEXT NOT NULL) STRICT, WITHOUT ROWID;
 ";
 
-/// The version of a file, from its header.
+/// Reads the schema version from the file's header.
 pub(super) fn version_of(path: &Path) -> Result<u32, StoreError> {
     let mut header = [0u8; 100];
-    let gate = super::gate();
+    let guard = super::lock_file();
     let read = File::open(path).and_then(|mut file| file.read_exact(&mut header));
-    drop(gate);
+    drop(guard);
     match read {
         Ok(()) => {}
         Err(error) if error.kind() == std::io::ErrorKind::UnexpectedEof => {
@@ -79,17 +79,17 @@ pub(super) fn version_of(path: &Path) -> Result<u32, StoreError> {
         found if found > VERSION => Err(StoreError::Newer {
             path,
             found,
-            known: VERSION,
+            supported: VERSION,
         }),
-        known => Ok(known),
+        version => Ok(version),
     }
 }
 
-/// SQLite's own check of every page, row and index.
+/// Runs SQLite's own check of every page, row and index.
 pub(super) fn verify(connection: &Connection, path: &Path) -> Result<(), StoreError> {
-    let ask = |row: &rusqlite::Row<'_>| row.get(0);
+    let first_column = |row: &rusqlite::Row<'_>| row.get(0);
     let verdict: String = connection
-        .query_row("PRAGMA integrity_check(1)", [], ask)
+        .query_row("PRAGMA integrity_check(1)", [], first_column)
         .map_err(|e| ErrorContext::new(path, "check").sql(e))?;
     if verdict != "ok" {
         return Err(StoreError::corrupt(path, verdict));
@@ -104,14 +104,13 @@ pub(super) struct NewState {
 }
 
 impl NewState {
-    /// With a new lineage.
-    pub(super) fn of(cluster: &str) -> Self {
+    /// Generates a new lineage.
+    pub(super) fn generate(cluster: &str) -> Self {
         let lineage = format!("{:016x}{:016x}", random_u64(), random_u64());
-        Self::again(cluster, &lineage)
+        Self::with_lineage(cluster, &lineage)
     }
 
-    /// With an existing lineage.
-    pub(super) fn again(cluster: &str, lineage: &str) -> Self {
+    pub(super) fn with_lineage(cluster: &str, lineage: &str) -> Self {
         Self {
             cluster: cluster.to_owned(),
             lineage: lineage.to_owned(),
@@ -123,18 +122,18 @@ impl NewState {
 pub(super) fn create(
     connection: &mut Connection,
     path: &Path,
-    birth: &NewState,
+    new_state: &NewState,
 ) -> Result<(), StoreError> {
-    step(connection, path, 0, |transaction| {
+    migrate_once(connection, path, 0, |transaction| {
         let mut put = transaction.prepare("INSERT INTO meta (key, value) VALUES (?1, ?2)")?;
-        put.execute(["cluster", &birth.cluster])?;
-        put.execute(["lineage", &birth.lineage])?;
+        put.execute(["cluster", &new_state.cluster])?;
+        put.execute(["lineage", &new_state.lineage])?;
         drop(put);
-        stamp(
+        write_meta(
             transaction,
-            &birth.lineage,
+            &new_state.lineage,
             0,
-            JournalTip::first(&birth.lineage),
+            JournalTip::empty(&new_state.lineage),
         )
     })?;
     migrate(connection, path)
@@ -142,18 +141,18 @@ pub(super) fn create(
 
 /// Migrates an older state, each version in one transaction.
 pub(super) fn migrate(connection: &mut Connection, path: &Path) -> Result<(), StoreError> {
-    let ask = |row: &rusqlite::Row<'_>| row.get(0);
+    let first_column = |row: &rusqlite::Row<'_>| row.get(0);
     let from: u32 = connection
-        .query_row("PRAGMA user_version", [], ask)
+        .query_row("PRAGMA user_version", [], first_column)
         .map_err(|e| ErrorContext::new(path, "read the version of").sql(e))?;
     assert!((1..=VERSION).contains(&from), "the header was checked");
     for version in from..VERSION {
-        step(connection, path, version, |_| Ok(()))?;
+        migrate_once(connection, path, version, |_| Ok(()))?;
     }
     Ok(())
 }
 
-fn step(
+fn migrate_once(
     connection: &mut Connection,
     path: &Path,
     from: u32,
@@ -181,18 +180,18 @@ pub(super) struct StateMeta {
 impl StateMeta {
     pub(super) fn read(connection: &Connection, path: &Path) -> Result<Self, StoreError> {
         let text = |key: &str| -> Result<String, StoreError> {
-            let mut ask = connection
+            let mut statement = connection
                 .prepare_cached("SELECT value FROM meta WHERE key = ?1")
                 .map_err(|e| ErrorContext::new(path, "read").sql(e))?;
-            let value = ask.query_row([key], |row| row.get(0)).optional();
+            let value = statement.query_row([key], |row| row.get(0)).optional();
             let value = value.map_err(|e| ErrorContext::new(path, "read").sql(e))?;
             value.ok_or_else(|| StoreError::corrupt(path, format!("its {key} is missing")))
         };
         let number = |key: &str, radix: u32| {
             let value = text(key)?;
-            let wrong =
+            let invalid =
                 |_| StoreError::corrupt(path, format!("its {key} is not a number: {value}"));
-            u64::from_str_radix(&value, radix).map_err(wrong)
+            u64::from_str_radix(&value, radix).map_err(invalid)
         };
         let tip = JournalTip {
             length: number("length", 10)?,
@@ -208,7 +207,7 @@ impl StateMeta {
 }
 
 /// Writes the metadata that changes with every transaction.
-pub(super) fn stamp(
+pub(super) fn write_meta(
     transaction: &Transaction<'_>,
     lineage: &str,
     serial: u64,

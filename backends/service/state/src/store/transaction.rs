@@ -1,14 +1,13 @@
-//! Write transactions: each one raises the serial, and fails if another process has written since.
+//! Write transactions. Each increments the serial, and fails if another process has written in the meantime.
 
 use super::chain::JournalTip;
 use super::error::{ErrorContext, StoreError};
-use super::{PinnedKeys, StateStore, gate, schema};
+use super::{PinnedKeys, StateStore, lock_file, schema};
 use rusqlite::{OptionalExtension as _, Row, Transaction, TransactionBehavior};
 
-/// A running write transaction.
 pub(crate) struct WriteTransaction<'a> {
     transaction: Transaction<'a>,
-    at: ErrorContext<'a>,
+    context: ErrorContext<'a>,
     pub(super) tip: JournalTip,
     pub(super) lineage: String,
     pub(super) serial: u64,
@@ -17,7 +16,7 @@ pub(crate) struct WriteTransaction<'a> {
 
 impl WriteTransaction<'_> {
     /// Runs one statement.
-    pub(crate) fn run(
+    pub(crate) fn execute(
         &self,
         sql: &str,
         values: impl rusqlite::Params,
@@ -25,71 +24,72 @@ impl WriteTransaction<'_> {
         let mut statement = self
             .transaction
             .prepare_cached(sql)
-            .map_err(|e| self.at.sql(e))?;
-        statement.execute(values).map_err(|e| self.at.sql(e))
+            .map_err(|e| self.context.sql(e))?;
+        statement.execute(values).map_err(|e| self.context.sql(e))
     }
 
-    /// The single row of a query, if there is one.
+    /// Returns the single row of a query, if there is one.
     pub(super) fn query_row<T>(
         &self,
         sql: &str,
         values: impl rusqlite::Params,
         row: impl FnOnce(&Row<'_>) -> rusqlite::Result<T>,
     ) -> Result<Option<T>, StoreError> {
-        let ask = self.transaction.prepare_cached(sql);
-        let response = ask.and_then(|mut ask| ask.query_row(values, row).optional());
-        response.map_err(|e| self.at.sql(e))
+        let statement = self.transaction.prepare_cached(sql);
+        let response =
+            statement.and_then(|mut statement| statement.query_row(values, row).optional());
+        response.map_err(|e| self.context.sql(e))
     }
 }
 
 impl StateStore {
-    /// One write transaction: durable when this returns, or undone.
+    /// Runs `work` in one write transaction, which is either durable or rolled back when this returns.
     pub(crate) fn write<T>(
         &mut self,
-        doing: &'static str,
+        operation: &'static str,
         work: impl FnOnce(&mut WriteTransaction<'_>) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
         let lock = self.lock.as_ref();
         let lock = lock.expect("a store that was opened for reading does not write");
         if !lock.is_valid() {
             return Err(StoreError::Overtaken {
-                path: self.place.clone(),
+                path: self.location.clone(),
             });
         }
-        let _gate = gate();
-        let (result, tip, lineage, serial) = self.commit(doing, work)?;
-        self.share()?;
+        let _guard = lock_file();
+        let (result, tip, lineage, serial) = self.commit(operation, work)?;
+        self.save_to_bucket()?;
         (self.tip, self.lineage, self.serial) = (tip, lineage, serial);
         Ok(result)
     }
 
-    /// Does it in the file, and returns what the store has to remember of it.
+    /// Commits `work` to the local file. Returns its result, and the new journal tip, lineage and serial.
     fn commit<T>(
         &mut self,
-        doing: &'static str,
+        operation: &'static str,
         work: impl FnOnce(&mut WriteTransaction<'_>) -> Result<T, StoreError>,
     ) -> Result<(T, JournalTip, String, u64), StoreError> {
-        let at = ErrorContext::new(&self.path, doing);
+        let context = ErrorContext::new(&self.path, operation);
         let transaction = self
             .connection
             .transaction_with_behavior(TransactionBehavior::Immediate)
-            .map_err(|e| at.sql(e))?;
+            .map_err(|e| context.sql(e))?;
         let meta = schema::StateMeta::read(&transaction, &self.path)?;
         if (meta.serial, &meta.lineage) != (self.serial, &self.lineage) {
             return Err(StoreError::Overtaken {
-                path: self.place.clone(),
+                path: self.location.clone(),
             });
         }
         let mut writing = WriteTransaction {
             transaction,
-            at,
+            context,
             tip: self.tip,
             lineage: self.lineage.clone(),
             serial: self.serial + 1,
             pins: &self.pins,
         };
         let result = work(&mut writing)?;
-        writing.put_fresh_pins()?;
+        writing.put_unsaved_pins()?;
         let WriteTransaction {
             transaction,
             tip,
@@ -97,8 +97,8 @@ impl StateStore {
             serial,
             ..
         } = writing;
-        schema::stamp(&transaction, &lineage, serial, tip).map_err(|e| at.sql(e))?;
-        transaction.commit().map_err(|e| at.sql(e))?;
+        schema::write_meta(&transaction, &lineage, serial, tip).map_err(|e| context.sql(e))?;
+        transaction.commit().map_err(|e| context.sql(e))?;
         Ok((result, tip, lineage, serial))
     }
 }

@@ -1,7 +1,7 @@
 //! Writes are durable, for one user and one process at a time.
 
 use super::damage::sql;
-use super::{filled, initialised, mode, open};
+use super::{create_filled_state, initialised, mode, open};
 use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, CertificateHash, ClusterCa, ErrorClass, Verb};
 use quorate_model::mesh::{MeshKey, MeshPeer};
@@ -15,7 +15,7 @@ use std::os::unix::fs::PermissionsExt as _;
 fn append_persists_with_private_permissions() {
     let parent = tempfile::tempdir().unwrap();
     let dir = parent.path().join("deep").join("shop");
-    let file = filled(&dir);
+    let file = create_filled_state(&dir);
     assert_eq!(mode(&dir), 0o700);
     let ignored = fs::read_to_string(dir.join(".gitignore")).unwrap();
     assert_eq!(
@@ -54,7 +54,7 @@ fn open_refuses_a_directory_writable_by_others() {
     let ignored = dir.path().join(".gitignore");
     assert!(!ignored.exists(), "it may be a repository of the user's");
 
-    // Nor is it read from there: addresses and host keys could be anybody's.
+    // Reading is refused too, because anybody could have written the addresses and host keys.
     StateStore::open_read_only(dir.path()).unwrap();
     fs::set_permissions(dir.path(), Permissions::from_mode(0o777)).unwrap();
     let error = StateStore::open_read_only(dir.path()).unwrap_err();
@@ -64,7 +64,7 @@ fn open_refuses_a_directory_writable_by_others() {
 #[test]
 fn open_refuses_the_state_of_another_cluster() {
     let dir = tempfile::tempdir().unwrap();
-    let file = filled(dir.path());
+    let file = create_filled_state(dir.path());
     let before = fs::read(&file).unwrap();
     let error = StateStore::open(dir.path(), "farm", "quorate test").unwrap_err();
     assert!(matches!(&error, StoreError::OtherCluster { found, .. } if found == "shop"));
@@ -78,7 +78,7 @@ fn open_refuses_the_state_of_another_cluster() {
 #[test]
 fn append_fails_after_another_writer() {
     let dir = tempfile::tempdir().unwrap();
-    filled(dir.path());
+    create_filled_state(dir.path());
     let mut first = open(dir.path()).unwrap();
     assert!(matches!(
         open(dir.path()).unwrap_err(),
@@ -94,7 +94,7 @@ fn append_fails_after_another_writer() {
     let mut second = open(dir.path()).unwrap();
     second.append(&[JournalEntry::Destroyed]).unwrap();
     assert_eq!(second.journal().unwrap().len(), 4);
-    // On a file system without locks the serial shows the other writer.
+    // On a file system without locks, the serial reveals the other writer.
     sql(
         second.path(),
         "UPDATE meta SET value = '99' WHERE key = 'serial'",
@@ -108,7 +108,7 @@ fn append_fails_after_another_writer() {
 #[test]
 fn pinned_host_key_persists_until_unpin() {
     let dir = tempfile::tempdir().unwrap();
-    filled(dir.path());
+    create_filled_state(dir.path());
     let machine = ResourceId::new("shop/own/1");
     let mut store = open(dir.path()).unwrap();
     store.pins().trust(&machine, "ssh-ed25519 A").unwrap();
@@ -131,7 +131,7 @@ fn pinned_host_key_persists_until_unpin() {
 #[test]
 fn forget_removes_inventory_and_pins() {
     let dir = tempfile::tempdir().unwrap();
-    filled(dir.path());
+    create_filled_state(dir.path());
     let machine = ResourceId::new("shop/w/1");
     let other = ResourceId::new("shop/w/2");
     let mut store = open(dir.path()).unwrap();
@@ -140,7 +140,7 @@ fn forget_removes_inventory_and_pins() {
     }
     let journal = store.journal().unwrap();
     let key = JournalState::replay(&journal).key(&machine, Verb::Create);
-    let begun = JournalEntry::Started {
+    let started = JournalEntry::Started {
         run: 1,
         step: 0,
         resource: machine.clone(),
@@ -148,7 +148,7 @@ fn forget_removes_inventory_and_pins() {
         key,
         attempt: 1,
     };
-    store.append(&[begun]).unwrap();
+    store.append(&[started]).unwrap();
     assert_eq!(store.inventory().unwrap().len(), 2);
     let entry = JournalEntry::Forgotten {
         machine: machine.clone(),
@@ -166,7 +166,7 @@ fn forget_removes_inventory_and_pins() {
     }
 }
 
-/// Entries with all kinds of numbers and texts stay the same in the file.
+/// Entries with extreme numbers and unusual texts are stored unchanged.
 #[test]
 fn journal_entries_round_trip() {
     let dir = tempfile::tempdir().unwrap();

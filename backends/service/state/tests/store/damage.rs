@@ -1,12 +1,12 @@
 //! Damaged files, and files of newer versions and other programs.
 
-use super::{filled, open};
+use super::{create_filled_state, open};
 use quorate_state::{StateStore, StoreError};
 use rusqlite::Connection;
 use std::fs;
 use std::path::Path;
 
-/// A change of a file that makes it useless, and how the error begins.
+/// A name, a change that makes the file unusable, a test of the error, and a part of the error's message.
 type DamageCase = (
     &'static str,
     fn(&Path),
@@ -33,7 +33,7 @@ const DAMAGE: [DamageCase; 11] = [
                 error,
                 StoreError::Newer {
                     found: 3,
-                    known: 2,
+                    supported: 2,
                     ..
                 }
             )
@@ -112,9 +112,9 @@ const DAMAGE: [DamageCase; 11] = [
 
 #[test]
 fn open_refuses_newer_foreign_and_damaged_files() {
-    for (name, damage, expected, told) in DAMAGE {
+    for (name, damage, expected, message) in DAMAGE {
         let dir = tempfile::tempdir().unwrap();
-        let file = filled(dir.path());
+        let file = create_filled_state(dir.path());
         damage(&file);
         let before = fs::read(&file).unwrap();
         let errors = [
@@ -124,7 +124,7 @@ fn open_refuses_newer_foreign_and_damaged_files() {
         for error in errors {
             assert!(expected(&error), "{name}: {error:?}");
             let text = error.to_string();
-            assert!(text.contains(told), "{name}: {text}");
+            assert!(text.contains(message), "{name}: {text}");
             assert!(text.contains(&file.display().to_string()), "{name}: {text}");
         }
         assert!(

@@ -1,6 +1,6 @@
 //! Export and import of the state.
 
-use super::{filled, open};
+use super::{create_filled_state, open};
 use quorate_model::resource::ResourceId;
 use quorate_reconcile::journal::JournalEntry;
 use quorate_state::{StateDocument, StateStore, StoreError};
@@ -10,7 +10,7 @@ use std::path::Path;
 #[test]
 fn export_and_import_round_trip() {
     let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    filled(from.path());
+    create_filled_state(from.path());
     let mut store = open(from.path()).unwrap();
     let machine = ResourceId::new("shop/w/1");
     store.pins().trust(&machine, "ssh-ed25519 AAAA").unwrap();
@@ -21,14 +21,14 @@ fn export_and_import_round_trip() {
     let import = |dir: &Path, document: &StateDocument, force: bool| {
         StateStore::import(dir, document, "quorate test", force)
     };
-    let there = import(to.path(), &parsed, false).unwrap();
+    let imported = import(to.path(), &parsed, false).unwrap();
     assert_eq!(
-        there.export().unwrap(),
+        imported.export().unwrap(),
         document,
         "everything is the same, the serial, too"
     );
-    assert!(there.pins().get(&machine).is_some());
-    drop(there);
+    assert!(imported.pins().get(&machine).is_some());
+    drop(imported);
     import(to.path(), &parsed, false).expect("what is there already goes in again");
 
     let mut ahead = open(to.path()).unwrap();
@@ -60,7 +60,7 @@ fn export_and_import_round_trip() {
     drop(back);
 
     let other = tempfile::tempdir().unwrap();
-    filled(other.path());
+    create_filled_state(other.path());
     let error = import(other.path(), &later, false).unwrap_err();
     assert!(matches!(error, StoreError::Lineage { .. }), "{error}");
     let taken = import(other.path(), &later, true).unwrap();
@@ -83,7 +83,7 @@ fn export_and_import_round_trip() {
 #[test]
 fn import_refuses_an_impossible_journal() {
     let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let file = filled(from.path());
+    let file = create_filled_state(from.path());
     let mut store = open(from.path()).unwrap();
     let machine = ResourceId::new("shop/w/9");
     store
@@ -98,10 +98,13 @@ fn import_refuses_an_impossible_journal() {
     assert!(matches!(error, StoreError::Document(_)), "{error:?}");
     assert!(error.to_string().contains(named), "{error}");
     assert!(!new.exists(), "no state is created");
-    let there = filled(to.path());
-    let before = fs::read(&there).unwrap();
+    let existing = create_filled_state(to.path());
+    let before = fs::read(&existing).unwrap();
     StateStore::import(to.path(), &document, "quorate test", true).unwrap_err();
-    assert!(fs::read(&there).unwrap() == before, "the file was changed");
+    assert!(
+        fs::read(&existing).unwrap() == before,
+        "the file was changed"
+    );
 
     // A state file with such a journal is refused, too.
     let before = fs::read(&file).unwrap();
@@ -116,7 +119,7 @@ fn import_refuses_an_impossible_journal() {
 #[test]
 fn parse_refuses_a_changed_document() {
     let dir = tempfile::tempdir().unwrap();
-    filled(dir.path());
+    create_filled_state(dir.path());
     let text = open(dir.path()).unwrap().export().unwrap().to_text();
     let cases = [
         (text[..text.len() / 2].to_owned(), "incomplete"),
@@ -132,8 +135,8 @@ fn parse_refuses_a_changed_document() {
         ),
         (text.replace("\"runs\"", "\"walks\""), "an invalid part"),
     ];
-    for (text, told) in cases {
+    for (text, expected) in cases {
         let error = StateDocument::parse(&text).unwrap_err().to_string();
-        assert!(error.contains(told), "{error}");
+        assert!(error.contains(expected), "{error}");
     }
 }

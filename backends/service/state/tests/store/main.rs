@@ -32,8 +32,8 @@ pub(crate) fn initialised() -> Vec<JournalEntry> {
     ]
 }
 
-/// A state with some entries, and its file.
-pub(crate) fn filled(dir: &Path) -> PathBuf {
+/// Creates a state with some entries, and returns its file.
+pub(crate) fn create_filled_state(dir: &Path) -> PathBuf {
     let mut store = open(dir).unwrap();
     store.append(&initialised()).unwrap();
     let machine = ResourceId::new("shop/w/1");

@@ -8,8 +8,7 @@ use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-/// Runs in a child process until it is killed: appends entries, and prints a line for each durable
-/// one.
+/// Runs in a child process until it is killed. Appends entries, and prints a line for each durable entry.
 #[test]
 #[ignore = "runs as a child process of another test"]
 fn child_process_appends() {
@@ -52,21 +51,21 @@ fn killed_process_releases_the_lock_and_keeps_durable_entries() {
     for round in 0..12u64 {
         let mut child = child(dir.path());
         let output = BufReader::new(child.stdout.take().unwrap());
-        let mut heard = 0u64;
+        let mut lines_read = 0u64;
         for line in output.lines() {
             let line = line.unwrap();
             let Some(number) = line.strip_prefix("durable ") else {
                 continue;
             };
             durable = number.parse().unwrap();
-            heard += 1;
-            if heard == 1 {
+            lines_read += 1;
+            if lines_read == 1 {
                 let Err(StoreError::Lock(LockError::Held { holder, .. })) = open(dir.path()) else {
                     panic!("a living process holds it");
                 };
                 assert_eq!(holder.unwrap().pid, child.id());
             }
-            if heard == 1 + round * 2 {
+            if lines_read == 1 + round * 2 {
                 // Probably during the next write.
                 std::thread::sleep(std::time::Duration::from_micros(round * 137));
                 child.kill().unwrap();
@@ -74,9 +73,9 @@ fn killed_process_releases_the_lock_and_keeps_durable_entries() {
         }
         assert!(!child.wait().unwrap().success(), "it was killed");
         let store = open(dir.path()).expect("the lock went with it, and the file is whole");
-        let there = store.journal().unwrap().len();
-        assert!(there >= durable, "{there} of {durable}");
-        durable = there;
+        let stored = store.journal().unwrap().len();
+        assert!(stored >= durable, "{stored} of {durable}");
+        durable = stored;
     }
     assert!(durable > 50);
 }

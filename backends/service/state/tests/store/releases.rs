@@ -1,4 +1,4 @@
-//! States of earlier versions and releases: the files were written by those.
+//! States of earlier schema versions and releases, with fixtures that those releases wrote.
 
 use super::{initialised, open};
 use quorate_model::random::hash_name;

@@ -56,35 +56,31 @@ struct KubeconfigUser {
     client_key_data: Option<String>,
 }
 
-/// Credentials of the administrator of a cluster. `Debug` shows no key.
+/// The credentials of a cluster's administrator. `Debug` does not show the key.
 #[derive(Clone)]
 pub struct AdminCredentials {
     pub(super) tls: Arc<ClientConfig>,
-    pub(super) name: ServerName<'static>,
+    pub(super) server_name: ServerName<'static>,
 }
 
 impl fmt::Debug for AdminCredentials {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Admin of {:?}", self.name)
+        write!(f, "Admin of {:?}", self.server_name)
     }
 }
 
-/// TLS with a client certificate and one trusted authority, without session resumption: every connection
-/// is a new one.
+/// Builds a TLS configuration with a client certificate and one trusted CA. Session resumption is disabled, so that
+/// every connection makes a full handshake.
 ///
 /// # Errors
-/// Which of them is wrong and why, without its text.
-pub fn tls_config(
-    authority: &[u8],
-    certificate: &[u8],
-    key: &[u8],
-) -> Result<ClientConfig, TlsError> {
+/// The CA, the certificate or the key is invalid. The error does not quote it.
+pub fn tls_config(ca: &[u8], certificate: &[u8], key: &[u8]) -> Result<ClientConfig, TlsError> {
     let mut roots = RootCertStore::empty();
-    for one in CertificateDer::pem_slice_iter(authority) {
-        let one = one.map_err(|error| TlsError::Authority(error.into()))?;
+    for root in CertificateDer::pem_slice_iter(ca) {
+        let root = root.map_err(|error| TlsError::Ca(error.into()))?;
         roots
-            .add(one)
-            .map_err(|error| TlsError::Authority(error.into()))?;
+            .add(root)
+            .map_err(|error| TlsError::Ca(error.into()))?;
     }
     let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(certificate).collect();
     let chain = chain.map_err(|error| TlsError::Certificate(error.into()))?;
@@ -104,25 +100,25 @@ impl AdminCredentials {
     /// Reads a kubeconfig with a client certificate, as kubeadm writes it.
     ///
     /// # Errors
-    /// What is missing or wrong, without any part of a key.
+    /// The file is unreadable, incomplete or invalid. The error does not quote any part of a key.
     pub fn read(path: &Path) -> Result<Self, CredentialsError> {
-        let folder = path.parent().unwrap_or(Path::new("."));
+        let dir = path.parent().unwrap_or(Path::new("."));
         let bytes = std::fs::read(path).map_err(KubeconfigError::Unreadable);
-        let parsed = bytes.and_then(|bytes| Self::parse(&bytes, folder));
+        let parsed = bytes.and_then(|bytes| Self::parse(&bytes, dir));
         parsed.map_err(|source| CredentialsError {
             path: path.to_owned(),
             source,
         })
     }
 
-    fn parse(bytes: &[u8], folder: &Path) -> Result<Self, KubeconfigError> {
+    fn parse(bytes: &[u8], dir: &Path) -> Result<Self, KubeconfigError> {
         let parsed = yaml::parse(bytes);
         let root = parsed.documents.first().ok_or(KubeconfigError::Empty)?;
         let config: KubeconfigFile = yaml::decode(root).map_err(KubeconfigError::Malformed)?;
         let context = find(&config.contexts, &config.current, "context")?;
         let cluster = find(&config.clusters, &context.cluster, "cluster")?;
         let user = find(&config.users, &context.user, "user")?;
-        let part =
+        let read_pem =
             |data: &Option<String>, file: &Option<String>, what: &'static str| match (data, file) {
                 (Some(data), _) => {
                     let engine = base64::engine::general_purpose::STANDARD;
@@ -130,40 +126,40 @@ impl AdminCredentials {
                         .decode(data.trim())
                         .map_err(|_| KubeconfigError::NotBase64(what))
                 }
-                (None, Some(file)) => std::fs::read(folder.join(file))
+                (None, Some(file)) => std::fs::read(dir.join(file))
                     .map_err(|error| KubeconfigError::FieldFile(what, file.clone(), error)),
                 (None, None) => Err(KubeconfigError::NoField(what)),
             };
-        let authority = part(
+        let ca = read_pem(
             &cluster.certificate_authority_data,
             &cluster.certificate_authority,
             "certificate-authority",
         )?;
-        let certificate = part(
+        let certificate = read_pem(
             &user.client_certificate_data,
             &user.client_certificate,
             "client-certificate",
         )?;
-        let key = part(&user.client_key_data, &user.client_key, "client-key")?;
+        let key = read_pem(&user.client_key_data, &user.client_key, "client-key")?;
         let host = cluster.tls_server_name.as_deref();
         let host = host.or_else(|| host_of(&cluster.server));
         let host = host.ok_or_else(|| KubeconfigError::InvalidUrl(cluster.server.clone()))?;
         let name = ServerName::try_from(host.to_owned());
         Ok(Self {
-            tls: Arc::new(tls_config(&authority, &certificate, &key)?),
-            name: name.map_err(|_| KubeconfigError::InvalidName(host.to_owned()))?,
+            tls: Arc::new(tls_config(&ca, &certificate, &key)?),
+            server_name: name.map_err(|_| KubeconfigError::InvalidName(host.to_owned()))?,
         })
     }
 }
 
 fn find<'a, T>(
-    all: &'a [KubeconfigEntry<T>],
+    entries: &'a [KubeconfigEntry<T>],
     name: &str,
     what: &'static str,
 ) -> Result<&'a T, KubeconfigError> {
-    let found = all.iter().find(|one| one.name == name);
+    let found = entries.iter().find(|entry| entry.name == name);
     found
-        .map(|one| &one.value)
+        .map(|entry| &entry.value)
         .ok_or_else(|| KubeconfigError::NoEntry(what, name.to_owned()))
 }
 
@@ -171,7 +167,7 @@ fn host_of(server: &str) -> Option<&str> {
     let rest = server.strip_prefix("https://")?;
     let rest = rest.split('/').next()?;
     match rest.strip_prefix('[') {
-        Some(six) => six.split(']').next(),
+        Some(ipv6) => ipv6.split(']').next(),
         None => rest.split(':').next(),
     }
     .filter(|host| !host.is_empty())
@@ -196,23 +192,23 @@ mod tests {
     }
 
     #[test]
-    fn parse_names_what_a_kubeconfig_lacks_and_shows_no_key() {
+    fn parse_names_what_is_missing_and_shows_no_key() {
         let text = "current-context: a\ncontexts: [{name: a, context: {cluster: c, user: u}}]\n\
             clusters: [{name: c, cluster: {server: 'https://x:1', certificate-authority-data: ''}}]\n\
             users: [{name: u, user: {client-certificate-data: '', client-key-data: U0VDUkVU}}]\n";
-        let said = |text: &str| {
+        let error_for = |text: &str| {
             AdminCredentials::parse(text.as_bytes(), Path::new("."))
                 .unwrap_err()
                 .to_string()
         };
-        assert_eq!(said(text), "the client's key cannot be read");
-        assert!(!said(text).contains("SECRET"));
+        assert_eq!(error_for(text), "the client's key cannot be read");
+        assert!(!error_for(text).contains("SECRET"));
         assert_eq!(
-            said(&text.replace("name: u", "name: v")),
+            error_for(&text.replace("name: u", "name: v")),
             "it has no user `u`"
         );
         let without = text.replace("client-key-data: U0VDUkVU", "");
-        assert_eq!(said(&without), "it has no client-key");
-        assert_eq!(said(""), "it is empty");
+        assert_eq!(error_for(&without), "it has no client-key");
+        assert_eq!(error_for(""), "it is empty");
     }
 }

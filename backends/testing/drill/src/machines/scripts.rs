@@ -1,4 +1,4 @@
-//! The scripts of faults, their arguments, and how they run in a container of this host.
+//! The fault scripts, their arguments, and how they run in a container on this host.
 
 use crate::action::BlockedTraffic;
 use crate::action_error::ActionError;
@@ -36,7 +36,7 @@ pub(super) fn job(title: &'static str, script: &'static str) -> MachineJob<'stat
     }
 }
 
-/// A script for a process: `$pids` has its numbers.
+/// Builds the job for a script that acts on a process. The script gets the PIDs in `$pids`.
 pub(super) fn process_job(
     title: &'static str,
     script: &'static str,
@@ -47,23 +47,23 @@ pub(super) fn process_job(
     job
 }
 
-/// A list for a shell script.
-pub(super) fn words<'a, T: ToString + 'a>(all: impl IntoIterator<Item = &'a T>) -> String {
-    let all: Vec<String> = all.into_iter().map(T::to_string).collect();
-    all.join(" ")
+/// Joins items with spaces, as a list for a shell script.
+pub(super) fn words<'a, T: ToString + 'a>(items: impl IntoIterator<Item = &'a T>) -> String {
+    let items: Vec<String> = items.into_iter().map(T::to_string).collect();
+    items.join(" ")
 }
 
-/// Runs a script in the network namespace of a process of this host; `whole`: also in its process and
+/// Runs a script in the network namespace of a process on this host. With `all_namespaces`, also enters its PID and
 /// mount namespaces.
 pub(super) async fn run_in_container(
     pid: u32,
-    whole: bool,
+    all_namespaces: bool,
     job: &MachineJob<'_>,
 ) -> Result<(), InjectError> {
     let failed = |error| ActionError::NotRun("nsenter".to_owned(), error);
     let mut child = Command::new("nsenter")
         .args(["--target", &pid.to_string(), "--net"])
-        .args(if whole {
+        .args(if all_namespaces {
             &["--pid", "--mount"][..]
         } else {
             &[]
@@ -81,35 +81,37 @@ pub(super) async fn run_in_container(
         .await
         .map_err(failed)?;
     drop(input);
-    let ended = tokio::time::timeout(SCRIPT_TIMEOUT, child.wait_with_output()).await;
+    let output = tokio::time::timeout(SCRIPT_TIMEOUT, child.wait_with_output()).await;
     let timed_out = |_| ActionError::ScriptTimeout(job.title.to_owned(), SCRIPT_TIMEOUT);
-    let ended = ended.map_err(timed_out)?.map_err(failed)?;
-    let text = String::from_utf8_lossy(&ended.stderr).trim().to_owned();
-    match ended.status.code() {
+    let output = output.map_err(timed_out)?.map_err(failed)?;
+    let text = String::from_utf8_lossy(&output.stderr).trim().to_owned();
+    match output.status.code() {
         Some(0) => Ok(()),
         Some(65) => Err(InjectError::Unsupported(ActionError::ScriptRefused(text))),
         _ => Err(ActionError::Command(job.title.to_owned(), text).into()),
     }
 }
 
-/// The nft(8) rules of a block. SSH passes to the machine, and from it to the `private` machines.
+/// Returns the nft(8) rules of a block. SSH stays open to the machine, and from it to the `private` machines.
 pub(super) fn nft_rules(
     key: &str,
     traffic: &BlockedTraffic,
     ssh_ports: &[u16],
     private: &[Ipv4Addr],
 ) -> String {
-    let set = |all: &[Ipv4Addr]| {
-        let all: Vec<String> = all.iter().map(Ipv4Addr::to_string).collect();
-        format!("{{ {} }}", all.join(", "))
+    let set = |addresses: &[Ipv4Addr]| {
+        let addresses: Vec<String> = addresses.iter().map(Ipv4Addr::to_string).collect();
+        format!("{{ {} }}", addresses.join(", "))
     };
-    let (inward, outward) = match traffic {
+    let (ingress, egress) = match traffic {
         BlockedTraffic::Everything => ("drop".to_owned(), "drop".to_owned()),
-        BlockedTraffic::Both(all) => (
-            format!("ip saddr {} drop", set(all)),
-            format!("ip daddr {} drop", set(all)),
+        BlockedTraffic::Both(addresses) => (
+            format!("ip saddr {} drop", set(addresses)),
+            format!("ip daddr {} drop", set(addresses)),
         ),
-        BlockedTraffic::From(all) => (format!("ip saddr {} drop", set(all)), String::new()),
+        BlockedTraffic::From(addresses) => {
+            (format!("ip saddr {} drop", set(addresses)), String::new())
+        }
     };
     let ports: Vec<String> = ssh_ports.iter().map(u16::to_string).collect();
     let ports = ports.join(", ");
@@ -126,14 +128,14 @@ pub(super) fn nft_rules(
     };
     let (hop_in, hop_out) = (hop("saddr", "sport"), hop("daddr", "dport"));
     let table = format!("quorate_drill_{key}");
-    // Before connection tracking, so that existing connections stop, too.
+    // The hooks run before connection tracking, so that existing connections are blocked too.
     format!(
         "table inet {table}\ndelete table inet {table}\ntable inet {table} {{\n  \
          chain input {{\n    type filter hook input priority -310; policy accept;\n    \
-         iif lo accept\n    tcp dport {{ {ports} }} accept\n    {hop_in}{inward}\n  }}\n  \
+         iif lo accept\n    tcp dport {{ {ports} }} accept\n    {hop_in}{ingress}\n  }}\n  \
          chain forward {{\n    type filter hook forward priority -310; policy accept;\n    \
-         {inward}\n    {outward}\n  }}\n  \
+         {ingress}\n    {egress}\n  }}\n  \
          chain output {{\n    type filter hook output priority -310; policy accept;\n    \
-         oif lo accept\n    tcp sport {{ {ports} }} accept\n    {hop_out}{outward}\n  }}\n}}"
+         oif lo accept\n    tcp sport {{ {ports} }} accept\n    {hop_out}{egress}\n  }}\n}}"
     )
 }

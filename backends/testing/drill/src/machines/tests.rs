@@ -1,4 +1,4 @@
-//! Scripts and signals on real network namespaces, processes and containers of these tests.
+//! Tests scripts and signals on real network namespaces, processes and containers that these tests create.
 
 use super::*;
 use crate::action::{BlockedTraffic, HostProcess};
@@ -9,26 +9,26 @@ use std::process::{Command as Sync, Stdio};
 /// A network namespace with a server, and a link to this host; removed when dropped.
 struct TestNamespace {
     name: String,
-    /// The third number of its addresses.
-    third: u8,
+    /// The third octet of its addresses.
+    octet: u8,
     server: std::process::Child,
 }
 
-/// What belongs to no other run of these tests: keys of faults are names of files in /run.
+/// Returns a fault key that is unique to this test process, because keys are used as file names in /run.
 fn key(name: &str) -> String {
     format!("{name}x{}", std::process::id())
 }
 
-/// Lets the time pass for which the script of a fault sleeps before it undoes the fault. `inside` are the
-/// words before a command that runs where the script does.
+/// Cuts short the sleep after which a fault's script undoes the fault. `inside` is the command prefix that enters the
+/// script's namespaces.
 fn end_sleep(key: &str, inside: &str) {
-    let guard = guard(key);
+    let guard = guard_pid_file(key);
     let kill = format!("{inside} sh -c 'pkill -P \"$(cat {})\"'", guard.display());
     wait_until("the fault's script sleeps", || sh(&kill));
 }
 
-/// The file with the number of a fault's script that undoes the fault after a while.
-fn guard(key: &str) -> std::path::PathBuf {
+/// Returns the PID file of the background script that undoes a fault when it expires.
+fn guard_pid_file(key: &str) -> std::path::PathBuf {
     format!("/run/quorate-drill-{key}.pid").into()
 }
 
@@ -51,29 +51,29 @@ impl TestNamespace {
             quorate_testing::skip("the server in the namespace needs python3");
             return None;
         }
-        // A name belongs to whoever has made the namespace, and the addresses follow from it. One that a
-        // killed test has left is not taken.
-        let make = |third: &u8| sh(&format!("ip netns add qdrill{third}"));
+        // The test that creates a namespace owns its name, which determines the addresses. A namespace that a killed
+        // test left behind is not reused.
+        let make = |octet: &u8| sh(&format!("ip netns add qdrill{octet}"));
         let first = std::process::id() as u8;
-        let mut thirds = (0..=u8::MAX).map(|offset| first.wrapping_add(offset));
-        let Some(third) = thirds.find(make) else {
+        let mut octets = (0..=u8::MAX).map(|offset| first.wrapping_add(offset));
+        let Some(octet) = octets.find(make) else {
             quorate_testing::skip("network namespaces need root and iproute2");
             return None;
         };
-        let name = format!("qdrill{third}");
-        let made = sh(&format!(
+        let name = format!("qdrill{octet}");
+        let created = sh(&format!(
             "ip link add {name} type veth peer name eth0 netns {name} \
-             && ip address add 10.209.{third}.1/24 dev {name} && ip link set {name} up \
-             && ip -n {name} address add 10.209.{third}.2/24 dev eth0 \
+             && ip address add 10.209.{octet}.1/24 dev {name} && ip link set {name} up \
+             && ip -n {name} address add 10.209.{octet}.2/24 dev eth0 \
              && ip -n {name} link set lo up && ip -n {name} link set eth0 up \
              && ip netns exec {name} nft list tables"
         ));
-        if !made {
+        if !created {
             sh(&format!("ip link del {name}; ip netns del {name}"));
             quorate_testing::skip("network namespaces need root, iproute2 and nftables");
             return None;
         }
-        // It answers on two ports; the port of ssh is never blocked.
+        // The server listens on two ports; the SSH port is never blocked.
         let listen = "import socket,select\ns=[socket.create_server(('0.0.0.0',p)) for p in (22,80)]\n\
              while 1:\n for x in select.select(s,[],[])[0]:\n  c,_=x.accept();c.send(b'x');c.close()";
         let server = Sync::new("nsenter")
@@ -82,15 +82,15 @@ impl TestNamespace {
             .spawn();
         let namespace = Self {
             name,
-            third,
+            octet,
             server: server.expect("util-linux is installed"),
         };
-        wait_until("the server answers", || namespace.answers(80));
+        wait_until("the server answers", || namespace.responds(80));
         Some(namespace)
     }
 
-    fn answers(&self, port: u16) -> bool {
-        let address = std::net::SocketAddr::from(([10, 209, self.third, 2], port));
+    fn responds(&self, port: u16) -> bool {
+        let address = std::net::SocketAddr::from(([10, 209, self.octet, 2], port));
         std::net::TcpStream::connect_timeout(&address, Duration::from_secs(2)).is_ok()
     }
 
@@ -126,7 +126,7 @@ async fn block_script_drops_packets_but_ssh() {
         return;
     };
     let (pid, key) = (namespace.server.id(), key("t1"));
-    let address = |last: u8| vec![Ipv4Addr::new(10, 209, namespace.third, last)];
+    let address = |last: u8| vec![Ipv4Addr::new(10, 209, namespace.octet, last)];
     let us = BlockedTraffic::Both(address(1));
     let from_us = BlockedTraffic::From(address(1));
     let others = BlockedTraffic::Both(address(77));
@@ -141,14 +141,14 @@ async fn block_script_drops_packets_but_ssh() {
             .await
             .unwrap();
         assert!(namespace.has_table());
-        wait_until("the guard is there", || guard(&key).exists());
-        assert_eq!(namespace.answers(80), passes, "{traffic:?}");
-        assert!(namespace.answers(22), "ssh passes: {traffic:?}");
+        wait_until("the guard is there", || guard_pid_file(&key).exists());
+        assert_eq!(namespace.responds(80), passes, "{traffic:?}");
+        assert!(namespace.responds(22), "ssh passes: {traffic:?}");
         let unblock = job("unblock", UNBLOCK).with("Q_KEY", key.clone());
         let unblock = unblock.with("Q_INSIDE", "1".to_owned());
         run_in_container(pid, false, &unblock).await.unwrap();
-        assert!(namespace.answers(80) && !namespace.has_table());
-        assert!(!guard(&key).exists());
+        assert!(namespace.responds(80) && !namespace.has_table());
+        assert!(!guard_pid_file(&key).exists());
         run_in_container(pid, false, &unblock)
             .await
             .expect("it can be undone twice");
@@ -165,10 +165,10 @@ async fn block_script_expires() {
     run_in_container(pid, false, &block(&key, &BlockedTraffic::Everything))
         .await
         .unwrap();
-    assert!(!namespace.answers(80) && namespace.has_table());
+    assert!(!namespace.responds(80) && namespace.has_table());
     end_sleep(&key, "");
     wait_until("the block expires", || !namespace.has_table());
-    assert!(namespace.answers(80));
+    assert!(namespace.responds(80));
 }
 
 #[tokio::test]
@@ -178,7 +178,7 @@ async fn delay_script_delays_packets_or_names_what_is_missing() {
         return;
     };
     let (pid, key) = (namespace.server.id(), key("t3"));
-    let own = format!("10.209.{}.2", namespace.third);
+    let own = format!("10.209.{}.2", namespace.octet);
     let delay = job("delay", DELAY)
         .with("Q_INSIDE", "1".to_owned())
         .with("Q_KEY", key.clone())
@@ -197,9 +197,9 @@ async fn delay_script_delays_packets_or_names_what_is_missing() {
     );
     match run_in_container(pid, false, &delay).await {
         Ok(()) => {
-            let begun = Instant::now();
-            assert!(namespace.answers(80));
-            assert!(begun.elapsed() >= Duration::from_millis(180));
+            let started = Instant::now();
+            assert!(namespace.responds(80));
+            assert!(started.elapsed() >= Duration::from_millis(180));
             assert!(sh(&prio));
         }
         Err(InjectError::Unsupported(why)) => {
@@ -226,7 +226,7 @@ async fn signal_refuses_another_process_with_the_same_pid() {
     signal(&process, "STOP").await.unwrap();
     wait_until("the process is paused", || state() == 'T');
     let other = HostProcess {
-        began: process.began + 1,
+        start_time: process.start_time + 1,
         ..process.clone()
     };
     assert!(signal(&other, "CONT").await.is_err());
@@ -245,7 +245,7 @@ impl TestContainer {
     fn new() -> Option<Self> {
         let name = format!("qdrill-{}", std::process::id());
         let uri = "lxc:///".to_owned();
-        let able = sh("timeout 10 virsh --quiet --connect lxc:/// version >/dev/null");
+        let has_libvirt = sh("timeout 10 virsh --quiet --connect lxc:/// version >/dev/null");
         let label = |name: &str, value: &str| format!("<q:label name='{name}' value='{value}'/>");
         let xml = format!(
             "<domain type='lxc'><name>{name}</name><metadata>\
@@ -258,10 +258,10 @@ impl TestContainer {
         );
         let file = std::env::temp_dir().join(format!("{name}.xml"));
         std::fs::write(&file, xml).unwrap();
-        let shown = file.display();
-        let made = able
+        let path = file.display();
+        let created = has_libvirt
             && sh(&format!(
-                "exec >/dev/null; virsh -c {uri} define {shown} && virsh -c {uri} start {name}"
+                "exec >/dev/null; virsh -c {uri} define {path} && virsh -c {uri} start {name}"
             ));
         std::fs::remove_file(&file).unwrap();
         let container = Self(crate::action::LocalDomain {
@@ -269,7 +269,7 @@ impl TestContainer {
             name,
             container: true,
         });
-        if !made {
+        if !created {
             quorate_testing::skip(
                 "no container can be made; `ci/lab/tools/libvirt start` brings libvirt",
             );
@@ -310,16 +310,16 @@ async fn inject_and_undo_work_on_a_container() {
         return;
     };
     let (injector, domain) = (injector(), container.0.clone());
-    assert!(owned(&domain, 0xab, "q/w/1").await.unwrap());
-    assert!(!owned(&domain, 0xab, "q/w/2").await.unwrap());
-    assert!(!owned(&domain, 0xac, "q/w/1").await.unwrap());
+    assert!(is_owned(&domain, 0xab, "q/w/1").await.unwrap());
+    assert!(!is_owned(&domain, 0xab, "q/w/2").await.unwrap());
+    assert!(!is_owned(&domain, 0xac, "q/w/1").await.unwrap());
 
     let first = virsh::pid(&domain).await.unwrap();
     let cut = DrillAction::PowerCut(domain.clone());
     let before = Instant::now();
     let died = injector.inject(&cut).await.unwrap();
     assert!(died > before);
-    assert!(!virsh::runs(&domain).await.unwrap());
+    assert!(!virsh::is_running(&domain).await.unwrap());
     injector.undo(&cut.undo()).await.unwrap();
     let second = virsh::pid(&domain).await.unwrap();
     assert_ne!(first, second, "it started again");
@@ -372,7 +372,7 @@ async fn inject_and_undo_work_on_a_container() {
 /// A process called `etcd` in its own process namespace; removed when dropped.
 struct TestProcess {
     outer: std::process::Child,
-    /// The pid of its parent on this host.
+    /// The PID of the process's parent on this host.
     pid: u32,
     _dir: tempfile::TempDir,
 }
@@ -412,7 +412,7 @@ impl TestProcess {
         })
     }
 
-    /// The state letter of the process; none if it has ended.
+    /// Returns the state letter of the process, or `None` if it has exited.
     fn state(&self) -> Option<char> {
         let child = first_child(self.pid)?;
         let stat = std::fs::read_to_string(format!("/proc/{child}/stat")).ok()?;
@@ -452,11 +452,11 @@ async fn process_scripts_pause_resume_and_kill() {
         .await
         .unwrap();
     process.await_state(Some('T'));
-    wait_until("the guard is there", || guard(&first).exists());
+    wait_until("the guard is there", || guard_pid_file(&first).exists());
     let resume = job(RESUME_PROCESS).with("Q_KEY", first.clone());
     run_in_container(process.pid, true, &resume).await.unwrap();
     process.await_state(Some('S'));
-    assert!(!guard(&first).exists());
+    assert!(!guard_pid_file(&first).exists());
     run_in_container(process.pid, true, &pause(&second))
         .await
         .unwrap();

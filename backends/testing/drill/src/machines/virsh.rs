@@ -1,8 +1,8 @@
-//! Machines of libvirt on this host, by `virsh` and by their processes.
+//! Controls libvirt machines on this host, through `virsh` and through their processes.
 //!
-//! `virsh destroy` is no power cut: it sends SIGTERM to containers first, so etcd may hand over its
-//! leadership. SIGKILL to a container's PID 1, or to the process of a virtual machine, is one. Only the
-//! page cache survives it, so writes without fsync are not lost.
+//! `virsh destroy` is not a power cut: it first sends SIGTERM to containers, so etcd may hand over its leadership.
+//! Instead, SIGKILL is sent to a container's PID 1 or to a virtual machine's process. Unlike in a real power cut, the
+//! page cache survives, so writes without fsync are not lost.
 
 use super::host_process::kill;
 use crate::action::LocalDomain;
@@ -13,68 +13,68 @@ use std::process::Stdio;
 use std::time::{Duration, Instant};
 use tokio::process::Command;
 
-/// libvirt answers at once unless it is broken.
+/// libvirt responds immediately unless it is broken.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Between checks of a process that is killed: the error of the instant of its death.
-const DEATH_INTERVAL: Duration = Duration::from_millis(1);
+/// How often a killed process is polled, which is the precision of its measured time of death.
+const DEATH_POLL_INTERVAL: Duration = Duration::from_millis(1);
 
-async fn virsh(domain: &LocalDomain, verb: &str, more: &[&str]) -> Result<String, ActionError> {
+async fn virsh(domain: &LocalDomain, verb: &str, args: &[&str]) -> Result<String, ActionError> {
     let call = Command::new("virsh")
         .args(["--quiet", "--connect", &domain.uri, verb, &domain.name])
-        .args(more)
+        .args(args)
         .env("LC_ALL", "C")
         .stdin(Stdio::null())
         .kill_on_drop(true)
         .output();
-    let what = format!("virsh {verb} {}", domain.name);
-    let ended = tokio::time::timeout(COMMAND_TIMEOUT, call).await;
-    let ended = ended.map_err(|_| ActionError::VirshTimeout(what.clone(), COMMAND_TIMEOUT))?;
-    let ended = ended.map_err(|error| ActionError::NotRun(what.clone(), error))?;
-    if ended.status.success() {
-        return Ok(String::from_utf8_lossy(&ended.stdout).trim().to_owned());
+    let title = format!("virsh {verb} {}", domain.name);
+    let output = tokio::time::timeout(COMMAND_TIMEOUT, call).await;
+    let output = output.map_err(|_| ActionError::VirshTimeout(title.clone(), COMMAND_TIMEOUT))?;
+    let output = output.map_err(|error| ActionError::NotRun(title.clone(), error))?;
+    if output.status.success() {
+        return Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned());
     }
-    let said = String::from_utf8_lossy(&ended.stderr);
-    Err(ActionError::Command(what, said.trim().to_owned()))
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    Err(ActionError::Command(title, stderr.trim().to_owned()))
 }
 
-/// Whether a domain has the labels of this cluster's machine.
+/// Returns whether a domain has the labels of the machine `id` in the cluster `uid`.
 ///
 /// # Errors
-/// If libvirt does not answer.
-pub async fn owned(domain: &LocalDomain, uid: u64, id: &str) -> Result<bool, ActionError> {
+/// libvirt does not respond.
+pub async fn is_owned(domain: &LocalDomain, uid: u64, id: &str) -> Result<bool, ActionError> {
     let xml = virsh(domain, "dumpxml", &[]).await?;
-    let value = |text: &str| {
+    let has_value = |text: &str| {
         xml.contains(&format!("value='{text}'")) || xml.contains(&format!("value=\"{text}\""))
     };
-    Ok(value(&format!("{uid:016x}")) && value(&id.replace('/', "_")))
+    Ok(has_value(&format!("{uid:016x}")) && has_value(&id.replace('/', "_")))
 }
 
-/// Whether it runs. libvirt may lose its connection to a container ("libvirtd is not connected" in the
-/// container's log) and report it as running after its end: then `destroy` corrects the state.
-pub(super) async fn runs(domain: &LocalDomain) -> Result<bool, ActionError> {
+/// Returns whether a domain is running. libvirt may lose its connection to a container ("libvirtd is not connected" in
+/// the container's log) and report it as running after it has exited; `destroy` then corrects the state.
+pub(super) async fn is_running(domain: &LocalDomain) -> Result<bool, ActionError> {
     let state = virsh(domain, "domstate", &[]).await?;
     if !matches!(state.as_str(), "running" | "paused") {
         return Ok(false);
     }
-    let gone = domain.container && controller(domain).await.is_err();
+    let gone = domain.container && controller_pid(domain).await.is_err();
     if gone {
-        // This fails if libvirt has noticed meanwhile.
+        // This fails if libvirt has noticed the exit in the meantime.
         let _ = virsh(domain, "destroy", &[]).await;
     }
     Ok(!gone)
 }
 
-/// The controller process of a container, which ends with it.
-async fn controller(domain: &LocalDomain) -> Result<u32, ActionError> {
+/// Returns the PID of a container's controller process, which exits with the container.
+async fn controller_pid(domain: &LocalDomain) -> Result<u32, ActionError> {
     let id = virsh(domain, "domid", &[]).await?;
     let id = id
         .parse()
         .map_err(|_| ActionError::NotRunning(domain.name.clone()))?;
-    checked(id, "libvirt_lxc", &domain.name)
+    verify_pid(id, "libvirt_lxc", &domain.name)
 }
 
-/// The process of a machine: a container's PID 1 as this host sees it, or QEMU.
+/// Returns the host PID of a machine's process: a container's PID 1, or QEMU.
 pub(super) async fn pid(domain: &LocalDomain) -> Result<u32, ActionError> {
     let name = &domain.name;
     if !domain.container {
@@ -84,9 +84,9 @@ pub(super) async fn pid(domain: &LocalDomain) -> Result<u32, ActionError> {
             .trim()
             .parse()
             .map_err(|_| ActionError::InvalidPid(name.clone(), text.clone()))?;
-        return checked(pid, "qemu", name);
+        return verify_pid(pid, "qemu", name);
     }
-    let controller = controller(domain).await?;
+    let controller = controller_pid(domain).await?;
     let first = children(domain, controller)?.first().copied();
     first.ok_or_else(|| ActionError::NoChild(name.clone(), controller))
 }
@@ -97,25 +97,25 @@ fn children(domain: &LocalDomain, pid: u32) -> Result<Vec<u32>, ActionError> {
     Ok(list.split_whitespace().flat_map(str::parse).collect())
 }
 
-/// Checks that a process runs this program for this machine: numbers are reused.
-fn checked(pid: u32, program: &'static str, name: &str) -> Result<u32, ActionError> {
+/// Checks that a process runs this program for this machine, because PIDs are reused.
+fn verify_pid(pid: u32, program: &'static str, name: &str) -> Result<u32, ActionError> {
     let line = fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
     let line = String::from_utf8_lossy(&line);
     let words: Vec<&str> = line.split('\0').collect();
     let is_program = words[0].contains(program);
-    let of_it = |word: &&str| {
+    let names_machine = |word: &&str| {
         *word == name
             || word.starts_with(&format!("guest={name},"))
             || *word == format!("--name={name}")
     };
-    if is_program && words.iter().any(of_it) {
+    if is_program && words.iter().any(names_machine) {
         return Ok(pid);
     }
     Err(ActionError::OtherProcess(pid, program, name.to_owned()))
 }
 
-/// Whether a process has ended, or is a zombie.
-fn dead(pid: u32) -> bool {
+/// Returns whether a process has exited or is a zombie.
+fn has_exited(pid: u32) -> bool {
     let Ok(stat) = fs::read_to_string(format!("/proc/{pid}/stat")) else {
         return true;
     };
@@ -123,19 +123,19 @@ fn dead(pid: u32) -> bool {
     state.is_none_or(|rest| rest.starts_with(['Z', 'X']))
 }
 
-/// Kills the process of a machine. Returns the instant from which the machine does nothing.
+/// Kills a machine's process. Returns the instant from which the machine no longer does anything.
 ///
-/// The kernel kills all other processes of a container at once, but only when it has dealt with PID 1. On a busy host
-/// they go on serving for tens of milliseconds. So the first death among its children counts.
-async fn end(domain: &LocalDomain, pid: u32) -> Result<Instant, ActionError> {
-    let mut working = if domain.container {
+/// The kernel kills all other processes of a container at once, but only after it has handled PID 1. On a busy host
+/// they keep serving for tens of milliseconds, so the first death among the children of PID 1 is used.
+async fn kill_machine(domain: &LocalDomain, pid: u32) -> Result<Instant, ActionError> {
+    let mut live_children = if domain.container {
         children(domain, pid)?
     } else {
         Vec::new()
     };
-    working.retain(|child| !dead(*child));
+    live_children.retain(|child| !has_exited(*child));
     kill(pid, "KILL").await?;
-    let has_stopped = || working.is_empty() || working.iter().copied().any(dead);
+    let has_stopped = || live_children.is_empty() || live_children.iter().copied().any(has_exited);
     await_death(domain, pid, has_stopped).await?;
     Ok(Instant::now())
 }
@@ -145,24 +145,24 @@ async fn await_death(
     pid: u32,
     is_dead: impl Fn() -> bool,
 ) -> Result<(), ActionError> {
-    let begun = Instant::now();
+    let started = Instant::now();
     while !is_dead() {
-        if begun.elapsed() > COMMAND_TIMEOUT {
-            return Err(ActionError::Survives(domain.name.clone(), pid));
+        if started.elapsed() > COMMAND_TIMEOUT {
+            return Err(ActionError::SurvivedKill(domain.name.clone(), pid));
         }
-        tokio::time::sleep(DEATH_INTERVAL).await;
+        tokio::time::sleep(DEATH_POLL_INTERVAL).await;
     }
     Ok(())
 }
 
-/// Cuts a machine's power. Returns the instant of its death.
+/// Cuts a machine's power. Returns the instant at which the machine died.
 pub(super) async fn power_cut(domain: &LocalDomain) -> Result<Instant, ActionError> {
     let pid = pid(domain).await?;
-    let died = end(domain, pid).await?;
-    // Memory and mounts may take seconds to go.
-    await_death(domain, pid, || dead(pid)).await?;
+    let died = kill_machine(domain, pid).await?;
+    // Releasing the memory and the mounts may take seconds.
+    await_death(domain, pid, || has_exited(pid)).await?;
     // Until libvirt notices, it refuses a start and reports the machine as running.
-    while runs(domain).await? {
+    while is_running(domain).await? {
         if died.elapsed() > COMMAND_TIMEOUT {
             return Err(ActionError::StillRunning(domain.name.clone()));
         }
@@ -171,26 +171,26 @@ pub(super) async fn power_cut(domain: &LocalDomain) -> Result<Instant, ActionErr
     Ok(died)
 }
 
-/// Starts a machine that does not run.
+/// Starts a machine unless it is running.
 pub(super) async fn start(domain: &LocalDomain, timeout: Duration) -> Result<(), ActionError> {
-    let begun = Instant::now();
-    let mut seen = 0;
+    let started = Instant::now();
+    let mut times_running = 0;
     loop {
-        let tried = match runs(domain).await {
-            // libvirt may report a machine as running for some moments after its death.
-            Ok(true) if seen >= 2 => return Ok(()),
+        let attempt = match is_running(domain).await {
+            // libvirt may briefly report a machine as running after it has died.
+            Ok(true) if times_running >= 2 => return Ok(()),
             Ok(true) => {
-                seen += 1;
+                times_running += 1;
                 Ok(String::new())
             }
             Ok(false) => {
-                seen = 0;
+                times_running = 0;
                 virsh(domain, "start", &[]).await
             }
             Err(error) => Err(error),
         };
-        if begun.elapsed() > timeout {
-            return Err(tried
+        if started.elapsed() > timeout {
+            return Err(attempt
                 .err()
                 .unwrap_or_else(|| ActionError::DoesNotStart(domain.name.clone())));
         }
@@ -198,7 +198,6 @@ pub(super) async fn start(domain: &LocalDomain, timeout: Duration) -> Result<(),
     }
 }
 
-/// Pauses a machine.
 pub(super) async fn suspend(domain: &LocalDomain) -> Result<Instant, InjectError> {
     let suspended = virsh(domain, "suspend", &[]).await;
     suspended.map_err(InjectError::Unsupported)?;
@@ -211,7 +210,7 @@ pub(super) async fn suspend(domain: &LocalDomain) -> Result<Instant, InjectError
     Ok(at)
 }
 
-/// Resumes a machine.
+/// Resumes a machine if it is paused.
 pub(super) async fn resume(domain: &LocalDomain) -> Result<(), ActionError> {
     match virsh(domain, "domstate", &[]).await?.as_str() {
         "paused" => virsh(domain, "resume", &[]).await.map(|_| ()),
@@ -224,10 +223,10 @@ mod tests {
     use super::*;
     use tokio::io::AsyncReadExt as _;
 
-    /// A child that outlives its parent stands for the processes that the kernel kills later.
+    /// A child that outlives its parent represents the processes that the kernel kills later.
     #[tokio::test]
     async fn a_container_is_off_only_when_its_other_processes_die() {
-        let begun = Instant::now();
+        let started = Instant::now();
         let mut init = Command::new("sh");
         init.args(["-c", "sleep 1 & echo; wait"]);
         let mut init = init.stdout(Stdio::piped()).spawn().unwrap();
@@ -237,8 +236,12 @@ mod tests {
             name: "a".to_owned(),
             container: true,
         };
-        let died = end(&domain, init.id().unwrap()).await.unwrap();
-        assert!(died - begun >= Duration::from_secs(1), "{:?}", died - begun);
+        let died = kill_machine(&domain, init.id().unwrap()).await.unwrap();
+        assert!(
+            died - started >= Duration::from_secs(1),
+            "{:?}",
+            died - started
+        );
         assert!(!init.wait().await.unwrap().success());
     }
 }

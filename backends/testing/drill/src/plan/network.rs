@@ -1,4 +1,4 @@
-//! Faults of the network: on which side packets are dropped or delayed.
+//! Plans network faults: on which side packets are dropped or delayed.
 
 use super::{EXPIRY_MARGIN, FaultContext, PlanError, PlannedFault, ids, labels, network_of};
 use crate::action::{BlockedTraffic, DrillAction};
@@ -8,7 +8,7 @@ use quorate_model::random::SeededRng;
 use quorate_world::fault::{Fault, FaultVerb};
 use std::net::Ipv4Addr;
 
-/// If one side is given, the other side is all other machines and clients.
+/// Plans a partition, delay or loss. If only one side is given, the other side is all other machines and clients.
 pub(super) fn plan_network(
     fault: &Fault,
     context: &FaultContext<'_>,
@@ -16,14 +16,14 @@ pub(super) fn plan_network(
 ) -> Result<PlannedFault, PlanError> {
     let [from, to] = fault.between.as_slice() else {
         let target = fault.target.clone().unwrap_or_default();
-        let one = context.targets.pick(&target, context.leader, rng);
-        if one.is_empty() {
+        let side = context.targets.pick(&target, context.leader, rng);
+        if side.is_empty() {
             return Err(PlanError::NoTarget);
         }
-        return plan_one_side(fault, &one, context);
+        return plan_one_side(fault, &side, context);
     };
     let from = context.targets.pick(from, context.leader, rng);
-    // No machine is cut off from itself, so the second side is picked from the others.
+    // A machine cannot be partitioned from itself, so the second side is picked from the other machines.
     let to = context
         .targets
         .pick_other_than(&from, to, context.leader, rng);
@@ -31,7 +31,7 @@ pub(super) fn plan_network(
         return Err(PlanError::NoTarget);
     }
     let actions: Vec<DrillAction> = match fault.verb {
-        // Packets of both directions are dropped on the first side.
+        // Packets in both directions are dropped on the first side.
         FaultVerb::Partition => {
             let traffic = if fault.symmetric {
                 BlockedTraffic::Both(addresses(&to))
@@ -41,49 +41,49 @@ pub(super) fn plan_network(
             let blocks = from.iter().map(|m| block(m, traffic.clone(), context));
             blocks.collect()
         }
-        // A machine delays what it sends: packets to the first side are delayed on the second.
+        // A machine can only delay what it sends, so packets to the first side are delayed on the second.
         _ => {
-            let far = to
+            let on_second_side = to
                 .iter()
                 .map(|m| delay(m, addresses(&from), fault, context));
-            let near = from
+            let on_first_side = from
                 .iter()
                 .map(|m| delay(m, addresses(&to), fault, context));
-            let both: Result<Vec<DrillAction>, PlanError> = if fault.symmetric {
-                far.chain(near).collect()
+            let delays: Result<Vec<DrillAction>, PlanError> = if fault.symmetric {
+                on_second_side.chain(on_first_side).collect()
             } else {
-                far.collect()
+                on_second_side.collect()
             };
-            both?
+            delays?
         }
     };
-    let arrow = if fault.symmetric {
+    let relation = if fault.symmetric {
         "and"
     } else {
         "receives nothing from"
     };
     Ok(PlannedFault {
         label: format!(
-            "{} {} {arrow} {}",
+            "{} {} {relation} {}",
             label_prefix(fault),
             labels(&from),
             labels(&to)
         ),
         actions,
-        silenced: Vec::new(),
+        unreachable: Vec::new(),
     })
 }
 
 fn plan_one_side(
     fault: &Fault,
-    one: &[&DrillMachine],
+    side: &[&DrillMachine],
     context: &FaultContext<'_>,
 ) -> Result<PlannedFault, PlanError> {
-    let partition = fault.verb == FaultVerb::Partition;
-    let actions: Result<Vec<DrillAction>, PlanError> = one
+    let is_partition = fault.verb == FaultVerb::Partition;
+    let actions: Result<Vec<DrillAction>, PlanError> = side
         .iter()
         .map(|machine| {
-            if partition {
+            if is_partition {
                 Ok(block(machine, BlockedTraffic::Everything, context))
             } else {
                 delay(machine, Vec::new(), fault, context)
@@ -94,10 +94,10 @@ fn plan_one_side(
         label: format!(
             "{} {} and all other machines",
             label_prefix(fault),
-            labels(one)
+            labels(side)
         ),
         actions: actions?,
-        silenced: if partition { ids(one) } else { Vec::new() },
+        unreachable: if is_partition { ids(side) } else { Vec::new() },
     })
 }
 
@@ -125,15 +125,15 @@ pub(super) fn block(
 
 fn delay(
     machine: &DrillMachine,
-    towards: Vec<Ipv4Addr>,
+    destinations: Vec<Ipv4Addr>,
     fault: &Fault,
     context: &FaultContext<'_>,
 ) -> Result<DrillAction, PlanError> {
-    let own = machine.private.or(machine.public);
-    let own = own.ok_or_else(|| PlanError::NoAddress(machine.label.clone()))?;
+    let own_address = machine.private.or(machine.public);
+    let own_address = own_address.ok_or_else(|| PlanError::NoAddress(machine.label.clone()))?;
     let ms = |d: Option<quorate_manifest::units::Duration>| d.map_or(0, |d| d.0.as_ms());
     let netem = match fault.verb {
-        // netem takes the mean delay, and how far it varies in both directions.
+        // netem takes the mean delay and the maximum deviation in either direction.
         FaultVerb::Delay => {
             let (add, jitter) = (ms(fault.add) * 1_000, ms(fault.jitter) * 500);
             format!("delay {}us {jitter}us", add + jitter)
@@ -146,14 +146,14 @@ fn delay(
     Ok(DrillAction::Delay {
         at: network_of(machine),
         key: context.key.clone(),
-        own,
-        towards,
+        own_address,
+        destinations,
         netem,
         expires_after: Span(context.duration.0 + EXPIRY_MARGIN.0),
     })
 }
 
-/// Addresses outside the mesh, whose tunnels use them.
+/// Returns the machines' public and private addresses, which the mesh's tunnels also use.
 fn addresses(machines: &[&DrillMachine]) -> Vec<Ipv4Addr> {
     let mut all: Vec<Ipv4Addr> = machines
         .iter()

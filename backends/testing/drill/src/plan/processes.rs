@@ -1,4 +1,4 @@
-//! Faults of processes: which machines run them, and what happens to them.
+//! Plans process faults: finds the machines that run the process, and kills or pauses it there.
 
 use super::{
     EXPIRY_MARGIN, FaultContext, PlanError, PlannedFault, ids, labels, network_of, plan_dns,
@@ -15,9 +15,9 @@ pub(super) fn plan_process(
     rng: &mut SeededRng,
 ) -> Result<PlannedFault, PlanError> {
     let process = fault.process.expect("validation requires it");
-    let kills = fault.verb == FaultVerb::ProcessKill;
+    let is_kill = fault.verb == FaultVerb::ProcessKill;
     if process == FaultProcess::NameServer {
-        if kills {
+        if is_kill {
             return Err(PlanError::KillsNameServer);
         }
         return plan_dns(fault, context);
@@ -31,7 +31,7 @@ pub(super) fn plan_process(
         return Err(PlanError::NoTarget);
     }
     let action = |machine: &&DrillMachine| {
-        if kills {
+        if is_kill {
             DrillAction::KillProcess {
                 at: network_of(machine),
                 process,
@@ -45,20 +45,30 @@ pub(super) fn plan_process(
             }
         }
     };
-    let what = if kills { "killed" } else { "paused" };
-    // A member that was killed is observed again as soon as it is back.
-    let silenced = !kills && process == FaultProcess::Etcd;
+    let what = if is_kill { "killed" } else { "paused" };
+    // A killed etcd member is not marked unreachable, so that it is observed again as soon as it restarts.
+    let pauses_etcd = !is_kill && process == FaultProcess::Etcd;
     Ok(PlannedFault {
         label: format!("{}: {} {what}", labels(&machines), process.name()),
         actions: machines.iter().map(action).collect(),
-        silenced: if silenced { ids(&machines) } else { Vec::new() },
+        unreachable: if pauses_etcd {
+            ids(&machines)
+        } else {
+            Vec::new()
+        },
     })
 }
 
-/// Machines that run the process, by their roles.
+/// Returns the machines whose roles run the process.
 fn machines_with(targets: &DrillTargets, process: FaultProcess) -> Vec<DrillMachine> {
-    let has = |machine: &&DrillMachine| machine.roles.iter().any(|role| process.runs_on(*role));
-    targets.machines.iter().filter(has).cloned().collect()
+    let runs_process =
+        |machine: &&DrillMachine| machine.roles.iter().any(|role| process.runs_on(*role));
+    targets
+        .machines
+        .iter()
+        .filter(runs_process)
+        .cloned()
+        .collect()
 }
 
 #[cfg(test)]
@@ -107,7 +117,7 @@ mod tests {
                 format!(r#"{{"do":"process.kill","process":"{process}","where":{{{target}}}}}"#);
             let planned = planned(&text).unwrap();
             assert_eq!(planned.label, label);
-            assert!(planned.silenced.is_empty(), "it is soon back");
+            assert!(planned.unreachable.is_empty(), "it is soon back");
             for act in &planned.actions {
                 let UndoAction::AwaitProcess { process: back, .. } = act.undo() else {
                     panic!("{:?} does not wait for it", act.undo());
@@ -121,7 +131,7 @@ mod tests {
     fn plan_process_pause_expires() {
         let text = r#"{"do":"process.pause","process":"etcd","where":{"pick":"leader"}}"#;
         let planned = planned(text).unwrap();
-        assert_eq!(planned.silenced, [ResourceId::new("q/cp-b/1")]);
+        assert_eq!(planned.unreachable, [ResourceId::new("q/cp-b/1")]);
         let [
             act @ DrillAction::PauseProcess {
                 expires_after, key, ..

@@ -59,7 +59,7 @@ fn plan_gives_each_action_its_undo_action() {
             (planned.label.as_str(), planned.actions.len()),
             (label, count)
         );
-        assert_eq!(planned.silenced.len(), count);
+        assert_eq!(planned.unreachable.len(), count);
         for act in &planned.actions {
             match (act, act.undo()) {
                 (
@@ -106,7 +106,7 @@ fn plan_partition_blocks_on_the_first_side() {
     };
     assert_eq!(traffic(&both), BlockedTraffic::Both(b.clone()));
     assert_eq!(traffic(&one_way), BlockedTraffic::From(b));
-    assert!(both.silenced.is_empty(), "the leader stays observable");
+    assert!(both.unreachable.is_empty(), "the leader stays observable");
     assert!(
         one_way.label.contains("receives nothing from"),
         "{}",
@@ -121,21 +121,24 @@ fn plan_one_way_delay_acts_at_the_sender() {
     let planned = planned(text, &targets()).unwrap();
     let [
         DrillAction::Delay {
-            at, netem, towards, ..
+            at,
+            netem,
+            destinations,
+            ..
         },
     ] = &planned.actions[..]
     else {
         panic!("{:?}", planned.actions);
     };
     assert_eq!(at.machine, ResourceId::new("q/cp-b/1"));
-    assert_eq!(towards, &[Ipv4Addr::new(10, 211, 0, 11)]);
+    assert_eq!(destinations, &[Ipv4Addr::new(10, 211, 0, 11)]);
     assert_eq!(netem, "delay 60000us 10000us");
 }
 
 #[test]
 fn plan_gives_the_reason_for_an_unsupported_fault() {
-    let mut elsewhere = targets();
-    for machine in &mut elsewhere.machines {
+    let mut remote = targets();
+    for machine in &mut remote.machines {
         machine.domain = None;
     }
     let cases = [
@@ -166,16 +169,16 @@ fn plan_gives_the_reason_for_an_unsupported_fault() {
             "cannot power it off",
         ),
     ];
-    for (fault, said) in cases {
-        let reason = planned(fault, &elsewhere).unwrap_err().to_string();
-        assert!(reason.contains(said), "{fault}: {reason}");
+    for (fault, expected) in cases {
+        let reason = planned(fault, &remote).unwrap_err().to_string();
+        assert!(reason.contains(expected), "{fault}: {reason}");
     }
     let reboot = r#"{"do":"node.reboot","where":{"name":"w-a/1"}}"#;
-    let acts = planned(reboot, &elsewhere).unwrap().actions;
+    let acts = planned(reboot, &remote).unwrap().actions;
     assert_eq!(acts, [DrillAction::Reboot(ResourceId::new("q/w-a/1"))]);
     let lone = planned(
         r#"{"do":"net.partition","where":{"name":"w-a/1"}}"#,
-        &elsewhere,
+        &remote,
     );
     let DrillAction::Block { at, traffic, .. } = &lone.unwrap().actions[0] else {
         panic!("a block");
@@ -191,7 +194,10 @@ fn advice_to_pass_the_process_of_a_name_server_helps() {
     let outage = r#"{"do":"dns.outage","where":{"provider":"a"}}"#;
     let advice = planned(outage, &targets()).unwrap_err().to_string();
     assert!(advice.contains("pass `--dns-pid PID`"), "{advice}");
-    let servers = [HostProcess { pid: 7, began: 1 }];
+    let servers = [HostProcess {
+        pid: 7,
+        start_time: 1,
+    }];
     let actions = planned_with(outage, &targets(), &servers).unwrap().actions;
     assert_eq!(actions, servers.map(DrillAction::PauseHostProcess));
 }

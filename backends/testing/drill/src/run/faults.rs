@@ -1,4 +1,4 @@
-//! Real machines, playing a scenario: faults are injected and undone as its timeline says.
+//! Runs a scenario's timeline on real machines, injecting and undoing its faults.
 
 use super::DrillRun;
 use crate::action::DrillAction;
@@ -9,7 +9,7 @@ use crate::injector::{self, InjectError, InjectedActions};
 use crate::observer::SharedObservations;
 use crate::plan::{FaultContext, fault_name, plan};
 use quorate_chaos::run::{
-    DueFault, InjectedFault, PlayedPhase, ScenarioTimeline, SkippedFault, TimelineStep,
+    DueFault, InjectedFault, PhaseRun, ScenarioTimeline, SkippedFault, TimelineStep,
 };
 use quorate_manifest::time::{Span, Time};
 use quorate_model::resource::ResourceId;
@@ -18,32 +18,32 @@ use quorate_world::timeline::TimelineTrack;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// How often the observer is asked for the leader of etcd while there is none.
+/// How often the observations are polled for an etcd leader while there is none.
 const LEADER_INTERVAL: Span = Span::from_ms(100);
 
-/// How long a fault of the leader waits until there is one: two elections.
+/// How long a fault that targets the leader waits for one to be elected: the time of two elections.
 const ELECTION_TIMEOUT: Span = Span::from_secs(5);
 
-/// A fault that has not ended.
+/// A fault that is still in effect.
 struct ActiveFault {
     label: String,
     actions: InjectedActions,
-    silenced: Vec<ResourceId>,
+    unreachable: Vec<ResourceId>,
 }
 
-/// The state of a drill while phases are played.
-pub(super) struct DrillPlayer<'a, H, E, A> {
+/// The state of a drill while its phases run.
+pub(super) struct TimelineRunner<'a, H, E, A> {
     drill: &'a DrillRun<H, E, A>,
     clock: DrillClock,
     observations: SharedObservations,
     pub(super) record: DrillRecord,
-    /// Faults that were tried: each has its own key on machines.
-    tried: usize,
-    /// By number.
+    /// The number of faults attempted so far, which gives each fault a unique key on the machines.
+    attempts: usize,
+    /// The active faults, by their number in the timeline.
     active: BTreeMap<usize, ActiveFault>,
 }
 
-impl<'a, H: FaultInjector, E, A> DrillPlayer<'a, H, E, A> {
+impl<'a, H: FaultInjector, E, A> TimelineRunner<'a, H, E, A> {
     pub(super) fn new(
         drill: &'a DrillRun<H, E, A>,
         clock: DrillClock,
@@ -54,15 +54,15 @@ impl<'a, H: FaultInjector, E, A> DrillPlayer<'a, H, E, A> {
             clock,
             observations,
             record: DrillRecord::default(),
-            tried: 0,
+            attempts: 0,
             active: BTreeMap::new(),
         }
     }
 
-    pub(super) async fn play(&mut self, mut timeline: ScenarioTimeline<'_>) {
+    pub(super) async fn run(&mut self, mut timeline: ScenarioTimeline<'_>) {
         while let Some(step) = timeline.next(self.clock.now()) {
             match step {
-                TimelineStep::BeginPhase(phase) => {
+                TimelineStep::StartPhase(phase) => {
                     self.note(self.clock.now(), TimelineTrack::Phase, &phase.name);
                 }
                 TimelineStep::RunUntil(time) => self.sleep_until(time).await,
@@ -74,15 +74,15 @@ impl<'a, H: FaultInjector, E, A> DrillPlayer<'a, H, E, A> {
                 TimelineStep::MakeChange(change) => {
                     self.skip(change.name(), "a drill makes no changes", false);
                 }
-                TimelineStep::CheckCondition(fault, condition) => match self.holds(condition) {
-                    Some(true) => timeline.condition_holds(fault, self.clock.now()),
+                TimelineStep::CheckCondition(fault, condition) => match self.is_met(condition) {
+                    Some(true) => timeline.on_condition_met(fault, self.clock.now()),
                     Some(false) => {}
                     None => {
                         timeline.stop_waiting(fault);
                         self.skip_fault(fault, "a drill runs no orchestrator", false);
                     }
                 },
-                TimelineStep::BeginFault(due) => self.begin_fault(due, &mut timeline).await,
+                TimelineStep::StartFault(due) => self.start_fault(due, &mut timeline).await,
                 TimelineStep::EndPhase(phase) => {
                     for fault in timeline.waiting() {
                         self.skip_fault(*fault, "its condition was never met", false);
@@ -103,8 +103,8 @@ impl<'a, H: FaultInjector, E, A> DrillPlayer<'a, H, E, A> {
         tokio::time::sleep(Duration::from_nanos(span.0)).await;
     }
 
-    /// Whether a condition holds; none if it cannot hold without an orchestrator.
-    fn holds(&self, condition: FaultCondition) -> Option<bool> {
+    /// Returns whether a condition is met, or `None` if it cannot be met without an orchestrator.
+    fn is_met(&self, condition: FaultCondition) -> Option<bool> {
         match condition {
             FaultCondition::Converged => Some(true),
             FaultCondition::Leaderless => {
@@ -135,7 +135,7 @@ impl<'a, H: FaultInjector, E, A> DrillPlayer<'a, H, E, A> {
         self.skip(&name, reason, failed);
     }
 
-    async fn begin_fault(&mut self, mut due: DueFault<'_>, timeline: &mut ScenarioTimeline<'_>) {
+    async fn start_fault(&mut self, mut due: DueFault<'_>, timeline: &mut ScenarioTimeline<'_>) {
         let drill = self.drill;
         let leader = self.leader(due.fault, timeline).await;
         let now = self.clock.now();
@@ -145,9 +145,9 @@ impl<'a, H: FaultInjector, E, A> DrillPlayer<'a, H, E, A> {
             leader: leader.as_ref(),
             name_servers: &drill.name_servers,
             duration: end.since(now),
-            key: format!("{}_{}", drill.key, self.tried),
+            key: format!("{}_{}", drill.key, self.attempts),
         };
-        self.tried += 1;
+        self.attempts += 1;
         let planned = match plan(due.fault, &context, &mut due.rng) {
             Ok(planned) => planned,
             Err(reason) => return self.skip_fault(due.number, &reason.to_string(), false),
@@ -162,36 +162,36 @@ impl<'a, H: FaultInjector, E, A> DrillPlayer<'a, H, E, A> {
                 return self.skip_fault(due.number, &why.to_string(), true);
             }
         };
-        let from = self.clock.at(actions.from);
+        let from = self.clock.at(actions.started_at);
         self.observations
             .lock()
-            .silence(from, &planned.silenced, &drill.targets);
+            .mark_unreachable(from, &planned.unreachable, &drill.targets);
         self.note(from, TimelineTrack::Fault, &planned.label);
-        // A machine that restarts is observed again as soon as it is back.
-        let is_over = planned.actions.iter().all(DrillAction::ends_at_once);
+        // A machine that reboots is observed again as soon as it is back.
+        let is_one_shot = planned.actions.iter().all(DrillAction::is_one_shot);
         let number = timeline.injected(InjectedFault {
             phase: due.phase,
             fault: due.number,
             label: planned.label.clone(),
             from,
-            to: if is_over { self.clock.now() } else { end },
+            to: if is_one_shot { self.clock.now() } else { end },
         });
         let fault = ActiveFault {
             label: planned.label,
             actions,
-            silenced: planned.silenced,
+            unreachable: planned.unreachable,
         };
         self.active.insert(number, fault);
     }
 
-    /// The leader of etcd. A fault of the leader waits for an election that is under way.
+    /// Returns the etcd leader. If the fault targets the leader, waits for an election in progress.
     async fn leader(&self, fault: &Fault, timeline: &ScenarioTimeline<'_>) -> Option<ResourceId> {
         let mut sides = fault.between.iter().chain(&fault.target);
-        let is_meant = sides.any(|side| side.pick == TargetPick::Leader);
+        let targets_leader = sides.any(|side| side.pick == TargetPick::Leader);
         let until = (self.clock.now() + ELECTION_TIMEOUT).min(timeline.phase_end());
         loop {
             let leader = self.observations.lock().leader(&self.drill.targets);
-            if leader.is_some() || !is_meant || self.clock.now() >= until {
+            if leader.is_some() || !targets_leader || self.clock.now() >= until {
                 return leader;
             }
             self.sleep_until(self.clock.now() + LEADER_INTERVAL).await;
@@ -206,21 +206,23 @@ impl<'a, H: FaultInjector, E, A> DrillPlayer<'a, H, E, A> {
         let errors = errors
             .iter()
             .map(|error| format!("{label}: not undone: {error}"));
-        self.record.invalid.extend(errors);
-        self.observations
-            .lock()
-            .unsilence(self.clock.now(), &fault.silenced, &drill.targets);
+        self.record.invalid_reasons.extend(errors);
+        self.observations.lock().mark_reachable(
+            self.clock.now(),
+            &fault.unreachable,
+            &drill.targets,
+        );
         self.note(at, TimelineTrack::Fault, &format!("ended: {label}"));
     }
 
-    fn end_phase(&mut self, phase: PlayedPhase) {
+    fn end_phase(&mut self, phase: PhaseRun) {
         let mut voters: BTreeMap<String, u64> = BTreeMap::new();
         for machine in self.observations.lock().known_members() {
             if let Some(machine) = self.drill.targets.get(&machine) {
                 *voters.entry(machine.provider.clone()).or_default() += 1;
             }
         }
-        self.record.evidence.phases.push(PlayedPhase {
+        self.record.evidence.phases.push(PhaseRun {
             to: phase.to.max(self.clock.now()),
             voters,
             ..phase

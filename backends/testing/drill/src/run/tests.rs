@@ -16,12 +16,12 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
-/// The instant of tokio's clock, which is paused.
+/// Returns the current instant of tokio's paused clock.
 fn now() -> Instant {
     tokio::time::Instant::now().into_std()
 }
 
-/// Three members of etcd; requests fail while there is no leader. An election takes 500 ms.
+/// Three etcd members. Requests fail while there is no leader, and an election takes 500 ms.
 #[derive(Default)]
 struct FakeDrillCluster {
     off: Mutex<BTreeSet<String>>,
@@ -77,7 +77,7 @@ impl ClusterObserver for FakeDrillCluster {
         Some(ObservedMember { id, leader, term })
     }
 
-    /// `web` has a pod on the first leader, and another one a second after its loss.
+    /// `web` has a pod on the first leader, which is replaced one second after that leader is lost.
     async fn missing_pods(&self, workload: &Workload) -> Option<u32> {
         let stopped = *self.leader_stopped.lock().unwrap();
         let missing = stopped.is_some_and(|at| now() - at < Duration::from_secs(1));
@@ -109,7 +109,7 @@ fn scenario(faults: &str) -> Scenario {
     serde_json::from_str(&text).unwrap()
 }
 
-async fn played(scenario: Scenario) -> (DrillOutcome, Arc<FakeDrillCluster>) {
+async fn run_scenario(scenario: Scenario) -> (DrillOutcome, Arc<FakeDrillCluster>) {
     let dir = tempfile::tempdir().unwrap();
     let cluster = Arc::new(FakeDrillCluster::default());
     let workloads = r#"[{"name":"web"},{"name":"absent"}]"#;
@@ -130,7 +130,7 @@ async fn played(scenario: Scenario) -> (DrillOutcome, Arc<FakeDrillCluster>) {
         warm_up: Span::from_secs(1),
         parameters: Vec::new(),
     };
-    let outcome = drill.play(async { Some(0) }).await;
+    let outcome = drill.run(async { Some(0) }).await;
     assert!(drill.undo_list.lock().await.pending().is_empty());
     (outcome, cluster)
 }
@@ -148,7 +148,7 @@ fn verdict(run: &RunOutcome, name: &str) -> Verdict {
 #[tokio::test(start_paused = true)]
 async fn drill_measures_a_power_cut_of_the_leader() {
     let leader = r#"{"do":"node.kill","where":{"pick":"leader"},"at":"500ms","for":"1500ms"}"#;
-    let (outcome, cluster) = played(scenario(leader)).await;
+    let (outcome, cluster) = run_scenario(scenario(leader)).await;
     assert!(cluster.off.lock().unwrap().is_empty());
     let evidence = &outcome.evidence;
     let [fault] = evidence.injected.as_slice() else {
@@ -187,7 +187,7 @@ async fn drill_measures_the_replacement_of_a_pod() {
     let expect = r#"[{"measure":"pods-missing","of":"web","atMost":"400ms"},
         {"measure":"pods-missing","of":"absent","atMost":"1s"}]"#;
     scenario.expect = serde_json::from_str(expect).unwrap();
-    let run = played(scenario).await.0.run;
+    let run = run_scenario(scenario).await.0.run;
     let [(workload, after)] = run.series.costs[0].replacement_pods.as_slice() else {
         panic!("{:?}", run.series.costs);
     };
@@ -201,7 +201,7 @@ async fn drill_measures_the_replacement_of_a_pod() {
 async fn drill_skips_unsupported_faults_with_their_reason() {
     let faults = r#"{"do":"node.pause","where":{"name":"cp-a/1"}},
         {"do":"provider.quota","where":{"provider":"a"},"limit":1}"#;
-    let (outcome, _) = played(scenario(faults)).await;
+    let (outcome, _) = run_scenario(scenario(faults)).await;
     assert!(outcome.evidence.injected.is_empty());
     let run = &outcome.run;
     assert_eq!(
@@ -219,41 +219,41 @@ async fn verdict_says_that_no_fault_was_injected() {
     let skipped = r#"{"do":"node.pause","where":{"name":"cp-a/1"}}"#;
     let injected = r#"{"do":"node.kill","where":{"pick":"leader"},"for":"2s"}"#;
     let both = format!("{skipped},{injected}");
-    for (faults, is_said) in [(skipped, true), (both.as_str(), false), ("", false)] {
+    for (faults, is_reported) in [(skipped, true), (both.as_str(), false), ("", false)] {
         let suite = ScenarioRuns {
-            runs: vec![played(scenario(faults)).await.0.run],
+            runs: vec![run_scenario(scenario(faults)).await.0.run],
             ..ScenarioRuns::default()
         };
         if !faults.is_empty() {
-            assert_eq!(suite.runs[0].verdict == Verdict::Invalid, is_said);
+            assert_eq!(suite.runs[0].verdict == Verdict::Invalid, is_reported);
         }
         let line = headline(&ChaosCampaign {
             suites: vec![suite],
             ..ChaosCampaign::default()
         });
         let words = "No fault could be injected in 1 run.";
-        assert_eq!(line.contains(words), is_said, "{line}");
+        assert_eq!(line.contains(words), is_reported, "{line}");
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn phase_without_load_balancers_is_unavailable_by_design() {
-    let judged = async |clients: &str, faults: &str| {
+    let evaluate = async |clients: &str, faults: &str| {
         let text = format!(
             r#"{{"apiVersion":"quorate.dev/v1","kind":"Scenario","name":"s","manifest":"m",
             "clients":[{clients}],
             "phases":[{{"name":"cut","for":"10s","unavailableByDesign":true,"faults":[{faults}]}}],
             "expect":[{{"measure":"lost-writes","atMost":0}}]}}"#
         );
-        let (outcome, _) = played(serde_json::from_str(&text).unwrap()).await;
+        let (outcome, _) = run_scenario(serde_json::from_str(&text).unwrap()).await;
         verdict(&outcome.run, "no write succeeds")
     };
     let writers = r#"{"name":"p","through":"edge/api","rate":"40/s","asks":"write"}"#;
     let lost = r#"{"do":"node.kill","where":{"role":"load-balancer"}}"#;
     // Without clients that write, the observer's own requests decide.
     for clients in [writers, ""] {
-        assert_eq!(judged(clients, lost).await, Verdict::UnavailableByDesign);
-        assert_eq!(judged(clients, "").await, Verdict::FailSlo);
+        assert_eq!(evaluate(clients, lost).await, Verdict::UnavailableByDesign);
+        assert_eq!(evaluate(clients, "").await, Verdict::FailSlo);
     }
 }
 
@@ -263,7 +263,7 @@ async fn advice_to_use_another_measure_helps() {
         let mut scenario = scenario(r#"{"do":"node.kill","where":{"pick":"leader"},"for":"2s"}"#);
         let expect = format!(r#"[{{"measure":"{measure}","of":"web","atMost":"2s"}}]"#);
         scenario.expect = serde_json::from_str(&expect).unwrap();
-        played(scenario).await.0.run
+        run_scenario(scenario).await.0.run
     };
     let run = measured("workload-down").await;
     let skipped = run
@@ -282,7 +282,7 @@ async fn advice_to_simulate_a_fault_helps() {
         {"do":"node.kill","where":{"workload":"web","pick":"one"}}"#,
     );
     scenario.expect.clear();
-    let skipped = played(scenario.clone()).await.0.evidence.skipped;
+    let skipped = run_scenario(scenario.clone()).await.0.evidence.skipped;
     let advised = skipped
         .iter()
         .filter(|it| it.reason.contains("`quorate chaos`"));
@@ -304,7 +304,7 @@ async fn advice_to_check_the_manifest_shows_the_finding() {
     let mut scenario = scenario("");
     let expect = format!(r#"[{{"measure":"diagnosed","of":"{code}","atLeast":1}}]"#);
     scenario.expect = serde_json::from_str(&expect).unwrap();
-    let outcomes = played(scenario).await.0.run.expectations;
+    let outcomes = run_scenario(scenario).await.0.run.expectations;
     let skipped = outcomes.iter().find(|it| it.name.contains(code)).unwrap();
     assert!(skipped.detail.contains("`quorate check`"), "{skipped:?}");
 

@@ -1,5 +1,4 @@
-//! Turns the clients of a scenario into those of a drill, with the addresses and names of real
-//! entry points.
+//! Converts a scenario's clients to a drill's populations, with the addresses and DNS names of real entry points.
 
 use super::error::SeriesError;
 use super::round_trips::MeasuredRoundTrips;
@@ -12,12 +11,11 @@ use quorate_manifest::time::Span;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-/// Linux gives up a connection attempt after this time (6 retries). Used for clients without a
-/// timeout.
+/// The connect timeout of clients that set none. Linux gives up after this time (6 retries).
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(127);
 
-/// Each population twice: as in the scenario, and at each entry point alone. Also returns notes
-/// about them for the report.
+/// Returns each population of the scenario, followed by a copy for each of its entry points. Also returns notes about
+/// them for the report.
 pub(super) async fn populations(
     scenario: &Scenario,
     manifest: &Manifest,
@@ -25,14 +23,14 @@ pub(super) async fn populations(
 ) -> Result<(Vec<DrillPopulation>, Vec<String>), SeriesError> {
     let (mut all, mut notes) = (Vec::new(), Vec::new());
     for clients in &scenario.clients {
-        let (balancer, role) = entry_point(manifest, &clients.through)
+        let (balancer, listener) = find_listener(manifest, &clients.through)
             .ok_or_else(|| SeriesError::UnknownListener(clients.through.clone()))?;
-        let entries = entry_points(balancer, role, targets);
+        let entries = entry_points(balancer, listener, targets);
         if entries.is_empty() {
             return Err(SeriesError::ListenerWithoutAddress(clients.through.clone()));
         }
-        let by_name = name(manifest, balancer, role.port, &entries).await;
-        notes.push(match &by_name {
+        let dns_endpoint = resolvable_name(manifest, balancer, listener.port, &entries).await;
+        notes.push(match &dns_endpoint {
             Some((name, _)) => format!("{} use the hostname {name}", clients.name),
             None => format!(
                 "{}: no hostname resolves to the entry points from this host, so clients use \
@@ -40,72 +38,75 @@ pub(super) async fn populations(
                 clients.name
             ),
         });
-        if let Some(place) = &clients.near {
+        if let Some(location) = &clients.near {
             notes.push(format!(
                 "{} are not located near {}, because a drill sends all requests from this host",
-                clients.name, place.region
+                clients.name, location.region
             ));
         }
-        let whole: Vec<SocketAddr> = entries.iter().map(|(_, address)| *address).collect();
+        let addresses: Vec<SocketAddr> = entries.iter().map(|(_, address)| *address).collect();
         all.push(population(
             clients,
-            role,
+            listener,
             clients.name.clone(),
-            by_name,
-            whole,
+            dns_endpoint,
+            addresses,
         ));
         for (member, address) in &entries {
             let name = through_entry_point(clients, member);
-            all.push(population(clients, role, name, None, vec![*address]));
+            all.push(population(clients, listener, name, None, vec![*address]));
         }
     }
     Ok((all, notes))
 }
 
-/// The name of the clients that use one entry point alone.
+/// Returns the name of the population that uses only this entry point.
 fn through_entry_point(clients: &Clients, member: &DrillMachine) -> String {
     format!("{}@{}", clients.name, member.label)
 }
 
-/// The scenario with the same populations, for the simulator. It has the measured round trips, and
-/// clients that resolve names for each request, as in the drill.
+/// Returns the scenario for the simulator, with the same populations as the drill. It has the measured round trips, and
+/// its clients resolve host names for each request, as in the drill.
 pub fn scenario_for_simulator(
     scenario: &Scenario,
     manifest: &Manifest,
     targets: &[String],
-    paths: &MeasuredRoundTrips,
+    round_trips: &MeasuredRoundTrips,
 ) -> Scenario {
     let mut mirrored = scenario.clone();
     mirrored.orchestrator.heals = false;
-    if !paths.between.is_empty() {
-        mirrored.round_trips.clone_from(&paths.between);
+    if !round_trips.between_providers.is_empty() {
+        mirrored
+            .round_trips
+            .clone_from(&round_trips.between_providers);
     }
     for clients in &mut mirrored.clients {
         clients.caches = false;
         clients.near = None;
-        if let Some(here) = paths.here {
-            clients.rtt = Some(quorate_manifest::units::Duration(here));
+        if let Some(local_rtt) = round_trips.to_entry_points {
+            clients.rtt = Some(quorate_manifest::units::Duration(local_rtt));
         }
-        if let Some(request) = paths.request {
+        if let Some(request) = round_trips.request_latency {
             // One round trip each for the connection, for TLS and for the request.
-            let way = clients.round_trip().times(3);
-            let work = quorate_manifest::units::Duration(Span(request.0.saturating_sub(way.0)));
-            // The measured time includes that of the pod.
-            match entry_point(manifest, &clients.through).map(|(_, role)| role.kind) {
+            let network_time = clients.round_trip().times(3);
+            let work =
+                quorate_manifest::units::Duration(Span(request.0.saturating_sub(network_time.0)));
+            // The measured latency includes the pod's processing time.
+            match find_listener(manifest, &clients.through).map(|(_, listener)| listener.kind) {
                 Some(LbKind::Ingress) => mirrored.pod_work = Some(work),
                 Some(LbKind::Api) | None => clients.work = work,
             }
         }
     }
     for clients in mirrored.clients.clone() {
-        let Some((balancer, _)) = entry_point(manifest, &clients.through) else {
+        let Some((balancer, _)) = find_listener(manifest, &clients.through) else {
             continue;
         };
-        let carries = |label: &&String| {
+        let is_in_balancer = |label: &&String| {
             let pool = label.split('/').next().unwrap_or_default();
             balancer.pools.iter().any(|carrier| carrier == pool)
         };
-        for label in targets.iter().filter(carries) {
+        for label in targets.iter().filter(is_in_balancer) {
             mirrored.clients.push(Clients {
                 name: format!("{}@{label}", clients.name),
                 through: format!("{}@{label}", clients.through),
@@ -116,83 +117,93 @@ pub fn scenario_for_simulator(
     mirrored
 }
 
-/// All addresses where an API server may answer.
-pub(super) fn api(manifest: &Manifest, targets: &DrillTargets) -> Vec<SocketAddr> {
+/// Returns all addresses at which an API server may respond.
+pub(super) fn api_addresses(manifest: &Manifest, targets: &DrillTargets) -> Vec<SocketAddr> {
     let balancers = manifest.spec.load_balancers.iter();
     let mut all: Vec<SocketAddr> = balancers
-        .flat_map(|balancer| balancer.roles.iter().map(move |role| (balancer, role)))
-        .filter(|(_, role)| role.kind == LbKind::Api)
-        .flat_map(|(balancer, role)| entry_points(balancer, role, targets))
+        .flat_map(|balancer| {
+            balancer
+                .listeners
+                .iter()
+                .map(move |listener| (balancer, listener))
+        })
+        .filter(|(_, listener)| listener.kind == LbKind::Api)
+        .flat_map(|(balancer, listener)| entry_points(balancer, listener, targets))
         .map(|(_, address)| address)
         .collect();
     if all.is_empty() {
-        let planes = targets.with_role(quorate_manifest::manifest::Role::ControlPlane);
-        all.extend(planes.filter_map(|m| Some(SocketAddr::new(IpAddr::V4(m.public?), 6443))));
+        let control_planes = targets.with_role(quorate_manifest::manifest::Role::ControlPlane);
+        all.extend(
+            control_planes.filter_map(|m| Some(SocketAddr::new(IpAddr::V4(m.public?), 6443))),
+        );
     }
     all
 }
 
-fn entry_point<'a>(
+fn find_listener<'a>(
     manifest: &'a Manifest,
     through: &str,
 ) -> Option<(&'a LoadBalancer, &'a LbRole)> {
-    let (balancer, role) = through.split_once('/')?;
+    let (balancer, listener) = through.split_once('/')?;
     let mut balancers = manifest.spec.load_balancers.iter();
     let balancer = balancers.find(|one| one.name == balancer)?;
-    let role = balancer.roles.iter().find(|one| one.name == role)?;
-    Some((balancer, role))
+    let listener = balancer.listeners.iter().find(|one| one.name == listener)?;
+    Some((balancer, listener))
 }
 
 fn entry_points<'a>(
     balancer: &'a LoadBalancer,
-    role: &LbRole,
+    listener: &LbRole,
     targets: &'a DrillTargets,
 ) -> Vec<(&'a DrillMachine, SocketAddr)> {
     let address = |member: &'a DrillMachine| {
-        let address = SocketAddr::new(IpAddr::V4(member.public?), role.port);
+        let address = SocketAddr::new(IpAddr::V4(member.public?), listener.port);
         Some((member, address))
     };
-    targets.carriers(balancer).filter_map(address).collect()
+    targets
+        .balancer_machines(balancer)
+        .filter_map(address)
+        .collect()
 }
 
-/// The name of these entry points, if this host resolves it to one of them.
-async fn name(
+/// Returns the load balancer's DNS name and the port, if this host resolves the name to one of these entry points.
+async fn resolvable_name(
     manifest: &Manifest,
     balancer: &LoadBalancer,
     port: u16,
     entries: &[(&DrillMachine, SocketAddr)],
 ) -> Option<(String, u16)> {
-    let mut named = manifest.spec.dns.iter();
-    let dns = named.find(|dns| dns.load_balancer == balancer.name)?;
+    let mut records = manifest.spec.dns.iter();
+    let dns = records.find(|dns| dns.load_balancer == balancer.name)?;
     let name = dns.full_name();
     let found = tokio::net::lookup_host((name.as_str(), port)).await.ok()?;
     let found: Vec<SocketAddr> = found.collect();
-    let leads = entries.iter().any(|(_, entry)| found.contains(entry));
-    leads.then_some((name, port))
+    let is_entry_point = entries.iter().any(|(_, entry)| found.contains(entry));
+    is_entry_point.then_some((name, port))
 }
 
 fn population(
     clients: &Clients,
-    role: &LbRole,
+    listener: &LbRole,
     name: String,
-    by_name: Option<(String, u16)>,
-    entries: Vec<SocketAddr>,
+    dns_endpoint: Option<(String, u16)>,
+    entry_points: Vec<SocketAddr>,
 ) -> DrillPopulation {
-    let wall = |span: Span| Duration::from_nanos(span.0);
+    let to_duration = |span: Span| Duration::from_nanos(span.0);
     DrillPopulation {
         name,
-        kind: match (role.kind, clients.asks) {
+        kind: match (listener.kind, clients.asks) {
             (LbKind::Ingress, _) => DrillRequestKind::Ingress,
             (LbKind::Api, ClientRequest::Read) => DrillRequestKind::Read,
             (LbKind::Api, ClientRequest::Write) => DrillRequestKind::Write,
         },
-        by_name,
-        entries,
+        dns_endpoint,
+        entry_points,
         interval: Span(Span::from_secs(1_000).0 / clients.rate.0.max(1)),
-        connect_within: clients
+        connect_timeout: clients
             .connect_timeout
-            .map_or(CONNECT_TIMEOUT, |given| wall(given.0)),
-        timeout: wall(clients.timeout.0),
+            .map_or(CONNECT_TIMEOUT, |given| to_duration(given.0)),
+        timeout: to_duration(clients.timeout.0),
         retries: client_retries(clients),
     }
 }

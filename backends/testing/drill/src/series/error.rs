@@ -1,4 +1,4 @@
-//! Why drills do not begin, or end early.
+//! The errors of a series of drills.
 
 use crate::action_error::ActionError;
 use crate::cluster_api::ClusterApiError;
@@ -12,7 +12,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 use tokio::task::JoinError;
 
-/// Why a series of drills does not begin, or ends early.
+/// Why a series of drills does not start, or stops early.
 #[derive(Debug, thiserror::Error)]
 pub enum SeriesError {
     /// The list of allowed machines cannot be read.
@@ -21,7 +21,7 @@ pub enum SeriesError {
     /// The lab's libvirt cannot be queried.
     #[error(transparent)]
     Libvirt(ActionError),
-    /// The list of faults to undo cannot be used.
+    /// The undo list cannot be read or written.
     #[error(transparent)]
     UndoList(#[from] UndoListError),
     /// The kubeconfig cannot be used.
@@ -30,7 +30,7 @@ pub enum SeriesError {
     /// A request to the Kubernetes API has failed.
     #[error(transparent)]
     Api(#[from] ClusterApiError),
-    /// An etcd member cannot be read.
+    /// An etcd member cannot be queried.
     #[error(transparent)]
     Member(#[from] MemberError),
     /// The cluster was never applied.
@@ -69,7 +69,7 @@ pub enum SeriesError {
     Unhealthy {
         /// How long the drill has waited.
         waited: Duration,
-        /// The leaders that the etcd members follow; 0 stands for none.
+        /// The IDs of the leaders that the etcd members follow; 0 means none.
         leaders: BTreeSet<u64>,
         /// Whether each node is Ready, if the nodes could be listed.
         nodes: Option<BTreeMap<String, bool>>,
@@ -79,20 +79,20 @@ pub enum SeriesError {
     NotUndone(Vec<ActionError>),
     /// The check of the machines has failed.
     #[error("after the drill: {}", joined(.0, "; "))]
-    Machines(Vec<MachineTrouble>),
+    Machines(Vec<MachineProblem>),
     /// The drill has panicked.
     #[error("a bug in Quorate ended the drill; all its faults are undone: {0}")]
     Panicked(#[source] JoinError),
 }
 
-/// What is wrong with a machine after a drill.
+/// A problem that is found on a machine after a drill.
 #[derive(Debug, thiserror::Error)]
-pub enum MachineTrouble {
-    /// `faults` is what the machine has listed.
+pub enum MachineProblem {
+    /// `faults` is the machine's list of faults that are still in effect.
     #[error("{machine}: faults that are not undone: {faults}")]
     Leftovers { machine: String, faults: String },
     #[error("{machine}: {source}")]
-    NoAnswer { machine: String, source: ApiError },
+    NoResponse { machine: String, source: ApiError },
 }
 
 fn joined(items: &[impl ToString], separator: &str) -> String {

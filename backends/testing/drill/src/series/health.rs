@@ -1,7 +1,7 @@
 //! Checks the cluster and its machines before and after drills.
 
 use super::PreparedDrill;
-use super::error::{MachineTrouble, SeriesError};
+use super::error::{MachineProblem, SeriesError};
 use crate::cluster_observer::SshObserver;
 use crate::observer::ClusterObserver as _;
 use quorate_model::resource::ResourceId;
@@ -11,12 +11,12 @@ use std::time::{Duration, Instant};
 /// How long a cluster may take to become healthy after a drill.
 const HEALTHY_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// Waits until every member follows one leader and every node is Ready.
+/// Waits until all etcd members follow the same leader and every node is Ready.
 pub(super) async fn wait_until_healthy(
     observer: &SshObserver,
     members: &[ResourceId],
 ) -> Result<(), SeriesError> {
-    let begun = Instant::now();
+    let started = Instant::now();
     loop {
         let mut leaders = BTreeSet::new();
         for machine in members {
@@ -34,7 +34,7 @@ pub(super) async fn wait_until_healthy(
         if ready && leaders.len() == 1 && !leaders.contains(&0) {
             return Ok(());
         }
-        if begun.elapsed() > HEALTHY_TIMEOUT {
+        if started.elapsed() > HEALTHY_TIMEOUT {
             return Err(SeriesError::Unhealthy {
                 waited: HEALTHY_TIMEOUT,
                 leaders,
@@ -45,29 +45,29 @@ pub(super) async fn wait_until_healthy(
     }
 }
 
-/// Checks that every machine answers and that no fault is left on it.
-pub(super) async fn check_machines(ready: &PreparedDrill) -> Result<(), SeriesError> {
-    let mut trouble = Vec::new();
-    for member in &ready.targets.machines {
-        let begun = Instant::now();
-        let left = loop {
-            match ready.injector.leftovers(&member.id).await {
-                Err(_) if begun.elapsed() < Duration::from_secs(60) => {
+/// Checks that every machine responds and has no leftover fault.
+pub(super) async fn check_machines(prepared: &PreparedDrill) -> Result<(), SeriesError> {
+    let mut problems = Vec::new();
+    for member in &prepared.targets.machines {
+        let started = Instant::now();
+        let leftovers = loop {
+            match prepared.injector.leftovers(&member.id).await {
+                Err(_) if started.elapsed() < Duration::from_secs(60) => {
                     tokio::time::sleep(Duration::from_secs(1)).await;
                 }
-                ended => break ended,
+                result => break result,
             }
         };
         let machine = member.label.clone();
-        match left {
+        match leftovers {
             Ok(faults) if faults.is_empty() => {}
-            Ok(faults) => trouble.push(MachineTrouble::Leftovers { machine, faults }),
-            Err(source) => trouble.push(MachineTrouble::NoAnswer { machine, source }),
+            Ok(faults) => problems.push(MachineProblem::Leftovers { machine, faults }),
+            Err(source) => problems.push(MachineProblem::NoResponse { machine, source }),
         }
     }
-    if trouble.is_empty() {
+    if problems.is_empty() {
         Ok(())
     } else {
-        Err(SeriesError::Machines(trouble))
+        Err(SeriesError::Machines(problems))
     }
 }

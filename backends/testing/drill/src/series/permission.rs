@@ -2,20 +2,20 @@
 
 use super::error::SeriesError;
 use super::{AllowedMachines, PreparedDrill, SeriesSettings};
-use crate::machines::owned;
+use crate::machines::is_owned;
 use crate::targets::DrillMachine;
 use quorate_model::resource::ResourceId;
 use std::collections::BTreeSet;
 
-/// Machines that the drill may not use.
+/// Returns the machines that the drill may not use.
 fn protected_machines<'a>(
     members: &'a [DrillMachine],
     lab: &BTreeSet<ResourceId>,
-    on: AllowedMachines,
+    allowed: AllowedMachines,
     named_by_user: &BTreeSet<String>,
 ) -> Vec<&'a DrillMachine> {
     let is_protected = |member: &&DrillMachine| {
-        let named = on == AllowedMachines::Named && named_by_user.contains(member.id.as_str());
+        let named = allowed == AllowedMachines::Named && named_by_user.contains(member.id.as_str());
         !lab.contains(&member.id) && !named
     };
     members.iter().filter(is_protected).collect()
@@ -24,13 +24,13 @@ fn protected_machines<'a>(
 /// Refuses unless every machine of the cluster belongs to the lab, or the user has named it in a
 /// file.
 pub(super) async fn ensure_permitted(
-    ready: &PreparedDrill,
+    prepared: &PreparedDrill,
     settings: &SeriesSettings<'_>,
 ) -> Result<(), SeriesError> {
     let mut lab = BTreeSet::new();
-    for member in &ready.targets.machines {
+    for member in &prepared.targets.machines {
         if let Some(domain) = &member.domain
-            && owned(domain, ready.uid, member.id.as_str())
+            && is_owned(domain, prepared.uid, member.id.as_str())
                 .await
                 .map_err(SeriesError::Libvirt)?
         {
@@ -42,11 +42,16 @@ pub(super) async fn ensure_permitted(
         .lines()
         .map(|line| line.trim().to_owned())
         .collect();
-    let bad = protected_machines(&ready.targets.machines, &lab, settings.on, &named_by_user);
-    if bad.is_empty() {
+    let protected = protected_machines(
+        &prepared.targets.machines,
+        &lab,
+        settings.allowed,
+        &named_by_user,
+    );
+    if protected.is_empty() {
         return Ok(());
     }
-    let ids = bad.iter().map(|member| member.id.clone());
+    let ids = protected.iter().map(|member| member.id.clone());
     Err(SeriesError::NotPermitted(ids.collect()))
 }
 
@@ -80,8 +85,11 @@ mod tests {
         let lab: BTreeSet<ResourceId> = [ResourceId::new("q/a/1")].into();
         let named_by_user: BTreeSet<String> = ["q/b/1".to_owned(), "q/c".to_owned()].into();
         let ids = |on, named_by_user: &BTreeSet<String>| -> Vec<String> {
-            let bad = protected_machines(&members, &lab, on, named_by_user);
-            bad.iter().map(|member| member.id.to_string()).collect()
+            let protected = protected_machines(&members, &lab, on, named_by_user);
+            protected
+                .iter()
+                .map(|member| member.id.to_string())
+                .collect()
         };
         assert_eq!(
             ids(AllowedMachines::Lab, &named_by_user),

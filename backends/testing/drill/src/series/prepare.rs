@@ -1,4 +1,4 @@
-//! Opens what a drill works on: the state of the cluster, its machines and their hosts.
+//! Opens the cluster for a drill: its state, its machines and the adapters that reach them.
 
 use super::SeriesError;
 use crate::machines::MachineInjector;
@@ -21,11 +21,11 @@ pub fn check_scenario(scenario: &Scenario) -> Result<(), SeriesError> {
     }
 }
 
-/// What a drill works on.
+/// A cluster that has been opened for drills.
 pub struct PreparedDrill {
     /// The manifest of the cluster.
     pub(super) manifest: Arc<Manifest>,
-    /// The directory for the list of faults to undo.
+    /// The directory of the undo list.
     pub(super) dir: PathBuf,
     /// The machines of the cluster.
     pub(super) targets: Arc<DrillTargets>,
@@ -33,7 +33,7 @@ pub struct PreparedDrill {
     pub(super) injector: Arc<MachineInjector>,
     /// The adapters, which reach machines over SSH.
     pub(super) world: RealWorld,
-    /// The UID of the cluster, with which the lab marks its machines.
+    /// The cluster's UID, which the lab's machines have as a label.
     pub(super) uid: u64,
     /// Receives notes and warnings, as complete lines.
     pub(super) log: fn(&str),
@@ -43,7 +43,7 @@ impl PreparedDrill {
     /// Opens the cluster to inject faults.
     pub fn open(context: &ClusterContext) -> Result<Self, OperationError> {
         let drill = Self::open_for_undo(context)?;
-        // An old state may have the address of a machine that is somebody else's by now.
+        // An outdated state may have an address that now belongs to someone else's machine.
         observe::require_current_state(&drill.world, context.messages)?;
         Ok(drill)
     }
@@ -51,11 +51,11 @@ impl PreparedDrill {
     /// Opens the cluster without observing it.
     pub fn open_for_undo(context: &ClusterContext) -> Result<Self, OperationError> {
         let manifest = &context.manifest;
-        let absent = || SeriesError::NoState(context.place.clone());
-        let store = state::read_state(&context.place)?.ok_or_else(absent)?;
+        let no_state = || SeriesError::NoState(context.state_location.clone());
+        let store = state::read_state(&context.state_location)?.ok_or_else(no_state)?;
         let world = context.open_world(Some(&store))?;
         let journal = JournalState::replay(&world.journal);
-        let uid = journal.uid.ok_or_else(absent)?;
+        let uid = journal.uid.ok_or_else(no_state)?;
         let peers = world.peers().into_iter();
         let private = peers.filter(is_private).filter_map(|it| it.private);
         let injector = MachineInjector::new(Arc::clone(&world.hosts), manifest.spec.ssh.port)

@@ -1,5 +1,4 @@
-//! Measures round trips before a drill. The prediction needs them, and the catalogue does not have
-//! those of a lab.
+//! Measures round-trip times before a drill. The prediction needs them, and the catalog has none for a lab.
 
 use crate::targets::{DrillMachine, DrillTargets};
 use quorate_chaos::scenario::RoundTrip;
@@ -9,46 +8,46 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-/// Measured round trips.
+/// The measured round-trip times.
 #[derive(Debug, Clone, Default)]
 pub struct MeasuredRoundTrips {
-    /// Between machines of two providers, through the mesh.
-    pub(super) between: Vec<RoundTrip>,
-    /// Between this host and the entry points.
-    pub(super) here: Option<Span>,
+    /// The times between each pair of providers, through the mesh.
+    pub(super) between_providers: Vec<RoundTrip>,
+    /// The time between this host and the entry points.
+    pub(super) to_entry_points: Option<Span>,
     /// How long a successful request takes without faults.
-    pub(super) request: Option<Span>,
+    pub(super) request_latency: Option<Span>,
 }
 
-/// Measures all round trips. The prediction takes missing ones from the catalogue.
+/// Measures all round-trip times. The prediction takes any missing ones from the catalog.
 pub(super) async fn measure_round_trips(
     hosts: &MachineAdapter,
     targets: &DrillTargets,
     entries: &[SocketAddr],
 ) -> MeasuredRoundTrips {
-    let mut first: BTreeMap<&str, &DrillMachine> = BTreeMap::new();
+    let mut representatives: BTreeMap<&str, &DrillMachine> = BTreeMap::new();
     for member in &targets.machines {
-        first.entry(&member.provider).or_insert(member);
+        representatives.entry(&member.provider).or_insert(member);
     }
-    let mut between = Vec::new();
-    for (near, from) in &first {
-        for (far, to) in first.range(*near..).skip(1) {
+    let mut between_providers = Vec::new();
+    for (provider_a, from) in &representatives {
+        for (provider_b, to) in representatives.range(*provider_a..).skip(1) {
             if let Some(rtt) = ping(hosts, from, to).await {
-                between.push(RoundTrip {
-                    between: [(*near).to_owned(), (*far).to_owned()],
+                between_providers.push(RoundTrip {
+                    between: [(*provider_a).to_owned(), (*provider_b).to_owned()],
                     rtt: quorate_manifest::units::Duration(rtt),
                 });
             }
         }
     }
     MeasuredRoundTrips {
-        between,
-        here: connect_time(entries).await,
-        request: None,
+        between_providers,
+        to_entry_points: connect_time(entries).await,
+        request_latency: None,
     }
 }
 
-/// The median of ten pings through the mesh.
+/// Returns the median of ten pings through the mesh.
 async fn ping(hosts: &MachineAdapter, from: &DrillMachine, to: &DrillMachine) -> Option<Span> {
     let job = MachineJob {
         title: "measure a round trip",
@@ -63,28 +62,28 @@ async fn ping(hosts: &MachineAdapter, from: &DrillMachine, to: &DrillMachine) ->
     median(ping_times(&output.stdout))
 }
 
-/// The times in the output of ping(8).
+/// Parses the round-trip times in the output of ping(8).
 fn ping_times(text: &str) -> Vec<Span> {
-    let one = |line: &str| {
+    let parse_line = |line: &str| {
         let (_, rest) = line.split_once("time=")?;
         let ms: f64 = rest.split_whitespace().next()?.parse().ok()?;
         Some(Span::from_us((ms * 1_000.0) as u64))
     };
-    text.lines().filter_map(one).collect()
+    text.lines().filter_map(parse_line).collect()
 }
 
-/// The median time that connections to entry points take.
+/// Returns the median time to connect to the entry points.
 async fn connect_time(entries: &[SocketAddr]) -> Option<Span> {
-    let mut took = Vec::new();
+    let mut times = Vec::new();
     for entry in entries.iter().cycle().take(entries.len() * 5) {
-        let begun = Instant::now();
+        let started = Instant::now();
         let limit = Duration::from_secs(1);
-        let tried = tokio::time::timeout(limit, tokio::net::TcpStream::connect(entry)).await;
-        if matches!(tried, Ok(Ok(_))) {
-            took.push(Span::from_us(begun.elapsed().as_micros() as u64));
+        let attempt = tokio::time::timeout(limit, tokio::net::TcpStream::connect(entry)).await;
+        if matches!(attempt, Ok(Ok(_))) {
+            times.push(Span::from_us(started.elapsed().as_micros() as u64));
         }
     }
-    median(took)
+    median(times)
 }
 
 fn median(mut all: Vec<Span>) -> Option<Span> {

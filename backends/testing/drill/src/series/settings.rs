@@ -1,4 +1,4 @@
-//! What a series of drills gets from its caller.
+//! The settings that the caller passes to a series of drills.
 
 use super::SeriesError;
 use std::path::Path;
@@ -6,17 +6,17 @@ use std::path::Path;
 /// Which machines a drill may use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AllowedMachines {
-    /// Only those of a lab on this host.
+    /// Only the machines of a lab on this host.
     Lab,
-    /// Also those that the user has named.
+    /// Also the machines that the user has named.
     Named,
 }
 
 /// The settings of a series of drills.
 pub struct SeriesSettings<'a> {
-    /// Which machines it may use.
-    pub on: AllowedMachines,
-    /// Reads the machines that the user has named, one on each line.
+    /// Which machines the drills may use.
+    pub allowed: AllowedMachines,
+    /// Reads the list of machines that the user has named, one on each line.
     pub named_machines: &'a dyn Fn() -> Result<String, SeriesError>,
     /// The admin kubeconfig.
     pub kubeconfig: Option<&'a Path>,
@@ -27,5 +27,5 @@ pub struct SeriesSettings<'a> {
     /// The seed of the first drill.
     pub seed: u64,
     /// Seconds for which clients send requests before the first phase.
-    pub settle: u64,
+    pub warm_up_s: u64,
 }

@@ -1,4 +1,4 @@
-//! Undoes the faults that an earlier drill has left.
+//! Undoes the faults that an earlier drill has left behind.
 
 use super::health::check_machines;
 use super::{PreparedDrill, SeriesError, entry_points};
@@ -12,19 +12,19 @@ use tokio::sync::Mutex;
 
 /// Undoes the faults, and returns their number. With a kubeconfig, it also deletes the namespace of the drill.
 pub async fn undo_leftovers(
-    ready: &PreparedDrill,
+    prepared: &PreparedDrill,
     kubeconfig: Option<&Path>,
 ) -> Result<usize, SeriesError> {
-    let undo_list = undo_list(&ready.dir)?;
-    let count = undo_former_drill(ready, &undo_list).await?;
+    let undo_list = undo_list(&prepared.dir)?;
+    let count = undo_former_drill(prepared, &undo_list).await?;
     if let Some(kubeconfig) = kubeconfig {
         let admin = AdminCredentials::read(kubeconfig)?;
-        let api_addresses = entry_points::api(&ready.manifest, &ready.targets);
+        let api_addresses = entry_points::api_addresses(&prepared.manifest, &prepared.targets);
         ClusterApi::new(admin, api_addresses, String::new(), 0)
             .clean()
             .await?;
     }
-    check_machines(ready).await?;
+    check_machines(prepared).await?;
     Ok(count)
 }
 
@@ -33,21 +33,21 @@ pub(super) fn undo_list(dir: &Path) -> Result<SharedUndoList, SeriesError> {
     Ok(Arc::new(Mutex::new(list)))
 }
 
-/// Undoes the faults that a killed drill has left.
+/// Undoes the faults that a killed drill has left behind, and returns their number.
 pub(super) async fn undo_former_drill(
-    ready: &PreparedDrill,
+    prepared: &PreparedDrill,
     undo_list: &SharedUndoList,
 ) -> Result<usize, SeriesError> {
     let count = undo_list.lock().await.pending().len();
     if count > 0 {
-        (ready.log)(&format!(
+        (prepared.log)(&format!(
             "undoing {count} faults that an earlier drill left behind\n"
         ));
     }
-    let left = undo_all(&ready.injector, undo_list).await;
-    if left.is_empty() {
+    let errors = undo_all(&prepared.injector, undo_list).await;
+    if errors.is_empty() {
         Ok(count)
     } else {
-        Err(SeriesError::NotUndone(left))
+        Err(SeriesError::NotUndone(errors))
     }
 }

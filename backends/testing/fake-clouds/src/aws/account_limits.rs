@@ -6,7 +6,7 @@ use super::form::{Ec2Refusal, Ec2Result};
 use serde_json::{Value, json};
 
 impl FakeAws {
-    /// The simulation limits the number of machines, and shows two vCPUs for each.
+    /// Returns a vCPU quota. The simulation limits the number of machines, and reports two vCPUs for each.
     pub(super) fn service_quota(&self, body: &[u8]) -> Ec2Result<Value> {
         let body: Value = serde_json::from_slice(body).unwrap_or_default();
         let code = body["QuotaCode"].as_str();

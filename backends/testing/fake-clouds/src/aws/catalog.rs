@@ -16,7 +16,7 @@ pub(super) const REGIONS: [&str; 7] = [
 
 const ZONES: [&str; 3] = ["a", "b", "c"];
 
-/// Names with their architecture.
+/// The instance types, each with its architecture.
 const TYPES: [(&str, &str); 13] = [
     ("c6i.2xlarge", "x86_64"),
     ("c6i.large", "x86_64"),
@@ -33,10 +33,10 @@ const TYPES: [(&str, &str); 13] = [
     ("t4g.medium", "arm64"),
 ];
 
-/// A type that one zone does not have. In real accounts that is an old zone, which has another name in each.
+/// A type that one zone does not offer. In real accounts that is an old zone, whose name differs between accounts.
 const NOT_OFFERED: (&str, &str) = ("m7i.large", "eu-central-1c");
 
-/// Owner, name, architecture, and the parameter that leads to it.
+/// The public images: owner, name, architecture, and the public parameter that names the image.
 const IMAGES: [(&str, &str, &str, &str); 2] = [
     (
         "136693071363",
@@ -52,23 +52,23 @@ const IMAGES: [(&str, &str, &str, &str); 2] = [
     ),
 ];
 
-/// The only image of the account itself. It has keys for Secure Boot.
+/// The only image that the account itself owns. It has keys for Secure Boot.
 const OWN_IMAGE: (&str, &str, &str, &str) =
     ("123456789012", "ubuntu-24.04-secure-boot", "x86_64", "");
 
 pub(super) fn regions(names: &[&str]) -> Vec<Value> {
-    let shown = names.iter().map(|name| {
+    let entries = names.iter().map(|name| {
         json!({
             "regionName": name,
             "regionEndpoint": format!("ec2.{name}.amazonaws.com"),
             "optInStatus": "opt-in-not-required",
         })
     });
-    shown.collect()
+    entries.collect()
 }
 
 pub(super) fn zones(region: &str) -> Vec<Value> {
-    let shown = ZONES.iter().map(|letter| {
+    let entries = ZONES.iter().map(|letter| {
         json!({
             "regionName": region,
             "zoneName": format!("{region}{letter}"),
@@ -77,11 +77,11 @@ pub(super) fn zones(region: &str) -> Vec<Value> {
             "optInStatus": "opt-in-not-required",
         })
     });
-    shown.collect()
+    entries.collect()
 }
 
 pub(super) fn types() -> Vec<Value> {
-    let shown = TYPES.iter().map(|(name, architecture)| {
+    let entries = TYPES.iter().map(|(name, architecture)| {
         let processor = json!({"supportedArchitectures": [architecture]});
         json!({
             "instanceType": name,
@@ -91,7 +91,7 @@ pub(super) fn types() -> Vec<Value> {
             "vCpuInfo": {"defaultVCpus": vcpus(name)},
         })
     });
-    shown.collect()
+    entries.collect()
 }
 
 pub(super) fn vcpus(machine_type: &str) -> u32 {
@@ -106,15 +106,15 @@ pub(super) fn is_free_tier(machine_type: &str) -> bool {
     ["c7i-flex.large", "m7i-flex.large", "t3.micro", "t3.small"].contains(&machine_type)
 }
 
-/// Where types are offered.
+/// Returns the instance types that each zone of a region offers.
 pub(super) fn offerings(region: &str) -> Vec<Value> {
     let zones = ZONES.iter().map(|letter| format!("{region}{letter}"));
     let offered = zones.flat_map(|zone| {
-        let here = TYPES.iter().filter(|(name, _)| is_offered(name, &zone));
-        let shown = here.map(|(name, _)| {
+        let in_zone = TYPES.iter().filter(|(name, _)| is_offered(name, &zone));
+        let entries = in_zone.map(|(name, _)| {
             json!({"instanceType": name, "locationType": "availability-zone", "location": zone})
         });
-        shown.collect::<Vec<_>>()
+        entries.collect::<Vec<_>>()
     });
     offered.collect()
 }
@@ -127,20 +127,20 @@ pub(super) fn is_type(name: &str) -> bool {
     TYPES.iter().any(|(known, _)| *known == name)
 }
 
-/// Each region has its own ids.
+/// Returns an image's ID, which differs between regions.
 fn image_id(region: &str, number: usize) -> String {
-    let place = REGIONS.iter().position(|known| *known == region);
-    format!("ami-{:08x}{number:09x}", place.unwrap_or(9) + 1)
+    let index = REGIONS.iter().position(|known| *known == region);
+    format!("ami-{:08x}{number:09x}", index.unwrap_or(9) + 1)
 }
 
-/// The images of these owners; of all without one.
+/// Returns the images of these owners, or all images if `owners` is empty.
 pub(super) fn images(region: &str, owners: &[&str]) -> Vec<Value> {
     let all = IMAGES.iter().chain([&OWN_IMAGE]).enumerate();
     let owned = all.filter(|(_, (owner, ..))| {
         let is_own = *owner == OWN_IMAGE.0 && owners.contains(&"self");
         owners.is_empty() || owners.contains(owner) || is_own
     });
-    let shown = owned.map(|(number, (owner, name, architecture, _))| {
+    let entries = owned.map(|(number, (owner, name, architecture, _))| {
         let disk = json!({"volumeSize": 8, "volumeType": "gp3", "deleteOnTermination": true});
         json!({
             "imageId": image_id(region, number),
@@ -156,11 +156,11 @@ pub(super) fn images(region: &str, owners: &[&str]) -> Vec<Value> {
             "blockDeviceMapping": [{"deviceName": "/dev/xvda", "ebs": disk}],
         })
     });
-    shown.collect()
+    entries.collect()
 }
 
-/// The image with this id. Manifests pin the ids of real images, which no table here could list, so a well-formed id
-/// outside the range of [`image_id`] stands for a build of Ubuntu.
+/// Returns the image with this ID. Manifests pin the IDs of real images, which no table here could list, so a
+/// well-formed ID outside the range of [`image_id`] is treated as a build of Ubuntu.
 pub(super) fn image(region: &str, id: &str) -> Option<Value> {
     let mut all = images(region, &[]);
     let digits = id.strip_prefix("ami-")?;
@@ -182,8 +182,8 @@ pub(super) fn uefi_data(region: &str, id: &str) -> Ec2Result<Value> {
     Ok(json!({"imageId": id, "uefiData": {"value": "QU1aTlVFRkk="}}))
 }
 
-/// The image to which a public parameter leads.
-pub(super) fn parameter(region: &str, wanted: &str) -> Option<String> {
-    let number = IMAGES.iter().position(|(.., name)| *name == wanted)?;
+/// Returns the ID of the image that a public parameter names.
+pub(super) fn parameter(region: &str, requested: &str) -> Option<String> {
+    let number = IMAGES.iter().position(|(.., name)| *name == requested)?;
     Some(image_id(region, number))
 }

@@ -2,7 +2,7 @@
 //!
 //! Requests can change and delete these objects like all others, so that a test notices if Quorate does.
 
-use super::permissions::free;
+use super::permissions::default_egress;
 use super::store::{Ec2Kind, Ec2Object, Ec2Store, GATEWAY, GROUP, INSTANCE, ROUTES, SUBNET, VPC};
 use quorate_manifest::time::Time;
 use serde_json::{Value, json};
@@ -26,9 +26,9 @@ impl Ec2Store {
         self.add_foreign(GATEWAY, GATEWAY_ID, attached);
         let mut public = Vec::new();
         for (number, zone) in (1..).zip(["a", "b", "c"]) {
-            for (letter, third, is_public) in [("a", number, false), ("b", 100 + number, true)] {
+            for (letter, octet, is_public) in [("a", number, false), ("b", 100 + number, true)] {
                 let id = format!("subnet-0{letter}{number:015}");
-                let subnet = json!({"vpcId": VPC_ID, "cidrBlock": format!("10.20.{third}.0/24"),
+                let subnet = json!({"vpcId": VPC_ID, "cidrBlock": format!("10.20.{octet}.0/24"),
                     "availabilityZone": format!("{REGION}{zone}"), "availableIpAddressCount": 251,
                     "state": "available", "blockPublicAccessStates": states(is_public)});
                 self.add_foreign(SUBNET, &id, subnet);
@@ -58,7 +58,7 @@ impl Ec2Store {
     fn add_company_instance(&mut self) {
         let group = "sg-0c000000000000001";
         let rules = json!({"vpcId": VPC_ID, "groupName": "payroll", "groupDescription": "payroll",
-            "ipPermissions": [], "ipPermissionsEgress": free()});
+            "ipPermissions": [], "ipPermissionsEgress": default_egress()});
         self.add_foreign(GROUP, group, rules);
         let instance = json!({
             "instanceType": "t3.micro",
@@ -90,7 +90,7 @@ impl Ec2Store {
         let mut all = Value::Null;
         for (id, object) in &self.objects {
             if object.is_foreign || object.kind == SUBNET && object.body["vpcId"] == VPC_ID {
-                all[id.as_str()] = object.shown();
+                all[id.as_str()] = object.to_json();
             }
         }
         all

@@ -1,12 +1,12 @@
-//! The parameters of EC2's Query API, its answers as XML, and its refusals.
+//! The request parameters of EC2's Query API, and the XML of its responses and errors.
 //!
-//! Knows no action but by its parameters.
+//! Of each action, this module knows only the names of its parameters.
 
 use crate::wire::VendorResponse;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// A refused request.
+/// An EC2 error response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Ec2Refusal {
     pub(super) status: u16,
@@ -17,7 +17,7 @@ pub(super) struct Ec2Refusal {
 pub(super) type Ec2Result<T> = Result<T, Ec2Refusal>;
 
 impl Ec2Refusal {
-    pub(super) fn of(status: u16, code: &str, message: impl Into<String>) -> Self {
+    pub(super) fn with_status(status: u16, code: &str, message: impl Into<String>) -> Self {
         Self {
             status,
             code: code.to_owned(),
@@ -25,9 +25,9 @@ impl Ec2Refusal {
         }
     }
 
-    /// The request is wrong, or cannot be carried out now.
+    /// Creates an error with status 400: the request is invalid, or cannot be executed now.
     pub(super) fn new(code: &str, message: impl Into<String>) -> Self {
-        Self::of(400, code, message)
+        Self::with_status(400, code, message)
     }
 
     pub(super) fn in_use(what: &str) -> Self {
@@ -35,7 +35,7 @@ impl Ec2Refusal {
         Self::new("DependencyViolation", message)
     }
 
-    pub(super) fn answer(self, as_json: bool) -> VendorResponse {
+    pub(super) fn into_response(self, as_json: bool) -> VendorResponse {
         if as_json {
             let body = json!({"__type": self.code, "message": self.message});
             return VendorResponse::new(self.status, body);
@@ -46,7 +46,7 @@ impl Ec2Refusal {
     }
 }
 
-/// The first words of all parameters that an action takes.
+/// Each action with the parameters that it accepts, by the part of their names before the first dot.
 const ACTIONS: [(&str, &[&str]); 36] = [
     ("AttachInternetGateway", &["InternetGatewayId", "VpcId"]),
     (
@@ -107,8 +107,8 @@ const ACTIONS: [(&str, &[&str]); 36] = [
     ("RevokeSecurityGroupIngress", &["GroupId", "IpPermissions"]),
 ];
 
-/// Those of RunInstances and TerminateInstances.
-const RUN: [&str; 14] = [
+/// The parameters that RunInstances accepts.
+const RUN_PARAMETERS: [&str; 14] = [
     "BlockDeviceMapping",
     "ClientToken",
     "ImageId",
@@ -135,7 +135,10 @@ impl Form {
         let pairs = pairs.filter(|pair| !pair.is_empty()).map(|pair| {
             let end = pair.iter().position(|byte| *byte == b'=');
             let (name, value) = pair.split_at(end.unwrap_or(pair.len()));
-            (decoded(name), decoded(value.get(1..).unwrap_or_default()))
+            (
+                url_decode(name),
+                url_decode(value.get(1..).unwrap_or_default()),
+            )
         });
         Self(pairs.collect())
     }
@@ -144,20 +147,20 @@ impl Form {
         self.0.get(name).map(String::as_str)
     }
 
-    pub(super) fn need(&self, name: &str) -> Ec2Result<&str> {
+    pub(super) fn require(&self, name: &str) -> Ec2Result<&str> {
         self.get(name).ok_or_else(|| {
             let message = format!("The request must contain the parameter {name}");
             Ec2Refusal::new("MissingParameter", message)
         })
     }
 
-    /// `Name.1`, `Name.2`, ...
+    /// Returns the values of `Name.1`, `Name.2` and so on.
     pub(super) fn list(&self, name: &str) -> Vec<&str> {
         let numbered = (1..).map(|number| self.get(&format!("{name}.{number}")));
         numbered.map_while(|value| value).collect()
     }
 
-    /// The tags with this prefix, as `TagSpecification.1.`.
+    /// Returns the tags under a prefix such as `TagSpecification.1.`.
     pub(super) fn tags(&self, prefix: &str) -> BTreeMap<String, String> {
         let numbered = (1..).map(|number| {
             let key = self.get(&format!("{prefix}Tag.{number}.Key"))?;
@@ -179,7 +182,7 @@ impl Form {
     }
 
     /// Returns one field of each block device mapping.
-    pub(super) fn of_each_volume(&self, field: &str) -> Vec<Option<&str>> {
+    pub(super) fn volume_fields(&self, field: &str) -> Vec<Option<&str>> {
         let get =
             |number: u32, field: &str| self.get(&format!("BlockDeviceMapping.{number}.{field}"));
         let numbers = (1..).take_while(|number| get(*number, "DeviceName").is_some());
@@ -190,7 +193,7 @@ impl Form {
         self.get("DryRun") == Some("true")
     }
 
-    /// Names, each with the values of which one must fit.
+    /// Returns the filters: each name with its values, of which one must match.
     pub(super) fn filters(&self) -> Vec<(&str, Vec<&str>)> {
         let numbered = (1..).map(|number| {
             let name = self.get(&format!("Filter.{number}.Name"))?;
@@ -199,7 +202,7 @@ impl Form {
         numbered.map_while(|filter| filter).collect()
     }
 
-    /// All but those that every request has.
+    /// Returns all parameters except `Action` and `Version`, which every request has.
     pub(super) fn without_action(&self) -> BTreeMap<String, String> {
         let mut all = self.0.clone();
         all.retain(|name, _| name != "Action" && name != "Version");
@@ -209,7 +212,7 @@ impl Form {
     /// Refuses unknown actions and parameters.
     pub(super) fn check(&self, action: &str) -> Ec2Result<()> {
         let known: &[&str] = match action {
-            "RunInstances" => &RUN[..],
+            "RunInstances" => &RUN_PARAMETERS[..],
             "RebootInstances" | "StartInstances" | "StopInstances" | "TerminateInstances" => {
                 &["InstanceId"]
             }
@@ -221,11 +224,11 @@ impl Form {
                     .1
             }
         };
-        let first = |name: &str| name.split('.').next().unwrap_or_default().to_owned();
+        let first_segment = |name: &str| name.split('.').next().unwrap_or_default().to_owned();
         let all = self.without_action();
         let unknown = all
             .keys()
-            .find(|name| *name != "DryRun" && !known.contains(&first(name).as_str()));
+            .find(|name| *name != "DryRun" && !known.contains(&first_segment(name).as_str()));
         match unknown {
             Some(name) => {
                 let message = format!("The parameter {name} is not recognized");
@@ -236,8 +239,8 @@ impl Form {
     }
 }
 
-/// Undoes the encoding of a web form.
-fn decoded(text: &[u8]) -> String {
+/// Decodes a URL-encoded form name or value.
+fn url_decode(text: &[u8]) -> String {
     let mut bytes = Vec::new();
     let mut rest = text.iter();
     while let Some(byte) = rest.next() {
@@ -255,7 +258,7 @@ fn decoded(text: &[u8]) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// A value as an element: fields with a value are elements, and entries of a list are `item`s.
+/// Renders a value as an XML element. Non-null fields become child elements, and list entries become `item`s.
 pub(super) fn xml(name: &str, value: &Value) -> String {
     let inner = match value {
         Value::Null => String::new(),
@@ -289,12 +292,12 @@ mod tests {
             "UnknownParameter"
         );
         assert_eq!(form.check("CreateMoon").unwrap_err().code, "InvalidAction");
-        let missing = form.need("VpcId").unwrap_err();
+        let missing = form.require("VpcId").unwrap_err();
         assert_eq!(missing.code, "MissingParameter");
     }
 
     #[test]
-    fn answers_are_xml() {
+    fn responses_are_xml() {
         let value = json!({"none": [], "null": null, "vpcSet": [{"vpcId": "a<b"}]});
         let expected = "<R><none></none><vpcSet><item><vpcId>a&lt;b</vpcId></item></vpcSet></R>";
         assert_eq!(xml("R", &value), expected);

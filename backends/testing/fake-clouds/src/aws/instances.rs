@@ -1,10 +1,10 @@
-//! Instances: created once for each client token, and listed for an hour after their end.
+//! Instances. Each client token creates one, and a terminated instance is listed for another hour.
 
 use super::FakeAws;
 use super::catalog::{self, is_offered, is_type};
 use super::form::{Ec2Refusal, Ec2Result, Form};
 use super::policies::has_usable_keys;
-use super::store::{Ec2Object, GROUP, INSTANCE, SPREAD, SUBNET};
+use super::store::{Ec2Object, GROUP, INSTANCE, PLACEMENT_GROUP, SUBNET};
 use super::tags::add_parts;
 use crate::account::{MachineShortage, VendorContext};
 use crate::faults::VendorFaultTarget;
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
-/// The maximum size of user data, before its encoding.
+/// The maximum size of user data before Base64 encoding.
 const USER_DATA_BYTES: usize = 16 * 1024;
 
 fn invalid(message: String) -> Ec2Refusal {
@@ -28,16 +28,16 @@ impl FakeAws {
         form: &Form,
     ) -> Ec2Result<Value> {
         let token = form.get("ClientToken").unwrap_or_default();
-        let place = (region.to_owned(), token.to_owned());
-        if let Some((first, id)) = self.store.tokens.get(&place) {
-            if *first != form.without_action() {
+        let token_key = (region.to_owned(), token.to_owned());
+        if let Some((first_request, id)) = self.store.tokens.get(&token_key) {
+            if *first_request != form.without_action() {
                 let message = "Arguments on this idempotent request are inconsistent with \
                     arguments used in previous request(s).";
                 return Err(Ec2Refusal::new("IdempotentParameterMismatch", message));
             }
             let found = self.store.objects.get(id);
             let found = found.ok_or_else(|| Ec2Refusal::new("InvalidInstanceID.NotFound", id))?;
-            return Ok(reservation(found.shown()));
+            return Ok(reservation(found.to_json()));
         }
         let body = self.new_instance(region, form)?;
         let zone = body["placement"]["availabilityZone"].as_str();
@@ -48,12 +48,12 @@ impl FakeAws {
             machine_type: form.get("InstanceType").unwrap_or_default(),
             ..context.target()
         };
-        self.check_stock(context, target)?;
+        self.check_capacity(context, target)?;
         let tags = form.tags_of("instance");
         let name = tags.get("Name").cloned().unwrap_or_default();
-        let listed = self.account.register(context, "instance", &name);
-        let (lasts, good) = self.account.build_time(context, target, "instance", &name);
-        let mut instance = Ec2Object::new(INSTANCE, region, listed, body);
+        let listed_at = self.account.register(context, "instance", &name);
+        let (duration, succeeds) = self.account.build_time(context, target, "instance", &name);
+        let mut instance = Ec2Object::new(INSTANCE, region, listed_at, body);
         instance.set_state("pending");
         instance.tags = tags;
         instance.disks_gib = additional_disks(form);
@@ -61,13 +61,13 @@ impl FakeAws {
         instance.system_disk_gib = root.and_then(|size| size.parse().ok());
         instance.user_data = form.get("UserData").map(str::to_owned);
         instance.body["launchTime"] = json!(self.account.calendar.timestamp(context.now));
-        let failure = launch_failure(form, good);
+        let failure = launch_failure(form, succeeds);
         let state = if failure.is_some() {
             "terminated"
         } else {
             "running"
         };
-        instance.next = Some((context.now + lasts, state));
+        instance.next_state = Some((context.now + duration, state));
         instance.body["stateReason"] = json!(failure);
         let id = self.store.add(instance);
         let instance = self.store.objects.get_mut(&id).expect("it was added");
@@ -76,25 +76,25 @@ impl FakeAws {
             instance.public = None;
         }
         if !token.is_empty() {
-            let first = (form.without_action(), id.clone());
-            self.store.tokens.insert(place, first);
+            let first_request = (form.without_action(), id.clone());
+            self.store.tokens.insert(token_key, first_request);
         }
-        Ok(reservation(self.store.objects[&id].shown()))
+        Ok(reservation(self.store.objects[&id].to_json()))
     }
 
-    /// The fields of a valid new instance.
+    /// Validates a launch request, and returns the fields of the new instance.
     pub(super) fn new_instance(&self, region: &str, form: &Form) -> Ec2Result<Value> {
-        if (form.need("MinCount")?, form.need("MaxCount")?) != ("1", "1") {
+        if (form.require("MinCount")?, form.require("MaxCount")?) != ("1", "1") {
             return Err(invalid(
                 "only one instance at once can be simulated".to_owned(),
             ));
         }
-        let image = form.need("ImageId")?;
+        let image = form.require("ImageId")?;
         if catalog::image(region, image).is_none() {
             let message = format!("The image id '[{image}]' does not exist");
             return Err(Ec2Refusal::new("InvalidAMIID.NotFound", message));
         }
-        let size = form.need("InstanceType")?;
+        let size = form.require("InstanceType")?;
         if !is_type(size) {
             return Err(invalid(format!("Invalid value '{size}' for InstanceType.")));
         }
@@ -102,16 +102,20 @@ impl FakeAws {
         if form.get("UserData").unwrap_or_default().len() > USER_DATA_BYTES / 3 * 4 {
             return Err(invalid("User data is limited to 16384 bytes".to_owned()));
         }
-        let spread = form.get("Placement.GroupName").unwrap_or_default();
-        if !spread.is_empty() && !self.store.any(region, SPREAD, "group-name", spread) {
-            let message = format!("The Placement Group '{spread}' is unknown.");
+        let placement = form.get("Placement.GroupName").unwrap_or_default();
+        if !placement.is_empty()
+            && !self
+                .store
+                .any(region, PLACEMENT_GROUP, "group-name", placement)
+        {
+            let message = format!("The Placement Group '{placement}' is unknown.");
             return Err(Ec2Refusal::new("InvalidPlacementGroup.Unknown", message));
         }
-        // Both are parameters of the request, or of its first interface.
-        let of = form.get("SubnetId").map_or("NetworkInterface.1.", |_| "");
-        let subnet = form.need(&format!("{of}SubnetId"))?;
-        let place = &self.store.get(region, SUBNET, subnet)?.body;
-        let zone = place["availabilityZone"].as_str().unwrap_or_default();
+        // The subnet and the security groups are parameters of either the request or its first network interface.
+        let prefix = form.get("SubnetId").map_or("NetworkInterface.1.", |_| "");
+        let subnet = form.require(&format!("{prefix}SubnetId"))?;
+        let subnet_body = &self.store.get(region, SUBNET, subnet)?.body;
+        let zone = subnet_body["availabilityZone"].as_str().unwrap_or_default();
         if !is_offered(size, zone) {
             let message = format!(
                 "Your requested instance type ({size}) is not supported in your requested \
@@ -120,9 +124,9 @@ impl FakeAws {
             return Err(Ec2Refusal::new("Unsupported", message));
         }
         let mut groups = Vec::new();
-        for id in form.list(&format!("{of}SecurityGroupId")) {
+        for id in form.list(&format!("{prefix}SecurityGroupId")) {
             let group = &self.store.get(region, GROUP, id)?.body;
-            if group["vpcId"] != place["vpcId"] {
+            if group["vpcId"] != subnet_body["vpcId"] {
                 let message = format!(
                     "Security group {id} and subnet {subnet} belong to \
                     different networks."
@@ -138,21 +142,21 @@ impl FakeAws {
             "cpuOptions": {"coreCount": catalog::vcpus(size) / 2, "threadsPerCore": 2},
             "clientToken": form.get("ClientToken"),
             "subnetId": subnet,
-            "vpcId": place["vpcId"],
-            "privateIpAddress": self.free_address(region, subnet, place)?,
-            "placement": {"availabilityZone": place["availabilityZone"], "groupName": spread},
+            "vpcId": subnet_body["vpcId"],
+            "privateIpAddress": self.free_address(region, subnet, subnet_body)?,
+            "placement": {"availabilityZone": subnet_body["availabilityZone"], "groupName": placement},
             "groupSet": groups,
             "instanceLifecycle": spot,
         }))
     }
 
-    /// AWS keeps the first four addresses of a subnet, and the last.
-    fn free_address(&self, region: &str, subnet: &str, place: &Value) -> Ec2Result<Ipv4Addr> {
-        let here = self.store.all(region, INSTANCE);
-        let here = here.filter(|(_, it)| it.body["subnetId"] == subnet);
-        let taken = here.filter_map(|(_, it)| it.body["privateIpAddress"].as_str());
+    /// Returns a subnet's first free address. AWS reserves the first four addresses and the last.
+    fn free_address(&self, region: &str, subnet: &str, subnet_body: &Value) -> Ec2Result<Ipv4Addr> {
+        let in_subnet = self.store.all(region, INSTANCE);
+        let in_subnet = in_subnet.filter(|(_, it)| it.body["subnetId"] == subnet);
+        let taken = in_subnet.filter_map(|(_, it)| it.body["privateIpAddress"].as_str());
         let taken: BTreeSet<Ipv4Addr> = taken.filter_map(|it| it.parse().ok()).collect();
-        let block = place["cidrBlock"].as_str();
+        let block = subnet_body["cidrBlock"].as_str();
         let block = block.and_then(|it| it.parse::<Ipv4Net>().ok());
         let mut free = block.into_iter().flat_map(|block| block.hosts().skip(3));
         free.find(|address| !taken.contains(address))
@@ -162,16 +166,16 @@ impl FakeAws {
             })
     }
 
-    /// Refuses a valid request if the account or the region has no room.
-    pub(super) fn check_stock(
+    /// Refuses a valid request if the account's quota is reached or the region has no capacity.
+    pub(super) fn check_capacity(
         &self,
         context: &mut VendorContext<'_>,
         target: VendorFaultTarget<'_>,
     ) -> Ec2Result<()> {
-        let have = catalog::REGIONS.iter();
-        let have = have.flat_map(|region| self.store.all(region, INSTANCE));
-        let have = have.filter(|(_, it)| it.state() != "stopped").count() as u32;
-        match self.account.shortage(context, target, have) {
+        let existing = catalog::REGIONS.iter();
+        let existing = existing.flat_map(|region| self.store.all(region, INSTANCE));
+        let existing = existing.filter(|(_, it)| it.state() != "stopped").count() as u32;
+        match self.account.shortage(context, target, existing) {
             None => Ok(()),
             Some(MachineShortage::Quota) => {
                 let message = "You have requested more vCPU capacity than your current vCPU limit";
@@ -181,7 +185,7 @@ impl FakeAws {
                 let code = code.as_deref().unwrap_or("InsufficientInstanceCapacity");
                 let message = "We currently do not have sufficient capacity in the zone you \
                     requested.";
-                Err(Ec2Refusal::of(500, code, message))
+                Err(Ec2Refusal::with_status(500, code, message))
             }
         }
     }
@@ -199,9 +203,9 @@ impl FakeAws {
             let before = instance.body["instanceState"].clone();
             if instance.state() != "shutting-down" {
                 let name = instance.tags.get("Name").cloned().unwrap_or_default();
-                let lasts = self.account.deletion_time(context, "instance", &name);
+                let duration = self.account.deletion_time(context, "instance", &name);
                 instance.set_state("shutting-down");
-                instance.next = Some((context.now + lasts, "terminated"));
+                instance.next_state = Some((context.now + duration, "terminated"));
             }
             let after = &instance.body["instanceState"];
             all.push(json!({"instanceId": id, "currentState": after, "previousState": before}));
@@ -210,7 +214,7 @@ impl FakeAws {
     }
 
     pub(super) fn set_groups(&mut self, region: &str, form: &Form) -> Ec2Result<Value> {
-        let id = form.need("InstanceId")?;
+        let id = form.require("InstanceId")?;
         self.store.get(region, INSTANCE, id)?;
         let mut groups = Vec::new();
         for group in form.list("GroupId") {
@@ -226,14 +230,14 @@ impl FakeAws {
     }
 }
 
-/// Returns the reason for which a new instance will be terminated.
-fn launch_failure(form: &Form, builds: bool) -> Option<Value> {
+/// Returns the reason for which a new instance will be terminated, if any.
+fn launch_failure(form: &Form, build_succeeds: bool) -> Option<Value> {
     let (code, text) = if !has_usable_keys(form) {
         (
             "Client.InvalidKMSKey.InvalidState",
             "The KMS key provided is in an incorrect state",
         )
-    } else if !builds {
+    } else if !build_succeeds {
         ("Server.InternalError", "Internal error on launch")
     } else {
         return None;
@@ -241,10 +245,10 @@ fn launch_failure(form: &Form, builds: bool) -> Option<Value> {
     Some(json!({"code": code, "message": format!("{code}: {text}")}))
 }
 
-/// The sizes of the volumes after the first that go with the instance.
+/// Returns the sizes of the non-root volumes that are deleted with the instance.
 fn additional_disks(form: &Form) -> Vec<u64> {
-    let deleted = form.of_each_volume("Ebs.DeleteOnTermination").into_iter();
-    let all = deleted.zip(form.of_each_volume("Ebs.VolumeSize")).skip(1);
+    let deleted = form.volume_fields("Ebs.DeleteOnTermination").into_iter();
+    let all = deleted.zip(form.volume_fields("Ebs.VolumeSize")).skip(1);
     all.filter(|(deleted, _)| *deleted == Some("true"))
         .filter_map(|(_, size)| size?.parse().ok())
         .collect()

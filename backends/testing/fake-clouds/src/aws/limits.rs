@@ -1,14 +1,14 @@
-//! The buckets of requests: one for each action in each region.
+//! EC2's rate limits: one token bucket for each action in each region.
 //!
-//! Source: "Request throttling for the Amazon EC2 API" in the EC2 developer guide. Missing: the smaller buckets
-//! of lists without a filter.
+//! Source: "Request throttling for the Amazon EC2 API" in the EC2 developer guide. Not modeled: the smaller buckets for
+//! unfiltered lists.
 
 use crate::account::DeniedRequest;
 use quorate_manifest::time::{Span, Time};
 use quorate_world::cloud::{CountedRequests, RequestBucket, RequestLimit};
 use std::collections::BTreeMap;
 
-/// Requests at once, and those that are admitted in each second after that.
+/// Returns an action's burst size and its refill rate in requests per second.
 fn limit(action: &str) -> (u32, u64) {
     match action {
         "RunInstances" | "StartInstances" => (5, 2),
@@ -31,13 +31,13 @@ impl ActionLimits {
         region: &str,
         action: &str,
     ) -> Result<(), DeniedRequest> {
-        let place = (region.to_owned(), action.to_owned());
-        let bucket = self.0.entry(place).or_insert_with(|| {
-            let (burst, each_second) = limit(action);
+        let key = (region.to_owned(), action.to_owned());
+        let bucket = self.0.entry(key).or_insert_with(|| {
+            let (burst, per_second) = limit(action);
             RequestBucket::new(RequestLimit {
                 counted: CountedRequests::Any,
                 burst,
-                interval: Span::from_ms(1_000 / each_second),
+                interval: Span::from_ms(1_000 / per_second),
             })
         });
         if bucket.wait(now, 1, 1) > Span::ZERO {

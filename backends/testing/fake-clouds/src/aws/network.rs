@@ -1,6 +1,6 @@
-//! VPCs and what belongs to them: subnets, gateways and routes.
+//! VPCs with their subnets, internet gateways and routes.
 //!
-//! A new VPC has a route table and a security group, which go with it.
+//! A new VPC has a main route table and a default security group, which are deleted with it.
 
 use super::FakeAws;
 use super::form::{Ec2Refusal, Ec2Result, Form};
@@ -10,8 +10,8 @@ use ipnet::Ipv4Net;
 use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
-fn block(form: &Form) -> Ec2Result<Ipv4Net> {
-    let text = form.need("CidrBlock")?;
+fn cidr_block(form: &Form) -> Ec2Result<Ipv4Net> {
+    let text = form.require("CidrBlock")?;
     let block = text.parse::<Ipv4Net>().ok().filter(|block| {
         let prefix = block.prefix_len();
         (16..=28).contains(&prefix) && block.trunc() == *block
@@ -30,10 +30,10 @@ impl FakeAws {
         form: &Form,
     ) -> Ec2Result<Value> {
         let tags = form.tags("TagSpecification.1.");
-        let block = block(form)?;
+        let block = cidr_block(form)?;
         let name = tags.get("Name").cloned().unwrap_or_default();
-        self.account.count("vpc", &name);
-        // Lists know networks sooner than instances.
+        self.account.count_creation("vpc", &name);
+        // Networks appear in lists sooner than instances.
         let lag = Span(self.account.lag(context, "vpc", &name, "listed").0 / 3);
         let body = json!({"cidrBlock": block, "state": "available", "isDefault": false});
         let mut vpc = Ec2Object::new(VPC, region, context.now + lag, body);
@@ -47,15 +47,19 @@ impl FakeAws {
         let group = json!({"vpcId": id, "groupName": "default", "ipPermissions": []});
         let group = Ec2Object::new(GROUP, region, context.now, group);
         self.store.add(group);
-        Ok(json!({"vpc": self.store.objects[&id].shown()}))
+        Ok(json!({"vpc": self.store.objects[&id].to_json()}))
     }
 
     pub(super) fn delete_vpc(&mut self, region: &str, id: &str) -> Ec2Result<Value> {
         self.store.get(region, VPC, id)?;
-        let is_own = |it: &Ec2Object| it.body["vpcId"] == id && it.body["groupName"] != "default";
-        let own = self.store.all(region, GROUP).any(|(_, it)| is_own(it));
+        let is_custom_group =
+            |it: &Ec2Object| it.body["vpcId"] == id && it.body["groupName"] != "default";
+        let has_custom_group = self
+            .store
+            .all(region, GROUP)
+            .any(|(_, it)| is_custom_group(it));
         let attached = self.gateway_of(region, id).is_some();
-        if own || attached || self.store.any(region, SUBNET, "vpc-id", id) {
+        if has_custom_group || attached || self.store.any(region, SUBNET, "vpc-id", id) {
             return Err(Ec2Refusal::in_use(id));
         }
         let belongs = |it: &Ec2Object| it.body["vpcId"] == id && it.kind != INSTANCE;
@@ -69,19 +73,19 @@ impl FakeAws {
         region: &str,
         form: &Form,
     ) -> Ec2Result<Value> {
-        let vpc = form.need("VpcId")?;
-        let whole = &self.store.get(region, VPC, vpc)?.body["cidrBlock"];
-        let whole = whole.as_str().and_then(|it| it.parse::<Ipv4Net>().ok());
-        let (block, zone) = (block(form)?, form.need("AvailabilityZone")?);
-        if !whole.is_some_and(|whole| whole.contains(&block)) {
+        let vpc = form.require("VpcId")?;
+        let vpc_block = &self.store.get(region, VPC, vpc)?.body["cidrBlock"];
+        let vpc_block = vpc_block.as_str().and_then(|it| it.parse::<Ipv4Net>().ok());
+        let (block, zone) = (cidr_block(form)?, form.require("AvailabilityZone")?);
+        if !vpc_block.is_some_and(|vpc_block| vpc_block.contains(&block)) {
             let message = format!("The CIDR '{block}' is invalid.");
             return Err(Ec2Refusal::new("InvalidSubnet.Range", message));
         }
-        let meets = |other: &Value| {
+        let overlaps = |other: &Value| {
             let other = other.as_str().and_then(|it| it.parse::<Ipv4Net>().ok());
             other.is_some_and(|other| other.contains(&block) || block.contains(&other))
         };
-        let taken = |it: &Ec2Object| it.body["vpcId"] == vpc && meets(&it.body["cidrBlock"]);
+        let taken = |it: &Ec2Object| it.body["vpcId"] == vpc && overlaps(&it.body["cidrBlock"]);
         if self.store.all(region, SUBNET).any(|(_, it)| taken(it)) {
             let message = format!("The CIDR '{block}' conflicts with another subnet");
             return Err(Ec2Refusal::new("InvalidSubnet.Conflict", message));
@@ -92,13 +96,17 @@ impl FakeAws {
         let mut subnet = Ec2Object::new(SUBNET, region, context.now, body);
         subnet.tags = form.tags("TagSpecification.1.");
         let id = self.store.add(subnet);
-        Ok(json!({"subnet": self.store.objects[&id].shown()}))
+        Ok(json!({"subnet": self.store.objects[&id].to_json()}))
     }
 
     pub(super) fn delete_subnet(&mut self, region: &str, id: &str) -> Ec2Result<Value> {
         self.store.get(region, SUBNET, id)?;
-        let is_here = |it: &Ec2Object| it.body["subnetId"] == id;
-        if self.store.all(region, INSTANCE).any(|(_, it)| is_here(it)) {
+        let is_in_subnet = |it: &Ec2Object| it.body["subnetId"] == id;
+        if self
+            .store
+            .all(region, INSTANCE)
+            .any(|(_, it)| is_in_subnet(it))
+        {
             return Err(Ec2Refusal::in_use(id));
         }
         self.store.objects.remove(id);
@@ -115,7 +123,7 @@ impl FakeAws {
         let mut gateway = Ec2Object::new(GATEWAY, region, context.now, body);
         gateway.tags = form.tags("TagSpecification.1.");
         let id = self.store.add(gateway);
-        json!({"internetGateway": self.store.objects[&id].shown()})
+        json!({"internetGateway": self.store.objects[&id].to_json()})
     }
 
     fn gateway_of(&self, region: &str, vpc: &str) -> Option<&String> {
@@ -125,7 +133,7 @@ impl FakeAws {
     }
 
     pub(super) fn attach_gateway(&mut self, region: &str, form: &Form) -> Ec2Result<Value> {
-        let (id, vpc) = (form.need("InternetGatewayId")?, form.need("VpcId")?);
+        let (id, vpc) = (form.require("InternetGatewayId")?, form.require("VpcId")?);
         self.store.get(region, VPC, vpc)?;
         let gateway = self.store.get(region, GATEWAY, id)?;
         let attached = !gateway.body["attachmentSet"][0].is_null();
@@ -139,7 +147,7 @@ impl FakeAws {
     }
 
     pub(super) fn detach_gateway(&mut self, region: &str, form: &Form) -> Ec2Result<Value> {
-        let (id, vpc) = (form.need("InternetGatewayId")?, form.need("VpcId")?);
+        let (id, vpc) = (form.require("InternetGatewayId")?, form.require("VpcId")?);
         self.store.get(region, GATEWAY, id)?;
         if self
             .gateway_of(region, vpc)
@@ -165,22 +173,22 @@ impl FakeAws {
         Ok(json!({"return": true}))
     }
 
-    /// `replace` changes an existing route; a route to a deleted gateway stays until then.
+    /// Adds a route or, with `replace`, changes an existing one. A route to a deleted gateway stays until then.
     pub(super) fn put_route(
         &mut self,
         region: &str,
         form: &Form,
         replace: bool,
     ) -> Ec2Result<Value> {
-        let (id, gateway) = (form.need("RouteTableId")?, form.need("GatewayId")?);
-        let block = form.need("DestinationCidrBlock")?;
+        let (id, gateway) = (form.require("RouteTableId")?, form.require("GatewayId")?);
+        let block = form.require("DestinationCidrBlock")?;
         self.store.get(region, ROUTES, id)?;
         self.store.get(region, GATEWAY, gateway)?;
         let table = self.store.objects.get_mut(id).expect("it was found");
         let routes = table.body["routeSet"].as_array_mut().expect("a list");
-        let same = |route: &Value| route["destinationCidrBlock"] == block;
+        let has_destination = |route: &Value| route["destinationCidrBlock"] == block;
         let new = json!({"destinationCidrBlock": block, "gatewayId": gateway, "state": "active"});
-        match (routes.iter().position(same), replace) {
+        match (routes.iter().position(has_destination), replace) {
             (Some(at), true) => routes[at] = new,
             (None, false) => routes.push(new),
             (Some(_), false) => {

@@ -1,45 +1,45 @@
-//! What a security group lets in and out: for each traffic, the peers. A request changes all or nothing.
+//! The permissions of security groups: the peers for each protocol and port range. Each request is atomic.
 
 use super::FakeAws;
 use super::form::{Ec2Refusal, Ec2Result, Form};
 use super::store::GROUP;
 use serde_json::{Value, json};
 
-/// A list of peers: the parameter, the field of answers, and the name of a peer in both.
+/// The kinds of peers: the list's name in requests and in responses, then the peer's field in both.
 const PEERS: [(&str, &str, &str, &str); 3] = [
     ("IpRanges", "ipRanges", "CidrIp", "cidrIp"),
     ("Ipv6Ranges", "ipv6Ranges", "CidrIpv6", "cidrIpv6"),
     ("Groups", "groups", "GroupId", "groupId"),
 ];
 
-/// Where a group has its permissions.
+/// The fields of a group that hold its permissions.
 const DIRECTIONS: [&str; 2] = ["ipPermissions", "ipPermissionsEgress"];
 
 /// One peer of a permission.
 struct Grant {
-    /// A permission with these ports, and without peers.
+    /// A permission with this protocol and these ports, and without peers.
     traffic: Value,
     list: &'static str,
-    /// The field of a peer that tells it from others.
+    /// The field that identifies the peer.
     name: &'static str,
     peer: Value,
 }
 
-/// A permission for nobody. Answers have all lists, also empty ones.
-fn traffic(protocol: &str) -> Value {
+/// Returns a permission without peers. Responses include all peer lists, even empty ones.
+fn empty_permission(protocol: &str) -> Value {
     json!({"ipProtocol": protocol, "ipRanges": [], "ipv6Ranges": [], "groups": [],
         "prefixListIds": []})
 }
 
-/// The permissions for outgoing traffic that every new group has.
-pub(super) fn free() -> Value {
-    let mut all = traffic("-1");
+/// Returns the egress permissions that every new group has, which allow all traffic.
+pub(super) fn default_egress() -> Value {
+    let mut all = empty_permission("-1");
     all["ipRanges"] = json!([{"cidrIp": "0.0.0.0/0"}]);
     json!([all])
 }
 
-/// Whether a group has a permission for another one.
-pub(super) fn names_group(group: &Value, other: &str) -> bool {
+/// Returns whether a permission of `group` refers to the group `other`.
+pub(super) fn references_group(group: &Value, other: &str) -> bool {
     let rules = DIRECTIONS
         .iter()
         .filter_map(|field| group[field].as_array());
@@ -54,20 +54,20 @@ fn grants(form: &Form) -> Ec2Result<Vec<Grant>> {
         let Some(protocol) = form.get(&format!("{entry}.IpProtocol")) else {
             break;
         };
-        let mut traffic = traffic(protocol);
+        let mut traffic = empty_permission(protocol);
         if protocol != "-1" {
             for (parameter, field) in [("FromPort", "fromPort"), ("ToPort", "toPort")] {
-                traffic[field] = json!(form.need(&format!("{entry}.{parameter}"))?);
+                traffic[field] = json!(form.require(&format!("{entry}.{parameter}"))?);
             }
         }
-        for (parameter, list, given, name) in PEERS {
+        for (parameter, list, peer_parameter, name) in PEERS {
             for number in 1.. {
-                let one = format!("{entry}.{parameter}.{number}");
-                let Some(peer) = form.get(&format!("{one}.{given}")) else {
+                let prefix = format!("{entry}.{parameter}.{number}");
+                let Some(peer) = form.get(&format!("{prefix}.{peer_parameter}")) else {
                     break;
                 };
                 let mut peer = json!({ (name): peer });
-                if let Some(text) = form.get(&format!("{one}.Description")) {
+                if let Some(text) = form.get(&format!("{prefix}.Description")) {
                     peer["description"] = json!(text);
                 }
                 all.push(Grant {
@@ -83,8 +83,8 @@ fn grants(form: &Form) -> Ec2Result<Vec<Grant>> {
 }
 
 impl Grant {
-    /// Adds the peer to the permission for its traffic, or removes it from there.
-    fn change(self, rules: &mut Vec<Value>, open: bool) -> Ec2Result<()> {
+    /// Adds the peer to the permission for its protocol and ports if `authorize` is set, and removes it otherwise.
+    fn change(self, rules: &mut Vec<Value>, authorize: bool) -> Ec2Result<()> {
         let ports = ["ipProtocol", "fromPort", "toPort"];
         let is_same = |rule: &Value| ports.iter().all(|name| rule[name] == self.traffic[name]);
         let at = rules.iter().position(is_same);
@@ -92,7 +92,7 @@ impl Grant {
         let mut peers = peers.unwrap_or_default();
         let mut known = peers.iter();
         let known = known.position(|peer| peer[self.name] == self.peer[self.name]);
-        match (known, open) {
+        match (known, authorize) {
             (None, true) => peers.push(self.peer),
             (Some(known), false) => drop(peers.remove(known)),
             (Some(_), true) => {
@@ -116,22 +116,22 @@ impl Grant {
 }
 
 impl FakeAws {
-    /// `field` has the permissions for one direction; `open` adds to them.
+    /// Authorizes or revokes permissions. `field` is the group's field for one direction.
     pub(super) fn change_rules(
         &mut self,
         region: &str,
         form: &Form,
         field: &str,
-        open: bool,
+        authorize: bool,
     ) -> Ec2Result<Value> {
-        let id = form.need("GroupId")?;
+        let id = form.require("GroupId")?;
         let group = self.store.get(region, GROUP, id)?;
         let mut rules = group.body[field].as_array().cloned().unwrap_or_default();
         for grant in grants(form)? {
             if let Some(other) = grant.peer["groupId"].as_str() {
                 self.store.get(region, GROUP, other)?;
             }
-            grant.change(&mut rules, open)?;
+            grant.change(&mut rules, authorize)?;
         }
         let group = self.store.objects.get_mut(id).expect("it was found");
         group.body[field] = json!(rules);

@@ -1,7 +1,7 @@
 //! Dry runs, and the policies and settings of an account in a landing zone.
 //!
-//! The denied network actions and VPC Block Public Access are those of the Landing Zone Accelerator's universal
-//! configuration. The required tag and encryption stand for companies' own policies. Messages follow users' logs.
+//! The denied network actions and VPC Block Public Access follow the Landing Zone Accelerator's universal
+//! configuration. The required tag and encryption represent companies' own policies. Messages follow users' logs.
 
 use super::FakeAws;
 use super::form::{Ec2Refusal, Ec2Result, Form};
@@ -46,9 +46,13 @@ impl FakeAws {
                  deny in a service control policy: {POLICY}. Encoded authorization failure message: {}",
                 "5ca1ab1e".repeat(100)
             );
-            return Err(Ec2Refusal::of(403, "UnauthorizedOperation", message));
+            return Err(Ec2Refusal::with_status(
+                403,
+                "UnauthorizedOperation",
+                message,
+            ));
         }
-        // The account's default shows tags in the instance metadata.
+        // By default, this account exposes tags in the instance metadata.
         let shows_tags = form.get("MetadataOptions.InstanceMetadataTags") != Some("disabled");
         let mut keys = form.tags_of("instance").into_keys();
         match keys.find(|key| shows_tags && key.contains('/')) {
@@ -77,7 +81,7 @@ impl FakeAws {
             }
         }
         let message = "Request would have succeeded, but DryRun flag is set.";
-        Ec2Refusal::of(412, "DryRunOperation", message)
+        Ec2Refusal::with_status(412, "DryRunOperation", message)
     }
 
     pub(super) fn block_public_access_options(&self) -> Value {
@@ -90,17 +94,17 @@ impl FakeAws {
     }
 }
 
-/// Policies decide separately on each resource of a launch.
+/// Returns the type of the first resource of a launch that a policy denies. Each resource is evaluated separately.
 fn denied_part_of_launch(form: &Form) -> Option<&'static str> {
     let mut parts = ["instance", "volume", "network-interface"].into_iter();
     let untagged = parts.find(|part| !form.tags_of(part).contains_key("cost-center"));
-    let encrypted = form.of_each_volume("Ebs.Encrypted");
-    let is_plain = encrypted.is_empty() || encrypted.iter().any(|it| *it != Some("true"));
-    untagged.or(is_plain.then_some("volume"))
+    let encrypted = form.volume_fields("Ebs.Encrypted");
+    let is_unencrypted = encrypted.is_empty() || encrypted.iter().any(|it| *it != Some("true"));
+    untagged.or(is_unencrypted.then_some("volume"))
 }
 
-/// EC2 accepts a launch with any key, and terminates the instance if it cannot use the key.
+/// Returns whether all KMS keys are usable. EC2 accepts a launch with any key, and then terminates the instance.
 pub(super) fn has_usable_keys(form: &Form) -> bool {
-    let keys = form.of_each_volume("Ebs.KmsKeyId");
+    let keys = form.volume_fields("Ebs.KmsKeyId");
     keys.into_iter().flatten().all(|key| key == KEY)
 }

@@ -1,5 +1,5 @@
-//! Stops, starts and reboots of instances. A stopped instance has no public address, and gets another one
-//! when it starts.
+//! Stopping, starting and rebooting instances. A stopped instance has no public address, and gets a new one when it
+//! starts.
 
 use super::FakeAws;
 use super::form::{Ec2Refusal, Ec2Result, Form};
@@ -10,10 +10,11 @@ use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
 /// How long an instance is `stopping` or `pending`.
-const POWER: Span = Span::from_secs(20);
+const TRANSITION_TIME: Span = Span::from_secs(20);
 
-fn wrong_state(id: &str, done: &str) -> Ec2Refusal {
-    let message = format!("The instance '{id}' is not in a state from which it can be {done}.");
+fn wrong_state(id: &str, participle: &str) -> Ec2Refusal {
+    let message =
+        format!("The instance '{id}' is not in a state from which it can be {participle}.");
     Ec2Refusal::new("IncorrectInstanceState", message)
 }
 
@@ -63,15 +64,15 @@ impl FakeAws {
                     machine_type: instance.body["instanceType"].as_str().unwrap_or_default(),
                     ..context.target()
                 };
-                self.check_stock(context, target)?;
-                self.store.readdress(id);
+                self.check_capacity(context, target)?;
+                self.store.renew_public_address(id);
             }
             all.push(self.change_state(context, id, states));
         }
         Ok(json!({ "instancesSet": all }))
     }
 
-    /// The API shows nothing of a reboot.
+    /// A reboot is not visible in the API.
     pub(super) fn reboot_instances(&self, region: &str, form: &Form) -> Ec2Result<Value> {
         for id in form.list("InstanceId") {
             let state = self.store.get(region, INSTANCE, id)?.state();
@@ -83,7 +84,7 @@ impl FakeAws {
         Ok(json!({"return": true}))
     }
 
-    /// Gives an instance the first of the `states` now and the second later. Returns what answers say of it.
+    /// Puts an instance in the first of `states` now and in the second later. Returns the response entry for it.
     fn change_state(
         &mut self,
         context: &mut VendorContext<'_>,
@@ -94,7 +95,7 @@ impl FakeAws {
         let before = instance.body["instanceState"].clone();
         if let Some([now, later]) = states {
             instance.set_state(now);
-            instance.next = Some((context.now + context.slowed(POWER), later));
+            instance.next_state = Some((context.now + context.slowed(TRANSITION_TIME), later));
         }
         let after = &instance.body["instanceState"];
         json!({"instanceId": id, "currentState": after, "previousState": before})

@@ -1,6 +1,6 @@
-//! All objects of an account: each is what answers show, with its tags.
+//! All objects of an account, each stored as responses show it, with its tags.
 //!
-//! Knows no action.
+//! Independent of the API's actions.
 
 use super::form::{Ec2Refusal, Ec2Result, Form};
 use crate::FakeCloudObject;
@@ -14,10 +14,10 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-/// Ended instances are listed for so long.
-const LINGER: Span = Span::from_secs(3_600);
+/// How long terminated instances are still listed.
+const TERMINATED_RETENTION: Span = Span::from_secs(3_600);
 
-/// A kind of object: its word in tags, the prefix of its ids, and the field with its id.
+/// A kind of object: its resource type in tag specifications, the prefix of its IDs, and the field with its ID.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Ec2Kind(
     pub(super) &'static str,
@@ -29,7 +29,7 @@ pub(super) const GATEWAY: Ec2Kind = Ec2Kind("internet-gateway", "igw", "internet
 pub(super) const GROUP: Ec2Kind = Ec2Kind("security-group", "sg", "groupId");
 pub(super) const INSTANCE: Ec2Kind = Ec2Kind("instance", "i", "instanceId");
 pub(super) const ROUTES: Ec2Kind = Ec2Kind("route-table", "rtb", "routeTableId");
-pub(super) const SPREAD: Ec2Kind = Ec2Kind("placement-group", "pg", "groupId");
+pub(super) const PLACEMENT_GROUP: Ec2Kind = Ec2Kind("placement-group", "pg", "groupId");
 pub(super) const SUBNET: Ec2Kind = Ec2Kind("subnet", "subnet", "subnetId");
 pub(super) const VPC: Ec2Kind = Ec2Kind("vpc", "vpc", "vpcId");
 
@@ -37,35 +37,35 @@ pub(super) struct Ec2Object {
     pub(super) kind: Ec2Kind,
     number: u64,
     pub(super) region: String,
-    /// Lists show it from this time on.
-    pub(super) listed: Time,
+    /// The time from which lists show the object.
+    pub(super) listed_at: Time,
     pub(super) tags: BTreeMap<String, String>,
-    /// Its fields, as answers show them.
+    /// The object's fields, as responses show them.
     pub(super) body: Value,
-    /// The state that an instance has next, and when.
-    pub(super) next: Option<(Time, &'static str)>,
+    /// An instance's next state transition: its time and the new state.
+    pub(super) next_state: Option<(Time, &'static str)>,
     pub(super) user_data: Option<String>,
     /// The additional volumes of an instance that are deleted with it.
     pub(super) disks_gib: Vec<u64>,
     pub(super) system_disk_gib: Option<u64>,
-    /// The address that an instance has while it runs.
+    /// The public address that an instance has while it runs.
     pub(super) public: Option<Ipv4Addr>,
     /// The tags of an instance's volumes, interface and Spot request, by their IDs.
     pub(super) parts: BTreeMap<String, BTreeMap<String, String>>,
-    /// It belongs to the company's network.
+    /// Whether the object belongs to the company's network.
     pub(super) is_foreign: bool,
 }
 
 impl Ec2Object {
-    pub(super) fn new(kind: Ec2Kind, region: &str, listed: Time, body: Value) -> Self {
+    pub(super) fn new(kind: Ec2Kind, region: &str, listed_at: Time, body: Value) -> Self {
         Self {
             kind,
             number: 0,
             region: region.to_owned(),
-            listed,
+            listed_at,
             tags: BTreeMap::new(),
             body,
-            next: None,
+            next_state: None,
             user_data: None,
             disks_gib: Vec::new(),
             system_disk_gib: None,
@@ -75,12 +75,12 @@ impl Ec2Object {
         }
     }
 
-    pub(super) fn shown(&self) -> Value {
+    pub(super) fn to_json(&self) -> Value {
         let tags = self.tags.iter();
         let tags = tags.map(|(key, value)| json!({"key": key, "value": value}));
-        let mut shown = self.body.clone();
-        shown["tagSet"] = tags.collect();
-        shown
+        let mut body = self.body.clone();
+        body["tagSet"] = tags.collect();
+        body
     }
 
     pub(super) fn state(&self) -> &str {
@@ -102,8 +102,8 @@ impl Ec2Object {
             "running" => self.body["ipAddress"] = json!(self.public),
             "stopped" => self.body["ipAddress"] = Value::Null,
             "terminated" => {
-                for gone in ["ipAddress", "privateIpAddress", "subnetId", "vpcId"] {
-                    self.body[gone] = Value::Null;
+                for field in ["ipAddress", "privateIpAddress", "subnetId", "vpcId"] {
+                    self.body[field] = Value::Null;
                 }
                 self.body["groupSet"] = json!([]);
                 self.parts.clear();
@@ -112,19 +112,19 @@ impl Ec2Object {
         }
     }
 
-    fn is_ended(&self) -> bool {
+    fn is_terminated(&self) -> bool {
         self.state() == "terminated"
     }
 
-    /// Whether it fits all filters of a request.
-    fn fits(&self, filters: &[(&str, Vec<&str>)]) -> Ec2Result<bool> {
-        for (name, wanted) in filters {
+    /// Returns whether the object matches all filters of a request.
+    fn matches_filters(&self, filters: &[(&str, Vec<&str>)]) -> Ec2Result<bool> {
+        for (name, patterns) in filters {
             let values: Vec<String> = match name.strip_prefix("tag:") {
                 Some(key) => self.tags.get(key).cloned().into_iter().collect(),
                 None if *name == "tag-key" => self.tags.keys().cloned().collect(),
-                None => filtered(name, &self.body)?,
+                None => filter_values(name, &self.body)?,
             };
-            if !values.iter().any(|value| is_one_of(value, wanted)) {
+            if !values.iter().any(|value| matches_any(value, patterns)) {
                 return Ok(false);
             }
         }
@@ -132,16 +132,18 @@ impl Ec2Object {
     }
 }
 
-/// A final `*` stands for any rest.
-fn is_one_of(value: &str, wanted: &[&str]) -> bool {
-    wanted.iter().any(|wanted| match wanted.strip_suffix('*') {
-        Some(begin) => value.starts_with(begin),
-        None => value == *wanted,
-    })
+/// Returns whether a value matches any pattern. A trailing `*` matches any suffix.
+fn matches_any(value: &str, patterns: &[&str]) -> bool {
+    patterns
+        .iter()
+        .any(|patterns| match patterns.strip_suffix('*') {
+            Some(prefix) => value.starts_with(prefix),
+            None => value == *patterns,
+        })
 }
 
-/// The values that a filter compares.
-pub(super) fn filtered(name: &str, body: &Value) -> Ec2Result<Vec<String>> {
+/// Returns the values of an object that the filter `name` compares.
+pub(super) fn filter_values(name: &str, body: &Value) -> Ec2Result<Vec<String>> {
     let path = match name {
         "association.main" => "associationSet/main",
         "client-token" => "clientToken",
@@ -180,13 +182,13 @@ pub(super) fn filtered(name: &str, body: &Value) -> Ec2Result<Vec<String>> {
     Ok(texts.collect())
 }
 
-/// Of a list that no account changes.
+/// Applies a request's filters to a static list, such as one from the catalog.
 pub(super) fn select(all: Vec<Value>, form: &Form) -> Ec2Result<Vec<Value>> {
     let mut found = Vec::new();
     'all: for value in all {
-        for (name, wanted) in form.filters() {
-            let values = filtered(name, &value)?;
-            if !values.iter().any(|value| is_one_of(value, &wanted)) {
+        for (name, patterns) in form.filters() {
+            let values = filter_values(name, &value)?;
+            if !values.iter().any(|value| matches_any(value, &patterns)) {
                 continue 'all;
             }
         }
@@ -195,20 +197,20 @@ pub(super) fn select(all: Vec<Value>, form: &Form) -> Ec2Result<Vec<Value>> {
     Ok(found)
 }
 
-/// Objects by their ids, and the first request with each client token.
+/// The objects by ID, and the first request that used each client token.
 pub(super) struct Ec2Store {
-    numbers: u64,
+    last_number: u64,
     /// The range of public addresses.
     addresses: Ipv4Net,
     pub(super) objects: BTreeMap<String, Ec2Object>,
-    /// By region and token: the parameters, and the id of the instance.
+    /// By region and client token: the request's parameters, and the ID of the instance.
     pub(super) tokens: BTreeMap<(String, String), (BTreeMap<String, String>, String)>,
 }
 
 impl Ec2Store {
     pub(super) fn new(addresses: Ipv4Net) -> Self {
         Self {
-            numbers: 0,
+            last_number: 0,
             addresses,
             objects: BTreeMap::new(),
             tokens: BTreeMap::new(),
@@ -217,27 +219,28 @@ impl Ec2Store {
 
     /// Adds an object and returns its id.
     pub(super) fn add(&mut self, mut object: Ec2Object) -> String {
-        self.numbers += 1;
-        object.number = self.numbers;
-        object.public = Some(nth_address(self.addresses, self.numbers));
-        let id = format!("{}-{:017x}", object.kind.1, self.numbers);
+        self.last_number += 1;
+        object.number = self.last_number;
+        object.public = Some(nth_address(self.addresses, self.last_number));
+        let id = format!("{}-{:017x}", object.kind.1, self.last_number);
         object.body[object.kind.2] = json!(id);
         self.objects.insert(id.clone(), object);
         id
     }
 
-    /// Replaces the public address of an instance with one that no other has had.
-    pub(super) fn readdress(&mut self, id: &str) {
-        self.numbers += 1;
+    /// Replaces the public address of an instance with a new one.
+    pub(super) fn renew_public_address(&mut self, id: &str) {
+        self.last_number += 1;
         let instance = self.objects.get_mut(id).expect("it was found");
-        let address = nth_address(self.addresses, self.numbers);
+        let address = nth_address(self.addresses, self.last_number);
         instance.public = instance.public.and(Some(address));
     }
 
-    /// An object by its id, also before lists show it.
+    /// Returns an object by its ID, even before lists show it.
     pub(super) fn get(&self, region: &str, kind: Ec2Kind, id: &str) -> Ec2Result<&Ec2Object> {
         let found = self.objects.get(id);
-        let found = found.filter(|it| it.region == region && it.kind == kind && !it.is_ended());
+        let found =
+            found.filter(|it| it.region == region && it.kind == kind && !it.is_terminated());
         found.ok_or_else(|| {
             let code = match kind {
                 GROUP => "InvalidGroup.NotFound",
@@ -251,25 +254,25 @@ impl Ec2Store {
         })
     }
 
-    /// All objects of a kind that exist.
+    /// Returns all existing objects of a kind in a region.
     pub(super) fn all<'a>(
         &'a self,
         region: &str,
         kind: Ec2Kind,
     ) -> impl Iterator<Item = (&'a String, &'a Ec2Object)> {
         let all = self.objects.iter();
-        all.filter(move |(_, it)| it.region == region && it.kind == kind && !it.is_ended())
+        all.filter(move |(_, it)| it.region == region && it.kind == kind && !it.is_terminated())
     }
 
-    /// Whether an object of a kind has this value in a field.
+    /// Returns whether any object of a kind has this value for the filter `field`.
     pub(super) fn any(&self, region: &str, kind: Ec2Kind, field: &str, value: &str) -> bool {
         self.all(region, kind).any(|(_, it)| {
-            let found = filtered(field, &it.body);
+            let found = filter_values(field, &it.body);
             found.is_ok_and(|found| found.iter().any(|it| it == value))
         })
     }
 
-    /// What a list shows now.
+    /// Returns the objects that a list request shows at `now`.
     pub(super) fn list(
         &self,
         now: Time,
@@ -289,50 +292,51 @@ impl Ec2Store {
         }
         let mut found = Vec::new();
         for (id, object) in &self.objects {
-            let here = object.region == region && object.kind == kind && object.listed <= now;
-            let named = ids.is_empty() || ids.contains(&id.as_str());
-            if here && named && object.fits(&filters)? {
-                found.push(object.shown());
+            let is_listed =
+                object.region == region && object.kind == kind && object.listed_at <= now;
+            let is_requested = ids.is_empty() || ids.contains(&id.as_str());
+            if is_listed && is_requested && object.matches_filters(&filters)? {
+                found.push(object.to_json());
             }
         }
         Ok(found)
     }
 
-    /// Changes the states of instances whose time has come.
-    pub(super) fn pass(&mut self, now: Time) {
+    /// Applies the state transitions that are due.
+    pub(super) fn advance(&mut self, now: Time) {
         for object in self.objects.values_mut() {
-            while let Some((at, state)) = object.next.filter(|(at, _)| *at <= now) {
-                object.next = None;
+            while let Some((at, state)) = object.next_state.filter(|(at, _)| *at <= now) {
+                object.next_state = None;
                 object.set_state(state);
                 if state == "terminated" {
-                    object.next = Some((at + LINGER, "gone"));
+                    object.next_state = Some((at + TERMINATED_RETENTION, "gone"));
                 }
             }
         }
         self.objects.retain(|_, object| object.state() != "gone");
     }
 
-    /// All objects that exist, in the order of their creation.
-    pub(super) fn things(&self) -> Vec<FakeCloudObject> {
+    /// Returns all existing objects, in the order of their creation.
+    pub(super) fn cloud_objects(&self) -> Vec<FakeCloudObject> {
         let existing = self
             .objects
             .values()
-            .filter(|it| !it.is_ended() && !it.is_foreign);
-        let mut all: Vec<_> = existing.map(thing).collect();
-        all.sort_by_key(|thing| thing.id);
+            .filter(|it| !it.is_terminated() && !it.is_foreign);
+        let mut all: Vec<_> = existing.map(cloud_object).collect();
+        all.sort_by_key(|object| object.id);
         all
     }
 
-    /// The instances that exist. All subnets of a VPC reach each other.
+    /// Returns the existing instances. All subnets of a VPC can reach each other.
     pub(super) fn machines(&self) -> Vec<SimulatedMachine> {
         let instances = self.objects.values();
         let instances =
-            instances.filter(|it| it.kind == INSTANCE && !it.is_ended() && !it.is_foreign);
+            instances.filter(|it| it.kind == INSTANCE && !it.is_terminated() && !it.is_foreign);
         let machines = instances.map(|it| {
             let vpc = it.body["vpcId"].as_str().unwrap_or_default();
             let range = self.objects.get(vpc).map(|vpc| &vpc.body["cidrBlock"]);
             let mut machine = SimulatedMachine::behind_nat(
-                thing(it),
+                cloud_object(it),
                 &json!(it.public),
                 vpc,
                 range.unwrap_or(&Value::Null),
@@ -345,7 +349,7 @@ impl Ec2Store {
     }
 }
 
-fn thing(object: &Ec2Object) -> FakeCloudObject {
+fn cloud_object(object: &Ec2Object) -> FakeCloudObject {
     let mut labels = object.tags.clone();
     let private = object.body["privateIpAddress"].as_str();
     let data = object.user_data.as_ref();

@@ -1,4 +1,4 @@
-//! Tags, also those of the volumes, interfaces and Spot requests that exist only as parts of an instance.
+//! Tags, including those of the volumes, interfaces and Spot requests that exist only as parts of an instance.
 
 use super::FakeAws;
 use super::form::{Ec2Refusal, Ec2Result, Form};
@@ -7,16 +7,16 @@ use serde_json::{Value, json};
 
 impl FakeAws {
     pub(super) fn retag(&mut self, region: &str, form: &Form, set: bool) -> Ec2Result<Value> {
-        let wanted = form.tags("");
-        if wanted.keys().any(|key| key.starts_with("aws:")) {
+        let requested = form.tags("");
+        if requested.keys().any(|key| key.starts_with("aws:")) {
             let message = "Tag keys starting with 'aws:' are reserved for internal use";
             return Err(Ec2Refusal::new("InvalidParameterValue", message));
         }
         for id in form.list("ResourceId") {
             let objects = self.store.objects.iter_mut();
-            let mut here = objects.filter(|(_, it)| it.region == region);
-            let found = here.find_map(|(own, it)| {
-                if own == id {
+            let mut in_region = objects.filter(|(_, it)| it.region == region);
+            let found = in_region.find_map(|(object_id, it)| {
+                if object_id == id {
                     Some(&mut it.tags)
                 } else {
                     it.parts.get_mut(id)
@@ -27,11 +27,11 @@ impl FakeAws {
                 return Err(Ec2Refusal::new("InvalidID", message));
             };
             if set {
-                tags.extend(wanted.clone());
+                tags.extend(requested.clone());
             } else {
                 // A request without keys deletes all of the user's tags.
                 tags.retain(|key, _| {
-                    key.starts_with("aws:") || !wanted.is_empty() && !wanted.contains_key(key)
+                    key.starts_with("aws:") || !requested.is_empty() && !requested.contains_key(key)
                 });
             }
         }
@@ -43,9 +43,9 @@ impl FakeAws {
         let mut all = Vec::new();
         for (id, object) in self.store.objects.iter().filter(|it| it.1.region == region) {
             for (id, tags) in object.parts.iter().chain([(id, &object.tags)]) {
-                let shown = tags.iter();
+                let pairs = tags.iter();
                 all.extend(
-                    shown.map(|(key, value)| json!({"resourceId": id, "key": key, "value": value})),
+                    pairs.map(|(key, value)| json!({"resourceId": id, "key": key, "value": value})),
                 );
             }
         }
@@ -61,7 +61,7 @@ pub(super) fn add_parts(instance: &mut Ec2Object, id: &str, form: &Form) {
         instance.parts.insert(id.clone(), form.tags_of(kind));
         id
     };
-    let deleted = form.of_each_volume("Ebs.DeleteOnTermination");
+    let deleted = form.volume_fields("Ebs.DeleteOnTermination");
     let volumes: Vec<Value> = (0..)
         .zip(deleted)
         .map(|(number, deleted)| {

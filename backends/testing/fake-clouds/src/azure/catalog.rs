@@ -26,13 +26,13 @@ const SIZES: [(&str, u32, &str); 7] = [
     ("Standard_E4s_v5", 4, "x64"),
 ];
 
-/// Every location has them.
+/// The zones of every location.
 const ZONES: [&str; 3] = ["1", "2", "3"];
 
-/// Size, location and zone that are closed to the subscription, as there are some in every one.
-const CLOSED: [&str; 3] = ["Standard_E4s_v5", "westeurope", "3"];
+/// A size, location and zone that is restricted for the subscription. Every real subscription has such restrictions.
+const RESTRICTED: [&str; 3] = ["Standard_E4s_v5", "westeurope", "3"];
 
-/// A size and a location in which the subscription gets it only without a zone.
+/// A size, and a location in which the subscription can use it only without a zone.
 const WITHOUT_ZONES: [&str; 2] = ["Standard_E4s_v5", "francecentral"];
 
 /// Publisher, offer, SKU, version and architecture.
@@ -54,27 +54,27 @@ const IMAGES: [[&str; 5]; 3] = [
     ],
 ];
 
-/// The name of a location, in any letters.
+/// Returns the canonical name of a location, ignoring case and spaces.
 pub(super) fn location(name: &Value) -> Option<&'static str> {
     let name = name.as_str()?.replace(' ', "");
     let mut all = LOCATIONS.iter().map(|(known, _)| *known);
     all.find(|known| known.eq_ignore_ascii_case(&name))
 }
 
-/// The name of a size, in any letters.
+/// Returns the canonical name of a size, ignoring case.
 pub(super) fn size(name: &Value) -> Option<&'static str> {
     let name = name.as_str()?;
     let mut all = SIZES.iter().map(|(known, ..)| *known);
     all.find(|known| known.eq_ignore_ascii_case(name))
 }
 
-/// Whether the subscription may have this size there.
-pub(super) fn is_open(size: &str, location: &str, zone: &str) -> bool {
-    [size, location, zone] != CLOSED
+/// Returns whether the subscription may use this size in this location and zone.
+pub(super) fn is_allowed(size: &str, location: &str, zone: &str) -> bool {
+    [size, location, zone] != RESTRICTED
         && !([size, location] == WITHOUT_ZONES && ZONES.contains(&zone))
 }
 
-/// The cores of a size.
+/// Returns the number of cores of a size.
 pub(super) fn cores(size: &Value) -> u32 {
     let size = self::size(size);
     let mut all = SIZES.iter();
@@ -88,17 +88,17 @@ fn is_build_of(version: &str, newest: &str) -> bool {
     version.len() == newest.len() && version <= newest && version.starts_with(release)
 }
 
-/// Whether there is an image with these parts; a version may be `latest`.
+/// Returns whether an image matches this reference. The version may be `latest`.
 pub(super) fn has_image(reference: &Value) -> bool {
     let parts = ["publisher", "offer", "sku"].map(|name| reference[name].as_str());
     let version = reference["version"].as_str().unwrap_or_default();
-    let is = |known: &[&str; 5]| {
+    let matches = |known: &[&str; 5]| {
         let same = parts.iter().zip(known);
         let same =
             same.filter(|(part, known)| part.is_some_and(|it| it.eq_ignore_ascii_case(known)));
         same.count() == parts.len() && (version == "latest" || is_build_of(version, known[3]))
     };
-    IMAGES.iter().any(is)
+    IMAGES.iter().any(matches)
 }
 
 impl FakeAzure {
@@ -114,38 +114,42 @@ impl FakeAzure {
         VendorResponse::new(200, json!({ "value": all }))
     }
 
-    /// Sizes, and one kind of disk, in the location of the filter or in all.
+    /// Lists the sizes and one kind of disk, in the filter's location or in all locations.
     pub(super) fn list_skus(&self, context: &VendorContext<'_>) -> VendorResponse {
         let filter = context.request.parameter("$filter").unwrap_or_default();
-        let wanted = filter.split('\'').nth(1);
-        let here = LOCATIONS.iter().map(|(name, _)| *name);
-        let here = here.filter(|name| wanted.is_none_or(|wanted| wanted == *name));
+        let requested = filter.split('\'').nth(1);
+        let locations = LOCATIONS.iter().map(|(name, _)| *name);
+        let locations =
+            locations.filter(|name| requested.is_none_or(|requested| requested == *name));
         let mut all = Vec::new();
-        for place in here {
+        for region in locations {
             for (name, cores, architecture) in SIZES {
-                let closed = ZONES.map(|zone| (!is_open(name, place, zone)).then_some(zone));
-                let closed: Vec<_> = closed.into_iter().flatten().collect();
+                let restricted =
+                    ZONES.map(|zone| (!is_allowed(name, region, zone)).then_some(zone));
+                let restricted: Vec<_> = restricted.into_iter().flatten().collect();
                 let restriction = |kind: &str, zones: &[&str]| {
-                    json!({"type": kind, "values": [place],
-                        "restrictionInfo": {"locations": [place], "zones": zones},
+                    json!({"type": kind, "values": [region],
+                        "restrictionInfo": {"locations": [region], "zones": zones},
                         "reasonCode": "NotAvailableForSubscription"})
                 };
-                let sold_out = context.faults.sold_out(context.now, place, name);
-                let whole = sold_out.then(|| restriction("Location", &[]));
-                let parts = (!closed.is_empty()).then(|| restriction("Zone", &closed));
+                let sold_out = context.faults.is_sold_out(context.now, region, name);
+                let in_location = sold_out.then(|| restriction("Location", &[]));
+                let in_zones = (!restricted.is_empty()).then(|| restriction("Zone", &restricted));
                 all.push(json!({
                     "resourceType": "virtualMachines",
                     "name": name,
-                    "locations": [place],
-                    "locationInfo": [{"location": place, "zones": ZONES}],
+                    "locations": [region],
+                    "locationInfo": [{"location": region, "zones": ZONES}],
                     "capabilities": [
                         {"name": "vCPUs", "value": cores.to_string()},
                         {"name": "CpuArchitectureType", "value": architecture},
                     ],
-                    "restrictions": whole.into_iter().chain(parts).collect::<Vec<_>>(),
+                    "restrictions": in_location.into_iter().chain(in_zones).collect::<Vec<_>>(),
                 }));
             }
-            all.push(json!({"resourceType": "disks", "name": "Premium_LRS", "locations": [place]}));
+            all.push(
+                json!({"resourceType": "disks", "name": "Premium_LRS", "locations": [region]}),
+            );
         }
         VendorResponse::new(200, json!({ "value": all }))
     }
@@ -171,17 +175,17 @@ impl FakeAzure {
         let mut all = IMAGES.iter();
         let found = all.find(|image| {
             let mut parts = named.iter().zip(*image);
-            parts.all(|(wanted, known)| known.eq_ignore_ascii_case(wanted))
+            parts.all(|(requested, known)| known.eq_ignore_ascii_case(requested))
         });
         let [.., newest, architecture] = found.ok_or_else(missing)?;
-        let mut shown = json!({"location": region, "name": newest});
+        let mut body = json!({"location": region, "name": newest});
         match version {
-            [] => Ok(VendorResponse::new(200, json!([shown]))),
+            [] => Ok(VendorResponse::new(200, json!([body]))),
             [version] if is_build_of(version, newest) => {
-                shown["name"] = json!(version);
-                shown["properties"] = json!({"architecture": architecture, "hyperVGeneration": "V2",
+                body["name"] = json!(version);
+                body["properties"] = json!({"architecture": architecture, "hyperVGeneration": "V2",
                     "imageDeprecationStatus": {"imageState": "Active"}});
-                Ok(VendorResponse::new(200, shown))
+                Ok(VendorResponse::new(200, body))
             }
             _ => Err(missing()),
         }

@@ -1,4 +1,4 @@
-//! What a company has in the subscription before Quorate: a network with NAT and a machine, and a disk encryption set.
+//! A company's existing resources in the subscription: a network with NAT and a machine, and a disk encryption set.
 //!
 //! They are ordinary objects, which requests can change and delete.
 

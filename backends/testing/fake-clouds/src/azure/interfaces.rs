@@ -1,4 +1,4 @@
-//! Interfaces and public addresses that are created by themselves, and outlive the machine that has them.
+//! Standalone network interfaces and public IP addresses, which outlive the machine that uses them.
 
 use super::FakeAzure;
 use super::refusal;
@@ -7,7 +7,7 @@ use crate::wire::VendorResult;
 use serde_json::{Value, json};
 
 impl FakeAzure {
-    /// Gives an interface an address in its subnet. What it has already, it keeps.
+    /// Assigns an interface a private address in its subnet. An existing interface keeps its address and its machine.
     pub(super) fn complete_interface(&self, body: &mut Value) -> VendorResult<()> {
         self.check_reference(&body["properties"]["networkSecurityGroup"])?;
         let id = body["id"].clone();
@@ -19,11 +19,11 @@ impl FakeAzure {
         let missing = || refusal::invalid("ipConfigurations");
         let configuration = configuration.ok_or_else(missing)?;
         let name = configuration["name"].as_str().unwrap_or_default();
-        let own = format!(
+        let configuration_id = format!(
             "{}/ipConfigurations/{name}",
             id.as_str().unwrap_or_default()
         );
-        configuration["id"] = json!(own);
+        configuration["id"] = json!(configuration_id);
         let properties = &mut configuration["properties"];
         self.check_references(&properties["applicationSecurityGroups"])?;
         self.check_reference(&properties["publicIPAddress"])?;
@@ -40,7 +40,7 @@ impl FakeAzure {
         Ok(())
     }
 
-    /// Gives a public address its number, unless it has one.
+    /// Assigns an IP address to a public IP resource, unless it has one.
     pub(super) fn complete_address(&mut self, path: &str, body: &mut Value) {
         let old = self.store.objects.get(path);
         let old = old.map(|address| address.body["properties"].clone());
@@ -52,19 +52,19 @@ impl FakeAzure {
             }
             address => address.clone(),
         };
-        if let Some(user) = old.get("ipConfiguration") {
-            body["properties"]["ipConfiguration"] = user.clone();
+        if let Some(configuration) = old.get("ipConfiguration") {
+            body["properties"]["ipConfiguration"] = configuration.clone();
         }
     }
 
-    /// Tells a public address which interface has it.
+    /// Records in a public IP resource which interface uses it.
     pub(super) fn link_address(&mut self, interface: &str) {
         let interface = &self.store.objects[interface].body;
         let configuration = &interface["properties"]["ipConfigurations"][0];
         let address = key(&configuration["properties"]["publicIPAddress"]["id"]);
-        let user = json!({"id": configuration["id"]});
+        let reference = json!({"id": configuration["id"]});
         if let Some(address) = self.store.objects.get_mut(&address) {
-            address.body["properties"]["ipConfiguration"] = user;
+            address.body["properties"]["ipConfiguration"] = reference;
         }
     }
 }

@@ -6,21 +6,22 @@ use crate::wire::VendorResult;
 use serde_json::{Value, json};
 
 impl FakeAzure {
-    /// Creates the parts of a machine as its body describes them, and returns the keys of those that are
-    /// deleted with it: a new interface first. The disks get the machine's tags, and the body gets their IDs.
+    /// Creates the parts that a machine's body describes. Returns the keys of those that are deleted with the machine,
+    /// starting with a new interface. The disks get the machine's tags, and the body gets their IDs.
     pub(super) fn add_parts(&mut self, machine: &mut Value) -> VendorResult<Vec<String>> {
         let existing = &machine["properties"]["networkProfile"]["networkInterfaces"][0];
         let mut parts = if existing.is_null() {
             self.add_interface(machine)?
         } else {
-            self.take_interface(machine, existing)
+            self.attach_interface(machine, existing)
         };
         let data_disks = machine["properties"]["storageProfile"]["dataDisks"].as_array();
-        let places =
+        let data_paths =
             (0..data_disks.map_or(0, Vec::len)).map(|at| (format!("dataDisks/{at}"), "Empty"));
-        for (place, source) in std::iter::once(("osDisk".to_owned(), "FromImage")).chain(places) {
+        for (path, source) in std::iter::once(("osDisk".to_owned(), "FromImage")).chain(data_paths)
+        {
             let named = json!({"name": machine["name"], "tags": machine["tags"]});
-            let mut disk = self.part(machine, &DISK, &named);
+            let mut disk = self.part_body(machine, &DISK, &named);
             disk["managedBy"] = machine["id"].clone();
             disk["properties"] = json!({
                 "provisioningState": "Succeeded",
@@ -28,7 +29,7 @@ impl FakeAzure {
                 "creationData": {"createOption": source},
             });
             if let Some(described) =
-                machine.pointer_mut(&format!("/properties/storageProfile/{place}"))
+                machine.pointer_mut(&format!("/properties/storageProfile/{path}"))
             {
                 described["managedDisk"]["id"] = disk["id"].clone();
             }
@@ -37,25 +38,25 @@ impl FakeAzure {
         Ok(parts)
     }
 
-    /// Connects a machine with an interface that exists, and that stays unless the machine takes it along.
-    fn take_interface(&mut self, machine: &Value, reference: &Value) -> Vec<String> {
+    /// Attaches an existing interface to a machine. Returns its key if it is to be deleted with the machine.
+    fn attach_interface(&mut self, machine: &Value, reference: &Value) -> Vec<String> {
         let interface = key(&reference["id"]);
         if let Some(interface) = self.store.objects.get_mut(&interface) {
             interface.body["properties"]["virtualMachine"] = json!({"id": machine["id"]});
         }
-        let goes_along = reference["properties"]["deleteOption"] == "Delete";
-        let parts = Some(interface).filter(|_| goes_along);
+        let is_deleted_with_machine = reference["properties"]["deleteOption"] == "Delete";
+        let parts = Some(interface).filter(|_| is_deleted_with_machine);
         parts.into_iter().collect()
     }
 
-    /// Creates the interface that a machine describes, with a public address if it wants one.
+    /// Creates the interface that a machine describes, with a public address if one is requested.
     fn add_interface(&mut self, machine: &Value) -> VendorResult<Vec<String>> {
         let profile = &machine["properties"]["networkProfile"];
-        let wanted = &profile["networkInterfaceConfigurations"][0];
-        let configuration = &wanted["properties"]["ipConfigurations"][0];
+        let spec = &profile["networkInterfaceConfigurations"][0];
+        let configuration = &spec["properties"]["ipConfigurations"][0];
         let inner = &configuration["properties"];
         let private = self.free_address(&inner["subnet"]["id"])?;
-        let mut interface = self.part(machine, &INTERFACE, wanted);
+        let mut interface = self.part_body(machine, &INTERFACE, spec);
         let id = format!(
             "{}/ipConfigurations/{}",
             interface["id"].as_str().unwrap_or_default(),
@@ -65,7 +66,7 @@ impl FakeAzure {
         let mut public = Value::Null;
         let address = &inner["publicIPAddressConfiguration"];
         if !address.is_null() {
-            let mut body = self.part(machine, &ADDRESS, address);
+            let mut body = self.part_body(machine, &ADDRESS, address);
             let number = self.store.next_serial();
             body["sku"] = address["sku"].clone();
             body["properties"] = json!({
@@ -78,7 +79,7 @@ impl FakeAzure {
             public = json!({"id": body["id"]});
             parts.push(self.store.add(&ADDRESS, body));
         }
-        let mut shown = json!({
+        let mut properties = json!({
             "provisioningState": "Succeeded",
             "privateIPAddress": private,
             "privateIPAllocationMethod": "Dynamic",
@@ -88,22 +89,22 @@ impl FakeAzure {
             "applicationSecurityGroups": inner["applicationSecurityGroups"],
         });
         if !public.is_null() {
-            shown["publicIPAddress"] = public;
+            properties["publicIPAddress"] = public;
         }
         interface["properties"] = json!({
             "provisioningState": "Succeeded",
             "primary": true,
             "virtualMachine": {"id": machine["id"]},
-            "networkSecurityGroup": wanted["properties"]["networkSecurityGroup"],
-            "ipConfigurations": [{"id": id, "name": configuration["name"], "properties": shown}],
+            "networkSecurityGroup": spec["properties"]["networkSecurityGroup"],
+            "ipConfigurations": [{"id": id, "name": configuration["name"], "properties": properties}],
         });
         parts.insert(0, self.store.add(&INTERFACE, interface));
         Ok(parts)
     }
 
-    /// Some refusals come after the interface and the address were made, and leave them (seen by users:
-    /// taskcluster, Terra).
-    pub(super) fn leave_parts(&mut self, machine: &Value) -> VendorResult<()> {
+    /// Creates the interface and the address without a machine. Azure leaves them behind after some errors (reported by
+    /// users: taskcluster, Terra).
+    pub(super) fn leak_parts(&mut self, machine: &Value) -> VendorResult<()> {
         if !machine["properties"]["networkProfile"]["networkInterfaces"][0].is_null() {
             return Ok(());
         }
@@ -116,10 +117,10 @@ impl FakeAzure {
         Ok(())
     }
 
-    /// What all parts have. Azure adds letters of its own to their names.
-    fn part(&mut self, machine: &Value, kind: &ArmKind, wanted: &Value) -> Value {
+    /// Returns the fields that all parts have. Azure appends a suffix to their names.
+    fn part_body(&mut self, machine: &Value, kind: &ArmKind, spec: &Value) -> Value {
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let (name, serial) = (text(&wanted["name"]), self.store.next_serial());
+        let (name, serial) = (text(&spec["name"]), self.store.next_serial());
         let (id, name) = (text(&machine["id"]), format!("{name}-{serial:08x}"));
         let group = id.split("/providers/").next().unwrap_or_default();
         json!({
@@ -127,7 +128,7 @@ impl FakeAzure {
             "name": name,
             "type": kind.name,
             "location": machine["location"],
-            "tags": wanted["tags"],
+            "tags": spec["tags"],
         })
     }
 }

@@ -1,7 +1,7 @@
-//! Virtual machines: possible refusals, the creation with all parts, and the deletion.
+//! Virtual machines: validation, creation with all parts, and deletion.
 
 use super::refusal;
-use super::store::{ArmEnd, FakeArmObject, MACHINE};
+use super::store::{ArmOutcome, FakeArmObject, MACHINE};
 use super::{FakeAzure, catalog};
 use crate::account::{MachineShortage, VendorContext};
 use crate::faults::VendorFaultTarget;
@@ -12,18 +12,18 @@ use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
 /// The quota for cores in each region, as new subscriptions often have it.
-const CORES: u32 = 100;
+const CORE_QUOTA: u32 = 100;
 
 /// The maximum size of custom data.
 const CUSTOM_DATA_BYTES: usize = 64 * 1024;
 
-/// When a client may ask again how far an operation is.
-const POLLING: Span = Span::from_secs(10);
+/// How long a client should wait before it polls an operation again.
+const POLL_INTERVAL: Span = Span::from_secs(10);
 
-/// Names that no administrator may have; there are more.
+/// Some of the names that an administrator account may not have.
 const RESERVED_USERS: [&str; 4] = ["admin", "administrator", "root", "test"];
 
-/// The user data in a request, decoded.
+/// Decodes the user data in a request.
 fn custom_data(profile: &Value) -> VendorResult<Option<String>> {
     let Some(data) = profile["customData"].as_str() else {
         return Ok(None);
@@ -35,7 +35,7 @@ fn custom_data(profile: &Value) -> VendorResult<Option<String>> {
     Ok(Some(data))
 }
 
-/// The state of a machine, as only some answers show it.
+/// Returns a machine's instance view: its state, which only some responses include.
 pub(super) fn instance_view(machine: &FakeArmObject) -> Value {
     let state = &machine.body["properties"]["provisioningState"];
     let word = state.as_str().unwrap_or_default().to_ascii_lowercase();
@@ -65,7 +65,7 @@ impl FakeAzure {
         self.check_availability(context, target, &body)?;
         let parts = self.add_parts(&mut body)?;
         let name = body["name"].as_str().unwrap_or_default().to_owned();
-        self.account.count(MACHINE.one, &name);
+        self.account.count_creation(MACHINE.singular, &name);
         let profile = &mut body["properties"]["networkProfile"];
         if profile["networkInterfaces"][0].is_null() {
             let interface = &self.store.objects[&parts[0]].body["id"];
@@ -78,19 +78,23 @@ impl FakeAzure {
         let key = self.store.add(&MACHINE, body);
         let machine = self.store.objects.get_mut(&key).expect("it was added");
         (machine.parts, machine.user_data) = (parts, user_data);
-        let (lasts, good) = self.account.build_time(context, target, MACHINE.one, &name);
-        let end = if good {
-            ArmEnd::Powered("running")
+        let (duration, succeeds) =
+            self.account
+                .build_time(context, target, MACHINE.singular, &name);
+        let outcome = if succeeds {
+            ArmOutcome::Powered("running")
         } else {
-            ArmEnd::Failed
+            ArmOutcome::Failed
         };
-        let operation = self.store.begin(&key, context.now, lasts, "Creating", end);
+        let operation =
+            self.store
+                .start_operation(&key, context.now, duration, "Creating", outcome);
         let mut response = VendorResponse::new(201, self.store.objects[&key].body.clone());
         response.headers = self.operation_headers(context, target.region, operation);
         Ok(response)
     }
 
-    /// Refuses an invalid body; returns the user data of a valid one.
+    /// Validates a machine's body, and returns its user data.
     fn check_machine(&self, body: &Value) -> VendorResult<Option<String>> {
         let properties = &body["properties"];
         if !catalog::has_image(&properties["storageProfile"]["imageReference"]) {
@@ -112,12 +116,12 @@ impl FakeAzure {
         for disk in disks.chain([&storage["osDisk"]]) {
             self.check_reference(&disk["managedDisk"]["diskEncryptionSet"])?;
         }
-        self.check_connection(&properties["networkProfile"])?;
+        self.check_network_profile(&properties["networkProfile"])?;
         custom_data(profile)
     }
 
-    /// A machine names a free interface, or describes a new one.
-    fn check_connection(&self, profile: &Value) -> VendorResult<()> {
+    /// Checks that a machine refers to an unused interface, or describes a new one.
+    fn check_network_profile(&self, profile: &Value) -> VendorResult<()> {
         let existing = &profile["networkInterfaces"][0]["id"];
         if !existing.is_null() {
             let interface = self.store.find(existing);
@@ -138,7 +142,7 @@ impl FakeAzure {
         self.check_references(&configuration["applicationSecurityGroups"])
     }
 
-    /// A request for a machine that exists. The same request again changes nothing but the tags.
+    /// Handles a PUT for an existing machine. Repeating the same request changes nothing but the tags.
     pub(super) fn repeat_machine(
         &mut self,
         path: &str,
@@ -174,21 +178,21 @@ impl FakeAzure {
             "providers/Microsoft.Compute/locations/{region}/operations/{operation}\
              ?api-version=2026-04-01"
         );
-        self.progress(context, "azure-asyncoperation", &path, POLLING)
+        self.polling_headers(context, "azure-asyncoperation", &path, POLL_INTERVAL)
     }
 
-    /// The cores of all machines in a region.
+    /// Returns the total number of cores of the machines in a region.
     fn used_cores(&self, region: &str) -> u32 {
         let machines = self.store.all(&MACHINE);
-        let here = machines.filter(|machine| machine.body["location"] == region);
-        let sizes = here.map(|it| &it.body["properties"]["hardwareProfile"]["vmSize"]);
+        let in_region = machines.filter(|machine| machine.body["location"] == region);
+        let sizes = in_region.map(|it| &it.body["properties"]["hardwareProfile"]["vmSize"]);
         sizes.map(catalog::cores).sum()
     }
 
     pub(super) fn list_usages(&self, region: &str) -> VendorResponse {
         let usage = |name: &str, used: u32| {
             json!({"name": {"value": name, "localizedValue": name}, "unit": "Count",
-                "currentValue": used, "limit": CORES})
+                "currentValue": used, "limit": CORE_QUOTA})
         };
         let all = [
             usage("cores", self.used_cores(region)),
@@ -197,23 +201,23 @@ impl FakeAzure {
         VendorResponse::new(200, json!({ "value": all }))
     }
 
-    /// Refuses a valid request if the subscription or the region has no room.
+    /// Refuses a valid request if the size is restricted, the quota is reached or the region has no capacity.
     fn check_availability(
         &mut self,
         context: &mut VendorContext<'_>,
         target: VendorFaultTarget<'_>,
         body: &Value,
     ) -> VendorResult<()> {
-        if !catalog::is_open(target.machine_type, target.region, target.zone) {
+        if !catalog::is_allowed(target.machine_type, target.region, target.zone) {
             let message = "The requested size is not available in this zone for this subscription.";
             return Err(VendorRefusal::coded(409, "SkuNotAvailable", message));
         }
-        let have = self.store.all(&MACHINE).count() as u32;
+        let existing = self.store.all(&MACHINE).count() as u32;
         let cores = catalog::cores(&body["properties"]["hardwareProfile"]["vmSize"]);
-        let shortage = if self.used_cores(target.region) + cores > CORES {
+        let shortage = if self.used_cores(target.region) + cores > CORE_QUOTA {
             Some(MachineShortage::Quota)
         } else {
-            self.account.shortage(context, target, have)
+            self.account.shortage(context, target, existing)
         };
         match shortage {
             None => Ok(()),
@@ -223,7 +227,7 @@ impl FakeAzure {
                 Err(VendorRefusal::coded(409, "OperationNotAllowed", message))
             }
             Some(MachineShortage::SoldOut(code)) => {
-                self.leave_parts(body)?;
+                self.leak_parts(body)?;
                 let code = code.as_deref().unwrap_or("SkuNotAvailable");
                 let message = "The requested size is currently not available in this location.";
                 Err(VendorRefusal::coded(409, code, message))
@@ -243,9 +247,14 @@ impl FakeAzure {
             Some(operation) => operation,
             None => {
                 let name = machine.body["name"].as_str().unwrap_or_default();
-                let lasts = self.account.deletion_time(context, MACHINE.one, name);
-                self.store
-                    .begin(path, context.now, lasts, "Deleting", ArmEnd::Gone)
+                let duration = self.account.deletion_time(context, MACHINE.singular, name);
+                self.store.start_operation(
+                    path,
+                    context.now,
+                    duration,
+                    "Deleting",
+                    ArmOutcome::Deleted,
+                )
             }
         };
         Ok(VendorResponse {

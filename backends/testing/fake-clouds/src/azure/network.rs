@@ -1,4 +1,4 @@
-//! Networks, interfaces and security groups: what a request for one has to fulfil, and what uses them.
+//! Networks, interfaces and security groups: validation of requests, and which objects use them.
 
 use super::FakeAzure;
 use super::refusal;
@@ -9,29 +9,29 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
-/// The addresses at the beginning of a subnet that Azure keeps, after that of the network itself.
-const KEPT: usize = 3;
+/// The number of addresses that Azure reserves at the start of a subnet, after the network address.
+const RESERVED_ADDRESSES: usize = 3;
 
 fn texts(value: &Value) -> impl Iterator<Item = &str> {
     let all = value.as_array().into_iter().flatten();
     all.filter_map(Value::as_str)
 }
 
-fn block(value: &Value) -> Option<Ipv4Net> {
+fn parse_cidr(value: &Value) -> Option<Ipv4Net> {
     let block: Ipv4Net = value.as_str()?.parse().ok()?;
     (block.trunc() == block).then_some(block)
 }
 
 impl FakeAzure {
-    /// The interfaces behind a security group, as references.
-    pub(super) fn behind(&self, firewall: &Value) -> Vec<Value> {
+    /// Returns references to the interfaces that use a security group.
+    pub(super) fn interfaces_using(&self, firewall: &Value) -> Vec<Value> {
         let all = self.store.all(&INTERFACE);
-        let behind = all.filter(|interface| {
+        let users = all.filter(|interface| {
             let id = &interface.body["properties"]["networkSecurityGroup"]["id"];
             key(id) == key(firewall)
         });
-        let behind = behind.map(|interface| json!({"id": interface.body["id"]}));
-        behind.collect()
+        let users = users.map(|interface| json!({"id": interface.body["id"]}));
+        users.collect()
     }
 
     /// Returns whether a subnet has this security group.
@@ -43,16 +43,16 @@ impl FakeAzure {
         subnets.any(|it| key(&it["properties"]["networkSecurityGroup"]["id"]) == key(firewall))
     }
 
-    /// The configurations of interfaces in a subnet, as references.
-    pub(super) fn inside(&self, subnet: &Value) -> Vec<Value> {
+    /// Returns references to the IP configurations of the interfaces in a subnet.
+    pub(super) fn ip_configurations_in(&self, subnet: &Value) -> Vec<Value> {
         let all = self.store.all(&INTERFACE);
         let configurations = all.map(|it| &it.body["properties"]["ipConfigurations"][0]);
-        let inside =
+        let in_subnet =
             configurations.filter(|it| key(&it["properties"]["subnet"]["id"]) == key(subnet));
-        inside.map(|it| json!({"id": it["id"]})).collect()
+        in_subnet.map(|it| json!({"id": it["id"]})).collect()
     }
 
-    /// Refuses an invalid body, and gives the parts of a valid one their ids.
+    /// Validates the body of a network object, and assigns IDs to its parts.
     pub(super) fn check_network_object(
         &self,
         kind: &'static ArmKind,
@@ -77,13 +77,13 @@ impl FakeAzure {
         Ok(())
     }
 
-    /// Refuses references to what does not exist.
+    /// Refuses references to objects that do not exist.
     pub(super) fn check_references(&self, references: &Value) -> VendorResult<()> {
         let mut all = references.as_array().into_iter().flatten();
         all.try_for_each(|reference| self.check_reference(reference))
     }
 
-    /// The same for a field that may be missing.
+    /// Refuses a reference to an object that does not exist. A null reference is allowed.
     pub(super) fn check_reference(&self, reference: &Value) -> VendorResult<()> {
         if reference.is_null() || self.store.find(&reference["id"]).is_some() {
             Ok(())
@@ -133,7 +133,7 @@ impl FakeAzure {
         Ok(())
     }
 
-    /// The first free address of a subnet.
+    /// Returns the first free address of a subnet.
     pub(super) fn free_address(&self, subnet: &Value) -> VendorResult<Ipv4Addr> {
         let missing = || refusal::reference(subnet);
         let id = key(subnet);
@@ -144,16 +144,16 @@ impl FakeAzure {
         let found = subnets
             .find(|it| key(&it["id"]) == id)
             .ok_or_else(missing)?;
-        let range = block(&found["properties"]["addressPrefix"]).ok_or_else(missing)?;
+        let range = parse_cidr(&found["properties"]["addressPrefix"]).ok_or_else(missing)?;
         let interfaces = self.store.all(&INTERFACE);
         let taken = interfaces.filter_map(|interface| {
             let configuration = &interface.body["properties"]["ipConfigurations"][0]["properties"];
-            let here = key(&configuration["subnet"]["id"]) == id;
+            let is_in_subnet = key(&configuration["subnet"]["id"]) == id;
             let address = configuration["privateIPAddress"].as_str()?;
-            address.parse::<Ipv4Addr>().ok().filter(|_| here)
+            address.parse::<Ipv4Addr>().ok().filter(|_| is_in_subnet)
         });
         let taken: BTreeSet<_> = taken.collect();
-        let mut free = range.hosts().skip(KEPT);
+        let mut free = range.hosts().skip(RESERVED_ADDRESSES);
         free.find(|address| !taken.contains(address))
             .ok_or_else(|| {
                 let message = "The subnet does not have enough capacity for one more address.";
@@ -162,10 +162,10 @@ impl FakeAzure {
     }
 }
 
-/// Subnets have to be within the network's range.
+/// Checks that all subnets are within the network's address space, and assigns their IDs.
 pub(super) fn check_network(body: &mut Value) -> VendorResult<()> {
     let ranges = body["properties"]["addressSpace"]["addressPrefixes"].as_array();
-    let ranges: Option<Vec<_>> = ranges.into_iter().flatten().map(block).collect();
+    let ranges: Option<Vec<_>> = ranges.into_iter().flatten().map(parse_cidr).collect();
     let ranges = ranges.filter(|ranges| !ranges.is_empty());
     let ranges = ranges.ok_or_else(|| refusal::invalid("addressPrefixes"))?;
     let id = body["id"].as_str().unwrap_or_default().to_owned();
@@ -173,13 +173,13 @@ pub(super) fn check_network(body: &mut Value) -> VendorResult<()> {
     let subnets = subnets.and_then(Value::as_array_mut);
     for subnet in subnets.into_iter().flatten() {
         let name = subnet["name"].as_str().unwrap_or_default();
-        let own = json!(format!("{id}/subnets/{name}"));
-        let range = block(&subnet["properties"]["addressPrefix"]);
+        let subnet_id = json!(format!("{id}/subnets/{name}"));
+        let range = parse_cidr(&subnet["properties"]["addressPrefix"]);
         if !range.is_some_and(|range| ranges.iter().any(|whole| whole.contains(&range))) {
             let message = format!("Subnet '{name}' is not valid in the virtual network.");
             return Err(VendorRefusal::coded(400, "NetcfgInvalidSubnet", message));
         }
-        subnet["id"] = own;
+        subnet["id"] = subnet_id;
         subnet["properties"]["provisioningState"] = json!("Succeeded");
     }
     Ok(())

@@ -1,11 +1,11 @@
 //! The deny policies of a landing zone, for requests and for `checkPolicyRestrictions`.
 //!
-//! Three assignments are those of Azure/Azure-Landing-Zones-Library, and the fourth is a typical one for tags. A
+//! Three assignments come from Azure/Azure-Landing-Zones-Library, and the fourth is a typical policy for tags. A
 //! machine's interface is evaluated with the request for the machine.
 
 use super::FakeAzure;
 use super::refusal;
-use super::resources::read;
+use super::resources::read_body;
 use super::store::{FIREWALL, GROUP, INTERFACE, MACHINE, NETWORK};
 use crate::wire::{VendorRefusal, VendorRequest, VendorResponse, VendorResult};
 use serde_json::{Value, json};
@@ -147,7 +147,7 @@ impl Assignment {
 }
 
 impl FakeAzure {
-    fn violated(&self, kind: &str, body: &Value) -> Vec<Assignment> {
+    fn violated_assignments(&self, kind: &str, body: &Value) -> Vec<Assignment> {
         let all = assignments().into_iter().filter(|_| self.landing_zone);
         all.filter(|it| it.kind.eq_ignore_ascii_case(kind) && (it.denies)(body))
             .collect()
@@ -170,7 +170,7 @@ impl FakeAzure {
         } else {
             kind
         };
-        self.violated(kind, body)
+        self.violated_assignments(kind, body)
             .first()
             .map_or(Ok(()), |it| Err(it.refusal(name)))
     }
@@ -180,19 +180,22 @@ impl FakeAzure {
         &self,
         request: &VendorRequest,
     ) -> VendorResult<VendorResponse> {
-        let body = read(request)?;
+        let body = read_body(request)?;
         let content = &body["resourceDetails"]["resourceContent"];
         let kind = content["type"]
             .as_str()
             .ok_or_else(|| refusal::invalid("resourceContent"))?;
-        let evaluations = self.violated(kind, content).into_iter().map(|it| {
-            json!({
-                "policyInfo": {"policyAssignmentId": it.id()},
-                "evaluationResult": "NonCompliant",
-                "evaluationDetails": it.details(),
-                "effectDetails": {"policyEffect": "Deny"},
-            })
-        });
+        let evaluations = self
+            .violated_assignments(kind, content)
+            .into_iter()
+            .map(|it| {
+                json!({
+                    "policyInfo": {"policyAssignmentId": it.id()},
+                    "evaluationResult": "NonCompliant",
+                    "evaluationDetails": it.details(),
+                    "effectDetails": {"policyEffect": "Deny"},
+                })
+            });
         let result = json!({"policyEvaluations": evaluations.collect::<Vec<_>>()});
         Ok(VendorResponse::new(
             200,

@@ -1,10 +1,10 @@
-//! Starts, restarts, stops and deallocations of virtual machines. A stopped machine keeps its host; a
-//! deallocated one needs a new one, and its start fails later if there is none.
+//! Starting, restarting, stopping and deallocating virtual machines. A stopped machine keeps its host. A deallocated
+//! one needs a new host, and its start fails asynchronously if there is none.
 //!
-//! Missing: dynamic public addresses, which a deallocation releases.
+//! Not modeled: dynamic public addresses, which a deallocation releases.
 
 use super::refusal;
-use super::store::{ArmEnd, FakeArmObject};
+use super::store::{ArmOutcome, FakeArmObject};
 use super::{FakeAzure, catalog};
 use crate::account::VendorContext;
 use crate::faults::{VendorFaultTarget, VendorFaultVerb};
@@ -12,7 +12,7 @@ use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use quorate_manifest::time::Span;
 
 /// How long each of these operations takes.
-const POWER: Span = Span::from_secs(20);
+const OPERATION_TIME: Span = Span::from_secs(20);
 
 fn is_sold_out(context: &mut VendorContext<'_>, machine: &FakeArmObject) -> bool {
     let size = &machine.body["properties"]["hardwareProfile"]["vmSize"];
@@ -24,13 +24,13 @@ fn is_sold_out(context: &mut VendorContext<'_>, machine: &FakeArmObject) -> bool
     };
     let (now, faults) = (context.now, &mut context.faults);
     faults
-        .strikes(now, VendorFaultVerb::StockOut, target)
+        .trigger(now, VendorFaultVerb::StockOut, target)
         .is_some()
 }
 
 impl FakeAzure {
-    /// `path` is that of a machine and an action, in lower case.
-    pub(super) fn switch(
+    /// Handles a power action. `path` is the machine's path followed by the action, in lower case.
+    pub(super) fn handle_power_action(
         &mut self,
         context: &mut VendorContext<'_>,
         path: &str,
@@ -39,16 +39,16 @@ impl FakeAzure {
         let machine = self.store.objects.get_mut(key);
         let machine = machine.ok_or_else(|| refusal::missing(key))?;
         let deleting = machine.body["properties"]["provisioningState"] == "Deleting";
-        let (meanwhile, end) = match (action, machine.power.filter(|_| !deleting)) {
-            ("start" | "restart", Some("running")) => ("running", ArmEnd::Powered("running")),
+        let (interim_state, outcome) = match (action, machine.power.filter(|_| !deleting)) {
+            ("start" | "restart", Some("running")) => ("running", ArmOutcome::Powered("running")),
             ("start", Some("deallocated")) if is_sold_out(context, machine) => {
-                ("starting", ArmEnd::Unallocated)
+                ("starting", ArmOutcome::Unallocated)
             }
-            ("start", Some(_)) => ("starting", ArmEnd::Powered("running")),
+            ("start", Some(_)) => ("starting", ArmOutcome::Powered("running")),
             ("poweroff", Some("starting" | "running" | "stopping" | "stopped")) => {
-                ("stopping", ArmEnd::Powered("stopped"))
+                ("stopping", ArmOutcome::Powered("stopped"))
             }
-            ("deallocate", Some(_)) => ("deallocating", ArmEnd::Powered("deallocated")),
+            ("deallocate", Some(_)) => ("deallocating", ArmOutcome::Powered("deallocated")),
             ("start" | "restart" | "poweroff" | "deallocate", _) => {
                 let message =
                     format!("Operation '{action}' is not allowed on the VM in its state.");
@@ -56,10 +56,12 @@ impl FakeAzure {
             }
             (_, _) => return Err(refusal::missing(path)),
         };
-        machine.power = Some(meanwhile);
+        machine.power = Some(interim_state);
         let region = catalog::location(&machine.body["location"]).unwrap_or_default();
-        let lasts = context.slowed(POWER);
-        let operation = self.store.begin(key, context.now, lasts, "Updating", end);
+        let duration = context.slowed(OPERATION_TIME);
+        let operation = self
+            .store
+            .start_operation(key, context.now, duration, "Updating", outcome);
         Ok(VendorResponse {
             status: 202,
             headers: self.operation_headers(context, region, operation),

@@ -1,4 +1,4 @@
-//! The error answers of Azure Resource Manager: `{"error": {"code", "message"}}`.
+//! The error responses of Azure Resource Manager: `{"error": {"code", "message"}}`.
 
 use crate::account::DeniedRequest;
 use crate::wire::{VendorRefusal, VendorResponse};
@@ -9,7 +9,7 @@ pub(super) fn missing(path: &str) -> VendorRefusal {
     VendorRefusal::coded(404, "ResourceNotFound", message)
 }
 
-/// A field of the body is missing or wrong.
+/// A field of the body is missing or invalid.
 pub(super) fn invalid(field: &str) -> VendorRefusal {
     let message = format!("The value of parameter {field} is invalid.");
     VendorRefusal::coded(400, "InvalidParameter", message)
@@ -42,7 +42,7 @@ pub(super) fn denied(cause: DeniedRequest) -> VendorRefusal {
     }
 }
 
-/// The refusal's details are the only entry of `additionalInfo`.
+/// Builds the error response. The refusal's details become the only entry of `additionalInfo`.
 pub(super) fn response(refusal: VendorRefusal) -> VendorResponse {
     let code = refusal.code.as_deref().unwrap_or(match refusal.status {
         502 => "BadGateway",

@@ -1,4 +1,4 @@
-//! What all objects in resource groups share: lists, reads, creation and change by PUT, and deletion.
+//! The operations that all objects in resource groups share: list, read, create or change by PUT, and delete.
 
 use super::refusal;
 use super::store::{
@@ -9,18 +9,18 @@ use crate::account::VendorContext;
 use crate::wire::{VendorRefusal, VendorRequest, VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
-/// What no tag's name may have.
-const WRONG_IN_TAGS: [char; 7] = ['<', '>', '%', '&', '\\', '?', '/'];
+/// The characters that a tag name may not contain.
+const RESERVED_TAG_CHARS: [char; 7] = ['<', '>', '%', '&', '\\', '?', '/'];
 
-/// The JSON object in a request.
-pub(super) fn read(request: &VendorRequest) -> VendorResult<Value> {
+/// Parses a request's body as a JSON object, and validates its tag names.
+pub(super) fn read_body(request: &VendorRequest) -> VendorResult<Value> {
     let body = serde_json::from_slice(&request.body).ok();
     let body = body.filter(Value::is_object).ok_or_else(|| {
         let message = "The request content was invalid and could not be deserialized.";
         VendorRefusal::coded(400, "InvalidRequestContent", message)
     })?;
     let mut tags = body["tags"].as_object().into_iter().flatten();
-    if let Some((name, _)) = tags.find(|(name, _)| name.contains(WRONG_IN_TAGS)) {
+    if let Some((name, _)) = tags.find(|(name, _)| name.contains(RESERVED_TAG_CHARS)) {
         let message = format!("The tag name '{name}' has reserved characters.");
         return Err(VendorRefusal::coded(
             400,
@@ -31,18 +31,18 @@ pub(super) fn read(request: &VendorRequest) -> VendorResult<Value> {
     Ok(body)
 }
 
-pub(super) fn last_part(path: &str) -> &str {
+pub(super) fn last_segment(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or_default()
 }
 
-/// The deletion of what others use is refused.
+/// Returns the error for deleting an object that others use.
 pub(super) fn in_use(code: &str) -> VendorRefusal {
     let message = "The resource is in use and cannot be deleted.";
     VendorRefusal::coded(400, code, message)
 }
 
-/// An id as Azure writes it in lists of machines: the group in capitals.
-fn with_loud_group(id: &Value) -> Value {
+/// Returns an ID as Azure writes it in lists of machines, with the resource group in upper case.
+fn with_uppercase_group(id: &Value) -> Value {
     let parts = id.as_str().unwrap_or_default().split('/').enumerate();
     let parts = parts.map(|(at, part)| match at {
         4 => part.to_ascii_uppercase(),
@@ -52,76 +52,78 @@ fn with_loud_group(id: &Value) -> Value {
 }
 
 impl FakeAzure {
-    /// All objects of a type, or those below a path.
+    /// Lists the objects of a type whose path starts with `prefix`, which may be empty.
     pub(super) fn list(
         &self,
         context: &VendorContext<'_>,
         kind: &str,
-        below: &str,
+        prefix: &str,
     ) -> VendorResult<VendorResponse> {
         let known = kind_named(kind).ok_or_else(|| refusal::missing(kind))?;
-        if !below.is_empty() {
-            self.open_group(below, false)?;
+        if !prefix.is_empty() {
+            self.check_group(prefix, false)?;
         }
         let with_states = context.request.parameter("statusOnly") == Some("true");
         let objects = self.store.objects.iter();
-        let here = objects.filter(|(key, object)| object.kind == known && key.starts_with(below));
-        let shown = here.map(|(_, object)| {
-            let mut shown = self.show(object, with_states);
+        let matching =
+            objects.filter(|(key, object)| object.kind == known && key.starts_with(prefix));
+        let rendered = matching.map(|(_, object)| {
+            let mut rendered = self.render(object, with_states);
             if object.kind == &MACHINE {
-                shown["id"] = with_loud_group(&shown["id"]);
+                rendered["id"] = with_uppercase_group(&rendered["id"]);
             }
-            (context.now, shown)
+            (context.now, rendered)
         });
-        let all = self.account.listed(context, known.one, shown);
+        let all = self.account.listed(context, known.singular, rendered);
         Ok(VendorResponse::new(200, json!({ "value": all })))
     }
 
-    /// An object with the fields that follow from others.
-    pub(super) fn show(&self, object: &FakeArmObject, with_state: bool) -> Value {
-        let mut shown = object.body.clone();
+    /// Renders an object, including the fields that are derived from other objects.
+    pub(super) fn render(&self, object: &FakeArmObject, with_state: bool) -> Value {
+        let mut rendered = object.body.clone();
         if object.kind == &MACHINE && with_state {
-            shown["properties"]["instanceView"] = super::machines::instance_view(object);
+            rendered["properties"]["instanceView"] = super::machines::instance_view(object);
         }
         if object.kind == &FIREWALL {
-            shown["properties"]["networkInterfaces"] = json!(self.behind(&object.body["id"]));
+            rendered["properties"]["networkInterfaces"] =
+                json!(self.interfaces_using(&object.body["id"]));
         }
         if object.kind == &NETWORK {
-            let subnets = shown.pointer_mut("/properties/subnets");
+            let subnets = rendered.pointer_mut("/properties/subnets");
             let subnets = subnets.and_then(Value::as_array_mut);
             for subnet in subnets.into_iter().flatten() {
-                let inside = self.inside(&subnet["id"]);
-                subnet["properties"]["ipConfigurations"] = json!(inside);
+                let configurations = self.ip_configurations_in(&subnet["id"]);
+                subnet["properties"]["ipConfigurations"] = json!(configurations);
             }
         }
-        shown
+        rendered
     }
 
-    pub(super) fn on_object(
+    pub(super) fn handle_object(
         &mut self,
         context: &mut VendorContext<'_>,
         kind: &'static ArmKind,
         path: &str,
     ) -> VendorResult<VendorResponse> {
         let method = context.request.method.as_str();
-        self.open_group(path, method != "GET")?;
-        let there = self.store.objects.get(path);
+        self.check_group(path, method != "GET")?;
+        let existing = self.store.objects.get(path);
         if method == "PUT" {
-            let if_missing = context.request.headers.get("if-none-match");
-            if there.is_some() && if_missing.is_some_and(|condition| condition == "*") {
+            let if_none_match = context.request.headers.get("if-none-match");
+            if existing.is_some() && if_none_match.is_some_and(|condition| condition == "*") {
                 let message = "The resource exists, and the request wants that it does not.";
                 return Err(VendorRefusal::coded(412, "PreconditionFailed", message));
             }
             return self.put(context, kind, path);
         }
-        let object = there.ok_or_else(|| refusal::missing(path))?;
+        let object = existing.ok_or_else(|| refusal::missing(path))?;
         match method {
             "GET" => {
                 let with_state = context.request.parameter("$expand") == Some("instanceView");
-                Ok(VendorResponse::new(200, self.show(object, with_state)))
+                Ok(VendorResponse::new(200, self.render(object, with_state)))
             }
             "PATCH" => {
-                let body = read(context.request)?;
+                let body = read_body(context.request)?;
                 let object = self.store.objects.get_mut(path).expect("it was found");
                 object.body["tags"] = body["tags"].clone();
                 Ok(VendorResponse::new(200, object.body.clone()))
@@ -132,7 +134,7 @@ impl FakeAzure {
                 self.store.remove(path);
                 Ok(VendorResponse {
                     status: 200,
-                    ..VendorResponse::nothing()
+                    ..VendorResponse::no_content()
                 })
             }
             _ => Err(refusal::missing(path)),
@@ -145,10 +147,10 @@ impl FakeAzure {
         kind: &'static ArmKind,
         path: &str,
     ) -> VendorResult<VendorResponse> {
-        let mut body = read(context.request)?;
+        let mut body = read_body(context.request)?;
         let location = catalog::location(&body["location"]);
         let location = location.ok_or_else(|| refusal::invalid("location"))?;
-        let name = last_part(&context.request.path).to_owned();
+        let name = last_segment(&context.request.path).to_owned();
         self.enforce_policies(kind.name, &name, &body)?;
         body["id"] = json!(context.request.path);
         body["name"] = json!(name);
@@ -181,7 +183,7 @@ impl FakeAzure {
                 200
             }
             None => {
-                self.account.count(kind.one, &name);
+                self.account.count_creation(kind.singular, &name);
                 self.store.add(kind, body);
                 201
             }
@@ -189,36 +191,37 @@ impl FakeAzure {
         if kind == &INTERFACE {
             self.link_address(path);
         }
-        let shown = self.show(&self.store.objects[path], false);
-        Ok(VendorResponse::new(status, shown))
+        let rendered = self.render(&self.store.objects[path], false);
+        Ok(VendorResponse::new(status, rendered))
     }
 
-    /// Refuses the deletion of what others use.
+    /// Refuses to delete an object that others use.
     fn check_unused(&self, object: &FakeArmObject) -> VendorResult<()> {
         let properties = &object.body["properties"];
         let refused = |code: &str| Err(in_use(code));
-        let of = object.kind;
+        let kind = object.kind;
         let id = &object.body["id"];
-        if of == &FIREWALL && (!self.behind(id).is_empty() || self.filters_a_subnet(id)) {
+        if kind == &FIREWALL && (!self.interfaces_using(id).is_empty() || self.filters_a_subnet(id))
+        {
             return refused("InUseNetworkSecurityGroupCannotBeDeleted");
         }
-        if of == &NETWORK {
+        if kind == &NETWORK {
             let subnets = properties["subnets"].as_array().into_iter().flatten();
-            let mut inside = subnets.map(|subnet| self.inside(&subnet["id"]));
-            if inside.any(|interfaces| !interfaces.is_empty()) {
+            let mut configurations = subnets.map(|subnet| self.ip_configurations_in(&subnet["id"]));
+            if configurations.any(|interfaces| !interfaces.is_empty()) {
                 return refused("InUseSubnetCannotBeDeleted");
             }
         }
-        if of == &INTERFACE && !properties["virtualMachine"].is_null() {
+        if kind == &INTERFACE && !properties["virtualMachine"].is_null() {
             return refused("NicInUse");
         }
         let configuration = key(&properties["ipConfiguration"]["id"]);
         let interface = configuration.split("/ipconfigurations/").next();
         let used = interface.is_some_and(|interface| self.store.objects.contains_key(interface));
-        if of == &ADDRESS && used {
+        if kind == &ADDRESS && used {
             return refused("PublicIPAddressCannotBeDeleted");
         }
-        if of == &DISK && !object.body["managedBy"].is_null() {
+        if kind == &DISK && !object.body["managedBy"].is_null() {
             return refused("OperationNotAllowed");
         }
         Ok(())

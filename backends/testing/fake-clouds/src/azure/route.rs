@@ -1,7 +1,7 @@
-//! Maps methods and paths to the functions that carry them out. Paths are the same in all letters.
+//! Routes methods and paths to their handlers. Paths are case-insensitive.
 
 use super::refusal;
-use super::store::{ArmEnd, ArmOperation, kind_named};
+use super::store::{ArmOperation, ArmOutcome, kind_named};
 use super::{FakeAzure, SUBSCRIPTION};
 use crate::account::VendorContext;
 use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
@@ -33,7 +33,7 @@ impl FakeAzure {
         match (request.method.as_str(), rest) {
             ("GET", ["locations"]) => Ok(self.list_locations()),
             ("GET", ["resourcegroups"]) => Ok(self.list_groups()),
-            (_, ["resourcegroups", _]) => self.on_group(context, &path),
+            (_, ["resourcegroups", _]) => self.handle_group(context, &path),
             ("POST", [.., "microsoft.policyinsights", "checkpolicyrestrictions"]) => {
                 self.check_restrictions(request)
             }
@@ -59,18 +59,18 @@ impl FakeAzure {
                     "subnets",
                     _,
                 ],
-            ) => self.on_subnet(context, &path),
+            ) => self.handle_subnet(context, &path),
             (_, ["resourcegroups", _, "providers", space, kind, _]) => {
                 let kind = format!("{space}/{kind}");
                 let known = kind_named(&kind).ok_or_else(|| refusal::missing(&path))?;
-                self.on_object(context, known, &path)
+                self.handle_object(context, known, &path)
             }
             ("POST", ["resourcegroups", _, "providers", _, "virtualmachines", _, _]) => {
-                self.switch(context, &path)
+                self.handle_power_action(context, &path)
             }
             ("GET", ["operationresults", id]) => self.get_result(id),
             ("GET", ["providers", "microsoft.compute", rest @ ..]) => {
-                self.on_compute(context, rest, &path)
+                self.handle_compute(context, rest, &path)
             }
             ("GET", ["providers", space, kind]) => {
                 self.list(context, &format!("{space}/{kind}"), "")
@@ -79,7 +79,7 @@ impl FakeAzure {
         }
     }
 
-    fn on_compute(
+    fn handle_compute(
         &self,
         context: &VendorContext<'_>,
         rest: &[&str],
@@ -101,21 +101,25 @@ impl FakeAzure {
         found.ok_or_else(|| refusal::missing(id))
     }
 
-    /// What a `location` header leads to: 202 until the work has ended.
+    /// Handles the URL in a `location` header, which returns 202 until the operation has finished.
     fn get_result(&self, id: &str) -> VendorResult<VendorResponse> {
         Ok(VendorResponse {
-            status: if self.operation(id)?.over { 200 } else { 202 },
-            ..VendorResponse::nothing()
+            status: if self.operation(id)?.is_finished {
+                200
+            } else {
+                202
+            },
+            ..VendorResponse::no_content()
         })
     }
 
     fn get_operation(&self, id: &str) -> VendorResult<VendorResponse> {
         let operation = self.operation(id)?;
         let failed = |code: &str, message: &str| json!({"name": id, "status": "Failed", "error": {"code": code, "message": message}});
-        let body = match (operation.over, operation.end) {
+        let body = match (operation.is_finished, operation.outcome) {
             (false, _) => json!({"name": id, "status": "InProgress"}),
-            (true, ArmEnd::Failed) => failed("OSProvisioningTimedOut", "It did not start."),
-            (true, ArmEnd::Unallocated) => failed("AllocationFailed", "Allocation failed."),
+            (true, ArmOutcome::Failed) => failed("OSProvisioningTimedOut", "It did not start."),
+            (true, ArmOutcome::Unallocated) => failed("AllocationFailed", "Allocation failed."),
             (true, _) => json!({"name": id, "status": "Succeeded"}),
         };
         Ok(VendorResponse::new(200, body))

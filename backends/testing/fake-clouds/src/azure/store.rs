@@ -1,4 +1,4 @@
-//! All objects of the subscription by their ids in lower case, and the operations that change them.
+//! All objects of the subscription by their lower-case IDs, and the operations that change them.
 
 use crate::FakeCloudObject;
 use crate::machines::SimulatedMachine;
@@ -7,15 +7,15 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-/// The types of objects: the word for one, and the type as answers name it.
+/// A type of object: its singular name, and its resource type as responses show it.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct ArmKind {
-    pub(super) one: &'static str,
+    pub(super) singular: &'static str,
     pub(super) name: &'static str,
 }
 
-const fn kind(one: &'static str, name: &'static str) -> ArmKind {
-    ArmKind { one, name }
+const fn kind(singular: &'static str, name: &'static str) -> ArmKind {
+    ArmKind { singular, name }
 }
 
 pub(super) static GROUP: ArmKind = kind("resourceGroup", "Microsoft.Resources/resourceGroups");
@@ -38,7 +38,7 @@ pub(super) static DISK_KEY: ArmKind =
     kind("diskEncryptionSet", "Microsoft.Compute/diskEncryptionSets");
 static VAULT: ArmKind = kind("vault", "Microsoft.RecoveryServices/vaults");
 
-/// The type with this name, in any letters.
+/// Returns the type with this name, ignoring case.
 pub(super) fn kind_named(name: &str) -> Option<&'static ArmKind> {
     let all = [
         &MACHINE, &DISK, &NETWORK, &INTERFACE, &ADDRESS, &FIREWALL, &ROLE, &NAT, &DISK_KEY, &VAULT,
@@ -47,27 +47,27 @@ pub(super) fn kind_named(name: &str) -> Option<&'static ArmKind> {
         .find(|kind| kind.name.eq_ignore_ascii_case(name))
 }
 
-/// What an operation leads to.
+/// The outcome of an operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum ArmEnd {
+pub(super) enum ArmOutcome {
     /// The creation of a machine has failed.
     Failed,
     /// The machine has this power state.
     Powered(&'static str),
-    /// No host had room for the machine, which stays deallocated.
+    /// No host had capacity for the machine, which stays deallocated.
     Unallocated,
     /// The object is deleted, with its parts.
-    Gone,
+    Deleted,
 }
 
 pub(super) struct FakeArmObject {
-    /// In the order of their creation.
+    /// A number that increases in the order of creation.
     pub(super) serial: u64,
     pub(super) kind: &'static ArmKind,
-    /// As answers show it.
+    /// The object as responses show it.
     pub(super) body: Value,
     pub(super) user_data: Option<String>,
-    /// The keys of objects that are deleted with it.
+    /// The keys of the objects that are deleted with this one.
     pub(super) parts: Vec<String>,
     /// The power state of a machine whose creation has succeeded.
     pub(super) power: Option<&'static str>,
@@ -77,19 +77,19 @@ pub(super) struct FakeArmObject {
 
 pub(super) struct ArmOperation {
     key: String,
-    ends: Time,
-    pub(super) end: ArmEnd,
-    pub(super) over: bool,
+    finishes_at: Time,
+    pub(super) outcome: ArmOutcome,
+    pub(super) is_finished: bool,
 }
 
 #[derive(Default)]
 pub(super) struct ArmStore {
-    serials: u64,
+    last_serial: u64,
     pub(super) objects: BTreeMap<String, FakeArmObject>,
     pub(super) operations: BTreeMap<u64, ArmOperation>,
 }
 
-/// The key of an object in an answer or a request.
+/// Returns the store's key for an ID in a request or a response.
 pub(super) fn key(id: &Value) -> String {
     id.as_str().unwrap_or_default().to_ascii_lowercase()
 }
@@ -106,11 +106,11 @@ pub(super) fn belongs_to_company(key: &str) -> bool {
 
 impl ArmStore {
     pub(super) fn next_serial(&mut self) -> u64 {
-        self.serials += 1;
-        self.serials
+        self.last_serial += 1;
+        self.last_serial
     }
 
-    /// Adds an object. Its body has its `id`.
+    /// Adds an object, whose body must have its `id`. Returns its key.
     pub(super) fn add(&mut self, kind: &'static ArmKind, body: Value) -> String {
         let key = key(&body["id"]);
         let serial = self.next_serial();
@@ -133,26 +133,26 @@ impl ArmStore {
             .filter(move |object| object.kind == kind)
     }
 
-    /// The object to which an id refers.
+    /// Returns the object with this ID.
     pub(super) fn find(&self, id: &Value) -> Option<&FakeArmObject> {
         self.objects.get(&key(id))
     }
 
-    /// Starts an operation, which replaces one in progress.
-    pub(super) fn begin(
+    /// Starts an operation on an object, replacing any operation in progress. Returns the operation's ID.
+    pub(super) fn start_operation(
         &mut self,
         key: &str,
         now: Time,
-        lasts: Span,
+        duration: Span,
         state: &str,
-        end: ArmEnd,
+        outcome: ArmOutcome,
     ) -> u64 {
         let id = self.next_serial();
         let operation = ArmOperation {
             key: key.to_owned(),
-            ends: now + lasts.max(Span::from_ms(1)),
-            end,
-            over: false,
+            finishes_at: now + duration.max(Span::from_ms(1)),
+            outcome,
+            is_finished: false,
         };
         self.operations.insert(id, operation);
         let object = self.objects.get_mut(key).expect("it was found");
@@ -161,39 +161,42 @@ impl ArmStore {
         id
     }
 
-    /// Completes all operations that have ended by now, in order.
-    pub(super) fn pass(&mut self, now: Time) {
+    /// Completes all operations that are due, in the order of their finish times.
+    pub(super) fn advance(&mut self, now: Time) {
         let operations = self.operations.iter();
-        let due = operations.filter(|(_, operation)| !operation.over && operation.ends <= now);
-        let mut due: Vec<_> = due.map(|(id, operation)| (operation.ends, *id)).collect();
+        let due = operations
+            .filter(|(_, operation)| !operation.is_finished && operation.finishes_at <= now);
+        let mut due: Vec<_> = due
+            .map(|(id, operation)| (operation.finishes_at, *id))
+            .collect();
         due.sort_unstable();
         for (_, id) in due {
             let operation = self.operations.get_mut(&id);
             let operation = operation.expect("operations are kept");
-            operation.over = true;
-            let (key, end) = (operation.key.clone(), operation.end);
-            self.complete(id, &key, end);
+            operation.is_finished = true;
+            let (key, outcome) = (operation.key.clone(), operation.outcome);
+            self.complete(id, &key, outcome);
         }
     }
 
-    fn complete(&mut self, id: u64, key: &str, end: ArmEnd) {
+    fn complete(&mut self, id: u64, key: &str, outcome: ArmOutcome) {
         let object = self.objects.get_mut(key);
-        // Another operation has replaced it, or the object is gone with its group.
+        // Another operation has replaced this one, or the object was deleted with its group.
         let Some(object) = object.filter(|object| object.operation == Some(id)) else {
             return;
         };
         object.operation = None;
-        let state = match end {
-            ArmEnd::Failed => "Failed",
-            ArmEnd::Powered(power) => {
+        let state = match outcome {
+            ArmOutcome::Failed => "Failed",
+            ArmOutcome::Powered(power) => {
                 object.power = Some(power);
                 "Succeeded"
             }
-            ArmEnd::Unallocated => {
+            ArmOutcome::Unallocated => {
                 object.power = Some("deallocated");
                 "Failed"
             }
-            ArmEnd::Gone => {
+            ArmOutcome::Deleted => {
                 self.remove(key);
                 return;
             }
@@ -201,7 +204,7 @@ impl ArmStore {
         object.body["properties"]["provisioningState"] = json!(state);
     }
 
-    /// The interfaces that outlive a machine are free again.
+    /// Detaches the interfaces that outlive a machine.
     fn detach(&mut self, machine: &str) {
         let interfaces = self.objects.values_mut();
         for interface in interfaces.filter(|it| it.kind == &INTERFACE) {
@@ -214,7 +217,7 @@ impl ArmStore {
         }
     }
 
-    /// Removes an object with its parts, and a group with all in it.
+    /// Removes an object with its parts, or a group with everything in it.
     pub(super) fn remove(&mut self, key: &str) {
         let Some(object) = self.objects.remove(key) else {
             return;
@@ -226,8 +229,8 @@ impl ArmStore {
             self.detach(key);
         }
         if object.kind == &GROUP {
-            let inside = format!("{key}/");
-            self.objects.retain(|key, _| !key.starts_with(&inside));
+            let prefix = format!("{key}/");
+            self.objects.retain(|key, _| !key.starts_with(&prefix));
         }
     }
 
@@ -239,18 +242,20 @@ impl ArmStore {
             .map(|(_, object)| object)
     }
 
-    /// All objects but the company's, in the order of their creation.
-    pub(super) fn things(&self) -> Vec<FakeCloudObject> {
+    /// Returns all objects except the company's, in the order of their creation.
+    pub(super) fn cloud_objects(&self) -> Vec<FakeCloudObject> {
         let mut all: Vec<_> = self.without_company().collect();
         all.sort_by_key(|object| object.serial);
-        all.into_iter().map(|object| self.thing(object)).collect()
+        all.into_iter()
+            .map(|object| self.cloud_object(object))
+            .collect()
     }
 
-    fn thing(&self, object: &FakeArmObject) -> FakeCloudObject {
+    fn cloud_object(&self, object: &FakeArmObject) -> FakeCloudObject {
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         let tags = object.body["tags"].as_object().into_iter().flatten();
         FakeCloudObject {
-            kind: object.kind.one.to_owned(),
+            kind: object.kind.singular.to_owned(),
             id: object.serial,
             name: text(&object.body["name"]),
             labels: tags
@@ -260,16 +265,16 @@ impl ArmStore {
                 None | Some("running") => text(&object.body["properties"]["provisioningState"]),
                 Some(power) => power.to_owned(),
             },
-            private: self.private(object).into_iter().collect(),
+            private: self.private_address(object).into_iter().collect(),
             user_data: object.user_data.clone(),
         }
     }
 
-    /// All machines with an interface, each in the network of its subnet.
+    /// Returns all machines that have an interface, each in the network of its subnet.
     pub(super) fn machines(&self) -> Vec<SimulatedMachine> {
         let machines = self.without_company().filter(|it| it.kind == &MACHINE);
         let machines = machines.filter_map(|machine| {
-            let configuration = self.configuration(machine)?;
+            let configuration = self.ip_configuration(machine)?;
             let public = self.find(&configuration["publicIPAddress"]["id"]);
             let public = public.map(|address| &address.body["properties"]["ipAddress"]);
             let subnet = key(&configuration["subnet"]["id"]);
@@ -281,27 +286,26 @@ impl ArmStore {
             let disks = storage["dataDisks"].as_array();
             let disks = disks.into_iter().flatten();
             let disks = disks.filter(|disk| disk["deleteOption"] == "Delete");
-            let mut shown = SimulatedMachine::behind_nat(
-                self.thing(machine),
+            let mut simulated = SimulatedMachine::behind_nat(
+                self.cloud_object(machine),
                 public.unwrap_or(&Value::Null),
                 subnet.as_str(),
                 &found["properties"]["addressPrefix"],
                 disks.filter_map(|it| it["diskSizeGB"].as_u64()).collect(),
             );
-            shown.system_disk_gib = storage["osDisk"]["diskSizeGB"].as_u64();
-            Some(shown)
+            simulated.system_disk_gib = storage["osDisk"]["diskSizeGB"].as_u64();
+            Some(simulated)
         });
         machines.collect()
     }
 
-    /// The private address of a machine.
-    fn private(&self, machine: &FakeArmObject) -> Option<Ipv4Addr> {
-        let address = &self.configuration(machine)?["privateIPAddress"];
+    fn private_address(&self, machine: &FakeArmObject) -> Option<Ipv4Addr> {
+        let address = &self.ip_configuration(machine)?["privateIPAddress"];
         address.as_str()?.parse().ok()
     }
 
-    /// How a machine's interface is connected.
-    fn configuration(&self, machine: &FakeArmObject) -> Option<&Value> {
+    /// Returns the properties of the IP configuration of a machine's interface.
+    fn ip_configuration(&self, machine: &FakeArmObject) -> Option<&Value> {
         let interfaces = &machine.body["properties"]["networkProfile"]["networkInterfaces"];
         let interface = self.find(&interfaces[0]["id"])?;
         Some(&interface.body["properties"]["ipConfigurations"][0]["properties"])

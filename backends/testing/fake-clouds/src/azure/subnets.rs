@@ -1,60 +1,60 @@
-//! Subnets: parts of their network that have paths of their own.
+//! Subnets, which are stored in their network but have their own paths.
 
 use super::FakeAzure;
 use super::network::check_network;
 use super::refusal;
-use super::resources::{in_use, last_part, read};
+use super::resources::{in_use, last_segment, read_body};
 use super::store::{NETWORK, key};
 use crate::account::VendorContext;
 use crate::wire::{VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
-/// The path of the network in that of its subnets, or of one of them.
+/// Returns the parent network's resource ID, from the path of a subnet or of the subnet collection.
 fn network_of(path: &str) -> &str {
     let end = path.match_indices('/').nth(8);
     &path[..end.map_or(path.len(), |(at, _)| at)]
 }
 
 impl FakeAzure {
-    /// The subnets of a network, as answers show them. `path` is that of one of them, or of all.
+    /// Returns a network's subnets as responses show them. `path` is that of one subnet, or of the collection.
     fn subnets(&self, path: &str) -> VendorResult<Vec<Value>> {
         let network = network_of(path);
         let object = self.store.objects.get(network);
         let object = object.ok_or_else(|| refusal::missing(network))?;
-        let mut shown = self.show(object, false);
-        Ok(match shown["properties"]["subnets"].take() {
+        let mut rendered = self.render(object, false);
+        Ok(match rendered["properties"]["subnets"].take() {
             Value::Array(subnets) => subnets,
             _ => Vec::new(),
         })
     }
 
     pub(super) fn list_subnets(&self, path: &str) -> VendorResult<VendorResponse> {
-        self.open_group(path, false)?;
+        self.check_group(path, false)?;
         let body = json!({"value": self.subnets(path)?});
         Ok(VendorResponse::new(200, body))
     }
 
-    /// Shows a subnet, deletes it, or adds it to its network.
-    pub(super) fn on_subnet(
+    /// Handles a GET, PUT or DELETE of a subnet.
+    pub(super) fn handle_subnet(
         &mut self,
         context: &VendorContext<'_>,
         path: &str,
     ) -> VendorResult<VendorResponse> {
         let method = context.request.method.as_str();
-        self.open_group(path, method != "GET")?;
+        self.check_group(path, method != "GET")?;
         let mut subnets = self.subnets(path)?.into_iter();
         if method == "PUT" {
             return self.put_subnet(context, path);
         }
-        let shown = subnets.find(|subnet| key(&subnet["id"]) == path);
-        let shown = shown.ok_or_else(|| refusal::missing(path))?;
+        let rendered = subnets.find(|subnet| key(&subnet["id"]) == path);
+        let rendered = rendered.ok_or_else(|| refusal::missing(path))?;
         match method {
-            "GET" => return Ok(VendorResponse::new(200, shown)),
+            "GET" => return Ok(VendorResponse::new(200, rendered)),
             "DELETE" => {}
             _ => return Err(refusal::missing(path)),
         }
-        let inside = shown["properties"]["ipConfigurations"].as_array();
-        if inside.is_some_and(|inside| !inside.is_empty()) {
+        let configurations = rendered["properties"]["ipConfigurations"].as_array();
+        if configurations.is_some_and(|configurations| !configurations.is_empty()) {
             return Err(in_use("InUseSubnetCannotBeDeleted"));
         }
         let network = self.store.objects.get_mut(network_of(path));
@@ -64,7 +64,7 @@ impl FakeAzure {
         }
         Ok(VendorResponse {
             status: 200,
-            ..VendorResponse::nothing()
+            ..VendorResponse::no_content()
         })
     }
 
@@ -74,10 +74,10 @@ impl FakeAzure {
         context: &VendorContext<'_>,
         path: &str,
     ) -> VendorResult<VendorResponse> {
-        let subnet = read(context.request)?;
-        let name = last_part(&context.request.path);
-        let alone = json!({"properties": {"subnets": [subnet]}});
-        self.enforce_policies(NETWORK.name, name, &alone)?;
+        let subnet = read_body(context.request)?;
+        let name = last_segment(&context.request.path);
+        let as_network = json!({"properties": {"subnets": [subnet]}});
+        self.enforce_policies(NETWORK.name, name, &as_network)?;
         self.check_reference(&subnet["properties"]["networkSecurityGroup"])?;
         let object = self.store.objects.get_mut(network_of(path));
         let object = object.expect("it was found");
@@ -88,8 +88,8 @@ impl FakeAzure {
         subnets.push(json!({"name": name, "properties": subnet["properties"]}));
         body["properties"]["subnets"] = json!(subnets);
         check_network(&mut body)?;
-        let shown = body["properties"]["subnets"][subnets.len() - 1].clone();
+        let rendered = body["properties"]["subnets"][subnets.len() - 1].clone();
         object.body = body;
-        Ok(VendorResponse::new(201, shown))
+        Ok(VendorResponse::new(201, rendered))
     }
 }

@@ -1,13 +1,13 @@
-//! The rules that the adapter's own tests do not reach.
+//! Tests the rules that the adapter's own tests do not cover.
 
 use super::SUBSCRIPTION;
 use crate::test_account::VendorTestAccount;
 use crate::{CloudVendor, FakeCloudSettings};
 use serde_json::{Value, json};
 
-fn account(machines: Option<u32>) -> VendorTestAccount {
+fn account(machine_quota: Option<u32>) -> VendorTestAccount {
     VendorTestAccount::with(&FakeCloudSettings {
-        machines,
+        machine_quota,
         ..FakeCloudSettings::new(CloudVendor::Azure)
     })
 }
@@ -24,9 +24,9 @@ const NETWORK: &str = "/resourceGroups/g/providers/Microsoft.Network/virtualNetw
 const FIREWALL: &str = "/resourceGroups/g/providers/Microsoft.Network/networkSecurityGroups/f";
 const MACHINE: &str = "/resourceGroups/g/providers/Microsoft.Compute/virtualMachines/m";
 
-/// A request with its error code, or nothing if it succeeds.
+/// Sends a request, and returns its status and its error code, which is empty on success.
 fn code(account: &mut VendorTestAccount, method: &str, rest: &str, body: &Value) -> (u16, String) {
-    let (status, response) = account.ask(method, &path(rest), body);
+    let (status, response) = account.request(method, &path(rest), body);
     let code = response["error"]["code"].as_str().unwrap_or_default();
     (status, code.to_owned())
 }
@@ -55,33 +55,33 @@ fn with_network(machines: Option<u32>) -> VendorTestAccount {
     let subnet = json!({"name": "s", "properties": {"addressPrefix": range}});
     let network = json!({"location": "westeurope", "properties":
         {"addressSpace": {"addressPrefixes": [range]}, "subnets": [subnet]}});
-    let place = json!({"location": "westeurope"});
+    let location = json!({"location": "westeurope"});
     for (rest, body) in [
-        ("/resourceGroups/g", &place),
+        ("/resourceGroups/g", &location),
         (NETWORK, &network),
-        (FIREWALL, &place),
+        (FIREWALL, &location),
     ] {
-        let made = code(&mut account, "PUT", rest, body);
-        assert_eq!(made, (201, String::new()), "{rest}");
+        let created = code(&mut account, "PUT", rest, body);
+        assert_eq!(created, (201, String::new()), "{rest}");
     }
     account
 }
 
 #[test]
-fn a_machine_comes_and_goes_with_its_parts() {
+fn a_machine_is_created_and_deleted_with_its_parts() {
     let mut account = with_network(None);
-    let (status, made) = account.ask("PUT", &path(MACHINE), &machine());
-    assert_eq!(status, 201, "{made}");
-    assert_eq!(made["properties"]["provisioningState"], "Creating");
-    assert_eq!(account.cloud.at(account.now).things().len(), 6);
+    let (status, created) = account.request("PUT", &path(MACHINE), &machine());
+    assert_eq!(status, 201, "{created}");
+    assert_eq!(created["properties"]["provisioningState"], "Creating");
+    assert_eq!(account.cloud.at(account.now).cloud_objects().len(), 6);
     for rest in [NETWORK, FIREWALL] {
         let (status, code) = code(&mut account, "DELETE", rest, &Value::Null);
         assert_eq!(status, 400);
         assert!(code.starts_with("InUse"), "{code}");
     }
     account.wait(600);
-    let things = account.cloud.at(account.now).things();
-    let running = things.iter().find(|it| it.kind == "virtualMachine");
+    let objects = account.cloud.at(account.now).cloud_objects();
+    let running = objects.iter().find(|it| it.kind == "virtualMachine");
     let running = running.unwrap();
     assert_eq!(running.state, "Succeeded");
     assert_eq!(running.user_data.as_deref(), Some("hi"));
@@ -95,15 +95,15 @@ fn a_machine_comes_and_goes_with_its_parts() {
     let deleted = code(&mut account, "DELETE", MACHINE, &Value::Null);
     assert_eq!(deleted.0, 202);
     account.wait(600);
-    assert_eq!(account.cloud.at(account.now).things().len(), 3);
+    assert_eq!(account.cloud.at(account.now).cloud_objects().len(), 3);
 }
 
 #[test]
-fn operations_can_be_asked() {
+fn operations_can_be_polled() {
     let mut account = with_network(None);
     let body = machine().to_string().into_bytes();
-    let made = account.raw("PUT", &path(MACHINE), Some("token"), body);
-    let named = made
+    let created = account.send("PUT", &path(MACHINE), Some("token"), body);
+    let named = created
         .headers
         .iter()
         .find(|it| it.0 == "azure-asyncoperation");
@@ -114,17 +114,17 @@ fn operations_can_be_asked() {
     assert_eq!(account.get(operation)["status"], "Succeeded");
 }
 
-/// Resource Manager has a limit for reads, one for changes and one for deletions.
+/// Resource Manager has separate rate limits for reads, changes and deletions.
 #[test]
-fn used_up_reads_leave_changes_and_deletions() {
+fn throttled_reads_do_not_block_changes_and_deletions() {
     let mut account = with_network(None);
     for _ in 0..250 {
         account.get(&path("/locations"));
     }
-    let place = json!({"location": "westeurope"});
+    let location = json!({"location": "westeurope"});
     let table = [
         ("GET", "/locations", &Value::Null, 429),
-        ("PUT", "/resourceGroups/g", &place, 200),
+        ("PUT", "/resourceGroups/g", &location, 200),
         ("DELETE", FIREWALL, &Value::Null, 200),
     ];
     for (method, rest, body, expected) in table {
@@ -136,7 +136,7 @@ fn used_up_reads_leave_changes_and_deletions() {
 #[test]
 fn refusals_have_the_vendors_codes() {
     let mut account = with_network(Some(0));
-    let place = json!({"location": "westeurope"});
+    let location = json!({"location": "westeurope"});
     let mut large = machine();
     large["properties"]["hardwareProfile"]["vmSize"] = json!("huge");
     let mut unknown = machine();
@@ -151,26 +151,26 @@ fn refusals_have_the_vendors_codes() {
         (
             "PUT",
             elsewhere.as_str(),
-            &place,
+            &location,
             404,
             "ResourceGroupNotFound",
         ),
         ("PUT", FIREWALL, &wrong_tag, 400, "InvalidTagNameCharacters"),
         ("DELETE", "/resourceGroups/g", &Value::Null, 202, ""),
-        ("PUT", FIREWALL, &place, 409, "ResourceGroupBeingDeleted"),
+        ("PUT", FIREWALL, &location, 409, "ResourceGroupBeingDeleted"),
     ];
     for (method, rest, body, status, expected) in table {
         let refused = code(&mut account, method, rest, body);
         assert_eq!(refused, (status, expected.to_owned()), "{method} {rest}");
     }
-    let other = account.ask(
+    let other = account.request(
         "GET",
         "/subscriptions/s/locations?api-version=1",
         &Value::Null,
     );
     assert_eq!(other.1["error"]["code"], "SubscriptionNotFound");
     account.wait(600);
-    assert!(account.cloud.at(account.now).things().is_empty());
+    assert!(account.cloud.at(account.now).cloud_objects().is_empty());
 }
 
 #[test]
@@ -191,32 +191,32 @@ fn a_subnet_has_a_path_of_its_own() {
 }
 
 #[test]
-fn the_end_of_a_group_can_be_asked() {
+fn the_deletion_of_a_group_can_be_polled() {
     let mut account = with_network(None);
     let group = path("/resourceGroups/g");
-    let begun = account.raw("DELETE", &group, Some("token"), Vec::new());
-    let mut headers = begun.headers.iter();
+    let started = account.send("DELETE", &group, Some("token"), Vec::new());
+    let mut headers = started.headers.iter();
     let address = &headers.find(|it| it.0 == "location").unwrap().1;
     let result = address.split_once("management.azure.com").unwrap().1;
-    assert_eq!(account.ask("GET", result, &Value::Null).0, 202);
+    assert_eq!(account.request("GET", result, &Value::Null).0, 202);
     account.wait(600);
-    assert_eq!(account.ask("GET", result, &Value::Null).0, 200);
+    assert_eq!(account.request("GET", result, &Value::Null).0, 200);
 }
 
 #[test]
-fn an_interface_of_its_own_outlives_the_machine() {
+fn a_standalone_interface_outlives_the_machine() {
     let mut account = with_network(None);
     let part = |kind: &str| format!("/resourceGroups/g/providers/Microsoft.Network/{kind}/own");
     let (address, interface) = (part("publicIPAddresses"), part("networkInterfaces"));
-    let place = json!({"location": "westeurope"});
-    assert_eq!(code(&mut account, "PUT", &address, &place).0, 201);
+    let location = json!({"location": "westeurope"});
+    assert_eq!(code(&mut account, "PUT", &address, &location).0, 201);
     let configuration = json!({"name": "c", "properties":
         {"subnet": id(&format!("{NETWORK}/subnets/s")), "publicIPAddress": id(&address)}});
-    let wanted = json!({"location": "westeurope", "properties":
+    let desired = json!({"location": "westeurope", "properties":
         {"ipConfigurations": [configuration]}});
     for status in [201, 200] {
-        let (made, shown) = account.ask("PUT", &path(&interface), &wanted);
-        assert_eq!(made, status, "{shown}");
+        let (created, shown) = account.request("PUT", &path(&interface), &desired);
+        assert_eq!(created, status, "{shown}");
         let shown = &shown["properties"]["ipConfigurations"][0]["properties"];
         assert_eq!(shown["privateIPAddress"], "10.0.0.4");
     }
@@ -234,5 +234,5 @@ fn an_interface_of_its_own_outlives_the_machine() {
     for own in [&interface, &address] {
         assert_eq!(code(&mut account, "DELETE", own, &Value::Null).0, 200);
     }
-    assert_eq!(account.cloud.at(account.now).things().len(), 3);
+    assert_eq!(account.cloud.at(account.now).cloud_objects().len(), 3);
 }

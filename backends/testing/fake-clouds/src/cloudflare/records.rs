@@ -1,6 +1,6 @@
-//! The records of a zone: single requests, and batches that are carried out as a whole or not at all.
+//! The DNS records of a zone: single requests, and atomic batches.
 
-use super::responses::{CloudflareRefusal, CloudflareResult, listed, success};
+use super::responses::{CloudflareRefusal, CloudflareResult, paginate, success};
 use super::{DnsZone, FakeCloudflare, id_of, id_text};
 use crate::wire::{VendorRequest, VendorResponse};
 use quorate_manifest::time::Time;
@@ -12,24 +12,24 @@ const RECORDS_PER_PAGE: usize = 100;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct DnsRecord {
-    /// The whole name.
+    /// The fully qualified name.
     pub(super) name: String,
     kind: String,
     content: String,
     ttl: u64,
     comment: Value,
-    /// As answers write it.
+    /// The creation time, formatted as in responses.
     created: String,
     modified: String,
 }
 
 impl DnsRecord {
-    /// A new record, or an existing one with changes. `now` is written as answers write it.
+    /// Builds a record from a request's fields; missing fields come from `old`. `now` is formatted as in responses.
     fn read(zone: &str, now: &str, fields: &Value, old: Option<&Self>) -> CloudflareResult<Self> {
-        let text = |field: &str, before: Option<&String>| {
+        let text = |field: &str, previous: Option<&String>| {
             let given = fields[field].as_str().map(str::to_owned);
             let why = format!("DNS Validation Error: {field} is required.");
-            let found = given.or_else(|| before.cloned());
+            let found = given.or_else(|| previous.cloned());
             found.ok_or_else(|| CloudflareRefusal::new(400, 1004, why))
         };
         let mut name = text("name", old.map(|old| &old.name))?.to_ascii_lowercase();
@@ -66,7 +66,7 @@ impl DnsRecord {
         Ok(record)
     }
 
-    fn shown(&self, id: u64) -> Value {
+    fn to_json(&self, id: u64) -> Value {
         let proxiable = ["A", "AAAA", "CNAME"].contains(&self.kind.as_str());
         json!({
             "id": id_text(id),
@@ -85,19 +85,19 @@ impl DnsRecord {
         })
     }
 
-    fn is_twin(&self, other: &Self) -> bool {
+    fn is_duplicate_of(&self, other: &Self) -> bool {
         (&self.name, &self.kind, &self.content) == (&other.name, &other.kind, &other.content)
     }
 }
 
-/// Changes of one zone, which count only if all of them succeed.
+/// Changes to one zone, which are committed only if all of them succeed.
 struct ZoneChanges<'a> {
     zone: &'a str,
     now: String,
     records: BTreeMap<u64, DnsRecord>,
     last_id: u64,
-    /// Names of new records.
-    made: Vec<String>,
+    /// The names of the new records.
+    created_names: Vec<String>,
 }
 
 impl ZoneChanges<'_> {
@@ -113,12 +113,12 @@ impl ZoneChanges<'_> {
         Ok(json!({"id": id_text(id)}))
     }
 
-    /// `whole`: fields that are not given do not stay.
-    fn change(&mut self, id: &Value, fields: &Value, whole: bool) -> CloudflareResult<Value> {
+    /// Changes a record. With `replace`, fields that are not given are not preserved.
+    fn change(&mut self, id: &Value, fields: &Value, replace: bool) -> CloudflareResult<Value> {
         let id = self.find(id)?;
         let old = &self.records[&id];
-        let kept = Some(old).filter(|_| !whole);
-        let mut record = DnsRecord::read(self.zone, &self.now, fields, kept)?;
+        let base = Some(old).filter(|_| !replace);
+        let mut record = DnsRecord::read(self.zone, &self.now, fields, base)?;
         record.created.clone_from(&old.created);
         self.put(id, record)
     }
@@ -126,44 +126,44 @@ impl ZoneChanges<'_> {
     fn add(&mut self, fields: &Value) -> CloudflareResult<Value> {
         let record = DnsRecord::read(self.zone, &self.now, fields, None)?;
         self.last_id += 1;
-        self.made.push(record.name.clone());
+        self.created_names.push(record.name.clone());
         self.put(self.last_id, record)
     }
 
     fn put(&mut self, id: u64, record: DnsRecord) -> CloudflareResult<Value> {
         let mut others = self.records.iter().filter(|(other, _)| **other != id);
-        if others.any(|(_, other)| other.is_twin(&record)) {
+        if others.any(|(_, other)| other.is_duplicate_of(&record)) {
             let why = "An identical record already exists.";
             return Err(CloudflareRefusal::new(400, 81_058, why));
         }
-        let shown = record.shown(id);
+        let body = record.to_json(id);
         self.records.insert(id, record);
-        Ok(shown)
+        Ok(body)
     }
 
-    /// In the vendor's order: deletions, changes, new records.
+    /// Applies a batch in the vendor's order: deletions, changes, then new records.
     fn batch(&mut self, body: &Value) -> CloudflareResult<Value> {
         let list = |name: &str| body[name].as_array().cloned().unwrap_or_default();
         let deletes: CloudflareResult<Vec<_>> = list("deletes")
             .iter()
-            .map(|one| self.delete(&one["id"]))
+            .map(|entry| self.delete(&entry["id"]))
             .collect();
         let patches: CloudflareResult<Vec<_>> = list("patches")
             .iter()
-            .map(|one| self.change(&one["id"], one, false))
+            .map(|entry| self.change(&entry["id"], entry, false))
             .collect();
         let puts: CloudflareResult<Vec<_>> = list("puts")
             .iter()
-            .map(|one| self.change(&one["id"], one, true))
+            .map(|entry| self.change(&entry["id"], entry, true))
             .collect();
         let posts: CloudflareResult<Vec<_>> =
-            list("posts").iter().map(|one| self.add(one)).collect();
+            list("posts").iter().map(|entry| self.add(entry)).collect();
         Ok(json!({"deletes": deletes?, "patches": patches?, "puts": puts?, "posts": posts?}))
     }
 }
 
 impl FakeCloudflare {
-    pub(super) fn on_records(
+    pub(super) fn handle_records(
         &mut self,
         now: Time,
         request: &VendorRequest,
@@ -172,7 +172,7 @@ impl FakeCloudflare {
     ) -> CloudflareResult<VendorResponse> {
         let zone = &self.zones[&zone_id];
         if let ("GET", []) = (request.method.as_str(), rest) {
-            return listed(request, RECORDS_PER_PAGE, zone.matching(request));
+            return paginate(request, RECORDS_PER_PAGE, zone.matching(request));
         }
         let body: Value = match request.body.as_slice() {
             [] => Value::Null,
@@ -183,15 +183,15 @@ impl FakeCloudflare {
             zone: &zone.name,
             now: self.account.calendar.timestamp(now),
             records: zone.records.clone(),
-            last_id: self.ids,
-            made: Vec::new(),
+            last_id: self.last_id,
+            created_names: Vec::new(),
         };
         let result = match (request.method.as_str(), rest) {
             ("POST", []) => changes.add(&body)?,
             ("POST", ["batch"]) => changes.batch(&body)?,
             ("GET", [id]) => {
                 let id = changes.find(&json!(id))?;
-                changes.records[&id].shown(id)
+                changes.records[&id].to_json(id)
             }
             ("PUT", [id]) => changes.change(&json!(id), &body, true)?,
             ("PATCH", [id]) => changes.change(&json!(id), &body, false)?,
@@ -201,12 +201,12 @@ impl FakeCloudflare {
         let ZoneChanges {
             records,
             last_id,
-            made,
+            created_names,
             ..
         } = changes;
-        self.ids = last_id;
-        for name in made {
-            self.account.count("dns_record", &name);
+        self.last_id = last_id;
+        for name in created_names {
+            self.account.count_creation("dns_record", &name);
         }
         let zone = self.zones.get_mut(&zone_id).expect("it was found");
         zone.records = records;
@@ -215,35 +215,35 @@ impl FakeCloudflare {
 }
 
 impl DnsZone {
-    /// The records that a request asks for.
+    /// Returns the records that match a request's filters.
     fn matching(&self, request: &VendorRequest) -> Vec<Value> {
-        let fits = |(_, record): &(&u64, &DnsRecord)| {
+        let matches = |(_, record): &(&u64, &DnsRecord)| {
             let comment = record.comment.as_str().unwrap_or_default();
-            selects(request, "name", &record.name)
-                && selects(request, "type", &record.kind)
-                && selects(request, "content", &record.content)
-                && selects(request, "comment", comment)
+            passes_filters(request, "name", &record.name)
+                && passes_filters(request, "type", &record.kind)
+                && passes_filters(request, "content", &record.content)
+                && passes_filters(request, "comment", comment)
         };
-        let records = self.records.iter().filter(fits);
-        records.map(|(id, record)| record.shown(*id)).collect()
+        let records = self.records.iter().filter(matches);
+        records.map(|(id, record)| record.to_json(*id)).collect()
     }
 }
 
-/// Whether a request wants records with this text in a field: `name`, or `name.exact` and the like.
-fn selects(request: &VendorRequest, field: &str, text: &str) -> bool {
+/// Returns whether `text` passes a request's filters for a field, such as `name` or `name.exact`.
+fn passes_filters(request: &VendorRequest, field: &str, text: &str) -> bool {
     let text = text.to_ascii_lowercase();
     ["", ".exact", ".contains", ".startswith", ".endswith"]
         .iter()
-        .all(|how| {
-            let Some(wanted) = request.parameter(&format!("{field}{how}")) else {
+        .all(|suffix| {
+            let Some(pattern) = request.parameter(&format!("{field}{suffix}")) else {
                 return true;
             };
-            let wanted = wanted.to_ascii_lowercase();
-            match *how {
-                ".contains" => text.contains(&wanted),
-                ".startswith" => text.starts_with(&wanted),
-                ".endswith" => text.ends_with(&wanted),
-                _ => text == wanted,
+            let pattern = pattern.to_ascii_lowercase();
+            match *suffix {
+                ".contains" => text.contains(&pattern),
+                ".startswith" => text.starts_with(&pattern),
+                ".endswith" => text.ends_with(&pattern),
+                _ => text == pattern,
             }
         })
 }

@@ -1,4 +1,4 @@
-//! Cloudflare's answers: every body says whether it is a success, and lists have pages.
+//! Cloudflare's response format: every body has a `success` field, and lists are paginated.
 
 use crate::wire::{VendorRequest, VendorResponse};
 use serde_json::{Value, json};
@@ -29,7 +29,7 @@ impl CloudflareRefusal {
         )
     }
 
-    pub(super) fn answer(self) -> VendorResponse {
+    pub(super) fn into_response(self) -> VendorResponse {
         let errors = json!([{"code": self.code, "message": self.message}]);
         let body = json!({"success": false, "errors": errors, "messages": [], "result": null});
         VendorResponse::new(self.status, body)
@@ -41,8 +41,8 @@ pub(super) fn success(result: &Value) -> VendorResponse {
     VendorResponse::new(200, body)
 }
 
-/// One page of a list. `per_page`: the default size of a page.
-pub(super) fn listed(
+/// Returns the requested page of a list. `per_page` is the default page size.
+pub(super) fn paginate(
     request: &VendorRequest,
     per_page: usize,
     all: Vec<Value>,
@@ -60,18 +60,18 @@ pub(super) fn listed(
     };
     let (page, per_page) = (number("page", 1)?, number("per_page", per_page)?);
     let total = all.len();
-    let shown = all.into_iter().skip((page - 1) * per_page).take(per_page);
-    let shown: Vec<Value> = shown.collect();
+    let entries = all.into_iter().skip((page - 1) * per_page).take(per_page);
+    let entries: Vec<Value> = entries.collect();
     let pages = json!({
         "page": page,
         "per_page": per_page,
-        "count": shown.len(),
+        "count": entries.len(),
         "total_count": total,
         "total_pages": total.div_ceil(per_page),
     });
-    let mut answer = success(&json!(shown));
-    if let Some(body) = &mut answer.body {
+    let mut response = success(&json!(entries));
+    if let Some(body) = &mut response.body {
         body["result_info"] = pages;
     }
-    Ok(answer)
+    Ok(response)
 }

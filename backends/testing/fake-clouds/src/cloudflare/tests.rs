@@ -1,4 +1,4 @@
-//! The model without sockets.
+//! Tests the model without sockets.
 
 use crate::test_account::VendorTestAccount;
 use crate::{CloudVendor, FakeCloudSettings};
@@ -6,9 +6,9 @@ use serde_json::{Value, json};
 
 fn account() -> (VendorTestAccount, String) {
     let mut account = VendorTestAccount::with(&FakeCloudSettings::new(CloudVendor::Cloudflare));
-    let (status, made) = account.ask("POST", "/zones", &json!({"name": "example.com"}));
-    assert_eq!(status, 200, "{made}");
-    let id = made["result"]["id"].as_str().expect("an id");
+    let (status, created) = account.request("POST", "/zones", &json!({"name": "example.com"}));
+    assert_eq!(status, 200, "{created}");
+    let id = created["result"]["id"].as_str().expect("an id");
     let records = format!("/zones/{id}/dns_records");
     (account, records)
 }
@@ -22,11 +22,11 @@ fn a_batch_changes_everything_or_nothing() {
     let (mut account, records) = account();
     let batch = format!("{records}/batch");
     let both = json!({"posts": [address("www", "127.0.0.1"), address("www", "127.0.0.2")]});
-    let (status, made) = account.ask("POST", &batch, &both);
-    assert_eq!(status, 200, "{made}");
-    let first = made["result"]["posts"][0]["id"].clone();
-    let twin = json!({"deletes": [{"id": first}], "posts": [address("www", "127.0.0.2")]});
-    let (status, refused) = account.ask("POST", &batch, &twin);
+    let (status, created) = account.request("POST", &batch, &both);
+    assert_eq!(status, 200, "{created}");
+    let first = created["result"]["posts"][0]["id"].clone();
+    let duplicate = json!({"deletes": [{"id": first}], "posts": [address("www", "127.0.0.2")]});
+    let (status, refused) = account.request("POST", &batch, &duplicate);
     assert_eq!(
         (status, &refused["errors"][0]["code"]),
         (400, &json!(81_058))
@@ -40,12 +40,12 @@ fn a_batch_changes_everything_or_nothing() {
 #[test]
 fn a_change_keeps_the_fields_that_it_does_not_name() {
     let (mut account, records) = account();
-    let (_, made) = account.ask("POST", &records, &address("@", "127.0.0.1"));
+    let (_, created) = account.request("POST", &records, &address("@", "127.0.0.1"));
     let path = format!(
         "{records}/{}",
-        made["result"]["id"].as_str().expect("an id")
+        created["result"]["id"].as_str().expect("an id")
     );
-    let (status, changed) = account.ask("PATCH", &path, &json!({"content": "127.0.0.9"}));
+    let (status, changed) = account.request("PATCH", &path, &json!({"content": "127.0.0.9"}));
     assert_eq!(status, 200, "{changed}");
     let expected = json!(["example.com", "127.0.0.9", 60]);
     let shown = account.get(&path)["result"].clone();
@@ -53,8 +53,8 @@ fn a_change_keeps_the_fields_that_it_does_not_name() {
         json!([shown["name"], shown["content"], shown["ttl"]]),
         expected
     );
-    assert_eq!(account.ask("DELETE", &path, &Value::Null).0, 200);
-    assert_eq!(account.ask("GET", &path, &Value::Null).0, 404);
+    assert_eq!(account.request("DELETE", &path, &Value::Null).0, 200);
+    assert_eq!(account.request("GET", &path, &Value::Null).0, 404);
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn a_list_has_only_what_its_filters_select() {
     for (name, comment) in [("www", "ours"), ("www2", "theirs")] {
         let mut record = address(name, "127.0.0.1");
         record["comment"] = json!(comment);
-        assert_eq!(account.ask("POST", &records, &record).0, 200);
+        assert_eq!(account.request("POST", &records, &record).0, 200);
     }
     let cases = [
         ("name=www.example.com", 1),

@@ -7,11 +7,11 @@ pub(super) const VARIANTS: [(&str, &str, f64); 4] = [
     ("rtx59-16c-nr.1", "us-east-nc-nr-1", 62.4),
     ("rtx49-7-50-500-nr.1", "us-east-nc-nr-1", 39.0),
     ("rtx59-7-50-400-ec.1", "eu-west-uk-lo-2", 65.0),
-    ("rtx49-7c-kn.1", SHARED, 38.8),
+    ("rtx49-7c-kn.1", SHARED_IP_REGION, 38.8),
 ];
 
 /// The data center without dedicated public addresses.
-pub(super) const SHARED: &str = "ap-east-tw-kn-2";
+pub(super) const SHARED_IP_REGION: &str = "ap-east-tw-kn-2";
 
 pub(super) fn instance_types() -> Value {
     let types = VARIANTS.map(|(name, region, cents)| {
@@ -21,7 +21,7 @@ pub(super) fn instance_types() -> Value {
             "dram": 50_u64 << 30, "vram": 24_u64 << 30, "disk": 400_u64 << 30,
             "nodes": 8, "nodes_per_dc": {region: 8},
             "available_nodes": 8, "available_nodes_per_dc": {region: 8},
-            "ip_availability_per_dc": {region: {"public_ips": region != SHARED}},
+            "ip_availability_per_dc": {region: {"public_ips": region != SHARED_IP_REGION}},
             "volume_types_per_dc": {},
         });
         json!({

@@ -1,7 +1,7 @@
 //! Rentals of virtual machines. Lists and actions take the same selectors, so one request can
 //! terminate all machines of an account.
 
-use super::catalog::{SHARED, VARIANTS};
+use super::catalog::{SHARED_IP_REGION, VARIANTS};
 use crate::account::{MachineShortage, VendorContext};
 use crate::json_cloud::{JsonObject, JsonStore};
 use crate::wire::{VendorRefusal, VendorResult};
@@ -37,7 +37,7 @@ impl Selector {
 
     fn matches(&self, now: Time, instance: &JsonObject) -> bool {
         match self {
-            _ if now < instance.listed => false,
+            _ if now < instance.listed_from => false,
             Self::Id(ids) => ids.contains(&instance.id),
             Self::Status { statuses, scope } => {
                 let team = &instance.hidden["team"];
@@ -75,7 +75,7 @@ pub(super) fn rent(
     context: &mut VendorContext<'_>,
     data: &Value,
 ) -> VendorResult<Value> {
-    let place = &data["selector"]["ByInstanceTypeAndLocation"];
+    let selector = &data["selector"]["ByInstanceTypeAndLocation"];
     let config = &data["config"]["VirtualMachine"];
     if !config["image_url"].is_string() || !data["with_public_ip"].is_boolean() {
         return Err(VendorRefusal::new(
@@ -84,14 +84,15 @@ pub(super) fn rent(
         ));
     }
     let offer = VARIANTS.into_iter().find(|(name, region, _)| {
-        let regions = place["datacenters"].as_array();
-        place["instance_type"] == *name && regions.is_none_or(|it| it.contains(&json!(region)))
+        let regions = selector["datacenters"].as_array();
+        selector["instance_type"] == *name && regions.is_none_or(|it| it.contains(&json!(region)))
     });
     let (variant, region, _) =
         offer.ok_or_else(|| VendorRefusal::new(400, "instance type not found"))?;
     let name = data["name"].as_str().unwrap_or_default();
-    let have = store.objects.iter().filter(|it| is_rented(it)).count();
-    let (built, succeeds) = match store.build(context, [region, region, variant], name, have) {
+    let existing = store.objects.iter().filter(|it| is_rented(it)).count();
+    let (ready_at, succeeds) = match store.build(context, [region, region, variant], name, existing)
+    {
         Ok(build) => build,
         Err(MachineShortage::Quota) => return Err(VendorRefusal::new(400, "quota exceeded")),
         Err(MachineShortage::SoldOut(_)) => return Err(VendorRefusal::new(503, "no free node")),
@@ -104,7 +105,7 @@ pub(super) fn rent(
         "node_id": JsonStore::uuid(0), "node_mode": "VirtualMachine", "node_status": "Ready",
         "containers": [], "virtual_machines": [], "ssh_key_auth": config["ssh_key"].is_object(),
     });
-    let ports = if region != SHARED && data["with_public_ip"] == true {
+    let ports = if region != SHARED_IP_REGION && data["with_public_ip"] == true {
         json!([])
     } else {
         json!([[22, 57_001]])
@@ -115,38 +116,38 @@ pub(super) fn rent(
         })
     } else {
         json!({"status": "Failed", "failure": {
-            "id": JsonStore::uuid(0), "cause": "VmBootFailed", "occurred_at": calendar.timestamp(built),
+            "id": JsonStore::uuid(0), "cause": "VmBootFailed", "occurred_at": calendar.timestamp(ready_at),
             "user_message": "The virtual machine did not boot.",
         }})
     };
     let instance = store.add(context, "instance", name, body);
     let user_data = config["cloudinit_commands"].as_str().map(script);
     instance.hidden = json!({"team": data["team_id"], "user_data": user_data});
-    instance.pending = Some((built, outcome));
+    instance.pending = Some((ready_at, outcome));
     Ok(json!({"instance_ids": [instance.id]}))
 }
 
 pub(super) fn list(store: &JsonStore, now: Time, data: &Value) -> VendorResult<Value> {
     let selector = Selector::of(data)?;
     let selected = store.objects.iter().filter(|it| selector.matches(now, it));
-    let shown = selected.map(|it| {
+    let instances = selected.map(|it| {
         let connected =
             data["mask"]["with_connection_info"] == true && it.text("status") == "Active";
         let mut body = it.body.clone();
         body["host_address"] = json!(connected.then(|| store.account.public_address(it.number)));
         body
     });
-    Ok(json!({"instances": Vec::from_iter(shown)}))
+    Ok(json!({"instances": Vec::from_iter(instances)}))
 }
 
 /// Applies the request's action to every selected machine whose state allows it.
-pub(super) fn act(
+pub(super) fn apply_action(
     store: &mut JsonStore,
     context: &mut VendorContext<'_>,
     data: &Value,
 ) -> VendorResult<()> {
     let (selector, now) = (Selector::of(data)?, context.now);
-    let done = now + context.slowed(Span::from_secs(15));
+    let done_at = now + context.slowed(Span::from_secs(15));
     let action = context.request.path.trim_start_matches("/instances/");
     for instance in store
         .objects
@@ -156,7 +157,7 @@ pub(super) fn act(
         let status = instance.text("status");
         if action == "terminate" && status != "Inactive" {
             instance.body["status"] = json!("Deactivating");
-            instance.pending = Some((done, json!({"status": "Inactive"})));
+            instance.pending = Some((done_at, json!({"status": "Inactive"})));
         } else if status == "Active" {
             let state = match (
                 action,
@@ -169,7 +170,7 @@ pub(super) fn act(
             };
             instance.body["virtual_machines"] = virtual_machines(state);
             let off = json!({"virtual_machines": virtual_machines("Shutoff")});
-            instance.pending = (state == "Shutdown").then_some((done, off));
+            instance.pending = (state == "Shutdown").then_some((done_at, off));
         }
     }
     Ok(())

@@ -1,6 +1,6 @@
-//! Actions: what takes time with a droplet, and its result.
+//! Actions: the asynchronous operations on a droplet, and their results.
 
-use super::catalog::show_region;
+use super::catalog::region_json;
 use super::refusal::{self, DigitalOceanFields};
 use super::store::{DropletAction, DropletActionEnd, DropletStatus};
 use super::{FakeDigitalOcean, listing};
@@ -9,17 +9,17 @@ use crate::wire::{VendorResponse, VendorResult};
 use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 
-/// How long it takes to switch a droplet on or off.
-const POWER: Span = Span::from_secs(3);
+/// How long it takes to power a droplet on or off.
+const POWER_TIME: Span = Span::from_secs(3);
 
 impl FakeDigitalOcean {
-    /// Starts an action and returns its id.
-    pub(super) fn begin(
+    /// Starts an action and returns its ID.
+    pub(super) fn start_action(
         &mut self,
         now: Time,
         kind: &'static str,
         droplet: u64,
-        lasts: Span,
+        duration: Span,
         end: DropletActionEnd,
     ) -> u64 {
         let id = self.store.next_id();
@@ -28,53 +28,55 @@ impl FakeDigitalOcean {
             kind,
             droplet,
             region: self.store.droplets[&droplet].region,
-            begun: now,
-            ends: now + lasts.max(Span::from_ms(1)),
+            started_at: now,
+            ends_at: now + duration.max(Span::from_ms(1)),
             end,
-            over: false,
+            is_finished: false,
         };
         self.store.actions.insert(id, action);
         id
     }
 
-    /// Completes all actions that have ended by now, in order.
-    pub(super) fn pass(&mut self, now: Time) {
+    /// Completes all actions that are due, in the order of their finish times.
+    pub(super) fn complete_due_actions(&mut self, now: Time) {
         let actions = self.store.actions.values();
-        let due = actions.filter(|action| !action.over && action.ends <= now);
-        let mut due: Vec<_> = due.map(|action| (action.ends, action.id)).collect();
+        let due = actions.filter(|action| !action.is_finished && action.ends_at <= now);
+        let mut due: Vec<_> = due.map(|action| (action.ends_at, action.id)).collect();
         due.sort_unstable();
         for (at, id) in due {
             let action = self.store.actions.get_mut(&id).expect("actions are kept");
-            action.over = true;
+            action.is_finished = true;
             let (droplet, end) = (action.droplet, action.end);
             match end {
-                DropletActionEnd::Is(status) => {
+                DropletActionEnd::Status(status) => {
                     let droplet = self.store.droplets.get_mut(&droplet);
                     droplet.expect("nothing else is done to it").status = status;
                 }
-                DropletActionEnd::Gone => self.remove_droplet(at, droplet),
+                DropletActionEnd::Deleted => self.remove_droplet(at, droplet),
                 DropletActionEnd::Failed => {}
             }
         }
     }
 
-    /// Whether an action on the droplet is in progress.
-    pub(super) fn locked(&self, droplet: u64) -> bool {
-        let mut of = self.store.actions.values();
-        of.any(|action| action.droplet == droplet && !action.over)
+    /// Returns whether an action on the droplet is in progress.
+    pub(super) fn is_locked(&self, droplet: u64) -> bool {
+        let mut actions = self.store.actions.values();
+        actions.any(|action| action.droplet == droplet && !action.is_finished)
     }
 
-    /// Refuses a request while an action is in progress.
-    pub(super) fn unlocked(&self, droplet: u64) -> VendorResult<()> {
-        if self.locked(droplet) {
-            Err(refusal::impossible("Droplet already has a pending event."))
+    /// Refuses a request while an action on the droplet is in progress.
+    pub(super) fn check_unlocked(&self, droplet: u64) -> VendorResult<()> {
+        if self.is_locked(droplet) {
+            Err(refusal::unprocessable(
+                "Droplet already has a pending event.",
+            ))
         } else {
             Ok(())
         }
     }
 
-    fn show_action(&self, action: &DropletAction) -> Value {
-        let status = match (action.over, action.end) {
+    fn action_json(&self, action: &DropletAction) -> Value {
+        let status = match (action.is_finished, action.end) {
             (false, _) => "in-progress",
             (true, DropletActionEnd::Failed) => "errored",
             (true, _) => "completed",
@@ -84,11 +86,11 @@ impl FakeDigitalOcean {
             "id": action.id,
             "status": status,
             "type": action.kind,
-            "started_at": calendar.timestamp(action.begun),
-            "completed_at": action.over.then(|| calendar.timestamp(action.ends)),
+            "started_at": calendar.timestamp(action.started_at),
+            "completed_at": action.is_finished.then(|| calendar.timestamp(action.ends_at)),
             "resource_id": action.droplet,
             "resource_type": "droplet",
-            "region": show_region(action.region),
+            "region": region_json(action.region),
             "region_slug": action.region,
         })
     }
@@ -98,38 +100,38 @@ impl FakeDigitalOcean {
         let action = found.ok_or_else(refusal::not_found)?;
         Ok(VendorResponse::new(
             200,
-            json!({"action": self.show_action(action)}),
+            json!({"action": self.action_json(action)}),
         ))
     }
 
-    /// The actions of one droplet or of all, the newest first.
+    /// Lists the actions of one droplet or of all droplets, newest first.
     pub(super) fn list_actions(
         &self,
         context: &VendorContext<'_>,
         droplet: Option<u64>,
     ) -> VendorResult<VendorResponse> {
         let all = self.store.actions.values().rev();
-        let of = all.filter(|action| droplet.is_none_or(|id| id == action.droplet));
-        let shown = of.map(|action| self.show_action(action)).collect();
-        listing::answer(context.request, "actions", shown)
+        let selected = all.filter(|action| droplet.is_none_or(|id| id == action.droplet));
+        let entries = selected.map(|action| self.action_json(action)).collect();
+        listing::respond(context.request, "actions", entries)
     }
 
-    pub(super) fn act(
+    pub(super) fn handle_action(
         &mut self,
         context: &mut VendorContext<'_>,
         droplet: u64,
     ) -> VendorResult<VendorResponse> {
         let fields = DigitalOceanFields::read(&context.request.body)?;
-        let (kind, to) = match fields.text("type")? {
+        let (kind, new_status) = match fields.text("type")? {
             "power_on" => ("power_on", DropletStatus::Active),
             "power_off" => ("power_off", DropletStatus::Off),
             "shutdown" => ("shutdown", DropletStatus::Off),
             "reboot" => ("reboot", DropletStatus::Active),
             "power_cycle" => ("power_cycle", DropletStatus::Active),
             "rename" => ("rename", self.store.droplets[&droplet].status),
-            _ => return fields.wrong("type", "is not a known action"),
+            _ => return fields.reject("type", "is not a known action"),
         };
-        self.unlocked(droplet)?;
+        self.check_unlocked(droplet)?;
         let already = match (kind, self.store.droplets[&droplet].status) {
             ("power_on", DropletStatus::Active) => Some("on"),
             ("power_off" | "shutdown", DropletStatus::Off) => Some("off"),
@@ -137,19 +139,25 @@ impl FakeDigitalOcean {
         };
         if let Some(state) = already {
             let message = format!("Droplet is already powered {state}.");
-            return Err(refusal::impossible(message));
+            return Err(refusal::unprocessable(message));
         }
         if kind == "rename" {
             let name = fields.text("name")?.to_owned();
             let renamed = self.store.droplets.get_mut(&droplet);
             renamed.expect("it was found").name = name;
         }
-        let lasts = context.slowed(POWER);
-        let id = self.begin(context.now, kind, droplet, lasts, DropletActionEnd::Is(to));
+        let duration = context.slowed(POWER_TIME);
+        let id = self.start_action(
+            context.now,
+            kind,
+            droplet,
+            duration,
+            DropletActionEnd::Status(new_status),
+        );
         let action = &self.store.actions[&id];
         Ok(VendorResponse::new(
             201,
-            json!({"action": self.show_action(action)}),
+            json!({"action": self.action_json(action)}),
         ))
     }
 }

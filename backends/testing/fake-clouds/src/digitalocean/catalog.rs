@@ -1,7 +1,6 @@
 //! The regions, sizes and images that DigitalOcean offers, as of August 2026.
 //!
-//! Names and sizes are the vendor's. Prices are zero, because no client of ours reads them. Does
-//! not know what is sold out: that is a fault.
+//! Names and sizes are the vendor's. All prices are zero. Whether a size is sold out is determined by faults, not here.
 
 use super::refusal;
 use super::{FakeDigitalOcean, listing};
@@ -57,11 +56,16 @@ pub(super) struct DropletImage {
     name: &'static str,
 }
 
-const fn image(id: u64, slug: &'static str, of: &'static str, name: &'static str) -> DropletImage {
+const fn image(
+    id: u64,
+    slug: &'static str,
+    distribution: &'static str,
+    name: &'static str,
+) -> DropletImage {
     DropletImage {
         id,
         slug,
-        distribution: of,
+        distribution,
         name,
     }
 }
@@ -83,15 +87,15 @@ pub(super) fn size_of(slug: &str) -> Option<&'static DropletSize> {
     SIZES.iter().find(|size| size.slug == slug)
 }
 
-/// An image by its slug or id.
-pub(super) fn image_of(named: &Value) -> Option<&'static DropletImage> {
+/// Returns an image by its slug or ID.
+pub(super) fn image_of(reference: &Value) -> Option<&'static DropletImage> {
     let id = |text: &str| text.parse::<u64>().ok();
-    let wanted = named.as_u64().or_else(|| id(named.as_str()?));
+    let requested_id = reference.as_u64().or_else(|| id(reference.as_str()?));
     let mut all = IMAGES.iter();
-    all.find(|image| *named == image.slug || wanted == Some(image.id))
+    all.find(|image| *reference == image.slug || requested_id == Some(image.id))
 }
 
-pub(super) fn show_region(slug: &str) -> Value {
+pub(super) fn region_json(slug: &str) -> Value {
     let (slug, name) = REGIONS
         .iter()
         .find(|(known, _)| *known == slug)
@@ -106,8 +110,8 @@ pub(super) fn show_region(slug: &str) -> Value {
 }
 
 impl DropletSize {
-    /// `sold` says whether a region has the size now.
-    pub(super) fn shown(&self, sold: impl Fn(&str) -> bool) -> Value {
+    /// `is_available` returns whether a region currently offers the size.
+    pub(super) fn to_json(&self, is_available: impl Fn(&str) -> bool) -> Value {
         let regions = REGIONS.iter().map(|(slug, _)| *slug);
         json!({
             "slug": self.slug,
@@ -117,7 +121,7 @@ impl DropletSize {
             "transfer": 1.0,
             "price_monthly": 0.0,
             "price_hourly": 0.0,
-            "regions": regions.filter(|slug| sold(slug)).collect::<Vec<_>>(),
+            "regions": regions.filter(|slug| is_available(slug)).collect::<Vec<_>>(),
             "available": true,
             "description": "Basic",
         })
@@ -125,7 +129,7 @@ impl DropletSize {
 }
 
 impl DropletImage {
-    pub(super) fn shown(&self) -> Value {
+    pub(super) fn to_json(&self) -> Value {
         json!({
             "id": self.id,
             "name": self.name,
@@ -152,18 +156,18 @@ impl FakeDigitalOcean {
     ) -> VendorResult<VendorResponse> {
         let (faults, now) = (&context.faults, context.now);
         let all: Vec<Value> = match plural {
-            "regions" => REGIONS.iter().map(|(slug, _)| show_region(slug)).collect(),
+            "regions" => REGIONS.iter().map(|(slug, _)| region_json(slug)).collect(),
             "sizes" => SIZES
                 .iter()
-                .map(|size| size.shown(|region| !faults.sold_out(now, region, size.slug)))
+                .map(|size| size.to_json(|region| !faults.is_sold_out(now, region, size.slug)))
                 .collect(),
-            _ => IMAGES.iter().map(DropletImage::shown).collect(),
+            _ => IMAGES.iter().map(DropletImage::to_json).collect(),
         };
-        listing::answer(context.request, plural, all)
+        listing::respond(context.request, plural, all)
     }
 
-    pub(super) fn get_image(&self, named: &str) -> VendorResult<VendorResponse> {
-        let found = image_of(&json!(named)).ok_or_else(refusal::not_found)?;
-        Ok(VendorResponse::new(200, json!({"image": found.shown()})))
+    pub(super) fn get_image(&self, reference: &str) -> VendorResult<VendorResponse> {
+        let found = image_of(&json!(reference)).ok_or_else(refusal::not_found)?;
+        Ok(VendorResponse::new(200, json!({"image": found.to_json()})))
     }
 }

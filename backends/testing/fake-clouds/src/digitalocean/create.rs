@@ -1,9 +1,9 @@
-//! The creation of a droplet: the request, possible refusals, and the start.
+//! The creation of a droplet: validating the request, checking capacity, and starting the build.
 
 use super::FakeDigitalOcean;
 use super::catalog::{DropletImage, DropletSize, image_of, region, size_of};
 use super::refusal::{self, DigitalOceanFields};
-use super::store::{Droplet, DropletActionEnd, DropletStatus, of_uuid};
+use super::store::{Droplet, DropletActionEnd, DropletStatus, id_from_uuid};
 use crate::account::{MachineShortage, VendorContext};
 use crate::faults::VendorFaultTarget;
 use crate::wire::{VendorResponse, VendorResult};
@@ -14,7 +14,7 @@ use std::net::Ipv4Addr;
 /// The maximum size of user data (OpenAPI document, `user_data`).
 const USER_DATA_BYTES: usize = 64 * 1024;
 
-/// A valid request: all names are resolved.
+/// A validated request, with all names resolved.
 struct DropletOrder {
     name: String,
     size: &'static DropletSize,
@@ -25,12 +25,12 @@ struct DropletOrder {
     user_data: Option<String>,
 }
 
-/// Letters, digits, dots and hyphens; a letter or a digit at the end.
-fn is_name(name: &str) -> bool {
-    let inner = |byte: u8| byte.is_ascii_alphanumeric() || b".-".contains(&byte);
+/// Returns whether a name has only letters, digits, dots and hyphens, and ends with a letter or a digit.
+fn is_valid_name(name: &str) -> bool {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b".-".contains(&byte);
     let end = name.bytes().last();
     name.len() <= 255
-        && name.bytes().all(inner)
+        && name.bytes().all(is_allowed)
         && end.is_some_and(|byte| byte.is_ascii_alphanumeric())
 }
 
@@ -40,16 +40,16 @@ impl FakeDigitalOcean {
         context: &mut VendorContext<'_>,
     ) -> VendorResult<VendorResponse> {
         let fields = DigitalOceanFields::read(&context.request.body)?;
-        let order = self.order(&fields)?;
+        let order = self.parse_order(&fields)?;
         self.check_availability(context, &order)?;
         let private = self.free_address(order.vpc)?;
-        let listed = self.account.register(context, "droplet", &order.name);
+        let listed_from = self.account.register(context, "droplet", &order.name);
         let id = self.store.next_id();
-        let tags = order.tags.iter().map(|tag| self.tag(tag)).collect();
+        let tags = order.tags.iter().map(|tag| self.ensure_tag(tag)).collect();
         let droplet = Droplet {
             id,
-            made: context.now,
-            listed,
+            created_at: context.now,
+            listed_from,
             status: DropletStatus::New,
             size: order.size,
             image: order.image,
@@ -62,7 +62,7 @@ impl FakeDigitalOcean {
             name: order.name.clone(),
         };
         self.store.droplets.insert(id, droplet);
-        let action = self.begin_build(context, id, &order);
+        let action = self.start_build(context, id, &order);
         let href = format!("https://api.digitalocean.com/v2/actions/{action}");
         let body = json!({
             "droplet": self.show_droplet(&self.store.droplets[&id]),
@@ -71,39 +71,39 @@ impl FakeDigitalOcean {
         Ok(VendorResponse::new(202, body))
     }
 
-    fn order(&self, fields: &DigitalOceanFields) -> VendorResult<DropletOrder> {
+    fn parse_order(&self, fields: &DigitalOceanFields) -> VendorResult<DropletOrder> {
         let name = fields.text("name")?.to_owned();
-        if !is_name(&name) {
-            return fields.wrong("name", "must be a valid hostname");
+        if !is_valid_name(&name) {
+            return fields.reject("name", "must be a valid hostname");
         }
         let Some(size) = size_of(fields.text("size")?) else {
-            return fields.wrong("size", "is invalid");
+            return fields.reject("size", "is invalid");
         };
         let Some(image) = fields.get("image").and_then(image_of) else {
-            return fields.wrong("image", "is invalid");
+            return fields.reject("image", "is invalid");
         };
         let Some(region) = region(fields.text("region")?) else {
-            return fields.wrong("region", "is invalid");
+            return fields.reject("region", "is invalid");
         };
         let user_data = fields.maybe_text("user_data")?.map(str::to_owned);
         if user_data
             .as_ref()
             .is_some_and(|text| text.len() > USER_DATA_BYTES)
         {
-            return fields.wrong("user_data", "must not be longer than 64 KiB");
+            return fields.reject("user_data", "must not be longer than 64 KiB");
         }
         for key in fields.list("ssh_keys")? {
-            if self.key_named(key).is_none() {
+            if self.find_key(key).is_none() {
                 let why = format!("{key} are invalid key identifiers for Droplet creation.");
-                return Err(refusal::impossible(why));
+                return Err(refusal::unprocessable(why));
             }
         }
         let tags = fields.texts("tags")?;
         if let Some(wrong) = tags.iter().find(|tag| !super::tags::is_tag(tag)) {
-            return fields.wrong("tags", &format!("has {wrong}, which is no tag"));
+            return fields.reject("tags", &format!("has {wrong}, which is no tag"));
         }
         Ok(DropletOrder {
-            vpc: self.wanted_vpc(fields, region)?,
+            vpc: self.requested_vpc(fields, region)?,
             tags: tags.into_iter().collect(),
             name,
             size,
@@ -113,52 +113,52 @@ impl FakeDigitalOcean {
         })
     }
 
-    /// The VPC in the request, or the region's default.
-    fn wanted_vpc(&self, fields: &DigitalOceanFields, region: &str) -> VendorResult<u64> {
-        let mut here = self.store.vpcs.values().filter(|vpc| vpc.region == region);
+    /// Returns the VPC that the request names, or else the region's default VPC.
+    fn requested_vpc(&self, fields: &DigitalOceanFields, region: &str) -> VendorResult<u64> {
+        let mut in_region = self.store.vpcs.values().filter(|vpc| vpc.region == region);
         let found = match fields.maybe_text("vpc_uuid")? {
-            Some(uuid) => here.find(|vpc| Some(vpc.id) == of_uuid(uuid)),
-            None => here.find(|vpc| vpc.default),
+            Some(uuid) => in_region.find(|vpc| Some(vpc.id) == id_from_uuid(uuid)),
+            None => in_region.find(|vpc| vpc.default),
         };
         let id = found.map(|vpc| vpc.id);
-        id.ok_or_else(|| refusal::impossible("The VPC is not there, or is in another region."))
+        id.ok_or_else(|| refusal::unprocessable("The VPC is not there, or is in another region."))
     }
 
-    /// The first free address of a VPC after the gateway's.
+    /// Returns the first free address of a VPC after the gateway's.
     fn free_address(&self, vpc: u64) -> VendorResult<Ipv4Addr> {
         let droplets = self.store.droplets.values();
-        let here = droplets.filter(|droplet| droplet.vpc == vpc);
-        let taken: BTreeSet<Ipv4Addr> = here.map(|droplet| droplet.private).collect();
+        let in_vpc = droplets.filter(|droplet| droplet.vpc == vpc);
+        let taken: BTreeSet<Ipv4Addr> = in_vpc.map(|droplet| droplet.private).collect();
         let mut all = self.store.vpcs[&vpc].block.hosts().skip(1);
         let free = all.find(|address| !taken.contains(address));
-        free.ok_or_else(|| refusal::impossible("The VPC has no address left."))
+        free.ok_or_else(|| refusal::unprocessable("The VPC has no address left."))
     }
 
-    /// Refuses a valid request if the account or the region has no room.
+    /// Refuses a valid request if the account's quota is reached or the region has no capacity.
     fn check_availability(
         &self,
         context: &mut VendorContext<'_>,
         order: &DropletOrder,
     ) -> VendorResult<()> {
-        let have = self.store.droplets.len() as u32;
+        let existing = self.store.droplets.len() as u32;
         let target = VendorFaultTarget {
             region: order.region,
             machine_type: order.size.slug,
             ..context.target()
         };
-        match self.account.shortage(context, target, have) {
+        match self.account.shortage(context, target, existing) {
             None => Ok(()),
             Some(MachineShortage::Quota) => {
                 let why = "creating this/these droplet(s) will exceed your droplet limit";
-                Err(refusal::impossible(why))
+                Err(refusal::unprocessable(why))
             }
-            Some(MachineShortage::SoldOut(_)) => {
-                Err(refusal::impossible("Size is not available in this region."))
-            }
+            Some(MachineShortage::SoldOut(_)) => Err(refusal::unprocessable(
+                "Size is not available in this region.",
+            )),
         }
     }
 
-    fn begin_build(
+    fn start_build(
         &mut self,
         context: &mut VendorContext<'_>,
         id: u64,
@@ -169,21 +169,21 @@ impl FakeDigitalOcean {
             machine_type: order.size.slug,
             ..context.target()
         };
-        let (lasts, good) = self
+        let (duration, succeeds) = self
             .account
             .build_time(context, target, "droplet", &order.name);
-        let end = if good {
-            DropletActionEnd::Is(DropletStatus::Active)
+        let end = if succeeds {
+            DropletActionEnd::Status(DropletStatus::Active)
         } else {
             DropletActionEnd::Failed
         };
-        self.begin(context.now, "create", id, lasts, end)
+        self.start_action(context.now, "create", id, duration, end)
     }
 
-    /// A key by its id or its fingerprint.
-    fn key_named(&self, named: &Value) -> Option<u64> {
+    /// Finds an SSH key by its ID or its fingerprint.
+    fn find_key(&self, reference: &Value) -> Option<u64> {
         let mut all = self.store.keys.values();
-        let found = all.find(|key| *named == key.id || *named == key.fingerprint)?;
+        let found = all.find(|key| *reference == key.id || *reference == key.fingerprint)?;
         Some(found.id)
     }
 }

@@ -1,6 +1,6 @@
-//! Droplets after their creation.
+//! Lists, reads and deletes droplets.
 
-use super::catalog::show_region;
+use super::catalog::region_json;
 use super::refusal;
 use super::store::{Droplet, DropletActionEnd, DropletStatus, uuid};
 use super::{FakeDigitalOcean, listing};
@@ -10,7 +10,7 @@ use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 
 impl FakeDigitalOcean {
-    /// Names and tags match in upper and lower case.
+    /// The filters for name and tag are case-insensitive.
     pub(super) fn list_droplets(
         &self,
         context: &VendorContext<'_>,
@@ -25,19 +25,19 @@ impl FakeDigitalOcean {
                 "name and tag_name cannot be combined",
             ));
         }
-        let is = |value: &Value, wanted: &str| {
+        let equals = |value: &Value, expected: &str| {
             let text = value.as_str();
-            text.is_some_and(|text| text.eq_ignore_ascii_case(wanted))
+            text.is_some_and(|text| text.eq_ignore_ascii_case(expected))
         };
         let all = self.store.droplets.values();
-        let all = all.map(|it| (it.listed, self.show_droplet(it)));
+        let all = all.map(|it| (it.listed_from, self.show_droplet(it)));
         let mut all = self.account.listed(context, "droplets", all);
-        all.retain(|shown| {
-            let mut tags = shown["tags"].as_array().into_iter().flatten();
-            name.is_none_or(|name| is(&shown["name"], name))
-                && tag.is_none_or(|tag| tags.any(|known| is(known, tag)))
+        all.retain(|droplet| {
+            let mut tags = droplet["tags"].as_array().into_iter().flatten();
+            name.is_none_or(|name| equals(&droplet["name"], name))
+                && tag.is_none_or(|tag| tags.any(|known| equals(known, tag)))
         });
-        listing::answer(context.request, "droplets", all)
+        listing::respond(context.request, "droplets", all)
     }
 
     pub(super) fn droplet(&self, id: &str) -> VendorResult<&Droplet> {
@@ -47,8 +47,8 @@ impl FakeDigitalOcean {
     }
 
     pub(super) fn get_droplet(&self, id: &str) -> VendorResult<VendorResponse> {
-        let shown = self.show_droplet(self.droplet(id)?);
-        Ok(VendorResponse::new(200, json!({ "droplet": shown })))
+        let body = self.show_droplet(self.droplet(id)?);
+        Ok(VendorResponse::new(200, json!({ "droplet": body })))
     }
 
     pub(super) fn delete_droplet(
@@ -58,19 +58,25 @@ impl FakeDigitalOcean {
     ) -> VendorResult<VendorResponse> {
         let droplet = self.droplet(id)?;
         let (id, name) = (droplet.id, droplet.name.clone());
-        self.unlocked(id)?;
-        let lasts = self.account.deletion_time(context, "droplet", &name);
-        self.begin(context.now, "destroy", id, lasts, DropletActionEnd::Gone);
-        Ok(VendorResponse::nothing())
+        self.check_unlocked(id)?;
+        let duration = self.account.deletion_time(context, "droplet", &name);
+        self.start_action(
+            context.now,
+            "destroy",
+            id,
+            duration,
+            DropletActionEnd::Deleted,
+        );
+        Ok(VendorResponse::no_content())
     }
 
     /// Removes a droplet at the end of its deletion. Its tags stay in the account.
     pub(super) fn remove_droplet(&mut self, at: Time, id: u64) {
-        let shown = self.show_droplet(&self.store.droplets[&id]);
+        let body = self.show_droplet(&self.store.droplets[&id]);
         let droplet = self.store.droplets.remove(&id).expect("it is removed once");
         let mut rng = self.account.rng("droplet", &droplet.name, "linger");
         let linger = rng.between(Span::ZERO, self.account.profile.lag);
-        self.account.list_until(at + linger, "droplets", shown);
+        self.account.list_until(at + linger, "droplets", body);
         for firewall in self.store.firewalls.values_mut() {
             firewall.droplets.retain(|other| *other != id);
         }
@@ -96,20 +102,20 @@ impl FakeDigitalOcean {
             "memory": droplet.size.memory_mb,
             "vcpus": droplet.size.cores,
             "disk": droplet.size.disk_gb,
-            "locked": self.locked(droplet.id),
-            "status": droplet.status.word(),
+            "locked": self.is_locked(droplet.id),
+            "status": droplet.status.as_str(),
             "kernel": null,
-            "created_at": self.account.calendar.timestamp(droplet.made),
+            "created_at": self.account.calendar.timestamp(droplet.created_at),
             "features": ["private_networking"],
             "backup_ids": [],
             "next_backup_window": null,
             "snapshot_ids": [],
-            "image": droplet.image.shown(),
+            "image": droplet.image.to_json(),
             "volume_ids": [],
-            "size": droplet.size.shown(|_| true),
+            "size": droplet.size.to_json(|_| true),
             "size_slug": droplet.size.slug,
             "networks": {"v4": nets, "v6": []},
-            "region": show_region(droplet.region),
+            "region": region_json(droplet.region),
             "tags": droplet.tags,
             "vpc_uuid": uuid(droplet.vpc),
         })

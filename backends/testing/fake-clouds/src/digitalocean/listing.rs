@@ -1,4 +1,4 @@
-//! Lists with pages, each of which links to the others.
+//! Paginated lists, in which each page links to the other pages.
 
 use crate::wire::{ListPage, VendorRefusal, VendorRequest, VendorResponse, VendorResult};
 use serde_json::{Map, Value, json};
@@ -6,8 +6,8 @@ use serde_json::{Map, Value, json};
 /// Default and maximum page size.
 const PER_PAGE: (usize, usize) = (20, 200);
 
-/// Answers one page of a list in the field `key`.
-pub(super) fn answer(
+/// Responds with the requested page of a list, in the field `key`.
+pub(super) fn respond(
     request: &VendorRequest,
     key: &str,
     all: Vec<Value>,
@@ -15,16 +15,16 @@ pub(super) fn answer(
     let invalid = |name: &str, why: &str| VendorRefusal::new(400, format!("{name} {why}"));
     let page = ListPage::select(request, PER_PAGE, all, invalid)?;
     let mut pages = Map::new();
-    let mut lead = |name: &str, page: usize| {
-        pages.insert(name.to_owned(), json!(address(request, page)));
+    let mut add_link = |name: &str, page: usize| {
+        pages.insert(name.to_owned(), json!(page_url(request, page)));
     };
     if page.number > 1 {
-        lead("first", 1);
-        lead("prev", page.number - 1);
+        add_link("first", 1);
+        add_link("prev", page.number - 1);
     }
     if page.number < page.last {
-        lead("next", page.number + 1);
-        lead("last", page.last);
+        add_link("next", page.number + 1);
+        add_link("last", page.last);
     }
     let links = if pages.is_empty() {
         json!({})
@@ -35,8 +35,8 @@ pub(super) fn answer(
     Ok(VendorResponse::new(200, body))
 }
 
-/// The link to another page. It has the vendor's own host, because clients only read its query.
-fn address(request: &VendorRequest, page: usize) -> String {
+/// Returns the URL of another page. It has the real vendor's host, because clients only read its query.
+fn page_url(request: &VendorRequest, page: usize) -> String {
     let others = request.query.iter().filter(|(name, _)| name != "page");
     let others = others.map(|(name, value)| format!("&{name}={value}"));
     let others: String = others.collect();
@@ -50,8 +50,8 @@ mod tests {
     use std::collections::BTreeMap;
 
     #[test]
-    fn answer_links_to_the_other_pages() {
-        let ask = |query: &[(&str, &str)]| {
+    fn respond_links_to_the_other_pages() {
+        let list = |query: &[(&str, &str)]| {
             let pairs = query.iter();
             let request = VendorRequest {
                 method: "GET".to_owned(),
@@ -63,9 +63,9 @@ mod tests {
                 body: Vec::new(),
             };
             let all = (1..=50).map(|id| json!({ "id": id }));
-            answer(&request, "droplets", all.collect())
+            respond(&request, "droplets", all.collect())
         };
-        let body = |query| ask(query).expect("a good query").body.expect("a body");
+        let body = |query| list(query).expect("a good query").body.expect("a body");
         let first = body(&[("tag_name", "web")]);
         assert_eq!(first["droplets"].as_array().map(Vec::len), Some(20));
         let next = "https://api.digitalocean.com/v2/droplets?page=2&tag_name=web";
@@ -75,6 +75,6 @@ mod tests {
         assert_eq!(last["links"]["pages"]["next"], Value::Null);
         assert_eq!(last["meta"]["total"], 50);
         assert_eq!(body(&[("per_page", "200")])["links"], json!({}));
-        assert!(ask(&[("per_page", "201")]).is_err() && ask(&[("page", "0")]).is_err());
+        assert!(list(&[("per_page", "201")]).is_err() && list(&[("page", "0")]).is_err());
     }
 }

@@ -1,4 +1,4 @@
-//! DigitalOcean's error answers: `{"id", "message"}`. The id says no more than the status.
+//! DigitalOcean's error responses: `{"id", "message"}`. The `id` carries no more information than the status.
 
 use crate::account::DeniedRequest;
 use crate::fields::{FieldErrors, RequestFields};
@@ -15,7 +15,7 @@ impl FieldErrors for DigitalOceanFieldErrors {
     }
 
     fn invalid(field: &str, why: &str) -> VendorRefusal {
-        impossible(format!("{field} {why}"))
+        unprocessable(format!("{field} {why}"))
     }
 }
 
@@ -23,8 +23,8 @@ pub(super) fn not_found() -> VendorRefusal {
     VendorRefusal::new(404, "The resource you were accessing could not be found.")
 }
 
-/// The request is valid, but cannot be carried out.
-pub(super) fn impossible(message: impl Into<String>) -> VendorRefusal {
+/// The request is well-formed, but cannot be executed.
+pub(super) fn unprocessable(message: impl Into<String>) -> VendorRefusal {
     VendorRefusal::new(422, message)
 }
 

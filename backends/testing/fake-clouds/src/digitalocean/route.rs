@@ -1,4 +1,4 @@
-//! Maps methods and paths to the functions that carry them out.
+//! Routes requests to their handlers by method and path.
 
 use super::FakeDigitalOcean;
 use super::refusal;
@@ -16,11 +16,11 @@ impl FakeDigitalOcean {
             ("GET", [offers @ ("regions" | "sizes" | "images")]) => {
                 self.list_offers(context, offers)
             }
-            ("GET", ["images", named]) => self.get_image(named),
+            ("GET", ["images", reference]) => self.get_image(reference),
             ("GET", ["actions"]) => self.list_actions(context, None),
             ("GET", ["actions", id]) => self.get_action(id),
-            (method, ["droplets", rest @ ..]) => self.on_droplets(context, method, rest),
-            (method, ["vpcs", rest @ ..]) => self.on_vpcs(context, method, rest),
+            (method, ["droplets", rest @ ..]) => self.route_droplets(context, method, rest),
+            (method, ["vpcs", rest @ ..]) => self.route_vpcs(context, method, rest),
             ("GET", ["firewalls"]) => self.list_firewalls(context),
             ("POST", ["firewalls"]) => self.create_firewall(context),
             ("GET", ["firewalls", id]) => self.get_firewall(id),
@@ -39,9 +39,9 @@ impl FakeDigitalOcean {
             }
             ("GET", ["account", "keys"]) => self.list_keys(context),
             ("POST", ["account", "keys"]) => self.create_key(context),
-            ("GET", ["account", "keys", named]) => self.get_key(named),
-            ("PUT", ["account", "keys", named]) => self.update_key(context, named),
-            ("DELETE", ["account", "keys", named]) => self.delete_key(context, named),
+            ("GET", ["account", "keys", reference]) => self.get_key(reference),
+            ("PUT", ["account", "keys", reference]) => self.update_key(context, reference),
+            ("DELETE", ["account", "keys", reference]) => self.delete_key(context, reference),
             ("GET", ["tags"]) => self.list_tags(context),
             ("POST", ["tags"]) => self.create_tag(context),
             ("GET", ["tags", name]) => self.get_tag(name),
@@ -52,7 +52,7 @@ impl FakeDigitalOcean {
         }
     }
 
-    fn on_droplets(
+    fn route_droplets(
         &mut self,
         context: &mut VendorContext<'_>,
         method: &str,
@@ -69,13 +69,13 @@ impl FakeDigitalOcean {
             }
             ("POST", [id, "actions"]) => {
                 let id = self.droplet(id)?.id;
-                self.act(context, id)
+                self.handle_action(context, id)
             }
             (_, _) => Err(refusal::not_found()),
         }
     }
 
-    fn on_vpcs(
+    fn route_vpcs(
         &mut self,
         context: &mut VendorContext<'_>,
         method: &str,

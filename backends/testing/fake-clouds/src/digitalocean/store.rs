@@ -12,11 +12,10 @@ use std::net::Ipv4Addr;
 /// What happens to a droplet at the end of an action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum DropletActionEnd {
-    /// It gets this status.
-    Is(DropletStatus),
-    /// It is deleted.
-    Gone,
-    /// Nothing: the action failed.
+    /// The droplet gets this status.
+    Status(DropletStatus),
+    Deleted,
+    /// The action failed, and the droplet is unchanged.
     Failed,
 }
 
@@ -25,10 +24,10 @@ pub(super) struct DropletAction {
     pub(super) kind: &'static str,
     pub(super) droplet: u64,
     pub(super) region: &'static str,
-    pub(super) begun: Time,
-    pub(super) ends: Time,
+    pub(super) started_at: Time,
+    pub(super) ends_at: Time,
     pub(super) end: DropletActionEnd,
-    pub(super) over: bool,
+    pub(super) is_finished: bool,
 }
 
 /// The vendor's states of a droplet.
@@ -40,7 +39,7 @@ pub(super) enum DropletStatus {
 }
 
 impl DropletStatus {
-    pub(super) fn word(self) -> &'static str {
+    pub(super) fn as_str(self) -> &'static str {
         match self {
             Self::New => "new",
             Self::Active => "active",
@@ -52,9 +51,9 @@ impl DropletStatus {
 pub(super) struct Droplet {
     pub(super) id: u64,
     pub(super) name: String,
-    pub(super) made: Time,
-    /// Lists show it from this time on.
-    pub(super) listed: Time,
+    pub(super) created_at: Time,
+    /// Lists show the droplet from this time on.
+    pub(super) listed_from: Time,
     pub(super) status: DropletStatus,
     pub(super) size: &'static DropletSize,
     pub(super) image: &'static DropletImage,
@@ -69,8 +68,8 @@ pub(super) struct Droplet {
 pub(super) struct Vpc {
     pub(super) id: u64,
     pub(super) name: String,
-    pub(super) made: Time,
-    pub(super) listed: Time,
+    pub(super) created_at: Time,
+    pub(super) listed_from: Time,
     pub(super) description: String,
     pub(super) region: &'static str,
     pub(super) block: Ipv4Net,
@@ -80,8 +79,8 @@ pub(super) struct Vpc {
 pub(super) struct DigitalOceanFirewall {
     pub(super) id: u64,
     pub(super) name: String,
-    pub(super) made: Time,
-    pub(super) listed: Time,
+    pub(super) created_at: Time,
+    pub(super) listed_from: Time,
     pub(super) inbound: Vec<Value>,
     pub(super) outbound: Vec<Value>,
     pub(super) droplets: Vec<u64>,
@@ -91,51 +90,49 @@ pub(super) struct DigitalOceanFirewall {
 pub(super) struct DigitalOceanKey {
     pub(super) id: u64,
     pub(super) name: String,
-    pub(super) listed: Time,
-    pub(super) line: String,
+    pub(super) listed_from: Time,
+    pub(super) public_key: String,
     pub(super) fingerprint: String,
 }
 
-/// All objects by id. Ids are unique over all kinds. UUIDs are derived from them.
+/// All objects by ID. IDs are unique across all kinds, and UUIDs are derived from them.
 #[derive(Default)]
 pub(super) struct DigitalOceanStore {
-    ids: u64,
+    id_count: u64,
     pub(super) droplets: BTreeMap<u64, Droplet>,
     pub(super) vpcs: BTreeMap<u64, Vpc>,
     pub(super) firewalls: BTreeMap<u64, DigitalOceanFirewall>,
     pub(super) keys: BTreeMap<u64, DigitalOceanKey>,
-    /// Each tag with its id.
+    /// The ID of each tag, by name.
     pub(super) tags: BTreeMap<String, u64>,
     pub(super) actions: BTreeMap<u64, DropletAction>,
 }
 
-/// Real accounts have large ids.
+/// Real accounts have large IDs.
 const FIRST_ID: u64 = 400_000_000;
 
-/// The UUID for an id.
 pub(super) fn uuid(id: u64) -> String {
     format!("5ca1ab1e-0000-4000-8000-{id:012x}")
 }
 
-/// The id in one of our UUIDs.
-pub(super) fn of_uuid(uuid: &str) -> Option<u64> {
+/// The inverse of [`uuid`].
+pub(super) fn id_from_uuid(uuid: &str) -> Option<u64> {
     let id = u64::from_str_radix(uuid.rsplit('-').next()?, 16).ok()?;
     (self::uuid(id) == uuid).then_some(id)
 }
 
 impl DigitalOceanStore {
     pub(super) fn next_id(&mut self) -> u64 {
-        self.ids += 1;
-        FIRST_ID + self.ids
+        self.id_count += 1;
+        FIRST_ID + self.id_count
     }
 
-    /// An existing tag, in upper and lower case as it was created.
-    pub(super) fn canonical(&self, tag: &str) -> Option<String> {
+    /// Looks up a tag case-insensitively, and returns the spelling with which it was created.
+    pub(super) fn canonical_tag(&self, tag: &str) -> Option<String> {
         let mut all = self.tags.keys();
         all.find(|known| known.eq_ignore_ascii_case(tag)).cloned()
     }
 
-    /// All droplets.
     pub(super) fn machines(&self) -> Vec<SimulatedMachine> {
         let machines = self.droplets.values().map(|droplet| SimulatedMachine {
             id: droplet.id.to_string(),
@@ -154,33 +151,33 @@ impl DigitalOceanStore {
         machines.collect()
     }
 
-    /// All objects, in the order of their creation.
-    pub(super) fn things(&self) -> Vec<FakeCloudObject> {
-        let thing = FakeCloudObject::named;
-        let tagged = |tags: &BTreeSet<String>| {
+    /// Describes all objects for tests, in the order of their creation.
+    pub(super) fn describe_objects(&self) -> Vec<FakeCloudObject> {
+        let object = FakeCloudObject::named;
+        let to_labels = |tags: &BTreeSet<String>| {
             let tags = tags.iter().map(|tag| (tag.clone(), String::new()));
             tags.collect::<BTreeMap<_, _>>()
         };
         let droplets = self.droplets.values().map(|it| FakeCloudObject {
-            labels: tagged(&it.tags),
-            state: it.status.word().to_owned(),
+            labels: to_labels(&it.tags),
+            state: it.status.as_str().to_owned(),
             private: vec![it.private],
             user_data: it.user_data.clone(),
-            ..thing("droplet", it.id, &it.name)
+            ..object("droplet", it.id, &it.name)
         });
         let mut all: Vec<FakeCloudObject> = droplets.collect();
-        all.extend(self.vpcs.values().map(|it| thing("vpc", it.id, &it.name)));
+        all.extend(self.vpcs.values().map(|it| object("vpc", it.id, &it.name)));
         all.extend(self.firewalls.values().map(|it| FakeCloudObject {
-            labels: tagged(&it.tags),
-            ..thing("firewall", it.id, &it.name)
+            labels: to_labels(&it.tags),
+            ..object("firewall", it.id, &it.name)
         }));
         all.extend(
             self.keys
                 .values()
-                .map(|it| thing("ssh_key", it.id, &it.name)),
+                .map(|it| object("ssh_key", it.id, &it.name)),
         );
-        all.extend(self.tags.iter().map(|(name, id)| thing("tag", *id, name)));
-        all.sort_by_key(|thing| thing.id);
+        all.extend(self.tags.iter().map(|(name, id)| object("tag", *id, name)));
+        all.sort_by_key(|object| object.id);
         all
     }
 }

@@ -1,5 +1,4 @@
-//! Tags: words on droplets. They outlive their droplets, and a deleted tag is removed from all
-//! objects.
+//! Tags of droplets. A tag outlives its droplets, and a deleted tag is removed from all objects.
 
 use super::refusal::{self, DigitalOceanFields};
 use super::{FakeDigitalOcean, listing};
@@ -7,21 +6,21 @@ use crate::account::VendorContext;
 use crate::wire::{VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
-/// Letters, digits, colons, dashes and underscores, 255 at most.
+/// A tag has at most 255 letters, digits, colons, dashes and underscores.
 pub(super) fn is_tag(text: &str) -> bool {
-    let inner = |byte: u8| byte.is_ascii_alphanumeric() || b":-_".contains(&byte);
-    !text.is_empty() && text.len() <= 255 && text.bytes().all(inner)
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b":-_".contains(&byte);
+    !text.is_empty() && text.len() <= 255 && text.bytes().all(is_allowed)
 }
 
 impl FakeDigitalOcean {
-    /// Returns the tag as it was first written, and creates it if it is missing.
-    pub(super) fn tag(&mut self, name: &str) -> String {
-        if let Some(known) = self.store.canonical(name) {
+    /// Creates the tag if it does not exist, and returns its original spelling.
+    pub(super) fn ensure_tag(&mut self, name: &str) -> String {
+        if let Some(known) = self.store.canonical_tag(name) {
             return known;
         }
         let id = self.store.next_id();
         self.store.tags.insert(name.to_owned(), id);
-        self.account.count("tag", name);
+        self.account.count_creation("tag", name);
         name.to_owned()
     }
 
@@ -34,12 +33,12 @@ impl FakeDigitalOcean {
 
     pub(super) fn list_tags(&self, context: &VendorContext<'_>) -> VendorResult<VendorResponse> {
         let all = self.store.tags.keys().map(|name| self.show_tag(name));
-        listing::answer(context.request, "tags", all.collect())
+        listing::respond(context.request, "tags", all.collect())
     }
 
     pub(super) fn get_tag(&self, name: &str) -> VendorResult<VendorResponse> {
-        let shown = self.show_tag(&self.known_tag(name)?);
-        Ok(VendorResponse::new(200, json!({ "tag": shown })))
+        let body = self.show_tag(&self.known_tag(name)?);
+        Ok(VendorResponse::new(200, json!({ "tag": body })))
     }
 
     pub(super) fn create_tag(
@@ -49,12 +48,12 @@ impl FakeDigitalOcean {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let name = fields.text("name")?.to_owned();
         if !is_tag(&name) {
-            return fields.wrong(
+            return fields.reject(
                 "name",
                 "may only have letters, digits, colons, dashes and _",
             );
         }
-        let name = self.tag(&name);
+        let name = self.ensure_tag(&name);
         Ok(VendorResponse::new(
             201,
             json!({"tag": self.show_tag(&name)}),
@@ -70,32 +69,32 @@ impl FakeDigitalOcean {
         for firewall in self.store.firewalls.values_mut() {
             firewall.tags.remove(&name);
         }
-        Ok(VendorResponse::nothing())
+        Ok(VendorResponse::no_content())
     }
 
-    /// Adds a tag to droplets, or removes it.
+    /// Adds a tag to droplets, or removes it from them.
     pub(super) fn retag(
         &mut self,
         context: &VendorContext<'_>,
         name: &str,
-        on: bool,
+        should_add: bool,
     ) -> VendorResult<VendorResponse> {
         let name = self.known_tag(name)?;
         let fields = DigitalOceanFields::read(&context.request.body)?;
-        fields.given_list("resources")?;
-        for one in fields.objects("resources")? {
-            let id = one.text("resource_id")?.parse().unwrap_or_default();
+        fields.required_list("resources")?;
+        for resource in fields.objects("resources")? {
+            let id = resource.text("resource_id")?.parse().unwrap_or_default();
             let droplet = self.store.droplets.get_mut(&id);
-            let (Some(droplet), "droplet") = (droplet, one.text("resource_type")?) else {
+            let (Some(droplet), "droplet") = (droplet, resource.text("resource_type")?) else {
                 return Err(refusal::not_found());
             };
-            if on {
+            if should_add {
                 droplet.tags.insert(name.clone())
             } else {
                 droplet.tags.remove(&name)
             };
         }
-        Ok(VendorResponse::nothing())
+        Ok(VendorResponse::no_content())
     }
 
     fn show_tag(&self, name: &str) -> Value {

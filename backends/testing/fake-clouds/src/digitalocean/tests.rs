@@ -1,4 +1,4 @@
-//! The model without sockets: each test sets the time.
+//! Tests the model without sockets; each test sets the time.
 
 use crate::faults::{VendorFault, VendorFaultVerb};
 use crate::test_account::VendorTestAccount;
@@ -19,22 +19,22 @@ fn vpc(name: &str, block: &str) -> Value {
 }
 
 /// Creates two VPCs and returns the id of the second, which is not the default.
-fn furnished(project: &mut VendorTestAccount) -> Value {
-    project.make("/vpcs", &json!({"name": "first", "region": "fra1"}));
-    project.make("/vpcs", &vpc("net", "10.0.0.0/24"))["vpc"]["id"].clone()
+fn create_vpcs(project: &mut VendorTestAccount) -> Value {
+    project.create("/vpcs", &json!({"name": "first", "region": "fra1"}));
+    project.create("/vpcs", &vpc("net", "10.0.0.0/24"))["vpc"]["id"].clone()
 }
 
 #[test]
 fn a_droplet_becomes_active_and_can_be_deleted() {
     let mut project = account();
     let mut body = droplet("a");
-    body["vpc_uuid"] = furnished(&mut project);
+    body["vpc_uuid"] = create_vpcs(&mut project);
     body["tags"] = json!(["web"]);
-    let made = project.make("/droplets", &body);
-    assert_eq!(made["droplet"]["status"], "new");
-    assert_eq!(made["droplet"]["networks"]["v4"], json!([]));
-    let path = format!("/droplets/{}", made["droplet"]["id"]);
-    let (status, response) = project.ask("DELETE", &path, &Value::Null);
+    let created = project.create("/droplets", &body);
+    assert_eq!(created["droplet"]["status"], "new");
+    assert_eq!(created["droplet"]["networks"]["v4"], json!([]));
+    let path = format!("/droplets/{}", created["droplet"]["id"]);
+    let (status, response) = project.request("DELETE", &path, &Value::Null);
     assert_eq!(
         (status, &response["id"]),
         (422, &json!("unprocessable_entity"))
@@ -46,45 +46,45 @@ fn a_droplet_becomes_active_and_can_be_deleted() {
     assert_eq!(nets[0]["ip_address"], "10.0.0.2");
     let public = nets[1]["ip_address"].as_str().expect("an address");
     assert!(public.starts_with("127.17."), "{public} is on loopback");
-    assert_eq!(project.ask("DELETE", &path, &Value::Null).0, 204);
+    assert_eq!(project.request("DELETE", &path, &Value::Null).0, 204);
     assert_eq!(project.get(&path)["droplet"]["locked"], true);
     project.wait(600);
-    assert_eq!(project.ask("GET", &path, &Value::Null).0, 404);
-    // Its tags stay.
+    assert_eq!(project.request("GET", &path, &Value::Null).0, 404);
+    // The droplet's tags remain.
     assert_eq!(project.get("/tags/web")["tag"]["resources"]["count"], 0);
 }
 
 #[test]
 fn a_repeated_request_makes_a_second_droplet() {
     let mut project = account();
-    furnished(&mut project);
+    create_vpcs(&mut project);
     for _ in 0..2 {
-        project.make("/droplets", &droplet("twin"));
+        project.create("/droplets", &droplet("twin"));
     }
     let found = project.get("/droplets?name=TWIN");
     assert_eq!(found["meta"]["total"], 2);
-    let made = project.cloud.account().made();
-    assert_eq!(made[&("droplet".to_owned(), "twin".to_owned())], 2);
+    let created = project.cloud.account().creation_counts();
+    assert_eq!(created[&("droplet".to_owned(), "twin".to_owned())], 2);
 }
 
 #[test]
 fn the_first_vpc_of_a_region_is_its_default() {
     let mut project = account();
-    let net = furnished(&mut project);
+    let net = create_vpcs(&mut project);
     let all = project.get("/vpcs");
     let first = format!("/vpcs/{}", all["vpcs"][0]["id"].as_str().unwrap());
     let net = format!("/vpcs/{}", net.as_str().unwrap());
-    assert_eq!(project.ask("DELETE", &first, &Value::Null).0, 403);
-    let (status, _) = project.ask("PATCH", &net, &json!({"default": true}));
+    assert_eq!(project.request("DELETE", &first, &Value::Null).0, 403);
+    let (status, _) = project.request("PATCH", &net, &json!({"default": true}));
     assert_eq!(status, 200);
-    assert_eq!(project.ask("DELETE", &first, &Value::Null).0, 204);
-    assert_eq!(project.ask("DELETE", &net, &Value::Null).0, 403);
+    assert_eq!(project.request("DELETE", &first, &Value::Null).0, 204);
+    assert_eq!(project.request("DELETE", &net, &Value::Null).0, 403);
 }
 
 #[test]
 fn create_vpc_refuses_taken_names_and_ranges() {
     let mut project = account();
-    furnished(&mut project);
+    create_vpcs(&mut project);
     let cases = [
         (vpc("net", "10.9.0.0/24"), 409),
         (vpc("b", "10.0.0.0/20"), 422),
@@ -94,27 +94,27 @@ fn create_vpc_refuses_taken_names_and_ranges() {
         (vpc("a_b", "10.9.0.0/24"), 422),
     ];
     for (body, expected) in cases {
-        let (status, response) = project.ask("POST", "/vpcs", &body);
+        let (status, response) = project.request("POST", "/vpcs", &body);
         assert_eq!(status, expected, "{body}: {response}");
     }
-    project.make("/vpcs", &vpc("b", "10.9.0.0/24"));
+    project.create("/vpcs", &vpc("b", "10.9.0.0/24"));
 }
 
 #[test]
 fn a_deleted_tag_is_removed_from_droplets_and_firewalls() {
     let mut project = account();
-    furnished(&mut project);
+    create_vpcs(&mut project);
     let rule = json!({"protocol": "icmp", "sources": {"addresses": ["0.0.0.0/0"]}});
     let fw = json!({"name": "fw", "inbound_rules": [rule], "tags": ["web"]});
-    let (status, _) = project.ask("POST", "/firewalls", &fw);
+    let (status, _) = project.request("POST", "/firewalls", &fw);
     assert_eq!(status, 422, "the tag does not exist");
     let mut tagged = droplet("a");
     tagged["tags"] = json!(["web"]);
-    project.make("/droplets", &tagged);
-    let fw = project.make("/firewalls", &fw);
+    project.create("/droplets", &tagged);
+    let fw = project.create("/firewalls", &fw);
     assert_eq!(fw["firewall"]["tags"], json!(["web"]));
     assert_eq!(project.get("/droplets?tag_name=Web")["meta"]["total"], 1);
-    assert_eq!(project.ask("DELETE", "/tags/web", &Value::Null).0, 204);
+    assert_eq!(project.request("DELETE", "/tags/web", &Value::Null).0, 204);
     assert_eq!(project.get("/firewalls")["firewalls"][0]["tags"], json!([]));
     assert_eq!(project.get("/droplets")["droplets"][0]["tags"], json!([]));
 }
@@ -122,11 +122,11 @@ fn a_deleted_tag_is_removed_from_droplets_and_firewalls() {
 #[test]
 fn faults_are_reported_with_digitaloceans_messages() {
     let mut project = account();
-    furnished(&mut project);
+    create_vpcs(&mut project);
     let refused = |project: &mut VendorTestAccount, fault: VendorFault| {
-        let id = project.faults.begin(project.now, fault);
-        let (status, response) = project.ask("POST", "/droplets", &droplet("a"));
-        project.faults.end(id);
+        let id = project.faults.inject(project.now, fault);
+        let (status, response) = project.request("POST", "/droplets", &droplet("a"));
+        project.faults.remove(id);
         (
             status,
             response["message"].as_str().unwrap_or_default().to_owned(),
@@ -150,10 +150,10 @@ fn faults_are_reported_with_digitaloceans_messages() {
     );
     project
         .faults
-        .begin(project.now, VendorFault::new(VendorFaultVerb::FailedBuild));
-    let made = project.make("/droplets", &droplet("a"));
+        .inject(project.now, VendorFault::new(VendorFaultVerb::FailedBuild));
+    let created = project.create("/droplets", &droplet("a"));
     project.wait(600);
-    let action = &made["links"]["actions"][0]["id"];
+    let action = &created["links"]["actions"][0]["id"];
     let action = project.get(&format!("/actions/{action}"));
     assert_eq!(action["action"]["status"], "errored");
 }
@@ -161,29 +161,29 @@ fn faults_are_reported_with_digitaloceans_messages() {
 #[test]
 fn requests_are_limited_per_minute() {
     let mut project = account();
-    let many = |project: &mut VendorTestAccount| {
+    let count_allowed = |project: &mut VendorTestAccount| {
         let mut count = 0;
-        while project.ask("GET", "/regions", &Value::Null).0 == 200 {
+        while project.request("GET", "/regions", &Value::Null).0 == 200 {
             count += 1;
         }
         count
     };
-    assert_eq!(many(&mut project), 250);
-    let response = project.raw("GET", "/regions", Some("token"), Vec::new());
+    assert_eq!(count_allowed(&mut project), 250);
+    let response = project.send("GET", "/regions", Some("token"), Vec::new());
     let limit = response
         .headers
         .iter()
         .find(|(name, _)| *name == "ratelimit-limit");
     assert_eq!((response.status, limit.unwrap().1.as_str()), (429, "5000"));
     project.now += Span::from_secs(60);
-    assert_eq!(many(&mut project), 250);
+    assert_eq!(count_allowed(&mut project), 250);
 }
 
 #[test]
 fn requests_without_a_token_are_refused() {
     let mut project = account();
     for bearer in [None, Some("")] {
-        let response = project.raw("GET", "/droplets", bearer, Vec::new());
+        let response = project.send("GET", "/droplets", bearer, Vec::new());
         assert_eq!(response.status, 401);
     }
 }

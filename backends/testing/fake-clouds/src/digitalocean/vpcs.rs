@@ -1,9 +1,8 @@
-//! VPCs: private networks of a region. The first VPC of a region is its default until another one
-//! becomes it.
+//! VPCs, the private networks of a region. A region's first VPC is its default until another VPC is made the default.
 
 use super::catalog::region;
 use super::refusal::{self, DigitalOceanFields};
-use super::store::{Vpc, of_uuid, uuid};
+use super::store::{Vpc, id_from_uuid, uuid};
 use super::{FakeDigitalOcean, listing};
 use crate::account::VendorContext;
 use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
@@ -12,34 +11,34 @@ use serde_json::{Value, json};
 use std::net::Ipv4Addr;
 
 fn is_name(name: &str) -> bool {
-    let inner = |byte: u8| byte.is_ascii_alphanumeric() || b".-".contains(&byte);
-    !name.is_empty() && name.bytes().all(inner)
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b".-".contains(&byte);
+    !name.is_empty() && name.bytes().all(is_allowed)
 }
 
 fn description(fields: &DigitalOceanFields) -> VendorResult<Option<String>> {
     let text = fields.maybe_text("description")?;
     if text.is_some_and(|text| text.chars().count() > 255) {
-        return fields.wrong("description", "must not be longer than 255 characters");
+        return fields.reject("description", "must not be longer than 255 characters");
     }
     Ok(text.map(str::to_owned))
 }
 
 impl FakeDigitalOcean {
     fn vpc(&self, id: &str) -> VendorResult<&Vpc> {
-        let found = of_uuid(id).and_then(|id| self.store.vpcs.get(&id));
+        let found = id_from_uuid(id).and_then(|id| self.store.vpcs.get(&id));
         found.ok_or_else(refusal::not_found)
     }
 
     pub(super) fn list_vpcs(&self, context: &VendorContext<'_>) -> VendorResult<VendorResponse> {
         let all = self.store.vpcs.values();
-        let all = all.map(|it| (it.listed, self.show_vpc(it)));
+        let all = all.map(|it| (it.listed_from, self.show_vpc(it)));
         let all = self.account.listed(context, "vpcs", all);
-        listing::answer(context.request, "vpcs", all)
+        listing::respond(context.request, "vpcs", all)
     }
 
     pub(super) fn get_vpc(&self, id: &str) -> VendorResult<VendorResponse> {
-        let shown = self.show_vpc(self.vpc(id)?);
-        Ok(VendorResponse::new(200, json!({ "vpc": shown })))
+        let body = self.show_vpc(self.vpc(id)?);
+        Ok(VendorResponse::new(200, json!({ "vpc": body })))
     }
 
     pub(super) fn create_vpc(
@@ -49,33 +48,33 @@ impl FakeDigitalOcean {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let name = self.vpc_name(&fields, None)?;
         let Some(region) = region(fields.text("region")?) else {
-            return fields.wrong("region", "is invalid");
+            return fields.reject("region", "is invalid");
         };
         let block = match fields.maybe_block("ip_range")? {
-            Some(block) => self.fitting(&fields, block)?,
+            Some(block) => self.check_range(&fields, block)?,
             None => self.free_block(),
         };
         let description = description(&fields)?.unwrap_or_default();
-        let listed = self.account.register(context, "vpc", &name);
+        let listed_from = self.account.register(context, "vpc", &name);
         let vpc = Vpc {
             id: self.store.next_id(),
-            made: context.now,
-            listed,
+            created_at: context.now,
+            listed_from,
             default: self.store.vpcs.values().all(|vpc| vpc.region != region),
             description,
             region,
             block,
             name,
         };
-        let shown = self.show_vpc(&vpc);
+        let body = self.show_vpc(&vpc);
         self.store.vpcs.insert(vpc.id, vpc);
-        Ok(VendorResponse::new(201, json!({ "vpc": shown })))
+        Ok(VendorResponse::new(201, json!({ "vpc": body })))
     }
 
     fn vpc_name(&self, fields: &DigitalOceanFields, except: Option<u64>) -> VendorResult<String> {
         let name = fields.text("name")?.to_owned();
         if !is_name(&name) {
-            return fields.wrong("name", "may only have letters, digits, dashes and periods");
+            return fields.reject("name", "may only have letters, digits, dashes and periods");
         }
         let mut others = self.store.vpcs.values();
         if others.any(|vpc| vpc.name == name && Some(vpc.id) != except) {
@@ -89,14 +88,14 @@ impl FakeDigitalOcean {
     }
 
     /// Refuses invalid and overlapping ranges.
-    fn fitting(&self, fields: &DigitalOceanFields, block: Ipv4Net) -> VendorResult<Ipv4Net> {
+    fn check_range(&self, fields: &DigitalOceanFields, block: Ipv4Net) -> VendorResult<Ipv4Net> {
         let private = block.network().is_private() && block.broadcast().is_private();
         if !private || !(16..=28).contains(&block.prefix_len()) {
-            return fields.wrong("ip_range", "must be private and between a /16 and a /28");
+            return fields.reject("ip_range", "must be private and between a /16 and a /28");
         }
-        let meets = |vpc: &Vpc| vpc.block.contains(&block) || block.contains(&vpc.block);
-        if self.store.vpcs.values().any(meets) {
-            fields.wrong(
+        let overlaps = |vpc: &Vpc| vpc.block.contains(&block) || block.contains(&vpc.block);
+        if self.store.vpcs.values().any(overlaps) {
+            fields.reject(
                 "ip_range",
                 "overlaps with another VPC network in your account",
             )
@@ -105,7 +104,7 @@ impl FakeDigitalOcean {
         }
     }
 
-    /// The first free /20 from 10.100.0.0 on.
+    /// Returns the first free /20, starting at 10.100.0.0.
     fn free_block(&self) -> Ipv4Net {
         let first = u32::from(Ipv4Addr::new(10, 100, 0, 0));
         let blocks = (0..).map(|nth| Ipv4Net::new((first + (nth << 12)).into(), 20));
@@ -117,25 +116,25 @@ impl FakeDigitalOcean {
         blocks.find(free).expect("an account has few VPCs")
     }
 
-    /// Changes the name, the description and the default. `whole`: the name is required.
+    /// Updates the name, the description and the default flag. With `is_put`, the name is required.
     pub(super) fn update_vpc(
         &mut self,
         context: &VendorContext<'_>,
         id: &str,
-        whole: bool,
+        is_put: bool,
     ) -> VendorResult<VendorResponse> {
         let fields = DigitalOceanFields::read(&context.request.body)?;
         let vpc = self.vpc(id)?;
-        let (own, region) = (vpc.id, vpc.region);
-        let name = if whole || fields.get("name").is_some() {
-            self.vpc_name(&fields, Some(own))?
+        let (vpc_id, region) = (vpc.id, vpc.region);
+        let name = if is_put || fields.get("name").is_some() {
+            self.vpc_name(&fields, Some(vpc_id))?
         } else {
             vpc.name.clone()
         };
         let text = description(&fields)?;
         let default = fields.flag("default", vpc.default)?;
         if vpc.default && !default {
-            return fields.wrong("default", "cannot be set to false");
+            return fields.reject("default", "cannot be set to false");
         }
         for vpc in self
             .store
@@ -143,9 +142,13 @@ impl FakeDigitalOcean {
             .values_mut()
             .filter(|vpc| vpc.region == region)
         {
-            vpc.default = if default { vpc.id == own } else { vpc.default };
+            vpc.default = if default {
+                vpc.id == vpc_id
+            } else {
+                vpc.default
+            };
         }
-        let vpc = self.store.vpcs.get_mut(&own).expect("it was found");
+        let vpc = self.store.vpcs.get_mut(&vpc_id).expect("it was found");
         vpc.name = name;
         vpc.description = text.unwrap_or_else(|| vpc.description.clone());
         self.get_vpc(id)
@@ -160,7 +163,7 @@ impl FakeDigitalOcean {
         if vpc.default {
             return Err(VendorRefusal::new(403, "Can not delete default VPCs"));
         }
-        let (id, name, shown) = (vpc.id, vpc.name.clone(), self.show_vpc(vpc));
+        let (id, name, body) = (vpc.id, vpc.name.clone(), self.show_vpc(vpc));
         if self
             .store
             .droplets
@@ -171,8 +174,8 @@ impl FakeDigitalOcean {
         }
         self.store.vpcs.remove(&id);
         self.account
-            .keep_listed(context, "vpc", "vpcs", &name, shown);
-        Ok(VendorResponse::nothing())
+            .keep_listed(context, "vpc", "vpcs", &name, body);
+        Ok(VendorResponse::no_content())
     }
 
     pub(super) fn list_members(
@@ -184,11 +187,11 @@ impl FakeDigitalOcean {
         let kind = context.request.parameter("resource_type");
         let droplets = self.store.droplets.values();
         let members = droplets.filter(|it| it.vpc == id && kind.is_none_or(|it| it == "droplet"));
-        let shown = members.map(|it| {
-            let made = self.account.calendar.timestamp(it.made);
-            json!({"name": it.name, "urn": format!("do:droplet:{}", it.id), "created_at": made})
+        let entries = members.map(|it| {
+            let created_at = self.account.calendar.timestamp(it.created_at);
+            json!({"name": it.name, "urn": format!("do:droplet:{}", it.id), "created_at": created_at})
         });
-        listing::answer(context.request, "members", shown.collect())
+        listing::respond(context.request, "members", entries.collect())
     }
 
     fn show_vpc(&self, vpc: &Vpc) -> Value {
@@ -201,7 +204,7 @@ impl FakeDigitalOcean {
             "region": vpc.region,
             "ip_range": vpc.block,
             "default": vpc.default,
-            "created_at": self.account.calendar.timestamp(vpc.made),
+            "created_at": self.account.calendar.timestamp(vpc.created_at),
         })
     }
 }

@@ -10,7 +10,7 @@ const ZONES: [&str; 8] = [
     "at-vie-1", "at-vie-2", "bg-sof-1", "ch-dk-2", "ch-gva-2", "de-fra-1", "de-muc-1", "hr-zag-1",
 ];
 
-/// The family, the size, and the list price for an hour in October 2026.
+/// The family, the size, and the hourly list price in October 2026.
 const TYPES: [(&str, &str, &str); 7] = [
     ("standard", "small", "0.02333"),
     ("standard", "medium", "0.04666"),
@@ -81,7 +81,7 @@ pub(super) fn read(
             json!({"templates": []})
         }
         ["template"] => json!({"templates": templates(zone)}),
-        ["template", wanted] => template(zone, wanted)?,
+        ["template", template_id] => template(zone, template_id)?,
         ["organization"] => json!({"id": id("organization", "lab"), "name": "lab"}),
         ["quota"] => {
             let limit = store.account.quota.map_or(-1, i64::from);

@@ -13,7 +13,7 @@ use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
 
-fn shortage(cause: MachineShortage) -> VendorRefusal {
+fn shortage_error(cause: MachineShortage) -> VendorRefusal {
     match cause {
         MachineShortage::Quota => {
             VendorRefusal::new(403, "Usage of resource 'instance' has been exceeded")
@@ -29,25 +29,30 @@ pub(super) fn create(
 ) -> VendorResult<String> {
     let (fields, zone, name) = (&scope.fields, scope.zone, scope.fields.name(255)?);
     let Some(type_name) = catalog::type_name(zone, &scope.reference("instance-type")?) else {
-        return fields.wrong("instance-type", "is not offered in this zone");
+        return fields.reject("instance-type", "is not offered in this zone");
     };
     catalog::template(zone, &scope.reference("template")?).ok_or_else(not_found)?;
     if !(10..=51_200).contains(&fields.number("disk-size")?) {
-        return fields.wrong("disk-size", "must be between 10 and 51200");
+        return fields.reject("disk-size", "must be between 10 and 51200");
     }
     let encoded = fields.maybe_text("user-data")?.unwrap_or_default();
     let (Ok(user_data), 0..=32_768) = (STANDARD.decode(encoded), encoded.len()) else {
-        return fields.wrong("user-data", "must be at most 32768 characters of base64");
+        return fields.reject("user-data", "must be at most 32768 characters of base64");
     };
     for group in fields.objects("security-groups")? {
         store.get(GROUP, group.text("id")?)?;
     }
-    let (starts, have) = (
+    let (auto_start, instance_count) = (
         fields.flag("auto-start", true)?,
         store.all(INSTANCE).count(),
     );
-    let build = store.build(context, [zone, zone, type_name.as_str()], &name, have);
-    let (ready, succeeds) = build.map_err(shortage)?;
+    let build = store.build(
+        context,
+        [zone, zone, type_name.as_str()],
+        &name,
+        instance_count,
+    );
+    let (ready_at, succeeds) = build.map_err(shortage_error)?;
     let mut body = json!({"state": "stopped"});
     scope.copy(&["name", "labels", "instance-type", "template"], &mut body);
     scope.copy(&["disk-size", "security-groups"], &mut body);
@@ -56,22 +61,22 @@ pub(super) fn create(
     instance.body["public-ip"] = json!(nth_address(addresses, instance.number));
     instance.hidden = json!({
         "parent": zone, "user_data": String::from_utf8_lossy(&user_data), "disk": 0,
-        "boot_ns": ready.since(context.now).0,
+        "boot_ns": ready_at.since(context.now).0,
         "booted": if succeeds { "running" } else { "error" },
     });
-    if starts {
-        power(instance, context, "start")?;
+    if auto_start {
+        set_power(instance, context, "start")?;
     }
     Ok(instance.id.clone())
 }
 
-/// `reset` replaces the disk: a host deletes the instance's machine and starts a new one.
-pub(super) fn power(
+/// Changes the power state. `reset` replaces the disk, so a `MachineHost` deletes the machine and starts a new one.
+pub(super) fn set_power(
     instance: &mut JsonObject,
     context: &mut VendorContext<'_>,
     verb: &str,
 ) -> VendorResult<()> {
-    let (during, after) = match (verb, instance.text("state")) {
+    let (interim_state, final_state) = match (verb, instance.text("state")) {
         ("start", "stopped") | ("reboot", "running") | ("reset", "running" | "stopped") => {
             ("starting", instance.hidden["booted"].clone())
         }
@@ -85,10 +90,10 @@ pub(super) fn power(
         instance.hidden["disk"] = json!(instance.hidden["disk"].as_u64().map(|it| it + 1));
     }
     let first_boot = instance.hidden["boot_ns"].take().as_u64();
-    let lasts = first_boot.map_or_else(|| context.slowed(Span::from_secs(10)), Span);
+    let duration = first_boot.map_or_else(|| context.slowed(Span::from_secs(10)), Span);
     instance.hidden["started"] = json!(true);
-    instance.body["state"] = json!(during);
-    instance.pending = Some((context.now + lasts, json!({"state": after})));
+    instance.body["state"] = json!(interim_state);
+    instance.pending = Some((context.now + duration, json!({"state": final_state})));
     Ok(())
 }
 
@@ -103,7 +108,7 @@ fn free_address(network: &Value) -> Option<Ipv4Addr> {
 }
 
 /// Attaches an instance to a network, a security group or a volume, or detaches it.
-pub(super) fn link(
+pub(super) fn attach_or_detach(
     store: &mut JsonStore,
     scope: &Scope<'_>,
     id: &str,
@@ -120,7 +125,7 @@ pub(super) fn link(
     let conflict = || VendorRefusal::new(409, format!("Cannot {verb} the {kind}."));
     match (kind, verb, links.contains(&reference)) {
         (VOLUME, "attach", _) if volumes >= 5 => {
-            return scope.fields.wrong(INSTANCE, "has five volumes already");
+            return scope.fields.reject(INSTANCE, "has five volumes already");
         }
         (VOLUME, "attach", _) if target["state"] == "detached" => {
             (target["state"], target[INSTANCE]) = (json!("attached"), json!({"id": instance}));

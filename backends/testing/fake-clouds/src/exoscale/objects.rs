@@ -1,4 +1,4 @@
-//! Lists and deletions, and the creation of everything but instances.
+//! Lists and deletes objects of all kinds, and creates all kinds except instances.
 
 use super::{DOMAIN, GROUP, INSTANCE, NETWORK, RECORD, Scope, VOLUME, items, items_mut};
 use crate::account::VendorContext;
@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 
 pub(super) fn list(store: &JsonStore, now: Time, scope: &Scope<'_>) -> Vec<Value> {
     let all = store.listed(now, scope.kind);
-    let here = all.filter(|it| it.hidden["parent"] == scope.parent);
-    here.map(|it| it.body.clone()).collect()
+    let in_scope = all.filter(|it| it.hidden["parent"] == scope.parent);
+    in_scope.map(|it| it.body.clone()).collect()
 }
 
 pub(super) fn create(
@@ -32,10 +32,10 @@ pub(super) fn create(
         .maybe_text("description")?
         .is_some_and(|it| it.len() > 255)
     {
-        return fields.wrong("description", "is too long");
+        return fields.reject("description", "is too long");
     }
     let mut body = json!({});
-    let known: &[&str] = match kind {
+    let copied_fields: &[&str] = match kind {
         NETWORK => &["name", "labels", "start-ip", "end-ip", "netmask"],
         GROUP => &["name", "description"],
         DOMAIN => &["unicode-name"],
@@ -44,9 +44,9 @@ pub(super) fn create(
             body["state"] = json!("detached");
             &["name", "labels", "size"]
         }
-        _ => return fields.wrong("size", "must be between 10 GiB and 10 TiB"),
+        _ => return fields.reject("size", "must be between 10 GiB and 10 TiB"),
     };
-    scope.copy(known, &mut body);
+    scope.copy(copied_fields, &mut body);
     let object = store.add(context, kind, name, body);
     object.hidden = json!({"parent": scope.parent});
     Ok(object.id.clone())
@@ -56,13 +56,13 @@ pub(super) fn add_rule(group: &mut JsonObject, scope: &Scope<'_>, id: &str) -> V
     let fields = &scope.fields;
     fields.text("flow-direction")?;
     if fields.text("network")?.parse::<IpNet>().is_err() {
-        return fields.wrong("network", "must be in CIDR notation");
+        return fields.reject("network", "must be in CIDR notation");
     }
     let has_ports = matches!(fields.text("protocol")?, "tcp" | "udp");
     if has_ports && fields.number("start-port")? > fields.number("end-port")? {
-        return fields.wrong("end-port", "is below the start port");
+        return fields.reject("end-port", "is below the start port");
     }
-    let traffic = [
+    let traffic_fields = [
         "flow-direction",
         "network",
         "protocol",
@@ -71,12 +71,12 @@ pub(super) fn add_rule(group: &mut JsonObject, scope: &Scope<'_>, id: &str) -> V
         "icmp",
     ];
     let mut rule = json!({"id": id});
-    scope.copy(&traffic, &mut rule);
+    scope.copy(&traffic_fields, &mut rule);
     scope.copy(&["description"], &mut rule);
     let rules = items_mut(&mut group.body["rules"]);
     if rules
         .iter()
-        .any(|it| traffic.iter().all(|name| it[*name] == rule[*name]))
+        .any(|it| traffic_fields.iter().all(|name| it[*name] == rule[*name]))
     {
         return Err(VendorRefusal::new(409, "The rule already exists."));
     }

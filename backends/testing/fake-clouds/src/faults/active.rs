@@ -1,6 +1,6 @@
-//! Decides which requests the active faults strike, and how often.
+//! Decides which requests trigger the active faults, and how often.
 //!
-//! Knows no vendor: the models ask, and write the vendor's message.
+//! Does not know any vendor: each model queries the faults and writes its vendor's error message.
 
 use super::{VendorFault, VendorFaultId, VendorFaultVerb};
 use quorate_manifest::time::{Span, Time};
@@ -8,7 +8,7 @@ use quorate_manifest::units::Percent;
 use quorate_model::random::{Seed, SeededRng};
 use quorate_world::cloud::{CountedRequests, RequestBucket, RequestLimit};
 
-/// The request that a fault may strike.
+/// The attributes of a request by which faults select it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct VendorFaultTarget<'a> {
     pub(crate) method: &'a str,
@@ -20,54 +20,57 @@ pub(crate) struct VendorFaultTarget<'a> {
 }
 
 #[derive(Debug, Clone)]
-struct VendorFaultCase {
+struct InjectedFault {
     fault: VendorFault,
-    from: Time,
-    until: Option<Time>,
-    over: bool,
+    starts_at: Time,
+    ends_at: Option<Time>,
+    is_removed: bool,
     hits: u32,
     bucket: Option<RequestBucket>,
     rng: SeededRng,
 }
 
-impl VendorFaultCase {
+impl InjectedFault {
     fn is_active(&self, now: Time) -> bool {
-        let spent = self.fault.times.is_some_and(|times| self.hits >= times);
-        !self.over && !spent && now >= self.from && self.until.is_none_or(|until| now < until)
+        let is_exhausted = self.fault.times.is_some_and(|times| self.hits >= times);
+        !self.is_removed
+            && !is_exhausted
+            && now >= self.starts_at
+            && self.ends_at.is_none_or(|until| now < until)
     }
 
     fn matches(&self, target: VendorFaultTarget<'_>) -> bool {
-        let is = |wanted: &Option<String>, is: &str| wanted.as_ref().is_none_or(|w| w == is);
+        let is = |filter: &Option<String>, is: &str| filter.as_ref().is_none_or(|w| w == is);
         let path = self.fault.requests.path.as_ref();
-        let path = path.is_none_or(|wanted| match wanted.strip_suffix('*') {
-            Some(begin) => target.path.starts_with(begin),
-            None => wanted == target.path,
+        let path = path.is_none_or(|filter| match filter.strip_suffix('*') {
+            Some(prefix) => target.path.starts_with(prefix),
+            None => filter == target.path,
         });
         path && is(&self.fault.requests.method, target.method)
-            && is(&self.fault.place.region, target.region)
-            && is(&self.fault.place.zone, target.zone)
-            && is(&self.fault.place.machine_type, target.machine_type)
+            && is(&self.fault.location.region, target.region)
+            && is(&self.fault.location.zone, target.zone)
+            && is(&self.fault.location.machine_type, target.machine_type)
     }
 }
 
-/// All faults so far, also those that ended: tests read how often they struck.
+/// All faults injected so far. Removed faults are kept, because tests read how often they were triggered.
 #[derive(Debug, Clone)]
 pub(crate) struct VendorFaults {
     seed: Seed,
-    cases: Vec<VendorFaultCase>,
+    injected: Vec<InjectedFault>,
 }
 
 impl VendorFaults {
     pub(crate) fn new(seed: Seed) -> Self {
         Self {
             seed,
-            cases: Vec::new(),
+            injected: Vec::new(),
         }
     }
 
-    pub(crate) fn begin(&mut self, now: Time, fault: VendorFault) -> VendorFaultId {
-        let id = VendorFaultId(self.cases.len() as u32);
-        let from = now + fault.at.0;
+    pub(crate) fn inject(&mut self, now: Time, fault: VendorFault) -> VendorFaultId {
+        let id = VendorFaultId(self.injected.len() as u32);
+        let starts_at = now + fault.at.0;
         let bucket = (fault.verb == VendorFaultVerb::Throttle).then(|| {
             let thousandths = fault.rate.map_or(1_000, |rate| rate.0.max(1));
             RequestBucket::new(RequestLimit {
@@ -76,10 +79,10 @@ impl VendorFaults {
                 interval: Span::from_ns(1_000_000_000_000 / thousandths),
             })
         });
-        self.cases.push(VendorFaultCase {
-            from,
-            until: fault.lasts.map(|lasts| from + lasts.0),
-            over: false,
+        self.injected.push(InjectedFault {
+            starts_at,
+            ends_at: fault.duration.map(|lasts| starts_at + lasts.0),
+            is_removed: false,
             hits: 0,
             bucket,
             rng: self.seed.stream_of(u64::from(id.0), "fault"),
@@ -88,11 +91,11 @@ impl VendorFaults {
         id
     }
 
-    /// Returns false if the fault does not exist or has ended.
-    pub(crate) fn end(&mut self, id: VendorFaultId) -> bool {
-        match self.cases.get_mut(id.0 as usize) {
-            Some(case) if !case.over => {
-                case.over = true;
+    /// Removes a fault. Returns false if it does not exist or was already removed.
+    pub(crate) fn remove(&mut self, id: VendorFaultId) -> bool {
+        match self.injected.get_mut(id.0 as usize) {
+            Some(entry) if !entry.is_removed => {
+                entry.is_removed = true;
                 true
             }
             Some(_) | None => false,
@@ -100,65 +103,71 @@ impl VendorFaults {
     }
 
     pub(crate) fn clear(&mut self) {
-        for case in &mut self.cases {
-            case.over = true;
+        for entry in &mut self.injected {
+            entry.is_removed = true;
         }
     }
 
-    /// All faults that were not removed, with the number of their strikes.
-    pub(crate) fn given(&self) -> impl Iterator<Item = (VendorFaultId, &VendorFault, u32)> {
-        let numbered = self.cases.iter().enumerate();
-        let there = numbered.filter(|(_, case)| !case.over);
-        there.map(|(id, case)| (VendorFaultId(id as u32), &case.fault, case.hits))
+    /// Returns the faults that were not removed, each with the number of times it was triggered.
+    pub(crate) fn list(&self) -> impl Iterator<Item = (VendorFaultId, &VendorFault, u32)> {
+        let numbered = self.injected.iter().enumerate();
+        let remaining = numbered.filter(|(_, entry)| !entry.is_removed);
+        remaining.map(|(id, entry)| (VendorFaultId(id as u32), &entry.fault, entry.hits))
     }
 
     pub(crate) fn hits(&self, id: VendorFaultId) -> u32 {
-        self.cases.get(id.0 as usize).map_or(0, |case| case.hits)
+        self.injected
+            .get(id.0 as usize)
+            .map_or(0, |entry| entry.hits)
     }
 
-    /// The first fault of this kind that strikes. Counts the strike.
-    pub(crate) fn strikes(
+    /// Returns the first fault of this kind that the request triggers, and counts the hit.
+    pub(crate) fn trigger(
         &mut self,
         now: Time,
         verb: VendorFaultVerb,
         target: VendorFaultTarget<'_>,
     ) -> Option<&VendorFault> {
-        self.strikes_if(now, verb, target, |_| true)
+        self.trigger_if(now, verb, target, |_| true)
     }
 
-    /// The same, but only for faults for which `bites` is true.
-    pub(crate) fn strikes_if(
+    /// Like [`Self::trigger`], but only considers faults for which `applies` returns true.
+    pub(crate) fn trigger_if(
         &mut self,
         now: Time,
         verb: VendorFaultVerb,
         target: VendorFaultTarget<'_>,
-        bites: impl Fn(&VendorFault) -> bool,
+        applies: impl Fn(&VendorFault) -> bool,
     ) -> Option<&VendorFault> {
-        for case in &mut self.cases {
-            if case.fault.verb != verb || !case.is_active(now) || !case.matches(target) {
+        for entry in &mut self.injected {
+            if entry.fault.verb != verb || !entry.is_active(now) || !entry.matches(target) {
                 continue;
             }
-            let share = case.fault.share.map_or(1.0, Percent::fraction);
-            if bites(&case.fault) && case.rng.chance(share) {
-                case.hits += 1;
-                return Some(&case.fault);
+            let share = entry.fault.share.map_or(1.0, Percent::fraction);
+            if applies(&entry.fault) && entry.rng.chance(share) {
+                entry.hits += 1;
+                return Some(&entry.fault);
             }
         }
         None
     }
 
-    /// How long a throttled request must wait; `None` if it is allowed.
-    pub(crate) fn throttled(&mut self, now: Time, target: VendorFaultTarget<'_>) -> Option<Span> {
-        let here = |case: &&mut VendorFaultCase| {
-            case.fault.verb == VendorFaultVerb::Throttle
-                && case.is_active(now)
-                && case.matches(target)
+    /// Returns how long a throttled request must wait, or `None` if the request is allowed.
+    pub(crate) fn throttle_wait(
+        &mut self,
+        now: Time,
+        target: VendorFaultTarget<'_>,
+    ) -> Option<Span> {
+        let applies = |entry: &&mut InjectedFault| {
+            entry.fault.verb == VendorFaultVerb::Throttle
+                && entry.is_active(now)
+                && entry.matches(target)
         };
-        for case in self.cases.iter_mut().filter(here) {
-            let bucket = case.bucket.as_mut().expect("a throttle has a bucket");
+        for entry in self.injected.iter_mut().filter(applies) {
+            let bucket = entry.bucket.as_mut().expect("a throttle has a bucket");
             let wait = bucket.wait(now, 1, 1);
             if wait > Span::ZERO {
-                case.hits += 1;
+                entry.hits += 1;
                 return Some(wait);
             }
             bucket.take(now, 1, 1);
@@ -166,44 +175,44 @@ impl VendorFaults {
         None
     }
 
-    /// Whether the reply is lost, and if it is, whether the request is carried out.
+    /// Returns `Some` if the reply is lost, with whether the request is executed nevertheless.
     pub(crate) fn lost_reply(&mut self, now: Time, target: VendorFaultTarget<'_>) -> Option<bool> {
-        let here = |case: &&mut VendorFaultCase| {
-            case.fault.verb == VendorFaultVerb::LostReply
-                && case.is_active(now)
-                && case.matches(target)
+        let applies = |entry: &&mut InjectedFault| {
+            entry.fault.verb == VendorFaultVerb::LostReply
+                && entry.is_active(now)
+                && entry.matches(target)
         };
-        for case in self.cases.iter_mut().filter(here) {
-            let share = case.fault.share.map_or(1.0, Percent::fraction);
-            let (lost, done) = (case.rng.chance(share), case.rng.chance(0.5));
-            if lost {
-                case.hits += 1;
-                return Some(case.fault.done.unwrap_or(done));
+        for entry in self.injected.iter_mut().filter(applies) {
+            let share = entry.fault.share.map_or(1.0, Percent::fraction);
+            let (is_lost, is_executed) = (entry.rng.chance(share), entry.rng.chance(0.5));
+            if is_lost {
+                entry.hits += 1;
+                return Some(entry.fault.done.unwrap_or(is_executed));
             }
         }
         None
     }
 
-    /// How many times longer actions take.
+    /// Returns the factor by which faults slow down actions.
     pub(crate) fn slow_factor(&mut self, now: Time, target: VendorFaultTarget<'_>) -> f64 {
-        let found = self.strikes(now, VendorFaultVerb::Slow, target);
+        let found = self.trigger(now, VendorFaultVerb::Slow, target);
         found.map_or(1.0, |fault| fault.factor.unwrap_or(10.0).max(0.0))
     }
 
-    /// Whether machines of this type are sold out in the region. Counts no strike.
-    pub(crate) fn sold_out(&self, now: Time, region: &str, machine_type: &str) -> bool {
-        self.cases.iter().any(|case| {
-            let place = VendorFaultTarget {
+    /// Returns whether machines of this type are sold out in the region. Does not count a hit.
+    pub(crate) fn is_sold_out(&self, now: Time, region: &str, machine_type: &str) -> bool {
+        self.injected.iter().any(|entry| {
+            let target = VendorFaultTarget {
                 region,
                 zone: "",
                 machine_type,
-                method: case.fault.requests.method.as_deref().unwrap_or_default(),
-                path: case.fault.requests.path.as_deref().unwrap_or_default(),
+                method: entry.fault.requests.method.as_deref().unwrap_or_default(),
+                path: entry.fault.requests.path.as_deref().unwrap_or_default(),
             };
-            case.fault.verb == VendorFaultVerb::StockOut
-                && case.fault.share.is_none()
-                && case.is_active(now)
-                && case.matches(place)
+            entry.fault.verb == VendorFaultVerb::StockOut
+                && entry.fault.share.is_none()
+                && entry.is_active(now)
+                && entry.matches(target)
         })
     }
 }

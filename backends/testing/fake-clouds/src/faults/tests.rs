@@ -1,4 +1,4 @@
-//! Faults strike the right requests, at the right time and rate.
+//! Tests that faults affect the right requests, at the right time and rate.
 
 use super::*;
 use quorate_manifest::time::{Span, Time};
@@ -37,7 +37,7 @@ fn fault_verbs_are_named_as_in_scenarios() {
 }
 
 #[test]
-fn read_reports_mistakes_with_their_lines() {
+fn read_reports_errors_with_their_lines() {
     let text = "faults:\n  - do: provider.lost-reply\n    share: 20%\n    done: true\n    \
                 requests: {method: POST, path: /servers}\n    at: 10s\n    for: 1m\n";
     let faults = read(text.as_bytes()).expect("it is right");
@@ -45,18 +45,18 @@ fn read_reports_mistakes_with_their_lines() {
     assert_eq!(faults[0].share, Some(Percent(200_000)));
     assert_eq!(faults[0].requests.path.as_deref(), Some("/servers"));
     let text = "faults:\n  - do: provider.lost-replies\n";
-    let mistakes = read(text.as_bytes()).expect_err("there is no such fault");
-    assert_eq!(mistakes[0].span.line, 2);
+    let errors = read(text.as_bytes()).expect_err("there is no such fault");
+    assert_eq!(errors[0].span.line, 2);
 }
 
 #[test]
-fn a_fault_strikes_only_its_requests_in_its_time() {
+fn a_fault_affects_only_matching_requests_while_active() {
     let mut faults = VendorFaults::new(Seed(1));
-    let id = faults.begin(
+    let id = faults.inject(
         secs(5),
         VendorFault {
             at: Duration(Span::from_secs(10)),
-            lasts: Some(Duration(Span::from_secs(20))),
+            duration: Some(Duration(Span::from_secs(20))),
             times: Some(2),
             requests: VendorFaultRequests {
                 method: Some("POST".to_owned()),
@@ -65,25 +65,25 @@ fn a_fault_strikes_only_its_requests_in_its_time() {
             ..VendorFault::new(VendorFaultVerb::Error)
         },
     );
-    let mut strikes = |at, method, path| {
+    let mut triggers = |at, method, path| {
         let target = target(method, path);
         faults
-            .strikes(secs(at), VendorFaultVerb::Error, target)
+            .trigger(secs(at), VendorFaultVerb::Error, target)
             .is_some()
     };
-    assert!(!strikes(14, "POST", "/servers"), "not yet");
-    assert!(!strikes(15, "GET", "/servers"), "another method");
-    assert!(!strikes(15, "POST", "/networks"), "another path");
-    assert!(strikes(15, "POST", "/servers"));
-    assert!(strikes(34, "POST", "/servers/1/actions/poweron"));
-    assert!(!strikes(34, "POST", "/servers"), "twice and no more");
+    assert!(!triggers(14, "POST", "/servers"), "not yet");
+    assert!(!triggers(15, "GET", "/servers"), "another method");
+    assert!(!triggers(15, "POST", "/networks"), "another path");
+    assert!(triggers(15, "POST", "/servers"));
+    assert!(triggers(34, "POST", "/servers/1/actions/poweron"));
+    assert!(!triggers(34, "POST", "/servers"), "twice and no more");
     assert_eq!(faults.hits(id), 2);
 }
 
 #[test]
-fn lost_reply_strikes_the_given_share() {
+fn lost_reply_affects_the_given_share() {
     let mut faults = VendorFaults::new(Seed(3));
-    faults.begin(
+    faults.inject(
         secs(0),
         VendorFault {
             share: Some(Percent(250_000)),
@@ -99,9 +99,9 @@ fn lost_reply_strikes_the_given_share() {
 }
 
 #[test]
-fn throttled_allows_the_given_rate() {
+fn a_throttle_allows_the_given_rate() {
     let mut faults = VendorFaults::new(Seed(1));
-    let id = faults.begin(
+    let id = faults.inject(
         secs(0),
         VendorFault {
             rate: Some(Rate(500)),
@@ -109,11 +109,14 @@ fn throttled_allows_the_given_rate() {
             ..VendorFault::new(VendorFaultVerb::Throttle)
         },
     );
-    let mut wait = |at| faults.throttled(secs(at), target("GET", "/servers"));
+    let mut wait = |at| faults.throttle_wait(secs(at), target("GET", "/servers"));
     assert_eq!(wait(0), None);
     assert_eq!(wait(0), None);
     assert_eq!(wait(0), Some(Span::from_secs(2)));
     assert_eq!(wait(2), None);
-    assert!(faults.end(id) && !faults.end(id), "it ends once");
-    assert_eq!(faults.throttled(secs(2), target("GET", "/servers")), None);
+    assert!(faults.remove(id) && !faults.remove(id), "it ends once");
+    assert_eq!(
+        faults.throttle_wait(secs(2), target("GET", "/servers")),
+        None
+    );
 }

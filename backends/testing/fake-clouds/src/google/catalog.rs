@@ -1,4 +1,4 @@
-//! The regions, machine types and images that Google offers, a few of each, as of November 2026.
+//! A sample of the regions, machine types and images that Google offers as of November 2026.
 
 use super::refusal;
 use crate::wire::VendorResult;
@@ -14,10 +14,10 @@ const REGIONS: [(&str, &str); 6] = [
     ("us-east1", "bcd"),
 ];
 
-/// The instances that a project may have, unless its settings say so.
+/// The default instance quota of a project.
 pub(super) const INSTANCES_MAX: u32 = 6_000;
 
-/// A type that one zone does not have, as real ones lack the newest or the oldest.
+/// A machine type that one zone does not offer, as real zones are missing the newest or oldest types.
 const NOT_OFFERED: (&str, &str) = ("n2-standard-4", "europe-west3-c");
 
 /// Names, cores, memory in GiB.
@@ -62,7 +62,7 @@ const IMAGES: [(&str, &str, &str); 5] = [
     ),
 ];
 
-/// A link as answers have it. `path` is that of the object below the project, unless it names another project.
+/// Returns a link in the form that responses use. `path` is relative to the project, unless it names another project.
 pub(super) fn link(project: &str, path: &str) -> String {
     let root = "https://www.googleapis.com/compute/v1";
     if path.starts_with("/projects/") {
@@ -77,7 +77,7 @@ fn zones_of(letters: &str, region: &str) -> Vec<String> {
 }
 
 pub(super) fn regions(project: &str) -> Vec<Value> {
-    let shown = |(id, (name, letters)): (usize, &(&str, &str))| {
+    let render = |(id, (name, letters)): (usize, &(&str, &str))| {
         let zones = zones_of(letters, name).into_iter();
         let zones = zones.map(|zone| link(project, &format!("/zones/{zone}")));
         json!({
@@ -89,7 +89,7 @@ pub(super) fn regions(project: &str) -> Vec<Value> {
             "selfLink": link(project, &format!("/regions/{name}")),
         })
     };
-    REGIONS.iter().enumerate().map(shown).collect()
+    REGIONS.iter().enumerate().map(render).collect()
 }
 
 pub(super) fn zones(project: &str) -> Vec<Value> {
@@ -97,7 +97,7 @@ pub(super) fn zones(project: &str) -> Vec<Value> {
         let zones = zones_of(letters, region).into_iter();
         zones.map(move |zone| (*region, zone))
     });
-    let shown = |(id, (region, zone)): (usize, (&str, String))| {
+    let render = |(id, (region, zone)): (usize, (&str, String))| {
         json!({
             "kind": "compute#zone",
             "id": (2_000 + id).to_string(),
@@ -107,11 +107,11 @@ pub(super) fn zones(project: &str) -> Vec<Value> {
             "selfLink": link(project, &format!("/zones/{zone}")),
         })
     };
-    all.enumerate().map(shown).collect()
+    all.enumerate().map(render).collect()
 }
 
 pub(super) fn machine_types(project: &str, zone: &str) -> Vec<Value> {
-    let shown = |(id, (name, cores, memory)): (usize, &(&str, u32, u32))| {
+    let render = |(id, (name, cores, memory)): (usize, &(&str, u32, u32))| {
         let architecture = if name.starts_with("t2a-") {
             "ARM64"
         } else {
@@ -130,7 +130,7 @@ pub(super) fn machine_types(project: &str, zone: &str) -> Vec<Value> {
     };
     let all = TYPES.iter().enumerate();
     let offered = all.filter(|(_, (name, ..))| (*name, zone) != NOT_OFFERED);
-    offered.map(shown).collect()
+    offered.map(render).collect()
 }
 
 pub(super) fn accelerator_type(zone: &str, name: &str) -> VendorResult<Value> {
@@ -148,25 +148,27 @@ fn is_build_of(image: &str, newest: &str) -> bool {
     image.len() == newest.len() && image <= newest && undated(image) == undated(newest)
 }
 
-/// One of these by its name.
-pub(super) fn named(all: Vec<Value>, name: &str, path: &str) -> VendorResult<Value> {
-    let found = all.into_iter().find(|one| one["name"] == name);
+/// Finds the entry with this name.
+pub(super) fn find_by_name(all: Vec<Value>, name: &str, path: &str) -> VendorResult<Value> {
+    let found = all.into_iter().find(|entry| entry["name"] == name);
     found.ok_or_else(|| refusal::not_found(path))
 }
 
-/// An image by its path: `projects/debian-cloud/global/images/family/debian-12`, or as gcloud writes it,
+/// Looks up an image by its path: `projects/debian-cloud/global/images/family/debian-12`, or in gcloud's form,
 /// `projects/debian-cloud/zones/-/imageFamilyViews/debian-12`.
 pub(super) fn image(path: &str) -> VendorResult<Value> {
     let parts: Vec<_> = path.trim_start_matches('/').split('/').collect();
-    let is = |(project, family, name): &&(&str, &str, &str)| match parts.as_slice() {
-        ["projects", of, "global", "images", "family", wanted]
-        | ["projects", of, "zones", _, "imageFamilyViews", wanted] => {
-            of == project && wanted == family
+    let is_match = |(project, family, name): &&(&str, &str, &str)| match parts.as_slice() {
+        ["projects", owner, "global", "images", "family", requested]
+        | ["projects", owner, "zones", _, "imageFamilyViews", requested] => {
+            owner == project && requested == family
         }
-        ["projects", of, "global", "images", wanted] => of == project && is_build_of(wanted, name),
+        ["projects", owner, "global", "images", requested] => {
+            owner == project && is_build_of(requested, name)
+        }
         _ => false,
     };
-    let found = IMAGES.iter().find(is);
+    let found = IMAGES.iter().find(is_match);
     let (project, family, newest) = found.ok_or_else(|| refusal::not_found(path))?;
     let name = match parts.as_slice() {
         [.., "images", name] => name,

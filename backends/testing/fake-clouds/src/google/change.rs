@@ -1,7 +1,7 @@
-//! Deletions, and changes of what exists.
+//! Deletes and updates existing objects.
 
 use super::FakeGoogle;
-use super::insert::NETWORK_WORK;
+use super::insert::NETWORK_CHANGE_TIME;
 use super::networks::check_rule;
 use super::operations::NewOperation;
 use super::refusal::{self, GoogleFields};
@@ -11,16 +11,16 @@ use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
 impl FakeGoogle {
-    /// An object that no operation changes now.
-    pub(super) fn idle(
+    /// Returns an object, unless an operation is currently changing it.
+    pub(super) fn idle_object(
         &self,
         context: &VendorContext<'_>,
         path: &str,
     ) -> VendorResult<&GoogleObject> {
         let object = self.store.objects.get(path);
         let object = object.ok_or_else(|| refusal::not_found(path))?;
-        // Firewall rules are ready at once.
-        if object.busy > context.now && object.kind.one != "firewall" {
+        // Firewall rules are ready immediately.
+        if object.busy_until > context.now && object.kind.singular != "firewall" {
             Err(refusal::not_ready(path))
         } else {
             Ok(object)
@@ -32,7 +32,7 @@ impl FakeGoogle {
         context: &mut VendorContext<'_>,
         path: &str,
     ) -> VendorResult<VendorResponse> {
-        let object = self.idle(context, path)?;
+        let object = self.idle_object(context, path)?;
         let (id, kind) = (object.id, object.kind);
         let (link, name) = (object.body["selfLink"].clone(), object.body["name"].clone());
         let name = name.as_str().unwrap_or_default();
@@ -44,40 +44,40 @@ impl FakeGoogle {
         if let Some((user, _)) = user {
             return Err(refusal::in_use(path, user));
         }
-        let linger = self.account.lag(context, kind.one, name, "linger");
-        let lasts = match kind.one {
-            "instance" => self.account.deletion_time(context, kind.one, name),
-            _ => self.network_work(context),
+        let linger = self.account.lag(context, kind.singular, name, "linger");
+        let duration = match kind.singular {
+            "instance" => self.account.deletion_time(context, kind.singular, name),
+            _ => self.network_change_time(context),
         };
-        let mut end = OperationEnd::Gone(linger);
-        if kind.one == "firewall" {
+        let mut end = OperationEnd::Deleted(linger);
+        if kind.singular == "firewall" {
             let object = self.store.objects.remove(path).expect("it was found");
             let until = context.now + linger;
-            self.account.list_until(until, kind.many, object.body);
+            self.account.list_until(until, kind.plural, object.body);
             end = OperationEnd::Done;
         } else if let Some(object) = self.store.objects.get_mut(path)
-            && kind.one == "instance"
+            && kind.singular == "instance"
         {
             object.body["status"] = json!("STOPPING");
         }
         let operation = NewOperation {
-            work: "delete",
+            operation_type: "delete",
             target: path,
             target_id: id,
-            lasts,
+            duration,
             end,
             error: None,
         };
-        Ok(self.begin(context, operation))
+        Ok(self.start_operation(context, operation))
     }
 
-    /// Replaces the fields of a firewall rule that the request has.
+    /// Replaces the fields of a firewall rule that are present in the request.
     pub(super) fn patch_firewall(
         &mut self,
         context: &VendorContext<'_>,
         path: &str,
     ) -> VendorResult<VendorResponse> {
-        let mut body = self.idle(context, path)?.body.clone();
+        let mut body = self.idle_object(context, path)?.body.clone();
         let fields = GoogleFields::read(&context.request.body)?;
         for name in [
             "description",
@@ -92,16 +92,16 @@ impl FakeGoogle {
             }
         }
         check_rule(&GoogleFields::read(body.to_string().as_bytes())?)?;
-        self.changed(context, path, "patch", body)
+        self.apply_update(context, path, "patch", body)
     }
 
-    /// The client must know the present tags.
+    /// The request must have the fingerprint of the current tags.
     pub(super) fn set_tags(
         &mut self,
         context: &VendorContext<'_>,
         path: &str,
     ) -> VendorResult<VendorResponse> {
-        let mut body = self.idle(context, path)?.body.clone();
+        let mut body = self.idle_object(context, path)?.body.clone();
         let fields = GoogleFields::read(&context.request.body)?;
         if fields.get("fingerprint") != Some(&body["tags"]["fingerprint"]) {
             let message = "Supplied fingerprint does not match current tags fingerprint.";
@@ -109,27 +109,27 @@ impl FakeGoogle {
         }
         let items = json!(fields.texts("items")?);
         body["tags"] = json!({"items": items, "fingerprint": fingerprint(&items)});
-        self.changed(context, path, "setTags", body)
+        self.apply_update(context, path, "setTags", body)
     }
 
-    pub(super) fn changed(
+    pub(super) fn apply_update(
         &mut self,
         context: &VendorContext<'_>,
         path: &str,
-        work: &'static str,
+        operation_type: &'static str,
         body: Value,
     ) -> VendorResult<VendorResponse> {
         let object = self.store.objects.get_mut(path).expect("it was found");
         object.body = body;
         let target_id = object.id;
         let operation = NewOperation {
-            work,
+            operation_type,
             target: path,
             target_id,
-            lasts: NETWORK_WORK,
+            duration: NETWORK_CHANGE_TIME,
             end: OperationEnd::Done,
             error: None,
         };
-        Ok(self.begin(context, operation))
+        Ok(self.start_operation(context, operation))
     }
 }

@@ -1,6 +1,6 @@
 //! A company's Shared VPC: a subnet with Cloud NAT, a firewall rule, and an instance in the service project.
 //!
-//! Requests can change and delete these objects like any other, so that a test can detect that.
+//! Requests can change and delete these objects like any others, so that tests can detect such changes.
 
 use super::catalog::link;
 use super::store::{GoogleObject, GoogleStore, HOST_PATH, KINDS, fingerprint};
@@ -32,7 +32,7 @@ pub(super) fn add_objects(store: &mut GoogleStore) {
         "targetTags": ["database"],
         "allowed": [{"IPProtocol": "tcp", "ports": ["5432"]}],
     });
-    // Any team can set any tag, so a rule for a tag without the cluster's identity would reach this instance.
+    // Any team can set any tag, so a rule whose target tag omits the cluster's identity would apply to this instance.
     let tags = json!(["database", "quorate-dev-role-cp", "quorate-dev-role-lb"]);
     let own_labels = json!({"team": "billing"});
     let instance = json!({
@@ -63,9 +63,9 @@ pub(super) fn add_objects(store: &mut GoogleStore) {
     for (id, (path, mut body)) in (1_u64..).zip(objects) {
         let kind = KINDS
             .into_iter()
-            .find(|it| path.rsplit('/').nth(1) == Some(it.many));
+            .find(|it| path.rsplit('/').nth(1) == Some(it.plural));
         let kind = kind.expect("the path has a collection");
-        body["kind"] = json!(format!("compute#{}", kind.one));
+        body["kind"] = json!(format!("compute#{}", kind.singular));
         body["id"] = json!(id.to_string());
         body["name"] = json!(path.rsplit('/').next());
         body["selfLink"] = json!(link(PROJECT, &path));
@@ -73,8 +73,8 @@ pub(super) fn add_objects(store: &mut GoogleStore) {
             id,
             kind,
             body,
-            listed: Time::ZERO,
-            busy: Time::ZERO,
+            listed_from: Time::ZERO,
+            busy_until: Time::ZERO,
         };
         store.objects.insert(path, object);
     }
@@ -87,7 +87,7 @@ pub(super) fn objects(store: &GoogleStore) -> Value {
     let mut applied_rules = Vec::new();
     let instance = store.objects.get(INSTANCE);
     for (path, object) in &store.objects {
-        let is_rule = object.kind.one == "firewall";
+        let is_rule = object.kind.singular == "firewall";
         if object.is_foreign() || path.starts_with(HOST_PATH) && !is_rule {
             objects.insert(path.clone(), object.body.clone());
         }

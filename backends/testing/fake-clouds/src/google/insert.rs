@@ -1,113 +1,118 @@
-//! Creations of all kinds: a request id, a free name, and the operation that follows.
+//! The steps that all creations share: check the request ID and the name, and start the operation.
 
 use super::FakeGoogle;
 use super::catalog::link;
 use super::operations::NewOperation;
 use super::refusal::{self, GoogleFields};
-use super::store::{GoogleKind, GoogleObject, GoogleOperationError, OperationEnd, path_in};
+use super::store::{GoogleKind, GoogleObject, GoogleOperationError, OperationEnd, store_path};
 use crate::account::VendorContext;
 use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 
-/// How long the creation of a network, a subnet or a firewall rule takes, and its deletion.
-pub(super) const NETWORK_WORK: Span = Span::from_secs(3);
+/// How long it takes to create or delete a network, a subnet or a firewall rule.
+pub(super) const NETWORK_CHANGE_TIME: Span = Span::from_secs(3);
 
-/// What an insertion makes.
+/// The object that an `insert` request creates, and the details of its operation.
 pub(super) struct Insertion {
     pub(super) body: Value,
-    pub(super) lasts: Span,
+    pub(super) duration: Span,
     pub(super) end: OperationEnd,
-    /// Nothing is made.
+    /// If set, the operation fails and no object is created.
     pub(super) error: Option<GoogleOperationError>,
 }
 
 /// Lower-case letters, digits and hyphens, with a letter first (RFC 1035).
 fn is_name(name: &str) -> bool {
-    let inner = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
+    let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
     name.len() <= 63
-        && name.bytes().all(inner)
+        && name.bytes().all(is_allowed)
         && name.starts_with(|first: char| first.is_ascii_lowercase())
         && !name.ends_with('-')
 }
 
 impl FakeGoogle {
-    /// `place` is `/global`, or as `/zones/europe-west3-a`.
+    /// `scope` is `/global`, or a path such as `/zones/europe-west3-a`.
     pub(super) fn insert(
         &mut self,
         context: &mut VendorContext<'_>,
         project: &str,
-        place: &str,
+        scope: &str,
         kind: GoogleKind,
     ) -> VendorResult<VendorResponse> {
-        if let Some(response) = self.repeated(context.request) {
+        if let Some(response) = self.replay_response(context.request) {
             return Ok(response);
         }
         let fields = GoogleFields::read(&context.request.body)?;
         let name = fields.text("name")?;
         if !is_name(name) {
-            return fields.wrong("name", &format!("'{name}'. Must be a match of regex"));
+            return fields.reject("name", &format!("'{name}'. Must be a match of regex"));
         }
-        let path = format!("{place}/{}/{name}", kind.many);
+        let path = format!("{scope}/{}/{name}", kind.plural);
         if self.store.objects.contains_key(&path) {
             let message = format!("The resource '{path}' already exists");
             return Err(VendorRefusal::coded(409, "alreadyExists", message));
         }
-        let new = match kind.one {
-            "network" => self.network(context),
-            "firewall" => self.firewall(context, &fields, project),
-            "subnetwork" => self.subnet(context, &fields, project, place),
-            "instance" => self.instance(context, &fields, project, place),
+        let insertion = match kind.singular {
+            "network" => self.prepare_network(context),
+            "firewall" => self.prepare_firewall(context, &fields, project),
+            "subnetwork" => self.prepare_subnet(context, &fields, project, scope),
+            "instance" => self.prepare_instance(context, &fields, project, scope),
             _ => Err(refusal::not_found(&context.request.path)),
         }?;
         let id = self.store.next_id();
         let operation = NewOperation {
-            work: "insert",
+            operation_type: "insert",
             target: &path,
             target_id: id,
-            lasts: new.lasts,
-            end: new.end,
-            error: new.error,
+            duration: insertion.duration,
+            end: insertion.end,
+            error: insertion.error,
         };
         if operation.error.is_none() {
-            self.account.count(kind.one, name);
-            let mut body = new.body;
-            body["kind"] = json!(format!("compute#{}", kind.one));
+            self.account.count_creation(kind.singular, name);
+            let mut body = insertion.body;
+            body["kind"] = json!(format!("compute#{}", kind.singular));
             body["id"] = json!(id.to_string());
             body["selfLink"] = json!(link(project, &path));
             body["creationTimestamp"] = json!(self.account.calendar.timestamp(context.now));
-            let lag = self.account.lag(context, kind.one, name, "listed");
+            let lag = self.account.lag(context, kind.singular, name, "listed");
             let object = GoogleObject {
                 id,
                 kind,
                 body,
-                listed: context.now + lag,
-                busy: context.now,
+                listed_from: context.now + lag,
+                busy_until: context.now,
             };
             self.store.objects.insert(path.clone(), object);
         }
-        Ok(self.begin(context, operation))
+        Ok(self.start_operation(context, operation))
     }
 
-    /// The link to an object that a request names. It must be complete.
-    pub(super) fn referred(&self, now: Time, project: &str, given: &str) -> VendorResult<Value> {
-        let path = path_in(given);
+    /// Returns the full link to an object that a request refers to. The object must be ready.
+    pub(super) fn resolve_link(
+        &self,
+        now: Time,
+        project: &str,
+        reference: &str,
+    ) -> VendorResult<Value> {
+        let path = store_path(reference);
         let object = self.store.objects.get(&path);
         let object = object.ok_or_else(|| refusal::not_found(&path))?;
-        if object.busy > now {
+        if object.busy_until > now {
             Err(refusal::not_ready(&path))
         } else {
             Ok(json!(link(project, &path)))
         }
     }
 
-    /// How long the work on a network takes now.
-    pub(super) fn network_work(&self, context: &mut VendorContext<'_>) -> Span {
-        context.slowed(NETWORK_WORK)
+    /// Returns how long a network change takes with the active faults.
+    pub(super) fn network_change_time(&self, context: &mut VendorContext<'_>) -> Span {
+        context.slowed(NETWORK_CHANGE_TIME)
     }
 }
 
-/// The body of a request, which the object keeps.
+/// Returns the request's body, which becomes the body of the object.
 pub(super) fn body_of(context: &VendorContext<'_>) -> Value {
     serde_json::from_slice(&context.request.body).unwrap_or_default()
 }

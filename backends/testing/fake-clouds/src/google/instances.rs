@@ -1,4 +1,4 @@
-//! Instances: what they refer to, their addresses, and a shortage of them.
+//! Creates instances: resolves their references, assigns their addresses, and checks quota and capacity.
 
 use super::FakeGoogle;
 use super::catalog::{self, link};
@@ -6,7 +6,7 @@ use super::insert::{Insertion, body_of};
 use super::labels;
 use super::landing_zone::check_key;
 use super::refusal::GoogleFields;
-use super::store::{GoogleObject, GoogleOperationError, OperationEnd, fingerprint, path_in};
+use super::store::{GoogleObject, GoogleOperationError, OperationEnd, fingerprint, store_path};
 use crate::account::{MachineShortage, VendorContext};
 use crate::faults::VendorFaultTarget;
 use crate::wire::{VendorRefusal, VendorResult};
@@ -16,41 +16,41 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
-/// When the vendor finds that it has no room or the project no quota.
-pub(super) const SHORTAGE: Span = Span::from_secs(4);
+/// How long an operation takes to fail for lack of capacity or quota.
+pub(super) const SHORTAGE_DELAY: Span = Span::from_secs(4);
 
-pub(super) fn last(link: &str) -> &str {
+pub(super) fn last_segment(link: &str) -> &str {
     link.rsplit('/').next().unwrap_or_default()
 }
 
 impl FakeGoogle {
-    pub(super) fn instance(
+    pub(super) fn prepare_instance(
         &self,
         context: &mut VendorContext<'_>,
         fields: &GoogleFields,
         project: &str,
-        place: &str,
+        scope: &str,
     ) -> VendorResult<Insertion> {
-        let zone = last(place);
-        let machine_type = last(fields.text("machineType")?);
+        let zone = last_segment(scope);
+        let machine_type = last_segment(fields.text("machineType")?);
         let mut types = catalog::machine_types(project, zone).into_iter();
         let Some(found) = types.find(|it| it["name"] == machine_type) else {
-            return fields.wrong("machineType", "The referenced resource does not exist.");
+            return fields.reject("machineType", "The referenced resource does not exist.");
         };
         check_image(fields, project)?;
         let mut body = body_of(context);
-        self.check_policies(project, place, &body)?;
-        add_disks(project, place, &mut body)?;
+        self.check_policies(project, scope, &body)?;
+        add_disks(project, scope, &mut body)?;
         labels::check(&body["labels"])?;
         body["labelFingerprint"] = fingerprint(&body["labels"]);
         let has_gpus = check_gpus(fields, zone, machine_type)?;
         if has_gpus && body["scheduling"]["onHostMaintenance"] != "TERMINATE" {
             let message = "Instances with guest accelerators do not support live migration.";
-            return fields.wrong("scheduling.onHostMaintenance", message);
+            return fields.reject("scheduling.onHostMaintenance", message);
         }
-        self.attach(context, fields, project, place, &mut body)?;
+        self.assign_addresses(context, fields, project, scope, &mut body)?;
         body["machineType"] = found["selfLink"].clone();
-        body["zone"] = json!(link(project, place));
+        body["zone"] = json!(link(project, scope));
         body["status"] = json!("PROVISIONING");
         let items = match body["tags"]["items"].take() {
             Value::Null => json!([]),
@@ -68,61 +68,63 @@ impl FakeGoogle {
         if let Some(error) = self.shortage(context, target) {
             return Ok(Insertion {
                 body: Value::Null,
-                lasts: SHORTAGE,
+                duration: SHORTAGE_DELAY,
                 end: OperationEnd::Done,
                 error: Some(error),
             });
         }
-        let (lasts, good) = self.account.build_time(context, target, "instance", name);
-        let error = (!good).then(|| GoogleOperationError {
+        let (duration, succeeds) = self.account.build_time(context, target, "instance", name);
+        let error = (!succeeds).then(|| GoogleOperationError {
             status: 500,
             code: "INTERNAL_ERROR".to_owned(),
             message: "Internal error. Please try again or contact Google Support.".to_owned(),
         });
         Ok(Insertion {
             body,
-            lasts,
+            duration,
             end: OperationEnd::Running,
             error,
         })
     }
 
-    /// Why one more instance cannot run. Those that are stopped or suspended need no cores.
+    /// Returns why another instance cannot run. Stopped and suspended instances use no cores, and do not count.
     pub(super) fn shortage(
         &self,
         context: &mut VendorContext<'_>,
         target: VendorFaultTarget<'_>,
     ) -> Option<GoogleOperationError> {
         let all = self.store.objects.values();
-        let all = all.filter(|it| it.kind.one == "instance" && !it.is_foreign());
-        let halted = |status: &Value| status == "TERMINATED" || status == "SUSPENDED";
-        let have = all.filter(|it| !halted(&it.body["status"])).count();
-        let shortage = self.account.shortage(context, target, have as u32)?;
+        let all = all.filter(|it| it.kind.singular == "instance" && !it.is_foreign());
+        let is_halted = |status: &Value| status == "TERMINATED" || status == "SUSPENDED";
+        let running = all.filter(|it| !is_halted(&it.body["status"])).count();
+        let shortage = self.account.shortage(context, target, running as u32)?;
         Some(shortage_error(shortage, target.region, target.zone))
     }
 
-    /// Gives the instance an address in its subnet, and one behind 1:1 NAT if it asks for it.
-    fn attach(
+    /// Assigns the instance an address in its subnet and, if requested, a public address with 1:1 NAT.
+    fn assign_addresses(
         &self,
         context: &VendorContext<'_>,
         fields: &GoogleFields,
         project: &str,
-        place: &str,
+        scope: &str,
         body: &mut Value,
     ) -> VendorResult<()> {
         let interfaces = fields.objects("networkInterfaces")?;
         let Some(interface) = interfaces.first() else {
-            return fields.wrong("networkInterfaces", "must have one entry");
+            return fields.reject("networkInterfaces", "must have one entry");
         };
-        let given = interface.text("subnetwork")?;
-        let subnet = self.referred(context.now, project, given)?;
-        let path = path_in(given);
+        let reference = interface.text("subnetwork")?;
+        let subnet = self.resolve_link(context.now, project, reference)?;
+        let path = store_path(reference);
         let region = path.rsplit('/').nth(2).unwrap_or_default();
-        if !last(place).starts_with(region) {
-            return interface.wrong("subnetwork", "is in another region");
+        if !last_segment(scope).starts_with(region) {
+            return interface.reject("subnetwork", "is in another region");
         }
-        let shown = &self.store.objects[&path].body;
-        let block: Option<Ipv4Net> = shown["ipCidrRange"].as_str().and_then(|it| it.parse().ok());
+        let subnet_body = &self.store.objects[&path].body;
+        let block: Option<Ipv4Net> = subnet_body["ipCidrRange"]
+            .as_str()
+            .and_then(|it| it.parse().ok());
         let taken: BTreeSet<Ipv4Addr> = self
             .store
             .objects
@@ -137,30 +139,31 @@ impl FakeGoogle {
             return Err(VendorRefusal::coded(400, "ipSpaceExhausted", message));
         };
         let attached = &mut body["networkInterfaces"][0];
-        attached["network"] = shown["network"].clone();
+        attached["network"] = subnet_body["network"].clone();
         attached["subnetwork"] = subnet;
         attached["networkIP"] = json!(private);
         if !interface.objects("accessConfigs")?.is_empty() {
-            let made = self.account.made().values().sum();
-            attached["accessConfigs"][0]["natIP"] = json!(self.account.public_address(made));
+            let created_count = self.account.creation_counts().values().sum();
+            attached["accessConfigs"][0]["natIP"] =
+                json!(self.account.public_address(created_count));
         }
         Ok(())
     }
 }
 
 /// Names the new disks of an instance, and checks their labels and keys.
-fn add_disks(project: &str, place: &str, instance: &mut Value) -> VendorResult<()> {
+fn add_disks(project: &str, scope: &str, instance: &mut Value) -> VendorResult<()> {
     let name = instance["name"].as_str().unwrap_or_default().to_owned();
     let disks = instance["disks"].as_array_mut().into_iter().flatten();
     for (index, disk) in disks.enumerate() {
         labels::check(&disk["initializeParams"]["labels"])?;
-        check_key(&disk["diskEncryptionKey"], last(place))?;
+        check_key(&disk["diskEncryptionKey"], last_segment(scope))?;
         let suffix = if index == 0 {
             String::new()
         } else {
             format!("-{index}")
         };
-        disk["source"] = json!(link(project, &format!("{place}/disks/{name}{suffix}")));
+        disk["source"] = json!(link(project, &format!("{scope}/disks/{name}{suffix}")));
     }
     Ok(())
 }
@@ -174,12 +177,12 @@ fn address(instance: &GoogleObject) -> Option<Ipv4Addr> {
 fn check_gpus(fields: &GoogleFields, zone: &str, machine_type: &str) -> VendorResult<bool> {
     let attached = fields.objects("guestAccelerators")?;
     for gpus in &attached {
-        catalog::accelerator_type(zone, last(gpus.text("acceleratorType")?))?;
+        catalog::accelerator_type(zone, last_segment(gpus.text("acceleratorType")?))?;
         if !machine_type.starts_with("n1-") {
-            return gpus.wrong("acceleratorType", "does not fit the machine type");
+            return gpus.reject("acceleratorType", "does not fit the machine type");
         }
         if ![1, 2, 4].contains(&gpus.number("acceleratorCount")?) {
-            return gpus.wrong("acceleratorCount", "must be 1, 2 or 4");
+            return gpus.reject("acceleratorCount", "must be 1, 2 or 4");
         }
     }
     Ok(!attached.is_empty() || machine_type.starts_with("g2-"))
@@ -189,15 +192,15 @@ fn check_image(fields: &GoogleFields, project: &str) -> VendorResult<()> {
     let disks = fields.objects("disks")?;
     let first = disks.first().map(|disk| disk.object("initializeParams"));
     let Some(disk) = first.transpose()?.flatten() else {
-        return fields.wrong("disks", "must have a boot disk");
+        return fields.reject("disks", "must have a boot disk");
     };
     let image = disk.text("sourceImage")?;
-    // Also a whole link names it, as answers have it.
-    let whole = match image.find("projects/") {
+    // The image may also be given as a full link, as in responses.
+    let path = match image.find("projects/") {
         Some(at) => image[at..].to_owned(),
         None => format!("projects/{project}/{image}"),
     };
-    catalog::image(&whole).map(|_| ())
+    catalog::image(&path).map(|_| ())
 }
 
 fn shortage_error(shortage: MachineShortage, region: &str, zone: &str) -> GoogleOperationError {

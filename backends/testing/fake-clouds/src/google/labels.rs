@@ -2,20 +2,20 @@
 
 use super::FakeGoogle;
 use super::refusal::{self, GoogleFields};
-use super::store::{fingerprint, path_in};
+use super::store::{fingerprint, store_path};
 use crate::account::VendorContext;
 use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
-/// The longest key or value of a label.
+/// The maximum length of a label's key or value.
 const LENGTH_MAX: usize = 63;
 
-/// The most labels of one object.
+/// The maximum number of labels per object.
 const LABELS_MAX: usize = 64;
 
 pub(super) fn check(labels: &Value) -> VendorResult<()> {
-    let inner = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "-_".contains(c);
-    let is_value = |text: &str| text.len() <= LENGTH_MAX && text.chars().all(inner);
+    let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "-_".contains(c);
+    let is_value = |text: &str| text.len() <= LENGTH_MAX && text.chars().all(is_allowed);
     let is_name = |text: &str| is_value(text) && text.starts_with(|c: char| c.is_ascii_lowercase());
     for (index, (name, value)) in labels.as_object().into_iter().flatten().enumerate() {
         if index >= LABELS_MAX || !is_name(name) || !value.as_str().is_some_and(is_value) {
@@ -44,24 +44,21 @@ impl FakeGoogle {
         context: &VendorContext<'_>,
         path: &str,
     ) -> VendorResult<VendorResponse> {
-        let mut body = self.idle(context, path)?.body.clone();
+        let mut body = self.idle_object(context, path)?.body.clone();
         body["labels"] = new_labels(context, &body["labels"])?;
         body["labelFingerprint"] = fingerprint(&body["labels"]);
-        self.changed(context, path, "setLabels", body)
+        self.apply_update(context, path, "setLabels", body)
     }
 
-    /// Returns the path of the instance that has a disk, and the disk's index there.
+    /// Returns the path of the instance that has the disk, and the disk's index in that instance.
     fn find_disk(&self, path: &str) -> VendorResult<(String, usize)> {
-        let is_wanted = |disk: &Value| {
+        let is_match = |disk: &Value| {
             disk["source"]
                 .as_str()
-                .is_some_and(|it| path_in(it) == path)
+                .is_some_and(|it| store_path(it) == path)
         };
         let found = self.store.objects.iter().find_map(|(instance, object)| {
-            let index = object.body["disks"]
-                .as_array()?
-                .iter()
-                .position(is_wanted)?;
+            let index = object.body["disks"].as_array()?.iter().position(is_match)?;
             Some((instance.clone(), index))
         });
         found.ok_or_else(|| refusal::not_found(path))
@@ -94,9 +91,9 @@ impl FakeGoogle {
         path: &str,
     ) -> VendorResult<VendorResponse> {
         let (instance, index) = self.find_disk(path)?;
-        let mut body = self.idle(context, &instance)?.body.clone();
+        let mut body = self.idle_object(context, &instance)?.body.clone();
         let parameters = &mut body["disks"][index]["initializeParams"];
         parameters["labels"] = new_labels(context, &parameters["labels"])?;
-        self.changed(context, &instance, "setLabels", body)
+        self.apply_update(context, &instance, "setLabels", body)
     }
 }

@@ -1,7 +1,7 @@
-//! The organization policies of a landing zone, and the company's key for disks.
+//! The organization policies of a landing zone, and the company's disk encryption key.
 //!
 //! Google's enterprise foundation blueprint forbids external addresses and requires OS Login. Many companies also
-//! require Shielded VMs. The messages are those in users' logs; that for OS Login follows their pattern.
+//! require Shielded VMs. The messages are from users' logs; the message for OS Login only follows their pattern.
 
 use super::FakeGoogle;
 use super::refusal;
@@ -26,11 +26,11 @@ pub(super) fn check_key(key: &Value, zone: &str) -> VendorResult<()> {
 }
 
 impl FakeGoogle {
-    /// Refuses a new instance with all constraints that it violates.
+    /// Refuses a new instance that violates constraints, and reports all violations.
     pub(super) fn check_policies(
         &self,
         project: &str,
-        place: &str,
+        scope: &str,
         instance: &Value,
     ) -> VendorResult<()> {
         if !self.has_policies {
@@ -44,7 +44,7 @@ impl FakeGoogle {
         };
         if !instance["networkInterfaces"][0]["accessConfigs"][0].is_null() {
             let name = instance["name"].as_str().unwrap_or_default();
-            let path = format!("projects/{project}{place}/instances/{name}");
+            let path = format!("projects/{project}{scope}/instances/{name}");
             let reason =
                 format!(" Add instance {path} to the constraint to use external IP with it.");
             violate("vmExternalIpAccess", &reason);

@@ -1,13 +1,13 @@
-//! Lists: with filters, in pages, and of all places at once.
+//! Lists with filters and pagination, and lists aggregated across all scopes.
 
 use crate::wire::{VendorRefusal, VendorRequest, VendorResponse, VendorResult};
 use serde_json::{Map, Value, json};
 
-/// Default and largest page size.
+/// Default and maximum page size.
 const PER_PAGE: usize = 500;
 
-/// One term of a filter: `name = "a"` or `labels.owner:*`.
-fn fits(term: &str, entry: &Value) -> VendorResult<bool> {
+/// Evaluates one term of a filter: `name = "a"` or `labels.owner:*`.
+fn matches_term(term: &str, entry: &Value) -> VendorResult<bool> {
     let field = |name: &str| {
         let path = name.trim().replace('.', "/");
         entry.pointer(&format!("/{path}")).and_then(Value::as_str)
@@ -24,24 +24,24 @@ fn fits(term: &str, entry: &Value) -> VendorResult<bool> {
     }
 }
 
-/// Whether an entry fits all terms, each of which may be in parentheses.
-fn passes(filter: &str, entry: &Value) -> VendorResult<bool> {
+/// Returns whether an entry matches all terms, each of which may be in parentheses.
+fn matches_filter(filter: &str, entry: &Value) -> VendorResult<bool> {
     let terms = filter.split([')', '(']).map(str::trim);
     for term in terms.filter(|term| !term.is_empty()) {
-        if !fits(term, entry)? {
+        if !matches_term(term, entry)? {
             return Ok(false);
         }
     }
     Ok(true)
 }
 
-/// The entries on the wanted page, and the token of the next one.
+/// Returns the entries on the requested page, and the token of the next page.
 fn page(request: &VendorRequest, all: Vec<Value>) -> VendorResult<(Vec<Value>, Option<String>)> {
     let filter = request.parameter("filter").unwrap_or_default();
-    let mut shown = Vec::new();
+    let mut items = Vec::new();
     for entry in all {
-        if passes(filter, &entry)? {
-            shown.push(entry);
+        if matches_filter(filter, &entry)? {
+            items.push(entry);
         }
     }
     let number = |name: &str| match request.parameter(name).map(str::parse::<usize>) {
@@ -55,17 +55,17 @@ fn page(request: &VendorRequest, all: Vec<Value>) -> VendorResult<(Vec<Value>, O
     let per_page = number("maxResults")?.unwrap_or(PER_PAGE).clamp(1, PER_PAGE);
     let skipped = number("pageToken")?.unwrap_or(0);
     let next = skipped + per_page;
-    let token = (next < shown.len()).then(|| next.to_string());
-    let shown = shown.into_iter().skip(skipped).take(per_page);
-    Ok((shown.collect(), token))
+    let token = (next < items.len()).then(|| next.to_string());
+    let items = items.into_iter().skip(skipped).take(per_page);
+    Ok((items.collect(), token))
 }
 
-/// Answers a list. An empty one has no entries at all.
+/// Responds with a list. An empty list has no `items` field.
 pub(super) fn list(request: &VendorRequest, all: Vec<Value>) -> VendorResult<VendorResponse> {
-    let (shown, token) = page(request, all)?;
+    let (items, token) = page(request, all)?;
     let mut body = json!({"kind": "compute#list", "selfLink": request.path});
-    if !shown.is_empty() {
-        body["items"] = json!(shown);
+    if !items.is_empty() {
+        body["items"] = json!(items);
     }
     if let Some(token) = token {
         body["nextPageToken"] = json!(token);
@@ -73,28 +73,28 @@ pub(super) fn list(request: &VendorRequest, all: Vec<Value>) -> VendorResult<Ven
     Ok(VendorResponse::new(200, body))
 }
 
-/// Answers a list of all places, by place. `many` is the name of the collection.
+/// Responds with an aggregated list, grouped by scope. `plural` is the name of the collection.
 pub(super) fn aggregated(
     request: &VendorRequest,
-    many: &str,
+    plural: &str,
     all: Vec<Value>,
 ) -> VendorResult<VendorResponse> {
-    let (shown, token) = page(request, all)?;
-    let nothing = json!({"code": "NO_RESULTS_ON_PAGE", "message": "There are no results."});
-    let mut places = Map::from_iter([("global".to_owned(), json!({ "warning": nothing }))]);
-    for entry in shown {
+    let (items, token) = page(request, all)?;
+    let no_results = json!({"code": "NO_RESULTS_ON_PAGE", "message": "There are no results."});
+    let mut scopes = Map::from_iter([("global".to_owned(), json!({ "warning": no_results }))]);
+    for entry in items {
         let link = entry["selfLink"].as_str().unwrap_or_default();
         let parts: Vec<_> = link.rsplit('/').take(4).collect();
-        let place = match parts.as_slice() {
-            [_, _, place, places] => format!("{places}/{place}"),
+        let scope = match parts.as_slice() {
+            [_, _, scope, scopes] => format!("{scopes}/{scope}"),
             _ => "global".to_owned(),
         };
-        let part = places.entry(place).or_insert_with(|| json!({ many: [] }));
-        if let Some(entries) = part[many].as_array_mut() {
+        let part = scopes.entry(scope).or_insert_with(|| json!({ plural: [] }));
+        if let Some(entries) = part[plural].as_array_mut() {
             entries.push(entry);
         }
     }
-    let mut body = json!({"kind": "compute#aggregatedList", "items": places});
+    let mut body = json!({"kind": "compute#aggregatedList", "items": scopes});
     if let Some(token) = token {
         body["nextPageToken"] = json!(token);
     }
@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn passes_reads_the_filters_of_clients() {
+    fn matches_filter_parses_the_filters_of_clients() {
         let entry = json!({"name": "a", "labels": {"owner": "me"}});
         let cases = [
             ("", true),
@@ -118,8 +118,8 @@ mod tests {
             ("(labels.owner = \"me\") (name = \"b\")", false),
         ];
         for (filter, expected) in cases {
-            assert_eq!(passes(filter, &entry), Ok(expected), "{filter}");
+            assert_eq!(matches_filter(filter, &entry), Ok(expected), "{filter}");
         }
-        assert!(passes("name", &entry).is_err());
+        assert!(matches_filter("name", &entry).is_err());
     }
 }

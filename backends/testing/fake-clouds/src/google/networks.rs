@@ -12,57 +12,62 @@ use ipnet::{IpNet, Ipv4Net};
 use serde_json::{Value, json};
 
 impl FakeGoogle {
-    pub(super) fn network(&self, context: &mut VendorContext<'_>) -> VendorResult<Insertion> {
+    pub(super) fn prepare_network(
+        &self,
+        context: &mut VendorContext<'_>,
+    ) -> VendorResult<Insertion> {
         Ok(Insertion {
             body: body_of(context),
-            lasts: self.network_work(context),
+            duration: self.network_change_time(context),
             end: OperationEnd::Done,
             error: None,
         })
     }
 
-    /// A private range that no other subnet of the network has.
-    pub(super) fn subnet(
+    /// The subnet's range must not overlap another subnet of the network.
+    pub(super) fn prepare_subnet(
         &self,
         context: &mut VendorContext<'_>,
         fields: &GoogleFields,
         project: &str,
-        place: &str,
+        scope: &str,
     ) -> VendorResult<Insertion> {
-        let mut new = self.network(context)?;
-        let network = self.referred(context.now, project, fields.text("network")?)?;
+        let mut insertion = self.prepare_network(context)?;
+        let network = self.resolve_link(context.now, project, fields.text("network")?)?;
         let block = fields.block("ipCidrRange")?;
         if block.prefix_len() > 29 {
-            return fields.wrong("ipCidrRange", "must be a /29 or larger");
+            return fields.reject("ipCidrRange", "must be a /29 or larger");
         }
-        let meets = |(_, other): (&String, &GoogleObject)| {
+        let has_overlap = |(_, other): (&String, &GoogleObject)| {
             let range = other.body["ipCidrRange"].as_str();
             let range = range.and_then(|range| range.parse::<Ipv4Net>().ok());
             range.is_some_and(|range| range.contains(&block) || block.contains(&range))
         };
-        let overlaps = self.of_network(&network, "subnetwork").any(meets);
+        let overlaps = self
+            .objects_in_network(&network, "subnetwork")
+            .any(has_overlap);
         if overlaps {
-            return fields.wrong("ipCidrRange", "overlaps with another subnet of the network");
+            return fields.reject("ipCidrRange", "overlaps with another subnet of the network");
         }
-        new.body["network"] = network;
-        new.body["region"] = json!(link(project, place));
-        new.body["state"] = json!("READY");
-        Ok(new)
+        insertion.body["network"] = network;
+        insertion.body["region"] = json!(link(project, scope));
+        insertion.body["state"] = json!("READY");
+        Ok(insertion)
     }
 
-    pub(super) fn firewall(
+    pub(super) fn prepare_firewall(
         &self,
         context: &mut VendorContext<'_>,
         fields: &GoogleFields,
         project: &str,
     ) -> VendorResult<Insertion> {
-        let mut new = self.network(context)?;
+        let mut insertion = self.prepare_network(context)?;
         let network = fields.maybe_text("network")?;
         let network = network.unwrap_or("global/networks/default");
         if network.contains(&format!("projects/{HOST_PROJECT}/")) != (project == HOST_PROJECT) {
-            return fields.wrong("network", "must be in the project of the rule");
+            return fields.reject("network", "must be in the project of the rule");
         }
-        new.body["network"] = self.referred(context.now, project, network)?;
+        insertion.body["network"] = self.resolve_link(context.now, project, network)?;
         check_rule(fields)?;
         let defaults = json!({
             "direction": "INGRESS",
@@ -71,50 +76,50 @@ impl FakeGoogle {
             "sourceRanges": ["0.0.0.0/0"],
         });
         for (name, value) in defaults.as_object().into_iter().flatten() {
-            if new.body[name].is_null() {
-                new.body[name] = value.clone();
+            if insertion.body[name].is_null() {
+                insertion.body[name] = value.clone();
             }
         }
-        Ok(new)
+        Ok(insertion)
     }
 
-    /// The objects of one kind that refer to a network.
-    pub(super) fn of_network(
+    /// Returns the objects of one kind that refer to a network.
+    pub(super) fn objects_in_network(
         &self,
         network: &Value,
         kind: &str,
     ) -> impl Iterator<Item = (&String, &GoogleObject)> {
         let all = self.store.objects.iter();
-        all.filter(move |(_, it)| it.kind.one == kind && it.body["network"] == *network)
+        all.filter(move |(_, it)| it.kind.singular == kind && it.body["network"] == *network)
     }
 }
 
-/// A rule allows or denies something, from sources of one family.
+/// A rule must allow or deny some traffic, and its sources must be of one address family.
 pub(super) fn check_rule(fields: &GoogleFields) -> VendorResult<()> {
     let parts = [fields.objects("allowed")?, fields.objects("denied")?];
     let parts: Vec<_> = parts.into_iter().flatten().collect();
     if parts.is_empty() {
-        return fields.wrong("allowed", "a rule must allow or deny something");
+        return fields.reject("allowed", "a rule must allow or deny something");
     }
     for part in parts {
         let protocol = part.text("IPProtocol")?;
         if !["tcp", "udp", "icmp", "esp", "ah", "sctp", "ipip", "all"].contains(&protocol) {
-            return part.wrong("IPProtocol", "must be a known protocol");
+            return part.reject("IPProtocol", "must be a known protocol");
         }
         let ports = part.texts("ports")?;
         if ports.iter().any(|port| !is_port_range(port)) || protocol == "icmp" && !ports.is_empty()
         {
-            return part.wrong("ports", "must be ports of tcp or udp");
+            return part.reject("ports", "must be ports of tcp or udp");
         }
     }
     let ranges = fields.texts("sourceRanges")?;
     let ranges = ranges.iter().map(|range| range.parse::<IpNet>());
     let Ok(ranges) = ranges.collect::<Result<Vec<_>, _>>() else {
-        return fields.wrong("sourceRanges", "must be address ranges in CIDR notation");
+        return fields.reject("sourceRanges", "must be address ranges in CIDR notation");
     };
-    let sixth = |range: &IpNet| matches!(range, IpNet::V6(_));
-    if ranges.iter().any(sixth) && !ranges.iter().all(sixth) {
-        fields.wrong(
+    let is_ipv6 = |range: &IpNet| matches!(range, IpNet::V6(_));
+    if ranges.iter().any(is_ipv6) && !ranges.iter().all(is_ipv6) {
+        fields.reject(
             "sourceRanges",
             "must not have IPv4 and IPv6 ranges together",
         )

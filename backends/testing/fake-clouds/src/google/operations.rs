@@ -1,4 +1,4 @@
-//! Operations: the work that goes on after an answer, and its end.
+//! Operations: asynchronous changes that continue after the response.
 
 use super::FakeGoogle;
 use super::catalog::link;
@@ -9,67 +9,67 @@ use crate::wire::{VendorRequest, VendorResponse, VendorResult};
 use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 
-/// The longest time for which a request waits for an operation.
+/// The maximum time for which a `wait` request blocks.
 const WAIT_MAX: Span = Span::from_secs(120);
 
-/// Work to begin on an object.
+/// An operation to start on an object.
 pub(super) struct NewOperation<'a> {
-    pub(super) work: &'static str,
+    pub(super) operation_type: &'static str,
     pub(super) target: &'a str,
     pub(super) target_id: u64,
-    pub(super) lasts: Span,
+    pub(super) duration: Span,
     pub(super) end: OperationEnd,
     pub(super) error: Option<GoogleOperationError>,
 }
 
 impl FakeGoogle {
-    /// Begins an operation and answers with it.
-    pub(super) fn begin(
+    /// Starts an operation and returns it as the response.
+    pub(super) fn start_operation(
         &mut self,
         context: &VendorContext<'_>,
         new: NewOperation<'_>,
     ) -> VendorResponse {
         let id = self.store.next_id();
         let parts: Vec<_> = new.target.split('/').collect();
-        let place = parts[..parts.len() - 2].join("/");
-        let ends = context.now + new.lasts.max(Span::from_ms(1));
+        let scope = parts[..parts.len() - 2].join("/");
+        let ends_at = context.now + new.duration.max(Span::from_ms(1));
         if let Some(object) = self.store.objects.get_mut(new.target) {
-            object.busy = ends;
+            object.busy_until = ends_at;
         }
         let operation = GoogleOperation {
             id,
-            place,
-            work: new.work,
+            scope,
+            operation_type: new.operation_type,
             target: new.target.to_owned(),
             target_id: new.target_id,
-            begun: context.now,
-            ends,
+            started_at: context.now,
+            ends_at,
             end: new.end,
             error: new.error,
-            over: false,
+            is_finished: false,
         };
         self.store.operations.insert(id, operation);
         if let Some(request) = context.request.parameter("requestId") {
             self.store.requests.insert(request.to_owned(), id);
         }
-        self.answer_operation(context.request, id)
+        self.operation_response(context.request, id)
     }
 
-    /// The answer to an earlier request with the same id, as it is now.
-    pub(super) fn repeated(&self, request: &VendorRequest) -> Option<VendorResponse> {
+    /// If an earlier request had the same request ID, responds with the current state of its operation.
+    pub(super) fn replay_response(&self, request: &VendorRequest) -> Option<VendorResponse> {
         let id = self.store.requests.get(request.parameter("requestId")?)?;
-        Some(self.answer_operation(request, *id))
+        Some(self.operation_response(request, *id))
     }
 
-    /// Completes all operations that have ended by now, in order.
-    pub(super) fn pass(&mut self, now: Time) {
+    /// Completes all operations that are due, in order.
+    pub(super) fn complete_operations(&mut self, now: Time) {
         let operations = self.store.operations.values();
-        let due = operations.filter(|it| !it.over && it.ends <= now);
-        let mut due: Vec<_> = due.map(|it| (it.ends, it.id)).collect();
+        let due = operations.filter(|it| !it.is_finished && it.ends_at <= now);
+        let mut due: Vec<_> = due.map(|it| (it.ends_at, it.id)).collect();
         due.sort_unstable();
         for (at, id) in due {
             let operation = self.store.operations.get_mut(&id).expect("they are kept");
-            operation.over = true;
+            operation.is_finished = true;
             let (end, path) = (operation.end, operation.target.clone());
             match end {
                 OperationEnd::Done => {}
@@ -87,21 +87,21 @@ impl FakeGoogle {
                         }
                     }
                 }
-                OperationEnd::Gone(linger) => {
+                OperationEnd::Deleted(linger) => {
                     if let Some(object) = self.store.objects.remove(&path) {
-                        let many = object.kind.many;
-                        self.account.list_until(at + linger, many, object.body);
+                        let plural = object.kind.plural;
+                        self.account.list_until(at + linger, plural, object.body);
                     }
                 }
             }
         }
     }
 
-    /// How long a request for an operation waits until that ends.
-    pub(super) fn waits_for(&self, now: Time, request: &VendorRequest) -> Span {
+    /// Returns how long a `wait` request blocks until its operation finishes.
+    pub(super) fn wait_time(&self, now: Time, request: &VendorRequest) -> Span {
         let path = request.path.strip_suffix("/wait");
         let found = path.and_then(|path| self.operation(path).ok());
-        found.map_or(Span::ZERO, |it| it.ends.since(now).min(WAIT_MAX))
+        found.map_or(Span::ZERO, |it| it.ends_at.since(now).min(WAIT_MAX))
     }
 
     fn operation(&self, path: &str) -> VendorResult<&GoogleOperation> {
@@ -115,10 +115,10 @@ impl FakeGoogle {
     pub(super) fn get_operation(&self, request: &VendorRequest) -> VendorResult<VendorResponse> {
         let path = request.path.trim_end_matches("/wait");
         let id = self.operation(path)?.id;
-        Ok(self.answer_operation(request, id))
+        Ok(self.operation_response(request, id))
     }
 
-    fn answer_operation(&self, request: &VendorRequest, id: u64) -> VendorResponse {
+    fn operation_response(&self, request: &VendorRequest, id: u64) -> VendorResponse {
         let project = request.path.split('/').nth(2).unwrap_or_default();
         let operation = &self.store.operations[&id];
         VendorResponse::new(200, self.show_operation(project, operation))
@@ -126,34 +126,34 @@ impl FakeGoogle {
 
     fn show_operation(&self, project: &str, operation: &GoogleOperation) -> Value {
         let name = format!("operation-{}", operation.id);
-        let path = format!("{}/operations/{name}", operation.place);
-        let begun = self.account.calendar.timestamp(operation.begun);
-        let mut shown = json!({
+        let path = format!("{}/operations/{name}", operation.scope);
+        let started_at = self.account.calendar.timestamp(operation.started_at);
+        let mut body = json!({
             "kind": "compute#operation",
             "id": operation.id.to_string(),
             "name": name,
-            "operationType": operation.work,
+            "operationType": operation.operation_type,
             "targetLink": link(project, &operation.target),
             "targetId": operation.target_id.to_string(),
-            "status": if operation.over { "DONE" } else { "RUNNING" },
-            "progress": if operation.over { 100 } else { 0 },
-            "insertTime": begun,
-            "startTime": begun,
+            "status": if operation.is_finished { "DONE" } else { "RUNNING" },
+            "progress": if operation.is_finished { 100 } else { 0 },
+            "insertTime": started_at,
+            "startTime": started_at,
             "selfLink": link(project, &path),
         });
-        for (places, field) in [("/zones/", "zone"), ("/regions/", "region")] {
-            if operation.place.contains(places) {
-                shown[field] = json!(link(project, &operation.place));
+        for (segment, field) in [("/zones/", "zone"), ("/regions/", "region")] {
+            if operation.scope.contains(segment) {
+                body[field] = json!(link(project, &operation.scope));
             }
         }
-        if operation.over {
-            shown["endTime"] = json!(self.account.calendar.timestamp(operation.ends));
+        if operation.is_finished {
+            body["endTime"] = json!(self.account.calendar.timestamp(operation.ends_at));
         }
-        if let Some(error) = operation.error.as_ref().filter(|_| operation.over) {
-            let one = json!({"code": error.code, "message": error.message});
-            shown["error"] = json!({ "errors": [one] });
-            shown["httpErrorStatusCode"] = json!(error.status);
+        if let Some(error) = operation.error.as_ref().filter(|_| operation.is_finished) {
+            let entry = json!({"code": error.code, "message": error.message});
+            body["error"] = json!({ "errors": [entry] });
+            body["httpErrorStatusCode"] = json!(error.status);
         }
-        shown
+        body
     }
 }

@@ -1,8 +1,8 @@
-//! Stops, suspends, starts, resumes and resets instances. One that does not run has no public address, and
-//! gets another one when it runs again.
+//! Stops, suspends, starts, resumes and resets instances. An instance that is not running has no public address, and
+//! gets a new one when it runs again.
 
 use super::FakeGoogle;
-use super::instances::{SHORTAGE, last};
+use super::instances::{SHORTAGE_DELAY, last_segment};
 use super::operations::NewOperation;
 use super::refusal;
 use super::store::{ACCESS_CONFIG, GoogleOperationError, OperationEnd};
@@ -12,34 +12,34 @@ use crate::wire::{VendorResponse, VendorResult};
 use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
-/// How long each of these operations takes.
-const POWER: Span = Span::from_secs(20);
+const POWER_CHANGE_TIME: Span = Span::from_secs(20);
 
 const METHODS: [&str; 5] = ["stop", "suspend", "start", "resume", "reset"];
 
 impl FakeGoogle {
-    pub(super) fn switch(
+    pub(super) fn change_power(
         &mut self,
         context: &mut VendorContext<'_>,
         path: &str,
         method: &str,
     ) -> VendorResult<VendorResponse> {
-        let work = METHODS.into_iter().find(|known| *known == method);
-        let work = work.ok_or_else(|| refusal::not_found(&context.request.path))?;
-        if let Some(response) = self.repeated(context.request) {
+        let operation_type = METHODS.into_iter().find(|known| *known == method);
+        let operation_type =
+            operation_type.ok_or_else(|| refusal::not_found(&context.request.path))?;
+        if let Some(response) = self.replay_response(context.request) {
             return Ok(response);
         }
-        let instance = self.idle(context, path)?;
+        let instance = self.idle_object(context, path)?;
         let mut body = instance.body.clone();
         let mut operation = NewOperation {
-            work,
+            operation_type,
             target: path,
             target_id: instance.id,
-            lasts: context.slowed(POWER),
+            duration: context.slowed(POWER_CHANGE_TIME),
             end: OperationEnd::Done,
             error: None,
         };
-        match (work, body["status"].as_str().unwrap_or_default()) {
+        match (operation_type, body["status"].as_str().unwrap_or_default()) {
             ("start" | "reset", "RUNNING") | ("stop", "TERMINATED") => {}
             ("stop", "RUNNING" | "SUSPENDED") => {
                 body["status"] = json!("STOPPING");
@@ -50,24 +50,26 @@ impl FakeGoogle {
                 operation.end = OperationEnd::Halted("SUSPENDED");
             }
             ("start", "TERMINATED") | ("resume", "SUSPENDED") => {
-                match self.find_room(context, &mut body) {
+                match self.stage_instance(context, &mut body) {
                     Ok(()) => operation.end = OperationEnd::Running,
-                    Err(error) => (operation.lasts, operation.error) = (SHORTAGE, Some(error)),
+                    Err(error) => {
+                        (operation.duration, operation.error) = (SHORTAGE_DELAY, Some(error))
+                    }
                 }
             }
             (_, _) => return Err(refusal::not_ready(path)),
         }
         self.store.objects.get_mut(path).expect("it was found").body = body;
-        Ok(self.begin(context, operation))
+        Ok(self.start_operation(context, operation))
     }
 
-    /// Lets an instance that does not run begin its start.
-    fn find_room(
+    /// Checks quota and capacity for a halted instance, assigns its public address, and sets it to `STAGING`.
+    fn stage_instance(
         &mut self,
         context: &mut VendorContext<'_>,
         body: &mut Value,
     ) -> Result<(), GoogleOperationError> {
-        let text = |field: &str| last(body[field].as_str().unwrap_or_default());
+        let text = |field: &str| last_segment(body[field].as_str().unwrap_or_default());
         let zone = text("zone");
         let target = VendorFaultTarget {
             region: zone.rsplit_once('-').map_or(zone, |(region, _)| region),
@@ -80,8 +82,8 @@ impl FakeGoogle {
         }
         let address = self
             .account
-            .public_address(self.account.made().values().sum());
-        self.account.count("address", text("name"));
+            .public_address(self.account.creation_counts().values().sum());
+        self.account.count_creation("address", text("name"));
         if let Some(access) = body.pointer_mut(ACCESS_CONFIG) {
             access["natIP"] = json!(address);
         }

@@ -1,4 +1,4 @@
-//! Google's error answers: a status, a message, and a reason for programs.
+//! Google's error responses: a status, a message, and a machine-readable reason.
 
 use crate::account::DeniedRequest;
 use crate::fields::{FieldErrors, RequestFields};
@@ -41,8 +41,8 @@ pub(super) fn not_ready(path: &str) -> VendorRefusal {
     VendorRefusal::coded(400, "resourceNotReady", message)
 }
 
-pub(super) fn in_use(path: &str, by: &str) -> VendorRefusal {
-    let message = format!("The resource '{path}' is already being used by '{by}'");
+pub(super) fn in_use(path: &str, user: &str) -> VendorRefusal {
+    let message = format!("The resource '{path}' is already being used by '{user}'");
     VendorRefusal::coded(400, "resourceInUseByAnotherResource", message)
 }
 

@@ -1,4 +1,4 @@
-//! Maps methods and paths to the functions that carry them out.
+//! Routes requests to their handlers by method and path.
 
 use super::refusal;
 use super::store::{GoogleKind, GoogleObject, HOST_PATH, HOST_PROJECT, KINDS};
@@ -7,12 +7,12 @@ use crate::account::VendorContext;
 use crate::wire::{VendorRequest, VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
-fn kind_of(many: &str, places: &str) -> Option<GoogleKind> {
+fn kind_of(plural: &str, scope_type: &str) -> Option<GoogleKind> {
     let mut all = KINDS.into_iter();
-    all.find(|kind| kind.many == many && kind.places == places)
+    all.find(|kind| kind.plural == plural && kind.scope_type == scope_type)
 }
 
-fn answer(body: Value) -> VendorResult<VendorResponse> {
+fn respond(body: Value) -> VendorResult<VendorResponse> {
     Ok(VendorResponse::new(200, body))
 }
 
@@ -25,64 +25,64 @@ impl FakeGoogle {
         let path = request.path.as_str();
         let parts: Vec<&str> = path.split('/').skip(1).collect();
         if let ["v2", "projects", project, "policies", method] = parts.as_slice() {
-            return answer(self.effective_policy(project, method)?);
+            return respond(self.effective_policy(project, method)?);
         }
         let ["projects", project, rest @ ..] = parts.as_slice() else {
             return Err(refusal::not_found(path));
         };
         match (request.method.as_str(), rest) {
-            ("GET", []) => answer(self.project(project)),
-            ("GET", ["getXpnHost"]) if self.has_shared_vpc => answer(self.project(HOST_PROJECT)),
-            ("GET", ["getXpnHost"]) => answer(json!({})),
+            ("GET", []) => respond(self.project(project)),
+            ("GET", ["getXpnHost"]) if self.has_shared_vpc => respond(self.project(HOST_PROJECT)),
+            ("GET", ["getXpnHost"]) => respond(json!({})),
             ("GET", ["regions"]) => listing::list(request, self.regions(project)),
             ("GET", ["regions", name]) => {
-                answer(catalog::named(self.regions(project), name, path)?)
+                respond(catalog::find_by_name(self.regions(project), name, path)?)
             }
             ("GET", ["zones"]) => listing::list(request, catalog::zones(project)),
             ("GET", ["zones", name]) => {
-                answer(catalog::named(catalog::zones(project), name, path)?)
+                respond(catalog::find_by_name(catalog::zones(project), name, path)?)
             }
             ("GET", ["zones", zone, "machineTypes"]) => {
                 listing::list(request, catalog::machine_types(project, zone))
             }
-            ("GET", ["zones", zone, "machineTypes", name]) => answer(catalog::named(
+            ("GET", ["zones", zone, "machineTypes", name]) => respond(catalog::find_by_name(
                 catalog::machine_types(project, zone),
                 name,
                 path,
             )?),
             ("GET", ["zones", zone, "acceleratorTypes", name]) => {
-                answer(catalog::accelerator_type(zone, name)?)
+                respond(catalog::accelerator_type(zone, name)?)
             }
-            ("GET", ["global", "images", ..]) => answer(catalog::image(path)?),
+            ("GET", ["global", "images", ..]) => respond(catalog::image(path)?),
             ("GET", ["zones", _, "imageFamilyViews", _]) => {
-                answer(json!({"image": catalog::image(path)?}))
+                respond(json!({"image": catalog::image(path)?}))
             }
-            ("GET", ["aggregated", many]) => {
-                let kind = KINDS.iter().find(|kind| kind.many == *many);
+            ("GET", ["aggregated", plural]) => {
+                let kind = KINDS.iter().find(|kind| kind.plural == *plural);
                 let kind = kind.ok_or_else(|| refusal::not_found(path))?;
-                listing::aggregated(request, many, self.shown(context, *kind, ""))
+                listing::aggregated(request, plural, self.listed_objects(context, *kind, ""))
             }
             ("GET", [.., "operations", _]) | ("POST", [.., "operations", _, "wait"]) => {
                 self.get_operation(request)
             }
             ("GET", ["zones", zone, "disks", name]) => {
-                answer(self.get_disk(&format!("/zones/{zone}/disks/{name}"))?)
+                respond(self.get_disk(&format!("/zones/{zone}/disks/{name}"))?)
             }
             ("POST", ["zones", zone, "disks", name, "setLabels"]) => {
                 self.set_disk_labels(context, &format!("/zones/{zone}/disks/{name}"))
             }
             (_, ["global", rest @ ..]) => {
-                self.on_objects(context, project, "global", "/global", rest)
+                self.route_objects(context, project, "global", "/global", rest)
             }
-            (_, [places, place, rest @ ..]) => {
-                let place = format!("/{places}/{place}");
-                self.on_objects(context, project, places, &place, rest)
+            (_, [scope_type, scope, rest @ ..]) => {
+                let scope = format!("/{scope_type}/{scope}");
+                self.route_objects(context, project, scope_type, &scope, rest)
             }
             (_, _) => Err(refusal::not_found(path)),
         }
     }
 
-    /// The regions with their quotas. Only that for instances is enforced; each counts as two vCPUs.
+    /// Returns the regions with their quotas. Only the instance quota is enforced; each instance counts as two vCPUs.
     fn regions(&self, project: &str) -> Vec<Value> {
         let limit = self.account.quota.unwrap_or(catalog::INSTANCES_MAX);
         let used = self.store.machines().len();
@@ -96,13 +96,13 @@ impl FakeGoogle {
         regions
     }
 
-    /// `rest` is what follows the place: a collection, an object, or an action on it.
-    fn on_objects(
+    /// `rest` is the path after the scope: a collection, an object, or an action on an object.
+    fn route_objects(
         &mut self,
         context: &mut VendorContext<'_>,
         project: &str,
-        places: &str,
-        place: &str,
+        scope_type: &str,
+        scope: &str,
         rest: &[&str],
     ) -> VendorResult<VendorResponse> {
         let request = context.request;
@@ -112,49 +112,56 @@ impl FakeGoogle {
         } else {
             ""
         };
-        let place = &format!("{prefix}{place}");
-        let many = rest.first().copied().unwrap_or_default();
-        let kind = kind_of(many, places).ok_or_else(missing)?;
-        let object = rest.get(1).map(|name| format!("{place}/{many}/{name}"));
+        let scope = &format!("{prefix}{scope}");
+        let plural = rest.first().copied().unwrap_or_default();
+        let kind = kind_of(plural, scope_type).ok_or_else(missing)?;
+        let object = rest.get(1).map(|name| format!("{scope}/{plural}/{name}"));
         match (request.method.as_str(), rest.get(2), object) {
-            ("GET", None, None) => listing::list(request, self.shown(context, kind, place)),
-            ("POST", None, None) => self.insert(context, project, place, kind),
+            ("GET", None, None) => {
+                listing::list(request, self.listed_objects(context, kind, scope))
+            }
+            ("POST", None, None) => self.insert(context, project, scope, kind),
             ("GET", None, Some(path)) => {
                 let found = self.store.objects.get(&path).ok_or_else(missing)?;
-                answer(self.show(found))
+                respond(self.show(found))
             }
             ("DELETE", None, Some(path)) => self.delete(context, &path),
-            ("PATCH", None, Some(path)) if many == "firewalls" => {
+            ("PATCH", None, Some(path)) if plural == "firewalls" => {
                 self.patch_firewall(context, &path)
             }
             ("POST", Some(&"setTags"), Some(path)) => self.set_tags(context, &path),
-            ("POST", Some(&"setLabels"), Some(path)) if many == "instances" => {
+            ("POST", Some(&"setLabels"), Some(path)) if plural == "instances" => {
                 self.set_instance_labels(context, &path)
             }
-            ("POST", Some(method), Some(path)) if many == "instances" => {
-                self.switch(context, &path, method)
+            ("POST", Some(method), Some(path)) if plural == "instances" => {
+                self.change_power(context, &path, method)
             }
             (_, _, _) => Err(missing()),
         }
     }
 
-    /// What a list shows now of one kind, in one place or everywhere.
-    fn shown(&self, context: &VendorContext<'_>, kind: GoogleKind, place: &str) -> Vec<Value> {
+    /// Returns the objects of one kind that a list currently shows. An empty `scope` means all scopes.
+    fn listed_objects(
+        &self,
+        context: &VendorContext<'_>,
+        kind: GoogleKind,
+        scope: &str,
+    ) -> Vec<Value> {
         let all = self.store.objects.iter();
-        let all = all.filter(|(path, it)| it.kind == kind && path.starts_with(place));
-        let all = all.map(|(_, it)| (it.listed, self.show(it)));
-        let mut shown = self.account.listed(context, kind.many, all);
+        let all = all.filter(|(path, it)| it.kind == kind && path.starts_with(scope));
+        let all = all.map(|(_, it)| (it.listed_from, self.show(it)));
+        let mut items = self.account.listed(context, kind.plural, all);
         let is_in_host = |path: &Value| path.as_str().is_some_and(|it| it.contains(HOST_PATH));
-        let asks_host = context.request.path.starts_with(HOST_PATH);
-        shown.retain(|it| is_in_host(&it["selfLink"]) == asks_host);
-        shown
+        let is_host_request = context.request.path.starts_with(HOST_PATH);
+        items.retain(|it| is_in_host(&it["selfLink"]) == is_host_request);
+        items
     }
 
-    /// A network names its subnets.
+    /// Returns an object's body. A network's body also lists its subnets.
     fn show(&self, object: &GoogleObject) -> Value {
         let mut body = object.body.clone();
-        if object.kind.one == "network" {
-            let subnets = self.of_network(&object.body["selfLink"], "subnetwork");
+        if object.kind.singular == "network" {
+            let subnets = self.objects_in_network(&object.body["selfLink"], "subnetwork");
             let subnets: Vec<_> = subnets.map(|(_, it)| it.body["selfLink"].clone()).collect();
             if !subnets.is_empty() {
                 body["subnetworks"] = json!(subnets);
@@ -163,9 +170,9 @@ impl FakeGoogle {
         body
     }
 
-    /// Gives a service account its token, as Google's OAuth server does. Whether the assertion is signed
-    /// by the account's key is not checked: this server knows no accounts.
-    pub(super) fn give_token(&self, request: &VendorRequest) -> VendorResponse {
+    /// Issues a token to a service account, as Google's OAuth server does. The signature of the assertion is not
+    /// verified, because this server has no service accounts.
+    pub(super) fn issue_token(&self, request: &VendorRequest) -> VendorResponse {
         let form = String::from_utf8_lossy(&request.body);
         let is_known = ["jwt-bearer", "refresh_token"]
             .iter()

@@ -10,21 +10,20 @@ use std::collections::BTreeMap;
 /// The host project of the company's Shared VPC.
 pub(super) const HOST_PROJECT: &str = "company-network";
 
-/// The prefix of the paths of its objects in the store.
+/// The path prefix of the host project's objects in the store.
 pub(super) const HOST_PATH: &str = "/projects/company-network";
 
-/// Where an instance has its public address.
+/// The JSON pointer to the part of an instance that has its public address.
 pub(super) const ACCESS_CONFIG: &str = "/networkInterfaces/0/accessConfigs/0";
 
 /// A collection of objects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct GoogleKind {
-    /// Its name in paths and lists.
-    pub(super) many: &'static str,
-    /// The vendor's word for one of its objects.
-    pub(super) one: &'static str,
-    /// How paths name the places in which it is: `global`, `regions`, `zones`.
-    pub(super) places: &'static str,
+    /// The collection's name in paths and lists.
+    pub(super) plural: &'static str,
+    pub(super) singular: &'static str,
+    /// The path segment for the scope of its objects: `global`, `regions` or `zones`.
+    pub(super) scope_type: &'static str,
 }
 
 pub(super) const KINDS: [GoogleKind; 5] = [
@@ -35,23 +34,31 @@ pub(super) const KINDS: [GoogleKind; 5] = [
     kind("instances", "instance", "zones"),
 ];
 
-const fn kind(many: &'static str, one: &'static str, places: &'static str) -> GoogleKind {
-    GoogleKind { many, one, places }
+const fn kind(
+    plural: &'static str,
+    singular: &'static str,
+    scope_type: &'static str,
+) -> GoogleKind {
+    GoogleKind {
+        plural,
+        singular,
+        scope_type,
+    }
 }
 
 pub(super) struct GoogleObject {
     pub(super) id: u64,
     pub(super) kind: GoogleKind,
-    /// As answers show it.
+    /// The object as responses show it.
     pub(super) body: Value,
-    /// Lists show it from this time on.
-    pub(super) listed: Time,
-    /// Until then an operation changes it, and nothing else can.
-    pub(super) busy: Time,
+    /// Lists show the object from this time on.
+    pub(super) listed_from: Time,
+    /// Until this time an operation is changing the object, and other changes are refused.
+    pub(super) busy_until: Time,
 }
 
 impl GoogleObject {
-    /// Returns whether the company created it before the first request.
+    /// Returns whether the company created the object before the first request.
     pub(super) fn is_foreign(&self) -> bool {
         self.id < FIRST_ID
     }
@@ -60,14 +67,14 @@ impl GoogleObject {
 /// What happens at the end of an operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum OperationEnd {
-    /// Nothing that is not done already.
+    /// No further change.
     Done,
     /// The instance runs.
     Running,
     /// The instance has this status, and no public address.
     Halted(&'static str),
-    /// The object is gone; lists show it a little longer.
-    Gone(Span),
+    /// The object is deleted; lists still show it for this long.
+    Deleted(Span),
 }
 
 /// Why an operation fails.
@@ -80,54 +87,54 @@ pub(super) struct GoogleOperationError {
 
 pub(super) struct GoogleOperation {
     pub(super) id: u64,
-    /// `/global`, `/zones/europe-west3-a`.
-    pub(super) place: String,
-    /// `insert`, `delete`.
-    pub(super) work: &'static str,
-    /// The path of its object.
+    /// For example `/global` or `/zones/europe-west3-a`.
+    pub(super) scope: String,
+    /// For example `insert` or `delete`.
+    pub(super) operation_type: &'static str,
+    /// The path of the object that the operation changes.
     pub(super) target: String,
     pub(super) target_id: u64,
-    pub(super) begun: Time,
-    pub(super) ends: Time,
+    pub(super) started_at: Time,
+    pub(super) ends_at: Time,
     pub(super) end: OperationEnd,
     pub(super) error: Option<GoogleOperationError>,
-    pub(super) over: bool,
+    pub(super) is_finished: bool,
 }
 
-/// Objects by their path below the project. In the host project, paths begin with [`HOST_PATH`].
+/// Objects by their path within the project. In the host project, paths start with [`HOST_PATH`].
 #[derive(Default)]
 pub(super) struct GoogleStore {
-    ids: u64,
+    id_count: u64,
     pub(super) objects: BTreeMap<String, GoogleObject>,
     pub(super) operations: BTreeMap<u64, GoogleOperation>,
-    /// Operations by the id of the request that began them.
+    /// Operation IDs by the ID of the request that started the operation.
     pub(super) requests: BTreeMap<String, u64>,
 }
 
-/// Real ids are as long.
+/// Real IDs have the same length.
 const FIRST_ID: u64 = 4_000_000_000_000_000_000;
 
 impl GoogleStore {
     pub(super) fn next_id(&mut self) -> u64 {
-        self.ids += 1;
-        FIRST_ID + self.ids
+        self.id_count += 1;
+        FIRST_ID + self.id_count
     }
 
-    /// All objects that requests have created, in that order.
-    pub(super) fn things(&self) -> Vec<FakeCloudObject> {
+    /// Describes all objects that requests have created, in the order of their creation.
+    pub(super) fn describe_objects(&self) -> Vec<FakeCloudObject> {
         let created = self.objects.values().filter(|it| !it.is_foreign());
-        let mut all: Vec<_> = created.map(thing).collect();
-        all.sort_by_key(|thing| thing.id);
+        let mut all: Vec<_> = created.map(describe).collect();
+        all.sort_by_key(|object| object.id);
         all
     }
 
-    /// All instances, each in the network of its subnet.
+    /// Returns all instances, each with its subnet as its private network.
     pub(super) fn machines(&self) -> Vec<SimulatedMachine> {
         let instances = self.objects.values();
-        let instances = instances.filter(|it| it.kind.one == "instance" && !it.is_foreign());
+        let instances = instances.filter(|it| it.kind.singular == "instance" && !it.is_foreign());
         let machines = instances.map(|it| {
             let interface = &it.body["networkInterfaces"][0];
-            let subnet = path_in(interface["subnetwork"].as_str().unwrap_or_default());
+            let subnet = store_path(interface["subnetwork"].as_str().unwrap_or_default());
             let range = self.objects.get(&subnet).map(|it| &it.body["ipCidrRange"]);
             let range = range.unwrap_or(&Value::Null);
             let public = &interface["accessConfigs"][0]["natIP"];
@@ -138,19 +145,19 @@ impl GoogleStore {
             let boot = it.body["disks"][0]["initializeParams"]["diskSizeGb"].as_str();
             SimulatedMachine {
                 system_disk_gib: boot.and_then(|size| size.parse().ok()),
-                ..SimulatedMachine::behind_nat(thing(it), public, &subnet, range, sizes)
+                ..SimulatedMachine::behind_nat(describe(it), public, &subnet, range, sizes)
             }
         });
         machines.collect()
     }
 }
 
-/// The fingerprint of labels or of network tags, which changes with them.
+/// Returns the fingerprint of labels or network tags, which changes whenever they do.
 pub(super) fn fingerprint(value: &Value) -> Value {
     json!(format!("{:016x}", hash_name(&value.to_string())))
 }
 
-fn thing(object: &GoogleObject) -> FakeCloudObject {
+fn describe(object: &GoogleObject) -> FakeCloudObject {
     let body = &object.body;
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let pairs = body["labels"].as_object().into_iter().flatten();
@@ -161,7 +168,7 @@ fn thing(object: &GoogleObject) -> FakeCloudObject {
     let metadata = body["metadata"]["items"].as_array().into_iter().flatten();
     let mut metadata = metadata.filter(|entry| entry["key"] == "user-data");
     FakeCloudObject {
-        kind: object.kind.one.to_owned(),
+        kind: object.kind.singular.to_owned(),
         id: object.id,
         name: text(&body["name"]),
         labels: pairs.chain(tags).collect(),
@@ -171,8 +178,8 @@ fn thing(object: &GoogleObject) -> FakeCloudObject {
     }
 }
 
-/// The store's path for a whole or a partial link.
-pub(super) fn path_in(link: &str) -> String {
+/// Converts a full or partial link to a path in the store.
+pub(super) fn store_path(link: &str) -> String {
     if let Some((_, path)) = link.split_once(&format!("projects/{HOST_PROJECT}/")) {
         return format!("{HOST_PATH}/{path}");
     }

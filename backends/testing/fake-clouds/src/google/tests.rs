@@ -1,4 +1,4 @@
-//! The model without sockets: each test sets the time.
+//! Tests the model without sockets; each test sets the time.
 
 use crate::faults::{VendorFault, VendorFaultVerb};
 use crate::test_account::VendorTestAccount;
@@ -10,28 +10,28 @@ const SUBNETS: &str = "/projects/lab/regions/europe-west3/subnetworks";
 const FIREWALLS: &str = "/projects/lab/global/firewalls";
 const INSTANCES: &str = "/projects/lab/zones/europe-west3-a/instances";
 
-/// A project with a network `net` and its subnet.
-fn furnished() -> VendorTestAccount {
+/// Returns a project with the network `net` and its subnet.
+fn project_with_subnet() -> VendorTestAccount {
     let mut project = VendorTestAccount::with(&FakeCloudSettings::new(CloudVendor::Google));
     let subnet = json!({
         "name": "net", "network": "global/networks/net", "ipCidrRange": "10.0.0.0/24",
     });
-    begin(
+    start_operation(
         &mut project,
         NETWORKS,
         &json!({"name": "net", "autoCreateSubnetworks": false}),
     );
-    let (status, response) = project.ask("POST", SUBNETS, &subnet);
+    let (status, response) = project.request("POST", SUBNETS, &subnet);
     assert_eq!(status, 400, "the network is not ready: {response}");
     project.wait(60);
-    begin(&mut project, SUBNETS, &subnet);
+    start_operation(&mut project, SUBNETS, &subnet);
     project.wait(60);
     project
 }
 
-/// Sends a request that begins an operation, and returns that.
-fn begin(project: &mut VendorTestAccount, path: &str, body: &Value) -> Value {
-    let (status, operation) = project.ask("POST", path, body);
+/// Sends a request that starts an operation, and returns the operation.
+fn start_operation(project: &mut VendorTestAccount, path: &str, body: &Value) -> Value {
+    let (status, operation) = project.request("POST", path, body);
     assert_eq!(
         (status, &operation["status"]),
         (200, &json!("RUNNING")),
@@ -40,14 +40,14 @@ fn begin(project: &mut VendorTestAccount, path: &str, body: &Value) -> Value {
     operation
 }
 
-/// How an operation has ended.
-fn end_of(project: &mut VendorTestAccount, operation: &Value) -> Value {
+/// Waits for an operation to finish, and returns its final state.
+fn wait_for(project: &mut VendorTestAccount, operation: &Value) -> Value {
     project.wait(600);
     let link = operation["selfLink"].as_str().unwrap();
     let (_, path) = link.split_once("/compute/v1").unwrap();
-    let ended = project.get(path);
-    assert_eq!(ended["status"], "DONE");
-    ended
+    let finished = project.get(path);
+    assert_eq!(finished["status"], "DONE");
+    finished
 }
 
 fn instance(name: &str) -> Value {
@@ -66,39 +66,45 @@ fn instance(name: &str) -> Value {
 
 #[test]
 fn a_request_id_makes_one_instance() {
-    let mut project = furnished();
+    let mut project = project_with_subnet();
     let path = format!("{INSTANCES}?requestId=5ca1ab1e-0000-4000-8000-000000000001");
-    let operation = begin(&mut project, &path, &instance("a"));
-    let again = begin(&mut project, &path, &instance("a"));
+    let operation = start_operation(&mut project, &path, &instance("a"));
+    let again = start_operation(&mut project, &path, &instance("a"));
     assert_eq!(operation["id"], again["id"]);
-    let (status, response) = project.ask("POST", INSTANCES, &instance("a"));
+    let (status, response) = project.request("POST", INSTANCES, &instance("a"));
     let reason = &response["error"]["errors"][0]["reason"];
     assert_eq!((status, reason), (409, &json!("alreadyExists")));
-    let one = format!("{INSTANCES}/a");
-    assert_eq!(project.get(&one)["status"], "PROVISIONING");
+    let instance_path = format!("{INSTANCES}/a");
+    assert_eq!(project.get(&instance_path)["status"], "PROVISIONING");
     assert_eq!(
-        end_of(&mut project, &operation)["targetId"],
-        project.get(&one)["id"]
+        wait_for(&mut project, &operation)["targetId"],
+        project.get(&instance_path)["id"]
     );
-    let shown = project.get(&one);
+    let shown = project.get(&instance_path);
     assert_eq!(shown["status"], "RUNNING");
     assert_eq!(shown["networkInterfaces"][0]["networkIP"], "10.0.0.2");
-    let (status, _) = project.ask("DELETE", &format!("{SUBNETS}/net"), &Value::Null);
+    let (status, _) = project.request("DELETE", &format!("{SUBNETS}/net"), &Value::Null);
     assert_eq!(status, 400, "it is in use");
-    assert_eq!(project.ask("DELETE", &one, &Value::Null).0, 200);
-    assert_eq!(project.ask("DELETE", &one, &Value::Null).0, 400);
-    project.wait(600);
-    assert_eq!(project.ask("GET", &one, &Value::Null).0, 404);
-    // Its request is not carried out again.
     assert_eq!(
-        project.ask("POST", &path, &instance("a")).1["id"],
+        project.request("DELETE", &instance_path, &Value::Null).0,
+        200
+    );
+    assert_eq!(
+        project.request("DELETE", &instance_path, &Value::Null).0,
+        400
+    );
+    project.wait(600);
+    assert_eq!(project.request("GET", &instance_path, &Value::Null).0, 404);
+    // A repeated request is not executed again, even after the deletion.
+    assert_eq!(
+        project.request("POST", &path, &instance("a")).1["id"],
         operation["id"]
     );
 }
 
 #[test]
-fn a_shortage_is_found_after_the_answer() {
-    let mut project = furnished();
+fn a_shortage_fails_the_operation_after_the_response() {
+    let mut project = project_with_subnet();
     let quota = VendorFault {
         limit: Some(0),
         ..VendorFault::new(VendorFaultVerb::Quota)
@@ -115,18 +121,18 @@ fn a_shortage_is_found_after_the_answer() {
         ),
     ];
     for (fault, code) in cases {
-        let id = project.faults.begin(project.now, fault);
-        let operation = begin(&mut project, INSTANCES, &instance("a"));
-        let ended = end_of(&mut project, &operation);
-        assert_eq!(ended["error"]["errors"][0]["code"], code);
-        project.faults.end(id);
+        let id = project.faults.inject(project.now, fault);
+        let operation = start_operation(&mut project, INSTANCES, &instance("a"));
+        let finished = wait_for(&mut project, &operation);
+        assert_eq!(finished["error"]["errors"][0]["code"], code);
+        project.faults.remove(id);
         assert_eq!(project.get(INSTANCES).get("items"), None);
     }
 }
 
 #[test]
-fn wrong_requests_are_refused() {
-    let mut project = furnished();
+fn invalid_requests_are_refused() {
+    let mut project = project_with_subnet();
     let rule = |ranges: Value| {
         json!({
             "name": "a", "network": "global/networks/net", "sourceRanges": ranges,
@@ -160,11 +166,11 @@ fn wrong_requests_are_refused() {
         ),
     ];
     for (path, body, expected) in cases {
-        let (status, response) = project.ask("POST", path, &body);
+        let (status, response) = project.request("POST", path, &body);
         assert_eq!(status, expected, "{body}: {response}");
     }
-    begin(&mut project, FIREWALLS, &rule(json!(["192.0.2.0/24"])));
-    let (_, response) = project.ask("DELETE", &format!("{NETWORKS}/net"), &Value::Null);
+    start_operation(&mut project, FIREWALLS, &rule(json!(["192.0.2.0/24"])));
+    let (_, response) = project.request("DELETE", &format!("{NETWORKS}/net"), &Value::Null);
     let reason = &response["error"]["errors"][0]["reason"];
     assert_eq!(reason, "resourceInUseByAnotherResource");
 }

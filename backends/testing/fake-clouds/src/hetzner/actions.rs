@@ -1,4 +1,4 @@
-//! Actions: what takes time, and what it changes at its end.
+//! Actions: asynchronous work, and its effects when it finishes.
 
 use super::refusal;
 use super::store::{ActionSubject, HetznerAction, HetznerEffect, HetznerEvent, HetznerStatus};
@@ -8,17 +8,17 @@ use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 
 impl FakeHetzner {
-    /// Starts an action that ends after `lasts`, and returns its id.
-    pub(super) fn begin(
+    /// Starts an action that finishes after `duration`, and returns its ID.
+    pub(super) fn start_action(
         &mut self,
         now: Time,
         command: &'static str,
-        on: &[ActionSubject],
-        lasts: Span,
+        subjects: &[ActionSubject],
+        duration: Span,
         effect: HetznerEffect,
     ) -> u64 {
         let id = self.store.next_id();
-        let end = now + lasts.max(Span::from_ms(1));
+        let ends_at = now + duration.max(Span::from_ms(1));
         let error = match effect {
             HetznerEffect::Failed { .. } => Some(("action_failed", "Action failed")),
             HetznerEffect::Nothing
@@ -26,66 +26,68 @@ impl FakeHetzner {
             | HetznerEffect::Power { .. }
             | HetznerEffect::Attached { .. }
             | HetznerEffect::Detached { .. }
-            | HetznerEffect::Filtered { .. }
+            | HetznerEffect::FirewallChanged { .. }
             | HetznerEffect::Deleted { .. } => None,
         };
         let action = HetznerAction {
             id,
             command,
-            begun: now,
-            end,
-            over: false,
+            started_at: now,
+            ends_at,
+            is_finished: false,
             error,
-            on: on.to_vec(),
+            subjects: subjects.to_vec(),
             effect,
         };
         self.store.actions.insert(id, action);
-        self.store.due.insert((end, id), HetznerEvent::End(id));
+        self.store
+            .due
+            .insert((ends_at, id), HetznerEvent::ActionFinished(id));
         id
     }
 
     /// Starts an action that takes about a second.
-    pub(super) fn begin_short(
+    pub(super) fn start_short_action(
         &mut self,
         context: &mut VendorContext<'_>,
         command: &'static str,
-        on: &[ActionSubject],
+        subjects: &[ActionSubject],
         effect: HetznerEffect,
     ) -> u64 {
-        let lasts = context.slowed(Span::from_secs(1));
-        self.begin(context.now, command, on, lasts, effect)
+        let duration = context.slowed(Span::from_secs(1));
+        self.start_action(context.now, command, subjects, duration, effect)
     }
 
-    /// Carries out everything that is due by now, in order.
-    pub(super) fn pass(&mut self, now: Time) {
+    /// Processes all events that are due, in order.
+    pub(super) fn process_due_events(&mut self, now: Time) {
         while let Some(entry) = self.store.due.first_entry().filter(|e| e.key().0 <= now) {
             let at = entry.key().0;
             match entry.remove() {
-                HetznerEvent::End(id) => {
+                HetznerEvent::ActionFinished(id) => {
                     let action = self.store.actions.get_mut(&id).expect("actions are kept");
                     assert!(
-                        !action.over && action.end == at,
+                        !action.is_finished && action.ends_at == at,
                         "an action ends once, in time"
                     );
-                    action.over = true;
+                    action.is_finished = true;
                     let effect = action.effect;
-                    self.take_effect(at, effect);
+                    self.apply_effect(at, effect);
                 }
-                HetznerEvent::Down { server, turn } => {
-                    self.turn_to(server, turn, HetznerStatus::Off)
+                HetznerEvent::ShutDown { server, generation } => {
+                    self.set_power_status(server, generation, HetznerStatus::Off)
                 }
             }
         }
     }
 
-    fn turn_to(&mut self, server: u64, turn: u32, to: HetznerStatus) {
+    fn set_power_status(&mut self, server: u64, generation: u32, status: HetznerStatus) {
         let server = self.store.servers.get_mut(&server);
-        if let Some(server) = server.filter(|server| server.turn == turn) {
-            server.status = to;
+        if let Some(server) = server.filter(|server| server.generation == generation) {
+            server.status = status;
         }
     }
 
-    fn take_effect(&mut self, at: Time, effect: HetznerEffect) {
+    fn apply_effect(&mut self, at: Time, effect: HetznerEffect) {
         match effect {
             HetznerEffect::Nothing => {}
             HetznerEffect::Created { server, starts } => {
@@ -105,12 +107,16 @@ impl FakeHetzner {
                 let server = self.store.servers.get_mut(&server).expect("it was locked");
                 server.status = HetznerStatus::Unknown;
             }
-            HetznerEffect::Power { server, turn, to } => self.turn_to(server, turn, to),
+            HetznerEffect::Power {
+                server,
+                generation,
+                to,
+            } => self.set_power_status(server, generation, to),
             HetznerEffect::Attached { server, network } => {
                 let server = self.store.servers.get_mut(&server);
                 let nets = server.into_iter().flat_map(|server| &mut server.nets);
                 for net in nets.filter(|net| net.network == network) {
-                    net.done = true;
+                    net.is_complete = true;
                 }
             }
             HetznerEffect::Detached { server, network } => {
@@ -118,7 +124,7 @@ impl FakeHetzner {
                     server.nets.retain(|net| net.network != network);
                 }
             }
-            HetznerEffect::Filtered { server, firewall } => {
+            HetznerEffect::FirewallChanged { server, firewall } => {
                 if let Some(firewall) = self.store.firewalls.get_mut(&firewall) {
                     firewall.pending.retain(|pending| *pending != server);
                 }
@@ -127,17 +133,17 @@ impl FakeHetzner {
         }
     }
 
-    /// Whether an action locks the object. Actions of firewalls lock nothing.
-    pub(super) fn locked(&self, on: ActionSubject) -> bool {
+    /// Returns whether a running action locks the object. Firewall actions lock nothing.
+    pub(super) fn is_locked(&self, subject: ActionSubject) -> bool {
         self.store.actions.values().rev().any(|action| {
-            let locks = !matches!(action.effect, HetznerEffect::Filtered { .. });
-            !action.over && locks && action.on.contains(&on)
+            let locks = !matches!(action.effect, HetznerEffect::FirewallChanged { .. });
+            !action.is_finished && locks && action.subjects.contains(&subject)
         })
     }
 
     /// Refuses a request while the server is locked.
-    pub(super) fn unlocked(&self, server: u64) -> VendorResult<()> {
-        if self.locked(("server", server)) {
+    pub(super) fn check_unlocked(&self, server: u64) -> VendorResult<()> {
+        if self.is_locked(("server", server)) {
             Err(refusal::locked("server"))
         } else {
             Ok(())
@@ -146,33 +152,33 @@ impl FakeHetzner {
 
     pub(super) fn show_action(&self, now: Time, id: u64) -> Value {
         let action = &self.store.actions[&id];
-        let status = match (action.over, action.error) {
+        let status = match (action.is_finished, action.error) {
             (false, _) => "running",
             (true, None) => "success",
             (true, Some(_)) => "error",
         };
-        let whole = action.end.since(action.begun).0.max(1);
-        let progress = if action.over {
+        let duration_ns = action.ends_at.since(action.started_at).0.max(1);
+        let progress = if action.is_finished {
             100
         } else {
-            now.since(action.begun).0.saturating_mul(100) / whole
+            now.since(action.started_at).0.saturating_mul(100) / duration_ns
         };
-        let error = action.error.filter(|_| action.over);
-        let on = action.on.iter();
+        let error = action.error.filter(|_| action.is_finished);
+        let subjects = action.subjects.iter();
         json!({
             "id": action.id,
             "command": action.command,
             "status": status,
             "progress": progress.min(100),
-            "started": self.account.calendar.timestamp(action.begun),
-            "finished": action.over.then(|| self.account.calendar.timestamp(action.end)),
-            "resources": on.map(|(kind, id)| json!({"id": id, "type": kind})).collect::<Vec<_>>(),
+            "started": self.account.calendar.timestamp(action.started_at),
+            "finished": action.is_finished.then(|| self.account.calendar.timestamp(action.ends_at)),
+            "resources": subjects.map(|(kind, id)| json!({"id": id, "type": kind})).collect::<Vec<_>>(),
             "error": error.map(|(code, message)| json!({"code": code, "message": message})),
         })
     }
 
-    /// A 201 with one action.
-    pub(super) fn one_action(&self, context: &VendorContext<'_>, id: u64) -> VendorResponse {
+    /// Returns a 201 response with one action.
+    pub(super) fn action_response(&self, context: &VendorContext<'_>, id: u64) -> VendorResponse {
         VendorResponse::new(201, json!({"action": self.show_action(context.now, id)}))
     }
 
@@ -180,10 +186,12 @@ impl FakeHetzner {
         &self,
         context: &VendorContext<'_>,
         id: u64,
-        on: Option<ActionSubject>,
+        subject: Option<ActionSubject>,
     ) -> VendorResult<VendorResponse> {
         let found = self.store.actions.get(&id);
-        match found.filter(|action| on.is_none_or(|on| action.on.contains(&on))) {
+        match found
+            .filter(|action| subject.is_none_or(|subject| action.subjects.contains(&subject)))
+        {
             Some(_) => Ok(VendorResponse::new(
                 200,
                 json!({"action": self.show_action(context.now, id)}),
@@ -192,7 +200,7 @@ impl FakeHetzner {
         }
     }
 
-    /// `GET /actions?id=1&id=2`: ids that do not exist are left out.
+    /// Handles `GET /actions?id=1&id=2`. Unknown IDs are omitted.
     pub(super) fn get_actions(&self, context: &VendorContext<'_>) -> VendorResult<VendorResponse> {
         let ids = context.request.parameters("id").map(str::parse::<u64>);
         let Ok(ids) = ids.collect::<Result<Vec<_>, _>>() else {
@@ -203,26 +211,28 @@ impl FakeHetzner {
             let why = "listing all actions is no longer possible";
             return Err(VendorRefusal::coded(410, "deprecated_api_endpoint", why));
         }
-        let there = ids
+        let existing = ids
             .into_iter()
             .filter(|id| self.store.actions.contains_key(id));
-        let all: Vec<Value> = there.map(|id| self.show_action(context.now, id)).collect();
+        let all: Vec<Value> = existing
+            .map(|id| self.show_action(context.now, id))
+            .collect();
         Ok(VendorResponse::new(200, json!({"actions": all})))
     }
 
-    /// The actions of one object, or of all objects of a kind.
+    /// Lists the actions of one object, or of all objects of a kind.
     pub(super) fn list_actions(
         &self,
         context: &VendorContext<'_>,
         kind: &str,
         id: Option<u64>,
     ) -> VendorResult<VendorResponse> {
-        let about = |action: &&HetznerAction| {
-            let mut on = action.on.iter();
-            on.any(|(k, of)| *k == kind && id.is_none_or(|id| id == *of))
+        let is_relevant = |action: &&HetznerAction| {
+            let mut subjects = action.subjects.iter();
+            subjects.any(|(k, subject_id)| *k == kind && id.is_none_or(|id| id == *subject_id))
         };
-        let all = self.store.actions.values().filter(about);
+        let all = self.store.actions.values().filter(is_relevant);
         let all = all.map(|action| self.show_action(context.now, action.id));
-        listing::answer(context.request, "actions", &["id", "status"], all.collect())
+        listing::respond(context.request, "actions", &["id", "status"], all.collect())
     }
 }

@@ -9,50 +9,50 @@ use ipnet::Ipv4Net;
 use std::net::Ipv4Addr;
 
 /// The maximum number of networks per server (Hetzner docs, "Networks: limits").
-const NETWORKS: usize = 3;
+const MAX_NETWORKS: usize = 3;
 
 impl FakeHetzner {
-    /// Attaches a server to one more network, with the requested address or the first free one.
-    /// `nets` are the networks that it has already.
-    pub(super) fn place_in(
+    /// Prepares a server's attachment to another network, with the requested address or the first free one. `nets` are
+    /// the server's existing attachments.
+    pub(super) fn new_attachment(
         &self,
         network: u64,
         location: &HetznerLocation,
         address: Option<Ipv4Addr>,
-        within: Option<Ipv4Net>,
+        ip_range: Option<Ipv4Net>,
         nets: &[HetznerAttachment],
     ) -> VendorResult<HetznerAttachment> {
         let refused = |code, why| Err(VendorRefusal::coded(422, code, why));
-        let into = self.network(network)?;
+        let target = self.network(network)?;
         if nets.iter().any(|net| net.network == network) {
             let why = "the server is already attached to the network";
             return refused("server_already_attached", why);
         }
-        if nets.len() >= NETWORKS {
-            return Err(refusal::too_many("network_attachment"));
+        if nets.len() >= MAX_NETWORKS {
+            return Err(refusal::limit_exceeded("network_attachment"));
         }
         for net in nets {
             let other = self.network(net.network)?.block;
-            if other.contains(&into.block) || into.block.contains(&other) {
+            if other.contains(&target.block) || target.block.contains(&other) {
                 let why = "the networks overlap";
                 return refused("networks_overlap", why);
             }
         }
-        let subnets = into.subnets.iter().filter(|subnet| {
-            subnet.zone == location.zone && within.is_none_or(|block| block == subnet.block)
+        let subnets = target.subnets.iter().filter(|subnet| {
+            subnet.zone == location.zone && ip_range.is_none_or(|block| block == subnet.block)
         });
         let subnets: Vec<Ipv4Net> = subnets.map(|subnet| subnet.block).collect();
         let address = match address {
             Some(address) => {
-                let here = subnets.iter().any(|block| block.contains(&address));
-                if !here || !self.is_free(into, address) {
+                let is_in_subnet = subnets.iter().any(|block| block.contains(&address));
+                if !is_in_subnet || !self.is_free(target, address) {
                     return refused("ip_not_available", "the IP is not available");
                 }
                 address
             }
             None => {
                 let mut all = subnets.iter().flat_map(Ipv4Net::hosts);
-                let Some(free) = all.find(|address| self.is_free(into, *address)) else {
+                let Some(free) = all.find(|address| self.is_free(target, *address)) else {
                     let why = "no subnet or IP is available";
                     return refused("no_subnet_available", why);
                 };
@@ -63,15 +63,15 @@ impl FakeHetzner {
             network,
             address,
             aliases: Vec::new(),
-            done: false,
+            is_complete: false,
         })
     }
 
     fn is_free(&self, network: &HetznerNetwork, address: Ipv4Addr) -> bool {
         let nets = self.store.servers.values().flat_map(|server| &server.nets);
-        let mut here = nets.filter(|net| net.network == network.base.id);
+        let mut attachments = nets.filter(|net| net.network == network.base.id);
         address != network.gateway()
-            && !here.any(|net| net.address == address || net.aliases.contains(&address))
+            && !attachments.any(|net| net.address == address || net.aliases.contains(&address))
     }
 
     pub(super) fn attach(
@@ -82,26 +82,27 @@ impl FakeHetzner {
     ) -> VendorResult<u64> {
         let network = fields.number("network")?;
         let server = &self.store.servers[&id];
-        let (address, within) = (fields.maybe_address("ip")?, fields.maybe_block("ip_range")?);
-        let mut place = self.place_in(network, server.location, address, within, &server.nets)?;
+        let (address, ip_range) = (fields.maybe_address("ip")?, fields.maybe_block("ip_range")?);
+        let mut attachment =
+            self.new_attachment(network, server.location, address, ip_range, &server.nets)?;
         for alias in fields.texts("alias_ips")? {
             let Ok(alias) = alias.parse::<Ipv4Addr>() else {
-                return fields.wrong("alias_ips", "must hold IPv4 addresses");
+                return fields.reject("alias_ips", "must hold IPv4 addresses");
             };
-            if !self.is_free(self.network(network)?, alias) || alias == place.address {
+            if !self.is_free(self.network(network)?, alias) || alias == attachment.address {
                 let why = "the IP is not available";
                 return Err(VendorRefusal::coded(422, "ip_not_available", why));
             }
-            place.aliases.push(alias);
+            attachment.aliases.push(alias);
         }
         let server = self.store.servers.get_mut(&id).expect("it was found");
-        server.nets.push(place);
-        let on = [("server", id), ("network", network)];
+        server.nets.push(attachment);
+        let subjects = [("server", id), ("network", network)];
         let effect = HetznerEffect::Attached {
             server: id,
             network,
         };
-        Ok(self.begin_short(context, "attach_to_network", &on, effect))
+        Ok(self.start_short_action(context, "attach_to_network", &subjects, effect))
     }
 
     pub(super) fn detach(
@@ -115,11 +116,11 @@ impl FakeHetzner {
         if !nets.iter().any(|net| net.network == network) {
             return Err(refusal::not_found("network", network));
         }
-        let on = [("server", id), ("network", network)];
+        let subjects = [("server", id), ("network", network)];
         let effect = HetznerEffect::Detached {
             server: id,
             network,
         };
-        Ok(self.begin_short(context, "detach_from_network", &on, effect))
+        Ok(self.start_short_action(context, "detach_from_network", &subjects, effect))
     }
 }

@@ -1,7 +1,7 @@
 //! The locations, server types and images that Hetzner Cloud offers, as of October 2026.
 //!
-//! Names and sizes are the vendor's (server types and prices: third-party quotes of the price list
-//! of 2026-06-15). An unknown price is zero. Does not know what is sold out: that is a fault.
+//! Names and sizes are the vendor's (server types and prices are from third-party quotes of the price list of
+//! 2026-06-15). An unknown price is zero. Does not know which types are sold out, which faults decide.
 
 use serde_json::{Value, json};
 
@@ -12,7 +12,7 @@ pub(super) struct HetznerLocation {
     description: &'static str,
     country: &'static str,
     city: &'static str,
-    at: (f64, f64),
+    coordinates: (f64, f64),
 }
 
 const fn location(
@@ -22,7 +22,7 @@ const fn location(
     description: &'static str,
     country: &'static str,
     city: &'static str,
-    at: (f64, f64),
+    coordinates: (f64, f64),
 ) -> HetznerLocation {
     HetznerLocation {
         id,
@@ -31,7 +31,7 @@ const fn location(
         description,
         country,
         city,
-        at,
+        coordinates,
     }
 }
 
@@ -92,21 +92,21 @@ pub(super) static LOCATIONS: [HetznerLocation; 6] = [
     ),
 ];
 
-/// Whether a location has this network zone.
+/// Returns whether any location is in this network zone.
 pub(super) fn is_zone(name: &str) -> bool {
     LOCATIONS.iter().any(|location| location.zone == name)
 }
 
 impl HetznerLocation {
-    pub(super) fn shown(&self) -> Value {
+    pub(super) fn to_json(&self) -> Value {
         json!({
             "id": self.id,
             "name": self.name,
             "description": self.description,
             "country": self.country,
             "city": self.city,
-            "latitude": self.at.0,
-            "longitude": self.at.1,
+            "latitude": self.coordinates.0,
+            "longitude": self.coordinates.1,
             "network_zone": self.zone,
         })
     }
@@ -119,7 +119,7 @@ pub(super) struct ServerType {
     memory_gb: u32,
     pub(super) disk_gb: u32,
     /// Net price per month in euro cents; zero if unknown.
-    cents: u32,
+    monthly_cents: u32,
 }
 
 const fn server_type(
@@ -128,7 +128,7 @@ const fn server_type(
     cores: u32,
     memory_gb: u32,
     disk_gb: u32,
-    cents: u32,
+    monthly_cents: u32,
 ) -> ServerType {
     ServerType {
         id,
@@ -136,7 +136,7 @@ const fn server_type(
         cores,
         memory_gb,
         disk_gb,
-        cents,
+        monthly_cents,
     }
 }
 
@@ -182,17 +182,21 @@ impl ServerType {
         }
     }
 
-    /// `available` says whether a location has the type now.
-    pub(super) fn shown(&self, available: impl Fn(&HetznerLocation) -> bool) -> Value {
+    /// `available` returns whether the type is currently available in a location.
+    pub(super) fn to_json(&self, available: impl Fn(&HetznerLocation) -> bool) -> Value {
         let dedicated = self.name.starts_with("ccx");
-        let sold = || LOCATIONS.iter().filter(|at| self.is_sold_in(at));
-        let locations = sold().map(|at| {
+        let sold_in = || {
+            LOCATIONS
+                .iter()
+                .filter(|location| self.is_sold_in(location))
+        };
+        let locations = sold_in().map(|location| {
             json!({
-                "id": at.id,
-                "name": at.name,
+                "id": location.id,
+                "name": location.name,
                 "deprecation": null,
-                "available": available(at),
-                "recommended": available(at),
+                "available": available(location),
+                "recommended": available(location),
             })
         });
         json!({
@@ -209,21 +213,21 @@ impl ServerType {
             "deprecated": false,
             "deprecation": null,
             "locations": locations.collect::<Vec<_>>(),
-            "prices": sold().map(|at| self.price(at)).collect::<Vec<_>>(),
+            "prices": sold_in().map(|location| self.price(location)).collect::<Vec<_>>(),
         })
     }
 
-    fn price(&self, at: &HetznerLocation) -> Value {
-        let month = f64::from(self.cents) / 100.0;
+    fn price(&self, location: &HetznerLocation) -> Value {
+        let month = f64::from(self.monthly_cents) / 100.0;
         // The vendor's hourly price is the monthly price divided by 624. The tax is 19%.
-        let both =
+        let net_and_gross =
             |net: f64| json!({"net": format!("{net:.10}"), "gross": format!("{:.10}", net * 1.19)});
         json!({
-            "location": at.name,
-            "price_hourly": both(month / 624.0),
-            "price_monthly": both(month),
+            "location": location.name,
+            "price_hourly": net_and_gross(month / 624.0),
+            "price_monthly": net_and_gross(month),
             "included_traffic": 20_u64 << 40,
-            "price_per_tb_traffic": both(1.0),
+            "price_per_tb_traffic": net_and_gross(1.0),
         })
     }
 }
@@ -310,7 +314,7 @@ pub(super) static IMAGES: [ServerImage; 12] = [
 ];
 
 impl ServerImage {
-    pub(super) fn shown(&self) -> Value {
+    pub(super) fn to_json(&self) -> Value {
         json!({
             "id": self.id,
             "type": "system",

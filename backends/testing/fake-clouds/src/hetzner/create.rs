@@ -1,9 +1,9 @@
-//! The creation of a server: the request, possible refusals, and the start.
+//! Creates a server: validates the request, checks quota and capacity, and starts the actions.
 
 use super::catalog::{HetznerLocation, IMAGES, LOCATIONS, SERVER_TYPES, ServerImage, ServerType};
 use super::labels::{self, HetznerLabels};
 use super::primary_ips::PrimaryIpChoice;
-use super::reference::{chosen, names};
+use super::reference::{refers_to, resolve};
 use super::refusal::{self, HetznerFields};
 use super::servers::is_host_name;
 use super::store::{
@@ -17,16 +17,16 @@ use quorate_manifest::time::Span;
 use serde_json::json;
 
 /// The maximum size of user data (API reference, `user_data`).
-const USER_DATA_BYTES: usize = 32 * 1024;
+const MAX_USER_DATA_BYTES: usize = 32 * 1024;
 
 /// The maximum size of a placement group of type spread (Hetzner docs, "Placement Groups: limits").
-const GROUP_SERVERS: usize = 10;
+const MAX_GROUP_SERVERS: usize = 10;
 
-/// A valid request: all names are resolved.
+/// A validated request, with all names resolved.
 struct ServerOrder {
     name: String,
     labels: HetznerLabels,
-    kind: &'static ServerType,
+    server_type: &'static ServerType,
     image: &'static ServerImage,
     location: &'static HetznerLocation,
     group: Option<u64>,
@@ -35,7 +35,7 @@ struct ServerOrder {
     volumes: Vec<u64>,
     has_keys: bool,
     user_data: Option<String>,
-    starts: bool,
+    start_after_create: bool,
     ipv4: Option<PrimaryIpChoice>,
     ipv6: Option<PrimaryIpChoice>,
 }
@@ -46,10 +46,10 @@ impl FakeHetzner {
         context: &mut VendorContext<'_>,
     ) -> VendorResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
-        let order = self.order(context, &fields)?;
+        let order = self.parse_order(context, &fields)?;
         self.check_availability(context, &order)?;
         let id = self.insert_server(context, &order)?;
-        let (action, next) = self.begin_build(context, id, &order);
+        let (action, next) = self.start_build(context, id, &order);
         let next = next.into_iter().map(|id| self.show_action(context.now, id));
         let body = json!({
             "action": self.show_action(context.now, action),
@@ -60,55 +60,59 @@ impl FakeHetzner {
         Ok(VendorResponse::new(201, body))
     }
 
-    fn order(
+    fn parse_order(
         &self,
         context: &VendorContext<'_>,
         fields: &HetznerFields,
     ) -> VendorResult<ServerOrder> {
         let name = fields.text("name")?.to_owned();
         if !is_host_name(&name) {
-            return fields.wrong("name", "must be a valid hostname");
+            return fields.reject("name", "must be a valid hostname");
         }
-        self.unused(HetznerKind::Server, &name, None)?;
-        let kind = chosen(fields, "server_type", SERVER_TYPES.iter(), |it| {
+        self.check_name_unused(HetznerKind::Server, &name, None)?;
+        let server_type = resolve(fields, "server_type", SERVER_TYPES.iter(), |it| {
             (it.id, it.name)
         })?;
-        let of_kind = |image: &&'static ServerImage| image.architecture == kind.architecture();
-        let images = IMAGES.iter().filter(of_kind);
-        let image = chosen(fields, "image", images, |it| (it.id, it.name))?;
+        let fits_type =
+            |image: &&'static ServerImage| image.architecture == server_type.architecture();
+        let images = IMAGES.iter().filter(fits_type);
+        let image = resolve(fields, "image", images, |it| (it.id, it.name))?;
         let location = match fields.get("location") {
-            Some(_) => chosen(fields, "location", LOCATIONS.iter(), |it| (it.id, it.name))?,
+            Some(_) => resolve(fields, "location", LOCATIONS.iter(), |it| (it.id, it.name))?,
             None => {
-                let has = |at: &&HetznerLocation| {
-                    kind.is_sold_in(at) && !context.faults.sold_out(context.now, at.name, kind.name)
+                let has_capacity = |at: &&HetznerLocation| {
+                    server_type.is_sold_in(at)
+                        && !context
+                            .faults
+                            .is_sold_out(context.now, at.name, server_type.name)
                 };
-                LOCATIONS.iter().find(has).unwrap_or(&LOCATIONS[0])
+                LOCATIONS.iter().find(has_capacity).unwrap_or(&LOCATIONS[0])
             }
         };
-        if !kind.is_sold_in(location) {
-            return fields.wrong("server_type", "unsupported location for server type");
+        if !server_type.is_sold_in(location) {
+            return fields.reject("server_type", "unsupported location for server type");
         }
         let user_data = fields.maybe_text("user_data")?.map(str::to_owned);
         if user_data
             .as_ref()
-            .is_some_and(|text| text.len() > USER_DATA_BYTES)
+            .is_some_and(|text| text.len() > MAX_USER_DATA_BYTES)
         {
-            return fields.wrong("user_data", "must not be longer than 32 KiB");
+            return fields.reject("user_data", "must not be longer than 32 KiB");
         }
-        let (ipv4, ipv6) = self.wanted_addresses(fields, location)?;
+        let (ipv4, ipv6) = self.requested_addresses(fields, location)?;
         let networks = fields.numbers("networks")?;
         if ipv4.is_none() && ipv6.is_none() && networks.is_empty() {
-            return fields.wrong("public_net", "no public or private network interfaces");
+            return fields.reject("public_net", "no public or private network interfaces");
         }
         Ok(ServerOrder {
-            volumes: self.wanted_volumes(fields, location)?,
+            volumes: self.requested_volumes(fields, location)?,
             labels: labels::read(fields)?.unwrap_or_default(),
-            group: self.wanted_group(fields)?,
-            firewalls: self.wanted_firewalls(fields)?,
-            has_keys: self.wanted_keys(fields)?,
-            starts: fields.flag("start_after_create", true)?,
+            group: self.requested_group(fields)?,
+            firewalls: self.requested_firewalls(fields)?,
+            has_keys: self.check_keys(fields)?,
+            start_after_create: fields.flag("start_after_create", true)?,
             name,
-            kind,
+            server_type,
             image,
             location,
             networks,
@@ -118,7 +122,7 @@ impl FakeHetzner {
         })
     }
 
-    fn wanted_group(&self, fields: &HetznerFields) -> VendorResult<Option<u64>> {
+    fn requested_group(&self, fields: &HetznerFields) -> VendorResult<Option<u64>> {
         let Some(id) = fields.maybe_number("placement_group")? else {
             return Ok(None);
         };
@@ -130,16 +134,16 @@ impl FakeHetzner {
             .servers
             .values()
             .filter(|it| it.group == Some(id));
-        if members.count() >= GROUP_SERVERS {
+        if members.count() >= MAX_GROUP_SERVERS {
             let why = "the placement group is full";
             return Err(VendorRefusal::coded(422, "placement_error", why));
         }
         Ok(Some(id))
     }
 
-    fn wanted_firewalls(&self, fields: &HetznerFields) -> VendorResult<Vec<u64>> {
-        let each = fields.objects("firewalls")?.into_iter().map(|one| {
-            let id = one.number("firewall")?;
+    fn requested_firewalls(&self, fields: &HetznerFields) -> VendorResult<Vec<u64>> {
+        let each = fields.objects("firewalls")?.into_iter().map(|entry| {
+            let id = entry.number("firewall")?;
             if self.store.firewalls.contains_key(&id) {
                 Ok(id)
             } else {
@@ -149,41 +153,41 @@ impl FakeHetzner {
         each.collect()
     }
 
-    /// Whether the request names ssh keys. All of them must exist.
-    fn wanted_keys(&self, fields: &HetznerFields) -> VendorResult<bool> {
-        let wanted = fields.list("ssh_keys")?;
-        for one in wanted {
+    /// Checks that all SSH keys in the request exist, and returns whether there are any.
+    fn check_keys(&self, fields: &HetznerFields) -> VendorResult<bool> {
+        let references = fields.list("ssh_keys")?;
+        for reference in references {
             let found = self
                 .store
                 .keys
                 .values()
-                .any(|key| names(one, key.base.id, &key.base.name));
+                .any(|key| refers_to(reference, key.base.id, &key.base.name));
             if !found {
-                return Err(refusal::not_found("ssh_key", one));
+                return Err(refusal::not_found("ssh_key", reference));
             }
         }
-        Ok(!wanted.is_empty())
+        Ok(!references.is_empty())
     }
 
-    /// Refuses a valid request if the account or the location has no room.
+    /// Refuses a valid request if the account has reached its quota or the location has no capacity.
     fn check_availability(
         &mut self,
         context: &mut VendorContext<'_>,
         order: &ServerOrder,
     ) -> VendorResult<()> {
-        let have = self.store.servers.len() as u32;
+        let server_count = self.store.servers.len() as u32;
         let target = VendorFaultTarget {
             region: order.location.name,
-            machine_type: order.kind.name,
+            machine_type: order.server_type.name,
             ..context.target()
         };
-        match self.account.shortage(context, target, have) {
+        match self.account.shortage(context, target, server_count) {
             None => Ok(()),
-            Some(MachineShortage::Quota) => Err(refusal::too_many("server")),
+            Some(MachineShortage::Quota) => Err(refusal::limit_exceeded("server")),
             Some(MachineShortage::SoldOut(Some(code))) if code == "placement_error" => {
                 Err(VendorRefusal::coded(422, &code, "error during placement"))
             }
-            // Hetzner has no code for this: only the message differs.
+            // Hetzner has no separate code for a disabled location: only the message differs.
             Some(MachineShortage::SoldOut(Some(code))) if code == "location_disabled" => Err(
                 VendorRefusal::coded(412, "resource_unavailable", "server location disabled"),
             ),
@@ -195,7 +199,7 @@ impl FakeHetzner {
         }
     }
 
-    /// Stores the new server and gives it its addresses.
+    /// Stores the new server and assigns its addresses.
     fn insert_server(
         &mut self,
         context: &mut VendorContext<'_>,
@@ -203,18 +207,18 @@ impl FakeHetzner {
     ) -> VendorResult<u64> {
         let mut nets: Vec<HetznerAttachment> = Vec::new();
         for network in &order.networks {
-            let place = self.place_in(*network, order.location, None, None, &nets)?;
-            nets.push(place);
+            let attachment = self.new_attachment(*network, order.location, None, None, &nets)?;
+            nets.push(attachment);
         }
         let labels = order.labels.clone();
-        let base = self.base(context, "server", order.name.clone(), labels);
+        let base = self.new_object(context, "server", order.name.clone(), labels);
         let id = base.id;
-        let ipv4 = self.assign(context, order.ipv4, id, order.location);
-        let ipv6 = self.assign(context, order.ipv6, id, order.location);
+        let ipv4 = self.assign_primary_ip(context, order.ipv4, id, order.location);
+        let ipv6 = self.assign_primary_ip(context, order.ipv6, id, order.location);
         let server = HetznerServer {
             base,
             status: HetznerStatus::Initializing,
-            kind: order.kind,
+            server_type: order.server_type,
             image: order.image,
             location: order.location,
             group: order.group,
@@ -224,7 +228,7 @@ impl FakeHetzner {
             ipv6,
             rebuild_protected: false,
             user_data: order.user_data.clone(),
-            turn: 0,
+            generation: 0,
             linger: Span::ZERO,
         };
         self.store.servers.insert(id, server);
@@ -240,7 +244,7 @@ impl FakeHetzner {
     }
 
     /// Starts the actions that create, attach and start the server.
-    fn begin_build(
+    fn start_build(
         &mut self,
         context: &mut VendorContext<'_>,
         id: u64,
@@ -248,25 +252,26 @@ impl FakeHetzner {
     ) -> (u64, Vec<u64>) {
         let target = VendorFaultTarget {
             region: order.location.name,
-            machine_type: order.kind.name,
+            machine_type: order.server_type.name,
             ..context.target()
         };
-        let (build, good) = self
-            .account
-            .build_time(context, target, "server", &order.name);
-        let part = |share: f64| Span((build.0 as f64 * share) as u64);
+        let (build_time, succeeds) =
+            self.account
+                .build_time(context, target, "server", &order.name);
+        let part = |share: f64| Span((build_time.0 as f64 * share) as u64);
         let on = ("server", id);
-        let starts = order.starts;
-        let effect = if good {
+        let starts = order.start_after_create;
+        let effect = if succeeds {
             HetznerEffect::Created { server: id, starts }
         } else {
             HetznerEffect::Failed { server: id }
         };
         // The disk takes most of the time; networks and power follow.
-        let made = self.begin(context.now, "create_server", &[on], part(0.6), effect);
+        let create_action =
+            self.start_action(context.now, "create_server", &[on], part(0.6), effect);
         let mut next = Vec::new();
-        if !good {
-            return (made, next);
+        if !succeeds {
+            return (create_action, next);
         }
         for network in &order.networks {
             let effect = HetznerEffect::Attached {
@@ -274,17 +279,17 @@ impl FakeHetzner {
                 network: *network,
             };
             let on = [on, ("network", *network)];
-            next.push(self.begin(context.now, "attach_to_network", &on, part(0.8), effect));
+            next.push(self.start_action(context.now, "attach_to_network", &on, part(0.8), effect));
         }
         if starts {
             let effect = HetznerEffect::Power {
                 server: id,
-                turn: 0,
+                generation: 0,
                 to: HetznerStatus::Running,
             };
-            next.push(self.begin(context.now, "start_server", &[on], part(1.0), effect));
+            next.push(self.start_action(context.now, "start_server", &[on], part(1.0), effect));
         }
-        (made, next)
+        (create_action, next)
     }
 
     fn password(&self, name: &str) -> String {

@@ -1,6 +1,6 @@
 //! Firewalls: their rules, and the servers to which they apply.
 
-use super::firewall_rules::rules;
+use super::firewall_rules::parse_rules;
 use super::labels::{self, HetznerSelector};
 use super::refusal::{self, HetznerFields};
 use super::store::{FirewallScope, HetznerEffect, HetznerFirewall, HetznerKind, HetznerServer};
@@ -9,10 +9,10 @@ use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
 /// Maximum number of firewalls per server (Hetzner docs, "Firewalls: limits").
-const FIREWALLS: usize = 5;
+const MAX_FIREWALLS: usize = 5;
 
 impl FirewallScope {
-    fn is_on(&self, server: &HetznerServer) -> bool {
+    fn includes(&self, server: &HetznerServer) -> bool {
         match self {
             Self::Server(id) => *id == server.base.id,
             Self::Selector(text) => {
@@ -40,18 +40,18 @@ impl FakeHetzner {
     ) -> VendorResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let name = fields.name(128)?;
-        let rules = rules(&fields)?;
-        let applied = self.resources(&fields, "apply_to", 422)?;
+        let rules = parse_rules(&fields)?;
+        let applied = self.parse_scopes(&fields, "apply_to", 422)?;
         let labels = labels::read(&fields)?.unwrap_or_default();
-        for (at, one) in applied.iter().enumerate() {
-            if applied[..at].contains(one) {
+        for (index, scope) in applied.iter().enumerate() {
+            if applied[..index].contains(scope) {
                 let why = "the server was added more than once";
                 return Err(VendorRefusal::coded(422, "server_already_added", why));
             }
-            self.check_firewall_limit(one)?;
+            self.check_firewall_limit(scope)?;
         }
-        self.unused(HetznerKind::Firewall, &name, None)?;
-        let base = self.base(context, "firewall", name, labels);
+        self.check_name_unused(HetznerKind::Firewall, &name, None)?;
+        let base = self.new_object(context, "firewall", name, labels);
         let id = base.id;
         let firewall = HetznerFirewall {
             base,
@@ -60,9 +60,13 @@ impl FakeHetzner {
             pending: Vec::new(),
         };
         self.store.firewalls.insert(id, firewall);
-        let on = [("firewall", id)];
-        let mut actions =
-            vec![self.begin_short(context, "set_firewall_rules", &on, HetznerEffect::Nothing)];
+        let subjects = [("firewall", id)];
+        let mut actions = vec![self.start_short_action(
+            context,
+            "set_firewall_rules",
+            &subjects,
+            HetznerEffect::Nothing,
+        )];
         actions.extend(self.apply(context, id, applied));
         let actions = actions.into_iter();
         let actions = actions.map(|action| self.show_action(context.now, action));
@@ -96,29 +100,34 @@ impl FakeHetzner {
         let fields = HetznerFields::read(&context.request.body)?;
         let actions = match command {
             "set_rules" => {
-                fields.given_list("rules")?;
-                self.firewall_mut(id).rules = rules(&fields)?;
-                let on = [("firewall", id)];
-                vec![self.begin_short(context, "set_firewall_rules", &on, HetznerEffect::Nothing)]
+                fields.required_list("rules")?;
+                self.firewall_mut(id).rules = parse_rules(&fields)?;
+                let subjects = [("firewall", id)];
+                vec![self.start_short_action(
+                    context,
+                    "set_firewall_rules",
+                    &subjects,
+                    HetznerEffect::Nothing,
+                )]
             }
             "apply_to_resources" => {
-                fields.given_list("apply_to")?;
-                let wanted = self.resources(&fields, "apply_to", 404)?;
-                for one in &wanted {
-                    if self.firewall(id)?.applied.contains(one) {
+                fields.required_list("apply_to")?;
+                let added = self.parse_scopes(&fields, "apply_to", 404)?;
+                for scope in &added {
+                    if self.firewall(id)?.applied.contains(scope) {
                         let why = "the firewall is already applied";
                         return Err(VendorRefusal::coded(422, "firewall_already_applied", why));
                     }
-                    self.check_firewall_limit(one)?;
+                    self.check_firewall_limit(scope)?;
                 }
-                self.apply(context, id, wanted)
+                self.apply(context, id, added)
             }
             "remove_from_resources" => {
-                fields.given_list("remove_from")?;
-                let unwanted = self.resources(&fields, "remove_from", 404)?;
-                self.withdraw(context, id, &unwanted)?
+                fields.required_list("remove_from")?;
+                let removed = self.parse_scopes(&fields, "remove_from", 404)?;
+                self.remove_from_scopes(context, id, &removed)?
             }
-            _ => return Err(refusal::no_such_method()),
+            _ => return Err(refusal::method_not_allowed()),
         };
         let actions = actions.into_iter();
         let actions = actions.map(|action| self.show_action(context.now, action));
@@ -126,45 +135,45 @@ impl FakeHetzner {
         Ok(VendorResponse::new(201, body))
     }
 
-    /// Reads the resources to which a firewall is applied, or from which it is removed.
-    fn resources(
+    /// Parses the resources to which a firewall is applied, or from which it is removed.
+    fn parse_scopes(
         &self,
         fields: &HetznerFields,
         name: &str,
-        missing: u16,
+        not_found_status: u16,
     ) -> VendorResult<Vec<FirewallScope>> {
-        let each = fields.objects(name)?.into_iter().map(|one| {
-            let within = |name: &str| match one.object(name)? {
+        let each = fields.objects(name)?.into_iter().map(|scope| {
+            let nested = |name: &str| match scope.object(name)? {
                 Some(object) => Ok(object),
-                None => one.wrong(name, "is missing"),
+                None => scope.reject(name, "is missing"),
             };
-            match one.text("type")? {
+            match scope.text("type")? {
                 "server" => {
-                    let id = within("server")?.number("id")?;
+                    let id = nested("server")?.number("id")?;
                     if self.store.servers.contains_key(&id) {
                         return Ok(FirewallScope::Server(id));
                     }
                     let why = format!("server with ID '{id}' not found");
                     Err(VendorRefusal::coded(
-                        missing,
+                        not_found_status,
                         "firewall_resource_not_found",
                         why,
                     ))
                 }
                 "label_selector" => {
-                    let text = within("label_selector")?.text("selector")?.to_owned();
+                    let text = nested("label_selector")?.text("selector")?.to_owned();
                     HetznerSelector::parse(&text)?;
                     Ok(FirewallScope::Selector(text))
                 }
-                _ => one.wrong("type", "must be server or label_selector"),
+                _ => scope.reject("type", "must be server or label_selector"),
             }
         });
         each.collect()
     }
 
-    /// Refuses one more firewall than a server can have.
-    fn check_firewall_limit(&self, on: &FirewallScope) -> VendorResult<()> {
-        let FirewallScope::Server(id) = on else {
+    /// Refuses another firewall for a server that has no public interface or has reached the limit.
+    fn check_firewall_limit(&self, scope: &FirewallScope) -> VendorResult<()> {
+        let FirewallScope::Server(id) = scope else {
             return Ok(());
         };
         let server = &self.store.servers[id];
@@ -172,8 +181,8 @@ impl FakeHetzner {
             let why = "the server has no public interface";
             return Err(VendorRefusal::coded(422, "private_net_only_server", why));
         }
-        if self.filters_of(server).len() >= FIREWALLS {
-            return Err(refusal::too_many("firewalls_per_server"));
+        if self.firewalls_of(server).len() >= MAX_FIREWALLS {
+            return Err(refusal::limit_exceeded("firewalls_per_server"));
         }
         Ok(())
     }
@@ -182,42 +191,42 @@ impl FakeHetzner {
         &mut self,
         context: &mut VendorContext<'_>,
         id: u64,
-        wanted: Vec<FirewallScope>,
+        added: Vec<FirewallScope>,
     ) -> Vec<u64> {
         let mut actions = Vec::new();
-        for one in wanted {
-            let FirewallScope::Server(server) = one else {
-                self.firewall_mut(id).applied.push(one);
+        for scope in added {
+            let FirewallScope::Server(server) = scope else {
+                self.firewall_mut(id).applied.push(scope);
                 continue;
             };
             let firewall = self.firewall_mut(id);
-            firewall.applied.push(one);
+            firewall.applied.push(scope);
             firewall.pending.push(server);
-            let on = [("server", server), ("firewall", id)];
-            let effect = HetznerEffect::Filtered {
+            let subjects = [("server", server), ("firewall", id)];
+            let effect = HetznerEffect::FirewallChanged {
                 server,
                 firewall: id,
             };
-            actions.push(self.begin_short(context, "apply_firewall", &on, effect));
+            actions.push(self.start_short_action(context, "apply_firewall", &subjects, effect));
         }
         actions
     }
 
-    fn withdraw(
+    fn remove_from_scopes(
         &mut self,
         context: &mut VendorContext<'_>,
         id: u64,
-        unwanted: &[FirewallScope],
+        removed: &[FirewallScope],
     ) -> VendorResult<Vec<u64>> {
-        for one in unwanted {
+        for scope in removed {
             let firewall = self.firewall(id)?;
-            if firewall.applied.contains(one) {
+            if firewall.applied.contains(scope) {
                 continue;
             }
-            let by_selector = match one {
+            let by_selector = match scope {
                 FirewallScope::Server(server) => {
                     let server = &self.store.servers[server];
-                    firewall.applied.iter().any(|other| other.is_on(server))
+                    firewall.applied.iter().any(|other| other.includes(server))
                 }
                 FirewallScope::Selector(_) => false,
             };
@@ -236,39 +245,44 @@ impl FakeHetzner {
             });
         }
         let mut actions = Vec::new();
-        for one in unwanted {
+        for scope in removed {
             let firewall = self.firewall_mut(id);
-            firewall.applied.retain(|other| other != one);
-            if let FirewallScope::Server(server) = *one {
+            firewall.applied.retain(|other| other != scope);
+            if let FirewallScope::Server(server) = *scope {
                 firewall.pending.retain(|pending| *pending != server);
-                let on = [("server", server), ("firewall", id)];
-                let effect = HetznerEffect::Filtered {
+                let subjects = [("server", server), ("firewall", id)];
+                let effect = HetznerEffect::FirewallChanged {
                     server,
                     firewall: id,
                 };
-                actions.push(self.begin_short(context, "remove_firewall", &on, effect));
+                actions.push(self.start_short_action(
+                    context,
+                    "remove_firewall",
+                    &subjects,
+                    effect,
+                ));
             }
         }
         Ok(actions)
     }
 
-    /// The firewalls of a server, as its answer shows them.
-    pub(super) fn filters_of(&self, server: &HetznerServer) -> Vec<Value> {
+    /// Returns the firewalls of a server, as responses show them.
+    pub(super) fn firewalls_of(&self, server: &HetznerServer) -> Vec<Value> {
         let all = self.store.firewalls.values();
-        let on = all.filter(|it| it.applied.iter().any(|applied| applied.is_on(server)));
-        let shown = on.map(|it| {
+        let applying = all.filter(|it| it.applied.iter().any(|applied| applied.includes(server)));
+        let entries = applying.map(|it| {
             let pending = it.pending.contains(&server.base.id);
             let status = if pending { "pending" } else { "applied" };
             json!({"id": it.base.id, "status": status})
         });
-        shown.collect()
+        entries.collect()
     }
 
     pub(super) fn show_firewall(&self, firewall: &HetznerFirewall) -> Value {
-        let applied = firewall.applied.iter().map(|one| match one {
+        let applied = firewall.applied.iter().map(|scope| match scope {
             FirewallScope::Server(id) => json!({"type": "server", "server": {"id": id}}),
             FirewallScope::Selector(text) => {
-                let servers = self.store.servers.values().filter(|it| one.is_on(it));
+                let servers = self.store.servers.values().filter(|it| scope.includes(it));
                 let servers = servers.map(|it| {
                     let id = it.base.id;
                     json!({"type": "server", "server": {"id": id}})
@@ -284,7 +298,7 @@ impl FakeHetzner {
             "id": firewall.base.id,
             "name": firewall.base.name,
             "labels": firewall.base.labels,
-            "created": self.account.calendar.timestamp(firewall.base.made),
+            "created": self.account.calendar.timestamp(firewall.base.created_at),
             "rules": firewall.rules,
             "applied_to": applied.collect::<Vec<_>>(),
         })

@@ -14,11 +14,11 @@ impl FakeHetzner {
         let fields = HetznerFields::read(&context.request.body)?;
         let name = fields.name(128)?;
         if fields.text("type")? != "spread" {
-            return fields.wrong("type", "must be spread");
+            return fields.reject("type", "must be spread");
         }
         let labels = labels::read(&fields)?.unwrap_or_default();
-        self.unused(HetznerKind::PlacementGroup, &name, None)?;
-        let base = self.base(context, "placement_group", name, labels);
+        self.check_name_unused(HetznerKind::PlacementGroup, &name, None)?;
+        let base = self.new_object(context, "placement_group", name, labels);
         let id = base.id;
         self.store.groups.insert(id, PlacementGroup { base });
         let body = json!({"placement_group": self.show_group(id), "action": null});
@@ -30,7 +30,7 @@ impl FakeHetzner {
         context: &mut VendorContext<'_>,
         id: u64,
     ) -> VendorResult<VendorResponse> {
-        // Lists that are out of date still show the members.
+        // Delete the group first, so that stale lists still show its members.
         let response = self.delete_object(context, HetznerKind::PlacementGroup, id)?;
         for server in self.store.servers.values_mut() {
             server.group = server.group.filter(|group| *group != id);
@@ -56,11 +56,11 @@ impl FakeHetzner {
             return Err(VendorRefusal::coded(422, "server_not_stopped", why));
         }
         member.group = Some(group);
-        let on = [("server", server), ("placement_group", group)];
-        Ok(self.begin_short(
+        let subjects = [("server", server), ("placement_group", group)];
+        Ok(self.start_short_action(
             context,
             "add_to_placement_group",
-            &on,
+            &subjects,
             HetznerEffect::Nothing,
         ))
     }
@@ -68,11 +68,11 @@ impl FakeHetzner {
     pub(super) fn leave_group(&mut self, context: &mut VendorContext<'_>, server: u64) -> u64 {
         let member = self.store.servers.get_mut(&server).expect("it was found");
         member.group = None;
-        let on = [("server", server)];
-        self.begin_short(
+        let subjects = [("server", server)];
+        self.start_short_action(
             context,
             "remove_from_placement_group",
-            &on,
+            &subjects,
             HetznerEffect::Nothing,
         )
     }
@@ -90,7 +90,7 @@ impl FakeHetzner {
             "labels": base.labels,
             "type": "spread",
             "servers": members.map(|it| it.base.id).collect::<Vec<_>>(),
-            "created": self.account.calendar.timestamp(base.made),
+            "created": self.account.calendar.timestamp(base.created_at),
         })
     }
 }

@@ -14,12 +14,12 @@ impl FakeHetzner {
     ) -> VendorResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let name = fields.name(128)?;
-        let line = fields.text("public_key")?.trim().to_owned();
-        let Some(fingerprint) = fingerprint(&line) else {
-            return fields.wrong("public_key", "is not an SSH public key");
+        let public_key = fields.text("public_key")?.trim().to_owned();
+        let Some(fingerprint) = fingerprint(&public_key) else {
+            return fields.reject("public_key", "is not an SSH public key");
         };
         let labels = labels::read(&fields)?.unwrap_or_default();
-        self.unused(HetznerKind::SshKey, &name, None)?;
+        self.check_name_unused(HetznerKind::SshKey, &name, None)?;
         if self
             .store
             .keys
@@ -28,15 +28,15 @@ impl FakeHetzner {
         {
             return Err(refusal::taken("SSH key", "public_key"));
         }
-        let base = self.base(context, "ssh_key", name, labels);
+        let base = self.new_object(context, "ssh_key", name, labels);
         let key = HetznerKey {
             base,
-            line,
+            public_key,
             fingerprint,
         };
-        let shown = self.show_key(&key);
+        let body = self.show_key(&key);
         self.store.keys.insert(key.base.id, key);
-        Ok(VendorResponse::new(201, json!({"ssh_key": shown})))
+        Ok(VendorResponse::new(201, json!({"ssh_key": body})))
     }
 
     pub(super) fn show_key(&self, key: &HetznerKey) -> Value {
@@ -44,8 +44,8 @@ impl FakeHetzner {
             "id": key.base.id,
             "name": key.base.name,
             "labels": key.base.labels,
-            "created": self.account.calendar.timestamp(key.base.made),
-            "public_key": key.line,
+            "created": self.account.calendar.timestamp(key.base.created_at),
+            "public_key": key.public_key,
             "fingerprint": key.fingerprint,
         })
     }

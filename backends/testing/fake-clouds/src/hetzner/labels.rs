@@ -7,40 +7,40 @@ use std::collections::BTreeMap;
 
 pub(super) type HetznerLabels = BTreeMap<String, String>;
 
-/// The labels in a request; `None` if it has no such field.
+/// Parses the labels of a request. Returns `None` if it has no `labels` field.
 pub(super) fn read(fields: &HetznerFields) -> VendorResult<Option<HetznerLabels>> {
     let Some(value) = fields.get("labels") else {
         return Ok(None);
     };
     let Value::Object(map) = value else {
-        return fields.wrong("labels", "must be an object");
+        return fields.reject("labels", "must be an object");
     };
     let mut labels = HetznerLabels::new();
     for (key, value) in map {
         let Value::String(value) = value else {
-            return fields.wrong("labels", "values must be strings");
+            return fields.reject("labels", "values must be strings");
         };
         if !is_key(key) {
-            return fields.wrong("labels", &format!("invalid label key '{key}'"));
+            return fields.reject("labels", &format!("invalid label key '{key}'"));
         }
         if !is_value(value) {
-            return fields.wrong("labels", &format!("invalid label value '{value}'"));
+            return fields.reject("labels", &format!("invalid label value '{value}'"));
         }
         labels.insert(key.clone(), value.clone());
     }
     Ok(Some(labels))
 }
 
-/// An optional prefix of at most 253 characters, a slash, and a name of 1 to 63 characters.
+/// A key is a name of 1 to 63 characters, optionally after a prefix of at most 253 characters and a slash.
 fn is_key(key: &str) -> bool {
     let (prefix, name) = match key.split_once('/') {
         Some((prefix, name)) => (Some(prefix), name),
         None => (None, key),
     };
     let prefix = prefix.is_none_or(|prefix| {
-        let own = prefix == "hetzner.cloud" || prefix.ends_with(".hetzner.cloud");
-        let whole = !prefix.is_empty() && prefix.len() <= 253;
-        whole && !own && prefix.split('.').all(is_word)
+        let is_reserved = prefix == "hetzner.cloud" || prefix.ends_with(".hetzner.cloud");
+        let has_valid_length = !prefix.is_empty() && prefix.len() <= 253;
+        has_valid_length && !is_reserved && prefix.split('.').all(is_word)
     });
     prefix && is_word(name)
 }
@@ -49,17 +49,17 @@ fn is_value(value: &str) -> bool {
     value.is_empty() || is_word(value)
 }
 
-/// 1 to 63 letters, digits, dashes, underscores and dots; a letter or a digit at both ends.
+/// A word has 1 to 63 letters, digits, dashes, underscores and dots, and starts and ends with a letter or digit.
 fn is_word(word: &str) -> bool {
-    let inner = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
     let ends = [word.bytes().next(), word.bytes().last()];
     let ends = ends
         .iter()
         .all(|end| end.is_some_and(|b| b.is_ascii_alphanumeric()));
-    word.len() <= 63 && ends && word.bytes().all(inner)
+    word.len() <= 63 && ends && word.bytes().all(is_allowed)
 }
 
-/// Conditions that must all be true.
+/// A label selector, whose conditions must all be true.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct HetznerSelector(Vec<LabelCondition>);
 
@@ -73,14 +73,16 @@ enum LabelCondition {
 }
 
 impl HetznerSelector {
-    /// Reads `k==v`, `k=v`, `k!=v`, `k in (a,b)`, `k notin (a,b)`, `k`, `!k`, joined by commas.
+    /// Parses `k==v`, `k=v`, `k!=v`, `k in (a,b)`, `k notin (a,b)`, `k` and `!k`, separated by commas.
     pub(super) fn parse(text: &str) -> VendorResult<Self> {
-        let wrong = || refusal::invalid("label_selector", "is not a label selector");
-        let conditions = pieces(text).into_iter().map(|piece| condition(&piece));
+        let invalid = || refusal::invalid("label_selector", "is not a label selector");
+        let conditions = split_terms(text)
+            .into_iter()
+            .map(|term| parse_condition(&term));
         conditions
             .collect::<Option<_>>()
             .map(Self)
-            .ok_or_else(wrong)
+            .ok_or_else(invalid)
     }
 
     pub(super) fn matches(&self, labels: &HetznerLabels) -> bool {
@@ -96,26 +98,26 @@ impl HetznerSelector {
 }
 
 /// Splits at commas outside of parentheses.
-fn pieces(text: &str) -> Vec<String> {
-    let mut pieces = vec![String::new()];
+fn split_terms(text: &str) -> Vec<String> {
+    let mut terms = vec![String::new()];
     let mut depth = 0_u32;
     for c in text.chars() {
         match c {
             '(' => depth += 1,
             ')' => depth = depth.saturating_sub(1),
             ',' if depth == 0 => {
-                pieces.push(String::new());
+                terms.push(String::new());
                 continue;
             }
             _ => {}
         }
-        pieces.last_mut().expect("there is one").push(c);
+        terms.last_mut().expect("there is one").push(c);
     }
-    pieces
+    terms
 }
 
-fn condition(piece: &str) -> Option<LabelCondition> {
-    let piece = piece.trim();
+fn parse_condition(term: &str) -> Option<LabelCondition> {
+    let term = term.trim();
     let key = |text: &str| {
         let text = text.trim();
         is_key(text).then(|| text.to_owned())
@@ -124,26 +126,26 @@ fn condition(piece: &str) -> Option<LabelCondition> {
         let text = text.trim();
         is_value(text).then(|| vec![text.to_owned()])
     };
-    if let Some((left, right)) = piece.split_once("!=") {
+    if let Some((left, right)) = term.split_once("!=") {
         return Some(LabelCondition::NotIn(key(left)?, value(right)?));
     }
-    if let Some((left, right)) = piece.split_once("==").or_else(|| piece.split_once('=')) {
+    if let Some((left, right)) = term.split_once("==").or_else(|| term.split_once('=')) {
         return Some(LabelCondition::In(key(left)?, value(right)?));
     }
-    if let Some(list) = piece.strip_suffix(')') {
+    if let Some(list) = term.strip_suffix(')') {
         let (left, list) = list.split_once('(')?;
-        let (name, word) = left.trim().rsplit_once(char::is_whitespace)?;
+        let (name, operator) = left.trim().rsplit_once(char::is_whitespace)?;
         let each = list.split(',').map(value);
         let values = each.collect::<Option<Vec<_>>>()?.concat();
-        return match word {
+        return match operator {
             "in" => Some(LabelCondition::In(key(name)?, values)),
             "notin" => Some(LabelCondition::NotIn(key(name)?, values)),
             _ => None,
         };
     }
-    match piece.strip_prefix('!') {
+    match term.strip_prefix('!') {
         Some(name) => key(name).map(LabelCondition::Missing),
-        None => key(piece).map(LabelCondition::Exists),
+        None => key(term).map(LabelCondition::Exists),
     }
 }
 
@@ -176,9 +178,9 @@ mod tests {
             ("example.com/tier=web,env in (prod,dev),!missing", true),
             ("example.com/tier=web,env in (test),!missing", false),
         ];
-        for (text, chosen) in cases {
+        for (text, expected) in cases {
             let selector = HetznerSelector::parse(text).unwrap_or_else(|_| panic!("{text}"));
-            assert_eq!(selector.matches(&labels), chosen, "{text}");
+            assert_eq!(selector.matches(&labels), expected, "{text}");
         }
         for text in [
             "",

@@ -9,18 +9,18 @@ use std::cmp::Ordering;
 /// Default and maximum page size.
 const PER_PAGE: (usize, usize) = (25, 50);
 
-/// Answers the part of a list that the query asks for. `key` is the field of the list; `filters`
-/// are the text fields that can be filtered.
-pub(super) fn answer(
+/// Responds with the part of a list that the query selects. `key` is the list's field in the response; `filters` are
+/// the fields by which clients can filter.
+pub(super) fn respond(
     request: &VendorRequest,
     key: &str,
     filters: &[&str],
     mut entities: Vec<Value>,
 ) -> VendorResult<VendorResponse> {
     for name in filters {
-        let wanted: Vec<&str> = request.parameters(name).collect();
-        if !wanted.is_empty() {
-            entities.retain(|entity| wanted.iter().any(|w| is(&entity[*name], w)));
+        let values: Vec<&str> = request.parameters(name).collect();
+        if !values.is_empty() {
+            entities.retain(|entity| values.iter().any(|w| matches_value(&entity[*name], w)));
         }
     }
     if let Some(text) = request.parameter("label_selector") {
@@ -34,12 +34,12 @@ pub(super) fn answer(
     page(request, key, entities)
 }
 
-fn is(value: &Value, wanted: &str) -> bool {
+fn matches_value(value: &Value, expected: &str) -> bool {
     match value {
-        Value::String(text) => text == wanted,
+        Value::String(text) => text == expected,
         other => other
             .as_u64()
-            .is_some_and(|number| Ok(number) == wanted.parse()),
+            .is_some_and(|number| Ok(number) == expected.parse()),
     }
 }
 
@@ -60,11 +60,11 @@ fn sort(entities: &mut [Value], order: &str) -> VendorResult<()> {
         return Err(refusal::invalid("sort", "is not a known order"));
     }
     entities.sort_by(|a, b| {
-        let found = compare(&a[field], &b[field]);
+        let ordering = compare(&a[field], &b[field]);
         if direction == "desc" {
-            found.reverse()
+            ordering.reverse()
         } else {
-            found
+            ordering
         }
     });
     Ok(())
@@ -96,7 +96,7 @@ mod tests {
     use super::*;
     use std::collections::BTreeMap;
 
-    fn ask(query: &[(&str, &str)]) -> VendorResult<VendorResponse> {
+    fn list(query: &[(&str, &str)]) -> VendorResult<VendorResponse> {
         let request = VendorRequest {
             method: "GET".to_owned(),
             path: "/servers".to_owned(),
@@ -111,18 +111,18 @@ mod tests {
             let colour = if id % 2 == 0 { "red" } else { "blue" };
             json!({"id": id, "name": format!("s{:02}", 60 - id), "labels": {"colour": colour}})
         });
-        answer(&request, "servers", &["name"], entities.collect())
+        respond(&request, "servers", &["name"], entities.collect())
     }
 
     fn ids(query: &[(&str, &str)]) -> (Vec<u64>, Value) {
-        let body = ask(query).expect("a good query").body.expect("a body");
+        let body = list(query).expect("a good query").body.expect("a body");
         let all = body["servers"].as_array().expect("a list");
         let all = all.iter().map(|e| e["id"].as_u64().expect("an id"));
         (all.collect(), body["meta"]["pagination"].clone())
     }
 
     #[test]
-    fn answer_names_the_other_pages() {
+    fn respond_names_the_other_pages() {
         let (first, meta) = ids(&[]);
         assert_eq!(first, (1..=25).collect::<Vec<_>>());
         assert_eq!(meta["previous_page"], Value::Null);
@@ -140,17 +140,17 @@ mod tests {
         let (beyond, meta) = ids(&[("page", "9"), ("per_page", "50")]);
         assert!(beyond.is_empty());
         assert_eq!(meta["next_page"], Value::Null);
-        assert!(ask(&[("per_page", "51")]).is_err() && ask(&[("page", "0")]).is_err());
+        assert!(list(&[("per_page", "51")]).is_err() && list(&[("page", "0")]).is_err());
     }
 
     #[test]
-    fn answer_filters_and_sorts_before_it_pages() {
+    fn respond_filters_and_sorts_before_it_paginates() {
         let (found, _) = ids(&[("name", "s59")]);
         assert_eq!(found, [1]);
         let (found, meta) = ids(&[("label_selector", "colour=red"), ("sort", "id:desc")]);
         assert_eq!((found[0], &meta["total_entries"]), (60, &json!(30)));
         let (found, _) = ids(&[("sort", "name")]);
         assert_eq!(found[0], 60);
-        assert!(ask(&[("sort", "colour")]).is_err());
+        assert!(list(&[("sort", "colour")]).is_err());
     }
 }

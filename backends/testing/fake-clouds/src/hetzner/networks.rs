@@ -29,39 +29,43 @@ impl HetznerNetwork {
         Ipv4Addr::from(u32::from(self.block.network()) + 1)
     }
 
-    /// Reads a subnet, which must fit into the network.
-    fn subnet(&self, fields: &HetznerFields) -> VendorResult<HetznerSubnet> {
+    /// Parses a subnet, which must fit into the network.
+    fn parse_subnet(&self, fields: &HetznerFields) -> VendorResult<HetznerSubnet> {
         let kind = fields.text("type")?.to_owned();
         if !["cloud", "server", "vswitch"].contains(&kind.as_str()) {
-            return fields.wrong("type", "must be cloud, server or vswitch");
+            return fields.reject("type", "must be cloud, server or vswitch");
         }
         let zone = fields.text("network_zone")?.to_owned();
         if !is_zone(&zone) {
-            return fields.wrong("network_zone", "is not known");
+            return fields.reject("network_zone", "is not known");
         }
         let vswitch = fields.maybe_number("vswitch_id")?;
         if vswitch.is_some() != (kind == "vswitch") {
-            return fields.wrong("vswitch_id", "belongs to subnets of type vswitch");
+            return fields.reject("vswitch_id", "belongs to subnets of type vswitch");
         }
         let taken = |block: &Ipv4Net| {
             let subnets = self.subnets.iter().any(|it| overlap(&it.block, block));
-            subnets || self.routes.iter().any(|(to, _)| overlap(to, block))
+            subnets
+                || self
+                    .routes
+                    .iter()
+                    .any(|(destination, _)| overlap(destination, block))
         };
         let block = match fields.maybe_block("ip_range")? {
             Some(block) => block,
             None => {
                 let mut all = self.block.subnets(24).into_iter().flatten();
                 let Some(free) = all.find(|block| !taken(block)) else {
-                    return fields.wrong("ip_range", "no /24 is left");
+                    return fields.reject("ip_range", "no /24 is left");
                 };
                 free
             }
         };
         if !self.block.contains(&block) || block.prefix_len() > 30 {
-            return fields.wrong("ip_range", "must be within the network and at least a /30");
+            return fields.reject("ip_range", "must be within the network and at least a /30");
         }
         if taken(&block) {
-            return fields.wrong("ip_range", "overlaps a subnet or a route");
+            return fields.reject("ip_range", "overlaps a subnet or a route");
         }
         Ok(HetznerSubnet {
             block,
@@ -71,25 +75,32 @@ impl HetznerNetwork {
         })
     }
 
-    fn route(&self, fields: &HetznerFields) -> VendorResult<(Ipv4Net, Ipv4Addr)> {
-        let to = fields.block("destination")?;
-        let everywhere = to.prefix_len() == 0;
-        if !everywhere && !PRIVATE.iter().any(|block| block.contains(&to)) {
-            return fields.wrong("destination", "must be private or 0.0.0.0/0");
+    fn parse_route(&self, fields: &HetznerFields) -> VendorResult<(Ipv4Net, Ipv4Addr)> {
+        let destination = fields.block("destination")?;
+        let is_default_route = destination.prefix_len() == 0;
+        if !is_default_route && !PRIVATE.iter().any(|block| block.contains(&destination)) {
+            return fields.reject("destination", "must be private or 0.0.0.0/0");
         }
-        let taken = self.subnets.iter().any(|it| overlap(&it.block, &to))
-            || self.routes.iter().any(|(other, _)| overlap(other, &to))
-            || to.contains(&PUBLIC_GATEWAY);
-        if taken && !everywhere {
-            return fields.wrong("destination", "overlaps a subnet or a route");
+        let taken = self
+            .subnets
+            .iter()
+            .any(|it| overlap(&it.block, &destination))
+            || self
+                .routes
+                .iter()
+                .any(|(other, _)| overlap(other, &destination))
+            || destination.contains(&PUBLIC_GATEWAY);
+        if taken && !is_default_route {
+            return fields.reject("destination", "overlaps a subnet or a route");
         }
-        let Some(by) = fields.maybe_address("gateway")? else {
-            return fields.wrong("gateway", "is missing");
+        let Some(gateway) = fields.maybe_address("gateway")? else {
+            return fields.reject("gateway", "is missing");
         };
-        if by == self.gateway() || by == PUBLIC_GATEWAY || !self.block.contains(&by) {
-            return fields.wrong("gateway", "must be an address of a server in the network");
+        if gateway == self.gateway() || gateway == PUBLIC_GATEWAY || !self.block.contains(&gateway)
+        {
+            return fields.reject("gateway", "must be an address of a server in the network");
         }
-        Ok((to, by))
+        Ok((destination, gateway))
     }
 }
 
@@ -106,29 +117,29 @@ impl FakeHetzner {
         let fields = HetznerFields::read(&context.request.body)?;
         let name = fields.name(64)?;
         let block = network_block(&fields)?;
-        let exposed = fields.flag("expose_routes_to_vswitch", false)?;
+        let exposes_routes = fields.flag("expose_routes_to_vswitch", false)?;
         let labels = labels::read(&fields)?.unwrap_or_default();
         let (subnets, routes) = (fields.objects("subnets")?, fields.objects("routes")?);
-        self.unused(HetznerKind::Network, &name, None)?;
+        self.check_name_unused(HetznerKind::Network, &name, None)?;
         let mut network = HetznerNetwork {
-            base: self.base(context, "network", name, labels),
+            base: self.new_object(context, "network", name, labels),
             block,
             subnets: Vec::new(),
             routes: Vec::new(),
-            exposed,
+            exposes_routes,
         };
         for subnet in &subnets {
-            let subnet = network.subnet(subnet)?;
+            let subnet = network.parse_subnet(subnet)?;
             network.subnets.push(subnet);
         }
         for route in &routes {
-            let route = network.route(route)?;
+            let route = network.parse_route(route)?;
             network.routes.push(route);
         }
         let id = network.base.id;
-        let shown = self.show_network(&network);
+        let body = self.show_network(&network);
         self.store.networks.insert(id, network);
-        Ok(VendorResponse::new(201, json!({"network": shown})))
+        Ok(VendorResponse::new(201, json!({"network": body})))
     }
 
     pub(super) fn update_network(
@@ -138,9 +149,9 @@ impl FakeHetzner {
     ) -> VendorResult<VendorResponse> {
         let fields = HetznerFields::read(&context.request.body)?;
         let (name, labels) = self.name_and_labels(&fields, HetznerKind::Network, id)?;
-        let exposed = fields.flag("expose_routes_to_vswitch", self.network(id)?.exposed)?;
+        let exposed = fields.flag("expose_routes_to_vswitch", self.network(id)?.exposes_routes)?;
         self.rename(HetznerKind::Network, id, name, labels)?;
-        self.network_mut(id).exposed = exposed;
+        self.network_mut(id).exposes_routes = exposed;
         self.get_object(HetznerKind::Network, id)
     }
 
@@ -154,10 +165,10 @@ impl FakeHetzner {
         if network.base.protected {
             return Err(refusal::protected("network"));
         }
-        if self.locked(("network", id)) {
-            return Err(changing());
+        if self.is_locked(("network", id)) {
+            return Err(change_in_progress());
         }
-        // Lists that are out of date still show the attached servers.
+        // Delete the network first, so that stale lists still show its attached servers.
         let response = self.delete_object(context, HetznerKind::Network, id)?;
         for server in self.store.servers.values_mut() {
             server.nets.retain(|net| net.network != id);
@@ -172,38 +183,40 @@ impl FakeHetzner {
         command: &str,
     ) -> VendorResult<VendorResponse> {
         self.network(id)?;
-        if self.locked(("network", id)) {
-            return Err(changing());
+        if self.is_locked(("network", id)) {
+            return Err(change_in_progress());
         }
         let fields = HetznerFields::read(&context.request.body)?;
         let command = match command {
             "add_subnet" => {
-                let subnet = self.network(id)?.subnet(&fields)?;
+                let subnet = self.network(id)?.parse_subnet(&fields)?;
                 self.network_mut(id).subnets.push(subnet);
                 "add_subnet"
             }
             "delete_subnet" => self.delete_subnet(id, &fields)?,
             "add_route" => {
-                let route = self.network(id)?.route(&fields)?;
+                let route = self.network(id)?.parse_route(&fields)?;
                 self.network_mut(id).routes.push(route);
                 "add_route"
             }
             "delete_route" => {
-                let to = fields.block("destination")?;
-                let before = self.network(id)?.routes.len();
+                let destination = fields.block("destination")?;
+                let old_count = self.network(id)?.routes.len();
                 let network = self.network_mut(id);
-                network.routes.retain(|(other, _)| *other != to);
-                if network.routes.len() == before {
-                    return fields.wrong("destination", "there is no such route");
+                network.routes.retain(|(other, _)| *other != destination);
+                if network.routes.len() == old_count {
+                    return fields.reject("destination", "there is no such route");
                 }
                 "delete_route"
             }
             "change_ip_range" => {
-                let (is, wanted) = (self.network(id)?.block, network_block(&fields)?);
-                if wanted.network() != is.network() || wanted.prefix_len() > is.prefix_len() {
-                    return fields.wrong("ip_range", "can only be extended at its end");
+                let (current, requested) = (self.network(id)?.block, network_block(&fields)?);
+                if requested.network() != current.network()
+                    || requested.prefix_len() > current.prefix_len()
+                {
+                    return fields.reject("ip_range", "can only be extended at its end");
                 }
-                self.network_mut(id).block = wanted;
+                self.network_mut(id).block = requested;
                 "change_ip_range"
             }
             "change_protection" => {
@@ -211,11 +224,11 @@ impl FakeHetzner {
                 self.network_mut(id).base.protected = protected;
                 "change_protection"
             }
-            _ => return Err(refusal::no_such_method()),
+            _ => return Err(refusal::method_not_allowed()),
         };
-        let on = [("network", id)];
-        let action = self.begin_short(context, command, &on, HetznerEffect::Nothing);
-        Ok(self.one_action(context, action))
+        let subjects = [("network", id)];
+        let action = self.start_short_action(context, command, &subjects, HetznerEffect::Nothing);
+        Ok(self.action_response(context, action))
     }
 
     fn network_mut(&mut self, id: u64) -> &mut HetznerNetwork {
@@ -226,7 +239,7 @@ impl FakeHetzner {
     fn delete_subnet(&mut self, id: u64, fields: &HetznerFields) -> VendorResult<&'static str> {
         let block = fields.block("ip_range")?;
         if self.network(id)?.subnets.iter().all(|it| it.block != block) {
-            return fields.wrong("ip_range", "there is no such subnet");
+            return fields.reject("ip_range", "there is no such subnet");
         }
         let mut nets = self.store.servers.values().flat_map(|server| &server.nets);
         if nets.any(|net| net.network == id && block.contains(&net.address)) {
@@ -248,11 +261,11 @@ impl FakeHetzner {
             })
         });
         let routes = network.routes.iter();
-        let routes = routes.map(|(to, by)| json!({"destination": to.to_string(), "gateway": by}));
+        let routes = routes.map(|(destination, gateway)| json!({"destination": destination.to_string(), "gateway": gateway}));
         let id = network.base.id;
         let servers = self.store.servers.values().filter(|server| {
             let mut nets = server.nets.iter();
-            nets.any(|net| net.network == id && net.done)
+            nets.any(|net| net.network == id && net.is_complete)
         });
         json!({
             "id": id,
@@ -264,8 +277,8 @@ impl FakeHetzner {
             "load_balancers": [],
             "protection": {"delete": network.base.protected},
             "labels": network.base.labels,
-            "created": self.account.calendar.timestamp(network.base.made),
-            "expose_routes_to_vswitch": network.exposed,
+            "created": self.account.calendar.timestamp(network.base.created_at),
+            "expose_routes_to_vswitch": network.exposes_routes,
         })
     }
 }
@@ -274,7 +287,7 @@ fn network_block(fields: &HetznerFields) -> VendorResult<Ipv4Net> {
     let block = fields.block("ip_range")?;
     let private = PRIVATE.iter().any(|range| range.contains(&block));
     if !private || block.prefix_len() > 24 {
-        return fields.wrong(
+        return fields.reject(
             "ip_range",
             "must be a private range of RFC 1918, at least a /24",
         );
@@ -282,6 +295,6 @@ fn network_block(fields: &HetznerFields) -> VendorResult<Ipv4Net> {
     Ok(block)
 }
 
-fn changing() -> VendorRefusal {
+fn change_in_progress() -> VendorRefusal {
     VendorRefusal::coded(409, "conflict", "a change is currently being performed")
 }

@@ -8,8 +8,8 @@ use crate::wire::{VendorResponse, VendorResult};
 use serde_json::{Value, json};
 
 impl FakeHetzner {
-    /// The common part of a new object.
-    pub(super) fn base(
+    /// Registers a new object, and returns the fields that all kinds have.
+    pub(super) fn new_object(
         &mut self,
         context: &mut VendorContext<'_>,
         kind: &'static str,
@@ -18,16 +18,16 @@ impl FakeHetzner {
     ) -> HetznerObject {
         HetznerObject {
             id: self.store.next_id(),
-            listed: self.account.register(context, kind, &name),
-            made: context.now,
+            listed_from: self.account.register(context, kind, &name),
+            created_at: context.now,
             protected: false,
             name,
             labels,
         }
     }
 
-    /// Refuses a name that another object of the kind has.
-    pub(super) fn unused(
+    /// Refuses a name that another object of the same kind has.
+    pub(super) fn check_name_unused(
         &self,
         kind: HetznerKind,
         name: &str,
@@ -75,15 +75,15 @@ impl FakeHetzner {
             HetznerKind::PrimaryIp => &["name", "ip"],
         };
         let all = self.store.objects(kind).into_iter();
-        let all = all.map(|it| (it.listed, self.show_object(kind, it.id)));
+        let all = all.map(|it| (it.listed_from, self.show_object(kind, it.id)));
         let all = self.account.listed(context, kind.plural(), all);
-        listing::answer(context.request, kind.plural(), filters, all)
+        listing::respond(context.request, kind.plural(), filters, all)
     }
 
     pub(super) fn get_object(&self, kind: HetznerKind, id: u64) -> VendorResult<VendorResponse> {
         self.object(kind, id)?;
-        let (key, shown) = (kind.singular(), self.show_object(kind, id));
-        Ok(VendorResponse::new(200, json!({ key: shown })))
+        let (key, body) = (kind.singular(), self.show_object(kind, id));
+        Ok(VendorResponse::new(200, json!({ key: body })))
     }
 
     /// Returns the name and the labels that an object has after an update.
@@ -110,13 +110,13 @@ impl FakeHetzner {
         name: String,
         labels: HetznerLabels,
     ) -> VendorResult<()> {
-        self.unused(kind, &name, Some(id))?;
+        self.check_name_unused(kind, &name, Some(id))?;
         let base = self.store.object_mut(kind, id).expect("it was found");
         (base.name, base.labels) = (name, labels);
         Ok(())
     }
 
-    /// Updates an object of which only the name and the labels can change.
+    /// Updates an object whose only mutable fields are the name and the labels.
     pub(super) fn update_object(
         &mut self,
         context: &VendorContext<'_>,
@@ -129,7 +129,7 @@ impl FakeHetzner {
         self.get_object(kind, id)
     }
 
-    /// Deletes an object at once. Lists may still show it for a while.
+    /// Deletes an object immediately. Lists may still show it for a while.
     pub(super) fn delete_object(
         &mut self,
         context: &mut VendorContext<'_>,
@@ -137,10 +137,10 @@ impl FakeHetzner {
         id: u64,
     ) -> VendorResult<VendorResponse> {
         let name = self.object(kind, id)?.name.clone();
-        let shown = self.show_object(kind, id);
+        let body = self.show_object(kind, id);
         self.store.remove(kind, id);
         self.account
-            .keep_listed(context, kind.singular(), kind.plural(), &name, shown);
-        Ok(VendorResponse::nothing())
+            .keep_listed(context, kind.singular(), kind.plural(), &name, body);
+        Ok(VendorResponse::no_content())
     }
 }

@@ -9,14 +9,16 @@ use serde_json::{Value, json};
 impl FakeHetzner {
     fn offers(&self, context: &VendorContext<'_>, plural: &str) -> Vec<Value> {
         match plural {
-            "locations" => LOCATIONS.iter().map(|it| it.shown()).collect(),
+            "locations" => LOCATIONS.iter().map(|it| it.to_json()).collect(),
             "server_types" => {
                 let (faults, now) = (&context.faults, context.now);
                 let all = SERVER_TYPES.iter();
-                let shown = all.map(|it| it.shown(|at| !faults.sold_out(now, at.name, it.name)));
-                shown.collect()
+                let types = all.map(|it| {
+                    it.to_json(|location| !faults.is_sold_out(now, location.name, it.name))
+                });
+                types.collect()
             }
-            "images" => IMAGES.iter().map(|it| it.shown()).collect(),
+            "images" => IMAGES.iter().map(|it| it.to_json()).collect(),
             other => panic!("{other} is not in the catalog"),
         }
     }
@@ -31,7 +33,7 @@ impl FakeHetzner {
             _ => &["name"],
         };
         let all = self.offers(context, plural);
-        listing::answer(context.request, plural, filters, all)
+        listing::respond(context.request, plural, filters, all)
     }
 
     pub(super) fn get_offer(
@@ -40,11 +42,11 @@ impl FakeHetzner {
         plural: &str,
         id: u64,
     ) -> VendorResult<VendorResponse> {
-        let one = plural.trim_end_matches('s');
+        let singular = plural.trim_end_matches('s');
         let mut all = self.offers(context, plural).into_iter();
         match all.find(|it| it["id"] == id) {
-            Some(found) => Ok(VendorResponse::new(200, json!({one: found}))),
-            None => Err(refusal::not_found(one, id)),
+            Some(found) => Ok(VendorResponse::new(200, json!({singular: found}))),
+            None => Err(refusal::not_found(singular, id)),
         }
     }
 }

@@ -1,10 +1,9 @@
 //! Primary IPs: the public addresses of servers.
 //!
-//! IPv4 addresses come from the account's range, IPv6 addresses from the one for documentation
-//! (RFC 3849).
+//! IPv4 addresses come from the account's range, and IPv6 addresses from the documentation range (RFC 3849).
 
 use super::catalog::{HetznerLocation, LOCATIONS};
-use super::reference::chosen;
+use super::reference::resolve;
 use super::refusal::{self, HetznerFields};
 use super::store::{HetznerAddress, HetznerEffect, HetznerKind, HetznerStatus, PrimaryIp};
 use super::{FakeHetzner, VendorContext, labels};
@@ -16,7 +15,7 @@ use serde_json::{Value, json};
 pub(super) enum PrimaryIpChoice {
     NewV4,
     NewV6,
-    Given(u64),
+    Existing(u64),
 }
 
 impl HetznerAddress {
@@ -29,9 +28,8 @@ impl HetznerAddress {
 }
 
 impl PrimaryIp {
-    /// The vendor's reverse DNS name.
-    pub(super) fn reverse(&self) -> String {
-        match self.number {
+    pub(super) fn reverse_dns_name(&self) -> String {
+        match self.ip {
             HetznerAddress::V4(ip) => {
                 let [a, b, c, d] = ip.octets();
                 format!("static.{d}.{c}.{b}.{a}.clients.your-server.example")
@@ -42,8 +40,8 @@ impl PrimaryIp {
 }
 
 impl FakeHetzner {
-    /// The addresses that a request asks for.
-    pub(super) fn wanted_addresses(
+    /// Returns the IPv4 and IPv6 addresses that a new server requests.
+    pub(super) fn requested_addresses(
         &self,
         fields: &HetznerFields,
         location: &HetznerLocation,
@@ -51,9 +49,9 @@ impl FakeHetzner {
         let Some(public) = fields.object("public_net")? else {
             return Ok((Some(PrimaryIpChoice::NewV4), Some(PrimaryIpChoice::NewV6)));
         };
-        let one = |flag: &str,
-                   field: &str,
-                   new: PrimaryIpChoice|
+        let parse_choice = |flag: &str,
+                            field: &str,
+                            new: PrimaryIpChoice|
          -> VendorResult<Option<PrimaryIpChoice>> {
             if !public.flag(flag, true)? {
                 return Ok(None);
@@ -61,10 +59,10 @@ impl FakeHetzner {
             let Some(id) = public.maybe_number(field)? else {
                 return Ok(Some(new));
             };
-            let Some(given) = self.store.primary_ips.get(&id) else {
+            let Some(existing) = self.store.primary_ips.get(&id) else {
                 return Err(refusal::not_found("primary_ip", id));
             };
-            let v4 = matches!(given.number, HetznerAddress::V4(_));
+            let v4 = matches!(existing.ip, HetznerAddress::V4(_));
             if v4 != (new == PrimaryIpChoice::NewV4) {
                 let why = "the primary IP has the wrong version";
                 return Err(VendorRefusal::coded(
@@ -73,11 +71,11 @@ impl FakeHetzner {
                     why,
                 ));
             }
-            if given.server.is_some() {
+            if existing.server.is_some() {
                 let why = "the primary IP is already assigned";
                 return Err(VendorRefusal::coded(422, "primary_ip_assigned", why));
             }
-            if given.location.id != location.id {
+            if existing.location.id != location.id {
                 let why = "the primary IP is in another location";
                 return Err(VendorRefusal::coded(
                     422,
@@ -85,35 +83,39 @@ impl FakeHetzner {
                     why,
                 ));
             }
-            Ok(Some(PrimaryIpChoice::Given(id)))
+            Ok(Some(PrimaryIpChoice::Existing(id)))
         };
-        let ipv4 = one("enable_ipv4", "ipv4", PrimaryIpChoice::NewV4)?;
-        Ok((ipv4, one("enable_ipv6", "ipv6", PrimaryIpChoice::NewV6)?))
+        let ipv4 = parse_choice("enable_ipv4", "ipv4", PrimaryIpChoice::NewV4)?;
+        Ok((
+            ipv4,
+            parse_choice("enable_ipv6", "ipv6", PrimaryIpChoice::NewV6)?,
+        ))
     }
 
-    /// Gives a server an address and returns the id of the primary IP.
-    pub(super) fn assign(
+    /// Assigns an address to a server, and returns the ID of the primary IP.
+    pub(super) fn assign_primary_ip(
         &mut self,
         context: &mut VendorContext<'_>,
-        wanted: Option<PrimaryIpChoice>,
+        choice: Option<PrimaryIpChoice>,
         server: u64,
         location: &'static HetznerLocation,
     ) -> Option<u64> {
-        let id = match wanted? {
-            PrimaryIpChoice::Given(id) => id,
+        let id = match choice? {
+            PrimaryIpChoice::Existing(id) => id,
             new @ (PrimaryIpChoice::NewV4 | PrimaryIpChoice::NewV6) => {
-                let number = self.number(new == PrimaryIpChoice::NewV4);
+                let ip = self.allocate_address(new == PrimaryIpChoice::NewV4);
                 let name = format!("primary_ip-{}", self.store.next_id());
-                let base = self.base(context, "primary_ip", name, labels::HetznerLabels::new());
+                let base =
+                    self.new_object(context, "primary_ip", name, labels::HetznerLabels::new());
                 let id = base.id;
-                let made = PrimaryIp {
+                let primary_ip = PrimaryIp {
                     base,
-                    number,
+                    ip,
                     location,
                     server: None,
                     auto_delete: true,
                 };
-                self.store.primary_ips.insert(id, made);
+                self.store.primary_ips.insert(id, primary_ip);
                 id
             }
         };
@@ -127,23 +129,18 @@ impl FakeHetzner {
         Some(id)
     }
 
-    /// The next free address. An address is reused as late as possible.
-    fn number(&mut self, v4: bool) -> HetznerAddress {
+    /// Allocates the next free address. An address is reused as late as possible.
+    fn allocate_address(&mut self, v4: bool) -> HetznerAddress {
         loop {
-            let given = &mut self.store.numbers[usize::from(v4)];
-            *given += 1;
-            let number = if v4 {
-                HetznerAddress::V4(self.account.public_address(u64::from(*given - 1)))
+            let count = &mut self.store.address_counts[usize::from(v4)];
+            *count += 1;
+            let ip = if v4 {
+                HetznerAddress::V4(self.account.public_address(u64::from(*count - 1)))
             } else {
-                HetznerAddress::V6(*given as u16)
+                HetznerAddress::V6(*count as u16)
             };
-            if self
-                .store
-                .primary_ips
-                .values()
-                .all(|it| it.number != number)
-            {
-                return number;
+            if self.store.primary_ips.values().all(|it| it.ip != ip) {
+                return ip;
             }
         }
     }
@@ -162,29 +159,29 @@ impl FakeHetzner {
         let v4 = match fields.text("type")? {
             "ipv4" => true,
             "ipv6" => false,
-            _ => return fields.wrong("type", "must be ipv4 or ipv6"),
+            _ => return fields.reject("type", "must be ipv4 or ipv6"),
         };
         if fields.get("assignee_id").is_some() {
-            return fields.wrong(
+            return fields.reject(
                 "assignee_id",
                 "addresses are assigned when a server is made",
             );
         }
-        let location = chosen(&fields, "location", LOCATIONS.iter(), |it| (it.id, it.name))?;
+        let location = resolve(&fields, "location", LOCATIONS.iter(), |it| (it.id, it.name))?;
         let auto_delete = fields.flag("auto_delete", false)?;
         let labels = labels::read(&fields)?.unwrap_or_default();
-        self.unused(HetznerKind::PrimaryIp, &name, None)?;
-        let number = self.number(v4);
-        let base = self.base(context, "primary_ip", name, labels);
+        self.check_name_unused(HetznerKind::PrimaryIp, &name, None)?;
+        let ip = self.allocate_address(v4);
+        let base = self.new_object(context, "primary_ip", name, labels);
         let id = base.id;
-        let made = PrimaryIp {
+        let primary_ip = PrimaryIp {
             base,
-            number,
+            ip,
             location,
             server: None,
             auto_delete,
         };
-        self.store.primary_ips.insert(id, made);
+        self.store.primary_ips.insert(id, primary_ip);
         let shown = self.show_primary(self.primary(id)?);
         let body = json!({"primary_ip": shown});
         Ok(VendorResponse::new(201, body))
@@ -214,7 +211,7 @@ impl FakeHetzner {
             return Err(refusal::protected("primary_ip"));
         }
         if address.server.is_some() {
-            // Since 2026-05-01 the vendor does not unassign it automatically.
+            // Since 2026-05-01, the vendor no longer unassigns the address automatically.
             let why = "the primary IP must be unassigned";
             return Err(VendorRefusal::coded(422, "must_be_unassigned", why));
         }
@@ -229,42 +226,47 @@ impl FakeHetzner {
     ) -> VendorResult<VendorResponse> {
         let address = self.primary(id)?;
         let Some(server) = address.server.filter(|_| command == "unassign") else {
-            return Err(refusal::no_such_method());
+            return Err(refusal::method_not_allowed());
         };
         if self.store.servers[&server].status != HetznerStatus::Off {
             let why = "the server must be stopped";
             return Err(VendorRefusal::coded(422, "server_not_stopped", why));
         }
-        self.unlocked(server)?;
-        let holder = self.store.servers.get_mut(&server).expect("it was found");
-        holder.ipv4 = holder.ipv4.filter(|held| *held != id);
-        holder.ipv6 = holder.ipv6.filter(|held| *held != id);
+        self.check_unlocked(server)?;
+        let owner = self.store.servers.get_mut(&server).expect("it was found");
+        owner.ipv4 = owner.ipv4.filter(|assigned| *assigned != id);
+        owner.ipv6 = owner.ipv6.filter(|assigned| *assigned != id);
         self.store
             .primary_ips
             .get_mut(&id)
             .expect("it was found")
             .server = None;
-        let on = [("primary_ip", id), ("server", server)];
-        let action = self.begin_short(context, "unassign_primary_ip", &on, HetznerEffect::Nothing);
-        Ok(self.one_action(context, action))
+        let subjects = [("primary_ip", id), ("server", server)];
+        let action = self.start_short_action(
+            context,
+            "unassign_primary_ip",
+            &subjects,
+            HetznerEffect::Nothing,
+        );
+        Ok(self.action_response(context, action))
     }
 
     pub(super) fn show_primary(&self, address: &PrimaryIp) -> Value {
-        let reverse = match address.number {
-            HetznerAddress::V4(ip) => json!([{"ip": ip, "dns_ptr": address.reverse()}]),
+        let reverse = match address.ip {
+            HetznerAddress::V4(ip) => json!([{"ip": ip, "dns_ptr": address.reverse_dns_name()}]),
             HetznerAddress::V6(_) => json!([]),
         };
         json!({
             "id": address.base.id,
             "name": address.base.name,
-            "type": if matches!(address.number, HetznerAddress::V4(_)) { "ipv4" } else { "ipv6" },
-            "ip": address.number.text(),
+            "type": if matches!(address.ip, HetznerAddress::V4(_)) { "ipv4" } else { "ipv6" },
+            "ip": address.ip.text(),
             "labels": address.base.labels,
-            "created": self.account.calendar.timestamp(address.base.made),
+            "created": self.account.calendar.timestamp(address.base.created_at),
             "blocked": false,
             "protection": {"delete": address.base.protected},
             "dns_ptr": reverse,
-            "location": address.location.shown(),
+            "location": address.location.to_json(),
             "assignee_id": address.server,
             // `unassigned` exists since 2026-08-01.
             "assignee_type": if address.server.is_some() { "server" } else { "unassigned" },

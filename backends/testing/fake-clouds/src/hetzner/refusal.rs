@@ -1,4 +1,4 @@
-//! Hetzner Cloud's error answers: `{"error": {"code", "message", "details"}}`.
+//! Hetzner Cloud's error responses: `{"error": {"code", "message", "details"}}`.
 //!
 //! Codes and statuses are from the API reference, "Errors" and "Operation specific errors".
 
@@ -31,32 +31,30 @@ pub(super) fn not_found(kind: &str, id: impl std::fmt::Display) -> VendorRefusal
     VendorRefusal::new(404, format!("{kind} with ID '{id}' not found"))
 }
 
-/// Another object has the value already.
+/// Another object already has this value in a unique field.
 pub(super) fn taken(kind: &str, field: &str) -> VendorRefusal {
     let message = format!("{kind} {field} is already used");
     let details = json!({"fields": [{"name": field}]});
     VendorRefusal::coded(409, "uniqueness_error", message).with_details(details)
 }
 
-/// The account has reached a limit.
-pub(super) fn too_many(limit: &str) -> VendorRefusal {
+pub(super) fn limit_exceeded(limit: &str) -> VendorRefusal {
     let message = format!("{limit} limit exceeded");
     let details = json!({"limits": [{"name": format!("{limit}_limit")}]});
     VendorRefusal::coded(403, "resource_limit_exceeded", message).with_details(details)
 }
 
-/// Another action locks it.
+/// Another action locks the object.
 pub(super) fn locked(kind: &str) -> VendorRefusal {
     VendorRefusal::new(423, format!("{kind} is locked"))
 }
 
-/// It is protected from deletion.
+/// The object is protected from deletion.
 pub(super) fn protected(kind: &str) -> VendorRefusal {
     VendorRefusal::coded(423, "protected", format!("{kind} deletion is protected"))
 }
 
-/// The path does not support the method.
-pub(super) fn no_such_method() -> VendorRefusal {
+pub(super) fn method_not_allowed() -> VendorRefusal {
     VendorRefusal::coded(405, "method_not_allowed", "method not allowed")
 }
 
@@ -67,8 +65,11 @@ pub(super) fn denied(cause: DeniedRequest) -> VendorRefusal {
             VendorRefusal::new(401, "the token you have provided is invalid")
         }
         DeniedRequest::RateLimited(limit) => {
-            let hour = 3_600_000_000_000 / limit.interval.0.max(1);
-            VendorRefusal::new(429, format!("limit of {hour} requests per hour reached"))
+            let per_hour = 3_600_000_000_000 / limit.interval.0.max(1);
+            VendorRefusal::new(
+                429,
+                format!("limit of {per_hour} requests per hour reached"),
+            )
         }
         DeniedRequest::Failed(status, code) => {
             VendorRefusal::new(status, "the request failed").with_code(code)

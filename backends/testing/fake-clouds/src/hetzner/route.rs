@@ -1,4 +1,4 @@
-//! Maps methods and paths to the functions that carry them out.
+//! Routes requests to their handlers by method and path.
 
 use super::refusal;
 use super::store::HetznerKind;
@@ -14,15 +14,14 @@ fn kind_of(plural: &str) -> Option<HetznerKind> {
         .find(|kind| kind.plural() == plural)
 }
 
-/// Returns the plural and the singular for a collection that exists.
+/// Returns the plural and singular names of a collection, if it exists.
 fn collection(name: &str) -> Option<(&'static str, &'static str)> {
     let kinds = HetznerKind::ALL.map(HetznerKind::plural);
     let plural = kinds.into_iter().chain(OFFERS).find(|it| *it == name)?;
     Some((plural, plural.trim_end_matches('s')))
 }
 
-/// Whether the path exists.
-pub(super) fn known(path: &str) -> bool {
+pub(super) fn is_known_path(path: &str) -> bool {
     let first = path.split('/').nth(1).unwrap_or_default();
     first == "actions" || collection(first).is_some()
 }
@@ -35,43 +34,45 @@ impl FakeHetzner {
         let request = context.request;
         let parts: Vec<&str> = request.path.split('/').skip(1).collect();
         let kind = collection(parts[0]);
-        let number = |text: &str, what: &str| {
+        let parse_id = |text: &str, noun: &str| {
             let id = text.parse::<u64>();
-            id.map_err(|_| refusal::not_found(what, text))
+            id.map_err(|_| refusal::not_found(noun, text))
         };
         match (request.method.as_str(), parts.as_slice(), kind) {
             ("GET", ["actions"], _) => self.get_actions(context),
             ("GET", ["actions", id], _) => {
-                let id = number(id, "action")?;
+                let id = parse_id(id, "action")?;
                 self.get_action(context, id, None)
             }
-            (method, [_], Some((plural, _))) => self.on_all(context, method, plural),
-            ("GET", [_, "actions"], Some((_, one))) => self.list_actions(context, one, None),
+            (method, [_], Some((plural, _))) => self.route_collection(context, method, plural),
+            ("GET", [_, "actions"], Some((_, singular))) => {
+                self.list_actions(context, singular, None)
+            }
             ("GET", [_, "actions", id], Some(_)) => {
-                let id = number(id, "action")?;
+                let id = parse_id(id, "action")?;
                 self.get_action(context, id, None)
             }
-            (method, [_, id], Some((plural, one))) => {
-                let id = number(id, one)?;
-                self.on_one(context, method, plural, id)
+            (method, [_, id], Some((plural, singular))) => {
+                let id = parse_id(id, singular)?;
+                self.route_object(context, method, plural, id)
             }
-            ("GET", [_, id, "actions"], Some((_, one))) => {
-                let id = number(id, one)?;
-                self.list_actions(context, one, Some(id))
+            ("GET", [_, id, "actions"], Some((_, singular))) => {
+                let id = parse_id(id, singular)?;
+                self.list_actions(context, singular, Some(id))
             }
-            ("GET", [_, id, "actions", action], Some((_, one))) => {
-                let (id, action) = (number(id, one)?, number(action, "action")?);
-                self.get_action(context, action, Some((one, id)))
+            ("GET", [_, id, "actions", action], Some((_, singular))) => {
+                let (id, action) = (parse_id(id, singular)?, parse_id(action, "action")?);
+                self.get_action(context, action, Some((singular, id)))
             }
-            ("POST", [_, id, "actions", command], Some((plural, one))) => {
-                let id = number(id, one)?;
-                self.act(context, plural, id, command)
+            ("POST", [_, id, "actions", command], Some((plural, singular))) => {
+                let id = parse_id(id, singular)?;
+                self.route_action(context, plural, id, command)
             }
-            (_, _, _) => Err(refusal::no_such_method()),
+            (_, _, _) => Err(refusal::method_not_allowed()),
         }
     }
 
-    fn on_all(
+    fn route_collection(
         &mut self,
         context: &mut VendorContext<'_>,
         method: &str,
@@ -87,11 +88,11 @@ impl FakeHetzner {
             ("POST", Some(HetznerKind::SshKey)) => self.create_key(context),
             ("POST", Some(HetznerKind::PlacementGroup)) => self.create_group(context),
             ("POST", Some(HetznerKind::PrimaryIp)) => self.create_primary(context),
-            (_, _) => Err(refusal::no_such_method()),
+            (_, _) => Err(refusal::method_not_allowed()),
         }
     }
 
-    fn on_one(
+    fn route_object(
         &mut self,
         context: &mut VendorContext<'_>,
         method: &str,
@@ -112,11 +113,11 @@ impl FakeHetzner {
             ("DELETE", Some(HetznerKind::PlacementGroup)) => self.delete_group(context, id),
             ("DELETE", Some(HetznerKind::PrimaryIp)) => self.delete_primary(context, id),
             ("DELETE", Some(kind @ HetznerKind::SshKey)) => self.delete_object(context, kind, id),
-            (_, _) => Err(refusal::no_such_method()),
+            (_, _) => Err(refusal::method_not_allowed()),
         }
     }
 
-    fn act(
+    fn route_action(
         &mut self,
         context: &mut VendorContext<'_>,
         plural: &str,
@@ -128,7 +129,7 @@ impl FakeHetzner {
             "networks" => self.act_on_network(context, id, command),
             "firewalls" => self.act_on_firewall(context, id, command),
             "primary_ips" => self.act_on_primary(context, id, command),
-            _ => Err(refusal::no_such_method()),
+            _ => Err(refusal::method_not_allowed()),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Servers after their creation.
+//! Updates, deletes and renders servers, and runs actions on them.
 
 use super::refusal::{self, HetznerFields};
 use super::store::{
@@ -12,17 +12,22 @@ use serde_json::{Value, json};
 use std::net::Ipv4Addr;
 
 /// How long a guest takes to shut down.
-const SHUTDOWN: Span = Span::from_secs(5);
-/// How long it takes to switch a server on or off.
-const POWER: Span = Span::from_secs(3);
+const SHUTDOWN_TIME: Span = Span::from_secs(5);
+/// How long it takes to power a server on or off.
+const POWER_CHANGE_TIME: Span = Span::from_secs(3);
 
-/// Parts of 1 to 63 letters, digits and hyphens, without a hyphen at either end (RFC 1123).
+/// Each label has 1 to 63 letters, digits and hyphens, and does not start or end with a hyphen (RFC 1123).
 pub(super) fn is_host_name(name: &str) -> bool {
-    let part = |part: &str| {
-        let inner = part.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-');
-        inner && (1..=63).contains(&part.len()) && !part.starts_with('-') && !part.ends_with('-')
+    let label = |label: &str| {
+        let has_valid_chars = label
+            .bytes()
+            .all(|b| b.is_ascii_alphanumeric() || b == b'-');
+        has_valid_chars
+            && (1..=63).contains(&label.len())
+            && !label.starts_with('-')
+            && !label.ends_with('-')
     };
-    name.len() <= 253 && name.split('.').all(part)
+    name.len() <= 253 && name.split('.').all(label)
 }
 
 impl FakeHetzner {
@@ -39,7 +44,7 @@ impl FakeHetzner {
         let fields = HetznerFields::read(&context.request.body)?;
         let (name, labels) = self.name_and_labels(&fields, HetznerKind::Server, id)?;
         if !is_host_name(&name) {
-            return fields.wrong("name", "must be a valid hostname");
+            return fields.reject("name", "must be a valid hostname");
         }
         self.rename(HetznerKind::Server, id, name, labels)?;
         self.get_object(HetznerKind::Server, id)
@@ -54,21 +59,21 @@ impl FakeHetzner {
         if server.base.protected {
             return Err(refusal::protected("server"));
         }
-        self.unlocked(id)?;
+        self.check_unlocked(id)?;
         let name = self.server(id)?.base.name.clone();
-        let lasts = self.account.deletion_time(context, "server", &name);
+        let duration = self.account.deletion_time(context, "server", &name);
         let linger = self.account.lag(context, "server", &name, "linger");
         let server = self.store.servers.get_mut(&id).expect("it was found");
         assert_ne!(server.status, HetznerStatus::Deleting, "it would be locked");
         server.status = HetznerStatus::Deleting;
-        server.turn += 1;
+        server.generation += 1;
         server.linger = linger;
         let effect = HetznerEffect::Deleted { server: id };
-        let action = self.begin(
+        let action = self.start_action(
             context.now,
             "delete_server",
             &[("server", id)],
-            lasts,
+            duration,
             effect,
         );
         let body = json!({"action": self.show_action(context.now, action)});
@@ -77,7 +82,7 @@ impl FakeHetzner {
 
     /// Removes a server at the end of its deletion, with everything that belongs only to it.
     pub(super) fn remove_server(&mut self, at: Time, id: u64) {
-        let shown = self.show_server(id);
+        let body = self.show_server(id);
         let server = self.store.servers.remove(&id).expect("it is removed once");
         assert_eq!(
             server.status,
@@ -85,19 +90,18 @@ impl FakeHetzner {
             "it was being deleted"
         );
         if server.linger > Span::ZERO {
-            self.account
-                .list_until(at + server.linger, "servers", shown);
+            self.account.list_until(at + server.linger, "servers", body);
         }
         for firewall in self.store.firewalls.values_mut() {
             firewall
                 .applied
-                .retain(|on| *on != super::store::FirewallScope::Server(id));
+                .retain(|scope| *scope != super::store::FirewallScope::Server(id));
             firewall.pending.retain(|pending| *pending != id);
         }
-        let stays = |auto_delete: bool, of: Option<u64>| of != Some(id) || !auto_delete;
+        let is_kept = |auto_delete: bool, owner: Option<u64>| owner != Some(id) || !auto_delete;
         self.store
             .primary_ips
-            .retain(|_, it| stays(it.auto_delete, it.server));
+            .retain(|_, it| is_kept(it.auto_delete, it.server));
         for address in self.store.primary_ips.values_mut() {
             if address.server == Some(id) {
                 address.server = None;
@@ -112,63 +116,68 @@ impl FakeHetzner {
         command: &str,
     ) -> VendorResult<VendorResponse> {
         self.server(id)?;
-        self.unlocked(id)?;
+        self.check_unlocked(id)?;
         let fields = HetznerFields::read(&context.request.body)?;
         let action = match command {
-            "poweron" => self.power(context, id, "start_server", HetznerStatus::Running),
-            "poweroff" => self.power(context, id, "stop_server", HetznerStatus::Off),
-            "reboot" => self.power(context, id, "reboot_server", HetznerStatus::Running),
-            "reset" => self.power(context, id, "reset_server", HetznerStatus::Running),
+            "poweron" => self.change_power(context, id, "start_server", HetznerStatus::Running),
+            "poweroff" => self.change_power(context, id, "stop_server", HetznerStatus::Off),
+            "reboot" => self.change_power(context, id, "reboot_server", HetznerStatus::Running),
+            "reset" => self.change_power(context, id, "reset_server", HetznerStatus::Running),
             "shutdown" => self.shut_down(context, id),
             "change_protection" => self.protect_server(context, id, &fields)?,
             "attach_to_network" => self.attach(context, id, &fields)?,
             "detach_from_network" => self.detach(context, id, &fields)?,
             "add_to_placement_group" => self.join_group(context, id, &fields)?,
             "remove_from_placement_group" => self.leave_group(context, id),
-            _ => return Err(refusal::no_such_method()),
+            _ => return Err(refusal::method_not_allowed()),
         };
-        Ok(self.one_action(context, action))
+        Ok(self.action_response(context, action))
     }
 
-    fn power(
+    fn change_power(
         &mut self,
         context: &mut VendorContext<'_>,
         id: u64,
         command: &'static str,
         to: HetznerStatus,
     ) -> u64 {
-        let lasts = context.slowed(POWER);
+        let duration = context.slowed(POWER_CHANGE_TIME);
         let server = self.store.servers.get_mut(&id).expect("it was found");
-        server.turn += 1;
+        server.generation += 1;
         server.status = match (to, server.status) {
             (HetznerStatus::Off, HetznerStatus::Running) => HetznerStatus::Stopping,
             (HetznerStatus::Running, HetznerStatus::Off) => HetznerStatus::Starting,
-            (_, as_it_is) => as_it_is,
+            (_, unchanged) => unchanged,
         };
-        let turn = server.turn;
+        let generation = server.generation;
         let effect = HetznerEffect::Power {
             server: id,
-            turn,
+            generation,
             to,
         };
-        self.begin(context.now, command, &[("server", id)], lasts, effect)
+        self.start_action(context.now, command, &[("server", id)], duration, effect)
     }
 
-    /// The action ends when the guest has received the signal; the guest itself takes longer.
+    /// The action finishes when the guest has received the signal; the shutdown itself takes longer.
     fn shut_down(&mut self, context: &mut VendorContext<'_>, id: u64) -> u64 {
-        let on = [("server", id)];
-        let action = self.begin_short(context, "shutdown_server", &on, HetznerEffect::Nothing);
+        let subjects = [("server", id)];
+        let action = self.start_short_action(
+            context,
+            "shutdown_server",
+            &subjects,
+            HetznerEffect::Nothing,
+        );
         let server = self.store.servers.get_mut(&id).expect("it was found");
-        server.turn += 1;
-        let down = HetznerEvent::Down {
+        server.generation += 1;
+        let down = HetznerEvent::ShutDown {
             server: id,
-            turn: server.turn,
+            generation: server.generation,
         };
         if server.status == HetznerStatus::Running {
             let number = self.store.next_id();
             self.store
                 .due
-                .insert((context.now + SHUTDOWN, number), down);
+                .insert((context.now + SHUTDOWN_TIME, number), down);
         }
         action
     }
@@ -183,16 +192,21 @@ impl FakeHetzner {
         let delete = fields.flag("delete", server.base.protected)?;
         let rebuild = fields.flag("rebuild", server.rebuild_protected)?;
         if delete != rebuild {
-            return fields.wrong("rebuild", "must be the same as delete");
+            return fields.reject("rebuild", "must be the same as delete");
         }
         (server.base.protected, server.rebuild_protected) = (delete, rebuild);
-        let on = [("server", id)];
-        Ok(self.begin_short(context, "change_protection", &on, HetznerEffect::Nothing))
+        let subjects = [("server", id)];
+        Ok(self.start_short_action(
+            context,
+            "change_protection",
+            &subjects,
+            HetznerEffect::Nothing,
+        ))
     }
 
     pub(super) fn show_server(&self, id: u64) -> Value {
         let server = &self.store.servers[&id];
-        let nets = server.nets.iter().filter(|net| net.done);
+        let nets = server.nets.iter().filter(|net| net.is_complete);
         let nets = nets.map(|net| {
             json!({
                 "network": net.network,
@@ -204,16 +218,16 @@ impl FakeHetzner {
         json!({
             "id": id,
             "name": server.base.name,
-            "status": server.status.word(),
-            "created": self.account.calendar.timestamp(server.base.made),
-            "public_net": self.show_public(server),
+            "status": server.status.as_str(),
+            "created": self.account.calendar.timestamp(server.base.created_at),
+            "public_net": self.show_public_net(server),
             "private_net": nets.collect::<Vec<_>>(),
-            "server_type": server.kind.shown(|_| true),
-            "location": server.location.shown(),
-            "image": server.image.shown(),
+            "server_type": server.server_type.to_json(|_| true),
+            "location": server.location.to_json(),
+            "image": server.image.to_json(),
             "iso": null,
             "rescue_enabled": false,
-            "locked": self.locked(("server", id)),
+            "locked": self.is_locked(("server", id)),
             "backup_window": null,
             "outgoing_traffic": 0,
             "ingoing_traffic": 0,
@@ -222,39 +236,39 @@ impl FakeHetzner {
             "labels": server.base.labels,
             "volumes": server.volumes,
             "load_balancers": [],
-            "primary_disk_size": server.kind.disk_gb,
+            "primary_disk_size": server.server_type.disk_gb,
             "placement_group": server.group.map(|group| self.show_group(group)),
         })
     }
 
-    fn show_public(&self, server: &HetznerServer) -> Value {
+    fn show_public_net(&self, server: &HetznerServer) -> Value {
         let address = |id: Option<u64>| id.map(|id| &self.store.primary_ips[&id]);
-        let shown = |id| {
-            address(id).map(|it| match it.number {
+        let render = |id| {
+            address(id).map(|it| match it.ip {
                 HetznerAddress::V4(ip) => json!({
                     "id": it.base.id,
                     "ip": ip,
                     "blocked": false,
-                    "dns_ptr": it.reverse(),
+                    "dns_ptr": it.reverse_dns_name(),
                 }),
                 HetznerAddress::V6(_) => json!({
                     "id": it.base.id,
-                    "ip": it.number.text(),
+                    "ip": it.ip.text(),
                     "blocked": false,
                     "dns_ptr": [],
                 }),
             })
         };
         json!({
-            "ipv4": shown(server.ipv4),
-            "ipv6": shown(server.ipv6),
+            "ipv4": render(server.ipv4),
+            "ipv6": render(server.ipv6),
             "floating_ips": [],
-            "firewalls": self.filters_of(server),
+            "firewalls": self.firewalls_of(server),
         })
     }
 }
 
-/// A locally administered address, derived from server and IP address.
+/// Returns a locally administered MAC address, derived from the server's ID and IP address.
 fn mac(server: u64, address: Ipv4Addr) -> String {
     let bits = mix(server ^ (u64::from(u32::from(address)) << 24)).to_be_bytes();
     format!("86:00:00:{:02x}:{:02x}:{:02x}", bits[5], bits[6], bits[7])

@@ -10,24 +10,23 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-/// The object of an action: the vendor's word for its kind, and its id.
+/// An object that an action affects: the vendor's name for its kind, and its ID.
 pub(super) type ActionSubject = (&'static str, u64);
 
 #[derive(Debug, Clone)]
 pub(super) struct HetznerAction {
     pub(super) id: u64,
     pub(super) command: &'static str,
-    pub(super) begun: Time,
-    pub(super) end: Time,
-    /// It has ended.
-    pub(super) over: bool,
+    pub(super) started_at: Time,
+    pub(super) ends_at: Time,
+    pub(super) is_finished: bool,
     /// Code and message of a failure.
     pub(super) error: Option<(&'static str, &'static str)>,
-    pub(super) on: Vec<ActionSubject>,
+    pub(super) subjects: Vec<ActionSubject>,
     pub(super) effect: HetznerEffect,
 }
 
-/// What an action changes at its end.
+/// What an action changes when it finishes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum HetznerEffect {
     Nothing,
@@ -42,7 +41,7 @@ pub(super) enum HetznerEffect {
     },
     Power {
         server: u64,
-        turn: u32,
+        generation: u32,
         to: HetznerStatus,
     },
     Attached {
@@ -53,7 +52,7 @@ pub(super) enum HetznerEffect {
         server: u64,
         network: u64,
     },
-    Filtered {
+    FirewallChanged {
         server: u64,
         firewall: u64,
     },
@@ -62,13 +61,15 @@ pub(super) enum HetznerEffect {
     },
 }
 
-/// What happens at a certain time.
+/// A scheduled event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum HetznerEvent {
-    /// An action ends.
-    End(u64),
+    ActionFinished(u64),
     /// A guest has shut itself down.
-    Down { server: u64, turn: u32 },
+    ShutDown {
+        server: u64,
+        generation: u32,
+    },
 }
 
 /// The kinds of objects that clients create.
@@ -112,20 +113,20 @@ impl HetznerKind {
     }
 }
 
-/// The common part of all objects.
+/// The fields that all kinds of objects have.
 #[derive(Debug, Clone)]
 pub(super) struct HetznerObject {
     pub(super) id: u64,
     pub(super) name: String,
     pub(super) labels: HetznerLabels,
-    pub(super) made: Time,
-    /// Lists show it from this time on.
-    pub(super) listed: Time,
+    pub(super) created_at: Time,
+    /// Lists show the object from this time on.
+    pub(super) listed_from: Time,
     /// Protected from deletion.
     pub(super) protected: bool,
 }
 
-/// The vendor's states of a server, as far as the model uses them.
+/// The vendor's server states that the model uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum HetznerStatus {
     Initializing,
@@ -139,7 +140,7 @@ pub(super) enum HetznerStatus {
 }
 
 impl HetznerStatus {
-    pub(super) fn word(self) -> &'static str {
+    pub(super) fn as_str(self) -> &'static str {
         match self {
             Self::Initializing => "initializing",
             Self::Starting => "starting",
@@ -152,33 +153,33 @@ impl HetznerStatus {
     }
 }
 
-/// A server in a private network.
+/// A server's attachment to a private network.
 #[derive(Debug, Clone)]
 pub(super) struct HetznerAttachment {
     pub(super) network: u64,
     pub(super) address: Ipv4Addr,
     pub(super) aliases: Vec<Ipv4Addr>,
-    /// The attachment is complete; before, the address is only reserved.
-    pub(super) done: bool,
+    /// Until the attachment is complete, the address is only reserved.
+    pub(super) is_complete: bool,
 }
 
 pub(super) struct HetznerServer {
     pub(super) base: HetznerObject,
     pub(super) status: HetznerStatus,
-    pub(super) kind: &'static ServerType,
+    pub(super) server_type: &'static ServerType,
     pub(super) image: &'static ServerImage,
     pub(super) location: &'static HetznerLocation,
     pub(super) group: Option<u64>,
     pub(super) nets: Vec<HetznerAttachment>,
     pub(super) volumes: Vec<u64>,
-    /// Ids of primary IPs.
+    /// The IDs of the server's primary IPs.
     pub(super) ipv4: Option<u64>,
     pub(super) ipv6: Option<u64>,
     pub(super) rebuild_protected: bool,
     pub(super) user_data: Option<String>,
-    /// Counts changes of power, so that an older action does not undo a newer one.
-    pub(super) turn: u32,
-    /// How long lists show it after its deletion.
+    /// Counts power changes, so that an older action does not undo a newer one.
+    pub(super) generation: u32,
+    /// How long lists still show the server after its deletion.
     pub(super) linger: Span,
 }
 
@@ -195,7 +196,7 @@ pub(super) struct HetznerNetwork {
     pub(super) block: Ipv4Net,
     pub(super) subnets: Vec<HetznerSubnet>,
     pub(super) routes: Vec<(Ipv4Net, Ipv4Addr)>,
-    pub(super) exposed: bool,
+    pub(super) exposes_routes: bool,
 }
 
 /// The servers to which a firewall applies.
@@ -209,13 +210,13 @@ pub(super) struct HetznerFirewall {
     pub(super) base: HetznerObject,
     pub(super) rules: Vec<Value>,
     pub(super) applied: Vec<FirewallScope>,
-    /// Servers on which it is not active yet.
+    /// Servers on which the firewall is not active yet.
     pub(super) pending: Vec<u64>,
 }
 
 pub(super) struct HetznerKey {
     pub(super) base: HetznerObject,
-    pub(super) line: String,
+    pub(super) public_key: String,
     pub(super) fingerprint: String,
 }
 
@@ -238,19 +239,19 @@ pub(super) enum HetznerAddress {
 
 pub(super) struct PrimaryIp {
     pub(super) base: HetznerObject,
-    pub(super) number: HetznerAddress,
+    pub(super) ip: HetznerAddress,
     pub(super) location: &'static HetznerLocation,
     pub(super) server: Option<u64>,
     /// Deleted together with its server.
     pub(super) auto_delete: bool,
 }
 
-/// All objects by id. Ids are unique over all kinds.
+/// All objects by ID. IDs are unique across all kinds.
 #[derive(Default)]
 pub(super) struct HetznerStore {
-    ids: u64,
-    /// How many public addresses were given so far, IPv6 and IPv4.
-    pub(super) numbers: [u32; 2],
+    id_count: u64,
+    /// The number of IPv6 and IPv4 addresses allocated so far, in that order.
+    pub(super) address_counts: [u32; 2],
     pub(super) servers: BTreeMap<u64, HetznerServer>,
     pub(super) volumes: BTreeMap<u64, HetznerVolume>,
     pub(super) networks: BTreeMap<u64, HetznerNetwork>,
@@ -262,13 +263,13 @@ pub(super) struct HetznerStore {
     pub(super) due: BTreeMap<(Time, u64), HetznerEvent>,
 }
 
-/// Real projects have large ids.
+/// Real projects have large IDs.
 const FIRST_ID: u64 = 10_000_000;
 
 impl HetznerStore {
     pub(super) fn next_id(&mut self) -> u64 {
-        self.ids += 1;
-        FIRST_ID + self.ids
+        self.id_count += 1;
+        FIRST_ID + self.id_count
     }
 
     /// The objects of a kind, in the order of their creation.
@@ -308,19 +309,17 @@ impl HetznerStore {
         }
     }
 
-    /// All servers but those whose creation failed.
+    /// Returns all servers except those whose creation failed.
     pub(super) fn machines(&self) -> Vec<SimulatedMachine> {
         let servers = self.servers.values();
         let built = servers.filter(|server| server.status != HetznerStatus::Unknown);
         let machines = built.map(|server| SimulatedMachine {
             id: server.base.id.to_string(),
             name: server.base.name.clone(),
-            public: server
-                .ipv4
-                .and_then(|id| match self.primary_ips[&id].number {
-                    HetznerAddress::V4(address) => Some(address),
-                    HetznerAddress::V6(_) => None,
-                }),
+            public: server.ipv4.and_then(|id| match self.primary_ips[&id].ip {
+                HetznerAddress::V4(address) => Some(address),
+                HetznerAddress::V6(_) => None,
+            }),
             nat: false,
             system_disk_gib: None,
             disks_gib: server
@@ -328,13 +327,17 @@ impl HetznerStore {
                 .iter()
                 .map(|id| self.volumes[id].gib)
                 .collect(),
-            private: server.nets.iter().map(|net| self.private(net)).collect(),
+            private: server
+                .nets
+                .iter()
+                .map(|net| self.private_address(net))
+                .collect(),
             user_data: server.user_data.clone().unwrap_or_default(),
         });
         machines.collect()
     }
 
-    fn private(&self, net: &HetznerAttachment) -> PrivateAddress {
+    fn private_address(&self, net: &HetznerAttachment) -> PrivateAddress {
         PrivateAddress {
             network: net.network.to_string(),
             range: self.networks[&net.network].block,
@@ -342,22 +345,22 @@ impl HetznerStore {
         }
     }
 
-    /// All objects, in the order of their creation.
-    pub(super) fn things(&self) -> Vec<FakeCloudObject> {
+    /// Describes all objects for tests, in the order of their creation.
+    pub(super) fn describe_objects(&self) -> Vec<FakeCloudObject> {
         let mut all = Vec::new();
         for kind in HetznerKind::ALL {
             for base in self.objects(kind) {
-                let mut thing = FakeCloudObject::named(kind.singular(), base.id, &base.name);
-                thing.labels = base.labels.clone();
+                let mut object = FakeCloudObject::named(kind.singular(), base.id, &base.name);
+                object.labels = base.labels.clone();
                 if let Some(server) = self.servers.get(&base.id) {
-                    thing.state = server.status.word().to_owned();
-                    thing.private = server.nets.iter().map(|net| net.address).collect();
-                    thing.user_data = server.user_data.clone();
+                    object.state = server.status.as_str().to_owned();
+                    object.private = server.nets.iter().map(|net| net.address).collect();
+                    object.user_data = server.user_data.clone();
                 }
-                all.push(thing);
+                all.push(object);
             }
         }
-        all.sort_by_key(|thing| thing.id);
+        all.sort_by_key(|object| object.id);
         all
     }
 }

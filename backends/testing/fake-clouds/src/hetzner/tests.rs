@@ -1,4 +1,4 @@
-//! The model without sockets: each test sets the time.
+//! Tests the model without sockets; each test sets the time.
 
 use crate::FakeCloudSettings;
 use crate::faults::{VendorFault, VendorFaultVerb};
@@ -15,18 +15,18 @@ impl VendorTestAccount {
         Self::with(&FakeCloudSettings::new(crate::CloudVendor::Hetzner))
     }
 
-    fn network(&mut self) -> u64 {
+    fn create_network(&mut self) -> u64 {
         let body = json!({"name": "net", "ip_range": "10.0.0.0/16", "subnets": [
             {"type": "cloud", "ip_range": "10.0.1.0/24", "network_zone": "eu-central"},
         ]});
-        id(&self.make("/networks", &body)["network"])
+        id(&self.create("/networks", &body)["network"])
     }
 
-    fn server(&mut self, name: &str) -> u64 {
-        id(&self.make("/servers", &server(name))["server"])
+    fn create_server(&mut self, name: &str) -> u64 {
+        id(&self.create("/servers", &server(name))["server"])
     }
 
-    fn until_running(&mut self, server: u64) {
+    fn wait_until_running(&mut self, server: u64) {
         self.wait(600);
         let shown = self.get(&format!("/servers/{server}"));
         assert_eq!(shown["server"]["status"], "running");
@@ -48,16 +48,16 @@ fn code(body: &Value) -> &str {
 #[test]
 fn a_new_server_runs_after_its_actions() {
     let mut project = VendorTestAccount::new();
-    let network = project.network();
+    let network = project.create_network();
     let mut body = server("a");
     body["networks"] = json!([network]);
     body["user_data"] = json!("#cloud-config\n");
-    let made = project.make("/servers", &body);
-    let path = format!("/servers/{}", id(&made["server"]));
-    assert_eq!(made["server"]["status"], "initializing");
-    assert_eq!(made["server"]["private_net"], json!([]));
-    assert_eq!(made["action"]["status"], "running");
-    let next = made["next_actions"].as_array().expect("a list");
+    let created = project.create("/servers", &body);
+    let path = format!("/servers/{}", id(&created["server"]));
+    assert_eq!(created["server"]["status"], "initializing");
+    assert_eq!(created["server"]["private_net"], json!([]));
+    assert_eq!(created["action"]["status"], "running");
+    let next = created["next_actions"].as_array().expect("a list");
     let commands = next
         .iter()
         .map(|action| action["command"].as_str().unwrap_or_default());
@@ -80,51 +80,51 @@ fn a_new_server_runs_after_its_actions() {
     let shown = project.get(&path)["server"].clone();
     assert_eq!(shown["private_net"][0]["ip"], "10.0.1.1");
     assert_eq!(shown["public_net"]["ipv4"]["ip"], "127.16.0.2");
-    let ids = format!("/actions?id={}&id={}", id(&made["action"]), id(&next[1]));
+    let ids = format!("/actions?id={}&id={}", id(&created["action"]), id(&next[1]));
     let actions = project.get(&ids)["actions"].clone();
     assert_eq!(actions[0]["status"], "success");
     assert_eq!(
         (&actions[1]["progress"], actions.as_array().map(Vec::len)),
         (&json!(100), Some(2))
     );
-    let things = project.cloud.at(project.now).things();
-    let thing = things
+    let objects = project.cloud.at(project.now).cloud_objects();
+    let object = objects
         .iter()
-        .find(|thing| thing.kind == "server")
+        .find(|object| object.kind == "server")
         .expect("it is there");
-    assert_eq!(thing.user_data.as_deref(), Some("#cloud-config\n"));
+    assert_eq!(object.user_data.as_deref(), Some("#cloud-config\n"));
 }
 
 #[test]
 fn the_name_of_a_deleted_server_can_be_used_again() {
     let mut project = VendorTestAccount::new();
-    let first = project.server("a");
+    let first = project.create_server("a");
     let path = format!("/servers/{first}");
-    let (status, body) = project.ask("DELETE", &path, &Value::Null);
+    let (status, body) = project.request("DELETE", &path, &Value::Null);
     assert_eq!((status, code(&body)), (423, "locked"), "it is being made");
-    project.until_running(first);
-    let (status, body) = project.ask("DELETE", &path, &Value::Null);
+    project.wait_until_running(first);
+    let (status, body) = project.request("DELETE", &path, &Value::Null);
     assert_eq!(
         (status, &body["action"]["status"]),
         (200, &json!("running"))
     );
     let deletion = id(&body["action"]);
     assert_eq!(project.get(&path)["server"]["status"], "deleting");
-    let (status, body) = project.ask("POST", "/servers", &server("a"));
+    let (status, body) = project.request("POST", "/servers", &server("a"));
     assert_eq!((status, code(&body)), (409, "uniqueness_error"));
     project.wait(300);
-    let (status, _) = project.ask("GET", &path, &Value::Null);
+    let (status, _) = project.request("GET", &path, &Value::Null);
     assert_eq!(status, 404);
     let actions = project.get(&format!("/servers/actions?id={deletion}"));
     assert_eq!(actions["actions"][0]["status"], "success");
     assert!(
-        project.cloud.at(project.now).things().is_empty(),
+        project.cloud.at(project.now).cloud_objects().is_empty(),
         "its addresses are deleted, too"
     );
-    let second = project.server("a");
+    let second = project.create_server("a");
     assert_ne!(first, second);
     assert_eq!(
-        project.cloud.account().made()[&("server".to_owned(), "a".to_owned())],
+        project.cloud.account().creation_counts()[&("server".to_owned(), "a".to_owned())],
         2
     );
 }
@@ -132,11 +132,11 @@ fn the_name_of_a_deleted_server_can_be_used_again() {
 #[test]
 fn power_commands_change_the_status() {
     let mut project = VendorTestAccount::new();
-    let server = project.server("a");
-    project.until_running(server);
+    let server = project.create_server("a");
+    project.wait_until_running(server);
     let path = format!("/servers/{server}");
     let mut run = |command: &str, secs: u64| {
-        project.make(&format!("{path}/actions/{command}"), &Value::Null);
+        project.create(&format!("{path}/actions/{command}"), &Value::Null);
         let at_once = project.get(&path)["server"]["status"].clone();
         project.wait(secs);
         (at_once, project.get(&path)["server"]["status"].clone())
@@ -160,14 +160,14 @@ fn power_commands_change_the_status() {
 #[test]
 fn delete_network_detaches_its_servers() {
     let mut project = VendorTestAccount::new();
-    let network = project.network();
+    let network = project.create_network();
     let mut body = server("a");
     body["networks"] = json!([network]);
-    let server = id(&project.make("/servers", &body)["server"]);
-    project.until_running(server);
+    let server = id(&project.create("/servers", &body)["server"]);
+    project.wait_until_running(server);
     let path = format!("/networks/{network}");
     assert_eq!(project.get(&path)["network"]["servers"], json!([server]));
-    let (status, _) = project.ask("DELETE", &path, &Value::Null);
+    let (status, _) = project.request("DELETE", &path, &Value::Null);
     assert_eq!(status, 204);
     let shown = project.get(&format!("/servers/{server}"));
     assert_eq!(shown["server"]["private_net"], json!([]));
@@ -176,39 +176,39 @@ fn delete_network_detaches_its_servers() {
 #[test]
 fn attach_gives_each_server_its_own_address() {
     let mut project = VendorTestAccount::new();
-    let network = project.network();
+    let network = project.create_network();
     let mut taken = Vec::new();
     for name in ["a", "b"] {
-        let id = project.server(name);
-        project.until_running(id);
+        let id = project.create_server(name);
+        project.wait_until_running(id);
         let path = format!("/servers/{id}/actions/attach_to_network");
-        project.make(&path, &json!({"network": network}));
+        project.create(&path, &json!({"network": network}));
         project.wait(5);
         let shown = project.get(&format!("/servers/{id}"));
         taken.push(shown["server"]["private_net"][0]["ip"].clone());
-        let (status, body) = project.ask("POST", &path, &json!({"network": network}));
+        let (status, body) = project.request("POST", &path, &json!({"network": network}));
         assert_eq!((status, code(&body)), (422, "server_already_attached"));
     }
     assert_eq!(taken, ["10.0.1.1", "10.0.1.2"]);
-    let third = project.server("c");
-    project.until_running(third);
+    let third = project.create_server("c");
+    project.wait_until_running(third);
     let path = format!("/servers/{third}/actions/attach_to_network");
-    let wanted = json!({"network": network, "ip": "10.0.1.2"});
-    let (status, body) = project.ask("POST", &path, &wanted);
+    let request = json!({"network": network, "ip": "10.0.1.2"});
+    let (status, body) = project.request("POST", &path, &request);
     assert_eq!((status, code(&body)), (422, "ip_not_available"));
-    project.make(&path, &json!({"network": network, "ip": "10.0.1.9"}));
+    project.create(&path, &json!({"network": network, "ip": "10.0.1.9"}));
 }
 
 #[test]
 fn delete_refuses_a_firewall_in_use() {
     let mut project = VendorTestAccount::new();
-    let server = project.server("a");
+    let server = project.create_server("a");
     let rules = json!([{"direction": "in", "protocol": "tcp", "port": "22",
         "source_ips": ["0.0.0.0/0", "::/0"]}]);
     let on = json!([{"type": "server", "server": {"id": server}}]);
     let body = json!({"name": "fw", "rules": rules, "apply_to": on});
-    let made = project.make("/firewalls", &body);
-    let path = format!("/firewalls/{}", id(&made["firewall"]));
+    let created = project.create("/firewalls", &body);
+    let path = format!("/firewalls/{}", id(&created["firewall"]));
     let public = |project: &mut VendorTestAccount| {
         let shown = project.get(&format!("/servers/{server}"));
         shown["server"]["public_net"]["firewalls"].clone()
@@ -216,15 +216,15 @@ fn delete_refuses_a_firewall_in_use() {
     assert_eq!(public(&mut project)[0]["status"], "pending");
     project.wait(5);
     assert_eq!(public(&mut project)[0]["status"], "applied");
-    let (status, body) = project.ask("DELETE", &path, &Value::Null);
+    let (status, body) = project.request("DELETE", &path, &Value::Null);
     assert_eq!((status, code(&body)), (422, "resource_in_use"));
     let apply = format!("{path}/actions/apply_to_resources");
-    let (status, body) = project.ask("POST", &apply, &json!({"apply_to": on}));
+    let (status, body) = project.request("POST", &apply, &json!({"apply_to": on}));
     assert_eq!((status, code(&body)), (422, "firewall_already_applied"));
     let remove = format!("{path}/actions/remove_from_resources");
-    project.make(&remove, &json!({"remove_from": on}));
+    project.create(&remove, &json!({"remove_from": on}));
     assert_eq!(public(&mut project), json!([]));
-    let (status, _) = project.ask("DELETE", &path, &Value::Null);
+    let (status, _) = project.request("DELETE", &path, &Value::Null);
     assert_eq!(status, 204);
 }
 
@@ -232,11 +232,11 @@ fn delete_refuses_a_firewall_in_use() {
 fn label_selector_applies_a_firewall() {
     let mut project = VendorTestAccount::new();
     let on = json!([{"type": "label_selector", "label_selector": {"selector": "role=web"}}]);
-    let made = project.make("/firewalls", &json!({"name": "fw", "apply_to": on}));
-    let path = format!("/firewalls/{}", id(&made["firewall"]));
+    let created = project.create("/firewalls", &json!({"name": "fw", "apply_to": on}));
+    let path = format!("/firewalls/{}", id(&created["firewall"]));
     let mut body = server("a");
     body["labels"] = json!({"role": "web"});
-    let server = id(&project.make("/servers", &body)["server"]);
+    let server = id(&project.create("/servers", &body)["server"]);
     let applied = project.get(&path)["firewall"]["applied_to"].clone();
     assert_eq!(
         applied[0]["applied_to_resources"][0]["server"]["id"],
@@ -244,12 +244,12 @@ fn label_selector_applies_a_firewall() {
     );
     let remove = json!({"remove_from": [{"type": "server", "server": {"id": server}}]});
     let remove_path = format!("{path}/actions/remove_from_resources");
-    let (status, body) = project.ask("POST", &remove_path, &remove);
+    let (status, body) = project.request("POST", &remove_path, &remove);
     assert_eq!(
         (status, code(&body)),
         (422, "firewall_managed_by_label_selector")
     );
-    project.ask("PUT", &format!("/servers/{server}"), &json!({"labels": {}}));
+    project.request("PUT", &format!("/servers/{server}"), &json!({"labels": {}}));
     let applied = project.get(&path)["firewall"]["applied_to"].clone();
     assert_eq!(applied[0]["applied_to_resources"], json!([]));
 }
@@ -257,11 +257,11 @@ fn label_selector_applies_a_firewall() {
 #[test]
 fn requests_beyond_the_rate_limit_are_refused() {
     let mut project = VendorTestAccount::with(&FakeCloudSettings {
-        limit: Some((3, Span::from_secs(1))),
+        rate_limit: Some((3, Span::from_secs(1))),
         ..FakeCloudSettings::new(crate::CloudVendor::Hetzner)
     });
-    let ask = |project: &mut VendorTestAccount| {
-        let response = project.raw("GET", "/servers", Some("t"), Vec::new());
+    let request = |project: &mut VendorTestAccount| {
+        let response = project.send("GET", "/servers", Some("t"), Vec::new());
         let header = |name: &str| {
             let mut all = response.headers.iter();
             all.find(|(n, _)| *n == name)
@@ -275,22 +275,22 @@ fn requests_beyond_the_rate_limit_are_refused() {
         )
     };
     let zero = 1_790_000_000;
-    assert_eq!(ask(&mut project), (200, [2, zero + 1]));
-    assert_eq!(ask(&mut project), (200, [1, zero + 2]));
-    assert_eq!(ask(&mut project), (200, [0, zero + 3]));
-    assert_eq!(ask(&mut project), (429, [0, zero + 3]));
+    assert_eq!(request(&mut project), (200, [2, zero + 1]));
+    assert_eq!(request(&mut project), (200, [1, zero + 2]));
+    assert_eq!(request(&mut project), (200, [0, zero + 3]));
+    assert_eq!(request(&mut project), (429, [0, zero + 3]));
     project.wait(1);
-    assert_eq!(ask(&mut project), (200, [0, zero + 4]));
+    assert_eq!(request(&mut project), (200, [0, zero + 4]));
 }
 
 #[test]
 fn build_times_depend_on_the_seed() {
-    let lasts = |seed: u64| {
+    let build_time = |seed: u64| {
         let mut project = VendorTestAccount::with(&FakeCloudSettings {
             seed,
             ..FakeCloudSettings::new(crate::CloudVendor::Hetzner)
         });
-        let server = project.server("a");
+        let server = project.create_server("a");
         (0..600_u64)
             .find(|_| {
                 project.now += Span::from_ms(100);
@@ -298,6 +298,6 @@ fn build_times_depend_on_the_seed() {
             })
             .expect("it runs within a minute")
     };
-    assert_eq!(lasts(1), lasts(1));
-    assert!((2..12).any(|seed| lasts(seed) != lasts(1)));
+    assert_eq!(build_time(1), build_time(1));
+    assert!((2..12).any(|seed| build_time(seed) != build_time(1)));
 }

@@ -1,7 +1,7 @@
-//! Volumes. They are attached when a server is created, and outlive it.
+//! Volumes, which are attached when a server is created and outlive the server.
 
 use super::catalog::{HetznerLocation, LOCATIONS};
-use super::reference::chosen;
+use super::reference::resolve;
 use super::refusal::{self, HetznerFields};
 use super::store::{HetznerEffect, HetznerKind, HetznerVolume};
 use super::{FakeHetzner, VendorContext, labels};
@@ -16,7 +16,7 @@ impl FakeHetzner {
 
     /// Returns a volume that is neither being created nor attached.
     fn free_volume(&self, id: u64) -> VendorResult<&HetznerVolume> {
-        if self.locked(("volume", id)) {
+        if self.is_locked(("volume", id)) {
             return Err(refusal::locked("volume"));
         }
         if self.server_of(id).is_some() {
@@ -39,14 +39,15 @@ impl FakeHetzner {
         let fields = HetznerFields::read(&context.request.body)?;
         let (name, gib) = (fields.name(64)?, fields.number("size")?);
         if !(10..=10_240).contains(&gib) {
-            return fields.wrong("size", "must be between 10 and 10240");
+            return fields.reject("size", "must be between 10 and 10240");
         }
-        let location = chosen(&fields, "location", LOCATIONS.iter(), |it| (it.id, it.name))?;
+        let location = resolve(&fields, "location", LOCATIONS.iter(), |it| (it.id, it.name))?;
         let labels = labels::read(&fields)?.unwrap_or_default();
-        self.unused(HetznerKind::Volume, &name, None)?;
-        let base = self.base(context, "volume", name, labels);
-        let on = [("volume", base.id)];
-        let action = self.begin_short(context, "create_volume", &on, HetznerEffect::Nothing);
+        self.check_name_unused(HetznerKind::Volume, &name, None)?;
+        let base = self.new_object(context, "volume", name, labels);
+        let subjects = [("volume", base.id)];
+        let action =
+            self.start_short_action(context, "create_volume", &subjects, HetznerEffect::Nothing);
         let volume = HetznerVolume {
             base,
             gib,
@@ -70,8 +71,8 @@ impl FakeHetzner {
         self.delete_object(context, HetznerKind::Volume, id)
     }
 
-    /// Returns the volumes that a new server names.
-    pub(super) fn wanted_volumes(
+    /// Returns the volumes that a new server requests.
+    pub(super) fn requested_volumes(
         &self,
         fields: &HetznerFields,
         location: &HetznerLocation,
@@ -79,7 +80,7 @@ impl FakeHetzner {
         let ids = fields.numbers("volumes")?;
         for id in &ids {
             if self.free_volume(*id)?.location.id != location.id {
-                return fields.wrong("volumes", "must be in the location of the server");
+                return fields.reject("volumes", "must be in the location of the server");
             }
         }
         Ok(ids)
@@ -87,7 +88,7 @@ impl FakeHetzner {
 
     pub(super) fn show_volume(&self, volume: &HetznerVolume) -> Value {
         let (base, id) = (&volume.base, volume.base.id);
-        let status = if self.locked(("volume", id)) {
+        let status = if self.is_locked(("volume", id)) {
             "creating"
         } else {
             "available"
@@ -96,11 +97,11 @@ impl FakeHetzner {
             "id": id,
             "name": base.name,
             "labels": base.labels,
-            "created": self.account.calendar.timestamp(base.made),
+            "created": self.account.calendar.timestamp(base.created_at),
             "status": status,
             "size": volume.gib,
             "format": null,
-            "location": volume.location.shown(),
+            "location": volume.location.to_json(),
             "server": self.server_of(id),
             "assignee": self.server_of(id).map(|id| json!({"id": id, "type": "server"})),
             "linux_device": format!("/dev/disk/by-id/scsi-0HC_Volume_{id}"),

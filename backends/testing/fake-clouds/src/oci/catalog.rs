@@ -1,4 +1,4 @@
-//! What the tenancy is offered: regions, availability domains, shapes, images, limits and prices.
+//! The tenancy's catalog: regions, availability domains, shapes, images, limits and prices.
 
 use super::{OciCall, no_operation};
 use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
@@ -45,10 +45,10 @@ pub(super) fn prices() -> Value {
 
 /// Returns the shapes of an availability domain. The third domain has no Arm processors.
 pub(super) fn shapes(domain: &str) -> Vec<Value> {
-    let here = SHAPES
+    let offered = SHAPES
         .iter()
         .filter(|it| !(it.0.contains(".A1.") && domain.ends_with('3')));
-    let shapes = here.map(|(name, series, ocpus, memory)| {
+    let shapes = offered.map(|(name, series, ocpus, memory)| {
         json!({
             "shape": name, "ocpus": ocpus, "memoryInGBs": memory,
             "isFlexible": name.ends_with("Flex"), "quotaNames": [format!("{series}-core-count")],
@@ -73,7 +73,7 @@ impl OciCall<'_, '_> {
 
     /// Every image OCID of the region exists, so that manifests for real tenancies can be rehearsed.
     pub(super) fn image(&self, id: &str) -> VendorResult<Value> {
-        if id.starts_with("ocid1.image.") && self.is_here(id) {
+        if id.starts_with("ocid1.image.") && self.is_in_region(id) {
             Ok(json!({"id": id, "lifecycleState": "AVAILABLE"}))
         } else {
             Err(VendorRefusal::new(404, "The image was not found."))
@@ -94,14 +94,14 @@ impl OciCall<'_, '_> {
         images.collect()
     }
 
-    /// Each domain allows as many OCPUs as the account allows machines.
+    /// Each availability domain's OCPU limit equals the account's machine quota.
     fn availability(&self) -> VendorResult<VendorResponse> {
-        let domain = self.required("availabilityDomain")?;
-        let here = self
+        let domain = self.required_parameter("availabilityDomain")?;
+        let in_domain = self
             .store
             .all("instance")
             .filter(|it| it.text("availabilityDomain") == domain);
-        let used = here.filter_map(|it| it.body["shapeConfig"]["ocpus"].as_f64());
+        let used = in_domain.filter_map(|it| it.body["shapeConfig"]["ocpus"].as_f64());
         let used = used.sum::<f64>() as u32;
         let available = self
             .store
@@ -129,11 +129,14 @@ impl OciCall<'_, '_> {
                 .iter()
                 .map(|name| json!({ "name": name }))
                 .collect(),
-            ["shapes"] => shapes(self.required("availabilityDomain").unwrap_or_default()),
+            ["shapes"] => shapes(
+                self.required_parameter("availabilityDomain")
+                    .unwrap_or_default(),
+            ),
             ["images"] => self.images(),
             _ => return Err(no_operation()),
         };
-        self.required("compartmentId")?;
+        self.required_parameter("compartmentId")?;
         Ok(self.page(all, "displayName"))
     }
 }

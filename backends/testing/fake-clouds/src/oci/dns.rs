@@ -1,4 +1,4 @@
-//! Public DNS zones. Every compartment has the same ones.
+//! Public DNS zones. Every compartment has the same zones.
 
 use super::{OciCall, no_operation};
 use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 const ID_PREFIX: &str = "ocid1.dns-zone.oc1..";
 
-/// The records of each zone, by its name.
+/// The records of each zone, by zone name.
 pub(super) struct OciZones(BTreeMap<String, Vec<Value>>);
 
 fn new_zone(name: &str) -> (String, Vec<Value>) {
@@ -39,7 +39,7 @@ impl OciZones {
     ) -> VendorResult<VendorResponse> {
         match (call.context.request.method.as_str(), path) {
             ("GET", []) => {
-                call.required("compartmentId")?;
+                call.required_parameter("compartmentId")?;
                 Ok(call.page(self.0.keys().map(|it| show(it)).collect(), "name scope"))
             }
             ("POST", []) => {
@@ -63,14 +63,14 @@ impl OciZones {
                     |it: &Value| is_in_set(it) && it["ttl"].is_u64() && it["rdata"].is_string();
                 let new = call.fields.list("items")?;
                 if !new.iter().all(is_valid) {
-                    return call.fields.wrong("items", "must be records of this set");
+                    return call.fields.reject("items", "must be records of this set");
                 }
                 let records = self.records(zone)?;
                 records.retain(|it| !is_in_set(it));
                 records.extend_from_slice(new);
                 Ok(match method {
                     "PUT" => VendorResponse::new(200, json!({ "items": new })),
-                    _ => VendorResponse::nothing(),
+                    _ => VendorResponse::no_content(),
                 })
             }
             _ => Err(no_operation()),

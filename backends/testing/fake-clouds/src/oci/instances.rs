@@ -9,7 +9,7 @@ use ipnet::Ipv4Net;
 use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 
-const METADATA_BYTES: usize = 32_000;
+const MAX_METADATA_BYTES: usize = 32_000;
 
 fn check_size(gib: &Value) -> VendorResult<()> {
     match gib.as_u64() {
@@ -18,7 +18,7 @@ fn check_size(gib: &Value) -> VendorResult<()> {
     }
 }
 
-fn refusal(shortage: MachineShortage) -> VendorRefusal {
+fn shortage_error(shortage: MachineShortage) -> VendorRefusal {
     match shortage {
         MachineShortage::Quota => {
             VendorRefusal::coded(400, "LimitExceeded", "A service limit is exceeded.")
@@ -28,20 +28,20 @@ fn refusal(shortage: MachineShortage) -> VendorRefusal {
 }
 
 impl OciCall<'_, '_> {
-    /// Checks the shape and the domain of a launch request, and returns the instance's size.
+    /// Checks the shape and the availability domain of a launch request, and returns the instance's size.
     fn shape_config(&self) -> VendorResult<Value> {
         let (name, domain) = (
             self.fields.text("shape")?,
             self.fields.text("availabilityDomain")?,
         );
         if !self.domains().iter().any(|it| it == domain) {
-            return self.fields.wrong("availabilityDomain", "is not valid");
+            return self.fields.reject("availabilityDomain", "is not valid");
         }
         let Some(shape) = catalog::shapes(domain)
             .into_iter()
             .find(|it| it["shape"] == name)
         else {
-            return self.fields.wrong("shape", "is not offered in this domain");
+            return self.fields.reject("shape", "is not offered in this domain");
         };
         let size = if shape["isFlexible"] == true {
             &self.body["shapeConfig"]
@@ -54,25 +54,25 @@ impl OciCall<'_, '_> {
             }
             _ => self
                 .fields
-                .wrong("shapeConfig", "needs 1 to 64 GB per OCPU"),
+                .reject("shapeConfig", "needs 1 to 64 GB per OCPU"),
         }
     }
 
     fn new_vnic(&mut self, details: &Value) -> VendorResult<Value> {
-        let subnet = self.available("subnet", text(details, "subnetId"))?;
+        let subnet = self.require_available("subnet", text(details, "subnetId"))?;
         let groups = items(&details["nsgIds"]);
         for group in groups {
-            self.available(GROUP, group.as_str().unwrap_or_default())?;
+            self.require_available(GROUP, group.as_str().unwrap_or_default())?;
         }
         let range: Ipv4Net = text(&subnet, "cidrBlock").parse().expect("it was checked");
-        let here = self
+        let in_subnet = self
             .store
             .all("vnic")
             .filter(|it| it.body["subnetId"] == subnet["id"]);
-        let taken: Vec<&str> = here.map(|it| it.text("privateIp")).collect();
+        let taken: Vec<&str> = in_subnet.map(|it| it.text("privateIp")).collect();
         let mut addresses = range.hosts().skip(1).map(|it| it.to_string());
         let Some(free) = addresses.find(|it| !taken.contains(&it.as_str())) else {
-            return self.fields.wrong("subnetId", "has no free address");
+            return self.fields.reject("subnetId", "has no free address");
         };
         Ok(
             json!({"subnetId": subnet["id"], "privateIp": free, "isPrimary": true, "nsgIds": groups}),
@@ -81,40 +81,47 @@ impl OciCall<'_, '_> {
 
     pub(super) fn launch(&mut self) -> VendorResult<Value> {
         self.fields.text("compartmentId")?;
-        let order = self.body.clone();
-        let mut body = self.given(
+        let request = self.body.clone();
+        let mut body = self.copy_fields(
             "displayName freeformTags availabilityDomain shape sourceDetails metadata \
              instanceOptions preemptibleInstanceConfig",
         );
         body["shapeConfig"] = self.shape_config()?;
-        self.image(text(&order["sourceDetails"], "imageId"))?;
-        check_size(&order["sourceDetails"]["bootVolumeSizeInGBs"])?;
-        let disks = items(&order["launchVolumeAttachments"]).iter();
+        self.image(text(&request["sourceDetails"], "imageId"))?;
+        check_size(&request["sourceDetails"]["bootVolumeSizeInGBs"])?;
+        let disks = items(&request["launchVolumeAttachments"]).iter();
         let disks: Vec<_> = disks.map(|it| &it["launchCreateVolumeDetails"]).collect();
         disks
             .iter()
             .try_for_each(|it| check_size(&it["sizeInGBs"]))?;
-        let user_data = STANDARD.decode(text(&order["metadata"], "user_data")).ok();
+        let user_data = STANDARD
+            .decode(text(&request["metadata"], "user_data"))
+            .ok();
         let Some(user_data) =
-            user_data.filter(|_| order["metadata"].to_string().len() <= METADATA_BYTES)
+            user_data.filter(|_| request["metadata"].to_string().len() <= MAX_METADATA_BYTES)
         else {
-            return self.fields.wrong("metadata", "is too large, or not base64");
+            return self
+                .fields
+                .reject("metadata", "is too large, or not base64");
         };
-        let mut vnic = self.new_vnic(&order["createVnicDetails"])?;
-        let place = [
+        let mut vnic = self.new_vnic(&request["createVnicDetails"])?;
+        let target = [
             self.region,
-            text(&order, "availabilityDomain"),
-            text(&order, "shape"),
+            text(&request, "availabilityDomain"),
+            text(&request, "shape"),
         ];
-        let have = self.store.all("instance").count();
-        let built = self
-            .store
-            .build(self.context, place, text(&order, "displayName"), have);
-        let (ready, succeeds) = built.map_err(refusal)?;
+        let instance_count = self.store.all("instance").count();
+        let built = self.store.build(
+            self.context,
+            target,
+            text(&request, "displayName"),
+            instance_count,
+        );
+        let (ready_at, succeeds) = built.map_err(shortage_error)?;
 
         let instance = self.add("instance", body);
         let (id, number) = (instance.id.clone(), instance.number);
-        if order["createVnicDetails"]["assignPublicIp"] != false {
+        if request["createVnicDetails"]["assignPublicIp"] != false {
             vnic["publicIp"] = json!(self.store.account.public_address(number));
         }
         let vnic = self.add("vnic", vnic).body.clone();
@@ -135,7 +142,10 @@ impl OciCall<'_, '_> {
         instance.hidden = json!({"vnic": vnic, "volumes": volumes, "user_data": user_data});
         instance.body[STATE] = "PROVISIONING".into();
         // OCI terminates an instance whose launch fails.
-        instance.pending = Some((ready, succeeds.then(|| json!({ STATE: "RUNNING" })).into()));
+        instance.pending = Some((
+            ready_at,
+            succeeds.then(|| json!({ STATE: "RUNNING" })).into(),
+        ));
         Ok(instance.body.clone())
     }
 
@@ -145,7 +155,7 @@ impl OciCall<'_, '_> {
     }
 
     fn attach(&mut self, instance: &str, volume: &str) -> VendorResult<Value> {
-        self.available("volume", volume)?;
+        self.require_available("volume", volume)?;
         let compartment = self.get("instance", instance)?.body["compartmentId"].clone();
         let body = json!({
             "instanceId": instance, "volumeId": volume, "compartmentId": compartment,
@@ -159,31 +169,31 @@ impl OciCall<'_, '_> {
         self.attach(text(&body, "instanceId"), text(&body, "volumeId"))
     }
 
-    pub(super) fn switch(&mut self, id: &str, action: &str) -> VendorResult<Value> {
-        let done = self.context.now + self.context.slowed(Span::from_secs(20));
+    pub(super) fn change_power(&mut self, id: &str, action: &str) -> VendorResult<Value> {
+        let ends_at = self.context.now + self.context.slowed(Span::from_secs(20));
         let instance = self.get("instance", id)?;
-        let (during, after) = match (action, instance.text(STATE)) {
+        let (interim_state, final_state) = match (action, instance.text(STATE)) {
             ("START", "STOPPED") | ("RESET" | "SOFTRESET", "RUNNING") => ("STARTING", "RUNNING"),
             ("STOP" | "SOFTSTOP", "RUNNING") => ("STOPPING", "STOPPED"),
             (_, state) => return Err(VendorRefusal::new(409, format!("The instance is {state}."))),
         };
-        instance.body[STATE] = during.into();
-        instance.pending = Some((done, json!({ STATE: after })));
+        instance.body[STATE] = interim_state.into();
+        instance.pending = Some((ends_at, json!({ STATE: final_state })));
         Ok(instance.body.clone())
     }
 
     pub(super) fn terminate(&mut self, id: &str) -> VendorResult<Value> {
-        let done = self.context.now + self.context.slowed(Span::from_secs(15));
+        let ends_at = self.context.now + self.context.slowed(Span::from_secs(15));
         let preserve = self
             .context
             .request
             .parameter("preserveDataVolumesCreatedAtLaunch");
-        let deletes = preserve.is_some_and(|it| it.eq_ignore_ascii_case("false"));
+        let deletes_volumes = preserve.is_some_and(|it| it.eq_ignore_ascii_case("false"));
         let instance = self.get("instance", id)?;
         if instance.text(STATE) != "TERMINATING" {
-            instance.hidden["delete_volumes"] = deletes.into();
+            instance.hidden["delete_volumes"] = deletes_volumes.into();
             instance.body[STATE] = "TERMINATING".into();
-            instance.pending = Some((done, Value::Null));
+            instance.pending = Some((ends_at, Value::Null));
         }
         Ok(Value::Null)
     }

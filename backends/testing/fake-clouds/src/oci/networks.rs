@@ -1,4 +1,4 @@
-//! VCNs with their parts and security rules. An object cannot be deleted while another one refers to it.
+//! VCNs, with their components and security rules. An object cannot be deleted while another object refers to it.
 
 use super::{GROUP, OciCall, STATE, items, no_operation, text};
 use crate::json_cloud::JsonObject;
@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 impl OciCall<'_, '_> {
     /// Returns an object that the request refers to, if it is ready for use.
-    pub(super) fn available(&mut self, kind: &str, id: &str) -> VendorResult<Value> {
+    pub(super) fn require_available(&mut self, kind: &str, id: &str) -> VendorResult<Value> {
         let object = self.get(kind, id)?;
         match object.text(STATE) {
             "AVAILABLE" => Ok(object.body.clone()),
@@ -19,13 +19,14 @@ impl OciCall<'_, '_> {
 
     pub(super) fn create_network_object(&mut self, kind: &'static str) -> VendorResult<Value> {
         self.fields.text("compartmentId")?;
-        let mut body = self.given("displayName freeformTags vcnId cidrBlock cidrBlocks isEnabled");
+        let mut body =
+            self.copy_fields("displayName freeformTags vcnId cidrBlock cidrBlocks isEnabled");
         let range = |value: &Value| value.as_str()?.parse::<Ipv4Net>().ok();
         match kind {
             "vcn" => {
                 let block = range(&body["cidrBlocks"][0]);
                 if !block.is_some_and(|it| (16..=30).contains(&it.prefix_len())) {
-                    return self.fields.wrong("cidrBlocks", "must have a /16 to /30");
+                    return self.fields.reject("cidrBlocks", "must have a /16 to /30");
                 }
                 body["cidrBlock"] = body["cidrBlocks"][0].clone();
                 if self.fields.flag("isIpv6Enabled", false)? {
@@ -39,44 +40,44 @@ impl OciCall<'_, '_> {
                 body["defaultRouteTableId"] = json!(table.id);
             }
             "subnet" | "internetGateway" | GROUP => {
-                let vcn = self.available("vcn", text(&body, "vcnId"))?;
+                let vcn = self.require_available("vcn", text(&body, "vcnId"))?;
                 let ranges = range(&vcn["cidrBlock"]).zip(range(&body["cidrBlock"]));
-                if kind == "subnet" && !ranges.is_some_and(|(vcn, own)| vcn.contains(&own)) {
-                    return self.fields.wrong("cidrBlock", "must be within the VCN");
+                if kind == "subnet" && !ranges.is_some_and(|(vcn, subnet)| vcn.contains(&subnet)) {
+                    return self.fields.reject("cidrBlock", "must be within the VCN");
                 }
-                let is_twin = |it: &JsonObject| {
+                let is_duplicate = |it: &JsonObject| {
                     ["vcnId", "cidrBlock"]
                         .iter()
                         .all(|name| it.body[name] == body[name])
                 };
-                if kind != GROUP && self.store.all(kind).any(is_twin) {
-                    return self.fields.wrong("vcnId", "already has such an object");
+                if kind != GROUP && self.store.all(kind).any(is_duplicate) {
+                    return self.fields.reject("vcnId", "already has such an object");
                 }
             }
             _ => return Err(no_operation()),
         }
         // Provisioning is visible only if a fault slows it down.
-        let (now, lasts) = (self.context.now, self.context.slowed(Span::from_secs(1)));
+        let (now, duration) = (self.context.now, self.context.slowed(Span::from_secs(1)));
         let object = self.add(kind, body);
-        if lasts > Span::from_secs(1) {
+        if duration > Span::from_secs(1) {
             object.body[STATE] = "PROVISIONING".into();
-            object.pending = Some((now + lasts, json!({ STATE: "AVAILABLE" })));
+            object.pending = Some((now + duration, json!({ STATE: "AVAILABLE" })));
         }
         Ok(object.body.clone())
     }
 
     pub(super) fn update(&mut self, kind: &str, id: &str) -> VendorResult<Value> {
         for group in self.fields.texts("nsgIds")? {
-            self.available(GROUP, &group)?;
+            self.require_available(GROUP, &group)?;
         }
         for route in self.fields.objects("routeRules")? {
-            self.available("internetGateway", route.text("networkEntityId")?)?;
+            self.require_available("internetGateway", route.text("networkEntityId")?)?;
         }
-        let given = self.given(
+        let changes = self.copy_fields(
             "displayName freeformTags nsgIds routeRules ingressSecurityRules egressSecurityRules",
         );
         let object = self.get(kind, id)?;
-        for (name, value) in given.as_object().into_iter().flatten() {
+        for (name, value) in changes.as_object().into_iter().flatten() {
             object.body[name] = value.clone();
         }
         let body = object.body.clone();
@@ -106,7 +107,7 @@ impl OciCall<'_, '_> {
     }
 
     pub(super) fn add_rules(&mut self, id: &str) -> VendorResult<Value> {
-        self.available(GROUP, id)?;
+        self.require_available(GROUP, id)?;
         for rule in self.fields.objects("securityRules")? {
             let is_inbound = rule.text("direction")? == "INGRESS";
             rule.text(if is_inbound { "source" } else { "destination" })?;
@@ -114,7 +115,9 @@ impl OciCall<'_, '_> {
         }
         let mut added = self.fields.list("securityRules")?.to_vec();
         if added.len() > 25 {
-            return self.fields.wrong("securityRules", "has more than 25 rules");
+            return self
+                .fields
+                .reject("securityRules", "has more than 25 rules");
         }
         let hidden = &mut self.get(GROUP, id)?.hidden;
         for rule in &mut added {
@@ -127,7 +130,7 @@ impl OciCall<'_, '_> {
     }
 
     pub(super) fn remove_rules(&mut self, id: &str) -> VendorResult<Value> {
-        let ids = self.fields.given_list("securityRuleIds")?.to_vec();
+        let ids = self.fields.required_list("securityRuleIds")?.to_vec();
         if let Some(rules) = self.get(GROUP, id)?.hidden["rules"].as_array_mut() {
             rules.retain(|rule| !ids.contains(&rule["id"]));
         }

@@ -1,4 +1,4 @@
-//! Verifies request signatures. The account has one API key, whose private half is public.
+//! Verifies request signatures. The account has one API key, whose private key is published in this repository.
 
 use crate::account::FakeAccount;
 use crate::wire::VendorRequest;
@@ -10,7 +10,7 @@ use ring::digest::{SHA256, digest};
 use ring::signature::{RSA_PKCS1_2048_8192_SHA256, RsaKeyPair, UnparsedPublicKey};
 use std::sync::LazyLock;
 
-/// Returns the key as one word of base64.
+/// Returns the private key as a single line of base64.
 pub(super) fn private_key() -> String {
     let lines = include_str!("../../../support/src/rsa_key.pem").lines();
     lines.filter(|line| !line.starts_with('-')).collect()
@@ -45,7 +45,7 @@ pub(super) fn token(account: &FakeAccount, now: Time, request: &VendorRequest) -
     let signed = lines.collect::<Option<Vec<_>>>()?.join("\n");
     let signature = STANDARD.decode(field("signature")?).ok()?;
     let key = UnparsedPublicKey::new(&RSA_PKCS1_2048_8192_SHA256, KEY.public());
-    // The clock may skip ahead of real time, so any date during the account's life is accepted.
+    // The simulated clock may skip ahead of real time, so any date during the account's lifetime is accepted.
     let date = DateTimeParser::new()
         .parse_timestamp(header("date")?)
         .ok()?;

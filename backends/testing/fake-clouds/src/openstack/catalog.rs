@@ -1,4 +1,4 @@
-//! What the cloud offers: one region, flavors and images.
+//! The cloud's catalog: one region, flavors and images.
 
 use super::FakeOpenStack;
 use super::ids::uuid;
@@ -32,7 +32,7 @@ const fn flavor(
     }
 }
 
-/// Those that Nova's documentation begins with, one for servers that boot from a volume, and two of OVHcloud's.
+/// The introductory flavors of Nova's documentation, one for servers that boot from a volume, and two of OVHcloud's.
 pub(super) static FLAVORS: [OpenStackFlavor; 7] = [
     flavor("1", "m1.tiny", 1, 512, 1),
     flavor("2", "m1.small", 1, 2_048, 20),
@@ -51,7 +51,7 @@ const IMAGES: [(u64, &str); 4] = [
 ];
 
 impl OpenStackFlavor {
-    pub(super) fn shown(&self) -> Value {
+    pub(super) fn to_json(&self) -> Value {
         json!({
             "id": self.id,
             "name": self.name,
@@ -81,13 +81,12 @@ fn image(id: u64, name: &str) -> Value {
     })
 }
 
-/// Whether there is an image with this id.
 pub(super) fn has_image(id: &str) -> bool {
     IMAGES.iter().any(|(known, _)| uuid(*known) == id)
 }
 
 impl FakeOpenStack {
-    /// Only the number of instances has a limit, if the settings have one.
+    /// Reports the limits. Only instances are limited, and only if the settings have a quota.
     pub(super) fn show_limits(&self) -> VendorResponse {
         let servers = self.store.servers.values();
         let flavors: Vec<_> = servers.map(|server| server.flavor).collect();
@@ -106,7 +105,7 @@ impl FakeOpenStack {
         VendorResponse::new(200, json!({ "limits": limits }))
     }
 
-    pub(super) fn on_images(
+    pub(super) fn route_images(
         &self,
         request: &VendorRequest,
         method: &str,

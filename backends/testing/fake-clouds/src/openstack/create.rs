@@ -1,4 +1,4 @@
-//! The creation of a server: the request, possible refusals, and the start.
+//! Creates a server: validates the request, checks quota and capacity, and starts the build.
 
 use super::FakeOpenStack;
 use super::catalog::{FLAVORS, REGION, has_image};
@@ -14,7 +14,7 @@ use quorate_manifest::time::{Span, Time};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// What Nova's schema allows in a request, as far as the model reads it.
+/// The properties of Nova's request schema that the model accepts.
 const PROPERTIES: [&str; 13] = [
     "name",
     "flavorRef",
@@ -31,10 +31,10 @@ const PROPERTIES: [&str; 13] = [
     "max_count",
 ];
 
-/// The longest user data, after its encoding.
+/// The maximum length of the user data in base64.
 const USER_DATA_MAX: usize = 65_535;
 
-/// The zone of every deployment.
+/// The default availability zone of every deployment.
 const ZONE: &str = "nova";
 
 const NO_NETWORK: &str = "Failed to allocate the network(s), not rescheduling.";
@@ -45,14 +45,14 @@ fn refused<T>(status: u16, message: impl Into<String>) -> VendorResult<T> {
     Err(VendorRefusal::new(status, message))
 }
 
-/// Names have letters, digits and `-_:. `; both have at most 255 characters.
-pub(super) fn metadata(given: &Value) -> VendorResult<BTreeMap<String, String>> {
+/// Parses metadata. Keys consist of letters, digits and `-_:. `; keys and values have at most 255 characters.
+pub(super) fn parse_metadata(input: &Value) -> VendorResult<BTreeMap<String, String>> {
     let mut found = BTreeMap::new();
-    for (name, value) in given.as_object().into_iter().flatten() {
+    for (name, value) in input.as_object().into_iter().flatten() {
         let allowed = |letter: char| letter.is_ascii_alphanumeric() || "-_:. ".contains(letter);
         let short = value.as_str().filter(|text| text.len() <= 255);
-        let good = !name.is_empty() && name.len() <= 255 && name.chars().all(allowed);
-        let Some(value) = short.filter(|_| good) else {
+        let is_valid_key = !name.is_empty() && name.len() <= 255 && name.chars().all(allowed);
+        let Some(value) = short.filter(|_| is_valid_key) else {
             let why = format!("Invalid input for field/attribute metadata. Value: {name}.");
             return refused(400, why);
         };
@@ -61,8 +61,8 @@ pub(super) fn metadata(given: &Value) -> VendorResult<BTreeMap<String, String>> 
     Ok(found)
 }
 
-fn user_data(given: Option<&str>) -> VendorResult<Option<String>> {
-    let Some(text) = given else {
+fn decode_user_data(encoded: Option<&str>) -> VendorResult<Option<String>> {
+    let Some(text) = encoded else {
         return Ok(None);
     };
     let decoded = BASE64_STANDARD.decode(text).ok();
@@ -73,8 +73,8 @@ fn user_data(given: Option<&str>) -> VendorResult<Option<String>> {
     }
 }
 
-/// The sizes of the empty volumes that go with a server.
-fn volumes(mapping: &Value) -> Vec<u64> {
+/// Returns the sizes of the blank volumes that are deleted with the server.
+fn volume_sizes(mapping: &Value) -> Vec<u64> {
     let all = mapping.as_array().into_iter().flatten();
     let all =
         all.filter(|it| it["destination_type"] == "volume" && it["delete_on_termination"] == true);
@@ -83,13 +83,13 @@ fn volumes(mapping: &Value) -> Vec<u64> {
 }
 
 /// Checks the image of a new server, and returns the size of its boot volume, if it has one.
-fn boot_volume(given: &Value) -> VendorResult<Option<u64>> {
-    let mut all = given["block_device_mapping_v2"]
+fn boot_volume(request: &Value) -> VendorResult<Option<u64>> {
+    let mut all = request["block_device_mapping_v2"]
         .as_array()
         .into_iter()
         .flatten();
     let volume = all.find(|it| it["boot_index"] == 0 && it["destination_type"] == "volume");
-    let image = volume.map_or(&given["imageRef"], |it| &it["uuid"]);
+    let image = volume.map_or(&request["imageRef"], |it| &it["uuid"]);
     if !image.as_str().is_some_and(has_image) {
         return refused(400, "Invalid imageRef provided.");
     }
@@ -105,41 +105,41 @@ impl FakeOpenStack {
         context: &mut VendorContext<'_>,
     ) -> VendorResult<VendorResponse> {
         let fields = OpenStackFields::read(&context.request.body)?;
-        let Some(given) = fields.get("server").cloned() else {
-            return fields.wrong("server", "is missing");
+        let Some(request) = fields.get("server").cloned() else {
+            return fields.reject("server", "is missing");
         };
-        let mut server = self.order(&given)?;
-        server.made = context.now;
+        let mut server = self.parse_server(&request)?;
+        server.created_at = context.now;
         let target = VendorFaultTarget {
             region: REGION,
             machine_type: server.flavor.name,
             ..context.target()
         };
-        let have = self.store.servers.len() as u32;
-        let shortage = self.account.shortage(context, target, have);
+        let used = self.store.servers.len() as u32;
+        let shortage = self.account.shortage(context, target, used);
         if shortage == Some(MachineShortage::Quota) {
             let why = format!(
-                "Quota exceeded for instances: Requested 1, but already used {have} of {have} \
+                "Quota exceeded for instances: Requested 1, but already used {used} of {used} \
                  instances"
             );
             return refused(403, why);
         }
-        let groups = self.wanted_groups(&given)?;
+        let groups = self.requested_groups(&request)?;
         let connected = self.add_ports(&mut server, &groups);
-        self.account.count("server", &server.name);
-        let (lasts, good) = self
+        self.account.count_creation("server", &server.name);
+        let (duration, succeeds) = self
             .account
             .build_time(context, target, "server", &server.name);
         server.id = self.store.next_id();
         let id = uuid(server.id);
         let aborted = format!("Build of instance {id} aborted: Failed to provision instance");
         server.state = match shortage {
-            // The scheduler finds out after the request was accepted.
+            // The scheduler detects the lack of capacity only after the request was accepted.
             Some(_) => OpenStackServerState::Failed(NO_HOST.to_owned()),
             None if !connected => OpenStackServerState::Failed(NO_NETWORK.to_owned()),
             None => {
-                let end = context.now + lasts.max(Span::from_ms(1));
-                OpenStackServerState::Building(end, (!good).then_some(aborted))
+                let end = context.now + duration.max(Span::from_ms(1));
+                OpenStackServerState::Building(end, (!succeeds).then_some(aborted))
             }
         };
         for port in &server.ports {
@@ -149,19 +149,19 @@ impl FakeOpenStack {
             }
         }
         self.store.servers.insert(server.id, server);
-        let shown = json!({"id": id, "links": [], "adminPass": "adminPass", "security_groups": []});
-        Ok(VendorResponse::new(202, json!({ "server": shown })))
+        let body = json!({"id": id, "links": [], "adminPass": "adminPass", "security_groups": []});
+        Ok(VendorResponse::new(202, json!({ "server": body })))
     }
 
-    /// Checks a request. Everything that it names must exist.
-    fn order(&self, given: &Value) -> VendorResult<OpenStackServer> {
-        let names = given.as_object().into_iter().flatten();
+    /// Validates a request. Everything that it refers to must exist.
+    fn parse_server(&self, request: &Value) -> VendorResult<OpenStackServer> {
+        let names = request.as_object().into_iter().flatten();
         let mut names = names.map(|(name, _)| name.as_str());
         if let Some(name) = names.find(|name| !PROPERTIES.contains(name)) {
             let why = format!("Additional properties are not allowed ('{name}' was unexpected)");
             return refused(400, why);
         }
-        let text = |name: &str| given[name].as_str();
+        let text = |name: &str| request[name].as_str();
         let Some(name) = text("name").filter(|name| (1..=255).contains(&name.len())) else {
             return refused(400, "Invalid input for field/attribute name.");
         };
@@ -169,7 +169,7 @@ impl FakeOpenStack {
         let Some(flavor) = FLAVORS.iter().find(|known| known.id == flavor) else {
             return refused(400, format!("Flavor {flavor} could not be found."));
         };
-        let system_disk_gib = boot_volume(given)?;
+        let system_disk_gib = boot_volume(request)?;
         if flavor.disk_gb == 0 && system_disk_gib.is_none() {
             return refused(
                 403,
@@ -179,7 +179,7 @@ impl FakeOpenStack {
         if text("key_name").is_some_and(|name| !self.has_key_pair(name)) {
             return refused(400, "Invalid key_name provided.");
         }
-        let counts = ["min_count", "max_count"].map(|name| given[name].as_u64());
+        let counts = ["min_count", "max_count"].map(|name| request[name].as_u64());
         if counts
             .iter()
             .any(|count| count.is_some_and(|count| count != 1))
@@ -193,26 +193,26 @@ impl FakeOpenStack {
         Ok(OpenStackServer {
             id: 0,
             name: name.to_owned(),
-            made: Time::ZERO,
+            created_at: Time::ZERO,
             flavor,
-            image: given["imageRef"].clone(),
-            metadata: metadata(&given["metadata"])?,
-            user_data: user_data(text("user_data"))?,
-            key_name: given["key_name"].clone(),
+            image: request["imageRef"].clone(),
+            metadata: parse_metadata(&request["metadata"])?,
+            user_data: decode_user_data(text("user_data"))?,
+            key_name: request["key_name"].clone(),
             zone: json!(zone),
             system_disk_gib,
-            disks_gib: volumes(&given["block_device_mapping_v2"]),
-            ports: self.interfaces(&given["networks"])?,
+            disks_gib: volume_sizes(&request["block_device_mapping_v2"]),
+            ports: self.interfaces(&request["networks"])?,
             own_ports: Vec::new(),
             state: OpenStackServerState::Active,
         })
     }
 
-    /// What a server is to be connected with: ports that no other server has, or networks.
-    fn interfaces(&self, wanted: &Value) -> VendorResult<Vec<Value>> {
+    /// Returns the IDs of the networks and ports that a new server requests. A port must not be in use.
+    fn interfaces(&self, requested: &Value) -> VendorResult<Vec<Value>> {
         let mut found = Vec::new();
-        for one in wanted.as_array().into_iter().flatten() {
-            let (id, network) = (&one["port"], &one["uuid"]);
+        for entry in requested.as_array().into_iter().flatten() {
+            let (id, network) = (&entry["port"], &entry["uuid"]);
             if id.is_null() && self.store.get("network", network).is_some() {
                 found.push(network.clone());
                 continue;
@@ -239,12 +239,12 @@ impl FakeOpenStack {
         }
     }
 
-    /// The ids of the security groups that the ports of a new server get.
-    fn wanted_groups(&self, given: &Value) -> VendorResult<Value> {
+    /// Returns the IDs of the security groups for the ports of a new server.
+    fn requested_groups(&self, request: &Value) -> VendorResult<Value> {
         let mut found = Vec::new();
-        for group in given["security_groups"].as_array().into_iter().flatten() {
+        for group in request["security_groups"].as_array().into_iter().flatten() {
             let name = group["name"].as_str().unwrap_or_default();
-            match self.group_named(name) {
+            match self.find_group_id(name) {
                 Some(id) => found.push(id),
                 None => return refused(400, format!("Security group {name} not found.")),
             }
@@ -252,14 +252,14 @@ impl FakeOpenStack {
         Ok(json!(found))
     }
 
-    /// Creates a port in each network that a new server names; false if one has no address left.
+    /// Creates a port in each network that a new server requests. Returns false if a network has no free address.
     fn add_ports(&mut self, server: &mut OpenStackServer, groups: &Value) -> bool {
         for id in &mut server.ports {
             if self.store.get("network", id).is_none() {
                 continue;
             }
-            let wanted = json!({"network_id": id, "security_groups": groups});
-            let Ok(port) = self.create("port", &wanted) else {
+            let request = json!({"network_id": id, "security_groups": groups});
+            let Ok(port) = self.create("port", &request) else {
                 return false;
             };
             server.own_ports.push(port.clone());

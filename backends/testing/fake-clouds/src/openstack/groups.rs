@@ -4,8 +4,8 @@ use super::FakeOpenStack;
 use crate::wire::{VendorRefusal, VendorResult};
 use serde_json::{Value, json};
 
-/// The fields that make two rules the same.
-const SAME: [&str; 8] = [
+/// Two rules are duplicates if all these fields are equal.
+const IDENTITY_FIELDS: [&str; 8] = [
     "security_group_id",
     "direction",
     "ethertype",
@@ -30,14 +30,14 @@ impl FakeOpenStack {
         Ok(())
     }
 
-    /// The group with this name or id.
-    pub(super) fn group_named(&self, name: &str) -> Option<Value> {
+    /// Returns the ID of the group with this name or ID.
+    pub(super) fn find_group_id(&self, name: &str) -> Option<Value> {
         let mut all = self.store.all("security_group");
         let found = all.find(|group| group["name"] == name || group["id"] == name);
         found.map(|group| group["id"].clone())
     }
 
-    /// A new group has these rules.
+    /// Adds the default egress rules of a new group.
     pub(super) fn allow_outgoing(&mut self, group: &Value) {
         for family in ["IPv4", "IPv6"] {
             let rule = json!({
@@ -80,7 +80,11 @@ impl FakeOpenStack {
             return invalid("Must also specify protocol if port range is given.");
         }
         let mut others = self.store.all("security_group_rule");
-        if others.any(|other| SAME.iter().all(|name| other[*name] == rule[*name])) {
+        if others.any(|other| {
+            IDENTITY_FIELDS
+                .iter()
+                .all(|name| other[*name] == rule[*name])
+        }) {
             Err(VendorRefusal::coded(
                 409,
                 "SecurityGroupRuleExists",

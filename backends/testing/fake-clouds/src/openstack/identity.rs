@@ -1,4 +1,4 @@
-//! Keystone: tokens for a password or an application credential, and the catalogue.
+//! Keystone: tokens for a password or an application credential, and the service catalog.
 
 use super::FakeOpenStack;
 use super::catalog::REGION;
@@ -9,10 +9,9 @@ use quorate_manifest::time::Span;
 use quorate_model::random::hash_name;
 use serde_json::{Value, json};
 
-/// How long a token is valid.
-const VALID: Span = Span::from_secs(24 * 3_600);
+const TOKEN_LIFETIME: Span = Span::from_secs(24 * 3_600);
 
-/// Types and versions of the services. Neutron's and Glance's addresses come without a version.
+/// The types and versions of the services. The URLs of Neutron and Glance have no version.
 const SERVICES: [(&str, &str); 4] = [
     ("identity", "/v3"),
     ("compute", "/v2.1"),
@@ -20,7 +19,7 @@ const SERVICES: [(&str, &str); 4] = [
     ("image", ""),
 ];
 
-/// The secret in a request for a token.
+/// Returns the secret in a token request.
 fn secret(body: &Value) -> Option<&str> {
     let identity = &body["auth"]["identity"];
     let secret = match identity["methods"][0].as_str()? {
@@ -32,17 +31,17 @@ fn secret(body: &Value) -> Option<&str> {
 }
 
 impl FakeOpenStack {
-    /// The password that a request proves: by its token, or by the body of a request for one.
+    /// Returns the password behind a request: the one for which its token was issued, or the one in a token request.
     pub(super) fn password(&self, request: &VendorRequest) -> Option<String> {
         if let Some(token) = request.headers.get("x-auth-token") {
-            // An unknown token is as wrong as a wrong password.
+            // An unknown token is refused like a wrong password.
             return Some(self.tokens.get(token).cloned().unwrap_or(token.clone()));
         }
         let body: Value = serde_json::from_slice(&request.body).ok()?;
         secret(&body).map(str::to_owned)
     }
 
-    pub(super) fn on_identity(
+    pub(super) fn route_identity(
         &mut self,
         context: &VendorContext<'_>,
         method: &str,
@@ -56,20 +55,20 @@ impl FakeOpenStack {
                 let token = format!("gAAAAAB{:016x}", hash_name(&password));
                 self.tokens.insert(token.clone(), password);
                 let calendar = self.account.calendar;
-                let shown = json!({"token": {
+                let body = json!({"token": {
                     "methods": ["password"],
                     "issued_at": calendar.timestamp(context.now),
-                    "expires_at": calendar.timestamp(context.now + VALID),
+                    "expires_at": calendar.timestamp(context.now + TOKEN_LIFETIME),
                     "project": {"id": uuid(1), "name": "quorate"},
                     "catalog": catalogue,
                 }});
-                let mut response = VendorResponse::new(201, shown);
+                let mut response = VendorResponse::new(201, body);
                 response.headers.push(("x-subject-token", token));
                 Ok(response)
             }
             ("GET", ["auth", "catalog"]) => {
-                let shown = json!({"catalog": catalogue, "links": {}});
-                Ok(VendorResponse::new(200, shown))
+                let body = json!({"catalog": catalogue, "links": {}});
+                Ok(VendorResponse::new(200, body))
             }
             (_, _) => Err(VendorRefusal::new(404, "Not Found")),
         }

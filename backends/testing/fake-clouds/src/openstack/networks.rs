@@ -1,4 +1,4 @@
-//! Neutron: what its collections have in common, and networks with their subnets.
+//! Neutron: the operations that all its collections share, and networks with their subnets.
 
 use super::FakeOpenStack;
 use super::groups::has_group;
@@ -9,7 +9,7 @@ use crate::wire::{VendorRefusal, VendorRequest, VendorResponse, VendorResult};
 use ipnet::Ipv4Net;
 use serde_json::{Value, json};
 
-/// Paths of collections, and their objects in the singular.
+/// The path of each collection, and the singular name of its objects.
 const KINDS: [(&str, &str); 7] = [
     ("networks", "network"),
     ("subnets", "subnet"),
@@ -22,18 +22,18 @@ const KINDS: [(&str, &str); 7] = [
 
 const RULE: &str = "security_group_rule";
 
-/// Parameters of lists that select no objects.
-const NO_FILTERS: [&str; 5] = ["fields", "limit", "marker", "sort_key", "sort_dir"];
+/// The query parameters of lists that are not filters.
+const NON_FILTERS: [&str; 5] = ["fields", "limit", "marker", "sort_key", "sort_dir"];
 
 /// The fields that requests may have, with their defaults.
-fn blank(kind: &str) -> Value {
+fn defaults(kind: &str) -> Value {
     let mut fields = match kind {
         "network" => json!({"admin_state_up": true, "shared": false, "mtu": 1_450}),
         "subnet" => json!({
             "network_id": null,
             "ip_version": null,
             "cidr": null,
-            // Stands for the first address.
+            // An empty string stands for the subnet's first address.
             "gateway_ip": "",
             "enable_dhcp": true,
             "dns_nameservers": [],
@@ -68,12 +68,12 @@ fn blank(kind: &str) -> Value {
     fields
 }
 
-/// Sets the fields of a request, which must be known.
-fn set(kind: &str, object: &mut Value, given: &Value) -> VendorResult<()> {
-    let allowed = blank(kind);
-    let given = given.as_object();
-    let given = given.ok_or_else(|| VendorRefusal::new(400, "Unable to find the resource"))?;
-    for (name, value) in given {
+/// Copies the fields of a request into `object`, and refuses unknown fields.
+fn set_fields(kind: &str, object: &mut Value, fields: &Value) -> VendorResult<()> {
+    let allowed = defaults(kind);
+    let fields = fields.as_object();
+    let fields = fields.ok_or_else(|| VendorRefusal::new(400, "Unable to find the resource"))?;
+    for (name, value) in fields {
         if allowed.get(name).is_none() {
             let why = format!("Unrecognized attribute(s) '{name}'");
             return Err(VendorRefusal::new(400, why));
@@ -96,13 +96,12 @@ fn body(request: &VendorRequest) -> VendorResult<Value> {
         .map_err(|_| VendorRefusal::new(400, "The body is not valid JSON."))
 }
 
-/// `network` in `networks`.
 fn plural(kind: &str) -> String {
     format!("{kind}s")
 }
 
 impl FakeOpenStack {
-    pub(super) fn on_network(
+    pub(super) fn route_network(
         &mut self,
         context: &mut VendorContext<'_>,
         method: &str,
@@ -117,7 +116,7 @@ impl FakeOpenStack {
         let (status, id) = match (method, rest) {
             ("GET", []) => {
                 let all = self.store.all(kind).map(|object| self.show(kind, object));
-                let found: Vec<_> = all.filter(|shown| matches(request, shown)).collect();
+                let found: Vec<_> = all.filter(|rendered| matches(request, rendered)).collect();
                 return Ok(VendorResponse::new(200, json!({plural(kind): found})));
             }
             ("POST", []) => {
@@ -133,16 +132,16 @@ impl FakeOpenStack {
             ("PUT", [id]) => (200, self.update(kind, &json!(id), &body(request)?[kind])?),
             ("DELETE", [id]) => {
                 self.delete(kind, &json!(id))?;
-                return Ok(VendorResponse::nothing());
+                return Ok(VendorResponse::no_content());
             }
             ("PUT", [id, action]) if kind == "router" => {
-                let shown = self.change_interface(&json!(id), action, &body(request)?)?;
-                return Ok(VendorResponse::new(200, shown));
+                let rendered = self.change_interface(&json!(id), action, &body(request)?)?;
+                return Ok(VendorResponse::new(200, rendered));
             }
             (_, _) => return Err(unknown()),
         };
-        let shown = self.show(kind, self.object(kind, &id)?);
-        Ok(VendorResponse::new(status, json!({ kind: shown })))
+        let rendered = self.show(kind, self.object(kind, &id)?);
+        Ok(VendorResponse::new(status, json!({ kind: rendered })))
     }
 
     pub(super) fn object(&self, kind: &str, id: &Value) -> VendorResult<&Value> {
@@ -150,26 +149,26 @@ impl FakeOpenStack {
         found.ok_or_else(|| refusal::not_found(kind, id.as_str().unwrap_or("None")))
     }
 
-    /// Objects with what belongs to them.
+    /// Returns an object with its children: a network's subnets, or a security group's rules.
     fn show(&self, kind: &str, object: &Value) -> Value {
-        let mut shown = object.clone();
+        let mut rendered = object.clone();
         let id = &object["id"];
         if kind == "network" {
             let subnets = self.store.all("subnet");
             let subnets = subnets.filter(|subnet| subnet["network_id"] == *id);
-            shown["subnets"] = subnets.map(|subnet| subnet["id"].clone()).collect();
+            rendered["subnets"] = subnets.map(|subnet| subnet["id"].clone()).collect();
         }
         if kind == "security_group" {
             let rules = self.store.all("security_group_rule");
             let rules = rules.filter(|rule| rule["security_group_id"] == *id);
-            shown["security_group_rules"] = rules.cloned().collect();
+            rendered["security_group_rules"] = rules.cloned().collect();
         }
-        shown
+        rendered
     }
 
-    pub(super) fn create(&mut self, kind: &'static str, given: &Value) -> VendorResult<Value> {
-        let mut object = blank(kind);
-        set(kind, &mut object, given)?;
+    pub(super) fn create(&mut self, kind: &'static str, fields: &Value) -> VendorResult<Value> {
+        let mut object = defaults(kind);
+        set_fields(kind, &mut object, fields)?;
         match kind {
             "network" => object["router:external"] = json!(false),
             "subnet" => self.complete_subnet(&mut object)?,
@@ -183,7 +182,7 @@ impl FakeOpenStack {
             object["status"] = json!("ACTIVE");
         }
         let name = object["name"].as_str().unwrap_or_default();
-        self.account.count(kind, name);
+        self.account.count_creation(kind, name);
         let id = self.store.add(kind, object);
         if kind == "security_group" {
             self.allow_outgoing(&id);
@@ -191,20 +190,21 @@ impl FakeOpenStack {
         Ok(id)
     }
 
-    /// Creates rules of security groups, all or none.
+    /// Creates security group rules atomically: all or none.
     fn create_rules(&mut self, all: &[Value]) -> VendorResult<VendorResponse> {
         let kind = RULE;
-        let mut made: Vec<Value> = Vec::new();
-        for given in all {
-            match self.create(kind, given) {
-                Ok(id) => made.push(id),
+        let mut created: Vec<Value> = Vec::new();
+        for fields in all {
+            match self.create(kind, fields) {
+                Ok(id) => created.push(id),
                 Err(refusal) => {
-                    self.store.remove(kind, |rule| made.contains(&rule["id"]));
+                    self.store
+                        .remove(kind, |rule| created.contains(&rule["id"]));
                     return Err(refusal);
                 }
             }
         }
-        let rules = made.iter().filter_map(|id| self.store.get(kind, id));
+        let rules = created.iter().filter_map(|id| self.store.get(kind, id));
         let rules: Vec<_> = rules.collect();
         Ok(VendorResponse::new(
             201,
@@ -212,9 +212,9 @@ impl FakeOpenStack {
         ))
     }
 
-    fn update(&mut self, kind: &str, id: &Value, given: &Value) -> VendorResult<Value> {
+    fn update(&mut self, kind: &str, id: &Value, fields: &Value) -> VendorResult<Value> {
         let mut object = self.object(kind, id)?.clone();
-        set(kind, &mut object, given)?;
+        set_fields(kind, &mut object, fields)?;
         if kind == "port" {
             self.check_groups(&object)?;
         }
@@ -223,8 +223,8 @@ impl FakeOpenStack {
         Ok(id.clone())
     }
 
-    /// Neutron's name for why an object cannot be deleted: a port still needs it.
-    fn obstacle(&self, kind: &str, id: &Value) -> Option<&'static str> {
+    /// If a port still uses the object, returns Neutron's error type for the refused deletion.
+    fn in_use_error(&self, kind: &str, id: &Value) -> Option<&'static str> {
         let mut ports = self.store.all("port");
         let (name, used) = match kind {
             "network" => ("NetworkInUse", ports.any(|it| it["network_id"] == *id)),
@@ -245,7 +245,7 @@ impl FakeOpenStack {
 
     fn delete(&mut self, kind: &str, id: &Value) -> VendorResult<()> {
         self.object(kind, id)?;
-        if let Some(name) = self.obstacle(kind, id) {
+        if let Some(name) = self.in_use_error(kind, id) {
             let why = format!("Unable to complete operation on {kind} {id}. It is in use.");
             return Err(VendorRefusal::coded(409, name, why));
         }
@@ -270,13 +270,13 @@ impl FakeOpenStack {
         };
         let others = self.store.all("subnet");
         let mut others = others.filter(|other| other["network_id"] == network["id"]);
-        let meets = |other: &Value| {
+        let overlaps = |other: &Value| {
             let other = other["cidr"]
                 .as_str()
                 .and_then(|text| text.parse::<Ipv4Net>().ok());
             other.is_some_and(|other| other.contains(&block) || block.contains(&other))
         };
-        if others.any(meets) {
+        if others.any(overlaps) {
             let why = format!("Requested subnet with cidr: {block} overlaps with another subnet.");
             return Err(VendorRefusal::coded(400, "InvalidInput", why));
         }
@@ -287,16 +287,18 @@ impl FakeOpenStack {
     }
 }
 
-/// Whether a list with this query has the object. Of several values for one field, one has to fit.
-fn matches(request: &VendorRequest, shown: &Value) -> bool {
+/// Returns whether the object matches the query. If a field has several values in the query, one must match.
+fn matches(request: &VendorRequest, rendered: &Value) -> bool {
     let names = request.query.iter().map(|(name, _)| name.as_str());
-    let mut filters = names.filter(|name| !NO_FILTERS.contains(name));
+    let mut filters = names.filter(|name| !NON_FILTERS.contains(name));
     filters.all(|name| {
-        let value = &shown[name];
-        request.parameters(name).any(|wanted| match value.as_str() {
-            Some(text) => text == wanted,
-            // Clients in Python write `True`.
-            None => value.to_string().eq_ignore_ascii_case(wanted),
-        })
+        let value = &rendered[name];
+        request
+            .parameters(name)
+            .any(|expected| match value.as_str() {
+                Some(text) => text == expected,
+                // Python clients write `True`.
+                None => value.to_string().eq_ignore_ascii_case(expected),
+            })
     })
 }

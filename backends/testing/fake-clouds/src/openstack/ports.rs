@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
 impl FakeOpenStack {
-    /// The next free address of a network, with its subnet.
+    /// Returns the next free address of a network, with the ID of its subnet.
     fn free_address(&self, network: &Value) -> VendorResult<(Value, Ipv4Addr)> {
         let ports = self.store.all("port");
         let ports = ports.filter(|port| port["network_id"] == *network);
@@ -23,7 +23,7 @@ impl FakeOpenStack {
         let mut subnets = subnets.filter(|subnet| subnet["network_id"] == *network);
         let free = subnets.find_map(|subnet| {
             let block: Ipv4Net = subnet["cidr"].as_str()?.parse().ok()?;
-            // The first one is the gateway's.
+            // The first address is the gateway's.
             let mut hosts = block.hosts().skip(1);
             let address = hosts.find(|address| !taken.contains(address))?;
             Some((subnet["id"].clone(), address))
@@ -39,7 +39,7 @@ impl FakeOpenStack {
         self.check_groups(port)?;
         let (subnet, address) = self.free_address(&port["network_id"])?;
         port["fixed_ips"] = json!([{"subnet_id": subnet, "ip_address": address}]);
-        // Until a server has it.
+        // A port is down until a server uses it.
         port["status"] = json!("DOWN");
         Ok(())
     }
@@ -56,7 +56,7 @@ impl FakeOpenStack {
             return Ok(());
         }
         let port = self.object("port", &floating["port_id"])?;
-        if !self.has_way_out(&port["network_id"]) {
+        if !self.has_external_gateway(&port["network_id"]) {
             let why = "External network is not reachable from the subnet of the port.";
             let name = "ExternalGatewayForFloatingIPNotFound";
             return Err(VendorRefusal::coded(404, name, why));

@@ -1,7 +1,6 @@
-//! Nova's actions that stop a server in one of five ways, let it run again, or reboot it. Its addresses
-//! stay.
+//! Nova's actions that halt a server in one of five ways, resume it, or reboot it. The server keeps its addresses.
 //!
-//! Missing: soft reboots, locks, and shelved servers that stay on their host.
+//! Not modelled: soft reboots, locks, and shelved servers that stay on their host.
 
 use super::FakeOpenStack;
 use super::server_state::{OpenStackServerState, PowerTask};
@@ -11,12 +10,11 @@ use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use quorate_manifest::time::Span;
 use serde_json::Value;
 
-/// How long each of these tasks takes.
-const POWER: Span = Span::from_secs(10);
+const POWER_CHANGE_TIME: Span = Span::from_secs(10);
 
-const RESTING: &[&str] = &["ACTIVE", "SHUTOFF", "PAUSED", "SUSPENDED"];
+const STABLE: &[&str] = &["ACTIVE", "SHUTOFF", "PAUSED", "SUSPENDED"];
 
-/// Each action with the statuses that allow it, its task, and the status after it.
+/// Each action with the statuses that allow it, the name of its task, and the resulting status.
 const ACTIONS: [(&str, &[&str], &str, &str); 11] = [
     ("os-stop", &["ACTIVE"], "powering-off", "SHUTOFF"),
     ("os-start", &["SHUTOFF"], "powering-on", "ACTIVE"),
@@ -24,23 +22,24 @@ const ACTIONS: [(&str, &[&str], &str, &str); 11] = [
     ("unpause", &["PAUSED"], "unpausing", "ACTIVE"),
     ("suspend", &["ACTIVE"], "suspending", "SUSPENDED"),
     ("resume", &["SUSPENDED"], "resuming", "ACTIVE"),
-    ("shelve", RESTING, "shelving", "SHELVED_OFFLOADED"),
+    ("shelve", STABLE, "shelving", "SHELVED_OFFLOADED"),
     ("unshelve", &["SHELVED_OFFLOADED"], "unshelving", "ACTIVE"),
     ("rescue", &["ACTIVE", "SHUTOFF"], "rescuing", "RESCUE"),
     ("unrescue", &["RESCUE"], "unrescuing", "ACTIVE"),
-    ("reboot", RESTING, "rebooting_hard", "ACTIVE"),
+    ("reboot", STABLE, "rebooting_hard", "ACTIVE"),
 ];
 
 impl FakeOpenStack {
-    /// `None` if the request has another action.
-    pub(super) fn switch(
+    /// Returns `None` if the request is not a power action.
+    pub(super) fn change_power(
         &mut self,
         context: &mut VendorContext<'_>,
         id: &str,
     ) -> VendorResult<Option<VendorResponse>> {
         let body: Value = serde_json::from_slice(&context.request.body).unwrap_or_default();
         let mut known = ACTIONS.into_iter();
-        let Some((action, from, name, then)) = known.find(|it| body.get(it.0).is_some()) else {
+        let Some((action, allowed, name, final_status)) = known.find(|it| body.get(it.0).is_some())
+        else {
             return Ok(None);
         };
         let server = self.server(id)?;
@@ -54,7 +53,7 @@ impl FakeOpenStack {
         let conflict = match server.state {
             OpenStackServerState::Switching(task) => Some(format!("task_state {}", task.name)),
             OpenStackServerState::Deleting(_) => Some("task_state deleting".to_owned()),
-            _ => (!from.contains(&status)).then(|| format!("status {status}")),
+            _ => (!allowed.contains(&status)).then(|| format!("status {status}")),
         };
         if let Some(state) = conflict {
             let message = format!("Cannot '{action}' instance {id} while it is in {state}");
@@ -66,8 +65,8 @@ impl FakeOpenStack {
                 ("reboot", "ACTIVE") => "HARD_REBOOT",
                 (_, status) => status,
             },
-            until: context.now + context.slowed(POWER),
-            then,
+            until: context.now + context.slowed(POWER_CHANGE_TIME),
+            final_status,
         };
         let server = self.store.servers.get_mut(&number).expect("it was found");
         server.state = OpenStackServerState::Switching(task);

@@ -1,11 +1,11 @@
-//! The error answers of OpenStack's services: each has its own form.
+//! The error responses of OpenStack's services, each of which has its own format.
 
 use crate::account::DeniedRequest;
 use crate::fields::{FieldErrors, RequestFields};
 use crate::wire::{VendorRefusal, VendorResponse};
 use serde_json::json;
 
-/// The services that the model has.
+/// The modelled services.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum OpenStackService {
     /// Keystone.
@@ -19,7 +19,7 @@ pub(super) enum OpenStackService {
 }
 
 impl OpenStackService {
-    pub(super) fn of(path: &str) -> Option<Self> {
+    pub(super) fn from_path(path: &str) -> Option<Self> {
         match path.split('/').nth(1)? {
             "identity" => Some(Self::Identity),
             "network" => Some(Self::Network),
@@ -45,8 +45,8 @@ impl FieldErrors for OpenStackFieldErrors {
     }
 }
 
-pub(super) fn not_found(what: &str, id: &str) -> VendorRefusal {
-    VendorRefusal::new(404, format!("{what} {id} could not be found."))
+pub(super) fn not_found(kind: &str, id: &str) -> VendorRefusal {
+    VendorRefusal::new(404, format!("{kind} {id} could not be found."))
 }
 
 pub(super) fn denied(cause: DeniedRequest) -> VendorRefusal {

@@ -1,4 +1,4 @@
-//! Routers, which connect private networks with the external one.
+//! Routers, which connect private networks to the external network.
 
 use super::FakeOpenStack;
 use crate::wire::{VendorRefusal, VendorResult};
@@ -26,8 +26,8 @@ impl FakeOpenStack {
         }
     }
 
-    /// Whether a router connects a network with the external one.
-    pub(super) fn has_way_out(&self, network: &Value) -> bool {
+    /// Returns whether a router connects the network to the external network.
+    pub(super) fn has_external_gateway(&self, network: &Value) -> bool {
         let mut ports = self.store.all("port");
         ports.any(|port| {
             let router = self.store.get("router", &port["device_id"]);
@@ -36,7 +36,7 @@ impl FakeOpenStack {
         })
     }
 
-    /// `add_router_interface` with a subnet, and `remove_router_interface` with a subnet or a port.
+    /// Handles `add_router_interface` with a subnet, and `remove_router_interface` with a subnet or a port.
     pub(super) fn change_interface(
         &mut self,
         router: &Value,
@@ -45,12 +45,12 @@ impl FakeOpenStack {
     ) -> VendorResult<Value> {
         self.object("router", router)?;
         let (subnet, port) = (&body["subnet_id"], &body["port_id"]);
-        let meant = |it: &&Value| {
+        let is_target = |it: &&Value| {
             let named = it["id"] == *port || it["fixed_ips"][0]["subnet_id"] == *subnet;
             named && it["device_id"] == *router
         };
-        let there = self.store.all("port").find(meant).cloned();
-        match (action, there) {
+        let existing = self.store.all("port").find(is_target).cloned();
+        match (action, existing) {
             ("add_router_interface", None) => {
                 let subnet = self.object("subnet", subnet)?;
                 let fixed = json!({"subnet_id": subnet["id"], "ip_address": subnet["gateway_ip"]});
@@ -72,11 +72,11 @@ impl FakeOpenStack {
             }
             ("remove_router_interface", Some(port)) => {
                 let network = &port["network_id"];
-                let needed = self.store.all("floatingip").any(|it| {
+                let is_needed = self.store.all("floatingip").any(|it| {
                     let port = self.store.get("port", &it["port_id"]);
                     port.is_some_and(|port| port["network_id"] == *network)
                 });
-                if needed {
+                if is_needed {
                     let why = "Router interface is required by one or more floating IPs.";
                     let name = "RouterInterfaceInUseByFloatingIP";
                     return Err(VendorRefusal::coded(409, name, why));

@@ -1,30 +1,30 @@
-//! A server of Nova, and the states that it goes through.
+//! A Nova server and its states.
 
 use super::catalog::OpenStackFlavor;
 use quorate_manifest::time::Time;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// The states of a server that the model has.
+/// The modelled states of a server.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum OpenStackServerState {
-    /// Being built until this time; then it runs, or has failed for this reason.
+    /// Building until this time. Then the server is active, or fails with this message.
     Building(Time, Option<String>),
     Active,
-    /// It does not run, and has this status.
+    /// Not running, with this status.
     Halted(&'static str),
-    /// A task changes its status.
+    /// A power task is changing the status.
     Switching(PowerTask),
-    /// Failed for this reason.
+    /// Failed with this message.
     Failed(String),
-    /// Gone at this time.
+    /// Being deleted until this time.
     Deleting(Time),
 }
 
 pub(super) struct OpenStackServer {
     pub(super) id: u64,
     pub(super) name: String,
-    pub(super) made: Time,
+    pub(super) created_at: Time,
     pub(super) flavor: &'static OpenStackFlavor,
     pub(super) image: Value,
     pub(super) metadata: BTreeMap<String, String>,
@@ -32,17 +32,17 @@ pub(super) struct OpenStackServer {
     pub(super) key_name: Value,
     pub(super) zone: Value,
     pub(super) disks_gib: Vec<u64>,
-    /// The size of its boot volume, if it has one.
+    /// The size of the boot volume, if the server has one.
     pub(super) system_disk_gib: Option<u64>,
-    /// The UUIDs of its ports.
+    /// The UUIDs of the server's ports.
     pub(super) ports: Vec<Value>,
-    /// Those that Nova has created, and deletes with the server.
+    /// The ports that Nova created, and deletes with the server.
     pub(super) own_ports: Vec<Value>,
     pub(super) state: OpenStackServerState,
 }
 
 impl OpenStackServer {
-    /// Nova's word.
+    /// Returns the status as Nova names it.
     pub(super) fn status(&self) -> &'static str {
         match self.state {
             OpenStackServerState::Building(..) => "BUILD",
@@ -54,19 +54,19 @@ impl OpenStackServer {
     }
 }
 
-/// Work that changes the status of a server at its end.
+/// A task that changes the status of a server when it finishes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct PowerTask {
     pub(super) name: &'static str,
-    /// The status meanwhile.
+    /// The server's status while the task runs.
     pub(super) status: &'static str,
     pub(super) until: Time,
-    pub(super) then: &'static str,
+    pub(super) final_status: &'static str,
 }
 
 impl PowerTask {
     pub(super) fn result(&self) -> OpenStackServerState {
-        match self.then {
+        match self.final_status {
             "ACTIVE" => OpenStackServerState::Active,
             status => OpenStackServerState::Halted(status),
         }

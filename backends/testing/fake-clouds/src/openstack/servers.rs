@@ -1,8 +1,8 @@
-//! Nova: servers after their creation, flavors and key pairs.
+//! Nova: existing servers, flavors and key pairs.
 
 use super::FakeOpenStack;
 use super::catalog::{FLAVORS, OpenStackFlavor};
-use super::ids::{of_uuid, uuid};
+use super::ids::{id_from_uuid, uuid};
 use super::refusal::{self, OpenStackFields};
 use super::server_state::{OpenStackServer, OpenStackServerState};
 use crate::account::VendorContext;
@@ -11,18 +11,18 @@ use crate::wire::{VendorRefusal, VendorResponse, VendorResult};
 use quorate_manifest::time::Time;
 use serde_json::{Map, Value, json};
 
-/// An answer to a request whose work goes on.
+/// Returns a 202 response for a request whose work continues.
 pub(super) fn accepted() -> VendorResponse {
     VendorResponse {
         status: 202,
-        ..VendorResponse::nothing()
+        ..VendorResponse::no_content()
     }
 }
 
 impl FakeOpenStack {
-    /// Completes what has ended by now.
-    pub(super) fn pass(&mut self, now: Time) {
-        let mut gone = Vec::new();
+    /// Completes the builds, power tasks and deletions that are due.
+    pub(super) fn complete_tasks(&mut self, now: Time) {
+        let mut deleted = Vec::new();
         for server in self.store.servers.values_mut() {
             match &server.state {
                 OpenStackServerState::Building(until, failed) if *until <= now => {
@@ -34,16 +34,16 @@ impl FakeOpenStack {
                 OpenStackServerState::Switching(task) if task.until <= now => {
                     server.state = task.result();
                 }
-                OpenStackServerState::Deleting(until) if *until <= now => gone.push(server.id),
+                OpenStackServerState::Deleting(until) if *until <= now => deleted.push(server.id),
                 _ => {}
             }
         }
-        for id in gone {
+        for id in deleted {
             self.remove_server(id);
         }
     }
 
-    /// Ports that Nova has not created stay.
+    /// Ports that Nova did not create are only detached.
     fn remove_server(&mut self, id: u64) {
         let server = self.store.servers.remove(&id);
         for port in server.into_iter().flat_map(|server| server.own_ports) {
@@ -59,7 +59,7 @@ impl FakeOpenStack {
         }
     }
 
-    pub(super) fn on_compute(
+    pub(super) fn route_compute(
         &mut self,
         context: &mut VendorContext<'_>,
         method: &str,
@@ -67,19 +67,19 @@ impl FakeOpenStack {
     ) -> VendorResult<VendorResponse> {
         match (method, parts) {
             ("GET", ["flavors", "detail"]) => {
-                let all: Vec<_> = FLAVORS.iter().map(OpenStackFlavor::shown).collect();
+                let all: Vec<_> = FLAVORS.iter().map(OpenStackFlavor::to_json).collect();
                 Ok(VendorResponse::new(200, json!({ "flavors": all })))
             }
             ("GET", ["limits"]) => Ok(self.show_limits()),
             ("GET", ["servers", "detail"]) => Ok(self.list_servers(context)),
             ("POST", ["servers"]) => self.create_server(context),
             ("GET", ["servers", id]) => {
-                let shown = self.show_server(self.server(id)?);
-                Ok(VendorResponse::new(200, json!({ "server": shown })))
+                let body = self.show_server(self.server(id)?);
+                Ok(VendorResponse::new(200, json!({ "server": body })))
             }
             ("DELETE", ["servers", id]) => self.delete_server(context, id),
             ("POST", ["servers", id, "action"]) => {
-                let switched = self.switch(context, id)?;
+                let switched = self.change_power(context, id)?;
                 switched.map_or_else(|| self.change_groups(context, id), Ok)
             }
             ("PUT", ["servers", id, "metadata"]) => self.replace_metadata(context, id),
@@ -90,13 +90,13 @@ impl FakeOpenStack {
             }
             ("POST", ["os-keypairs"]) => self.create_key_pair(context),
             ("DELETE", ["os-keypairs", name]) => {
-                // Names may have spaces, and nothing else that a URL encodes.
+                // Spaces are the only characters in names that a URL encodes.
                 let name = name.replace("%20", " ");
                 if !self.has_key_pair(&name) {
                     return Err(refusal::not_found("Keypair", &name));
                 }
                 self.store.remove("keypair", |pair| pair["name"] == *name);
-                Ok(VendorResponse::nothing())
+                Ok(VendorResponse::no_content())
             }
             (_, _) => Err(VendorRefusal::new(404, "The resource could not be found.")),
         }
@@ -113,26 +113,26 @@ impl FakeOpenStack {
             return Err(VendorRefusal::new(409, why));
         }
         let (id, fields) = (server.id, OpenStackFields::read(&context.request.body)?);
-        let Some(given) = fields.get("metadata") else {
-            return fields.wrong("metadata", "is required");
+        let Some(metadata) = fields.get("metadata") else {
+            return fields.reject("metadata", "is required");
         };
         let server = self.store.servers.get_mut(&id).expect("it was found");
-        server.metadata = super::create::metadata(given)?;
-        Ok(VendorResponse::new(200, json!({ "metadata": given })))
+        server.metadata = super::create::parse_metadata(metadata)?;
+        Ok(VendorResponse::new(200, json!({ "metadata": metadata })))
     }
 
     pub(super) fn server(&self, id: &str) -> VendorResult<&OpenStackServer> {
-        let found = of_uuid(id).and_then(|id| self.store.servers.get(&id));
+        let found = id_from_uuid(id).and_then(|id| self.store.servers.get(&id));
         found.ok_or_else(|| refusal::not_found("Instance", id))
     }
 
-    /// Nova takes the name as a pattern; a part of it is one.
+    /// Nova treats the name as a pattern; the model matches it as a substring.
     fn list_servers(&self, context: &VendorContext<'_>) -> VendorResponse {
         let part = context.request.parameter("name").unwrap_or_default();
         let all = self.store.servers.values();
         let found = all.filter(|server| server.name.contains(part));
-        let shown: Vec<_> = found.map(|server| self.show_server(server)).collect();
-        VendorResponse::new(200, json!({ "servers": shown }))
+        let body: Vec<_> = found.map(|server| self.show_server(server)).collect();
+        VendorResponse::new(200, json!({ "servers": body }))
     }
 
     fn delete_server(
@@ -143,19 +143,19 @@ impl FakeOpenStack {
         let server = self.server(id)?;
         let (id, failed) = (server.id, server.status() == "ERROR");
         if let OpenStackServerState::Deleting(_) = server.state {
-            return Ok(VendorResponse::nothing());
+            return Ok(VendorResponse::no_content());
         }
-        let lasts = self.account.deletion_time(context, "server", &server.name);
+        let duration = self.account.deletion_time(context, "server", &server.name);
         if failed {
-            // It is on no host.
+            // A failed server is on no host, so it is deleted immediately.
             self.remove_server(id);
         } else if let Some(server) = self.store.servers.get_mut(&id) {
-            server.state = OpenStackServerState::Deleting(context.now + lasts);
+            server.state = OpenStackServerState::Deleting(context.now + duration);
         }
-        Ok(VendorResponse::nothing())
+        Ok(VendorResponse::no_content())
     }
 
-    /// Adds a security group to all ports of a server, or removes it.
+    /// Adds a security group to all ports of a server, or removes it from them.
     fn change_groups(
         &mut self,
         context: &VendorContext<'_>,
@@ -172,7 +172,7 @@ impl FakeOpenStack {
             (_, _) => return Err(VendorRefusal::new(400, "There is no such action")),
         };
         let name = group.text("name")?;
-        let found = self.group_named(name);
+        let found = self.find_group_id(name);
         let found = found.ok_or_else(|| refusal::not_found("Security group", name))?;
         for port in &ports {
             let port = self.store.get_mut("port", port);
@@ -191,32 +191,32 @@ impl FakeOpenStack {
     fn create_key_pair(&mut self, context: &VendorContext<'_>) -> VendorResult<VendorResponse> {
         let fields = OpenStackFields::read(&context.request.body)?;
         let Some(pair) = fields.object("keypair")? else {
-            return fields.wrong("keypair", "is missing");
+            return fields.reject("keypair", "is missing");
         };
         let (name, line) = (pair.text("name")?, pair.text("public_key")?);
         let allowed = |letter: char| letter.is_ascii_alphanumeric() || "_- ".contains(letter);
         if name.is_empty() || name.len() > 255 || !name.chars().all(allowed) {
-            return pair.wrong("name", "Keypair name contains unsafe characters");
+            return pair.reject("name", "Keypair name contains unsafe characters");
         }
         let Some(fingerprint) = fingerprint(line) else {
-            return pair.wrong("public_key", "Keypair data is invalid");
+            return pair.reject("public_key", "Keypair data is invalid");
         };
         if self.has_key_pair(name) {
             let why = format!("Key pair '{name}' already exists.");
             return Err(VendorRefusal::new(409, why));
         }
-        let shown = json!({
+        let body = json!({
             "name": name,
             "public_key": line,
             "fingerprint": fingerprint,
             "type": "ssh",
         });
-        self.account.count("keypair", name);
-        self.store.add("keypair", shown.clone());
-        Ok(VendorResponse::new(201, json!({ "keypair": shown })))
+        self.account.count_creation("keypair", name);
+        self.store.add("keypair", body.clone());
+        Ok(VendorResponse::new(201, json!({ "keypair": body })))
     }
 
-    /// Addresses by network, as soon as the server has them.
+    /// Returns the server's addresses by network name. A server that is still building has none.
     fn addresses(&self, server: &OpenStackServer) -> Value {
         let mut networks = Map::new();
         if let OpenStackServerState::Building(..) = server.state {
@@ -230,11 +230,11 @@ impl FakeOpenStack {
             let network = self.store.get("network", &port["network_id"]);
             let name = network.and_then(|network| network["name"].as_str());
             let address = |address: &Value, kind: &str| json!({"addr": address, "version": 4, "OS-EXT-IPS:type": kind});
-            let mut shown = vec![address(&port["fixed_ips"][0]["ip_address"], "fixed")];
+            let mut body = vec![address(&port["fixed_ips"][0]["ip_address"], "fixed")];
             let floating = self.store.all("floatingip");
             let floating = floating.filter(|it| it["port_id"] == port["id"]);
-            shown.extend(floating.map(|it| address(&it["floating_ip_address"], "floating")));
-            networks.insert(name.unwrap_or_default().to_owned(), json!(shown));
+            body.extend(floating.map(|it| address(&it["floating_ip_address"], "floating")));
+            networks.insert(name.unwrap_or_default().to_owned(), json!(body));
         }
         Value::Object(networks)
     }
@@ -249,16 +249,16 @@ impl FakeOpenStack {
             _ => None,
         };
         let has_run = !matches!(server.status(), "BUILD" | "ERROR");
-        let made = self.account.calendar.timestamp(server.made);
+        let created_at = self.account.calendar.timestamp(server.created_at);
         let flavor = server.flavor;
-        let mut shown = json!({
+        let mut body = json!({
             "id": uuid(server.id),
             "name": server.name,
             "status": server.status(),
             "OS-EXT-STS:task_state": task,
             "OS-EXT-AZ:availability_zone": server.zone,
-            "OS-SRV-USG:launched_at": has_run.then_some(&made),
-            "created": made,
+            "OS-SRV-USG:launched_at": has_run.then_some(&created_at),
+            "created": created_at,
             "tenant_id": uuid(1),
             "flavor": {
                 "original_name": flavor.name,
@@ -277,8 +277,8 @@ impl FakeOpenStack {
             "links": [],
         });
         if let OpenStackServerState::Failed(why) = &server.state {
-            shown["fault"] = json!({"code": 500, "message": why, "created": made});
+            body["fault"] = json!({"code": 500, "message": why, "created": created_at});
         }
-        shown
+        body
     }
 }

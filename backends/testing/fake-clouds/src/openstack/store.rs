@@ -1,6 +1,6 @@
-//! All objects of a project. Those of Neutron, and key pairs, are kept as the JSON that shows them.
+//! All objects of a project. Neutron's objects and key pairs are stored as the JSON that the API returns.
 
-use super::ids::{of_uuid, uuid};
+use super::ids::{id_from_uuid, uuid};
 use super::server_state::OpenStackServer;
 use crate::FakeCloudObject;
 use crate::machines::{PrivateAddress, SimulatedMachine};
@@ -14,18 +14,18 @@ pub(super) const EXTERNAL: &str = "public";
 
 #[derive(Default)]
 pub(super) struct OpenStackStore {
-    ids: u64,
-    /// Each with its kind: `network`, `port`.
+    last_id: u64,
+    /// Each object with its kind, such as `network` or `port`.
     objects: BTreeMap<u64, (&'static str, Value)>,
     pub(super) servers: BTreeMap<u64, OpenStackServer>,
 }
 
 impl OpenStackStore {
-    /// With an external network of these addresses, which every project sees.
+    /// Creates a store with an external network of these addresses, which is visible to every project.
     pub(super) fn new(addresses: Ipv4Net) -> Self {
         let mut store = Self {
-            // Images have the first ones.
-            ids: 1_000,
+            // The lowest IDs are reserved for images.
+            last_id: 1_000,
             ..Self::default()
         };
         let external = json!({
@@ -49,8 +49,8 @@ impl OpenStackStore {
     }
 
     pub(super) fn next_id(&mut self) -> u64 {
-        self.ids += 1;
-        self.ids
+        self.last_id += 1;
+        self.last_id
     }
 
     /// Returns the new object's UUID.
@@ -73,22 +73,22 @@ impl OpenStackStore {
     }
 
     pub(super) fn get(&self, kind: &str, id: &Value) -> Option<&Value> {
-        let (it, value) = self.objects.get(&of_uuid(id.as_str()?)?)?;
+        let (it, value) = self.objects.get(&id_from_uuid(id.as_str()?)?)?;
         (*it == kind).then_some(value)
     }
 
     pub(super) fn get_mut(&mut self, kind: &str, id: &Value) -> Option<&mut Value> {
-        let (it, value) = self.objects.get_mut(&of_uuid(id.as_str()?)?)?;
+        let (it, value) = self.objects.get_mut(&id_from_uuid(id.as_str()?)?)?;
         (*it == kind).then_some(value)
     }
 
-    /// Removes all objects of a kind for which `gone` is true.
-    pub(super) fn remove(&mut self, kind: &str, gone: impl Fn(&Value) -> bool) {
+    /// Removes all objects of a kind for which `predicate` returns true.
+    pub(super) fn remove(&mut self, kind: &str, predicate: impl Fn(&Value) -> bool) {
         self.objects
-            .retain(|_, (it, value)| *it != kind || !gone(value));
+            .retain(|_, (it, value)| *it != kind || !predicate(value));
     }
 
-    /// The security groups of a server, by name.
+    /// Returns the names of a server's security groups.
     pub(super) fn groups_of(&self, server: &OpenStackServer) -> Vec<String> {
         let ports = server.ports.iter();
         let ports = ports.filter_map(|port| self.get("port", port));
@@ -104,7 +104,7 @@ impl OpenStackStore {
         names
     }
 
-    /// All servers that have not failed. One has a floating address, or one of the external network itself.
+    /// Returns the servers that have not failed. Their public address is a floating or external network address.
     pub(super) fn machines(&self) -> Vec<SimulatedMachine> {
         let built = self.servers.values();
         let built = built.filter(|server| server.status() != "ERROR");
@@ -129,11 +129,11 @@ impl OpenStackStore {
             let network = self.get("network", &port["network_id"]);
             let subnet = self.get("subnet", &fixed["subnet_id"]);
             let range = subnet.and_then(|subnet| subnet["cidr"].as_str()?.parse().ok());
-            let (Some(own), Some(range)) = (address(&fixed["ip_address"]), range) else {
+            let (Some(fixed_ip), Some(range)) = (address(&fixed["ip_address"]), range) else {
                 continue;
             };
             if network.is_some_and(|network| network["router:external"] == true) {
-                (machine.public, machine.nat) = (Some(own), false);
+                (machine.public, machine.nat) = (Some(fixed_ip), false);
                 continue;
             }
             let mut floating = self.all("floatingip");
@@ -143,15 +143,15 @@ impl OpenStackStore {
             machine.private.push(PrivateAddress {
                 network: port["network_id"].as_str().unwrap_or_default().to_owned(),
                 range,
-                address: own,
+                address: fixed_ip,
             });
         }
         machine
     }
 
-    /// All objects that the project has created, in the order of their creation. Subnets and rules
-    /// are parts of others.
-    pub(super) fn things(&self) -> Vec<FakeCloudObject> {
+    /// Describes all objects that the project has created, in the order of their creation. Subnets and rules are
+    /// omitted, because they are parts of other objects.
+    pub(super) fn describe_objects(&self) -> Vec<FakeCloudObject> {
         let own = self.objects.iter().filter(|(_, (kind, value))| {
             !["subnet", "security_group_rule"].contains(kind) && value["router:external"] != true
         });
@@ -163,7 +163,7 @@ impl OpenStackStore {
             })
             .collect();
         all.extend(self.servers.values().map(|server| {
-            // Groups count as labels: they select the servers that they are for.
+            // Security groups count as labels, because they select the servers to which they apply.
             let groups = self.groups_of(server).into_iter();
             let mut labels = server.metadata.clone();
             labels.extend(groups.map(|group| (group, String::new())));
@@ -178,7 +178,7 @@ impl OpenStackStore {
                 ..FakeCloudObject::named("server", server.id, &server.name)
             }
         }));
-        all.sort_by_key(|thing| thing.id);
+        all.sort_by_key(|object| object.id);
         all
     }
 }

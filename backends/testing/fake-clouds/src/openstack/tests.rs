@@ -1,4 +1,4 @@
-//! The model without sockets: each test sets the time.
+//! Tests the model without sockets; each test sets the time.
 
 use crate::faults::{VendorFault, VendorFaultVerb};
 use crate::test_account::VendorTestAccount;
@@ -46,7 +46,7 @@ impl TestProject {
             body: body.to_string().into_bytes(),
         };
         let VendorTestAccount { cloud, faults, now } = &mut self.account;
-        cloud.answer(*now, &request, faults, &RequestFaults::default())
+        cloud.handle_request(*now, &request, faults, &RequestFaults::default())
     }
 
     fn log_in(&mut self, password: &str) -> (u16, Option<String>) {
@@ -59,28 +59,28 @@ impl TestProject {
         (response.status, token.map(|(_, token)| token))
     }
 
-    fn ask(&mut self, method: &str, path: &str, body: &Value) -> (u16, Value) {
+    fn request(&mut self, method: &str, path: &str, body: &Value) -> (u16, Value) {
         let response = self.send(method, path, body);
         (response.status, response.body.unwrap_or_default())
     }
 
-    /// Creates one of Neutron's objects and returns it.
-    fn make(&mut self, path: &str, kind: &str, fields: &Value) -> Value {
+    /// Creates a Neutron object and returns it.
+    fn create(&mut self, path: &str, kind: &str, fields: &Value) -> Value {
         let path = format!("/network/v2.0/{path}");
-        let (status, mut response) = self.ask("POST", &path, &json!({ kind: fields }));
+        let (status, mut response) = self.request("POST", &path, &json!({ kind: fields }));
         assert_eq!(status, 201, "{response}");
         response[kind].take()
     }
 
-    /// A port in a network with a subnet, and the request for a server that has it.
-    fn furnish(&mut self) -> (Value, Value) {
-        let network = self.make("networks", "network", &json!({"name": "inner"}))["id"].take();
+    /// Creates a network with a subnet and a port. Returns the port, and the request for a server that uses it.
+    fn prepare_server(&mut self) -> (Value, Value) {
+        let network = self.create("networks", "network", &json!({"name": "inner"}))["id"].take();
         let subnet = json!({"network_id": network, "ip_version": 4, "cidr": "10.0.0.0/24"});
-        let subnet = self.make("subnets", "subnet", &subnet);
+        let subnet = self.create("subnets", "subnet", &subnet);
         assert_eq!(subnet["gateway_ip"], "10.0.0.1");
-        let port = self.make("ports", "port", &json!({"network_id": network}));
+        let port = self.create("ports", "port", &json!({"network_id": network}));
         assert_eq!(port["fixed_ips"][0]["ip_address"], "10.0.0.2");
-        let (_, images) = self.ask("GET", "/image/v2/images?name=debian-12", &Value::Null);
+        let (_, images) = self.request("GET", "/image/v2/images?name=debian-12", &Value::Null);
         let server = json!({
             "name": "a",
             "flavorRef": "2",
@@ -94,101 +94,104 @@ impl TestProject {
 #[test]
 fn a_server_becomes_active_with_the_address_of_its_port() {
     let mut project = TestProject::new();
-    let (port, wanted) = project.furnish();
-    let (status, made) = project.ask("POST", "/compute/v2.1/servers", &wanted);
-    assert_eq!(status, 202, "{made}");
+    let (port, spec) = project.prepare_server();
+    let (status, created) = project.request("POST", "/compute/v2.1/servers", &spec);
+    assert_eq!(status, 202, "{created}");
     let path = format!(
         "/compute/v2.1/servers/{}",
-        made["server"]["id"].as_str().unwrap()
+        created["server"]["id"].as_str().unwrap()
     );
     assert_eq!(
-        project.ask("GET", &path, &Value::Null).1["server"]["status"],
+        project.request("GET", &path, &Value::Null).1["server"]["status"],
         "BUILD"
     );
     // The port is taken now.
-    assert_eq!(project.ask("POST", "/compute/v2.1/servers", &wanted).0, 409);
+    assert_eq!(
+        project.request("POST", "/compute/v2.1/servers", &spec).0,
+        409
+    );
     project.account.wait(600);
-    let (_, shown) = project.ask("GET", &path, &Value::Null);
+    let (_, shown) = project.request("GET", &path, &Value::Null);
     assert_eq!(shown["server"]["status"], "ACTIVE");
     assert_eq!(shown["server"]["addresses"]["inner"][0]["addr"], "10.0.0.2");
     let network = format!(
         "/network/v2.0/networks/{}",
         port["network_id"].as_str().unwrap()
     );
-    let (status, refusal) = project.ask("DELETE", &network, &Value::Null);
+    let (status, refusal) = project.request("DELETE", &network, &Value::Null);
     assert_eq!(
         (status, &refusal["NeutronError"]["type"]),
         (409, &json!("NetworkInUse"))
     );
-    assert_eq!(project.ask("DELETE", &path, &Value::Null).0, 204);
+    assert_eq!(project.request("DELETE", &path, &Value::Null).0, 204);
     project.account.wait(600);
-    assert_eq!(project.ask("GET", &path, &Value::Null).0, 404);
+    assert_eq!(project.request("GET", &path, &Value::Null).0, 404);
 }
 
 #[test]
 fn a_floating_address_needs_a_router() {
     let mut project = TestProject::new();
-    let (port, _) = project.furnish();
+    let (port, _) = project.prepare_server();
     let path = "/network/v2.0/networks?router:external=true";
-    let (_, external) = project.ask("GET", path, &Value::Null);
+    let (_, external) = project.request("GET", path, &Value::Null);
     let external = external["networks"][0]["id"].clone();
     let floating = json!({"floating_network_id": external, "port_id": port["id"]});
     let body = json!({ "floatingip": floating });
-    let (status, refusal) = project.ask("POST", "/network/v2.0/floatingips", &body);
+    let (status, refusal) = project.request("POST", "/network/v2.0/floatingips", &body);
     assert_eq!(status, 404, "{refusal}");
     let gateway = json!({"external_gateway_info": {"network_id": external}});
-    let router = project.make("routers", "router", &gateway);
+    let router = project.create("routers", "router", &gateway);
     let path = format!("/network/v2.0/routers/{}", router["id"].as_str().unwrap());
     let subnet = json!({"subnet_id": port["fixed_ips"][0]["subnet_id"]});
     let add = format!("{path}/add_router_interface");
-    assert_eq!(project.ask("PUT", &add, &subnet).0, 200);
-    assert_eq!(project.ask("PUT", &add, &subnet).0, 400, "it has one");
-    let made = project.make("floatingips", "floatingip", &floating);
-    assert_eq!(made["fixed_ip_address"], "10.0.0.2");
+    assert_eq!(project.request("PUT", &add, &subnet).0, 200);
+    assert_eq!(project.request("PUT", &add, &subnet).0, 400, "it has one");
+    let created = project.create("floatingips", "floatingip", &floating);
+    assert_eq!(created["fixed_ip_address"], "10.0.0.2");
     let remove = format!("{path}/remove_router_interface");
-    assert_eq!(project.ask("PUT", &remove, &subnet).0, 409);
-    assert_eq!(project.ask("DELETE", &path, &Value::Null).0, 409);
+    assert_eq!(project.request("PUT", &remove, &subnet).0, 409);
+    assert_eq!(project.request("DELETE", &path, &Value::Null).0, 409);
 }
 
 #[test]
 fn a_sold_out_cloud_accepts_a_server_that_fails() {
     let mut project = TestProject::new();
-    let (_, wanted) = project.furnish();
+    let (_, spec) = project.prepare_server();
     let now = project.account.now;
     let quota = VendorFault {
         limit: Some(0),
         times: Some(1),
         ..VendorFault::new(VendorFaultVerb::Quota)
     };
-    project.account.faults.begin(now, quota);
-    let (status, refusal) = project.ask("POST", "/compute/v2.1/servers", &wanted);
+    project.account.faults.inject(now, quota);
+    let (status, refusal) = project.request("POST", "/compute/v2.1/servers", &spec);
     assert_eq!((status, &refusal["forbidden"]["code"]), (403, &json!(403)));
     let sold_out = VendorFault::new(VendorFaultVerb::StockOut);
-    project.account.faults.begin(now, sold_out);
-    let (status, made) = project.ask("POST", "/compute/v2.1/servers", &wanted);
-    assert_eq!(status, 202, "{made}");
+    project.account.faults.inject(now, sold_out);
+    let (status, created) = project.request("POST", "/compute/v2.1/servers", &spec);
+    assert_eq!(status, 202, "{created}");
     let path = format!(
         "/compute/v2.1/servers/{}",
-        made["server"]["id"].as_str().unwrap()
+        created["server"]["id"].as_str().unwrap()
     );
-    let (_, shown) = project.ask("GET", &path, &Value::Null);
+    let (_, shown) = project.request("GET", &path, &Value::Null);
     let why = shown["server"]["fault"]["message"]
         .as_str()
         .unwrap_or_default();
     assert!(why.starts_with("No valid host was found"), "{shown}");
-    assert_eq!(project.ask("DELETE", &path, &Value::Null).0, 204);
-    assert_eq!(project.ask("GET", &path, &Value::Null).0, 404);
+    assert_eq!(project.request("DELETE", &path, &Value::Null).0, 204);
+    assert_eq!(project.request("GET", &path, &Value::Null).0, 404);
 }
 
 #[test]
 fn unknown_fields_are_refused() {
     let mut project = TestProject::new();
     let body = json!({"network": {"labels": "a"}});
-    let (status, refusal) = project.ask("POST", "/network/v2.0/networks", &body);
+    let (status, refusal) = project.request("POST", "/network/v2.0/networks", &body);
     assert_eq!(status, 400, "{refusal}");
-    let (_, mut wanted) = project.furnish();
-    wanted["server"]["labels"] = json!({});
-    let (status, refusal) = project.ask("POST", "/compute/v2.1/servers", &wanted);
+    let (_, mut spec) = project.prepare_server();
+    spec["server"]["labels"] = json!({});
+    let (status, refusal) = project.request("POST", "/compute/v2.1/servers", &spec);
     assert_eq!((status, &refusal["badRequest"]["code"]), (400, &json!(400)));
 }
 
@@ -208,35 +211,35 @@ fn versions_are_shown_without_a_token() {
         ("/image", "/versions/0/id", "v2.15"),
     ];
     for (path, field, value) in cases {
-        let (status, shown) = project.ask("GET", path, &Value::Null);
+        let (status, shown) = project.request("GET", path, &Value::Null);
         assert_eq!(status, 200, "{path}: {shown}");
         assert_eq!(shown.pointer(field), Some(&json!(value)), "{shown}");
     }
     for path in ["/identity/v2.0", "/network/v2.0/networks"] {
-        assert_eq!(project.ask("GET", path, &Value::Null).0, 401, "{path}");
+        assert_eq!(project.request("GET", path, &Value::Null).0, 401, "{path}");
     }
 }
 
 #[test]
-fn a_server_in_a_network_gets_a_port_and_takes_it_along() {
+fn a_server_in_a_network_gets_a_port_that_is_deleted_with_it() {
     let mut project = TestProject::new();
-    let (port, mut wanted) = project.furnish();
-    let wall = project.make(
+    let (port, mut spec) = project.prepare_server();
+    let wall = project.create(
         "security-groups",
         "security_group",
         &json!({"name": "wall"}),
     );
-    wanted["server"]["networks"] = json!([{"uuid": port["network_id"]}]);
-    wanted["server"]["security_groups"] = json!([{"name": "wall"}]);
-    let (status, made) = project.ask("POST", "/compute/v2.1/servers", &wanted);
-    assert_eq!(status, 202, "{made}");
-    let id = made["server"]["id"].as_str().unwrap();
+    spec["server"]["networks"] = json!([{"uuid": port["network_id"]}]);
+    spec["server"]["security_groups"] = json!([{"name": "wall"}]);
+    let (status, created) = project.request("POST", "/compute/v2.1/servers", &spec);
+    assert_eq!(status, 202, "{created}");
+    let id = created["server"]["id"].as_str().unwrap();
     let ports = format!("/network/v2.0/ports?device_id={id}");
-    let (_, shown) = project.ask("GET", &ports, &Value::Null);
+    let (_, shown) = project.request("GET", &ports, &Value::Null);
     assert_eq!(shown["ports"][0]["security_groups"][0], wall["id"]);
     let path = format!("/compute/v2.1/servers/{id}");
-    assert_eq!(project.ask("DELETE", &path, &Value::Null).0, 204);
+    assert_eq!(project.request("DELETE", &path, &Value::Null).0, 204);
     project.account.wait(600);
-    let (_, left) = project.ask("GET", "/network/v2.0/ports", &Value::Null);
+    let (_, left) = project.request("GET", "/network/v2.0/ports", &Value::Null);
     assert_eq!(left["ports"], json!([port]));
 }

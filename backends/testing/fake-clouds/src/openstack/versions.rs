@@ -1,11 +1,10 @@
-//! The documents by which clients find out a service's version. They need no token: a client asks for them
-//! before it has one.
+//! Version discovery documents. They need no token, because clients request them before they have one.
 
 use super::refusal::OpenStackService;
 use crate::wire::VendorRequest;
 use serde_json::{Value, json};
 
-/// What a service says about itself at its root and at that of its version; `None` for other requests.
+/// Returns the document at the root of a service or of its version, or `None` for other requests.
 pub(super) fn document(request: &VendorRequest, service: OpenStackService) -> Option<Value> {
     let parts: Vec<&str> = request.path.trim_matches('/').split('/').collect();
     let (path, id) = match service {
@@ -14,8 +13,8 @@ pub(super) fn document(request: &VendorRequest, service: OpenStackService) -> Op
         OpenStackService::Compute => ("v2.1", "v2.1"),
         OpenStackService::Image => ("v2", "v2.15"),
     };
-    let is_here = parts.get(1).is_none_or(|version| *version == path);
-    if request.method != "GET" || parts.len() > 2 || !is_here {
+    let is_known_version = parts.get(1).is_none_or(|version| *version == path);
+    if request.method != "GET" || parts.len() > 2 || !is_known_version {
         return None;
     }
     let host = request.headers.get("host");

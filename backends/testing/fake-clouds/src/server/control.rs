@@ -6,7 +6,6 @@ use crate::faults::{self, VendorFaultId};
 use crate::wire::VendorResponse;
 use serde_json::json;
 
-/// Carries out the requests to `/_quorate/`.
 pub(super) fn control(
     shared: &FakeCloudState,
     method: &str,
@@ -15,35 +14,35 @@ pub(super) fn control(
 ) -> VendorResponse {
     let now = shared.clock.now();
     let mut world = shared.world();
-    let one = path.strip_prefix("faults/").map(str::parse::<u32>);
-    match (method, path, one) {
+    let fault_id = path.strip_prefix("faults/").map(str::parse::<u32>);
+    match (method, path, fault_id) {
         ("GET", "faults", _) => {
             let all = world
                 .faults
-                .given()
+                .list()
                 .map(|(id, fault, hits)| json!({"id": id, "fault": fault, "hits": hits}));
             VendorResponse::new(200, json!({"faults": all.collect::<Vec<_>>()}))
         }
         ("POST", "faults", _) => match faults::read(body) {
-            Ok(given) => {
+            Ok(parsed) => {
                 let faults = &mut world.faults;
-                let ids = given.into_iter().map(|fault| faults.begin(now, fault));
+                let ids = parsed.into_iter().map(|fault| faults.inject(now, fault));
                 VendorResponse::new(201, json!({"ids": ids.collect::<Vec<_>>()}))
             }
-            Err(mistakes) => {
-                let messages = mistakes.iter().map(|mistake| {
-                    let at = mistake.span;
-                    format!("{}:{}: {}", at.line, at.column, mistake.finding.message)
+            Err(errors) => {
+                let messages = errors.iter().map(|error| {
+                    let at = error.span;
+                    format!("{}:{}: {}", at.line, at.column, error.finding.message)
                 });
                 VendorResponse::new(422, json!({"mistakes": messages.collect::<Vec<_>>()}))
             }
         },
         ("DELETE", "faults", _) => {
             world.faults.clear();
-            VendorResponse::nothing()
+            VendorResponse::no_content()
         }
-        ("DELETE", _, Some(Ok(id))) if world.faults.end(VendorFaultId(id)) => {
-            VendorResponse::nothing()
+        ("DELETE", _, Some(Ok(id))) if world.faults.remove(VendorFaultId(id)) => {
+            VendorResponse::no_content()
         }
         ("GET", "requests", _) => {
             VendorResponse::new(200, json!({"requests": world.requests.len()}))
@@ -60,17 +59,22 @@ pub(super) fn control(
             VendorResponse::new(200, json!({"machines": all.collect::<Vec<_>>()}))
         }
         ("GET", "things", _) => {
-            let all = world.vendor.at(now).things().into_iter().map(|thing| {
-                let FakeCloudObject {
-                    kind,
-                    id,
-                    name,
-                    labels,
-                    state,
-                    ..
-                } = thing;
-                json!({"kind": kind, "id": id, "name": name, "labels": labels, "state": state})
-            });
+            let all = world
+                .vendor
+                .at(now)
+                .cloud_objects()
+                .into_iter()
+                .map(|object| {
+                    let FakeCloudObject {
+                        kind,
+                        id,
+                        name,
+                        labels,
+                        state,
+                        ..
+                    } = object;
+                    json!({"kind": kind, "id": id, "name": name, "labels": labels, "state": state})
+                });
             VendorResponse::new(200, json!({"things": all.collect::<Vec<_>>()}))
         }
         (_, _, _) => VendorResponse::new(404, json!({"mistakes": ["unknown path"]})),

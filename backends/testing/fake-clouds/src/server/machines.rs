@@ -1,4 +1,4 @@
-//! Keeps the machines of a host as the servers of the simulated cloud.
+//! Keeps the machines of a host in sync with the servers of the simulated cloud.
 
 use super::FakeCloudState;
 use crate::machines::{MachineChange, MachineHost, next_change};
@@ -6,22 +6,22 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long a change of the cloud may stay unnoticed.
-const PERIOD: Duration = Duration::from_millis(100);
+/// How often the cloud is checked for changes.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Changes one machine at a time until the server closes, and then stops all.
-pub(super) async fn follow(shared: Arc<FakeCloudState>, host: Arc<dyn MachineHost>) {
+/// Starts or stops one machine at a time until the server closes, and then stops all machines.
+pub(super) async fn sync_machines(shared: Arc<FakeCloudState>, host: Arc<dyn MachineHost>) {
     let mut closing = shared.closing.clone();
     let mut running = BTreeSet::new();
     let mut closed = false;
     loop {
-        let wanted = if closed {
+        let desired = if closed {
             Vec::new()
         } else {
             let now = shared.clock.now();
             shared.world().vendor.at(now).machines()
         };
-        match next_change(wanted, &running) {
+        match next_change(desired, &running) {
             Some(MachineChange::Start(machine)) => {
                 host.start(&machine).await;
                 running.insert(machine.id);
@@ -33,7 +33,7 @@ pub(super) async fn follow(shared: Arc<FakeCloudState>, host: Arc<dyn MachineHos
             None if closed => return,
             None => {
                 tokio::select! {
-                    () = tokio::time::sleep(PERIOD) => {}
+                    () = tokio::time::sleep(POLL_INTERVAL) => {}
                     // An error means that the handle was dropped.
                     _ = closing.wait_for(|closing| *closing) => closed = true,
                 }

@@ -11,17 +11,16 @@ use std::collections::BTreeMap;
 
 pub(super) const INSTANCE: &str = "instance";
 pub(super) const VOLUME: &str = "volume";
-/// This kind and the next are also the names of the fields with the content.
+/// `SCRIPT` and `KEY` are also the names of the fields that contain the script or the key.
 pub(super) const SCRIPT: &str = "script";
 pub(super) const KEY: &str = "key";
 
-/// The assumed duration of an action.
-const ACTION: Span = Span::from_secs(15);
+const ASSUMED_ACTION_TIME: Span = Span::from_secs(15);
 
 fn one_of<'a>(fields: &'a JsonFields, name: &str, known: &[&str]) -> VendorResult<&'a str> {
     match fields.text(name)? {
         text if known.contains(&text) => Ok(text),
-        _ => fields.wrong(name, "is not valid"),
+        _ => fields.reject(name, "is not valid"),
     }
 }
 
@@ -34,13 +33,13 @@ fn tags(fields: &JsonFields) -> VendorResult<BTreeMap<String, String>> {
         );
         all.insert(key.to_lowercase(), value.to_owned());
         if all.len() > 10 || key.len() > 63 || value.len() > 127 {
-            return fields.wrong("tags", "are too many or too long");
+            return fields.reject("tags", "are too many or too long");
         }
     }
     Ok(all)
 }
 
-/// A valid request for a volume.
+/// A validated request for a volume.
 struct VolumeOrder {
     name: String,
     size: u64,
@@ -61,10 +60,10 @@ impl VolumeOrder {
         })
     }
 
-    /// The system disk comes first. Unlike the vendor, the model has no default for it.
+    /// Reads the volumes of a new instance, the system disk first. Unlike Verda, the model has no default for it.
     fn of_instance(fields: &JsonFields) -> VendorResult<Vec<Self>> {
         let Some(system) = fields.object("os_volume")? else {
-            return fields.wrong("os_volume", "is required by the simulation");
+            return fields.reject("os_volume", "is required by the simulation");
         };
         let mut all = vec![Self::read(&system, true)?];
         for volume in fields.objects("volumes")? {
@@ -110,13 +109,13 @@ pub(super) fn create(
     let (name, machine_type) = (fields.text("hostname")?, fields.text("instance_type")?);
     let mut types = offers::instance_types().into_iter();
     let Some(offer) = types.find(|it| it["instance_type"] == machine_type) else {
-        return fields.wrong("instance_type", "is not valid");
+        return fields.reject("instance_type", "is not valid");
     };
     let location = one_of(fields, "location_code", &offers::LOCATIONS)?;
     let image = one_of(fields, "image", &offers::IMAGES)?;
     let (description, spot) = (fields.text("description")?, fields.flag("is_spot", false)?);
     if description.len() > 60 {
-        return fields.wrong("description", "is too long");
+        return fields.reject("description", "is too long");
     }
     let keys = fields.texts("ssh_key_ids")?;
     for key in &keys {
@@ -127,9 +126,14 @@ pub(super) fn create(
         None => Value::Null,
     };
     let (labels, volumes) = (tags(fields)?, VolumeOrder::of_instance(fields)?);
-    let have = store.all(INSTANCE).count();
-    let build = store.build(context, [location, location, machine_type], name, have);
-    let (ready, succeeds) = build.map_err(|shortage| match shortage {
+    let instance_count = store.all(INSTANCE).count();
+    let build = store.build(
+        context,
+        [location, location, machine_type],
+        name,
+        instance_count,
+    );
+    let (ready_at, succeeds) = build.map_err(|shortage| match shortage {
         MachineShortage::Quota => VendorRefusal::new(402, "The balance is too low."),
         MachineShortage::SoldOut(_) => VendorRefusal::new(503, "There is no capacity."),
     })?;
@@ -151,7 +155,7 @@ pub(super) fn create(
         .iter()
         .map(|it| it.add(store, context, Some(&id)))
         .collect();
-    let end = if succeeds {
+    let final_fields = if succeeds {
         json!({"status": "running", "ip": store.account.public_address(number)})
     } else {
         json!({"status": "installation_failed"})
@@ -159,7 +163,7 @@ pub(super) fn create(
     let instance = store.get_mut(INSTANCE, &id)?;
     instance.body["os_volume_id"] = json!(volumes[0]);
     instance.hidden = json!({"user_data": script, "labels": labels});
-    instance.pending = Some((ready, end));
+    instance.pending = Some((ready_at, final_fields));
     Ok(id)
 }
 
@@ -173,7 +177,7 @@ pub(super) fn act(
         "action",
         &["start", "shutdown", "force_shutdown", "delete"],
     )?;
-    let end = context.now + context.slowed(ACTION);
+    let ends_at = context.now + context.slowed(ASSUMED_ACTION_TIME);
     let (mut status, mut results) = (202, Vec::new());
     for id in fields.texts("id")? {
         let mut result = json!({"instanceId": id, "action": action, "status": "success"});
@@ -185,17 +189,17 @@ pub(super) fn act(
             | ("shutdown" | "force_shutdown", "offline") => {}
             ("delete", _) => {
                 instance.body["status"] = json!("deleting");
-                instance.pending = Some((end, Value::Null));
+                instance.pending = Some((ends_at, Value::Null));
                 release_volumes(store, &id, fields)?;
             }
             ("start", "offline") => {
                 instance.body["status"] = json!("provisioning");
-                instance.pending = Some((end, json!({"status": "running"})));
+                instance.pending = Some((ends_at, json!({"status": "running"})));
             }
             (_, "running") => {
                 instance
                     .pending
-                    .get_or_insert((end, json!({"status": "offline"})));
+                    .get_or_insert((ends_at, json!({"status": "offline"})));
             }
             _ => {
                 status = 207;

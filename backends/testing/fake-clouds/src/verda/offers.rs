@@ -45,7 +45,7 @@ pub(super) fn instance_types() -> Vec<Value> {
 pub(super) fn availability(context: &VendorContext<'_>) -> Value {
     let all = LOCATIONS.map(|code| {
         let mut names = TYPES.map(|(name, ..)| name).to_vec();
-        names.retain(|name| !context.faults.sold_out(context.now, code, name));
+        names.retain(|name| !context.faults.is_sold_out(context.now, code, name));
         json!({"location_code": code, "availabilities": names})
     });
     json!(all)

@@ -41,11 +41,11 @@ fn message(problem: PreflightProblem) -> String {
     format!("{what}; {fix}\n")
 }
 
-async fn cloud(vendor: CloudVendor, machines: Option<u32>) -> FakeCloud {
+async fn cloud(vendor: CloudVendor, machine_quota: Option<u32>) -> FakeCloud {
     let settings = FakeCloudSettings {
         token: Some(TOKEN.to_owned()),
         speed: 300.0,
-        machines,
+        machine_quota,
         ..FakeCloudSettings::new(vendor)
     };
     let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
@@ -108,7 +108,7 @@ impl User {
                 Some(("quota", limit)) => self.cloud = cloud(self.vendor, limit.parse().ok()).await,
                 Some(("fault", json)) => {
                     let fault = serde_json::from_str(&self.expand(json)).unwrap();
-                    self.cloud.begin(fault);
+                    self.cloud.inject(fault);
                 }
                 Some((name, "")) => drop(self.settings.remove(name)),
                 Some((name, value)) => match name.strip_prefix("~/") {
@@ -334,7 +334,7 @@ async fn advice_removes_the_protection_at_hetzner() {
     ] {
         let user = User::new(CloudVendor::Hetzner, "hetzner").await;
         user.apply().await.unwrap();
-        let object = user.cloud.things().into_iter().find(|it| it.kind == kind);
+        let object = user.cloud.objects().into_iter().find(|it| it.kind == kind);
         let path = format!("/{kind}s/{}/actions/change_protection", object.unwrap().id);
         user.request(Method::POST, &path, &protection).await;
         let said = user.destroy().await.unwrap_err();
@@ -427,10 +427,10 @@ async fn advice_on_account_settings_helps() {
         }
         let fault = json!({"do": "provider.api-error", "requests": {"method": method},
             "status": status, "code": code});
-        let setting = user.cloud.begin(from_value(fault).unwrap());
+        let setting = user.cloud.inject(from_value(fault).unwrap());
         let said = command().await.expect_err(code);
         assert!(said.contains(advice), "{said}");
-        assert!(user.cloud.end(setting));
+        assert!(user.cloud.remove_fault(setting));
         assert_eq!(command().await, Ok(()), "{code}");
     }
 }
@@ -462,11 +462,11 @@ async fn advice_deletes_a_group_with_unseen_contents_at_azure() {
         let path = format!("{group}/providers/Microsoft.Authorization/permissions");
         let fault = json!({"do": "provider.api-error", "requests": {"path": path},
             "status": 403, "code": "AuthorizationFailed"});
-        let narrow_role = user.cloud.begin(from_value(fault).unwrap());
+        let narrow_role = user.cloud.inject(from_value(fault).unwrap());
         let said = user.destroy().await.unwrap_err();
         if extends_role {
             assert!(said.contains("add `*/read` to their role"), "{said}");
-            assert!(user.cloud.end(narrow_role));
+            assert!(user.cloud.remove_fault(narrow_role));
         } else {
             assert!(said.contains(&format!("delete --name {name}`")), "{said}");
             let path = format!("{group}?api-version=1");

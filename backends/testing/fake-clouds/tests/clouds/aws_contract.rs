@@ -1,5 +1,5 @@
-//! Our requests to EC2, and the simulated EC2's answers, against the vendor's service description: unknown
-//! and missing parameters, types, enums, and unknown elements. It is in `$QUORATE_SPECS/aws`.
+//! Checks the adapter's requests and the fake EC2's responses against the service description in `$QUORATE_SPECS/aws`:
+//! unknown and missing parameters, types, enums, and unknown elements.
 
 use crate::aws::{FIXTURE, company};
 use crate::by_hand;
@@ -24,60 +24,60 @@ use tokio::net::{TcpListener, TcpStream};
 
 type Form = BTreeMap<String, String>;
 
-/// What went over one connection: from the adapter, and to it.
+/// The bytes of one connection: those that the adapter sent, and those that it received.
 type Conversation = Arc<Mutex<[Vec<u8>; 2]>>;
 
-/// Passes everything on to `server`, and keeps it.
+/// Starts a proxy that forwards all traffic to `server` and records it.
 async fn record(server: SocketAddr) -> (SocketAddr, Arc<Mutex<Vec<Conversation>>>) {
     let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
     let address = listener.local_addr().unwrap();
     let all = Arc::new(Mutex::new(Vec::new()));
-    let kept = Arc::clone(&all);
+    let recording = Arc::clone(&all);
     tokio::spawn(async move {
         while let Ok((client, _)) = listener.accept().await {
             let conversation = Conversation::default();
-            kept.lock().unwrap().push(Arc::clone(&conversation));
+            recording.lock().unwrap().push(Arc::clone(&conversation));
             let server = TcpStream::connect(server).await.unwrap();
             let (from_client, to_client) = client.into_split();
             let (from_server, to_server) = server.into_split();
             let own = Arc::clone(&conversation);
-            tokio::spawn(pass(from_client, to_server, own, 0));
-            tokio::spawn(pass(from_server, to_client, conversation, 1));
+            tokio::spawn(forward(from_client, to_server, own, 0));
+            tokio::spawn(forward(from_server, to_client, conversation, 1));
         }
     });
     (address, all)
 }
 
-async fn pass(
+async fn forward(
     mut from: tokio::net::tcp::OwnedReadHalf,
     mut to: tokio::net::tcp::OwnedWriteHalf,
-    kept: Conversation,
+    recording: Conversation,
     side: usize,
 ) {
     let mut part = vec![0; 1 << 14];
     while let Ok(length @ 1..) = from.read(&mut part).await {
-        kept.lock().unwrap()[side].extend_from_slice(&part[..length]);
+        recording.lock().unwrap()[side].extend_from_slice(&part[..length]);
         if to.write_all(&part[..length]).await.is_err() {
             break;
         }
     }
 }
 
-/// The bodies of all messages of one side.
+/// Returns the bodies of all HTTP messages in one direction.
 fn bodies(mut bytes: &[u8]) -> Vec<String> {
     let mut all = Vec::new();
     while let Some(end) = bytes.windows(4).position(|window| window == b"\r\n\r\n") {
         let head = String::from_utf8_lossy(&bytes[..end]).to_ascii_lowercase();
         let length = head.split("content-length: ").nth(1);
         let length = length.and_then(|rest| rest.lines().next()?.parse().ok());
-        let whole = end + 4 + length.unwrap_or(0);
-        all.push(String::from_utf8_lossy(&bytes[end + 4..whole]).into_owned());
-        bytes = &bytes[whole..];
+        let message_end = end + 4 + length.unwrap_or(0);
+        all.push(String::from_utf8_lossy(&bytes[end + 4..message_end]).into_owned());
+        bytes = &bytes[message_end..];
     }
     all
 }
 
-/// The service description as a judge of requests and answers.
+/// The service description, which validates requests and responses.
 struct Description(Value);
 
 impl Description {
@@ -85,7 +85,7 @@ impl Description {
         &self.0["shapes"][name.as_str().unwrap_or_default()]
     }
 
-    fn request(&self, form: &Form) -> Vec<String> {
+    fn request_errors(&self, form: &Form) -> Vec<String> {
         let operation = &self.0["operations"][form["Action"].as_str()];
         if operation.is_null() {
             return vec![format!("there is no {}", form["Action"])];
@@ -110,7 +110,7 @@ impl Description {
         known: &mut BTreeSet<String>,
         found: &mut Vec<String>,
     ) {
-        let below = |path: &str| {
+        let is_present = |path: &str| {
             let inside = format!("{path}.");
             form.keys()
                 .any(|name| name == path || name.starts_with(&inside))
@@ -121,7 +121,7 @@ impl Description {
                 let required = shape["required"].as_array();
                 for (name, member) in shape["members"].as_object().unwrap() {
                     let path = format!("{path}{dot}{}", query_name(name, member));
-                    if below(&path) {
+                    if is_present(&path) {
                         self.walk(self.shape(&member["shape"]), &path, form, known, found);
                     } else if required.is_some_and(|all| all.contains(&json!(name))) {
                         found.push(format!("{path} is missing"));
@@ -131,7 +131,7 @@ impl Description {
             Some("list") => {
                 let member = self.shape(&shape["member"]["shape"]);
                 let numbered = (1..).map(|number| format!("{path}.{number}"));
-                for path in numbered.take_while(|path| below(path)) {
+                for path in numbered.take_while(|path| is_present(path)) {
                     self.walk(member, &path, form, known, found);
                 }
             }
@@ -151,21 +151,21 @@ impl Description {
         }
     }
 
-    /// Elements of an answer that the description does not have.
-    fn answer(&self, action: &str, answer: &XmlElement) -> Vec<String> {
+    /// Returns the elements of a response that the description does not have.
+    fn response_errors(&self, action: &str, response_errors: &XmlElement) -> Vec<String> {
         let output = self.shape(&self.0["operations"][action]["output"]["shape"]);
         let mut found = Vec::new();
-        for child in &answer.children {
-            // Answers without content say that it was done.
+        for child in &response_errors.children {
+            // Responses without content report success in `return`.
             if child.name != "requestId" && child.name != "return" {
-                self.element(output, child, &mut found);
+                self.check_element(output, child, &mut found);
             }
         }
         found
     }
 
-    /// `shape` is that of the element around `child`.
-    fn element(&self, shape: &Value, child: &XmlElement, found: &mut Vec<String>) {
+    /// `shape` is the shape of the parent element of `child`.
+    fn check_element(&self, shape: &Value, child: &XmlElement, found: &mut Vec<String>) {
         let of_list = (child.name == "item").then(|| &shape["member"]);
         let members = shape["members"].as_object().into_iter().flatten();
         let mut named = members.filter(|(name, member)| {
@@ -177,7 +177,7 @@ impl Description {
             Some(member) => {
                 let inner = self.shape(&member["shape"]);
                 for child in &child.children {
-                    self.element(inner, child, found);
+                    self.check_element(inner, child, found);
                 }
             }
             None => found.push(format!("{} is unknown", child.name)),
@@ -185,7 +185,7 @@ impl Description {
     }
 }
 
-/// A parameter is named after the element, with a capital.
+/// A parameter has the name of its element, capitalized.
 fn query_name(name: &str, member: &Value) -> String {
     let own = member["queryName"].as_str();
     let own = own.or_else(|| member["locationName"].as_str());
@@ -199,7 +199,7 @@ fn adapter(endpoint: String, key: String) -> AwsAdapter {
     AwsAdapter::new(instance, Some(endpoint)).unwrap()
 }
 
-/// Sends all kinds of requests. `parameter` names an image, and `wait` lets the cloud end its work.
+/// Sends all kinds of requests. `parameter` names an image, and `wait` lets the cloud finish its work.
 async fn use_everything(ours: &AwsAdapter, parameter: &str, wait: impl Fn()) {
     let (network, firewall) = (FIXTURE.network(), FIXTURE.firewall(&[443]));
     let mut machine = Resource::clone(&FIXTURE.machine("shop/lb/1"));
@@ -215,22 +215,22 @@ async fn use_everything(ours: &AwsAdapter, parameter: &str, wait: impl Fn()) {
         creation.disks_gib = vec![20];
     }
     let machine = Arc::new(machine);
-    let wanted = [network, firewall, machine];
-    assert_eq!(ours.preflight(&wanted).await.problems, []);
-    for resource in &wanted {
+    let desired = [network, firewall, machine];
+    assert_eq!(ours.preflight(&desired).await.problems, []);
+    for resource in &desired {
         ours.call(&call(Verb::Create, resource)).await.unwrap();
         wait();
     }
-    let Ok(Reply::List(listed)) = ours.call(&call(Verb::List, &wanted[0])).await else {
+    let Ok(Reply::List(listed)) = ours.call(&call(Verb::List, &desired[0])).await else {
         panic!("a list is answered by a list");
     };
-    assert_eq!(listed.len(), wanted.len(), "{listed:?}");
-    for (shown, wanted) in listed.iter().zip(&wanted) {
-        assert_eq!(shown.fingerprint, wanted.spec.fingerprint(), "{shown:?}");
+    assert_eq!(listed.len(), desired.len(), "{listed:?}");
+    for (shown, desired) in listed.iter().zip(&desired) {
+        assert_eq!(shown.fingerprint, desired.spec.fingerprint(), "{shown:?}");
         assert_eq!(shown.state, MachineState::Running, "{shown:?}");
-        assert_eq!(drift(&wanted.spec, shown), []);
+        assert_eq!(drift(&desired.spec, shown), []);
     }
-    let mut with_roles = Resource::clone(&wanted[1]);
+    let mut with_roles = Resource::clone(&desired[1]);
     if let ResourceSpec::Firewall {
         roles,
         public_ports,
@@ -245,29 +245,29 @@ async fn use_everything(ours: &AwsAdapter, parameter: &str, wait: impl Fn()) {
         });
     }
     let with_roles = Arc::new(with_roles);
-    for firewall in [&with_roles, &with_roles, &wanted[1], &wanted[1]] {
+    for firewall in [&with_roles, &with_roles, &desired[1], &desired[1]] {
         match ours.call(&call(Verb::Update, firewall)).await {
             Err(error) if error.class == ErrorClass::Busy => {}
             outcome => drop(outcome.unwrap()),
         }
     }
-    ours.call(&call(Verb::Restart, &wanted[2])).await.unwrap();
+    ours.call(&call(Verb::Restart, &desired[2])).await.unwrap();
     ours.owners().await.unwrap();
-    for resource in wanted.iter().rev() {
+    for resource in desired.iter().rev() {
         ours.call(&call(Verb::Delete, resource)).await.unwrap();
         wait();
     }
 }
 
-/// Stops and starts a machine that is no spot machine. `address` is that of the API.
+/// Stops and starts an on-demand machine. `address` is the API's address.
 async fn stop_and_start(ours: &AwsAdapter, address: SocketAddr, wait: impl Fn()) {
     let machine = FIXTURE.machine("shop/cp/1");
-    let wanted = [
+    let desired = [
         FIXTURE.network(),
         FIXTURE.firewall(&[]),
         Arc::clone(&machine),
     ];
-    for resource in &wanted {
+    for resource in &desired {
         ours.call(&call(Verb::Create, resource)).await.unwrap();
         wait();
     }
@@ -278,7 +278,7 @@ async fn stop_and_start(ours: &AwsAdapter, address: SocketAddr, wait: impl Fn())
     stop.await.unwrap();
     wait();
     ours.call(&call(Verb::Start, &machine)).await.unwrap();
-    for resource in wanted.iter().rev() {
+    for resource in desired.iter().rev() {
         ours.call(&call(Verb::Delete, resource)).await.unwrap();
         wait();
     }
@@ -293,20 +293,20 @@ async fn use_company_account(cloud: &FakeCloud, address: SocketAddr) {
     };
     let secure =
         json!({"image": company::SECURE_IMAGE, "spot": true, "creation": {"secure_boot": true}});
-    let mut wanted = [FIXTURE.firewall(&[]), company::machine("shop/w/1", secure)];
+    let mut desired = [FIXTURE.firewall(&[]), company::machine("shop/w/1", secure)];
     let ours = with(company::compliant());
-    assert_eq!(ours.preflight(&wanted).await.problems, []);
-    call_each(cloud, &ours, Verb::Create, &wanted).await;
+    assert_eq!(ours.preflight(&desired).await.problems, []);
+    call_each(cloud, &ours, Verb::Create, &desired).await;
     let ours = with(company::compliant_except(
         "/tags",
         json!({"cost-center": "18"}),
     ));
-    call_each(cloud, &ours, Verb::Update, &wanted).await;
-    wanted.reverse();
-    call_each(cloud, &ours, Verb::Delete, &wanted).await;
+    call_each(cloud, &ours, Verb::Update, &desired).await;
+    desired.reverse();
+    call_each(cloud, &ours, Verb::Delete, &desired).await;
 }
 
-/// `ci/vendors/contract/moto_aws.py` starts moto, and reads afterwards what was made and what is left.
+/// `ci/vendors/contract/moto_aws.py` starts moto, and afterwards checks what was created and what remains.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs moto: run `ci/vendors/cloud-contract moto`"]
 async fn ec2_works_with_moto() {
@@ -321,12 +321,12 @@ async fn ec2_works_with_moto() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
-async fn ec2_requests_and_answers_match_the_service_description() {
-    let Some(folder) = std::env::var_os("QUORATE_SPECS") else {
+async fn ec2_requests_and_responses_match_the_service_description() {
+    let Some(dir) = std::env::var_os("QUORATE_SPECS") else {
         quorate_testing::skip(quorate_testing::NO_SPECS);
         return;
     };
-    let path = std::path::Path::new(&folder).join("aws/ec2.service-2.json.gz");
+    let path = std::path::Path::new(&dir).join("aws/ec2.service-2.json.gz");
     let unpacked = Command::new("gzip").arg("-dc").arg(path).output().unwrap();
     let description = Description(serde_json::from_slice(&unpacked.stdout).unwrap());
     let cloud = company::account(false).await;
@@ -339,28 +339,32 @@ async fn ec2_requests_and_answers_match_the_service_description() {
     use_everything(&ours, "debian/release/12/latest/amd64", wait).await;
     stop_and_start(&ours, address, wait).await;
     use_company_account(&cloud, address).await;
-    assert_eq!(cloud.things(), []);
+    assert_eq!(cloud.objects(), []);
     let mut actions = BTreeSet::new();
     for conversation in conversations.lock().unwrap().iter() {
         let conversation = conversation.lock().unwrap();
-        let [asked, answered] = [0, 1].map(|side| bodies(&conversation[side]));
-        for (asked, answered) in asked.iter().zip(&answered) {
+        let [sent, received] = [0, 1].map(|side| bodies(&conversation[side]));
+        for (sent, received) in sent.iter().zip(&received) {
             // These requests are for other services.
-            if asked.starts_with('{') || asked.contains("GetCallerIdentity") {
+            if sent.starts_with('{') || sent.contains("GetCallerIdentity") {
                 continue;
             }
-            let url = Url::parse(&format!("http://form/?{asked}")).unwrap();
+            let url = Url::parse(&format!("http://form/?{sent}")).unwrap();
             let form: Form = url.query_pairs().into_owned().collect();
-            assert_eq!(description.request(&form), Vec::<String>::new(), "{form:?}");
+            assert_eq!(
+                description.request_errors(&form),
+                Vec::<String>::new(),
+                "{form:?}"
+            );
             let action = form["Action"].clone();
-            // The response to a dry run is always an error, which the description lacks.
+            // The response to a dry run is always an error, which the description does not cover.
             if form.contains_key("DryRun") {
                 actions.insert(format!("{action} as a dry run"));
                 continue;
             }
-            let answer = XmlElement::parse(answered).unwrap();
-            let unknown = description.answer(&action, &answer);
-            assert_eq!(unknown, Vec::<String>::new(), "{action}: {answered}");
+            let response = XmlElement::parse(received).unwrap();
+            let unknown = description.response_errors(&action, &response);
+            assert_eq!(unknown, Vec::<String>::new(), "{action}: {received}");
             actions.insert(action);
         }
     }
@@ -371,5 +375,5 @@ async fn ec2_requests_and_answers_match_the_service_description() {
         ("Vpc", "vpc-1"),
     ];
     let wrong = wrong.map(|(name, value)| (name.to_owned(), value.to_owned()));
-    assert_eq!(description.request(&wrong.into()).len(), 2);
+    assert_eq!(description.request_errors(&wrong.into()).len(), 2);
 }

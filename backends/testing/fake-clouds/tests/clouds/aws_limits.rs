@@ -11,14 +11,14 @@ use std::sync::Arc;
 #[tokio::test]
 async fn preflight_counts_an_existing_machine_once() {
     let cloud = fixture::cloud(FakeCloudSettings {
-        machines: Some(2),
+        machine_quota: Some(2),
         ..FIXTURE.fast(41)
     })
     .await;
     let ours = FIXTURE.adapter(&cloud, 1);
     let machines = [1, 2, 3].map(|number| FIXTURE.machine(&format!("shop/cp/{number}")));
-    for wanted in [&FIXTURE.network(), &FIXTURE.firewall(&[]), &machines[0]] {
-        ours.call(&call(Verb::Create, wanted)).await.unwrap();
+    for desired in [&FIXTURE.network(), &FIXTURE.firewall(&[]), &machines[0]] {
+        ours.call(&call(Verb::Create, desired)).await.unwrap();
     }
     cloud.skip(quorate_manifest::time::Span::from_secs(120));
     assert_eq!(
@@ -39,8 +39,8 @@ async fn preflight_and_creation_name_a_type_that_the_free_plan_allows() {
     })
     .await;
     let ours = FIXTURE.adapter(&cloud, 1);
-    for wanted in [FIXTURE.network(), FIXTURE.firewall(&[])] {
-        ours.call(&call(Verb::Create, &wanted)).await.unwrap();
+    for desired in [FIXTURE.network(), FIXTURE.firewall(&[])] {
+        ours.call(&call(Verb::Create, &desired)).await.unwrap();
     }
     let (paid, advised) = ([FIXTURE.machine("shop/cp/1")], "c7i-flex.large");
     assert!(

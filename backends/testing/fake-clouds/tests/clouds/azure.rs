@@ -1,4 +1,4 @@
-//! Azure's fake cloud.
+//! Tests the Azure adapter against its fake cloud.
 
 mod company_account;
 
@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use std::marker::PhantomData;
 use std::sync::Arc;
 
-/// The only one of the fake cloud.
+/// The fake cloud's only subscription.
 const SUBSCRIPTION: &str = "/subscriptions/5ca1ab1e-0000-4000-8000-000000000001";
 
 const FIXTURE: VendorFixture<AzureApi> = VendorFixture {
@@ -24,35 +24,33 @@ const FIXTURE: VendorFixture<AzureApi> = VendorFixture {
     other_region: "northeurope",
     machine_type: "Standard_B2s",
     image: "Debian:debian-12:12-gen2:latest",
-    made: ["virtualMachine", "virtualNetwork", "networkSecurityGroup"],
+    object_kinds: ["virtualMachine", "virtualNetwork", "networkSecurityGroup"],
     secret,
     token_name: "AZURE_CLIENT_SECRET",
-    lasting: &[],
+    persistent: &[],
     adapter: PhantomData,
 };
 
 fixture::conformance!(FIXTURE);
 
 #[tokio::test]
-async fn a_sold_out_type_gives_way() {
+async fn a_sold_out_type_falls_back() {
     FIXTURE
-        .a_sold_out_type_gives_way_to("Standard_D2s_v5")
+        .a_sold_out_type_falls_back_to("Standard_D2s_v5")
         .await;
 }
 
-/// Azure accepts it, and shows the machine as failed later.
+/// Azure accepts the start, and later shows the machine as failed.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_start_without_room_leaves_the_machine_stopped() {
+async fn a_start_without_capacity_leaves_the_machine_stopped() {
     let refusal = None;
-    FIXTURE
-        .a_start_without_room_leaves_it_stopped(refusal)
-        .await;
+    FIXTURE.start_without_capacity_stays_stopped(refusal).await;
 }
 
 #[tokio::test]
-async fn a_sold_out_zone_gives_way() {
+async fn a_sold_out_zone_falls_back() {
     let zones = ["2", "3"];
-    FIXTURE.a_sold_out_zone_gives_way(zones).await;
+    FIXTURE.a_sold_out_zone_falls_back(zones).await;
 }
 
 #[tokio::test]
@@ -67,14 +65,14 @@ fn secret(token: &str) -> String {
     credentials.to_string()
 }
 
-/// The path at which a firewall is created: in the group of its region's network.
+/// Returns the path at which a firewall is created, in the resource group of its region's network.
 pub(crate) fn firewall_path(name: &str) -> String {
     let group = name.replacen("-firewall-", "-network-", 1);
     let kind = "microsoft.network/networksecuritygroups";
     format!("{SUBSCRIPTION}/resourcegroups/{group}/providers/{kind}/{name}")
 }
 
-/// A request that somebody makes through the vendor's API.
+/// Sends a request directly to the vendor's API, bypassing the adapter.
 async fn by_hand(cloud: &FakeCloud, method: Method, path: &str, body: &Value) -> Value {
     let url = format!("{}{SUBSCRIPTION}{path}?api-version=1", cloud.endpoint());
     let client = reqwest::Client::builder().no_proxy().build().unwrap();
@@ -84,9 +82,9 @@ async fn by_hand(cloud: &FakeCloud, method: Method, path: &str, body: &Value) ->
     response.json().await.unwrap_or_default()
 }
 
-/// Azure would delete it with the group.
+/// Azure would delete the foreign object together with the resource group.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_group_with_something_of_others_stays() {
+async fn a_group_with_a_foreign_object_is_kept() {
     let cloud = fixture::cloud(FIXTURE.fast(26)).await;
     let ours = FIXTURE.adapter(&cloud, 1);
     let network = FIXTURE.network();
@@ -103,10 +101,10 @@ async fn a_group_with_something_of_others_stays() {
     let deleted = ours.call(&call(Verb::Delete, &network)).await;
     assert_eq!(deleted, Ok(Reply::Done));
     cloud.skip(Span::from_secs(600));
-    assert!(cloud.things().is_empty());
+    assert!(cloud.objects().is_empty());
 }
 
-/// The group is there, and an earlier attempt ended before the network.
+/// An earlier attempt created the resource group, but not the network.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_interrupted_creation_is_completed_or_removed() {
     let cloud = fixture::cloud(FIXTURE.fast(27)).await;
@@ -119,11 +117,11 @@ async fn an_interrupted_creation_is_completed_or_removed() {
     };
     let left: Vec<_> = left.iter().map(|it| (&it.id, it.kind)).collect();
     assert_eq!(left, [(&network.id, Kind::Network)]);
-    let made = ours.call(&call(Verb::Create, &network)).await;
-    assert!(matches!(made, Ok(Reply::Exists(_))), "{made:?}");
+    let created = ours.call(&call(Verb::Create, &network)).await;
+    assert!(matches!(created, Ok(Reply::Exists(_))), "{created:?}");
     ours.call(&call(Verb::Delete, &network)).await.unwrap();
     cloud.skip(Span::from_secs(600));
-    assert!(cloud.things().is_empty());
+    assert!(cloud.objects().is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -135,8 +133,8 @@ async fn machines_have_their_zone_and_may_be_spot() {
         unreachable!("a machine");
     };
     (*zone, *spot) = ("2".to_owned(), true);
-    for wanted in [FIXTURE.network(), FIXTURE.firewall(&[]), Arc::new(machine)] {
-        ours.call(&call(Verb::Create, &wanted)).await.unwrap();
+    for desired in [FIXTURE.network(), FIXTURE.firewall(&[]), Arc::new(machine)] {
+        ours.call(&call(Verb::Create, &desired)).await.unwrap();
     }
     let all = "/providers/Microsoft.Compute/virtualMachines";
     let shown = by_hand(&cloud, Method::GET, all, &Value::Null).await;
@@ -146,20 +144,20 @@ async fn machines_have_their_zone_and_may_be_spot() {
     assert!(!shown.to_string().contains("PRIVATE KEY"));
 }
 
-/// Azure has made the interface and the address before it finds that the type is sold out.
+/// Azure creates the interface and the address before it detects that the type is sold out.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_refused_machine_leaves_no_parts() {
     let cloud = fixture::cloud(FIXTURE.fast(29)).await;
     let ours = FIXTURE.adapter(&cloud, 1);
-    for wanted in [FIXTURE.network(), FIXTURE.firewall(&[])] {
-        ours.call(&call(Verb::Create, &wanted)).await.unwrap();
+    for desired in [FIXTURE.network(), FIXTURE.firewall(&[])] {
+        ours.call(&call(Verb::Create, &desired)).await.unwrap();
     }
-    let before = cloud.things().len();
-    cloud.begin(fault(VendorFaultVerb::StockOut));
+    let before = cloud.objects().len();
+    cloud.inject(fault(VendorFaultVerb::StockOut));
     let machine = FIXTURE.machine("shop/cp/1");
     let refused = ours.call(&call(Verb::Create, &machine)).await;
     assert_eq!(refused.unwrap_err().class, ErrorClass::Capacity);
-    assert_eq!(cloud.things().len(), before);
+    assert_eq!(cloud.objects().len(), before);
 }
 
 /// The simulated subscription has 100 cores in each region.
@@ -178,8 +176,8 @@ async fn preflight_counts_the_cores_of_new_machines() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn machines_are_made_where_their_type_is_offered() {
+async fn machines_are_created_where_their_type_is_offered() {
     FIXTURE
-        .machines_are_made_where_a_type_is("Standard_E4s_v5", "3")
+        .machines_avoid_a_zone_without_type("Standard_E4s_v5", "3")
         .await;
 }

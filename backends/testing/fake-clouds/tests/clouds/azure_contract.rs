@@ -1,5 +1,5 @@
-//! Every request of the adapter, and every answer of the simulated Azure to it, against the models of the
-//! vendor's Python packages in `$QUORATE_SPECS/azure`. A proxy in front of the fake cloud records them.
+//! Checks every request of the adapter, and every response of the fake Azure, against the models of the vendor's Python
+//! packages in `$QUORATE_SPECS/azure`. A proxy in front of the fake cloud records them.
 
 use quorate_adapter_contract::{ProviderAdapter, ProviderInstance, Secret};
 use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudSettings, serve};
@@ -13,7 +13,7 @@ use quorate_model::resource::{
 use quorate_providers::azure::{AzureAdapter, AzureApi};
 use quorate_providers::cloud::{ObjectFilter, VendorApi as _};
 use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, forward};
-use quorate_testing::openapi::{read, specs_folder};
+use quorate_testing::openapi::{read, specs_dir};
 use quorate_vendor_http::http::HttpRequest;
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -26,10 +26,10 @@ const SUBSCRIPTION: &str = "5ca1ab1e-0000-4000-8000-000000000001";
 const KEY_LINE: &str =
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ0s5MlqbdUTBRkqPdQq0xrRGTzZ6nqd4Pn7pMcsf4Xu me@home";
 
-/// A method, a path, and the body of a request or an answer.
+/// A method, a path, and the body of a request or a response.
 type RecordedBody = (String, String, Value);
 
-/// The models of objects, by the last fixed word of their paths.
+/// The model of each kind of object, by the last fixed segment of its path.
 const MODELS: [(&str, &str); 8] = [
     ("virtualmachines", "compute.VirtualMachine"),
     ("disks", "compute.Disk"),
@@ -57,8 +57,8 @@ fn adapter(endpoint: String, mut provider: Value) -> AzureAdapter {
     AzureAdapter::new(instance, Some(endpoint)).unwrap()
 }
 
-/// A network, a firewall that lets load balancers in `pools` have a port of their own, and a machine.
-fn wanted(pools: &[&str]) -> [Arc<Resource>; 3] {
+/// Returns a network, a firewall that opens an extra port for the load balancers in `pools`, and a machine.
+fn desired_resources(pools: &[&str]) -> [Arc<Resource>; 3] {
     let region = "swedencentral".to_owned();
     let part = RolePorts {
         role: Role::LoadBalancer,
@@ -110,7 +110,7 @@ fn wanted(pools: &[&str]) -> [Arc<Resource>; 3] {
     })
 }
 
-async fn ask(adapter: &AzureAdapter, verb: Verb, resource: &Arc<Resource>) {
+async fn execute(adapter: &AzureAdapter, verb: Verb, resource: &Arc<Resource>) {
     let call = Call {
         adapter: AdapterId::Provider(Arc::from("azr")),
         verb,
@@ -124,7 +124,7 @@ async fn ask(adapter: &AzureAdapter, verb: Verb, resource: &Arc<Resource>) {
     };
     for _ in 0..3 {
         match adapter.call(&call).await {
-            // The role of a machine has changed first.
+            // The adapter first changed a machine's role, so repeat the call.
             Err(error) if error.class == ErrorClass::Busy => {}
             response => {
                 response.unwrap_or_else(|error| panic!("{verb} {}: {error}", resource.id));
@@ -148,7 +148,7 @@ async fn use_company_subnet(cloud: &FakeCloud, endpoint: &str) {
         endpoint.to_owned(),
         json!({"regions": {"swedencentral": region}}),
     );
-    let [_, mut firewall, mut machine] = wanted(&["cp"]);
+    let [_, mut firewall, mut machine] = desired_resources(&["cp"]);
     if let ResourceSpec::Firewall { ssh, .. } = &mut Arc::make_mut(&mut firewall).spec {
         ssh.from = vec!["192.0.2.0/24".parse().unwrap()];
     }
@@ -161,7 +161,7 @@ async fn use_company_subnet(cloud: &FakeCloud, endpoint: &str) {
         (Verb::Delete, &machine),
         (Verb::Delete, &firewall),
     ] {
-        ask(&adapter, verb, resource).await;
+        execute(&adapter, verb, resource).await;
         cloud.skip(Span::from_secs(600));
     }
 }
@@ -173,7 +173,7 @@ fn evaluated_object((_, _, body): &RecordedBody) -> Option<RecordedBody> {
     Some(("POST".to_owned(), path, content))
 }
 
-/// All requests that the adapter can send, and the answers to them.
+/// Returns all requests that the adapter can send, and their responses.
 async fn all_bodies() -> (Vec<RecordedBody>, Vec<RecordedBody>) {
     let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
     let settings = FakeCloudSettings {
@@ -184,13 +184,13 @@ async fn all_bodies() -> (Vec<RecordedBody>, Vec<RecordedBody>) {
     let cloud = serve(listener, settings).await.unwrap();
     let to = cloud.address();
     let responses = Arc::new(Mutex::new(Vec::new()));
-    let heard = Arc::clone(&responses);
+    let recorder = Arc::clone(&responses);
     let fake = FakeHttpServer::start(move |request| {
         let response = block_in_place(|| forward(request, to));
-        if let FakeReaction::Answer(200..300, _, text) = &response {
+        if let FakeReaction::Respond(200..300, _, text) = &response {
             let body = serde_json::from_str(text).unwrap_or_default();
             let recorded = (request.method.clone(), request.path.clone(), body);
-            heard.lock().unwrap().push(recorded);
+            recorder.lock().unwrap().push(recorded);
         }
         response
     })
@@ -198,14 +198,14 @@ async fn all_bodies() -> (Vec<RecordedBody>, Vec<RecordedBody>) {
     use_company_subnet(&cloud, &fake.url()).await;
     let tagged = adapter(fake.url(), json!({"tags": {"team": "shop"}}));
     let adapter = adapter(fake.url(), json!({}));
-    let made = wanted(&[]);
-    assert_eq!(adapter.preflight(&made).await.problems, []);
-    for resource in &made {
-        ask(&adapter, Verb::Create, resource).await;
-        ask(&adapter, Verb::Await, resource).await;
+    let desired = desired_resources(&[]);
+    assert_eq!(adapter.preflight(&desired).await.problems, []);
+    for resource in &desired {
+        execute(&adapter, Verb::Create, resource).await;
+        execute(&adapter, Verb::Await, resource).await;
     }
     cloud.skip(Span::from_secs(600));
-    ask(&adapter, Verb::Update, &wanted(&["cp"])[1]).await;
+    execute(&adapter, Verb::Update, &desired_resources(&["cp"])[1]).await;
     let machines = adapter
         .search(&AzureApi::MACHINES, ObjectFilter::Ours)
         .await;
@@ -218,15 +218,15 @@ async fn all_bodies() -> (Vec<RecordedBody>, Vec<RecordedBody>) {
     stop.await.unwrap();
     for verb in [Verb::Start, Verb::Restart] {
         cloud.skip(Span::from_secs(600));
-        ask(&adapter, verb, &made[2]).await;
+        execute(&adapter, verb, &desired[2]).await;
     }
-    for resource in &made {
-        ask(&tagged, Verb::Update, resource).await;
+    for resource in &desired {
+        execute(&tagged, Verb::Update, resource).await;
     }
-    ask(&adapter, Verb::List, &made[0]).await;
+    execute(&adapter, Verb::List, &desired[0]).await;
     adapter.owners().await.unwrap();
-    for resource in made.iter().rev() {
-        ask(&adapter, Verb::Delete, resource).await;
+    for resource in desired.iter().rev() {
+        execute(&adapter, Verb::Delete, resource).await;
         cloud.skip(Span::from_secs(600));
     }
     let sent = fake.requests().into_iter();
@@ -235,7 +235,7 @@ async fn all_bodies() -> (Vec<RecordedBody>, Vec<RecordedBody>) {
     (sent.collect(), responses)
 }
 
-/// The mistakes in a body; `None` if the file has no model of it.
+/// Returns the schema violations in a body, or `None` if the schema has no model for it.
 fn violations((method, path, body): &RecordedBody, schema: &Value) -> Option<Vec<String>> {
     let path = path.to_ascii_lowercase();
     let mut words = path.rsplit('/').take(2);
@@ -246,13 +246,13 @@ fn violations((method, path, body): &RecordedBody, schema: &Value) -> Option<Vec
         (None, Some(model)) => (vec![body.clone()], model),
         (None, None) => return None,
     };
-    let mut whole = schema["definitions"][model].clone();
-    whole["definitions"] = schema["definitions"].clone();
+    let mut root = schema["definitions"][model].clone();
+    root["definitions"] = schema["definitions"].clone();
     if method == "PATCH" {
-        // Only what changes.
-        whole.as_object_mut()?.remove("required");
+        // A PATCH has only the changed fields.
+        root.as_object_mut()?.remove("required");
     }
-    let validator = jsonschema::validator_for(&whole).unwrap();
+    let validator = jsonschema::validator_for(&root).unwrap();
     let errors = objects.iter().flat_map(|object| {
         let errors = validator.iter_errors(object);
         errors.map(|error| format!("{method} {path}: {} {error}", error.instance_path()))
@@ -262,11 +262,11 @@ fn violations((method, path, body): &RecordedBody, schema: &Value) -> Option<Vec
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
-async fn azure_requests_and_answers_match_the_models() {
-    let Some(folder) = specs_folder("azure") else {
+async fn azure_requests_and_responses_match_the_models() {
+    let Some(dir) = specs_dir("azure") else {
         return;
     };
-    let schema = read(&folder.join("arm.schema.json"));
+    let schema = read(&dir.join("arm.schema.json"));
     let (requests, responses) = all_bodies().await;
     let evaluated: Vec<_> = requests.iter().filter_map(evaluated_object).collect();
     assert_eq!(evaluated.len(), 6);
@@ -274,7 +274,7 @@ async fn azure_requests_and_answers_match_the_models() {
     let requests = requests.iter().filter(|(_, _, body)| body.is_object());
     let requests: Vec<_> = requests.collect();
     for recorded in requests.iter().copied().chain(&responses).chain(&evaluated) {
-        // A deletion answers with nothing.
+        // The response to a deletion has no body.
         if recorded.2.is_null() {
             continue;
         }
@@ -285,7 +285,7 @@ async fn azure_requests_and_answers_match_the_models() {
         }
     }
     assert!(checked.len() >= 17, "{checked:#?}");
-    // The validation finds mistakes.
+    // Check that the validation detects errors.
     let of_machine = |it: &&&RecordedBody| it.0 == "PUT" && it.1.contains("virtualmachines");
     let machine = requests.iter().find(of_machine).unwrap();
     let wrong: [&dyn Fn(&mut Value); 4] = [

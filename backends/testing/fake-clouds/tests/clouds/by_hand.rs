@@ -1,4 +1,4 @@
-//! How a person switches a machine off, by the requests of each vendor.
+//! Stops a machine as a user would, with direct requests to each vendor's API.
 
 use crate::fixture::TOKEN;
 use quorate_adapter_contract::labels;
@@ -10,8 +10,8 @@ use serde_json::json;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-/// The vendor's words for all ways to make a machine stop.
-pub(crate) fn ways(vendor: CloudVendor) -> &'static [&'static str] {
+/// Returns the names of the vendor's actions that stop a machine.
+pub(crate) fn stop_actions(vendor: CloudVendor) -> &'static [&'static str] {
     match vendor {
         CloudVendor::Hetzner => &["poweroff", "shutdown"],
         CloudVendor::DigitalOcean => &["power_off", "shutdown"],
@@ -26,15 +26,15 @@ pub(crate) fn ways(vendor: CloudVendor) -> &'static [&'static str] {
     }
 }
 
-/// For the conformance suite, which repeats a request that fails.
+/// Returns the `SwitchOff` hook for the conformance suite, which repeats failed requests.
 pub(crate) fn switch_off(cloud: &FakeCloud, vendor: CloudVendor) -> SwitchOff {
     let address = cloud.address();
     Box::new(move |machine| {
         let machine = machine.clone();
         Box::pin(async move {
-            // Otherwise the suite's own lists can use up every request that a rate limit allows.
+            // Retry here, because the suite's own lists can use up every request that a rate limit allows.
             for _ in 0..20 {
-                let outcome = stop(address, vendor, ways(vendor)[0], &machine).await;
+                let outcome = stop(address, vendor, stop_actions(vendor)[0], &machine).await;
                 if outcome.err().and_then(|it| it.status()) != Some(StatusCode::TOO_MANY_REQUESTS) {
                     break;
                 }
@@ -61,11 +61,11 @@ async fn google_path(
     Ok(path.to_owned())
 }
 
-/// Asks the API at this address to stop a machine in one of its [`ways`].
+/// Stops a machine through the API at this address, with one of the vendor's [`stop_actions`].
 pub(crate) async fn stop(
     address: SocketAddr,
     vendor: CloudVendor,
-    way: &str,
+    action: &str,
     machine: &ProviderResource,
 ) -> reqwest::Result<()> {
     let client = Client::builder().no_proxy().build()?;
@@ -73,10 +73,12 @@ pub(crate) async fn stop(
     let with = |request: RequestBuilder, body: serde_json::Value| request.body(body.to_string());
     let id = &machine.provider_id;
     let request = match vendor {
-        CloudVendor::Hetzner => post(&format!("/v1/servers/{id}/actions/{way}")).bearer_auth(TOKEN),
+        CloudVendor::Hetzner => {
+            post(&format!("/v1/servers/{id}/actions/{action}")).bearer_auth(TOKEN)
+        }
         CloudVendor::DigitalOcean => {
             let request = post(&format!("/v2/droplets/{id}/actions")).bearer_auth(TOKEN);
-            with(request, json!({ "type": way }))
+            with(request, json!({ "type": action }))
         }
         CloudVendor::Aws => {
             let scope = format!(
@@ -88,14 +90,16 @@ pub(crate) async fn stop(
                     "authorization",
                     format!("AWS4-HMAC-SHA256 Credential={scope},"),
                 )
-                .body(format!("Action={way}&Version=2016-11-15&InstanceId.1={id}"))
+                .body(format!(
+                    "Action={action}&Version=2016-11-15&InstanceId.1={id}"
+                ))
         }
         CloudVendor::Google => {
             let path = google_path(&client, address, machine).await?;
-            post(&format!("/compute/v1/projects/{path}/{way}")).bearer_auth(TOKEN)
+            post(&format!("/compute/v1/projects/{path}/{action}")).bearer_auth(TOKEN)
         }
         CloudVendor::Azure => {
-            post(&format!("{id}/{way}?api-version=2026-04-01")).bearer_auth(TOKEN)
+            post(&format!("{id}/{action}?api-version=2026-04-01")).bearer_auth(TOKEN)
         }
         CloudVendor::OpenStack => {
             let user = json!({"name": "quorate", "password": TOKEN, "domain": {"id": "default"}});
@@ -105,19 +109,22 @@ pub(crate) async fn stop(
             let login = with(post("/identity/v3/auth/tokens"), login).send().await?;
             let token = login.error_for_status()?.headers()["x-subject-token"].clone();
             let request = post(&format!("/compute/v2.1/servers/{id}/action"));
-            with(request.header("x-auth-token", token), json!({ way: null }))
+            with(
+                request.header("x-auth-token", token),
+                json!({ action: null }),
+            )
         }
         CloudVendor::Exoscale => {
-            crate::exoscale::signed_put(&client, address, &format!("/instance/{id}:{way}"))
+            crate::exoscale::signed_put(&client, address, &format!("/instance/{id}:{action}"))
         }
         CloudVendor::Oci => {
-            let path = format!("/eu-frankfurt-1/20160918/instances/{id}?action={way}");
+            let path = format!("/eu-frankfurt-1/20160918/instances/{id}?action={action}");
             crate::oci::signed(post(&path)).await
         }
         CloudVendor::Verda => client
             .put(format!("http://{address}/v1/instances"))
             .bearer_auth(format!("access-{TOKEN}"))
-            .json(&json!({"id": [id], "action": way})),
+            .json(&json!({"id": [id], "action": action})),
         CloudVendor::CloudRift => post("/api/v1/instances/stop")
             .header("x-api-key", TOKEN)
             .json(&json!({"version": "2026-10-12", "data": {"selector": {"ById": [id]}}})),

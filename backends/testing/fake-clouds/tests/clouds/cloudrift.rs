@@ -1,4 +1,4 @@
-//! The adapter against CloudRift's fake cloud.
+//! Tests the CloudRift adapter against its fake cloud.
 
 use crate::fixture::{self, TOKEN, VendorFixture, call};
 use quorate_adapter_contract::{ProviderAdapter, Secret};
@@ -7,7 +7,7 @@ use quorate_manifest::time::Span;
 use quorate_model::call::{ErrorClass, Reply, Verb};
 use quorate_model::resource::Resource;
 use quorate_providers::cloudrift::CloudRiftApi;
-use quorate_providers::prices::{MachineItem, PriceQuestion, list_prices};
+use quorate_providers::prices::{MachineItem, PriceQuery, list_prices};
 use serde_json::json;
 use std::marker::PhantomData;
 use std::sync::Arc;
@@ -19,10 +19,10 @@ pub(crate) const FIXTURE: VendorFixture<CloudRiftApi> = VendorFixture {
     other_region: "eu-west-uk-lo-2",
     machine_type: "rtx59-16c-nr.1",
     image: "ubuntu 22.04 server (nvidia)",
-    made: ["instance", "", ""],
+    object_kinds: ["instance", "", ""],
     secret: str::to_owned,
     token_name: "CLOUDRIFT_API_KEY",
-    lasting: &[],
+    persistent: &[],
     adapter: PhantomData,
 };
 
@@ -35,9 +35,9 @@ pub(crate) const TEAM: VendorFixture<CloudRiftApi> = VendorFixture {
 fixture::conformance!(FIXTURE, without_networks);
 
 #[tokio::test]
-async fn a_sold_out_type_gives_way() {
+async fn a_sold_out_type_falls_back() {
     FIXTURE
-        .a_sold_out_type_gives_way_to("rtx49-7-50-500-nr.1")
+        .a_sold_out_type_falls_back_to("rtx49-7-50-500-nr.1")
         .await;
 }
 
@@ -61,7 +61,7 @@ async fn a_machine_that_is_listed_late_is_neither_rented_twice_nor_forgotten() {
     let cloud = fixture::cloud(FIXTURE.fast(51)).await;
     let mut late = fault(VendorFaultVerb::StaleList);
     late.lag = Some(serde_json::from_value(json!("1000h")).unwrap());
-    cloud.begin(late);
+    cloud.inject(late);
     let (ours, machine) = (FIXTURE.adapter(&cloud, 1), FIXTURE.machine("shop/w/1"));
     let [create, read, delete] =
         [Verb::Create, Verb::Await, Verb::Delete].map(|verb| call(verb, &machine));
@@ -73,12 +73,12 @@ async fn a_machine_that_is_listed_late_is_neither_rented_twice_nor_forgotten() {
         ours.call(&delete).await.unwrap_err().class,
         ErrorClass::Busy
     );
-    assert_eq!(cloud.things().len(), 1);
+    assert_eq!(cloud.objects().len(), 1);
 
     cloud.skip(Span::from_secs(1_000 * 3_600));
     assert_eq!(ours.call(&delete).await, Ok(Reply::Done));
     assert_eq!(ours.call(&read).await, Ok(Reply::Absent));
-    assert_eq!(cloud.things().len(), 0);
+    assert_eq!(cloud.objects().len(), 0);
 }
 
 #[tokio::test]
@@ -103,7 +103,7 @@ async fn a_data_center_with_shared_addresses_is_refused() {
         .await
         .unwrap_err();
     assert!(refused.detail.contains("dedicated public"), "{refused}");
-    assert_eq!(cloud.things().len(), 0);
+    assert_eq!(cloud.objects().len(), 0);
     assert_eq!(ours.preflight(&[usable]).await.problems, []);
 }
 
@@ -114,12 +114,12 @@ async fn prices_are_converted_from_cents() {
         region: FIXTURE.region.to_owned(),
         machine_type: machine_type.to_owned(),
     };
-    let question = PriceQuestion {
+    let query = PriceQuery {
         machines: [FIXTURE.machine_type, "unknown"].map(item).into(),
-        ..PriceQuestion::default()
+        ..PriceQuery::default()
     };
     let instance = FIXTURE.instance(1, Some(Secret::new(TOKEN)));
-    let listed = list_prices(&instance, Some(cloud.endpoint()), &question).await;
+    let listed = list_prices(&instance, Some(cloud.endpoint()), &query).await;
     let rates = listed.unwrap().unwrap().machines;
     assert_eq!(rates.len(), 1);
     assert!((rates[&item(FIXTURE.machine_type)].price - 0.624).abs() < 1e-9);

@@ -10,7 +10,7 @@ use quorate_manifest::time::Span;
 use quorate_model::call::{MachineState, Reply, Verb};
 use quorate_providers::cloudrift::{CloudRiftAdapter, CloudRiftApi};
 use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest, exchange};
-use quorate_testing::openapi::{plain, read, specs_folder, violations};
+use quorate_testing::openapi::{read, specs_dir, to_json_schema, violations};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -31,8 +31,8 @@ fn path_of(request: &ReceivedRequest) -> &str {
     request.path.strip_prefix("/v1").unwrap()
 }
 
-/// Takes one machine through its life, next to a running one and a failed one. Returns its ID, and
-/// the adapter's requests with their responses.
+/// Takes one machine through its lifecycle, beside a running machine and a failed machine. Returns its ID, and the
+/// adapter's requests with their responses.
 async fn record(
     cloud: &FakeCloud,
     vendor: &VendorFixture<CloudRiftApi>,
@@ -41,28 +41,28 @@ async fn record(
     let proxy = FakeHttpServer::start(move |request| {
         let (status, body) = post(to, path_of(request), &request.text);
         sender.send((request.clone(), body.clone())).unwrap();
-        FakeReaction::Answer(status, Vec::new(), body)
+        FakeReaction::Respond(status, Vec::new(), body)
     })
     .await;
     let instance = vendor.instance(1, Some(Secret::new((vendor.secret)(TOKEN))));
     let ours = CloudRiftAdapter::new(instance, Some(proxy.url())).unwrap();
-    let ask = async |verb: Verb, id: &str| {
+    let execute = async |verb: Verb, id: &str| {
         cloud.skip(Span::from_secs(3_600));
         ours.call(&call(verb, &vendor.machine(id))).await.unwrap()
     };
     ours.account().await.unwrap();
-    let Reply::Exists(machine) = ask(Verb::Create, "shop/w/1").await else {
+    let Reply::Exists(machine) = execute(Verb::Create, "shop/w/1").await else {
         panic!("the machine is created");
     };
-    ask(Verb::Create, "shop/w/2").await;
-    cloud.begin(fault(VendorFaultVerb::FailedBuild));
-    ask(Verb::Create, "shop/w/3").await;
-    let failed = ask(Verb::Await, "shop/w/3").await;
+    execute(Verb::Create, "shop/w/2").await;
+    cloud.inject(fault(VendorFaultVerb::FailedBuild));
+    execute(Verb::Create, "shop/w/3").await;
+    let failed = execute(Verb::Await, "shop/w/3").await;
     assert!(matches!(failed, Reply::Exists(it) if it.state == MachineState::Error));
     by_hand::stop(to, vendor.vendor, "stop", &machine)
         .await
         .unwrap();
-    ask(Verb::Start, "shop/w/1").await;
+    execute(Verb::Start, "shop/w/1").await;
     let pause =
         json!({"version": "~upcoming", "data": {"selector": {"ById": [machine.provider_id]}}});
     assert_eq!(
@@ -70,7 +70,7 @@ async fn record(
         200
     );
     for verb in [Verb::Start, Verb::Restart, Verb::Delete, Verb::Delete] {
-        ask(verb, "shop/w/1").await;
+        execute(verb, "shop/w/1").await;
     }
     (machine.provider_id, traffic.try_iter().collect())
 }
@@ -89,22 +89,22 @@ async fn changes_select_exactly_one_machine_by_its_id() {
     }
     // The adapter never stops a machine.
     assert_eq!(actions, ["start", "resume", "reset", "terminate"]);
-    assert_eq!(cloud.things().len(), 2);
+    assert_eq!(cloud.objects().len(), 2);
 
-    // The selector of the adapter's lists would have terminated all of them.
+    // The selector that the adapter uses for lists would have terminated all machines.
     let is_list = |it: &&ReceivedRequest| it.text.contains("ByStatus");
     let list = traffic.iter().map(|it| &it.0).find(is_list).unwrap();
     post(cloud.address(), "/api/v1/instances/terminate", &list.text);
-    assert_eq!(cloud.things().len(), 0);
+    assert_eq!(cloud.objects().len(), 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 async fn cloudrift_requests_and_responses_match_the_openapi_document() {
-    let Some(folder) = specs_folder("cloudrift") else {
+    let Some(dir) = specs_dir("cloudrift") else {
         return;
     };
-    let mut document = read(&folder.join("openapi.json"));
+    let mut document = read(&dir.join("openapi.json"));
     // The document describes 0.61.0. These two fields are from the release notes of 0.61.1.
     let tags = json!({"type": "array", "items": {"type": "string"}});
     let schemas = &mut document["components"]["schemas"];
@@ -122,7 +122,8 @@ async fn cloudrift_requests_and_responses_match_the_openapi_document() {
             let success = responses.get("200").unwrap_or(&responses["201"]);
             if let Some(schema) = success["content"]["application/json"].get("schema") {
                 let response: Value = serde_json::from_str(&response).unwrap();
-                let validator = jsonschema::validator_for(&plain(schema, &document)).unwrap();
+                let validator =
+                    jsonschema::validator_for(&to_json_schema(schema, &document)).unwrap();
                 let errors: Vec<_> = validator.iter_errors(&response).collect();
                 assert!(errors.is_empty(), "{}: {errors:#?}", request.path);
                 validated.insert(request.path);

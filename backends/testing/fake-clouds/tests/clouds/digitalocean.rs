@@ -1,4 +1,4 @@
-//! DigitalOcean's fake cloud.
+//! Tests the DigitalOcean adapter against its fake cloud.
 
 use crate::fixture::{self, VendorFixture, call};
 use quorate_adapter_contract::ProviderAdapter;
@@ -18,22 +18,22 @@ pub(crate) const FIXTURE: VendorFixture<DigitalOceanApi> = VendorFixture {
     other_region: "ams3",
     machine_type: "s-2vcpu-4gb",
     image: "debian-12-x64",
-    made: ["droplet", "vpc", "firewall"],
+    object_kinds: ["droplet", "vpc", "firewall"],
     secret: str::to_owned,
     token_name: "DIGITALOCEAN_TOKEN",
     // The vendor keeps a default VPC in every region that was ever used.
-    lasting: &["default-fra1"],
+    persistent: &["default-fra1"],
     adapter: PhantomData,
 };
 
 fixture::conformance!(FIXTURE);
 
 #[tokio::test]
-async fn a_sold_out_type_gives_way() {
-    FIXTURE.a_sold_out_type_gives_way_to("s-4vcpu-8gb").await;
+async fn a_sold_out_type_falls_back() {
+    FIXTURE.a_sold_out_type_falls_back_to("s-4vcpu-8gb").await;
 }
 
-/// A change that somebody makes through the vendor's API.
+/// Makes a change directly through the vendor's API, bypassing the adapter.
 async fn change_by_hand(cloud: &FakeCloud, method: Method, path: &str, body: &Value) {
     let url = format!("{}/v2{path}", cloud.endpoint());
     let client = reqwest::Client::builder().no_proxy().build().unwrap();
@@ -47,11 +47,11 @@ async fn a_renamed_droplet_is_found_by_its_labels() {
     let cloud = fixture::cloud(FIXTURE.fast(23)).await;
     let ours = FIXTURE.adapter(&cloud, 1);
     let machine = FIXTURE.machine("shop/cp/1");
-    for wanted in [FIXTURE.network(), FIXTURE.firewall(&[443]), machine.clone()] {
-        ours.call(&call(Verb::Create, &wanted)).await.unwrap();
+    for desired in [FIXTURE.network(), FIXTURE.firewall(&[443]), machine.clone()] {
+        ours.call(&call(Verb::Create, &desired)).await.unwrap();
     }
     cloud.skip(Span::from_secs(600));
-    let droplet = cloud.things().into_iter().find(|it| it.kind == "droplet");
+    let droplet = cloud.objects().into_iter().find(|it| it.kind == "droplet");
     let path = format!("/droplets/{}/actions", droplet.unwrap().id);
     let rename = json!({"type": "rename", "name": "pet"});
     change_by_hand(&cloud, Method::POST, &path, &rename).await;
@@ -68,41 +68,41 @@ async fn a_renamed_droplet_is_found_by_its_labels() {
     );
 }
 
-/// Somebody has narrowed ssh, closed all else, and opened a port.
+/// A user has restricted SSH, closed all other ports, and opened a new port.
 #[tokio::test(flavor = "multi_thread")]
 async fn update_closes_what_was_opened_by_hand_and_opens_nothing() {
     let cloud = fixture::cloud(FIXTURE.fast(24)).await;
     let ours = FIXTURE.adapter(&cloud, 1);
-    let wanted = FIXTURE.firewall(&[443]);
-    let Ok(Reply::Exists(made)) = ours.call(&call(Verb::Create, &wanted)).await else {
+    let desired = FIXTURE.firewall(&[443]);
+    let Ok(Reply::Exists(created)) = ours.call(&call(Verb::Create, &desired)).await else {
         panic!("it is made");
     };
-    let things = cloud.things();
-    let tags = things.iter().filter(|it| it.kind == "tag");
+    let objects = cloud.objects();
+    let tags = objects.iter().filter(|it| it.kind == "tag");
     let rule = |port: &str, from: &str| json!({"protocol": "tcp", "ports": port, "sources": {"addresses": [from]}});
-    let meddled = json!({
+    let modified = json!({
         "name": "shop-firewall-digitalocean-fra1",
         "inbound_rules": [rule("22", "192.0.2.1"), rule("8080", "0.0.0.0/0")],
         "tags": tags.map(|it| it.name.clone()).chain(["theirs".to_owned()]).collect::<Vec<_>>(),
     });
     change_by_hand(&cloud, Method::POST, "/tags", &json!({"name": "theirs"})).await;
-    let path = format!("/firewalls/{}", made.provider_id);
-    change_by_hand(&cloud, Method::PUT, &path, &meddled).await;
-    let shown = ours.call(&call(Verb::Await, &wanted)).await;
+    let path = format!("/firewalls/{}", created.provider_id);
+    change_by_hand(&cloud, Method::PUT, &path, &modified).await;
+    let shown = ours.call(&call(Verb::Await, &desired)).await;
     let Ok(Reply::Exists(shown)) = shown else {
         panic!("it is still ours, not {shown:?}");
     };
-    assert_ne!(shown.fields, made.fields);
+    assert_ne!(shown.fields, created.fields);
     for _ in 0..2 {
-        let updated = ours.call(&call(Verb::Update, &wanted)).await;
+        let updated = ours.call(&call(Verb::Update, &desired)).await;
         assert_eq!(updated, Ok(Reply::Done));
     }
-    let after = ours.call(&call(Verb::Await, &wanted)).await;
+    let after = ours.call(&call(Verb::Await, &desired)).await;
     let Ok(Reply::Exists(after)) = after else {
         panic!("it is still there, not {after:?}");
     };
     assert_eq!(after.fields["rules"], r#"{"tcp 22":["192.0.2.1"]}"#);
-    // Another manifest counts again.
+    // After a change of the manifest, its rules apply in full again.
     let other = FIXTURE.firewall(&[80]);
     let updated = ours.call(&call(Verb::Update, &other)).await;
     assert_eq!(updated, Ok(Reply::Done));
@@ -118,22 +118,22 @@ async fn update_closes_what_was_opened_by_hand_and_opens_nothing() {
         3,
         "theirs and ours, and nothing the second time"
     );
-    let fw = cloud.things().into_iter().find(|it| it.kind == "firewall");
+    let fw = cloud.objects().into_iter().find(|it| it.kind == "firewall");
     assert!(
         fw.unwrap().labels.contains_key("theirs"),
         "tags of others stay"
     );
 }
 
-/// Twelve machines at once find or create the same key.
+/// Twelve machines that are created concurrently find or create the same key.
 #[tokio::test(flavor = "multi_thread")]
-async fn machines_made_at_once_share_one_key() {
+async fn concurrent_machines_share_one_key() {
     let cloud = fixture::cloud(FIXTURE.fast(22)).await;
     let all = FIXTURE.create_many_at_once(&cloud).await;
-    let things = cloud.things();
-    let count = |kind: &str| things.iter().filter(|it| it.kind == kind).count();
+    let objects = cloud.objects();
+    let count = |kind: &str| objects.iter().filter(|it| it.kind == kind).count();
     assert_eq!((count("droplet"), count("ssh_key")), (12, 1));
-    // One per machine, one of the firewall, and one that all share.
+    // One tag per machine, one for the firewall, and one that all share.
     assert_eq!(count("tag"), 14);
     assert_eq!(all.len(), 14);
     assert_eq!(all.iter().filter(|it| it.kind == Kind::Machine).count(), 12);

@@ -9,7 +9,7 @@ use quorate_model::call::Verb;
 use quorate_model::resource::Resource;
 use quorate_providers::digitalocean::DigitalOceanAdapter;
 use quorate_testing::fake_server::{FakeHttpServer, ReceivedRequest, forward};
-use quorate_testing::openapi::{read, specs_folder, violations};
+use quorate_testing::openapi::{read, specs_dir, violations};
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -27,36 +27,36 @@ async fn all_requests() -> Vec<ReceivedRequest> {
     let fake = FakeHttpServer::start(move |request| block_in_place(|| forward(request, to))).await;
     let instance = FIXTURE.instance(1, Some(Secret::new("t")));
     let adapter = DigitalOceanAdapter::new(instance, Some(fake.url())).unwrap();
-    let ask = async |verb: Verb, resource: &Arc<Resource>| {
+    let execute = async |verb: Verb, resource: &Arc<Resource>| {
         let response = adapter.call(&call(verb, resource)).await;
         response.unwrap_or_else(|error| panic!("{verb} {}: {error}", resource.id));
     };
-    let made = [
+    let desired = [
         FIXTURE.network(),
         FIXTURE.firewall(&[80]),
         FIXTURE.machine("shop/cp/1"),
     ];
-    assert_eq!(adapter.preflight(&made).await.problems, []);
-    for resource in &made {
-        ask(Verb::Create, resource).await;
-        ask(Verb::Await, resource).await;
+    assert_eq!(adapter.preflight(&desired).await.problems, []);
+    for resource in &desired {
+        execute(Verb::Create, resource).await;
+        execute(Verb::Await, resource).await;
     }
     cloud.skip(Span::from_secs(600));
-    ask(Verb::Update, &FIXTURE.firewall(&[80, 443])).await;
-    let droplet = cloud.things().into_iter().find(|it| it.kind == "droplet");
+    execute(Verb::Update, &FIXTURE.firewall(&[80, 443])).await;
+    let droplet = cloud.objects().into_iter().find(|it| it.kind == "droplet");
     let actions = format!("/v2/droplets/{}/actions", droplet.unwrap().id);
     let off = json!({"type": "power_off"});
     let stop = adapter.api().change(Method::POST, &actions, Some(&off));
     stop.await.unwrap();
     for verb in [Verb::Start, Verb::Restart] {
         cloud.skip(Span::from_secs(600));
-        ask(verb, &made[2]).await;
+        execute(verb, &desired[2]).await;
     }
     cloud.skip(Span::from_secs(600));
-    ask(Verb::List, &made[0]).await;
+    execute(Verb::List, &desired[0]).await;
     adapter.owners().await.unwrap();
-    for resource in made.iter().rev() {
-        ask(Verb::Delete, resource).await;
+    for resource in desired.iter().rev() {
+        execute(Verb::Delete, resource).await;
         cloud.skip(Span::from_secs(600));
     }
     fake.requests()
@@ -65,10 +65,10 @@ async fn all_requests() -> Vec<ReceivedRequest> {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 async fn digitalocean_requests_match_the_openapi_document() {
-    let Some(folder) = specs_folder("digitalocean") else {
+    let Some(dir) = specs_dir("digitalocean") else {
         return;
     };
-    let document = read(&folder.join("do-trimmed.json"));
+    let document = read(&dir.join("do-trimmed.json"));
     let mut shapes = BTreeSet::new();
     let requests = all_requests().await;
     for request in &requests {
@@ -77,9 +77,9 @@ async fn digitalocean_requests_match_the_openapi_document() {
         shapes.insert(format!("{} {}", request.method, shape.join("/")));
     }
     assert!(shapes.len() >= 15, "{shapes:#?}");
-    // The validation finds mistakes.
-    let made = |it: &&ReceivedRequest| it.method == "POST" && it.path == "/v1/v2/droplets";
-    let droplet = requests.iter().find(made).unwrap();
+    // Check that the validation detects errors.
+    let is_creation = |it: &&ReceivedRequest| it.method == "POST" && it.path == "/v1/v2/droplets";
+    let droplet = requests.iter().find(is_creation).unwrap();
     let wrong: [&dyn Fn(&mut Value); 4] = [
         &|body| body["bogus"] = json!(1),
         &|body| body["monitoring"] = json!("no"),

@@ -1,4 +1,4 @@
-//! Exoscale's fake cloud.
+//! Tests the Exoscale adapter against its fake cloud.
 
 use crate::fixture::{self, TOKEN, VendorFixture, call};
 use quorate_adapter_contract::{ProviderAdapter, Secret};
@@ -7,8 +7,8 @@ use quorate_manifest::time::Span;
 use quorate_model::call::{ErrorClass, MachineState, ProviderResource, Reply, Verb};
 use quorate_model::resource::{CreationOptions, Resource};
 use quorate_providers::exoscale::{ExoscaleAdapter, ExoscaleApi};
-use quorate_providers::prices::{MachineItem, PriceQuestion, list_prices};
-use quorate_vendor_http::exoscale::{ExoscaleKey, operate};
+use quorate_providers::prices::{MachineItem, PriceQuery, list_prices};
+use quorate_vendor_http::exoscale::{ExoscaleKey, run_operation};
 use reqwest::{Client, Method, RequestBuilder, Url};
 use serde_json::{Value, json};
 use std::marker::PhantomData;
@@ -22,10 +22,10 @@ pub(crate) const FIXTURE: VendorFixture<ExoscaleApi> = VendorFixture {
     other_region: "de-fra-1",
     machine_type: "standard.medium",
     image: "Linux Ubuntu 24.04 LTS 64-bit",
-    made: ["instance", "private-network", "security-group"],
+    object_kinds: ["instance", "private-network", "security-group"],
     secret: |token| format!("EXOtest:{token}"),
     token_name: "EXOSCALE_API_KEY",
-    lasting: &[],
+    persistent: &[],
     adapter: PhantomData,
 };
 
@@ -46,15 +46,17 @@ pub(crate) fn with_disks(disks_gib: &[u64]) -> Arc<Resource> {
     })
 }
 
-async fn shown(ours: &ExoscaleAdapter, verb: Verb, wanted: &Arc<Resource>) -> ProviderResource {
-    match ours.call(&call(verb, wanted)).await {
+async fn observe(ours: &ExoscaleAdapter, verb: Verb, desired: &Arc<Resource>) -> ProviderResource {
+    match ours.call(&call(verb, desired)).await {
         Ok(Reply::Exists(shown)) => shown,
         other => panic!("{other:?}"),
     }
 }
 
 async fn by_hand(ours: &ExoscaleAdapter, method: Method, path: String, body: Value) {
-    operate(ours.api(), method, &path, &body).await.unwrap();
+    run_operation(ours.api(), method, &path, &body)
+        .await
+        .unwrap();
 }
 
 fn once(verb: VendorFaultVerb, method: &str, path: &str) -> VendorFault {
@@ -66,13 +68,15 @@ fn once(verb: VendorFaultVerb, method: &str, path: &str) -> VendorFault {
 }
 
 fn instances_and_volumes(cloud: &FakeCloud) -> [usize; 2] {
-    let things = cloud.things();
-    ["instance", "block-storage"].map(|kind| things.iter().filter(|it| it.kind == kind).count())
+    let objects = cloud.objects();
+    ["instance", "block-storage"].map(|kind| objects.iter().filter(|it| it.kind == kind).count())
 }
 
 #[tokio::test]
 async fn pools_get_fallback_types_disks_and_a_quota_check() {
-    FIXTURE.a_sold_out_type_gives_way_to("standard.large").await;
+    FIXTURE
+        .a_sold_out_type_falls_back_to("standard.large")
+        .await;
     FIXTURE.machines_get_the_disks_of_their_pool().await;
     FIXTURE.preflight_counts_new_machines().await;
 }
@@ -81,7 +85,7 @@ async fn pools_get_fallback_types_disks_and_a_quota_check() {
 async fn no_start_or_restart_sends_the_reset_that_erases_the_disk() {
     let (cloud, ours) = FIXTURE.with_network().await;
     let machine = with_disks(&[]);
-    let id = shown(&ours, Verb::Create, &machine).await.provider_id;
+    let id = observe(&ours, Verb::Create, &machine).await.provider_id;
     let act = |verb: &str| {
         by_hand(
             &ours,
@@ -126,11 +130,11 @@ async fn a_creation_and_a_deletion_continue_after_each_lost_reply() {
         ("DELETE", "/block-storage/*"),
     ];
     let lost =
-        lost.map(|(method, path)| cloud.begin(once(VendorFaultVerb::LostReply, method, path)));
+        lost.map(|(method, path)| cloud.inject(once(VendorFaultVerb::LostReply, method, path)));
     let retrying = crate::retrying::RetryingAdapter::new(FIXTURE.adapter(&cloud, 1), &cloud);
     retrying.call(&call(Verb::Create, &machine)).await.unwrap();
     cloud.skip(Span::from_secs(600));
-    let created = shown(&ours, Verb::Await, &machine).await;
+    let created = observe(&ours, Verb::Await, &machine).await;
     assert!(created.state == MachineState::Running && created.private.is_some());
     assert_eq!(cloud.machines()[0].disks_gib, [200, 10]);
     assert_eq!(instances_and_volumes(&cloud), [1, 2]);
@@ -151,7 +155,7 @@ async fn a_refused_attachment_leaves_nothing_that_costs_money() {
 async fn a_volume_that_outlives_its_instance_is_kept_until_the_user_decides() {
     let (cloud, ours) = FIXTURE.with_network().await;
     let (machine, network) = (with_disks(&[20]), call(Verb::Delete, &FIXTURE.network()));
-    let id = shown(&ours, Verb::Create, &machine).await.provider_id;
+    let id = observe(&ours, Verb::Create, &machine).await.provider_id;
     by_hand(
         &ours,
         Method::DELETE,
@@ -178,7 +182,7 @@ async fn a_volume_that_outlives_its_instance_is_kept_until_the_user_decides() {
 #[tokio::test]
 async fn a_missing_operation_does_not_count_as_a_deletion() {
     let (cloud, ours) = FIXTURE.with_network().await;
-    cloud.begin(VendorFault {
+    cloud.inject(VendorFault {
         status: Some(404),
         ..once(VendorFaultVerb::Error, "GET", "/operation/*")
     });
@@ -190,13 +194,13 @@ async fn a_missing_operation_does_not_count_as_a_deletion() {
 async fn an_update_closes_a_port_that_was_opened_by_hand() {
     let (_cloud, ours) = FIXTURE.with_network().await;
     let firewall = FIXTURE.firewall(&[]);
-    let before = shown(&ours, Verb::Await, &firewall).await;
+    let before = observe(&ours, Verb::Await, &firewall).await;
     let rule = json!({"flow-direction": "ingress", "protocol": "all", "network": "0.0.0.0/0"});
     let path = format!("/security-group/{}/rules", before.provider_id);
     by_hand(&ours, Method::POST, path, rule).await;
-    assert_ne!(shown(&ours, Verb::Await, &firewall).await, before);
+    assert_ne!(observe(&ours, Verb::Await, &firewall).await, before);
     ours.call(&call(Verb::Update, &firewall)).await.unwrap();
-    assert_eq!(shown(&ours, Verb::Await, &firewall).await, before);
+    assert_eq!(observe(&ours, Verb::Await, &firewall).await, before);
 }
 
 #[tokio::test]
@@ -220,16 +224,11 @@ async fn prices_are_read_without_a_login() {
         region: FIXTURE.region.to_owned(),
         machine_type: name.to_owned(),
     });
-    let question = PriceQuestion {
+    let query = PriceQuery {
         machines: items.into(),
-        ..PriceQuestion::default()
+        ..PriceQuery::default()
     };
-    let listed = list_prices(
-        &FIXTURE.instance(1, None),
-        Some(cloud.endpoint()),
-        &question,
-    )
-    .await;
+    let listed = list_prices(&FIXTURE.instance(1, None), Some(cloud.endpoint()), &query).await;
     let rates = listed.unwrap().unwrap().machines.into_values();
     assert_eq!(Vec::from_iter(rates.map(|it| it.price)), [0.23333, 0.04666]);
 }

@@ -8,7 +8,7 @@ use quorate_manifest::time::Span;
 use quorate_model::call::Verb;
 use quorate_providers::exoscale::ExoscaleAdapter;
 use quorate_testing::fake_server::{FakeHttpServer, forward_unchanged};
-use quorate_testing::openapi::{read, specs_folder, violations};
+use quorate_testing::openapi::{read, specs_dir, violations};
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
 
@@ -58,7 +58,7 @@ async fn records_are_created_changed_and_deleted() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 async fn exoscale_requests_match_the_openapi_document() {
-    let Some(folder) = specs_folder("exoscale") else {
+    let Some(dir) = specs_dir("exoscale") else {
         return;
     };
     let cloud = fixture::cloud(FIXTURE.fast(1)).await;
@@ -70,23 +70,23 @@ async fn exoscale_requests_match_the_openapi_document() {
     change_records(endpoint.clone()).await;
     let instance = FIXTURE.instance(1, Some(Secret::new((FIXTURE.secret)(TOKEN))));
     let ours = ExoscaleAdapter::new(instance, Some(endpoint)).unwrap();
-    let wanted = [
+    let desired = [
         FIXTURE.network(),
         FIXTURE.firewall(&[80]),
         with_disks(&[10]),
     ];
-    assert_eq!(ours.preflight(&wanted).await.problems, []);
+    assert_eq!(ours.preflight(&desired).await.problems, []);
     ours.account().await.unwrap();
-    let mut calls = Vec::from_iter(wanted.iter().map(|it| call(Verb::Create, it)));
+    let mut calls = Vec::from_iter(desired.iter().map(|it| call(Verb::Create, it)));
     calls.push(call(Verb::Update, &FIXTURE.firewall(&[443])));
-    calls.push(call(Verb::Restart, &wanted[2]));
-    calls.extend(wanted.iter().rev().map(|it| call(Verb::Delete, it)));
+    calls.push(call(Verb::Restart, &desired[2]));
+    calls.extend(desired.iter().rev().map(|it| call(Verb::Delete, it)));
     for call in &calls {
         ours.call(call).await.unwrap();
         cloud.skip(Span::from_secs(600));
     }
     // The validator matches whole path segments, and knows exclusive bounds only as numbers.
-    let text = read(&folder.join("openapi.json")).to_string();
+    let text = read(&dir.join("openapi.json")).to_string();
     let text = text
         .replace("{id}:", "{id}/")
         .replace("\"exclusiveM", "\"x-m");

@@ -1,5 +1,5 @@
-//! What new accounts and bad days do to a first `apply`. A proxy in front of each fake cloud changes single answers
-//! to those that the vendor's documents or its users show.
+//! How the limits of new accounts and failures at the vendor affect a first `apply`. A proxy in front of each fake
+//! cloud changes individual responses to those that the vendor's documentation or its users report.
 
 use crate::fixture;
 use quorate_adapter_contract::{ProviderAdapter, ProviderInstance, Secret};
@@ -22,8 +22,8 @@ struct Account {
 }
 
 impl Account {
-    /// `change` gets the path of each request, and its answer.
-    async fn at(
+    /// `change` receives the path of each request, and may modify the response.
+    async fn new(
         vendor: CloudVendor,
         change: impl Fn(&str, &mut Value) + Send + Sync + 'static,
     ) -> Self {
@@ -62,7 +62,7 @@ impl Account {
                 );
             }
             let response = tokio::task::block_in_place(|| forward(request, address));
-            let FakeReaction::Answer(status @ 200, _, text) = &response else {
+            let FakeReaction::Respond(status @ 200, _, text) = &response else {
                 return response;
             };
             let mut body = serde_json::from_str(text).unwrap_or_default();
@@ -103,7 +103,7 @@ impl Account {
         Self::resource(&format!("shop/w/{number}"), spec)
     }
 
-    /// What is said before seven machines are created, as many as `quorate init` writes.
+    /// Returns the preflight problems for seven machines, the number that `quorate init` writes.
     async fn problems(&self, machine_type: &str, zone: &str) -> String {
         let machines: Vec<_> = (1..=7)
             .map(|it| self.machine(it, machine_type, zone))
@@ -125,7 +125,7 @@ impl Account {
     }
 }
 
-fn each(list: &mut Value) -> impl Iterator<Item = &mut Value> {
+fn items_mut(list: &mut Value) -> impl Iterator<Item = &mut Value> {
     list.as_array_mut().into_iter().flatten()
 }
 
@@ -133,31 +133,31 @@ fn each(list: &mut Value) -> impl Iterator<Item = &mut Value> {
 async fn google_names_the_quotas_of_a_trial_project() {
     let quota =
         |metric: &str, limit: f64| json!([{"metric": metric, "limit": limit, "usage": 0.0}]);
-    let account = Account::at(CloudVendor::Google, move |path, response| {
+    let account = Account::new(CloudVendor::Google, move |path, response| {
         if path.ends_with("/regions/europe-west3") {
             response["quotas"] = quota("SSD_TOTAL_GB", 250.0);
         } else if path.ends_with("/projects/lab") {
             response["quotas"] = quota("CPUS_ALL_REGIONS", 12.0);
         }
     });
-    let said = account
+    let message = account
         .await
         .problems("e2-standard-2", "europe-west3")
         .await;
     assert!(
-        said.contains("need 350 GB of disks, and the quota `SSD_TOTAL_GB`"),
-        "{said}"
+        message.contains("need 350 GB of disks, and the quota `SSD_TOTAL_GB`"),
+        "{message}"
     );
     assert!(
-        said.contains("the account: the new machines need 14 cores"),
-        "{said}"
+        message.contains("the account: the new machines need 14 cores"),
+        "{message}"
     );
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dead_zone_at_google_counts_only_in_a_region_of_the_cluster() {
     for (zone, listed) in [("me-central2-a", true), ("europe-west3-b", false)] {
-        let account = Account::at(CloudVendor::Google, move |path, response| {
+        let account = Account::new(CloudVendor::Google, move |path, response| {
             if path.ends_with("/aggregated/instances") {
                 response["items"][format!("zones/{zone}")] =
                     json!({"warning": {"code": "UNREACHABLE"}});
@@ -171,7 +171,7 @@ async fn a_dead_zone_at_google_counts_only_in_a_region_of_the_cluster() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_firewall_at_google_fails_if_one_of_its_rules_fails_later() {
-    let account = Account::at(CloudVendor::Google, |path, response| {
+    let account = Account::new(CloudVendor::Google, |path, response| {
         let target = response.get("targetLink").and_then(Value::as_str);
         if path.ends_with("/wait") && target.is_some_and(|link| link.contains("/firewalls/")) {
             response["status"] = json!("DONE");
@@ -189,7 +189,7 @@ async fn a_firewall_at_google_fails_if_one_of_its_rules_fails_later() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn google_creates_machines_with_gpus() {
-    let account = Account::at(CloudVendor::Google, |_, _| ()).await;
+    let account = Account::new(CloudVendor::Google, |_, _| ()).await;
     account.create_machine("g2-standard-4").await;
 }
 
@@ -203,7 +203,7 @@ fn n1_with_gpus(account: &Account, zone: &str, count: u32) -> Arc<Resource> {
 async fn google_attaches_gpus_in_a_zone_that_offers_them() {
     let attached = Arc::new(Mutex::new(Value::Null));
     let seen = Arc::clone(&attached);
-    let account = Account::at(CloudVendor::Google, move |_, response| {
+    let account = Account::new(CloudVendor::Google, move |_, response| {
         if let Some(gpus) = response.get("guestAccelerators") {
             seen.lock().unwrap().clone_from(gpus);
         }
@@ -220,8 +220,8 @@ async fn google_attaches_gpus_in_a_zone_that_offers_them() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn google_names_the_zone_or_the_quota_that_lacks_gpus() {
-    let account = Account::at(CloudVendor::Google, |path, response| {
+async fn google_names_the_zone_or_the_quota_without_gpus() {
+    let account = Account::new(CloudVendor::Google, |path, response| {
         if path.ends_with("/regions/europe-west3") {
             response["quotas"] = json!([{"metric": "NVIDIA_T4_GPUS", "limit": 1.0, "usage": 0.0}]);
         }
@@ -235,40 +235,41 @@ async fn google_names_the_zone_or_the_quota_that_lacks_gpus() {
         ("europe-west3", 1, "[]"),
     ] {
         let machines = [n1_with_gpus(&account, zone, count)];
-        let said = format!("{:?}", account.adapter.preflight(&machines).await.problems);
-        assert!(said.contains(expected), "{zone}, {count}: {said}");
+        let message = format!("{:?}", account.adapter.preflight(&machines).await.problems);
+        assert!(message.contains(expected), "{zone}, {count}: {message}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn azure_names_a_family_without_quota() {
-    let account = Account::at(CloudVendor::Azure, |path, response| {
+    let account = Account::new(CloudVendor::Azure, |path, response| {
         if path.ends_with("/skus") {
-            each(&mut response["value"]).for_each(|it| it["family"] = json!("standardDSv5Family"));
+            items_mut(&mut response["value"])
+                .for_each(|it| it["family"] = json!("standardDSv5Family"));
         } else if path.ends_with("/usages") {
             response["value"] =
                 json!([{"name": {"value": "standardDSv5Family"}, "currentValue": 0, "limit": 0}]);
         }
     });
-    let said = account.await.problems("Standard_D2s_v5", "1").await;
+    let message = account.await.problems("Standard_D2s_v5", "1").await;
     assert!(
-        said.contains("need 14 cores, and the quota `standardDSv5Family` has 0"),
-        "{said}"
+        message.contains("need 14 cores, and the quota `standardDSv5Family` has 0"),
+        "{message}"
     );
-    assert!(!said.contains("fewer"), "not even one fits: {said}");
+    assert!(!message.contains("fewer"), "not even one fits: {message}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn azure_names_a_type_whose_zones_are_all_closed() {
-    let account = Account::at(CloudVendor::Azure, |path, response| {
+    let account = Account::new(CloudVendor::Azure, |path, response| {
         if path.ends_with("/skus") {
             let closed = json!([{"type": "Zone", "restrictionInfo": {"zones": ["1", "2", "3"]}}]);
-            each(&mut response["value"]).for_each(|it| it["restrictions"] = closed.clone());
+            items_mut(&mut response["value"]).for_each(|it| it["restrictions"] = closed.clone());
         }
     });
     let account = account.await;
-    let said = account.problems("Standard_D2s_v5", "1").await;
-    assert!(said.contains("write `zone: westeurope`"), "{said}");
+    let message = account.problems("Standard_D2s_v5", "1").await;
+    assert!(message.contains("write `zone: westeurope`"), "{message}");
     assert_eq!(account.problems("Standard_D2s_v5", "westeurope").await, "");
 }
 
@@ -290,7 +291,7 @@ async fn a_resource_group_stays_unless_all_of_it_can_be_seen() {
         (json!({"actions": ["*/read"]}), true),
     ] {
         let shown = role.clone();
-        let account = Account::at(CloudVendor::Azure, move |path, response| {
+        let account = Account::new(CloudVendor::Azure, move |path, response| {
             if path.ends_with("/permissions") {
                 response["value"] = json!([shown]);
             }
@@ -312,35 +313,39 @@ async fn a_resource_group_stays_unless_all_of_it_can_be_seen() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn hetzner_names_the_types_that_are_on_sale() {
-    let account = Account::at(CloudVendor::Hetzner, |path, response| {
+    let account = Account::new(CloudVendor::Hetzner, |path, response| {
         if path.ends_with("/server_types") {
-            for offer in each(&mut response["server_types"]).filter(|it| it["name"] != "cpx22") {
-                each(&mut offer["locations"]).for_each(|it| it["available"] = json!(false));
+            for offer in items_mut(&mut response["server_types"]).filter(|it| it["name"] != "cpx22")
+            {
+                items_mut(&mut offer["locations"]).for_each(|it| it["available"] = json!(false));
             }
         }
     });
     let account = account.await;
-    let said = account.problems("cx23", "fsn1").await;
-    assert!(said.ends_with("also for `machineTypes`: cpx22\n"), "{said}");
+    let message = account.problems("cx23", "fsn1").await;
+    assert!(
+        message.ends_with("also for `machineTypes`: cpx22\n"),
+        "{message}"
+    );
     assert_eq!(account.problems("cpx22", "fsn1").await, "");
     account.create_machine("cpx22").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn digitalocean_names_its_limit_of_droplets() {
-    let account = Account::at(CloudVendor::DigitalOcean, |path, response| {
+    let account = Account::new(CloudVendor::DigitalOcean, |path, response| {
         if path.ends_with("/account") {
             response["account"]["droplet_limit"] = json!(3);
         }
     });
-    let said = account.await.problems("s-2vcpu-4gb", "fra1").await;
+    let message = account.await.problems("s-2vcpu-4gb", "fra1").await;
     assert!(
-        said.contains("need 7 instances, and the quota `droplet_limit` has 3"),
-        "{said}"
+        message.contains("need 7 instances, and the quota `droplet_limit` has 3"),
+        "{message}"
     );
 }
 
-/// Takes a field out of all objects in an answer.
+/// Removes a field from all objects in a response.
 fn remove_everywhere(response: &mut Value, field: &str) {
     match response {
         Value::Object(fields) => {
@@ -354,8 +359,8 @@ fn remove_everywhere(response: &mut Value, field: &str) {
     }
 }
 
-/// Without its labels a machine would look like one of somebody else, and ours would be created again. Without its
-/// rules a firewall would count as closed by its owner.
+/// Without its labels, a machine would appear to belong to someone else, and would be created again. Without its rules,
+/// a firewall would appear to have been closed by its owner.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_missing_field_is_an_error_that_names_it() {
     for (vendor, machine_type, fields) in [
@@ -380,9 +385,9 @@ async fn a_missing_field_is_an_error_that_names_it() {
             "securityRules access direction priority subnets ipConfigurations code",
         ),
     ] {
-        let lacking = Arc::new(Mutex::new(""));
-        let read = Arc::clone(&lacking);
-        let account = Account::at(vendor, move |_, response| {
+        let missing_field = Arc::new(Mutex::new(""));
+        let read = Arc::clone(&missing_field);
+        let account = Account::new(vendor, move |_, response| {
             remove_everywhere(response, &read.lock().unwrap())
         })
         .await;
@@ -390,11 +395,11 @@ async fn a_missing_field_is_an_error_that_names_it() {
         let network = account.network();
         account.call(Verb::List, &network).await.unwrap();
         for field in fields.split(' ') {
-            *lacking.lock().unwrap() = field;
-            let said = format!("{:?}", account.call(Verb::List, &network).await);
+            *missing_field.lock().unwrap() = field;
+            let message = format!("{:?}", account.call(Verb::List, &network).await);
             assert!(
-                said.contains(&format!("missing field `{field}`")),
-                "{vendor:?}, {field}: {said}"
+                message.contains(&format!("missing field `{field}`")),
+                "{vendor:?}, {field}: {message}"
             );
         }
     }

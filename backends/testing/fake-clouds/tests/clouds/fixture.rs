@@ -1,5 +1,5 @@
-//! A vendor's fake cloud, an adapter for it, and calls. The modules have the test cases for all fake clouds,
-//! which know a vendor only by its [`VendorFixture`].
+//! Helpers that start a vendor's fake cloud, and build adapters and calls for it. The submodules have the test cases
+//! for all fake clouds, which know a vendor only by its [`VendorFixture`].
 
 mod common_tests;
 mod faults;
@@ -40,21 +40,20 @@ pub(crate) const SSH_KEY: &str =
 /// A vendor's fake cloud, and the resources to create there.
 pub(crate) struct VendorFixture<V> {
     pub(crate) vendor: CloudVendor,
-    /// The type of provider in manifests, used as its name, too.
+    /// The provider's type in manifests, which is also used as its name.
     pub(crate) kind: &'static str,
     pub(crate) region: &'static str,
     pub(crate) other_region: &'static str,
     pub(crate) machine_type: &'static str,
     pub(crate) image: &'static str,
-    /// The fake cloud's words for machines, networks and firewalls. The count of other objects may
-    /// differ.
-    pub(crate) made: [&'static str; 3],
-    /// The provider's credentials that have this token.
+    /// The fake cloud's kinds for machines, networks and firewalls. Only the creations of these kinds are compared.
+    pub(crate) object_kinds: [&'static str; 3],
+    /// Builds the provider's credentials from a token.
     pub(crate) secret: fn(&str) -> String,
     /// The environment variable with the user's token.
     pub(crate) token_name: &'static str,
-    /// Names of objects that stay after all of ours are deleted.
-    pub(crate) lasting: &'static [&'static str],
+    /// The names of objects that remain after all resources of the cluster are deleted.
+    pub(crate) persistent: &'static [&'static str],
     pub(crate) adapter: PhantomData<V>,
 }
 
@@ -96,9 +95,9 @@ impl<V: VendorApi> VendorFixture<V> {
     pub(crate) fn adapter_of(cloud: &FakeCloud, instance: ProviderInstance) -> CloudAdapter<V> {
         let timeouts = ApiTimeouts {
             connect: Duration::from_secs(30),
-            whole: Duration::from_secs(60),
-            // The vendor's rate limit is that of a cloud whose time is faster.
-            turn: Duration::ZERO,
+            total: Duration::from_secs(60),
+            // Do not wait for the vendor's real rate limit, because the fake cloud's clock runs faster.
+            slot_wait: Duration::ZERO,
         };
         CloudAdapter::with_timeouts(instance, Some(cloud.endpoint()), timeouts).unwrap()
     }
@@ -107,10 +106,10 @@ impl<V: VendorApi> VendorFixture<V> {
         self.adapter_with(cloud, uid, TOKEN)
     }
 
-    fn left(&self, cloud: &FakeCloud) -> Vec<String> {
-        let names = cloud.things().into_iter().map(|it| it.name);
+    fn leftovers(&self, cloud: &FakeCloud) -> Vec<String> {
+        let names = cloud.objects().into_iter().map(|it| it.name);
         names
-            .filter(|name| !self.lasting.contains(&name.as_str()))
+            .filter(|name| !self.persistent.contains(&name.as_str()))
             .collect()
     }
 }
@@ -129,7 +128,7 @@ pub(crate) fn call(verb: Verb, resource: &Arc<Resource>) -> Call {
     }
 }
 
-/// Makes a call for each resource in turn, and repeats it while the cloud is busy.
+/// Makes a call for each resource in order, and repeats the call while the cloud is busy.
 pub(crate) async fn call_each(
     cloud: &FakeCloud,
     ours: &dyn ProviderAdapter,
@@ -141,8 +140,12 @@ pub(crate) async fn call_each(
             let outcome = ours.call(&call(verb, resource)).await;
             cloud.skip(Span::from_secs(600));
             let Err(error) = outcome else { break };
-            let passes = matches!(error.class, ErrorClass::Busy | ErrorClass::Retryable);
-            assert!(passes && attempt < 6, "{verb} {}: {error}", resource.id);
+            let is_transient = matches!(error.class, ErrorClass::Busy | ErrorClass::Retryable);
+            assert!(
+                is_transient && attempt < 6,
+                "{verb} {}: {error}",
+                resource.id
+            );
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Google's fake cloud.
+//! Tests the Google Cloud adapter against its fake cloud.
 
 pub(crate) mod company;
 
@@ -16,34 +16,32 @@ const FIXTURE: VendorFixture<GoogleApi> = VendorFixture {
     other_region: "europe-west1",
     machine_type: "e2-standard-2",
     image: "projects/ubuntu-os-cloud/global/images/family/ubuntu-2404-lts-amd64",
-    made: ["instance", "network", "firewall"],
+    object_kinds: ["instance", "network", "firewall"],
     secret: |token| {
         format!(r#"{{"type": "access_token", "token": "{token}", "project_id": "lab"}}"#)
     },
     token_name: "GOOGLE_APPLICATION_CREDENTIALS",
-    lasting: &[],
+    persistent: &[],
     adapter: PhantomData,
 };
 
 fixture::conformance!(FIXTURE);
 
 #[tokio::test]
-async fn a_sold_out_type_gives_way() {
-    FIXTURE.a_sold_out_type_gives_way_to("e2-standard-4").await;
+async fn a_sold_out_type_falls_back() {
+    FIXTURE.a_sold_out_type_falls_back_to("e2-standard-4").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_start_without_room_leaves_the_machine_stopped() {
+async fn a_start_without_capacity_leaves_the_machine_stopped() {
     let refusal = Some(ErrorClass::Capacity);
-    FIXTURE
-        .a_start_without_room_leaves_it_stopped(refusal)
-        .await;
+    FIXTURE.start_without_capacity_stays_stopped(refusal).await;
 }
 
 #[tokio::test]
-async fn a_sold_out_zone_gives_way() {
+async fn a_sold_out_zone_falls_back() {
     let zones = ["europe-west3-b", "europe-west3-c"];
-    FIXTURE.a_sold_out_zone_gives_way(zones).await;
+    FIXTURE.a_sold_out_zone_falls_back(zones).await;
 }
 
 #[tokio::test]
@@ -56,21 +54,21 @@ async fn preflight_counts_new_machines() {
     FIXTURE.preflight_counts_new_machines().await;
 }
 
-/// They take turns in the zones of their region, and share its network.
+/// The machines are spread over the zones of their region, and share its network.
 #[tokio::test(flavor = "multi_thread")]
-async fn machines_made_at_once_are_in_one_network() {
+async fn concurrent_machines_are_in_one_network() {
     let cloud = fixture::cloud(FIXTURE.fast(22)).await;
     let all = FIXTURE.create_many_at_once(&cloud).await;
-    let things = cloud.things();
-    let count = |kind: &str| things.iter().filter(|it| it.kind == kind).count();
+    let objects = cloud.objects();
+    let count = |kind: &str| objects.iter().filter(|it| it.kind == kind).count();
     assert_eq!((count("instance"), count("network")), (12, 1));
     assert_eq!(all.len(), 14);
     assert_eq!(all.iter().filter(|it| it.kind == Kind::Machine).count(), 12);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn machines_are_made_where_their_type_is_offered() {
+async fn machines_are_created_where_their_type_is_offered() {
     FIXTURE
-        .machines_are_made_where_a_type_is("n2-standard-4", "europe-west3-c")
+        .machines_avoid_a_zone_without_type("n2-standard-4", "europe-west3-c")
         .await;
 }

@@ -1,4 +1,4 @@
-//! Checks the whole life of a machine against Google's discovery document. A proxy in front of the fake cloud
+//! Checks the whole lifecycle of a machine against Google's discovery document. A proxy in front of the fake cloud
 //! records requests and responses.
 
 use crate::fixture::{self, SSH_KEY, call, call_each};
@@ -29,7 +29,11 @@ fn instance(provider: Value) -> ProviderInstance {
     }
 }
 
-fn wanted(public_ports: &[u16], balancers: &[u16], in_company: bool) -> [Arc<Resource>; 3] {
+fn desired_resources(
+    public_ports: &[u16],
+    balancers: &[u16],
+    in_company: bool,
+) -> [Arc<Resource>; 3] {
     let region = "europe-west3".to_owned();
     let open = |port: &u16| OpenPort {
         port: *port,
@@ -101,12 +105,15 @@ async fn recorded_cloud(in_company: bool) -> (FakeCloud, FakeHttpServer, Arc<Mut
     };
     let cloud = fixture::cloud(settings).await;
     let (to, log) = (cloud.address(), Arc::new(Mutex::new(Exchanges::new())));
-    let heard = Arc::clone(&log);
+    let recorder = Arc::clone(&log);
     let proxy = FakeHttpServer::start(move |request| {
         let response = block_in_place(|| forward(request, to));
-        if let FakeReaction::Answer(status, _, body) = &response {
+        if let FakeReaction::Respond(status, _, body) = &response {
             let body = serde_json::from_str(body).unwrap_or_default();
-            heard.lock().unwrap().push((request.clone(), *status, body));
+            recorder
+                .lock()
+                .unwrap()
+                .push((request.clone(), *status, body));
         }
         response
     })
@@ -114,7 +121,7 @@ async fn recorded_cloud(in_company: bool) -> (FakeCloud, FakeHttpServer, Arc<Mut
     (cloud, proxy, log)
 }
 
-/// All requests that the adapter can send in its own network or in a company's, with their answers.
+/// Returns all requests that the adapter can send in its own or a company's network, with their responses.
 async fn all_exchanges(in_company: bool) -> Exchanges {
     let (cloud, proxy, log) = recorded_cloud(in_company).await;
     let mut provider = json!({"name": "gcp", "type": "gcp"});
@@ -122,8 +129,8 @@ async fn all_exchanges(in_company: bool) -> Exchanges {
         provider = crate::google::company::provider();
     }
     let adapter = GoogleAdapter::new(instance(provider.clone()), Some(proxy.url())).unwrap();
-    let ask = async |verb: Verb, resource: &Arc<Resource>| {
-        // The firewalls of single roles come first; then the call is repeated.
+    let execute = async |verb: Verb, resource: &Arc<Resource>| {
+        // The adapter first handles the firewalls of individual roles, and the call must then be repeated.
         for _ in 0..5 {
             match adapter.call(&call(verb, resource)).await {
                 Err(error) if error.class == ErrorClass::Busy => cloud.skip(Span::from_secs(600)),
@@ -134,45 +141,49 @@ async fn all_exchanges(in_company: bool) -> Exchanges {
         }
         panic!("{verb} {} is never done", resource.id);
     };
-    let all = wanted(&[80], &[], in_company);
-    let (made, machine) = (&all[usize::from(in_company)..], &all[2]);
-    assert_eq!(adapter.preflight(made).await.problems, []);
-    for resource in made {
-        ask(Verb::Create, resource).await;
-        ask(Verb::Await, resource).await;
+    let all = desired_resources(&[80], &[], in_company);
+    let (desired, machine) = (&all[usize::from(in_company)..], &all[2]);
+    assert_eq!(adapter.preflight(desired).await.problems, []);
+    for resource in desired {
+        execute(Verb::Create, resource).await;
+        execute(Verb::Await, resource).await;
     }
-    ask(Verb::Update, &wanted(&[443], &[6443], in_company)[1]).await;
+    execute(
+        Verb::Update,
+        &desired_resources(&[443], &[6443], in_company)[1],
+    )
+    .await;
     provider["tags"] = json!({"team": "web"});
     let retagged = GoogleAdapter::new(instance(provider), Some(proxy.url())).unwrap();
     call_each(&cloud, &retagged, Verb::Update, &all[2..]).await;
     let instance = "/zones/europe-west3-b/instances/shop-lb-1";
-    for way in ["stop", "suspend"] {
+    for action in ["stop", "suspend"] {
         cloud.skip(Span::from_secs(600));
-        let path = format!("{instance}/{way}");
+        let path = format!("{instance}/{action}");
         let stop = adapter.api().change(Method::POST, &path, None);
         stop.await.unwrap();
-        ask(Verb::Start, machine).await;
+        execute(Verb::Start, machine).await;
     }
-    ask(Verb::Restart, machine).await;
-    ask(Verb::List, &made[0]).await;
+    execute(Verb::Restart, machine).await;
+    execute(Verb::List, &desired[0]).await;
     adapter.owners().await.unwrap();
-    for resource in made.iter().rev() {
-        ask(Verb::Delete, resource).await;
+    for resource in desired.iter().rev() {
+        execute(Verb::Delete, resource).await;
         cloud.skip(Span::from_secs(600));
     }
-    assert_eq!(cloud.things(), []);
+    assert_eq!(cloud.objects(), []);
     std::mem::take(&mut *log.lock().unwrap())
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
-async fn google_requests_and_answers_match_the_discovery_document() {
+async fn google_requests_and_responses_match_the_discovery_document() {
     let Some(document) = Discovery::open("compute.v1.json.gz") else {
         return;
     };
     let mut exchanges = all_exchanges(false).await;
     exchanges.extend(all_exchanges(true).await);
-    // The Organization Policy API has another document.
+    // The Organization Policy API has a separate discovery document.
     exchanges.retain(|(request, ..)| !request.path.ends_with(":getEffectivePolicy"));
     let mut shapes = BTreeSet::new();
     for (request, status, response) in &exchanges {
@@ -184,13 +195,13 @@ async fn google_requests_and_answers_match_the_discovery_document() {
             query: &query,
             body: &request.body,
         };
-        assert_eq!(document.request_mistakes(sent), Vec::<String>::new());
+        assert_eq!(document.request_errors(sent), Vec::<String>::new());
         if *status == 200 {
-            let answered = Exchange {
+            let received = Exchange {
                 body: response,
                 ..sent
             };
-            assert_eq!(document.answer_mistakes(answered), Vec::<String>::new());
+            assert_eq!(document.response_errors(received), Vec::<String>::new());
         }
         let words = path.split('/').skip(2).filter(|word| !word.contains('-'));
         shapes.insert(format!(
@@ -200,11 +211,11 @@ async fn google_requests_and_answers_match_the_discovery_document() {
         ));
     }
     assert!(shapes.len() >= 30, "{shapes:#?}");
-    // The check finds mistakes.
+    // Check that the validation detects errors.
     let is_creation = |(it, ..): &&(ReceivedRequest, u16, Value)| {
         it.method == "POST" && it.path.ends_with("/instances")
     };
-    let (made, ..) = exchanges.iter().find(is_creation).unwrap();
+    let (creation, ..) = exchanges.iter().find(is_creation).unwrap();
     let wrong: [&dyn Fn(&mut Value); 5] = [
         &|body| body["bogus"] = json!(1),
         &|body| body["status"] = json!("RUNNING"),
@@ -213,7 +224,7 @@ async fn google_requests_and_answers_match_the_discovery_document() {
         &|body| drop(body.as_object_mut().unwrap().remove("name")),
     ];
     for (index, wrong) in wrong.into_iter().enumerate() {
-        let mut body = made.body.clone();
+        let mut body = creation.body.clone();
         wrong(&mut body);
         let sent = Exchange {
             method: "POST",
@@ -222,7 +233,7 @@ async fn google_requests_and_answers_match_the_discovery_document() {
             body: &body,
         };
         assert!(
-            !document.request_mistakes(sent).is_empty(),
+            !document.request_errors(sent).is_empty(),
             "change {index} is not found"
         );
     }

@@ -1,4 +1,4 @@
-//! Hetzner's fake cloud.
+//! Tests the Hetzner adapter against its fake cloud.
 
 use crate::fixture::{self, VendorFixture, call};
 use quorate_adapter_contract::ProviderAdapter;
@@ -18,18 +18,18 @@ const FIXTURE: VendorFixture<HetznerApi> = VendorFixture {
     other_region: "nbg1",
     machine_type: "cx23",
     image: "debian-12",
-    made: ["server", "network", "firewall"],
+    object_kinds: ["server", "network", "firewall"],
     secret: str::to_owned,
     token_name: "HCLOUD_TOKEN",
-    lasting: &[],
+    persistent: &[],
     adapter: PhantomData,
 };
 
 fixture::conformance!(FIXTURE);
 
 #[tokio::test]
-async fn a_sold_out_type_gives_way() {
-    FIXTURE.a_sold_out_type_gives_way_to("cx33").await;
+async fn a_sold_out_type_falls_back() {
+    FIXTURE.a_sold_out_type_falls_back_to("cx33").await;
 }
 
 #[tokio::test]
@@ -51,21 +51,21 @@ async fn volumes_are_created_once_and_deleted_with_their_server_although_replies
         fault.requests.method = Some(method.to_owned());
         fault.requests.path = Some(path.to_owned());
         (fault.times, fault.done) = (Some(1), Some(true));
-        cloud.begin(fault)
+        cloud.inject(fault)
     });
     for (verb, expected) in [(Verb::Create, &[200, 10, 10][..]), (Verb::Delete, &[])] {
         let (call, mut attempts) = (call(verb, &machine), 0);
         // Each attempt has a new adapter, as after a crash.
         while let Err(error) = FIXTURE.adapter(&cloud, 1).call(&call).await {
             attempts += 1;
-            let passes = matches!(error.class, ErrorClass::Busy | ErrorClass::Unknown);
-            assert!(passes && attempts < 6, "{error}");
+            let is_transient = matches!(error.class, ErrorClass::Busy | ErrorClass::Unknown);
+            assert!(is_transient && attempts < 6, "{error}");
             cloud.skip(Span::from_secs(600));
         }
         cloud.skip(Span::from_secs(600));
         let attached = cloud.machines().into_iter().flat_map(|it| it.disks_gib);
         assert_eq!(attached.collect::<Vec<u64>>(), expected);
-        let volumes = cloud.things().into_iter().filter(|it| it.kind == "volume");
+        let volumes = cloud.objects().into_iter().filter(|it| it.kind == "volume");
         assert_eq!(volumes.count(), expected.len());
     }
     assert_eq!(lost.map(|fault| cloud.hits(fault)), [1; 5]);
@@ -73,12 +73,12 @@ async fn volumes_are_created_once_and_deleted_with_their_server_although_replies
 
 #[tokio::test]
 async fn a_change_of_tags_does_not_restore_a_firewall_that_somebody_has_deleted() {
-    let (cloud, wanted) = (
+    let (cloud, desired) = (
         fixture::cloud(FIXTURE.fast(24)).await,
         FIXTURE.small_cluster(),
     );
     let ours = FIXTURE.adapter_with_tags(&cloud, &[]);
-    fixture::call_each(&cloud, &ours, Verb::Create, &wanted[..2]).await;
+    fixture::call_each(&cloud, &ours, Verb::Create, &desired[..2]).await;
     let firewalls = ours
         .search(&HetznerApi::FIREWALLS, ObjectFilter::Ours)
         .await
@@ -96,19 +96,19 @@ async fn a_change_of_tags_does_not_restore_a_firewall_that_somebody_has_deleted(
         .unwrap();
     cloud.skip(Span::from_secs(600));
     let ours = FIXTURE.adapter_with_tags(&cloud, &[("team", "shop")]);
-    fixture::call_each(&cloud, &ours, Verb::Update, &wanted[..2]).await;
-    let left = cloud.things();
+    fixture::call_each(&cloud, &ours, Verb::Update, &desired[..2]).await;
+    let left = cloud.objects();
     assert_eq!(left.len(), 2, "{left:?}");
     assert!(left.iter().all(|it| it.labels["team"] == "shop"));
 }
 
-/// Twelve machines at once find or create the same key and placement groups.
+/// Twelve machines that are created concurrently find or create the same key and placement groups.
 #[tokio::test(flavor = "multi_thread")]
-async fn machines_made_at_once_share_one_key_and_their_groups() {
+async fn concurrent_machines_share_one_key_and_their_groups() {
     let cloud = fixture::cloud(FIXTURE.fast(22)).await;
     let all = FIXTURE.create_many_at_once(&cloud).await;
-    let things = cloud.things();
-    let count = |kind: &str| things.iter().filter(|it| it.kind == kind).count();
+    let objects = cloud.objects();
+    let count = |kind: &str| objects.iter().filter(|it| it.kind == kind).count();
     assert_eq!(
         (count("server"), count("ssh_key"), count("placement_group")),
         (12, 1, 2)
@@ -117,7 +117,7 @@ async fn machines_made_at_once_share_one_key_and_their_groups() {
     assert_eq!(all.iter().filter(|it| it.kind == Kind::Machine).count(), 12);
 }
 
-/// Steps that wait for many machines ask the vendor together.
+/// Steps that wait for many machines share their requests to the vendor.
 #[tokio::test(flavor = "multi_thread")]
 async fn reads_of_many_machines_share_a_list() {
     let cloud = fixture::cloud(FIXTURE.fast(23)).await;
@@ -141,6 +141,6 @@ async fn reads_of_many_machines_share_a_list() {
         assert_eq!(shown.id.as_str(), format!("shop/cp/{number}"));
         assert_eq!(shown.state, MachineState::Running);
     }
-    let asked = cloud.requests().len() - before;
-    assert!(asked <= 8, "{asked} requests for 13 machines");
+    let count = cloud.requests().len() - before;
+    assert!(count <= 8, "{count} requests for 13 machines");
 }

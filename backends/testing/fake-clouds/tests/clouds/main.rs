@@ -1,7 +1,7 @@
-//! The cloud adapters against fake clouds: the conformance suite with and without faults, and the
-//! error class of each fault. `fixture.rs` has what all vendors share.
+//! Tests the cloud adapters against fake clouds: the conformance suite with and without faults, and the error class of
+//! each fault. `fixture.rs` has the code that all vendors share.
 //!
-//! Time in the fake clouds runs some hundred times faster.
+//! The clocks of the fake clouds run several hundred times faster than real time.
 
 mod advice;
 mod aws;

@@ -1,4 +1,4 @@
-//! OCI's fake cloud, with the adapters for machines, DNS records and prices.
+//! Tests OCI's adapters for machines, DNS records and prices against its fake cloud.
 
 use crate::fixture::{self, TOKEN, VendorFixture, call};
 use quorate_adapter_contract::{ProviderAdapter, Secret};
@@ -8,7 +8,7 @@ use quorate_manifest::time::Span;
 use quorate_model::call::{ErrorClass, ProviderResource, Reply, Verb};
 use quorate_model::resource::{FirewallRules, Resource, ResourceId, ResourceSpec};
 use quorate_providers::oci::{OciAdapter, OciApi};
-use quorate_providers::prices::{MachineItem, PriceQuestion, list_prices};
+use quorate_providers::prices::{MachineItem, PriceQuery, list_prices};
 use quorate_testing::conformance::{ConformanceSample, conform};
 use quorate_vendor_http::http::{ApiTimeouts, Authorize};
 use quorate_vendor_http::oci::{OciAccount, OciService, OciSigner};
@@ -25,10 +25,10 @@ const FIXTURE: VendorFixture<OciApi> = VendorFixture {
     other_region: "eu-milan-1",
     machine_type: "VM.Standard.E4.Flex 2/8",
     image: "Canonical-Ubuntu-24.04",
-    made: ["instance", "vcn", "networkSecurityGroup"],
+    object_kinds: ["instance", "vcn", "networkSecurityGroup"],
     secret: |token| login(token).to_string(),
     token_name: "OCI_CLI_PROFILE",
-    lasting: &[],
+    persistent: &[],
     adapter: PhantomData,
 };
 
@@ -51,7 +51,7 @@ pub(crate) async fn signed(request: RequestBuilder) -> RequestBuilder {
     RequestBuilder::from_parts(client, request)
 }
 
-/// Returns a client for requests that a person sends.
+/// Returns a client for direct requests that bypass the adapter.
 fn console(cloud: &FakeCloud, login: &Value) -> OciService {
     let instance = FIXTURE.instance(1, Some(Secret::new(login.to_string())));
     let account = OciAccount::new(&instance, Some(cloud.endpoint()), ApiTimeouts::default());
@@ -64,8 +64,8 @@ fn machine(fields: &Value) -> Arc<Resource> {
     serde_json::from_value(machine).unwrap()
 }
 
-async fn create(cloud: &FakeCloud, ours: &OciAdapter, wanted: &Arc<Resource>) -> String {
-    let created = ours.call(&call(Verb::Create, wanted)).await;
+async fn create(cloud: &FakeCloud, ours: &OciAdapter, desired: &Arc<Resource>) -> String {
+    let created = ours.call(&call(Verb::Create, desired)).await;
     cloud.skip(Span::from_secs(600));
     match created {
         Ok(Reply::Exists(it)) => it.provider_id,
@@ -77,17 +77,17 @@ fn fail(cloud: &FakeCloud, status: u16, method: &str, path: &str) -> VendorFault
     let mut error = fault(VendorFaultVerb::Error);
     error.status = Some(status);
     error.requests = serde_json::from_value(json!({"method": method, "path": path})).unwrap();
-    cloud.begin(error)
+    cloud.inject(error)
 }
 
 #[tokio::test]
-async fn a_sold_out_type_or_domain_gives_way() {
+async fn a_sold_out_type_or_domain_falls_back() {
     let fixed = VendorFixture {
         machine_type: "VM.Standard2.1",
         ..FIXTURE
     };
-    fixed.a_sold_out_type_gives_way_to("VM.Standard2.2").await;
-    FIXTURE.a_sold_out_zone_gives_way(DOMAINS).await;
+    fixed.a_sold_out_type_falls_back_to("VM.Standard2.2").await;
+    FIXTURE.a_sold_out_zone_falls_back(DOMAINS).await;
 }
 
 #[tokio::test]
@@ -96,8 +96,8 @@ async fn the_shape_determines_the_ocpus_and_the_image() {
     let api = console(&cloud, &login(TOKEN));
     for (series, ocpus, image) in [("E4", 2.0, 2), ("A1", 4.0, 1)] {
         let name = format!("VM.Standard.{series}.Flex 4/12");
-        let wanted = machine(&json!({"machine_type": name, "zone": DOMAINS[1], "spot": true}));
-        create(&cloud, &ours, &wanted).await;
+        let desired = machine(&json!({"machine_type": name, "zone": DOMAINS[1], "spot": true}));
+        create(&cloud, &ours, &desired).await;
         let shown = api.list("/instances", &[]).await.unwrap().remove(0);
         assert_eq!(shown["shapeConfig"]["ocpus"], ocpus);
         assert_eq!(shown["availabilityDomain"], DOMAINS[1]);
@@ -106,7 +106,7 @@ async fn the_shape_determines_the_ocpus_and_the_image() {
             format!("ocid1.image.oc1.eu-frankfurt-1.{image}")
         );
         assert!(shown["preemptibleInstanceConfig"].is_object());
-        ours.call(&call(Verb::Delete, &wanted)).await.unwrap();
+        ours.call(&call(Verb::Delete, &desired)).await.unwrap();
         cloud.skip(Span::from_secs(600));
     }
 }
@@ -114,7 +114,7 @@ async fn the_shape_determines_the_ocpus_and_the_image() {
 #[tokio::test]
 async fn preflight_checks_sizes_and_limits() {
     let mut settings = FIXTURE.fast(2);
-    settings.machines = Some(2);
+    settings.machine_quota = Some(2);
     let cloud = fixture::cloud(settings).await;
     let ours = FIXTURE.adapter(&cloud, 1);
     // Claudie's policies do not allow this request.
@@ -126,8 +126,8 @@ async fn preflight_checks_sizes_and_limits() {
         (" 4/8", "[]"),
     ] {
         let name = format!("VM.Standard.E4.Flex{size}");
-        let wanted = machine(&json!({"machine_type": name, "zone": DOMAINS[0]}));
-        let problems = format!("{:?}", ours.preflight(&[wanted]).await.problems);
+        let desired = machine(&json!({"machine_type": name, "zone": DOMAINS[0]}));
+        let problems = format!("{:?}", ours.preflight(&[desired]).await.problems);
         assert!(problems.contains(expected), "{problems}");
     }
 }
@@ -136,8 +136,8 @@ async fn preflight_checks_sizes_and_limits() {
 async fn a_deletion_removes_the_machines_own_volumes_and_no_others() {
     let (cloud, ours) = FIXTURE.with_network().await;
     let api = console(&cloud, &login(TOKEN));
-    let wanted = machine(&json!({"creation": {"disks_gib": [200, 50]}}));
-    let id = create(&cloud, &ours, &wanted).await;
+    let desired = machine(&json!({"creation": {"disks_gib": [200, 50]}}));
+    let id = create(&cloud, &ours, &desired).await;
     assert_eq!(cloud.machines()[0].disks_gib, [200, 50]);
     let body = json!({"compartmentId": "shop", "displayName": "database", "sizeInGBs": 50});
     let foreign = api.send(Method::POST, "/volumes", &body).await.unwrap();
@@ -145,7 +145,7 @@ async fn a_deletion_removes_the_machines_own_volumes_and_no_others() {
     api.send(Method::POST, "/volumeAttachments", &body)
         .await
         .unwrap();
-    for resource in [wanted, FIXTURE.firewall(&[]), FIXTURE.network()] {
+    for resource in [desired, FIXTURE.firewall(&[]), FIXTURE.network()] {
         ours.call(&call(Verb::Delete, &resource)).await.unwrap();
         cloud.skip(Span::from_secs(600));
         assert_eq!(
@@ -159,9 +159,9 @@ async fn a_deletion_removes_the_machines_own_volumes_and_no_others() {
 async fn a_volume_that_outlives_its_machine_is_reported_and_kept() {
     let (cloud, ours) = FIXTURE.with_network().await;
     let api = console(&cloud, &login(TOKEN));
-    let wanted = machine(&json!({"creation": {"disks_gib": [50]}}));
-    let path = format!("/instances/{}", create(&cloud, &ours, &wanted).await);
-    let kept = async || match ours.call(&call(Verb::List, &wanted)).await {
+    let desired = machine(&json!({"creation": {"disks_gib": [50]}}));
+    let path = format!("/instances/{}", create(&cloud, &ours, &desired).await);
+    let kept = async || match ours.call(&call(Verb::List, &desired)).await {
         Ok(Reply::List(all)) => all[0].fields.get(ProviderResource::KEPT_DISKS).cloned(),
         other => panic!("{other:?}"),
     };
@@ -169,9 +169,9 @@ async fn a_volume_that_outlives_its_machine_is_reported_and_kept() {
     api.send(Method::DELETE, &path, &Value::Null).await.unwrap();
     cloud.skip(Span::from_secs(600));
     // The replacement has the same retry token, and its own volume.
-    create(&cloud, &ours, &wanted).await;
+    create(&cloud, &ours, &desired).await;
     let path = format!("/volumes/{}", kept().await.unwrap());
-    for resource in [&wanted, &FIXTURE.firewall(&[])] {
+    for resource in [&desired, &FIXTURE.firewall(&[])] {
         ours.call(&call(Verb::Delete, resource)).await.unwrap();
         cloud.skip(Span::from_secs(600));
     }
@@ -182,7 +182,7 @@ async fn a_volume_that_outlives_its_machine_is_reported_and_kept() {
         .await
         .unwrap();
     ours.call(&deletion).await.unwrap();
-    assert_eq!(cloud.things().len(), 1);
+    assert_eq!(cloud.objects().len(), 1);
 }
 
 #[tokio::test]
@@ -195,7 +195,7 @@ async fn a_new_vcn_is_completed_with_a_route_and_no_open_port() {
         ours.call(&call(Verb::Await, &network)).await,
         Ok(Reply::Absent)
     );
-    cloud.end(id);
+    cloud.remove_fault(id);
     ours.call(&call(Verb::Update, &network)).await.unwrap();
     let api = console(&cloud, &login(TOKEN));
     let lists = api.list("/securityLists", &[]).await.unwrap();
@@ -216,14 +216,14 @@ async fn preflight_refuses_more_rules_than_a_group_holds() {
 #[tokio::test]
 async fn many_rules_take_several_requests_and_pages() {
     let (_cloud, ours) = FIXTURE.with_network().await;
-    let wanted = FIXTURE.firewall(&Vec::from_iter(80..90));
-    ours.call(&call(Verb::Update, &wanted)).await.unwrap();
-    let Ok(Reply::Exists(shown)) = ours.call(&call(Verb::Await, &wanted)).await else {
+    let desired = FIXTURE.firewall(&Vec::from_iter(80..90));
+    ours.call(&call(Verb::Update, &desired)).await.unwrap();
+    let Ok(Reply::Exists(shown)) = ours.call(&call(Verb::Await, &desired)).await else {
         panic!("the firewall exists");
     };
     assert_eq!(
         shown.fields["rules"],
-        FirewallRules::of(&wanted.spec).unwrap().to_text()
+        FirewallRules::of(&desired.spec).unwrap().to_text()
     );
 }
 
@@ -293,13 +293,13 @@ async fn dns_conforms() {
 #[tokio::test]
 async fn a_404_alone_never_counts_as_gone() {
     let (cloud, ours) = FIXTURE.with_network().await;
-    let (names, instance) = (dns(&cloud, 1), FIXTURE.machine("shop/w/1"));
+    let (dns_adapter, instance) = (dns(&cloud, 1), FIXTURE.machine("shop/w/1"));
     create(&cloud, &ours, &instance).await;
     let mut creation = call(Verb::Create, &record(2));
     creation.addresses = addresses();
-    names.call(&creation).await.unwrap();
+    dns_adapter.call(&creation).await.unwrap();
     let cases: [(&dyn ProviderAdapter, _, &[&str]); 4] = [
-        (&names, record(2), &["/zones*", "/zones/*"]),
+        (&dns_adapter, record(2), &["/zones*", "/zones/*"]),
         (&ours, instance, &["/instances*"]),
         (&ours, FIXTURE.firewall(&[]), &["/networkSecurityGroups*"]),
         (&ours, FIXTURE.network(), &["/vcns*"]),
@@ -320,13 +320,13 @@ async fn a_404_alone_never_counts_as_gone() {
                     Err(ErrorClass::Auth),
                     "{method} {path}"
                 );
-                cloud.end(id);
+                cloud.remove_fault(id);
             }
         }
         adapter.call(&call(Verb::Delete, &resource)).await.unwrap();
         cloud.skip(Span::from_secs(600));
     }
-    assert_eq!(cloud.things(), []);
+    assert_eq!(cloud.objects(), []);
 }
 
 #[tokio::test]
@@ -336,16 +336,11 @@ async fn a_price_is_the_sum_of_ocpus_and_memory() {
         region: FIXTURE.region.to_owned(),
         machine_type: name.to_owned(),
     });
-    let question = PriceQuestion {
+    let query = PriceQuery {
         machines: items.clone().into(),
-        ..PriceQuestion::default()
+        ..PriceQuery::default()
     };
-    let listed = list_prices(
-        &FIXTURE.instance(1, None),
-        Some(cloud.endpoint()),
-        &question,
-    )
-    .await;
+    let listed = list_prices(&FIXTURE.instance(1, None), Some(cloud.endpoint()), &query).await;
     let machines = listed.unwrap().unwrap().machines;
     assert!((machines[&items[0]].price - 0.074).abs() < 1e-9);
     assert_eq!(machines.len(), 1, "the list has no parts for A1");

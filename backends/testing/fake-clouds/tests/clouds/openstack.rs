@@ -1,4 +1,4 @@
-//! The fake OpenStack cloud.
+//! Tests the OpenStack adapter against its fake cloud.
 
 use crate::fixture::{self, VendorFixture, call};
 use quorate_adapter_contract::ProviderAdapter;
@@ -18,25 +18,25 @@ const FIXTURE: VendorFixture<OpenStackApi> = VendorFixture {
     vendor: CloudVendor::OpenStack,
     kind: "openstack",
     region: "RegionOne",
-    // A provider has one region. Only preflight says that there is no other.
+    // A provider has one region. Only the preflight reports that this second region does not exist.
     other_region: "RegionTwo",
     machine_type: "m1.small",
     image: "debian-12",
-    made: ["server", "network", "security_group"],
+    object_kinds: ["server", "network", "security_group"],
     secret: |token| {
         let account = json!({"username": "quorate", "password": token, "project_name": "quorate"});
         account.to_string()
     },
     token_name: "OS_CLOUD",
-    lasting: &[],
+    persistent: &[],
     adapter: PhantomData,
 };
 
 fixture::conformance!(FIXTURE);
 
 #[tokio::test]
-async fn a_sold_out_type_gives_way() {
-    FIXTURE.a_sold_out_type_gives_way_to("m1.tiny").await;
+async fn a_sold_out_type_falls_back() {
+    FIXTURE.a_sold_out_type_falls_back_to("m1.tiny").await;
 }
 
 #[tokio::test]
@@ -54,31 +54,31 @@ async fn advice_ends_the_rescue_mode() {
     FIXTURE.advice_ends_the_rescue_mode().await;
 }
 
-/// Twelve machines at once have a port and a floating address each, and share one key pair.
+/// Twelve machines that are created concurrently each have a port and a floating address, and share one key pair.
 #[tokio::test(flavor = "multi_thread")]
-async fn machines_made_at_once_share_one_key_pair() {
+async fn concurrent_machines_share_one_key_pair() {
     let cloud = fixture::cloud(FIXTURE.fast(22)).await;
     let all = FIXTURE.create_many_at_once(&cloud).await;
-    let things = cloud.things();
-    let count = |kind: &str| things.iter().filter(|it| it.kind == kind).count();
+    let objects = cloud.objects();
+    let count = |kind: &str| objects.iter().filter(|it| it.kind == kind).count();
     assert_eq!((count("server"), count("keypair")), (12, 1));
     assert_eq!((count("floatingip"), count("router")), (12, 1));
     assert_eq!(all.iter().filter(|it| it.kind == Kind::Machine).count(), 12);
 }
 
-/// A floating address costs money, also without a machine.
+/// A floating address costs money even without a machine.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_refused_machine_leaves_no_parts() {
     let cloud = fixture::cloud(FIXTURE.fast(24)).await;
     let ours = FIXTURE.adapter(&cloud, 1);
-    for wanted in [FIXTURE.network(), FIXTURE.firewall(&[])] {
-        ours.call(&call(Verb::Create, &wanted)).await.unwrap();
+    for desired in [FIXTURE.network(), FIXTURE.firewall(&[])] {
+        ours.call(&call(Verb::Create, &desired)).await.unwrap();
     }
     let parts = || {
-        let mut things = cloud.things();
-        // All machines of the region share it.
-        things.retain(|thing| thing.kind != "keypair");
-        things
+        let mut objects = cloud.objects();
+        // All machines of the region share the key pair.
+        objects.retain(|object| object.kind != "keypair");
+        objects
     };
     let before = parts();
     let full = VendorFault {
@@ -90,23 +90,23 @@ async fn a_refused_machine_leaves_no_parts() {
         (full, ErrorClass::Quota),
         (fault(VendorFaultVerb::StockOut), ErrorClass::Capacity),
     ] {
-        let id = cloud.begin(injected);
+        let id = cloud.inject(injected);
         let refused = ours.call(&call(Verb::Create, &machine)).await;
         assert_eq!(refused.unwrap_err().class, expected);
         assert_eq!(parts(), before);
-        cloud.end(id);
+        cloud.remove_fault(id);
     }
 }
 
-/// Neither ports nor floating addresses, neither the router nor the key pair are left.
+/// No ports, floating addresses, router or key pair remain.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_deleted_network_takes_its_parts_along() {
+async fn deleting_a_network_deletes_its_parts() {
     let cloud = fixture::cloud(FIXTURE.fast(23)).await;
     let ours = FIXTURE.adapter(&cloud, 1);
     let network = FIXTURE.network();
     let machine = FIXTURE.machine("shop/cp/1");
-    for wanted in [&network, &FIXTURE.firewall(&[443]), &machine] {
-        ours.call(&call(Verb::Create, wanted)).await.unwrap();
+    for desired in [&network, &FIXTURE.firewall(&[443]), &machine] {
+        ours.call(&call(Verb::Create, desired)).await.unwrap();
     }
     cloud.skip(Span::from_secs(600));
     let Ok(Reply::Exists(shown)) = ours.call(&call(Verb::Await, &machine)).await else {
@@ -117,18 +117,18 @@ async fn a_deleted_network_takes_its_parts_along() {
         "{shown:?}"
     );
     assert_ne!(shown.address, shown.private);
-    for gone in [&machine, &FIXTURE.firewall(&[443]), &network] {
+    for resource in [&machine, &FIXTURE.firewall(&[443]), &network] {
         cloud.skip(Span::from_secs(600));
-        ours.call(&call(Verb::Delete, gone)).await.unwrap();
+        ours.call(&call(Verb::Delete, resource)).await.unwrap();
     }
-    assert_eq!(cloud.things(), Vec::new());
+    assert_eq!(cloud.objects(), Vec::new());
 }
 
-/// The cloud that `ci/vendors/openstack` starts, with the account in `OS_*` variables.
+/// Runs against the cloud that `ci/vendors/openstack` starts, with the account in the `OS_*` variables.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a real cloud: run ci/vendors/openstack"]
 async fn real_services_conform() {
-    // Those variables alone may belong to a cloud that somebody uses.
+    // Require an opt-in, because the `OS_*` variables alone may point at a cloud that is in use.
     if std::env::var_os("QUORATE_OPENSTACK").is_none() {
         quorate_testing::skip_outside("ci/vendors/openstack", "needs a real cloud");
         return;

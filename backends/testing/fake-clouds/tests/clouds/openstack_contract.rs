@@ -11,7 +11,7 @@ use quorate_providers::cloud::{ObjectFilter, VendorApi as _};
 use quorate_providers::openstack::{OpenStackAdapter, OpenStackApi};
 use quorate_testing::fake_server::{FakeHttpServer, forward_unchanged};
 use quorate_testing::nova::sample;
-use quorate_testing::openapi::specs_folder;
+use quorate_testing::openapi::specs_dir;
 use serde_json::{Value, json};
 use std::sync::Arc;
 use tokio::net::TcpListener;
@@ -32,7 +32,7 @@ fn adapter(endpoint: String) -> OpenStackAdapter {
     OpenStackAdapter::new(instance, Some(endpoint)).unwrap()
 }
 
-fn wanted() -> [Resource; 3] {
+fn desired_resources() -> [Resource; 3] {
     let region = "RegionOne".to_owned();
     let network = ResourceSpec::Network {
         region: region.clone(),
@@ -68,7 +68,7 @@ fn wanted() -> [Resource; 3] {
     })
 }
 
-/// What the adapter sends to Nova to create a server, and the server as the fake cloud shows it.
+/// Returns the adapter's request to create a server, and the server as the fake cloud shows it.
 async fn created_server() -> (Value, Value) {
     let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
     let settings = FakeCloudSettings {
@@ -81,7 +81,7 @@ async fn created_server() -> (Value, Value) {
         FakeHttpServer::start(move |request| block_in_place(|| forward_unchanged(request, to)))
             .await;
     let adapter = adapter(format!("http://{}/identity/v3", proxy.address));
-    for resource in wanted() {
+    for resource in desired_resources() {
         let call = Call {
             adapter: AdapterId::Provider(Arc::from("os")),
             verb: Verb::Create,
@@ -97,8 +97,11 @@ async fn created_server() -> (Value, Value) {
         assert!(matches!(response, Ok(Reply::Exists(_))), "{response:?}");
     }
     cloud.skip(Span::from_secs(600));
-    let of = OpenStackApi::MACHINES;
-    let servers = adapter.search(&of, ObjectFilter::Ours).await.unwrap();
+    let collection = OpenStackApi::MACHINES;
+    let servers = adapter
+        .search(&collection, ObjectFilter::Ours)
+        .await
+        .unwrap();
     let requests = proxy.requests();
     let mut posts = requests.iter().filter(|it| it.method == "POST");
     let post = posts.find(|it| it.path == "/compute/v2.1/servers").unwrap();
@@ -116,19 +119,19 @@ fn unknown_fields(ours: &Value, theirs: &[Value]) -> Vec<String> {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 async fn servers_match_novas_samples() {
-    let Some(folder) = specs_folder("openstack") else {
+    let Some(dir) = specs_dir("openstack") else {
         return;
     };
     let (request, shown) = created_server().await;
     let names = ["v2.47/server-create-req", "v2.42/server-create-req"];
-    let samples = names.map(|name| sample(&folder, name)["server"].clone());
-    // The sample of key pairs is in another folder of Nova's.
+    let samples = names.map(|name| sample(&dir, name)["server"].clone());
+    // Nova has the sample with a key pair in another directory.
     assert_eq!(unknown_fields(&request, &samples), ["key_name"]);
     let mut wrong = request.clone();
     wrong["user-data"] = json!("x");
     assert_eq!(unknown_fields(&wrong, &samples).len(), 2);
 
-    let theirs = sample(&folder, "v2.47/server-get-resp")["server"].clone();
+    let theirs = sample(&dir, "v2.47/server-get-resp")["server"].clone();
     assert_eq!(
         unknown_fields(&shown, std::slice::from_ref(&theirs)),
         Vec::<String>::new()

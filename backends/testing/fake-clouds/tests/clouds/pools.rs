@@ -1,4 +1,4 @@
-//! How the machines of a pool are created: further types and zones, and disks.
+//! Tests the creation options of a pool: fallback types and zones, and disks.
 
 use crate::fixture::{self, VendorFixture, call, fault};
 use quorate_adapter_contract::ProviderAdapter;
@@ -16,9 +16,9 @@ fn owned(names: &[&str]) -> Vec<String> {
 
 fn sell_out(cloud: &FakeCloud, machine_type: Option<&str>, zone: Option<&str>) -> VendorFaultId {
     let mut sold_out = fault(VendorFaultVerb::StockOut);
-    sold_out.place.machine_type = machine_type.map(str::to_owned);
-    sold_out.place.zone = zone.map(str::to_owned);
-    cloud.begin(sold_out)
+    sold_out.location.machine_type = machine_type.map(str::to_owned);
+    sold_out.location.zone = zone.map(str::to_owned);
+    cloud.inject(sold_out)
 }
 
 impl<V: VendorApi> VendorFixture<V> {
@@ -32,35 +32,35 @@ impl<V: VendorApi> VendorFixture<V> {
         Arc::new(machine)
     }
 
-    /// A cloud with a network and a firewall, and its adapter.
+    /// Returns a cloud with a network and a firewall, and an adapter for it.
     pub(crate) async fn with_network(&self) -> (FakeCloud, CloudAdapter<V>) {
         let cloud = fixture::cloud(self.fast(40)).await;
         let ours = self.adapter(&cloud, 1);
-        for wanted in self.foundation(&[]) {
-            ours.call(&call(Verb::Create, &wanted)).await.unwrap();
+        for desired in self.foundation(&[]) {
+            ours.call(&call(Verb::Create, &desired)).await.unwrap();
             cloud.skip(Span::from_secs(600));
         }
         (cloud, ours)
     }
 
-    pub(crate) async fn a_sold_out_type_gives_way_to(&self, further: &str) {
+    pub(crate) async fn a_sold_out_type_falls_back_to(&self, fallback: &str) {
         let types = |names: &[&str]| CreationOptions {
             further_types: owned(names),
             ..CreationOptions::default()
         };
         let (cloud, ours) = self.with_network().await;
-        let machine = [self.machine_with(types(&[further]))];
+        let machine = [self.machine_with(types(&[fallback]))];
         let first = sell_out(&cloud, Some(self.machine_type), None);
         assert_eq!(ours.preflight(&machine).await.problems, []);
-        let mistyped = self.machine_with(types(&[further, "cx999"]));
+        let mistyped = self.machine_with(types(&[fallback, "cx999"]));
         let problems = ours.preflight(&[mistyped]).await.problems;
         assert!(problems[0].what.contains("cx999"), "{problems:?}");
 
-        let second = sell_out(&cloud, Some(further), None);
+        let second = sell_out(&cloud, Some(fallback), None);
         let create = call(Verb::Create, &machine[0]);
         let refused = ours.call(&create).await.unwrap_err();
         assert_eq!(refused.class, ErrorClass::Capacity, "{refused}");
-        cloud.end(second);
+        cloud.remove_fault(second);
         cloud.skip(Span::from_secs(600));
         ours.call(&create).await.unwrap();
         assert_eq!(cloud.hits(first), 2, "each attempt begins with the first");
@@ -70,15 +70,15 @@ impl<V: VendorApi> VendorFixture<V> {
         let Ok(Reply::Exists(shown)) = shown else {
             panic!("{shown:?}");
         };
-        let drift_from = |wanted: &Resource| -> Vec<String> {
-            let found = drift(&wanted.spec, &shown).into_iter();
-            found.map(|it| it.seen).collect()
+        let drift_from = |desired: &Resource| -> Vec<String> {
+            let found = drift(&desired.spec, &shown).into_iter();
+            found.map(|it| it.observed).collect()
         };
         assert_eq!(drift_from(&machine[0]), Vec::<String>::new());
-        assert_eq!(drift_from(&self.machine("shop/w/1")), [further]);
+        assert_eq!(drift_from(&self.machine("shop/w/1")), [fallback]);
     }
 
-    pub(crate) async fn a_sold_out_zone_gives_way(&self, zones: [&str; 2]) {
+    pub(crate) async fn a_sold_out_zone_falls_back(&self, zones: [&str; 2]) {
         let options = CreationOptions {
             zones: owned(&zones),
             ..CreationOptions::default()
@@ -98,12 +98,12 @@ impl<V: VendorApi> VendorFixture<V> {
         let create = call(Verb::Create, &machine[0]);
         let refused = ours.call(&create).await.unwrap_err();
         assert_eq!(refused.class, ErrorClass::Capacity, "no third zone is used");
-        cloud.end(second);
+        cloud.remove_fault(second);
         cloud.skip(Span::from_secs(600));
         ours.call(&create).await.unwrap();
         assert_eq!(cloud.hits(first), 2);
-        // Another process repeats the call, when the first zone has room again.
-        cloud.end(first);
+        // Another process repeats the call after the first zone has capacity again.
+        cloud.remove_fault(first);
         cloud.skip(Span::from_secs(600));
         let later = self.adapter(&cloud, 1);
         later.call(&create).await.unwrap();
@@ -131,11 +131,11 @@ impl<V: VendorApi> VendorFixture<V> {
         machines.sort_by(|one, other| one.name.cmp(&other.name));
         assert_eq!(machines[0].system_disk_gib, Some(120));
         assert_ne!(machines[1].system_disk_gib, Some(120));
-        let made = machines.into_iter().map(|machine| {
+        let actual = machines.into_iter().map(|machine| {
             let mounts = machine.user_data.contains("\"214748364800\"");
             (machine.disks_gib, mounts)
         });
         let expected = [(vec![200, 10], true), (Vec::new(), false)];
-        assert_eq!(made.collect::<Vec<_>>(), expected);
+        assert_eq!(actual.collect::<Vec<_>>(), expected);
     }
 }

@@ -1,4 +1,4 @@
-//! What vendors know before anything is created: regions and quotas.
+//! Tests the preflight's checks of regions and quotas, which run before anything is created.
 
 use crate::fixture::{self, VendorFixture, call};
 use quorate_adapter_contract::ProviderAdapter;
@@ -9,7 +9,7 @@ use quorate_providers::cloud::VendorApi;
 use std::sync::Arc;
 
 impl<V: VendorApi> VendorFixture<V> {
-    /// The region's own API is not asked: at some vendors it has an address of its own.
+    /// The region's own API is not queried, because at some vendors each region has its own endpoint.
     pub(crate) async fn an_unknown_region_is_the_only_problem(&self) {
         let cloud = fixture::cloud(self.fast(31)).await;
         let mut machine = Resource::clone(&self.machine("shop/cp/1"));
@@ -35,7 +35,7 @@ impl<V: VendorApi> VendorFixture<V> {
             serde_json::from_value(resource).unwrap()
         };
         let (machine, network) = (self.machine("shop/cp/1"), self.network());
-        for (resource, field, mistake, advice, value) in [
+        for (resource, field, invalid, advice, value) in [
             (&machine, "region", "mars-1", "use one of", self.region),
             (&machine, "machine_type", "huge", "use ", self.machine_type),
             (
@@ -46,7 +46,7 @@ impl<V: VendorApi> VendorFixture<V> {
                 "10.200.0.0/24",
             ),
         ] {
-            let wrong = with(resource, field, mistake);
+            let wrong = with(resource, field, invalid);
             let found = problems(&wrong).await;
             let names_it = |fix: &str| !fix.contains("one of") || fix.contains(value);
             let mut fixes = found.iter().map(|it| it.fix.as_str());
@@ -58,17 +58,17 @@ impl<V: VendorApi> VendorFixture<V> {
         }
     }
 
-    /// The plan may choose a zone that does not offer the type, since the vendor alone knows.
+    /// The plan may choose a zone that does not offer the type, because only the vendor knows which zones do.
     /// `third_zone` is the third zone of the region, and does not offer `scarce_type`.
-    pub(crate) async fn machines_are_made_where_a_type_is(
+    pub(crate) async fn machines_avoid_a_zone_without_type(
         &self,
         scarce_type: &str,
         third_zone: &str,
     ) {
         let cloud = fixture::cloud(self.fast(33)).await;
         let ours = self.adapter(&cloud, 1);
-        for wanted in [self.network(), self.firewall(&[443])] {
-            ours.call(&call(Verb::Create, &wanted)).await.unwrap();
+        for desired in [self.network(), self.firewall(&[443])] {
+            ours.call(&call(Verb::Create, &desired)).await.unwrap();
         }
         let machine = |id: &str| {
             let mut machine = Resource::clone(&self.machine(id));
@@ -84,7 +84,7 @@ impl<V: VendorApi> VendorFixture<V> {
         let spread = machine("shop/w/3");
         assert_eq!(ours.preflight(&spread).await.problems, []);
         ours.call(&call(Verb::Create, &spread[0])).await.unwrap();
-        // The first one is there only if the manifest says so.
+        // The first machine is in the third zone only if the manifest names that zone.
         let named = machine("shop/w/1");
         let problems = ours.preflight(&named).await.problems;
         assert_eq!(problems.len(), 1, "{problems:?}");
@@ -114,10 +114,10 @@ impl<V: VendorApi> VendorFixture<V> {
         );
     }
 
-    /// For vendors that show how many machines an account may have.
+    /// For vendors that report an account's machine quota.
     pub(crate) async fn preflight_counts_new_machines(&self) {
         let settings = FakeCloudSettings {
-            machines: Some(2),
+            machine_quota: Some(2),
             ..self.fast(32)
         };
         let cloud = fixture::cloud(settings).await;

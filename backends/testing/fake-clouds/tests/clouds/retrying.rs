@@ -1,7 +1,6 @@
-//! An adapter that retries as the engine does. Without it the first fault would end the conformance
-//! suite.
+//! An adapter that retries as the engine does. Without it, the first fault would end the conformance suite.
 //!
-//! It waits in the time of the simulated cloud, whose clock it moves forward.
+//! It waits by advancing the fake cloud's clock.
 
 use quorate_adapter_contract::{BoxFuture, Owner, PreflightReport, ProviderAdapter};
 use quorate_fake_clouds::FakeCloud;
@@ -11,7 +10,7 @@ use quorate_model::resource::Resource;
 use quorate_providers::cloud::{CloudAdapter, VendorApi};
 use std::sync::Arc;
 
-/// Repeats calls after retryable errors. If a creation has an unknown outcome, it reads first.
+/// Repeats calls after retryable errors. If a creation has an unknown outcome, reads the resource first.
 pub(crate) struct RetryingAdapter<'a, V> {
     adapter: CloudAdapter<V>,
     cloud: &'a FakeCloud,
@@ -24,7 +23,7 @@ impl<'a, V: VendorApi> RetryingAdapter<'a, V> {
         Self { adapter, cloud }
     }
 
-    /// From a second to an hour: a throttled call of many requests succeeds only if all are allowed.
+    /// Waits from a second to about an hour: a throttled call succeeds only if all its requests are allowed.
     fn back_off(&self, failures: u32) {
         self.cloud.skip(Span::from_secs(4_u64.pow(failures.min(6))));
     }
@@ -44,9 +43,9 @@ impl<'a, V: VendorApi> RetryingAdapter<'a, V> {
                 continue;
             }
             self.cloud.skip(V::SETTLE);
-            let mut look = call.clone();
-            look.verb = Verb::Await;
-            if let Ok(Reply::Exists(observed)) = self.adapter.call(&look).await {
+            let mut read = call.clone();
+            read.verb = Verb::Await;
+            if let Ok(Reply::Exists(observed)) = self.adapter.call(&read).await {
                 return Ok(Reply::Exists(observed));
             }
         }
@@ -59,10 +58,10 @@ impl<V: VendorApi> ProviderAdapter for RetryingAdapter<'_, V> {
         Box::pin(self.call_with_retries(call))
     }
 
-    fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
+    fn preflight<'a>(&'a self, desired: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
         Box::pin(async move {
             for failures in 0..Self::TRIES {
-                let found = self.adapter.preflight(wanted).await;
+                let found = self.adapter.preflight(desired).await;
                 if !found.is_retryable {
                     return found;
                 }

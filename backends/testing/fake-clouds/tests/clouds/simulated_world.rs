@@ -1,8 +1,8 @@
-//! The simulated cloud against the conformance suite: the engine is tested with it, so it must
+//! Runs the conformance suite against the simulated world's cloud. The engine is tested with that cloud, so it must
 //! behave as real providers do.
 //!
-//! The adapter around it does what real adapters do: it reads before a creation if the API would
-//! create a duplicate, and accepts the result of an earlier attempt if the name is taken.
+//! Like real adapters, the adapter in this file reads before a creation if the API would create a duplicate, and
+//! accepts the result of an earlier attempt if the name is taken.
 
 use quorate_adapter_contract::{BoxFuture, Owner, PreflightReport, ProviderAdapter};
 use quorate_manifest::manifest::ProviderKind;
@@ -21,13 +21,13 @@ use std::time::Duration;
 /// The deadline of a call, in virtual time.
 const DEADLINE: Span = Span::from_secs(60);
 
-/// What the cloud needs from its surroundings, with a clock that jumps to the next event.
+/// The cloud's env, with a clock that jumps to the next event.
 #[derive(Default)]
 struct CloudTestEnv {
     now: Time,
     serial: u64,
     events: BTreeMap<(Time, u64), CloudEvent>,
-    answers: BTreeMap<CallId, CallResult>,
+    responses: BTreeMap<CallId, CallResult>,
 }
 
 impl CloudEnv for CloudTestEnv {
@@ -40,12 +40,12 @@ impl CloudEnv for CloudTestEnv {
         self.events.insert((self.now + delay, self.serial), event);
     }
 
-    fn answer(&mut self, call: CallId, outcome: CallResult) {
-        let before = self.answers.insert(call, outcome);
+    fn respond(&mut self, call: CallId, outcome: CallResult) {
+        let before = self.responses.insert(call, outcome);
         assert!(before.is_none(), "one answer for each call");
     }
 
-    fn reachable(&mut self, _: &ResourceId) -> Option<Span> {
+    fn delay_to(&mut self, _: &ResourceId) -> Option<Span> {
         Some(Span::from_ms(10))
     }
 
@@ -54,7 +54,6 @@ impl CloudEnv for CloudTestEnv {
     fn note(&mut self, _: CloudNote) {}
 }
 
-/// An adapter to the simulated cloud.
 struct SimulatedAdapter {
     owner: Owner,
     idempotency: Idempotency,
@@ -77,47 +76,47 @@ impl SimulatedAdapter {
         }
     }
 
-    /// Carries out one request and advances the time until its answer.
+    /// Executes one request, and advances the time until its response.
     fn request(&self, call: &Call) -> CallResult {
         let mut world = self.world.lock().expect("no call has panicked");
-        let (cloud, stage, calls) = &mut *world;
+        let (cloud, env, calls) = &mut *world;
         *calls += 1;
-        let (id, deadline) = (CallId(*calls), stage.now + DEADLINE);
-        cloud.call(stage, id, Arc::new(call.clone()), deadline);
+        let (id, deadline) = (CallId(*calls), env.now + DEADLINE);
+        cloud.call(env, id, Arc::new(call.clone()), deadline);
         loop {
-            if let Some(outcome) = stage.answers.remove(&id) {
+            if let Some(outcome) = env.responses.remove(&id) {
                 return outcome;
             }
-            let next = stage.events.first_entry().filter(|e| e.key().0 < deadline);
+            let next = env.events.first_entry().filter(|e| e.key().0 < deadline);
             let Some(entry) = next else {
-                stage.now = deadline;
+                env.now = deadline;
                 return Err(ApiError::new(ErrorClass::Unknown, "no answer in time"));
             };
-            stage.now = entry.key().0;
+            env.now = entry.key().0;
             let event = entry.remove();
-            cloud.handle(stage, event);
+            cloud.handle(env, event);
         }
     }
 
-    fn look(&self, call: &Call) -> CallResult {
-        let look = Call {
+    fn observe(&self, call: &Call) -> CallResult {
+        let read = Call {
             verb: Verb::Await,
             ..call.clone()
         };
-        self.request(&look)
+        self.request(&read)
     }
 
-    fn answer(&self, call: &Call) -> CallResult {
+    fn execute(&self, call: &Call) -> CallResult {
         if call.verb != Verb::Create {
             return self.request(call);
         }
         if self.idempotency == Idempotency::None
-            && let Ok(Reply::Exists(observed)) = self.look(call)
+            && let Ok(Reply::Exists(observed)) = self.observe(call)
         {
             return Ok(Reply::Exists(observed));
         }
         match self.request(call) {
-            Err(error) if error.class == ErrorClass::Exists => match self.look(call)? {
+            Err(error) if error.class == ErrorClass::Exists => match self.observe(call)? {
                 Reply::Exists(observed) => Ok(Reply::Exists(observed)),
                 Reply::Done
                 | Reply::Absent
@@ -133,7 +132,7 @@ impl SimulatedAdapter {
 
 impl ProviderAdapter for SimulatedAdapter {
     fn call<'a>(&'a self, call: &'a Call) -> BoxFuture<'a, CallResult> {
-        Box::pin(async move { self.answer(call) })
+        Box::pin(async move { self.execute(call) })
     }
 
     fn preflight<'a>(&'a self, _: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
@@ -193,7 +192,7 @@ async fn failures_of(kind: ProviderKind) -> Vec<String> {
     let sample = ConformanceSample {
         cluster: ResourceId::new("shop"),
         owner: owner.clone(),
-        lane: AdapterId::Provider(Arc::from("sim")),
+        adapter_id: AdapterId::Provider(Arc::from("sim")),
         resources: vec![
             resource(net, network),
             resource(fw, firewall(&[6443])),

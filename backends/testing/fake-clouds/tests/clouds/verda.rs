@@ -1,4 +1,4 @@
-//! Verda's fake cloud.
+//! Tests the Verda adapter against its fake cloud.
 
 use crate::fixture::{self, TOKEN, VendorFixture, call};
 use quorate_adapter_contract::{ProviderAdapter, Secret};
@@ -6,7 +6,7 @@ use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudObject};
 use quorate_manifest::time::Span;
 use quorate_model::call::{ErrorClass, Reply, Verb};
 use quorate_model::resource::{CreationOptions, Resource, ResourceSpec};
-use quorate_providers::prices::{DiskItem, MachineItem, PriceQuestion, list_prices};
+use quorate_providers::prices::{DiskItem, MachineItem, PriceQuery, list_prices};
 use quorate_providers::verda::{VerdaAdapter, VerdaApi};
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -20,19 +20,19 @@ const FIXTURE: VendorFixture<VerdaApi> = VendorFixture {
     other_region: "FIN-03",
     machine_type: "CPU.4V.16G",
     image: "ubuntu-24.04",
-    made: ["instance", "", ""],
+    object_kinds: ["instance", "", ""],
     secret: |token| json!({"clientid": "id", "clientsecret": token}).to_string(),
     token_name: "VERDA_CLIENT_SECRET",
-    lasting: &[],
+    persistent: &[],
     adapter: PhantomData,
 };
 
 fixture::conformance!(FIXTURE, without_networks);
 
-/// Returns all objects after the cloud has finished its work, also those in the trash.
+/// Returns all objects after the cloud has finished its work, including those in the trash.
 fn settled(cloud: &FakeCloud) -> Vec<FakeCloudObject> {
     cloud.skip(Span::from_secs(600));
-    cloud.things()
+    cloud.objects()
 }
 
 fn count(cloud: &FakeCloud, kind: &str) -> usize {
@@ -58,8 +58,8 @@ async fn by_hand(ours: &VerdaAdapter, method: Method, path: &str, body: Value) {
 }
 
 #[tokio::test]
-async fn a_sold_out_type_gives_way() {
-    FIXTURE.a_sold_out_type_gives_way_to("CPU.8V.32G").await;
+async fn a_sold_out_type_falls_back() {
+    FIXTURE.a_sold_out_type_falls_back_to("CPU.8V.32G").await;
 }
 
 #[tokio::test]
@@ -105,7 +105,7 @@ async fn a_forbidden_deletion_is_retried_only_while_the_instance_starts() {
     forbidden.status = Some(403);
     forbidden.requests =
         serde_json::from_value(json!({"method": "PUT", "path": "/instances"})).unwrap();
-    cloud.begin(forbidden);
+    cloud.inject(forbidden);
     cloud.skip(Span::from_secs(10));
     for class in [ErrorClass::Busy, ErrorClass::Auth] {
         let outcome = ours.call(&call(Verb::Delete, &with_disk())).await;
@@ -142,7 +142,7 @@ async fn only_the_volumes_of_spot_instances_are_deleted_on_reclaim() {
         let listed = ours.api().get("/instances", &[]).await.unwrap();
         assert_eq!(listed[0]["is_spot"], is_spot);
         let values = cloud
-            .things()
+            .objects()
             .into_iter()
             .flat_map(|it| it.labels.into_values());
         let deleted = values.filter(|it| it == "delete_permanently").count();
@@ -162,7 +162,7 @@ async fn the_startup_script_is_removed_even_after_a_lost_response() {
     lost.done = Some(true);
     lost.requests =
         serde_json::from_value(json!({"method": "POST", "path": "/instances"})).unwrap();
-    cloud.begin(lost);
+    cloud.inject(lost);
     let second = FIXTURE.machine("shop/w/2");
     let error = ours.call(&call(Verb::Create, &second)).await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Unknown);
@@ -184,7 +184,7 @@ async fn the_startup_script_is_removed_from_a_later_page() {
     lost.done = Some(true);
     lost.requests =
         serde_json::from_value(json!({"method": "POST", "path": "/instances"})).unwrap();
-    cloud.begin(lost);
+    cloud.inject(lost);
     let machine = FIXTURE.machine("shop/w/1");
     ours.call(&call(Verb::Create, &machine)).await.unwrap_err();
     assert_eq!(count(&cloud, "script"), 102);
@@ -223,11 +223,11 @@ async fn prices_are_read_from_strings_and_numbers() {
         region: FIXTURE.region.to_owned(),
         disk_type: None,
     };
-    let question = PriceQuestion {
+    let query = PriceQuery {
         machines: [machine.clone()].into(),
         disks: [disk.clone()].into(),
     };
-    let listed = list_prices(&instance, Some(cloud.endpoint()), &question).await;
+    let listed = list_prices(&instance, Some(cloud.endpoint()), &query).await;
     let listed = listed.unwrap().unwrap();
     let rate = listed.machines[&machine];
     assert_eq!(

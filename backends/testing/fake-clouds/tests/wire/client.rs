@@ -8,11 +8,10 @@ use tokio::net::TcpStream;
 
 #[derive(Debug)]
 pub(crate) struct VendorReply {
-    /// HTTP status.
     pub(crate) status: u16,
-    /// Names in lower case.
+    /// Header names are in lower case.
     pub(crate) headers: Vec<(String, String)>,
-    /// Null for no body.
+    /// `Null` if the response has no body.
     pub(crate) body: Value,
 }
 
@@ -24,9 +23,9 @@ impl VendorReply {
     }
 }
 
-/// Sends a request with a token. A connection that closes without an answer is an error.
-pub(crate) async fn ask(
-    to: &FakeCloud,
+/// Sends a request with a token. A connection that closes without a response is an error.
+pub(crate) async fn send_request(
+    cloud: &FakeCloud,
     method: &str,
     path: &str,
     body: &Value,
@@ -35,7 +34,7 @@ pub(crate) async fn ask(
         Value::Null => String::new(),
         body => body.to_string(),
     };
-    let mut stream = TcpStream::connect(to.address()).await?;
+    let mut stream = TcpStream::connect(cloud.address()).await?;
     let head = format!(
         "{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\
          Authorization: Bearer token\r\nContent-Length: {}\r\n\r\n",

@@ -1,6 +1,6 @@
-//! The fake DigitalOcean's answers against the vendor's OpenAPI document.
+//! Checks the fake DigitalOcean's responses against the vendor's OpenAPI document.
 
-use crate::client::ask;
+use crate::client::send_request;
 use crate::openapi::OpenApiContract;
 use quorate_fake_clouds::{CloudVendor, FakeCloud, FakeCloudSettings, serve};
 use quorate_manifest::time::Span;
@@ -10,7 +10,7 @@ use tokio::net::TcpListener;
 const KEY: &str =
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f me@here";
 
-/// Sends requests and validates each answer.
+/// Sends requests and validates each response.
 struct DigitalOceanWalk {
     cloud: FakeCloud,
     contract: OpenApiContract,
@@ -19,7 +19,7 @@ struct DigitalOceanWalk {
 impl DigitalOceanWalk {
     async fn send(&mut self, method: &str, path: &str, body: Value, status: u16) -> Value {
         let path = format!("/v2{path}");
-        let reply = ask(&self.cloud, method, &path, &body)
+        let reply = send_request(&self.cloud, method, &path, &body)
             .await
             .expect("an answer");
         assert_eq!(reply.status, status, "{method} {path}: {:#}", reply.body);
@@ -31,25 +31,30 @@ impl DigitalOceanWalk {
         self.send("GET", path, Value::Null, status).await
     }
 
-    /// Completes all actions.
     fn finish_actions(&self) {
         self.cloud.skip(Span::from_secs(600));
     }
 
-    /// Creates an object, sends an invalid request, reads and lists; returns the object's path.
-    async fn check_object(&mut self, plural: &str, one: &str, body: Value, made: u16) -> String {
+    /// Creates an object, sends an invalid request, and reads and lists the object. Returns its path.
+    async fn check_object(
+        &mut self,
+        plural: &str,
+        singular: &str,
+        body: Value,
+        status: u16,
+    ) -> String {
         let path = format!("/{plural}");
-        let response = self.send("POST", &path, body, made).await;
+        let response = self.send("POST", &path, body, status).await;
         self.send("POST", &path, json!({}), 422).await;
-        let id = match &response[one]["id"] {
+        let id = match &response[singular]["id"] {
             Value::String(id) => id.clone(),
             id => id.to_string(),
         };
         self.get(&path, 200).await;
         self.get(&format!("{path}?per_page=1&page=1"), 200).await;
-        let own = format!("{path}/{id}");
-        self.get(&own, 200).await;
-        own
+        let url = format!("{path}/{id}");
+        self.get(&url, 200).await;
+        url
     }
 
     async fn check_droplets(&mut self, vpc: &str, key: &str) -> String {
@@ -59,22 +64,22 @@ impl DigitalOceanWalk {
             "vpc_uuid": id(vpc), "ssh_keys": [id(key).parse::<u64>().expect("a number")],
             "tags": ["web"], "user_data": "#cloud-config\n",
         });
-        let own = self.check_object("droplets", "droplet", droplet, 202).await;
+        let url = self.check_object("droplets", "droplet", droplet, 202).await;
         self.finish_actions();
-        let shown = self.get(&own, 200).await;
+        let shown = self.get(&url, 200).await;
         assert_eq!(shown["droplet"]["status"], "active");
         for kind in ["power_off", "power_on", "reboot", "power_cycle"] {
-            let path = format!("{own}/actions");
+            let path = format!("{url}/actions");
             let action = self.send("POST", &path, json!({ "type": kind }), 201).await;
             self.get(&format!("/actions/{}", action["action"]["id"]), 200)
                 .await;
             self.finish_actions();
         }
-        self.get(&format!("{own}/actions"), 200).await;
+        self.get(&format!("{url}/actions"), 200).await;
         self.get("/droplets?tag_name=web", 200).await;
         self.get("/droplets?name=d", 200).await;
         self.get(&format!("{vpc}/members"), 200).await;
-        own
+        url
     }
 
     async fn check_tags(&mut self, droplet: &str) {
@@ -94,14 +99,14 @@ impl DigitalOceanWalk {
 
 #[tokio::test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
-async fn digitalocean_answers_match_the_openapi_document() {
+async fn digitalocean_responses_match_the_openapi_document() {
     let Some(contract) = OpenApiContract::read("digitalocean/do-trimmed.json", None) else {
         return;
     };
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("loopback");
     let settings = FakeCloudSettings {
         speed: 20.0,
-        limit: Some((1_000_000, Span::from_us(1))),
+        rate_limit: Some((1_000_000, Span::from_us(1))),
         ..FakeCloudSettings::new(CloudVendor::DigitalOcean)
     };
     let cloud = serve(listener, settings).await.expect("it is on loopback");
@@ -129,10 +134,10 @@ async fn digitalocean_answers_match_the_openapi_document() {
     walk.check_tags(&droplet).await;
     walk.send("DELETE", &vpc, Value::Null, 409).await;
     walk.send("DELETE", &first, Value::Null, 403).await;
-    for own in [&droplet, &wall, &vpc, &key] {
-        walk.send("DELETE", own, Value::Null, 204).await;
+    for url in [&droplet, &wall, &vpc, &key] {
+        walk.send("DELETE", url, Value::Null, 204).await;
         walk.finish_actions();
-        walk.get(own, 404).await;
+        walk.get(url, 404).await;
     }
     let checked = walk.contract.checked.len();
     assert!(checked >= 45, "{checked}: {:#?}", walk.contract.checked);

@@ -1,6 +1,6 @@
-//! The fake Hetzner Cloud's answers against the vendor's OpenAPI document.
+//! Checks the fake Hetzner Cloud's responses against the vendor's OpenAPI document.
 
-use crate::client::ask;
+use crate::client::send_request;
 use crate::openapi::OpenApiContract;
 use quorate_fake_clouds::{
     CloudVendor, FakeCloud, FakeCloudSettings, VendorFault, VendorFaultVerb, serve,
@@ -9,7 +9,7 @@ use quorate_manifest::time::Span;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
-/// Sends requests and validates each answer.
+/// Sends requests and validates each response.
 struct HetznerWalk {
     cloud: FakeCloud,
     contract: OpenApiContract,
@@ -17,7 +17,7 @@ struct HetznerWalk {
 
 impl HetznerWalk {
     async fn send(&mut self, method: &str, path: &str, body: Value, status: u16) -> Value {
-        let reply = ask(&self.cloud, method, path, &body)
+        let reply = send_request(&self.cloud, method, path, &body)
             .await
             .expect("an answer");
         assert_eq!(reply.status, status, "{method} {path}: {:#}", reply.body);
@@ -25,7 +25,6 @@ impl HetznerWalk {
         reply.body
     }
 
-    /// Completes all actions.
     fn finish_actions(&self) {
         self.cloud.skip(Span::from_secs(600));
     }
@@ -42,16 +41,16 @@ impl HetznerWalk {
         }
     }
 
-    /// Creates, reads, lists and changes an object; returns its id.
-    async fn check_object(&mut self, plural: &str, one: &str, body: Value) -> Value {
+    /// Creates, reads, lists and updates an object. Returns its ID.
+    async fn check_object(&mut self, plural: &str, singular: &str, body: Value) -> Value {
         let path = format!("/{plural}");
-        let made = self.send("POST", &path, body.clone(), 201).await;
+        let created = self.send("POST", &path, body.clone(), 201).await;
         self.send("POST", &path, body.clone(), 409).await;
         self.send("POST", &path, json!({}), 422).await;
-        let id = made[one]["id"].clone();
-        let own = format!("/{plural}/{id}");
-        self.send("GET", &own, Value::Null, 200).await;
-        self.send("PUT", &own, json!({"labels": {"a": "b"}}), 200)
+        let id = created[singular]["id"].clone();
+        let url = format!("/{plural}/{id}");
+        self.send("GET", &url, Value::Null, 200).await;
+        self.send("PUT", &url, json!({"labels": {"a": "b"}}), 200)
             .await;
         self.send(
             "GET",
@@ -64,11 +63,11 @@ impl HetznerWalk {
         id
     }
 
-    async fn act(&mut self, own: &str, command: &str, body: Value) {
-        let path = format!("{own}/actions/{command}");
+    async fn act(&mut self, url: &str, command: &str, body: Value) {
+        let path = format!("{url}/actions/{command}");
         self.send("POST", &path, body, 201).await;
         self.finish_actions();
-        self.send("GET", &format!("{own}/actions"), Value::Null, 200)
+        self.send("GET", &format!("{url}/actions"), Value::Null, 200)
             .await;
     }
 }
@@ -76,7 +75,7 @@ impl HetznerWalk {
 const KEY: &str =
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f me@here";
 
-/// Ids of the objects that a server needs.
+/// The IDs of the objects that a server needs.
 struct ServerDependencies {
     network: Value,
     key: Value,
@@ -109,102 +108,102 @@ impl HetznerWalk {
 
     async fn check_volumes(&mut self) {
         let volume = json!({"name": "v", "size": 10, "location": "fsn1"});
-        let made = self.send("POST", "/volumes", volume.clone(), 201).await;
+        let created = self.send("POST", "/volumes", volume.clone(), 201).await;
         self.send("POST", "/volumes", volume, 409).await;
-        let own = format!("/volumes/{}", made["volume"]["id"]);
+        let url = format!("/volumes/{}", created["volume"]["id"]);
         self.finish_actions();
-        self.send("PUT", &own, json!({"labels": {"a": "b"}}), 200)
+        self.send("PUT", &url, json!({"labels": {"a": "b"}}), 200)
             .await;
         self.send("GET", "/volumes", Value::Null, 200).await;
-        self.send("GET", &own, Value::Null, 200).await;
-        self.send("DELETE", &own, Value::Null, 204).await;
+        self.send("GET", &url, Value::Null, 200).await;
+        self.send("DELETE", &url, Value::Null, 204).await;
     }
 
-    async fn check_servers(&mut self, on: &ServerDependencies) -> String {
+    async fn check_servers(&mut self, ids: &ServerDependencies) -> String {
         let server = json!({
             "name": "s", "server_type": "cx23", "image": "debian-12", "location": "fsn1",
-            "networks": [on.network], "ssh_keys": [on.key], "placement_group": on.group,
-            "firewalls": [{"firewall": on.firewall}], "public_net": {"ipv4": on.address},
+            "networks": [ids.network], "ssh_keys": [ids.key], "placement_group": ids.group,
+            "firewalls": [{"firewall": ids.firewall}], "public_net": {"ipv4": ids.address},
         });
         let server = self.check_object("servers", "server", server).await;
         let plain = json!({"name": "p", "server_type": "cax11", "image": "debian-13"});
         self.send("POST", "/servers", plain, 201).await;
-        let own = format!("/servers/{server}");
+        let url = format!("/servers/{server}");
         for command in ["poweroff", "poweron", "reboot", "reset", "shutdown"] {
-            self.act(&own, command, Value::Null).await;
+            self.act(&url, command, Value::Null).await;
         }
-        self.act(&own, "remove_from_placement_group", Value::Null)
+        self.act(&url, "remove_from_placement_group", Value::Null)
             .await;
-        let group = json!({"placement_group": on.group});
-        self.act(&own, "add_to_placement_group", group).await;
-        let network = json!({"network": on.network});
-        self.act(&own, "detach_from_network", network.clone()).await;
-        self.act(&own, "attach_to_network", network).await;
+        let group = json!({"placement_group": ids.group});
+        self.act(&url, "add_to_placement_group", group).await;
+        let network = json!({"network": ids.network});
+        self.act(&url, "detach_from_network", network.clone()).await;
+        self.act(&url, "attach_to_network", network).await;
         self.act(
-            &own,
+            &url,
             "change_protection",
             json!({"delete": true, "rebuild": true}),
         )
         .await;
-        self.send("DELETE", &own, Value::Null, 423).await;
+        self.send("DELETE", &url, Value::Null, 423).await;
         self.act(
-            &own,
+            &url,
             "change_protection",
             json!({"delete": false, "rebuild": false}),
         )
         .await;
-        own
+        url
     }
 
-    async fn check_networks(&mut self, own: &str) {
+    async fn check_networks(&mut self, url: &str) {
         let route = json!({"destination": "10.100.0.0/24", "gateway": "10.0.0.9"});
-        self.act(own, "add_route", route.clone()).await;
-        self.act(own, "delete_route", route).await;
+        self.act(url, "add_route", route.clone()).await;
+        self.act(url, "delete_route", route).await;
         let block = "10.0.9.0/24";
         let more = json!({"type": "cloud", "ip_range": block, "network_zone": "us-east"});
-        self.act(own, "add_subnet", more).await;
-        self.act(own, "delete_subnet", json!({"ip_range": block}))
+        self.act(url, "add_subnet", more).await;
+        self.act(url, "delete_subnet", json!({"ip_range": block}))
             .await;
-        self.act(own, "change_ip_range", json!({"ip_range": "10.0.0.0/15"}))
+        self.act(url, "change_ip_range", json!({"ip_range": "10.0.0.0/15"}))
             .await;
-        self.act(own, "change_protection", json!({"delete": false}))
+        self.act(url, "change_protection", json!({"delete": false}))
             .await;
     }
 
-    async fn check_firewalls(&mut self, own: &str) {
+    async fn check_firewalls(&mut self, url: &str) {
         let on = json!([{"type": "label_selector", "label_selector": {"selector": "a"}}]);
-        self.act(own, "set_rules", json!({"rules": []})).await;
-        self.act(own, "apply_to_resources", json!({"apply_to": on}))
+        self.act(url, "set_rules", json!({"rules": []})).await;
+        self.act(url, "apply_to_resources", json!({"apply_to": on}))
             .await;
-        self.send("GET", own, Value::Null, 200).await;
-        self.send("DELETE", own, Value::Null, 422).await;
-        self.act(own, "remove_from_resources", json!({"remove_from": on}))
+        self.send("GET", url, Value::Null, 200).await;
+        self.send("DELETE", url, Value::Null, 422).await;
+        self.act(url, "remove_from_resources", json!({"remove_from": on}))
             .await;
     }
 
-    async fn check_deletion(&mut self, own: &str) {
-        // So that the deletion is in progress for the next requests.
-        let slow = self.cloud.begin(VendorFault {
+    async fn check_deletion(&mut self, url: &str) {
+        // Slow the deletion down, so that it is still in progress during the next requests.
+        let slow = self.cloud.inject(VendorFault {
             factor: Some(10_000.0),
             ..VendorFault::new(VendorFaultVerb::Slow)
         });
-        let deleted = self.send("DELETE", own, Value::Null, 200).await;
+        let deleted = self.send("DELETE", url, Value::Null, 200).await;
         let action = &deleted["action"]["id"];
-        self.send("GET", own, Value::Null, 200).await;
+        self.send("GET", url, Value::Null, 200).await;
         self.send("GET", &format!("/actions/{action}"), Value::Null, 200)
             .await;
         self.send("GET", &format!("/actions?id={action}"), Value::Null, 200)
             .await;
         self.send("GET", "/servers/actions", Value::Null, 200).await;
-        self.cloud.end(slow);
+        self.cloud.remove_fault(slow);
         self.cloud.skip(Span::from_secs(10_000_000));
-        self.send("GET", own, Value::Null, 404).await;
+        self.send("GET", url, Value::Null, 404).await;
     }
 }
 
 #[tokio::test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
-async fn hetzner_answers_match_the_openapi_document() {
+async fn hetzner_responses_match_the_openapi_document() {
     let drift = Some("hetzner/hcloud-drift.patch.json");
     let Some(contract) = OpenApiContract::read("hetzner/hcloud.json", drift) else {
         return;
@@ -212,29 +211,29 @@ async fn hetzner_answers_match_the_openapi_document() {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("loopback");
     let settings = FakeCloudSettings {
         speed: 100.0,
-        limit: Some((1_000_000, Span::from_us(1))),
+        rate_limit: Some((1_000_000, Span::from_us(1))),
         ..FakeCloudSettings::new(CloudVendor::Hetzner)
     };
     let cloud = serve(listener, settings).await.expect("it is on loopback");
     let mut walk = HetznerWalk { cloud, contract };
     walk.check_offers().await;
     walk.check_volumes().await;
-    let on = walk.dependencies().await;
-    let server = walk.check_servers(&on).await;
-    let network = format!("/networks/{}", on.network);
+    let ids = walk.dependencies().await;
+    let server = walk.check_servers(&ids).await;
+    let network = format!("/networks/{}", ids.network);
     walk.check_networks(&network).await;
-    let firewall = format!("/firewalls/{}", on.firewall);
+    let firewall = format!("/firewalls/{}", ids.firewall);
     walk.check_firewalls(&firewall).await;
     walk.check_deletion(&server).await;
     let rest = [
         firewall,
         network,
-        format!("/ssh_keys/{}", on.key),
-        format!("/placement_groups/{}", on.group),
-        format!("/primary_ips/{}", on.address),
+        format!("/ssh_keys/{}", ids.key),
+        format!("/placement_groups/{}", ids.group),
+        format!("/primary_ips/{}", ids.address),
     ];
-    for own in rest {
-        walk.send("DELETE", &own, Value::Null, 204).await;
+    for url in rest {
+        walk.send("DELETE", &url, Value::Null, 204).await;
     }
     let checked = walk.contract.checked.len();
     assert!(checked >= 70, "{checked}: {:#?}", walk.contract.checked);

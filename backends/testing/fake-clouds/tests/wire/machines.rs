@@ -1,6 +1,6 @@
-//! Machines behind simulated servers, with a host that only reports what it is told.
+//! Tests the machines behind simulated servers, with a host that only reports the calls that it receives.
 
-use super::client::ask;
+use super::client::send_request;
 use super::{fast, server};
 use ipnet::Ipv4Net;
 use quorate_fake_clouds::{MachineHost, MachineTask, SimulatedMachine, serve_with_machines};
@@ -12,16 +12,16 @@ use tokio::net::TcpListener;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 #[derive(Debug)]
-enum Told {
+enum HostCall {
     Start(SimulatedMachine),
     Stop(String),
 }
 
-struct ReportingHost(UnboundedSender<Told>);
+struct ReportingHost(UnboundedSender<HostCall>);
 
 impl ReportingHost {
-    fn report(&self, told: Told) -> MachineTask<'_> {
-        self.0.send(told).expect("the test listens");
+    fn report(&self, call: HostCall) -> MachineTask<'_> {
+        self.0.send(call).expect("the test listens");
         Box::pin(async {})
     }
 }
@@ -32,23 +32,23 @@ impl MachineHost for ReportingHost {
     }
 
     fn start<'a>(&'a self, machine: &'a SimulatedMachine) -> MachineTask<'a> {
-        self.report(Told::Start(machine.clone()))
+        self.report(HostCall::Start(machine.clone()))
     }
 
     fn stop<'a>(&'a self, id: &'a str) -> MachineTask<'a> {
-        self.report(Told::Stop(id.to_owned()))
+        self.report(HostCall::Stop(id.to_owned()))
     }
 }
 
-async fn next(told: &mut UnboundedReceiver<Told>) -> Told {
-    let told = tokio::time::timeout(Duration::from_secs(60), told.recv());
-    told.await.expect("it is told soon").expect("it is told")
+async fn next(calls: &mut UnboundedReceiver<HostCall>) -> HostCall {
+    let calls = tokio::time::timeout(Duration::from_secs(60), calls.recv());
+    calls.await.expect("it is told soon").expect("it is told")
 }
 
 #[tokio::test]
 async fn a_host_runs_one_machine_for_each_server() {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("loopback");
-    let (report, mut told) = unbounded_channel();
+    let (report, mut calls) = unbounded_channel();
     let host = Arc::new(ReportingHost(report));
     let cloud = serve_with_machines(listener, fast(), host).await;
     let cloud = cloud.expect("it is on loopback");
@@ -56,30 +56,36 @@ async fn a_host_runs_one_machine_for_each_server() {
     for name in ["a", "b"] {
         let mut body = server(name);
         body["user_data"] = json!("#cloud-config\n");
-        let made = ask(&cloud, "POST", "/v1/servers", &body).await;
-        let made = made.expect("an answer").body["server"].clone();
-        let Told::Start(machine) = next(&mut told).await else {
+        let created = send_request(&cloud, "POST", "/v1/servers", &body).await;
+        let created = created.expect("an answer").body["server"].clone();
+        let HostCall::Start(machine) = next(&mut calls).await else {
             panic!("the server was created");
         };
         let address = json!(machine.public);
-        assert_eq!(address, made["public_net"]["ipv4"]["ip"]);
+        assert_eq!(address, created["public_net"]["ipv4"]["ip"]);
         assert!(address.to_string().contains("198.18.16."), "{address}");
         assert_eq!(
             (&*machine.name, &*machine.user_data),
             (name, "#cloud-config\n")
         );
-        assert_eq!(machine.id, made["id"].to_string());
+        assert_eq!(machine.id, created["id"].to_string());
         ids.push(machine.id);
     }
     cloud.skip(Span::from_secs(3_600));
     let path = format!("/v1/servers/{}", ids[0]);
-    let deleted = ask(&cloud, "DELETE", &path, &Value::Null).await;
+    let deleted = send_request(&cloud, "DELETE", &path, &Value::Null).await;
     assert_eq!(deleted.expect("an answer").status, 200);
     cloud.skip(Span::from_secs(3_600));
-    let gone = next(&mut told).await;
-    assert!(matches!(&gone, Told::Stop(id) if *id == ids[0]), "{gone:?}");
-    // The others end with the cloud.
+    let stop = next(&mut calls).await;
+    assert!(
+        matches!(&stop, HostCall::Stop(id) if *id == ids[0]),
+        "{stop:?}"
+    );
+    // The remaining machines stop with the cloud.
     cloud.stop().await.expect("it stops");
-    let gone = next(&mut told).await;
-    assert!(matches!(&gone, Told::Stop(id) if *id == ids[1]), "{gone:?}");
+    let stop = next(&mut calls).await;
+    assert!(
+        matches!(&stop, HostCall::Stop(id) if *id == ids[1]),
+        "{stop:?}"
+    );
 }

@@ -1,4 +1,4 @@
-//! The server from a client's side: sockets, lost replies, and the requests that control faults.
+//! Tests the server from a client's side: sockets, lost replies, and the requests that control faults.
 
 mod client;
 mod digitalocean;
@@ -6,9 +6,9 @@ mod hetzner;
 mod machines;
 mod openapi;
 
-use client::ask;
+use client::send_request;
 use quorate_fake_clouds::{
-    CloudVendor, FakeCloud, FakeCloudSettings, LoggedEnd, VendorFault, VendorFaultRequests,
+    CloudVendor, FakeCloud, FakeCloudSettings, RequestOutcome, VendorFault, VendorFaultRequests,
     VendorFaultVerb, serve,
 };
 use quorate_manifest::time::Span;
@@ -45,7 +45,7 @@ fn creations() -> VendorFaultRequests {
 async fn paths_work_with_and_without_the_version() {
     let cloud = start(fast()).await;
     for path in ["/v1/locations", "/locations"] {
-        let reply = ask(&cloud, "GET", path, &Value::Null)
+        let reply = send_request(&cloud, "GET", path, &Value::Null)
             .await
             .expect("an answer");
         assert_eq!(
@@ -55,7 +55,7 @@ async fn paths_work_with_and_without_the_version() {
         assert_eq!(reply.body["locations"][0]["name"], "fsn1");
         assert_eq!(reply.header("ratelimit-limit"), "3600");
     }
-    let reply = ask(&cloud, "GET", "/v1x/locations", &Value::Null)
+    let reply = send_request(&cloud, "GET", "/v1x/locations", &Value::Null)
         .await
         .expect("an answer");
     assert_eq!(reply.status, 404);
@@ -69,67 +69,70 @@ async fn serve_refuses_a_public_address() {
 }
 
 #[tokio::test]
-async fn a_lost_reply_may_have_been_carried_out() {
+async fn a_request_with_a_lost_reply_may_have_been_executed() {
     let cloud = start(fast()).await;
     for (name, done) in [("kept", true), ("dropped", false)] {
-        let lost = cloud.begin(VendorFault {
+        let lost = cloud.inject(VendorFault {
             requests: creations(),
             times: Some(1),
             done: Some(done),
             ..VendorFault::new(VendorFaultVerb::LostReply)
         });
-        let outcome = ask(&cloud, "POST", "/v1/servers", &server(name)).await;
+        let outcome = send_request(&cloud, "POST", "/v1/servers", &server(name)).await;
         assert!(outcome.is_err(), "{outcome:?}");
         assert_eq!(cloud.hits(lost), 1);
-        let there = cloud.things().iter().any(|thing| thing.name == name);
-        assert_eq!(there, done);
+        let exists = cloud.objects().iter().any(|object| object.name == name);
+        assert_eq!(exists, done);
     }
-    let again = ask(&cloud, "POST", "/v1/servers", &server("kept"))
+    let again = send_request(&cloud, "POST", "/v1/servers", &server("kept"))
         .await
         .expect("an answer");
     assert_eq!(again.status, 409);
-    assert_eq!(cloud.made()[&("server".to_owned(), "kept".to_owned())], 1);
-    let ended: Vec<LoggedEnd> = cloud
+    assert_eq!(
+        cloud.creation_counts()[&("server".to_owned(), "kept".to_owned())],
+        1
+    );
+    let outcomes: Vec<RequestOutcome> = cloud
         .requests()
         .iter()
-        .map(|request| request.ended)
+        .map(|request| request.outcome)
         .collect();
     assert_eq!(
-        ended,
+        outcomes,
         [
-            LoggedEnd::Unheard(201),
-            LoggedEnd::Dropped,
-            LoggedEnd::Answered(409)
+            RequestOutcome::ResponseLost(201),
+            RequestOutcome::Dropped,
+            RequestOutcome::Responded(409)
         ]
     );
     cloud.stop().await.expect("it stops");
 }
 
 #[tokio::test]
-async fn an_outage_hangs_or_answers_its_status() {
+async fn an_outage_hangs_or_returns_its_status() {
     // In real time a connection hangs for ten minutes.
     let cloud = start(FakeCloudSettings::new(CloudVendor::Hetzner)).await;
-    let answered = cloud.begin(VendorFault {
+    let outage = cloud.inject(VendorFault {
         status: Some(503),
         ..VendorFault::new(VendorFaultVerb::Outage)
     });
-    let reply = ask(&cloud, "GET", "/v1/servers", &Value::Null)
+    let reply = send_request(&cloud, "GET", "/v1/servers", &Value::Null)
         .await
         .expect("an answer");
     assert_eq!(
         (reply.status, &reply.body["error"]["code"]),
         (503, &json!("unavailable"))
     );
-    assert!(cloud.end(answered));
-    cloud.begin(VendorFault::new(VendorFaultVerb::Outage));
+    assert!(cloud.remove_fault(outage));
+    cloud.inject(VendorFault::new(VendorFaultVerb::Outage));
     let body = server("a");
-    let hung = ask(&cloud, "POST", "/v1/servers", &body);
+    let hung = send_request(&cloud, "POST", "/v1/servers", &body);
     let short = Duration::from_millis(200);
     assert!(
         tokio::time::timeout(short, hung).await.is_err(),
         "nothing comes"
     );
-    assert!(cloud.things().is_empty());
+    assert!(cloud.objects().is_empty());
     let stopped = tokio::time::timeout(Duration::from_secs(60), cloud.stop()).await;
     stopped
         .expect("a hanging connection does not delay the stop")
@@ -138,9 +141,9 @@ async fn an_outage_hangs_or_answers_its_status() {
 
 #[tokio::test]
 async fn faults_can_be_added_and_removed_over_http() {
-    // No request is earned back during the test.
+    // The rate limit does not refill during the test.
     let settings = FakeCloudSettings {
-        limit: Some((3_600, Span::from_secs(100_000))),
+        rate_limit: Some((3_600, Span::from_secs(100_000))),
         ..fast()
     };
     let cloud = start(settings).await;
@@ -148,11 +151,11 @@ async fn faults_can_be_added_and_removed_over_http() {
         {"do": "provider.api-error", "status": 502, "requests": {"path": "/servers*"}},
         {"do": "provider.api-throttle", "rate": "1/h", "limit": 1, "requests": {"path": "/images"}},
     ]});
-    let begun = ask(&cloud, "POST", "/_quorate/faults", &fault)
+    let added = send_request(&cloud, "POST", "/_quorate/faults", &fault)
         .await
         .expect("an answer");
-    assert_eq!((begun.status, &begun.body["ids"]), (201, &json!([0, 1])));
-    let reply = ask(&cloud, "GET", "/v1/servers", &Value::Null)
+    assert_eq!((added.status, &added.body["ids"]), (201, &json!([0, 1])));
+    let reply = send_request(&cloud, "GET", "/v1/servers", &Value::Null)
         .await
         .expect("an answer");
     assert_eq!(
@@ -160,7 +163,7 @@ async fn faults_can_be_added_and_removed_over_http() {
         (502, &json!("bad_gateway"))
     );
     for (status, left) in [(200, "3598"), (429, "0")] {
-        let reply = ask(&cloud, "GET", "/v1/images", &Value::Null)
+        let reply = send_request(&cloud, "GET", "/v1/images", &Value::Null)
             .await
             .expect("an answer");
         assert_eq!(
@@ -168,25 +171,25 @@ async fn faults_can_be_added_and_removed_over_http() {
             (status, left)
         );
     }
-    let given = ask(&cloud, "GET", "/_quorate/faults", &Value::Null)
+    let listed = send_request(&cloud, "GET", "/_quorate/faults", &Value::Null)
         .await
         .expect("an answer");
-    assert_eq!(given.body["faults"][0]["hits"], 1);
-    let ended = ask(&cloud, "DELETE", "/_quorate/faults/0", &Value::Null).await;
-    assert_eq!(ended.expect("an answer").status, 204);
-    let reply = ask(&cloud, "GET", "/v1/servers", &Value::Null)
+    assert_eq!(listed.body["faults"][0]["hits"], 1);
+    let removed = send_request(&cloud, "DELETE", "/_quorate/faults/0", &Value::Null).await;
+    assert_eq!(removed.expect("an answer").status, 204);
+    let reply = send_request(&cloud, "GET", "/v1/servers", &Value::Null)
         .await
         .expect("an answer");
     assert_eq!(reply.status, 200);
-    ask(&cloud, "DELETE", "/_quorate/faults", &Value::Null)
+    send_request(&cloud, "DELETE", "/_quorate/faults", &Value::Null)
         .await
         .expect("an answer");
-    let reply = ask(&cloud, "GET", "/v1/images", &Value::Null)
+    let reply = send_request(&cloud, "GET", "/v1/images", &Value::Null)
         .await
         .expect("an answer");
     assert_eq!(reply.status, 200);
     let wrong = json!({"faults": [{"do": "provider.outages"}]});
-    let wrong = ask(&cloud, "POST", "/_quorate/faults", &wrong)
+    let wrong = send_request(&cloud, "POST", "/_quorate/faults", &wrong)
         .await
         .expect("an answer");
     assert_eq!(wrong.status, 422);
@@ -201,19 +204,19 @@ async fn faults_can_be_added_and_removed_over_http() {
 #[tokio::test]
 async fn skip_completes_pending_actions() {
     let cloud = start(fast()).await;
-    ask(&cloud, "POST", "/v1/servers", &server("a"))
+    send_request(&cloud, "POST", "/v1/servers", &server("a"))
         .await
         .expect("an answer");
     cloud.skip(Span::from_secs(600));
-    let things = ask(&cloud, "GET", "/_quorate/things", &Value::Null)
+    let objects = send_request(&cloud, "GET", "/_quorate/things", &Value::Null)
         .await
         .expect("an answer");
-    assert_eq!(things.body["things"][0]["state"], "running");
-    let asked = ask(&cloud, "GET", "/_quorate/requests", &Value::Null)
+    assert_eq!(objects.body["things"][0]["state"], "running");
+    let counted = send_request(&cloud, "GET", "/_quorate/requests", &Value::Null)
         .await
         .expect("an answer");
     assert_eq!(
-        asked.body["requests"], 1,
+        counted.body["requests"], 1,
         "those to the server itself do not count"
     );
     cloud.stop().await.expect("it stops");

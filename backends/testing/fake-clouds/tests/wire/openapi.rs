@@ -1,6 +1,6 @@
-//! Validates answers against the vendors' OpenAPI documents.
+//! Validates responses against the vendors' OpenAPI documents.
 //!
-//! The environment variable QUORATE_SPECS names the folder of the documents.
+//! The environment variable QUORATE_SPECS names the directory of the documents.
 
 use crate::client::VendorReply;
 use serde_json::{Map, Value, json};
@@ -8,16 +8,16 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-/// The document as JSON Schema.
+/// An OpenAPI document, converted to JSON Schema.
 pub(crate) struct OpenApiContract {
     document: Value,
-    /// The validated answers: method, path and status.
+    /// The method, path and status of each validated response.
     pub(crate) checked: BTreeSet<String>,
 }
 
 impl OpenApiContract {
-    /// Reads an OpenAPI document and a JSON Patch with later changes of the API. `None` and a
-    /// message if the files are missing.
+    /// Reads an OpenAPI document, and a JSON Patch with later changes of the API. Reports a skipped test and returns
+    /// `None` if QUORATE_SPECS is not set.
     pub(crate) fn read(document: &str, drift: Option<&str>) -> Option<Self> {
         let Some(specs) = std::env::var_os("QUORATE_SPECS") else {
             quorate_testing::skip(quorate_testing::NO_SPECS);
@@ -33,7 +33,7 @@ impl OpenApiContract {
             let patch: json_patch::Patch = serde_json::from_value(read(drift)).expect("a patch");
             json_patch::patch(&mut document, &patch).expect("the patch applies");
         }
-        modernise(&mut document);
+        to_json_schema(&mut document);
         let checked = BTreeSet::new();
         Some(Self { document, checked })
     }
@@ -55,16 +55,16 @@ impl OpenApiContract {
         found.unwrap_or_else(|| panic!("{path} is not in the document"))
     }
 
-    /// Panics if an answer does not match the document.
+    /// Panics if a response does not match the document.
     pub(crate) fn check(&mut self, method: &str, path: &str, reply: &VendorReply) {
         let template = self.template(path).to_owned();
         let verb = method.to_lowercase();
         let responses = &self.document["paths"][&template][&verb]["responses"];
-        let answer = format!("{method} {template} -> {}", reply.status);
+        let label = format!("{method} {template} -> {}", reply.status);
         let (exact, class) = (reply.status.to_string(), reply.status / 100);
         let names = [exact, format!("{class}xx"), "default".to_owned()];
         let found = names.iter().find_map(|name| responses.get(name));
-        let response = found.unwrap_or_else(|| panic!("{answer} is not described"));
+        let response = found.unwrap_or_else(|| panic!("{label} is not described"));
         let response = match response["$ref"].as_str() {
             Some(to) => self.document.pointer(to.trim_start_matches('#')),
             None => Some(response),
@@ -72,7 +72,7 @@ impl OpenApiContract {
         let response = response.expect("references lead somewhere");
         let schema = &response["content"]["application/json"]["schema"];
         if schema.is_null() {
-            assert_eq!(reply.body, Value::Null, "{answer} has no body");
+            assert_eq!(reply.body, Value::Null, "{label} has no body");
         } else {
             let root = json!({"allOf": [schema], "components": self.document["components"]});
             let validator = jsonschema::draft202012::new(&root).expect("a sound schema");
@@ -80,18 +80,18 @@ impl OpenApiContract {
             let errors: Vec<String> = errors
                 .map(|error| format!("{}: {error}", error.instance_path()))
                 .collect();
-            assert!(errors.is_empty(), "{answer}: {errors:#?}\n{:#}", reply.body);
+            assert!(errors.is_empty(), "{label}: {errors:#?}\n{:#}", reply.body);
         }
-        self.checked.insert(answer);
+        self.checked.insert(label);
     }
 }
 
-/// OpenAPI 3.0 to JSON Schema: `nullable` becomes a type, and a member of an enumeration.
-fn modernise(value: &mut Value) {
+/// Converts OpenAPI 3.0 to JSON Schema: `nullable` becomes the type `null`, and a member of the enumeration.
+fn to_json_schema(value: &mut Value) {
     match value {
-        Value::Array(all) => all.iter_mut().for_each(modernise),
+        Value::Array(all) => all.iter_mut().for_each(to_json_schema),
         Value::Object(map) => {
-            map.values_mut().for_each(modernise);
+            map.values_mut().for_each(to_json_schema);
             for bound in ["exclusiveMinimum", "exclusiveMaximum"] {
                 if map.get(bound).is_some_and(Value::is_boolean) {
                     map.remove(bound);

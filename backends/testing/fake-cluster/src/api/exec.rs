@@ -1,4 +1,4 @@
-//! Commands in pods of the fake API server, over WebSocket with the protocol `v4.channel.k8s.io`.
+//! The fake API server's `exec` in pods, over WebSocket with the protocol `v4.channel.k8s.io`.
 
 use super::list::parameter;
 use super::{FakeObjects, status};
@@ -17,14 +17,14 @@ const STDOUT: u8 = 1;
 const STDERR: u8 = 2;
 const STATUS: u8 = 3;
 
-/// What a command does.
+/// The result of a command.
 #[derive(Clone)]
 pub enum FakeProgram {
-    /// It succeeds with this output.
+    /// The command succeeds with this output.
     Prints(String),
-    /// It fails with this on standard error.
+    /// The command fails with this text on standard error.
     Fails(&'static str),
-    /// The connection ends after this output.
+    /// The connection closes after this output.
     BreaksAfter(String),
 }
 
@@ -38,7 +38,7 @@ pub(super) fn exec(store: &mut FakeObjects, mut request: Parts) -> Response {
         "python3" => Some(ask_ceph(store, &words)),
         _ => {
             words.retain(|word| !word.starts_with("--"));
-            store.ran.push(words.join(" "));
+            store.commands.push(words.join(" "));
             store.programs.get(&words.join(" ")).cloned()
         }
     };
@@ -63,7 +63,7 @@ pub(super) fn exec(store: &mut FakeObjects, mut request: Parts) -> Response {
             let frame = Frame::message(payload, OpCode::Data(Data::Binary), true);
             frame.format(&mut bytes).unwrap();
         }
-        // The client leaves early if another of its commands has failed.
+        // The client disconnects early if another of its commands has failed.
         if let Ok(stream) = upgrade.await {
             let mut stream = TokioIo::new(stream);
             drop(stream.write_all(&bytes).await);
@@ -80,7 +80,7 @@ pub(super) fn exec(store: &mut FakeObjects, mut request: Parts) -> Response {
     (StatusCode::SWITCHING_PROTOCOLS, headers).into_response()
 }
 
-/// Does what `ask_ceph.py` does, with the answers of the same commands of `ceph`.
+/// Emulates `ask_ceph.py`, using the configured results of the equivalent `ceph` commands.
 fn ask_ceph(store: &FakeObjects, words: &[String]) -> FakeProgram {
     if let Some(program) = store.programs.get("python3") {
         return program.clone();

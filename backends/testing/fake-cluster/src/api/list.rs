@@ -1,4 +1,4 @@
-//! Lists of the fake API server: in one namespace or in all, with selectors, in pages.
+//! The fake API server's lists: in one namespace or in all, with selectors and pagination.
 
 use super::{FakeObjects, status};
 use axum::http::request::Parts;
@@ -30,7 +30,7 @@ pub(super) fn list(store: &FakeObjects, path: &str, query: &str) -> Response {
     if !is_known {
         return status(404, "NotFound", path);
     }
-    if store.broken.contains(&kind) {
+    if store.unlistable.contains(&kind) {
         return status(500, "InternalError", "etcdserver: request timed out");
     }
     let selects = |object: &Value| {
@@ -57,21 +57,24 @@ pub(super) fn list(store: &FakeObjects, path: &str, query: &str) -> Response {
         .pop()
         .map_or(usize::MAX, |it| it.parse().unwrap());
     let mut found = (store.objects.range(first..))
-        .filter(|(at, _)| at.starts_with(parent) && at.rsplit('/').nth(1) == Some(kind))
+        .filter(|(object_path, _)| {
+            object_path.starts_with(parent) && object_path.rsplit('/').nth(1) == Some(kind)
+        })
         .filter(|(_, object)| selects(object));
     let items: Vec<_> = found
         .by_ref()
         .take(limit)
         .map(|(_, object)| object)
         .collect();
-    let metadata = found
-        .next()
-        .map_or(json!({}), |(at, _)| json!({"continue": at}));
+    let metadata = found.next().map_or(
+        json!({}),
+        |(object_path, _)| json!({"continue": object_path}),
+    );
     Json(json!({"kind": "List", "apiVersion": "v1", "metadata": metadata, "items": items}))
         .into_response()
 }
 
-/// One of the prepared pages of pods. Its token is its number.
+/// Returns one of the prepared pages of pods. A page's continue token is its number.
 pub(super) fn pod_page(store: &FakeObjects, request: &Parts) -> Response {
     let query = request.uri.query().unwrap_or_default();
     let accepts = request.headers.get("accept-encoding");
@@ -87,7 +90,7 @@ pub(super) fn pod_page(store: &FakeObjects, request: &Parts) -> Response {
     }
 }
 
-/// All values of a parameter in a query.
+/// Returns all values of a query parameter.
 pub(super) fn parameter(query: &str, name: &str) -> Vec<String> {
     let url = reqwest::Url::parse(&format!("https://kubernetes/?{query}")).unwrap();
     let named = url.query_pairs().filter(|(key, _)| key == name);

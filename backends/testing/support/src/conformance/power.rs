@@ -1,6 +1,6 @@
-//! The rules for starts and restarts: the machine runs afterwards, and is the same one.
+//! The rules for starts and restarts: afterwards the same machine is running.
 
-use super::{ConformanceRun, class};
+use super::{ConformanceRun, error_class};
 use quorate_adapter_contract::ProviderAdapter;
 use quorate_model::call::{
     Call, CallResult, ErrorClass, MachineState, ProviderResource, Reply, Verb,
@@ -16,36 +16,38 @@ impl ConformanceRun<'_> {
         all.find(|it| it.spec.kind() == Kind::Machine).cloned()
     }
 
-    /// A start or a restart without a spec, as for a machine that has left the manifest. It is repeated
-    /// while the machine is busy.
-    async fn switch(
+    /// Starts or restarts a machine without a spec, as for a machine that was removed from the manifest. Repeats the
+    /// call while the machine is busy.
+    async fn change_power(
         &mut self,
         provider: &dyn ProviderAdapter,
         verb: Verb,
         machine: &Resource,
     ) -> CallResult {
         let call = Call {
-            adapter: self.sample.lane.clone(),
+            adapter: self.sample.adapter_id.clone(),
             verb,
             target: machine.id.clone(),
             kind: Kind::Machine,
             resource: None,
-            key: self.key(),
+            key: self.new_key(),
             addresses: Vec::new(),
             peers: PeerTable::default(),
             serial: None,
         };
-        let since = Instant::now();
+        let start = Instant::now();
         loop {
             let outcome = self.send(provider, call.clone()).await;
-            if class(&outcome) != Some(ErrorClass::Busy) || since.elapsed() >= self.sample.timeout {
+            if error_class(&outcome) != Some(ErrorClass::Busy)
+                || start.elapsed() >= self.sample.timeout
+            {
                 return outcome;
             }
             self.pause().await;
         }
     }
 
-    /// Only a machine that was stopped may come back with another public address.
+    /// Only a machine that was stopped may come back with a different public address.
     pub(super) async fn starts_and_restarts(&mut self, provider: &dyn ProviderAdapter) {
         let Some(machine) = self.first_machine() else {
             return;
@@ -54,15 +56,17 @@ impl ConformanceRun<'_> {
             return;
         };
         for verb in [Verb::Start, Verb::Restart] {
-            let after = self.until_switched(provider, verb, &machine).await;
+            let after = self.change_power_and_wait(provider, verb, &machine).await;
             self.expect(after.as_ref() == Some(&before), || {
                 format!("a {verb} changed a running machine from {before:?} to {after:?}")
             });
         }
-        if !self.until_stopped(provider, &machine, &before).await {
+        if !self.stop_and_wait(provider, &machine, &before).await {
             return;
         }
-        let after = self.until_switched(provider, Verb::Start, &machine).await;
+        let after = self
+            .change_power_and_wait(provider, Verb::Start, &machine)
+            .await;
         let address = after.as_ref().and_then(|after| after.address);
         let expected = ProviderResource {
             address: address.or(before.address),
@@ -73,13 +77,13 @@ impl ConformanceRun<'_> {
         });
     }
 
-    async fn until_switched(
+    async fn change_power_and_wait(
         &mut self,
         provider: &dyn ProviderAdapter,
         verb: Verb,
         machine: &Arc<Resource>,
     ) -> Option<ProviderResource> {
-        let outcome = self.switch(provider, verb, machine).await;
+        let outcome = self.change_power(provider, verb, machine).await;
         self.expect(
             matches!(outcome, Ok(Reply::Done | Reply::Exists(_))),
             || format!("the {verb} of {} answers {outcome:?}", machine.id),
@@ -88,17 +92,17 @@ impl ConformanceRun<'_> {
         self.until_running(provider, machine).await
     }
 
-    /// Whether the machine was switched off, and is shown so. Records a failure if it is shown otherwise.
-    async fn until_stopped(
+    /// Powers the machine off, and returns whether it is then listed as stopped. Records a failure if it is not.
+    async fn stop_and_wait(
         &mut self,
         provider: &dyn ProviderAdapter,
         machine: &Arc<Resource>,
         running: &ProviderResource,
     ) -> bool {
-        let since = Instant::now();
+        let start = Instant::now();
         let mut state = None;
         while let Some(switch_off) = &self.sample.switch_off {
-            // Another request would begin the stop anew.
+            // Another request would start the shutdown again.
             if state != Some(MachineState::Stopped) {
                 switch_off(running).await;
             }
@@ -113,7 +117,7 @@ impl ConformanceRun<'_> {
                 state,
                 Some(MachineState::Running | MachineState::Building | MachineState::Stopped)
             );
-            if !may_stop || since.elapsed() >= self.sample.timeout {
+            if !may_stop || start.elapsed() >= self.sample.timeout {
                 let id = &machine.id;
                 self.failures
                     .push(format!("{id} was switched off, and is listed as {state:?}"));
@@ -123,14 +127,18 @@ impl ConformanceRun<'_> {
         false
     }
 
-    /// A machine that we do not have is not found. `because` says why we do not have it.
-    pub(super) async fn cannot_switch(&mut self, provider: &dyn ProviderAdapter, because: &str) {
+    /// Starting a machine that the cluster does not have fails with `NotFound`. `because` explains its absence.
+    pub(super) async fn check_cannot_start(
+        &mut self,
+        provider: &dyn ProviderAdapter,
+        because: &str,
+    ) {
         let Some(machine) = self.first_machine() else {
             return;
         };
         for verb in [Verb::Start, Verb::Restart] {
-            let outcome = self.switch(provider, verb, &machine).await;
-            self.expect(class(&outcome) == Some(ErrorClass::NotFound), || {
+            let outcome = self.change_power(provider, verb, &machine).await;
+            self.expect(error_class(&outcome) == Some(ErrorClass::NotFound), || {
                 format!(
                     "{} {because}, but its {verb} answers {outcome:?}",
                     machine.id

@@ -1,22 +1,21 @@
-//! The rules for what a provider must not do: change what belongs to others, or obey a wrong call.
+//! The rules for what a provider must not do: change the resources of other owners, or execute an invalid call.
 
-use super::{ConformanceRun, class};
+use super::{ConformanceRun, error_class};
 use quorate_adapter_contract::ProviderAdapter;
 use quorate_model::call::{ErrorClass, Reply, Verb};
 
 impl ConformanceRun<'_> {
-    /// Resources of another owner are never listed as ours and never changed, even with the same
-    /// names.
+    /// Resources of another owner are never listed as the cluster's and never changed, even with the same names.
     pub(super) async fn leaves_other_owners_alone(&mut self, provider: &dyn ProviderAdapter) {
         let Some((other, theirs)) = self.sample.other_owner.take() else {
             return;
         };
         let mut before = Vec::new();
         for resource in &theirs {
-            let key = self.key();
-            let made = self.ask(other, Verb::Create, resource, key).await;
-            self.expect(made.is_ok(), || {
-                format!("another owner cannot create {}: {made:?}", resource.id)
+            let key = self.new_key();
+            let created = self.request(other, Verb::Create, resource, key).await;
+            self.expect(created.is_ok(), || {
+                format!("another owner cannot create {}: {created:?}", resource.id)
             });
             before.push(self.until_running(other, resource).await);
         }
@@ -25,11 +24,11 @@ impl ConformanceRun<'_> {
             "preflight does not find taken names".to_owned()
         });
         for resource in &theirs {
-            let key = self.key();
-            let made = self.ask(provider, Verb::Create, resource, key).await;
-            self.expect(class(&made) == Some(ErrorClass::Exists), || {
+            let key = self.new_key();
+            let created = self.request(provider, Verb::Create, resource, key).await;
+            self.expect(error_class(&created) == Some(ErrorClass::Exists), || {
                 format!(
-                    "the name of {} is taken, but its creation answers {made:?}",
+                    "the name of {} is taken, but its creation answers {created:?}",
                     resource.id
                 )
             });
@@ -41,15 +40,15 @@ impl ConformanceRun<'_> {
                 )
             });
         }
-        self.cannot_switch(provider, "belongs to another owner")
+        self.check_cannot_start(provider, "belongs to another owner")
             .await;
         let list = self.list(provider).await;
         self.expect(list.is_empty(), || {
             format!("resources of another owner are listed: {list:?}")
         });
         for resource in theirs.iter().rev() {
-            let key = self.key();
-            let deleted = self.ask(provider, Verb::Delete, resource, key).await;
+            let key = self.new_key();
+            let deleted = self.request(provider, Verb::Delete, resource, key).await;
             self.expect(deleted == Ok(Reply::Done), || {
                 format!(
                     "{} is not ours, but its deletion answers {deleted:?}",
@@ -65,17 +64,17 @@ impl ConformanceRun<'_> {
             });
         }
         for resource in theirs.iter().rev() {
-            self.until_gone(other, resource).await;
+            self.delete_and_wait(other, resource).await;
         }
     }
 
     /// Every refusal has its error class and creates nothing.
-    pub(super) async fn refusals(&mut self, provider: &dyn ProviderAdapter) {
+    pub(super) async fn check_refusals(&mut self, provider: &dyn ProviderAdapter) {
         for (resource, expected) in self.sample.refused.clone() {
-            let key = self.key();
-            let made = self.ask(provider, Verb::Create, &resource, key).await;
-            self.expect(class(&made) == Some(expected), || {
-                format!("{} must be refused as {expected}: {made:?}", resource.id)
+            let key = self.new_key();
+            let created = self.request(provider, Verb::Create, &resource, key).await;
+            self.expect(error_class(&created) == Some(expected), || {
+                format!("{} must be refused as {expected}: {created:?}", resource.id)
             });
             let observed = self.read(provider, &resource).await;
             self.expect(observed == Ok(Reply::Absent), || {
@@ -85,7 +84,7 @@ impl ConformanceRun<'_> {
         let Some(resource) = self.sample.resources.first().cloned() else {
             return;
         };
-        let not_providers = [
+        let other_verbs = [
             Verb::Probe,
             Verb::Read,
             Verb::Init,
@@ -96,11 +95,11 @@ impl ConformanceRun<'_> {
             Verb::Drain,
             Verb::Evacuate,
         ];
-        for verb in not_providers {
-            let key = self.key();
-            let done = self.ask(provider, verb, &resource, key).await;
-            self.expect(class(&done) == Some(ErrorClass::Invalid), || {
-                format!("{verb} is not for providers, but answers {done:?}")
+        for verb in other_verbs {
+            let key = self.new_key();
+            let outcome = self.request(provider, verb, &resource, key).await;
+            self.expect(error_class(&outcome) == Some(ErrorClass::Invalid), || {
+                format!("{verb} is not for providers, but answers {outcome:?}")
             });
         }
     }

@@ -1,4 +1,4 @@
-//! The suite against a provider in memory: a correct one passes, and the suite finds each flaw.
+//! Runs the suite against an in-memory provider: a correct provider passes, and the suite finds each flaw.
 
 use super::{ConformanceSample, SwitchOff, conform};
 use ipnet::Ipv4Net;
@@ -18,28 +18,28 @@ use std::time::Duration;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ProviderFlaw {
     None,
-    MakesTwice,
-    ShowsStrangers,
-    TakesStrangers,
-    KillsStrangers,
+    CreatesTwice,
+    ShowsForeign,
+    AdoptsForeign,
+    DeletesForeign,
     BlindPreflight,
     ForgetsFingerprint,
     WrongField,
     NoAddress,
-    ListsLess,
+    IncompleteList,
     UpdateReplaces,
     UpdateDoesNothing,
-    TakesAnything,
-    Probes,
-    LetsGoOfUsed,
+    AcceptsInvalid,
+    AcceptsProbe,
+    DeletesInUse,
     KeepsDeleted,
-    FaultsOnAbsent,
-    Tells,
+    FailsOnAbsent,
+    LeaksSecret,
     NoOwners,
     StoppedIsFailed,
     StartDoesNothing,
     StartReplaces,
-    RestartMoves,
+    RestartChangesAddress,
     StartsAnything,
 }
 
@@ -64,75 +64,75 @@ fn error(class: ErrorClass) -> CallResult {
 }
 
 impl MemoryProvider {
-    fn answer(&self, call: &Call) -> CallResult {
+    fn respond(&self, call: &Call) -> CallResult {
         let mut account = self.account.lock().unwrap();
-        let (things, serial) = &mut *account;
+        let (stored, serial) = &mut *account;
         let flaw = self.flaw;
-        let there = things.get(&call.target).cloned();
-        let ours = there
+        let existing = stored.get(&call.target).cloned();
+        let ours = existing
             .clone()
-            .filter(|thing| thing.owner == self.owner || flaw == ProviderFlaw::ShowsStrangers);
+            .filter(|entry| entry.owner == self.owner || flaw == ProviderFlaw::ShowsForeign);
         match call.verb {
             Verb::List => {
-                let mine = |thing: &&StoredResource| thing.owner == self.owner;
-                let all = things
+                let mine = |entry: &&StoredResource| entry.owner == self.owner;
+                let all = stored
                     .values()
                     .filter(mine)
-                    .map(|thing| thing.observed.clone());
-                let skip = usize::from(flaw == ProviderFlaw::ListsLess);
+                    .map(|entry| entry.observed.clone());
+                let skip = usize::from(flaw == ProviderFlaw::IncompleteList);
                 Ok(Reply::List(all.skip(skip).collect()))
             }
-            Verb::Await if flaw == ProviderFlaw::Tells && ours.is_some() => {
+            Verb::Await if flaw == ProviderFlaw::LeaksSecret && ours.is_some() => {
                 Err(ApiError::new(ErrorClass::Auth, "hunter2 is not welcome"))
             }
-            Verb::Await => Ok(ours.map_or(Reply::Absent, |thing| Reply::Exists(thing.observed))),
-            Verb::Create => self.create(call, things, serial),
+            Verb::Await => Ok(ours.map_or(Reply::Absent, |entry| Reply::Exists(entry.observed))),
+            Verb::Create => self.create(call, stored, serial),
             Verb::Update => match ours {
                 None => error(ErrorClass::NotFound),
                 Some(_) if flaw == ProviderFlaw::UpdateDoesNothing => Ok(Reply::Done),
-                Some(thing) => {
+                Some(entry) => {
                     let serial = match flaw {
                         ProviderFlaw::UpdateReplaces => 99,
-                        _ => thing.observed.provider_id.parse().unwrap(),
+                        _ => entry.observed.provider_id.parse().unwrap(),
                     };
                     let observed = self.show(call.resource.as_ref().unwrap(), serial);
-                    things.get_mut(&call.target).unwrap().observed = observed;
+                    stored.get_mut(&call.target).unwrap().observed = observed;
                     Ok(Reply::Done)
                 }
             },
             Verb::Delete => {
-                let kills = flaw == ProviderFlaw::KillsStrangers;
-                let Some(_) = ours.or(there.filter(|_| kills)) else {
+                let kills = flaw == ProviderFlaw::DeletesForeign;
+                let Some(_) = ours.or(existing.filter(|_| kills)) else {
                     return match flaw {
-                        ProviderFlaw::FaultsOnAbsent => error(ErrorClass::NotFound),
+                        ProviderFlaw::FailsOnAbsent => error(ErrorClass::NotFound),
                         _ => Ok(Reply::Done),
                     };
                 };
-                let used = call.kind == Kind::Network && things.len() > 1;
-                if used && flaw != ProviderFlaw::LetsGoOfUsed {
+                let used = call.kind == Kind::Network && stored.len() > 1;
+                if used && flaw != ProviderFlaw::DeletesInUse {
                     return error(ErrorClass::Busy);
                 }
                 if flaw != ProviderFlaw::KeepsDeleted {
-                    things.remove(&call.target);
+                    stored.remove(&call.target);
                 }
                 Ok(Reply::Done)
             }
-            Verb::Start | Verb::Restart => match (ours, things.get_mut(&call.target)) {
-                (Some(_), Some(thing)) => self.switch(call.verb, &mut thing.observed),
+            Verb::Start | Verb::Restart => match (ours, stored.get_mut(&call.target)) {
+                (Some(_), Some(entry)) => self.change_power(call.verb, &mut entry.observed),
                 _ if flaw == ProviderFlaw::StartsAnything => Ok(Reply::Done),
                 _ => error(ErrorClass::NotFound),
             },
-            Verb::Probe if flaw == ProviderFlaw::Probes => Ok(Reply::Done),
+            Verb::Probe if flaw == ProviderFlaw::AcceptsProbe => Ok(Reply::Done),
             _ => error(ErrorClass::Invalid),
         }
     }
 
-    fn switch(&self, verb: Verb, machine: &mut ProviderResource) -> CallResult {
+    fn change_power(&self, verb: Verb, machine: &mut ProviderResource) -> CallResult {
         let stopped = machine.state == MachineState::Stopped;
         match self.flaw {
             ProviderFlaw::StartDoesNothing => return Ok(Reply::Done),
             ProviderFlaw::StartReplaces if stopped => machine.provider_id = "99".to_owned(),
-            ProviderFlaw::RestartMoves if verb == Verb::Restart => {
+            ProviderFlaw::RestartChangesAddress if verb == Verb::Restart => {
                 machine.address = Some(Ipv4Addr::new(192, 0, 2, 2));
             }
             _ => {}
@@ -141,30 +141,30 @@ impl MemoryProvider {
         Ok(Reply::Done)
     }
 
-    fn create(&self, call: &Call, things: &mut StoredResources, serial: &mut u32) -> CallResult {
+    fn create(&self, call: &Call, stored: &mut StoredResources, serial: &mut u32) -> CallResult {
         let flaw = self.flaw;
-        if let Some(there) = things.get(&call.target)
-            && flaw != ProviderFlaw::MakesTwice
+        if let Some(existing) = stored.get(&call.target)
+            && flaw != ProviderFlaw::CreatesTwice
         {
-            let mine = there.owner == self.owner || flaw == ProviderFlaw::TakesStrangers;
+            let mine = existing.owner == self.owner || flaw == ProviderFlaw::AdoptsForeign;
             return if mine {
-                Ok(Reply::Exists(there.observed.clone()))
+                Ok(Reply::Exists(existing.observed.clone()))
             } else {
                 error(ErrorClass::Exists)
             };
         }
         let resource = call.resource.as_ref().unwrap();
-        if call.target.as_str().contains("bad") && flaw != ProviderFlaw::TakesAnything {
+        if call.target.as_str().contains("bad") && flaw != ProviderFlaw::AcceptsInvalid {
             return error(ErrorClass::Invalid);
         }
         *serial += 1;
         let observed = self.show(resource, *serial);
         let owner = self.owner.clone();
-        let thing = StoredResource {
+        let entry = StoredResource {
             owner,
             observed: observed.clone(),
         };
-        things.insert(call.target.clone(), thing);
+        stored.insert(call.target.clone(), entry);
         Ok(Reply::Exists(observed))
     }
 
@@ -203,17 +203,17 @@ impl MemoryProvider {
 
 impl ProviderAdapter for MemoryProvider {
     fn call<'a>(&'a self, call: &'a Call) -> BoxFuture<'a, CallResult> {
-        Box::pin(async move { self.answer(call) })
+        Box::pin(async move { self.respond(call) })
     }
 
-    fn preflight<'a>(&'a self, wanted: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
+    fn preflight<'a>(&'a self, desired: &'a [Arc<Resource>]) -> BoxFuture<'a, PreflightReport> {
         Box::pin(async move {
             let account = self.account.lock().unwrap();
             let taken = |resource: &&Arc<Resource>| {
-                let thing = account.0.get(&resource.id);
-                thing.is_some_and(|thing| thing.owner != self.owner)
+                let entry = account.0.get(&resource.id);
+                entry.is_some_and(|entry| entry.owner != self.owner)
             };
-            let taken = wanted.iter().filter(taken);
+            let taken = desired.iter().filter(taken);
             let problem = |resource: &Arc<Resource>| PreflightProblem {
                 what: resource.id.to_string(),
                 fix: "another name".to_owned(),
@@ -228,7 +228,7 @@ impl ProviderAdapter for MemoryProvider {
     fn owners(&self) -> BoxFuture<'_, Result<Vec<Owner>, ApiError>> {
         Box::pin(async move {
             let account = self.account.lock().unwrap();
-            let owners = account.0.values().map(|thing| thing.owner.clone());
+            let owners = account.0.values().map(|entry| entry.owner.clone());
             match self.flaw {
                 ProviderFlaw::NoOwners => Ok(Vec::new()),
                 _ => Ok(owners.collect()),
@@ -295,8 +295,8 @@ async fn failures_with(flaw: ProviderFlaw) -> Vec<String> {
     ];
     let by_hand = Arc::clone(&account);
     let switch_off: SwitchOff = Box::new(move |machine| {
-        let things = &mut by_hand.lock().unwrap().0;
-        let shown = &mut things.get_mut(&machine.id).unwrap().observed;
+        let stored = &mut by_hand.lock().unwrap().0;
+        let shown = &mut stored.get_mut(&machine.id).unwrap().observed;
         shown.powered_off = true;
         shown.state = match flaw {
             ProviderFlaw::StoppedIsFailed => MachineState::Error,
@@ -308,7 +308,7 @@ async fn failures_with(flaw: ProviderFlaw) -> Vec<String> {
         switch_off: Some(switch_off),
         cluster: ResourceId::new("shop"),
         owner: ours.owner.clone(),
-        lane: AdapterId::Provider(Arc::from("mem")),
+        adapter_id: AdapterId::Provider(Arc::from("mem")),
         updates: vec![resource("shop/firewall.mem/r", firewall(&[80, 443]))],
         in_use: vec![ResourceId::new("shop/network.mem/r")],
         refused: vec![(resource("shop/bad/1", machine()), ErrorClass::Invalid)],
@@ -333,40 +333,40 @@ async fn conform_accepts_a_correct_provider() {
 #[tokio::test]
 async fn conform_finds_every_flaw() {
     let cases = [
-        (ProviderFlaw::MakesTwice, "created twice with one key"),
-        (ProviderFlaw::ShowsStrangers, "another owner, but is shown"),
-        (ProviderFlaw::TakesStrangers, "is taken, but"),
+        (ProviderFlaw::CreatesTwice, "created twice with one key"),
+        (ProviderFlaw::ShowsForeign, "another owner, but is shown"),
+        (ProviderFlaw::AdoptsForeign, "is taken, but"),
         (
-            ProviderFlaw::KillsStrangers,
+            ProviderFlaw::DeletesForeign,
             "another owner's resource changed",
         ),
         (ProviderFlaw::BlindPreflight, "does not find taken names"),
         (ProviderFlaw::ForgetsFingerprint, "is shown as"),
         (ProviderFlaw::WrongField, "image is shown as other"),
         (ProviderFlaw::NoAddress, "has no address"),
-        (ProviderFlaw::ListsLess, "the list shows"),
+        (ProviderFlaw::IncompleteList, "the list shows"),
         (ProviderFlaw::UpdateReplaces, "was replaced by an update"),
         (ProviderFlaw::UpdateDoesNothing, "is shown as"),
-        (ProviderFlaw::TakesAnything, "must be refused as invalid"),
-        (ProviderFlaw::Probes, "is not for providers"),
-        (ProviderFlaw::LetsGoOfUsed, "is in use, but"),
+        (ProviderFlaw::AcceptsInvalid, "must be refused as invalid"),
+        (ProviderFlaw::AcceptsProbe, "is not for providers"),
+        (ProviderFlaw::DeletesInUse, "is in use, but"),
         (ProviderFlaw::KeepsDeleted, "still exists"),
-        (ProviderFlaw::FaultsOnAbsent, "a second deletion answers"),
-        (ProviderFlaw::Tells, "shows a secret"),
+        (ProviderFlaw::FailsOnAbsent, "a second deletion answers"),
+        (ProviderFlaw::LeaksSecret, "shows a secret"),
         (ProviderFlaw::NoOwners, "their owners are"),
         (ProviderFlaw::StoppedIsFailed, "is listed as Some(Error)"),
         (ProviderFlaw::StartDoesNothing, "does not start"),
         (ProviderFlaw::StartReplaces, "came back as"),
         (
-            ProviderFlaw::RestartMoves,
+            ProviderFlaw::RestartChangesAddress,
             "a restart changed a running machine",
         ),
         (ProviderFlaw::StartsAnything, "another owner, but its start"),
         (ProviderFlaw::StartsAnything, "is gone, but its restart"),
     ];
     for (flaw, sentence) in cases {
-        let broken = failures_with(flaw).await;
-        let found = broken.iter().any(|message| message.contains(sentence));
-        assert!(found, "{flaw:?}: {broken:#?}");
+        let failures = failures_with(flaw).await;
+        let found = failures.iter().any(|message| message.contains(sentence));
+        assert!(found, "{flaw:?}: {failures:#?}");
     }
 }

@@ -1,8 +1,8 @@
-//! What a fault does to hosts and links, and how it ends.
+//! The effects of faults on hosts and links, and how they are undone.
 //!
-//! A link that is cut is *held*, never partitioned: turmoil refuses a connection over a partition at
-//! once, while a real one gets no answer. Held segments are delivered when the link is released, as
-//! TCP would send them again.
+//! A cut link uses turmoil's `hold`, never its `partition`: turmoil refuses a connection over a partition immediately,
+//! whereas a real connection gets no response. Held segments are delivered when the link is released, just as TCP would
+//! retransmit them.
 
 use super::WireRun;
 use crate::hosts::label;
@@ -14,50 +14,55 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::atomic::Ordering;
 
-/// What a fault does.
+/// The effects of one fault.
 #[derive(Debug, Default)]
 pub(super) struct WireFault {
     pub(super) label: String,
-    held: Vec<(IpAddr, IpAddr)>,
-    stopped: Vec<IpAddr>,
-    /// Machines that serve no requests, whether they are hosts here or not.
-    dead: Vec<ResourceId>,
-    for_good: bool,
+    held_links: Vec<(IpAddr, IpAddr)>,
+    stopped_hosts: Vec<IpAddr>,
+    /// Machines that serve no requests, whether or not they are hosts in this world.
+    dead_machines: Vec<ResourceId>,
+    is_permanent: bool,
 }
 
 impl WireRun<'_> {
-    /// What a fault does here; none if nothing matches its target.
-    pub(super) fn plan(&self, fault: &Fault, rng: &mut SeededRng) -> Option<WireFault> {
+    /// Returns the effects of a fault in this world, or `None` if nothing matches its target.
+    pub(super) fn plan_fault(&self, fault: &Fault, rng: &mut SeededRng) -> Option<WireFault> {
         let target = fault.target.clone().unwrap_or_default();
         if fault.verb == FaultVerb::DnsOutage {
             let servers = self.hosts.pick_name_servers(&target, rng);
             let names: Vec<&str> = servers.iter().map(|server| server.name.as_str()).collect();
             return (!servers.is_empty()).then(|| WireFault {
                 label: format!("{}: answers no queries", names.join(", ")),
-                stopped: servers.iter().map(|server| IpAddr::V4(server.at)).collect(),
+                stopped_hosts: servers
+                    .iter()
+                    .map(|server| IpAddr::V4(server.address))
+                    .collect(),
                 ..WireFault::default()
             });
         }
         let machines = self.hosts.pick_machines(&target, rng);
-        // Name servers belong to their provider as a whole.
-        let whole = target.region.is_none() && target.zone.is_none();
+        // Name servers have no region or zone, so only an outage of the whole provider affects them.
+        let is_whole_provider = target.region.is_none() && target.zone.is_none();
         let servers = match fault.verb {
-            FaultVerb::ProviderOutage if whole => self.hosts.pick_name_servers(&target, rng),
+            FaultVerb::ProviderOutage if is_whole_provider => {
+                self.hosts.pick_name_servers(&target, rng)
+            }
             _ => Vec::new(),
         };
         let labels = machines.iter().map(|node| label(&node.id));
         let names: Vec<&str> = labels
             .chain(servers.iter().map(|server| server.name.as_str()))
             .collect();
-        let dead: Vec<ResourceId> = machines.iter().map(|node| node.id.clone()).collect();
+        let dead_machines: Vec<ResourceId> = machines.iter().map(|node| node.id.clone()).collect();
         let load_balancers = self.hosts.load_balancers.iter();
-        let hit = load_balancers.filter(|known| dead.contains(&known.id));
-        let hosts: Vec<IpAddr> = hit.map(|known| IpAddr::V4(known.at)).collect();
+        let hit = load_balancers.filter(|known| dead_machines.contains(&known.id));
+        let hosts: Vec<IpAddr> = hit.map(|known| IpAddr::V4(known.address)).collect();
         let others = self.other_hosts(&hosts);
         let pairs = hosts
             .iter()
             .flat_map(|one| others.iter().map(|other| (*one, *other)));
-        let (what, ends) = match fault.verb {
+        let (what, stops_host) = match fault.verb {
             FaultVerb::NodeKill => ("power cut", true),
             FaultVerb::NodeDestroy => ("destroyed", true),
             FaultVerb::NodePause => ("paused", false),
@@ -65,38 +70,42 @@ impl WireRun<'_> {
             FaultVerb::Partition => ("cut off", false),
             other => panic!("{other:?} is not supported on the wire"),
         };
-        let mut stopped = if ends { hosts.clone() } else { Vec::new() };
-        stopped.extend(servers.iter().map(|server| IpAddr::V4(server.at)));
+        let mut stopped_hosts = if stops_host {
+            hosts.clone()
+        } else {
+            Vec::new()
+        };
+        stopped_hosts.extend(servers.iter().map(|server| IpAddr::V4(server.address)));
         (!names.is_empty()).then(|| WireFault {
             label: format!("{}: {what}", names.join(", ")),
-            held: pairs.collect(),
-            stopped,
-            for_good: fault.verb == FaultVerb::NodeDestroy,
-            dead,
+            held_links: pairs.collect(),
+            stopped_hosts,
+            is_permanent: fault.verb == FaultVerb::NodeDestroy,
+            dead_machines,
         })
     }
 
-    /// All hosts but these.
+    /// Returns all hosts except these.
     pub(super) fn other_hosts(&self, hosts: &[IpAddr]) -> Vec<IpAddr> {
-        let servers = self.hosts.name_servers.iter().map(|host| host.at);
-        let load_balancers = self.hosts.load_balancers.iter().map(|host| host.at);
-        let clients = self.hosts.clients.iter().map(|host| host.at);
+        let servers = self.hosts.name_servers.iter().map(|host| host.address);
+        let load_balancers = self.hosts.load_balancers.iter().map(|host| host.address);
+        let clients = self.hosts.clients.iter().map(|host| host.address);
         let all = servers.chain(load_balancers).chain(clients).map(IpAddr::V4);
         all.filter(|host| !hosts.contains(host)).collect()
     }
 
     pub(super) fn inject(&mut self, fault: &WireFault) {
-        for link in &fault.held {
+        for link in &fault.held_links {
             if add_reason(&mut self.held_links, link) {
                 self.sim.hold(link.0, link.1);
             }
         }
-        for host in &fault.stopped {
+        for host in &fault.stopped_hosts {
             if add_reason(&mut self.stopped_hosts, host) {
                 self.sim.crash(*host);
             }
         }
-        for machine in &fault.dead {
+        for machine in &fault.dead_machines {
             add_reason(&mut self.dead_machines, machine);
         }
         self.update_backends();
@@ -104,20 +113,20 @@ impl WireRun<'_> {
 
     pub(super) fn end_fault(&mut self, number: usize) {
         let fault = self.active.remove(&number).expect("it was injected");
-        if fault.for_good {
+        if fault.is_permanent {
             return;
         }
-        for link in &fault.held {
+        for link in &fault.held_links {
             if remove_reason(&mut self.held_links, link) {
                 self.sim.release(link.0, link.1);
             }
         }
-        for host in &fault.stopped {
+        for host in &fault.stopped_hosts {
             if remove_reason(&mut self.stopped_hosts, host) {
                 self.sim.bounce(*host);
             }
         }
-        for machine in &fault.dead {
+        for machine in &fault.dead_machines {
             remove_reason(&mut self.dead_machines, machine);
         }
         self.update_backends();
@@ -125,30 +134,30 @@ impl WireRun<'_> {
         self.log.note(self.now(), TimelineTrack::Fault, text);
     }
 
-    /// Whether each service has a backend left.
+    /// Records for each service whether it still has a backend.
     fn update_backends(&self) {
         for (service, has_backend) in self.hosts.services.iter().zip(&self.has_backend) {
             let mut backends = service.backends.iter();
-            let left = backends.any(|backend| !self.dead_machines.contains_key(backend));
-            has_backend.store(left, Ordering::Relaxed);
+            let is_up = backends.any(|backend| !self.dead_machines.contains_key(backend));
+            has_backend.store(is_up, Ordering::Relaxed);
         }
     }
 }
 
-/// True if no other fault holds or stops it.
+/// Counts a fault on a link, host or machine. Returns true if no other fault affects it.
 fn add_reason<K: Ord + Clone>(counts: &mut BTreeMap<K, u32>, key: &K) -> bool {
     let count = counts.entry(key.clone()).or_default();
     *count += 1;
     *count == 1
 }
 
-/// True if no other fault holds or stops it.
+/// Uncounts a fault on a link, host or machine. Returns true if no other fault affects it.
 fn remove_reason<K: Ord>(counts: &mut BTreeMap<K, u32>, key: &K) -> bool {
     let count = counts.get_mut(key).expect("it was counted");
     *count -= 1;
-    let none = *count == 0;
-    if none {
+    let is_last = *count == 0;
+    if is_last {
         counts.remove(key);
     }
-    none
+    is_last
 }

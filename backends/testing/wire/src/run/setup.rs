@@ -1,4 +1,4 @@
-//! The hosts of a run, and how far they are from each other.
+//! Sets up the hosts of a run, and the latencies between them.
 
 use super::WireRun;
 use crate::WARM_UP;
@@ -19,18 +19,18 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-/// How often hosts take turns. Messages arrive at the beginning of a turn.
+/// The interval at which hosts are scheduled. Messages arrive at the start of a tick.
 pub(crate) const TICK: Duration = Duration::from_millis(10);
 
-/// One way between machines of neighbouring regions: half of what is measured between clouds in
-/// Frankfurt and Paris.
-const ONE_WAY: Duration = Duration::from_millis(5);
+/// The one-way latency between machines in neighbouring regions: half the round-trip time that was measured between
+/// clouds in Frankfurt and Paris.
+const ONE_WAY_LATENCY: Duration = Duration::from_millis(5);
 
-/// Segments and connections that may wait at a socket. All segments of a held link arrive at once when
-/// it is released, and turmoil panics if there is no room for them.
+/// How many segments and connections may queue at a socket. All segments of a held link arrive together when the link
+/// is released, and turmoil panics if the queue is full.
 const SOCKET_CAPACITY: usize = 1 << 20;
 
-/// When every run begins: 2026-01-01.
+/// The start of every run: 2026-01-01.
 const EPOCH: Duration = Duration::from_secs(1_767_225_600);
 
 fn epoch() -> std::time::SystemTime {
@@ -43,8 +43,8 @@ impl<'a> WireRun<'a> {
             .rng_seed(seed)
             .epoch(epoch())
             .tick_duration(TICK)
-            .min_message_latency(ONE_WAY)
-            .max_message_latency(ONE_WAY)
+            .min_message_latency(ONE_WAY_LATENCY)
+            .max_message_latency(ONE_WAY_LATENCY)
             .simulation_duration(Duration::MAX)
             .tcp_capacity(SOCKET_CAPACITY)
             .udp_capacity(SOCKET_CAPACITY)
@@ -65,32 +65,32 @@ impl<'a> WireRun<'a> {
         run.add_name_servers();
         run.add_load_balancers();
         run.add_clients();
-        run.set_distances();
+        run.set_latencies();
         run
     }
 
     fn add_name_servers(&mut self) {
-        let labels = Arc::new(self.hosts.labels());
+        let labels = Arc::new(self.hosts.check_labels());
         for server in &self.hosts.name_servers {
-            let file = self.hosts.files[&server.provider].clone();
+            let config = self.hosts.dns_configs[&server.provider].clone();
             let seed = self.seed.stream(&server.name, "name-server").bits();
             let (name, labels) = (server.name.clone(), Arc::clone(&labels));
             let log = self.log.clone();
-            self.sim.host(server.at, move || {
-                let (name, file) = (name.clone(), file.clone());
-                name_server::run_name_server(name, file, seed, Arc::clone(&labels), log.clone())
+            self.sim.host(server.address, move || {
+                let (name, config) = (name.clone(), config.clone());
+                name_server::run_name_server(name, config, seed, Arc::clone(&labels), log.clone())
             });
         }
     }
 
     fn add_load_balancers(&mut self) {
         for balancer in &self.hosts.load_balancers {
-            let port = |role: &usize| {
-                let port = self.hosts.services[*role].port;
-                (port, Arc::clone(&self.has_backend[*role]))
+            let port = |service: &usize| {
+                let port = self.hosts.services[*service].port;
+                (port, Arc::clone(&self.has_backend[*service]))
             };
             let ports: Vec<(u16, HasBackend)> = balancer.services.iter().map(port).collect();
-            self.sim.host(balancer.at, move || {
+            self.sim.host(balancer.address, move || {
                 load_balancer::run_load_balancer(ports.clone())
             });
         }
@@ -120,26 +120,32 @@ impl<'a> WireRun<'a> {
                 .iter()
                 .filter(|s| s.provider == host.provider);
             let servers: Vec<SocketAddr> = servers
-                .map(|s| SocketAddr::from((s.at, name_server::PORT)))
+                .map(|s| SocketAddr::from((s.address, name_server::PORT)))
                 .collect();
             let name = Name::from_ascii(&host.hostname).expect("a manifest's names are names");
             let (seed, log, strict_ttl) = (self.seed, self.log.clone(), clients.strict_ttl);
-            self.sim.host(host.at, move || {
-                let of = (name.clone(), servers.clone());
-                let resolvers =
-                    WireResolvers::new(seed, &population.name, strict_ttl, of.0, of.1, log.clone());
+            self.sim.host(host.address, move || {
+                let lookup = (name.clone(), servers.clone());
+                let resolvers = WireResolvers::new(
+                    seed,
+                    &population.name,
+                    strict_ttl,
+                    lookup.0,
+                    lookup.1,
+                    log.clone(),
+                );
                 client::run_clients(Arc::clone(&population), resolvers, seed, log.clone())
             });
         }
     }
 
-    /// How far clients are from all other hosts.
-    fn set_distances(&self) {
+    /// Sets the latency between each client host and all other hosts.
+    fn set_latencies(&self) {
         for (clients, host) in self.scenario.clients.iter().zip(&self.hosts.clients) {
-            let here = IpAddr::V4(host.at);
+            let client = IpAddr::V4(host.address);
             let one_way = Duration::from_nanos(clients.round_trip().0 / 2);
-            for other in self.other_hosts(&[here]) {
-                self.sim.set_link_latency(here, other, one_way);
+            for other in self.other_hosts(&[client]) {
+                self.sim.set_link_latency(client, other, one_way);
             }
         }
     }

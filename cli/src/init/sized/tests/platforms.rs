@@ -1,4 +1,4 @@
-//! What belongs to the old platform, and existing hosts as the new one.
+//! Objects that belong to the old platform, and existing hosts as the new platform.
 
 use super::*;
 
@@ -78,7 +78,7 @@ fn much_smaller_design_warns_if_requests_are_missing() {
 }
 
 #[test]
-fn existing_hosts_get_the_least_size_that_survives_a_loss() {
+fn existing_hosts_get_the_smallest_size_that_survives_a_loss() {
     let dump = list(&[web(24, json!({}))]);
     let (files, _) = design_at("static", &dump, "--host 192.0.2.1,192.0.2.2,192.0.2.3");
     says(

@@ -1,4 +1,4 @@
-//! StatefulSets and databases, which have to survive in the design what they survive in the dump.
+//! StatefulSets and databases must survive the same losses in the design as in the dump.
 
 use super::*;
 
@@ -14,7 +14,7 @@ fn stateful_set(name: &str, replicas: u32) -> Value {
     )
 }
 
-/// Three instances of CloudNativePG in different zones, and a budget for the primary.
+/// Three CloudNativePG instances in different zones, and a PodDisruptionBudget for the primary.
 fn postgres(size: &str) -> Vec<Value> {
     let selector = json!({"matchLabels": {"cnpg.io/instanceRole": "primary"}});
     let mut items = vec![
@@ -181,9 +181,9 @@ fn database_stays_local_beside_the_claims_of_other_workloads() {
         let spec = &manifest.spec;
         for workload in &spec.workloads {
             assert_eq!(spec.has_local_volumes(workload), workload.name == "db");
-            assert!(workload.is_stateful() && workload.not_judged().is_none());
+            assert!(workload.is_stateful() && workload.unknown_verdict().is_none());
         }
-        // Longhorn gets a small disk on the database's nodes, so that it leaves their system disks alone.
+        // Longhorn gets a small disk on the database's nodes, so that it does not use their system disks.
         let prefix = if size == LARGE { "db" } else { "workers" };
         let own = pools.iter().filter(|it| it.name.starts_with(prefix));
         let disks = Vec::from_iter(own.map(|it| it.disks[0].size.0 >> 30));

@@ -23,7 +23,7 @@ const CHECKS: [&str; 11] = [
     "DNS record",
 ];
 
-/// A column for each provider; a check that did not run there has a dash.
+/// Renders a table with a column for each provider. A dash marks a check that did not run for that provider.
 pub(super) fn text(result: &TrialResult, trial: &Manifest) -> String {
     let providers = &trial.spec.providers;
     let cell = |provider: &str, check: &str| {
@@ -62,7 +62,7 @@ pub(super) fn text(result: &TrialResult, trial: &Manifest) -> String {
     out
 }
 
-/// Of the manifest it has only types, regions and images, and nothing on credentials.
+/// Renders the JSON report. It takes only types, regions and images from the manifest, and nothing about credentials.
 pub(super) fn to_json(result: &TrialResult, trial: &Manifest) -> String {
     let providers = trial.spec.providers.iter().map(|provider| {
         let pool = trial

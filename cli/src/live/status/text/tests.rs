@@ -12,21 +12,21 @@ use quorate_reconcile::engine::ScalingStatus;
 use quorate_reconcile::plan::{Plan, plan};
 use std::sync::Arc;
 
-/// The status of a healthy cluster after a change of its observation. That gets a control plane and a worker.
-fn changed(change: impl FnOnce(&mut Observation, [&Node; 2])) -> Status {
+/// The status of a healthy cluster after `change` edits its observation, given a control plane node and a worker.
+fn status_after(change: impl FnOnce(&mut Observation, [&Node; 2])) -> Status {
     let file = include_bytes!("../../../../../scenarios/manifests/three-clouds.yaml");
     let manifest = quorate_manifest::manifest::load(file, None)
         .manifest
         .unwrap();
     let topology = Topology::resolve(&Arc::new(manifest), &TopologyInputs::default());
     let desired = Desired::of(Arc::new(topology.unwrap()));
-    let mut seen = Observation::as_desired(&desired);
+    let mut observed = Observation::as_desired(&desired);
     let last = |role| desired.topology.with_role(role).last().unwrap();
-    change(&mut seen, [Role::ControlPlane, Role::Worker].map(last));
+    change(&mut observed, [Role::ControlPlane, Role::Worker].map(last));
     Status {
-        rows: resources::rows(&desired, &seen),
+        rows: resources::rows(&desired, &observed),
         desired,
-        seen,
+        observed,
         mesh: Vec::new(),
         plan: Plan::default(),
         scaling: ScalingStatus::default(),
@@ -36,7 +36,7 @@ fn changed(change: impl FnOnce(&mut Observation, [&Node; 2])) -> Status {
     }
 }
 
-fn printed(status: &Status, nodes: bool) -> String {
+fn render(status: &Status, nodes: bool) -> String {
     let view = View {
         nodes,
         resources: false,
@@ -47,12 +47,12 @@ fn printed(status: &Status, nodes: bool) -> String {
     text(status, "", &view)
 }
 
-/// Its text with `--nodes`.
-fn shown(change: impl FnOnce(&mut Observation, [&Node; 2])) -> String {
-    printed(&changed(change), true)
+/// Renders the status after `change`, as with `--nodes`.
+fn render_with_nodes(change: impl FnOnce(&mut Observation, [&Node; 2])) -> String {
+    render(&status_after(change), true)
 }
 
-/// The column of states, in its order.
+/// Returns the state column of the node table, from top to bottom.
 fn states(text: &str) -> Vec<&str> {
     let rows = text.lines().skip_while(|line| !line.starts_with("node "));
     let rows = rows.take_while(|line| !line.is_empty());
@@ -61,29 +61,30 @@ fn states(text: &str) -> Vec<&str> {
     cells.map(|state| state.unwrap().trim()).collect()
 }
 
-fn silence() -> ApiError {
+fn timeout_error() -> ApiError {
     ApiError::new(ErrorClass::Retryable, "timed out")
 }
 
 #[test]
 fn healthy_cluster_has_a_line_for_each_node_and_nothing_else() {
-    let text = shown(|_, _| {});
+    let text = render_with_nodes(|_, _| {});
     let states = states(&text);
     assert!(
         states.len() > 6 && states.iter().all(|it| *it == "ok"),
         "{text}"
     );
-    let begin = format!(
+    let prefix = format!(
         "Cluster shop is healthy: {} nodes, none with a problem.\nNothing to do.\nOK: ",
         states.len()
     );
-    assert!(text.starts_with(&begin), "{text}");
+    assert!(text.starts_with(&prefix), "{text}");
 }
 
 #[test]
-fn problems_come_first_and_are_said_once() {
-    let text = shown(|seen, [control_plane, worker]| {
-        seen.machines.insert(worker.id.clone(), Err(silence()));
+fn problems_come_first_and_are_reported_once() {
+    let text = render_with_nodes(|seen, [control_plane, worker]| {
+        seen.machines
+            .insert(worker.id.clone(), Err(timeout_error()));
         let cluster = seen.cluster.as_mut().unwrap().as_mut().unwrap();
         let mut members = cluster.members.iter_mut();
         members
@@ -101,7 +102,7 @@ fn problems_come_first_and_are_said_once() {
 
 #[test]
 fn machine_that_refuses_the_login_is_not_unreachable() {
-    let text = shown(|seen, [_, worker]| {
+    let text = render_with_nodes(|seen, [_, worker]| {
         let refusal = ApiError::new(ErrorClass::Auth, "the login is refused");
         seen.machines.insert(worker.id.clone(), Err(refusal));
     });
@@ -112,8 +113,9 @@ fn machine_that_refuses_the_login_is_not_unreachable() {
 
 #[test]
 fn stopped_machine_is_named_by_its_provider_and_not_by_ssh() {
-    let text = shown(|seen, [_, worker]| {
-        seen.machines.insert(worker.id.clone(), Err(silence()));
+    let text = render_with_nodes(|seen, [_, worker]| {
+        seen.machines
+            .insert(worker.id.clone(), Err(timeout_error()));
         let mut listed = seen.providers.values_mut().flatten().flatten();
         listed.find(|it| it.id == worker.id).unwrap().state = MachineState::Stopped;
     });
@@ -126,7 +128,7 @@ fn stopped_machine_is_named_by_its_provider_and_not_by_ssh() {
 
 #[test]
 fn what_cannot_be_observed_is_not_ok() {
-    let text = shown(|seen, _| seen.cluster = Some(Err(silence())));
+    let text = render_with_nodes(|seen, _| seen.cluster = Some(Err(timeout_error())));
     let mut nodes = text.lines().filter(|line| line.contains(" worker "));
     assert!(
         nodes.clone().count() > 0 && nodes.all(|it| it.contains(" unknown ")),
@@ -134,9 +136,9 @@ fn what_cannot_be_observed_is_not_ok() {
     );
     assert_eq!(text.matches("timed out").count(), 1, "{text}");
 
-    let text = shown(|seen, [_, worker]| {
+    let text = render_with_nodes(|seen, [_, worker]| {
         seen.providers
-            .insert(worker.provider.clone(), Err(silence()));
+            .insert(worker.provider.clone(), Err(timeout_error()));
     });
     assert_eq!(states(&text)[0], "unknown", "{text}");
     assert_eq!(text.matches("timed out").count(), 1, "{text}");
@@ -144,40 +146,40 @@ fn what_cannot_be_observed_is_not_ok() {
 
 #[test]
 fn summary_of_a_healthy_cluster_has_four_lines() {
-    let text = printed(&changed(|_, _| {}), false);
+    let text = render(&status_after(|_, _| {}), false);
     assert_eq!(text.lines().count(), 4, "{text}");
     assert!(text.contains(" nodes; etcd 3/3, tolerates 1"), "{text}");
 }
 
 #[test]
 fn verdict_names_the_worst_state() {
-    let begins = |verdict: &str, change: fn(&mut Observation)| {
-        let mut status = changed(|seen, _| change(seen));
-        status.plan = plan(&status.desired, &status.seen);
-        let text = printed(&status, false);
+    let assert_verdict = |verdict: &str, change: fn(&mut Observation)| {
+        let mut status = status_after(|seen, _| change(seen));
+        status.plan = plan(&status.desired, &status.observed);
+        let text = render(&status, false);
         assert!(
             text.starts_with(&format!("Cluster shop {verdict}")),
             "{text}"
         );
         assert!(text.lines().count() <= 25, "{text}");
     };
-    begins("has not been created yet", |seen| {
+    assert_verdict("has not been created yet", |seen| {
         *seen = Observation::default()
     });
-    begins("was never finished", |seen| {
+    assert_verdict("was never finished", |seen| {
         seen.history.initialised = false;
         seen.cluster = None;
     });
-    begins("could not be fully observed", |seen| {
-        seen.cluster = Some(Err(silence()))
+    assert_verdict("could not be fully observed", |seen| {
+        seen.cluster = Some(Err(timeout_error()))
     });
-    begins("has no etcd quorum", |seen| {
+    assert_verdict("has no etcd quorum", |seen| {
         let cluster = seen.cluster.as_mut().unwrap().as_mut().unwrap();
         for member in &mut cluster.members {
             member.healthy = false;
         }
     });
-    begins("needs attention", |seen| {
+    assert_verdict("needs attention", |seen| {
         let report = seen.machines.values_mut().flatten().next().unwrap();
         report.certificates = Some(CertificateReport {
             expires_s: 0,
@@ -189,20 +191,23 @@ fn verdict_names_the_worst_state() {
 #[test]
 fn equal_problems_share_a_line_and_those_that_do_not_fit_are_counted() {
     let all_fail = |detail: fn(&str) -> String| {
-        changed(|seen, _| {
+        status_after(|seen, _| {
             for (id, report) in &mut seen.machines {
                 *report = Err(ApiError::new(ErrorClass::Retryable, detail(id.as_str())));
             }
         })
     };
-    let equal = printed(&all_fail(|_| "refused".to_owned()), false);
+    let equal = render(&all_fail(|_| "refused".to_owned()), false);
     assert_eq!(equal.matches("refused").count(), 1, "{equal}");
     let status = all_fail(|id| format!("{id} {}refused", "very ".repeat(100)));
-    let short = printed(&status, false);
+    let short = render(&status, false);
     assert!(short.lines().count() <= 25, "{short}");
     assert!(short.contains(" more; use --full\n  fix: check"), "{short}");
-    let full = printed(&status, true);
-    assert_eq!(full.matches("refused").count(), status.seen.machines.len());
+    let full = render(&status, true);
+    assert_eq!(
+        full.matches("refused").count(),
+        status.observed.machines.len()
+    );
 }
 
 #[test]
@@ -218,7 +223,7 @@ fn outdated_agents_and_pending_updates_are_warnings() {
             "quorate-balancer`",
         ),
     ] {
-        let text = shown(|seen, [_, worker]| {
+        let text = render_with_nodes(|seen, [_, worker]| {
             let report = seen.machines.get_mut(&worker.id).unwrap();
             report.as_mut().unwrap().software = from_value(software).unwrap();
         });

@@ -79,11 +79,11 @@ impl Mesh {
         self.all_avoid(&[]) && self.agents.iter().all(|it| it.relay_orders().is_empty())
     }
 
-    /// Runs until a condition holds, and returns whether it did in time.
-    fn within(&mut self, ticks: u64, holds: impl Fn(&Self) -> bool) -> bool {
+    /// Runs until `condition` is true, and returns whether that happened within `ticks`.
+    fn within(&mut self, ticks: u64, condition: impl Fn(&Self) -> bool) -> bool {
         (0..ticks).any(|_| {
             self.run(1);
-            holds(self)
+            condition(self)
         })
     }
 }
@@ -107,7 +107,7 @@ fn all_agents_avoid_a_degraded_provider_within_twelve_seconds() {
                 "{fault:?}, seed {seed}"
             );
             mesh.run(100);
-            mesh.always(200, |it| it.all_avoid(&[0, 3, 6]) && it.has_no_detour());
+            mesh.always(200, |it| it.all_avoid(&[0, 3, 6]) && it.has_no_relay());
             let avoidance = mesh.agents[4].avoidance();
             assert_eq!(avoidance.provider.as_deref(), Some("a"));
             assert_eq!(avoidance.machines[&address(3)], symptom);
@@ -121,7 +121,7 @@ fn heavy_loss_at_a_provider_rarely_looks_like_a_failed_link() {
     let starts_relay = |seed: &u64| {
         let mut mesh = Mesh::measured(*seed);
         mesh.degrade(loss(60), crosses_a);
-        mesh.within(120, |it| !it.has_no_detour())
+        mesh.within(120, |it| !it.has_no_relay())
     };
     let seeds: Vec<_> = (0..30).filter(starts_relay).collect();
     assert!(seeds.len() <= 2, "{seeds:?}");
@@ -166,7 +166,7 @@ fn one_degraded_node_is_avoided_without_its_provider() {
 }
 
 #[test]
-fn a_fault_of_all_paths_changes_nothing_when_it_begins_or_ends() {
+fn a_fault_of_all_paths_changes_nothing_when_it_starts_or_ends() {
     for seed in SEEDS {
         for fault in [
             loss(2),
@@ -296,9 +296,10 @@ fn a_degraded_path_is_relayed_through_the_third_provider() {
             mesh.always(120, |it| it.all_avoid(&[]));
             let is_relayed = |mesh: &Mesh| {
                 mesh.pairs()
-                    .all(|(a, b)| mesh.hubs(a, b)[0].is_some() == joins_a_and_b(a, b))
+                    .all(|(a, b)| mesh.relay_nodes(a, b)[0].is_some() == joins_a_and_b(a, b))
             };
-            let differs = |it: &Mesh| !(is_relayed(it) && it.is_whole() && it.all_avoid(&[]));
+            let differs =
+                |it: &Mesh| !(is_relayed(it) && it.is_fully_connected() && it.all_avoid(&[]));
             assert!(!mesh.within(100, differs), "{fault:?}, seed {seed}");
             mesh.faults.clear();
             mesh.run(200);
@@ -308,7 +309,7 @@ fn a_degraded_path_is_relayed_through_the_third_provider() {
                 "{fault:?}, seed {seed}"
             );
             assert!(
-                mesh.within(3, Mesh::has_no_detour),
+                mesh.within(3, Mesh::has_no_relay),
                 "both ends return together"
             );
         }
@@ -321,7 +322,7 @@ fn no_relay_is_ordered_while_an_agent_would_not_follow() {
     mesh.stopped.insert(4);
     mesh.run(150);
     mesh.degrade(LARGE, joins_a_and_b);
-    mesh.always(200, |it| it.has_no_detour() && it.is_whole());
+    mesh.always(200, |it| it.has_no_relay() && it.is_fully_connected());
 }
 
 #[test]
@@ -337,7 +338,7 @@ fn a_flapping_link_causes_at_most_three_switches_in_ten_minutes() {
                 }
                 mesh.run(1);
                 let state = mesh.agents[1].state_of(address(3));
-                let is_away = state != PeerHealth::Answers || mesh.hubs(1, 3)[0].is_some();
+                let is_away = state != PeerHealth::Responds || mesh.relay_nodes(1, 3)[0].is_some();
                 if state != PeerHealth::Unknown && is_away == (switches.len() % 2 == 0) {
                     switches.push(tick);
                 }

@@ -1,4 +1,4 @@
-//! Turns the Clusters of CloudNativePG from custom resources into controllers. Dumps need none of this: they have
+//! Turns CloudNativePG Clusters from custom resources into controllers. Dumps do not need this, because they contain
 //! the pods.
 
 use super::PostgresClusters;
@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 
 impl PostgresClusters {
-    /// Takes the Clusters of the file that `objects` has read last. `namespace` is that of objects without one.
+    /// Converts the Clusters of the file that `objects` read last. `namespace` is the default for objects without one.
     pub(in crate::import) fn take_from(
         &mut self,
         objects: &mut Objects,
@@ -38,7 +38,7 @@ impl PostgresClusters {
             let key = (kind.clone(), name.clone());
             controller.line = objects.custom.get(&key).map_or(0, |it| it.line);
             if self.0.get(&name).is_some_and(|known| *known != spec) {
-                objects.note(Unknown {
+                objects.add_unknown(Unknown {
                     line: controller.line,
                     ..Unknown::new(UnknownReason::Duplicate, &format!("{kind} {name}"), "")
                 });
@@ -57,7 +57,8 @@ fn read(
     namespace: Option<&str>,
 ) -> Result<(Name, Controller, ClusterSpec), ReadError> {
     let filtered = filter(raw, "PostgresCluster")?;
-    let Object { metadata, spec, .. }: Object<ClusterSpec> = raw.with(&filtered.json).parse()?;
+    let Object { metadata, spec, .. }: Object<ClusterSpec> =
+        raw.with_json(&filtered.json).parse()?;
     let name = metadata.name().name;
     let own = text_at(raw.json, &["metadata", "namespace"]);
     let metadata = json!({
@@ -68,7 +69,8 @@ fn read(
     });
     let object: Value = json!({"metadata": metadata, "spec": spec.as_stateful_set(&name)});
     let text = object.to_string();
-    let (name, mut controller) = Controller::read(&raw.with(text.as_bytes()), &filtered.unknown)?;
+    let (name, mut controller) =
+        Controller::read(&raw.with_json(text.as_bytes()), &filtered.unknown)?;
     for (key, harmless) in SUSPENSIONS {
         if text_at(raw.json, &["metadata", "annotations", key]).is_some_and(|it| it != harmless) {
             let rules = &mut Arc::make_mut(&mut controller.pod).unknown_rules;

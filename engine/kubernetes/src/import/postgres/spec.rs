@@ -1,5 +1,5 @@
-//! The spec of a Cluster of CloudNativePG, and the pods and claims that its operator makes of it
-//! (`pkg/specs/pods.go` of CloudNativePG 1.30).
+//! The spec of a CloudNativePG Cluster, and the pods and claims that its operator creates from it (`pkg/specs/pods.go`
+//! of CloudNativePG 1.30).
 
 use quorate_placement::Labels;
 use serde::Deserialize;
@@ -51,9 +51,9 @@ struct Affinity {
     #[serde(rename = "nodeAffinity")]
     nodes: Value,
     #[serde(rename = "additionalPodAffinity")]
-    near: Value,
+    extra_affinity: Value,
     #[serde(rename = "additionalPodAntiAffinity")]
-    away: Value,
+    extra_anti_affinity: Value,
 }
 
 #[derive(Deserialize, Default, PartialEq)]
@@ -90,9 +90,9 @@ struct Synchronous {
 pub(super) enum Commit {
     /// Only the primary.
     Asynchronous,
-    /// Standbys, as far as they are ready.
+    /// Standbys, but only while they are ready.
     ReadyStandbys,
-    /// So many standbys. With fewer, writes stop.
+    /// This many standbys. With fewer, writes stop.
     Standbys(u32),
 }
 
@@ -141,10 +141,10 @@ impl ClusterSpec {
         })
     }
 
-    /// By default, it meets the Pod Security Standard `restricted`.
+    /// The pod spec. By default, it meets the Pod Security Standard `restricted`.
     fn pod(&self, selector: &Value) -> Value {
-        let usual = json!({"type": "RuntimeDefault"});
-        let profile = self.seccomp_profile.as_ref().unwrap_or(&usual);
+        let default = json!({"type": "RuntimeDefault"});
+        let profile = self.seccomp_profile.as_ref().unwrap_or(&default);
         let of_pod = json!({"runAsNonRoot": true, "seccompProfile": profile});
         let of_container =
             json!({"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}});
@@ -174,7 +174,12 @@ fn with_defaults(own: Option<&Value>, mut defaults: Value) -> Value {
 
 impl Affinity {
     fn of_pod(&self, selector: &Value) -> Value {
-        let terms = |key: &str| self.away[key].as_array().cloned().unwrap_or_default();
+        let terms = |key: &str| {
+            self.extra_anti_affinity[key]
+                .as_array()
+                .cloned()
+                .unwrap_or_default()
+        };
         let (mut required, mut preferred) = (terms(REQUIRED), terms(PREFERRED));
         let key = match self.topology_key.as_str() {
             "" => "kubernetes.io/hostname",
@@ -189,7 +194,7 @@ impl Affinity {
         }
         json!({
             "nodeAffinity": self.nodes,
-            "podAffinity": self.near,
+            "podAffinity": self.extra_affinity,
             "podAntiAffinity": {REQUIRED: required, PREFERRED: preferred},
         })
     }
@@ -197,7 +202,7 @@ impl Affinity {
 
 impl Storage {
     fn claim(&self, name: &str) -> Value {
-        // Charts print empty values for what they do not use.
+        // Helm charts render empty values for the fields that they do not use.
         let first = |all: [&Value; 2]| {
             all.into_iter()
                 .find(|it| !it.is_null() && **it != "")

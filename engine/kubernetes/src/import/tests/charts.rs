@@ -85,18 +85,18 @@ fn shared_budget_keeps_its_name_and_counts_all_its_pods() {
         ),
     ];
     let (manifest, _) = imported(&json!([]), &objects);
-    for (name, kept) in [("stable", 1), ("canary", 0)] {
+    for (name, min_available) in [("stable", 1), ("canary", 0)] {
         let workload = named(&manifest, name);
         assert_eq!(workload.budgets()[0].name, "default/all");
         assert_eq!(
             (workload.disruption_budget(), workload.needed_pods(&[])),
-            (kept, 1)
+            (min_available, 1)
         );
     }
 }
 
 #[test]
-fn webhook_is_a_dependency_or_is_named_as_unknown() {
+fn webhook_is_a_dependency_or_is_reported_as_unknown() {
     for (field, value, is_dependency, is_unknown) in [
         ("failurePolicy", json!("Fail"), true, false),
         ("failurePolicy", json!("Ignore"), false, false),
@@ -149,7 +149,7 @@ fn webhook_is_a_dependency_or_is_named_as_unknown() {
 }
 
 #[test]
-fn pods_that_are_not_simulated_are_named_unless_an_entry_describes_them() {
+fn unsimulated_pods_are_reported_unless_an_entry_describes_them() {
     let database = |name| object("example.com/v1", "Database", name, &json!({"instances": 2}));
     let mut test = object("v1", "Pod", "test", &json!({}));
     test["metadata"]["annotations"] = json!({"helm.sh/hook": "test"});
@@ -200,14 +200,14 @@ fn services_may_select_labels_that_pods_get_at_run_time() {
 }
 
 #[test]
-fn class_of_the_provider_with_all_workers_is_judged() {
-    for (class, is_judged) in [("longhorn-aws", true), ("longhorn-htz", false)] {
+fn class_of_the_provider_with_all_workers_is_evaluated() {
+    for (class, is_evaluated) in [("longhorn-aws", true), ("longhorn-htz", false)] {
         let spec = json!({"volumeClaimTemplates": [claim(Some(class))]});
         let (manifest, _) = imported(
             &json!([]),
             &[controller("StatefulSet", "db", &spec, &json!({}))],
         );
-        assert_eq!(keys(&manifest).is_empty(), is_judged, "{class}");
+        assert_eq!(keys(&manifest).is_empty(), is_evaluated, "{class}");
     }
 }
 

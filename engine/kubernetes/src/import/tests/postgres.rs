@@ -1,4 +1,4 @@
-//! Clusters of CloudNativePG.
+//! CloudNativePG Clusters.
 
 use super::*;
 use quorate_manifest::manifest::{Replication, WhenUnsatisfiable};
@@ -128,10 +128,11 @@ fn failover_waits_for_the_operator_if_the_files_have_it() {
     assert_eq!(db.operator.as_deref(), Some("cnpg-controller-manager"));
     assert_eq!(replication(db).failover.0.as_secs(), 42);
     let (without, _) = database(&json!([]), &json!({"failoverDelay": 100}));
-    let noticed = quorate_rules::Timers::of(manifest.spec.kubernetes.as_ref().unwrap()).noticed();
+    let detection =
+        quorate_rules::Timers::of(manifest.spec.kubernetes.as_ref().unwrap()).detection_time();
     assert_eq!(
         replication(&without).failover.0.as_secs(),
-        noticed.as_secs() + 142
+        detection.as_secs() + 142
     );
 }
 
@@ -159,7 +160,7 @@ fn settings_that_are_not_modeled_make_the_verdict_unknown() {
     ] {
         let (db, codes) = database(&json!([{"name": "db", "operator": "cart"}]), &fields);
         assert_eq!(codes, ["workload-not-judged"], "{fields}");
-        assert!(db.not_judged().unwrap().contains(why), "{db:?}");
+        assert!(db.unknown_verdict().unwrap().contains(why), "{db:?}");
         assert_eq!(db.operator.is_some(), db.is_database());
     }
     let (_, codes) = imported(&json!([]), &[cluster(&json!({"instances": "many"}))]);

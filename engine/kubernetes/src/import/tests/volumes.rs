@@ -1,4 +1,4 @@
-//! The size and the StorageClass of claims, and what is assumed of other objects.
+//! The size and the StorageClass of claims, and the assumptions about other objects.
 
 use super::*;
 
@@ -45,8 +45,8 @@ fn claims_of_local_storage_are_local_beside_replicated_storage() {
         };
         import(&mut manifest, &[file]);
         let db = named(&manifest, "db");
-        let is_judged = db.not_judged().is_none();
-        let found = is_judged.then(|| manifest.spec.has_local_volumes(db));
+        let is_evaluated = db.unknown_verdict().is_none();
+        let found = is_evaluated.then(|| manifest.spec.has_local_volumes(db));
         assert_eq!(found, is_local, "{claims:?}");
     }
 }

@@ -1,4 +1,4 @@
-//! Compares mappings with the fields that their schema has.
+//! Validates mappings against the fields of their schema.
 
 use super::{SchemaValidator, YamlLocation};
 use crate::decimal::comma_fix;
@@ -14,10 +14,10 @@ use serde_json::Value;
 struct ObjectFields<'s> {
     fields: Vec<(&'s str, &'s Value)>,
     required: Vec<&'s str>,
-    /// Other fields than these are mistakes.
-    closed: bool,
-    /// What other fields hold, where any are allowed.
-    others: Option<&'s Value>,
+    /// Whether other fields are errors.
+    is_closed: bool,
+    /// The schema of additional fields, if any are allowed.
+    additional: Option<&'s Value>,
 }
 
 impl<'s> SchemaValidator<'s> {
@@ -26,33 +26,34 @@ impl<'s> SchemaValidator<'s> {
         schema: &'s Value,
         node: &YamlNode,
         entries: &[YamlEntry],
-        place: &YamlLocation,
+        location: &YamlLocation,
     ) {
         let mut shape = ObjectFields::default();
         self.gather(schema, node, &mut shape);
         let mut entries = entries.iter().peekable();
         while let Some(entry) = entries.next() {
-            let place = place.field(entry);
-            if shape.closed
-                && let Some((number, fix)) = entries.peek().and_then(|next| cut(entry, next))
+            let location = location.field(entry);
+            if shape.is_closed
+                && let Some((number, fix)) =
+                    entries.peek().and_then(|next| decimal_comma(entry, next))
             {
                 let message = format!("the comma in {} ends the value", quote(&number));
-                self.error("decimal-mark", &place, message, fix);
+                self.error("decimal-mark", &location, message, fix);
                 entries.next();
                 continue;
             }
             let known = shape.fields.iter().find(|(name, _)| *name == entry.key);
-            match (known, shape.others) {
-                (Some((_, inner)), _) => self.node(inner, &entry.value, &place),
-                (None, Some(inner)) => self.node(inner, &entry.value, &place),
-                (None, None) => self.unknown(&shape, entry, &place),
+            match (known, shape.additional) {
+                (Some((_, inner)), _) => self.node(inner, &entry.value, &location),
+                (None, Some(inner)) => self.node(inner, &entry.value, &location),
+                (None, None) => self.report_unknown(&shape, entry, &location),
             }
         }
         for name in &shape.required {
             if node.get(name).is_none() {
                 let inner = shape.fields.iter().find(|(field, _)| field == name);
-                let about = inner.and_then(|(_, inner)| inner.word("description"));
-                let message = match about.map(first_clause) {
+                let description = inner.and_then(|(_, inner)| inner.string("description"));
+                let message = match description.map(first_clause) {
                     Some(text) if !text.is_empty() => format!("`{name}` is missing ({text})"),
                     Some(_) | None => format!("`{name}` is missing"),
                 };
@@ -61,30 +62,35 @@ impl<'s> SchemaValidator<'s> {
                         .expected(&self.definitions.alternatives(inner))
                 });
                 let fix = format!("add `{name}:` and {expected}");
-                self.error("missing-field", place, message, fix);
+                self.error("missing-field", location, message, fix);
             }
         }
     }
 
-    /// A field that the type does not have: refused, or read over with a warning.
-    fn unknown(&mut self, shape: &ObjectFields<'_>, entry: &YamlEntry, place: &YamlLocation) {
-        if shape.fields.is_empty() && !shape.closed {
+    /// Reports an unknown field: as an error if the object is closed, otherwise as a warning.
+    fn report_unknown(
+        &mut self,
+        shape: &ObjectFields<'_>,
+        entry: &YamlEntry,
+        location: &YamlLocation,
+    ) {
+        if shape.fields.is_empty() && !shape.is_closed {
             return;
         }
-        let free = shape.fields.iter().map(|(name, _)| *name);
-        let aliases = shape.fields.iter().filter_map(|(_, it)| it.word(ALIAS));
-        let near = nearest(&entry.key, free.clone().chain(aliases));
-        let fix = near.map_or_else(
+        let names = shape.fields.iter().map(|(name, _)| *name);
+        let aliases = shape.fields.iter().filter_map(|(_, it)| it.string(ALIAS));
+        let suggestion = nearest(&entry.key, names.clone().chain(aliases));
+        let fix = suggestion.map_or_else(
             || {
                 format!(
                     "remove it; known here: {}",
-                    free.collect::<Vec<_>>().join(", ")
+                    names.collect::<Vec<_>>().join(", ")
                 )
             },
-            |near| format!("write `{near}`"),
+            |suggestion| format!("write `{suggestion}`"),
         );
         let name = quote(&entry.key);
-        let (severity, message) = if shape.closed {
+        let (severity, message) = if shape.is_closed {
             (Severity::Error, format!("there is no field {name} here"))
         } else {
             (
@@ -92,14 +98,14 @@ impl<'s> SchemaValidator<'s> {
                 format!("the field {name} is unknown and has no effect"),
             )
         };
-        let finding = Finding::error("unknown-field", &place.path, message).fix(fix);
+        let finding = Finding::error("unknown-field", &location.path, message).fix(fix);
         self.report(severity, finding, entry.key_span);
     }
 
-    /// Collects an object's fields: its own, those of what it refers to, and those of the
-    /// alternative that the node looks like.
+    /// Collects an object's fields: its own, those of the schemas that it references, and those of the alternative that
+    /// the node resembles.
     fn gather(&self, schema: &'s Value, node: &YamlNode, shape: &mut ObjectFields<'s>) {
-        if let Some(name) = schema.word("$ref") {
+        if let Some(name) = schema.string("$ref") {
             self.gather(self.definitions.definition(name), node, shape);
         }
         for part in schema.list("allOf") {
@@ -126,22 +132,22 @@ impl<'s> SchemaValidator<'s> {
             .extend(schema.list("required").iter().filter_map(Value::as_str));
         for name in ["additionalProperties", "unevaluatedProperties"] {
             match schema.keyword(name) {
-                Some(Value::Bool(false)) => shape.closed = true,
-                Some(inner @ Value::Object(_)) => shape.others = Some(inner),
+                Some(Value::Bool(false)) => shape.is_closed = true,
+                Some(inner @ Value::Object(_)) => shape.additional = Some(inner),
                 Some(_) | None => {}
             }
         }
     }
 }
 
-/// A number that its comma cut in two, with the fix: `{ cpu: 1,5 }` is `cpu: 1` and a field `5`.
-fn cut(entry: &YamlEntry, next: &YamlEntry) -> Option<(String, String)> {
+/// Detects a number that YAML split at its comma, and returns it with the fix: `{ cpu: 1,5 }` is `cpu: 1` and `5`.
+fn decimal_comma(entry: &YamlEntry, next: &YamlEntry) -> Option<(String, String)> {
     let number = format!("{},{}", entry.value.text()?, next.key);
     let fix = comma_fix(&number).filter(|_| json_type(&next.value) == "null")?;
     Some((number, fix))
 }
 
-/// A description up to its first period or semicolon. One inside a word, as in `example.com`, does not count.
+/// A description up to its first period or semicolon. A period inside a word, as in `example.com`, does not count.
 fn first_clause(text: &str) -> &str {
     let mut ends = text.match_indices(['.', ';']).map(|(at, _)| at);
     let end = ends.find(|at| {

@@ -1,4 +1,4 @@
-//! Says why a node has none of the types that its schema allows, and how to correct it.
+//! Explains why a node has none of the types that its schema allows, and how to correct it.
 
 use super::{SchemaValidator, YamlLocation};
 use crate::diagnostic::nearest;
@@ -6,16 +6,16 @@ use crate::document::alternatives::{ResolvedSchema, accepts, join_with_or, json_
 use crate::document::schema::SchemaKeywords;
 use crate::yaml::{YamlNode, YamlScalar, YamlStyle, YamlValue, quote};
 
-/// The schema keyword of settings whose presence turns a feature on.
+/// The schema keyword that marks settings whose presence enables a feature.
 const ENABLED_IF_SET: &str = "x-enabled-if-set";
 
 impl<'s> SchemaValidator<'s> {
-    /// Reports a mapping that is none of several kinds of object, where it can be said why.
-    pub(super) fn no_alternative(
+    /// Reports a mapping that matches no object alternative, if the reason is known. Returns whether it reported one.
+    pub(super) fn report_no_match(
         &mut self,
         all: &[ResolvedSchema<'s>],
         node: &YamlNode,
-        place: &YamlLocation,
+        location: &YamlLocation,
     ) -> bool {
         if let Some((tag, values)) = self.definitions.tag(all) {
             let list = quoted_list(&values);
@@ -24,7 +24,7 @@ impl<'s> SchemaValidator<'s> {
                     let message = format!("`{tag}` is missing: it says which kind this is");
                     self.error(
                         "missing-field",
-                        place,
+                        location,
                         message,
                         format!("add `{tag}:` and {list}"),
                     );
@@ -33,7 +33,7 @@ impl<'s> SchemaValidator<'s> {
                 Some(entry) => match entry.value.text() {
                     Some(text) if values.contains(&text) => false,
                     text => {
-                        let inner = place.field(entry);
+                        let inner = location.field(entry);
                         let message = format!("`{tag}` is none of {list}");
                         let near = text.and_then(|text| nearest(text, values.iter().copied()));
                         let fix = near.map_or(format!("write {list}"), |n| format!("write `{n}`"));
@@ -42,7 +42,7 @@ impl<'s> SchemaValidator<'s> {
                     }
                 },
             }
-        } else if let Some(names) = self.definitions.exclusive(all) {
+        } else if let Some(names) = self.definitions.exclusive_fields(all) {
             let YamlValue::Mapping(entries) = &node.value else {
                 return false;
             };
@@ -62,8 +62,8 @@ impl<'s> SchemaValidator<'s> {
                 (_, 0) => format!("add {list}"),
                 (_, _) => format!("keep one of {list}"),
             };
-            let head = unknown.map_or(place.head, |entry| entry.key_span);
-            let path = place.path.clone();
+            let head = unknown.map_or(location.head, |entry| entry.key_span);
+            let path = location.path.clone();
             self.error("one-of", &YamlLocation { path, head }, message, fix);
             true
         } else {
@@ -75,10 +75,10 @@ impl<'s> SchemaValidator<'s> {
         &mut self,
         all: &[ResolvedSchema<'s>],
         node: &YamlNode,
-        place: &YamlLocation,
+        location: &YamlLocation,
     ) {
         let expected = self.definitions.expected(all);
-        let here = match &node.value {
+        let actual = match &node.value {
             YamlValue::Scalar { text, .. } => match node.scalar() {
                 None | Some(YamlScalar::Null) => "the value is empty".to_owned(),
                 Some(YamlScalar::Text(_)) => format!("{} is text", quote(text)),
@@ -90,7 +90,10 @@ impl<'s> SchemaValidator<'s> {
             YamlValue::Sequence(_) => "this is a list".to_owned(),
             YamlValue::Mapping(_) => "this is a mapping".to_owned(),
         };
-        let words: Vec<&str> = all.iter().flat_map(|plain| plain.schema.words()).collect();
+        let words: Vec<&str> = all
+            .iter()
+            .flat_map(|plain| plain.schema.enum_values())
+            .collect();
         let text = node.text().unwrap_or_default();
         if !words.is_empty() && json_type(node) == "string" {
             let message = format!("{} is not {expected}", quote(text));
@@ -98,22 +101,22 @@ impl<'s> SchemaValidator<'s> {
             let fix = near.map_or(format!("write {expected}"), |near| {
                 format!("write `{near}`")
             });
-            return self.error("unknown-word", place, message, fix);
+            return self.error("unknown-word", location, message, fix);
         }
-        let takes = |kind: &str| all.iter().any(|plain| accepts(plain.schema, kind));
-        // Quotes do not give a number the unit that it lacks.
-        let has_form = all.iter().any(|it| it.schema.keyword("examples").is_some());
+        let allows = |kind: &str| all.iter().any(|plain| accepts(plain.schema, kind));
+        // Quoting a number does not add its missing unit.
+        let has_format = all.iter().any(|it| it.schema.keyword("examples").is_some());
         let is_switch = all
             .iter()
             .any(|it| it.schema.keyword(ENABLED_IF_SET).is_some());
         let fix = match json_type(node) {
-            _ if is_switch => switch_fix(place, text),
+            _ if is_switch => switch_fix(location, text),
             "null" => format!("write {expected}, or remove the field"),
-            "integer" | "number" | "boolean" if takes("string") && !has_form => {
+            "integer" | "number" | "boolean" if allows("string") && !has_format => {
                 format!("put it in quotes: \"{}\"", text.trim())
             }
-            "string" if (takes("integer") || takes("number")) && is_number(text) => {
-                // A value that is joined from variables is text also without quotes.
+            "string" if (allows("integer") || allows("number")) && is_number(text) => {
+                // A value that is concatenated from variables is text even without quotes.
                 if node.span.end == node.span.start + text.len() + 2 {
                     format!("remove the quotes: {text}")
                 } else {
@@ -122,22 +125,22 @@ impl<'s> SchemaValidator<'s> {
                     )
                 }
             }
-            "string" if takes("boolean") => match boolean_for_word(text) {
+            "string" if allows("boolean") => match boolean_for_word(text) {
                 Some(value) => format!("write {value} without quotes"),
                 None => "write `true` or `false`".to_owned(),
             },
-            _ if takes("array") => "begin each element on its own line with `- `".to_owned(),
-            _ if takes("object") => "write fields as `name: value`, one on each line".to_owned(),
+            _ if allows("array") => "begin each element on its own line with `- `".to_owned(),
+            _ if allows("object") => "write fields as `name: value`, one on each line".to_owned(),
             _ => format!("write {expected}"),
         };
-        let message = format!("{here}; expected {expected}");
-        self.error("wrong-type", place, message, fix);
+        let message = format!("{actual}; expected {expected}");
+        self.error("wrong-type", location, message, fix);
     }
 }
 
-/// How to turn a feature on or off. Unlike a missing field, `null` also overrides a file that this one extends.
-fn switch_fix(place: &YamlLocation, text: &str) -> String {
-    let path = place.path.to_string();
+/// Says how to turn a feature on or off. Unlike a missing field, `null` also overrides a base file.
+fn switch_fix(location: &YamlLocation, text: &str) -> String {
+    let path = location.path.to_string();
     let field = path.rsplit('.').next().unwrap_or_default();
     match boolean_for_word(text) {
         Some("`true`") => format!("write `{field}: {{}}` to turn it on"),

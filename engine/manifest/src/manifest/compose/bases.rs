@@ -1,4 +1,4 @@
-//! `extends`: reads the files that a manifest builds on, and puts them in the order in which they are merged.
+//! `extends`: reads a manifest's base files, and puts them in merge order.
 
 use super::{Findings, IDENTITY, Layer, ManifestSources};
 use crate::diagnostic::{Diagnostic, TextSpan};
@@ -6,13 +6,13 @@ use crate::manifest::{API_VERSION, KIND};
 use crate::text::plain;
 use crate::yaml::{self, ParsedYaml, YamlNode, YamlScalar, YamlValue, quote};
 
-/// The most files that one manifest may extend.
+/// The maximum number of files that one manifest may extend.
 const MAX_BASES: usize = 32;
 
 /// A file that a manifest extends.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BaseFile {
-    /// Its path from the manifest's folder.
+    /// The path relative to the manifest's directory.
     pub path: String,
     /// Its content.
     pub bytes: Vec<u8>,
@@ -20,25 +20,25 @@ pub struct BaseFile {
 
 struct BaseReader<'a> {
     sources: ManifestSources<'a>,
-    found: &'a mut Findings,
-    /// In the order in which they were read.
+    findings: &'a mut Findings,
+    /// The base files, in the order in which they were read.
     files: Vec<BaseFile>,
-    /// Each after those that it extends.
+    /// Each layer comes after the layers that it extends.
     layers: Vec<Layer>,
-    /// The YAML elements of all files so far.
+    /// The number of YAML elements in all files so far.
     elements: usize,
 }
 
-/// All files in the order of merging, with the manifest at the end, and the contents of the others. A file that
-/// is named several times counts at its first place.
+/// Returns all layers in merge order, with the manifest last, and the contents of the base files. A file that is named
+/// several times is merged at its first position.
 pub(super) fn layers(
     root: YamlNode,
     sources: ManifestSources<'_>,
-    found: &mut Findings,
+    findings: &mut Findings,
 ) -> (Vec<Layer>, Vec<BaseFile>) {
     let mut reader = BaseReader {
         sources,
-        found,
+        findings,
         files: Vec::new(),
         layers: Vec::new(),
         elements: 0,
@@ -57,9 +57,9 @@ impl BaseReader<'_> {
             for (node, span) in named {
                 match node.scalar() {
                     Some(YamlScalar::Text(name)) if !name.is_empty() && !name.contains("${") => {
-                        self.extend(beside(&path, name), span);
+                        self.extend(resolve_path(&path, name), span);
                     }
-                    _ => self.found.error(
+                    _ => self.findings.error(
                         "extends-form",
                         span,
                         "`extends` takes paths of files, without variables",
@@ -78,21 +78,21 @@ impl BaseReader<'_> {
         if self.files.iter().any(|file| file.path == path) {
             let message = format!("{} would extend itself", quote(&path));
             let fix = "remove `extends` from the file that the others build on";
-            return self.found.error("extends-cycle", span, &message, fix);
+            return self.findings.error("extends-cycle", span, &message, fix);
         }
         if self.files.len() == MAX_BASES {
             let message = format!("a manifest may extend at most {MAX_BASES} files");
-            return (self.found).error("extends-too-many", span, &message, "join some of them");
+            return (self.findings).error("extends-too-many", span, &message, "join some of them");
         }
         let bytes = match (self.sources.file)(&path) {
             Ok(bytes) => bytes,
             Err(super::UnreadableFile(why)) => {
                 let fix = "check the path: it is relative to this file";
-                return (self.found).error("extends-unreadable", span, &plain(&why), fix);
+                return (self.findings).error("extends-unreadable", span, &plain(&why), fix);
             }
         };
         let parsed = yaml::parse(&bytes);
-        // Such a file is not kept, so that no diagnostic quotes it: it could be one with secrets.
+        // Such a file could contain secrets. It is not kept, so that no diagnostic quotes it.
         if !is_part_of_a_manifest(&bytes, parsed.documents.first()) {
             let message = format!(
                 "{} is not a Quorate manifest or a part of one",
@@ -100,44 +100,49 @@ impl BaseReader<'_> {
             );
             let fix =
                 "begin it with `spec:`, or with `apiVersion: quorate.dev/v1` and `kind: Cluster`";
-            return self.found.error("not-a-manifest", span, &message, fix);
+            return self.findings.error("not-a-manifest", span, &message, fix);
         }
-        self.elements += parsed.documents.iter().map(elements).sum::<usize>();
+        self.elements += parsed.documents.iter().map(count_elements).sum::<usize>();
         if self.elements > yaml::MAX_NODES {
             let most = yaml::MAX_NODES;
             let message = format!("the extended files have more than {most} elements together");
-            return (self.found).error("extends-too-many", span, &message, "extend smaller files");
+            return (self.findings).error(
+                "extends-too-many",
+                span,
+                &message,
+                "extend smaller files",
+            );
         }
         let root = self.document(parsed, self.files.len() + 1);
         self.files.push(BaseFile {
             path: path.clone(),
             bytes,
         });
-        let nothing = YamlNode {
+        let empty = YamlNode {
             span,
             value: YamlValue::Mapping(Vec::new()),
         };
-        self.add(path, root.unwrap_or(nothing));
+        self.add(path, root.unwrap_or(empty));
     }
 
-    /// The only document of a file, with places that have the file's number.
+    /// Returns a file's only document, with its spans moved to the file's number.
     fn document(&mut self, parsed: ParsedYaml, number: usize) -> Option<YamlNode> {
         for Diagnostic { finding, span } in parsed.diagnostics {
-            self.found.add(finding, span.in_file(number));
+            self.findings.add(finding, span.in_file(number));
         }
         let mut documents = parsed.documents.into_iter();
         let mut root = documents.next()?;
-        mark(&mut root, number);
+        set_file(&mut root, number);
         if let Some(second) = documents.next() {
             let message = "a file in `extends` has one document, and a second one begins here";
             let (span, fix) = (second.head().in_file(number), "keep one document per file");
-            self.found.error("second-document", span, message, fix);
+            self.findings.error("second-document", span, message, fix);
         }
         Some(root)
     }
 }
 
-/// Whether a file has a top-level field of manifests, and is of no other kind. `root` is none if it is not valid YAML.
+/// Whether a file has a top-level manifest field, and is not of another kind. `root` is `None` for invalid YAML.
 fn is_part_of_a_manifest(bytes: &[u8], root: Option<&YamlNode>) -> bool {
     let is_own =
         |key: &str| ["spec", "variables", "extends"].contains(&key) || key.starts_with("x-");
@@ -150,8 +155,8 @@ fn is_part_of_a_manifest(bytes: &[u8], root: Option<&YamlNode>) -> bool {
     let YamlValue::Mapping(entries) = &root.value else {
         return false;
     };
-    let says = |name, own| root.get(name).map(|it| it.text() == Some(own));
-    let identity = [says("apiVersion", API_VERSION), says("kind", KIND)];
+    let field_is = |name, own| root.get(name).map(|it| it.text() == Some(own));
+    let identity = [field_is("apiVersion", API_VERSION), field_is("kind", KIND)];
     let mut keys = entries.iter().map(|it| it.key.as_str());
     !identity.contains(&Some(false))
         && (keys.clone().all(|it| IDENTITY.contains(&it))
@@ -159,30 +164,30 @@ fn is_part_of_a_manifest(bytes: &[u8], root: Option<&YamlNode>) -> bool {
             || keys.any(is_own))
 }
 
-fn elements(node: &YamlNode) -> usize {
+fn count_elements(node: &YamlNode) -> usize {
     1 + match &node.value {
         YamlValue::Scalar { .. } => 0,
-        YamlValue::Sequence(items) => items.iter().map(elements).sum(),
-        YamlValue::Mapping(entries) => entries.iter().map(|it| elements(&it.value)).sum(),
+        YamlValue::Sequence(items) => items.iter().map(count_elements).sum(),
+        YamlValue::Mapping(entries) => entries.iter().map(|it| count_elements(&it.value)).sum(),
     }
 }
 
-fn mark(node: &mut YamlNode, number: usize) {
+fn set_file(node: &mut YamlNode, number: usize) {
     node.span = node.span.in_file(number);
     match &mut node.value {
         YamlValue::Scalar { .. } => {}
-        YamlValue::Sequence(items) => items.iter_mut().for_each(|item| mark(item, number)),
+        YamlValue::Sequence(items) => items.iter_mut().for_each(|item| set_file(item, number)),
         YamlValue::Mapping(entries) => {
             for entry in entries {
                 entry.key_span = entry.key_span.in_file(number);
-                mark(&mut entry.value, number);
+                set_file(&mut entry.value, number);
             }
         }
     }
 }
 
-/// What a file brings to the manifest: no identity, and paths from the manifest's folder.
-pub(super) fn as_seen_from_the_manifest(Layer { path, mut root }: Layer) -> YamlNode {
+/// Prepares a layer for merging: removes a base file's identity, and makes its paths relative to the manifest.
+pub(super) fn prepare_layer(Layer { path, mut root }: Layer) -> YamlNode {
     if path.is_empty() {
         return root;
     }
@@ -202,7 +207,7 @@ pub(super) fn as_seen_from_the_manifest(Layer { path, mut root }: Layer) -> Yaml
     root
 }
 
-/// Makes the paths that `file` has under these fields relative to the manifest, in all items of lists.
+/// Makes the paths under `fields` in `file` relative to the manifest. Descends into every item of a list.
 fn rebase(node: &mut YamlNode, fields: &[&str], file: &str) {
     if let YamlValue::Sequence(items) = &mut node.value {
         items.iter_mut().for_each(|item| rebase(item, fields, file));
@@ -213,14 +218,14 @@ fn rebase(node: &mut YamlNode, fields: &[&str], file: &str) {
     } else if node.scalar() != Some(YamlScalar::Null)
         && let YamlValue::Scalar { text, .. } = &mut node.value
     {
-        *text = beside(file, text);
+        *text = resolve_path(file, text);
     }
 }
 
-/// The path of what a file names, without `.` and with `..` only at its beginning.
-fn beside(file: &str, named: &str) -> String {
+/// Resolves a path that `file` names. The result has no `.`, and has `..` only at the start.
+fn resolve_path(file: &str, named: &str) -> String {
     let whole = match file.rsplit_once('/') {
-        Some((folder, _)) if !named.starts_with('/') => format!("{folder}/{named}"),
+        Some((dir, _)) if !named.starts_with('/') => format!("{dir}/{named}"),
         _ => named.to_owned(),
     };
     let mut parts: Vec<&str> = Vec::new();

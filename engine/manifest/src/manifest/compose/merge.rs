@@ -1,7 +1,7 @@
-//! Merges a file into what the files before it say, by the rules of Kubernetes' strategic merge patch.
+//! Merges a file into the result of the earlier files, by the rules of Kubernetes' strategic merge patch.
 //!
-//! Only `null`, `$patch: delete` and `$patch: replace` take something away. Whatever may have been meant so, and
-//! says it in another way, is an error.
+//! Only `null`, `$patch: delete` and `$patch: replace` remove anything. Any other input that might be meant as a
+//! removal is an error.
 
 use super::Findings;
 use crate::diagnostic::{TextSpan, nearest};
@@ -10,20 +10,24 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const PATCH: &str = "$patch";
 
-/// A value over that of the earlier files, if they have one.
-pub(super) fn merged(base: Option<YamlNode>, mut node: YamlNode, found: &mut Findings) -> YamlNode {
+/// Merges `node` over `base`, which is the value of the earlier files if they have one.
+pub(super) fn merge_node(
+    base: Option<YamlNode>,
+    mut node: YamlNode,
+    findings: &mut Findings,
+) -> YamlNode {
     let mut base = base.map(|base| base.value);
     if let Some(patch) = node.take(PATCH) {
         match patch.value.text() {
             Some("replace") => base = None,
-            Some("delete") => found.error(
+            Some("delete") => findings.error(
                 "merge-nothing-to-delete",
                 patch.head(),
                 "`$patch: delete` only applies to a list entry with a `name` that a base file \
                  defines",
                 "to remove a field, write `null` as its value",
             ),
-            _ => found.error(
+            _ => findings.error(
                 "merge-patch",
                 patch.head(),
                 "`$patch` is neither `delete` nor `replace`",
@@ -32,12 +36,14 @@ pub(super) fn merged(base: Option<YamlNode>, mut node: YamlNode, found: &mut Fin
         }
     }
     let value = match (base, node.value) {
-        (Some(YamlValue::Mapping(base)), YamlValue::Mapping(own)) => fields(base, own, found),
-        (_, YamlValue::Mapping(own)) => fields(Vec::new(), own, found),
-        (Some(YamlValue::Sequence(base)), YamlValue::Sequence(own)) => {
-            list(base, own, node.span, found)
+        (Some(YamlValue::Mapping(base)), YamlValue::Mapping(own)) => {
+            merge_fields(base, own, findings)
         }
-        (_, YamlValue::Sequence(own)) => list(Vec::new(), own, node.span, found),
+        (_, YamlValue::Mapping(own)) => merge_fields(Vec::new(), own, findings),
+        (Some(YamlValue::Sequence(base)), YamlValue::Sequence(own)) => {
+            merge_list(base, own, node.span, findings)
+        }
+        (_, YamlValue::Sequence(own)) => merge_list(Vec::new(), own, node.span, findings),
         (_, scalar) => scalar,
     };
     YamlNode {
@@ -46,55 +52,59 @@ pub(super) fn merged(base: Option<YamlNode>, mut node: YamlNode, found: &mut Fin
     }
 }
 
-fn fields(base: Vec<YamlEntry>, own: Vec<YamlEntry>, found: &mut Findings) -> YamlValue {
+fn merge_fields(base: Vec<YamlEntry>, own: Vec<YamlEntry>, findings: &mut Findings) -> YamlValue {
     let keys = base.iter().map(|entry| entry.key.clone());
-    let places: BTreeMap<String, usize> = keys.zip(0..).collect();
+    let indexes: BTreeMap<String, usize> = keys.zip(0..).collect();
     let mut all: Vec<Option<YamlEntry>> = base.into_iter().map(Some).collect();
     for mut entry in own {
-        let Some(&at) = places.get(&entry.key) else {
-            entry.value = merged(None, entry.value, found);
+        let Some(&at) = indexes.get(&entry.key) else {
+            entry.value = merge_node(None, entry.value, findings);
             all.push(Some(entry));
             continue;
         };
-        let before = all[at].take().map(|before| before.value);
+        let previous = all[at].take().map(|previous| previous.value);
         if entry.value.scalar() != Some(YamlScalar::Null) {
-            entry.value = merged(before, entry.value, found);
+            entry.value = merge_node(previous, entry.value, findings);
             all[at] = Some(entry);
         } else if entry.value.text() == Some("") || entry.value.span.start == entry.value.span.end {
             let message = format!("{} is empty, but a base file sets it", quote(&entry.key));
             let fix = "remove this line to keep that value, or write `null` to remove it";
-            found.error("merge-empty", entry.key_span, &message, fix);
+            findings.error("merge-empty", entry.key_span, &message, fix);
         }
     }
     YamlValue::Mapping(all.into_iter().flatten().collect())
 }
 
-fn list(
+fn merge_list(
     base: Vec<YamlNode>,
     mut own: Vec<YamlNode>,
     span: TextSpan,
-    found: &mut Findings,
+    findings: &mut Findings,
 ) -> YamlValue {
     let written = own.len();
     own.retain(|item| !has_only(item, 1, "replace"));
     let has_names = base.iter().any(|item| name_of(item).is_some());
     if own.len() < written || !has_names {
-        let own = own.into_iter().map(|item| merged(None, item, found));
+        let own = own.into_iter().map(|item| merge_node(None, item, findings));
         return YamlValue::Sequence(own.collect());
     }
     if own.is_empty() {
         let message = "this list is merged by name, so an empty one would change nothing";
         let fix = "remove it to keep all entries, or write `null` to remove them";
-        found.error("merge-empty", span, message, fix);
+        findings.error("merge-empty", span, message, fix);
     }
-    YamlValue::Sequence(by_name(base, own, found))
+    YamlValue::Sequence(merge_by_name(base, own, findings))
 }
 
-fn by_name(base: Vec<YamlNode>, own: Vec<YamlNode>, found: &mut Findings) -> Vec<YamlNode> {
-    let mut places: BTreeMap<String, Vec<usize>> = BTreeMap::new();
+fn merge_by_name(
+    base: Vec<YamlNode>,
+    own: Vec<YamlNode>,
+    findings: &mut Findings,
+) -> Vec<YamlNode> {
+    let mut indexes: BTreeMap<String, Vec<usize>> = BTreeMap::new();
     for (at, item) in base.iter().enumerate() {
         if let Some(name) = name_of(item) {
-            places.entry(name.to_owned()).or_default().push(at);
+            indexes.entry(name.to_owned()).or_default().push(at);
         }
     }
     let mut all: Vec<Option<YamlNode>> = base.into_iter().map(Some).collect();
@@ -103,20 +113,20 @@ fn by_name(base: Vec<YamlNode>, own: Vec<YamlNode>, found: &mut Findings) -> Vec
         let Some(name) = name_of(&item).map(str::to_owned) else {
             let message = "this list is merged by name, and this entry has none";
             let fix = "add `name`; to replace the whole list, add the entry `- $patch: replace`";
-            found.error("merge-without-name", item.head(), message, fix);
+            findings.error("merge-without-name", item.head(), message, fix);
             continue;
         };
-        let before = places.get(&name).map_or(&[][..], Vec::as_slice);
-        if before.len() > 1 || !seen.insert(name.clone()) {
+        let existing = indexes.get(&name).map_or(&[][..], Vec::as_slice);
+        if existing.len() > 1 || !seen.insert(name.clone()) {
             let message = format!("several entries have the name {}", quote(&name));
             let fix = "keep one; to replace the whole list, add the entry `- $patch: replace`";
-            found.error("merge-ambiguous", item.head(), &message, fix);
+            findings.error("merge-ambiguous", item.head(), &message, fix);
             continue;
         }
         let deletes = item.get(PATCH).and_then(YamlNode::text) == Some("delete");
-        match (before.first(), deletes) {
-            (None, false) => all.push(Some(merged(None, item, found))),
-            (Some(&at), false) => all[at] = Some(merged(all[at].take(), item, found)),
+        match (existing.first(), deletes) {
+            (None, false) => all.push(Some(merge_node(None, item, findings))),
+            (Some(&at), false) => all[at] = Some(merge_node(all[at].take(), item, findings)),
             (Some(&at), true) if has_only(&item, 2, "delete") => all[at] = None,
             (Some(_), true) => {
                 let message = format!(
@@ -125,15 +135,15 @@ fn by_name(base: Vec<YamlNode>, own: Vec<YamlNode>, found: &mut Findings) -> Vec
                 );
                 let fix =
                     "keep only `name` and `$patch`, or remove `$patch` and check the indentation";
-                found.error("merge-ambiguous", item.head(), &message, fix);
+                findings.error("merge-ambiguous", item.head(), &message, fix);
             }
             (None, true) => {
                 let message = format!("the base files have no entry {} to delete", quote(&name));
-                let near = nearest(&name, places.keys().map(String::as_str));
+                let near = nearest(&name, indexes.keys().map(String::as_str));
                 let fix = near.map_or("remove this entry".to_owned(), |near| {
                     format!("write {} if you mean that one", quote(near))
                 });
-                found.error("merge-nothing-to-delete", item.head(), &message, &fix);
+                findings.error("merge-nothing-to-delete", item.head(), &message, &fix);
             }
         }
     }
@@ -144,7 +154,7 @@ fn name_of(item: &YamlNode) -> Option<&str> {
     item.get("name")?.text()
 }
 
-/// Whether an entry has this `$patch`, and so many fields with it.
+/// Whether an entry has this `$patch`, and exactly `count` fields including `$patch`.
 fn has_only(item: &YamlNode, count: usize, patch: &str) -> bool {
     matches!(&item.value, YamlValue::Mapping(entries) if entries.len() == count)
         && item.get(PATCH).and_then(YamlNode::text) == Some(patch)

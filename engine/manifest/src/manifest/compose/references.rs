@@ -1,11 +1,11 @@
-//! `${NAME}` in a text, and `$${` for these two characters themselves.
+//! Parses `${NAME}` references in text. `$${` is the escape for a literal `${`.
 
-/// A part of a text.
+/// A literal or a reference within a string.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum TextPart<'t> {
     Text(&'t str),
     Variable(&'t str),
-    /// `${` without a name and its `}`.
+    /// A `${` that is not followed by a name and `}`.
     Malformed,
 }
 

@@ -1,4 +1,4 @@
-//! Manifests of several files: what they say together, and where their mistakes are.
+//! Manifests with several files: the merged result, and the positions of errors.
 
 use crate::diagnostic::{Finding, Path, Severity};
 use crate::manifest::{Loaded, ManifestSources, load, load_from};
@@ -19,8 +19,8 @@ spec:
     - { name: batch, <<: *pool }
 ";
 
-/// A manifest with these lines from the fourth on.
-fn loaded(lines: &str, files: &[(&str, &str)], environment: &[(&str, &str)]) -> Loaded {
+/// Loads a manifest that has `lines` after its three header lines.
+fn load_lines(lines: &str, files: &[(&str, &str)], environment: &[(&str, &str)]) -> Loaded {
     let find = |all: &[(&str, &str)], name: &str| {
         let found = all.iter().find(|(known, _)| *known == name);
         found.map(|(_, text)| (*text).to_owned())
@@ -37,7 +37,7 @@ fn loaded(lines: &str, files: &[(&str, &str)], environment: &[(&str, &str)]) -> 
 
 fn over_base(spec: &str) -> Loaded {
     let lines = format!("extends: base.yaml\nspec:\n  {spec}\n");
-    loaded(&lines, &[("base.yaml", BASE)], &[])
+    load_lines(&lines, &[("base.yaml", BASE)], &[])
 }
 
 fn document(loaded: &Loaded) -> Value {
@@ -46,7 +46,7 @@ fn document(loaded: &Loaded) -> Value {
 }
 
 /// Each diagnostic as `FILE:LINE CODE`, without a file for the manifest itself.
-fn places(loaded: &Loaded) -> Vec<String> {
+fn positions(loaded: &Loaded) -> Vec<String> {
     let all = loaded.diagnostics.iter().map(|one| {
         let (number, span) = one.span.file();
         let file = number
@@ -81,7 +81,7 @@ fn fields_and_named_entries_merge_and_other_lists_are_replaced() {
 }
 
 #[test]
-fn no_slip_in_a_list_of_pools_gives_a_manifest() {
+fn every_typo_in_a_list_of_pools_is_an_error() {
     for (pools, code) in [
         ("", "merge-empty"),
         ("\n  # - name: web\n  paused: true", "merge-empty"),
@@ -125,7 +125,7 @@ fn files_merge_in_their_order_and_paths_are_relative_to_their_file() {
             "extends: ../base.yaml\nspec: { nodePools: [{ name: batch, count: 2 }] }",
         ),
     ];
-    let merged = document(&loaded(
+    let merged = document(&load_lines(
         "extends: [parts/one.yaml, ./two.yaml]",
         &files,
         &[],
@@ -139,11 +139,11 @@ fn files_merge_in_their_order_and_paths_are_relative_to_their_file() {
 }
 
 #[test]
-fn mistakes_are_at_the_file_and_line_that_has_them() {
+fn errors_point_to_their_file_and_line() {
     let wrong = BASE.replace("type: hetzner", "type: hetzer");
     let lines = "extends: a\nspec:\n  paused: 1";
-    let found = loaded(lines, &[("a", &wrong)], &[]);
-    assert_eq!(places(&found), [":6 wrong-type", "a:7 unknown-word"]);
+    let found = load_lines(lines, &[("a", &wrong)], &[]);
+    assert_eq!(positions(&found), [":6 wrong-type", "a:7 unknown-word"]);
     let (_, span) = found.diagnostics[1].span.file();
     assert_eq!(&wrong[span.start..span.end], "hetzer");
     for (base, expected) in [
@@ -159,7 +159,7 @@ fn mistakes_are_at_the_file_and_line_that_has_them() {
         ("extends: [1]", "a:1 extends-form"),
     ] {
         assert_eq!(
-            places(&loaded("extends: a", &[("a", base)], &[])),
+            positions(&load_lines("extends: a", &[("a", base)], &[])),
             [expected]
         );
     }
@@ -173,7 +173,7 @@ fn name_of_a_cluster_is_never_inherited() {
     };
     let text = b"apiVersion: quorate.dev/v1\nkind: Cluster\nextends: base.yaml";
     assert_eq!(
-        places(&load_from(text, None, &[], sources)),
+        positions(&load_from(text, None, &[], sources)),
         [":1 missing-field"]
     );
 }
@@ -191,7 +191,7 @@ spec:
 
 fn with_variables(own: &str, environment: &[(&str, &str)]) -> Loaded {
     let lines = format!("extends: a\nvariables: {{ {own} }}");
-    loaded(&lines, &[("a", WITH_VARIABLES)], environment)
+    load_lines(&lines, &[("a", WITH_VARIABLES)], environment)
 }
 
 #[test]
@@ -202,7 +202,7 @@ fn variables_keep_their_type_and_the_last_file_counts() {
         "labels": {"team": "7", "both": "71", "text": "${TEAM} $TEAM"}});
     assert_eq!(document(&loaded)["spec"]["nodePools"][0], pool);
     let found = [":5 variable-ignored", "a:1 variable-from-environment"];
-    assert_eq!(places(&loaded), found);
+    assert_eq!(positions(&loaded), found);
 }
 
 #[test]
@@ -218,12 +218,15 @@ fn variable_that_is_not_set_or_misspelt_is_an_error() {
         ("TEAM: a, a-b: c", &[], ":5 variable-form"),
     ] {
         let loaded = with_variables(own, environment);
-        assert_eq!(places(&loaded), [expected], "{own}");
+        assert_eq!(positions(&loaded), [expected], "{own}");
         assert!(loaded.manifest.is_none(), "{own}");
     }
     for (text, code) in [("${A}", "variable-not-set"), ("${A:-b}", "variable-form")] {
         let lines = format!("variables: {{}}\nspec:\n  confirm: {text}");
-        assert_eq!(places(&loaded(&lines, &[], &[])), [format!(":6 {code}")]);
+        assert_eq!(
+            positions(&load_lines(&lines, &[], &[])),
+            [format!(":6 {code}")]
+        );
     }
 }
 
@@ -233,16 +236,19 @@ fn file_without_variables_keeps_its_text() {
     let label = |loaded: &Loaded| document(loaded)["spec"]["nodePools"][0]["labels"]["a"].clone();
     let script = "echo ${HOME} $${A} ${B:-c}";
     let alone = load(with(script).as_bytes(), None);
-    let extended = loaded("extends: a\nvariables: {}", &[("a", &with(script))], &[]);
+    let extended = load_lines("extends: a\nvariables: {}", &[("a", &with(script))], &[]);
     for loaded in [alone, extended] {
-        assert_eq!((label(&loaded), places(&loaded)), (json!(script), vec![]));
+        assert_eq!(
+            (label(&loaded), positions(&loaded)),
+            (json!(script), vec![])
+        );
     }
     let alone = load(with("${IMAGE}").as_bytes(), None);
     assert_eq!(label(&alone), "${IMAGE}");
     assert_eq!(alone.diagnostics[0].finding.severity, Severity::Warning);
     let lines = "extends: a\nvariables: { HOME: b }";
-    let extended = loaded(lines, &[("a", &with(script))], &[]);
-    assert_eq!(places(&extended), ["a:9 variable-not-declared"]);
+    let extended = load_lines(lines, &[("a", &with(script))], &[]);
+    assert_eq!(positions(&extended), ["a:9 variable-not-declared"]);
     assert!(extended.manifest.is_none());
 }
 
@@ -250,10 +256,13 @@ fn file_without_variables_keeps_its_text() {
 fn variables_cannot_exhaust_the_memory() {
     let (value, uses) = ("a".repeat(10_000), "${A}".repeat(10_000));
     let lines = format!("variables: {{ A: {value} }}\nspec: {uses}");
-    assert_eq!(places(&loaded(&lines, &[], &[])), [":5 yaml-too-large"]);
+    assert_eq!(
+        positions(&load_lines(&lines, &[], &[])),
+        [":5 yaml-too-large"]
+    );
 }
 
-const FIRST_NAMES: [&str; 3] = ["detours", "detourHub", "roles"];
+const ORIGINAL_NAMES: [&str; 3] = ["detours", "detourHub", "roles"];
 const ALIASES: [&str; 3] = ["relays", "relayNode", "listeners"];
 
 /// Five lines with the fields that have two names, and a label that looks like one of them.
@@ -269,10 +278,10 @@ fn spelled([relays, node, listeners]: [&str; 3], on: bool, listener: &str) -> St
 
 #[test]
 fn either_name_of_a_field_overrides_the_other_and_the_first_is_serialized() {
-    for (below, above) in [(FIRST_NAMES, ALIASES), (ALIASES, FIRST_NAMES)] {
+    for (below, above) in [(ORIGINAL_NAMES, ALIASES), (ALIASES, ORIGINAL_NAMES)] {
         let middle = spelled(below, true, "kind: ingress, port: 80");
         let own = spelled(above, false, "port: 81") + "extends: [base.yaml, lb.yaml]";
-        let loaded = loaded(&own, &[("base.yaml", BASE), ("lb.yaml", &middle)], &[]);
+        let loaded = load_lines(&own, &[("base.yaml", BASE), ("lb.yaml", &middle)], &[]);
         assert_eq!(loaded.diagnostics, []);
         let spec = &json!(loaded.manifest)["spec"];
         assert_eq!(spec["failover"]["detours"], false);
@@ -284,13 +293,13 @@ fn either_name_of_a_field_overrides_the_other_and_the_first_is_serialized() {
             Finding::note(field, &listener.field(field), "it is so")
         });
         let located = loaded.with_findings(findings.into());
-        assert_eq!(places(&located), [":8 port", "lb.yaml:5 kind"]);
+        assert_eq!(positions(&located), [":8 port", "lb.yaml:5 kind"]);
     }
 }
 
 #[test]
 fn both_names_of_a_field_in_one_file_are_an_error() {
     let both = over_base("failover: { detours: true, relays: true }");
-    assert_eq!(places(&both), [":6 yaml-duplicate-key"]);
+    assert_eq!(positions(&both), [":6 yaml-duplicate-key"]);
     assert_eq!(both.manifest, None);
 }

@@ -1,7 +1,7 @@
-//! `variables`: their values from the files and the environment, in the place of each `${NAME}`.
+//! `variables`: reads their values from the files and the environment, and substitutes each `${NAME}`.
 //!
-//! Only a file that has `variables` is changed, so scripts in others stay as they are. Of the environment only
-//! names with a prefix are read, so no manifest can copy a credential into a state or a report.
+//! Only a file that has `variables` is changed, so scripts in other files stay as they are. Only environment variables
+//! with a prefix are read, so no manifest can copy a credential into a state or a report.
 
 use super::references::{TextPart, is_name, parts};
 use super::{Findings, Layer, ManifestSources};
@@ -11,14 +11,14 @@ use crate::yaml::{
 };
 use std::collections::BTreeMap;
 
-/// What stands before the name of a variable in the environment.
+/// The prefix of a variable's name in the environment.
 const PREFIX: &str = "QUORATE_VAR_";
 
-/// What a key or a value counts beside its text, so that one limit bounds both.
+/// The size that a node counts in addition to its text, so that one limit bounds both bytes and nodes.
 const NODE_BYTES: usize = MAX_BYTES / MAX_NODES;
 
 struct Variable {
-    /// Its name in the last file that has it.
+    /// The position of the variable's name in the last file that declares it.
     span: TextSpan,
     value: Option<YamlNode>,
     is_used: bool,
@@ -26,21 +26,21 @@ struct Variable {
 
 pub(super) struct Variables<'a> {
     all: BTreeMap<String, Variable>,
-    /// How much more may be put in; none once that was exceeded.
-    room: Option<usize>,
+    /// The number of bytes that may still be substituted, or `None` once the limit was exceeded.
+    budget: Option<usize>,
     found: &'a mut Findings,
 }
 
 impl Variables<'_> {
-    /// Takes `variables` out of the files, and puts the values in.
-    pub(super) fn put_into(
+    /// Removes `variables` from the files, and substitutes the values.
+    pub(super) fn substitute(
         layers: &mut [Layer],
         sources: ManifestSources<'_>,
         found: &mut Findings,
     ) {
         let mut variables = Variables {
             all: BTreeMap::new(),
-            room: Some(MAX_BYTES),
+            budget: Some(MAX_BYTES),
             found,
         };
         let declare = |layer: &mut Layer| {
@@ -55,7 +55,7 @@ impl Variables<'_> {
                 if has_variables {
                     variables.replace(node)
                 } else {
-                    variables.report_text(node, is_alone)
+                    variables.report_undeclared(node, is_alone)
                 }
             });
         }
@@ -89,21 +89,22 @@ impl Variables<'_> {
         }
     }
 
-    /// Sets those that no file gives a value. One that is left in a shell must not change another cluster.
+    /// Sets only variables that have no value in any file: a leftover shell variable must not change another cluster.
     fn read_environment(&mut self, sources: ManifestSources<'_>) {
         for (name, variable) in &mut self.all {
-            let outer = format!("{PREFIX}{name}");
-            let Some(text) = (sources.environment)(&outer).filter(|it| !it.trim().is_empty())
+            let env_name = format!("{PREFIX}{name}");
+            let Some(text) = (sources.environment)(&env_name).filter(|it| !it.trim().is_empty())
             else {
                 continue;
             };
             let finding = if variable.value.is_some() {
-                let message = format!("`{outer}` has no effect: this file gives `{name}` a value");
+                let message =
+                    format!("`{env_name}` has no effect: this file gives `{name}` a value");
                 Finding::warning("variable-ignored", &Path::root(), message)
-                    .fix(format!("unset `{outer}`, or remove the value here"))
+                    .fix(format!("unset `{env_name}`, or remove the value here"))
             } else {
                 variable.value = Some(scalar_of(text.trim(), variable.span));
-                let message = format!("`{name}` gets its value from `{outer}`");
+                let message = format!("`{name}` gets its value from `{env_name}`");
                 Finding::note("variable-from-environment", &Path::root(), message)
                     .why("the value is stored in the state, and plans and reports show it")
                     .fix("do not put a secret in a variable; refer to secrets with `credentials`")
@@ -116,7 +117,7 @@ impl Variables<'_> {
         let (text, span) = (node.text().unwrap_or_default().to_owned(), node.span);
         let parts = parts(&text);
         if let [TextPart::Variable(name)] = parts[..] {
-            // The value keeps its type, and its place for messages.
+            // The value keeps its type, and its position for messages.
             if let Some(value) = self.value(name, span) {
                 *node = value;
             }
@@ -150,9 +151,9 @@ impl Variables<'_> {
         };
     }
 
-    /// The value for a reference at this place; none after an error.
+    /// Returns the value for the reference at `span`, or `None` after an error.
     fn value(&mut self, name: &str, span: TextSpan) -> Option<YamlNode> {
-        let room = self.room?;
+        let budget = self.budget?;
         let Some(variable) = self.all.get_mut(name) else {
             let fix = match nearest(name, self.all.keys().map(String::as_str)) {
                 Some(near) => format!("write `${{{near}}}`, or add `{name}` to `variables`"),
@@ -173,17 +174,17 @@ impl Variables<'_> {
             }
             return None;
         };
-        self.room = room.checked_sub(size(value));
-        if self.room.is_none() {
+        self.budget = budget.checked_sub(size(value));
+        if self.budget.is_none() {
             let message = format!("the variables expand to more than {} MiB", MAX_BYTES >> 20);
             let fix = "write less; variables count each time they are used";
             self.found.error("yaml-too-large", span, &message, fix);
         }
-        self.room.map(|_| value.clone())
+        self.budget.map(|_| value.clone())
     }
 
-    /// Reports what looks like a reference in a file without `variables`. Scripts have spaces, and their own names.
-    fn report_text(&mut self, node: &YamlNode, is_alone: bool) {
+    /// Reports an apparent reference in a file without `variables`. Skips scripts, which have spaces and other names.
+    fn report_undeclared(&mut self, node: &YamlNode, is_alone: bool) {
         let text = node.text().unwrap_or_default();
         let is_word = !text.contains(char::is_whitespace);
         let name = parts(text).into_iter().find_map(|part| match part {
@@ -209,7 +210,7 @@ impl Variables<'_> {
             return;
         }
         let unused = self.all.iter().filter(|(_, it)| !it.is_used);
-        for (name, variable) in unused.take(crate::yaml::MAX_MISTAKES) {
+        for (name, variable) in unused.take(crate::yaml::MAX_ERRORS) {
             let used = self.all.iter().filter(|(_, it)| it.is_used);
             let message = format!("no file uses the variable `{name}`");
             let finding = match nearest(name, used.map(|(name, _)| name.as_str())) {
@@ -224,7 +225,7 @@ impl Variables<'_> {
     }
 }
 
-/// Visits each scalar with `${` in it.
+/// Visits each scalar that contains `${`.
 fn each_reference(node: &mut YamlNode, visit: &mut dyn FnMut(&mut YamlNode)) {
     match &mut node.value {
         YamlValue::Scalar { text, .. } if text.contains("${") => visit(node),
@@ -236,8 +237,8 @@ fn each_reference(node: &mut YamlNode, visit: &mut dyn FnMut(&mut YamlNode)) {
     }
 }
 
-/// A value of the environment: a number or a boolean as in YAML, unless it is in quotes. It is never `null`, which
-/// would remove a field.
+/// Parses an environment value: a number or a boolean as in YAML, unless it is quoted. The result is never `null`,
+/// which would remove a field.
 fn scalar_of(text: &str, span: TextSpan) -> YamlNode {
     let quoted = text.strip_prefix('"').and_then(|it| it.strip_suffix('"'));
     let style = if quoted.is_some() || YamlScalar::of(text, YamlStyle::Plain) == YamlScalar::Null {

@@ -1,4 +1,4 @@
-//! Which document is meant, what is wrong with it, and that no input whatever makes it panic.
+//! Tests which document is chosen, how errors are reported, and that no input causes a panic.
 
 use super::*;
 use crate::manifest::{Distance, Place, ProviderKind};
@@ -6,7 +6,7 @@ use crate::time::Span;
 use crate::units::Duration;
 use proptest::prelude::*;
 
-const SOUND: &str = "\
+const VALID: &str = "\
 apiVersion: quorate.dev/v1
 kind: Cluster
 metadata:
@@ -32,10 +32,10 @@ fn codes(loaded: &Loaded) -> Vec<&'static str> {
     loaded.diagnostics.iter().map(|d| d.finding.code).collect()
 }
 
-/// Loads with the text of one field changed, and gives the mistakes as text.
-fn changed(from: &str, to: &str) -> Vec<String> {
-    assert!(SOUND.contains(from), "{from}");
-    let loaded = load(SOUND.replacen(from, to, 1).as_bytes(), None);
+/// Loads the manifest with the text of one field changed, and returns the errors as text.
+fn errors_after_edit(from: &str, to: &str) -> Vec<String> {
+    assert!(VALID.contains(from), "{from}");
+    let loaded = load(VALID.replacen(from, to, 1).as_bytes(), None);
     assert_eq!(loaded.manifest.is_none(), loaded.has_errors());
     let line = |d: &Diagnostic| {
         let Finding {
@@ -51,7 +51,7 @@ fn changed(from: &str, to: &str) -> Vec<String> {
 
 #[test]
 fn load_reads_a_valid_manifest() {
-    let loaded = load(SOUND.as_bytes(), None);
+    let loaded = load(VALID.as_bytes(), None);
     assert_eq!(
         (codes(&loaded), loaded.format),
         (vec![], Some("quorate.dev/v1"))
@@ -63,20 +63,20 @@ fn load_reads_a_valid_manifest() {
 
 #[test]
 fn with_findings_gives_line_and_column() {
-    let loaded = load(SOUND.as_bytes(), None);
+    let loaded = load(VALID.as_bytes(), None);
     let pool = Path::root().field("spec").field("nodePools").index(0);
     let note = |path: &Path| Finding::note("x", path, "m").fix("f");
     let loaded = loaded.with_findings(vec![note(&pool.field("zone")), note(&pool.field("count"))]);
-    let places: Vec<_> = loaded
+    let positions: Vec<_> = loaded
         .diagnostics
         .iter()
         .map(|d| (d.span.line, d.span.column))
         .collect();
-    assert_eq!(places, [(13, 7), (18, 14)]);
+    assert_eq!(positions, [(13, 7), (18, 14)]);
 }
 
 #[test]
-fn load_explains_each_mistake() {
+fn load_explains_each_error() {
     for (from, to, expected) in [
         (
             "kind: Cluster",
@@ -143,7 +143,7 @@ fn load_explains_each_mistake() {
             "8:23 spec.kubernetes.etcd.heartbeat: `5` is not a duration -> write it like `250ms`",
         ),
     ] {
-        let found = changed(from, to);
+        let found = errors_after_edit(from, to);
         assert_eq!(found.len(), 1, "{found:#?}");
         assert!(found[0].starts_with(expected), "{}\n{expected}", found[0]);
     }
@@ -151,7 +151,7 @@ fn load_explains_each_mistake() {
 
 #[test]
 fn load_asks_for_the_unit_of_a_percentage() {
-    let found = changed("spec:", "spec:\n  resilience: {availability: 99.9}");
+    let found = errors_after_edit("spec:", "spec:\n  resilience: {availability: 99.9}");
     let expected = "6:30 spec.resilience.availability: `99.9` is a number; expected a value like \
                     `99.95%` -> write a value like `99.95%`";
     assert_eq!(found.len(), 1, "{found:#?}");
@@ -162,7 +162,7 @@ fn load_asks_for_the_unit_of_a_percentage() {
 fn load_reads_distances_and_snapshots() {
     let distances = |places: &str| {
         format!(
-            "{SOUND}  distances:\n    - between: [{places}]\n      rtt: 7250us\n      date: \
+            "{VALID}  distances:\n    - between: [{places}]\n      rtt: 7250us\n      date: \
              2026-11-22\n"
         )
     };
@@ -187,7 +187,7 @@ fn load_reads_distances_and_snapshots() {
     assert_eq!(*row, expected);
     let one = load(distances("{type: hetzner, region: fsn1}").as_bytes(), None);
     assert!(one.has_errors());
-    let text = SOUND.replace(
+    let text = VALID.replace(
         "1.35.2",
         "1.35.2\n    etcd: {snapshots: {every: 90m, keep: 3}}",
     );
@@ -248,7 +248,7 @@ fn load_points_at_a_wrong_kind() {
 
 #[test]
 fn load_chooses_a_cluster_by_name() {
-    let text = format!("{SOUND}---\n{}", SOUND.replace("shop", "Bank"));
+    let text = format!("{VALID}---\n{}", VALID.replace("shop", "Bank"));
     let name = |cluster| {
         load(text.as_bytes(), cluster)
             .manifest
@@ -268,7 +268,7 @@ fn load_chooses_a_cluster_by_name() {
     assert_eq!(codes(&wrong), ["no-such-cluster"]);
     assert_eq!(wrong.diagnostics[0].finding.fix, "choose `shop`");
     assert_eq!(
-        codes(&load(SOUND.as_bytes(), Some("x"))),
+        codes(&load(VALID.as_bytes(), Some("x"))),
         ["no-such-cluster"]
     );
 }
@@ -283,7 +283,7 @@ fn schema_of_manifest_has_id_and_descriptions() {
 }
 
 #[test]
-fn mistakes_in_a_secret_are_not_quoted() {
+fn errors_in_a_secret_are_not_quoted() {
     for (kind, is_quoted) in [("ConfigMap", true), ("Secret", false)] {
         let text = format!("kind: Secret\n---\nkind: {kind}\nhunter2: a\nhunter2: b\n");
         let found = format!("{:?}", load(text.as_bytes(), None).diagnostics);
@@ -321,7 +321,7 @@ proptest! {
     fn any_mutation_of_a_manifest_is_judged(
         cuts in prop::collection::vec((any::<prop::sample::Index>(), 0..12usize, ".{0,6}"), 1..4)
     ) {
-        let mut bytes = SOUND.as_bytes().to_vec();
+        let mut bytes = VALID.as_bytes().to_vec();
         for (at, length, put) in cuts {
             let at = at.index(bytes.len().max(1)).min(bytes.len());
             let end = (at + length).min(bytes.len());

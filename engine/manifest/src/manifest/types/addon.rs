@@ -93,7 +93,7 @@ pub enum AddonContent {
     Read(Arc<AddonFiles>),
 }
 
-/// [`Addon::digest`] stands for the content, so a manifest equals its copy in the state.
+/// [`Addon::digest`] represents the content, so a manifest equals its copy in the state.
 impl PartialEq for AddonContent {
     fn eq(&self, _: &Self) -> bool {
         true
@@ -105,7 +105,7 @@ impl PartialEq for AddonContent {
 pub struct AddonFiles {
     /// The files with objects, in order.
     pub objects: Vec<AddonFile>,
-    /// The files of a local chart, by their paths in it. An archive is one file with an empty name.
+    /// The files of a local chart, named by their paths in the chart. An archive is one file with an empty name.
     pub chart: Vec<AddonFile>,
     /// The values files in order, followed by the values of the manifest.
     pub values: Vec<AddonFile>,
@@ -132,14 +132,14 @@ impl Addon {
         self.namespace.as_deref().unwrap_or("default")
     }
 
-    /// A text that changes whenever the add-on has to be applied again. Hash it; do not show it.
+    /// A string that changes whenever the add-on has to be applied again. Hash it; do not show it.
     #[must_use]
     pub fn identity(&self) -> String {
         let declared = || serde_json::json!(self).to_string();
         self.digest.clone().unwrap_or_else(declared)
     }
 
-    /// Where the add-on comes from, for people.
+    /// Describes the add-on's source for messages.
     #[must_use]
     pub fn source(&self) -> String {
         let Some(chart) = &self.chart else {

@@ -11,27 +11,27 @@ use std::fmt;
 pub struct WorkloadBudget {
     /// Its namespace and name, such as `shop/web`.
     pub name: String,
-    /// What it demands of all its pods together.
+    /// The requirement for all selected pods together.
     pub rule: BudgetRule,
-    /// Its `unhealthyPodEvictionPolicy` is `AlwaysAllow`.
+    /// Whether the `unhealthyPodEvictionPolicy` is `AlwaysAllow`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub always_evicts_unhealthy: bool,
 }
 
 impl WorkloadBudget {
-    /// The budget that Quorate generates to keep this number of a workload's pods, unless that is 0.
+    /// The budget that Quorate generates to keep `min_available` pods of a workload, or `None` if that is 0.
     #[must_use]
-    pub fn generated(workload: &str, kept: u32) -> Option<Self> {
-        (kept > 0).then(|| Self {
+    pub fn generated(workload: &str, min_available: u32) -> Option<Self> {
+        (min_available > 0).then(|| Self {
             name: format!("default/{workload}"),
-            rule: BudgetRule::MinAvailable(PodAmount::Count(kept)),
+            rule: BudgetRule::MinAvailable(PodAmount::Count(min_available)),
             always_evicts_unhealthy: false,
         })
     }
 }
 
 impl Workload {
-    /// The PodDisruptionBudgets that select its pods.
+    /// The PodDisruptionBudgets that select the workload's pods.
     #[must_use]
     pub fn budgets(&self) -> Vec<WorkloadBudget> {
         match &self.object {
@@ -44,29 +44,29 @@ impl Workload {
     }
 }
 
-/// What a budget demands. Shown as in its spec: `maxUnavailable: 10%`.
+/// The requirement of a budget. Displayed as in its spec: `maxUnavailable: 10%`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum BudgetRule {
-    /// So many pods have to be ready.
+    /// This many pods must be ready.
     MinAvailable(PodAmount),
-    /// So many may be missing.
+    /// This many pods may be unavailable.
     MaxUnavailable(PodAmount),
 }
 
 /// A number of pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PodAmount {
-    /// So many.
+    /// An absolute number.
     Count(u32),
-    /// This share of all, rounded up.
+    /// A percentage of all pods, rounded up.
     Percent(u32),
 }
 
 impl BudgetRule {
-    /// How many of so many pods have to be ready.
+    /// How many pods must be ready out of a total of `pods`.
     #[must_use]
-    pub fn needed_of(self, pods: usize) -> usize {
+    pub fn desired_healthy(self, pods: usize) -> usize {
         let count = |amount| match amount {
             PodAmount::Count(count) => count as usize,
             PodAmount::Percent(percent) => (pods * percent as usize).div_ceil(100),

@@ -1,4 +1,4 @@
-//! The add-ons that one field turns on.
+//! The built-in add-ons, each of which is enabled by one field.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -35,7 +35,7 @@ pub enum Builtin {
 }
 
 impl Builtin {
-    /// All of them, in the order of installation.
+    /// All built-in add-ons, in the order of installation.
     pub const ALL: [Self; 3] = [Self::NetworkPolicy, Self::LocalStorage, Self::MetricsServer];
 
     /// Its name as an add-on.

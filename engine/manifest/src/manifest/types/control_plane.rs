@@ -30,7 +30,7 @@ pub struct ApiServer {
 }
 
 impl ApiServer {
-    /// The arguments of `kube-apiserver` that its other fields set.
+    /// The `kube-apiserver` arguments that are set by fields other than `extraArgs`.
     #[must_use]
     pub fn arguments_of_fields(&self) -> Vec<&'static str> {
         let mut names = Vec::new();
@@ -107,13 +107,13 @@ impl Default for ExtraArgs {
 }
 
 impl ExtraArgs {
-    /// Whether there are none.
+    /// Whether there are no arguments.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.pairs().is_empty()
     }
 
-    /// Names and values, in their order.
+    /// The names and values, in order.
     #[must_use]
     pub fn pairs(&self) -> Vec<(&str, &str)> {
         match self {

@@ -31,7 +31,7 @@ pub struct DataSet {
 }
 
 impl DataSet {
-    /// What a write weighs.
+    /// The size of one write.
     #[must_use]
     pub fn bytes_per_write(&self) -> Bytes {
         self.write_size.unwrap_or(Bytes(4_096))

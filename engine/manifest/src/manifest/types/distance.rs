@@ -1,4 +1,4 @@
-//! Measured round trips, as a manifest holds them.
+//! Measured round-trip times in a manifest.
 
 use super::ProviderKind;
 use crate::units::Duration;

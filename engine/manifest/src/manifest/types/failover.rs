@@ -1,4 +1,4 @@
-//! What the failover agents on the machines do.
+//! The settings of the failover agents that run on the machines.
 
 use super::{Cluster, LbRole, StorageEngine};
 use schemars::JsonSchema;
@@ -13,7 +13,8 @@ pub struct Failover {
     pub endpoints: bool,
     /// Relays traffic through a third machine when two machines cannot reach each other.
     #[schemars(extend("x-alias" = "relays"))]
-    pub detours: bool,
+    #[serde(rename = "detours")]
+    pub relays: bool,
     /// Moves traffic away from a node, provider or network path that loses or delays packets, or
     /// that fails repeatedly. If `false`, the agents only report it. Requires `endpoints`.
     #[serde(skip_serializing_if = "Clone::clone")]
@@ -33,7 +34,7 @@ impl Default for Failover {
     fn default() -> Self {
         Self {
             endpoints: true,
-            detours: true,
+            relays: true,
             degraded: true,
             pods: false,
             volumes: false,
@@ -61,17 +62,17 @@ impl Cluster {
         self.failover.is_some_and(|it| it.endpoints && it.degraded)
     }
 
-    /// Whether volumes leave a lost node with proof that their writer has stopped, and only then.
+    /// Whether volumes move off a lost node if and only if fencing proves that their writer has stopped.
     #[must_use]
-    pub fn moves_volumes_with_proof(&self) -> bool {
+    pub fn moves_volumes_with_fencing(&self) -> bool {
         self.failover.is_some_and(|it| it.volumes)
     }
 
-    /// Whether Longhorn gives the volumes of a lost node to others after some minutes, without such a proof.
+    /// Whether Longhorn reassigns the volumes of a lost node after a few minutes, without fencing.
     #[must_use]
     pub fn moves_volumes_by_force(&self) -> bool {
         let engine = self.storage.as_ref().map(|it| it.engine);
-        engine == Some(StorageEngine::Longhorn) && !self.moves_volumes_with_proof()
+        engine == Some(StorageEngine::Longhorn) && !self.moves_volumes_with_fencing()
     }
 
     /// Whether failover agents evict the stateless pods of lost nodes.
@@ -83,11 +84,13 @@ impl Cluster {
     /// Whether any machine may have a failover agent.
     #[must_use]
     pub fn has_agents(&self) -> bool {
-        let mut roles = self.load_balancers.iter().flat_map(|it| &it.roles);
-        self.failover.is_some() || self.prefers_same_provider() || roles.any(LbRole::needs_agent)
+        let mut listeners = self.load_balancers.iter().flat_map(|it| &it.listeners);
+        self.failover.is_some()
+            || self.prefers_same_provider()
+            || listeners.any(LbRole::needs_agent)
     }
 
-    /// Whether traffic is to stay away from this provider.
+    /// Whether traffic should be kept away from this provider.
     #[must_use]
     pub fn avoids(&self, provider: &str) -> bool {
         self.providers

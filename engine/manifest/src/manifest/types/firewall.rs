@@ -1,4 +1,4 @@
-//! What the outside may reach: in the clouds' firewalls, and in the packet filter of each machine.
+//! The ports that are reachable from outside, in the cloud firewalls and in each machine's packet filter.
 
 use crate::units::{Cidr, PortRange};
 use ipnet::Ipv4Net;

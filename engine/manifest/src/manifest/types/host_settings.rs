@@ -1,4 +1,4 @@
-//! What users configure in the operating system of machines: image registries, files and sysctls.
+//! The user's operating system settings for machines: image registries, files and sysctls.
 
 use super::Credentials;
 use schemars::JsonSchema;
@@ -24,13 +24,13 @@ pub struct ImageRegistry {
 }
 
 impl ImageRegistry {
-    /// The directory in which containerd looks for its mirrors and CAs.
+    /// The directory in which containerd looks for the registry's mirrors and CAs.
     #[must_use]
     pub fn directory(&self) -> String {
         format!("/etc/containerd/certs.d/{}", self.name)
     }
 
-    /// Its credentials and those of its mirrors, each with the host that receives them.
+    /// The credentials of the registry and of its mirrors, each with the host that receives them.
     pub fn logins(&self) -> impl Iterator<Item = (&str, &Credentials)> {
         let host = match self.name.as_str() {
             "docker.io" => "registry-1.docker.io",
@@ -59,7 +59,7 @@ pub struct RegistryMirror {
 }
 
 impl RegistryMirror {
-    /// The host and port of its URL, if that is an HTTP or HTTPS URL.
+    /// The host and port of the mirror's URL, if it is an HTTP or HTTPS URL.
     #[must_use]
     pub fn host(&self) -> Option<&str> {
         let rest = self.url.strip_prefix("https://");
@@ -87,7 +87,7 @@ pub struct HostFile {
 }
 
 impl HostFile {
-    /// Its permissions, as `chmod` takes them.
+    /// The file's permissions, in the format of `chmod`.
     #[must_use]
     pub fn permissions(&self) -> &str {
         self.mode.as_deref().unwrap_or("0644")

@@ -1,4 +1,4 @@
-//! Kubernetes itself: its version, its addresses, where nodes get it from, and upgrades.
+//! The settings of Kubernetes itself: its version, address ranges, package sources and upgrades.
 
 use super::builtin::{Builtin, BuiltinSettings};
 use super::{ApiServer, Cni, ControlPlaneComponent, EtcdSettings, ImageRegistry};
@@ -98,7 +98,7 @@ impl Kubernetes {
         }
     }
 
-    /// The 35 of 1.35.2; none of what is no version of Kubernetes 1.
+    /// The minor version, such as 35 for 1.35.2, or `None` if `version` is not a version of Kubernetes 1.
     #[must_use]
     pub fn minor(&self) -> Option<u32> {
         let (major, minor) = major_minor(&self.version)?;
@@ -106,7 +106,7 @@ impl Kubernetes {
     }
 }
 
-/// Major and minor version, of text with or without a leading `v`.
+/// Parses the major and minor version from text with or without a leading `v`.
 #[must_use]
 pub fn major_minor(version: &str) -> Option<(u32, u32)> {
     let mut parts = version.trim_start_matches('v').split('.');
@@ -213,7 +213,7 @@ pub struct PinnedArchive {
 }
 
 impl PackageArchive {
-    /// The address.
+    /// The URL of the archive.
     #[must_use]
     pub fn url(&self) -> &str {
         match self {

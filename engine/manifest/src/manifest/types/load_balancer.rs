@@ -1,4 +1,4 @@
-//! Entry points: load balancers and the names that lead to them.
+//! Entry points: load balancers and the DNS records that point to them.
 
 use crate::units::Duration;
 use schemars::JsonSchema;
@@ -15,7 +15,8 @@ pub struct LoadBalancer {
     pub pools: Vec<String>,
     /// The listeners, one for each port that the load balancer forwards.
     #[schemars(extend("x-alias" = "listeners"))]
-    pub roles: Vec<LbRole>,
+    #[serde(rename = "roles")]
+    pub listeners: Vec<LbRole>,
     /// The health check for the backends.
     #[serde(default)]
     pub health_check: BackendCheck,
@@ -93,7 +94,7 @@ pub struct OldCluster {
 }
 
 impl LbRole {
-    /// Whether the failover agent of the load balancer sets it up.
+    /// Whether the load balancer's failover agent configures this listener.
     #[must_use]
     pub fn needs_agent(&self) -> bool {
         self.service || !self.protocol.is_tcp()
@@ -130,7 +131,7 @@ impl Protocol {
         *self == Self::Tcp
     }
 
-    /// As manifests and firewalls write it.
+    /// The name that manifests and firewalls use.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -197,25 +198,25 @@ pub struct Dns {
 }
 
 impl Dns {
-    /// `hostname` as a whole name: `www.example.com`.
+    /// `hostname` as a fully qualified name, such as `www.example.com`.
     #[must_use]
     pub fn full_name(&self) -> String {
-        self.in_zone(&self.hostname)
+        self.qualify(&self.hostname)
     }
 
-    /// All whole names, that of `hostname` first.
+    /// All fully qualified names, starting with that of `hostname`.
     pub fn full_names(&self) -> impl Iterator<Item = String> {
         let names = std::iter::once(&self.hostname).chain(&self.alternative_names);
-        names.map(move |name| self.in_zone(name))
+        names.map(move |name| self.qualify(name))
     }
 
-    /// A name as a whole one: the zone for `@`, as in zone files. What ends in the zone is whole.
-    fn in_zone(&self, name: &str) -> String {
-        let above = name.strip_suffix(self.zone.as_str());
-        let whole = above.is_some_and(|above| above.is_empty() || above.ends_with('.'));
+    /// Qualifies a name. `@` means the zone, as in zone files. A name that ends in the zone is already qualified.
+    fn qualify(&self, name: &str) -> String {
+        let prefix = name.strip_suffix(self.zone.as_str());
+        let is_qualified = prefix.is_some_and(|prefix| prefix.is_empty() || prefix.ends_with('.'));
         match name {
             "@" => self.zone.clone(),
-            _ if whole => name.to_owned(),
+            _ if is_qualified => name.to_owned(),
             _ => format!("{name}.{}", self.zone),
         }
     }
@@ -267,12 +268,12 @@ mod tests {
         let dns: Dns = serde_json::from_value(dns).unwrap();
         assert_eq!(dns.full_name(), "example.com");
         let names: Vec<_> = dns.full_names().skip(1).collect();
-        let wanted = [
+        let expected = [
             "example.com",
             "api.shop.example.com",
             "www.example.com",
             "anexample.com.example.com",
         ];
-        assert_eq!(names, wanted);
+        assert_eq!(names, expected);
     }
 }

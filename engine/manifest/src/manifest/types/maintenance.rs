@@ -1,6 +1,6 @@
-//! Reboots and security updates of machines, and the window of the week in which they begin.
+//! Reboots and security updates of machines, and the weekly window in which they start.
 //!
-//! Reads no clock: times come in as seconds since the Unix epoch.
+//! Reads no clock: times are passed in as seconds since the Unix epoch.
 
 use crate::time::Span;
 use crate::units::{ClockTime, Duration, UtcOffset};
@@ -106,28 +106,28 @@ impl fmt::Display for Weekday {
 }
 
 impl MaintenanceWindow {
-    /// The longest time that it can stay open.
-    pub const LONGEST: Span = Span::from_secs(WEEK_S);
+    /// The maximum duration of a window.
+    pub const MAX_DURATION: Span = Span::from_secs(WEEK_S);
 
-    /// When it opens next. None: it is open.
+    /// The Unix time at which the window next opens, or `None` if it is open now.
     #[must_use]
-    pub fn opens_s(&self, now_s: u64) -> Option<u64> {
+    pub fn next_opening_s(&self, now_s: u64) -> Option<u64> {
         let now = self.second_of_week(now_s);
         let days = match self.days.as_slice() {
             [] => &Weekday::ALL[..],
             days => days,
         };
         let starts = days.iter().map(|day| *day as u64 * DAY_S + self.start_s());
-        // From the last opening on each of these days.
+        // The seconds since the last opening on each of these days.
         let since = starts.map(|start| (now + WEEK_S - start) % WEEK_S);
         let open = since.clone().any(|since| since < self.duration.0.as_secs());
         let next = since.map(|since| WEEK_S - since).min();
         next.filter(|_| !open).map(|next| now_s + next)
     }
 
-    /// Names the time at which it opens: `on Saturday at 02:00 UTC`.
+    /// Formats the time at which the window opens: `on Saturday at 02:00 UTC`.
     #[must_use]
-    pub fn opening(&self, opens_s: u64) -> String {
+    pub fn format_opening(&self, opens_s: u64) -> String {
         let day = Weekday::ALL[(self.second_of_week(opens_s) / DAY_S) as usize];
         let (start, offset) = (self.start, self.utc_offset);
         if is_utc(&offset) {
@@ -141,7 +141,7 @@ impl MaintenanceWindow {
         u64::from(self.start.0) * 60
     }
 
-    /// Seconds since Monday, 00:00, on the window's clock.
+    /// Seconds since Monday, 00:00, in the window's time zone.
     fn second_of_week(&self, now_s: u64) -> u64 {
         // The Unix epoch was a Thursday.
         let since_monday = now_s % WEEK_S + 3 * DAY_S;
@@ -177,30 +177,33 @@ mod tests {
             (6, Some(7 * 24 + 2)),
             (7 * 24 + 3, None),
         ] {
-            let found = weekly.opens_s(SATURDAY + hour * HOUR);
+            let found = weekly.next_opening_s(SATURDAY + hour * HOUR);
             assert_eq!(found, opens.map(|at| SATURDAY + at * HOUR), "{hour}");
         }
         assert_eq!(
-            weekly.opening(SATURDAY + 2 * HOUR),
+            weekly.format_opening(SATURDAY + 2 * HOUR),
             "on Saturday at 02:00 UTC"
         );
 
-        // Over midnight, every day.
+        // A daily window that spans midnight.
         let daily = window(&[], "22:00", "3h", "+00:00");
-        assert_eq!(daily.opens_s(SATURDAY), None);
+        assert_eq!(daily.next_opening_s(SATURDAY), None);
         let evening = SATURDAY + 22 * HOUR;
-        assert_eq!(daily.opens_s(SATURDAY + HOUR), Some(evening));
+        assert_eq!(daily.next_opening_s(SATURDAY + HOUR), Some(evening));
     }
 
     #[test]
-    fn window_follows_the_clock_of_its_place() {
+    fn window_uses_its_utc_offset() {
         // 01:00 on Saturday in India is 19:30 on Friday in UTC.
         let india = window(&[Weekday::Sat], "01:00", "1h", "+05:30");
         let opens = SATURDAY - 9 * HOUR / 2;
-        assert_eq!(india.opens_s(opens - 1), Some(opens));
-        assert_eq!(india.opens_s(opens), None);
-        assert_eq!(india.opening(opens), "on Saturday at 01:00 (UTC+05:30)");
+        assert_eq!(india.next_opening_s(opens - 1), Some(opens));
+        assert_eq!(india.next_opening_s(opens), None);
+        assert_eq!(
+            india.format_opening(opens),
+            "on Saturday at 01:00 (UTC+05:30)"
+        );
         let west = window(&[Weekday::Fri], "20:00", "1h", "-08:00");
-        assert_eq!(west.opens_s(SATURDAY), Some(SATURDAY + 4 * HOUR));
+        assert_eq!(west.next_opening_s(SATURDAY), Some(SATURDAY + 4 * HOUR));
     }
 }

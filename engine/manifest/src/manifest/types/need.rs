@@ -1,4 +1,4 @@
-//! What a workload calls for each answer.
+//! The dependencies that a workload calls for each request.
 
 use super::{Traffic, Workload};
 use crate::units::Rate;
@@ -15,7 +15,7 @@ pub enum WorkloadNeed<'a> {
 }
 
 impl<'a> WorkloadNeed<'a> {
-    /// What a name means.
+    /// Interprets a name in `needs`.
     #[must_use]
     pub fn of(name: &'a str) -> Self {
         match name {
@@ -27,13 +27,13 @@ impl<'a> WorkloadNeed<'a> {
 }
 
 impl Workload {
-    /// What it calls for each answer, in this order.
+    /// The dependencies that the workload calls for each request, in order.
     pub fn needs(&self) -> impl Iterator<Item = WorkloadNeed<'_>> {
         self.needs.iter().map(|name| WorkloadNeed::of(name))
     }
 
-    /// Everything without which it gives no answer: what it calls, what those call, and so on. `all`
-    /// are the workloads of its cluster.
+    /// The transitive dependencies, without which the workload cannot respond. `all` lists the workloads of its
+    /// cluster.
     #[must_use]
     pub fn all_needs<'a>(&'a self, all: &'a [Self]) -> Vec<WorkloadNeed<'a>> {
         let mut found = Vec::new();
@@ -42,20 +42,20 @@ impl Workload {
             for need in caller.needs() {
                 if !found.contains(&need) {
                     found.push(need);
-                    callers.extend(all.iter().find(|other| other.is(need)));
+                    callers.extend(all.iter().find(|other| other.satisfies(need)));
                 }
             }
         }
         found
     }
 
-    /// Whether this is the workload that is needed.
+    /// Whether `need` refers to this workload.
     #[must_use]
-    pub fn is(&self, need: WorkloadNeed<'_>) -> bool {
+    pub fn satisfies(&self, need: WorkloadNeed<'_>) -> bool {
         need == WorkloadNeed::Workload(&self.name)
     }
 
-    /// Whether its requests reach pods that answer a limited number: its own, or those that it needs.
+    /// Whether this workload, or one that it depends on, has pods that serve a limited request rate.
     #[must_use]
     pub fn reaches_limit(&self, all: &[Self]) -> bool {
         self.reaches(all, |one| {
@@ -63,16 +63,16 @@ impl Workload {
         })
     }
 
-    /// Whether its requests reach such a workload: itself, or one that it needs.
+    /// Whether this workload, or one that it depends on, matches `predicate`.
     #[must_use]
-    pub fn reaches(&self, all: &[Self], is_such: impl Fn(&Self) -> bool) -> bool {
+    pub fn reaches(&self, all: &[Self], predicate: impl Fn(&Self) -> bool) -> bool {
         let needs = self.all_needs(all);
-        let called = |other: &&Self| needs.iter().any(|need| other.is(*need));
-        all.iter().filter(called).chain([self]).any(is_such)
+        let called = |other: &&Self| needs.iter().any(|need| other.satisfies(*need));
+        all.iter().filter(called).chain([self]).any(predicate)
     }
 
-    /// Its traffic with the calls of other workloads added to the rate; none if its pods answer any
-    /// number of requests.
+    /// The workload's traffic, with the calls of other workloads added to the rate. Returns `None` if its pods have no
+    /// limit on the request rate.
     #[must_use]
     pub fn limited_traffic(&self, all: &[Self]) -> Option<Traffic> {
         let traffic = self.traffic.as_ref().filter(|it| it.per_pod.is_some())?;
@@ -86,7 +86,7 @@ impl Workload {
     fn callers(all: &[Self]) -> Vec<(&Self, Rate)> {
         let callers = all.iter().filter(|it| !it.needs.is_empty());
         let mut callers: Vec<_> = callers.map(|it| (it, it.request_rate(&[]))).collect();
-        // Each round follows the calls one step further, and no chain is longer than all workloads.
+        // Each round propagates the calls one step further. No chain is longer than the number of workloads.
         for _ in all {
             let next = callers
                 .iter()
@@ -100,11 +100,11 @@ impl Workload {
         callers
     }
 
-    /// The rate of the requests that it receives from clients and from these callers.
+    /// The rate of requests that the workload receives from clients and from these callers.
     fn request_rate(&self, callers: &[(&Self, Rate)]) -> Rate {
         let own = self.traffic.as_ref().map_or(0, |it| it.rate.0);
         let calls = callers.iter().flat_map(|(caller, rate)| {
-            let calls = caller.needs().filter(|need| self.is(*need));
+            let calls = caller.needs().filter(|need| self.satisfies(*need));
             calls.map(move |_| rate.0)
         });
         Rate(calls.fold(own, u64::saturating_add))
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn needs_of_needs_are_needed_once() {
+    fn transitive_dependencies_are_listed_once() {
         let all = shop();
         let names = ["cart", "orders", "etcd"];
         assert_eq!(all[2].all_needs(&all), names.map(WorkloadNeed::of));

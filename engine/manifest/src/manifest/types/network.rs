@@ -45,7 +45,7 @@ impl CniName {
     }
 }
 
-/// As manifests write it.
+/// Formats the name as in a manifest.
 impl fmt::Display for CniName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.serialize(f)

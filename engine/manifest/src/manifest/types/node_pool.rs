@@ -1,4 +1,4 @@
-//! Node pools: groups of equal nodes, and what these nodes do and can hold.
+//! Node pools: groups of identical nodes, with their roles and capacity.
 
 use super::{HostFile, StaticHost, SysctlValue};
 use crate::units::{Bytes, Cpu, Money};
@@ -22,9 +22,9 @@ pub struct NodePool {
     pub protect: Option<bool>,
     /// If `false`, the failover agents never use these machines as relay nodes. A relay node can
     /// read the traffic that it forwards.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(rename = "detourHub", default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("x-alias" = "relayNode"))]
-    pub detour_hub: Option<bool>,
+    pub relay_node: Option<bool>,
     /// The provider's name.
     pub provider: String,
     /// The provider's region; required except for static hosts.
@@ -126,7 +126,7 @@ pub struct NodePool {
 }
 
 impl NodePool {
-    /// The smallest and the largest number of nodes it may have.
+    /// The minimum and maximum number of nodes in the pool.
     #[must_use]
     pub fn node_range(&self) -> (u64, u64) {
         match (self.count, self.autoscale) {
@@ -136,23 +136,23 @@ impl NodePool {
         }
     }
 
-    /// Returns whether Quorate creates its machines without a public address.
+    /// Returns whether Quorate creates the pool's machines without a public address.
     #[must_use]
     pub fn is_private(&self) -> bool {
         self.public_address == Some(false)
     }
 
-    /// Whether its nodes run pods that tolerate no taint.
+    /// Whether the pool's nodes can run pods that have no tolerations.
     #[must_use]
     pub fn takes_pods(&self) -> bool {
         let admits = |taint: &Taint| taint.effect == TaintEffect::PreferNoSchedule;
         self.roles.contains(&Role::Worker) && self.taints.iter().all(admits)
     }
 
-    /// The hosts that exist already, each with its number in the pool.
+    /// The existing hosts, each with its number in the pool.
     pub fn numbered_hosts(&self) -> impl Iterator<Item = (u32, &StaticHost)> {
-        let placed = (1..).zip(&self.hosts);
-        placed.map(|(place, host)| (host.number.map_or(place, NonZeroU32::get), host))
+        let numbered = (1..).zip(&self.hosts);
+        numbered.map(|(position, host)| (host.number.map_or(position, NonZeroU32::get), host))
     }
 }
 
@@ -180,7 +180,7 @@ pub enum Role {
     LoadBalancer,
 }
 
-/// The word that manifests use.
+/// Formats the role as in a manifest.
 impl std::fmt::Display for Role {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         self.serialize(f)

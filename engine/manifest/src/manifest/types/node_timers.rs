@@ -1,4 +1,4 @@
-//! How long Kubernetes waits for a lost node, by its version and the manifest's settings.
+//! How long Kubernetes waits for a lost node, depending on its version and the manifest's settings.
 //!
 //! Messages, reports and the simulated world all take these times from here.
 
@@ -9,12 +9,11 @@ use crate::units::Duration;
 /// The times from the loss of a node to the eviction of its pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct NodeTimers {
-    /// Between two renewals of a kubelet's lease: a quarter of `nodeLeaseDurationSeconds`.
+    /// The interval between renewals of a kubelet's lease: a quarter of `nodeLeaseDurationSeconds`.
     pub lease: Span,
-    /// Until a silent node is not ready: the controller manager's `--node-monitor-grace-period`.
+    /// The time until an unreachable node is not ready: the controller manager's `--node-monitor-grace-period`.
     pub grace: Span,
-    /// From then on until its pods are evicted: the API server's
-    /// `--default-unreachable-toleration-seconds`.
+    /// The further time until the node's pods are evicted: the API server's `--default-unreachable-toleration-seconds`.
     pub toleration: Span,
 }
 
@@ -30,39 +29,39 @@ impl NodeTimers {
         }
     }
 
-    /// Those of a cluster. With a value that is no time a component does not start, and keeps its
-    /// old settings; here it has the default.
+    /// The timers of a cluster. A component does not start with an invalid duration, and keeps its old settings. This
+    /// function uses the default in that case.
     #[must_use]
     pub fn of(kubernetes: &Kubernetes) -> Self {
-        let usual = Self::of_minor(kubernetes.minor().unwrap_or(u32::MAX));
+        let defaults = Self::of_minor(kubernetes.minor().unwrap_or(u32::MAX));
         let lease = kubernetes.kubelet.get("nodeLeaseDurationSeconds");
-        let lease = lease.and_then(|seconds| time(&format!("{seconds}s")));
+        let lease = lease.and_then(|seconds| parse_time(&format!("{seconds}s")));
         let lease = lease.filter(|lease| *lease >= Span::from_secs(1));
         let manager = &kubernetes.controller_manager.extra_args;
-        let grace = argument(manager, "node-monitor-grace-period").and_then(time);
+        let grace = argument(manager, "node-monitor-grace-period").and_then(parse_time);
         let server = &kubernetes.api_server.extra_args;
         let toleration = argument(server, "default-unreachable-toleration-seconds");
-        let toleration = toleration.and_then(|seconds| time(&format!("{seconds}s")));
+        let toleration = toleration.and_then(|seconds| parse_time(&format!("{seconds}s")));
         Self {
-            lease: lease.map_or(usual.lease, |lease| Span(lease.0 / 4)),
-            grace: grace.unwrap_or(usual.grace),
-            toleration: toleration.unwrap_or(usual.toleration),
+            lease: lease.map_or(defaults.lease, |lease| Span(lease.0 / 4)),
+            grace: grace.unwrap_or(defaults.grace),
+            toleration: toleration.unwrap_or(defaults.toleration),
         }
     }
 }
 
-/// Longer times are as good as never, and sums of them must fit into a time.
-const LONGEST: Span = Span::from_secs(365 * 86_400);
+/// Longer durations count as never. The limit keeps their sums from overflowing.
+const MAX_DURATION: Span = Span::from_secs(365 * 86_400);
 
-fn time(text: &str) -> Option<Span> {
+fn parse_time(text: &str) -> Option<Span> {
     let Duration(span) = text.parse().ok()?;
-    Some(span.min(LONGEST))
+    Some(span.min(MAX_DURATION))
 }
 
-/// Of an argument that is given twice, the last value counts.
-fn argument<'a>(arguments: &'a ExtraArgs, wanted: &str) -> Option<&'a str> {
+/// Returns the value of an argument. If it is given twice, the last value counts.
+fn argument<'a>(arguments: &'a ExtraArgs, key: &str) -> Option<&'a str> {
     let mut pairs = arguments.pairs().into_iter();
-    let (_, value) = pairs.rfind(|(name, _)| *name == wanted)?;
+    let (_, value) = pairs.rfind(|(name, _)| *name == key)?;
     Some(value)
 }
 

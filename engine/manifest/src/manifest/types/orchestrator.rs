@@ -1,10 +1,10 @@
-//! Where `quorate run` runs, and what is done only while it does.
+//! Where `quorate run` runs, and which tasks depend on it.
 
 use super::{Cluster, Dns, ProviderKind};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// How long `quorate run` lets a machine be silent before it replaces it, by default, in seconds.
+/// The default time in seconds for which a machine may be unreachable before `quorate run` replaces it.
 pub const DEFAULT_REPAIR_TIMEOUT_S: u64 = 600;
 
 /// The location of `quorate run`, for simulation and planning. Quorate does not start the process
@@ -50,8 +50,8 @@ pub struct Standbys {
 }
 
 impl Cluster {
-    /// Whether only `quorate run` checks the addresses of this name. Quorate's own name servers do that
-    /// themselves, and so does a provider that is asked to.
+    /// Whether only `quorate run` checks the addresses of this DNS record. Quorate's own name servers check them
+    /// themselves, and so does a provider with `byProvider`.
     #[must_use]
     pub fn is_checked_by_orchestrator(&self, dns: &Dns) -> bool {
         let mut providers = self.providers.iter();
@@ -62,7 +62,7 @@ impl Cluster {
             && !is_builtin
     }
 
-    /// The provider that keeps the bucket with etcd's backups, if the manifest says.
+    /// The provider that hosts the bucket with the etcd backups, if the manifest names it.
     #[must_use]
     pub fn backup_provider(&self) -> Option<&str> {
         let backup = self.kubernetes.as_ref()?.etcd.backup.as_ref()?;

@@ -198,7 +198,7 @@ impl ProviderKind {
         Self::Builtin,
     ];
 
-    /// Whether new machines there get the `disks` of their pool.
+    /// Whether new machines at this provider get the `disks` of their pool.
     #[must_use]
     pub fn adds_disks(self) -> bool {
         matches!(
@@ -215,13 +215,13 @@ impl ProviderKind {
         )
     }
 
-    /// Whether machines there can use existing subnets, disk encryption keys and Secure Boot.
+    /// Whether machines at this provider can use existing subnets, disk encryption keys and Secure Boot.
     #[must_use]
     pub fn has_region_settings(self) -> bool {
         matches!(self, Self::Aws | Self::Gcp | Self::Azure)
     }
 
-    /// Whether Quorate can set `tags` there.
+    /// Whether Quorate can set `tags` at this provider.
     #[must_use]
     pub fn has_tags(self) -> bool {
         matches!(
@@ -237,7 +237,7 @@ impl ProviderKind {
         )
     }
 
-    /// Whether Quorate can create spot machines there.
+    /// Whether Quorate can create spot machines at this provider.
     #[must_use]
     pub fn has_spot(self) -> bool {
         matches!(
@@ -246,13 +246,13 @@ impl ProviderKind {
         )
     }
 
-    /// Whether machines can be had there.
+    /// Whether this provider offers machines.
     #[must_use]
     pub fn has_machines(self) -> bool {
         !matches!(self, Self::Cloudflare | Self::Rfc2136 | Self::Builtin)
     }
 
-    /// Whether records can be kept there.
+    /// Whether this provider can host DNS records.
     #[must_use]
     pub fn has_dns(self) -> bool {
         match self {
@@ -264,7 +264,7 @@ impl ProviderKind {
     }
 }
 
-/// As manifests write it.
+/// Formats the type as in a manifest.
 impl fmt::Display for ProviderKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.serialize(f)

@@ -1,4 +1,4 @@
-//! How careful Quorate is with broken machines, and with the data on machines.
+//! Limits for the repair of broken machines, and exceptions to the data guard.
 
 use crate::units::Percent;
 use schemars::JsonSchema;
@@ -31,12 +31,12 @@ impl Default for Repair {
 }
 
 impl Repair {
-    /// Whether so many silent machines of so many are an outage.
+    /// Whether `unreachable` machines out of a total of `machines` count as an outage.
     #[must_use]
-    pub fn is_outage(&self, silent: usize, machines: usize) -> bool {
-        let (silent, machines) = (silent as u64, machines as u64);
-        silent > self.max_unhealthy.into()
-            && silent * 1_000_000 > machines * self.max_unhealthy_share.0
+    pub fn is_outage(&self, unreachable: usize, machines: usize) -> bool {
+        let (unreachable, machines) = (unreachable as u64, machines as u64);
+        unreachable > self.max_unhealthy.into()
+            && unreachable * 1_000_000 > machines * self.max_unhealthy_share.0
     }
 
     pub(super) fn is_default(&self) -> bool {
@@ -60,7 +60,7 @@ pub struct VolumeConsent {
 }
 
 impl VolumeConsent {
-    /// Whether it names nothing.
+    /// Whether both lists are empty.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.may_lose.is_empty() && self.may_interrupt.is_empty()

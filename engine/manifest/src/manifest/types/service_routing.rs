@@ -1,4 +1,4 @@
-//! Which pods of a workload its Service sends a connection to.
+//! How a workload's Service chooses the pod for a connection.
 
 use super::{Cluster, Kubernetes, LbRole, Workload};
 use serde::{Deserialize, Serialize};
@@ -45,8 +45,8 @@ impl Cluster {
         }
     }
 
-    /// The listener of a workload's clients. Returns `None` if other workloads share it, because a gateway has its
-    /// port in that case.
+    /// The listener that a workload's clients use. Returns `None` if other workloads share the listener, because a
+    /// gateway then owns its port.
     #[must_use]
     pub fn own_listener(&self, workload: &Workload) -> Option<&LbRole> {
         let through = &workload.traffic.as_ref()?.through;
@@ -54,7 +54,7 @@ impl Cluster {
         let is_alone = all.filter(|it| it.through == *through).count() == 1;
         let (balancer, listener) = through.split_once('/').filter(|_| is_alone)?;
         let balancer = self.load_balancers.iter().find(|it| it.name == balancer)?;
-        balancer.roles.iter().find(|it| it.name == listener)
+        balancer.listeners.iter().find(|it| it.name == listener)
     }
 
     /// The routing of a Service that has no setting of its own.

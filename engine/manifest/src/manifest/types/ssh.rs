@@ -1,4 +1,4 @@
-//! Machines that exist already, and how all machines are logged into.
+//! Existing hosts, and SSH access to all machines.
 
 use super::Credentials;
 use schemars::JsonSchema;

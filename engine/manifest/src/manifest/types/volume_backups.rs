@@ -68,8 +68,8 @@ impl VolumeBackups {
         names_claim(&self.exclude, claim)
     }
 
-    /// Returns none if `to` is invalid. Unlike other bucket URLs, it takes nothing from the user's
-    /// environment or profiles, which nodes do not have.
+    /// Returns `None` if `to` is invalid. Unlike other bucket URLs, `to` takes nothing from the user's environment or
+    /// profiles, which nodes do not have.
     #[must_use]
     pub fn location(&self, cluster: &str) -> Option<BackupLocation> {
         let rest = self.to.strip_prefix("s3://")?;
@@ -98,7 +98,7 @@ impl VolumeBackups {
     }
 }
 
-/// Whether a list has a claim. A `*` at the end of an entry stands for the rest of a name, never for a namespace.
+/// Whether an entry matches a claim. A trailing `*` matches the rest of a name, but never a namespace.
 #[must_use]
 pub fn names_claim(entries: &[String], claim: &str) -> bool {
     entries.iter().any(

@@ -1,4 +1,4 @@
-//! What the cluster carries and must survive: storage, workloads, objectives.
+//! What the cluster runs and what it must survive: storage, workloads and objectives.
 
 use super::{
     Cluster, DataSet, Domain, PodsNeeded, Resources, Spread, Toleration, WhenUnsatisfiable,
@@ -32,14 +32,14 @@ pub struct Storage {
     pub manifest: Option<String>,
 }
 
-/// The number of Ceph's monitors. Each is on a worker of its own, and a majority is needed.
+/// The number of Ceph monitors. Each runs on a different worker, and a majority is required.
 pub const CEPH_MONITORS: u32 = 3;
 
 /// The StorageClass of `kubernetes.localStorage`.
 pub const LOCAL_CLASS: &str = "local-path";
 
 impl Storage {
-    /// The copies that a volume needs to take writes. For Ceph that is a pool's default `min_size`
+    /// The number of replicas that a volume needs to accept writes. For Ceph, this is a pool's default `min_size`
     /// (<https://docs.ceph.com/en/reef/rados/configuration/pool-pg-config-ref/>).
     #[must_use]
     pub fn replicas_to_write(&self) -> u32 {
@@ -51,7 +51,7 @@ impl Storage {
 }
 
 impl Cluster {
-    /// The replicated storage that keeps the volumes of a workload, unless they are local.
+    /// The replicated storage that has a workload's volumes, unless they are local.
     #[must_use]
     pub fn storage_of(&self, workload: &Workload) -> Option<&Storage> {
         let is_local = workload.data.is_some_and(|it| it.local);
@@ -80,7 +80,7 @@ pub enum StorageEngine {
 }
 
 impl StorageEngine {
-    /// The name of its default storage class.
+    /// The name of the engine's default StorageClass.
     #[must_use]
     pub const fn class(self) -> &'static str {
         match self {
@@ -159,7 +159,7 @@ pub struct Workload {
 }
 
 impl Workload {
-    /// One pod that requests nothing.
+    /// Creates a workload with one pod that requests no resources.
     #[must_use]
     pub fn named(name: &str) -> Self {
         Self {
@@ -183,9 +183,9 @@ impl Workload {
         }
     }
 
-    /// Why it has no verdict: "the verdict for `web` is unknown: it has resource claims".
+    /// Explains why the workload has no verdict: "the verdict for `web` is unknown: it has resource claims".
     #[must_use]
-    pub fn not_judged(&self) -> Option<String> {
+    pub fn unknown_verdict(&self) -> Option<String> {
         let rule = self.object.as_ref()?.unknown_rule.as_ref()?;
         Some(format!(
             "the verdict for `{}` is unknown: {rule}",
@@ -193,33 +193,33 @@ impl Workload {
         ))
     }
 
-    /// Whether its object is of this kind.
+    /// Whether the workload was read from an object of this kind.
     #[must_use]
     pub fn is_object(&self, kind: &str) -> bool {
         self.object.as_ref().is_some_and(|it| it.kind == kind)
     }
 
-    /// Whether it is a StatefulSet without volumes: nothing replaces its pod on a lost node until that
-    /// node is deleted.
+    /// Whether the workload is a StatefulSet without volumes. Its pod on a lost node is not replaced until that node is
+    /// deleted.
     #[must_use]
-    pub fn stays_without_data(&self) -> bool {
+    pub fn is_stateful_set_without_data(&self) -> bool {
         self.is_object("StatefulSet") && self.data.is_none()
     }
 
-    /// Whether `failover.pods` moves its pods.
+    /// Whether `failover.pods` moves the workload's pods.
     #[must_use]
     pub fn is_evicted_early(&self) -> bool {
         let is_deployment = self.object.is_none() || self.is_object("Deployment");
         is_deployment && !self.is_stateful() && self.own_toleration().is_none()
     }
 
-    /// How long its pods stay on an unreachable node, if that is not the cluster's default.
+    /// How long the pods stay on an unreachable node, if they override the cluster's default.
     #[must_use]
     pub fn own_toleration(&self) -> Option<Span> {
         Some(self.object.as_ref()?.toleration?.0)
     }
 
-    /// The pods that a drain leaves, if that is not all but one.
+    /// The number of pods that a drain keeps available, if the workload overrides the default of all but one.
     #[must_use]
     pub fn own_budget(&self) -> Option<u32> {
         self.object
@@ -228,49 +228,49 @@ impl Workload {
             .or(self.min_available)
     }
 
-    /// Its PodDisruptionBudget: how many pods a drain leaves. By default all but one.
+    /// The number of pods that the workload's PodDisruptionBudget keeps available. Defaults to all but one.
     #[must_use]
     pub fn disruption_budget(&self) -> u32 {
         disruption_budget(self.replicas, self.own_budget())
     }
 
-    /// How many pods it needs to do its work: `minAvailable`, or else what its software needs, or else one (all, if
-    /// each has its own data). It always needs its quorum, and enough pods for all requests, including those of the
-    /// other workloads in `all`. A workload whose verdict is unknown needs none.
+    /// How many pods the workload needs: `minAvailable`, or else what its software requires, or else one (all, if each
+    /// has its own data). It always needs its quorum, and enough pods for all requests, including calls from the other
+    /// workloads in `all`. A workload whose verdict is unknown needs none.
     #[must_use]
     pub fn needed_pods(&self, all: &[Self]) -> u32 {
         if self.object.iter().any(|it| it.unknown_rule.is_some()) {
             return 0;
         }
         let traffic = self.limited_traffic(all);
-        let answering = traffic.map_or(1, |traffic| traffic.needed_pods());
-        let usual = match self.object.as_ref().and_then(|it| it.needs) {
+        let for_traffic = traffic.map_or(1, |traffic| traffic.needed_pods());
+        let default = match self.object.as_ref().and_then(|it| it.needs) {
             Some(PodsNeeded::Count(0)) if self.min_available.is_none() => return 0,
             Some(PodsNeeded::Count(count)) => count,
             None if self.is_stateful() && !self.is_database() => self.replicas,
             Some(PodsNeeded::Majority) | None => 1,
         };
-        let least = answering.max(self.quorum().unwrap_or(0));
-        let asked = self.min_available.unwrap_or(usual).max(least);
-        asked.clamp(1, self.replicas.max(1))
+        let minimum = for_traffic.max(self.quorum().unwrap_or(0));
+        let needed = self.min_available.unwrap_or(default).max(minimum);
+        needed.clamp(1, self.replicas.max(1))
     }
 
-    /// Whether its pods have volumes. Without an object it is a StatefulSet then, and else a Deployment.
+    /// Whether the pods have volumes. A workload without an object is a StatefulSet if so, and otherwise a Deployment.
     #[must_use]
     pub fn is_stateful(&self) -> bool {
         self.data.is_some()
     }
 
-    /// Whether its pods copy the data among themselves, so that each of their volumes has all of them.
+    /// Whether the pods replicate the data among themselves, so that each volume has the whole data set.
     #[must_use]
     pub fn is_database(&self) -> bool {
         self.data.is_some_and(|data| data.replication.is_some())
     }
 
-    /// The rule that keeps one pod away from the preferred provider, whose loss would otherwise stop
-    /// all of them. None if `spread` is about providers: then that is what its author wants.
+    /// The spread constraint that keeps one pod away from the preferred provider, whose loss would otherwise stop all
+    /// pods. Returns `None` if `spread` is across providers, because that explicit constraint takes precedence.
     #[must_use]
-    pub fn one_elsewhere(&self) -> Option<Spread> {
+    pub fn preference_spread(&self) -> Option<Spread> {
         let spread = self.spread.map(|spread| spread.across);
         let needed = self.prefer.is_some() && spread != Some(Domain::Provider);
         let max_skew = self.replicas.saturating_sub(1);
@@ -281,19 +281,19 @@ impl Workload {
         })
     }
 
-    /// Whether it has one pod on each of its nodes, which a drain leaves there.
+    /// Whether the workload is a DaemonSet, which has one pod on each of its nodes that a drain does not evict.
     #[must_use]
     pub fn is_daemon_set(&self) -> bool {
         self.is_object("DaemonSet")
     }
 
-    /// The webhooks that must be up for its pods to be replaced.
+    /// The webhooks that must be up for the workload's pods to be replaced.
     #[must_use]
     pub fn webhooks(&self) -> &[WorkloadWebhook] {
         self.object.as_ref().map_or(&[], |it| &it.webhooks)
     }
 
-    /// The majority of its replicas, if none of its pods serves without that.
+    /// The majority of the replicas, if no pod can serve without a majority.
     #[must_use]
     pub fn quorum(&self) -> Option<u32> {
         (self.object.as_ref()?.needs? == PodsNeeded::Majority).then(|| quorum(self.replicas))
@@ -307,11 +307,11 @@ impl Workload {
     }
 }
 
-/// How many of so many pods a drain leaves: what is asked for, by default all but one.
+/// The number of pods that a drain keeps available: `min_available`, or by default all but one.
 #[must_use]
 pub fn disruption_budget(replicas: u32, min_available: Option<u32>) -> u32 {
-    let usual = replicas.saturating_sub(1);
-    min_available.unwrap_or(usual).min(replicas)
+    let default = replicas.saturating_sub(1);
+    min_available.unwrap_or(default).min(replicas)
 }
 
 fn one() -> u32 {
@@ -354,20 +354,20 @@ pub struct Traffic {
 }
 
 impl Traffic {
-    /// How many requests so many pods answer; none: any number.
+    /// The request rate that `pods` pods can serve, or `None` if it is unlimited.
     #[must_use]
     pub fn capacity(&self, pods: u32) -> Option<Rate> {
         let each = self.per_pod?;
         Some(Rate(each.0.saturating_mul(pods.into())))
     }
 
-    /// Whether so many pods answer all requests.
+    /// Whether `pods` pods can serve all requests.
     #[must_use]
-    pub fn is_answered_by(&self, pods: u32) -> bool {
+    pub fn is_served_by(&self, pods: u32) -> bool {
         pods > 0 && self.capacity(pods).is_none_or(|most| most >= self.rate)
     }
 
-    /// The fewest pods that answer all requests.
+    /// The minimum number of pods that can serve all requests.
     #[must_use]
     pub fn needed_pods(&self) -> u32 {
         let pods = self
@@ -423,8 +423,8 @@ mod tests {
     }
 
     #[test]
-    fn traffic_needs_as_many_pods_as_answer_it() {
-        // (requests, each pod answers, pods needed)
+    fn needed_pods_is_the_minimum_that_serves_the_traffic() {
+        // (request rate, rate per pod, pods needed)
         let rows = [
             (600, Some(50), 12),
             (601, Some(50), 13),
@@ -434,8 +434,8 @@ mod tests {
         for (rate, per_pod, needed) in rows {
             let traffic = traffic(rate, per_pod);
             assert_eq!(traffic.needed_pods(), needed, "{rate} {per_pod:?}");
-            assert!(traffic.is_answered_by(needed));
-            assert!(!traffic.is_answered_by(needed - 1), "{rate} {per_pod:?}");
+            assert!(traffic.is_served_by(needed));
+            assert!(!traffic.is_served_by(needed - 1), "{rate} {per_pod:?}");
         }
         assert_eq!(traffic(1, Some(50)).capacity(6), Some(Rate(300_000)));
     }

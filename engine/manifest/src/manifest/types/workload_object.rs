@@ -1,4 +1,4 @@
-//! What Kubernetes' own objects say of a workload, beyond the fields of a manifest.
+//! The data that a workload's Kubernetes object adds to the fields of a manifest.
 
 use super::{ServiceRouting, Spread, WorkloadBudget};
 use crate::units::Duration;
@@ -17,24 +17,24 @@ pub struct WorkloadObject {
     pub name: String,
     /// Its file, relative to the manifest.
     pub file: String,
-    /// Where it begins there.
+    /// The line at which the object starts.
     pub line: usize,
-    /// What the scheduler knows of its pods.
+    /// The pod template for the scheduler.
     pub pod: Arc<PodTemplate>,
-    /// The widest spread among these rules, in the terms of a manifest.
+    /// The widest spread among the pod's scheduling rules, in a manifest's terms.
     pub spread: Option<Spread>,
-    /// A HorizontalPodAutoscaler decides on its replicas.
+    /// Whether a HorizontalPodAutoscaler sets the number of replicas.
     pub is_autoscaled: bool,
-    /// The pods that its disruption budget keeps; 0 without one. Drains use `budgets` if there are any.
+    /// The number of pods that its disruption budget keeps, or 0 without one. Drains use `budgets` if there are any.
     pub budget: u32,
-    /// How long its pods stay on an unreachable node, if they say so themselves.
+    /// How long its pods stay on an unreachable node, if they have a toleration of their own.
     pub toleration: Option<Duration>,
-    /// Why it is not judged, as in "it has resource claims".
+    /// Why its verdict is unknown, as in "it has resource claims".
     pub unknown_rule: Option<String>,
     /// The PodDisruptionBudgets that select its pods.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub budgets: Vec<WorkloadBudget>,
-    /// The webhooks that admit its pods and fail closed.
+    /// The webhooks that intercept its pods and fail closed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub webhooks: Vec<WorkloadWebhook>,
     /// How many pods its software needs, if that is known.

@@ -55,11 +55,11 @@ impl From<&str> for WorkloadSource {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase", deny_unknown_fields)]
 pub struct UnknownInput {
-    /// Identifies it in a baseline.
+    /// The key that identifies this input in a baseline.
     pub key: String,
-    /// Says what is not understood.
+    /// Describes what is not understood.
     pub message: String,
-    /// A verdict could be different if it were understood.
+    /// Whether a verdict could be different if the input were understood.
     pub affects_verdict: bool,
     /// Its file, relative to the manifest. Empty if it has none.
     pub file: String,
@@ -72,7 +72,7 @@ impl Cluster {
     #[must_use]
     pub fn unknowns(&self) -> Vec<UnknownInput> {
         let workloads = self.workloads.iter().filter_map(|workload| {
-            let (message, object) = workload.not_judged().zip(workload.object.as_ref())?;
+            let (message, object) = workload.unknown_verdict().zip(workload.object.as_ref())?;
             Some(UnknownInput {
                 key: format!("workload/{}", workload.name),
                 message,

@@ -1,14 +1,14 @@
-//! What the nodes of an input may take in all.
+//! The limits on the total size of an input's nodes.
 
 use crate::diagnostic::{Diagnostic, TextSpan};
-use crate::yaml::{MAX_BYTES, MAX_DEPTH, MAX_NODES, mistake};
+use crate::yaml::{MAX_BYTES, MAX_DEPTH, MAX_NODES, yaml_error};
 
-/// The most text in scalars, counting what aliases stand for each time.
+/// The maximum total length of all scalars. An alias counts with its expansion at each use.
 const MAX_TEXT: usize = 2 * MAX_BYTES;
 
 pub(super) type Fatal = Box<Diagnostic>;
 
-/// What a node takes of the budget.
+/// The share of the budget that a node uses.
 #[derive(Clone, Copy, Default)]
 pub(super) struct NodeCost {
     pub(super) nodes: usize,
@@ -19,10 +19,10 @@ pub(super) struct NodeCost {
 pub(super) fn check_limits(
     spent: NodeCost,
     cost: NodeCost,
-    above: usize,
+    depth: usize,
     span: TextSpan,
 ) -> Result<(), Fatal> {
-    let (code, message, fix) = if above + cost.depth > MAX_DEPTH {
+    let (code, message, fix) = if depth + cost.depth > MAX_DEPTH {
         let message = format!("the nesting is deeper than {MAX_DEPTH} levels");
         (
             "yaml-too-deep",
@@ -46,5 +46,5 @@ pub(super) fn check_limits(
     } else {
         return Ok(());
     };
-    Err(Box::new(mistake(code, span, message, fix)))
+    Err(Box::new(yaml_error(code, span, message, fix)))
 }

@@ -1,15 +1,14 @@
-//! The keys of mappings: which are refused, and which are given twice.
+//! Checks the keys of mappings for invalid names and duplicates.
 
 use crate::diagnostic::{Diagnostic, TextSpan};
-use crate::yaml::{MAX_MISTAKES, YamlNode, YamlStyle, YamlValue, mistake, quote};
+use crate::yaml::{MAX_ERRORS, YamlNode, YamlStyle, YamlValue, quote, yaml_error};
 use std::collections::BTreeMap;
 
-/// A key that waits for its value; without a name where the pair is to be dropped.
+/// A key that is waiting for its value. `name` is `None` if the pair is to be dropped.
 pub(super) struct PendingKey {
     pub(super) name: Option<String>,
     pub(super) span: TextSpan,
-    /// Whether it is the merge key.
-    pub(super) merges: bool,
+    pub(super) is_merge_key: bool,
 }
 
 /// Checks the key of a pair.
@@ -22,13 +21,13 @@ pub(super) fn begin_entry(
     let dropped = PendingKey {
         name: None,
         span,
-        merges: false,
+        is_merge_key: false,
     };
     let YamlValue::Scalar { text, style } = &node.value else {
         let fix = "write a plain name in front of the colon";
         report(
             out,
-            mistake(
+            yaml_error(
                 "yaml-key",
                 span,
                 "a key must be a name, not a collection",
@@ -46,7 +45,7 @@ pub(super) fn begin_entry(
         let fix = "write a plain name in front of the colon";
         report(
             out,
-            mistake("yaml-key", span, format!("a key has {what}"), fix),
+            yaml_error("yaml-key", span, format!("a key has {what}"), fix),
         );
         return dropped;
     }
@@ -56,7 +55,7 @@ pub(super) fn begin_entry(
         let message = format!("{name} is given twice: first at line {line}, column {column}");
         report(
             out,
-            mistake("yaml-duplicate-key", span, message, "remove one of the two"),
+            yaml_error("yaml-duplicate-key", span, message, "remove one of the two"),
         );
         return dropped;
     }
@@ -64,13 +63,13 @@ pub(super) fn begin_entry(
     PendingKey {
         name: Some(text.clone()),
         span,
-        merges: *style == YamlStyle::Plain && text == "<<",
+        is_merge_key: *style == YamlStyle::Plain && text == "<<",
     }
 }
 
-/// Keeps only the first mistakes: more would not help the user.
-pub(super) fn report(out: &mut Vec<Diagnostic>, mistake: Diagnostic) {
-    if out.len() < MAX_MISTAKES {
-        out.push(mistake);
+/// Keeps only the first errors, because more would not help the user.
+pub(super) fn report(out: &mut Vec<Diagnostic>, error: Diagnostic) {
+    if out.len() < MAX_ERRORS {
+        out.push(error);
     }
 }

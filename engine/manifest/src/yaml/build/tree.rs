@@ -4,26 +4,26 @@ use super::budget::{Fatal, NodeCost, check_limits};
 use super::keys::{PendingKey, begin_entry, report};
 use super::merge_key;
 use crate::diagnostic::{Diagnostic, TextSpan};
-use crate::yaml::plain::meaning;
+use crate::yaml::plain::clean_plain;
 use crate::yaml::{
-    ParsedYaml, YamlEntry, YamlNode, YamlScalar, YamlStyle, YamlValue, mistake, quote,
+    ParsedYaml, YamlEntry, YamlNode, YamlScalar, YamlStyle, YamlValue, quote, yaml_error,
 };
 use saphyr_parser::{Event, ScalarStyle, Tag};
 use std::collections::BTreeMap;
 
-/// A collection that has begun and not ended.
+/// A collection whose end event has not arrived yet.
 pub(super) struct OpenCollection {
     pub(super) span: TextSpan,
     anchor: usize,
     cost: NodeCost,
-    open: CollectionItems,
+    items: CollectionItems,
 }
 
 enum CollectionItems {
     Sequence(Vec<YamlNode>),
     Mapping {
         entries: Vec<YamlEntry>,
-        /// What its merge key brings.
+        /// The fields from the mapping's merge key.
         merged: Vec<YamlEntry>,
         seen: BTreeMap<String, TextSpan>,
         key: Option<PendingKey>,
@@ -47,7 +47,7 @@ impl TreeBuilder {
         }
     }
 
-    pub(super) fn take(&mut self, event: Event<'_>, span: TextSpan) -> Result<(), Fatal> {
+    pub(super) fn handle_event(&mut self, event: Event<'_>, span: TextSpan) -> Result<(), Fatal> {
         match event {
             Event::Nothing | Event::StreamStart | Event::StreamEnd => Ok(()),
             Event::DocumentStart(_) | Event::DocumentEnd => {
@@ -57,21 +57,21 @@ impl TreeBuilder {
             Event::Alias(anchor) => self.alias(anchor, span),
             Event::Scalar(text, style, anchor, tag) => {
                 let style = self.style(style, tag.as_deref(), span);
-                let (text, doubt) = match style {
-                    YamlStyle::Plain => meaning(&text, span),
+                let (text, error) = match style {
+                    YamlStyle::Plain => clean_plain(&text, span),
                     YamlStyle::Quoted => (&*text, None),
                 };
-                if let Some(doubt) = doubt {
-                    report(&mut self.diagnostics, doubt);
+                if let Some(error) = error {
+                    report(&mut self.diagnostics, error);
                 }
                 self.scalar(text, style, anchor, span)
             }
             Event::SequenceStart(anchor, tag) => {
-                self.tag(tag.as_deref(), "seq", span);
+                self.check_tag(tag.as_deref(), "seq", span);
                 self.open(CollectionItems::Sequence(Vec::new()), anchor, span)
             }
             Event::MappingStart(anchor, tag) => {
-                self.tag(tag.as_deref(), "map", span);
+                self.check_tag(tag.as_deref(), "map", span);
                 let open = CollectionItems::Mapping {
                     entries: Vec::new(),
                     merged: Vec::new(),
@@ -99,10 +99,10 @@ impl TreeBuilder {
         self.spend(cost, span)?;
         let text = text.to_owned();
         let value = YamlValue::Scalar { text, style };
-        self.place(YamlNode { span, value }, cost, anchor)
+        self.attach(YamlNode { span, value }, cost, anchor)
     }
 
-    fn open(&mut self, open: CollectionItems, anchor: usize, span: TextSpan) -> Result<(), Fatal> {
+    fn open(&mut self, items: CollectionItems, anchor: usize, span: TextSpan) -> Result<(), Fatal> {
         let cost = NodeCost {
             nodes: 1,
             text: 0,
@@ -113,7 +113,7 @@ impl TreeBuilder {
             span,
             anchor,
             cost,
-            open,
+            items,
         });
         Ok(())
     }
@@ -123,7 +123,7 @@ impl TreeBuilder {
             .stack
             .pop()
             .expect("a collection ends only after it began");
-        let (value, last) = match frame.open {
+        let (value, last) = match frame.items {
             CollectionItems::Sequence(items) => {
                 let last = items.last().map(|item| item.span.end);
                 (YamlValue::Sequence(items), last)
@@ -132,11 +132,11 @@ impl TreeBuilder {
                 entries, merged, ..
             } => {
                 let last = entries.last().map(|e| e.value.span.end.max(e.key_span.end));
-                (YamlValue::Mapping(merge_key::joined(entries, merged)), last)
+                (YamlValue::Mapping(merge_key::join(entries, merged)), last)
             }
         };
-        // In flow style the end is a character of its own; in block style it is where the last
-        // element ends. An alias's element may stand anywhere before.
+        // In flow style, the collection ends at its closing bracket. In block style, it ends where its last element
+        // ends. An alias has the span of its anchor, which may be anywhere earlier in the text.
         let last = if end.end > end.start {
             Some(end.end)
         } else {
@@ -146,26 +146,26 @@ impl TreeBuilder {
             end: last.unwrap_or(frame.span.end).max(frame.span.end),
             ..frame.span
         };
-        self.place(YamlNode { span, value }, frame.cost, frame.anchor)
+        self.attach(YamlNode { span, value }, frame.cost, frame.anchor)
     }
 
     fn alias(&mut self, anchor: usize, span: TextSpan) -> Result<(), Fatal> {
         let Some((node, cost)) = self.anchors.get(&anchor) else {
             let fix = "write the value out";
             let message = "an alias refers to a value that contains it";
-            return Err(Box::new(mistake("yaml-alias", span, message, fix)));
+            return Err(Box::new(yaml_error("yaml-alias", span, message, fix)));
         };
         let cost = *cost;
         check_limits(self.spent, cost, self.stack.len(), span)?;
         let node = node.clone();
         self.spend(cost, span)?;
-        self.place(node, cost, 0)
+        self.attach(node, cost, 0)
     }
 
-    /// Puts a complete node where it belongs.
-    fn place(&mut self, node: YamlNode, cost: NodeCost, anchor: usize) -> Result<(), Fatal> {
+    /// Adds a complete node to its parent collection, or to the documents.
+    fn attach(&mut self, node: YamlNode, cost: NodeCost, anchor: usize) -> Result<(), Fatal> {
         if anchor > 0 {
-            // A remembered node is a copy in memory, so it is paid for like any other.
+            // An anchored node is stored as a copy, so it is charged to the budget again.
             self.spend(cost, node.span)?;
             self.anchors.insert(anchor, (node.clone(), cost));
         }
@@ -178,7 +178,7 @@ impl TreeBuilder {
         frame.cost.nodes += cost.nodes;
         frame.cost.text += cost.text;
         frame.cost.depth = frame.cost.depth.max(cost.depth + 1);
-        match &mut frame.open {
+        match &mut frame.items {
             CollectionItems::Sequence(items) => items.push(node),
             CollectionItems::Mapping {
                 entries,
@@ -189,7 +189,9 @@ impl TreeBuilder {
                 None => *key = Some(begin_entry(&node, seen, &mut self.diagnostics)),
                 Some(PendingKey { name: None, .. }) => {}
                 Some(PendingKey {
-                    merges: true, span, ..
+                    is_merge_key: true,
+                    span,
+                    ..
                 }) => {
                     *merged = merge_key::fields(node, span, &mut self.diagnostics);
                 }
@@ -215,12 +217,12 @@ impl TreeBuilder {
     }
 
     fn style(&mut self, style: ScalarStyle, tag: Option<&Tag>, span: TextSpan) -> YamlStyle {
-        let text = tag.is_some_and(|tag| tag.is_yaml_core_schema() && tag.suffix == "str");
-        if !text {
-            self.tag(tag, "str", span);
+        let is_str = tag.is_some_and(|tag| tag.is_yaml_core_schema() && tag.suffix == "str");
+        if !is_str {
+            self.check_tag(tag, "str", span);
         }
         match style {
-            ScalarStyle::Plain if !text => YamlStyle::Plain,
+            ScalarStyle::Plain if !is_str => YamlStyle::Plain,
             ScalarStyle::Plain
             | ScalarStyle::SingleQuoted
             | ScalarStyle::DoubleQuoted
@@ -230,15 +232,15 @@ impl TreeBuilder {
     }
 
     /// Reports every tag, except one that repeats the type that the node has anyway.
-    fn tag(&mut self, tag: Option<&Tag>, own: &str, span: TextSpan) {
-        let Some(tag) = tag else { return };
-        if !(tag.is_yaml_core_schema() && tag.suffix == own) {
-            let name = quote(&tag.suffix);
+    fn check_tag(&mut self, check_tag: Option<&Tag>, own: &str, span: TextSpan) {
+        let Some(check_tag) = check_tag else { return };
+        if !(check_tag.is_yaml_core_schema() && check_tag.suffix == own) {
+            let name = quote(&check_tag.suffix);
             let message = format!("the tag {name} is not supported");
             let fix = "remove the tag; put text in quotes, and write numbers without";
             report(
                 &mut self.diagnostics,
-                mistake("yaml-tag", span, message, fix),
+                yaml_error("yaml-tag", span, message, fix),
             );
         }
     }

@@ -1,8 +1,8 @@
-//! The fields of a line: separators and quotes, also as spreadsheets write them.
+//! Splits a CSV line into fields and quotes fields, including the variants that spreadsheets write.
 
 use super::COLUMNS;
 
-/// The fields of a line, without what spreadsheets add: quotes, and empty columns at the end.
+/// Splits a line into fields, and strips the quotes and empty trailing columns that spreadsheets add.
 pub(super) fn fields(line: &str, separator: char) -> Vec<String> {
     let mut fields = Vec::new();
     let mut rest = Some(line);
@@ -18,13 +18,13 @@ pub(super) fn fields(line: &str, separator: char) -> Vec<String> {
     fields
 }
 
-/// The first field, and what follows its separator. Inside quotes a separator is text.
+/// Returns the first field and the text after its separator. A separator inside quotes is part of the field.
 fn first_field(line: &str, separator: char) -> (&str, Option<&str>) {
     let has_quotes = line.trim_start().starts_with('"');
-    let mut inside = false;
+    let mut in_quotes = false;
     let end = line.find(|c: char| {
-        inside ^= has_quotes && c == '"';
-        c == separator && !inside
+        in_quotes ^= has_quotes && c == '"';
+        c == separator && !in_quotes
     });
     match end {
         Some(end) => (&line[..end], Some(&line[end + separator.len_utf8()..])),
@@ -42,7 +42,7 @@ fn unquoted(field: &str) -> String {
     )
 }
 
-/// A field in quotes, if it needs them. Each row is one line.
+/// Quotes a field if necessary. Line breaks become spaces, because each row must be one line.
 pub(super) fn quoted(field: &str) -> String {
     let field = field.replace(['\n', '\r'], " ");
     if field.contains([',', '"']) {

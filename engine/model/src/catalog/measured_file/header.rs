@@ -1,18 +1,17 @@
-//! The names of the columns, in any order and as spreadsheets write them.
+//! Parses the header line. The columns may be in any order, and spelled as spreadsheets write them.
 
 use super::fields::fields;
 use super::{BadRow, COLUMNS};
 
-/// What the header says about all other lines.
+/// The layout of the data lines, as given by the header.
 pub(super) struct Header {
-    /// What stands between fields.
     pub(super) separator: char,
-    /// For each of [`COLUMNS`], its place in a line.
-    places: Vec<usize>,
+    /// For each of [`COLUMNS`], its position in a line.
+    positions: Vec<usize>,
 }
 
 impl Header {
-    /// Takes the header from numbered lines.
+    /// Consumes the header from an iterator of numbered lines.
     pub(super) fn read<'a>(
         lines: impl Iterator<Item = (usize, &'a str)>,
     ) -> Result<Self, Vec<BadRow>> {
@@ -25,30 +24,36 @@ impl Header {
             let what = "the file has classic Mac OS line endings (CR)";
             return bad(what.to_owned(), "save it as `CSV UTF-8`".to_owned());
         }
-        // Spreadsheets write semicolons where the comma is the decimal mark.
+        // Spreadsheets use semicolons in locales where the comma is the decimal mark.
         let readings = ['\t', ';', ','].map(|separator| (separator, names(text, separator)));
         let best = readings
             .into_iter()
             .max_by_key(|(_, names)| names.iter().filter(|name| is_column(name)).count());
         let (separator, names) = best.expect("there are three");
-        if let Some(what) = mistake(&names) {
+        if let Some(what) = header_error(&names) {
             return bad(what, format!("write {COLUMNS}"));
         }
-        let place = |column: &str| names.iter().position(|name| name == column);
-        let places = COLUMNS.split(',').filter_map(place).collect();
-        Ok(Self { separator, places })
+        let position = |column: &str| names.iter().position(|name| name == column);
+        let positions = COLUMNS.split(',').filter_map(position).collect();
+        Ok(Self {
+            separator,
+            positions,
+        })
     }
 
-    /// The fields of a line in the order of [`COLUMNS`]; as they are if their number is wrong.
-    pub(super) fn in_usual_order(&self, fields: Vec<String>) -> Vec<String> {
-        if fields.len() != self.places.len() {
+    /// Reorders a line's fields to match [`COLUMNS`]. Returns them unchanged if their number is wrong.
+    pub(super) fn reorder(&self, fields: Vec<String>) -> Vec<String> {
+        if fields.len() != self.positions.len() {
             return fields;
         }
-        self.places.iter().map(|at| fields[*at].clone()).collect()
+        self.positions
+            .iter()
+            .map(|at| fields[*at].clone())
+            .collect()
     }
 }
 
-/// `A Provider` is `a_provider`.
+/// Returns the normalized column names: `A Provider` becomes `a_provider`.
 fn names(text: &str, separator: char) -> Vec<String> {
     let names = fields(text, separator).into_iter();
     let names = names.map(|name| name.to_lowercase().replace(' ', "_"));
@@ -59,7 +64,7 @@ fn is_column(name: &str) -> bool {
     COLUMNS.split(',').any(|column| column == name)
 }
 
-fn mistake(names: &[String]) -> Option<String> {
+fn header_error(names: &[String]) -> Option<String> {
     if !names.iter().any(|name| is_column(name)) {
         return Some("the first line does not name the columns".to_owned());
     }

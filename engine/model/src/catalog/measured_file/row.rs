@@ -1,4 +1,4 @@
-//! A row from its fields, with all its mistakes.
+//! Parses a row from its fields, and collects all its errors.
 
 use crate::catalog::rows;
 use quorate_manifest::manifest::{Distance, Place};
@@ -9,9 +9,9 @@ use quorate_manifest::units::Duration;
 /// over several geostationary satellites is faster.
 const RTT_MAX: Span = Span::from_secs(5);
 
-type RowMistake = (String, String);
+type RowError = (String, String);
 
-pub(super) fn row(fields: &[String], separator: char) -> Result<Distance, Vec<RowMistake>> {
+pub(super) fn parse_row(fields: &[String], separator: char) -> Result<Distance, Vec<RowError>> {
     let fields: Vec<&str> = fields.iter().map(String::as_str).collect();
     let [
         a,
@@ -32,8 +32,11 @@ pub(super) fn row(fields: &[String], separator: char) -> Result<Distance, Vec<Ro
         );
         return Err(vec![(what, fix)]);
     };
-    let mut bad = Vec::new();
-    let places = (place(a, a_region, &mut bad), place(b, b_region, &mut bad));
+    let mut errors = Vec::new();
+    let locations = (
+        parse_location(a, a_region, &mut errors),
+        parse_location(b, b_region, &mut errors),
+    );
     let mut number = |column: &str, text: &str| {
         let found = match separator {
             ';' => milliseconds(&text.replace(',', ".")),
@@ -42,14 +45,14 @@ pub(super) fn row(fields: &[String], separator: char) -> Result<Distance, Vec<Ro
         if found.is_none() {
             let what = format!("{column} is `{text}`");
             let fix = format!("write milliseconds up to {}, like 12.5", RTT_MAX.as_ms());
-            bad.push((what, fix));
+            errors.push((what, fix));
         }
         found
     };
     let rtt = number("rtt_ms", rtt);
     let jitter = (!jitter.is_empty()).then(|| number("jitter_ms", jitter));
     if rtt == Some(Span::ZERO) {
-        bad.push((
+        errors.push((
             "the round-trip time is 0 ms".to_owned(),
             "write what was measured, like 0.080".to_owned(),
         ));
@@ -57,19 +60,19 @@ pub(super) fn row(fields: &[String], separator: char) -> Result<Distance, Vec<Ro
     // General knowledge needs no date.
     let known = date.is_empty() && evidence == "general knowledge";
     if !is_date(date) && !known {
-        bad.push((
+        errors.push((
             format!("date is `{date}`"),
             "write the day, like 2026-11-22".to_owned(),
         ));
     }
     if !["measured", "read", "general knowledge"].contains(&evidence) {
-        bad.push((
+        errors.push((
             format!("evidence is `{evidence}`"),
             "write `measured`, `read` or `general knowledge`".to_owned(),
         ));
     }
-    let ((Some(a), Some(b)), Some(rtt), true) = (places, rtt, bad.is_empty()) else {
-        return Err(bad);
+    let ((Some(a), Some(b)), Some(rtt), true) = (locations, rtt, errors.is_empty()) else {
+        return Err(errors);
     };
     Ok(Distance {
         between: [a, b],
@@ -81,15 +84,15 @@ pub(super) fn row(fields: &[String], separator: char) -> Result<Distance, Vec<Ro
     })
 }
 
-/// Reads a place; adds its mistakes to `bad`.
-fn place(kind: &str, region: &str, bad: &mut Vec<RowMistake>) -> Option<Place> {
+/// Parses a location, and adds any errors to `errors`.
+fn parse_location(kind: &str, region: &str, errors: &mut Vec<RowError>) -> Option<Place> {
     let found = rows::kind(kind);
     if found.is_none() {
         let what = format!("`{kind}` is not a provider");
-        bad.push((what, "write a provider `type`, as in a manifest".to_owned()));
+        errors.push((what, "write a provider `type`, as in a manifest".to_owned()));
     }
     if region.is_empty() {
-        bad.push((
+        errors.push((
             "the region is missing".to_owned(),
             "write the region, as manifests do".to_owned(),
         ));
@@ -103,11 +106,13 @@ fn place(kind: &str, region: &str, bad: &mut Vec<RowMistake>) -> Option<Place> {
 fn milliseconds(text: &str) -> Option<Span> {
     let ms: f64 = text.parse().ok()?;
     let us = libm::round(ms * 1_000.0);
-    let most = RTT_MAX.as_ms() as f64;
-    (0.0..=most).contains(&ms).then(|| Span::from_us(us as u64))
+    let max_ms = RTT_MAX.as_ms() as f64;
+    (0.0..=max_ms)
+        .contains(&ms)
+        .then(|| Span::from_us(us as u64))
 }
 
-/// `2026-11-22`.
+/// Whether `text` is a date such as `2026-11-22`.
 fn is_date(text: &str) -> bool {
     let parts: Vec<_> = text.split('-').collect();
     let number = |text: &str, length: usize, range: std::ops::RangeInclusive<u32>| {

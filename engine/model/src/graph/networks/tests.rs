@@ -1,5 +1,5 @@
-//! Networks never move: neither those of manifests that were valid when each region had a /24, nor
-//! that of a region that outgrows its own.
+//! Networks never change their range: neither for manifests that were valid when each region had a /24, nor for a
+//! region that outgrows its network.
 
 use crate::graph::Desired;
 use crate::resource::{ResourceId, ResourceSpec};
@@ -27,10 +27,10 @@ fn ranges(manifest: &Arc<Manifest>, inputs: &TopologyInputs) -> BTreeMap<String,
         .collect()
 }
 
-/// A pool: provider, region, and the most nodes it may have.
+/// A pool's provider, region and maximum number of nodes.
 type Pool = (usize, usize, u32);
 
-/// The range of a provider's networks, if it is given: the second byte and the prefix.
+/// The range of a provider's networks, if it is configured: the second byte and the prefix length.
 type Range = Option<(u8, u8)>;
 
 fn random_manifest(providers: &[Range; 3], pools: &[Pool]) -> Arc<Manifest> {
@@ -59,7 +59,7 @@ fn random_manifest(providers: &[Range; 3], pools: &[Pool]) -> Arc<Manifest> {
 }
 
 proptest! {
-    /// Six pools of 41 nodes at most, so that no region may have more than 251.
+    /// At most six pools of 41 nodes, so that no region can exceed 251 machines.
     #[test]
     fn small_regions_have_the_range_that_they_always_had(
         providers in prop::array::uniform3(prop::option::of((0u8..=255, 16u8..=21))),

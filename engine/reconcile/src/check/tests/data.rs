@@ -1,4 +1,4 @@
-//! The check finds plans that harm data.
+//! Tests that the check reports plans that endanger data.
 
 use super::*;
 use crate::engine::Preview;
@@ -12,7 +12,7 @@ fn with_ceph(change: impl FnOnce(&mut Manifest)) -> Arc<Manifest> {
     Arc::new(manifest)
 }
 
-/// The problems of the plan for a change, after it was damaged.
+/// Plans a change of the manifest, damages the plan, and returns its problems.
 fn problems(change: fn(&mut Manifest), damage: impl FnOnce(&mut Plan, &mut Observation)) -> String {
     let mut observed = Observation::as_desired(&desired(&with_ceph(|_| {})));
     let preview = Preview::of(&with_ceph(change), &observed).unwrap();
@@ -45,7 +45,7 @@ fn step<'a>(plan: &'a mut Plan, title: &str) -> &'a mut Step {
 }
 
 #[test]
-fn check_refuses_deletions_that_do_not_wait_for_the_copies() {
+fn check_refuses_deletions_that_do_not_wait_for_replicas() {
     let found = problems(replace, |plan, _| {
         for step in plan
             .steps
@@ -66,7 +66,7 @@ fn check_refuses_deletions_that_do_not_wait_for_the_copies() {
 }
 
 #[test]
-fn check_refuses_machines_with_copies_that_do_not_take_turns() {
+fn check_refuses_concurrent_steps_on_machines_with_replicas() {
     let found = problems(replace, |plan, _| {
         step(plan, "evacuate shop/w/2/storage").after.clear()
     });
@@ -98,7 +98,7 @@ fn find_title(plan: &Plan, title: &str) -> u32 {
 fn check_refuses_a_drain_that_stops_writes() {
     let found = problems(upgrade, |_, observed| {
         let view = observed.cluster.as_mut().unwrap().as_mut().unwrap();
-        view.data.volumes[0].copies[2].state = VolumeReplicaState::Unknown;
+        view.data.volumes[0].replicas[2].state = VolumeReplicaState::Unknown;
     });
     assert!(
         found.contains("drain shop/w/1/worker is refused: without this node"),
@@ -107,13 +107,13 @@ fn check_refuses_a_drain_that_stops_writes() {
 }
 
 #[test]
-fn check_refuses_a_step_that_does_not_ask_the_guard() {
+fn check_refuses_a_step_that_bypasses_the_guard() {
     let found = problems(replace, |plan, _| step(plan, "delete shop/w/1").data = None);
     assert_eq!(found, "delete shop/w/1 bypasses the data guard");
 }
 
 #[test]
-fn check_refuses_to_delete_a_worker_while_the_cluster_does_not_answer() {
+fn check_refuses_to_delete_a_worker_while_the_cluster_is_unreachable() {
     let found = problems(replace, |_, observed| {
         observed.cluster = Some(Err(ApiError::new(ErrorClass::Retryable, "no leader")));
     });
@@ -124,7 +124,7 @@ fn check_refuses_to_delete_a_worker_while_the_cluster_does_not_answer() {
 }
 
 #[test]
-fn check_demands_the_drain_of_a_ready_node_whose_ssh_is_silent() {
+fn check_requires_the_drain_of_a_ready_node_without_ssh() {
     let found = problems(replace, |plan, observed| {
         observed.machines.remove(&ResourceId::new("shop/w/1"));
         step(plan, "drain shop/w/1/worker").verb = Verb::Await;
@@ -141,7 +141,7 @@ fn volumes_move_only_with_a_proof_that_follows_the_eviction() {
     use quorate_model::call::MachineState;
     let failover = Failover {
         endpoints: false,
-        detours: false,
+        relays: false,
         degraded: false,
         pods: false,
         volumes: true,

@@ -1,5 +1,5 @@
-//! Observations from the moment between the loss of a leader or a quorum and what etcd makes of it:
-//! the plan holds what it cannot decide, and passes the check.
+//! Observations taken after the loss of a leader or of the quorum, but before etcd has noticed it. The plan blocks the
+//! changes that it cannot decide yet, and passes the check.
 
 use super::*;
 use quorate_model::call::{ApiError, ErrorClass, MachineState, MemberView};
@@ -9,7 +9,7 @@ fn members(observed: &mut Observation) -> &mut Vec<MemberView> {
     &mut cluster.members
 }
 
-/// The machine is lost: its provider shows it as failed, and its node is not ready.
+/// Makes a machine lost: its provider reports it as failed, and its node is not ready.
 fn lose(observed: &mut Observation, machine: &ResourceId) {
     let lists = observed.providers.values_mut().flatten();
     for listed in lists.flatten().filter(|listed| listed.id == *machine) {
@@ -29,7 +29,7 @@ fn lose(observed: &mut Observation, machine: &ResourceId) {
 }
 
 fn is_blocked(plan: &Plan, resource: &ResourceId, why: &str) -> bool {
-    let mut blocked = plan.held.iter();
+    let mut blocked = plan.blocked.iter();
     blocked.any(|blocked| blocked.resource == *resource && blocked.reason.contains(why))
 }
 
@@ -37,7 +37,7 @@ fn is_blocked(plan: &Plan, resource: &ResourceId, why: &str) -> bool {
 fn lost_leader_is_replaced_after_the_next_election() {
     let manifest = three_clouds();
     let desired = desired(&manifest);
-    let mut observed = built(&manifest);
+    let mut observed = built_cluster(&manifest);
     let leader = members(&mut observed)
         .iter()
         .position(|member| member.leader);
@@ -49,7 +49,7 @@ fn lost_leader_is_replaced_after_the_next_election() {
     assert!(
         is_blocked(&before, &machine, "elected"),
         "{:?}",
-        before.held
+        before.blocked
     );
 
     members(&mut observed)[leader].leader = false;
@@ -62,13 +62,13 @@ fn lost_leader_is_replaced_after_the_next_election() {
 #[test]
 fn members_stay_while_the_leader_does_not_know_that_its_quorum_is_lost() {
     let manifest = three_clouds();
-    let mut observed = built(&manifest);
+    let mut observed = built_cluster(&manifest);
     members(&mut observed).sort_by_key(|member| !member.leader);
     let followers = [1, 2].map(|at| members(&mut observed)[at].machine.clone());
     for machine in &followers {
         lose(&mut observed, machine);
     }
-    // One control plane leaves, and another one comes.
+    // Replace one control plane node with another.
     let mut moved = Manifest::clone(&manifest);
     let mut pools = moved.spec.node_pools.iter_mut();
     let pool = pools.find(|pool| pool.name == "control-gcp").unwrap();
@@ -84,7 +84,7 @@ fn members_stay_while_the_leader_does_not_know_that_its_quorum_is_lost() {
                 Some(_) => machine.clone(),
                 None => machine.child("etcd"),
             };
-            assert!(is_blocked(&plan, &id, "quorum"), "{id}: {:?}", plan.held);
+            assert!(is_blocked(&plan, &id, "quorum"), "{id}: {:?}", plan.blocked);
         }
     }
 }

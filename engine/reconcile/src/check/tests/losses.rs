@@ -1,4 +1,4 @@
-//! Plans for a cluster of which a part is lost or does not answer.
+//! Plans for a cluster that is partly lost or unreachable.
 
 use super::*;
 
@@ -6,7 +6,7 @@ use super::*;
 fn plan_removes_a_lost_member_before_its_replacement() {
     let manifest = three_clouds();
     let desired = desired(&manifest);
-    let mut observed = built(&manifest);
+    let mut observed = built_cluster(&manifest);
     let lost = ResourceId::new("shop/control-gcp/1");
     observed
         .providers
@@ -50,9 +50,9 @@ fn plan_removes_a_lost_member_before_its_replacement() {
 }
 
 #[test]
-fn plan_holds_control_planes_while_a_member_is_unhealthy() {
+fn plan_blocks_control_planes_while_a_member_is_unhealthy() {
     let old = three_clouds();
-    let mut observed = built(&old);
+    let mut observed = built_cluster(&old);
     let mut manifest = Manifest::clone(&old);
     let kubernetes = manifest.spec.kubernetes.as_mut().unwrap();
     kubernetes.cert_sans.push("kube.example.com".to_owned());
@@ -66,17 +66,17 @@ fn plan_holds_control_planes_while_a_member_is_unhealthy() {
         .any(|step| step.kind == Kind::ControlPlane);
     assert!(!touched, "{:#?}", titles(&plan));
     assert!(
-        plan.held
+        plan.blocked
             .iter()
             .any(|blocked| blocked.reason.contains("healthy"))
     );
 }
 
 #[test]
-fn plan_holds_resources_of_an_unreachable_provider() {
+fn plan_blocks_resources_of_an_unreachable_provider() {
     let manifest = three_clouds();
     let desired = desired(&manifest);
-    let mut observed = built(&manifest);
+    let mut observed = built_cluster(&manifest);
     let error =
         quorate_model::call::ApiError::new(quorate_model::call::ErrorClass::Retryable, "503");
     observed
@@ -99,11 +99,11 @@ fn plan_holds_resources_of_an_unreachable_provider() {
     let plan = plan(&desired, &observed);
     assert_eq!(titles(&plan), Vec::<String>::new());
     assert!(
-        plan.held
+        plan.blocked
             .iter()
             .any(|blocked| blocked.reason.contains("the API of aws")),
         "{:?}",
-        plan.held
+        plan.blocked
     );
 }
 
@@ -111,18 +111,18 @@ fn plan_holds_resources_of_an_unreachable_provider() {
 fn plan_keeps_links_while_a_machine_cannot_be_removed() {
     let manifest = three_clouds();
     let desired = desired(&manifest);
-    let mut observed = built(&manifest);
+    let mut observed = built_cluster(&manifest);
     let list = observed.providers.get_mut("htz").unwrap().as_mut().unwrap();
     let machine = list.iter().find(|observed| observed.kind == Kind::Machine);
     let mut stray = machine.expect("it was built").clone();
     stray.id = ResourceId::new("shop/workers-htz/99");
     list.push(stray.clone());
-    let told = |plan: &Plan| {
+    let link_updates = |plan: &Plan| {
         let dormant = |step: &&Step| step.until == Some(crate::plan::WaitCondition::MeshChanged);
         plan.steps.iter().filter(dormant).count()
     };
     let leaves = plan(&desired, &observed);
-    assert_eq!(told(&leaves), desired.topology.nodes.len());
+    assert_eq!(link_updates(&leaves), desired.topology.nodes.len());
     observed.cluster = Some(Err(quorate_model::call::ApiError::new(
         quorate_model::call::ErrorClass::Retryable,
         "refused",
@@ -135,16 +135,16 @@ fn plan_keeps_links_while_a_machine_cannot_be_removed() {
     );
     assert!(
         stays
-            .held
+            .blocked
             .iter()
             .any(|blocked| blocked.resource == stray.id)
     );
 }
 
 #[test]
-fn silent_control_plane_keeps_its_data_while_the_cluster_does_not_answer() {
+fn unreachable_control_plane_keeps_its_data_while_the_cluster_is_down() {
     let manifest = three_clouds();
-    let mut observed = built(&manifest);
+    let mut observed = built_cluster(&manifest);
     let error =
         quorate_model::call::ApiError::new(quorate_model::call::ErrorClass::Retryable, "no answer");
     let unreachable = ["shop/control-gcp/1", "shop/lb-htz/1"].map(ResourceId::new);
@@ -162,7 +162,7 @@ fn silent_control_plane_keeps_its_data_while_the_cluster_does_not_answer() {
     let deletes = |machine: &ResourceId| titles(&plan).contains(&format!("delete {machine}"));
     assert_eq!(unreachable.each_ref().map(deletes), [false, true]);
     assert!(
-        plan.held
+        plan.blocked
             .iter()
             .any(|blocked| blocked.resource == unreachable[0])
     );
@@ -171,7 +171,7 @@ fn silent_control_plane_keeps_its_data_while_the_cluster_does_not_answer() {
 #[test]
 fn member_of_a_machine_that_was_created_again_is_replaced() {
     let manifest = three_clouds();
-    let mut observed = built(&manifest);
+    let mut observed = built_cluster(&manifest);
     let new = ResourceId::new("shop/control-gcp/1");
     let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
     for member in &mut cluster.members {
@@ -198,7 +198,7 @@ fn member_of_a_machine_that_was_created_again_is_replaced() {
         member.learner = member.machine == new;
     }
     assert_eq!(changes(&learning), changes(&observed), "so is a learner");
-    // Without a quorum nothing is installed on it, so the next plan still knows.
+    // Without a quorum nothing is installed on the machine, so the next plan still sees that it is new.
     let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
     for member in &mut cluster.members {
         member.healthy = member.leader;

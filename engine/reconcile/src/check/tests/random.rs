@@ -1,7 +1,7 @@
-//! Random clusters, losses and orders of steps: every plan passes the check, and after it the
-//! cluster is as desired.
+//! Property tests with random clusters, losses and step orders: every plan passes the check, and leaves the cluster in
+//! its desired state.
 
-use super::{THREE_CLOUDS, carry_out, desired, empty, titles};
+use super::{THREE_CLOUDS, desired, empty, execute_step, titles};
 use crate::check::check;
 use crate::plan::{Plan, plan};
 use crate::quorum::{FailureTolerance, Policy};
@@ -19,7 +19,7 @@ use std::fmt::Write as _;
 use std::sync::Arc;
 
 /// Providers of the random clusters: name, type, region, machine type.
-const PLACES: [[&str; 4]; 4] = [
+const LOCATIONS: [[&str; 4]; 4] = [
     ["htz", "hetzner", "fsn1", "cx33"],
     ["aws", "aws", "eu-central-1", "t3.large"],
     ["gcp", "gcp", "europe-west3", "e2-standard-2"],
@@ -29,7 +29,7 @@ const PLACES: [[&str; 4]; 4] = [
 /// One version for each of etcd's two rules for adding a member.
 const VERSIONS: [EtcdVersion; 2] = [EtcdVersion::new(3, 5, 9), EtcdVersion::new(3, 6, 11)];
 
-/// The number of nodes of each role at each place.
+/// The number of nodes of each role in each location.
 #[derive(Debug, Clone)]
 struct Shape {
     control: [u32; 4],
@@ -72,7 +72,7 @@ impl Shape {
             kubernetes: { version: 1.35.2, cni: { name: cilium, mtu: auto }, \
             podCidr: 10.244.0.0/16, serviceCidr: 10.96.0.0/12 }\n  providers:\n"
                 .to_owned();
-        for (index, [name, kind, ..]) in PLACES.iter().enumerate() {
+        for (index, [name, kind, ..]) in LOCATIONS.iter().enumerate() {
             let row = format!(
                 "  - {{ name: {name}, type: {kind}, credentials: {{ env: TOKEN }}, \
                  networkCidr: 10.{}.0.0/16 }}\n",
@@ -89,7 +89,7 @@ impl Shape {
         ];
         let mut balancing = Vec::new();
         for (role, counts) in roles {
-            for (count, [name, _, region, machine]) in counts.into_iter().zip(PLACES) {
+            for (count, [name, _, region, machine]) in counts.into_iter().zip(LOCATIONS) {
                 if count == 0 {
                     continue;
                 }
@@ -137,9 +137,9 @@ fn policy(manifest: &Arc<Manifest>, observed: &Observation) -> Policy {
     }
 }
 
-/// Carries out this number of steps, in a random order that the plan allows. etcd always keeps a
+/// Executes the given number of steps in a random order that the plan allows, and asserts that etcd always keeps its
 /// quorum.
-fn carried_out(
+fn execute_shuffled(
     plan: &Plan,
     desired: &Desired,
     observed: &mut Observation,
@@ -159,7 +159,7 @@ fn carried_out(
             .collect();
         let next = free[rng.below(free.len() as u64) as usize];
         let step = &plan.steps[next];
-        carry_out(step, desired, observed);
+        execute_step(step, desired, observed);
         done[next] = true;
         if let Some(cluster) = observed.cluster() {
             let tolerance = FailureTolerance::of(&cluster.members);
@@ -172,7 +172,7 @@ fn carried_out(
     }
 }
 
-/// Plans, checks, and carries out in a random order.
+/// Makes a plan, checks it, and executes it in a random order.
 fn round(
     manifest: &Arc<Manifest>,
     observed: &mut Observation,
@@ -183,36 +183,36 @@ fn round(
     let plan = plan(&desired, observed);
     let problems = check(&plan, observed, version, &policy(manifest, observed));
     prop_assert_eq!(problems, [], "{:#?}", titles(&plan));
-    carried_out(&plan, &desired, observed, seed, plan.steps.len());
+    execute_shuffled(&plan, &desired, observed, seed, plan.steps.len());
     Ok(plan)
 }
 
 /// Asserts that nothing is left to do, and that exactly the desired resources exist.
-fn settled(manifest: &Arc<Manifest>, observed: &Observation) -> Result<(), TestCaseError> {
+fn assert_converged(manifest: &Arc<Manifest>, observed: &Observation) -> Result<(), TestCaseError> {
     let desired = desired(manifest);
     let left = plan(&desired, observed);
     prop_assert_eq!(titles(&left), Vec::<String>::new());
-    prop_assert_eq!(left.held, []);
+    prop_assert_eq!(left.blocked, []);
     let listed: BTreeSet<ResourceId> = observed
         .listed()
         .map(|(_, observed)| observed.id.clone())
         .collect();
     let ours = desired.resources().filter(|r| r.spec.kind().at_provider());
-    let wanted: BTreeSet<ResourceId> = ours.map(|r| r.id.clone()).collect();
-    prop_assert_eq!(listed, wanted, "exactly the desired resources exist");
+    let expected: BTreeSet<ResourceId> = ours.map(|r| r.id.clone()).collect();
+    prop_assert_eq!(listed, expected, "exactly the desired resources exist");
     let members = &observed.cluster().expect("there is a cluster").members;
     let voters: BTreeSet<&ResourceId> = members.iter().map(|m| &m.machine).collect();
-    let wanted: BTreeSet<_> = desired
+    let expected: BTreeSet<_> = desired
         .topology
         .with_role(Role::ControlPlane)
         .map(|node| &node.id)
         .collect();
-    prop_assert_eq!(voters, wanted);
+    prop_assert_eq!(voters, expected);
     prop_assert!(members.iter().all(|member| !member.learner));
     Ok(())
 }
 
-/// Loses a machine: it is no longer listed, stopped, or has not answered for too long.
+/// Makes a machine lost: it is no longer listed, is stopped, or has been unreachable for too long.
 fn lose(observed: &mut Observation, machine: &ResourceId, how: u8) {
     for list in observed.providers.values_mut().flatten() {
         match how % 3 {
@@ -253,7 +253,7 @@ fn machines(observed: &Observation) -> Vec<ResourceId> {
     machines.map(|(_, observed)| observed.id.clone()).collect()
 }
 
-/// Elects a leader if a quorum is healthy; else the cluster does not answer.
+/// Elects a leader if a quorum is healthy. Otherwise the cluster becomes unreachable.
 fn elect(observed: &mut Observation) {
     let Some(Ok(cluster)) = &mut observed.cluster else {
         return;
@@ -280,7 +280,7 @@ proptest! {
         while !open.is_empty() {
             let before = open.len();
             open.retain(|id| {
-                let free = desired.needs(id).into_iter().all(|need| built.contains(need));
+                let free = desired.dependencies(id).into_iter().all(|need| built.contains(need));
                 if free {
                     built.insert(id.clone());
                 }
@@ -295,7 +295,7 @@ proptest! {
         let manifest = shape.manifest();
         let mut observed = empty(&manifest);
         round(&manifest, &mut observed, VERSIONS[version], seed)?;
-        settled(&manifest, &observed)?;
+        assert_converged(&manifest, &observed)?;
     }
 
     #[test]
@@ -311,7 +311,7 @@ proptest! {
         for turn in 0..2 {
             round(&to, &mut observed, VERSIONS[version], seed ^ turn)?;
         }
-        settled(&to, &observed)?;
+        assert_converged(&to, &observed)?;
     }
 
     #[test]
@@ -324,12 +324,12 @@ proptest! {
     ) {
         let (from, to) = (from.manifest(), to.manifest());
         let mut observed = empty(&from);
-        let begun = plan(&desired(&from), &observed);
-        carried_out(&begun, &desired(&from), &mut observed, seed, cut.index(begun.steps.len()));
+        let started = plan(&desired(&from), &observed);
+        execute_shuffled(&started, &desired(&from), &mut observed, seed, cut.index(started.steps.len()));
         for turn in 0..3 {
             round(&to, &mut observed, VERSIONS[version], seed ^ turn)?;
         }
-        settled(&to, &observed)?;
+        assert_converged(&to, &observed)?;
     }
 
     #[test]
@@ -358,8 +358,8 @@ proptest! {
             round(&manifest, &mut observed, version, seed ^ turn)?;
         }
         let left = plan(&desired(&manifest), &observed);
-        if left.held.is_empty() {
-            settled(&manifest, &observed)?;
+        if left.blocked.is_empty() {
+            assert_converged(&manifest, &observed)?;
         }
         prop_assert_eq!(titles(&left), Vec::<String>::new(), "held resources are left alone");
     }

@@ -1,4 +1,4 @@
-//! Plans that reboot machines in a wrong way.
+//! Tests that the check reports unsafe reboots.
 
 use super::*;
 use quorate_manifest::manifest::{Maintenance, MaintenanceWindow, SystemUpdates};
@@ -22,7 +22,7 @@ fn reboot_needs_a_drain_and_the_quorum_guard() {
         updates: SystemUpdates::None,
     });
     let manifest = Arc::new(manifest);
-    let mut observed = built(&manifest);
+    let mut observed = built_cluster(&manifest);
     let machine = observed.cluster().unwrap().members[0].machine.clone();
     let report = observed.machines.get_mut(&machine).unwrap();
     report.as_mut().unwrap().maintenance = Some(MaintenanceReport {

@@ -1,11 +1,11 @@
-//! Plans that renew certificates in a wrong way.
+//! Tests that the check reports unsafe certificate renewals.
 
 use super::*;
 use quorate_model::call::{ApiError, CertificateAge, CertificateReport, ErrorClass};
 
 /// A built cluster whose control planes have certificates of this age.
-fn aged(manifest: &Arc<Manifest>, age: CertificateAge) -> Observation {
-    let mut observed = built(manifest);
+fn cluster_with_age(manifest: &Arc<Manifest>, age: CertificateAge) -> Observation {
+    let mut observed = built_cluster(manifest);
     let members = observed.cluster().unwrap().members.clone();
     for member in members {
         let report = observed.machines.get_mut(&member.machine).unwrap();
@@ -26,9 +26,9 @@ fn renewals(plan: &mut Plan) -> impl Iterator<Item = &mut Step> {
 }
 
 #[test]
-fn certificates_that_work_are_renewed_only_while_the_cluster_answers() {
+fn valid_certificates_are_renewed_only_while_the_cluster_responds() {
     let manifest = three_clouds();
-    let mut observed = aged(&manifest, CertificateAge::Due);
+    let mut observed = cluster_with_age(&manifest, CertificateAge::Due);
     let mut plan = plan(&desired(&manifest), &observed);
     assert_eq!(problems(&plan, &observed), [""; 0]);
     assert_eq!(renewals(&mut plan).count(), 3);
@@ -40,9 +40,9 @@ fn certificates_that_work_are_renewed_only_while_the_cluster_answers() {
 }
 
 #[test]
-fn renewals_come_one_after_the_other() {
+fn renewals_run_one_at_a_time() {
     let manifest = three_clouds();
-    let mut observed = aged(&manifest, CertificateAge::Expired);
+    let mut observed = cluster_with_age(&manifest, CertificateAge::Expired);
     let error = ApiError::new(ErrorClass::Retryable, "certificate has expired");
     observed.cluster = Some(Err(error));
     let mut plan = plan(&desired(&manifest), &observed);

@@ -1,10 +1,10 @@
-//! The check finds plans with a state that does not serve.
+//! Tests that the check reports plans with an intermediate state in which the cluster does not serve.
 
 use super::*;
 use crate::engine::Preview;
 use quorate_manifest::manifest::Role;
 
-/// The plan that replaces all machines of these roles that a provider makes, and the observation before.
+/// Returns the plan that replaces all provider-created machines with these roles, and the observation before it.
 fn replacement(roles: &[Role]) -> (Plan, Observation) {
     let mut old = Manifest::clone(&three_clouds());
     old.spec.node_pools.retain(|pool| pool.hosts.is_empty());
@@ -31,8 +31,8 @@ fn assert_problem(plan: &Plan, observed: &Observation, text: &str) {
     );
 }
 
-/// The same plan, in which steps of this kind go on after a failure.
-fn careless(plan: &Plan, verb: Verb, kind: Kind) -> Plan {
+/// Returns a copy of the plan in which steps with this verb and kind run even if their dependencies fail.
+fn ignoring_failures(plan: &Plan, verb: Verb, kind: Kind) -> Plan {
     let mut plan = plan.clone();
     let steps = plan.steps.iter_mut();
     for step in steps.filter(|step| (step.verb, step.kind) == (verb, kind)) {
@@ -45,9 +45,9 @@ fn careless(plan: &Plan, verb: Verb, kind: Kind) -> Plan {
 #[test]
 fn proxy_needs_an_api_server_in_each_state() {
     let (plan, mut observed) = replacement(&[Role::ControlPlane]);
-    let early = careless(&plan, Verb::Update, Kind::ApiProxy);
+    let early = ignoring_failures(&plan, Verb::Update, Kind::ApiProxy);
     assert_problem(&early, &observed, "points to no working API server");
-    let hasty = careless(&plan, Verb::MoveLeader, Kind::EtcdMember);
+    let hasty = ignoring_failures(&plan, Verb::MoveLeader, Kind::EtcdMember);
     assert_problem(&hasty, &observed, "takes the last API server away");
 
     observed
@@ -63,16 +63,16 @@ fn proxy_needs_an_api_server_in_each_state() {
 #[test]
 fn port_needs_a_backend_and_drained_pods_a_worker() {
     let (plan, observed) = replacement(&[Role::Worker]);
-    let early = careless(&plan, Verb::Update, Kind::LoadBalancer);
+    let early = ignoring_failures(&plan, Verb::Update, Kind::LoadBalancer);
     assert_problem(&early, &observed, "without a backend that works");
-    let hasty = careless(&plan, Verb::Drain, Kind::Worker);
+    let hasty = ignoring_failures(&plan, Verb::Drain, Kind::Worker);
     assert_problem(&hasty, &observed, "its pods without a worker");
 }
 
 #[test]
-fn name_needs_a_load_balancer() {
+fn dns_record_needs_a_load_balancer() {
     let (plan, observed) = replacement(&[Role::LoadBalancer]);
-    let early = careless(&plan, Verb::Update, Kind::RecordSet);
+    let early = ignoring_failures(&plan, Verb::Update, Kind::RecordSet);
     assert_problem(&early, &observed, "without a load balancer that works");
 }
 
@@ -86,6 +86,6 @@ fn upgrade_may_not_drain_all_workers_at_once() {
     cluster.nodes.iter_mut().for_each(|node| node.pods = 1);
     let plan = Preview::of(&Arc::new(new), &observed).unwrap().plan;
     assert_eq!(check(&plan, &observed, VERSION, &POLICY), []);
-    let hasty = careless(&plan, Verb::Drain, Kind::Worker);
+    let hasty = ignoring_failures(&plan, Verb::Drain, Kind::Worker);
     assert_problem(&hasty, &observed, "its pods without a worker");
 }

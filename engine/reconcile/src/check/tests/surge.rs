@@ -30,8 +30,7 @@ fn upgraded(old: &Arc<Manifest>, surge: u32) -> Arc<Manifest> {
     Arc::new(new)
 }
 
-/// Pools that can have surge nodes.
-fn surging_pools(manifest: &Manifest) -> BTreeSet<&str> {
+fn surge_pools(manifest: &Manifest) -> BTreeSet<&str> {
     let pools = manifest.spec.node_pools.iter();
     let pools = pools.filter(|pool| pool.roles == [Role::Worker] && pool.hosts.is_empty());
     pools.map(|pool| pool.name.as_str()).collect()
@@ -48,33 +47,33 @@ fn machines(desired: &Desired) -> BTreeSet<&ResourceId> {
 #[test]
 fn surge_nodes_exist_only_during_an_upgrade() {
     let old = three_clouds();
-    let mut kept = KeptAddresses::new();
-    let mut observed = built(&old);
-    let before = desired_with_surge(&old, &observed, &mut kept);
+    let mut addresses = KeptAddresses::new();
+    let mut observed = built_cluster(&old);
+    let before = desired_with_surge(&old, &observed, &mut addresses);
     assert_eq!(titles(&plan_of(&before, &observed)), Vec::<String>::new());
 
     let new = upgraded(&old, 1);
-    let pools = surging_pools(&new);
-    let more = desired_with_surge(&new, &observed, &mut kept);
-    let (usual, now) = (machines(&before), machines(&more));
-    let extra: BTreeSet<_> = now.difference(&usual).copied().collect();
+    let pools = surge_pools(&new);
+    let more = desired_with_surge(&new, &observed, &mut addresses);
+    let (normal, now) = (machines(&before), machines(&more));
+    let extra: BTreeSet<_> = now.difference(&normal).copied().collect();
     let of: BTreeSet<_> = extra.iter().map(|id| pool_of(id)).collect();
     assert_eq!((extra.len(), of), (pools.len(), pools.clone()), "{extra:?}");
 
     let plan = run(&more, &mut observed);
     for drain in plan.steps.iter().filter(|step| step.verb == Verb::Drain) {
         let pool = pool_of(&drain.resource);
-        let makes_room = |at: &u32| {
+        let frees_capacity = |at: &u32| {
             let step = &plan.steps[*at as usize];
             step.verb == Verb::Create && extra.contains(&step.resource.machine())
         };
-        let waits = drain.after.iter().any(makes_room);
+        let waits = drain.after.iter().any(frees_capacity);
         assert_eq!(waits, pools.contains(pool), "{}", drain.resource);
     }
 
     // All nodes have the new version: only the surge nodes are removed.
-    let after = desired_with_surge(&new, &observed, &mut kept);
-    assert_eq!(machines(&after), usual);
+    let after = desired_with_surge(&new, &observed, &mut addresses);
+    assert_eq!(machines(&after), normal);
     let plan = run(&after, &mut observed);
     let left = plan.steps.iter().filter(|step| step.kind == Kind::Machine);
     let left: BTreeSet<_> = left.map(|step| &step.resource).collect();
@@ -85,29 +84,29 @@ fn surge_nodes_exist_only_during_an_upgrade() {
 #[test]
 fn interrupted_upgrade_keeps_its_surge_nodes() {
     let old = three_clouds();
-    let mut kept = KeptAddresses::new();
-    let mut observed = built(&old);
-    desired_with_surge(&old, &observed, &mut kept);
+    let mut addresses = KeptAddresses::new();
+    let mut observed = built_cluster(&old);
+    desired_with_surge(&old, &observed, &mut addresses);
     let new = upgraded(&old, 1);
-    let more = desired_with_surge(&new, &observed, &mut kept);
+    let more = desired_with_surge(&new, &observed, &mut addresses);
     run(&more, &mut observed);
     // One node still has the old version: its pool keeps its surge node.
     let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
     let late = cluster.nodes.iter_mut().find(|node| {
         let pool = pool_of(&node.machine);
-        surging_pools(&new).contains(pool)
+        surge_pools(&new).contains(pool)
     });
     let late = late.unwrap();
     late.version = "v1.35.2".to_owned();
     let pool = pool_of(&late.machine).to_owned();
-    let still = desired_with_surge(&new, &observed, &mut kept);
+    let still = desired_with_surge(&new, &observed, &mut addresses);
     let of_pool = |desired: &Desired| {
         let machines = machines(desired);
         machines.iter().filter(|id| pool_of(id) == pool).count()
     };
     assert_eq!(of_pool(&still), of_pool(&more));
     assert_eq!(
-        machines(&still).len() + surging_pools(&new).len() - 1,
+        machines(&still).len() + surge_pools(&new).len() - 1,
         machines(&more).len()
     );
 
@@ -116,24 +115,32 @@ fn interrupted_upgrade_keeps_its_surge_nodes() {
     far.spec.kubernetes.as_mut().unwrap().version = "1.39.0".to_owned();
     let far = Arc::new(far);
     assert_eq!(
-        machines(&desired_with_surge(&far, &observed, &mut kept)),
+        machines(&desired_with_surge(&far, &observed, &mut addresses)),
         machines(&more)
     );
     assert_eq!(
-        machines(&desired_with_surge(&far, &built(&old), &mut kept)),
-        machines(&desired_with_surge(&old, &built(&old), &mut kept))
+        machines(&desired_with_surge(
+            &far,
+            &built_cluster(&old),
+            &mut addresses
+        )),
+        machines(&desired_with_surge(
+            &old,
+            &built_cluster(&old),
+            &mut addresses
+        ))
     );
 
-    // While the cluster does not answer, no surge node is added or removed.
+    // While the cluster is unreachable, no surge node is added or removed.
     let view = observed.cluster.take();
-    let blind = desired_with_surge(&new, &observed, &mut kept);
+    let blind = desired_with_surge(&new, &observed, &mut addresses);
     assert_eq!(machines(&blind), machines(&more));
     observed.cluster = view;
-    let untouched = built(&old);
+    let untouched = built_cluster(&old);
     let mut blind = untouched.clone();
     blind.cluster = None;
     assert_eq!(
-        machines(&desired_with_surge(&new, &blind, &mut kept)).len(),
-        machines(&desired_with_surge(&old, &untouched, &mut kept)).len()
+        machines(&desired_with_surge(&new, &blind, &mut addresses)).len(),
+        machines(&desired_with_surge(&old, &untouched, &mut addresses)).len()
     );
 }

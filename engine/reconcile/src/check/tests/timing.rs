@@ -1,12 +1,12 @@
-//! Longer round trips change the timing of a running etcd, member by member.
+//! Longer round-trip times change the timing of a running etcd cluster, one member at a time.
 
 use super::*;
 use crate::quorum::MemberChange;
 use quorate_model::catalog::{COLUMNS, read_distances};
 use quorate_model::resource::ResourceSpec;
 
-/// The manifest with a measured round trip between two of its control planes.
-fn measured(manifest: &Arc<Manifest>, ms: u32) -> Arc<Manifest> {
+/// Returns the manifest with a measured round-trip time between two of its control plane nodes.
+fn with_round_trip(manifest: &Arc<Manifest>, ms: u32) -> Arc<Manifest> {
     let row = format!("hetzner,fsn1,aws,eu-central-1,{ms},0.2,p50,2026-11-22,measured,measured");
     let mut manifest = Manifest::clone(manifest);
     manifest.spec.distances = read_distances(&format!("{COLUMNS}\n{row}\n")).unwrap();
@@ -16,16 +16,16 @@ fn measured(manifest: &Arc<Manifest>, ms: u32) -> Arc<Manifest> {
 #[test]
 fn longer_round_trip_updates_etcd_members_one_by_one() {
     let old = three_clouds();
-    let mut observed = built(&old);
+    let mut observed = built_cluster(&old);
     for ms in [1, 40, 100] {
-        let same = plan(&desired(&measured(&old, ms)), &observed);
+        let same = plan(&desired(&with_round_trip(&old, ms)), &observed);
         assert_eq!(
             titles(&same),
             Vec::<String>::new(),
             "{ms} ms: the defaults are good enough"
         );
     }
-    let far = measured(&old, 130);
+    let far = with_round_trip(&old, 130);
     let plan = run(&desired(&far), &mut observed);
     let mut updates = Vec::new();
     for (at, step) in (0..).zip(&plan.steps) {
@@ -56,15 +56,15 @@ fn longer_round_trip_updates_etcd_members_one_by_one() {
 }
 
 #[test]
-fn joined_worker_is_held_with_the_right_reason() {
+fn joined_worker_is_blocked_with_the_right_reason() {
     let manifest = three_clouds();
-    let mut observed = built(&manifest);
+    let mut observed = built_cluster(&manifest);
     let error =
         quorate_model::call::ApiError::new(quorate_model::call::ErrorClass::Retryable, "no leader");
     observed.cluster = Some(Err(error));
     let reasons = |observed: &Observation| -> Vec<_> {
         let plan = plan(&desired(&manifest), observed);
-        let workers = plan.held.iter();
+        let workers = plan.blocked.iter();
         let workers = workers.filter(|blocked| blocked.resource.as_str().ends_with("/worker"));
         workers.map(|blocked| blocked.reason.clone()).collect()
     };

@@ -1,4 +1,4 @@
-//! Upgrades of nodes: one by one, and without their pods.
+//! Tests that nodes are upgraded one at a time, each after a drain.
 
 use super::*;
 use crate::quorum::MemberChange;
@@ -10,7 +10,7 @@ fn plan_upgrades_control_planes_one_by_one_then_workers() {
     let (major, minor) = version.split_once('.').unwrap();
     let minor: u32 = minor.split('.').next().unwrap().parse().unwrap();
     let new = with_version(&old, &format!("{major}.{}.0", minor + 1));
-    let mut observed = built(&old);
+    let mut observed = built_cluster(&old);
     let plan = run(&desired(&new), &mut observed);
     let find = |verb: Verb, kind: Kind| {
         let steps = plan.steps.iter().enumerate();
@@ -54,7 +54,7 @@ fn plan_upgrades_control_planes_one_by_one_then_workers() {
         let plan = plan_of(&desired(&with_version(&old, &version)), &observed);
         assert_eq!(titles(&plan), Vec::<String>::new(), "{version}");
         assert!(
-            plan.held
+            plan.blocked
                 .iter()
                 .any(|blocked| blocked.reason.contains("the control plane runs"))
         );
@@ -64,7 +64,7 @@ fn plan_upgrades_control_planes_one_by_one_then_workers() {
 #[test]
 fn check_reports_a_new_minor_version_without_a_drain() {
     let old = three_clouds();
-    let observed = built(&old);
+    let observed = built_cluster(&old);
     let mut plan = plan(&desired(&with_version(&old, "1.36.0")), &observed);
     assert_eq!(check(&plan, &observed, VERSION, &POLICY), []);
     let drains = plan
@@ -82,13 +82,13 @@ fn check_reports_a_new_minor_version_without_a_drain() {
 fn control_plane_node_that_lost_its_member_is_drained_before_it_joins_with_a_new_version() {
     let old = three_clouds();
     let new = desired(&with_version(&old, "1.36.0"));
-    let whole = plan(&new, &built(&old));
-    let mut observed = built(&old);
+    let whole = plan(&new, &built_cluster(&old));
+    let mut observed = built_cluster(&old);
     let machine = ResourceId::new("shop/control-gcp/1");
-    // The member is removed at every point of the upgrade before the node's own turn.
+    // Remove the member at every point of the upgrade before this node is upgraded.
     let own = machine.child("control-plane");
     for step in whole.steps.iter().take_while(|step| step.resource != own) {
-        carry_out(step, &new, &mut observed);
+        execute_step(step, &new, &mut observed);
         let mut returned = observed.clone();
         let members = &mut returned.cluster.as_mut().unwrap().as_mut().unwrap().members;
         members.retain(|member| member.machine != machine);
@@ -105,7 +105,7 @@ fn control_plane_node_that_lost_its_member_is_drained_before_it_joins_with_a_new
 
 #[test]
 fn control_plane_node_that_lost_its_member_does_not_join_with_a_blocked_taint() {
-    let mut observed = built(&three_clouds());
+    let mut observed = built_cluster(&three_clouds());
     let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
     cluster
         .members
@@ -117,5 +117,9 @@ fn control_plane_node_that_lost_its_member_does_not_join_with_a_blocked_taint() 
     // The observation has no pods, which blocks the taint.
     let plan = run(&desired(&Arc::new(new)), &mut observed);
     assert!(plan.steps.iter().all(|it| it.verb != Verb::AddLearner));
-    assert!(plan.held.iter().any(|it| it.reason.contains("is blocked")));
+    assert!(
+        plan.blocked
+            .iter()
+            .any(|it| it.reason.contains("is blocked"))
+    );
 }

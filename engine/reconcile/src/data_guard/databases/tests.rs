@@ -1,13 +1,13 @@
-//! The rule for the replicas of databases, case by case.
+//! Tests of the rule for database replicas.
 
 use super::*;
 use crate::data_guard::tests::{cluster, worker};
 use Disruption::{Destroy, Interrupt, Retire, SwitchOver};
 use quorate_model::call::{ClusterView, VolumeReplicaState, VolumeReplicaView, VolumeSystem};
 
-/// A cluster with the database `shop/db`, which should have three replicas and writes with two. Each letter is a
-/// worker, from 1: it has the `P`rimary, or a replica that is `C`urrent, `L`ags or is `U`nknown. `x` is on a node
-/// that is not ready, `r` is being given up, `R` is given up, and `-` has none.
+/// A cluster with the database `shop/db`, which should have three replicas and needs two to write. Each letter is a
+/// worker, numbered from 1, with the `P`rimary or a replica that is `C`urrent, `L`agging or `U`nknown. `x` is a replica
+/// on a node that is not ready, `r` is being retired, `R` is retired, and `-` is a worker without a replica.
 pub(crate) fn database(workers: &str) -> ClusterView {
     let nodes = workers.replace(['r', 'R'], "d");
     let mut view = cluster(VolumeSystem::Local, (1, 0), &nodes);
@@ -27,7 +27,7 @@ pub(crate) fn database(workers: &str) -> ClusterView {
         view.data.volumes.push(VolumeView {
             name: format!("pv-{number}"),
             claims: vec![format!("shop/db-{number}")],
-            copies: vec![VolumeReplicaView {
+            replicas: vec![VolumeReplicaView {
                 machine: worker(number),
                 state: VolumeReplicaState::Good,
             }],
@@ -44,7 +44,7 @@ pub(crate) fn database(workers: &str) -> ClusterView {
     }
     view.data.databases.push(DatabaseView {
         name: "shop/db".to_owned(),
-        wanted: 3,
+        desired: 3,
         needed: 2,
         unsettled: None,
         primary: None,
@@ -55,12 +55,12 @@ pub(crate) fn database(workers: &str) -> ClusterView {
     view
 }
 
-/// What the guard says about a switchover, a drain, giving the replica up, and a deletion of the first worker.
-fn verdicts(view: &ClusterView, consent: &VolumeConsent) -> String {
-    let verdict = |disruption| match DataGuard::of(view).allow(&worker(1), disruption, consent) {
+/// The guard's verdicts on a switchover, a drain, a replica's retirement and a deletion, all for the first worker.
+fn verdicts(view: &ClusterView, approval: &VolumeConsent) -> String {
+    let verdict = |disruption| match DataGuard::of(view).allow(&worker(1), disruption, approval) {
         Ok(_) => "yes",
         Err(refusal) if refusal.needs_new_plan() => "plan",
-        Err(refusal) if refusal.passes() => "wait",
+        Err(refusal) if refusal.is_transient() => "wait",
         Err(_) => "no",
     };
     [SwitchOver, Interrupt, Retire, Destroy]
@@ -69,7 +69,7 @@ fn verdicts(view: &ClusterView, consent: &VolumeConsent) -> String {
 }
 
 #[test]
-fn replica_goes_only_while_all_others_are_current() {
+fn replica_is_removed_only_while_all_others_are_current() {
     for (workers, expected) in [
         ("CPC", "yes yes yes plan"),
         ("PCC", "yes plan plan plan"),
@@ -111,7 +111,7 @@ fn replica_stays_while_its_database_is_unsettled_or_its_successor_has_no_node() 
 }
 
 #[test]
-fn primary_whose_pod_is_not_ready_is_not_given_up() {
+fn primary_whose_pod_is_not_ready_is_not_retired() {
     for workers in ["UCC", "LCC"] {
         let mut view = database(workers);
         view.data.databases[0].primary = Some("db-1".to_owned());
@@ -121,24 +121,24 @@ fn primary_whose_pod_is_not_ready_is_not_given_up() {
 }
 
 #[test]
-fn writes_stop_only_with_consent_which_does_not_give_a_replica_up() {
-    let mut consent = VolumeConsent::default();
+fn writes_stop_only_with_permission_which_does_not_retire_a_replica() {
+    let mut approval = VolumeConsent::default();
     let mut view = database("CP");
-    view.data.databases[0].wanted = 2;
-    assert_eq!(verdicts(&view, &consent), "yes no no plan");
-    consent.may_interrupt.push("shop/db-*".to_owned());
-    assert_eq!(verdicts(&view, &consent), "yes yes yes plan");
-    assert_eq!(verdicts(&database("CPL"), &consent), "yes yes wait plan");
+    view.data.databases[0].desired = 2;
+    assert_eq!(verdicts(&view, &approval), "yes no no plan");
+    approval.may_interrupt.push("shop/db-*".to_owned());
+    assert_eq!(verdicts(&view, &approval), "yes yes yes plan");
+    assert_eq!(verdicts(&database("CPL"), &approval), "yes yes wait plan");
 }
 
 #[test]
-fn machine_with_two_replicas_is_drained_only_with_consent() {
-    let (mut view, mut consent) = (database("CCP"), VolumeConsent::default());
+fn machine_with_two_replicas_is_drained_only_with_permission() {
+    let (mut view, mut approval) = (database("CCP"), VolumeConsent::default());
     let database = &mut view.data.databases[0];
     (database.needed, database.replicas[1].machine) = (1, worker(1));
-    assert_eq!(verdicts(&view, &consent), "yes no yes plan");
-    consent.may_interrupt.push("shop/db-*".to_owned());
-    assert_eq!(verdicts(&view, &consent), "yes yes yes plan");
+    assert_eq!(verdicts(&view, &approval), "yes no yes plan");
+    approval.may_interrupt.push("shop/db-*".to_owned());
+    assert_eq!(verdicts(&view, &approval), "yes yes yes plan");
 }
 
 #[test]
@@ -159,7 +159,7 @@ fn volume_that_is_no_replica_keeps_the_machine_and_does_not_advise_the_annotatio
     let mut view = database("RPCC");
     view.data.databases[0].replicas[0].volumes.clear();
     let refusal = DataGuard::of(&view).allow(&worker(1), Destroy, &VolumeConsent::default());
-    let text = refusal.unwrap_err().with_way_out(&worker(1));
+    let text = refusal.unwrap_err().with_remedy(&worker(1));
     assert!(
         text.starts_with("the node has the last replica of shop/db-1"),
         "{text}"

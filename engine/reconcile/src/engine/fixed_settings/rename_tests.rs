@@ -12,9 +12,9 @@ use std::sync::Arc;
 fn preview(running: &Manifest, change: impl FnOnce(&mut Manifest)) -> Preview {
     let topology = Topology::resolve(&Arc::new(running.clone()), &TopologyInputs::default());
     let observed = Observation::as_desired(&Desired::of(Arc::new(topology.unwrap())));
-    let mut wanted = running.clone();
-    change(&mut wanted);
-    Preview::of(&Arc::new(wanted), &observed).unwrap()
+    let mut desired = running.clone();
+    change(&mut desired);
+    Preview::of(&Arc::new(desired), &observed).unwrap()
 }
 
 fn cluster() -> Manifest {

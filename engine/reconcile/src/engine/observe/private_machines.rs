@@ -1,5 +1,5 @@
 //! A private machine is also unreachable when only the routes to it have failed. That is no reason to restart or
-//! replace it, and Quorate could not reach its successor either.
+//! replace it, and Quorate could not reach its replacement either.
 
 use quorate_model::call::MachineState;
 use quorate_model::jump_nodes::is_private;
@@ -12,12 +12,12 @@ pub(super) fn note_missing_routes(peers: &PeerTable, observed: &mut Observation)
     let (reached, unreachable): (Vec<_>, Vec<_>) = peers
         .values()
         .filter(|it| is_private(it))
-        .partition(|it| observed.answers(&it.machine));
+        .partition(|it| observed.responds(&it.machine));
     if unreachable.is_empty() {
         return;
     }
-    let answering = peers.values().filter(|it| observed.answers(&it.machine));
-    let networks: BTreeSet<_> = answering.map(|it| &it.underlay).collect();
+    let responding = peers.values().filter(|it| observed.responds(&it.machine));
+    let networks: BTreeSet<_> = responding.map(|it| &it.underlay).collect();
     let listed = observed.usable_machines();
     let running = listed.filter(|it| it.state == MachineState::Running);
     let running: BTreeSet<_> = running.map(|it| it.id.clone()).collect();

@@ -1,27 +1,27 @@
 //! The cluster as it will be once new machines have joined, in the scheduler's terms.
 
-use super::is_lost;
+use super::is_provider_down;
 use super::shapes::Shapes;
 use quorate_manifest::manifest::{Manifest, NodePool, Role};
 use quorate_model::call::{NodePods, PodGroup, PodsView};
 use quorate_model::observation::{NewTaints, Observation};
 use quorate_model::resource::ResourceId;
-use quorate_model::scheduling::{NodeSite, ends_with_its_node};
+use quorate_model::scheduling::{NodeSite, is_node_bound};
 use quorate_model::topology::{self, Topology};
 use quorate_placement::{Cluster, Node, NodeId, NodeState, Pod, PodTemplate, Taint, TemplateId};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Of equally good nodes any will do.
+/// The scheduler's seed for breaking ties. Any of several equally good nodes will do.
 pub(super) const SEED: u64 = 0;
 
 pub(super) struct Forecast<'a> {
     pub(super) cluster: Cluster,
     pub(super) view: &'a PodsView,
-    /// The nodes that exist, by their machines.
+    /// The existing nodes, by machine.
     nodes: BTreeMap<&'a ResourceId, (NodeId, &'a NodePods)>,
     /// Pods that will lose their node, because it is not ready or not desired.
-    leaving: Vec<(Pod, NodeId)>,
-    /// Pods that a new taint will evict. They are on no node.
+    pods_to_move: Vec<(Pod, NodeId)>,
+    /// Pods that a new taint will evict. They are not bound to any node.
     pub(super) displaced: Vec<&'a PodGroup>,
     /// The group of each pod, by its id.
     groups: BTreeMap<usize, &'a PodGroup>,
@@ -40,7 +40,7 @@ impl<'a> Forecast<'a> {
             cluster: Cluster::default(),
             view,
             nodes: BTreeMap::new(),
-            leaving: Vec::new(),
+            pods_to_move: Vec::new(),
             displaced: Vec::new(),
             groups: BTreeMap::new(),
             awaits_nodes: false,
@@ -49,14 +49,14 @@ impl<'a> Forecast<'a> {
             forecast.cluster.add_template(PodTemplate::clone(template));
         }
         let manifest = &*topology.manifest;
-        let is_coming = |node: &&topology::Node| {
+        let is_joining = |node: &&topology::Node| {
             shapes.is_expected(&node.id)
-                && (observed.answers(&node.id) || !is_lost(observed, &node.provider))
+                && (observed.responds(&node.id) || !is_provider_down(observed, &node.provider))
         };
-        let coming = topology.with_role(Role::Worker).filter(is_coming);
-        let mut coming: BTreeMap<_, _> = coming.map(|node| (&node.id, node)).collect();
+        let joining = topology.with_role(Role::Worker).filter(is_joining);
+        let mut joining: BTreeMap<_, _> = joining.map(|node| (&node.id, node)).collect();
         for node in &view.nodes {
-            let expected = node.machine.as_ref().and_then(|id| coming.remove(id));
+            let expected = node.machine.as_ref().and_then(|id| joining.remove(id));
             let expected = expected.map(|it| {
                 let pool = &manifest.spec.node_pools[it.pool];
                 (shapes.node(manifest, pool, &NodeSite::of(it)), pool)
@@ -70,7 +70,7 @@ impl<'a> Forecast<'a> {
                 taints.map_or(&[], Vec::as_slice),
             );
         }
-        for node in coming.into_values() {
+        for node in joining.into_values() {
             let pool = &manifest.spec.node_pools[node.pool];
             forecast.add_new(shapes, manifest, pool, &NodeSite::of(node));
             forecast.awaits_nodes = true;
@@ -78,17 +78,17 @@ impl<'a> Forecast<'a> {
         forecast
     }
 
-    /// `expected`: what a young node will be. `new_taints`: those that it is about to get.
+    /// `expected` is what a young node will look like once ready. `new_taints` are the taints that it is about to get.
     fn add_existing(
         &mut self,
-        seen: &'a NodePods,
+        observed: &'a NodePods,
         expected: Option<(Node, &NodePool)>,
         is_desired: bool,
         new_taints: &[Taint],
     ) {
-        let mut node = Node::clone(&seen.node);
-        let is_usable = seen.ready || expected.is_some();
-        self.awaits_nodes |= is_usable && !seen.ready;
+        let mut node = Node::clone(&observed.node);
+        let is_usable = observed.ready || expected.is_some();
+        self.awaits_nodes |= is_usable && !observed.ready;
         if let Some((mut expected, pool)) = expected {
             expected.labels.extend(node.labels);
             (node.labels, node.taints) = (expected.labels, expected.taints);
@@ -101,10 +101,10 @@ impl<'a> Forecast<'a> {
             self.cluster.set_state(id, NodeState::Unreachable);
         }
         self.nodes
-            .extend(seen.machine.iter().map(|it| (it, (id, seen))));
-        for group in &seen.pods {
+            .extend(observed.machine.iter().map(|it| (it, (id, observed))));
+        for group in &observed.pods {
             let template = self.view.templates.get(group.template);
-            let movable = template.filter(|it| !group.terminating && !ends_with_its_node(it));
+            let movable = template.filter(|it| !group.terminating && !is_node_bound(it));
             if movable.is_some_and(|it| it.is_evicted_by(new_taints)) {
                 self.displaced.push(group);
                 continue;
@@ -114,13 +114,13 @@ impl<'a> Forecast<'a> {
                 if group.terminating {
                     self.cluster.terminate(pod, id);
                 } else if movable.is_some() && !(is_usable && is_desired) {
-                    self.leaving.push((pod, id));
+                    self.pods_to_move.push((pod, id));
                 }
             }
         }
     }
 
-    /// Adds the node that a new machine will be, with the pods of DaemonSets.
+    /// Adds the node that a new machine will become, with its DaemonSet pods.
     pub(super) fn add_new(
         &mut self,
         shapes: &Shapes,
@@ -129,7 +129,7 @@ impl<'a> Forecast<'a> {
         site: &NodeSite<'_>,
     ) -> NodeId {
         let templates = &self.view.templates;
-        // What the manifest says of a node leaves room for the system's own pods.
+        // A node size taken from the manifest already reserves capacity for the system's pods.
         let counts =
             |template: &PodTemplate| shapes.is_learned(pool) || template.namespace != "kube-system";
         let daemons = self.view.daemons.iter().copied();
@@ -139,11 +139,11 @@ impl<'a> Forecast<'a> {
         self.cluster.add_node_with_daemons(node, &daemons)
     }
 
-    /// Gives each pod of a group an id.
+    /// Returns the pods of a group, each with a new ID.
     pub(super) fn pods_of(&mut self, group: &'a PodGroup) -> Vec<Pod> {
         let is_known = group.template < self.view.templates.len();
         let pods = (0..group.count).filter(|_| is_known).map(|_| {
-            // The low numbers are those of the pods of DaemonSets on new nodes.
+            // Low IDs are used by the DaemonSet pods on new nodes.
             let id = usize::MAX - self.groups.len();
             self.groups.insert(id, group);
             let template = TemplateId(group.template);
@@ -160,20 +160,20 @@ impl<'a> Forecast<'a> {
         self.nodes.get(machine).copied()
     }
 
-    /// Notes that a pool grows.
+    /// Records that a pool is growing.
     pub(super) fn await_node(&mut self) {
         self.awaits_nodes = true;
     }
 
-    /// Whether it has a node that is not ready yet.
+    /// Whether the forecast includes a node that is not ready yet.
     pub(super) fn awaits_nodes(&self) -> bool {
         self.awaits_nodes
     }
 
-    /// Puts the pods that will lose their node on others, as far as they fit.
-    pub(super) fn move_leaving_pods(&mut self) {
+    /// Moves the pods that will lose their node to other nodes, as far as they fit.
+    pub(super) fn reschedule_pods(&mut self) {
         let mut refused = BTreeSet::new();
-        for (pod, node) in std::mem::take(&mut self.leaving) {
+        for (pod, node) in std::mem::take(&mut self.pods_to_move) {
             self.cluster.unbind(pod, node);
             let is_hopeless = refused.contains(&pod.template);
             match (!is_hopeless).then(|| self.cluster.best_node(pod, SEED)) {

@@ -1,8 +1,8 @@
-//! Which machines the waiting pods need: each pod gets a node that there is or will be, or else a
-//! new one of the first pool in which it fits.
+//! Scale-up: decides which machines the pending pods need. Each pod goes to an existing or expected node, or else to a
+//! new node in the first pool where it fits.
 
 use super::forecast::{Forecast, SEED};
-use super::{Scaling, is_lost, scaled_pools};
+use super::{Scaling, is_provider_down, scaled_pools};
 use quorate_manifest::manifest::NodePool;
 use quorate_manifest::text::count_text;
 use quorate_manifest::time::Time;
@@ -17,12 +17,12 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-/// Pods that wait, and for which no pool grows.
+/// Pending pods for which no pool grows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct WaitingPods {
     /// Their workload, such as `shop/web`.
     pub workload: String,
-    /// How many they are.
+    /// The number of pods.
     pub pods: u32,
     /// Why no pool grows.
     pub why: String,
@@ -41,7 +41,7 @@ impl fmt::Display for WaitingPods {
 
 #[derive(Default)]
 pub(super) struct ScaleUp {
-    /// By the index of the pool.
+    /// The new machines, by pool index.
     pub(super) purchases: BTreeMap<usize, Purchase>,
     pub(super) waiting: Vec<WaitingPods>,
 }
@@ -50,7 +50,7 @@ pub(super) struct ScaleUp {
 #[derive(Default)]
 pub(super) struct Purchase {
     pub(super) sites: Vec<FreeSite>,
-    /// The pods that they are for, by workload.
+    /// The number of pods that need these machines, by workload.
     pods: BTreeMap<String, u32>,
 }
 
@@ -68,7 +68,7 @@ impl Purchase {
     }
 }
 
-/// A machine that a pool could get. Its node counts as deleted until it is bought.
+/// A machine that a pool could add. Its node counts as deleted until the machine is bought.
 struct Offer {
     pool: usize,
     site: FreeSite,
@@ -87,7 +87,7 @@ struct Market<'a, 'view> {
     growth: ScaleUp,
 }
 
-/// Binds the waiting pods in the forecast, on new nodes where they need them.
+/// Binds the pending pods in the forecast, adding new nodes where necessary.
 pub(super) fn grow(
     forecast: &mut Forecast<'_>,
     scaling: &Scaling,
@@ -102,7 +102,7 @@ pub(super) fn grow(
     if waiting.is_empty() {
         return ScaleUp::default();
     }
-    // The largest first: small ones fill the gaps.
+    // Place the largest pods first, so that small ones fill the gaps.
     waiting.sort_by_key(|(_, pods)| {
         let template = forecast.cluster.template(pods[0].template);
         let size = [ResourceList::CPU, ResourceList::MEMORY].map(|it| template.requests.get(it));
@@ -121,14 +121,14 @@ pub(super) fn grow(
     for (pool, _) in scaled_pools(&topology.manifest) {
         market.make_offers(pool);
     }
-    // A pod may need another one near it, or in another zone.
+    // Repeat while pods get placed: a pod may need another pod near it, or in another zone.
     while waiting
         .iter_mut()
         .fold(false, |any, (group, pods)| market.place(group, pods) | any)
     {}
     for (group, pods) in waiting {
         if let Some(pod) = pods.first() {
-            let why = market.why_not(group, *pod);
+            let why = market.why_pending(group, *pod);
             market.note_waiting(group, pods.len() as u32, why);
         }
     }
@@ -145,7 +145,7 @@ impl Market<'_, '_> {
         purchase.map_or(&[], |purchase| &purchase.sites)
     }
 
-    /// Gives a pool an offer in each of its zones that has none.
+    /// Adds an offer for each of a pool's zones that has none.
     fn make_offers(&mut self, index: usize) {
         let manifest = &*self.topology.manifest;
         let history = &self.observed.history;
@@ -162,7 +162,7 @@ impl Market<'_, '_> {
         sites.retain(|site| self.offers.iter().all(|offer| offer.site != *site));
         for site in sites {
             let pool = &manifest.spec.node_pools[index];
-            let place = NodeSite {
+            let node_site = NodeSite {
                 machine: site.machine.as_str(),
                 region: &site.region,
                 zone: &site.zone,
@@ -170,14 +170,14 @@ impl Market<'_, '_> {
             };
             let node = self
                 .forecast
-                .add_new(&self.scaling.shapes, manifest, pool, &place);
+                .add_new(&self.scaling.shapes, manifest, pool, &node_site);
             self.forecast.cluster.set_state(node, NodeState::Deleted);
             let pool = index;
             self.offers.push(Offer { pool, site, node });
         }
     }
 
-    /// Binds as many of these equal pods as it can, and takes them from the list. False if none.
+    /// Binds as many of these identical pods as possible, and removes them from the list. False if none was bound.
     fn place(&mut self, group: &PodGroup, pods: &mut Vec<Pod>) -> bool {
         let before = pods.len();
         while let Some(pod) = pods
@@ -218,7 +218,7 @@ impl Market<'_, '_> {
         Some(node)
     }
 
-    /// The lowest is asked first: what the pod prefers, then by the manifest, then the emptiest zone.
+    /// An offer's sort key, lowest first: the pod's preferences, then the manifest's order, then the emptiest zone.
     fn rank(&self, offer: &Offer, pod: Pod) -> impl Ord + use<> {
         let cluster = &self.forecast.cluster;
         let (node, template) = (cluster.node(offer.node), cluster.template(pod.template));
@@ -246,7 +246,7 @@ impl Market<'_, '_> {
         )
     }
 
-    /// Why an offer is not for this pod, in words that name its pool.
+    /// Explains why an offer does not suit this pod, in a sentence that names the pool.
     fn refusal(&mut self, at: usize, pod: Pod) -> Option<String> {
         let node = self.offers[at].node;
         let cluster = &mut self.forecast.cluster;
@@ -263,10 +263,10 @@ impl Market<'_, '_> {
             .scaling
             .shapes
             .unknown_amounts(manifest, pool, requests);
-        // Only a first machine can show how much of these a node has.
+        // Only the pool's first machine can show how much of the `unknown` resources a node has.
         let may_be_larger = |reason: &Reason| matches!(reason, Reason::Insufficient(it) if unknown.contains(&it.as_str()));
         if let Some(why) = misfit.filter(|it| !it.reasons.iter().all(|it| may_be_larger(&it.0))) {
-            return Some(format!("a new node of {name} {}", why.of_one_node()));
+            return Some(format!("a new node of {name} {}", why.describe_one_node()));
         }
         if !unknown.is_empty() && size > 0 {
             return Some(format!(
@@ -276,30 +276,30 @@ impl Market<'_, '_> {
         if let Some(bounds) = pool.autoscale.filter(|it| size >= it.max as usize) {
             return Some(format!("{name} is at its maximum of {}", bounds.max));
         }
-        if is_lost(self.observed, &pool.provider) {
+        if is_provider_down(self.observed, &pool.provider) {
             return Some(format!("the provider of {name} is unreachable"));
         }
         let failure = self.scaling.orders.failure(&offer.site);
-        let failure = failure.filter(|it| it.is_avoided(self.now));
+        let failure = failure.filter(|it| it.is_backing_off(self.now));
         failure.map(|it| format!("{name} will be retried later ({})", it.why))
     }
 
-    fn why_not(&mut self, group: &PodGroup, pod: Pod) -> String {
+    fn why_pending(&mut self, group: &PodGroup, pod: Pod) -> String {
         if let Some(rule) = &group.unknown_rule {
             return format!("it is unknown where the pod fits, because {rule}");
         }
         if self.forecast.cluster.template(pod.template).priority < LOWEST_PRIORITY_TO_GROW {
             return format!("the pod's priority is below {LOWEST_PRIORITY_TO_GROW}");
         }
-        let mut whys = BTreeSet::new();
+        let mut reasons = BTreeSet::new();
         for at in 0..self.offers.len() {
-            whys.extend(self.refusal(at, pod).map(|why| (self.offers[at].pool, why)));
+            reasons.extend(self.refusal(at, pod).map(|why| (self.offers[at].pool, why)));
         }
-        let whys: Vec<_> = whys.into_iter().map(|(_, why)| why).collect();
-        whys.join("; ")
+        let reasons: Vec<_> = reasons.into_iter().map(|(_, why)| why).collect();
+        reasons.join("; ")
     }
 
-    /// Pods of a StatefulSet differ in their labels, and wait for one reason.
+    /// Merges entries with the same workload and reason, such as the pods of a StatefulSet, whose labels differ.
     fn note_waiting(&mut self, group: &PodGroup, pods: u32, why: String) {
         let mut known = self.growth.waiting.iter_mut();
         match known.find(|it| it.workload == group.workload && it.why == why) {

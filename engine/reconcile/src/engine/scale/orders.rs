@@ -1,6 +1,6 @@
-//! Machines by which pools have grown, until they are ready nodes; and the places that gave none.
+//! Tracks the machines of a scale-up until they are ready nodes, and the zones that failed to provide one.
 
-use super::{TIME_TO_JOIN, is_lost};
+use super::{JOIN_TIMEOUT, is_provider_down};
 use crate::exec::PlanSummary;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::MachineState;
@@ -9,42 +9,42 @@ use quorate_model::resource::ResourceId;
 use quorate_model::topology::FreeSite;
 use std::collections::BTreeMap;
 
-/// How long a place is avoided after its first failure. It doubles with each further one. Both are
-/// Cluster Autoscaler's defaults.
-const AVOIDED_FIRST: Span = Span::from_secs(300);
-const AVOIDED_MAX: Span = Span::from_secs(1_800);
-/// After so long without a failure, a place has its rank in the manifest again.
-const FAILURE_REMEMBERED: Span = Span::from_secs(3 * 3_600);
+/// The back-off for a zone after its first failure. It doubles with each further failure, up to `MAX_BACKOFF`. Both
+/// values are Cluster Autoscaler's defaults.
+const INITIAL_BACKOFF: Span = Span::from_secs(300);
+const MAX_BACKOFF: Span = Span::from_secs(1_800);
+/// After this long without a failure, a zone gets back the rank that the manifest gives it.
+const BACKOFF_RESET: Span = Span::from_secs(3 * 3_600);
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Orders {
     open: BTreeMap<ResourceId, Order>,
-    /// By pool and zone.
-    failures: BTreeMap<(String, String), PlaceFailure>,
+    /// The last failure, by pool and zone.
+    failures: BTreeMap<(String, String), ZoneFailure>,
 }
 
 #[derive(Debug, Clone)]
 struct Order {
     provider: String,
     zone: String,
-    /// When it was placed, or when the first plan for it ended.
+    /// When the order was placed, or when its first plan ended.
     since: Time,
     was_planned: bool,
-    /// Why a plan for it did not succeed.
+    /// Why the last plan for the order failed.
     failure: Option<String>,
 }
 
-/// The last time that a zone of a pool gave no node.
+/// The last failure of a pool's zone to provide a node.
 #[derive(Debug, Clone)]
-pub(super) struct PlaceFailure {
+pub(super) struct ZoneFailure {
     pub(super) why: String,
     at: Time,
-    avoided: Span,
+    backoff: Span,
 }
 
-impl PlaceFailure {
-    pub(super) fn is_avoided(&self, now: Time) -> bool {
-        now.since(self.at) < self.avoided
+impl ZoneFailure {
+    pub(super) fn is_backing_off(&self, now: Time) -> bool {
+        now.since(self.at) < self.backoff
     }
 }
 
@@ -53,9 +53,9 @@ impl Orders {
         self.open.keys()
     }
 
-    pub(super) fn failure(&self, site: &FreeSite) -> Option<&PlaceFailure> {
-        let place = (site.machine.pool().to_owned(), site.zone.clone());
-        self.failures.get(&place)
+    pub(super) fn failure(&self, site: &FreeSite) -> Option<&ZoneFailure> {
+        let key = (site.machine.pool().to_owned(), site.zone.clone());
+        self.failures.get(&key)
     }
 
     pub(super) fn place(&mut self, now: Time, site: FreeSite, provider: &str) {
@@ -76,20 +76,20 @@ impl Orders {
             }
             let mut failed = summary.failed.iter();
             let own = failed.find(|(step, _)| step.split(' ').any(|it| it == machine.as_str()));
-            // It may have waited for another step, such as that for its network.
+            // The machine may have depended on another step that failed, such as the one for its network.
             let failure = own.or(summary.failed.first());
             order.failure = failure.map(|(step, error)| format!("{step} failed: {error}"));
         }
     }
 
-    /// Closes the orders that have become ready nodes, and returns those that will not, with the cause.
+    /// Closes the orders whose nodes are ready, and returns the orders that have failed, each with the cause.
     pub(super) fn failed(
         &mut self,
         now: Time,
         observed: &Observation,
     ) -> Vec<(ResourceId, String)> {
         self.failures
-            .retain(|_, failure| now.since(failure.at) < FAILURE_REMEMBERED);
+            .retain(|_, failure| now.since(failure.at) < BACKOFF_RESET);
         let nodes = observed.cluster().into_iter().flat_map(|it| &it.nodes);
         for node in nodes.filter(|node| node.ready) {
             if let Some(order) = self.open.remove(&node.machine) {
@@ -98,7 +98,10 @@ impl Orders {
             }
         }
         let failed = self.open.iter().filter_map(|(machine, order)| {
-            Some((machine.clone(), order.failed(machine, now, observed)?))
+            Some((
+                machine.clone(),
+                order.failure_reason(machine, now, observed)?,
+            ))
         });
         failed.collect()
     }
@@ -107,33 +110,37 @@ impl Orders {
         let Some(order) = self.open.remove(machine) else {
             return;
         };
-        let place = (machine.pool().to_owned(), order.zone);
-        let avoided = match self.failures.get(&place) {
-            // Machines of one round fail together.
-            Some(last) if last.is_avoided(now) => return,
-            Some(last) => Span(last.avoided.0 * 2).min(AVOIDED_MAX),
-            None => AVOIDED_FIRST,
+        let key = (machine.pool().to_owned(), order.zone);
+        let backoff = match self.failures.get(&key) {
+            // Machines that were ordered in the same round fail together, which counts as one failure.
+            Some(last) if last.is_backing_off(now) => return,
+            Some(last) => Span(last.backoff.0 * 2).min(MAX_BACKOFF),
+            None => INITIAL_BACKOFF,
         };
         let why = why.to_owned();
         let at = now;
-        self.failures
-            .insert(place, PlaceFailure { why, at, avoided });
+        self.failures.insert(key, ZoneFailure { why, at, backoff });
     }
 }
 
 impl Order {
-    fn failed(&self, machine: &ResourceId, now: Time, observed: &Observation) -> Option<String> {
+    fn failure_reason(
+        &self,
+        machine: &ResourceId,
+        now: Time,
+        observed: &Observation,
+    ) -> Option<String> {
         let listed = observed.listed().find(|(_, listed)| listed.id == *machine);
         let exists = match listed {
             Some((_, listed)) => listed.state != MachineState::Error,
             None => observed.history.created.contains(machine),
         };
-        if !exists && is_lost(observed, &self.provider) {
+        if !exists && is_provider_down(observed, &self.provider) {
             return Some(format!("{} is unreachable", self.provider));
         }
-        // No machine joins a cluster that does not answer.
-        let is_late = now.since(self.since) >= TIME_TO_JOIN && observed.cluster().is_some();
+        // A machine cannot join while the cluster is unreachable.
+        let is_late = now.since(self.since) >= JOIN_TIMEOUT && observed.cluster().is_some();
         let failure = self.failure.clone().filter(|_| !exists);
-        failure.or_else(|| is_late.then(|| format!("the node is not Ready after {TIME_TO_JOIN}")))
+        failure.or_else(|| is_late.then(|| format!("the node is not Ready after {JOIN_TIMEOUT}")))
     }
 }

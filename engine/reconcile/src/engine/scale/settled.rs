@@ -1,4 +1,4 @@
-//! The machines that a cluster has once the autoscaler has made room for the manifest's workloads.
+//! The machines that a cluster has once the autoscaler has added capacity for the manifest's workloads.
 
 use super::forecast::{Forecast, SEED};
 use super::grow::{ScaleUp, grow};
@@ -14,8 +14,8 @@ use quorate_placement::{Cluster, NodeId, Pod};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The sizes of the pools that grow for the workloads of a valid manifest, and their machines. If
-/// no pool grows, these are the default inputs.
+/// Returns the sizes and machines of the pools that grow to fit the workloads of a valid manifest. If no pool grows,
+/// these are the default inputs.
 #[must_use]
 pub fn settled_inputs(manifest: &Arc<Manifest>) -> TopologyInputs {
     let mut settled = TopologyInputs::default();
@@ -24,7 +24,7 @@ pub fn settled_inputs(manifest: &Arc<Manifest>) -> TopologyInputs {
     }
     let mut cluster = GrowingCluster::of(manifest);
     let mut next = settled.clone();
-    // Pools do not grow beyond the addresses of the mesh.
+    // Growth stops when the mesh runs out of addresses.
     while let Ok(topology) = Topology::resolve(manifest, &next) {
         settled.clone_from(&next);
         cluster.schedule_on(&topology);
@@ -79,7 +79,7 @@ impl GrowingCluster {
         self.pending = self.scheduler.schedule(pending, SEED).pending;
     }
 
-    /// What the autoscaler orders for the pending pods.
+    /// The machines that the autoscaler orders for the pending pods.
     fn growth(&self, topology: &Topology, inputs: &TopologyInputs) -> ScaleUp {
         if self.pending.is_empty() {
             return ScaleUp::default();

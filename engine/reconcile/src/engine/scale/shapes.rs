@@ -1,8 +1,8 @@
-//! What a new node of a pool will look like: as the manifest says, corrected by the nodes that the
-//! pool has had.
+//! Predicts what a new node of a pool will look like: the manifest's description, corrected by what the pool's earlier
+//! nodes had.
 
-use super::TIME_TO_JOIN;
-use quorate_manifest::manifest::{DiskRoom, Manifest, NodePool, Role};
+use super::JOIN_TIMEOUT;
+use quorate_manifest::manifest::{DiskCapacity, Manifest, NodePool, Role};
 use quorate_manifest::time::Time;
 use quorate_model::call::{NodePods, PodsView};
 use quorate_model::resource::ResourceId;
@@ -13,26 +13,26 @@ use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Shapes {
-    /// By the name of the pool.
+    /// The observed node shapes, by pool name.
     learned: BTreeMap<String, PoolShape>,
     /// Workers that were desired before they had a node, and since when.
     new_since: BTreeMap<ResourceId, Time>,
-    /// Those of them that may still be getting ready, or getting their labels and devices.
+    /// The new workers that may still be becoming ready, or getting their labels and devices.
     young: BTreeSet<ResourceId>,
 }
 
 #[derive(Debug, Clone, Default)]
 struct PoolShape {
-    /// The least that its nodes had beside the storage's pods.
+    /// The smallest allocatable resources of the pool's nodes, minus the requests of the storage's pods.
     allocatable: ResourceList,
-    /// What all its nodes had, such as the labels of a cloud's controller.
+    /// The labels that all the pool's nodes had, such as those of a cloud controller manager.
     labels: Labels,
-    /// Labels that seemed common, until a node came without them.
+    /// Labels that seemed common to all nodes, until a node joined without them.
     disproved: BTreeSet<String>,
 }
 
 impl Shapes {
-    /// Notes machines that were no ready nodes until now.
+    /// Records machines that have not been ready nodes so far.
     pub(super) fn note_new<'a>(
         &mut self,
         now: Time,
@@ -65,7 +65,7 @@ impl Shapes {
         nodes: &BTreeMap<&ResourceId, &NodePods>,
     ) {
         self.new_since.retain(|id, since| {
-            let has_joined = nodes.contains_key(id) && now.since(*since) >= TIME_TO_JOIN;
+            let has_joined = nodes.contains_key(id) && now.since(*since) >= JOIN_TIMEOUT;
             topology.node(id).is_some() && !has_joined
         });
         for worker in topology.with_role(Role::Worker) {
@@ -74,11 +74,11 @@ impl Shapes {
             }
         }
         let young = self.new_since.iter();
-        let young = young.filter(|(_, since)| now.since(**since) < TIME_TO_JOIN);
+        let young = young.filter(|(_, since)| now.since(**since) < JOIN_TIMEOUT);
         self.young = young.map(|(id, _)| id.clone()).collect();
     }
 
-    /// Whether a machine is new, and has not used up its time to join.
+    /// Whether a machine is new, and still within its join timeout.
     pub(super) fn is_expected(&self, machine: &ResourceId) -> bool {
         self.young.contains(machine)
     }
@@ -87,12 +87,12 @@ impl Shapes {
         node.machine.as_ref().is_some_and(|it| self.is_expected(it))
     }
 
-    /// Whether nodes of the pool have shown what they have.
+    /// Whether the pool's shape is known from real nodes.
     pub(super) fn is_learned(&self, pool: &NodePool) -> bool {
         self.learned.contains_key(&pool.name)
     }
 
-    /// The resources of which nothing says whether a new node of a pool has enough for these requests.
+    /// The resources for which it is unknown whether a new node of the pool can satisfy these requests.
     pub(super) fn unknown_amounts(
         &self,
         manifest: &Manifest,
@@ -108,22 +108,22 @@ impl Shapes {
         }
         let disk = requests.get(ResourceList::EPHEMERAL_STORAGE);
         let is_known = match manifest.spec.boot_disk(pool) {
-            DiskRoom::Exactly(_) => true,
-            DiskRoom::AtLeast(_) => disk <= ephemeral_storage(manifest, pool),
-            DiskRoom::Unknown => disk == 0,
+            DiskCapacity::Exactly(_) => true,
+            DiskCapacity::AtLeast(_) => disk <= ephemeral_storage(manifest, pool),
+            DiskCapacity::Unknown => disk == 0,
         };
         unknown.extend((!is_known).then_some(ResourceList::EPHEMERAL_STORAGE));
         unknown
     }
 
-    /// The node that a new machine will be.
+    /// The node that a new machine will become.
     pub(super) fn node(&self, manifest: &Manifest, pool: &NodePool, site: &NodeSite<'_>) -> Node {
         let mut node = pool_node(manifest, pool, site);
         if let Some(shape) = self.learned.get(&pool.name) {
             node.allocatable = shape.allocatable.clone();
             let mut labels = shape.labels.clone();
             labels.extend(node.labels);
-            // The manifest can only guess it from the name of a machine type.
+            // The manifest can only guess the architecture from the machine type's name.
             labels.extend(
                 (shape.labels.get_key_value(label::ARCH)).map(|it| (it.0.clone(), it.1.clone())),
             );
@@ -134,11 +134,11 @@ impl Shapes {
 }
 
 impl PoolShape {
-    /// `nodes`: ready ones, each with whether it is young.
+    /// `nodes` are the pool's ready nodes, each with a flag for whether it is young.
     fn learn(&mut self, pool: &NodePool, nodes: &[(&NodePods, bool)], pods: &PodsView) {
         let lists = nodes.iter().map(|(node, is_young)| {
             let mut list = without_storage_pods(node, pods);
-            // A device plugin reports some time after its node is ready.
+            // A device plugin reports its devices some time after the node is ready.
             let declared = pool.extended_resources.iter().filter(|_| *is_young);
             list.0
                 .extend(declared.map(|(name, it)| (name.clone(), *it)));
@@ -169,7 +169,7 @@ impl PoolShape {
     }
 }
 
-/// What a node has beside the pods that the storage would put on a new node, too. No DaemonSet announces those.
+/// A node's allocatable resources, minus the storage pods that a new node also gets, which no DaemonSet declares.
 fn without_storage_pods(seen: &NodePods, pods: &PodsView) -> ResourceList {
     let mut list = seen.node.allocatable.clone();
     for group in &seen.pods {

@@ -1,5 +1,5 @@
-//! Which nodes may go: those with little load, whose pods may be evicted and fit elsewhere, and whose
-//! data let them go.
+//! Scale-down: decides which nodes may be removed. Such a node is underutilized, its pods may be evicted and fit
+//! elsewhere, and the data guard allows its evacuation.
 
 use super::forecast::{Forecast, SEED};
 use crate::data_guard::{DataGuard, Disruption};
@@ -7,7 +7,7 @@ use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::call::{ClusterView, NodeView};
 use quorate_model::resource::ResourceId;
-use quorate_model::scheduling::ends_with_its_node;
+use quorate_model::scheduling::is_node_bound;
 use quorate_model::topology::Topology;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,32 +19,32 @@ pub(super) const IDLE_BEFORE_REMOVAL: Span = Span::from_secs(600);
 /// default).
 const LOAD_MAX_PERMILLE: u32 = 500;
 
-/// Once so many nodes could go, the others are not judged. Only one goes at a time, and judging a node takes time in
-/// proportion to the size of the cluster.
-const MOST_REMOVABLE: usize = 30;
+/// Once this many nodes are removable, the rest are not evaluated. Only one node is removed at a time, and evaluating a
+/// node takes time in proportion to the size of the cluster.
+const MAX_REMOVABLE: usize = 30;
 
-/// A node with little load that is not removed.
+/// An underutilized node that is not removed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct KeptNode {
-    /// Its machine.
+    /// The node's machine.
     pub machine: ResourceId,
-    /// What keeps it.
+    /// Why the node is kept.
     pub why: String,
 }
 
 #[derive(Default)]
 pub(super) struct Verdicts {
-    /// Each of them could go, if the others stay; the best first.
+    /// Nodes that could each be removed if the others stay, best candidate first.
     pub(super) removable: Vec<ResourceId>,
     pub(super) kept: Vec<KeptNode>,
 }
 
-/// Since when nodes could have gone.
+/// The time since which each node has been removable.
 #[derive(Debug, Clone, Default)]
 pub(super) struct IdleNodes(BTreeMap<ResourceId, Time>);
 
 impl IdleNodes {
-    /// The first of these nodes that has been removable for long enough.
+    /// Updates the idle times, and returns the first of these nodes that has been removable for long enough.
     pub(super) fn due(&mut self, now: Time, removable: &[ResourceId]) -> Option<ResourceId> {
         let since = |id| self.0.get(id).copied().unwrap_or(now);
         self.0 = removable.iter().map(|id| (id.clone(), since(id))).collect();
@@ -53,8 +53,8 @@ impl IdleNodes {
     }
 }
 
-/// The ready nodes with little load in these pools. While a node is drained, as in an upgrade, there
-/// are none: the others have to take its pods.
+/// The ready, underutilized nodes in these pools. There are none while any node is drained, as in an upgrade, because
+/// the other nodes have to take its pods.
 pub(super) fn candidates<'a>(
     cluster: &'a ClusterView,
     topology: &Topology,
@@ -81,7 +81,7 @@ pub(super) fn verdicts(
 ) -> Verdicts {
     let data_guard = DataGuard::of(cluster);
     let mut candidates = candidates.to_vec();
-    // Those whose time is running are judged again. One without copies goes first: nothing has to be moved.
+    // Nodes that are already idle come first, then nodes without volume replicas, which need no data move.
     candidates.sort_by_key(|node| {
         let is_new = !idle.0.contains_key(&node.machine);
         let has_volume_replicas = data_guard.volumes_on(&node.machine).next().is_some();
@@ -92,10 +92,10 @@ pub(super) fn verdicts(
             &node.machine,
         )
     });
-    forecast.move_leaving_pods();
+    forecast.reschedule_pods();
     let mut verdicts = Verdicts::default();
     for node in candidates {
-        if verdicts.removable.len() == MOST_REMOVABLE {
+        if verdicts.removable.len() == MAX_REMOVABLE {
             break;
         }
         let machine = node.machine.clone();
@@ -119,7 +119,7 @@ fn why_pods_stay(forecast: &mut Forecast<'_>, machine: &ResourceId) -> Option<St
     }
     let bound = forecast.cluster.pods_on(node).iter();
     let pods = bound.filter(|it| !it.terminating).map(|it| it.pod);
-    let pods = pods.filter(|pod| !ends_with_its_node(forecast.cluster.template(pod.template)));
+    let pods = pods.filter(|pod| !is_node_bound(forecast.cluster.template(pod.template)));
     let pods: Vec<_> = pods.collect();
     for group in pods.iter().filter_map(|pod| forecast.group_of(*pod)) {
         if let Some(why) = group.stays.as_ref().or(group.unknown_rule.as_ref()) {

@@ -13,7 +13,7 @@ use quorate_placement::{NodeSelector, PodTemplate, ResourceList, label};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// An autoscaler with what it observes. A node has room for 3.6 cores.
+/// An autoscaler with its observation. Each node has a capacity of 3.6 cores.
 struct Fixture {
     manifest: Arc<Manifest>,
     observed: Observation,
@@ -21,7 +21,7 @@ struct Fixture {
     now: Time,
 }
 
-/// Pools of workers at providers of the same name: each with its size now, and more fields.
+/// Creates worker pools, each at a provider of the same name, from their current size and additional fields.
 fn pools(pools: &[(&str, u32, Value)]) -> Fixture {
     let mut all = vec![("cp", "cp", 1, &["control-plane"][..])];
     all.extend((pools.iter()).map(|(name, count, _)| (*name, *name, *count, &["worker"][..])));
@@ -44,7 +44,7 @@ fn cores(cores: f64) -> PodTemplate {
 }
 
 impl Fixture {
-    /// All pools of workers may have from 0 to 5 nodes.
+    /// All worker pools scale from 0 to 5 nodes.
     fn of(mut manifest: Manifest) -> Self {
         let topology = Topology::resolve(&Arc::new(manifest.clone()), &TopologyInputs::default());
         let topology = Arc::new(topology.unwrap());
@@ -95,12 +95,12 @@ impl Fixture {
         }
     }
 
-    fn waits(&mut self, count: u32, template: PodTemplate) {
+    fn add_pending(&mut self, count: u32, template: PodTemplate) {
         let group = self.group(count, template);
         self.pods().pending.push(group);
     }
 
-    fn runs(&mut self, machine: &str, count: u32, template: PodTemplate) -> &mut PodGroup {
+    fn add_running(&mut self, machine: &str, count: u32, template: PodTemplate) -> &mut PodGroup {
         let group = self.group(count, template);
         self.node(machine).pods.push(group);
         self.node(machine).pods.last_mut().unwrap()
@@ -120,7 +120,7 @@ impl Fixture {
         Desired::of(Arc::new(self.topology()))
     }
 
-    /// The desired workers after one more observation, without the name of the cluster.
+    /// Observes once more after `span`, and returns the IDs of the desired workers without the cluster's name.
     fn after(&mut self, span: Span) -> Vec<String> {
         self.now += span;
         self.scaling
@@ -145,8 +145,8 @@ impl Fixture {
         &self.scaling.status().waiting[0].why
     }
 
-    /// A machine that was ordered becomes a ready node, as the manifest describes it.
-    fn joins(&mut self, machine: &str) {
+    /// Turns an ordered machine into a ready node, as the manifest describes it.
+    fn join(&mut self, machine: &str) {
         let (id, topology) = (ResourceId::new(machine), self.topology());
         let node = topology_node(&self.manifest, topology.node(&id).unwrap());
         self.pods().nodes.push(NodePods {
@@ -170,8 +170,8 @@ fn tainted() -> Value {
 #[test]
 fn pool_in_which_pods_fit_grows_by_what_they_need_once() {
     let mut it = pools(&[("gpu", 0, tainted()), ("w", 0, json!({}))]);
-    it.waits(7, cores(1.0));
-    it.waits(3, cores(0.5));
+    it.add_pending(7, cores(1.0));
+    it.add_pending(3, cores(0.5));
     assert_eq!(it.round(), ["w/1", "w/2", "w/3"]);
     assert_eq!(it.round(), ["w/1", "w/2", "w/3"], "they are on their way");
     assert_eq!(it.scaling.status().waiting, []);
@@ -182,7 +182,7 @@ fn pod_that_fits_nowhere_buys_nothing_and_is_named() {
     let mut it = pools(&[("gpu", 0, tainted()), ("w", 0, json!({}))]);
     let mut misspelt = cores(1.0);
     misspelt.node_selector.insert("dsik".into(), "ssd".into());
-    it.waits(2, misspelt);
+    it.add_pending(2, misspelt);
     assert_eq!(it.round(), [""; 0]);
     assert_eq!(
         it.scaling.status().waiting[0].to_string(),
@@ -200,23 +200,23 @@ fn pod_that_fits_nowhere_buys_nothing_and_is_named() {
 fn pods_of_the_lowest_priority_or_with_unknown_rules_buy_nothing() {
     let mut it = pools(&[("w", 0, json!({}))]);
     let priority = -11;
-    it.waits(
+    it.add_pending(
         1,
         PodTemplate {
             priority,
             ..cores(1.0)
         },
     );
-    it.waits(1, cores(1.0));
+    it.add_pending(1, cores(1.0));
     it.pods().pending[1].unknown_rule = Some("it has resource claims".to_owned());
     assert_eq!(it.round(), [""; 0]);
     assert_eq!(it.scaling.status().waiting.len(), 2);
 }
 
 #[test]
-fn next_pool_takes_what_the_first_has_no_room_for() {
+fn next_pool_takes_what_exceeds_the_capacity_of_the_first() {
     let mut it = pools(&[("a", 0, json!({})), ("b", 0, json!({}))]);
-    it.waits(11, cores(3.0));
+    it.add_pending(11, cores(3.0));
     assert_eq!(it.round().len(), 10);
     assert_eq!(
         it.why_waiting(),
@@ -229,7 +229,7 @@ fn daemons_take_their_part_of_a_new_node() {
     let mut it = pools(&[("w", 0, json!({}))]);
     let daemon = it.group(0, cores(1.0).of_daemon_set());
     it.pods().daemons.push(daemon.template);
-    it.waits(3, cores(1.0));
+    it.add_pending(3, cores(1.0));
     assert_eq!(it.round(), ["w/1", "w/2"]);
 }
 
@@ -240,7 +240,7 @@ fn new_machine_is_in_the_zone_of_the_volume() {
     manifest.spec.node_pools[1].machine_type = Some("m6i.xlarge".to_owned());
     let mut it = Fixture::of(manifest);
     let volume_affinity = vec![NodeSelector::label(label::ZONE, "eu-central-1c")];
-    it.waits(
+    it.add_pending(
         2,
         PodTemplate {
             volume_affinity,
@@ -254,10 +254,10 @@ fn new_machine_is_in_the_zone_of_the_volume() {
 fn gpus_are_bought_only_for_pods_that_request_them_or_fit_nowhere_else() {
     let gpus = json!({"extendedResources": {"nvidia.com/gpu": 1}});
     let mut it = pools(&[("gpu", 0, gpus), ("w", 0, json!({}))]);
-    it.waits(1, cores(3.0));
+    it.add_pending(1, cores(3.0));
     let mut trains = cores(1.0);
     trains.requests = trains.requests.with("nvidia.com/gpu", 1);
-    it.waits(2, trains);
+    it.add_pending(2, trains);
     assert_eq!(it.round(), ["gpu/1", "gpu/2", "w/1"]);
 }
 
@@ -270,13 +270,13 @@ fn pool_whose_nodes_never_get_their_gpus_does_not_grow_again() {
     )]);
     let mut trains = cores(1.0);
     trains.requests = trains.requests.with("nvidia.com/gpu", 1);
-    it.waits(1, trains);
+    it.add_pending(1, trains);
     assert_eq!(it.round(), ["gpu/1"]);
-    it.joins("shop/gpu/1");
+    it.join("shop/gpu/1");
     let node = Arc::make_mut(&mut it.node("shop/gpu/1").node);
     node.allocatable.0.remove("nvidia.com/gpu");
     assert_eq!(it.round(), ["gpu/1"], "its driver may still come");
-    assert_eq!(it.after(TIME_TO_JOIN), ["gpu/1"]);
+    assert_eq!(it.after(JOIN_TIMEOUT), ["gpu/1"]);
     assert_eq!(it.why_waiting(), "a new node of gpu lacks nvidia.com/gpu");
     assert_eq!(it.after_idling(), [""; 0]);
     assert_eq!(it.round(), [""; 0], "what it has learned stays");
@@ -287,14 +287,14 @@ fn label_that_was_set_by_hand_on_one_node_buys_one_machine_at_most() {
     let mut it = pools(&[("w", 1, json!({}))]);
     let node = Arc::make_mut(&mut it.node("shop/w/1").node);
     node.labels.insert("disk".into(), "ssd".into());
-    it.runs("shop/w/1", 1, cores(3.0)).stays = Some("it has no controller".to_owned());
+    it.add_running("shop/w/1", 1, cores(3.0)).stays = Some("it has no controller".to_owned());
     let mut picky = cores(3.0);
     picky.node_selector.insert("disk".into(), "ssd".into());
-    it.waits(1, picky);
+    it.add_pending(1, picky);
     assert_eq!(it.round(), ["w/1", "w/2"]);
-    it.joins("shop/w/2");
+    it.join("shop/w/2");
     assert_eq!(it.round(), ["w/1", "w/2"]);
-    assert_eq!(it.after(TIME_TO_JOIN), ["w/1", "w/2"]);
+    assert_eq!(it.after(JOIN_TIMEOUT), ["w/1", "w/2"]);
     assert_eq!(it.after_idling(), ["w/1"]);
     assert_eq!(it.round(), ["w/1"]);
 }
@@ -302,10 +302,10 @@ fn label_that_was_set_by_hand_on_one_node_buys_one_machine_at_most() {
 #[test]
 fn pool_of_an_unknown_type_gets_one_machine_to_show_its_size() {
     let mut it = pools(&[("w", 0, json!({"machineType": "brand-new"}))]);
-    it.waits(3, cores(6.0));
+    it.add_pending(3, cores(6.0));
     assert_eq!(it.round(), ["w/1"]);
     assert_eq!(it.round(), ["w/1"]);
-    it.joins("shop/w/1");
+    it.join("shop/w/1");
     let node = Arc::make_mut(&mut it.node("shop/w/1").node);
     node.allocatable.0.insert("cpu".into(), 16_000);
     assert_eq!(it.round(), ["w/1", "w/2"]);
@@ -314,7 +314,7 @@ fn pool_of_an_unknown_type_gets_one_machine_to_show_its_size() {
 #[test]
 fn machine_that_is_sold_out_or_never_joins_is_given_up_for_the_next_pool() {
     let mut it = pools(&[("a", 0, json!({})), ("b", 0, json!({}))]);
-    it.waits(1, cores(1.0));
+    it.add_pending(1, cores(1.0));
     assert_eq!(it.round(), ["a/1"]);
     let sold_out = ApiError::new(ErrorClass::Capacity, "sold out");
     let summary = PlanSummary {
@@ -329,25 +329,25 @@ fn machine_that_is_sold_out_or_never_joins_is_given_up_for_the_next_pool() {
         .insert(ResourceId::new("shop/b/1"));
     it.scaling.plan_ended(it.now, &PlanSummary::default());
     assert_eq!(it.round(), ["b/1"]);
-    assert_eq!(it.after(TIME_TO_JOIN), ["a/1"]);
+    assert_eq!(it.after(JOIN_TIMEOUT), ["a/1"]);
 }
 
 #[test]
-fn silent_provider_keeps_its_machines_and_gets_no_more() {
+fn unreachable_provider_keeps_its_machines_and_gets_no_more() {
     let mut it = pools(&[("a", 2, json!({})), ("b", 0, json!({}))]);
     let error = ApiError::new(ErrorClass::Retryable, "503");
     it.observed.providers.insert("a".to_owned(), Err(error));
-    it.waits(3, cores(3.0));
+    it.add_pending(3, cores(3.0));
     assert_eq!(it.round(), ["a/1", "a/2", "b/1"]);
 }
 
 #[test]
-fn idle_node_goes_only_if_each_of_its_pods_fits_elsewhere() {
+fn idle_node_is_removed_only_if_each_of_its_pods_fits_elsewhere() {
     let mut it = pools(&[("w", 3, json!({}))]);
     for machine in ["shop/w/1", "shop/w/2"] {
-        it.runs(machine, 1, cores(2.4));
+        it.add_running(machine, 1, cores(2.4));
     }
-    it.runs("shop/w/3", 1, cores(1.5));
+    it.add_running("shop/w/3", 1, cores(1.5));
     assert_eq!(
         it.after_idling().len(),
         3,
@@ -359,16 +359,16 @@ fn idle_node_goes_only_if_each_of_its_pods_fits_elsewhere() {
          node-role.kubernetes.io/control-plane"
     );
     it.node("shop/w/3").pods.clear();
-    it.runs("shop/w/3", 2, cores(0.75));
-    it.runs("shop/w/3", 1, cores(2.0).of_daemon_set());
+    it.add_running("shop/w/3", 2, cores(0.75));
+    it.add_running("shop/w/3", 1, cores(2.0).of_daemon_set());
     assert_eq!(it.round().len(), 3, "it has not been idle for long");
     assert_eq!(it.after(IDLE_BEFORE_REMOVAL), ["w/1", "w/2"]);
 }
 
 #[test]
-fn room_for_the_pods_of_a_lost_node_is_not_given_away() {
+fn capacity_for_the_pods_of_a_lost_node_is_kept() {
     let mut it = pools(&[("w", 2, json!({}))]);
-    it.runs("shop/w/1", 1, cores(1.0));
+    it.add_running("shop/w/1", 1, cores(1.0));
     it.node("shop/w/1").ready = false;
     it.cluster().nodes[1].ready = false;
     assert_eq!(it.after_idling().len(), 2);
@@ -377,8 +377,8 @@ fn room_for_the_pods_of_a_lost_node_is_not_given_away() {
 #[test]
 fn pods_budgets_and_annotations_keep_a_node() {
     let keeps: [fn(&mut Fixture); 4] = [
-        |it| it.runs("shop/w/1", 1, cores(0.1)).stays = Some("it has no controller".into()),
-        |it| it.runs("shop/w/1", 1, cores(0.1)).unknown_rule = Some("it has gates".into()),
+        |it| it.add_running("shop/w/1", 1, cores(0.1)).stays = Some("it has no controller".into()),
+        |it| it.add_running("shop/w/1", 1, cores(0.1)).unknown_rule = Some("it has gates".into()),
         |it| it.node("shop/w/1").stays = true,
         |it| {
             let (name, cause) = ("shop/web".to_owned(), BudgetCause::Never);
@@ -389,15 +389,15 @@ fn pods_budgets_and_annotations_keep_a_node() {
     for keep in keeps {
         let mut it = pools(&[("w", 2, json!({}))]);
         keep(&mut it);
-        // It does not stop the others from going.
-        it.waits(1, cores(100.0));
+        // An unschedulable pod does not prevent the removal of other nodes.
+        it.add_pending(1, cores(100.0));
         assert_eq!(it.after_idling(), ["w/1"]);
         assert_eq!(it.after_idling(), ["w/1"]);
     }
 }
 
 #[test]
-fn pool_shrinks_by_a_node_without_copies_and_never_by_one_with_a_local_volume() {
+fn pool_shrinks_by_a_node_without_replicas_and_never_by_one_with_a_local_volume() {
     let retired = |manifest| {
         let mut it = Fixture::of(manifest);
         it.after_idling();

@@ -1,7 +1,7 @@
 //! Whole runs with an add-on that is slow, never becomes ready, or is rejected.
 
 use super::{handle, task};
-use crate::engine::preview::journal_behind;
+use crate::engine::preview::reconstruct_journal;
 use crate::engine::{Engine, Mode};
 use crate::seam::{Effect, EngineExit, Event};
 use quorate_fixtures::with_addons;
@@ -20,14 +20,14 @@ const SERVICE: Mode = Mode::Keep {
     interval: Span::from_secs(30),
 };
 
-/// A cluster that lacks only its add-ons.
+/// A cluster that is complete except for its add-ons.
 struct AddonWorld {
     now: Time,
     engine: Engine,
     events: Vec<Event>,
     wakes: BTreeSet<Time>,
     observed: Observation,
-    /// The response to calls for the add-on `web`. None: it is ready.
+    /// The error that calls for the add-on `web` return, or `None` if it is ready.
     error: Option<ErrorClass>,
     /// The target of each call that changes something.
     changes: Vec<ResourceId>,
@@ -39,7 +39,7 @@ impl AddonWorld {
         let topology = Topology::resolve(&manifest, &TopologyInputs::default()).unwrap();
         let observed = Observation::as_desired(&Desired::of(Arc::new(topology)));
         let mut engine = Engine::new(task(manifest, mode), &[]);
-        engine.journal = journal_behind(&observed);
+        engine.journal = reconstruct_journal(&observed);
         let mut world = Self {
             now: Time::ZERO,
             engine,
@@ -57,7 +57,7 @@ impl AddonWorld {
         self.observed.cluster.as_mut().unwrap().as_mut().unwrap()
     }
 
-    /// Runs for so many seconds, or until the engine ends.
+    /// Runs for the given number of seconds, or until the engine exits.
     fn run(&mut self, seconds: u64) -> Option<EngineExit> {
         let until = self.now + Span::from_secs(seconds);
         for _ in 0..10_000 {
@@ -73,7 +73,7 @@ impl AddonWorld {
                 match effect {
                     Effect::Call { id, call, .. } => {
                         let outcome = self.respond(&call);
-                        self.events.push(Event::Answer { call: id, outcome });
+                        self.events.push(Event::Response { call: id, outcome });
                     }
                     Effect::WakeAt(at) => self.wakes.extend([at]),
                     Effect::Record(_) | Effect::Notify(_) => {}
@@ -180,9 +180,9 @@ fn service_tries_a_failed_addon_again_later_or_after_an_edit() {
 #[test]
 fn apply_waits_as_long_as_the_timeout_of_an_addon() {
     let mut world = AddonWorld::new(Mode::Apply, ErrorClass::Busy);
-    let mut patient = with_addons();
-    patient.spec.addons[0].timeout = "20m".parse().ok();
-    world.engine.task.manifest = Arc::new(patient);
+    let mut longer_timeout = with_addons();
+    longer_timeout.spec.addons[0].timeout = "20m".parse().ok();
+    world.engine.task.manifest = Arc::new(longer_timeout);
     assert_eq!(world.run(1200), None);
     assert!(matches!(world.run(180), Some(EngineExit::Incomplete(_))));
 }

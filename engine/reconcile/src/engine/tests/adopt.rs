@@ -1,5 +1,4 @@
-//! Adopting a cluster whose journal was lost, and removing a static host from the middle of the
-//! list.
+//! Adopting a cluster whose journal was lost, and removing a static host from the middle of the list.
 
 use super::test_cluster::{TestCluster, manifest};
 use crate::engine::{Mode, forget_machine};
@@ -15,8 +14,8 @@ fn id(path: &str) -> ResourceId {
     ResourceId::new(format!("shop/{path}"))
 }
 
-/// A cluster adopted after its journal was lost. Its pool has grown before, so that the last
-/// machine has a mesh address which it would not get now.
+/// A cluster that was adopted after its journal was lost. Its pool grew earlier, so the last machine has a mesh address
+/// that it would not get now.
 fn adopted(unreachable: &[&str]) -> (TestCluster, JournalState) {
     let grown = manifest(2, &HOSTS);
     let mut cluster = TestCluster::built(&manifest(1, &HOSTS));
@@ -25,7 +24,7 @@ fn adopted(unreachable: &[&str]) -> (TestCluster, JournalState) {
         EngineExit::Converged
     );
     let before = JournalState::replay(&cluster.journal);
-    cluster.silent = unreachable.iter().map(|path| id(path)).collect();
+    cluster.unreachable_hosts = unreachable.iter().map(|path| id(path)).collect();
     cluster.journal = vec![JournalEntry::Initialised { uid: 7 }];
     let (engine, _) = cluster.run(&grown, Mode::Observe, None);
     cluster.journal.extend(engine.adopted_entries(Some(1)));
@@ -50,7 +49,7 @@ fn adopt_continues_a_cluster_without_its_journal() {
 }
 
 #[test]
-fn adopt_keeps_machines_that_did_not_answer() {
+fn adopt_keeps_unreachable_machines() {
     let (mut cluster, _) = adopted(&["w/1"]);
     let (_, exit) = cluster.run(&manifest(2, &HOSTS), Mode::Apply, None);
     let EngineExit::Incomplete(undone) = exit else {
@@ -59,16 +58,16 @@ fn adopt_keeps_machines_that_did_not_answer() {
     assert_eq!(undone[0].0, "shop/w/1");
     let mutations = cluster.mutations();
     let changes = |call: &String| call.contains("shop/w/1") && !call.starts_with("restart");
-    let there = mutations.iter().any(changes);
-    assert!(!there, "{mutations:?}");
+    let is_changed = mutations.iter().any(changes);
+    assert!(!is_changed, "{mutations:?}");
 }
 
 #[test]
 fn adopt_keeps_the_mesh_of_machines_that_have_to_be_updated() {
-    let wanted = manifest(2, &HOSTS);
-    let mut cluster = TestCluster::built(&wanted);
+    let desired = manifest(2, &HOSTS);
+    let mut cluster = TestCluster::built(&desired);
     let before = JournalState::replay(&cluster.journal);
-    // As a machine of an earlier release reports itself, which filtered no packets.
+    // This is what a machine reports if it was prepared by an earlier release, without a host firewall.
     let installed = cluster
         .hosts
         .values_mut()
@@ -77,11 +76,11 @@ fn adopt_keeps_the_mesh_of_machines_that_have_to_be_updated() {
         *fingerprint = 0;
     }
     cluster.journal = vec![JournalEntry::Initialised { uid: 7 }];
-    let (engine, _) = cluster.run(&wanted, Mode::Observe, None);
+    let (engine, _) = cluster.run(&desired, Mode::Observe, None);
     cluster.journal.extend(engine.adopted_entries(Some(1)));
     let after = JournalState::replay(&cluster.journal);
     assert_eq!(after.peers, before.peers);
-    let (_, exit) = cluster.run(&wanted, Mode::Apply, None);
+    let (_, exit) = cluster.run(&desired, Mode::Apply, None);
     assert_eq!(exit, EngineExit::Converged);
     let mutations = cluster.mutations();
     let update = |call: &String| call.starts_with("update ") && call.ends_with("/peer");
@@ -91,7 +90,7 @@ fn adopt_keeps_the_mesh_of_machines_that_have_to_be_updated() {
 #[test]
 fn removed_static_host_leaves_other_numbers_unchanged() {
     let mut cluster = TestCluster::built(&manifest(1, &HOSTS));
-    cluster.silent.insert(id("own/1"));
+    cluster.unreachable_hosts.insert(id("own/1"));
     let mut shorter = (*manifest(1, &HOSTS[1..])).clone();
     shorter.spec.node_pools[1].hosts[0].number = NonZeroU32::new(2);
     let shorter = Arc::new(shorter);
@@ -120,7 +119,7 @@ fn removed_static_host_leaves_other_numbers_unchanged() {
 }
 
 #[test]
-fn machines_that_are_about_to_leave_stay_in_the_mesh() {
+fn machines_that_are_about_to_be_removed_stay_in_the_mesh() {
     let mut cluster = TestCluster::built(&manifest(2, &[]));
     let before = JournalState::replay(&cluster.journal).peers;
     cluster.journal = vec![JournalEntry::Initialised { uid: 7 }];
@@ -134,7 +133,7 @@ fn machines_that_are_about_to_leave_stay_in_the_mesh() {
     assert_eq!(peer(&after), peer(&before));
 }
 
-/// A provider names disks after the key, so a repeated key would give a new machine the kept disk of an earlier one.
+/// A provider names disks after the idempotency key, so a repeated key would give a new machine a retained old disk.
 #[test]
 fn adopted_state_repeats_no_key_of_the_lost_state() {
     let mut cluster = TestCluster::built(&manifest(2, &[]));

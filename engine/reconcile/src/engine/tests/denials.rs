@@ -68,7 +68,7 @@ fn rounds_for_other_failures_do_not_repeat_a_denied_call() {
 fn service_repeats_a_denied_call_every_five_minutes() {
     let denied = "create shop/w/1";
     let mut cluster = with_errors(&[(denied, ErrorClass::Policy)]);
-    let calls = cluster.keep(&manifest(2, &[]), 800);
+    let calls = cluster.run_service(&manifest(2, &[]), 800);
     assert_eq!(count(&calls, denied), 3, "{calls:?}");
 }
 
@@ -87,19 +87,19 @@ fn repair_keeps_a_machine_whose_successor_is_denied() {
     let mut cluster = TestCluster::built(&manifest);
     let machine = ResourceId::new("shop/w/2");
     cluster.resources.get_mut(&machine).unwrap().state = MachineState::Error;
-    cluster.silent.insert(machine);
-    cluster.ends_new_machines = true;
-    let calls = cluster.keep(&manifest, 280);
+    cluster.unreachable_hosts.insert(machine);
+    cluster.terminates_new_machines = true;
+    let calls = cluster.run_service(&manifest, 280);
     let repairs = ["delete shop/w/2", "create shop/w/2"].map(|it| count(&calls, it));
     assert_eq!(repairs, [1, 1], "{calls:?}");
 
-    cluster.ends_new_machines = false;
-    cluster.silent.clear();
+    cluster.terminates_new_machines = false;
+    cluster.unreachable_hosts.clear();
     assert_eq!(cluster.apply(&manifest), EngineExit::Converged);
 }
 
 #[test]
-fn machine_that_the_provider_has_ended_is_created_again_by_the_next_apply() {
+fn machine_that_the_provider_has_terminated_is_created_again_by_the_next_apply() {
     let manifest = manifest(1, &[]);
     let mut cluster = with_errors(&[("await shop/w/1", ErrorClass::Policy)]);
     cluster.apply(&manifest);

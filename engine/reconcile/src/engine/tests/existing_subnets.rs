@@ -102,13 +102,13 @@ fn other_address_or_boot_setting_replaces_a_machine_after_its_successor_works() 
         let mut cluster = TestCluster::built(&existing_subnets());
         assert_eq!(cluster.apply(&changed), EngineExit::Converged);
         let calls = cluster.mutations();
-        let place = |call: &str| calls.iter().position(|it| it == call).expect(call);
-        assert!(place("create shop/w/2/links") < place("delete shop/w/1"));
+        let position = |call: &str| calls.iter().position(|it| it == call).expect(call);
+        assert!(position("create shop/w/2/links") < position("delete shop/w/1"));
     }
 }
 
 #[test]
-fn adopted_private_machine_that_leaves_still_opens_its_own_tunnels() {
+fn adopted_private_machine_that_is_being_removed_still_opens_its_own_tunnels() {
     let mut cluster = TestCluster::built(&private());
     let without = at_aws(&["subnet-1"], |pool| pool.count = Some(0));
     adopt(&mut cluster, &without);

@@ -1,5 +1,5 @@
-//! Machines of a release without packet filters: a filter comes with `apply`, and by a service only if the
-//! manifest asks for one.
+//! Machines from a release without host firewalls: `apply` adds a firewall, but a service adds one only if the manifest
+//! declares it.
 
 use super::test_cluster::{TestCluster, manifest};
 use crate::engine::Mode;
@@ -26,7 +26,7 @@ fn filters(plan: &Plan) -> Vec<&HostFirewall> {
 fn service_sets_no_first_filter_unless_the_manifest_has_a_firewall() {
     let plain = manifest(2, &[]);
     let mut cluster = TestCluster::built(&plain);
-    // As machines of an earlier release report themselves.
+    // This is what machines from an earlier release report.
     for report in cluster.hosts.values_mut() {
         report.unfiltered = true;
         let peer = report.installed.iter_mut();
@@ -41,8 +41,8 @@ fn service_sets_no_first_filter_unless_the_manifest_has_a_firewall() {
     assert_eq!(filters(&applied), [&HostFirewall::Closed; 2]);
     let kept = plan(&plain, KEEP);
     assert_eq!(filters(&kept), [&HostFirewall::Later; 2]);
-    let mut asked = Manifest::clone(&plain);
-    asked.spec.firewall = Some(Firewall::default());
-    let asked = plan(&Arc::new(asked), KEEP);
-    assert_eq!(filters(&asked), [&HostFirewall::Closed; 2]);
+    let mut declared = Manifest::clone(&plain);
+    declared.spec.firewall = Some(Firewall::default());
+    let declared = plan(&Arc::new(declared), KEEP);
+    assert_eq!(filters(&declared), [&HostFirewall::Closed; 2]);
 }

@@ -1,5 +1,5 @@
-//! Questions of users that need the last observation: may a machine be forgotten, and is a provider
-//! configured wrongly?
+//! Commands that need the last observation: whether a machine may be forgotten, and whether a provider is
+//! misconfigured.
 
 use super::test_cluster::{TestCluster, manifest};
 use crate::engine::{Engine, ForgetRefusal, Mode, forget_machine};
@@ -18,7 +18,7 @@ fn id(path: &str) -> ResourceId {
 fn forget_removes_a_dead_static_host() {
     let mut cluster = TestCluster::built(&manifest(1, &HOSTS));
     let smaller = manifest(1, &HOSTS[..1]);
-    cluster.silent.insert(id("own/2"));
+    cluster.unreachable_hosts.insert(id("own/2"));
     let (_, exit) = cluster.run(&smaller, Mode::Apply, None);
     let EngineExit::Incomplete(undone) = exit else {
         panic!("the plan waits for it");
@@ -52,7 +52,7 @@ fn forget_removes_a_dead_static_host() {
     assert_eq!(cluster.journal.len(), before, "it stays forgotten");
 
     // Another host in its place is prepared like a new one.
-    cluster.silent.clear();
+    cluster.unreachable_hosts.clear();
     cluster.hosts.remove(&id("own/2"));
     let (_, exit) = cluster.run(&manifest(1, &HOSTS), Mode::Apply, None);
     assert_eq!(exit, EngineExit::Converged);
@@ -62,13 +62,13 @@ fn forget_removes_a_dead_static_host() {
 
 #[test]
 fn forget_refuses_a_machine_that_may_be_alive() {
-    let wanted = manifest(2, &HOSTS);
-    let mut cluster = TestCluster::built(&wanted);
-    cluster.silent.insert(id("own/2"));
+    let desired = manifest(2, &HOSTS);
+    let mut cluster = TestCluster::built(&desired);
+    cluster.unreachable_hosts.insert(id("own/2"));
     cluster.resources.remove(&id("w/2"));
     cluster.hosts.remove(&id("w/2"));
-    cluster.silent.insert(id("w/2"));
-    let (mut engine, _) = cluster.run(&wanted, Mode::Observe, None);
+    cluster.unreachable_hosts.insert(id("w/2"));
+    let (mut engine, _) = cluster.run(&desired, Mode::Observe, None);
     let refusal = |engine: &Engine, path: &str| {
         let machine = id(path);
         let why = forget_machine(
@@ -91,8 +91,8 @@ fn forget_refuses_a_machine_that_may_be_alive() {
     let provider = "a".to_owned();
     let listed = ForgetRefusal::Listed { machine, provider };
     assert_eq!(refusal(&engine, "w/1"), Some(listed));
-    let answers = |machine| Some(ForgetRefusal::Answers { machine });
-    assert_eq!(refusal(&engine, "own/1"), answers(id("own/1")));
+    let reachable = |machine| Some(ForgetRefusal::Reachable { machine });
+    assert_eq!(refusal(&engine, "own/1"), reachable(id("own/1")));
     let unknown = |machine| Some(ForgetRefusal::UnknownMachine { machine });
     assert_eq!(refusal(&engine, "own/3"), unknown(id("own/3")));
     assert_eq!(refusal(&engine, "own/2"), None);
@@ -102,7 +102,7 @@ fn forget_refuses_a_machine_that_may_be_alive() {
         "its provider no longer lists it"
     );
 
-    // A host that refuses our login, or has a full disk, is still running.
+    // A host that refuses the login, or has a full disk, is still running.
     let observed = engine.observation.as_mut().expect("it has observed");
     let error = ApiError::new(ErrorClass::Auth, "permission denied");
     observed.machines.insert(id("own/2"), Err(error.clone()));
@@ -110,10 +110,9 @@ fn forget_refuses_a_machine_that_may_be_alive() {
     let failing = ForgetRefusal::Failing { machine, error };
     assert_eq!(refusal(&engine, "own/2"), Some(failing));
 
-    // A provider that does not answer may still have its machines. Static hosts do not depend on
-    // it.
-    cluster.unreachable = true;
-    let (engine, _) = cluster.run(&wanted, Mode::Observe, None);
+    // An unreachable provider may still have its machines. Static hosts do not depend on it.
+    cluster.api_unreachable = true;
+    let (engine, _) = cluster.run(&desired, Mode::Observe, None);
     let unreachable = refusal(&engine, "w/2");
     assert!(
         matches!(unreachable, Some(ForgetRefusal::ProviderUnreachable { .. })),
@@ -124,18 +123,18 @@ fn forget_refuses_a_machine_that_may_be_alive() {
 
 #[test]
 fn unreachable_provider_reports_one_without_our_resources() {
-    let wanted = manifest(1, &HOSTS);
+    let desired = manifest(1, &HOSTS);
     let misconfigured = |cluster: &mut TestCluster, class| {
-        cluster.unreachable = true;
-        let (mut engine, _) = cluster.run(&wanted, Mode::Observe, None);
+        cluster.api_unreachable = true;
+        let (mut engine, _) = cluster.run(&desired, Mode::Observe, None);
         let observed = engine.observation.as_mut().expect("it has observed");
         let error = ApiError::new(class, "no");
         observed
             .providers
             .insert("a".to_owned(), Err(error.clone()));
         let preview = engine.preview(Mode::Apply).expect("there is room");
-        assert!(engine.unreachable_provider("rack", &preview).is_none());
-        let (why, resources) = engine.unreachable_provider("a", &preview)?;
+        assert!(engine.misconfigured_provider("rack", &preview).is_none());
+        let (why, resources) = engine.misconfigured_provider("a", &preview)?;
         assert_eq!(*why, error);
         let ids: Vec<_> = resources.iter().map(|r| r.id.to_string()).collect();
         Some(ids)
@@ -149,19 +148,19 @@ fn unreachable_provider_reports_one_without_our_resources() {
             "{class}"
         );
     }
-    // No answer at all means an outage.
+    // No response at all means an outage.
     assert_eq!(
         misconfigured(&mut TestCluster::default(), ErrorClass::Unknown),
         None
     );
-    // A provider that has our resources is not configured wrongly.
+    // A provider that has the cluster's resources is not misconfigured.
     let mut cluster = TestCluster::built(&manifest(1, &[]));
     assert_eq!(misconfigured(&mut cluster, ErrorClass::Auth), None);
-    // Neither is one that answers, or from which nothing is wanted.
+    // Neither is a provider that responds, or at which nothing is desired.
     let mut cluster = TestCluster::default();
-    let (engine, _) = cluster.run(&wanted, Mode::Observe, None);
+    let (engine, _) = cluster.run(&desired, Mode::Observe, None);
     let preview = engine.preview(Mode::Apply).expect("there is room");
-    assert!(engine.unreachable_provider("a", &preview).is_none());
+    assert!(engine.misconfigured_provider("a", &preview).is_none());
     let preview = engine.preview(Mode::Destroy).expect("there is room");
-    assert!(engine.unreachable_provider("a", &preview).is_none());
+    assert!(engine.misconfigured_provider("a", &preview).is_none());
 }

@@ -1,7 +1,7 @@
 //! A whole run in which renewals of kubelet serving certificates fail.
 
 use super::{handle, task};
-use crate::engine::preview::journal_behind;
+use crate::engine::preview::reconstruct_journal;
 use crate::engine::{Engine, Mode};
 use crate::seam::{Effect, EngineExit, Event};
 use quorate_fixtures::manifest;
@@ -28,7 +28,7 @@ fn failing_renewals_do_not_block_the_others() {
         report.as_mut().unwrap().kubelet_certificate = Some(CertificateAge::Due);
     }
     let mut engine = Engine::new(task(manifest, Mode::Apply), &[]);
-    engine.journal = journal_behind(&observed);
+    engine.journal = reconstruct_journal(&observed);
     let mut tried = BTreeSet::new();
     let mut respond = |call: &Call| match (&call.adapter, call.verb) {
         (AdapterId::Provider(name), Verb::List) => {
@@ -54,7 +54,7 @@ fn failing_renewals_do_not_block_the_others() {
             match effect {
                 Effect::Call { id, call, .. } => {
                     let outcome = respond(&call);
-                    events.push(Event::Answer { call: id, outcome });
+                    events.push(Event::Response { call: id, outcome });
                 }
                 Effect::WakeAt(at) => wakes.extend([at]),
                 Effect::Record(_) | Effect::Notify(_) => {}

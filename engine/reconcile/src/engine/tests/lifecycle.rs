@@ -1,4 +1,4 @@
-//! Whole runs: observe, apply an agreed plan, destroy, and changes from outside.
+//! Whole runs: observing, applying an approved plan, destroying, and changes made outside Quorate.
 
 use super::test_cluster::{TestCluster, manifest};
 use crate::engine::Mode;
@@ -55,33 +55,33 @@ fn observe_records_nothing_and_sees_everything() {
 }
 
 #[test]
-fn apply_carries_out_the_previewed_plan() {
-    let wanted = manifest(2, &HOSTS);
+fn apply_executes_the_previewed_plan() {
+    let desired = manifest(2, &HOSTS);
     let other = manifest(1, &HOSTS[..1]);
     for (mode, mut cluster) in [
         (Mode::Apply, TestCluster::default()),
         (Mode::Apply, TestCluster::built(&other)),
-        (Mode::Destroy, TestCluster::built(&wanted)),
+        (Mode::Destroy, TestCluster::built(&desired)),
     ] {
-        let (engine, _) = cluster.run(&wanted, Mode::Observe, None);
+        let (engine, _) = cluster.run(&desired, Mode::Observe, None);
         let preview = engine.preview(mode).expect("there is room");
         assert_eq!(preview.problems, []);
         assert!(!preview.plan.is_empty());
         assert_eq!(preview.desired.is_some(), mode == Mode::Apply);
-        let agreed = Some(preview.plan.fingerprint());
-        let (_, exit) = cluster.run(&wanted, mode, agreed);
+        let approved = Some(preview.plan.fingerprint());
+        let (_, exit) = cluster.run(&desired, mode, approved);
         assert_eq!(exit, EngineExit::Converged, "{mode:?}");
         assert!(!cluster.mutations().is_empty());
     }
 }
 
 #[test]
-fn apply_refuses_an_outdated_agreed_plan() {
-    let wanted = manifest(2, &HOSTS);
+fn apply_refuses_an_outdated_approved_plan() {
+    let desired = manifest(2, &HOSTS);
     for mode in [Mode::Apply, Mode::Destroy] {
         let mut cluster = TestCluster::built(&manifest(1, &[]));
-        let (engine, _) = cluster.run(&wanted, Mode::Observe, None);
-        let agreed = engine
+        let (engine, _) = cluster.run(&desired, Mode::Observe, None);
+        let approved = engine
             .preview(mode)
             .expect("there is room")
             .plan
@@ -89,17 +89,17 @@ fn apply_refuses_an_outdated_agreed_plan() {
         let gone = cluster.resources.remove(&id("firewall.a/fsn1"));
         assert!(gone.is_some());
         let before = cluster.journal.clone();
-        let (_, exit) = cluster.run(&wanted, mode, Some(agreed));
+        let (_, exit) = cluster.run(&desired, mode, Some(approved));
         let EngineExit::Stale { shown, found } = exit else {
             panic!("{mode:?}: {exit:?}")
         };
-        assert!(shown == agreed && found != agreed);
+        assert!(shown == approved && found != approved);
         assert_eq!(cluster.mutations(), [""; 0]);
         assert_eq!(cluster.journal, before, "{mode:?}: nothing was done");
     }
     // For a new cluster only the identity is recorded.
     let mut cluster = TestCluster::default();
-    let (_, exit) = cluster.run(&wanted, Mode::Apply, Some(1));
+    let (_, exit) = cluster.run(&desired, Mode::Apply, Some(1));
     assert!(
         matches!(exit, EngineExit::Stale { shown: 1, .. }),
         "{exit:?}"
@@ -108,22 +108,22 @@ fn apply_refuses_an_outdated_agreed_plan() {
 }
 
 #[test]
-fn apply_waits_for_silent_providers_before_comparing_the_agreed_plan() {
+fn apply_waits_for_unreachable_providers_before_comparing_the_approved_plan() {
     let manifest = manifest(2, &HOSTS);
     let mut cluster = TestCluster::built(&manifest);
     let (engine, _) = cluster.run(&manifest, Mode::Observe, None);
     let preview = engine.preview(Mode::Destroy).expect("there is room");
-    let agreed = Some(preview.plan.fingerprint());
+    let approved = Some(preview.plan.fingerprint());
     cluster.unreachable_until = cluster.now + Span::from_secs(45);
-    let (_, exit) = cluster.run(&manifest, Mode::Destroy, agreed);
+    let (_, exit) = cluster.run(&manifest, Mode::Destroy, approved);
     assert_eq!(exit, EngineExit::Converged);
     assert!(cluster.resources.is_empty());
 
-    // It does not wait forever, and changes nothing meanwhile.
+    // The engine does not wait forever, and changes nothing meanwhile.
     let mut cluster = TestCluster::built(&manifest);
-    cluster.unreachable = true;
+    cluster.api_unreachable = true;
     let before = (cluster.now, cluster.journal.clone());
-    let (_, exit) = cluster.run(&manifest, Mode::Destroy, agreed);
+    let (_, exit) = cluster.run(&manifest, Mode::Destroy, approved);
     assert!(matches!(exit, EngineExit::Stale { .. }), "{exit:?}");
     assert!(cluster.now.since(before.0) < Span::from_secs(300));
     assert_eq!((cluster.mutations(), &cluster.journal), (vec![], &before.1));
@@ -174,11 +174,11 @@ fn destroy_removes_everything_and_apply_builds_again() {
 }
 
 #[test]
-fn destroy_keeps_resources_of_a_silent_provider() {
+fn destroy_keeps_resources_of_an_unreachable_provider() {
     let manifest = manifest(2, &HOSTS);
     let mut cluster = TestCluster::built(&manifest);
-    cluster.unreachable = true;
-    cluster.silent.insert(id("own/2"));
+    cluster.api_unreachable = true;
+    cluster.unreachable_hosts.insert(id("own/2"));
     let (_, exit) = cluster.run(&manifest, Mode::Destroy, None);
     let EngineExit::Incomplete(undone) = exit else {
         panic!("{exit:?}")
@@ -189,9 +189,9 @@ fn destroy_keeps_resources_of_a_silent_provider() {
     assert_eq!(cluster.resources.len(), 4);
     assert!(!cluster.journal.contains(&JournalEntry::Destroyed));
 
-    // Once it answers again, the rest is deleted.
-    cluster.unreachable = false;
-    cluster.silent.clear();
+    // Once the provider responds again, the rest is deleted.
+    cluster.api_unreachable = false;
+    cluster.unreachable_hosts.clear();
     assert_eq!(
         cluster.run(&manifest, Mode::Destroy, None).1,
         EngineExit::Converged
@@ -204,36 +204,36 @@ fn destroy_keeps_resources_of_a_silent_provider() {
 fn destroy_observes_twice_when_a_created_resource_is_not_listed() {
     let manifest = manifest(2, &HOSTS);
     let settle = Span::from_secs(10);
-    // Everything is listed: it does not wait.
+    // Everything is listed, so the engine does not wait.
     let mut cluster = TestCluster::built(&manifest);
-    let begun = cluster.now;
+    let started = cluster.now;
     assert_eq!(
         cluster.run(&manifest, Mode::Destroy, None).1,
         EngineExit::Converged
     );
     assert!(
-        cluster.now.since(begun) < settle,
+        cluster.now.since(started) < settle,
         "{}",
-        cluster.now.since(begun)
+        cluster.now.since(started)
     );
-    // One machine is listed late: it waits, and deletes it.
+    // One machine is listed late, so the engine waits and then deletes it.
     let mut cluster = TestCluster::built(&manifest);
-    let begun = cluster.now;
-    cluster.late.insert(id("w/2"), begun + settle);
+    let started = cluster.now;
+    cluster.late.insert(id("w/2"), started + settle);
     assert_eq!(
         cluster.run(&manifest, Mode::Destroy, None).1,
         EngineExit::Converged
     );
     assert!(cluster.resources.is_empty(), "{:?}", cluster.resources);
-    // One machine is gone: it waits only once.
+    // One machine is gone, and the engine waits only once.
     let mut cluster = TestCluster::built(&manifest);
-    let begun = cluster.now;
+    let started = cluster.now;
     cluster.resources.remove(&id("w/2"));
     assert_eq!(
         cluster.run(&manifest, Mode::Destroy, None).1,
         EngineExit::Converged
     );
-    let took = cluster.now.since(begun);
+    let took = cluster.now.since(started);
     assert!(took >= settle && took < settle.times(2), "{took}");
 }
 
@@ -241,8 +241,8 @@ fn destroy_observes_twice_when_a_created_resource_is_not_listed() {
 fn static_host_is_reset_when_removed_from_the_manifest() {
     let mut cluster = TestCluster::built(&manifest(1, &HOSTS));
     let smaller = manifest(1, &HOSTS[..1]);
-    // A host that does not answer is held, and stays in the journal.
-    cluster.silent.insert(id("own/2"));
+    // The removal of an unreachable host is blocked, and the host stays in the journal.
+    cluster.unreachable_hosts.insert(id("own/2"));
     let (_, exit) = cluster.run(&smaller, Mode::Apply, None);
     let EngineExit::Incomplete(undone) = exit else {
         panic!("{exit:?}")
@@ -251,7 +251,7 @@ fn static_host_is_reset_when_removed_from_the_manifest() {
     assert_eq!(cluster.mutations(), [""; 0]);
     assert_eq!(state(&cluster).peers.len(), 3);
 
-    cluster.silent.clear();
+    cluster.unreachable_hosts.clear();
     assert_eq!(
         cluster.run(&smaller, Mode::Apply, None).1,
         EngineExit::Converged
@@ -280,14 +280,14 @@ fn changed_address_updates_the_peer_and_all_links() {
         cluster.run(&manifest, Mode::Apply, None).1,
         EngineExit::Converged
     );
-    let met: Vec<_> = cluster.journal[before..]
+    let updated_peers: Vec<_> = cluster.journal[before..]
         .iter()
         .filter_map(|entry| match entry {
             JournalEntry::PeerUpdated { peer } => Some((peer.machine.clone(), peer.public)),
             _ => None,
         })
         .collect();
-    assert_eq!(met, [(id("w/1"), Some(moved))]);
+    assert_eq!(updated_peers, [(id("w/1"), Some(moved))]);
     let mut updates = cluster.mutations();
     updates.sort_unstable();
     let machines = ["own/1", "own/2", "w/1", "w/2"];
@@ -303,16 +303,16 @@ fn changed_address_updates_the_peer_and_all_links() {
 }
 
 #[test]
-fn peer_is_removed_only_when_all_providers_answered() {
+fn peer_is_removed_only_when_all_providers_responded() {
     let mut cluster = TestCluster::built(&manifest(2, &HOSTS));
     let smaller = manifest(1, &HOSTS);
     cluster.resources.remove(&id("w/2"));
     cluster.hosts.remove(&id("w/2"));
-    cluster.unreachable = true;
+    cluster.api_unreachable = true;
     let (_, exit) = cluster.run(&smaller, Mode::Apply, None);
     assert!(matches!(exit, EngineExit::Incomplete(_)), "{exit:?}");
     assert!(state(&cluster).peers.contains_key(&id("w/2")));
-    cluster.unreachable = false;
+    cluster.api_unreachable = false;
     let (_, exit) = cluster.run(&smaller, Mode::Apply, None);
     assert_eq!(exit, EngineExit::Converged, "{:#?}", cluster.mutations());
     assert!(!state(&cluster).peers.contains_key(&id("w/2")));
@@ -344,7 +344,7 @@ fn drift_is_corrected_and_reported() {
 }
 
 #[test]
-fn reordered_static_hosts_are_held() {
+fn reordered_static_hosts_are_blocked() {
     let mut cluster = TestCluster::built(&manifest(1, &HOSTS));
     let hosts = cluster.hosts.clone();
     for list in [&HOSTS[1..], &[HOSTS[1], HOSTS[0]]] {
@@ -378,7 +378,7 @@ fn reordered_static_hosts_are_held() {
 fn destroy_waits_until_lists_no_longer_show_deleted_resources() {
     let manifest = manifest(1, &[]);
     let mut cluster = TestCluster::built(&manifest);
-    cluster.lingers = Span::from_secs(5);
+    cluster.deletion_lag = Span::from_secs(5);
     let (_, exit) = cluster.run(&manifest, Mode::Destroy, None);
     assert_eq!(exit, EngineExit::Converged, "{:#?}", cluster.mutations());
 }

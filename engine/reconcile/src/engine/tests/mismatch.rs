@@ -1,4 +1,4 @@
-//! Another account, an old state, two copies of a state.
+//! State mismatches: the wrong account, an outdated state, and two copies of one state.
 
 use super::test_cluster::{TestCluster, manifest};
 use crate::engine::{Mode, StateMismatch};
@@ -14,7 +14,7 @@ fn mismatches(cluster: &mut TestCluster, manifest: &Arc<Manifest>) -> Vec<StateM
     engine.mismatches().to_vec()
 }
 
-/// Neither command nor service changes the world or the journal.
+/// Asserts that neither a command nor a service changes the world or the journal.
 fn assert_nothing_changes(cluster: &mut TestCluster, manifest: &Arc<Manifest>, modes: &[Mode]) {
     let before = cluster.journal.clone();
     for mode in modes {
@@ -22,7 +22,7 @@ fn assert_nothing_changes(cluster: &mut TestCluster, manifest: &Arc<Manifest>, m
         assert!(matches!(exit, EngineExit::Incomplete(_)), "{exit:?}");
         assert_eq!(cluster.mutations(), [""; 0], "{mode:?}");
     }
-    assert_eq!(cluster.keep(manifest, 3_600), [""; 0]);
+    assert_eq!(cluster.run_service(manifest, 3_600), [""; 0]);
     assert_eq!(cluster.journal, before);
 }
 
@@ -36,11 +36,11 @@ fn another_account_gets_nothing_and_destroys_no_journal() {
     let mut cluster = TestCluster::guarded(&manifest);
     let own = std::mem::take(&mut cluster.resources);
     assert_nothing_changes(&mut cluster, &manifest, &[Mode::Apply, Mode::Destroy]);
-    // No flag helps while its machines answer.
+    // `--lost-provider` has no effect while the provider's machines respond.
     declare_lost(&mut cluster);
     let empty = StateMismatch::EmptyProvider {
         provider: "a".to_owned(),
-        living: Some(ResourceId::new("shop/w/1")),
+        reachable: Some(ResourceId::new("shop/w/1")),
     };
     assert_eq!(mismatches(&mut cluster, &manifest), [empty]);
     assert_nothing_changes(&mut cluster, &manifest, &[Mode::Apply]);
@@ -55,12 +55,12 @@ fn provider_that_has_lost_everything_is_repaired_when_a_person_says_so() {
     for mode in [Mode::Apply, Mode::Destroy] {
         let mut cluster = TestCluster::guarded(&manifest);
         cluster.resources.clear();
-        cluster.silent = std::mem::take(&mut cluster.hosts).into_keys().collect();
+        cluster.unreachable_hosts = std::mem::take(&mut cluster.hosts).into_keys().collect();
         assert_nothing_changes(&mut cluster, &manifest, &[mode]);
         declare_lost(&mut cluster);
-        // One round creates the machines, which answer only then.
+        // One round creates the machines, which respond only afterwards.
         cluster.run(&manifest, mode, None);
-        cluster.silent.clear();
+        cluster.unreachable_hosts.clear();
         cluster.safeguards.as_mut().unwrap().lost_providers.clear();
         assert_eq!(cluster.run(&manifest, mode, None).1, EngineExit::Converged);
         let expected = if mode == Mode::Apply { 4 } else { 0 };
@@ -82,8 +82,8 @@ fn lost_provider_that_is_left_needs_its_flag_only_once() {
     cluster.safeguards.as_mut().unwrap().lost_providers.clear();
     assert_eq!(mismatches(&mut cluster, &left), []);
 
-    // Nothing is desired there, and still its silence is no convergence.
-    cluster.unreachable = true;
+    // Nothing is desired at the provider, but the cluster still does not converge while it is unreachable.
+    cluster.api_unreachable = true;
     let EngineExit::Incomplete(undone) = cluster.apply(&left) else {
         panic!("nobody knows what the provider has")
     };
@@ -101,7 +101,7 @@ fn late_lists_are_not_another_account() {
 }
 
 #[test]
-fn old_state_changes_nothing_and_adoption_is_the_way_out() {
+fn old_state_changes_nothing_and_adoption_is_the_remedy() {
     for has_serials in [true, false] {
         let (small, grown) = (manifest(1, &[]), manifest(3, &[]));
         let mut cluster = TestCluster::guarded(&small);
@@ -113,13 +113,20 @@ fn old_state_changes_nothing_and_adoption_is_the_way_out() {
             report.serial = report.serial.take().filter(|_| has_serials);
         }
         match &mismatches(&mut cluster, &small)[..] {
-            [StateMismatch::OldState { run: 2, own: 1, .. }] if has_serials => {}
+            [
+                StateMismatch::OldState {
+                    run: 2,
+                    last_run: 1,
+                    ..
+                },
+            ] if has_serials => {}
             [StateMismatch::OtherAddress { .. }] if !has_serials => {}
             other => panic!("{other:?}"),
         }
         assert_nothing_changes(&mut cluster, &small, &[Mode::Apply]);
         let cause = WaitReason::OtherState;
-        let says = |it: &Notice| matches!(it, Notice::Withheld { cause: c, .. } if *c == cause);
+        let says =
+            |it: &Notice| matches!(it, Notice::AwaitingApproval { cause: c, .. } if *c == cause);
         assert!(cluster.notices.iter().any(says));
 
         cluster.journal = vec![JournalEntry::Initialised { uid: 7 }];
@@ -131,13 +138,13 @@ fn old_state_changes_nothing_and_adoption_is_the_way_out() {
 }
 
 #[test]
-fn old_state_changes_nothing_while_no_machine_answers() {
+fn old_state_changes_nothing_while_no_machine_responds() {
     let (small, grown) = (manifest(1, &[]), manifest(2, &[]));
     let mut cluster = TestCluster::guarded(&small);
     let old = cluster.journal.clone();
     cluster.apply(&grown);
     cluster.journal = old;
-    cluster.silent = cluster.hosts.keys().cloned().collect();
+    cluster.unreachable_hosts = cluster.hosts.keys().cloned().collect();
     let machine = ResourceId::new("shop/w/2");
     let found = mismatches(&mut cluster, &small);
     assert_eq!(found, [StateMismatch::UnknownMachine { machine }]);
@@ -145,7 +152,7 @@ fn old_state_changes_nothing_while_no_machine_answers() {
 }
 
 #[test]
-fn of_two_copies_only_the_one_goes_on_that_has_changed_machines_last() {
+fn only_the_copy_that_changed_machines_last_continues() {
     let mut cluster = TestCluster::guarded(&manifest(2, &[]));
     let copy = cluster.journal.clone();
     let hosts = cluster.hosts.clone();

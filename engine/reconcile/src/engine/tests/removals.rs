@@ -1,4 +1,4 @@
-//! Notice, protection and pause.
+//! Safeguards for removals: the notice period, protection and pausing.
 
 use super::test_cluster::{TestCluster, manifest};
 use crate::engine::Mode;
@@ -20,11 +20,11 @@ fn protected(manifest: &Manifest) -> Arc<Manifest> {
     with(manifest, |spec| spec.protect = Some(true))
 }
 
-/// What the last service has waited for in its last round.
-fn waits_for(cluster: &TestCluster) -> Option<WaitReason> {
+/// Why the last service was waiting in its last round.
+fn wait_reason(cluster: &TestCluster) -> Option<WaitReason> {
     let mut notices = cluster.notices.iter().rev();
     notices.find_map(|notice| match notice {
-        Notice::Withheld { cause, .. } => Some(*cause),
+        Notice::AwaitingApproval { cause, .. } => Some(*cause),
         _ => None,
     })
 }
@@ -51,33 +51,35 @@ fn service_announces_removals_and_does_nothing_meanwhile() {
     ] {
         let mut cluster = TestCluster::guarded(&whole);
         let before = cluster.journal.clone();
-        assert_eq!(cluster.keep(&changed, 290), NOTHING);
-        assert!(matches!(waits_for(&cluster), Some(WaitReason::Notice(_))));
-        assert_eq!(cluster.keep(&whole, 600), NOTHING);
+        assert_eq!(cluster.run_service(&changed, 290), NOTHING);
+        assert!(matches!(wait_reason(&cluster), Some(WaitReason::Notice(_))));
+        assert_eq!(cluster.run_service(&whole, 600), NOTHING);
         assert_eq!(cluster.journal, before, "taking it back costs nothing");
-        assert!(deletes(&cluster.keep(&changed, 330), id), "{id}");
+        assert!(deletes(&cluster.run_service(&changed, 330), id), "{id}");
     }
 }
 
 #[test]
 fn repairs_and_growth_wait_for_nothing() {
     let mut cluster = TestCluster::guarded(&protected(&manifest(3, &[])));
-    assert!(!cluster.keep(&manifest(4, &[]), 10).is_empty());
-    assert_eq!(waits_for(&cluster), None);
-    cluster.silent.insert(ResourceId::new("shop/w/1"));
-    assert!(deletes(&cluster.keep(&manifest(4, &[]), 450), "w/1"));
-    assert_eq!(waits_for(&cluster), None);
+    assert!(!cluster.run_service(&manifest(4, &[]), 10).is_empty());
+    assert_eq!(wait_reason(&cluster), None);
+    cluster
+        .unreachable_hosts
+        .insert(ResourceId::new("shop/w/1"));
+    assert!(deletes(&cluster.run_service(&manifest(4, &[]), 450), "w/1"));
+    assert_eq!(wait_reason(&cluster), None);
 }
 
 #[test]
-fn protection_outlasts_a_manifest_that_lacks_it() {
+fn protection_outlasts_a_manifest_that_omits_it() {
     let whole = manifest(2, &HOST);
     let by_pool = with(&whole, |spec| spec.node_pools[1].protect = Some(true));
     for protecting in [protected(&whole), by_pool] {
         let mut cluster = TestCluster::guarded(&protecting);
         let cut_off = manifest(2, &[]);
-        assert_eq!(cluster.keep(&cut_off, 3_600), NOTHING);
-        assert_eq!(waits_for(&cluster), Some(WaitReason::Confirmation));
+        assert_eq!(cluster.run_service(&cut_off, 3_600), NOTHING);
+        assert_eq!(wait_reason(&cluster), Some(WaitReason::Confirmation));
         for mode in [Mode::Apply, Mode::Destroy] {
             let (_, exit) = cluster.run(&cut_off, mode, None);
             assert!(matches!(exit, EngineExit::Incomplete(_)), "{exit:?}");
@@ -109,10 +111,10 @@ fn confirmation_is_for_one_plan_and_one_time() {
         let confirm = Some(format!("{code:016x}"));
         with(&manifest(machines, &[]), |spec| spec.confirm = confirm)
     };
-    assert_eq!(cluster.keep(&confirmed(1), 3_600), NOTHING);
-    assert!(deletes(&cluster.keep(&confirmed(2), 10), "w/3"));
+    assert_eq!(cluster.run_service(&confirmed(1), 3_600), NOTHING);
+    assert!(deletes(&cluster.run_service(&confirmed(2), 10), "w/3"));
     assert_eq!(cluster.apply(&whole), EngineExit::Converged);
-    assert_eq!(cluster.keep(&confirmed(2), 3_600), NOTHING);
+    assert_eq!(cluster.run_service(&confirmed(2), 3_600), NOTHING);
 }
 
 #[test]
@@ -133,21 +135,23 @@ fn commands_are_confirmed_by_the_shown_plan_or_its_code() {
 }
 
 #[test]
-fn confirmed_removal_is_continued_until_the_change_is_taken_back() {
+fn confirmed_removal_is_continued_until_the_change_is_reverted() {
     let (whole, smaller) = (protected(&manifest(1, &HOST)), manifest(1, &[]));
-    for is_taken_back in [false, true] {
+    for is_reverted in [false, true] {
         let mut cluster = TestCluster::guarded(&whole);
-        cluster.silent.insert(ResourceId::new("shop/own/1"));
+        cluster
+            .unreachable_hosts
+            .insert(ResourceId::new("shop/own/1"));
         let code = code(&mut cluster, &smaller, Mode::Apply);
         cluster.safeguards.as_mut().unwrap().confirmed = Some(code);
         cluster.apply(&smaller);
         cluster.safeguards.as_mut().unwrap().confirmed = None;
-        cluster.silent.clear();
-        if is_taken_back {
+        cluster.unreachable_hosts.clear();
+        if is_reverted {
             cluster.apply(&whole);
         }
-        let changes = cluster.keep(&smaller, 10);
-        assert_eq!(deletes(&changes, "own/1/host"), !is_taken_back);
+        let changes = cluster.run_service(&smaller, 10);
+        assert_eq!(deletes(&changes, "own/1/host"), !is_reverted);
     }
 }
 
@@ -155,11 +159,11 @@ fn confirmed_removal_is_continued_until_the_change_is_taken_back() {
 fn pause_stops_the_changes_of_a_service_and_not_its_observations() {
     let mut cluster = TestCluster::guarded(&manifest(2, &[]));
     let paused = |machines| with(&manifest(machines, &[]), |spec| spec.paused = true);
-    cluster.keep(&paused(2), 60);
+    cluster.run_service(&paused(2), 60);
     assert!(cluster.notices.contains(&Notice::Converged));
     for machines in [1, 3] {
-        assert_eq!(cluster.keep(&paused(machines), 3_600), NOTHING);
-        assert_eq!(waits_for(&cluster), Some(WaitReason::Pause));
+        assert_eq!(cluster.run_service(&paused(machines), 3_600), NOTHING);
+        assert_eq!(wait_reason(&cluster), Some(WaitReason::Pause));
         assert!(cluster.calls.len() > 100);
     }
     assert_eq!(cluster.apply(&paused(3)), EngineExit::Converged);

@@ -1,4 +1,4 @@
-//! Stopped and silent machines over several rounds: started, restarted, and only then replaced.
+//! Stopped and unreachable machines over several rounds: they are started, restarted, and only then replaced.
 
 use super::test_cluster::{TestCluster, manifest};
 use crate::engine::Mode;
@@ -32,7 +32,7 @@ fn apply_starts_stopped_machines_and_waits_while_they_boot() {
 }
 
 #[test]
-fn stopped_machine_is_not_asked_at_the_address_that_it_gave_back() {
+fn stopped_machine_is_not_queried_at_the_address_that_it_released() {
     let manifest = manifest(2, &[]);
     let mut cluster = TestCluster::built(&manifest);
     let stopped = cluster
@@ -41,8 +41,8 @@ fn stopped_machine_is_not_asked_at_the_address_that_it_gave_back() {
         .unwrap();
     (stopped.state, stopped.address) = (MachineState::Stopped, None);
     let (engine, _) = cluster.run(&manifest, Mode::Observe, None);
-    let asked: Vec<_> = engine.observation().unwrap().machines.keys().collect();
-    assert_eq!(asked, [&ResourceId::new("shop/w/2")]);
+    let queried: Vec<_> = engine.observation().unwrap().machines.keys().collect();
+    assert_eq!(queried, [&ResourceId::new("shop/w/2")]);
 }
 
 #[test]
@@ -69,7 +69,7 @@ fn stopped_machine_stays_if_the_account_may_not_start_it() {
     let mut cluster = TestCluster::built(&manifest);
     let machine = ResourceId::new("shop/w/1");
     cluster.resources.get_mut(&machine).unwrap().state = MachineState::Stopped;
-    cluster.without_power = true;
+    cluster.denies_power_actions = true;
     let EngineExit::Incomplete(undone) = cluster.run(&manifest, Mode::Apply, None).1 else {
         panic!("the machine is off");
     };
@@ -78,7 +78,7 @@ fn stopped_machine_stays_if_the_account_may_not_start_it() {
     assert_eq!(blocked, "shop/w/1");
     assert!(reason.detail.contains("powered off"), "{reason}");
 
-    // It asks again every five minutes.
+    // A service retries the start every five minutes.
     cluster.cancel_at = Some(cluster.now + Span::from_secs(3_600));
     let interval = Span::from_secs(30);
     cluster.run(&manifest, Mode::Keep { interval }, None);
@@ -92,19 +92,21 @@ fn stopped_machine_stays_if_the_account_may_not_start_it() {
 }
 
 #[test]
-fn silent_machine_is_restarted_once_and_replaced_if_that_does_not_help() {
+fn unreachable_machine_is_restarted_once_and_replaced_if_that_does_not_help() {
     for without_power in [false, true] {
         let manifest = manifest(3, &[]);
         let mut cluster = TestCluster::built(&manifest);
-        cluster.silent.insert(ResourceId::new("shop/w/1"));
-        cluster.without_power = without_power;
+        cluster
+            .unreachable_hosts
+            .insert(ResourceId::new("shop/w/1"));
+        cluster.denies_power_actions = without_power;
         let changes_within = |cluster: &mut TestCluster, seconds| {
             cluster.cancel_at = Some(cluster.now + Span::from_secs(seconds));
             let interval = Span::from_secs(10);
             cluster.run(&manifest, Mode::Keep { interval }, None);
             cluster.mutations().into_iter().take(2).collect::<Vec<_>>()
         };
-        // The patience is 300 s.
+        // The repair timeout is 300 s.
         assert_eq!(changes_within(&mut cluster, 140), [""; 0]);
         assert_eq!(changes_within(&mut cluster, 290), ["restart shop/w/1"]);
         assert_eq!(
@@ -115,14 +117,14 @@ fn silent_machine_is_restarted_once_and_replaced_if_that_does_not_help() {
 }
 
 #[test]
-fn refused_login_blocks_the_repair_and_the_patience_begins_after_it() {
+fn refused_login_blocks_the_repair_and_the_timeout_starts_after_it() {
     let (manifest, machine) = (manifest(3, &[]), ResourceId::new("shop/w/1"));
-    // It refuses the login for an hour, and then falls silent. The patience is 300 s.
+    // The machine refuses the login for an hour, and then becomes unreachable. The repair timeout is 300 s.
     for (seconds, expected) in [(3_690, &[][..]), (3_890, &["restart shop/w/1"])] {
         let mut cluster = TestCluster::built(&manifest);
         let until = cluster.now + Span::from_secs(3_600);
         cluster.refusing.insert(machine.clone(), until);
-        cluster.silent.insert(machine.clone());
+        cluster.unreachable_hosts.insert(machine.clone());
         let EngineExit::Incomplete(undone) = cluster.apply(&manifest) else {
             panic!("the machine is held");
         };
@@ -131,7 +133,7 @@ fn refused_login_blocks_the_repair_and_the_patience_begins_after_it() {
             reason.ends_with("replaced: the login is refused"),
             "{reason}"
         );
-        assert_eq!(cluster.keep(&manifest, seconds), expected);
+        assert_eq!(cluster.run_service(&manifest, seconds), expected);
     }
 }
 
@@ -149,8 +151,14 @@ fn repair_is_blocked_while_no_peer_reports_its_handshakes() {
         let until = cluster.now + Span::from_secs(3_600);
         let peers = failing.iter().map(|id| (ResourceId::new(*id), until));
         cluster.without_handshakes = peers.collect();
-        cluster.silent.insert(ResourceId::new("shop/w/1"));
-        assert_eq!(cluster.keep(&manifest, seconds), expected, "{failing:?}");
+        cluster
+            .unreachable_hosts
+            .insert(ResourceId::new("shop/w/1"));
+        assert_eq!(
+            cluster.run_service(&manifest, seconds),
+            expected,
+            "{failing:?}"
+        );
         let notices = format!("{:?}", cluster.notices);
         let names_cause = notices.contains("handshakes (shop/w/2: wg: permission denied)");
         assert_eq!(names_cause, failing.len() == 2);
@@ -166,8 +174,10 @@ fn repair_is_blocked_while_ssh_reaches_no_peer() {
         let until = cluster.now + Span::from_secs(3_600);
         let peers = ["shop/w/2", "shop/w/3"].map(|id| (ResourceId::new(id), until));
         cluster.refusing = peers.into();
-        cluster.silent.insert(ResourceId::new("shop/w/1"));
-        assert_eq!(cluster.keep(&manifest, seconds), expected);
+        cluster
+            .unreachable_hosts
+            .insert(ResourceId::new("shop/w/1"));
+        assert_eq!(cluster.run_service(&manifest, seconds), expected);
         let notices = format!("{:?}", cluster.notices);
         assert!(notices.contains("handshakes (none of them is reachable over SSH)"));
     }
@@ -180,8 +190,10 @@ fn repair_of_a_load_balancer_is_blocked_while_its_health_check_cannot_run() {
     for (seconds, expected) in [(3_690, &[][..]), (3_890, &["restart shop/w/1"])] {
         let mut cluster = TestCluster::built(&manifest);
         cluster.without_health_checks = cluster.now + Span::from_secs(3_600);
-        cluster.silent.insert(ResourceId::new("shop/w/1"));
-        assert_eq!(cluster.keep(&manifest, seconds), expected);
+        cluster
+            .unreachable_hosts
+            .insert(ResourceId::new("shop/w/1"));
+        assert_eq!(cluster.run_service(&manifest, seconds), expected);
         let notices = format!("{:?}", cluster.notices);
         let cause = "its health check did not run: timed out after 15s: too many open files";
         assert!(notices.contains(cause));
@@ -189,7 +201,7 @@ fn repair_of_a_load_balancer_is_blocked_while_its_health_check_cannot_run() {
 }
 
 #[test]
-fn machine_that_was_prepared_without_an_answer_is_known_as_prepared() {
+fn machine_that_was_prepared_without_a_response_is_known_as_prepared() {
     let manifest = manifest(2, &[]);
     let mut cluster = TestCluster::built(&manifest);
     let machine = ResourceId::new("shop/w/2");

@@ -62,7 +62,7 @@ fn outdated_tags_get_one_unguarded_update_each() {
 #[test]
 fn blocked_firewall_gets_no_update_for_its_tags() {
     let (manifest, mut observed) = observed_cluster();
-    // Somebody has opened another SSH port, and no machine responds on the usual one.
+    // Somebody has opened another SSH port, and no machine responds on the default port.
     let mut other = Manifest::clone(&manifest);
     other.spec.ssh.port = 2222;
     let topology = Topology::resolve(&Arc::new(other), &TopologyInputs::default()).unwrap();
@@ -74,7 +74,7 @@ fn blocked_firewall_gets_no_update_for_its_tags() {
     listed.fields.insert(RULES.to_owned(), rules.to_text());
     observed.machines.clear();
     let plan = Preview::of(&manifest, &observed).unwrap().plan;
-    assert!(plan.held.iter().any(|it| it.resource == firewall));
+    assert!(plan.blocked.iter().any(|it| it.resource == firewall));
     assert!(plan.steps.iter().any(|it| it.kind == Kind::Network));
     assert!(plan.steps.iter().all(|it| it.resource != firewall));
 }
@@ -87,7 +87,7 @@ fn tags_of_a_machine_that_stays_stopped_are_updated() {
     cluster.resources.get_mut(&machine).unwrap().state = MachineState::Stopped;
     let denial = ApiError::new(ErrorClass::Policy, "no starts at night");
     cluster.errors.insert("start shop/w/1".to_owned(), denial);
-    let calls = cluster.keep(&manifest, 200);
+    let calls = cluster.run_service(&manifest, 200);
     assert!(calls.contains(&"update shop/w/1".to_owned()), "{calls:?}");
 }
 
@@ -98,16 +98,16 @@ fn repair_comes_before_tags_and_does_not_depend_on_them() {
     let lost = ResourceId::new("shop/w/3");
     cluster.resources.remove(&lost);
     cluster.hosts.remove(&lost);
-    cluster.silent.insert(lost.clone());
+    cluster.unreachable_hosts.insert(lost.clone());
     let repair = plan(&mut cluster, &manifest, Mode::Apply);
     let at_provider = repair.steps.iter().filter(|it| it.kind.at_provider());
     let titles: Vec<_> = at_provider.map(Step::title).collect();
     assert_eq!(titles, ["create shop/w/3", "await shop/w/3"]);
-    assert_eq!(repair.later.len(), 1);
+    assert_eq!(repair.postponed.len(), 1);
 }
 
 #[test]
-fn service_updates_few_tags_at_a_time_and_passes_over_denied_ones() {
+fn service_updates_few_tags_at_a_time_and_skips_denied_ones() {
     let manifest = manifest(14, &[]);
     let mut cluster = with_outdated_tags(&manifest);
     let interval = Span::from_secs(30);
@@ -117,7 +117,7 @@ fn service_updates_few_tags_at_a_time_and_passes_over_denied_ones() {
         let denial = ApiError::new(ErrorClass::Policy, "this tag is reserved");
         cluster.errors.insert(step.title(), denial);
     }
-    assert_eq!(cluster.keep(&manifest, 200).len(), 16);
+    assert_eq!(cluster.run_service(&manifest, 200).len(), 16);
 
     cluster.errors.clear();
     assert_eq!(cluster.apply(&manifest), EngineExit::Converged);

@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-/// This number of machines at the provider `a`, and these static hosts.
+/// A manifest with this number of machines at the provider `a`, and these static hosts.
 pub(super) fn manifest(machines: u32, hosts: &[&str]) -> Arc<Manifest> {
     let hosts: Vec<_> = hosts.iter().map(|at| json!({"address": at})).collect();
     let mut pools = vec![json!({
@@ -45,37 +45,34 @@ pub(super) struct TestCluster {
     pub(super) notices: Vec<Notice>,
     pub(super) resources: BTreeMap<ResourceId, ProviderResource>,
     pub(super) hosts: BTreeMap<ResourceId, MachineReport>,
-    /// The provider's API does not answer.
-    pub(super) unreachable: bool,
-    /// The same, until this time.
+    pub(super) api_unreachable: bool,
+    /// The provider's API is unreachable until this time.
     pub(super) unreachable_until: Time,
-    /// Hosts that do not answer.
-    pub(super) silent: BTreeSet<ResourceId>,
-    /// Hosts that refuse the login until this time, also if they are silent afterwards.
+    pub(super) unreachable_hosts: BTreeSet<ResourceId>,
+    /// Hosts that refuse the login until this time, even if they are unreachable afterwards.
     pub(super) refusing: BTreeMap<ResourceId, Time>,
     /// Hosts that cannot read their handshakes until this time.
     pub(super) without_handshakes: BTreeMap<ResourceId, Time>,
-    /// No health check of a load balancer can run until this time. Later ones fail.
+    /// No load balancer health check can run until this time. Later health checks fail.
     pub(super) without_health_checks: Time,
     /// Hosts on which no change has an effect.
     pub(super) without_effect: BTreeSet<ResourceId>,
-    /// Resources that exist, and are not listed before this time.
+    /// Resources that exist, but are not listed before this time.
     pub(super) late: BTreeMap<ResourceId, Time>,
     /// How long lists still show deleted resources.
-    pub(super) lingers: Span,
-    /// How long a machine takes to answer after its start.
+    pub(super) deletion_lag: Span,
+    /// How long a machine takes to respond after it is started.
     pub(super) boot: Span,
     /// The account may neither start nor restart machines.
-    pub(super) without_power: bool,
+    pub(super) denies_power_actions: bool,
     /// The provider's error for each of these calls, such as `create shop/w/1`.
     pub(super) errors: BTreeMap<String, ApiError>,
-    /// The provider accepts new machines, and then ends them because of a setting of the account.
-    pub(super) ends_new_machines: bool,
+    /// The provider accepts new machines, and then terminates them because of a setting of the account.
+    pub(super) terminates_new_machines: bool,
     /// The next engine is cancelled when it wakes at this time or later.
     pub(super) cancel_at: Option<Time>,
-    /// Those of its engines.
     pub(super) safeguards: Option<Safeguards>,
-    /// When the machine that was started last answers.
+    /// When the most recently started machine begins to respond.
     booted_at: Time,
     /// Deleted resources, and until when they are listed.
     deleted: Vec<(ProviderResource, Time)>,
@@ -93,7 +90,7 @@ impl TestCluster {
         cluster
     }
 
-    /// The same by engines with safeguards, which announce removals for five minutes.
+    /// Like `built`, but with safeguards that announce removals for five minutes.
     pub(super) fn guarded(manifest: &Arc<Manifest>) -> Self {
         let mut cluster = Self {
             safeguards: Some(Safeguards {
@@ -110,25 +107,25 @@ impl TestCluster {
         self.run(manifest, Mode::Apply, None).1
     }
 
-    /// Runs a service for so many seconds, and returns its changes.
-    pub(super) fn keep(&mut self, manifest: &Arc<Manifest>, seconds: u64) -> Vec<String> {
+    /// Runs a service for the given number of seconds, and returns its mutating calls.
+    pub(super) fn run_service(&mut self, manifest: &Arc<Manifest>, seconds: u64) -> Vec<String> {
         self.cancel_at = Some(self.now + Span::from_secs(seconds));
         let interval = Span::from_secs(30);
         self.run(manifest, Mode::Keep { interval }, None);
         self.mutations()
     }
 
-    /// Runs a new engine on the journal, from its start to its end.
+    /// Runs a new engine on the journal until it exits.
     pub(super) fn run(
         &mut self,
         manifest: &Arc<Manifest>,
         mode: Mode,
-        agreed: Option<u64>,
+        approved: Option<u64>,
     ) -> (Engine, EngineExit) {
         self.calls.clear();
         self.notices.clear();
         let task = crate::engine::Task {
-            agreed,
+            approved,
             safeguards: self.safeguards.clone(),
             ..task(Arc::clone(manifest), mode)
         };
@@ -146,9 +143,9 @@ impl TestCluster {
                 match effect {
                     Effect::Record(entry) => self.journal.push(entry),
                     Effect::Call { id, call, .. } => {
-                        let outcome = self.answer(&call);
+                        let outcome = self.respond(&call);
                         self.calls.push(call);
-                        events.push(Event::Answer { call: id, outcome });
+                        events.push(Event::Response { call: id, outcome });
                     }
                     Effect::WakeAt(at) => {
                         wakes.insert(at);
@@ -168,9 +165,9 @@ impl TestCluster {
             .collect()
     }
 
-    fn answer(&mut self, call: &Call) -> CallResult {
+    fn respond(&mut self, call: &Call) -> CallResult {
         match &call.adapter {
-            AdapterId::Provider(_) if self.unreachable || self.now < self.unreachable_until => {
+            AdapterId::Provider(_) if self.api_unreachable || self.now < self.unreachable_until => {
                 Err(ApiError::new(ErrorClass::Auth, "no such token"))
             }
             AdapterId::Provider(_) => self.at_provider(call),
@@ -183,7 +180,7 @@ impl TestCluster {
             AdapterId::Machines if self.refusing.get(&call.target.machine()) > Some(&self.now) => {
                 Err(ApiError::new(ErrorClass::Auth, "the login is refused"))
             }
-            AdapterId::Machines if !self.answers(&call.target.machine()) => {
+            AdapterId::Machines if !self.is_reachable(&call.target.machine()) => {
                 Err(ApiError::new(ErrorClass::Retryable, "no route to host"))
             }
             AdapterId::Machines
@@ -203,10 +200,10 @@ impl TestCluster {
         }
     }
 
-    fn answers(&self, machine: &ResourceId) -> bool {
+    fn is_reachable(&self, machine: &ResourceId) -> bool {
         let listed = self.resources.get(machine);
         let is_stopped = listed.is_some_and(|listed| listed.state == MachineState::Stopped);
-        !self.silent.contains(machine) && !is_stopped && self.booted_at <= self.now
+        !self.unreachable_hosts.contains(machine) && !is_stopped && self.booted_at <= self.now
     }
 
     fn at_provider(&mut self, call: &Call) -> CallResult {
@@ -214,29 +211,29 @@ impl TestCluster {
             return Err(error.clone());
         }
         let has_failed = |it: &ProviderResource| it.state == MachineState::Error;
-        let is_ended =
-            self.ends_new_machines && self.resources.get(&call.target).is_some_and(has_failed);
-        let shown = |id: &ResourceId| self.late.get(id).is_none_or(|at| *at <= self.now);
+        let is_terminated = self.terminates_new_machines
+            && self.resources.get(&call.target).is_some_and(has_failed);
+        let is_listed = |id: &ResourceId| self.late.get(id).is_none_or(|at| *at <= self.now);
         match call.verb {
             Verb::List => {
-                let listed = self.resources.iter().filter(|(id, _)| shown(id));
+                let listed = self.resources.iter().filter(|(id, _)| is_listed(id));
                 let listed = listed.map(|(_, observed)| observed);
                 let deleted = self.deleted.iter().filter(|(_, until)| self.now < *until);
                 let deleted = deleted.map(|(observed, _)| observed);
                 Ok(Reply::List(listed.chain(deleted).cloned().collect()))
             }
-            Verb::Await if is_ended => {
+            Verb::Await if is_terminated => {
                 Err(ApiError::new(ErrorClass::Policy, "the key is disabled"))
             }
             Verb::Await => Ok(match self.resources.get(&call.target) {
-                Some(observed) if shown(&call.target) => Reply::Exists(observed.clone()),
+                Some(observed) if is_listed(&call.target) => Reply::Exists(observed.clone()),
                 Some(_) | None => Reply::Absent,
             }),
             Verb::Delete => {
                 self.hosts.remove(&call.target);
                 match self.resources.remove(&call.target) {
                     Some(deleted) => {
-                        self.deleted.push((deleted, self.now + self.lingers));
+                        self.deleted.push((deleted, self.now + self.deletion_lag));
                         Ok(Reply::Done)
                     }
                     None => Err(ApiError::new(ErrorClass::NotFound, "no such resource")),
@@ -247,8 +244,8 @@ impl TestCluster {
                 machine.fields.remove(ProviderResource::OUTDATED_TAGS);
                 Ok(Reply::Done)
             }
-            Verb::Create | Verb::Update => Ok(Reply::Exists(self.make(call))),
-            Verb::Start | Verb::Restart if self.without_power => {
+            Verb::Create | Verb::Update => Ok(Reply::Exists(self.create(call))),
+            Verb::Start | Verb::Restart if self.denies_power_actions => {
                 Err(ApiError::new(ErrorClass::Auth, "no such permission"))
             }
             Verb::Start | Verb::Restart => {
@@ -260,13 +257,13 @@ impl TestCluster {
         }
     }
 
-    fn make(&mut self, call: &Call) -> ProviderResource {
+    fn create(&mut self, call: &Call) -> ProviderResource {
         let spec = &call
             .resource
             .as_ref()
             .expect("what is made has a spec")
             .spec;
-        let shown = match spec {
+        let ports_field = match spec {
             ResourceSpec::Firewall { public_ports, .. } => Some(json!(public_ports).to_string()),
             _ => None,
         };
@@ -278,7 +275,7 @@ impl TestCluster {
             kind: call.kind,
             provider_id: call.key.to_string(),
             fingerprint: spec.fingerprint(),
-            state: if machine && self.ends_new_machines {
+            state: if machine && self.terminates_new_machines {
                 MachineState::Error
             } else {
                 MachineState::Running
@@ -287,7 +284,7 @@ impl TestCluster {
             private: machine.then(|| Ipv4Addr::new(10, 0, 0, self.addresses)),
             powered_off: false,
             host_key: None,
-            fields: shown
+            fields: ports_field
                 .map(|ports| ("public_ports".to_owned(), ports))
                 .into_iter()
                 .collect(),
@@ -309,7 +306,7 @@ impl TestCluster {
             }
             Verb::Create | Verb::Update => {
                 let spec = &call.resource.as_ref().expect("a spec").spec;
-                let print = match call.kind {
+                let fingerprint = match call.kind {
                     Kind::Links => {
                         let table = call.peers.fingerprint();
                         links_fingerprint(spec.fingerprint(), table, &machine)
@@ -317,7 +314,7 @@ impl TestCluster {
                     _ => spec.fingerprint(),
                 };
                 view.installed.retain(|(kind, _)| *kind != call.kind);
-                view.installed.push((call.kind, print));
+                view.installed.push((call.kind, fingerprint));
                 view.installed.sort_unstable();
                 if call.kind != Kind::Peer {
                     return Reply::Done;

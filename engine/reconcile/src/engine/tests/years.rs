@@ -1,8 +1,8 @@
-//! Many years of a service in a world where nothing happens, but certificates end a year after they were
-//! issued, and their authorities ten years after.
+//! A service that runs for many years in a world where nothing happens, except that certificates expire after one year,
+//! and CAs after ten.
 
 use super::{handle, task};
-use crate::engine::preview::journal_behind;
+use crate::engine::preview::reconstruct_journal;
 use crate::engine::{Engine, Mode};
 use crate::journal::JournalEntry;
 use crate::seam::{Effect, Event};
@@ -26,14 +26,14 @@ const YEAR: Span = Span::from_secs(365 * 86_400);
 struct AgingWorld {
     now: Time,
     observed: Observation,
-    /// When the certificates of each control plane were issued.
+    /// When the certificates of each control plane node were issued.
     issued: BTreeMap<ResourceId, Time>,
     renewals: BTreeMap<ResourceId, u32>,
-    /// When each set of certificate authorities was issued.
-    authorities: Vec<Time>,
-    /// The number of the newest set that each node has, and what it does with it.
+    /// When each set of CAs was issued.
+    cas: Vec<Time>,
+    /// The number of the newest CA set that each node has, and the node's rotation stage.
     stages: BTreeMap<ResourceId, (usize, CaRotationStage)>,
-    /// The certificate authorities that the engine recorded.
+    /// The CAs that the engine has pinned.
     pinned: Vec<ClusterCa>,
 }
 
@@ -49,9 +49,9 @@ impl AgingWorld {
             });
             for effect in handle(engine, self.now, event) {
                 match effect {
-                    Effect::Call { id, call, .. } => events.push(Event::Answer {
+                    Effect::Call { id, call, .. } => events.push(Event::Response {
                         call: id,
-                        outcome: Ok(self.answer(&call)),
+                        outcome: Ok(self.respond(&call)),
                     }),
                     Effect::WakeAt(at) => {
                         wakes.insert(at);
@@ -64,7 +64,7 @@ impl AgingWorld {
         }
     }
 
-    fn answer(&mut self, call: &Call) -> Reply {
+    fn respond(&mut self, call: &Call) -> Reply {
         let machine = call.target.machine();
         match (&call.adapter, call.verb) {
             (AdapterId::Provider(name), Verb::List) => {
@@ -73,14 +73,14 @@ impl AgingWorld {
             (AdapterId::Machines, Verb::Probe) => {
                 let mut report = self.observed.machines[&machine].clone().unwrap();
                 report.certificates = self.certificates(&machine);
-                report.authorities = self.authorities(&machine);
+                report.cas = self.ca_report(&machine);
                 Reply::Machine(report)
             }
             (AdapterId::Cluster, Verb::Read) => Reply::Cluster(self.cluster()),
             (AdapterId::Cluster, Verb::MoveLeader) => Reply::Done,
             (AdapterId::Cluster, Verb::Update) => {
                 if let Some(step) = call.target.ca_rotation_step() {
-                    self.take(&machine, step);
+                    self.apply_step(&machine, step);
                 } else {
                     assert!(call.target.is_certificates(), "{}", call.target);
                     self.issued.insert(machine.clone(), self.now);
@@ -109,7 +109,7 @@ fn nodes() -> Arc<Manifest> {
     ])
 }
 
-/// A cluster as desired, without certificates.
+/// A cluster in its desired state, without certificates.
 fn aging_world() -> AgingWorld {
     let topology = Topology::resolve(&nodes(), &TopologyInputs::default()).unwrap();
     AgingWorld {
@@ -117,21 +117,21 @@ fn aging_world() -> AgingWorld {
         observed: Observation::as_desired(&Desired::of(Arc::new(topology))),
         issued: BTreeMap::new(),
         renewals: BTreeMap::new(),
-        authorities: vec![Time::ZERO],
+        cas: vec![Time::ZERO],
         stages: BTreeMap::new(),
         pinned: Vec::new(),
     }
 }
 
-/// An engine that keeps this cluster.
+/// An engine that runs as a service for this cluster.
 fn service(world: &AgingWorld) -> Engine {
     let interval = DAY.times(5);
     let mut engine = Engine::new(task(nodes(), Mode::Keep { interval }), &[]);
-    engine.journal = journal_behind(&world.observed);
+    engine.journal = reconstruct_journal(&world.observed);
     engine
 }
 
-/// The hashes of a set of certificate authorities.
+/// The hashes of a set of CAs.
 fn hashes(set: usize) -> ClusterCa {
     ClusterCa {
         kubernetes: CertificateHash([set as u8; 32]),
@@ -140,16 +140,16 @@ fn hashes(set: usize) -> ClusterCa {
 }
 
 impl AgingWorld {
-    fn authorities(&self, machine: &ResourceId) -> Option<CaReport> {
+    fn ca_report(&self, machine: &ResourceId) -> Option<CaReport> {
         let (set, stage) = *self.stages.get(machine)?;
         let seconds = |at: Time| at.since(Time::ZERO).as_secs();
-        let (issued, now) = (self.authorities[set], seconds(self.now));
+        let (issued, now) = (self.cas[set], seconds(self.now));
         let all = CertificateReport::new(seconds(issued), seconds(issued + YEAR.times(10)), now);
         assert_ne!(all.age, CertificateAge::Expired, "{machine}");
         Some(CaReport::new(seconds(issued), all, stage, (None, now)))
     }
 
-    /// The cluster, as the first control plane shows it.
+    /// The cluster, as the first control plane node reports it.
     fn cluster(&self) -> ClusterView {
         let mut view = self.observed.cluster().unwrap().clone();
         let shown = self.stages.get(&ResourceId::new("shop/cp/1"));
@@ -161,11 +161,11 @@ impl AgingWorld {
         view
     }
 
-    fn take(&mut self, machine: &ResourceId, step: CaRotationStep) {
+    fn apply_step(&mut self, machine: &ResourceId, step: CaRotationStep) {
         if step == CaRotationStep::Make {
-            self.authorities.push(self.now);
+            self.cas.push(self.now);
         }
-        let newest = self.authorities.len() - 1;
+        let newest = self.cas.len() - 1;
         let (needed, stage) = match step {
             CaRotationStep::Make => (None, CaRotationStage::Known),
             CaRotationStep::Trust => (None, CaRotationStage::Trusted),
@@ -184,7 +184,7 @@ impl AgingWorld {
 }
 
 #[test]
-fn authorities_are_replaced_in_time_for_thirty_years() {
+fn cas_are_replaced_in_time_for_thirty_years() {
     let mut world = aging_world();
     let nodes = ["shop/cp/1", "shop/cp/2", "shop/cp/3", "shop/w/1"].map(ResourceId::new);
     world.stages = nodes
@@ -193,13 +193,13 @@ fn authorities_are_replaced_in_time_for_thirty_years() {
         .collect();
     let mut engine = service(&world);
     world.run(&mut engine, Time::ZERO + YEAR.times(30));
-    // After two thirds of ten years each time.
+    // The CAs are replaced each time two thirds of their ten years have passed.
     assert_eq!(world.pinned, [0, 1, 2, 3, 4].map(hashes));
     assert_eq!(engine.journal.next_ca, None);
 }
 
 #[test]
-fn no_certificate_ends_in_ten_years_of_a_service() {
+fn no_certificate_expires_in_ten_years_of_a_service() {
     let mut world = aging_world();
     let control_planes = (1..=3).map(|number| ResourceId::new(format!("shop/cp/{number}")));
     world.issued = control_planes.map(|id| (id, Time::ZERO)).collect();
@@ -208,7 +208,7 @@ fn no_certificate_ends_in_ten_years_of_a_service() {
     cluster.as_mut().unwrap().ca = Some(ca.into());
     let mut engine = service(&world);
     world.run(&mut engine, Time::ZERO + YEAR.times(10));
-    // One in eight months.
+    // One renewal every eight months.
     let counts: Vec<_> = world.renewals.values().copied().collect();
     assert_eq!(counts, [14; 3]);
     assert_eq!(world.pinned, [ca], "its authorities are recorded once");

@@ -1,6 +1,6 @@
-//! One case for each error class, and other single cases.
+//! One test for each error class, and other individual cases.
 
-use super::world::{CallResponse, TestWorld, error, fine};
+use super::world::{CallResponse, TestWorld, error, success};
 use super::{executor, initialised, limits, machine, plan, provider, step};
 use crate::exec::PlanSummary;
 use crate::plan::{Plan, WaitCondition};
@@ -19,8 +19,8 @@ fn one(verb: Verb) -> Arc<Plan> {
     plan(vec![step(machine(0), verb, provider("htz"), &[])])
 }
 
-/// The first call of `verb` fails with `class`, and later ones succeed. Expects this number of
-/// calls, and this class of the final error.
+/// Makes the first call of `verb` fail with `class`, and later ones succeed. Asserts the number of calls and the class
+/// of the final error.
 #[track_caller]
 fn check(verb: Verb, class: ErrorClass, calls: usize, end: Option<ErrorClass>) {
     let plan = one(verb);
@@ -28,7 +28,7 @@ fn check(verb: Verb, class: ErrorClass, calls: usize, end: Option<ErrorClass>) {
         if call.verb == verb && nth == 0 {
             error(class)
         } else {
-            fine()
+            success()
         }
     });
     let summary = drive(&mut world, &plan);
@@ -64,12 +64,12 @@ fn retries_end_at_the_attempt_limit_or_the_deadline() {
         (ErrorClass::Busy, 300, 360),
     ] {
         let mut world = TestWorld::new(move |_, _| error(class));
-        let begun = world.now;
+        let started = world.now;
         let summary = drive(&mut world, &one(Verb::Update));
         assert_eq!(summary.failed[0].1.class, class);
         let calls = world.count(&machine(0), Verb::Update);
         assert!((least..=most).contains(&calls), "{class}: {calls} calls");
-        let took = world.now.since(begun);
+        let took = world.now.since(started);
         assert!(took <= Span::from_secs(1_800), "{class}: {took}");
     }
 }
@@ -86,14 +86,14 @@ fn slow_boot_does_not_use_up_attempts() {
             if nth < calls {
                 error(ErrorClass::Retryable)
             } else {
-                fine()
+                success()
             }
         });
-        let begun = world.now;
+        let started = world.now;
         let summary = drive(&mut world, &prepare());
-        (summary.failed.len(), world.now.since(begun))
+        (summary.failed.len(), world.now.since(started))
     };
-    // Retried often at first and every few seconds later, and given up in the end.
+    // The call is retried often at first and every few seconds later, and finally given up.
     let (failed, took) = up_after(3);
     assert_eq!(failed, 0);
     assert!(took < Span::from_secs(6), "{took}");
@@ -122,21 +122,21 @@ fn boot_fails_once_the_provider_shows_the_machine_off() {
         let mut world = TestWorld::new(move |call, _| match (call.verb, call.kind) {
             (Verb::Create, Kind::Host) => error(ErrorClass::Retryable),
             (Verb::Await, Kind::Machine) => check(),
-            _ => fine(),
+            _ => success(),
         });
         world.lag = Span::from_secs(lag);
-        let begun = world.now;
+        let started = world.now;
         let summary = drive(&mut world, &plan());
-        (summary.failed[0].1.detail.clone(), world.now.since(begun))
+        (summary.failed[0].1.detail.clone(), world.now.since(started))
     };
-    // With such late reads the machine seems to be gone.
-    let (why, took) = with(fine, 3_600);
+    // With this much read lag, the machine seems to be gone.
+    let (why, took) = with(success, 3_600);
     assert!(
         why.contains("disappeared before it finished booting"),
         "{why}"
     );
     assert!(took < Span::from_secs(40), "{took}");
-    // If the provider does not answer, the machine is not given up.
+    // If the provider does not respond, the machine is not treated as lost.
     let (why, took) = with(|| error(ErrorClass::Busy), 0);
     assert!(why.contains("gave up after"), "{why}");
     assert!(took > Span::from_secs(180), "{took}");
@@ -163,7 +163,7 @@ fn back_off_grows_and_stays_below_its_cap() {
 fn retry_after_is_honoured() {
     let mut world = TestWorld::new(|_, nth| {
         if nth > 0 {
-            return fine();
+            return success();
         }
         let mut error = ApiError::new(ErrorClass::Busy, "locked");
         error.retry_after = Some(Span::from_secs(50));
@@ -179,13 +179,13 @@ fn retry_after_is_honoured() {
 fn a_rate_limit_delays_a_step_and_never_fails_it() {
     let mut world = TestWorld::new(|_, nth| {
         if nth >= 20 {
-            return fine();
+            return success();
         }
         let mut error = ApiError::new(ErrorClass::Retryable, "429");
         error.retry_after = Some(Span::from_secs(2));
         CallResponse::Error(Span::from_ms(10), error)
     });
-    assert!(drive(&mut world, &one(Verb::Update)).complete());
+    assert!(drive(&mut world, &one(Verb::Update)).is_complete());
     let pairs = world.calls.windows(2);
     let gaps: Vec<u64> = pairs.map(|w| w[1].at.since(w[0].at).as_ms()).collect();
     assert_eq!(gaps.len(), 20);
@@ -197,23 +197,23 @@ fn a_rate_limit_delays_a_step_and_never_fails_it() {
 }
 
 #[test]
-fn create_without_an_answer_is_confirmed_then_repeated() {
-    // Done without an answer: the resource is found, and the call not repeated.
+fn create_without_a_response_is_confirmed_then_repeated() {
+    // The call succeeds without a response: the resource is found, and the call is not repeated.
     let mut world = TestWorld::new(|call, _| match call.verb {
         Verb::Create => CallResponse::DoneAndLost(Span::from_secs(1)),
-        _ => fine(),
+        _ => success(),
     });
     let summary = drive(&mut world, &one(Verb::Create));
-    assert!(summary.complete());
+    assert!(summary.is_complete());
     assert_eq!(world.count(&machine(0), Verb::Create), 1);
 
-    // Not done: repeated with the same key, after the settling time.
+    // The call has no effect: it is repeated with the same key, after the settling time.
     let mut world = TestWorld::new(|call, nth| match (call.verb, nth) {
         (Verb::Create, 0) => CallResponse::Lost,
-        _ => fine(),
+        _ => success(),
     });
     let summary = drive(&mut world, &one(Verb::Create));
-    assert!(summary.complete());
+    assert!(summary.is_complete());
     let keys: Vec<_> = world
         .calls
         .iter()
@@ -222,14 +222,14 @@ fn create_without_an_answer_is_confirmed_then_repeated() {
         .collect();
     assert_eq!(keys.len(), 2);
     assert_eq!(keys[0], keys[1]);
-    let asked = world
+    let checked = world
         .calls
         .iter()
         .find(|made| made.call.verb == Verb::Await);
-    let asked = asked.expect("it was checked").at;
+    let checked = checked.expect("it was checked").at;
     let lost = world.calls[0].at + Span::from_secs(300);
     assert_eq!(
-        asked.since(lost),
+        checked.since(lost),
         Span::from_secs(10),
         "after the settling time"
     );
@@ -240,26 +240,26 @@ fn late_create_is_deduplicated_by_its_key() {
     // The first call takes effect only after it was checked and repeated.
     let mut world = TestWorld::new(|call, nth| match (call.verb, nth) {
         (Verb::Create, 0) => CallResponse::DoneAndLost(Span::from_secs(400)),
-        _ => fine(),
+        _ => success(),
     });
-    assert!(drive(&mut world, &one(Verb::Create)).complete());
-    world.come_to_rest();
+    assert!(drive(&mut world, &one(Verb::Create)).is_complete());
+    world.flush_calls();
     assert_eq!(world.count(&machine(0), Verb::Create), 2);
-    assert_eq!(world.copies[&machine(0)].len(), 1);
+    assert_eq!(world.instances[&machine(0)].len(), 1);
 }
 
 #[test]
 fn create_accepts_an_existing_resource_only_with_our_label() {
-    // Ours, although it was created with another key.
+    // The resource belongs to the cluster, although it was created with another key.
     let mut world = TestWorld::new(|call, _| match call.verb {
         Verb::Create => error(ErrorClass::Exists),
-        _ => fine(),
+        _ => success(),
     });
     let ours = (initialised().key(&machine(7), Verb::Create), world.now);
-    world.copies.insert(machine(0), vec![ours]);
-    assert!(drive(&mut world, &one(Verb::Create)).complete());
+    world.instances.insert(machine(0), vec![ours]);
+    assert!(drive(&mut world, &one(Verb::Create)).is_complete());
 
-    let mut world = TestWorld::new(|_, _| fine());
+    let mut world = TestWorld::new(|_, _| success());
     world.foreign.insert(machine(0));
     let summary = drive(&mut world, &one(Verb::Create));
     assert_eq!(summary.failed[0].1.class, ErrorClass::Exists);
@@ -268,19 +268,19 @@ fn create_accepts_an_existing_resource_only_with_our_label() {
 #[test]
 fn create_checks_first_for_a_resource_of_an_earlier_run() {
     let plan = one(Verb::Create);
-    let mut world = TestWorld::new(|_, _| fine());
+    let mut world = TestWorld::new(|_, _| success());
     world.lag = Span::from_secs(5);
-    assert!(drive(&mut world, &plan).complete());
+    assert!(drive(&mut world, &plan).is_complete());
     let state = crate::journal::JournalState::replay(&world.journal);
     let mut again = executor(&plan, &limits(), 1, &state);
     assert!(world.drive(&mut again, &plan, &limits(), None));
-    assert_eq!(world.copies[&machine(0)].len(), 1);
-    // It is really gone: created again, with another key.
-    world.copies.clear();
+    assert_eq!(world.instances[&machine(0)].len(), 1);
+    // The resource is really gone, so it is created again with another key.
+    world.instances.clear();
     let state = crate::journal::JournalState::replay(&world.journal);
     let mut third = executor(&plan, &limits(), 1, &state);
     assert!(world.drive(&mut third, &plan, &limits(), None));
-    assert_eq!(world.copies[&machine(0)].len(), 1);
+    assert_eq!(world.instances[&machine(0)].len(), 1);
     assert_eq!(world.count(&machine(0), Verb::Create), 2);
 }
 
@@ -296,7 +296,7 @@ fn await_polls_until_its_condition_holds() {
         step(machine(0), Verb::Delete, provider("htz"), &[1]),
         gone,
     ]);
-    let mut world = TestWorld::new(|_, _| fine());
+    let mut world = TestWorld::new(|_, _| success());
     world.lag = Span::from_secs(12);
     let summary = drive(&mut world, &plan);
     assert_eq!(summary.to_string(), "4 done");
@@ -315,7 +315,7 @@ fn an_adapter_may_be_polled_more_often_than_others() {
     let polls = |poll: Option<Span>| {
         let mut limits = limits();
         limits.provider.poll = poll;
-        let mut world = TestWorld::new(|_, _| fine());
+        let mut world = TestWorld::new(|_, _| success());
         world.without_address = Span::from_secs(12);
         let mut executor = executor(&plan, &limits, 1, &initialised());
         assert!(world.drive(&mut executor, &plan, &limits, None));
@@ -333,25 +333,25 @@ fn await_running_needs_an_address() {
         step(machine(0), Verb::Create, provider("htz"), &[]),
         wait,
     ]);
-    let mut world = TestWorld::new(|_, _| fine());
+    let mut world = TestWorld::new(|_, _| success());
     world.without_address = Span::from_secs(12);
-    assert!(drive(&mut world, &plan).complete());
+    assert!(drive(&mut world, &plan).is_complete());
     assert_eq!(world.count(&machine(0), Verb::Await), 4);
 
-    let mut world = TestWorld::new(|_, _| fine());
+    let mut world = TestWorld::new(|_, _| success());
     world.broken.insert(machine(0), MachineState::Error);
     let summary = drive(&mut world, &plan);
     assert_eq!(summary.failed.len(), 1);
     assert_eq!(world.count(&machine(0), Verb::Await), 1, "it does not wait");
 
     // A machine may be stopped for a moment. After half a minute it has failed.
-    let mut world = TestWorld::new(|_, _| fine());
+    let mut world = TestWorld::new(|_, _| success());
     world.broken.insert(machine(0), MachineState::Stopped);
-    let begun = world.now;
+    let started = world.now;
     let summary = drive(&mut world, &plan);
     let (_, error) = &summary.failed[0];
     assert!(error.detail.contains("is powered off"), "{error}");
-    let took = world.now.since(begun).as_secs();
+    let took = world.now.since(started).as_secs();
     assert!((30..40).contains(&took), "{took} s");
 }
 
@@ -359,10 +359,10 @@ fn await_running_needs_an_address() {
 fn adapter_limits_are_used_fully_and_kept() {
     let steps = (0..20).map(|i| step(machine(i), Verb::Create, provider("htz"), &[]));
     let mut world = TestWorld::new(|_, _| CallResponse::Done(Span::from_ms(10)));
-    let begun = world.now;
+    let started = world.now;
     drive(&mut world, &plan(steps.collect()));
     // Four at once, then one every 700 ms; the last takes 10 ms.
-    let took = world.now.since(begun);
+    let took = world.now.since(started);
     assert_eq!(took, Span::from_ms(16 * 700 + 10));
 }
 
@@ -380,7 +380,7 @@ fn failure_skips_only_dependent_steps() {
         if call.target == machine(0) {
             error(ErrorClass::Quota)
         } else {
-            fine()
+            success()
         }
     });
     let summary = drive(&mut world, &plan);
@@ -388,7 +388,7 @@ fn failure_skips_only_dependent_steps() {
         summary.to_string(),
         "2 done, 1 failed, 2 skipped\n  create shop/cp/0: quota: simulated"
     );
-    assert_eq!(world.copies.len(), 2);
+    assert_eq!(world.instances.len(), 2);
 }
 
 #[test]
@@ -399,7 +399,7 @@ fn longest_remaining_path_starts_first() {
     let mut last = step(machine(4), Verb::Create, AdapterId::Machines, &[3]);
     last.expected = Span::from_secs(20);
     steps.push(last);
-    let mut world = TestWorld::new(|_, _| fine());
+    let mut world = TestWorld::new(|_, _| success());
     drive(&mut world, &plan(steps));
     let order: Vec<_> = world
         .calls
@@ -441,7 +441,7 @@ fn calls_carry_the_addresses_they_need() {
             &[1],
         ),
     ]);
-    let mut world = TestWorld::new(|_, _| fine());
+    let mut world = TestWorld::new(|_, _| success());
     drive(&mut world, &plan);
     let sent = |target| {
         let made = world.calls.iter().find(|made| made.call.target == target);
@@ -467,7 +467,7 @@ fn read_only_plan_writes_no_journal() {
             &[],
         ),
     ]);
-    let mut world = TestWorld::new(|_, _| fine());
+    let mut world = TestWorld::new(|_, _| success());
     let summary = drive(&mut world, &plan);
     assert_eq!((summary.replies.len(), world.journal.len()), (2, 1));
 }
@@ -490,7 +490,7 @@ fn ten_thousand_steps_finish_in_time() {
     let (mut state, mut out) = (initialised(), Vec::new());
     let mut executor = executor(&plan, &limits(), 1, &state);
     let mut now = quorate_manifest::time::Time(1);
-    executor.handle(now, crate::exec::ExecutorInput::Begin, &mut state, &mut out);
+    executor.handle(now, crate::exec::ExecutorInput::Start, &mut state, &mut out);
     let mut events = 1;
     while executor.finished().is_none() {
         let calls: Vec<_> = std::mem::take(&mut out)
@@ -505,7 +505,7 @@ fn ten_thousand_steps_finish_in_time() {
             now += Span::from_ms(1);
             events += 1;
             let outcome = Ok(quorate_model::call::Reply::Done);
-            let input = crate::exec::ExecutorInput::Answer { call, outcome };
+            let input = crate::exec::ExecutorInput::Response { call, outcome };
             executor.handle(now, input, &mut state, &mut out);
         }
     }
@@ -523,7 +523,7 @@ fn settled_step_starts_after_a_failure() {
         if call.target == machine(0) {
             error(ErrorClass::Quota)
         } else {
-            fine()
+            success()
         }
     });
     let summary = drive(&mut world, &plan);
@@ -540,7 +540,7 @@ fn elapsed_wait_makes_no_call() {
     let mut after = step(machine(1), Verb::Create, provider("htz"), &[]);
     after.settled = vec![0];
     let plan = plan(vec![wait, after]);
-    let mut world = TestWorld::new(|_, _| fine());
+    let mut world = TestWorld::new(|_, _| success());
     let summary = drive(&mut world, &plan);
     assert_eq!(summary.done, 2);
     assert_eq!(world.count(&machine(0), Verb::Await), 0);
@@ -561,7 +561,7 @@ fn a_transfer_outlasts_the_deadline_only_while_it_makes_progress() {
                 ..ApiError::new(ErrorClass::Busy, "uploading")
             };
             match nth {
-                120.. => fine(),
+                120.. => success(),
                 // More broken connections than a step has attempts.
                 _ if made_progress && nth % 10 == 0 => error(ErrorClass::Unknown),
                 _ => CallResponse::Error(Span::from_secs(60), unfinished),

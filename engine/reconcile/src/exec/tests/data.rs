@@ -1,6 +1,6 @@
-//! The guard for copies before a step, and steps that wait while data move.
+//! Tests of the data guard before a step, and of steps that wait while data moves.
 
-use super::world::{TestWorld, fine};
+use super::world::{TestWorld, success};
 use super::{executor, initialised, limits, plan, provider, step};
 use crate::data_guard::Disruption;
 use crate::data_guard::databases::tests::database;
@@ -55,20 +55,20 @@ fn evacuated(number: usize) -> Step {
     }
 }
 
-/// Ceph with these copies, and so many GiB left to copy.
+/// A Ceph cluster with these replicas, and this many GiB left to copy.
 fn ceph(workers: &str, gibibytes: u64) -> ClusterView {
     let mut view = cluster(VolumeSystem::Ceph, (3, 2), workers);
     view.data.bytes_to_copy = gibibytes << 30;
     view
 }
 
-/// Carries out a plan in a cluster that shows this after so many seconds.
+/// Executes a plan. `view_at` returns the cluster's view after a given number of seconds.
 fn drive(
     plan: &Arc<Plan>,
-    shows: impl Fn(u64) -> ClusterView + 'static,
+    view_at: impl Fn(u64) -> ClusterView + 'static,
 ) -> (PlanSummary, TestWorld) {
-    let mut world = TestWorld::new(|_, _| fine());
-    world.cluster = Box::new(move |now| shows(Span(now.0).as_secs()));
+    let mut world = TestWorld::new(|_, _| success());
+    world.cluster = Box::new(move |now| view_at(Span(now.0).as_secs()));
     let mut executor = executor(plan, &limits(), 1, &initialised());
     assert!(world.drive(&mut executor, plan, &limits(), None));
     (
@@ -78,7 +78,7 @@ fn drive(
 }
 
 #[test]
-fn deletion_is_refused_if_its_copy_has_become_the_last_one() {
+fn deletion_is_refused_if_its_replica_has_become_the_last_one() {
     let (summary, world) = drive(&plan(vec![delete(1, &[])]), |_| ceph("Gxx", 0));
     assert_eq!(world.count(&worker(1), Verb::Delete), 0);
     let error = &summary.failed[0].1;
@@ -92,16 +92,16 @@ fn deletion_is_refused_if_its_copy_has_become_the_last_one() {
 }
 
 #[test]
-fn machine_that_is_given_up_is_deleted_without_a_question() {
+fn machine_listed_in_may_lose_is_deleted_without_a_query() {
     let mut plan = Arc::unwrap_or_clone(plan(vec![delete(1, &[])]));
-    plan.consent.may_lose = vec!["w/1".to_owned()];
+    plan.permissions.may_lose = vec!["w/1".to_owned()];
     let (summary, world) = drive(&Arc::new(plan), |_| ceph("Gxx", 0));
     assert_eq!((summary.done, world.calls.len()), (1, 1));
 }
 
 #[test]
-fn guard_does_not_rely_on_copies_that_the_run_has_taken_away() {
-    // The cluster goes on showing all three as good.
+fn guard_does_not_rely_on_replicas_that_the_run_has_taken_down() {
+    // The cluster continues to report all three replicas as healthy.
     for steps in [
         vec![drain(1), drain(2)],
         vec![delete(1, &[]), delete(2, &[0])],
@@ -114,15 +114,15 @@ fn guard_does_not_rely_on_copies_that_the_run_has_taken_away() {
 
 #[test]
 fn drain_waits_for_a_rebuild_and_then_has_its_whole_time() {
-    let shows = |seconds| {
+    let view_at = |seconds| {
         if seconds < 1_700 {
             ceph("GGR", 1)
         } else {
             ceph("GGG", 0)
         }
     };
-    let (summary, world) = drive(&plan(vec![drain(1)]), shows);
-    assert!(summary.complete());
+    let (summary, world) = drive(&plan(vec![drain(1)]), view_at);
+    assert!(summary.is_complete());
     let drained = world.calls.last().unwrap();
     assert!((1_700..1_740).contains(&Span(drained.at.0).as_secs()));
     let call = world.effects.iter().rev().find_map(|effect| match effect {
@@ -141,18 +141,18 @@ fn wait_for_moving_data_is_postponed_and_one_without_progress_fails() {
         (summary.skipped, world.count(&worker(1), Verb::Delete)),
         (2, 0)
     );
-    let told = world.notices.iter().filter_map(|notice| match notice {
+    let reasons = world.notices.iter().filter_map(|notice| match notice {
         Notice::Waiting { reason, .. } => Some(reason.as_str()),
         _ => None,
     });
-    let told: Vec<_> = told.collect();
+    let reasons: Vec<_> = reasons.collect();
     assert_eq!(
-        told[1],
+        reasons[1],
         "replicas of shop/db have to move; 499 GiB left to copy"
     );
     assert!(
-        (25..=31).contains(&told.len()),
-        "once for each change: {told:?}"
+        (25..=31).contains(&reasons.len()),
+        "once for each change: {reasons:?}"
     );
 
     let (summary, _) = drive(&steps, |_| ceph("GGGR", 500));
@@ -170,18 +170,18 @@ fn wait_for_moving_data_is_postponed_and_one_without_progress_fails() {
             .contains("lower the volumes' replica count")
     );
     let lowered = |_| cluster(VolumeSystem::Ceph, (2, 2), "GGG");
-    assert!(drive(&steps, lowered).0.complete());
+    assert!(drive(&steps, lowered).0.is_complete());
 
     let (summary, _) = drive(&steps, |seconds| {
         ceph(if seconds < 600 { "GGGR" } else { "-GGG" }, 0)
     });
-    assert!(summary.complete());
+    assert!(summary.is_complete());
 }
 
 #[test]
 fn service_ends_a_wait_for_data_when_a_node_breaks() {
     let steps = plan(vec![evacuated(1)]);
-    let mut world = TestWorld::new(|_, _| fine());
+    let mut world = TestWorld::new(|_, _| success());
     world.cluster = Box::new(|now| {
         ceph(
             if Span(now.0).as_secs() < 300 {
@@ -205,13 +205,13 @@ fn plan_waits_until_the_storage_can_make_a_volume() {
         until: Some(WaitCondition::StorageUsable),
         ..evacuated(1)
     };
-    let shows = |seconds| {
+    let view_at = |seconds| {
         let mut view = ClusterView::default();
         view.data.unusable = (seconds < 100).then(|| "no OSD".to_owned());
         view
     };
-    let (summary, world) = drive(&plan(vec![wait]), shows);
-    assert!(summary.complete());
+    let (summary, world) = drive(&plan(vec![wait]), view_at);
+    assert!(summary.is_complete());
     assert!((100..130).contains(&Span(world.now.0).as_secs()));
 }
 
@@ -220,11 +220,11 @@ fn on_replicas(verb: Verb, after: &[u32]) -> Step {
 }
 
 #[test]
-fn replica_is_given_up_only_when_the_others_are_current() {
+fn replica_is_retired_only_when_the_others_are_current() {
     let retire = guarded(on_replicas(Verb::Retire, &[]), Disruption::Retire);
-    let shows = |seconds| database(if seconds < 300 { "CPL" } else { "CPC" });
-    let (summary, world) = drive(&plan(vec![retire]), shows);
-    assert!(summary.complete());
+    let view_at = |seconds| database(if seconds < 300 { "CPL" } else { "CPC" });
+    let (summary, world) = drive(&plan(vec![retire]), view_at);
+    assert!(summary.is_complete());
     assert!((300..340).contains(&Span(world.calls.last().unwrap().at.0).as_secs()));
 }
 
@@ -239,7 +239,7 @@ fn machine_waits_for_a_successor_that_catches_up_and_not_for_one_that_is_missing
     assert!(summary.postponed && summary.failed.is_empty());
     let (summary, _) = drive(&steps, |_| database("RPC"));
     assert!(summary.failed[0].1.detail.ends_with("lacks a replica"));
-    assert!(drive(&steps, |_| database("RPCC")).0.complete());
+    assert!(drive(&steps, |_| database("RPCC")).0.is_complete());
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Changes of etcd's membership, and the quorum guard before them.
 
-use super::world::{CallResponse, TestWorld, error, fine};
+use super::world::{CallResponse, TestWorld, error, success};
 use super::{executor, initialised, limits, machine, plan, step};
 use crate::plan::{Plan, Step};
 use crate::quorum::{FailureTolerance, MemberChange};
@@ -49,7 +49,7 @@ fn guard_allows_one_of_two_concurrent_removals() {
         change(Verb::RemoveMember, 1, &[]),
         change(Verb::RemoveMember, 2, &[]),
     ]);
-    let mut world = TestWorld::new(|_, _| fine());
+    let mut world = TestWorld::new(|_, _| success());
     world.members = members(3, 3);
     let (done, failed) = drive(&mut world, &plan);
     assert_eq!((done, world.members.len()), (1, 2));
@@ -72,18 +72,18 @@ fn dead_member_is_replaced_in_plan_order() {
         change(Verb::AddLearner, 3, &[0]),
         change(Verb::Promote, 3, &[1]),
     ]);
-    let mut world = TestWorld::new(|_, _| fine());
+    let mut world = TestWorld::new(|_, _| success());
     world.members = members(3, 2);
     let (done, failed) = drive(&mut world, &plan);
     assert_eq!((done, failed.as_slice()), (3, &[][..]));
-    assert_eq!((world.members.len(), world.worst), (3, 0));
+    assert_eq!((world.members.len(), world.min_tolerance), (3, 0));
     assert!(world.members.iter().all(|m| !m.learner && m.healthy));
 }
 
 #[test]
 fn member_that_has_returned_is_not_removed_as_a_dead_one() {
     let tolerance = |healthy, voters| Some(FailureTolerance { voters, healthy });
-    // Voters, the healthy ones at the time of the plan and of the step, and the voters in the end.
+    // The number of voters, the healthy voters at planning time and at execution time, and the voters in the end.
     for (voters, planned, healthy, left) in [(3, 2, 3, 3), (3, 2, 2, 2), (3, 3, 3, 2), (4, 3, 4, 3)]
     {
         let remove = Step {
@@ -95,7 +95,7 @@ fn member_that_has_returned_is_not_removed_as_a_dead_one() {
             tolerance: tolerance(planned, voters),
             ..Plan::default()
         });
-        let mut world = TestWorld::new(|_, _| fine());
+        let mut world = TestWorld::new(|_, _| success());
         world.members = members(voters as usize, healthy);
         let (_, failed) = drive(&mut world, &plan);
         assert_eq!((world.members.len(), failed), (left, vec![]));
@@ -116,13 +116,13 @@ fn refused_change_is_retried_until_allowed() {
             let busy = ApiError::new(ErrorClass::Retryable, "no leader");
             return CallResponse::Error(Span::from_ms(100), busy);
         }
-        fine()
+        success()
     });
     world.members = members(3, 3);
     let (done, _) = drive(&mut world, &plan);
     assert_eq!((done, world.members.len()), (1, 4));
 
-    let mut world = TestWorld::new(|_, _| fine());
+    let mut world = TestWorld::new(|_, _| success());
     world.members = members(3, 2);
     let (done, failed) = drive(&mut world, &plan);
     assert_eq!((done, world.members.len()), (0, 3));
@@ -144,16 +144,16 @@ fn refused_change_is_retried_until_allowed() {
 fn leader_moves_before_its_member_is_removed() {
     let remove = change(Verb::RemoveMember, 0, &[0]);
     let whole = plan(vec![change(Verb::MoveLeader, 0, &[]), remove.clone()]);
-    let mut world = TestWorld::new(|_, _| fine());
+    let mut world = TestWorld::new(|_, _| success());
     world.members = members(3, 3);
     let (done, _) = drive(&mut world, &whole);
-    assert_eq!((done, world.members.len(), world.worst), (2, 2, 0));
+    assert_eq!((done, world.members.len(), world.min_tolerance), (2, 2, 0));
 
     let alone = plan(vec![Step {
         after: Vec::new(),
         ..remove
     }]);
-    let mut world = TestWorld::new(|_, _| fine());
+    let mut world = TestWorld::new(|_, _| success());
     world.members = members(3, 3);
     let (done, failed) = drive(&mut world, &alone);
     assert_eq!((done, world.members.len()), (0, 3));
@@ -172,7 +172,7 @@ fn change_already_made_needs_no_call() {
         change(Verb::MoveLeader, 1, &[]),
         change(Verb::RemoveMember, 9, &[]),
     ]);
-    let mut world = TestWorld::new(|_, _| fine());
+    let mut world = TestWorld::new(|_, _| success());
     world.members = members(3, 3);
     let (done, failed) = drive(&mut world, &plan);
     assert_eq!((done, failed.len()), (4, 0));
@@ -180,13 +180,13 @@ fn change_already_made_needs_no_call() {
 }
 
 #[test]
-fn member_change_without_an_answer_is_checked_before_a_repeat() {
+fn member_change_without_a_response_is_checked_before_a_repeat() {
     let plan = plan(vec![change(Verb::RemoveMember, 2, &[])]);
     let mut world = TestWorld::new(|call, _| {
         if call.verb == Verb::RemoveMember {
             return CallResponse::DoneAndLost(Span::from_secs(1));
         }
-        fine()
+        success()
     });
     world.members = members(3, 3);
     let (done, _) = drive(&mut world, &plan);
@@ -204,7 +204,7 @@ fn force_overrides_policy_with_a_notice() {
     let plan = plan(vec![change(Verb::RemoveMember, 1, &[])]);
     let mut limits = limits();
     limits.guard.policy.force = true;
-    let mut world = TestWorld::new(|_, _| fine());
+    let mut world = TestWorld::new(|_, _| success());
     world.members = members(2, 2);
     let mut executor = executor(&plan, &limits, 1, &initialised());
     assert!(world.drive(&mut executor, &plan, &limits, None));
@@ -224,7 +224,7 @@ fn refusal_by_etcd_is_retried() {
         if call.verb == Verb::RemoveMember && nth < 3 {
             return error(ErrorClass::Refused);
         }
-        fine()
+        success()
     });
     world.members = members(3, 3);
     let (done, _) = drive(&mut world, &plan);
@@ -246,7 +246,7 @@ fn guard_reads_the_cluster_again_after_five_seconds() {
             error.retry_after = Some(Span::from_secs(60));
             return CallResponse::Error(Span::from_ms(100), error);
         }
-        fine()
+        success()
     });
     world.members = members(3, 3);
     let (done, _) = drive(&mut world, &plan);
@@ -257,7 +257,7 @@ fn guard_reads_the_cluster_again_after_five_seconds() {
 #[test]
 fn cancel_after_the_guard_skips_the_change() {
     let plan = plan(vec![change(Verb::RemoveMember, 2, &[])]);
-    let mut world = TestWorld::new(|_, _| fine());
+    let mut world = TestWorld::new(|_, _| success());
     world.members = members(3, 3);
     world.cancel_at = Some(world.now + Span::from_ms(100));
     let (done, failed) = drive(&mut world, &plan);
@@ -266,13 +266,13 @@ fn cancel_after_the_guard_skips_the_change() {
 }
 
 #[test]
-fn changes_after_one_that_was_refused_to_its_end_wait_for_a_minute_only() {
+fn changes_after_one_that_timed_out_wait_only_a_minute() {
     let join = |number: usize| Step {
         settled: Vec::from_iter((number as u32).checked_sub(4)),
         deadline: Span::from_secs(600),
         ..change(Verb::AddLearner, number, &[])
     };
-    let mut world = TestWorld::new(|_, _| fine());
+    let mut world = TestWorld::new(|_, _| success());
     world.members = members(3, 2);
     let (_, failed) = drive(&mut world, &plan((3..8).map(join).collect()));
     assert_eq!(failed.len(), 5);

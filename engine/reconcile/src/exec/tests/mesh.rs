@@ -1,4 +1,4 @@
-//! Links while a plan is carried out: each change of the mesh reaches all machines, with few calls.
+//! Tests of links while a plan runs: each change of the mesh reaches all machines, with few calls.
 
 use super::properties::random_responses;
 use super::world::{CallResponse, TestWorld, error};
@@ -15,10 +15,10 @@ use quorate_model::resource::{Kind, MachineAccess, Resource, ResourceId, Resourc
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-const BEGUN: Time = Time(1_000_000_000);
+const START: Time = Time(1_000_000_000);
 
 fn after_secs(secs: u64) -> Time {
-    BEGUN + Span::from_secs(secs)
+    START + Span::from_secs(secs)
 }
 
 fn peer_spec(number: usize, underlay: &str) -> ResourceSpec {
@@ -74,7 +74,7 @@ fn host_delete(number: usize) -> Step {
     step
 }
 
-/// Machines with mesh addresses, of which the first `known_peers` are peers already.
+/// A world of machines with mesh addresses, of which the first `known_peers` are already peers.
 fn world(
     count: usize,
     known_peers: usize,
@@ -92,9 +92,9 @@ fn world(
         let id = machine(number);
         let key = MeshKey::simulated(&id, 7);
         world.keys.insert(id.clone(), key);
-        let made = (IdempotencyKey(number as u64), BEGUN);
-        world.copies.insert(id.clone(), vec![made]);
-        world.copies.insert(id.child("host"), vec![made]);
+        let made = (IdempotencyKey(number as u64), START);
+        world.instances.insert(id.clone(), vec![made]);
+        world.instances.insert(id.child("host"), vec![made]);
         let spec = peer_spec(number, "before");
         let peer =
             MeshPeer::new(&id, &spec, key, MachineAddresses::default()).expect("a peer's spec");
@@ -115,11 +115,11 @@ fn drive(world: &mut TestWorld, plan: &Arc<Plan>) -> PlanSummary {
     executor.finished().expect("driven to its end").clone()
 }
 
-fn known(world: &TestWorld) -> PeerTable {
+fn journal_peers(world: &TestWorld) -> PeerTable {
     JournalState::replay(&world.journal).peers
 }
 
-/// The peers from which a machine's links were last made, if any were.
+/// The peers that were last sent to a machine's links, if any were.
 fn sent_peers(world: &TestWorld, number: usize) -> Option<PeerTable> {
     let target = machine(number).child("links");
     let last = world
@@ -129,13 +129,13 @@ fn sent_peers(world: &TestWorld, number: usize) -> Option<PeerTable> {
     Some(last.call.peers.clone())
 }
 
-fn calls(world: &TestWorld, number: usize, from: Time) -> usize {
+fn link_calls(world: &TestWorld, number: usize, from: Time) -> usize {
     let target = machine(number).child("links");
     let of = |made: &&super::world::LoggedCall| made.call.target == target && made.at >= from;
     world.calls.iter().filter(of).count()
 }
 
-/// Creating these peers takes the given milliseconds, and every other call 100.
+/// Creating these peers takes the given milliseconds, and every other call takes 100 ms.
 fn slow_peers(times: &'static [(usize, u64)]) -> impl FnMut(&Call, usize) -> CallResponse {
     move |call, _| {
         let is = |number: usize| call.target == machine(number).child("peer");
@@ -151,13 +151,17 @@ fn late_peer_updates_all_finished_links() {
     let mut world = world(3, 0, slow_peers(&[(2, 60_000)]));
     let summary = drive(&mut world, &plan(steps));
     assert_eq!(summary.to_string(), "6 done");
-    assert_eq!(known(&world).len(), 3);
+    assert_eq!(journal_peers(&world).len(), 3);
     for number in 0..3 {
-        assert_eq!(sent_peers(&world, number), Some(known(&world)), "{number}");
-        assert_eq!(calls(&world, number, after_secs(60)), 1, "{number}");
+        assert_eq!(
+            sent_peers(&world, number),
+            Some(journal_peers(&world)),
+            "{number}"
+        );
+        assert_eq!(link_calls(&world, number, after_secs(60)), 1, "{number}");
     }
     for number in 0..2 {
-        let early = calls(&world, number, BEGUN) - 1;
+        let early = link_calls(&world, number, START) - 1;
         assert!(
             (1..=2).contains(&early),
             "{number} has links before: {early}"
@@ -185,10 +189,14 @@ fn current_links_make_no_call_until_the_mesh_changes() {
     let state = JournalState::replay(&world.journal);
     let mut executor = executor(&grows, &more_machine_calls(), 1, &state);
     assert!(world.drive(&mut executor, &grows, &more_machine_calls(), None));
-    assert_eq!(known(&world).len(), 3);
+    assert_eq!(journal_peers(&world).len(), 3);
     for number in 0..2 {
-        assert_eq!(sent_peers(&world, number), Some(known(&world)), "{number}");
-        assert_eq!(calls(&world, number, BEGUN), 1, "{number}");
+        assert_eq!(
+            sent_peers(&world, number),
+            Some(journal_peers(&world)),
+            "{number}"
+        );
+        assert_eq!(link_calls(&world, number, START), 1, "{number}");
     }
 }
 
@@ -201,9 +209,13 @@ fn links_waiting_for_their_peer_get_later_mesh_changes() {
     ]);
     let mut world = world(2, 2, slow_peers(&[]));
     assert_eq!(drive(&mut world, &plan).to_string(), "3 done");
-    assert_eq!(known(&world)[&machine(0)].underlay, "other-network");
+    assert_eq!(journal_peers(&world)[&machine(0)].underlay, "other-network");
     for number in 0..2 {
-        assert_eq!(sent_peers(&world, number), Some(known(&world)), "{number}");
+        assert_eq!(
+            sent_peers(&world, number),
+            Some(journal_peers(&world)),
+            "{number}"
+        );
     }
 }
 
@@ -236,11 +248,11 @@ fn simultaneous_peers_cause_one_links_update() {
     let mut world = world(6, 1, slow_peers(times));
     drive(&mut world, &plan(steps));
     assert_eq!(
-        calls(&world, 0, BEGUN),
+        link_calls(&world, 0, START),
         2,
         "one for four peers, and one for the last"
     );
-    assert_eq!(sent_peers(&world, 0), Some(known(&world)));
+    assert_eq!(sent_peers(&world, 0), Some(journal_peers(&world)));
     let first = world
         .calls
         .iter()
@@ -248,7 +260,7 @@ fn simultaneous_peers_cause_one_links_update() {
     let first = first.expect("its links were updated");
     assert_eq!(first.call.peers.len(), 5);
     assert_eq!(
-        first.at.since(BEGUN),
+        first.at.since(START),
         Span::from_ms(1_100),
         "one second after the first peer"
     );
@@ -260,34 +272,34 @@ fn removed_peer_leaves_all_links() {
     machine_delete.kind = Kind::Machine;
     for delete in [machine_delete, host_delete(2)] {
         let title = delete.title();
-        for there in [true, false] {
+        for exists in [true, false] {
             let plan = plan(vec![
                 delete.clone(),
                 unchanged_links(0, &[]),
                 unchanged_links(1, &[]),
             ]);
             let mut world = world(3, 3, slow_peers(&[]));
-            if !there {
-                // It is deleted already, which counts as success.
-                world.copies.remove(&delete.resource);
+            if !exists {
+                // The resource is already deleted, which counts as success.
+                world.instances.remove(&delete.resource);
             }
             assert_eq!(drive(&mut world, &plan).to_string(), "3 done");
-            let rest: Vec<_> = known(&world).keys().cloned().collect();
+            let rest: Vec<_> = journal_peers(&world).keys().cloned().collect();
             assert_eq!(rest, [0, 1].map(machine), "{title}");
             for number in 0..2 {
                 assert_eq!(
                     sent_peers(&world, number),
-                    Some(known(&world)),
+                    Some(journal_peers(&world)),
                     "{title}: {number}"
                 );
-                assert_eq!(calls(&world, number, BEGUN), 1, "{title}: {number}");
+                assert_eq!(link_calls(&world, number, START), 1, "{title}: {number}");
             }
         }
     }
 }
 
-/// A peer with links for which other steps wait, and a second peer after ten seconds.
-fn awaited() -> Arc<Plan> {
+/// A plan with a peer whose links other steps wait for, and a second peer that joins after ten seconds.
+fn plan_awaiting_links() -> Arc<Plan> {
     let mut settled = step(machine(4), Verb::Create, provider("htz"), &[]);
     settled.settled = vec![1];
     plan(vec![
@@ -317,7 +329,7 @@ fn awaited_responses(first: Option<ErrorClass>, later: Option<ErrorClass>) -> Te
 #[test]
 fn failed_links_update_skips_no_other_step() {
     let mut world = awaited_responses(None, Some(ErrorClass::Invalid));
-    let summary = drive(&mut world, &awaited());
+    let summary = drive(&mut world, &plan_awaiting_links());
     let failed: Vec<_> = summary.failed.iter().map(|(title, _)| &**title).collect();
     assert_eq!(failed, ["create shop/cp/0/links"]);
     assert_eq!((summary.done, summary.skipped), (5, 0));
@@ -329,23 +341,23 @@ fn failed_links_update_skips_no_other_step() {
 #[test]
 fn repeated_links_update_releases_dependants_once() {
     let mut world = awaited_responses(None, None);
-    let summary = drive(&mut world, &awaited());
+    let summary = drive(&mut world, &plan_awaiting_links());
     assert_eq!(summary.to_string(), "6 done");
-    assert_eq!(calls(&world, 0, BEGUN), 2);
+    assert_eq!(link_calls(&world, 0, START), 2);
     let title = "create shop/cp/0/links";
-    let begun = |n: &&Notice| matches!(n, Notice::Started { step, .. } if step == title);
-    let times = world.notices.iter().filter(begun).count();
+    let is_start = |n: &&Notice| matches!(n, Notice::Started { step, .. } if step == title);
+    let times = world.notices.iter().filter(is_start).count();
     assert_eq!(times, 2, "each update has its own time");
 }
 
 #[test]
 fn cancel_ends_pending_links_updates() {
-    // The second peer is there at 10 s, and the links are updated from 11 s to 11.4 s.
+    // The second peer joins at 10 s, and the links are updated from 11 s to 11.4 s.
     for (cancel_ms, done, skipped) in [(10_500, 5, 1), (11_200, 6, 0)] {
-        // The error of the first call is over, and must not fail the step.
+        // The first call's error has been resolved, and must not fail the step.
         let mut world = awaited_responses(Some(ErrorClass::Retryable), None);
-        world.cancel_at = Some(BEGUN + Span::from_ms(cancel_ms));
-        let summary = drive(&mut world, &awaited());
+        world.cancel_at = Some(START + Span::from_ms(cancel_ms));
+        let summary = drive(&mut world, &plan_awaiting_links());
         assert!(summary.cancelled);
         assert_eq!(summary.failed, [], "{cancel_ms}");
         assert_eq!(
@@ -372,7 +384,7 @@ fn journal_records_each_created_peer() {
         peer(1, Verb::Create, "b", &[]),
     ]);
     let mut world = world(2, 0, slow_peers(&[]));
-    assert!(drive(&mut world, &plan).complete());
+    assert!(drive(&mut world, &plan).is_complete());
     let text: Vec<_> = world.journal.iter().map(serde_json::to_string).collect();
     let read = text
         .into_iter()
@@ -391,7 +403,7 @@ fn journal_records_each_created_peer() {
     assert_eq!(peers[&machine(1)].public, None);
 }
 
-/// A random plan: it creates, updates, keeps or removes each machine.
+/// A random plan that creates, updates, keeps or removes each machine.
 fn random_plan(shape: &[(u8, bool)], known_peers: usize) -> Arc<Plan> {
     let mut steps: Vec<Step> = Vec::new();
     for (number, (choice, chained)) in shape.iter().enumerate() {
@@ -437,13 +449,13 @@ proptest! {
         let plan = random_plan(&shape, known_peers);
         let mut world = world(shape.len(), known_peers, random_responses(seed, errors_percent, true));
         world.cancel_at = cancel.map(after_secs);
-        let before = known(&world);
+        let before = journal_peers(&world);
         let mut executor = executor(&plan, &limits(), seed, &initialised());
         prop_assert!(world.drive(&mut executor, &plan, &limits(), None));
         let summary = executor.finished().expect("driven to its end").clone();
         let total = summary.done as usize + summary.failed.len() + summary.skipped as usize;
         prop_assert_eq!(total, plan.steps.len());
-        let known = known(&world);
+        let known = journal_peers(&world);
         for peer in known.values() {
             let made = world.keys.get(&peer.machine);
             prop_assert!(made.is_none_or(|key| *key == peer.key), "{}", peer.machine);
@@ -451,7 +463,7 @@ proptest! {
         if summary.cancelled {
             return Ok(());
         }
-        // Links that fail in an update have released their dependants before.
+        // Links that fail in a repeated update have already released their dependants.
         let mut passed: Vec<bool> = Vec::new();
         for step in &plan.steps {
             let title = step.title();

@@ -12,8 +12,8 @@ use quorate_model::call::{AdapterId, ApiError, Call, ErrorClass, Verb};
 use quorate_model::random::Seed;
 use std::sync::Arc;
 
-/// A plan of creations. Each step has an adapter and bits: the lower half are the earlier steps it
-/// needs, the upper half those whose end it waits for.
+/// A plan of creations. Each step has an adapter and a bit mask: the lower half selects the earlier steps that must
+/// succeed, and the upper half those that only have to finish.
 fn graph(shape: &[(u8, u32)]) -> Arc<Plan> {
     let steps = shape.iter().enumerate().map(|(index, (adapter, bits))| {
         let adapter = match adapter % 3 {
@@ -31,7 +31,7 @@ fn graph(shape: &[(u8, u32)]) -> Arc<Plan> {
     plan(steps.collect())
 }
 
-/// Random responses with a percentage of errors. If `hard` is set, some of them are final.
+/// Random responses with a percentage of errors. If `hard` is set, some of the errors are permanent.
 pub(super) fn random_responses(
     seed: u64,
     errors_percent: u64,
@@ -67,8 +67,12 @@ pub(super) fn random_responses(
     }
 }
 
-/// Asserts that every step ended once, and was skipped exactly if an earlier one failed.
-fn check_ends(plan: &Plan, world: &TestWorld, summary: &PlanSummary) -> Result<(), TestCaseError> {
+/// Asserts that every step finished once, and was skipped if and only if a dependency failed.
+fn check_outcomes(
+    plan: &Plan,
+    world: &TestWorld,
+    summary: &PlanSummary,
+) -> Result<(), TestCaseError> {
     let finished = |title: &str| {
         let hit = |n: &&Notice| matches!(n, Notice::Finished { step, .. } if step == title);
         world.notices.iter().filter(hit).count()
@@ -100,11 +104,11 @@ fn check_ends(plan: &Plan, world: &TestWorld, summary: &PlanSummary) -> Result<(
         }
         good.push(done == 1);
     }
-    let doubts = JournalState::replay(&world.journal).in_flight;
+    let in_flight = JournalState::replay(&world.journal).in_flight;
     for (step, good) in plan.steps.iter().zip(&good) {
-        let doubted = doubts.contains_key(&step.resource);
+        let is_unknown = in_flight.contains_key(&step.resource);
         prop_assert!(
-            !(*good && doubted),
+            !(*good && is_unknown),
             "{} is done without a certain result",
             step.resource
         );
@@ -139,10 +143,10 @@ proptest! {
         let mut executor = executor(&plan, &limits, seed, &initialised());
         prop_assert!(world.drive(&mut executor, &plan, &limits, None));
         let summary = executor.finished().expect("driven to its end");
-        check_ends(&plan, &world, summary)?;
+        check_outcomes(&plan, &world, summary)?;
         for step in &plan.steps {
-            let copies = world.copies.get(&step.resource).map_or(0, Vec::len);
-            prop_assert!(copies <= 1, "{} copies of {}", copies, step.resource);
+            let instances = world.instances.get(&step.resource).map_or(0, Vec::len);
+            prop_assert!(instances <= 1, "{} copies of {}", instances, step.resource);
         }
         let ended = matches!(
             world.journal.last(),
@@ -163,8 +167,8 @@ proptest! {
         prop_assert!(run() == run());
     }
 
-    /// No error is final, so a later run can always complete the work. Without idempotency keys
-    /// (`keyed` is false), only the check before a repetition prevents duplicates.
+    /// No error is permanent, so a later run can always complete the work. Without idempotency keys (`keyed` is false),
+    /// only the existence check before a retry prevents duplicates.
     #[test]
     fn crash_at_any_entry_creates_no_duplicates(
         shape in prop::collection::vec((any::<u8>(), any::<u32>()), 1..7),
@@ -190,40 +194,40 @@ proptest! {
                 let mut executor = executor(&plan, &limits, seed, &state);
                 world.drive(&mut executor, &plan, &limits, crash.take());
                 recover(&mut world);
-                plan = rest(&whole, &world);
+                plan = remaining_steps(&whole, &world);
                 if plan.is_empty() {
                     break;
                 }
             }
             prop_assert!(plan.is_empty(), "all work is done");
             for step in &whole.steps {
-                let copies = world.copies.get(&step.resource).map_or(0, Vec::len);
-                prop_assert_eq!(copies, 1, "copies of {} after {:?}", &step.resource, crash);
+                let instances = world.instances.get(&step.resource).map_or(0, Vec::len);
+                prop_assert_eq!(instances, 1, "copies of {} after {:?}", &step.resource, crash);
             }
         }
     }
 }
 
-/// What an engine does first after a crash: it confirms resources that exist.
+/// Confirms the resources that exist, as an engine does first after a crash.
 fn recover(world: &mut TestWorld) {
     let state = JournalState::replay(&world.journal);
-    let entries = state.confirmations(|id| world.shows(id));
+    let entries = state.confirmations(|id| world.is_visible(id));
     world.journal.extend(entries);
 }
 
 /// The steps whose resources do not exist yet.
-fn rest(whole: &Plan, world: &TestWorld) -> Arc<Plan> {
-    let mut place: Vec<Option<u32>> = Vec::new();
+fn remaining_steps(whole: &Plan, world: &TestWorld) -> Arc<Plan> {
+    let mut new_index: Vec<Option<u32>> = Vec::new();
     let mut steps: Vec<Step> = Vec::new();
     for step in &whole.steps {
-        if world.shows(&step.resource) {
-            place.push(None);
+        if world.is_visible(&step.resource) {
+            new_index.push(None);
             continue;
         }
-        place.push(Some(steps.len() as u32));
+        new_index.push(Some(steps.len() as u32));
         let mut step = step.clone();
         for list in [&mut step.after, &mut step.settled] {
-            *list = list.iter().filter_map(|b| place[*b as usize]).collect();
+            *list = list.iter().filter_map(|b| new_index[*b as usize]).collect();
         }
         steps.push(step);
     }

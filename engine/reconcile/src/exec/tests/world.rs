@@ -1,5 +1,5 @@
-//! A simulated world of a few maps. It carries out effects by the seam's contract, and checks that
-//! the executor keeps its half. It sees effects only, never the executor's own state.
+//! A minimal simulated world, made of a few maps. It executes effects according to the seam's contract, and checks that
+//! the executor keeps its side of it. It sees only effects, never the executor's own state.
 
 mod effects;
 
@@ -20,13 +20,13 @@ use std::sync::Arc;
 /// What happens to a call.
 #[derive(Debug, Clone)]
 pub(super) enum CallResponse {
-    /// Done and answered after this time.
+    /// The call takes effect and returns after this time.
     Done(Span),
-    /// Not done, and answered with this error.
+    /// The call has no effect, and returns this error.
     Error(Span, ApiError),
-    /// Done after this time, and the answer is lost.
+    /// The call takes effect after this time, but the response is lost.
     DoneAndLost(Span),
-    /// Neither done nor answered.
+    /// The call has no effect, and gets no response.
     Lost,
 }
 
@@ -34,7 +34,7 @@ pub(super) fn error(class: ErrorClass) -> CallResponse {
     CallResponse::Error(Span::from_ms(300), ApiError::new(class, "simulated"))
 }
 
-pub(super) fn fine() -> CallResponse {
+pub(super) fn success() -> CallResponse {
     CallResponse::Done(Span::from_ms(500))
 }
 
@@ -42,9 +42,9 @@ pub(super) fn fine() -> CallResponse {
 enum TestWorldEvent {
     Wake,
     Cancel,
-    Answer(CallId, CallResult),
+    Response(CallId, CallResult),
     Finish(CallId, Arc<Call>),
-    FinishSilently(Arc<Call>),
+    FinishWithoutResponse(Arc<Call>),
 }
 
 #[derive(Debug, Clone)]
@@ -59,22 +59,21 @@ type ResponseScript = Box<dyn FnMut(&Call, usize) -> CallResponse>;
 pub(super) struct TestWorld {
     pub(super) now: Time,
     sequence: u64,
-    /// Each event with the number of the executor that it is for.
+    /// Each event, with the generation of the executor that it is for.
     queue: BTreeMap<(Time, u64), (u32, TestWorldEvent)>,
-    life: u32,
+    generation: u32,
     responses: ResponseScript,
-    /// All copies that were created, with key and time.
-    pub(super) copies: BTreeMap<ResourceId, Vec<(IdempotencyKey, Time)>>,
-    /// Resources with one of our names that are not ours.
+    /// All instances of each resource that were created, each with its key and creation time.
+    pub(super) instances: BTreeMap<ResourceId, Vec<(IdempotencyKey, Time)>>,
+    /// Resources that have one of the cluster's names, but do not belong to it.
     pub(super) foreign: BTreeSet<ResourceId>,
     pub(super) members: Vec<MemberView>,
-    /// What the cluster shows at a time, besides its members.
+    /// What the cluster reports at a given time, apart from its members.
     pub(super) cluster: Box<dyn Fn(Time) -> ClusterView>,
     /// Keys of mesh interfaces, which machines keep until they are deleted.
     pub(super) keys: BTreeMap<ResourceId, MeshKey>,
-    /// The lowest failure tolerance that etcd ever had.
-    pub(super) worst: i64,
-    /// How late new resources are shown.
+    pub(super) min_tolerance: i64,
+    /// How long it takes for a new resource to become visible.
     pub(super) lag: Span,
     /// Whether a repeated key creates nothing new.
     pub(super) keyed: bool,
@@ -105,14 +104,14 @@ impl TestWorld {
             now: Time(1_000_000_000),
             sequence: 0,
             queue: BTreeMap::new(),
-            life: 0,
+            generation: 0,
             responses: Box::new(responses),
-            copies: BTreeMap::new(),
+            instances: BTreeMap::new(),
             foreign: BTreeSet::new(),
             members: Vec::new(),
             cluster: Box::new(|_| ClusterView::default()),
             keys: BTreeMap::new(),
-            worst: i64::MAX,
+            min_tolerance: i64::MAX,
             lag: Span::ZERO,
             keyed: true,
             cancel_at: None,
@@ -134,8 +133,8 @@ impl TestWorld {
         }
     }
 
-    /// Drives an executor to its end, or until the journal has `crash` entries. Calls in flight
-    /// still take effect then, without an answer. Returns whether the executor ended.
+    /// Drives an executor until it finishes, or until the journal has `crash` entries. After a crash, calls in flight
+    /// still take effect, without a response. Returns whether the executor finished.
     pub(super) fn drive(
         &mut self,
         executor: &mut Executor,
@@ -144,9 +143,9 @@ impl TestWorld {
         crash: Option<usize>,
     ) -> bool {
         let mut state = JournalState::replay(&self.journal);
-        // A restarted engine would apply the same entries: each of them once is enough.
+        // A restarted engine would apply the same entries, so applying each of them once is enough.
         let (mut replayed, mut known) = (state.clone(), self.journal.len());
-        self.life += 1;
+        self.generation += 1;
         self.announced.clear();
         self.succeeded.clear();
         self.in_flight.clear();
@@ -155,14 +154,14 @@ impl TestWorld {
         self.open.clear();
         self.wake = None;
         if let Some(at) = self.cancel_at {
-            self.later(at, TestWorldEvent::Cancel);
+            self.schedule(at, TestWorldEvent::Cancel);
         }
-        let mut input = Some(ExecutorInput::Begin);
+        let mut input = Some(ExecutorInput::Start);
         for _ in 0..200_000 {
             if let Some(input) = input.take() {
                 let mut out = Vec::new();
                 executor.handle(self.now, input, &mut state, &mut out);
-                if !self.carry_out(out, plan, limits, crash) {
+                if !self.execute(out, plan, limits, crash) {
                     return false;
                 }
                 let recorded = self.journal[known..].iter();
@@ -179,27 +178,27 @@ impl TestWorld {
                     return true;
                 }
             }
-            let ((at, _), (life, event)) = self
+            let ((at, _), (generation, event)) = self
                 .queue
                 .pop_first()
                 .expect("a plan that has not ended waits for something");
             assert!(at >= self.now, "time does not go back");
             self.now = at;
-            input = self.handle(life, event);
+            input = self.handle(generation, event);
         }
         panic!("the executor makes no progress");
     }
 
-    /// Lets all calls in flight take effect, without an answer.
-    pub(super) fn come_to_rest(&mut self) {
-        self.life += 1;
-        while let Some(((at, _), (life, event))) = self.queue.pop_first() {
+    /// Lets all calls in flight take effect, without a response.
+    pub(super) fn flush_calls(&mut self) {
+        self.generation += 1;
+        while let Some(((at, _), (generation, event))) = self.queue.pop_first() {
             self.now = at;
-            self.handle(life, event);
+            self.handle(generation, event);
         }
     }
 
-    fn carry_out(
+    fn execute(
         &mut self,
         effects: Vec<Effect>,
         plan: &Plan,
@@ -233,7 +232,7 @@ impl TestWorld {
                     let earlier = |asked: Time| at < asked || asked <= self.now;
                     assert!(self.wake.is_none_or(earlier), "only an earlier wake-up");
                     self.wake = Some(at);
-                    self.later(at, TestWorldEvent::Wake);
+                    self.schedule(at, TestWorldEvent::Wake);
                 }
                 Effect::Notify(notice) => self.notices.push(notice),
                 Effect::Done(_) => panic!("an executor does not end the engine"),
@@ -266,7 +265,7 @@ impl TestWorld {
                 let ends = if step.settled.is_empty() {
                     Vec::new()
                 } else {
-                    self.ends(plan)
+                    self.finished_steps(plan)
                 };
                 for before in &step.settled {
                     let title = plan.steps[*before as usize].title();
@@ -311,9 +310,9 @@ impl TestWorld {
         }
     }
 
-    /// Which steps have ended, by their notices. A step is skipped as soon as one that it needs has
+    /// Which steps have finished, according to their notices. A step is skipped as soon as one of its dependencies has
     /// failed or was skipped.
-    fn ends(&self, plan: &Plan) -> Vec<bool> {
+    fn finished_steps(&self, plan: &Plan) -> Vec<bool> {
         let mut bad: Vec<bool> = Vec::new();
         let mut ends: Vec<bool> = Vec::new();
         for step in &plan.steps {
@@ -346,52 +345,53 @@ impl TestWorld {
         let last = deadline.since(self.now);
         match response {
             CallResponse::Done(span) if span < last => {
-                self.later(self.now + span, TestWorldEvent::Finish(id, call));
+                self.schedule(self.now + span, TestWorldEvent::Finish(id, call));
             }
             CallResponse::Error(span, error) if span < last => {
-                self.later(self.now + span, TestWorldEvent::Answer(id, Err(error)));
+                self.schedule(self.now + span, TestWorldEvent::Response(id, Err(error)));
             }
             CallResponse::DoneAndLost(span) | CallResponse::Done(span) => {
-                self.later(self.now + span, TestWorldEvent::FinishSilently(call));
-                self.later(deadline, TestWorldEvent::Answer(id, lost()));
+                self.schedule(self.now + span, TestWorldEvent::FinishWithoutResponse(call));
+                self.schedule(deadline, TestWorldEvent::Response(id, lost()));
             }
             CallResponse::Lost | CallResponse::Error(..) => {
-                self.later(deadline, TestWorldEvent::Answer(id, lost()));
+                self.schedule(deadline, TestWorldEvent::Response(id, lost()));
             }
         }
     }
 
-    fn later(&mut self, at: Time, event: TestWorldEvent) {
+    fn schedule(&mut self, at: Time, event: TestWorldEvent) {
         self.sequence += 1;
-        self.queue.insert((at, self.sequence), (self.life, event));
+        self.queue
+            .insert((at, self.sequence), (self.generation, event));
     }
 
-    fn handle(&mut self, life: u32, event: TestWorldEvent) -> Option<ExecutorInput> {
-        let living = life == self.life;
+    fn handle(&mut self, generation: u32, event: TestWorldEvent) -> Option<ExecutorInput> {
+        let is_current = generation == self.generation;
         match event {
             TestWorldEvent::Wake => {
-                if living && self.wake == Some(self.now) {
+                if is_current && self.wake == Some(self.now) {
                     self.wake = None;
                 }
                 Some(ExecutorInput::Wake)
             }
-            TestWorldEvent::Cancel => living.then(|| {
+            TestWorldEvent::Cancel => is_current.then(|| {
                 self.cancelled = true;
                 ExecutorInput::Cancel
             }),
-            TestWorldEvent::FinishSilently(call) => {
-                let _unheard = self.take_effect(&call);
+            TestWorldEvent::FinishWithoutResponse(call) => {
+                let _lost_response = self.take_effect(&call);
                 None
             }
             TestWorldEvent::Finish(id, call) => {
                 let outcome = self.take_effect(&call);
-                living.then(|| self.tell(id, outcome))
+                is_current.then(|| self.respond(id, outcome))
             }
-            TestWorldEvent::Answer(id, outcome) => living.then(|| self.tell(id, outcome)),
+            TestWorldEvent::Response(id, outcome) => is_current.then(|| self.respond(id, outcome)),
         }
     }
 
-    fn tell(&mut self, call: CallId, outcome: CallResult) -> ExecutorInput {
+    fn respond(&mut self, call: CallId, outcome: CallResult) -> ExecutorInput {
         let (adapter, deadline) = self.open.remove(&call).expect("one answer a call");
         assert!(self.now <= deadline, "answered by its deadline");
         *self.in_flight.get_mut(&adapter).expect("it flew") -= 1;
@@ -417,11 +417,11 @@ impl TestWorld {
                 }
             }
         }
-        ExecutorInput::Answer { call, outcome }
+        ExecutorInput::Response { call, outcome }
     }
 }
 
-/// Of such a step nothing is heard unless the mesh changes.
+/// Such a step produces no notice unless the mesh changes.
 fn unchanged_links(step: &Step) -> bool {
     step.until == Some(WaitCondition::MeshChanged)
 }

@@ -1,6 +1,6 @@
 //! Calls and their idempotency keys.
 //!
-//! Keys follow from the journal's state, so a repeated call carries the key of the one before.
+//! Keys are derived from the journal state, so a repeated call carries the same key as the previous attempt.
 
 use super::{EntryCheck, JournalState, ensure};
 use crate::journal::JournalEntry;
@@ -54,12 +54,12 @@ impl JournalState {
         Ok(())
     }
 
-    /// Ends a call without a certain result. For an adopted cluster no call is known.
+    /// Records the success of a call whose result was unknown. In an adopted cluster there is no such call.
     pub(super) fn confirm(&mut self, resource: &ResourceId, verb: Verb) -> EntryCheck {
         let machine = resource.machine();
         let prepares = verb == Verb::Create && *resource == machine.child("host");
-        let known = self.incarnations.contains_key(resource)
-            && !(prepares && self.lacks_preparation(&machine));
+        let known =
+            self.incarnations.contains_key(resource) && !(prepares && self.is_unprepared(&machine));
         if known || self.in_flight.contains_key(resource) {
             return self.finish_call(resource, verb, &Ok(()));
         }
@@ -67,9 +67,9 @@ impl JournalState {
         Ok(())
     }
 
-    /// Whether we have created a machine, and no call has prepared it or may still do so.
+    /// Whether Quorate has created a machine, and no call has prepared it or may still do so.
     #[must_use]
-    pub fn lacks_preparation(&self, machine: &ResourceId) -> bool {
+    pub fn is_unprepared(&self, machine: &ResourceId) -> bool {
         self.created.contains(machine)
             && !self.prepared.contains(machine)
             && !self.in_flight.contains_key(machine)
@@ -104,9 +104,9 @@ impl JournalState {
         *self.incarnations.entry(resource.clone()).or_default() += 1;
     }
 
-    /// The idempotency key for the next call of `verb` on a resource. It changes when a change of
-    /// the resource has certainly succeeded. So a call repeated after a crash has the same key, and
-    /// a resource created again after its removal has another one.
+    /// The idempotency key for the next call of `verb` on a resource. It changes whenever a change of the resource is
+    /// known to have succeeded. So a call that is repeated after a crash has the same key, and a resource that is
+    /// created again after its removal has a different one.
     ///
     /// # Panics
     /// If the journal is empty.
@@ -128,8 +128,8 @@ impl JournalState {
         })
     }
 
-    /// Entries for resources that exist, although their creation has no certain result. Without
-    /// them, a later creation would have the same key, and do nothing.
+    /// Returns entries for resources that exist although the result of their creation is unknown. Without these
+    /// entries, a later creation would have the same key, and do nothing.
     #[must_use]
     pub fn confirmations(&self, exists: impl Fn(&ResourceId) -> bool) -> Vec<JournalEntry> {
         self.in_flight

@@ -1,4 +1,4 @@
-//! The runs of a state, by which machines tell it from an older one and from a copy.
+//! Run serial numbers. Machines record them, which distinguishes this state from an older one or from a copy.
 
 use super::{EntryCheck, JournalState, ensure};
 use quorate_model::call::StateSerial;
@@ -21,14 +21,14 @@ impl JournalState {
         self.plans.clear();
     }
 
-    /// The serial of the last run; none before the first one.
+    /// The serial number of the last run, or `None` before the first run.
     #[must_use]
     pub fn serial(&self) -> Option<StateSerial> {
         let (&run, &plan) = self.plans.last_key_value()?;
         Some(StateSerial { run, plan })
     }
 
-    /// Whether this state has made the run, or has adopted it.
+    /// Whether this state has executed or adopted the run.
     #[must_use]
     pub fn has_run(&self, serial: StateSerial) -> bool {
         let own = self.plans.get(&serial.run);

@@ -1,4 +1,4 @@
-//! The certificate authorities in the journal, and how they are stored.
+//! Tests of the CAs in the journal, and of how they are stored.
 
 use super::*;
 use quorate_model::call::{CertificateHash, ClusterCa};
@@ -37,7 +37,7 @@ fn announced_ca_replaces_the_pinned_one() {
         (state.ca, state.next_ca)
     };
     assert_eq!(known(&journal), (Some(ca(1)), Some(ca(2))));
-    // The control plane that had made them was lost before others got them.
+    // The control plane node that created the announced CAs was lost before the others got them.
     journal.push(announced(3));
     journal.push(pinned(1));
     assert_eq!(known(&journal), (Some(ca(1)), Some(ca(3))));

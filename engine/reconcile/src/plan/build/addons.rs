@@ -1,4 +1,4 @@
-//! Add-ons: applies them in order, and names what stays in the cluster. No plan deletes an add-on.
+//! Add-ons: applies them in order, and lists what is left behind in the cluster. No plan deletes an add-on.
 
 mod consequences;
 
@@ -17,7 +17,7 @@ const NEW_DIGEST: &str = "unchanged; records its digest without the files that H
 
 impl PlanBuilder<'_> {
     /// Applies each add-on that has not become ready with its current spec.
-    pub(super) fn addons(&mut self, init: Option<StepRef>) {
+    pub(super) fn plan_addons(&mut self, init: Option<StepRef>) {
         if !self.cluster_usable(init) {
             return;
         }
@@ -67,7 +67,7 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Why an add-on is not applied now.
+    /// Why an add-on cannot be applied now.
     fn addon_obstacle(&self, id: &ResourceId, fingerprint: u64) -> Option<String> {
         if let Some(cause) = self.cluster().and_then(|it| it.addons.unknown.as_ref()) {
             return Some(format!("the state of the add-on is unknown: {cause}"));
@@ -79,14 +79,14 @@ impl PlanBuilder<'_> {
         if let Some(failure) = failure.filter(|it| it.fingerprint == fingerprint) {
             return Some(failure.reason.clone());
         }
-        let needs = self.desired.needs(id);
-        let mut blocked = self.draft.held.iter().map(|it| &it.resource);
+        let needs = self.desired.dependencies(id);
+        let mut blocked = self.draft.blocked.iter().map(|it| &it.resource);
         let name = blocked.find(|it| needs.contains(it))?.addon_name()?;
         Some(format!("the add-on {name} must be ready first"))
     }
 }
 
-/// Why it is unknown whether the file of a built-in add-on has changed.
+/// If the file of a built-in add-on cannot be read, explains why it is unknown whether the add-on has changed.
 fn unreadable_file(desired: &Desired, addon: &AddonSpec) -> Option<String> {
     let kubernetes = desired.topology.manifest.spec.kubernetes.as_ref()?;
     let settings = kubernetes.builtin(addon.builtin?)?;
@@ -96,19 +96,19 @@ fn unreadable_file(desired: &Desired, addon: &AddonSpec) -> Option<String> {
     ))
 }
 
-/// The desired add-ons, each after those that it needs.
+/// The desired add-ons, each after its dependencies.
 fn addons_in_order(desired: &Desired) -> Vec<(&ResourceId, &AddonSpec)> {
     let addons = desired.resources().filter_map(|it| match &it.spec {
         ResourceSpec::Addon(addon) => Some((&it.id, addon)),
         _ => None,
     });
     let mut addons: Vec<_> = addons.collect();
-    addons.sort_by_cached_key(|(id, _)| desired.needs(id).len());
+    addons.sort_by_cached_key(|(id, _)| desired.dependencies(id).len());
     addons
 }
 
-/// Whether an add-on waits for the end of a step. Built-in add-ons only need nodes with their registries and kubelet
-/// settings, so they start while control plane nodes still join. Those of the user may need any service of the
+/// Whether an add-on waits for a step to finish. Built-in add-ons only need nodes with their registries and kubelet
+/// settings, so they start while control plane nodes are still joining. The user's add-ons may need any service of the
 /// cluster, and their admission webhooks could reject what those steps write.
 fn waits_for(addon: &AddonSpec, step: &Step) -> bool {
     match (step.verb, step.kind) {
@@ -127,7 +127,7 @@ fn waits_for(addon: &AddonSpec, step: &Step) -> bool {
     }
 }
 
-/// The resource of a step, which allows the adapter to prune exactly the objects that the plan names.
+/// Returns the step's resource, extended so that the adapter may prune exactly the objects that the plan names.
 fn with_deletions(resource: &Arc<Resource>, preview: Option<&ChartPreview>) -> Arc<Resource> {
     let mut resource = Arc::clone(resource);
     if let Some(preview) = preview
@@ -138,7 +138,7 @@ fn with_deletions(resource: &Arc<Resource>, preview: Option<&ChartPreview>) -> A
     resource
 }
 
-/// The add-ons and the objects that are in the cluster, and no longer in the manifest.
+/// The add-ons and objects that are still in the cluster, but no longer in the manifest.
 pub(super) fn left_in_cluster(desired: &Desired, observed: &Observation) -> Vec<BlockedResource> {
     let manifest = &desired.topology.manifest;
     let Some(addons) = observed.cluster().map(|it| &it.addons) else {
@@ -148,14 +148,14 @@ pub(super) fn left_in_cluster(desired: &Desired, observed: &Observation) -> Vec<
         let resource = ResourceId::addon(&manifest.metadata.name, name);
         let reason = match desired.get(&resource) {
             Some(_) => Vec::from_iter(addons.leftovers(name, &manifest.spec.addons)).join(", "),
-            None => left_addon(manifest, name),
+            None => describe_leftover(manifest, name),
         };
         (!reason.is_empty()).then_some(BlockedResource::new(resource, reason))
     });
     left.collect()
 }
 
-fn left_addon(manifest: &Manifest, name: &str) -> String {
+fn describe_leftover(manifest: &Manifest, name: &str) -> String {
     let kubernetes = manifest.spec.kubernetes.as_ref();
     let warning = match Builtin::named(name) {
         Some(Builtin::MetricsServer) if !kubernetes.is_some_and(requests_serving_certificates) => {

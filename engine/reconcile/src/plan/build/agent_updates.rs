@@ -51,11 +51,15 @@ impl PlanBuilder<'_> {
         if !self.draft.is_empty() {
             return Some("after the other changes".to_owned());
         }
-        if let Some(node) = topology.nodes.iter().find(|it| !self.machine_works(it)) {
+        if let Some(node) = topology
+            .nodes
+            .iter()
+            .find(|it| !self.is_machine_healthy(it))
+        {
             return Some(format!("once {} is healthy", node.id));
         }
-        let lacks_member =
+        let has_unhealthy_member =
             topology.manifest.spec.kubernetes.is_some() && !self.all_members_healthy();
-        lacks_member.then(|| "once every etcd member is healthy".to_owned())
+        has_unhealthy_member.then(|| "once every etcd member is healthy".to_owned())
     }
 }

@@ -1,8 +1,7 @@
-//! The lists of backends of API proxies and load balancers. An old backend stays in a list until its successor
-//! works.
+//! The backend lists of API proxies and load balancers. An old backend stays in a list until its replacement works.
 //!
-//! So a proxy can get two lists in one plan: first one with old and new backends, and after the joins one without
-//! the old ones. A list may name backends that do not run yet, because a proxy finds out which of them answer.
+//! So a proxy can get two lists in one plan: first a list with old and new backends, and after the joins a list without
+//! the old ones. A list may include backends that are not running yet, because a proxy checks their health.
 
 use super::PlanBuilder;
 use crate::plan::draft::StepRef;
@@ -13,38 +12,38 @@ use quorate_model::resource::{
 };
 use std::sync::Arc;
 
-/// The steps that lead traffic away from old machines.
+/// The steps that route traffic away from old machines.
 #[derive(Default)]
 pub(super) struct Rerouting {
-    /// Updates of lists: no machine is removed before they have ended.
+    /// The updates of backend lists. No machine is removed before they have finished.
     pub(super) updates: Vec<StepRef>,
-    /// The lists that follow once new backends work.
-    second_lists: Vec<SecondList>,
-    /// Lists for load balancers that are replaced together with all backends of a port.
-    leaving_balancers: Vec<Arc<Resource>>,
+    /// The lists that are installed once the new backends work.
+    final_lists: Vec<FinalList>,
+    /// Lists for old load balancers that are replaced together with all backends of a listener.
+    old_balancer_lists: Vec<Arc<Resource>>,
 }
 
-struct SecondList {
+struct FinalList {
     resource: Arc<Resource>,
-    /// The step that installs the first list, unless the machine has that.
+    /// The step that installs the first list, unless the machine already has it.
     first: Option<StepRef>,
-    /// The workers that have to join before.
+    /// The joins of worker nodes that must succeed first.
     joins: Vec<StepRef>,
-    /// Whether it drops API servers, so that all new control planes have to join before.
+    /// Whether the list drops API servers, in which case all new control plane nodes must join first.
     drops_api_servers: bool,
 }
 
 /// The old backends of a list.
 #[derive(Default)]
 struct OldBackends {
-    /// They stay in this plan.
+    /// Backends that stay throughout this plan.
     kept: Vec<ProxyBackend>,
-    /// They go after their successors have joined.
+    /// Backends that are dropped after their replacements have joined.
     replaced: Vec<ProxyBackend>,
 }
 
 impl OldBackends {
-    /// The first list and the last one, each in order of machine.
+    /// The first list and the final list, each sorted by machine.
     fn lists(&self, desired: &[ProxyBackend]) -> [Vec<ProxyBackend>; 2] {
         let last = [desired, &self.kept].concat();
         [[&last[..], &self.replaced].concat(), last].map(|mut list| {
@@ -55,8 +54,8 @@ impl OldBackends {
 }
 
 impl PlanBuilder<'_> {
-    /// Installs and updates the API proxy of every node, also of those that leave: a drain needs their kubelet.
-    pub(super) fn api_proxies(&mut self, rerouting: &mut Rerouting) {
+    /// Installs and updates the API proxy of every node, including nodes being removed, whose kubelet a drain needs.
+    pub(super) fn plan_api_proxies(&mut self, rerouting: &mut Rerouting) {
         let nodes = self.desired.topology.nodes.iter();
         let ids = nodes.map(|node| node.id.child("api-proxy"));
         let mut proxies: Vec<_> = ids
@@ -78,12 +77,12 @@ impl PlanBuilder<'_> {
                 servers,
             }
         });
-        proxies.extend(self.leaving_proxies(&first));
-        let (fingerprint, is_blind) = (first.fingerprint(), self.may_miss_an_api_server());
+        proxies.extend(self.undesired_proxies(&first));
+        let (fingerprint, is_uncertain) = (first.fingerprint(), self.may_miss_an_api_server());
         for proxy in proxies {
             let machine = proxy.id.machine();
             let installed = self.observed.installed(&machine, Kind::ApiProxy);
-            if is_blind && installed.is_some_and(|installed| installed != fingerprint) {
+            if is_uncertain && installed.is_some_and(|installed| installed != fingerprint) {
                 let why =
                     "will be updated once the cluster is reachable and reports its API servers";
                 self.draft.block(&proxy.id, why);
@@ -92,7 +91,7 @@ impl PlanBuilder<'_> {
             let step = self.install_as((&with_spec(&proxy, &first), fingerprint), None);
             rerouting.updates.extend(self.if_update(step));
             if first != last && !self.is_blocked(&machine) {
-                rerouting.second_lists.push(SecondList {
+                rerouting.final_lists.push(FinalList {
                     resource: with_spec(&proxy, &last),
                     first: step,
                     joins: Vec::new(),
@@ -102,18 +101,18 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Installs and updates load balancers. An update waits until its new backends have joined or failed: a lost
-    /// backend must not delay the others.
-    pub(super) fn load_balancers(&mut self, rerouting: &mut Rerouting) {
+    /// Installs and updates load balancers. An update waits until its new backends have either joined or failed, so
+    /// that a lost backend does not block the others.
+    pub(super) fn plan_load_balancers(&mut self, rerouting: &mut Rerouting) {
         let topology = Arc::clone(&self.desired.topology);
         for node in topology.with_role(Role::LoadBalancer) {
             if !self.is_blocked(&node.id) {
-                self.load_balancer(self.desired(&node.id.child("balancer")), rerouting);
+                self.plan_load_balancer(self.desired(&node.id.child("balancer")), rerouting);
             }
         }
     }
 
-    fn load_balancer(&mut self, desired: &Arc<Resource>, rerouting: &mut Rerouting) {
+    fn plan_load_balancer(&mut self, desired: &Arc<Resource>, rerouting: &mut Rerouting) {
         let ResourceSpec::LoadBalancer { forwards } = &desired.spec else {
             panic!("{} is a load balancer", desired.id)
         };
@@ -143,7 +142,7 @@ impl PlanBuilder<'_> {
                 if joins.is_empty() {
                     let why = format!(
                         "will be updated once a backend of {} is healthy",
-                        forward.role
+                        forward.listener
                     );
                     return self.draft.block(&desired.id, why);
                 }
@@ -164,10 +163,10 @@ impl PlanBuilder<'_> {
         let is_renewed = |forward: &ForwardedPort| self.has_only_new_backends(forward);
         if forwards.iter().any(is_renewed) && !first.iter().any(is_renewed) {
             let lists = self.lists_of_predecessors(&machine, &resource.spec);
-            rerouting.leaving_balancers.extend(lists);
+            rerouting.old_balancer_lists.extend(lists);
         }
         if first != last {
-            rerouting.second_lists.push(SecondList {
+            rerouting.final_lists.push(FinalList {
                 resource: with(&last),
                 first: step,
                 joins,
@@ -176,7 +175,7 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// The list of a new load balancer, for those of its pool whose place it takes.
+    /// A new load balancer's backend list, addressed to the load balancers of its pool that it replaces.
     fn lists_of_predecessors(&self, new: &ResourceId, spec: &ResourceSpec) -> Vec<Arc<Resource>> {
         let replaced = self.successors.iter().filter(|(old, successor)| {
             *successor == new
@@ -191,14 +190,14 @@ impl PlanBuilder<'_> {
         replaced.map(|(old, _)| Arc::new(list(old))).collect()
     }
 
-    /// Gives new backends to load balancers that leave. They stay until resolvers have forgotten them, which is
-    /// longer than their old backends do.
-    pub(super) fn leaving_balancers(&mut self, rerouting: &mut Rerouting) {
-        if rerouting.leaving_balancers.is_empty() {
+    /// Gives the new backends to load balancers that are being removed. They stay until DNS caches have expired, which
+    /// is longer than their old backends stay.
+    pub(super) fn update_old_balancers(&mut self, rerouting: &mut Rerouting) {
+        if rerouting.old_balancer_lists.is_empty() {
             return;
         }
         let removable = self.removable_machines();
-        for list in std::mem::take(&mut rerouting.leaving_balancers) {
+        for list in std::mem::take(&mut rerouting.old_balancer_lists) {
             if removable.contains(&list.id.machine()) {
                 let step = self.install_as((&list, list.spec.fingerprint()), None);
                 rerouting.updates.extend(step);
@@ -206,10 +205,14 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Takes old backends out of the lists, after their successors have joined. `control_planes` are the steps by
-    /// which those join.
-    pub(super) fn second_lists(&mut self, rerouting: &mut Rerouting, control_planes: &[StepRef]) {
-        for list in std::mem::take(&mut rerouting.second_lists) {
+    /// Drops old backends from the lists after their replacements have joined. `control_planes` are the steps by which
+    /// new control plane nodes join.
+    pub(super) fn drop_old_backends(
+        &mut self,
+        rerouting: &mut Rerouting,
+        control_planes: &[StepRef],
+    ) {
+        for list in std::mem::take(&mut rerouting.final_lists) {
             let why = "the new backends are healthy, so the old ones are removed";
             let step = self.draft.step(Verb::Update, &list.resource, why);
             let api_servers = control_planes.iter().filter(|_| list.drops_api_servers);
@@ -220,7 +223,7 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// The control planes that are no longer desired, and still members of etcd.
+    /// The control plane nodes that are no longer desired, but are still etcd members.
     fn old_api_servers(&self) -> OldBackends {
         let mut old = OldBackends::default();
         if self.cluster().is_none() {
@@ -243,8 +246,8 @@ impl PlanBuilder<'_> {
         old
     }
 
-    /// The workers that stay for their data, and those whose successors are backends of this port.
-    /// Adds the steps by which those join to `joins`.
+    /// The old worker nodes that are kept for their data, and those whose replacements are backends of this listener.
+    /// Adds the join steps of those replacements to `joins`.
     fn old_workers(&self, forward: &ForwardedPort, joins: &mut Vec<StepRef>) -> OldBackends {
         let mut old = OldBackends::default();
         let staying = self
@@ -258,11 +261,11 @@ impl PlanBuilder<'_> {
             }
             let backends = &forward.backends;
             let is_backend = backends.binary_search_by(|it| it.machine.cmp(successor));
-            let is_node = self.cluster().is_none() || self.index.works(machine);
+            let is_node = self.cluster().is_none() || self.index.is_healthy(machine);
             if is_backend.is_err() || !is_node {
                 continue;
             }
-            match self.join_of(&successor.child("worker")) {
+            match self.create_step(&successor.child("worker")) {
                 None => old.kept.extend(self.backend(machine)),
                 Some(join) => {
                     old.replaced.extend(self.backend(machine));
@@ -273,24 +276,24 @@ impl PlanBuilder<'_> {
         old
     }
 
-    /// Whether an old worker may be a backend of a port. If its pool has no desired node, the health check decides.
+    /// Whether an old worker may be a backend of a listener. If its pool has no desired node, the health check decides.
     fn may_serve(&self, machine: &ResourceId, forward: &ForwardedPort) -> bool {
         let is_in_pool = |other: &ResourceId| other.pool() == machine.pool();
         let mut nodes = self.desired.topology.nodes.iter();
-        self.index.works(machine)
+        self.index.is_healthy(machine)
             && (forward.backends.iter().any(|it| is_in_pool(&it.machine))
                 || !nodes.any(|it| is_in_pool(&it.id)))
     }
 
-    /// Whether a port would lead to no backend that works, because its backends are new.
+    /// Whether a listener would have no working backend, because its backends are new.
     fn has_only_new_backends(&self, forward: &ForwardedPort) -> bool {
         let machines = || forward.backends.iter().map(|backend| &backend.machine);
         self.cluster().is_some()
             && machines().any(|machine| self.index.node(machine).is_none())
-            && !machines().any(|machine| self.index.works(machine))
+            && !machines().any(|machine| self.index.is_healthy(machine))
     }
 
-    /// The steps by which backends of a port join.
+    /// The steps by which the backends of a listener join.
     fn joins_of(&self, forward: &ForwardedPort) -> Vec<StepRef> {
         let part = if forward.api {
             "control-plane"
@@ -298,12 +301,12 @@ impl PlanBuilder<'_> {
             "worker"
         };
         let backends = forward.backends.iter();
-        let joins = backends.filter_map(|backend| self.join_of(&backend.machine.child(part)));
+        let joins = backends.filter_map(|backend| self.create_step(&backend.machine.child(part)));
         joins.collect()
     }
 
-    /// The proxies of nodes that are no longer desired, and answer.
-    fn leaving_proxies(&self, spec: &ResourceSpec) -> Vec<Arc<Resource>> {
+    /// The proxies of reachable nodes that are no longer desired.
+    fn undesired_proxies(&self, spec: &ResourceSpec) -> Vec<Arc<Resource>> {
         let nodes = self.undesired_peers().filter(|machine| {
             self.observed.installed(machine, Kind::ApiProxy).is_some()
                 && !self.renumbered.contains(machine)
@@ -316,9 +319,9 @@ impl PlanBuilder<'_> {
         nodes.map(proxy).map(Arc::new).collect()
     }
 
-    /// Whether nothing says if a machine that is no longer desired has an API server.
+    /// Whether it is unknown if a machine that is no longer desired runs an API server.
     fn may_miss_an_api_server(&self) -> bool {
-        let is_unknown = |id: &ResourceId| !self.observed.answers(id) && !self.observed.is_off(id);
+        let is_unknown = |id: &ResourceId| !self.observed.responds(id) && !self.observed.is_off(id);
         self.observed.history.initialised
             && self.cluster().is_none()
             && self.undesired_peers().any(is_unknown)

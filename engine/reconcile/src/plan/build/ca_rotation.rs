@@ -1,10 +1,10 @@
-//! New certificate authorities: one control plane makes them, every node trusts them beside the old ones,
-//! then uses them, and then trusts them alone.
+//! CA rotation: one control plane node creates the new CAs, and every node first trusts them alongside the old ones,
+//! then uses them, and finally trusts only them.
 //!
-//! A plan takes one of these steps on all nodes, and the next step begins after a new observation. So any
-//! two nodes trust each other at any time. The planner does not know the time: an observation says
-//! whether the authorities have to be replaced. A member of etcd reads the authorities that it trusts only when it
-//! starts, so two of the steps restart it under the quorum guard.
+//! A plan takes one of these steps on all nodes, and the next step starts after a new observation. So any two nodes
+//! trust each other at all times. The planner does not know the time: the observation says whether the CAs have to be
+//! replaced. An etcd member reads its trusted CAs only when it starts, so two of the steps restart it under the quorum
+//! guard.
 
 use super::PlanBuilder;
 use crate::plan::condition::MachineCondition;
@@ -15,41 +15,41 @@ use quorate_model::topology::Node;
 use std::cmp::Ordering;
 use std::sync::Arc;
 
-/// Why nothing can be done any more.
-const ENDED: &str = "the CAs have expired, and with them all certificates of the cluster: recover the cluster \
+/// Why a rotation is no longer possible.
+const CAS_EXPIRED: &str = "the CAs have expired, and with them all certificates of the cluster: recover the cluster \
      from an etcd backup, or create a new one";
 
 impl PlanBuilder<'_> {
-    /// Takes the next step towards new certificate authorities, when nothing else is to be done.
+    /// Plans the next step of a CA rotation, if there is nothing else to do.
     pub(super) fn rotate_cas(&mut self) {
         let topology = Arc::clone(&self.desired.topology);
         let nodes = topology.nodes.iter();
         let nodes = nodes.filter(|node| is_control_plane(node) || node.has_role(Role::Worker));
         let nodes: Vec<_> = nodes.collect();
-        let Some(known) = self.known_cas(&nodes) else {
+        let Some(rotation) = self.rotation_state(&nodes) else {
             return;
         };
         let id = topology.id("certificate-authorities");
-        let step = match (known.next_step(), known.age) {
+        let step = match (rotation.next_step(), rotation.age) {
             (Some(step), _) => step,
             (None, CertificateAge::Fresh) => return,
             (None, CertificateAge::Due) => CaRotationStep::Make,
-            (None, CertificateAge::Expired) => return self.draft.block(&id, ENDED),
+            (None, CertificateAge::Expired) => return self.draft.block(&id, CAS_EXPIRED),
         };
         if self.cluster().is_none() || !self.draft.is_empty() {
             return;
         }
         match self.ca_rotation_obstacle(&nodes) {
-            None => self.take_ca_rotation_step(&known, step),
+            None => self.take_ca_rotation_step(&rotation, step),
             Some(why) if step == CaRotationStep::Make => self.draft.postpone(id, why),
             Some(why) => self.draft.block(&id, why),
         }
     }
 
-    /// What the nodes that answer do with the newest authorities. None: no control plane reports any.
-    fn known_cas<'a>(&self, nodes: &[&'a Node]) -> Option<KnownCas<'a>> {
+    /// The rotation stage of each reachable node for the newest CAs. `None` if no control plane node reports any CAs.
+    fn rotation_state<'a>(&self, nodes: &[&'a Node]) -> Option<RotationState<'a>> {
         let reports = nodes.iter();
-        let reports = reports.filter_map(|node| Some((*node, self.authorities(&node.id)?)));
+        let reports = reports.filter_map(|node| Some((*node, self.ca_report(&node.id)?)));
         let reports: Vec<_> = reports.collect();
         let of_control_planes = reports.iter().filter(|(node, _)| is_control_plane(node));
         let of_control_planes = of_control_planes.map(|(_, report)| report);
@@ -58,10 +58,10 @@ impl PlanBuilder<'_> {
         let stage = |report: CaReport| match report.issued_s.cmp(&issued_s) {
             Ordering::Less => None,
             Ordering::Equal => Some(report.stage),
-            // A worker has joined through the only control plane that had newer ones, and that is lost.
+            // This worker joined through the only control plane node that had newer CAs, and that node is lost.
             Ordering::Greater => Some(CaRotationStage::Alone),
         };
-        Some(KnownCas {
+        Some(RotationState {
             issued_s,
             age: of_control_planes.map(|report| report.age).max()?,
             stages: reports
@@ -71,32 +71,27 @@ impl PlanBuilder<'_> {
         })
     }
 
-    fn authorities(&self, machine: &ResourceId) -> Option<CaReport> {
-        self.observed
-            .machines
-            .get(machine)?
-            .as_ref()
-            .ok()?
-            .authorities
+    fn ca_report(&self, machine: &ResourceId) -> Option<CaReport> {
+        self.observed.machines.get(machine)?.as_ref().ok()?.cas
     }
 
-    fn why_new_ones(&self, known: &KnownCas<'_>) -> String {
+    fn rotation_reason(&self, rotation: &RotationState<'_>) -> String {
         let kubernetes = self.desired.topology.manifest.spec.kubernetes.as_ref();
-        let wanted = kubernetes.and_then(|kubernetes| kubernetes.ca_issued_after);
-        let why = match wanted.filter(|date| date.0 > known.issued_s) {
+        let issued_after = kubernetes.and_then(|kubernetes| kubernetes.ca_issued_after);
+        let why = match issued_after.filter(|date| date.0 > rotation.issued_s) {
             Some(date) => format!("the manifest requires CAs issued after {date}"),
             None => "less than a third of the CAs' lifetime is left".to_owned(),
         };
         format!("{why}; existing kubeconfigs stop working when the old CAs are removed")
     }
 
-    /// Why no node can take a step now: all of them have to, or some would no longer trust each other.
+    /// Why no node can take a step now. All nodes have to take it, or some would no longer trust each other.
     fn ca_rotation_obstacle(&self, nodes: &[&Node]) -> Option<String> {
         let works = |id: &ResourceId| {
             let is_ready = self.index.node(id).is_some_and(|node| node.ready);
-            *self.condition(id) == MachineCondition::Fine
+            *self.condition(id) == MachineCondition::Reachable
                 && is_ready
-                && self.authorities(id).is_some()
+                && self.ca_report(id).is_some()
         };
         if let Some(broken) = nodes.iter().find(|node| !works(&node.id)) {
             return Some(format!("{} must be healthy first", broken.id));
@@ -110,15 +105,18 @@ impl PlanBuilder<'_> {
         (!healthy).then(|| "every etcd member must be healthy first".to_owned())
     }
 
-    /// Lets all nodes take a step that have not: control planes one after the other, then workers. A
-    /// member of etcd reads the authorities that it trusts only when it starts.
-    fn take_ca_rotation_step(&mut self, known: &KnownCas<'_>, mut step: CaRotationStep) {
-        let behind = known.behind(step);
+    /// Plans a step for all nodes that have not taken it: control plane nodes one at a time, then worker nodes. An etcd
+    /// member reads its trusted CAs only when it starts.
+    fn take_ca_rotation_step(&mut self, rotation: &RotationState<'_>, mut step: CaRotationStep) {
+        let behind = rotation.lagging_nodes(step);
         let (control_planes, workers): (Vec<_>, Vec<_>) =
             behind.into_iter().partition(|node| is_control_plane(node));
         let mut last = None;
         if let (CaRotationStep::Make, Some(first)) = (step, control_planes.first()) {
-            let (target, why) = ((&first.id, Kind::ControlPlane), self.why_new_ones(known));
+            let (target, why) = (
+                (&first.id, Kind::ControlPlane),
+                self.rotation_reason(rotation),
+            );
             last = Some(self.draft.ca_rotation_step(target, step, &why));
             step = CaRotationStep::Trust;
         }
@@ -133,7 +131,7 @@ impl PlanBuilder<'_> {
             }
             last = Some(update);
         }
-        // If the first kubelet does not work with them, the others are left as they are.
+        // The first worker is a canary: if its kubelet fails with the new CAs, the others are left unchanged.
         for (at, node) in workers.into_iter().enumerate() {
             let update = self
                 .draft
@@ -148,33 +146,34 @@ impl PlanBuilder<'_> {
     }
 }
 
-/// What nodes do with the newest authorities.
-struct KnownCas<'a> {
-    /// When these were issued.
+/// The progress of all nodes in adopting the newest CAs.
+struct RotationState<'a> {
+    /// When the newest CAs were issued.
     issued_s: u64,
     age: CertificateAge,
-    /// The stage of each node. None: it does not have them.
+    /// The stage of each node, or `None` if the node does not have the newest CAs.
     stages: Vec<(&'a Node, Option<CaRotationStage>)>,
 }
 
-impl<'a> KnownCas<'a> {
-    /// The step that comes next. None: all nodes trust the newest ones alone.
+impl<'a> RotationState<'a> {
+    /// The next step, or `None` if all nodes trust only the newest CAs.
     fn next_step(&self) -> Option<CaRotationStep> {
         let stages = self.stages.iter();
         let mut of_control_planes = stages.clone().filter(|(node, _)| is_control_plane(node));
-        // Then a worker that is not has joined while they forgot the old ones.
-        let last = of_control_planes.all(|(_, stage)| *stage == Some(CaRotationStage::Alone));
+        // If all control plane nodes are done, a worker that is not must have joined while they dropped the old CAs.
+        let is_last_step =
+            of_control_planes.all(|(_, stage)| *stage == Some(CaRotationStage::Alone));
         match stages.map(|(_, stage)| *stage).min()? {
             Some(CaRotationStage::Alone) => None,
-            _ if last => Some(CaRotationStep::Forget),
+            _ if is_last_step => Some(CaRotationStep::Forget),
             None | Some(CaRotationStage::Known) => Some(CaRotationStep::Trust),
             Some(CaRotationStage::Trusted) => Some(CaRotationStep::Use),
             Some(CaRotationStage::Used) => Some(CaRotationStep::Forget),
         }
     }
 
-    /// The nodes that have not taken a step.
-    fn behind(&self, step: CaRotationStep) -> Vec<&'a Node> {
+    /// The nodes that have not taken this step yet.
+    fn lagging_nodes(&self, step: CaRotationStep) -> Vec<&'a Node> {
         let is_behind = |stage: Option<CaRotationStage>| match step {
             CaRotationStep::Make => true,
             CaRotationStep::Trust => stage < Some(CaRotationStage::Trusted),

@@ -1,4 +1,4 @@
-//! New keys, packet filters, proxies and resolvers reach one machine first. The others wait until it has confirmed them.
+//! New keys, host firewalls, proxies and resolvers go to a canary machine first. The others wait until it confirms.
 
 use super::PlanBuilder;
 use crate::plan::Step;
@@ -7,7 +7,7 @@ use quorate_model::call::Verb;
 use quorate_model::resource::{Kind, ResourceSpec};
 
 impl PlanBuilder<'_> {
-    /// Lets the updates of each kind require one of them. It has to follow the rules that order those steps.
+    /// Makes the updates of each kind depend on one canary. This must run after the rules that order those steps.
     pub(super) fn start_with_canaries(&mut self) {
         for kind in [Kind::Host, Kind::Peer] {
             let steps = self.draft.steps().filter(|(_, it)| it.kind == kind);
@@ -28,18 +28,18 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Workers come first, and control plane nodes last. None for other steps, and for repairs, which do not wait.
+    /// Ranks workers first and control plane nodes last. `None` for other steps, and for repairs, which do not wait.
     fn canary_rank(&self, step: &Step) -> Option<[bool; 2]> {
-        let is_confirmed = match &step.desired.as_ref()?.spec {
+        let needs_confirmation = match &step.desired.as_ref()?.spec {
             ResourceSpec::Host { egress, .. } => !egress.is_default(),
             spec => spec.kind() == Kind::Peer,
         };
-        if !is_confirmed || step.verb != Verb::Update {
+        if !needs_confirmation || step.verb != Verb::Update {
             return None;
         }
         let node = self.desired.topology.node(&step.resource.machine())?;
-        let is_sound = self.observed.installed(&node.id, step.kind)? != 0;
+        let is_intact = self.observed.installed(&node.id, step.kind)? != 0;
         let rank = [Role::ControlPlane, Role::LoadBalancer].map(|it| node.has_role(it));
-        (is_sound && self.machine_works(node)).then_some(rank)
+        (is_intact && self.is_machine_healthy(node)).then_some(rank)
     }
 }

@@ -1,9 +1,8 @@
-//! Certificates of control planes: renewed on one machine after the other, because each renewal
-//! restarts an API server.
+//! Renews the certificates of control plane nodes, on one machine at a time, because each renewal restarts an API
+//! server.
 //!
-//! No member of etcd restarts, so a renewal needs no quorum: etcd reads the files of its certificates
-//! again for each connection. The planner does not know the time: an observation says how much of
-//! their life is left.
+//! No etcd member restarts, so a renewal needs no quorum: etcd rereads its certificate files for each connection. The
+//! planner does not know the time: the observation says how much of the certificates' lifetime is left.
 
 use super::PlanBuilder;
 use crate::plan::condition::MachineCondition;
@@ -14,9 +13,9 @@ use quorate_model::resource::{Kind, ResourceId};
 use std::sync::Arc;
 
 impl PlanBuilder<'_> {
-    /// Renews the certificates that are due, after the updates of control planes. Each renewal waits
-    /// for the end of the one before, also if that fails: a broken machine must not let the
-    /// certificates of the others end.
+    /// Renews the certificates that are due, after the updates of control plane nodes. Each renewal waits for the
+    /// previous one to finish, even if that fails, because a broken machine must not let the certificates of the others
+    /// expire.
     pub(super) fn renew_certificates(&mut self, last_update: Option<StepRef>) {
         let topology = Arc::clone(&self.desired.topology);
         let mut last = last_update;
@@ -35,24 +34,24 @@ impl PlanBuilder<'_> {
                 CertificateAge::Due => "less than a third of the certificates' lifetime is left",
                 CertificateAge::Expired => "the certificates have expired",
             };
-            let renewal = self.renewal(&node.id, why);
+            let renewal = self.add_renewal(&node.id, why);
             if let Some(last) = last.replace(renewal) {
                 self.draft.after_end(renewal, last);
             }
         }
     }
 
-    /// How much is left of the certificates on a machine that answers.
+    /// The age of the certificates on a reachable machine.
     fn certificate_age(&self, machine: &ResourceId) -> Option<CertificateAge> {
         let report = self.observed.machines.get(machine)?.as_ref().ok()?;
-        let responses = *self.condition(machine) == MachineCondition::Fine;
+        let is_reachable = *self.condition(machine) == MachineCondition::Reachable;
         report
             .certificates
-            .filter(|_| responses)
+            .filter(|_| is_reachable)
             .map(|certificates| certificates.age)
     }
 
-    fn renewal(&mut self, machine: &ResourceId, why: &str) -> StepRef {
+    fn add_renewal(&mut self, machine: &ResourceId, why: &str) -> StepRef {
         let id = machine.certificates();
         let target = (&id, Kind::ControlPlane, "");
         let renewal = self.draft.step_without_spec(Verb::Update, target, why);

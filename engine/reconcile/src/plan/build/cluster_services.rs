@@ -1,4 +1,4 @@
-//! What the cluster has as a whole: storage and cluster DNS.
+//! Cluster-wide services: storage and cluster DNS.
 
 mod ceph;
 
@@ -12,16 +12,16 @@ use quorate_model::resource::{Kind, ResourceId};
 use std::sync::Arc;
 
 impl PlanBuilder<'_> {
-    /// Lets a step wait for the end of the creation of a resource, whether it succeeds or fails.
+    /// Makes a step wait until the creation of a resource has finished, whether it succeeds or fails.
     pub(super) fn after_attempt(&mut self, later: StepRef, id: &ResourceId) {
         if let Some(creation) = self.draft.creating_step(id) {
             self.draft.after_end(later, creation);
         }
     }
 
-    /// Installs and updates the replicated storage, after new workers have joined or failed, and waits until it
-    /// can make a volume.
-    pub(super) fn storage(&mut self, init: Option<StepRef>) {
+    /// Installs and updates the replicated storage after new workers have joined or failed, and waits until it can
+    /// provision a volume.
+    pub(super) fn plan_storage(&mut self, init: Option<StepRef>) {
         let id = self.desired.topology.id("storage");
         let Some(resource) = self.desired.get(&id).filter(|_| self.cluster_usable(init)) else {
             return;
@@ -60,9 +60,9 @@ impl PlanBuilder<'_> {
             "until the storage can provision a volume",
         );
         let wait = self.draft.step_without_spec(Verb::Read, target, why);
-        let usual = expected_duration(Verb::Await, Kind::StoragePool);
+        let expected = expected_duration(Verb::Await, Kind::StoragePool);
         self.draft
-            .wait_for_data(wait, WaitCondition::StorageUsable, usual);
+            .wait_for_data(wait, WaitCondition::StorageUsable, expected);
         for earlier in install.map_or(joins, |install| vec![install]) {
             self.draft.after(wait, earlier);
         }
@@ -71,9 +71,9 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Gives each node a pod of CoreDNS, if something has changed that. Changes of control planes do the
-    /// same, so a plan with any leaves it to them, and the next observation shows the result.
-    pub(super) fn cluster_dns(&mut self) {
+    /// Restores a CoreDNS pod on each node if something has changed that. Changes of control plane nodes do the same,
+    /// so a plan with such changes leaves it to them, and the next observation shows the result.
+    pub(super) fn plan_cluster_dns(&mut self) {
         let dns = self.cluster().and_then(|cluster| cluster.dns.as_ref());
         if dns.is_none_or(|dns| dns.on_each_node)
             || !self.has_quorum()

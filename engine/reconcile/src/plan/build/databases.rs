@@ -1,7 +1,7 @@
-//! Databases on local volumes: the primary is switched away before a machine is interrupted, and the replicas on a
-//! machine that leaves are replaced one at a time.
+//! Databases on local volumes: a switchover moves the primary away before a machine is interrupted, and the replicas on
+//! a machine that is being removed are replaced one at a time.
 //!
-//! Whether a step may do that now is decided by `crate::data_guard`.
+//! `crate::data_guard` decides whether a step may do that now.
 
 use super::PlanBuilder;
 use crate::data_guard::{DataGuard, DataRefusal, Disruption};
@@ -16,43 +16,42 @@ use quorate_model::call::{ReplicaState, Verb};
 use quorate_model::resource::{Kind, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The order in which machines are removed. What was begun is finished first, because the others wait for it. Primaries
-/// come last, so that each is switched only once.
+/// The order in which machines are removed. A removal that has already started is finished first, because the others
+/// wait for it. Primaries come last, so that each is switched over only once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum LeavingRank {
+pub(super) enum RemovalRank {
     /// The machine has no database replica.
     NoReplica,
-    /// It is already drained, and still has a replica.
+    /// The machine is already drained, and still has a replica.
     Drained,
-    /// All its replicas are already removed from their databases.
+    /// All the machine's replicas are already removed from their databases.
     ReplicasRemoved,
-    /// It has replicas, but no primary.
+    /// The machine has replicas, but no primary.
     Replica,
-    /// It has a primary.
+    /// The machine has a primary.
     Primary,
 }
 
 impl PlanBuilder<'_> {
-    /// The place of a machine among those that leave.
-    pub(super) fn leaving_rank(&self, machine: &ResourceId) -> LeavingRank {
-        let Some(data_guard) = &self.data.copies else {
-            return LeavingRank::NoReplica;
+    pub(super) fn removal_rank(&self, machine: &ResourceId) -> RemovalRank {
+        let Some(data_guard) = &self.data.guard else {
+            return RemovalRank::NoReplica;
         };
         let states = || data_guard.replicas_on(machine).map(|it| it.state);
         if states().next().is_none() {
-            LeavingRank::NoReplica
+            RemovalRank::NoReplica
         } else if states().all(|state| state == ReplicaState::Retired) {
-            LeavingRank::ReplicasRemoved
+            RemovalRank::ReplicasRemoved
         } else if data_guard.is_drained(machine) {
-            LeavingRank::Drained
+            RemovalRank::Drained
         } else if states().any(|state| state == ReplicaState::Primary) {
-            LeavingRank::Primary
+            RemovalRank::Primary
         } else {
-            LeavingRank::Replica
+            RemovalRank::Replica
         }
     }
 
-    /// Why the replicas on a machine that leaves cannot move in this plan.
+    /// Why the replicas on a machine that is being removed cannot move in this plan.
     pub(super) fn reason_not_to_move(
         &self,
         data_guard: &DataGuard<'_>,
@@ -60,31 +59,32 @@ impl PlanBuilder<'_> {
     ) -> Option<BlockReason> {
         let mut awaited = data_guard.awaited_machines(machine);
         if let Some(other) = awaited.find(|other| self.desired.get(other).is_some()) {
-            return Some(waits_for(other));
+            return Some(blocked_by_drain(other));
         }
-        let consent = &self.desired.topology.manifest.spec.volumes;
+        let approval = &self.desired.topology.manifest.spec.volumes;
         let refusal = data_guard
-            .allow(machine, Disruption::Retire, consent)
+            .allow(machine, Disruption::Retire, approval)
             .err()?;
-        let lacks_node = matches!(
+        let needs_node = matches!(
             refusal,
             DataRefusal::Database(_, DatabaseRefusal::NoSuccessor(_))
         );
-        let lasts = !refusal.passes() || (lacks_node && !self.room_may_come(data_guard));
-        lasts.then(|| BlockReason::from_refusal(&refusal, machine))
+        let is_persistent =
+            !refusal.is_transient() || (needs_node && !self.capacity_is_pending(data_guard));
+        is_persistent.then(|| BlockReason::from_refusal(&refusal, machine))
     }
 
-    /// Why a worker is not drained before another one, which was left drained with a replica of the same database.
+    /// Why a worker must wait for another worker, which was left drained with a replica of the same database.
     pub(super) fn reason_to_drain_later(&self, machine: &ResourceId) -> Option<BlockReason> {
-        let data_guard = self.data.copies.as_ref()?;
+        let data_guard = self.data.guard.as_ref()?;
         let is_control_plane = self.index.node(machine)?.control_plane;
         let other = data_guard.drained_earlier(machine);
-        other.filter(|_| !is_control_plane).map(waits_for)
+        other.filter(|_| !is_control_plane).map(blocked_by_drain)
     }
 
-    /// Whether a desired worker is about to take pods, or a replica that is on its way may change where the others fit.
-    fn room_may_come(&self, data_guard: &DataGuard<'_>) -> bool {
-        let arrives = |id: &ResourceId| {
+    /// Whether a desired worker is about to accept pods, or a replica that is moving may change where the others fit.
+    fn capacity_is_pending(&self, data_guard: &DataGuard<'_>) -> bool {
+        let will_accept_pods = |id: &ResourceId| {
             let node = self.index.node(id);
             !self.condition(id).is_blocked() && node.is_none_or(|it| !it.ready || it.drained)
         };
@@ -94,26 +94,26 @@ impl PlanBuilder<'_> {
             .databases
             .iter()
             .flat_map(|it| &it.replicas);
-        workers.any(|node| arrives(&node.id))
+        workers.any(|node| will_accept_pods(&node.id))
             || replicas.any(|it| it.state == ReplicaState::Retiring)
     }
 
-    /// Replaces the replicas on a machine that leaves. Returns the first step of that, and the one that releases
-    /// their volumes after their successors have caught up.
+    /// Replaces the replicas on a machine that is being removed. Returns the first step, and the step that releases
+    /// their volumes after the new replicas have caught up.
     pub(super) fn move_replicas(&mut self, machine: &ResourceId) -> Option<(StepRef, StepRef)> {
-        let consent = &self.desired.topology.manifest.spec.volumes;
-        let data_guard = self.data.copies.as_ref();
+        let approval = &self.desired.topology.manifest.spec.volumes;
+        let data_guard = self.data.guard.as_ref();
         let data_guard = data_guard
-            .filter(|data_guard| data_guard.has_replicas_to_move(machine, consent))?
+            .filter(|data_guard| data_guard.has_replicas_to_move(machine, approval))?
             .clone();
         let names = database_names(&data_guard, machine);
         let why = format!("its replica of {names} is replaced by one on another node");
         let (first, retire) = self.retire(&data_guard, machine, &why);
         let why = "until the new replica has caught up";
         let wait = self.replica_step(Verb::Read, machine, why);
-        let takes = copy_duration(data_guard.volumes_on(machine).map(|it| it.bytes).sum());
+        let duration = copy_duration(data_guard.volumes_on(machine).map(|it| it.bytes).sum());
         self.draft
-            .wait_for_data(wait, WaitCondition::Replicated, takes);
+            .wait_for_data(wait, WaitCondition::Replicated, duration);
         self.draft.after(wait, retire);
         let release = self.release_retained(machine);
         self.draft.after(release, wait);
@@ -127,12 +127,12 @@ impl PlanBuilder<'_> {
     }
 
     /// Gives the retained volumes on a desired machine back to their replicas, or releases them if no database needs
-    /// them. Returns whether it gives one back.
+    /// them. Returns whether a volume is given back.
     fn settle_retained(&mut self, data_guard: &DataGuard<'_>, machine: &ResourceId) -> bool {
         let replicas = || data_guard.replicas_on(machine);
         if replicas().all(|it| it.retained.is_none())
             || replicas().any(|it| it.state == ReplicaState::Retiring)
-            || *self.condition(machine) != MachineCondition::Fine
+            || *self.condition(machine) != MachineCondition::Reachable
         {
             return false;
         }
@@ -146,26 +146,26 @@ impl PlanBuilder<'_> {
                 self.draft.block(&machine.replicas(), why);
                 return false;
             }
-            None if data_guard.replication_left(machine).is_some() => return false,
+            None if data_guard.pending_replication(machine).is_some() => return false,
             None => None,
         };
         let release = self.release_retained(machine);
         let first = rollback.unwrap_or(release);
         self.draft.after(release, first);
-        self.take_turn(machine, Disruption::Retire, first, release);
+        self.serialize_disruption(machine, Disruption::Retire, first, release);
         rollback.is_some()
     }
 
-    /// Gives up replicas after a switchover, if one is needed. Returns the first step and the last.
+    /// Retires (removes) a machine's replicas, after a switchover if needed. Returns the first and the last step.
     fn retire(
         &mut self,
         data_guard: &DataGuard<'_>,
         machine: &ResourceId,
         why: &str,
     ) -> (StepRef, StepRef) {
-        let consent = &self.desired.topology.manifest.spec.volumes;
+        let approval = &self.desired.topology.manifest.spec.volumes;
         let switch = data_guard
-            .needs_switchover(machine, consent)
+            .needs_switchover(machine, approval)
             .then(|| self.switch_over(machine));
         let retire = self.replica_step(Verb::Retire, machine, why);
         let first = switch.unwrap_or(retire);
@@ -173,28 +173,30 @@ impl PlanBuilder<'_> {
         (first, retire)
     }
 
-    /// Ends the removal of replicas from machines that are desired again. The deletion of a claim cannot be canceled, so
-    /// it is finished before a later plan rolls the removal back.
+    /// Finishes the removal of replicas from machines that are desired again. The deletion of a claim cannot be
+    /// canceled, so it is finished before a later plan rolls the removal back.
     pub(super) fn finish_retirements(&mut self) {
-        let Some(data_guard) = self.data.copies.clone() else {
+        let Some(data_guard) = self.data.guard.clone() else {
             return;
         };
-        let consent = &self.desired.topology.manifest.spec.volumes;
+        let approval = &self.desired.topology.manifest.spec.volumes;
         let topology = std::sync::Arc::clone(&self.desired.topology);
         let machines = || topology.nodes.iter().map(|node| &node.id);
-        // A rollback removes the successor itself.
+        // A rollback removes the replacement replica itself.
         if machines().any(|machine| self.settle_retained(&data_guard, machine)) {
             return;
         }
         for machine in machines() {
             let mut replicas = data_guard.replicas_on(machine);
             if !replicas.any(|it| it.state == ReplicaState::Retiring)
-                || *self.condition(machine) != MachineCondition::Fine
+                || *self.condition(machine) != MachineCondition::Reachable
             {
                 continue;
             }
-            let refusal = data_guard.allow(machine, Disruption::Retire, consent).err();
-            match refusal.filter(|refusal| !refusal.passes()) {
+            let refusal = data_guard
+                .allow(machine, Disruption::Retire, approval)
+                .err();
+            match refusal.filter(|refusal| !refusal.is_transient()) {
                 Some(refusal) => {
                     let why = format!("its database replica is partly removed: {refusal}");
                     self.draft.block(&machine.replicas(), why);
@@ -202,17 +204,17 @@ impl PlanBuilder<'_> {
                 None => {
                     let why = "an earlier plan started to remove its database replica";
                     let (first, retire) = self.retire(&data_guard, machine, why);
-                    self.take_turn(machine, Disruption::Retire, first, retire);
+                    self.serialize_disruption(machine, Disruption::Retire, first, retire);
                 }
             }
         }
     }
 
-    /// Puts a switchover before the first step that drains or reboots a machine with replicas, whichever rule has
-    /// planned it. Machines that leave have theirs already.
+    /// Inserts a switchover before the first step that drains or reboots a machine with replicas, whichever rule
+    /// planned that step. Machines that are being removed already have their switchover.
     pub(super) fn switch_primaries_away(&mut self) {
-        let consent = &self.desired.topology.manifest.spec.volumes;
-        let Some(data_guard) = &self.data.copies else {
+        let approval = &self.desired.topology.manifest.spec.volumes;
+        let Some(data_guard) = &self.data.guard else {
             return;
         };
         let interrupts = |step: &Step| {
@@ -228,7 +230,7 @@ impl PlanBuilder<'_> {
             let machine = step.resource.machine();
             if self.desired.get(&machine).is_some()
                 && !switched.contains(&machine)
-                && data_guard.needs_switchover(&machine, consent)
+                && data_guard.needs_switchover(&machine, approval)
             {
                 first.entry(machine).or_insert(at);
             }
@@ -255,7 +257,7 @@ fn database_names(data_guard: &DataGuard<'_>, machine: &ResourceId) -> String {
     quorate_manifest::text::list_names(&names.collect())
 }
 
-fn waits_for(other: &ResourceId) -> BlockReason {
+fn blocked_by_drain(other: &ResourceId) -> BlockReason {
     format!("its database has a replica on {other}, which is already drained and must finish first")
         .into()
 }

@@ -8,8 +8,8 @@ use quorate_model::topology::Node;
 use std::sync::Arc;
 
 impl PlanBuilder<'_> {
-    /// Installs, updates and removes agents. They keep their old witnesses until new control planes have joined.
-    pub(super) fn failover_agents(&mut self, init: Option<StepRef>) {
+    /// Installs, updates and removes agents. They keep their old witnesses until new control plane nodes have joined.
+    pub(super) fn plan_failover_agents(&mut self, init: Option<StepRef>) {
         let mut joins = self.draft.joins();
         joins.retain(|join| self.draft.get(*join).kind == Kind::ControlPlane);
         let mut last_replaced = None;
@@ -18,7 +18,7 @@ impl PlanBuilder<'_> {
                 for join in joins.iter().chain(&init) {
                     self.draft.after_end(step, *join);
                 }
-                // It begins with the ports of its load balancer.
+                // The agent starts with the ports of its machine's load balancer.
                 self.after_attempt(step, &node.id.child("balancer"));
                 // The repair of an outdated agent replaces its binary, and such an agent may still be a witness.
                 if self.observed.installed(&node.id, Kind::FailoverAgent) == Some(0)
@@ -33,8 +33,8 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// The same for standbys. A new one tests its credentials on the other machines, so it waits for them.
-    pub(super) fn standbys(&mut self) {
+    /// Installs, updates and removes standbys. A new one waits for the other machines, to test its credentials there.
+    pub(super) fn plan_standbys(&mut self) {
         let topology = Arc::clone(&self.desired.topology);
         for node in &topology.nodes {
             if let Some(step) = self.install_or_remove(node, Kind::Standby) {
@@ -45,7 +45,7 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Returns the step that installs or updates it.
+    /// Returns the step that installs or updates the process, or `None` if it is unchanged or removed.
     fn install_or_remove(&mut self, node: &Node, kind: Kind) -> Option<StepRef> {
         let id = node.id.child(kind.on_machine()?);
         if self.desired.get(&id).is_some() {
@@ -58,7 +58,7 @@ impl PlanBuilder<'_> {
         None
     }
 
-    /// What a load balancer needs before clients are led to it.
+    /// The resources that a load balancer needs before clients are sent to it.
     pub(super) fn parts_of_balancer(&self, machine: &ResourceId) -> Vec<ResourceId> {
         let mut parts = vec![machine.child("balancer")];
         if let Some(ResourceSpec::LoadBalancer { forwards }) =

@@ -1,11 +1,11 @@
-//! What packet filters close, in the words of a plan.
+//! Describes, for a step's reason, which ports a host firewall closes.
 
 use super::PlanBuilder;
 use quorate_model::resource::{HostFirewall, MachineAccess, ResourceId, ResourceSpec};
 
 impl PlanBuilder<'_> {
-    /// What the filter of a machine closes that may have been open: on a machine of a release without
-    /// filters, and on the user's own servers, where more may stand than the cluster.
+    /// Describes the ports that a machine's firewall closes and that may have been open: on a machine from a release
+    /// without host firewalls, and on the user's own servers, which may run more than the cluster.
     pub(super) fn closed_ports(&self, machine: &ResourceId, spec: &ResourceSpec) -> Option<String> {
         let ResourceSpec::Peer { access, .. } = spec else {
             return None;
@@ -14,9 +14,9 @@ impl PlanBuilder<'_> {
         let report = report.and_then(|report| report.as_ref().ok());
         let unfiltered = report.is_some_and(|report| report.unfiltered);
         let node = self.desired.topology.node(machine);
-        let own = node.is_some_and(|node| node.existing.is_some());
+        let is_static = node.is_some_and(|node| node.existing.is_some());
         match &access.filter {
-            HostFirewall::Closed if own || unfiltered => {
+            HostFirewall::Closed if is_static || unfiltered => {
                 let open = open_ports(access).join(", ");
                 let pods = if access.metadata {
                     ""
@@ -30,9 +30,9 @@ impl PlanBuilder<'_> {
             HostFirewall::Only(ports) if unfiltered && !ports.is_empty() => {
                 let names = ports
                     .iter()
-                    .map(|one| format!("{} ({})", one.of, one.ports));
+                    .map(|one| format!("{} ({})", one.component, one.ports));
                 let mut names: Vec<_> = names.collect();
-                // TCP and UDP.
+                // A port is listed once for TCP and once for UDP.
                 names.dedup();
                 let names = names.join(", ");
                 Some(format!(

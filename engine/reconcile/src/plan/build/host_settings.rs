@@ -1,7 +1,7 @@
-//! Host settings: a new machine gets them before it joins the mesh, and the others one after the other.
+//! Host settings: a new machine gets them before it joins the mesh, and existing machines get them one at a time.
 //!
-//! A sysctl or a file can break a machine although it was applied without an error. So a plan changes those on one
-//! machine only, while all others are healthy. Registries affect only later image pulls, so one plan changes them
+//! A sysctl or a file can break a machine although it was applied without an error. So a plan changes those on only one
+//! machine, and only while all others are healthy. Registries affect only later image pulls, so one plan changes them
 //! everywhere, even during an outage. The same is true for backups.
 
 use super::PlanBuilder;
@@ -17,16 +17,16 @@ use quorate_model::topology::Node;
 use std::sync::Arc;
 
 /// By default, Kubernetes shows a node as Ready for up to 50 seconds after it has failed.
-const FAILURE_SHOWS_AFTER: Span = Span::from_secs(60);
+const FAILURE_DETECTION_TIME: Span = Span::from_secs(60);
 
 /// A machine of the mesh whose settings differ from those of its pool.
 struct OutdatedMachine<'a> {
     node: &'a Node,
-    /// What differs, for people.
+    /// A description of the differences, for users.
     changes: String,
-    /// More than its registries and backups changes.
+    /// Whether anything other than registries and backups changes.
     may_break: bool,
-    /// It does not work now, and the settings may be the remedy.
+    /// Whether the machine is broken now, in which case the new settings may be the remedy.
     is_broken: bool,
 }
 
@@ -51,7 +51,7 @@ impl<'a> PlanBuilder<'a> {
         Some(step)
     }
 
-    /// Updates the machines whose turn it is, and names those that wait.
+    /// Updates the machines that are next in the rollout, and lists those that have to wait.
     pub(super) fn roll_host_settings(&mut self) {
         let outdated = self.outdated_machines();
         if outdated.is_empty() {
@@ -72,7 +72,7 @@ impl<'a> PlanBuilder<'a> {
                 let why = format!("will be updated after {} is healthy: {changes}", first.id);
                 self.draft.postpone(id, why);
             } else if let Some(why) = obstacle.clone().filter(|_| needs_health) {
-                // Another plan follows one that has steps.
+                // A plan that has steps is always followed by another plan.
                 if self.draft.is_empty() {
                     self.draft.block(&id, why)
                 } else {
@@ -94,7 +94,7 @@ impl<'a> PlanBuilder<'a> {
         {
             let why = "until a failure of the machine would be visible";
             let target = (&settings_id(node), Kind::Host, "");
-            let pause = self.draft.pause(target, why, FAILURE_SHOWS_AFTER);
+            let pause = self.draft.pause(target, why, FAILURE_DETECTION_TIME);
             self.draft.after(pause, last);
             last = pause;
         }
@@ -108,14 +108,14 @@ impl<'a> PlanBuilder<'a> {
         let desired = self.desired;
         let manifest = &desired.topology.manifest;
         let pools = manifest.spec.node_pools.iter();
-        let wanted: Vec<_> = pools.map(|pool| host_settings(manifest, pool)).collect();
+        let target: Vec<_> = pools.map(|pool| host_settings(manifest, pool)).collect();
         let outdated = desired.topology.nodes.iter().filter_map(|node| {
-            let (reported, wanted) = (self.reported_host_settings(node)?, &wanted[node.pool]);
-            (reported != wanted && self.is_peer(node)).then(|| OutdatedMachine {
+            let (reported, target) = (self.reported_host_settings(node)?, &target[node.pool]);
+            (reported != target && self.is_peer(node)).then(|| OutdatedMachine {
                 node,
-                changes: wanted.changes_since(reported).unwrap_or_default(),
-                may_break: !differ_harmlessly(reported, wanted),
-                is_broken: is_unfinished(reported) || !self.machine_works(node),
+                changes: target.changes_since(reported).unwrap_or_default(),
+                may_break: !differ_harmlessly(reported, target),
+                is_broken: is_unfinished(reported) || !self.is_machine_healthy(node),
             })
         });
         let mut outdated: Vec<_> = outdated.collect();
@@ -130,9 +130,9 @@ impl<'a> PlanBuilder<'a> {
         outdated
     }
 
-    /// The step that gives a machine the settings of its pool, unless it has them.
+    /// The step that gives a machine the settings of its pool, unless it already has them.
     fn update_host_settings(&mut self, node: &Node) -> Option<StepRef> {
-        let (settings, none) = (self.wanted_host_settings(node), NodeSettings::default());
+        let (settings, none) = (self.desired_host_settings(node), NodeSettings::default());
         let reported = self.reported_host_settings(node).unwrap_or(&none);
         let changes = if is_unfinished(reported) {
             None
@@ -153,14 +153,14 @@ impl<'a> PlanBuilder<'a> {
         })
     }
 
-    fn wanted_host_settings(&self, node: &Node) -> NodeSettings {
+    fn desired_host_settings(&self, node: &Node) -> NodeSettings {
         let manifest = &self.desired.topology.manifest;
         host_settings(manifest, &manifest.spec.node_pools[node.pool])
     }
 
     fn reported_host_settings(&self, node: &Node) -> Option<&'a NodeSettings> {
         let report = self.observed.machines.get(&node.id)?.as_ref().ok()?;
-        (*self.condition(&node.id) == MachineCondition::Fine).then_some(&*report.host_settings)
+        (*self.condition(&node.id) == MachineCondition::Reachable).then_some(&*report.host_settings)
     }
 
     fn is_peer(&self, node: &Node) -> bool {
@@ -168,8 +168,8 @@ impl<'a> PlanBuilder<'a> {
         peer.is_some()
     }
 
-    /// Whether a machine does its work, as far as the observation shows.
-    pub(super) fn machine_works(&self, node: &Node) -> bool {
+    /// Whether a machine is healthy, as far as the observation shows.
+    pub(super) fn is_machine_healthy(&self, node: &Node) -> bool {
         let id = &node.id;
         // A service that has stopped has the fingerprint 0.
         let runs = |kind: &Kind| self.observed.installed(id, *kind) != Some(0);
@@ -182,22 +182,26 @@ impl<'a> PlanBuilder<'a> {
         self.is_peer(node) && services.iter().all(runs) && serves
     }
 
-    /// Why no machine that works may be put at risk now.
+    /// Why no healthy machine may be put at risk now.
     fn rollout_obstacle(&self) -> Option<String> {
         let topology = &self.desired.topology;
-        if let Some(node) = topology.nodes.iter().find(|it| !self.machine_works(it)) {
+        if let Some(node) = topology
+            .nodes
+            .iter()
+            .find(|it| !self.is_machine_healthy(it))
+        {
             return Some(format!(
                 "will be updated once {} is healthy; if the new settings broke it, revert them",
                 node.id
             ));
         }
-        let lacks_member =
+        let has_unhealthy_member =
             topology.manifest.spec.kubernetes.is_some() && !self.all_members_healthy();
         let why = "will be updated once every etcd member has joined and is healthy";
-        lacks_member.then(|| why.to_owned())
+        has_unhealthy_member.then(|| why.to_owned())
     }
 
-    /// The steps that take a node or an etcd member out of service. Their guards must see what the settings did.
+    /// The steps that take a node or an etcd member out of service. Their guards must see the effects of the settings.
     fn disruptions(&self) -> Vec<StepRef> {
         let steps = self.draft.steps();
         let steps = steps.filter(|(_, it)| it.verb == Verb::Drain || it.change.is_some());
@@ -206,10 +210,10 @@ impl<'a> PlanBuilder<'a> {
 
     /// Whether the rollout waits after this machine: it runs etcd, or is the first of its pool with the settings.
     fn is_canary(&self, node: &Node) -> bool {
-        let wanted = self.wanted_host_settings(node);
+        let target = self.desired_host_settings(node);
         let nodes = self.desired.topology.nodes.iter();
         let mut pool = nodes.filter(|it| it.pool == node.pool);
         node.has_role(Role::ControlPlane)
-            || pool.all(|it| self.reported_host_settings(it) != Some(&wanted))
+            || pool.all(|it| self.reported_host_settings(it) != Some(&target))
     }
 }

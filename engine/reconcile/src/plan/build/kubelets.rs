@@ -1,5 +1,5 @@
-//! What a node has besides its spec: the provider ID and instance type of its Node, and its kubelet's serving
-//! certificate. They are in no fingerprint, so an observation says what is missing.
+//! The parts of a node outside its spec: the provider ID and instance type of its Node, and its kubelet's serving
+//! certificate. They are in no fingerprint, so the observation says what is missing.
 
 use super::PlanBuilder;
 use crate::plan::condition::MachineCondition;
@@ -10,11 +10,11 @@ use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use quorate_model::topology::Node;
 use std::sync::Arc;
 
-/// The most renewals in one plan. They run one at a time, and nothing is repaired while a plan runs.
+/// The maximum number of renewals in one plan. They run one at a time, and nothing is repaired while a plan runs.
 const MAX_RENEWALS: usize = 10;
 
 impl PlanBuilder<'_> {
-    /// Completes the nodes that no other step concerns.
+    /// Adds the missing parts to the nodes that no other step affects.
     pub(super) fn complete_nodes(&mut self) {
         if !self.has_quorum() {
             return;
@@ -42,7 +42,7 @@ impl PlanBuilder<'_> {
         self.renew_serving_certificates(renewals);
     }
 
-    /// A renewal may restart the kubelet. If kubelets do not survive that, only one node must be lost.
+    /// A renewal may restart the kubelet. If kubelets fail to come back from that, at most one node may be lost.
     fn renew_serving_certificates(&mut self, mut renewals: Vec<(ResourceId, &'static str)>) {
         let failed = &self.observed.history.failed_renewals;
         let mut machines = failed.keys().map(ResourceId::machine);
@@ -54,7 +54,7 @@ impl PlanBuilder<'_> {
             }
             return;
         }
-        // The latest failures go last, or they would stop every plan.
+        // The most recent failures go last. Otherwise they would stop every plan.
         renewals.sort_by_key(|(id, _)| failed.get(id).copied());
         let mut last = None;
         for (at, (id, why)) in renewals.into_iter().enumerate() {
@@ -71,13 +71,13 @@ impl PlanBuilder<'_> {
     }
 
     fn is_settled(&self, node: &Node) -> bool {
-        *self.condition(&node.id) == MachineCondition::Fine
+        *self.condition(&node.id) == MachineCondition::Reachable
             && self.observed.installed(&node.id, Kind::Host).is_some()
             && !self.draft.concerns(&node.id)
     }
 
-    /// The machine with the type that it really has, if its Node lacks something that is known. The type is empty
-    /// if it is unknown.
+    /// Returns the machine's resource with its actual machine type, if its Node is missing a value that is known. The
+    /// type is empty if it is unknown.
     fn identity(&self, node: &Node, missing: MissingIdentity) -> Option<Resource> {
         if missing.is_nothing() {
             return None;
@@ -93,9 +93,9 @@ impl PlanBuilder<'_> {
             return None;
         };
         if let ProviderView::Listed(listed) = self.index.provider_view(&node.provider, &node.id)
-            && let Some(shown) = listed.fields.get("machine_type")
+            && let Some(actual) = listed.fields.get("machine_type")
         {
-            machine_type.clone_from(shown);
+            machine_type.clone_from(actual);
         } else if !creation.further_types.is_empty() {
             machine_type.clear();
         }

@@ -1,7 +1,7 @@
-//! Reboots and security updates: one machine after the other, drained, while all others work.
+//! Reboots and security updates: one drained machine at a time, and only while all others are healthy.
 //!
-//! The planner does not know the time: an observation says when the maintenance window opens. A plan
-//! maintains one machine at most, so each begins after a new observation.
+//! The planner does not know the time: the observation says when the maintenance window opens. A plan maintains at most
+//! one machine, so each maintenance starts after a new observation.
 
 use super::PlanBuilder;
 use crate::data_guard::Disruption;
@@ -13,32 +13,33 @@ use quorate_model::call::{MaintenanceReport, Verb};
 use quorate_model::resource::{Kind, ResourceId};
 use std::sync::Arc;
 
-/// What a machine waits for.
+/// The maintenance that a machine is waiting for.
 #[derive(Debug, Clone, Copy)]
 enum Pending {
-    /// The end of maintenance that was interrupted. It comes at any time, so that the node takes
-    /// pods again.
-    Begun,
-    /// Its maintenance.
+    /// Interrupted maintenance has to be finished. That may happen outside the window, so that the node accepts pods
+    /// again.
+    Interrupted,
+    /// New maintenance is due.
     Due(MaintenanceReport),
 }
 
 impl PlanBuilder<'_> {
-    /// Plans the maintenance of one machine, and names those that wait.
+    /// Plans the maintenance of one machine, and lists those that have to wait.
     pub(super) fn maintain_machines(&mut self) {
         let topology = Arc::clone(&self.desired.topology);
         let Some(maintenance) = &topology.manifest.spec.maintenance else {
             return;
         };
         let waiting = topology.nodes.iter();
-        let waiting = waiting.filter_map(|node| Some((&node.id, self.pending(&node.id)?)));
-        let (begun, due): (Vec<_>, Vec<_>) =
-            waiting.partition(|(_, pending)| matches!(pending, Pending::Begun));
+        let waiting =
+            waiting.filter_map(|node| Some((&node.id, self.pending_maintenance(&node.id)?)));
+        let (interrupted, due): (Vec<_>, Vec<_>) =
+            waiting.partition(|(_, pending)| matches!(pending, Pending::Interrupted));
         let mut first: Option<&ResourceId> = None;
-        for (machine, pending) in begun.into_iter().chain(due) {
+        for (machine, pending) in interrupted.into_iter().chain(due) {
             let obstacle = match first {
                 Some(first) => Some(format!("waiting for the maintenance of {first}")),
-                None => self.obstacle(machine, pending, &maintenance.window),
+                None => self.maintenance_obstacle(machine, pending, &maintenance.window),
             };
             match obstacle {
                 Some(why) => self.draft.postpone(machine.system(), why),
@@ -50,36 +51,36 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// What a machine that answers waits for.
-    fn pending(&self, machine: &ResourceId) -> Option<Pending> {
+    /// The pending maintenance of a reachable machine.
+    fn pending_maintenance(&self, machine: &ResourceId) -> Option<Pending> {
         let report = self.observed.machines.get(machine)?.as_ref().ok()?;
-        if *self.condition(machine) != MachineCondition::Fine {
+        if *self.condition(machine) != MachineCondition::Reachable {
             return None;
         }
         let report = report.maintenance.unwrap_or_default();
         let due = report.reboot || report.updates > 0;
         let drained = self.index.node(machine).is_some_and(|node| node.drained);
-        match (report.begun, due && report.opens_s.is_none()) {
-            (true, _) => Some(Pending::Begun),
+        match (report.reboot_started, due && report.opens_s.is_none()) {
+            (true, _) => Some(Pending::Interrupted),
             (false, true) => Some(Pending::Due(report)),
-            // Its maintenance was interrupted after the drain, and the window has closed.
-            (false, false) if drained => Some(Pending::Begun),
+            // The maintenance was interrupted after the drain, and the window has closed.
+            (false, false) if drained => Some(Pending::Interrupted),
             (false, false) => due.then_some(Pending::Due(report)),
         }
     }
 
-    /// Why the maintenance of a machine cannot begin now.
-    fn obstacle(
+    /// Why the maintenance of a machine cannot start now.
+    fn maintenance_obstacle(
         &self,
         machine: &ResourceId,
         pending: Pending,
         window: &MaintenanceWindow,
     ) -> Option<String> {
         let busy = match pending {
-            Pending::Begun => self.draft.concerns(machine),
+            Pending::Interrupted => self.draft.concerns(machine),
             Pending::Due(report) => {
                 if let Some(opens_s) = report.opens_s {
-                    let opening = window.opening(opens_s);
+                    let opening = window.format_opening(opens_s);
                     return Some(format!("the maintenance window opens {opening}"));
                 }
                 !self.draft.is_empty()
@@ -101,14 +102,15 @@ impl PlanBuilder<'_> {
         waits.then(|| "etcd cannot tolerate a restart of this member now".to_owned())
     }
 
-    /// Another machine that does not work. If a reboot has broken it, the next one could do the same.
-    fn broken_machine(&self, besides: &ResourceId) -> Option<&ResourceId> {
+    /// Finds another machine that is unhealthy. If a reboot has broken it, the next reboot could do the same.
+    fn broken_machine(&self, except: &ResourceId) -> Option<&ResourceId> {
         let broken = |id: &ResourceId| {
             let node = self.index.node(id);
-            *self.condition(id) != MachineCondition::Fine || node.is_some_and(|node| !node.ready)
+            *self.condition(id) != MachineCondition::Reachable
+                || node.is_some_and(|node| !node.ready)
         };
         let machines = self.desired.topology.nodes.iter().map(|node| &node.id);
-        machines.filter(|id| *id != besides).find(|id| broken(id))
+        machines.filter(|id| *id != except).find(|id| broken(id))
     }
 
     fn has_member(&self, machine: &ResourceId) -> bool {
@@ -120,7 +122,7 @@ impl PlanBuilder<'_> {
     fn maintain(&mut self, machine: &ResourceId, pending: Pending) {
         let Pending::Due(report) = pending else {
             let reboot = self.draft.reboot(machine, "its maintenance has begun");
-            self.take_turn(machine, Disruption::Interrupt, reboot, reboot);
+            self.serialize_disruption(machine, Disruption::Interrupt, reboot, reboot);
             if self.has_member(machine) {
                 let restart = MemberChange::Restart(machine.clone());
                 self.draft.guard_as(reboot, restart);
@@ -143,18 +145,18 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Whether the quorum guard lets a member restart. It asks again before each step.
+    /// Whether the quorum guard would let a member restart. The executor consults it again before each step.
     fn may_restart(&self, machine: &ResourceId) -> bool {
         let members = self.cluster().map_or(&[][..], |view| &view.members);
         let mut own = members.iter().filter(|member| member.machine == *machine);
         let tolerance = FailureTolerance::of(members);
-        let spared = tolerance.voters < 3 || tolerance.spare_voters() > 0;
+        let can_spare = tolerance.voters < 3 || tolerance.spare_voters() > 0;
         members.iter().all(|member| !member.learner)
-            && (spared || own.all(|member| !member.healthy))
+            && (can_spare || own.all(|member| !member.healthy))
     }
 
-    /// Moves leadership away before a step that restarts a member, after the end of an earlier step such as
-    /// a drain, and lets the quorum guard decide when the member may restart.
+    /// Moves leadership away before a step that restarts a member, but after an `earlier` step, such as a drain, has
+    /// finished. The quorum guard decides when the member may restart.
     pub(super) fn restart_member(
         &mut self,
         machine: &ResourceId,
@@ -180,7 +182,7 @@ impl PlanBuilder<'_> {
         self.draft.serialise(restart);
     }
 
-    /// None for a machine that is no node, such as that of a load balancer.
+    /// Returns `None` for a machine that is not a Kubernetes node, such as a load balancer.
     fn drain_for_reboot(&mut self, machine: &ResourceId) -> Option<StepRef> {
         let (kind, name) = if self.index.node(machine)?.control_plane {
             (Kind::ControlPlane, "control-plane")

@@ -1,9 +1,9 @@
 //! etcd's membership: dead members are removed first, and new ones are added one at a time.
 //!
-//! Removing dead members first is never worse. With 2 of 3 voters healthy the guard allows nothing
-//! else. With 4 of 5 healthy both orders tolerate one failure, but etcd up to 3.5.29 refuses to add
-//! a member until the dead one is removed. A member that is only silent is not dead: it may return, and be the
-//! one that the quorum lacks after another loss.
+//! Removing dead members first is never worse. With 2 of 3 voters healthy, the guard allows nothing else. With 4 of 5
+//! healthy, both orders tolerate one failure, but etcd up to 3.5.29 refuses to add a member until the dead one is
+//! removed. A member that is merely unreachable is not dead: it may return, and the quorum may need it after another
+//! loss.
 
 use super::PlanBuilder;
 use crate::plan::condition::MachineCondition;
@@ -15,24 +15,24 @@ use quorate_model::resource::{Kind, ResourceId};
 use quorate_model::timing::EtcdTiming;
 use std::sync::Arc;
 
-/// Why members neither join nor leave.
+/// Why members can neither join nor be removed.
 pub(super) const NO_QUORUM: &str = "etcd has no quorum to change its members";
 
-/// Why a surplus member goes before the others.
+/// Why a surplus member is removed before the others.
 pub(super) const NOT_HEALTHY: &str = "not in the manifest, and not healthy";
 
-/// What the rule for control planes leaves for later ones.
+/// The steps of the rule for control plane nodes that later rules depend on.
 #[derive(Default)]
 pub(super) struct ControlPlaneSteps {
-    /// Steps by which control planes join. Surplus members are removed after them.
+    /// The steps by which control plane nodes join. Surplus members are removed after them.
     pub(super) joined: Vec<StepRef>,
-    /// The last update of a control plane. Control planes are updated one after the other, and
-    /// before new members and workers: a node may not be newer than the API servers.
+    /// The last update of a control plane node. These nodes are updated one at a time, and before new members and
+    /// workers, because a node may not be newer than the API servers.
     pub(super) last_update: Option<StepRef>,
 }
 
 impl<'a> PlanBuilder<'a> {
-    /// Removes members whose machine is lost or does not exist, and learners that are not desired:
+    /// Removes members whose machine is lost or does not exist. Also removes learners that are not desired, because
     /// etcd accepts only one learner at a time.
     pub(super) fn remove_dead_members(&mut self) {
         let Some(cluster) = self.cluster().filter(|_| self.has_quorum()) else {
@@ -43,22 +43,22 @@ impl<'a> PlanBuilder<'a> {
             let why = match self.conditions.get(machine) {
                 Some(MachineCondition::Lost(reason)) => format!("its machine is lost: {reason}"),
                 Some(MachineCondition::Missing) => "its machine does not exist".to_owned(),
-                Some(MachineCondition::Fine)
+                Some(MachineCondition::Reachable)
                     if self.has_lost_its_data(member) && !member.leader =>
                 {
                     "its machine was replaced".to_owned()
                 }
                 None if member.learner => "not in the manifest, and not a voting member".to_owned(),
-                // One that led is removed like a healthy one, after the next election.
+                // An unhealthy leader is removed like a healthy member, after the next election.
                 None if !member.healthy && !member.leader && !self.may_save_quorum(member) => {
                     NOT_HEALTHY.to_owned()
                 }
                 Some(
-                    MachineCondition::Fine
+                    MachineCondition::Reachable
                     | MachineCondition::Unprepared
                     | MachineCondition::Stopped
-                    | MachineCondition::Silent
-                    | MachineCondition::Held(_),
+                    | MachineCondition::Unreachable
+                    | MachineCondition::Blocked(_),
                 )
                 | None => continue,
             };
@@ -66,23 +66,23 @@ impl<'a> PlanBuilder<'a> {
         }
     }
 
-    /// Whether a voter that is not healthy may return, and the cluster would then survive a loss that it does not
-    /// survive without it. From an even number of voters, a removal lowers the quorum and costs nothing.
+    /// Whether an unhealthy voter may return, and would then let the cluster survive a loss that it otherwise would
+    /// not. With an even number of voters, a removal lowers the quorum and so costs nothing.
     fn may_save_quorum(&self, member: &MemberView) -> bool {
         let machine = &member.machine;
         let is_gone = self.observed.is_off(machine) && !self.index.is_listed(machine);
         let is_dead = is_gone || self.observed.history.lost.contains(machine);
         let voters = self.remaining_members().filter(|it| !it.learner).count();
-        self.observed.answers(machine) || (!is_dead && voters % 2 == 1)
+        self.observed.responds(machine) || (!is_dead && voters % 2 == 1)
     }
 
-    /// Whether a member's machine answers and has nothing of a control plane: it was created again while the
-    /// cluster did not answer, so the member could not be removed first.
+    /// Whether a member's machine responds but has no control plane components. That happens if it was recreated while
+    /// the cluster was unreachable, so that the member could not be removed first.
     fn has_lost_its_data(&self, member: &MemberView) -> bool {
-        let lacks = |kind| self.observed.installed(&member.machine, kind).is_none();
+        let is_missing = |kind| self.observed.installed(&member.machine, kind).is_none();
         let is_dead = member.started && !member.healthy;
-        let responses = self.observed.answers(&member.machine);
-        is_dead && responses && lacks(Kind::EtcdMember) && lacks(Kind::ControlPlane)
+        let is_reachable = self.observed.responds(&member.machine);
+        is_dead && is_reachable && is_missing(Kind::EtcdMember) && is_missing(Kind::ControlPlane)
     }
 
     pub(super) fn remove_member(&mut self, machine: &ResourceId, why: &str) -> StepRef {
@@ -96,13 +96,13 @@ impl<'a> PlanBuilder<'a> {
         remove
     }
 
-    /// Runs `kubeadm init` on one control plane, unless the cluster exists or may exist.
+    /// Runs `kubeadm init` on one control plane node, unless the cluster exists or may exist.
     pub(super) fn initialise_cluster(&mut self) -> Option<StepRef> {
         if self.observed.cluster.is_some() || self.observed.history.initialised {
             if self.cluster().is_none() {
                 let id = self.desired.topology.id("etcd");
                 let mut why = "the cluster was initialized, but is unreachable".to_owned();
-                // Waiting does not help: a person has to know the cause.
+                // Waiting does not help here, so the user has to see the cause.
                 if let Some(Err(error)) = &self.observed.cluster
                     && error.class == ErrorClass::Auth
                 {
@@ -126,21 +126,21 @@ impl<'a> PlanBuilder<'a> {
         Some(init)
     }
 
-    /// The machine for `kubeadm init`: the one where an earlier run has started it, else the one
-    /// that is ready first. A provider that delivers no machine must not delay the others.
+    /// The machine for `kubeadm init`: the one on which an earlier run started it, or else the one that will be ready
+    /// first. A provider that fails to deliver a machine must not delay the others.
     fn first_control_plane(&self) -> Option<ResourceId> {
         let topology = &self.desired.topology;
         let rank = |id: &ResourceId| match self.condition(id) {
-            MachineCondition::Fine => Some(0),
+            MachineCondition::Reachable => Some(0),
             MachineCondition::Unprepared => Some(1),
             MachineCondition::Missing | MachineCondition::Lost(_) => Some(2),
-            MachineCondition::Stopped | MachineCondition::Silent | MachineCondition::Held(_) => {
-                None
-            }
+            MachineCondition::Stopped
+            | MachineCondition::Unreachable
+            | MachineCondition::Blocked(_) => None,
         };
         let started = self.observed.history.first_control_plane.as_ref();
         if let Some(started) = started.filter(|id| topology.node(id).is_some()) {
-            // While it does not answer, it may be on its way to a cluster.
+            // While that machine is unreachable, it may still be initialising a cluster.
             return rank(started).map(|_| started.clone());
         }
         let ids = topology.with_role(Role::ControlPlane).map(|node| &node.id);
@@ -148,8 +148,8 @@ impl<'a> PlanBuilder<'a> {
         ranked.min().map(|(_, id)| id.clone())
     }
 
-    /// Updates the control planes that have joined, and adds the missing ones, one at a time.
-    pub(super) fn control_planes(&mut self, init: Option<StepRef>) -> ControlPlaneSteps {
+    /// Updates the control plane nodes that have joined, and adds the missing ones, one at a time.
+    pub(super) fn plan_control_planes(&mut self, init: Option<StepRef>) -> ControlPlaneSteps {
         let mut steps = ControlPlaneSteps::default();
         if !self.cluster_usable(init) {
             return steps;
@@ -157,14 +157,14 @@ impl<'a> PlanBuilder<'a> {
         let members = self.cluster().map_or(&[][..], |view| &view.members);
         let stuck = self.stuck_learner();
         let member_of = |id: &ResourceId| members.iter().find(|member| member.machine == *id);
-        // A learner of an earlier run comes first, because etcd accepts only one. Then existing
-        // members are updated, before new ones join with the new version. Of these, machines that exist come first.
+        // A learner from an earlier run comes first, because etcd accepts only one. Then existing members are updated,
+        // before new ones join with the new version. Among the new ones, existing machines come first.
         let topology = Arc::clone(&self.desired.topology);
         let mut nodes: Vec<_> = topology.with_role(Role::ControlPlane).collect();
         nodes.sort_by_key(|node| match member_of(&node.id) {
             Some(member) if member.learner => 0,
             Some(_) => 1,
-            None if *self.condition(&node.id) == MachineCondition::Fine => 2,
+            None if *self.condition(&node.id) == MachineCondition::Reachable => 2,
             None => 3,
         });
         for node in nodes {
@@ -186,12 +186,12 @@ impl<'a> PlanBuilder<'a> {
                 self.draft.block(&node.id.child("etcd"), NO_QUORUM);
                 continue;
             }
-            self.control_plane(&node.id, member, init, &mut steps);
+            self.plan_control_plane(&node.id, member, init, &mut steps);
         }
         steps
     }
 
-    /// A learner whose machine is left alone. No other member can join beside it.
+    /// A learner whose machine is blocked. No other member can join while it is a learner.
     pub(super) fn stuck_learner(&self) -> Option<&'a MemberView> {
         let mut members = self.cluster()?.members.iter();
         members.find(|member| member.learner && self.is_blocked(&member.machine))
@@ -201,9 +201,9 @@ impl<'a> PlanBuilder<'a> {
         self.condition(machine).is_blocked()
     }
 
-    /// Updates one control plane, or lets it join: as a learner, then as a voter, then with its API
-    /// server. Steps that an earlier run has done are left out.
-    fn control_plane(
+    /// Updates one control plane node, or joins it: first as a learner, then as a voter, then with its API server.
+    /// Steps that an earlier run has completed are omitted.
+    fn plan_control_plane(
         &mut self,
         machine: &ResourceId,
         member: Option<&MemberView>,
@@ -218,7 +218,7 @@ impl<'a> PlanBuilder<'a> {
         let started = member.is_some_and(|member| member.started);
         let voter = member.is_some_and(|member| !member.learner);
         if member.is_some_and(|member| self.has_lost_its_data(member)) {
-            // With an API server it would look like a control plane whose member may return.
+            // With an API server installed, it would look like a control plane node whose member may return.
             return self.draft.block(
                 &id,
                 "its machine was replaced, and its old etcd member cannot be removed yet",
@@ -229,13 +229,13 @@ impl<'a> PlanBuilder<'a> {
         }
         let mut join = None;
         if !started {
-            // A join sets the taints of the pool, also on a node that still runs pods.
+            // A join sets the pool's taints, even on a node that still runs pods.
             let is_ready = self.index.node(machine).is_some_and(|node| node.ready);
             let taint = self.reason_not_to_taint(machine).filter(|_| is_ready);
             if let Some(refusal) = self.version_refusal.clone().or(taint) {
                 return self.draft.block(&id, refusal);
             }
-            self.make_way_for(&id);
+            self.remove_unhealthy_voters(&id);
             let add = self
                 .draft
                 .correction(Verb::AddLearner, resource, Deviation::Absent(None));

@@ -1,7 +1,7 @@
 //! The links of every machine: its tunnels to all other peers of the mesh.
 //!
-//! Links are compared by the peers they were made from. Which tunnels follow from the peers is
-//! decided in `quorate_model::mesh`.
+//! Links are compared by the peers that they were made from. `quorate_model::mesh` decides which tunnels the peers
+//! need.
 
 use super::PlanBuilder;
 use crate::plan::{Deviation, WaitCondition};
@@ -10,24 +10,24 @@ use quorate_model::mesh::links_fingerprint;
 use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use std::sync::Arc;
 
-/// The mesh as links see it.
+/// The state of the mesh that links depend on.
 #[derive(Debug, Clone, Copy)]
 struct MeshState {
     /// Fingerprint of all known peers.
     peers: u64,
     /// Whether this plan adds or removes peers.
-    changes: bool,
+    will_change: bool,
 }
 
 impl PlanBuilder<'_> {
-    /// Makes and updates links. If this plan changes the mesh, links that are still correct are in
-    /// the plan, too, and wait for the change: every machine must learn of every new peer, even a
-    /// machine that is removed after that peer has taken its place.
-    pub(super) fn links(&mut self) {
+    /// Creates and updates links. If this plan changes the mesh, links that are still correct get a step too, which
+    /// waits for the change. Every machine must learn of every new peer, even a machine that is removed after that peer
+    /// has replaced it.
+    pub(super) fn plan_links(&mut self) {
         let topology = Arc::clone(&self.desired.topology);
         let mesh = MeshState {
             peers: self.observed.history.peers.fingerprint(),
-            changes: self.mesh_changes(),
+            will_change: self.mesh_changes(),
         };
         for node in &topology.nodes {
             let condition = self.condition(&node.id);
@@ -36,9 +36,9 @@ impl PlanBuilder<'_> {
             }
             let installed = self.installed(condition, &node.id, Kind::Links);
             let (resource, spec) = self.with_fingerprint(&node.id.child("links"));
-            self.link(resource, spec, installed, mesh);
+            self.plan_link(resource, spec, installed, mesh);
         }
-        for machine in self.leaving_peers() {
+        for machine in self.peers_being_removed() {
             let installed = self.observed.installed(&machine, Kind::Links);
             let spec = ResourceSpec::Links {
                 keepalive_s: topology.manifest.spec.mesh.keepalive.0.as_secs() as u16,
@@ -49,24 +49,24 @@ impl PlanBuilder<'_> {
                 provider: String::new(),
                 spec,
             };
-            self.link(&Arc::new(resource), fingerprint, installed, mesh);
+            self.plan_link(&Arc::new(resource), fingerprint, installed, mesh);
         }
     }
 
-    /// Machines that are no longer desired, and are part of the mesh until they are removed. One
-    /// that the cluster keeps for now is left alone.
-    fn leaving_peers(&self) -> Vec<ResourceId> {
+    /// Machines that are no longer desired, but stay in the mesh until they are removed. A machine that the cluster has
+    /// to keep for now is skipped.
+    fn peers_being_removed(&self) -> Vec<ResourceId> {
         let peers = self.observed.history.peers.keys();
         let linked = peers.filter(|machine| {
-            let leaves = self.desired.get(machine).is_none();
-            leaves
-                && self.cluster_keeps(machine).is_none()
+            let is_undesired = self.desired.get(machine).is_none();
+            is_undesired
+                && self.kept_for_cluster(machine).is_none()
                 && self.observed.installed(machine, Kind::Links).is_some()
         });
         linked.cloned().collect()
     }
 
-    fn link(
+    fn plan_link(
         &mut self,
         resource: &Arc<Resource>,
         spec: u64,
@@ -74,25 +74,27 @@ impl PlanBuilder<'_> {
         mesh: MeshState,
     ) {
         let machine = resource.id.machine();
-        let wanted = links_fingerprint(spec, mesh.peers, &machine);
+        let expected = links_fingerprint(spec, mesh.peers, &machine);
         let draft = &mut self.draft;
         let step = match installed {
             None => draft.correction(Verb::Create, resource, Deviation::Absent(None)),
-            Some(links) if links != wanted => {
+            Some(links) if links != expected => {
                 let why = "the tunnels differ from the current mesh";
                 draft.step(Verb::Update, resource, why)
             }
-            Some(_) if mesh.changes => draft.step(Verb::Update, resource, "the mesh will change"),
+            Some(_) if mesh.will_change => {
+                draft.step(Verb::Update, resource, "the mesh will change")
+            }
             Some(_) => return,
         };
-        if installed == Some(wanted) {
+        if installed == Some(expected) {
             self.draft.wait_until(step, WaitCondition::MeshChanged);
         }
         self.after_needs(step, &resource.id);
     }
 
-    /// Whether this plan creates, updates or removes a peer. For any other change, links that wait
-    /// for the mesh would never run, and the same plan would be made again and again.
+    /// Whether this plan creates, updates or removes a peer. For any other change, link steps that wait for the mesh
+    /// would never run, and the same plan would be made again and again.
     fn mesh_changes(&self) -> bool {
         self.draft.changes_kind(Kind::Peer) || self.removes_a_machine()
     }

@@ -5,7 +5,7 @@ use crate::plan::draft::Milestone;
 use crate::plan::index::unreachable_provider;
 use crate::plan::reasons::Deviation;
 use quorate_model::call::{ProviderResource, Verb};
-use quorate_model::drift::{closed_ports, drift, is_only_closed};
+use quorate_model::drift::{drift, is_stricter_than_spec, ports_to_close};
 use quorate_model::graph::{machines_in, provider_network};
 use quorate_model::observation::ProviderView;
 use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
@@ -13,15 +13,15 @@ use std::sync::Arc;
 
 impl PlanBuilder<'_> {
     /// Creates and updates networks and firewalls.
-    pub(super) fn networks(&mut self) {
+    pub(super) fn plan_networks(&mut self) {
         for resource in self.desired.resources() {
             if let ResourceSpec::Network { .. } | ResourceSpec::Firewall { .. } = resource.spec {
-                self.network(resource);
+                self.plan_network(resource);
             }
         }
     }
 
-    fn network(&mut self, resource: &Arc<Resource>) {
+    fn plan_network(&mut self, resource: &Arc<Resource>) {
         match self.index.provider_view(&resource.provider, &resource.id) {
             ProviderView::Unreachable(error) => {
                 let reason = unreachable_provider(&resource.provider, error);
@@ -33,14 +33,14 @@ impl PlanBuilder<'_> {
             }
             ProviderView::Listed(listed) => {
                 let resource = self.interim_firewall(resource, listed);
-                self.existing_network(&resource, listed);
+                self.update_network(&resource, listed);
             }
         }
     }
 
-    fn existing_network(&mut self, resource: &Arc<Resource>, listed: &ProviderResource) {
-        let reason = self.other_range(resource, listed);
-        if let Some(reason) = reason.or_else(|| self.locks_out(resource, listed)) {
+    fn update_network(&mut self, resource: &Arc<Resource>, listed: &ProviderResource) {
+        let reason = self.range_mismatch(resource, listed);
+        if let Some(reason) = reason.or_else(|| self.lockout_risk(resource, listed)) {
             self.draft.block(&resource.id, reason);
             return;
         }
@@ -49,12 +49,12 @@ impl PlanBuilder<'_> {
         let fields = fields.join("; ");
         let firewall = matches!(resource.spec, ResourceSpec::Firewall { .. });
         if listed.fingerprint != resource.spec.fingerprint() {
-            // Says what opens and what closes.
+            // For a firewall, the reason says which ports open and which close.
             let fields = (firewall && !drift.is_empty()).then_some(fields);
             self.draft
                 .correction(Verb::Update, resource, Deviation::Differs(fields));
-        } else if is_only_closed(&resource.spec, listed) {
-            self.draft.respect_closed(&resource.id, fields);
+        } else if is_stricter_than_spec(&resource.spec, listed) {
+            self.draft.record_stricter_firewall(&resource.id, fields);
         } else if !drift.is_empty() {
             let why = format!("changed outside Quorate: {fields}");
             self.draft.step(Verb::Update, resource, &why);
@@ -92,7 +92,7 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// A machine at a provider that is not desired, and that this plan does not delete.
+    /// Finds a machine at a provider that is not desired, but that this plan does not delete.
     fn machine_that_stays(&self, provider: &str) -> Option<ResourceId> {
         let mut undesired = self.machines_to_delete().into_iter();
         let is_deleted = |id: &ResourceId| {
@@ -103,12 +103,12 @@ impl PlanBuilder<'_> {
         undesired.find_map(|(at, id)| (at == provider && !is_deleted(&id)).then_some(id))
     }
 
-    /// Why a firewall is left alone that would close a port while its machines do not answer: their ssh may listen
-    /// only there.
-    fn locks_out(&self, resource: &Resource, listed: &ProviderResource) -> Option<String> {
-        let port = closed_ports(&resource.spec, listed).into_iter().next()?;
+    /// Why a firewall is blocked if its update would close a port while its machines are unreachable: their SSH server
+    /// may listen only on that port.
+    fn lockout_risk(&self, resource: &Resource, listed: &ProviderResource) -> Option<String> {
+        let port = ports_to_close(&resource.spec, listed).into_iter().next()?;
         let (provider, ssh) = (&resource.provider, &self.desired.topology.manifest.spec.ssh);
-        self.observed.is_silent_at(provider).then(|| {
+        self.observed.is_all_unreachable_at(provider).then(|| {
             format!(
                 "the change would close {port}, and no machine at {provider} responds on port \
                  {}: Quorate does not change the port of sshd, so set spec.ssh.port back, or \
@@ -118,9 +118,9 @@ impl PlanBuilder<'_> {
         })
     }
 
-    /// Why a network is left alone that has another range than desired: no provider changes the
-    /// range of an existing network. None if the range is right, or the provider does not show it.
-    fn other_range(&self, resource: &Resource, listed: &ProviderResource) -> Option<String> {
+    /// Why a network is blocked if its range differs from the desired one: no provider can change the range of an
+    /// existing network. `None` if the range is correct, or the provider does not report it.
+    fn range_mismatch(&self, resource: &Resource, listed: &ProviderResource) -> Option<String> {
         let ResourceSpec::Network { region, cidr } = &resource.spec else {
             return None;
         };
@@ -165,24 +165,24 @@ mod tests {
         let mut observed = Observation::as_desired(&desired(&old));
         let blocked = plan(&new, &observed);
         assert_eq!(blocked.steps, []);
-        assert_eq!(blocked.held.len(), 1);
-        assert_eq!(blocked.held[0].resource.as_str(), "shop/network.a/fsn1");
-        let reason = &blocked.held[0].reason;
+        assert_eq!(blocked.blocked.len(), 1);
+        assert_eq!(blocked.blocked[0].resource.as_str(), "shop/network.a/fsn1");
+        let reason = &blocked.blocked[0].reason;
         assert!(reason.contains("10.0.0.0/24") && reason.contains("10.77.0.0/24"));
 
-        // So does that of a region with more machines than it has addresses for.
+        // The network also keeps its range if the region has more machines than addresses.
         let large = manifest(&[
             ("cp", "a", 1, &["control-plane"]),
             ("w", "a", 251, &["worker"]),
         ]);
-        let blocked = plan(&desired(&large), &observed).held;
+        let blocked = plan(&desired(&large), &observed).blocked;
         assert_eq!(blocked.len(), 1);
         assert!(
             blocked[0].reason.contains("for 251 machines"),
             "{blocked:?}"
         );
 
-        // Of a deleted network something may be left: then it is created again.
+        // If only remnants of a deleted network are left, it is created again.
         let list = observed.providers.get_mut("a").unwrap().as_mut().unwrap();
         list.iter_mut().for_each(|listed| listed.fields.clear());
         let again = plan(&new, &observed);

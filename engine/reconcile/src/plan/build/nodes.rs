@@ -14,24 +14,24 @@ use quorate_model::topology::Node;
 use std::sync::Arc;
 
 impl PlanBuilder<'_> {
-    /// Creates missing machines, starts stopped ones, replaces lost ones, and prepares all of them up to their mesh
-    /// peer.
-    pub(super) fn machines(&mut self) {
+    /// Creates missing machines, starts stopped ones, replaces lost ones, and prepares all of them up to and including
+    /// their mesh peer.
+    pub(super) fn plan_machines(&mut self) {
         let topology = Arc::clone(&self.desired.topology);
         for node in &topology.nodes {
             let ready = match self.condition(&node.id).clone() {
-                MachineCondition::Held(_) => continue,
+                MachineCondition::Blocked(_) => continue,
                 MachineCondition::Stopped => {
                     self.start_machine(&node.id, &node.provider, "the machine is powered off");
                     continue;
                 }
-                MachineCondition::Silent => {
+                MachineCondition::Unreachable => {
                     let why = "the machine is unreachable; it will be replaced if a restart does not \
                          help";
                     self.draft.step(Verb::Restart, self.desired(&node.id), why);
                     continue;
                 }
-                MachineCondition::Fine => None,
+                MachineCondition::Reachable => None,
                 MachineCondition::Unprepared if node.existing.is_some() => None,
                 MachineCondition::Unprepared => {
                     Some(self.await_machine(&node.id, "the machine exists, but is not up yet"))
@@ -54,7 +54,7 @@ impl PlanBuilder<'_> {
         self.draft.step(Verb::Await, self.desired(machine), why)
     }
 
-    /// Switches a stopped machine on, and waits until it runs.
+    /// Powers a stopped machine on, and waits until it is running.
     pub(super) fn start_machine(&mut self, machine: &ResourceId, provider: &str, why: &str) {
         if let Some(refusal) = self.observed.history.refused_starts.get(machine) {
             return self.draft.block(machine, format!("{why}; {refusal}"));
@@ -71,7 +71,7 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Puts the creation of a machine after the steps in `before`, and waits until the machine runs.
+    /// Orders the creation of a machine after the steps in `before`, and waits until the machine is running.
     fn await_creation(&mut self, node: &Node, create: StepRef, before: &[StepRef]) -> StepRef {
         self.after_needs(create, &node.id);
         for step in before {
@@ -88,11 +88,11 @@ impl PlanBuilder<'_> {
         let mut before: Vec<_> = self.draft.step_reaching(&removed).into_iter().collect();
         let view = self.index.provider_view(&node.provider, &node.id);
         let is_listed = matches!(view, ProviderView::Listed(_));
-        let node_goes_last = is_listed && self.node_outlasts(&node.id);
-        let node_deleted = (!node_goes_last)
+        let deletes_node_last = is_listed && self.must_delete_node_last(&node.id);
+        let node_deleted = (!deletes_node_last)
             .then(|| self.delete_node(&node.id, why))
             .flatten();
-        // A control plane node that returns while it is still a member of etcd does not join again.
+        // A control plane node that returns while it is still an etcd member does not join again.
         if let Some((delete, removal)) = node_deleted.zip(before.first().copied()) {
             self.draft.after(delete, removal);
         }
@@ -104,9 +104,9 @@ impl PlanBuilder<'_> {
                 self.draft.after(delete, step);
             }
             let first = node_deleted.unwrap_or(delete);
-            self.take_turn(&node.id, Disruption::Destroy, first, delete);
+            self.serialize_disruption(&node.id, Disruption::Destroy, first, delete);
             let gone = self.await_deletion(&node.id, &node.provider, delete);
-            before.push(if node_goes_last {
+            before.push(if deletes_node_last {
                 self.delete_node_last(&node.id, gone)
             } else {
                 gone
@@ -160,21 +160,24 @@ impl PlanBuilder<'_> {
         Some(self.draft.step_without_spec(verb, target, why))
     }
 
-    /// Installs or updates something on a machine, after `before`. None if it is as desired, or
+    /// Installs or updates a component on a machine, after `before`. Returns `None` if the component is up to date, or
     /// must not be changed now.
     pub(super) fn install(&mut self, id: &ResourceId, before: Option<StepRef>) -> Option<StepRef> {
         self.install_as(self.with_fingerprint(id), before)
     }
 
-    /// The same for a resource with the fingerprint of its spec.
+    /// Like `install`, but takes the resource and the fingerprint of its spec.
     pub(super) fn install_as(
         &mut self,
-        (resource, wanted): (&Arc<Resource>, u64),
+        (resource, expected): (&Arc<Resource>, u64),
         before: Option<StepRef>,
     ) -> Option<StepRef> {
         let id = &resource.id;
-        let kubernetes = match &resource.spec {
-            ResourceSpec::Host { kubernetes, .. } => !kubernetes.is_empty(),
+        let is_kubernetes = match &resource.spec {
+            ResourceSpec::Host {
+                kubernetes: is_kubernetes,
+                ..
+            } => !is_kubernetes.is_empty(),
             spec => matches!(spec.kind(), Kind::ControlPlane | Kind::Worker),
         };
         let installed = match self.condition(&id.machine()) {
@@ -182,15 +185,15 @@ impl PlanBuilder<'_> {
             condition => self.installed(condition, &id.machine(), resource.spec.kind()),
         };
         if let Some(refusal) = self.version_refusal.clone()
-            && kubernetes
-            && installed != Some(wanted)
+            && is_kubernetes
+            && installed != Some(expected)
         {
             self.draft.block(id, refusal);
             return None;
         }
         let step = match installed {
-            Some(fingerprint) if fingerprint == wanted => {
-                let why = if self.lacks_node(resource) {
+            Some(fingerprint) if fingerprint == expected => {
+                let why = if self.is_node_missing(resource) {
                     "its Node was deleted, so it joins again"
                 } else if self.is_left_drained(id) {
                     "the node was left drained, and will be uncordoned"
@@ -212,16 +215,16 @@ impl PlanBuilder<'_> {
             self.draft.after(step, before);
         }
         self.after_needs(step, id);
-        // A new installation waits for the host by way of the mesh.
+        // A new installation already depends on the host, through the mesh.
         if installed.is_some() {
             self.after_host(step, id);
         }
         Some(step)
     }
 
-    /// Whether this is the kubelet of a worker that the cluster does not know: its removal was interrupted and taken
-    /// back, or somebody has deleted its Node. A running kubelet does not register again.
-    fn lacks_node(&self, resource: &Resource) -> bool {
+    /// Whether this is the kubelet of a worker that the cluster does not know: its removal was interrupted and
+    /// reverted, or somebody has deleted its Node. A running kubelet does not register again.
+    fn is_node_missing(&self, resource: &Resource) -> bool {
         let machine = resource.id.machine();
         resource.spec.kind() == Kind::Worker
             && self.cluster().is_some_and(|view| !view.nodes.is_empty())
@@ -229,8 +232,8 @@ impl PlanBuilder<'_> {
             && self.desired.get(&machine.child("control-plane")).is_none()
     }
 
-    /// The fingerprint of what is installed on a machine. A machine that has to be prepared has
-    /// nothing.
+    /// The fingerprint of a component that is installed on a machine. A machine that has to be prepared has no
+    /// components.
     pub(super) fn installed(
         &self,
         condition: &MachineCondition,
@@ -238,17 +241,17 @@ impl PlanBuilder<'_> {
         kind: Kind,
     ) -> Option<u64> {
         match condition {
-            MachineCondition::Fine => self.observed.installed(machine, kind),
+            MachineCondition::Reachable => self.observed.installed(machine, kind),
             MachineCondition::Unprepared
             | MachineCondition::Missing
             | MachineCondition::Stopped
-            | MachineCondition::Silent
+            | MachineCondition::Unreachable
             | MachineCondition::Lost(_)
-            | MachineCondition::Held(_) => None,
+            | MachineCondition::Blocked(_) => None,
         }
     }
 
-    /// Lets a step wait until the machine has the packages of the desired Kubernetes version.
+    /// Makes a step wait until the machine has the packages of the desired Kubernetes version.
     pub(super) fn after_host(&mut self, step: StepRef, id: &ResourceId) {
         let host = id.machine().child("host");
         if host != *id {
@@ -256,8 +259,8 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Lets new workers join, and updates the others.
-    pub(super) fn workers(
+    /// Joins new workers, and updates the others.
+    pub(super) fn plan_workers(
         &mut self,
         init: Option<StepRef>,
         last_control_plane_update: Option<StepRef>,
@@ -284,7 +287,7 @@ impl PlanBuilder<'_> {
             }
             steps.push(step);
         }
-        // A node that was left drained goes first: the pods that it lacks may keep the next drain waiting.
+        // A node that was left drained goes first, because its evicted pods may keep the next drain waiting.
         steps.sort_by_cached_key(|step| {
             let node = self.index.node(&self.draft.get(*step).resource.machine());
             !node.is_some_and(|it| it.drained)
@@ -292,7 +295,7 @@ impl PlanBuilder<'_> {
         self.order_worker_updates(&steps, last_control_plane_update);
     }
 
-    /// Says why a worker is left alone while the cluster does not answer.
+    /// Blocks the changes to a worker while the cluster is unreachable.
     fn block_worker(&mut self, machine: &ResourceId) {
         let id = machine.child("worker");
         let condition = self.condition(machine);

@@ -1,11 +1,11 @@
-//! Ports that clients still use close last: that of the API servers when their first load balancer works, and those
-//! of a node pool that leaves when its machines are gone.
+//! Ports that clients still use are closed last: the API servers' port once their first load balancer works, and the
+//! ports of a removed node pool once its machines are gone.
 //!
 //! A firewall can therefore get two updates in one plan. The first has all other changes, which new machines may need.
 
 use super::PlanBuilder;
 use crate::plan::draft::{Milestone, StepRef};
-use crate::plan::interim_access::{open_for, with_api_port};
+use crate::plan::interim_access::{open_role_ports, with_api_port};
 use quorate_manifest::manifest::Role;
 use quorate_model::call::{ProviderResource, Verb};
 use quorate_model::drift::RULES;
@@ -15,14 +15,14 @@ use std::sync::Arc;
 
 /// Why a firewall does not get its desired spec at once.
 pub(super) struct PortsInUse {
-    /// Clients reach the API servers without a load balancer.
+    /// Whether clients reach the API servers without a load balancer.
     api: bool,
     /// Machines that serve clients until they are deleted.
-    leaving: Vec<ResourceId>,
+    old_machines: Vec<ResourceId>,
 }
 
 impl PlanBuilder<'_> {
-    /// What an existing firewall of a provider has to be until its clients have moved.
+    /// The spec that an existing provider firewall must have until its clients have moved.
     pub(super) fn interim_firewall(
         &mut self,
         desired: &Arc<Resource>,
@@ -31,30 +31,30 @@ impl PlanBuilder<'_> {
         if listed.kind != Kind::Firewall || listed.fingerprint == desired.spec.fingerprint() {
             return Arc::clone(desired);
         }
-        let mut shown = shown_ports(listed, Role::ControlPlane).into_iter();
-        let is_open = shown.any(|it| it.port == API_PORT);
+        let mut open_ports = observed_ports(listed, Role::ControlPlane).into_iter();
+        let is_open = open_ports.any(|it| it.port == API_PORT);
         let direct = self.with_open_api(desired, listed.fingerprint, is_open);
         let api = direct.is_some();
         let mut spec = direct.unwrap_or_else(|| desired.spec.clone());
-        let mut leaving = Vec::new();
+        let mut old_machines = Vec::new();
         let machines = self.machines_to_delete();
         for (role, kind) in [
             (Role::ControlPlane, Kind::ControlPlane),
             (Role::LoadBalancer, Kind::LoadBalancer),
         ] {
-            let ports = shown_ports(listed, role);
+            let ports = observed_ports(listed, role);
             for (provider, machine) in &machines {
                 if *provider == desired.provider
                     && !ports.is_empty()
                     && self.observed.installed(machine, kind).is_some()
                     && !covers(&desired.spec, role, machine.pool())
                 {
-                    open_for(&mut spec, role, machine.pool(), &ports);
-                    leaving.push(machine.clone());
+                    open_role_ports(&mut spec, role, machine.pool(), &ports);
+                    old_machines.push(machine.clone());
                 }
             }
         }
-        self.interim(desired, spec, PortsInUse { api, leaving })
+        self.interim(desired, spec, PortsInUse { api, old_machines })
     }
 
     /// Installs or updates the peer of a machine, which includes its host firewall.
@@ -75,8 +75,8 @@ impl PlanBuilder<'_> {
             self.install(&id, before);
             return;
         };
-        let (api, leaving) = (true, Vec::new());
-        let interim = self.interim(desired, spec, PortsInUse { api, leaving });
+        let (api, old_machines) = (true, Vec::new());
+        let interim = self.interim(desired, spec, PortsInUse { api, old_machines });
         self.install_as((&interim, interim.spec.fingerprint()), before);
     }
 
@@ -108,10 +108,10 @@ impl PlanBuilder<'_> {
         })
     }
 
-    /// Gives these firewalls their desired specs, after the steps that move their clients.
+    /// Gives the firewalls in `ports_in_use` their desired specs, after the steps that move their clients.
     pub(super) fn close_ports(&mut self) {
         for (id, ports) in std::mem::take(&mut self.ports_in_use) {
-            if self.draft.held.iter().any(|it| it.resource == id) {
+            if self.draft.blocked.iter().any(|it| it.resource == id) {
                 continue;
             }
             let mut before = match self.steps_that_free(&ports) {
@@ -140,7 +140,7 @@ impl PlanBuilder<'_> {
     /// The steps after which no client needs the ports, or why this plan does not get that far.
     fn steps_that_free(&self, ports: &PortsInUse) -> Result<Vec<StepRef>, String> {
         let mut steps = Vec::new();
-        for machine in &ports.leaving {
+        for machine in &ports.old_machines {
             let gone = self.draft.step_reaching(&Milestone::Gone(machine.clone()));
             steps.push(gone.ok_or_else(|| format!("keeps ports open until {machine} is removed"))?);
         }
@@ -148,7 +148,11 @@ impl PlanBuilder<'_> {
         for part in resources.filter(|it| ports.api && self.leads_to_api(&it.spec)) {
             let ids = [part.id.clone(), part.id.machine()];
             if self.is_blocked(&ids[1])
-                || self.draft.held.iter().any(|it| ids.contains(&it.resource))
+                || self
+                    .draft
+                    .blocked
+                    .iter()
+                    .any(|it| ids.contains(&it.resource))
             {
                 return Err(format!(
                     "keeps port {API_PORT} open until {} is ready",
@@ -172,7 +176,7 @@ impl PlanBuilder<'_> {
     }
 }
 
-fn shown_ports(firewall: &ProviderResource, role: Role) -> Vec<OpenPort> {
+fn observed_ports(firewall: &ProviderResource, role: Role) -> Vec<OpenPort> {
     let rules = firewall
         .fields
         .get(RULES)
@@ -180,7 +184,7 @@ fn shown_ports(firewall: &ProviderResource, role: Role) -> Vec<OpenPort> {
     rules.unwrap_or_default().ports_of(role)
 }
 
-/// Whether a pool is behind the rules that a firewall has for a role.
+/// Whether a firewall's rules for a role apply to this pool.
 fn covers(firewall: &ResourceSpec, role: Role, pool: &str) -> bool {
     matches!(firewall, ResourceSpec::Firewall { roles, .. }
         if roles.iter().any(|it| it.role == role && it.pools.iter().any(|name| name == pool)))

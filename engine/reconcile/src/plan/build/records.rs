@@ -1,9 +1,7 @@
-//! DNS records: names that replace others come first, and the old ones go when clients no longer
-//! use them.
+//! DNS records: new records are created first, and the ones they replace are deleted once clients no longer use them.
 //!
-//! A record set is identified by its provider and its whole name, so another zone or another
-//! provider makes new record sets. Does not know who has to be told about them: clients about
-//! another name, the registrar about other name servers.
+//! A record set is identified by its provider and its full name, so a different zone or provider means new record sets.
+//! This module does not know who has to be informed: clients about a new name, or the registrar about new name servers.
 
 use super::PlanBuilder;
 use crate::plan::condition::MachineCondition;
@@ -17,17 +15,17 @@ use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-/// How long it takes until all name servers answer with a change. Large DNS services need up to a
-/// minute (Route 53: "usually within 60 seconds"), and so may secondary name servers.
-const PUBLICATION: Span = Span::from_secs(60);
+/// How long it takes until all name servers serve a change. Large DNS services need up to a minute (Route 53: "usually
+/// within 60 seconds"), and so may secondary name servers.
+const PROPAGATION_TIME: Span = Span::from_secs(60);
 
-/// How long an old load balancer stays at least. Of 8,524 resolvers, 8.74 % kept answers longer than their TTL
-/// (PAM 2023). The study gives no single time; ten minutes is our assumption.
+/// The minimum time that an old load balancer stays. Of 8,524 resolvers, 8.74 % kept answers longer than their TTL (PAM
+/// 2023). The study gives no single time; ten minutes is our assumption.
 const EXTENDED_TTL: Span = Span::from_secs(600);
 
 impl PlanBuilder<'_> {
-    /// Creates and updates DNS records, after the load balancers that they lead to.
-    pub(super) fn records(&mut self) {
+    /// Creates and updates DNS records, after the load balancers that they point to.
+    pub(super) fn plan_dns_records(&mut self) {
         for resource in self.desired.resources() {
             let ResourceSpec::RecordSet { machines, .. } = &resource.spec else {
                 continue;
@@ -41,7 +39,7 @@ impl PlanBuilder<'_> {
             };
             let step = self.draft.correction(verb, resource, why);
             let has_balancer = |id| self.observed.installed(id, Kind::LoadBalancer).is_some();
-            // Without one that works, the old addresses are better than those of machines that have failed.
+            // Until a new load balancer works, the old addresses are better than those of machines that have failed.
             let has_only_new = verb == Verb::Update && !machines.iter().any(has_balancer);
             let parts = machines.iter().flat_map(|it| self.parts_of_balancer(it));
             for balancer in parts.collect::<Vec<_>>() {
@@ -54,7 +52,7 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// What a record set needs: creation, an update, or nothing.
+    /// Decides whether a record set needs to be created, updated or left unchanged.
     fn record_verb(&mut self, resource: &Arc<Resource>, machines: &[ResourceId]) -> Option<Verb> {
         match self.index.provider_view(&resource.provider, &resource.id) {
             ProviderView::Unreachable(error) => {
@@ -64,7 +62,7 @@ impl PlanBuilder<'_> {
             }
             ProviderView::Absent => Some(Verb::Create),
             ProviderView::Listed(listed) => {
-                if let Some(reason) = other_zone(&resource.spec, listed) {
+                if let Some(reason) = zone_mismatch(&resource.spec, listed) {
                     self.draft.block(&resource.id, reason);
                     return None;
                 }
@@ -81,17 +79,17 @@ impl PlanBuilder<'_> {
         listed: &ProviderResource,
     ) -> bool {
         let addresses = self.known_addresses(machines);
-        let new = machines.iter().any(|machine| {
+        let has_new_machine = machines.iter().any(|machine| {
             matches!(
                 self.condition(machine),
                 MachineCondition::Missing | MachineCondition::Lost(_)
             )
         });
-        // While a provider does not answer, the addresses of its machines are unknown. Then the
-        // record stays as it is, and its health checks leave out dead addresses.
+        // While a provider is unreachable, the addresses of its machines are unknown. The record then stays as it is,
+        // and its health checks exclude dead addresses.
         let unknown = addresses.len() < machines.len();
         let differs = listed.fingerprint != resource.spec.fingerprint_with(&addresses);
-        new || (differs && !unknown)
+        has_new_machine || (differs && !unknown)
     }
 
     fn known_addresses(&self, machines: &[ResourceId]) -> Vec<(ResourceId, Ipv4Addr)> {
@@ -105,20 +103,20 @@ impl PlanBuilder<'_> {
             .collect()
     }
 
-    /// Deletes record sets that are no longer desired: at once if no name is left, else a TTL after
-    /// those that take their place exist. Until then clients may use an old name, or ask the old
-    /// name servers. After a crash of the orchestrator the wait begins again, because neither the
-    /// journal nor a provider says since when the new ones exist.
+    /// Deletes record sets that are no longer desired: at once if no record is left, and otherwise one TTL after their
+    /// replacements exist. Until then clients may use an old name, or query the old name servers. After a crash of the
+    /// orchestrator the wait starts again, because neither the journal nor a provider says when the new records were
+    /// created.
     pub(super) fn remove_old_records(&mut self) {
         let desired = self.desired.resources();
-        let names: Vec<_> = desired
+        let records: Vec<_> = desired
             .filter(|resource| resource.spec.kind() == Kind::RecordSet)
             .collect();
-        let uncertain = names.iter().any(|name| {
+        let uncertain = records.iter().any(|name| {
             let view = self.index.provider_view(&name.provider, &name.id);
             matches!(view, ProviderView::Unreachable(_))
         });
-        let created = names.iter().filter_map(|name| self.join_of(&name.id));
+        let created = records.iter().filter_map(|name| self.create_step(&name.id));
         let created: Vec<StepRef> = created.collect();
         for (provider, old) in self.old_records() {
             if uncertain {
@@ -126,15 +124,15 @@ impl PlanBuilder<'_> {
                 self.draft.block(&old.id, why);
                 continue;
             }
-            if let Some(why) = self.still_asked(&provider, &old) {
+            if let Some(why) = self.still_delegated(&provider, &old) {
                 self.draft.block(&old.id, why);
                 continue;
             }
             let mut before = None;
-            if !names.is_empty() {
+            if !records.is_empty() {
                 let why = "clients use the old hostname or name servers for one more TTL";
                 let ttl = self.ttl_of(&old);
-                let wait = self.await_forgotten(&old.id, &provider, ttl, why);
+                let wait = self.await_cache_expiry(&old.id, &provider, ttl, why);
                 for step in &created {
                     self.draft.after(wait, *step);
                 }
@@ -150,12 +148,12 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Why the record set of a name stays that has moved to another provider: clients are still led to
-    /// the old one.
-    fn still_asked(&self, provider: &str, old: &ProviderResource) -> Option<String> {
+    /// Why a record set is kept although its name has moved to another provider: the zone is still delegated to the old
+    /// provider.
+    fn still_delegated(&self, provider: &str, old: &ProviderResource) -> Option<String> {
         let delegated = old.fields.get(ProviderResource::DELEGATED)? == "true";
         let zone = old.fields.get("zone")?;
-        // The last part of its id.
+        // The name is the last segment of the ID.
         let name = old.id.as_str().rsplit('/').next()?;
         let mut desired = self.desired.resources();
         let moved = desired.any(|resource| match &resource.spec {
@@ -170,20 +168,20 @@ impl PlanBuilder<'_> {
         })
     }
 
-    /// Why a load balancer stays: the record set of a name that has moved may lead to it.
-    pub(super) fn names_keep(&self, machine: &ResourceId) -> Option<&'static str> {
+    /// Why a load balancer is kept: the old record set of a name that has moved may still point to it.
+    pub(super) fn kept_for_dns(&self, machine: &ResourceId) -> Option<&'static str> {
         self.observed.installed(machine, Kind::LoadBalancer)?;
         let old = self.old_records();
-        let mut asked = old
+        let mut reasons = old
             .iter()
-            .map(|(provider, old)| self.still_asked(provider, old));
+            .map(|(provider, old)| self.still_delegated(provider, old));
         let why = "is kept while the old name servers still send clients to it";
-        asked.any(|asked| asked.is_some()).then_some(why)
+        reasons.any(|reasons| reasons.is_some()).then_some(why)
     }
 
-    /// Waits until resolvers have forgotten the address of a load balancer, after its records have changed or
-    /// are deleted.
-    pub(super) fn leave_dns(&mut self, machine: &ResourceId) -> Vec<StepRef> {
+    /// Waits until resolvers no longer cache the address of a load balancer, after its records have been changed or
+    /// deleted.
+    pub(super) fn remove_from_dns(&mut self, machine: &ResourceId) -> Vec<StepRef> {
         let balancer = self.observed.installed(machine, Kind::LoadBalancer);
         if balancer.is_none() {
             return Vec::new();
@@ -206,15 +204,15 @@ impl PlanBuilder<'_> {
         let mut waits = Vec::new();
         for (id, provider, ttl, change) in changes {
             let why = "resolvers cache the old response for one TTL, and some for ten minutes";
-            let wait = self.await_forgotten(&id, &provider, ttl.max(EXTENDED_TTL), why);
+            let wait = self.await_cache_expiry(&id, &provider, ttl.max(EXTENDED_TTL), why);
             self.draft.after(wait, change);
             waits.push(wait);
         }
         waits
     }
 
-    /// Waits until every resolver has forgotten what name servers answered before.
-    fn await_forgotten(
+    /// Waits until the previous DNS answer has expired from every resolver's cache.
+    fn await_cache_expiry(
         &mut self,
         id: &ResourceId,
         provider: &str,
@@ -222,7 +220,7 @@ impl PlanBuilder<'_> {
         why: &str,
     ) -> StepRef {
         let target = (id, Kind::RecordSet, provider);
-        self.draft.pause(target, why, PUBLICATION + ttl)
+        self.draft.pause(target, why, PROPAGATION_TIME + ttl)
     }
 
     /// Record sets that providers list and that are not desired, each with its provider.
@@ -235,11 +233,10 @@ impl PlanBuilder<'_> {
             .collect()
     }
 
-    /// The TTL of an existing record set; if its provider does not show it, the longest of the
-    /// manifest.
+    /// The TTL of an existing record set. If its provider does not report it, this is the longest TTL in the manifest.
     fn ttl_of(&self, record: &ProviderResource) -> Span {
-        let shown = record.fields.get("ttl_s");
-        let shown = shown.and_then(|ttl| ttl.parse::<u32>().ok());
+        let reported = record.fields.get("ttl_s");
+        let reported = reported.and_then(|ttl| ttl.parse::<u32>().ok());
         let longest = || {
             let desired = self.desired.resources();
             let ttls = desired.filter_map(|resource| match &resource.spec {
@@ -248,13 +245,13 @@ impl PlanBuilder<'_> {
             });
             ttls.max().unwrap_or_default()
         };
-        Span::from_secs(u64::from(shown.unwrap_or_else(longest)))
+        Span::from_secs(u64::from(reported.unwrap_or_else(longest)))
     }
 }
 
-/// Why a record set is left alone that exists in another zone than desired. None if the zone is
-/// right, or the provider does not show it.
-fn other_zone(spec: &ResourceSpec, listed: &ProviderResource) -> Option<String> {
+/// Why a record set is blocked if it exists in a zone other than the desired one. `None` if the zone is correct, or the
+/// provider does not report it.
+fn zone_mismatch(spec: &ResourceSpec, listed: &ProviderResource) -> Option<String> {
     let ResourceSpec::RecordSet { zone, .. } = spec else {
         return None;
     };

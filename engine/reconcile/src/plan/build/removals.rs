@@ -1,5 +1,5 @@
-//! Removing machines: traffic is led elsewhere, data and pods move, the etcd member is removed, and
-//! the machine goes last.
+//! Removing machines: traffic is routed elsewhere, data and pods move, the etcd member is removed, and the machine is
+//! deleted last.
 
 use super::PlanBuilder;
 use crate::data_guard::Disruption;
@@ -9,34 +9,34 @@ use quorate_model::call::{MachineState, Verb};
 use quorate_model::observation::ProviderView;
 use quorate_model::resource::{Kind, ResourceId};
 
-const WHY: &str = "not in the manifest";
+const NOT_IN_MANIFEST: &str = "not in the manifest";
 
-/// After this time the clients of a removed API server use another one: client-go checks a silent connection after
-/// 30 s, and waits 15 s for the answer. Leader elections of controllers take less.
+/// After this time the clients of a removed API server use another one: client-go pings an idle connection after 30 s,
+/// and waits 15 s for the response. Leader elections of controllers take less.
 const CLIENTS_RECONNECT: Span = Span::from_secs(45);
 
 /// How a machine is removed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum RemovalMethod {
-    /// This provider deletes it.
+    /// The named provider deletes the machine.
     Delete(String),
-    /// It is a static host: what we installed is removed, and the host stays.
+    /// The machine is a static host: what Quorate installed is removed, and the host stays.
     Reset,
 }
 
-/// The steps that end before any machine is removed.
+/// The steps that finish before any machine is removed.
 struct EarlierSteps {
-    /// They lead traffic away from old machines.
+    /// The steps that route traffic away from old machines.
     rerouted: Vec<StepRef>,
-    /// By them new nodes join, which take the pods.
+    /// The joins of new nodes, which take the pods.
     joins: Vec<StepRef>,
-    /// They take API servers away, and no switchover waits for them yet.
+    /// The steps that remove API servers, and that no switchover waits for yet.
     api_removals: Vec<StepRef>,
 }
 
 impl PlanBuilder<'_> {
-    /// Removes machines that are no longer desired. None goes before the `rerouted` steps have
-    /// ended, which lead traffic away from it.
+    /// Removes machines that are no longer desired. None is removed before the `rerouted` steps, which route traffic
+    /// away from it, have finished.
     pub(super) fn remove_machines(&mut self, rerouted: Vec<StepRef>) {
         let joins = self.draft.joins();
         let steps = self.draft.steps();
@@ -46,14 +46,14 @@ impl PlanBuilder<'_> {
             joins,
             api_removals: api_removals.map(|(at, _)| at).collect(),
         };
-        for (how, machine) in self.leaving_machines() {
+        for (method, machine) in self.undesired_machines() {
             if let Some(why) = self.data.reason_to_keep(&machine) {
                 self.draft.block(&machine, why.clone());
-                self.start_if_stopped(&how, &machine);
-            } else if let Some(why) = self.reason_to_keep(&how, &machine) {
+                self.start_if_stopped(&method, &machine);
+            } else if let Some(why) = self.reason_to_keep(&method, &machine) {
                 self.draft.block(&machine, why);
             } else {
-                self.remove_machine(&how, &machine, &mut earlier);
+                self.remove_machine(&method, &machine, &mut earlier);
             }
         }
         for (machine, why) in std::mem::take(&mut self.moves.blocked) {
@@ -61,28 +61,28 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// All machines that are no longer desired. Those whose data are given up come first, so that no copy is
-    /// moved to one of them.
-    fn leaving_machines(&self) -> Vec<(RemovalMethod, ResourceId)> {
+    /// All machines that are no longer desired. Those that `mayLose` lists come first, so that no replica is moved to
+    /// one of them.
+    fn undesired_machines(&self) -> Vec<(RemovalMethod, ResourceId)> {
         let deleted = self.machines_to_delete().into_iter();
         let deleted = deleted.map(|(provider, id)| (RemovalMethod::Delete(provider), id));
         let reset = self.hosts_to_reset();
         let reset = reset.map(|id| (RemovalMethod::Reset, id.clone()));
-        let mut leaving: Vec<_> = deleted.chain(reset).collect();
-        leaving.sort_by_cached_key(|(_, it)| (!self.is_given_up(it), self.leaving_rank(it)));
-        leaving
+        let mut machines: Vec<_> = deleted.chain(reset).collect();
+        machines.sort_by_cached_key(|(_, it)| (!self.may_lose_all(it), self.removal_rank(it)));
+        machines
     }
 
-    /// Those of them that nothing keeps but perhaps their data.
+    /// The undesired machines that nothing keeps, except perhaps their data.
     pub(super) fn removable_machines(&self) -> Vec<ResourceId> {
-        let mut leaving = self.leaving_machines();
-        leaving.retain(|(how, machine)| self.reason_to_keep(how, machine).is_none());
-        leaving.into_iter().map(|(_, machine)| machine).collect()
+        let mut machines = self.undesired_machines();
+        machines.retain(|(method, machine)| self.reason_to_keep(method, machine).is_none());
+        machines.into_iter().map(|(_, machine)| machine).collect()
     }
 
-    /// Starts a machine whose data are needed: only then can they be moved or saved.
-    fn start_if_stopped(&mut self, how: &RemovalMethod, machine: &ResourceId) {
-        if let RemovalMethod::Delete(provider) = how
+    /// Starts a stopped machine whose data is needed, because only then can the data be moved or saved.
+    fn start_if_stopped(&mut self, method: &RemovalMethod, machine: &ResourceId) {
+        if let RemovalMethod::Delete(provider) = method
             && let ProviderView::Listed(listed) = self.index.provider_view(provider, machine)
             && listed.state == MachineState::Stopped
         {
@@ -97,10 +97,10 @@ impl PlanBuilder<'_> {
     /// Machines that providers list and that are not desired, each with its provider.
     pub(super) fn machines_to_delete(&self) -> Vec<(String, ResourceId)> {
         let listed = self.observed.listed();
-        let unwanted = listed.filter(|(_, listed)| {
+        let undesired = listed.filter(|(_, listed)| {
             listed.kind == Kind::Machine && self.desired.get(&listed.id).is_none()
         });
-        unwanted
+        undesired
             .map(|(provider, machine)| (provider.to_owned(), machine.id.clone()))
             .collect()
     }
@@ -119,29 +119,29 @@ impl PlanBuilder<'_> {
     }
 
     /// Why a machine that is not desired cannot be removed yet.
-    fn reason_to_keep(&self, how: &RemovalMethod, machine: &ResourceId) -> Option<&'static str> {
-        let reset = *how == RemovalMethod::Reset;
+    fn reason_to_keep(&self, method: &RemovalMethod, machine: &ResourceId) -> Option<&'static str> {
+        let reset = *method == RemovalMethod::Reset;
         if reset && self.renumbered.contains(machine) {
             Some("cannot be reset, because another host in the manifest has its address")
-        } else if reset && !self.observed.answers(machine) {
+        } else if reset && !self.observed.responds(machine) {
             Some(
                 "will be reset once it is reachable; if the host is permanently lost, run \
                  `quorate forget`",
             )
         } else {
             let needed = self.needed_members.get(machine).copied();
-            let kept = self.cluster_keeps(machine).or(needed);
-            let kept = kept.or_else(|| self.names_keep(machine));
+            let kept = self.kept_for_cluster(machine).or(needed);
+            let kept = kept.or_else(|| self.kept_for_dns(machine));
             let kept = kept.or_else(|| {
                 let waits = "is kept until its replacement machine can be prepared";
-                self.lacks_successor(machine).then_some(waits)
+                self.is_successor_blocked(machine).then_some(waits)
             });
-            kept.or_else(|| self.lacks_room(machine))
+            kept.or_else(|| self.reason_to_await_capacity(machine))
         }
     }
 
-    /// Why the cluster cannot let a machine go now.
-    pub(super) fn cluster_keeps(&self, machine: &ResourceId) -> Option<&'static str> {
+    /// Why the state of the cluster prevents a machine's removal now.
+    pub(super) fn kept_for_cluster(&self, machine: &ResourceId) -> Option<&'static str> {
         match self.cluster() {
             None if self.observed.cluster.is_some() => {
                 Some("will be removed once the cluster is reachable")
@@ -157,7 +157,7 @@ impl PlanBuilder<'_> {
 
     fn remove_machine(
         &mut self,
-        how: &RemovalMethod,
+        method: &RemovalMethod,
         machine: &ResourceId,
         earlier: &mut EarlierSteps,
     ) {
@@ -171,27 +171,30 @@ impl PlanBuilder<'_> {
         before.extend(self.last_volume_move(machine));
         let mut first = None;
         for move_data in [Self::move_volumes, Self::move_replicas, Self::evacuate] {
-            if let Some((begin, moved)) = move_data(self, machine) {
-                self.after_arrivals(begin, &before, earlier);
-                if self.draft.get(begin).verb == Verb::SwitchOver {
-                    self.after_api_removals(begin, earlier);
+            if let Some((start, moved)) = move_data(self, machine) {
+                self.after_new_nodes(start, &before, earlier);
+                if self.draft.get(start).verb == Verb::SwitchOver {
+                    self.after_api_removals(start, earlier);
                 }
-                first = first.or(Some(begin));
+                first = first.or(Some(start));
                 before.push(moved);
             }
         }
-        if let Some((begin, node_deleted)) = self.leave_kubernetes(machine, &before, earlier) {
-            first = first.or(Some(begin));
+        if let Some((start, node_deleted)) = self.remove_from_kubernetes(machine, &before, earlier)
+        {
+            first = first.or(Some(start));
             before.push(node_deleted);
         }
-        before.extend(self.leave_dns(machine));
-        let closed = self.close_connections(how, machine, &before, &earlier.rerouted);
+        before.extend(self.remove_from_dns(machine));
+        let closed = self.close_connections(method, machine, &before, &earlier.rerouted);
         let host = machine.child("host");
-        let target = match how {
+        let target = match method {
             RemovalMethod::Delete(provider) => (machine, Kind::Machine, provider.as_str()),
             RemovalMethod::Reset => (&host, Kind::Host, ""),
         };
-        let mut last = self.draft.step_without_spec(Verb::Delete, target, WHY);
+        let mut last = self
+            .draft
+            .step_without_spec(Verb::Delete, target, NOT_IN_MANIFEST);
         for step in before {
             self.draft.after(last, step);
         }
@@ -199,20 +202,20 @@ impl PlanBuilder<'_> {
             self.draft.after_end(last, *step);
         }
         let first = first.unwrap_or(last);
-        if let RemovalMethod::Delete(provider) = how {
+        if let RemovalMethod::Delete(provider) = method {
             last = self.await_deletion(machine, provider, last);
             self.draft.register(Milestone::Gone(machine.clone()), last);
         }
-        if self.node_outlasts(machine) {
+        if self.must_delete_node_last(machine) {
             last = self.delete_node_last(machine, last);
         }
         let last = self.forget_storage_node(machine, &[last]).unwrap_or(last);
-        self.take_turn(machine, Disruption::Destroy, first, last);
+        self.serialize_disruption(machine, Disruption::Destroy, first, last);
         earlier.api_removals.extend(member_removed.map(|_| last));
     }
 
-    /// Keeps a switchover apart from the removal of control plane nodes. Writes stop until the operator, the instances
-    /// and the controller manager have all done their part, and each of them may be connected to such a node.
+    /// Keeps a switchover apart from the removal of control plane nodes. Writes stop until the database operator, the
+    /// instances and the controller manager have all done their part, and each of them may be connected to such a node.
     fn after_api_removals(&mut self, switchover: StepRef, earlier: &mut EarlierSteps) {
         if earlier.api_removals.is_empty() {
             return;
@@ -227,17 +230,17 @@ impl PlanBuilder<'_> {
         self.draft.after(switchover, pause);
     }
 
-    /// Stops a load balancer before its machine vanishes. Clients with open connections would wait for their
-    /// time-outs. A reset does this itself.
+    /// Stops a load balancer before its machine is deleted. Otherwise clients with open connections would wait for
+    /// their timeouts. A reset stops the load balancer itself.
     fn close_connections(
         &mut self,
-        how: &RemovalMethod,
+        method: &RemovalMethod,
         machine: &ResourceId,
         before: &[StepRef],
         rerouted: &[StepRef],
     ) -> Option<StepRef> {
         let installed = self.observed.installed(machine, Kind::LoadBalancer);
-        installed.filter(|_| *how != RemovalMethod::Reset)?;
+        installed.filter(|_| *method != RemovalMethod::Reset)?;
         let target = (&machine.child("balancer"), Kind::LoadBalancer, "");
         let why = "its remaining clients need time to notice the removal";
         let stop = self.draft.step_without_spec(Verb::Delete, target, why);
@@ -250,8 +253,8 @@ impl PlanBuilder<'_> {
         Some(stop)
     }
 
-    /// Lets a step that moves pods or data away wait for the steps in `before`, and until new nodes have joined.
-    fn after_arrivals(&mut self, step: StepRef, before: &[StepRef], earlier: &mut EarlierSteps) {
+    /// Makes a step that moves pods or data away wait for the steps in `before`, and for new nodes to join.
+    fn after_new_nodes(&mut self, step: StepRef, before: &[StepRef], earlier: &mut EarlierSteps) {
         for before in before {
             self.draft.after(step, *before);
         }
@@ -263,17 +266,17 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Deletes the Node object of a machine, unless it goes last, after the steps in `before`. Returns the first
-    /// step of that, and the last. A node that still runs is drained first: control planes have pods, too, such as
-    /// those of a network plugin's controllers. A drain needs only the API, so ssh need not answer.
-    fn leave_kubernetes(
+    /// Drains a machine and deletes its Node object, unless that is deleted last, after the steps in `before`. Returns
+    /// the first and the last step. Any running node is drained, because control plane nodes have pods too, such as a
+    /// network plugin's controllers. A drain needs only the API, so it works without SSH.
+    fn remove_from_kubernetes(
         &mut self,
         machine: &ResourceId,
         before: &[StepRef],
         earlier: &mut EarlierSteps,
     ) -> Option<(StepRef, StepRef)> {
-        let delete = (!self.node_outlasts(machine))
-            .then(|| self.delete_node(machine, WHY))
+        let delete = (!self.must_delete_node_last(machine))
+            .then(|| self.delete_node(machine, NOT_IN_MANIFEST))
             .flatten();
         if let Some(delete) = delete {
             for step in before {
@@ -282,15 +285,15 @@ impl PlanBuilder<'_> {
         }
         let is_ready = self.index.node(machine).is_some_and(|node| node.ready)
             && !self.observed.is_off(machine);
-        if !is_ready && !self.observed.answers(machine) {
+        if !is_ready && !self.observed.responds(machine) {
             return delete.zip(delete);
         }
         let drain = self.node_step(Verb::Drain, machine, "its pods are evicted first")?;
-        self.after_arrivals(drain, before, earlier);
+        self.after_new_nodes(drain, before, earlier);
         if self.index.node(machine).is_some_and(|node| node.pods > 0) {
-            self.after_room(drain);
-            // A pod that its budget keeps on one node must not keep all other nodes.
-            self.in_turn((drain, drain), StepEdge::Settled);
+            self.after_new_capacity(drain);
+            // A pod that its PodDisruptionBudget keeps on one node must not block the drains of all other nodes.
+            self.limit_unavailable((drain, drain), StepEdge::Settled);
         }
         let last = delete.unwrap_or(drain);
         self.draft.after(last, drain);

@@ -1,7 +1,7 @@
-//! Which new machine takes the place of which old one. An old machine goes only when the new one is
-//! ready: if that fails, or its provider has no room for both, nothing is lost.
+//! Pairs each old machine with its successor, the new machine that replaces it. An old machine is removed only when its
+//! successor is ready, so nothing is lost if that fails, or if the provider has no capacity for both.
 //!
-//! Members of etcd have stricter rules: see `members`.
+//! etcd members have stricter rules; see `members`.
 
 use super::PlanBuilder;
 use crate::plan::condition::MachineCondition;
@@ -10,34 +10,34 @@ use quorate_model::resource::{Kind, ResourceId};
 use std::collections::BTreeMap;
 
 impl PlanBuilder<'_> {
-    /// The new machine for each old one: of the same pool, else one with the same task, because a
-    /// pool may have moved to another provider under another name.
+    /// Finds the successor of each old machine: one from the same pool, or else one with the same role, because a pool
+    /// may have moved to another provider under a different name.
     pub(super) fn find_successors(&self) -> BTreeMap<ResourceId, ResourceId> {
         let deleted = self.machines_to_delete().into_iter();
-        let leaving = deleted.map(|(_, machine)| machine);
-        // A machine that was never prepared does nothing yet.
+        let old_machines = deleted.map(|(_, machine)| machine);
+        // A machine that was never prepared has no role yet, and needs no successor.
         let prepared = &self.observed.history.prepared;
-        let leaving: Vec<ResourceId> = leaving
+        let old_machines: Vec<ResourceId> = old_machines
             .chain(self.hosts_to_reset().cloned())
             .filter(|machine| prepared.contains(machine))
             .collect();
         let mut successors = BTreeMap::new();
-        let mut by_pool = self.arriving_machines();
-        for machine in &leaving {
+        let mut by_pool = self.pending_machines();
+        for machine in &old_machines {
             let same_pool = by_pool.get_mut(machine.pool());
             if let Some((_, new)) = same_pool.and_then(Vec::pop) {
                 successors.insert(machine.clone(), new);
             }
         }
-        let mut by_task: BTreeMap<Kind, Vec<ResourceId>> = BTreeMap::new();
-        for (task, machine) in by_pool.into_values().flatten() {
-            by_task.entry(task).or_default().push(machine);
+        let mut by_role: BTreeMap<Kind, Vec<ResourceId>> = BTreeMap::new();
+        for (role, machine) in by_pool.into_values().flatten() {
+            by_role.entry(role).or_default().push(machine);
         }
-        for machine in leaving {
-            let task = self.task_of(&machine);
+        for machine in old_machines {
+            let role = self.role_of(&machine);
             if !successors.contains_key(&machine)
-                && let Some(same_task) = task.and_then(|task| by_task.get_mut(&task))
-                && let Some(new) = same_task.pop()
+                && let Some(same_role) = role.and_then(|role| by_role.get_mut(&role))
+                && let Some(new) = same_role.pop()
             {
                 successors.insert(machine, new);
             }
@@ -45,47 +45,49 @@ impl PlanBuilder<'_> {
         successors
     }
 
-    /// Desired machines that are not ready yet, each with its task, by pool; the first one is last.
-    fn arriving_machines(&self) -> BTreeMap<&str, Vec<(Kind, ResourceId)>> {
-        let mut arriving: BTreeMap<&str, Vec<_>> = BTreeMap::new();
+    /// Desired machines that are not ready yet, each with its role, by pool. Each list is in reverse order.
+    fn pending_machines(&self) -> BTreeMap<&str, Vec<(Kind, ResourceId)>> {
+        let mut pending: BTreeMap<&str, Vec<_>> = BTreeMap::new();
         let topology = &self.desired.topology;
         for node in topology.nodes.iter().rev() {
             let has = |part: &str| self.desired.get(&node.id.child(part)).is_some();
-            let task = match (has("worker"), has("balancer"), has("etcd")) {
+            let role = match (has("worker"), has("balancer"), has("etcd")) {
                 (true, _, _) => Kind::Worker,
                 (false, true, _) => Kind::LoadBalancer,
                 (false, false, true) => continue,
                 (false, false, false) => Kind::Links,
             };
-            if self.arrives(&node.id, task) {
-                let pool = arriving.entry(topology.pool_name(node)).or_default();
-                pool.push((task, node.id.clone()));
+            if self.is_pending(&node.id, role) {
+                let pool = pending.entry(topology.pool_name(node)).or_default();
+                pool.push((role, node.id.clone()));
             }
         }
-        arriving
+        pending
     }
 
-    fn arrives(&self, machine: &ResourceId, task: Kind) -> bool {
+    fn is_pending(&self, machine: &ResourceId, role: Kind) -> bool {
         let history = &self.observed.history;
-        // A join that was interrupted may have left a Node that takes no pods.
-        let is_made = |part| history.created.contains(&machine.child(part));
-        let is_half_joined = || task == Kind::Worker && is_made("host") && !is_made("worker");
+        // An interrupted join may have left a Node that accepts no pods.
+        let is_created = |part| history.created.contains(&machine.child(part));
+        let is_half_joined = || role == Kind::Worker && is_created("host") && !is_created("worker");
         match self.condition(machine) {
             MachineCondition::Missing | MachineCondition::Unprepared => true,
-            MachineCondition::Fine => self.observed.installed(machine, task).is_none(),
-            MachineCondition::Stopped | MachineCondition::Silent | MachineCondition::Held(_) => {
-                let has_not_joined = task == Kind::Worker
+            MachineCondition::Reachable => self.observed.installed(machine, role).is_none(),
+            MachineCondition::Stopped
+            | MachineCondition::Unreachable
+            | MachineCondition::Blocked(_) => {
+                let has_not_joined = role == Kind::Worker
                     && self.cluster().is_some()
                     && (self.index.node(machine).is_none() || is_half_joined());
                 has_not_joined || !history.prepared.contains(machine)
             }
-            // One that has worked is created again under its old name, and replaces only itself.
+            // A machine that has been in service is recreated under its old name, and replaces only itself.
             MachineCondition::Lost(_) => !history.prepared.contains(machine) || is_half_joined(),
         }
     }
 
-    /// What an old machine does; none for control planes, and if nothing is known.
-    fn task_of(&self, machine: &ResourceId) -> Option<Kind> {
+    /// The role of an old machine. `None` for control plane nodes, and if nothing is known.
+    fn role_of(&self, machine: &ResourceId) -> Option<Kind> {
         let node = self.index.node(machine);
         let installed = |kind: &Kind| self.observed.installed(machine, *kind).is_some();
         if node.is_some_and(|node| node.control_plane) || installed(&Kind::EtcdMember) {
@@ -94,26 +96,26 @@ impl PlanBuilder<'_> {
         if node.is_some() {
             return Some(Kind::Worker);
         }
-        let tasks = [Kind::Worker, Kind::LoadBalancer, Kind::Links];
-        tasks.into_iter().find(installed)
+        let roles = [Kind::Worker, Kind::LoadBalancer, Kind::Links];
+        roles.into_iter().find(installed)
     }
 
-    /// Whether this plan cannot prepare the machine that takes the place of an old one.
-    pub(super) fn lacks_successor(&self, machine: &ResourceId) -> bool {
+    /// Whether this plan cannot prepare the successor of an old machine.
+    pub(super) fn is_successor_blocked(&self, machine: &ResourceId) -> bool {
         self.successors.get(machine).is_some_and(|new| {
             let worker = self.desired.get(&new.child("worker")).is_some();
             self.is_blocked(new) || (worker && self.version_refusal.is_some())
         })
     }
 
-    /// The steps after which the machine that takes the place of an old one is ready.
+    /// The steps after which the successor of an old machine is ready.
     pub(super) fn successor_steps(&self, machine: &ResourceId) -> Vec<StepRef> {
         let Some(new) = self.successors.get(machine) else {
             return Vec::new();
         };
         let parts = ["links", "balancer", "worker"].into_iter();
         parts
-            .filter_map(|part| self.join_of(&new.child(part)))
+            .filter_map(|part| self.create_step(&new.child(part)))
             .collect()
     }
 }

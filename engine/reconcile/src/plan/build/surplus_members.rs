@@ -1,5 +1,5 @@
-//! Members of etcd that are no longer desired: they are removed last, after their successors have joined, and
-//! only as long as the others keep a quorum.
+//! etcd members that are no longer desired. They are removed last, after their replacements have joined, and only as
+//! long as the others keep a quorum.
 
 use super::PlanBuilder;
 use super::members::{NO_QUORUM, NOT_HEALTHY};
@@ -19,7 +19,7 @@ impl<'a> PlanBuilder<'a> {
         })
     }
 
-    /// Those of them that are not desired, the unhealthy ones first: without these the others have more to spare.
+    /// The remaining members that are not desired. Unhealthy ones come first, because removing them helps the quorum.
     pub(super) fn surplus_members(&self) -> Vec<&'a MemberView> {
         let is_surplus =
             |member: &&MemberView| self.desired.get(&member.machine.child("etcd")).is_none();
@@ -28,9 +28,9 @@ impl<'a> PlanBuilder<'a> {
         surplus
     }
 
-    /// The number of desired members that are no voters after this plan.
+    /// The number of desired members that will not be voters after this plan.
     fn missing_members(&self, voters: &[&MemberView]) -> usize {
-        let adds = self.stuck_learner().is_none() && self.version_refusal.is_none();
+        let can_join = self.stuck_learner().is_none() && self.version_refusal.is_none();
         let is_learner = |id: &ResourceId| {
             self.remaining_members()
                 .any(|it| it.learner && it.machine == *id)
@@ -41,13 +41,13 @@ impl<'a> PlanBuilder<'a> {
             .with_role(Role::ControlPlane)
             .map(|node| &node.id);
         let new = desired.filter(|id| voters.iter().all(|voter| voter.machine != **id));
-        new.filter(|id| self.is_blocked(id) || !(adds || is_learner(id)))
+        new.filter(|id| self.is_blocked(id) || !(can_join || is_learner(id)))
             .count()
     }
 
-    /// Finds the surplus members that have to stay: one for each new member that cannot join now, and
-    /// those without which too few would be healthy. For that, new members do not count: etcd may accept none
-    /// while a voter is away.
+    /// Finds the surplus members that have to stay: one for each new member that cannot join now, and those without
+    /// which too few would be healthy. New members do not count as healthy here, because etcd may accept none while a
+    /// voter is down.
     pub(super) fn find_needed_members(&mut self) {
         let voters: Vec<_> = self
             .remaining_members()
@@ -68,8 +68,8 @@ impl<'a> PlanBuilder<'a> {
             } else if let Some(why) = self.needs_old_api_server().filter(|_| at == last) {
                 Some(why)
             } else {
-                let breaks = unhealthy > 0 && left - 1 - unhealthy < quorum(left - 1);
-                breaks.then_some(
+                let breaks_quorum = unhealthy > 0 && left - 1 - unhealthy < quorum(left - 1);
+                breaks_quorum.then_some(
                     "will be removed once the other etcd members have a quorum without it",
                 )
             };
@@ -80,9 +80,9 @@ impl<'a> PlanBuilder<'a> {
         }
     }
 
-    /// Removes the surplus voters that are not healthy, because etcd may accept no learner beside them. That waits
-    /// until the machine of the new member is ready, so that the cluster is smaller for seconds only.
-    pub(super) fn make_way_for(&mut self, new_member: &ResourceId) {
+    /// Removes the unhealthy surplus voters, because etcd may accept no learner while they are members. This waits
+    /// until the new member's machine is ready, so that the cluster is smaller for only seconds.
+    pub(super) fn remove_unhealthy_voters(&mut self, new_member: &ResourceId) {
         for member in self.surplus_members() {
             let is_needed = self.needed_members.contains_key(&member.machine);
             if !member.healthy && !member.leader && !is_needed {
@@ -92,7 +92,7 @@ impl<'a> PlanBuilder<'a> {
         }
     }
 
-    /// Why one of the old control planes has to stay: a node may know no other API server.
+    /// Why one of the old control plane nodes has to stay: some node may know no other API server.
     fn needs_old_api_server(&self) -> Option<&'static str> {
         let can_join = self.stuck_learner().is_none() && self.version_refusal.is_none();
         let will_serve = |id: &ResourceId| {
@@ -108,7 +108,7 @@ impl<'a> PlanBuilder<'a> {
             .nodes
             .iter()
             .filter(|it| it.ready && !it.control_plane);
-        let is_unreachable = |id| !self.observed.answers(id) && !self.observed.is_off(id);
+        let is_unreachable = |id| !self.observed.responds(id) && !self.observed.is_off(id);
         let why = "will be removed once every Ready worker node is reachable, so that its API proxy \
              gets the new API servers";
         workers
@@ -116,7 +116,7 @@ impl<'a> PlanBuilder<'a> {
             .then_some(why)
     }
 
-    /// Whether a machine has an API server that works.
+    /// Whether a machine has a working API server.
     pub(super) fn serves_api(&self, machine: &ResourceId) -> bool {
         let mut servers = self
             .cluster()
@@ -125,7 +125,7 @@ impl<'a> PlanBuilder<'a> {
         servers.any(|server| server == machine) && !self.observed.is_off(machine)
     }
 
-    /// Removes surplus members once new ones have joined and traffic avoids them. Leadership moves away first.
+    /// Removes surplus members once new ones have joined and traffic is rerouted. Leadership is moved away first.
     pub(super) fn remove_surplus_members(&mut self, joined: &[StepRef], rerouted: &[StepRef]) {
         let keeps_api_server = self.remaining_members().any(|member| {
             let machine = &member.machine;

@@ -1,9 +1,9 @@
-//! A new NoExecute taint is a drain. Kubernetes would delete all pods that do not tolerate it at once, so they are
-//! evicted first, node by node and within their PodDisruptionBudgets.
+//! A new `NoExecute` taint is treated as a drain. Kubernetes would delete all pods that do not tolerate it at once, so
+//! they are evicted first, node by node and within their PodDisruptionBudgets.
 //!
-//! If one node cannot get its taint, none does: a mistaken manifest leaves the cluster as it is.
+//! If one node cannot get its taint, none does, so that an error in the manifest leaves the cluster as it is.
 
-mod room;
+mod capacity;
 
 use super::PlanBuilder;
 use crate::data_guard::{DataGuard, describe_volume};
@@ -21,14 +21,14 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The value of the PriorityClass `system-node-critical`, which network plugins and CSI drivers have.
 const NODE_CRITICAL: i32 = 2_000_001_000;
 
-const REPLACE: &str = "add a new pool with the taint and remove this one, which first moves the data \
+const REMEDY: &str = "add a new pool with the taint and remove this one, which first moves the data \
     to workers without a taint";
 
 /// The nodes that get a new NoExecute taint.
 #[derive(Default)]
 pub(super) struct TaintPlan {
     due: NewTaints,
-    /// Those that cannot get it, with the cause.
+    /// The nodes that cannot get the taint, each with the cause.
     blocked: BTreeMap<ResourceId, BlockReason>,
 }
 
@@ -50,7 +50,7 @@ impl PlanBuilder<'_> {
         let mut control_planes = topology.with_role(Role::ControlPlane);
         let joins_first = !control_planes.any(|node| due.contains_key(&node.id));
         let joining = self.joining_workers().iter().filter(|_| joins_first);
-        let stranded = room::stranded_pods(view, topology, &due, joining).into_iter();
+        let stranded = capacity::stranded_pods(view, topology, &due, joining).into_iter();
         let mut blocked: BTreeMap<_, _> = stranded
             .map(|(machine, why)| (machine, BlockReason::from(why)))
             .collect();
@@ -77,30 +77,30 @@ impl PlanBuilder<'_> {
         self.taints.due.contains_key(machine)
     }
 
-    /// Why the node of a machine is not updated, if the update would set such a taint.
+    /// Why the update of a machine's node is blocked, if it would set such a taint.
     pub(super) fn reason_not_to_taint(&self, machine: &ResourceId) -> Option<BlockReason> {
-        let taints = named(self.taints.due.get(machine)?);
+        let taints = list_taints(self.taints.due.get(machine)?);
         let (first, _) = self.taints.blocked.first_key_value()?;
         Some(match self.taints.blocked.get(machine) {
             Some(why) => why
                 .clone()
                 .map_message(|why| format!("the taint {taints} is blocked: {why}")),
-            // It would stay cordoned, and the others may be waiting for just this node.
+            // A drained node would otherwise stay cordoned, and the others may be waiting for exactly this node.
             None if self.index.node(machine).is_some_and(|node| node.drained) => return None,
             None => format!("the taint {taints} is blocked until {first} can be tainted").into(),
         })
     }
 
-    /// Adds the drain before such an update. It carries the spec of the node, so it evicts only the pods that do
-    /// not tolerate the taints there.
+    /// Adds the drain before such an update. The drain carries the node's spec, so it evicts only the pods that do not
+    /// tolerate the taints in that spec.
     pub(super) fn drain_for_taint(&mut self, id: &ResourceId) -> Option<StepRef> {
-        let taints = named(self.taints.due.get(&id.machine())?);
+        let taints = list_taints(self.taints.due.get(&id.machine())?);
         let why = format!("pods that do not tolerate {taints} are evicted");
         Some(self.draft.step(Verb::Drain, self.desired(id), &why))
     }
 }
 
-fn named(taints: &[Taint]) -> String {
+fn list_taints(taints: &[Taint]) -> String {
     list_names(&taints.iter().map(Taint::to_string).collect())
 }
 
@@ -117,8 +117,8 @@ impl TaintedPods<'_> {
         live.filter_map(|group| Some((group, &**self.view.templates.get(group.template)?)))
     }
 
-    /// Unlike a drain, a taint ends the storage's pods on the node for good. Neither the copies there nor the
-    /// volumes of the pods that stay would work afterwards.
+    /// Unlike a drain, a taint removes the storage's pods from the node permanently. Neither the replicas on the node
+    /// nor the volumes of the pods that stay would work afterwards.
     fn storage_refusal(&self, data_guard: &DataGuard<'_>, machine: &ResourceId) -> Option<String> {
         let data = data_guard.data();
         data.node(machine)?;
@@ -132,7 +132,7 @@ impl TaintedPods<'_> {
         let volumes = data_guard.volumes_on(machine);
         let volumes = volumes.filter(|volume| volume.system != VolumeSystem::Local);
         let volumes: BTreeSet<_> = volumes.flat_map(describe_volume).collect();
-        let harm = if !volumes.is_empty() {
+        let impact = if !volumes.is_empty() {
             format!("the node has replicas of {}", list_names(&volumes))
         } else if let Some(cause) = &data.unread {
             format!("the node may have replicas of any volume ({cause})")
@@ -144,11 +144,11 @@ impl TaintedPods<'_> {
             format!("a pod of {} stays there with a volume", group.workload)
         };
         Some(format!(
-            "the storage's pods do not tolerate it, and {harm}; {REPLACE}"
+            "the storage's pods do not tolerate it, and {impact}; {REMEDY}"
         ))
     }
 
-    /// The node would not work without such a pod, and a drain cannot move it.
+    /// Finds a critical DaemonSet pod that the taint would delete. The node needs it, and a drain cannot move it.
     fn critical_daemon(&self) -> Option<String> {
         let (group, _) = self.groups().find(|(_, pod)| {
             let is_critical = pod.is_daemon && pod.priority >= NODE_CRITICAL;

@@ -1,4 +1,4 @@
-//! Changes of a living cluster: what replaces something comes first, and the old one goes last.
+//! Changes to a running cluster: a replacement is created first, and the old resource is removed last.
 
 use crate::engine::Preview;
 use crate::plan::{Plan, Step, WaitCondition, critical_path};
@@ -46,7 +46,7 @@ pub(super) fn built(manifest: &Manifest) -> Observation {
     Observation::as_desired(&Desired::of(Arc::new(topology)))
 }
 
-/// The plan from an observation to a manifest. The independent check has no problem with it.
+/// Plans from an observation to a manifest, and asserts that the plan passes the check.
 pub(super) fn planned(manifest: &Manifest, observed: &Observation) -> Plan {
     let preview = Preview::of(&Arc::new(manifest.clone()), observed).unwrap();
     assert_eq!(preview.problems, []);
@@ -66,12 +66,12 @@ fn at(plan: &Plan, title: &str) -> usize {
     found.unwrap_or_else(|| panic!("{title}: {:#?}", titles(plan)))
 }
 
-/// Asserts that a step begins only after another one has succeeded.
+/// Asserts that a step starts only after another step has succeeded.
 fn assert_requires(plan: &Plan, step: &str, earlier: &str) {
     assert_waits(plan, step, earlier, |it| it.after.clone());
 }
 
-/// Asserts that a step begins only after another one has ended, in whichever way.
+/// Asserts that a step starts only after another step has finished, with any outcome.
 fn assert_follows(plan: &Plan, step: &str, earlier: &str) {
     assert_waits(plan, step, earlier, |it| {
         [&it.after[..], &it.settled].concat()
@@ -79,12 +79,12 @@ fn assert_follows(plan: &Plan, step: &str, earlier: &str) {
 }
 
 fn assert_waits(plan: &Plan, step: &str, earlier: &str, edges: fn(&Step) -> Vec<u32>) {
-    let (wanted, mut open) = (at(plan, earlier), vec![at(plan, step)]);
-    while let Some(next) = open.pop() {
-        if next == wanted {
+    let (target, mut pending) = (at(plan, earlier), vec![at(plan, step)]);
+    while let Some(next) = pending.pop() {
+        if next == target {
             return;
         }
-        open.extend(
+        pending.extend(
             edges(&plan.steps[next])
                 .iter()
                 .map(|before| *before as usize),
@@ -93,7 +93,7 @@ fn assert_waits(plan: &Plan, step: &str, earlier: &str, edges: fn(&Step) -> Vec<
     panic!("{step} does not wait for {earlier}");
 }
 
-/// The same machines with another type, control planes left out.
+/// Returns the manifest with a different machine type for all pools except control plane and static ones.
 fn with_other_machines(manifest: &Manifest) -> Manifest {
     let mut new = manifest.clone();
     for pool in &mut new.spec.node_pools {
@@ -105,7 +105,7 @@ fn with_other_machines(manifest: &Manifest) -> Manifest {
 }
 
 #[test]
-fn old_machine_goes_after_the_new_one_is_ready() {
+fn old_machine_is_removed_after_the_new_one_is_ready() {
     let cluster = small_manifest(&[
         ("cp", "a", 1, &["control-plane"]),
         ("lb", "a", 1, &["load-balancer"]),
@@ -133,17 +133,17 @@ fn old_machine_waits_for_a_pool_of_another_name() {
     let plan = planned(&new, &observed);
     assert_requires(&plan, "delete shop/lb/1", "create shop/entry/1/balancer");
 
-    // A provider that does not answer makes no machine, so the old one stays.
+    // An unreachable provider creates no machine, so the old one stays.
     let error = ApiError::new(ErrorClass::Retryable, "503");
     observed.providers.insert("b".to_owned(), Err(error));
     let plan = planned(&new, &observed);
     assert_eq!(titles(&plan), Vec::<String>::new());
-    let mut blocked = plan.held.iter();
+    let mut blocked = plan.blocked.iter();
     assert!(blocked.any(|blocked| blocked.resource.as_str() == "shop/lb/1"));
 }
 
 #[test]
-fn pool_leaves_a_provider_whose_api_does_not_answer_under_new_names() {
+fn pool_moves_off_an_unreachable_provider_under_new_names() {
     let control = ("cp", "b", 1, &["control-plane"][..]);
     let old = small_manifest(&[control, ("w", "a", 1, &["worker"])]);
     let mut new = Manifest::clone(&old);
@@ -163,7 +163,7 @@ fn pool_leaves_a_provider_whose_api_does_not_answer_under_new_names() {
 }
 
 #[test]
-fn old_worker_stays_while_its_successor_is_silent_and_has_never_joined() {
+fn old_worker_stays_while_its_successor_is_unreachable_and_has_never_joined() {
     let pools = |count| {
         small_manifest(&[
             ("cp", "a", 1, &["control-plane"]),
@@ -173,7 +173,7 @@ fn old_worker_stays_while_its_successor_is_silent_and_has_never_joined() {
     let new = with_other_machines(&pools(2));
     let mut observed = built(&pools(2));
     let upgraded = built(&with_other_machines(&pools(4)));
-    // w/3 has joined in the place of w/1. w/4 was prepared, and has fallen silent before it could join.
+    // w/3 has joined to replace w/1. w/4 was prepared, and became unreachable before it could join.
     let ids = ["shop/w/1", "shop/w/3", "shop/w/4"].map(quorate_model::resource::ResourceId::new);
     let [old, joined, unreachable] = &ids;
     let kept = |id: &_| id != old;
@@ -201,7 +201,7 @@ fn old_worker_stays_while_its_successor_is_silent_and_has_never_joined() {
     let plan = planned(&new, &observed);
     assert!(!titles(&plan).contains(&"delete shop/w/2".to_owned()));
     let blocked = plan
-        .held
+        .blocked
         .iter()
         .find(|it| it.resource.as_str() == "shop/w/2");
     assert!(
@@ -210,7 +210,7 @@ fn old_worker_stays_while_its_successor_is_silent_and_has_never_joined() {
     );
 }
 
-/// The same names at another provider.
+/// Returns the manifest with the same DNS records at another provider.
 fn with_other_name_servers(manifest: &Manifest) -> Manifest {
     let mut new = manifest.clone();
     let mut names = new.spec.providers[3].clone();
@@ -230,7 +230,7 @@ const NAMES: [&str; 3] = [
 ];
 
 #[test]
-fn old_names_go_a_ttl_after_the_new_ones_exist() {
+fn old_records_are_deleted_a_ttl_after_the_new_ones_exist() {
     let old = three_clouds();
     let new = with_other_name_servers(&old);
     let mut observed = built(&old);
@@ -250,7 +250,7 @@ fn old_names_go_a_ttl_after_the_new_ones_exist() {
     assert_eq!(wait.until, Some(WaitCondition::Elapsed(two_minutes)));
     assert!(critical_path(&plan.steps) > two_minutes);
 
-    // The orchestrator dies when the new names exist: the wait begins again.
+    // The orchestrator crashes after the new records were created, so the wait starts again.
     let cf = observed.providers.remove("cf").unwrap();
     observed = built(&new);
     let mut records = cf.unwrap();
@@ -268,19 +268,19 @@ fn old_names_go_a_ttl_after_the_new_ones_exist() {
 }
 
 #[test]
-fn old_names_stay_while_new_ones_cannot_be_created() {
+fn old_records_stay_while_new_ones_cannot_be_created() {
     let old = three_clouds();
     let mut observed = built(&old);
     let error = ApiError::new(ErrorClass::Retryable, "503");
     observed.providers.insert("names".to_owned(), Err(error));
     let plan = planned(&with_other_name_servers(&old), &observed);
     assert_eq!(titles(&plan), Vec::<String>::new());
-    let mut blocked = plan.held.iter();
+    let mut blocked = plan.blocked.iter();
     assert!(blocked.any(|blocked| blocked.resource.as_str() == "shop/dns.cf/shop.example.com"));
 }
 
 #[test]
-fn moved_names_and_their_load_balancers_stay_until_the_zone_is_delegated() {
+fn moved_records_and_their_load_balancers_stay_until_the_zone_is_delegated() {
     let old = three_clouds();
     let new = with_other_machines(&with_other_name_servers(&old));
     let mut observed = built(&old);
@@ -291,17 +291,17 @@ fn moved_names_and_their_load_balancers_stay_until_the_zone_is_delegated() {
     }
     let plan = planned(&new, &observed);
     let steps = titles(&plan);
-    let begins = |word: &str| steps.iter().any(|step| step.starts_with(word));
-    assert!(begins("create shop/dns.names/"), "{steps:#?}");
+    let has_step = |word: &str| steps.iter().any(|step| step.starts_with(word));
+    assert!(has_step("create shop/dns.names/"), "{steps:#?}");
     assert!(
-        !begins("delete shop/dns.cf/") && !begins("delete shop/lb-"),
+        !has_step("delete shop/dns.cf/") && !has_step("delete shop/lb-"),
         "{steps:#?}"
     );
     for blocked in ["shop/dns.cf/www.example.com", "shop/lb-htz/1"] {
-        let mut all = plan.held.iter();
+        let mut all = plan.blocked.iter();
         assert!(all.any(|it| it.resource.as_str() == blocked), "{blocked}");
     }
-    // Without names there is nobody to lead elsewhere.
+    // Without any DNS records in the manifest, there are no clients to redirect.
     let mut none = old.clone();
     none.spec.dns.clear();
     let plan = planned(&none, &observed);
@@ -309,7 +309,7 @@ fn moved_names_and_their_load_balancers_stay_until_the_zone_is_delegated() {
 }
 
 #[test]
-fn names_without_a_successor_go_at_once() {
+fn records_without_a_successor_are_deleted_at_once() {
     let old = three_clouds();
     let mut new = old.clone();
     new.spec.dns.clear();
@@ -319,7 +319,7 @@ fn names_without_a_successor_go_at_once() {
 }
 
 #[test]
-fn load_balancer_goes_after_the_names_that_lead_to_it() {
+fn load_balancer_is_removed_after_the_records_that_point_to_it() {
     let old = three_clouds();
     let new = with_other_machines(&with_other_name_servers(&old));
     let plan = planned(&new, &built(&old));
@@ -330,15 +330,15 @@ fn load_balancer_goes_after_the_names_that_lead_to_it() {
 }
 
 #[test]
-fn name_does_not_move_to_another_zone_of_its_provider() {
+fn record_does_not_move_to_another_zone_of_its_provider() {
     let old = three_clouds();
     let mut new = old.clone();
     new.spec.dns[0].zone = "shop.example.com".to_owned();
     new.spec.dns[0].hostname = "api".to_owned();
     let plan = planned(&new, &built(&old));
     assert_eq!(titles(&plan), Vec::<String>::new());
-    assert_eq!(plan.held.len(), 1);
-    let blocked = &plan.held[0];
+    assert_eq!(plan.blocked.len(), 1);
+    let blocked = &plan.blocked[0];
     assert_eq!(
         blocked.resource.as_str(),
         "shop/dns.cf/api.shop.example.com"
@@ -379,12 +379,12 @@ fn network_keeps_its_range_when_regions_are_added_or_removed() {
     for plan in [grown, moved] {
         let titles = titles(&plan);
         assert!(!titles.contains(&"update shop/network.a/nbg1".to_owned()));
-        assert_eq!(plan.held, []);
+        assert_eq!(plan.blocked, []);
     }
 }
 
 #[test]
-fn no_cluster_is_initialised_while_the_machine_that_has_begun_does_not_answer() {
+fn no_cluster_is_initialised_while_the_machine_that_started_init_is_unreachable() {
     let manifest = small_manifest(&[("cp", "a", 3, &["control-plane"])]);
     let mut observed = built(&manifest);
     (observed.cluster, observed.history.initialised) = (None, false);
@@ -394,8 +394,8 @@ fn no_cluster_is_initialised_while_the_machine_that_has_begun_does_not_answer() 
     let plan = planned(&manifest, &observed);
     assert_eq!(titles(&plan), [""; 0]);
     assert!(
-        plan.held.iter().any(|blocked| blocked.resource == first),
+        plan.blocked.iter().any(|blocked| blocked.resource == first),
         "{:?}",
-        plan.held
+        plan.blocked
     );
 }

@@ -1,8 +1,7 @@
-//! Kubernetes upgrades and other updates of nodes: control planes one after the other, then
-//! workers, a few at a time. Pods move away before a kubelet is upgraded, and before a taint would evict them.
+//! Kubernetes upgrades and other node updates: control plane nodes one at a time, then workers in small batches. A node
+//! is drained before its kubelet is upgraded, and before it gets a taint that would evict pods.
 //!
-//! Follows Kubernetes' version skew policy: API servers go one minor version at a time, and never
-//! back.
+//! Follows Kubernetes' version skew policy: API servers are upgraded one minor version at a time, and never downgraded.
 
 use super::PlanBuilder;
 use super::members::ControlPlaneSteps;
@@ -16,19 +15,19 @@ use quorate_model::call::{ClusterView, Verb};
 use quorate_model::resource::{Kind, ResourceId, ResourceSpec};
 use std::collections::BTreeMap;
 
-/// Why a cluster must not be upgraded to this version in one step.
-pub(crate) fn upgrade_refusal(cluster: &ClusterView, wanted: &str) -> Option<String> {
+/// Returns why the cluster cannot be upgraded directly to the `desired` version.
+pub(crate) fn upgrade_refusal(cluster: &ClusterView, desired: &str) -> Option<String> {
     let control_planes = cluster.nodes.iter().filter(|node| node.control_plane);
     let running: Vec<_> = control_planes.map(|node| node.version.as_str()).collect();
-    version_skew(&running, wanted)
+    version_skew(&running, desired)
 }
 
-fn version_skew(running: &[&str], wanted: &str) -> Option<String> {
-    let wanted = major_minor(wanted)?;
+fn version_skew(running: &[&str], desired: &str) -> Option<String> {
+    let desired = major_minor(desired)?;
     let versions = || running.iter().filter_map(|version| major_minor(version));
     let (lowest, highest) = (versions().min()?, versions().max()?);
     let text = |(major, minor): (u32, u32)| format!("{major}.{minor}");
-    if wanted < highest {
+    if desired < highest {
         return Some(format!(
             "the control plane runs {}, and Kubernetes cannot be downgraded: set the version to \
              {} or newer",
@@ -37,7 +36,7 @@ fn version_skew(running: &[&str], wanted: &str) -> Option<String> {
         ));
     }
     let next = (lowest.0, lowest.1 + 1);
-    (wanted > next).then(|| {
+    (desired > next).then(|| {
         format!(
             "the control plane runs {}, and upgrades cannot skip a minor version: upgrade to {} \
              first",
@@ -54,17 +53,17 @@ impl PlanBuilder<'_> {
         machine: &ResourceId,
         steps: &mut ControlPlaneSteps,
     ) {
-        if *self.condition(machine) != MachineCondition::Fine {
+        if *self.condition(machine) != MachineCondition::Reachable {
             return;
         }
         for name in ["etcd", "control-plane"] {
             let id = machine.child(name);
-            let (resource, wanted) = self.with_fingerprint(&id);
+            let (resource, fingerprint) = self.with_fingerprint(&id);
             let spec = &resource.spec;
             match self.observed.installed(machine, spec.kind()) {
-                Some(installed) if installed == wanted && !self.is_left_drained(&id) => {}
+                Some(installed) if installed == fingerprint && !self.is_left_drained(&id) => {}
                 Some(_) => self.update_component(&id, steps),
-                // An API server that never ran can be installed without care for the others.
+                // An API server that has never run can be installed independently of the others.
                 None if spec.kind() == Kind::ControlPlane => {
                     let step = self.install(&id, None);
                     steps.joined.extend(step);
@@ -90,7 +89,7 @@ impl PlanBuilder<'_> {
         }
         if let Some(why) = self
             .reason_not_to_taint(&machine)
-            .filter(|_| self.is_node(id))
+            .filter(|_| self.is_control_plane(id))
         {
             self.draft.block(id, why);
             return;
@@ -116,15 +115,15 @@ impl PlanBuilder<'_> {
         }
         if let Some(drain) = drain {
             self.draft.after(step, drain);
-            self.take_turn(&machine, Disruption::Interrupt, drain, step);
+            self.serialize_disruption(&machine, Disruption::Interrupt, drain, step);
         }
         self.draft.guard_as(step, MemberChange::Restart(machine));
         self.draft.serialise(step);
         steps.last_update = Some(step);
     }
 
-    /// Brings a control plane node to its spec after the `last` step of its `join`. A node that returns during its
-    /// repair has no etcd member any more, but still runs pods, so it is drained as for any other update.
+    /// Installs the control plane after `last`, the final step of the node's `join`. A node that returns during its
+    /// repair has lost its etcd member but still runs pods, so it is drained as for any other update.
     pub(super) fn finish_join(
         &mut self,
         machine: &ResourceId,
@@ -145,19 +144,19 @@ impl PlanBuilder<'_> {
         if runs_pods && let Some(drain) = self.drain_control_plane(&id, steps.last_update) {
             // The join resets the node and starts the new kubelet.
             self.draft.after(join.unwrap_or(step), drain);
-            self.take_turn(machine, Disruption::Interrupt, drain, step);
+            self.serialize_disruption(machine, Disruption::Interrupt, drain, step);
             steps.last_update = Some(step);
         }
     }
 
-    /// Whether a part of a control plane has the labels and taints of its node, which its etcd member has not.
-    fn is_node(&self, id: &ResourceId) -> bool {
+    /// Whether `id` is the control plane resource, which has the node's labels and taints, and not the etcd member.
+    fn is_control_plane(&self, id: &ResourceId) -> bool {
         self.desired(id).spec.kind() == Kind::ControlPlane
     }
 
-    /// Whether the update of a control plane brings its kubelet to another minor version: the new
-    /// kubelet may restart pods without regard to disruption budgets. One that is a worker, too, is
-    /// drained before every other version, as workers are.
+    /// Whether the update changes the minor version of a control plane node's kubelet, which may then restart pods
+    /// regardless of disruption budgets. A node that is also a worker is drained for any version change, like other
+    /// workers.
     fn needs_drain(&self, id: &ResourceId) -> bool {
         let machine = id.machine();
         let (ResourceSpec::ControlPlane { version, .. }, Some(node)) =
@@ -165,16 +164,16 @@ impl PlanBuilder<'_> {
         else {
             return false;
         };
-        let stays = if self.desired.get(&machine.child("worker")).is_some() {
+        let is_unchanged = if self.desired.get(&machine.child("worker")).is_some() {
             same_version(&node.version, version)
         } else {
             major_minor(&node.version) == major_minor(version)
         };
-        !node.version.is_empty() && !stays
+        !node.version.is_empty() && !is_unchanged
     }
 
-    /// Why an upgrade cannot pass a control plane that has copies of data. Then it does not begin: no node may
-    /// be newer than an API server.
+    /// Returns why a control plane node with data cannot be drained. The upgrade then does not start at all, because no
+    /// node may be newer than an API server.
     pub(super) fn undrainable_control_plane(&self) -> Option<BlockReason> {
         let nodes = self.desired.topology.with_role(Role::ControlPlane);
         let mut drained = nodes.filter(|node| self.needs_drain(&node.id.child("control-plane")));
@@ -189,8 +188,8 @@ impl PlanBuilder<'_> {
         })
     }
 
-    /// Leaves nodes alone that would have to be made with a version that is refused: nothing else can be installed
-    /// on a machine without its packages.
+    /// Blocks new nodes if the desired version is refused: without its packages, nothing else can be installed on their
+    /// machines.
     pub(super) fn block_new_nodes(&mut self) {
         let Some(refusal) = &self.version_refusal else {
             return;
@@ -202,7 +201,7 @@ impl PlanBuilder<'_> {
                 && !condition.is_blocked()
                 && self.installed(condition, &node.id, Kind::Host).is_none()
             {
-                let blocked = MachineCondition::Held(refusal.clone());
+                let blocked = MachineCondition::Blocked(refusal.clone());
                 self.conditions.insert(node.id.clone(), blocked);
             }
         }
@@ -212,42 +211,43 @@ impl PlanBuilder<'_> {
     pub(super) fn reason_not_to_upgrade(&self, id: &ResourceId) -> Option<BlockReason> {
         let machine = id.machine();
         let is_due =
-            *self.condition(&machine) == MachineCondition::Fine && self.changes_version(id);
+            *self.condition(&machine) == MachineCondition::Reachable && self.changes_version(id);
         match is_due.then(|| self.reason_not_to_drain(&machine))? {
             Some(why) => {
                 Some(why.map_message(|why| format!("cannot be drained for the upgrade: {why}")))
             }
-            None => (self.would_pass_api_servers(&machine))
-                .or_else(|| self.lacks_room(&machine))
+            None => (self.reason_to_await_control_plane(&machine))
+                .or_else(|| self.reason_to_await_capacity(&machine))
                 .map(BlockReason::from),
         }
     }
 
-    /// Why a worker keeps its minor version: this plan leaves a control plane at an older one.
-    fn would_pass_api_servers(&self, machine: &ResourceId) -> Option<&'static str> {
+    /// Returns why a worker must keep its minor version: this plan leaves a control plane node at an older one.
+    fn reason_to_await_control_plane(&self, machine: &ResourceId) -> Option<&'static str> {
         let topology = &self.desired.topology;
-        let wanted = major_minor(&topology.manifest.spec.kubernetes.as_ref()?.version);
+        let desired = major_minor(&topology.manifest.spec.kubernetes.as_ref()?.version);
         let is_older = |id: &ResourceId| {
             let runs = self
                 .index
                 .node(id)
                 .and_then(|node| major_minor(&node.version));
-            runs.is_some() && runs < wanted
+            runs.is_some() && runs < desired
         };
-        let stays = |id: &ResourceId| {
+        let is_not_updated = |id: &ResourceId| {
             self.draft
                 .creating_step(&id.child("control-plane"))
                 .is_none()
         };
         let mut control_planes = topology.with_role(Role::ControlPlane);
-        let waits = is_older(machine) && control_planes.any(|it| is_older(&it.id) && stays(&it.id));
+        let waits = is_older(machine)
+            && control_planes.any(|it| is_older(&it.id) && is_not_updated(&it.id));
         waits.then_some(
             "will be upgraded after all control plane nodes, because a kubelet must not be \
                  newer than the control plane",
         )
     }
 
-    /// Holds a worker that is upgraded, while its node shows the old version: the surge nodes go only after that.
+    /// Blocks an upgraded worker while its Node still reports the old version, so that the surge nodes stay until then.
     pub(super) fn await_version(&mut self, id: &ResourceId) {
         let settings = self.desired.topology.manifest.spec.kubernetes.as_ref();
         let has_surge = settings.is_some_and(|it| it.upgrade.max_surge > 0);
@@ -260,7 +260,7 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Drains a control plane if its update needs that. The update ends the drain.
+    /// Drains a control plane node if its update requires it. The update uncordons the node.
     fn drain_control_plane(
         &mut self,
         id: &ResourceId,
@@ -268,7 +268,7 @@ impl PlanBuilder<'_> {
     ) -> Option<StepRef> {
         let drain = if self.needs_drain(id) {
             self.drain_for_upgrade(id, Kind::ControlPlane)
-        } else if self.is_node(id) {
+        } else if self.is_control_plane(id) {
             self.drain_for_taint(id)?
         } else {
             return None;
@@ -298,8 +298,8 @@ impl PlanBuilder<'_> {
         })
     }
 
-    /// Puts the steps of workers in order: after the control planes, new nodes first to make room,
-    /// then updates of existing nodes.
+    /// Orders the workers' steps after those of the control plane. New nodes join first to add capacity, then existing
+    /// nodes are updated.
     pub(super) fn order_worker_updates(
         &mut self,
         steps: &[StepRef],
@@ -321,7 +321,7 @@ impl PlanBuilder<'_> {
                 continue;
             }
             let id = self.draft.get(*step).resource.clone();
-            // The update of its control plane has drained and tainted such a node already.
+            // A worker that is also a control plane node has already been drained and tainted by that update.
             let control_plane = self
                 .draft
                 .creating_step(&id.machine().child("control-plane"));
@@ -341,7 +341,7 @@ impl PlanBuilder<'_> {
                 };
                 self.order_drain(drain, *step, joins, last_control_plane_update);
             } else if self.changes_kubelet(*step) {
-                self.in_turn((*step, *step), StepEdge::After);
+                self.limit_unavailable((*step, *step), StepEdge::After);
             }
         }
     }
@@ -365,8 +365,8 @@ impl PlanBuilder<'_> {
         })
     }
 
-    /// Puts the drain of a worker before its update, and after these `joins`. Each worker waits until another one has
-    /// succeeded: if one fails, the others keep running.
+    /// Orders a worker's drain after `joins` and before its update. Each drain also waits for an earlier worker's
+    /// update to succeed, so that a failure leaves the remaining workers running.
     fn order_drain(
         &mut self,
         drain: StepRef,
@@ -385,9 +385,9 @@ impl PlanBuilder<'_> {
         for join in joins {
             self.draft.after(drain, *join);
         }
-        self.after_room(drain);
-        self.in_turn((drain, step), StepEdge::After);
-        self.take_turn(&id.machine(), Disruption::Interrupt, drain, step);
+        self.after_new_capacity(drain);
+        self.limit_unavailable((drain, step), StepEdge::After);
+        self.serialize_disruption(&id.machine(), Disruption::Interrupt, drain, step);
     }
 }
 
@@ -402,7 +402,7 @@ mod tests {
 
     #[test]
     fn version_skew_allows_one_minor_step_forward() {
-        for (running, wanted, allowed) in [
+        for (running, desired, allowed) in [
             (&["v1.34.1"][..], "1.34.5", true),
             (&["v1.34.1"], "1.35.0", true),
             (&["v1.34.1", "v1.35.0"], "1.35.0", true),
@@ -413,8 +413,8 @@ mod tests {
             (&[], "1.35.0", true),
             (&[""], "1.35.0", true),
         ] {
-            let why = version_skew(running, wanted);
-            assert_eq!(why.is_none(), allowed, "{running:?} -> {wanted}: {why:?}");
+            let why = version_skew(running, desired);
+            assert_eq!(why.is_none(), allowed, "{running:?} -> {desired}: {why:?}");
         }
         let why = version_skew(&["v1.34.1"], "1.36.0").unwrap();
         assert!(why.contains("1.35 first"), "{why}");

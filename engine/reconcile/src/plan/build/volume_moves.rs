@@ -1,7 +1,7 @@
-//! Moves the local volumes of machines that leave, one group at a time in the whole cluster.
+//! Moves local volumes off machines that are being removed, one volume group at a time in the whole cluster.
 //!
-//! The plan names the machines that may take a group. The adapter chooses among them, because only the scheduler's
-//! state and the free disk space at that time can decide.
+//! The plan lists candidate machines for each group. The adapter chooses among them, because the choice depends on the
+//! scheduler's state and the free disk space at the time of the move.
 
 use super::PlanBuilder;
 use crate::plan::PlannedMove;
@@ -13,20 +13,20 @@ use quorate_manifest::manifest::Role;
 use quorate_model::call::{BudgetCause, Verb, VolumeGroupView};
 use quorate_model::resource::{Kind, ResourceId};
 
-/// The moves of a plan so far.
+/// The volume moves planned so far.
 #[derive(Default)]
 pub(super) struct MovePlan {
     pub(super) moves: Vec<PlannedMove>,
-    /// New machines that are not created. The plan lists them after the old ones, which have the cause.
+    /// Blocked replacement machines. The plan lists them after the old machines, whose entries explain the cause.
     pub(super) blocked: Vec<(ResourceId, String)>,
-    last: Option<StepRef>,
+    last_step: Option<StepRef>,
 }
 
 impl<'a> PlanBuilder<'a> {
     pub(super) fn groups_to_move(&self, machine: &ResourceId) -> Vec<&'a VolumeGroupView> {
-        let consent = &self.desired.topology.manifest.spec.volumes;
-        let data_guard = self.data.copies.as_ref();
-        data_guard.map_or_else(Vec::new, |it| it.groups_to_move(machine, consent))
+        let approval = &self.desired.topology.manifest.spec.volumes;
+        let data_guard = self.data.guard.as_ref();
+        data_guard.map_or_else(Vec::new, |it| it.groups_to_move(machine, approval))
     }
 
     /// Why the local volumes of a machine cannot move in this plan.
@@ -35,11 +35,11 @@ impl<'a> PlanBuilder<'a> {
         groups.retain(|group| group.moving.is_none());
         let reasons: Vec<_> = groups
             .iter()
-            .filter_map(|it| self.obstacle_of(it))
+            .filter_map(|it| self.reason_not_to_move_group(it))
             .collect();
         if !reasons.is_empty() {
             return Some(BlockReason {
-                cause: BlockCause::MissingVolumeConsent,
+                cause: BlockCause::MissingVolumePermission,
                 message: reasons.join("; "),
             });
         }
@@ -54,8 +54,8 @@ impl<'a> PlanBuilder<'a> {
         Some(message.into())
     }
 
-    /// Why a group cannot move, unless the manifest allows the loss or the interruption of its volumes.
-    fn obstacle_of(&self, group: &VolumeGroupView) -> Option<String> {
+    /// Returns why a group cannot move. The manifest's permission to lose or interrupt its volumes lifts the block.
+    fn reason_not_to_move_group(&self, group: &VolumeGroupView) -> Option<String> {
         let why = match &group.placement {
             Err(why) => why,
             Ok(_) if self.expected_target(group).is_none() => {
@@ -63,9 +63,9 @@ impl<'a> PlanBuilder<'a> {
                  of its pods"
             }
             Ok(_) => {
-                let consent = &self.desired.topology.manifest.spec.volumes;
-                let lacks_consent = group.interrupts && !group.may_interrupt(consent);
-                return lacks_consent.then(|| group.consent_request());
+                let approval = &self.desired.topology.manifest.spec.volumes;
+                let needs_approval = group.interrupts && !group.may_interrupt(approval);
+                return needs_approval.then(|| group.permission_request());
             }
         };
         Some(format!(
@@ -74,7 +74,7 @@ impl<'a> PlanBuilder<'a> {
         ))
     }
 
-    /// The machine that will probably get a group: a new one if any is suitable.
+    /// Returns the machine to which a group will probably move. A suitable new machine is preferred.
     fn expected_target(&self, group: &VolumeGroupView) -> Option<ResourceId> {
         if let Some(moving) = &group.moving {
             return Some(moving.target.clone());
@@ -96,15 +96,15 @@ impl<'a> PlanBuilder<'a> {
             .cloned()
     }
 
-    /// A machine in `mayLose` gets no volume, because the data guard would not protect it there.
+    /// Returns the workers that may receive volumes. Those in `mayLose` may not: the data guard does not protect them.
     fn volume_candidates(&self) -> Vec<ResourceId> {
         let workers = self.desired.topology.with_role(Role::Worker);
         let machines = workers.map(|node| node.id.clone());
-        machines.filter(|it| !self.is_given_up(it)).collect()
+        machines.filter(|it| !self.may_lose_all(it)).collect()
     }
 
-    /// Blocks the new machines that would replace working nodes which stay for their local volumes. Pending pods can
-    /// use such a machine, and so can a storage system. Returns whether it has blocked one.
+    /// Blocks the replacements of working nodes that must stay because of their local volumes, unless pending pods or a
+    /// storage system could use the new machine. Returns whether any machine was blocked.
     pub(super) fn block_unusable_successors(&mut self) -> bool {
         if self.cluster().is_none_or(|view| view.pending_pods > 0) {
             return false;
@@ -112,7 +112,7 @@ impl<'a> PlanBuilder<'a> {
         let mut unusable = self.successors.clone();
         unusable.retain(|old, new| {
             self.data.reason_to_keep(old).is_some()
-                && self.index.works(old)
+                && self.index.is_healthy(old)
                 && !self.observed.is_off(old)
                 && self.data.has_local_volumes(old)
                 && *self.condition(new) == MachineCondition::Missing
@@ -126,7 +126,7 @@ impl<'a> PlanBuilder<'a> {
         !unusable.is_empty()
     }
 
-    /// Continues or undoes the moves that an earlier plan began. Their pods may be stopped, so they wait for nothing.
+    /// Resumes or undoes moves that an earlier plan started. Their pods may be stopped, so nothing else goes first.
     pub(super) fn resume_volume_moves(&mut self) {
         let groups = self
             .cluster()
@@ -149,14 +149,14 @@ impl<'a> PlanBuilder<'a> {
         }
     }
 
-    /// The last step so far that moves volumes, if this machine has any to move.
+    /// Returns the last volume move planned so far, if `machine` has volumes to move.
     pub(super) fn last_volume_move(&self, machine: &ResourceId) -> Option<StepRef> {
         self.moves
-            .last
+            .last_step
             .filter(|_| !self.groups_to_move(machine).is_empty())
     }
 
-    /// Moves the other groups of a machine that leaves. Returns the first step and the last one.
+    /// Plans the moves off `machine` that have not started yet. Returns the first and the last step.
     pub(super) fn move_volumes(&mut self, machine: &ResourceId) -> Option<(StepRef, StepRef)> {
         let mut steps = Vec::new();
         for group in self.groups_to_move(machine) {
@@ -166,7 +166,7 @@ impl<'a> PlanBuilder<'a> {
             }
         }
         let ends = (*steps.first()?, *steps.last()?);
-        self.in_turn(ends, StepEdge::Settled);
+        self.limit_unavailable(ends, StepEdge::Settled);
         Some(ends)
     }
 
@@ -176,8 +176,8 @@ impl<'a> PlanBuilder<'a> {
             .draft
             .step_without_spec(verb, (&id, Kind::StorageNode, ""), why);
         self.draft
-            .expect(step, copy_duration(group.bytes()) + group.expected_pause());
-        if let Some(earlier) = self.moves.last.replace(step) {
+            .set_expected(step, copy_duration(group.bytes()) + group.expected_pause());
+        if let Some(earlier) = self.moves.last_step.replace(step) {
             self.draft.after(step, earlier);
         }
         let planned = PlannedMove {

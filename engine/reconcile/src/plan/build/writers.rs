@@ -1,7 +1,7 @@
-//! With `failover.volumes` a volume leaves a node that does not answer only with proof that its writer has stopped.
+//! With `failover.volumes`, a volume is detached from an unreachable node only with proof that its writer has stopped.
 //!
-//! A machine that is off may start at any time. So its pods are evicted first, and its provider is asked afterwards:
-//! whenever it starts after that answer, its kubelet no longer runs them.
+//! A powered-off machine may start at any time. So its pods are evicted first, and the provider confirms the power
+//! state afterwards. If the machine starts after that confirmation, its kubelet no longer runs those pods.
 
 use super::PlanBuilder;
 use crate::plan::draft::{Milestone, StepRef};
@@ -10,11 +10,11 @@ use quorate_model::observation::ProviderView;
 use quorate_model::resource::{Kind, ResourceId};
 
 impl PlanBuilder<'_> {
-    /// Takes the volumes from machines that are off or gone.
+    /// Detaches volumes from machines that are powered off or no longer exist.
     pub(super) fn free_volumes(&mut self) {
         let cluster = self
             .cluster()
-            .filter(|_| self.moves_volumes() && self.has_quorum());
+            .filter(|_| self.has_volume_failover() && self.has_quorum());
         for machine in cluster.iter().flat_map(|it| it.data.writers.keys()) {
             let Some(provider) = self.provider_with_proof(machine) else {
                 continue;
@@ -26,12 +26,12 @@ impl PlanBuilder<'_> {
         }
     }
 
-    fn moves_volumes(&self) -> bool {
+    fn has_volume_failover(&self) -> bool {
         self.desired
             .topology
             .manifest
             .spec
-            .moves_volumes_with_proof()
+            .moves_volumes_with_fencing()
     }
 
     fn has_writers(&self, machine: &ResourceId) -> bool {
@@ -40,7 +40,7 @@ impl PlanBuilder<'_> {
     }
 
     fn provider_with_proof(&self, machine: &ResourceId) -> Option<String> {
-        if self.observed.answers(machine) {
+        if self.observed.responds(machine) {
             return None;
         }
         if let Some((provider, listed)) = self.observed.listed().find(|(_, it)| it.id == *machine) {
@@ -49,7 +49,7 @@ impl PlanBuilder<'_> {
         let node = self.desired.topology.node(machine)?;
         let is_gone = node.existing.is_none()
             && self.index.provider_view(&node.provider, machine) == ProviderView::Absent
-            && !self.index.works(machine);
+            && !self.index.is_healthy(machine);
         is_gone.then(|| node.provider.clone())
     }
 
@@ -74,32 +74,36 @@ impl PlanBuilder<'_> {
             .register(Milestone::Detached(machine.clone()), detach);
     }
 
-    /// The step after which the volumes of a machine are free, if this plan has one.
+    /// Returns the step that detaches the machine's volumes, if this plan has one.
     pub(super) fn detaching_step(&self, machine: &ResourceId) -> Option<StepRef> {
         self.draft
             .step_reaching(&Milestone::Detached(machine.clone()))
     }
 
-    /// Whether a Node is deleted only after its machine, because Kubernetes then gives its volumes to others. A drain
-    /// proves nothing: it also ends if the node falls silent.
-    pub(super) fn node_outlasts(&self, machine: &ResourceId) -> bool {
+    /// Whether the Node must be deleted after its machine, because Kubernetes then attaches its volumes elsewhere. A
+    /// drain does not prove that writers have stopped: it also finishes if the node becomes unreachable.
+    pub(super) fn must_delete_node_last(&self, machine: &ResourceId) -> bool {
         let is_worker = self.index.node(machine).is_some_and(|it| !it.control_plane)
             || self.observed.installed(machine, Kind::Worker).is_some();
-        self.moves_volumes()
+        self.has_volume_failover()
             && (is_worker || self.has_writers(machine))
             && self.detaching_step(machine).is_none()
     }
 
-    /// Deletes such a Node after the step with which its machine is `gone`. Returns the last step.
-    pub(super) fn delete_node_last(&mut self, machine: &ResourceId, gone: StepRef) -> StepRef {
-        if self.has_writers(machine) && !self.observed.answers(machine) {
+    /// Deletes the Node after `machine_gone`, the step that stops its machine permanently. Returns the last step.
+    pub(super) fn delete_node_last(
+        &mut self,
+        machine: &ResourceId,
+        machine_gone: StepRef,
+    ) -> StepRef {
+        if self.has_writers(machine) && !self.observed.responds(machine) {
             let evict = self.evict(machine);
-            self.draft.after(evict, gone);
+            self.draft.after(evict, machine_gone);
             self.detach(machine, evict);
         }
         let delete = self.delete_node(machine, "its machine has stopped permanently");
-        let delete = delete.unwrap_or(gone);
-        self.draft.after(delete, gone);
+        let delete = delete.unwrap_or(machine_gone);
+        self.draft.after(delete, machine_gone);
         delete
     }
 }

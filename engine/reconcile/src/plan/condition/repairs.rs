@@ -1,5 +1,5 @@
-//! Which broken machines are repaired now: none in an outage, none whose data are needed, and only a
-//! few at a time.
+//! Decides which broken machines are repaired now: only a few at a time, none during an outage, and none whose data is
+//! still needed.
 
 use super::MachineCondition;
 use crate::data_guard::{DataGuard, DataRefusal, Disruption};
@@ -13,45 +13,45 @@ use quorate_model::resource::ResourceId;
 use quorate_model::topology::Node;
 use std::collections::BTreeMap;
 
-/// The prepared machines of a provider, or of the cluster.
+/// Counts of the prepared machines at one provider, or in the cluster.
 #[derive(Debug, Clone, Copy, Default)]
-struct Unreachability {
+struct MachineCounts {
     machines: usize,
-    /// Those that answer over ssh.
-    answering: usize,
-    /// Those that should run, and show no sign of life.
-    silent: usize,
+    /// Machines that respond over SSH.
+    responding: usize,
+    /// Machines that should be running but show no sign of life.
+    unreachable: usize,
 }
 
-/// Failures of so many machines that they have a common cause, which new machines would not remove.
-pub(super) struct CommonCauses<'a> {
+/// Outages: so many machines have failed that the cause must be shared, and replacing them would not help.
+pub(super) struct Outages<'a> {
     at_providers: BTreeMap<&'a str, String>,
     elsewhere: Option<String>,
 }
 
-impl<'a> CommonCauses<'a> {
+impl<'a> Outages<'a> {
     pub(super) fn find(
         desired: &'a Desired,
         observed: &Observation,
         index: &ObservationIndex<'_>,
     ) -> Self {
         let limits = desired.topology.manifest.spec.repair;
-        let mut providers: BTreeMap<&str, Unreachability> = BTreeMap::new();
+        let mut providers: BTreeMap<&str, MachineCounts> = BTreeMap::new();
         let nodes = desired.topology.nodes.iter();
         for node in nodes.filter(|node| observed.history.prepared.contains(&node.id)) {
             let count = providers.entry(&node.provider).or_default();
             count.machines += 1;
-            if observed.answers(&node.id) {
-                count.answering += 1;
-            } else if should_run(desired, node, index) && !index.works(&node.id) {
-                count.silent += 1;
+            if observed.responds(&node.id) {
+                count.responding += 1;
+            } else if should_run(desired, node, index) && !index.is_healthy(&node.id) {
+                count.unreachable += 1;
             }
         }
-        let too_many = |count: Unreachability, place: &str| {
-            let (silent, machines) = (count.silent, count.machines);
-            limits.is_outage(silent, machines).then(|| {
+        let too_many = |count: MachineCounts, place: &str| {
+            let (unreachable, machines) = (count.unreachable, count.machines);
+            limits.is_outage(unreachable, machines).then(|| {
                 format!(
-                    "{silent} of the {machines} machines {place} are unreachable: this counts as \
+                    "{unreachable} of the {machines} machines {place} are unreachable: this counts as \
                      an outage, so none is restarted or replaced; spec.repair.maxUnhealthy sets \
                      the limit"
                 )
@@ -59,10 +59,10 @@ impl<'a> CommonCauses<'a> {
         };
         let mut at_providers = BTreeMap::new();
         // The outage of one provider must not stop repairs at the others, which carry its load.
-        let mut others = Unreachability::default();
+        let mut others = MachineCounts::default();
         for (provider, count) in providers {
             let machines = count.machines;
-            let outage = match count.answering {
+            let outage = match count.responding {
                 0 if machines > 1 => Some(format!(
                     "all {machines} machines at {provider} are unreachable: this counts as an \
                      outage or a network partition, so Quorate waits for it to end"
@@ -73,7 +73,7 @@ impl<'a> CommonCauses<'a> {
                 at_providers.insert(provider, outage);
             } else {
                 others.machines += count.machines;
-                others.silent += count.silent;
+                others.unreachable += count.unreachable;
             }
         }
         let place = if at_providers.is_empty() {
@@ -87,19 +87,19 @@ impl<'a> CommonCauses<'a> {
         }
     }
 
-    /// The outage that a silent machine is part of.
-    pub(super) fn of(&self, node: &Node) -> Option<&String> {
+    /// Returns the description of the outage that an unreachable machine belongs to, if any.
+    pub(super) fn affecting(&self, node: &Node) -> Option<&String> {
         let at_provider = self.at_providers.get(node.provider.as_str());
         at_provider.or(self.elsewhere.as_ref())
     }
 }
 
-/// Whether the provider may take a machine back at any time.
+/// Whether the provider may reclaim the machine at any time.
 pub(super) fn is_spot(desired: &Desired, node: &Node) -> bool {
     desired.topology.manifest.spec.node_pools[node.pool].spot
 }
 
-/// Whether a machine exists, and neither a person nor the spot market has stopped it.
+/// Whether the machine exists and has been neither stopped by a person nor preempted.
 fn should_run(desired: &Desired, node: &Node, index: &ObservationIndex<'_>) -> bool {
     let view = index.provider_view(&node.provider, &node.id);
     let runs = |state| matches!(state, MachineState::Running | MachineState::Error);
@@ -107,7 +107,7 @@ fn should_run(desired: &Desired, node: &Node, index: &ObservationIndex<'_>) -> b
     (is_listed && !is_spot(desired, node)) || node.existing.is_some()
 }
 
-/// Why a lost machine is not deleted, or one that is gone not made again: its data may be needed.
+/// Returns why a lost machine must not be deleted, or a missing one not recreated: its data may be needed.
 pub(super) fn reason_to_keep_replicas(
     desired: &Desired,
     node: &Node,
@@ -116,7 +116,7 @@ pub(super) fn reason_to_keep_replicas(
     data_guard: Option<&DataGuard<'_>>,
 ) -> Option<BlockReason> {
     let spec = &desired.topology.manifest.spec;
-    let consent = &spec.volumes;
+    let approval = &spec.volumes;
     let exists = index.is_listed(&node.id);
     let Some(data_guard) = data_guard else {
         let history = &observed.history;
@@ -124,13 +124,13 @@ pub(super) fn reason_to_keep_replicas(
             return None;
         }
         if !exists {
-            // It could not join now, and the storage would take it for an earlier machine of its name.
+            // The machine could not join now, and the storage system would mistake it for its predecessor of that name.
             let why = "will be created once the cluster is reachable and reports the state of its \
                  storage";
             return spec.storage.is_some().then(|| why.into());
         }
         let may_have_data =
-            history.prepared.contains(&node.id) && !DataGuard::is_given_up(&node.id, consent);
+            history.prepared.contains(&node.id) && !DataGuard::may_lose_all(&node.id, approval);
         let why = "the cluster is unreachable, and the node may have the last replica of a volume";
         return may_have_data.then(|| why.into());
     };
@@ -139,10 +139,10 @@ pub(super) fn reason_to_keep_replicas(
     } else {
         Disruption::Forget
     };
-    match data_guard.allow(&node.id, disruption, consent) {
+    match data_guard.allow(&node.id, disruption, approval) {
         Ok(_) => None,
         // Rook's operator may need the new machine before Ceph can be read again.
-        Err(DataRefusal::Unread(_))
+        Err(DataRefusal::Unreadable(_))
             if !exists && data_guard.data().engine == Some(StorageEngine::RookCeph) =>
         {
             None
@@ -159,8 +159,8 @@ pub(super) fn reason_to_keep_replicas(
     }
 }
 
-/// Leaves those machines for later that would be too many repairs at a time. Replacements come before
-/// restarts, and control planes before the others.
+/// Blocks the repairs that exceed the concurrency limit. Control plane nodes have priority over other machines, and
+/// replacements over restarts.
 pub(super) fn limit_repairs(
     desired: &Desired,
     observed: &Observation,
@@ -168,10 +168,10 @@ pub(super) fn limit_repairs(
     data_guard: Option<&DataGuard<'_>>,
     conditions: &mut BTreeMap<ResourceId, MachineCondition>,
 ) {
-    let most = desired.topology.manifest.spec.repair.max_concurrent as usize;
+    let max_concurrent = desired.topology.manifest.spec.repair.max_concurrent as usize;
     let rank = |node: &Node| match conditions[&node.id] {
         MachineCondition::Lost(_) if index.is_listed(&node.id) => Some(0),
-        MachineCondition::Silent => Some(1),
+        MachineCondition::Unreachable => Some(1),
         _ => None,
     };
     let nodes = desired.topology.nodes.iter();
@@ -185,18 +185,18 @@ pub(super) fn limit_repairs(
     for (rank, _, node) in broken {
         let has_data = rank == 0
             && data_guard
-                .is_some_and(|data_guard| data_guard.is_concerned(&node.id, Disruption::Destroy));
-        let counts = observed.history.prepared.contains(&node.id) && !is_spot(desired, node);
+                .is_some_and(|data_guard| data_guard.must_serialize(&node.id, Disruption::Destroy));
+        let is_limited = observed.history.prepared.contains(&node.id) && !is_spot(desired, node);
         let why = match with_data {
             Some(first) if has_data => {
                 format!("the node has volume replicas, so it will be replaced after {first}")
             }
-            _ if counts && repairs >= most => format!(
+            _ if is_limited && repairs >= max_concurrent => format!(
                 "the machine is unreachable, and waits for its repair: spec.repair.maxConcurrent \
-                 is {most}"
+                 is {max_concurrent}"
             ),
             _ => {
-                repairs += usize::from(counts);
+                repairs += usize::from(is_limited);
                 with_data = with_data.or(has_data.then_some(&node.id));
                 continue;
             }

@@ -1,25 +1,25 @@
-//! Predictions of a fault that often costs clients nothing.
+//! Predictions for a fault that often has no effect on clients.
 //!
 //! If about half of the values are zero, chance decides whether their median is zero or a whole outage. So two other
-//! things are compared: how often the fault is noticed, and what it costs then.
+//! figures are compared: how often clients notice the fault, and its mean cost when they do.
 
-use super::{ENOUGH, PredictionAgreement};
+use super::{MIN_SAMPLES, PredictionAgreement};
 use serde::Serialize;
 use std::fmt;
 
-/// Measured over predicted, for the values that are not zero.
+/// Ratios of measured to predicted figures, for the non-zero values.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct NoticedRatios {
-    /// How many such values were measured.
+    /// The number of measured non-zero values.
     pub n: usize,
-    /// Of their shares in all values.
+    /// The ratio of the shares of non-zero values.
     pub share: f64,
-    /// Of their means.
+    /// The ratio of the means of non-zero values.
     pub mean: f64,
 }
 
 impl NoticedRatios {
-    /// None unless a quarter to three quarters of the predicted values are zero, and some measured one is not.
+    /// Returns `None` unless a quarter to three quarters of the predicted values are zero, and a measured value is not.
     pub(super) fn of(predicted: &[u64], measured: &[u64]) -> Option<Self> {
         let noticed = |all: &[u64]| {
             let n = all.iter().filter(|it| **it > 0).count();
@@ -39,7 +39,7 @@ impl NoticedRatios {
     pub(super) fn verdict(self, is_downtime: bool) -> PredictionAgreement {
         let is_within = |ratio: f64, factor: f64| (1.0 / factor..=factor).contains(&ratio);
         let factor = if is_downtime { 2.0 } else { 1.2 };
-        if self.n < ENOUGH {
+        if self.n < MIN_SAMPLES {
             PredictionAgreement::Few
         } else if is_within(self.share, 2.0) && is_within(self.mean, factor) {
             PredictionAgreement::Close

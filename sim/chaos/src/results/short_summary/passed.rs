@@ -1,4 +1,4 @@
-//! What is fine in a campaign, and the longest time for which clients noticed it.
+//! The parts of a campaign that passed, and the longest time for which their clients were affected.
 
 use crate::outcome::{MeasureUnit, Verdict, value_text};
 use crate::results::{ChaosCampaign, FailureImpact, ScenarioRuns, ScenarioStatistics};
@@ -13,7 +13,7 @@ pub(super) fn lines(campaign: &ChaosCampaign) -> Vec<String> {
     let passed = scenarios.iter().filter(|it| it.failed_run().is_none());
     match (scenarios.as_slice(), passed.count()) {
         ([only], _) => lines.extend(expectations(only)),
-        // If all passed, the verdict has said so.
+        // If all passed, the headline already says so.
         (all, count) if count == 0 || count == all.len() => {}
         (_, count) => lines.push(format!("✓ {} passed.", count_text(count, "scenario"))),
     }
@@ -25,7 +25,7 @@ fn survived(campaign: &ChaosCampaign) -> Vec<String> {
     let all = all.filter_map(|suite| Some((suite, FailureImpact::of(suite)?)));
     let mut all: Vec<(&ScenarioRuns, FailureImpact)> = all.collect();
     let failures = count_text(all.len(), "simulated failure");
-    all.retain(|(_, impact)| impact.holds);
+    all.retain(|(_, impact)| impact.survives);
     let Some((slowest, impact)) = all.iter().min_by_key(|(_, impact)| impact.rank()) else {
         return Vec::new();
     };
@@ -35,7 +35,8 @@ fn survived(campaign: &ChaosCampaign) -> Vec<String> {
     };
     let line = format!("✓ Survived: {} of {failures}{condition}.", all.len());
     let hit = impact.hardest_hit.as_ref();
-    let time = hit.and_then(|it| recovery(slowest, it.recovery?.p99, &it.of, slowest.heading()));
+    let time =
+        hit.and_then(|it| recovery(slowest, it.recovery?.p99, &it.population, slowest.heading()));
     let time = time.map(|text| format!("In these, client requests {text}"));
     [line].into_iter().chain(time).collect()
 }
@@ -54,7 +55,7 @@ fn expectations(suite: &ScenarioRuns) -> Vec<String> {
         .recoveries
         .iter()
         .max_by_key(|it| it.recovery.p99);
-    let time = slowest.and_then(|it| recovery(suite, it.recovery.p99, &it.of, &it.fault));
+    let time = slowest.and_then(|it| recovery(suite, it.recovery.p99, &it.population, &it.fault));
     let time = time.map(|text| format!("Client requests {text}"));
     (passed > 0)
         .then_some(line)
@@ -63,7 +64,7 @@ fn expectations(suite: &ScenarioRuns) -> Vec<String> {
         .collect()
 }
 
-/// None if the clients noticed nothing.
+/// Describes a recovery time. Returns `None` if no request failed.
 fn recovery(suite: &ScenarioRuns, p99: u64, clients: &str, fault: &str) -> Option<String> {
     let runs = count_text(suite.runs.len(), "run");
     let time = value_text(p99, MeasureUnit::Ms);

@@ -3,11 +3,10 @@
 use quorate_manifest::text::plain;
 use quorate_pages::terminal::{SCREEN, SCREEN_LINES, Width, fits_screen, wrapped};
 
-/// One entry of a list.
 pub(super) struct ListEntry {
     /// Paragraphs, which are wrapped.
     pub(super) texts: Vec<String>,
-    /// It is never wrapped, so that it can be copied.
+    /// The command is never wrapped, so that it can be copied.
     pub(super) command: Option<String>,
 }
 
@@ -20,12 +19,12 @@ impl ListEntry {
     }
 }
 
-/// A list of which only the first entries may be shown.
+/// A list that may be truncated to its first entries.
 pub(super) struct SummaryList {
     heading: &'static str,
     sign: char,
     entries: Vec<ListEntry>,
-    shown: usize,
+    visible: usize,
 }
 
 impl SummaryList {
@@ -38,14 +37,14 @@ impl SummaryList {
         Self {
             heading,
             sign,
-            shown: entries.len().min(SCREEN_LINES),
+            visible: entries.len().min(SCREEN_LINES),
             entries,
         }
     }
 
     fn lines(&self, columns: usize) -> Vec<String> {
         let mut lines = vec![String::new(), format!("{}:", self.heading)];
-        for entry in &self.entries[..self.shown] {
+        for entry in &self.entries[..self.visible] {
             let texts = entry.texts.iter();
             let texts = texts.flat_map(|text| wrapped(&plain(text), columns.saturating_sub(2)));
             for (at, line) in texts.enumerate() {
@@ -54,32 +53,32 @@ impl SummaryList {
             }
             lines.extend(entry.command.iter().map(|it| format!("    {it}")));
         }
-        match self.entries.len() - self.shown {
+        match self.entries.len() - self.visible {
             0 => {}
-            all if self.shown == 0 => lines.push(format!("  {all} not shown; use --full")),
+            all if self.visible == 0 => lines.push(format!("  {all} not shown; use --full")),
             more => lines.push(format!("  and {more} more; use --full")),
         }
         lines
     }
 }
 
-/// All that a summary says.
+/// The complete content of a summary.
 pub(super) struct SummaryScreen {
-    /// It stays on one line, for scripts.
+    /// Never wrapped, so that scripts can read it.
     pub(super) headline: String,
-    /// The most important first.
+    /// The most important list comes first.
     pub(super) lists: Vec<SummaryList>,
     pub(super) closing: Vec<String>,
 }
 
 impl SummaryScreen {
-    /// Shortens the last lists first. Each keeps one entry for as long as possible, and the first always does.
+    /// Shortens the last lists first. Each list keeps one entry as long as possible, and the first list always does.
     pub(super) fn fitted(mut self) -> Self {
         self.lists.retain(|list| !list.entries.is_empty());
         for (first, least) in [(0, 1), (1, 0)] {
             for at in (first..self.lists.len()).rev() {
-                while self.lists[at].shown > least && !fits_screen(&self.text(SCREEN)) {
-                    self.lists[at].shown -= 1;
+                while self.lists[at].visible > least && !fits_screen(&self.text(SCREEN)) {
+                    self.lists[at].visible -= 1;
                 }
             }
         }

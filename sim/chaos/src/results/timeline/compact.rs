@@ -1,20 +1,20 @@
-//! The notes of a run in a limited number of lines.
+//! Compacts the notes of a run to a limited number of lines.
 //!
-//! If there are too many, similar notes are joined, in steps, until they fit. A joined line has
-//! the first note, the number of notes, and the time of the last one:
-//! 1. neighbours on a track with the same text;
-//! 2. notes on a track that differ only in numbers, between two phases or faults;
-//! 3. the same within a phase, faults included, where names of resources may differ, too;
-//! 4. for each track in a phase only the first kinds of notes, and the number of the others.
+//! If there are too many notes, similar ones are merged in the following steps until they fit. A merged line shows the
+//! first note, the number of notes, and the time of the last one.
+//! 1. Adjacent notes on a track with the same text.
+//! 2. Notes on a track that differ only in numbers, between two phases or faults.
+//! 3. The same within a phase, including faults; resource names may also differ.
+//! 4. Each track of a phase keeps only its first kinds of notes, and a count of the others.
 //!
-//! Phases are never joined.
+//! Phases are never merged.
 
 use quorate_manifest::text::plain;
 use quorate_manifest::time::Time;
 use quorate_world::timeline::{TimelineNote, TimelineTrack};
 use std::collections::BTreeMap;
 
-/// Notes in at most `limit` lines; only the phases themselves may need more.
+/// Formats notes in at most `limit` lines, unless the phases alone need more.
 pub(in crate::results) fn lines(notes: &[TimelineNote], limit: usize) -> Vec<String> {
     compact(notes, limit)
         .iter()
@@ -28,24 +28,29 @@ struct TimelineLine<'a> {
     first: &'a TimelineNote,
     count: usize,
     last: Time,
-    /// It stands for notes that are not shown.
-    rest: bool,
+    /// The line represents notes that are not shown.
+    is_remainder: bool,
 }
 
 impl TimelineLine<'_> {
     /// `mm:ss.mmm  track   text`.
     fn text(&self) -> String {
-        format!("{}  {:<7} {}", self.first.at, self.first.track, self.what())
+        format!(
+            "{}  {:<7} {}",
+            self.first.at,
+            self.first.track,
+            self.description()
+        )
     }
 
-    fn what(&self) -> String {
+    fn description(&self) -> String {
         let Self {
             first,
             count,
             last,
-            rest,
+            is_remainder,
         } = self;
-        match (rest, count) {
+        match (is_remainder, count) {
             (true, _) => format!("… {count} more of {} until {last}", first.track),
             (false, 1) => plain(&first.text),
             (false, _) => format!("{} (×{count}, until {last})", plain(&first.text)),
@@ -53,29 +58,29 @@ impl TimelineLine<'_> {
     }
 }
 
-/// How similar two notes must be to be joined.
+/// How similar two notes must be to be merged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Likeness {
-    /// Nothing is joined.
+enum Similarity {
+    /// Nothing is merged.
     None,
-    /// Neighbours on a track with the same text.
+    /// Adjacent notes on a track with the same text.
     Equal,
-    /// Between two phases or faults, the same but for numbers.
+    /// Notes between two phases or faults that differ only in numbers.
     Numbers,
-    /// Within a phase, the same but for numbers and names of resources.
+    /// Notes within a phase that differ only in numbers and resource names.
     Names,
 }
 
 fn compact(notes: &[TimelineNote], limit: usize) -> Vec<TimelineLine<'_>> {
     let steps = [
-        Likeness::None,
-        Likeness::Equal,
-        Likeness::Numbers,
-        Likeness::Names,
+        Similarity::None,
+        Similarity::Equal,
+        Similarity::Numbers,
+        Similarity::Names,
     ];
     let mut folded = Vec::new();
-    for likeness in steps {
-        folded = fold(notes, likeness);
+    for similarity in steps {
+        folded = fold(notes, similarity);
         if folded.len() <= limit {
             return folded;
         }
@@ -91,22 +96,22 @@ fn compact(notes: &[TimelineNote], limit: usize) -> Vec<TimelineLine<'_>> {
     shorten(&folded, 0)
 }
 
-fn fold(notes: &[TimelineNote], likeness: Likeness) -> Vec<TimelineLine<'_>> {
+fn fold(notes: &[TimelineNote], similarity: Similarity) -> Vec<TimelineLine<'_>> {
     let mut lines: Vec<TimelineLine<'_>> = Vec::with_capacity(notes.len());
     // For each track and shape: the line that the next similar note belongs to.
     let mut open: BTreeMap<(TimelineTrack, String), usize> = BTreeMap::new();
     for note in notes {
         if note.track == TimelineTrack::Phase
-            || (note.track == TimelineTrack::Fault && !folds_faults(likeness))
+            || (note.track == TimelineTrack::Fault && !folds_faults(similarity))
         {
             open.clear();
             lines.push(single(note));
             continue;
         }
-        let key = (note.track, shape(&note.text, likeness));
-        match (likeness, open.get(&key)) {
-            (Likeness::None, _) | (_, None) => {
-                if likeness == Likeness::Equal {
+        let key = (note.track, shape(&note.text, similarity));
+        match (similarity, open.get(&key)) {
+            (Similarity::None, _) | (_, None) => {
+                if similarity == Similarity::Equal {
                     open.retain(|(track, _), _| *track != note.track);
                 }
                 open.insert(key, lines.len());
@@ -122,10 +127,10 @@ fn fold(notes: &[TimelineNote], likeness: Likeness) -> Vec<TimelineLine<'_>> {
     lines
 }
 
-fn folds_faults(likeness: Likeness) -> bool {
-    match likeness {
-        Likeness::None | Likeness::Equal | Likeness::Numbers => false,
-        Likeness::Names => true,
+fn folds_faults(similarity: Similarity) -> bool {
+    match similarity {
+        Similarity::None | Similarity::Equal | Similarity::Numbers => false,
+        Similarity::Names => true,
     }
 }
 
@@ -134,18 +139,18 @@ fn single(note: &TimelineNote) -> TimelineLine<'_> {
         first: note,
         count: 1,
         last: note.at,
-        rest: false,
+        is_remainder: false,
     }
 }
 
-/// The part of a text that must be equal for joining.
-fn shape(text: &str, likeness: Likeness) -> String {
+/// The part of a text that must be equal for notes to be merged.
+fn shape(text: &str, similarity: Similarity) -> String {
     let words = text.split(' ');
     let shaped: Vec<String> = words
-        .map(|word| match likeness {
-            Likeness::None | Likeness::Equal => word.to_owned(),
-            Likeness::Names if word.contains('/') => "@".to_owned(),
-            Likeness::Numbers | Likeness::Names => without_numbers(word),
+        .map(|word| match similarity {
+            Similarity::None | Similarity::Equal => word.to_owned(),
+            Similarity::Names if word.contains('/') => "@".to_owned(),
+            Similarity::Numbers | Similarity::Names => without_numbers(word),
         })
         .collect();
     shaped.join(" ")
@@ -162,7 +167,7 @@ fn without_numbers(word: &str) -> String {
     shaped
 }
 
-/// Keeps the first `kinds` lines of each track in each phase, and replaces the others by one line.
+/// Keeps the first `kinds` lines of each track in each phase, and replaces the others with one line.
 fn shorten<'a>(lines: &[TimelineLine<'a>], kinds: usize) -> Vec<TimelineLine<'a>> {
     let mut short: Vec<TimelineLine<'a>> = Vec::new();
     let mut seen: BTreeMap<TimelineTrack, (usize, Option<usize>)> = BTreeMap::new();
@@ -186,7 +191,7 @@ fn shorten<'a>(lines: &[TimelineLine<'a>], kinds: usize) -> Vec<TimelineLine<'a>
             }
             Some(at) => {
                 let rest = &mut short[*at];
-                rest.rest = true;
+                rest.is_remainder = true;
                 rest.count += line.count;
                 rest.last = rest.last.max(line.last);
             }
@@ -276,7 +281,7 @@ mod tests {
         }));
         let lines = compact(&notes, 12);
         assert!((4..=12).contains(&lines.len()), "{}", lines.len());
-        assert!(lines.iter().filter(|line| line.rest).count() == 2);
+        assert!(lines.iter().filter(|line| line.is_remainder).count() == 2);
         assert_eq!(
             lines.iter().map(|line| line.count).sum::<usize>(),
             notes.len()

@@ -1,7 +1,7 @@
-//! Everything that made a run fail, beyond its one cause. With these, a baseline can tell a new
+//! All workloads and budgets that made a run fail, beyond its one cause. A baseline uses them to distinguish a new
 //! problem from an accepted one.
 
-use super::PlayedRun;
+use super::FinishedRun;
 use crate::outcome::{AffectedWorkload, RunOutcome};
 use crate::run::evaluate::{bound, expectation_of, interval};
 use crate::scenario::{Expectation, ScenarioMeasure};
@@ -10,7 +10,7 @@ use quorate_rules::{PodHealth, design_budgets, eviction_refusal};
 use quorate_world::obstacle::ObstacleKind;
 use std::collections::{BTreeMap, BTreeSet};
 
-impl PlayedRun<'_> {
+impl FinishedRun<'_> {
     /// The workloads whose outages miss an expectation, in order of name.
     pub(in crate::run) fn affected(&self, run: &RunOutcome) -> Vec<AffectedWorkload> {
         let missed = run
@@ -53,17 +53,17 @@ impl PlayedRun<'_> {
         }
     }
 
-    /// The budgets that held up a drain for much of a failed run, and those that would block later drains.
+    /// The budgets that blocked a drain for much of a failed run, and those that would block later drains.
     pub(in crate::run) fn blocking_budgets(&self, run: &RunOutcome) -> Vec<String> {
-        let mut kept = BTreeSet::new();
+        let mut blocked = BTreeSet::new();
         for phase in &self.evidence.phases {
             for episode in self.long_drains(phase.from, phase.to) {
                 if let ObstacleKind::Drain(workload) = &episode.obstacle.kind {
-                    kept.insert(workload);
+                    blocked.insert(workload);
                 }
             }
         }
-        if kept.is_empty() || run.verdict.is_acceptable() {
+        if blocked.is_empty() || run.verdict.is_acceptable() {
             return Vec::new();
         }
         let budgets = design_budgets(&self.cluster.workloads);
@@ -72,7 +72,7 @@ impl PlayedRun<'_> {
             let own = || budgets.iter().filter(|it| it.workloads.contains(&at));
             let healthy: Vec<_> = own().map(|it| it.status(it.expected)).collect();
             let is_refused = eviction_refusal(PodHealth::Ready, &healthy).is_some();
-            if kept.contains(&workload.name) || (is_refused && !workload.is_daemon_set()) {
+            if blocked.contains(&workload.name) || (is_refused && !workload.is_daemon_set()) {
                 names.extend(own().map(|it| it.budget.name.clone()));
             }
         }

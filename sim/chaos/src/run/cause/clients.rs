@@ -1,6 +1,6 @@
-//! Why requests of clients failed: the obstacles on their way.
+//! Why client requests failed: the obstacles on their path.
 
-use super::{PlayedRun, likeliest};
+use super::{FinishedRun, likeliest};
 use crate::outcome::RunCause;
 use crate::scenario::Clients;
 use quorate_manifest::manifest::{LbKind, Workload, WorkloadNeed};
@@ -8,17 +8,17 @@ use quorate_manifest::text::count_text;
 use quorate_manifest::time::Time;
 use quorate_world::obstacle::{ObstacleEpisode, ObstacleKind};
 
-impl PlayedRun<'_> {
-    /// The cause for that one of the meant populations which lost the most requests in this time.
+impl FinishedRun<'_> {
+    /// The cause for the selected population that had the most failed requests in this interval.
     pub(super) fn cause_for_clients(
         &self,
-        is_meant: impl Fn(&str) -> bool,
+        is_selected: impl Fn(&str) -> bool,
         episodes: &[&ObstacleEpisode],
         (from, to): (Time, Time),
     ) -> Option<RunCause> {
         let populations = self.scenario.clients.iter().zip(&self.evidence.clients);
         let failed = populations
-            .filter(|(it, _)| is_meant(&it.name))
+            .filter(|(it, _)| is_selected(&it.name))
             .map(|(clients, seen)| {
                 let all = seen.requests.failures.iter();
                 (
@@ -35,8 +35,8 @@ impl PlayedRun<'_> {
                 .any(|it| it.start <= episode.to && it.end >= episode.from)
         };
         let episodes = episodes.iter().copied();
-        let on_the_way = episodes.filter(|it| self.is_in_the_way(clients, it) && coincides(it));
-        if let Some(episode) = likeliest(on_the_way) {
+        let relevant = episodes.filter(|it| self.affects_clients(clients, it) && coincides(it));
+        if let Some(episode) = likeliest(relevant) {
             return Some(self.sentence(episode, self.workload_of(clients)));
         }
         let mut faults = self.evidence.injected.iter().rev();
@@ -55,7 +55,7 @@ impl PlayedRun<'_> {
         let (requests, how) = (count_text(failed.len(), "request"), last.cause.name());
         Some(RunCause {
             text: format!("{requests} of {} failed ({how}){after}", clients.name),
-            place: None,
+            path: None,
         })
     }
 
@@ -73,24 +73,26 @@ impl PlayedRun<'_> {
     fn uses_api(&self, clients: &Clients) -> bool {
         self.cluster.load_balancers.iter().any(|balancer| {
             let mut roles = balancer
-                .roles
+                .listeners
                 .iter()
                 .filter(|role| role.kind == LbKind::Api);
             roles.any(|role| clients.through == format!("{}/{}", balancer.name, role.name))
         })
     }
 
-    fn is_in_the_way(&self, clients: &Clients, episode: &ObstacleEpisode) -> bool {
+    fn affects_clients(&self, clients: &Clients, episode: &ObstacleEpisode) -> bool {
         let (all, workload) = (&self.cluster.workloads, self.workload_of(clients));
         let reads = |it: &Workload| {
             it.needs()
                 .any(|need| !matches!(need, WorkloadNeed::Workload(_)))
         };
         match &episode.obstacle.kind {
-            ObstacleKind::Entry(role) | ObstacleKind::LostAddress(role) => *role == clients.through,
-            // Without a quorum no lost pod is noticed or replaced.
+            ObstacleKind::Entry(listener) | ObstacleKind::LostAddress(listener) => {
+                *listener == clients.through
+            }
+            // Without a quorum, no lost pod is detected or replaced.
             ObstacleKind::Leader => {
-                episode.obstacle.is_lasting
+                episode.obstacle.is_persistent
                     || self.uses_api(clients)
                     || workload.is_some_and(|it| it.reaches(all, reads))
             }

@@ -1,38 +1,38 @@
 //! Phases that are unavailable by design: no client can write, whatever the reason.
 //!
-//! Every world is judged here, by the same evidence: by the writes of its clients, or, if none writes,
-//! by whether a write from outside could have succeeded.
+//! Every world is evaluated by the same evidence: by the writes of its clients or, if no client writes, by whether a
+//! write from outside could have succeeded.
 
 use super::without_value;
 use crate::outcome::{ExpectationOutcome, MeasureUnit, OutcomeKind, Verdict};
-use crate::run::evidence::{ClientEvidence, PlayedPhase, RunEvidence};
+use crate::run::evidence::{ClientEvidence, PhaseRun, RunEvidence};
 use crate::scenario::Scenario;
 use quorate_manifest::time::{Span, Time};
 use quorate_world::traffic::RequestStats;
 
 /// The outcome of each such phase.
 ///
-/// A phase passes if for more than half of it, without a break, no write succeeds. The rest is for
-/// faults that begin later, and for an orchestrator that repairs what they did.
+/// A phase passes if no write succeeds during an uninterrupted period of more than half its length. The rest allows for
+/// faults that start later, and for an orchestrator that repairs their effects.
 pub(super) fn unavailable_by_design(
     scenario: &Scenario,
     evidence: &RunEvidence,
 ) -> Vec<ExpectationOutcome> {
-    let played = scenario.phases.iter().zip(&evidence.phases);
-    let marked = played.filter(|(phase, _)| phase.unavailable_by_design);
+    let phase_run = scenario.phases.iter().zip(&evidence.phases);
+    let marked = phase_run.filter(|(phase, _)| phase.unavailable_by_design);
     marked
-        .map(|(_, played)| outcome(scenario, evidence, played))
+        .map(|(_, phase_run)| outcome(scenario, evidence, phase_run))
         .collect()
 }
 
 fn outcome(
     scenario: &Scenario,
     evidence: &RunEvidence,
-    played: &PlayedPhase,
+    phase_run: &PhaseRun,
 ) -> ExpectationOutcome {
-    let name = format!("no write succeeds in \"{}\", as designed", played.name);
-    let skipped = evidence.skipped_in(scenario, Some(&played.name));
-    let longest = match longest_without_writes(scenario, evidence, played) {
+    let name = format!("no write succeeds in \"{}\", as designed", phase_run.name);
+    let skipped = evidence.skipped_in(scenario, Some(&phase_run.name));
+    let longest = match longest_without_writes(scenario, evidence, phase_run) {
         Ok(longest) => longest,
         Err(reason) => {
             return match skipped {
@@ -41,7 +41,7 @@ fn outcome(
             };
         }
     };
-    let whole = played.to.since(played.from);
+    let whole = phase_run.to.since(phase_run.from);
     let measured = format!("impossible for {longest} of {whole}");
     let (verdict, detail) = match (longest.0 * 2 > whole.0, skipped) {
         (true, _) => (Verdict::UnavailableByDesign, measured),
@@ -62,7 +62,7 @@ fn outcome(
 fn longest_without_writes(
     scenario: &Scenario,
     evidence: &RunEvidence,
-    PlayedPhase { from, to, .. }: &PlayedPhase,
+    PhaseRun { from, to, .. }: &PhaseRun,
 ) -> Result<Span, &'static str> {
     let writers = writers(scenario, evidence);
     if !writers.is_empty() {
@@ -75,12 +75,12 @@ fn longest_without_writes(
         );
     }
     let spans = evidence.unwritable(*from, *to).into_iter();
-    let longest = spans.map(|(begin, end)| end.since(begin)).max();
+    let longest = spans.map(|(start, end)| end.since(start)).max();
     Ok(longest.unwrap_or_default())
 }
 
-/// Requests of the scenario's clients that write. Those that a drill or its prediction adds for a single
-/// load balancer do not count: they use its address, whatever happens to names.
+/// The requests of the scenario's writing clients. Clients that a drill or its prediction adds for a single load
+/// balancer do not count, because they use its address whatever happens to DNS.
 fn writers<'a>(scenario: &Scenario, evidence: &'a RunEvidence) -> Vec<&'a RequestStats> {
     let is_own = |clients: &&ClientEvidence| {
         let mut own = scenario.clients.iter();
@@ -93,8 +93,8 @@ fn writers<'a>(scenario: &Scenario, evidence: &'a RunEvidence) -> Vec<&'a Reques
         .collect()
 }
 
-/// The longest time in which writes failed and none succeeded, by the second in which they began. None if
-/// there was no write.
+/// The longest time in which writes failed and none succeeded, counting each write in the second in which it started.
+/// `None` if there was no write.
 fn longest_failure(writers: &[&RequestStats], from: Time, to: Time) -> Option<Span> {
     let second = |time: Time| time.since(Time::ZERO).as_secs() as usize;
     let (mut longest, mut since, mut any) = (0, None, false);
@@ -107,8 +107,8 @@ fn longest_failure(writers: &[&RequestStats], from: Time, to: Time) -> Option<Sp
         if ok > 0 {
             since = None;
         } else if failed > 0 {
-            let begin = *since.get_or_insert(now);
-            longest = longest.max(now + 1 - begin);
+            let start = *since.get_or_insert(now);
+            longest = longest.max(now + 1 - start);
         }
     }
     any.then(|| Span::from_secs(longest as u64))

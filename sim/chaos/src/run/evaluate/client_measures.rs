@@ -1,20 +1,20 @@
-//! What clients felt: the share of requests that succeeded, and how long faults made them fail.
+//! Measures of the impact on clients: the share of requests that succeeded, and how long faults made requests fail.
 
 use super::measured_value::MeasuredValue;
 use crate::outcome::MeasureUnit;
 use crate::run::evidence::{ClientEvidence, RunEvidence};
 use quorate_manifest::time::{Span, Time};
 use quorate_world::traffic::RequestStats;
-use quorate_world::traffic::stats::CALM;
+use quorate_world::traffic::stats::RECOVERY_PERIOD;
 
-/// Failures within this time after an election are caused by it: clients were still waiting.
+/// Failures within this time after an election are attributed to it, because clients were still waiting.
 const ELECTION_MARGIN: Span = Span::from_secs(2);
 
-/// The first failure after a fault comes within this time: resolvers remember a name for one TTL, and
-/// a request may wait for its whole time-out.
+/// The first failure after a fault occurs within this time: resolvers cache a record for one TTL, and a request may
+/// wait for its whole timeout.
 const FIRST_FAILURE_LIMIT: Span = Span::from_secs(120);
 
-/// The requests of a population, if it sent any in this time.
+/// The requests of a population, if it sent any in this interval.
 pub(super) fn requests<'a>(
     evidence: &'a RunEvidence,
     name: &str,
@@ -32,19 +32,24 @@ pub(super) fn requests<'a>(
 
 pub(super) fn availability(
     evidence: &RunEvidence,
-    of: &str,
+    population: &str,
     from: Time,
     to: Time,
 ) -> Result<MeasuredValue, String> {
     let (mut ok, mut ended) = (0, 0);
-    let is_meant = |clients: &&ClientEvidence| of.is_empty() || clients.name == of;
-    for clients in evidence.clients.iter().filter(is_meant) {
+    let is_selected =
+        |clients: &&ClientEvidence| population.is_empty() || clients.name == population;
+    for clients in evidence.clients.iter().filter(is_selected) {
         let (good, all) = clients.requests.between(from, to);
         ok += good;
         ended += all;
     }
     if ended == 0 {
-        let who = if of.is_empty() { "clients" } else { of };
+        let who = if population.is_empty() {
+            "clients"
+        } else {
+            population
+        };
         return Err(format!("{who} sent no requests"));
     }
     let failed = ended - ok;
@@ -53,17 +58,17 @@ pub(super) fn availability(
         unit: MeasureUnit::Share,
         detail: format!("{failed} of {ended} failed"),
         requests: Some((ok, ended)),
-        single: None,
+        outlier: None,
     })
 }
 
 pub(super) fn recovery(
     evidence: &RunEvidence,
-    of: &str,
+    population: &str,
     from: Time,
     to: Time,
 ) -> Result<MeasuredValue, String> {
-    let requests = requests(evidence, of, from, to)?;
+    let requests = requests(evidence, population, from, to)?;
     let mut faults = evidence.faults_within(from, to).peekable();
     if faults.peek().is_none() {
         return Err("no fault began, so there was nothing to recover from".to_owned());
@@ -86,13 +91,13 @@ pub(super) fn recovery(
 
 pub(super) fn outside_elections(
     evidence: &RunEvidence,
-    of: &str,
+    population: &str,
     from: Time,
     to: Time,
 ) -> Result<MeasuredValue, String> {
-    let requests = requests(evidence, of, from, to)?;
+    let requests = requests(evidence, population, from, to)?;
     let mut gaps = evidence.leaderless(evidence.zero, to);
-    // A leader that hands over leaves no gap, and drops the writes that it was proposing.
+    // A leadership transfer leaves no gap, but drops the writes that the old leader was proposing.
     gaps.extend(evidence.elections.iter().map(|at| (*at, *at)));
     let excused = |start: Time, end: Time| {
         gaps.iter()
@@ -109,9 +114,9 @@ pub(super) fn outside_elections(
     Ok(MeasuredValue::count(outside.len() as u64, detail))
 }
 
-/// How long requests failed from `from` on, and how many did: those under way then or begun later, up
-/// to the first interval without failures, and before `until`. Later failures have another cause,
-/// such as the return of a machine.
+/// How long requests failed from `from` on, and how many failed. Counts requests that were in flight then or started
+/// later, up to the first interval without failures, and before `until`. Later failures have another cause, such as the
+/// return of a machine.
 pub(in crate::run) fn failures_after(
     evidence: &RunEvidence,
     requests: &RequestStats,
@@ -119,7 +124,7 @@ pub(in crate::run) fn failures_after(
     until: Time,
 ) -> (Span, u64) {
     let (mut last, mut count) = (from, 0);
-    // Failures are in the order of their ends.
+    // Failures are sorted by their end times.
     for failure in requests
         .failures
         .iter()
@@ -128,7 +133,7 @@ pub(in crate::run) fn failures_after(
         let limit = if count == 0 {
             FIRST_FAILURE_LIMIT
         } else {
-            CALM
+            RECOVERY_PERIOD
         };
         if failure.end.since(last) > limit + evidence.longer_caching {
             break;

@@ -1,4 +1,4 @@
-//! The time that successful requests take, at a percentile.
+//! The latency of successful requests at a percentile.
 
 use super::client_measures::requests;
 use super::measured_value::MeasuredValue;
@@ -13,15 +13,15 @@ pub(super) fn latency(
     from: Time,
     to: Time,
 ) -> Result<MeasuredValue, String> {
-    let of = expected.of.as_deref().unwrap_or_default();
-    let requests = requests(evidence, of, from, to)?;
+    let population = expected.of.as_deref().unwrap_or_default();
+    let requests = requests(evidence, population, from, to)?;
     let (ok, ended) = requests.between(from, to);
     let latencies = requests.latencies(from, to);
     let all = latencies.len();
     if all == 0 {
         return Err(format!("none of {ended} requests succeeded"));
     }
-    // The histogram rounds a quantile up to the next rank: half a rank less is safe from that.
+    // The histogram rounds a quantile up to the next rank, so subtract half a rank to get exactly this rank.
     let at_rank = |rank: u64| {
         let value = latencies.value_at_quantile((rank as f64 - 0.5) / all as f64);
         Span::from_us(latencies.median_equivalent(value))
@@ -39,7 +39,7 @@ pub(super) fn latency(
     };
     let failed = ended - ok;
     Ok(MeasuredValue {
-        single: needed.map(|needed| (others().as_ms(), needed)),
+        outlier: needed.map(|needed| (others().as_ms(), needed)),
         ..MeasuredValue::ms(
             took,
             format!("{took}, and {failed} of {ended} requests failed"),

@@ -1,20 +1,20 @@
-//! What was measured for an expectation.
+//! The measured value of an expectation.
 
 use crate::outcome::MeasureUnit;
 use quorate_manifest::time::Span;
 
 /// A value with its unit.
 pub(super) struct MeasuredValue {
-    /// None: the event that ends the measurement never happened.
+    /// `None` if the event that ends the measurement never happened.
     pub(super) value: Option<u64>,
     pub(super) unit: MeasureUnit,
-    /// For people.
+    /// Human-readable details.
     pub(super) detail: String,
-    /// Requests that succeeded, and all that ended, if the value is their share.
+    /// The numbers of successful and of finished requests, if the value is their ratio.
     pub(super) requests: Option<(u64, u64)>,
-    /// If a single request decides the value: the value without it, and from how many requests on none
-    /// does.
-    pub(super) single: Option<(u64, u64)>,
+    /// If a single request decides the value: the value without that request, and the number of requests that are
+    /// needed to prevent this.
+    pub(super) outlier: Option<(u64, u64)>,
 }
 
 impl MeasuredValue {
@@ -24,7 +24,7 @@ impl MeasuredValue {
             unit: MeasureUnit::Ms,
             detail: detail.into(),
             requests: None,
-            single: None,
+            outlier: None,
         }
     }
 
@@ -34,7 +34,7 @@ impl MeasuredValue {
             unit: MeasureUnit::Ms,
             detail: detail.into(),
             requests: None,
-            single: None,
+            outlier: None,
         }
     }
 
@@ -44,7 +44,7 @@ impl MeasuredValue {
             unit: MeasureUnit::Count,
             detail: detail.into(),
             requests: None,
-            single: None,
+            outlier: None,
         }
     }
 }

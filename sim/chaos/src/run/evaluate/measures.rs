@@ -1,42 +1,46 @@
-//! How each measure of an expectation is taken from the evidence.
+//! Calculates each measure of an expectation from the evidence.
 
 use super::client_measures::{availability, outside_elections, recovery};
 use super::latency::latency;
 use super::measured_value::MeasuredValue;
 use super::repair;
-use crate::run::evidence::{InjectedFault, PlayedPhase, RunEvidence};
+use crate::run::evidence::{InjectedFault, PhaseRun, RunEvidence};
 use crate::scenario::{Expectation, ScenarioMeasure};
 use quorate_manifest::text::count_text;
 use quorate_manifest::time::{Span, Time};
 use quorate_world::obstacle::ObstacleKind;
 
-/// What an expectation measures, or why there was nothing to measure.
+/// The value that an expectation measures, or why there was nothing to measure.
 pub(super) fn measure(
     evidence: &RunEvidence,
     expected: &Expectation,
 ) -> Result<MeasuredValue, String> {
     let (from, to) = interval(evidence, expected);
-    let of = expected.of.as_deref().unwrap_or_default();
+    let subject = expected.of.as_deref().unwrap_or_default();
     let count = |count: usize| MeasuredValue::count(count as u64, "");
     Ok(match expected.measure {
         ScenarioMeasure::Leaderless => leaderless(evidence, from, to)?,
-        ScenarioMeasure::Availability => availability(evidence, of, from, to)?,
+        ScenarioMeasure::Availability => availability(evidence, subject, from, to)?,
         ScenarioMeasure::Latency => latency(evidence, expected, from, to)?,
-        ScenarioMeasure::Recovery => recovery(evidence, of, from, to)?,
-        ScenarioMeasure::FailedOutsideElections => outside_elections(evidence, of, from, to)?,
-        ScenarioMeasure::PodsMissing => pods_missing(evidence, of, from, to)?,
-        ScenarioMeasure::WorkloadDown => workload_down(evidence, of, from, to),
+        ScenarioMeasure::Recovery => recovery(evidence, subject, from, to)?,
+        ScenarioMeasure::FailedOutsideElections => outside_elections(evidence, subject, from, to)?,
+        ScenarioMeasure::PodsMissing => pods_missing(evidence, subject, from, to)?,
+        ScenarioMeasure::WorkloadDown => workload_down(evidence, subject, from, to),
         ScenarioMeasure::WorkersApart => workers_apart(evidence, from, to),
-        ScenarioMeasure::Repair => repair::repair(evidence, of, from, to)?,
+        ScenarioMeasure::Repair => repair::repair(evidence, subject, from, to)?,
         ScenarioMeasure::LostWrites if expected.of.is_some() => {
-            repair::lost_writes(evidence, of, from, to)?
+            repair::lost_writes(evidence, subject, from, to)?
         }
-        ScenarioMeasure::Machines => at_end(evidence, expected, |phase| phase.machines.get(of)),
-        ScenarioMeasure::Voters => at_end(evidence, expected, |phase| phase.voters.get(of)),
+        ScenarioMeasure::Machines => {
+            at_end(evidence, expected, |phase| phase.machines.get(subject))
+        }
+        ScenarioMeasure::Voters => at_end(evidence, expected, |phase| phase.voters.get(subject)),
         ScenarioMeasure::FailedCalls => {
             let before = evidence.phases.iter().rev().find(|phase| phase.to <= from);
-            let before = before.and_then(|phase| phase.failed_calls.get(of)).copied();
-            let after = at_end(evidence, expected, |phase| phase.failed_calls.get(of)).value;
+            let before = before
+                .and_then(|phase| phase.failed_calls.get(subject))
+                .copied();
+            let after = at_end(evidence, expected, |phase| phase.failed_calls.get(subject)).value;
             MeasuredValue::count(after.unwrap_or(0) - before.unwrap_or(0), "")
         }
         ScenarioMeasure::Elections => {
@@ -49,14 +53,14 @@ pub(super) fn measure(
         ScenarioMeasure::Replaced => named_within(&evidence.replaced, from, to),
         ScenarioMeasure::Crashes => MeasuredValue::count(u64::from(evidence.crashes), ""),
         ScenarioMeasure::Diagnosed => {
-            let found = evidence.findings.iter().filter(|code| **code == of);
+            let found = evidence.findings.iter().filter(|code| **code == subject);
             MeasuredValue::count(found.count() as u64, evidence.findings.join(", "))
         }
     })
 }
 
-/// Whether a time or a share was measured in a phase without a fault and without a change: then it
-/// shows at most what came before.
+/// Whether a duration or a share was measured in a phase without a fault or a change. Such a value shows at most the
+/// effects of earlier phases.
 pub(super) fn is_calm(evidence: &RunEvidence, expected: &Expectation) -> bool {
     let shows_faults = match expected.measure {
         ScenarioMeasure::Leaderless
@@ -88,9 +92,9 @@ pub(super) fn is_calm(evidence: &RunEvidence, expected: &Expectation) -> bool {
         && !changes.any(|at| (from..to).contains(at))
 }
 
-/// The phase that is meant, or all of them.
+/// The interval of the expectation's phase, or of all phases if it names none.
 pub(in crate::run) fn interval(evidence: &RunEvidence, expected: &Expectation) -> (Time, Time) {
-    let named = |phase: &&PlayedPhase| Some(&phase.name) == expected.phase.as_ref();
+    let named = |phase: &&PhaseRun| Some(&phase.name) == expected.phase.as_ref();
     let phase = evidence.phases.iter().find(named);
     phase.map_or((evidence.zero, evidence.end()), |phase| {
         (phase.from, phase.to)
@@ -100,15 +104,15 @@ pub(in crate::run) fn interval(evidence: &RunEvidence, expected: &Expectation) -
 fn at_end(
     evidence: &RunEvidence,
     expected: &Expectation,
-    get: impl Fn(&PlayedPhase) -> Option<&u64>,
+    get: impl Fn(&PhaseRun) -> Option<&u64>,
 ) -> MeasuredValue {
-    let named = |phase: &&PlayedPhase| Some(&phase.name) == expected.phase.as_ref();
+    let named = |phase: &&PhaseRun| Some(&phase.name) == expected.phase.as_ref();
     let phases = &evidence.phases;
     let phase = phases.iter().find(named).or(phases.last());
     MeasuredValue::count(phase.and_then(get).copied().unwrap_or(0), "")
 }
 
-/// The number of things that something happened to in this time, with their names.
+/// The number of entries within an interval, with their names.
 fn named_within(all: &[(Time, String)], from: Time, to: Time) -> MeasuredValue {
     let within = all.iter().filter(|(at, _)| (from..=to).contains(at));
     let names: Vec<&str> = within.map(|(_, name)| name.as_str()).collect();
@@ -116,10 +120,10 @@ fn named_within(all: &[(Time, String)], from: Time, to: Time) -> MeasuredValue {
 }
 
 fn lost_writes(evidence: &RunEvidence) -> MeasuredValue {
-    let (lost, given_up) = (evidence.lost_writes, evidence.given_up_writes);
-    let detail = match given_up {
+    let (lost, discarded) = (evidence.lost_writes, evidence.discarded_writes);
+    let detail = match discarded {
         0 => String::new(),
-        _ => format!("{lost}, of which etcd restores discarded {given_up}"),
+        _ => format!("{lost}, of which etcd restores discarded {discarded}"),
     };
     MeasuredValue::count(lost, detail)
 }
@@ -129,7 +133,7 @@ fn leaderless(evidence: &RunEvidence, from: Time, to: Time) -> Result<MeasuredVa
         return Err("there was no etcd".to_owned());
     }
     let gaps = evidence.leaderless(from, to);
-    let spans = gaps.iter().map(|(begin, end)| end.since(*begin));
+    let spans = gaps.iter().map(|(start, end)| end.since(*start));
     let longest = spans.max().unwrap_or_default();
     Ok(MeasuredValue::ms(longest, count_text(gaps.len(), "gap")))
 }
@@ -149,24 +153,24 @@ fn converged(evidence: &RunEvidence, from: Time, to: Time) -> MeasuredValue {
 }
 
 fn workers_apart(evidence: &RunEvidence, from: Time, to: Time) -> MeasuredValue {
-    let (mut began, mut end, mut longest) = (from, None, Span::ZERO);
+    let (mut started, mut end, mut longest) = (from, None, Span::ZERO);
     let all = evidence.obstacles_within(from, to);
     for episode in all.filter(|it| it.obstacle.kind == ObstacleKind::Network) {
         if end.replace(episode.to) != Some(episode.from) {
-            began = episode.from;
+            started = episode.from;
         }
-        longest = longest.max(episode.to.since(began));
+        longest = longest.max(episode.to.since(started));
     }
     MeasuredValue::ms(longest, "")
 }
 
-/// `of` is empty for any workload.
-fn workload_down(evidence: &RunEvidence, of: &str, from: Time, to: Time) -> MeasuredValue {
+/// An empty `subject` selects every workload.
+fn workload_down(evidence: &RunEvidence, subject: &str, from: Time, to: Time) -> MeasuredValue {
     let outages = evidence.workload_outages(from, to).into_iter();
-    let meant = outages.filter(|it| of.is_empty() || it.workload == of);
-    let longest = meant.map(|it| (it.length(), it.workload)).max();
+    let selected = outages.filter(|it| subject.is_empty() || it.workload == subject);
+    let longest = selected.map(|it| (it.length(), it.workload)).max();
     match longest.unwrap_or_default() {
-        (span, name) if of.is_empty() && !name.is_empty() => {
+        (span, name) if subject.is_empty() && !name.is_empty() => {
             MeasuredValue::ms(span, format!("{span}, {name}"))
         }
         (span, _) => MeasuredValue::ms(span, ""),
@@ -175,26 +179,26 @@ fn workload_down(evidence: &RunEvidence, of: &str, from: Time, to: Time) -> Meas
 
 fn pods_missing(
     evidence: &RunEvidence,
-    of: &str,
+    subject: &str,
     from: Time,
     to: Time,
 ) -> Result<MeasuredValue, String> {
-    let states = evidence.pods_missing.get(of);
-    let states = states.ok_or_else(|| format!("{of} was never deployed"))?;
+    let states = evidence.pods_missing.get(subject);
+    let states = states.ok_or_else(|| format!("{subject} was never deployed"))?;
     let mut longest = Span::ZERO;
     let mut since: Option<Time> = None;
     for (at, missing) in states.iter().filter(|(at, _)| *at <= to) {
         match (*missing > 0, since) {
             (true, None) => since = Some(*at),
-            (false, Some(begin)) => {
-                longest = longest.max(at.max(&from).since(begin.max(from)));
+            (false, Some(start)) => {
+                longest = longest.max(at.max(&from).since(start.max(from)));
                 since = None;
             }
             (true, Some(_)) | (false, None) => {}
         }
     }
-    if let Some(begin) = since {
-        longest = longest.max(to.since(begin.max(from)));
+    if let Some(start) = since {
+        longest = longest.max(to.since(start.max(from)));
     }
     Ok(MeasuredValue::ms(longest, ""))
 }

@@ -1,17 +1,17 @@
-//! Phases that end as soon as what they wait for holds: a run fails if one of them needs all its time.
+//! Phases that end as soon as their goal is reached. A run fails if such a phase reaches its time limit.
 
 use super::without_value;
 use crate::outcome::{ExpectationOutcome, MeasureUnit, OutcomeKind, Verdict};
-use crate::run::evidence::{PlayedPhase, RunEvidence};
+use crate::run::evidence::{PhaseRun, RunEvidence};
 use crate::scenario::{PhaseGoal, Scenario, ScenarioPhase};
 
-/// The outcome of each phase that waits for something, in their order.
+/// The outcome of each phase with a goal, in order.
 pub(super) fn phase_goals(
     scenario: &Scenario,
     evidence: &RunEvidence,
 ) -> impl Iterator<Item = ExpectationOutcome> {
-    let played = scenario.phases.iter().zip(&evidence.phases);
-    played.filter_map(|(phase, played)| Some(outcome(phase, phase.until?, played)))
+    let phase_run = scenario.phases.iter().zip(&evidence.phases);
+    phase_run.filter_map(|(phase, phase_run)| Some(outcome(phase, phase.until?, phase_run)))
 }
 
 /// The index of the phase that an outcome belongs to.
@@ -33,13 +33,13 @@ fn name(phase: &ScenarioPhase, goal: PhaseGoal) -> String {
     format!("{what} in \"{}\" <= {}", phase.name, phase.duration)
 }
 
-fn outcome(phase: &ScenarioPhase, goal: PhaseGoal, played: &PlayedPhase) -> ExpectationOutcome {
+fn outcome(phase: &ScenarioPhase, goal: PhaseGoal, phase_run: &PhaseRun) -> ExpectationOutcome {
     let name = name(phase, goal);
-    if !played.may_end_early {
+    if !phase_run.may_end_early {
         let reason = "phases cannot end early in a drill or with `--world wire`";
         return without_value(name, Verdict::Skipped, reason);
     }
-    let took = played.to.since(played.from);
+    let took = phase_run.to.since(phase_run.from);
     let (verdict, kind, detail) = if took < phase.duration.0 {
         (Verdict::Pass, OutcomeKind::Other, took.to_string())
     } else {
@@ -71,13 +71,13 @@ mod tests {
             "phases": [{"name": "lost", "for": "5m", "until": "served"}, {"name": "on", "for": "1m"}]}"#;
         let scenario: Scenario = serde_json::from_str(scenario).expect("a scenario");
         let verdict = |secs: u64, may_end_early: bool| {
-            let played = PlayedPhase {
+            let phase_run = PhaseRun {
                 to: Time::ZERO + Span::from_secs(secs),
                 may_end_early,
-                ..PlayedPhase::default()
+                ..PhaseRun::default()
             };
             let evidence = RunEvidence {
-                phases: vec![played.clone(), played],
+                phases: vec![phase_run.clone(), phase_run],
                 ..RunEvidence::default()
             };
             let outcomes: Vec<_> = phase_goals(&scenario, &evidence).collect();

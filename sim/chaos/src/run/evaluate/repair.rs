@@ -1,4 +1,4 @@
-//! What databases lost, and how long their repair took.
+//! The writes that databases lost, and the duration of their repairs.
 
 use super::measured_value::MeasuredValue;
 use crate::run::evidence::RunEvidence;
@@ -6,18 +6,18 @@ use quorate_manifest::text::count_text;
 use quorate_manifest::time::{Span, Time};
 use quorate_world::database::DatabaseHistory;
 
-fn history<'a>(evidence: &'a RunEvidence, of: &str) -> Result<&'a DatabaseHistory, String> {
-    let found = evidence.databases.get(of);
-    found.ok_or_else(|| format!("{of} is not a replicated database"))
+fn history<'a>(evidence: &'a RunEvidence, workload: &str) -> Result<&'a DatabaseHistory, String> {
+    let found = evidence.databases.get(workload);
+    found.ok_or_else(|| format!("{workload} is not a replicated database"))
 }
 
 pub(super) fn lost_writes(
     evidence: &RunEvidence,
-    of: &str,
+    workload: &str,
     from: Time,
     to: Time,
 ) -> Result<MeasuredValue, String> {
-    let lost = history(evidence, of)?.lost_writes.iter();
+    let lost = history(evidence, workload)?.lost_writes.iter();
     let lost: Vec<u64> = lost
         .filter(|(at, _)| (from..=to).contains(at))
         .map(|(_, writes)| *writes)
@@ -26,25 +26,25 @@ pub(super) fn lost_writes(
     Ok(MeasuredValue::count(lost.iter().sum(), failovers))
 }
 
-/// The longest time with a copy that was not whole. What began in this time counts to its end, even if
-/// that is after the run.
+/// The longest time during which a replica was incomplete. A repair that starts in this interval counts until its end,
+/// even if that is after the run.
 pub(super) fn repair(
     evidence: &RunEvidence,
-    of: &str,
+    workload: &str,
     from: Time,
     to: Time,
 ) -> Result<MeasuredValue, String> {
-    let history = history(evidence, of)?;
-    if history.whole.is_empty() {
-        return Err(format!("{of} never ran"));
+    let history = history(evidence, workload)?;
+    if history.in_sync.is_empty() {
+        return Err(format!("{workload} never ran"));
     }
     let mut longest = MeasuredValue::ms(Span::ZERO, "");
-    for (index, (since, whole)) in history.whole.iter().enumerate() {
-        let next = history.whole.get(index + 1).map(|(at, _)| *at);
+    for (index, (since, whole)) in history.in_sync.iter().enumerate() {
+        let next = history.in_sync.get(index + 1).map(|(at, _)| *at);
         if *whole || *since >= to || next.is_some_and(|next| next <= from) {
             continue;
         }
-        let Some(end) = next.or(history.whole_by) else {
+        let Some(end) = next.or(history.in_sync_by) else {
             return Ok(MeasuredValue::never("a replica was still lost at the end"));
         };
         let span = end.since(from.max(*since));

@@ -1,8 +1,8 @@
-//! Verdicts from evidence that is written by hand: two phases of a hundred seconds, a fault at the
-//! beginning of the first, and ten requests a second.
+//! Verdicts from fixed evidence: two phases of a hundred seconds, a fault at the start of the first, and ten requests a
+//! second.
 
 use super::*;
-use crate::run::evidence::{ClientEvidence, InjectedFault, PlayedPhase};
+use crate::run::evidence::{ClientEvidence, InjectedFault, PhaseRun};
 use quorate_manifest::time::{Span, Time};
 use quorate_world::traffic::{RequestError, RequestStats};
 
@@ -10,7 +10,7 @@ fn at(seconds: u64) -> Time {
     Time::ZERO + Span::from_secs(seconds)
 }
 
-/// Requests between these two times, every `interval`; those that begin in `failing` fail.
+/// One request every `interval` during both phases. Requests that start within `failing` fail.
 fn requests(interval: Span, failing: std::ops::Range<u64>) -> RequestStats {
     let mut requests = RequestStats::default();
     let mut start = at(100);
@@ -28,11 +28,11 @@ fn requests(interval: Span, failing: std::ops::Range<u64>) -> RequestStats {
 }
 
 fn evidence(failing: std::ops::Range<u64>) -> RunEvidence {
-    let phase = |name: &str, from, to| PlayedPhase {
+    let phase = |name: &str, from, to| PhaseRun {
         name: name.to_owned(),
         from: at(from),
         to: at(to),
-        ..PlayedPhase::default()
+        ..PhaseRun::default()
     };
     RunEvidence {
         zero: at(100),
@@ -55,7 +55,7 @@ fn evidence(failing: std::ops::Range<u64>) -> RunEvidence {
     }
 }
 
-/// A scenario in which nobody is to write in the first phase.
+/// A scenario whose first phase is unavailable by design.
 fn scenario(clients: &str, expected: &str) -> Scenario {
     let text = format!(
         r#"{{"apiVersion": "quorate.dev/v1", "kind": "Scenario", "name": "s", "manifest": "m",
@@ -71,7 +71,7 @@ const KUBECTL: &str =
     r#"{"name": "kubectl", "through": "api/api", "rate": "10/s", "asks": "write"}"#;
 
 /// The verdict and the text of one expectation.
-fn judged(evidence: &RunEvidence, expected: &str) -> (Verdict, String) {
+fn evaluate_text(evidence: &RunEvidence, expected: &str) -> (Verdict, String) {
     let outcomes = evaluate(&scenario(KUBECTL, expected), evidence);
     let outcome = outcomes.last().expect("it was evaluated");
     (outcome.verdict, outcome.detail.clone())
@@ -84,7 +84,7 @@ fn by_design(clients: &str, evidence: &RunEvidence) -> Verdict {
 #[test]
 fn phase_is_unavailable_by_design_if_no_client_can_write() {
     let verdict = |failing| by_design(KUBECTL, &evidence(failing));
-    // etcd has a leader all the time: load balancers, API servers or names may be gone.
+    // etcd always has a leader here, but load balancers, API servers or DNS records may be gone.
     assert_eq!(verdict(101..200), Verdict::UnavailableByDesign);
     // The orchestrator replaced what was lost.
     assert_eq!(verdict(101..170), Verdict::UnavailableByDesign);
@@ -130,7 +130,7 @@ fn too_many_events_fail_and_too_few_prove_nothing() {
     for measure in ["elections", "crashes", "failed-calls"] {
         let verdict = |bound: &str| {
             let expected = format!(r#"{{"measure": "{measure}", "of": "aws", {bound}}}"#);
-            judged(&seen, &expected).0
+            evaluate_text(&seen, &expected).0
         };
         assert_eq!(verdict(r#""atMost": 2"#), Verdict::FailSlo, "{measure}");
         assert_eq!(verdict(r#""atMost": 3"#), Verdict::Pass, "{measure}");
@@ -139,35 +139,35 @@ fn too_many_events_fail_and_too_few_prove_nothing() {
 }
 
 #[test]
-fn lost_writes_name_those_that_a_restore_gave_up() {
+fn lost_writes_name_those_that_a_restore_discarded() {
     let mut seen = evidence(0..0);
     let lost = r#"{"measure": "lost-writes", "atMost": 9}"#;
-    assert_eq!(judged(&seen, lost), (Verdict::Pass, String::new()));
-    (seen.lost_writes, seen.given_up_writes) = (8, 7);
-    let said = "8, of which etcd restores discarded 7".to_owned();
-    assert_eq!(judged(&seen, lost), (Verdict::Pass, said));
+    assert_eq!(evaluate_text(&seen, lost), (Verdict::Pass, String::new()));
+    (seen.lost_writes, seen.discarded_writes) = (8, 7);
+    let detail = "8, of which etcd restores discarded 7".to_owned();
+    assert_eq!(evaluate_text(&seen, lost), (Verdict::Pass, detail));
     seen.lost_writes = 10;
-    assert_eq!(judged(&seen, lost).0, Verdict::FailSafety);
+    assert_eq!(evaluate_text(&seen, lost).0, Verdict::FailSafety);
 }
 
 #[test]
-fn share_is_judged_only_by_enough_requests() {
+fn share_is_evaluated_only_with_enough_requests() {
     let availability =
         r#"{"measure": "availability", "of": "kubectl", "in": "trouble", "atLeast": "99%"}"#;
     let verdict = |interval, failing| {
         let mut evidence = evidence(0..0);
         evidence.clients[0].requests = requests(interval, failing);
-        judged(&evidence, availability)
+        evaluate_text(&evidence, availability)
     };
     let four_seconds = Span::from_secs(4); // 25 requests
     assert_eq!(verdict(four_seconds, 0..0).0, Verdict::Pass);
-    let (one, said) = verdict(four_seconds, 100..104);
+    let (one, detail) = verdict(four_seconds, 100..104);
     assert_eq!(one, Verdict::Invalid);
     let expected = "1 of 25 failed, too few requests to evaluate this percentage: it needs 100";
-    assert_eq!(said, expected);
+    assert_eq!(detail, expected);
     assert_eq!(verdict(four_seconds, 100..108).0, Verdict::FailSlo);
-    let (one, said) = verdict(Span::from_secs(1), 100..101);
-    assert_eq!((one, &*said), (Verdict::Pass, "1 of 100 failed"));
+    let (one, detail) = verdict(Span::from_secs(1), 100..101);
+    assert_eq!((one, &*detail), (Verdict::Pass, "1 of 100 failed"));
 }
 
 #[test]
@@ -188,11 +188,11 @@ fn latency_is_that_of_successful_requests_in_its_phase() {
     seen.clients[0].requests = requests;
     let verdict = |rest: &str| {
         let expected = format!(r#"{{"measure": "latency", "of": "kubectl", {rest}}}"#);
-        judged(&seen, &expected)
+        evaluate_text(&seen, &expected)
     };
-    let (slow, said) = verdict(r#""in": "trouble", "atMost": "300ms""#);
+    let (slow, detail) = verdict(r#""in": "trouble", "atMost": "300ms""#);
     let expected = "400ms, and 1 of 101 requests failed";
-    assert_eq!((slow, &*said), (Verdict::FailSlo, expected));
+    assert_eq!((slow, &*detail), (Verdict::FailSlo, expected));
     let median = r#""in": "trouble", "percentile": "50%", "atMost": "60ms""#;
     assert_eq!(verdict(median).0, Verdict::Pass);
     let whole_run = r#""atMost": "300ms""#;
@@ -207,9 +207,9 @@ fn latency_is_that_of_successful_requests_in_its_phase() {
         verdict(&format!(r#"{bound}, "percentile": "{percentile}""#))
     };
     assert_eq!(after("99%").0, Verdict::Pass, "1 of 100 is slower");
-    let (one, said) = after("99.9%");
+    let (one, detail) = after("99.9%");
     assert_eq!(one, Verdict::Invalid);
-    assert!(said.contains("it needs 1000"), "{said}");
+    assert!(detail.contains("it needs 1000"), "{detail}");
     assert_eq!(after("100%").0, Verdict::FailSlo);
 }
 
@@ -217,21 +217,25 @@ fn latency_is_that_of_successful_requests_in_its_phase() {
 fn expectation_without_anything_to_measure_says_so() {
     let mut seen = evidence(0..0);
     let recovery = r#"{"measure": "recovery", "of": "kubectl", "in": "after", "atMost": "9s"}"#;
-    let (verdict, said) = judged(&seen, recovery);
+    let (verdict, detail) = evaluate_text(&seen, recovery);
     assert_eq!(verdict, Verdict::Invalid);
-    assert!(said.contains("nothing to recover from"), "{said}");
+    assert!(detail.contains("nothing to recover from"), "{detail}");
 
     let leaderless = r#"{"measure": "leaderless", "in": "after", "atMost": "9s"}"#;
     let calm = (Verdict::Pass, "0 gaps, no fault in this phase".to_owned());
-    assert_eq!(judged(&seen, leaderless), calm);
+    assert_eq!(evaluate_text(&seen, leaderless), calm);
     seen.injected[0].to = at(250);
-    assert_eq!(judged(&seen, leaderless).1, "0 gaps", "the fault lasts");
+    assert_eq!(
+        evaluate_text(&seen, leaderless).1,
+        "0 gaps",
+        "the fault lasts"
+    );
     seen.injected[0].to = at(200);
     seen.changes.push(at(210));
-    assert_eq!(judged(&seen, leaderless).1, "0 gaps");
+    assert_eq!(evaluate_text(&seen, leaderless).1, "0 gaps");
     seen.leader
         .extend([(at(220), None), (at(221), Some("cp/2".to_owned()))]);
-    assert_eq!(judged(&seen, leaderless).1, "1 gap");
+    assert_eq!(evaluate_text(&seen, leaderless).1, "1 gap");
 
     seen.clients[0].requests = RequestStats::default();
     for measure in ["availability", "recovery", "failed-outside-elections"] {
@@ -241,7 +245,7 @@ fn expectation_without_anything_to_measure_says_so() {
             _ => r#""atMost": 9"#,
         };
         let expected = format!(r#"{{"measure": "{measure}", "of": "kubectl", {bound}}}"#);
-        let said = (Verdict::Invalid, "kubectl sent no requests".to_owned());
-        assert_eq!(judged(&seen, &expected), said, "{measure}");
+        let detail = (Verdict::Invalid, "kubectl sent no requests".to_owned());
+        assert_eq!(evaluate_text(&seen, &expected), detail, "{measure}");
     }
 }

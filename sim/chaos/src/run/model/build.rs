@@ -12,14 +12,14 @@ use quorate_world::traffic::RequestKind;
 use quorate_world::world::{ClientSite, SimWorld};
 use std::sync::Arc;
 
-/// How long the orchestrator may take to build a cluster, however small it is.
+/// The minimum time limit for building a cluster.
 const BUILD_LIMIT: Span = Span::from_secs(4 * 3_600);
 
-/// How long for each machine, if that is more: the calls to a provider and the work on machines are limited,
-/// so a cluster of thousands takes as much longer as it is larger.
+/// The time limit per machine, if that gives a higher limit. Provider calls and work on machines are throttled, so the
+/// build time of a cluster with thousands of machines grows with its size.
 const BUILD_LIMIT_PER_MACHINE: Span = Span::from_secs(15);
 
-/// How long workloads wait at most until every node is Ready.
+/// The longest time that workloads wait for every node to be Ready.
 const READY_LIMIT: Span = Span::from_secs(600);
 
 /// How long new pods are given to start, in addition to the delay of their probes.
@@ -36,7 +36,7 @@ pub(super) fn build_limit(manifest: &Manifest) -> Span {
 }
 
 impl StartedWorld {
-    /// False if the orchestrator did not build the cluster in time.
+    /// Returns false if the orchestrator did not build the cluster in time.
     pub(super) fn build(&mut self) -> bool {
         let settings = Arc::clone(&self.settings);
         self.world.start_orchestrator();
@@ -91,7 +91,7 @@ impl StartedWorld {
         self.world.run(self.world.now() + POD_START + probes);
     }
 
-    /// Runs until pools have stopped growing, and pods have started on the new nodes. False if that takes too long.
+    /// Runs until pools have stopped growing and pods have started on the new nodes. Returns false on a timeout.
     fn await_autoscaler(&mut self) -> bool {
         let limit =
             build_limit(&self.settings.manifest) + self.settings.orchestrator.interval.0.times(4);
@@ -146,18 +146,18 @@ impl StartedWorld {
     }
 }
 
-/// The requests that clients send.
+/// The kind of requests that clients send.
 fn kind_of(clients: &Clients, manifest: &Manifest) -> RequestKind {
     let balancers = &manifest.spec.load_balancers;
-    let (balancer, role) = clients.through.split_once('/').unwrap_or_default();
-    let role = role.split('@').next().unwrap_or_default();
-    let roles = balancers
+    let (balancer, listener) = clients.through.split_once('/').unwrap_or_default();
+    let listener = listener.split('@').next().unwrap_or_default();
+    let listeners = balancers
         .iter()
         .filter(|lb| lb.name == balancer)
-        .flat_map(|lb| &lb.roles);
-    let api = roles
+        .flat_map(|lb| &lb.listeners);
+    let api = listeners
         .clone()
-        .any(|r| r.name == role && r.kind == LbKind::Api);
+        .any(|r| r.name == listener && r.kind == LbKind::Api);
     match (api, clients.asks) {
         (false, _) => RequestKind::Ingress,
         (true, ClientRequest::Read) => RequestKind::ApiRead,

@@ -1,4 +1,4 @@
-//! Changes on purpose: another manifest, a part of it, or the size of a workload.
+//! Deliberate changes: a new manifest, an edit of the manifest, or the size of a workload.
 
 use super::ModelRun;
 use crate::scenario::{PoolSize, ScenarioChange};

@@ -1,4 +1,4 @@
-//! A population of clients with the settings of the traffic model.
+//! Converts a scenario's clients to the traffic model's population settings.
 
 use crate::run::clients::{client_retries, client_systems};
 use crate::scenario::Clients;
@@ -8,7 +8,6 @@ use quorate_world::traffic::{Arrivals, HappyEyeballs, PopulationSettings, Reques
 /// Connection attempt delay of RFC 8305, section 5.
 const HEAD_START: Span = Span::from_ms(250);
 
-/// A population at a site.
 pub(super) fn population(clients: &Clients, site: u16, kind: RequestKind) -> PopulationSettings {
     PopulationSettings {
         site,

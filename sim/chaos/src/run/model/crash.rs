@@ -1,5 +1,4 @@
-//! The crash of an orchestrator that builds a cluster: before or after an entry of its journal is
-//! durable.
+//! Crashes an orchestrator that is building a cluster, just before or after a journal entry becomes durable.
 
 use super::ModelRun;
 use super::build::build_limit;
@@ -10,7 +9,7 @@ use quorate_model::random::Seed;
 use quorate_world::fault::{Fault, FaultVerb};
 use quorate_world::world::CrashPoint;
 
-/// The crash that is set up before the orchestrator starts. All others happen at their times.
+/// The crash that is set up before the orchestrator starts. All other crashes happen at their scheduled times.
 fn planned_crash(scenario: &Scenario) -> Option<&Fault> {
     let mut faults = scenario.phases.iter().flat_map(|phase| &phase.faults);
     let crash = faults.find(|fault| {
@@ -26,8 +25,8 @@ pub(super) fn is_planned_crash(scenario: &Scenario, fault: &Fault) -> bool {
 }
 
 impl ModelRun<'_> {
-    /// If the scenario names no entry, each seed hits another one, before or after it is durable:
-    /// twice as many seeds as entries cover all crashes.
+    /// If the scenario names no entry, each seed picks a different entry, or its other side of durability, so twice as
+    /// many seeds as entries cover all crashes.
     pub(super) fn plan_crash(&mut self) {
         let prepared = self.prepared;
         let Some(crash) = planned_crash(&prepared.scenario) else {
@@ -46,16 +45,16 @@ impl ModelRun<'_> {
         self.world.crash_at(CrashPoint { entry, durable });
     }
 
-    /// The length of the journal without a crash, under the faults that begin with the run.
+    /// The length of the journal without a crash, under the faults that start with the run.
     fn entries_without_crash(&self) -> u32 {
         let mut calm = self.prepared.start.new_world(self.seed);
         let faults = &self.prepared.scenario.phases[0].faults;
         for (number, fault) in faults.iter().enumerate() {
             let crash = fault.verb == FaultVerb::OrchestratorCrash;
             if !crash && fault.at.0 == Span::ZERO && fault.when.is_none() {
-                let mut rng = target_rng(Seed(self.seed), &fault.draw_place(0, number), 0);
+                let mut rng = target_rng(Seed(self.seed), &fault.draw_position(0, number), 0);
                 // A fault without targets is reported by the run itself.
-                let _ = calm.begin_fault(fault, &mut rng);
+                let _ = calm.start_fault(fault, &mut rng);
             }
         }
         calm.start_orchestrator();

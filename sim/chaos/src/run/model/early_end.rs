@@ -1,22 +1,22 @@
-//! Whether what a phase waits for holds, by the state of the world.
+//! Decides from the state of the world whether a phase has reached its goal.
 
 use super::{ModelRun, longer_caching};
 use crate::run::timeline::ScenarioTimeline;
 use crate::scenario::PhaseGoal;
 use quorate_manifest::time::{Span, Time};
-use quorate_world::traffic::stats::CALM;
+use quorate_world::traffic::stats::RECOVERY_PERIOD;
 
-/// How often the world is asked.
+/// How often the world is checked.
 pub(super) const CHECK_INTERVAL: Span = Span::from_secs(1);
 
-/// So long after a fault its effects may begin: a resolver knows a name for one TTL, usually a minute.
+/// The effects of a fault may start this long after it: a resolver caches a record for one TTL, normally a minute.
 const EFFECT_LIMIT: Span = Span::from_secs(120);
 
-/// So long after a fault the orchestrator may still end an observation that began before it.
+/// This long after a fault, the orchestrator may still finish an observation that started before it.
 pub(super) const OBSERVATION_LIMIT: Span = Span::from_secs(10);
 
 impl ModelRun<'_> {
-    /// Runs the world until `until`. True if the phase ends before: what it waits for holds.
+    /// Runs the world until `until`. Returns true if the phase reaches its goal earlier.
     pub(super) fn run_phase(&mut self, until: Time, timeline: &ScenarioTimeline<'_>) -> bool {
         let Some(goal) = timeline.current_phase().until else {
             self.run_until(until);
@@ -37,34 +37,37 @@ impl ModelRun<'_> {
         let Some(since) = timeline.undisturbed_since(now) else {
             return false;
         };
-        let has_shown = now >= since + EFFECT_LIMIT + self.caching_left();
+        let effects_are_visible = now >= since + EFFECT_LIMIT + self.caching_left();
         let is_reached = match goal {
-            PhaseGoal::Served => has_shown,
-            PhaseGoal::Available => has_shown && self.watch.are_data_available(),
+            PhaseGoal::Served => effects_are_visible,
+            PhaseGoal::Available => effects_are_visible && self.watch.are_data_available(),
             PhaseGoal::Working => {
                 let phase = timeline.current_phase();
                 let is_calm = phase.faults.is_empty() && phase.changes.is_empty();
-                (has_shown || (is_calm && self.active.is_empty())) && self.watch.is_working()
+                (effects_are_visible || (is_calm && self.active.is_empty()))
+                    && self.watch.is_working()
             }
             PhaseGoal::Converged => {
-                let is_over = !self.active.values().any(|(_, fault)| fault.lasts());
-                is_over && now >= since + CALM && self.has_converged(since + OBSERVATION_LIMIT)
+                let is_over = !self.active.values().any(|(_, fault)| fault.is_persistent());
+                is_over
+                    && now >= since + RECOVERY_PERIOD
+                    && self.has_converged(since + OBSERVATION_LIMIT)
             }
         };
         is_reached && self.are_clients_served()
     }
 
-    /// How much longer than usual caches can hide the loss of names that lasts now.
+    /// How much longer than normal caches can hide the current loss of DNS records.
     pub(super) fn caching_left(&self) -> Span {
         let clients = &self.prepared.scenario.clients;
         if clients.iter().any(|clients| clients.caches) {
-            longer_caching(&self.manifest.spec, &self.world.lost_name_providers())
+            longer_caching(&self.manifest.spec, &self.world.lost_dns_providers())
         } else {
             Span::ZERO
         }
     }
 
-    /// Whether the orchestrator found nothing to do at this time or later, and still does.
+    /// Whether the orchestrator found nothing to do at `from` or later, and is still converged.
     pub(super) fn has_converged(&self, from: Time) -> bool {
         let last = self.world.monitor().converged().last();
         self.world.converged_at().is_some() && last.is_some_and(|at| *at >= from)
@@ -73,7 +76,7 @@ impl ModelRun<'_> {
     /// Whether requests of every population succeed, and none has failed for a while.
     pub(super) fn are_clients_served(&self) -> bool {
         let now = self.world.now();
-        let from = Time(now.since(Time::ZERO + CALM).0);
+        let from = Time(now.since(Time::ZERO + RECOVERY_PERIOD).0);
         (0..self.populations()).all(|number| {
             let requests = self.world.traffic().stats(number);
             let failed = requests.failures.last();

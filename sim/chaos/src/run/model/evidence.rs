@@ -1,8 +1,8 @@
-//! The evidence of a simulated run, from the world as it was left.
+//! Collects the evidence of a simulated run from the final state of the world.
 
 use super::{ModelRun, is_planned_crash};
 use crate::outcome::{ExpectationOutcome, RunOutcome, Verdict};
-use crate::run::cause::PlayedRun;
+use crate::run::cause::FinishedRun;
 use crate::run::conclude::{RunFacts, check, conclude, validity};
 use crate::run::evidence::{ClientEvidence, RunEvidence};
 use quorate_manifest::time::Time;
@@ -39,8 +39,8 @@ impl ModelRun<'_> {
     pub(super) fn conclude(mut self) -> RunOutcome {
         self.collect_evidence();
         let scenario = &self.prepared.scenario;
-        let given_up = self.quiet.given_up();
-        if !self.evidence.phases.is_empty() && given_up.is_none() {
+        let aborted = self.quiet.abort_outcome();
+        if !self.evidence.phases.is_empty() && aborted.is_none() {
             let crashed = self.evidence.crashes > 0;
             let missing = self.evidence.never_injected(scenario, |fault| {
                 !(crashed && is_planned_crash(scenario, fault))
@@ -53,7 +53,7 @@ impl ModelRun<'_> {
         checks.extend(validity("the run is valid", &self.invalid));
         checks.extend(INVARIANTS.map(|(invariant, name)| self.safety(invariant, name)));
         let writers = self.safety(Invariant::OneWriter, "no volume ever has two writers");
-        let is_promised = self.prepared.manifest.spec.moves_volumes_with_proof();
+        let is_promised = self.prepared.manifest.spec.moves_volumes_with_fencing();
         checks.extend(Some(writers).filter(|row| is_promised || row.verdict != Verdict::Pass));
         let deletions = self.safety(Invariant::Deletion, "Quorate deleted no machine on a guess");
         let has_operator = scenario.orchestrator.safeguards.is_some();
@@ -63,10 +63,10 @@ impl ModelRun<'_> {
             "automatic avoidance stays within its limits",
         );
         checks.extend(Some(avoidance).filter(|row| row.verdict != Verdict::Pass));
-        // Only a broken engine has this row: reports of all others stay as they are.
+        // Only a broken engine gets this row, so that the reports of all other runs do not change.
         let progress = self.safety(Invariant::Progress, "the engine makes progress");
         checks.extend(Some(progress).filter(|row| row.verdict != Verdict::Pass));
-        checks.extend(given_up);
+        checks.extend(aborted);
         let mut notes = self.world.take_notes();
         notes.append(&mut self.watch.notes);
         notes.sort_by_key(|note| note.at);
@@ -82,18 +82,18 @@ impl ModelRun<'_> {
         let mut run = conclude(scenario, &self.evidence, facts);
         let recording = self.recorder.map(|recorder| recorder.finish(&self.world));
         run.series.recording = recording.map(Box::new);
-        let played = PlayedRun {
+        let finished = FinishedRun {
             scenario,
             cluster: &self.prepared.manifest.spec,
             evidence: &self.evidence,
         };
-        run.diagnosis.cause = played.cause_of(&run);
-        let workloads = played.cluster.workloads.iter();
-        run.diagnosis.not_judged = workloads.filter_map(|it| it.not_judged()).collect();
-        run.diagnosis.unknown = played.cluster.unknowns();
+        run.diagnosis.cause = finished.cause_of(&run);
+        let workloads = finished.cluster.workloads.iter();
+        run.diagnosis.not_evaluated = workloads.filter_map(|it| it.unknown_verdict()).collect();
+        run.diagnosis.unknown = finished.cluster.unknowns();
         run.diagnosis.assumptions = crate::run::assumptions(&self.prepared.manifest);
-        run.diagnosis.affected = played.affected(&run);
-        run.diagnosis.blocking_budgets = played.blocking_budgets(&run);
+        run.diagnosis.affected = finished.affected(&run);
+        run.diagnosis.blocking_budgets = finished.blocking_budgets(&run);
         run.diagnosis.aftermath = self.watch.aftermath.map(|mut aftermath| {
             aftermath.entries = scenario
                 .clients
@@ -125,7 +125,7 @@ impl ModelRun<'_> {
         let world = &self.world;
         let monitor = world.monitor();
         let lost = |v: &&InvariantViolation| v.invariant == Invariant::Raft;
-        let given_up_writes = world.writes_lost_by_restores();
+        let discarded_writes = world.writes_lost_by_restores();
         let clients = monitor.populations().iter().enumerate();
         let evidence = std::mem::take(&mut self.evidence);
         self.evidence = RunEvidence {
@@ -140,8 +140,8 @@ impl ModelRun<'_> {
             quorum: monitor.quorum().to_vec(),
             elections: monitor.elections().to_vec(),
             readiness: readiness(world.notes()),
-            lost_writes: monitor.violations().iter().filter(lost).count() as u64 + given_up_writes,
-            given_up_writes,
+            lost_writes: monitor.violations().iter().filter(lost).count() as u64 + discarded_writes,
+            discarded_writes,
             replaced: monitor
                 .replaced()
                 .iter()
@@ -178,7 +178,7 @@ impl ModelRun<'_> {
     }
 }
 
-/// Nodes that became Ready or NotReady, as the notes of Kubernetes say.
+/// Nodes that became Ready or NotReady, according to the timeline.
 fn readiness(notes: &[TimelineNote]) -> Vec<(Time, String, bool)> {
     let change = |note: &TimelineNote| match &note.event {
         Some(TimelineEvent::NodeReady(node)) => Some((note.at, node.clone(), true)),

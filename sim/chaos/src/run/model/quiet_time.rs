@@ -1,6 +1,6 @@
-//! Phases whose quiet time is skipped: whether the world is at rest, and how far it may go at once.
+//! Phases whose idle time is skipped: whether the world is idle, and how far one skip may go.
 //!
-//! What the world itself knows of rest, and what a skip does, is in `world::calendar`.
+//! The world's own view of idleness, and the effects of a skip, are in `world::shared::calendar`.
 
 use super::ModelRun;
 use super::early_end::{CHECK_INTERVAL, OBSERVATION_LIMIT};
@@ -9,52 +9,52 @@ use crate::run::conclude::check;
 use crate::run::timeline::ScenarioTimeline;
 use crate::scenario::ScenarioStart;
 use quorate_manifest::time::{Span, Time};
-use quorate_world::traffic::stats::CALM;
+use quorate_world::traffic::stats::RECOVERY_PERIOD;
 
-/// After each change so much is played: more than any timer takes that runs once, such as the ten minutes
-/// after which an idle node is removed.
+/// The time that is simulated after each change. It is longer than any one-shot timer, such as the ten minutes after
+/// which an idle node is removed.
 const SETTLED_AFTER: Span = Span::from_secs(900);
 
-/// A world that is not at rest for so long, although no fault lasts, does not get there any more.
-const RESTLESS_LIMIT: Span = Span::from_secs(86_400);
+/// A world that is not idle for this long, although no fault is active, is assumed never to become idle.
+const BUSY_LIMIT: Span = Span::from_secs(86_400);
 
-/// Less is played, not skipped.
+/// Shorter times are simulated rather than skipped.
 const SHORTEST_SKIP: Span = Span::from_secs(60);
 
-/// What a run remembers to find quiet time.
+/// The state that a run keeps to detect idle time.
 #[derive(Debug, Default)]
 pub(super) struct QuietTime {
-    /// Lines of the timeline and entries of the journal: each change adds one.
+    /// The number of timeline lines and journal entries. Each change increases it.
     lines: usize,
-    /// When one was last added.
+    /// When `lines` last changed.
     changed_at: Time,
     skipped_at: Time,
-    /// When the world was last at rest, or a fault kept it from that.
-    rested_at: Time,
-    /// Where and why the run was given up.
-    given_up: Option<String>,
+    /// When the world was last idle, or was kept busy by an active fault.
+    idle_at: Time,
+    /// Where and why the run was aborted.
+    abort_reason: Option<String>,
 }
 
 impl QuietTime {
-    pub(super) fn begin_phase(&mut self, now: Time) {
-        self.rested_at = now;
+    pub(super) fn start_phase(&mut self, now: Time) {
+        self.idle_at = now;
     }
 
-    /// Whether the phases that are left cannot be played.
-    pub(super) fn is_given_up(&self) -> bool {
-        self.given_up.is_some()
+    /// Whether the remaining phases cannot be run.
+    pub(super) fn is_aborted(&self) -> bool {
+        self.abort_reason.is_some()
     }
 
-    /// The failure of a run that was given up.
-    pub(super) fn given_up(&self) -> Option<ExpectationOutcome> {
-        let why = self.given_up.clone()?;
+    /// The failed check of an aborted run.
+    pub(super) fn abort_outcome(&self) -> Option<ExpectationOutcome> {
+        let why = self.abort_reason.clone()?;
         let name = "the cluster becomes idle within a day";
         Some(check(name, Verdict::FailLiveness, why))
     }
 }
 
 impl ModelRun<'_> {
-    /// Runs the world until `until`, and skips quiet time. True if the run is given up.
+    /// Runs the world until `until`, and skips idle time. Returns true if the run is aborted.
     pub(super) fn run_with_skips(
         &mut self,
         mut until: Time,
@@ -63,18 +63,18 @@ impl ModelRun<'_> {
         while self.world.now() < until {
             let next = (self.world.now() + CHECK_INTERVAL).min(until);
             self.run_until(next);
-            if self.active.values().any(|(_, fault)| fault.lasts()) {
-                self.quiet.rested_at = next;
+            if self.active.values().any(|(_, fault)| fault.is_persistent()) {
+                self.quiet.idle_at = next;
                 continue;
             }
-            match self.unrest() {
+            match self.why_not_idle() {
                 None => {
-                    self.quiet.rested_at = next;
+                    self.quiet.idle_at = next;
                     until = self.skip_time(until, timeline);
                 }
-                Some(why) if next >= self.quiet.rested_at + RESTLESS_LIMIT => {
+                Some(why) if next >= self.quiet.idle_at + BUSY_LIMIT => {
                     let phase = &timeline.current_phase().name;
-                    self.quiet.given_up = Some(format!("in \"{phase}\": {why}"));
+                    self.quiet.abort_reason = Some(format!("in \"{phase}\": {why}"));
                     return true;
                 }
                 Some(_) => {}
@@ -83,8 +83,8 @@ impl ModelRun<'_> {
         false
     }
 
-    /// Skips time up to the next instant of the scenario or of the calendar. Returns when the step that was
-    /// due at `until` is due now.
+    /// Skips time up to the next event of the scenario or of the calendar. Returns the new due time of the step that
+    /// was due at `until`.
     fn skip_time(&mut self, until: Time, timeline: &mut ScenarioTimeline<'_>) -> Time {
         let now = self.world.now();
         let planned = timeline.next_planned();
@@ -95,7 +95,7 @@ impl ModelRun<'_> {
         self.world.skip_time(span);
         timeline.skip_time(span);
         self.quiet.skipped_at = now;
-        // Before what is planned, only a condition is checked: at intervals of the clock.
+        // A step before the next planned event only checks a condition, and such checks follow the clock.
         if until < planned {
             until
         } else {
@@ -104,7 +104,7 @@ impl ModelRun<'_> {
     }
 
     /// Why time cannot be skipped now.
-    fn unrest(&mut self) -> Option<&'static str> {
+    fn why_not_idle(&mut self) -> Option<&'static str> {
         let now = self.world.now();
         let lines = self.world.notes().len() + self.world.journal().len();
         if std::mem::replace(&mut self.quiet.lines, lines) != lines {
@@ -112,14 +112,15 @@ impl ModelRun<'_> {
         }
         let (changed_at, skipped_at) = (self.quiet.changed_at, self.quiet.skipped_at);
         let scenario = &self.prepared.scenario;
-        let is_kept = scenario.orchestrator.heals || scenario.start == ScenarioStart::Empty;
-        if let Some(why) = self.world.unrest() {
+        let has_orchestrator =
+            scenario.orchestrator.heals || scenario.start == ScenarioStart::Empty;
+        if let Some(why) = self.world.why_not_idle() {
             Some(why)
-        } else if is_kept && !self.has_converged(skipped_at + OBSERVATION_LIMIT) {
+        } else if has_orchestrator && !self.has_converged(skipped_at + OBSERVATION_LIMIT) {
             Some("the orchestrator still has work to do")
         } else if !self.are_clients_served() {
             Some("client requests are failing")
-        } else if now < changed_at + SETTLED_AFTER || now < skipped_at + CALM {
+        } else if now < changed_at + SETTLED_AFTER || now < skipped_at + RECOVERY_PERIOD {
             Some("an event keeps recurring")
         } else {
             None

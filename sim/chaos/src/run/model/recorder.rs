@@ -1,4 +1,4 @@
-//! Makes the recording of a run: for each fact, the seconds in which it was so.
+//! Makes the recording of a run: for each fact, the seconds in which it was true.
 //!
 //! Must not influence the world.
 
@@ -11,38 +11,38 @@ use quorate_world::traffic::SecondCounts;
 use quorate_world::world::SimWorld;
 use std::collections::BTreeMap;
 
-/// A recording that is not finished.
+/// A recording in progress.
 pub(super) struct SimRunRecorder {
     zero: Time,
     last_old_pod: Option<PodId>,
-    /// The facts of the last look, as the world gave them.
-    seen: Vec<ClusterFact>,
-    /// The same, each with its first second.
+    /// The facts of the last observation, in the world's order.
+    last_facts: Vec<ClusterFact>,
+    /// The same facts, each with the second in which it became true.
     open: BTreeMap<ClusterFact, u32>,
     recording: RunRecording,
 }
 
 impl SimRunRecorder {
-    /// Begins with the world as it is.
+    /// Starts a recording with the current state of the world.
     pub(super) fn of(world: &SimWorld, manifest: &Manifest) -> Self {
         let mut recorder = Self {
             zero: world.now(),
             last_old_pod: world.last_pod(),
-            seen: Vec::new(),
+            last_facts: Vec::new(),
             open: BTreeMap::new(),
             recording: RunRecording::default(),
         };
-        recorder.look(world, &ClusterWatch::of(world, manifest));
+        recorder.observe(world, &ClusterWatch::of(world, manifest));
         recorder
     }
 
-    /// `watch` has just looked at the world. Of several looks in one second the last one counts.
-    pub(super) fn look(&mut self, world: &SimWorld, watch: &ClusterWatch) {
+    /// Call this just after `watch` has observed the world. Of several observations in one second, the last counts.
+    pub(super) fn observe(&mut self, world: &SimWorld, watch: &ClusterWatch) {
         let now = world.now();
         let second = now.since(self.zero).0.div_ceil(Span::from_secs(1).0) as u32;
         self.recording.length = second;
         let facts = world.facts(&watch.obstacles_at(now), self.last_old_pod);
-        if facts == self.seen {
+        if facts == self.last_facts {
             return;
         }
         let mut open = BTreeMap::new();
@@ -51,10 +51,10 @@ impl SimRunRecorder {
             open.entry(fact.clone()).or_insert(from);
         }
         self.close(second);
-        (self.open, self.seen) = (open, facts);
+        (self.open, self.last_facts) = (open, facts);
     }
 
-    /// Ends the open facts before this second.
+    /// Ends the open facts before the second `end`.
     fn close(&mut self, end: u32) {
         let open = std::mem::take(&mut self.open).into_iter();
         let lasted = open.filter(|(_, from)| *from < end);
@@ -62,7 +62,7 @@ impl SimRunRecorder {
         self.recording.facts.extend(facts);
     }
 
-    /// The recording, when all requests have ended.
+    /// Returns the recording. Call this when all requests have finished.
     pub(super) fn finish(mut self, world: &SimWorld) -> RunRecording {
         let length = self.recording.length;
         self.close(length + 1);

@@ -1,7 +1,7 @@
 //! The simulated world at the start of a scenario's first phase.
 //!
-//! Most of the time of a run goes into it. So scenarios that say the same about what comes before can
-//! each play in a copy of one world. Must not know phases, faults or expectations.
+//! Building this world takes most of a run's time, so scenarios with the same setup can each run in a copy of one
+//! world. Must not know phases, faults or expectations.
 
 use crate::run::PreparedScenario;
 use crate::scenario::{Clients, Orchestrator, RoundTrip, Scenario, ScenarioStart};
@@ -12,8 +12,8 @@ use quorate_reconcile::engine::Mode;
 use quorate_world::world::{SimWorld, WorldSettings};
 use std::sync::Arc;
 
-/// All that a scenario says about the time before its first phase. The world is made from this and the
-/// seed alone: equal settings give equal worlds.
+/// A scenario's setup before its first phase. The world depends only on these settings and the seed, so equal settings
+/// give equal worlds.
 #[derive(Debug, Clone, PartialEq)]
 pub(in crate::run) struct StartSettings {
     pub(super) manifest: Arc<Manifest>,
@@ -22,7 +22,7 @@ pub(in crate::run) struct StartSettings {
     round_trips: Vec<RoundTrip>,
     pod_work: Option<Duration>,
     start: ScenarioStart,
-    /// Snapshots of etcd are taken, because a phase restores it.
+    /// Whether etcd snapshots are taken, which is needed if a phase restores etcd.
     snapshots: bool,
 }
 
@@ -48,7 +48,7 @@ impl StartSettings {
             mode: Mode::Keep {
                 interval: self.orchestrator.interval.0,
             },
-            patience: self.orchestrator.patience.0,
+            repair_timeout: self.orchestrator.repair_timeout.0,
             restart: self.orchestrator.restart.0,
         });
         if let Some(safeguards) = &self.orchestrator.safeguards {
@@ -65,16 +65,16 @@ impl StartSettings {
     }
 }
 
-/// The simulated world at the start of a scenario's first phase, for one seed. Each clone of it can play
-/// another scenario that starts alike: see [`PreparedScenario::run_in`].
+/// The simulated world at the start of a scenario's first phase, for one seed. Each clone can run a different scenario
+/// with the same setup: see [`PreparedScenario::run_in`].
 #[derive(Clone)]
 pub struct StartedWorld {
     pub(super) settings: Arc<StartSettings>,
     pub(super) seed: u64,
     pub(super) world: SimWorld,
-    /// The first phase can begin: the cluster was built, if it had to be.
+    /// Whether the first phase can start: the cluster was built, if it had to be.
     pub(super) is_ready: bool,
-    /// Reasons why runs in it prove nothing.
+    /// Reasons why runs in this world prove nothing.
     pub(super) invalid: Vec<String>,
     pub(super) parameters: Vec<(String, String)>,
 }
@@ -109,7 +109,7 @@ impl StartedWorld {
         &self.world
     }
 
-    /// Whether a scenario says the same about the time before its first phase.
+    /// Whether a scenario has the setup from which this world was started.
     pub(in crate::run) fn is_start_of(&self, prepared: &PreparedScenario) -> bool {
         Arc::ptr_eq(&self.settings, &prepared.start) || self.settings == prepared.start
     }
@@ -118,7 +118,7 @@ impl StartedWorld {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::evidence::PlayedPhase;
+    use crate::run::evidence::PhaseRun;
     use crate::run::model::ModelRun;
     use quorate_manifest::manifest;
     use quorate_manifest::time::{Span, Time};
@@ -128,7 +128,7 @@ mod tests {
 
     const THREE_CLOUDS: &str = include_str!("../../../../../scenarios/manifests/three-clouds.yaml");
 
-    /// A scenario after a change of its document.
+    /// A scenario whose document was edited by `change`.
     fn prepared(change: impl Fn(&mut Value)) -> PreparedScenario {
         let mut document = json!({
             "apiVersion": "quorate.dev/v1", "kind": "Scenario", "name": "calm", "manifest": "shop",
@@ -192,13 +192,13 @@ mod tests {
             json!({"do": "provider.api-error", "share": "100%", "where": {"provider": "htz"}});
         let fault: Fault = serde_json::from_value(fault).expect("a fault");
         let mut rng = Seed(1).stream("htz", "fault-target");
-        let applied = started.world.begin_fault(&fault, &mut rng);
+        let applied = started.world.start_fault(&fault, &mut rng);
         assert!(applied.is_ok(), "it has an API");
         started.world.start_orchestrator();
         started.world.run(Time::ZERO + Span::from_secs(60));
         assert!(started.world.failed_calls()["htz"] > 0);
         let mut run = ModelRun::new(&prepared, started);
-        run.end_phase(PlayedPhase::default());
+        run.end_phase(PhaseRun::default());
         assert_eq!(run.evidence.phases[0].failed_calls["htz"], 0);
     }
 

@@ -1,6 +1,6 @@
-//! Looks at the simulated world once a second, and remembers what kept the cluster from its work.
+//! Observes the simulated world once a second, and records the obstacles that kept the cluster from serving.
 //!
-//! Must not influence the world: its lines of the timeline are no part of the trace.
+//! Must not influence the world: its timeline entries are not part of the trace.
 
 mod pods;
 
@@ -14,28 +14,28 @@ use quorate_world::timeline::{TimelineNote, TimelineTrack};
 use quorate_world::world::SimWorld;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The times of runs allow for a TTL of this length.
-const USUAL_TTL: Span = Span::from_secs(60);
+/// The timing of runs already allows for a TTL of this length.
+const NORMAL_TTL: Span = Span::from_secs(60);
 
-/// How much longer than usual resolvers keep answers for the names at these providers.
+/// How much longer than `NORMAL_TTL` resolvers cache the DNS records at these providers.
 pub(crate) fn longer_caching(cluster: &Cluster, providers: &[&str]) -> Span {
     let names = cluster.dns.iter();
     let lost = names.filter(|dns| providers.contains(&&*dns.provider));
-    lost.map(|dns| dns.ttl.0).fold(USUAL_TTL, Span::max) - USUAL_TTL
+    lost.map(|dns| dns.ttl.0).fold(NORMAL_TTL, Span::max) - NORMAL_TTL
 }
 
-/// What a run has seen so far.
+/// The observations of a run so far.
 #[derive(Debug, Default)]
 pub(super) struct ClusterWatch {
     pub(super) episodes: Vec<ObstacleEpisode>,
     pub(super) notes: Vec<TimelineNote>,
     pub(super) aftermath: Option<LossAftermath>,
-    /// Indices of the episodes that are not over.
+    /// The indices of the episodes that have not ended.
     open: BTreeMap<ObstacleKind, usize>,
     workloads: Vec<PodWatch>,
     lost: BTreeSet<EndpointId>,
-    /// What is in the way of requests, and the length of the world's timeline when that was seen.
-    of_requests: (Vec<Obstacle>, usize),
+    /// The obstacles for requests, and the length of the world's timeline when they were found.
+    request_obstacles: (Vec<Obstacle>, usize),
     /// The number of endpoints at the start, and the machines of the first loss.
     first_loss: (usize, BTreeSet<EndpointId>),
     has_ended_a_phase: bool,
@@ -51,24 +51,27 @@ impl ClusterWatch {
             first_loss: (world.endpoint_count(), BTreeSet::new()),
             ..Self::default()
         };
-        // What is down before the first phase gets an episode without length.
-        watch.look(world, world.now());
+        // Anything that is down before the first phase gets an episode of zero length.
+        watch.observe(world, world.now());
         watch.open.clear();
         watch
     }
 
-    /// What is new counts as having begun at `since`, the time of the last look.
-    pub(super) fn look(&mut self, world: &SimWorld, since: Time) {
+    /// New obstacles count as having started at `since`, the time of the previous observation.
+    pub(super) fn observe(&mut self, world: &SimWorld, since: Time) {
         let (now, lost) = (world.now(), world.lost_machines());
-        let is_other_loss = lost != self.lost;
-        // Detours end it without a line in the timeline.
-        if is_other_loss || self.is_parted() || self.of_requests.1 != world.notes().len() {
-            self.of_requests = (world.obstacles_of_requests(&lost), world.notes().len());
+        let has_loss_changed = lost != self.lost;
+        // Relays can end a partition without a timeline entry.
+        if has_loss_changed
+            || self.is_partitioned()
+            || self.request_obstacles.1 != world.notes().len()
+        {
+            self.request_obstacles = (world.obstacles_of_requests(&lost), world.notes().len());
         }
         let mut found = Vec::from_iter(world.leader_obstacle(&lost));
         found.extend(world.drain_obstacles());
         for workload in &mut self.workloads {
-            let lines = workload.look(world, &lost, is_other_loss).into_iter();
+            let lines = workload.observe(world, &lost, has_loss_changed).into_iter();
             self.notes.extend(lines.map(|text| TimelineNote {
                 at: now,
                 track: TimelineTrack::Kube,
@@ -84,13 +87,19 @@ impl ClusterWatch {
         }
     }
 
-    /// Of obstacles of one kind the first counts.
+    /// Only the first obstacle of each kind counts.
     fn record(&mut self, of_cluster: &[Obstacle], since: Time, now: Time) {
         for at in self.open.values() {
             self.episodes[*at].is_over = true;
         }
         let of_pods = self.workloads.iter().flat_map(PodWatch::obstacles);
-        for obstacle in self.of_requests.0.iter().chain(of_cluster).chain(of_pods) {
+        for obstacle in self
+            .request_obstacles
+            .0
+            .iter()
+            .chain(of_cluster)
+            .chain(of_pods)
+        {
             let Some(episode) = (self.open.get(&obstacle.kind)).map(|at| &mut self.episodes[*at])
             else {
                 self.open.insert(obstacle.kind.clone(), self.episodes.len());
@@ -119,7 +128,7 @@ impl ClusterWatch {
                 world.endpoint_count() > *endpoints || !first.is_subset(&self.lost);
             return;
         }
-        let names = world.lost_name_providers();
+        let names = world.lost_dns_providers();
         if !self.lost.is_empty() || !names.is_empty() {
             first.clone_from(&self.lost);
             self.aftermath = Some(LossAftermath {
@@ -127,7 +136,7 @@ impl ClusterWatch {
                     .iter()
                     .map(|it| world.machine_label(*it).to_owned())
                     .collect(),
-                names: names.into_iter().map(str::to_owned).collect(),
+                dns_providers: names.into_iter().map(str::to_owned).collect(),
                 ..LossAftermath::default()
             });
         }
@@ -138,15 +147,15 @@ impl ClusterWatch {
         let is_first = !std::mem::replace(&mut self.has_ended_a_phase, true);
         if let Some(aftermath) = self.aftermath.as_mut().filter(|_| is_first) {
             for (kind, at) in open.into_iter().filter(|(kind, _)| kind.is_outage()) {
-                if self.episodes[at].obstacle.is_lasting {
-                    aftermath.lasting.insert(kind.clone());
+                if self.episodes[at].obstacle.is_persistent {
+                    aftermath.persistent.insert(kind.clone());
                 }
                 aftermath.down.insert(kind);
             }
         }
     }
 
-    /// What was in the way at the last look, which was at `now`.
+    /// The obstacles at the last observation, which was at `now`.
     pub(super) fn obstacles_at(&self, now: Time) -> Vec<&Obstacle> {
         let open = self
             .episodes
@@ -157,11 +166,11 @@ impl ClusterWatch {
 
     /// Whether no part of the cluster is down.
     pub(super) fn is_working(&self) -> bool {
-        !self.open.keys().any(ObstacleKind::is_outage) && !self.is_parted()
+        !self.open.keys().any(ObstacleKind::is_outage) && !self.is_partitioned()
     }
 
-    /// Whether calls between pods fail. Load balancers hide most of that from clients, by their retries.
-    fn is_parted(&self) -> bool {
+    /// Whether calls between pods fail. Load balancers hide most such failures from clients by retrying.
+    fn is_partitioned(&self) -> bool {
         !self.workloads.is_empty() && self.open.contains_key(&ObstacleKind::Network)
     }
 

@@ -6,7 +6,7 @@ use quorate_world::fault::{Fault, FaultProcess, FaultVerb, ProviderPlane, Target
 use quorate_world::traffic::RequestKind;
 
 impl ModelRun<'_> {
-    /// Whether a phase is unavailable by design, and no requests show it.
+    /// Whether a phase is unavailable by design, and no client sends writes that would show it.
     pub(super) fn needs_samples(&self) -> bool {
         let mut phases = self.prepared.scenario.phases.iter();
         phases.any(|phase| phase.unavailable_by_design)
@@ -20,8 +20,12 @@ impl ModelRun<'_> {
 
     pub(super) fn sample(&mut self) {
         let faults: Vec<&Fault> = self.active.values().map(|(_, fault)| *fault).collect();
-        let is_silent = |provider: &str| faults.iter().any(|fault| silences_names(fault, provider));
-        let writable = self.world.is_writable_from_outside(is_silent);
+        let is_dns_down = |provider: &str| {
+            faults
+                .iter()
+                .any(|fault| stops_all_name_servers(fault, provider))
+        };
+        let writable = self.world.is_writable_from_outside(is_dns_down);
         let known = &mut self.evidence.writable;
         if known.last().map(|(_, writable)| *writable) != Some(writable) {
             known.push((self.world.now(), writable));
@@ -29,18 +33,18 @@ impl ModelRun<'_> {
     }
 }
 
-/// Whether no name server of a provider answers while a fault lasts. If it picks some of them, others do.
-fn silences_names(fault: &Fault, provider: &str) -> bool {
+/// Whether a fault stops all name servers of a provider from responding, rather than only some.
+fn stops_all_name_servers(fault: &Fault, provider: &str) -> bool {
     let is_whole = fault.target.as_ref().is_some_and(|target| {
         target.provider.as_deref() == Some(provider)
             && target.region.is_none()
             && target.zone.is_none()
             && target.pick == TargetPick::All
     });
-    let answers_fail = fault.planes.is_empty() || fault.planes.contains(&ProviderPlane::Data);
+    let affects_data_plane = fault.planes.is_empty() || fault.planes.contains(&ProviderPlane::Data);
     is_whole
         && match fault.verb {
-            FaultVerb::DnsOutage | FaultVerb::ProviderOutage => answers_fail,
+            FaultVerb::DnsOutage | FaultVerb::ProviderOutage => affects_data_plane,
             FaultVerb::ProcessPause => fault.process == Some(FaultProcess::NameServer),
             _ => false,
         }

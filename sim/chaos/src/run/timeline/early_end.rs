@@ -1,17 +1,16 @@
-//! Phases that end before their time, because what they wait for holds.
+//! Phases that end early because they have reached their goal.
 
 use super::ScenarioTimeline;
 use crate::scenario::ScenarioPhase;
 use quorate_manifest::time::Time;
 
 impl<'a> ScenarioTimeline<'a> {
-    /// The phase that is played.
     pub(in crate::run) fn current_phase(&self) -> &'a ScenarioPhase {
         &self.scenario.phases[self.phase]
     }
 
-    /// When something last happened in the phase: its beginning, a change, or a fault that began or
-    /// ended. None: more is to come.
+    /// The time of the last event in the phase: its start, a change, or the start or end of a fault. `None` if more
+    /// events are to come.
     pub(in crate::run) fn undisturbed_since(&self, now: Time) -> Option<Time> {
         let is_done = self.planned.is_empty() && self.waiting.is_empty() && self.changes.is_empty();
         if !is_done {
@@ -26,7 +25,7 @@ impl<'a> ScenarioTimeline<'a> {
         past.chain([self.from]).max()
     }
 
-    /// The phase ends now.
+    /// Ends the phase now.
     pub(in crate::run) fn end_phase(&mut self, now: Time) {
         self.to = now;
     }
@@ -34,7 +33,7 @@ impl<'a> ScenarioTimeline<'a> {
 
 #[cfg(test)]
 mod tests {
-    use crate::run::evidence::{InjectedFault, PlayedPhase};
+    use crate::run::evidence::{InjectedFault, PhaseRun};
     use crate::run::timeline::{ScenarioTimeline, TimelineStep};
     use crate::scenario::Scenario;
     use quorate_manifest::document;
@@ -51,21 +50,21 @@ mod tests {
     }
 
     #[test]
-    fn phase_that_ends_early_ends_its_faults_and_begins_the_next() {
+    fn phase_that_ends_early_ends_its_faults_and_starts_the_next() {
         let read = document::read::<Scenario>(SCENARIO, &[]);
         let scenario = read.unwrap_or_else(|found| panic!("{found:#?}")).value;
         let mut timeline = ScenarioTimeline::new(&scenario, 1);
         let mut now = at(100);
-        let mut played: Vec<PlayedPhase> = Vec::new();
+        let mut finished: Vec<PhaseRun> = Vec::new();
         while let Some(step) = timeline.next(now) {
             match step {
-                TimelineStep::RunUntil(time) if time > at(200) && played.is_empty() => {
+                TimelineStep::RunUntil(time) if time > at(200) && finished.is_empty() => {
                     assert_eq!(timeline.undisturbed_since(now), Some(at(105)));
                     now = at(150);
                     timeline.end_phase(now);
                 }
                 TimelineStep::RunUntil(time) => now = time,
-                TimelineStep::BeginFault(due) => {
+                TimelineStep::StartFault(due) => {
                     assert_eq!(timeline.undisturbed_since(now), Some(at(100)));
                     timeline.injected(InjectedFault {
                         phase: due.phase,
@@ -75,14 +74,17 @@ mod tests {
                         to: timeline.end_of(due.fault, now),
                     });
                 }
-                TimelineStep::EndPhase(phase) => played.push(phase),
-                TimelineStep::BeginPhase(_) if played.is_empty() => {
+                TimelineStep::EndPhase(phase) => finished.push(phase),
+                TimelineStep::StartPhase(_) if finished.is_empty() => {
                     assert_eq!(timeline.undisturbed_since(now), None, "a fault is to come");
                 }
                 _ => {}
             }
         }
-        let times: Vec<_> = played.iter().map(|phase| (phase.from, phase.to)).collect();
+        let times: Vec<_> = finished
+            .iter()
+            .map(|phase| (phase.from, phase.to))
+            .collect();
         assert_eq!(times, [(at(100), at(150)), (at(150), at(160))]);
         assert_eq!(timeline.into_injected()[0].to, at(150));
     }

@@ -1,11 +1,10 @@
-//! Time that a world skips because nothing happens in it: all that is planned comes so much earlier on the
-//! world's clock.
+//! When a world skips idle time, everything that is planned moves earlier on the world's clock by the same amount.
 
 use super::ScenarioTimeline;
 use quorate_manifest::time::{Span, Time};
 
 impl ScenarioTimeline<'_> {
-    /// Time of the current phase was skipped, and nothing was planned in it.
+    /// Records that `span` of the current phase was skipped. Nothing may be planned within it.
     pub(in crate::run) fn skip_time(&mut self, span: Span) {
         let earlier = |at: &mut Time| *at = Time(at.0 - span.0);
         self.skipped += span;
@@ -48,7 +47,7 @@ mod tests {
         while let Some(step) = timeline.next(now) {
             let date = now.since(Time::ZERO) + skipped;
             match step {
-                // Of a stretch without events the last hour is played.
+                // Only the last hour of a period without events is simulated.
                 TimelineStep::RunUntil(_) => {
                     let hour = Span::from_secs(3_600);
                     let span = timeline.next_planned().since(now + hour);
@@ -56,7 +55,7 @@ mod tests {
                     skipped += span;
                     now = timeline.next_planned();
                 }
-                TimelineStep::BeginFault(due) => {
+                TimelineStep::StartFault(due) => {
                     dates.push(("crash", date));
                     timeline.injected(InjectedFault {
                         phase: due.phase,

@@ -1,4 +1,4 @@
-//! The rules of changes on purpose.
+//! Validation rules for deliberate changes.
 
 use super::ScenarioValidator;
 use crate::scenario::ScenarioChange;
@@ -7,7 +7,7 @@ use quorate_manifest::manifest::major_minor;
 
 impl ScenarioValidator<'_> {
     pub(super) fn change(&mut self, change: &ScenarioChange, path: &Path) {
-        if change.given().count() != 1 {
+        if change.specified_fields().count() != 1 {
             let message = "a change does one thing: it applies a manifest, scales a workload, upgrades \
                            Kubernetes, resizes or replaces pools, leaves a provider, or restores etcd or volumes";
             let fix = "set exactly one of `apply`, `scale`, `upgrade`, `resize`, `replace`, `leave`, \
@@ -25,11 +25,11 @@ impl ScenarioValidator<'_> {
         }
         if let Some(size) = &change.resize {
             let path = path.field("resize").field("pool");
-            self.created_pool(&size.pool, &path, "its size cannot change");
+            self.require_managed_pool(&size.pool, &path, "its size cannot change");
         }
         for (at, pool) in change.replace.iter().enumerate() {
             let path = path.field("replace").index(at);
-            self.created_pool(pool, &path, "they cannot be replaced");
+            self.require_managed_pool(pool, &path, "they cannot be replaced");
         }
         if let Some(provider) = &change.leave {
             let pools = self
@@ -66,8 +66,8 @@ impl ScenarioValidator<'_> {
         }
     }
 
-    /// The pool has to be one whose machines the orchestrator creates.
-    fn created_pool(&mut self, name: &str, path: &Path, otherwise: &str) {
+    /// Requires a pool whose machines the orchestrator creates.
+    fn require_managed_pool(&mut self, name: &str, path: &Path, otherwise: &str) {
         let pools = &self.manifest.spec.node_pools;
         let names: Vec<&str> = pools.iter().map(|pool| pool.name.as_str()).collect();
         self.require_known_name(path, "pool", name, &names);

@@ -1,10 +1,10 @@
-//! The distance of clients: by a region that is known, or by a round trip, and never by both.
+//! Validates the distance of clients, which is given by a known region or by a round-trip time, but never by both.
 
 use super::ScenarioValidator;
 use crate::scenario::Clients;
 use quorate_manifest::diagnostic::{Path, nearest};
 use quorate_manifest::manifest::{Place, ProviderKind};
-use quorate_model::catalog::{self, normal_name};
+use quorate_model::catalog::{self, normalize_name};
 
 impl ScenarioValidator<'_> {
     pub(super) fn distance(&mut self, clients: &Clients, path: &Path) {
@@ -17,7 +17,7 @@ impl ScenarioValidator<'_> {
             self.error("two-distances", &path.field("rtt"), message, fix);
         }
         let regions = self.regions(place.kind);
-        let name = normal_name(&place.region);
+        let name = normalize_name(&place.region);
         if !regions.contains(&name) {
             let fix = match nearest(&name, regions.iter().map(String::as_str)) {
                 Some(near) => format!("did you mean `{near}`?"),
@@ -41,12 +41,13 @@ impl ScenarioValidator<'_> {
             .node_pools
             .iter()
             .filter(|pool| is_kind(&pool.provider));
-        let pools = pools.map(|pool| normal_name(pool.region.as_ref().unwrap_or(&pool.provider)));
+        let pools =
+            pools.map(|pool| normalize_name(pool.region.as_ref().unwrap_or(&pool.provider)));
         let measured = spec.distances.iter().flat_map(|row| &row.between);
         let measured = measured.filter(|place: &&Place| place.kind == kind);
-        let measured = measured.map(|place| normal_name(&place.region));
+        let measured = measured.map(|place| normalize_name(&place.region));
         let known = catalog::regions(kind).iter();
-        let known = known.map(|region| normal_name(region.name));
+        let known = known.map(|region| normalize_name(region.name));
         known.chain(pools).chain(measured).collect()
     }
 }

@@ -1,4 +1,4 @@
-//! The rules of faults: the fields that each requires, and its targets.
+//! Validation rules for faults: their required fields and their targets.
 
 use super::ScenarioValidator;
 use quorate_manifest::diagnostic::Path;
@@ -7,9 +7,9 @@ use quorate_manifest::time::Span;
 use quorate_world::fault::{Fault, FaultProcess, FaultTarget, FaultVerb};
 use quorate_world::net::{FULL_PACKET, SMALL_PACKET};
 
-/// The least and the largest factor of a slow machine. A synced write usually takes a few
-/// milliseconds, so the largest factor is a disk that stands still.
-const FACTORS: (u32, u32) = (2, 10_000);
+/// The smallest and the largest slowdown factor of a machine. A synced write normally takes a few milliseconds, so the
+/// largest factor amounts to a stalled disk.
+const FACTOR_RANGE: (u32, u32) = (2, 10_000);
 
 impl ScenarioValidator<'_> {
     pub(super) fn fault(&mut self, fault: &Fault, phase: Span, path: &Path) {
@@ -30,7 +30,7 @@ impl ScenarioValidator<'_> {
                 "set an interval greater than zero",
             );
         }
-        if fault.verb.is_of_operator() && self.scenario.orchestrator.safeguards.is_none() {
+        if fault.verb.is_operator_action() && self.scenario.orchestrator.safeguards.is_none() {
             let message = "this fault needs an orchestrator with safeguards";
             let fix = "add `orchestrator: { safeguards: {} }` to the scenario";
             self.error("fault-incomplete", path, message, fix);
@@ -41,16 +41,16 @@ impl ScenarioValidator<'_> {
         let sides = fault.between.iter().enumerate();
         for (index, target) in sides {
             self.target(target, &path.field("between").index(index));
-            self.target_workload(fault, target, &path.field("between").index(index));
+            self.check_target_workload(fault, target, &path.field("between").index(index));
         }
         if let Some(target) = &fault.target {
             self.target(target, &path.field("where"));
-            self.target_workload(fault, target, &path.field("where"));
+            self.check_target_workload(fault, target, &path.field("where"));
         }
-        self.check_that_it_hits(fault, path);
+        self.check_has_target(fault, path);
     }
 
-    /// A fault that outlasts its phase ends when a later one begins.
+    /// Requires `lastsUntil` to name a later phase, at whose start the fault ends.
     pub(super) fn later_phase(&mut self, fault: &Fault, phase: usize, path: &Path) {
         let Some(until) = &fault.lasts_until else {
             return;
@@ -63,7 +63,6 @@ impl ScenarioValidator<'_> {
         }
     }
 
-    /// The fields that each fault requires.
     fn check_required_fields(&mut self, fault: &Fault, path: &Path) {
         use FaultVerb::{CertificateExpire, ProcessKill, ProcessPause};
         if matches!(fault.verb, ProcessKill | ProcessPause | CertificateExpire) {
@@ -76,7 +75,7 @@ impl ScenarioValidator<'_> {
     }
 
     fn check_factor(&mut self, fault: &Fault, path: &Path) {
-        let (least, most) = FACTORS;
+        let (least, most) = FACTOR_RANGE;
         let Some(factor) = fault.factor.filter(|it| !(least..=most).contains(it)) else {
             return;
         };
@@ -105,7 +104,7 @@ impl ScenarioValidator<'_> {
         }
     }
 
-    /// A fault of a process needs its name and a target; a killed process has no duration.
+    /// A process fault needs a process name and a target. A fault that kills a process must have no duration.
     fn process(&mut self, fault: &Fault, path: &Path) {
         let Some(process) = fault.process else {
             let message = "this fault needs a `process`";
@@ -180,7 +179,7 @@ impl ScenarioValidator<'_> {
     }
 }
 
-/// Whether a fault has the fields that it requires, and what to say if not. Those of processes have their own rule.
+/// Whether a fault has its required fields, and the error message if not. Process faults have their own rule.
 fn required_fields(fault: &Fault) -> (bool, &'static str) {
     let provider = fault.target.iter().any(|it| it.provider.is_some());
     match fault.verb {

@@ -1,4 +1,4 @@
-//! Scenarios whose runs would overflow, exhaust the memory or never end.
+//! Rejects scenarios whose runs would overflow, exhaust memory or never finish.
 //!
 //! A run needs about 10 MB for each simulated hour, and 50 MB for a million requests.
 
@@ -12,10 +12,10 @@ use quorate_validate::limits::{
 use quorate_world::fault::Fault;
 
 const SEEDS_MAX: u32 = 1_000_000;
-/// The most time that is simulated in full: a week.
+/// The longest time that is simulated without skipping: a week.
 const SIMULATED_MAX: Duration = Duration(WAIT_MAX.0.times(7));
-/// What is simulated at least of a phase whose quiet time is skipped.
-const BUSY: Span = Span::from_secs(600);
+/// The minimum simulated time of a phase whose quiet time is skipped.
+const BUSY_TIME_MIN: Span = Span::from_secs(600);
 const REQUESTS_MAX: u64 = 30_000_000;
 const RATE_MAX: Rate = Rate(100_000 * 1_000);
 const REPETITIONS_MAX: u64 = 10_000;
@@ -24,9 +24,9 @@ const INTERVAL_MIN: Duration = Duration(Span::from_ms(100));
 pub(super) fn validate(scenario: &Scenario, found: &mut Vec<Finding>) {
     let (mut check, root) = (LimitCheck(found), Path::root());
     check.at_most((&root, "seeds"), scenario.seeds, SEEDS_MAX);
-    // `--seeds` may ask for more than the scenario.
-    let last_first = u64::MAX - u64::from(SEEDS_MAX);
-    check.at_most((&root, "firstSeed"), scenario.first_seed, last_first);
+    // `--seeds` can request more seeds than the scenario does.
+    let first_seed_max = u64::MAX - u64::from(SEEDS_MAX);
+    check.at_most((&root, "firstSeed"), scenario.first_seed, first_seed_max);
     let interval = scenario.orchestrator.interval;
     check.interval(&root.field("orchestrator"), interval, INTERVAL_MIN);
     check.at_most((&root, "podWork"), scenario.pod_work, WAIT_MAX);
@@ -35,40 +35,46 @@ pub(super) fn validate(scenario: &Scenario, found: &mut Vec<Finding>) {
         check.at_most((&path, "rtt"), known.rtt, RTT_MAX);
     }
     for (at, one) in scenario.clients.iter().enumerate() {
-        clients(&mut check, one, &root.field("clients").index(at));
+        check_clients(&mut check, one, &root.field("clients").index(at));
     }
     for (at, one) in scenario.phases.iter().enumerate() {
-        phase(&mut check, one, &root.field("phases").index(at));
+        check_phase(&mut check, one, &root.field("phases").index(at));
     }
-    whole_run(&mut check, scenario);
+    check_whole_run(&mut check, scenario);
 }
 
 fn attempts(clients: &Clients) -> u64 {
     1 + clients.retries.map_or(0, |retries| retries.times.into())
 }
 
-fn clients(check: &mut LimitCheck<'_>, clients: &Clients, path: &Path) {
-    check.at_most((path, "rate"), clients.rate, RATE_MAX);
-    check.at_most((path, "rtt"), clients.rtt, RTT_MAX);
-    check.at_most((path, "work"), clients.work, WAIT_MAX);
-    check.at_most((path, "connectTimeout"), clients.connect_timeout, WAIT_MAX);
-    // A run ends when its last request has ended, with all its attempts.
-    let each = Duration(Span::from_secs(WAIT_MAX.0.as_secs() / attempts(clients)));
-    check.at_most((path, "timeout"), clients.timeout, each);
-    let backoff = clients.retries.map(|retries| retries.backoff);
-    check.at_most((&path.field("retries"), "backoff"), backoff, each);
+fn check_clients(check: &mut LimitCheck<'_>, check_clients: &Clients, path: &Path) {
+    check.at_most((path, "rate"), check_clients.rate, RATE_MAX);
+    check.at_most((path, "rtt"), check_clients.rtt, RTT_MAX);
+    check.at_most((path, "work"), check_clients.work, WAIT_MAX);
+    check.at_most(
+        (path, "connectTimeout"),
+        check_clients.connect_timeout,
+        WAIT_MAX,
+    );
+    // A run finishes only after all attempts of its last request.
+    let attempt_max = Duration(Span::from_secs(
+        WAIT_MAX.0.as_secs() / attempts(check_clients),
+    ));
+    check.at_most((path, "timeout"), check_clients.timeout, attempt_max);
+    let backoff = check_clients.retries.map(|retries| retries.backoff);
+    check.at_most((&path.field("retries"), "backoff"), backoff, attempt_max);
 }
 
-fn phase(check: &mut LimitCheck<'_>, phase: &ScenarioPhase, path: &Path) {
-    for (at, one) in phase.faults.iter().enumerate() {
+fn check_phase(check: &mut LimitCheck<'_>, check_phase: &ScenarioPhase, path: &Path) {
+    for (at, one) in check_phase.faults.iter().enumerate() {
         fault(
             check,
             one,
-            phase.duration.0,
+            check_phase.duration.0,
             &path.field("faults").index(at),
         );
     }
-    for (at, change) in phase.changes.iter().enumerate() {
+    for (at, change) in check_phase.changes.iter().enumerate() {
         let path = path.field("changes").index(at);
         let pods = change.scale.as_ref().map(|to| u64::from(to.replicas));
         check.at_most((&path.field("scale"), "replicas"), pods, PODS_MAX);
@@ -88,12 +94,12 @@ fn fault(check: &mut LimitCheck<'_>, fault: &Fault, phase: Span, path: &Path) {
     check.total(&path.field("every"), times, REPETITIONS_MAX);
 }
 
-fn whole_run(check: &mut LimitCheck<'_>, scenario: &Scenario) {
+fn check_whole_run(check: &mut LimitCheck<'_>, scenario: &Scenario) {
     let (mut whole, mut simulated) = (Span::ZERO, Span::ZERO);
     for phase in &scenario.phases {
         whole += phase.duration.0;
         simulated += if phase.skip_quiet_time {
-            phase.duration.0.min(BUSY)
+            phase.duration.0.min(BUSY_TIME_MIN)
         } else {
             phase.duration.0
         };
@@ -106,7 +112,7 @@ fn whole_run(check: &mut LimitCheck<'_>, scenario: &Scenario) {
         return check.0.push(finding.fix(fix));
     }
     check.at_most((&root, "phases"), Duration(whole), DURATION_MAX);
-    // A rate that is too high by itself has an error of its own.
+    // A rate above `RATE_MAX` is already reported as a separate error.
     let clients = scenario.clients.iter().filter(|one| one.rate <= RATE_MAX);
     let requests = clients.map(|one| one.rate.0 * simulated.as_secs() / 1_000 * attempts(one));
     let requests = (requests.sum(), "requests in a run, with their retries,");
@@ -121,8 +127,8 @@ mod tests {
 
     const CLUSTER: &str = include_str!("../../../../../scenarios/manifests/three-clouds.yaml");
 
-    /// The places of the findings, with more fields for the scenario, its clients and its phase.
-    fn found(top: &str, clients: &str, phase: &str) -> Vec<String> {
+    /// Returns the paths of the findings, given extra fields for the scenario, its clients and its phase.
+    fn finding_paths(top: &str, clients: &str, phase: &str) -> Vec<String> {
         let text = format!(
             "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m, {top}
               clients: [{{name: c, through: web/https, {clients}}}],
@@ -142,12 +148,16 @@ mod tests {
             ("rate: 50000/s", "for: 10m"),
             ("rate: 100/s", "for: 36500d, skipQuietTime: true"),
         ] {
-            assert_eq!(found("", clients, phase), [""; 0], "{clients} {phase}");
+            assert_eq!(
+                finding_paths("", clients, phase),
+                [""; 0],
+                "{clients} {phase}"
+            );
         }
     }
 
     #[test]
-    fn absurd_scenarios_are_refused_at_their_place() {
+    fn absurd_scenarios_are_refused_with_the_field_path() {
         for (top, place) in [
             ("seeds: 4000000000,", "seeds"),
             ("firstSeed: 18446744073709551615,", "firstSeed"),
@@ -157,7 +167,7 @@ mod tests {
                 "roundTrips[0].rtt",
             ),
         ] {
-            assert_eq!(found(top, "rate: 5/s", "for: 10m"), [place]);
+            assert_eq!(finding_paths(top, "rate: 5/s", "for: 10m"), [place]);
         }
         for (clients, place) in [
             ("rate: 1000000000/s", "clients[0].rate"),
@@ -169,7 +179,7 @@ mod tests {
                 "clients[0].retries.backoff",
             ),
         ] {
-            assert_eq!(found("", clients, "for: 10m"), [place]);
+            assert_eq!(finding_paths("", clients, "for: 10m"), [place]);
         }
         for (phase, place) in [
             ("for: 8d", "phases"),
@@ -187,7 +197,7 @@ mod tests {
                 "phases[0].changes[0].resize.nodes",
             ),
         ] {
-            assert_eq!(found("", "rate: 5/s", phase), [place]);
+            assert_eq!(finding_paths("", "rate: 5/s", phase), [place]);
         }
     }
 }

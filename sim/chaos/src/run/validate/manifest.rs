@@ -1,9 +1,9 @@
-//! Whether a manifest that no person wrote can be used.
+//! Checks whether a generated manifest is valid.
 
 use quorate_manifest::diagnostic::Severity;
 use quorate_manifest::manifest::{Manifest, Resilience};
 
-/// Whether a cluster with these objectives has no errors.
+/// Whether the manifest has no errors with these resilience objectives.
 pub(crate) fn is_valid_with(manifest: &Manifest, resilience: Resilience) -> bool {
     let mut tried = manifest.clone();
     tried.spec.resilience = resilience;
@@ -11,7 +11,7 @@ pub(crate) fn is_valid_with(manifest: &Manifest, resilience: Resilience) -> bool
     found.iter().all(|one| one.severity != Severity::Error)
 }
 
-/// Whether a cluster can be simulated: it may miss its own objectives.
+/// Whether the manifest is valid apart from its resilience objectives, which a simulated cluster may miss.
 pub(crate) fn can_be_simulated(manifest: &Manifest) -> bool {
     is_valid_with(manifest, Resilience::default())
 }

@@ -1,4 +1,4 @@
-//! Phases whose quiet time is skipped need some: no fault may last until their end.
+//! Validates `skipQuietTime`: the phase must have quiet time, so no fault may last until its end.
 
 use super::ScenarioValidator;
 use crate::scenario::ScenarioPhase;
@@ -6,13 +6,13 @@ use quorate_manifest::diagnostic::Path;
 use quorate_world::fault::Fault;
 
 impl ScenarioValidator<'_> {
-    pub(super) fn quiet_time(&mut self, phase: &ScenarioPhase, path: &Path) {
+    pub(super) fn check_quiet_time(&mut self, phase: &ScenarioPhase, path: &Path) {
         if phase.until.is_some() {
             let message = "a phase with `until` has no quiet time to skip";
             let fix = "remove `until` or `skipQuietTime`";
             self.error("no-quiet-time", &path.field("until"), message, fix);
         }
-        let endless = |fault: &Fault| fault.lasts() && fault.duration.is_none();
+        let endless = |fault: &Fault| fault.is_persistent() && fault.duration.is_none();
         let faults = phase.faults.iter().enumerate();
         for (number, _) in faults.filter(|(_, fault)| endless(fault)) {
             let message =
@@ -52,7 +52,7 @@ mod tests {
         assert!(found(&fault("do: node.destroy")).is_empty());
         assert_eq!(found(&fault("do: node.kill")), ["phases[0].faults[0]"]);
         assert_eq!(found("until: served"), ["phases[0].until"]);
-        // No maintenance window: nobody would reboot it.
+        // Without a maintenance window, the machine would never be rebooted.
         let asks = fault("do: node.reboot-required");
         assert_eq!(found(&asks), ["phases[0].faults[0]"]);
     }

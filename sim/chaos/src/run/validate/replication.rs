@@ -1,4 +1,4 @@
-//! Expectations about databases: the workload must be one, and lost writes need to be counted.
+//! Validates expectations about databases: the workload must replicate its data, and `lost-writes` needs a write rate.
 
 use super::ScenarioValidator;
 use crate::scenario::{Expectation, ScenarioMeasure};
@@ -6,7 +6,7 @@ use quorate_manifest::diagnostic::Path;
 use quorate_manifest::manifest::DataSet;
 
 impl ScenarioValidator<'_> {
-    pub(super) fn database(&mut self, expected: &Expectation, path: &Path) {
+    pub(super) fn check_database(&mut self, expected: &Expectation, path: &Path) {
         let path = path.field("of");
         let manifest = self.manifest;
         let workloads = &manifest.spec.workloads;
@@ -18,11 +18,11 @@ impl ScenarioValidator<'_> {
             let names: Vec<&str> = workloads.iter().map(|w| w.name.as_str()).collect();
             return self.require_known_name(&path, "workload", of, &names);
         };
-        let counts = |data: &DataSet| {
+        let is_measurable = |data: &DataSet| {
             data.replication.is_some()
                 && (data.writes.is_some() || expected.measure == ScenarioMeasure::Repair)
         };
-        if !workload.data.as_ref().is_some_and(counts) {
+        if !workload.data.as_ref().is_some_and(is_measurable) {
             let message = format!("the manifest does not say how `{of}` replicates its writes");
             let fix = "give the workload `data.replication` and `data.writes`";
             self.error("no-subject", &path, message, fix);
@@ -53,7 +53,7 @@ mod tests {
     }
 
     #[test]
-    fn measures_of_databases_need_one() {
+    fn database_measures_require_a_database() {
         let replicates = "replication: { lag: 0s, failover: 30s }";
         let counted = format!("{replicates}, writes: 9/s");
         let lost = "measure: lost-writes, atMost: 0";

@@ -1,8 +1,8 @@
-//! Whether a fault can hit anything: machines, names or an API that the manifest has. A run without
-//! its fault proves nothing, so such a fault is refused before.
+//! Checks that a fault targets machines, DNS records or an API of the manifest. A run in which the fault hits nothing
+//! proves nothing, so such a fault is rejected in advance.
 //!
-//! Which machines exist at that time is only known in the run: here growing pools have their largest
-//! size, and a zone that the manifest does not name may be any.
+//! Only the run knows which machines exist at the time of a fault. This check assumes that autoscaled pools have their
+//! maximum size, and that a pool without a zone matches any zone.
 
 use super::ScenarioValidator;
 use quorate_manifest::diagnostic::Path;
@@ -15,15 +15,15 @@ use std::collections::BTreeSet;
 
 const CODE: &str = "no-target";
 
-/// Machines, as pool and number.
+/// A set of machines, each identified by its pool and number.
 type Machines<'a> = BTreeSet<(&'a str, u32)>;
 
 impl ScenarioValidator<'_> {
-    /// Reports a fault that hits nothing in any run. Its fields are checked before.
-    pub(super) fn check_that_it_hits(&mut self, fault: &Fault, path: &Path) {
+    /// Reports a fault that cannot hit anything in any run. The fault's fields have already been validated.
+    pub(super) fn check_has_target(&mut self, fault: &Fault, path: &Path) {
         let mut changes = self.scenario.phases.iter().flat_map(|phase| &phase.changes);
         if changes.any(|change| change.apply.is_some()) {
-            return; // a manifest that is applied later may bring the target
+            return; // a manifest that is applied later may add the target
         }
         match fault.verb {
             FaultVerb::ProviderOutage
@@ -34,8 +34,8 @@ impl ScenarioValidator<'_> {
             | FaultVerb::Quota
             | FaultVerb::ApiLoginRefused
             | FaultVerb::WrongAccount
-            | FaultVerb::StockOut => self.provider_is_used(fault, path),
-            FaultVerb::DnsOutage => self.provider_has_names(fault, path),
+            | FaultVerb::StockOut => self.check_provider_is_used(fault, path),
+            FaultVerb::DnsOutage => self.check_provider_serves_dns(fault, path),
             FaultVerb::ProcessKill | FaultVerb::ProcessPause
                 if fault.process == Some(FaultProcess::NameServer) => {}
             FaultVerb::RebootRequired if self.manifest.spec.maintenance.is_none() => {
@@ -59,15 +59,15 @@ impl ScenarioValidator<'_> {
             | FaultVerb::LoginRefused
             | FaultVerb::SshDown
             | FaultVerb::DropPool
-            | FaultVerb::Loss => self.targets_have_machines(fault, path),
+            | FaultVerb::Loss => self.check_targets_match(fault, path),
             FaultVerb::DiskSlow => {
                 let message = "no machine with an etcd member matches this target, and only etcd waits for \
                      synced writes";
-                self.targets_run(fault, FaultProcess::Etcd, path, message);
+                self.check_target_runs(fault, FaultProcess::Etcd, path, message);
             }
             FaultVerb::PodsPartition | FaultVerb::NoForwarding => {
                 let message = "no node matches this target, and only nodes run pods";
-                self.targets_run(fault, FaultProcess::Kubelet, path, message);
+                self.check_target_runs(fault, FaultProcess::Kubelet, path, message);
             }
             FaultVerb::PodKill
             | FaultVerb::OrchestratorCrash
@@ -79,19 +79,19 @@ impl ScenarioValidator<'_> {
         }
     }
 
-    /// The provider of a fault, if the manifest has it.
+    /// Returns the target's provider, if the manifest has it.
     fn provider_of(&self, target: &FaultTarget) -> Option<&Provider> {
         let name = target.provider.as_ref()?;
         let mut providers = self.manifest.spec.providers.iter();
         providers.find(|provider| provider.name == *name)
     }
 
-    fn serves_names(&self, provider: &str) -> bool {
+    fn serves_dns(&self, provider: &str) -> bool {
         let mut names = self.manifest.spec.dns.iter();
         names.any(|dns| dns.provider == provider)
     }
 
-    fn provider_is_used(&mut self, fault: &Fault, path: &Path) {
+    fn check_provider_is_used(&mut self, fault: &Fault, path: &Path) {
         let target = fault.target.clone().unwrap_or_default();
         let Some(provider) = self.provider_of(&target) else {
             return;
@@ -99,10 +99,10 @@ impl ScenarioValidator<'_> {
         let (name, kind) = (provider.name.clone(), provider.kind);
         let (_, data) = fault.planes_down();
         let only_api = fault.verb != FaultVerb::ProviderOutage || !data;
-        let makes_machines = matches!(fault.verb, FaultVerb::Quota | FaultVerb::StockOut);
+        let affects_creation = matches!(fault.verb, FaultVerb::Quota | FaultVerb::StockOut);
         let has_machines = !self.machines(&target).is_empty();
-        let whole = target.region.is_none() && target.zone.is_none();
-        let has_names = whole && !makes_machines && self.serves_names(&name);
+        let is_whole_provider = target.region.is_none() && target.zone.is_none();
+        let has_dns = is_whole_provider && !affects_creation && self.serves_dns(&name);
         let area = OutageArea::new(&name, target.region.as_deref(), target.zone.as_deref());
         let has_services = !only_api
             && !LostServices::within(&self.manifest.spec, [&area])
@@ -113,20 +113,20 @@ impl ScenarioValidator<'_> {
             let message = format!("`{name}` has no API, because it consists of existing hosts");
             let fix = "name another provider, or target the machines: `do: node.kill`";
             self.error(CODE, &path, message, fix);
-        } else if !has_machines && !has_names && !has_services {
-            let what = if makes_machines { "machines" } else { "part" };
+        } else if !has_machines && !has_dns && !has_services {
+            let what = if affects_creation { "machines" } else { "part" };
             let message = format!("this location of `{name}` has no {what} of the cluster");
             let fix = "name a provider, region and zone that the manifest uses";
             self.error(CODE, &path, message, fix);
         }
     }
 
-    fn provider_has_names(&mut self, fault: &Fault, path: &Path) {
+    fn check_provider_serves_dns(&mut self, fault: &Fault, path: &Path) {
         let target = fault.target.clone().unwrap_or_default();
         let Some(name) = self.provider_of(&target).map(|known| known.name.clone()) else {
             return;
         };
-        if !self.serves_names(&name) {
+        if !self.serves_dns(&name) {
             let fix = match self.manifest.spec.dns.first() {
                 None => "remove the fault: the manifest has no DNS records".to_owned(),
                 Some(dns) => format!("name the provider that serves them: `{}`", dns.provider),
@@ -136,7 +136,7 @@ impl ScenarioValidator<'_> {
         }
     }
 
-    fn targets_have_machines(&mut self, fault: &Fault, path: &Path) {
+    fn check_targets_match(&mut self, fault: &Fault, path: &Path) {
         let sides = fault.between.iter().enumerate();
         let sides = sides.map(|(index, side)| (side, path.field("between").index(index)));
         let one = fault
@@ -148,9 +148,9 @@ impl ScenarioValidator<'_> {
             if hits || !self.is_known(target) {
                 continue;
             }
-            let names = target.provider.as_deref();
-            let names = names.filter(|provider| self.serves_names(provider));
-            let fix = match names {
+            let dns_provider = target.provider.as_deref();
+            let dns_provider = dns_provider.filter(|provider| self.serves_dns(provider));
+            let fix = match dns_provider {
                 Some(_) => "a DNS provider has no machines: use `do: dns.outage`",
                 None => "use values that match a machine in the manifest, or remove some fields",
             };
@@ -158,7 +158,7 @@ impl ScenarioValidator<'_> {
             self.error(CODE, &path, message, fix);
         }
         if let [first, second] = fault.between.as_slice()
-            && self.takes_all(first, second)
+            && self.selects_all(first, second)
         {
             let message = "every machine of the second side is on the first side, too";
             let fix = "name other machines, or let the first side `pick` some of them: `minority`";
@@ -166,36 +166,44 @@ impl ScenarioValidator<'_> {
         }
     }
 
-    /// Whether a fault of the network hits clients near the region that its target names.
+    /// Whether a network fault hits clients that are near the target's region.
     fn hits_clients(&self, fault: &Fault, target: &FaultTarget) -> bool {
         let network = [FaultVerb::Partition, FaultVerb::Delay, FaultVerb::Loss];
-        let mut places = self
+        let mut locations = self
             .scenario
             .clients
             .iter()
             .filter_map(|clients| clients.near.as_ref());
         network.contains(&fault.verb)
-            && places.any(|place| target.covers_region((place.kind, &place.region), self.manifest))
+            && locations
+                .any(|place| target.covers_region((place.kind, &place.region), self.manifest))
     }
 
-    /// Reports a target that has machines, but none that runs this process.
-    fn targets_run(&mut self, fault: &Fault, process: FaultProcess, path: &Path, message: &str) {
+    /// Reports a target that matches no machine that runs `process`.
+    fn check_target_runs(
+        &mut self,
+        fault: &Fault,
+        process: FaultProcess,
+        path: &Path,
+        message: &str,
+    ) {
         let target = fault.target.clone().unwrap_or_default();
         let pools = self.manifest.spec.node_pools.iter();
-        let mut matching = pools.filter(|pool| numbers(pool).any(|n| may_match(&target, pool, n)));
+        let mut matching =
+            pools.filter(|pool| machine_numbers(pool).any(|n| may_match(&target, pool, n)));
         let runs = |pool: &NodePool| pool.roles.iter().any(|role| process.runs_on(*role));
-        let (any, able) = (self.machines(&target).len(), matching.any(runs));
-        if any == 0 {
-            self.targets_have_machines(fault, path);
-        } else if !able {
+        let (count, runs_process) = (self.machines(&target).len(), matching.any(runs));
+        if count == 0 {
+            self.check_targets_match(fault, path);
+        } else if !runs_process {
             let fix = "name other machines, or remove fields to match more machines";
             self.error(CODE, &path.field("where"), message, fix);
         }
     }
 
-    /// Whether the first side takes every machine that the second side matches: a machine that
-    /// matches both belongs to the first.
-    fn takes_all(&self, first: &FaultTarget, second: &FaultTarget) -> bool {
+    /// Whether the first side selects every machine that the second side matches. A machine that matches both sides
+    /// belongs to the first.
+    fn selects_all(&self, first: &FaultTarget, second: &FaultTarget) -> bool {
         let (taken, all) = (self.machines(first), self.machines(second));
         let picks_all = match first.pick {
             TargetPick::All => true,
@@ -212,7 +220,7 @@ impl ScenarioValidator<'_> {
             && all.is_subset(&taken)
     }
 
-    /// Whether a target's provider and pool exist: if not, that is reported already.
+    /// Whether the target's provider and pool exist. Unknown names have already been reported.
     fn is_known(&self, target: &FaultTarget) -> bool {
         let mut pools = self.manifest.spec.node_pools.iter();
         let pool = target.pool.as_ref();
@@ -220,11 +228,11 @@ impl ScenarioValidator<'_> {
             && pool.is_none_or(|name| pools.any(|pool| pool.name == *name))
     }
 
-    /// Machines that a target may match, however many it picks.
+    /// Returns the machines that a target can match, regardless of how many it picks.
     fn machines(&self, target: &FaultTarget) -> Machines<'_> {
         let pools = self.manifest.spec.node_pools.iter();
         let machines = pools.flat_map(|pool| {
-            let matching = numbers(pool).filter(|number| may_match(target, pool, *number));
+            let matching = machine_numbers(pool).filter(|number| may_match(target, pool, *number));
             let matching: Vec<u32> = matching.collect();
             matching
                 .into_iter()
@@ -234,14 +242,14 @@ impl ScenarioValidator<'_> {
     }
 }
 
-fn numbers(pool: &NodePool) -> impl Iterator<Item = u32> {
+fn machine_numbers(pool: &NodePool) -> impl Iterator<Item = u32> {
     let hosts: Vec<u32> = pool.numbered_hosts().map(|(number, _)| number).collect();
-    let made = if hosts.is_empty() {
+    let created = if hosts.is_empty() {
         pool.node_range().1 as u32
     } else {
         0
     };
-    hosts.into_iter().chain(1..=made)
+    hosts.into_iter().chain(1..=created)
 }
 
 fn may_match(target: &FaultTarget, pool: &NodePool, number: u32) -> bool {

@@ -1,4 +1,4 @@
-//! Clients and faults that aim at a workload.
+//! Validates clients and faults that target a workload.
 
 use super::ScenarioValidator;
 use crate::scenario::Clients;
@@ -14,7 +14,7 @@ impl<'a> ScenarioValidator<'a> {
         all.iter().find(|it| it.name == name)
     }
 
-    pub(super) fn asked_workload(&mut self, clients: &Clients, path: &Path) {
+    pub(super) fn check_client_workload(&mut self, clients: &Clients, path: &Path) {
         let named = clients.workload.as_ref();
         let Some(workload) = named.and_then(|name| self.known_workload(name, path)) else {
             return;
@@ -30,7 +30,12 @@ impl<'a> ScenarioValidator<'a> {
         }
     }
 
-    pub(super) fn target_workload(&mut self, fault: &Fault, target: &FaultTarget, path: &Path) {
+    pub(super) fn check_target_workload(
+        &mut self,
+        fault: &Fault,
+        target: &FaultTarget,
+        path: &Path,
+    ) {
         let Some(name) = &target.workload else {
             if target.pick == TargetPick::Primary {
                 let fix = "name the database in `workload`; for etcd, use `pick: leader`";
@@ -84,7 +89,7 @@ mod tests {
 
     const CLUSTER: &str = include_str!("../../../../../scenarios/manifests/two-coasts.yaml");
 
-    fn places(clients: Value, faults: Value) -> Vec<String> {
+    fn finding_paths(clients: Value, faults: Value) -> Vec<String> {
         let scenario = serde_json::from_value(json!({
             "apiVersion": "quorate.dev/v1", "kind": "Scenario", "name": "s", "manifest": "m",
             "clients": clients, "phases": [{"name": "p", "for": "1m", "faults": faults}],
@@ -99,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn fault_aims_only_at_what_a_workload_has() {
+    fn fault_target_must_fit_its_workload() {
         for (verb, target, field) in [
             (
                 "pod.kill",
@@ -125,18 +130,18 @@ mod tests {
                 Some(".where.workload"),
             ),
         ] {
-            let found = places(json!([]), json!([{"do": verb, "where": target}]));
+            let found = finding_paths(json!([]), json!([{"do": verb, "where": target}]));
             let expected = field.map(|field| format!("phases[0].faults[0]{field}"));
             assert_eq!(found, Vec::from_iter(expected), "{verb} {target}");
         }
     }
 
     #[test]
-    fn clients_ask_for_a_workload_behind_their_role() {
+    fn clients_must_call_a_workload_behind_their_listener() {
         let asking = |workload: &str| {
             let users =
                 json!({"name": "a", "through": "web/https", "rate": "1/s", "workload": workload});
-            places(json!([users]), json!([]))
+            finding_paths(json!([users]), json!([]))
         };
         assert!(asking("web").is_empty());
         assert_eq!(asking("mysql"), ["clients[0].workload"]);

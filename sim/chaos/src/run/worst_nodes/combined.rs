@@ -1,13 +1,16 @@
-//! One outcome for the losses of several nodes: that of the worst, with the problems of all. Otherwise a problem that
-//! a baseline accepts would hide those on other nodes.
+//! Combines the runs for several lost nodes into one outcome: the worst run, with the problems of all runs. Otherwise a
+//! problem that a baseline accepts would hide problems on other nodes.
 
 use crate::outcome::{AffectedWorkload, ExpectationOutcome, MeasureUnit, RunOutcome, Verdict};
 use crate::run::evaluate::expectation_of;
 use crate::scenario::Scenario;
 use std::cmp::Reverse;
 
-/// Each run comes with the name of its node. None without runs.
-pub(super) fn of(mut runs: Vec<(&str, RunOutcome)>, scenario: &Scenario) -> Option<RunOutcome> {
+/// Combines runs, each paired with the name of its lost node. Returns `None` if there are no runs.
+pub(super) fn combine(
+    mut runs: Vec<(&str, RunOutcome)>,
+    scenario: &Scenario,
+) -> Option<RunOutcome> {
     runs.sort_by_key(|(_, run)| Reverse((run.verdict, longest_outage(run, scenario))));
     let names: Vec<&str> = runs.iter().map(|(name, _)| *name).collect();
     let mut runs = runs.into_iter();
@@ -33,7 +36,7 @@ fn longest_outage(run: &RunOutcome, scenario: &Scenario) -> Option<u64> {
     expected.map(|it| severity(it).1).max()
 }
 
-/// The worst is the greatest. An event that never happened is later than any other.
+/// A sort key that is greater for worse outcomes. An event that never happened counts as the latest.
 fn severity(outcome: &ExpectationOutcome) -> (Verdict, u64) {
     let value = outcome.value.map(|value| match outcome.unit {
         MeasureUnit::Share => u64::MAX - value,

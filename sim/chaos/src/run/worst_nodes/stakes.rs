@@ -1,6 +1,6 @@
-//! What is at stake on each node, and a few nodes that include the worst one for each stake.
+//! Finds the stakes of each node (what its loss interrupts), and a few nodes that include the worst for each stake.
 
-use crate::run::forecast::{LossForecast, WorkloadHarm, machine_name};
+use crate::run::forecast::{LossForecast, WorkloadImpact, machine_name};
 use quorate_manifest::manifest::{Manifest, Workload};
 use quorate_model::domains::mesh_relay_nodes;
 use quorate_model::topology::Topology;
@@ -11,53 +11,53 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Something that the loss of a node can interrupt. The evaluator knows only the last kind.
+/// Something that the loss of a node can interrupt. The evaluator knows only `Workload`.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Stake {
-    /// The volumes of one workload or of Ceph, if they have no replica to spare.
+    /// The volumes of one workload or of Ceph, if they have no spare replica.
     Volumes(String),
     /// The primary of this database.
     Primary(String),
     /// The traffic that this node relays.
     Relay(String),
     EtcdLeader,
-    /// The workload at this index, if it is down or its clients notice.
+    /// The workload at this index, if it goes down or its clients are affected.
     Workload(usize),
 }
 
-/// The nodes to simulate, the worst first, each with the greatest harm that it stands for.
+/// Returns the nodes to simulate, worst first, each with the greatest impact for which it was selected.
 pub(super) fn worst_nodes(
     world: &SimWorld,
     manifest: &Arc<Manifest>,
     candidates: &BTreeSet<String>,
     forecast: &mut LossForecast<'_>,
-) -> Vec<(String, WorkloadHarm)> {
+) -> Vec<(String, WorkloadImpact)> {
     let all = &manifest.spec.workloads;
     let is_used = |workload: &Workload| {
         let mut entries = all.iter().filter(|it| it.traffic.is_some());
         entries.any(|entry| entry.reaches(all, |it| it.name == workload.name))
     };
     let used: Vec<bool> = all.iter().map(is_used).collect();
-    let mut harms = BTreeMap::<Stake, BTreeMap<&str, WorkloadHarm>>::new();
+    let mut impacts = BTreeMap::<Stake, BTreeMap<&str, WorkloadImpact>>::new();
     for node in candidates {
-        for (at, harm) in forecast.harms(node) {
-            if harm.outage.is_some() || used[at] {
-                let known = harms.entry(Stake::Workload(at)).or_default();
-                known.insert(node, harm);
+        for (at, impact) in forecast.impacts(node) {
+            if impact.outage.is_some() || used[at] {
+                let known = impacts.entry(Stake::Workload(at)).or_default();
+                known.insert(node, impact);
             }
         }
     }
-    for (stake, node) in duties(world).into_iter().chain(relays(manifest)) {
+    for (stake, node) in critical_machines(world).into_iter().chain(relays(manifest)) {
         if let Some(node) = candidates.get(&node) {
-            let known = harms.entry(stake).or_default();
-            known.insert(node, WorkloadHarm::default());
+            let known = impacts.entry(stake).or_default();
+            known.insert(node, WorkloadImpact::default());
         }
     }
-    cover(harms.into_values())
+    cover(impacts.into_values())
 }
 
-/// The machines with the etcd leader, with primaries, and with replicas that a volume cannot spare.
-fn duties(world: &SimWorld) -> Vec<(Stake, String)> {
+/// Returns the machines that host the etcd leader, a database primary, or a replica that its volume cannot spare.
+fn critical_machines(world: &SimWorld) -> Vec<(Stake, String)> {
     let facts = world.facts(&[], None).into_iter();
     let leaders = facts.filter_map(|fact| match fact {
         ClusterFact::Member(machine, MemberState::Leader) => Some((Stake::EtcdLeader, machine)),
@@ -69,11 +69,11 @@ fn duties(world: &SimWorld) -> Vec<(Stake, String)> {
     let leaders = leaders.map(|(stake, machine)| (stake, world.machine_label(machine).to_owned()));
     let mut duties: Vec<(Stake, String)> = leaders.collect();
     for volume in world.data_view().volumes {
-        if volume.copies.len() <= volume.needed.max(1) as usize {
+        if volume.replicas.len() <= volume.needed.max(1) as usize {
             // The claims of a workload differ only in their last number.
             let owner = volume.claims.first().and_then(|it| it.rsplit_once('-'));
             let owner = owner.map_or(volume.name.as_str(), |(owner, _)| owner);
-            duties.extend(volume.copies.iter().map(|copy| {
+            duties.extend(volume.replicas.iter().map(|copy| {
                 let machine = machine_name(copy.machine.as_str());
                 (Stake::Volumes(owner.to_owned()), machine.to_owned())
             }));
@@ -87,29 +87,29 @@ fn relays(manifest: &Arc<Manifest>) -> Vec<(Stake, String)> {
         return Vec::new();
     };
     let pairs = mesh_relay_nodes(&topology).into_iter();
-    let names = pairs.map(|it| machine_name(topology.nodes[it.hub].id.as_str()));
+    let names = pairs.map(|it| machine_name(topology.nodes[it.relay_node].id.as_str()));
     let relays = names.map(|name| (Stake::Relay(name.to_owned()), name.to_owned()));
     relays.collect()
 }
 
-/// Takes, for the worst stake that is left, that one of its worst nodes which is also the worst for most others.
+/// A greedy set cover: for the worst remaining stake, selects the worst node that also covers most other stakes.
 fn cover<'a>(
-    stakes: impl Iterator<Item = BTreeMap<&'a str, WorkloadHarm>>,
-) -> Vec<(String, WorkloadHarm)> {
-    let left = stakes.filter_map(|mut harms| {
-        let worst = harms.values().max()?.clone();
-        harms.retain(|_, harm| *harm == worst);
-        Some((worst, BTreeSet::from_iter(harms.into_keys())))
+    stakes: impl Iterator<Item = BTreeMap<&'a str, WorkloadImpact>>,
+) -> Vec<(String, WorkloadImpact)> {
+    let remaining = stakes.filter_map(|mut impacts| {
+        let worst = impacts.values().max()?.clone();
+        impacts.retain(|_, impact| *impact == worst);
+        Some((worst, BTreeSet::from_iter(impacts.into_keys())))
     });
-    let mut left: Vec<(WorkloadHarm, BTreeSet<&str>)> = left.collect();
-    left.sort_by(|one, other| other.0.cmp(&one.0));
+    let mut remaining: Vec<(WorkloadImpact, BTreeSet<&str>)> = remaining.collect();
+    remaining.sort_by(|one, other| other.0.cmp(&one.0));
     let mut chosen = Vec::new();
-    while let Some((harm, nodes)) = left.first() {
-        let covered = |node: &&str| left.iter().filter(|it| it.1.contains(node)).count();
+    while let Some((impact, nodes)) = remaining.first() {
+        let covered = |node: &&str| remaining.iter().filter(|it| it.1.contains(node)).count();
         let best = nodes.iter().copied().min_by_key(|it| Reverse(covered(it)));
         let best = best.expect("some node has the worst harm");
-        chosen.push((best.to_owned(), harm.clone()));
-        left.retain(|(_, nodes)| !nodes.contains(best));
+        chosen.push((best.to_owned(), impact.clone()));
+        remaining.retain(|(_, nodes)| !nodes.contains(best));
     }
     chosen
 }
@@ -117,17 +117,17 @@ fn cover<'a>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_impact::evaluator::Fate;
+    use quorate_impact::evaluator::PodOutcome;
     use quorate_manifest::time::Span;
 
     #[test]
     fn each_stake_gets_one_of_its_worst_nodes_and_the_longest_outage_comes_first() {
         let stake = |outages: &[(&'static str, u64)]| {
-            let harm = |seconds| WorkloadHarm {
-                outage: Some(Fate::Back(Span::from_secs(seconds))),
+            let impact = |seconds| WorkloadImpact {
+                outage: Some(PodOutcome::Recovers(Span::from_secs(seconds))),
                 pods: 1,
             };
-            BTreeMap::from_iter(outages.iter().map(|(node, it)| (*node, harm(*it))))
+            BTreeMap::from_iter(outages.iter().map(|(node, it)| (*node, impact(*it))))
         };
         let stakes = [
             stake(&[("a/1", 10), ("a/2", 20)]),

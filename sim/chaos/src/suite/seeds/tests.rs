@@ -1,4 +1,4 @@
-//! Each reason for more seeds, beside runs that need none.
+//! Tests of each reason for more seeds, and of runs that need no more.
 
 use super::*;
 use crate::outcome::{AffectedWorkload, Verdict};

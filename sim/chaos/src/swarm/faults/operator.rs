@@ -1,10 +1,10 @@
-//! Random mistakes of an operator, and logins that fail.
+//! Random operator mistakes and login failures.
 
 use super::FaultDraws;
 use quorate_manifest::manifest::Role;
 use serde_json::{Value, json};
 
-/// The file of `quorate run` loses a pool without members of etcd.
+/// Removes a pool without etcd members from the manifest file of `quorate run`.
 pub(super) fn wrong_manifest(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let pools = draws.world.manifest().spec.node_pools.iter();
     let pools = pools.filter(|it| it.hosts.is_empty() && !it.roles.contains(&Role::ControlPlane));
@@ -12,7 +12,7 @@ pub(super) fn wrong_manifest(draws: &mut FaultDraws<'_>) -> Option<Value> {
     Some(json!({"do": "operator.drop-pool", "where": {"pool": pool.name}}))
 }
 
-/// Ctrl-C, a second command, or one with an old state.
+/// Draws Ctrl-C, a second command, or a command with an outdated state.
 pub(super) fn command(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let verbs = [
         "operator.interrupt",
@@ -23,13 +23,13 @@ pub(super) fn command(draws: &mut FaultDraws<'_>) -> Option<Value> {
     Some(json!({"do": draws.pick(&verbs)?}))
 }
 
-/// Credentials expire, or are those of another account.
+/// Credentials expire, or belong to another account.
 pub(super) fn credentials(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let verb = draws.pick(&["provider.login-refused", "operator.wrong-account"])?;
     Some(json!({"do": verb, "where": draws.cloud()?}))
 }
 
-/// Machines run, and Quorate cannot log in to them.
+/// Machines keep running, but Quorate cannot log in to them.
 pub(super) fn broken_login(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let verb = draws.pick(&["node.login-refused", "node.ssh-down"])?;
     let target = if draws.rng.chance(0.8) {

@@ -4,8 +4,8 @@ use super::FaultDraws;
 use crate::swarm::storage::created_pools;
 use serde_json::{Value, json};
 
-/// Workers are off, hang or are cut off: one, most or all of them, also those that an operation adds.
-pub(super) fn silent_workers(draws: &mut FaultDraws<'_>) -> Option<Value> {
+/// One, most or all workers are powered off, hang or are partitioned, including workers that an operation adds.
+pub(super) fn unreachable_workers(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let verbs = [
         "node.kill",
         "node.stop",
@@ -24,8 +24,8 @@ pub(super) fn lost_worker(draws: &mut FaultDraws<'_>) -> Option<Value> {
     Some(json!({"do": "node.destroy", "where": {"pool": pool.name, "pick": "one"}}))
 }
 
-/// A worker runs, and a part of it does not work: Kubernetes and the storage see different things.
-pub(super) fn sick_worker(draws: &mut FaultDraws<'_>) -> Option<Value> {
+/// A worker runs but fails partially, so that Kubernetes and the storage system disagree about its health.
+pub(super) fn degraded_worker(draws: &mut FaultDraws<'_>) -> Option<Value> {
     let target = json!({"role": "worker", "pick": "one"});
     Some(if draws.rng.chance(0.5) {
         json!({"do": "pods.partition", "where": target})

@@ -15,8 +15,8 @@ fn three_replicas() -> Manifest {
     cluster(&[LOCAL, edits].concat())
 }
 
-/// Plays phases in which no write may be lost, and the database is never down for more than ten seconds.
-fn play(manifest: Manifest, phases: &str, machines: u32) -> RunOutcome {
+/// Simulates phases in which no write may be lost, and the database may not be down for more than ten seconds.
+fn simulate(manifest: Manifest, phases: &str, machines: u32) -> RunOutcome {
     let scenario = format!(
         "{{apiVersion: quorate.dev/v1, kind: Scenario, name: s, manifest: m, phases: [{phases}], expect: [
             {{measure: lost-volumes, atMost: 0}}, {{measure: lost-writes, of: orders, atMost: 0}},
@@ -32,7 +32,7 @@ fn count(run: &RunOutcome, text: &str) -> usize {
 #[test]
 fn workers_are_replaced_with_one_switchover_and_then_upgraded() {
     let replace = "{name: p, for: 1h, until: converged, changes: [{replace: [workers]}]}";
-    let run = play(three_replicas(), replace, 3);
+    let run = simulate(three_replicas(), replace, 3);
     assert_eq!(
         (count(&run, " is removed"), count(&run, "takes over")),
         (3, 1)
@@ -40,7 +40,7 @@ fn workers_are_replaced_with_one_switchover_and_then_upgraded() {
     let upgrade = "{name: q, for: 1h, until: converged, changes: [{upgrade: 1.36.0}]}";
     let mut manifest = three_replicas();
     manifest.spec.kubernetes.as_mut().unwrap().upgrade.max_surge = 0;
-    let run = play(manifest, &format!("{replace}, {upgrade}"), 3);
+    let run = simulate(manifest, &format!("{replace}, {upgrade}"), 3);
     assert_eq!(count(&run, " is removed"), 3);
 }
 
@@ -52,15 +52,15 @@ fn orchestrator_that_is_killed_again_and_again_finishes_the_move() {
                faults: [{{do: orchestrator.crash, every: {every}s}}]}},
              {{name: q, for: 1h, until: converged}}"
         );
-        let run = play(three_replicas(), &phases, 3);
+        let run = simulate(three_replicas(), &phases, 3);
         assert_eq!(count(&run, " is removed"), 3, "{every}");
     }
 }
 
 #[test]
-fn old_manifest_gives_the_old_volume_back_while_the_successor_catches_up() {
+fn rollback_restores_the_old_volume_while_the_new_replica_catches_up() {
     let replace = "changes: [{replace: [workers]}]";
-    let whole = play(
+    let whole = simulate(
         three_replicas(),
         &format!("{{name: p, for: 1h, until: converged, {replace}}}"),
         3,
@@ -121,7 +121,7 @@ fn cause_of_an_unfinished_move_is_the_blocked_workers_and_not_a_short_wait() {
             "expect": [{"measure": "lost-volumes", "atMost": 0}],
         });
         let scenario = serde_json::from_value(scenario).expect("a scenario");
-        // The only pod of a workload does not move without consent.
+        // The only pod of a workload is not moved without the manifest's permission.
         let single = cluster(&[LOCAL[0], ("replicas: 2\n", "replicas: 1\n")]);
         let manifests = BTreeMap::from([("m".to_owned(), single)]);
         PreparedScenario::new(scenario, &manifests).run(1)
@@ -143,7 +143,7 @@ fn cause_of_an_unfinished_move_is_the_blocked_workers_and_not_a_short_wait() {
     }
 }
 
-/// With failover agents, and an operator that has so many replicas.
+/// Returns the cluster with failover agents, and a database operator with this many replicas.
 fn with_operator(replicas: u32, is_fast: bool) -> Manifest {
     let mut manifest = three_replicas();
     manifest.spec.failover = serde_json::from_str(r#"{"pods": true}"#).expect("valid settings");
@@ -159,8 +159,8 @@ fn with_operator(replicas: u32, is_fast: bool) -> Manifest {
     manifest
 }
 
-/// The most seconds until a replica takes over, if the workers of one of these sets are cut off.
-fn takes_over_after(manifest: &Manifest, sets: [&[u32]; 3]) -> u64 {
+/// Partitions the workers of each set in turn, and returns the longest time in seconds until a replica takes over.
+fn max_takeover_seconds(manifest: &Manifest, sets: [&[u32]; 3]) -> u64 {
     let seconds = sets.into_iter().filter_map(|workers| {
         let fault = |it| format!("{{do: net.partition, where: {{name: workers/{it}}}}}");
         let faults = workers.iter().map(fault).collect::<Vec<_>>().join(", ");
@@ -177,7 +177,7 @@ fn takes_over_after(manifest: &Manifest, sets: [&[u32]; 3]) -> u64 {
 
 #[test]
 fn operator_promotes_a_replica_only_after_the_loss_is_detected() {
-    let seconds = |manifest| takes_over_after(&manifest, [&[1], &[2], &[3]]);
+    let seconds = |manifest| max_takeover_seconds(&manifest, [&[1], &[2], &[3]]);
     assert!((20..25).contains(&seconds(three_replicas())));
     assert!((55..85).contains(&seconds(with_operator(3, false))));
     assert!((22..42).contains(&seconds(with_operator(3, true))));
@@ -185,7 +185,7 @@ fn operator_promotes_a_replica_only_after_the_loss_is_detected() {
 
 #[test]
 fn operator_that_is_lost_with_the_primary_is_evicted_when_its_lease_has_expired() {
-    let seconds = takes_over_after(&with_operator(1, true), [&[1, 2], &[2, 3], &[1, 3]]);
-    // The Lease, the start of a pod, and the failover.
+    let seconds = max_takeover_seconds(&with_operator(1, true), [&[1, 2], &[2, 3], &[1, 3]]);
+    // The sum of the Lease's expiry, the start of a pod, and the failover.
     assert!((38..58).contains(&seconds), "{seconds}");
 }

@@ -24,17 +24,17 @@ pub(crate) struct ComparedState {
     committed: u64,
     applied: u64,
     last: (u64, u64),
-    /// A bit for each.
+    /// A bit set of members.
     voters: u64,
     learners: u64,
 }
 
-/// A set of members, by their numbers, with a bit for each.
+/// Returns a bit set of these member numbers.
 fn bits(members: impl Iterator<Item = u64>) -> u64 {
     members.fold(0, |bits, number| bits | 1 << number)
 }
 
-/// A message in a form for both implementations.
+/// A message in a form that is common to both implementations.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct ComparedMessage {
     from: u64,
@@ -72,7 +72,7 @@ fn conf_change(change: ConfigChange) -> ConfChange {
     cc
 }
 
-fn silent() -> slog::Logger {
+fn null_logger() -> slog::Logger {
     slog::Logger::root(slog::Discard, slog::o!())
 }
 
@@ -92,7 +92,7 @@ impl RaftRsMember {
         };
         let storage = MemStorage::new();
         storage.wl().set_conf_state(conf_state(known));
-        let node = RawNode::new(&config, storage, &silent()).expect("a valid configuration");
+        let node = RawNode::new(&config, storage, &null_logger()).expect("a valid configuration");
         Self { node, config }
     }
 
@@ -129,8 +129,7 @@ impl RaftRsMember {
     }
 
     pub(crate) fn step(&mut self, message: Message) {
-        // Errors are messages of non-members and dropped proposals; the states are compared
-        // afterwards.
+        // Errors occur for messages from non-members and for dropped proposals. The states are compared afterwards.
         let _: raft::Result<()> = self.node.step(message);
     }
 
@@ -154,8 +153,8 @@ impl RaftRsMember {
         self.node.report_unreachable(number(to));
     }
 
-    /// Writes, sends and applies everything that is ready. The content of a change comes from our
-    /// equal log.
+    /// Writes, sends and applies everything that is ready. The content of a configuration change is read from our
+    /// member's log, which is identical.
     pub(crate) fn flush(
         &mut self,
         ours: &RaftMember,
@@ -224,13 +223,13 @@ impl RaftRsMember {
         }
     }
 
-    /// A new node on the old storage, as far as `durable` has it.
+    /// Starts a new node on the old storage, with the commit index of `durable`.
     pub(crate) fn restart(&mut self, durable: &DurableState, config: Membership) {
         let storage = self.node.raft.raft_log.store.clone();
         storage.wl().set_conf_state(conf_state(config));
         storage.wl().mut_hard_state().commit = u64::from(durable.commit);
         self.config.applied = u64::from(durable.commit);
-        self.node = RawNode::new(&self.config, storage, &silent()).expect("restarts");
+        self.node = RawNode::new(&self.config, storage, &null_logger()).expect("restarts");
     }
 }
 
@@ -263,8 +262,8 @@ pub(crate) fn show_theirs(message: &Message) -> ComparedMessage {
     } else {
         message.entries.last().map_or(0, |e| e.index)
     };
-    // raft-rs' acknowledgements also have the sender's commit index, which etcd's have not.
-    let tells_commit = matches!(
+    // Unlike etcd's acknowledgements, those of raft-rs also carry the sender's commit index.
+    let has_commit = matches!(
         message.get_msg_type(),
         MessageType::MsgAppend | MessageType::MsgHeartbeat
     );
@@ -275,7 +274,7 @@ pub(crate) fn show_theirs(message: &Message) -> ComparedMessage {
         term: message.term,
         index: message.index,
         log_term: message.log_term,
-        commit: if tells_commit { message.commit } else { 0 },
+        commit: if has_commit { message.commit } else { 0 },
         reject: message.reject,
         hint: message.reject_hint,
         last,
@@ -296,7 +295,7 @@ pub(crate) fn show_ours(message: &Ours, entries: &EntryTree) -> ComparedMessage 
         last: 0,
     };
     let index_of = |tip: EntryId| u64::from(entries.get(tip).index);
-    let asks = |kind, last: u32, last_term: u32| ComparedMessage {
+    let with_index = |kind, last: u32, last_term: u32| ComparedMessage {
         index: u64::from(last),
         log_term: u64::from(last_term),
         ..blank(kind)
@@ -315,9 +314,11 @@ pub(crate) fn show_ours(message: &Ours, entries: &EntryTree) -> ComparedMessage 
         } => ComparedMessage {
             commit: u64::from(commit),
             last: tip.map_or(0, index_of),
-            ..asks(MessageType::MsgAppend, prev, prev_term)
+            ..with_index(MessageType::MsgAppend, prev, prev_term)
         },
-        RaftMessageBody::AppendResponse { last } => asks(MessageType::MsgAppendResponse, last, 0),
+        RaftMessageBody::AppendResponse { last } => {
+            with_index(MessageType::MsgAppendResponse, last, 0)
+        }
         RaftMessageBody::AppendRejection {
             prev,
             hint,
@@ -325,14 +326,14 @@ pub(crate) fn show_ours(message: &Ours, entries: &EntryTree) -> ComparedMessage 
         } => ComparedMessage {
             reject: true,
             hint: u64::from(hint),
-            ..asks(MessageType::MsgAppendResponse, prev, hint_term)
+            ..with_index(MessageType::MsgAppendResponse, prev, hint_term)
         },
         RaftMessageBody::Snapshot { .. } => blank(MessageType::MsgSnapshot),
         RaftMessageBody::Vote {
             last, last_term, ..
-        } => asks(MessageType::MsgRequestVote, last, last_term),
+        } => with_index(MessageType::MsgRequestVote, last, last_term),
         RaftMessageBody::PreVote { last, last_term } => {
-            asks(MessageType::MsgRequestPreVote, last, last_term)
+            with_index(MessageType::MsgRequestPreVote, last, last_term)
         }
         RaftMessageBody::VoteResponse { granted } => ComparedMessage {
             reject: !granted,
@@ -344,8 +345,8 @@ pub(crate) fn show_ours(message: &Ours, entries: &EntryTree) -> ComparedMessage 
         },
         RaftMessageBody::TimeoutNow => blank(MessageType::MsgTimeoutNow),
         // raft-rs keeps the first sender of a forwarded proposal.
-        RaftMessageBody::Propose { by, .. } => ComparedMessage {
-            from: number(by),
+        RaftMessageBody::Propose { proposer, .. } => ComparedMessage {
+            from: number(proposer),
             term: 0,
             ..blank(MessageType::MsgPropose)
         },

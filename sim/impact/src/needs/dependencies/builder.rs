@@ -1,4 +1,4 @@
-//! Adds a vertex for a Service when something first depends on it.
+//! Builds the dependency graph. The vertex of a Service is added when something first depends on it.
 
 use super::graph::{Edge, Graph, Vertex, VertexKind};
 use crate::dependency::Relation;
@@ -17,8 +17,8 @@ pub(super) struct Builder<'m, 'a> {
     pub(super) options: &'m LossOptions,
     pub(super) resolver: ServiceResolver<'m>,
     pub(super) graph: Graph,
-    /// The subjects that have a need already.
-    judged: BTreeSet<&'m str>,
+    /// The subjects that already have a need.
+    evaluated: BTreeSet<&'m str>,
     pub(super) needs: Vec<Need>,
     services: BTreeMap<Name, Option<usize>>,
 }
@@ -28,13 +28,13 @@ impl<'m, 'a> Builder<'m, 'a> {
         model: &'m Model<'a>,
         groups: &'m Groups,
         options: &'m LossOptions,
-        judged: &'m [Need],
+        evaluated: &'m [Need],
     ) -> Self {
         let vertices = groups.all.iter().map(|group| {
             let rto = group.declared.rto.unwrap_or(options.rto);
             let line = model.workloads[group.workloads[0]].line;
             Vertex {
-                is_judged: group.is_needed && !group.is_ignored,
+                is_evaluated: group.is_needed && !group.is_ignored,
                 ..Vertex::new(group.title(), line, VertexKind::Workload, rto)
             }
         });
@@ -48,7 +48,7 @@ impl<'m, 'a> Builder<'m, 'a> {
                 of_workload: groups.of_workload.clone(),
                 ..Graph::default()
             },
-            judged: judged.iter().map(|it| it.subject.as_str()).collect(),
+            evaluated: evaluated.iter().map(|it| it.subject.as_str()).collect(),
             needs: Vec::new(),
             services: BTreeMap::new(),
         }
@@ -59,9 +59,9 @@ impl<'m, 'a> Builder<'m, 'a> {
         self.graph.vertices.len() - 1
     }
 
-    /// Evaluates a need that is not judged, because something depends on it.
-    fn observe(&mut self, need: Need) {
-        if !self.judged.contains(need.subject.as_str()) {
+    /// Adds a hidden need for a subject that has no verdict of its own, because something depends on it.
+    fn add_hidden_need(&mut self, need: Need) {
+        if !self.evaluated.contains(need.subject.as_str()) {
             self.needs.push(Need {
                 is_hidden: true,
                 ..need
@@ -69,7 +69,7 @@ impl<'m, 'a> Builder<'m, 'a> {
         }
     }
 
-    /// Prepares a group with ready pods for the edges that lead to it.
+    /// Prepares a group with ready pods as the target of edges, and returns its vertex.
     pub(super) fn target(&mut self, group: usize) -> usize {
         if self.graph.vertices[group].pods.is_empty() {
             let (model, need) = (
@@ -83,12 +83,12 @@ impl<'m, 'a> Builder<'m, 'a> {
             {
                 vertex.volume_node = Some(model.nodes[model.pods[pod].node].placement.name.clone());
             }
-            self.observe(need);
+            self.add_hidden_need(need);
         }
         group
     }
 
-    /// The vertex of a Service. It has none if it leads out of the cluster, or has no ready pod.
+    /// Returns the vertex of a Service, or `None` if the Service leads out of the cluster or has no ready pod.
     pub(super) fn service(&mut self, name: &Name) -> Option<usize> {
         if let Some(known) = self.services.get(name) {
             return *known;
@@ -113,12 +113,12 @@ impl<'m, 'a> Builder<'m, 'a> {
         }
         if let Some(need) = need.filter(|it| it.pods != self.graph.vertices[groups[0]].pods) {
             vertex.pods.clone_from(&need.pods);
-            self.observe(need);
+            self.add_hidden_need(need);
         }
         Some(self.add(vertex))
     }
 
-    /// The groups that a vertex stands for.
+    /// Returns the groups that a vertex represents.
     pub(super) fn groups_of(&self, vertex: usize) -> Vec<usize> {
         match &self.graph.vertices[vertex] {
             it if it.kind == VertexKind::Service => it.edges.iter().map(|it| it.to).collect(),
@@ -126,7 +126,7 @@ impl<'m, 'a> Builder<'m, 'a> {
         }
     }
 
-    /// Gives a vertex these edges, and those that users declare, except those that they rule out.
+    /// Adds the `found` edges and the declared dependencies to a vertex, except those that `independent-of` excludes.
     pub(super) fn connect(
         &mut self,
         from: usize,
@@ -143,17 +143,17 @@ impl<'m, 'a> Builder<'m, 'a> {
         };
         let mut edges = Vec::new();
         for text in &declared.depends_on {
-            let Some(name) =
-                name_in(&qualified(text)).filter(|it| self.model.objects.services.contains_key(it))
+            let Some(name) = parse_name(&qualified(text))
+                .filter(|it| self.model.objects.services.contains_key(it))
             else {
                 let Vertex { subject, line, .. } = &self.graph.vertices[from];
-                let mistake = format!(
+                let error = format!(
                     "`depends-on` names the Service {}, which the dump lacks",
                     qualified(text)
                 );
-                let need = Need::invalid(subject.clone(), *line, mistake);
+                let need = Need::invalid(subject.clone(), *line, error);
                 self.needs
-                    .extend(self.graph.vertices[from].is_judged.then_some(need));
+                    .extend(self.graph.vertices[from].is_evaluated.then_some(need));
                 continue;
             };
             let edge = |to| Edge::certain(to, Relation::Calls, "`depends-on`".to_owned());
@@ -167,7 +167,7 @@ impl<'m, 'a> Builder<'m, 'a> {
         );
         for edge in edges.into_iter().chain(found) {
             let subject = &self.graph.vertices[edge.to].subject;
-            let name = subject.rsplit(' ').next().and_then(name_in);
+            let name = subject.rsplit(' ').next().and_then(parse_name);
             let is_excluded =
                 name.is_some_and(|name| excluded.iter().any(|it| it.matches("Service", &name)));
             let is_own = self.groups_of(edge.to).contains(&from);
@@ -198,8 +198,8 @@ impl<'m, 'a> Builder<'m, 'a> {
     }
 }
 
-/// From `NAMESPACE/NAME`.
-pub(super) fn name_in(text: &str) -> Option<Name> {
+/// Parses `NAMESPACE/NAME`.
+pub(super) fn parse_name(text: &str) -> Option<Name> {
     let (namespace, name) = text.split_once('/')?;
     Some(Name {
         namespace: namespace.to_owned(),

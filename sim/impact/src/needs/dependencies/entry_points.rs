@@ -1,10 +1,10 @@
-//! Where users reach the cluster: the hosts of Ingresses and HTTPRoutes, and Services of type LoadBalancer.
+//! The entry points of the cluster: the hosts of Ingresses and HTTPRoutes, and Services of type LoadBalancer.
 
 use super::builder::Builder;
 use super::gateways;
 use super::graph::{Edge, Vertex, VertexKind};
 use crate::dependency::Relation;
-use crate::needs::NAMED;
+use crate::needs::MAX_NAMED;
 use crate::needs::outage::Need;
 use crate::needs::patterns::Ignored;
 use crate::notes::some_of;
@@ -13,7 +13,7 @@ use quorate_kubernetes::{Kind, Name, Route, RouteParent, RouteRule, ServiceType}
 use quorate_manifest::time::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// One rule, with the object that has it.
+/// One routing rule, with the object that contains it.
 struct HostRule<'a> {
     kind: Kind,
     name: &'a Name,
@@ -45,7 +45,7 @@ impl<'a> Builder<'_, 'a> {
         if !missing.is_empty() {
             self.graph.notes.push(format!(
                 "The dump shows no pods for {}, so these gateways are assumed to survive. If one runs in the cluster, name its Service in the annotation `quorate.dev/depends-on` of the route.",
-                some_of(missing.iter().map(String::as_str), NAMED)
+                some_of(missing.iter().map(String::as_str), MAX_NAMED)
             ));
         }
         let pulls = self.model.specs.iter().flat_map(|it| &it.pulls);
@@ -60,7 +60,7 @@ impl<'a> Builder<'_, 'a> {
             }
         }
         if !broken.is_empty() {
-            let names = some_of(broken.iter().map(String::as_str), NAMED);
+            let names = some_of(broken.iter().map(String::as_str), MAX_NAMED);
             self.graph.cautions.push(format!(
                 "These hosts have a backend that already has no ready pod: {names}."
             ));
@@ -75,10 +75,10 @@ impl<'a> Builder<'_, 'a> {
                 .extend(service.map(|it| (host, vec![it])));
         }
         self.add_load_balancers(&gateways, ignored);
-        self.note_unjudged_routes();
+        self.note_skipped_routes();
     }
 
-    fn note_unjudged_routes(&mut self) {
+    fn note_skipped_routes(&mut self) {
         let objects = self.model.objects;
         let is_outside = |rule: &RouteRule| {
             objects
@@ -86,21 +86,21 @@ impl<'a> Builder<'_, 'a> {
                 .get(&rule.service)
                 .is_some_and(|it| it.selector.is_none())
         };
-        let unjudged = objects
+        let skipped = objects
             .routes
             .iter()
             .filter(|(_, route)| route.parents.is_empty() || route.rules.iter().all(is_outside));
         let names =
-            Vec::from_iter(unjudged.map(|((kind, name), _)| format!("{} {name}", kind.name())));
+            Vec::from_iter(skipped.map(|((kind, name), _)| format!("{} {name}", kind.name())));
         if !names.is_empty() {
             self.graph.cautions.push(format!(
                 "These routes get no verdict, because they have no Gateway as a parent, or no Service with a selector as a backend: {}.",
-                some_of(names.iter().map(String::as_str), NAMED)
+                some_of(names.iter().map(String::as_str), MAX_NAMED)
             ));
         }
     }
 
-    /// A rule without a host gets those of its Gateways, or else the name of its object.
+    /// Groups the rules by host. A rule without a host gets the hosts of its Gateways, or else the name of its object.
     fn rules_by_host(&self) -> BTreeMap<String, Vec<HostRule<'a>>> {
         let (objects, mut all) = (self.model.objects, BTreeMap::<_, Vec<_>>::new());
         // A route whose parent is a Service configures a service mesh.
@@ -131,7 +131,7 @@ impl<'a> Builder<'_, 'a> {
         all
     }
 
-    /// Returns whether each backend in the cluster has a ready pod.
+    /// Adds the entry point of a host. Returns whether each backend in the cluster has a ready pod.
     fn add_host(
         &mut self,
         host: &str,
@@ -139,7 +139,7 @@ impl<'a> Builder<'_, 'a> {
         gateways: &GatewayEdges<'_>,
         ignored: &Ignored,
     ) -> bool {
-        let (mut is_whole, mut from) = (true, None);
+        let (mut all_ready, mut from) = (true, None);
         for HostRule {
             kind,
             name,
@@ -152,10 +152,10 @@ impl<'a> Builder<'_, 'a> {
             }
             let Some(backend) = self.service(&rule.service) else {
                 let service = self.model.objects.services.get(&rule.service);
-                is_whole &= service.is_some_and(|it| it.selector.is_none());
+                all_ready &= service.is_some_and(|it| it.selector.is_none());
                 continue;
             };
-            let Some(usual) = self.objective_of(backend) else {
+            let Some(backend_rto) = self.objective_of(backend) else {
                 continue;
             };
             let annotated = Declared::of(&route.annotations);
@@ -168,15 +168,15 @@ impl<'a> Builder<'_, 'a> {
                     .of(kind.name(), name)
                     .or(&annotated)
             };
-            let rto = declared.rto.unwrap_or(usual);
+            let rto = declared.rto.unwrap_or(backend_rto);
             let from =
                 *from.get_or_insert_with(|| self.add_entry_point(host.to_owned(), route.line, rto));
             // Each backend already has to meet its own objective.
             let vertex = &mut self.graph.vertices[from];
             vertex.rto = declared.rto.unwrap_or(vertex.rto.max(rto));
-            if let Some(mistake) = declared.mistakes.first() {
+            if let Some(error) = declared.errors.first() {
                 self.needs
-                    .push(Need::invalid(host.to_owned(), route.line, mistake.clone()));
+                    .push(Need::invalid(host.to_owned(), route.line, error.clone()));
             }
             let mut edges = vec![Edge::certain(
                 backend,
@@ -186,10 +186,10 @@ impl<'a> Builder<'_, 'a> {
             edges.extend(route.parents.iter().flat_map(|it| gateways[it].clone()));
             self.connect(from, &name.namespace, &declared, edges);
         }
-        is_whole
+        all_ready
     }
 
-    /// The recovery time objective of a Service's workloads, or `None` if all of them may be down.
+    /// Returns the recovery time objective of a Service's workloads, or `None` if all of them are ignored.
     fn objective_of(&self, service: usize) -> Option<Span> {
         let groups = self
             .groups_of(service)
@@ -200,12 +200,12 @@ impl<'a> Builder<'_, 'a> {
 
     fn add_entry_point(&mut self, subject: String, line: usize, rto: Span) -> usize {
         self.add(Vertex {
-            is_judged: true,
+            is_evaluated: true,
             ..Vertex::new(subject, line, VertexKind::EntryPoint, rto)
         })
     }
 
-    /// The API of a registry is below `/v2`.
+    /// Records the backend and gateways of an image registry, whose API is below `/v2`.
     fn add_registry(&mut self, host: &str, rules: &[HostRule<'_>], gateways: &GatewayEdges<'_>) {
         let matching = rules.iter().filter(|it| "/v2/".starts_with(&it.rule.path));
         if let Some(best) = matching.max_by_key(|it| it.rule.path.len())
@@ -224,7 +224,7 @@ impl<'a> Builder<'_, 'a> {
         }
     }
 
-    /// The load balancer of a gateway is already part of its hosts.
+    /// Adds Services of type LoadBalancer, except those of gateways, which are already part of their hosts.
     fn add_load_balancers(&mut self, gateways: &GatewayEdges<'_>, ignored: &Ignored) {
         let proxies = BTreeSet::from_iter(gateways.values().flatten().map(|it| it.to));
         let services = self.model.objects.services.iter();

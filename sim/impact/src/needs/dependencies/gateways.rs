@@ -6,7 +6,7 @@ use crate::dependency::{Certainty, Relation};
 use quorate_kubernetes::{Name, PodSpec, RouteParent, ServiceType};
 use std::collections::BTreeMap;
 
-/// If the name of a class or of its controller has the first word, the name or an image of its proxy has one of the others.
+/// Known proxies: a word in the name of a class or its controller, and words in the name or an image of its proxy.
 const PROXIES: [(&str, &[&str]); 10] = [
     (
         "nginx",
@@ -33,7 +33,7 @@ const GATEWAY_NAME: [&str; 2] = [
 ];
 const GATEWAY_NAMESPACE: &str = "gateway.envoyproxy.io/owning-gateway-namespace";
 
-/// The groups that take traffic from outside the cluster, each with one pod and the Service that exposes it.
+/// The groups that receive traffic from outside the cluster, each with one pod and the Service that exposes it.
 pub(super) type Exposed<'a> = BTreeMap<usize, (usize, Option<&'a Name>)>;
 
 impl<'a> Builder<'_, 'a> {
@@ -68,7 +68,7 @@ impl<'a> Builder<'_, 'a> {
         exposed
     }
 
-    /// The edges to the proxies of a parent. They only warn if several installations match.
+    /// Returns the edges to the proxies of a route's parent. They are only inferred if several installations match.
     pub(super) fn gateways(&mut self, parent: &RouteParent, exposed: &Exposed<'_>) -> Vec<Edge> {
         let (model, objects) = (self.model, self.model.objects);
         let label = |pod: usize, key: &str| model.spec(pod).template.labels.get(key);
@@ -139,11 +139,11 @@ impl<'a> Builder<'_, 'a> {
                 .map(|it| &it.image)
                 .chain([title])
         };
-        let mut marks = PROXIES
+        let mut markers = PROXIES
             .iter()
             .filter(|it| class.contains(it.0))
             .flat_map(|it| it.1);
-        marks.any(|mark| names().any(|it| it.contains(mark)))
+        markers.any(|marker| names().any(|it| it.contains(marker)))
     }
 }
 

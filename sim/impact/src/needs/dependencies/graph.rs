@@ -6,18 +6,18 @@ use std::collections::BTreeMap;
 
 #[derive(Default)]
 pub(crate) struct Graph {
-    /// The groups come first, in their own order.
+    /// The vertices of the groups come first, in the order of the groups.
     pub(super) vertices: Vec<Vertex>,
-    /// By vertex, the vertices that depend on it, each with the index of its edge.
+    /// For each vertex, the vertices that depend on it, each with the index of its edge.
     pub(super) dependents: Vec<Vec<(usize, usize)>>,
-    /// The roles of one cluster have the same subject.
+    /// The vertices of each subject. The roles of one software cluster share a subject.
     pub(super) by_subject: BTreeMap<String, Vec<usize>>,
     pub(super) of_workload: Vec<usize>,
-    /// By the host of a registry in the cluster, its Service and then its gateways.
+    /// For the host of each in-cluster registry, its Service followed by its gateways.
     pub(super) registries: BTreeMap<String, Vec<usize>>,
-    /// What the reader has to know about entry points.
+    /// Warnings about entry points.
     pub(crate) cautions: Vec<String>,
-    /// What is assumed because the graph lacks an edge.
+    /// The assumptions that are made because an edge is missing from the graph.
     pub(crate) notes: Vec<String>,
 }
 
@@ -26,21 +26,21 @@ pub(super) struct Vertex {
     pub(super) subject: String,
     pub(super) line: usize,
     pub(super) kind: VertexKind,
-    /// Its outage fails the check.
-    pub(super) is_judged: bool,
+    /// Whether an outage of this vertex fails the check.
+    pub(super) is_evaluated: bool,
     pub(super) rto: Span,
     pub(super) edges: Vec<Edge>,
-    /// Its ready pods, if something depends on it and no other vertex stands for them.
+    /// The ready pods, if something depends on this vertex and no other vertex represents them.
     pub(super) pods: Vec<usize>,
     pub(super) needed: usize,
-    /// The node of its only pod, if that has a volume which nodes cannot share.
+    /// The node of the only pod, if that pod has a volume that nodes cannot share.
     pub(super) volume_node: Option<String>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum VertexKind {
     Workload,
-    /// It needs any one of its edges. The others need all of theirs.
+    /// A Service needs any one of its edges. The other kinds need all of their edges.
     Service,
     EntryPoint,
 }
@@ -59,7 +59,7 @@ impl Vertex {
             subject,
             line,
             kind,
-            is_judged: false,
+            is_evaluated: false,
             rto,
             edges: Vec::new(),
             pods: Vec::new(),
@@ -81,14 +81,14 @@ impl Edge {
 }
 
 impl Graph {
-    /// The entry points that are judged.
+    /// Returns the entry points that get a verdict.
     pub(crate) fn entry_points(&self) -> Vec<String> {
         let all = self.vertices.iter();
-        let judged = all.filter(|it| it.kind == VertexKind::EntryPoint && it.is_judged);
-        judged.map(|it| it.subject.clone()).collect()
+        let evaluated = all.filter(|it| it.kind == VertexKind::EntryPoint && it.is_evaluated);
+        evaluated.map(|it| it.subject.clone()).collect()
     }
 
-    /// The edges, except those that nearly every Service and workload has.
+    /// Returns the edges, except `Selects` and `Dns`, which nearly every Service and workload has.
     pub(crate) fn dependencies(&self) -> Vec<Dependency> {
         let all = self.vertices.iter().flat_map(|vertex| {
             let edges = vertex.edges.iter();

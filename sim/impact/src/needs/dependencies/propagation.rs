@@ -1,4 +1,4 @@
-//! Follows the outages of one loss up the graph, to the workloads and entry points that they take down.
+//! Propagates the outages of one loss up the graph, to the workloads and entry points that they take down.
 
 use super::graph::{Graph, Vertex, VertexKind};
 use crate::dependency::{Certainty, ChainStep, Dependents, Relation, chain_clause};
@@ -12,33 +12,33 @@ use std::collections::{BTreeMap, VecDeque};
 /// Why a vertex is down.
 #[derive(Clone, Copy)]
 struct Reason {
-    /// The index of the hit at the end of its chain.
+    /// The index of the hit at the end of the vertex's chain.
     origin: usize,
-    /// The index of its edge toward that hit; none if the hit is its own.
+    /// The index of the vertex's edge toward that hit, or `None` if the hit is its own.
     via: Option<usize>,
 }
 
 /// The vertices that are down.
-struct Spread<'g> {
+struct DownVertices<'g> {
     graph: &'g Graph,
     origins: &'g [Hit],
     down: BTreeMap<usize, Reason>,
 }
 
-/// The verdict for something that is down as long as the subject of a hit.
+/// Returns the verdict for a dependent with this `rto` that is down as long as the subject of `origin`.
 fn verdict(origin: &Hit, rto: Span) -> LossVerdict {
     match (origin.back_after_seconds, origin.cause_kind) {
-        (Some(seconds), _) if seconds > rto.as_secs() => LossVerdict::DoesNotHold,
-        (_, CauseKind::Unknown) => LossVerdict::NotJudged,
-        (Some(_), _) => LossVerdict::Holds,
-        (None, _) => LossVerdict::DoesNotHold,
+        (Some(seconds), _) if seconds > rto.as_secs() => LossVerdict::DoesNotSurvive,
+        (_, CauseKind::Unknown) => LossVerdict::Unknown,
+        (Some(_), _) => LossVerdict::Survives,
+        (None, _) => LossVerdict::DoesNotSurvive,
     }
 }
 
 impl Graph {
-    /// Adds what the hits of a loss take down, and removes the hidden ones.
+    /// Adds the dependents and hosts that the hits of a loss take down, and removes the hidden hits.
     ///
-    /// A dependent gets a hit only if it fares worse than the cause, so that one outage stays one finding.
+    /// A dependent gets a hit only if its verdict is worse than the cause's, so that one outage stays one finding.
     pub(crate) fn propagate(&self, result: &mut LossResult, rto: Span) {
         let is_origin = |hit: &&Hit| {
             self.vertices_of(hit)
@@ -50,7 +50,7 @@ impl Graph {
         // An upgrade drains the workloads behind a Service at different times.
         let is_simultaneous = result.kind != LossKind::Upgrade;
         let [certain, possible] = [Certainty::Certain, Certainty::Inferred]
-            .map(|it| Spread::of(self, &origins, it, is_simultaneous));
+            .map(|it| DownVertices::of(self, &origins, it, is_simultaneous));
         let mut hits = Vec::new();
         for (id, reason) in certain.consequences() {
             let (vertex, origin) = (&self.vertices[id], &origins[reason.origin]);
@@ -59,7 +59,7 @@ impl Graph {
                 let mut known = result.hits.iter().chain(&hits);
                 known.any(|it: &Hit| it.subject == step.subject && it.verdict >= own)
             };
-            if own != LossVerdict::Holds && (origin.is_hidden || origin.verdict < own) {
+            if own != LossVerdict::Survives && (origin.is_hidden || origin.verdict < own) {
                 let chain = certain.chain(id);
                 if vertex.kind == VertexKind::Workload || !chain.iter().any(is_covered) {
                     hits.push(dependent_hit(vertex, origin, &chain));
@@ -74,12 +74,12 @@ impl Graph {
                 .down
                 .get(&id)
                 .is_some_and(|it| verdict_of(it) >= verdict_of(&reason));
-            let spread = if is_certain { &certain } else { &possible };
+            let vertices = if is_certain { &certain } else { &possible };
             if vertex.kind == VertexKind::EntryPoint {
-                result.hosts.push(spread.host_outage(id, is_certain));
-            } else if spread.down[&id].via.is_some() {
-                let cause = &origins[spread.down[&id].origin].subject;
-                Dependents::of(&mut result.dependents, cause).add(&vertex.subject, is_certain);
+                result.hosts.push(vertices.host_outage(id, is_certain));
+            } else if vertices.down[&id].via.is_some() {
+                let cause = &origins[vertices.down[&id].origin].subject;
+                Dependents::entry(&mut result.dependents, cause).add(&vertex.subject, is_certain);
             }
         }
     }
@@ -96,7 +96,7 @@ impl Graph {
 fn dependent_hit(vertex: &Vertex, origin: &Hit, chain: &[ChainStep]) -> Hit {
     let verdict = verdict(origin, vertex.rto);
     let limit = match origin.back_after_seconds {
-        Some(_) if verdict == LossVerdict::DoesNotHold => {
+        Some(_) if verdict == LossVerdict::DoesNotSurvive => {
             format!(", and must recover within {}", vertex.rto)
         }
         _ => String::new(),
@@ -107,7 +107,7 @@ fn dependent_hit(vertex: &Vertex, origin: &Hit, chain: &[ChainStep]) -> Hit {
         back_after_seconds: origin.back_after_seconds,
         origin: Some(origin.subject.clone()),
         without_failure: origin.without_failure,
-        ..Hit::lasting(
+        ..Hit::persistent(
             vertex.subject.clone(),
             vertex.line,
             origin.cause_kind,
@@ -116,9 +116,14 @@ fn dependent_hit(vertex: &Vertex, origin: &Hit, chain: &[ChainStep]) -> Hit {
     }
 }
 
-impl<'g> Spread<'g> {
-    /// The origins are sorted, so each vertex gets the worst one that it depends on, by the shortest chain.
-    fn of(graph: &'g Graph, origins: &'g [Hit], least: Certainty, is_simultaneous: bool) -> Self {
+impl<'g> DownVertices<'g> {
+    /// The origins are sorted, so each vertex gets the worst origin that it depends on, by the shortest chain.
+    fn of(
+        graph: &'g Graph,
+        origins: &'g [Hit],
+        min_certainty: Certainty,
+        is_simultaneous: bool,
+    ) -> Self {
         let mut down = BTreeMap::new();
         for (origin, hit) in origins.iter().enumerate() {
             let mut open = VecDeque::from_iter(graph.vertices_of(hit).map(|it| (it, None)));
@@ -132,7 +137,7 @@ impl<'g> Spread<'g> {
                     let has_alternative = *kind == VertexKind::Service
                         && edges.len() > 1
                         && !(is_simultaneous && edges.iter().all(|it| down.contains_key(&it.to)));
-                    if edges[*at].certainty >= least && !has_alternative {
+                    if edges[*at].certainty >= min_certainty && !has_alternative {
                         open.push_back((*from, Some(*at)));
                     }
                 }
@@ -145,13 +150,13 @@ impl<'g> Spread<'g> {
         }
     }
 
-    /// The judged vertices that are down because of another one. Entry points come last.
+    /// Returns the evaluated vertices that are down because of another vertex. Entry points come last.
     fn consequences(&self) -> impl Iterator<Item = (usize, Reason)> {
         let all = self.down.iter().map(|(id, reason)| (*id, *reason));
-        all.filter(|(id, reason)| reason.via.is_some() && self.graph.vertices[*id].is_judged)
+        all.filter(|(id, reason)| reason.via.is_some() && self.graph.vertices[*id].is_evaluated)
     }
 
-    /// What a vertex depends on, down to the origin. A Service is only mentioned with its workload.
+    /// Returns the chain from a vertex down to its origin. A Service appears only together with its workload.
     fn chain(&self, mut id: usize) -> Vec<ChainStep> {
         let mut steps: Vec<ChainStep> = Vec::new();
         while let Some(at) = self.down[&id].via {

@@ -1,4 +1,4 @@
-//! What the controllers and registries that a replacement pod waits for need themselves.
+//! The dependencies of the controllers and registries that a replacement pod waits for.
 
 use super::graph::{Graph, VertexKind};
 use crate::dependency::{Certainty, Relation};
@@ -8,12 +8,12 @@ use quorate_placement::{Pod, TemplateId};
 use std::collections::BTreeSet;
 
 impl Graph {
-    /// What these pods need to serve. `calls_by_name` says that they cannot work without DNS, as when they call a cloud's API.
+    /// Returns the pods that `pods` need in order to serve. `needs_dns` adds cluster DNS, as for calls to a cloud API.
     pub(crate) fn supports_of(
         &self,
         model: &Model<'_>,
         pods: &[Pod],
-        calls_by_name: bool,
+        needs_dns: bool,
     ) -> Vec<Support> {
         let own = BTreeSet::from_iter(
             pods.iter()
@@ -24,7 +24,7 @@ impl Graph {
             edges.filter(|it| it.certainty == Certainty::Certain && it.relation != Relation::Dns);
         let dns = own
             .iter()
-            .filter(|_| calls_by_name)
+            .filter(|_| needs_dns)
             .filter_map(|it| self.dns_of(*it));
         let first = needed
             .map(|it| (it.to, false))
@@ -33,7 +33,7 @@ impl Graph {
         self.closure(model, first, own)
     }
 
-    /// The registries in the cluster. Each reaches its database and its storage by name.
+    /// Returns the registries in the cluster. Each needs DNS to reach its database and its storage.
     pub(crate) fn registries(&self, model: &Model<'_>) -> Vec<Registry> {
         let all = self.registries.iter().map(|(host, vertices)| {
             let dns = self.vertices[vertices[0]]
@@ -64,15 +64,15 @@ impl Graph {
             .map(|it| it.to)
     }
 
-    /// The vertices that the `open` ones certainly need, with these. Each says whether it is cluster DNS.
+    /// Returns the `pending` vertices and all that they certainly need. The flag of each vertex marks cluster DNS.
     fn closure(
         &self,
         model: &Model<'_>,
-        mut open: Vec<(usize, bool)>,
+        mut pending: Vec<(usize, bool)>,
         mut seen: BTreeSet<usize>,
     ) -> Vec<Support> {
         let mut supports = Vec::new();
-        while let Some((id, is_dns)) = open.pop() {
+        while let Some((id, is_dns)) = pending.pop() {
             let vertex = &self.vertices[id];
             if !seen.insert(id) {
                 continue;
@@ -95,7 +95,7 @@ impl Graph {
                 let needed = edges.filter(|it| {
                     it.certainty == Certainty::Certain && it.relation != Relation::Dns
                 });
-                open.extend(needed.map(|it| (it.to, is_dns && is_service)));
+                pending.extend(needed.map(|it| (it.to, is_dns && is_service)));
             }
         }
         supports

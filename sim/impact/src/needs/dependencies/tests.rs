@@ -1,7 +1,7 @@
 mod recoveries;
 
 use crate::needs::tests::fixture::*;
-use crate::{Answer, Assessment, Check, LossKind, LossOptions, LossVerdict, PageUse};
+use crate::{Assessment, Check, ImpactReport, LossKind, LossOptions, LossVerdict, PageUse};
 use quorate_kubernetes::software::Requirements;
 use serde_json::{Value, json};
 
@@ -23,7 +23,7 @@ fn ingress(path: &str, host: &str, backends: &[(&str, &str)]) -> Value {
 }
 
 impl Dump {
-    /// An app behind a Service of the same name.
+    /// Adds an app behind a Service of the same name.
     fn serve(self, app: App, nodes: &str) -> Self {
         let text = |field| app.0["metadata"][field].as_str().unwrap().to_owned();
         let (namespace, name) = (text("namespace"), text("name"));
@@ -55,7 +55,7 @@ fn web() -> App {
     )
 }
 
-/// Its database recovers after 12 minutes from the loss of a1.
+/// Returns a shop whose database recovers from the loss of `a1` after 12 minutes.
 fn shop(web: App) -> Dump {
     Dump::new()
         .nodes("a1 a2 b1", "aws", "")
@@ -80,7 +80,7 @@ fn ignoring(pattern: &str) -> LossOptions {
 }
 
 fn headline(found: &Assessment) -> String {
-    crate::summary(&Answer::new(found, "dump")).verdict
+    crate::summary(&ImpactReport::new(found, "dump")).verdict
 }
 
 fn outages(found: &Assessment) -> Vec<String> {
@@ -95,7 +95,7 @@ fn outages(found: &Assessment) -> Vec<String> {
 }
 
 #[test]
-fn answer_begins_with_the_host_and_its_chain() {
+fn report_starts_with_the_host_and_its_chain() {
     for (web, is) in [
         (web(), "is probably"),
         (web().declare("depends-on", "db/postgres"), "is"),
@@ -118,10 +118,10 @@ fn answer_begins_with_the_host_and_its_chain() {
             Vec::from_iter(findings.iter().map(|it| &it.subject)),
             ["StatefulSet db/postgres"]
         );
-        let answer = Answer::new(&found, "dump");
+        let report = ImpactReport::new(&found, "dump");
         let html = quorate_pages::html_with_opening(
-            &crate::page(&answer, "1", PageUse::Web),
-            &crate::opening(&answer),
+            &crate::page(&report, "1", PageUse::Web),
+            &crate::opening(&report),
         );
         assert!(
             html.contains("class=\"chain\"")
@@ -134,7 +134,7 @@ fn answer_begins_with_the_host_and_its_chain() {
 #[test]
 fn inferred_call_warns_and_declared_one_decides() {
     let found = shop(web()).assess_with(&ignoring("db"));
-    assert_eq!(found.verdict, LossVerdict::Holds);
+    assert_eq!(found.verdict, LossVerdict::Survives);
     assert_eq!(
         outages(&found),
         ["node-a1 shop.example.com: web needs postgres, whose volume is on a1"]
@@ -170,7 +170,7 @@ fn edges_are_removed_by_annotation_or_file_and_telemetry_has_no_effect() {
 #[test]
 fn declared_dependency_on_a_missing_service_is_unknown() {
     let found = shop(web().declare("depends-on", "postgres")).assess_with(&ignoring("db"));
-    assert_eq!(found.verdict, LossVerdict::NotJudged);
+    assert_eq!(found.verdict, LossVerdict::Unknown);
     assert!(
         hit(&found, "node-b1", "web")
             .cause
@@ -179,7 +179,7 @@ fn declared_dependency_on_a_missing_service_is_unknown() {
 }
 
 #[test]
-fn host_of_an_ignored_or_patient_workload_does_not_fail() {
+fn host_of_a_workload_that_is_ignored_or_has_a_long_rto_does_not_fail() {
     let site = |app| {
         small()
             .serve(app, "a1")
@@ -288,9 +288,14 @@ fn cluster_dns_on_one_node_gets_a_warning_and_a_patch() {
             )
             .run(web(), "a2 b1");
         let found = dump.assess();
-        assert_eq!(found.verdict, LossVerdict::Holds);
+        assert_eq!(found.verdict, LossVerdict::Survives);
         let fixes = crate::fixes(&read(&dump.0), &LossOptions::default(), &found);
-        let summary = crate::summary(&Answer::checked(&found, "dump", &fixes, Check::default()));
+        let summary = crate::summary(&ImpactReport::checked(
+            &found,
+            "dump",
+            &fixes,
+            Check::default(),
+        ));
         (fixes, format!("{summary:?}"))
     };
     let (found, text) = fixes("a1 a1");
@@ -308,7 +313,7 @@ fn findings_are_ordered_by_what_they_take_down() {
     );
     let found = dump.assess_with(&nodes());
     let subjects = Vec::from_iter(
-        Answer::new(&found, "dump")
+        ImpactReport::new(&found, "dump")
             .workloads
             .iter()
             .map(|it| it.subject),

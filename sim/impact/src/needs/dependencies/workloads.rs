@@ -1,6 +1,6 @@
-//! What a workload needs to serve: the Services that it calls, cluster DNS, and storage in the cluster.
+//! The dependencies of a workload: the Services that it calls, cluster DNS, and storage in the cluster.
 
-use super::builder::{Builder, name_in};
+use super::builder::{Builder, parse_name};
 use super::graph::Edge;
 use crate::dependency::{Certainty, Relation};
 use quorate_kubernetes::Name;
@@ -14,7 +14,7 @@ const DNS_SERVICES: [&str; 4] = [
     "openshift-dns/dns-default",
 ];
 
-/// Programs keep serving without the Services that have one of these in their name, or in that of their setting.
+/// Words that mark a Service as telemetry, in its name or in the name of its setting. Programs serve without it.
 const TELEMETRY: [&str; 9] = [
     "otel",
     "otlp",
@@ -29,7 +29,7 @@ const TELEMETRY: [&str; 9] = [
 
 impl Builder<'_, '_> {
     pub(super) fn add_workload_edges(&mut self) {
-        let mut names = DNS_SERVICES.into_iter().filter_map(name_in);
+        let mut names = DNS_SERVICES.into_iter().filter_map(parse_name);
         let dns = names.find_map(|it| self.service(&it));
         if dns.is_none() {
             let note = "The dump shows no pods of cluster DNS, so it is assumed to survive.";
@@ -42,8 +42,8 @@ impl Builder<'_, '_> {
             pods.dedup_by_key(|it| model.pods[*it].template);
             let mut edges = Vec::new();
             for pod in &pods {
-                edges.extend(self.storage(*pod));
-                edges.extend(self.calls(*pod, dns));
+                edges.extend(self.storage_edges(*pod));
+                edges.extend(self.call_edges(*pod, dns));
             }
             if !pods.is_empty() {
                 self.connect(id, &group.name.namespace, &group.declared, edges);
@@ -51,8 +51,8 @@ impl Builder<'_, '_> {
         }
     }
 
-    /// Without an address in the dump, a pod may still get one from a Secret or its image.
-    fn calls(&mut self, pod: usize, dns: Option<usize>) -> Vec<Edge> {
+    /// Returns the edges to called Services and to DNS. A pod may also get addresses from a Secret or its image.
+    fn call_edges(&mut self, pod: usize, dns: Option<usize>) -> Vec<Edge> {
         let (spec, mut edges) = (self.model.spec(pod), Vec::new());
         let mut dns_certainty = Certainty::Inferred;
         for call in self.resolver.calls(spec) {
@@ -82,7 +82,7 @@ impl Builder<'_, '_> {
         edges
     }
 
-    fn storage(&mut self, pod: usize) -> Vec<Edge> {
+    fn storage_edges(&mut self, pod: usize) -> Vec<Edge> {
         let (model, name) = (self.model, self.model.pods[pod].name);
         let mut servers = Vec::new();
         for (volume, host) in &model.spec(pod).nfs_servers {
@@ -97,7 +97,7 @@ impl Builder<'_, '_> {
             } else if driver == "driver.longhorn.io" && volume.is_shared {
                 // Longhorn shares a volume through an NFS server, whose Service has the volume's name.
                 let bound = model.objects.claims[&name.sibling(claim)].volume.as_deref();
-                name_in(&format!("longhorn-system/{}", bound.unwrap_or_default()))
+                parse_name(&format!("longhorn-system/{}", bound.unwrap_or_default()))
                     .and_then(|it| self.service(&it))
             } else {
                 None
@@ -119,7 +119,7 @@ impl Builder<'_, '_> {
         self.service(service)
     }
 
-    /// Rook begins the names of its drivers with its namespace.
+    /// Finds the Ceph monitors of a CSI driver. Rook prefixes the names of its drivers with its namespace.
     fn ceph_monitors(&mut self, driver: &str) -> Option<usize> {
         let selector = LabelSelector::of([("app".to_owned(), "rook-ceph-mon".to_owned())].into());
         let pods = self

@@ -1,7 +1,7 @@
 //! Dumps for tests, written workload by workload.
 
 use crate::assess::assess_in;
-use crate::judge::Detail;
+use crate::assessor::Detail;
 use crate::{Assessment, Baseline, Check, GateScope, Hit, LossOptions, LossVerdict, assess};
 use quorate_kubernetes::Objects;
 use quorate_placement::label;
@@ -13,7 +13,7 @@ fn zone(node: &str) -> String {
     format!("us-east1-{}", &node.rsplit('-').next().unwrap()[..1])
 }
 
-/// A JSON merge patch.
+/// Applies a JSON merge patch.
 pub(crate) fn merge(into: &mut Value, patch: &Value) {
     let Some(fields) = patch.as_object() else {
         return into.clone_from(patch);
@@ -26,7 +26,7 @@ pub(crate) fn merge(into: &mut Value, patch: &Value) {
     }
 }
 
-/// From `a=1,b=2`.
+/// Parses labels such as `a=1,b=2`.
 fn labels(text: &str) -> Value {
     Value::Object(
         text.split(',')
@@ -53,7 +53,7 @@ pub(crate) fn read(all: &[Value]) -> Objects {
     objects
 }
 
-/// A controller as a chart renders it. Its container and its image have its name.
+/// A controller as a chart renders it. Its container and its image are named after it.
 #[derive(Clone)]
 pub(crate) struct App(pub(crate) Value);
 
@@ -107,7 +107,7 @@ impl App {
         self.pod(json!({"containers": [{"name": "main", "image": image}]}))
     }
 
-    /// Pins it to the zone of a node.
+    /// Pins the app to the zone of a node.
     pub(crate) fn beside(self, node: &str) -> Self {
         self.pod(json!({"nodeSelector": {label::ZONE: zone(node)}}))
     }
@@ -126,7 +126,7 @@ pub(crate) fn small() -> Dump {
 }
 
 impl Dump {
-    /// What makes a dump complete.
+    /// Creates a dump with only the objects that make it count as complete.
     pub(crate) fn new() -> Self {
         let mut class = object("storage.k8s.io/v1/StorageClass", "disk", Value::Null);
         class["volumeBindingMode"] = "WaitForFirstConsumer".into();
@@ -155,7 +155,7 @@ impl Dump {
         self
     }
 
-    /// Nodes of 4 cores.
+    /// Adds nodes with 4 cores each.
     pub(crate) fn nodes(mut self, names: &str, cloud: &str, more_labels: &str) -> Self {
         for name in names.split(' ') {
             let mut node = object(
@@ -175,7 +175,7 @@ impl Dump {
         self
     }
 
-    /// A pod on each node, which may have further labels: `a1:role=primary b1`.
+    /// Adds the app with a pod on each node. A pod may have additional labels: `a1:role=primary b1`.
     pub(crate) fn run(mut self, App(mut app): App, nodes: &str) -> Self {
         let text = |it: &Value| it.as_str().unwrap().to_owned();
         let (namespace, name, kind) = (
@@ -266,7 +266,7 @@ impl Dump {
         ))
     }
 
-    /// A webhook that fails closed for all pods, in front of the app with this name.
+    /// Adds a webhook that fails closed for all pods, served by the app with this name.
     pub(crate) fn webhook(self, path: &str) -> Self {
         let (namespace, name) = path.split_once('/').unwrap();
         let mut hook = object(
@@ -279,7 +279,7 @@ impl Dump {
         self.and(hook).service(path, &format!("app={name}"))
     }
 
-    /// CloudNativePG's Cluster `db/orders`, with the primary on the first node.
+    /// Adds the CloudNativePG Cluster `db/orders`, with the primary on the first node.
     pub(crate) fn cloudnative_pg(self, nodes: &str, operator: &str) -> Self {
         let roles = nodes.split(' ').enumerate().map(|(at, node)| {
             format!(
@@ -303,7 +303,7 @@ impl Dump {
             )
     }
 
-    /// Strimzi's Kafka `kafka/events`, with a node pool for each pod.
+    /// Adds the Strimzi Kafka `kafka/events`, with a node pool for each pod.
     pub(crate) fn kafka(mut self, brokers: &str, controllers: &str) -> Self {
         for (role, nodes) in [("broker", brokers), ("controller", controllers)] {
             for node in nodes.split(' ') {
@@ -341,7 +341,7 @@ impl Dump {
     }
 }
 
-/// Also checks that the shorter assessment in the trial of a patch finds the same hits.
+/// Assesses the objects, and checks that the shorter assessment in the trial of a patch finds the same hits.
 pub(crate) fn assess_checked(objects: &Objects, options: &LossOptions) -> Assessment {
     let (full, short) = (
         assess(objects, options),
@@ -358,7 +358,7 @@ pub(crate) fn assess_checked(objects: &Objects, options: &LossOptions) -> Assess
     full
 }
 
-/// Whether a baseline of these subjects accepts all findings, if it has an entry for nodes and one for zones.
+/// Whether a baseline with a node entry and a zone entry for each of these subjects accepts all findings.
 pub(crate) fn accepts(subjects: &[&str], found: &Assessment) -> bool {
     let entries = subjects.iter().flat_map(|subject| {
         ["node", "zone"].map(|failure| json!({"subject": subject, "failure": failure, "recovery": "never", "reason": "known"}))
@@ -380,7 +380,7 @@ pub(crate) fn mount(claim: &str) -> Value {
     json!({"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": claim}}]})
 }
 
-/// Checks all that does not survive a required loss: `zone-a Deployment shop/web`, with `?` if unknown.
+/// Asserts which subjects do not survive a required loss: `zone-a Deployment shop/web`, with `?` if unknown.
 #[track_caller]
 pub(crate) fn expect(found: &Assessment, expected: &[&str]) {
     let (mut all, mut causes) = (BTreeSet::new(), Vec::new());
@@ -388,9 +388,9 @@ pub(crate) fn expect(found: &Assessment, expected: &[&str]) {
         for hit in loss
             .hits
             .iter()
-            .filter(|it| it.verdict != LossVerdict::Holds)
+            .filter(|it| it.verdict != LossVerdict::Survives)
         {
-            let mark = if hit.verdict == LossVerdict::NotJudged {
+            let mark = if hit.verdict == LossVerdict::Unknown {
                 "?"
             } else {
                 ""

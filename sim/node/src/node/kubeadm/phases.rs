@@ -1,19 +1,19 @@
-//! What each phase of kubeadm leaves on the machine and in the cluster.
+//! The effects of each kubeadm phase on the machine and on the cluster.
 
-use super::pods::{PodPlace, images, pod};
+use super::pods::{PodParams, images, pod};
 use crate::config_maps::ClusterObjects;
 use crate::env::{NodeEffect, NodeEnv};
 use crate::node::SimNode;
 use crate::node::job::{Job, Phase, PhaseOutcome};
 use crate::node::kubeadm_job::{KubeadmJob, KubeadmPhase};
-use crate::node::pki::{AUTHORITIES, kubeconfig};
+use crate::node::pki::{CA_PATHS, kubeconfig};
 use quorate_node::{Component, FileChange, KubeadmCommand, Kubeconfig, StaticPod, paths};
 use serde_json::{Value, json};
 
 const API_NAME: &str = "https://api.internal:6443";
 const TOKEN: &str = "abcdef.0123456789abcdef";
 
-/// The kubeconfigs of a control plane, by the pods with which an upgrade renews them.
+/// The kubeconfigs of a control plane node, each with the pod whose upgrade renews it.
 const KUBECONFIGS: [(Component, &str); 3] = [
     (Component::ApiServer, "admin"),
     (Component::ControllerManager, "controller-manager"),
@@ -21,7 +21,7 @@ const KUBECONFIGS: [(Component, &str); 3] = [
 ];
 
 impl KubeadmJob {
-    /// The cluster's configuration: its own, or else the one in the cluster.
+    /// The job's own `ClusterConfiguration`, or else the one stored in the cluster.
     fn cluster_config(&self, objects: &ClusterObjects) -> Value {
         match self.document("ClusterConfiguration") {
             Value::Null => objects.config(),
@@ -44,7 +44,7 @@ impl KubeadmJob {
         endpoints.find_map(|it| it["advertiseAddress"].as_str())
     }
 
-    /// A phase that changes only the cluster.
+    /// Runs a phase that changes only the cluster.
     fn upload(&self, objects: &mut ClusterObjects, phase: KubeadmPhase) {
         let release = &self.run.release;
         match phase {
@@ -76,7 +76,7 @@ impl KubeadmJob {
                 objects.addons.clone_from(release);
             }
             KubeadmPhase::Addons => {
-                // Older releases install only what the cluster has.
+                // Older releases upgrade only the add-ons that the cluster already has.
                 if objects.config()["dns"]["disabled"] != true && release.as_str() >= "v1.32" {
                     objects.set("coredns", "Corefile", ".");
                 }
@@ -101,17 +101,17 @@ impl SimNode {
         phase: KubeadmPhase,
     ) -> PhaseOutcome {
         match phase {
-            KubeadmPhase::Print => job.answer.output = self.print(env, kubeadm),
+            KubeadmPhase::Print => job.response.output = self.print(env, kubeadm),
             KubeadmPhase::Preflight => {
-                let traces = [paths::KUBELET_CONF, paths::ETCD_MEMBER].into_iter();
-                let mut traces = traces.filter(|_| !kubeadm.skips("preflight"));
-                if let Some(path) = traces.find(|it| self.files().exists(it)) {
+                let leftovers = [paths::KUBELET_CONF, paths::ETCD_MEMBER].into_iter();
+                let mut leftovers = leftovers.filter(|_| !kubeadm.skips("preflight"));
+                if let Some(path) = leftovers.find(|it| self.files().exists(it)) {
                     return PhaseOutcome::Failed(format!(
                         "[ERROR FileAvailable]: {path} already exists"
                     ));
                 }
             }
-            KubeadmPhase::Authorities => self.get_authorities(env, kubeadm),
+            KubeadmPhase::Cas => self.obtain_cas(env, kubeadm),
             KubeadmPhase::Certificates => self.issue_certificates(env, kubeadm),
             KubeadmPhase::WritePod(component) => {
                 let manifest = self.render(env, kubeadm, component);
@@ -170,17 +170,17 @@ impl SimNode {
         }
     }
 
-    fn get_authorities(&mut self, env: &dyn NodeEnv, kubeadm: &KubeadmJob) {
+    fn obtain_cas(&mut self, env: &dyn NodeEnv, kubeadm: &KubeadmJob) {
         if kubeadm.is_init() {
-            for path in AUTHORITIES {
-                self.make_authority(paths::PKI, path, &env.name_authority());
+            for path in CA_PATHS {
+                self.create_ca(paths::PKI, path, &env.new_ca_name());
             }
         } else if kubeadm.joins_control_plane() {
             for (name, text) in &env.objects().shared {
                 self.put(&format!("{}/{name}", paths::PKI), text);
             }
         } else {
-            let trusted = cluster_info(env).and_then(|it| it.authorities());
+            let trusted = cluster_info(env).and_then(|it| it.cas());
             self.put(paths::CA, &trusted.unwrap_or_default());
         }
     }
@@ -203,14 +203,14 @@ impl SimNode {
 
     fn make_certificate(&mut self, env: &dyn NodeEnv, kubeadm: &KubeadmJob, name: &str) {
         let config = kubeadm.document("ClusterConfiguration");
-        let folder = config["certificatesDir"].as_str().unwrap_or(paths::PKI);
+        let dir = config["certificatesDir"].as_str().unwrap_or(paths::PKI);
         if name == "apiserver" {
-            self.issue_server_certificate(folder, &config["apiServer"]["certSANs"].to_string());
+            self.issue_server_certificate(dir, &config["apiServer"]["certSANs"].to_string());
         } else {
-            // The three of one set have one name.
-            let first = self.read(&format!("{folder}/ca.crt")).lines().nth(1);
-            let word = first.map_or_else(|| env.name_authority(), str::to_owned);
-            self.make_authority(folder, &name.replace("etcd-", "etcd/"), &word);
+            // The three CAs of one set share a name.
+            let first = self.read(&format!("{dir}/ca.crt")).lines().nth(1);
+            let ca_name = first.map_or_else(|| env.new_ca_name(), str::to_owned);
+            self.create_ca(dir, &name.replace("etcd-", "etcd/"), &ca_name);
         }
     }
 
@@ -223,16 +223,16 @@ impl SimNode {
             _ => config["kubernetesVersion"].as_str(),
         };
         let address = kubeadm.address().or_else(|| old("advertise-address"));
-        let place = PodPlace {
+        let params = PodParams {
             address: address.unwrap_or_default(),
             release: release.unwrap_or(&kubeadm.run.release),
             joins: kubeadm.joins_control_plane()
                 || old("initial-cluster-state") == Some("existing"),
         };
-        pod(component, &config, &place)
+        pod(component, &config, &params)
     }
 
-    /// kubeadm leaves a pod alone that would stay as it is.
+    /// kubeadm does not rewrite a pod whose manifest would not change.
     fn upgrade_pod(&mut self, env: &mut dyn NodeEnv, kubeadm: &KubeadmJob, component: Component) {
         let manifest = self.render(env, kubeadm, component);
         if StaticPod::parse(&manifest) == StaticPod::parse(self.read(&component.path())) {
@@ -266,8 +266,8 @@ impl SimNode {
         self.stop_kubernetes(env);
         let is_kubeconfig = |it: &&str| it.starts_with(paths::KUBERNETES) && it.ends_with(".conf");
         let configs = self.files().paths().filter(is_kubeconfig);
-        let folders = ["/var/lib/kubelet", paths::MANIFESTS, paths::PKI];
-        let all: Vec<_> = folders.into_iter().chain(configs).collect();
+        let dirs = ["/var/lib/kubelet", paths::MANIFESTS, paths::PKI];
+        let all: Vec<_> = dirs.into_iter().chain(configs).collect();
         for path in all.into_iter().rev() {
             let removal = FileChange::Remove(path.to_owned());
             job.phases.push_front(Phase::File(removal));
@@ -275,7 +275,7 @@ impl SimNode {
     }
 }
 
-/// What nodes read first when they join.
+/// The `cluster-info` kubeconfig, which nodes read first when they join.
 fn cluster_info(env: &dyn NodeEnv) -> Option<Kubeconfig> {
     Kubeconfig::parse(env.objects().value("cluster-info", "kubeconfig"))
 }

@@ -1,39 +1,42 @@
-//! The static pods that kubeadm makes of its configuration, with only what procedures and the model read of them.
+//! The static pods that kubeadm generates from its configuration, reduced to the parts that procedures and the model
+//! read.
 
 use quorate_node::{Component, paths};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// Each release has another image, so each upgrade restarts etcd.
+/// Each release has a different image, so each upgrade restarts etcd.
 fn etcd_image(release: &str) -> String {
     let version = if release < "v1.34" { "3.5.24" } else { "3.6.5" };
     format!("r/etcd:{version}-{}", release.replace(['v', '.'], ""))
 }
 
-/// The images of a release, one a line.
+/// The images of a release, one per line.
 pub(crate) fn images(release: &str) -> String {
     let etcd = etcd_image(release);
     format!("r/kube-proxy:1\nr/pause:3\nr/coredns/coredns:1\n{etcd}\n")
 }
 
-/// What a pod has of its node, beside the cluster's configuration.
-pub(super) struct PodPlace<'a> {
+/// The node-specific inputs of a pod, in addition to the cluster's configuration.
+pub(super) struct PodParams<'a> {
     pub(super) address: &'a str,
     pub(super) release: &'a str,
-    /// Its member of etcd joins others.
+    /// The node's etcd member joins an existing cluster.
     pub(super) joins: bool,
 }
 
 /// The manifest of a pod, as JSON.
-pub(super) fn pod(component: Component, config: &Value, place: &PodPlace<'_>) -> String {
+pub(super) fn pod(component: Component, config: &Value, params: &PodParams<'_>) -> String {
     let (section, own) = match component {
         Component::Etcd => (
             &config["etcd"]["local"],
-            place.joins.then_some(("initial-cluster-state", "existing")),
+            params
+                .joins
+                .then_some(("initial-cluster-state", "existing")),
         ),
         Component::ApiServer => (
             &config["apiServer"],
-            Some(("advertise-address", place.address)),
+            Some(("advertise-address", params.address)),
         ),
         Component::ControllerManager => (
             &config["controllerManager"],
@@ -42,10 +45,10 @@ pub(super) fn pod(component: Component, config: &Value, place: &PodPlace<'_>) ->
         Component::Scheduler => (&config["scheduler"], None),
     };
     let image = match component {
-        Component::Etcd => etcd_image(place.release),
-        _ => format!("r/{}:{}", component.name(), place.release),
+        Component::Etcd => etcd_image(params.release),
+        _ => format!("r/{}:{}", component.name(), params.release),
     };
-    // A list since v1beta4, and a map before.
+    // `extraArgs` is a list since v1beta4, and was a map before.
     let list = section["extraArgs"].as_array().into_iter().flatten();
     let list = list.filter_map(|it| it["name"].as_str().zip(it["value"].as_str()));
     let map = section["extraArgs"].as_object().into_iter().flatten();

@@ -1,7 +1,7 @@
 //! Charts of the sample.
 
 use quorate_pages::{
-    ChartBar, ChartColor, ChartDrawing, ChartLevel, ChartRow, ChartTimeline, ChartTrack, MapPlace,
+    ChartBar, ChartColor, ChartDrawing, ChartLevel, ChartRow, ChartTimeline, ChartTrack, MapDomain,
     PageBlock, PageChart,
 };
 
@@ -11,17 +11,17 @@ fn chart(id: &'static str, caption: &str, drawing: ChartDrawing) -> PageBlock {
     PageBlock::Chart(PageChart::new(id, caption, drawing))
 }
 
-fn place(kind: &str, name: &str, within: Vec<MapPlace>) -> MapPlace {
-    MapPlace {
+fn place(kind: &str, name: &str, children: Vec<MapDomain>) -> MapDomain {
+    MapDomain {
         name: name.to_owned(),
         kind: kind.to_owned(),
         marks: Vec::new(),
-        within,
+        children,
     }
 }
 
-fn node(name: &str, marks: &[&str]) -> MapPlace {
-    MapPlace {
+fn node(name: &str, marks: &[&str]) -> MapDomain {
+    MapDomain {
         marks: marks.iter().map(|&mark| mark.to_owned()).collect(),
         ..place("node", name, Vec::new())
     }
@@ -67,7 +67,7 @@ pub(super) fn map() -> PageBlock {
     )
 }
 
-/// Just enough nodes for a large map, on which even two equal nodes are one box.
+/// Just enough nodes for a large map, on which even two identical nodes are drawn as one box.
 pub(super) fn large_map() -> PageBlock {
     let mut nodes = vec![node("cp/1", CONTROL)];
     nodes.extend((1..=28).map(|at| node(&format!("worker/{at}"), &["worker"])));

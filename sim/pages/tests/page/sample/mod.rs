@@ -1,4 +1,4 @@
-//! A report made by hand, with every block, tone and drawing. Its numbers are plausible and nothing more.
+//! A hand-written report with every kind of block, tone and drawing. Its numbers are only plausible, not real.
 
 mod charts;
 mod opening;
@@ -7,9 +7,8 @@ mod tables;
 pub(crate) use opening::opening;
 use quorate_pages::{Page, PageBlock, PageSection, Tone};
 
-/// The report.
 pub(crate) fn page() -> Page {
-    let made_of = [
+    let inputs = [
         ("manifest", "shop.yaml, 9f2c41d07be3a815"),
         ("seed", "1"),
         ("prices", "2026-08-03, bundled"),
@@ -24,7 +23,7 @@ pub(crate) fn page() -> Page {
         subtitle: "Six nodes at two providers; every figure is for this manifest and these data"
             .to_owned(),
         version: "0.1.0".to_owned(),
-        made_of: made_of
+        inputs: inputs
             .map(|(name, what)| (name.to_owned(), what.to_owned()))
             .to_vec(),
         sections: vec![

@@ -1,7 +1,7 @@
-//! An opening made by hand: a worker is lost and its pod moves, and a second run in which nothing happens.
+//! A hand-written opening with two runs: in one a worker is lost and its pod moves, in the other nothing happens.
 
 use quorate_pages::ItemLook::{Lost, Moved, Waits, Works};
-use quorate_pages::ItemShape::{Copy, Entry, Member, Pod, State};
+use quorate_pages::ItemShape::{Entry, Member, Pod, Replica, State};
 use quorate_pages::{
     FirstStep, PageAnswer, PageOpening, PictureItem, PictureRun, PictureSlot, TableCell, Tone,
 };
@@ -35,7 +35,7 @@ pub(crate) fn opening(text: Text) -> PageOpening {
         steps: vec![FirstStep {
             what: text("Run more pods of `web`"),
             why: text("Its only pod was on w-aws/1."),
-            place: text("spec.workloads[0].replicas"),
+            position: text("spec.workloads[0].replicas"),
             commands: vec![text("kubectl scale deployment web --replicas 2")],
         }],
         about_steps: text("Advice tests changes."),
@@ -97,7 +97,7 @@ fn items(text: Text) -> Vec<(PictureItem, Range<u32>)> {
             "fits no node",
             20..30,
         ),
-        (left.clone(), Copy, "orders data", Works, "", 0..61),
+        (left.clone(), Replica, "orders data", Works, "", 0..61),
         (left.clone(), Pod, "web", Waits, "starts", 30..40),
         (left, Pod, "web", Moved, "new", 40..61),
         (PictureSlot::Workloads, State, "web", Lost, "down", 1..40),

@@ -3,7 +3,7 @@
 use Tone::{Bad, Good, Plain, Unknown, Warn};
 use quorate_pages::{PageTable, TableCell, TableColumn, Tone};
 
-/// Titles; those that begin with `#` are of figures.
+/// Creates columns from titles. A title that starts with `#` makes a numeric column.
 fn columns(titles: &[&str]) -> Vec<TableColumn> {
     let column = |title: &&str| match title.strip_prefix('#') {
         Some(title) => TableColumn::figures(title),
@@ -16,7 +16,7 @@ fn figure(value: f64, unit: &str) -> TableCell {
     TableCell::figure(value, format!("{value}{unit}"))
 }
 
-/// Rows of the table of failures: signs are tones, and p50 to p99 are seconds.
+/// The rows of the failure table. A leading sign gives the tone, and p50 to p99 are in seconds.
 const FAILURES: &str = "\
 shared group transit-fra|✗no quorum|✗-1|!2 of 6 left|✗11 gone|✗unreadable|5400|9800|21600|an operator
 provider htz|✓kept|0|!4 of 6 left|!2 degraded|!1 replica|41.2|58|93.1|nobody

@@ -1,6 +1,6 @@
-//! Control planes that move or are added.
+//! Changes that move or add control plane nodes.
 
-use super::one_more::{of_role, one_more};
+use super::one_more::{one_more, pools_with_role};
 use super::regions::CandidateRegion;
 use super::{ChangedPart, ManifestChange, remove, replace};
 use crate::advice::{PatchOperation, apply};
@@ -9,35 +9,41 @@ use quorate_manifest::manifest::{Manifest, Role};
 use serde_json::json;
 use std::collections::BTreeMap;
 
-/// One control plane moves to a provider with fewer, or two are added: their number stays odd.
+/// Moves one control plane node to a provider that has fewer, or adds nodes so that their number is odd.
 pub(super) fn control_planes(
     manifest: &Manifest,
     data: &PlanningData,
-    places: &[CandidateRegion],
+    regions: &[CandidateRegion],
     moves: &mut Vec<ManifestChange>,
 ) {
-    let mut at = BTreeMap::<&str, u32>::new();
-    for (_, pool) in of_role(manifest, Role::ControlPlane) {
-        *at.entry(&pool.provider).or_default() += pool.count.unwrap_or(pool.hosts.len() as u32);
+    let mut count_by_provider = BTreeMap::<&str, u32>::new();
+    for (_, pool) in pools_with_role(manifest, Role::ControlPlane) {
+        *count_by_provider.entry(&pool.provider).or_default() +=
+            pool.count.unwrap_or(pool.hosts.len() as u32);
     }
-    let Some(like) = of_role(manifest, Role::ControlPlane)
+    let Some(like) = pools_with_role(manifest, Role::ControlPlane)
         .map(|(_, pool)| pool)
         .next()
     else {
         return;
     };
-    let members: u32 = at.values().sum();
-    let here = |place: &CandidateRegion| at.get(place.provider.as_str()).copied().unwrap_or(0);
-    let more = |manifest: &Manifest, place: &CandidateRegion| {
-        one_more(manifest, data, place, Role::ControlPlane, like)
+    let members: u32 = count_by_provider.values().sum();
+    let count_in = |region: &CandidateRegion| {
+        count_by_provider
+            .get(region.provider.as_str())
+            .copied()
+            .unwrap_or(0)
     };
-    let crowded = of_role(manifest, Role::ControlPlane)
+    let add_node = |manifest: &Manifest, region: &CandidateRegion| {
+        one_more(manifest, data, region, Role::ControlPlane, like)
+    };
+    let crowded = pools_with_role(manifest, Role::ControlPlane)
         .filter_map(|(index, pool)| Some((index, pool, pool.count?)))
-        .max_by_key(|(_, pool, _)| at[pool.provider.as_str()]);
-    for place in places {
+        .max_by_key(|(_, pool, _)| count_by_provider[pool.provider.as_str()]);
+    for region in regions {
         if let Some((index, pool, count)) = crowded
-            && at[pool.provider.as_str()] > here(place) + 1
-            && let Some((mut patch, _)) = more(manifest, place)
+            && count_by_provider[pool.provider.as_str()] > count_in(region) + 1
+            && let Some((mut patch, _)) = add_node(manifest, region)
         {
             patch.push(replace(
                 format!("/spec/nodePools/{index}/count"),
@@ -49,25 +55,25 @@ pub(super) fn control_planes(
             }
             let part = ChangedPart::Moved {
                 from: pool.provider.clone(),
-                to: place.provider.clone(),
+                to: region.provider.clone(),
                 count: 1,
             };
             moves.push(ManifestChange::new(part, patch));
         }
     }
     if members % 2 == 1 && members <= 5 {
-        two_control_planes(manifest, places, &more, moves);
+        two_control_planes(manifest, regions, &add_node, moves);
     } else if members.is_multiple_of(2) {
-        for place in places {
-            if let Some((patch, _)) = more(manifest, place) {
-                moves.push(ManifestChange::new(another(place), patch));
+        for region in regions {
+            if let Some((patch, _)) = add_node(manifest, region) {
+                moves.push(ManifestChange::new(added_node(region), patch));
             }
         }
     }
 }
 
-fn another(place: &CandidateRegion) -> ChangedPart {
-    ChangedPart::more_at(&place.provider, Role::ControlPlane)
+fn added_node(region: &CandidateRegion) -> ChangedPart {
+    ChangedPart::more_at(&region.provider, Role::ControlPlane)
 }
 
 type OneMoreNode<'a> =
@@ -75,19 +81,19 @@ type OneMoreNode<'a> =
 
 fn two_control_planes(
     manifest: &Manifest,
-    places: &[CandidateRegion],
-    more: OneMoreNode<'_>,
+    regions: &[CandidateRegion],
+    add_node: OneMoreNode<'_>,
     moves: &mut Vec<ManifestChange>,
 ) {
-    for (i, a) in places.iter().enumerate() {
-        for b in &places[i..] {
-            let both = more(manifest, a).and_then(|(mut patch, _)| {
-                let half = apply(manifest, &patch)?;
-                patch.extend(more(&half, b)?.0);
+    for (i, a) in regions.iter().enumerate() {
+        for b in &regions[i..] {
+            let both = add_node(manifest, a).and_then(|(mut patch, _)| {
+                let with_first = apply(manifest, &patch)?;
+                patch.extend(add_node(&with_first, b)?.0);
                 Some(patch)
             });
             if let Some(patch) = both {
-                let parts = vec![another(a), another(b)];
+                let parts = vec![added_node(a), added_node(b)];
                 moves.push(ManifestChange { parts, patch });
             }
         }

@@ -14,10 +14,10 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// What a disk gets beyond its volumes, in GiB: for the system, images and the storage's own reserve.
+/// The disk space beyond the volumes, in GiB: for the system, images and the storage engine's own reserve.
 const SPARE_GIB: u64 = 20;
 
-/// One change for all such pools, because one of them alone seldom meets an objective.
+/// Returns a single change for all such pools, because enlarging only one of them seldom meets an objective.
 pub(super) fn larger_disks(manifest: &Manifest, data: &PlanningData) -> Option<ManifestChange> {
     manifest.spec.workloads.iter().find(|it| it.is_stateful())?;
     let design = Design::of(&Arc::new(manifest.clone())).ok()?;
@@ -43,7 +43,7 @@ pub(super) fn larger_disks(manifest: &Manifest, data: &PlanningData) -> Option<M
     (!patch.is_empty()).then_some(ManifestChange { parts, patch })
 }
 
-/// What a node has to store of these local volumes, for each pool whose disks are too small for that, by index.
+/// Maps the index of each pool whose disks are too small for these local volumes to the bytes that a node needs.
 fn local_bytes(
     design: &Design,
     placement: &PodPlacement,
@@ -51,7 +51,7 @@ fn local_bytes(
 ) -> BTreeMap<usize, u64> {
     let node_of = |volume: &PlacedVolume| placement.pods[volume.workload][volume.number];
     let short = volumes.iter();
-    let short = short.filter(|it| it.copies == Some(VolumeReplicas::NoRoom));
+    let short = short.filter(|it| it.replicas == Some(VolumeReplicas::NoCapacity));
     let mut needed = BTreeMap::<usize, u64>::new();
     for node in short.filter_map(|it| node_of(it)) {
         let own = volumes.iter().filter(|it| node_of(it) == Some(node));
@@ -62,13 +62,13 @@ fn local_bytes(
     needed
 }
 
-/// The same for the volumes of the replicated storage. Each pool gets room for one replica of everything.
+/// Like `local_bytes`, for replicated storage. Each pool gets capacity for one replica of every volume.
 fn replicated_bytes(design: &Design, volumes: &[&PlacedVolume]) -> BTreeMap<usize, u64> {
     let spec = &design.manifest.spec;
-    let wanted = spec.storage.as_ref().map_or(1, |it| it.replicas as usize);
-    let is_short = |volume: &&PlacedVolume| match &volume.copies {
-        Some(VolumeReplicas::NoRoom) => true,
-        Some(VolumeReplicas::Whole(nodes)) => nodes.len() < wanted,
+    let replicas = spec.storage.as_ref().map_or(1, |it| it.replicas as usize);
+    let is_short = |volume: &&PlacedVolume| match &volume.replicas {
+        Some(VolumeReplicas::NoCapacity) => true,
+        Some(VolumeReplicas::Whole(nodes)) => nodes.len() < replicas,
         Some(VolumeReplicas::Parts | VolumeReplicas::Local(_)) | None => false,
     };
     let mut needed = BTreeMap::new();
@@ -78,8 +78,8 @@ fn replicated_bytes(design: &Design, volumes: &[&PlacedVolume]) -> BTreeMap<usiz
         for (at, pool) in spec.node_pools.iter().enumerate() {
             let share = all.div_ceil(design.pool_size(at).max(1).into());
             let bytes = share.max(largest.unwrap_or(0));
-            let room = spec.volume_room(pool).bytes();
-            if spec.stores_volumes(pool) && room.is_some_and(|it| it < bytes) {
+            let available = spec.volume_capacity(pool).bytes();
+            if spec.stores_volumes(pool) && available.is_some_and(|it| it < bytes) {
                 needed.insert(at, bytes);
             }
         }
@@ -123,8 +123,8 @@ fn larger_disk(
         kind,
         region: pool.region.clone()?,
         image: String::new(),
-        arm: has_arm(kind, pool.machine_type.as_ref()?),
-        new: None,
+        is_arm: has_arm(kind, pool.machine_type.as_ref()?),
+        add_provider: None,
     };
     let name = cheapest_machine(&place, capacity(manifest, pool), Some(size), data)?;
     let mut patch = vec![add(format!("{path}/machineType"), json!(name))];

@@ -1,20 +1,20 @@
-//! A DNS name for each load balancer that has none. Without one, clients know a single address.
+//! Adds a DNS name for each load balancer that has none. Without a name, clients know only a single address.
 
 use super::{ChangedPart, ManifestChange, add};
 use crate::advice::PatchOperation;
 use quorate_manifest::manifest::{Cluster, Manifest};
 use serde_json::json;
 
-/// Stands for a zone of the user's, where the manifest names none.
+/// A placeholder for the user's zone, if the manifest names none.
 const EXAMPLE_ZONE: &str = "example.com";
 
-/// Where a new name is kept.
-struct NamePlace {
+/// The provider and zone for a new DNS record.
+struct DnsTarget {
     provider: String,
-    /// None: the manifest names no zone there.
+    /// `None` if the manifest names no zone at this provider.
     zone: Option<String>,
-    /// Adds the provider, if the manifest has none without machines that can keep names.
-    new: Option<PatchOperation>,
+    /// Adds the provider, if the manifest has no suitable DNS provider without machines.
+    add_provider: Option<PatchOperation>,
 }
 
 pub(super) fn new_dns_records(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
@@ -27,23 +27,23 @@ pub(super) fn new_dns_records(manifest: &Manifest, moves: &mut Vec<ManifestChang
         {
             continue;
         }
-        let place = place_for_names(spec);
+        let target = dns_target(spec);
         let hostname = format!("{}.{}", balancer.name, manifest.metadata.name);
-        let zone = place.zone.as_deref().unwrap_or(EXAMPLE_ZONE);
-        let own = match place.zone {
+        let zone = target.zone.as_deref().unwrap_or(EXAMPLE_ZONE);
+        let hint = match target.zone {
             Some(_) => "",
             None => " (replace the zone with your own)",
         };
         let text = format!(
-            "the load balancer {} gets the DNS name {hostname}.{zone}{own}",
+            "the load balancer {} gets the DNS name {hostname}.{zone}{hint}",
             balancer.name
         );
         let name = json!({
-            "provider": place.provider, "zone": zone, "hostname": hostname,
+            "provider": target.provider, "zone": zone, "hostname": hostname,
             "loadBalancer": balancer.name, "ttl": "60s",
             "healthCheck": {"interval": "10s", "threshold": 3, "timeout": "2s"}});
-        let mut patch: Vec<PatchOperation> = place.new.into_iter().collect();
-        // A manifest without names may have no list of them.
+        let mut patch: Vec<PatchOperation> = target.add_provider.into_iter().collect();
+        // A manifest without DNS records may have no `dns` list.
         patch.push(if spec.dns.is_empty() {
             add("/spec/dns", json!([name]))
         } else {
@@ -54,30 +54,32 @@ pub(super) fn new_dns_records(manifest: &Manifest, moves: &mut Vec<ManifestChang
     }
 }
 
-/// Where the cluster has names already; else at a provider without machines, which does not fail with
-/// them. Only providers that take dead addresses out of their answers are of use.
-fn place_for_names(spec: &Cluster) -> NamePlace {
+/// Prefers the provider of the cluster's existing records, and otherwise one without machines, which does not fail
+/// together with them. Only providers that remove unhealthy addresses from their answers qualify.
+fn dns_target(spec: &Cluster) -> DnsTarget {
     let mut names = spec.dns.iter();
     if let Some(known) = names.find(|dns| spec.checks_addresses(&dns.provider)) {
-        return NamePlace {
+        return DnsTarget {
             provider: known.provider.clone(),
             zone: Some(known.zone.clone()),
-            new: None,
+            add_provider: None,
         };
     }
-    let keeper = spec.providers.iter().find(|provider| {
+    let existing = spec.providers.iter().find(|provider| {
         let mut pools = spec.node_pools.iter();
         provider.kind.has_dns()
             && spec.checks_addresses(&provider.name)
             && !pools.any(|pool| pool.provider == provider.name)
     });
-    let own = "names";
-    NamePlace {
-        provider: keeper.map_or(own, |keeper| keeper.name.as_str()).to_owned(),
+    let default_name = "names";
+    DnsTarget {
+        provider: existing
+            .map_or(default_name, |existing| existing.name.as_str())
+            .to_owned(),
         zone: None,
-        new: keeper.is_none().then(|| {
+        add_provider: existing.is_none().then(|| {
             let endpoint = "/etc/quorate/dns";
-            let provider = json!({"name": own, "type": "builtin", "endpoint": endpoint});
+            let provider = json!({"name": default_name, "type": "builtin", "endpoint": endpoint});
             add("/spec/providers/-", provider)
         }),
     }

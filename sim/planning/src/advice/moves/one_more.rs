@@ -1,4 +1,4 @@
-//! One more node of a role in a region, in the pool there or in a new one.
+//! Adds one node of a role in a region, to the existing pool or to a new one.
 
 use super::processors::has_arm;
 use super::regions::CandidateRegion;
@@ -10,25 +10,26 @@ use quorate_manifest::units::Bytes;
 use quorate_model::catalog;
 use serde_json::json;
 
-/// The cheapest machine type of a region that is at least as large and runs the image there. `disk`: the least
-/// size of the system disk that is part of the type.
+/// Returns the region's cheapest machine type that has at least `minimum` and can run the region's image. `disk` is the
+/// minimum size of the system disk that comes with the type.
 pub(super) fn cheapest_machine(
     place: &CandidateRegion,
-    least: Resources,
+    minimum: Resources,
     disk: Option<Bytes>,
     data: &PlanningData,
 ) -> Option<String> {
-    let of_place = data.machines.in_region(place.kind, &place.region);
-    let of_place = of_place.filter(|row| {
+    let offered = data.machines.in_region(place.kind, &place.region);
+    let offered = offered.filter(|row| {
         let sold = catalog::successor(place.kind, &row.machine_type, &place.region).is_none();
-        sold && has_arm(place.kind, &row.machine_type) == place.arm
+        sold && has_arm(place.kind, &row.machine_type) == place.is_arm
     });
-    let holds = of_place.filter(|row| {
+    let large_enough = offered.filter(|row| {
         let machine = catalog::machine(place.kind, &row.machine_type);
         let has_disk = disk.is_none() || place.kind.included_disk(&row.machine_type) >= disk;
-        has_disk && machine.is_some_and(|has| has.cpu >= least.cpu && has.memory >= least.memory)
+        has_disk
+            && machine.is_some_and(|has| has.cpu >= minimum.cpu && has.memory >= minimum.memory)
     });
-    let cheapest = holds.min_by(|a, b| a.monthly.total_cmp(&b.monthly));
+    let cheapest = large_enough.min_by(|a, b| a.monthly.total_cmp(&b.monthly));
     cheapest.map(|row| row.machine_type.clone())
 }
 
@@ -43,32 +44,36 @@ pub(super) fn capacity(manifest: &Manifest, pool: &NodePool) -> Resources {
     pool.capacity.or(known).unwrap_or_default()
 }
 
-pub(super) fn of_role(manifest: &Manifest, role: Role) -> impl Iterator<Item = (usize, &NodePool)> {
+pub(super) fn pools_with_role(
+    manifest: &Manifest,
+    role: Role,
+) -> impl Iterator<Item = (usize, &NodePool)> {
     let pools = manifest.spec.node_pools.iter().enumerate();
     pools.filter(move |(_, pool)| pool.roles.contains(&role) && pool.count != Some(0))
 }
 
-/// One more node of a role in a region: the pool there grows, or a new pool copies `like`.
+/// Adds one node of `role` in a region: grows the existing pool, or creates a new pool that copies `template`.
 pub(super) fn one_more(
     manifest: &Manifest,
     data: &PlanningData,
     place: &CandidateRegion,
     role: Role,
-    like: &NodePool,
+    template: &NodePool,
 ) -> Option<(Vec<PatchOperation>, Option<String>)> {
-    let there = of_role(manifest, role).find(|(_, pool)| pool.provider == place.provider);
-    if let Some((at, pool)) = there {
+    let existing =
+        pools_with_role(manifest, role).find(|(_, pool)| pool.provider == place.provider);
+    if let Some((at, pool)) = existing {
         let count = pool.count?;
         let path = format!("/spec/nodePools/{at}/count");
         return Some((vec![replace(path, json!(count + 1))], None));
     }
-    let machine = cheapest_machine(place, capacity(manifest, like), None, data)?;
-    let short = match role {
+    let machine = cheapest_machine(place, capacity(manifest, template), None, data)?;
+    let prefix = match role {
         Role::ControlPlane => "control",
         Role::Worker => "workers",
         Role::LoadBalancer => "lb",
     };
-    let name = format!("{short}-{}", place.provider);
+    let name = format!("{prefix}-{}", place.provider);
     if name.len() > 20
         || manifest
             .spec
@@ -78,12 +83,12 @@ pub(super) fn one_more(
     {
         return None;
     }
-    let mut patch: Vec<PatchOperation> = place.new.clone().into_iter().collect();
+    let mut patch: Vec<PatchOperation> = place.add_provider.clone().into_iter().collect();
     patch.push(add(
         "/spec/nodePools/-",
         json!({"name": name, "provider": place.provider, "region": place.region,
                "machineType": machine, "image": place.image, "count": 1, "roles": [role],
-               "disks": like.disks}),
+               "disks": template.disks}),
     ));
     Some((patch, Some(name)))
 }
@@ -101,14 +106,14 @@ mod tests {
             cpu: Cpu(2_000),
             memory: Bytes(4 << 30),
         };
-        for (arm, expected) in [(false, "t3a.medium"), (true, "t4g.medium")] {
+        for (is_arm, expected) in [(false, "t3a.medium"), (true, "t4g.medium")] {
             let place = CandidateRegion {
                 provider: "aws".to_owned(),
                 kind: ProviderKind::Aws,
                 region: "us-east-1".to_owned(),
                 image: "an image".to_owned(),
-                arm,
-                new: None,
+                is_arm,
+                add_provider: None,
             };
             let found = cheapest_machine(&place, least, None, &data);
             assert_eq!(found.as_deref(), Some(expected));

@@ -1,10 +1,10 @@
-//! Which machine types have ARM processors. An image is for one kind of processor.
+//! Detects machine types with ARM processors. An image runs on only one architecture.
 
 use quorate_manifest::manifest::ProviderKind;
 
-/// Whether a machine type has ARM processors, by its vendor's rule for names.
+/// Whether a machine type has ARM processors, according to its vendor's naming scheme.
 pub(super) fn has_arm(kind: ProviderKind, machine_type: &str) -> bool {
-    // What stands behind the generation: `gd` of `m7gd`, `ps` of `D2ps`.
+    // The suffix after the generation: `gd` in `m7gd`, `ps` in `D2ps`.
     let features = |series: &str| -> String {
         let rest = series.trim_start_matches(|c: char| c.is_ascii_alphabetic());
         rest.trim_start_matches(|c: char| c.is_ascii_digit())

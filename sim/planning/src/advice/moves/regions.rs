@@ -9,7 +9,7 @@ use quorate_model::catalog;
 use serde_json::json;
 use std::collections::BTreeSet;
 
-/// Images whose names the vendors do not change, for x86 processors.
+/// Images for x86 processors whose names the vendors keep stable.
 const IMAGES: [(ProviderKind, &str); 5] = [
     (ProviderKind::Hetzner, "ubuntu-24.04"),
     (
@@ -27,7 +27,6 @@ const IMAGES: [(ProviderKind, &str); 5] = [
     (ProviderKind::Digitalocean, "ubuntu-24-04-x64"),
 ];
 
-/// A region where machines could be.
 #[derive(Debug, Clone)]
 pub(super) struct CandidateRegion {
     pub(super) provider: String,
@@ -35,15 +34,18 @@ pub(super) struct CandidateRegion {
     pub(super) region: String,
     pub(super) image: String,
     /// Whether the image is for ARM processors.
-    pub(super) arm: bool,
+    pub(super) is_arm: bool,
     /// Adds the provider, if the manifest does not have it yet.
-    pub(super) new: Option<PatchOperation>,
+    pub(super) add_provider: Option<PatchOperation>,
 }
 
-/// The sentences that say at which providers advice adds machines, and which allowed ones it cannot use.
+/// Returns sentences that say at which providers the advice adds machines, and which allowed providers it cannot use.
 #[must_use]
 pub fn provider_limits(manifest: &Manifest, data: &PlanningData) -> String {
-    let used: BTreeSet<ProviderKind> = places(manifest, data).iter().map(|it| it.kind).collect();
+    let used: BTreeSet<ProviderKind> = candidate_regions(manifest, data)
+        .iter()
+        .map(|it| it.kind)
+        .collect();
     let unusable = &data.terms.allowed_providers - &used;
     let [used, unusable] = [used, unusable].map(|kinds| {
         let names: Vec<String> = kinds.iter().map(ToString::to_string).collect();
@@ -63,7 +65,7 @@ pub fn provider_limits(manifest: &Manifest, data: &PlanningData) -> String {
 }
 
 /// One region for each allowed provider.
-pub(super) fn places(manifest: &Manifest, data: &PlanningData) -> Vec<CandidateRegion> {
+pub(super) fn candidate_regions(manifest: &Manifest, data: &PlanningData) -> Vec<CandidateRegion> {
     let spec = &manifest.spec;
     let mut places: Vec<CandidateRegion> = Vec::new();
     for pool in spec.node_pools.iter().filter(|pool| pool.hosts.is_empty()) {
@@ -78,11 +80,11 @@ pub(super) fn places(manifest: &Manifest, data: &PlanningData) -> Vec<CandidateR
                 kind: provider.kind,
                 region: region.clone(),
                 image: image.clone(),
-                arm: pool
+                is_arm: pool
                     .machine_type
                     .as_deref()
                     .is_some_and(|name| has_arm(provider.kind, name)),
-                new: None,
+                add_provider: None,
             });
         }
     }
@@ -100,18 +102,18 @@ pub(super) fn places(manifest: &Manifest, data: &PlanningData) -> Vec<CandidateR
         let name = declared.map_or_else(|| kind.to_string(), |it| it.name.clone());
         let new = add("/spec/providers/-", json!({"name": name, "type": kind}));
         places.push(CandidateRegion {
-            new: declared.is_none().then_some(new),
+            add_provider: declared.is_none().then_some(new),
             provider: name,
             kind,
             region,
             image: image.to_owned(),
-            arm: false,
+            is_arm: false,
         });
     }
     places
 }
 
-/// The region of a cloud that is nearest to the regions in use, among those with prices.
+/// Among a cloud's regions that have prices, returns the nearest to the regions in use.
 fn nearest_region(
     kind: ProviderKind,
     known: &[CandidateRegion],
@@ -121,7 +123,7 @@ fn nearest_region(
     // DigitalOcean has one price list for all regions.
     let is_uniform = kind == ProviderKind::Digitalocean;
     let regions = regions.filter(|region| is_uniform || data.machines.covers(kind, region.name));
-    let way = |region: &&catalog::Region| -> u64 {
+    let total_rtt = |region: &&catalog::Region| -> u64 {
         let to = |place: &CandidateRegion| {
             catalog::rtt((place.kind, &place.region), (kind, region.name))
                 .rtt
@@ -129,5 +131,7 @@ fn nearest_region(
         };
         known.iter().map(to).sum()
     };
-    regions.min_by_key(way).map(|region| region.name.to_owned())
+    regions
+        .min_by_key(total_rtt)
+        .map(|region| region.name.to_owned())
 }

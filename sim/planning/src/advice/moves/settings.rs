@@ -1,4 +1,4 @@
-//! Changes that need no other machines: DNS names, storage, and the pods of workloads.
+//! Changes that need no additional machines: DNS records, storage, and the pods of workloads.
 
 use super::{ChangedPart, ManifestChange, add, replace};
 use quorate_manifest::manifest::{Domain, LbKind, Manifest, StorageEngine};
@@ -48,13 +48,13 @@ pub(super) fn dns_names(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
 }
 
 pub(super) fn storage(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
-    let data = manifest
+    let has_volumes = manifest
         .spec
         .workloads
         .iter()
         .any(|workload| workload.data.is_some_and(|it| !it.local));
     let Some(storage) = &manifest.spec.storage else {
-        if data {
+        if has_volumes {
             let value =
                 json!({"engine": StorageEngine::Longhorn, "replicas": 3, "spread": "provider"});
             let text = "volumes get three replicas, each at a different provider";
@@ -89,7 +89,9 @@ pub(super) fn workloads(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
         let path = format!("/spec/workloads/{at}");
         let object = workload.object.as_ref();
         let has_replicas = object.is_none() || workload.is_object("Deployment");
-        if !(has_replicas || workload.is_object("StatefulSet")) || workload.not_judged().is_some() {
+        if !(has_replicas || workload.is_object("StatefulSet"))
+            || workload.unknown_verdict().is_some()
+        {
             continue;
         }
         // A second pod with data would have an empty volume of its own.
@@ -105,13 +107,13 @@ pub(super) fn workloads(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
                 vec![second_pod],
             ));
         }
-        let reached = manifest.spec.load_balancers.iter().any(|balancer| {
+        let has_ingress = manifest.spec.load_balancers.iter().any(|balancer| {
             balancer
-                .roles
+                .listeners
                 .iter()
                 .any(|role| role.kind == LbKind::Ingress)
         });
-        if workload.spread.is_none() && workload.replicas > 1 && reached {
+        if workload.spread.is_none() && workload.replicas > 1 && has_ingress {
             let value = json!({"across": "provider", "whenUnsatisfiable": "ScheduleAnyway"});
             moves.push(ManifestChange::new(
                 ChangedPart::setting(
@@ -122,7 +124,7 @@ pub(super) fn workloads(manifest: &Manifest, moves: &mut Vec<ManifestChange>) {
             ));
         }
     }
-    // A failure holds only when the last of them has one.
+    // The cluster survives a failure only when all of these workloads have a second pod.
     if second_pods.len() > 1 {
         let count = second_pods.len();
         let text = format!("{count} workloads with a single pod get a second one");

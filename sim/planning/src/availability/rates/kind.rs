@@ -36,17 +36,20 @@ impl RateKind {
 
 pub(super) type DomainClass = (RateKind, String, Option<String>);
 
-/// The kind of a domain, the key of its rate, and the provider type whose published outages count.
+/// Returns the kind of a domain, the key of its rate, and the provider type whose published outages count.
 pub(super) fn class(
     design: &Design,
     domain: &FailureDomain,
     assumed: &AssumedValues<'_>,
 ) -> Option<DomainClass> {
-    // What accounts share fails as often as one place does, and not once more for each account.
+    // A location that several accounts share fails once, and not again for each account.
     let is_part_of = |other: &FailureDomain| {
-        other.kind == domain.kind && other.is_shared_place() && domain.areas.is_subset(&other.areas)
+        other.kind == domain.kind
+            && other.is_shared_location()
+            && domain.areas.is_subset(&other.areas)
     };
-    if domain.kind.is_place() && domain.areas.len() == 1 && design.domains.iter().any(is_part_of) {
+    if domain.kind.is_location() && domain.areas.len() == 1 && design.domains.iter().any(is_part_of)
+    {
         return None;
     }
     let spec = &design.manifest.spec;
@@ -82,13 +85,13 @@ pub(super) fn class(
     };
     let vendor = vendor(provider.kind);
     let key = most_specific_key(assumed, kind, &[name, &vendor]);
-    let whose = match kind {
+    let outage_vendor = match kind {
         RateKind::Zone | RateKind::Region | RateKind::Provider | RateKind::Dns => Some(vendor),
         RateKind::Node | RateKind::Spot | RateKind::AllSpot | RateKind::Site | RateKind::Group => {
             None
         }
     };
-    Some((kind, key, whose))
+    Some((kind, key, outage_vendor))
 }
 
 /// The key of the most specific assumption that exists.
@@ -98,7 +101,7 @@ fn most_specific_key(assumed: &AssumedValues<'_>, kind: RateKind, names: &[&str]
     found.unwrap_or_else(|| kind.key().to_owned())
 }
 
-/// The user's own machines: no vendor publishes their outages, and they are at one site.
+/// Whether the machines are the user's own: they are at one site, and no vendor publishes their outages.
 fn is_site(kind: ProviderKind) -> bool {
     matches!(kind, ProviderKind::Static | ProviderKind::Libvirt)
 }

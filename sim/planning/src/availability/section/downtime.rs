@@ -5,10 +5,10 @@ use crate::availability::Availability;
 use crate::failures::name_cell;
 use quorate_pages::{ChartDrawing, PageChart, PageTable, TableCell, TableColumn, Tone};
 
-/// Cut sets shown for each subject.
-const SETS: usize = 5;
-/// Causes with a part of their own in the chart.
-const CAUSES: usize = 6;
+/// The number of cut sets shown for each subject.
+const MAX_CUT_SETS: usize = 5;
+/// The number of causes that the chart shows separately.
+const MAX_CAUSES: usize = 6;
 
 impl Availability {
     pub(super) fn subjects_table(&self) -> PageTable {
@@ -36,7 +36,7 @@ impl Availability {
                 Some(_) => format!("at most {}", minutes(subject.minutes_per_year)),
                 None => minutes(subject.minutes_per_year),
             };
-            let rare = |rate: f64| TableCell::figure(rate, significant(rate));
+            let rate_cell = |rate: f64| TableCell::figure(rate, significant(rate));
             let tone = match subject.claim.at_least {
                 Some(_) => Tone::Plain,
                 None => Tone::Bad,
@@ -50,7 +50,7 @@ impl Availability {
                 subject
                     .nines
                     .map_or_else(unknown, |n| TableCell::figure(n, format!("{n:.1}"))),
-                subject.per_year.map_or_else(unknown, rare),
+                subject.per_year.map_or_else(unknown, rate_cell),
                 length(subject.mean_minutes),
                 length(spread.map(|spread| spread.p50.value)),
                 length(spread.map(|spread| spread.p90.value)),
@@ -70,7 +70,7 @@ impl Availability {
         ];
         let mut table = PageTable::new("cut-sets", caption, columns);
         for subject in &self.subjects {
-            for set in subject.cut_sets.iter().take(SETS) {
+            for set in subject.cut_sets.iter().take(MAX_CUT_SETS) {
                 let share = set.fussell_vesely;
                 table.push(vec![
                     TableCell::text(subject.title()),
@@ -96,7 +96,7 @@ impl Availability {
             .collect();
         causes.sort_by(|a, b| b.0.total_cmp(&a.0));
         for (_, name) in causes {
-            if parts.len() < CAUSES && !parts.contains(name) {
+            if parts.len() < MAX_CAUSES && !parts.contains(name) {
                 parts.push(name.clone());
             }
         }

@@ -1,4 +1,4 @@
-//! Figures as people say them.
+//! Formats figures for display.
 
 use quorate_pages::TableCell;
 
@@ -10,7 +10,7 @@ pub(super) fn time(value: f64) -> TableCell {
     TableCell::figure(value, minutes(value)).in_unit("min")
 }
 
-/// Minutes as people say them.
+/// Formats a duration in minutes with a suitable unit.
 pub(crate) fn minutes(value: f64) -> String {
     match value {
         _ if value <= 0.0 => "0".to_owned(),
@@ -23,7 +23,7 @@ pub(crate) fn minutes(value: f64) -> String {
     }
 }
 
-/// With two significant digits.
+/// Formats a value with two significant digits.
 pub(super) fn significant(value: f64) -> String {
     if value == 0.0 {
         return "0".to_owned();

@@ -4,8 +4,7 @@ use super::figures::{significant, time};
 use crate::availability::AvailabilitySubject;
 use quorate_pages::{ChartDrawing, PageChart, PageTable, TableCell, TableColumn};
 
-/// Assumptions shown.
-const SWINGS: usize = 12;
+const MAX_ASSUMPTIONS: usize = 12;
 
 pub(super) fn sensitivity_table(subject: &AvailabilitySubject) -> PageTable {
     let title = subject.title();
@@ -18,25 +17,26 @@ pub(super) fn sensitivity_table(subject: &AvailabilitySubject) -> PageTable {
         TableColumn::figures("Down a year at high").shown_as("Downtime at high end"),
     ];
     let mut table = PageTable::new("sensitivity", caption, columns);
-    for swing in subject.sensitivity.iter().take(SWINGS) {
+    for effect in subject.sensitivity.iter().take(MAX_ASSUMPTIONS) {
         let plain =
-            |value: f64| TableCell::figure(value, significant(value)).in_unit(swing.unit.clone());
+            |value: f64| TableCell::figure(value, significant(value)).in_unit(effect.unit.clone());
         table.push(vec![
-            TableCell::text(&swing.name).shown_as(format!("{} (`{}`)", swing.meaning, swing.name)),
-            plain(swing.low),
-            plain(swing.high),
-            time(swing.minutes_at_low),
-            time(swing.minutes_at_high),
+            TableCell::text(&effect.name)
+                .shown_as(format!("{} (`{}`)", effect.meaning, effect.name)),
+            plain(effect.low),
+            plain(effect.high),
+            time(effect.minutes_at_low),
+            time(effect.minutes_at_high),
         ]);
     }
     table
 }
 
 pub(super) fn tornado_chart(subject: &AvailabilitySubject) -> PageChart {
-    let swings = subject.sensitivity.iter().take(SWINGS);
-    let bars = swings.map(|swing| {
-        let (low, high) = (swing.minutes_at_low, swing.minutes_at_high);
-        (swing.name.clone(), vec![low.min(high), (high - low).abs()])
+    let effects = subject.sensitivity.iter().take(MAX_ASSUMPTIONS);
+    let bars = effects.map(|effect| {
+        let (low, high) = (effect.minutes_at_low, effect.minutes_at_high);
+        (effect.name.clone(), vec![low.min(high), (high - low).abs()])
     });
     PageChart::new(
         "availability-sensitivity",

@@ -1,10 +1,10 @@
-//! A workload is also down while something is that it calls for each answer.
+//! A workload is also down while a dependency that it calls for every response is down.
 
 use super::SubjectFormula;
 use crate::reliability::FailureFormula;
 use quorate_manifest::manifest::{Workload, WorkloadNeed};
 
-/// The subjects of all workloads, from the formulas that say when each has too few pods of its own.
+/// Adds each workload's dependencies to `own`, the formulas for when a workload has too few pods of its own.
 pub(super) fn with_needs(
     all: &[Workload],
     own: &[SubjectFormula],

@@ -1,82 +1,84 @@
-//! The free room without one node, from what its loss changes: a cluster has thousands of nodes.
+//! The free capacity without one node. It is calculated incrementally, because a cluster can have thousands of nodes.
 
 use super::{Headroom, LargestPod, more_pods};
 use crate::placement::{LossTrial, PodPlacement};
 use std::collections::BTreeSet;
 
-/// The free room of a placement without pending pods, prepared for the loss of any node.
+/// The free capacity of a placement without pending pods, indexed for evaluating the loss of any node.
 pub(crate) struct NodeLosses<'a> {
     placement: &'a PodPlacement,
     trial: LossTrial<'a>,
-    /// With all nodes.
-    whole: &'a Headroom,
-    /// Nodes that accept pods: those with the most free CPU first, and those with the most free
-    /// memory.
+    /// The headroom with all nodes.
+    intact: &'a Headroom,
+    /// The nodes that accept pods, in descending order of free CPU, and of free memory.
     by_cpu: Vec<(LargestPod, usize)>,
     by_memory: Vec<(LargestPod, usize)>,
 }
 
 impl<'a> NodeLosses<'a> {
-    pub(crate) fn of(placement: &'a PodPlacement, whole: &'a Headroom) -> Self {
-        let nodes = placement.room().open_nodes();
+    pub(crate) fn new(placement: &'a PodPlacement, intact: &'a Headroom) -> Self {
+        let nodes = placement.free_capacity().schedulable_nodes();
         let mut by_cpu: Vec<_> = nodes
-            .map(|at| (LargestPod::of(placement.room().free(at)), at))
+            .map(|at| (LargestPod::of(placement.free_capacity().free(at)), at))
             .collect();
         let mut by_memory = by_cpu.clone();
         by_cpu.sort_by_key(|(free, _)| std::cmp::Reverse(free.by_cpu()));
         by_memory.sort_by_key(|(free, _)| std::cmp::Reverse(free.by_memory()));
         Self {
             placement,
-            trial: LossTrial::of(placement),
-            whole,
+            trial: LossTrial::new(placement),
+            intact,
             by_cpu,
             by_memory,
         }
     }
 
-    /// The free room without a node that accepts pods. None: some of its pods do not fit elsewhere,
-    /// or no other node accepts pods.
+    /// The headroom without `node`, which must accept pods. `None` if some of its pods do not fit elsewhere, or no
+    /// other node accepts pods.
     pub(crate) fn without(&mut self, node: usize) -> Option<Headroom> {
         if self.by_cpu.len() < 2 {
             return None;
         }
-        let (placement, whole) = (self.placement, self.whole);
+        let (placement, intact) = (self.placement, self.intact);
         let (by_cpu, by_memory) = (&self.by_cpu, &self.by_memory);
-        let made = self.trial.after(&BTreeSet::from([node]), |room, changed| {
-            let mut row = whole.clone();
-            let lost = placement.input.nodes[node].allocatable;
-            row.cpu_milli -= lost.0;
-            row.memory_bytes -= lost.1;
-            for at in &changed {
-                let (before, now) = (placement.room().free(*at), room.free(*at));
-                row.free_cpu_milli = row.free_cpu_milli - before.0 + now.0;
-                row.free_memory_bytes = row.free_memory_bytes - before.1 + now.1;
-            }
-            let nodes = || changed.iter().map(|at| LargestPod::of(room.free(*at)));
-            let same = |(_, at): &&(LargestPod, usize)| !changed.contains(at);
-            let unchanged =
-                |sorted: &[(LargestPod, usize)]| sorted.iter().find(same).map(|it| it.0);
-            let largest = nodes()
-                .chain(unchanged(by_cpu))
-                .max_by_key(LargestPod::by_cpu);
-            row.largest_by_cpu = largest.unwrap_or_default();
-            let largest = nodes()
-                .chain(unchanged(by_memory))
-                .max_by_key(LargestPod::by_memory);
-            row.largest_by_memory = largest.unwrap_or_default();
-            for (workload, more) in row.more.iter_mut().enumerate() {
-                let ask = &placement.input.requests[workload];
-                if ask.strict_spread.is_some() {
-                    *more = Some(more_pods(room, workload));
-                } else if let Some(more) = more {
-                    for at in &changed {
-                        let before = placement.room().room_for(workload, *at);
-                        *more = *more - before + room.room_for(workload, *at);
+        let result = self
+            .trial
+            .after(&BTreeSet::from([node]), |capacity, changed| {
+                let mut row = intact.clone();
+                let lost = placement.input.nodes[node].allocatable;
+                row.cpu_milli -= lost.0;
+                row.memory_bytes -= lost.1;
+                for at in &changed {
+                    let (before, now) = (placement.free_capacity().free(*at), capacity.free(*at));
+                    row.free_cpu_milli = row.free_cpu_milli - before.0 + now.0;
+                    row.free_memory_bytes = row.free_memory_bytes - before.1 + now.1;
+                }
+                let nodes = || changed.iter().map(|at| LargestPod::of(capacity.free(*at)));
+                let is_unchanged = |(_, at): &&(LargestPod, usize)| !changed.contains(at);
+                let unchanged = |sorted: &[(LargestPod, usize)]| {
+                    sorted.iter().find(is_unchanged).map(|it| it.0)
+                };
+                let largest = nodes()
+                    .chain(unchanged(by_cpu))
+                    .max_by_key(LargestPod::by_cpu);
+                row.largest_by_cpu = largest.unwrap_or_default();
+                let largest = nodes()
+                    .chain(unchanged(by_memory))
+                    .max_by_key(LargestPod::by_memory);
+                row.largest_by_memory = largest.unwrap_or_default();
+                for (workload, more) in row.more.iter_mut().enumerate() {
+                    let request = &placement.input.requests[workload];
+                    if request.strict_spread.is_some() {
+                        *more = Some(more_pods(capacity, workload));
+                    } else if let Some(more) = more {
+                        for at in &changed {
+                            let before = placement.free_capacity().capacity_for(workload, *at);
+                            *more = *more - before + capacity.capacity_for(workload, *at);
+                        }
                     }
                 }
-            }
-            row
-        });
-        made.ok()
+                row
+            });
+        result.ok()
     }
 }

@@ -7,15 +7,15 @@ use serde::de::DeserializeOwned;
 pub(super) struct RowReader<'a> {
     table: DataTable,
     row: &'a DataRow,
-    pub(super) mistakes: Vec<DataError>,
+    pub(super) errors: Vec<DataError>,
 }
 
 impl<'a> RowReader<'a> {
-    pub(super) fn of(table: DataTable, row: &'a DataRow) -> Self {
+    pub(super) fn new(table: DataTable, row: &'a DataRow) -> Self {
         Self {
             table,
             row,
-            mistakes: Vec::new(),
+            errors: Vec::new(),
         }
     }
 
@@ -23,13 +23,13 @@ impl<'a> RowReader<'a> {
         &self.row.cells[self.table.column(column)]
     }
 
-    pub(super) fn wrong(
+    pub(super) fn add_error(
         &mut self,
         column: &str,
         message: impl Into<String>,
         fix: impl Into<String>,
     ) {
-        self.mistakes.push(DataError {
+        self.errors.push(DataError {
             file: self.row.file.clone(),
             line: self.row.line,
             column: Some(column.to_owned()),
@@ -38,7 +38,7 @@ impl<'a> RowReader<'a> {
         });
     }
 
-    pub(super) fn some(&self, column: &str) -> Option<String> {
+    pub(super) fn optional_text(&self, column: &str) -> Option<String> {
         let cell = self.cell(column);
         (!cell.is_empty()).then(|| cell.to_owned())
     }
@@ -46,13 +46,13 @@ impl<'a> RowReader<'a> {
     pub(super) fn text(&mut self, column: &str) -> String {
         let cell = self.cell(column);
         if cell.is_empty() {
-            self.wrong(column, "is empty", format!("write the row's {column}"));
+            self.add_error(column, "is empty", format!("write the row's {column}"));
         }
         cell.to_owned()
     }
 
-    /// A number that is at least zero.
-    pub(super) fn optional(&mut self, column: &str) -> Option<f64> {
+    /// Parses a non-negative number. `None` if the cell is empty or invalid.
+    pub(super) fn optional_number(&mut self, column: &str) -> Option<f64> {
         let cell = self.cell(column);
         if cell.is_empty() {
             return None;
@@ -60,7 +60,7 @@ impl<'a> RowReader<'a> {
         match cell.parse::<f64>() {
             Ok(number) if number.is_finite() && number >= 0.0 => Some(number),
             Ok(_) => {
-                self.wrong(
+                self.add_error(
                     column,
                     format!("`{cell}` is negative or infinite"),
                     "write a number of at least 0",
@@ -68,7 +68,7 @@ impl<'a> RowReader<'a> {
                 None
             }
             Err(_) => {
-                self.wrong(
+                self.add_error(
                     column,
                     format!("`{cell}` is not a number"),
                     "write it with a decimal point and without spaces or units, like `0.0416`",
@@ -80,27 +80,27 @@ impl<'a> RowReader<'a> {
 
     pub(super) fn number(&mut self, column: &str) -> f64 {
         if self.cell(column).is_empty() {
-            self.wrong(column, "is empty", "write a number, like `0.0416`");
+            self.add_error(column, "is empty", "write a number, like `0.0416`");
         }
-        self.optional(column).unwrap_or(0.0)
+        self.optional_number(column).unwrap_or(0.0)
     }
 
-    /// One of a set of words. For any other word: an error, and the value `instead`.
-    pub(super) fn word<T: DeserializeOwned>(&mut self, column: &str, instead: T) -> T {
+    /// Parses an enum value. For an unknown word, records an error and returns `fallback`.
+    pub(super) fn word<T: DeserializeOwned>(&mut self, column: &str, fallback: T) -> T {
         let cell = self.cell(column);
         match serde_json::from_value(serde_json::Value::String(cell.to_owned())) {
             Ok(word) => word,
             Err(error) => {
-                let said = error.to_string();
-                let choices = said
+                let message = error.to_string();
+                let choices = message
                     .split_once(", expected ")
                     .map_or("", |(_, after)| after);
-                self.wrong(
+                self.add_error(
                     column,
                     format!("`{cell}` is not a known value"),
                     format!("write {choices}"),
                 );
-                instead
+                fallback
             }
         }
     }
@@ -109,7 +109,7 @@ impl<'a> RowReader<'a> {
         let cell = self.cell("date");
         let date = DataDate::parse(cell);
         if date.is_none() && !cell.is_empty() {
-            self.wrong(
+            self.add_error(
                 "date",
                 format!("`{cell}` is not a date"),
                 "write `2026-08-03`, `2026-08` or `2026`",
@@ -126,8 +126,8 @@ impl<'a> RowReader<'a> {
         }
     }
 
-    /// The factor that converts a price to one for a month or a GB.
-    pub(super) fn per(&mut self, choices: &[(&str, f64)]) -> f64 {
+    /// The factor that converts the row's price to a price per month or per GB.
+    pub(super) fn unit_factor(&mut self, choices: &[(&str, f64)]) -> f64 {
         let cell = self.cell("per");
         if let Some((_, factor)) = choices.iter().find(|(word, _)| *word == cell) {
             return *factor;
@@ -136,7 +136,7 @@ impl<'a> RowReader<'a> {
             .iter()
             .map(|(word, _)| format!("`{word}`"))
             .collect();
-        self.wrong(
+        self.add_error(
             "per",
             format!("`{cell}` is not a known value"),
             format!("write {}", words.join(" or ")),

@@ -1,4 +1,4 @@
-//! Random designs, and what holds for their placements before and after a loss.
+//! Random designs, and the invariants of their placements before and after a loss.
 
 use super::*;
 use proptest::prelude::*;
@@ -92,7 +92,7 @@ proptest! {
         }
         let pods = before.pods.iter().flatten().zip(after.pods.iter().flatten());
         for (was, is) in pods {
-            let stays = was.is_some_and(|node| lost.leaves(node));
+            let stays = was.is_some_and(|node| lost.spares(node));
             prop_assert!(!stays || was == is, "nothing that runs is moved");
         }
     }

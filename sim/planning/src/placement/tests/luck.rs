@@ -1,4 +1,4 @@
-//! Results that must not depend on where a pod happens to be, nor jump with a small workload.
+//! Results that must not depend on where a pod happens to run, or jump when a small workload is added.
 
 use super::*;
 use crate::availability::{AvailabilityOptions, SubjectKind, availability};
@@ -52,7 +52,7 @@ fn small_workload_does_not_change_the_availability_of_another() {
         let web = subjects.iter().find(|it| it.kind == SubjectKind::Workload);
         web.expect("web is the first").minutes_per_year
     };
-    // Six pods of the size of the largest fit, and seven do not.
+    // Six pods of the largest pod's size fit, but seven do not.
     let all = [0, 4, 5].map(minutes);
     assert!(
         all.iter().all(|it| (it / all[0] - 1.0).abs() < 1e-6),

@@ -10,18 +10,18 @@ use quorate_model::random::Seed;
 fn can_pack(design: &Design, lost: &LostParts, steps: u64) -> SearchResult {
     let site = SchedulerInput::of(design);
     let empty = PodPlacement::empty(site, lost);
-    packing::search(empty.room(), steps)
+    packing::search(empty.free_capacity(), steps)
 }
 
 /// Tries every pod on every node.
-fn by_trying(site: &SchedulerInput, room: FreeRoom<'_>) -> bool {
+fn brute_force(site: &SchedulerInput, capacity: FreeCapacity<'_>) -> bool {
     let asks = site.requests.iter().enumerate();
     let pods: Vec<usize> = asks
         .flat_map(|(at, ask)| (0..ask.replicas).map(move |_| at))
         .collect();
     let mut on = vec![0usize; pods.len()];
     loop {
-        if holds_all(site, room, &pods, &on) {
+        if is_valid_assignment(site, capacity, &pods, &on) {
             return true;
         }
         let Some(turn) = on.iter().position(|node| node + 1 < site.nodes.len()) else {
@@ -32,8 +32,13 @@ fn by_trying(site: &SchedulerInput, room: FreeRoom<'_>) -> bool {
     }
 }
 
-fn holds_all(site: &SchedulerInput, room: FreeRoom<'_>, pods: &[usize], on: &[usize]) -> bool {
-    let mut free: Vec<_> = (0..site.nodes.len()).map(|at| room.free(at)).collect();
+fn is_valid_assignment(
+    site: &SchedulerInput,
+    capacity: FreeCapacity<'_>,
+    pods: &[usize],
+    on: &[usize],
+) -> bool {
+    let mut free: Vec<_> = (0..site.nodes.len()).map(|at| capacity.free(at)).collect();
     let mut counts = vec![vec![0u32; site.nodes.len()]; site.requests.len()];
     for (workload, node) in pods.iter().zip(on) {
         let pod = site.requests[*workload].pod;
@@ -41,7 +46,7 @@ fn holds_all(site: &SchedulerInput, room: FreeRoom<'_>, pods: &[usize], on: &[us
             .0
             .checked_sub(pod.0)
             .zip(free[*node].1.checked_sub(pod.1));
-        let Some(left) = left.filter(|_| room.is_open(*node)) else {
+        let Some(left) = left.filter(|_| capacity.is_schedulable(*node)) else {
             return false;
         };
         free[*node] = left;
@@ -56,7 +61,7 @@ fn holds_all(site: &SchedulerInput, room: FreeRoom<'_>, pods: &[usize], on: &[us
             .nodes
             .iter()
             .enumerate()
-            .filter(|(at, _)| room.is_open(*at))
+            .filter(|(at, _)| capacity.is_schedulable(*at))
         {
             *places
                 .entry(node.labels[spread.across as usize])
@@ -124,7 +129,7 @@ proptest! {
     fn packing_search_equals_brute_force(seed in any::<u64>()) {
         let (design, lost) = small(seed);
         let empty = PodPlacement::empty(SchedulerInput::of(&design), &lost);
-        let expected = if by_trying(&empty.input, empty.room()) {
+        let expected = if brute_force(&empty.input, empty.free_capacity()) {
             SearchResult::Yes
         } else {
             SearchResult::No
@@ -141,7 +146,7 @@ proptest! {
 
 #[test]
 fn packing_tells_only_moved_from_no() {
-    // Small pods are placed first, on both nodes; then no node has room for the large one.
+    // Small pods are placed first, on both nodes. Then no node has capacity for the large pod.
     let pools = [("w", "a", "fsn1", 2, 4, None)];
     let workloads = |large: &str| {
         json!([

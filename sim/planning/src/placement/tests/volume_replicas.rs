@@ -1,4 +1,4 @@
-//! Copies of volumes, before and after a loss.
+//! Volume replicas, before and after a loss.
 
 use super::*;
 
@@ -16,21 +16,21 @@ fn with_data(replicas: u32) -> Value {
     }])
 }
 
-fn whole(volume: &PlacedVolume) -> &[usize] {
-    match &volume.copies {
+fn replica_nodes(volume: &PlacedVolume) -> &[usize] {
+    match &volume.replicas {
         Some(VolumeReplicas::Whole(nodes)) => nodes,
         other => panic!("whole copies: {other:?}"),
     }
 }
 
 #[test]
-fn longhorn_places_the_first_copy_beside_the_pod() {
+fn longhorn_places_the_first_replica_beside_the_pod() {
     let storage = json!({"engine": "longhorn", "replicas": 3, "spread": "provider"});
     let design = design(&POOLS, &with_data(2), &storage);
     let placed = PodPlacement::scheduled(&design, &LostParts::default());
     let mut beside = Vec::new();
     for (volume, pod) in placed.volumes.iter().zip(&placed.pods[0]) {
-        let nodes = whole(volume);
+        let nodes = replica_nodes(volume);
         assert_eq!(Some(nodes[0]), *pod);
         let providers: BTreeSet<&str> = nodes
             .iter()
@@ -41,7 +41,7 @@ fn longhorn_places_the_first_copy_beside_the_pod() {
     }
     let distinct: BTreeSet<usize> = beside.into_iter().collect();
     assert_eq!(distinct.len(), 6, "the least filled node of each place");
-    // A provider is lost: each volume has two copies left, and there is no place for a third.
+    // A provider is lost: each volume has two replicas left, and there is no domain for a third.
     let after = placed.after_loss(&lost(&design, "a"));
     for volume in &after.volumes {
         let state = after.state(volume);
@@ -51,35 +51,35 @@ fn longhorn_places_the_first_copy_beside_the_pod() {
     for rebuild in after.rebuilds() {
         let VolumeRebuild {
             bytes,
-            homeless,
+            unplaced,
             onto,
             ..
         } = rebuild;
-        assert_eq!((bytes, homeless, onto), (0, 1, Vec::new()));
+        assert_eq!((bytes, unplaced, onto), (0, 1, Vec::new()));
     }
     assert_eq!(after.pod_counts(0).running, 2);
-    // A node is lost: another node of the provider gets the copy.
-    let node = whole(&placed.volumes[0])[0];
+    // A node is lost: another node of the provider gets the replica.
+    let node = replica_nodes(&placed.volumes[0])[0];
     let gone = LostParts {
         nodes: BTreeSet::from([node]),
         ..LostParts::default()
     };
     let after = placed.after_loss(&gone);
     let rebuild = &after.rebuilds()[0];
-    assert_eq!((rebuild.bytes, rebuild.homeless), (100, 0));
+    assert_eq!((rebuild.bytes, rebuild.unplaced), (100, 0));
     let onto = &design.nodes()[rebuild.onto[0]];
     assert_eq!(onto.provider, "a");
     assert_ne!(rebuild.onto[0], node);
 }
 
 #[test]
-fn pod_without_a_volume_copy_does_not_run() {
+fn pod_without_a_volume_replica_does_not_run() {
     let storage = json!({"engine": "longhorn", "replicas": 1, "spread": "node"});
     let design = design(&POOLS, &with_data(2), &storage);
     let placed = PodPlacement::scheduled(&design, &LostParts::default());
     let after = placed.after_loss(&lost(&design, "a"));
     let expected = PodCounts {
-        asked: 2,
+        desired: 2,
         running: 0,
         without_data: 2,
         pending: 0,
@@ -93,7 +93,10 @@ fn local_volume_stays_on_the_first_node() {
     let design = design(&POOLS, &with_data(1), &Value::Null);
     let placed = PodPlacement::scheduled(&design, &LostParts::default());
     let node = placed.pods[0][0].expect("there is room");
-    assert_eq!(placed.volumes[0].copies, Some(VolumeReplicas::Local(node)));
+    assert_eq!(
+        placed.volumes[0].replicas,
+        Some(VolumeReplicas::Local(node))
+    );
     assert_eq!(placed.pod_counts(0).running, 1);
     let after = placed.after_loss(&lost(&design, "a"));
     assert_eq!(after.pods[0], [None], "it runs on no other node");
@@ -104,8 +107,8 @@ fn local_volume_stays_on_the_first_node() {
 fn ceph_is_writable_down_to_min_size() {
     let four = [POOLS[0], POOLS[1], POOLS[2], ("w4", "d", "ash", 2, 8, None)];
     for (replicas, lost_of, writable, left, bytes, homeless) in [
-        // Copies, lost domains, writable, copies of the worst group, bytes of 100 to copy, copies
-        // without a place.
+        // Replicas, lost domains, writable, replicas of the worst group, bytes of 100 to copy, replicas that cannot be
+        // placed.
         (3, vec!["a"], true, 2, 75, 0),
         (3, vec!["a", "b"], false, 1, 50, 1),
         (2, vec!["a"], true, 1, 50, 0),
@@ -118,7 +121,7 @@ fn ceph_is_writable_down_to_min_size() {
         let storage = json!({"engine": "rook-ceph", "replicas": replicas, "spread": "provider"});
         let design = design(&four, &with_data(1), &storage);
         let placed = PodPlacement::scheduled(&design, &LostParts::default());
-        assert_eq!(placed.volumes[0].copies, Some(VolumeReplicas::Parts));
+        assert_eq!(placed.volumes[0].replicas, Some(VolumeReplicas::Parts));
         let mut gone = LostParts::default();
         for name in &lost_of {
             gone.nodes.extend(lost(&design, name).nodes);
@@ -132,7 +135,7 @@ fn ceph_is_writable_down_to_min_size() {
         );
         let rebuild = &after.rebuilds()[0];
         assert_eq!(
-            (rebuild.bytes, rebuild.homeless),
+            (rebuild.bytes, rebuild.unplaced),
             (bytes, homeless),
             "{replicas} {lost_of:?}"
         );

@@ -4,15 +4,15 @@ use quorate_manifest::manifest::{Manifest, Role};
 use serde_json::json;
 use std::sync::Arc;
 
-/// The lost data without so many of three members.
-fn without(lost: usize, every: &str) -> Option<LostEtcdData> {
+/// Returns the data that is lost when `lost` of the three members are lost.
+fn lost_data(lost: usize, interval: &str) -> Option<LostEtcdData> {
     let plain = design(
         &[("workers", "a", "hel1", 1, 2, None)],
         &json!([]),
         &json!(null),
     );
     let mut text = serde_json::to_value(&*plain.manifest).unwrap();
-    text["spec"]["kubernetes"]["etcd"]["snapshots"] = json!({"every": every, "keep": 3});
+    text["spec"]["kubernetes"]["etcd"]["snapshots"] = json!({"every": interval, "keep": 3});
     let manifest: Manifest = serde_json::from_value(text).unwrap();
     let design = Design::of(&Arc::new(manifest)).unwrap();
     let nodes = design
@@ -28,13 +28,13 @@ fn without(lost: usize, every: &str) -> Option<LostEtcdData> {
 
 #[test]
 fn no_data_lost_with_a_quorum() {
-    assert_eq!(without(0, "6h"), None);
-    assert_eq!(without(1, "6h"), None);
+    assert_eq!(lost_data(0, "6h"), None);
+    assert_eq!(lost_data(1, "6h"), None);
 }
 
 #[test]
-fn surviving_disk_lacks_writes_in_flight() {
-    let data = without(2, "6h").unwrap();
+fn surviving_disk_misses_writes_in_flight() {
+    let data = lost_data(2, "6h").unwrap();
     assert_eq!(data.from, RestoreSource::SurvivingDisk);
     let writes = data.writes.unwrap();
     assert!(writes.p99 > 0.0 && writes.p99 < 0.1, "{writes:?}");
@@ -42,7 +42,7 @@ fn surviving_disk_lacks_writes_in_flight() {
 
 #[test]
 fn snapshot_age_is_uniform() {
-    let data = without(3, "6h").unwrap();
+    let data = lost_data(3, "6h").unwrap();
     assert_eq!(data.from, RestoreSource::Snapshot);
     // Uniform over six hours: 3 h, 5.4 h and 5.94 h.
     let RecoveryTimes { p50, p90, p99 } = data.writes.unwrap();
@@ -54,6 +54,6 @@ fn snapshot_age_is_uniform() {
 
 #[test]
 fn all_data_lost_without_snapshots() {
-    let data = without(3, "0s").unwrap();
+    let data = lost_data(3, "0s").unwrap();
     assert_eq!((data.from, data.writes), (RestoreSource::Nothing, None));
 }

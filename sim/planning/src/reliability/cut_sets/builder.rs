@@ -1,4 +1,4 @@
-//! Makes the diagram of minimal cut sets from a decision diagram.
+//! Builds the diagram of minimal cut sets from a decision diagram.
 
 use crate::reliability::arena::{
     BOTTOM, DiagramArena, DiagramNode, DiagramRef, ONE, OperationCache, ZERO,
@@ -6,21 +6,20 @@ use crate::reliability::arena::{
 use crate::reliability::diagram::DiagramTooLarge;
 use crate::reliability::forest::DiagramForest;
 
-/// Builds the diagram of all minimal sets.
 pub(super) struct CutSetBuilder<'a> {
     forest: &'a DiagramForest,
     pub(super) arena: DiagramArena,
-    /// By decision node and, where the order is limited, by the order left.
+    /// Keyed by decision node and, if the order is limited, by the remaining order.
     minimal: OperationCache,
     without: OperationCache,
-    limited: bool,
+    is_order_limited: bool,
     budget: usize,
     steps: usize,
 }
 
-const STEPS_FOR_NODE: usize = 8;
-/// A diagram with too many sets is given up early: it may use this part of the budget.
-const BUDGET_PART: usize = 8;
+const STEPS_PER_NODE: usize = 8;
+/// The diagram may use only the budget divided by this, so that one with too many sets is abandoned early.
+const BUDGET_DIVISOR: usize = 8;
 
 impl<'a> CutSetBuilder<'a> {
     pub(super) fn new(forest: &'a DiagramForest, order: Option<u32>, budget: usize) -> Self {
@@ -29,7 +28,7 @@ impl<'a> CutSetBuilder<'a> {
             arena: DiagramArena::new(),
             minimal: OperationCache::new(),
             without: OperationCache::new(),
-            limited: order.is_some(),
+            is_order_limited: order.is_some(),
             budget,
             steps: 0,
         }
@@ -37,42 +36,42 @@ impl<'a> CutSetBuilder<'a> {
 
     fn step(&mut self) -> Result<(), DiagramTooLarge> {
         self.steps += 1;
-        let over = self.arena.len() > self.budget / BUDGET_PART
-            || self.steps > self.budget * STEPS_FOR_NODE;
+        let over = self.arena.len() > self.budget / BUDGET_DIVISOR
+            || self.steps > self.budget * STEPS_PER_NODE;
         if over { Err(DiagramTooLarge) } else { Ok(()) }
     }
 
-    /// The minimal sets of a function, of at most `order` events if that is limited.
+    /// Returns the minimal sets of a function. If the order is limited, they have at most `order` events.
     pub(super) fn minimal(
         &mut self,
-        of: DiagramRef,
+        function: DiagramRef,
         order: u32,
     ) -> Result<DiagramRef, DiagramTooLarge> {
-        if of <= ONE {
-            return Ok(of);
+        if function <= ONE {
+            return Ok(function);
         }
-        if let Some(known) = self.minimal.get([of, order, 0]) {
+        if let Some(known) = self.minimal.get([function, order, 0]) {
             return Ok(known);
         }
         self.step()?;
-        let DiagramNode { level, low, high } = self.forest.node(of);
-        let less = self.minimal(low, order)?;
-        let more = match (self.limited, order) {
+        let DiagramNode { level, low, high } = self.forest.node(function);
+        let low_sets = self.minimal(low, order)?;
+        let high_sets = match (self.is_order_limited, order) {
             (true, 0) => ZERO,
             (true, _) => self.minimal(high, order - 1)?,
             (false, _) => self.minimal(high, order)?,
         };
-        let more = self.without(more, less)?;
-        let made = self.with(level, less, more);
-        self.minimal.put([of, order, 0], made);
-        Ok(made)
+        let high_sets = self.without(high_sets, low_sets)?;
+        let result = self.make_node(level, low_sets, high_sets);
+        self.minimal.put([function, order, 0], result);
+        Ok(result)
     }
 
-    fn with(&mut self, level: u32, low: DiagramRef, high: DiagramRef) -> DiagramRef {
+    fn make_node(&mut self, level: u32, low: DiagramRef, high: DiagramRef) -> DiagramRef {
         if high == ZERO {
             return low;
         }
-        self.arena.of(level, low, high)
+        self.arena.intern(level, low, high)
     }
 
     /// The sets of `a` that contain no set of `b`.
@@ -87,20 +86,27 @@ impl<'a> CutSetBuilder<'a> {
             return Ok(known);
         }
         self.step()?;
-        let (of, by) = (self.arena.node(a), self.arena.node(b));
-        assert!(of.level != BOTTOM && by.level != BOTTOM, "ends are done");
-        let made = if of.level > by.level {
-            self.without(a, by.low)?
+        let (node_a, node_b) = (self.arena.node(a), self.arena.node(b));
+        assert!(
+            node_a.level != BOTTOM && node_b.level != BOTTOM,
+            "ends are done"
+        );
+        let result = if node_a.level > node_b.level {
+            self.without(a, node_b.low)?
         } else {
-            let low = if of.level < by.level { b } else { by.low };
-            let less = self.without(of.low, low)?;
-            let mut more = self.without(of.high, low)?;
-            if of.level == by.level {
-                more = self.without(more, by.high)?;
+            let low = if node_a.level < node_b.level {
+                b
+            } else {
+                node_b.low
+            };
+            let low_sets = self.without(node_a.low, low)?;
+            let mut high_sets = self.without(node_a.high, low)?;
+            if node_a.level == node_b.level {
+                high_sets = self.without(high_sets, node_b.high)?;
             }
-            self.with(of.level, less, more)
+            self.make_node(node_a.level, low_sets, high_sets)
         };
-        self.without.put([a, b, 0], made);
-        Ok(made)
+        self.without.put([a, b, 0], result);
+        Ok(result)
     }
 }

@@ -6,13 +6,13 @@ use crate::reliability::arena::{DiagramRef, ONE};
 use std::collections::BinaryHeap;
 
 impl CutSetDiagram {
-    /// The `most` likely sets with their probabilities, in descending order. Sets that never occur
-    /// are left out.
-    pub(in crate::reliability) fn best(
+    /// Returns the `limit` likeliest sets with their probabilities, in descending order. Sets that never occur are left
+    /// out.
+    pub(in crate::reliability) fn likeliest(
         &self,
         order: &[FailureEventId],
         failed: &[f64],
-        most: usize,
+        limit: usize,
     ) -> Vec<(Vec<FailureEventId>, f64)> {
         let weights: Vec<f64> = order.iter().map(|event| failed[event.0]).collect();
         let mut best = vec![0.0; self.arena.len()];
@@ -34,7 +34,7 @@ impl CutSetDiagram {
             0,
         ));
         while let Some(next) = open.pop() {
-            if next.bound == 0.0 || found.len() == most {
+            if next.bound == 0.0 || found.len() == limit {
                 break;
             }
             if next.at == ONE {
@@ -66,7 +66,7 @@ struct PartialCutSet {
     number: u64,
     so_far: f64,
     at: DiagramRef,
-    /// One more than the position of its last event in the list of chosen ones; 0: none.
+    /// The 1-based position of the set's last event in the list of chosen events, or 0 if the set is empty.
     last: usize,
 }
 
@@ -84,7 +84,7 @@ impl PartialCutSet {
 
 impl Ord for PartialCutSet {
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
-        // For equal bounds the newest set goes first; otherwise the search would begin all of them.
+        // For equal bounds the newest set goes first; otherwise the search would expand all of them.
         let grade = |bound: f64| (libm::log(bound) * 1e9) as i64;
         let bound = grade(self.bound).cmp(&grade(other.bound));
         bound.then(self.number.cmp(&other.number))
@@ -112,9 +112,9 @@ fn unwind(
 ) -> Vec<FailureEventId> {
     let mut events = Vec::new();
     while last > 0 {
-        let (level, before) = taken[last - 1];
+        let (level, previous) = taken[last - 1];
         events.push(order[level as usize]);
-        last = before;
+        last = previous;
     }
     events.reverse();
     events

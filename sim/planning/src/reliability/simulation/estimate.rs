@@ -14,7 +14,7 @@ pub struct Estimate {
     pub high: f64,
 }
 
-/// The quantile of the standard normal distribution: bisection over `erfc`.
+/// Returns the quantile of the standard normal distribution, by bisection over `erfc`.
 pub(crate) fn normal_quantile(p: f64) -> f64 {
     assert!(p > 0.0 && p < 1.0, "a probability between 0 and 1");
     let (mut low, mut high) = (-40.0, 40.0);
@@ -31,7 +31,7 @@ pub(crate) fn normal_quantile(p: f64) -> f64 {
 }
 
 impl Estimate {
-    /// The mean of equally likely samples, by the central limit theorem.
+    /// Estimates the mean of equally weighted samples, by the central limit theorem.
     pub(super) fn of_mean(samples: &[f64], level: f64) -> Self {
         let (mean, error) = mean_and_error(samples);
         let half = error * normal_quantile(0.5 + level / 2.0);
@@ -42,9 +42,9 @@ impl Estimate {
         }
     }
 
-    /// `scale` times the mean of samples between 0 and 1. The interval is wider than the central
-    /// limit theorem gives, by what so few samples may have missed: a rare value that would have
-    /// appeared with the level's probability.
+    /// Estimates `scale` times the mean of samples between 0 and 1. The interval of the central limit theorem is
+    /// widened by what this few samples may have missed: a rare value that would have appeared with the confidence
+    /// level's probability.
     pub(super) fn of_bounded(samples: &[f64], scale: f64, level: f64) -> Self {
         let (mean, error) = mean_and_error(samples);
         let unseen = -libm::log((1.0 - level) / 2.0) / samples.len() as f64;
@@ -56,9 +56,9 @@ impl Estimate {
         }
     }
 
-    /// Whether a value lies in the interval, but for rounding (a billionth part).
+    /// Returns whether the interval contains `value`, with a relative tolerance of 1e-9 for rounding.
     #[must_use]
-    pub fn holds(self, value: f64) -> bool {
+    pub fn contains(self, value: f64) -> bool {
         let slack = 1e-9 * value.abs();
         value >= self.low - slack && value <= self.high + slack
     }
@@ -84,8 +84,8 @@ pub struct Quantiles {
 }
 
 impl Quantiles {
-    /// Of weighted samples. The intervals are those of order statistics, which hold for any
-    /// distribution; the number of samples is Kish's effective one.
+    /// Estimates the quantiles of weighted samples. The intervals come from order statistics, which are valid for any
+    /// distribution, and use Kish's effective sample size.
     pub(super) fn of(mut samples: Vec<(f64, f64)>, level: f64) -> Option<Self> {
         samples.retain(|(_, weight)| *weight > 0.0);
         samples.sort_by(|a, b| a.0.total_cmp(&b.0));
@@ -94,7 +94,7 @@ impl Quantiles {
         let longest = samples.last()?.0;
         let effective = total * total / squares;
         let z = normal_quantile(0.5 + level / 2.0);
-        let at = |p: f64| {
+        let quantile = |p: f64| {
             let mut below = 0.0;
             let found = samples.iter().find(|(_, weight)| {
                 below += weight;
@@ -102,18 +102,18 @@ impl Quantiles {
             });
             found.map_or(longest, |sample| sample.0)
         };
-        let of = |p: f64| {
+        let estimate = |p: f64| {
             let half = z * libm::sqrt(p * (1.0 - p) / effective) + 1.0 / effective;
             Estimate {
-                value: at(p),
-                low: at((p - half).max(0.0)),
-                high: at((p + half).min(1.0)),
+                value: quantile(p),
+                low: quantile((p - half).max(0.0)),
+                high: quantile((p + half).min(1.0)),
             }
         };
         Some(Self {
-            p50: of(0.5),
-            p90: of(0.9),
-            p99: of(0.99),
+            p50: estimate(0.5),
+            p90: estimate(0.9),
+            p99: estimate(0.99),
         })
     }
 }

@@ -1,11 +1,10 @@
-//! Simulation of rare outages: it draws how each begins.
+//! Simulation of rare outages by sampling the states in which they start.
 //!
-//! By cut set: one of the ways to complete a minimal cut set is drawn in proportion to its
-//! frequency, and all other events from their steady state. A state that completes several sets
-//! counts as a part for each (Karp and Luby 1983), and not at all if the formula held before. The
-//! weights are between 0 and 1, so the relative error is limited however rare the outage is. This
-//! method does not use the exact probability, so it is a check of it. With too many cut sets,
-//! states are drawn from the decision diagram; that gives lengths, but no check.
+//! Sampling by cut set draws one way to complete a minimal cut set, in proportion to its frequency, and draws all other
+//! events from their steady state. A state that completes several sets counts fractionally for each (Karp and Luby
+//! 1983), and not at all if the formula was already true. The weights are between 0 and 1, so the relative error is
+//! bounded however rare the outage is. This method does not use the exact probability, so it is an independent check.
+//! With too many cut sets, states are drawn from the decision diagram, which gives outage lengths but no check.
 
 use super::super::cut_sets::CutSetDiagram;
 use super::super::forest::DiagramForest;
@@ -48,7 +47,7 @@ pub enum SamplingMethod {
 }
 
 /// With more cut sets than this, the diagram is used.
-const MOST_SETS: usize = 2_000;
+const MAX_SETS: usize = 2_000;
 
 /// Simulates `samples` outages of a formula of the forest. `level` is the confidence level.
 ///
@@ -60,18 +59,18 @@ const MOST_SETS: usize = 2_000;
 pub fn simulate_outages(
     system: &FailureSystem<'_>,
     forest: &DiagramForest,
-    at: usize,
+    index: usize,
     formula: &FailureFormula,
     samples: u32,
     level: f64,
     seed: Seed,
 ) -> Result<Option<SimulatedOutages>, DiagramTooLarge> {
-    forest.root(at)?;
-    let failed = system.failed();
-    let family = CutSetDiagram::all(forest, at, 80 * MOST_SETS).ok();
-    let sets = family.map(|family| family.best(forest.order(), &failed, MOST_SETS + 1));
-    let sets = sets.filter(|sets| sets.len() <= MOST_SETS);
-    let draw = OutageSampler {
+    forest.root(index)?;
+    let failed = system.probabilities();
+    let family = CutSetDiagram::all(forest, index, 80 * MAX_SETS).ok();
+    let sets = family.map(|family| family.likeliest(forest.order(), &failed, MAX_SETS + 1));
+    let sets = sets.filter(|sets| sets.len() <= MAX_SETS);
+    let sampler = OutageSampler {
         system,
         formula,
         failed,
@@ -81,8 +80,8 @@ pub fn simulate_outages(
     };
     Ok(match sets {
         Some(sets) if sets.is_empty() => None,
-        Some(sets) => draw.by_cut_sets(&sets.into_iter().map(|set| set.0).collect::<Vec<_>>()),
-        None => draw.by_diagram(forest, at)?,
+        Some(sets) => sampler.by_cut_sets(&sets.into_iter().map(|set| set.0).collect::<Vec<_>>()),
+        None => sampler.by_diagram(forest, index)?,
     })
 }
 
@@ -100,33 +99,36 @@ impl OutageSampler<'_> {
         self.seed.stream_of(u64::from(sample), purpose)
     }
 
-    /// A random steady state of all events.
+    /// Draws a steady state of all events.
     fn steady_state(&self, stream: &mut SeededRng) -> Vec<bool> {
         self.failed.iter().map(|p| stream.chance(*p)).collect()
     }
 
     fn by_cut_sets(&self, sets: &[Vec<FailureEventId>]) -> Option<SimulatedOutages> {
-        let mut holding: Vec<Vec<usize>> = vec![Vec::new(); self.failed.len()];
+        let mut sets_by_event: Vec<Vec<usize>> = vec![Vec::new(); self.failed.len()];
         for (set, events) in sets.iter().enumerate() {
-            events.iter().for_each(|event| holding[event.0].push(set));
+            events
+                .iter()
+                .for_each(|event| sets_by_event[event.0].push(set));
         }
         let probability =
             |set: &Vec<FailureEventId>| set.iter().map(|e| self.failed[e.0]).product();
         let states = WeightedChoice::of(sets.iter().map(probability));
-        let mut ways = Vec::new();
+        let mut completions = Vec::new();
         for (set, events) in sets.iter().enumerate() {
-            ways.extend(events.iter().map(|trigger| (set, *trigger)));
+            completions.extend(events.iter().map(|trigger| (set, *trigger)));
         }
-        let beginnings = WeightedChoice::of(ways.iter().map(|(set, trigger)| {
+        let starts = WeightedChoice::of(completions.iter().map(|(set, trigger)| {
             let others = sets[*set].iter().filter(|event| *event != trigger);
             let others: f64 = others.map(|event| self.failed[event.0]).product();
             others * self.system.events[trigger.0].rate.intensity()
         }));
-        if beginnings.total <= 0.0 {
+        if starts.total <= 0.0 {
             return None;
         }
         let complete = |set: &Vec<FailureEventId>, failed: &[bool]| set.iter().all(|e| failed[e.0]);
-        let (mut held, mut begun, mut lengths) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut state_weights, mut start_weights, mut lengths) =
+            (Vec::new(), Vec::new(), Vec::new());
         for sample in 0..self.samples {
             let mut stream = self.stream(sample, "state");
             let mut failed = self.steady_state(&mut stream);
@@ -134,26 +136,28 @@ impl OutageSampler<'_> {
                 .iter()
                 .for_each(|e| failed[e.0] = true);
             let count = sets.iter().filter(|set| complete(set, &failed)).count();
-            held.push(1.0 / count as f64);
+            state_weights.push(1.0 / count as f64);
 
             let mut stream = self.stream(sample, "beginning");
             let mut failed = self.steady_state(&mut stream);
-            let (set, trigger) = ways[beginnings.draw(&mut stream)];
+            let (set, trigger) = completions[starts.draw(&mut stream)];
             sets[set].iter().for_each(|e| failed[e.0] = true);
-            let of = holding[trigger.0].iter();
-            let count = of.filter(|set| complete(&sets[**set], &failed)).count();
+            let candidates = sets_by_event[trigger.0].iter();
+            let count = candidates
+                .filter(|set| complete(&sets[**set], &failed))
+                .count();
             failed[trigger.0] = false;
-            if self.formula.holds(&failed) {
-                begun.push(0.0);
+            if self.formula.is_true(&failed) {
+                start_weights.push(0.0);
                 continue;
             }
             let weight = 1.0 / count as f64;
-            begun.push(weight);
+            start_weights.push(weight);
             lengths.push((self.length(failed, trigger.0, sample), weight));
         }
-        let unavailability = Estimate::of_bounded(&held, states.total, self.level);
-        let per_year = Estimate::of_bounded(&begun, beginnings.total, self.level);
-        self.simulated(
+        let unavailability = Estimate::of_bounded(&state_weights, states.total, self.level);
+        let per_year = Estimate::of_bounded(&start_weights, starts.total, self.level);
+        self.summarize(
             SamplingMethod::CutSets,
             lengths,
             Some((unavailability, per_year)),
@@ -171,9 +175,9 @@ impl OutageSampler<'_> {
         )
     }
 
-    fn simulated(
+    fn summarize(
         &self,
-        way: SamplingMethod,
+        method: SamplingMethod,
         lengths: Vec<(f64, f64)>,
         checks: Option<(Estimate, Estimate)>,
     ) -> Option<SimulatedOutages> {
@@ -188,7 +192,7 @@ impl OutageSampler<'_> {
         let spread =
             Estimate::of_mean(&residuals.map(|r| r + mean).collect::<Vec<_>>(), self.level);
         Some(SimulatedOutages {
-            way,
+            way: method,
             samples: self.samples,
             unavailability: checks.map(|checks| checks.0),
             per_year: checks.map(|checks| checks.1),
@@ -200,14 +204,14 @@ impl OutageSampler<'_> {
         })
     }
 
-    /// Draws a trigger in proportion to its frequency, then all other events under the condition
-    /// that the formula holds with the trigger; again, if it holds without the trigger.
+    /// Draws a trigger in proportion to its frequency, then all other events conditional on the formula being true with
+    /// the trigger. Redraws them if the formula is also true without the trigger.
     fn by_diagram(
         &self,
         forest: &DiagramForest,
-        at: usize,
+        index: usize,
     ) -> Result<Option<SimulatedOutages>, DiagramTooLarge> {
-        let birnbaum = forest.birnbaum(at, &self.failed)?;
+        let birnbaum = forest.birnbaum(index, &self.failed)?;
         let events = self.system.events.iter();
         let triggers = WeightedChoice::of(
             birnbaum
@@ -233,22 +237,23 @@ impl OutageSampler<'_> {
             forced[trigger] = 1.0;
             let given = forest.values(&forced);
             for (sample, mut stream) in samples {
-                let found = (0..TRIES).find_map(|_| {
-                    let mut failed = forest.draw_state(at, &forced, &given, &mut stream).ok()?;
+                let found = (0..MAX_ATTEMPTS).find_map(|_| {
+                    let mut failed = forest
+                        .draw_state(index, &forced, &given, &mut stream)
+                        .ok()?;
                     failed[trigger] = false;
-                    (!self.formula.holds(&failed)).then_some(failed)
+                    (!self.formula.is_true(&failed)).then_some(failed)
                 });
                 lengths.extend(found.map(|failed| (self.length(failed, trigger, sample), 1.0)));
             }
         }
-        Ok(self.simulated(SamplingMethod::Diagram, lengths, None))
+        Ok(self.summarize(SamplingMethod::Diagram, lengths, None))
     }
 }
 
-/// After so many attempts for one sample it is given up.
-const TRIES: u32 = 1_000;
+/// A sample is abandoned after this many attempts.
+const MAX_ATTEMPTS: u32 = 1_000;
 
-/// A random choice by weight.
 struct WeightedChoice {
     sums: Vec<f64>,
     total: f64,

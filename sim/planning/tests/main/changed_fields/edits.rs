@@ -1,10 +1,9 @@
-//! Edits of a manifest, one for each field of its JSON Schema, and for each constant that a field can have.
-//! A new field needs no line here, unless its values
-//! have a form that neither the schema's examples nor [`TEXTS`] have.
+//! Edits of a manifest: one for each field of its JSON Schema, and for each constant that a field can have. A new field
+//! needs no entry here, unless neither the schema's examples nor [`TEXTS`] have a value of its format.
 
 use serde_json::{Map, Value, json};
 
-/// Values for texts, beside those that follow from the present one.
+/// Candidate values for strings, in addition to those derived from the current value.
 const TEXTS: &[&str] = &[
     "other",
     "other.example.com",
@@ -35,7 +34,7 @@ const TEXTS: &[&str] = &[
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB",
 ];
 
-/// Objects that need more fields to be valid than their schema requires, if they have this form.
+/// Returns objects of this schema variant that have the extra fields which validation requires beyond the schema.
 fn complete_objects(form: &Value) -> Vec<Value> {
     let mut all = vec![
         json!({"path": "/etc/other", "content": "other"}),
@@ -51,17 +50,17 @@ fn complete_objects(form: &Value) -> Vec<Value> {
     all
 }
 
-/// A JSON pointer, and the value that replaces what is there. `null` removes it.
+/// A JSON pointer and its new value. `null` removes the field.
 pub(super) type Replacement = (String, Value);
 
-/// The values that one place of a manifest could get.
+/// The candidate values for one field of a manifest.
 pub(super) struct Edit {
-    /// As a JSON pointer.
+    /// The field, as a JSON pointer.
     pub(super) field: String,
     pub(super) values: Vec<Replacement>,
 }
 
-/// A manifest with other values. None: the parent of one does not exist.
+/// Applies replacements to a manifest. Returns `None` if the parent of a replaced field does not exist.
 pub(super) fn edited(manifest: &Value, change: &[Replacement]) -> Option<Value> {
     let mut manifest = manifest.clone();
     for (pointer, value) in change {
@@ -78,8 +77,8 @@ pub(super) fn edited(manifest: &Value, change: &[Replacement]) -> Option<Value> 
     Some(manifest)
 }
 
-/// A replacement with what may make it valid: a name changes wherever it is used, a field beside it goes, or a
-/// section goes that may depend on it.
+/// Combines a replacement with changes that may make it valid: renaming all uses of a name, removing a sibling field,
+/// or removing a section that may depend on it.
 pub(super) fn with_companions(manifest: &Value, first: &Replacement) -> Vec<Vec<Replacement>> {
     let (pointer, value) = first;
     let mut others = Vec::new();
@@ -111,7 +110,7 @@ pub(super) fn with_companions(manifest: &Value, first: &Replacement) -> Vec<Vec<
         .collect()
 }
 
-/// All texts at and below a pointer.
+/// Returns all strings at and below a pointer.
 fn texts<'a>(value: &'a Value, pointer: &str) -> Vec<(String, &'a str)> {
     let below = |name: &dyn std::fmt::Display, it| texts(it, &format!("{pointer}/{name}"));
     match value {
@@ -132,8 +131,13 @@ fn texts<'a>(value: &'a Value, pointer: &str) -> Vec<(String, &'a str)> {
 pub(super) struct Schema(pub(super) Value);
 
 impl Schema {
-    /// The edits of all fields at and below a pointer, where the manifest has `now`.
-    pub(super) fn edits(&self, schema: &Value, pointer: &str, now: Option<&Value>) -> Vec<Edit> {
+    /// Returns the edits of all fields at and below a pointer, where the manifest has the value `current`.
+    pub(super) fn edits(
+        &self,
+        schema: &Value,
+        pointer: &str,
+        current: Option<&Value>,
+    ) -> Vec<Edit> {
         let forms = self.forms(schema);
         let edit = |what: &str, values: Vec<Value>| Edit {
             field: format!("{pointer}{what}"),
@@ -143,10 +147,14 @@ impl Schema {
                 .collect(),
         };
         let mut edits = Vec::new();
-        match (&forms[..], now) {
-            ([form], Some(now)) if form["properties"].is_object() => {
+        match (&forms[..], current) {
+            ([form], Some(current)) if form["properties"].is_object() => {
                 for (name, field) in form["properties"].as_object().into_iter().flatten() {
-                    edits.extend(self.edits(field, &format!("{pointer}/{name}"), now.get(name)));
+                    edits.extend(self.edits(
+                        field,
+                        &format!("{pointer}/{name}"),
+                        current.get(name),
+                    ));
                 }
             }
             ([form], Some(Value::Array(items))) if !items.is_empty() => {
@@ -167,24 +175,24 @@ impl Schema {
                 }
             }
             _ => {
-                let all = self.fresh(schema, now).into_iter();
+                let all = self.replacements(schema, current).into_iter();
                 edits.extend(all.map(|(below, values)| edit(&below, values)));
             }
         }
-        let is_part = pointer.matches('/').count() > 1 && now.is_some_and(Value::is_object);
+        let is_part = pointer.matches('/').count() > 1 && current.is_some_and(Value::is_object);
         if is_part && !pointer.ends_with(|last: char| last.is_ascii_digit()) {
             edits.push(edit(" removed", vec![Value::Null]));
         }
         edits
     }
 
-    /// Items for a list: each constant that it lacks, or for each item one like it with another name and port.
+    /// Returns new items for a list: each missing constant, and a clone of each item with another name and port.
     fn additions(&self, schema: &Value, items: &[Value]) -> Vec<(String, Vec<Value>)> {
         let constants = self
             .forms(schema)
             .into_iter()
             .filter_map(|form| form.get("const").cloned());
-        let lacking = constants.filter(|it| !items.contains(it));
+        let missing = constants.filter(|it| !items.contains(it));
         let like = items.iter().enumerate().filter(|(_, it)| it.is_object());
         let like = like.map(|(at, item)| {
             let changed = |fields: &[&str]| {
@@ -201,23 +209,23 @@ impl Schema {
             let others = [changed(&names), changed(&["name", "count"])];
             (format!("one like {at}"), others.to_vec())
         });
-        lacking
+        missing
             .map(|it| (it.to_string(), vec![it]))
             .chain(like)
             .collect()
     }
 
-    /// Values that take the place of `now` as a whole, for each field below them.
-    fn fresh(&self, schema: &Value, now: Option<&Value>) -> Vec<(String, Vec<Value>)> {
+    /// Returns values that replace `current` as a whole, for each field below it.
+    fn replacements(&self, schema: &Value, current: Option<&Value>) -> Vec<(String, Vec<Value>)> {
         let forms = self.forms(schema);
         match &forms[..] {
             [form] if form["properties"].is_object() => {
-                let least = [self.values(form, None), complete_objects(form)].concat();
+                let minimal = [self.values(form, None), complete_objects(form)].concat();
                 let mut all = Vec::new();
                 for (name, field) in form["properties"].as_object().into_iter().flatten() {
-                    for (below, values) in self.fresh(field, field.get("default")) {
+                    for (below, values) in self.replacements(field, field.get("default")) {
                         let with = |value: &Value| {
-                            let objects = least.iter().cloned();
+                            let objects = minimal.iter().cloned();
                             let set = |mut object: Value| {
                                 object[name] = value.clone();
                                 object
@@ -235,29 +243,32 @@ impl Schema {
             [form] if form["items"].is_object() => {
                 let in_list =
                     |values: Vec<Value>| values.into_iter().map(|it| list(form, it)).collect();
-                let items = self.fresh(&form["items"], None).into_iter();
+                let items = self.replacements(&form["items"], None).into_iter();
                 items
                     .map(|(below, values)| (format!("/0{below}"), in_list(values)))
                     .collect()
             }
-            // Each constant has a meaning of its own, so one does not stand for the others.
+            // Each constant has its own meaning, so every one is tested.
             _ if forms.iter().all(|form| form["const"].is_string()) => {
                 let constants = forms.iter().map(|form| &form["const"]);
                 // The command line, not the engine, refuses to make a provider with DNS records static.
-                let others = constants.filter(|it| Some(*it) != now && *it != "static");
+                let others = constants.filter(|it| Some(*it) != current && *it != "static");
                 others
                     .map(|it| (format!(" = {it}"), vec![it.clone()]))
                     .collect()
             }
             _ => {
-                let values = forms.iter().flat_map(|form| self.values(form, now));
-                vec![(String::new(), values.filter(|it| Some(it) != now).collect())]
+                let values = forms.iter().flat_map(|form| self.values(form, current));
+                vec![(
+                    String::new(),
+                    values.filter(|it| Some(it) != current).collect(),
+                )]
             }
         }
     }
 
-    /// Values of one form, first those that are close to the present one. Objects have only what they require.
-    fn values(&self, form: &Value, now: Option<&Value>) -> Vec<Value> {
+    /// Returns values of one schema variant, those closest to `current` first. Objects have only required fields.
+    fn values(&self, form: &Value, current: Option<&Value>) -> Vec<Value> {
         let is = |kind: &str| form["type"] == kind || form["type"][0] == kind;
         let all = |schema: &Value| -> Vec<Value> {
             self.forms(schema)
@@ -299,16 +310,16 @@ impl Schema {
         } else if is("boolean") {
             vec![true.into(), false.into()]
         } else if is("integer") || is("number") {
-            let near = now
+            let near = current
                 .and_then(Value::as_u64)
-                .map(|now| [now + 1, now + 2, now.saturating_sub(1)]);
+                .map(|current| [current + 1, current + 2, current.saturating_sub(1)]);
             near.into_iter()
                 .flatten()
                 .chain([2, 1, 1_300])
                 .map(Value::from)
                 .collect()
         } else {
-            let near = now
+            let near = current
                 .and_then(Value::as_str)
                 .map(near_texts)
                 .unwrap_or_default();
@@ -322,7 +333,7 @@ impl Schema {
         }
     }
 
-    /// The alternatives of a schema, without references and without `null`.
+    /// Returns the variants of a schema, with references resolved and without `null`.
     fn forms(&self, schema: &Value) -> Vec<Value> {
         if let Some(reference) = schema["$ref"].as_str() {
             return self.forms(self.0.pointer(&reference[1..]).expect("it is defined"));
@@ -335,21 +346,23 @@ impl Schema {
     }
 }
 
-/// The shortest list of this form with an item.
+/// Returns the shortest non-empty list that the schema allows, filled with `item`.
 fn list(form: &Value, item: Value) -> Value {
     let least = form["minItems"].as_u64().unwrap_or(1).max(1);
     vec![item; least as usize].into()
 }
 
-/// The text with its last digit raised, and with an end added.
-fn near_texts(now: &str) -> Vec<Value> {
-    let raised = now.rfind(|it: char| ('0'..='8').contains(&it)).map(|at| {
-        let digit = char::from(now.as_bytes()[at] + 1);
-        format!("{}{digit}{}", &now[..at], &now[at + 1..])
-    });
+/// Returns two variations of a string: with its last digit incremented, and with a suffix.
+fn near_texts(current: &str) -> Vec<Value> {
+    let raised = current
+        .rfind(|it: char| ('0'..='8').contains(&it))
+        .map(|at| {
+            let digit = char::from(current.as_bytes()[at] + 1);
+            format!("{}{digit}{}", &current[..at], &current[at + 1..])
+        });
     raised
         .into_iter()
-        .chain([format!("{now}-b")])
+        .chain([format!("{current}-b")])
         .map(Value::from)
         .collect()
 }

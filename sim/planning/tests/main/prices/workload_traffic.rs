@@ -2,11 +2,11 @@
 //!
 //! With the overhead of the mesh, 1 MB/s is 2,628,000 s * 1.07 / 1,000 = 2,811.96 GB per month.
 
-use super::with;
+use super::data_with;
 use crate::small_cluster::small_cluster;
 use quorate_manifest::manifest::ProviderKind;
 use quorate_planning::data::PlanningData;
-use quorate_planning::price::TrafficPurpose::{self, Answers, Calls, Database, Replication};
+use quorate_planning::price::TrafficPurpose::{self, Calls, Database, Replication, Responses};
 use quorate_planning::price::{DesignPrice, MonthPrice, PriceOptions, price};
 use serde_json::{Value, json};
 
@@ -17,7 +17,7 @@ fn flat_tariffs() -> PlanningData {
         aws,eu-central-1,internet,,0,,account,0.1,USD,GB,,2026,bill,read\n\
         gcp,europe-west3,internet,,0,,account,0.2,USD,GB,,2026,bill,read\n\
         hetzner,fsn1;nbg1;hel1,internet,,0,,account,0.01,USD,GB,,2026,bill,read\n";
-    with("egress.csv", rows)
+    data_with("egress.csv", rows)
 }
 
 /// A bank with a worker at each of three clouds. `portal` calls `payments`, which calls `ledger`.
@@ -92,7 +92,7 @@ fn waiver_covers_only_traffic_from_that_provider_to_other_vendors() {
     let month = bank(&data, |_| ()).normal;
     // The other two clouds still charge 9,373.2 GB * (0.20 + 0.01).
     assert_eq!(traffic(&month, Database), "28119.6 GB, 1968.37 USD");
-    assert_eq!(traffic(&month, Answers), "2628.0 GB, 262.80 USD");
+    assert_eq!(traffic(&month, Responses), "2628.0 GB, 262.80 USD");
     assert!(
         !data
             .terms

@@ -20,7 +20,7 @@ fn exact(events: &[FailureEvent], formula: &FailureFormula) -> ExactSolution {
     }
 }
 
-/// An event that fails for this share of time.
+/// Returns an event with the unavailability `q`.
 fn share(q: f64) -> FailureEvent {
     // Mean outage of an hour.
     event(q / (1.0 - q) * YEAR_MINUTES / 60.0, 60.0)
@@ -30,8 +30,8 @@ fn one(at: usize) -> FailureFormula {
     FailureFormula::Event(FailureEventId(at))
 }
 
-/// A majority of members is down; each depends on its provider. Events: a provider, then its nodes,
-/// and so on.
+/// Builds the formula for "the quorum is lost", where each member depends on its provider. Each provider's event is
+/// followed by those of its nodes.
 fn members(layout: &[usize], provider: f64, node: f64) -> (Vec<FailureEvent>, FailureFormula) {
     let (mut events, mut gone) = (Vec::new(), Vec::new());
     for count in layout {
@@ -158,20 +158,20 @@ fn two_of_three_with_repair() {
     let up = hours_a_year * (1.0 - solution.unavailability) / solution.per_year;
     let from_new = up + 1_000.0 / 3.0;
     assert!((from_new - 167_500.0).abs() < 1e-3, "{from_new}");
-    // Two are repaired at once: half an hour, or longer if the third fails meanwhile.
+    // Two are repaired at once, so an outage lasts half an hour, or longer if the third fails in that time.
     let mean = solution.mean_minutes.expect("it fails");
     assert!((mean - 30.0 * (1.0 + 1.0 / 3_000.0)).abs() < 1e-9, "{mean}");
 }
 
 #[test]
 fn a_thousand_nodes_are_exact() {
-    // Two of three providers: 3 p^2 - 2 p^3. Half of the nodes are far less likely.
+    // Two of three providers fail with 3 p^2 - 2 p^3. The failure of half of the nodes is far less likely.
     let p: f64 = 5e-4;
     let two = 3.0 * p * p - 2.0 * p * p * p;
     let assert_two = |found: f64| assert!((found / two - 1.0).abs() < 1e-6, "{found}");
     let (events, formula) = members(&[34, 33, 33], 0.9995, 0.99);
     assert_two(exact(&events, &formula).unavailability);
-    // A solution is exact if the diagram fits into the limits. Of a thousand nodes only that is made.
+    // A solution is exact if its diagram fits the limits. For a thousand nodes, only the diagram is built.
     let (events, formula) = members(&[334, 333, 333], 0.9995, 0.99);
     let order: Vec<FailureEventId> = (0..events.len()).map(FailureEventId).collect();
     let failed: Vec<f64> = events.iter().map(|e| e.rate.unavailability()).collect();
@@ -198,17 +198,17 @@ fn too_large_formula_gives_a_correct_interval() {
         panic!("ten nodes are too few");
     };
     assert!(
-        rough.holds(truth) && rough.low < rough.high,
+        rough.contains(truth) && rough.low < rough.high,
         "{rough:?} {truth}"
     );
     let mut last = rough;
     for splits in [1, 3, 7, 15] {
         let next = bounds(&formula, &failed, splits);
-        assert!(next.holds(truth), "{next:?} {truth}");
+        assert!(next.contains(truth), "{next:?} {truth}");
         assert!(next.high - next.low <= last.high - last.low + 1e-15);
         last = next;
     }
-    // Four providers: once all are set, the rest has no common event.
+    // Once all four providers are fixed by splits, the remaining parts have no common event.
     let done = bounds(&formula, &failed, 64);
     assert!((done.high / done.low - 1.0).abs() < 2e-3, "{done:?}");
 }
@@ -229,13 +229,13 @@ fn too_large_formula_leaves_others_exact() {
 #[test]
 fn a_mixture_changes_no_steady_state() {
     let (lengths, mean) = OutageLengths::mixture(&[(0.9, 10.0, 1.0), (0.1, 500.0, 1.5)]);
-    let rhythm = FailureRepairRate {
+    let rate = FailureRepairRate {
         per_year: 4.0,
         mean_minutes: mean,
     };
     let mixed = FailureEvent {
         lengths,
-        rate: rhythm,
+        rate,
         ..event(4.0, mean)
     };
     let plain = event(4.0, mean);
@@ -303,6 +303,6 @@ proptest! {
             }
         }
         let failed: Vec<bool> = (0..6).map(|bit| state >> bit & 1 == 1).collect();
-        prop_assert_eq!(formula.holds(&failed), plainly(&formula, &failed));
+        prop_assert_eq!(formula.is_true(&failed), plainly(&formula, &failed));
     }
 }

@@ -6,7 +6,6 @@ use quorate_planning::reliability::{
 };
 use std::collections::BTreeSet;
 
-/// An event with these rates.
 pub(crate) fn event(per_year: f64, mean_minutes: f64) -> FailureEvent {
     FailureEvent {
         name: "event".to_owned(),
@@ -19,7 +18,7 @@ pub(crate) fn event(per_year: f64, mean_minutes: f64) -> FailureEvent {
     }
 }
 
-/// A formula over so many events; each may occur several times.
+/// Generates a formula over `events` events, each of which may occur several times.
 pub(crate) fn any_formula(events: usize) -> impl Strategy<Value = FailureFormula> {
     let leaf = (0..events).prop_map(|at| FailureFormula::Event(FailureEventId(at)));
     leaf.prop_recursive(3, 24, 5, |inner| {
@@ -33,19 +32,21 @@ pub(crate) fn any_formula(events: usize) -> impl Strategy<Value = FailureFormula
 }
 
 /// Events with rates of all sizes, and a formula over them.
-pub(crate) fn system_of(most: usize) -> impl Strategy<Value = (Vec<FailureEvent>, FailureFormula)> {
-    (1..=most).prop_flat_map(|size| {
-        let rhythm = (-1.0_f64..3.0, 0.5_f64..4.0);
-        let one = rhythm.prop_map(|(rate, mean)| event(10_f64.powf(rate), 10_f64.powf(mean)));
+pub(crate) fn system_of(
+    max_events: usize,
+) -> impl Strategy<Value = (Vec<FailureEvent>, FailureFormula)> {
+    (1..=max_events).prop_flat_map(|size| {
+        let exponents = (-1.0_f64..3.0, 0.5_f64..4.0);
+        let one = exponents.prop_map(|(rate, mean)| event(10_f64.powf(rate), 10_f64.powf(mean)));
         (proptest::collection::vec(one, size), any_formula(size))
     })
 }
 
 /// The exact results for a formula.
 pub(crate) struct Truth {
-    /// The probability that it holds.
+    /// The probability that the formula is true.
     pub(crate) probability: f64,
-    /// How often it begins to hold, in a year.
+    /// How often per year it becomes true.
     pub(crate) per_year: f64,
     /// Birnbaum's importance of each event.
     pub(crate) birnbaum: Vec<f64>,
@@ -53,7 +54,7 @@ pub(crate) struct Truth {
     pub(crate) cut_sets: BTreeSet<BTreeSet<usize>>,
 }
 
-/// Goes through all states of the events. Bit n of a state is set if event n has failed.
+/// Enumerates all states of the events. Bit n of a state is set if event n has failed.
 pub(crate) fn enumerated(events: &[FailureEvent], formula: &FailureFormula) -> Truth {
     let n = events.len();
     let mut chances = vec![1.0];
@@ -64,18 +65,21 @@ pub(crate) fn enumerated(events: &[FailureEvent], formula: &FailureFormula) -> T
         chances.extend(failed);
     }
     let mut failed = vec![false; n];
-    let holds_in = |state: usize| {
+    let is_true_in = |state: usize| {
         let bits = failed.iter_mut().enumerate();
         bits.for_each(|(at, failed)| *failed = state >> at & 1 == 1);
-        formula.holds(&failed)
+        formula.is_true(&failed)
     };
-    let holds: Vec<bool> = (0..1_usize << n).map(holds_in).collect();
-    let failing = chances.iter().zip(&holds).filter(|(_, holds)| **holds);
+    let is_true: Vec<bool> = (0..1_usize << n).map(is_true_in).collect();
+    let failing = chances
+        .iter()
+        .zip(&is_true)
+        .filter(|(_, is_true)| **is_true);
     let probability = failing.map(|(chance, _)| chance).sum();
     let birnbaum: Vec<f64> = (0..n)
         .map(|at| {
             let without = (0..1_usize << n).filter(|state| state >> at & 1 == 0);
-            let critical = without.filter(|state| holds[state | 1 << at] && !holds[*state]);
+            let critical = without.filter(|state| is_true[state | 1 << at] && !is_true[*state]);
             // Whether the event itself has failed does not count.
             critical
                 .map(|state| chances[state] + chances[state | 1 << at])
@@ -91,7 +95,7 @@ pub(crate) fn enumerated(events: &[FailureEvent], formula: &FailureFormula) -> T
         .sum();
     let minimal = (0..1_usize << n).filter(|state| {
         let mut members = (0..n).filter(|at| state >> at & 1 == 1);
-        holds[*state] && members.all(|at| !holds[state & !(1 << at)])
+        is_true[*state] && members.all(|at| !is_true[state & !(1 << at)])
     });
     let sets = minimal.map(|state| (0..n).filter(|at| state >> at & 1 == 1).collect());
     Truth {

@@ -10,18 +10,18 @@ use quorate_planning::reliability::{
     OutageLengths,
 };
 
-/// Random systems with repairs of every shape, the same in every run, and their exact results.
-fn systems(count: usize, most: usize) -> Vec<(Vec<FailureEvent>, FailureFormula, Truth)> {
+/// Returns reproducible random systems with various repair time distributions, and their exact results.
+fn systems(count: usize, max_events: usize) -> Vec<(Vec<FailureEvent>, FailureFormula, Truth)> {
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[7; 32]);
     let mut runner = TestRunner::new_with_rng(Config::default(), rng);
     let mut found = Vec::new();
     while found.len() < count {
-        let tree = system_of(most)
+        let tree = system_of(max_events)
             .new_tree(&mut runner)
             .expect("a strategy that gives");
         let (mut events, formula) = tree.current();
         for (at, event) in events.iter_mut().enumerate() {
-            // Not too rare for some centuries of simulation, and with moderate tails.
+            // Keep failures frequent enough for a few simulated centuries, and the tails moderate.
             event.rate.per_year = event.rate.per_year.clamp(0.5, 60.0);
             event.rate.mean_minutes = event.rate.mean_minutes.clamp(30.0, 5_000.0);
             let parts = [(0.8, 1.0, 0.6), (0.2, 5.0, 0.9)];
@@ -37,8 +37,8 @@ fn systems(count: usize, most: usize) -> Vec<(Vec<FailureEvent>, FailureFormula,
     found
 }
 
-/// How many of `n` intervals may miss the true value. More would have a probability below 1 in
-/// 10,000 if the intervals were right (normal approximation, 3.72).
+/// Returns how many of `n` intervals may miss the true value. If the intervals are correct, more misses have a
+/// probability below 1 in 10,000 (normal approximation, z = 3.72).
 fn may_miss(n: usize, level: f64) -> usize {
     let expected = n as f64 * (1.0 - level);
     (expected + 3.72 * (expected * level).sqrt()).ceil() as usize
@@ -63,17 +63,16 @@ fn outages_by_cut_set_agree_with_enumeration() {
             let mean = truth.probability * 525_960.0 / truth.per_year;
             let share = seen.unavailability.expect("by cut set");
             let rate = seen.per_year.expect("by cut set");
-            misses += usize::from(!share.holds(truth.probability));
-            misses += usize::from(!rate.holds(truth.per_year));
-            lengths += usize::from(!seen.mean_minutes.holds(mean));
+            misses += usize::from(!share.contains(truth.probability));
+            misses += usize::from(!rate.contains(truth.per_year));
+            lengths += usize::from(!seen.mean_minutes.contains(mean));
             checks += 2;
         }
         assert!(
             misses <= may_miss(checks, level),
             "{misses} of {checks} at {level}"
         );
-        // Normal intervals of skewed lengths miss more often than they should; half as many again
-        // are allowed.
+        // Normal intervals of skewed lengths miss more often than they should, so 50 % more misses are allowed.
         let allowed = may_miss(systems.len(), level) * 3 / 2;
         assert!(
             lengths <= allowed,
@@ -92,15 +91,15 @@ fn simulate_all_agrees_with_enumeration() {
         if truth.per_year < 0.05 {
             continue;
         }
-        // Some 40 outages in each run say enough about frequent ones.
+        // About 40 outages per run are enough for frequent failures.
         let years = (40.0 / truth.per_year).clamp(2.0, 20.0);
         let seen = simulate_all(events, formula, 60, years, 0.99, Seed(number as u64));
-        misses += usize::from(!seen.unavailability.holds(truth.probability));
-        misses += usize::from(!seen.per_year.holds(truth.per_year));
+        misses += usize::from(!seen.unavailability.contains(truth.probability));
+        misses += usize::from(!seen.per_year.contains(truth.per_year));
         checks += 2;
     }
     assert!(checks > 100, "{checks} are enough to judge by");
-    // Few outages with skewed sums: the same allowance as above.
+    // There are few outages and their sums are skewed, so the allowance is the same as in the previous test.
     let allowed = may_miss(checks, 0.99) * 3 / 2;
     assert!(misses <= allowed, "{misses} of {checks}");
 }
@@ -141,7 +140,7 @@ fn outages_of_two_of_three_last_half_a_repair() {
         .expect("outages");
     for (p, found) in [(0.5, minutes.p50), (0.9, minutes.p90), (0.99, minutes.p99)] {
         let expected = -60.0 * (1.0_f64 - p).ln();
-        assert!(found.holds(expected), "p{p}: {found:?} {expected}");
+        assert!(found.contains(expected), "p{p}: {found:?} {expected}");
         assert!(found.high / found.low < 1.3, "{found:?} says something");
     }
 }
@@ -177,7 +176,7 @@ fn outages_use_the_diagram_beyond_the_cut_set_limit() {
     let truth = enumerated(&events, &formula);
     let mean = truth.probability * 525_960.0 / truth.per_year;
     assert!(
-        seen.mean_minutes.holds(mean),
+        seen.mean_minutes.contains(mean),
         "{:?} {mean}",
         seen.mean_minutes
     );

@@ -1,4 +1,4 @@
-//! What kubectl would list in a cluster that runs a design.
+//! The objects that kubectl would list in a cluster that runs a design.
 
 use crate::kubernetes_fixtures::webhook_configuration;
 use quorate_kubernetes::Objects;
@@ -7,7 +7,7 @@ use quorate_placement::{ResourceList, label};
 use quorate_planning::design::Design;
 use serde_json::{Value, json};
 
-/// The objects with the design's nodes, and with pods where the design keeps them.
+/// Returns `objects` together with the design's nodes, and with pods on the nodes to which the design pins them.
 pub(super) fn dump(design: &Design, objects: &[Value]) -> Objects {
     let ready = json!([{"type": "Ready", "status": "True"}]);
     let nodes = design.nodes().iter().map(|node| {
@@ -27,7 +27,7 @@ pub(super) fn dump(design: &Design, objects: &[Value]) -> Objects {
             owner["kind"] = "ReplicaSet".into();
             all.push(owner.clone());
         }
-        for ((_, number), node) in design.kept.pods.range((at, 0)..(at + 1, 0)) {
+        for ((_, number), node) in design.kept_volumes.pods.range((at, 0)..(at + 1, 0)) {
             let mut spec = owner["spec"]["template"]["spec"].clone();
             spec["nodeName"] = all[*node]["metadata"]["name"].clone();
             if owner["spec"]["volumeClaimTemplates"].is_array() {

@@ -1,4 +1,4 @@
-//! Random clusters whose verdicts follow from where their pods are, whatever the scheduler chooses next.
+//! Random clusters whose verdicts follow from the placement of their pods, whatever the scheduler chooses next.
 
 use crate::kubernetes_fixtures::{controller, object, pool, selector, webhook};
 use quorate_model::random::{SeededRng, shuffle};
@@ -11,7 +11,7 @@ fn one_of<T: Copy>(rng: &mut SeededRng, of: &[T]) -> T {
     of[rng.below(of.len() as u64) as usize]
 }
 
-/// If two pools share a zone, the loss of one takes only a part of it.
+/// If two pools share a zone, the loss of one pool takes down only part of that zone.
 pub(super) fn random_pools(rng: &mut SeededRng) -> [Value; 3] {
     [
         pool("one", "a", 1 + rng.below(4)),
@@ -20,7 +20,7 @@ pub(super) fn random_pools(rng: &mut SeededRng) -> [Value; 3] {
     ]
 }
 
-/// Only `large` can run out of room: one of its pods fits on each node.
+/// Only `large` can run out of capacity: each node fits one of its pods.
 pub(super) fn random_objects(rng: &mut SeededRng, workers: u64) -> Vec<Value> {
     let mut admitted = WORKLOADS.to_vec();
     admitted.retain(|name| *name == "web" || rng.chance(0.5));

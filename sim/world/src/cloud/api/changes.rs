@@ -2,8 +2,8 @@
 
 use super::invalid;
 use crate::cloud::creation::lag_of;
-use crate::cloud::faults::ResourcePlace;
-use crate::cloud::resources::{InstalledResource, ResourceLife};
+use crate::cloud::faults::ResourceLocation;
+use crate::cloud::resources::{InstalledResource, ResourceState};
 use crate::cloud::{CloudEffect, CloudEnv, SimCloud};
 use quorate_manifest::time::Span;
 use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply};
@@ -16,27 +16,28 @@ impl SimCloud {
         account: usize,
         call: &Call,
     ) -> CallResult {
-        let wanted = self.supported_resource(account, call)?;
+        let desired = self.supported_resource(account, call)?;
         let now = env.now();
-        let shown = self.resources.living(account, &call.target);
-        let Some(serial) = shown.filter(|&serial| self.resources.all[serial].shown(now)) else {
+        let found = self.resources.active(account, &call.target);
+        let Some(serial) = found.filter(|&serial| self.resources.all[serial].is_visible(now))
+        else {
             return Err(ApiError::new(ErrorClass::NotFound, "404 not found"));
         };
-        if !changes_in_place(&self.resources.all[serial].desired.spec, &wanted.spec) {
+        if !can_update_in_place(&self.resources.all[serial].desired.spec, &desired.spec) {
             return invalid(format!(
                 "{} cannot be changed like this in place",
-                wanted.id
+                desired.id
             ));
         }
         let resource = &mut self.resources.all[serial];
-        let update = InstalledResource::new(&wanted, call, None);
-        let same =
+        let update = InstalledResource::new(&desired, call, None);
+        let is_unchanged =
             resource.fingerprint == update.fingerprint && resource.addresses == update.addresses;
-        resource.desired = wanted;
+        resource.desired = desired;
         resource.fingerprint = update.fingerprint;
         resource.addresses = update.addresses;
-        let (kind, off) = (resource.kind, resource.life == ResourceLife::Stopped);
-        if kind == Kind::RecordSet && !same {
+        let (kind, off) = (resource.kind, resource.state == ResourceState::Stopped);
+        if kind == Kind::RecordSet && !is_unchanged {
             self.publish(env, serial);
         }
         if kind == Kind::Machine && off {
@@ -45,8 +46,7 @@ impl SimCloud {
         Ok(Reply::Done)
     }
 
-    /// Deletes every visible resource with the id: a real adapter finds resources by their label,
-    /// too.
+    /// Deletes every visible resource with this id, because a real adapter also finds resources by their label.
     pub(super) fn delete(
         &mut self,
         env: &mut dyn CloudEnv,
@@ -54,10 +54,10 @@ impl SimCloud {
         call: &Call,
     ) -> CallResult {
         let now = env.now();
-        let mut found = self.resources.of(&call.target).to_vec();
+        let mut found = self.resources.serials_of(&call.target).to_vec();
         found.retain(|&serial| {
             let resource = &self.resources.all[serial];
-            resource.account == account && resource.lives() && resource.shown(now)
+            resource.account == account && resource.is_active() && resource.is_visible(now)
         });
         for &serial in &found {
             let resource = &self.resources.all[serial];
@@ -71,7 +71,7 @@ impl SimCloud {
         for serial in found {
             let kind = self.resources.all[serial].kind;
             if kind == Kind::Machine {
-                self.retire(env, serial);
+                self.start_deletion(env, serial);
                 continue;
             }
             self.remove(env, serial);
@@ -83,7 +83,7 @@ impl SimCloud {
         Ok(Reply::Done)
     }
 
-    /// Removes a resource; reads may show it a little longer.
+    /// Removes a resource. Reads may still show it for a short time.
     pub(in crate::cloud) fn remove(&mut self, env: &dyn CloudEnv, serial: usize) {
         let resource = &self.resources.all[serial];
         assert!(resource.exists(), "{} ends once", resource.id());
@@ -96,16 +96,16 @@ impl SimCloud {
         if resource.kind == Kind::Machine {
             self.accounts[account].machines -= 1;
         }
-        resource.life = ResourceLife::Gone;
+        resource.state = ResourceState::Gone;
         resource.gone_at = Some(now);
-        resource.shown_until = now + lag;
+        resource.visible_until = now + lag;
     }
 }
 
 /// Whether a provider can update the resource without replacing it.
-fn changes_in_place(is: &ResourceSpec, wanted: &ResourceSpec) -> bool {
-    let place = ResourcePlace::of(is) == ResourcePlace::of(wanted);
-    match (is, wanted) {
+fn can_update_in_place(current: &ResourceSpec, desired: &ResourceSpec) -> bool {
+    let same_location = ResourceLocation::of(current) == ResourceLocation::of(desired);
+    match (current, desired) {
         (
             ResourceSpec::Machine {
                 image,
@@ -124,12 +124,12 @@ fn changes_in_place(is: &ResourceSpec, wanted: &ResourceSpec) -> bool {
         ) => {
             let is_same = creation.gpus == c.gpus
                 && (creation.private, creation.secure_boot) == (c.private, c.secure_boot);
-            place && image == i && spot == s && system_disk_gib == d && is_same
+            same_location && image == i && spot == s && system_disk_gib == d && is_same
         }
         (ResourceSpec::Network { cidr, .. }, ResourceSpec::Network { cidr: c, .. }) => {
-            place && cidr == c
+            same_location && cidr == c
         }
-        (ResourceSpec::Firewall { .. }, ResourceSpec::Firewall { .. }) => place,
+        (ResourceSpec::Firewall { .. }, ResourceSpec::Firewall { .. }) => same_location,
         (
             ResourceSpec::RecordSet { zone, name, .. },
             ResourceSpec::RecordSet {

@@ -1,6 +1,6 @@
 //! The request limits of a provider's API.
 
-use super::place;
+use super::target_location;
 use crate::cloud::limit::RequestBucket;
 use crate::cloud::resources::SimResource;
 use crate::cloud::{CloudEnv, CountedRequests, SimCloud};
@@ -9,7 +9,7 @@ use quorate_model::call::{ApiError, Call, ErrorClass, Verb};
 use quorate_model::resource::Kind;
 
 impl SimCloud {
-    /// The error if the caller exceeds a request limit.
+    /// Counts a request against the limits, and returns an error if it exceeds one.
     pub(super) fn rate_limit_error(
         &mut self,
         env: &dyn CloudEnv,
@@ -18,49 +18,54 @@ impl SimCloud {
     ) -> Option<ApiError> {
         let now = env.now();
         let name = self.accounts[account].account.name.as_str();
-        let at = place(&self.resources, account, call);
-        let divisor = self.faults.divisor(name, at);
-        let imposed = self.faults.imposed_limit(name, at);
-        let open = &self.accounts[account];
+        let location = target_location(&self.resources, account, call);
+        let divisor = self.faults.divisor(name, location);
+        let imposed = self.faults.imposed_limit(name, location);
+        let state = &self.accounts[account];
         let cost = if call.verb == Verb::List {
             let listed =
-                |resource: &&SimResource| resource.account == account && resource.shown(now);
+                |resource: &&SimResource| resource.account == account && resource.is_visible(now);
             let count = self.resources.all.iter().filter(listed).count() as u32;
-            count.div_ceil(open.profile.page).max(1)
+            count.div_ceil(state.profile.page_size).max(1)
         } else {
             1
         };
-        let records = self.is_dns_request(account, call);
-        let open = &mut self.accounts[account];
-        let mine = |counted| match counted {
+        let is_dns = self.is_dns_request(account, call);
+        let state = &mut self.accounts[account];
+        let applies = |counted| match counted {
             CountedRequests::Any => true,
-            CountedRequests::Records => records,
-            CountedRequests::Reads => !records && !call.verb.mutates(),
-            CountedRequests::Writes => !records && matches!(call.verb, Verb::Create | Verb::Update),
-            CountedRequests::Deletes => !records && call.verb == Verb::Delete,
+            CountedRequests::Records => is_dns,
+            CountedRequests::Reads => !is_dns && !call.verb.mutates(),
+            CountedRequests::Writes => !is_dns && matches!(call.verb, Verb::Create | Verb::Update),
+            CountedRequests::Deletes => !is_dns && call.verb == Verb::Delete,
         };
-        let buckets = || open.buckets.iter().filter(|bucket| mine(bucket.counted()));
+        let buckets = || {
+            state
+                .buckets
+                .iter()
+                .filter(|bucket| applies(bucket.counted()))
+        };
         let waits = buckets().map(|bucket| bucket.wait(now, cost, divisor));
         let wait = waits.max().unwrap_or(Span::ZERO);
-        open.imposed_bucket = imposed.map(|limit| match open.imposed_bucket.take() {
+        state.imposed_bucket = imposed.map(|limit| match state.imposed_bucket.take() {
             Some(bucket) => bucket.with_limit(limit),
             None => RequestBucket::new(limit),
         });
-        let squeeze = open
+        let imposed_wait = state
             .imposed_bucket
             .as_ref()
             .map(|bucket| bucket.wait(now, cost, 1));
         if wait > Span::ZERO {
-            open.refused_until = open.refused_until.max(now + open.profile.penalty);
+            state.refused_until = state.refused_until.max(now + state.profile.penalty);
         }
         let wait = wait
-            .max(open.refused_until.since(now))
-            .max(squeeze.unwrap_or_default());
+            .max(state.refused_until.since(now))
+            .max(imposed_wait.unwrap_or_default());
         if wait == Span::ZERO {
-            if let Some(bucket) = &mut open.imposed_bucket {
+            if let Some(bucket) = &mut state.imposed_bucket {
                 bucket.take(now, cost, 1);
             }
-            for bucket in open.buckets.iter_mut().filter(|b| mine(b.counted())) {
+            for bucket in state.buckets.iter_mut().filter(|b| applies(b.counted())) {
                 bucket.take(now, cost, divisor);
             }
             return None;
@@ -71,8 +76,8 @@ impl SimCloud {
     }
 
     fn is_dns_request(&self, account: usize, call: &Call) -> bool {
-        let kind = call.resource.as_ref().map(|wanted| wanted.spec.kind());
-        let known = self.resources.living(account, &call.target);
+        let kind = call.resource.as_ref().map(|desired| desired.spec.kind());
+        let known = self.resources.active(account, &call.target);
         let kind = kind.or(known.map(|serial| self.resources.all[serial].kind));
         kind == Some(Kind::RecordSet)
     }

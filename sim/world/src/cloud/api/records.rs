@@ -1,6 +1,6 @@
 //! How record sets reach a provider's name servers.
 
-use crate::cloud::resources::ResourceLife;
+use crate::cloud::resources::ResourceState;
 use crate::cloud::{CloudEffect, CloudEnv, CloudEvent, SimCloud};
 use quorate_model::resource::ResourceSpec;
 use std::sync::Arc;
@@ -17,15 +17,15 @@ impl SimCloud {
         env.after(delay, CloudEvent::Published(serial as u64, revision));
     }
 
-    /// A version of a record set has reached the name servers. The latest version wins.
-    pub(in crate::cloud) fn published(
+    /// Handles the arrival of a record set's revision at the name servers. The latest revision wins.
+    pub(in crate::cloud) fn on_published(
         &mut self,
         env: &mut dyn CloudEnv,
         serial: usize,
         revision: u32,
     ) {
         let resource = &mut self.resources.all[serial];
-        if resource.life == ResourceLife::Gone || revision != resource.revision {
+        if resource.state == ResourceState::Gone || revision != resource.revision {
             return;
         }
         assert!(resource.published < revision, "a version is published once");
@@ -33,7 +33,7 @@ impl SimCloud {
         env.changed(self.records(serial));
     }
 
-    /// The addresses that name servers answer with, in the order of the set's machines.
+    /// Returns the addresses that the name servers serve, in the order of the record set's machines.
     pub(in crate::cloud) fn records(&self, serial: usize) -> CloudEffect {
         let resource = &self.resources.all[serial];
         let ResourceSpec::RecordSet { machines, .. } = &resource.desired.spec else {

@@ -7,7 +7,7 @@ use quorate_model::resource::{Kind, Resource, ResourceId};
 use std::sync::Arc;
 
 impl SimCloud {
-    /// Records that the cluster's adapter installed a component. False if there is no such machine.
+    /// Records that the cluster's adapter installed a component. Returns false if there is no such machine.
     pub fn mark_installed(&mut self, machine: &ResourceId, resource: Arc<Resource>) -> bool {
         let Some(serial) = self.resources.machine(machine) else {
             return false;
@@ -18,7 +18,7 @@ impl SimCloud {
         true
     }
 
-    /// Records that a component was removed. False if it was not installed.
+    /// Records that a component was removed. Returns false if it was not installed.
     pub fn unmark_installed(&mut self, machine: &ResourceId, resource: &ResourceId) -> bool {
         let Some(serial) = self.resources.machine(machine) else {
             return false;
@@ -26,7 +26,7 @@ impl SimCloud {
         self.runtime(serial).installed.remove(resource).is_some()
     }
 
-    /// The components on a machine, in order of id; a reboot starts them again.
+    /// The components on a machine, sorted by id. A reboot starts them again.
     pub fn installed(&self, machine: &ResourceId) -> impl Iterator<Item = &Arc<Resource>> {
         let serial = self.resources.machine(machine);
         let runtime = serial.and_then(|serial| self.resources.all[serial].runtime.as_ref());

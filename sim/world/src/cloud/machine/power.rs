@@ -1,6 +1,6 @@
-//! What the world and its faults do to a machine from outside: its power, its loss, its return.
+//! Actions of the world and its faults on a machine: power changes, loss, and reclaiming of spot machines.
 
-use crate::cloud::resources::{MachinePower, ResourceLife};
+use crate::cloud::resources::{MachinePower, ResourceState};
 use crate::cloud::{CloudEffect, CloudEnv, CloudEvent, SimCloud};
 use quorate_model::resource::{ResourceId, ResourceSpec};
 
@@ -11,8 +11,8 @@ impl SimCloud {
         self.power_down(env, machine, true)
     }
 
-    /// Shuts the machine down in order, as the provider's API does and shows. Nothing shows that of a
-    /// static host. False if it was off.
+    /// Shuts the machine down gracefully. The provider's API shows it as stopped, unless it is a static host. False if
+    /// it was off.
     pub fn stop(&mut self, env: &mut dyn CloudEnv, machine: &ResourceId) -> bool {
         self.power_down(env, machine, false)
     }
@@ -24,11 +24,11 @@ impl SimCloud {
         if self.runtime(serial).power == MachinePower::Off {
             return false;
         }
-        let is_shown = !hard && self.resources.all[serial].is_created();
-        let life = &mut self.resources.all[serial].life;
-        assert_eq!(*life, ResourceLife::Running, "only what runs has power");
-        if is_shown {
-            *life = ResourceLife::Stopped;
+        let is_visible = !hard && self.resources.all[serial].is_created();
+        let life = &mut self.resources.all[serial].state;
+        assert_eq!(*life, ResourceState::Running, "only what runs has power");
+        if is_visible {
+            *life = ResourceState::Stopped;
         }
         self.cut_power(env, serial, hard);
         true
@@ -41,8 +41,8 @@ impl SimCloud {
         };
         let off = self.runtime(serial).power == MachinePower::Off;
         let built = matches!(
-            self.resources.all[serial].life,
-            ResourceLife::Running | ResourceLife::Stopped
+            self.resources.all[serial].state,
+            ResourceState::Running | ResourceState::Stopped
         );
         if off && built {
             self.power_on(env, serial);
@@ -80,25 +80,25 @@ impl SimCloud {
             return false;
         };
         let power = &mut self.runtime(serial).power;
-        let fits = *power == from;
-        if fits {
+        let applies = *power == from;
+        if applies {
             *power = to;
         }
-        fits
+        applies
     }
 
     /// The provider loses the machine and its disk. False if there is none, or if it is a static
     /// host, which no provider can lose.
     pub fn destroy(&mut self, env: &mut dyn CloudEnv, machine: &ResourceId) -> bool {
-        let ours = |&serial: &usize| self.resources.all[serial].is_created();
-        let Some(serial) = self.resources.machine(machine).filter(ours) else {
+        let is_created = |&serial: &usize| self.resources.all[serial].is_created();
+        let Some(serial) = self.resources.machine(machine).filter(is_created) else {
             return false;
         };
         self.remove_machine(env, serial);
         true
     }
 
-    /// The provider takes a spot machine back after its notice. False if it is no spot machine.
+    /// The provider reclaims a spot machine after its notice period. False if it is not a spot machine.
     pub fn reclaim(&mut self, env: &mut dyn CloudEnv, machine: &ResourceId) -> bool {
         let Some(serial) = self.resources.machine(machine) else {
             return false;

@@ -1,4 +1,4 @@
-//! Each fault of a provider begins and ends.
+//! Tests that each provider fault starts and ends.
 
 use super::super::{ApiOutage, CallerResult, CloudFault, CloudFaultId, FaultScope};
 use super::*;
@@ -14,8 +14,8 @@ fn lift(world: &mut CloudFixture, id: CloudFaultId) {
 }
 
 #[test]
-fn describe_finds_a_machine_whose_create_answer_was_lost() {
-    let (mut made, mut not) = (0, 0);
+fn describe_finds_a_machine_whose_create_response_was_lost() {
+    let (mut created, mut absent) = (0, 0);
     for seed in 0..60 {
         let mut world = world(seed);
         world.network("dig");
@@ -27,24 +27,28 @@ fn describe_finds_a_machine_whose_create_answer_was_lost() {
             ErrorClass::Unknown
         );
         lift(&mut world, fault);
-        let done = world
-            .env
-            .notes
-            .iter()
-            .any(|note| matches!(note, CloudNote::Lost { done: true, .. }));
+        let done = world.env.notes.iter().any(|note| {
+            matches!(
+                note,
+                CloudNote::Lost {
+                    was_executed: true,
+                    ..
+                }
+            )
+        });
         match world.provider(Verb::Await, &machine) {
-            Ok(Reply::Exists(_)) if done => made += 1,
-            Ok(Reply::Absent) if !done => not += 1,
+            Ok(Reply::Exists(_)) if done => created += 1,
+            Ok(Reply::Absent) if !done => absent += 1,
             other => panic!("done: {done}, but {other:?}"),
         }
-        let unheard = (
+        let key = (
             AdapterId::Provider("dig".into()),
             Verb::Create,
-            CallerResult::Unheard,
+            CallerResult::NoResponse,
         );
-        assert_eq!(world.cloud.request_ends()[&unheard], 1);
+        assert_eq!(world.cloud.request_results()[&key], 1);
     }
-    assert!(made > 15 && not > 15, "{made} made, {not} not");
+    assert!(created > 15 && absent > 15, "{created} made, {absent} not");
 }
 
 #[test]
@@ -52,11 +56,11 @@ fn repeated_create_without_idempotency_makes_a_second_machine() {
     let mut world = world(1);
     world.network("ops");
     for _ in 0..2 {
-        seen(world.provider(Verb::Create, &machine_at("ops", 1)));
+        expect_exists(world.provider(Verb::Create, &machine_at("ops", 1)));
     }
     let id = machine_at("ops", 1).id.clone();
     assert!(world.env.notes.contains(&CloudNote::Duplicated { id }));
-    world.pass(Span::from_secs(200));
+    world.advance(Span::from_secs(200));
     let reported = world.env.changes.iter();
     let ups = reported.filter(|(_, change)| matches!(change, CloudEffect::MachineUp { .. }));
     assert_eq!(ups.count(), 1, "the world knows one machine under one id");
@@ -67,7 +71,7 @@ fn repeated_create_without_idempotency_makes_a_second_machine() {
     world
         .provider(Verb::Delete, &machine_at("ops", 1))
         .expect("accepted");
-    world.pass(Span::from_secs(100));
+    world.advance(Span::from_secs(100));
     assert_eq!(
         world.count(&machine_at("ops", 1)),
         0,
@@ -77,7 +81,10 @@ fn repeated_create_without_idempotency_makes_a_second_machine() {
 
 #[test]
 fn machines_run_while_the_api_is_down() {
-    for (down, wait) in [(ApiOutage::Silent, 9..12), (ApiOutage::Unavailable, 0..2)] {
+    for (down, wait) in [
+        (ApiOutage::Unreachable, 9..12),
+        (ApiOutage::Unavailable, 0..2),
+    ] {
         let mut world = world(2);
         let machine = world.up("htz", 1);
         let fault = inject(
@@ -100,10 +107,10 @@ fn machines_run_while_the_api_is_down() {
 }
 
 #[test]
-fn silent_api_carries_out_requests_under_way() {
+fn unreachable_api_executes_requests_in_flight() {
     let mut world = world(3);
     let network = network_at("azr");
-    let asked = world.put(call("azr", Verb::Create, &network), Span::from_secs(60));
+    let id = world.send(call("azr", Verb::Create, &network), Span::from_secs(60));
     while world.count(&network) == 0 {
         let event = world.env.queue.pop().expect("the request travels");
         world.cloud.handle(&mut world.env, event);
@@ -111,18 +118,18 @@ fn silent_api_carries_out_requests_under_way() {
     inject(
         &mut world,
         FaultScope::provider("azr"),
-        CloudFault::ControlDown(ApiOutage::Silent),
+        CloudFault::ControlDown(ApiOutage::Unreachable),
     );
-    world.pass(Span::from_secs(60));
-    assert!(!world.env.answers.contains_key(&asked));
+    world.advance(Span::from_secs(60));
+    assert!(!world.env.responses.contains_key(&id));
     assert_eq!(world.count(&network), 1);
 }
 
 #[test]
-fn slow_api_answers_later_and_after_the_deadline_never() {
+fn slow_api_responds_late_and_never_after_the_deadline() {
     let mut world = world(3);
     let slow = CloudFault::LateReplies {
-        by: Span::from_secs(30),
+        delay: Span::from_secs(30),
     };
     let fault = inject(&mut world, FaultScope::provider("htz"), slow);
     let before = world.env.now();
@@ -130,9 +137,9 @@ fn slow_api_answers_later_and_after_the_deadline_never() {
     let took = world.env.now().since(before).as_secs();
     assert!((30..33).contains(&took), "{took} s");
     let network = network_at("htz");
-    let asked = world.put(call("htz", Verb::Create, &network), Span::from_secs(20));
-    world.pass(Span::from_secs(60));
-    assert!(!world.env.answers.contains_key(&asked));
+    let id = world.send(call("htz", Verb::Create, &network), Span::from_secs(20));
+    world.advance(Span::from_secs(60));
+    assert!(!world.env.responses.contains_key(&id));
     assert_eq!(world.count(&network), 1, "it was carried out");
     lift(&mut world, fault);
 }
@@ -147,14 +154,14 @@ fn no_machine_boots_while_the_data_plane_is_down() {
         CloudFault::DataDown,
     );
     let machine = machine_at("gcp", 1);
-    seen(world.provider(Verb::Create, &machine));
-    world.pass(Span::from_secs(900));
+    expect_exists(world.provider(Verb::Create, &machine));
+    world.advance(Span::from_secs(900));
     assert_eq!(
         state(world.provider(Verb::Await, &machine)),
         MachineState::Building
     );
     lift(&mut world, fault);
-    world.pass(Span::from_secs(100));
+    world.advance(Span::from_secs(100));
     assert!(world.is_up(&machine));
     let fault = inject(
         &mut world,
@@ -162,10 +169,10 @@ fn no_machine_boots_while_the_data_plane_is_down() {
         CloudFault::DataDown,
     );
     assert!(world.cloud.reboot(&mut world.env, &machine.id));
-    world.pass(Span::from_secs(900));
+    world.advance(Span::from_secs(900));
     assert!(!world.is_up(&machine));
     lift(&mut world, fault);
-    world.pass(Span::from_secs(10));
+    world.advance(Span::from_secs(10));
     assert!(world.is_up(&machine));
 }
 
@@ -215,14 +222,14 @@ fn rate_fault_limits_requests_until_it_ends() {
     assert_eq!(outcomes[..2], [Ok(Reply::Absent), Ok(Reply::Absent)]);
     let error = outcomes[2].clone().expect_err("two at once");
     assert_eq!(error.retry_after.map(|after| after.as_secs()), Some(59));
-    world.pass(error.retry_after.expect("it says when"));
+    world.advance(error.retry_after.expect("it says when"));
     assert_eq!(world.provider(Verb::Await, &machine), Ok(Reply::Absent));
     lift(&mut world, fault);
     assert_eq!(world.provider(Verb::Await, &machine), Ok(Reply::Absent));
 }
 
 #[test]
-fn failed_requests_are_not_carried_out() {
+fn failed_requests_are_not_executed() {
     let mut world = world(7);
     let fault = inject(
         &mut world,
@@ -233,7 +240,7 @@ fn failed_requests_are_not_carried_out() {
     assert_eq!(class(outcome), ErrorClass::Retryable);
     assert_eq!(world.count(&network_at("htz")), 0);
     lift(&mut world, fault);
-    seen(world.provider(Verb::Create, &network_at("htz")));
+    expect_exists(world.provider(Verb::Create, &network_at("htz")));
 }
 
 #[test]
@@ -252,9 +259,9 @@ fn quota_and_stock_out_have_their_classes_and_scopes() {
     let stock = inject(&mut world, scope, CloudFault::StockOut);
     let outcome = world.provider(Verb::Create, &machine_at("htz", 2));
     assert_eq!(class(outcome), ErrorClass::Capacity);
-    seen(world.provider(Verb::Create, &machine_at("htz", 3)));
+    expect_exists(world.provider(Verb::Create, &machine_at("htz", 3)));
     lift(&mut world, stock);
-    seen(world.provider(Verb::Create, &machine_at("htz", 2)));
+    expect_exists(world.provider(Verb::Create, &machine_at("htz", 2)));
 }
 
 #[test]
@@ -270,7 +277,7 @@ fn an_account_has_its_own_quota() {
         ..world(1)
     };
     for nth in 1..=2 {
-        seen(world.provider(Verb::Create, &machine_at("lab", nth)));
+        expect_exists(world.provider(Verb::Create, &machine_at("lab", nth)));
     }
     let third = machine_at("lab", 3);
     assert_eq!(
@@ -280,8 +287,8 @@ fn an_account_has_its_own_quota() {
     world
         .provider(Verb::Delete, &machine_at("lab", 1))
         .expect("accepted");
-    world.pass(Span::from_secs(20));
-    seen(world.provider(Verb::Create, &third));
+    world.advance(Span::from_secs(20));
+    expect_exists(world.provider(Verb::Create, &third));
 }
 
 #[test]
@@ -295,21 +302,21 @@ fn builds_can_be_slow_or_fail() {
                 CloudFault::Slow { factor },
             );
         }
-        seen(world.provider(Verb::Create, &machine_at("lab", 1)));
-        world.pass(Span::from_secs(400));
+        expect_exists(world.provider(Verb::Create, &machine_at("lab", 1)));
+        world.advance(Span::from_secs(400));
         let reported = world.env.changes.first().expect("it came up");
         reported.0.since(Time::ZERO).as_secs()
     };
-    let (usual, slow) = (up_after(None), up_after(Some(20.0)));
-    assert!(slow > usual + 25, "{usual} s became {slow} s");
+    let (normal, slow) = (up_after(None), up_after(Some(20.0)));
+    assert!(slow > normal + 25, "{normal} s became {slow} s");
 
     let mut world = world(9);
     let fails = CloudFault::FailedBuilds { rate: 1.0 };
     let fault = inject(&mut world, FaultScope::provider("lab"), fails);
     let machine = machine_at("lab", 1);
-    seen(world.provider(Verb::Create, &machine));
+    expect_exists(world.provider(Verb::Create, &machine));
     lift(&mut world, fault);
-    world.pass(Span::from_secs(60));
+    world.advance(Span::from_secs(60));
     assert_eq!(
         state(world.provider(Verb::Await, &machine)),
         MachineState::Error
@@ -318,13 +325,13 @@ fn builds_can_be_slow_or_fail() {
 }
 
 #[test]
-fn requests_of_a_dead_caller_are_carried_out() {
+fn requests_of_a_dead_caller_are_executed() {
     let mut world = world(10);
     let network = network_at("htz");
-    world.put(call("htz", Verb::Create, &network), Span::from_secs(60));
+    world.send(call("htz", Verb::Create, &network), Span::from_secs(60));
     world.cloud.drop_callers();
-    world.pass(Span::from_secs(60));
-    assert!(world.env.answers.is_empty());
+    world.advance(Span::from_secs(60));
+    assert!(world.env.responses.is_empty());
     assert_eq!(world.count(&network), 1);
-    assert_eq!(world.cloud.open_requests(), 0);
+    assert_eq!(world.cloud.requests_in_flight(), 0);
 }

@@ -1,14 +1,14 @@
-//! Random calls during random faults: nothing panics, no call is answered twice or late, and the
-//! same seed gives the same run.
+//! Random calls during random faults: nothing panics, no response is duplicated or late, and the same seed gives the
+//! same run.
 
 use super::super::{ApiOutage, CloudFault, FaultScope};
 use super::*;
 use proptest::prelude::*;
 use quorate_model::random::SeededRng;
 
-fn random_fault(dice: &mut SeededRng) -> CloudFault {
-    match dice.below(11) {
-        0 => CloudFault::ControlDown(ApiOutage::Silent),
+fn random_fault(rng: &mut SeededRng) -> CloudFault {
+    match rng.below(11) {
+        0 => CloudFault::ControlDown(ApiOutage::Unreachable),
         1 => CloudFault::ControlDown(ApiOutage::Unavailable),
         2 => CloudFault::DataDown,
         3 => CloudFault::Throttle { divisor: 500 },
@@ -21,15 +21,15 @@ fn random_fault(dice: &mut SeededRng) -> CloudFault {
             interval: Span::from_secs(5),
         },
         9 => CloudFault::LateReplies {
-            by: Span::from_secs(20),
+            delay: Span::from_secs(20),
         },
         _ => CloudFault::FailedBuilds { rate: 0.5 },
     }
 }
 
-fn random_call(dice: &mut SeededRng) -> Call {
-    let (provider, _) = KINDS[dice.below(KINDS.len() as u64) as usize];
-    let machine = machine_at(provider, dice.below(3) as u32);
+fn random_call(rng: &mut SeededRng) -> Call {
+    let (provider, _) = KINDS[rng.below(KINDS.len() as u64) as usize];
+    let machine = machine_at(provider, rng.below(3) as u32);
     let verbs = [
         Verb::List,
         Verb::Await,
@@ -40,8 +40,8 @@ fn random_call(dice: &mut SeededRng) -> Call {
         Verb::Probe,
         Verb::Drain,
     ];
-    let verb = verbs[dice.below(verbs.len() as u64) as usize];
-    let resource = match dice.below(7) {
+    let verb = verbs[rng.below(verbs.len() as u64) as usize];
+    let resource = match rng.below(7) {
         0 => network_at(provider),
         1 | 2 => machine,
         3 => os(&machine),
@@ -49,40 +49,38 @@ fn random_call(dice: &mut SeededRng) -> Call {
         5 => proxy(&machine),
         _ => balancer(&machine, "edge"),
     };
-    let lane = if dice.chance(0.4) { "hosts" } else { provider };
-    let mut call = call(lane, verb, &resource);
-    call.key = IdempotencyKey(call.key.0 + dice.below(2));
-    if dice.chance(0.1) {
+    let adapter = if rng.chance(0.4) { "hosts" } else { provider };
+    let mut call = call(adapter, verb, &resource);
+    call.key = IdempotencyKey(call.key.0 + rng.below(2));
+    if rng.chance(0.1) {
         call.resource = None;
     }
     call
 }
 
-fn hit_machine(world: &mut CloudFixture, dice: &mut SeededRng) {
-    let (provider, _) = KINDS[dice.below(8) as usize];
-    let id = &machine_at(provider, dice.below(3) as u32).id;
-    let CloudFixture {
-        cloud, env: sky, ..
-    } = world;
-    let _ = match dice.below(8) {
-        0 => cloud.kill(sky, id),
-        1 => cloud.stop(sky, id),
-        2 | 3 => cloud.start(sky, id),
-        4 => cloud.reboot(sky, id),
-        5 => cloud.pause(sky, id),
-        6 => cloud.resume(sky, id),
-        _ => cloud.destroy(sky, id),
+fn hit_machine(world: &mut CloudFixture, rng: &mut SeededRng) {
+    let (provider, _) = KINDS[rng.below(8) as usize];
+    let id = &machine_at(provider, rng.below(3) as u32).id;
+    let CloudFixture { cloud, env, .. } = world;
+    let _ = match rng.below(8) {
+        0 => cloud.kill(env, id),
+        1 => cloud.stop(env, id),
+        2 | 3 => cloud.start(env, id),
+        4 => cloud.reboot(env, id),
+        5 => cloud.pause(env, id),
+        6 => cloud.resume(env, id),
+        _ => cloud.destroy(env, id),
     };
 }
 
 /// A random run; returns its events as text.
 fn run(seed: u64) -> String {
     let mut world = world(seed);
-    let mut dice = Seed(seed).stream("fuzz", "dice");
+    let mut rng = Seed(seed).stream("fuzz", "dice");
     for nth in 0..3 {
         world
             .cloud
-            .place_existing(&mut world.env, &own_host(nth, "box"));
+            .place_existing(&mut world.env, &static_host(nth, "box"));
     }
     for provider in ["htz", "aws", "azr", "dig", "lab"] {
         world
@@ -92,40 +90,40 @@ fn run(seed: u64) -> String {
             .cloud
             .place_existing(&mut world.env, &machine_at(provider, 1));
     }
-    let mut on = Vec::new();
+    let mut active_faults = Vec::new();
     for _ in 0..150 {
-        match dice.below(20) {
+        match rng.below(20) {
             0 => {
-                let (provider, _) = KINDS[dice.below(KINDS.len() as u64) as usize];
+                let (provider, _) = KINDS[rng.below(KINDS.len() as u64) as usize];
                 let scope = FaultScope::provider(provider);
-                let scope = if dice.chance(0.5) {
+                let scope = if rng.chance(0.5) {
                     scope
                 } else {
                     scope.region("r1")
                 };
-                let fault = random_fault(&mut dice);
-                on.push(world.cloud.inject_fault(&mut world.env, scope, fault));
+                let fault = random_fault(&mut rng);
+                active_faults.push(world.cloud.inject_fault(&mut world.env, scope, fault));
             }
             1 => {
-                if let Some(id) = on.pop() {
+                if let Some(id) = active_faults.pop() {
                     world.cloud.end_fault(&mut world.env, id);
                 }
             }
-            2 | 3 => hit_machine(&mut world, &mut dice),
+            2 | 3 => hit_machine(&mut world, &mut rng),
             4 => {
-                let dark = machine_at("htz", dice.below(3) as u32).id.clone();
-                if !world.env.dark.remove(&dark) {
-                    world.env.dark.insert(dark);
+                let machine = machine_at("htz", rng.below(3) as u32).id.clone();
+                if !world.env.unreachable.remove(&machine) {
+                    world.env.unreachable.insert(machine);
                 }
             }
             _ => {
-                let timeout = dice.between(Span::from_ms(1), Span::from_secs(200));
-                world.put(random_call(&mut dice), timeout);
+                let timeout = rng.between(Span::from_ms(1), Span::from_secs(200));
+                world.send(random_call(&mut rng), timeout);
             }
         }
-        world.pass(dice.exponential(Span::from_secs(8)));
+        world.advance(rng.exponential(Span::from_secs(8)));
     }
-    for id in on {
+    for id in active_faults {
         world.cloud.end_fault(&mut world.env, id);
     }
     for nth in 0..3 {
@@ -134,24 +132,24 @@ fn run(seed: u64) -> String {
             world.cloud.resume(&mut world.env, id);
         }
     }
-    world.pass(Span::from_secs(1_000));
-    settled(&world);
-    format!("{:?} {:?}", world.env.answers, world.env.changes)
+    world.advance(Span::from_secs(1_000));
+    assert_settled(&world);
+    format!("{:?} {:?}", world.env.responses, world.env.changes)
 }
 
-/// Checks that every call was answered or counted as lost, and that no request is left.
-fn settled(world: &CloudFixture) {
-    assert_eq!(world.cloud.open_requests(), 0);
+/// Checks that every call got a response or was counted as lost, and that no request is left.
+fn assert_settled(world: &CloudFixture) {
+    assert_eq!(world.cloud.requests_in_flight(), 0);
     assert_eq!(
-        world.cloud.request_ends().values().sum::<u64>(),
+        world.cloud.request_results().values().sum::<u64>(),
         world.calls
     );
-    let unheard =
-        |ended: &super::super::CallerResult| *ended == super::super::CallerResult::Unheard;
-    let tally = world.cloud.request_ends().iter();
-    let silent = tally.filter(|((_, _, ended), _)| unheard(ended));
-    let silent: u64 = silent.map(|(_, count)| count).sum();
-    assert_eq!(silent + world.env.answers.len() as u64, world.calls);
+    let is_lost =
+        |result: &super::super::CallerResult| *result == super::super::CallerResult::NoResponse;
+    let tally = world.cloud.request_results().iter();
+    let lost = tally.filter(|((_, _, result), _)| is_lost(result));
+    let lost: u64 = lost.map(|(_, count)| count).sum();
+    assert_eq!(lost + world.env.responses.len() as u64, world.calls);
     let mut addresses = BTreeSet::new();
     for machine in world.cloud.machines() {
         assert!(

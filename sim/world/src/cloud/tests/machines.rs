@@ -4,7 +4,7 @@ use super::*;
 use quorate_model::call::MachineReport;
 use quorate_model::resource::Kind;
 
-fn view(outcome: CallResult) -> Vec<Kind> {
+fn installed_kinds(outcome: CallResult) -> Vec<Kind> {
     match outcome {
         Ok(Reply::Machine(MachineReport { installed, .. })) => {
             installed.iter().map(|(k, _)| *k).collect()
@@ -13,20 +13,20 @@ fn view(outcome: CallResult) -> Vec<Kind> {
     }
 }
 
-fn own(world: &mut CloudFixture) -> Arc<Resource> {
-    let host = own_host(1, "192.0.2.1");
+fn add_static_host(world: &mut CloudFixture) -> Arc<Resource> {
+    let host = static_host(1, "192.0.2.1");
     world.cloud.place_existing(&mut world.env, &host);
     host
 }
 
-fn last(world: &CloudFixture) -> &CloudEffect {
+fn last_change(world: &CloudFixture) -> &CloudEffect {
     &world.env.changes.last().expect("something changed").1
 }
 
 #[test]
 fn install_takes_its_time_and_needs_prerequisites() {
     let mut world = world(1);
-    let host = own(&mut world);
+    let host = add_static_host(&mut world);
     let steps = [
         (os(&host), 20..130),
         (peer(&host), 1..6),
@@ -46,12 +46,11 @@ fn install_takes_its_time_and_needs_prerequisites() {
     }
     for (resource, expected) in &steps {
         let before = world.env.now();
-        let answer = world.host(Verb::Create, resource);
-        assert!(answer.is_ok(), "{}: {answer:?}", resource.id);
+        let response = world.host(Verb::Create, resource);
+        assert!(response.is_ok(), "{}: {response:?}", resource.id);
         let took = world.env.now().since(before).as_secs();
         assert!(expected.contains(&took), "{}: {took} s", resource.id);
-        let reported =
-            matches!(last(&world), CloudEffect::Installed { resource: r, .. } if r == resource);
+        let reported = matches!(last_change(&world), CloudEffect::Installed { resource: r, .. } if r == resource);
         assert!(reported, "the world knows of {}", resource.id);
     }
     let all = [
@@ -62,7 +61,7 @@ fn install_takes_its_time_and_needs_prerequisites() {
         Kind::LoadBalancer,
         Kind::ApiProxy,
     ];
-    assert_eq!(view(world.host(Verb::Probe, &host)), all);
+    assert_eq!(installed_kinds(world.host(Verb::Probe, &host)), all);
     assert_eq!(world.cloud.installed(&host.id).count(), 6);
 
     let changes = world.env.changes.len();
@@ -75,7 +74,7 @@ fn install_takes_its_time_and_needs_prerequisites() {
     assert_eq!(world.env.changes.len(), changes);
     assert_eq!(world.host(Verb::Delete, &proxy(&host)), Ok(Reply::Done));
     let gone = matches!(
-        last(&world),
+        last_change(&world),
         CloudEffect::Uninstalled {
             kind: Kind::ApiProxy,
             ..
@@ -88,14 +87,14 @@ fn install_takes_its_time_and_needs_prerequisites() {
 #[test]
 fn update_with_new_addresses_is_reported() {
     let mut world = world(2);
-    let host = own(&mut world);
+    let host = add_static_host(&mut world);
     world.host(Verb::Create, &os(&host)).expect("prepared");
     let (peer, friend) = (peer(&host), ResourceId::new("shop/other/1"));
     for address in [[192, 0, 2, 9], [192, 0, 2, 10]] {
         let mut call = call("hosts", Verb::Update, &peer);
         call.addresses = vec![(friend.clone(), address.into())];
         let before = world.env.now();
-        world.ask(call.clone()).expect("done");
+        world.request(call.clone()).expect("done");
         assert!(
             world.env.now().since(before) > Span::from_ms(1_500),
             "it is work"
@@ -105,7 +104,7 @@ fn update_with_new_addresses_is_reported() {
             resource: Arc::clone(&peer),
             addresses: call.addresses,
         };
-        assert_eq!(*last(&world), expected);
+        assert_eq!(*last_change(&world), expected);
     }
 }
 
@@ -116,36 +115,39 @@ fn ssh_needs_a_path_and_a_booted_machine_at_the_address() {
     let machine = machine_at("htz", 1);
     let probe = |world: &mut CloudFixture| world.host(Verb::Probe, &machine_at("htz", 1));
     assert_eq!(class(probe(&mut world)), ErrorClass::Retryable);
-    seen(world.provider(Verb::Create, &machine));
+    expect_exists(world.provider(Verb::Create, &machine));
     let before = world.env.now();
     assert_eq!(class(probe(&mut world)), ErrorClass::Retryable);
     assert_eq!(world.env.now().since(before).as_secs(), 10);
-    world.pass(Span::from_secs(120));
-    assert_eq!(view(probe(&mut world)), []);
-    world.env.dark.insert(machine.id.clone());
+    world.advance(Span::from_secs(120));
+    assert_eq!(installed_kinds(probe(&mut world)), []);
+    world.env.unreachable.insert(machine.id.clone());
     assert_eq!(class(probe(&mut world)), ErrorClass::Retryable);
-    world.env.dark.clear();
+    world.env.unreachable.clear();
     let mut stale = call("hosts", Verb::Probe, &machine);
     stale.addresses = vec![(machine.id.clone(), [192, 0, 2, 99].into())];
-    assert_eq!(class(world.ask(stale)), ErrorClass::Retryable);
+    assert_eq!(class(world.request(stale)), ErrorClass::Retryable);
 }
 
 #[test]
 fn machine_work_is_locked_and_outlives_its_caller() {
     let mut world = world(5);
-    let host = own(&mut world);
-    world.put(
+    let host = add_static_host(&mut world);
+    world.send(
         call("hosts", Verb::Create, &os(&host)),
         Span::from_secs(600),
     );
-    world.pass(Span::from_secs(2));
+    world.advance(Span::from_secs(2));
     world.cloud.drop_callers();
     assert_eq!(
         class(world.host(Verb::Create, &os(&host))),
         ErrorClass::Busy
     );
-    world.pass(Span::from_secs(200));
-    assert_eq!(view(world.host(Verb::Probe, &host)), [Kind::Host]);
+    world.advance(Span::from_secs(200));
+    assert_eq!(
+        installed_kinds(world.host(Verb::Probe, &host)),
+        [Kind::Host]
+    );
 }
 
 type MachineHit = fn(&mut SimCloud, &mut TestCloudEnv, &ResourceId) -> bool;
@@ -159,20 +161,20 @@ const HITS: [(&str, MachineHit, bool); 4] = [
 ];
 
 #[test]
-fn machine_lost_during_work_gives_no_answer() {
+fn machine_lost_during_work_gives_no_response() {
     for (name, hit, keeps_disk) in HITS {
         let mut world = world(6);
         let machine = world.up("lab", 1);
-        let plane = plane(&machine);
+        let plane = control_plane(&machine);
         world.cloud.mark_installed(&machine.id, Arc::clone(&plane));
-        let id = world.put(
+        let id = world.send(
             call("hosts", Verb::Create, &os(&machine)),
             Span::from_secs(600),
         );
-        world.pass(Span::from_secs(1));
+        world.advance(Span::from_secs(1));
         assert!(hit(&mut world.cloud, &mut world.env, &machine.id), "{name}");
-        world.pass(Span::from_secs(200));
-        assert!(!world.env.answers.contains_key(&id), "{name}: no answer");
+        world.advance(Span::from_secs(200));
+        assert!(!world.env.responses.contains_key(&id), "{name}: no answer");
         let on_disk: Vec<_> = world.cloud.installed(&machine.id).cloned().collect();
         assert_eq!(on_disk.contains(&plane), keeps_disk, "{name}");
         assert!(
@@ -182,7 +184,7 @@ fn machine_lost_during_work_gives_no_answer() {
         assert_eq!(world.is_up(&machine), name == "reboot", "{name}");
         if keeps_disk {
             world.cloud.start(&mut world.env, &machine.id);
-            world.pass(Span::from_secs(60));
+            world.advance(Span::from_secs(60));
             assert_eq!(
                 world.host(Verb::Create, &os(&machine)),
                 Ok(Reply::Done),
@@ -197,13 +199,13 @@ fn machine_lost_during_login_is_not_changed() {
     for (name, hit, _) in HITS {
         let mut world = world(6);
         let machine = world.up("lab", 1);
-        let id = world.put(
+        let id = world.send(
             call("hosts", Verb::Create, &os(&machine)),
             Span::from_secs(600),
         );
         assert!(hit(&mut world.cloud, &mut world.env, &machine.id), "{name}");
-        world.pass(Span::from_secs(100));
-        let outcome = world.env.answers[&id].1.clone();
+        world.advance(Span::from_secs(100));
+        let outcome = world.env.responses[&id].1.clone();
         assert_eq!(class(outcome), ErrorClass::Retryable, "{name}");
     }
 }
@@ -213,11 +215,9 @@ fn power_changes_are_reported_and_shown_by_the_api() {
     let mut world = world(7);
     let machine = world.up("lab", 1);
     let id = &machine.id;
-    let CloudFixture {
-        cloud, env: sky, ..
-    } = &mut world;
-    assert!(!cloud.start(sky, id) && !cloud.resume(sky, id), "it runs");
-    assert!(cloud.pause(sky, id) && !cloud.pause(sky, id));
+    let CloudFixture { cloud, env, .. } = &mut world;
+    assert!(!cloud.start(env, id) && !cloud.resume(env, id), "it runs");
+    assert!(cloud.pause(env, id) && !cloud.pause(env, id));
     assert_eq!(
         class(world.host(Verb::Probe, &machine)),
         ErrorClass::Retryable
@@ -226,30 +226,24 @@ fn power_changes_are_reported_and_shown_by_the_api() {
         state(world.provider(Verb::Await, &machine)),
         MachineState::Running
     );
-    let CloudFixture {
-        cloud, env: sky, ..
-    } = &mut world;
-    assert!(cloud.resume(sky, id));
-    assert!(cloud.kill(sky, id) && !cloud.stop(sky, id));
+    let CloudFixture { cloud, env, .. } = &mut world;
+    assert!(cloud.resume(env, id));
+    assert!(cloud.kill(env, id) && !cloud.stop(env, id));
     let running = MachineState::Running;
     assert_eq!(
         state(world.provider(Verb::Await, &machine)),
         running,
         "it knows not"
     );
-    let CloudFixture {
-        cloud, env: sky, ..
-    } = &mut world;
-    assert!(cloud.start(sky, id) && !cloud.start(sky, id));
-    assert!(cloud.stop(sky, id) && !cloud.kill(sky, id));
+    let CloudFixture { cloud, env, .. } = &mut world;
+    assert!(cloud.start(env, id) && !cloud.start(env, id));
+    assert!(cloud.stop(env, id) && !cloud.kill(env, id));
     world.cloud.start(&mut world.env, id);
-    world.pass(Span::from_secs(60));
-    let CloudFixture {
-        cloud, env: sky, ..
-    } = &mut world;
-    assert!(cloud.stop(sky, id));
+    world.advance(Span::from_secs(60));
+    let CloudFixture { cloud, env, .. } = &mut world;
+    assert!(cloud.stop(env, id));
     assert_eq!(
-        *last(&world),
+        *last_change(&world),
         CloudEffect::MachineDown {
             machine: id.clone(),
             hard: false
@@ -260,7 +254,7 @@ fn power_changes_are_reported_and_shown_by_the_api() {
         MachineState::Stopped
     );
     assert_eq!(world.provider(Verb::Update, &machine), Ok(Reply::Done));
-    world.pass(Span::from_secs(60));
+    world.advance(Span::from_secs(60));
     assert!(world.is_up(&machine), "an update switches it on");
     let ups = world.env.changes.iter();
     let ups = ups.filter(|(_, change)| matches!(change, CloudEffect::MachineUp { .. }));
@@ -270,18 +264,18 @@ fn power_changes_are_reported_and_shown_by_the_api() {
 #[test]
 fn paused_work_ends_after_the_pause() {
     let mut world = world(8);
-    let host = own(&mut world);
-    let id = world.put(
+    let host = add_static_host(&mut world);
+    let id = world.send(
         call("hosts", Verb::Create, &os(&host)),
         Span::from_secs(600),
     );
-    world.pass(Span::from_secs(2));
+    world.advance(Span::from_secs(2));
     assert!(world.cloud.pause(&mut world.env, &host.id));
-    world.pass(Span::from_secs(300));
-    assert!(!world.env.answers.contains_key(&id));
+    world.advance(Span::from_secs(300));
+    assert!(!world.env.responses.contains_key(&id));
     assert!(world.cloud.resume(&mut world.env, &host.id));
-    world.pass(Span::from_secs(5));
-    assert_eq!(world.env.answers[&id].1, Ok(Reply::Done));
+    world.advance(Span::from_secs(5));
+    assert_eq!(world.env.responses[&id].1, Ok(Reply::Done));
 }
 
 #[test]
@@ -299,23 +293,29 @@ fn spot_machine_is_reclaimed_after_its_notice() {
     let spot = Arc::new(spot);
     world.cloud.place_existing(&mut world.env, &spot);
     assert!(world.cloud.reclaim(&mut world.env, &spot.id));
-    world.pass(Span::from_secs(29));
+    world.advance(Span::from_secs(29));
     assert!(world.is_up(&spot));
-    world.pass(Span::from_secs(2));
+    world.advance(Span::from_secs(2));
     let machine = spot.id.clone();
     let deleted = false;
-    assert_eq!(*last(&world), CloudEffect::MachineGone { machine, deleted });
+    assert_eq!(
+        *last_change(&world),
+        CloudEffect::MachineGone { machine, deleted }
+    );
     assert_eq!(world.provider(Verb::Await, &spot), Ok(Reply::Absent));
 }
 
 #[test]
 fn installed_objects_are_labelled() {
     let mut world = world(10);
-    let host = own(&mut world);
-    let plane = plane(&host);
+    let host = add_static_host(&mut world);
+    let plane = control_plane(&host);
     assert_eq!(class(world.host(Verb::Create, &plane)), ErrorClass::Invalid);
     assert!(world.cloud.mark_installed(&host.id, Arc::clone(&plane)));
-    assert_eq!(view(world.host(Verb::Probe, &host)), [Kind::ControlPlane]);
+    assert_eq!(
+        installed_kinds(world.host(Verb::Probe, &host)),
+        [Kind::ControlPlane]
+    );
     assert!(world.cloud.unmark_installed(&host.id, &plane.id));
     assert!(!world.cloud.unmark_installed(&host.id, &plane.id));
     let unknown = ResourceId::new("shop/unknown/1");

@@ -15,7 +15,7 @@ fn stopped_machine_starts_with_what_was_installed() {
         assert_eq!(shown(&mut world), MachineState::Stopped);
         assert_eq!(world.provider(verb, &machine), Ok(Reply::Done));
         assert_eq!(shown(&mut world), MachineState::Running);
-        world.pass(BOOT);
+        world.advance(BOOT);
         assert!(world.is_up(&machine));
         assert_eq!(world.cloud.installed(&machine.id).count(), 1);
     }
@@ -28,7 +28,7 @@ fn restart_cures_a_machine_that_hangs_and_a_start_does_not() {
         let machine = world.up("htz", 1);
         assert!(world.cloud.pause(&mut world.env, &machine.id));
         assert_eq!(world.provider(verb, &machine), Ok(Reply::Done));
-        world.pass(BOOT);
+        world.advance(BOOT);
         assert_eq!(world.is_up(&machine), cures, "{verb}");
     }
 }
@@ -40,7 +40,7 @@ fn no_request_cures_a_power_cut() {
     assert!(world.cloud.kill(&mut world.env, &machine.id));
     for verb in [Verb::Start, Verb::Restart] {
         assert_eq!(world.provider(verb, &machine), Ok(Reply::Done));
-        world.pass(BOOT);
+        world.advance(BOOT);
         assert!(!world.is_up(&machine), "{verb}");
     }
 }
@@ -50,7 +50,7 @@ fn lost_machine_and_static_host_cannot_be_started() {
     let mut world = world(1);
     let machine = world.up("htz", 1);
     assert!(world.cloud.destroy(&mut world.env, &machine.id));
-    let host = own_host(1, "192.0.2.1");
+    let host = static_host(1, "192.0.2.1");
     world.cloud.place_existing(&mut world.env, &host);
     assert!(world.cloud.stop(&mut world.env, &host.id));
     let shown = state(world.provider(Verb::Await, &host));

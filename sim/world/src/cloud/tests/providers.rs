@@ -4,34 +4,34 @@ use super::*;
 
 const WITH_API: [&str; 7] = ["htz", "aws", "gcp", "azr", "dig", "ops", "lab"];
 
-/// Creates a machine three times: with one key twice, and with another key.
+/// Creates a machine three times: twice with one key, and once with another key.
 fn check_idempotency(provider: &str, same: Result<(), ErrorClass>, other: Result<(), ErrorClass>) {
     let mut world = world(1);
     world.network(provider);
     let machine = machine_at(provider, 1);
-    let first = seen(world.provider(Verb::Create, &machine));
-    let mut made = 1;
+    let first = expect_exists(world.provider(Verb::Create, &machine));
+    let mut created = 1;
     for (key, expected) in [(0, same), (1, other)] {
         let mut again = call(provider, Verb::Create, &machine);
         again.key = IdempotencyKey(again.key.0 + key);
-        let outcome = world.ask(again);
+        let outcome = world.request(again);
         match (&outcome, expected) {
             (Ok(Reply::Exists(seen)), Ok(())) => {
-                made += usize::from(seen.provider_id != first.provider_id);
+                created += usize::from(seen.provider_id != first.provider_id);
             }
             (Err(fault), Err(class)) => assert_eq!(fault.class, class, "{provider}"),
             (outcome, expected) => panic!("{provider}: {expected:?} became {outcome:?}"),
         }
     }
-    assert_eq!(world.count(&machine), made, "{provider}");
+    assert_eq!(world.count(&machine), created, "{provider}");
     let expected_total = match provider {
         "dig" | "ops" => 3,
         "aws" => 2,
         _ => 1,
     };
-    assert_eq!(made, expected_total, "{provider}");
+    assert_eq!(created, expected_total, "{provider}");
     let expected = BTreeSet::from([machine.id.clone(), network_at(provider).id.clone()]);
-    assert_eq!(world.cloud.orphans(&expected).len(), made - 1);
+    assert_eq!(world.cloud.orphans(&expected).len(), created - 1);
     assert_eq!(
         world.cloud.orphans(&BTreeSet::new()).len(),
         world.cloud.owned().count()
@@ -72,11 +72,11 @@ fn idempotency_token_is_bound_to_its_parameters() {
         state(world.provider(Verb::Create, &machine)),
         MachineState::Error
     );
-    world.pass(Span::from_secs(200));
+    world.advance(Span::from_secs(200));
     assert_eq!(world.count(&machine), 0);
     let mut anew = call("aws", Verb::Create, &machine);
     anew.key = IdempotencyKey(77);
-    assert_eq!(state(world.ask(anew)), MachineState::Building);
+    assert_eq!(state(world.request(anew)), MachineState::Building);
 }
 
 #[test]
@@ -86,11 +86,11 @@ fn concurrent_creates_make_one_machine() {
         world.network(provider);
         let machine = machine_at(provider, 1);
         for _ in 0..2 {
-            world.put(call(provider, Verb::Create, &machine), Span::from_secs(60));
+            world.send(call(provider, Verb::Create, &machine), Span::from_secs(60));
         }
-        world.pass(Span::from_secs(60));
+        world.advance(Span::from_secs(60));
         assert_eq!(world.count(&machine), 1, "{provider}");
-        assert_eq!(world.cloud.open_requests(), 0);
+        assert_eq!(world.cloud.requests_in_flight(), 0);
     }
 }
 
@@ -100,11 +100,11 @@ fn machine_is_built_boots_and_is_deleted() {
         let mut world = world(4);
         world.network(provider);
         let machine = machine_at(provider, 1);
-        let made = seen(world.provider(Verb::Create, &machine));
+        let made = expect_exists(world.provider(Verb::Create, &machine));
         assert_eq!(made.state, MachineState::Building);
         assert_eq!(made.fingerprint, machine.spec.fingerprint());
-        world.pass(Span::from_secs(400));
-        let running = seen(world.provider(Verb::Await, &machine));
+        world.advance(Span::from_secs(400));
+        let running = expect_exists(world.provider(Verb::Await, &machine));
         assert_eq!(running.state, MachineState::Running);
         let address = running.address.expect("it is public");
         let up = world
@@ -126,11 +126,11 @@ fn machine_is_built_boots_and_is_deleted() {
         );
         assert_eq!(world.provider(Verb::Delete, &machine), Ok(Reply::Done));
         assert!(world.cloud.machine(&machine.id).is_none());
-        world.pass(Span::from_secs(400));
+        world.advance(Span::from_secs(400));
         assert_eq!(world.provider(Verb::Await, &machine), Ok(Reply::Absent));
         assert_eq!(world.provider(Verb::Delete, &machine), Ok(Reply::Done));
         assert_eq!(world.provider(Verb::Delete, &network), Ok(Reply::Done));
-        world.pass(Span::from_secs(4));
+        world.advance(Span::from_secs(4));
         assert_eq!(world.list(provider), Ok(Reply::List(Vec::new())));
         assert_eq!(world.cloud.owned().count(), 0);
         let paid = world.cloud.machine_time(world.env.now())[provider].as_secs();
@@ -158,8 +158,8 @@ fn machine_addresses_are_unique_and_independent_of_other_machines() {
     }
     let last = machine_at("htz", 1);
     alone.cloud.place_existing(&mut alone.env, &last);
-    let of = |world: &CloudFixture| world.cloud.machine(&last.id).map(|it| it.address);
-    assert_eq!(of(&alone), of(&among));
+    let address_in = |world: &CloudFixture| world.cloud.machine(&last.id).map(|it| it.address);
+    assert_eq!(address_in(&alone), address_in(&among));
 }
 
 #[test]
@@ -168,14 +168,14 @@ fn too_many_requests_are_refused_until_the_bucket_fills() {
     let cluster = machine_at("dig", 1);
     let mut ids = Vec::new();
     for _ in 0..300 {
-        ids.push(world.put(call("dig", Verb::Await, &cluster), Span::from_secs(60)));
+        ids.push(world.send(call("dig", Verb::Await, &cluster), Span::from_secs(60)));
     }
-    world.pass(Span::from_secs(5));
+    world.advance(Span::from_secs(5));
     let refused: Vec<_> = ids
         .iter()
-        .filter_map(|id| world.env.answers[id].1.as_ref().err().cloned())
+        .filter_map(|id| world.env.responses[id].1.as_ref().err().cloned())
         .collect();
-    // 250 at once, and a few more in the second in which they arrive.
+    // 250 are allowed at once, and a few more during the second in which they arrive.
     assert!(
         (40..=50).contains(&refused.len()),
         "{} refused",
@@ -187,18 +187,18 @@ fn too_many_requests_are_refused_until_the_bucket_fills() {
 }
 
 #[test]
-fn an_answer_comes_before_its_deadline_or_not_at_all() {
-    let answered = |timeout: Span| {
+fn a_response_comes_before_its_deadline_or_not_at_all() {
+    let response_time = |timeout: Span| {
         let mut world = world(6);
-        let id = world.put(call("htz", Verb::Create, &network_at("htz")), timeout);
-        world.pass(Span::from_secs(60));
+        let id = world.send(call("htz", Verb::Create, &network_at("htz")), timeout);
+        world.advance(Span::from_secs(60));
         assert_eq!(world.count(&network_at("htz")), 1, "it is done in any case");
-        world.env.answers.get(&id).map(|(at, _)| *at)
+        world.env.responses.get(&id).map(|(at, _)| *at)
     };
-    let at = answered(Span::from_secs(60)).expect("there is time enough");
+    let at = response_time(Span::from_secs(60)).expect("there is time enough");
     let took = at.since(Time::ZERO);
-    assert_eq!(answered(took), None);
-    assert_eq!(answered(took + Span::from_ns(1)), Some(at));
+    assert_eq!(response_time(took), None);
+    assert_eq!(response_time(took + Span::from_ns(1)), Some(at));
 }
 
 #[test]
@@ -206,16 +206,16 @@ fn exceeded_limit_refuses_requests_for_the_penalty() {
     let mut world = world(6);
     let name = machine_at("cfl", 1);
     for _ in 0..1_300 {
-        world.put(call("cfl", Verb::Await, &name), Span::from_secs(60));
+        world.send(call("cfl", Verb::Await, &name), Span::from_secs(60));
     }
-    world.pass(Span::from_secs(5));
+    world.advance(Span::from_secs(5));
     let fault = world.provider(Verb::Await, &name).expect_err("shut");
     assert!(
         fault.retry_after > Some(Span::from_secs(200)),
         "{:?}",
         fault.retry_after
     );
-    world.pass(fault.retry_after.expect("it says when"));
+    world.advance(fault.retry_after.expect("it says when"));
     assert_eq!(world.provider(Verb::Await, &name), Ok(Reply::Absent));
 }
 
@@ -225,10 +225,10 @@ fn reads_lag_behind_writes_by_a_bounded_time() {
     for seed in 0..tries {
         let mut world = world(seed);
         let network = network_at("aws");
-        seen(world.provider(Verb::Create, &network));
+        expect_exists(world.provider(Verb::Create, &network));
         behind += usize::from(world.provider(Verb::Await, &network) == Ok(Reply::Absent));
-        world.pass(Span::from_secs(3));
-        seen(world.provider(Verb::Await, &network));
+        world.advance(Span::from_secs(3));
+        expect_exists(world.provider(Verb::Await, &network));
         assert_ne!(world.list("aws"), Ok(Reply::List(Vec::new())));
     }
     assert!(
@@ -236,8 +236,8 @@ fn reads_lag_behind_writes_by_a_bounded_time() {
         "{behind} of {tries} were behind"
     );
     let mut world = world(0);
-    seen(world.provider(Verb::Create, &network_at("htz")));
-    seen(world.provider(Verb::Await, &network_at("htz")));
+    expect_exists(world.provider(Verb::Create, &network_at("htz")));
+    expect_exists(world.provider(Verb::Await, &network_at("htz")));
 }
 
 #[test]
@@ -248,22 +248,26 @@ fn a_machine_needs_its_network() {
         class(world.provider(Verb::Create, &machine)),
         ErrorClass::NotFound
     );
-    seen(world.provider(Verb::Create, &machine_at("lab", 1)));
+    expect_exists(world.provider(Verb::Create, &machine_at("lab", 1)));
 }
 
 #[test]
 fn static_hosts_exist_and_cannot_be_deleted() {
     let mut world = world(8);
-    let named = own_host(2, "box.example.com");
+    let named = static_host(2, "box.example.com");
     world
         .cloud
-        .place_existing(&mut world.env, &own_host(1, "192.0.2.7"));
+        .place_existing(&mut world.env, &static_host(1, "192.0.2.7"));
     world.cloud.place_existing(&mut world.env, &named);
-    let host = own_host(1, "192.0.2.7");
-    let shown = seen(world.provider(Verb::Await, &host));
+    let host = static_host(1, "192.0.2.7");
+    let shown = expect_exists(world.provider(Verb::Await, &host));
     assert_eq!(shown.state, MachineState::Running);
     assert_eq!(shown.address, Some([192, 0, 2, 7].into()));
-    assert!(seen(world.provider(Verb::Await, &named)).address.is_some());
+    assert!(
+        expect_exists(world.provider(Verb::Await, &named))
+            .address
+            .is_some()
+    );
     assert_eq!(
         class(world.provider(Verb::Create, &host)),
         ErrorClass::Invalid
@@ -281,7 +285,7 @@ fn static_hosts_exist_and_cannot_be_deleted() {
 #[test]
 fn published_records_are_those_of_the_last_version() {
     let mut world = world(9);
-    let hosts = [own_host(1, "192.0.2.1"), own_host(2, "192.0.2.2")];
+    let hosts = [static_host(1, "192.0.2.1"), static_host(2, "192.0.2.2")];
     let spec = |machines: Vec<ResourceId>| ResourceSpec::RecordSet {
         zone: "example.com".into(),
         name: "api.example.com".into(),
@@ -299,10 +303,10 @@ fn published_records_are_those_of_the_last_version() {
     for (verb, set) in [(Verb::Create, &one), (Verb::Update, &both)] {
         let mut call = call("cfl", verb, set);
         call.addresses.clone_from(&addresses);
-        world.ask(call).expect("accepted");
+        world.request(call).expect("accepted");
     }
-    world.pass(Span::from_secs(30));
-    let said = |world: &CloudFixture| -> Vec<CloudEffect> {
+    world.advance(Span::from_secs(30));
+    let changes = |world: &CloudFixture| -> Vec<CloudEffect> {
         let all = world.env.changes.iter().map(|(_, change)| change.clone());
         all.collect()
     };
@@ -310,17 +314,17 @@ fn published_records_are_those_of_the_last_version() {
         resource: Arc::clone(&both),
         addresses,
     };
-    assert_eq!(said(&world).last(), Some(&expected));
+    assert_eq!(changes(&world).last(), Some(&expected));
     let CloudEffect::Records { addresses, .. } = &expected else {
         unreachable!("just made")
     };
-    let print = seen(world.provider(Verb::Await, &both)).fingerprint;
+    let fingerprint = expect_exists(world.provider(Verb::Await, &both)).fingerprint;
     assert_eq!(
-        print,
+        fingerprint,
         both.spec.fingerprint_with(addresses),
         "the label knows the addresses"
     );
-    assert_ne!(print, both.spec.fingerprint_with(&[]));
+    assert_ne!(fingerprint, both.spec.fingerprint_with(&[]));
     assert_eq!(
         class(world.provider(Verb::Create, &one)),
         ErrorClass::Exists
@@ -328,15 +332,18 @@ fn published_records_are_those_of_the_last_version() {
     for (nth, at) in [(1, "192.0.2.1"), (2, "192.0.2.2")] {
         world
             .cloud
-            .place_existing(&mut world.env, &own_host(nth, at));
+            .place_existing(&mut world.env, &static_host(nth, at));
     }
     let placed = resource("shop/dns/www", "cfl", both.spec.clone());
     world.cloud.place_existing(&mut world.env, &placed);
     assert_eq!(
-        seen(world.provider(Verb::Await, &placed)).fingerprint,
-        print
+        expect_exists(world.provider(Verb::Await, &placed)).fingerprint,
+        fingerprint
     );
     world.provider(Verb::Delete, &one).expect("accepted");
     let id = one.id.clone();
-    assert_eq!(said(&world).last(), Some(&CloudEffect::RecordsGone { id }));
+    assert_eq!(
+        changes(&world).last(),
+        Some(&CloudEffect::RecordsGone { id })
+    );
 }

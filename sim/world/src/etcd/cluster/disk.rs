@@ -1,13 +1,12 @@
-//! From raft to disk and network, in etcd's order (`raftNode.start`): take raft's messages, send a
-//! leader's at once and those of others after the write they depend on, then take again.
+//! Passes raft's output to the disk and the network, in etcd's order (`raftNode.start`). A leader sends its messages at
+//! once. Other members send theirs after the write that the messages depend on.
 //!
-//! During a write raft continues, but the member sends nothing more: a slow disk delays a leader's
-//! heartbeats, as in a real etcd. A write that takes longer than a tick also holds up the clock. So
-//! followers with equally slow disks wait longer for their leader, and elect no other: of three
-//! members of etcd 3.4.23 whose every synced write took 2 s, the leader stayed. When only its own
-//! disk was so slow, the others elected one after 1.3 s.
+//! During a write raft continues, but the member sends nothing more, so a slow disk delays a leader's heartbeats, as in
+//! real etcd. A write that takes longer than a tick also stalls the clock, so followers with equally slow disks wait
+//! longer and start no election. With three members of etcd 3.4.23 and 2 s per synced write on each, the leader did not
+//! change. When only the leader's disk was that slow, the others elected a new leader after 1.3 s.
 
-use super::process::compaction;
+use super::process::compaction_index;
 use super::{EtcdEnv, EtcdEvent, SimEtcd};
 use crate::etcd::log::EntryPayload;
 use crate::etcd::member_id::MemberId;
@@ -16,11 +15,11 @@ use crate::etcd::raft::RaftRole;
 use quorate_manifest::time::Span;
 
 impl SimEtcd {
-    /// Carries out what follows from a member's last step. To be called after every step.
+    /// Processes the output of a member's last raft step and schedules its next tick. Call this after every step.
     #[inline(never)]
-    pub(super) fn settle<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
+    pub(super) fn finish_step<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         self.process_outbox(env, member);
-        self.await_tick(env, member);
+        self.schedule_tick(env, member);
     }
 
     #[inline(always)]
@@ -32,7 +31,7 @@ impl SimEtcd {
             .is_some()
         {
             self.safety
-                .log_corrupted(env.now(), &self.processes[member.index()].member);
+                .report_corrupt_log(env.now(), &self.processes[member.index()].member);
             env.note(super::EtcdNote::Violated);
             self.crash(env, member);
             return;
@@ -46,29 +45,29 @@ impl SimEtcd {
         }
         self.compact(member);
         let process = &mut self.processes[member.index()];
-        if !process.member.unsynced() {
+        if !process.member.needs_sync() {
             if !process.outbox.is_empty() {
                 self.send_outbox(env, member);
             }
             return;
         }
-        process.writing = Some(process.member.to_write());
+        process.writing = Some(process.member.state_to_write());
         let life = process.current_life();
         if process.member.role() == RaftRole::Leader {
             self.send_outbox(env, member);
         } else {
-            std::mem::swap(&mut process.outbox, &mut process.held_messages);
+            std::mem::swap(&mut process.outbox, &mut process.deferred_messages);
         }
         let delay = env.fsync_delay(member);
         self.processes[member.index()].is_stalled = delay > self.options.tick();
         env.after(delay, EtcdEvent::Written(life));
     }
 
-    /// The disk has completed a write.
+    /// Handles the completion of a disk write.
     #[inline(never)]
-    pub(super) fn written<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
+    pub(super) fn finish_write<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         let process = &mut self.processes[member.index()];
-        if process.power != super::MemberRunState::On {
+        if process.run_state != super::MemberRunState::On {
             process.missed_write = true;
             return;
         }
@@ -77,17 +76,17 @@ impl SimEtcd {
         let missed_tick = std::mem::take(&mut process.missed_tick);
         let written = process.writing.take().expect("a write was under way");
         process.durable = written;
-        let mut held = std::mem::take(&mut process.held_messages);
+        let mut held = std::mem::take(&mut process.deferred_messages);
         self.send_all(env, &mut held);
         let process = &mut self.processes[member.index()];
-        process.held_messages = held;
+        process.deferred_messages = held;
         process
             .member
-            .persisted(&written, &mut self.entries, &mut process.outbox);
+            .mark_persisted(&written, &mut self.entries, &mut process.outbox);
         if missed_tick {
             process.member.tick(&mut self.entries, &mut process.outbox);
         }
-        self.settle(env, member);
+        self.finish_step(env, member);
     }
 
     #[inline(always)]
@@ -106,7 +105,7 @@ impl SimEtcd {
                     let (life, message) = (self.processes[message.to.index()].life, *message);
                     env.after(delay, EtcdEvent::Deliver { life, message });
                 }
-                None => self.lost(message),
+                None => self.report_lost(message),
             }
         }
         messages.clear();
@@ -120,30 +119,30 @@ impl SimEtcd {
         delay: Span,
     ) -> bool {
         match message.body {
-            RaftMessageBody::Heartbeat { .. } => self.hear_at_once(env, message, delay),
+            RaftMessageBody::Heartbeat { .. } => self.deliver_at_once(env, message, delay),
             RaftMessageBody::HeartbeatResponse | RaftMessageBody::AppendResponse { .. } => {
-                delay < self.no_news_for(message)
+                delay < self.redundant_for(message)
             }
             _ => false,
         }
     }
 
-    /// For how long a response would tell a leader only what it knows. Most responses arrive sooner.
+    /// How long `response` would remain redundant for the leader. Most responses arrive within that time.
     #[inline(always)]
-    fn no_news_for(&self, response: &RaftMessage) -> Span {
+    fn redundant_for(&self, response: &RaftMessage) -> Span {
         let leader = &self.processes[response.to.index()];
-        match leader.power {
+        match leader.run_state {
             super::MemberRunState::On => {
-                Span(self.options.tick().0 * u64::from(leader.member.knows_for_ticks(response)))
+                Span(self.options.tick().0 * u64::from(leader.member.redundant_for_ticks(response)))
             }
             _ => Span::ZERO,
         }
     }
 
-    /// Most heartbeats only restart a follower's wait, and their responses are no news. If its clock does not tick
-    /// before the heartbeat arrives, the follower can hear it now, without an event. Returns whether it did.
+    /// Delivers a heartbeat without an event if possible, and returns whether it did. Most heartbeats only reset the
+    /// follower's election timer, and their responses are redundant. The follower must not tick before the arrival.
     #[inline(always)]
-    fn hear_at_once<G: EtcdEnv>(
+    fn deliver_at_once<G: EtcdEnv>(
         &mut self,
         env: &mut G,
         message: &RaftMessage,
@@ -154,31 +153,33 @@ impl SimEtcd {
             return false;
         };
         follower.catch_up(now, self.options.tick());
-        let is_idle = follower.power == super::MemberRunState::On
+        let is_idle = follower.run_state == super::MemberRunState::On
             && follower.writing.is_none()
             && !follower.removed.contains(message.from)
             && follower.next_tick > now + delay;
         if !is_idle {
             return false;
         }
-        let known_for = self.no_news_for(&response);
-        if delay >= known_for || !self.streams.is_up(message.to, message.from, now) {
+        let redundant_for = self.redundant_for(&response);
+        if delay >= redundant_for || !self.streams.is_up(message.to, message.from, now) {
             return false;
         }
         let back = env.message_delay(message.to, message.from);
-        let is_heard = back.is_some_and(|back| delay + back < known_for);
-        if is_heard {
-            self.processes[message.to.index()].member.restart_wait();
+        let is_delivered = back.is_some_and(|back| delay + back < redundant_for);
+        if is_delivered {
+            self.processes[message.to.index()]
+                .member
+                .reset_election_timer();
         }
-        is_heard
+        is_delivered
     }
 
-    /// A message is lost: rafthttp tells its sender's raft.
-    pub(super) fn lost(&mut self, message: &RaftMessage) {
+    /// Reports a lost message to the sender's raft, as rafthttp does.
+    pub(super) fn report_lost(&mut self, message: &RaftMessage) {
         let raft = &mut self.processes[message.from.index()].member;
         match message.body {
-            RaftMessageBody::Snapshot { .. } => raft.snapshot_ended(message.to, false),
-            RaftMessageBody::Append { .. } => raft.unreachable(message.to),
+            RaftMessageBody::Snapshot { .. } => raft.report_snapshot(message.to, false),
+            RaftMessageBody::Append { .. } => raft.report_unreachable(message.to),
             RaftMessageBody::Heartbeat { .. }
             | RaftMessageBody::HeartbeatResponse
             | RaftMessageBody::AppendResponse { .. }
@@ -192,12 +193,12 @@ impl SimEtcd {
         }
     }
 
-    /// Applies entries that are committed and on disk, and answers their proposers.
+    /// Applies entries that are committed and on disk, and responds to their proposers.
     #[inline(never)]
     fn apply<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         loop {
             let process = &mut self.processes[member.index()];
-            let before = process.member.config();
+            let old_config = process.member.config();
             let Some(id) = process
                 .member
                 .apply_next(&mut self.entries, &mut process.outbox)
@@ -205,12 +206,12 @@ impl SimEtcd {
                 break;
             };
             let entry = self.entries.get(id);
-            let (by, payload, index) = (entry.by, entry.payload, entry.index);
-            if matches!(payload, EntryPayload::Change(_)) || before.all().is_empty() {
-                self.applied_config(env, member, before);
+            let (by, payload, index) = (entry.proposer, entry.payload, entry.index);
+            if matches!(payload, EntryPayload::Change(_)) || old_config.all().is_empty() {
+                self.report_config(env, member, old_config);
             }
             if by == member {
-                self.answer(env, member, payload, index, before);
+                self.respond(env, member, payload, index, old_config);
             }
         }
         self.observe(env, member);
@@ -220,11 +221,11 @@ impl SimEtcd {
     fn compact(&mut self, member: MemberId) {
         let (count, keep) = (self.options.snapshot_count, self.options.catch_up_entries);
         let process = &mut self.processes[member.index()];
-        if let Some(upto) = compaction(&process.member, process.compacted_at, count, keep) {
+        if let Some(upto) = compaction_index(&process.member, process.compacted_at, count, keep) {
             process.compacted_at = process.member.applied();
             if upto > process.member.log().base() {
                 process.member.compact(upto);
-                self.release();
+                self.release_entries();
             }
         }
     }

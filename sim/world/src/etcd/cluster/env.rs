@@ -1,4 +1,4 @@
-//! What an etcd cluster needs of the rest of the world, and what it reports to it.
+//! The interface between an etcd cluster and the rest of the world: its env, events and notes.
 
 use super::MembershipResult;
 use crate::etcd::log::{LogIndex, Term};
@@ -6,15 +6,14 @@ use crate::etcd::member_id::MemberId;
 use crate::etcd::message::RaftMessage;
 use quorate_manifest::time::{Span, Time};
 
-/// A timer or a message; the world's queue keeps it and passes it to
-/// [`SimEtcd::handle`](super::SimEtcd::handle).
+/// A timer or a message. The world queues it and passes it to [`SimEtcd::handle`](super::SimEtcd::handle).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EtcdEvent {
     /// A member's clock ticks.
     Tick(MemberLife),
     /// A message arrives at its receiver.
     Deliver {
-        /// The start of the receiver that it was sent to.
+        /// The receiver's [`MemberLife::number`] when the message was sent.
         life: u16,
         /// The message.
         message: RaftMessage,
@@ -34,16 +33,16 @@ pub enum EtcdEvent {
 
 const _: () = assert!(size_of::<EtcdEvent>() <= 32, "events are copied a lot");
 
-/// One run of a member's process, from start to stop. Timers of earlier runs are void.
+/// One run of a member's process, from start to stop. Timers from earlier runs are ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MemberLife {
     /// The member.
     pub member: MemberId,
-    /// The number of the start.
+    /// A counter that increases each time the process starts.
     pub number: u16,
 }
 
-/// What the cluster needs of the rest of the world: time, network and disks.
+/// The services that the cluster needs from the rest of the world: time, network and disks.
 pub trait EtcdEnv {
     /// The current time.
     fn now(&self) -> Time;
@@ -51,8 +50,8 @@ pub trait EtcdEnv {
     /// Passes `event` to [`SimEtcd::handle`](super::SimEtcd::handle) after `delay`.
     fn after(&mut self, delay: Span, event: EtcdEvent);
 
-    /// How long a message takes from one member to another if it is sent now; `None` if the path is
-    /// cut, which breaks the connection. A lost packet that TCP repeats is only a longer delay.
+    /// The latency of a message that is sent now. `None` means that the path is cut, which breaks the connection. A
+    /// lost packet that TCP retransmits only adds latency.
     fn message_delay(&mut self, from: MemberId, to: MemberId) -> Option<Span>;
 
     /// Whether two members accept each other's certificates when one dials the other.
@@ -60,31 +59,31 @@ pub trait EtcdEnv {
         true
     }
 
-    /// How long the member's disk takes to make a write durable that begins now.
+    /// How long the member's disk takes to sync a write that starts now.
     fn fsync_delay(&mut self, member: MemberId) -> Span;
 
     /// Reports an event to the other models.
     fn note(&mut self, note: EtcdNote);
 }
 
-/// An event of the cluster for the other models.
+/// An event that the cluster reports to the other models.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EtcdNote {
     /// A member's process has started.
     Started(MemberId),
-    /// A member's process has ended, for any reason.
+    /// A member's process has exited, for any reason.
     Stopped(MemberId),
-    /// A member's process stands still.
+    /// A member's process was paused.
     Paused(MemberId),
     /// A paused process runs again.
     Resumed(MemberId),
-    /// A member asks for votes, or with `pre` for pre-votes.
+    /// A member requests votes or pre-votes.
     Campaigns {
         /// The candidate.
         member: MemberId,
         /// The term it campaigns for.
         term: Term,
-        /// It is a pre-vote.
+        /// Whether this is a pre-vote.
         pre: bool,
     },
     /// A member was elected leader.
@@ -117,14 +116,14 @@ pub enum EtcdNote {
         /// Its term now.
         term: Term,
     },
-    /// A log position was committed for the first time, with all positions before it.
+    /// A log entry was committed for the first time, along with all entries before it.
     Committed {
-        /// The position.
+        /// The entry's index.
         index: LogIndex,
         /// The member that committed it first.
         by: MemberId,
     },
-    /// The cluster's configuration changed: the first member has applied it.
+    /// The cluster's configuration changed: the first member has applied the change.
     Configured {
         /// The number of voters now.
         voters: u8,
@@ -133,16 +132,16 @@ pub enum EtcdNote {
     },
     /// The result of a write, as its client sees it.
     Completed {
-        /// The write.
+        /// The number of the write.
         write: u64,
-        /// The member it was proposed at.
+        /// The member at which the write was proposed.
         member: MemberId,
-        /// It was applied there. If false, it may be applied all the same.
+        /// Whether that member applied the write. If false, the write may still be applied.
         ok: bool,
     },
     /// The result of a membership request.
-    Answered {
-        /// The caller's number of the request.
+    Responded {
+        /// The token that the caller passed with the request.
         token: u64,
         /// The result.
         outcome: MembershipResult,
@@ -153,9 +152,9 @@ pub enum EtcdNote {
         from: MemberId,
         /// Receiving end.
         to: MemberId,
-        /// It is up.
+        /// Whether the connection is up.
         up: bool,
     },
-    /// A guarantee of raft is broken: see [`SimEtcd::violations`](super::SimEtcd::violations).
+    /// A safety guarantee of raft was violated: see [`SimEtcd::violations`](super::SimEtcd::violations).
     Violated,
 }

@@ -1,4 +1,4 @@
-//! The life of a member's process: start, stop, crash, pause.
+//! The lifecycle of a member's process: start, stop, crash, pause.
 
 use super::notes::ReportedStatus;
 use super::process::{MemberRunState, NEVER, PROBE_EVERY};
@@ -11,10 +11,10 @@ impl SimEtcd {
     /// Starts a stopped member with the data on its disk.
     pub fn start<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         let process = &mut self.processes[member.index()];
-        if process.power != MemberRunState::Off {
+        if process.run_state != MemberRunState::Off {
             return;
         }
-        process.power = MemberRunState::On;
+        process.run_state = MemberRunState::On;
         process.life = process.life.wrapping_add(1);
         process.no_peer_yet = true;
         process.member.restart(&process.durable, &self.entries);
@@ -25,18 +25,17 @@ impl SimEtcd {
         env.note(EtcdNote::Started(member));
         process.next_tick = env.now() + phase;
         process.wakes_at = NEVER;
-        self.await_tick(env, member);
+        self.schedule_tick(env, member);
         env.after(PROBE_EVERY, EtcdEvent::Probe(life));
         self.dial_all_peers(env, member);
     }
 
-    /// Starts a member with its old id and an empty disk. An operator must never do that to a
-    /// voter; it shows that [`SafetyObserver`](crate::etcd::safety::SafetyObserver) finds the
-    /// damage.
+    /// Starts a member with its old ID and an empty disk, which an operator must never do to a voter. Tests use this to
+    /// show that [`SafetyObserver`](crate::etcd::safety::SafetyObserver) detects the damage.
     #[cfg(test)]
     pub(crate) fn start_without_data<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         let process = &mut self.processes[member.index()];
-        if process.power == MemberRunState::Off {
+        if process.run_state == MemberRunState::Off {
             process.durable = DurableState::EMPTY;
             self.start(env, member);
         }
@@ -49,16 +48,15 @@ impl SimEtcd {
         }
     }
 
-    /// Kills a process. Data that is not on disk is lost, and clients get no answer to their
-    /// writes.
+    /// Kills a process. Data that is not on disk is lost, and pending writes get no response.
     pub fn crash<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         let process = &mut self.processes[member.index()];
-        if process.power == MemberRunState::Off {
+        if process.run_state == MemberRunState::Off {
             return;
         }
-        process.power = MemberRunState::Off;
+        process.run_state = MemberRunState::Off;
         process.outbox.clear();
-        process.held_messages.clear();
+        process.deferred_messages.clear();
         process.inbox.clear();
         process.writing = None;
         process.is_stalled = false;
@@ -73,12 +71,12 @@ impl SimEtcd {
         env.note(EtcdNote::Stopped(member));
     }
 
-    /// Stops a process as SIGTERM does: a leader first transfers leadership, and waits for that no
-    /// longer than for a request.
+    /// Stops a process as SIGTERM does: a leader first transfers leadership, and waits for the transfer at most for the
+    /// request timeout.
     pub fn stop<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         let process = &self.processes[member.index()];
         let leads =
-            process.power == MemberRunState::On && process.member.role() == RaftRole::Leader;
+            process.run_state == MemberRunState::On && process.member.role() == RaftRole::Leader;
         let target = self.transfer_target(member, env.now()).filter(|_| leads);
         let Some(target) = target else {
             self.crash(env, member);
@@ -91,7 +89,7 @@ impl SimEtcd {
         process
             .member
             .transfer(target, &self.entries, &mut process.outbox);
-        self.settle(env, member);
+        self.finish_step(env, member);
     }
 
     /// The voter with the longest live connection (`longestConnected` in etcd).
@@ -108,21 +106,20 @@ impl SimEtcd {
     /// Pauses a process: it neither counts ticks nor reads messages, which wait in its sockets.
     pub fn pause<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         let process = &mut self.processes[member.index()];
-        if process.power == MemberRunState::On {
+        if process.run_state == MemberRunState::On {
             process.catch_up(env.now(), self.options.tick());
-            process.power = MemberRunState::Paused { since: env.now() };
+            process.run_state = MemberRunState::Paused { since: env.now() };
             env.note(EtcdNote::Paused(member));
         }
     }
 
-    /// Lets a paused process run again: it makes up one missed tick, then reads the waiting
-    /// messages.
+    /// Resumes a paused process. It processes one missed tick, then reads the queued messages.
     pub fn resume<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         let process = &mut self.processes[member.index()];
-        if !matches!(process.power, MemberRunState::Paused { .. }) {
+        if !matches!(process.run_state, MemberRunState::Paused { .. }) {
             return;
         }
-        process.power = MemberRunState::On;
+        process.run_state = MemberRunState::On;
         env.note(EtcdNote::Resumed(member));
         let (now, tick) = (env.now(), self.options.tick());
         if process.next_tick <= now {
@@ -141,9 +138,9 @@ impl SimEtcd {
         }
         let missed_write = std::mem::take(&mut process.missed_write);
         if missed_write {
-            self.written(env, member);
+            self.finish_write(env, member);
         } else {
-            self.settle(env, member);
+            self.finish_step(env, member);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Reports of what a member's last step changed: its role, its leader, its configuration.
+//! Reports changes to a member's role, leader and configuration after a raft step.
 
 use super::{EtcdEnv, EtcdNote, SimEtcd};
 use crate::etcd::log::{LogIndex, Term};
@@ -6,8 +6,8 @@ use crate::etcd::member_id::{MemberConfig, MemberId, MemberSet};
 use crate::etcd::raft::{RaftMember, RaftRole};
 use quorate_manifest::time::Span;
 
-/// A removed member's server ends a second after it has applied its removal (`stopWithDelay` in
-/// etcd's `applyConfChange`).
+/// A removed member's server exits a second after it has applied its removal (`stopWithDelay` in etcd's
+/// `applyConfChange`).
 const REMOVED_STOPS_AFTER: Span = Span::from_secs(1);
 
 /// The state of a member as last reported.
@@ -52,12 +52,13 @@ impl SimEtcd {
         let violations = self.safety.violations().len();
         let process = &self.processes[member.index()];
         if now.role == RaftRole::Leader && (before.role, before.term) != (now.role, now.term) {
-            self.safety.leads(env.now(), &process.member, &self.entries);
+            self.safety
+                .record_leader(env.now(), &process.member, &self.entries);
         }
         if now.committed > before.committed
             && self
                 .safety
-                .commits(env.now(), &process.member, &self.entries)
+                .record_commit(env.now(), &process.member, &self.entries)
         {
             let index = now.committed;
             env.note(EtcdNote::Committed { index, by: member });
@@ -68,19 +69,19 @@ impl SimEtcd {
     }
 
     /// Reports the configuration that a member has just applied, if it is new.
-    pub(super) fn applied_config<G: EtcdEnv>(
+    pub(super) fn report_config<G: EtcdEnv>(
         &mut self,
         env: &mut G,
         member: MemberId,
         before: MemberConfig,
     ) {
         let process = &mut self.processes[member.index()];
-        let now = process.member.config();
-        if now == before {
+        let config = process.member.config();
+        if config == before {
             return;
         }
-        // etcd stores its members when it applies a change. The model would write the commit index only with the next
-        // entry, and without clients none may come.
+        // etcd persists its members when it applies a change. Otherwise the model would write the commit index only
+        // with the next entry, and without clients there may be none.
         for state in [&mut process.durable]
             .into_iter()
             .chain(&mut process.writing)
@@ -89,18 +90,18 @@ impl SimEtcd {
         }
         process.removed = before
             .all()
-            .filter(|m| !now.all().contains(*m))
+            .filter(|m| !config.all().contains(*m))
             .fold(process.removed, MemberSet::with);
-        process.removed = now.all().fold(process.removed, MemberSet::without);
+        process.removed = config.all().fold(process.removed, MemberSet::without);
         if process.removed.contains(member) {
             process.stops_at = Some(env.now() + REMOVED_STOPS_AFTER);
         }
-        if process.member.applied() > self.config_at {
-            self.config_at = process.member.applied();
-            self.config = now;
+        if process.member.applied() > self.config_index {
+            self.config_index = process.member.applied();
+            self.config = config;
             env.note(EtcdNote::Configured {
-                voters: now.voters.len() as u8,
-                learners: now.learners.len() as u8,
+                voters: config.voters.len() as u8,
+                learners: config.learners.len() as u8,
             });
         }
     }

@@ -12,10 +12,9 @@ use std::collections::VecDeque;
 
 /// Time between checks of idle streams: a third of rafthttp's `ConnReadTimeout` of 5 s.
 pub(super) const PROBE_EVERY: Span = Span::from_ms(5_000 / 3);
-/// The most messages that wait for a paused process: the buffer of rafthttp's stream writer.
+/// The maximum number of messages queued for a paused process: the buffer size of rafthttp's stream writer.
 const INBOX_MAX: usize = 4096;
 
-/// Whether a process runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum MemberRunState {
     Off,
@@ -27,7 +26,7 @@ pub(super) enum MemberRunState {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct PendingProposal {
     pub(super) payload: EntryPayload,
-    /// The caller's number of a change; a write is known by its own number.
+    /// The caller's token for a membership change. A write is identified by its own number.
     pub(super) token: Option<u64>,
     pub(super) deadline: Time,
 }
@@ -36,40 +35,40 @@ pub(super) struct PendingProposal {
 #[derive(Debug, Clone)]
 pub(super) struct MemberProcess {
     pub(super) member: RaftMember,
-    pub(super) power: MemberRunState,
+    pub(super) run_state: MemberRunState,
     pub(super) life: u16,
     pub(super) durable: DurableState,
-    /// Messages of raft that are not yet passed to disk or network.
+    /// Raft messages that have not been passed to the disk or the network yet.
     pub(super) outbox: Vec<RaftMessage>,
-    /// The write under way; `held_messages` wait for it.
+    /// The disk write in progress. `deferred_messages` wait for it.
     pub(super) writing: Option<DurableState>,
-    /// That write takes longer than a tick. The loop that counts ticks waits for it
-    /// (`raftNode.start`), and its timer keeps one of them.
+    /// Whether the write in progress takes longer than a tick. The tick loop blocks on the write (`raftNode.start`),
+    /// and its ticker buffers one tick.
     pub(super) is_stalled: bool,
-    pub(super) held_messages: Vec<RaftMessage>,
+    pub(super) deferred_messages: Vec<RaftMessage>,
     /// Messages that arrived while the process was paused.
     pub(super) inbox: Vec<RaftMessage>,
     pub(super) missed_tick: bool,
     pub(super) missed_write: bool,
     pub(super) reported: ReportedStatus,
-    /// Proposals that wait for a leader; `waiting` are all that are not applied yet.
+    /// Proposals that wait for a leader. They are also in `pending_proposals`, like all unapplied proposals.
     pub(super) parked_proposals: Vec<EntryPayload>,
-    pub(super) waiting: VecDeque<PendingProposal>,
+    pub(super) pending_proposals: VecDeque<PendingProposal>,
     pub(super) transfer: Option<(MemberId, u64, Time)>,
     pub(super) stops_at: Option<Time>,
-    /// Members it knows to be removed.
+    /// Members that this member knows to be removed.
     pub(super) removed: MemberSet,
     pub(super) compacted_at: LogIndex,
-    /// It has not found a peer since its start.
+    /// Whether the process has not connected to any peer since it started.
     pub(super) no_peer_yet: bool,
-    /// The first tick of its clock that has not been counted.
+    /// The time of the first tick that has not been counted yet.
     pub(super) next_tick: Time,
-    /// The tick at which it will be woken: the ticks before it only count.
+    /// The tick for which an event is scheduled. Earlier ticks only advance counters.
     pub(super) wakes_at: Time,
     pub(super) clock: SeededRng,
 }
 
-/// No tick is scheduled.
+/// The time that stands for "no tick is scheduled".
 pub(super) const NEVER: Time = Time(u64::MAX);
 
 impl MemberProcess {
@@ -77,18 +76,18 @@ impl MemberProcess {
         Self {
             reported: ReportedStatus::of(&member),
             member,
-            power: MemberRunState::Off,
+            run_state: MemberRunState::Off,
             life: 0,
             durable: DurableState::EMPTY,
             outbox: Vec::new(),
             writing: None,
             is_stalled: false,
-            held_messages: Vec::new(),
+            deferred_messages: Vec::new(),
             inbox: Vec::new(),
             missed_tick: false,
             missed_write: false,
             parked_proposals: Vec::new(),
-            waiting: VecDeque::new(),
+            pending_proposals: VecDeque::new(),
             transfer: None,
             stops_at: None,
             removed: MemberSet::NONE,
@@ -107,40 +106,40 @@ impl MemberProcess {
         }
     }
 
-    /// Counts the ticks that have passed, up to the first that may have another effect.
+    /// Counts the elapsed ticks, but stops before the first tick that may do more than advance counters.
     #[inline(always)]
     pub(super) fn catch_up(&mut self, now: Time, tick: Span) {
-        if self.power != MemberRunState::On || self.next_tick > now {
+        if self.run_state != MemberRunState::On || self.next_tick > now {
             return;
         }
-        let come = now.since(self.next_tick).0 / tick.0 + 1;
+        let elapsed_ticks = now.since(self.next_tick).0 / tick.0 + 1;
         if self.is_stalled {
             self.missed_tick = true;
-            self.next_tick += Span(come * tick.0);
+            self.next_tick += Span(elapsed_ticks * tick.0);
             return;
         }
         let quiet = self.member.ticks_to_campaign().saturating_sub(1);
-        self.count(come.min(u64::from(quiet)), tick);
+        self.skip_ticks(elapsed_ticks.min(u64::from(quiet)), tick);
     }
 
-    fn count(&mut self, ticks: u64, tick: Span) {
+    fn skip_ticks(&mut self, ticks: u64, tick: Span) {
         self.member.skip_ticks(ticks as u32);
         self.next_tick += Span(ticks * tick.0);
     }
 
-    /// The next tick that may have an effect: an election, a heartbeat, or the end of a request.
+    /// The next tick that may have an effect: an election, a heartbeat, or a request timeout.
     fn next_event(&self, tick: Span) -> Time {
-        let each = self.member.role() == RaftRole::Leader
+        let needs_every_tick = self.member.role() == RaftRole::Leader
             || self.stops_at.is_some()
             || self.transfer.is_some();
-        let ticks = if each {
+        let ticks = if needs_every_tick {
             0
         } else {
             self.member.ticks_to_campaign()
         };
         let quiet = Span(u64::from(ticks.saturating_sub(1)) * tick.0);
         let expiry = self
-            .waiting
+            .pending_proposals
             .front()
             .map(|it| it.deadline.since(self.next_tick));
         match expiry.filter(|ahead| *ahead < quiet) {
@@ -156,39 +155,39 @@ impl SimEtcd {
         let (now, tick) = (env.now(), self.options.tick());
         let process = &mut self.processes[member.index()];
         if process.wakes_at != now {
-            return; // an earlier one took its place
+            return; // superseded by an earlier tick
         }
         process.wakes_at = NEVER;
-        if process.power != MemberRunState::On || process.is_stalled {
+        if process.run_state != MemberRunState::On || process.is_stalled {
             process.missed_tick = true;
             process.next_tick = now + tick;
             if process.is_stalled {
-                self.end_overdue(env, member);
+                self.enforce_timeouts(env, member);
             }
-            self.await_tick(env, member);
+            self.schedule_tick(env, member);
             return;
         }
         if process.next_tick < now {
-            process.count(now.since(process.next_tick).0 / tick.0, tick);
+            process.skip_ticks(now.since(process.next_tick).0 / tick.0, tick);
         }
         assert_eq!(process.next_tick, now, "it wakes at a tick of its clock");
         process.next_tick += tick;
         process.member.tick(&mut self.entries, &mut process.outbox);
         let due = process.stops_at.is_some_and(|at| at <= env.now());
         let handed_over = process.stops_at.is_some() && process.member.role() != RaftRole::Leader;
-        let leaves = !process.member.config().all().contains(member);
-        if due || (handed_over && !leaves) {
+        let is_removed = !process.member.config().all().contains(member);
+        if due || (handed_over && !is_removed) {
             self.crash(env, member);
             return;
         }
         self.expire_requests(env, member);
-        self.settle(env, member);
+        self.finish_step(env, member);
     }
 
-    /// Timeouts of requests, and of an orderly stop, do not wait for the disk.
-    fn end_overdue<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
+    /// Enforces the timeouts of requests and of a graceful stop, which do not wait for the disk.
+    fn enforce_timeouts<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         let process = &self.processes[member.index()];
-        if process.power != MemberRunState::On {
+        if process.run_state != MemberRunState::On {
             return;
         }
         match process.stops_at {
@@ -199,9 +198,9 @@ impl SimEtcd {
 
     /// Schedules the member's next tick that may have an effect.
     #[inline(always)]
-    pub(super) fn await_tick<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
+    pub(super) fn schedule_tick<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         let process = &mut self.processes[member.index()];
-        if process.power == MemberRunState::Off || process.wakes_at <= process.next_tick {
+        if process.run_state == MemberRunState::Off || process.wakes_at <= process.next_tick {
             return;
         }
         let at = process.next_event(self.options.tick());
@@ -215,15 +214,15 @@ impl SimEtcd {
     pub(super) fn deliver<G: EtcdEnv>(&mut self, env: &mut G, message: &RaftMessage) {
         let process = &mut self.processes[message.to.index()];
         if process.removed.contains(message.from) {
-            // rafthttp answers a removed member with 410 Gone, and its server stops.
+            // rafthttp responds to a removed member with 410 Gone, which stops that member's server.
             self.crash(env, message.from);
             return;
         }
-        if process.power != MemberRunState::On {
+        if process.run_state != MemberRunState::On {
             if process.inbox.len() < INBOX_MAX {
                 process.inbox.push(*message);
             } else {
-                self.lost(message);
+                self.report_lost(message);
             }
             return;
         }
@@ -234,15 +233,16 @@ impl SimEtcd {
         if let crate::etcd::message::RaftMessageBody::Snapshot { .. } = message.body {
             self.processes[message.from.index()]
                 .member
-                .snapshot_ended(message.to, true);
+                .report_snapshot(message.to, true);
         }
-        self.settle(env, message.to);
+        self.finish_step(env, message.to);
     }
 
     /// Frees entries that every log has compacted.
-    pub(super) fn release(&mut self) {
+    pub(super) fn release_entries(&mut self) {
         let oldest = |process: &MemberProcess| {
-            let live = (process.power != MemberRunState::Off).then(|| process.member.to_write());
+            let live =
+                (process.run_state != MemberRunState::Off).then(|| process.member.state_to_write());
             let logs = [Some(process.durable), process.writing, live];
             // An empty log needs no entry.
             let logs = logs.into_iter().flatten().filter(|log| log.tip != GENESIS);
@@ -257,8 +257,8 @@ impl SimEtcd {
     }
 }
 
-/// The position up to which a log is to be compacted, if it has grown enough.
-pub(super) fn compaction(
+/// The index up to which to compact the log, if it has grown enough.
+pub(super) fn compaction_index(
     member: &RaftMember,
     since: LogIndex,
     count: u32,

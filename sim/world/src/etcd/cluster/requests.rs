@@ -1,7 +1,7 @@
-//! Requests of clients to a member: writes, and changes of the membership.
+//! Client requests to a member: writes and membership changes.
 //!
-//! Each request has one result. The caller passes the [`MembershipRules`] of the etcd version; this
-//! file only checks what needs raft's own state.
+//! Each request has one result. The caller passes the [`MembershipRules`] of the etcd version; this file only performs
+//! the checks that depend on raft's own state.
 
 mod membership;
 mod responses;
@@ -23,22 +23,22 @@ impl SimEtcd {
     /// leader the member waits for one.
     ///
     /// # Errors
-    /// [`MembershipError::NoAnswer`]: the write will never be applied.
+    /// [`MembershipError::NoResponse`]: the write will never be applied.
     pub fn propose<G: EtcdEnv>(
         &mut self,
         env: &mut G,
         at: MemberId,
         write: u64,
     ) -> MembershipResult {
-        if self.processes[at.index()].power != MemberRunState::On {
-            return Err(MembershipError::NoAnswer);
+        if self.processes[at.index()].run_state != MemberRunState::On {
+            return Err(MembershipError::NoResponse);
         }
         self.submit(env, at, EntryPayload::Write(WriteId::new(write)), None);
         Ok(())
     }
 
-    /// Asks a member for a change of the membership, or for another leader. The result is an
-    /// [`EtcdNote::Answered`] with `token`, at the latest after the request timeout.
+    /// Requests a membership change or a leadership transfer at a member. The result is an [`EtcdNote::Responded`] with
+    /// `token`, at the latest after the request timeout.
     pub fn request<G: EtcdEnv>(
         &mut self,
         env: &mut G,
@@ -52,7 +52,7 @@ impl SimEtcd {
             MembershipRequest::MoveLeader(to) => self.check_transfer(at, to),
         };
         if checked.is_err() {
-            env.note(EtcdNote::Answered {
+            env.note(EtcdNote::Responded {
                 token,
                 outcome: checked,
             });
@@ -70,35 +70,35 @@ impl SimEtcd {
                 process
                     .member
                     .transfer(to, &self.entries, &mut process.outbox);
-                self.settle(env, at);
+                self.finish_step(env, at);
             }
         }
     }
 
-    /// Makes a member start the election that ends a transfer of leadership, without a message from the leader.
+    /// Makes a member start the election that completes a leadership transfer, without a message from the leader.
     pub fn finish_transfer<G: EtcdEnv>(&mut self, env: &mut G, at: MemberId) {
         let process = &mut self.processes[at.index()];
-        if process.power == MemberRunState::On {
+        if process.run_state == MemberRunState::On {
             process.catch_up(env.now(), self.options.tick());
             process
                 .member
                 .finish_transfer(&mut self.entries, &mut process.outbox);
-            self.settle(env, at);
+            self.finish_step(env, at);
         }
     }
 
-    /// The state that a member would check a change of `target` against now.
+    /// The current state against which member `at` would check a change that concerns `target`.
     #[must_use]
     pub fn view(&self, at: MemberId, target: MemberId, now: Time) -> MembershipView {
         let config = self.processes[at.index()].member.config();
-        let near = |peer: &MemberId| *peer == at || self.streams.healthy(at, *peer, now);
+        let is_connected = |peer: &MemberId| *peer == at || self.streams.healthy(at, *peer, now);
         MembershipView {
             version: self.options.version,
             at,
             config,
-            connected: config.voters.filter(near).collect(),
+            connected: config.voters.filter(is_connected).collect(),
             started: self.started.intersection(config.voters),
-            target_linked: target == at || self.streams.both_up(at, target, now),
+            target_connected: target == at || self.streams.both_up(at, target, now),
         }
     }
 
@@ -110,8 +110,8 @@ impl SimEtcd {
         rules: &impl MembershipRules,
     ) -> MembershipResult {
         let process = &self.processes[at.index()];
-        if process.power != MemberRunState::On {
-            return Err(MembershipError::NoAnswer);
+        if process.run_state != MemberRunState::On {
+            return Err(MembershipError::NoResponse);
         }
         let config = process.member.config();
         let target = change.member();
@@ -135,7 +135,7 @@ impl SimEtcd {
         rules.check(change, &self.view(at, target, now))
     }
 
-    /// Whether a learner holds 90 % of the leader's log (`readyPercentThreshold` in etcd).
+    /// Whether a learner has 90 % of the leader's log (`readyPercentThreshold` in etcd).
     fn has_caught_up(&self, learner: MemberId) -> bool {
         let Some(leader) = self.leader() else {
             return false;
@@ -149,8 +149,8 @@ impl SimEtcd {
 
     fn check_transfer(&self, at: MemberId, to: MemberId) -> MembershipResult {
         let process = &self.processes[at.index()];
-        if process.power != MemberRunState::On {
-            Err(MembershipError::NoAnswer)
+        if process.run_state != MemberRunState::On {
+            Err(MembershipError::NoResponse)
         } else if process.member.role() != RaftRole::Leader {
             Err(MembershipError::NotLeader)
         } else if !process.member.config().voters.contains(to) {
@@ -170,25 +170,25 @@ impl SimEtcd {
         let deadline = env.now() + self.options.request_timeout();
         let process = &mut self.processes[at.index()];
         process.catch_up(env.now(), self.options.tick());
-        process.waiting.push_back(PendingProposal {
+        process.pending_proposals.push_back(PendingProposal {
             payload,
             token,
             deadline,
         });
         if process.member.leader().is_none() {
             process.parked_proposals.push(payload);
-            self.await_tick(env, at);
+            self.schedule_tick(env, at);
             return;
         }
-        // Raft drops proposals while leadership moves; the proposer times out, as in etcd.
+        // Raft drops proposals during a leadership transfer; the proposer times out, as in etcd.
         let _: Result<(), _> =
             process
                 .member
                 .propose(payload, &mut self.entries, &mut process.outbox);
-        self.settle(env, at);
+        self.finish_step(env, at);
     }
 
-    /// Proposes what has waited for a leader, once one is known.
+    /// Submits the parked proposals once a leader is known.
     #[inline(always)]
     pub(super) fn propose_parked(&mut self, at: MemberId) {
         let process = &self.processes[at.index()];

@@ -1,4 +1,4 @@
-//! Connections between members, after rafthttp: one stream in each direction of each pair.
+//! Connections between members, modelled on rafthttp: each pair has one stream in each direction.
 //!
 //! Messages of a stream arrive in order. A stream breaks when its path is cut; messages sent
 //! meanwhile are lost, and the member dials again about once a second until both directions work. A
@@ -11,24 +11,23 @@ use crate::etcd::member_id::MemberId;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::SeededRng as Draws;
 
-/// A member counts as healthy after a connection of this length (`HealthInterval` in etcd's
-/// server).
+/// A peer counts as healthy after it has been connected for this long (`HealthInterval` in etcd's server).
 pub(super) const HEALTHY_FOR: Span = Span::from_secs(5);
 /// A broken stream is dialled again after this time. rafthttp tries every 100 ms, but a dial over a
 /// cut path only succeeds when the kernel repeats its SYN, about a second later.
 const REDIAL: Span = Span::from_secs(1);
 /// A process that starts connects to its peers within this time (rafthttp's retry of 100 ms).
 const FIRST_DIAL: Span = Span::from_ms(100);
-/// Connections of a paused process break after rafthttp's `ConnReadTimeout`.
-const SILENCE_BREAKS: Span = Span::from_secs(5);
+/// Connections of a paused process break after this time (rafthttp's `ConnReadTimeout`).
+const READ_TIMEOUT: Span = Span::from_secs(5);
 
 #[derive(Debug, Clone, Copy, Default)]
 struct PeerStream {
     /// The stream is usable from this time on.
     up: Option<Time>,
-    /// When the last message arrives; no later message may overtake it.
+    /// The arrival time of the last message. No later message may overtake it.
     arrival: Time,
-    /// A dial is scheduled.
+    /// Whether a dial is scheduled.
     dialling: bool,
 }
 
@@ -52,19 +51,19 @@ impl PeerStreams {
     }
 
     #[inline(always)]
-    fn place(&self, from: MemberId, to: MemberId) -> usize {
+    fn index(&self, from: MemberId, to: MemberId) -> usize {
         from.index() * self.dials.len() + to.index()
     }
 
     #[inline(always)]
     fn get(&mut self, from: MemberId, to: MemberId) -> &mut PeerStream {
-        let place = self.place(from, to);
-        &mut self.table[place]
+        let index = self.index(from, to);
+        &mut self.table[index]
     }
 
     #[inline(always)]
     pub(super) fn is_up(&self, from: MemberId, to: MemberId, now: Time) -> bool {
-        self.table[self.place(from, to)]
+        self.table[self.index(from, to)]
             .up
             .is_some_and(|since| since <= now)
     }
@@ -72,9 +71,9 @@ impl PeerStreams {
     /// The time since which both directions are up.
     #[inline]
     pub(super) fn up_since(&self, one: MemberId, other: MemberId) -> Option<Time> {
-        let there = self.table[self.place(one, other)].up?;
-        let back = self.table[self.place(other, one)].up?;
-        Some(there.max(back))
+        let outbound = self.table[self.index(one, other)].up?;
+        let inbound = self.table[self.index(other, one)].up?;
+        Some(outbound.max(inbound))
     }
 
     pub(super) fn both_up(&self, one: MemberId, other: MemberId, now: Time) -> bool {
@@ -88,7 +87,7 @@ impl PeerStreams {
 }
 
 impl SimEtcd {
-    /// How long a message takes that is sent now; `None` if it is lost, which breaks the stream.
+    /// The latency of a message that is sent now. `None` means that the message is lost, which breaks the stream.
     #[inline(always)]
     pub(super) fn delay<G: EtcdEnv>(
         &mut self,
@@ -135,20 +134,20 @@ impl SimEtcd {
     pub(super) fn dial<G: EtcdEnv>(&mut self, env: &mut G, from: MemberId, to: MemberId) {
         let stream = self.streams.get(from, to);
         stream.dialling = false;
-        let power = [from, to].map(|end| self.processes[end.index()].power);
+        let power = [from, to].map(|end| self.processes[end.index()].run_state);
         if stream.up.is_some() || power.contains(&MemberRunState::Off) {
-            return; // it dials when it starts
+            return; // a stopped process dials when it starts
         }
-        let ways = (env.message_delay(from, to), env.message_delay(to, from));
-        let there = ways.0.filter(|_| env.trusts(from, to));
-        let (Some(there), Some(back), [MemberRunState::On, MemberRunState::On]) =
-            (there, ways.1, power)
+        let delays = (env.message_delay(from, to), env.message_delay(to, from));
+        let outbound = delays.0.filter(|_| env.trusts(from, to));
+        let (Some(outbound), Some(inbound), [MemberRunState::On, MemberRunState::On]) =
+            (outbound, delays.1, power)
         else {
             stream.dialling = true;
             env.after(REDIAL, EtcdEvent::Dial { from, to });
             return;
         };
-        let since = env.now() + there + back;
+        let since = env.now() + outbound + inbound;
         stream.up = Some(since);
         stream.arrival = since;
         env.note(EtcdNote::Linked { from, to, up: true });
@@ -163,20 +162,20 @@ impl SimEtcd {
         if std::mem::take(&mut process.no_peer_yet) {
             process.catch_up(env.now(), self.options.tick());
             process.member.advance(self.options.timers().election - 2);
-            self.await_tick(env, member);
+            self.schedule_tick(env, member);
         }
     }
 
     pub(super) fn dial_all_peers<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         for other in self.members() {
-            if other != member && self.processes[other.index()].power != MemberRunState::Off {
+            if other != member && self.processes[other.index()].run_state != MemberRunState::Off {
                 self.dial_within(env, member, other, FIRST_DIAL);
                 self.dial_within(env, other, member, FIRST_DIAL);
             }
         }
     }
 
-    /// The kernel of a stopped process resets its connections.
+    /// Resets the connections of a stopped process, as its kernel does.
     pub(super) fn reset_streams<G: EtcdEnv>(&mut self, env: &mut G, member: MemberId) {
         for other in self.members() {
             for (from, to) in [(member, other), (other, member)] {
@@ -191,7 +190,7 @@ impl SimEtcd {
         }
     }
 
-    /// rafthttp's own heartbeats: they find a cut also on an idle stream.
+    /// Models rafthttp's own heartbeats, which detect a cut even on an idle stream.
     pub(super) fn probe<G: EtcdEnv>(&mut self, env: &mut G, life: MemberLife) {
         env.after(PROBE_EVERY, EtcdEvent::Probe(life));
         let now = env.now();
@@ -199,8 +198,8 @@ impl SimEtcd {
             let Some(since) = self.streams.get(life.member, other).up else {
                 continue;
             };
-            let frozen = |end: MemberId| match self.processes[end.index()].power {
-                MemberRunState::Paused { since } => now.since(since) >= SILENCE_BREAKS,
+            let frozen = |end: MemberId| match self.processes[end.index()].run_state {
+                MemberRunState::Paused { since } => now.since(since) >= READ_TIMEOUT,
                 MemberRunState::On | MemberRunState::Off => false,
             };
             let cut = since <= now && env.message_delay(life.member, other).is_none();

@@ -1,4 +1,4 @@
-//! An etcd cluster under faults, in an environment where all delays are equal.
+//! Tests of an etcd cluster under faults, in an environment where all delays are equal.
 
 mod random_faults;
 mod ticks;
@@ -20,38 +20,38 @@ fn ms(ms: u64) -> Time {
     Time::ZERO + Span::from_ms(ms)
 }
 
-fn always(_: ConfigChange, _: &MembershipView) -> MembershipResult {
+fn allow_all(_: ConfigChange, _: &MembershipView) -> MembershipResult {
     Ok(())
 }
 
-/// A cluster that has elected a leader, at 10 s: (cluster, environment, leader).
+/// Runs a new cluster for 10 s, so that it elects a leader. Returns the cluster, its environment and the leader.
 fn elected(options: EtcdOptions, voters: usize, seed: u64) -> (SimEtcd, UniformEnv, MemberId) {
-    let mut flat = UniformEnv::new(Span::from_ms(5), Span::from_ms(2));
+    let mut env = UniformEnv::new(Span::from_ms(5), Span::from_ms(2));
     let mut etcd = SimEtcd::new(options, Seed(seed), voters);
-    etcd.start_all(&mut flat);
-    flat.run(&mut etcd, secs(10));
+    etcd.start_all(&mut env);
+    env.run(&mut etcd, secs(10));
     let leader = etcd.leader().expect("ten seconds elect");
-    flat.notes.clear();
-    (etcd, flat, leader)
+    env.notes.clear();
+    (etcd, env, leader)
 }
 
-fn when(flat: &UniformEnv, wanted: impl Fn(&EtcdNote) -> bool) -> Option<Time> {
-    flat.notes
+fn time_of(env: &UniformEnv, expected: impl Fn(&EtcdNote) -> bool) -> Option<Time> {
+    env.notes
         .iter()
-        .find(|(_, note)| wanted(note))
+        .find(|(_, note)| expected(note))
         .map(|(at, _)| *at)
 }
 
-fn completed(flat: &UniformEnv, of: u64) -> Option<bool> {
-    flat.notes.iter().find_map(|(_, note)| match note {
+fn completed(env: &UniformEnv, of: u64) -> Option<bool> {
+    env.notes.iter().find_map(|(_, note)| match note {
         EtcdNote::Completed { write, ok, .. } if *write == of => Some(*ok),
         _ => None,
     })
 }
 
-fn outcome(flat: &UniformEnv, of: u64) -> Option<MembershipResult> {
-    flat.notes.iter().find_map(|(_, note)| match note {
-        EtcdNote::Answered { token, outcome } if *token == of => Some(*outcome),
+fn outcome(env: &UniformEnv, of: u64) -> Option<MembershipResult> {
+    env.notes.iter().find_map(|(_, note)| match note {
+        EtcdNote::Responded { token, outcome } if *token == of => Some(*outcome),
         _ => None,
     })
 }
@@ -59,36 +59,37 @@ fn outcome(flat: &UniformEnv, of: u64) -> Option<MembershipResult> {
 #[test]
 fn leader_stays_without_faults() {
     for options in [V3_4, V3_5] {
-        let (mut etcd, mut flat, leader) = elected(options, 5, 1);
+        let (mut etcd, mut env, leader) = elected(options, 5, 1);
         let term = etcd.status(leader).term;
-        flat.run(&mut etcd, secs(600));
+        env.run(&mut etcd, secs(600));
         assert_eq!(
             (etcd.leader(), etcd.status(leader).term),
             (Some(leader), term)
         );
-        assert_eq!(etcd.connected(leader, flat.now()), 5);
+        assert_eq!(etcd.connected_voters(leader, env.now()), 5);
         assert_eq!(etcd.started().len(), 5);
     }
 }
 
 #[test]
-fn leader_that_hears_no_answers_steps_down() {
+fn leader_that_receives_no_responses_steps_down() {
     for options in [V3_4, V3_5] {
         for seed in 0..20 {
-            let (mut etcd, mut flat, leader) = elected(options, 3, seed);
+            let (mut etcd, mut env, leader) = elected(options, 3, seed);
             let term = etcd.status(leader).term;
             for other in MemberSet::first(3).without(leader) {
-                flat.cut(other, leader);
+                env.cut(other, leader);
             }
-            flat.run(&mut etcd, secs(20));
-            let down = when(&flat, |n| matches!(n, EtcdNote::SteppedDown { .. })).expect("it does");
-            // Answers from the start of a CheckQuorum period still count at its end.
+            env.run(&mut etcd, secs(20));
+            let down =
+                time_of(&env, |n| matches!(n, EtcdNote::SteppedDown { .. })).expect("it does");
+            // Responses from the start of a CheckQuorum period still count at its end.
             assert!(down < ms(12_100), "{down}");
             let new = etcd.leader().expect("the others hear each other");
             assert_ne!(new, leader);
-            // Its vote requests arrive, but the others follow a live leader and ignore them.
-            let (before, at) = (etcd.status(new).term, flat.now());
-            flat.run(&mut etcd, at + Span::from_secs(60));
+            // The old leader's vote requests arrive, but the others follow a live leader and ignore them.
+            let (before, at) = (etcd.status(new).term, env.now());
+            env.run(&mut etcd, at + Span::from_secs(60));
             assert_eq!((etcd.leader(), etcd.status(new).term), (Some(new), before));
             if options.pre_vote {
                 assert!(
@@ -107,15 +108,15 @@ fn leader_that_hears_no_answers_steps_down() {
 
 #[test]
 fn acknowledged_writes_are_missing_where_they_did_not_arrive() {
-    let (mut etcd, mut flat, leader) = elected(V3_5, 3, 1);
+    let (mut etcd, mut env, leader) = elected(V3_5, 3, 1);
     let others = MemberSet::first(3).without(leader);
     let alone = others.min().expect("there are three");
     for (writes, until) in [(1..=5, 11), (6..=8, 12)] {
         for write in writes {
-            assert_eq!(etcd.propose(&mut flat, leader, write), Ok(()));
+            assert_eq!(etcd.propose(&mut env, leader, write), Ok(()));
         }
-        flat.run(&mut etcd, secs(until));
-        flat.isolate(alone, MemberSet::first(3));
+        env.run(&mut etcd, secs(until));
+        env.isolate(alone, MemberSet::first(3));
     }
     assert_eq!(etcd.acknowledged_writes(), 8);
     let missing = |member| etcd.acknowledged_writes_missing_at(member);
@@ -125,18 +126,18 @@ fn acknowledged_writes_are_missing_where_they_did_not_arrive() {
 #[test]
 fn isolated_member_deposes_the_leader_only_without_pre_vote() {
     for (options, seed) in (0..40).map(|seed| ([V3_4, V3_5][seed as usize % 2], seed)) {
-        let (mut etcd, mut flat, leader) = elected(options, 3, seed);
+        let (mut etcd, mut env, leader) = elected(options, 3, seed);
         let alone = MemberSet::first(3)
             .without(leader)
             .next()
             .expect("there are three");
         let term = etcd.status(leader).term;
-        flat.isolate(alone, MemberSet::first(3));
-        flat.run(&mut etcd, secs(150));
+        env.isolate(alone, MemberSet::first(3));
+        env.run(&mut etcd, secs(150));
         assert_eq!(etcd.leader(), Some(leader));
         let raised = etcd.status(alone).term - term;
-        flat.heal();
-        flat.run(&mut etcd, secs(170));
+        env.heal();
+        env.run(&mut etcd, secs(170));
         let now = etcd.status(etcd.leader().expect("all are back")).term;
         if options.pre_vote {
             assert_eq!((raised, now), (0, term), "seed {seed}");
@@ -149,149 +150,151 @@ fn isolated_member_deposes_the_leader_only_without_pre_vote() {
     }
 }
 
-/// On a real cluster (etcd 3.4) an isolated leader follows a new one 2.9 to 4.6 s after the path is
-/// back. That includes a tunnel's handshake and a polling interval, which this test has not.
+/// On a real cluster (etcd 3.4), an isolated leader follows a new leader 2.9 to 4.6 s after the path is restored. That
+/// includes a tunnel handshake and a polling interval, which this test does not have.
 #[test]
-fn a_healed_member_is_back_within_seconds() {
-    let mut backs: Vec<u64> = (0..200)
+fn reconnected_member_recovers_within_seconds() {
+    let mut times: Vec<u64> = (0..200)
         .map(|seed| {
-            let (mut etcd, mut flat, leader) = elected(V3_4, 3, seed);
-            flat.isolate(leader, MemberSet::first(3));
-            flat.run(&mut etcd, secs(22));
-            flat.heal();
+            let (mut etcd, mut env, leader) = elected(V3_4, 3, seed);
+            env.isolate(leader, MemberSet::first(3));
+            env.run(&mut etcd, secs(22));
+            env.heal();
             let clean = |etcd: &SimEtcd| MemberSet::first(3).all(|m| etcd.status(m).healthy);
-            while !clean(&etcd) || etcd.leader() == Some(leader) && flat.now() < secs(23) {
-                let next = flat.now() + Span::from_ms(10);
-                flat.run(&mut etcd, next);
+            while !clean(&etcd) || etcd.leader() == Some(leader) && env.now() < secs(23) {
+                let next = env.now() + Span::from_ms(10);
+                env.run(&mut etcd, next);
             }
-            flat.now().since(secs(22)).as_ms()
+            env.now().since(secs(22)).as_ms()
         })
         .collect();
-    backs.sort_unstable();
+    times.sort_unstable();
     println!(
         "back after {} / {} / {} ms",
-        backs[0], backs[100], backs[199]
+        times[0], times[100], times[199]
     );
     assert!(
-        backs[100] > 500 && backs[100] < 4_000 && backs[199] < 8_000,
-        "{backs:?}"
+        times[100] > 500 && times[100] < 4_000 && times[199] < 8_000,
+        "{times:?}"
     );
 }
 
 #[test]
 fn write_needs_a_quorum() {
-    let (mut etcd, mut flat, leader) = elected(V3_5, 3, 4);
+    let (mut etcd, mut env, leader) = elected(V3_5, 3, 4);
     let follower = MemberSet::first(3)
         .without(leader)
         .next()
         .expect("there are three");
-    etcd.propose(&mut flat, follower, 7).expect("it runs");
-    flat.run(&mut etcd, ms(10_200));
-    assert_eq!(completed(&flat, 7), Some(true));
-    flat.isolate(leader, MemberSet::first(3));
-    etcd.propose(&mut flat, leader, 8).expect("it runs");
-    flat.run(&mut etcd, secs(30));
-    assert_eq!(completed(&flat, 8), Some(false));
-    let gone = when(&flat, |n| matches!(n, EtcdNote::Completed { write: 8, .. })).expect("gone");
+    etcd.propose(&mut env, follower, 7).expect("it runs");
+    env.run(&mut etcd, ms(10_200));
+    assert_eq!(completed(&env, 7), Some(true));
+    env.isolate(leader, MemberSet::first(3));
+    etcd.propose(&mut env, leader, 8).expect("it runs");
+    env.run(&mut etcd, secs(30));
+    assert_eq!(completed(&env, 8), Some(false));
+    let gone = time_of(&env, |n| matches!(n, EtcdNote::Completed { write: 8, .. })).expect("gone");
     assert!(
         (ms(17_200)..ms(17_400)).contains(&gone),
         "a request waits for 7 s: {gone}"
     );
-    etcd.crash(&mut flat, leader);
+    etcd.crash(&mut env, leader);
     assert_eq!(
-        etcd.propose(&mut flat, leader, 9),
-        Err(MembershipError::NoAnswer)
+        etcd.propose(&mut env, leader, 9),
+        Err(MembershipError::NoResponse)
     );
 }
 
 #[test]
 fn a_write_without_a_leader_waits_for_one() {
-    let (mut etcd, mut flat, leader) = elected(V3_5, 3, 5);
-    etcd.crash(&mut flat, leader);
-    flat.run(&mut etcd, ms(12_500));
+    let (mut etcd, mut env, leader) = elected(V3_5, 3, 5);
+    etcd.crash(&mut env, leader);
+    env.run(&mut etcd, ms(12_500));
     let survivor = MemberSet::first(3)
         .without(leader)
         .next()
         .expect("there are three");
     etcd.crash(
-        &mut flat,
+        &mut env,
         MemberSet::first(3)
             .without(leader)
             .without(survivor)
             .next()
             .expect("3"),
     );
-    flat.run(&mut etcd, ms(15_000));
+    env.run(&mut etcd, ms(15_000));
     assert_eq!(
         (etcd.leader(), etcd.status(survivor).healthy),
         (None, false)
     );
-    etcd.propose(&mut flat, survivor, 1).expect("it runs");
-    etcd.start(&mut flat, leader);
-    flat.run(&mut etcd, secs(21));
-    assert_eq!(completed(&flat, 1), Some(true));
+    etcd.propose(&mut env, survivor, 1).expect("it runs");
+    etcd.start(&mut env, leader);
+    env.run(&mut etcd, secs(21));
+    assert_eq!(completed(&env, 1), Some(true));
 }
 
 #[test]
-fn a_member_is_replaced_by_way_of_a_learner() {
-    let (mut etcd, mut flat, leader) = elected(V3_5, 3, 6);
+fn member_is_replaced_through_a_learner() {
+    let (mut etcd, mut env, leader) = elected(V3_5, 3, 6);
     let new = etcd.provision().expect("there is room");
     let change = |change| MembershipRequest::Change(change);
     etcd.request(
-        &mut flat,
+        &mut env,
         leader,
         1,
         change(ConfigChange::Promote(new)),
-        &always,
+        &allow_all,
     );
-    assert_eq!(outcome(&flat, 1), Some(Err(MembershipError::NotFound)));
+    assert_eq!(outcome(&env, 1), Some(Err(MembershipError::NotFound)));
     etcd.request(
-        &mut flat,
+        &mut env,
         leader,
         2,
         change(ConfigChange::AddLearner(new)),
-        &always,
+        &allow_all,
     );
-    flat.run(&mut etcd, secs(11));
-    assert_eq!(outcome(&flat, 2), Some(Ok(())));
+    env.run(&mut etcd, secs(11));
+    assert_eq!(outcome(&env, 2), Some(Ok(())));
     etcd.request(
-        &mut flat,
+        &mut env,
         leader,
         3,
         change(ConfigChange::Promote(new)),
-        &always,
+        &allow_all,
     );
     assert_eq!(
-        outcome(&flat, 3),
+        outcome(&env, 3),
         Some(Err(MembershipError::LearnerNotReady))
     );
-    etcd.start(&mut flat, new);
-    flat.run(&mut etcd, secs(13));
+    etcd.start(&mut env, new);
+    env.run(&mut etcd, secs(13));
     assert!(etcd.status(new).healthy && etcd.config().learners.contains(new));
     etcd.request(
-        &mut flat,
+        &mut env,
         leader,
         4,
         change(ConfigChange::Promote(new)),
-        &always,
+        &allow_all,
     );
-    flat.run(&mut etcd, secs(14));
+    env.run(&mut etcd, secs(14));
     assert_eq!(
-        (outcome(&flat, 4), etcd.config().voters.len()),
+        (outcome(&env, 4), etcd.config().voters.len()),
         (Some(Ok(())), 4)
     );
     // The view for the rules: the new voter is connected, but not for 5 s yet.
     let young = etcd.view(leader, new, ms(12_000));
-    assert!(young.target_linked && !young.connected.contains(new) && young.started.contains(new));
+    assert!(
+        young.target_connected && !young.connected.contains(new) && young.started.contains(new)
+    );
     etcd.request(
-        &mut flat,
+        &mut env,
         leader,
         5,
         change(ConfigChange::Remove(leader)),
-        &always,
+        &allow_all,
     );
-    flat.run(&mut etcd, secs(20));
-    assert_eq!(outcome(&flat, 5), Some(Ok(())));
+    env.run(&mut etcd, secs(20));
+    assert_eq!(outcome(&env, 5), Some(Ok(())));
     assert!(!etcd.status(leader).running, "a removed member stops");
     assert!(etcd.leader().is_some_and(|l| l != leader));
     assert_eq!(
@@ -302,62 +305,62 @@ fn a_member_is_replaced_by_way_of_a_learner() {
 
 #[test]
 fn last_member_that_is_killed_after_a_removal_leads_again() {
-    let (mut etcd, mut flat, leader) = elected(V3_5, 2, 6);
+    let (mut etcd, mut env, leader) = elected(V3_5, 2, 6);
     let other = etcd.config().voters.without(leader).next().expect("two");
     let removal = MembershipRequest::Change(ConfigChange::Remove(other));
-    etcd.request(&mut flat, leader, 1, removal, &always);
-    flat.run(&mut etcd, secs(20));
-    assert_eq!(outcome(&flat, 1), Some(Ok(())));
-    etcd.crash(&mut flat, leader);
-    etcd.start(&mut flat, leader);
-    flat.run(&mut etcd, secs(30));
+    etcd.request(&mut env, leader, 1, removal, &allow_all);
+    env.run(&mut etcd, secs(20));
+    assert_eq!(outcome(&env, 1), Some(Ok(())));
+    etcd.crash(&mut env, leader);
+    etcd.start(&mut env, leader);
+    env.run(&mut etcd, secs(30));
     assert_eq!(etcd.leader(), Some(leader));
 }
 
 #[test]
 fn membership_change_follows_the_given_rules() {
-    let (mut etcd, mut flat, leader) = elected(V3_5, 3, 7);
+    let (mut etcd, mut env, leader) = elected(V3_5, 3, 7);
     let new = etcd.provision().expect("there is room");
     let unhealthy = |_: ConfigChange, view: &MembershipView| {
         assert_eq!((view.connected.len(), view.config.voters.len()), (3, 3));
         Err(MembershipError::Unhealthy)
     };
     let request = MembershipRequest::Change(ConfigChange::AddVoter(new));
-    etcd.request(&mut flat, leader, 1, request, &unhealthy);
-    flat.run(&mut etcd, secs(12));
-    assert_eq!(outcome(&flat, 1), Some(Err(MembershipError::Unhealthy)));
+    etcd.request(&mut env, leader, 1, request, &unhealthy);
+    env.run(&mut etcd, secs(12));
+    assert_eq!(outcome(&env, 1), Some(Err(MembershipError::Unhealthy)));
     assert_eq!(etcd.config().voters.len(), 3);
 }
 
 #[test]
 fn move_leader_causes_no_leaderless_time() {
-    let (mut etcd, mut flat, leader) = elected(V3_5, 3, 8);
+    let (mut etcd, mut env, leader) = elected(V3_5, 3, 8);
     let target = MemberSet::first(3)
         .without(leader)
         .next()
         .expect("there are three");
     etcd.request(
-        &mut flat,
+        &mut env,
         target,
         1,
         MembershipRequest::MoveLeader(target),
-        &always,
+        &allow_all,
     );
-    assert_eq!(outcome(&flat, 1), Some(Err(MembershipError::NotLeader)));
+    assert_eq!(outcome(&env, 1), Some(Err(MembershipError::NotLeader)));
     etcd.request(
-        &mut flat,
+        &mut env,
         leader,
         2,
         MembershipRequest::MoveLeader(target),
-        &always,
+        &allow_all,
     );
-    flat.run(&mut etcd, ms(10_300));
+    env.run(&mut etcd, ms(10_300));
     assert_eq!(
-        (outcome(&flat, 2), etcd.leader()),
+        (outcome(&env, 2), etcd.leader()),
         (Some(Ok(())), Some(target))
     );
-    etcd.stop(&mut flat, target);
-    flat.run(&mut etcd, ms(10_600));
+    etcd.stop(&mut env, target);
+    env.run(&mut etcd, ms(10_600));
     assert!(
         etcd.leader().is_some_and(|l| l != target),
         "a polite stop hands over first"
@@ -367,13 +370,13 @@ fn move_leader_causes_no_leaderless_time() {
 
 #[test]
 fn paused_leader_is_replaced_and_resumes_as_follower() {
-    let (mut etcd, mut flat, leader) = elected(V3_5, 3, 9);
-    etcd.pause(&mut flat, leader);
-    flat.run(&mut etcd, secs(20));
+    let (mut etcd, mut env, leader) = elected(V3_5, 3, 9);
+    etcd.pause(&mut env, leader);
+    env.run(&mut etcd, secs(20));
     let new = etcd.leader().expect("two of three elect");
     assert_ne!(new, leader);
-    etcd.resume(&mut flat, leader);
-    flat.run(&mut etcd, secs(24));
+    etcd.resume(&mut env, leader);
+    env.run(&mut etcd, secs(24));
     assert_eq!(
         (etcd.leader(), etcd.status(leader).leader),
         (Some(new), Some(new))
@@ -382,37 +385,37 @@ fn paused_leader_is_replaced_and_resumes_as_follower() {
 
 #[test]
 fn leader_with_a_slow_disk_is_replaced() {
-    let (mut etcd, mut flat, leader) = elected(V3_5, 3, 10);
-    flat.set_disk(leader, Span::from_secs(3));
-    etcd.propose(&mut flat, leader, 1).expect("it runs");
-    flat.run(&mut etcd, secs(14));
+    let (mut etcd, mut env, leader) = elected(V3_5, 3, 10);
+    env.set_disk(leader, Span::from_secs(3));
+    etcd.propose(&mut env, leader, 1).expect("it runs");
+    env.run(&mut etcd, secs(14));
     assert!(
         etcd.leader().is_some_and(|l| l != leader),
         "no heartbeat leaves during a write"
     );
 }
 
-/// As with a real etcd: members whose disks are equally slow count no ticks while they write.
+/// As in real etcd, members whose disks are equally slow count no ticks while they write.
 #[test]
 fn leader_stays_while_every_disk_is_slow() {
     for (seed, options) in (0..20).flat_map(|seed| [(seed, V3_4), (seed, V3_5)]) {
-        let (mut etcd, mut flat, leader) = elected(options, 3, seed);
-        MemberSet::first(3).for_each(|member| flat.set_disk(member, Span::from_secs(2)));
+        let (mut etcd, mut env, leader) = elected(options, 3, seed);
+        MemberSet::first(3).for_each(|member| env.set_disk(member, Span::from_secs(2)));
         for write in 0..30 {
-            etcd.propose(&mut flat, leader, write).expect("it runs");
-            let next = flat.now() + Span::from_secs(1);
-            flat.run(&mut etcd, next);
+            etcd.propose(&mut env, leader, write).expect("it runs");
+            let next = env.now() + Span::from_secs(1);
+            env.run(&mut etcd, next);
         }
-        assert_eq!(when(&flat, |n| matches!(n, EtcdNote::Leads { .. })), None);
-        assert!(completed(&flat, 20).is_some(), "seed {seed}: writes end");
-        // Fast disks again: its clock runs as before.
-        MemberSet::first(3).for_each(|member| flat.set_disk(member, Span::from_ms(2)));
-        let next = flat.now() + Span::from_secs(30);
-        flat.run(&mut etcd, next);
-        etcd.propose(&mut flat, leader, 99).expect("it runs");
-        let next = flat.now() + Span::from_ms(100);
-        flat.run(&mut etcd, next);
-        assert_eq!(completed(&flat, 99), Some(true), "seed {seed}");
+        assert_eq!(time_of(&env, |n| matches!(n, EtcdNote::Leads { .. })), None);
+        assert!(completed(&env, 20).is_some(), "seed {seed}: writes end");
+        // With fast disks again, the leader's clock runs normally.
+        MemberSet::first(3).for_each(|member| env.set_disk(member, Span::from_ms(2)));
+        let next = env.now() + Span::from_secs(30);
+        env.run(&mut etcd, next);
+        etcd.propose(&mut env, leader, 99).expect("it runs");
+        let next = env.now() + Span::from_ms(100);
+        env.run(&mut etcd, next);
+        assert_eq!(completed(&env, 99), Some(true), "seed {seed}");
     }
 }
 
@@ -423,47 +426,47 @@ fn member_far_behind_receives_a_snapshot() {
         catch_up_entries: 10,
         ..V3_5
     };
-    let (mut etcd, mut flat, leader) = elected(options, 3, 11);
+    let (mut etcd, mut env, leader) = elected(options, 3, 11);
     let away = MemberSet::first(3)
         .without(leader)
         .next()
         .expect("there are three");
-    etcd.crash(&mut flat, away);
+    etcd.crash(&mut env, away);
     for write in 0..1_000 {
-        etcd.propose(&mut flat, leader, write).expect("it runs");
-        let next = flat.now() + Span::from_ms(20);
-        flat.run(&mut etcd, next);
+        etcd.propose(&mut env, leader, write).expect("it runs");
+        let next = env.now() + Span::from_ms(20);
+        env.run(&mut etcd, next);
     }
-    etcd.start(&mut flat, away);
-    let at = flat.now() + Span::from_secs(3);
-    flat.run(&mut etcd, at);
+    etcd.start(&mut env, away);
+    let at = env.now() + Span::from_secs(3);
+    env.run(&mut etcd, at);
     assert_eq!(etcd.status(away).applied, etcd.status(leader).applied);
     for write in 1_000..1_300 {
-        etcd.propose(&mut flat, leader, write).expect("it runs");
-        let next = flat.now() + Span::from_ms(20);
-        flat.run(&mut etcd, next);
+        etcd.propose(&mut env, leader, write).expect("it runs");
+        let next = env.now() + Span::from_ms(20);
+        env.run(&mut etcd, next);
     }
     assert!(
-        etcd.entries_held() < 250,
+        etcd.entries_in_memory() < 250,
         "{} entries are held",
-        etcd.entries_held()
+        etcd.entries_in_memory()
     );
     assert!(etcd.violations().is_empty(), "{:?}", etcd.violations());
 }
 
 #[test]
 fn safety_reports_a_majority_that_lost_its_data() {
-    let (mut etcd, mut flat, leader) = elected(V3_5, 3, 12);
+    let (mut etcd, mut env, leader) = elected(V3_5, 3, 12);
     for write in 0..20 {
-        etcd.propose(&mut flat, leader, write).expect("it runs");
+        etcd.propose(&mut env, leader, write).expect("it runs");
     }
-    flat.run(&mut etcd, secs(12));
-    assert_eq!(completed(&flat, 19), Some(true));
-    MemberSet::first(3).for_each(|member| etcd.crash(&mut flat, member));
+    env.run(&mut etcd, secs(12));
+    assert_eq!(completed(&env, 19), Some(true));
+    MemberSet::first(3).for_each(|member| etcd.crash(&mut env, member));
     for member in MemberSet::first(3).without(leader) {
-        etcd.start_without_data(&mut flat, member);
+        etcd.start_without_data(&mut env, member);
     }
-    flat.run(&mut etcd, secs(20));
+    env.run(&mut etcd, secs(20));
     let texts: Vec<_> = etcd.violations().iter().map(|v| v.text.as_str()).collect();
     let found = |part: &str| texts.iter().any(|text| text.contains(part));
     assert!(
@@ -474,7 +477,7 @@ fn safety_reports_a_majority_that_lost_its_data() {
 
 #[test]
 fn stream_delivers_messages_in_order() {
-    /// Delays that change from message to message; records the arrival of each message.
+    /// An environment whose delay changes from message to message. It records the arrival time of each message.
     struct Jitter(UniformEnv, u64, Vec<(MemberId, MemberId, Time)>);
     impl EtcdEnv for Jitter {
         fn now(&self) -> Time {
@@ -495,8 +498,8 @@ fn stream_delivers_messages_in_order() {
         }
         fn note(&mut self, _: EtcdNote) {}
     }
-    let (mut etcd, flat, leader) = elected(V3_5, 3, 13);
-    let mut jitter = Jitter(flat, 0, Vec::new());
+    let (mut etcd, env, leader) = elected(V3_5, 3, 13);
+    let mut jitter = Jitter(env, 0, Vec::new());
     for write in 0..100 {
         etcd.propose(&mut jitter, leader, write).expect("it runs");
         let until = jitter.now() + Span::from_ms(30);

@@ -10,7 +10,7 @@ use quorate_model::random::Seed;
 /// The parameters of a measurement.
 #[derive(Debug, Clone, Copy)]
 pub struct ElectionSetting {
-    /// Voters.
+    /// The number of voters.
     pub members: usize,
     /// The version and its timers.
     pub options: EtcdOptions,
@@ -20,38 +20,38 @@ pub struct ElectionSetting {
     pub fsync: Span,
 }
 
-/// Results of many deaths of a leader. Times are milliseconds from the death.
+/// The results of many leader failures. Times are in milliseconds since the failure.
 #[derive(Debug, Clone, Default)]
 pub struct LeaderLosses {
-    /// Until the first survivor campaigns, sorted.
+    /// Sorted times until the first survivor campaigns.
     pub detection: Vec<f64>,
-    /// Until there is a leader, sorted.
+    /// Sorted times until a leader is elected.
     pub leader: Vec<f64>,
-    /// Until the new leader has committed something, sorted.
+    /// Sorted times until the new leader has committed an entry.
     pub leaderless: Vec<f64>,
-    /// The same for deaths that needed one election only, sorted.
-    pub leaderless_at_once: Vec<f64>,
-    /// Deaths after which a second survivor campaigned before it could hear of the first.
+    /// Like `leaderless`, but only for failures that needed a single election.
+    pub leaderless_one_election: Vec<f64>,
+    /// The number of failures after which a second survivor campaigned before the first one's request could reach it.
     pub near_ties: usize,
-    /// Deaths that needed more than one election.
+    /// The number of failures that needed more than one election.
     pub repeated: usize,
 }
 
 impl LeaderLosses {
-    /// The number of deaths.
+    /// The number of leader failures.
     #[must_use]
     pub fn trials(&self) -> usize {
         self.leader.len()
     }
 
-    /// The share of deaths with no leader for longer than `ms`.
+    /// The share of failures that left the cluster without a leader for longer than `ms`.
     #[must_use]
     pub fn share_over(&self, ms: f64) -> f64 {
         let over = self.leader.iter().filter(|took| **took > ms).count();
         over as f64 / self.trials() as f64
     }
 
-    /// The share of deaths that needed more than one election.
+    /// The share of failures that needed more than one election.
     #[must_use]
     pub fn share_repeated(&self) -> f64 {
         self.repeated as f64 / self.trials() as f64
@@ -64,7 +64,7 @@ impl LeaderLosses {
     }
 }
 
-/// Mean, median, 90th and 99th percentile and the worst, of sorted values.
+/// The mean, median, 90th and 99th percentile, and maximum of a sample.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct SampleSummary {
     /// Arithmetic mean.
@@ -75,12 +75,12 @@ pub struct SampleSummary {
     pub p90: f64,
     /// 99th percentile.
     pub p99: f64,
-    /// The worst.
+    /// Maximum.
     pub max: f64,
 }
 
 impl SampleSummary {
-    /// Summarises values in ascending order.
+    /// Summarises values that are sorted in ascending order.
     #[must_use]
     pub fn of(sorted: &[f64]) -> Self {
         Self {
@@ -93,13 +93,13 @@ impl SampleSummary {
     }
 }
 
-/// Starts a cluster, waits for a leader, kills it at a random time, and measures the next election;
-/// `trials` times, each with its own seed drawn from `seed`.
+/// Starts a cluster, waits for a leader, kills it at a random time, and measures the next election. Repeats this
+/// `trials` times, each time with its own seed derived from `seed`.
 #[must_use]
 pub fn leader_losses(setting: &ElectionSetting, seed: u64, trials: usize) -> LeaderLosses {
     let mut losses = LeaderLosses::default();
     for trial in 0..trials {
-        one_loss(
+        run_trial(
             setting,
             Seed(seed).stream_of(trial as u64, "trial").bits(),
             &mut losses,
@@ -109,7 +109,7 @@ pub fn leader_losses(setting: &ElectionSetting, seed: u64, trials: usize) -> Lea
         &mut losses.detection,
         &mut losses.leader,
         &mut losses.leaderless,
-        &mut losses.leaderless_at_once,
+        &mut losses.leaderless_one_election,
     ];
     for values in all {
         values.sort_by(f64::total_cmp);
@@ -117,38 +117,39 @@ pub fn leader_losses(setting: &ElectionSetting, seed: u64, trials: usize) -> Lea
     losses
 }
 
-fn one_loss(setting: &ElectionSetting, seed: u64, losses: &mut LeaderLosses) {
-    let mut flat = UniformEnv::new(setting.one_way, setting.fsync);
+fn run_trial(setting: &ElectionSetting, seed: u64, losses: &mut LeaderLosses) {
+    let mut env = UniformEnv::new(setting.one_way, setting.fsync);
     let mut etcd = SimEtcd::new(setting.options, Seed(seed), setting.members);
-    etcd.start_all(&mut flat);
+    etcd.start_all(&mut env);
     let limit = Time::ZERO + Span::from_secs(120);
     let committed = |note: &EtcdNote| matches!(note, EtcdNote::Committed { .. });
-    flat.run_until(&mut etcd, limit, committed)
+    env.run_until(&mut etcd, limit, committed)
         .expect("an undisturbed cluster elects");
-    // Long enough for several heartbeats at every follower; then at any time within a tick.
+    // Wait until every follower has received several heartbeats, plus a random part of a tick.
     let tick = setting.options.tick();
     let mut draws = Seed(seed).stream("leader", "death");
     let settled = setting.one_way.times(4) + tick.times(5) + Span(draws.below(tick.0));
-    let death = etcd_now(&flat) + settled;
-    flat.run(&mut etcd, death);
+    let death = etcd_now(&env) + settled;
+    env.run(&mut etcd, death);
     let leader = etcd.leader().expect("an undisturbed leader stays");
     let old_term = etcd.status(leader).term;
-    flat.notes.clear();
-    etcd.crash(&mut flat, leader);
+    env.notes.clear();
+    etcd.crash(&mut env, leader);
     let committed_by_new = |note: &EtcdNote| committed(note);
-    let end = flat.run_until(&mut etcd, death + Span::from_secs(60), committed_by_new);
+    let end = env.run_until(&mut etcd, death + Span::from_secs(60), committed_by_new);
     let end = end.expect("a majority elects again");
     assert!(etcd.violations().is_empty(), "{:?}", etcd.violations());
 
     let ms = |at: Time| at.since(death).0 as f64 / 1e6;
-    let mut stood = flat.notes.iter().filter_map(|(at, note)| match note {
+    let mut campaigns = env.notes.iter().filter_map(|(at, note)| match note {
         EtcdNote::Campaigns { member, .. } => Some((*at, *member)),
         _ => None,
     });
-    let (first, candidate) = stood.next().expect("a member campaigned");
-    let heard = first + setting.one_way + setting.fsync;
-    losses.near_ties += usize::from(stood.any(|(at, other)| other != candidate && at < heard));
-    let (elected, term) = flat
+    let (first, candidate) = campaigns.next().expect("a member campaigned");
+    let arrival = first + setting.one_way + setting.fsync;
+    losses.near_ties +=
+        usize::from(campaigns.any(|(at, other)| other != candidate && at < arrival));
+    let (elected, term) = env
         .notes
         .iter()
         .find_map(|(at, note)| match note {
@@ -159,20 +160,20 @@ fn one_loss(setting: &ElectionSetting, seed: u64, losses: &mut LeaderLosses) {
     losses.detection.push(ms(first));
     losses.leader.push(ms(elected));
     losses.leaderless.push(ms(end));
-    // Without pre-vote every further election has a new term. A failed pre-vote has none, but a
-    // member asks again.
-    let again = flat.notes.iter().enumerate().any(|(i, (_, note))| {
+    // Without pre-vote, every further election has a new term. A failed pre-vote does not raise the term, so look for a
+    // member that repeats its pre-vote.
+    let has_repeated_pre_vote = env.notes.iter().enumerate().any(|(i, (_, note))| {
         matches!(note, EtcdNote::Campaigns { pre: true, .. })
-            && flat.notes[..i].iter().any(|(_, earlier)| earlier == note)
+            && env.notes[..i].iter().any(|(_, earlier)| earlier == note)
     });
-    if term - old_term > 1 || again {
+    if term - old_term > 1 || has_repeated_pre_vote {
         losses.repeated += 1;
     } else {
-        losses.leaderless_at_once.push(ms(end));
+        losses.leaderless_one_election.push(ms(end));
     }
 }
 
-fn etcd_now(flat: &UniformEnv) -> Time {
+fn etcd_now(env: &UniformEnv) -> Time {
     use crate::etcd::cluster::EtcdEnv as _;
-    flat.now()
+    env.now()
 }

@@ -1,8 +1,8 @@
-//! The time to detect and replace a crashed leader, after Fig. 16 of the Raft paper (Ongaro and
-//! Ousterhout, 2014): five servers, two of the four survivors hold the newest entry.
+//! Measures the time to detect and replace a crashed leader, as in Fig. 16 of the Raft paper (Ongaro and Ousterhout,
+//! 2014). There are five servers, and two of the four survivors have the newest entry.
 //!
-//! Round trips are uniform in [0.5, 1] x 15 ms for each pair. A request takes a quarter of the
-//! round trip, its answer the rest. The quarter is fitted to all rows of the figure.
+//! Round trips are uniform in [0.5, 1] x 15 ms for each pair. A request takes a quarter of the round trip, and its
+//! response takes the rest. The quarter was fitted to all rows of the figure.
 
 use super::election::SampleSummary;
 use crate::etcd::log::{EntryPayload, EntryTree, GENESIS, LogIndex, Term, WriteId};
@@ -19,17 +19,17 @@ const BROADCAST: Span = Span::from_ms(15);
 const TICK: Span = Span::from_us(100);
 const TERM: Term = 1;
 
-/// One row: election timeouts are uniform in this range, in milliseconds.
+/// One row of the figure: election timeouts are uniform in this range, in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TimeoutRange {
-    /// Shortest.
+    /// The shortest timeout.
     pub low_ms: u32,
-    /// Longest.
+    /// The longest timeout.
     pub high_ms: u32,
 }
 
-/// The times in milliseconds until there is a new leader, for trials that elect one within
-/// `patience`, and the number of trials that do not.
+/// Returns the times in milliseconds until there is a new leader, for trials that elect one within `timeout`, and the
+/// number of trials that do not.
 #[must_use]
 pub fn fig16(
     range: TimeoutRange,
@@ -60,7 +60,7 @@ enum TrialEvent {
 
 struct TrialServer {
     member: RaftMember,
-    /// The time of its first tick; `ticks` counts them.
+    /// The time of the server's first tick.
     phase: Span,
     ticks: u64,
 }
@@ -69,7 +69,7 @@ struct ElectionTrial {
     queue: SimQueue<TrialEvent>,
     entries: EntryTree,
     servers: Vec<TrialServer>,
-    distances: Vec<Span>,
+    round_trips: Vec<Span>,
     crash: Time,
     out: Vec<RaftMessage>,
 }
@@ -77,7 +77,7 @@ struct ElectionTrial {
 impl ElectionTrial {
     fn new(range: TimeoutRange, seed: Seed) -> Self {
         let per_ms = (Span::from_ms(1).0 / TICK.0) as u32;
-        let tuning = RaftSettings {
+        let settings = RaftSettings {
             timers: RaftTimers {
                 heartbeat: range.low_ms * per_ms / 2,
                 election: range.low_ms * per_ms,
@@ -86,7 +86,7 @@ impl ElectionTrial {
             },
             pre_vote: false,
             check_quorum: false,
-            fresh_wait: false,
+            always_reset_timer: false,
         };
         let config = MemberConfig {
             voters: MemberSet::first(SERVERS),
@@ -95,7 +95,7 @@ impl ElectionTrial {
         let server = |id: usize| TrialServer {
             member: RaftMember::new(
                 MemberId(id as u8),
-                tuning,
+                settings,
                 config,
                 seed.stream_of(id as u64, "time-out"),
             ),
@@ -114,22 +114,22 @@ impl ElectionTrial {
             queue: SimQueue::default(),
             entries: EntryTree::new(config),
             servers: (0..SERVERS).map(server).collect(),
-            distances,
+            round_trips: distances,
             crash,
             out: Vec::new(),
         };
-        trial.last_heartbeat();
+        trial.send_last_heartbeat();
         trial
     }
 
-    /// At time zero server 0, the leader, sends its last heartbeat. Servers 1 and 2 have all of its
-    /// log, 3 and 4 lack the last entry.
-    fn last_heartbeat(&mut self) {
+    /// At time zero the leader, server 0, sends its last heartbeat. Servers 1 and 2 then have its whole log; servers 3
+    /// and 4 are missing the last entry.
+    fn send_last_heartbeat(&mut self) {
         let old = self
             .entries
-            .follow(GENESIS, TERM, EntryPayload::Empty, MemberId(0));
+            .add_child(GENESIS, TERM, EntryPayload::Empty, MemberId(0));
         let write = EntryPayload::Write(WriteId::new(1));
-        let new = self.entries.follow(old, TERM, write, MemberId(0));
+        let new = self.entries.add_child(old, TERM, write, MemberId(0));
         for to in 1..SERVERS {
             let (tip, prev, prev_term): (_, LogIndex, Term) =
                 (if to < 3 { new } else { old }, 0, 0);
@@ -154,7 +154,7 @@ impl ElectionTrial {
     fn delay(&self, message: &RaftMessage) -> Span {
         let (from, to) = (message.from.index(), message.to.index());
         let pair = from.min(to) * SERVERS + from.max(to);
-        let quarter = Span(self.distances[pair].0 / 4);
+        let quarter = Span(self.round_trips[pair].0 / 4);
         if message.body.is_response() {
             quarter.times(3)
         } else {
@@ -180,10 +180,10 @@ impl ElectionTrial {
     /// Sends the server's messages, and schedules the check of its election timeout.
     fn send_messages(&mut self, at: usize) {
         let server = &mut self.servers[at];
-        let written = server.member.to_write();
+        let written = server.member.state_to_write();
         server
             .member
-            .persisted(&written, &mut self.entries, &mut self.out);
+            .mark_persisted(&written, &mut self.entries, &mut self.out);
         let wake =
             (server.ticks + u64::from(server.member.ticks_to_campaign())) * TICK.0 + server.phase.0;
         let wait = Span(wake.saturating_sub(self.queue.now().0));

@@ -1,20 +1,20 @@
 //! Published and measured numbers to compare with, each with its source and date.
 
-/// A row of Fig. 16 of the Raft paper (2014), and of an independent model of it in Python
-/// (15 seeds of 1,000 trials each, 2026-11). Milliseconds.
+/// A row of Fig. 16 of the Raft paper (2014), with the result of an independent model in Python (15 seeds of 1,000
+/// trials each, 2026-11). Times are in milliseconds.
 #[derive(Debug, Clone, Copy)]
 pub struct Fig16Row {
     /// The range of election timeouts.
     pub range: (u32, u32),
-    /// The quantity.
-    pub what: &'static str,
-    /// The paper's value; `None`: more than 10 s.
+    /// The statistic, such as "median" or "max".
+    pub statistic: &'static str,
+    /// The paper's value; `None` means more than 10 s.
     pub paper: Option<f64>,
-    /// The Python model's value; `None`: never within 60 s.
+    /// The Python model's value; `None` means no leader within 60 s.
     pub model: Option<f64>,
 }
 
-/// Fig. 16. Accept: median and mean within 10 %, maxima within a factor of 0.5 to 1.5.
+/// The rows of Fig. 16. The tolerance is 10 % for medians and means, and a factor of 0.5 to 1.5 for maxima.
 pub const FIG16: [Fig16Row; 5] = [
     fig16_row((150, 150), "any", None, None),
     fig16_row((150, 155), "median", Some(287.0), Some(283.5)),
@@ -25,29 +25,29 @@ pub const FIG16: [Fig16Row; 5] = [
 
 const fn fig16_row(
     range: (u32, u32),
-    what: &'static str,
+    statistic: &'static str,
     paper: Option<f64>,
     model: Option<f64>,
 ) -> Fig16Row {
     Fig16Row {
         range,
-        what,
+        statistic,
         paper,
         model,
     }
 }
 
-/// Leader loss without lease and pre-vote, computed by a formula over 100,000 draws (2026-11):
-/// detection, then two round trips and two writes of 1 ms. Milliseconds.
+/// Leader loss without lease and pre-vote, computed by a formula over 100,000 draws (2026-11): detection, then two
+/// round trips and two writes of 1 ms. Times are in milliseconds.
 #[derive(Debug, Clone, Copy)]
 pub struct ComputedLoss {
-    /// Voters.
+    /// The number of voters.
     pub members: usize,
-    /// Round trip.
+    /// The round-trip time.
     pub rtt_ms: u64,
-    /// Detection: mean, median, 99th percentile.
+    /// The detection time: mean, median, 99th percentile.
     pub detection: [f64; 3],
-    /// Without a leader that can commit: mean, 99th percentile.
+    /// The time without a leader that can commit: mean, 99th percentile.
     pub leaderless: [f64; 2],
     /// Share of near ties.
     pub near_ties: f64,
@@ -83,26 +83,26 @@ const fn computed(
     }
 }
 
-/// Until there is a leader, by a model of 200,000 draws (2026-11; 0.5 ms network, 5 ms for the
-/// write of a vote). Seconds, and shares.
+/// The time until there is a leader, according to a model with 200,000 draws (2026-11; 0.5 ms of network latency, 5 ms
+/// to write a vote). Times are in seconds.
 #[derive(Debug, Clone, Copy)]
 pub struct ModelledLoss {
-    /// Voters.
+    /// The number of voters.
     pub members: usize,
-    /// CheckQuorum's lease is obeyed.
+    /// Whether members obey CheckQuorum's lease.
     pub lease: bool,
-    /// Pre-vote.
+    /// Whether pre-vote is enabled.
     pub pre_vote: bool,
     /// Median, 90th and 99th percentile.
     pub leader_s: [f64; 3],
-    /// Share over 2.0 s.
+    /// The share of losses that take more than 2.0 s.
     pub over_2s: f64,
-    /// Share with more than one election.
+    /// The share of losses that need more than one election.
     pub repeated: f64,
 }
 
-/// With and without lease and pre-vote. The rows with pre-vote are predictions: no etcd 3.5 or
-/// later was measured.
+/// Results with and without lease and pre-vote. The rows with pre-vote are predictions: etcd 3.5 and later were not
+/// measured.
 pub const MODELLED: [ModelledLoss; 6] = [
     modelled(3, (true, false), [1.22, 1.84, 2.74], 0.085, 0.099),
     modelled(5, (true, false), [1.09, 1.88, 2.43], 0.072, 0.108),
@@ -129,24 +129,23 @@ const fn modelled(
     }
 }
 
-/// A real etcd 3.4.23 with default timers, one member per network namespace on one bridge, no
-/// added delay; 20 leaders lost per row (measured 2026-11). Seconds until a leader: minimum,
-/// median, 90th percentile, maximum.
+/// Leader loss on a real etcd 3.4.23 with default timers, one member per network namespace on one bridge, and no added
+/// delay. Each row covers 20 lost leaders (measured 2026-11).
 #[derive(Debug, Clone, Copy)]
 pub struct MeasuredLoss {
-    /// Voters.
+    /// The number of voters.
     pub members: usize,
-    /// How the leader was lost, and what else ran.
+    /// How the leader was lost, and what else was running.
     pub fault: &'static str,
-    /// Minimum, median, 90th percentile, maximum.
+    /// Seconds until there is a leader: minimum, median, 90th percentile, maximum.
     pub leader_s: [f64; 4],
-    /// Losses.
+    /// The number of leader losses.
     pub losses: u32,
-    /// Losses with more than 2.0 s without a leader, where counted.
+    /// The number of losses with more than 2.0 s without a leader, if they were counted.
     pub over_2s: Option<u32>,
 }
 
-/// Real etcd 3.4.23.
+/// Measurements of a real etcd 3.4.23.
 pub const MEASURED: [MeasuredLoss; 8] = [
     measured(
         3,
@@ -189,15 +188,15 @@ const fn measured(
 pub struct MeasuredSlowDisk {
     /// The delay, in milliseconds.
     pub sync_ms: u64,
-    /// In all members; else only in the leader.
-    pub all: bool,
+    /// Whether all members have the delay, or only the leader.
+    pub all_members: bool,
     /// Milliseconds between two writes.
     pub interval_ms: u64,
     /// The median duration of a write at the leader and at another member, in milliseconds.
     pub median_ms: [f64; 2],
 }
 
-/// No row had an election. The host was busy: without a delay a write took 4 to 8 ms.
+/// Measurements with slow disks. No row had an election. The host was busy: without a delay a write took 4 to 8 ms.
 pub const SLOW_DISKS: [MeasuredSlowDisk; 5] = [
     slow_disk(100, false, 200, [189.0, 113.0]),
     slow_disk(100, false, 50, [269.0, 179.0]),
@@ -208,13 +207,13 @@ pub const SLOW_DISKS: [MeasuredSlowDisk; 5] = [
 
 const fn slow_disk(
     sync_ms: u64,
-    all: bool,
+    all_members: bool,
     interval_ms: u64,
     median_ms: [f64; 2],
 ) -> MeasuredSlowDisk {
     MeasuredSlowDisk {
         sync_ms,
-        all,
+        all_members,
         interval_ms,
         median_ms,
     }

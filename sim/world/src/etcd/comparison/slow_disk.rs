@@ -11,8 +11,8 @@ use quorate_model::random::Seed;
 /// The one-way delay between two members on one host.
 const ONE_WAY: Span = Span::from_us(500);
 
-/// A synced write on a disk that is not slow.
-const FAST: Span = Span::from_ms(1);
+/// The duration of a synced write on a normal disk.
+const NORMAL_FSYNC: Span = Span::from_ms(1);
 
 /// The parameters of a measurement.
 #[derive(Debug, Clone, Copy)]
@@ -21,60 +21,60 @@ pub struct SlowDiskSetting {
     pub options: EtcdOptions,
     /// The duration of a synced write on a slow disk.
     pub sync: Span,
-    /// All members have such a disk; else only the leader.
-    pub all: bool,
+    /// Whether all members have a slow disk, or only the leader.
+    pub all_members: bool,
     /// The time between two writes.
     pub interval: Span,
 }
 
-/// What clients saw. Times are milliseconds, sorted.
+/// The write latencies that clients observed, in milliseconds and sorted.
 #[derive(Debug, Clone, Default)]
 pub struct SlowDiskWrites {
     /// Writes that were sent to the leader.
     pub at_leader: Vec<f64>,
     /// Writes that were sent to another member.
     pub at_follower: Vec<f64>,
-    /// Writes that timed out.
+    /// The number of writes that timed out.
     pub failed: usize,
-    /// Leaders elected while the disks were slow.
+    /// The number of leaders elected while the disks were slow.
     pub elections: usize,
 }
 
-/// Sends so many writes to the leader, and then as many to another member.
+/// Sends `writes` writes to the leader, and then the same number to a follower.
 #[must_use]
 pub fn slow_disk_writes(setting: &SlowDiskSetting, seed: u64, writes: u64) -> SlowDiskWrites {
-    let mut flat = UniformEnv::new(ONE_WAY, FAST);
+    let mut env = UniformEnv::new(ONE_WAY, NORMAL_FSYNC);
     let mut etcd = SimEtcd::new(setting.options, Seed(seed), 3);
-    etcd.start_all(&mut flat);
-    flat.run(&mut etcd, Time::ZERO + Span::from_secs(10));
+    etcd.start_all(&mut env);
+    env.run(&mut etcd, Time::ZERO + Span::from_secs(10));
     let leader = etcd.leader().expect("ten seconds elect");
     let mut others = MemberSet::first(3).without(leader);
     let follower = others.next().expect("there are three");
-    let is_slow = |member: &MemberId| setting.all || *member == leader;
+    let is_slow = |member: &MemberId| setting.all_members || *member == leader;
     for member in MemberSet::first(3).filter(is_slow) {
-        flat.set_disk(member, setting.sync);
+        env.set_disk(member, setting.sync);
     }
-    flat.notes.clear();
+    env.notes.clear();
     // Clients on a busy host are a little late.
-    let mut late = Seed(seed).stream("writes", "lateness");
-    let mut begun = Vec::new();
+    let mut jitter = Seed(seed).stream("writes", "lateness");
+    let mut start_times = Vec::new();
     for write in 0..2 * writes {
         let at = if write < writes { leader } else { follower };
-        begun.push(flat.now());
-        etcd.propose(&mut flat, at, write)
+        start_times.push(env.now());
+        etcd.propose(&mut env, at, write)
             .expect("every member runs");
-        let next = flat.now() + setting.interval + Span(late.below(setting.interval.0 / 20 + 1));
-        flat.run(&mut etcd, next);
+        let next = env.now() + setting.interval + Span(jitter.below(setting.interval.0 / 20 + 1));
+        env.run(&mut etcd, next);
     }
-    let end = flat.now() + setting.options.request_timeout();
-    flat.run(&mut etcd, end);
+    let end = env.now() + setting.options.request_timeout();
+    env.run(&mut etcd, end);
 
-    let mut found = SlowDiskWrites::default();
+    let mut results = SlowDiskWrites::default();
     let mut databases = [DatabaseCommits::default(); 3];
-    for (at, note) in &flat.notes {
+    for (at, note) in &env.notes {
         match note {
-            EtcdNote::Leads { .. } => found.elections += 1,
-            EtcdNote::Completed { ok: false, .. } => found.failed += 1,
+            EtcdNote::Leads { .. } => results.elections += 1,
+            EtcdNote::Completed { ok: false, .. } => results.failed += 1,
             EtcdNote::Completed { write, member, .. } => {
                 let mut wait = Span::ZERO;
                 for slow in MemberSet::first(3).filter(is_slow) {
@@ -83,18 +83,18 @@ pub fn slow_disk_writes(setting: &SlowDiskSetting, seed: u64, writes: u64) -> Sl
                         wait = own;
                     }
                 }
-                let took = (*at + wait).since(begun[*write as usize]);
+                let took = (*at + wait).since(start_times[*write as usize]);
                 let list = if *write < writes {
-                    &mut found.at_leader
+                    &mut results.at_leader
                 } else {
-                    &mut found.at_follower
+                    &mut results.at_follower
                 };
                 list.push(took.0 as f64 / 1e6);
             }
             _ => {}
         }
     }
-    found.at_leader.sort_by(f64::total_cmp);
-    found.at_follower.sort_by(f64::total_cmp);
-    found
+    results.at_leader.sort_by(f64::total_cmp);
+    results.at_follower.sort_by(f64::total_cmp);
+    results
 }

@@ -1,4 +1,4 @@
-//! Our numbers beside the known ones, as rows that a command can print.
+//! Compares the model's results with known results, as rows that a command can print.
 
 use super::election::{ElectionSetting, LeaderLosses, SampleSummary, leader_losses};
 use super::fig16::{TimeoutRange, fig16};
@@ -8,16 +8,16 @@ use super::slow_disk::{SlowDiskSetting, SlowDiskWrites, slow_disk_writes};
 use crate::etcd::version::{EtcdOptions, EtcdRelease};
 use quorate_manifest::time::Span;
 
-/// One of our numbers beside a known one.
+/// One result of the model beside a known result.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ComparisonRow {
     /// The source of the known number.
     pub source: &'static str,
     /// The parameters and the quantity, with its unit.
-    pub what: String,
-    /// The known number; `None` if it never happens.
+    pub label: String,
+    /// The known result; `None` if the event never happens.
     pub theirs: Option<f64>,
-    /// Our number; `None` if it never happened.
+    /// The model's result; `None` if the event never happened.
     pub ours: Option<f64>,
 }
 
@@ -27,22 +27,26 @@ const MODEL: &str = "model of etcd's rules (2026-11)";
 const ETCD: &str = "etcd 3.4.23, measured (2026-11)";
 const ETCD_DISK: &str = "etcd 3.4.23, measured (2026-12)";
 
-/// Fig. 16 of the Raft paper. Maxima are those of 1,000 trials, as in the paper.
+/// Compares the model with Fig. 16 of the Raft paper. Maxima are taken over 1,000 trials, as in the paper.
 #[must_use]
 pub fn fig16_table(seed: u64, trials: usize) -> Vec<ComparisonRow> {
     let row = |known: &super::known_results::Fig16Row| {
         let (low_ms, high_ms) = known.range;
-        let trials = if known.what == "max" { 1_000 } else { trials };
+        let trials = if known.statistic == "max" {
+            1_000
+        } else {
+            trials
+        };
         let range = TimeoutRange { low_ms, high_ms };
         let (times, never) = fig16(range, seed, trials, Span::from_secs(60));
-        let ours = match known.what {
+        let ours = match known.statistic {
             "median" => times.p50,
             "mean" => times.mean,
             _ => times.max,
         };
         ComparisonRow {
             source: PAPER,
-            what: format!("time-out {low_ms}-{high_ms} ms: {}, ms", known.what),
+            label: format!("time-out {low_ms}-{high_ms} ms: {}, ms", known.statistic),
             theirs: known.paper,
             ours: (never < trials).then_some(ours),
         }
@@ -50,16 +54,16 @@ pub fn fig16_table(seed: u64, trials: usize) -> Vec<ComparisonRow> {
     FIG16.iter().map(row).collect()
 }
 
-/// The loss of a leader: by distance, by version's rules, and as measured on a real etcd.
+/// Compares leader losses: by round-trip time, by each version's rules, and with measurements of a real etcd.
 #[must_use]
 pub fn election_table(seed: u64, trials: usize) -> Vec<ComparisonRow> {
     let mut rows = Vec::new();
     for known in COMPUTED {
         let one_way = Span::from_us(known.rtt_ms * 500);
         let network = (one_way, Span::from_ms(1));
-        let losses = losses_of(known.members, (false, false), network, seed, trials);
+        let losses = simulate_losses(known.members, (false, false), network, seed, trials);
         let detection = SampleSummary::of(&losses.detection);
-        let leaderless = SampleSummary::of(&losses.leaderless_at_once);
+        let leaderless = SampleSummary::of(&losses.leaderless_one_election);
         let pairs = [
             ("detection mean, ms", known.detection[0], detection.mean),
             ("detection p50, ms", known.detection[1], detection.p50),
@@ -73,12 +77,12 @@ pub fn election_table(seed: u64, trials: usize) -> Vec<ComparisonRow> {
             ),
         ];
         let setting = format!("{} members, round trip {} ms", known.members, known.rtt_ms);
-        add(&mut rows, FORMULA, &setting, &pairs);
+        add_rows(&mut rows, FORMULA, &setting, &pairs);
     }
     let lab = (Span::from_us(500), Span::from_ms(5));
     for known in MODELLED {
         let rules = (known.lease, known.pre_vote);
-        let losses = losses_of(known.members, rules, lab, seed, trials);
+        let losses = simulate_losses(known.members, rules, lab, seed, trials);
         let leader = SampleSummary::of(&losses.leader);
         let pairs = [
             ("leader p50, s", known.leader_s[0], leader.p50 / 1e3),
@@ -102,10 +106,10 @@ pub fn election_table(seed: u64, trials: usize) -> Vec<ComparisonRow> {
             "no pre-vote"
         };
         let setting = format!("{} members, {lease}, {pre}", known.members);
-        add(&mut rows, MODEL, &setting, &pairs);
+        add_rows(&mut rows, MODEL, &setting, &pairs);
     }
     for known in MEASURED {
-        let losses = losses_of(known.members, (true, false), lab, seed, trials);
+        let losses = simulate_losses(known.members, (true, false), lab, seed, trials);
         let leader = SampleSummary::of(&losses.leader);
         let least = losses.leader.first().map_or(0.0, |took| took / 1e3);
         let mut pairs = vec![
@@ -118,17 +122,17 @@ pub fn election_table(seed: u64, trials: usize) -> Vec<ComparisonRow> {
             pairs.push(("over 2.0 s, share", share, losses.share_over(2_000.0)));
         }
         let setting = format!("{} members, {}", known.members, known.fault);
-        add(&mut rows, ETCD, &setting, &pairs);
+        add_rows(&mut rows, ETCD, &setting, &pairs);
     }
     rows
 }
 
-/// Writes while disks are slow, as measured on a real etcd.
+/// Compares write latencies on slow disks with measurements of a real etcd.
 #[must_use]
 pub fn slow_disk_table(seed: u64, writes: u64) -> Vec<ComparisonRow> {
     let mut rows = Vec::new();
     for known in SLOW_DISKS {
-        let ours = writes_on(&known, seed, writes);
+        let ours = simulate_writes(&known, seed, writes);
         let [leader, follower] = known.median_ms;
         let pairs = [
             (
@@ -142,31 +146,31 @@ pub fn slow_disk_table(seed: u64, writes: u64) -> Vec<ComparisonRow> {
                 quantile(&ours.at_follower, 0.5),
             ),
         ];
-        let whose = if known.all {
+        let whose = if known.all_members {
             "every disk"
         } else {
             "the leader's disk"
         };
         let (sync, interval) = (known.sync_ms, known.interval_ms);
         let setting = format!("{whose} takes {sync} ms, a write each {interval} ms");
-        add(&mut rows, ETCD_DISK, &setting, &pairs);
+        add_rows(&mut rows, ETCD_DISK, &setting, &pairs);
     }
     rows
 }
 
-/// The same writes in the model.
+/// Repeats the measurement `known` in the model.
 #[must_use]
-pub fn writes_on(known: &MeasuredSlowDisk, seed: u64, writes: u64) -> SlowDiskWrites {
+pub fn simulate_writes(known: &MeasuredSlowDisk, seed: u64, writes: u64) -> SlowDiskWrites {
     let setting = SlowDiskSetting {
         options: EtcdOptions::of(EtcdRelease::new(4, 23)),
         sync: Span::from_ms(known.sync_ms),
-        all: known.all,
+        all_members: known.all_members,
         interval: Span::from_ms(known.interval_ms),
     };
     slow_disk_writes(&setting, seed, writes)
 }
 
-fn losses_of(
+fn simulate_losses(
     members: usize,
     (lease, pre_vote): (bool, bool),
     (one_way, fsync): (Span, Span),
@@ -187,7 +191,7 @@ fn losses_of(
     leader_losses(&setting, seed, trials)
 }
 
-fn add(
+fn add_rows(
     rows: &mut Vec<ComparisonRow>,
     source: &'static str,
     setting: &str,
@@ -196,7 +200,7 @@ fn add(
     for (what, theirs, ours) in pairs {
         rows.push(ComparisonRow {
             source,
-            what: format!("{setting}: {what}"),
+            label: format!("{setting}: {what}"),
             theirs: Some(*theirs),
             ours: Some(*ours),
         });

@@ -6,7 +6,7 @@ use crate::etcd::member_id::{MemberId, MemberSet};
 use crate::kernel::SimQueue;
 use quorate_manifest::time::{Span, Time};
 
-/// An environment with uniform delays; it keeps all notes.
+/// An environment with uniform delays that records all notes.
 pub struct UniformEnv {
     queue: SimQueue<EtcdEvent>,
     one_way: Span,
@@ -18,7 +18,7 @@ pub struct UniformEnv {
 }
 
 impl UniformEnv {
-    /// Every message takes `one_way`, every write `fsync`.
+    /// Creates an environment where every message takes `one_way` and every disk write takes `fsync`.
     #[must_use]
     pub fn new(one_way: Span, fsync: Span) -> Self {
         Self {
@@ -31,13 +31,13 @@ impl UniformEnv {
         }
     }
 
-    /// From now on a write of this member takes `fsync`.
+    /// Makes all further disk writes of `member` take `fsync`.
     pub fn set_disk(&mut self, member: MemberId, fsync: Span) {
         self.slow_disks.retain(|(known, _)| *known != member);
         self.slow_disks.push((member, fsync));
     }
 
-    /// Cuts the path from `from` to `to`; the way back stays open.
+    /// Cuts the path from `from` to `to`; the reverse path stays open.
     pub fn cut(&mut self, from: MemberId, to: MemberId) {
         if self.cuts.len() <= from.index() {
             self.cuts.resize(from.index() + 1, MemberSet::NONE);
@@ -45,7 +45,7 @@ impl UniformEnv {
         self.cuts[from.index()] = self.cuts[from.index()].with(to);
     }
 
-    /// Cuts `member` off from all of `others`, both ways.
+    /// Cuts `member` off from all of `others`, in both directions.
     pub fn isolate(&mut self, member: MemberId, others: MemberSet) {
         for other in others.without(member) {
             self.cut(member, other);
@@ -58,7 +58,7 @@ impl UniformEnv {
         self.cuts.clear();
     }
 
-    /// The next event up to `until`; without one the clock moves to `until`.
+    /// Returns the next event up to `until`. If there is none, advances the clock to `until`.
     pub fn next(&mut self, until: Time) -> Option<EtcdEvent> {
         self.queue.pop_until(until)
     }
@@ -70,16 +70,16 @@ impl UniformEnv {
         }
     }
 
-    /// Runs the cluster until it reports a note that `wanted` accepts, or until `until`.
+    /// Runs the cluster until it reports a note that satisfies `predicate`, or until `until`.
     pub fn run_until(
         &mut self,
         etcd: &mut SimEtcd,
         until: Time,
-        wanted: impl Fn(&EtcdNote) -> bool,
+        predicate: impl Fn(&EtcdNote) -> bool,
     ) -> Option<Time> {
         let mut read = self.notes.len();
         loop {
-            if let Some((at, _)) = self.notes[read..].iter().find(|(_, note)| wanted(note)) {
+            if let Some((at, _)) = self.notes[read..].iter().find(|(_, note)| predicate(note)) {
                 return Some(*at);
             }
             read = self.notes.len();

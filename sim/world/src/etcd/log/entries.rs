@@ -6,17 +6,17 @@ use std::num::NonZeroU32;
 
 /// Raft's term.
 pub type Term = u32;
-/// Position in a log; 0 is the empty start.
+/// A position in a log; 0 is the empty start.
 pub type LogIndex = u32;
 
-/// An entry, numbered in order of creation.
+/// The ID of an entry. IDs are assigned in order of creation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct EntryId(NonZeroU32);
 
 /// The empty start of every log: index 0, term 0.
 pub const GENESIS: EntryId = EntryId(NonZeroU32::MIN);
 
-/// The number of a write, in two halves, so that messages need no padding.
+/// The number of a write, stored as two halves so that messages need no padding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct WriteId([u32; 2]);
 
@@ -27,7 +27,7 @@ impl WriteId {
         Self([number as u32, (number >> 32) as u32])
     }
 
-    /// Its number.
+    /// The number of the write.
     #[must_use]
     pub const fn number(self) -> u64 {
         self.0[0] as u64 | (self.0[1] as u64) << 32
@@ -37,28 +37,28 @@ impl WriteId {
 /// The content of an entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EntryPayload {
-    /// The entry by which a new leader commits what its predecessors left.
+    /// The empty entry with which a new leader commits the entries of earlier terms.
     Empty,
     /// A client's write.
     Write(WriteId),
-    /// A change of the configuration, valid once applied.
+    /// A configuration change, which takes effect once it is applied.
     Change(ConfigChange),
 }
 
 /// An entry of the log.
 #[derive(Debug, Clone, Copy)]
 pub struct RaftEntry {
-    /// Its position.
+    /// The entry's index in the log.
     pub index: LogIndex,
-    /// The term of the leader that made it.
+    /// The term of the leader that created the entry.
     pub term: Term,
-    /// Its content.
+    /// The entry's content.
     pub payload: EntryPayload,
-    /// The member at which it was proposed.
-    pub by: MemberId,
-    /// The hash of this entry and all before it: equal if and only if the whole prefixes are equal.
+    /// The member at which the entry was proposed.
+    pub proposer: MemberId,
+    /// The hash of this entry and all before it. Two hashes are equal if and only if the log prefixes are equal.
     pub hash: u64,
-    pub(super) before: Option<EntryId>,
+    pub(super) parent: Option<EntryId>,
     config: u16,
 }
 
@@ -71,16 +71,16 @@ pub struct EntryTree {
 }
 
 impl EntryTree {
-    /// A tree with [`GENESIS`] only, where `config` is valid.
+    /// Creates a tree that contains only [`GENESIS`], with the initial configuration `config`.
     #[must_use]
     pub fn new(config: MemberConfig) -> Self {
         let genesis = RaftEntry {
             index: 0,
             term: 0,
             payload: EntryPayload::Empty,
-            by: MemberId(0),
+            proposer: MemberId(0),
             hash: 0,
-            before: None,
+            parent: None,
             config: 0,
         };
         Self {
@@ -99,7 +99,7 @@ impl EntryTree {
     /// An entry that a log still needs.
     ///
     /// # Panics
-    /// If it was released: a log then refers to an entry that it has compacted.
+    /// If the entry was released, which means that a log refers to an entry that it has compacted.
     #[must_use]
     pub fn get(&self, id: EntryId) -> &RaftEntry {
         self.find(id)
@@ -114,41 +114,42 @@ impl EntryTree {
 
     /// The number of entries in memory.
     #[cfg(test)]
-    pub(crate) fn held(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.nodes.len()
     }
 
-    /// Adds an entry after `before`.
-    pub fn follow(
+    /// Adds an entry after `parent`.
+    pub fn add_child(
         &mut self,
-        before: EntryId,
+        parent: EntryId,
         term: Term,
         payload: EntryPayload,
-        by: MemberId,
+        proposer: MemberId,
     ) -> EntryId {
-        let last = *self.get(before);
+        let last = *self.get(parent);
         assert!(last.term <= term, "terms never fall along a log");
         let (word, config) = match payload {
             EntryPayload::Empty => (1, last.config),
             EntryPayload::Write(write) => (mix(write.number()), last.config),
-            EntryPayload::Change(change) => {
-                (2 + u64::from(change.member().0), self.changed(last, change))
-            }
+            EntryPayload::Change(change) => (
+                2 + u64::from(change.member().0),
+                self.push_config(last, change),
+            ),
         };
         self.nodes.push(RaftEntry {
             index: last.index + 1,
             term,
             payload,
-            by,
+            proposer,
             hash: mix(last.hash ^ mix(word ^ u64::from(term).rotate_left(40))),
-            before: Some(before),
+            parent: Some(parent),
             config,
         });
         let id = self.first + self.nodes.len() as u32 - 1;
         EntryId(NonZeroU32::new(id).expect("ids start at one and grow"))
     }
 
-    fn changed(&mut self, last: RaftEntry, change: ConfigChange) -> u16 {
+    fn push_config(&mut self, last: RaftEntry, change: ConfigChange) -> u16 {
         let config = self.configs[last.config as usize].with_change(change);
         self.configs.push(config);
         u16::try_from(self.configs.len() - 1).expect("fewer than 65,536 changes in a run")

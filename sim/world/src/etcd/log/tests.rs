@@ -1,4 +1,4 @@
-//! How logs are joined and compacted, and what an entry knows of those before it.
+//! Tests of splicing and compacting logs, and of the hash and configuration that an entry derives from its ancestors.
 
 use super::*;
 use crate::etcd::member_id::{ConfigChange, MemberConfig, MemberId, MemberSet};
@@ -14,7 +14,7 @@ fn chain(entries: &mut EntryTree, from: EntryId, terms: &[Term]) -> Vec<EntryId>
     let mut at = from;
     let mut add = |(i, &term): (usize, &Term)| {
         let write = EntryPayload::Write(WriteId::new(u64::MAX - i as u64));
-        at = entries.follow(at, term, write, MemberId(1));
+        at = entries.add_child(at, term, write, MemberId(1));
         at
     };
     terms.iter().enumerate().map(&mut add).collect()
@@ -38,7 +38,7 @@ fn splice_replaces_a_diverging_tail() {
     assert_eq!(log.last(), 3);
     assert_eq!(
         log.splice(&entries, 2, old[3], 3),
-        Err(SpliceError::Contradicts),
+        Err(SpliceError::Conflict),
         "what is committed stays"
     );
     let back = RaftLog::rebuild(&entries, old[0], new[0]);
@@ -54,7 +54,7 @@ fn compact_keeps_the_term_at_the_base() {
     log.compact(3);
     assert_eq!((log.base(), log.term(3), log.term(2)), (3, Some(2), None));
     entries.release_before(log.oldest());
-    assert_eq!(entries.held(), 2);
+    assert_eq!(entries.count(), 2);
     assert!(entries.find(ids[1]).is_none());
     assert_eq!(log.last_at_most(4, 2), (3, 2));
 }
@@ -73,8 +73,8 @@ fn entry_hash_covers_the_whole_prefix() {
 fn config_follows_the_branch_of_an_entry() {
     let mut entries = tree();
     let add = EntryPayload::Change(ConfigChange::AddLearner(MemberId(3)));
-    let with = entries.follow(GENESIS, 1, add, MemberId(0));
-    let without = entries.follow(GENESIS, 2, EntryPayload::Empty, MemberId(1));
+    let with = entries.add_child(GENESIS, 1, add, MemberId(0));
+    let without = entries.add_child(GENESIS, 2, EntryPayload::Empty, MemberId(1));
     assert_eq!(entries.config(with).learners.len(), 1);
     assert_eq!(entries.config(without).learners.len(), 0);
 }

@@ -1,4 +1,4 @@
-//! What a member has on disk: when it has to write, and how it restarts.
+//! A member's state on disk: when the member has to write it, and how the member restarts from it.
 
 use super::{RaftMember, RaftRole};
 use crate::etcd::log::{EntryId, EntryTree, GENESIS, LogIndex, RaftLog, Term};
@@ -10,13 +10,13 @@ use crate::etcd::message::RaftMessage;
 pub struct DurableState {
     /// The term.
     pub term: Term,
-    /// The vote given in it.
+    /// The vote cast in that term.
     pub vote: Option<MemberId>,
     /// The commit index.
     pub commit: LogIndex,
     /// The oldest entry of the log.
     pub oldest: EntryId,
-    /// The newest.
+    /// The newest entry of the log.
     pub tip: EntryId,
 }
 
@@ -35,13 +35,13 @@ impl RaftMember {
     /// Whether a write must complete before messages may be sent. A leader sends its entries while
     /// it writes them (Raft thesis, 10.2.1).
     #[must_use]
-    pub fn unsynced(&self) -> bool {
+    pub fn needs_sync(&self) -> bool {
         self.synced != (self.term, self.vote) || self.persisted < self.log.last()
     }
 
     /// The state to write to disk now.
     #[must_use]
-    pub fn to_write(&self) -> DurableState {
+    pub fn state_to_write(&self) -> DurableState {
         DurableState {
             term: self.term,
             vote: self.vote,
@@ -51,8 +51,8 @@ impl RaftMember {
         }
     }
 
-    /// The state that [`Self::to_write`] returned is on disk.
-    pub fn persisted(
+    /// Records that the state returned by [`Self::state_to_write`] is on disk.
+    pub fn mark_persisted(
         &mut self,
         written: &DurableState,
         entries: &mut EntryTree,
@@ -68,14 +68,14 @@ impl RaftMember {
         }
         self.persisted = last;
         if self.role == RaftRole::Leader && self.config.all().contains(self.id) {
-            let news = self.peers[self.id.index()].acknowledged(last);
-            if news && self.commit_quorum_index() {
+            let is_new = self.peers[self.id.index()].record_ack(last);
+            if is_new && self.commit_quorum_index() {
                 self.broadcast_append(entries, out);
             }
         }
     }
 
-    /// Adds to a state on disk that the entries which it has applied are committed, as far as they are on disk.
+    /// Raises the commit index in `durable` to cover the entries that are both applied and on disk.
     pub fn record_applied(&self, durable: &mut DurableState) {
         durable.commit = durable.commit.max(self.applied.min(self.persisted));
     }

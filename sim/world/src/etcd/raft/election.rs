@@ -11,9 +11,9 @@ use crate::etcd::progress::FollowerProgress;
 pub(super) enum CampaignReason {
     /// A pre-vote.
     Pre,
-    /// An election timeout, or a pre-vote that it won.
+    /// An election timeout, or a successful pre-vote.
     Election,
-    /// A leader transfer: without lease and pre-vote.
+    /// A leadership transfer, which bypasses the lease and pre-vote.
     Transfer,
 }
 
@@ -24,7 +24,6 @@ impl CampaignReason {
 }
 
 impl RaftMember {
-    /// Begins a campaign.
     pub(super) fn campaign(
         &mut self,
         why: CampaignReason,
@@ -80,9 +79,9 @@ impl RaftMember {
         })
     }
 
-    /// The lease: a member that hears a leader ignores candidates.
+    /// Whether the lease applies: a member that has recently heard from a leader ignores candidates.
     pub(super) fn ignores(&self, message: &RaftMessage) -> bool {
-        let asks = match message.body {
+        let is_vote_request = match message.body {
             RaftMessageBody::Vote { force, .. } => !force,
             RaftMessageBody::PreVote { .. } => true,
             RaftMessageBody::Heartbeat { .. }
@@ -96,12 +95,13 @@ impl RaftMember {
             | RaftMessageBody::TimeoutNow
             | RaftMessageBody::Propose { .. } => false,
         };
-        asks && self.settings.check_quorum
+        is_vote_request
+            && self.settings.check_quorum
             && self.leader.is_some()
             && self.elapsed < self.settings.timers.election
     }
 
-    /// A message has a higher term: adopt it, unless it is only a pre-vote.
+    /// Adopts the higher term of a message, unless the message is only a pre-vote.
     pub(super) fn adopt_term(&mut self, message: &RaftMessage) {
         let leader = match message.body {
             RaftMessageBody::PreVote { .. }
@@ -124,10 +124,9 @@ impl RaftMember {
         }
     }
 
-    /// A message has a lower term. Its sender must learn of the higher term. Otherwise a member
-    /// that raised its term while isolated could never return: followers with a lease ignore its
-    /// requests.
-    pub(super) fn answer_stale_term(&self, message: &RaftMessage, out: &mut Vec<RaftMessage>) {
+    /// Tells the sender of a message with a lower term about the current term. Otherwise a member that raised its term
+    /// while isolated could never rejoin, because followers with a lease ignore its requests.
+    pub(super) fn respond_to_stale_term(&self, message: &RaftMessage, out: &mut Vec<RaftMessage>) {
         let from_leader = matches!(
             message.body,
             RaftMessageBody::Heartbeat { .. } | RaftMessageBody::Append { .. }
@@ -142,18 +141,18 @@ impl RaftMember {
         }
     }
 
-    /// Gives or refuses a vote: one in each term, and only to a log that is at least as complete.
-    pub(super) fn answer_candidate(
+    /// Grants or refuses a vote. A member votes once per term, and only for a log that is at least as up to date.
+    pub(super) fn respond_to_candidate(
         &mut self,
         message: &RaftMessage,
         (last, last_term): (LogIndex, Term),
         out: &mut Vec<RaftMessage>,
     ) {
         let pre = matches!(message.body, RaftMessageBody::PreVote { .. });
-        let free = self.vote == Some(message.from)
+        let can_vote = self.vote == Some(message.from)
             || (self.vote.is_none() && self.leader.is_none())
             || (pre && message.term > self.term);
-        let granted = free && self.log.is_matched_by(last, last_term);
+        let granted = can_vote && self.log.is_matched_by(last, last_term);
         let body = if pre {
             RaftMessageBody::PreVoteResponse { granted }
         } else {
@@ -222,20 +221,20 @@ impl RaftMember {
         let me = &mut self.peers[self.id.index()];
         me.matched = self.persisted;
         me.replicate();
-        // The end of the log may hold a change of the configuration: no further change is accepted
-        // until all of it is applied.
+        // The end of the log may contain a configuration change, so no further change is accepted until the whole log
+        // is applied.
         self.pending_change = last;
         self.append(EntryPayload::Empty, self.id, entries);
     }
 
     /// CheckQuorum: whether a majority has responded since the last call.
     pub(super) fn quorum_was_active(&mut self) -> bool {
-        let mut heard = MemberSet::NONE.with(self.id);
+        let mut active = MemberSet::NONE.with(self.id);
         for member in self.config.all().without(self.id) {
             if std::mem::take(&mut self.peers[member.index()].active) {
-                heard = heard.with(member);
+                active = active.with(member);
             }
         }
-        heard.intersection(self.config.voters).len() >= self.config.quorum()
+        active.intersection(self.config.voters).len() >= self.config.quorum()
     }
 }

@@ -1,4 +1,4 @@
-//! Proposals, their application, changes of the configuration, and leader transfer.
+//! Proposing and applying entries, configuration changes, and leadership transfer.
 
 use super::{RaftMember, RaftRole};
 use crate::etcd::log::{EntryId, EntryPayload, EntryTree, LogIndex};
@@ -15,7 +15,7 @@ impl RaftMember {
     pub(super) fn propose_for(
         &mut self,
         payload: EntryPayload,
-        by: MemberId,
+        proposer: MemberId,
         entries: &mut EntryTree,
         out: &mut Vec<RaftMessage>,
     ) -> Result<(), ProposalDropped> {
@@ -23,7 +23,7 @@ impl RaftMember {
             RaftRole::Candidate | RaftRole::PreCandidate => return Err(ProposalDropped),
             RaftRole::Follower => {
                 let leader = self.leader.ok_or(ProposalDropped)?;
-                out.push(self.message(leader, RaftMessageBody::Propose { payload, by }));
+                out.push(self.message(leader, RaftMessageBody::Propose { payload, proposer }));
                 return Ok(());
             }
             RaftRole::Leader => {}
@@ -40,7 +40,7 @@ impl RaftMember {
             } else {
                 payload
             },
-            by,
+            proposer,
             entries,
         );
         if !refused && matches!(payload, EntryPayload::Change(_)) {
@@ -65,16 +65,16 @@ impl RaftMember {
             .log
             .id(self.applied)
             .expect("what is committed is in the log");
-        let before = std::mem::replace(&mut self.config, entries.config(id));
+        let old_config = std::mem::replace(&mut self.config, entries.config(id));
         if matches!(entries.get(id).payload, EntryPayload::Change(_)) {
-            self.change_applied(before, entries, out);
+            self.on_config_change(old_config, entries, out);
         }
         Some(id)
     }
 
-    fn change_applied(
+    fn on_config_change(
         &mut self,
-        before: MemberConfig,
+        old_config: MemberConfig,
         entries: &EntryTree,
         out: &mut Vec<RaftMessage>,
     ) {
@@ -86,8 +86,8 @@ impl RaftMember {
                 self.peers
                     .resize(joiner.index() + 1, FollowerProgress::new(1));
             }
-            if !before.all().contains(joiner) {
-                // A new member counts as active; else CheckQuorum could depose the leader before it
+            if !old_config.all().contains(joiner) {
+                // A new member counts as active; otherwise CheckQuorum could depose the leader before the new member
                 // responds.
                 self.peers[joiner.index()] = FollowerProgress {
                     active: true,
@@ -113,14 +113,14 @@ impl RaftMember {
         }
     }
 
-    /// Transfers leadership to the voter `to`: the leader asks it to campaign once it has the whole
-    /// log, and gives up after an election timeout. No effect if this member does not lead.
+    /// Transfers leadership to the voter `to`. The leader tells `to` to campaign once `to` has the whole log, and gives
+    /// up after an election timeout. Does nothing if this member is not the leader.
     pub fn transfer(&mut self, to: MemberId, entries: &EntryTree, out: &mut Vec<RaftMessage>) {
         let possible = self.role == RaftRole::Leader && self.config.voters.contains(to);
         if !possible || self.transferee == Some(to) {
             return;
         }
-        self.transferee = None; // another target ends the transfer under way, even the leader
+        self.transferee = None; // a new target cancels the current transfer, even if it is the leader
         if to == self.id {
             return;
         }

@@ -8,9 +8,14 @@ use crate::etcd::progress::ProgressState;
 
 impl RaftMember {
     /// Appends a new entry to the leader's log.
-    pub(super) fn append(&mut self, payload: EntryPayload, by: MemberId, entries: &mut EntryTree) {
+    pub(super) fn append(
+        &mut self,
+        payload: EntryPayload,
+        proposer: MemberId,
+        entries: &mut EntryTree,
+    ) {
         assert_eq!(self.role, RaftRole::Leader, "only a leader makes entries");
-        let id = entries.follow(self.log.tip(), self.term, payload, by);
+        let id = entries.add_child(self.log.tip(), self.term, payload, proposer);
         self.log.push(id, self.term);
     }
 
@@ -27,13 +32,13 @@ impl RaftMember {
         }
     }
 
-    /// Sends the entries that `to` lacks; with `even_empty` also a commit index without entries.
-    /// Returns whether it sent a message.
+    /// Sends the entries that `to` is missing. With `send_if_empty`, sends the commit index even if there are no
+    /// entries. Returns whether a message was sent.
     #[inline(always)]
     pub(super) fn send_append(
         &mut self,
         to: MemberId,
-        even_empty: bool,
+        send_if_empty: bool,
         entries: &EntryTree,
         out: &mut Vec<RaftMessage>,
     ) -> bool {
@@ -43,7 +48,7 @@ impl RaftMember {
         }
         let last = self.log.last();
         let prev = peer.next - 1;
-        if prev == last && !even_empty {
+        if prev == last && !send_if_empty {
             return false;
         }
         let Some(prev_term) = self.log.term(prev) else {
@@ -51,7 +56,7 @@ impl RaftMember {
         };
         let tip = (prev < last).then(|| self.log.tip());
         if tip.is_some() {
-            self.peers[to.index()].sent(last);
+            self.peers[to.index()].record_sent(last);
         }
         let commit = self.committed;
         out.push(self.message(
@@ -66,8 +71,7 @@ impl RaftMember {
         true
     }
 
-    /// Sends a snapshot, because the entries that `to` lacks are compacted. No effect if `to` is
-    /// not active.
+    /// Sends a snapshot, because the entries that `to` is missing are compacted. Does nothing if `to` is not active.
     fn send_snapshot(
         &mut self,
         to: MemberId,
@@ -87,8 +91,8 @@ impl RaftMember {
         true
     }
 
-    /// The transport could not deliver to `to`: return to one append at a time.
-    pub fn unreachable(&mut self, to: MemberId) {
+    /// Returns to one append at a time, because the transport could not deliver to `to`.
+    pub fn report_unreachable(&mut self, to: MemberId) {
         if self.role == RaftRole::Leader && self.config.all().contains(to) {
             let peer = &mut self.peers[to.index()];
             if peer.state == ProgressState::Replicate {
@@ -97,10 +101,10 @@ impl RaftMember {
         }
     }
 
-    /// The transport reports whether a snapshot arrived at `to`.
-    pub fn snapshot_ended(&mut self, to: MemberId, delivered: bool) {
+    /// Records the transport's report of whether a snapshot arrived at `to`.
+    pub fn report_snapshot(&mut self, to: MemberId, delivered: bool) {
         if self.role == RaftRole::Leader && self.config.all().contains(to) {
-            self.peers[to.index()].snapshot_ended(delivered);
+            self.peers[to.index()].report_snapshot(delivered);
         }
     }
 
@@ -117,11 +121,11 @@ impl RaftMember {
                 self.become_follower(message.term, Some(message.from));
             }
             RaftRole::Follower => {
-                self.restart_wait();
+                self.reset_election_timer();
                 self.leader = Some(message.from);
             }
         }
-        let answer = match message.body {
+        let response = match message.body {
             RaftMessageBody::Heartbeat { commit } => {
                 self.commit_to(commit);
                 Some(RaftMessageBody::HeartbeatResponse)
@@ -131,9 +135,9 @@ impl RaftMember {
                 prev_term,
                 commit,
                 tip,
-            } => self.take_entries((prev, prev_term), commit, tip, entries),
+            } => self.handle_append((prev, prev_term), commit, tip, entries),
             RaftMessageBody::Snapshot { tip } => {
-                let last = self.take_snapshot(tip, entries);
+                let last = self.handle_snapshot(tip, entries);
                 Some(RaftMessageBody::AppendResponse { last })
             }
             RaftMessageBody::HeartbeatResponse
@@ -146,12 +150,12 @@ impl RaftMember {
             | RaftMessageBody::TimeoutNow
             | RaftMessageBody::Propose { .. } => unreachable!("only a leader's messages come here"),
         };
-        if let Some(answer) = answer.filter(|_| self.corrupt_log.is_none()) {
-            out.push(self.message(message.from, answer));
+        if let Some(response) = response.filter(|_| self.corrupt_log.is_none()) {
+            out.push(self.message(message.from, response));
         }
     }
 
-    fn take_entries(
+    fn handle_append(
         &mut self,
         (prev, prev_term): (LogIndex, Term),
         commit: LogIndex,
@@ -172,24 +176,23 @@ impl RaftMember {
         }
         let mut last = prev;
         if let Some(tip) = tip {
-            let kept = match self.log.splice(entries, prev, tip, self.committed) {
-                Ok(kept) => kept,
+            let last_unchanged = match self.log.splice(entries, prev, tip, self.committed) {
+                Ok(last_unchanged) => last_unchanged,
                 Err(SpliceError::Released) => return None,
-                Err(SpliceError::Contradicts) => {
+                Err(SpliceError::Conflict) => {
                     self.set_corrupt_log(commit);
                     return None;
                 }
             };
-            self.persisted = self.persisted.min(kept);
+            self.persisted = self.persisted.min(last_unchanged);
             last = entries.get(tip).index;
         }
         self.commit_to(commit.min(last));
         Some(RaftMessageBody::AppendResponse { last })
     }
 
-    /// Takes over a snapshot that is newer than the commit index. Returns the last position that
-    /// agrees with the leader.
-    fn take_snapshot(&mut self, tip: EntryId, entries: &EntryTree) -> LogIndex {
+    /// Installs a snapshot that is newer than the commit index. Returns the last index that matches the leader's log.
+    fn handle_snapshot(&mut self, tip: EntryId, entries: &EntryTree) -> LogIndex {
         let Some(index) = entries.find(tip).map(|entry| entry.index) else {
             return self.committed;
         };
@@ -237,7 +240,7 @@ impl RaftMember {
                 } else {
                     hint
                 };
-                if self.peers[from.index()].refused(prev, hint) {
+                if self.peers[from.index()].record_rejection(prev, hint) {
                     self.send_append(from, true, entries, out);
                 }
             }
@@ -258,7 +261,7 @@ impl RaftMember {
         }
     }
 
-    /// The response to a message, if that is a heartbeat whose only effect is [`Self::restart_wait`].
+    /// The response to `message`, if it is a heartbeat whose only effect is [`Self::reset_election_timer`].
     #[inline(always)]
     pub fn idle_response(&self, message: &RaftMessage) -> Option<RaftMessage> {
         let RaftMessageBody::Heartbeat { commit } = message.body else {
@@ -270,15 +273,15 @@ impl RaftMember {
             .then(|| self.message(message.from, RaftMessageBody::HeartbeatResponse))
     }
 
-    /// It has heard its leader.
-    pub fn restart_wait(&mut self) {
+    /// Restarts the election timeout, because the member has heard from its leader.
+    pub fn reset_election_timer(&mut self) {
         self.elapsed = 0;
     }
 
-    /// For how many whole ticks a response would tell this member nothing: until it checks its quorum, which makes it
-    /// forget who is active. 0 if it tells something now.
+    /// For how many whole ticks this response would be redundant: until the next quorum check, which resets the
+    /// followers' `active` flags. Returns 0 if the response carries new information.
     #[inline(always)]
-    pub fn knows_for_ticks(&self, message: &RaftMessage) -> u32 {
+    pub fn redundant_for_ticks(&self, message: &RaftMessage) -> u32 {
         let leads = self.role == RaftRole::Leader && self.term == message.term;
         if !leads || !self.config.all().contains(message.from) {
             return 0;
@@ -304,7 +307,7 @@ impl RaftMember {
     ) {
         let peer = &mut self.peers[from.index()];
         let was_paused = peer.is_paused();
-        if !peer.acknowledged(last) {
+        if !peer.record_ack(last) {
             return;
         }
         if self.commit_quorum_index() {
@@ -318,17 +321,17 @@ impl RaftMember {
         }
     }
 
-    /// Commits up to the last position that a majority of voters has, if its entry is of this term
-    /// (Raft paper, 5.4.2). Returns whether it committed an entry.
+    /// Commits up to the highest index that a majority of voters has, if its entry is from this term (Raft paper,
+    /// 5.4.2). Returns whether it committed an entry.
     pub(super) fn commit_quorum_index(&mut self) -> bool {
         if self.committed == self.log.last() {
             return false;
         }
-        // Each round finds the lowest position beyond `best` that a voter has, and counts those who have it.
+        // Each round finds the lowest matched index above `best`, and counts the voters that have reached it.
         let (mut best, quorum) = (self.committed, self.config.quorum());
         loop {
-            let held = self.config.voters.map(|m| self.peers[m.index()].matched);
-            let beyond = held.filter(|&index| index > best);
+            let matched = self.config.voters.map(|m| self.peers[m.index()].matched);
+            let beyond = matched.filter(|&index| index > best);
             let (lowest, holders) = beyond.fold((LogIndex::MAX, 0), |(lowest, holders), index| {
                 (lowest.min(index), holders + 1)
             });
@@ -344,7 +347,7 @@ impl RaftMember {
         is_new
     }
 
-    /// The leader has committed everything up to `index`.
+    /// Advances the commit index to the leader's `commit`, or marks the log as corrupt if it is too short.
     fn commit_to(&mut self, commit: LogIndex) {
         if commit > self.log.last() {
             self.set_corrupt_log(commit);

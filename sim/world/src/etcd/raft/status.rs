@@ -1,4 +1,4 @@
-//! What others may know of a member.
+//! Read-only accessors for a member's state.
 
 use super::{CorruptLog, RaftMember, RaftRole};
 use crate::etcd::log::{LogIndex, RaftLog, Term};
@@ -6,43 +6,43 @@ use crate::etcd::member_id::{MemberConfig, MemberId};
 use crate::etcd::progress::FollowerProgress;
 
 impl RaftMember {
-    /// Its id.
+    /// The member's ID.
     #[must_use]
     pub fn id(&self) -> MemberId {
         self.id
     }
 
-    /// Its role.
+    /// The member's role.
     #[must_use]
     pub fn role(&self) -> RaftRole {
         self.role
     }
 
-    /// Its term.
+    /// The current term.
     #[must_use]
     pub fn term(&self) -> Term {
         self.term
     }
 
-    /// The leader it knows.
+    /// The leader that the member knows.
     #[must_use]
     pub fn leader(&self) -> Option<MemberId> {
         self.leader
     }
 
-    /// The vote it gave in its term.
+    /// The vote cast in the current term.
     #[must_use]
     pub fn vote(&self) -> Option<MemberId> {
         self.vote
     }
 
-    /// Its commit index.
+    /// The commit index.
     #[must_use]
     pub fn committed(&self) -> LogIndex {
         self.committed
     }
 
-    /// The last position that it has applied.
+    /// The index of the last applied entry.
     #[must_use]
     pub fn applied(&self) -> LogIndex {
         self.applied
@@ -54,13 +54,13 @@ impl RaftMember {
         self.applied < self.committed.min(self.persisted)
     }
 
-    /// Its log.
+    /// The member's log.
     #[must_use]
     pub fn log(&self) -> &RaftLog {
         &self.log
     }
 
-    /// The configuration it has applied.
+    /// The last applied configuration.
     #[must_use]
     pub fn config(&self) -> MemberConfig {
         self.config
@@ -72,7 +72,7 @@ impl RaftMember {
         self.timeout
     }
 
-    /// Ticks until it campaigns if it receives nothing; 0 for a leader.
+    /// The ticks until the member campaigns if it receives nothing; 0 for a leader.
     #[must_use]
     pub fn ticks_to_campaign(&self) -> u32 {
         match self.role {
@@ -83,14 +83,14 @@ impl RaftMember {
         }
     }
 
-    /// The leader's view of another member; `None` unless this member leads and knows it.
+    /// The leader's view of `peer`; `None` unless this member is the leader and `peer` is in its configuration.
     #[must_use]
-    pub fn progress(&self, of: MemberId) -> Option<&FollowerProgress> {
-        (self.role == RaftRole::Leader && self.config.all().contains(of))
-            .then(|| &self.peers[of.index()])
+    pub fn progress(&self, peer: MemberId) -> Option<&FollowerProgress> {
+        (self.role == RaftRole::Leader && self.config.all().contains(peer))
+            .then(|| &self.peers[peer.index()])
     }
 
-    /// Set if its log has lost committed entries: the caller must stop it.
+    /// Set if the log has lost committed entries. The caller must then stop the member.
     #[must_use]
     pub fn corrupt_log(&self) -> Option<CorruptLog> {
         self.corrupt_log

@@ -1,5 +1,4 @@
-//! Rules that runs of a whole cluster do not show, because appends always reach the end of a log
-//! there.
+//! Tests of rules that whole-cluster runs do not exercise, because appends there always reach the end of the log.
 
 use super::*;
 use crate::etcd::log::{GENESIS, WriteId};
@@ -9,7 +8,7 @@ use quorate_manifest::time::Time;
 use quorate_model::random::Seed;
 
 const ME: MemberId = MemberId(0);
-const OLD: MemberId = MemberId(1);
+const OLD_LEADER: MemberId = MemberId(1);
 const THIRD: MemberId = MemberId(2);
 
 fn member() -> (RaftMember, EntryTree) {
@@ -17,28 +16,28 @@ fn member() -> (RaftMember, EntryTree) {
         voters: MemberSet::first(3),
         learners: MemberSet::NONE,
     };
-    let tuning = RaftSettings {
+    let settings = RaftSettings {
         timers: RaftTimers::etcd(10),
         pre_vote: false,
         check_quorum: true,
-        fresh_wait: true,
+        always_reset_timer: true,
     };
     let draws = Seed(1).stream("m0", "test");
     (
-        RaftMember::new(ME, tuning, config, draws),
+        RaftMember::new(ME, settings, config, draws),
         EntryTree::new(config),
     )
 }
 
-/// The leader of term 1 sends one write, which it may have `committed`.
-fn one_entry(
+/// Delivers one write from the leader of term 1, with the commit index `commit`.
+fn deliver_one_entry(
     member: &mut RaftMember,
     entries: &mut EntryTree,
     commit: LogIndex,
 ) -> Vec<RaftMessage> {
-    let tip = entries.follow(GENESIS, 1, EntryPayload::Write(WriteId::new(1)), OLD);
+    let tip = entries.add_child(GENESIS, 1, EntryPayload::Write(WriteId::new(1)), OLD_LEADER);
     let append = RaftMessage {
-        from: OLD,
+        from: OLD_LEADER,
         to: ME,
         term: 1,
         body: RaftMessageBody::Append {
@@ -56,35 +55,35 @@ fn one_entry(
 #[test]
 fn entry_of_an_old_term_is_not_committed_by_counting() {
     let (mut member, mut entries) = member();
-    let mut out = one_entry(&mut member, &mut entries, 0);
-    let written = member.to_write();
-    member.persisted(&written, &mut entries, &mut out);
+    let mut out = deliver_one_entry(&mut member, &mut entries, 0);
+    let written = member.state_to_write();
+    member.mark_persisted(&written, &mut entries, &mut out);
     while member.role() != RaftRole::Candidate {
         member.tick(&mut entries, &mut out);
     }
-    let answer = |body| RaftMessage {
+    let response = |body| RaftMessage {
         from: THIRD,
         to: ME,
         term: 2,
         body,
     };
     member.step(
-        &answer(RaftMessageBody::VoteResponse { granted: true }),
+        &response(RaftMessageBody::VoteResponse { granted: true }),
         &mut entries,
         &mut out,
     );
     assert_eq!(member.role(), RaftRole::Leader);
-    let written = member.to_write();
-    member.persisted(&written, &mut entries, &mut out);
-    // A majority holds entry 1, of term 1; only entry 2, of this term, may commit both.
+    let written = member.state_to_write();
+    member.mark_persisted(&written, &mut entries, &mut out);
+    // A majority has entry 1, from term 1; only entry 2, from this term, may commit both.
     member.step(
-        &answer(RaftMessageBody::AppendResponse { last: 1 }),
+        &response(RaftMessageBody::AppendResponse { last: 1 }),
         &mut entries,
         &mut out,
     );
     assert_eq!(member.committed(), 0);
     member.step(
-        &answer(RaftMessageBody::AppendResponse { last: 2 }),
+        &response(RaftMessageBody::AppendResponse { last: 2 }),
         &mut entries,
         &mut out,
     );
@@ -94,12 +93,12 @@ fn entry_of_an_old_term_is_not_committed_by_counting() {
 #[test]
 fn apply_waits_for_the_disk() {
     let (mut member, mut entries) = member();
-    let mut out = one_entry(&mut member, &mut entries, 1);
+    let mut out = deliver_one_entry(&mut member, &mut entries, 1);
     assert_eq!(member.committed(), 1);
-    assert!(member.unsynced() && member.apply_next(&mut entries, &mut out).is_none());
-    let written = member.to_write();
-    member.persisted(&written, &mut entries, &mut out);
-    assert!(!member.unsynced() && member.apply_next(&mut entries, &mut out).is_some());
+    assert!(member.needs_sync() && member.apply_next(&mut entries, &mut out).is_none());
+    let written = member.state_to_write();
+    member.mark_persisted(&written, &mut entries, &mut out);
+    assert!(!member.needs_sync() && member.apply_next(&mut entries, &mut out).is_some());
 }
 
 #[test]
@@ -107,7 +106,7 @@ fn commit_beyond_the_log_marks_it_corrupt() {
     let (mut member, mut entries) = member();
     let mut out = Vec::new();
     let heartbeat = RaftMessage {
-        from: OLD,
+        from: OLD_LEADER,
         to: ME,
         term: 1,
         body: RaftMessageBody::Heartbeat { commit: 5 },
@@ -121,7 +120,7 @@ fn commit_beyond_the_log_marks_it_corrupt() {
 }
 
 #[test]
-fn leader_has_to_know_what_was_acknowledged_before_any_later_term_began() {
+fn leader_needs_entries_acknowledged_before_any_later_term_started() {
     let (mut empty, entries) = member();
     let mut leads = |observer: &mut SafetyObserver, term| {
         let durable = DurableState {
@@ -130,7 +129,7 @@ fn leader_has_to_know_what_was_acknowledged_before_any_later_term_began() {
         };
         empty.restart(&durable, &entries);
         let known = observer.violations().len();
-        observer.leads(Time::ZERO, &empty, &entries);
+        observer.record_leader(Time::ZERO, &empty, &entries);
         observer.violations().len() == known
     };
     let mut observer = SafetyObserver::default();

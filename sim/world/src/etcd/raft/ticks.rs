@@ -21,14 +21,14 @@ impl RaftMember {
         }
     }
 
-    /// Skips up to `ticks` ticks, but never the one that begins a campaign.
+    /// Skips up to `ticks` ticks, but never the tick that starts a campaign.
     pub fn advance(&mut self, ticks: u32) {
         if self.role != RaftRole::Leader {
             self.elapsed = (self.elapsed + ticks).min(self.timeout - 1);
         }
     }
 
-    /// Skips ticks without effect: the member must not lead, and none may begin a campaign.
+    /// Skips ticks that have no effect: the member must not be the leader, and no skipped tick may start a campaign.
     ///
     /// # Panics
     /// If a tick would have had an effect: see [`Self::ticks_to_campaign`].

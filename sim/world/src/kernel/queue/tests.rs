@@ -35,7 +35,7 @@ fn step() -> impl Strategy<Value = QueueStep> {
     ]
 }
 
-/// The queue beside a map sorted by (time, order of entry).
+/// The queue together with a reference map that is sorted by (time, insertion order).
 #[derive(Default)]
 struct QueuePair {
     queue: SimQueue<u64>,
@@ -84,10 +84,10 @@ impl QueuePair {
                 assert_eq!(self.queue.pop_until(Time(until)), self.pop_until(until));
             }
         }
-        self.agree();
+        self.assert_agreement();
     }
 
-    fn agree(&self) {
+    fn assert_agreement(&self) {
         let next = self.sorted.first_key_value().map(|(&(at, _), ())| Time(at));
         assert_eq!(self.queue.next_at(), next);
         assert_eq!(self.queue.now(), Time(self.now));
@@ -114,26 +114,33 @@ proptest! {
     }
 }
 
-/// The list runs over again and again, while events of equal times are in both parts.
+/// The list overflows repeatedly, while both the list and the wheel contain events with equal times.
 #[test]
 fn order_survives_the_changes_between_list_and_wheel() {
     let mut pair = QueuePair::default();
     let mut stream = quorate_model::random::Seed(5).stream("queue", "delays");
     let mut used = 0;
-    for round in 0..8 * PAUSE {
-        let burst = if round % (2 * PAUSE) == 9 { 2 * FEW } else { 0 };
+    for round in 0..8 * LIST_BACKOFF {
+        let burst = if round % (2 * LIST_BACKOFF) == 9 {
+            2 * LIST_CAPACITY
+        } else {
+            0
+        };
         for _ in 0..=burst {
             pair.put(stream.below(7) * SOON.0 / 4);
         }
-        used += u64::from(pair.queue.listed > 0);
+        used += u64::from(pair.queue.list_len > 0);
         while pair.sorted.len() > 12 {
             pair.step(&QueueStep::Pop);
         }
     }
-    assert!((2 * PAUSE..7 * PAUSE).contains(&used), "{used}");
+    assert!(
+        (2 * LIST_BACKOFF..7 * LIST_BACKOFF).contains(&used),
+        "{used}"
+    );
 }
 
-/// Steady traffic of a large world: messages about 1 ms away beside timers minutes away.
+/// The steady traffic of a large world: messages due in about 1 ms, and timers due in minutes.
 #[test]
 fn queue_keeps_order_with_many_events() {
     let mut pair = QueuePair::default();
@@ -150,7 +157,7 @@ fn queue_keeps_order_with_many_events() {
         let message = 500_000 + stream.below(1_000_000);
         let timer = 60_000_000_000 + stream.below(1_000) * 1_000_000;
         pair.put(if i % 4 == 0 { timer } else { message });
-        pair.agree();
+        pair.assert_agreement();
     }
     while !pair.sorted.is_empty() {
         pair.step(&QueueStep::Pop);
@@ -158,7 +165,7 @@ fn queue_keeps_order_with_many_events() {
 }
 
 #[test]
-fn pop_orders_by_time_then_by_entry() {
+fn pop_orders_by_time_then_by_insertion() {
     let mut queue = SimQueue::default();
     for (ms, name) in [(5, "c"), (1, "a"), (5, "d"), (2, "b")] {
         queue.after(Span::from_ms(ms), name);
@@ -185,7 +192,7 @@ fn at_refuses_an_instant_in_the_past() {
     queue.at(Time::ZERO + Span::from_secs(2), ());
 }
 
-/// Slots are reused: memory use follows the future events, not the past ones.
+/// Slots are reused: memory use depends on the number of future events, not of past ones.
 #[test]
 fn queue_frees_memory_of_past_events() {
     let mut queue = SimQueue::default();

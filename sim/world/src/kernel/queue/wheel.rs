@@ -1,4 +1,4 @@
-//! Any number of events, ordered by time and then by entry.
+//! A queue for any number of events, ordered by time and then by insertion order.
 //!
 //! A simulation never schedules events in its past, so this is a radix heap (Ahuja, Mehlhorn,
 //! Orlin, Tarjan 1990) instead of a general heap. Digits have six bits, in the layout of a
@@ -8,10 +8,10 @@
 //! When that bucket has many events, the floor rises to its earliest time and its events move to
 //! lower levels; each event moves at most once for each digit of its delay.
 //!
-//! The order of entry needs no sequence number: events of one time always share a bucket, a bucket
-//! is a list in order of entry, and its events move from the front into empty buckets.
+//! The insertion order needs no sequence number: events with the same time always share a bucket, a bucket is a list in
+//! insertion order, and its events move from the front into empty buckets.
 
-/// Bits of a digit: one word of 64 bits shows which buckets of a level have events.
+/// The bits per digit, chosen so that one 64-bit word shows which buckets of a level have events.
 const DIGIT_BITS: u32 = 6;
 const DIGITS: usize = 1 << DIGIT_BITS;
 /// Enough digits for 64 bits.
@@ -29,7 +29,7 @@ struct QueueSlot<E> {
     event: Option<E>,
 }
 
-/// A list of slots in order of entry, and the earliest time in it.
+/// A list of slots in insertion order, and the earliest time in it.
 #[derive(Clone, Copy)]
 struct QueueBucket {
     earliest: u64,
@@ -45,14 +45,13 @@ const EMPTY: QueueBucket = QueueBucket {
     len: 0,
 };
 
-/// Adding and removing an event take constant time. Memory use follows the greatest number of
-/// events that ever waited at once.
+/// Adding and removing an event take constant time. Memory use depends on the peak number of waiting events.
 #[derive(Clone)]
 pub(super) struct TimingWheel<E> {
     waiting: usize,
-    /// The time of the next event; the end of time without one.
+    /// The time of the next event, or `u64::MAX` if there is none.
     earliest: u64,
-    /// No waiting event is below it, and it is never after the clock.
+    /// A lower bound for the times of all waiting events. It is never later than the clock.
     floor: u64,
     /// One bit for each level that has events.
     levels: u16,
@@ -84,19 +83,19 @@ impl<E> TimingWheel<E> {
         self.waiting
     }
 
-    /// The number of events for which it has memory.
+    /// The number of allocated slots.
     #[cfg(test)]
     pub(super) fn capacity(&self) -> usize {
         self.slots.len()
     }
 
-    /// The time of the next event; the end of time without one.
+    /// The time of the next event, or `u64::MAX` if there is none.
     #[inline]
     pub(super) fn earliest(&self) -> u64 {
         self.earliest
     }
 
-    /// The place for an event at a time that is not before `now`.
+    /// Reserves a slot for an event at `at`, which must not be before `now`.
     #[inline]
     pub(super) fn reserve(&mut self, now: u64, at: u64) -> &mut Option<E> {
         if self.levels == 0 {
@@ -152,20 +151,20 @@ impl<E> TimingWheel<E> {
     /// Unlinks the first of the earliest events of a bucket, and updates its earliest time.
     fn search(&mut self, level: usize, digit: usize) -> u32 {
         let bucket = self.buckets[level * DIGITS + digit];
-        let (mut before, mut slot) = (NONE, bucket.head);
-        let (mut found, mut before_found) = (NONE, NONE);
+        let (mut previous, mut slot) = (NONE, bucket.head);
+        let (mut found, mut found_previous) = (NONE, NONE);
         let mut earliest = u64::MAX;
         while slot != NONE {
             let QueueSlot { at, next, .. } = self.slots[slot as usize];
             if at == bucket.earliest && found == NONE {
-                (found, before_found) = (slot, before);
+                (found, found_previous) = (slot, previous);
             } else {
                 earliest = earliest.min(at);
             }
-            (before, slot) = (slot, next);
+            (previous, slot) = (slot, next);
         }
         assert_ne!(found, NONE, "a bucket does not hold its earliest event");
-        let slot = self.unlink(level, digit, before_found, found);
+        let slot = self.unlink(level, digit, found_previous, found);
         self.buckets[level * DIGITS + digit].earliest = earliest;
         slot
     }
@@ -211,19 +210,19 @@ impl<E> TimingWheel<E> {
         }
     }
 
-    /// Unlinks `slot`, which follows `before`, from a bucket with more slots.
+    /// Unlinks `slot`, which follows `previous`, from a bucket that has other slots too.
     #[inline]
-    fn unlink(&mut self, level: usize, digit: usize, before: u32, slot: u32) -> u32 {
+    fn unlink(&mut self, level: usize, digit: usize, previous: u32, slot: u32) -> u32 {
         let next = self.slots[slot as usize].next;
         let bucket = &mut self.buckets[level * DIGITS + digit];
         bucket.len -= 1;
         if next == NONE {
-            bucket.tail = before;
+            bucket.tail = previous;
         }
-        if before == NONE {
+        if previous == NONE {
             bucket.head = next;
         } else {
-            self.slots[before as usize].next = next;
+            self.slots[previous as usize].next = next;
         }
         slot
     }
@@ -243,9 +242,9 @@ impl<E> TimingWheel<E> {
         if slot == NONE {
             return self.grow(at);
         }
-        let place = &mut self.slots[slot as usize];
-        self.free = place.next;
-        place.at = at;
+        let entry = &mut self.slots[slot as usize];
+        self.free = entry.next;
+        entry.at = at;
         slot
     }
 
@@ -263,9 +262,9 @@ impl<E> TimingWheel<E> {
 
     #[inline]
     fn vacate(&mut self, slot: u32) -> Option<&E> {
-        let place = &mut self.slots[slot as usize];
-        place.next = self.free;
+        let entry = &mut self.slots[slot as usize];
+        entry.next = self.free;
         self.free = slot;
-        place.event.as_ref()
+        entry.event.as_ref()
     }
 }

@@ -1,13 +1,13 @@
-//! Pods of StatefulSets, by the class and the state of their volumes.
+//! Tests of StatefulSet pods, for each class and state of their volumes.
 
 use super::*;
 use crate::ids::EndpointId;
 
-/// One pod with a volume, and its machine.
+/// Deploys one pod with a volume. Returns the fixture, the workload and the pod's machine.
 fn stateful(volumes: VolumeClass) -> (KubeFixture, WorkloadId, EndpointId) {
     let mut fixture = fixture(5, &[("a", 3)]);
     let db = fixture.deploy(WorkloadSpec {
-        data: true,
+        has_volume: true,
         volumes,
         ..spec("db", 1)
     });
@@ -44,7 +44,7 @@ fn pod_with_a_local_volume_waits_for_its_drained_node() {
 }
 
 #[test]
-fn pod_runs_only_while_its_volume_takes_writes() {
+fn pod_runs_only_while_its_volume_is_writable() {
     let (mut fixture, db, machine) = stateful(VolumeClass::Held);
     fixture.kube.set_writable(&mut fixture.env, db, 0, false);
     fixture.run(secs(600));

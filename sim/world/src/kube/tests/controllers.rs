@@ -1,4 +1,4 @@
-//! Leader election, back-off, and work that waits without a leader.
+//! Tests of leader election, back-off, and work that waits while there is no leader.
 
 use super::*;
 use crate::ids::EndpointId;
@@ -109,7 +109,7 @@ fn standby_leads_soon_after_a_quorum_loss() {
 fn new_controller_restarts_the_force_detach_timer() {
     let mut fixture = fixture(2, &[("a", 3)]);
     let db = fixture.deploy(WorkloadSpec {
-        data: true,
+        has_volume: true,
         ..spec("db", 1)
     });
     let machine = fixture.kube.ready_nodes(db)[0];
@@ -250,7 +250,7 @@ fn node_ports_are_closed_until_kube_proxy_has_read_the_services() {
     );
     fixture.run(secs(2));
     assert!(fixture.kube.opens_node_ports(EndpointId(4)));
-    // A booted machine needs the API; one that runs keeps what it knows.
+    // A machine that has just booted needs the API; a running machine keeps its rules.
     fixture.env.cut.extend([3, 4].map(EndpointId));
     fixture.kill(EndpointId(4));
     fixture.boot(EndpointId(4));

@@ -1,4 +1,4 @@
-//! Shared and overlapping budgets, webhooks, DaemonSets and majorities.
+//! Tests of shared and overlapping budgets, webhooks, DaemonSets and readiness probes.
 
 use super::*;
 use quorate_manifest::manifest::{BudgetRule, PodAmount, WorkloadBudget, WorkloadWebhook};

@@ -1,10 +1,10 @@
-//! Detection, taints, evictions, zones, volumes of dead nodes.
+//! Tests of node failure detection, taints, evictions, zones, and the volumes of dead nodes.
 
 use super::*;
 use crate::ids::EndpointId;
 
-/// Times from the loss of a node with one pod: NotReady, tainted, evicted, and served by another
-/// node.
+/// The times from the loss of a node with one pod until the node is NotReady, the pod is evicted, and another node
+/// serves.
 struct NodeLoss {
     unready: Span,
     since_lease: Span,
@@ -12,11 +12,11 @@ struct NodeLoss {
     served: Span,
 }
 
-fn lose_a_node(seed: u64, minor: u32, data: bool) -> NodeLoss {
+fn lose_a_node(seed: u64, minor: u32, has_volume: bool) -> NodeLoss {
     let mut fixture = fixture(seed, &[("a", 3), ("b", 3)]);
     fixture.kube.settings = KubeSettings::of_minor(minor);
     let web = fixture.deploy(WorkloadSpec {
-        data,
+        has_volume,
         ..spec("web", 1)
     });
     fixture.run(secs(60) + Span::from_ms(seed * 137));
@@ -84,12 +84,12 @@ fn volume_is_detached_from_a_dead_node_after_six_minutes() {
 fn the_out_of_service_taint_frees_pods_and_volumes_at_once() {
     let mut fixture = fixture(5, &[("a", 3)]);
     let db = fixture.deploy(WorkloadSpec {
-        data: true,
+        has_volume: true,
         ..spec("db", 1)
     });
     let machine = fixture.kube.ready_nodes(db)[0];
     fixture.kill(machine);
-    fixture.kube.out_of_service(&mut fixture.env, machine);
+    fixture.kube.set_out_of_service(&mut fixture.env, machine);
     fixture.until(|fixture| !fixture.ready(machine));
     // One period of pod garbage collection, then the volume is attached and the pod starts.
     let rest = fixture.until(|fixture| fixture.serving(db) == 1);
@@ -101,7 +101,7 @@ fn the_out_of_service_taint_frees_pods_and_volumes_at_once() {
 fn volume_follows_a_pod_from_a_live_node() {
     let mut fixture = fixture(5, &[("a", 3)]);
     let db = fixture.deploy(WorkloadSpec {
-        data: true,
+        has_volume: true,
         ..spec("db", 1)
     });
     let machine = fixture.kube.ready_nodes(db)[0];
@@ -112,7 +112,7 @@ fn volume_follows_a_pod_from_a_live_node() {
     assert_ne!(fixture.kube.ready_nodes(db), [machine]);
 }
 
-/// Kills machines at once, after renewals at the same time, so that one check finds them all.
+/// Kills machines simultaneously, with equal renewal times, so that one check finds them all.
 fn lose(fixture: &mut KubeFixture, machines: std::ops::Range<u16>) {
     let now = fixture.env.now();
     for machine in machines.map(EndpointId) {
@@ -148,7 +148,7 @@ fn partly_lost_zone_evicts_nothing_and_a_lost_zone_one_node_in_ten_seconds() {
 }
 
 #[test]
-fn a_zone_with_fewer_than_three_silent_nodes_is_never_partly_disrupted() {
+fn zone_with_fewer_than_three_unreachable_nodes_is_never_partly_disrupted() {
     let mut fixture = fixture(3, &[("a", 3), ("b", 3)]);
     fixture.deploy(spec("web", 6));
     lose(&mut fixture, 3..5);
@@ -170,13 +170,13 @@ fn a_large_zone_that_is_partly_lost_evicts_at_the_secondary_rate() {
 }
 
 #[test]
-fn no_pod_is_evicted_while_all_nodes_are_silent() {
+fn no_pod_is_evicted_while_all_nodes_are_unreachable() {
     let mut fixture = fixture(3, &[("a", 3), ("b", 3)]);
     let web = fixture.deploy(spec("web", 6));
     fixture.run(secs(30));
-    let mut silent = fixture.kube.settings.clone();
-    silent.lease = secs(100_000);
-    let usual = std::mem::replace(&mut fixture.kube.settings, silent);
+    let mut no_renewals = fixture.kube.settings.clone();
+    no_renewals.lease = secs(100_000);
+    let defaults = std::mem::replace(&mut fixture.kube.settings, no_renewals);
     fixture.run(secs(900));
     assert!(
         (0..9)
@@ -186,7 +186,7 @@ fn no_pod_is_evicted_while_all_nodes_are_silent() {
     assert!(fixture.evictions().is_empty());
     assert_eq!(fixture.serving(web), 6);
     assert_eq!(fixture.kube.counts(web).ready, 0);
-    fixture.kube.settings = usual;
+    fixture.kube.settings = defaults;
     for machine in (0..9).map(EndpointId) {
         let epoch = fixture.kube.node(machine).unwrap().epoch;
         fixture
@@ -199,11 +199,11 @@ fn no_pod_is_evicted_while_all_nodes_are_silent() {
 }
 
 #[test]
-fn silent_zones_are_evicted_once_another_zone_returns() {
+fn unreachable_zones_are_evicted_once_another_zone_returns() {
     let mut fixture = fixture(3, &[("a", 3), ("b", 3)]);
     let web = fixture.deploy(spec("web", 6));
     fixture.run(secs(30));
-    // The control planes' kubelets are silent, too, but their machines and the API run.
+    // The kubelets of the control planes also stop renewing, but their machines and the API keep running.
     for machine in (0..9).map(EndpointId) {
         let node = fixture.kube.node_mut(machine).unwrap();
         node.epoch += 1;
@@ -260,17 +260,17 @@ fn rebooted_node_restarts_its_pods_unless_they_were_evicted() {
     fixture.env.cut.clear();
     fixture.run(secs(30));
     assert_eq!(fixture.serving(web), 4);
-    let views = fixture.kube.views();
+    let views = fixture.kube.node_statuses();
     assert_eq!(views.iter().map(|view| view.pods).sum::<u32>(), 4);
 }
 
 #[test]
-fn pods_of_a_deleted_node_go_by_garbage_collection() {
+fn pods_of_a_deleted_node_are_garbage_collected() {
     let mut fixture = fixture(4, &[("a", 2), ("b", 2)]);
     let web = fixture.deploy(spec("web", 4));
     fixture.kill(EndpointId(3));
     fixture.kube.remove_node(&mut fixture.env, EndpointId(3));
-    assert_eq!(fixture.kube.views().len(), 6);
+    assert_eq!(fixture.kube.node_statuses().len(), 6);
     assert_eq!(
         fixture.kube.counts(web).ready,
         4,

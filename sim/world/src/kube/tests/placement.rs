@@ -1,11 +1,11 @@
-//! Scheduler, scaling, drain.
+//! Tests of scheduling, scaling and draining.
 
 use super::*;
 use crate::ids::EndpointId;
 use quorate_manifest::manifest::{Domain, Spread, WhenUnsatisfiable};
 use quorate_model::call::{BlockingBudget, BudgetCause};
 
-/// Pods of a workload by machine.
+/// The number of a workload's ready pods on each machine.
 fn spread(fixture: &KubeFixture, workload: WorkloadId) -> BTreeMap<EndpointId, usize> {
     let mut machines = BTreeMap::new();
     for machine in fixture.kube.ready_nodes(workload) {
@@ -14,7 +14,7 @@ fn spread(fixture: &KubeFixture, workload: WorkloadId) -> BTreeMap<EndpointId, u
     machines
 }
 
-/// Pods of a workload on the machines 3 and 4, and on all later ones.
+/// The number of a workload's ready pods on machines 3 and 4, and the number on all later machines.
 fn halves(fixture: &KubeFixture, workload: WorkloadId) -> [usize; 2] {
     let machines = spread(fixture, workload);
     [(3, 5), (5, u16::MAX)].map(|(from, to)| {
@@ -42,7 +42,7 @@ fn preferred_provider_is_filled_before_others() {
     assert_eq!(halves(&fixture, web), [3, 1]);
     fixture.kube.scale(&mut fixture.env, web, 11);
     fixture.run(secs(60));
-    // The objects of four pods allow a skew of three.
+    // The objects were generated for four pods, and allow a skew of three.
     assert_eq!(halves(&fixture, web), [7, 4]);
     fixture.kube.scale(&mut fixture.env, web, 20);
     fixture.run(secs(60));
@@ -102,12 +102,12 @@ fn a_drain_never_takes_more_than_one_pod_of_a_workload_at_a_time() {
     }
     assert_eq!(fixture.env.drained.len(), 1);
     assert_eq!(fixture.env.drained[0].2, DrainOutcome::Done);
-    let view = fixture.kube.views()[usize::from(machine)];
+    let view = fixture.kube.node_statuses()[usize::from(machine)];
     assert!(!view.schedulable && view.ready && view.pods == 0);
     assert!(!fixture.kube.serves(&fixture.env, web, machine));
     assert_eq!(fixture.kube.counts(solo).ready, 1);
     fixture.add(machine, if machine.0 < 5 { "a" } else { "b" }, false);
-    assert!(fixture.kube.views()[usize::from(machine)].schedulable);
+    assert!(fixture.kube.node_statuses()[usize::from(machine)].schedulable);
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn drain_forbidden_by_a_budget_ends_as_stuck() {
         cause: BudgetCause::Unhealthy,
     };
     assert_eq!(blocking, [unhealthy]);
-    // One pod was evicted; no other node has room, so the budget never recovers.
+    // One pod was evicted; no other node has capacity, so the budget never recovers.
     let counts = fixture.kube.counts(web);
     assert_eq!((counts.ready, counts.pending), (7, 1));
     fixture.run(secs(120));
@@ -186,11 +186,11 @@ fn spread_over(across: Domain, max_skew: u32, rule: WhenUnsatisfiable) -> Option
 }
 
 #[test]
-fn strict_spread_waits_for_room_but_not_for_a_lost_place() {
+fn strict_spread_waits_for_capacity_but_not_for_a_lost_domain() {
     use WhenUnsatisfiable::{DoNotSchedule, ScheduleAnyway};
     for (rule, ready) in [(DoNotSchedule, 5), (ScheduleAnyway, 6)] {
         let mut fixture = fixture(1, &[("a", 2), ("b", 2)]);
-        // Half of `a` is taken.
+        // `base` uses six of the eight cores at `a`.
         fixture.deploy(spec_with(
             "base",
             6,
@@ -214,7 +214,7 @@ fn strict_spread_waits_for_room_but_not_for_a_lost_place() {
             .map(|(_, pods)| pods)
             .sum();
         assert_eq!(at_a, 2, "as many as there is room for");
-        // `a` is gone, so its pods no longer limit the other places.
+        // `a` is gone, so its pods no longer limit the other failure domains.
         fixture.kill(EndpointId(3));
         fixture.kill(EndpointId(4));
         fixture.until(|fixture| !fixture.ready(EndpointId(3)) && !fixture.ready(EndpointId(4)));
@@ -227,7 +227,7 @@ fn strict_spread_waits_for_room_but_not_for_a_lost_place() {
 fn only_a_strict_spread_is_kept_before_a_preference() {
     let mut fixture = fixture(1, &[("home", 2), ("cloud", 2)]);
     let web = fixture.deploy(spec_with("web", 6, json!({"prefer": {"provider": "home"}, "spread": spread_over(Domain::Region, 2, WhenUnsatisfiable::ScheduleAnyway)})));
-    // The preference weighs as much as the best spread, so only the pod that must be elsewhere is.
+    // The preference weighs as much as the best spread, so only the one pod that must be elsewhere is placed there.
     assert_eq!(halves(&fixture, web), [5, 1]);
     let by_node = fixture.deploy(spec_with("even", 4, json!({"prefer": {"provider": "home"}, "spread": spread_over(Domain::Node, 1, WhenUnsatisfiable::DoNotSchedule)})));
     assert_eq!(
@@ -294,7 +294,7 @@ fn single_pod_is_on_any_node_by_the_seed_although_one_is_the_emptiest() {
 }
 
 #[test]
-fn higher_priority_preempts_and_the_victim_says_why_it_waits() {
+fn higher_priority_preempts_and_the_victim_reports_why_it_is_pending() {
     let mut fixture = fixture(1, &[("a", 1)]);
     let batch = fixture.deploy(spec("batch", 4));
     let web = spec_with("web", 2, json!({"priority": 9}));

@@ -45,7 +45,7 @@ fn audit(fixture: &KubeFixture) {
 
 /// Checks that running containers of two nodes never use one volume, unless it was detached by
 /// force.
-fn no_volume_is_shared(fixture: &KubeFixture) {
+fn assert_no_shared_volume(fixture: &KubeFixture) {
     let mut users: BTreeMap<(WorkloadId, u32), EndpointId> = BTreeMap::new();
     for pod in fixture.kube.pods.values() {
         let alive = pod
@@ -78,10 +78,10 @@ fn disturb(fixture: &mut KubeFixture, draw: &mut SeededRng) -> bool {
         10 if machine.0 >= 3 => fixture.add(machine, zone, false),
         10 => fixture.add(machine, &format!("cp{}", machine.0), true),
         11 => {
-            fixture.kube.out_of_service(&mut fixture.env, machine);
+            fixture.kube.set_out_of_service(&mut fixture.env, machine);
             return true;
         }
-        // The end of a pause: it runs again without a boot.
+        // The end of a pause: the machine runs again without booting.
         _ => drop(fixture.env.dead.remove(&machine)),
     }
     false
@@ -93,7 +93,10 @@ fn random_faults_keep_counts_consistent_and_the_cluster_recovers() {
         let mut fixture = fixture(seed, &[("a", 3), ("b", 3)]);
         fixture.deploy(spec("web", 6));
         let data = spec("db", 3);
-        fixture.deploy(WorkloadSpec { data: true, ..data });
+        fixture.deploy(WorkloadSpec {
+            has_volume: true,
+            ..data
+        });
         let mut draw = Seed(seed).stream("chaos", "test");
         let mut forced = false;
         for _ in 0..60 {
@@ -103,13 +106,13 @@ fn random_faults_keep_counts_consistent_and_the_cluster_recovers() {
             let force = |note: &KubeNote| matches!(note, KubeNote::ForceDetached { .. });
             forced |= !fixture.times(force).is_empty();
             if !forced {
-                no_volume_is_shared(&fixture);
+                assert_no_shared_volume(&fixture);
             }
         }
         heal(&mut fixture);
         fixture.run(secs(1_500));
         audit(&fixture);
-        no_volume_is_shared(&fixture);
+        assert_no_shared_volume(&fixture);
         for workload in [WorkloadId(0), WorkloadId(1)] {
             let counts = fixture.kube.counts(workload);
             assert_eq!(counts.ready, counts.desired, "seed {seed} {counts:?}");

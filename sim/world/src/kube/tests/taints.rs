@@ -1,4 +1,4 @@
-//! NoExecute taints that a manifest gives to nodes with pods.
+//! Tests of NoExecute taints that a manifest adds to nodes with pods.
 
 use super::*;
 use quorate_placement::Toleration;
@@ -9,7 +9,7 @@ fn batch() -> Taint {
     Taint::new("batch", TaintEffect::NoExecute)
 }
 
-/// One worker with three workloads: one without a toleration, one with a toleration of a minute, and one for ever.
+/// One worker with three workloads, which tolerate the taint not at all, for a minute, and forever.
 fn three_workloads() -> (KubeFixture, [WorkloadId; 3]) {
     let mut fixture = fixture(1, &[("a", 1)]);
     let for_ever = Toleration::exists("batch", TaintEffect::NoExecute);
@@ -44,13 +44,13 @@ fn evicted(fixture: &KubeFixture, id: WorkloadId) -> Vec<Time> {
 #[test]
 fn taint_evicts_pods_at_once_or_after_their_seconds() {
     let (mut fixture, [none, minute, ever]) = three_workloads();
-    let begun = fixture.env.now();
+    let started = fixture.env.now();
     set_taints(&mut fixture, vec![batch()]);
     fixture.run(secs(30));
     set_taints(&mut fixture, vec![batch()]);
     fixture.run(secs(170));
-    assert_eq!(evicted(&fixture, none), [begun]);
-    assert_eq!(evicted(&fixture, minute)[0], begun + secs(60));
+    assert_eq!(evicted(&fixture, none), [started]);
+    assert_eq!(evicted(&fixture, minute)[0], started + secs(60));
     assert_eq!(
         evicted(&fixture, minute).len(),
         3,

@@ -1,4 +1,4 @@
-//! Ceph's placement groups and monitors.
+//! Tests of Ceph's placement groups and monitors.
 
 use super::*;
 use crate::ids::EndpointId;
@@ -9,11 +9,11 @@ fn ceph(replicas: u32, zones: &str) -> StorageFixture {
 }
 
 fn monitors(fixture: &StorageFixture) -> Vec<u16> {
-    fixture.copies(VolumeSystem::CephMonitors, Good)
+    fixture.replicas(VolumeSystem::CephMonitors, Good)
 }
 
 #[test]
-fn ceph_does_not_begin_without_three_nodes_for_its_monitors() {
+fn ceph_does_not_start_without_three_nodes_for_its_monitors() {
     let mut fixture = ceph(2, "ab");
     assert!(!fixture.is_writable() && fixture.view().unusable.is_some());
     fixture.join(3, 3, 'b', None);
@@ -22,10 +22,13 @@ fn ceph_does_not_begin_without_three_nodes_for_its_monitors() {
 }
 
 #[test]
-fn volume_takes_no_writes_while_a_group_is_below_min_size() {
+fn volume_is_not_writable_while_a_group_is_below_min_size() {
     let mut fixture = ceph(3, "abcabc");
     assert_eq!(monitors(&fixture), [1, 2, 3]);
-    assert_eq!(fixture.copies(VolumeSystem::Ceph, Good), [1, 2, 3, 4, 5, 6]);
+    assert_eq!(
+        fixture.replicas(VolumeSystem::Ceph, Good),
+        [1, 2, 3, 4, 5, 6]
+    );
     fixture.env.off.insert(EndpointId(5));
     assert_eq!(fixture.run(60), []);
     fixture.env.off.insert(EndpointId(6));
@@ -35,12 +38,12 @@ fn volume_takes_no_writes_while_a_group_is_below_min_size() {
         None,
         "the monitors have their quorum"
     );
-    // Ten minutes after they went down, the two are out.
+    // Ten minutes after they went down, the two OSDs are marked out.
     fixture.run(460);
     assert!(!fixture.is_writable());
     fixture.run(180);
     assert!(fixture.is_writable());
-    assert_eq!(fixture.copies(VolumeSystem::Ceph, Good), [1, 2, 3, 4]);
+    assert_eq!(fixture.replicas(VolumeSystem::Ceph, Good), [1, 2, 3, 4]);
 }
 
 #[test]
@@ -84,7 +87,7 @@ fn evacuated_node_gives_up_its_groups_and_its_monitor() {
             StorageNote::Recovered
         ]
     );
-    assert_eq!(fixture.copies(VolumeSystem::Ceph, Good), [1, 3, 4]);
+    assert_eq!(fixture.replicas(VolumeSystem::Ceph, Good), [1, 3, 4]);
     assert_eq!(fixture.destroy(2), []);
     assert_eq!(
         fixture.storage.forget(fixture.env.now, &id(2)),
@@ -94,14 +97,14 @@ fn evacuated_node_gives_up_its_groups_and_its_monitor() {
 }
 
 #[test]
-fn any_nodes_of_all_three_zones_have_all_copies_of_some_group() {
+fn one_node_from_each_zone_has_all_replicas_of_some_group() {
     let mut fixture = ceph(3, "abcabc");
     let lost = [4, 5, 6].map(|machine| fixture.destroy(machine).len());
     assert_eq!(lost, [0, 0, 1]);
 }
 
 #[test]
-fn ceph_that_has_not_begun_lets_a_machine_be_forgotten() {
+fn ceph_that_has_not_started_lets_a_machine_be_removed() {
     let mut fixture = ceph(2, "ab");
     fixture.destroy(1);
     assert_eq!(
@@ -111,7 +114,7 @@ fn ceph_that_has_not_begun_lets_a_machine_be_forgotten() {
 }
 
 #[test]
-fn monitor_returns_to_its_zone_only_when_it_is_told_to_after_a_rest() {
+fn monitor_returns_to_its_zone_only_on_request_after_a_cooldown() {
     let mut fixture = ceph(3, "abcb");
     let to_move = |fixture: &StorageFixture| fixture.view().details.monitor_to_move;
     fixture.env.off.insert(EndpointId(1));
@@ -144,11 +147,11 @@ fn worker_that_joins_a_degraded_ceph_gets_no_osd_until_rook_restarts() {
     fixture.run(60);
     fixture.join(5, 5, 'c', None);
     fixture.run(3_600);
-    assert_eq!(fixture.copies(VolumeSystem::Ceph, Good), [1, 2, 3]);
+    assert_eq!(fixture.replicas(VolumeSystem::Ceph, Good), [1, 2, 3]);
     assert_eq!(fixture.view().details.without_osd, [id(5)].into());
     fixture.storage.restart_rook().unwrap();
     fixture.run(200);
-    assert_eq!(fixture.copies(VolumeSystem::Ceph, Good), [1, 2, 3, 5]);
+    assert_eq!(fixture.replicas(VolumeSystem::Ceph, Good), [1, 2, 3, 5]);
     assert!(fixture.view().details.without_osd.is_empty());
 }
 

@@ -1,4 +1,4 @@
-//! Local volumes of the built-in provisioner.
+//! Tests of the built-in provisioner of local volumes.
 
 use super::*;
 
@@ -14,7 +14,7 @@ fn run(fixture: &mut StorageFixture, secs: u64) {
 
 #[test]
 fn only_new_claims_wait_for_a_lost_provisioner() {
-    let mut fixture = with_room(None, "ab", None);
+    let mut fixture = with_capacity(None, "ab", None);
     run(&mut fixture, 10);
     fixture.env.off.insert(EndpointId(8));
     run(&mut fixture, 10);
@@ -28,7 +28,7 @@ fn only_new_claims_wait_for_a_lost_provisioner() {
 
 #[test]
 fn lost_volume_does_not_mount_on_a_successor_until_its_claim_is_deleted() {
-    let mut fixture = with_room(None, "ab", None);
+    let mut fixture = with_capacity(None, "ab", None);
     fixture.destroy(1);
     fixture.join(3, 1, 'a', None);
     (fixture.claim.machine, fixture.claim.has_primary) = (Some(EndpointId(3)), true);

@@ -2,8 +2,8 @@
 
 use crate::ids::EndpointId;
 
-/// The most addresses in one answer. A DNS message of 512 bytes holds 28; the validation of the
-/// manifest refuses a name with more than this.
+/// The maximum number of addresses in one answer. A DNS message of 512 bytes holds 28; manifest validation rejects a
+/// host name with more addresses than this constant.
 pub const MAX_ADDRESSES: usize = 32;
 
 /// The addresses of a DNS answer, in the order of the zone.

@@ -30,28 +30,28 @@ fn probe(
     (trip, timeout): (Span, Span),
 ) -> (bool, Span) {
     let listens = env.listens(machine, MachineService::LoadBalancer);
-    let DnsProbe::LiveBackend { role } = probe else {
+    let DnsProbe::LiveBackend { listener } = probe else {
         return (listens, trip);
     };
     if env.is_frozen(machine, MachineService::LoadBalancer) {
         return (false, timeout);
     }
-    let is_live = listens && load_balancers.has_ready(machine, role);
+    let is_live = listens && load_balancers.has_ready(machine, listener);
     if !is_live || !env.is_degraded() {
         return (is_live, trip);
     }
     // The request has to reach a backend, although the load balancer's own checks only connect to it.
     let backend = load_balancers
-        .forward(machine, role)
+        .forward(machine, listener)
         .and_then(|it| it.pick(None));
     match backend.and_then(|it| env.https_request(machine, it)) {
-        Some(takes) if trip + takes <= timeout => (true, trip + takes),
+        Some(duration) if trip + duration <= timeout => (true, trip + duration),
         Some(_) | None => (false, timeout),
     }
 }
 
 impl CheckedAddress {
-    /// A higher rank counts at once, and a lower one after several readings. Returns whether the rank has changed.
+    /// A higher rank applies at once, a lower one after `threshold` readings. Returns whether the rank has changed.
     fn read_rank(&mut self, rank: Option<u8>, threshold: u8) -> bool {
         self.lower_ranks = if rank < self.rank {
             self.lower_ranks + 1
@@ -74,7 +74,7 @@ impl SimDns {
         Some((&set.settings, address))
     }
 
-    /// Begins a health check.
+    /// Starts a health check.
     pub(crate) fn check(
         &mut self,
         env: &mut impl TrafficEnv,
@@ -97,7 +97,7 @@ impl SimDns {
             PathEnd::Machine(at.machine),
         );
         let trip = trip.filter(|trip| *trip <= timeout);
-        let (ok, takes) = trip.map_or((false, timeout), |trip| {
+        let (ok, duration) = trip.map_or((false, timeout), |trip| {
             probe(
                 env,
                 load_balancers,
@@ -106,11 +106,11 @@ impl SimDns {
             )
         });
         if ok == address.healthy {
-            // It confirms the known state and only resets the count of contradicting results, so
-            // the time of the answer's way back does not matter.
+            // The result confirms the known state and only resets the count of contradicting results, so the time at
+            // which it arrives does not matter.
             address.streak = 0;
         } else {
-            env.after(takes, TrafficEvent::DnsChecked { address: at, ok });
+            env.after(duration, TrafficEvent::DnsChecked { address: at, ok });
         }
         if settings.reads_rank {
             let responds = trip.is_some()

@@ -8,9 +8,9 @@ use crate::traffic::env::TrafficEnv;
 pub(super) struct DnsPlanes {
     pub(super) control: bool,
     pub(super) data: bool,
-    /// Name servers are frozen: they accept queries and do not answer.
+    /// Whether the name servers are frozen: they accept queries but do not respond.
     frozen: bool,
-    /// Name servers that are down, and all.
+    /// The number of name servers that are down, and the total number.
     servers_down: (u16, u16),
 }
 
@@ -22,23 +22,23 @@ pub(super) const ALL_UP: DnsPlanes = DnsPlanes {
 };
 
 impl SimDns {
-    /// Freezes the name servers of a provider, or lets them run again.
-    pub(crate) fn set_frozen(&mut self, provider: u16, still: bool) {
+    /// Freezes or unfreezes the name servers of a provider.
+    pub(crate) fn set_frozen(&mut self, provider: u16, is_frozen: bool) {
         let planes = self.planes.entry(provider).or_insert(ALL_UP);
-        planes.frozen = still;
+        planes.frozen = is_frozen;
         planes.servers_down = ALL_UP.servers_down;
     }
 
-    /// Stops some name servers of a provider: `(stopped, all)`. They are back when its name servers
-    /// run again.
-    pub(crate) fn set_servers_down(&mut self, provider: u16, away: (u16, u16)) {
-        self.planes.entry(provider).or_insert(ALL_UP).servers_down = away;
+    /// Stops some name servers of a provider; `counts` is `(stopped, total)`. They are back after the next
+    /// `set_frozen`.
+    pub(crate) fn set_servers_down(&mut self, provider: u16, counts: (u16, u16)) {
+        self.planes.entry(provider).or_insert(ALL_UP).servers_down = counts;
     }
 
-    /// Whether the name server that is asked next is down.
-    pub(crate) fn is_next_server_down(&self, record: RecordId, turn: u16) -> bool {
+    /// Whether the name server that gets query number `query` is down.
+    pub(crate) fn is_next_server_down(&self, record: RecordId, query: u16) -> bool {
         let planes = self.planes.get(&self.provider(record)).unwrap_or(&ALL_UP);
-        turn % planes.servers_down.1 < planes.servers_down.0
+        query % planes.servers_down.1 < planes.servers_down.0
     }
 
     /// Whether the name servers of a record are frozen.
@@ -63,8 +63,8 @@ impl SimDns {
         if control && !had_control {
             for record in 0..self.records.len() {
                 let set = &mut self.records[record];
-                let held = set.publication == Publication::Held;
-                if held && set.settings.provider == provider {
+                let is_blocked = set.publication == Publication::Blocked;
+                if is_blocked && set.settings.provider == provider {
                     set.publication = Publication::None;
                     self.publish_later(env, RecordId::at(record));
                 }

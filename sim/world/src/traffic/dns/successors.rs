@@ -1,7 +1,7 @@
-//! Record sets that take the place of others, and when clients follow.
+//! Record sets that replace others, and when clients switch to them.
 //!
-//! Clients are told another name, or the registrar other name servers. Both take effect when
-//! resolvers forget what they knew: one TTL after the new record set exists.
+//! Either clients are given another host name, or the registrar is given other name servers. Both take effect when the
+//! resolvers' caches expire: one TTL after the new record set exists.
 
 use super::SimDns;
 use crate::ids::RecordId;
@@ -9,19 +9,19 @@ use crate::traffic::env::TrafficEnv;
 use quorate_manifest::time::Time;
 
 impl SimDns {
-    /// Clients of `old` will use `new`, if both lead to the same load balancer.
+    /// Makes the clients of `old` switch to `new`, if both lead to the same load balancer.
     pub(crate) fn replace(&mut self, env: &impl TrafficEnv, old: RecordId, new: RecordId) {
         let settings = |record: RecordId| self.records[usize::from(record)].settings;
         let (old_settings, new_settings) = (settings(old), settings(new));
         if old_settings.probe == new_settings.probe {
-            // A name that returns is no longer replaced itself, so there is never a circle.
+            // A record set that returns is no longer replaced itself, so there is never a cycle.
             self.successors.remove(&new);
             let from = env.now() + old_settings.ttl;
             self.successors.entry(old).or_insert((new, from));
         }
     }
 
-    /// The record set that resolvers ask for when clients want this one.
+    /// The record set that resolvers query in place of `record`.
     pub(crate) fn current_record(&self, record: RecordId, now: Time) -> RecordId {
         match self.successors.get(&record) {
             Some((next, from)) if *from <= now => self.current_record(*next, now),

@@ -1,4 +1,4 @@
-//! The way to a load balancer: the name, its addresses, and a connection to one of them.
+//! The stages before the load balancer: resolving the host name, and connecting to one of its addresses.
 
 use super::{JourneyStage, JourneyStep, PATH_POLL, RequestJourney, half};
 use crate::ids::{EndpointId, RecordId};
@@ -11,7 +11,7 @@ use crate::traffic::resolver::{AnswerId, LookupResult};
 use crate::traffic::stats::RequestError;
 use quorate_manifest::time::Span;
 
-/// The addresses that a client with this answer may try.
+/// The addresses that a client with this DNS answer may try.
 #[inline(always)]
 pub(super) fn addresses<'a>(
     answer: AnswerId,
@@ -24,7 +24,7 @@ pub(super) fn addresses<'a>(
     }
 }
 
-/// Whether clients race IPv6 against IPv4 for this name.
+/// Whether clients race IPv6 against IPv4 for this host name.
 #[inline(always)]
 pub(super) fn races(settings: &PopulationSettings, front_end: &FrontEnd, record: RecordId) -> bool {
     settings.happy_eyeballs != HappyEyeballs::Off && front_end.dns.is_dual_stack(record)
@@ -37,24 +37,24 @@ impl RequestJourney {
         front_end: &mut FrontEnd,
         env: &mut G,
         ahead: Span,
-        silences: u8,
+        timeouts: u8,
     ) -> JourneyStep {
-        let (answer, takes) = match settings.target {
+        let (answer, delay) = match settings.target {
             ClientTarget::LoadBalancer(_) => (AnswerId::default(), Span::ZERO),
             ClientTarget::Name(record) => {
                 let resolver = (settings.resolvers, self.resolver);
                 let resolvers = &mut front_end.resolvers;
-                match resolvers.look_up(env, &front_end.dns, resolver, record, silences) {
-                    LookupResult::Answer(answer, takes) => {
+                match resolvers.look_up(env, &front_end.dns, resolver, record, timeouts) {
+                    LookupResult::Answer(answer, delay) => {
                         self.dual_stack = races(settings, front_end, record);
-                        (answer, takes)
+                        (answer, delay)
                     }
                     LookupResult::Retry(after) => {
-                        let silences = silences + 1;
-                        self.stage = JourneyStage::Resolve { silences };
+                        let timeouts = timeouts + 1;
+                        self.stage = JourneyStage::Resolve { timeouts };
                         return JourneyStep::Wait(after);
                     }
-                    LookupResult::Held => return JourneyStep::Wait(PATH_POLL),
+                    LookupResult::Queued => return JourneyStep::Wait(PATH_POLL),
                     LookupResult::Failed => return JourneyStep::Done(Err(RequestError::Dns)),
                 }
             }
@@ -64,21 +64,21 @@ impl RequestJourney {
             return JourneyStep::Done(Err(RequestError::Dns));
         }
         self.attempt = 0;
-        self.attempt_started = env.now() + ahead + takes;
+        self.attempt_started = env.now() + ahead + delay;
         self.stage = JourneyStage::Connect;
-        JourneyStep::On(takes)
+        JourneyStep::Continue(delay)
     }
 
-    /// Name servers and resolvers permute addresses: each lookup has its own order, a shuffle by Fisher and Yates.
-    /// This finds the address at one place of it, by undoing the swaps that led there.
+    /// The address at one index of the request's address order, found by undoing swaps. Name servers and resolvers
+    /// permute addresses, so each lookup has its own order: a Fisher-Yates shuffle.
     #[inline(always)]
-    pub(super) fn in_order(&self, machines: &[EndpointId], place: usize) -> EndpointId {
-        let swapped_with = |place: usize| {
-            let later = (machines.len() - place) as u64;
-            place + draw(self.seed, ORDER + 1 + place as u64, later) as usize
+    pub(super) fn address_at(&self, machines: &[EndpointId], index: usize) -> EndpointId {
+        let swapped_with = |index: usize| {
+            let later = (machines.len() - index) as u64;
+            index + draw(self.seed, ORDER + 1 + index as u64, later) as usize
         };
-        let mut from = swapped_with(place);
-        for earlier in (0..place).rev() {
+        let mut from = swapped_with(index);
+        for earlier in (0..index).rev() {
             if from == swapped_with(earlier) {
                 from = earlier;
             }
@@ -86,12 +86,12 @@ impl RequestJourney {
         machines[from]
     }
 
-    /// The address of an attempt, and whether it only has a head start in a race.
+    /// The address of the current attempt, and whether the attempt is only the head start of a race.
     #[inline]
-    fn attempted(&self, machines: &[EndpointId]) -> (EndpointId, bool) {
+    fn attempt_address(&self, machines: &[EndpointId]) -> (EndpointId, bool) {
         let attempt = usize::from(self.attempt);
-        // IPv6 and IPv4 in turn, each family in an order of its own.
-        let (place, head_start) = match (self.dual_stack, attempt % 2) {
+        // IPv6 and IPv4 alternate, each family in its own order.
+        let (index, head_start) = match (self.dual_stack, attempt % 2) {
             (false, _) => (attempt, false),
             (true, 1) => (attempt / 2, false),
             (true, _) => {
@@ -99,7 +99,7 @@ impl RequestJourney {
                 ((attempt / 2 + shift) % machines.len(), true)
             }
         };
-        (self.in_order(machines, place), head_start)
+        (self.address_at(machines, index), head_start)
     }
 
     pub(super) fn connect<G: TrafficEnv>(
@@ -110,7 +110,7 @@ impl RequestJourney {
         ahead: Span,
     ) -> JourneyStep {
         let machines = addresses(self.answer, settings, front_end);
-        let ((machine, head_start), count) = (self.attempted(machines), machines.len());
+        let ((machine, head_start), count) = (self.attempt_address(machines), machines.len());
         let timeout = settings.connect_timeout.unwrap_or(Span(u64::MAX));
         let mut limit = timeout.min(self.os.gives_up_after());
         if let (true, HappyEyeballs::DualStack { delay }) = (head_start, settings.happy_eyeballs) {
@@ -131,11 +131,11 @@ impl RequestJourney {
         self.load_balancer = machine;
         self.client_trip = trip;
         self.dials = 0;
-        let forward = front_end.load_balancers.forward(machine, settings.role);
+        let forward = front_end.load_balancers.forward(machine, settings.listener);
         match forward.and_then(|forward| forward.pick(None)) {
             Some(backend) => {
                 self.dial_to(backend, env.now() + ahead + trip);
-                JourneyStep::On(trip)
+                JourneyStep::Continue(trip)
             }
             None => self.fail_after(trip + half(trip), RequestError::NoBackend),
         }
@@ -146,15 +146,15 @@ impl RequestJourney {
         env: &G,
         addresses: usize,
         ahead: Span,
-        takes: Span,
+        delay: Span,
         cause: RequestError,
     ) -> JourneyStep {
         self.attempt += 1;
         let families = if self.dual_stack { 2 } else { 1 };
         if usize::from(self.attempt) == addresses * families {
-            return self.fail_after(takes, cause);
+            return self.fail_after(delay, cause);
         }
-        self.attempt_started = env.now() + ahead + takes;
-        JourneyStep::On(takes)
+        self.attempt_started = env.now() + ahead + delay;
+        JourneyStep::Continue(delay)
     }
 }

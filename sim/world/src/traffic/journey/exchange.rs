@@ -1,7 +1,6 @@
-//! The part of a request after the connection to the load balancer: backend, request, answer.
+//! The stages after the connection to the load balancer: backend, request, response.
 //!
-//! Lost packets of established connections are sent again, as in TCP. Must not know names, nor how
-//! a client connects.
+//! Lost packets of established connections are retransmitted, as in TCP. Must not know DNS, nor how a client connects.
 
 use super::{JourneyStage, JourneyStep, PATH_POLL, RequestJourney, half};
 use crate::net::CallBytes;
@@ -18,9 +17,8 @@ use quorate_manifest::time::Span;
 /// The state of an established connection, from the client to the backend.
 enum ConnectionHealth {
     Open,
-    /// No packets arrive; the connection ends after this time, or `None`: not before the client
-    /// gives up.
-    Silent(Option<Span>),
+    /// No packets arrive. The connection closes after this time, or with `None` not before the client gives up.
+    Stalled(Option<Span>),
     Reset,
 }
 
@@ -32,13 +30,13 @@ const RETRANSMIT: Span = Span::from_ms(200);
 /// that is shorter.
 const TURN_AROUND: Span = Span::from_secs(1);
 
-fn resend_after(sent_again: u8) -> Span {
-    Span(RETRANSMIT.0 << sent_again.min(9))
+fn resend_after(resends: u8) -> Span {
+    Span(RETRANSMIT.0 << resends.min(9))
 }
 
 /// The time of the next retransmission; `None` if the connection ends before that (`limit`).
-fn resend_within(sent_again: u8, limit: Option<Span>) -> Option<Span> {
-    let next = resend_after(sent_again);
+fn resend_within(resends: u8, limit: Option<Span>) -> Option<Span> {
+    let next = resend_after(resends);
     let Some(limit) = limit else {
         return Some(next);
     };
@@ -48,7 +46,6 @@ fn resend_within(sent_again: u8, limit: Option<Span>) -> Option<Span> {
 }
 
 impl RequestJourney {
-    /// The state of an established connection.
     fn connection_health<G: TrafficEnv>(
         &mut self,
         settings: &PopulationSettings,
@@ -58,26 +55,26 @@ impl RequestJourney {
         let load_balancer = PathEnd::Machine(self.load_balancer);
         let Some(client_trip) = env.round_trip(PathEnd::Client(settings.site), load_balancer)
         else {
-            return ConnectionHealth::Silent(None);
+            return ConnectionHealth::Stalled(None);
         };
         if !env.listens(self.load_balancer, MachineService::LoadBalancer) {
             return ConnectionHealth::Reset;
         }
         let forward = front_end
             .load_balancers
-            .forward(self.load_balancer, settings.role);
+            .forward(self.load_balancer, settings.listener);
         let Some(options) = forward.map(|forward| forward.settings) else {
             return ConnectionHealth::Reset;
         };
         let Some(backend_trip) = env.round_trip(load_balancer, PathEnd::Machine(self.backend))
         else {
-            return ConnectionHealth::Silent(options.user_timeout);
+            return ConnectionHealth::Stalled(options.user_timeout);
         };
         if self.is_lost || !env.listens(self.backend, options.service) {
             return ConnectionHealth::Reset;
         }
         if env.is_frozen(self.load_balancer, MachineService::LoadBalancer) {
-            return ConnectionHealth::Silent(None);
+            return ConnectionHealth::Stalled(None);
         }
         self.client_trip = client_trip;
         self.backend_trip = backend_trip;
@@ -94,18 +91,18 @@ impl RequestJourney {
         match self.connection_health(settings, front_end, env) {
             ConnectionHealth::Open => {
                 self.stage = JourneyStage::Travel;
-                JourneyStep::On(Span::ZERO)
+                JourneyStep::Continue(Span::ZERO)
             }
-            ConnectionHealth::Silent(_) => {
-                self.stage = JourneyStage::Serve { sent_again: 1 };
+            ConnectionHealth::Stalled(_) => {
+                self.stage = JourneyStage::Serve { resends: 1 };
                 JourneyStep::Wait(resend_after(0))
             }
             // No server has received the request, so a new connection may send it.
             ConnectionHealth::Reset => {
                 self.is_lost = false;
                 self.is_reused = false;
-                self.stage = JourneyStage::Resolve { silences: 0 };
-                JourneyStep::On(Span::ZERO)
+                self.stage = JourneyStage::Resolve { timeouts: 0 };
+                JourneyStep::Continue(Span::ZERO)
             }
         }
     }
@@ -131,7 +128,7 @@ impl RequestJourney {
         }
         let forward = front_end
             .load_balancers
-            .forward(self.load_balancer, settings.role);
+            .forward(self.load_balancer, settings.listener);
         let Some(forward) = forward else {
             return self.fail_after(half(self.client_trip), RequestError::NoBackend);
         };
@@ -149,7 +146,7 @@ impl RequestJourney {
                 (self.backend_trip, self.pod_trip) = (trip, to_pod);
                 self.env_version = front_end.version;
                 self.stage = JourneyStage::Travel;
-                return JourneyStep::On(trip + to_pod);
+                return JourneyStep::Continue(trip + to_pod);
             }
             Some((trip, _)) => (trip, true),
             None if left > Span::ZERO => {
@@ -170,7 +167,7 @@ impl RequestJourney {
         if options.redispatch && forward.has_other(self.backend) {
             let other = forward.pick(Some(self.backend));
             self.dial_to(other.expect("another backend is up"), then);
-            return JourneyStep::On(takes);
+            return JourneyStep::Continue(takes);
         }
         let pause = if refused {
             TURN_AROUND.min(options.connect_timeout)
@@ -191,16 +188,16 @@ impl RequestJourney {
         }
     }
 
-    /// Whether it begins with a handshake of TLS.
+    /// Whether the request starts with a TLS handshake.
     #[inline(always)]
-    fn shakes_hands(&self, settings: &PopulationSettings) -> bool {
+    fn needs_tls_handshake(&self, settings: &PopulationSettings) -> bool {
         settings.tls && !self.is_reused
     }
 
-    /// From its connection until the backend has it. The slow start of its response is counted here, too.
+    /// The time from connecting until the backend has the request. It includes the slow start of the response.
     #[inline(always)]
     pub(super) fn time_to_backend(&self, settings: &PopulationSettings) -> Span {
-        let handshake = if self.shakes_hands(settings) {
+        let handshake = if self.needs_tls_handshake(settings) {
             self.trip() + self.pod_trip
         } else {
             Span::ZERO
@@ -220,7 +217,7 @@ impl RequestJourney {
     ) -> Option<Span> {
         let request = self.as_served(settings);
         let through = (settings.site, self.load_balancer, self.backend);
-        let handshake = if self.shakes_hands(settings) {
+        let handshake = if self.needs_tls_handshake(settings) {
             env.loss_delay(request, through, CallBytes::TLS_HANDSHAKE)?
         } else {
             Span::ZERO
@@ -233,7 +230,8 @@ impl RequestJourney {
         settings: &PopulationSettings,
         env: &mut G,
     ) -> JourneyStep {
-        if self.shakes_hands(settings) && !env.is_certified(self.as_served(settings), self.backend)
+        if self.needs_tls_handshake(settings)
+            && !env.is_certified(self.as_served(settings), self.backend)
         {
             return self.fail_after(self.trip(), RequestError::Certificate);
         }
@@ -241,13 +239,13 @@ impl RequestJourney {
             self.stage = JourneyStage::Waiting;
             return JourneyStep::Park;
         };
-        self.stage = JourneyStage::Serve { sent_again: 0 };
+        self.stage = JourneyStage::Serve { resends: 0 };
         let takes = self.time_to_backend(settings) + delay;
         match settings.kind {
-            // The state of the cluster at the arrival decides.
+            // The state of the cluster when the request arrives decides the result.
             RequestKind::ApiWrite => JourneyStep::Wait(takes),
             RequestKind::Ingress if settings.queued => JourneyStep::Wait(takes),
-            RequestKind::ApiRead | RequestKind::Ingress => JourneyStep::On(takes),
+            RequestKind::ApiRead | RequestKind::Ingress => JourneyStep::Continue(takes),
         }
     }
 
@@ -257,18 +255,18 @@ impl RequestJourney {
         front_end: &mut FrontEnd,
         env: &mut G,
         ahead: Span,
-        sent_again: u8,
+        resends: u8,
     ) -> JourneyStep {
         if ahead == Span::ZERO && self.needs_path_check(front_end) {
             match self.connection_health(settings, front_end, env) {
                 ConnectionHealth::Open => {}
                 _ if self.was_overtaken(front_end) => return self.connect_again(),
-                ConnectionHealth::Silent(limit) => {
-                    let Some(next) = resend_within(sent_again, limit) else {
+                ConnectionHealth::Stalled(limit) => {
+                    let Some(next) = resend_within(resends, limit) else {
                         return self.fail_after(half(self.client_trip), RequestError::Reset);
                     };
-                    let sent_again = sent_again.saturating_add(1);
-                    self.stage = JourneyStage::Serve { sent_again };
+                    let resends = resends.saturating_add(1);
+                    self.stage = JourneyStage::Serve { resends };
                     return JourneyStep::Wait(next);
                 }
                 ConnectionHealth::Reset => {
@@ -285,12 +283,12 @@ impl RequestJourney {
                 return JourneyStep::Park;
             }
         };
-        self.stage = JourneyStage::Return { ok, sent_again: 0 };
+        self.stage = JourneyStage::Return { ok, resends: 0 };
         JourneyStep::Wait(takes + half(self.trip()))
     }
 
-    /// Whether only a change of the world can keep its next step from being its success, and no other request waits
-    /// for its connection.
+    /// Whether the request's next step is its success unless the world changes, and no other request waits for its
+    /// connection.
     #[inline]
     pub(crate) fn will_succeed(&self, front_end: &FrontEnd) -> bool {
         matches!(self.stage, JourneyStage::Return { ok: true, .. })
@@ -302,7 +300,7 @@ impl RequestJourney {
         front_end.polling || self.is_lost || self.env_version != front_end.version
     }
 
-    /// Whether it has run ahead of a change that came before its connection. It never had that connection then.
+    /// Whether the request ran ahead of a change that preceded its connection, so that it never had that connection.
     fn was_overtaken(&self, front_end: &FrontEnd) -> bool {
         !self.is_reused
             && self.env_version != front_end.version
@@ -312,7 +310,7 @@ impl RequestJourney {
     fn connect_again(&mut self) -> JourneyStep {
         self.is_lost = false;
         self.stage = JourneyStage::Connect;
-        JourneyStep::On(Span::ZERO)
+        JourneyStep::Continue(Span::ZERO)
     }
 
     pub(super) fn receive<G: TrafficEnv>(
@@ -321,18 +319,18 @@ impl RequestJourney {
         front_end: &mut FrontEnd,
         env: &mut G,
         ok: bool,
-        sent_again: u8,
+        resends: u8,
     ) -> JourneyStep {
         if self.needs_path_check(front_end) {
             match self.connection_health(settings, front_end, env) {
                 ConnectionHealth::Open => {}
                 _ if self.was_overtaken(front_end) => return self.connect_again(),
-                ConnectionHealth::Silent(limit) => {
-                    let Some(next) = resend_within(sent_again, limit) else {
+                ConnectionHealth::Stalled(limit) => {
+                    let Some(next) = resend_within(resends, limit) else {
                         return self.fail_after(half(self.client_trip), RequestError::Reset);
                     };
-                    let sent_again = sent_again.saturating_add(1);
-                    self.stage = JourneyStage::Return { ok, sent_again };
+                    let resends = resends.saturating_add(1);
+                    self.stage = JourneyStage::Return { ok, resends };
                     return JourneyStep::Wait(next);
                 }
                 ConnectionHealth::Reset => {

@@ -1,47 +1,46 @@
-//! How long successful requests take, kept apart for parts of a run.
+//! The latencies of successful requests, recorded separately for each part of a run.
 //!
-//! Histograms with two significant digits: a percentile is exact to 1 %. Must not know what a part is.
+//! Histograms have two significant digits, so a percentile is accurate to 1 %. Must not know what a part is.
 
 use hdrhistogram::Histogram;
 use quorate_manifest::time::Time;
 
-/// The longest time that a histogram tells apart, in microseconds: an hour.
+/// The highest latency that a histogram can record, in microseconds: an hour.
 const LONGEST_US: u64 = 3_600_000_000;
 
-/// No latencies yet, in microseconds.
-fn no_latencies() -> Histogram<u64> {
+fn empty_histogram() -> Histogram<u64> {
     let empty = Histogram::new_with_bounds(1, LONGEST_US, 2);
     empty.expect("1 us to 1 h in two digits are valid bounds")
 }
 
 fn sum<'a>(parts: impl Iterator<Item = &'a Histogram<u64>>) -> Histogram<u64> {
-    let mut sum = no_latencies();
+    let mut sum = empty_histogram();
     for part in parts {
         sum.add(part).expect("all histograms have the same bounds");
     }
     sum
 }
 
-/// Latencies by part of the run: each part begins where the one before ends.
+/// Latencies by part of the run. Each part starts where the previous one ends.
 #[derive(Debug, Clone, Default)]
 pub(super) struct LatencyParts {
-    /// Those before the first part, if there are any.
+    /// The latencies before the first part, if there are any.
     before: Option<Histogram<u64>>,
     parts: Vec<(Time, Histogram<u64>)>,
 }
 
 impl LatencyParts {
-    /// A new part begins. Parts begin in order.
+    /// Starts a new part. Parts must start in chronological order.
     pub(super) fn begin(&mut self, at: Time) {
-        self.parts.push((at, no_latencies()));
+        self.parts.push((at, empty_histogram()));
     }
 
-    /// Counts a request that began at `start`.
+    /// Records the latency of a request that started at `start`.
     #[inline(always)]
     pub(super) fn record(&mut self, start: Time, took_us: u64) {
         let part = match self.parts.iter_mut().rfind(|(from, _)| *from <= start) {
             Some((_, part)) => part,
-            None => self.before.get_or_insert_with(no_latencies),
+            None => self.before.get_or_insert_with(empty_histogram),
         };
         part.saturating_record(took_us);
     }
@@ -52,7 +51,7 @@ impl LatencyParts {
         sum(self.before.iter().chain(parts))
     }
 
-    /// The latencies of all parts that begin in `[from, to)`.
+    /// The latencies of all parts that start in `[from, to)`.
     pub(super) fn between(&self, from: Time, to: Time) -> Histogram<u64> {
         let parts = self.parts.iter().filter(|(at, _)| (from..to).contains(at));
         sum(parts.map(|(_, part)| part))

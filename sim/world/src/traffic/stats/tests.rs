@@ -1,4 +1,4 @@
-//! Outages and recoveries, from requests that succeed and fail.
+//! Tests of how outages and recoveries are derived from successful and failed requests.
 
 use super::*;
 
@@ -16,7 +16,7 @@ fn failed(start_ms: u64, end_ms: u64, os: ClientOs) -> FailedRequest {
 }
 
 #[test]
-fn outages_group_failures_by_calm_time() {
+fn outages_group_failures_by_their_gaps() {
     let mut stats = RequestStats::default();
     for (start, end) in [(9_000, 9_100), (1_000, 10_000), (20_000, 21_000)] {
         stats.fail(failed(start, end, ClientOs::Linux));
@@ -52,7 +52,7 @@ fn last_failure_after_counts_the_chosen_clients_only() {
 }
 
 #[test]
-fn latencies_belong_to_the_part_in_which_requests_began() {
+fn latencies_belong_to_the_part_in_which_requests_started() {
     let mut stats = RequestStats::default();
     stats.succeed(at(500), at(600));
     stats.begin_part(at(1_000));
@@ -67,7 +67,7 @@ fn latencies_belong_to_the_part_in_which_requests_began() {
 }
 
 #[test]
-fn succeed_reports_recovery_after_a_calm_time() {
+fn succeed_reports_recovery_after_a_period_without_failures() {
     let mut stats = RequestStats::default();
     stats.mark(at(1_000));
     assert_eq!(

@@ -1,5 +1,4 @@
-//! Load balancers: detection, redispatch, reconfiguration, and a comparison with a measured
-//! cluster.
+//! Tests of load balancers: detection, redispatch, reconfiguration, and a comparison with a measured cluster.
 
 use super::fixture::*;
 use crate::ids::{EndpointId, ListenerId};
@@ -29,8 +28,8 @@ fn haproxy_default() -> ForwardSettings {
     }
 }
 
-/// The same, tuned: `inter 500ms fastinter 200ms`, `timeout connect 300ms`,
-/// `timeout check 500ms`, `retries 3`, `/readyz?exclude=etcd`.
+/// The tuned settings of that cluster: `inter 500ms fastinter 200ms`, `timeout connect 300ms`, `timeout check 500ms`,
+/// `retries 3`, `/readyz?exclude=etcd`.
 fn haproxy_tuned() -> ForwardSettings {
     ForwardSettings {
         probe: HealthProbe::ReadyWithoutEtcd,
@@ -44,10 +43,9 @@ fn haproxy_tuned() -> ForwardSettings {
     }
 }
 
-/// The measurement: a write every 0.1 s through each of two load balancers, over a new TLS
-/// connection with a timeout of 1.5 s, while the leader's machine loses power. Returns the end of
-/// the last failure.
-fn clean_after_power_loss(seed: u64, forward: ForwardSettings, leads: bool) -> Span {
+/// Repeats the measurement: a write every 0.1 s through each of two load balancers, over a new TLS connection with a
+/// timeout of 1.5 s, while a control plane machine loses power. Returns the time until the last failure ends.
+fn recovery_after_power_loss(seed: u64, forward: ForwardSettings, is_leader: bool) -> Span {
     let mut lab = TrafficFixture::new(seed, forward, record(60));
     let probes = [1, 2].map(EndpointId).map(|load_balancer| {
         lab.clients(PopulationSettings {
@@ -64,9 +62,9 @@ fn clean_after_power_loss(seed: u64, forward: ForwardSettings, leads: bool) -> S
     lab.run(secs(10) + rng.between(Span::ZERO, secs(1)));
     let fault = lab.now();
     lab.power_off(EndpointId(11));
-    if leads {
-        // The first of two followers' election time-outs, of 10 to 19 ticks of 100 ms, of which a
-        // part of a tick has passed.
+    if is_leader {
+        // The earlier of two followers' election timeouts, which are 10 to 19 ticks of 100 ms, minus the part of a tick
+        // that has already passed.
         let ticks = (10 + rng.below(10)).min(10 + rng.below(10));
         let noticed = fault + ms(ticks * 100 - rng.below(100));
         lab.env.election = Some(SimElection {
@@ -87,8 +85,8 @@ fn clean_after_power_loss(seed: u64, forward: ForwardSettings, leads: bool) -> S
         .expect("requests fail when a machine is lost")
 }
 
-fn median_ms(forward: ForwardSettings, leads: bool) -> u64 {
-    let runs = (0..101).map(|seed| clean_after_power_loss(seed, forward, leads));
+fn median_ms(forward: ForwardSettings, is_leader: bool) -> u64 {
+    let runs = (0..101).map(|seed| recovery_after_power_loss(seed, forward, is_leader));
     let mut clean: Vec<_> = runs.map(|span| span.as_ms()).collect();
     clean.sort_unstable();
     clean[clean.len() / 2]
@@ -148,8 +146,8 @@ fn without_a_leader_only_checks_that_leave_etcd_out_keep_their_backends() {
     }
 }
 
-/// The number of failed requests of clients with a long timeout, if a backend refuses or is silent.
-fn lose_backend(settings: ForwardSettings, silent: bool) -> (u64, u64) {
+/// Returns the failed requests and the highest latency in ms, if a backend refuses connections or is unreachable.
+fn lose_backend(settings: ForwardSettings, is_unreachable: bool) -> (u64, u64) {
     let mut lab = TrafficFixture::new(2, settings, record(60));
     let clients = lab.clients(PopulationSettings {
         kind: RequestKind::ApiRead,
@@ -157,7 +155,7 @@ fn lose_backend(settings: ForwardSettings, silent: bool) -> (u64, u64) {
         ..PopulationSettings::default()
     });
     lab.run(secs(5) + ms(1));
-    if silent {
+    if is_unreachable {
         for load_balancer in BALANCERS {
             lab.env.cut.insert((
                 PathEnd::Machine(load_balancer),
@@ -191,7 +189,7 @@ fn redispatch_retries_a_lost_backend_at_another() {
         redispatch: false,
         ..haproxy_default()
     };
-    // Three refused attempts with a second between them.
+    // Three refused attempts, a second apart.
     let (failed, _) = lose_backend(without, false);
     assert!(
         failed > 0,
@@ -200,7 +198,7 @@ fn redispatch_retries_a_lost_backend_at_another() {
 }
 
 #[test]
-fn a_backend_that_leaves_the_configuration_loses_no_request() {
+fn removed_backend_loses_no_request() {
     let mut lab = TrafficFixture::new(3, haproxy_default(), record(60));
     let clients = lab.clients(PopulationSettings {
         kind: RequestKind::ApiWrite,
@@ -219,7 +217,7 @@ fn a_backend_that_leaves_the_configuration_loses_no_request() {
     lab.run(secs(5));
     let stats = lab.traffic.stats(clients);
     assert_eq!(stats.failed(), 0);
-    assert!(stats.begun > 4_000 && stats.begun - stats.ok < 20);
+    assert!(stats.started > 4_000 && stats.started - stats.ok < 20);
     let after = &lab.env.served_by[removed..];
     assert!(
         after.contains(&EndpointId(14)),
@@ -268,7 +266,7 @@ fn a_backend_marked_down_closes_its_connections() {
 }
 
 #[test]
-fn restarted_load_balancer_holds_its_backends_for_up_until_a_check() {
+fn restarted_load_balancer_considers_its_backends_up_until_a_check() {
     let mut lab = TrafficFixture::new(5, haproxy_default(), record(60));
     lab.run(secs(5));
     for machine in BACKENDS {
@@ -289,7 +287,7 @@ fn restarted_load_balancer_holds_its_backends_for_up_until_a_check() {
 
 #[test]
 fn changed_checks_find_what_the_same_checks_find_from_the_start() {
-    // The way to a backend and back takes 2 ms.
+    // The round trip to a backend takes 2 ms.
     let patient = haproxy_tuned();
     let connecting = ForwardSettings {
         check_connect_timeout: ms(1),
@@ -299,7 +297,7 @@ fn changed_checks_find_what_the_same_checks_find_from_the_start() {
         check_timeout: ms(1),
         ..patient
     };
-    // `timeout check` begins with the connection, and then a check that only connects is over.
+    // `timeout check` starts once the connection is open, when a check that only connects is already over.
     let only_connecting = ForwardSettings {
         probe: HealthProbe::Connect,
         ..reading
@@ -323,7 +321,7 @@ fn changed_checks_find_what_the_same_checks_find_from_the_start() {
 }
 
 #[test]
-fn service_errors_reach_the_client_and_silence_ends_in_a_timeout() {
+fn service_errors_reach_the_client_and_a_missing_response_times_out() {
     let mut lab = TrafficFixture::ingress(6);
     let reads = lab.clients(PopulationSettings::default());
     let writes = lab.clients(PopulationSettings {
@@ -408,7 +406,7 @@ fn prefer_with_etcd_avoids_api_servers_without_etcd() {
         (clean.expect("some were under way"), asked.len())
     };
     let (clean, asked) = clean_after(true, &[EndpointId(12)]);
-    // Two checks without an answer, and the timeout of clients that began before the second.
+    // Two checks without a response, and the timeout of the requests that started before the second check.
     assert!(clean < secs(3) && asked == 2, "{clean}, {asked}");
     let (clean, asked) = clean_after(false, &[EndpointId(12)]);
     assert!(clean > secs(29) && asked == 3, "{clean}, {asked}");
@@ -425,7 +423,7 @@ fn a_server_that_refuses_is_tried_again_after_a_pause() {
         ..haproxy_default()
     };
     let mut lab = TrafficFixture::new(8, settings, record(60));
-    // Until all are fully up: then the checks of ten seconds mark none of them down.
+    // Wait until all backends are fully up, so that ten seconds of failed checks mark none of them down.
     lab.run(secs(60));
     for machine in BACKENDS {
         lab.env.stopped.insert((machine, MachineService::Api));
@@ -441,15 +439,15 @@ fn a_server_that_refuses_is_tried_again_after_a_pause() {
     let unreachable = stats.failed_by_cause[RequestError::BackendUnreachable as usize];
     assert!(unreachable > 10 && unreachable == stats.failed());
     for failed in &stats.failures {
-        // Three attempts with a second between them, and their round trips.
+        // Three attempts a second apart, and their round trips.
         let took_ms = failed.end.since(failed.start).as_ms();
         assert!((2_000..2_030).contains(&took_ms), "{took_ms}");
     }
 }
 
 #[test]
-fn a_kept_connection_to_a_backend_marked_down_is_opened_anew() {
-    let silenced = |shutdown_sessions, user_timeout| {
+fn keep_alive_connection_to_a_backend_marked_down_is_reopened() {
+    let cut_backend = |shutdown_sessions, user_timeout| {
         let settings = ForwardSettings {
             shutdown_sessions,
             user_timeout,
@@ -477,11 +475,11 @@ fn a_kept_connection_to_a_backend_marked_down_is_opened_anew() {
         let clean = stats.last_failure_after(fault, lab.now(), None);
         (clean.expect("some were under way"), took.max())
     };
-    let (closed, _) = silenced(true, None);
+    let (closed, _) = cut_backend(true, None);
     assert!(closed < secs(2), "{closed}");
-    let (kept, longest) = silenced(false, None);
+    let (kept, longest) = cut_backend(false, None);
     assert!(kept > secs(30) && longest > Some(secs(20)), "{kept}");
-    let (_, longest) = silenced(false, Some(secs(10)));
+    let (_, longest) = cut_backend(false, Some(secs(10)));
     assert!(
         longest >= Some(secs(10)) && longest < Some(ms(10_100)),
         "{longest:?}"
@@ -508,7 +506,7 @@ fn a_client_beyond_a_partition_does_not_hear_that_its_connection_was_closed() {
     let stats = lab.traffic.stats(clients);
     let failed = |cause: RequestError| stats.failed_by_cause[cause as usize];
     assert!(failed(RequestError::Timeout) > 0);
-    // The others had no connection yet.
+    // The other requests had no connection yet.
     let unconnected = failed(RequestError::ConnectTimeout);
     assert_eq!(failed(RequestError::Timeout) + unconnected, stats.failed());
 }

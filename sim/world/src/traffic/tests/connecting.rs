@@ -1,12 +1,16 @@
-//! Clients whose addresses are dead or refuse connections.
+//! Tests of clients whose target addresses are dead or refuse connections.
 
 use super::fixture::*;
 use crate::ids::EndpointId;
 use crate::traffic::*;
 use quorate_manifest::time::Span;
 
-/// One client with this operating system that sends one request at a time to load balancer 1.
-fn one(os: ClientOs, connect_timeout: Option<Span>, target: ClientTarget) -> PopulationSettings {
+/// One client with this operating system that sends one request at a time to `target`.
+fn single_client(
+    os: ClientOs,
+    connect_timeout: Option<Span>,
+    target: ClientTarget,
+) -> PopulationSettings {
     PopulationSettings {
         target,
         interval: secs(1_000),
@@ -32,7 +36,11 @@ fn blackholed_address_costs_the_connect_timeout_of_the_system() {
         for (timeout, expected_ms) in [(None, error_ms), (Some(secs(3)), 3_000)] {
             let mut lab = TrafficFixture::ingress(1);
             lab.power_off(EndpointId(1));
-            let clients = lab.clients(one(os, timeout, ClientTarget::LoadBalancer(EndpointId(1))));
+            let clients = lab.clients(single_client(
+                os,
+                timeout,
+                ClientTarget::LoadBalancer(EndpointId(1)),
+            ));
             lab.run(secs(1_500));
             let failures = &lab.traffic.stats(clients).failures;
             let [failed] = failures[..] else {
@@ -90,7 +98,7 @@ fn one_of_three_connections_tries_the_dead_address_first() {
 }
 
 #[test]
-fn only_living_address_is_first_second_or_third_equally_often() {
+fn only_working_address_is_first_second_or_third_equally_often() {
     for dead in [[1, 2], [1, 3], [2, 3]] {
         let mut lab = TrafficFixture::ingress(4);
         for machine in dead {
@@ -118,7 +126,7 @@ fn only_living_address_is_first_second_or_third_equally_often() {
 fn reopened_path_is_used_at_the_next_retransmission() {
     let mut lab = TrafficFixture::ingress(5);
     lab.power_off(EndpointId(1));
-    let clients = lab.clients(one(
+    let clients = lab.clients(single_client(
         ClientOs::LinuxOld,
         None,
         ClientTarget::LoadBalancer(EndpointId(1)),
@@ -210,7 +218,7 @@ fn short_cut_costs_retransmissions_and_a_lost_machine_the_request() {
 }
 
 #[test]
-fn kept_connections_wait_for_a_dead_load_balancer_until_timeout() {
+fn keep_alive_connections_wait_for_a_dead_load_balancer_until_timeout() {
     let mut lab = TrafficFixture::ingress(8);
     let clients = lab.clients(PopulationSettings {
         interval: ms(10),
@@ -282,7 +290,7 @@ fn lost_backend_takes_no_request_that_has_not_reached_the_load_balancer() {
     lab.power_off(BACKENDS[0]);
     lab.power_on(BACKENDS[0]);
     lab.run(secs(1));
-    // One request a millisecond, and every third one goes there.
+    // There is one request per millisecond, and every third one goes to the lost backend.
     let connected = (takes_ms - 2 * CLIENT_MS) / 3;
     let failed = lab.traffic.stats(clients).failed();
     assert!(failed.abs_diff(connected) <= 1, "{failed}, {connected}");

@@ -1,4 +1,4 @@
-//! DNS failover, resolver caches and provider outages.
+//! Tests of DNS failover, resolver caches and provider outages.
 
 use super::fixture::*;
 use crate::ids::{EndpointId, ListenerId, RecordId};
@@ -10,7 +10,7 @@ fn forward() -> ForwardSettings {
     ForwardSettings::of(LbKind::Ingress, &BackendCheck::default())
 }
 
-/// Clients whose request timeout is as long as the timeout of one address.
+/// Clients that time out before they can try a second address.
 fn impatient(interval_ms: u64) -> PopulationSettings {
     PopulationSettings {
         interval: ms(interval_ms),
@@ -48,7 +48,7 @@ fn dns_failover_takes_detection_plus_remaining_ttl_plus_connect_timeout() {
                 .last_failure_after(fault, lab.now(), None)
                 .expect("requests fail"),
         );
-        // After the address has left, caches with it expire uniformly over the TTL.
+        // After the address is removed, the cached answers that contain it expire uniformly over the TTL.
         let late = stats.failures.iter().filter(|f| f.start > left[0]);
         per_resolver_ms.extend(late.map(|f| f.start.since(left[0]).as_ms()));
         assert_eq!(
@@ -86,7 +86,7 @@ fn dns_failover_of_one_resolver_takes_about_a_minute() {
             resolvers: 1,
             ..impatient(200)
         });
-        // All phases of check and cache relative to the fault.
+        // Cover all phases of the check and of the cache relative to the fault.
         lab.run(secs(100) + ms(seed * 1_313 % 60_000));
         let fault = lab.now();
         lab.power_off(EndpointId(1));
@@ -107,7 +107,7 @@ fn live_backend_probe_detects_failed_backends() {
         (DnsProbe::Handshake, 0),
         (
             DnsProbe::LiveBackend {
-                role: ListenerId(0),
+                listener: ListenerId(0),
             },
             1,
         ),
@@ -215,7 +215,7 @@ fn all_addresses_are_published_when_all_are_unhealthy() {
     }
     lab.run(secs(60));
     assert_eq!(lab.traffic.published(RecordId(0)), BALANCERS);
-    let said = lab.noted(|n| {
+    let notes = lab.noted(|n| {
         matches!(
             n,
             TrafficNote::AllAddressesUnhealthy {
@@ -223,13 +223,13 @@ fn all_addresses_are_published_when_all_are_unhealthy() {
             }
         )
     });
-    assert_eq!(said.len(), 1);
+    assert_eq!(notes.len(), 1);
     lab.power_on(EndpointId(3));
     lab.run(secs(60));
     assert_eq!(lab.traffic.published(RecordId(0)), [3].map(EndpointId));
 }
 
-/// The provider's name servers fall silent at 100 s; returns the population's number.
+/// Takes the provider's name servers down at 100 s. Returns the population's number and the time of the fault.
 fn dns_outage(lab: &mut TrafficFixture, settings: PopulationSettings) -> (u16, Time) {
     let clients = lab.clients(settings);
     lab.run(secs(100));
@@ -315,8 +315,7 @@ fn some_resolvers_extend_the_ttl() {
     lab.run(secs(120));
     lab.power_off(EndpointId(1));
     lab.run(secs(30 + 60 + 120));
-    // Only resolvers that extend the TTL still have the dead address, and one client in three uses
-    // it.
+    // Only resolvers that extend the TTL still have the dead address, and one client in three uses it.
     let (ok, all) = {
         let end = lab.now();
         let until = Time(end.0 - secs(5).0);
@@ -330,8 +329,8 @@ fn some_resolvers_extend_the_ttl() {
 
 #[test]
 fn ttl_floor_keeps_a_short_lived_answer() {
-    // (minimum TTL, when a cache with a TTL of 2 s has dropped the dead address)
-    for (floor_secs, hurts_long) in [(0, false), (600, true)] {
+    // (minimum TTL, whether requests still fail after a cache with a TTL of 2 s has dropped the dead address)
+    for (floor_secs, fails_longer) in [(0, false), (600, true)] {
         let mut lab = TrafficFixture::new(9, forward(), record(2));
         lab.traffic.add_resolvers(ResolverSettings {
             ttl_floor: secs(floor_secs),
@@ -352,14 +351,14 @@ fn ttl_floor_keeps_a_short_lived_answer() {
         let clean = clean.expect("requests fail");
         assert_eq!(
             clean > secs(32 + 2 + 3),
-            hurts_long,
+            fails_longer,
             "floor {floor_secs} s: {clean}"
         );
     }
 }
 
 #[test]
-fn a_lookup_asks_silent_name_servers_several_times() {
+fn lookup_queries_unresponsive_name_servers_several_times() {
     let mut lab = TrafficFixture::new(10, forward(), record(60));
     lab.traffic.set_dns_planes(&mut lab.env, 0, true, false);
     let clients = lab.clients(PopulationSettings {
@@ -375,7 +374,7 @@ fn a_lookup_asks_silent_name_servers_several_times() {
         secs(6),
         "three queries of 2 s"
     );
-    // The second lookup's last query is answered.
+    // The second lookup's last query gets a response.
     lab.run(secs(23));
     lab.traffic.set_dns_planes(&mut lab.env, 0, true, true);
     lab.run(secs(10));

@@ -1,18 +1,18 @@
-//! How many events a request needs, and that the same seed gives the same run.
+//! Tests of how many events a request needs, and that the same seed gives the same run.
 
 use super::fixture::*;
 use crate::ids::EndpointId;
 use crate::traffic::*;
 use quorate_manifest::time::Span;
 
-/// Events of one population over this many seconds, without health checks.
-fn events(settings: Option<PopulationSettings>, span: Span, watchful: bool) -> (u64, u64) {
+/// Runs at most one population for `span`. Returns the numbers of all events and of started requests.
+fn events(settings: Option<PopulationSettings>, span: Span, polling: bool) -> (u64, u64) {
     let mut lab = TrafficFixture::ingress(1);
-    lab.traffic.set_polling(&mut lab.env, watchful);
+    lab.traffic.set_polling(&mut lab.env, polling);
     let clients = settings.map(|settings| lab.clients(settings));
     lab.run(span);
-    let begun = clients.map_or(0, |clients| lab.traffic.stats(clients).begun);
-    (lab.env.queue.scheduled(), begun)
+    let started = clients.map_or(0, |clients| lab.traffic.stats(clients).started);
+    (lab.env.queue.scheduled(), started)
 }
 
 #[test]
@@ -28,24 +28,24 @@ fn a_healthy_request_costs_two_events_and_a_write_three() {
             kind,
             ..PopulationSettings::default()
         };
-        let (all, begun) = events(Some(settings), span, true);
-        // The event by which the environment answers a write is not counted.
-        let own = all - checks - served_events * begun;
-        let each = own as f64 / begun as f64;
-        assert!(begun > 9_000 && each <= most, "{kind:?}: {each} events");
+        let (all, started) = events(Some(settings), span, true);
+        // The event with which the environment responds to a write is not counted.
+        let own = all - checks - served_events * started;
+        let each = own as f64 / started as f64;
+        assert!(started > 9_000 && each <= most, "{kind:?}: {each} events");
     }
 }
 
 #[test]
-fn an_answer_costs_no_event_without_polling() {
+fn response_costs_no_event_without_polling() {
     let (checks, _) = events(None, secs(200), false);
-    let (all, begun) = events(Some(PopulationSettings::default()), secs(200), false);
-    let each = (all - checks) as f64 / begun as f64;
-    assert!(begun > 9_000 && each <= 1.1, "{each} events");
+    let (all, started) = events(Some(PopulationSettings::default()), secs(200), false);
+    let each = (all - checks) as f64 / started as f64;
+    assert!(started > 9_000 && each <= 1.1, "{each} events");
 }
 
 #[test]
-fn answers_without_events_succeed_and_fail_like_the_others() {
+fn responses_without_events_succeed_and_fail_like_the_others() {
     for seed in 1..=5 {
         let (_, failures, ok) = notes_and_failures(seed, false);
         assert!(!failures.is_empty());
@@ -57,17 +57,17 @@ fn answers_without_events_succeed_and_fail_like_the_others() {
 
 #[test]
 fn checks_cost_no_events_without_polling() {
-    let (watchful, _) = events(None, secs(100), true);
-    let (restful, _) = events(None, secs(100), false);
+    let (polling, _) = events(None, secs(100), true);
+    let (paused, _) = events(None, secs(100), false);
     let dns_checks = 3 * 10;
-    assert!(watchful > 9 * 2 * 100, "{watchful}");
-    assert!(restful < dns_checks + 9 * 4 + 10, "{restful}");
+    assert!(polling > 9 * 2 * 100, "{polling}");
+    assert!(paused < dns_checks + 9 * 4 + 10, "{paused}");
 }
 
 /// Notes and failures of a run with faults.
-fn notes_and_failures(seed: u64, watchful: bool) -> (Vec<String>, Vec<FailedRequest>, u64) {
+fn notes_and_failures(seed: u64, polling: bool) -> (Vec<String>, Vec<FailedRequest>, u64) {
     let mut lab = TrafficFixture::ingress(seed);
-    lab.traffic.set_polling(&mut lab.env, watchful);
+    lab.traffic.set_polling(&mut lab.env, polling);
     let clients = lab.clients(PopulationSettings {
         os_mix: vec![
             (ClientOs::Linux, 2),
@@ -101,10 +101,10 @@ fn same_seed_gives_the_same_traffic_run() {
 }
 
 #[test]
-fn resting_checks_find_the_same_at_the_same_instants() {
+fn paused_checks_detect_the_same_changes_at_the_same_times() {
     for change in ["BackendDown", "BackendUp"] {
-        let changes = |watchful| -> Vec<String> {
-            let notes = notes_and_failures(9, watchful).0.into_iter();
+        let changes = |polling| -> Vec<String> {
+            let notes = notes_and_failures(9, polling).0.into_iter();
             notes.filter(|note| note.contains(change)).collect()
         };
         let found = changes(false);

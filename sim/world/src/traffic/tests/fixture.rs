@@ -6,9 +6,9 @@ use crate::traffic::*;
 use quorate_manifest::time::{Span, Time};
 use std::collections::BTreeSet;
 
-/// From a client to a machine, one way.
+/// The one-way latency from a client to a machine.
 pub(super) const CLIENT_MS: u64 = 2;
-/// Between machines, one way.
+/// The one-way latency between machines.
 pub(super) const HOST_MS: u64 = 1;
 /// The service time of a read; a write takes twice that.
 pub(super) const SERVE_MS: u64 = 5;
@@ -19,7 +19,7 @@ pub(super) enum FixtureEvent {
     Served(RequestId),
 }
 
-/// When etcd loses its leader, notices that, and has a new one.
+/// The times at which etcd loses its leader, notices the loss, and elects a new leader.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct SimElection {
     pub(super) lost: Time,
@@ -34,7 +34,7 @@ pub(super) struct TestTrafficEnv {
     pub(super) off: BTreeSet<EndpointId>,
     pub(super) stopped: BTreeSet<(EndpointId, MachineService)>,
     pub(super) unready: BTreeSet<EndpointId>,
-    /// API servers whose own member of etcd is dead.
+    /// API servers whose local etcd member is dead.
     pub(super) without_etcd: BTreeSet<EndpointId>,
     pub(super) election: Option<SimElection>,
     pub(super) fails: bool,
@@ -54,7 +54,7 @@ impl TestTrafficEnv {
         let now = self.queue.now();
         let takes = Span::from_ms(2 * SERVE_MS);
         let at = match self.election {
-            // The write was forwarded to the lost leader, which never answers.
+            // The write was forwarded to the lost leader, which never responds.
             Some(e) if now >= e.lost && now < e.noticed => return ServeResult::Later,
             Some(e) if now >= e.noticed && now < e.elected => e.elected + takes,
             Some(_) | None => now + takes,
@@ -104,7 +104,7 @@ impl TrafficEnv for TestTrafficEnv {
         } else if (leaderless || self.without_etcd.contains(&machine))
             && probe == HealthProbe::Ready
         {
-            HealthResponse::Silent
+            HealthResponse::Pending
         } else {
             HealthResponse::Ready
         }
@@ -146,7 +146,7 @@ pub(super) const BALANCERS: [EndpointId; 3] = [EndpointId(1), EndpointId(2), End
 /// The backends of the fixture.
 pub(super) const BACKENDS: [EndpointId; 3] = [EndpointId(11), EndpointId(12), EndpointId(13)];
 
-/// A record set with the usual check.
+/// A record set with the default health check.
 pub(super) fn record(ttl_secs: u64) -> RecordSettings {
     RecordSettings {
         provider: 0,
@@ -154,7 +154,7 @@ pub(super) fn record(ttl_secs: u64) -> RecordSettings {
         check: Some(quorate_manifest::manifest::DnsCheck::default()),
         reads_rank: false,
         probe: DnsProbe::LiveBackend {
-            role: ListenerId(0),
+            listener: ListenerId(0),
         },
         publish_delay: Span::ZERO,
         dual_stack: false,
@@ -170,7 +170,7 @@ pub(super) fn resolvers() -> ResolverSettings {
 }
 
 impl TrafficFixture {
-    /// Three load balancers with one name, and three backends.
+    /// Three load balancers with one host name, and three backends.
     pub(super) fn new(seed: u64, forward: ForwardSettings, record: RecordSettings) -> Self {
         let mut lab = Self {
             traffic: SimTraffic::new(quorate_model::random::Seed(seed)),
@@ -187,7 +187,7 @@ impl TrafficFixture {
         lab
     }
 
-    /// The usual fixture for workloads.
+    /// The default fixture for workloads.
     pub(super) fn ingress(seed: u64) -> Self {
         let check = quorate_manifest::manifest::BackendCheck::default();
         let kind = quorate_manifest::manifest::LbKind::Ingress;
@@ -227,10 +227,10 @@ impl TrafficFixture {
         self.traffic.changed(&mut self.env);
     }
 
-    pub(super) fn noted(&self, wanted: impl Fn(&TrafficNote) -> bool) -> Vec<Time> {
+    pub(super) fn noted(&self, predicate: impl Fn(&TrafficNote) -> bool) -> Vec<Time> {
         let notes = self.env.notes.iter();
         notes
-            .filter(|(_, n)| wanted(n))
+            .filter(|(_, n)| predicate(n))
             .map(|(at, _)| *at)
             .collect()
     }

@@ -1,11 +1,11 @@
-//! Clients that send failed requests again.
+//! Tests of clients that retry failed requests.
 
 use super::fixture::*;
 use crate::traffic::*;
 use quorate_manifest::time::Time;
 
 /// One request in each interval, with two retries.
-fn persistent(interval: u64) -> PopulationSettings {
+fn retrying(interval: u64) -> PopulationSettings {
     PopulationSettings {
         interval: secs(interval),
         arrivals: Arrivals::Regular,
@@ -21,16 +21,16 @@ fn persistent(interval: u64) -> PopulationSettings {
 #[test]
 fn failed_request_is_sent_again_and_counted_once() {
     let mut lab = TrafficFixture::ingress(1);
-    let clients = lab.clients(persistent(1));
+    let clients = lab.clients(retrying(1));
     lab.env.fails = true;
     lab.run(ms(5_600));
     let stats = lab.traffic.stats(clients);
-    assert_eq!((stats.begun, stats.ok, stats.failed()), (5, 0, 5));
+    assert_eq!((stats.started, stats.ok, stats.failed()), (5, 0, 5));
     assert_eq!(lab.env.served_by.len(), 3 * 5, "each attempt is load");
     lab.env.fails = false;
     lab.run(secs(5));
     let stats = lab.traffic.stats(clients);
-    assert_eq!((stats.begun, stats.ok, stats.failed()), (10, 5, 5));
+    assert_eq!((stats.started, stats.ok, stats.failed()), (10, 5, 5));
     assert_eq!(lab.env.served_by.len(), 3 * 5 + 5);
     assert_eq!(lab.traffic.open_requests(), 0);
 }
@@ -38,7 +38,7 @@ fn failed_request_is_sent_again_and_counted_once() {
 #[test]
 fn each_attempt_has_the_whole_timeout() {
     let mut lab = TrafficFixture::ingress(1);
-    let clients = lab.clients(persistent(100));
+    let clients = lab.clients(retrying(100));
     for balancer in BALANCERS {
         lab.power_off(balancer);
     }
@@ -56,7 +56,7 @@ fn each_attempt_has_the_whole_timeout() {
 #[test]
 fn retry_succeeds_once_the_cause_is_gone() {
     let mut lab = TrafficFixture::ingress(1);
-    let mut settings = persistent(100);
+    let mut settings = retrying(100);
     settings.retries.backoff = secs(1);
     let clients = lab.clients(settings);
     lab.env.fails = true;

@@ -1,8 +1,8 @@
-//! Requests that begin ahead of the clock, against those that go through their stages.
+//! Tests that compare requests computed ahead of the clock with requests that go through their stages.
 
 use super::ClientSite;
 use crate::fault::Fault;
-use crate::traffic::stats::CALM;
+use crate::traffic::stats::RECOVERY_PERIOD;
 use crate::traffic::{PopulationSettings, RequestError, RequestStats};
 use crate::world::SimWorld;
 use crate::world::shared::mesh::tests::built;
@@ -17,7 +17,7 @@ const TIMEOUT: Span = Span::from_secs(10);
 /// A request takes longer only if its load balancer has waited in vain for a backend.
 const DELAYED_US: u64 = 300_000;
 
-/// A working cluster whose shop has had so many requests a second for a while.
+/// A working cluster whose shop has been receiving `rate` requests per second for a while.
 fn shop(rate: u64) -> SimWorld {
     let mut world = built();
     world.run_until(world.now() + Span::from_secs(600), SimWorld::nodes_ready);
@@ -42,13 +42,13 @@ fn shop(rate: u64) -> SimWorld {
     world
 }
 
-fn begin(world: &mut SimWorld, fault: &Value) -> crate::world::AppliedFault {
+fn start_fault(world: &mut SimWorld, fault: &Value) -> crate::world::AppliedFault {
     let fault: Fault = serde_json::from_value(fault.clone()).expect("a fault");
-    let applied = world.begin_fault(&fault, &mut Seed(1).stream("fault", "target"));
+    let applied = world.start_fault(&fault, &mut Seed(1).stream("fault", "target"));
     applied.expect("it has a target")
 }
 
-/// Runs the world, and works out again after each event all requests that have not begun. Returns how many that were.
+/// Runs the world, and after each event recomputes all requests that have not started. Returns their total number.
 fn run_checked(world: &mut SimWorld, seconds: u64) -> usize {
     let (until, mut checked) = (world.now() + Span::from_secs(seconds), 0);
     while world.now() < until {
@@ -58,7 +58,7 @@ fn run_checked(world: &mut SimWorld, seconds: u64) -> usize {
     checked
 }
 
-/// The results after all requests have ended.
+/// The results after all requests have finished.
 fn results(mut world: SimWorld) -> RequestStats {
     world.stop_population(0);
     world.run(world.now() + TIMEOUT);
@@ -67,7 +67,7 @@ fn results(mut world: SimWorld) -> RequestStats {
 }
 
 #[test]
-fn every_change_of_a_way_takes_requests_back() {
+fn every_change_of_a_path_rolls_requests_back() {
     let worker = json!({"role": "worker", "pick": "one"});
     let balancer = json!({"pool": "lb-aws"});
     let faults = [
@@ -78,21 +78,21 @@ fn every_change_of_a_way_takes_requests_back() {
         json!({"do": "process.kill", "process": "haproxy", "where": balancer}),
         json!({"do": "process.pause", "process": "haproxy", "where": balancer}),
     ];
-    let calm = shop(100);
+    let healthy = shop(100);
     for fault in &faults {
-        let mut world = calm.clone();
-        let applied = begin(&mut world, fault);
+        let mut world = healthy.clone();
+        let applied = start_fault(&mut world, fault);
         let during = run_checked(&mut world, 60);
         world.end_fault(applied);
         assert!(during + run_checked(&mut world, 90) > 1_000, "{fault}");
     }
     // A node that has missed new pods learns of them when it renews its lease.
-    let mut world = calm.clone();
+    let mut world = healthy.clone();
     let sides = [
         json!({"role": "control-plane"}),
         json!({"pool": "workers-aws"}),
     ];
-    let applied = begin(
+    let applied = start_fault(
         &mut world,
         &json!({"do": "net.partition", "between": sides}),
     );
@@ -101,7 +101,7 @@ fn every_change_of_a_way_takes_requests_back() {
     world.end_fault(applied);
     assert!(run_checked(&mut world, 30) > 1_000);
     // Pods come and go, and machines are replaced, without a fault.
-    let mut world = calm;
+    let mut world = healthy;
     assert!(world.scale("web", 2));
     assert!(run_checked(&mut world, 30) > 1_000);
     let mut manifest = Manifest::clone(&world.manifest);
@@ -115,8 +115,8 @@ fn every_change_of_a_way_takes_requests_back() {
 }
 
 #[test]
-fn clear_ways_give_the_results_of_the_stages_with_fewer_events() {
-    let play = |polls: bool| {
+fn fast_path_gives_the_results_of_the_stages_with_fewer_events() {
+    let simulate = |polls: bool| {
         let mut world = shop(400);
         let arrivals = |world: &SimWorld| {
             world
@@ -129,16 +129,16 @@ fn clear_ways_give_the_results_of_the_stages_with_fewer_events() {
         let before = arrivals(&world);
         world.run(world.now() + Span::from_secs(60));
         let events = arrivals(&world) - before;
-        begin(
+        start_fault(
             &mut world,
             &json!({"do": "node.kill", "where": {"pool": "lb-aws"}}),
         );
         (events, results(world))
     };
-    let ((few, ahead), (many, staged)) = (play(false), play(true));
+    let ((few, ahead), (many, staged)) = (simulate(false), simulate(true));
     assert!(few * 10 < many, "{few} and {many} events");
-    assert_eq!(ahead.begun, staged.begun);
-    assert_eq!(ahead.begun, ahead.ok + ahead.failed());
+    assert_eq!(ahead.started, staged.started);
+    assert_eq!(ahead.started, ahead.ok + ahead.failed());
     let in_each_second =
         |stats: &RequestStats| Vec::from_iter(stats.seconds.iter().map(|it| it.ok + it.failed));
     assert_eq!(in_each_second(&ahead), in_each_second(&staged));
@@ -150,7 +150,7 @@ fn clear_ways_give_the_results_of_the_stages_with_fewer_events() {
             "{quantile}: {ahead} and {staged} us"
         );
     }
-    // Those under way when their load balancer dies.
+    // The requests in flight when their load balancer dies fail.
     assert!(staged.failed() >= 5, "{}", staged.failed());
     assert!(
         ahead.failed().abs_diff(staged.failed()) * 2 <= staged.failed(),
@@ -170,7 +170,7 @@ fn clear_ways_give_the_results_of_the_stages_with_fewer_events() {
 fn requests_meet_a_dead_pod_as_often_as_in_their_stages() {
     let delayed = |polls: bool| {
         let mut world = shop(400);
-        begin(
+        start_fault(
             &mut world,
             &json!({"do": "node.kill", "where": {"role": "worker", "pick": "one"}}),
         );
@@ -187,7 +187,7 @@ fn requests_meet_a_dead_pod_as_often_as_in_their_stages() {
 }
 
 #[test]
-fn all_clients_get_their_share_of_a_backend_in_trouble() {
+fn all_clients_get_their_share_of_a_failing_backend() {
     let delayed = |polls: bool| {
         let mut world = shop(400);
         let few = PopulationSettings {
@@ -195,7 +195,7 @@ fn all_clients_get_their_share_of_a_backend_in_trouble() {
             ..world.traffic().population(0).clone()
         };
         let few = world.add_population("few", "web/https", few).unwrap();
-        // The checks of backends are too slow to notice anything.
+        // Make the backend checks too slow to notice anything.
         let mut manifest = Manifest::clone(&world.manifest);
         for balancer in &mut manifest.spec.load_balancers {
             balancer.health_check.fall = 200;
@@ -206,13 +206,13 @@ fn all_clients_get_their_share_of_a_backend_in_trouble() {
             json!({"role": "load-balancer"}),
             json!({"role": "worker", "pick": "one"}),
         ];
-        begin(
+        start_fault(
             &mut world,
             &json!({"do": "net.partition", "between": sides}),
         );
         world.with_traffic(|traffic, env| traffic.set_polling(env, polls));
-        // Requests stay in their stages until the last failure is long ago.
-        world.run(world.now() + TIMEOUT + CALM + Span::from_secs(5));
+        // Requests avoid the fast path until enough time has passed since the last failure.
+        world.run(world.now() + TIMEOUT + RECOVERY_PERIOD + Span::from_secs(5));
         world.start_population(few);
         world.run(world.now() + Span::from_secs(30));
         [0, few].map(|population| {

@@ -1,4 +1,4 @@
-//! What the cluster's adapter needs of the rest of the world.
+//! The interface through which the cluster adapter uses the rest of the world.
 
 use crate::etcd::SimEtcd;
 use crate::ids::EndpointId;
@@ -15,57 +15,57 @@ use quorate_node::NodeStep;
 use quorate_reconcile::engine::Mode;
 use std::sync::Arc;
 
-/// All that the adapter can read and do. Each operation takes effect at once.
+/// Everything that the adapter can read and do. Each operation takes effect at once.
 pub(in crate::world) trait ClusterEnv {
     /// The true state of the world.
     fn world(&self) -> WorldView<'_>;
     /// The queue, the network and the machines.
     fn shared(&self) -> &SharedState;
-    /// The same, to set timers and to change machines.
+    /// Mutable access to the shared state, to set timers and to change machines.
     fn shared_mut(&mut self) -> &mut SharedState;
     /// The orchestrator.
     fn driver(&self) -> &SimDriver;
-    /// What was measured.
+    /// The measurements so far.
     fn monitor(&self) -> &WorldMonitor;
     /// Checks the invariants of a change.
     fn observer(&mut self) -> Observer<'_>;
-    /// Runs `what` on etcd; `None` if there is none yet.
+    /// Runs `what` on etcd. Returns `None` if there is no etcd cluster yet.
     fn with_etcd<T>(
         &mut self,
         what: impl FnOnce(&mut SimEtcd, &mut WorldEtcdEnv<'_>) -> T,
     ) -> Option<T>;
-    /// Replaces the cluster of etcd.
+    /// Replaces the etcd cluster.
     fn set_etcd(&mut self, etcd: Option<SimEtcd>);
-    /// Begins a step on a node: see `SimNode::begin`.
+    /// Starts a step on a node: see `SimNode::start_step`.
     fn begin_step(&mut self, endpoint: EndpointId, call: u64, locks: bool, step: NodeStep);
-    /// Gives a node these taints, and ends its drain. `is_worker`: the storage may use it.
+    /// Gives a node these taints, and ends its drain. If `is_worker` is set, the storage system may use the node.
     fn label_node(&mut self, endpoint: EndpointId, taints: Vec<Taint>, is_worker: bool);
-    /// Lets the control plane node `signer` issue the serving certificate of a kubelet. False if it has requested none.
+    /// Lets the control plane node `signer` issue a kubelet's serving certificate. False if none was requested.
     fn approve_kubelet(&mut self, endpoint: EndpointId, signer: EndpointId) -> bool;
     /// Deletes a node.
     fn remove_node(&mut self, endpoint: EndpointId);
-    /// Begins the drain of a node. With `taints`, the pods that tolerate them stay.
+    /// Starts to drain a node. With `taints`, the pods that tolerate them stay.
     fn drain(&mut self, endpoint: EndpointId, taints: Option<Vec<quorate_placement::Taint>>);
-    /// Lets a node take pods again.
+    /// Makes a node schedulable again.
     fn uncordon(&mut self, endpoint: EndpointId);
-    /// Notes that a machine has a resource, if its node has the mark of that.
+    /// Records that a machine has a resource, if its node has the resource's marker file.
     fn note_if_installed(&mut self, endpoint: EndpointId, resource: &Arc<Resource>);
-    /// Notes that it has it no more.
+    /// Records that a machine no longer has a resource.
     fn unmark_installed(&mut self, machine: &ResourceId, id: &ResourceId);
     /// Destroys a machine with its disk.
     fn destroy(&mut self, machine: &ResourceId);
     /// Installs replicated storage.
     fn install_storage(&mut self, pool: StoragePool);
-    /// The storage and all objects are gone with their cluster.
+    /// Discards the storage and all objects, because their cluster is gone.
     fn forget_cluster(&mut self);
-    /// Answers a call about a machine of the storage.
+    /// Handles a call about a storage node.
     fn call_storage(&mut self, call: &Call) -> CallResult;
-    /// An API server has stopped or started.
+    /// Reports that an API server has stopped or started.
     fn paths_changed(&mut self);
-    /// The writes under way get no answer from a former cluster.
+    /// Fails the writes in progress, which get no response from a former cluster.
     fn fail_writes(&mut self);
     /// Stops the orchestrator.
     fn pause_orchestrator(&mut self);
-    /// Starts it again.
+    /// Restarts the orchestrator.
     fn resume_orchestrator(&mut self, mode: Mode);
 }

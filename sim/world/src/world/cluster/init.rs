@@ -1,4 +1,4 @@
-//! A member of etcd starts without data: a cluster is created, for the first time or after a former one is gone.
+//! Creates a cluster when an etcd member starts without data, for the first time or after a former cluster is gone.
 //!
 //! Must not know why a former cluster is gone.
 
@@ -10,7 +10,7 @@ use quorate_model::etcd_version::etcd_version;
 use quorate_model::random::{Seed, mix};
 use quorate_model::resource::Kind;
 
-/// The cluster of an init that has not ended gives way. Any other one with data left stays, and the run fails.
+/// Creates a cluster, replacing that of an unfinished init. Any other cluster with data stays, and the run fails.
 pub(in crate::world) fn found_cluster(
     env: &mut impl ClusterEnv,
     endpoint: EndpointId,
@@ -18,10 +18,10 @@ pub(in crate::world) fn found_cluster(
     election_ms: u32,
 ) {
     if env.world().etcd_data_exists() {
-        return env.observer().second_cluster_starts(endpoint);
+        return env.observer().report_second_cluster(endpoint);
     }
     if env.world().etcd.is_some() {
-        end_etcd(env);
+        remove_etcd(env);
         for endpoint in env.shared().endpoints() {
             if env.shared().machine(endpoint).is_some() {
                 env.remove_node(endpoint);
@@ -36,7 +36,7 @@ pub(in crate::world) fn found_cluster(
     place_first_member(env, options, endpoint);
 }
 
-/// Makes a new cluster of etcd with one member, whose pod is about to start.
+/// Creates a new etcd cluster with one member, whose pod is about to start.
 pub(super) fn place_first_member(
     env: &mut impl ClusterEnv,
     options: EtcdOptions,
@@ -48,8 +48,8 @@ pub(super) fn place_first_member(
     env.set_etcd(Some(etcd));
 }
 
-/// Removes the former cluster of etcd; its events become void.
-pub(super) fn end_etcd(env: &mut impl ClusterEnv) {
+/// Removes the former etcd cluster. Its pending events are ignored.
+pub(super) fn remove_etcd(env: &mut impl ClusterEnv) {
     env.set_etcd(None);
     env.shared_mut().reset_members();
     env.fail_writes();

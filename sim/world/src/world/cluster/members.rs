@@ -1,4 +1,4 @@
-//! Changes of etcd's membership: the orchestrator and kubeadm request them, etcd decides.
+//! Changes of etcd's membership: the orchestrator and kubeadm request them, and etcd decides.
 
 use super::rules::{EngineRules, api_error};
 use super::{ClusterEnv, SimCluster};
@@ -7,7 +7,7 @@ use crate::etcd::{
     SimEtcd,
 };
 use crate::ids::EndpointId;
-use crate::world::api_servers::is_near;
+use crate::world::api_servers::pods_reach;
 use crate::world::events::WorldEvent;
 use crate::world::view::WorldView;
 use quorate_manifest::time::Span;
@@ -16,14 +16,14 @@ use quorate_model::etcd_version::etcd_version;
 use quorate_model::resource::ResourceId;
 use quorate_node_model::Work;
 
-/// The token of kubeadm's requests. It sees in the list of members what has become of them.
+/// The token of kubeadm's requests. kubeadm learns their outcome from the member list.
 const KUBEADM: u64 = u64::MAX;
 
-/// When the kubelet ends an API server that has no etcd: kubeadm's liveness probe may fail eight times, every 10 s.
+/// The time until the kubelet stops an API server without etcd: eight failures of kubeadm's 10 s liveness probe.
 const LIVENESS_FAILS: Span = Span::from_secs(80);
 
 impl SimCluster {
-    /// Removes a machine's member before it joins, if that has no vote.
+    /// Removes a machine's member before the machine joins, if that member is a learner.
     pub(super) fn remove_voteless(
         &mut self,
         env: &mut impl ClusterEnv,
@@ -54,7 +54,7 @@ impl SimCluster {
         let endpoint = env.shared().machine_of(member);
         let etcd = env.world().etcd.expect("it has members");
         match verb {
-            // kubeadm has done it.
+            // kubeadm has already promoted the member.
             Verb::Promote if etcd.config().voters.contains(member) => {
                 self.reply(env, number, Ok(Reply::Done));
             }
@@ -77,9 +77,9 @@ impl SimCluster {
                     return self.reply(env, number, Ok(Reply::Done));
                 }
                 let now = env.shared().now();
-                let near = etcd.view(member, member, now).connected;
-                let mut able = near.filter(|other| *other != member);
-                match able.next() {
+                let connected = etcd.view(member, member, now).connected;
+                let mut candidates = connected.filter(|other| *other != member);
+                match candidates.next() {
                     Some(to) => self.request(env, number, MembershipRequest::MoveLeader(to), None),
                     None => self.refuse(
                         env,
@@ -93,21 +93,21 @@ impl SimCluster {
         }
     }
 
-    /// Sends a request to etcd: to the leader if only that can decide, else to any member but
-    /// `not`.
+    /// Sends a request to etcd: to the leader if only the leader can decide, otherwise to any member that is not on the
+    /// machine `except`.
     fn request(
         &mut self,
         env: &mut impl ClusterEnv,
         number: u64,
         request: MembershipRequest,
-        not: Option<EndpointId>,
+        except: Option<EndpointId>,
     ) {
         let leader = env.world().etcd.and_then(SimEtcd::leader);
         let at = match request {
             MembershipRequest::MoveLeader(_) => leader,
             MembershipRequest::Change(_) => env
                 .world()
-                .reachable_control_plane(not)
+                .reachable_control_plane(except)
                 .and_then(|endpoint| env.shared().machine(endpoint)?.member),
         };
         let Some(at) = at else {
@@ -127,7 +127,7 @@ impl SimCluster {
         send(env, at, number, request);
     }
 
-    pub(in crate::world) fn etcd_answered(
+    pub(in crate::world) fn on_etcd_response(
         &mut self,
         env: &mut impl ClusterEnv,
         number: u64,
@@ -139,12 +139,12 @@ impl SimCluster {
         let machine = job.call.target.machine();
         match (job.call.verb, outcome) {
             (Verb::RemoveMember, Ok(())) => {
-                retire_member(env, &machine);
+                stop_removed_member(env, &machine);
                 self.begin_work(env, number, Work::StopApiServer(machine));
             }
-            // That was the member of an earlier attempt.
+            // The removed member was left from an earlier attempt.
             (Verb::AddLearner, Ok(())) => {
-                retire_member(env, &machine);
+                stop_removed_member(env, &machine);
                 self.reply(env, number, Ok(Reply::Done));
             }
             (_, Ok(())) => self.reply(env, number, Ok(Reply::Done)),
@@ -153,7 +153,7 @@ impl SimCluster {
     }
 }
 
-/// Sends a request to a member, with the token of its answer.
+/// Sends a request to a member. The response carries `token`.
 fn send(env: &mut impl ClusterEnv, to: MemberId, token: u64, request: MembershipRequest) {
     let rules = EngineRules {
         version: etcd_version(env.world().manifest),
@@ -163,10 +163,10 @@ fn send(env: &mut impl ClusterEnv, to: MemberId, token: u64, request: Membership
     env.with_etcd(|etcd, env| etcd.request(env, to, token, request, &check));
 }
 
-/// kubeadm on a machine asks for a learner there. It begins by asking every voter, through the mesh.
+/// kubeadm on a machine requests a learner for that machine. It first queries every voter through the mesh.
 pub(in crate::world) fn add_learner(env: &mut impl ClusterEnv, endpoint: EndpointId) {
-    let via = env.world().voter_near(endpoint);
-    let Some(via) = via.filter(|_| !env.world().lacks_tunnel(endpoint)) else {
+    let via = env.world().reachable_voter(endpoint);
+    let Some(via) = via.filter(|_| !env.world().is_missing_tunnel(endpoint)) else {
         return;
     };
     // An earlier request may still take effect. etcd accepts no second member with the same address.
@@ -180,19 +180,19 @@ pub(in crate::world) fn add_learner(env: &mut impl ClusterEnv, endpoint: Endpoin
     }
 }
 
-/// kubeadm on a machine asks for the promotion of the learner there, once that has started.
+/// kubeadm on a machine requests the promotion of that machine's learner, once the learner has started.
 pub(in crate::world) fn promote_learner(env: &mut impl ClusterEnv, endpoint: EndpointId) {
     let world = env.world();
     let runs = |member: &MemberId| world.etcd.is_some_and(|etcd| etcd.status(*member).healthy);
     let learner = world.shared.member_at(endpoint).filter(runs);
-    if let Some((member, via)) = learner.zip(world.voter_near(endpoint)) {
+    if let Some((member, via)) = learner.zip(world.reachable_voter(endpoint)) {
         let request = MembershipRequest::Change(ConfigChange::Promote(member));
         send(env, via, KUBEADM, request);
     }
 }
 
-/// The process of a removed member exits. The API server beside it keeps its connections until it is ended.
-fn retire_member(env: &mut impl ClusterEnv, machine: &ResourceId) {
+/// Stops the process of a removed member. The local API server keeps its connections until it is stopped too.
+fn stop_removed_member(env: &mut impl ClusterEnv, machine: &ResourceId) {
     for endpoint in env.shared().endpoints_of(machine) {
         let Some(member) = env.shared_mut().machine_mut(endpoint).member.take() else {
             continue;
@@ -202,29 +202,29 @@ fn retire_member(env: &mut impl ClusterEnv, machine: &ResourceId) {
             env.shared_mut().strand_kubelets(endpoint);
         }
         env.shared_mut()
-            .after(LIVENESS_FAILS, WorldEvent::ApiEnds(endpoint));
+            .after(LIVENESS_FAILS, WorldEvent::ApiDown(endpoint));
     }
     env.unmark_installed(machine, &machine.child("etcd"));
 }
 
 impl WorldView<'_> {
     /// Whether a running, reachable voter has no tunnel to the machine.
-    fn lacks_tunnel(&self, endpoint: EndpointId) -> bool {
+    fn is_missing_tunnel(&self, endpoint: EndpointId) -> bool {
         let voters = self.etcd.into_iter().flat_map(|etcd| etcd.config().voters);
         let mut others = voters.map(|member| self.shared.machine_of(member));
         others.any(|at| self.shared.orchestrator_reaches(at) && !self.shared.linked(endpoint, at))
     }
 
-    /// A healthy voter that a machine reaches.
-    fn voter_near(&self, endpoint: EndpointId) -> Option<MemberId> {
+    /// A healthy voter that the machine can reach.
+    fn reachable_voter(&self, endpoint: EndpointId) -> Option<MemberId> {
         let etcd = self.etcd?;
         etcd.config().voters.find(|member| {
             let at = self.shared.machine_of(*member);
-            etcd.status(*member).healthy && is_near(self.shared, endpoint, at)
+            etcd.status(*member).healthy && pods_reach(self.shared, endpoint, at)
         })
     }
 
-    /// The configured member of a machine, also if the machine was replaced since.
+    /// The configured member of a machine, even if the machine has been replaced since.
     pub(in crate::world) fn member_of(&self, machine: &ResourceId) -> Option<MemberId> {
         let endpoints = self.shared.endpoints_of(machine);
         let etcd = self.etcd?;

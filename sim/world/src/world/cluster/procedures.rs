@@ -1,9 +1,9 @@
-//! The driver of procedures in the simulated world: it takes their steps to nodes, and answers what they ask of the
-//! cluster.
+//! The driver of procedures in the simulated world. It sends their steps to nodes, and responds to their requests to
+//! the cluster.
 //!
 //! Must not know any procedure.
 
-use super::{CONNECT, ClusterEnv, SimCluster, schedule_call};
+use super::{CONNECT_TIMEOUT, ClusterEnv, SimCluster, schedule_call};
 use crate::ids::EndpointId;
 use crate::world::shared::{ORCHESTRATOR, label};
 use quorate_manifest::manifest::Role;
@@ -14,50 +14,50 @@ use quorate_node::{ClusterStep, NodeResponse, NodeResult, NodeStep};
 use quorate_node_model::{ProcedureProgress, Request, Response, SimProcedure, Work};
 use std::sync::Arc;
 
-/// A step or a request on a machine, beside two round trips: a shell, and often kubectl.
-const STEP: Span = Span::from_ms(80);
+/// The time of a step or a request on a machine, besides two round trips: it starts a shell, and often kubectl.
+const STEP_TIME: Span = Span::from_ms(80);
 
-/// Until ssh notices that its connection is broken.
-const BROKEN: Span = Span::from_secs(15);
+/// The time until ssh notices that its connection is broken.
+const SSH_TIMEOUT: Span = Span::from_secs(15);
 
-/// Between two attempts at a node that another procedure has.
-const TURN: Span = Span::from_secs(1);
+/// The interval between attempts to lock a node that another procedure has locked.
+const LOCK_RETRY: Span = Span::from_secs(1);
 
-/// Procedures under way, for a call or a restore.
+/// The running procedures of a call or a restore.
 #[derive(Debug, Clone)]
 pub(super) struct RunningWork {
     procedure: SimProcedure,
     state: WorkState,
-    /// The node that it has for itself.
-    turn: Option<EndpointId>,
+    /// The node that the procedure has locked.
+    lock: Option<EndpointId>,
 }
 
 #[derive(Debug, Clone)]
 enum WorkState {
-    /// This answer is on its way.
-    Answered(NodeResult<Response>),
-    /// It waits for its turn.
+    /// This response is on its way to the procedure.
+    Responded(NodeResult<Response>),
+    /// The request waits for the lock of its node.
     Blocked(Request),
-    /// A node carries out a step, which may change its files.
+    /// A node executes a step. The flag says whether the step may change the node's files.
     OnNode(EndpointId, bool),
-    /// It waits for etcd or for a drain.
+    /// The procedure waits for etcd or for a drain.
     InCluster,
 }
 
 impl SimCluster {
     pub(super) fn begin_work(&mut self, env: &mut impl ClusterEnv, number: u64, work: Work) {
         let manifest = Arc::clone(env.driver().manifest_of_plan());
-        let (procedure, progress) = SimProcedure::begin(manifest, work, env.shared().date());
+        let (procedure, progress) = SimProcedure::start(manifest, work, env.shared().date());
         let work = RunningWork {
             procedure,
             state: WorkState::InCluster,
-            turn: None,
+            lock: None,
         };
         self.calls.work.insert(number, work);
-        self.take_progress(env, number, progress);
+        self.handle_progress(env, number, progress);
     }
 
-    /// Whether anybody still waits for it. The work of a killed orchestrator ends with its current step.
+    /// Whether anybody still waits for the work. The work of a killed orchestrator stops after its current step.
     fn is_awaited(&self, env: &impl ClusterEnv, number: u64) -> bool {
         let driver = env.driver();
         self.calls.open.get(&number).is_none_or(|job| {
@@ -65,7 +65,7 @@ impl SimCluster {
         })
     }
 
-    /// Its timer is due.
+    /// Continues the work when its timer is due.
     pub(super) fn continue_work(&mut self, env: &mut impl ClusterEnv, number: u64) {
         if !self.is_awaited(env, number) {
             self.calls.work.remove(&number);
@@ -74,24 +74,24 @@ impl SimCluster {
         }
         let work = self.calls.work.get_mut(&number).expect("it is under way");
         match std::mem::replace(&mut work.state, WorkState::InCluster) {
-            WorkState::Answered(answer) => {
-                let progress = work.procedure.answer(env.shared().date(), answer);
-                self.take_progress(env, number, progress);
+            WorkState::Responded(response) => {
+                let progress = work.procedure.respond(env.shared().date(), response);
+                self.handle_progress(env, number, progress);
             }
-            WorkState::Blocked(request) => self.take_request(env, number, request),
+            WorkState::Blocked(request) => self.handle_request(env, number, request),
             other => unreachable!("{other:?} has no timer"),
         }
     }
 
-    fn take_progress(
+    fn handle_progress(
         &mut self,
         env: &mut impl ClusterEnv,
         number: u64,
         progress: ProcedureProgress,
     ) {
         match progress {
-            ProcedureProgress::Asks(request) => self.take_request(env, number, request),
-            ProcedureProgress::Ends(outcome) => {
+            ProcedureProgress::Requests(request) => self.handle_request(env, number, request),
+            ProcedureProgress::Finishes(outcome) => {
                 self.calls.work.remove(&number);
                 if self.calls.open.contains_key(&number) {
                     self.reply(env, number, outcome)
@@ -113,14 +113,14 @@ impl SimCluster {
         env: &mut impl ClusterEnv,
         number: u64,
         delay: Span,
-        answer: NodeResult<Response>,
+        response: NodeResult<Response>,
     ) {
-        self.set_state(number, WorkState::Answered(answer));
+        self.set_state(number, WorkState::Responded(response));
         schedule_call(env, number, delay);
     }
 
-    /// etcd or a drain has answered work that waits for it.
-    pub(super) fn cluster_answered(
+    /// Passes the result of an etcd request or a drain to the work that waits for it.
+    pub(super) fn on_cluster_response(
         &mut self,
         env: &mut impl ClusterEnv,
         number: u64,
@@ -128,49 +128,53 @@ impl SimCluster {
     ) {
         let work = self.calls.work.get(&number);
         if work.is_some_and(|it| matches!(it.state, WorkState::InCluster)) {
-            self.respond(env, number, STEP, outcome.map(|_| Response::Done));
+            self.respond(env, number, STEP_TIME, outcome.map(|_| Response::Done));
         }
     }
 
-    fn take_request(&mut self, env: &mut impl ClusterEnv, number: u64, request: Request) {
+    fn handle_request(&mut self, env: &mut impl ClusterEnv, number: u64, request: Request) {
         if let Request::Node { machine, locks, .. } = &request {
             let endpoint = env.shared().find(machine);
-            let turn = endpoint.filter(|_| *locks);
+            let lock = endpoint.filter(|_| *locks);
             let mut others = self.calls.work.iter().filter(|it| *it.0 != number);
-            let holds = |(other, work): (&u64, &RunningWork)| {
-                work.turn == turn && self.is_awaited(env, *other)
+            let holds_lock = |(other, work): (&u64, &RunningWork)| {
+                work.lock == lock && self.is_awaited(env, *other)
             };
             let work = &self.calls.work[&number];
-            if turn.is_some() && work.turn != turn && others.any(holds) {
+            if lock.is_some() && work.lock != lock && others.any(holds_lock) {
                 self.set_state(number, WorkState::Blocked(request));
-                return schedule_call(env, number, TURN);
+                return schedule_call(env, number, LOCK_RETRY);
             }
             self.calls
                 .work
                 .entry(number)
-                .and_modify(|it| it.turn = turn);
+                .and_modify(|it| it.lock = lock);
             return self.send_step(env, number, endpoint, request);
         }
         self.calls
             .work
             .entry(number)
-            .and_modify(|it| it.turn = None);
+            .and_modify(|it| it.lock = None);
         if let Request::Step(ClusterStep::Pause(span)) = request {
             return self.respond(env, number, span, Ok(Response::Done));
         }
         let call = Arc::clone(&self.calls.open[&number].call);
-        let answer = match request {
+        let response = match request {
             Request::Step(ClusterStep::PinCas(_) | ClusterStep::ForgetCredentials) => {
                 Ok(Response::Done)
             }
-            Request::NewestAuthorities => newest_cas(env, &call),
-            request => match self.ask_cluster(env, number, &call, request) {
-                Some(answer) => answer,
+            Request::NewestCas => newest_cas(env, &call),
+            request => match self.query_cluster(env, number, &call, request) {
+                Some(response) => response,
                 None => return,
             },
         };
-        let delay = if answer.is_ok() { STEP } else { CONNECT };
-        self.respond(env, number, delay, answer);
+        let delay = if response.is_ok() {
+            STEP_TIME
+        } else {
+            CONNECT_TIMEOUT
+        };
+        self.respond(env, number, delay, response);
     }
 
     fn send_step(
@@ -189,24 +193,24 @@ impl SimCluster {
             unreachable!("it is a step")
         };
         if let NodeStep::Pause(span) = step {
-            let answer = Response::Node(NodeResponse::default());
-            return self.respond(env, number, span, Ok(answer));
+            let response = Response::Node(NodeResponse::default());
+            return self.respond(env, number, span, Ok(response));
         }
         let reached = endpoint.filter(|at| env.shared().orchestrator_reaches(*at));
         let Some(endpoint) = reached.filter(|at| env.world().nodes.get(*at).is_some()) else {
-            return self.respond(env, number, CONNECT, Err(no_ssh(&machine)));
+            return self.respond(env, number, CONNECT_TIMEOUT, Err(no_ssh(&machine)));
         };
         let writes = matches!(step, NodeStep::Change(_));
         self.set_state(number, WorkState::OnNode(endpoint, writes));
         env.begin_step(endpoint, number, locks, step);
     }
 
-    /// A node has answered a step, or has lost its power.
+    /// Handles a node's response to a step, or the node's loss of power.
     pub(in crate::world) fn step_ended(
         &mut self,
         env: &mut impl ClusterEnv,
         number: u64,
-        answer: NodeResult<NodeResponse>,
+        response: NodeResult<NodeResponse>,
     ) {
         let state = self.calls.work.get(&number).map(|it| &it.state);
         let Some(&WorkState::OnNode(endpoint, writes)) = state else {
@@ -219,14 +223,14 @@ impl SimCluster {
         if !env.shared().orchestrator_reaches(endpoint) {
             let why = format!("the connection to {} broke", env.shared().label(endpoint));
             let broken = ApiError::new(ErrorClass::Unknown, why);
-            return self.respond(env, number, BROKEN, Err(broken));
+            return self.respond(env, number, SSH_TIMEOUT, Err(broken));
         }
-        let delay = STEP + env.shared().net.base_rtt(ORCHESTRATOR, endpoint).times(2);
-        self.respond(env, number, delay, answer.map(Response::Node));
+        let delay = STEP_TIME + env.shared().net.base_rtt(ORCHESTRATOR, endpoint).times(2);
+        self.respond(env, number, delay, response.map(Response::Node));
     }
 
-    /// A request that needs the API. None: the answer comes later.
-    fn ask_cluster(
+    /// Handles a request that needs the API. Returns `None` if the response comes later.
+    fn query_cluster(
         &mut self,
         env: &mut impl ClusterEnv,
         number: u64,
@@ -255,12 +259,12 @@ impl SimCluster {
                 Ok(Response::Machine(serving.id.clone()))
             }
             (Request::IsReadySince(boot), _) => {
-                Ok(Response::Holds(node.is_none_or(|(at, ready)| {
+                Ok(Response::IsReady(node.is_none_or(|(at, ready)| {
                     let found = env.world().nodes.get(at).filter(|it| it.has_boot(&boot));
                     ready && found.is_some_and(|it| it.has_reported(env.shared().now()))
                 })))
             }
-            (Request::Step(ClusterStep::RemoveVoteless), _) => {
+            (Request::Step(ClusterStep::RemoveNonVoter), _) => {
                 self.remove_voteless(env, number, &machine);
                 return None;
             }
@@ -272,7 +276,7 @@ impl SimCluster {
                 approve_kubelet(env, own, via)
             }
             (Request::Step(step), _) => match (step, node) {
-                (ClusterStep::AwaitTakesPods, Some((_, false)) | None) => {
+                (ClusterStep::AwaitSchedulable, Some((_, false)) | None) => {
                     busy("the node is not schedulable yet")
                 }
                 (ClusterStep::Label(_), None) => busy("there is no node yet"),
@@ -291,7 +295,7 @@ impl SimCluster {
     }
 }
 
-/// Any controller manager may be the leader that signs. That of another node is the harder case in a CA rotation.
+/// Any controller manager may be the leader that signs. One on another node is the harder case in a CA rotation.
 fn approve_kubelet(
     env: &mut impl ClusterEnv,
     node: Option<EndpointId>,
@@ -312,7 +316,7 @@ fn no_ssh(machine: &ResourceId) -> ApiError {
     )
 }
 
-/// Every control plane has to answer.
+/// Returns the files of the newest CAs. Every control plane node has to respond.
 fn newest_cas(env: &impl ClusterEnv, call: &Call) -> NodeResult<Response> {
     let (world, mut found) = (env.world(), Vec::new());
     let machines = call.addresses.iter().map(|(machine, _)| machine);
@@ -320,7 +324,7 @@ fn newest_cas(env: &impl ClusterEnv, call: &Call) -> NodeResult<Response> {
         let endpoint = world.shared.find(machine);
         let endpoint = endpoint.filter(|at| world.shared.orchestrator_reaches(*at));
         let endpoint = endpoint.ok_or_else(|| no_ssh(machine))?;
-        let known = world.shared.machine(endpoint).and_then(|it| it.authorities);
+        let known = world.shared.machine(endpoint).and_then(|it| it.cas);
         let files = world.nodes.get(endpoint).and_then(|it| it.newest_cas());
         let Some((known, files)) = known.zip(files) else {
             let why = format!("{} is not a control plane node", label(machine));

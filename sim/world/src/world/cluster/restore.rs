@@ -1,10 +1,10 @@
-//! `quorate etcd restore`: after a quorum was lost for good, one control plane starts a new cluster with
-//! saved data. The orchestrator lets the others join it as usual.
+//! `quorate etcd restore`: after the quorum was permanently lost, one control plane starts a new cluster from saved
+//! data. The orchestrator then lets the others join normally.
 //!
-//! The steps are those of real machines. Kubernetes is not set back: its nodes and pods stay as they are, and of
-//! what the data lack only clients' writes are counted.
+//! The steps are the same as on real machines. Kubernetes is not rolled back: its nodes and pods stay as they are, and
+//! only clients' writes are counted as missing from the restored data.
 
-use super::init::{end_etcd, place_first_member};
+use super::init::{place_first_member, remove_etcd};
 use super::snapshots::EtcdSnapshot;
 use super::{ClusterEnv, SimCluster};
 use crate::etcd::MemberId;
@@ -23,8 +23,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::net::Ipv4Addr;
 
-/// How long the command waits for the first API server with the restored data, and how often it asks.
-const API_PATIENCE: Span = Span::from_secs(300);
+/// How long the command waits for the first API server with the restored data, and how often it polls.
+const API_TIMEOUT: Span = Span::from_secs(300);
 const POLL: Span = Span::from_secs(2);
 
 /// The data that etcd is restored from.
@@ -37,26 +37,26 @@ pub enum EtcdRestore {
     Disk,
 }
 
-/// A restore under way.
+/// A restore in progress.
 #[derive(Debug, Clone, Copy)]
 struct RunningRestore {
     source: EtcdRestore,
     /// The control plane that starts the new cluster, and its former member.
     onto: (EndpointId, MemberId),
-    /// What the orchestrator does afterwards.
-    then: Mode,
-    /// When the command stops waiting for the API, once all steps are taken.
+    /// The orchestrator's mode after the restore.
+    next_mode: Mode,
+    /// When the command stops waiting for the API. It is set once all steps are done.
     gives_up_at: Time,
-    /// The writes that are lost, once the new cluster has started.
+    /// The number of lost writes, once the new cluster has started.
     lost: Option<u64>,
 }
 
-/// Restores so far, and what they need.
+/// The restores so far, and the data that they need.
 #[derive(Debug, Clone, Default)]
 pub(super) struct EtcdRestores {
     /// The newest snapshot.
     pub(super) snapshot: Option<EtcdSnapshot>,
-    /// Acknowledged writes that the current cluster began with.
+    /// The number of acknowledged writes with which the current cluster started.
     pub(super) kept_writes: u64,
     lost_writes: u64,
     running: Option<RunningRestore>,
@@ -64,8 +64,8 @@ pub(super) struct EtcdRestores {
 }
 
 impl SimCluster {
-    /// A person restores etcd. The orchestrator stops, and then continues; if it does not `heal`, it ends
-    /// once all control planes have joined.
+    /// Simulates an operator who restores etcd. The orchestrator stops, and continues afterwards. Unless `heals` is
+    /// set, it exits once all control planes have joined.
     pub(in crate::world) fn restore_etcd(
         &mut self,
         env: &mut impl ClusterEnv,
@@ -78,7 +78,7 @@ impl SimCluster {
                 RunningRestore {
                     source,
                     onto,
-                    then: if heals {
+                    next_mode: if heals {
                         env.driver().mode()
                     } else {
                         Mode::Apply
@@ -91,7 +91,7 @@ impl SimCluster {
         }
     }
 
-    /// Acknowledged writes that restores have given up.
+    /// The number of acknowledged writes that restores have lost.
     pub(in crate::world) fn writes_lost_by_restores(&self) -> u64 {
         self.restores.lost_writes
     }
@@ -115,7 +115,7 @@ impl SimCluster {
         self.restores.refusals.push(why);
     }
 
-    /// The control plane that can start a new cluster, with its member; or why there is none.
+    /// The control plane that can start a new cluster, with its member, or the reason why there is none.
     fn restore_target(
         &self,
         env: &impl ClusterEnv,
@@ -131,8 +131,8 @@ impl SimCluster {
         if leader.is_some_and(|(_, leader)| leader.is_some()) {
             return Err("it has a quorum".to_owned());
         }
-        let mut silent = env.world().silent_control_planes().into_iter();
-        if let Some((machine, _)) = silent.find(|(_, static_host)| *static_host) {
+        let mut unreachable = env.world().unreachable_control_planes().into_iter();
+        if let Some((machine, _)) = unreachable.find(|(_, static_host)| *static_host) {
             let machine = label(&machine);
             return Err(format!(
                 "{machine} is unreachable, and may return with its old data"
@@ -164,11 +164,11 @@ impl SimCluster {
         let onto = env.shared().label(restore.onto.0);
         let text = format!("etcd is restored on {onto} from {data}");
         env.shared_mut().note(TimelineTrack::Fault, text);
-        // The command holds the lock of the state.
+        // The command holds the state's lock.
         env.pause_orchestrator();
         self.forget_calls();
         // Two clusters must never serve under one name.
-        for (machine, _) in env.world().silent_control_planes() {
+        for (machine, _) in env.world().unreachable_control_planes() {
             let text = format!("{} is destroyed, so that it cannot return", label(&machine));
             env.shared_mut().note(TimelineTrack::Fault, text);
             env.destroy(&machine);
@@ -180,27 +180,27 @@ impl SimCluster {
         self.begin_work(env, number, Work::Restore(id, steps));
     }
 
-    /// The command has taken its last step, or one has failed.
+    /// Handles the end of the command's last step, or the failure of a step.
     pub(super) fn restore_steps_ended(&mut self, env: &mut impl ClusterEnv, outcome: CallResult) {
         if let Err(error) = outcome {
             self.restores.running = None;
             return self.refuse_restore(env, error.detail);
         }
         if let Some(restore) = &mut self.restores.running {
-            restore.gives_up_at = env.shared().now() + API_PATIENCE;
+            restore.gives_up_at = env.shared().now() + API_TIMEOUT;
         }
         self.await_restored_api(env);
     }
 
-    /// Starts the orchestrator when the API answers.
+    /// Starts the orchestrator once the API responds.
     pub(in crate::world) fn await_restored_api(&mut self, env: &mut impl ClusterEnv) {
         let restore = self.restores.running.take().expect("it waits");
         let onto = env.shared().label(restore.onto.0).to_owned();
-        let answers = env.world().reachable_control_plane(None).is_some();
-        if let Some(lost) = restore.lost.filter(|_| answers) {
+        let responds = env.world().reachable_control_plane(None).is_some();
+        if let Some(lost) = restore.lost.filter(|_| responds) {
             let text = format!("{onto} serves the API again; acknowledged writes lost: {lost}");
             env.shared_mut().note(TimelineTrack::Fault, text);
-            env.resume_orchestrator(restore.then);
+            env.resume_orchestrator(restore.next_mode);
         } else if env.shared().now() >= restore.gives_up_at {
             self.refuse_restore(env, format!("{onto} is no longer reachable"));
         } else {
@@ -210,31 +210,31 @@ impl SimCluster {
         }
     }
 
-    /// A member is about to start with restored data: a new cluster begins.
+    /// Starts a new cluster, because a member is about to start with restored data.
     pub(in crate::world) fn start_restored(
         &mut self,
         env: &mut impl ClusterEnv,
         endpoint: EndpointId,
     ) {
-        // A command that has failed may have left them. They are not played, and the run has failed with it.
+        // A failed command may have left restored data. That case is not simulated, and the run has already failed.
         let Some(restore) = self.restores.running.filter(|it| it.onto.0 == endpoint) else {
             return;
         };
         let member = restore.onto.1;
         let etcd = env.world().etcd.expect("it was restored");
-        let (options, had) = (*etcd.options(), self.acknowledged_writes(env));
-        let keeps = match (restore.source, self.restores.snapshot) {
+        let (options, total) = (*etcd.options(), self.acknowledged_writes(env));
+        let restored = match (restore.source, self.restores.snapshot) {
             (EtcdRestore::Snapshot, Some(snapshot)) => snapshot.writes,
             (EtcdRestore::Snapshot | EtcdRestore::Disk, _) => {
-                had - etcd.acknowledged_writes_missing_at(member)
+                total - etcd.acknowledged_writes_missing_at(member)
             }
         };
-        let lost = had.saturating_sub(keeps);
+        let lost = total.saturating_sub(restored);
         self.restores.lost_writes += lost;
-        self.restores.kept_writes = keeps;
-        // A later restore can lose only what this one has kept.
+        self.restores.kept_writes = restored;
+        // A later restore can only lose writes that this one has kept.
         if let Some(snapshot) = &mut self.restores.snapshot {
-            snapshot.writes = snapshot.writes.min(keeps);
+            snapshot.writes = snapshot.writes.min(restored);
         }
         self.restores.running = Some(RunningRestore {
             lost: Some(lost),
@@ -246,7 +246,7 @@ impl SimCluster {
                 env.unmark_installed(&machine, &machine.child("etcd"));
             }
         }
-        end_etcd(env);
+        remove_etcd(env);
         place_first_member(env, options, endpoint);
     }
 }
@@ -277,14 +277,14 @@ impl WorldView<'_> {
         steps.into_iter().map(with_address).collect()
     }
 
-    /// Machines with a member that do not answer, and whether each is a static host.
-    fn silent_control_planes(&self) -> Vec<(ResourceId, bool)> {
+    /// The unreachable machines that have a member, and whether each is a static host.
+    fn unreachable_control_planes(&self) -> Vec<(ResourceId, bool)> {
         let machines = self.shared.by_machine.iter();
-        let silent = machines.filter(move |(_, endpoint)| {
+        let unreachable = machines.filter(move |(_, endpoint)| {
             self.shared.member_at(**endpoint).is_some()
                 && !self.shared.orchestrator_reaches(**endpoint)
         });
-        silent
+        unreachable
             .filter_map(move |(machine, _)| {
                 let spec = &self.cloud.machine(machine)?.resource.spec;
                 let exists =

@@ -11,7 +11,7 @@ use quorate_reconcile::quorum::{
     self, ConnectionState, MemberChange, MemberConnection, etcd_rules_allow,
 };
 
-/// The engine's rules of etcd's server, for the etcd model.
+/// The engine's version of the etcd server's membership rules, for the etcd model.
 pub(super) struct EngineRules {
     pub(super) version: EtcdVersion,
     pub(super) machines: Vec<ResourceId>,
@@ -20,17 +20,17 @@ pub(super) struct EngineRules {
 impl EngineRules {
     pub(super) fn check(&self, change: ConfigChange, view: &MembershipView) -> EtcdOutcome {
         let target = change.member();
-        let standing = |m: MemberId| MemberConnection {
+        let connection = |m: MemberId| MemberConnection {
             machine: &self.machines[m.index()],
             learner: view.config.learners.contains(m),
             started: view.started.contains(m) || view.config.learners.contains(m),
             link: match () {
                 () if view.connected.contains(m) => ConnectionState::Settled,
-                () if m == target && view.target_linked => ConnectionState::Fresh,
+                () if m == target && view.target_connected => ConnectionState::Fresh,
                 () => ConnectionState::Down,
             },
         };
-        let members: Vec<MemberConnection<'_>> = view.config.all().map(standing).collect();
+        let members: Vec<MemberConnection<'_>> = view.config.all().map(connection).collect();
         let machine = self.machines[target.index()].clone();
         let change = match change {
             ConfigChange::AddLearner(_) | ConfigChange::AddVoter(_) => {
@@ -50,7 +50,7 @@ impl EngineRules {
 /// The API error that the orchestrator gets for an error of etcd.
 pub(super) fn api_error(refusal: EtcdRefusal) -> ApiError {
     let class = match refusal {
-        EtcdRefusal::NoAnswer => ErrorClass::Retryable,
+        EtcdRefusal::NoResponse => ErrorClass::Retryable,
         EtcdRefusal::Exists | EtcdRefusal::NotLearner => ErrorClass::Exists,
         EtcdRefusal::NotFound => ErrorClass::NotFound,
         EtcdRefusal::LearnerNotReady => ErrorClass::Busy,

@@ -1,6 +1,6 @@
-//! Snapshots of etcd that the orchestrator takes: on schedule, and before changes of the membership.
+//! The etcd snapshots that the orchestrator takes: on schedule, and before membership changes.
 //!
-//! A snapshot is a number here: that of the acknowledged writes in it. Must not know what it is for.
+//! A snapshot is modelled as the number of acknowledged writes in it. Must not know what snapshots are used for.
 
 use super::{ClusterEnv, SimCluster};
 use crate::etcd::SimEtcd;
@@ -12,16 +12,15 @@ use quorate_manifest::time::{Span, Time};
 /// `backends/service/run/src/snapshots.rs`).
 const RETRY_AFTER: Span = Span::from_secs(300);
 
-/// A join needs no new snapshot if there is one of this age (`JOIN_SNAPSHOT_AGE` in
+/// A join needs no new snapshot if there is one younger than this (`JOIN_SNAPSHOT_AGE` in
 /// `backends/adapters/cluster/src/etcd/snapshot.rs`).
 const JOIN_SNAPSHOT_AGE: Span = Span::from_secs(3_600);
 
-/// A snapshot of etcd.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct EtcdSnapshot {
-    /// Its date.
+    /// The date on which the snapshot was taken.
     pub(super) taken: Time,
-    /// The acknowledged writes in it.
+    /// The number of acknowledged writes in the snapshot.
     pub(super) writes: u64,
 }
 
@@ -32,7 +31,7 @@ impl SimCluster {
         let now = env.shared().date();
         let due = self.restores.snapshot.map(|newest| newest.taken + every);
         let wait = if every == Span::ZERO {
-            RETRY_AFTER // off, unless another manifest is applied
+            RETRY_AFTER // disabled, unless another manifest is applied
         } else if let Some(due) = due.filter(|due| *due > now) {
             due.since(now)
         } else if env.driver().engine().is_some() && self.take_snapshot(env) {
@@ -44,7 +43,7 @@ impl SimCluster {
         env.shared_mut().after(wait, timer);
     }
 
-    /// Takes a snapshot that was due in skipped time, because timers do not notice that.
+    /// Takes a snapshot that became due during skipped time, because timers do not notice skipped time.
     pub(in crate::world) fn snapshot_after_skip(&mut self, env: &impl ClusterEnv) {
         let (every, now) = (env.world().snapshot_interval(), env.shared().date());
         let newest = self.restores.snapshot;
@@ -54,7 +53,7 @@ impl SimCluster {
         }
     }
 
-    /// The orchestrator takes a snapshot before a member joins, if the newest is old.
+    /// Takes a snapshot before a member joins, unless the newest one is recent.
     pub(super) fn snapshot_before_join(&mut self, env: &impl ClusterEnv) {
         let (now, newest) = (env.shared().date(), self.restores.snapshot);
         if newest.is_none_or(|newest| now.since(newest.taken) >= JOIN_SNAPSHOT_AGE) {
@@ -62,19 +61,19 @@ impl SimCluster {
         }
     }
 
-    /// False if no control plane answers.
+    /// Takes a snapshot. Returns false if no control plane responds.
     pub(super) fn take_snapshot(&mut self, env: &impl ClusterEnv) -> bool {
-        let answers = env.world().reachable_control_plane(None).is_some();
-        if answers {
+        let responds = env.world().reachable_control_plane(None).is_some();
+        if responds {
             self.restores.snapshot = Some(EtcdSnapshot {
                 taken: env.shared().date(),
                 writes: self.acknowledged_writes(env),
             });
         }
-        answers
+        responds
     }
 
-    /// The acknowledged writes in etcd, those of restored data included.
+    /// The number of acknowledged writes in etcd, including those in restored data.
     pub(super) fn acknowledged_writes(&self, env: &impl ClusterEnv) -> u64 {
         let new = env.world().etcd.map_or(0, SimEtcd::acknowledged_writes);
         self.restores.kept_writes + new

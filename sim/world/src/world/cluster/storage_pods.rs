@@ -1,7 +1,7 @@
 //! The pods that Longhorn and Rook run on each of their nodes, as the API shows them.
 //!
-//! They have the labels, selectors and volumes of the real ones. They request nothing, because the simulated storage
-//! takes no processor time.
+//! They have the labels, selectors and volumes of the real pods. They request no resources, because the simulated
+//! storage uses no CPU.
 
 use quorate_manifest::manifest::StorageEngine;
 use quorate_model::call::{DataView, PodGroup, PodsView, VolumeSystem};
@@ -10,7 +10,7 @@ use quorate_placement::{Labels, Node, PodTemplate, TaintEffect, label};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// One kind of them.
+/// One kind of storage pod.
 #[derive(Clone, Copy)]
 struct Component {
     namespace: &'static str,
@@ -48,17 +48,17 @@ pub(super) fn add_storage_pods(view: &mut PodsView, data: &DataView) {
         .iter()
         .filter(|it| it.system == VolumeSystem::CephMonitors);
     let monitors: Vec<_> = quorum
-        .flat_map(|it| &it.copies)
+        .flat_map(|it| &it.replicas)
         .map(|it| &it.machine)
         .collect();
     for seen in &mut view.nodes {
-        // They tolerate no taint.
+        // Storage pods tolerate no taints.
         let mut taints = seen.node.taints.iter();
-        let is_open = taints.all(|taint| taint.effect == TaintEffect::PreferNoSchedule);
+        let is_untainted = taints.all(|taint| taint.effect == TaintEffect::PreferNoSchedule);
         let Some(machine) = seen
             .machine
             .as_ref()
-            .filter(|it| is_open && used.contains(it))
+            .filter(|it| is_untainted && used.contains(it))
         else {
             continue;
         };
@@ -75,7 +75,7 @@ pub(super) fn add_storage_pods(view: &mut PodsView, data: &DataView) {
                 workload: format!("{}/{}", component.namespace, component.label.1),
                 template: view.templates.len(),
                 count: 1,
-                stays: facts.why_it_stays(),
+                stays: facts.reason_not_to_evict(),
                 ..PodGroup::default()
             });
             view.templates.push(Arc::new(template));

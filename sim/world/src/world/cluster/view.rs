@@ -10,7 +10,6 @@ use quorate_model::resource::ResourceId;
 use std::collections::BTreeMap;
 
 impl WorldView<'_> {
-    /// The state of the cluster as one control plane reports it.
     pub(super) fn cluster_view(&self, via: EndpointId) -> ClusterView {
         let nodes = self.node_views();
         // The DaemonSet of CoreDNS puts a pod on a node as soon as it joins.
@@ -38,7 +37,7 @@ impl WorldView<'_> {
         }
     }
 
-    /// The nodes with their pods. A machine that was made again has a new node.
+    /// The nodes with their pods. A machine that was recreated has a new node.
     pub(super) fn pods_view(&self, data: &DataView) -> PodsView {
         let mut view = self.kube.pods_view(|number| {
             let id = &self.shared.machine(number)?.id;
@@ -60,9 +59,9 @@ impl WorldView<'_> {
         let machines = self.machines_by_member();
         let member = |m: MemberId| {
             let learner = view.config.learners.contains(m);
-            // As on real machines, a member counts if it is connected and knows the leader.
-            let near = if learner {
-                etcd.linked(at, m, now) && etcd.status(m).healthy
+            // As on real machines, a member counts as healthy if it is connected and knows the leader.
+            let is_healthy = if learner {
+                etcd.are_connected(at, m, now) && etcd.status(m).healthy
             } else {
                 view.connected.contains(m) && etcd.status(m).leader == leader
             };
@@ -70,7 +69,7 @@ impl WorldView<'_> {
                 machine: machines[m.index()].clone(),
                 learner,
                 started: etcd.started().contains(m),
-                healthy: near,
+                healthy: is_healthy,
                 leader: leader == Some(m),
             }
         };
@@ -79,7 +78,7 @@ impl WorldView<'_> {
 
     fn node_views(&self) -> Vec<NodeView> {
         let mut nodes: BTreeMap<ResourceId, NodeView> = BTreeMap::new();
-        for status in self.kube.views() {
+        for status in self.kube.node_statuses() {
             let Some(machine) = self.shared.machine(status.machine) else {
                 continue;
             };

@@ -1,4 +1,4 @@
-//! Failover agents move a primary that has opted in away from an avoided machine.
+//! Failover agents move a database's primary off an avoided machine, if the database has opted in.
 
 use super::WorldDatabases;
 use crate::ids::EndpointId;
@@ -15,22 +15,22 @@ use std::collections::BTreeMap;
 const INTERVAL: Span = Span::from_secs(SWITCHOVER_INTERVAL_SECONDS);
 
 impl WorldDatabases {
-    /// Begins the switchovers that are due. `states` is what a healthy witness knows of each machine.
+    /// Starts the switchovers that are due. `states` is a healthy witness's view of each machine.
     pub(in crate::world) fn hand_over(
         &mut self,
         shared: &mut SharedState,
         kube: &SimKube,
         states: &BTreeMap<EndpointId, PeerHealth>,
     ) {
-        let is = |machine, state| states.get(&machine) == Some(&state);
+        let has_state = |machine, state| states.get(&machine) == Some(&state);
         for (workload, database) in &mut self.0 {
             let is_due = database
                 .operator
                 .as_ref()
-                .is_some_and(|it| it.is_told_early)
+                .is_some_and(|it| it.fast_failover)
                 && database
                     .primary_pod
-                    .is_some_and(|it| is(it.0, PeerHealth::Avoided))
+                    .is_some_and(|it| has_state(it.0, PeerHealth::Avoided))
                 && database
                     .handed_over
                     .is_none_or(|it| shared.date() >= it + INTERVAL);
@@ -41,8 +41,8 @@ impl WorldDatabases {
             // A replica that follows the primary has its whole log.
             let healthy: Vec<_> = kube
                 .containers(&env, *workload)
-                .filter(|it| is(it.machine, PeerHealth::Answers) && !it.stopping)
-                .filter_map(|it| Some(it.volume? as usize).filter(|it| model.is_whole(*it)))
+                .filter(|it| has_state(it.machine, PeerHealth::Responds) && !it.stopping)
+                .filter_map(|it| Some(it.volume? as usize).filter(|it| model.is_in_sync(*it)))
                 .map(|replica| HealthyReplica {
                     replica,
                     received: 0,

@@ -1,4 +1,4 @@
-//! The operator that promotes the replicas of a database: which of its pods leads, and what it knows of the primary.
+//! The operator that promotes a database's replicas: which of its pods is the leader, and what it knows of the primary.
 
 use crate::database::operator_takeover;
 use crate::kube::PodId;
@@ -7,15 +7,15 @@ use quorate_manifest::time::{Span, Time};
 
 #[derive(Debug, Clone)]
 pub(super) struct DatabaseOperator {
-    /// The name of its workload.
+    /// The name of the operator's workload.
     pub(super) workload: String,
-    /// The database's pods let failover agents mark them as not ready.
-    pub(super) is_told_early: bool,
-    /// The agents have marked the primary.
-    pub(super) is_told: bool,
-    /// The pod that holds its Lease, and when that was last renewed.
+    /// Whether the database's pods let failover agents mark them as not ready.
+    pub(super) fast_failover: bool,
+    /// Whether the agents have marked the primary as not ready.
+    pub(super) is_marked: bool,
+    /// The pod that holds the operator's Lease, and when the Lease was last renewed.
     leader: Option<(PodId, Time)>,
-    /// How long after that another pod may lead.
+    /// How long after the last renewal another pod may become leader.
     takeover: Span,
 }
 
@@ -23,25 +23,25 @@ impl DatabaseOperator {
     pub(super) fn new(workload: &str, replication: &Replication) -> Self {
         Self {
             workload: workload.to_owned(),
-            is_told_early: replication.fast_failover,
-            is_told: false,
+            fast_failover: replication.fast_failover,
+            is_marked: false,
             leader: None,
             takeover: operator_takeover(replication),
         }
     }
 
-    /// The holder of its Lease, if that has expired.
+    /// The holder of the Lease, if the Lease has expired.
     pub(super) fn expired_leader(&self, now: Time) -> Option<PodId> {
         let (pod, renewed) = self.leader?;
         (now >= renewed + self.takeover).then_some(pod)
     }
 
-    /// Whether one of its pods leads now. `able` are those that run and reach the API.
-    pub(super) fn works(&mut self, now: Time, able: &[PodId]) -> bool {
+    /// Updates the Lease, and returns whether there is a leader. `candidates` are the running pods that reach the API.
+    pub(super) fn works(&mut self, now: Time, candidates: &[PodId]) -> bool {
         let leader = match self.leader {
-            Some((pod, _)) if able.contains(&pod) => Some(pod),
+            Some((pod, _)) if candidates.contains(&pod) => Some(pod),
             Some(_) if self.expired_leader(now).is_none() => None,
-            _ => able.first().copied(),
+            _ => candidates.first().copied(),
         };
         self.leader = leader.map(|pod| (pod, now)).or(self.leader);
         leader.is_some()

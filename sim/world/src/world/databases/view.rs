@@ -20,10 +20,10 @@ impl WorldView<'_> {
 
     pub(in crate::world) fn database_view(&self, workload: WorkloadId) -> Option<DatabaseView> {
         let database = self.databases.get(workload)?;
-        let wanted = self.kube.counts(workload).desired;
+        let desired = self.kube.counts(workload).desired;
         let slots = self.replica_slots(workload);
         let mut replicas: Vec<_> = slots.filter_map(|it| self.replica_view(it)).collect();
-        if wanted < 2 || replicas.is_empty() {
+        if desired < 2 || replicas.is_empty() {
             return None;
         }
         let retired = database.retired.iter();
@@ -55,8 +55,8 @@ impl WorldView<'_> {
         let primary = database.model.primary();
         Some(DatabaseView {
             name: format!("default/{}", database.name),
-            wanted,
-            // The model's primary takes writes without a replica.
+            desired,
+            // The model's primary accepts writes without a replica.
             needed: 1,
             unsettled: (!database.serves()).then(|| "it has no primary".to_owned()),
             primary: primary.map(|it| database.replica_name(it as u32)),
@@ -66,19 +66,19 @@ impl WorldView<'_> {
         })
     }
 
-    /// The volumes that the pods of a workload use, or will. Those that it has left when it shrank are no replicas.
+    /// The volumes that the pods of a workload use or will use. Volumes left over from scaling down are not replicas.
     pub(in crate::world) fn replica_slots(
         &self,
         workload: WorkloadId,
     ) -> impl Iterator<Item = VolumeId> {
         let pods = self.kube.pod_statuses(workload).count() as u32;
-        let lacks_pods = pods < self.kube.counts(workload).desired;
+        let needs_pods = pods < self.kube.counts(workload).desired;
         let id = move |slot| VolumeId {
             workload: workload.0,
             slot,
         };
         let slots = (0..).zip(self.kube.claimants(workload));
-        let used = slots.filter(move |(_, pod)| lacks_pods || pod.is_some());
+        let used = slots.filter(move |(_, pod)| needs_pods || pod.is_some());
         used.map(move |(slot, _)| id(slot))
     }
 
@@ -100,8 +100,8 @@ impl WorldView<'_> {
     }
 
     fn replica_state(&self, id: VolumeId, model: &SimDatabase) -> ReplicaState {
-        let (workload, copy) = (WorkloadId(id.workload), id.slot as usize);
-        let claimant = self.kube.claimants(workload).nth(copy).flatten();
+        let (workload, slot) = (WorkloadId(id.workload), id.slot as usize);
+        let claimant = self.kube.claimants(workload).nth(slot).flatten();
         let mut pods = self.kube.pod_statuses(workload);
         let Some(pod) = pods.find(|it| Some(it.pod) == claimant) else {
             return ReplicaState::Unknown;
@@ -110,13 +110,13 @@ impl WorldView<'_> {
             shared: self.shared,
         };
         let runs = self.kube.container(&env, pod.pod).is_some();
-        let is_primary = model.primary() == Some(copy);
+        let is_primary = model.primary() == Some(slot);
         match pod.progress {
-            PodProgress::Ready if runs && is_primary && model.serves() => ReplicaState::Primary,
-            PodProgress::Ready if runs && !is_primary && model.is_whole(copy) => {
+            PodProgress::Ready if runs && is_primary && model.is_serving() => ReplicaState::Primary,
+            PodProgress::Ready if runs && !is_primary && model.is_in_sync(slot) => {
                 ReplicaState::Current
             }
-            _ if model.is_fetching(copy) => ReplicaState::CatchingUp,
+            _ if model.is_fetching(slot) => ReplicaState::CatchingUp,
             _ => ReplicaState::Unknown,
         }
     }
@@ -125,7 +125,7 @@ impl WorldView<'_> {
         let (workload, node) = (WorkloadId(id.workload), self.shared.find(machine)?);
         match self.kube.successor_nodes(workload, id.slot, node) {
             Err(why) => Some(why),
-            Ok(nodes) => (!nodes.into_iter().any(|it| self.storage.has_room(id, it)))
+            Ok(nodes) => (!nodes.into_iter().any(|it| self.storage.has_space(id, it)))
                 .then(|| "no disk has room for its volume".to_owned()),
         }
     }

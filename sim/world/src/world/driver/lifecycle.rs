@@ -1,4 +1,4 @@
-//! Orders of the orchestrator, and its starts, stops and crashes.
+//! The orchestrator's lifecycle: its settings, starts, stops and crashes.
 
 use super::{CrashPoint, SimDriver, SimOperator};
 use crate::timeline::TimelineTrack;
@@ -10,8 +10,8 @@ use quorate_reconcile::engine::{Mode, Safeguards};
 use quorate_reconcile::journal::JournalEntry;
 use std::sync::Arc;
 
-/// Running steps get so long when their process has to stop.
-const HANDOVER: Span = Span::from_secs(20);
+/// The time that running steps get to finish when their process has to stop.
+const GRACE_PERIOD: Span = Span::from_secs(20);
 
 impl SimDriver {
     pub(in crate::world) fn add_operator(&mut self, notice: Span) {
@@ -21,26 +21,27 @@ impl SimDriver {
     /// Starts a process if the operator wants one. Returns whether the running one has to be cancelled.
     pub(in crate::world) fn follow_operator(&mut self, shared: &mut SharedState) -> bool {
         if std::mem::take(&mut self.is_idle) {
-            self.start_next(shared);
+            self.schedule_restart(shared);
         }
-        let stops = !self.is_stopping && self.operator().is_some_and(SimOperator::wants_another);
-        if stops {
+        let must_stop =
+            !self.is_stopping && self.operator().is_some_and(SimOperator::must_stop_process);
+        if must_stop {
             (self.is_stopping, self.converged_at) = (true, None);
             let timer = DriverTimer::Handover(self.starts);
-            shared.after(HANDOVER, WorldEvent::Control(timer));
+            shared.after(GRACE_PERIOD, WorldEvent::Control(timer));
         }
-        stops
+        must_stop
     }
 
-    /// No process runs, and the next one starts after a while.
-    pub(in crate::world) fn start_next(&mut self, shared: &mut SharedState) {
+    /// Marks the orchestrator as down, and schedules the next start after the restart delay.
+    pub(in crate::world) fn schedule_restart(&mut self, shared: &mut SharedState) {
         shared.is_orchestrator_down = true;
         let timer = DriverTimer::Start(self.starts);
-        shared.after(self.restart, WorldEvent::Control(timer));
+        shared.after(self.restart_delay, WorldEvent::Control(timer));
     }
 
-    /// Whether the operator adopts the cluster when the running process says that machines know another state. As
-    /// `quorate adopt` does, that needs an answer of every provider and machine.
+    /// Whether the operator adopts the cluster when the running process reports that machines belong to another state.
+    /// Like `quorate adopt`, this requires a response from every provider and machine.
     pub(in crate::world) fn can_adopt(&self) -> bool {
         let observed = self.engine().and_then(|engine| engine.observation());
         let is_complete = observed.is_some_and(|seen| {
@@ -53,10 +54,10 @@ impl SimDriver {
         is_complete
             && self
                 .operator()
-                .is_some_and(|it| it.has_two_states && it.is_right())
+                .is_some_and(|it| it.has_two_states && it.runs_as_intended())
     }
 
-    /// The orchestrator starts in this instant.
+    /// Schedules the orchestrator to start without delay.
     pub(in crate::world) fn schedule_start(&mut self, shared: &mut SharedState) {
         assert!(self.engine.is_none(), "there is one orchestrator");
         self.ending = None;
@@ -83,7 +84,7 @@ impl SimDriver {
         self.converged_at = None;
         if let Some(operator) = &mut self.operator {
             // As a real service does, it starts another engine for the new manifest.
-            operator.meant = Arc::clone(manifest);
+            operator.intended = Arc::clone(manifest);
             return;
         }
         self.task.manifest = Arc::clone(manifest);
@@ -92,17 +93,17 @@ impl SimDriver {
         }
     }
 
-    /// Ends the engine at once; its journal stays.
+    /// Stops the engine immediately, and keeps its journal.
     pub(in crate::world) fn stop(&mut self, shared: &SharedState) {
         if let Some(operator) = &mut self.operator {
-            operator.end(shared.now(), &mut self.journal);
+            operator.on_exit(shared.now(), &mut self.journal);
         }
         self.engine = None;
         self.starts += 1;
         self.open.clear();
     }
 
-    /// Replaces the journal by one that follows from the engine's last observation.
+    /// Replaces the journal with one that is rebuilt from the engine's last observation.
     pub(in crate::world) fn lose_journal(&mut self) {
         let engine = self.engine.as_ref().expect("it runs");
         let uid = engine.journal_state().uid.expect("a cluster was observed");
@@ -117,24 +118,24 @@ impl SimDriver {
         self.crash = Some(point);
     }
 
-    /// The orchestrator has died, and starts again after a while.
+    /// Counts a crash of the orchestrator, and schedules its restart.
     pub(in crate::world) fn restart_after_crash(&mut self, shared: &mut SharedState) {
         self.crashes += 1;
-        self.start_next(shared);
+        self.schedule_restart(shared);
     }
 
-    /// The orchestrator is about to stop, because its place is lost.
-    pub(in crate::world) fn lose_place(&mut self, shared: &mut SharedState) {
-        self.awaits_place = self.engine.is_some() || shared.is_orchestrator_down;
+    /// Records that the orchestrator is about to stop because its location is down.
+    pub(in crate::world) fn on_location_down(&mut self, shared: &mut SharedState) {
+        self.awaits_location = self.engine.is_some() || shared.is_orchestrator_down;
         shared.is_orchestrator_down = true;
         shared.note(TimelineTrack::Engine, "quorate run is down");
     }
 
-    /// Its place is back: it starts if it ran before.
-    pub(in crate::world) fn regain_place(&mut self, shared: &mut SharedState) {
+    /// Restarts the orchestrator when its location recovers, if it was running before.
+    pub(in crate::world) fn on_location_up(&mut self, shared: &mut SharedState) {
         shared.is_orchestrator_down = false;
         shared.note(TimelineTrack::Engine, "quorate run is back");
-        if std::mem::take(&mut self.awaits_place) && self.engine.is_none() {
+        if std::mem::take(&mut self.awaits_location) && self.engine.is_none() {
             self.schedule_start(shared);
         }
     }

@@ -1,4 +1,4 @@
-//! Notices of the engine: how far it is, and lines of the timeline.
+//! Turns the engine's notices into progress records and timeline entries.
 
 use super::SimDriver;
 use crate::timeline::{TimelineEvent, TimelineTrack};
@@ -8,35 +8,35 @@ use quorate_reconcile::seam::Notice;
 use std::collections::BTreeMap;
 
 impl SimDriver {
-    /// It counts only if the running process has the manifest that the operator means.
+    /// Convergence counts only if the running process has the manifest that the operator intends.
     fn on_converged(&mut self, shared: &mut SharedState) {
-        self.waits.planned(shared.now(), 0, Vec::new());
-        let is_right = self.operator.as_mut().is_none_or(|operator| {
-            operator.converged();
-            operator.is_right()
+        self.waits.on_plan(shared.now(), 0, Vec::new());
+        let is_intended = self.operator.as_mut().is_none_or(|operator| {
+            operator.on_converged();
+            operator.runs_as_intended()
         });
-        if is_right && self.converged_at.is_none() {
+        if is_intended && self.converged_at.is_none() {
             self.converged_at = Some(shared.now());
             shared.note_event(TimelineEvent::Converged, "converged: nothing to do");
         }
     }
 
-    /// Notes how far the engine is, and tells it in the timeline.
+    /// Records the engine's progress, and reports it in the timeline.
     pub(in crate::world) fn on_notice(&mut self, shared: &mut SharedState, notice: &Notice) {
         let now = shared.now();
         match notice {
             Notice::Converged => self.on_converged(shared),
-            Notice::Planned { steps: 0, held } if held.is_empty() => {}
-            Notice::Planned { steps, held } => {
+            Notice::Planned { steps: 0, blocked } if blocked.is_empty() => {}
+            Notice::Planned { steps, blocked } => {
                 self.converged_at = None;
-                self.holds_some = !held.is_empty();
-                let held = note_plan(shared, *steps, held);
-                self.waits.planned(now, *steps, held);
+                self.is_plan_partial = !blocked.is_empty();
+                let blocked = note_plan(shared, *steps, blocked);
+                self.waits.on_plan(now, *steps, blocked);
             }
             Notice::Started { .. } => {}
             Notice::Finished { step, took, .. } => {
                 self.waits.step_succeeded(now, step);
-                if is_noted(step) {
+                if is_in_timeline(step) {
                     shared.note(
                         TimelineTrack::Engine,
                         format!("{} ({took})", short_text(step)),
@@ -53,7 +53,7 @@ impl SimDriver {
                     shared.note_once(TimelineTrack::Engine, text);
                 }
             }
-            // A failed read is visible in the steps that are held because of it. Those of the storage wait.
+            // A failed read shows up in the steps that it blocks. Storage reads are reported, because they wait.
             Notice::Failed { step, .. } if is_read(step) && !waits_for_data(step) => {}
             Notice::Failed { step, error, .. } => {
                 let text = format!("{}: {error}", short_text(step));
@@ -62,7 +62,7 @@ impl SimDriver {
                 shared.note_event(TimelineEvent::StepFailed, format!("FAILED {text}"));
             }
             Notice::Waiting { step, reason, .. } => {
-                // The amount that is left follows the semicolon, and changes with every answer.
+                // The remaining amount follows the semicolon, and changes with every response.
                 let cause = reason.split(';').next().unwrap_or(reason);
                 let text = format!("{} waits: {cause}", short_text(step));
                 self.waits
@@ -81,7 +81,7 @@ impl SimDriver {
                 );
             }
             Notice::NotScaled { why } => shared.note(TimelineTrack::Engine, why.clone()),
-            Notice::Withheld { why, .. } => {
+            Notice::AwaitingApproval { why, .. } => {
                 self.converged_at = None;
                 shared.note_once(TimelineTrack::Engine, why.clone());
             }
@@ -102,8 +102,7 @@ fn is_read(step: &str) -> bool {
     reads.iter().any(|read| read.name() == verb)
 }
 
-/// Whether the timeline shows a step.
-fn is_noted(step: &str) -> bool {
+fn is_in_timeline(step: &str) -> bool {
     let verb = step.split(' ').next().unwrap_or_default();
     let is_machine = || step.matches('/').count() == 2;
     let noted = [
@@ -126,7 +125,7 @@ fn is_noted(step: &str) -> bool {
         || (is(&plain) && is_machine() && !step.contains("network.") && !step.contains("firewall."))
 }
 
-/// A step without the cluster's name: `create control-htz/1`.
+/// Removes the cluster's name from a step's title: `create control-htz/1`.
 fn short_text(text: &str) -> String {
     let Some((before, after)) = text.split_once('/') else {
         return text.to_owned();
@@ -137,15 +136,15 @@ fn short_text(text: &str) -> String {
     }
 }
 
-/// Returns a sentence for each reason for which the plan leaves resources alone. Networks and firewalls stay for
-/// their machines, so they count only if nothing else is left alone.
-fn note_plan(shared: &mut SharedState, steps: u32, held: &[String]) -> Vec<String> {
+/// Adds a plan to the timeline, and returns one sentence for each reason that blocks resources. Networks and firewalls
+/// are blocked because of their machines, so they count only if nothing else is blocked.
+fn note_plan(shared: &mut SharedState, steps: u32, blocked: &[String]) -> Vec<String> {
     if steps > 0 {
         shared.note(TimelineTrack::Engine, format!("plan of {steps} steps"));
     }
-    // One line for all resources that are held for the same reason.
+    // One line for all resources that are blocked for the same reason.
     let mut reasons: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for text in held {
+    for text in blocked {
         let (resource, reason) = text.split_once(": ").unwrap_or(("", text));
         reasons
             .entry(reason)
@@ -174,7 +173,7 @@ fn note_plan(shared: &mut SharedState, steps: u32, held: &[String]) -> Vec<Strin
     }
 }
 
-/// What is said of a plan that the check refuses.
+/// The message for a plan that the plan check rejects.
 pub(in crate::world) fn unsound_text(problems: &[String]) -> String {
     format!("the plan is unsound: {}", problems.join("; "))
 }

@@ -1,7 +1,7 @@
-//! The person who operates Quorate, with their mistakes: which process has the state, and with which manifest.
+//! The human operator of Quorate and their mistakes: which process holds the state, and which manifest it uses.
 //!
-//! One process runs at a time, as the lock of the state ensures: `quorate apply` if the person has started it, else
-//! their `quorate run`, and a standby while that is stopped. Knows no world and no timer.
+//! The state lock allows one process at a time: `quorate apply` if the operator has started it, otherwise their
+//! `quorate run`, or a standby while `quorate run` is stopped. Does not know the world or timers.
 
 use quorate_manifest::manifest::Manifest;
 use quorate_manifest::time::{Span, Time};
@@ -10,38 +10,38 @@ use quorate_reconcile::journal::JournalEntry;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// A mistake that lasts until the person notices it.
+/// A mistake that persists until the operator notices it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Mistake {
-    /// The file of `quorate run` asks for no machine in this pool.
+    /// The manifest of `quorate run` scales this pool to zero machines.
     DroppedPool(String),
     /// `quorate run` has the credentials of an empty account at this provider.
     WrongAccount(String),
-    /// They have stopped their process with Ctrl-C.
+    /// The operator has stopped their process with Ctrl-C.
     Interrupt,
 }
 
-/// `quorate apply` with the manifest that the person means.
+/// `quorate apply` with the manifest that the operator intends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum OperatorCommand {
     /// With the cluster's state.
     Apply,
-    /// With a copy of the state from before an earlier plan, which this random number chooses.
+    /// With a copy of the state from before an earlier plan. The random number selects the plan.
     ApplyOldState(u64),
 }
 
-/// The manifest that the person meant, and the pools that it has lost by mistake.
+/// The manifest that the operator intended, and the pools that were dropped from it by mistake.
 #[derive(Debug, Clone, PartialEq)]
 struct SavedFile {
-    meant: Arc<Manifest>,
+    intended: Arc<Manifest>,
     dropped: BTreeSet<String>,
 }
 
 #[derive(Debug, Clone, PartialEq)]
 enum Process {
-    /// With the providers at which it is in the wrong account.
+    /// `quorate run`, with the providers for which it uses the wrong account.
     Service(SavedFile, BTreeSet<String>),
-    /// It changes nothing if the run that it continues was stopped.
+    /// A standby changes nothing if the run that it continues was stopped.
     Standby {
         file: SavedFile,
         is_paused: bool,
@@ -49,31 +49,31 @@ enum Process {
     Command(OperatorCommand),
 }
 
-/// The person and their processes.
+/// The operator and their processes.
 #[derive(Debug, Clone)]
 pub(crate) struct SimOperator {
-    notice: Span,
+    notice_period: Span,
     pub(super) service_mode: Mode,
-    pub(super) meant: Arc<Manifest>,
+    pub(super) intended: Arc<Manifest>,
     mistakes: Vec<Mistake>,
-    /// The command that waits for the state.
+    /// The command that is waiting for the state lock.
     command: Option<OperatorCommand>,
-    /// The process that has the state, and its start.
+    /// The process that holds the state, and its start time.
     running: Option<(Process, Time)>,
-    /// The running command has got a Ctrl-C.
+    /// The running command has received a Ctrl-C.
     is_interrupted: bool,
     runs: Vec<RecordedRun>,
-    /// For each of `runs`: its manifest, and whether it is a command that was stopped.
+    /// For each entry of `runs`: its manifest, and whether it was an interrupted command.
     files: Vec<(SavedFile, bool)>,
-    /// Pools that a `quorate run` has lacked for a whole notice. For invariants: the engine does not decide this.
+    /// Pools whose removal `quorate run` has announced for a full notice period. Only invariants use this field.
     announced: BTreeSet<String>,
-    /// While an old copy is in use: the journal of the right state, and the length of the copy.
-    own_journal: Option<(Vec<JournalEntry>, usize)>,
-    /// An old copy has changed something, so machines may know two states.
+    /// While an old copy of the state is in use: the real journal, and the length of the copy.
+    real_journal: Option<(Vec<JournalEntry>, usize)>,
+    /// A run with an old copy has changed something, so machines may belong to two different states.
     pub(super) has_two_states: bool,
 }
 
-/// The manifest with these pools empty.
+/// Returns the manifest with these pools scaled to zero.
 pub(crate) fn without_pools(manifest: &Manifest, dropped: &BTreeSet<String>) -> Manifest {
     let mut wrong = manifest.clone();
     let pools = wrong.spec.node_pools.iter_mut();
@@ -84,11 +84,11 @@ pub(crate) fn without_pools(manifest: &Manifest, dropped: &BTreeSet<String>) -> 
 }
 
 impl SimOperator {
-    pub(super) fn new(task: &Task, notice: Span) -> Self {
+    pub(super) fn new(task: &Task, notice_period: Span) -> Self {
         Self {
-            notice,
+            notice_period,
             service_mode: task.mode,
-            meant: Arc::clone(&task.manifest),
+            intended: Arc::clone(&task.manifest),
             mistakes: Vec::new(),
             command: None,
             running: None,
@@ -96,25 +96,25 @@ impl SimOperator {
             runs: Vec::new(),
             files: Vec::new(),
             announced: BTreeSet::new(),
-            own_journal: None,
+            real_journal: None,
             has_two_states: false,
         }
     }
 
-    pub(crate) fn make(&mut self, mistake: Mistake) {
+    pub(crate) fn make_mistake(&mut self, mistake: Mistake) {
         if mistake == Mistake::Interrupt {
             (self.command, self.is_interrupted) = (None, true);
         }
         self.mistakes.push(mistake);
     }
 
-    pub(crate) fn correct(&mut self, mistake: &Mistake) {
+    pub(crate) fn correct_mistake(&mut self, mistake: &Mistake) {
         let at = self.mistakes.iter().position(|it| it == mistake);
         self.mistakes.remove(at.expect("it was made"));
     }
 
-    /// Starts a command. The lock refuses it while another one runs.
-    pub(crate) fn ask(&mut self, command: OperatorCommand) {
+    /// Requests a command. The lock rejects it while another command is running.
+    pub(crate) fn request_command(&mut self, command: OperatorCommand) {
         if !self.runs_command() {
             self.command.get_or_insert(command);
         }
@@ -124,17 +124,17 @@ impl SimOperator {
         matches!(self.running, Some((Process::Command(_), _)))
     }
 
-    /// Whether the running process has the manifest and the state that the person means.
-    pub(super) fn is_right(&self) -> bool {
+    /// Whether the running process has the manifest and the state that the operator intends.
+    pub(super) fn runs_as_intended(&self) -> bool {
         match &self.running {
             Some((Process::Service(file, _) | Process::Standby { file, .. }, _)) => {
-                file.dropped.is_empty() && Arc::ptr_eq(&file.meant, &self.meant)
+                file.dropped.is_empty() && Arc::ptr_eq(&file.intended, &self.intended)
             }
             Some((Process::Command(_), _)) | None => false,
         }
     }
 
-    /// The pools that the file of `quorate run` lacks now.
+    /// The pools that are currently dropped from the manifest of `quorate run`.
     pub(crate) fn dropped_pools(&self) -> BTreeSet<String> {
         let pools = self.mistakes.iter().filter_map(|mistake| match mistake {
             Mistake::DroppedPool(pool) => Some(pool.clone()),
@@ -149,7 +149,7 @@ impl SimOperator {
             Mistake::DroppedPool(_) | Mistake::Interrupt => None,
         });
         let file = SavedFile {
-            meant: Arc::clone(&self.meant),
+            intended: Arc::clone(&self.intended),
             dropped: self.dropped_pools(),
         };
         (!self.mistakes.contains(&Mistake::Interrupt))
@@ -158,12 +158,12 @@ impl SimOperator {
 
     fn standby(&self, journal: &[JournalEntry]) -> Option<Process> {
         let (file, is_paused) = self.files[last_accepted(&self.runs, journal)?].clone();
-        let has_standbys = file.meant.spec.standbys.is_some();
+        let has_standbys = file.intended.spec.standbys.is_some();
         has_standbys.then_some(Process::Standby { file, is_paused })
     }
 
-    /// Whether the running process has to make way for another one, or to stop.
-    pub(super) fn wants_another(&self) -> bool {
+    /// Whether the running process has to stop, or yield to another process.
+    pub(super) fn must_stop_process(&self) -> bool {
         match &self.running {
             None => false,
             Some((Process::Command(_), _)) => self.is_interrupted,
@@ -173,9 +173,9 @@ impl SimOperator {
         }
     }
 
-    /// Starts the process whose turn it is, and sets its task and journal. Returns a line for the timeline, or
-    /// nothing if no process runs.
-    pub(super) fn begin(
+    /// Starts the next process, and sets its task and journal. Returns a line for the timeline, or `None` if there is
+    /// no process to start.
+    pub(super) fn start_process(
         &mut self,
         now: Time,
         task: &mut Task,
@@ -183,30 +183,30 @@ impl SimOperator {
     ) -> Option<&'static str> {
         let command = self.command.take().map(Process::Command);
         let process = command.or_else(|| self.service().or_else(|| self.standby(journal)))?;
-        let meant = SavedFile {
-            meant: Arc::clone(&self.meant),
+        let intended = SavedFile {
+            intended: Arc::clone(&self.intended),
             dropped: BTreeSet::new(),
         };
         let (file, acceptance, text) = match &process {
             Process::Service(file, _) => (file, Acceptance::OncePlanStarts, "quorate run starts"),
             Process::Standby { file, .. } => (file, Acceptance::Never, "a standby takes over"),
             Process::Command(OperatorCommand::Apply) => {
-                (&meant, Acceptance::Accepted, "quorate apply starts")
+                (&intended, Acceptance::Accepted, "quorate apply starts")
             }
             Process::Command(OperatorCommand::ApplyOldState(_)) => {
                 let text = "quorate apply starts with an outdated state";
-                (&meant, Acceptance::Never, text)
+                (&intended, Acceptance::Never, text)
             }
         };
         self.files.push((file.clone(), false));
         self.runs.push(RecordedRun {
-            journal: journal.len(),
+            journal_start: journal.len(),
             acceptance,
         });
         task.manifest = if file.dropped.is_empty() {
-            Arc::clone(&file.meant)
+            Arc::clone(&file.intended)
         } else {
-            Arc::new(without_pools(&file.meant, &file.dropped))
+            Arc::new(without_pools(&file.intended, &file.dropped))
         };
         task.mode = self.service_mode;
         match process {
@@ -217,10 +217,10 @@ impl SimOperator {
             }
             Process::Command(command) => {
                 task.mode = Mode::Apply;
-                if let OperatorCommand::ApplyOldState(drawn) = command {
-                    let copy = old_copy(journal, drawn).to_vec();
+                if let OperatorCommand::ApplyOldState(random) = command {
+                    let copy = old_copy(journal, random).to_vec();
                     let length = copy.len();
-                    self.own_journal = Some((std::mem::replace(journal, copy), length));
+                    self.real_journal = Some((std::mem::replace(journal, copy), length));
                 }
             }
             Process::Service(..) | Process::Standby { .. } => {}
@@ -229,29 +229,29 @@ impl SimOperator {
         Some(text)
     }
 
-    /// The running process has found the cluster as its manifest describes it.
-    pub(super) fn converged(&mut self) {
+    /// Records that the running process has found the cluster converged.
+    pub(super) fn on_converged(&mut self) {
         let last = self.runs.last_mut();
         if let Some(run) = last.filter(|it| it.acceptance == Acceptance::OncePlanStarts) {
             run.acceptance = Acceptance::Accepted;
         }
     }
 
-    /// The running process has ended, in whatever way.
-    pub(super) fn end(&mut self, now: Time, journal: &mut Vec<JournalEntry>) {
+    /// Records that the running process has exited, for any reason.
+    pub(super) fn on_exit(&mut self, now: Time, journal: &mut Vec<JournalEntry>) {
         let announced = self.announced_by_running(now).cloned();
         self.announced.extend(announced.into_iter().flatten());
         if self.runs_command() {
             self.files.last_mut().expect("it has begun").1 = self.is_interrupted;
         }
-        if let Some((own, length)) = self.own_journal.take() {
+        if let Some((own, length)) = self.real_journal.take() {
             let starts = |entry| matches!(entry, &JournalEntry::RunStarted { .. });
             self.has_two_states |= std::mem::replace(journal, own)[length..].iter().any(starts);
         }
         self.running = None;
     }
 
-    /// The state is replaced by an adopted one, which knows no earlier run.
+    /// Forgets earlier runs, because an adopted state has no record of them.
     pub(super) fn forget_runs(&mut self) {
         self.runs.clear();
         self.files.clear();
@@ -259,15 +259,15 @@ impl SimOperator {
 
     fn announced_by_running(&self, now: Time) -> Option<&BTreeSet<String>> {
         match &self.running {
-            Some((Process::Service(file, _), since)) if now.since(*since) >= self.notice => {
+            Some((Process::Service(file, _), since)) if now.since(*since) >= self.notice_period => {
                 Some(&file.dropped)
             }
             Some(_) | None => None,
         }
     }
 
-    /// Whether the running process lacks a pool by a mistake that was never announced for a whole notice.
-    pub(crate) fn lacks_unannounced(&self, now: Time, pool: &str) -> bool {
+    /// Whether the running process has dropped a pool by mistake, without a full notice period having passed.
+    pub(crate) fn drops_unannounced(&self, now: Time, pool: &str) -> bool {
         let Some((Process::Service(file, _) | Process::Standby { file, .. }, _)) = &self.running
         else {
             return false;
@@ -277,16 +277,16 @@ impl SimOperator {
             && self.announced_by_running(now).is_none()
     }
 
-    /// Whether the running process is in the wrong account at a provider.
+    /// Whether the running process uses the wrong account at a provider.
     pub(crate) fn is_in_wrong_account(&self, provider: &str) -> bool {
         matches!(&self.running, Some((Process::Service(_, wrong), _)) if wrong.contains(provider))
     }
 }
 
-/// The journal as it was before one of its plans.
-fn old_copy(journal: &[JournalEntry], drawn: u64) -> &[JournalEntry] {
+/// Returns the journal as it was before one of its plans.
+fn old_copy(journal: &[JournalEntry], random: u64) -> &[JournalEntry] {
     let starts = |at: &usize| matches!(journal[*at], JournalEntry::RunStarted { .. });
     let plans: Vec<usize> = (0..journal.len()).filter(starts).collect();
-    let drawn = drawn.checked_rem(plans.len() as u64);
-    &journal[..drawn.map_or(journal.len(), |at| plans[at as usize])]
+    let random = random.checked_rem(plans.len() as u64);
+    &journal[..random.map_or(journal.len(), |at| plans[at as usize])]
 }

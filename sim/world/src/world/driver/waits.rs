@@ -1,23 +1,23 @@
-//! What the orchestrator has waited for, has failed at, or has left alone, and for how long.
+//! The orchestrator's waiting steps, failed steps and blocked resources, with their durations.
 //!
-//! The timeline only says when each of these began. This is no part of a trace.
+//! The timeline records only when each wait started. Waits are not part of a trace.
 
 use quorate_manifest::time::Time;
 
-/// One reason why the orchestrator was not done.
+/// One reason why the orchestrator had not converged.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OrchestratorWait {
-    /// A sentence about it.
+    /// A sentence that describes the wait.
     pub text: String,
-    /// When it began.
+    /// The start time.
     pub from: Time,
-    /// When it was over. None: it lasts.
+    /// The end time, or `None` while the wait continues.
     pub to: Option<Time>,
-    /// The title of its step. None: the plan leaves a resource alone.
+    /// The title of the waiting step, or `None` for a blocked resource.
     step: Option<String>,
 }
 
-/// All of them, in order of beginning.
+/// All waits, in order of start time.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct OrchestratorWaits(Vec<OrchestratorWait>);
 
@@ -26,30 +26,30 @@ impl OrchestratorWaits {
         &self.0
     }
 
-    /// A step waits or has failed. That lasts until it succeeds, says something else, or no plan has steps.
+    /// Records a waiting or failed step. The wait ends when the step succeeds, its message changes, or a plan is empty.
     pub(super) fn step_waits(&mut self, now: Time, step: &str, text: String) {
         self.end(now, |it| {
             it.step.as_deref() == Some(step) && it.text != text
         });
-        self.begin(now, Some(step), text);
+        self.start(now, Some(step), text);
     }
 
     pub(super) fn step_succeeded(&mut self, now: Time, step: &str) {
         self.end(now, |it| it.step.as_deref() == Some(step));
     }
 
-    /// A new plan has so many steps, and leaves these alone.
-    pub(super) fn planned(&mut self, now: Time, steps: u32, held: Vec<String>) {
+    /// Records a new plan, given its number of steps and the messages about its blocked resources.
+    pub(super) fn on_plan(&mut self, now: Time, steps: u32, blocked: Vec<String>) {
         self.end(now, |it| match it.step {
             Some(_) => steps == 0,
-            None => !held.contains(&it.text),
+            None => !blocked.contains(&it.text),
         });
-        for text in held {
-            self.begin(now, None, text);
+        for text in blocked {
+            self.start(now, None, text);
         }
     }
 
-    fn begin(&mut self, from: Time, step: Option<&str>, text: String) {
+    fn start(&mut self, from: Time, step: Option<&str>, text: String) {
         if !self.0.iter().any(|it| it.to.is_none() && it.text == text) {
             self.0.push(OrchestratorWait {
                 text,

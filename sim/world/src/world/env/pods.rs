@@ -1,4 +1,4 @@
-//! The pod to which kube-proxy leads a connection, and whether it answers there.
+//! The pod to which kube-proxy routes a connection, and whether that pod is reachable.
 
 use super::WorldTrafficEnv;
 use crate::ids::{EndpointId, ListenerId};
@@ -9,13 +9,13 @@ use quorate_manifest::manifest::ServiceRouting;
 use quorate_manifest::time::Span;
 
 impl WorldTrafficEnv<'_> {
-    /// The workload that answers a request; none if the manifest has none behind its role.
+    /// The workload that serves a request, or `None` if the manifest has no workload behind the request's listener.
     #[inline(always)]
     pub(super) fn workload_of(&self, request: ServedRequest) -> Option<WorkloadId> {
         self.populations.workload(request.population)
     }
 
-    /// A node port only translates addresses, so TCP's handshake ends at the pod. Returns its round trip from the node.
+    /// A node port only translates addresses, so the TCP handshake ends at the pod. Returns the node-to-pod round trip.
     #[inline(always)]
     pub(super) fn connect_to_pod(
         &mut self,
@@ -39,7 +39,7 @@ impl WorldTrafficEnv<'_> {
         workload.is_some_and(|it| self.kube.service(it).external == ServiceRouting::Local)
     }
 
-    /// The machine of the pod to which a node leads a connection.
+    /// The machine of the pod to which a node routes a connection.
     #[inline(always)]
     pub(super) fn chosen_pod(
         &self,
@@ -50,9 +50,9 @@ impl WorldTrafficEnv<'_> {
         Some(one_of(self.kube.node_port_endpoints(node, workload?), connection)?.0)
     }
 
-    /// Whether packets reach every pod that a health check of this role can meet.
-    pub(super) fn reaches_all_pods(&self, role: ListenerId, node: EndpointId) -> bool {
-        let workload = self.roles.workload(role);
+    /// Whether packets reach every pod to which this listener's health checks can be routed.
+    pub(super) fn reaches_all_pods(&self, listener: ListenerId, node: EndpointId) -> bool {
+        let workload = self.listeners.workload(listener);
         let pods = workload.map_or(&[][..], |workload| self.kube.endpoints(node, workload));
         !self.is_local_only(workload)
             && pods

@@ -1,4 +1,4 @@
-//! The environment of pods that answer requests.
+//! The environment of pods that serve requests.
 
 use super::KubeReadEnv;
 use super::traffic::API_READ;
@@ -12,7 +12,7 @@ use crate::serving::{
     ServingPod,
 };
 use crate::traffic::RequestId;
-use crate::world::api_servers::is_near;
+use crate::world::api_servers::pods_reach;
 use crate::world::databases::WorldDatabases;
 use crate::world::reads::read_time;
 use crate::world::shared::SharedState;
@@ -46,14 +46,14 @@ impl WorldServingEnv<'_> {
         one_of(used, pick)
     }
 
-    /// Whether a database has no primary that takes requests.
+    /// Whether the workload is a database without a primary that accepts requests.
     fn is_without_primary(&self, workload: WorkloadId) -> bool {
         let database = self.databases.get(workload);
         database.is_some_and(|database| !database.serves())
     }
 
-    /// The time from one machine to another, and back. `call` is set if the request needs a new connection.
-    fn ways(
+    /// The delays from one machine to another, and back. `call` is set if the request needs a new connection.
+    fn path_delays(
         &mut self,
         from: EndpointId,
         to: EndpointId,
@@ -75,8 +75,8 @@ impl WorldServingEnv<'_> {
         Some((delay + one_way, one_way))
     }
 
-    /// Whether the API server of a machine, or its member of etcd, takes requests.
-    fn takes_reads(&self, endpoint: EndpointId, need: ServingNeed) -> bool {
+    /// Whether a machine's API server or etcd member, depending on `need`, accepts requests.
+    fn accepts_reads(&self, endpoint: EndpointId, need: ServingNeed) -> bool {
         if need == ServingNeed::Api {
             return self.shared.api_up(endpoint);
         }
@@ -115,7 +115,7 @@ impl serving::ServingEnv for WorldServingEnv<'_> {
             return if self.shared.runs(machine) && self.shared.is_open_for_pods(from, machine) {
                 RequestRoute::Refused
             } else {
-                RequestRoute::Silent
+                RequestRoute::Unreachable
             };
         };
         let pod = ServingPod {
@@ -124,15 +124,19 @@ impl serving::ServingEnv for WorldServingEnv<'_> {
             machine,
         };
         let call = (origin == RequestOrigin::Pod).then(|| self.kube.service(workload).call_bytes);
-        match self.ways(from, machine, call) {
-            Some((there, back)) => RequestRoute::To { pod, there, back },
-            None => RequestRoute::Silent,
+        match self.path_delays(from, machine, call) {
+            Some((outbound, inbound)) => RequestRoute::To {
+                pod,
+                outbound,
+                inbound,
+            },
+            None => RequestRoute::Unreachable,
         }
     }
 
     fn container(&self, pod: ServingPod, from: EndpointId) -> ContainerState {
         if !self.shared.runs(pod.machine) || !self.shared.is_open_for_pods(from, pod.machine) {
-            return ContainerState::Silent;
+            return ContainerState::Unreachable;
         }
         let env = KubeReadEnv {
             shared: self.shared,
@@ -140,34 +144,36 @@ impl serving::ServingEnv for WorldServingEnv<'_> {
         let container = self.kube.container(&env, PodId(pod.number));
         match container {
             Some(now) if (now.machine, now.start) == (pod.machine, pod.start) => {
-                ContainerState::Runs
+                ContainerState::Running
             }
             Some(_) | None => ContainerState::Gone,
         }
     }
 
-    /// Each node has a proxy to the API servers, which picks one of those that answer.
+    /// Each node has a proxy to the API servers, which picks one that responds.
     fn read(&mut self, from: EndpointId, need: ServingNeed, pick: u64, waited: Span) -> ReadState {
         let shared = &*self.shared;
-        let near = |endpoint: &EndpointId| is_near(shared, from, *endpoint);
-        let takes = |endpoint: &EndpointId| self.takes_reads(*endpoint, need);
+        let is_reachable = |endpoint: &EndpointId| pods_reach(shared, from, *endpoint);
+        let accepts = |endpoint: &EndpointId| self.accepts_reads(*endpoint, need);
         let servers = shared.api_servers();
-        let servers: Vec<EndpointId> = servers.filter(|at| near(at) && takes(at)).collect();
+        let servers: Vec<EndpointId> = servers
+            .filter(|at| is_reachable(at) && accepts(at))
+            .collect();
         let reads = servers.iter().filter_map(|endpoint| {
-            let way = if *endpoint == from {
+            let rtt = if *endpoint == from {
                 Span::ZERO
             } else {
                 shared.net.base_rtt(from, *endpoint)
             };
-            Some(way + read_time(self.etcd, shared, *endpoint)?)
+            Some(rtt + read_time(self.etcd, shared, *endpoint)?)
         });
         let reads: Vec<Span> = reads.collect();
         if let Some(at) = pick.checked_rem(reads.len() as u64) {
-            let own = match need {
+            let service_time = match need {
                 ServingNeed::Api => self.shared.service(API_READ),
                 ServingNeed::Etcd | ServingNeed::Workload(_) => Span::ZERO,
             };
-            return ReadState::After(reads[at as usize] + own);
+            return ReadState::After(reads[at as usize] + service_time);
         }
         let limit = self.etcd.map(|etcd| etcd.options().request_timeout());
         if limit.is_some_and(|limit| waited < limit) && !servers.is_empty() {
@@ -182,12 +188,12 @@ impl serving::ServingEnv for WorldServingEnv<'_> {
         self.shared.service(mean) + self.shared.extra_work(machine, mean)
     }
 
-    fn answer(&mut self, request: u64, ok: bool) {
+    fn respond(&mut self, request: u64, ok: bool) {
         let request = RequestId {
             slot: (request >> 32) as u32,
             generation: request as u32,
         };
-        let answered = ModelEffect::Served { request, ok };
-        self.shared.outbox.push_back(answered);
+        let served = ModelEffect::Served { request, ok };
+        self.shared.outbox.push_back(served);
     }
 }

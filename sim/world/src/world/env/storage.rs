@@ -1,10 +1,10 @@
-//! The environment of the storage.
+//! The environment of the storage model.
 
 use crate::etcd::SimEtcd;
 use crate::ids::EndpointId;
 use crate::kube::SimKube;
 use crate::storage::{NodeCondition, StorageEnv};
-use crate::world::api_servers::{is_near, pod_reaches_api};
+use crate::world::api_servers::{pod_reaches_api, pods_reach};
 use crate::world::shared::SharedState;
 use quorate_manifest::time::{Span, Time};
 
@@ -24,7 +24,7 @@ impl StorageEnv for WorldStorageEnv<'_> {
         let is_cordoned = self.kube.is_cordoned(machine);
         let is_empty = || self.kube.status(machine).is_some_and(|it| it.pods == 0);
         NodeCondition {
-            runs: self.shared.runs(machine),
+            is_running: self.shared.runs(machine),
             is_registered: is_ready.is_some(),
             is_ready: is_ready == Some(true),
             is_cordoned,
@@ -33,7 +33,7 @@ impl StorageEnv for WorldStorageEnv<'_> {
     }
 
     fn reaches(&self, from: EndpointId, to: EndpointId) -> bool {
-        is_near(self.shared, from, to) && self.shared.reaches_pod(from, to)
+        pods_reach(self.shared, from, to) && self.shared.reaches_pod(from, to)
     }
 
     fn round_trip(&self, from: EndpointId, to: EndpointId) -> Span {

@@ -9,8 +9,8 @@ use crate::kube::SimKube;
 use crate::net::CallBytes;
 use crate::serving::SimServing;
 use crate::traffic::{
-    self, HealthProbe, HealthResponse, MachineService, PathEnd, PathState, RequestKind, RequestWay,
-    ServeResult, ServedRequest, TrafficEvent, TrafficNote, UnclearPart, WayTimes,
+    self, HealthProbe, HealthResponse, MachineService, PathEnd, PathState, PathTimes, RequestKind,
+    RequestPath, ServeResult, ServedRequest, TrafficEvent, TrafficNote, UncertainPart,
 };
 use crate::world::dns_records::DnsRecords;
 use crate::world::events::{ModelEffect, WorldEvent};
@@ -21,11 +21,11 @@ use crate::world::shared::{ProcessState, SharedState};
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::mix;
 
-/// The service time of an API server for a read, beside that of etcd. kube-apiserver 1.34.3 needed
-/// 2.4 ms of processor time for each of 600 reads of a ConfigMap, on a busy machine.
+/// An API server's service time for a read, excluding etcd's. kube-apiserver 1.34.3 used 2.4 ms of CPU time for each of
+/// 600 reads of a ConfigMap, on a busy machine.
 pub(super) const API_READ: Span = Span::from_ms(2);
 
-/// The processor time of `/readyz`: a TLS handshake and a read. Measured in the same way: 4.5 ms.
+/// The CPU time of `/readyz`: a TLS handshake and a read. Measured in the same way: 4.5 ms.
 const READYZ: Span = Span::from_ms(4);
 
 pub(in crate::world) struct WorldTrafficEnv<'a> {
@@ -33,13 +33,13 @@ pub(in crate::world) struct WorldTrafficEnv<'a> {
     pub(in crate::world) etcd: Option<&'a SimEtcd>,
     pub(in crate::world) kube: &'a SimKube,
     pub(in crate::world) serving: &'a SimServing,
-    pub(in crate::world) roles: &'a Listeners,
+    pub(in crate::world) listeners: &'a Listeners,
     pub(in crate::world) populations: &'a Populations,
-    pub(in crate::world) names: &'a DnsRecords,
+    pub(in crate::world) dns_records: &'a DnsRecords,
 }
 
 impl WorldTrafficEnv<'_> {
-    /// None for a machine that does not run.
+    /// Returns `None` for a machine that is not running.
     #[inline(always)]
     fn endpoint(&self, end: PathEnd) -> Option<EndpointId> {
         match end {
@@ -51,22 +51,22 @@ impl WorldTrafficEnv<'_> {
 
     /// The service time of a pod on this machine.
     #[inline(always)]
-    fn answer_time(&mut self, endpoint: EndpointId) -> Span {
+    fn pod_service_time(&mut self, endpoint: EndpointId) -> Span {
         let mean = self.shared.pod_work;
         self.shared.service(mean) + self.shared.extra_work(endpoint, mean)
     }
 
-    /// The round trip to the pod and the time that [`Self::ingress`] takes with these random bits, if both are certain
+    /// The round trip to the pod, and the time that [`Self::ingress`] takes with these random bits, if both are certain
     /// to succeed within the limit. `dial` is the longest round trip to the node.
     #[inline(always)]
-    fn clear_service(
+    fn fast_path_service(
         &self,
         request: ServedRequest,
-        way: RequestWay,
+        route: RequestPath,
         dial: Span,
         bits: u64,
     ) -> Option<(Span, Span)> {
-        let (shared, node) = (&*self.shared, way.backend);
+        let (shared, node) = (&*self.shared, route.backend);
         if !traffic::TrafficEnv::listens(self, node, MachineService::Ingress) {
             return None;
         }
@@ -84,14 +84,15 @@ impl WorldTrafficEnv<'_> {
             }
         }
         longest += dial.max(service_time(shared.pod_work, u64::MAX));
-        (longest < way.limit).then(|| (to_pod, to_pod + service_time(shared.pod_work, bits << 32)))
+        (longest < route.limit)
+            .then(|| (to_pod, to_pod + service_time(shared.pod_work, bits << 32)))
     }
 
-    /// kube-proxy on the first node of a request picks one of the endpoints that it knows.
+    /// kube-proxy on the first node that a request reaches picks one of the endpoints that it knows.
     #[inline(always)]
     fn ingress(&mut self, request: ServedRequest, endpoint: EndpointId) -> ServeResult {
         let Some(workload) = self.workload_of(request) else {
-            return ServeResult::After(self.answer_time(endpoint));
+            return ServeResult::After(self.pod_service_time(endpoint));
         };
         let pod = self.chosen_pod(Some(workload), endpoint, request.connection);
         if pod.is_some_and(|pod| !self.reaches_pods_of(endpoint, pod)) {
@@ -114,11 +115,11 @@ impl WorldTrafficEnv<'_> {
             return ServeResult::Fails(Span::from_ms(1));
         };
         if pod == endpoint {
-            return ServeResult::After(self.answer_time(pod));
+            return ServeResult::After(self.pod_service_time(pod));
         }
         let now = self.shared.now();
         match self.shared.net.lossless_trip(now, endpoint, pod) {
-            Some(trip) => ServeResult::After(trip + self.answer_time(pod)),
+            Some(trip) => ServeResult::After(trip + self.pod_service_time(pod)),
             None => ServeResult::Later,
         }
     }
@@ -197,9 +198,9 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
         }
     }
 
-    fn check_handshake(&mut self, role: ListenerId, node: EndpointId) -> Option<Span> {
+    fn check_handshake(&mut self, listener: ListenerId, node: EndpointId) -> Option<Span> {
         let connection = mix(self.shared.now().0 ^ u64::from(node));
-        self.connect_to_pod(self.roles.workload(role), node, connection)
+        self.connect_to_pod(self.listeners.workload(listener), node, connection)
     }
 
     #[inline(always)]
@@ -219,8 +220,8 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
         Some(front + net.loss_delay(now, &[balancer, node, pod.unwrap_or(node)], call)?)
     }
 
-    fn accepts_every_check(&self, role: ListenerId, endpoint: EndpointId) -> bool {
-        !self.shared.net.is_degraded() && self.reaches_all_pods(role, endpoint)
+    fn accepts_every_check(&self, listener: ListenerId, endpoint: EndpointId) -> bool {
+        !self.shared.net.is_degraded() && self.reaches_all_pods(listener, endpoint)
     }
 
     fn is_degraded(&self) -> bool {
@@ -234,7 +235,7 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
     }
 
     fn checks_record(&self, record: RecordId) -> bool {
-        !(self.shared.is_orchestrator_down && self.names.is_checked_by_orchestrator(record))
+        !(self.shared.is_orchestrator_down && self.dns_records.is_checked_by_orchestrator(record))
     }
 
     fn is_certified(&self, request: ServedRequest, endpoint: EndpointId) -> bool {
@@ -260,7 +261,7 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
     ) -> HealthResponse {
         // The kernel accepts connections for a frozen process.
         if probe != HealthProbe::Connect && self.is_frozen(endpoint, what) {
-            return HealthResponse::Silent;
+            return HealthResponse::Pending;
         }
         let is_aside = || self.shared.machine(endpoint).is_some_and(|it| it.is_aside);
         match (what, probe) {
@@ -268,7 +269,7 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
             (MachineService::Api, HealthProbe::Ready)
                 if !is_ready(self.etcd, self.shared, endpoint) =>
             {
-                HealthResponse::Silent
+                HealthResponse::Pending
             }
             (MachineService::Api | MachineService::LoadBalancer | MachineService::Ingress, _) => {
                 HealthResponse::Ready
@@ -284,7 +285,7 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
         }
         match request.kind {
             RequestKind::Ingress => self.ingress(request, endpoint),
-            // The API server waits for its member, and its client for both.
+            // The API server waits for its etcd member, and the client waits for both.
             RequestKind::ApiRead | RequestKind::ApiWrite
                 if self.shared.process_state(endpoint, FaultProcess::Etcd)
                     == ProcessState::Frozen =>
@@ -315,26 +316,26 @@ impl traffic::TrafficEnv for WorldTrafficEnv<'_> {
     }
 
     #[inline(always)]
-    fn clear_way(
+    fn fast_path(
         &self,
         request: ServedRequest,
-        way: RequestWay,
+        route: RequestPath,
         [first, second]: [u64; 2],
-    ) -> Result<WayTimes, UnclearPart> {
-        let (net, balancer) = (&self.shared.net, way.load_balancer);
+    ) -> Result<PathTimes, UncertainPart> {
+        let (net, balancer) = (&self.shared.net, route.load_balancer);
         let forwards = self.shared.machine_faults.is_empty()
             && self.listens(balancer, MachineService::LoadBalancer)
             && !self.is_frozen(balancer, MachineService::LoadBalancer);
-        let client = match net.plain_trip(self.shared.sites[usize::from(way.site)], balancer) {
-            Some(trip) if forwards && trip.longest() < way.limit => trip,
-            _ => return Err(UnclearPart::Front),
+        let client = match net.plain_trip(self.shared.sites[usize::from(route.site)], balancer) {
+            Some(trip) if forwards && trip.longest() < route.limit => trip,
+            _ => return Err(UncertainPart::Front),
         };
         let dial = net
-            .plain_trip(balancer, way.backend)
-            .ok_or(UnclearPart::Back)?;
-        let times = self.clear_service(request, way, dial.longest(), second);
-        let (pod_trip, service) = times.ok_or(UnclearPart::Back)?;
-        Ok(WayTimes {
+            .plain_trip(balancer, route.backend)
+            .ok_or(UncertainPart::Back)?;
+        let times = self.fast_path_service(request, route, dial.longest(), second);
+        let (pod_trip, service) = times.ok_or(UncertainPart::Back)?;
+        Ok(PathTimes {
             client_trip: client.time(first),
             backend_trip: dial.time(first << 32),
             pod_trip,

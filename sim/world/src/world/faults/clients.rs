@@ -1,25 +1,24 @@
-//! Clients near a region that a fault of the network hits.
+//! Clients near a region that a network fault affects.
 
 use crate::fault::FaultTarget;
-use crate::net::EndpointPlace;
+use crate::net::EndpointLocation;
 use crate::world::view::WorldView;
 use std::collections::BTreeSet;
 
 impl WorldView<'_> {
-    /// One side of a fault of the network: endpoints of machines, and clients near the region that the
-    /// target names.
+    /// One side of a network fault: the endpoints of `machines`, plus the clients near the target's region.
     pub(super) fn with_clients(
         &self,
         target: &FaultTarget,
         mut machines: BTreeSet<String>,
     ) -> BTreeSet<String> {
-        // Only clients have a place at no provider of the cluster.
-        let is_hit = |place: &EndpointPlace| {
+        // Only clients have a location without a provider.
+        let is_hit = |place: &EndpointLocation| {
             place.provider.is_empty()
                 && target.covers_region((place.kind, &place.region), self.manifest)
         };
         let endpoints = self.shared.net.endpoints();
-        let hit = endpoints.filter(|(_, endpoint)| endpoint.place.as_ref().is_some_and(is_hit));
+        let hit = endpoints.filter(|(_, endpoint)| endpoint.location.as_ref().is_some_and(is_hit));
         machines.extend(hit.map(|(_, endpoint)| endpoint.name.clone()));
         machines
     }

@@ -29,7 +29,7 @@ impl WorldView<'_> {
     ) -> Option<FaultPlan> {
         let process = fault.process?;
         if process == FaultProcess::NameServer {
-            return self.plan_stop_of_name_servers(fault);
+            return self.plan_name_server_stop(fault);
         }
         let kills = fault.verb == FaultVerb::ProcessKill;
         let target = fault.target.clone().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Faults of DNS: name servers that stop, and providers that are gone.
+//! DNS faults: stopped name servers and provider outages.
 
 use super::provider::outage_text;
 use super::{FaultPlan, FaultStep};
@@ -9,9 +9,9 @@ use crate::world::view::WorldView;
 use quorate_manifest::quorum::quorum;
 
 impl WorldView<'_> {
-    /// Stops some of a provider's own name servers, so that resolvers ask the others. `None` if the
-    /// fault hits all of them.
-    fn plan_stop_of_some_name_servers(&self, fault: &Fault, number: u16) -> Option<FaultPlan> {
+    /// Stops some of a provider's own name servers, so that resolvers query the others. Returns `None` if the fault
+    /// affects all of them.
+    fn plan_partial_stop(&self, fault: &Fault, number: u16) -> Option<FaultPlan> {
         let target = fault.target.as_ref()?;
         let name = target.provider.as_ref()?;
         let mut providers = self.manifest.spec.providers.iter();
@@ -29,17 +29,17 @@ impl WorldView<'_> {
         let text = format!("{name}: {hit} of {all} name servers down");
         let stop = StoppedNameServers {
             provider: number,
-            some: Some((hit, all)),
+            partial: Some((hit, all)),
             killed: fault.verb == FaultVerb::ProcessKill,
         };
         Some(FaultPlan::new(vec![FaultStep::StopNameServers(stop)], text))
     }
 
-    /// Stops a provider's own name servers until they restart or run again.
-    pub(super) fn plan_stop_of_name_servers(&self, fault: &Fault) -> Option<FaultPlan> {
+    /// Stops a provider's own name servers until they restart or resume.
+    pub(super) fn plan_name_server_stop(&self, fault: &Fault) -> Option<FaultPlan> {
         let provider = fault.target.as_ref()?.provider.clone()?;
         let number = self.name_servers.number(&provider)?;
-        if let Some(some) = self.plan_stop_of_some_name_servers(fault, number) {
+        if let Some(some) = self.plan_partial_stop(fault, number) {
             return Some(some);
         }
         let killed = fault.verb == FaultVerb::ProcessKill;
@@ -47,7 +47,7 @@ impl WorldView<'_> {
         let text = format!("{provider}: name servers {what}");
         let stop = StoppedNameServers {
             provider: number,
-            some: None,
+            partial: None,
             killed,
         };
         Some(FaultPlan::new(vec![FaultStep::StopNameServers(stop)], text))
@@ -57,7 +57,7 @@ impl WorldView<'_> {
         let provider = fault.target.as_ref()?.provider.clone()?;
         let number = self.name_servers.number(&provider)?;
         let (control, data) = fault.planes_down();
-        if data && let Some(some) = self.plan_stop_of_some_name_servers(fault, number) {
+        if data && let Some(some) = self.plan_partial_stop(fault, number) {
             return Some(some);
         }
         let outage = DnsOutage {
@@ -65,10 +65,10 @@ impl WorldView<'_> {
             control,
             data,
         };
-        let mut steps = vec![FaultStep::Names(outage)];
+        let mut steps = vec![FaultStep::Dns(outage)];
         if control {
             let scope = FaultScope::provider(&*provider);
-            let down = CloudFault::ControlDown(ApiOutage::Silent);
+            let down = CloudFault::ControlDown(ApiOutage::Unreachable);
             steps.push(FaultStep::Cloud(scope, down));
         }
         let what = outage_text(false, control, data);

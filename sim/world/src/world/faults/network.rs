@@ -1,4 +1,4 @@
-//! Faults of the network between machines: partitions, delays and losses.
+//! Network faults between machines: partitions, delays and packet loss.
 
 use super::sides::{FaultSides, LinkFault};
 use super::{FaultPlan, FaultStep};
@@ -28,7 +28,7 @@ impl WorldView<'_> {
                 (from, to)
             }
             _ => {
-                // One side is given: the other side is all other endpoints.
+                // Only one side is given, so all remaining endpoints form the other side.
                 let target = fault.target.as_ref()?;
                 let one = self.pick_machines(target, None, rng);
                 let one = self.with_clients(target, self.endpoint_names(&one));
@@ -61,8 +61,8 @@ impl WorldView<'_> {
         let label = format!("{what} {} {arrow} {}", names(&from), names(&to));
         let links = LinkFault {
             effect,
-            deaf: from,
-            unheard: to,
+            receivers: from,
+            senders: to,
             symmetric,
             sides,
         };
@@ -89,7 +89,7 @@ fn link_effect(fault: &Fault) -> LinkEffect {
     }
 }
 
-/// `control-htz/1`, or the number of machines.
+/// Names a side by its machines, such as `control-htz/1`, or by their number.
 fn side_label(side: &BTreeSet<String>, net: &crate::net::SimNet) -> String {
     let count = side.len();
     let total = net.endpoints().count();

@@ -1,4 +1,4 @@
-//! Mistakes of the person who operates Quorate.
+//! Mistakes of Quorate's human operator.
 
 use super::{FaultPlan, FaultStep};
 use crate::fault::{Fault, FaultVerb};
@@ -37,7 +37,7 @@ impl WorldView<'_> {
         Some(FaultPlan::new(vec![step], text))
     }
 
-    /// Whether the manifest has such a pool, and is valid without its machines. `quorate run` ignores any other file.
+    /// Whether the manifest has this pool, and stays valid without its machines. `quorate run` ignores invalid files.
     fn can_drop(&self, pool: &str) -> bool {
         let mut wrong = without_pools(self.manifest, &[pool.to_owned()].into());
         let is_changed = wrong != *self.manifest;

@@ -1,4 +1,4 @@
-//! Faults that aim at the pods of a workload.
+//! Faults that target the pods of a workload.
 
 use super::{FaultPlan, FaultStep};
 use crate::fault::{Fault, FaultTarget};
@@ -30,7 +30,7 @@ impl WorldView<'_> {
         })
     }
 
-    /// The containers of a target's workload, on the machines that its other fields describe.
+    /// The containers of a target's workload, on the machines that match the target's other fields.
     pub(super) fn containers_at(&self, target: &FaultTarget) -> Vec<RunningContainer> {
         let machines = target.without_workload();
         let mut all = self.containers_of(target.workload.as_deref().unwrap_or_default());

@@ -1,4 +1,4 @@
-//! Faults of providers: outages of their API and of their machines' network, and limits of the API.
+//! Provider faults: outages of the API or of the machines' network, and API limits.
 
 use super::sides::is_inside;
 use super::{FaultPlan, FaultStep};
@@ -17,23 +17,27 @@ impl WorldView<'_> {
         let scope = scope(target)?;
         let spec = &self.manifest.spec;
         let kind = spec.providers.iter().find(|p| p.name == provider)?.kind;
-        let place = FaultTarget {
+        let location = FaultTarget {
             provider: Some(provider.clone()),
             region: target.region.clone(),
             zone: target.zone.clone(),
             ..FaultTarget::default()
         };
-        // Names are served by the provider as a whole.
-        let whole = target.region.is_none() && target.zone.is_none();
-        let names = self.name_servers.number(&provider).filter(|_| whole);
-        let serves = names.is_some() && spec.dns.iter().any(|dns| dns.provider == provider);
+        // DNS is served by the provider as a whole, not by a region or zone.
+        let is_whole_provider = target.region.is_none() && target.zone.is_none();
+        let dns_provider = self
+            .name_servers
+            .number(&provider)
+            .filter(|_| is_whole_provider);
+        let serves_dns =
+            dns_provider.is_some() && spec.dns.iter().any(|dns| dns.provider == provider);
         if !control
-            && !serves
+            && !serves_dns
             && !self
                 .shared
                 .net
                 .endpoints()
-                .any(|(_, e)| is_inside(&place, e))
+                .any(|(_, e)| is_inside(&location, e))
         {
             return None;
         }
@@ -46,15 +50,15 @@ impl WorldView<'_> {
             steps.push(FaultStep::Cloud(scope.clone(), CloudFault::DataDown));
             let (region, zone) = (target.region.as_deref(), target.zone.as_deref());
             let area = OutageArea::new(&provider, region, zone);
-            steps.push(FaultStep::CutOff(place, area));
+            steps.push(FaultStep::CutOff(location, area));
         }
-        if let Some(provider) = names {
+        if let Some(provider) = dns_provider {
             let outage = DnsOutage {
                 provider,
                 control,
                 data,
             };
-            steps.push(FaultStep::Names(outage));
+            steps.push(FaultStep::Dns(outage));
         }
         let what = outage_text(kind.has_machines(), control, data);
         Some(FaultPlan::new(steps, format!("{scope} {what}")))
@@ -83,7 +87,7 @@ impl WorldView<'_> {
             FaultVerb::ApiError => CloudFault::Errors { rate: share },
             FaultVerb::LostReply => CloudFault::LostReplies { rate: share },
             FaultVerb::ApiSlow => CloudFault::LateReplies {
-                by: fault.add.map_or(Span::ZERO, |add| add.0),
+                delay: fault.add.map_or(Span::ZERO, |add| add.0),
             },
             FaultVerb::Quota => CloudFault::Quota {
                 machines: fault.limit.unwrap_or(0),
@@ -100,9 +104,9 @@ impl WorldView<'_> {
     }
 }
 
-/// What an outage of these planes means at a provider, with machines or only with names.
-pub(super) fn outage_text(machines: bool, control: bool, data: bool) -> &'static str {
-    match (machines, control, data) {
+/// Describes an outage of the control or data plane. `has_machines` is false for a DNS-only provider.
+pub(super) fn outage_text(has_machines: bool, control: bool, data: bool) -> &'static str {
+    match (has_machines, control, data) {
         (_, true, true) => "is down",
         (true, true, false) => "API is down, but its machines keep running",
         (true, false, _) => "machines are unreachable, but its API works",

@@ -1,62 +1,61 @@
-//! Faults of the network that are on, and the side that a machine has in one which began before the machine
-//! was created.
+//! Active network faults, and the side on which they put a machine that is created later.
 
 use crate::fault::{FaultTarget, TargetPick};
-use crate::net::{EndpointPlace, LinkEffect, NetEndpoint, NetFaultId};
+use crate::net::{EndpointLocation, LinkEffect, NetEndpoint, NetFaultId};
 use crate::world::events::WorldEvent;
 use crate::world::shared::SharedState;
 use crate::world::view::WorldView;
 use quorate_model::resource::ResourceId;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Who is on the two sides of a fault of the network.
+/// The two sides of a network fault.
 #[derive(Debug, Clone)]
 pub(super) enum FaultSides {
-    /// Machines of the first target do not hear those of the second; without a second one, all others.
+    /// The first target's machines receive nothing from those of the second target or, without one, from any other.
     Between(FaultTarget, Option<FaultTarget>),
-    /// Machines at this place reach nobody, not even each other.
+    /// Machines at this location reach no endpoint, not even each other.
     Outage(FaultTarget),
 }
 
-/// A fault of the links between two sets of endpoints, by their names.
+/// A fault on the links between two sets of endpoints, which are identified by name.
 pub(in crate::world) struct LinkFault {
     pub(super) effect: LinkEffect,
-    /// The first side: it does not hear the second one.
-    pub(super) deaf: BTreeSet<String>,
-    pub(super) unheard: BTreeSet<String>,
+    /// The first side. The fault affects the packets that it receives from `senders`.
+    pub(super) receivers: BTreeSet<String>,
+    pub(super) senders: BTreeSet<String>,
     pub(super) symmetric: bool,
     pub(super) sides: FaultSides,
 }
 
-/// The faults of the network that are on, each with its sides.
+/// The active network faults, each with its sides.
 #[derive(Debug, Clone, Default)]
 pub(in crate::world) struct NetFaults(BTreeMap<NetFaultId, FaultSides>);
 
 impl NetFaults {
-    /// Begins a fault. `None` if it hits no link.
-    pub(in crate::world) fn begin(
+    /// Starts a fault. Returns `None` if it affects no link.
+    pub(in crate::world) fn start(
         &mut self,
         shared: &mut SharedState,
         fault: LinkFault,
     ) -> Option<NetFaultId> {
-        let deaf = |end: &NetEndpoint| fault.deaf.contains(&end.name);
-        let unheard = |end: &NetEndpoint| fault.unheard.contains(&end.name);
+        let receivers = |end: &NetEndpoint| fault.receivers.contains(&end.name);
+        let senders = |end: &NetEndpoint| fault.senders.contains(&end.name);
         let (now, net) = (shared.now(), &mut shared.net);
-        let (id, count) = net.inject_fault(now, fault.effect, unheard, deaf, fault.symmetric);
+        let (id, count) = net.inject_fault(now, fault.effect, senders, receivers, fault.symmetric);
         self.0.insert(id, fault.sides);
         (count > 0).then_some(id)
     }
 
-    /// Cuts the machines at a place off. They do not even reach each other.
+    /// Isolates the machines at a location, even from each other.
     pub(in crate::world) fn cut_off(
         &mut self,
         shared: &mut SharedState,
-        place: FaultTarget,
+        location: FaultTarget,
     ) -> NetFaultId {
-        let inside = |endpoint: &NetEndpoint| is_inside(&place, endpoint);
+        let inside = |endpoint: &NetEndpoint| is_inside(&location, endpoint);
         let (now, net) = (shared.now(), &mut shared.net);
         let (id, _) = net.inject_fault(now, LinkEffect::Cut, inside, |_| true, true);
-        self.0.insert(id, FaultSides::Outage(place));
+        self.0.insert(id, FaultSides::Outage(location));
         id
     }
 
@@ -70,23 +69,23 @@ impl NetFaults {
         }
     }
 
-    /// For each fault that is on: whether the links that it hits lead from a new machine, and to it.
+    /// For each active fault: whether a new machine is among its senders, and among its receivers.
     pub(in crate::world) fn sides_of_new_machine(
         &self,
         world: &WorldView<'_>,
         machine: &ResourceId,
-        place: &EndpointPlace,
+        place: &EndpointLocation,
     ) -> BTreeMap<NetFaultId, [bool; 2]> {
-        // A name and a pick mean machines that existed: a replacement is another machine.
-        let is_meant = |target: &FaultTarget| {
+        // A name or a pick refers to machines that already existed. A replacement is a different machine.
+        let is_targeted = |target: &FaultTarget| {
             target.pick == TargetPick::All
                 && target.name.is_none()
                 && world.is_described_by(target, machine, place)
         };
         let sides = |sides: &FaultSides| match sides {
-            FaultSides::Between(first, _) if is_meant(first) => [false, true],
-            FaultSides::Between(_, second) => [second.as_ref().is_none_or(is_meant), false],
-            FaultSides::Outage(at) => [is_meant(at), true],
+            FaultSides::Between(first, _) if is_targeted(first) => [false, true],
+            FaultSides::Between(_, second) => [second.as_ref().is_none_or(is_targeted), false],
+            FaultSides::Outage(at) => [is_targeted(at), true],
         };
         let faults = self.0.iter();
         faults.map(|(id, known)| (*id, sides(known))).collect()
@@ -95,8 +94,8 @@ impl NetFaults {
 
 /// Whether an endpoint is at the provider, region and zone that a target names.
 pub(super) fn is_inside(target: &FaultTarget, endpoint: &NetEndpoint) -> bool {
-    let within = |wanted: &Option<String>, is: &str| wanted.as_ref().is_none_or(|it| it == is);
-    endpoint.place.as_ref().is_some_and(|place| {
+    let within = |expected: &Option<String>, is: &str| expected.as_ref().is_none_or(|it| it == is);
+    endpoint.location.as_ref().is_some_and(|place| {
         within(&target.provider, &place.provider)
             && within(&target.region, &place.region)
             && within(&target.zone, &place.zone)
@@ -110,17 +109,17 @@ mod tests {
     use quorate_model::resource::ResourceId;
     use serde_json::{Value, json};
 
-    /// Whether a machine in the place of `workers-htz/1` hears `rack/1` and `workers-htz/2`.
-    fn hears(fault: Value) -> [bool; 2] {
+    /// Whether a replacement for `workers-htz/1` receives packets from `rack/1` and `workers-htz/2`.
+    fn receives(fault: Value) -> [bool; 2] {
         let mut world = built();
         let fault = serde_json::from_value(fault).expect("a valid fault");
-        let begun = world.begin_fault(&fault, &mut Seed(1).stream("fault", "test"));
-        let begun = begun.expect("it has a target");
+        let started = world.start_fault(&fault, &mut Seed(1).stream("fault", "test"));
+        let started = started.expect("it has a target");
         let id = |name: &str| ResourceId::new(format!("shop/{name}"));
         let new = world.new_machine(&id("workers-htz/1"));
         let others = ["rack/1", "workers-htz/2"].map(|name| world.shared.find(&id(name)).unwrap());
         let heard = others.map(|other| world.shared.reaches(other, new));
-        world.end_fault(begun);
+        world.end_fault(started);
         assert!(others.iter().all(|other| world.shared.reaches(*other, new)));
         heard
     }
@@ -129,14 +128,17 @@ mod tests {
     fn new_machine_is_on_the_side_that_describes_it() {
         let cut = |target: Value| json!({"do": "net.partition", "where": target});
         let [rack, htz, aws] = ["rack", "htz", "aws"].map(|name| json!({"provider": name}));
-        assert_eq!(hears(cut(rack.clone())), [false, true]);
-        assert_eq!(hears(cut(htz.clone())), [false, true]);
-        assert_eq!(hears(cut(json!({"name": "workers-htz/1"}))), [true, true]);
+        assert_eq!(receives(cut(rack.clone())), [false, true]);
+        assert_eq!(receives(cut(htz.clone())), [false, true]);
+        assert_eq!(
+            receives(cut(json!({"name": "workers-htz/1"}))),
+            [true, true]
+        );
         let between = |other: &Value| json!({"do": "net.partition", "between": [rack, other]});
-        assert_eq!(hears(between(&htz)), [false, true]);
-        assert_eq!(hears(between(&aws)), [true, true]);
+        assert_eq!(receives(between(&htz)), [false, true]);
+        assert_eq!(receives(between(&aws)), [true, true]);
         let outage = |at: &Value| json!({"do": "provider.outage", "where": at});
-        assert_eq!(hears(outage(&rack)), [false, true]);
-        assert_eq!(hears(outage(&htz)), [false, false]);
+        assert_eq!(receives(outage(&rack)), [false, true]);
+        assert_eq!(receives(outage(&htz)), [false, false]);
     }
 }

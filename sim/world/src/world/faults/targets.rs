@@ -1,8 +1,8 @@
-//! The machines that a fault hits. How one is picked is the same in every world: `fault::target`.
+//! Selects the machines that a fault affects. The rules for picking are the same in every world: see `fault::target`.
 
 use crate::fault::{FaultProcess, FaultTarget, TargetCandidate};
 use crate::ids::EndpointId;
-use crate::net::EndpointPlace;
+use crate::net::EndpointLocation;
 use crate::world::shared::label;
 use crate::world::view::WorldView;
 use quorate_manifest::manifest::Role;
@@ -32,12 +32,12 @@ impl WorldView<'_> {
     ) -> Vec<ResourceId> {
         let all = self.shared.by_machine.iter();
         let containers = self.containers_at(target);
-        let is_meant = |endpoint: EndpointId| match target.workload {
+        let is_targeted = |endpoint: EndpointId| match target.workload {
             Some(_) => containers.iter().any(|it| it.machine == endpoint),
             None => self.matches_target(target, endpoint),
         };
         let matching = all
-            .filter(|(_, endpoint)| is_meant(**endpoint))
+            .filter(|(_, endpoint)| is_targeted(**endpoint))
             .filter(|(machine, _)| condition(machine))
             .map(|(machine, _)| machine.clone())
             .collect();
@@ -63,7 +63,7 @@ impl WorldView<'_> {
         &self,
         target: &FaultTarget,
         machine: &ResourceId,
-        place: &EndpointPlace,
+        place: &EndpointLocation,
     ) -> bool {
         let name = machine.pool();
         let mut pools = self.manifest.spec.node_pools.iter();
@@ -101,7 +101,6 @@ impl WorldView<'_> {
             .collect()
     }
 
-    /// The endpoint of a machine that was picked.
     pub(super) fn endpoint_of(&self, machine: &ResourceId) -> EndpointId {
         self.shared.find(machine).expect("who is picked exists")
     }

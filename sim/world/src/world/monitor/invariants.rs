@@ -1,4 +1,4 @@
-//! Invariants of what the orchestrator and the failover agents do, checked against the true state of the world.
+//! Invariants for the actions of the orchestrator and the failover agents, checked against the true state of the world.
 //!
 //! Must not influence the world, and shares no rule with the planner, its check or the guards.
 
@@ -19,7 +19,7 @@ use quorate_manifest::time::Time;
 use quorate_model::resource::ResourceId;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What the invariants have to remember.
+/// The state that the invariants keep between checks.
 #[derive(Debug, Clone, Default)]
 pub(super) struct InvariantMemory {
     /// Voters whose process does not run, and since when.
@@ -28,15 +28,15 @@ pub(super) struct InvariantMemory {
     unhealthy: BTreeMap<MemberId, Time>,
     avoidance: avoidance::AvoidanceMemory,
     deletions: deletions::DeletionMemory,
-    /// The workers when the plan began, with those that have joined and without those that it has removed.
+    /// The workers at the start of the plan, plus those that have joined, minus those that the plan has removed.
     workers: BTreeSet<ResourceId>,
-    /// So many of them have to stay.
-    fewest_workers: usize,
-    /// The changes of files on each node when its processes were last checked.
+    /// The number of `workers` that must remain.
+    min_workers: usize,
+    /// Each node's count of file changes when its processes were last checked.
     node_changes: BTreeMap<EndpointId, u64>,
     /// All machines that have ever joined as workers.
     ever_workers: BTreeSet<ResourceId>,
-    /// The addresses of the manifest's static hosts when the plan began.
+    /// The addresses of the manifest's static hosts at the start of the plan.
     hosts: BTreeSet<String>,
 }
 

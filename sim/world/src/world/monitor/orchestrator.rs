@@ -1,4 +1,4 @@
-//! What the monitor measures and checks when the orchestrator reports something.
+//! The monitor's measurements and checks for the orchestrator's notices and journal entries.
 
 use super::{Invariant, Observer};
 use crate::sometimes::Sometimes;
@@ -8,13 +8,12 @@ use quorate_reconcile::journal::JournalEntry;
 use quorate_reconcile::seam::Notice;
 
 impl Observer<'_> {
-    /// The engine has given a notice.
     pub(in crate::world) fn on_notice(&mut self, notice: &Notice) {
         match notice {
             Notice::Converged => self.on_converged(),
-            Notice::Planned { steps, held } if *steps > 0 || !held.is_empty() => {
+            Notice::Planned { steps, blocked } if *steps > 0 || !blocked.is_empty() => {
                 self.count_workers();
-                self.note_wanted_hosts();
+                self.note_desired_hosts();
                 self.note_dropped_machines();
             }
             Notice::Retrying { step, error, .. }
@@ -29,7 +28,7 @@ impl Observer<'_> {
         }
     }
 
-    /// An entry of the journal becomes durable.
+    /// Called when a journal entry becomes durable.
     pub(in crate::world) fn on_journal_entry(&mut self, entry: &JournalEntry) {
         self.monitor
             .note_journal_entry(self.world.shared.now(), entry);

@@ -1,4 +1,4 @@
-//! Notices the states of `sometimes` assertions. Must not influence the world.
+//! Detects the states of `sometimes` assertions. Must not influence the world.
 
 use super::Observer;
 use crate::ids::EndpointId;
@@ -8,30 +8,30 @@ use quorate_model::call::{Call, CallResult, ErrorClass, Verb};
 use quorate_model::resource::{Kind, ResourceId};
 
 impl Observer<'_> {
-    /// etcd has just lost the leader that a quorum followed.
-    pub(in crate::world) fn leader_is_lost(&mut self) {
+    /// Called when etcd has just lost the leader that a quorum followed.
+    pub(in crate::world) fn on_leader_lost(&mut self) {
         let config = self.world.etcd.map(|etcd| etcd.config());
         let has_learner = config.is_some_and(|config| !config.learners.is_empty());
         if has_learner
             || self
                 .driver
                 .open_calls()
-                .any(|call| is_membership(call.verb))
+                .any(|call| changes_membership(call.verb))
         {
             self.monitor.reach(Sometimes::LeaderLostInMembershipChange);
         }
     }
 
-    /// The orchestrator is about to die.
-    pub(in crate::world) fn orchestrator_is_lost(&mut self) {
+    /// Called just before the orchestrator dies.
+    pub(in crate::world) fn on_orchestrator_lost(&mut self) {
         if self.driver.open_calls().any(|call| call.verb.mutates()) {
             self.monitor
-                .reach(Sometimes::OrchestratorKilledBeforeAnswer);
+                .reach(Sometimes::OrchestratorKilledBeforeResponse);
         }
     }
 
-    /// A machine is about to stop. `is_draining`: its pods are led away for the orchestrator.
-    pub(in crate::world) fn machine_is_lost(&mut self, endpoint: EndpointId, is_draining: bool) {
+    /// Called just before a machine stops. `is_draining` is whether the orchestrator is draining it.
+    pub(in crate::world) fn on_machine_lost(&mut self, endpoint: EndpointId, is_draining: bool) {
         let member = self.world.shared.member_at(endpoint).zip(self.world.etcd);
         if member.is_some_and(|(member, etcd)| etcd.config().learners.contains(member)) {
             self.monitor.reach(Sometimes::LearnerLost);
@@ -44,29 +44,31 @@ impl Observer<'_> {
         }
     }
 
-    /// The orchestrator is about to get an answer.
-    pub(in crate::world) fn call_is_answered(&mut self, call: &Call, outcome: &CallResult) {
+    /// Called just before the orchestrator gets a response.
+    pub(in crate::world) fn on_response(&mut self, call: &Call, outcome: &CallResult) {
         let Err(error) = outcome else {
             return;
         };
         let creates_machine = call.verb == Verb::Create && call.kind == Kind::Machine;
         if error.class == ErrorClass::Unknown && call.verb.mutates() {
-            self.monitor.reach(Sometimes::ChangeWithoutAnswer);
+            self.monitor.reach(Sometimes::ChangeWithoutResponse);
         }
-        if error.class == ErrorClass::Capacity && creates_machine && self.replaces(&call.target) {
+        if error.class == ErrorClass::Capacity
+            && creates_machine
+            && self.is_replacement(&call.target)
+        {
             self.monitor.reach(Sometimes::StockOutInReplacement);
         }
     }
 
-    /// The traffic model has something to report.
-    pub(in crate::world) fn traffic_is_noted(&mut self, note: &TrafficNote) {
+    pub(in crate::world) fn on_traffic_note(&mut self, note: &TrafficNote) {
         if matches!(note, TrafficNote::NoBackend { .. }) {
             self.monitor.reach(Sometimes::NoBackendLeft);
         }
     }
 
     /// Whether a machine of the same pool is lost.
-    fn replaces(&self, new: &ResourceId) -> bool {
+    fn is_replacement(&self, new: &ResourceId) -> bool {
         let mut known = self.world.shared.by_machine.iter();
         known.any(|(machine, endpoint)| {
             machine.pool() == new.pool() && !self.world.shared.runs(*endpoint)
@@ -74,7 +76,7 @@ impl Observer<'_> {
     }
 }
 
-pub(super) fn is_membership(verb: Verb) -> bool {
+pub(super) fn changes_membership(verb: Verb) -> bool {
     matches!(
         verb,
         Verb::AddLearner | Verb::Promote | Verb::MoveLeader | Verb::RemoveMember
@@ -90,9 +92,9 @@ mod tests {
     use quorate_reconcile::engine::Mode;
 
     #[test]
-    fn crash_between_intent_and_answer_is_noticed() {
+    fn crash_between_intent_and_response_is_detected() {
         let mut world = new_world(1, Mode::Apply);
-        let killed = Sometimes::OrchestratorKilledBeforeAnswer;
+        let killed = Sometimes::OrchestratorKilledBeforeResponse;
         world.start_orchestrator();
         let is_changing =
             |world: &SimWorld| world.driver.open_calls().any(|call| call.verb.mutates());

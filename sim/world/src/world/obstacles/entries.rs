@@ -1,4 +1,4 @@
-//! What is lost on the way from a population of clients to the nodes: names, load balancers, backends.
+//! Losses on the path from a population of clients to the nodes: DNS records, load balancers and backends.
 
 use crate::ids::EndpointId;
 use crate::obstacle::{Obstacle, ObstacleKind, are_lost, some_names, spec_path};
@@ -8,17 +8,17 @@ use quorate_manifest::diagnostic::Path;
 use quorate_manifest::manifest::{Dns, LbKind, LoadBalancer, Role};
 use std::collections::BTreeSet;
 
-/// A role of a load balancer, in a world that has lost some machines.
+/// A listener of a load balancer, in a world that has lost some machines.
 struct EntryPoint<'a> {
     world: &'a WorldView<'a>,
     lost: &'a BTreeSet<EndpointId>,
-    /// `balancer/role`.
+    /// `balancer/listener`.
     name: &'a str,
     balancer: &'a LoadBalancer,
-    /// That of the load balancer.
+    /// The load balancer's path in the manifest.
     path: Path,
-    /// Its DNS names, each with its index.
-    names: Vec<(usize, &'a Dns)>,
+    /// The load balancer's DNS records, each with its index.
+    dns_records: Vec<(usize, &'a Dns)>,
 }
 
 impl WorldView<'_> {
@@ -27,39 +27,41 @@ impl WorldView<'_> {
         population: u16,
         lost: &BTreeSet<EndpointId>,
     ) -> Option<Obstacle> {
-        let name = self.roles.name(self.populations.role(population));
-        let (balancer, role) = name.split_once('/')?;
+        let name = self.listeners.name(self.populations.listener(population));
+        let (balancer, listener) = name.split_once('/')?;
         let spec = &self.manifest.spec;
         let at = spec
             .load_balancers
             .iter()
             .position(|it| it.name == balancer)?;
-        let names = spec.dns.iter().enumerate();
+        let dns_records = spec.dns.iter().enumerate();
         let entry = EntryPoint {
             world: self,
             lost,
             name,
             balancer: &spec.load_balancers[at],
             path: spec_path("loadBalancers").index(at),
-            names: names
+            dns_records: dns_records
                 .filter(|(_, dns)| dns.load_balancer == balancer)
                 .collect(),
         };
         let outage = match self.traffic.population(population).target {
-            ClientTarget::LoadBalancer(only) => entry.only_address(only),
-            ClientTarget::Name(_) => entry.no_name().or_else(|| entry.no_machine()),
+            ClientTarget::LoadBalancer(only) => entry.only_address_lost(only),
+            ClientTarget::Name(_) => entry.no_dns_record().or_else(|| entry.no_machine()),
         };
-        match outage.or_else(|| entry.no_backend(role)) {
-            Some((text, place)) => {
-                Some(Obstacle::new(ObstacleKind::Entry(name.to_owned()), text, place).lasting())
-            }
-            None => entry.useless_address(role).or_else(|| entry.lost_address()),
+        match outage.or_else(|| entry.no_backend(listener)) {
+            Some((text, field_path)) => Some(
+                Obstacle::new(ObstacleKind::Entry(name.to_owned()), text, field_path).persistent(),
+            ),
+            None => entry
+                .isolated_balancer(listener)
+                .or_else(|| entry.lost_address()),
         }
     }
 }
 
 impl EntryPoint<'_> {
-    /// The names of those that are lost, and whether all are.
+    /// The labels of the lost machines among `machines`, and whether all of them are lost.
     fn lost_of(&self, machines: &[EndpointId]) -> (Vec<&str>, bool) {
         let lost = machines.iter().filter(|it| self.lost.contains(it));
         let lost: Vec<&str> = lost.map(|it| self.world.shared.label(*it)).collect();
@@ -73,7 +75,7 @@ impl EntryPoint<'_> {
             .machines_of_pools(|pool| pools.iter().any(|it| it == pool))
     }
 
-    fn only_address(&self, machine: EndpointId) -> Option<(String, Path)> {
+    fn only_address_lost(&self, machine: EndpointId) -> Option<(String, Path)> {
         let (name, label) = (&self.balancer.name, self.world.shared.label(machine));
         if !self.lost.contains(&machine) {
             return None;
@@ -85,10 +87,14 @@ impl EntryPoint<'_> {
         Some(self.no_machine().unwrap_or((text, self.path.field("name"))))
     }
 
-    fn no_name(&self) -> Option<(String, Path)> {
+    fn no_dns_record(&self) -> Option<(String, Path)> {
         let lost = self.world.name_servers.lost(self.world.manifest);
-        let (at, first) = self.names.first()?;
-        let providers: BTreeSet<&str> = self.names.iter().map(|(_, dns)| &*dns.provider).collect();
+        let (at, first) = self.dns_records.first()?;
+        let providers: BTreeSet<&str> = self
+            .dns_records
+            .iter()
+            .map(|(_, dns)| &*dns.provider)
+            .collect();
         providers.iter().all(|it| lost.contains(it)).then(|| {
             let (name, providers) = (first.full_name(), some_names(&providers));
             let text = format!("{name} does not resolve without {providers}");
@@ -105,29 +111,33 @@ impl EntryPoint<'_> {
         })
     }
 
-    /// The backends of a role, and its index.
-    fn backends(&self, role: &str) -> Option<(Vec<EndpointId>, usize)> {
-        let at = self.balancer.roles.iter().position(|it| it.name == role)?;
-        let role = &self.balancer.roles[at];
-        let wanted = match role.kind {
+    /// The backends of a listener, and its index.
+    fn backends(&self, listener: &str) -> Option<(Vec<EndpointId>, usize)> {
+        let at = self
+            .balancer
+            .listeners
+            .iter()
+            .position(|it| it.name == listener)?;
+        let listener = &self.balancer.listeners[at];
+        let node_role = match listener.kind {
             LbKind::Api => Role::ControlPlane,
             LbKind::Ingress => Role::Worker,
         };
-        let is_target = |pool: &str| role.target_pools.iter().any(|it| it == pool);
+        let is_target = |pool: &str| listener.target_pools.iter().any(|it| it == pool);
         let backends = self.world.machines_of_pools(|pool| {
-            self.world.pool_has_role(pool, wanted)
-                && (role.target_pools.is_empty() || is_target(pool))
+            self.world.pool_has_role(pool, node_role)
+                && (listener.target_pools.is_empty() || is_target(pool))
         });
         Some((backends, at))
     }
 
-    fn no_backend(&self, role: &str) -> Option<(String, Path)> {
-        let (backends, at) = self.backends(role)?;
-        let role = &self.balancer.roles[at];
+    fn no_backend(&self, listener: &str) -> Option<(String, Path)> {
+        let (backends, at) = self.backends(listener)?;
+        let listener = &self.balancer.listeners[at];
         let (lost, is_all) = self.lost_of(&backends);
         is_all.then(|| {
             let text = format!("{} has no backend left: {}", self.name, are_lost(&lost));
-            if role.target_pools.is_empty() {
+            if listener.target_pools.is_empty() {
                 (text, self.world.pool_path(lost[0]))
             } else {
                 (
@@ -138,9 +148,9 @@ impl EntryPoint<'_> {
         })
     }
 
-    /// A load balancer that runs, and is cut off from all backends.
-    fn useless_address(&self, role: &str) -> Option<Obstacle> {
-        let ((backends, at), shared) = (self.backends(role)?, self.world.shared);
+    /// Finds a running load balancer that is cut off from all backends.
+    fn isolated_balancer(&self, listener: &str) -> Option<Obstacle> {
+        let ((backends, at), shared) = (self.backends(listener)?, self.world.shared);
         let mut left = self
             .machines()
             .into_iter()
@@ -158,11 +168,13 @@ impl EntryPoint<'_> {
     }
 
     fn lost_address(&self) -> Option<Obstacle> {
-        let (at, dns) = self.names.first()?;
+        let (at, dns) = self.dns_records.first()?;
         let machine = *self.lost_of(&self.machines()).0.first()?;
         let spec = &self.world.manifest.spec;
         let path = spec_path("dns").index(*at);
-        let (why, place) = if dns.health_check.is_none() || !spec.checks_addresses(&dns.provider) {
+        let (why, field_path) = if dns.health_check.is_none()
+            || !spec.checks_addresses(&dns.provider)
+        {
             ("the DNS record has no health check".to_owned(), path)
         } else if self.world.shared.is_orchestrator_down && spec.is_checked_by_orchestrator(dns) {
             let why = "the DNS health checks depend on quorate run, which is down";
@@ -176,6 +188,6 @@ impl EntryPoint<'_> {
             dns.full_name()
         );
         let kind = ObstacleKind::LostAddress(self.name.to_owned());
-        Some(Obstacle::new(kind, text, place))
+        Some(Obstacle::new(kind, text, field_path))
     }
 }

@@ -4,7 +4,7 @@ use crate::world::view::WorldView;
 use quorate_model::call::{VolumeReplicaState, VolumeSystem, VolumeView};
 
 impl WorldView<'_> {
-    /// What the storage lacks for a volume of this workload, if that is why it cannot be attached.
+    /// Why a volume of this workload cannot be attached, if the storage system is the cause.
     pub(in crate::world) fn why_volume_waits(&self, workload: &str) -> Option<String> {
         let id = self.kube.workload(workload)?;
         let volumes = self
@@ -17,8 +17,8 @@ impl WorldView<'_> {
                 .is_some_and(|it| it.0.ends_with(&owner))
         };
         let good = |volume: &VolumeView| {
-            let copies = volume.copies.iter();
-            copies
+            let replicas = volume.replicas.iter();
+            replicas
                 .filter(|it| it.state == VolumeReplicaState::Good)
                 .count() as u32
         };
@@ -27,7 +27,7 @@ impl WorldView<'_> {
         let (good, needed) = (good(volume), volume.needed);
         Some(match volume.system {
             VolumeSystem::CephMonitors => "Ceph's monitors have no quorum".to_owned(),
-            _ if volume.copies.is_empty() => "no disk has a replica of it".to_owned(),
+            _ if volume.replicas.is_empty() => "no disk has a replica of it".to_owned(),
             _ if good == 0 => "none of its replicas is on a healthy node".to_owned(),
             _ => format!("Ceph has {good} of the {needed} replicas that it needs to write"),
         })

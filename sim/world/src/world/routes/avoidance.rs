@@ -1,4 +1,4 @@
-//! What the failover agents of control plane nodes do about degraded machines, and after an outage.
+//! The reactions of the control plane's failover agents to degraded machines, and to the end of an outage.
 
 use crate::failover::SimAvoidance;
 use crate::ids::EndpointId;
@@ -39,7 +39,7 @@ impl SimWorld {
         let is_calm = avoidance.machines.is_empty()
             && !self.failover.has_lost_peers(writer)
             && duties.is_some_and(|it| it.evicts.is_some() && it.avoided.is_empty());
-        if self.respread.take_turn(env.shared.now(), is_calm) {
+        if self.respread.advance_timer(env.shared.now(), is_calm) {
             self.respread.step(&mut self.kube, env);
         }
         true

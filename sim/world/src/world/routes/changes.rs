@@ -7,7 +7,7 @@ use crate::storage::DiskLoss;
 use crate::timeline::TimelineTrack;
 use crate::world::SimWorld;
 use crate::world::events::WorldEvent;
-use crate::world::shared::processes::TRY_AGAIN;
+use crate::world::shared::processes::RETRY_DELAY;
 use crate::world::shared::{MachineRunState, label};
 use quorate_failover::{DegradationSettings, FailoverSettings};
 use quorate_model::resource::{Kind, Resource, ResourceId, ResourceSpec};
@@ -40,14 +40,14 @@ impl SimWorld {
             }
             CloudEffect::Installed {
                 machine, resource, ..
-            } => self.installed(&machine, &resource),
-            CloudEffect::Uninstalled { machine, kind, .. } => self.uninstalled(&machine, kind),
+            } => self.on_installed(&machine, &resource),
+            CloudEffect::Uninstalled { machine, kind, .. } => self.on_uninstalled(&machine, kind),
             CloudEffect::Records {
                 resource,
                 addresses,
             } => self.write_record(&resource, &addresses),
             CloudEffect::RecordsGone { id } => {
-                if let Some(record) = self.names.remove(&id) {
+                if let Some(record) = self.dns_records.remove(&id) {
                     self.with_traffic(|traffic, env| traffic.set_record(env, record, &[]));
                 }
             }
@@ -64,7 +64,7 @@ impl SimWorld {
         self.monitor.note_machine_up(machine, address);
         self.shared.set_power(endpoint, MachineRunState::Running);
         let state = self.shared.machine_mut(endpoint);
-        state.processes.forget();
+        state.processes.reset();
         state.boot += 1;
         let boot = state.boot;
         self.shared.net.set_forwarding(endpoint, true);
@@ -77,14 +77,14 @@ impl SimWorld {
 
     pub(in crate::world) fn new_machine(&mut self, machine: &ResourceId) -> EndpointId {
         let world = self.view();
-        let (place, nat) = world.place_of(machine);
+        let (place, nat) = world.location_of(machine);
         let sides = self
             .net_faults
             .sides_of_new_machine(&world, machine, &place);
         self.shared.add_machine(machine, place, nat, &sides)
     }
 
-    /// The container runtime runs: the kubelet and its static pods start.
+    /// Starts the kubelet and its static pods once the container runtime is running.
     pub(in crate::world) fn on_boot(&mut self, endpoint: EndpointId, boot: u32) {
         let machine = self.shared.powered_machine(endpoint);
         if machine.is_none_or(|machine| machine.boot != boot) {
@@ -92,7 +92,7 @@ impl SimWorld {
         }
         if !self.shared.runs(endpoint) {
             let again = WorldEvent::Boot(endpoint, boot);
-            return self.shared.after(TRY_AGAIN, again);
+            return self.shared.after(RETRY_DELAY, again);
         }
         self.with_node(endpoint, SimNode::start_after_boot);
         self.paths_changed();
@@ -106,7 +106,7 @@ impl SimWorld {
             return;
         }
         let is_draining = self.cluster.is_draining(endpoint);
-        self.observer().machine_is_lost(endpoint, is_draining);
+        self.observer().on_machine_lost(endpoint, is_draining);
         let member = self
             .shared
             .machine(endpoint)
@@ -159,7 +159,7 @@ impl SimWorld {
         self.paths_changed();
     }
 
-    fn installed(&mut self, machine: &ResourceId, resource: &Arc<Resource>) {
+    fn on_installed(&mut self, machine: &ResourceId, resource: &Arc<Resource>) {
         let Some(endpoint) = self.shared.find(machine) else {
             return;
         };
@@ -178,14 +178,14 @@ impl SimWorld {
             ResourceSpec::FailoverAgent {
                 address,
                 witnesses,
-                hubs,
+                relay_nodes,
                 duties,
             } => {
                 self.shared.machine_mut(endpoint).duties = duties.clone();
                 self.shared.machine_mut(endpoint).failover = Some(FailoverSettings {
                     address: *address,
                     witnesses: witnesses.clone(),
-                    hubs: hubs.clone(),
+                    relay_nodes: relay_nodes.clone(),
                     degradation: DegradationSettings {
                         providers: duties.providers.clone(),
                         avoids_degraded: duties.avoids_degraded,
@@ -212,7 +212,7 @@ impl SimWorld {
         }
     }
 
-    fn uninstalled(&mut self, machine: &ResourceId, kind: Kind) {
+    fn on_uninstalled(&mut self, machine: &ResourceId, kind: Kind) {
         let Some(endpoint) = self.shared.find(machine) else {
             return;
         };

@@ -1,22 +1,22 @@
 //! Clients: their sites and populations.
 
-use crate::net::{EndpointPlace, NetEndpoint};
+use crate::net::{EndpointLocation, NetEndpoint};
 use crate::traffic::{PopulationSettings, ResolverSettings};
 use crate::world::SimWorld;
 use crate::world::clients::ClientSite;
 use crate::world::shared::distant_endpoint;
 
 impl SimWorld {
-    /// Adds a site with resolvers of its own.
+    /// Adds a client site with its own resolvers.
     pub fn add_site(&mut self, site: &ClientSite) -> u16 {
-        let near = site.near.as_ref().map(|place| EndpointPlace {
+        let near = site.near.as_ref().map(|place| EndpointLocation {
             provider: String::new(),
             kind: place.kind,
             region: place.region.clone(),
             zone: String::new(),
         });
         let endpoint = self.shared.add_endpoint(NetEndpoint {
-            place: near,
+            location: near,
             ..distant_endpoint(&format!("clients.{}", site.name), site.rtt)
         });
         let number = self.shared.sites.len() as u16;
@@ -37,10 +37,9 @@ impl SimWorld {
         number
     }
 
-    /// Adds clients at a site that send no requests yet. They use the role `balancer/role` of a
-    /// load balancer, by its DNS name if it has one, else by the address of its first node;
-    /// `balancer/role@pool/number` uses the address of that node. `None` if there is no such load
-    /// balancer.
+    /// Adds clients at a site, without starting them. `through` is `balancer/listener`: the clients use the load
+    /// balancer's DNS name, or the address of its first node if it has no name. With `balancer/listener@pool/number`
+    /// they use that node's address. Returns `None` if there is no such load balancer.
     pub fn add_population(
         &mut self,
         name: &str,
@@ -50,7 +49,7 @@ impl SimWorld {
         self.add_users(name, through, None, settings)
     }
 
-    /// The same for clients that ask for one of the workloads behind the role. By default that is the last.
+    /// Like `add_population`, for clients of a specific workload behind the listener. The default is the last workload.
     pub fn add_users(
         &mut self,
         name: &str,
@@ -58,12 +57,12 @@ impl SimWorld {
         workload: Option<&str>,
         mut settings: PopulationSettings,
     ) -> Option<u16> {
-        settings.role = self
-            .roles
-            .number(through.split('@').next().unwrap_or_default());
+        settings.listener = self
+            .listeners
+            .register(through.split('@').next().unwrap_or_default());
         let workload = match workload {
             Some(name) => Some(self.kube.workload(name)?),
-            None => self.roles.workload(settings.role),
+            None => self.listeners.workload(settings.listener),
         };
         settings.queued = workload.is_some_and(|workload| self.serving.has_workload(workload.0));
         if let Some(workload) = workload {
@@ -71,25 +70,25 @@ impl SimWorld {
         }
         settings.resolvers = settings.site;
         settings.target = self.view().target_of(through)?;
-        self.populations.add(settings.role, workload);
+        self.populations.add(settings.listener, workload);
         let number = self.traffic.add_population(settings);
         self.monitor.add_population(name);
         assert_eq!(number + 1, self.populations.count(), "numbered alike");
         Some(number)
     }
 
-    /// Clients begin to send requests.
+    /// Starts sending a population's requests.
     pub fn start_population(&mut self, population: u16) {
         self.with_traffic(|traffic, env| traffic.start(env, population));
     }
 
-    /// Clients send no more requests.
+    /// Stops sending a population's requests.
     pub fn stop_population(&mut self, population: u16) {
         self.traffic.stop(population);
     }
 
-    /// Latencies of requests that begin from now on are kept apart.
-    pub fn begin_part(&mut self) {
+    /// Records the latencies of requests that start from now on separately.
+    pub fn start_part(&mut self) {
         self.with_traffic(|traffic, env| traffic.begin_part(env));
     }
 }

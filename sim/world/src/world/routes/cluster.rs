@@ -1,4 +1,4 @@
-//! The cluster's adapter: each of its operations goes to the model that it changes.
+//! Routes each operation of the cluster's adapter to the model that it changes.
 
 use crate::etcd::SimEtcd;
 use crate::ids::EndpointId;
@@ -20,24 +20,26 @@ use quorate_reconcile::engine::Mode;
 use std::sync::Arc;
 
 impl SimWorld {
-    /// A person restores etcd. The orchestrator stops, and then continues; if it does not `heal`, it ends
-    /// once all control planes have joined.
+    /// Restores etcd as an operator would. The orchestrator stops and then resumes. Unless `heals` is set, it exits
+    /// once all control plane nodes have joined.
     pub fn restore_etcd(&mut self, source: EtcdRestore, heals: bool) {
         self.with_cluster(|cluster, env| cluster.restore_etcd(env, source, heals));
         self.deliver_outbox();
     }
 
-    /// Takes snapshots on schedule from now on, as `quorate run` does. Without a restore nothing needs
-    /// them.
+    /// Takes scheduled snapshots from now on, as `quorate run` does. Only runs with a restore need them.
     pub fn schedule_snapshots(&mut self) {
         self.shared
             .after(Span::ZERO, WorldEvent::Control(DriverTimer::Snapshot));
     }
 
-    /// Runs `what` on the adapter. It is outside the world meanwhile: no operation of [`ClusterEnv`] needs it.
-    pub(in crate::world) fn with_cluster(&mut self, what: impl FnOnce(&mut SimCluster, &mut Self)) {
+    /// Runs `action` on the adapter, which is moved out of the world meanwhile: no [`ClusterEnv`] method needs it.
+    pub(in crate::world) fn with_cluster(
+        &mut self,
+        action: impl FnOnce(&mut SimCluster, &mut Self),
+    ) {
         let mut cluster = std::mem::take(&mut self.cluster);
-        what(&mut cluster, self);
+        action(&mut cluster, self);
         self.cluster = cluster;
     }
 }
@@ -69,9 +71,9 @@ impl ClusterEnv for SimWorld {
 
     fn with_etcd<T>(
         &mut self,
-        what: impl FnOnce(&mut SimEtcd, &mut WorldEtcdEnv<'_>) -> T,
+        action: impl FnOnce(&mut SimEtcd, &mut WorldEtcdEnv<'_>) -> T,
     ) -> Option<T> {
-        Self::with_etcd(self, what)
+        Self::with_etcd(self, action)
     }
 
     fn set_etcd(&mut self, etcd: Option<SimEtcd>) {
@@ -80,7 +82,7 @@ impl ClusterEnv for SimWorld {
 
     fn begin_step(&mut self, endpoint: EndpointId, call: u64, locks: bool, step: NodeStep) {
         self.with_node(endpoint, |node, env| {
-            node.begin(env.now(), call, locks, step)
+            node.start_step(env.now(), call, locks, step)
         });
     }
 
@@ -116,10 +118,10 @@ impl ClusterEnv for SimWorld {
     fn note_if_installed(&mut self, endpoint: EndpointId, resource: &Arc<Resource>) {
         let (machine, kind) = (resource.id.machine(), resource.spec.kind());
         let node = self.nodes.get(endpoint);
-        let mut marks = node.into_iter().flat_map(|it| it.fingerprints());
-        let has_mark = marks.any(|it| it.0 == kind && it.1 == resource.spec.fingerprint());
-        drop(marks);
-        if has_mark && self.shared.find(&machine) == Some(endpoint) {
+        let mut markers = node.into_iter().flat_map(|it| it.fingerprints());
+        let has_marker = markers.any(|it| it.0 == kind && it.1 == resource.spec.fingerprint());
+        drop(markers);
+        if has_marker && self.shared.find(&machine) == Some(endpoint) {
             self.cloud.mark_installed(&machine, Arc::clone(resource));
             if kind == Kind::Worker && !self.view().has_role(&machine, Role::ControlPlane) {
                 Self::observer(self).note_worker(&machine);
@@ -156,7 +158,7 @@ impl ClusterEnv for SimWorld {
 
     fn fail_writes(&mut self) {
         for request in self.writes.take_all() {
-            self.answer(request, false);
+            self.respond(request, false);
         }
     }
 
@@ -165,7 +167,7 @@ impl ClusterEnv for SimWorld {
     }
 
     fn resume_orchestrator(&mut self, mode: Mode) {
-        self.set_task(mode);
+        self.set_mode(mode);
         self.start_orchestrator();
     }
 }

@@ -1,5 +1,5 @@
-//! The way into the cluster: names, load balancers, and reads and writes of the API. What their models
-//! return goes to the traffic model.
+//! The entry path into the cluster: DNS records, load balancers, and API reads and writes. The results of their models
+//! are passed to the traffic model.
 
 use crate::ids::EndpointId;
 use crate::traffic::RequestId;
@@ -12,8 +12,8 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 impl SimWorld {
-    /// Answers a request that has waited at its machine.
-    pub(in crate::world) fn answer(&mut self, request: RequestId, ok: bool) {
+    /// Responds to a request that has been waiting at its machine.
+    pub(in crate::world) fn respond(&mut self, request: RequestId, ok: bool) {
         self.with_traffic(|traffic, env| traffic.served(env, request, ok));
     }
 
@@ -24,13 +24,13 @@ impl SimWorld {
     ) {
         let changes =
             self.load_balancers
-                .configure(&self.shared, &mut self.roles, endpoint, resource);
+                .configure(&self.shared, &mut self.listeners, endpoint, resource);
         self.change_forwards(changes);
     }
 
-    /// Tells all load balancers the endpoints of their new backends, because a node has joined.
+    /// Gives all load balancers the endpoints of their new backends after a node has joined.
     pub(super) fn refresh_load_balancers(&mut self) {
-        let changes = self.load_balancers.refresh(&self.shared, &self.roles);
+        let changes = self.load_balancers.refresh(&self.shared, &self.listeners);
         self.change_forwards(changes);
     }
 
@@ -39,9 +39,9 @@ impl SimWorld {
         self.with_traffic(|traffic, env| {
             for change in changes {
                 if let Some(settings) = change.settings {
-                    traffic.set_forward(env, change.endpoint, change.role, settings);
+                    traffic.set_forward(env, change.endpoint, change.listener, settings);
                 }
-                traffic.set_backends(env, change.endpoint, change.role, &change.backends);
+                traffic.set_backends(env, change.endpoint, change.listener, &change.backends);
             }
         });
         for machine in machines {
@@ -49,7 +49,7 @@ impl SimWorld {
         }
     }
 
-    /// The failover agent of a machine now avoids these machines, and perhaps their whole provider.
+    /// Sets the machines that a machine's failover agent avoids, and their provider if all of it is avoided.
     pub(in crate::world) fn set_avoidance(
         &mut self,
         machine: EndpointId,
@@ -62,12 +62,12 @@ impl SimWorld {
 
     fn steer_load_balancer(&mut self, machine: EndpointId) {
         for (name, steering) in self.load_balancers.steering(&self.shared, machine) {
-            let role = self.roles.find(name).expect("it was configured");
-            self.traffic.steer(machine, role, &steering);
+            let listener = self.listeners.find(name).expect("it was configured");
+            self.traffic.steer(machine, listener, &steering);
         }
     }
 
-    /// The orchestrator has written a record set.
+    /// Applies a record set that the orchestrator has written.
     pub(super) fn write_record(
         &mut self,
         resource: &Resource,
@@ -81,8 +81,8 @@ impl SimWorld {
         let provider = self.name_servers.number(name);
         let provider =
             provider.unwrap_or_else(|| panic!("{name} keeps records and is no DNS provider"));
-        let settings = record_settings(&self.manifest, &mut self.roles, resource, provider);
-        let known = self.names.number(&resource.id);
+        let settings = record_settings(&self.manifest, &mut self.listeners, resource, provider);
+        let known = self.dns_records.number(&resource.id);
         let record = self.with_traffic(|traffic, env| match known {
             Some(record) => {
                 traffic.configure_record(env, record, settings);
@@ -91,20 +91,21 @@ impl SimWorld {
             }
             None => traffic.add_record(env, settings, &endpoints),
         });
-        if self.names.set(&self.manifest, resource, record) {
-            self.replace_old_names();
+        if self.dns_records.set(&self.manifest, resource, record) {
+            self.replace_old_records();
         }
     }
 
-    /// Record sets of the manifest take the place of those that it no longer has.
-    pub(super) fn replace_old_names(&mut self) {
-        self.traffic.share_names(self.names.by_name(&self.manifest));
-        for (old, new) in self.names.successions(&self.manifest) {
+    /// Replaces record sets that the manifest no longer has with their successors.
+    pub(super) fn replace_old_records(&mut self) {
+        self.traffic
+            .share_names(self.dns_records.by_name(&self.manifest));
+        for (old, new) in self.dns_records.successions(&self.manifest) {
             self.with_traffic(|traffic, env| traffic.replace_record(env, old, new));
         }
     }
 
-    /// Lets a DNS provider work as far as all faults that are on allow.
+    /// Applies all active faults of a DNS provider to the traffic model.
     pub(in crate::world) fn update_name_servers(&mut self, provider: u16) {
         let state = self.name_servers.state(provider);
         self.traffic.set_name_servers_frozen(provider, state.frozen);

@@ -1,4 +1,4 @@
-//! What the failover agents do to the network, to endpoints and to connections.
+//! The effects of the failover agents on the network, endpoints and connections.
 
 use crate::failover::{FailoverEnv, FailoverNote, TICK, until_tick};
 use crate::ids::EndpointId;
@@ -25,7 +25,7 @@ impl FailoverEnv for SharedState {
         Self::date(self)
     }
 
-    fn runs(&self, machine: EndpointId) -> bool {
+    fn is_running(&self, machine: EndpointId) -> bool {
         Self::runs(self, machine)
     }
 
@@ -52,7 +52,7 @@ impl FailoverEnv for SharedState {
         direct: bool,
     ) -> Option<Span> {
         let now = self.queue.now();
-        let answers = Self::runs(self, to)
+        let responds = Self::runs(self, to)
             && self.linked(from, to)
             && (kind != PingKind::Pod || self.reaches_pod(from, to));
         let bytes = if kind == PingKind::Large {
@@ -60,20 +60,20 @@ impl FailoverEnv for SharedState {
         } else {
             SMALL_PACKET
         };
-        answers.then(|| self.net.ping_with_size(now, (from, to), direct, bytes))?
+        responds.then(|| self.net.ping_with_size(now, (from, to), direct, bytes))?
     }
 }
 
 impl SimWorld {
-    /// A machine has started or stopped, or has got other links or other settings for its agent.
+    /// Reconfigures a machine's agent after the machine has started or stopped, or its links or settings have changed.
     pub(in crate::world) fn configure_failover(&mut self, endpoint: EndpointId) {
         let machine = self.shared.powered_machine(endpoint);
         match machine.and_then(|machine| machine.failover.clone()) {
             Some(settings) => {
                 let peers = self.shared.peers_of(endpoint);
                 self.failover.configure(endpoint, settings, &peers);
-                let relays = self.shared.usual_relays(endpoint, &peers);
-                self.failover.set_usual_relays(endpoint, relays);
+                let relays = self.shared.default_relays(endpoint, &peers);
+                self.failover.set_default_relays(endpoint, relays);
             }
             None => {
                 if self.failover.stop(endpoint) {
@@ -117,8 +117,8 @@ impl SimWorld {
     }
 
     pub(in crate::world) fn tick_failover(&mut self) {
-        let has_news = self.failover.has_news();
-        if has_news {
+        let has_updates = self.failover.has_changes();
+        if has_updates {
             self.show_pods_to_witnesses();
         }
         let notes = self.failover.tick(&mut self.shared);
@@ -128,17 +128,17 @@ impl SimWorld {
         let has_relay_change = notes
             .iter()
             .any(|it| matches!(it, FailoverNote::Relays(..)));
-        self.carry_out_failover(notes);
-        let before = self.failover.update_agreed(&self.shared);
-        if let Some(before) = &before {
-            self.note_avoidance(before);
+        self.apply_failover_notes(notes);
+        let previous = self.failover.update_agreed(&self.shared);
+        if let Some(previous) = &previous {
+            self.note_avoidance(previous);
         }
         let can_write = self.apply_avoidance();
         self.observe_failover(|observer, agents| {
-            if has_news || has_relay_change || before.is_some() {
+            if has_updates || has_relay_change || previous.is_some() {
                 observer.check_avoidance(
                     agents,
-                    before.as_ref().unwrap_or(agents.agreed()),
+                    previous.as_ref().unwrap_or(agents.agreed()),
                     can_write,
                 );
             }
@@ -149,7 +149,7 @@ impl SimWorld {
         }
     }
 
-    /// A witness that cannot reach the API keeps what it last saw.
+    /// A witness that cannot reach the API keeps its last view of the pods.
     fn show_pods_to_witnesses(&mut self) {
         let pods = self.kube.ready_pods_by_node();
         for witness in self.failover.witnesses().collect::<Vec<_>>() {
@@ -169,11 +169,11 @@ impl SimWorld {
     }
 
     pub(in crate::world) fn take_failover_reports(&mut self) {
-        let notes = self.failover.take_reports(&self.shared);
-        self.carry_out_failover(notes);
+        let notes = self.failover.deliver_reports(&self.shared);
+        self.apply_failover_notes(notes);
     }
 
-    fn carry_out_failover(&mut self, notes: Vec<FailoverNote>) {
+    fn apply_failover_notes(&mut self, notes: Vec<FailoverNote>) {
         if let Some(wait) = self.failover.until_report(&self.shared) {
             self.shared.after(wait, WorldEvent::FailoverReport);
         }
@@ -202,9 +202,10 @@ impl SimWorld {
             states.any(|state| *state == quorate_failover::PeerHealth::Gone)
         });
         for (witness, nodes) in witnesses {
-            // Each is the only pod of the Service for writes.
+            // A primary is the only pod of its database's write Service.
             let primaries = self.databases.primary_pods();
-            let pods = self.with_kube(|kube, env| kube.withdraw(env, witness, &nodes, &primaries));
+            let pods =
+                self.with_kube(|kube, env| kube.remove_endpoints(env, witness, &nodes, &primaries));
             self.note_pods(witness, "stops traffic to", pods);
             if self
                 .shared
@@ -232,10 +233,10 @@ impl SimWorld {
     }
 
     fn set_relays(&mut self, machine: EndpointId, relays: Vec<(EndpointId, EndpointId)>) {
-        let had_some = self.shared.net.has_relays();
+        let had_relays = self.shared.net.has_relays();
         self.shared.net.set_relays(machine, relays);
-        if self.shared.net.has_relays() != had_some {
-            let text = if had_some {
+        if self.shared.net.has_relays() != had_relays {
+            let text = if had_relays {
                 "the mesh no longer relays traffic"
             } else {
                 "the mesh relays traffic around failed links"

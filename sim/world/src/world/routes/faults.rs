@@ -1,4 +1,4 @@
-//! The beginning and the end of faults: each step goes to the model that it hits.
+//! Starts and ends faults, by routing each step to the model that it affects.
 
 use crate::cloud::CloudFaultId;
 use crate::fault::{Fault, FaultProcess, FaultVerb};
@@ -15,7 +15,7 @@ use quorate_model::domains::OutageArea;
 use quorate_model::random::SeededRng;
 use quorate_model::resource::ResourceId;
 
-/// An active fault, with what has to be undone at its end.
+/// An active fault, with the changes to undo when it ends.
 #[derive(Debug, Clone, Default)]
 pub struct AppliedFault {
     cloud_faults: Vec<CloudFaultId>,
@@ -29,11 +29,11 @@ pub struct AppliedFault {
     on_machines: Vec<(EndpointId, MachineFault)>,
     interruption: Option<usize>,
     mistake: Option<Mistake>,
-    /// Its targets and effect, for the timeline.
+    /// The fault's targets and effect, for the timeline.
     pub label: String,
 }
 
-/// A fault could not begin, because nothing matches its target.
+/// A fault could not start, because nothing matches its target.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("nothing matches the target of {verb:?}")]
 pub struct FaultError {
@@ -42,11 +42,11 @@ pub struct FaultError {
 }
 
 impl SimWorld {
-    /// Begins a fault.
+    /// Starts a fault.
     ///
     /// # Errors
     /// If nothing matches its target.
-    pub fn begin_fault(
+    pub fn start_fault(
         &mut self,
         fault: &Fault,
         rng: &mut SeededRng,
@@ -56,13 +56,13 @@ impl SimWorld {
         let mut applied = AppliedFault::default();
         let steps = plan.take_steps().into_iter();
         let has_hit: Vec<bool> = steps
-            .map(|step| self.take_step(step, &mut applied))
+            .map(|step| self.apply_step(step, &mut applied))
             .collect();
         applied.label = plan.label(&has_hit).ok_or(error)?;
         self.shared
             .note(TimelineTrack::Fault, applied.label.clone());
         if let Some(area) = &applied.outage {
-            self.begin_outage(area.clone());
+            self.start_outage(area.clone());
         }
         self.with_traffic(|traffic, env| traffic.mark(env));
         self.paths_changed();
@@ -75,7 +75,7 @@ impl SimWorld {
         if let Some(number) = applied.interruption {
             self.nodes.interruptions.end(number);
         }
-        let lasting = !applied.cloud_faults.is_empty()
+        let is_persistent = !applied.cloud_faults.is_empty()
             || !applied.net_faults.is_empty()
             || !applied.down.is_empty()
             || !applied.paused.is_empty()
@@ -84,13 +84,13 @@ impl SimWorld {
             || !applied.paused_name_servers.is_empty()
             || applied.mistake.is_some()
             || !applied.on_machines.is_empty();
-        if !lasting {
+        if !is_persistent {
             return;
         }
         self.shared
             .note(TimelineTrack::Fault, format!("ended: {}", applied.label));
         if let Some(mistake) = &applied.mistake {
-            self.operate(|operator| operator.correct(mistake));
+            self.operate(|operator| operator.correct_mistake(mistake));
         }
         for id in applied.cloud_faults {
             self.with_cloud(|cloud, env| cloud.end_fault(env, id));
@@ -102,7 +102,7 @@ impl SimWorld {
             let is_back = self.outages.end(&self.manifest, area);
             self.observer().observe_etcd();
             if is_back {
-                self.driver.regain_place(&mut self.shared);
+                self.driver.on_location_up(&mut self.shared);
             }
         }
         for machine in applied.down {
@@ -131,26 +131,28 @@ impl SimWorld {
         self.deliver_outbox();
     }
 
-    /// Takes a step, and notes what has to be undone. False if it hits nothing.
-    fn take_step(&mut self, step: FaultStep, applied: &mut AppliedFault) -> bool {
+    /// Applies a step, and records what has to be undone. Returns false if the step has no effect.
+    fn apply_step(&mut self, step: FaultStep, applied: &mut AppliedFault) -> bool {
         match step {
             FaultStep::Cloud(scope, fault) => {
                 let id = self.with_cloud(|cloud, env| cloud.inject_fault(env, scope, fault));
                 applied.cloud_faults.push(id);
             }
             FaultStep::Links(fault) => {
-                let Some(id) = self.net_faults.begin(&mut self.shared, *fault) else {
+                let Some(id) = self.net_faults.start(&mut self.shared, *fault) else {
                     return false;
                 };
                 applied.net_faults.push(id);
             }
-            FaultStep::CutOff(place, area) => {
-                let id = self.net_faults.cut_off(&mut self.shared, place);
+            FaultStep::CutOff(location, area) => {
+                let id = self.net_faults.cut_off(&mut self.shared, location);
                 applied.net_faults.push(id);
                 applied.outage = Some(area);
             }
             FaultStep::Machine(FaultVerb::RebootRequired, machine) => self.require_reboot(&machine),
-            FaultStep::Machine(verb, machine) => return self.strike(verb, machine, applied),
+            FaultStep::Machine(verb, machine) => {
+                return self.apply_machine_fault(verb, machine, applied);
+            }
             FaultStep::KillProcess(endpoint, process) => {
                 return self.kill_process(endpoint, process);
             }
@@ -160,7 +162,7 @@ impl SimWorld {
                 }
                 applied.frozen.push((endpoint, process));
             }
-            FaultStep::Lasting(endpoint, fault) => {
+            FaultStep::Persistent(endpoint, fault) => {
                 self.shared.set_machine_fault(endpoint, fault);
                 self.poll_checks();
                 applied.on_machines.push((endpoint, fault));
@@ -168,33 +170,40 @@ impl SimWorld {
             FaultStep::KillPod(pod) => {
                 self.with_kube(|kube, env| kube.kill_pod(env, pod));
             }
-            FaultStep::Names(outage) => {
-                self.name_servers.begin_outage(outage);
+            FaultStep::Dns(outage) => {
+                self.name_servers.start_outage(outage);
                 self.update_name_servers(outage.provider);
                 applied.dns.push(outage);
             }
             FaultStep::StopNameServers(stop) => {
-                self.name_servers.begin_stop(&mut self.shared, stop);
+                self.name_servers.stop_servers(&mut self.shared, stop);
                 self.update_name_servers(stop.provider);
                 if !stop.killed {
                     applied.paused_name_servers.push(stop);
                 }
             }
-            FaultStep::Interrupt(one) => {
-                applied.interruption = Some(self.nodes.interruptions.begin(one))
+            FaultStep::Interrupt(interruption) => {
+                applied.interruption = Some(self.nodes.interruptions.start(interruption))
             }
             FaultStep::CrashOrchestrator => self.crash_orchestrator(),
             FaultStep::Mistake(mistake) => {
                 applied.mistake = Some(mistake.clone());
-                return self.operate(|operator| operator.make(mistake));
+                return self.operate(|operator| operator.make_mistake(mistake));
             }
-            FaultStep::Command(command) => return self.operate(|operator| operator.ask(command)),
+            FaultStep::Command(command) => {
+                return self.operate(|operator| operator.request_command(command));
+            }
         }
         true
     }
 
-    fn strike(&mut self, verb: FaultVerb, machine: ResourceId, applied: &mut AppliedFault) -> bool {
-        let struck = self.with_cloud(|cloud, env| match verb {
+    fn apply_machine_fault(
+        &mut self,
+        verb: FaultVerb,
+        machine: ResourceId,
+        applied: &mut AppliedFault,
+    ) -> bool {
+        let is_applied = self.with_cloud(|cloud, env| match verb {
             FaultVerb::NodeKill => cloud.kill(env, &machine),
             FaultVerb::NodeStop => cloud.stop(env, &machine),
             FaultVerb::NodePause => cloud.pause(env, &machine),
@@ -202,19 +211,19 @@ impl SimWorld {
             _ => cloud.destroy(env, &machine),
         });
         match verb {
-            FaultVerb::NodeKill | FaultVerb::NodeStop if struck => applied.down.push(machine),
-            FaultVerb::NodePause if struck => applied.paused.push(machine),
+            FaultVerb::NodeKill | FaultVerb::NodeStop if is_applied => applied.down.push(machine),
+            FaultVerb::NodePause if is_applied => applied.paused.push(machine),
             _ => {}
         }
-        struck
+        is_applied
     }
 
-    fn begin_outage(&mut self, area: OutageArea) {
-        let loss = self.outages.begin(&self.manifest, area);
+    fn start_outage(&mut self, area: OutageArea) {
+        let loss = self.outages.start(&self.manifest, area);
         self.observer().observe_etcd();
         match loss {
             Some(OrchestratorLoss::Stops) => {
-                self.driver.lose_place(&mut self.shared);
+                self.driver.on_location_down(&mut self.shared);
                 self.stop_orchestrator();
             }
             Some(OrchestratorLoss::HandsOver) => {
@@ -226,13 +235,13 @@ impl SimWorld {
         }
     }
 
-    /// Checks of backends do not rest while their answers change from one instant to the next.
+    /// Polls the health checks of backends while their results can change from one instant to the next.
     fn poll_checks(&mut self) {
         let polls = self.shared.has_unsteady_checks();
         self.with_traffic(|traffic, env| traffic.set_polling(env, polls));
     }
 
-    /// Lets a machine ask for a reboot, as after an update of its kernel.
+    /// Marks a machine as requiring a reboot, as after a kernel update.
     ///
     /// # Panics
     /// If there is no such machine.

@@ -1,4 +1,4 @@
-//! What happens to the processes of a machine, by its node or by a fault, as etcd, Kubernetes and the traffic model feel it.
+//! Applies process changes, caused by a machine's node or by a fault, to etcd, Kubernetes and the traffic model.
 
 use crate::etcd::MemberId;
 use crate::fault::FaultProcess;
@@ -8,7 +8,7 @@ use crate::timeline::TimelineTrack;
 use crate::world::SimWorld;
 use crate::world::cluster::{add_learner, found_cluster, promote_learner};
 use crate::world::events::ModelEffect;
-use crate::world::nodes::NodeSurroundings;
+use crate::world::nodes::NodeModels;
 use crate::world::shared::ProcessState;
 use quorate_manifest::manifest::{Role, Taint, TaintEffect};
 use quorate_model::call::{ApiError, ErrorClass};
@@ -18,18 +18,18 @@ use quorate_node_model::{NodeEffect, NodeEnv, PodEnd, SimNode};
 use quorate_placement::label::CONTROL_PLANE;
 
 impl SimWorld {
-    /// Runs `what` on the node of a machine with its environment; `None` if it has none.
+    /// Runs `action` on a machine's node with its env. Returns `None` if the machine has no node.
     pub(in crate::world) fn with_node<T>(
         &mut self,
         endpoint: EndpointId,
-        what: impl FnOnce(&mut SimNode, &mut dyn NodeEnv) -> T,
+        action: impl FnOnce(&mut SimNode, &mut dyn NodeEnv) -> T,
     ) -> Option<T> {
-        let around = NodeSurroundings {
+        let models = NodeModels {
             shared: &mut self.shared,
             etcd: self.etcd.as_ref(),
             kube: &self.kube,
         };
-        self.nodes.with(around, endpoint, what)
+        self.nodes.with(models, endpoint, action)
     }
 
     pub(in crate::world) fn on_node(&mut self, endpoint: EndpointId, effect: NodeEffect) {
@@ -46,8 +46,8 @@ impl SimWorld {
                     self.observer().check_restart(member);
                 }
             }
-            NodeEffect::PodStarts(component) => self.pod_starts(endpoint, component),
-            NodeEffect::PodEnds(component, end) => self.pod_ends(endpoint, component, end),
+            NodeEffect::PodStarts(component) => self.on_pod_started(endpoint, component),
+            NodeEffect::PodEnds(component, end) => self.on_pod_stopped(endpoint, component, end),
             NodeEffect::KubeletUpgrades { from, to } => {
                 self.observer().check_upgrade(endpoint, &from, &to);
             }
@@ -69,20 +69,20 @@ impl SimWorld {
         }
     }
 
-    /// Runs `what` on a node. The steps that it returns get no answer.
+    /// Runs `action` on a node, and fails the steps that it returns with a broken connection.
     pub(super) fn break_steps(
         &mut self,
         endpoint: EndpointId,
-        what: fn(&mut SimNode, &mut dyn NodeEnv) -> Vec<u64>,
+        action: fn(&mut SimNode, &mut dyn NodeEnv) -> Vec<u64>,
     ) {
-        for call in self.with_node(endpoint, what).into_iter().flatten() {
+        for call in self.with_node(endpoint, action).into_iter().flatten() {
             let broken = ApiError::new(ErrorClass::Unknown, "the connection broke");
-            let ended = ModelEffect::StepEnded(call, Box::new(Err(broken)));
+            let ended = ModelEffect::StepFinished(call, Box::new(Err(broken)));
             self.shared.outbox.push_back(ended);
         }
     }
 
-    /// A fault has come before the next change on a node.
+    /// Applies a fault that fires before the next change on a node.
     pub(in crate::world) fn interrupt(&mut self, endpoint: EndpointId, reboots: bool) {
         let machine = self.shared.machine(endpoint).expect("it runs");
         let (id, label) = (machine.id.clone(), &machine.label);
@@ -101,8 +101,8 @@ impl SimWorld {
         }
     }
 
-    /// The liveness probe of an API server has failed, unless its machine has a member of etcd again.
-    pub(in crate::world) fn end_api_without_member(&mut self, endpoint: EndpointId) {
+    /// Kills an API server whose liveness probe has failed, unless its machine has an etcd member again.
+    pub(in crate::world) fn kill_api_without_member(&mut self, endpoint: EndpointId) {
         if self.shared.member_at(endpoint).is_none() {
             self.with_node(endpoint, |node, env| {
                 node.kill_pod(env, Component::ApiServer)
@@ -110,7 +110,7 @@ impl SimWorld {
         }
     }
 
-    fn pod_starts(&mut self, endpoint: EndpointId, component: Component) {
+    fn on_pod_started(&mut self, endpoint: EndpointId, component: Component) {
         let machine = self.shared.machine_mut(endpoint);
         match component {
             Component::Etcd => {
@@ -129,8 +129,8 @@ impl SimWorld {
         self.paths_changed();
     }
 
-    /// A fault of its process ends with it.
-    fn pod_ends(&mut self, endpoint: EndpointId, component: Component, end: PodEnd) {
+    /// Stopping a pod also clears any fault of its process.
+    fn on_pod_stopped(&mut self, endpoint: EndpointId, component: Component, end: PodEnd) {
         let machine = self.shared.machine_mut(endpoint);
         let member = machine.member;
         match component {
@@ -155,10 +155,10 @@ impl SimWorld {
         self.paths_changed();
     }
 
-    /// A kubelet registers its node. A control plane takes no pods until it has its labels.
+    /// Registers a kubelet's node. A control plane node accepts no pods until it has its labels.
     fn register(&mut self, endpoint: EndpointId) {
         let machine = self.shared.machine(endpoint).expect("it runs").id.clone();
-        // Nodes are known by name: the pods of a predecessor do not outlast its successor's join.
+        // Nodes are identified by name, so a predecessor's pods disappear when its successor joins.
         for old in self.shared.endpoints_of(&machine) {
             if old != endpoint {
                 self.with_kube(|kube, env| kube.remove_node(env, old));
@@ -179,11 +179,11 @@ impl SimWorld {
         self.set_node(endpoint, taints, !is_control_plane);
     }
 
-    /// Gives a node these taints, and ends its drain. `is_worker`: the storage may use it.
+    /// Sets a node's taints, and ends its drain. `is_worker` is whether the storage system may use the node.
     pub(super) fn set_node(&mut self, endpoint: EndpointId, taints: Vec<Taint>, is_worker: bool) {
         let machine = self.shared.machine(endpoint).expect("it runs").id.clone();
         if self.cloud.machine(&machine).is_none() {
-            // A Node outlasts its machine, and nothing runs there with the new labels.
+            // A Node object outlives its machine, but nothing runs there with the new labels.
             return;
         }
         let is_control_plane = self.view().has_role(&machine, Role::ControlPlane);
@@ -195,7 +195,7 @@ impl SimWorld {
         self.refresh_load_balancers();
     }
 
-    /// Kills a process. False if there is none, or if it is dead already.
+    /// Kills a process. Returns false if it does not exist or is already dead.
     pub(in crate::world) fn kill_process(
         &mut self,
         endpoint: EndpointId,
@@ -213,7 +213,7 @@ impl SimWorld {
         true
     }
 
-    /// Freezes a process. False if there is none, or if it does not run.
+    /// Freezes a process. Returns false if it does not exist or is not running.
     pub(in crate::world) fn freeze(&mut self, endpoint: EndpointId, process: FaultProcess) -> bool {
         let is_frozen = self.shared.freeze(endpoint, process);
         if is_frozen && let Some(member) = self.member_in(endpoint, process) {
@@ -222,7 +222,7 @@ impl SimWorld {
         is_frozen
     }
 
-    /// Lets a frozen process run again, unless it died or its machine was off meanwhile.
+    /// Resumes a frozen process, unless it died or its machine was powered off in the meantime.
     pub(super) fn thaw(&mut self, endpoint: EndpointId, process: FaultProcess) {
         if self.shared.thaw(endpoint, process)
             && let Some(member) = self.member_in(endpoint, process)
@@ -231,7 +231,7 @@ impl SimWorld {
         }
     }
 
-    /// systemd or kubelet restarts a process.
+    /// Restarts a process, as systemd or the kubelet would.
     pub(in crate::world) fn on_respawn(
         &mut self,
         endpoint: EndpointId,
@@ -249,7 +249,7 @@ impl SimWorld {
         self.paths_changed();
     }
 
-    /// The member that runs in a process, if that is etcd.
+    /// The machine's etcd member, if `process` is etcd.
     fn member_in(&self, endpoint: EndpointId, process: FaultProcess) -> Option<MemberId> {
         self.shared
             .member_at(endpoint)

@@ -1,5 +1,5 @@
-//! Reports of etcd, Kubernetes and the traffic model: lines of the timeline, measurements, and
-//! effects on other models.
+//! Turns notes from etcd, Kubernetes and the traffic model into timeline entries, measurements, and effects on other
+//! models.
 
 use crate::etcd::EtcdNote;
 use crate::ids::{EndpointId, ListenerId, RecordId};
@@ -23,7 +23,7 @@ impl SimWorld {
         self.shared.take_notes()
     }
 
-    /// States count from now on.
+    /// Forgets which states of `sometimes` assertions have been reached so far.
     pub fn forget_reached(&mut self) {
         self.monitor.forget_reached();
     }
@@ -32,11 +32,11 @@ impl SimWorld {
         match note {
             EtcdNote::Completed { write, member, ok } => {
                 if let Some(request) = self.writes.complete(&mut self.shared, write, member, ok) {
-                    self.answer(request, ok);
+                    self.respond(request, ok);
                 }
             }
-            EtcdNote::Answered { token, outcome } => {
-                self.with_cluster(|cluster, env| cluster.etcd_answered(env, token, outcome))
+            EtcdNote::Responded { token, outcome } => {
+                self.with_cluster(|cluster, env| cluster.on_etcd_response(env, token, outcome))
             }
             EtcdNote::Leads { member, term } => {
                 let label = self.shared.label(self.shared.machine_of(member)).to_owned();
@@ -62,7 +62,7 @@ impl SimWorld {
             EtcdNote::LostLeader { .. } | EtcdNote::Follows { .. } => self.leader_changed(),
             EtcdNote::Started(member) => {
                 let (endpoint, now) = (self.shared.machine_of(member), self.shared.now());
-                self.shared.machine_mut(endpoint).member_from = Some(now);
+                self.shared.machine_mut(endpoint).member_started_at = Some(now);
                 self.observer().observe_etcd();
             }
             EtcdNote::Stopped(_)
@@ -74,7 +74,7 @@ impl SimWorld {
         }
     }
 
-    /// A member has another leader or none, which also changes the health of its API server.
+    /// Called when a member's leader changes or is lost, which also changes the health of its API server.
     fn leader_changed(&mut self) {
         self.observer().observe_etcd();
         self.paths_changed();
@@ -90,8 +90,8 @@ impl SimWorld {
 
     pub(in crate::world) fn on_traffic(&mut self, note: TrafficNote) {
         let label = |machine: EndpointId| self.shared.label(machine).to_owned();
-        let role = |role: ListenerId| self.roles.name(role);
-        let record = |record: RecordId| self.names.name(record);
+        let role = |role: ListenerId| self.listeners.name(role);
+        let record = |record: RecordId| self.dns_records.name(record);
         let (track, text) = match note {
             TrafficNote::AddressLeft { record: r, machine } => {
                 let text = format!("DNS removes {} from {}", label(machine), record(r));
@@ -110,7 +110,7 @@ impl SimWorld {
             ),
             TrafficNote::BackendDown {
                 load_balancer,
-                role: r,
+                listener: r,
                 machine,
             } => (
                 TimelineTrack::Entry,
@@ -123,7 +123,7 @@ impl SimWorld {
             ),
             TrafficNote::BackendUp {
                 load_balancer,
-                role: r,
+                listener: r,
                 machine,
             } => (
                 TimelineTrack::Entry,
@@ -136,7 +136,7 @@ impl SimWorld {
             ),
             TrafficNote::NoBackend {
                 load_balancer,
-                role: r,
+                listener: r,
             } => (
                 TimelineTrack::Entry,
                 format!("{}: no backend left for {}", label(load_balancer), role(r)),

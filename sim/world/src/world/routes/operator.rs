@@ -1,4 +1,4 @@
-//! What the operator does reaches the orchestrator: one process stops, and the next one starts.
+//! Applies the operator's actions to the orchestrator: one process stops, and the next one starts.
 
 use crate::timeline::TimelineTrack;
 use crate::world::SimWorld;
@@ -9,8 +9,8 @@ use quorate_reconcile::engine::Safeguards;
 use quorate_reconcile::seam::Event;
 
 impl SimWorld {
-    /// Gives the orchestrator the safeguards of a real one, and an operator who can make mistakes. Call it before the
-    /// first start. `notice`: how long `quorate run` announces removals.
+    /// Gives the orchestrator its real safeguards, and an operator who can make mistakes. Call this before the first
+    /// start. `notice` is how long `quorate run` announces removals.
     pub fn add_operator(&mut self, notice: Span) {
         self.driver.set_safeguards(Safeguards {
             notice,
@@ -19,7 +19,7 @@ impl SimWorld {
         self.driver.add_operator(notice);
     }
 
-    /// The operator acts. False if the world has none.
+    /// Runs an action of the operator. Returns false if the world has no operator.
     pub(in crate::world) fn operate(&mut self, act: impl FnOnce(&mut SimOperator)) -> bool {
         let Some(operator) = self.driver.operator_mut() else {
             return false;
@@ -31,22 +31,22 @@ impl SimWorld {
         true
     }
 
-    /// The running steps have had their time.
+    /// Kills a process whose running steps have used up their grace period.
     pub(super) fn force_handover(&mut self) {
-        self.observer().orchestrator_is_lost();
+        self.observer().on_orchestrator_lost();
         self.stop_orchestrator();
-        self.driver.start_next(&mut self.shared);
+        self.driver.schedule_restart(&mut self.shared);
     }
 
-    /// The operator follows the advice for two copies of a state.
+    /// Adopts the cluster, which is the advice that the operator gets for two copies of a state.
     pub(super) fn adopt_cluster(&mut self) {
         self.shared.note(TimelineTrack::Engine, "quorate adopt");
         self.restart_without_journal();
-        self.driver.start_next(&mut self.shared);
+        self.driver.schedule_restart(&mut self.shared);
     }
 
-    /// The answer to a call that goes to an empty account.
-    pub(super) fn answer_of_wrong_account(&self, call: &Call) -> Option<CallResult> {
+    /// The response to a call that goes to the wrong, empty account.
+    pub(super) fn wrong_account_response(&self, call: &Call) -> Option<CallResult> {
         let (AdapterId::Provider(name), Some(operator)) = (&call.adapter, self.driver.operator())
         else {
             return None;

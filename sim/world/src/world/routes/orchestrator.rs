@@ -1,4 +1,4 @@
-//! The orchestrator: its orders, and the way of timers, calls and answers between its driver and the world.
+//! Controls the orchestrator, and routes timers, calls and responses between its driver and the world.
 
 use crate::timeline::TimelineTrack;
 use crate::world::SimWorld;
@@ -24,23 +24,22 @@ impl SimWorld {
     ///
     /// # Panics
     /// If the orchestrator runs.
-    pub fn set_task(&mut self, mode: Mode) {
+    pub fn set_mode(&mut self, mode: Mode) {
         self.driver.set_mode(mode);
     }
 
-    /// Gives the orchestrator the safeguards of a real one, from its next start on.
+    /// Gives the orchestrator its real safeguards, from its next start on.
     pub fn set_safeguards(&mut self, safeguards: Safeguards) {
         self.driver.set_safeguards(safeguards);
     }
 
-    /// Stops the orchestrator at once; its journal stays.
+    /// Stops the orchestrator immediately, and keeps its journal.
     pub fn stop_orchestrator(&mut self) {
         self.driver.stop(&self.shared);
         self.cloud.drop_callers();
     }
 
-    /// Stops the orchestrator, whose journal is lost, and begins a new journal from its last
-    /// observation.
+    /// Stops the orchestrator, discards its journal, and starts a new journal from its last observation.
     ///
     /// # Panics
     /// If the orchestrator does not run, or has not observed a cluster yet.
@@ -52,23 +51,23 @@ impl SimWorld {
     /// Gives the orchestrator another manifest.
     pub fn set_manifest(&mut self, manifest: &Arc<Manifest>) {
         self.open_accounts(manifest);
-        self.shared.take_settings(manifest);
+        self.shared.apply_settings(manifest);
         self.manifest = Arc::clone(manifest);
-        self.replace_old_names();
+        self.replace_old_records();
         self.add_static_hosts();
         self.driver.set_manifest(manifest);
         self.operate(|_| ());
     }
 
-    /// Lets the orchestrator die at a future entry of its journal.
+    /// Schedules a crash of the orchestrator at a future journal entry.
     pub fn crash_at(&mut self, point: CrashPoint) {
         self.driver.crash_at(point);
     }
 
-    /// The orchestrator dies, and restarts after a while.
+    /// Crashes the orchestrator, which restarts after a delay.
     pub fn crash_orchestrator(&mut self) {
         if self.driver.engine().is_some() {
-            self.observer().orchestrator_is_lost();
+            self.observer().on_orchestrator_lost();
             self.stop_orchestrator();
             self.driver.restart_after_crash(&mut self.shared);
         }
@@ -84,7 +83,7 @@ impl SimWorld {
             }
             DriverTimer::Wake(start) if current(start) => self.send_to_engine(Event::Wake),
             DriverTimer::Launch(start, call) if current(start) => self.launch(call),
-            DriverTimer::Deadline(start, call) if current(start) => self.give_up(call),
+            DriverTimer::Deadline(start, call) if current(start) => self.time_out(call),
             DriverTimer::Work(number) => {
                 self.with_cluster(|cluster, env| cluster.continue_call(env, number))
             }
@@ -94,29 +93,29 @@ impl SimWorld {
             | DriverTimer::Handover(_)
             | DriverTimer::Wake(_)
             | DriverTimer::Launch(..)
-            | DriverTimer::Deadline(..) => {} // of an earlier start
+            | DriverTimer::Deadline(..) => {} // stale: from an earlier start
         }
     }
 
-    /// Passes an answer to the engine, if it still waits for the call.
-    pub(in crate::world) fn on_answer(&mut self, call: CallId, outcome: CallResult) {
-        if let Some(made) = self.driver.close_call(call) {
-            self.observer().call_is_answered(&made, &outcome);
-            self.observer().note_life(&made, &outcome);
-            self.send_to_engine(Event::Answer { call, outcome });
+    /// Passes a response to the engine, if it is still waiting for the call.
+    pub(in crate::world) fn on_response(&mut self, call: CallId, outcome: CallResult) {
+        if let Some(request) = self.driver.close_call(call) {
+            self.observer().on_response(&request, &outcome);
+            self.observer().record_liveness(&request, &outcome);
+            self.send_to_engine(Event::Response { call, outcome });
         }
     }
 
-    /// The deadline of a call has come.
-    fn give_up(&mut self, call: CallId) {
-        let Some(made) = self.driver.open_call(call) else {
+    /// Fails a call whose deadline has passed.
+    fn time_out(&mut self, call: CallId) {
+        let Some(request) = self.driver.open_call(call) else {
             return;
         };
-        let drain = Some(made).filter(|made| made.verb == Verb::Drain);
+        let drain = Some(request).filter(|request| request.verb == Verb::Drain);
         let drained = drain.and_then(|drain| self.shared.find(&drain.target.machine()));
         let why = drained.and_then(|node| self.view().why_drain_waits(node));
         let why = why.unwrap_or_else(|| "no response in time".to_owned());
-        self.on_answer(call, Err(ApiError::new(ErrorClass::Unknown, why)));
+        self.on_response(call, Err(ApiError::new(ErrorClass::Unknown, why)));
     }
 
     /// Passes an event to the engine, and its effects in order to the monitor and the driver.
@@ -128,7 +127,7 @@ impl SimWorld {
         let mut is_other_state = false;
         for effect in effects {
             match &effect {
-                Effect::Notify(Notice::Withheld { cause, .. }) => {
+                Effect::Notify(Notice::AwaitingApproval { cause, .. }) => {
                     is_other_state = *cause == WaitReason::OtherState;
                 }
                 Effect::Record(entry) if self.driver.keeps_next_entry() => {
@@ -137,7 +136,7 @@ impl SimWorld {
                 Effect::Notify(notice) => self.observer().on_notice(notice),
                 _ => {}
             }
-            if !self.driver.carry_out(&mut self.shared, effect) {
+            if !self.driver.execute(&mut self.shared, effect) {
                 return self.crash_orchestrator();
             }
         }
@@ -146,7 +145,7 @@ impl SimWorld {
         }
     }
 
-    /// The engine used up its budget of events: the run goes on without the orchestrator, and fails.
+    /// Handles an engine that has used up its event budget: the run continues without the orchestrator, and fails.
     fn end_without_progress(&mut self, no_progress: &NoProgress) {
         let text = no_progress.to_string();
         self.monitor
@@ -160,8 +159,8 @@ impl SimWorld {
             return;
         };
         self.observer().check_call(&call);
-        if let Some(outcome) = self.answer_of_wrong_account(&call) {
-            return self.on_answer(id, outcome);
+        if let Some(outcome) = self.wrong_account_response(&call) {
+            return self.on_response(id, outcome);
         }
         match call.adapter {
             AdapterId::Provider(_) | AdapterId::Machines if !needs_procedures(&call) => {

@@ -1,4 +1,4 @@
-//! The orchestrator's calls about the replicas of databases on a machine: a switchover, and giving one up.
+//! The orchestrator's calls about the database replicas on a machine: switchover, and retiring (removing) a replica.
 
 use crate::kube::WorkloadId;
 use crate::storage::{StorageEnv as _, VolumeId};
@@ -9,7 +9,7 @@ use quorate_model::call::{DatabaseView, ReplicaState, ReplicaView};
 use quorate_model::resource::ResourceId;
 
 impl SimWorld {
-    /// Answers the calls about databases. Each does the next thing, and is repeated until it is done.
+    /// Handles the calls about databases. Each call takes the next step, and is repeated until it is done.
     pub(in crate::world) fn replica_call(&mut self, call: &Call) -> CallResult {
         let machine = call.target.machine();
         let mut outcome = Ok(Reply::Done);
@@ -40,18 +40,18 @@ impl SimWorld {
         if !own.any(|replica| replica.state == ReplicaState::Primary) {
             return Ok(());
         }
-        let takes_pods = |replica: &&ReplicaView| {
+        let accepts_pods = |replica: &&ReplicaView| {
             let node = self.shared.find(&replica.machine);
             let node = node.map(|it| self.view().storage_env().node(it));
             node.is_some_and(|node| node.is_ready && !node.is_cordoned)
         };
-        let leaves = |replica: &&ReplicaView| {
+        let is_being_removed = |replica: &&ReplicaView| {
             let engine = self.driver.engine();
             engine.is_some_and(|engine| !engine.expected().contains(&replica.machine))
         };
         let others = database.replicas.iter().filter(|it| it.machine != *machine);
         let current = others.filter(|it| it.state == ReplicaState::Current);
-        let Some(next) = current.filter(takes_pods).min_by_key(leaves) else {
+        let Some(next) = current.filter(accepts_pods).min_by_key(is_being_removed) else {
             return Err(busy(format!(
                 "no replica of {} can take over",
                 database.name
@@ -87,7 +87,7 @@ impl SimWorld {
                 state.unreplaced.insert((node, id.slot), self.shared.now());
             }
         }
-        self.databases.empty_copy(workload, id.slot);
+        self.databases.empty_replica(workload, id.slot);
         if !self.with_kube(|kube, env| kube.delete_claim(env, workload, id.slot)) {
             return Err(busy(format!(
                 "the pod {} has not terminated yet",
@@ -98,7 +98,7 @@ impl SimWorld {
         let state = self.databases.get_mut(workload);
         state.retiring.remove(&id.slot);
         state.retired.insert((node, id.slot));
-        let text = format!("the replica {} is removed", self.storage.claim(id));
+        let text = format!("the replica {} is removed", self.storage.claim_name(id));
         self.shared.note(TimelineTrack::Kube, text);
         Ok(())
     }

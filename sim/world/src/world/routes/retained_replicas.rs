@@ -1,4 +1,4 @@
-//! The orchestrator's calls about the retained volumes of database replicas: giving them back, and releasing them.
+//! The orchestrator's calls about the retained volumes of database replicas: rolling back to them, and releasing them.
 
 use crate::ids::EndpointId;
 use crate::kube::WorkloadId;
@@ -30,8 +30,8 @@ impl SimWorld {
         let id = retained.find(|id| state.replica_name(id.slot) == replica.name);
         let id = id.expect("its volume is retained");
         self.observer().check_retirement(id);
-        self.databases.empty_copy(workload, id.slot);
-        if !self.with_kube(|kube, env| kube.bind_claim_again(env, workload, id.slot, node)) {
+        self.databases.empty_replica(workload, id.slot);
+        if !self.with_kube(|kube, env| kube.rebind_claim(env, workload, id.slot, node)) {
             let why = format!("the pod {} has not terminated yet", replica.name);
             return Err(ApiError::new(ErrorClass::Busy, why));
         }
@@ -45,10 +45,10 @@ impl SimWorld {
         state.retired.remove(&(node, id.slot));
         state.retired.extend(successor.map(|it| (it, id.slot)));
         if let Some(since) = state.unreplaced.remove(&(node, id.slot)) {
-            state.model.restore_copy(id.slot as usize, since);
+            state.model.restore_replica(id.slot as usize, since);
         }
         self.with_kube(|kube, env| kube.uncordon(env, node));
-        let text = format!("{} has its old volume again", self.storage.claim(id));
+        let text = format!("{} has its old volume again", self.storage.claim_name(id));
         self.shared.note(TimelineTrack::Kube, text);
         Ok(())
     }
@@ -71,7 +71,7 @@ impl SimWorld {
         Ok(())
     }
 
-    /// The orchestrator destroys a disk, with the retained volumes on it.
+    /// Destroys the retained volumes on a disk that the orchestrator destroys.
     pub(super) fn destroy_all_retained(&mut self, machine: &ResourceId, node: EndpointId) {
         for workload in self.databases.workloads().collect::<Vec<_>>() {
             for id in self.retained_on(workload, node) {
@@ -87,7 +87,7 @@ impl SimWorld {
             let lost = LostData {
                 name: volume_name(id),
                 volumes: vec![id],
-                struck_at: None,
+                last_fault_at: None,
             };
             self.observer().check_last_copy(machine, &lost);
         }

@@ -39,10 +39,10 @@ pub struct WorldSettings {
     pub manifest: Arc<Manifest>,
     /// The seed of all random draws.
     pub seed: Seed,
-    /// Whether the orchestrator ends after one plan or keeps running.
+    /// Whether the orchestrator exits after one plan or keeps running.
     pub mode: Mode,
-    /// How long a machine may be silent before the orchestrator replaces it.
-    pub patience: Span,
+    /// How long a machine may be unreachable before the orchestrator replaces it.
+    pub repair_timeout: Span,
     /// The time from a crash of the orchestrator to its restart.
     pub restart: Span,
 }
@@ -73,9 +73,9 @@ impl SimWorld {
             cluster: SimCluster::default(),
             nodes: SimNodes::default(),
             load_balancers: SimLoadBalancers::default(),
-            roles: Listeners::default(),
+            listeners: Listeners::default(),
             populations: Populations::default(),
-            names: DnsRecords::default(),
+            dns_records: DnsRecords::default(),
             name_servers: SimNameServers::default(),
             reads: ApiReads::default(),
             writes: ApiWrites::default(),
@@ -88,14 +88,14 @@ impl SimWorld {
             respread: crate::world::respread::Respread::default(),
             tally: EventTally::default(),
         };
-        world.shared.take_settings(manifest);
+        world.shared.apply_settings(manifest);
         world.open_accounts(manifest);
         world.with_traffic(|traffic, env| traffic.set_polling(env, false));
         world.add_static_hosts();
         world
     }
 
-    /// Sets the mean time of an answer of a pod that has no limit and needs nothing.
+    /// Sets the mean service time of a pod without a limit or dependencies.
     pub fn set_pod_work(&mut self, mean: Span) {
         self.shared.pod_work = mean.max(Span::from_us(1));
     }
@@ -108,7 +108,7 @@ impl SimWorld {
                 name,
                 kind,
                 quota: None,
-                containers: crate::cloud::containers(provider),
+                containers: crate::cloud::uses_containers(provider),
             });
             self.cloud.add_foreign_networks(provider);
             if kind.has_dns() {
@@ -117,7 +117,7 @@ impl SimWorld {
         }
     }
 
-    /// Adds those of the manifest's static hosts that the world does not have yet.
+    /// Adds the manifest's static hosts that the world does not have yet.
     pub(super) fn add_static_hosts(&mut self) {
         let manifest = Arc::clone(&self.manifest);
         for (id, pool, static_host) in static_hosts(&manifest) {
@@ -149,14 +149,14 @@ impl SimWorld {
         self.shared.net.set_measured_rtt(between, rtt);
     }
 
-    /// Sets how long certificates are valid that are issued from now on. Without it, a year.
+    /// Sets the lifetime of certificates that are issued from now on. The default is one year.
     pub fn set_certificate_life(&mut self, life: Span) {
         self.shared.certificate_life = life;
     }
 
-    /// Sets how long certificate authorities are valid. Without it, ten years.
-    pub fn set_authority_life(&mut self, life: Span) {
-        self.shared.authority_life = life;
+    /// Sets the lifetime of certificate authorities. The default is ten years.
+    pub fn set_ca_life(&mut self, life: Span) {
+        self.shared.ca_life = life;
     }
 }
 
@@ -170,11 +170,11 @@ fn task(settings: &WorldSettings) -> Task {
     Task {
         manifest: Arc::clone(&settings.manifest),
         mode: settings.mode,
-        repair_timeout: settings.patience,
+        repair_timeout: settings.repair_timeout,
         limits: RunLimits::new(QuorumRules { version, policy }),
         seed: settings.seed,
         uid: settings.seed.stream("cluster", "uid").bits(),
-        agreed: None,
+        approved: None,
         safeguards: None,
     }
 }

@@ -1,4 +1,4 @@
-//! The storage in the world: its nodes and claims, the orchestrator's calls to it, and its effects on pods.
+//! Connects the storage model to the world: its nodes and claims, the orchestrator's calls, and its effects on pods.
 
 use crate::ids::EndpointId;
 use crate::kube::{KubeNodeSpec, WorkloadId};
@@ -15,7 +15,7 @@ use quorate_model::call::{ApiError, Call, CallResult, ErrorClass, Reply, Verb};
 use quorate_model::resource::ResourceId;
 
 impl SimWorld {
-    /// Changes the storage, which observes the world from the first time on that it has something to keep.
+    /// Changes the storage model, and starts its periodic observation as soon as it has something to store.
     pub(in crate::world) fn set_up_storage(&mut self, change: impl FnOnce(&mut SimStorage)) {
         let was_active = self.storage.is_active();
         change(&mut self.storage);
@@ -24,7 +24,7 @@ impl SimWorld {
         }
     }
 
-    /// A worker has joined, or was updated.
+    /// Adds a worker that has joined or was updated.
     pub(in crate::world) fn add_storage_node(
         &mut self,
         id: &ResourceId,
@@ -34,28 +34,28 @@ impl SimWorld {
         let cluster = &self.manifest.spec;
         let mut pools = cluster.node_pools.iter();
         let pool = pools.find(|pool| pool.name.as_str() == id.pool());
-        // Local volumes that are older than the replicated storage stay on the disks where they are.
+        // Local volumes that are older than the replicated storage stay on their current disks.
         let mut data = cluster.workloads.iter().filter_map(|it| it.data);
         let with_local = pool.filter(|_| data.any(|it| it.local));
         self.storage.join(StorageNodeSpec {
             id: id.clone(),
             machine,
-            place: [&node.provider, &node.region, &node.zone].map(String::clone),
+            location: [&node.provider, &node.region, &node.zone].map(String::clone),
             takes_pods: node.takes_pods(),
-            room: pool.and_then(|pool| {
+            capacity: pool.and_then(|pool| {
                 if cluster.stores_volumes(pool) {
-                    cluster.volume_room(pool).bytes()
+                    cluster.volume_capacity(pool).bytes()
                 } else {
                     Some(0)
                 }
             }),
-            local_room: with_local.and_then(|pool| cluster.separate_local_room(pool)),
+            local_capacity: with_local.and_then(|pool| cluster.separate_local_capacity(pool)),
         });
     }
 
     pub(in crate::world) fn observe_storage(&mut self) {
         self.shared.after(INTERVAL, WorldEvent::ObserveStorage);
-        self.release_previous_copies();
+        self.release_previous_replicas();
         let uses = self.view().volume_uses();
         let env = WorldStorageEnv {
             shared: &self.shared,
@@ -63,7 +63,7 @@ impl SimWorld {
             kube: &self.kube,
         };
         if self.storage.has_provisioner() || self.manifest.spec.has_builtin(Builtin::LocalStorage) {
-            let mut nodes = self.kube.views();
+            let mut nodes = self.kube.node_statuses();
             nodes.sort_by_key(|it| !it.control_plane);
             let nodes: Vec<_> = nodes.iter().map(|it| it.machine).collect();
             self.storage.observe_provisioner(&env, &nodes);
@@ -72,8 +72,8 @@ impl SimWorld {
             self.on_storage(note);
         }
         for VolumeUse { id, machine, .. } in uses {
-            let (workload, is) = (WorkloadId(id.workload), self.storage.is_writable(id));
-            self.with_kube(|kube, env| kube.set_writable(env, workload, id.slot, is));
+            let (workload, is_writable) = (WorkloadId(id.workload), self.storage.is_writable(id));
+            self.with_kube(|kube, env| kube.set_writable(env, workload, id.slot, is_writable));
             if machine.is_none() && !self.storage.exists(id) {
                 self.with_kube(|kube, env| kube.reschedule_claim(env, workload, id.slot));
             }
@@ -81,7 +81,7 @@ impl SimWorld {
     }
 
     fn on_storage(&mut self, note: StorageNote) {
-        let claim = |id| self.storage.claim(id);
+        let claim = |id| self.storage.claim_name(id);
         let text = match note {
             StorageNote::Writable(id, true) => format!("{} is writable again", claim(id)),
             StorageNote::Writable(id, false) => {
@@ -92,7 +92,8 @@ impl SimWorld {
                 format!("{} is rebuilt on {}", claim(id), self.shared.label(machine))
             }
             StorageNote::Emptied(id) => {
-                self.databases.empty_copy(WorkloadId(id.workload), id.slot);
+                self.databases
+                    .empty_replica(WorkloadId(id.workload), id.slot);
                 format!("{} begins empty, and is filled by its database", claim(id))
             }
             StorageNote::Recovered => "Ceph has recovered".to_owned(),
@@ -105,7 +106,7 @@ impl SimWorld {
         self.shared.note(TimelineTrack::Kube, text);
     }
 
-    /// Answers a call about a machine of the replicated storage.
+    /// Handles a call about a machine of the replicated storage.
     pub(in crate::world) fn storage_call(&mut self, call: &Call) -> CallResult {
         if let Some(volume) = call.target.moved_volume() {
             return self.volume_move_call(call, volume);
@@ -128,7 +129,7 @@ impl SimWorld {
             Verb::Update => self.storage.evacuate(&machine, None),
             Verb::Delete => {
                 let lost = self.storage.forget(now, &machine);
-                lost.map(|lost| self.data_are_lost(&machine, &lost, DiskLoss::Ordered))
+                lost.map(|lost| self.on_data_lost(&machine, &lost, DiskLoss::Ordered))
             }
             other => panic!("the storage cannot {other} {}", call.target),
         };
@@ -136,26 +137,26 @@ impl SimWorld {
             .map_err(|why| ApiError::new(ErrorClass::Busy, why))
     }
 
-    /// A machine is gone or was reset, and with it all that was on its disks.
+    /// Discards everything on the disks of a machine that is gone or was reset.
     pub(in crate::world) fn lose_disk(&mut self, machine: &ResourceId, cause: DiskLoss) {
         if let Some(endpoint) = self.shared.find(machine) {
             self.kube.unmount_all(endpoint);
             if cause == DiskLoss::Ordered {
                 self.destroy_all_retained(machine, endpoint);
-                self.observer().check_previous_copies(machine, endpoint);
+                self.observer().check_previous_replicas(machine, endpoint);
             }
             let lost = self.storage.lose_disk(self.shared.now(), endpoint, cause);
-            self.data_are_lost(machine, &lost, cause);
+            self.on_data_lost(machine, &lost, cause);
         }
     }
 
-    fn data_are_lost(&mut self, machine: &ResourceId, lost: &[LostData], cause: DiskLoss) {
+    fn on_data_lost(&mut self, machine: &ResourceId, lost: &[LostData], cause: DiskLoss) {
         for data in lost {
             if cause == DiskLoss::Ordered {
                 self.observer().check_last_copy(machine, data);
             }
             for id in &data.volumes {
-                let claim = self.storage.claim(*id);
+                let claim = self.storage.claim_name(*id);
                 let text = format!("{claim} has lost its last replica");
                 self.shared.note(TimelineTrack::Kube, text);
                 if !self.storage.is_replicated_elsewhere(*id) {
@@ -165,10 +166,10 @@ impl SimWorld {
         }
     }
 
-    /// A person restores from backups the volumes that are lost.
+    /// Restores the lost volumes from backups, as an operator would.
     pub fn restore_volumes(&mut self) {
         for id in self.storage.restore() {
-            let text = format!("{} is restored from a backup", self.storage.claim(id));
+            let text = format!("{} is restored from a backup", self.storage.claim_name(id));
             self.shared.note(TimelineTrack::Fault, text);
             self.with_kube(|kube, env| kube.restore_volume(env, WorkloadId(id.workload), id.slot));
         }

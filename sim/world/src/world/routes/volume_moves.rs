@@ -1,5 +1,5 @@
-//! The driver of the procedure that moves a local volume. A call executes one action, so that a fault or the end of the
-//! orchestrator can come between any two.
+//! The driver of the procedure that moves a local volume. Each call executes one action, so that a fault or an
+//! orchestrator crash can occur between any two actions.
 
 use crate::kube::{PodProgress, WorkloadId};
 use crate::storage::{MoveEnd, SimMove, StorageEnv as _, VolumeId, volume_name};
@@ -15,7 +15,7 @@ use quorate_node::{MoveAction, MoveFacts, MoveNode, VolumeBinding};
 
 impl SimWorld {
     pub(in crate::world) fn volume_move_call(&mut self, call: &Call, volume: &str) -> CallResult {
-        self.release_previous_copies();
+        self.release_previous_replicas();
         let Some((id, _)) = self
             .storage
             .local_volumes()
@@ -31,14 +31,14 @@ impl SimWorld {
             {
                 return Ok(Reply::Done);
             }
-            None => self.begin_move(id, &candidates)?,
+            None => self.start_move(id, &candidates)?,
         };
         let facts = self.move_facts(id, &mut moving, &candidates);
         let mut response = ApiError {
             made_progress: true,
             ..ApiError::new(
                 ErrorClass::Busy,
-                format!("{} is moving", self.storage.claim(id)),
+                format!("{} is moving", self.storage.claim_name(id)),
             )
         };
         match moving.state.next_action(&facts) {
@@ -57,7 +57,7 @@ impl SimWorld {
                 response.made_progress = false;
             }
             MoveAction::Return => {
-                match self.begin_move(id, std::slice::from_ref(&moving.source.id)) {
+                match self.start_move(id, std::slice::from_ref(&moving.source.id)) {
                     Ok(back) => {
                         let undone = std::mem::replace(&mut moving, back);
                         (moving.state.is_return, moving.undoes) = (true, Some(Box::new(undone)));
@@ -77,11 +77,11 @@ impl SimWorld {
         Err(response)
     }
 
-    fn begin_move(&self, id: VolumeId, candidates: &[ResourceId]) -> Result<SimMove, ApiError> {
+    fn start_move(&self, id: VolumeId, candidates: &[ResourceId]) -> Result<SimMove, ApiError> {
         let refusal = |class, why| {
             ApiError::new(
                 class,
-                format!("{} cannot move: {why}", self.storage.claim(id)),
+                format!("{} cannot move: {why}", self.storage.claim_name(id)),
             )
         };
         let mut targets = self.view().volume_targets(id).into_iter();
@@ -165,10 +165,14 @@ impl SimWorld {
             self.observer().check_rebinding(id, moving);
             if binding == VolumeBinding::Target {
                 self.storage
-                    .previous_copies
+                    .previous_replicas
                     .insert((id, moving.source.machine));
             }
-            let text = format!("{} has moved to {}", self.storage.claim(id), label(&end.id));
+            let text = format!(
+                "{} has moved to {}",
+                self.storage.claim_name(id),
+                label(&end.id)
+            );
             self.shared.note(TimelineTrack::Kube, text);
         }
         let node = end.map(|it| it.id.to_string());
@@ -178,9 +182,9 @@ impl SimWorld {
     }
 
     /// The previous copy of a volume is no longer needed once its pod has been Ready.
-    pub(in crate::world) fn release_previous_copies(&mut self) {
-        let mut copies = std::mem::take(&mut self.storage.previous_copies);
-        copies.retain(|(id, _)| !self.view().is_claimant_ready(*id));
-        self.storage.previous_copies = copies;
+    pub(in crate::world) fn release_previous_replicas(&mut self) {
+        let mut replicas = std::mem::take(&mut self.storage.previous_replicas);
+        replicas.retain(|(id, _)| !self.view().is_claimant_ready(*id));
+        self.storage.previous_replicas = replicas;
     }
 }

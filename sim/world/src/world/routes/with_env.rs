@@ -13,7 +13,7 @@ use crate::world::env::{
 use crate::world::monitor::Observer;
 use crate::world::view::WorldView;
 
-/// A macro, so that it borrows only these fields of the world.
+/// A macro rather than a method, so that the view borrows only these fields of the world.
 macro_rules! view_of {
     ($world:ident) => {
         WorldView {
@@ -26,10 +26,10 @@ macro_rules! view_of {
             traffic: &$world.traffic,
             storage: &$world.storage,
             databases: &$world.databases,
-            roles: &$world.roles,
+            listeners: &$world.listeners,
             populations: &$world.populations,
             load_balancers: &$world.load_balancers,
-            names: &$world.names,
+            dns_records: &$world.dns_records,
             name_servers: &$world.name_servers,
             outages: &$world.outages,
         }
@@ -37,68 +37,70 @@ macro_rules! view_of {
 }
 
 impl SimWorld {
-    /// The world, to be read only.
+    /// A read-only view of the world.
     pub(in crate::world) fn view(&self) -> WorldView<'_> {
         view_of!(self)
     }
 
-    /// The monitor with all that it reads.
+    /// The monitor, together with the state that it reads.
     pub(in crate::world) fn observer(&mut self) -> Observer<'_> {
         Observer::new(view_of!(self), &self.driver, &mut self.monitor)
     }
 
-    /// Runs `what` on the monitor and the failover agents.
-    pub(super) fn observe_failover(&mut self, what: impl FnOnce(&mut Observer<'_>, &SimFailover)) {
+    /// Runs `action` on the monitor and the failover agents.
+    pub(super) fn observe_failover(
+        &mut self,
+        action: impl FnOnce(&mut Observer<'_>, &SimFailover),
+    ) {
         let mut observer = Observer::new(view_of!(self), &self.driver, &mut self.monitor);
-        what(&mut observer, &self.failover);
+        action(&mut observer, &self.failover);
     }
 
-    /// Runs `what` on the traffic model with its environment.
     pub(in crate::world) fn with_traffic<T>(
         &mut self,
-        what: impl FnOnce(&mut SimTraffic, &mut WorldTrafficEnv<'_>) -> T,
+        action: impl FnOnce(&mut SimTraffic, &mut WorldTrafficEnv<'_>) -> T,
     ) -> T {
         let mut env = WorldTrafficEnv {
             shared: &mut self.shared,
             etcd: self.etcd.as_ref(),
             kube: &self.kube,
             serving: &self.serving,
-            roles: &self.roles,
+            listeners: &self.listeners,
             populations: &self.populations,
-            names: &self.names,
+            dns_records: &self.dns_records,
         };
-        what(&mut self.traffic, &mut env)
+        action(&mut self.traffic, &mut env)
     }
 
     pub(in crate::world) fn with_kube<T>(
         &mut self,
-        what: impl FnOnce(&mut SimKube, &mut WorldKubeEnv<'_>) -> T,
+        action: impl FnOnce(&mut SimKube, &mut WorldKubeEnv<'_>) -> T,
     ) -> T {
         let mut env = WorldKubeEnv {
             shared: &mut self.shared,
             etcd: self.etcd.as_ref(),
         };
-        what(&mut self.kube, &mut env)
+        action(&mut self.kube, &mut env)
     }
 
     pub(in crate::world) fn with_cloud<T>(
         &mut self,
-        what: impl FnOnce(&mut SimCloud, &mut WorldCloudEnv<'_>) -> T,
+        action: impl FnOnce(&mut SimCloud, &mut WorldCloudEnv<'_>) -> T,
     ) -> T {
         let mut env = WorldCloudEnv {
             shared: &mut self.shared,
             nodes: &self.nodes,
         };
-        what(&mut self.cloud, &mut env)
+        action(&mut self.cloud, &mut env)
     }
 
-    /// Runs `what` on etcd with its environment; `None` if there is no etcd yet.
+    /// Runs `action` on etcd with its env. Returns `None` if there is no etcd yet.
     pub(in crate::world) fn with_etcd<T>(
         &mut self,
-        what: impl FnOnce(&mut SimEtcd, &mut WorldEtcdEnv<'_>) -> T,
+        action: impl FnOnce(&mut SimEtcd, &mut WorldEtcdEnv<'_>) -> T,
     ) -> Option<T> {
         let etcd = self.etcd.as_mut()?;
-        Some(what(
+        Some(action(
             etcd,
             &mut WorldEtcdEnv {
                 shared: &mut self.shared,
@@ -106,10 +108,9 @@ impl SimWorld {
         ))
     }
 
-    /// Runs `what` on the pods with their environment.
     pub(in crate::world) fn with_serving<T>(
         &mut self,
-        what: impl FnOnce(&mut SimServing, &mut WorldServingEnv<'_>) -> T,
+        action: impl FnOnce(&mut SimServing, &mut WorldServingEnv<'_>) -> T,
     ) -> T {
         let mut env = WorldServingEnv {
             shared: &mut self.shared,
@@ -117,6 +118,6 @@ impl SimWorld {
             kube: &self.kube,
             databases: &self.databases,
         };
-        what(&mut self.serving, &mut env)
+        action(&mut self.serving, &mut env)
     }
 }

@@ -25,7 +25,7 @@ impl SimWorld {
                 self.set_up_storage(|storage| storage.add_workload(id.0, &workload.name, data));
             }
             if let Some(traffic) = &workload.traffic {
-                self.roles.set_workload(&traffic.through, id);
+                self.listeners.set_workload(&traffic.through, id);
             }
         }
         for workload in &manifest.spec.workloads {
@@ -33,14 +33,14 @@ impl SimWorld {
                 self.databases.add(&mut self.shared, id, workload);
                 if let Some(settings) = self.view().serving_settings(id, workload) {
                     self.serving.set_workload(id.0, settings);
-                    self.traffic.ways_changed();
+                    self.traffic.paths_changed();
                 }
             }
         }
         self.deliver_outbox();
     }
 
-    /// Sets the replicas of a workload; false if there is no such workload.
+    /// Sets the replica count of a workload. Returns false if there is no such workload.
     pub fn scale(&mut self, workload: &str, replicas: u32) -> bool {
         let Some(id) = self.kube.workload(workload) else {
             return false;
@@ -50,7 +50,7 @@ impl SimWorld {
         true
     }
 
-    /// A request has reached a node that leads to the workload.
+    /// Serves a request that has reached a node, which forwards it to the workload.
     pub(in crate::world) fn serve(
         &mut self,
         request: RequestId,

@@ -1,16 +1,16 @@
-//! The calendar of the simulated world. It runs ahead of the clock once quiet time was skipped.
+//! The calendar of the simulated world. It runs ahead of the clock once idle time has been skipped.
 //!
-//! Timers and measurements follow the clock, which stands still meanwhile: connections, leases, elections and
-//! the orchestrator go on as if there had been no skip. That is right exactly if the world is at rest, because
-//! then each minute is like the one before. What has a date follows the calendar: certificates, the
-//! maintenance window, and the age of snapshots. Must not know what a scenario plans.
+//! Timers and measurements follow the clock, which stands still during a skip: connections, leases, elections and the
+//! orchestrator continue as if there had been none. That is correct only if the world is idle, because then each minute
+//! is like the previous one. Everything with a date follows the calendar: certificates, the maintenance window, and the
+//! age of snapshots. Must not know what a scenario plans.
 
 use super::SharedState;
 use crate::timeline::long_span;
 use quorate_manifest::time::{Span, Time};
 use quorate_model::random::hash_name;
 
-/// Time is skipped by a day at most: what is due without a date of its own comes a day late at the latest.
+/// One skip covers at most a day, so work that is due without a specific date happens at most a day late.
 const LONGEST_SKIP: Span = Span::from_secs(DAY_S);
 
 const DAY_S: u64 = 86_400;
@@ -18,9 +18,9 @@ const DAY_S: u64 = 86_400;
 /// How far the calendar is ahead of the clock.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Calendar {
-    /// Since when, on the clock, it is so far ahead.
+    /// Each entry is a clock time, and the calendar's total lead from that time on.
     ahead: Vec<(Time, Span)>,
-    /// Skipped since the last line of the timeline.
+    /// The time skipped since the last timeline entry.
     unnoted: Span,
 }
 
@@ -38,7 +38,7 @@ impl Calendar {
         self.unnoted += span;
     }
 
-    /// Says which day it is, once after time was skipped.
+    /// Returns a timeline entry with the current date, once after time was skipped.
     pub(crate) fn take_note(&mut self, now: Time) -> Option<String> {
         let skipped = std::mem::take(&mut self.unnoted);
         if skipped == Span::ZERO {
@@ -59,16 +59,16 @@ impl SharedState {
         self.calendar.date_of(self.now())
     }
 
-    /// How much time may be skipped at once: a day, and no date on which something happens by itself. Such
-    /// dates are the end of a certificate or its authority, and the opening of the maintenance window.
+    /// The longest time that may be skipped at once: at most a day, and never past the expiry of a certificate or its
+    /// CA, or the opening of the maintenance window.
     pub(crate) fn skippable(&self) -> Span {
         let date = self.date();
         let endpoints = self.by_machine.values().copied();
-        let authorities = endpoints.clone();
-        let authorities = authorities.filter_map(|endpoint| self.authority_end(endpoint));
+        let cas = endpoints.clone();
+        let cas = cas.filter_map(|endpoint| self.ca_expiry(endpoint));
         let machines = endpoints.filter_map(|endpoint| self.machine(endpoint));
-        let ends = machines.filter_map(|machine| machine.certificates.next_end(date));
-        let ends = ends.chain(authorities.filter(|end| *end > date));
+        let ends = machines.filter_map(|machine| machine.certificates.next_expiry(date));
+        let ends = ends.chain(cas.filter(|end| *end > date));
         let opens = self.maintenance_opens();
         let opens = opens.map(|opens_s| Time::ZERO + Span::from_secs(opens_s));
         let dates = ends.chain(opens).map(|at| at.since(date));

@@ -1,17 +1,16 @@
-//! Certificates on machines: how long they are valid, and what follows when one has ended.
+//! Certificates on machines: their lifetimes, and the consequences of their expiry.
 //!
-//! kubeadm issues those of a control plane for a year, and a renewal issues them again. Kubelets
-//! renew their own. The fault `certificate.expire` ends the certificate of one process early.
+//! kubeadm issues a control plane node's certificates for a year, and a renewal reissues them. Kubelets renew their
+//! own. The fault `certificate.expire` makes the certificate of one process expire early.
 //!
-//! TLS verifies a certificate when a connection begins, so connections outlive it: a real etcd
-//! 3.4.23 with an expired one worked on, and found no peer after a restart. It found them again when
-//! the files of all members were replaced, without another restart (`GetCertificate` in etcd's
-//! `transport/listener.go`). API servers verify the certificate of a client again at each request
-//! (Kubernetes, `authentication/request/x509`).
+//! TLS verifies a certificate only when a connection starts, so connections outlive it: a real etcd 3.4.23 with an
+//! expired certificate kept working, and found no peer after a restart. It found its peers again when the files of all
+//! members were replaced, without another restart (`GetCertificate` in etcd's `transport/listener.go`). API servers
+//! verify a client's certificate again on each request (Kubernetes, `authentication/request/x509`).
 //!
-//! Load balancers and nodes check API servers with `verify none` (`backends/adapters/hosts/src/haproxy`),
-//! and a real HAProxy 2.6 keeps a server with an expired certificate then. Kubelets and controllers
-//! hold one connection each, here until the API server restarts.
+//! Load balancers and nodes check API servers with `verify none` (`backends/adapters/hosts/src/haproxy`), so a real
+//! HAProxy 2.6 keeps using a server with an expired certificate. Kubelets and controllers keep one connection each,
+//! which in this model lasts until the API server restarts.
 
 use super::SharedState;
 use crate::fault::FaultProcess;
@@ -25,15 +24,15 @@ pub(crate) const CERTIFICATE_LIFE: Span = Span::from_secs(365 * 86_400);
 /// The processes with a certificate that kubeadm issues.
 const ISSUED: [FaultProcess; 2] = [FaultProcess::Etcd, FaultProcess::KubeApiserver];
 
-/// The certificates on one machine. Their times are dates: see `calendar`.
+/// The certificates on one machine. All times are calendar dates: see `calendar`.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct SimCertificates {
-    /// When kubeadm issued those of the control plane.
+    /// When kubeadm issued the control plane's certificates.
     issued: Option<Time>,
-    /// When the certificates of processes end. A kubelet's is here only if a fault has ended it.
-    ends: [Option<Time>; FaultProcess::COUNT],
-    /// When those of the control plane's controllers and scheduler end.
-    controllers_end: Option<Time>,
+    /// When each process's certificate expires. A kubelet has an entry only if a fault made its certificate expire.
+    expiries: [Option<Time>; FaultProcess::COUNT],
+    /// When the certificates of the controller manager and the scheduler expire.
+    controllers_expiry: Option<Time>,
 }
 
 impl SimCertificates {
@@ -41,40 +40,43 @@ impl SimCertificates {
         let end = now + life;
         self.issued = Some(now);
         for process in ISSUED {
-            self.ends[process as usize] = Some(end);
+            self.expiries[process as usize] = Some(end);
         }
-        self.controllers_end = Some(end);
+        self.controllers_expiry = Some(end);
     }
 
-    /// Ends the certificate of a process now, if it has one.
+    /// Makes the certificate of a process expire now, if it has one.
     pub(crate) fn expire(&mut self, process: FaultProcess, now: Time) {
         if self.issued.is_some() || process == FaultProcess::Kubelet {
-            let end = self.ends[process as usize].get_or_insert(now);
+            let end = self.expiries[process as usize].get_or_insert(now);
             *end = now.min(*end);
         }
     }
 
-    /// Renews the certificate of a process.
     pub(crate) fn renew(&mut self, process: FaultProcess, now: Time, life: Span) {
         if process == FaultProcess::Kubelet {
-            self.ends[process as usize] = None;
-        } else if let Some(end) = &mut self.ends[process as usize] {
+            self.expiries[process as usize] = None;
+        } else if let Some(end) = &mut self.expiries[process as usize] {
             *end = now + life;
         }
     }
 
-    /// When the next one ends after a date.
-    pub(crate) fn next_end(&self, date: Time) -> Option<Time> {
-        let ends = self.ends.into_iter().flatten().chain(self.controllers_end);
+    /// The first expiry after `date`.
+    pub(crate) fn next_expiry(&self, date: Time) -> Option<Time> {
+        let ends = self
+            .expiries
+            .into_iter()
+            .flatten()
+            .chain(self.controllers_expiry);
         ends.filter(|end| *end > date).min()
     }
 
-    /// What a control plane reports about them.
+    /// A control plane node's report about these certificates.
     fn report(&self, now: Time) -> Option<CertificateReport> {
         let seconds = |at: Time| at.since(Time::ZERO).as_secs();
         let ends = ISSUED
             .iter()
-            .filter_map(|process| self.ends[*process as usize]);
+            .filter_map(|process| self.expiries[*process as usize]);
         let (issued, first_end) = (self.issued?, ends.min()?);
         Some(CertificateReport::new(
             seconds(issued),
@@ -85,37 +87,39 @@ impl SimCertificates {
 }
 
 impl SharedState {
-    /// Since when the certificate of a process has ended, by itself or with its authority; `None`: it is
-    /// valid. All effects of ended certificates follow from this.
-    fn ended_since(&self, endpoint: EndpointId, process: FaultProcess) -> Option<Time> {
+    /// When the certificate of a process, or its CA, expired; `None` if it is valid. All effects of expired
+    /// certificates follow from this method.
+    fn expired_since(&self, endpoint: EndpointId, process: FaultProcess) -> Option<Time> {
         let certificates = &self.machine(endpoint)?.certificates;
         let first = match (
-            certificates.ends[process as usize],
-            self.authority_end(endpoint),
+            certificates.expiries[process as usize],
+            self.ca_expiry(endpoint),
         ) {
-            (Some(own), Some(authority)) => own.min(authority),
-            (own, authority) => own.or(authority)?,
+            (Some(own), Some(ca)) => own.min(ca),
+            (own, ca) => own.or(ca)?,
         };
         (first <= self.date()).then_some(first)
     }
 
     /// Whether new connections of this process succeed.
     pub(crate) fn is_certified(&self, endpoint: EndpointId, process: FaultProcess) -> bool {
-        self.ended_since(endpoint, process).is_none()
+        self.expired_since(endpoint, process).is_none()
     }
 
     /// Whether kubelets and controllers have a connection to the machine's API server.
     pub(crate) fn keeps_clients(&self, endpoint: EndpointId) -> bool {
-        let ended = self.ended_since(endpoint, FaultProcess::KubeApiserver);
-        ended.is_none_or(|since| !self.api_started_after(endpoint, since))
+        let expired = self.expired_since(endpoint, FaultProcess::KubeApiserver);
+        expired.is_none_or(|since| !self.api_started_after(endpoint, since))
     }
 
-    /// Whether the machine's API server has a connection to the etcd member beside it.
+    /// Whether the machine's API server has a connection to its local etcd member.
     pub(crate) fn keeps_etcd(&self, endpoint: EndpointId) -> bool {
-        let Some(since) = self.ended_since(endpoint, FaultProcess::Etcd) else {
+        let Some(since) = self.expired_since(endpoint, FaultProcess::Etcd) else {
             return true;
         };
-        let member_from = self.machine(endpoint).and_then(|known| known.member_from);
+        let member_from = self
+            .machine(endpoint)
+            .and_then(|known| known.member_started_at);
         let is_older = |from: Time| self.calendar.date_of(from) <= since;
         member_from.is_none_or(is_older) && !self.api_started_after(endpoint, since)
     }
@@ -128,17 +132,17 @@ impl SharedState {
     /// Whether API servers accept the controllers and the scheduler of this control plane.
     pub(crate) fn accepts_controllers(&self, endpoint: EndpointId) -> bool {
         let machine = self.machine(endpoint);
-        let end = machine.and_then(|machine| machine.certificates.controllers_end);
-        let mut ends = end.into_iter().chain(self.authority_end(endpoint));
+        let end = machine.and_then(|machine| machine.certificates.controllers_expiry);
+        let mut ends = end.into_iter().chain(self.ca_expiry(endpoint));
         ends.all(|end| self.date() < end)
     }
 
-    /// What a control plane reports about its certificates.
+    /// A control plane node's report about its certificates.
     pub(crate) fn certificates(&self, endpoint: EndpointId) -> Option<CertificateReport> {
         self.machine(endpoint)?.certificates.report(self.date())
     }
 
-    /// kubeadm issues all certificates of a control plane.
+    /// Issues all certificates of a control plane node, as kubeadm does.
     pub(crate) fn issue_certificates(&mut self, endpoint: EndpointId) {
         let (now, life) = (self.date(), self.certificate_life);
         let machine = self.machine_mut(endpoint);

@@ -1,4 +1,4 @@
-//! The routes of the orchestrator to private machines.
+//! The orchestrator's routes to private machines.
 //!
 //! A manifest does not describe a VPN, so a direct route exists only to a network for which the manifest has no public
 //! machine.
@@ -54,7 +54,7 @@ impl SharedState {
         route.map(|(_, hop)| hop)
     }
 
-    /// The time that a packet of the orchestrator takes to a machine, if it arrives.
+    /// The delay of a packet from the orchestrator to a machine, or `None` if it does not arrive.
     pub(in crate::world) fn orchestrator_delay(&mut self, target: EndpointId) -> Option<Span> {
         let now = self.now();
         let hop = if self.net.endpoint(target).is_private() {
@@ -69,7 +69,7 @@ impl SharedState {
         Some(delay + self.net.packet_delay(now, hop, target)?)
     }
 
-    /// Says so if the orchestrator can log in to none of the jump nodes of a private machine.
+    /// Describes the problem if the orchestrator cannot log in to any jump node of a private machine.
     pub(in crate::world) fn jump_node_problem(&self, target: EndpointId) -> Option<String> {
         if !self.net.endpoint(target).is_private() {
             return None;

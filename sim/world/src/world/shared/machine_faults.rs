@@ -1,8 +1,7 @@
-//! Faults of machines that keep running: slow disks and processors, expired certificates, pods that
-//! are cut off.
+//! Faults of machines that keep running: slow disks and CPUs, expired certificates, and pods that are cut off.
 //!
-//! Models ask here what a fault adds. A machine without such a fault costs one comparison, and no
-//! draw depends on them. Must not know how a fault picks its targets.
+//! Models query this module for the effects of such a fault. A machine without one costs one comparison, and no random
+//! draw depends on these faults. Must not know how a fault picks its targets.
 
 mod disk;
 mod pods;
@@ -16,37 +15,36 @@ use disk::SlowDisk;
 use processor::SlowProcessor;
 use std::collections::BTreeMap;
 
-/// What a fault does to a machine.
+/// The effect of a fault on a machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum MachineFault {
-    /// Synced writes take so many times as long.
+    /// Synced writes are slower by this factor.
     SlowDisk(u32),
-    /// Everything that it computes takes so many times as long.
+    /// All computation is slower by this factor.
     SlowProcessor(u32),
-    /// The certificate of a process has expired: `certificates` has what follows.
+    /// The certificate of a process has expired. The module `certificates` models the consequences.
     ExpiredCertificate(FaultProcess),
-    /// Its pods and those of other machines do not reach each other.
+    /// Its pods and the pods of other machines cannot reach each other.
     PodsCutOff,
     /// Its pods are cut off, and its node ports do not respond either.
     NoForwarding,
     /// Its sshd refuses the orchestrator's key.
     LoginRefused,
-    /// Its sshd does not answer.
+    /// Its sshd does not respond.
     SshDown,
 }
 
-/// A machine with faults.
 #[derive(Debug, Clone, Default)]
 struct FaultyMachine {
-    on: Vec<MachineFault>,
+    active: Vec<MachineFault>,
     disk: SlowDisk,
     processor: SlowProcessor,
 }
 
 impl FaultyMachine {
-    /// The largest factor that `pick` finds: of two faults of a kind the worse one counts.
+    /// The largest factor that `pick` finds, because the worse of two faults of one kind applies.
     fn factor(&self, pick: impl Fn(MachineFault) -> Option<u32>) -> Option<u64> {
-        let factors = self.on.iter().filter_map(|fault| pick(*fault));
+        let factors = self.active.iter().filter_map(|fault| pick(*fault));
         factors.max().map(u64::from)
     }
 }
@@ -62,44 +60,44 @@ impl MachineFaults {
 
     fn has(&self, endpoint: EndpointId, fault: MachineFault) -> bool {
         let machine = self.0.get(&endpoint);
-        machine.is_some_and(|machine| machine.on.contains(&fault))
+        machine.is_some_and(|machine| machine.active.contains(&fault))
     }
 }
 
 impl SharedState {
-    /// Begins a fault of a machine.
+    /// Starts a fault on a machine.
     pub(crate) fn set_machine_fault(&mut self, endpoint: EndpointId, fault: MachineFault) {
         let now = self.date();
         let machine = self.machine_faults.0.entry(endpoint).or_default();
-        machine.on.push(fault);
+        machine.active.push(fault);
         if let MachineFault::ExpiredCertificate(process) = fault {
             let machine = self.machine_mut(endpoint);
             machine.certificates.expire(process, now);
         }
     }
 
-    /// Ends a fault of a machine. Another one of its kind may still be on.
+    /// Ends a fault on a machine. Another fault of the same kind may still be active.
     pub(crate) fn clear_machine_fault(&mut self, endpoint: EndpointId, fault: MachineFault) {
         let (now, life) = (self.date(), self.certificate_life);
         let faults = &mut self.machine_faults.0;
         let machine = faults.get_mut(&endpoint).expect("its fault is on");
-        let at = machine.on.iter().position(|on| *on == fault);
-        machine.on.remove(at.expect("a fault ends once"));
-        let goes_on = machine.on.contains(&fault);
-        if machine.on.is_empty() {
+        let at = machine.active.iter().position(|on| *on == fault);
+        machine.active.remove(at.expect("a fault ends once"));
+        let is_still_active = machine.active.contains(&fault);
+        if machine.active.is_empty() {
             faults.remove(&endpoint);
         }
         if let MachineFault::ExpiredCertificate(process) = fault
-            && !goes_on
+            && !is_still_active
         {
             let machine = self.machine_mut(endpoint);
             machine.certificates.renew(process, now, life);
         }
     }
 
-    /// Whether the answers to checks of backends change from one instant to the next.
+    /// Whether the results of backend health checks can change from one instant to the next.
     pub(crate) fn has_unsteady_checks(&self) -> bool {
-        let mut all = self.machine_faults.0.values().flat_map(|it| &it.on);
+        let mut all = self.machine_faults.0.values().flat_map(|it| &it.active);
         all.any(|fault| {
             use MachineFault::{NoForwarding, PodsCutOff, SlowDisk, SlowProcessor};
             matches!(
@@ -109,7 +107,7 @@ impl SharedState {
         })
     }
 
-    /// What keeps the orchestrator from logging in to a machine that it reaches.
+    /// The fault that keeps the orchestrator from logging in to a reachable machine.
     pub(crate) fn ssh_fault(&self, endpoint: EndpointId) -> Option<SshFault> {
         let has = |fault| self.machine_faults.has(endpoint, fault);
         let down = has(MachineFault::SshDown).then_some(SshFault::Down);

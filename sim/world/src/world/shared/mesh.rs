@@ -1,4 +1,4 @@
-//! Tunnels of the mesh: two machines have one once each knows the other's key.
+//! Mesh tunnels. Two machines have a tunnel once each knows the other's key.
 //!
 //! Must not know whether the network carries packets between them.
 
@@ -12,21 +12,21 @@ use std::net::Ipv4Addr;
 /// The mesh state of a machine.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct MeshEnd {
-    /// Its own public key.
+    /// The machine's public key.
     key: Option<MeshKey>,
-    /// The peers that it was configured with.
+    /// The peers that the machine was configured with.
     peers: PeerTable,
-    /// It is among them with its own key.
+    /// `peers` contains this machine with its current key.
     knows_itself: bool,
 }
 
 impl MeshEnd {
-    /// The mesh address of its own machine, once that has its links.
+    /// The machine's own mesh address, once its links are configured.
     pub(super) fn address(&self, machine: &ResourceId) -> Option<Ipv4Addr> {
         Some(self.peers.get(machine)?.address)
     }
 
-    /// Whether it was configured with the key that the other machine has now.
+    /// Whether this machine was configured with the other machine's current key.
     fn knows(&self, other: &SimMachine) -> bool {
         let peer = self.peers.get(&other.id);
         other.mesh.key.is_some() && peer.map(|peer| peer.key) == other.mesh.key
@@ -34,7 +34,7 @@ impl MeshEnd {
 }
 
 impl SharedState {
-    /// The other machines in the links of one: address, endpoint, and whether a tunnel ends there.
+    /// The peers in a machine's links: address, endpoint, and whether there is a direct tunnel.
     pub(crate) fn peers_of(&self, endpoint: EndpointId) -> Vec<(Ipv4Addr, EndpointId, bool)> {
         let machine = self.machine(endpoint).expect("only machines have links");
         let table = &machine.mesh.peers;
@@ -46,8 +46,8 @@ impl SharedState {
         peers.collect()
     }
 
-    /// The relay node to which the agent of a machine returns for each of these peers, by mesh addresses.
-    pub(crate) fn usual_relays(
+    /// For each of these peers, the default relay node to which a machine's agent returns. Both are mesh addresses.
+    pub(crate) fn default_relays(
         &self,
         endpoint: EndpointId,
         peers: &[(Ipv4Addr, EndpointId, bool)],
@@ -69,13 +69,13 @@ impl SharedState {
         let Some((one, other)) = self.machine(a).zip(self.machine(b)) else {
             return a == b;
         };
-        // Two that know themselves by the same table know each other.
+        // Two machines that find their own keys in the same table know each other.
         let same = || one.mesh.peers.fingerprint() == other.mesh.peers.fingerprint();
         let alike = one.mesh.knows_itself && other.mesh.knows_itself && same();
         a == b || alike || (one.mesh.knows(other) && other.mesh.knows(one))
     }
 
-    /// The key or the peers of a machine have changed.
+    /// Updates the key and the peers of a machine.
     pub(crate) fn set_mesh(
         &mut self,
         machine: &ResourceId,
@@ -85,8 +85,8 @@ impl SharedState {
     ) {
         let own = peers.get(machine).map(|peer| peer.key);
         if peers.get(machine).is_some_and(|peer| peer.dial_out) {
-            let hubs = self.hubs_of(machine, &peers);
-            self.net.set_hubs(endpoint, hubs);
+            let relay_nodes = self.relay_nodes_of(machine, &peers);
+            self.net.set_relay_nodes(endpoint, relay_nodes);
         }
         self.machine_mut(endpoint).mesh = MeshEnd {
             knows_itself: key.is_some() && own == key,
@@ -95,24 +95,28 @@ impl SharedState {
         };
     }
 
-    /// The endpoints that a machine behind NAT reaches only through another one, each with that one.
-    fn hubs_of(&self, machine: &ResourceId, peers: &PeerTable) -> Vec<(EndpointId, EndpointId)> {
-        let mut hubs = Vec::new();
-        let leads_further = |tunnel: &MeshTunnel| {
+    /// The endpoints that a machine behind NAT reaches only through a relay node, each with that relay node.
+    fn relay_nodes_of(
+        &self,
+        machine: &ResourceId,
+        peers: &PeerTable,
+    ) -> Vec<(EndpointId, EndpointId)> {
+        let mut relay_nodes = Vec::new();
+        let is_relay = |tunnel: &MeshTunnel| {
             tunnel.allowed.len() > 1 + usize::from(peers[&tunnel.machine].pods.is_some())
         };
-        for tunnel in tunnels(machine, peers).into_iter().filter(leads_further) {
+        for tunnel in tunnels(machine, peers).into_iter().filter(is_relay) {
             let others = peers.values().filter(|peer| {
                 peer.machine != tunnel.machine && tunnel.allowed.contains(&peer.address.into())
             });
             let others = others.filter_map(|peer| self.find(&peer.machine));
-            hubs.extend(others.filter_map(|to| Some((to, self.find(&tunnel.machine)?))));
+            relay_nodes.extend(others.filter_map(|to| Some((to, self.find(&tunnel.machine)?))));
         }
-        hubs
+        relay_nodes
     }
 
-    /// Pairs of these machines of which one does not know the other's key, in order. Most machines
-    /// have the same table of peers, so each table is compared once.
+    /// The sorted pairs of these machines in which one does not know the other's key. Most machines have the same peer
+    /// table, so each table is compared only once.
     pub(crate) fn pairs_without_tunnel(
         &self,
         endpoints: &[EndpointId],
@@ -158,12 +162,12 @@ pub(crate) mod tests {
             manifest: Arc::new(loaded.manifest.expect("the manifest is sound")),
             seed: Seed(seed),
             mode,
-            patience: Span::from_secs(300),
+            repair_timeout: Span::from_secs(300),
             restart: Span::from_secs(5),
         })
     }
 
-    /// A cluster that is as desired, with an orchestrator that keeps checking it.
+    /// A converged cluster, with an orchestrator that keeps checking it.
     pub(in crate::world) fn built() -> SimWorld {
         let interval = Span::from_secs(30);
         let mut world = new_world(5, Mode::Keep { interval });
@@ -198,8 +202,7 @@ pub(crate) mod tests {
             peers.insert(peer);
             peers
         };
-        // What one machine forgets without the orchestrator's knowledge, and whether about one peer
-        // or all.
+        // What one machine forgets without the orchestrator's knowledge, and whether it forgets all peers.
         let cases: [(Loss, bool); 2] = [(knows_nobody, true), (knows_another_key, false)];
         for (forget, of_all) in cases {
             let mut world = built();

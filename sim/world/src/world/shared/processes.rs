@@ -1,8 +1,8 @@
-//! Processes of machines that die or freeze, and their restarts: by systemd after the unit's pause,
-//! by kubelet after its back-off.
+//! Processes that die or freeze, and their restarts: by systemd after `RestartSec`, or by the kubelet after its
+//! back-off.
 //!
-//! The etcd model runs etcd's process; this file decides when it restarts. Must not know how a
-//! fault picks its targets.
+//! The etcd model runs the etcd process; this file decides when it restarts. Must not know how a fault picks its
+//! targets.
 
 use super::{ProcessState, SharedState, SimMachine};
 use crate::fault::FaultProcess;
@@ -15,47 +15,44 @@ use std::collections::BTreeMap;
 /// machines: 9.2 to 15.8 s from start to a member with a leader.
 const ETCD_START: (Span, Span) = (Span::from_secs(7), Span::from_secs(12));
 
-/// From etcd to an API server that serves, on an ordinary processor.
+/// From a running etcd to an API server that serves, on a normal CPU.
 const API_START: Span = Span::from_secs(3);
 
-/// `RestartSec` of the load balancer's unit (`backends/adapters/hosts`), and HAProxy's own start.
+/// `RestartSec` of the load balancer's unit (`backends/adapters/hosts`), plus HAProxy's startup time.
 const HAPROXY_RESTART: (Span, Span) = (Span::from_ms(150), Span::from_ms(350));
 
-/// `RestartSec` of kubelet's unit, and the time from its start to its first check of its static
-/// pods.
+/// `RestartSec` of the kubelet's unit, plus the time from its start to its first check of static pods.
 const KUBELET_RESTART: (Span, Span) = (Span::from_ms(3_000), Span::from_ms(6_000));
 
-/// systemd's own `RestartSec`, and the start of a name server that reads one file.
+/// systemd's default `RestartSec`, plus the startup time of a name server that reads one file.
 const NAME_SERVER_RESTART: (Span, Span) = (Span::from_ms(110), Span::from_ms(200));
 
-/// Until kubelet, which checks once a second, has noticed the end of a container and created a new
-/// one.
+/// The time until the kubelet, which checks once a second, has noticed a container's exit and created a new container.
 const CONTAINER_RESTART: (Span, Span) = (Span::from_ms(500), Span::from_ms(2_000));
 
 /// kubelet's first back-off; it doubles with each death (Kubernetes 1.20, `kubelet.go`:
 /// `backOffPeriod`; `client-go/util/flowcontrol`).
 const BACK_OFF: Span = Span::from_secs(10);
 
-/// The longest back-off (`MaxContainerBackOff`). After twice this time without a death it starts
-/// again from the first.
+/// The longest back-off (`MaxContainerBackOff`). After twice this time without a death, the back-off is reset.
 const BACK_OFF_MAX: Span = Span::from_secs(300);
 
-/// kubelet checks a pod in back-off again after up to this time: `backOffPeriod` and half of it.
-const LOOK_AGAIN: Span = Span::from_secs(15);
+/// The kubelet checks a pod in back-off again after at most this time: 1.5 times `backOffPeriod`.
+const MAX_RECHECK_DELAY: Span = Span::from_secs(15);
 
-/// What cannot start now is tried again after this time.
-pub(crate) const TRY_AGAIN: Span = Span::from_secs(1);
+/// The delay before a start that is not possible now is retried.
+pub(crate) const RETRY_DELAY: Span = Span::from_secs(1);
 
 /// The states of the processes on one machine, and how often its containers died.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct MachineProcesses {
-    /// By [`FaultProcess`].
+    /// Indexed by [`FaultProcess`].
     states: [ProcessState; FaultProcess::COUNT],
     deaths: BTreeMap<FaultProcess, (u32, Time)>,
 }
 
 impl MachineProcesses {
-    /// The state of a process; without a fault it runs.
+    /// The state of a process, which is `Running` unless a fault has changed it.
     pub(crate) fn state(&self, process: FaultProcess) -> ProcessState {
         self.states[process as usize]
     }
@@ -64,26 +61,26 @@ impl MachineProcesses {
         self.states[process as usize] = state;
     }
 
-    /// The machine was off: all its processes are new.
-    pub(crate) fn forget(&mut self) {
+    /// Resets all processes, because the machine was powered off.
+    pub(crate) fn reset(&mut self) {
         *self = Self::default();
     }
 
-    /// A container died: the back-off until kubelet restarts it.
+    /// Records the death of a container, and returns the back-off until the kubelet restarts it.
     fn back_off(&mut self, process: FaultProcess, now: Time) -> Span {
         let known = self.deaths.get(&process).copied();
         let known = known.filter(|(_, last)| now.since(*last) <= BACK_OFF_MAX.times(2));
-        let before = known.map_or(0, |(count, _)| count);
-        self.deaths.insert(process, (before + 1, now));
-        match before {
+        let deaths = known.map_or(0, |(count, _)| count);
+        self.deaths.insert(process, (deaths + 1, now));
+        match deaths {
             0 => Span::ZERO,
-            _ => BACK_OFF.times(1 << (before - 1).min(5)).min(BACK_OFF_MAX),
+            _ => BACK_OFF.times(1 << (deaths - 1).min(5)).min(BACK_OFF_MAX),
         }
     }
 }
 
 impl SharedState {
-    /// From power-on to the first static pod.
+    /// The time from power-on to the first static pod.
     pub(crate) fn start_delay(&self, endpoint: EndpointId, boot: u32) -> Span {
         let entity = u64::from(endpoint) << 32 | u64::from(boot);
         let mut rng = self.seed.stream_of(entity, "boot");
@@ -91,41 +88,41 @@ impl SharedState {
         start + self.extra_work(endpoint, start)
     }
 
-    /// The API server of a machine starts, and serves after a while.
+    /// Starts the API server of a machine, which serves after a delay.
     pub(crate) fn start_api_server(&mut self, endpoint: EndpointId, boot: u32) {
         let start = API_START + self.extra_work(endpoint, API_START);
         self.set_api_from(endpoint, Some(self.now() + start));
         self.after(start, WorldEvent::ApiUp(endpoint, boot));
     }
 
-    /// Marks a process as dead. False if there is none, or if it is dead already.
+    /// Marks a process as dead. Returns false if it does not exist or is already dead.
     pub(crate) fn kill_process(&mut self, endpoint: EndpointId, process: FaultProcess) -> bool {
-        let lives = self
+        let is_alive = self
             .state_if_present(endpoint, process)
             .is_some_and(|state| state != ProcessState::Dead);
-        if lives {
+        if is_alive {
             self.machine_mut(endpoint)
                 .processes
                 .set(process, ProcessState::Dead);
         }
-        lives
+        is_alive
     }
 
-    /// The supervisor of a dead process will restart it.
+    /// Schedules the restart of a dead process by its supervisor.
     pub(crate) fn schedule_respawn(&mut self, endpoint: EndpointId, process: FaultProcess) {
         let wait = match process {
             FaultProcess::Etcd | FaultProcess::KubeApiserver => {
                 self.container_restart_time(endpoint, process)
             }
-            FaultProcess::Haproxy => self.between(endpoint, HAPROXY_RESTART),
-            FaultProcess::Kubelet => self.between(endpoint, KUBELET_RESTART),
+            FaultProcess::Haproxy => self.random_delay(endpoint, HAPROXY_RESTART),
+            FaultProcess::Kubelet => self.random_delay(endpoint, KUBELET_RESTART),
             FaultProcess::NameServer => unreachable!("name servers are no machine's"),
         };
         let boot = self.machine(endpoint).expect("it runs").boot;
         self.after(wait, WorldEvent::Respawn(endpoint, process, boot));
     }
 
-    /// The state of a process, if the machine runs and has it.
+    /// The state of a process, if the machine is running and has that process.
     fn state_if_present(
         &self,
         endpoint: EndpointId,
@@ -135,7 +132,7 @@ impl SharedState {
         has_process(machine, process).then(|| machine.processes.state(process))
     }
 
-    /// Marks a process as frozen. False if there is none, or if it does not run.
+    /// Marks a process as frozen. Returns false if it does not exist or is not running.
     pub(crate) fn freeze(&mut self, endpoint: EndpointId, process: FaultProcess) -> bool {
         let runs = self.state_if_present(endpoint, process) == Some(ProcessState::Running);
         if runs {
@@ -146,7 +143,7 @@ impl SharedState {
         runs
     }
 
-    /// Marks a frozen process as running. False if it died or its machine was off meanwhile.
+    /// Marks a frozen process as running. Returns false if it died or its machine was powered off in the meantime.
     pub(crate) fn thaw(&mut self, endpoint: EndpointId, process: FaultProcess) -> bool {
         let processes = &mut self.machine_mut(endpoint).processes;
         let is_frozen = processes.state(process) == ProcessState::Frozen;
@@ -156,7 +153,7 @@ impl SharedState {
         is_frozen
     }
 
-    /// systemd or kubelet restarts a process. False if there is nothing to restart, or not yet.
+    /// Restarts a process, as systemd or the kubelet would. Returns false if it is not dead, or cannot restart yet.
     pub(crate) fn respawn(
         &mut self,
         endpoint: EndpointId,
@@ -173,10 +170,10 @@ impl SharedState {
             return false;
         }
         let container = matches!(process, FaultProcess::Etcd | FaultProcess::KubeApiserver);
-        // Without kubelet no container restarts, and nothing does on a paused machine.
+        // No container restarts without the kubelet, and nothing restarts on a paused machine.
         let has_kubelet = state.processes.state(FaultProcess::Kubelet) == ProcessState::Running;
         if !self.runs(endpoint) || container && !has_kubelet {
-            self.after(TRY_AGAIN, WorldEvent::Respawn(endpoint, process, boot));
+            self.after(RETRY_DELAY, WorldEvent::Respawn(endpoint, process, boot));
             return false;
         }
         self.machine_mut(endpoint)
@@ -190,23 +187,23 @@ impl SharedState {
 
     /// The time that killed name servers need to restart.
     pub(crate) fn name_server_restart_time(&self) -> Span {
-        self.between(EndpointId(0), NAME_SERVER_RESTART)
+        self.random_delay(EndpointId(0), NAME_SERVER_RESTART)
     }
 
     fn container_restart_time(&mut self, endpoint: EndpointId, process: FaultProcess) -> Span {
         let now = self.now();
-        let held = self.machine_mut(endpoint).processes.back_off(process, now);
-        let made = self.between(endpoint, CONTAINER_RESTART);
-        if held == Span::ZERO {
-            return made;
+        let back_off = self.machine_mut(endpoint).processes.back_off(process, now);
+        let restart_time = self.random_delay(endpoint, CONTAINER_RESTART);
+        if back_off == Span::ZERO {
+            return restart_time;
         }
-        held + made + self.between(endpoint, (Span::ZERO, LOOK_AGAIN))
+        back_off + restart_time + self.random_delay(endpoint, (Span::ZERO, MAX_RECHECK_DELAY))
     }
 
-    fn between(&self, endpoint: EndpointId, (least, most): (Span, Span)) -> Span {
+    fn random_delay(&self, endpoint: EndpointId, (min, max): (Span, Span)) -> Span {
         let key = mix_of(endpoint, self.now());
         let mut rng = self.seed.stream_of(key, "respawn");
-        rng.between(least, most)
+        rng.between(min, max)
     }
 }
 
@@ -214,12 +211,11 @@ fn mix_of(endpoint: EndpointId, now: Time) -> u64 {
     quorate_model::random::mix(u64::from(endpoint)) ^ now.0
 }
 
-/// Whether a machine has this process.
 fn has_process(machine: &SimMachine, process: FaultProcess) -> bool {
     match process {
         FaultProcess::Etcd => machine.member.is_some() && machine.has_etcd_pod,
         FaultProcess::KubeApiserver => machine.api_from.is_some(),
-        // The target of the fault has a role with this process.
+        // A fault targets only machines whose role has this process.
         FaultProcess::Kubelet | FaultProcess::Haproxy => true,
         FaultProcess::NameServer => false,
     }
@@ -274,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn forget_resets_the_back_off() {
+    fn reset_clears_the_back_off() {
         let mut processes = MachineProcesses::default();
         processes.set(FaultProcess::Kubelet, ProcessState::Dead);
         processes.back_off(FaultProcess::Etcd, Time::ZERO);
@@ -283,7 +279,7 @@ mod tests {
             processes.state(FaultProcess::Haproxy),
             ProcessState::Running
         );
-        processes.forget();
+        processes.reset();
         assert_eq!(
             processes.state(FaultProcess::Kubelet),
             ProcessState::Running

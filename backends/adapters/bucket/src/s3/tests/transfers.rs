@@ -82,7 +82,7 @@ async fn refused_multipart_upload_is_aborted_and_sent_in_one_request() {
 
 #[tokio::test(start_paused = true)]
 async fn request_times_out_a_minute_after_its_last_progress() {
-    let (progress, begun) = (tokio::sync::Notify::new(), Instant::now());
+    let (progress, started) = (tokio::sync::Notify::new(), Instant::now());
     let upload = async {
         for _ in 0..100 {
             sleep(Duration::from_secs(50)).await;
@@ -90,10 +90,10 @@ async fn request_times_out_a_minute_after_its_last_progress() {
         }
     };
     tokio::join!(upload, request::stalled(&progress));
-    assert_eq!(begun.elapsed().as_secs(), 5_060);
+    assert_eq!(started.elapsed().as_secs(), 5_060);
 }
 
-/// Serves `abcdefg`, but closes each connection after three bytes. Each response has the next of these versions.
+/// Serves `abcdefg`, but closes each connection after three bytes. Each response has the next ETag from `versions`.
 async fn breaking_bucket(versions: [u8; 3], serves_ranges: bool) -> S3Bucket {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let endpoint = format!("http://{}", listener.local_addr().unwrap());
@@ -131,6 +131,6 @@ async fn download_resumes_only_with_the_rest_of_the_same_object() {
             .await
             .get("a")
             .await;
-        assert!(matches!(read, Err(ObjectError::Unanswered(_))), "{read:?}");
+        assert!(matches!(read, Err(ObjectError::Transient(_))), "{read:?}");
     }
 }

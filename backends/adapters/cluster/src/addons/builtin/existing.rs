@@ -15,7 +15,7 @@ const BUILT_IN: &str = "quorate.dev/built-in";
 /// Kubernetes still honors this older annotation of a default StorageClass.
 const IS_DEFAULT_BETA: &str = "storageclass.beta.kubernetes.io/is-default-class";
 
-/// An object that every installation of a project has.
+/// An object that exists in every installation of a project, and so identifies one.
 struct Landmark {
     collection: &'static str,
     kind: &'static str,
@@ -78,8 +78,9 @@ pub(super) fn respect(
             return Err(ApiError::new(ErrorClass::Invalid, message));
         }
         // The newest of several default classes wins, so new claims would lose their replication.
-        let notes = &other["annotations"];
-        let is_default = notes[IS_DEFAULT] == "true" || notes[IS_DEFAULT_BETA] == "true";
+        let annotations = &other["annotations"];
+        let is_default =
+            annotations[IS_DEFAULT] == "true" || annotations[IS_DEFAULT_BETA] == "true";
         if builtin == Builtin::LocalStorage && is_default {
             find_object(objects, kind, name)?["metadata"]["annotations"][IS_DEFAULT] =
                 json!("false");

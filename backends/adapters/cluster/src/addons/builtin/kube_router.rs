@@ -8,7 +8,7 @@ use quorate_model::graph::builtin::version;
 use serde_json::{Value, json};
 
 const NAME: &str = "kube-router";
-/// The manifests of the project name no tag.
+/// The upstream manifests specify no tag.
 const IMAGE: &str = "docker.io/cloudnativelabs/kube-router";
 
 const FIREWALL_ONLY: [&str; 5] = [
@@ -19,11 +19,11 @@ const FIREWALL_ONLY: [&str; 5] = [
     "--health-addr=127.0.0.1",
 ];
 
-/// The volumes with which it would install its own pod network, or read a kubeconfig.
+/// The volumes that kube-router would use to install its own pod network, or to read a kubeconfig.
 const UNUSED_VOLUMES: [&str; 4] = ["cni-conf-dir", "kube-router-cfg", "kubeconfig", "host-opt"];
 
-/// The bridge keeps other machines in a node's network away from pods by a rule in the table `filter`.
-/// kube-router accepts all that no policy forbids before that rule, so this one is in an earlier table.
+/// The bridge isolates pods from other machines in the node's network with a rule in the `filter` table. kube-router
+/// accepts all traffic that no policy forbids before that rule, so this rule is in an earlier table.
 const NO_NEIGHBORS: &str = "FORWARD -t mangle ! -i quorate+ -o quorate-pods \
                             -m conntrack ! --ctstate ESTABLISHED,RELATED,DNAT -j DROP";
 
@@ -34,8 +34,8 @@ pub(super) fn adapt(
     is_bridged: bool,
 ) -> Result<(), ApiError> {
     objects.retain(|it| it["metadata"]["name"] != "kube-router-cfg");
-    let daemons = find_object(objects, "DaemonSet", NAME)?;
-    let router = container(daemons, NAME)?;
+    let daemon_set = find_object(objects, "DaemonSet", NAME)?;
+    let router = container(daemon_set, NAME)?;
     if router["image"] == IMAGE {
         router["image"] = json!(format!("{IMAGE}:v{}", version(Builtin::NetworkPolicy)));
     }
@@ -56,19 +56,19 @@ pub(super) fn adapt(
         "securityContext": router["securityContext"], "volumeMounts": router["volumeMounts"],
     });
 
-    let pod = &mut daemons["spec"]["template"]["spec"];
+    let pod = &mut daemon_set["spec"]["template"]["spec"];
     remove_unused_volumes(&mut pod["volumes"]);
     remove_field(pod, "hostPID");
     remove_field(pod, "initContainers");
     if is_bridged {
         pod["initContainers"] = json!([protection]);
     }
-    // Policies have to follow pods that move while an API server is lost.
-    use_api_proxy(daemons);
+    // Policies must follow pods that move while an API server is down.
+    use_api_proxy(daemon_set);
     Ok(())
 }
 
-/// Arguments with other names stay.
+/// Sets the firewall and range arguments, and keeps all others.
 fn set_arguments(router: &mut Value, ranges: &[String]) {
     let mut ours = FIREWALL_ONLY.to_vec();
     ours.extend(ranges.iter().map(String::as_str));

@@ -13,7 +13,7 @@ pub(super) const CLASS: &str = "local-path";
 pub(super) const IS_DEFAULT: &str = "storageclass.kubernetes.io/is-default-class";
 
 const NAME: &str = "local-path-provisioner";
-/// The image of the pods that create and delete directories. The project names no tag.
+/// The image of the pods that create and delete directories. Upstream specifies no tag.
 const HELPER_IMAGE: &str = "docker.io/library/busybox";
 const HELPER_TAG: &str = "1.37.0";
 
@@ -21,8 +21,8 @@ pub(super) fn adapt(objects: &mut Vec<Value>, is_default: bool) -> Result<(), Ap
     move_to_kube_system(objects);
     let class = find_object(objects, "StorageClass", CLASS)?;
     class["metadata"]["annotations"][IS_DEFAULT] = json!(is_default.to_string());
-    // On the successor of a lost machine, a `hostPath` volume would be an empty directory. A `local`
-    // volume fails to mount, so no database starts without its data.
+    // On the replacement of a lost machine, a `hostPath` volume would be an empty directory. A `local` volume fails to
+    // mount instead, so no database starts without its data.
     class["metadata"]["annotations"]["defaultVolumeType"] = json!("local");
     adapt_helper(find_object(objects, "ConfigMap", "local-path-config")?)?;
 
@@ -31,21 +31,25 @@ pub(super) fn adapt(objects: &mut Vec<Value>, is_default: bool) -> Result<(), Ap
     // `Recreate` would wait for a pod on a lost node.
     deployment["spec"]["strategy"] = json!({"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}});
     let pod = &mut deployment["spec"]["template"]["spec"];
-    let briefly = |condition: &str| {
+    let tolerate = |condition: &str| {
         json!({
             "key": format!("node.kubernetes.io/{condition}"), "operator": "Exists",
             "effect": "NoExecute", "tolerationSeconds": PROVISIONER_TOLERATION.as_secs(),
         })
     };
     let control_plane = json!({"key": CONTROL_PLANE, "operator": "Exists"});
-    pod["tolerations"] = json!([control_plane, briefly("not-ready"), briefly("unreachable")]);
+    pod["tolerations"] = json!([
+        control_plane,
+        tolerate("not-ready"),
+        tolerate("unreachable")
+    ]);
     pod["affinity"]["nodeAffinity"]["preferredDuringSchedulingIgnoredDuringExecution"] =
         json!([{"weight": 100, "preference": {"matchExpressions": [control_plane]}}]);
     Ok(())
 }
 
-/// Its helper pods mount host paths. `kube-system` is exempt from pod security already, while
-/// another exemption would restart the API servers.
+/// The provisioner's helper pods mount host paths. `kube-system` is already exempt from Pod Security admission, whereas
+/// adding another exemption would restart the API servers.
 fn move_to_kube_system(objects: &mut Vec<Value>) {
     let relocate = |named: &mut Value| {
         if let Some(namespace) = named.get_mut("namespace") {

@@ -18,10 +18,10 @@ pub(super) fn adapt(
     repository: Option<&str>,
     prefers_same_node: bool,
 ) -> Result<(), ApiError> {
-    let daemons = find_object(objects, "Deployment", NAME)?;
-    let server = container(daemons, NAME)?;
+    let daemon_set = find_object(objects, "Deployment", NAME)?;
+    let server = container(daemon_set, NAME)?;
     if server["image"] == PLACEHOLDER_IMAGE {
-        // kubeadm leaves out the directory of CoreDNS in another repository, too.
+        // A custom repository gets no subdirectory, as with kubeadm's CoreDNS image.
         let repository = repository.unwrap_or(REPOSITORY);
         server["image"] = json!(format!(
             "{repository}/{NAME}:v{}",
@@ -29,8 +29,8 @@ pub(super) fn adapt(
         ));
     }
     adapt_probes(server);
-    daemons["kind"] = json!("DaemonSet");
-    let spec = &mut daemons["spec"];
+    daemon_set["kind"] = json!("DaemonSet");
+    let spec = &mut daemon_set["spec"];
     for field in ["replicas", "strategy", "progressDeadlineSeconds"] {
         remove_field(spec, field);
     }
@@ -47,7 +47,7 @@ pub(super) fn adapt(
     if prefers_same_node {
         service["trafficDistribution"] = json!("PreferSameNode");
     }
-    // The project's class would preempt workloads on a full node that also has the worker role.
+    // The upstream PriorityClass would preempt workloads on a full node that also has the worker role.
     objects.push(json!({
         "apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass",
         "metadata": {"name": PRIORITY_CLASS}, "value": 1_000_000_000, "preemptionPolicy": "Never",

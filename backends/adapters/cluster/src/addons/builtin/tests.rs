@@ -27,7 +27,7 @@ fn router_pod(image: &str, is_bridged: bool) -> Value {
         node_ports: "20000-20100".parse().unwrap(),
         is_bridged,
     };
-    adapted(vec![daemons], config).unwrap()[0]["spec"]["template"]["spec"].clone()
+    adapt(vec![daemons], config).unwrap()[0]["spec"]["template"]["spec"].clone()
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn local_storage(is_default: bool) -> Vec<Value> {
         binding,
         controller("Deployment", &json!({"name": "local-path-provisioner"})),
     ];
-    adapted(release, BuiltinConfig::LocalStorage { is_default }).unwrap()
+    adapt(release, BuiltinConfig::LocalStorage { is_default }).unwrap()
 }
 
 #[test]
@@ -88,8 +88,8 @@ fn local_path_runs_in_kube_system_with_a_pinned_helper() {
 
 #[test]
 fn local_path_is_the_default_class_only_if_there_is_no_other() {
-    let is_default = |wanted: bool, existing: &[Value]| {
-        let mut objects = local_storage(wanted);
+    let is_default = |requested: bool, existing: &[Value]| {
+        let mut objects = local_storage(requested);
         respect(existing, Builtin::LocalStorage, &mut objects).unwrap();
         objects[0]["metadata"]["annotations"][IS_DEFAULT] == "true"
     };
@@ -130,10 +130,10 @@ fn metrics_server_runs_beside_each_api_server() {
         repository: Some("example.com/k8s".to_owned()),
         prefers_same_node: true,
     };
-    let error = adapted(release[..1].to_vec(), config.clone()).unwrap_err();
+    let error = adapt(release[..1].to_vec(), config.clone()).unwrap_err();
     assert!(error.detail.contains("Service metrics-server"), "{error}");
 
-    let objects = adapted(release, config).unwrap();
+    let objects = adapt(release, config).unwrap();
     let (pod, service) = (&objects[0]["spec"]["template"], &objects[1]["spec"]);
     assert_eq!(objects[0]["kind"], "DaemonSet");
     assert_eq!(pod["spec"]["nodeSelector"][crate::api::CONTROL_PLANE], "");
@@ -142,8 +142,8 @@ fn metrics_server_runs_beside_each_api_server() {
     let server = &pod["spec"]["containers"][0];
     assert_eq!(server["image"], "example.com/k8s/metrics-server:v0.9.0");
     assert_eq!(server["readinessProbe"]["initialDelaySeconds"], 0);
-    let patient = json!({"periodSeconds": 10, "timeoutSeconds": 5});
-    assert_eq!(server["livenessProbe"], patient);
+    let lenient_probe = json!({"periodSeconds": 10, "timeoutSeconds": 5});
+    assert_eq!(server["livenessProbe"], lenient_probe);
     assert_eq!(
         pod["spec"]["priorityClassName"],
         objects[2]["metadata"]["name"]

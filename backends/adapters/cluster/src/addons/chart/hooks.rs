@@ -23,7 +23,7 @@ const UPGRADE: [&str; 2] = ["pre-upgrade", "post-upgrade"];
 #[derive(Default)]
 pub(in crate::addons) struct RecreatedHooks {
     pub(in crate::addons) all: Vec<ObjectId>,
-    /// The names of those that would lose data.
+    /// The names of the objects that would lose data.
     with_data: Vec<String>,
 }
 
@@ -34,11 +34,15 @@ impl RecreatedHooks {
         history: &ReleaseHistory,
         next: &RenderedChart,
     ) -> Result<Self, ApiError> {
-        let events = if history.installs { INSTALL } else { UPGRADE };
+        let events = if history.needs_install {
+            INSTALL
+        } else {
+            UPGRADE
+        };
         let mut found = Self::default();
         for hook in &next.hooks {
             let id = ObjectId::of(hook, addon.namespace());
-            if lists(hook, HOOK, &events)
+            if lists_any(hook, HOOK, &events)
                 && is_deleted(hook)
                 && let Some(live) = api.get(&id).await?
             {
@@ -51,7 +55,7 @@ impl RecreatedHooks {
         Ok(found)
     }
 
-    /// Why Helm must not run these hooks.
+    /// Returns the reason why Helm must not run these hooks, if there is one.
     pub(in crate::addons) fn refusal(&self) -> Option<String> {
         (!self.with_data.is_empty()).then(|| {
             format!(
@@ -63,8 +67,8 @@ impl RecreatedHooks {
     }
 }
 
-/// Whether the comma-separated list in an annotation has one of the words.
-fn lists(object: &Value, annotation: &str, words: &[&str]) -> bool {
+/// Whether the comma-separated list in an annotation contains one of `words`.
+fn lists_any(object: &Value, annotation: &str, words: &[&str]) -> bool {
     let list = object["metadata"]["annotations"][annotation].as_str();
     let mut listed = list.unwrap_or_default().split(',');
     listed.any(|it| words.contains(&it.trim().to_lowercase().as_str()))
@@ -75,7 +79,7 @@ fn is_deleted(hook: &Value) -> bool {
     let has_default = hook["metadata"]["annotations"][DELETE_POLICY].is_null();
     hook["kind"] != "CustomResourceDefinition"
         && (has_default
-            || lists(
+            || lists_any(
                 hook,
                 DELETE_POLICY,
                 &["before-hook-creation", "hook-succeeded"],
@@ -86,10 +90,10 @@ fn loses_data(id: &ObjectId, hook: &Value, live: &Value) -> bool {
     match id.kind.as_str() {
         "Pod" | "PriorityClass" => false,
         // The object was meant to exist only while the hooks run.
-        _ if lists(live, DELETE_POLICY, &["hook-succeeded"]) => false,
+        _ if lists_any(live, DELETE_POLICY, &["hook-succeeded"]) => false,
         "Namespace" | "PersistentVolume" | "PersistentVolumeClaim" | "StatefulSet" => true,
         // The chart replaces it in every upgrade, as is common for the credentials of a migration Job.
-        _ if lists(hook, HOOK, &UPGRADE) => false,
+        _ if lists_any(hook, HOOK, &UPGRADE) => false,
         "Secret" => live["data"]
             .as_object()
             .into_iter()

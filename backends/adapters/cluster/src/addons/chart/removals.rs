@@ -1,4 +1,4 @@
-//! Decides which of the objects that leave a chart are deleted, and which stay.
+//! Decides which of the objects that a chart no longer contains are deleted, and which are kept.
 
 use super::rendered::objects_of;
 use super::usage::uses;
@@ -21,13 +21,13 @@ pub(in crate::addons) struct ChartRemovals {
 }
 
 impl ChartRemovals {
-    /// `left` are the objects that earlier revisions have left in the cluster. `may_delete` gets the name of an object.
+    /// `leftovers` remain in the cluster from earlier revisions. `may_delete` is called with an object's name.
     pub(in crate::addons) async fn find(
         api: &mut ObjectClient,
         addon: &Addon,
         history: &ReleaseHistory,
         next: &RenderedChart,
-        left: &[ObjectId],
+        leftovers: &[ObjectId],
         may_delete: impl Fn(&String) -> bool,
     ) -> Result<Self, ApiError> {
         let id = |object: &Value| ObjectId::of(object, addon.namespace());
@@ -36,7 +36,7 @@ impl ChartRemovals {
         let (mut deleted, mut kept, mut users) = (Vec::new(), Vec::new(), Vec::new());
         for (at, revision) in history.live.iter().enumerate() {
             // Helm compares the next revision only with the deployed one.
-            let prunes = addon.prune && at == 0 && !history.installs;
+            let prunes = addon.prune && at == 0 && !history.needs_install;
             for object in objects_of(&revision.release)? {
                 let id = id(&object);
                 if seen.contains(&id) {
@@ -47,10 +47,10 @@ impl ChartRemovals {
                     continue;
                 };
                 let name = id.to_string();
-                // With the same name, only its API version has changed.
-                let stays =
+                // If the next revision has the same name, only the object's API version has changed.
+                let must_keep =
                     current.contains(&name) || may_hold_data(&id) || is_reserved(addon, &live);
-                if prunes && !stays && may_delete(&name) {
+                if prunes && !must_keep && may_delete(&name) {
                     deleted.push((id, live));
                 } else {
                     kept.push(id);
@@ -58,7 +58,7 @@ impl ChartRemovals {
                 }
             }
         }
-        for id in left {
+        for id in leftovers {
             if !deleted.is_empty() && !seen.contains(id) {
                 users.extend(api.get(id).await?);
             }
@@ -73,7 +73,7 @@ impl ChartRemovals {
         Ok(Self { deleted, kept })
     }
 
-    /// Prevents Helm from deleting the objects that stay.
+    /// Prevents Helm from deleting the objects in `kept`.
     pub(super) async fn protect(&self, api: &mut ObjectClient) -> Result<(), ApiError> {
         let keep = json!({"metadata": {"annotations": {POLICY: "keep"}}});
         for id in &self.kept {
@@ -83,7 +83,7 @@ impl ChartRemovals {
     }
 }
 
-/// Whether somebody has asked to keep an object, or has moved it to another release.
+/// Whether an object has the resource policy `keep`, or was moved to another release.
 fn is_reserved(addon: &Addon, live: &Value) -> bool {
     let annotations = &live["metadata"]["annotations"];
     let differs = |key: &str, own: &str| annotations[key].as_str().is_some_and(|it| it != own);
@@ -92,7 +92,7 @@ fn is_reserved(addon: &Addon, live: &Value) -> bool {
         || differs("meta.helm.sh/release-namespace", addon.namespace())
 }
 
-/// Whether deleting an object can destroy data. Any custom resource can stand for a database.
+/// Whether deleting an object can destroy data. Any custom resource might represent a database.
 pub(super) fn may_hold_data(id: &ObjectId) -> bool {
     match id.group().trim_end_matches(".k8s.io") {
         "" => !matches!(&*id.kind, "ConfigMap" | "Service" | "ServiceAccount"),

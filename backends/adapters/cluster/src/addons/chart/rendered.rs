@@ -1,4 +1,4 @@
-//! Asks Helm for the objects and hooks of the next revision, without changing the cluster.
+//! Renders the objects and hooks of the next revision with Helm, without changing the cluster.
 
 use crate::addons::dry_runs::RenderedChart;
 use crate::addons::helm::{HelmRelease, invalid};
@@ -15,7 +15,10 @@ impl RenderedChart {
         helm: &HelmRelease,
         history: &ReleaseHistory,
     ) -> Result<Self, ApiError> {
-        match helm.release(history.installs, &["--dry-run=server"]).await {
+        match helm
+            .release(history.needs_install, &["--dry-run=server"])
+            .await
+        {
             Ok(release) => Ok(Self {
                 name: release["chart"]["metadata"]["name"].clone(),
                 objects: objects_of(&release)?,
@@ -30,7 +33,7 @@ impl RenderedChart {
         }
     }
 
-    /// Less exact than a dry run, because Helm may assume other APIs than the cluster has.
+    /// Less exact than a dry run, because Helm may assume APIs that differ from the cluster's.
     pub(in crate::addons) async fn template(
         helm: &HelmRelease,
         flags: &[&str],
@@ -60,7 +63,7 @@ pub(super) fn objects_of(record: &Value) -> Result<Vec<Value>, ApiError> {
     parse(record["manifest"].as_str().unwrap_or_default())
 }
 
-/// The hooks of a release. Those with a generated name are omitted, because they never replace an object.
+/// Returns the hooks of a release. Hooks with a generated name are omitted, because they never replace an object.
 pub(super) fn hooks_of(release: &Value) -> Result<Vec<Value>, ApiError> {
     let mut objects = Vec::new();
     for hook in release["hooks"].as_array().into_iter().flatten() {

@@ -44,7 +44,7 @@ fn merge_patch(old: &Value, new: &Value) -> Value {
     let changed = keys.filter(|key| old[key] != new[key]);
     let empty = Value::Object(Map::new());
     let patch = |key: &String| match key.as_str() {
-        // These also have the entries by which Helm recognizes its objects.
+        // The live maps also contain the entries by which Helm recognizes its objects.
         "labels" | "annotations" if new[key].is_null() => merge_patch(&old[key], &empty),
         _ => merge_patch(&old[key], &new[key]),
     };

@@ -1,4 +1,4 @@
-//! Decides whether one object needs another. In doubt it does, because a wrong guess then only keeps an object.
+//! Decides whether one object needs another. When uncertain, assumes that it does: a wrong guess only keeps an object.
 
 use crate::addons::readiness::is_custom;
 use quorate_kubernetes::ObjectId;

@@ -8,7 +8,7 @@ const DEPLOYMENT: &str = "/apis/apps/v1/namespaces/kube-system/deployments/cored
 const DAEMON_SET: &str = "/apis/apps/v1/namespaces/kube-system/daemonsets/coredns";
 const SERVICE: &str = "/api/v1/namespaces/kube-system/services/kube-dns";
 
-/// As kubeadm writes it.
+/// The Deployment as kubeadm writes it.
 fn deployment(image: &str) -> Value {
     let mut object = reference("apps/v1", "Deployment", COREDNS);
     object["spec"] = json!({
@@ -40,8 +40,8 @@ fn service() -> Value {
 
 #[test]
 fn daemon_set_has_kubeadms_pods_on_all_nodes() {
-    let wanted = daemon_set(&deployment("coredns:v1.14.2"));
-    let template = &wanted["spec"]["template"];
+    let desired = daemon_set(&deployment("coredns:v1.14.2"));
+    let template = &desired["spec"]["template"];
     let pod = json!({
         "nodeSelector": {"kubernetes.io/os": "linux"},
         "serviceAccountName": "coredns",
@@ -55,7 +55,7 @@ fn daemon_set_has_kubeadms_pods_on_all_nodes() {
     assert_eq!(template["spec"], pod);
     let labels = &template["metadata"]["labels"];
     assert_eq!(labels["k8s-app"], "kube-dns", "the service selects them");
-    assert_eq!(*labels, wanted["spec"]["selector"]["matchLabels"]);
+    assert_eq!(*labels, desired["spec"]["selector"]["matchLabels"]);
 }
 
 #[test]
@@ -124,7 +124,7 @@ async fn coredns_moves_to_all_nodes_and_stays_there() {
     assert_eq!(api.get(DEPLOYMENT).unwrap()["spec"]["replicas"], 0);
     assert_eq!(on_each_node().await, Some(true));
 
-    // An upgrade of kubeadm writes the service anew, and the image of the Deployment.
+    // A kubeadm upgrade rewrites the Service and the Deployment's image.
     api.put(SERVICE, service());
     assert_eq!(on_each_node().await, Some(false));
     api.put(DEPLOYMENT, deployment("coredns:v1.14.6"));

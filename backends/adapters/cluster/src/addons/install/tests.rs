@@ -1,6 +1,6 @@
 use super::*;
-use crate::addons::addon_mark::observe_addons;
-use crate::addons::helm_history::{STARTED, encoded};
+use crate::addons::addon_marker::observe_addons;
+use crate::addons::helm_history::{REVISION_LABEL, encode_release};
 use crate::fake::serve_api;
 use quorate_fake_cluster::{FakeApi, FakeRunner, control_plane, manifest};
 use quorate_manifest::manifest::{AddonFile, AddonFiles, HelmChart, Manifest};
@@ -48,7 +48,7 @@ impl Fixture {
         }
     }
 
-    /// Calls until the objects are applied. Without a text, the process has no files, like a standby.
+    /// Repeats the call until the objects are applied. Without `text`, the process has no files, like a standby.
     async fn install(&mut self, fingerprint: u64, text: Option<&str>) -> CallResult {
         let content = text.map_or(AddonContent::NotRead, |text| {
             let objects = vec![AddonFile {
@@ -78,12 +78,12 @@ impl Fixture {
         }
     }
 
-    async fn seen(&self) -> AddonView {
+    async fn observe(&self) -> AddonView {
         let client = self.access.api(&self.addresses).await.unwrap();
         observe_addons(&client).await.installed["shop"].clone()
     }
 
-    fn end_job(&self, condition: &str) {
+    fn finish_job(&self, condition: &str) {
         let mut job = self.api.get(JOB).unwrap();
         job["status"] = json!({"conditions": [{"type": condition, "status": "True"}]});
         self.api.put(JOB, job);
@@ -95,7 +95,7 @@ impl Fixture {
             + &object("v1", "ConfigMap", "unnamed")
             + &object("v1", "Namespace", "shop");
         let stored = json!({"version": 2, "info": {"status": "pending-upgrade"}, "manifest": text});
-        let labels = json!({"owner": "helm", "name": "shop", STARTED: started});
+        let labels = json!({"owner": "helm", "name": "shop", REVISION_LABEL: started});
         self.upgrade_from(&stored, &labels, Addon { prune, ..addon() })
             .await
     }
@@ -106,10 +106,10 @@ impl Fixture {
         labels: &Value,
         addon: Addon,
     ) -> Result<Vec<Value>, ApiError> {
-        let secret = json!({"metadata": {"name": "release", "labels": labels}, "data": {"release": encoded(stored)}});
+        let secret = json!({"metadata": {"name": "release", "labels": labels}, "data": {"release": encode_release(stored)}});
         let first =
             json!({"version": 1, "info": {"status": "deployed"}, "manifest": stored["manifest"]});
-        let first = json!({"metadata": {"name": "first", "labels": labels}, "data": {"release": encoded(&first)}});
+        let first = json!({"metadata": {"name": "first", "labels": labels}, "data": {"release": encode_release(&first)}});
         self.api.put(
             "/api/v1/namespaces/shop/secrets",
             json!({"metadata": {}, "items": [first, secret]}),
@@ -121,7 +121,7 @@ impl Fixture {
         let mut release = HelmRelease::prepare(&addon, input, api).unwrap();
         let directory = tempfile::tempdir().unwrap();
         release.program = directory.path().join("helm");
-        // Like Helm after a `kubectl scale`, it requires the flag for server-side apply, and rejects it otherwise.
+        // Like Helm after a `kubectl scale`, this requires the flag with server-side apply, and rejects it otherwise.
         let method = &stored["apply_method"];
         let script = format!(
             r#"#!/bin/sh
@@ -150,26 +150,26 @@ async fn an_addon_is_applied_once_and_counts_only_when_it_is_ready() {
         it.install(1, Some(&job)).await.unwrap_err().detail,
         "Job shop/seed is not complete"
     );
-    it.end_job("Failed");
+    it.finish_job("Failed");
     assert_eq!(
         it.install(1, Some(&job)).await.unwrap_err().class,
         ErrorClass::Invalid
     );
-    assert_eq!(it.seen().await.fingerprint, None);
-    it.end_job("Complete");
+    assert_eq!(it.observe().await.fingerprint, None);
+    it.finish_job("Complete");
     it.install(1, None).await.unwrap();
-    assert_eq!(it.seen().await.fingerprint, Some(1));
+    assert_eq!(it.observe().await.fingerprint, Some(1));
 }
 
 #[tokio::test]
-async fn an_addon_deletes_nothing_and_a_failed_change_invalidates_its_mark() {
+async fn an_addon_deletes_nothing_and_a_failed_change_invalidates_its_marker() {
     let (mut it, new) = (Fixture::new().await, object("v1", "ConfigMap", "new"));
     it.install(1, Some(&object("v1", "ConfigMap", "old")))
         .await
         .unwrap();
     it.install(2, Some(&new)).await.unwrap();
     assert_eq!(
-        it.seen().await.objects,
+        it.observe().await.objects,
         ["ConfigMap shop/new", "ConfigMap shop/old"]
     );
     it.api.store.lock().unwrap().objects.remove(OLD).unwrap();
@@ -178,7 +178,7 @@ async fn an_addon_deletes_nothing_and_a_failed_change_invalidates_its_mark() {
         it.install(3, Some(&new)).await.unwrap_err().class,
         ErrorClass::Invalid
     );
-    let seen = it.seen().await;
+    let seen = it.observe().await;
     assert_eq!((seen.fingerprint, seen.objects.len()), (None, 1));
 }
 
@@ -217,7 +217,7 @@ async fn a_release_of_the_user_is_upgraded_only_with_adopt() {
         ..addon()
     };
     it.upgrade_from(&stored, &labels, adopting).await.unwrap();
-    labels[STARTED] = json!("1");
+    labels[REVISION_LABEL] = json!("1");
     it.upgrade_from(&stored, &labels, addon()).await.unwrap();
 }
 
@@ -254,14 +254,14 @@ async fn an_expired_job_needs_a_result_and_is_not_run_again() {
 fn unknown_readiness_from_an_earlier_call_is_reported() {
     let id =
         json!({"apiVersion": "example.com/v1", "kind": "Route", "namespace": "shop", "name": "a"});
-    let mark: AddonMark = serde_json::from_value(json!({"unverified": [id]})).unwrap();
+    let mark: AddonMarker = serde_json::from_value(json!({"unverified": [id]})).unwrap();
     assert!(notes(&mark)[0].ends_with("no Ready condition: Route shop/a"));
 }
 
 #[tokio::test]
 async fn helm_forces_conflicts_only_with_server_side_apply() {
     let it = Fixture::new().await;
-    let labels = json!({"owner": "helm", "name": "shop", STARTED: "2"});
+    let labels = json!({"owner": "helm", "name": "shop", REVISION_LABEL: "2"});
     for method in [Some("ssa"), Some("csa"), None] {
         let stored = json!({"version": 2, "info": {"status": "deployed"}, "apply_method": method});
         it.upgrade_from(&stored, &labels, addon()).await.unwrap();
@@ -275,5 +275,5 @@ async fn a_legacy_digest_is_replaced_without_applying_the_addon() {
     let map = object("v1", "ConfigMap", "old");
     it.install(legacy.fingerprint(), Some(&map)).await.unwrap();
     it.install(2, None).await.unwrap();
-    assert_eq!(it.seen().await.fingerprint, Some(2));
+    assert_eq!(it.observe().await.fingerprint, Some(2));
 }

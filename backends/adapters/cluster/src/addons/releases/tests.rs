@@ -15,12 +15,12 @@ use std::sync::Arc;
 #[test]
 fn storage_keeps_the_installed_release() {
     use StorageEngine::{Longhorn, RookCeph};
-    let mark = |release: Option<&str>| -> ConfigMap {
-        let mut mark = json!({"metadata": {"annotations": {"quorate.dev/fingerprint": "0"}}});
+    let marker = |release: Option<&str>| -> ConfigMap {
+        let mut marker = json!({"metadata": {"annotations": {"quorate.dev/fingerprint": "0"}}});
         if let Some(release) = release {
-            mark["metadata"]["annotations"][RELEASE_ANNOTATION] = json!(release);
+            marker["metadata"]["annotations"][RELEASE_ANNOTATION] = json!(release);
         }
-        serde_json::from_value(mark).unwrap()
+        serde_json::from_value(marker).unwrap()
     };
     for (engine, release, kept) in [
         (Longhorn, Some("longhorn-manager:v1.9.2"), Some("v1.9.2")),
@@ -29,7 +29,7 @@ fn storage_keeps_the_installed_release() {
         (RookCeph, Some("longhorn-manager:v1.9.2"), None),
         (Longhorn, Some("longhorn-manager:"), None),
     ] {
-        let found = marked_release(engine, &mark(release));
+        let found = marked_release(engine, &marker(release));
         assert_eq!(found.as_deref(), kept, "{engine:?} {release:?}");
     }
 }
@@ -37,7 +37,7 @@ fn storage_keeps_the_installed_release() {
 #[test]
 fn rook_release_selects_ceph_and_csi_drivers() {
     for (version, files, ceph) in [("v1.15.6", 3, "v18.2.4"), ("v1.20.6", 4, "v19.2.3")] {
-        let all = rook::release(version);
+        let all = rook::release_urls(version);
         assert_eq!(all.len(), files, "{all:?}");
         assert!(all[0].contains(version), "{all:?}");
         let cluster = rook::cluster(&[], 3, Domain::Node, version);
@@ -66,7 +66,7 @@ spec: {template: {spec: {containers: [{image: 'docker.io/rook/ceph:v1.20.6'}]}}}
 
 const CLASS: &str = "/apis/storage.k8s.io/v1/storageclasses/longhorn-own";
 const MANAGER: &str = "/apis/apps/v1/namespaces/longhorn-system/daemonsets/longhorn-manager";
-const MARK: &str = "/api/v1/namespaces/kube-system/configmaps/quorate-storage";
+const MARKER: &str = "/api/v1/namespaces/kube-system/configmaps/quorate-storage";
 
 /// A cluster with all kinds of storage resources, and the call that changes it.
 async fn cluster() -> (FakeApi, ClusterAccess<FakeRunner>, Call) {
@@ -94,15 +94,19 @@ async fn cluster() -> (FakeApi, ClusterAccess<FakeRunner>, Call) {
     let mut lab = FakeMachines::default();
     for port in [2379, 6443] {
         let here = SocketAddrV4::new(Ipv4Addr::LOCALHOST, port);
-        lab.routes.insert((control_plane(1), here), api.at);
+        lab.routes.insert((control_plane(1), here), api.address);
     }
     lab.credentials.insert(control_plane(1), credentials(&pki));
     let update = call(Verb::Update, &control_plane(1), &[control_plane(1)]);
     (api, access(&Arc::new(lab)), update)
 }
 
-/// Storage from a file with this text, with this number of copies near the provider `own`.
-fn pool(engine: StorageEngine, text: &str, copies: u32) -> (tempfile::NamedTempFile, ResourceSpec) {
+/// A storage pool whose release is a file with `text`, and with this many local replicas at the provider `own`.
+fn pool(
+    engine: StorageEngine,
+    text: &str,
+    replicas: u32,
+) -> (tempfile::NamedTempFile, ResourceSpec) {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), text).unwrap();
     let spec = ResourceSpec::StoragePool {
@@ -111,9 +115,9 @@ fn pool(engine: StorageEngine, text: &str, copies: u32) -> (tempfile::NamedTempF
         replicas: 2,
         spread: Domain::Provider,
         manifest: Some(file.path().to_str().unwrap().to_owned()),
-        near: vec![LocalVolumes {
+        local_volumes: vec![LocalVolumes {
             provider: "own".to_owned(),
-            copies,
+            replicas,
             class: None,
         }],
     };
@@ -121,25 +125,25 @@ fn pool(engine: StorageEngine, text: &str, copies: u32) -> (tempfile::NamedTempF
 }
 
 #[tokio::test]
-async fn storage_mark_has_the_release_and_classes_exist_for_each_provider() {
+async fn storage_marker_has_the_release_and_classes_exist_for_each_provider() {
     let (api, access, update) = cluster().await;
-    let copies = || api.get(CLASS).unwrap()["parameters"]["numberOfReplicas"].clone();
+    let replicas = || api.get(CLASS).unwrap()["parameters"]["numberOfReplicas"].clone();
     // The parameters of a class cannot be changed, so it is replaced.
-    for wanted in [1, 2] {
-        let (_file, pool) = pool(StorageEngine::Longhorn, LONGHORN, wanted);
+    for desired in [1, 2] {
+        let (_file, pool) = pool(StorageEngine::Longhorn, LONGHORN, desired);
         access.install_storage(&update, &pool).await.unwrap();
-        assert_eq!(copies(), wanted.to_string());
+        assert_eq!(replicas(), desired.to_string());
     }
-    let annotations = &api.get(MARK).unwrap()["metadata"]["annotations"];
+    let annotations = &api.get(MARKER).unwrap()["metadata"]["annotations"];
     assert_eq!(annotations[RELEASE_ANNOTATION], "longhorn-manager:v1.9.2");
 
     // A webhook refuses the change, or only the new class. The old class stays.
     api.store.lock().unwrap().denied = vec!["longhorn-own".to_owned()];
-    for wanted in [2, 1] {
-        let (_file, pool) = pool(StorageEngine::Longhorn, LONGHORN, wanted);
+    for desired in [2, 1] {
+        let (_file, pool) = pool(StorageEngine::Longhorn, LONGHORN, desired);
         let error = access.install_storage(&update, &pool).await.unwrap_err();
         assert!(error.detail.contains("webhook"), "{error}");
-        assert_eq!(copies(), "2");
+        assert_eq!(replicas(), "2");
     }
 }
 
@@ -152,9 +156,9 @@ async fn storage_refuses_an_older_release() {
         found.unwrap()
     };
     assert_eq!(release().await, None);
-    api.put(MARK, json!({"metadata": {"name": "quorate-storage"}}));
+    api.put(MARKER, json!({"metadata": {"name": "quorate-storage"}}));
     assert_eq!(release().await.as_deref(), Some("v1.7.2"));
-    // A user has upgraded it without Quorate, so the mark has the old release.
+    // A user has upgraded Longhorn without Quorate, so the marker has the old release.
     let containers = json!([{"image": "longhornio/longhorn-manager:v1.10.0"}]);
     let manager = json!({
         "apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "longhorn-manager"},
@@ -185,12 +189,12 @@ async fn rook_keeps_the_replica_count() {
         let path = format!("/apis/ceph.rook.io/v1/namespaces/rook-ceph/{path}");
         (api.get(&path).unwrap()["spec"].clone(), path)
     };
-    for (wanted, kept) in [(2, 2), (3, 3), (2, 3), (1, 3)] {
-        let (_file, pool) = pool(StorageEngine::RookCeph, ROOK, wanted);
+    for (desired, kept) in [(2, 2), (3, 3), (2, 3), (1, 3)] {
+        let (_file, pool) = pool(StorageEngine::RookCeph, ROOK, desired);
         access.install_storage(&update, &pool).await.unwrap();
         let replicated = &get("cephblockpools/replicated-own").0["replicated"];
         let expected = json!({"size": kept, "requireSafeReplicaSize": true});
-        assert_eq!(*replicated, expected, "{wanted} wanted");
+        assert_eq!(*replicated, expected, "{desired} wanted");
     }
 
     let (mut spec, path) = get("cephclusters/rook-ceph");

@@ -2,13 +2,13 @@ use super::*;
 use quorate_model::scheduling::{EVICTION_ZONE, PROVIDER};
 use quorate_placement::label::{REGION, ZONE};
 
-/// Workers in these regions and zones, in the pools `p0`, `p1` and so on. The control planes have
-/// neither, so both are `own`.
-fn with_places(engine: StorageEngine, spread: Domain, places: &[(&str, &str)]) -> Manifest {
+/// Workers in these regions and zones, in the pools `p0`, `p1` and so on. The control plane nodes specify neither, so
+/// their region and zone are `own`.
+fn with_locations(engine: StorageEngine, spread: Domain, locations: &[(&str, &str)]) -> Manifest {
     let mut manifest = with_storage(engine, spread);
     let pools = &mut manifest.spec.node_pools;
     let worker = pools.split_off(1).remove(0);
-    for (index, (region, zone)) in places.iter().enumerate() {
+    for (index, (region, zone)) in locations.iter().enumerate() {
         let mut pool = worker.clone();
         pool.name = format!("p{index}");
         (pool.region, pool.zone) = (Some((*region).to_owned()), Some((*zone).to_owned()));
@@ -40,7 +40,7 @@ fn addresses() -> Vec<(quorate_model::resource::ResourceId, Ipv4Addr)> {
 
 #[tokio::test]
 async fn zones_that_rook_refuses_get_their_region_unless_they_have_osds() {
-    let places = [
+    let locations = [
         ("west", "1"),
         ("north", "1"),
         ("fsn", "fsn-a"),
@@ -57,11 +57,15 @@ async fn zones_that_rook_refuses_get_their_region_unless_they_have_osds() {
             ["own-own", "west-1", "north-1", "fsn-a", "2"],
         ),
     ] {
-        let (api, access) =
-            serve_api(with_places(StorageEngine::RookCeph, Domain::Zone, &places)).await;
+        let (api, access) = serve_api(with_locations(
+            StorageEngine::RookCeph,
+            Domain::Zone,
+            &locations,
+        ))
+        .await;
         let pools = ["cp", "p0", "p1", "p2", "p3"];
-        for (pool, place) in pools.iter().zip([("own", "own")].iter().chain(&places)) {
-            put_node(&api, pool, *place);
+        for (pool, location) in pools.iter().zip([("own", "own")].iter().chain(&locations)) {
+            put_node(&api, pool, *location);
         }
         for (region, zone) in osds {
             put_osd(&api, region, zone);
@@ -75,11 +79,11 @@ async fn zones_that_rook_refuses_get_their_region_unless_they_have_osds() {
 
 #[tokio::test]
 async fn existing_nodes_of_longhorn_get_their_real_zone_for_evictions() {
-    let places = [("fsn", "a"), ("fsn", "b"), ("hel", "c")];
-    let (api, access) = serve_api(with_places(
+    let locations = [("fsn", "a"), ("fsn", "b"), ("hel", "c")];
+    let (api, access) = serve_api(with_locations(
         StorageEngine::Longhorn,
         Domain::Provider,
-        &places,
+        &locations,
     ))
     .await;
     put_node(&api, "p0", ("fsn", "own"));

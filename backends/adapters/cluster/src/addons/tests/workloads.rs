@@ -25,9 +25,9 @@ fn affinity_prefers_the_data_provider_and_spreads_pods() {
         (&spread["maxSkew"], &spread["topologyKey"]),
         (&json!(2), &json!(PROVIDER))
     );
-    // As a preference it loses against the affinity: 1.36's scheduler puts all pods at one provider.
+    // As a preference, the constraint would lose to the affinity: the 1.36 scheduler puts all pods at one provider.
     assert_eq!(spread["whenUnsatisfiable"], "DoNotSchedule");
-    // A lost provider does not count, so it does not keep pods from the others.
+    // A lost provider is not counted, so it does not block pods at the other providers.
     assert_eq!(spread["nodeTaintsPolicy"], "Honor");
     // New pods of a rollout are counted without the old ones.
     assert_eq!(spread["matchLabelKeys"], json!(["pod-template-hash"]));
@@ -50,7 +50,7 @@ fn spread_over_providers_depends_on_the_workload() {
             .unwrap()
             .clone()
     };
-    // Pods of a StatefulSet do not have that label.
+    // Pods of a StatefulSet have no `pod-template-hash` label.
     let mut stateful = web(2, Some("own"));
     stateful.data = Some(DataSet {
         size: Bytes(1),
@@ -60,7 +60,7 @@ fn spread_over_providers_depends_on_the_workload() {
         local: false,
     });
     assert_eq!(constraints(&stateful)[0].get("matchLabelKeys"), None);
-    // The author's own rule about providers replaces ours.
+    // The workload's own constraint on providers replaces the default one.
     let mut own = web(3, Some("own"));
     own.spread = Some(Spread {
         across: Domain::Provider,
@@ -99,10 +99,11 @@ fn affinity_follows_the_spread_of_the_workload() {
             "labelSelector": {"matchLabels": {"app.kubernetes.io/name": "web"}},
         });
         assert_eq!(constraints[0], expected);
-        // The usual preferences stay if they are about another topology.
-        let usual = usize::from(across != Domain::Provider) + usize::from(across != Domain::Node);
-        assert_eq!(constraints.len(), 1 + usual);
-        // An API server that does not know the field refuses it.
+        // The default preferences are kept if they apply to another topology.
+        let defaults =
+            usize::from(across != Domain::Provider) + usize::from(across != Domain::Node);
+        assert_eq!(constraints.len(), 1 + defaults);
+        // An older API server rejects fields that it does not know.
         let mut old = manifest.clone();
         old.spec.kubernetes.as_mut().unwrap().version = "1.25.16".to_owned();
         let fields = placement::affinity(&old, &workload(across, 3));
@@ -110,41 +111,46 @@ fn affinity_follows_the_spread_of_the_workload() {
             let constraint = &fields["topologySpreadConstraints"][0];
             assert_eq!(constraint.get(field), None);
         }
-        // Nodes have the label that it reads.
+        // Nodes have the label that the constraint reads.
         manifest.spec.workloads = vec![workload(across, 3)];
-        let place = NodeMetadata {
+        let metadata = NodeMetadata {
             labels: [(PROVIDER, "own"), (REGION, "r"), (ZONE, "z")]
                 .map(|(key, value)| (key.to_owned(), value.to_owned()))
                 .to_vec(),
             annotations: Vec::new(),
             taints: Vec::new(),
         };
-        let labels = node_labels::workplace(&manifest, &place, &node_labels::Zones::new()).labels;
+        let labels =
+            node_labels::apply_storage_labels(&manifest, &metadata, &node_labels::Zones::new())
+                .labels;
         let mut values = labels.iter().filter(|(label, _)| label == key);
-        let true_place = match across {
+        let real_location = match across {
             Domain::Node => None,
             Domain::Zone => Some("z"),
             Domain::Region => Some("r"),
             Domain::Provider => Some("own"),
         };
-        assert_eq!(values.next().map(|(_, value)| value.as_str()), true_place);
+        assert_eq!(
+            values.next().map(|(_, value)| value.as_str()),
+            real_location
+        );
     }
 }
 
 #[test]
 fn disruption_budget_sets_min_available() {
     let mut manifest = Manifest::clone(&manifest());
-    let budget = |manifest: &Manifest, replicas, kept| {
+    let budget = |manifest: &Manifest, replicas, min_available| {
         let workload: Workload = serde_json::from_value(json!({
-            "name": "web", "replicas": replicas, "minAvailable": kept,
+            "name": "web", "replicas": replicas, "minAvailable": min_available,
         }))
         .unwrap();
         placement::disruption_budget(manifest, &workload)
     };
-    let usual = budget(&manifest, 3, None).unwrap();
-    assert_eq!(usual["spec"]["minAvailable"], 2);
-    assert_eq!(usual["apiVersion"], "policy/v1");
-    let labels = &usual["spec"]["selector"]["matchLabels"];
+    let default_budget = budget(&manifest, 3, None).unwrap();
+    assert_eq!(default_budget["spec"]["minAvailable"], 2);
+    assert_eq!(default_budget["apiVersion"], "policy/v1");
+    let labels = &default_budget["spec"]["selector"]["matchLabels"];
     assert_eq!(*labels, json!({"app.kubernetes.io/name": "web"}));
     assert_eq!(
         budget(&manifest, 3, Some(1)).unwrap()["spec"]["minAvailable"],

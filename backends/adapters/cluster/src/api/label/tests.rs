@@ -5,7 +5,7 @@ fn node(text: Value) -> Node {
     serde_json::from_value(text).unwrap()
 }
 
-fn place(labels: &[(&str, &str)], taints: &[(&str, TaintEffect)]) -> NodeMetadata {
+fn metadata(labels: &[(&str, &str)], taints: &[(&str, TaintEffect)]) -> NodeMetadata {
     let own = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
     let taint = |(key, effect): &(&str, TaintEffect)| Taint {
         key: (*key).to_owned(),
@@ -20,7 +20,7 @@ fn place(labels: &[(&str, &str)], taints: &[(&str, TaintEffect)]) -> NodeMetadat
 }
 
 /// The node after its patch, as the API server merges it.
-fn after(node: &Node, patch: &Value) -> Node {
+fn patched(node: &Node, patch: &Value) -> Node {
     let mut text = serde_json::to_value(node).unwrap();
     let meta = &mut text["metadata"];
     for field in ["labels", "annotations"] {
@@ -40,35 +40,35 @@ fn after(node: &Node, patch: &Value) -> Node {
 #[test]
 fn a_control_plane_that_has_registered_itself_gets_kubeadms_labels_once() {
     let bare = node(json!({"metadata": {"labels": {}}, "spec": {}}));
-    let place = place(&[("disk", "ssd")], &[]);
+    let place = metadata(&[("disk", "ssd")], &[]);
     let patch_of = |node: &Node| as_control_plane(node, label_patch(node, &place, false, None));
-    let mut marked = after(&bare, &patch_of(&bare).unwrap());
+    let mut marked = patched(&bare, &patch_of(&bare).unwrap());
     let labels = marked.metadata.labels.as_mut().unwrap();
-    assert!(labels.keys().eq(["disk", CONTROL_PLANE, NOT_BALANCED]));
-    // Its owner may want connections there.
-    labels.remove(NOT_BALANCED);
+    assert!(labels.keys().eq(["disk", CONTROL_PLANE, EXCLUDE_FROM_LB]));
+    // The user may want load balancer traffic on this node.
+    labels.remove(EXCLUDE_FROM_LB);
     assert_eq!(patch_of(&marked), None);
 
-    let earlier = after(&bare, &label_patch(&bare, &place, false, None).unwrap());
-    let labels = json!({CONTROL_PLANE: "", NOT_BALANCED: ""});
+    let earlier = patched(&bare, &label_patch(&bare, &place, false, None).unwrap());
+    let labels = json!({CONTROL_PLANE: "", EXCLUDE_FROM_LB: ""});
     assert_eq!(patch_of(&earlier).unwrap()["metadata"]["labels"], labels);
 }
 
 #[test]
 fn label_patch_never_removes_a_label_of_the_kubelet() {
     let bare = node(json!({"metadata": {"labels": {}}, "spec": {}}));
-    let first = place(&[("kubernetes.io/arch", "amd64"), ("disk", "ssd")], &[]);
-    let labelled = after(&bare, &label_patch(&bare, &first, true, None).unwrap());
-    let patch = label_patch(&labelled, &place(&[], &[]), true, None).unwrap();
+    let first = metadata(&[("kubernetes.io/arch", "amd64"), ("disk", "ssd")], &[]);
+    let labelled = patched(&bare, &label_patch(&bare, &first, true, None).unwrap());
+    let patch = label_patch(&labelled, &metadata(&[], &[]), true, None).unwrap();
     assert_eq!(patch["metadata"]["labels"], json!({"disk": null}));
 }
 
 #[test]
 fn label_patch_changes_only_owned_labels() {
     let bare = node(json!({"metadata": {"labels": {"theirs": "1"}}, "spec": {}}));
-    let first = place(&[("disk", "ssd"), ("zone", "a")], &[]);
+    let first = metadata(&[("disk", "ssd"), ("zone", "a")], &[]);
     let patch = label_patch(&bare, &first, true, None).unwrap();
-    let labelled = after(&bare, &patch);
+    let labelled = patched(&bare, &patch);
     let labels = labelled.metadata.labels.clone().unwrap();
     let expected = [
         ("disk", "ssd"),
@@ -86,32 +86,32 @@ fn label_patch_changes_only_owned_labels() {
         "a repetition changes nothing"
     );
 
-    let second = place(&[("zone", "b")], &[]);
+    let second = metadata(&[("zone", "b")], &[]);
     let patch = label_patch(&labelled, &second, true, None).unwrap();
     let expected = json!({"disk": null, "zone": "b"});
     assert_eq!(patch["metadata"]["labels"], expected);
-    let changed = after(&labelled, &patch);
+    let changed = patched(&labelled, &patch);
     assert_eq!(label_patch(&changed, &second, true, None), None);
 }
 
 #[test]
 fn label_patch_changes_only_owned_annotations() {
-    let noted = |notes: &[(&str, &str)]| NodeMetadata {
-        annotations: place(notes, &[]).labels,
-        ..place(&[], &[])
+    let annotated = |notes: &[(&str, &str)]| NodeMetadata {
+        annotations: metadata(notes, &[]).labels,
+        ..metadata(&[], &[])
     };
     let theirs = json!({"labels": {}, "annotations": {"theirs": "1"}});
     let bare = node(json!({"metadata": theirs, "spec": {}}));
-    let first = noted(&[("example.com/rack", "7"), ("example.com/team", "web")]);
-    let there = after(&bare, &label_patch(&bare, &first, false, None).unwrap());
+    let first = annotated(&[("example.com/rack", "7"), ("example.com/team", "web")]);
+    let there = patched(&bare, &label_patch(&bare, &first, false, None).unwrap());
     assert_eq!(
         label_patch(&there, &first, false, None),
         None,
         "a repetition changes nothing"
     );
 
-    let second = noted(&[("example.com/team", "shop")]);
-    let changed = after(&there, &label_patch(&there, &second, false, None).unwrap());
+    let second = annotated(&[("example.com/team", "shop")]);
+    let changed = patched(&there, &label_patch(&there, &second, false, None).unwrap());
     let mut notes = changed.metadata.annotations.clone().unwrap();
     notes.remove(OWNED);
     let expected = [("example.com/team", "shop"), ("theirs", "1")];
@@ -125,10 +125,10 @@ fn label_patch_changes_only_owned_annotations() {
 #[test]
 fn label_patch_keeps_lifecycle_taints() {
     use TaintEffect::{NoExecute, NoSchedule};
-    let life = json!({"key": "node.kubernetes.io/not-ready", "effect": "NoExecute",
+    let lifecycle = json!({"key": "node.kubernetes.io/not-ready", "effect": "NoExecute",
         "timeAdded": "2026-11-22T15:44:00Z"});
-    let bare = node(json!({"metadata": {"labels": {}}, "spec": {"taints": [life]}}));
-    let tainted = place(&[], &[("gpu", NoSchedule), ("spot", NoExecute)]);
+    let bare = node(json!({"metadata": {"labels": {}}, "spec": {"taints": [lifecycle]}}));
+    let tainted = metadata(&[], &[("gpu", NoSchedule), ("spot", NoExecute)]);
     let patch = label_patch(&bare, &tainted, false, None).unwrap();
     let keys = |patch: &Value| {
         let taints = patch["spec"]["taints"].as_array().unwrap().iter();
@@ -140,9 +140,9 @@ fn label_patch_keeps_lifecycle_taints() {
         keys(&patch),
         ["node.kubernetes.io/not-ready", "gpu", "spot"]
     );
-    let there = after(&bare, &patch);
+    let there = patched(&bare, &patch);
     assert_eq!(label_patch(&there, &tainted, false, None), None);
-    let patch = label_patch(&there, &place(&[], &[("spot", NoExecute)]), false, None).unwrap();
+    let patch = label_patch(&there, &metadata(&[], &[("spot", NoExecute)]), false, None).unwrap();
     assert_eq!(keys(&patch), ["node.kubernetes.io/not-ready", "spot"]);
 }
 
@@ -153,11 +153,11 @@ fn label_patch_follows_kubeadm_s_control_plane_taint() {
         let taint = json!({"key": key, "effect": "NoSchedule"});
         node(json!({"metadata": {"labels": {}}, "spec": {"taints": [taint]}}))
     };
-    let reserved = place(&[], &[(CONTROL_PLANE, NoSchedule)]);
+    let reserved = metadata(&[], &[(CONTROL_PLANE, NoSchedule)]);
     for key in [CONTROL_PLANE, MASTER] {
         let patch = label_patch(&with(key), &reserved, false, None).unwrap();
         assert_eq!(patch.get("spec"), None, "{key} is not changed");
-        let open = label_patch(&with(key), &place(&[], &[]), true, None).unwrap();
+        let open = label_patch(&with(key), &metadata(&[], &[]), true, None).unwrap();
         assert_eq!(
             open["spec"]["taints"],
             json!([]),
@@ -180,7 +180,7 @@ fn label_patch_uncordons_only_drained_nodes() {
     let node = |annotations: Value| {
         node(json!({"metadata": {"annotations": annotations}, "spec": {"unschedulable": true}}))
     };
-    let empty = place(&[], &[]);
+    let empty = metadata(&[], &[]);
     assert_eq!(
         label_patch(&node(json!({})), &empty, false, None),
         None,
@@ -190,7 +190,7 @@ fn label_patch_uncordons_only_drained_nodes() {
     assert_eq!(patch["spec"], json!({"unschedulable": false}));
     assert_eq!(patch["metadata"]["annotations"][DRAINED], Value::Null);
 
-    // Kubernetes' own taint goes at once, so that pods can return.
+    // Kubernetes' own taint is removed immediately, so that pods can return.
     let mut cordoned = node(json!({DRAINED: "true"}));
     let taints = json!([{"key": UNSCHEDULABLE, "effect": "NoSchedule"}]);
     cordoned.spec.as_mut().unwrap().taints = serde_json::from_value(taints).unwrap();
@@ -205,9 +205,9 @@ fn label_patch_writes_longhorn_tags_once() {
         "[\"a\"]".to_owned(),
     );
     let bare = node(json!({"metadata": {"labels": {}, "annotations": {}}, "spec": {}}));
-    let empty = place(&[], &[]);
+    let empty = metadata(&[], &[]);
     let patch = label_patch(&bare, &empty, false, Some(&tags)).unwrap();
     assert_eq!(patch["metadata"]["annotations"][&tags.0], tags.1);
-    let tagged = after(&bare, &patch);
+    let tagged = patched(&bare, &patch);
     assert_eq!(label_patch(&tagged, &empty, false, Some(&tags)), None);
 }

@@ -3,9 +3,9 @@ use crate::api::pod_state::MIRROR_ANNOTATION;
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use serde_json::{Value, json};
 
-fn pod(more: Value) -> Pod {
+fn pod(overrides: Value) -> Pod {
     let mut pod = json!({"metadata": {"name": "p"}, "spec": {"containers": []}, "status": {}});
-    for (part, fields) in more.as_object().unwrap() {
+    for (part, fields) in overrides.as_object().unwrap() {
         for (key, value) in fields.as_object().unwrap() {
             pod[part][key] = value.clone();
         }
@@ -13,9 +13,9 @@ fn pod(more: Value) -> Pod {
     serde_json::from_value(pod).unwrap()
 }
 
-fn node(name: &str, more: Value) -> Node {
+fn node(name: &str, overrides: Value) -> Node {
     let mut node = json!({"metadata": {"name": name}, "spec": {}, "status": {}});
-    for (part, fields) in more.as_object().unwrap() {
+    for (part, fields) in overrides.as_object().unwrap() {
         for (key, value) in fields.as_object().unwrap() {
             node[part][key] = value.clone();
         }
@@ -60,9 +60,12 @@ fn view_counts_pods_and_load_of_each_node() {
         ),
         node("somebody", json!({"status": ready("True")})),
     ];
-    let asks = json!([{"name": "c", "resources": {"requests": {"cpu": "500m", "memory": "1Gi"}}}]);
+    let containers =
+        json!([{"name": "c", "resources": {"requests": {"cpu": "500m", "memory": "1Gi"}}}]);
     let on = |node: &str, phase: &str| {
-        pod(json!({"spec": {"nodeName": node, "containers": asks}, "status": {"phase": phase}}))
+        pod(
+            json!({"spec": {"nodeName": node, "containers": containers}, "status": {"phase": phase}}),
+        )
     };
     let nowhere = json!({"type": "PodScheduled", "status": "False", "reason": "Unschedulable"});
     let gated = json!({"type": "PodScheduled", "status": "False", "reason": "SchedulingGated"});
@@ -124,23 +127,23 @@ fn milli_parses_kubernetes_quantities() {
 #[test]
 fn pod_requests_include_init_containers_and_sidecars() {
     let container = |cpu: &str, always: bool| {
-        let mut made = json!({"name": "c", "resources": {"requests": {"cpu": cpu}}});
+        let mut container_json = json!({"name": "c", "resources": {"requests": {"cpu": cpu}}});
         if always {
-            made["restartPolicy"] = json!("Always");
+            container_json["restartPolicy"] = json!("Always");
         }
-        made
+        container_json
     };
-    let asks = |init: Value, main: Value| {
+    let requested = |init: Value, main: Value| {
         let pod = pod(json!({"spec": {"initContainers": init, "containers": main,
             "overhead": {"cpu": "10m"}}}));
         super::pod_requests(pod.spec.as_ref().unwrap(), "cpu")
     };
     let main = || json!([container("200m", false), container("100m", false)]);
-    assert_eq!(asks(json!([]), main()), 310);
-    assert_eq!(asks(json!([container("700m", false)]), main()), 710);
+    assert_eq!(requested(json!([]), main()), 310);
+    assert_eq!(requested(json!([container("700m", false)]), main()), 710);
     let sidecar = json!([container("100m", true), container("700m", false)]);
-    assert_eq!(asks(sidecar, main()), 810);
-    assert_eq!(asks(json!([container("50m", true)]), main()), 360);
+    assert_eq!(requested(sidecar, main()), 810);
+    assert_eq!(requested(json!([container("50m", true)]), main()), 360);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! What the autoscaler is told of real nodes and pods.
+//! The autoscaler's view of real nodes and pods.
 
 use super::*;
 use serde_json::{Value, json};
@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 const SAFE_TO_EVICT: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict";
 const SAFE_VOLUMES: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes";
 
-fn pod(name: &str, more: &Value) -> Pod {
+fn pod(name: &str, overrides: &Value) -> Pod {
     let owner = json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web-7d9",
                        "uid": "1", "controller": true});
     let mut pod = json!({
@@ -16,7 +16,7 @@ fn pod(name: &str, more: &Value) -> Pod {
                  "containers": [{"name": "c", "resources": {"requests": {"cpu": "500m"}}}]},
         "status": {"phase": "Running"}
     });
-    for (part, fields) in more.as_object().unwrap() {
+    for (part, fields) in overrides.as_object().unwrap() {
         for (key, value) in fields.as_object().unwrap() {
             pod[part][key] = value.clone();
         }
@@ -41,7 +41,7 @@ fn view(pods: &[Pod], related: &str) -> PodsView {
 }
 
 #[test]
-fn equal_pods_are_one_group_and_only_refused_ones_wait() {
+fn equal_pods_are_one_group_and_only_unschedulable_ones_are_pending() {
     let refused = json!([{"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}]);
     let unbound = |status: Value| json!({"spec": {"nodeName": null}, "status": status});
     let pods = [
@@ -82,7 +82,7 @@ fn local_data_and_annotations_say_whether_a_pod_may_be_evicted() {
     let scratch = json!({"volumes": [{"name": "scratch", "emptyDir": {}}]});
     let annotated = |key: &str, value: &str| json!({"annotations": {key: value}});
     let on_node = Some("its volume scratch is on the node");
-    for (more, expected) in [
+    for (overrides, expected) in [
         (json!({"spec": scratch}), on_node),
         (
             json!({"spec": {"volumes": [{"name": "scratch", "hostPath": {"path": "/x"}}]}}),
@@ -113,8 +113,12 @@ fn local_data_and_annotations_say_whether_a_pod_may_be_evicted() {
             Some("it has no controller"),
         ),
     ] {
-        let view = view(&[pod("a", &more)], "");
-        assert_eq!(view.nodes[0].pods[0].stays.as_deref(), expected, "{more}");
+        let view = view(&[pod("a", &overrides)], "");
+        assert_eq!(
+            view.nodes[0].pods[0].stays.as_deref(),
+            expected,
+            "{overrides}"
+        );
     }
 }
 
@@ -132,15 +136,19 @@ fn host_paths_of_the_storage_keep_no_node() {
         ("rook-ceph", json!({"app": "rook-ceph-mgr"}), None),
         ("shop", json!({"app": "csi-attacher"}), on_node),
     ] {
-        let more = json!({"metadata": {"namespace": namespace, "labels": labels},
+        let overrides = json!({"metadata": {"namespace": namespace, "labels": labels},
                           "spec": {"volumes": [{"name": "host", "hostPath": {"path": "/"}}]}});
-        let view = view(&[pod("a", &more)], "");
-        assert_eq!(view.nodes[0].pods[0].stays.as_deref(), expected, "{more}");
+        let view = view(&[pod("a", &overrides)], "");
+        assert_eq!(
+            view.nodes[0].pods[0].stays.as_deref(),
+            expected,
+            "{overrides}"
+        );
     }
 }
 
 #[test]
-fn pod_is_tied_to_its_volume_or_not_judged() {
+fn pod_is_tied_to_its_volume_or_has_an_unknown_rule() {
     let claim = json!({"name": "data", "persistentVolumeClaim": {"claimName": "data"}});
     let pods = [pod("a", &json!({"spec": {"volumes": [claim]}}))];
     assert!(view(&pods, "").nodes[0].pods[0].unknown_rule.is_some());

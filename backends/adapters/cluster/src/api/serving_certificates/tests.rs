@@ -11,15 +11,15 @@ use serde_json::Value;
 
 const NAMES: &str = "DNS:shop-w-1,IP:10.88.0.4";
 
-/// The part of a request with a subject and alternative names.
-fn asking(node: &str, names: &str) -> Value {
+/// The part of a request that holds the subject and the alternative names.
+fn request_for(node: &str, names: &str) -> Value {
     let request = signing_request("system:nodes", &format!("system:node:{node}"), names);
     json!({"spec": {"request": ByteString(request.into_bytes())}})
 }
 
-/// Changes of a request that matches, each with a part of the reason not to approve it.
+/// Changes that make a matching request invalid, each with a part of the expected reason.
 fn mismatches() -> Vec<(Value, &'static str)> {
-    let also = |name: &str| asking("shop-w-1", &format!("{NAMES},{name}"));
+    let also = |name: &str| request_for("shop-w-1", &format!("{NAMES},{name}"));
     let spec = |spec: Value| json!({"spec": spec});
     let denied = json!({"conditions": [{"type": "Denied", "status": "True"}]});
     vec![
@@ -28,10 +28,10 @@ fn mismatches() -> Vec<(Value, &'static str)> {
         (also("IP:::1"), "IPv4 addresses only"),
         (also("email:a@example.com"), "IPv4 addresses only"),
         (
-            asking("shop-w-1", "DNS:shop-w-1,IP:10.88.0.5"),
+            request_for("shop-w-1", "DNS:shop-w-1,IP:10.88.0.5"),
             "IP:10.88.0.5",
         ),
-        (asking("shop-w-2", NAMES), "CN=system:node:shop-w-2"),
+        (request_for("shop-w-2", NAMES), "CN=system:node:shop-w-2"),
         (spec(json!({"request": "bm8="})), "IPv4 addresses only"),
         (
             spec(json!({"usages": ["server auth", "client auth"]})),
@@ -69,7 +69,7 @@ async fn only_a_request_that_matches_its_machine_is_approved() {
             "groups": [NODES], "usages": ["digital signature", "server auth"],
         },
     });
-    merge(&mut matching, &asking("shop-w-1", NAMES));
+    merge(&mut matching, &request_for("shop-w-1", NAMES));
     let (path, approval) = (format!("{REQUESTS}/a"), format!("{REQUESTS}/a/approval"));
     api.put(&approval, matching.clone());
     for (change, reason) in mismatches() {

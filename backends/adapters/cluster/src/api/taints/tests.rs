@@ -30,7 +30,7 @@ async fn taint_is_set_only_after_the_pods_that_it_would_evict_have_left() {
     }
     let worker = ResourceId::new("shop/w/1");
     let taints = json!([{"key": "dedicated", "value": "batch", "effect": "NoExecute"}]);
-    let place: NodeMetadata =
+    let metadata: NodeMetadata =
         serde_json::from_value(json!({"labels": [], "taints": taints})).unwrap();
     let mut drain = call(Verb::Drain, &worker, &[control_plane(1)]);
     drain.resource = Some(Arc::new(Resource {
@@ -39,13 +39,13 @@ async fn taint_is_set_only_after_the_pods_that_it_would_evict_have_left() {
         spec: ResourceSpec::Worker {
             version: "1.30.4".to_owned(),
             address: Ipv4Addr::new(10, 88, 0, 4),
-            place: place.clone(),
+            metadata: metadata.clone(),
             settings: NodeSettings::default(),
         },
     }));
-    let label = || access.label(&drain.addresses, &worker, &place);
+    let label = || access.label(&drain.addresses, &worker, &metadata);
 
-    api.store.lock().unwrap().guarded = vec!["web".to_owned()];
+    api.store.lock().unwrap().protected_pods = vec!["web".to_owned()];
     for _ in 0..2 {
         let error = access.drain(&drain, &worker).await.unwrap_err();
         assert!(error.detail.contains("web-pdb"), "{error}");
@@ -55,7 +55,7 @@ async fn taint_is_set_only_after_the_pods_that_it_would_evict_have_left() {
     assert!(error.detail.contains("default/web"), "{error}");
     assert!(error.detail.ends_with("drain the node first"), "{error}");
 
-    api.store.lock().unwrap().guarded.clear();
+    api.store.lock().unwrap().protected_pods.clear();
     access.drain(&drain, &worker).await.unwrap_err();
     assert_eq!(access.drain(&drain, &worker).await, Ok(Reply::Done));
     label().await.unwrap();

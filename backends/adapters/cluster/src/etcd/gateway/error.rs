@@ -6,36 +6,35 @@ use std::fmt;
 /// Why a request failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum EtcdError {
-    /// etcd answered with an error: its gRPC code and message.
+    /// etcd responded with an error, which has this gRPC code and message.
     Refused { code: i64, message: String },
     /// The request was not sent.
     NotSent(String),
-    /// The request was sent, and there is no answer.
-    NoAnswer(String),
+    /// The request was sent, but no response arrived.
+    NoResponse(String),
 }
 
 impl fmt::Display for EtcdError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Refused { message, .. } => f.write_str(message),
-            Self::NotSent(why) | Self::NoAnswer(why) => write!(f, "etcd does not respond: {why}"),
+            Self::NotSent(why) | Self::NoResponse(why) => write!(f, "etcd does not respond: {why}"),
         }
     }
 }
 
 impl EtcdError {
-    /// The error for the engine. Without an answer, the result of a request that `mutates` is
-    /// unknown.
+    /// Converts to the engine's error. Without a response, the outcome of a request that `mutates` is unknown.
     pub(crate) fn api_error(&self, mutates: bool) -> ApiError {
-        let unsure = if mutates {
+        let fallback = if mutates {
             ErrorClass::Unknown
         } else {
             ErrorClass::Retryable
         };
         let class = match self {
             Self::NotSent(_) => ErrorClass::Retryable,
-            Self::NoAnswer(_) => unsure,
-            Self::Refused { code, message } => error_class(*code, message).unwrap_or(unsure),
+            Self::NoResponse(_) => fallback,
+            Self::Refused { code, message } => error_class(*code, message).unwrap_or(fallback),
         };
         ApiError::new(class, self.to_string())
     }
@@ -46,9 +45,9 @@ impl EtcdError {
     }
 }
 
-/// The class of an error, by its gRPC code (<https://grpc.io/docs/guides/status-codes/>). Some
-/// codes have several meanings, which etcd's messages distinguish (`api/v3rpc/rpctypes/error.go`).
-/// None: it is unknown whether the request was carried out.
+/// Classifies an error by its gRPC code (<https://grpc.io/docs/guides/status-codes/>). Some codes have several
+/// meanings, which etcd's messages distinguish (`api/v3rpc/rpctypes/error.go`). Returns `None` if it is unknown whether
+/// the request was executed.
 fn error_class(code: i64, message: &str) -> Option<ErrorClass> {
     let says = |text: &str| message.contains(text);
     if says("in sync with leader") {
@@ -115,7 +114,7 @@ mod tests {
         let class = |refusal: &EtcdError, mutates| refusal.api_error(mutates).class;
         let never = EtcdError::NotSent("refused".to_owned());
         assert_eq!(class(&never, true), ErrorClass::Retryable);
-        let lost = EtcdError::NoAnswer("closed".to_owned());
+        let lost = EtcdError::NoResponse("closed".to_owned());
         assert_eq!(class(&lost, true), ErrorClass::Unknown);
         assert_eq!(class(&lost, false), ErrorClass::Retryable);
     }

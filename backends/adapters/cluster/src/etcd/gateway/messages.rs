@@ -1,10 +1,10 @@
-//! Answers of etcd's JSON gateway.
+//! Responses of etcd's JSON gateway.
 
 use serde::de::Deserializer;
 use serde::{Deserialize, Serialize};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
-/// Reads a number of 64 bits, which is text in JSON.
+/// Reads a 64-bit number, which is a string in JSON.
 fn number<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
     let text = String::deserialize(deserializer)?;
     text.parse().map_err(serde::de::Error::custom)
@@ -27,12 +27,12 @@ pub(crate) struct ListedMember {
 }
 
 impl ListedMember {
-    /// Its address for clients, in the mesh.
+    /// The member's client address in the mesh.
     pub(crate) fn client(&self) -> Option<SocketAddrV4> {
         self.clients.iter().find_map(|url| address(url))
     }
 
-    /// Its address for peers, in the mesh.
+    /// The member's peer address in the mesh.
     pub(crate) fn peer(&self) -> Option<Ipv4Addr> {
         self.peers.iter().find_map(|url| Some(*address(url)?.ip()))
     }
@@ -47,7 +47,7 @@ fn address(url: &str) -> Option<SocketAddrV4> {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub(crate) struct MemberStatus {
     pub(crate) header: ResponseHeader,
-    /// 0 if it knows no leader.
+    /// The leader's ID, or 0 if the member knows no leader.
     #[serde(default, deserialize_with = "number")]
     pub(crate) leader: u64,
     #[serde(default, rename = "raftIndex", deserialize_with = "number")]
@@ -60,7 +60,7 @@ pub(crate) struct MemberStatus {
     pub(crate) version: String,
 }
 
-/// The header of every answer.
+/// The header of every response.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub(crate) struct ResponseHeader {
     #[serde(deserialize_with = "number")]

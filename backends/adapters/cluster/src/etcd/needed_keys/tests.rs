@@ -3,7 +3,7 @@ use std::fs;
 
 const PAGE: usize = 4096;
 
-/// A value as etcd stores it; none if it is deleted.
+/// A key and its value as etcd stores them. The value is `None` if it was deleted.
 pub(crate) type Revision<'a> = (&'a str, Option<&'a str>);
 
 fn message((name, value): Revision<'_>) -> Vec<u8> {
@@ -12,12 +12,12 @@ fn message((name, value): Revision<'_>) -> Vec<u8> {
         [&[tag][..], &length, text.as_bytes()].concat()
     };
     let value = value.map(|value| text(0x2a, value));
-    // Between them is the revision, a number.
+    // Between the name and the value is the revision, as a varint.
     [text(0x0a, name), vec![0x10, 7], value.unwrap_or_default()].concat()
 }
 
 fn page(kind: u64, count: usize, rest: Vec<u8>) -> Vec<u8> {
-    let mut page = vec![0; HEAD];
+    let mut page = vec![0; HEADER_BYTES];
     (page[8], page[10]) = (kind as u8, count as u8);
     page.extend(rest);
     page
@@ -52,13 +52,13 @@ fn branch(pages: &[u64]) -> Vec<u8> {
 
 /// The root is page 2. Only the last page may be longer than others.
 fn database(after_root: &[Vec<u8>], bucket: Vec<u8>) -> Vec<u8> {
-    let mut first = vec![0; HEAD];
+    let mut first = vec![0; HEADER_BYTES];
     for number in [MAGIC as u32, 2, PAGE as u32, 0, 2, 0] {
         first.extend(number.to_le_bytes());
     }
     let root = leaf(&[(&b"alarm"[..], vec![0; 32]), (&b"key"[..], bucket)]);
     let mut file = Vec::new();
-    for mut page in [first, vec![0; HEAD], root]
+    for mut page in [first, vec![0; HEADER_BYTES], root]
         .into_iter()
         .chain(after_root.to_vec())
     {
@@ -71,12 +71,12 @@ fn database(after_root: &[Vec<u8>], bucket: Vec<u8>) -> Vec<u8> {
 
 /// A snapshot with a few values.
 pub(crate) fn snapshot(all: &[Revision<'_>]) -> Vec<u8> {
-    database(&[], [vec![0; HEAD], revisions(all)].concat())
+    database(&[], [vec![0; HEADER_BYTES], revisions(all)].concat())
 }
 
 fn read(file: &[u8]) -> io::Result<Vec<String>> {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("s.db");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("s.db");
     fs::write(&path, file).unwrap();
     needed_keys(&path).map(|keys| keys.into_iter().collect())
 }
@@ -96,7 +96,7 @@ fn only_the_last_revision_of_a_value_needs_its_key() {
         ("e", Some(long.as_str())),
     ]);
     let bucket = [3_u64.to_le_bytes(), [0; 8]].concat();
-    // A free page still has what was there.
+    // A free page still has its old content.
     let free = revisions(&[("f", Some("k8s:enc:secretbox:v1:key6:x"))]);
     let file = database(&[branch(&[4, 6]), old, free, new], bucket);
     assert_eq!(read(&file).unwrap(), ["key3", "key4"]);
@@ -112,10 +112,10 @@ fn small_database_is_read() {
 #[test]
 fn damaged_database_is_an_error() {
     let bucket = [3_u64.to_le_bytes(), [0; 8]].concat();
-    let circle = database(&[branch(&[3, 3])], bucket.clone());
+    let cycle = database(&[branch(&[3, 3])], bucket.clone());
     let outside = database(&[branch(&[u64::MAX])], bucket.clone());
     let cut = &database(&[revisions(&[("a", None)])], bucket)[..3 * PAGE];
-    for file in [&circle[..], &outside, cut, &[7; 600], &[]] {
+    for file in [&cycle[..], &outside, cut, &[7; 600], &[]] {
         assert!(read(file).is_err(), "{} bytes", file.len());
     }
 }

@@ -46,7 +46,7 @@ const POD: &str = "spec:\n  containers:\n  - command:\n    - etcd\n    \
     - --initial-cluster=a=https://192.0.2.1:2380,b=https://192.0.2.2:2380\n    \
     - --initial-cluster-state=existing\n    image: registry.k8s.io/etcd:3.5.15-0\n";
 
-/// The folders of one machine.
+/// The directories of one machine.
 struct EtcdMachine {
     kube: String,
     data: String,
@@ -55,11 +55,11 @@ struct EtcdMachine {
 }
 
 impl EtcdMachine {
-    fn new(folder: &Path, etcd: &TestEtcd, number: u32) -> Self {
-        let here = |name: &str| folder.join(format!("{name}{number}")).display().to_string();
+    fn new(dir: &Path, etcd: &TestEtcd, number: u32) -> Self {
+        let here = |name: &str| dir.join(format!("{name}{number}")).display().to_string();
         let machine = Self {
             kube: here("kube"),
-            data: etcd.data(number),
+            data: etcd.data_dir(number),
             keep: here("keep"),
             peer: format!("https://{}:2380", etcd.address(number)),
         };
@@ -73,20 +73,20 @@ impl EtcdMachine {
         format!("{}/manifests/{name}.yaml", self.kube)
     }
 
-    fn places(&self) -> EtcdPaths {
+    fn paths(&self) -> EtcdPaths {
         EtcdPaths {
             manifests: format!("{}/manifests", self.kube),
             member: format!("{}/member", self.data),
-            keep: format!("{}/ab", self.keep),
+            work_dir: format!("{}/ab", self.keep),
         }
     }
 
-    /// Runs a step. All its processes are killed after some time, if that is given.
+    /// Runs a step. If `time` is given, all of its processes are killed after that time.
     async fn act_for(&self, step: &RestoreStep, time: Option<Duration>) -> Result<(), ApiError> {
         let (mut shell, manifest) = (LocalShell::new(Path::new(&self.kube)), manifest());
-        shell.cut_at = time.map(|it| Instant::now() + it);
+        shell.kill_at = time.map(|it| Instant::now() + it);
         let node = NodeSession::new(shell, &manifest, &step.machine)?;
-        quorate_node::restore(node, &self.places(), &step.action, &self.peer)
+        quorate_node::restore(node, &self.paths(), &step.action, &self.peer)
             .await
             .map(drop)
     }
@@ -95,11 +95,11 @@ impl EtcdMachine {
         self.act_for(step, None).await
     }
 
-    /// None if its member runs.
+    /// Returns `None` if the machine's member is running.
     async fn survey(&self) -> Option<StoppedMember> {
         let (shell, manifest) = (LocalShell::new(Path::new(&self.kube)), manifest());
         let node = NodeSession::new(shell, &manifest, &control_plane(1)).unwrap();
-        quorate_node::survey(node, &self.places())
+        quorate_node::survey(node, &self.paths())
             .await
             .unwrap()
             .value
@@ -110,8 +110,8 @@ impl EtcdMachine {
 fn has_bump_revision() -> bool {
     let mut tool = Command::new("etcdctl");
     let tool = tool.env("ETCDCTL_API", "3").arg("version").output();
-    let said = String::from_utf8(tool.unwrap().stdout).unwrap();
-    let version = said.split_whitespace().nth(2).unwrap();
+    let stdout = String::from_utf8(tool.unwrap().stdout).unwrap();
+    let version = stdout.split_whitespace().nth(2).unwrap();
     let numbers: Vec<u32> = version.split('.').map(|n| n.parse().unwrap()).collect();
     match numbers[..] {
         [3, 4, patch] => patch >= 27,
@@ -120,7 +120,7 @@ fn has_bump_revision() -> bool {
     }
 }
 
-/// Three control planes of which two are lost, a snapshot, and a key that was written after it.
+/// Three control plane nodes of which two are lost, a snapshot, and a key that was written after the snapshot.
 struct LostQuorum {
     etcd: TestEtcd,
     machines: Vec<EtcdMachine>,
@@ -128,7 +128,7 @@ struct LostQuorum {
     snapshot: PathBuf,
     /// The last revision that was written.
     revision: u64,
-    _folder: TempDir,
+    _dir: TempDir,
 }
 
 impl LostQuorum {
@@ -144,14 +144,14 @@ impl LostQuorum {
         lab.credentials
             .insert(control_plane(1), credentials(&etcd.pki));
         let access = access(&Arc::new(lab));
-        let folder = tempfile::Builder::new()
+        let dir = tempfile::Builder::new()
             .prefix("quorate-restore-")
             .tempdir()
             .unwrap();
         etcd.ctl(1, &["put", "kept", "1"]).unwrap();
         let sealed = "k8s:enc:secretbox:v1:key17:x";
         etcd.ctl(1, &["put", "sealed", sealed]).unwrap();
-        let to = SnapshotDir::new(folder.path().join("snapshots"), 3);
+        let to = SnapshotDir::new(dir.path().join("snapshots"), 3);
         let addresses = call(Verb::Read, &control_plane(1), &[control_plane(1)]).addresses;
         let taken = access.snapshot(&addresses, &to).await.unwrap();
         assert!(taken.revision > 1 && taken.bytes > 10_000, "{taken:?}");
@@ -164,14 +164,14 @@ impl LostQuorum {
             .unwrap();
         etcd.kill(2);
         etcd.kill(3);
-        let machines = (1..=3).map(|n| EtcdMachine::new(folder.path(), &etcd, n));
+        let machines = (1..=3).map(|n| EtcdMachine::new(dir.path(), &etcd, n));
         Some(Self {
             machines: machines.collect(),
             snapshot: taken.path,
             revision: revision.header.revision,
             etcd,
             access,
-            _folder: folder,
+            _dir: dir,
         })
     }
 
@@ -185,8 +185,8 @@ impl LostQuorum {
         restore_plan(source, &control_plane(1), &control_planes)
     }
 
-    /// Starts the new cluster and checks its data. `late` is the expected value of the key after
-    /// the snapshot.
+    /// Starts the new cluster and checks its data. `late` is the expected value of the key that was written after the
+    /// snapshot.
     fn assert_restored(&mut self, late: &str) {
         let machine = &self.machines[0];
         let pod = fs::read_to_string(machine.pod("etcd")).unwrap();
@@ -214,7 +214,7 @@ impl LostQuorum {
         assert_eq!(members.lines().count(), 1, "{members}");
     }
 
-    /// Joins a control plane as a new member, after its data were moved aside.
+    /// Joins a control plane node as a new member, after its data was moved aside.
     fn assert_joins_again(&mut self, number: u32, with: &[u32]) {
         let url = format!("--peer-urls={}", self.machines[number as usize - 1].peer);
         let name = format!("shop-cp-{number}");
@@ -283,7 +283,7 @@ async fn restore_from_a_snapshot_survives_interruptions() {
             let restore = &steps[steps.len() - 2];
             let running = lost.machines[0].act(restore).await.unwrap_err();
             assert_eq!(running.class, ErrorClass::Busy, "{running}");
-            // The kubelet would stop it.
+            // On a real node, the kubelet would stop etcd.
             lost.etcd.kill(1);
         }
         let machine = lost.machine(&step.machine);
@@ -339,8 +339,8 @@ async fn restore_from_the_disk_of_a_member() {
 
 #[tokio::test]
 async fn restore_step_waits_for_an_abandoned_one() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = |name: &str| folder.path().join(name).display().to_string();
+    let dir = tempfile::tempdir().unwrap();
+    let path = |name: &str| dir.path().join(name).display().to_string();
     let machine = EtcdMachine {
         kube: path("kube"),
         data: path("data"),
@@ -354,7 +354,7 @@ async fn restore_step_waits_for_an_abandoned_one() {
         .stdout(Stdio::piped())
         .spawn()
         .unwrap();
-    // It prints a line when it has the lock.
+    // The process prints a line when it has the lock.
     let mut word = [0];
     std::io::Read::read_exact(other.stdout.as_mut().unwrap(), &mut word).unwrap();
     let halt = restore_plan(
@@ -374,10 +374,10 @@ async fn restore_step_waits_for_an_abandoned_one() {
 
 #[tokio::test]
 async fn restore_refuses_a_damaged_snapshot() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("s.db");
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("s.db");
     fs::write(&file, [7; 600]).unwrap();
-    let keep = folder.path().join("keep").display().to_string();
+    let keep = dir.path().join("keep").display().to_string();
     let machine = EtcdMachine {
         kube: keep.clone(),
         data: keep.clone(),
@@ -389,9 +389,9 @@ async fn restore_refuses_a_damaged_snapshot() {
         &control_plane(1),
         &[control_plane(1)],
     );
-    let said = machine.act(&steps[0]).await.unwrap_err();
+    let error = machine.act(&steps[0]).await.unwrap_err();
     assert!(
-        said.class == ErrorClass::Invalid && said.detail.contains("damaged"),
-        "{said}"
+        error.class == ErrorClass::Invalid && error.detail.contains("damaged"),
+        "{error}"
     );
 }

@@ -38,7 +38,7 @@ impl Node {
         self.0.path().join(name)
     }
 
-    /// `breaks` gets the number of each job, and says whether its response is lost.
+    /// `breaks` is called with the number of each job, and returns whether its response is lost.
     async fn start(&self, breaks: fn(usize) -> bool) -> Option<SavedStream> {
         let (sandbox, jobs) = (self.0.path().to_owned(), AtomicUsize::new(0));
         let run = move |job: MachineJob<'static>| -> DetachedJob {
@@ -65,13 +65,13 @@ impl Node {
         SavedStream::start(Box::new(run)).await
     }
 
-    fn folder(&self, stream: &SavedStream) -> PathBuf {
+    fn dir(&self, stream: &SavedStream) -> PathBuf {
         self.path(&format!("run/quorate-snapshot-{}", stream.id))
     }
 
     /// The path through which the open file is read.
     fn open_file(&self, stream: &SavedStream) -> PathBuf {
-        let file = fs::read_link(self.folder(stream).join("data")).unwrap();
+        let file = fs::read_link(self.dir(stream).join("data")).unwrap();
         assert!(file.exists());
         file
     }
@@ -89,7 +89,7 @@ fn content() -> String {
     lines.join("\n")
 }
 
-/// Returns the data, and what followed it.
+/// Returns the data, and the result that ended the download.
 async fn download(stream: &mut SavedStream) -> (String, Result<SavedChunk, ApiError>) {
     let mut all = String::new();
     loop {
@@ -107,7 +107,7 @@ async fn download_resumes_after_each_broken_connection() {
     let file = node.open_file(&stream);
     // The node has only one chance to read the stream.
     wait_until("the stream is saved", || {
-        node.folder(&stream).join("saved").exists()
+        node.dir(&stream).join("saved").exists()
     });
     fs::remove_file(node.path("stream")).unwrap();
     stream.length = MIN_CHUNK;
@@ -125,7 +125,7 @@ async fn download_fails_without_progress_and_the_node_deletes_an_unread_file() {
     let file = node.open_file(&stream);
     stream.retry_timeout = Duration::from_millis(200);
     assert_eq!(stream.next().await.unwrap_err().detail, "connection lost");
-    let read = fs::File::create(node.folder(&stream).join("read")).unwrap();
+    let read = fs::File::create(node.dir(&stream).join("read")).unwrap();
     read.set_modified(SystemTime::now() - Duration::from_secs(660))
         .unwrap();
     node.wait_until_deleted(&file);

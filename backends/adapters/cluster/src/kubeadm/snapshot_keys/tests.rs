@@ -33,7 +33,7 @@ fn snapshot(needs: &[u8]) -> NamedTempFile {
     file
 }
 
-/// The files of a control plane whose API server reads `ours`, `other` or `nothing`.
+/// The files of a control plane node whose API server reads the key file `ours`, `other` or `nothing`.
 fn output(reads: &str, numbers: &[u8]) -> String {
     let flag = match reads {
         "ours" => format!("--encryption-provider-config={}", paths::KEYS),
@@ -51,7 +51,7 @@ fn output(reads: &str, numbers: &[u8]) -> String {
     node_files(&files)
 }
 
-/// Two control planes.
+/// A cluster with two control plane nodes.
 struct TestCluster {
     adapter: ClusterAdapter<FakeRunner>,
     machines: [ResourceId; 2],
@@ -75,15 +75,15 @@ impl TestCluster {
         }
     }
 
-    async fn copied(&self, needs: &[u8]) -> Result<Option<EncryptionKeys>, ApiError> {
+    async fn backup_keys(&self, needs: &[u8]) -> Result<Option<EncryptionKeys>, ApiError> {
         let (first, others) = (&self.machines[0], &self.machines[1..]);
         let snapshot = snapshot(needs);
         self.adapter
-            .find_copied_keys(&self.addresses, first, others, snapshot.path())
+            .find_backup_keys(&self.addresses, first, others, snapshot.path())
             .await
     }
 
-    async fn restored(
+    async fn restored_keys(
         &self,
         needs: &[u8],
         given: Option<&EncryptionKeys>,
@@ -97,26 +97,29 @@ impl TestCluster {
 }
 
 #[tokio::test]
-async fn copy_has_every_key_that_its_secrets_may_need() {
-    // The key is being replaced: the first control plane does not know the newest one yet.
+async fn backup_has_every_key_that_its_secrets_may_need() {
+    // During a key rotation, the first control plane node does not have the newest key yet.
     let cluster = TestCluster::new([output("ours", &[2, 1]), output("ours", &[3, 2])]);
     let cases: [(&[u8], &[u8]); 3] = [(&[], &[2, 1]), (&[1, 2], &[2, 1]), (&[2, 3], &[2, 1, 3])];
     for (needs, copied) in cases {
-        assert_eq!(cluster.copied(needs).await.unwrap(), Some(keys(copied)));
+        assert_eq!(
+            cluster.backup_keys(needs).await.unwrap(),
+            Some(keys(copied))
+        );
     }
-    let error = cluster.copied(&[2, 7]).await.unwrap_err();
+    let error = cluster.backup_keys(&[2, 7]).await.unwrap_err();
     assert!(error.detail.contains("with key7, which"), "{error}");
     assert!(error.detail.ends_with("take a new snapshot"), "{error}");
-    cluster.copied(&[2]).await.unwrap();
+    cluster.backup_keys(&[2]).await.unwrap();
 
     let none = TestCluster::new([output("nothing", &[]), output("nothing", &[])]);
-    assert_eq!(none.copied(&[]).await.unwrap(), None);
+    assert_eq!(none.backup_keys(&[]).await.unwrap(), None);
     let own = TestCluster::new([output("other", &[]), output("other", &[])]);
-    assert_eq!(own.copied(&[7]).await.unwrap(), None);
+    assert_eq!(own.backup_keys(&[7]).await.unwrap(), None);
 }
 
 #[tokio::test]
-async fn restored_control_plane_gets_the_keys_that_it_lacks() {
+async fn restored_control_plane_gets_its_missing_keys() {
     let cluster = TestCluster::new([output("ours", &[9]), output("ours", &[3])]);
     let given = keys(&[5]);
     let cases: [(&[u8], Option<&EncryptionKeys>, &[u8]); 4] = [
@@ -130,7 +133,7 @@ async fn restored_control_plane_gets_the_keys_that_it_lacks() {
             file: keys(file).0,
             encrypted: !needs.is_empty(),
         };
-        let found = cluster.restored(needs, given).await.unwrap();
+        let found = cluster.restored_keys(needs, given).await.unwrap();
         assert_eq!(found, Some(expected));
     }
 }
@@ -138,22 +141,22 @@ async fn restored_control_plane_gets_the_keys_that_it_lacks() {
 #[tokio::test]
 async fn snapshot_whose_keys_are_lost_is_refused() {
     let cluster = TestCluster::new([output("ours", &[9]), output("ours", &[3])]);
-    let error = cluster.restored(&[3, 7], None).await.unwrap_err();
+    let error = cluster.restored_keys(&[3, 7], None).await.unwrap_err();
     assert!(error.detail.contains("with key7, which"), "{error}");
     assert!(error.detail.contains("--encryption-keys"), "{error}");
     let given = keys(&[7]);
-    cluster.restored(&[3, 7], Some(&given)).await.unwrap();
+    cluster.restored_keys(&[3, 7], Some(&given)).await.unwrap();
     assert!(error.detail.ends_with("or use another snapshot"), "{error}");
-    cluster.restored(&[3], None).await.unwrap();
+    cluster.restored_keys(&[3], None).await.unwrap();
 
     let none = TestCluster::new([output("nothing", &[]), output("nothing", &[])]);
-    let error = none.restored(&[7], Some(&given)).await.unwrap_err();
+    let error = none.restored_keys(&[7], Some(&given)).await.unwrap_err();
     assert!(error.detail.contains("has no keys: apply"), "{error}");
-    cluster.restored(&[7], Some(&given)).await.unwrap();
-    assert_eq!(none.restored(&[], Some(&given)).await.unwrap(), None);
-    // The user's own configuration is not ours to judge.
+    cluster.restored_keys(&[7], Some(&given)).await.unwrap();
+    assert_eq!(none.restored_keys(&[], Some(&given)).await.unwrap(), None);
+    // Quorate does not check the user's own configuration.
     let own = TestCluster::new([output("other", &[]), output("other", &[])]);
-    assert_eq!(own.restored(&[7], None).await.unwrap(), None);
+    assert_eq!(own.restored_keys(&[7], None).await.unwrap(), None);
 }
 
 #[test]
@@ -171,7 +174,7 @@ fn check_keys_refuses_what_a_new_cluster_could_not_read() {
     assert_eq!(check(&encrypting, &[1, 2], &[3, 2, 1]), Ok(()));
     let lost = check(&encrypting, &[1, 2], &[2]).unwrap_err();
     assert!(lost.contains("with key1, which"), "{lost}");
-    assert!(lost.ends_with(GIVE_KEYS), "{lost}");
+    assert!(lost.ends_with(MISSING_KEYS_FIX), "{lost}");
     assert_eq!(check(&encrypting, &[1, 2], &[2, 1]), Ok(()));
     assert_eq!(check(&encrypting, &[2], &[2]), Ok(()));
     let unread = check(&plain, &[1], &[1]).unwrap_err();
@@ -180,7 +183,7 @@ fn check_keys_refuses_what_a_new_cluster_could_not_read() {
 }
 
 #[test]
-fn only_files_with_whole_keys_are_read() {
+fn only_files_with_valid_keys_are_read() {
     let text = keys(&[1]).text();
     assert!(EncryptionKeys::parse(text.as_bytes()).is_some());
     for (part, other) in [

@@ -30,7 +30,9 @@ async fn cluster(pki: &TestPki) -> ClusterAccess<FakeRunner> {
     api.put("/api/v1/nodes/a", json!({"from": "tunnel"}));
     let mut machines = FakeMachines::default();
     let local = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 6443);
-    machines.routes.insert((control_plane(1), local), api.at);
+    machines
+        .routes
+        .insert((control_plane(1), local), api.address);
     let files = node_files(&[(ADMIN_CONF.to_owned(), admin_conf(pki, pki))]);
     machines.output = [("read", files), ("run", format!("{FROM_KUBECTL}\n0 "))].into();
     access(&Arc::new(machines))

@@ -1,7 +1,7 @@
 //! The objects that a backup or a restore reads, and which claims the nodes back up.
 
-use crate::api::{Pages, has_ended};
-use crate::storage::places::HOSTNAME;
+use crate::api::{Pages, is_finished};
+use crate::storage::node_lookup::HOSTNAME;
 use crate::storage::requests::ApiRequests;
 use crate::storage::{binding, volumes};
 use k8s_openapi::api::core::v1::{Node, PersistentVolume, PersistentVolumeClaim, Pod};
@@ -30,7 +30,7 @@ impl ClusterObjects {
             volumes::list(requests),
             requests.list("/api/v1/persistentvolumeclaims", ""),
         )?;
-        pods.retain(|pod| !has_ended(pod));
+        pods.retain(|pod| !is_finished(pod));
         Ok(Self {
             nodes,
             pods,

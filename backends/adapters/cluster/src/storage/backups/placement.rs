@@ -2,8 +2,8 @@
 
 use super::objects::{ClusterObjects, directory_of};
 use super::{VolumeBackupClient, invalid};
-use crate::api::unschedulable;
-use crate::storage::scheduler::{PlacementAnswers, Scheduler};
+use crate::api::is_cordoned;
+use crate::storage::scheduler::{PlacementResponses, Scheduler};
 use crate::storage::volumes::{self, claims_of};
 use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::ResourceExt as _;
@@ -11,7 +11,7 @@ use quorate_hosts::JobRunner;
 use quorate_model::call::ApiError;
 
 impl<R: JobRunner> VolumeBackupClient<'_, R> {
-    /// The volume's own node, the node with the other volumes of its pod, or else a node on which its pod can run.
+    /// Chooses the volume's own node, the node with its pod's other volumes, or else a node on which its pod can run.
     pub(super) async fn choose_node(
         &self,
         objects: &ClusterObjects,
@@ -24,17 +24,17 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
         if let Some(node) = nodes.find(|it| self.is_usable(objects, it)) {
             return Ok(node.to_owned());
         }
-        let answers = self.request(PlacementAnswers::read).await?;
+        let responses = self.request(PlacementResponses::read).await?;
         let candidates = match pods
             .first()
             .copied()
             .or_else(|| sibling_pod(objects, claim))
         {
-            Some(pod) => nodes_for(objects, &answers, pod, pods.is_empty()),
+            Some(pod) => nodes_for(objects, &responses, pod, pods.is_empty()),
             None => Ok(objects
                 .nodes
                 .iter()
-                .filter(|it| takes_any_pod(it))
+                .filter(|it| accepts_any_pod(it))
                 .collect()),
         };
         let advice = "choose a node with `quorate volume restore --node NAME`";
@@ -42,12 +42,12 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
         let names = candidates.into_iter().map(|it| it.name_any());
         let best = names
             .filter(|it| self.is_usable(objects, it))
-            .min_by_key(|it| load(objects, claim, it));
+            .min_by_key(|it| volume_counts(objects, claim, it));
         best.ok_or_else(|| invalid(format!("no Ready node accepts its pods; {advice}")))
     }
 }
 
-/// A StatefulSet creates a pod only when those before it are Ready. Until then, another member stands for it.
+/// A StatefulSet creates a pod only when the earlier ones are Ready. Until then, another of its pods stands in for it.
 fn sibling_pod<'a>(objects: &'a ClusterObjects, claim: &str) -> Option<&'a Pod> {
     objects
         .pods
@@ -61,13 +61,13 @@ fn are_siblings(one: &str, other: &str) -> bool {
 
 fn nodes_for<'a>(
     objects: &'a ClusterObjects,
-    answers: &'a PlacementAnswers,
+    responses: &'a PlacementResponses,
     pod: &Pod,
     is_sibling: bool,
 ) -> Result<Vec<&'a Node>, String> {
     let mut pod = pod.clone();
     if is_sibling {
-        // Under its own name, it would free its place for the new member.
+        // Under its own name, the sibling would be unbound first, which would free its capacity for the new pod.
         pod.metadata.name = Some(format!("{}-next", pod.name_any()));
     }
     pod.spec.get_or_insert_default().node_name = None;
@@ -76,19 +76,19 @@ fn nodes_for<'a>(
         .iter()
         .filter_map(|it| Some(it.split_once('/')?.1.to_owned()))
         .collect();
-    let scheduler = Scheduler::new(answers, &objects.nodes, &objects.pods, &objects.volumes);
+    let scheduler = Scheduler::new(responses, &objects.nodes, &objects.pods, &objects.volumes);
     scheduler
         .map_err(|error| error.to_string())?
         .nodes_for(&pod, "", &claims, &[])
 }
 
-fn takes_any_pod(node: &Node) -> bool {
+fn accepts_any_pod(node: &Node) -> bool {
     let mut taints = node.spec.iter().flat_map(|it| it.taints.iter().flatten());
-    !unschedulable(node) && taints.all(|it| it.effect == "PreferNoSchedule")
+    !is_cordoned(node) && taints.all(|it| it.effect == "PreferNoSchedule")
 }
 
-/// The volumes of the same StatefulSet on a node, and all its volumes. Their pods may not be scheduled yet.
-fn load(objects: &ClusterObjects, claim: &str, node: &str) -> (usize, usize) {
+/// Counts the same StatefulSet's volumes on a node, and all volumes on it. Their pods may not be scheduled yet.
+fn volume_counts(objects: &ClusterObjects, claim: &str, node: &str) -> (usize, usize) {
     let here = objects
         .volumes
         .iter()

@@ -1,4 +1,4 @@
-//! Replaces the PersistentVolume of a claim. A ConfigMap has the new definition while the volume does not exist.
+//! Replaces the PersistentVolume of a claim. A ConfigMap stores the new definition while the volume does not exist.
 
 use super::{VolumeBackupClient, invalid};
 use crate::storage::requests::ApiRequests;
@@ -58,7 +58,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
             .await
     }
 
-    /// Creates the volumes that an interrupted command has deleted.
+    /// Recreates the volumes that an interrupted command has deleted.
     pub(super) async fn finish_rebinding(&self) -> Result<(), ApiError> {
         let records: Vec<ConfigMap> = self
             .request(async |it| it.list(RECORDS, LABEL).await)
@@ -69,7 +69,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
             let objects = self.objects().await?;
             let mut claims = objects.claims.iter().flat_map(|it| &it.spec);
             let is_claimed = claims.any(|it| it.volume_name == new.metadata.name);
-            // A volume that works may have newer data than the record's directory.
+            // Keep a working volume, which may have newer data than the record's directory.
             let current = objects
                 .volumes
                 .iter()

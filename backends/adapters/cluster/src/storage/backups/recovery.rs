@@ -15,22 +15,22 @@ use serde::{Deserialize, Serialize};
 /// The claims in a restored etcd, by where their data comes from.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecoveredClaims {
-    /// Those that still have to be restored from their backups.
+    /// Claims that still have to be restored from their backups.
     pub pending: Vec<String>,
-    /// Those of CloudNativePG, which has its own backups.
+    /// Claims of CloudNativePG, which has its own backups.
     pub databases: Vec<String>,
-    /// Those that the nodes do not back up.
+    /// Claims that the nodes do not back up.
     pub others: Vec<String>,
 }
 
-/// What a recovery has done with a claim.
+/// The outcome of recovering a claim.
 #[derive(Debug)]
 pub enum ClaimRecovery {
-    /// It has the data of its last backup.
+    /// The claim has the data of its last backup.
     Restored(Box<RestoredClaim>),
-    /// This node still has its files, which may be newer than any backup.
+    /// This node still has the claim's files, which may be newer than any backup.
     Kept(String),
-    /// The user has deleted it.
+    /// The user has deleted the claim.
     Deleted,
 }
 
@@ -109,7 +109,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
         Ok(claims)
     }
 
-    /// Restores the last backup that the cluster `uid` made of a claim. It can be repeated.
+    /// Restores the last backup that the cluster `uid` made of a claim. Idempotent.
     ///
     /// # Errors
     /// As [`Self::restore`].
@@ -131,19 +131,19 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
             if binding::is_fenced(volume) {
                 self.rebind(
                     volume,
-                    &binding::at(&binding::definition(volume), node, path),
+                    &binding::relocated(&binding::definition(volume), node, path),
                 )
                 .await?;
             }
             return Ok(ClaimRecovery::Kept(node.to_owned()));
         }
-        let wanted = ClaimRestore {
+        let request = ClaimRestore {
             claim,
             backup: None,
             uid,
             node: None,
         };
-        let restored = Box::pin(self.restore_in_place(&wanted, PodStatuses::FromBackup)).await?;
+        let restored = Box::pin(self.restore_in_place(&request, PodStatuses::FromBackup)).await?;
         Ok(ClaimRecovery::Restored(Box::new(restored)))
     }
 }

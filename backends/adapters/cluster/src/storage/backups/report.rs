@@ -6,7 +6,7 @@ use quorate_model::call::ApiError;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
-/// The annotation of a Node that has its report.
+/// The Node annotation that contains the report.
 pub(super) const ANNOTATION: &str = "quorate.dev/volume-backups";
 /// The keys of a report that are not UIDs of claims.
 pub(super) const ETCD: &str = "etcd";
@@ -17,7 +17,7 @@ pub(super) type NodeReport = BTreeMap<String, BackupRecord>;
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default)]
 pub(super) struct BackupRecord {
-    /// When the last complete backup began, in seconds since 1970.
+    /// When the last complete backup started, in seconds since the Unix epoch.
     pub(super) time: Option<i64>,
     pub(super) changing: bool,
     /// Why the last attempt failed.
@@ -40,15 +40,15 @@ fn failed(why: String) -> NodeReport {
 /// The result of a backup that the user has started.
 #[derive(Debug)]
 pub struct BackupResult {
-    /// A claim, `etcd`, or a node that has failed.
+    /// The claim, `etcd`, or the name of a node that has failed.
     pub subject: String,
-    /// Whether files changed during a copy that no command had prepared.
+    /// Whether files changed during a backup that no command had prepared.
     pub changing: bool,
-    /// Why it failed.
+    /// The error, if the backup failed.
     pub error: Option<String>,
 }
 
-/// Has a result for everything that needs a backup, also if no node has mentioned it.
+/// Returns a result for everything that needs a backup, even if no node has reported it.
 pub(super) fn results(
     manifest: &Manifest,
     objects: &ClusterObjects,
@@ -63,7 +63,7 @@ pub(super) fn results(
     for (node, output) in outputs {
         let mut report = output.map_or_else(|error| failed(error.detail), |text| parse(&text));
         match report.remove(NODE) {
-            // Its other records are those of earlier backups.
+            // The node's other records are from earlier backups.
             Some(failure) => results.push(result(node, failure)),
             None => records.append(&mut report),
         }

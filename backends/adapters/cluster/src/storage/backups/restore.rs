@@ -9,7 +9,7 @@ use super::{VolumeBackupClient, invalid};
 use crate::api::node_of;
 use crate::storage::binding;
 use crate::storage::moves::record::MoveRecord;
-use crate::storage::places::HOSTNAME;
+use crate::storage::node_lookup::HOSTNAME;
 use crate::storage::requests::ApiRequests;
 use k8s_openapi::api::core::v1::{Namespace, PersistentVolume, Pod};
 use k8s_openapi::jiff::Timestamp;
@@ -25,7 +25,7 @@ const VOLUMES_DIRECTORY: &str = "/opt/local-path-provisioner";
 pub struct ClaimRestore<'a> {
     /// The claim whose backup is read, as `namespace/name`.
     pub claim: &'a str,
-    /// The beginning of a backup's ID. The default is the newest backup of the cluster `uid`.
+    /// A prefix of a backup's ID. The default is the newest backup of the cluster `uid`.
     pub backup: Option<&'a str>,
     /// The UID of the cluster that made the backup.
     pub uid: Option<u64>,
@@ -42,11 +42,11 @@ pub enum RestoreTarget<'a> {
     InPlace,
 }
 
-/// Whether the statuses of pods say which containers are running.
+/// Whether pod statuses can be trusted to show which containers are running.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum PodStatuses {
     Current,
-    /// They may be those of the lost cluster.
+    /// The statuses may be those of the lost cluster.
     FromBackup,
 }
 
@@ -72,23 +72,25 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
     /// `Invalid`: the target exists or is in use, or the backup cannot be restored. Others as for the API and machines.
     pub async fn restore(
         &self,
-        wanted: &ClaimRestore<'_>,
+        request: &ClaimRestore<'_>,
         target: RestoreTarget<'_>,
     ) -> Result<RestoredClaim, ApiError> {
         match target {
-            RestoreTarget::NewClaim(name) => Box::pin(self.restore_beside(wanted, name)).await,
+            RestoreTarget::NewClaim(name) => {
+                Box::pin(self.restore_as_new_claim(request, name)).await
+            }
             RestoreTarget::InPlace => {
-                Box::pin(self.restore_in_place(wanted, PodStatuses::Current)).await
+                Box::pin(self.restore_in_place(request, PodStatuses::Current)).await
             }
         }
     }
 
-    async fn restore_beside(
+    async fn restore_as_new_claim(
         &self,
-        wanted: &ClaimRestore<'_>,
+        request: &ClaimRestore<'_>,
         name: &str,
     ) -> Result<RestoredClaim, ApiError> {
-        let (namespace, _) = wanted.claim.split_once('/').unwrap_or_default();
+        let (namespace, _) = request.claim.split_once('/').unwrap_or_default();
         self.request(async |it| it.get::<Namespace>("/api/v1/namespaces", namespace).await)
             .await?;
         let objects = self.objects().await?;
@@ -97,7 +99,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
                 "the claim {namespace}/{name} already exists; choose another name with `--name NAME`"
             )));
         }
-        let restored = self.download(&objects, wanted).await?;
+        let restored = self.download(&objects, request).await?;
         let (volume, claim) = new_objects(namespace, name, &restored);
         let claims = format!("/api/v1/namespaces/{namespace}/persistentvolumeclaims");
         self.request(async |it| it.apply("/api/v1/persistentvolumes", &volume).await)
@@ -110,37 +112,39 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
 
     pub(super) async fn restore_in_place(
         &self,
-        wanted: &ClaimRestore<'_>,
+        request: &ClaimRestore<'_>,
         statuses: PodStatuses,
     ) -> Result<RestoredClaim, ApiError> {
         self.finish_rebinding().await?;
         let objects = self.objects().await?;
         let uid = self
-            .unused_volume(&objects, wanted.claim, statuses)
+            .unused_volume(&objects, request.claim, statuses)
             .await?
             .uid();
-        let mut restored = self.download(&objects, wanted).await?;
+        let mut restored = self.download(&objects, request).await?;
         // The download may have taken hours.
         let objects = self.objects().await?;
-        let left = |why: &str| {
+        let leftover_error = |why: &str| {
             invalid(format!(
                 "{why}; you can delete {} on {}",
                 restored.path, restored.node
             ))
         };
         let old = self
-            .unused_volume(&objects, wanted.claim, statuses)
+            .unused_volume(&objects, request.claim, statuses)
             .await
-            .map_err(|it| left(&it.detail))?;
+            .map_err(|it| leftover_error(&it.detail))?;
         if old.uid() != uid {
-            return Err(left("its PersistentVolume was replaced during the restore"));
+            return Err(leftover_error(
+                "its PersistentVolume was replaced during the restore",
+            ));
         }
-        let new = binding::at(&binding::definition(old), &restored.node, &restored.path);
+        let new = binding::relocated(&binding::definition(old), &restored.node, &restored.path);
         self.rebind(old, &new).await?;
         let previous = directory_of(old).filter(|it| self.machine(it.0).is_some());
         restored.previous = previous.map(|(node, path)| (node.to_owned(), path.to_owned()));
         // A scheduled pod would keep the previous node or directory.
-        for pod in objects.pods_of(wanted.claim) {
+        for pod in objects.pods_of(request.claim) {
             let Some(node) = node_of(pod) else { continue };
             if pod.owner_references().is_empty() {
                 restored.bare_pods.push(pod.name_any());
@@ -190,22 +194,27 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
     async fn download(
         &self,
         objects: &ClusterObjects,
-        wanted: &ClaimRestore<'_>,
+        request: &ClaimRestore<'_>,
     ) -> Result<RestoredClaim, ApiError> {
-        let node = match wanted.node {
+        let node = match request.node {
             Some(node) if self.is_usable(objects, node) => node.to_owned(),
             Some(node) => {
                 return Err(invalid(format!(
                     "{node} is not a Ready node of this cluster"
                 )));
             }
-            None => self.choose_node(objects, wanted.claim).await?,
+            None => self.choose_node(objects, request.claim).await?,
         };
-        let volume = objects.volume_of(wanted.claim);
-        let all = self.list_on(&node, wanted.claim).await?;
-        let backup =
-            choose(&all, wanted.backup, wanted.uid, volume.and_then(claim_uid)).map_err(invalid)?;
-        // The parent of another directory may be a place in which a static provisioner discovers volumes.
+        let volume = objects.volume_of(request.claim);
+        let all = self.list_on(&node, request.claim).await?;
+        let backup = choose(
+            &all,
+            request.backup,
+            request.uid,
+            volume.and_then(claim_uid),
+        )
+        .map_err(invalid)?;
+        // Reuse the parent only of a provisioned directory: a static provisioner may discover volumes in other parents.
         let own = volume
             .filter(|it| is_provisioned(it))
             .and_then(directory_of);
@@ -217,7 +226,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
             backup.short_id(),
             Timestamp::now().as_millisecond()
         );
-        for job in volume_backups::restore_snapshot(wanted.claim, &backup.id, &path) {
+        for job in volume_backups::restore_snapshot(request.claim, &backup.id, &path) {
             self.run(&node, job).await?;
         }
         Ok(RestoredClaim {
@@ -230,7 +239,7 @@ impl<R: JobRunner> VolumeBackupClient<'_, R> {
     }
 }
 
-/// The pod of a deleted Node is garbage collected, and a StatefulSet reuses its name.
+/// Checks the UID first: the pod of a deleted Node is garbage collected, and a StatefulSet reuses its name.
 async fn delete_unless_replaced(
     requests: &ApiRequests,
     pod: &Pod,

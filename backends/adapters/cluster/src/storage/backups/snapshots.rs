@@ -1,4 +1,4 @@
-//! restic's snapshots, and which one a restore takes.
+//! Parses restic's snapshots, and chooses the one to restore.
 
 use k8s_openapi::jiff::Timestamp;
 use serde::Deserialize;
@@ -6,9 +6,9 @@ use serde::Deserialize;
 /// One backup, as `restic snapshots --json` prints it.
 #[derive(Debug, Clone, Deserialize)]
 pub struct ResticSnapshot {
-    /// Its ID, in hexadecimal digits.
+    /// The snapshot's ID, in hexadecimal digits.
     pub id: String,
-    /// When the copy began.
+    /// When the backup started.
     pub time: Timestamp,
     /// The UID of the cluster. For a volume, a dot and the UID of the claim follow.
     #[serde(default)]
@@ -24,7 +24,7 @@ impl ResticSnapshot {
     /// If it is not such a list.
     pub fn parse_list(json: &[u8]) -> serde_json::Result<Vec<Self>> {
         let mut all = serde_json::from_slice::<Option<Vec<Self>>>(json)?.unwrap_or_default();
-        // An ID becomes a part of a path.
+        // Validate IDs, because they become part of a path.
         if all
             .iter()
             .any(|it| it.id.len() != 64 || !it.id.bytes().all(|it| it.is_ascii_hexdigit()))
@@ -35,25 +35,25 @@ impl ResticSnapshot {
         Ok(all)
     }
 
-    /// The beginning of its ID, as restic shows it.
+    /// The ID's prefix, as restic shows it.
     #[must_use]
     pub fn short_id(&self) -> &str {
         &self.id[..8]
     }
 
-    /// The UID of the cluster that made it.
+    /// The UID of the cluster that made the snapshot.
     #[must_use]
     pub fn cluster_uid(&self) -> Option<u64> {
         u64::from_str_radix(self.hostname.split('.').next()?, 16).ok()
     }
 
-    /// The UID that its claim had.
+    /// The UID that the claim had at the time of the snapshot.
     #[must_use]
     pub fn claim_uid(&self) -> Option<&str> {
         Some(self.hostname.split_once('.')?.1)
     }
 
-    /// The value of its tag `NAME=VALUE`.
+    /// The value of the tag `NAME=VALUE`.
     #[must_use]
     pub fn tag(&self, name: &str) -> Option<&str> {
         self.tags
@@ -61,15 +61,15 @@ impl ResticSnapshot {
             .find_map(|it| it.strip_prefix(name)?.strip_prefix('='))
     }
 
-    /// Whether files changed during a copy that no command had prepared.
+    /// Whether files changed during a backup that no command had prepared.
     #[must_use]
     pub fn was_changing(&self) -> bool {
         self.tags.iter().any(|it| it == "changing")
     }
 }
 
-/// The backup with this ID. Without one, it is the newest of this cluster and this very claim: a newer one may be of a
-/// rehearsal, and an older one of deleted data.
+/// Chooses the backup with the prefix `id`, or else the newest one with this cluster UID and claim UID. A newer backup
+/// may come from a rehearsal, and an older one may contain deleted data.
 pub(super) fn choose<'a>(
     all: &'a [ResticSnapshot],
     id: Option<&str>,

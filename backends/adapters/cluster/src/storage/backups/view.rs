@@ -19,7 +19,7 @@ const GRACE_SECONDS: u64 = 600;
 /// CloudNativePG archives its WAL between base backups, which are often weekly.
 const DATABASE_SECONDS: i64 = 8 * 86_400;
 
-/// The Clusters of CloudNativePG that have a recent Backup; none if that is unknown.
+/// The CloudNativePG Clusters that have a recent Backup, or `None` if that is unknown.
 pub(in crate::storage) struct DatabaseBackups(Option<BTreeSet<String>>);
 
 impl DatabaseBackups {
@@ -32,8 +32,8 @@ impl DatabaseBackups {
         }
         let recent = |backup: &Value| {
             let status = &backup["status"];
-            let ended: Timestamp = status["stoppedAt"].as_str()?.parse().ok()?;
-            let age = Timestamp::now().as_second() - ended.as_second();
+            let finished: Timestamp = status["stoppedAt"].as_str()?.parse().ok()?;
+            let age = Timestamp::now().as_second() - finished.as_second();
             let namespace = backup["metadata"]["namespace"].as_str()?;
             let cluster = backup["spec"]["cluster"]["name"].as_str()?;
             (status["phase"] == "completed" && age <= DATABASE_SECONDS)
@@ -103,7 +103,7 @@ pub(in crate::storage) fn view(
 
 fn has_replica(data: &DataView, volume: &VolumeView) -> bool {
     let databases = data.databases.iter().filter(|it| it.replicas.len() > 1);
-    volume.wanted > 1
+    volume.desired > 1
         || databases
             .flat_map(|it| &it.replicas)
             .any(|it| it.volumes.contains(&volume.name))
@@ -168,7 +168,7 @@ impl NodeReports {
             .is_some_and(|it| it.abs_diff(now) <= self.max_age_seconds)
     }
 
-    /// The last complete backup. After a move, the previous node has its record.
+    /// The last complete backup on any node. After a move, its record is on the previous node.
     fn newest(&self, key: &str) -> Option<&BackupRecord> {
         let records = self.by_node.values().filter_map(|it| it.get(key));
         records

@@ -1,7 +1,7 @@
 //! Reaches Ceph from the pod of Rook's operator, which has the administrator's key.
 //!
-//! Changes are made by the program `ceph`. It needs half a second of a processor to start, which is too
-//! much for several in each observation. So questions are asked together, through the library beneath it.
+//! Changes use the `ceph` program. It needs half a second of CPU time to start, which is too slow to run several times
+//! in each observation. So queries are sent in a batch, through the library beneath it.
 
 use super::rook::Rook;
 use crate::api::{ExecTarget, exec};
@@ -11,26 +11,26 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-const ASK: &str = include_str!("../../../scripts/ask_ceph.py");
-/// How long a program looks for a quorum of monitors, in seconds.
+const QUERY_SCRIPT: &str = include_str!("../../../scripts/ask_ceph.py");
+/// How long a program waits for a quorum of monitors, in seconds.
 const CONNECT_TIMEOUT: u64 = 5;
 
-/// The access to one cluster. All its errors are `Busy`: they say nothing about the route to the API
-/// server, and every command here can be repeated.
+/// Runs commands in one Ceph cluster. All errors are `Busy`: they say nothing about the route to the API server, and
+/// every command here can be repeated.
 pub(super) struct CephCommand<'a> {
     requests: &'a ApiRequests,
     operator: &'a ExecTarget,
     config: String,
 }
 
-/// A command that changes nothing.
-pub(super) struct Question {
+/// A read-only command.
+pub(super) struct CephQuery {
     /// `mon` or `mgr`.
     daemon: &'static str,
     command: Value,
 }
 
-/// The answer to a [`Question`].
+/// The response to a [`CephQuery`].
 #[derive(Deserialize)]
 pub(super) struct CephResponse {
     /// The words of the command.
@@ -41,7 +41,7 @@ pub(super) struct CephResponse {
     message: String,
 }
 
-impl Question {
+impl CephQuery {
     pub(super) fn to_monitor(prefix: &str) -> Self {
         Self {
             daemon: "mon",
@@ -56,7 +56,7 @@ impl Question {
         }
     }
 
-    /// Only without a format does Ceph say why not.
+    /// Sets no format, because Ceph gives the reason for a refusal only without one.
     pub(super) fn safe_to_destroy<'i>(osds: impl Iterator<Item = &'i i64>) -> Self {
         let ids: Vec<_> = osds.map(i64::to_string).collect();
         Self {
@@ -67,10 +67,10 @@ impl Question {
 }
 
 impl CephResponse {
-    /// Why Ceph says no, if it does.
+    /// Returns the reason if Ceph has refused the command.
     pub(super) fn refusal(&self) -> Option<String> {
         let why = match self.message.trim() {
-            // The code is an error number of Linux, which has another meaning on other systems.
+            // The code is a Linux error number, which has a different meaning on other systems.
             "" if cfg!(not(target_os = "linux")) => {
                 &format!("Linux error {}", self.code.saturating_abs())
             }
@@ -84,7 +84,7 @@ impl CephResponse {
         if let Some(why) = self.refusal() {
             return Err(busy(why));
         }
-        // Ceph 18 prints numbers that JSON does not have, as in the score of a pool whose OSD is out.
+        // Ceph 18 prints numbers that are invalid in JSON, for example in the score of a pool whose OSD is out.
         let numbers = ["\":inf", "\":-inf", "\":nan", "\":-nan"].into_iter();
         let text = numbers.fold(self.output.clone(), |text, it| text.replace(it, "\":null"));
         serde_json::from_str(&text).map_err(|error| {
@@ -106,14 +106,17 @@ impl<'a> CephCommand<'a> {
         })
     }
 
-    /// One answer for each question, in their order.
-    pub(super) async fn ask(&self, questions: &[Question]) -> Result<Vec<CephResponse>, ApiError> {
-        let mut command = ["python3", "-c", ASK, &self.config]
+    /// Returns one response for each query, in the same order.
+    pub(super) async fn query_all(
+        &self,
+        queries: &[CephQuery],
+    ) -> Result<Vec<CephResponse>, ApiError> {
+        let mut command = ["python3", "-c", QUERY_SCRIPT, &self.config]
             .map(str::to_owned)
             .to_vec();
-        command.extend([CONNECT_TIMEOUT, self.answer_timeout()].map(|it| it.to_string()));
-        for question in questions {
-            command.extend([question.daemon.to_owned(), question.command.to_string()]);
+        command.extend([CONNECT_TIMEOUT, self.response_timeout()].map(|it| it.to_string()));
+        for query in queries {
+            command.extend([query.daemon.to_owned(), query.command.to_string()]);
         }
         let failed = |why: &str| busy(format!("Ceph does not respond: {why}"));
         let output = self
@@ -122,36 +125,36 @@ impl<'a> CephCommand<'a> {
             .map_err(|why| failed(&why.detail))?;
         let mut responses =
             serde_json::Deserializer::from_slice(&output).into_iter::<CephResponse>();
-        let answer = |question: &Question| match responses.next() {
-            Some(Ok(answer)) => {
-                let prefix = question.command["prefix"].as_str().unwrap_or_default();
+        let response = |query: &CephQuery| match responses.next() {
+            Some(Ok(response)) => {
+                let prefix = query.command["prefix"].as_str().unwrap_or_default();
                 let prefix = prefix.to_owned();
-                Ok(CephResponse { prefix, ..answer })
+                Ok(CephResponse { prefix, ..response })
             }
             Some(Err(_)) | None => Err(failed("its output is incomplete")),
         };
-        questions.iter().map(answer).collect()
+        queries.iter().map(response).collect()
     }
 
-    /// Runs `ceph` with these words.
+    /// Runs `ceph` with these arguments.
     pub(super) async fn run(&self, words: &[&str]) -> Result<(), ApiError> {
         let mut command = vec!["ceph".to_owned()];
         command.extend(words.iter().map(|word| (*word).to_owned()));
         command.extend([
             format!("--conf={}", self.config),
             format!("--connect-timeout={CONNECT_TIMEOUT}"),
-            format!("--rados-mon-op-timeout={}", self.answer_timeout()),
+            format!("--rados-mon-op-timeout={}", self.response_timeout()),
         ]);
         let output = self.exec(command).await.map(drop);
         output.map_err(|why| busy(format!("`ceph {}`: {}", words.join(" "), why.detail)))
     }
 
-    /// In seconds. Without a manager, a program would else wait for ever, and stay in the pod.
-    fn answer_timeout(&self) -> u64 {
+    /// In seconds. Without this timeout, a program would wait forever for a missing manager, and stay in the pod.
+    fn response_timeout(&self) -> u64 {
         self.requests.time_left().as_secs() + 1
     }
 
-    /// What a program prints, or why it fails.
+    /// Runs a program in the operator's pod, and returns its output.
     async fn exec(&self, command: Vec<String>) -> Result<Vec<u8>, ApiError> {
         let output = Box::pin(exec(&self.requests.client, self.operator, command));
         let output = tokio::time::timeout(self.requests.time_left(), output).await;

@@ -1,13 +1,13 @@
-//! Moves the data and the monitor of a node away, and undoes that.
+//! Moves Ceph's data and monitor off a node, and undoes that.
 //!
-//! An OSD gets the CRUSH weight 0 and is marked out. With its weight, its data would move a second time
-//! when it is purged.
+//! An OSD gets the CRUSH weight 0 and is marked out. If it kept its weight, its data would move a second time when it
+//! is purged.
 //!
 //! A monitor is removed from Ceph's map. Rook then replaces it at its next health check
-//! (`pkg/operator/ceph/cluster/mon/health.go`); for one that is only stopped it waits ten minutes.
+//! (`pkg/operator/ceph/cluster/mon/health.go`), whereas it waits ten minutes for a monitor that is only stopped.
 
 use super::NodeChange;
-use super::answers::CephState;
+use super::responses::CephState;
 use crate::addons::EVACUATING;
 use crate::storage::requests::ApiRequests;
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -16,24 +16,23 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// The record of an evacuation, with what is needed to undo it. It is in a ConfigMap, which outlasts
-/// the node.
+/// The record of an evacuation, with the information to undo it. It is stored in a ConfigMap, which outlasts the node.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(super) struct Evacuation {
-    pub(super) osds: BTreeMap<i64, OsdBefore>,
+    pub(super) osds: BTreeMap<i64, PreviousOsdState>,
     pub(super) had_monitor: bool,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct OsdBefore {
+pub(super) struct PreviousOsdState {
     weight: f64,
     was_in: bool,
 }
 
 impl Evacuation {
-    /// By node.
+    /// Lists the records by node.
     pub(super) async fn list(
         requests: &ApiRequests,
         namespace: &str,
@@ -52,12 +51,12 @@ impl NodeChange<'_> {
     /// # Errors
     /// `Busy`, before any change, if a monitor cannot move yet.
     pub(in crate::storage) async fn evacuate(self) -> Result<(), ApiError> {
-        let Some((state, ceph)) = self.reach()? else {
+        let Some((state, ceph)) = self.connect()? else {
             return Ok(());
         };
         let monitors = self.monitors(state);
         if let Some(monitor) = monitors.first()
-            && let Some(why) = self.why_monitors_stay(state, &monitors)
+            && let Some(why) = self.why_monitors_cannot_move(state, &monitors)
         {
             let message = format!(
                 "the Ceph monitor {monitor} cannot be moved off {}: {why}",
@@ -69,7 +68,7 @@ impl NodeChange<'_> {
         let mut record = earlier.cloned().unwrap_or_default();
         record.had_monitor |= !monitors.is_empty();
         for osd in state.osds_on(self.node) {
-            record.osds.entry(osd.osd).or_insert(OsdBefore {
+            record.osds.entry(osd.osd).or_insert(PreviousOsdState {
                 weight: state.tree.weight(osd.osd).unwrap_or(0.0),
                 was_in: osd.is_in(),
             });
@@ -97,13 +96,13 @@ impl NodeChange<'_> {
         let Some(record) = self.ceph.rook.evacuations.get(self.node) else {
             return Ok(());
         };
-        if let Some((state, ceph)) = self.reach()? {
+        if let Some((state, ceph)) = self.connect()? {
             for osd in state.osds_on(self.node) {
-                let Some(before) = record.osds.get(&osd.osd) else {
+                let Some(previous) = record.osds.get(&osd.osd) else {
                     continue;
                 };
-                let (name, weight) = (format!("osd.{}", osd.osd), before.weight.to_string());
-                if before.was_in && !osd.is_in() {
+                let (name, weight) = (format!("osd.{}", osd.osd), previous.weight.to_string());
+                if previous.was_in && !osd.is_in() {
                     ceph.run(&["osd", "in", &name]).await?;
                 }
                 if state.tree.weight(osd.osd) == Some(0.0) {
@@ -116,18 +115,18 @@ impl NodeChange<'_> {
         self.delete_record().await
     }
 
-    /// A monitor that is removed does not return, so its successor needs a place and a quorum.
-    fn why_monitors_stay(&self, state: &CephState, leaving: &[&str]) -> Option<String> {
+    /// A removed monitor does not return, so its successor needs a free node and a quorum.
+    fn why_monitors_cannot_move(&self, state: &CephState, leaving: &[&str]) -> Option<String> {
         let rook = &self.ceph.rook;
         let running = state.quorum.quorum_names.iter();
         let others = running.filter(|it| !leaving.contains(&it.as_str())).count();
-        let needed = rook.wanted_monitors.saturating_sub(1).max(1);
+        let needed = rook.desired_monitors.saturating_sub(1).max(1);
         if others < needed as usize {
             return Some(format!(
                 "{others} other monitors are in the quorum, and {needed} are required"
             ));
         }
-        if !rook.spares_evacuated_nodes {
+        if !rook.avoids_evacuated_nodes {
             return Some(format!(
                 "`spec.placement.mon.nodeAffinity` of the CephCluster does not exclude nodes with the \
                  label {EVACUATING}"
@@ -135,7 +134,7 @@ impl NodeChange<'_> {
         }
         let why = "every other worker node has a monitor or a taint, is not ready, or is being \
              removed: add a worker node";
-        let free = rook.free_for_monitor(self.places).next();
+        let free = rook.free_for_monitor(self.lookup).next();
         free.is_none().then(|| why.to_owned())
     }
 

@@ -1,10 +1,10 @@
-//! Where the copies of a placement group are, and what each is worth.
+//! Finds the replicas of a placement group, and the state of each.
 
-use super::answers::{CephState, PlacementGroup, Pool};
+use super::responses::{CephState, PlacementGroup, Pool};
 use quorate_model::call::VolumeReplicaState;
 use std::collections::BTreeSet;
 
-/// States in which an OSD that serves a group may miss objects.
+/// States in which an OSD that serves a group may be missing objects.
 const INCOMPLETE: [&str; 5] = [
     "degraded",
     "recovering",
@@ -16,12 +16,12 @@ const INCOMPLETE: [&str; 5] = [
 /// The OSDs of a cluster, by whether they run.
 pub(super) struct Osds {
     up: BTreeSet<i64>,
-    /// Those that have run before, and so may have data.
+    /// The stopped OSDs that have run before, and so may have data.
     down: BTreeSet<i64>,
 }
 
 impl Osds {
-    pub(super) fn of(state: &CephState) -> Self {
+    pub(super) fn from_state(state: &CephState) -> Self {
         let started = state.map.osds.iter().filter(|osd| osd.up_from > 0);
         let ids = |up| {
             let osds = started.clone().filter(move |osd| osd.is_up() == up);
@@ -33,8 +33,8 @@ impl Osds {
         }
     }
 
-    /// The OSDs that have a copy of a group, or may have one. An OSD may be named twice.
-    pub(super) fn copies(
+    /// Returns the OSDs that have or may have a replica of a group. An OSD may be listed twice.
+    pub(super) fn replicas(
         &self,
         pool: &Pool,
         group: &PlacementGroup,
@@ -44,29 +44,28 @@ impl Osds {
         if !group.has_peered() {
             return self.up.iter().chain(&self.down).map(unknown).collect();
         }
-        // The OSD that reported it is down, and no other has taken over.
+        // The OSD that last reported the group is down, and no other has taken over.
         if group.is_any(&["stale"]) {
             return group.acting.iter().chain(&self.down).map(unknown).collect();
         }
-        let is_whole = |osd: i64| {
-            group.acting.contains(&osd)
-                && (!group.is_any(&INCOMPLETE) || group.misses_nothing_on(osd))
+        let is_complete = |osd: i64| {
+            group.acting.contains(&osd) && (!group.is_any(&INCOMPLETE) || group.is_complete_on(osd))
         };
-        let whole = group.acting.iter().filter(|osd| self.up.contains(osd));
-        let whole = whole.filter(|osd| is_whole(**osd)).count() as u32;
-        // Too few shards are worth nothing without the others.
-        let is_enough = pool.is_replicated() || whole >= pool.min_size;
-        let replica = |osd: &i64| match (self.up.contains(osd), is_whole(*osd)) {
+        let complete = group.acting.iter().filter(|osd| self.up.contains(osd));
+        let complete = complete.filter(|osd| is_complete(**osd)).count() as u32;
+        // Erasure-coded shards are useless unless there are enough of them.
+        let is_enough = pool.is_replicated() || complete >= pool.min_size;
+        let replica = |osd: &i64| match (self.up.contains(osd), is_complete(*osd)) {
             (true, true) if is_enough => (*osd, VolumeReplicaState::Good),
             (true, false) => (*osd, VolumeReplicaState::Rebuilding),
             (true, true) | (false, _) => unknown(osd),
         };
-        let mut copies: Vec<_> = group.acting.iter().chain(&group.up).map(replica).collect();
-        // Ceph does not say which of the OSDs that are down have the missing copies.
-        if whole < pool.size {
-            copies.extend(self.down.iter().map(unknown));
+        let mut replicas: Vec<_> = group.acting.iter().chain(&group.up).map(replica).collect();
+        // Ceph does not report which of the down OSDs have the missing replicas.
+        if complete < pool.size {
+            replicas.extend(self.down.iter().map(unknown));
         }
-        copies
+        replicas
     }
 }
 

@@ -1,29 +1,31 @@
-//! The volumes in Ceph's pools, and the pools of single providers that nobody uses.
+//! The volumes in Ceph's pools, and the unused per-provider pools.
 //!
-//! Quorate makes such a pool for each provider with several workers, unasked. While it is known to be empty, it must not keep a
-//! machine from leaving. In any other state the guard for copies sees it.
+//! Quorate automatically creates such a pool for each provider with several workers. While it is known to be empty, it
+//! must not block the removal of a machine. In any other state, the data guard sees it.
 
-use super::answers::{CephState, PlacementGroup, Pool};
 use super::command::CephCommand;
+use super::responses::{CephState, PlacementGroup, Pool};
 use super::rook::{API, Rook};
-use super::{DRIVERS, NodeChange};
+use super::{DRIVER_SUFFIX, NodeChange};
 use crate::addons::{ceph_class_of, ceph_provider_of, ceph_replicated};
-use crate::storage::volumes::of_driver;
+use crate::storage::volumes::csi_source;
 use k8s_openapi::api::core::v1::PersistentVolume;
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::storage::local_volumes;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The bytes in a pool of RBD without an image: those of its object `rbd_info`.
+/// The size of an RBD pool without images, which contains only the object `rbd_info`.
 const EMPTY_BYTES: i64 = 19;
 
-/// What the CSI driver says about a volume, if it is in this cluster.
+/// The CSI attributes of a volume, if the volume is in this Ceph cluster.
 pub(super) fn attributes<'a>(
     volume: &'a PersistentVolume,
     rook: &Rook,
 ) -> Option<&'a BTreeMap<String, String>> {
-    let attributes = of_driver(volume, DRIVERS)?.volume_attributes.as_ref()?;
+    let attributes = csi_source(volume, DRIVER_SUFFIX)?
+        .volume_attributes
+        .as_ref()?;
     (attributes.get("clusterID") == Some(&rook.namespace)).then_some(attributes)
 }
 
@@ -35,25 +37,25 @@ pub(super) fn volumes_in<'a>(
 ) -> impl Iterator<Item = &'a PersistentVolume> {
     let file_systems = pool.application_metadata.get("cephfs");
     volumes.iter().filter(move |volume| {
-        let of = |key: &str| attributes(volume, rook)?.get(key);
+        let attribute = |key: &str| attributes(volume, rook)?.get(key);
         let mut file_systems = file_systems.into_iter().flat_map(BTreeMap::values);
-        [of("pool"), of("dataPool")].contains(&Some(&pool.name))
-            || file_systems.any(|name| of("fsName") == Some(name))
+        [attribute("pool"), attribute("dataPool")].contains(&Some(&pool.name))
+            || file_systems.any(|name| attribute("fsName") == Some(name))
     })
 }
 
-/// A pool that Quorate has made for one provider, and in which neither Kubernetes nor Ceph knows of data.
+/// A pool that Quorate has created for one provider, and in which neither Kubernetes nor Ceph knows of any data.
 pub(super) struct UnusedPool<'a> {
     pool: &'a Pool,
     provider: &'a str,
-    /// Whether each placement group has reported its size. One that has not shows no bytes, either.
+    /// Whether every placement group has reported its size. A group that has not also shows zero bytes.
     pub(super) is_empty: bool,
-    /// The OSDs that its rule can choose.
+    /// The OSDs that the pool's CRUSH rule can choose.
     pub(super) osds: BTreeSet<i64>,
 }
 
 impl<'a> UnusedPool<'a> {
-    pub(super) fn of(
+    pub(super) fn detect(
         pool: &'a Pool,
         rook: &Rook,
         state: &CephState,
@@ -74,7 +76,7 @@ impl<'a> UnusedPool<'a> {
         })
     }
 
-    /// Whether one of its placement groups has no copy but on this node, and would stay inactive for ever.
+    /// Whether one of the pool's placement groups has replicas only on `node`, and would stay inactive forever.
     fn is_lost_with(&self, node: &str, state: &CephState) -> bool {
         let is_elsewhere = |osd: &i64| state.osd_nodes.get(osd).is_some_and(|it| it != node);
         let mut down = state.map.osds.iter().filter(|osd| !osd.is_up());
@@ -94,13 +96,13 @@ impl<'a> UnusedPool<'a> {
 impl NodeChange<'_> {
     fn unused_pools<'s>(&'s self, state: &'s CephState) -> impl Iterator<Item = UnusedPool<'s>> {
         let pools = state.map.pools.iter();
-        pools.filter_map(move |pool| UnusedPool::of(pool, &self.ceph.rook, state, self.volumes))
+        pools.filter_map(move |pool| UnusedPool::detect(pool, &self.ceph.rook, state, self.volumes))
     }
 
-    /// Lets the placement groups of empty pools leave the last OSDs of their provider.
+    /// Shrinks empty pools, so that their placement groups can leave the last OSDs of their provider.
     ///
     /// # Errors
-    /// `Busy` while one of them is peering, and so does not say whether it is empty.
+    /// `Busy` while a placement group is peering, and so does not report whether it is empty.
     pub(super) async fn shrink_empty_pools(&self, state: &CephState) -> Result<(), ApiError> {
         for unused in self.unused_pools(state) {
             let mut groups = state.groups_of(unused.pool);
@@ -114,8 +116,8 @@ impl NodeChange<'_> {
         Ok(())
     }
 
-    /// Removes unused pools that have lost a placement group with this node. When Rook's operator restarts for
-    /// a successor, it makes those anew that still have their objects.
+    /// Removes unused pools that have lost a placement group with this node. When Rook's operator restarts for a
+    /// successor, it recreates the pools whose CephBlockPool still exists.
     pub(super) async fn remove_lost_pools(
         &self,
         state: &CephState,
@@ -123,7 +125,7 @@ impl NodeChange<'_> {
     ) -> Result<(), ApiError> {
         for unused in self.unused_pools(state) {
             let is_lost = unused.is_lost_with(self.node, state);
-            // First the object: a repeated call would no longer find the pool.
+            // Change the CephBlockPool first, because a repeated call would no longer find the pool in Ceph.
             if is_lost || unused.is_empty {
                 self.shrink(&unused, is_lost).await?;
             }
@@ -135,16 +137,21 @@ impl NodeChange<'_> {
         Ok(())
     }
 
-    /// Gives a pool no more copies than its provider keeps workers, and deletes it if that would leave fewer than
-    /// two. A pool that has one copy already stays, unless it is lost and Rook would make it anew.
+    /// Reduces a pool's replicas to the number of its provider's remaining workers, and deletes it if that is under
+    /// two. A pool that already has one replica is kept, unless it is lost and Rook would recreate it.
     async fn shrink(&self, unused: &UnusedPool<'_>, is_lost: bool) -> Result<(), ApiError> {
         let (pool, namespace) = (unused.pool, &self.ceph.rook.namespace);
         let pools = format!("{API}/namespaces/{namespace}/cephblockpools");
-        let wanted = local_volumes(self.manifest);
-        match wanted.iter().find(|near| near.provider == unused.provider) {
-            Some(near) if near.copies >= pool.size && (near.copies > 1 || !is_lost) => Ok(()),
-            Some(near) if near.copies > 1 => {
-                let size = json!({"spec": {"replicated": ceph_replicated(near.copies.into())}});
+        let desired = local_volumes(self.manifest);
+        match desired
+            .iter()
+            .find(|local| local.provider == unused.provider)
+        {
+            Some(local) if local.replicas >= pool.size && (local.replicas > 1 || !is_lost) => {
+                Ok(())
+            }
+            Some(local) if local.replicas > 1 => {
+                let size = json!({"spec": {"replicated": ceph_replicated(local.replicas.into())}});
                 self.requests.merge(&pools, &pool.name, size).await
             }
             Some(_) | None => {

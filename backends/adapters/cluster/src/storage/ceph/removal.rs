@@ -1,17 +1,16 @@
-//! Makes Ceph forget a machine that is gone, by the steps of Rook's documentation ("Ceph OSD
-//! Management").
+//! Removes a machine that is gone from Ceph, following Rook's documentation ("Ceph OSD Management").
 
 use super::NodeChange;
 use super::rook::deployments;
 use quorate_model::call::{ApiError, ErrorClass};
 
 impl NodeChange<'_> {
-    /// Does not wait for Rook to replace a monitor: the successor of this machine may be its only place.
+    /// Does not wait for Rook to replace a monitor, because this machine's successor may be the only node for it.
     ///
     /// # Errors
-    /// `Busy`: Ceph does not answer, or has not noticed yet that an OSD is down.
+    /// `Busy`: Ceph does not respond, or has not noticed yet that an OSD is down.
     pub(in crate::storage) async fn forget(self) -> Result<(), ApiError> {
-        let Some((state, ceph)) = self.reach()? else {
+        let Some((state, ceph)) = self.connect()? else {
             return self.delete_record().await;
         };
         let (rook, node) = (&self.ceph.rook, self.node);

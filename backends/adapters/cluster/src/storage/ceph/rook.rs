@@ -1,11 +1,11 @@
 //! What Kubernetes knows of a Ceph cluster: Rook's objects, and Quorate's records of evacuations.
 
-use super::answers::{OsdMap, OsdTree};
 use super::evacuation::Evacuation;
+use super::responses::{OsdMap, OsdTree};
 use crate::addons::{CEPH_NAMESPACE, EVACUATING, FIELD_MANAGER};
 use crate::api::{ExecTarget, is_ready};
 use crate::storage::READ_TIMEOUT;
-use crate::storage::places::HOSTNAME;
+use crate::storage::node_lookup::HOSTNAME;
 use crate::storage::requests::ApiRequests;
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::Pod;
@@ -24,12 +24,12 @@ const OSD: &str = "rook-ceph-osd";
 /// Rook's objects for one cluster.
 pub(super) struct Rook {
     pub(super) namespace: String,
-    /// None if it does not run.
+    /// `None` if the operator is not running.
     pub(super) operator: Option<ExecTarget>,
-    pub(super) wanted_monitors: u32,
+    pub(super) desired_monitors: u32,
     /// Whether the placement of monitors excludes nodes with the label [`EVACUATING`].
-    pub(super) spares_evacuated_nodes: bool,
-    /// The label of nodes by which that placement keeps monitors apart.
+    pub(super) avoids_evacuated_nodes: bool,
+    /// The node label by which the monitors' placement spreads them.
     pub(super) monitor_domain: Option<String>,
     pub(super) has_had_osd: bool,
     /// The node of each monitor that is bound to one.
@@ -38,11 +38,11 @@ pub(super) struct Rook {
     pub(super) monitor_created: BTreeMap<String, Timestamp>,
     /// The Deployment and the node of each OSD that is bound to one.
     pub(super) osds: BTreeMap<i64, (String, String)>,
-    /// The CephBlockPools that Quorate has made.
+    /// The CephBlockPools that Quorate has created.
     pub(super) own_pools: BTreeSet<String>,
-    /// The Deployment of the provisioner of block volumes, if it exists and has no ready pod.
+    /// The name of the block volume provisioner's Deployment, if it exists and has no ready pod.
     pub(super) idle_provisioner: Option<String>,
-    /// By node.
+    /// The evacuation records by node.
     pub(super) evacuations: BTreeMap<String, Evacuation>,
 }
 
@@ -77,20 +77,20 @@ struct ExternalSpec {
 }
 
 impl Rook {
-    /// All clusters but those that run outside of Kubernetes.
+    /// Reads all Ceph clusters except those that run outside of Kubernetes.
     pub(super) async fn read(requests: &ApiRequests) -> Result<Vec<Self>, ApiError> {
         let clusters = format!("{API}/cephclusters");
         let clusters = requests.list_custom::<RookObject>(&clusters).await?;
         let mut all = Vec::new();
         for cluster in clusters.iter().flatten() {
             if !cluster.spec.external.enable {
-                all.push(Box::pin(Self::of(requests, cluster)).await?);
+                all.push(Box::pin(Self::read_cluster(requests, cluster)).await?);
             }
         }
         Ok(all)
     }
 
-    async fn of(requests: &ApiRequests, cluster: &RookObject) -> Result<Self, ApiError> {
+    async fn read_cluster(requests: &ApiRequests, cluster: &RookObject) -> Result<Self, ApiError> {
         let namespace = cluster.metadata.namespace.clone().unwrap_or_default();
         let pools = format!("{API}/namespaces/{namespace}/cephblockpools");
         let (deployments, operator) = (deployments(&namespace), format!("app={OPERATOR}"));
@@ -117,8 +117,8 @@ impl Rook {
         let domain = placement["topologySpreadConstraints"][0]["topologyKey"].as_str();
         Ok(Self {
             operator: operators.iter().find_map(running_operator),
-            wanted_monitors: cluster.spec.mon.count.unwrap_or(3),
-            spares_evacuated_nodes: placement["nodeAffinity"].to_string().contains(EVACUATING),
+            desired_monitors: cluster.spec.mon.count.unwrap_or(3),
+            avoids_evacuated_nodes: placement["nodeAffinity"].to_string().contains(EVACUATING),
             monitor_domain: domain.map(str::to_owned),
             has_had_osd: of_app(OSD).next().is_some() || has_capacity || has_devices,
             monitors: monitors().filter_map(monitor).collect(),
@@ -142,18 +142,17 @@ impl Rook {
     }
 }
 
-/// The regions and zones in which Quorate's Ceph has OSDs. Rook leaves out a region that has the name
-/// of its zone.
+/// The regions and zones in which Quorate's Ceph has OSDs. Rook omits a region that has the same name as its zone.
 pub(crate) async fn osd_zones(client: &Client) -> Result<BTreeSet<(String, String)>, ApiError> {
     let requests = ApiRequests::new(client, READ_TIMEOUT);
     let (all, osds) = (deployments(CEPH_NAMESPACE), format!("app={OSD}"));
-    let place = |osd: &Deployment| {
+    let location = |osd: &Deployment| {
         let zone = label(osd, "topology-location-zone")?;
         let region = label(osd, "topology-location-region").unwrap_or(zone);
         Some((region.to_owned(), zone.to_owned()))
     };
     let osds: Vec<Deployment> = requests.list(&all, &osds).await?;
-    Ok(osds.iter().filter_map(place).collect())
+    Ok(osds.iter().filter_map(location).collect())
 }
 
 /// The path of the Deployments in a namespace.
@@ -184,7 +183,7 @@ fn own_name(pool: &RookObject) -> Option<String> {
     pool.metadata.name.clone().filter(|_| is_own)
 }
 
-/// The first name is that of Ceph's CSI operator, the second that of Rook before 1.18.
+/// Matches the provisioner name of Ceph's CSI operator, and that of Rook before 1.18.
 fn idle_provisioner(deployment: &Deployment) -> Option<String> {
     let name = deployment.name_any();
     let provisions =

@@ -1,12 +1,12 @@
-//! Tells the state of Ceph in the engine's terms.
+//! Converts Ceph's state to the engine's types.
 
-use super::answers::{CephState, Pool};
 use super::groups::{Osds, bytes_to_copy};
 use super::pools::UnusedPool;
+use super::responses::{CephState, Pool};
 use super::{Ceph, pools};
 use crate::addons::CEPH_POOL;
-use crate::storage::places::Places;
-use crate::storage::unread;
+use crate::storage::node_lookup::NodeLookup;
+use crate::storage::unreadable_view;
 use crate::storage::volumes::claim;
 use k8s_openapi::api::core::v1::PersistentVolume;
 use kube::ResourceExt as _;
@@ -18,9 +18,13 @@ use quorate_model::call::{
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Ceph {
-    pub(in crate::storage) fn view(&self, places: &Places, all: &[PersistentVolume]) -> DataView {
+    pub(in crate::storage) fn view(
+        &self,
+        lookup: &NodeLookup,
+        all: &[PersistentVolume],
+    ) -> DataView {
         let mut view = match &self.state {
-            Ok(state) => self.view_of(state, places, all),
+            Ok(state) => self.view_of(state, lookup, all),
             Err(why) if self.has_had_osd(all) => {
                 let monitors = self.rook.monitors.values();
                 let nodes = self
@@ -29,8 +33,8 @@ impl Ceph {
                     .values()
                     .map(|(_, node)| node)
                     .chain(monitors);
-                let machines = nodes.filter_map(|node| places.machine(node));
-                unread(why.detail.clone(), machines.chain(places.workers()))
+                let machines = nodes.filter_map(|node| lookup.machine(node));
+                unreadable_view(why.detail.clone(), machines.chain(lookup.workers()))
             }
             Err(why) => DataView {
                 unusable: Some(format!("Ceph has not started yet: {why}")),
@@ -41,7 +45,7 @@ impl Ceph {
         for node in self.rook.evacuations.keys() {
             let state = self.state.as_ref().ok();
             view.nodes
-                .extend(places.machine(node).map(|machine| StorageNodeView {
+                .extend(lookup.machine(node).map(|machine| StorageNodeView {
                     machine,
                     evacuating: true,
                     in_use: state.and_then(|state| self.why_in_use(state, node)),
@@ -50,11 +54,16 @@ impl Ceph {
         view
     }
 
-    fn view_of(&self, state: &CephState, places: &Places, all: &[PersistentVolume]) -> DataView {
-        let osds = Osds::of(state);
+    fn view_of(
+        &self,
+        state: &CephState,
+        lookup: &NodeLookup,
+        all: &[PersistentVolume],
+    ) -> DataView {
+        let osds = Osds::from_state(state);
         let mut volumes = Vec::new();
         for pool in &state.map.pools {
-            let unused = UnusedPool::of(pool, &self.rook, state, all);
+            let unused = UnusedPool::detect(pool, &self.rook, state, all);
             if unused.as_ref().is_none_or(|it| !it.is_empty) {
                 let claims = claims(pools::volumes_in(pool, &self.rook, all));
                 volumes.extend(pool_volumes(
@@ -63,11 +72,11 @@ impl Ceph {
                     &claims,
                     state,
                     &osds,
-                    places,
+                    lookup,
                 ));
             }
         }
-        volumes.push(self.monitors(state, places, all));
+        volumes.push(self.monitors(state, lookup, all));
         let monitors = state.quorum.members();
         let monitors = monitors.filter_map(|name| self.rook.monitors.get(name));
         let deployed = self.rook.osds.values().map(|(_, node)| node);
@@ -81,32 +90,37 @@ impl Ceph {
         DataView {
             volumes,
             nodes: names
-                .filter_map(|it| places.machine(it))
+                .filter_map(|it| lookup.machine(it))
                 .map(node)
                 .collect(),
             bytes_to_copy: state.groups.iter().map(bytes_to_copy).sum(),
             unusable: self.why_unusable(state),
-            details: self.details(state, places),
+            details: self.details(state, lookup),
             ..DataView::default()
         }
     }
 
-    fn details(&self, state: &CephState, places: &Places) -> StorageDetails {
-        let crowded = self.crowded_monitor(state, places);
-        let overlooked = self.overlooked(places).map(|node| node.name_any());
+    fn details(&self, state: &CephState, lookup: &NodeLookup) -> StorageDetails {
+        let crowded = self.crowded_monitor(state, lookup);
+        let unscanned = self.unscanned_workers(lookup).map(|node| node.name_any());
         let single = state.map.pools.iter().filter(|pool| pool.size == 1);
         StorageDetails {
-            monitor_to_move: crowded.and_then(|(_, node)| places.machine(node)),
-            without_osd: overlooked.filter_map(|it| places.machine(&it)).collect(),
+            monitor_to_move: crowded.and_then(|(_, node)| lookup.machine(node)),
+            without_osd: unscanned.filter_map(|it| lookup.machine(&it)).collect(),
             single_replica_pools: single.map(|pool| pool.name.clone()).collect(),
             ..StorageDetails::default()
         }
     }
 
-    fn monitors(&self, state: &CephState, places: &Places, all: &[PersistentVolume]) -> VolumeView {
+    fn monitors(
+        &self,
+        state: &CephState,
+        lookup: &NodeLookup,
+        all: &[PersistentVolume],
+    ) -> VolumeView {
         let members: BTreeSet<_> = state.quorum.members().collect();
-        let copies = self.rook.monitors.iter().filter_map(|(name, node)| {
-            let may_join = places.is_ready(node) && !self.rook.evacuations.contains_key(node);
+        let replicas = self.rook.monitors.iter().filter_map(|(name, node)| {
+            let may_join = lookup.is_ready(node) && !self.rook.evacuations.contains_key(node);
             let state = match () {
                 () if state.quorum.quorum_names.contains(name) => VolumeReplicaState::Good,
                 () if members.contains(name.as_str()) => VolumeReplicaState::Unknown,
@@ -121,17 +135,17 @@ impl Ceph {
             name: "monitors".to_owned(),
             claims: claims(all.iter().filter(is_own)),
             bytes: 0,
-            wanted: self.rook.wanted_monitors,
+            desired: self.rook.desired_monitors,
             needed: quorum(members.len() as u32),
             unused: false,
-            copies: places.copies(copies),
+            replicas: lookup.replicas(replicas),
         }
     }
 
     /// Why Ceph still needs an evacuated node.
     fn why_in_use(&self, state: &CephState, node: &str) -> Option<String> {
         let mut reasons = Vec::from_iter(state.in_use.get(node).cloned());
-        let here: Vec<_> = state.osds_on(node).map(|osd| osd.osd).collect();
+        let node_osds: Vec<_> = state.osds_on(node).map(|osd| osd.osd).collect();
         let is_stuck = |pool: &&Pool| {
             let mut groups = state.groups_of(pool);
             groups.any(|group| {
@@ -140,7 +154,7 @@ impl Ceph {
                     .iter()
                     .filter(|it| state.osd_nodes.contains_key(it));
                 placed.count() < pool.size as usize
-                    && group.acting.iter().any(|osd| here.contains(osd))
+                    && group.acting.iter().any(|osd| node_osds.contains(osd))
             })
         };
         if let Some(pool) = state.map.pools.iter().find(is_stuck) {
@@ -150,10 +164,10 @@ impl Ceph {
                  pool {name}"
             ));
         }
-        let (running, wanted) = (state.quorum.quorum_names.len(), self.rook.wanted_monitors);
-        if self.rook.evacuations[node].had_monitor && running < wanted as usize {
+        let (running, desired) = (state.quorum.quorum_names.len(), self.rook.desired_monitors);
+        if self.rook.evacuations[node].had_monitor && running < desired as usize {
             reasons.push(format!(
-                "Rook has not replaced its monitor yet: {running} of {wanted} are in the quorum"
+                "Rook has not replaced its monitor yet: {running} of {desired} are in the quorum"
             ));
         }
         (!reasons.is_empty()).then(|| reasons.join("; "))
@@ -172,10 +186,11 @@ impl Ceph {
                 return Some(format!("Rook has not created the pool {CEPH_POOL} yet"));
             };
             // Peering takes seconds, and follows each change.
-            let works = ["active", "peering", "activating"];
+            let working_states = ["active", "peering", "activating"];
             let groups: Vec<_> = state.groups_of(pool).collect();
             let idle = groups.iter();
-            let idle = idle.filter(|group| !group.is_any(&works) || group.is_any(&["stale"]));
+            let idle =
+                idle.filter(|group| !group.is_any(&working_states) || group.is_any(&["stale"]));
             let (idle, all, needed) = (idle.count(), groups.len(), pool.min_size);
             if idle > 0 || all == 0 {
                 return Some(format!(
@@ -189,38 +204,39 @@ impl Ceph {
     }
 }
 
-/// One entry for the placement groups of a pool that have the same copies.
+/// Returns one entry for each set of a pool's placement groups that have the same replicas.
 fn pool_volumes(
     pool: &Pool,
     unused: Option<&UnusedPool<'_>>,
     claims: &[String],
     state: &CephState,
     osds: &Osds,
-    places: &Places,
+    lookup: &NodeLookup,
 ) -> Vec<VolumeView> {
-    let mut by_copies = BTreeMap::new();
+    let mut by_replicas = BTreeMap::new();
     for group in state.groups_of(pool) {
-        let on_node = |(osd, worth)| Some((state.osd_nodes.get(&osd)?.as_str(), worth));
-        let mut copies = osds.copies(pool, group);
-        copies.retain(|(osd, _)| unused.is_none_or(|it| it.osds.contains(osd)));
-        let copies = places.copies(copies.into_iter().filter_map(on_node));
-        let key: Vec<_> = copies
+        let on_node =
+            |(osd, replica_state)| Some((state.osd_nodes.get(&osd)?.as_str(), replica_state));
+        let mut replicas = osds.replicas(pool, group);
+        replicas.retain(|(osd, _)| unused.is_none_or(|it| it.osds.contains(osd)));
+        let replicas = lookup.replicas(replicas.into_iter().filter_map(on_node));
+        let key: Vec<_> = replicas
             .iter()
             .map(|it| (it.machine.clone(), it.state))
             .collect();
-        let volume = by_copies.entry(key).or_insert_with(|| VolumeView {
+        let volume = by_replicas.entry(key).or_insert_with(|| VolumeView {
             system: VolumeSystem::Ceph,
             name: pool.name.clone(),
             claims: claims.to_vec(),
             bytes: 0,
-            wanted: pool.size,
+            desired: pool.size,
             needed: pool.min_size,
             unused: unused.is_some(),
-            copies,
+            replicas,
         });
         volume.bytes += u64::try_from(group.stat_sum.num_bytes).unwrap_or(0);
     }
-    by_copies.into_values().collect()
+    by_replicas.into_values().collect()
 }
 
 fn claims<'a>(volumes: impl Iterator<Item = &'a PersistentVolume>) -> Vec<String> {

@@ -1,10 +1,10 @@
 //! A Cluster of CloudNativePG (<https://cloudnative-pg.io/docs/1.30/cloudnative-pg.v1>).
 //!
 //! An instance is ready as soon as it accepts connections, even if it has stopped replicating. So the primary is
-//! asked which replicas have caught up.
+//! queried for the replicas that have caught up.
 
 use super::successor::ClaimTemplate;
-use super::{Description, controls};
+use super::{DatabaseDescription, controls};
 use crate::api::{ExecTarget, exec, is_ready, is_terminating};
 use crate::storage::requests::ApiRequests;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, PersistentVolumeClaimSpec, Pod};
@@ -23,13 +23,13 @@ use std::time::Duration;
 
 /// A primary on a lost node must not use up the time of an observation.
 const PRIMARY_TIMEOUT: Duration = Duration::from_secs(6);
-/// How long a switchover is watched, and how often.
+/// How long and how often a switchover is polled.
 const PROMOTION_TIME: Duration = Duration::from_secs(10);
 const PROMOTION_POLL: Duration = Duration::from_millis(250);
 /// Under load a replica is always a little behind. It has caught up if it is within both limits.
 const MAX_BYTES_BEHIND: i64 = 64 << 20;
 const MAX_SECONDS_BEHIND: f64 = 5.0;
-/// It fails on a server that is in recovery, so only a primary answers.
+/// The query fails on a server that is in recovery, so only a primary responds.
 const QUERY: &str = "SELECT json_build_object('position', pg_current_wal_lsn(), \
     'replicas', (SELECT coalesce(json_agg(r), '[]') FROM (SELECT application_name AS name, state, \
     pg_wal_lsn_diff(pg_current_wal_lsn(), replay_lsn)::bigint AS bytes, extract(epoch FROM replay_lag) AS seconds \
@@ -43,7 +43,7 @@ pub(super) struct CnpgCluster {
     spec: Spec,
     #[serde(default)]
     status: Status,
-    /// The answer of the primary, or why there is none.
+    /// The primary's response, or the error.
     #[serde(skip)]
     replication: Option<Result<Replication, String>>,
 }
@@ -126,14 +126,14 @@ pub(super) async fn list(requests: &ApiRequests) -> Result<Vec<CnpgCluster>, Api
     Ok(all)
 }
 
-/// Whether a pod is the operator. The release file and the Helm chart both give it this label.
+/// Whether a pod is a ready operator. Both the release file and the Helm chart give the operator this label.
 pub(super) fn is_working_operator(pod: &Pod) -> bool {
     let name = pod.labels().get("app.kubernetes.io/name");
     name.is_some_and(|it| it == "cloudnative-pg") && is_ready(pod) && !is_terminating(pod)
 }
 
 impl CnpgCluster {
-    pub(super) async fn ask_primary(&mut self, requests: &ApiRequests) {
+    pub(super) async fn query_primary(&mut self, requests: &ApiRequests) {
         if self.status.primaries.current_primary.is_empty() {
             return;
         }
@@ -146,23 +146,26 @@ impl CnpgCluster {
         let mut command = vec!["psql".to_owned(), format!("--command={QUERY}")];
         command.extend(options);
         let limit = PRIMARY_TIMEOUT.min(requests.time_left());
-        let answer = tokio::time::timeout(limit, exec(&requests.client, &container, command));
-        self.replication = Some(match answer.await {
+        let response = tokio::time::timeout(limit, exec(&requests.client, &container, command));
+        self.replication = Some(match response.await {
             Ok(Ok(text)) => serde_json::from_slice(&text).map_err(|error| error.to_string()),
             Ok(Err(error)) => Err(error.detail),
             Err(_) => Err("it does not respond".to_owned()),
         });
     }
 
-    fn answer(&self) -> Option<&Replication> {
+    fn replication_status(&self) -> Option<&Replication> {
         self.replication.as_ref()?.as_ref().ok()
     }
 
     pub(super) fn bytes_to_copy(&self) -> u64 {
-        let bytes = self.answer().into_iter().flat_map(|answer| {
-            let behind = answer.replicas.iter().filter(|it| !it.has_caught_up());
-            behind.filter_map(|it| it.bytes).chain(answer.backups)
-        });
+        let bytes = self
+            .replication_status()
+            .into_iter()
+            .flat_map(|replication| {
+                let behind = replication.replicas.iter().filter(|it| !it.has_caught_up());
+                behind.filter_map(|it| it.bytes).chain(replication.backups)
+            });
         bytes.map(|it| u64::try_from(it).unwrap_or(0)).sum()
     }
 
@@ -172,10 +175,10 @@ impl CnpgCluster {
     }
 
     pub(super) fn state_of_ready(&self, replica: &str) -> ReplicaState {
-        let Some(answer) = self.answer() else {
+        let Some(replication) = self.replication_status() else {
             return ReplicaState::Unknown;
         };
-        match answer.replicas.iter().find(|it| it.name == replica) {
+        match replication.replicas.iter().find(|it| it.name == replica) {
             _ if replica == self.status.primaries.current_primary => ReplicaState::Primary,
             Some(sender) if sender.has_caught_up() => ReplicaState::Current,
             Some(_) => ReplicaState::CatchingUp,
@@ -183,7 +186,7 @@ impl CnpgCluster {
         }
     }
 
-    pub(super) fn describe(&self, own: &[&Pod], has_operator: bool) -> Description {
+    pub(super) fn describe(&self, own: &[&Pod], has_operator: bool) -> DatabaseDescription {
         let (spec, status) = (&self.spec, &self.status);
         let synchronous = match &spec.postgresql.synchronous {
             Some(it) if it.data_durability == "preferred" => 0,
@@ -191,18 +194,18 @@ impl CnpgCluster {
             None => spec.min_sync_replicas,
         };
         // The Service for writes follows this label, which the operator sets last.
-        let lacks_label = |pod: &&Pod| {
+        let is_unlabelled = |pod: &&Pod| {
             pod.name_any() == status.primaries.current_primary && !is_labelled_primary(pod.labels())
         };
         let is_switching = status.primaries.target_primary != status.primaries.current_primary
             || status.phase == SWITCHOVER
-            || own.iter().any(lacks_label);
+            || own.iter().any(is_unlabelled);
         let spaces = spec.tablespaces.iter().map(|it| &it.storage);
         let storage = [&spec.storage].into_iter().chain(&spec.wal_storage);
-        Description {
-            wanted: spec.instances,
+        DatabaseDescription {
+            desired: spec.instances,
             needed: 1 + synchronous,
-            unsettled: self.unsettled(is_switching, has_operator),
+            unsettled: self.why_unsettled(is_switching, has_operator),
             primary: Some(status.primaries.current_primary.clone()).filter(|it| !it.is_empty()),
             is_switching,
             lacks_readiness_probe: false,
@@ -210,7 +213,7 @@ impl CnpgCluster {
         }
     }
 
-    fn unsettled(&self, is_switching: bool, has_operator: bool) -> Option<String> {
+    fn why_unsettled(&self, is_switching: bool, has_operator: bool) -> Option<String> {
         let annotations = self.metadata.annotations.as_ref();
         let suspension = SUSPENSIONS.iter().find(|(key, harmless)| {
             let value = annotations.and_then(|all| all.get(*key));
@@ -234,8 +237,7 @@ impl CnpgCluster {
         })
     }
 
-    /// Asks the instances for a switchover, as `kubectl cnpg promote` does, unless the Cluster has changed since it
-    /// was read.
+    /// Requests a switchover, as `kubectl cnpg promote` does, unless the Cluster has changed since it was read.
     pub(super) async fn promote(
         &self,
         requests: &ApiRequests,

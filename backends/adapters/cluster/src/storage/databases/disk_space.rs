@@ -1,12 +1,12 @@
 //! Checks that the data of a replica fits on the disk of its successor.
 //!
-//! A provisioner of directories enforces no size, and the scheduler does not know their disks. So each node that the
-//! scheduler may choose needs the space.
+//! A directory provisioner enforces no size, and the scheduler does not know about free disk space. So every node that
+//! the scheduler may choose must have enough space.
 
 use super::view::Databases;
 use crate::ClusterAccess;
 use crate::access::PublicAddresses;
-use crate::storage::places::Places;
+use crate::storage::node_lookup::NodeLookup;
 use crate::storage::volumes::directory;
 use futures_util::future::try_join_all;
 use quorate_hosts::JobRunner;
@@ -20,11 +20,11 @@ impl<R: JobRunner> ClusterAccess<R> {
     /// Measures the replicas that would be removed from a machine next, and the disks that may get their data.
     ///
     /// # Errors
-    /// `Refused`: a disk lacks space, or a size is unknown. Others as for machines.
+    /// `Refused`: a disk has too little free space, or a size is unknown. Others as for machines.
     pub(in crate::storage) async fn check_replica_space(
         &self,
         databases: &Databases<'_>,
-        places: &Places<'_>,
+        lookup: &NodeLookup<'_>,
         machine: &ResourceId,
         addresses: &PublicAddresses,
     ) -> Result<(), ApiError> {
@@ -56,9 +56,9 @@ impl<R: JobRunner> ClusterAccess<R> {
             }
         }
         let checks = needs.into_iter().map(|(node, (paths, needed))| async move {
-            let problem = match places.machine(node) {
+            let problem = match lookup.machine(node) {
                 Some(target) => {
-                    self.lack_of_space(&target, paths.join("\n"), needed, addresses)
+                    self.space_shortage(&target, paths.join("\n"), needed, addresses)
                         .await?
                 }
                 None => Some("Quorate does not manage it".to_owned()),

@@ -1,10 +1,10 @@
-//! What the status of a replica's pod says: why it is not Ready, and whether it ever was.
+//! Reads the status of a replica's pod: why it is not Ready, and whether it ever was.
 
 use crate::api::{is_ready, is_terminating, node_of};
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod, PodCondition};
 use kube::ResourceExt as _;
 
-/// Why a container waits that will start by itself.
+/// The waiting reasons of a container that will start by itself.
 const STARTING: [&str; 2] = ["ContainerCreating", "PodInitializing"];
 
 /// Whether a pod that is not ready has a node, and nothing in it has failed.
@@ -36,7 +36,7 @@ pub(in crate::storage) fn problem(pod: &Pod) -> Option<String> {
     Some(format!("the pod {} {state}", pod.name_any()))
 }
 
-/// The kubelet sets the condition to False when it starts a pod, so a later transition means that it was True.
+/// The kubelet sets `Ready` to False when it starts a pod, so a later transition means that the pod was Ready.
 pub(super) fn has_been_ready(pod: &Pod) -> bool {
     let started = pod.status.as_ref().and_then(|it| it.start_time.as_ref());
     let changed = condition(pod, "Ready").and_then(|it| it.last_transition_time.as_ref());
@@ -66,8 +66,11 @@ fn container_failure(container: &ContainerStatus) -> Option<String> {
     if let Some(reason) = waiting.filter(|it| !STARTING.contains(it)) {
         return Some(format!("is in {reason} (container {name})"));
     }
-    let ended = state.terminated.as_ref().filter(|it| it.exit_code != 0)?;
-    let (code, reason) = (ended.exit_code, ended.reason.as_deref().unwrap_or("Error"));
+    let terminated = state.terminated.as_ref().filter(|it| it.exit_code != 0)?;
+    let (code, reason) = (
+        terminated.exit_code,
+        terminated.reason.as_deref().unwrap_or("Error"),
+    );
     Some(format!(
         "has crashed (container {name}: {reason}, exit code {code})"
     ))

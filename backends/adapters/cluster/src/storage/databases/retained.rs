@@ -1,9 +1,9 @@
 //! Keeps the volumes of a removed replica until its database has all replicas again.
 
-use super::marks::{RETAINED, RETIRED, Retention, Retirement};
+use super::markers::{RETAINED, RETIRED, Retention, Retirement};
 use super::view::{DatabaseReplica, Databases};
 use crate::api::is_ready;
-use crate::storage::places::Places;
+use crate::storage::node_lookup::NodeLookup;
 use crate::storage::requests::ApiRequests;
 use k8s_openapi::api::core::v1::PersistentVolume;
 use kube::ResourceExt as _;
@@ -19,18 +19,18 @@ const RECLAIM_TIME: Duration = Duration::from_secs(20);
 const RECLAIM_POLL: Duration = Duration::from_millis(500);
 
 impl DatabaseReplica<'_> {
-    /// Marks its volumes, and keeps the provisioner from deleting them with their claims.
+    /// Marks the replica's volumes, and prevents the provisioner from deleting them with their claims.
     pub(super) async fn retain(
         &self,
         requests: &ApiRequests,
-        places: &Places<'_>,
-        mark: &Retirement,
+        lookup: &NodeLookup<'_>,
+        marker: &Retirement,
     ) -> Result<(), ApiError> {
-        let node = places.node(&node_name(&mark.machine));
+        let node = lookup.node(&node_name(&marker.machine));
         for volume in &self.volumes {
             let spec = volume.spec.as_ref();
-            let policy = match Retention::of(volume) {
-                Some(_) if Retirement::last_of(volume).as_ref() == Some(mark) => continue,
+            let policy = match Retention::of_volume(volume) {
+                Some(_) if Retirement::last_of(volume).as_ref() == Some(marker) => continue,
                 Some(earlier) => earlier.policy,
                 None => spec.and_then(|it| it.persistent_volume_reclaim_policy.clone()),
             };
@@ -40,7 +40,7 @@ impl DatabaseReplica<'_> {
                 was_ready: self.pod.is_some_and(is_ready),
             };
             let annotations =
-                json!({RETIRED: json!(mark).to_string(), RETAINED: json!(retention).to_string()});
+                json!({RETIRED: json!(marker).to_string(), RETAINED: json!(retention).to_string()});
             let fields = json!({
                 "metadata": {"annotations": annotations},
                 "spec": {"persistentVolumeReclaimPolicy": "Retain"},
@@ -55,7 +55,7 @@ impl Databases<'_> {
     /// Restores the reclaim policy of the retained volumes on a machine.
     ///
     /// # Errors
-    /// `Busy`: one of their databases lacks an up-to-date replica.
+    /// `Busy`: a database of these volumes is missing an up-to-date replica.
     pub(in crate::storage) async fn release(
         &self,
         requests: &ApiRequests,
@@ -80,7 +80,7 @@ impl Databases<'_> {
                 }
             }
         };
-        // A provisioner that does not work leaves a Released volume, which blocks nothing.
+        // If the provisioner does not work, the volume stays Released, which blocks nothing.
         drop(tokio::time::timeout(RECLAIM_TIME, reclaimed).await);
         Ok(())
     }
@@ -91,20 +91,20 @@ async fn restore_policy(
     requests: &ApiRequests,
     volume: &PersistentVolume,
 ) -> Result<Option<String>, ApiError> {
-    let Some(Retention { policy, .. }) = Retention::of(volume) else {
+    let Some(Retention { policy, .. }) = Retention::of_volume(volume) else {
         return Ok(None);
     };
     let mut fields = json!({
         "metadata": {"resourceVersion": volume.resource_version(), "annotations": {RETAINED: null}},
         "spec": {"persistentVolumeReclaimPolicy": policy},
     });
-    let mark = Retirement::of_volume(volume);
-    match &mark {
-        // The UID of a deleted claim ends a reservation, so that no later claim gets the outdated data.
-        Some(mark) => fields["spec"]["claimRef"] = json!({"uid": mark.claims.first()}),
+    let marker = Retirement::of_volume(volume);
+    match &marker {
+        // Setting the deleted claim's UID ends the reservation, so that no later claim gets the outdated data.
+        Some(marker) => fields["spec"]["claimRef"] = json!({"uid": marker.claims.first()}),
         None => fields["metadata"]["annotations"][RETIRED] = Value::Null,
     }
     requests.merge(VOLUMES, &volume.name_any(), fields).await?;
-    let is_deleted = mark.is_some() && policy.as_deref() == Some("Delete");
+    let is_deleted = marker.is_some() && policy.as_deref() == Some("Delete");
     Ok(is_deleted.then(|| volume.name_any()))
 }

@@ -1,12 +1,12 @@
-//! Gives up a replica: retains its volumes, and deletes its claims and its pod. Its controller then creates a successor.
+//! Retires a replica: retains its volumes, and deletes its claims and its pod. Its controller then creates a successor.
 //!
-//! The marks come first, so a call that follows a killed one finds what is left to delete. They name claims by UID,
-//! because the successor's claims have the same names.
+//! The markers are written first, so that the call after an interrupted one finds what is left to delete. They identify
+//! claims by UID, because the successor's claims have the same names.
 
-use super::marks::{Retirement, is_retained};
+use super::markers::{Retirement, is_retained};
 use super::view::{Database, DatabaseReplica, Databases};
-use crate::api::{DRAINED, has_ended, unless_missing, with_timeout};
-use crate::storage::places::Places;
+use crate::api::{DRAINED, is_finished, unless_missing, with_timeout};
+use crate::storage::node_lookup::NodeLookup;
 use crate::storage::requests::ApiRequests;
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::core::v1::{Node, PersistentVolume};
@@ -18,22 +18,22 @@ use quorate_node::node_name;
 use serde_json::json;
 
 impl<'a> Databases<'a> {
-    /// Whether a volume remains of a replica whose retirement is over. It has no data to protect, and a later machine
-    /// with the name of its node never had them.
+    /// Whether a volume is left over from a replica whose retirement is complete. It has no data to protect, and a
+    /// later machine with its node's name never had that data.
     pub(in crate::storage) fn is_remnant(
         &self,
         volume: &PersistentVolume,
-        places: &Places,
+        lookup: &NodeLookup,
     ) -> bool {
         let mut replicas = self.0.iter().flat_map(|database| &database.replicas);
         let phase = volume.status.as_ref().and_then(|it| it.phase.as_deref());
         Retirement::of_volume(volume).is_some()
             && phase != Some("Bound")
-            && !is_retained(volume, places)
+            && !is_retained(volume, lookup)
             && !replicas.any(|it| it.view.volumes.contains(&volume.name_any()))
     }
 
-    /// The replica of each database that is removed from a machine next, with its mark.
+    /// Returns the replica of each database that is removed from a machine next, with its marker.
     pub(super) fn next_retirements(
         &self,
         machine: &ResourceId,
@@ -43,26 +43,26 @@ impl<'a> Databases<'a> {
             .collect()
     }
 
-    /// Gives up one replica of each database on a machine.
+    /// Retires one replica of each database on a machine.
     ///
     /// # Errors
     /// `Refused`: a database cannot spare its replica, and nothing has been changed. `Busy`: claims or pods are left.
     pub(in crate::storage) async fn retire(
         &self,
         requests: &ApiRequests,
-        places: &Places<'_>,
+        lookup: &NodeLookup<'_>,
         machine: &ResourceId,
     ) -> Result<(), ApiError> {
         let chosen = self.next_retirements(machine)?;
         if chosen.is_empty() {
             return Ok(());
         }
-        if let Some(node) = places.node(&node_name(machine)) {
-            let marks = chosen.iter().map(|(_, mark)| mark.clone()).collect();
-            cordon(requests, node, marks).await?;
+        if let Some(node) = lookup.node(&node_name(machine)) {
+            let markers = chosen.iter().map(|(_, marker)| marker.clone()).collect();
+            cordon(requests, node, markers).await?;
         }
-        for (replica, mark) in &chosen {
-            replica.retain(requests, places, mark).await?;
+        for (replica, marker) in &chosen {
+            replica.retain(requests, lookup, marker).await?;
             replica.delete_objects(requests).await?;
         }
         let names: Vec<_> = chosen.iter().map(|(_, it)| it.replica.as_str()).collect();
@@ -85,7 +85,7 @@ impl<'a> Database<'a> {
             return Ok(None);
         };
         if let Some(reason) = view.reason_not_to_retire(machine) {
-            // The call has done its part. The second replica on this machine waits for the first one's successor.
+            // This call is done. The second replica on this machine waits for the first one's successor.
             let mut here = view.replicas.iter().filter(|it| it.machine == *machine);
             let is_done = here.any(|it| it.state == ReplicaState::Retired);
             return if is_done && replica.retirement.is_none() {
@@ -98,11 +98,11 @@ impl<'a> Database<'a> {
             let message = format!("{} is the primary of {}", replica.view.name, view.name);
             return Err(ApiError::new(ErrorClass::Refused, message));
         }
-        Ok(Some((replica, self.mark(replica))))
+        Ok(Some((replica, self.marker(replica))))
     }
 
-    /// The mark that a replica has, or gets when it is removed.
-    pub(super) fn mark(&self, replica: &DatabaseReplica) -> Retirement {
+    /// Returns the marker that a replica has, or gets when it is removed.
+    pub(super) fn marker(&self, replica: &DatabaseReplica) -> Retirement {
         replica.retirement.clone().unwrap_or_else(|| Retirement {
             owner: self.workload.metadata().uid.clone().unwrap_or_default(),
             replica: replica.view.name.clone(),
@@ -114,15 +114,15 @@ impl<'a> Database<'a> {
 }
 
 impl DatabaseReplica<'_> {
-    /// Deletes its claims and its pod. Its volumes must be retained first.
+    /// Deletes the replica's claims and pod. Its volumes must be retained first.
     pub(super) async fn delete_objects(&self, requests: &ApiRequests) -> Result<(), ApiError> {
-        // Claims go first, or the controller would start the pod with them again.
+        // Delete the claims first, or the controller would start the pod with them again.
         for claim in &self.claims {
             delete(requests, *claim).await?;
         }
-        // Even a pod that has ended keeps a claim from being deleted.
+        // Even a finished pod keeps a claim from being deleted.
         let mut pods = self.helpers.clone();
-        pods.retain(|pod| has_ended(pod));
+        pods.retain(|pod| is_finished(pod));
         pods.extend(self.pod);
         for pod in pods {
             delete(requests, pod).await?;
@@ -131,26 +131,26 @@ impl DatabaseReplica<'_> {
     }
 }
 
-/// Keeps successors off a node, and adds these marks to it.
+/// Cordons a node to keep successors off it, and adds the `new` markers to it.
 async fn cordon(
     requests: &ApiRequests,
     node: &Node,
     mut new: Vec<Retirement>,
 ) -> Result<(), ApiError> {
-    let mut marks = Retirement::of_node(node);
-    new.retain(|mark| !marks.contains(mark));
+    let mut markers = Retirement::of_node(node);
+    new.retain(|marker| !markers.contains(marker));
     if new.is_empty() {
         return Ok(());
     }
-    marks.extend(new);
+    markers.extend(new);
     let fields = json!({
-        "metadata": {"annotations": {DRAINED: json!(marks).to_string()}},
+        "metadata": {"annotations": {DRAINED: json!(markers).to_string()}},
         "spec": {"unschedulable": true},
     });
     (requests.merge("/api/v1/nodes", &node.name_any(), fields)).await
 }
 
-/// Deletes this very object with its own grace period, and no later one of its name.
+/// Deletes an object with its own grace period. A UID precondition protects a later object with the same name.
 pub(super) async fn delete<K>(requests: &ApiRequests, object: &K) -> Result<(), ApiError>
 where
     K: Resource<Scope = NamespaceResourceScope, DynamicType = ()>,

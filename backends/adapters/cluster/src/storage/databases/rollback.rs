@@ -1,15 +1,15 @@
 //! Gives retained volumes back to the pod of a StatefulSet that did not become Ready with new ones.
 //!
-//! The controller creates a deleted claim again at once. So the old volumes are first reserved for the names of their
-//! claims: Kubernetes binds a claim to such a volume instead of provisioning one. The successor's volumes are retained
-//! in turn.
+//! The controller recreates a deleted claim immediately. So the old volumes are first reserved for the names of their
+//! claims: Kubernetes binds a claim to such a volume instead of provisioning a new one. The successor's volumes are
+//! retained too.
 
-use super::marks::{Retention, Retirement, claim_uid, is_retained};
+use super::markers::{Retention, Retirement, claim_uid, is_retained};
 use super::retained::VOLUMES;
 use super::view::{Database, DatabaseReplica, Databases};
 use super::{DatabaseObject, pods};
 use crate::api::DRAINED;
-use crate::storage::places::Places;
+use crate::storage::node_lookup::NodeLookup;
 use crate::storage::requests::ApiRequests;
 use k8s_openapi::api::core::v1::PersistentVolume;
 use kube::ResourceExt as _;
@@ -19,14 +19,14 @@ use quorate_node::node_name;
 use serde_json::json;
 
 impl Databases<'_> {
-    /// Rolls back the removal of replicas from a machine, and lets its node take pods again.
+    /// Rolls back the removal of replicas from a machine, and uncordons its node.
     ///
     /// # Errors
     /// `Refused`: a successor may have writes that no other replica has. `Busy`: the volumes are not bound yet.
     pub(in crate::storage) async fn roll_back(
         &self,
         requests: &ApiRequests,
-        places: &Places<'_>,
+        lookup: &NodeLookup<'_>,
         machine: &ResourceId,
     ) -> Result<(), ApiError> {
         let mut names = Vec::new();
@@ -40,10 +40,10 @@ impl Databases<'_> {
                 let reason = refusal.describe(&view.name);
                 return Err(ApiError::new(ErrorClass::Refused, reason));
             }
-            database.give_back(requests, places, old).await?;
+            database.return_volumes(requests, lookup, old).await?;
             names.push(old.view.name.as_str());
         }
-        let node = places.node(&node_name(machine));
+        let node = lookup.node(&node_name(machine));
         if let Some(node) = node.filter(|it| !Retirement::of_node(it).is_empty()) {
             let fields = json!({"metadata": {"annotations": {DRAINED: null}}, "spec": {"unschedulable": false}});
             (requests.merge("/api/v1/nodes", &node.name_any(), fields)).await?;
@@ -64,27 +64,28 @@ impl<'a> Database<'a> {
     pub(super) fn retained(
         &self,
         replica: &DatabaseReplica<'a>,
-        places: &Places,
+        lookup: &NodeLookup,
     ) -> Option<RetainedVolumes> {
-        if !replica.volumes.iter().any(|it| is_retained(it, places)) {
+        if !replica.volumes.iter().any(|it| is_retained(it, lookup)) {
             return None;
         }
-        let Some(mark) = &replica.retirement else {
+        let Some(marker) = &replica.retirement else {
             return Some(RetainedVolumes::Kept);
         };
         if !replica.claims.is_empty() {
             return None;
         }
-        let was_ready = |it: &&PersistentVolume| Retention::of(it).is_some_and(|it| it.was_ready);
-        let is_whole =
-            replica.volumes.len() == mark.volumes.len() && replica.volumes.iter().all(was_ready);
+        let was_ready =
+            |it: &&PersistentVolume| Retention::of_volume(it).is_some_and(|it| it.was_ready);
+        let is_complete =
+            replica.volumes.len() == marker.volumes.len() && replica.volumes.iter().all(was_ready);
         let is_unbound = |it: &&PersistentVolume| Retirement::of_volume(it).is_some();
-        // A pod that has been Ready may have acknowledged writes that the old volumes lack.
+        // A pod that has been Ready may have acknowledged writes that are missing from the old volumes.
         let successor = self.successor_of(replica);
         let has_served = successor
             .is_some_and(|it| it.retirement.is_none() && it.pod.is_some_and(pods::has_been_ready));
         let is_returnable = matches!(self.workload, DatabaseObject::StatefulSet(_))
-            && is_whole
+            && is_complete
             && replica.volumes.iter().any(is_unbound)
             && !has_served;
         Some(if is_returnable {
@@ -94,7 +95,7 @@ impl<'a> Database<'a> {
         })
     }
 
-    /// The replica with the same name and other volumes.
+    /// The replica with the same name as `old` but different volumes.
     fn successor_of(&self, old: &DatabaseReplica<'a>) -> Option<&DatabaseReplica<'a>> {
         let is_old = |name: &String| old.volumes.iter().any(|it| it.name_any() == *name);
         self.replicas.iter().find(|it| {
@@ -104,10 +105,10 @@ impl<'a> Database<'a> {
         })
     }
 
-    async fn give_back(
+    async fn return_volumes(
         &self,
         requests: &ApiRequests,
-        places: &Places<'_>,
+        lookup: &NodeLookup<'_>,
         old: &DatabaseReplica<'a>,
     ) -> Result<(), ApiError> {
         let successor = self.successor_of(old);
@@ -121,7 +122,7 @@ impl<'a> Database<'a> {
                 return Err(ApiError::new(ErrorClass::Busy, message));
             }
             successor
-                .retain(requests, places, &self.mark(successor))
+                .retain(requests, lookup, &self.marker(successor))
                 .await?;
         }
         for volume in &old.volumes {

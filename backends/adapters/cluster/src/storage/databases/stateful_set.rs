@@ -1,6 +1,6 @@
 //! A StatefulSet whose annotations say that its pods are replicas of one database.
 
-use super::Description;
+use super::DatabaseDescription;
 use super::successor::ClaimTemplate;
 use crate::api::is_terminating;
 use crate::storage::requests::ApiRequests;
@@ -9,21 +9,21 @@ use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::ResourceExt as _;
 use quorate_model::call::ApiError;
 
-/// How many pods writes need. With it, the owner promises that every ready pod has all the data, and that a pod
-/// with an empty volume fills it from the others.
+/// The annotation with the number of pods that writes need. By setting it, the owner promises that every ready pod has
+/// all the data, and that a pod with an empty volume fills it from the others.
 const NEEDED: &str = "quorate.dev/replicas-needed";
-/// The label of the primary's pod, as `key=value`.
+/// The annotation that names the label of the primary's pod, as `key=value`.
 const PRIMARY_LABEL: &str = "quorate.dev/primary-label";
 
-/// Those that have the annotation and more than one replica.
+/// Lists the StatefulSets that have the `NEEDED` annotation and more than one replica.
 pub(super) async fn list(requests: &ApiRequests) -> Result<Vec<StatefulSet>, ApiError> {
     let all = requests.list_custom("/apis/apps/v1/statefulsets").await?;
     let mut all: Vec<StatefulSet> = all.unwrap_or_default();
-    all.retain(|set| set.annotations().contains_key(NEEDED) && wanted(set) >= 2);
+    all.retain(|set| set.annotations().contains_key(NEEDED) && desired_replicas(set) >= 2);
     Ok(all)
 }
 
-fn wanted(set: &StatefulSet) -> u32 {
+fn desired_replicas(set: &StatefulSet) -> u32 {
     let replicas = set.spec.as_ref().and_then(|spec| spec.replicas);
     u32::try_from(replicas.unwrap_or(1)).unwrap_or(0)
 }
@@ -33,22 +33,22 @@ fn templates(set: &StatefulSet) -> impl Iterator<Item = &PersistentVolumeClaim> 
     specs.flat_map(|spec| spec.volume_claim_templates.iter().flatten())
 }
 
-/// Claims that are left over from a larger number of replicas belong to none.
+/// Returns the pod name of a claim's replica. Claims left over from a higher replica count belong to no replica.
 pub(super) fn replica_of(set: &StatefulSet, claim: &PersistentVolumeClaim) -> Option<String> {
     let (name, set_name) = (claim.name_any(), set.name_any());
     let (prefix, number) = name.rsplit_once('-')?;
     let ordinals = set.spec.as_ref()?.ordinals.as_ref();
     let first = i64::from(ordinals.and_then(|it| it.start).unwrap_or(0));
-    let mut ordinals = first..first + i64::from(wanted(set));
+    let mut ordinals = first..first + i64::from(desired_replicas(set));
     let is_own = templates(set).any(|it| prefix == format!("{}-{set_name}", it.name_any()))
         && ordinals.any(|ordinal| ordinal.to_string() == number);
     is_own.then(|| format!("{set_name}-{number}"))
 }
 
-pub(super) fn describe(set: &StatefulSet, own: &[&Pod]) -> Description {
-    let wanted = wanted(set);
+pub(super) fn describe(set: &StatefulSet, own: &[&Pod]) -> DatabaseDescription {
+    let desired = desired_replicas(set);
     let needed = set.annotations().get(NEEDED).and_then(|it| it.parse().ok());
-    let needed = needed.filter(|needed| (1..=wanted).contains(needed));
+    let needed = needed.filter(|needed| (1..=desired).contains(needed));
     let label = set.annotations().get(PRIMARY_LABEL);
     let label = label.map(|text| text.split_once('='));
     let has_label = |pod: &&&Pod| {
@@ -65,7 +65,7 @@ pub(super) fn describe(set: &StatefulSet, own: &[&Pod]) -> Description {
         Some("it is being deleted".to_owned())
     } else if needed.is_none() {
         Some(format!(
-            "its annotation {NEEDED} is not a number from 1 to {wanted}"
+            "its annotation {NEEDED} is not a number from 1 to {desired}"
         ))
     } else if label == Some(None) {
         Some(format!(
@@ -77,9 +77,9 @@ pub(super) fn describe(set: &StatefulSet, own: &[&Pod]) -> Description {
         is_rolling_out(set).then(|| "a rollout is in progress".to_owned())
     };
     let specs = templates(set).filter_map(|claim| claim.spec.as_ref());
-    Description {
-        wanted,
-        needed: needed.unwrap_or(wanted),
+    DatabaseDescription {
+        desired,
+        needed: needed.unwrap_or(desired),
         unsettled,
         primary,
         is_switching,
@@ -114,7 +114,7 @@ fn has_readiness_probe(set: &StatefulSet) -> bool {
 
 fn is_rolling_out(set: &StatefulSet) -> bool {
     set.status.as_ref().is_none_or(|status| {
-        // The count of updated pods leaves out those that are being deleted, so it does not suffice.
+        // The count of updated pods omits terminating ones, so it is not sufficient by itself.
         let has_old_pods = status.current_revision != status.update_revision
             && status.updated_replicas.unwrap_or(0) < status.replicas;
         status.observed_generation < set.metadata.generation || has_old_pods

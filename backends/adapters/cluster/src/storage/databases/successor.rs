@@ -1,7 +1,7 @@
 //! Whether another node could take the successor of a replica: its pod, and new volumes for it.
 
 use crate::api::milli;
-use crate::storage::local::reaches;
+use crate::storage::local::can_access;
 use crate::storage::scheduler::Scheduler;
 use k8s_openapi::api::core::v1::{Node, PersistentVolume, PersistentVolumeClaimSpec, Pod};
 use k8s_openapi::api::storage::v1::StorageClass;
@@ -59,8 +59,8 @@ pub(super) struct Provisioning<'a> {
 }
 
 impl Provisioning<'_> {
-    /// Names a node whose system disk is smaller than the claims.
-    pub(super) fn too_small(&self) -> Option<String> {
+    /// Returns a message about a node whose system disk is smaller than the claims, if there is one.
+    pub(super) fn why_too_small(&self) -> Option<String> {
         self.nodes.iter().find_map(|node| {
             let allocatable = node.status.as_ref()?.allocatable.as_ref()?;
             let size = milli(allocatable.get("ephemeral-storage")?);
@@ -106,12 +106,12 @@ impl<'a> Scheduler<'a> {
     }
 
     fn class_of(&self, template: &ClaimTemplate) -> Result<&'a StorageClass, String> {
-        let is_meant = |class: &&StorageClass| match &template.class {
+        let is_selected = |class: &&StorageClass| match &template.class {
             Some(name) => class.name_any() == *name,
             None => (class.annotations().get(DEFAULT_CLASS)).is_some_and(|it| it == "true"),
         };
         // Of several default classes, Kubernetes takes the newest.
-        let classes = self.classes.iter().filter(is_meant);
+        let classes = self.classes.iter().filter(is_selected);
         let class = classes.max_by_key(|class| class.creation_timestamp());
         let class = class.ok_or("the StorageClass of its PersistentVolumeClaims does not exist")?;
         let spec = &template.spec;
@@ -130,9 +130,13 @@ impl<'a> Scheduler<'a> {
         }
     }
 
-    /// Whether each claim finds a volume of its own on a node. Each takes the smallest one that fits.
+    /// Whether each claim can bind its own available volume on a node. Each claim takes the smallest volume that fits.
     fn has_volumes(&self, node: &Node, claims: &[(String, &ClaimTemplate)]) -> bool {
-        let mut free: Vec<_> = self.free.iter().filter(|it| reaches(node, it)).collect();
+        let mut free: Vec<_> = self
+            .available_volumes
+            .iter()
+            .filter(|it| can_access(node, it))
+            .collect();
         free.sort_by_key(|volume| {
             let capacity = volume.spec.as_ref().and_then(|it| it.capacity.as_ref());
             capacity.and_then(|all| all.get("storage")).map(milli)

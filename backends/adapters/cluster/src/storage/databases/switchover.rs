@@ -3,8 +3,8 @@
 use super::DatabaseObject;
 use super::retirement::delete;
 use super::view::{Database, DatabaseReplica, Databases};
-use crate::api::{node_of, unschedulable};
-use crate::storage::places::Places;
+use crate::api::{is_cordoned, node_of};
+use crate::storage::node_lookup::NodeLookup;
 use crate::storage::requests::ApiRequests;
 use k8s_openapi::api::core::v1::{Node, Pod};
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
@@ -13,26 +13,26 @@ use quorate_model::call::{ApiError, ErrorClass, ReplicaState};
 use quorate_model::resource::ResourceId;
 use serde_json::json;
 
-/// The annotation of a claim of a StatefulSet's primary: the UID of the pod that Quorate has deleted, and when.
+/// An annotation on the claim of a StatefulSet's primary: the UID of the pod that Quorate has deleted, and the time.
 const HANDED_OVER: &str = "quorate.dev/handed-over";
 /// A replica that is the primary again within this time has not handed over.
 const RETURN_TIME: SignedDuration = SignedDuration::from_mins(10);
 
 impl Databases<'_> {
-    /// Starts the switchovers that are missing. `is_kept` says whether the manifest has the pool of a machine.
+    /// Starts the required switchovers. `is_kept` returns whether a machine's pool is still in the manifest.
     ///
     /// # Errors
-    /// `Busy`: a switchover is in progress, or cannot begin yet. `Refused`: a StatefulSet does not hand over.
+    /// `Busy`: a switchover is in progress, or cannot start yet. `Refused`: a StatefulSet does not hand over.
     pub(in crate::storage) async fn switch_over(
         &self,
         requests: &ApiRequests,
-        places: &Places<'_>,
+        lookup: &NodeLookup<'_>,
         machine: &ResourceId,
         is_kept: impl Fn(&ResourceId) -> bool,
     ) -> Result<(), ApiError> {
         let mut waits = Vec::new();
         for database in &self.0 {
-            let wait = database.switch_over(requests, places, machine, &is_kept);
+            let wait = database.switch_over(requests, lookup, machine, &is_kept);
             let name = database.workload.name();
             waits.extend(wait.await?.map(|why| format!("{name}: {why}")));
         }
@@ -45,20 +45,20 @@ impl Databases<'_> {
 }
 
 impl Database<'_> {
-    /// Returns what there is to wait for.
+    /// Starts a switchover if needed. Returns the reason to wait, if any.
     async fn switch_over(
         &self,
         requests: &ApiRequests,
-        places: &Places<'_>,
+        lookup: &NodeLookup<'_>,
         machine: &ResourceId,
         is_kept: &impl Fn(&ResourceId) -> bool,
     ) -> Result<Option<String>, ApiError> {
         let description = &self.description;
-        let here = |it: &&DatabaseReplica| it.view.machine == *machine && it.pod.is_some();
-        let here: Vec<_> = self.replicas.iter().filter(here).collect();
+        let on_machine = |it: &&DatabaseReplica| it.view.machine == *machine && it.pod.is_some();
+        let on_machine: Vec<_> = self.replicas.iter().filter(on_machine).collect();
         let is_primary =
             |it: &&&DatabaseReplica| description.primary.as_ref() == Some(&it.view.name);
-        let primary = here.iter().find(is_primary);
+        let primary = on_machine.iter().find(is_primary);
         let Some((primary, pod)) = primary.and_then(|it| Some((it, it.pod?))) else {
             // A drain could evict the operator before it has finished.
             let is_affected = self.replicas.iter().any(|it| it.view.machine == *machine);
@@ -69,16 +69,16 @@ impl Database<'_> {
             return Ok(description.unsettled.clone());
         }
         let candidates = self.replicas.iter().filter_map(|replica| {
-            let node = places.node(node_of(replica.pod?)?)?;
+            let node = lookup.node(node_of(replica.pod?)?)?;
             let view = &replica.view;
             let fits = view.state == ReplicaState::Current && view.machine != *machine;
-            (fits && !unschedulable(node)).then_some((view, node))
+            (fits && !is_cordoned(node)).then_some((view, node))
         });
-        // New and upgraded nodes have had their turn, so the primary need not move again.
+        // Prefer new and upgraded nodes, which will not be drained next, so that the primary need not move again.
         let best = candidates.max_by_key(|(view, node)| {
             (
                 is_kept(&view.machine),
-                release(node),
+                kubelet_version(node),
                 node.creation_timestamp(),
             )
         });
@@ -95,7 +95,7 @@ impl Database<'_> {
     }
 }
 
-/// Deletes the primary's pod, but not again and again if it keeps its role.
+/// Deletes the primary's pod, unless the replica has already regained the role after an earlier deletion.
 async fn hand_over(
     requests: &ApiRequests,
     primary: &DatabaseReplica<'_>,
@@ -128,8 +128,8 @@ async fn hand_over(
     delete(requests, pod).await
 }
 
-/// The numbers in the version of a node's kubelet.
-fn release(node: &Node) -> Vec<u32> {
+/// The numeric parts of a node's kubelet version.
+fn kubelet_version(node: &Node) -> Vec<u32> {
     let info = node.status.iter().flat_map(|status| &status.node_info);
     let parts = info.flat_map(|it| it.kubelet_version.split(|it: char| !it.is_ascii_digit()));
     parts.filter_map(|part| part.parse().ok()).collect()

@@ -1,11 +1,13 @@
-//! From claims, pods and marks to the engine's view of each database.
+//! Builds the engine's view of each database from claims, pods and retirement markers.
 
-use super::marks::{Retirement, retirements};
+use super::markers::{Retirement, retirements};
 use super::pods::{is_starting, problem};
 use super::successor::IGNORE_CLAIM_SIZE;
-use super::{DatabaseAnswers, DatabaseObject, Description, cnpg, controls, full_name, volume_name};
+use super::{
+    DatabaseDescription, DatabaseObject, DatabaseResponses, cnpg, controls, full_name, volume_name,
+};
 use crate::api::{is_ready, is_terminating};
-use crate::storage::places::Places;
+use crate::storage::node_lookup::NodeLookup;
 use crate::storage::scheduler::Scheduler;
 use crate::storage::volumes::{claims_of, directory};
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Pod};
@@ -15,78 +17,89 @@ use quorate_model::call::{
 };
 use quorate_node::node_name;
 
-/// The databases of a cluster, in order of name.
+/// The databases of a cluster, sorted by name.
 pub(in crate::storage) struct Databases<'a>(pub(super) Vec<Database<'a>>);
 
 pub(super) struct Database<'a> {
     pub(super) workload: &'a DatabaseObject,
-    pub(super) description: Description,
+    pub(super) description: DatabaseDescription,
     pub(super) replicas: Vec<DatabaseReplica<'a>>,
     pod_problem: Option<String>,
 }
 
-/// A replica with its objects.
+/// A database replica with its Kubernetes objects.
 pub(super) struct DatabaseReplica<'a> {
     pub(super) view: ReplicaView,
     pub(super) claims: Vec<&'a PersistentVolumeClaim>,
     pub(super) volumes: Vec<&'a PersistentVolume>,
     pub(super) pod: Option<&'a Pod>,
-    /// The other pods that mount its claims, such as that of the Job that fills them.
+    /// The other pods that mount the replica's claims, such as the pod of the Job that initializes them.
     pub(super) helpers: Vec<&'a Pod>,
     pub(super) retirement: Option<Retirement>,
-    /// The nodes on which a provisioner may create directories for its successor.
+    /// The nodes on which a provisioner may create directories for the replica's successor.
     pub(super) disk_nodes: Vec<String>,
 }
 
 impl<'a> Databases<'a> {
-    /// `local` are the volumes on the disk of a node.
     pub(in crate::storage) fn new(
-        responses: &'a DatabaseAnswers,
-        places: &Places<'a>,
+        responses: &'a DatabaseResponses,
+        lookup: &NodeLookup<'a>,
         pods: &'a [Pod],
         volumes: &'a [PersistentVolume],
-        local: &[VolumeView],
+        local_volumes: &[VolumeView],
     ) -> Self {
         if responses.workloads.is_empty() {
             return Self(Vec::new());
         }
-        let mut scheduler = Scheduler::new(&responses.placement, places.nodes, pods, volumes);
+        let mut scheduler = Scheduler::new(&responses.placement, lookup.nodes, pods, volumes);
         let has_operator = pods.iter().any(cnpg::is_working_operator);
-        let marks = retirements(places, volumes);
+        let markers = retirements(lookup, volumes);
         let mut found = Vec::new();
         for workload in &responses.workloads {
             let metadata = workload.metadata();
-            let near = (pods.iter()).filter(|pod| pod.metadata.namespace == metadata.namespace);
-            let near: Vec<_> = near.collect();
-            let own = (near.iter().copied()).filter(|pod| controls(metadata, &pod.metadata));
-            let own: Vec<_> = own.collect();
+            let namespace_pods =
+                (pods.iter()).filter(|pod| pod.metadata.namespace == metadata.namespace);
+            let namespace_pods: Vec<_> = namespace_pods.collect();
+            let own_pods =
+                (namespace_pods.iter().copied()).filter(|pod| controls(metadata, &pod.metadata));
+            let own_pods: Vec<_> = own_pods.collect();
             let mut claims = workload.claims(&responses.claims);
             let users = claims
                 .iter()
-                .flat_map(|(name, it)| helpers(name, it, &near));
+                .flat_map(|(name, it)| helpers(name, it, &namespace_pods));
             let mut database = Database {
-                pod_problem: own.iter().copied().chain(users).find_map(problem),
+                pod_problem: own_pods.iter().copied().chain(users).find_map(problem),
                 workload,
-                description: workload.describe(&own, has_operator),
+                description: workload.describe(&own_pods, has_operator),
                 replicas: Vec::new(),
             };
-            let pod_of = |name: &str| own.iter().copied().find(|pod| pod.name_any() == name);
-            for (mark, is_listed) in &marks {
-                if Some(&mark.owner) == metadata.uid.as_ref() {
-                    let of_name = claims.entry(mark.replica.clone()).or_default();
-                    let old: Vec<_> = of_name.extract_if(.., |it| mark.has(it)).collect();
-                    // The successor has the same name. The pod is the successor's as soon as that has a claim.
-                    let pod = pod_of(&mark.replica);
-                    let pod = pod.filter(|pod| of_name.is_empty() && !mark.is_elsewhere(pod));
-                    database.add_marked(mark, *is_listed, old, pod, &near, local);
+            let pod_of = |name: &str| own_pods.iter().copied().find(|pod| pod.name_any() == name);
+            for (marker, is_listed) in &markers {
+                if Some(&marker.owner) == metadata.uid.as_ref() {
+                    let replica_claims = claims.entry(marker.replica.clone()).or_default();
+                    let old: Vec<_> = replica_claims
+                        .extract_if(.., |it| marker.has_claim(it))
+                        .collect();
+                    // The successor has the same name. The pod belongs to the successor once the successor has a claim.
+                    let pod = pod_of(&marker.replica);
+                    let pod =
+                        pod.filter(|pod| replica_claims.is_empty() && !marker.is_elsewhere(pod));
+                    database.add_retiring(
+                        marker,
+                        *is_listed,
+                        old,
+                        pod,
+                        &namespace_pods,
+                        local_volumes,
+                    );
                 }
             }
             for (name, claims) in claims {
                 let pod = pod_of(&name);
-                let replica = database.replica(name, claims, pod, &near, local);
+                let replica = database.replica(name, claims, pod, &namespace_pods, local_volumes);
                 database.replicas.extend(replica);
             }
-            database.find_volumes(places, volumes);
+            database.find_volumes(lookup, volumes);
             database.find_successors(scheduler.as_mut().map_err(|it| it.to_string()));
             (database.replicas).sort_by(|a, b| a.view.name.cmp(&b.view.name));
             found.extend(Some(database).filter(|it| !it.replicas.is_empty()));
@@ -104,7 +117,7 @@ impl<'a> Database<'a> {
     pub(super) fn view(&self) -> DatabaseView {
         DatabaseView {
             name: self.workload.name(),
-            wanted: self.description.wanted,
+            desired: self.description.desired,
             needed: self.description.needed,
             unsettled: self.description.unsettled.clone(),
             primary: self.description.primary.clone(),
@@ -114,26 +127,27 @@ impl<'a> Database<'a> {
         }
     }
 
-    /// None unless all its bound claims are on the disk of one machine.
+    /// Returns `None` unless all bound claims of the replica are on the disk of one machine.
     fn replica(
         &self,
         name: String,
         claims: Vec<&'a PersistentVolumeClaim>,
         pod: Option<&'a Pod>,
-        near: &[&'a Pod],
-        local: &[VolumeView],
+        namespace_pods: &[&'a Pod],
+        local_volumes: &[VolumeView],
     ) -> Option<DatabaseReplica<'a>> {
         let volumes: Vec<_> = claims.iter().filter_map(|it| volume_name(it)).collect();
-        let copy = only_copy(volumes.first()?, local)?;
-        let is_there =
-            |it: &&str| only_copy(it, local).is_some_and(|it| it.machine == copy.machine);
-        if !volumes.iter().all(is_there) {
+        let location = only_replica(volumes.first()?, local_volumes)?;
+        let is_colocated = |it: &&str| {
+            only_replica(it, local_volumes).is_some_and(|it| it.machine == location.machine)
+        };
+        if !volumes.iter().all(is_colocated) {
             return None;
         }
-        let helpers = helpers(&name, &claims, near);
+        let helpers = helpers(&name, &claims, namespace_pods);
         let is_deleted = |it: &&PersistentVolumeClaim| it.metadata.deletion_timestamp.is_some();
         let state = match pod {
-            _ if copy.state != VolumeReplicaState::Good => ReplicaState::Unknown,
+            _ if location.state != VolumeReplicaState::Good => ReplicaState::Unknown,
             Some(pod) if is_ready(pod) && !is_terminating(pod) => {
                 match self.workload.state_of_ready(&name, &self.description) {
                     ReplicaState::Primary => ReplicaState::Primary,
@@ -147,7 +161,7 @@ impl<'a> Database<'a> {
         };
         let view = ReplicaView {
             name,
-            machine: copy.machine.clone(),
+            machine: location.machine.clone(),
             volumes: volumes.into_iter().map(str::to_owned).collect(),
             state,
             no_successor: None,
@@ -164,22 +178,28 @@ impl<'a> Database<'a> {
         })
     }
 
-    /// Adds what is left of a replica that Quorate has begun to give up.
-    fn add_marked(
+    /// Adds what remains of a replica that Quorate has started to retire (remove).
+    fn add_retiring(
         &mut self,
-        mark: &Retirement,
+        marker: &Retirement,
         is_listed: bool,
         claims: Vec<&'a PersistentVolumeClaim>,
         pod: Option<&'a Pod>,
-        near: &[&'a Pod],
-        local: &[VolumeView],
+        namespace_pods: &[&'a Pod],
+        local_volumes: &[VolumeView],
     ) {
-        let is_left = !claims.is_empty() || pod.is_some();
-        let state = if is_left && self.description.primary.as_ref() == Some(&mark.replica) {
-            // A failover has chosen it since. It must not go before another switchover.
-            let found = self.replica(mark.replica.clone(), claims.clone(), pod, near, local);
+        let has_objects = !claims.is_empty() || pod.is_some();
+        let state = if has_objects && self.description.primary.as_ref() == Some(&marker.replica) {
+            // A failover has since promoted this replica. It must not be removed before another switchover.
+            let found = self.replica(
+                marker.replica.clone(),
+                claims.clone(),
+                pod,
+                namespace_pods,
+                local_volumes,
+            );
             found.map_or(ReplicaState::Unknown, |it| it.view.state)
-        } else if is_left {
+        } else if has_objects {
             ReplicaState::Retiring
         } else if is_listed {
             ReplicaState::Retired
@@ -188,30 +208,30 @@ impl<'a> Database<'a> {
         };
         self.replicas.push(DatabaseReplica {
             view: ReplicaView {
-                name: mark.replica.clone(),
-                machine: mark.machine.clone(),
-                volumes: mark.volumes.clone(),
+                name: marker.replica.clone(),
+                machine: marker.machine.clone(),
+                volumes: marker.volumes.clone(),
                 state,
                 no_successor: None,
                 retained: None,
             },
-            helpers: helpers(&mark.replica, &claims, near),
+            helpers: helpers(&marker.replica, &claims, namespace_pods),
             claims,
             pod,
-            retirement: Some(mark.clone()),
+            retirement: Some(marker.clone()),
             volumes: Vec::new(),
             disk_nodes: Vec::new(),
         });
     }
 
-    fn find_volumes(&mut self, places: &Places, all: &'a [PersistentVolume]) {
+    fn find_volumes(&mut self, lookup: &NodeLookup, all: &'a [PersistentVolume]) {
         for replica in &mut self.replicas {
             let named = |name| {
                 all.iter()
                     .find(|it| it.metadata.name.as_ref() == Some(name))
             };
             replica.volumes = replica.view.volumes.iter().filter_map(named).collect();
-            // A volume that has another claim now must not count as given up.
+            // A volume that is now bound to another claim must not count as retired.
             let is_own = |it: &&&PersistentVolume| {
                 replica.view.state != ReplicaState::Retired || Retirement::of_volume(it).is_some()
             };
@@ -219,7 +239,7 @@ impl<'a> Database<'a> {
             replica.view.volumes = own.map(|it| it.name_any()).collect();
         }
         for at in 0..self.replicas.len() {
-            self.replicas[at].view.retained = self.retained(&self.replicas[at], places);
+            self.replicas[at].view.retained = self.retained(&self.replicas[at], lookup);
         }
     }
 
@@ -243,7 +263,7 @@ impl<'a> Database<'a> {
                         Ok(Some(provisioning)) if has_directory => {
                             replica.disk_nodes =
                                 provisioning.nodes.iter().map(|it| it.name_any()).collect();
-                            provisioning.too_small().filter(|_| !ignores_size)
+                            provisioning.why_too_small().filter(|_| !ignores_size)
                         }
                         placed => placed.err(),
                     }
@@ -253,16 +273,16 @@ impl<'a> Database<'a> {
     }
 }
 
-/// The machine of a volume, if there is no doubt about it.
-fn only_copy<'a>(volume: &str, local: &'a [VolumeView]) -> Option<&'a VolumeReplicaView> {
+/// Returns the only replica of a local volume, or `None` if the volume's machine is ambiguous.
+fn only_replica<'a>(volume: &str, local: &'a [VolumeView]) -> Option<&'a VolumeReplicaView> {
     let entries = local.iter().filter(|it| it.name == volume);
-    let mut copies = entries.flat_map(|it| &it.copies);
-    copies.next().filter(|_| copies.next().is_none())
+    let mut replicas = entries.flat_map(|it| &it.replicas);
+    replicas.next().filter(|_| replicas.next().is_none())
 }
 
-fn helpers<'a>(replica: &str, claims: &[&PersistentVolumeClaim], near: &[&'a Pod]) -> Vec<&'a Pod> {
+fn helpers<'a>(replica: &str, claims: &[&PersistentVolumeClaim], pods: &[&'a Pod]) -> Vec<&'a Pod> {
     let claims: Vec<_> = claims.iter().map(|it| full_name(&it.metadata)).collect();
     let mounts = |pod: &&Pod| claims_of(pod).iter().any(|claim| claims.contains(claim));
-    let others = near.iter().copied().filter(|pod| pod.name_any() != replica);
+    let others = pods.iter().copied().filter(|pod| pod.name_any() != replica);
     others.filter(mounts).collect()
 }

@@ -1,4 +1,4 @@
-//! Removes a node from Longhorn, by the steps of its documentation ("Removing a Node").
+//! Removes a node from Longhorn, following its documentation ("Removing a Node").
 
 use super::Longhorn;
 use super::resources::{EVACUATED, LonghornNode};
@@ -18,32 +18,33 @@ impl Longhorn {
         let Some(node) = self.node(name) else {
             return Ok(());
         };
-        let before = node.evacuation().unwrap_or(node.spec.allow_scheduling);
+        let was_allowed = node.evacuation().unwrap_or(node.spec.allow_scheduling);
         let fields = json!({
-            "metadata": {"annotations": {EVACUATED: before.to_string()}},
+            "metadata": {"annotations": {EVACUATED: was_allowed.to_string()}},
             "spec": {"allowScheduling": false, "evictionRequested": true},
         });
-        change(requests, node, fields).await
+        patch_node(requests, node, fields).await
     }
 
-    /// Undoes [`Self::evacuate`]. An eviction that somebody else has requested goes on.
+    /// Undoes [`Self::evacuate`]. An eviction that somebody else requested continues.
     pub(in crate::storage) async fn end_evacuation(
         &self,
         requests: &ApiRequests,
         name: &str,
     ) -> Result<(), ApiError> {
         let node = self.node(name);
-        let Some((node, before)) = node.and_then(|node| Some((node, node.evacuation()?))) else {
+        let Some((node, was_allowed)) = node.and_then(|node| Some((node, node.evacuation()?)))
+        else {
             return Ok(());
         };
         let fields = json!({
             "metadata": {"annotations": {EVACUATED: null}},
-            "spec": {"allowScheduling": before, "evictionRequested": false},
+            "spec": {"allowScheduling": was_allowed, "evictionRequested": false},
         });
-        change(requests, node, fields).await
+        patch_node(requests, node, fields).await
     }
 
-    /// Deletes Longhorn's node of a machine that is gone, and the replicas that were on it. Otherwise
+    /// Deletes the Longhorn node of a machine that no longer exists, and the replicas that were on it. Otherwise
     /// Longhorn would refuse the empty disk of a successor with the same name.
     pub(in crate::storage) async fn forget(
         &self,
@@ -52,13 +53,13 @@ impl Longhorn {
     ) -> Result<(), ApiError> {
         let node = self.node(name);
         if let Some(node) = node.filter(|node| node.spec.allow_scheduling) {
-            change(requests, node, json!({"spec": {"allowScheduling": false}})).await?;
+            patch_node(requests, node, json!({"spec": {"allowScheduling": false}})).await?;
         }
         let replicas = self.replicas.iter().filter(|it| it.spec.node == name);
         for replica in replicas.filter(|replica| !replica.is_being_deleted()) {
             let replicas = replica.collection("replicas");
-            // Longhorn does not notice the loss while the volume is detached, and keeps the last replica
-            // that it takes for healthy.
+            // Longhorn does not notice the loss while the volume is detached, and keeps the last replica that it
+            // considers healthy.
             if replica.spec.failed_at.is_empty() {
                 let now = Time(Timestamp::now());
                 let failed = json!({"spec": {"failedAt": now, "lastFailedAt": now}});
@@ -86,7 +87,7 @@ impl Longhorn {
     }
 }
 
-async fn change(
+async fn patch_node(
     requests: &ApiRequests,
     node: &LonghornNode,
     fields: Value,

@@ -6,7 +6,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
-/// The annotation of a node that Quorate evacuates. Its value is `allowScheduling` from before.
+/// The annotation on a node that Quorate is evacuating. Its value is the previous `allowScheduling`.
 pub(super) const EVACUATED: &str = "quorate.dev/allowed-scheduling";
 
 #[derive(Deserialize)]
@@ -32,10 +32,10 @@ impl<Spec: Default, Status: Default> LonghornObject<Spec, Status> {
         self.metadata.deletion_timestamp.is_some()
     }
 
-    /// The path of the collection that has this object, which is one of these `kinds`.
-    pub(super) fn collection(&self, kinds: &str) -> String {
+    /// Returns the API path of this object's collection, given the plural name of its kind.
+    pub(super) fn collection(&self, plural: &str) -> String {
         let namespace = self.metadata.namespace.as_deref().unwrap_or_default();
-        format!("{API}/namespaces/{namespace}/{kinds}")
+        format!("{API}/namespaces/{namespace}/{plural}")
     }
 }
 
@@ -62,24 +62,24 @@ struct DiskStatus {
 }
 
 impl LonghornNode {
-    /// If Quorate evacuates it: whether it allowed scheduling before.
+    /// Returns the previous value of `allowScheduling`, if Quorate is evacuating the node.
     pub(super) fn evacuation(&self) -> Option<bool> {
         let before = self.metadata.annotations.as_ref()?.get(EVACUATED)?;
         Some(before == "true")
     }
 
-    /// Whether this disk works. The disk of another machine with the same name does not.
+    /// Whether the node has a Ready disk with this UUID. Another machine with the same name has a different UUID.
     pub(super) fn has_ready_disk(&self, uuid: &str) -> bool {
         self.disks()
-            .any(|disk| disk.uuid == uuid && disk.conditions.holds("Ready"))
+            .any(|disk| disk.uuid == uuid && disk.conditions.is_true("Ready"))
     }
 
-    /// Whether Longhorn puts new replicas on it.
+    /// Whether Longhorn can schedule new replicas on the node.
     pub(super) fn is_schedulable(&self) -> bool {
-        let is_open = |it: &Conditions| it.holds("Ready") && it.holds("Schedulable");
+        let is_usable = |it: &Conditions| it.is_true("Ready") && it.is_true("Schedulable");
         self.spec.allow_scheduling
-            && is_open(&self.status.conditions)
-            && self.disks().any(|disk| is_open(&disk.conditions))
+            && is_usable(&self.status.conditions)
+            && self.disks().any(|disk| is_usable(&disk.conditions))
     }
 
     fn disks(&self) -> impl Iterator<Item = &DiskStatus> {
@@ -106,10 +106,10 @@ impl LonghornVolume {
         matches!(self.status.state.as_str(), "" | "creating" | "detached")
     }
 
-    /// Why one of its replicas finds no place.
+    /// Returns why a replica of the volume cannot be scheduled.
     pub(super) fn scheduling_failure(&self) -> Option<&str> {
         let scheduled = self.status.conditions.get("Scheduled")?;
-        // The other reason concerns only the wish for a replica beside the pod.
+        // The only other reason concerns data locality, which prefers a replica on the pod's node.
         let failed = scheduled.status == "False" && scheduled.reason == "ReplicaSchedulingFailure";
         failed.then_some(match scheduled.message.as_str() {
             "" => "no node fits",
@@ -123,18 +123,18 @@ impl LonghornVolume {
 #[serde(default, rename_all = "camelCase")]
 pub(super) struct InstanceSpec {
     pub(super) volume_name: String,
-    /// Empty if it has no node.
+    /// Empty if the instance has no node.
     #[serde(rename = "nodeID")]
     pub(super) node: String,
-    /// It is not left over from an upgrade or a migration.
+    /// False if the instance is left over from an upgrade or a migration.
     pub(super) active: bool,
     #[serde(rename = "diskID")]
     pub(super) disk: String,
-    /// When a replica got all data; empty while it is rebuilt.
+    /// When the replica had received all data; empty during a rebuild.
     pub(super) healthy_at: String,
-    /// The same, but it is never emptied.
+    /// Like `healthy_at`, but never cleared.
     pub(super) last_healthy_at: String,
-    /// When a replica stopped getting writes; empty if it gets them.
+    /// When the replica stopped receiving writes; empty while it receives them.
     pub(super) failed_at: String,
 }
 
@@ -142,7 +142,7 @@ pub(super) struct InstanceSpec {
 #[serde(default, rename_all = "camelCase")]
 pub(super) struct EngineStatus {
     pub(super) current_state: String,
-    /// By the name of a replica: `RW`, `WO` while it is rebuilt, or `ERR`.
+    /// The mode of each replica, by name: `RW`, `WO` during a rebuild, or `ERR`.
     pub(super) replica_mode_map: Option<BTreeMap<String, String>>,
     pub(super) rebuild_status: Option<BTreeMap<String, RebuildStatus>>,
 }
@@ -172,7 +172,7 @@ impl Conditions {
         self.0.iter().flatten().find(|it| it.r#type == name)
     }
 
-    fn holds(&self, name: &str) -> bool {
+    fn is_true(&self, name: &str) -> bool {
         self.get(name).is_some_and(|it| it.status == "True")
     }
 }

@@ -1,10 +1,10 @@
-//! Tells Longhorn's objects in the engine's terms.
+//! Converts Longhorn's objects into the engine's view of storage.
 
 use super::resources::{LonghornEngine, LonghornNode, LonghornReplica, LonghornVolume};
 use super::{DRIVER, Longhorn};
 use crate::api::is_ready;
-use crate::storage::places::Places;
-use crate::storage::volumes::{claim, of_driver};
+use crate::storage::node_lookup::NodeLookup;
+use crate::storage::volumes::{claim, csi_source};
 use k8s_openapi::api::core::v1::{PersistentVolume, Pod};
 use kube::ResourceExt as _;
 use quorate_manifest::manifest::StorageEngine;
@@ -13,20 +13,20 @@ use quorate_model::call::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A volume with all that belongs to it.
-struct Parts<'a> {
+/// A Longhorn volume with its related objects.
+struct VolumeParts<'a> {
     volume: &'a LonghornVolume,
     persistent: Option<&'a PersistentVolume>,
-    /// Those that have a node and are not being deleted.
+    /// The replicas that have a node and are not being deleted.
     replicas: Vec<&'a LonghornReplica>,
-    /// The one that serves it now.
+    /// The engine that currently serves the volume.
     engine: Option<&'a LonghornEngine>,
 }
 
 impl Longhorn {
     pub(in crate::storage) fn view(
         &self,
-        places: &Places,
+        lookup: &NodeLookup,
         persistent: &[PersistentVolume],
         pods: &[Pod],
     ) -> DataView {
@@ -40,19 +40,19 @@ impl Longhorn {
             let states: Vec<_> = parts
                 .replicas
                 .iter()
-                .map(|it| self.copy(parts, it))
+                .map(|it| self.replica_state(parts, it))
                 .collect();
             let name = parts.persistent.map(|it| it.name_any());
-            view.bytes_to_copy += self.bytes_to_copy(parts, &states, places);
+            view.bytes_to_copy += self.bytes_to_copy(parts, &states, lookup);
             view.volumes.push(VolumeView {
                 system: VolumeSystem::Longhorn,
                 name: name.unwrap_or_else(|| parts.volume.name().to_owned()),
                 claims: Vec::from_iter(parts.persistent.and_then(claim)),
                 bytes: parts.volume.status.actual_size,
-                wanted: parts.volume.spec.number_of_replicas,
+                desired: parts.volume.spec.number_of_replicas,
                 needed: u32::from(!parts.volume.is_detached()),
                 unused: false,
-                copies: places.copies(states),
+                replicas: lookup.replicas(states),
             });
         }
         let shared = all
@@ -67,7 +67,7 @@ impl Longhorn {
         let node = |name| {
             let evacuating = self.node(name).and_then(LonghornNode::evacuation).is_some();
             Some(StorageNodeView {
-                machine: places.machine(name)?,
+                machine: lookup.machine(name)?,
                 evacuating,
                 in_use: evacuating.then(|| why_in_use(&all, name)).flatten(),
             })
@@ -77,10 +77,10 @@ impl Longhorn {
     }
 
     /// The volumes that are not being deleted.
-    fn parts<'a>(&'a self, persistent: &'a [PersistentVolume]) -> Vec<Parts<'a>> {
+    fn parts<'a>(&'a self, persistent: &'a [PersistentVolume]) -> Vec<VolumeParts<'a>> {
         let volumes = self.volumes.iter().filter(|it| !it.is_being_deleted());
         let bare = |volume: &'a LonghornVolume| {
-            let parts = Parts {
+            let parts = VolumeParts {
                 volume,
                 persistent: None,
                 replicas: Vec::new(),
@@ -90,7 +90,7 @@ impl Longhorn {
         };
         let mut all: BTreeMap<_, _> = volumes.map(bare).collect();
         for volume in persistent {
-            let handle = of_driver(volume, DRIVER).map(|it| it.volume_handle.as_str());
+            let handle = csi_source(volume, DRIVER).map(|it| it.volume_handle.as_str());
             if let Some(parts) = handle.and_then(|handle| all.get_mut(handle)) {
                 parts.persistent = Some(volume);
             }
@@ -114,10 +114,10 @@ impl Longhorn {
         all.into_values().collect()
     }
 
-    /// The node of a replica, and what the replica is worth. A running engine knows that first.
-    fn copy<'a>(
+    /// Returns the node and the state of a replica. A running engine has the most recent state.
+    fn replica_state<'a>(
         &self,
-        parts: &Parts,
+        parts: &VolumeParts,
         replica: &'a LonghornReplica,
     ) -> (&'a str, VolumeReplicaState) {
         let spec = &replica.spec;
@@ -135,7 +135,7 @@ impl Longhorn {
             Some(Some("RW")) => VolumeReplicaState::Good,
             Some(Some("WO")) => VolumeReplicaState::Rebuilding,
             Some(Some(_)) => VolumeReplicaState::Unknown,
-            // A volume that was never attached has no write that a replica could lack.
+            // A volume that was never attached has no writes that a replica could have missed.
             None if !parts.replicas.iter().any(was_written) => VolumeReplicaState::Good,
             _ if spec.healthy_at.is_empty() => VolumeReplicaState::Rebuilding,
             Some(None) => VolumeReplicaState::Unknown,
@@ -144,22 +144,22 @@ impl Longhorn {
         (&spec.node, state)
     }
 
-    /// What is missing until a volume has all its replicas on nodes that keep them.
+    /// Returns the bytes still to be copied until a volume has all its replicas on nodes that are not being evacuated.
     fn bytes_to_copy(
         &self,
-        parts: &Parts,
+        parts: &VolumeParts,
         states: &[(&str, VolumeReplicaState)],
-        places: &Places,
+        lookup: &NodeLookup,
     ) -> u64 {
         let good = states
             .iter()
             .filter(|(_, state)| *state == VolumeReplicaState::Good);
-        let good: Vec<_> = good.filter(|(node, _)| places.is_ready(node)).collect();
+        let good: Vec<_> = good.filter(|(node, _)| lookup.is_ready(node)).collect();
         if good.is_empty() {
             return 0;
         }
-        let is_left = |name| self.node(name).is_some_and(|it| it.spec.eviction_requested);
-        let staying = good.iter().filter(|(node, _)| !is_left(node)).count() as u64;
+        let is_evicted = |name| self.node(name).is_some_and(|it| it.spec.eviction_requested);
+        let staying = good.iter().filter(|(node, _)| !is_evicted(node)).count() as u64;
         let missing = u64::from(parts.volume.spec.number_of_replicas).saturating_sub(staying);
         let rebuilds = parts
             .engine
@@ -173,7 +173,7 @@ impl Longhorn {
         parts.volume.status.actual_size.saturating_mul(percent) / 100
     }
 
-    /// One node is enough for a new volume: Longhorn adds the other replicas when it can.
+    /// Returns why Longhorn cannot provide a new volume. One node is enough: Longhorn adds the other replicas later.
     fn why_unusable(&self, pods: &[Pod]) -> Option<String> {
         let runs = |app: &str| {
             let is_app = |pod: &&Pod| pod.labels().get("app").is_some_and(|it| it == app);
@@ -191,8 +191,8 @@ impl Longhorn {
     }
 }
 
-/// Why a replica cannot leave this node.
-fn why_in_use(all: &[Parts], node: &str) -> Option<String> {
+/// Returns why a replica cannot be moved off this node.
+fn why_in_use(all: &[VolumeParts], node: &str) -> Option<String> {
     let is_here =
         |replica: &&LonghornReplica| replica.spec.node == node && replica.spec.failed_at.is_empty();
     let mut here = all.iter().filter(|it| it.replicas.iter().any(is_here));
@@ -204,7 +204,7 @@ fn why_in_use(all: &[Parts], node: &str) -> Option<String> {
     })
 }
 
-/// Whether Longhorn serves a volume over NFS from a pod of its own.
+/// Whether Longhorn serves a volume over NFS from a dedicated pod.
 fn is_shared(volume: &PersistentVolume) -> bool {
     let mut modes = volume
         .spec

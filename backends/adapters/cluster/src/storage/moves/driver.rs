@@ -1,4 +1,4 @@
-//! Executes the actions of a move until it ends, has to wait, or the time of the call is over.
+//! Executes the actions of a move until the move finishes, has to wait, or the call runs out of time.
 
 use super::facts;
 use super::record::{MoveRecord, paths};
@@ -19,13 +19,13 @@ use quorate_node::{MoveAction, MoveFacts, MoveNode, MoveState, VolumeBinding};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// A call has 60 s, and begins no action after this time.
+/// A call times out after 60 s, so it starts no action after this time.
 const CALL_TIME: Duration = Duration::from_secs(30);
 const REQUEST_TIME: Duration = Duration::from_secs(50);
 const POLL: Duration = Duration::from_millis(250);
 /// A container without a readiness probe is Ready until it crashes, so pods have to stay Ready for this long.
 const MIN_READY: Duration = Duration::from_secs(if cfg!(test) { 0 } else { 10 });
-/// How often one process stops the pods of a group for a final copy that fails.
+/// After this many failed final copies, a process no longer stops the pods of a group.
 const MAX_FAILURES: usize = 3;
 
 struct MoveDriver<'a, R> {
@@ -33,18 +33,18 @@ struct MoveDriver<'a, R> {
     addresses: &'a PublicAddresses,
     candidates: Vec<ResourceId>,
     record: MoveRecord,
-    copy: Option<Result<(), String>>,
+    copy_result: Option<Result<(), String>>,
     /// The pods no longer fit on the target, or the group has changed.
     is_outdated: bool,
-    /// Why the final copy has failed in this call.
+    /// Why the final copy failed in this call.
     failure: Option<String>,
     ready_since: Option<Instant>,
-    /// The response if the time of the call is over.
+    /// The response to return if the call runs out of time.
     status: ApiError,
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Moves the group of a volume away from the machine of the call. [`Verb::Update`] only ends a move that has begun.
+    /// Moves a volume's group off the call's machine. [`Verb::Update`] only finishes a move that has already started.
     ///
     /// # Errors
     /// `Busy` or `Refused`: the call has to be repeated. `Invalid`: the move has failed.
@@ -85,7 +85,7 @@ impl<R: JobRunner> ClusterAccess<R> {
             candidates,
             status: status(&record, ErrorClass::Busy, "the copy begins"),
             record,
-            copy: None,
+            copy_result: None,
             is_outdated: false,
             failure: None,
             ready_since: None,
@@ -104,7 +104,7 @@ impl<R: JobRunner> ClusterAccess<R> {
 impl<R: JobRunner> MoveDriver<'_, R> {
     /// Whether the next call would have to repeat work, or pods are about to start again.
     fn must_continue(&self) -> bool {
-        self.copy.is_some() || self.failure.is_some() || self.ready_since.is_some()
+        self.copy_result.is_some() || self.failure.is_some() || self.ready_since.is_some()
     }
 
     async fn step(
@@ -112,13 +112,13 @@ impl<R: JobRunner> MoveDriver<'_, R> {
         requests: &ApiRequests,
         verb: Verb,
     ) -> Result<Option<Reply>, ApiError> {
-        let consent = &self.access.manifest.spec.volumes;
+        let permissions = &self.access.manifest.spec.volumes;
         let Some((mut facts, pods)) =
-            facts::read(requests, &self.record, &self.candidates, consent).await?
+            facts::read(requests, &self.record, &self.candidates, permissions).await?
         else {
             return self.finish(requests).await.map(Some);
         };
-        facts.copy.clone_from(&self.copy);
+        facts.copy.clone_from(&self.copy_result);
         facts.is_feasible &= !self.is_outdated;
         if let Some(why) = self
             .failure
@@ -150,7 +150,7 @@ impl<R: JobRunner> MoveDriver<'_, R> {
             MoveAction::Copy => self.copy().await,
             MoveAction::Evict => self.evict(requests, &pods).await?,
             MoveAction::Cancel => return self.cancel(requests, &facts, verb).await.map(Some),
-            MoveAction::Return => Box::pin(self.begin_return(requests)).await?,
+            MoveAction::Return => Box::pin(self.start_return(requests)).await?,
             MoveAction::Finish => {
                 let since = *self
                     .ready_since
@@ -167,17 +167,17 @@ impl<R: JobRunner> MoveDriver<'_, R> {
     }
 
     async fn enter(&mut self, requests: &ApiRequests, state: MoveState) -> Result<(), ApiError> {
-        if state.phase == MovePhase::Stopping && !self.confirm_group(requests).await? {
+        if state.phase == MovePhase::Stopping && !self.recheck_group(requests).await? {
             self.is_outdated = true;
             return Ok(());
         }
-        (self.record.state, self.copy) = (state, None);
+        (self.record.state, self.copy_result) = (state, None);
         (self.status.made_progress, self.status.retry_after) = (true, None);
         self.record.store(requests).await
     }
 
     /// The first copy can take hours, so this checks again that the pods can run on the target.
-    async fn confirm_group(&mut self, requests: &ApiRequests) -> Result<bool, ApiError> {
+    async fn recheck_group(&mut self, requests: &ApiRequests) -> Result<bool, ApiError> {
         let group = self.record.view();
         let failures = self
             .access
@@ -234,8 +234,8 @@ impl<R: JobRunner> MoveDriver<'_, R> {
 
     async fn copy(&mut self) {
         match self.access.copy_volumes(&self.record, self.addresses).await {
-            Ok(CopyProgress::Done) => self.copy = Some(Ok(())),
-            Err(error) => self.copy = Some(Err(error.detail)),
+            Ok(CopyProgress::Done) => self.copy_result = Some(Ok(())),
+            Err(error) => self.copy_result = Some(Err(error.detail)),
             Ok(CopyProgress::Running(bytes)) => {
                 let is_first = self.record.state.phase == MovePhase::Copying;
                 let text = if is_first {
@@ -283,7 +283,7 @@ impl<R: JobRunner> MoveDriver<'_, R> {
         Ok(())
     }
 
-    async fn begin_return(&mut self, requests: &ApiRequests) -> Result<(), ApiError> {
+    async fn start_return(&mut self, requests: &ApiRequests) -> Result<(), ApiError> {
         let (access, record) = (self.access, &self.record);
         let volumes = record.view().volumes;
         let survey = access
@@ -308,7 +308,7 @@ impl<R: JobRunner> MoveDriver<'_, R> {
 
     async fn cancel(&self, requests: &ApiRequests, facts: &MoveFacts, verb: Verb) -> CallResult {
         let record = &self.record;
-        // The record goes first: its next reader would take a half-deleted copy for a finished one.
+        // Update the record first. Otherwise its next reader would mistake a half-deleted copy for a complete one.
         match &record.undoes {
             Some(earlier) => earlier.store(requests).await?,
             None => record.delete(requests).await?,
@@ -319,13 +319,13 @@ impl<R: JobRunner> MoveDriver<'_, R> {
             .end_transfer(record, discards, self.addresses)
             .await
             && discards;
-        let left =
-            (!is_removed).then(|| leftover(record, "an incomplete copy", VolumeBinding::Target));
+        let note = (!is_removed)
+            .then(|| leftover_note(record, "an incomplete copy", VolumeBinding::Target));
         if verb == Verb::Update && record.undoes.is_none() {
-            return Ok(Reply::Done.with_notes(Vec::from_iter(left)));
+            return Ok(Reply::Done.with_notes(Vec::from_iter(note)));
         }
         let why = "the move is canceled, because a node is not Ready or the pods can no longer run on the target";
-        let text = Vec::from_iter([why.to_owned()].into_iter().chain(left)).join("; ");
+        let text = Vec::from_iter([why.to_owned()].into_iter().chain(note)).join("; ");
         Err(status(record, ErrorClass::Busy, &text))
     }
 
@@ -335,16 +335,17 @@ impl<R: JobRunner> MoveDriver<'_, R> {
             .await;
         self.record.delete(requests).await?;
         let source_stays = self.candidates.contains(&self.record.source.machine);
-        let kept = source_stays
+        let with_leftovers = source_stays
             .then_some(&self.record)
             .into_iter()
             .chain(self.record.undoes.as_deref());
-        let notes = kept.map(|record| leftover(record, "an earlier copy", VolumeBinding::Source));
+        let notes = with_leftovers
+            .map(|record| leftover_note(record, "an earlier copy", VolumeBinding::Source));
         Ok(Reply::Done.with_notes(notes.collect()))
     }
 }
 
-fn leftover(record: &MoveRecord, what: &str, side: VolumeBinding) -> String {
+fn leftover_note(record: &MoveRecord, what: &str, side: VolumeBinding) -> String {
     let end = if side == VolumeBinding::Source {
         &record.source
     } else {

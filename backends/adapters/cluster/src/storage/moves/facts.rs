@@ -1,7 +1,7 @@
 //! Reads the facts from which the procedure decides the next action of a move.
 
 use super::pods::{
-    self, is_scheduled, reason_not_to_evict, stops_workload, unready_sibling, users,
+    self, is_scheduled, pods_using, reason_not_to_evict, stops_workload, unready_sibling,
 };
 use super::record::{MoveEnd, MoveRecord};
 use crate::api::{Pages, is_terminating, node_ready, try_eviction};
@@ -16,13 +16,13 @@ use quorate_model::call::{ApiError, MovePhase, names_machine};
 use quorate_model::resource::ResourceId;
 use quorate_node::{MoveFacts, MoveNode, VolumeBinding, node_name};
 
-/// Returns the facts without the result of the copy, and the pods that use the volumes on a node. None if something
-/// else, such as a restore, has bound a volume elsewhere, which the move must not undo.
+/// Returns the facts, except the result of the copy, and the scheduled pods that use the volumes. Returns `None` if
+/// another operation, such as a restore, has bound a volume elsewhere, which the move must not undo.
 pub(super) async fn read(
     requests: &ApiRequests,
     record: &MoveRecord,
     candidates: &[ResourceId],
-    consent: &VolumeConsent,
+    permissions: &VolumeConsent,
 ) -> Result<Option<(MoveFacts, Vec<Pod>)>, ApiError> {
     let states = Vec::from_iter(
         record
@@ -39,22 +39,28 @@ pub(super) async fn read(
         return Ok(None);
     }
     // Pods are read after volumes, so the list has every pod that could have started before the fence.
-    let all = match pods::namespace(&record.claims) {
+    let all_pods = match pods::namespace(&record.claims) {
         Some(namespace) => {
             let params = ListParams::default().fields(&format!("metadata.namespace={namespace}"));
             Pages::pods(&requests.client, params).await?
         }
         None => Vec::new(),
     };
-    let own = users(&all, &record.claims);
-    let scheduled = Vec::from_iter(own.iter().copied().filter(|it| is_scheduled(it)).cloned());
+    let own_pods = pods_using(&all_pods, &record.claims);
+    let scheduled = Vec::from_iter(
+        own_pods
+            .iter()
+            .copied()
+            .filter(|it| is_scheduled(it))
+            .cloned(),
+    );
     let has_claims = record.claims.is_empty() || states.iter().all(|it| it.claim.is_some());
     let mut facts = MoveFacts {
         source,
         target,
         source_stays: candidates.contains(&record.source.machine),
         is_feasible: has_claims && candidates.contains(&record.target.machine),
-        may_lose_target: names_machine(&consent.may_lose, &record.target.machine),
+        may_lose_target: names_machine(&permissions.may_lose, &record.target.machine),
         binding: binding(record, &states),
         has_scheduled_pods: !scheduled.is_empty(),
         eviction_obstacle: None,
@@ -63,9 +69,10 @@ pub(super) async fn read(
     };
     if record.state.phase >= MovePhase::Binding {
         facts.not_ready =
-            pods::not_ready(requests, &record.claims, &record.controllers, &all).await?;
+            pods::why_not_ready(requests, &record.claims, &record.controllers, &all_pods).await?;
     } else if scheduled.iter().any(|pod| !is_terminating(pod)) {
-        facts.eviction_obstacle = eviction_obstacle(requests, record, (&own, &all), consent).await;
+        facts.eviction_obstacle =
+            eviction_obstacle(requests, record, (&own_pods, &all_pods), permissions).await;
     }
     Ok(Some((facts, scheduled)))
 }
@@ -86,7 +93,7 @@ fn is_superseded(record: &MoveRecord, states: &[BindingState]) -> bool {
     })
 }
 
-/// A fence is effective even before the claim is bound again.
+/// Returns the volumes' current binding. A fence is effective even before the claim is bound again.
 fn binding(record: &MoveRecord, states: &[BindingState]) -> Option<VolumeBinding> {
     let unfenced = if record.state.phase >= MovePhase::Binding {
         VolumeBinding::Target
@@ -97,8 +104,8 @@ fn binding(record: &MoveRecord, states: &[BindingState]) -> Option<VolumeBinding
         .into_iter()
         .find(|binding| {
             let mut pairs = states.iter().zip(record.volumes_for(*binding));
-            pairs.all(|(state, wanted)| {
-                state.matches(&wanted) && (*binding == VolumeBinding::Fenced || state.is_settled())
+            pairs.all(|(state, desired)| {
+                state.matches(&desired) && (*binding == VolumeBinding::Fenced || state.is_settled())
             })
         })
 }
@@ -118,7 +125,7 @@ async fn eviction_obstacle(
     requests: &ApiRequests,
     record: &MoveRecord,
     (own, all): (&[&Pod], &[Pod]),
-    consent: &VolumeConsent,
+    permissions: &VolumeConsent,
 ) -> Option<String> {
     let group = record.view();
     if let Some(why) = own
@@ -127,8 +134,8 @@ async fn eviction_obstacle(
     {
         return Some(why);
     }
-    if !record.state.is_return && stops_workload(own, all) && !group.may_interrupt(consent) {
-        return Some(group.consent_request());
+    if !record.state.is_return && stops_workload(own, all) && !group.may_interrupt(permissions) {
+        return Some(group.permission_request());
     }
     if let Some(pod) = unready_sibling(own, all) {
         return Some(format!(
@@ -146,7 +153,7 @@ async fn eviction_obstacle(
     None
 }
 
-/// A PodDisruptionBudget can refuse to evict a pod that is not Ready, which would block the way back for good.
+/// A PodDisruptionBudget can refuse the eviction of a pod that is not Ready, which would block moving back forever.
 pub(super) fn is_exempt_from_budgets(record: &MoveRecord, pod: &Pod) -> bool {
     record.state.is_return && !crate::api::is_ready(pod)
 }

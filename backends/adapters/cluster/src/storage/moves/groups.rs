@@ -1,14 +1,14 @@
 //! Divides the local volumes of a cluster into the groups that move together.
 
 use super::placement::Placement;
-use super::pods::{stops_workload, users};
+use super::pods::{pods_using, stops_workload};
 use super::record::MoveRecord;
-use crate::api::has_ended;
+use crate::api::is_finished;
 use crate::storage::local::may_be_local;
-use crate::storage::places::Places;
+use crate::storage::node_lookup::NodeLookup;
 use crate::storage::requests::ApiRequests;
-use crate::storage::scheduler::PlacementAnswers;
-use crate::storage::volumes::{claims_of, lasting_claims_of, reserved_for};
+use crate::storage::scheduler::PlacementResponses;
+use crate::storage::volumes::{claims_of, persistent_claims_of, reserved_for};
 use k8s_openapi::api::core::v1::{PersistentVolume, Pod};
 use kube::ResourceExt as _;
 use quorate_manifest::manifest::Manifest;
@@ -20,34 +20,34 @@ use quorate_model::resource::ResourceId;
 use quorate_node::node_name;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What the API server says about moves, besides nodes, pods and volumes.
-pub(in crate::storage) struct MoveAnswers {
+/// The API server's responses that moves need in addition to nodes, pods and volumes.
+pub(in crate::storage) struct MoveResponses {
     pub(super) records: Vec<MoveRecord>,
-    placement: PlacementAnswers,
+    placement: PlacementResponses,
 }
 
-impl MoveAnswers {
+impl MoveResponses {
     pub(in crate::storage) async fn read(
         requests: &ApiRequests,
         volumes: &[PersistentVolume],
     ) -> Result<Self, ApiError> {
         let placement = async {
             if volumes.iter().any(may_be_local) {
-                PlacementAnswers::read(requests).await
+                PlacementResponses::read(requests).await
             } else {
-                Ok(PlacementAnswers::default())
+                Ok(PlacementResponses::default())
             }
         };
         let (records, placement) = tokio::try_join!(MoveRecord::list(requests), placement)?;
         Ok(Self { records, placement })
     }
 
-    /// Adds the groups to a view that has the local volumes and the databases.
+    /// Adds the volume groups to a view that already has the local volumes and the databases.
     pub(in crate::storage) fn add_groups(
         &self,
         view: &mut DataView,
         manifest: &Manifest,
-        places: &Places<'_>,
+        lookup: &NodeLookup<'_>,
         (pods, volumes): (&[Pod], &[PersistentVolume]),
     ) {
         let is_moving = |name: &str| self.records.iter().any(|it| it.has_volume(name));
@@ -56,49 +56,49 @@ impl MoveAnswers {
         view.stranded.retain(|name| !is_moving(name));
         let mut groups = partition(view, pods);
         if !groups.is_empty() {
-            let mut placement = Placement::new(&self.placement, manifest, places, pods, volumes);
+            let mut placement = Placement::new(&self.placement, manifest, lookup, pods, volumes);
             for group in &mut groups {
-                group.placement = placement.of(group, view);
-                group.interrupts = stops_workload(&users(pods, &group.claims), pods);
+                group.placement = placement.for_group(group, view);
+                group.interrupts = stops_workload(&pods_using(pods, &group.claims), pods);
             }
         }
         groups.extend(self.records.iter().map(MoveRecord::view));
         view.volume_groups = groups;
         for record in &self.records {
-            view.volumes.extend(protected_copies(record, places));
+            view.volumes.extend(protected_volumes(record, lookup));
         }
     }
 }
 
-/// The record decides where the data is, because its PersistentVolumes can be missing, and never name both nodes.
-fn protected_copies(record: &MoveRecord, places: &Places<'_>) -> Vec<VolumeView> {
+/// Takes the data's location from the record, because the PersistentVolumes can be missing and never name both nodes.
+fn protected_volumes(record: &MoveRecord, lookup: &NodeLookup<'_>) -> Vec<VolumeView> {
     let target = record.state.protects_target().then_some(&record.target);
-    let mut copies = Vec::new();
+    let mut views = Vec::new();
     for end in [&record.source].into_iter().chain(target) {
         let node = node_name(&end.machine);
-        copies.extend(record.volumes.iter().map(|volume| VolumeView {
+        views.extend(record.volumes.iter().map(|volume| VolumeView {
             system: VolumeSystem::Local,
             name: volume.name_any(),
             claims: Vec::from_iter(reserved_for(volume).filter(|it| record.claims.contains(it))),
             bytes: record.capacity / record.volumes.len() as u64,
-            wanted: 1,
+            desired: 1,
             needed: 0,
             unused: false,
-            copies: places.copies([(node.as_str(), VolumeReplicaState::Good)]),
+            replicas: lookup.replicas([(node.as_str(), VolumeReplicaState::Good)]),
         }));
     }
-    copies
+    views
 }
 
-/// Volumes are in one group if a pod uses both. So are the unused volumes of a namespace, because a pod that is scaled
-/// to zero may need them together. An ephemeral volume is a group of its own.
+/// Groups volumes that the same pod uses. The unused volumes of a namespace also form one group, because a workload
+/// that is scaled to zero may need them together. An ephemeral volume is a group of its own.
 fn partition(view: &DataView, pods: &[Pod]) -> Vec<VolumeGroupView> {
     let mut links: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for pod in pods.iter().filter(|pod| !has_ended(pod)) {
-        let lasting = lasting_claims_of(pod);
+    for pod in pods.iter().filter(|pod| !is_finished(pod)) {
+        let persistent = persistent_claims_of(pod);
         for claim in claims_of(pod) {
-            let others = if lasting.contains(&claim) {
-                &lasting[..]
+            let others = if persistent.contains(&claim) {
+                &persistent[..]
             } else {
                 &[]
             };
@@ -112,7 +112,9 @@ fn partition(view: &DataView, pods: &[Pod]) -> Vec<VolumeGroupView> {
     let replicas: BTreeSet<_> = replicas.flat_map(|it| &it.volumes).collect();
     let mut groups: Vec<(BTreeSet<String>, VolumeGroupView)> = Vec::new();
     for volume in &view.volumes {
-        let [copy] = &volume.copies[..] else { continue };
+        let [location] = &volume.replicas[..] else {
+            continue;
+        };
         if volume.system != VolumeSystem::Local || replicas.contains(&volume.name) {
             continue;
         }
@@ -120,9 +122,9 @@ fn partition(view: &DataView, pods: &[Pod]) -> Vec<VolumeGroupView> {
             let namespace = || claim.split('/').take(1).map(str::to_owned).collect();
             links.get(claim).cloned().unwrap_or_else(namespace)
         });
-        let mut group = single(volume, &copy.machine);
+        let mut group = single_volume_group(volume, &location.machine);
         let linked = groups.extract_if(.., |(other, it)| {
-            it.machine == copy.machine && !other.is_disjoint(&keys)
+            it.machine == location.machine && !other.is_disjoint(&keys)
         });
         for (other_keys, other) in linked.collect::<Vec<_>>() {
             keys.extend(other_keys);
@@ -138,7 +140,7 @@ fn partition(view: &DataView, pods: &[Pod]) -> Vec<VolumeGroupView> {
     groups
 }
 
-fn single(volume: &VolumeView, machine: &ResourceId) -> VolumeGroupView {
+fn single_volume_group(volume: &VolumeView, machine: &ResourceId) -> VolumeGroupView {
     VolumeGroupView {
         machine: machine.clone(),
         volumes: vec![volume.name.clone()],

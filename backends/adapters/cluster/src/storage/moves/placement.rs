@@ -1,11 +1,11 @@
 //! Decides whether a group of local volumes can move at all, and which nodes could run its pods.
 
-use super::pods::{reason_not_to_evict, users};
+use super::pods::{pods_using, reason_not_to_evict};
 use crate::storage::binding::is_fenced;
-use crate::storage::local::reaches;
-use crate::storage::places::Places;
-use crate::storage::scheduler::{PlacementAnswers, Scheduler};
-use crate::storage::volumes::{claim, directory, is_retained, lasting_claims_of};
+use crate::storage::local::can_access;
+use crate::storage::node_lookup::NodeLookup;
+use crate::storage::scheduler::{PlacementResponses, Scheduler};
+use crate::storage::volumes::{claim, directory, is_retained, persistent_claims_of};
 use k8s_openapi::api::core::v1::{PersistentVolume, Pod};
 use kube::ResourceExt as _;
 use quorate_manifest::manifest::{Manifest, Role};
@@ -27,25 +27,25 @@ const MANAGERS: [(&str, &str); 4] = [
 
 pub(super) struct Placement<'a> {
     scheduler: Result<Scheduler<'a>, String>,
-    places: &'a Places<'a>,
+    lookup: &'a NodeLookup<'a>,
     pods: &'a [Pod],
     volumes: BTreeMap<String, &'a PersistentVolume>,
-    /// A node for each worker pool and zone of the manifest, and the names of their pools.
+    /// One hypothetical node for each worker pool and zone of the manifest, and the pool name of each.
     planned: (Vec<quorate_placement::Node>, Vec<String>),
 }
 
 impl<'a> Placement<'a> {
     pub(super) fn new(
-        answers: &'a PlacementAnswers,
+        responses: &'a PlacementResponses,
         manifest: &Manifest,
-        places: &'a Places<'a>,
+        lookup: &'a NodeLookup<'a>,
         pods: &'a [Pod],
         volumes: &'a [PersistentVolume],
     ) -> Self {
         Self {
-            scheduler: Scheduler::new(answers, places.nodes, pods, volumes)
+            scheduler: Scheduler::new(responses, lookup.nodes, pods, volumes)
                 .map_err(|it| it.to_string()),
-            places,
+            lookup,
             pods,
             volumes: volumes.iter().map(|it| (it.name_any(), it)).collect(),
             planned: planned_nodes(manifest),
@@ -54,14 +54,14 @@ impl<'a> Placement<'a> {
 
     /// # Errors
     /// Why the group cannot move to any node.
-    pub(super) fn of(
+    pub(super) fn for_group(
         &mut self,
         group: &VolumeGroupView,
         view: &DataView,
     ) -> Result<VolumePlacement, String> {
         let neighbors = view.volumes.iter().filter(|it| {
             it.system == VolumeSystem::Local
-                && it.copies.iter().any(|it| it.machine == group.machine)
+                && it.replicas.iter().any(|it| it.machine == group.machine)
         });
         let neighbors: Vec<_> = neighbors.map(|it| self.volumes[&it.name]).collect();
         for name in &group.volumes {
@@ -69,14 +69,17 @@ impl<'a> Placement<'a> {
                 return Err(format!("the PersistentVolume {name} {why}"));
             }
         }
-        let pods = users(self.pods, &group.claims);
+        let pods = pods_using(self.pods, &group.claims);
         if let Some(why) = pods
             .iter()
             .find_map(|pod| reason_not_to_evict(pod, &group.claims))
         {
             return Err(why);
         }
-        let used: BTreeSet<_> = pods.iter().flat_map(|it| lasting_claims_of(it)).collect();
+        let used: BTreeSet<_> = pods
+            .iter()
+            .flat_map(|it| persistent_claims_of(it))
+            .collect();
         let others = &used - &group.claims;
         let is_other = |it: &&&PersistentVolume| {
             !others.is_empty() && claim(it).is_some_and(|it| others.contains(&it))
@@ -95,13 +98,13 @@ impl<'a> Placement<'a> {
             &self.planned.0,
         )?;
         let nodes = fitting.existing.into_iter();
-        let nodes = nodes.filter(|node| others.iter().all(|volume| reaches(node, volume)));
+        let nodes = nodes.filter(|node| others.iter().all(|volume| can_access(node, volume)));
         let mut pools =
             Vec::from_iter(fitting.planned.iter().map(|at| self.planned.1[*at].clone()));
         pools.dedup();
         Ok(VolumePlacement {
             nodes: nodes
-                .filter_map(|it| self.places.machine(&it.name_any()))
+                .filter_map(|it| self.lookup.machine(&it.name_any()))
                 .collect(),
             pools: Some(pools),
         })
@@ -134,10 +137,10 @@ impl<'a> Placement<'a> {
         {
             "is being deleted".to_owned()
         } else if self
-            .places
+            .lookup
             .nodes
             .iter()
-            .filter(|it| reaches(it, volume))
+            .filter(|it| can_access(it, volume))
             .count()
             != 1
         {

@@ -1,9 +1,9 @@
-//! The pods of a volume group: whether they may be stopped, and whether they run again.
+//! The pods of a volume group: whether they may be stopped, and whether they are running again.
 
-use crate::api::{has_ended, is_evictable, is_ready, is_terminating};
+use crate::api::{is_evictable, is_finished, is_ready, is_terminating};
 use crate::storage::databases::pods::problem;
 use crate::storage::requests::ApiRequests;
-use crate::storage::volumes::{claims_of, controller, lasting_claims_of};
+use crate::storage::volumes::{claims_of, controller, persistent_claims_of};
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::ResourceExt as _;
@@ -11,17 +11,17 @@ use quorate_model::call::ApiError;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-/// The namespace of a group's claims. None for a released volume.
+/// Returns the namespace of a group's claims, or `None` for a released volume.
 pub(super) fn namespace(claims: &BTreeSet<String>) -> Option<&str> {
     claims.first()?.split('/').next()
 }
 
-/// The pods that use one of these claims and have not ended.
-pub(super) fn users<'a>(pods: &'a [Pod], claims: &BTreeSet<String>) -> Vec<&'a Pod> {
+/// Returns the pods that use one of these claims and have not finished.
+pub(super) fn pods_using<'a>(pods: &'a [Pod], claims: &BTreeSet<String>) -> Vec<&'a Pod> {
     let namespace = namespace(claims);
     let pods = pods
         .iter()
-        .filter(|it| it.metadata.namespace.as_deref() == namespace && !has_ended(it));
+        .filter(|it| it.metadata.namespace.as_deref() == namespace && !is_finished(it));
     pods.filter(|pod| claims_of(pod).iter().any(|it| claims.contains(it)))
         .collect()
 }
@@ -30,10 +30,13 @@ pub(super) fn is_scheduled(pod: &Pod) -> bool {
     pod.spec.as_ref().is_some_and(|it| it.node_name.is_some())
 }
 
-/// Why a pod would not come back with these claims on another node.
+/// Returns why a pod would not be recreated with these claims on another node.
 pub(super) fn reason_not_to_evict(pod: &Pod, claims: &BTreeSet<String>) -> Option<String> {
     let why = match controller(pod) {
-        _ if !lasting_claims_of(pod).iter().any(|it| claims.contains(it)) => {
+        _ if !persistent_claims_of(pod)
+            .iter()
+            .any(|it| claims.contains(it)) =>
+        {
             "has it as an ephemeral volume, which is deleted with the pod"
         }
         None => "has no controller that would create it again, so delete it first",
@@ -46,16 +49,16 @@ pub(super) fn reason_not_to_evict(pod: &Pod, claims: &BTreeSet<String>) -> Optio
     Some(format!("the pod {} {why}", pod.name_any()))
 }
 
-/// The other pods of the controller of `pod`, without the `own` ones.
+/// Returns the pods with the same controller as `pod`, except the group's `own` pods.
 fn siblings<'a>(pod: &Pod, own: &[&Pod], all: &'a [Pod]) -> impl Iterator<Item = &'a Pod> {
     let owner = controller(pod);
     let is_own = |other: &Pod| own.iter().any(|it| it.metadata.name == other.metadata.name);
     all.iter().filter(move |it| {
-        owner.is_some() && controller(it) == owner && !has_ended(it) && !is_own(it)
+        owner.is_some() && controller(it) == owner && !is_finished(it) && !is_own(it)
     })
 }
 
-/// Whether a workload has no pod besides these.
+/// Whether stopping the `own` pods would leave a workload without any pod.
 pub(super) fn stops_workload(own: &[&Pod], all: &[Pod]) -> bool {
     own.iter()
         .any(|pod| siblings(pod, own, all).next().is_none())
@@ -68,7 +71,7 @@ pub(super) fn unready_sibling<'a>(own: &[&Pod], all: &'a [Pod]) -> Option<&'a Po
     others.find(|it| !is_ready(it) || is_terminating(it))
 }
 
-/// The spec of a ReplicaSet or StatefulSet. It is null for other kinds, and None if the object was deleted.
+/// Returns the spec of a ReplicaSet or StatefulSet: null for other kinds, and `None` if the object was deleted.
 pub(super) async fn spec_of(
     requests: &ApiRequests,
     namespace: &str,
@@ -85,14 +88,14 @@ pub(super) async fn spec_of(
     Ok(object.map(|mut it| it["spec"].take()))
 }
 
-/// Why the pods of these claims are not Ready. No pod is expected of a controller that was deleted or scaled down.
-pub(super) async fn not_ready(
+/// Returns why the pods of these claims are not Ready. A deleted or scaled-down controller does not need a pod.
+pub(super) async fn why_not_ready(
     requests: &ApiRequests,
     claims: &BTreeSet<String>,
     controllers: &[OwnerReference],
     all: &[Pod],
 ) -> Result<Option<String>, ApiError> {
-    let own = users(all, claims);
+    let own = pods_using(all, claims);
     if let Some(pod) = own.iter().find(|it| !is_ready(it) || is_terminating(it)) {
         return Ok(
             problem(pod).or_else(|| Some(format!("the pod {} is terminating", pod.name_any())))
@@ -101,14 +104,18 @@ pub(super) async fn not_ready(
     for owner in controllers {
         let is_owned = |pod: &Pod| {
             controller(pod).is_some_and(|it| (&it.kind, &it.name) == (&owner.kind, &owner.name))
-                && !has_ended(pod)
+                && !is_finished(pod)
         };
         if own.iter().any(|pod| is_owned(pod)) {
             continue;
         }
         let count = all.iter().filter(|pod| is_owned(pod)).count() as u64;
         let spec = spec_of(requests, namespace(claims).unwrap_or_default(), owner).await?;
-        if spec.is_some_and(|it| it["replicas"].as_u64().is_none_or(|wanted| wanted > count)) {
+        if spec.is_some_and(|it| {
+            it["replicas"]
+                .as_u64()
+                .is_none_or(|desired| desired > count)
+        }) {
             return Ok(Some(format!(
                 "the {} {} has not created its pod yet",
                 owner.kind, owner.name

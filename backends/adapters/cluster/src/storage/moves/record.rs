@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
 const RECORDS: &str = "/api/v1/namespaces/kube-system/configmaps";
-/// Its value is the phase.
+/// The label of a record. Its value is the phase of the move.
 const LABEL: &str = "quorate.dev/volume-move";
 const KEY: &str = "move.json";
 const SUFFIX: &str = ".moved-";
@@ -25,7 +25,7 @@ const SUFFIX: &str = ".moved-";
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::storage) struct MoveRecord {
-    /// The time at which the move began, in milliseconds. It makes the names of the new directories unique.
+    /// The start time of the move, in milliseconds. It makes the names of the new directories unique.
     pub(super) id: u64,
     pub(super) state: MoveState,
     pub(super) source: MoveEnd,
@@ -37,7 +37,7 @@ pub(in crate::storage) struct MoveRecord {
     pub(super) usage: Option<VolumeUsage>,
     /// The controllers of the pods that have used the claims.
     pub(super) controllers: Vec<OwnerReference>,
-    /// For a return: the move that it undoes.
+    /// For a move back to the source: the move that it undoes.
     pub(super) undoes: Option<Box<MoveRecord>>,
 }
 
@@ -51,7 +51,7 @@ pub(super) struct MoveEnd {
 
 impl MoveRecord {
     /// # Errors
-    /// Also if a record cannot be parsed, because it may be the only trace of a volume.
+    /// Also fails if a record cannot be parsed, because the record may be the only trace of a volume.
     pub(in crate::storage) async fn list(requests: &ApiRequests) -> Result<Vec<Self>, ApiError> {
         let parse = |map: &ConfigMap| {
             let text = map.data.as_ref().and_then(|data| data.get(KEY));
@@ -86,7 +86,7 @@ impl MoveRecord {
         requests.delete(RECORDS, &self.name()).await
     }
 
-    /// A return replaces the record of its move in one write.
+    /// A move back uses the name of the move that it undoes, so one write replaces that record.
     pub(in crate::storage) fn name(&self) -> String {
         format!(
             "quorate-volume-move-{}",
@@ -98,13 +98,13 @@ impl MoveRecord {
         self.volumes.iter().any(|it| it.name_any() == name)
     }
 
-    /// The volumes with this binding.
+    /// Returns the PersistentVolumes as they are defined under this binding.
     pub(super) fn volumes_for(&self, binding: VolumeBinding) -> Vec<PersistentVolume> {
         let node = node_name(&self.target.machine);
         let bind = |volume: &PersistentVolume| match binding {
             VolumeBinding::Source => volume.clone(),
             VolumeBinding::Fenced => binding::fenced(volume),
-            VolumeBinding::Target => binding::at(
+            VolumeBinding::Target => binding::relocated(
                 volume,
                 &node,
                 &target_path(directory(volume).unwrap_or_default(), self.id),
@@ -130,7 +130,7 @@ impl MoveRecord {
     }
 }
 
-/// A copy always goes into a new directory, so it can overwrite nothing.
+/// A copy always goes into a new directory, so it cannot overwrite anything.
 fn target_path(source: &str, id: u64) -> String {
     let source = source.trim_end_matches('/');
     let earlier = source
@@ -142,7 +142,7 @@ fn target_path(source: &str, id: u64) -> String {
     )
 }
 
-/// The directories of volumes, a line each.
+/// Returns the directories of the volumes, one per line.
 pub(super) fn paths<'a>(volumes: impl IntoIterator<Item = &'a PersistentVolume>) -> String {
     Vec::from_iter(volumes.into_iter().filter_map(directory)).join("\n")
 }

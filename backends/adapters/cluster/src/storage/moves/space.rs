@@ -15,12 +15,12 @@ use std::time::{Duration, Instant};
 
 const SCRIPT: &str = include_str!("../../../scripts/volume_space.sh");
 
-/// How long an observation lets a node count files, and for how long this process uses the result.
+/// How long a node may count files during an observation, and how long this process caches the result.
 const OBSERVATION_SECONDS: u64 = 3;
 const USAGE_LIFETIME: Duration = Duration::from_secs(600);
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Adds the usage to the groups that can move, and removes the pools whose disks are too small for it. A usage
+    /// Sets the usage of the movable groups, and removes the node pools whose disks are too small for a group. Usage
     /// that cannot be measured quickly stays unknown.
     pub(in crate::storage) async fn measure_groups(
         &self,
@@ -35,10 +35,10 @@ impl<R: JobRunner> ClusterAccess<R> {
             .lock()
             .usage
             .retain(|_, (at, _)| at.elapsed() < USAGE_LIFETIME);
-        let mut due = Vec::from_iter(groups.iter().filter(|it| is_movable(it)));
-        due.retain(|it| !self.volume_memory.lock().usage.contains_key(&it.id()));
+        let mut unmeasured = Vec::from_iter(groups.iter().filter(|it| is_movable(it)));
+        unmeasured.retain(|it| !self.volume_memory.lock().usage.contains_key(&it.id()));
         let mut jobs = Vec::new();
-        for groups in due.chunk_by(|a, b| a.machine == b.machine) {
+        for groups in unmeasured.chunk_by(|a, b| a.machine == b.machine) {
             let paths = paths(
                 groups
                     .iter()
@@ -51,13 +51,13 @@ impl<R: JobRunner> ClusterAccess<R> {
                 let measured =
                     tokio::time::timeout(Duration::from_secs(OBSERVATION_SECONDS + 1), measured)
                         .await;
-                let mut each = measured.into_iter().flatten().flatten();
+                let mut usages = measured.into_iter().flatten().flatten();
                 for group in groups {
                     let usage = total(
                         group
                             .volumes
                             .iter()
-                            .map(|_| each.next().flatten())
+                            .map(|_| usages.next().flatten())
                             .collect(),
                     );
                     self.volume_memory
@@ -85,14 +85,14 @@ impl<R: JobRunner> ClusterAccess<R> {
             {
                 pools.retain(|name| {
                     let pool = spec.node_pools.iter().find(|it| it.name == *name);
-                    pool.and_then(|it| spec.local_room(it).bytes())
-                        .is_none_or(|room| usage.bytes <= room)
+                    pool.and_then(|it| spec.local_capacity(it).bytes())
+                        .is_none_or(|capacity| usage.bytes <= capacity)
                 });
             }
         }
     }
 
-    /// The usage of each directory in the lines of `paths`, as far as it can be measured in so many seconds.
+    /// Returns the usage of each directory in `paths` (one per line), if it can be measured within `seconds`.
     pub(in crate::storage) async fn volume_usage(
         &self,
         machine: &ResourceId,
@@ -114,8 +114,8 @@ impl<R: JobRunner> ClusterAccess<R> {
         Ok(output.stdout.lines().map(parse).collect())
     }
 
-    /// Why a machine cannot store so much data in the directories in the lines of `paths`, which need not exist.
-    pub(in crate::storage) async fn lack_of_space(
+    /// Returns why a machine cannot store `needed` in the directories in `paths` (one per line), which need not exist.
+    pub(in crate::storage) async fn space_shortage(
         &self,
         machine: &ResourceId,
         paths: String,
@@ -150,7 +150,7 @@ impl<R: JobRunner> ClusterAccess<R> {
     }
 }
 
-/// None if any part is unknown.
+/// Returns `None` if any part is unknown.
 pub(super) fn total(parts: Vec<Option<VolumeUsage>>) -> Option<VolumeUsage> {
     let add = |sum: Option<VolumeUsage>, part: Option<VolumeUsage>| {
         Some(VolumeUsage {

@@ -1,4 +1,4 @@
-//! Runs rsync between the two nodes of a move. It continues there while Quorate is not running.
+//! Runs rsync between the two nodes of a move. rsync continues even while Quorate is not running.
 
 use super::record::{MoveRecord, paths};
 use crate::ClusterAccess;
@@ -13,18 +13,18 @@ const CONTROL: &str = include_str!("../../../scripts/volume_transfer.sh");
 const SENDER: &str = include_str!("../../../scripts/volume_sender.sh");
 const RECEIVER: &str = include_str!("../../../scripts/volume_receiver.sh");
 
-/// How long one job waits for the end of a copy.
+/// How long one job waits for a copy to finish.
 const WAIT_SECONDS: u64 = 15;
 const JOB_TIMEOUT: Duration = Duration::from_secs(45);
 
 pub(super) enum CopyProgress {
-    /// The current pass has read so many bytes.
+    /// The number of bytes that the current pass has read.
     Running(u64),
     Done,
 }
 
 impl<R: JobRunner> ClusterAccess<R> {
-    /// Starts or continues the copy that belongs to the state of a move. After an error, the next call starts it again.
+    /// Starts or continues the copy for the move's current state. After an error, the next call restarts the copy.
     pub(super) async fn copy_volumes(
         &self,
         record: &MoveRecord,
@@ -72,12 +72,12 @@ impl<R: JobRunner> ClusterAccess<R> {
         }
     }
 
-    /// Stops rsync on both nodes, and with `discards` deletes the copy on the target. Returns whether the target has
-    /// done its part. A node that is down must not keep a move from ending, and its rsync ends by itself.
+    /// Stops rsync on both nodes and, if `discard_copy` is set, deletes the copy on the target. Returns whether this
+    /// succeeded on the target. A node that is down must not block the move, and its rsync exits by itself.
     pub(super) async fn end_transfer(
         &self,
         record: &MoveRecord,
-        discards: bool,
+        discard_copy: bool,
         addresses: &PublicAddresses,
     ) -> bool {
         let end = |machine, action, side| {
@@ -87,12 +87,12 @@ impl<R: JobRunner> ClusterAccess<R> {
                 self.run(machine, addresses, job),
             )
         };
-        let action = if discards { "discard" } else { "release" };
-        let (_, ended) = tokio::join!(
+        let action = if discard_copy { "discard" } else { "release" };
+        let (_, target_result) = tokio::join!(
             end(&record.source.machine, "release", Source),
             end(&record.target.machine, action, Target),
         );
-        matches!(ended, Ok(Ok(_)))
+        matches!(target_result, Ok(Ok(_)))
     }
 }
 
@@ -113,7 +113,7 @@ fn job(
     action: &str,
     side: VolumeBinding,
 ) -> MachineJob<'static> {
-    let stopped =
+    let final_volumes =
         (record.state.phase == MovePhase::Syncing).then(|| record.view().volumes.join(" "));
     MachineJob::changing(title, &[CONTROL], JOB_TIMEOUT)
         .with("Q_DO", action.to_owned())
@@ -122,5 +122,5 @@ fn job(
         .with("Q_PATHS", paths(&record.volumes_for(side)))
         .with("Q_SOURCE", record.source.mesh_address.to_string())
         .with("Q_TARGET", record.target.mesh_address.to_string())
-        .with("Q_FINAL", stopped.unwrap_or_default())
+        .with("Q_FINAL", final_volumes.unwrap_or_default())
 }

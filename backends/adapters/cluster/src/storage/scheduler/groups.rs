@@ -7,16 +7,16 @@ use kube::ResourceExt as _;
 use quorate_model::scheduling::PROVIDER;
 use quorate_placement::{Cluster, NodeId, PodTemplate, TemplateId, label};
 
-/// The nodes that can run some pods together, each list with the best one first.
+/// The nodes that can run a group of pods together. Both lists are sorted best first.
 pub(in crate::storage) struct FittingNodes<'a> {
     pub(in crate::storage) existing: Vec<&'a Node>,
-    /// Indices into the nodes that do not exist yet.
+    /// Indices into the list of planned nodes, which do not exist yet.
     pub(in crate::storage) planned: Vec<usize>,
 }
 
 impl<'a> Scheduler<'a> {
-    /// The nodes other than `source` that can run all `pods`, whose claims are ignored. Without pods, those that take an
-    /// ordinary pod. `all` are the pods of the cluster.
+    /// Returns the nodes other than `source` that can run all `pods`, ignoring their claims. If `pods` is empty,
+    /// returns the nodes that accept a default pod. `all` are the pods of the cluster.
     pub(in crate::storage) fn nodes_for_group(
         &mut self,
         (pods, all): (&[&Pod], &[Pod]),
@@ -39,14 +39,15 @@ impl<'a> Scheduler<'a> {
         let siblings = related.filter_map(|it| self.binding_of(it));
         let siblings = siblings.filter(|it| !own.contains(it));
         let siblings: Vec<_> = siblings.map(|(_, node)| node).collect();
-        let from = self.nodes.get(source).map(|(id, _)| *id);
+        let source_id = self.nodes.get(source).map(|(id, _)| *id);
         let candidates = self.candidates(source).into_iter();
         Ok(self.cluster.trial(|cluster| {
             for (pod, node) in &own {
                 cluster.unbind(*pod, *node);
             }
             let rank_of = |cluster: &mut Cluster, node| {
-                fits_all(cluster, &templates, node).then(|| rank(cluster, node, from, &siblings))
+                fits_all(cluster, &templates, node)
+                    .then(|| rank(cluster, node, source_id, &siblings))
             };
             let existing =
                 best_first(candidates.filter_map(|(id, node)| Some((rank_of(cluster, id)?, node))));
@@ -82,20 +83,20 @@ fn fits_all(cluster: &mut Cluster, templates: &[TemplateId], node: NodeId) -> bo
 
 type Rank = [usize; 6];
 
-/// A volume keeps its pod on a node for good. So the members of a workload stay apart, even if only a preference says
-/// so, and the data stays at its provider, where the copy is free.
+/// A local volume pins its pod to a node permanently. So the rank keeps the pods of a workload apart, even if that is
+/// only a preference, and keeps the data at its provider, where copying costs nothing.
 fn rank(cluster: &Cluster, node: NodeId, source: Option<NodeId>, siblings: &[NodeId]) -> Rank {
     let shares = |key: &str, other: NodeId| {
         cluster.node(other).labels.get(key) == cluster.node(node).labels.get(key)
     };
     let siblings_in = |key| siblings.iter().filter(|it| shares(key, **it)).count();
-    let leaves = |key| usize::from(source.is_some_and(|it| !shares(key, it)));
+    let differs_from_source = |key| usize::from(source.is_some_and(|it| !shares(key, it)));
     [
         siblings.iter().filter(|it| **it == node).count(),
-        leaves(PROVIDER),
+        differs_from_source(PROVIDER),
         siblings_in(PROVIDER),
         siblings_in(label::ZONE),
-        leaves(label::ZONE),
+        differs_from_source(label::ZONE),
         cluster.pods_on(node).len(),
     ]
 }

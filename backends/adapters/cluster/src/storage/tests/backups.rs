@@ -17,8 +17,8 @@ static ADDRESSES: LazyLock<Vec<(ResourceId, Ipv4Addr)>> = LazyLock::new(|| {
         .into()
 });
 
-/// A cluster with the claim `default/db` on a worker. Its own backup `aaa…` is older than those of another cluster and
-/// of another claim. `files` is what nodes find in the volume's directory.
+/// A cluster with the claim `default/db` on a worker. The claim's backup `aaa…` is older than the backups of another
+/// cluster and of another claim. `files` is the content that nodes report for the volume's directory.
 async fn cluster(volume_on: u32, files: &str) -> Lab {
     let snapshots = [("a", 1, "7.u1"), ("b", 2, "8.u1"), ("c", 3, "7.u0")].map(|(id, day, host)| {
         json!({"id": id.repeat(64), "time": format!("2026-01-0{day}T01:00:00.5+01:00"), "hostname": host, "tags": ["capacity=1Gi"]})
@@ -52,7 +52,7 @@ async fn cluster(volume_on: u32, files: &str) -> Lab {
         json!({"metadata": {"name": "default"}}),
     );
     add_volume(&lab, volume_on);
-    // Stands for the controller that binds volumes.
+    // Simulates the controller that binds volumes.
     tokio::spawn(async move {
         loop {
             if let Some(volume) = api.store.lock().unwrap().objects.get_mut(VOLUME) {
@@ -83,13 +83,13 @@ fn client(lab: &Lab) -> VolumeBackupClient<'_, FakeRunner> {
 }
 
 async fn restore(lab: &Lab, target: RestoreTarget<'_>) -> Result<RestoredClaim, ApiError> {
-    let wanted = ClaimRestore {
+    let request = ClaimRestore {
         claim: "default/db",
         backup: None,
         uid: Some(7),
         node: None,
     };
-    client(lab).restore(&wanted, target).await
+    client(lab).restore(&request, target).await
 }
 
 fn volume(lab: &Lab) -> PersistentVolume {
@@ -148,7 +148,7 @@ async fn cloudnative_pg_needs_its_own_backup() {
         );
         assert_eq!(gap(&lab).await, expected);
     }
-    lab.api.store.lock().unwrap().broken = vec!["backups"];
+    lab.api.store.lock().unwrap().unlistable = vec!["backups"];
     assert_eq!(gap(&lab).await, Some(BackupGap::Unknown));
     let claims = client(&lab).prepare_recovery().await.unwrap();
     assert_eq!((claims.pending.len(), claims.databases.len()), (0, 1));
@@ -224,7 +224,7 @@ async fn recovery_keeps_data_that_has_survived() {
 async fn interrupted_restore_is_finished_only_if_it_has_deleted_the_volume() {
     for (is_deleted, expected) in [(true, "/new"), (false, "/d")] {
         let lab = cluster(1, "file").await;
-        let new = binding::at(&binding::definition(&volume(&lab)), &node(1), "/new");
+        let new = binding::relocated(&binding::definition(&volume(&lab)), &node(1), "/new");
         let path = "/api/v1/namespaces/kube-system/configmaps/record";
         let metadata =
             json!({"name": "record", "labels": {"quorate.dev/volume-restore": "binding"}});

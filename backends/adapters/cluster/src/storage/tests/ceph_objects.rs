@@ -1,4 +1,4 @@
-//! Rook's objects, and Ceph's answers. The OSD with a number is on the worker with that number.
+//! Rook's objects and Ceph's responses. OSD number N is on worker N.
 
 use super::*;
 use quorate_fake_cluster::FakeProgram;
@@ -6,7 +6,7 @@ use quorate_fake_cluster::FakeProgram;
 pub(super) const CLUSTER: &str =
     "/apis/ceph.rook.io/v1/namespaces/rook-ceph/cephclusters/rook-ceph";
 pub(super) const OPERATOR: &str = "/api/v1/namespaces/rook-ceph/pods/rook-ceph-operator-x";
-/// The pool that keeps its one copy at the provider `far`, which has worker 3.
+/// The pool that keeps its single replica at the provider `far`, where worker 3 is.
 pub(super) const FAR: &str = "replicated-far";
 
 pub(super) fn deployment_path(name: &str) -> String {
@@ -18,10 +18,10 @@ pub(super) fn pool_path(name: &str) -> String {
 }
 
 /// A placement group with 10 objects of 100 bytes.
-pub(super) fn group(id: &str, state: &str, up: &[u32], acting: &[u32], whole: &[u32]) -> Value {
-    let whole: Vec<_> = whole.iter().map(u32::to_string).collect();
+pub(super) fn group(id: &str, state: &str, up: &[u32], acting: &[u32], complete: &[u32]) -> Value {
+    let complete: Vec<_> = complete.iter().map(u32::to_string).collect();
     json!({
-        "pgid": id, "state": state, "up": up, "acting": acting, "avail_no_missing": whole,
+        "pgid": id, "state": state, "up": up, "acting": acting, "avail_no_missing": complete,
         "stat_sum": {"num_bytes": 1000, "num_objects": 10, "num_objects_degraded": 0,
             "num_objects_misplaced": 0},
     })
@@ -31,7 +31,7 @@ pub(super) fn clean(id: &str, osds: &[u32]) -> Value {
     group(id, "active+clean", osds, osds, &[])
 }
 
-/// The group of [`FAR`] on OSD 3, with only the object that `rbd pool init` writes.
+/// The placement group of [`FAR`] on OSD 3, with only the object that `rbd pool init` writes.
 pub(super) fn empty_far(state: &str) -> Value {
     let mut group = group("2.0", state, &[3], &[3], &[]);
     merge_json(
@@ -41,7 +41,7 @@ pub(super) fn empty_far(state: &str) -> Value {
     group
 }
 
-/// The same as a manager shows it that has never heard of it.
+/// The placement group of [`FAR`] as shown by a manager that has never received a report about it.
 pub(super) fn unknown_far() -> Value {
     let mut group = group("2.0", "unknown", &[], &[], &[]);
     merge_json(
@@ -52,7 +52,8 @@ pub(super) fn unknown_far() -> Value {
 }
 
 impl Lab {
-    /// Ceph with an OSD on each worker, and monitors on 1 to 3. The claim `ceph` is in its default pool.
+    /// Installs Ceph with an OSD on each worker and monitors on workers 1 to 3. The claim `ceph` is in the default
+    /// pool.
     pub(super) fn install_ceph(&self) {
         self.api.store.lock().unwrap().groups.push("ceph.rook.io");
         let mut manifest = Manifest::clone(&manifest());
@@ -88,7 +89,7 @@ impl Lab {
             &mut labels,
             &json!({"app": format!("rook-ceph-{kind}"), "ceph_daemon_id": id}),
         );
-        let pod = json!({"nodeSelector": {places::HOSTNAME: node(number)}, "containers": []});
+        let pod = json!({"nodeSelector": {node_lookup::HOSTNAME: node(number)}, "containers": []});
         let spec = json!({"selector": {}, "template": {"spec": pod}});
         let deployment = json!({"spec": spec,
             "metadata": {"name": name, "labels": labels, "creationTimestamp": "2020-01-01T00:00:00Z"}});
@@ -101,7 +102,7 @@ impl Lab {
         self.volume(claim, "Bound", json!({"csi": source}));
     }
 
-    /// Of these OSDs some are down, and some are out with the weight 0.
+    /// Sets the OSDs. Those in `down` are down, and those in `out` are out with weight 0.
     pub(super) fn osds(&self, all: &[u32], down: &[u32], out: &[u32]) {
         let pool = |id: u32, name: &str, size: u32| {
             json!({"pool": id, "pool_name": name, "type": 1, "size": size, "min_size": size - size / 2,
@@ -112,7 +113,7 @@ impl Lab {
         let osds: Vec<_> = all.iter().map(osd).collect();
         let map = json!({"pools": [pool(1, "replicated", 3), pool(2, FAR, 1)], "osds": osds});
         let map = map.to_string().replace("\"INFINITE\"", "inf");
-        self.ceph_does("osd dump", FakeProgram::Prints(map));
+        self.set_ceph_program("osd dump", FakeProgram::Prints(map));
         let items = all.iter().flat_map(|id| {
             let weight = if out.contains(id) { 0.0 } else { 0.1953 };
             [
@@ -121,43 +122,43 @@ impl Lab {
             ]
         });
         let far = json!({"id": -9, "name": "far", "type": "region", "children": [-4]});
-        self.ceph_says(
+        self.set_ceph_response(
             "osd tree",
             json!({"nodes": items.chain([far]).collect::<Vec<_>>(), "stray": []}),
         );
     }
 
-    /// The monitors of the map and of the quorum, a letter each.
+    /// Sets the monitors in the monitor map and in the quorum. Each letter is one monitor.
     pub(super) fn monitors(&self, map: &str, quorum: &str) {
         let map: Vec<_> = map.chars().map(|name| json!({"name": name})).collect();
         let quorum: Vec<_> = quorum.chars().collect();
-        self.ceph_says(
+        self.set_ceph_response(
             "quorum_status",
             json!({"quorum_names": quorum, "monmap": {"mons": map}}),
         );
     }
 
     pub(super) fn groups(&self, groups: &[Value]) {
-        self.ceph_says("pg ls", json!({"pg_ready": true, "pg_stats": groups}));
+        self.set_ceph_response("pg ls", json!({"pg_ready": true, "pg_stats": groups}));
     }
 
-    pub(super) fn ceph_says(&self, command: &str, response: Value) {
-        self.ceph_does(command, FakeProgram::Prints(response.to_string()));
+    pub(super) fn set_ceph_response(&self, command: &str, response: Value) {
+        self.set_ceph_program(command, FakeProgram::Prints(response.to_string()));
     }
 
-    pub(super) fn ceph_does(&self, command: &str, program: FakeProgram) {
+    pub(super) fn set_ceph_program(&self, command: &str, program: FakeProgram) {
         let programs = &mut self.api.store.lock().unwrap().programs;
         programs.insert(format!("ceph {command}"), program);
     }
 
-    /// Lets the program that asks Ceph do this, whatever it is asked.
-    pub(super) fn asking_does(&self, program: FakeProgram) {
+    /// Sets the behavior of the program that queries Ceph, for all queries.
+    pub(super) fn set_query_program(&self, program: FakeProgram) {
         let programs = &mut self.api.store.lock().unwrap().programs;
         programs.insert("python3".to_owned(), program);
     }
 
-    /// The commands that have changed Ceph since the last time.
+    /// Returns the commands that have changed Ceph since the previous call.
     pub(super) fn ceph_changes(&self) -> Vec<String> {
-        std::mem::take(&mut self.api.store.lock().unwrap().ran)
+        std::mem::take(&mut self.api.store.lock().unwrap().commands)
     }
 }

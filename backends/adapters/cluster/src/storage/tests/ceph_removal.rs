@@ -13,7 +13,7 @@ async fn start() -> Lab {
     lab
 }
 
-/// The manifest has so many workers at the provider `far`.
+/// Starts a lab whose manifest has `count` workers at the provider `far`.
 async fn with_far_workers(count: u32) -> Lab {
     let mut manifest = Manifest::clone(&manifest());
     manifest.spec.storage = serde_json::from_value(json!({"engine": "rook-ceph"})).unwrap();
@@ -32,7 +32,7 @@ async fn in_use(lab: &Lab) -> Option<String> {
     node.in_use.clone()
 }
 
-/// Evacuates worker 3, and lets Ceph show the result.
+/// Evacuates worker 3, and updates Ceph's responses to show the result.
 async fn evacuate(lab: &Lab) -> Vec<String> {
     assert_eq!(lab.change(Verb::Evacuate, 3).await, Ok(Reply::Done));
     lab.osds(&ALL, &[], &[3]);
@@ -69,7 +69,7 @@ async fn evacuated_node_is_in_use_until_data_and_monitor_have_moved() {
     let lab = start().await;
     evacuate(&lab).await;
     let refusal = "OSD(s) 3 have 1 pgs currently mapped to them.";
-    lab.ceph_does("osd safe-to-destroy 3", FakeProgram::Fails(refusal));
+    lab.set_ceph_program("osd safe-to-destroy 3", FakeProgram::Fails(refusal));
     lab.groups(&[group(
         "1.0",
         "active+clean+remapped",
@@ -96,7 +96,7 @@ async fn evacuated_node_is_in_use_until_data_and_monitor_have_moved() {
     assert!(!in_use(&lab).await.unwrap().contains("failure domains"));
 
     lab.groups(&[clean("1.0", &[1, 2, 4])]);
-    lab.ceph_does("osd safe-to-destroy 3", FakeProgram::Prints(String::new()));
+    lab.set_ceph_program("osd safe-to-destroy 3", FakeProgram::Prints(String::new()));
     assert!(
         in_use(&lab)
             .await
@@ -116,7 +116,7 @@ async fn evacuated_node_is_in_use_until_data_and_monitor_have_moved() {
 async fn evacuate_changes_nothing_while_the_monitor_cannot_move() {
     let obstacles: [(Change, &str); 5] = [
         (|lab| lab.monitors("abc", "ac"), "1 other monitors"),
-        (|lab| lab.silence(4), "add a worker"),
+        (|lab| lab.make_unreachable(4), "add a worker"),
         (
             |lab| lab.edit(&node_path(4), json!({"spec": {"unschedulable": true}})),
             "add a worker",
@@ -130,8 +130,8 @@ async fn evacuate_changes_nothing_while_the_monitor_cannot_move() {
     for (obstacle, why) in obstacles {
         let lab = start().await;
         obstacle(&lab);
-        let said = lab.busy(Verb::Evacuate, 3).await;
-        assert!(said.contains(why), "{said}");
+        let message = lab.busy(Verb::Evacuate, 3).await;
+        assert!(message.contains(why), "{message}");
         assert_eq!(lab.ceph_changes().len(), 0);
         assert!(!lab.has_written());
         if why == "add a worker" {
@@ -207,7 +207,9 @@ async fn delete_purges_a_lost_machine_when_its_osd_is_down() {
     let data = lab.data().await;
     assert_eq!(storage_nodes(&data), [1, 2, 4].map(worker));
     assert!(
-        data.volumes.iter().all(|it| copies(it) == "1:Good 2:Good"),
+        data.volumes
+            .iter()
+            .all(|it| replicas_text(it) == "1:Good 2:Good"),
         "{data:?}"
     );
 }
@@ -241,7 +243,7 @@ async fn delete_ends_the_evacuation_for_a_successor() {
 }
 
 #[tokio::test]
-async fn pool_with_one_replica_stays_until_it_is_lost_and_is_not_made_anew() {
+async fn pool_with_one_replica_stays_until_it_is_lost_and_is_not_recreated() {
     for has_volume in [false, true] {
         let lab = with_far_workers(1).await;
         if has_volume {

@@ -3,7 +3,7 @@ use super::*;
 use k8s_openapi::jiff::Timestamp;
 
 impl Lab {
-    fn place(&self, number: u32, provider: &str) {
+    fn set_provider(&self, number: u32, provider: &str) {
         let labels = json!({"topology.kubernetes.io/region": provider});
         self.edit(&node_path(number), json!({"metadata": {"labels": labels}}));
     }
@@ -20,19 +20,19 @@ impl Lab {
     }
 }
 
-/// The monitors `a` and the younger `b` are at one provider, and the provider of worker 4 has none.
+/// Monitor `a` and the newer monitor `b` are at the same provider, and the provider of worker 4 has no monitor.
 async fn crowded() -> Lab {
     let lab = Lab::start().await;
     lab.install_ceph();
     for (number, provider) in (1..).zip(["aws", "aws", "gcp", "az"]) {
-        lab.place(number, provider);
+        lab.set_provider(number, provider);
     }
     lab.monitor_was_created("b", "2021-01-01T00:00:00Z");
     lab
 }
 
 #[tokio::test]
-async fn younger_monitor_leaves_a_provider_that_has_two_once() {
+async fn newer_of_two_monitors_at_a_provider_is_moved_once() {
     let lab = crowded().await;
     assert_eq!(lab.data().await.details.monitor_to_move, Some(worker(2)));
     assert_eq!(lab.update(worker(1).monitor()).await, Ok(Reply::Done));
@@ -45,12 +45,12 @@ async fn younger_monitor_leaves_a_provider_that_has_two_once() {
 }
 
 #[tokio::test]
-async fn monitor_stays_unless_all_are_at_rest_and_another_provider_has_a_free_node() {
+async fn monitor_stays_unless_all_are_stable_and_another_provider_has_a_free_node() {
     let obstacles: [Change; 8] = [
         |lab| lab.monitors("abc", "ab"),
-        |lab| lab.silence(3),
-        |lab| lab.silence(4),
-        |lab| lab.place(4, "gcp"),
+        |lab| lab.make_unreachable(3),
+        |lab| lab.make_unreachable(4),
+        |lab| lab.set_provider(4, "gcp"),
         |lab| lab.monitor_was_created("c", &Timestamp::now().to_string()),
         |lab| lab.edit(&node_path(4), json!({"spec": {"unschedulable": true}})),
         |lab| lab.edit(CLUSTER, json!({"spec": {"placement": null}})),
@@ -75,7 +75,7 @@ async fn operator_restarts_once_for_a_worker_without_an_osd() {
 
     lab.remove(&deployment_path("rook-ceph-osd-4"));
     let mut operator = lab.api.get(OPERATOR).unwrap();
-    // The second time, the deletion has not arrived.
+    // The second iteration simulates a deletion that did not reach the API server.
     for _ in 0..2 {
         lab.api.put(OPERATOR, operator.clone());
         assert_eq!(overlooked().await, [worker(4)].into());

@@ -27,7 +27,15 @@ async fn groups_on_the_same_machines_are_one_volume_and_so_are_the_monitors() {
     assert_eq!(data.engine, Some(StorageEngine::RookCeph));
     assert_eq!((&data.unread, &data.unusable), (&None, &None));
     assert_eq!(storage_nodes(&data), [1, 2, 3, 4].map(worker));
-    let shape = |it: &VolumeView| (it.system, it.bytes, it.wanted, it.needed, copies(it));
+    let shape = |it: &VolumeView| {
+        (
+            it.system,
+            it.bytes,
+            it.desired,
+            it.needed,
+            replicas_text(it),
+        )
+    };
     let expected = [
         (
             VolumeSystem::Ceph,
@@ -53,7 +61,7 @@ async fn groups_on_the_same_machines_are_one_volume_and_so_are_the_monitors() {
     ];
     assert_eq!(data.volumes.iter().map(shape).collect::<Vec<_>>(), expected);
     assert!(data.volumes.iter().all(|it| it.claims == ["default/ceph"]));
-    let asked = lab.api.store.lock().unwrap().asked.join("\n");
+    let asked = lab.api.store.lock().unwrap().requests.join("\n");
     assert!(
         asked.contains("%2Fvar%2Flib%2Frook%2Frook-ceph%2Frook-ceph.config"),
         "{asked}"
@@ -61,7 +69,7 @@ async fn groups_on_the_same_machines_are_one_volume_and_so_are_the_monitors() {
 }
 
 #[tokio::test]
-async fn only_an_osd_with_every_object_has_a_good_copy() {
+async fn only_an_osd_with_every_object_has_a_good_replica() {
     let lab = start().await;
     type Osds = &'static [u32];
     #[rustfmt::skip]
@@ -72,7 +80,7 @@ async fn only_an_osd_with_every_object_has_a_good_copy() {
         ("active+recovering+degraded", &[1, 2, 3], &[1, 2, 3], &[1, 2], &[], "1:Good 2:Good 3:Rebuilding"),
         ("active+undersized+degraded", &[1, 2], &[1, 2], &[1, 2], &[3], "1:Good 2:Good 3:Unknown"),
         ("undersized+degraded+peered", &[1], &[1], &[1], &[2, 3], "1:Good 2:Unknown 3:Unknown"),
-        // The statistics are some seconds older than the map.
+        // The statistics are a few seconds older than the OSD map.
         ("active+clean", &[1, 2, 3], &[1, 2, 3], &[], &[3], "1:Good 2:Good 3:Unknown"),
         ("stale+undersized+degraded+peered", &[1], &[1], &[1], &[1, 2], "1:Unknown 2:Unknown"),
         ("remapped+peering", &[1, 2, 4], &[1, 2, 4], &[], &[], "1:Unknown 2:Unknown 3:Unknown 4:Unknown"),
@@ -90,7 +98,7 @@ async fn only_an_osd_with_every_object_has_a_good_copy() {
 }
 
 #[tokio::test]
-async fn copies_stay_with_a_machine_that_has_neither_node_nor_deployment() {
+async fn replicas_stay_with_a_machine_that_has_neither_node_nor_deployment() {
     let lab = start().await;
     lab.remove(&node_path(3));
     lab.remove(&deployment_path("rook-ceph-osd-3"));
@@ -134,24 +142,30 @@ async fn pool_of_a_provider_that_has_not_reported_its_size_counts_at_that_provid
 }
 
 #[tokio::test]
-async fn ceph_without_a_whole_answer_is_unread_on_every_worker() {
+async fn ceph_without_a_complete_response_is_unread_on_every_worker() {
     fn prints(text: &str) -> FakeProgram {
         FakeProgram::Prints(text.to_owned())
     }
     let obstacles: [(Change, &str); 7] = [
-        (|lab| lab.asking_does(NO_QUORUM), "respond: rados.TimedOut"),
-        (|lab| lab.asking_does(prints("")), "incomplete"),
         (
-            |lab| lab.asking_does(FakeProgram::BreaksAfter("{".to_owned())),
+            |lab| lab.set_query_program(NO_QUORUM),
+            "respond: rados.TimedOut",
+        ),
+        (|lab| lab.set_query_program(prints("")), "incomplete"),
+        (
+            |lab| lab.set_query_program(FakeProgram::BreaksAfter("{".to_owned())),
             "was lost",
         ),
         (
-            |lab| lab.ceph_does("pg ls", FakeProgram::Fails("no mgr")),
+            |lab| lab.set_ceph_program("pg ls", FakeProgram::Fails("no mgr")),
             "`ceph pg ls`: no mgr",
         ),
-        (|lab| lab.ceph_does("pg ls", prints("{}")), "missing field"),
         (
-            |lab| lab.ceph_says("pg ls", json!({"pg_ready": false})),
+            |lab| lab.set_ceph_program("pg ls", prints("{}")),
+            "missing field",
+        ),
+        (
+            |lab| lab.set_ceph_response("pg ls", json!({"pg_ready": false})),
             "does not know all",
         ),
         (|lab| lab.remove(OPERATOR), "operator is not running"),
@@ -173,12 +187,12 @@ async fn ceph_that_never_had_an_osd_is_unusable_and_not_unread() {
     (1..=4).for_each(|id| lab.remove(&deployment_path(&format!("rook-ceph-osd-{id}"))));
     lab.remove("/api/v1/persistentvolumes/pv-ceph");
     lab.osds(&[], &[], &[]);
-    lab.ceph_does("pg ls", FakeProgram::Fails("no mgr"));
+    lab.set_ceph_program("pg ls", FakeProgram::Fails("no mgr"));
     let data = lab.data().await;
     assert_eq!(data.unread, None);
     assert!(data.unusable.unwrap().contains("no running OSD"));
 
-    lab.asking_does(NO_QUORUM);
+    lab.set_query_program(NO_QUORUM);
     let data = lab.data().await;
     assert_eq!((&data.unread, data.nodes.len()), (&None, 0));
     assert!(data.unusable.unwrap().contains("has not started yet"));

@@ -13,7 +13,11 @@ fn bound_to(mut spec: Value, key: &str, values: &[&str]) -> Value {
 }
 
 pub(super) fn local_on(name: &str) -> Value {
-    bound_to(json!({"local": {"path": "/d"}}), places::HOSTNAME, &[name])
+    bound_to(
+        json!({"local": {"path": "/d"}}),
+        node_lookup::HOSTNAME,
+        &[name],
+    )
 }
 
 pub(super) fn user_of(claim: &str) -> Value {
@@ -31,20 +35,23 @@ async fn local_volume_counts_once_it_was_claimed() {
         panic!("{data:?}")
     };
     assert_eq!(
-        (db.system, db.wanted, db.needed),
+        (db.system, db.desired, db.needed),
         (VolumeSystem::Local, 1, 0)
     );
-    assert_eq!((copies(db).as_str(), db.bytes), ("1:Good", 1 << 30));
+    assert_eq!((replicas_text(db).as_str(), db.bytes), ("1:Good", 1 << 30));
     assert_eq!(db.claims, ["default/db"]);
-    assert_eq!((copies(old).as_str(), old.claims.len()), ("2:Good", 0));
+    assert_eq!(
+        (replicas_text(old).as_str(), old.claims.len()),
+        ("2:Good", 0)
+    );
     assert_eq!((data.engine, data.nodes.len()), (None, 0));
 }
 
 #[tokio::test]
-async fn local_volume_stays_on_a_node_that_is_silent_or_deleted() {
+async fn local_volume_stays_on_a_node_that_is_unreachable_or_deleted() {
     let lab = Lab::start().await;
     lab.volume("db", "Bound", local_on(&node(1)));
-    lab.silence(1);
+    lab.make_unreachable(1);
     assert_eq!(
         volume_replicas_of(&lab.data().await, "pv-db"),
         ["1:Unknown"]

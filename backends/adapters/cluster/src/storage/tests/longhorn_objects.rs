@@ -4,8 +4,8 @@ use super::*;
 
 pub(super) const EARLIER: &str = "2026-01-01T00:00:00Z";
 
-pub(super) fn path(kinds: &str, name: &str) -> String {
-    format!("/apis/longhorn.io/v1beta2/namespaces/longhorn-system/{kinds}/{name}")
+pub(super) fn path(plural: &str, name: &str) -> String {
+    format!("/apis/longhorn.io/v1beta2/namespaces/longhorn-system/{plural}/{name}")
 }
 
 pub(super) fn replica_path(number: u32) -> String {
@@ -13,18 +13,18 @@ pub(super) fn replica_path(number: u32) -> String {
 }
 
 impl Lab {
-    /// Longhorn on all workers. The claim `db` is attached to worker 1, and has replicas on 1 to 3.
+    /// Installs Longhorn on all workers. The claim `db` is attached to worker 1 and has replicas on workers 1 to 3.
     pub(super) fn install_longhorn(&self) {
         self.api.store.lock().unwrap().groups.push("longhorn.io");
         for app in ["longhorn-manager", "csi-provisioner"] {
             self.ready_pod("longhorn-system", app);
         }
-        let holds = |name| json!({"type": name, "status": "True", "reason": "", "message": ""});
-        let open = json!([holds("Ready"), holds("Schedulable")]);
+        let condition = |name| json!({"type": name, "status": "True", "reason": "", "message": ""});
+        let conditions = json!([condition("Ready"), condition("Schedulable")]);
         for number in 1..=4 {
-            let disk = json!({"conditions": open, "diskUUID": format!("disk-{number}")});
+            let disk = json!({"conditions": conditions, "diskUUID": format!("disk-{number}")});
             let spec = json!({"allowScheduling": true, "evictionRequested": false});
-            let status = json!({"conditions": open, "diskStatus": {"default-disk": disk}});
+            let status = json!({"conditions": conditions, "diskStatus": {"default-disk": disk}});
             self.longhorn_object("nodes", &node(number), spec, status);
         }
         let source = json!({"csi": {"driver": "driver.longhorn.io", "volumeHandle": "vol"}});
@@ -41,7 +41,7 @@ impl Lab {
         }
     }
 
-    /// Puts a replica on a worker, with its mode in the engine.
+    /// Adds a replica on a worker, and sets its mode in the engine's status.
     pub(super) fn replica(&self, number: u32, healthy_at: &str, mode: &str) {
         let name = format!("vol-r-{number}");
         let spec = json!({
@@ -49,10 +49,10 @@ impl Lab {
             "active": true, "healthyAt": healthy_at, "lastHealthyAt": healthy_at, "failedAt": "",
         });
         self.longhorn_object("replicas", &name, spec, json!({"currentState": "running"}));
-        self.engine_says(json!({"replicaModeMap": {name: mode}}));
+        self.set_engine_status(json!({"replicaModeMap": {name: mode}}));
     }
 
-    pub(super) fn engine_says(&self, status: Value) {
+    pub(super) fn set_engine_status(&self, status: Value) {
         self.edit(&path("engines", "vol-e-0"), json!({"status": status}));
     }
 
@@ -62,12 +62,12 @@ impl Lab {
             json!({"status": {"state": "detached"}}),
         );
         self.edit(&path("engines", "vol-e-0"), json!({"spec": {"nodeID": ""}}));
-        self.engine_says(json!({"currentState": "stopped", "replicaModeMap": null}));
+        self.set_engine_status(json!({"currentState": "stopped", "replicaModeMap": null}));
     }
 
-    fn longhorn_object(&self, kinds: &str, name: &str, spec: Value, status: Value) {
+    fn longhorn_object(&self, plural: &str, name: &str, spec: Value, status: Value) {
         let metadata = json!({"name": name, "namespace": "longhorn-system", "annotations": {}});
         let object = json!({"metadata": metadata, "spec": spec, "status": status});
-        self.api.put(&path(kinds, name), object);
+        self.api.put(&path(plural, name), object);
     }
 }

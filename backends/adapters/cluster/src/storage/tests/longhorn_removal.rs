@@ -48,7 +48,7 @@ async fn evacuation_shows_its_obstacle_and_its_progress() {
     scheduled("True");
     lab.replica(4, "", "WO");
     let rebuild = json!({"tcp://10.244.4.2:10000": {"isRebuilding": true, "progress": 40}});
-    lab.engine_says(json!({"rebuildStatus": rebuild}));
+    lab.set_engine_status(json!({"rebuildStatus": rebuild}));
     assert_eq!(lab.data().await.bytes_to_copy, 600);
     lab.replica(4, EARLIER, "RW");
     let data = lab.data().await;
@@ -56,7 +56,7 @@ async fn evacuation_shows_its_obstacle_and_its_progress() {
 }
 
 #[tokio::test]
-async fn update_restores_what_was_before_a_repeated_evacuation() {
+async fn update_restores_the_original_spec_after_a_repeated_evacuation() {
     let lab = start().await;
     let closed = json!({"spec": {"allowScheduling": false}});
     lab.edit(&path("nodes", &node(2)), closed);

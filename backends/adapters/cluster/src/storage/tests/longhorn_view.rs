@@ -8,7 +8,7 @@ async fn start() -> Lab {
 }
 
 async fn db(lab: &Lab) -> String {
-    copies(&lab.data().await.volumes[0])
+    replicas_text(&lab.data().await.volumes[0])
 }
 
 #[tokio::test]
@@ -21,7 +21,7 @@ async fn volume_needs_a_replica_only_while_it_is_attached() {
     let [volume] = &data.volumes[..] else {
         panic!("{data:?}")
     };
-    assert_eq!((volume.wanted, volume.needed, volume.bytes), (3, 1, 1000));
+    assert_eq!((volume.desired, volume.needed, volume.bytes), (3, 1, 1000));
     assert_eq!(volume.claims, ["default/db"]);
     lab.detach();
     assert_eq!(lab.data().await.volumes[0].needed, 0);
@@ -29,10 +29,10 @@ async fn volume_needs_a_replica_only_while_it_is_attached() {
 }
 
 #[tokio::test]
-async fn running_engine_knows_first_what_a_replica_is_worth() {
+async fn running_engine_determines_the_state_of_a_replica() {
     let lab = start().await;
     lab.replica(2, EARLIER, "ERR");
-    lab.engine_says(json!({"replicaModeMap": {"vol-r-3": null}}));
+    lab.set_engine_status(json!({"replicaModeMap": {"vol-r-3": null}}));
     lab.replica(4, "", "WO");
     assert_eq!(db(&lab).await, "1:Good 2:Unknown 3:Unknown 4:Rebuilding");
 }
@@ -51,7 +51,7 @@ async fn replica_of_a_detached_volume_is_good_only_on_its_own_working_disk() {
 }
 
 #[tokio::test]
-async fn replicas_of_a_volume_that_was_never_attached_lack_nothing() {
+async fn replicas_of_a_volume_that_was_never_attached_are_good() {
     let lab = start().await;
     (1..=3).for_each(|number| lab.replica(number, "", "WO"));
     lab.detach();
@@ -59,7 +59,7 @@ async fn replicas_of_a_volume_that_was_never_attached_lack_nothing() {
 }
 
 #[tokio::test]
-async fn copy_on_a_foreign_node_counts_but_is_no_storage_node() {
+async fn replica_on_an_unmanaged_node_counts_but_adds_no_storage_node() {
     let lab = start().await;
     lab.api.node("rack", "10.88.0.9", json!({}));
     let mut object = lab.api.get(&path("nodes", &node(3))).unwrap();
@@ -71,7 +71,7 @@ async fn copy_on_a_foreign_node_counts_but_is_no_storage_node() {
 }
 
 #[tokio::test]
-async fn unusable_names_what_longhorn_lacks() {
+async fn unusable_names_the_missing_part_of_longhorn() {
     let lab = start().await;
     let why = async || lab.data().await.unusable.unwrap();
     lab.remove(&lab.ready_pod("longhorn-system", "csi-provisioner"));

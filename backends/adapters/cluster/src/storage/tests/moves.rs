@@ -1,4 +1,4 @@
-//! Moves of the volume of the pod `db` from worker 1. The tests do the work of Kubernetes' controllers.
+//! Tests that move the volume of the pod `db` off worker 1. They simulate Kubernetes' controllers.
 
 use super::*;
 use quorate_fake_cluster::{FakeMachines, serve_machines};
@@ -9,8 +9,8 @@ const VOLUME: &str = "/api/v1/persistentvolumes/pv-db";
 const CLAIM: &str = "/api/v1/namespaces/default/persistentvolumeclaims/db";
 const POD: &str = "/api/v1/namespaces/default/pods/db";
 const SET: &str = "/apis/apps/v1/namespaces/default/statefulsets/db";
-const HOSTNAME: &str = places::HOSTNAME;
-const ROOM: &str = "9000000 100";
+const HOSTNAME: &str = node_lookup::HOSTNAME;
+const ENOUGH_SPACE: &str = "9000000 100";
 
 async fn lab(free: &str, may_interrupt: &str) -> Lab {
     let output = [
@@ -60,7 +60,7 @@ fn add_pod(lab: &Lab, name: &str, number: u32, ready: &str) {
     lab.api.pod(name, &node(number), fields);
 }
 
-/// Makes one call that may move the volume to this worker. Returns why it has not succeeded.
+/// Makes one call that may move the volume to this worker. Returns the error message, or an empty string on success.
 async fn move_to(lab: &Lab, target: u32) -> String {
     let mut call = call(Verb::Evacuate, &worker(1), &[control_plane(1)]);
     (call.target, call.kind) = (worker(1).volume("pv-db"), Kind::StorageNode);
@@ -92,7 +92,7 @@ async fn move_to(lab: &Lab, target: u32) -> String {
 
 #[tokio::test]
 async fn both_copies_are_protected_until_the_pod_is_ready_and_the_claim_is_never_deleted() {
-    let lab = lab(ROOM, "default/db").await;
+    let lab = lab(ENOUGH_SPACE, "default/db").await;
     let why = move_to(&lab, 2).await;
     assert!(
         why.contains("has not created its pod yet; the previous copy stays"),
@@ -112,7 +112,7 @@ async fn both_copies_are_protected_until_the_pod_is_ready_and_the_claim_is_never
 
 #[tokio::test]
 async fn a_move_continues_from_a_record_in_the_released_format() {
-    let lab = lab(ROOM, "default/db").await;
+    let lab = lab(ENOUGH_SPACE, "default/db").await;
     let end =
         |number| json!({"machine": worker(number), "nodeUid": null, "meshAddress": "10.88.0.4"});
     let record = json!({
@@ -138,25 +138,37 @@ async fn a_move_continues_from_a_record_in_the_released_format() {
 }
 
 #[tokio::test]
-async fn a_pod_is_not_stopped_without_space_consent_budget_or_ready_siblings() {
+async fn a_pod_is_not_stopped_without_space_permission_budget_or_ready_siblings() {
     let cases: [(&str, &str, Change, &str); 6] = [
         ("1000000 100", "default/db", |_| {}, "can spare 1 MiB"),
         ("9000000 5", "default/db", |_| {}, "can spare 5 inodes"),
-        (ROOM, "default/other", |_| {}, "spec.volumes.mayInterrupt"),
         (
-            ROOM,
+            ENOUGH_SPACE,
+            "default/other",
+            |_| {},
+            "spec.volumes.mayInterrupt",
+        ),
+        (
+            ENOUGH_SPACE,
             "default/db",
-            |lab| lab.api.store.lock().unwrap().guarded.push("db".to_owned()),
+            |lab| {
+                lab.api
+                    .store
+                    .lock()
+                    .unwrap()
+                    .protected_pods
+                    .push("db".to_owned())
+            },
             "db-pdb",
         ),
         (
-            ROOM,
+            ENOUGH_SPACE,
             "",
             |lab| add_pod(lab, "second", 3, "False"),
             "second of the same workload",
         ),
         (
-            ROOM,
+            ENOUGH_SPACE,
             "default/db",
             |lab| {
                 lab.edit(
@@ -167,8 +179,8 @@ async fn a_pod_is_not_stopped_without_space_consent_budget_or_ready_siblings() {
             "nodeName",
         ),
     ];
-    for (free, consent, change, expected) in cases {
-        let lab = lab(free, consent).await;
+    for (free, may_interrupt, change, expected) in cases {
+        let lab = lab(free, may_interrupt).await;
         change(&lab);
         let before = [POD, VOLUME].map(|path| lab.api.get(path));
         let why = move_to(&lab, 2).await;
@@ -203,7 +215,7 @@ async fn a_volume_that_cannot_move_says_why() {
         ),
     ];
     for (change, expected) in cases {
-        let lab = lab(ROOM, "").await;
+        let lab = lab(ENOUGH_SPACE, "").await;
         change(&lab);
         let why = lab
             .data()
@@ -218,7 +230,7 @@ async fn a_volume_that_cannot_move_says_why() {
 
 #[tokio::test]
 async fn the_volumes_of_a_pod_move_together_and_so_do_unused_ones() {
-    let lab = lab(ROOM, "").await;
+    let lab = lab(ENOUGH_SPACE, "").await;
     for name in ["idle-a", "idle-b", "wal"] {
         add_volume(&lab, name, &format!("/volumes/{name}"));
     }

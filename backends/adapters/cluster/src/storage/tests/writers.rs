@@ -41,7 +41,7 @@ async fn only_evicted_pods_whose_volumes_can_move_are_deleted_by_force() {
         || lab.api.store.lock().unwrap().bodies.last().unwrap()["gracePeriodSeconds"].clone();
     lab.change(Verb::Detach, 1).await.unwrap();
     assert!(!lab.has_written(), "its kubelet is back");
-    lab.silence(1);
+    lab.make_unreachable(1);
     lab.change(Verb::Detach, 1).await.unwrap();
     assert!(lab.api.get(&evicted).is_none() && lab.api.get(&live).is_some());
     assert_eq!(last_grace(), 0);

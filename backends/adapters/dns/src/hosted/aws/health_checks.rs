@@ -1,4 +1,4 @@
-//! The request for a health check of Route 53.
+//! Builds the request that creates a Route 53 health check.
 
 use super::NAMESPACE;
 use quorate_name_server::check::{CheckProtocol, CheckTarget};
@@ -6,9 +6,9 @@ use quorate_vendor_http::xml::{XmlElement, element};
 
 pub(super) const PATH: &str = "/2013-04-01/healthcheck";
 
-/// Route 53 takes only the status codes 2xx and 3xx as healthy. An ingress may answer 404 and be so: then all its
-/// addresses would count as dead, and none would leave the answer. So the check only connects to it.
-pub(super) fn creation(reference: &str, target: &CheckTarget) -> XmlElement {
+/// Route 53 treats only 2xx and 3xx status codes as healthy, but a healthy ingress may return 404. All its addresses
+/// would then count as unhealthy, and none would ever be removed from DNS answers. So an ingress gets only a TCP check.
+pub(super) fn create_request(reference: &str, target: &CheckTarget) -> XmlElement {
     let check = &target.check;
     let kind = match check.protocol {
         _ if check.accepts_status(404) => "TCP",

@@ -1,15 +1,15 @@
-//! Record sets as Route 53 has them. Addresses with health checks are one multivalue record set each, and count as
-//! one record set here.
+//! Converts to and from Route 53's record sets. Route 53 stores each health-checked address as a separate multivalue
+//! record set; this module presents them as one set.
 
 use crate::hosted::{HostedRecordSet, quoted, unquoted};
 use quorate_vendor_http::http::{from_text, or_empty};
 use quorate_vendor_http::xml::{XmlElement, element};
 use serde::Deserialize;
 
-/// How the identifiers of our multivalue record sets begin. The id of the health check follows.
-const IDENTIFIER: &str = "quorate-";
+/// The prefix of our multivalue record sets' identifiers. The ID of the health check follows it.
+const IDENTIFIER_PREFIX: &str = "quorate-";
 
-/// The record sets of Route 53 for one of ours.
+/// Converts one of our record sets to Route 53's record sets.
 pub(super) fn record_sets(set: &HostedRecordSet) -> Vec<XmlElement> {
     if set.ids.is_empty() {
         return vec![record_set(set, &set.values, None)];
@@ -34,7 +34,7 @@ fn record_set(set: &HostedRecordSet, values: &[String], check: Option<&str>) -> 
             element("Type").with_text(&set.kind),
         ])
         .with_children(
-            check.map(|id| element("SetIdentifier").with_text(format!("{IDENTIFIER}{id}"))),
+            check.map(|id| element("SetIdentifier").with_text(format!("{IDENTIFIER_PREFIX}{id}"))),
         )
         .with_children(check.map(|_| element("MultiValueAnswer").with_text(true)))
         .with_children([
@@ -51,7 +51,7 @@ pub(super) struct RecordSet {
     #[serde(rename = "Type")]
     kind: String,
     set_identifier: Option<String>,
-    /// An alias has neither this nor records.
+    /// An alias has neither a TTL nor records.
     #[serde(rename = "TTL", default, deserialize_with = "from_text")]
     ttl: u32,
     #[serde(default, deserialize_with = "or_empty")]
@@ -64,13 +64,13 @@ struct Record {
     value: String,
 }
 
-/// The record sets of a list, which is sorted by name and type.
+/// Converts a list from Route 53, which is sorted by name and type, to our record sets.
 pub(super) fn read_all(found: &[RecordSet]) -> Vec<HostedRecordSet> {
     let mut sets: Vec<HostedRecordSet> = Vec::new();
     for body in found {
         let mut set = read(body);
         let identifier = body.set_identifier.as_deref();
-        let check = identifier.and_then(|text| text.strip_prefix(IDENTIFIER));
+        let check = identifier.and_then(|text| text.strip_prefix(IDENTIFIER_PREFIX));
         set.ids.extend(check.map(str::to_owned));
         let is_part_of = |last: &&mut HostedRecordSet| {
             check.is_some()
@@ -88,25 +88,25 @@ pub(super) fn read_all(found: &[RecordSet]) -> Vec<HostedRecordSet> {
     sets
 }
 
-fn read(shown: &RecordSet) -> HostedRecordSet {
-    let values = shown
+fn read(body: &RecordSet) -> HostedRecordSet {
+    let values = body
         .resource_records
         .iter()
-        .map(|Record { value }| match shown.kind.as_str() {
+        .map(|Record { value }| match body.kind.as_str() {
             "TXT" => unquoted(value),
             _ => value.clone(),
         });
     HostedRecordSet {
-        name: plain_name(&shown.name),
-        kind: shown.kind.clone(),
-        ttl_s: shown.ttl,
+        name: normalize_name(&body.name),
+        kind: body.kind.clone(),
+        ttl_s: body.ttl,
         values: values.collect(),
         ids: Vec::new(),
     }
 }
 
-/// In lower case, without a last dot. Route 53 writes an asterisk as `\052`.
-pub(super) fn plain_name(name: &str) -> String {
+/// Converts a name to lower case without a trailing dot. Route 53 writes an asterisk as `\052`.
+pub(super) fn normalize_name(name: &str) -> String {
     let name = name.trim_end_matches('.').replace("\\052", "*");
     name.to_ascii_lowercase()
 }

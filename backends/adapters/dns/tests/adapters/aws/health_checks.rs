@@ -1,4 +1,4 @@
-//! Names whose addresses Route 53 checks itself.
+//! Tests names whose addresses Route 53 checks itself.
 
 use super::simulated::{SimulatedZone, text};
 use super::{KEY, ZONE, adapter};
@@ -15,7 +15,7 @@ use std::sync::atomic::Ordering;
 const API: &str = "api.example.test";
 const WWW: &str = "www.example.test";
 
-/// How the names of an API server and of an ingress are checked.
+/// The health checks for the names of an API server and of an ingress.
 pub(super) fn requests() -> BTreeMap<String, HealthCheck> {
     let request = |name: &str, port, path: &str, status: &[u16]| {
         let check = HealthCheck {
@@ -44,7 +44,7 @@ fn checked(resource: &Arc<Resource>) -> Arc<Resource> {
     Arc::new(resource)
 }
 
-/// The record sets for the conformance suite, with health checks of the provider.
+/// The record sets for the conformance suite, with health checks that the provider runs.
 pub(super) fn sample(other: &dyn ProviderAdapter) -> ConformanceSample<'_> {
     let plain = crate::sample(other, vec![KEY.to_owned()]);
     ConformanceSample {
@@ -54,7 +54,7 @@ pub(super) fn sample(other: &dyn ProviderAdapter) -> ConformanceSample<'_> {
     }
 }
 
-/// Each health check as a line, in order. It is that of a record with the same address.
+/// Returns a sorted line for each health check. Asserts that each belongs to a record with the same address.
 fn checks(zone: &SimulatedZone) -> Vec<String> {
     let (sets, checks) = (zone.sets.lock().unwrap(), zone.checks.lock().unwrap());
     let line = |(id, request): (&String, _)| {
@@ -83,27 +83,27 @@ async fn checked_names_pass_provider_conformance() {
 async fn each_address_has_one_check_as_long_as_the_manifest_asks_for_it() {
     let zone = SimulatedZone::default();
     let ours = adapter(&zone.serve(), 1);
-    let make = async |verb, name, machines: &[u8], by_provider: bool| {
+    let send = async |verb, name, machines: &[u8], by_provider: bool| {
         let plain = record(name, ZONE, 60, machines);
         let resource = if by_provider { checked(&plain) } else { plain };
         ours.call(&call(verb, &resource, true)).await.map(drop)
     };
-    make(Verb::Create, API, &[1, 2], false).await.unwrap();
-    make(Verb::Create, WWW, &[1], true).await.unwrap();
+    send(Verb::Create, API, &[1, 2], false).await.unwrap();
+    send(Verb::Create, WWW, &[1], true).await.unwrap();
     let www = "TCP 192.0.2.1:443";
     assert_eq!(checks(&zone), [www]);
 
-    zone.loses_answer.store(true, Ordering::Relaxed);
-    make(Verb::Update, API, &[1, 2], true).await.unwrap_err();
-    make(Verb::Update, API, &[1, 2], true).await.unwrap();
+    zone.loses_response.store(true, Ordering::Relaxed);
+    send(Verb::Update, API, &[1, 2], true).await.unwrap_err();
+    send(Verb::Update, API, &[1, 2], true).await.unwrap();
     let api = [1, 2, 3].map(|n| format!("HTTPS 192.0.2.{n}:6443/readyz"));
     assert_eq!(checks(&zone), [&api[0], &api[1], www]);
 
-    make(Verb::Update, API, &[2, 3], true).await.unwrap();
+    send(Verb::Update, API, &[2, 3], true).await.unwrap();
     assert_eq!(checks(&zone), [&api[1], &api[2], www]);
-    make(Verb::Update, API, &[2, 3], false).await.unwrap();
+    send(Verb::Update, API, &[2, 3], false).await.unwrap();
     assert_eq!(checks(&zone), [www]);
-    make(Verb::Delete, WWW, &[1], true).await.unwrap();
+    send(Verb::Delete, WWW, &[1], true).await.unwrap();
     assert_eq!(checks(&zone), Vec::<String>::new());
 }
 

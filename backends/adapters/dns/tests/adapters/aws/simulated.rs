@@ -1,4 +1,4 @@
-//! A simulated API of Route 53: one public zone, a private one of the same name, and health checks.
+//! A simulated Route 53 API with one public zone, a private zone of the same name, and health checks.
 
 use super::ZONE;
 use quorate_testing::fake_server::{FakeHttpServer, FakeReaction, ReceivedRequest};
@@ -8,28 +8,28 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 /// Record sets by reversed name, type and identifier, as Route 53 sorts them.
-type RecordSets = BTreeMap<RecordPlace, XmlElement>;
-type RecordPlace = (Vec<String>, String, String);
+type RecordSets = BTreeMap<RecordKey, XmlElement>;
+type RecordKey = (Vec<String>, String, String);
 
 #[derive(Clone, Default)]
 pub(super) struct SimulatedZone {
     pub(super) sets: Arc<Mutex<RecordSets>>,
-    /// The requests that created health checks, by the ids of these.
+    /// The requests that created health checks, by check ID.
     pub(super) checks: Arc<Mutex<BTreeMap<String, XmlElement>>>,
     pub(super) requests: Arc<Mutex<Vec<String>>>,
-    /// The next health check is created, and its answer is lost.
-    pub(super) loses_answer: Arc<AtomicBool>,
+    /// If set, the next health check is created, but the response is lost.
+    pub(super) loses_response: Arc<AtomicBool>,
     /// The account has no permission for health checks.
     pub(super) forbids_checks: Arc<AtomicBool>,
 }
 
-type Answer = (u16, String);
+type Response = (u16, String);
 
 pub(super) fn text(set: &XmlElement, name: &str) -> String {
     set.at(name).map_or(String::new(), |it| it.text.clone())
 }
 
-pub(super) fn place(name: &str, kind: &str, identifier: &str) -> RecordPlace {
+pub(super) fn record_key(name: &str, kind: &str, identifier: &str) -> RecordKey {
     let labels = name.trim_end_matches('.').rsplit('.');
     (
         labels.map(str::to_owned).collect(),
@@ -38,7 +38,7 @@ pub(super) fn place(name: &str, kind: &str, identifier: &str) -> RecordPlace {
     )
 }
 
-fn signed(request: &ReceivedRequest) -> bool {
+fn is_signed(request: &ReceivedRequest) -> bool {
     let proof = request.headers.get("authorization");
     proof.is_some_and(|proof| {
         proof.contains("Credential=AKIDEXAMPLE/")
@@ -46,12 +46,12 @@ fn signed(request: &ReceivedRequest) -> bool {
     })
 }
 
-fn zones(request: &ReceivedRequest) -> Answer {
-    if !signed(request) {
+fn zones(request: &ReceivedRequest) -> Response {
+    if !is_signed(request) {
         let error =
             element("Error").with_children([element("Code").with_text("InvalidClientTokenId")]);
-        let answer = element("ErrorResponse").with_children([error]);
-        return (403, answer.write());
+        let response = element("ErrorResponse").with_children([error]);
+        return (403, response.write());
     }
     let zone = |id: &str, private: bool| {
         let private = element("PrivateZone").with_text(private);
@@ -62,40 +62,40 @@ fn zones(request: &ReceivedRequest) -> Answer {
         ])
     };
     let all = element("HostedZones").with_children([zone("Z0", true), zone("Z1", false)]);
-    let answer = element("ListHostedZonesByNameResponse").with_children([all]);
-    (200, answer.write())
+    let response = element("ListHostedZonesByNameResponse").with_children([all]);
+    (200, response.write())
 }
 
-/// Pages of two, so that every list has several.
-fn list(zone: &SimulatedZone, query: &BTreeMap<String, String>) -> Answer {
+/// Returns pages of two record sets, so that every list has several pages.
+fn list(zone: &SimulatedZone, query: &BTreeMap<String, String>) -> Response {
     let value = |name: &str| query.get(name).map_or("", String::as_str);
     let from = match value("name") {
-        "" => RecordPlace::default(),
-        name => place(name, value("type"), value("identifier")),
+        "" => RecordKey::default(),
+        name => record_key(name, value("type"), value("identifier")),
     };
-    let most = value("maxitems").parse().unwrap_or(2);
+    let max_items = value("maxitems").parse().unwrap_or(2);
     let sets = zone.sets.lock().unwrap();
     let mut rest = sets.range(from..).map(|(_, set)| set);
-    let page: Vec<XmlElement> = rest.by_ref().take(most).cloned().collect();
-    let mut answer = element("ListResourceRecordSetsResponse")
+    let page: Vec<XmlElement> = rest.by_ref().take(max_items).cloned().collect();
+    let mut response = element("ListResourceRecordSetsResponse")
         .with_children([element("ResourceRecordSets").with_children(page)]);
     let next = rest.next();
-    answer = answer.with_children([element("IsTruncated").with_text(next.is_some())]);
+    response = response.with_children([element("IsTruncated").with_text(next.is_some())]);
     if let Some(next) = next {
-        answer = answer.with_children([
+        response = response.with_children([
             element("NextRecordName").with_text(text(next, "Name")),
             element("NextRecordType").with_text(text(next, "Type")),
         ]);
         let identifier = next.at("SetIdentifier").map(|it| &it.text);
-        answer = answer
+        response = response
             .with_children(identifier.map(|it| element("NextRecordIdentifier").with_text(it)));
     }
-    (200, answer.write())
+    (200, response.write())
 }
 
-/// All changes of a batch, or none.
-fn change(zone: &SimulatedZone, request: &ReceivedRequest) -> Answer {
-    assert!(signed(request));
+/// Applies a batch of changes atomically.
+fn change(zone: &SimulatedZone, request: &ReceivedRequest) -> Response {
+    assert!(is_signed(request));
     zone.requests.lock().unwrap().push(request.text.clone());
     let batch = XmlElement::parse(&request.text).unwrap();
     let mut sets = zone.sets.lock().unwrap();
@@ -103,16 +103,16 @@ fn change(zone: &SimulatedZone, request: &ReceivedRequest) -> Answer {
     for change in &batch.at("ChangeBatch/Changes").unwrap().children {
         let set = change.at("ResourceRecordSet").unwrap();
         let (name, kind) = (text(set, "Name"), text(set, "Type"));
-        let (place, action) = (
-            place(&name, &kind, &text(set, "SetIdentifier")),
+        let (key, action) = (
+            record_key(&name, &kind, &text(set, "SetIdentifier")),
             text(change, "Action"),
         );
         let check = set.at("HealthCheckId").filter(|_| action == "CREATE");
         assert!(check.is_none_or(|id| zone.checks.lock().unwrap().contains_key(&id.text)));
         let has_other_policy = new.keys().any(|(name, kind, identifier)| {
-            (name, kind) == (&place.0, &place.1) && identifier.is_empty() != place.2.is_empty()
+            (name, kind) == (&key.0, &key.1) && identifier.is_empty() != key.2.is_empty()
         });
-        let why = match (action.as_str(), new.get(&place)) {
+        let why = match (action.as_str(), new.get(&key)) {
             ("CREATE", _) if has_other_policy => "one with another routing policy already exists",
             ("CREATE", Some(_)) => "it already exists",
             ("DELETE", None) => "it was not found",
@@ -120,11 +120,11 @@ fn change(zone: &SimulatedZone, request: &ReceivedRequest) -> Answer {
                 "the values provided do not match the current values"
             }
             ("CREATE", None) => {
-                new.insert(place, set.clone());
+                new.insert(key, set.clone());
                 continue;
             }
             _ => {
-                new.remove(&place);
+                new.remove(&key);
                 continue;
             }
         };
@@ -136,8 +136,8 @@ fn change(zone: &SimulatedZone, request: &ReceivedRequest) -> Answer {
     }
     *sets = new;
     let info = element("ChangeInfo").with_children([element("Status").with_text("PENDING")]);
-    let answer = element("ChangeResourceRecordSetsResponse").with_children([info]);
-    (200, answer.write())
+    let response = element("ChangeResourceRecordSetsResponse").with_children([info]);
+    (200, response.write())
 }
 
 fn health_check(id: &str, request: &XmlElement) -> XmlElement {
@@ -145,8 +145,8 @@ fn health_check(id: &str, request: &XmlElement) -> XmlElement {
     check.with_children(request.children.clone())
 }
 
-/// Pages of two.
-fn list_checks(zone: &SimulatedZone, query: &BTreeMap<String, String>) -> Answer {
+/// Returns pages of two health checks.
+fn list_checks(zone: &SimulatedZone, query: &BTreeMap<String, String>) -> Response {
     if zone.forbids_checks.load(Ordering::Relaxed) {
         let error = element("Error").with_children([element("Code").with_text("AccessDenied")]);
         return (403, element("ErrorResponse").with_children([error]).write());
@@ -161,28 +161,29 @@ fn list_checks(zone: &SimulatedZone, query: &BTreeMap<String, String>) -> Answer
     let next = rest
         .next()
         .map(|(id, _)| element("NextMarker").with_text(id));
-    let answer = element("ListHealthChecksResponse")
+    let response = element("ListHealthChecksResponse")
         .with_children([page, element("IsTruncated").with_text(next.is_some())])
         .with_children(next);
-    (200, answer.write())
+    (200, response.write())
 }
 
-fn create_check(zone: &SimulatedZone, body: String) -> Answer {
+fn create_check(zone: &SimulatedZone, body: String) -> Response {
     let request = XmlElement::parse(&body).unwrap();
     assert!(text(&request, "CallerReference").len() <= 64, "{body}");
     let mut requests = zone.requests.lock().unwrap();
     requests.push(body);
     let id = format!("check-{}", requests.len());
-    let answer = element("CreateHealthCheckResponse").with_children([health_check(&id, &request)]);
+    let response =
+        element("CreateHealthCheckResponse").with_children([health_check(&id, &request)]);
     zone.checks.lock().unwrap().insert(id, request);
-    if zone.loses_answer.swap(false, Ordering::Relaxed) {
+    if zone.loses_response.swap(false, Ordering::Relaxed) {
         (504, String::new())
     } else {
-        (201, answer.write())
+        (201, response.write())
     }
 }
 
-fn delete_check(zone: &SimulatedZone, id: &str) -> Answer {
+fn delete_check(zone: &SimulatedZone, id: &str) -> Response {
     let sets = zone.sets.lock().unwrap();
     assert!(
         sets.values().all(|set| text(set, "HealthCheckId") != id),
@@ -193,7 +194,7 @@ fn delete_check(zone: &SimulatedZone, id: &str) -> Answer {
 }
 
 impl SimulatedZone {
-    /// Its address. The server ends with the test.
+    /// Starts the server and returns its address. The server stops when the test ends.
     pub(super) fn serve(&self) -> String {
         let zone = self.clone();
         let server = FakeHttpServer::start_in_background(move |request| {

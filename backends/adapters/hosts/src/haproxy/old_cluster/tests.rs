@@ -1,4 +1,4 @@
-//! Listeners with an old cluster, in the real HAProxy. `check.py` has the servers and the steps.
+//! Tests listeners with an old cluster against the real HAProxy. `check.py` contains the servers and the steps.
 
 use crate::haproxy::load_balancer;
 use quorate_model::resource::ForwardedPort;

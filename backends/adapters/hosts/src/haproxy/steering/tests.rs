@@ -1,4 +1,4 @@
-//! Local and avoided backends in the real HAProxy. `check.py` has the servers and the steps.
+//! Tests local and avoided backends against the real HAProxy. `check.py` contains the servers and the steps.
 
 use crate::haproxy::load_balancer;
 use quorate_model::resource::ForwardedPort;

@@ -1,9 +1,9 @@
-//! A machine rolls back host settings that fail, harm it, or are not confirmed.
+//! A machine rolls back host settings that fail, make it unhealthy, or are not confirmed.
 
 use super::*;
 
 fn settings(version: u8, extra_file: &str) -> HostSettingsSource {
-    of_pool(json!({
+    source_for_pool(json!({
         "files": [{"path": "/etc/motd", "content": version.to_string()}, {"path": extra_file, "content": ""}],
         "sysctls": {"vm.a": version},
     }))
@@ -30,8 +30,8 @@ fn assert_first_settings(machine: &MachineDirectory) {
     );
 }
 
-/// Begins a trial, and returns its ID.
-fn begin(machine: &MachineDirectory, source: &HostSettingsSource) -> String {
+/// Starts a trial, and returns its ID.
+fn start_trial(machine: &MachineDirectory, source: &HostSettingsSource) -> String {
     machine.run_with_stand_ins(trial(source).update).unwrap();
     let id = machine.read("var/lib/quorate/host-settings-trial/id");
     id.unwrap().trim().to_owned()
@@ -59,20 +59,20 @@ fn settings_that_harm_the_node_are_rolled_back_and_not_applied_again() {
     assert!(error.contains("\"the node is Ready\" failed"), "{error}");
     assert_first_settings(&machine);
 
-    // A check that fails already does not count, so only the record of the rejection can stop this attempt.
+    // A check that already fails is ignored, so only the record of the rejection can stop this attempt.
     machine.write("etc/breaks", "");
     assert!(machine.apply(&settings(2, "/etc/breaks")).is_err());
     fs::remove_file(machine.write("var/lib/quorate/host-settings-result", "")).unwrap();
     machine.apply(&settings(2, "/etc/breaks")).unwrap();
-    machine.apply(&of_pool(json!({}))).unwrap();
+    machine.apply(&source_for_pool(json!({}))).unwrap();
     assert_eq!(machine.read("etc/motd").unwrap(), "original");
 }
 
 #[test]
 fn only_the_timer_of_the_current_trial_rolls_it_back() {
     let (machine, second) = (with_first_settings(), settings(2, "/etc/second"));
-    let interrupted = begin(&machine, &settings(3, "/etc/second"));
-    let current = begin(&machine, &second);
+    let interrupted = start_trial(&machine, &settings(3, "/etc/second"));
+    let current = start_trial(&machine, &second);
     run_rollback_script(&machine, &interrupted);
     assert_eq!(machine.read("etc/motd").unwrap(), "2");
     run_rollback_script(&machine, &current);
@@ -84,7 +84,7 @@ fn only_the_timer_of_the_current_trial_rolls_it_back() {
             .unwrap()
     };
     assert_eq!(confirm(), "wants repetition\n");
-    let confirmed = begin(&machine, &second);
+    let confirmed = start_trial(&machine, &second);
     assert_eq!([confirm(), confirm()], ["", ""]);
     run_rollback_script(&machine, &confirmed);
     assert_eq!(machine.changes(&second), None);
@@ -93,7 +93,7 @@ fn only_the_timer_of_the_current_trial_rolls_it_back() {
 #[test]
 fn a_reboot_or_a_failure_ends_the_trial() {
     let machine = with_first_settings();
-    begin(&machine, &settings(2, "/etc/second"));
+    start_trial(&machine, &settings(2, "/etc/second"));
     run_rollback_script(&machine, "early");
     assert_eq!(machine.read("etc/motd").unwrap(), "1");
     run_rollback_script(&machine, "");
@@ -101,7 +101,7 @@ fn a_reboot_or_a_failure_ends_the_trial() {
 
     assert!(
         machine
-            .apply(&of_pool(json!({"sysctls": {"vm.typo": 1}})))
+            .apply(&source_for_pool(json!({"sysctls": {"vm.typo": 1}})))
             .is_err()
     );
     assert_first_settings(&machine);
@@ -112,7 +112,11 @@ fn a_file_that_would_end_forwarding_at_boot_is_rejected() {
     let machine = MachineDirectory::new();
     machine.write("var/lib/quorate/sysctls", "net.ipv4.ip_forward 1\n");
     let from = machine.write("local", "vm.a = 1\r\nnet.ipv4.ip_forward = 0\r\n");
-    let apply = |path| machine.apply(&of_pool(json!({"files": [{"path": path, "from": from}]})));
+    let apply = |path| {
+        machine.apply(&source_for_pool(
+            json!({"files": [{"path": path, "from": from}]}),
+        ))
+    };
     let error = apply("/etc/sysctl.d/99-cis.conf").unwrap_err();
     assert!(
         error.contains("would change net.ipv4.ip_forward"),

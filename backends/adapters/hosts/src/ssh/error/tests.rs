@@ -1,4 +1,4 @@
-//! Messages of OpenSSH 9.2 and exit codes, with the errors that they become.
+//! Tests how messages of OpenSSH 9.2 and exit codes are classified.
 
 use super::*;
 use crate::destination::SshIdentity;
@@ -143,7 +143,7 @@ fn job_result_classifies_exit_codes_and_messages() {
             stdout: String::new(),
             stderr: stderr.to_owned(),
         };
-        let end = JobEnd::Exited(code, output);
+        let end = JobOutcome::Exited(code, output);
         let error = job_result(&machine, &destination(), &job(true), end).unwrap_err();
         assert_eq!(error.class, class, "{code} {stderr}");
         assert!(error.detail.contains(stderr), "{error}");
@@ -153,12 +153,12 @@ fn job_result_classifies_exit_codes_and_messages() {
 
 #[test]
 fn error_is_one_line() {
-    let said = "Reading package lists...\r\n\n\tE: no candidate\n".to_owned();
+    let text = "Reading package lists...\r\n\n\tE: no candidate\n".to_owned();
     let output = JobOutput {
         stdout: String::new(),
-        stderr: said.clone(),
+        stderr: text.clone(),
     };
-    for end in [JobEnd::Exited(100, output), JobEnd::Lost(said)] {
+    for end in [JobOutcome::Exited(100, output), JobOutcome::Lost(text)] {
         let machine = ResourceId::new("shop/w/1");
         let error = job_result(&machine, &destination(), &job(true), end).unwrap_err();
         let line = ": Reading package lists... E: no candidate";
@@ -175,11 +175,11 @@ fn lost_connection_is_unknown_only_for_changing_jobs() {
             .class
     };
     for (mutates, lost) in [(true, Unknown), (false, Retryable)] {
-        assert_eq!(class(mutates, JobEnd::Lost(String::new())), lost);
-        assert_eq!(class(mutates, JobEnd::Timeout), lost);
-        assert_eq!(class(mutates, JobEnd::NeverStarted), Retryable);
+        assert_eq!(class(mutates, JobOutcome::Lost(String::new())), lost);
+        assert_eq!(class(mutates, JobOutcome::Timeout), lost);
+        assert_eq!(class(mutates, JobOutcome::NeverStarted), Retryable);
     }
-    assert_eq!(class(true, JobEnd::NoProgram(String::new())), Invalid);
+    assert_eq!(class(true, JobOutcome::NoProgram(String::new())), Invalid);
 }
 
 #[test]
@@ -192,7 +192,7 @@ fn without_keys_removes_wireguard_keys() {
         words,
         "Key is not the correct length or format: `(key)'\nend"
     );
-    // Also if the text is cut in the middle of a key.
+    // Keys are also removed if the text is cut in the middle of a key.
     for pad in 0..60 {
         let text = format!("{key} {}", "x ".repeat((MESSAGE_BYTES - pad) / 2));
         assert!(!without_keys(&text).contains(&key[30..43]), "{pad}");

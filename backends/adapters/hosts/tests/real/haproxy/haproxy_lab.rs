@@ -1,7 +1,7 @@
 //! Machines in network namespaces: a load balancer, and servers behind it.
 
 use crate::lab::{self, program};
-use crate::net::{TestMachine, TestNetwork, ask};
+use crate::net::{TestMachine, TestNetwork, machine_call};
 use quorate_hosts::MachineAdapter;
 use quorate_manifest::manifest::BackendCheck;
 use quorate_manifest::time::Span;
@@ -11,10 +11,10 @@ use quorate_model::resource::{ForwardedPort, Kind, ProxyBackend, ResourceSpec};
 
 pub(super) const API: u16 = 6443;
 pub(super) const PLAIN: u16 = 8080;
-pub(super) const TOLD: u16 = 8081;
+pub(super) const PROXIED: u16 = 8081;
 pub(super) const STICKY: u16 = 8082;
 
-/// A server: another HAProxy, which answers with its own name or with the client's address.
+/// Returns a script that starts a server: another HAProxy, which responds with its name or the client's address.
 fn server(name: &str) -> String {
     format!(
         "cd /run
@@ -38,7 +38,7 @@ frontend plain
     bind :{STICKY}
     http-request return status 200 content-type text/plain string {name}
 frontend told
-    bind :{TOLD} accept-proxy
+    bind :{PROXIED} accept-proxy
     http-request return status 200 content-type text/plain lf-string %[src]
 END
         haproxy -D -f server.cfg -p server.pid 2>/dev/null"
@@ -46,7 +46,7 @@ END
 }
 
 pub(super) struct HaproxyLab {
-    /// Dropped before the network, so that its connections end properly.
+    /// Dropped before the network, so that its connections close cleanly.
     hosts: MachineAdapter,
     pub(super) net: TestNetwork,
 }
@@ -58,39 +58,41 @@ impl HaproxyLab {
         program("openssl", "openssl")?;
         program("curl", "curl")?;
         let net = TestNetwork::start(count)?;
-        let (settings, _) = lab::settings(net.reaches());
+        let (settings, _) = lab::settings(net.destinations());
         let hosts = MachineAdapter::new(settings);
         let world = Self { hosts, net };
         let host = lab::host_without_kubernetes();
         for node in &world.net.nodes[1..] {
-            node.by_hand(&server(&format!("n{}", node.number)));
+            node.shell(&server(&format!("n{}", node.number)));
         }
         for node in &world.net.nodes {
-            let outcome = world.ask(Verb::Create, node, Kind::Host, Some(&host)).await;
+            let outcome = world
+                .call(Verb::Create, node, Kind::Host, Some(&host))
+                .await;
             assert_eq!(outcome, Ok(Reply::Done));
         }
         Some(world)
     }
 
-    pub(super) async fn ask(
+    pub(super) async fn call(
         &self,
         verb: Verb,
         node: &TestMachine,
         kind: Kind,
         spec: Option<&ResourceSpec>,
     ) -> CallResult {
-        let call = ask(verb, node, kind, spec.cloned(), &[]);
+        let call = machine_call(verb, node, kind, spec.cloned(), &[]);
         self.hosts.call(&call).await
     }
 
-    pub(super) async fn make(&self, node: &TestMachine, spec: &ResourceSpec) {
-        let outcome = self.ask(Verb::Create, node, spec.kind(), Some(spec)).await;
+    pub(super) async fn create(&self, node: &TestMachine, spec: &ResourceSpec) {
+        let outcome = self.call(Verb::Create, node, spec.kind(), Some(spec)).await;
         assert_eq!(outcome, Ok(Reply::Done));
     }
 
     /// The fingerprint of an installed resource.
     pub(super) async fn probe(&self, node: &TestMachine, kind: Kind) -> Option<u64> {
-        let outcome = self.ask(Verb::Probe, node, Kind::Host, None).await;
+        let outcome = self.call(Verb::Probe, node, Kind::Host, None).await;
         let Ok(Reply::Machine(view)) = outcome else {
             panic!("{outcome:?}")
         };
@@ -107,8 +109,8 @@ fn backends(nodes: &[TestMachine]) -> Vec<ProxyBackend> {
     nodes.iter().map(backend).collect()
 }
 
-/// Checks that a server passes on a busy machine, too.
-fn patient() -> BackendCheck {
+/// Health checks with timeouts that a server meets even on a busy machine.
+fn lenient_check() -> BackendCheck {
     let limit = units::Duration(Span::from_secs(30));
     BackendCheck {
         timeout: limit,
@@ -118,18 +120,18 @@ fn patient() -> BackendCheck {
 }
 
 pub(super) fn balancer(nodes: &[TestMachine]) -> ResourceSpec {
-    balancer_with(nodes, patient())
+    balancer_with(nodes, lenient_check())
 }
 
 pub(super) fn balancer_with(nodes: &[TestMachine], check: BackendCheck) -> ResourceSpec {
-    let forward = |role: &str, port: u16| ForwardedPort {
-        role: format!("web/{role}"),
+    let forward = |listener: &str, port: u16| ForwardedPort {
+        listener: format!("web/{listener}"),
         api: port == API,
         port,
         target_port: port,
         backends: backends(nodes),
         check,
-        proxy_protocol: port == TOLD,
+        proxy_protocol: port == PROXIED,
         sticky: port == STICKY,
         protocol: Default::default(),
         service: false,
@@ -141,7 +143,7 @@ pub(super) fn balancer_with(nodes: &[TestMachine], check: BackendCheck) -> Resou
         forwards: vec![
             forward("api", API),
             forward("plain", PLAIN),
-            forward("told", TOLD),
+            forward("told", PROXIED),
             forward("sticky", STICKY),
         ],
     }

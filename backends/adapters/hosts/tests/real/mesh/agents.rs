@@ -2,7 +2,7 @@
 
 use super::mesh_lab::{MeshLab, host, peer};
 use crate::lab;
-use crate::net::{TestMachine, ask};
+use crate::net::{TestMachine, machine_call};
 use quorate_hosts::{
     JobOutput, JobRunner, MachineAdapter, MachineJob, SshDestination, SshRunner, SshTunnel,
 };
@@ -41,7 +41,7 @@ impl JobRunner for CountingRunner<'_> {
     }
 }
 
-/// The adapter of a new process, whose agent runs this line first.
+/// Returns the adapter of a new process, whose agent runs `line` first.
 fn release<'a>(
     world: &MeshLab,
     line: &str,
@@ -50,20 +50,20 @@ fn release<'a>(
     let agent = tempfile::NamedTempFile::new().unwrap();
     let text = fs::read_to_string(world.net.agent()).unwrap();
     fs::write(&agent, text.replacen('\n', &format!("\n{line}\n"), 1)).unwrap();
-    let (mut settings, _) = lab::settings(world.net.reaches());
+    let (mut settings, _) = lab::settings(world.net.destinations());
     settings.agent_binary = Some(agent.path().to_owned());
     let ssh = SshRunner::new(Arc::clone(&settings.host_keys), settings.timeouts, 8);
     MachineAdapter::with_runner(CountingRunner(ssh, uploads), settings)
 }
 
 async fn set_up(hosts: &MachineAdapter<impl JobRunner>, node: &TestMachine) -> Vec<String> {
-    let call = ask(Verb::Create, node, Kind::Peer, Some(peer(node)), &[]);
+    let call = machine_call(Verb::Create, node, Kind::Peer, Some(peer(node)), &[]);
     hosts.call(&call).await.unwrap().notes().to_vec()
 }
 
 async fn outdated(hosts: &MachineAdapter<impl JobRunner>, node: &TestMachine) -> Vec<AgentKind> {
     match hosts
-        .call(&ask(Verb::Probe, node, Kind::Host, None, &[]))
+        .call(&machine_call(Verb::Probe, node, Kind::Host, None, &[]))
         .await
     {
         Ok(Reply::Machine(report)) => report.software.outdated_agents().collect(),
@@ -74,7 +74,7 @@ async fn outdated(hosts: &MachineAdapter<impl JobRunner>, node: &TestMachine) ->
 fn update(node: &TestMachine) -> Call {
     Call {
         target: node.machine().agents(),
-        ..ask(Verb::Update, node, Kind::FailoverAgent, None, &[])
+        ..machine_call(Verb::Update, node, Kind::FailoverAgent, None, &[])
     }
 }
 
@@ -88,8 +88,8 @@ async fn machines_copy_the_agent_from_each_other_and_keep_their_keys() {
         unreachable!("five")
     };
     for node in &world.net.nodes {
-        world.make(node, host(), &[]).await.unwrap();
-        node.by_hand("printf '# no final newline' >/root/.ssh/authorized_keys");
+        world.create(node, host(), &[]).await.unwrap();
+        node.shell("printf '# no final newline' >/root/.ssh/authorized_keys");
     }
     let uploads = AtomicU32::new(0);
     let first = release(&world, "", &uploads);
@@ -105,14 +105,14 @@ async fn machines_copy_the_agent_from_each_other_and_keep_their_keys() {
     assert_eq!(uploads.load(Relaxed), 1);
 
     for source in [b, later] {
-        isolated.by_hand(&format!("ip route add unreachable {}", source.public));
+        isolated.shell(&format!("ip route add unreachable {}", source.public));
     }
     let notes = set_up(&second, isolated).await;
     assert!(notes.concat().contains("its own upload"), "{notes:?}");
     assert_eq!(uploads.load(Relaxed), 2);
     for node in &world.net.nodes {
         assert_eq!(
-            node.by_hand("cat /root/.ssh/authorized_keys"),
+            node.shell("cat /root/.ssh/authorized_keys"),
             "# no final newline"
         );
         assert_eq!(node.agents().len(), 1);
@@ -134,7 +134,7 @@ async fn an_update_keeps_the_interface_and_a_broken_agent_is_rolled_back() {
         return quorate_testing::skip("needs a kernel without WireGuard");
     }
     assert!(a.pings(b));
-    let interface = || a.by_hand("ip -o link show quorate0 | cut -d : -f 1");
+    let interface = || a.shell("ip -o link show quorate0 | cut -d : -f 1");
     let (index, uploads) = (interface(), AtomicU32::new(0));
     let newer = release(&world, "# newer", &uploads);
     set_up(&newer, a).await;
@@ -157,10 +157,10 @@ async fn an_update_keeps_the_interface_and_a_broken_agent_is_rolled_back() {
             error.class == ErrorClass::Invalid && error.detail.contains(result),
             "{error}"
         );
-        assert!(b.pings(a) && a.tries("grep -q newer /opt/quorate/bin/quorate"));
+        assert!(b.pings(a) && a.succeeds("grep -q newer /opt/quorate/bin/quorate"));
         assert_eq!(outdated(&newer, a).await, []);
-        let process = a.by_hand("cat /run/quorate-mesh.pid");
+        let process = a.shell("cat /run/quorate-mesh.pid");
         broken.call(&update(a)).await.unwrap_err();
-        assert_eq!(a.by_hand("cat /run/quorate-mesh.pid"), process);
+        assert_eq!(a.shell("cat /run/quorate-mesh.pid"), process);
     }
 }

@@ -1,7 +1,7 @@
 //! Machines in network namespaces, and the calls that join them to a mesh.
 
 use crate::lab;
-use crate::net::{TestMachine, TestNetwork, ask};
+use crate::net::{TestMachine, TestNetwork, machine_call};
 use quorate_hosts::MachineAdapter;
 use quorate_model::call::{CallResult, MachineReport, Reply, Verb};
 use quorate_model::mesh::{MachineAddresses, MeshPeer, PeerTable, links_fingerprint};
@@ -10,7 +10,7 @@ use quorate_model::resource::{Kind, MachineAccess, ResourceId, ResourceSpec};
 pub(super) fn host() -> ResourceSpec {
     ResourceSpec::Host {
         kubernetes: String::new(),
-        plane: false,
+        is_control_plane: false,
         pods: None,
         iscsi: false,
         egress: quorate_manifest::manifest::Egress::default(),
@@ -32,7 +32,7 @@ pub(super) fn peer(node: &TestMachine) -> ResourceSpec {
 pub(super) const LINKS: ResourceSpec = ResourceSpec::Links { keepalive_s: 25 };
 
 pub(super) struct MeshLab {
-    /// Dropped before the network, so that its connections end properly.
+    /// Dropped before the network, so that its connections close cleanly.
     pub(super) hosts: MachineAdapter,
     pub(super) net: TestNetwork,
 }
@@ -40,7 +40,7 @@ pub(super) struct MeshLab {
 impl MeshLab {
     pub(super) fn start(count: u8) -> Option<Self> {
         let net = TestNetwork::start(count)?;
-        let (mut settings, _) = lab::settings(net.reaches());
+        let (mut settings, _) = lab::settings(net.destinations());
         settings.agent_binary = Some(net.agent());
         Some(Self {
             net,
@@ -48,26 +48,26 @@ impl MeshLab {
         })
     }
 
-    pub(super) async fn make(
+    pub(super) async fn create(
         &self,
         node: &TestMachine,
         spec: ResourceSpec,
         peers: &[MeshPeer],
     ) -> CallResult {
-        let call = ask(Verb::Create, node, spec.kind(), Some(spec), peers);
+        let call = machine_call(Verb::Create, node, spec.kind(), Some(spec), peers);
         self.hosts.call(&call).await
     }
 
     pub(super) async fn delete(&self, node: &TestMachine, kind: Kind) -> CallResult {
         self.hosts
-            .call(&ask(Verb::Delete, node, kind, None, &[]))
+            .call(&machine_call(Verb::Delete, node, kind, None, &[]))
             .await
     }
 
     pub(super) async fn probe(&self, node: &TestMachine) -> MachineReport {
         let outcome = self
             .hosts
-            .call(&ask(Verb::Probe, node, Kind::Host, None, &[]))
+            .call(&machine_call(Verb::Probe, node, Kind::Host, None, &[]))
             .await;
         let Ok(Reply::Machine(view)) = outcome else {
             panic!("{outcome:?}")
@@ -77,25 +77,25 @@ impl MeshLab {
 
     /// Prepares a machine and sets up its mesh peer.
     pub(super) async fn join(&self, node: &TestMachine) -> MeshPeer {
-        assert_eq!(self.make(node, host(), &[]).await, Ok(Reply::Done));
-        let outcome = self.make(node, peer(node), &[]).await;
+        assert_eq!(self.create(node, host(), &[]).await, Ok(Reply::Done));
+        let outcome = self.create(node, peer(node), &[]).await;
         let Ok(Reply::Machine(view)) = outcome else {
             panic!("{outcome:?}")
         };
         let key = view.mesh_key.expect("a key was made");
-        let reach = MachineAddresses {
+        let addresses = MachineAddresses {
             public: Some(node.public),
             private: None,
         };
-        MeshPeer::new(&node.machine(), &peer(node), key, reach).expect("a peer's spec")
+        MeshPeer::new(&node.machine(), &peer(node), key, addresses).expect("a peer's spec")
     }
 
     pub(super) async fn link(&self, node: &TestMachine, peers: &[MeshPeer]) {
-        assert_eq!(self.make(node, LINKS, peers).await, Ok(Reply::Done));
+        assert_eq!(self.create(node, LINKS, peers).await, Ok(Reply::Done));
     }
 }
 
-pub(super) fn prints(
+pub(super) fn fingerprints(
     machine: &ResourceId,
     node: &TestMachine,
     peers: &[MeshPeer],

@@ -1,4 +1,4 @@
-//! Machines that cannot be changed: of another cluster, busy, or not prepared.
+//! Machines that cannot be changed, because they belong to another cluster, are busy, or are not prepared.
 
 use super::mesh_lab::{MeshLab, host, peer};
 use quorate_model::call::{ErrorClass, MachineReport};
@@ -15,22 +15,20 @@ async fn machine_of_another_cluster_is_not_changed() {
     let [node] = &world.net.nodes[..] else {
         unreachable!("one")
     };
-    node.by_hand(
-        "mkdir -p /etc/quorate; echo 'bank 0000000000000001 bank/w/1' >/etc/quorate/owner",
-    );
+    node.shell("mkdir -p /etc/quorate; echo 'bank 0000000000000001 bank/w/1' >/etc/quorate/owner");
     let state = "cat /etc/quorate/*; ls /var/lib/quorate /opt/quorate 2>&1 || true; wg show";
-    let before = node.by_hand(state);
+    let before = node.shell(state);
     assert_eq!(world.probe(node).await, MachineReport::default());
     for outcome in [
-        world.make(node, host(), &[]).await,
-        world.make(node, peer(node), &[]).await,
+        world.create(node, host(), &[]).await,
+        world.create(node, peer(node), &[]).await,
         world.delete(node, Kind::Host).await,
     ] {
         let error = outcome.unwrap_err();
         assert_eq!(error.class, ErrorClass::Exists, "{error}");
         assert!(error.detail.contains("bank/w/1"), "{error}");
     }
-    assert_eq!(node.by_hand(state), before);
+    assert_eq!(node.shell(state), before);
 }
 
 #[tokio::test]
@@ -42,26 +40,24 @@ async fn busy_or_unprepared_machine_is_reported() {
     let [node] = &world.net.nodes[..] else {
         unreachable!("one")
     };
-    let error = world.make(node, peer(node), &[]).await.unwrap_err();
+    let error = world.create(node, peer(node), &[]).await.unwrap_err();
     assert!(error.detail.contains("not prepared"), "{error}");
     // cloud-init is still running.
     let tool = "mkdir -p /opt/bin; printf '#!/bin/sh\\necho status: running\\n' >/opt/bin/cloud-init; \
         chmod +x /opt/bin/cloud-init; mount --bind /opt/bin /usr/local/bin";
-    node.by_hand(tool);
-    let error = world.make(node, host(), &[]).await.unwrap_err();
+    node.shell(tool);
+    let error = world.create(node, host(), &[]).await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Busy, "{error}");
-    node.by_hand("umount /usr/local/bin; rm -r /opt/bin");
-    // Another run has the lock, for longer than this one waits.
-    world.make(node, host(), &[]).await.unwrap();
+    node.shell("umount /usr/local/bin; rm -r /opt/bin");
+    // Another run holds the lock for longer than this run waits.
+    world.create(node, host(), &[]).await.unwrap();
     let hour = Duration::from_secs(3_600);
-    node.by_hand(
-        "sh -c 'exec 9>/var/lib/quorate/lock; flock 9; exec sleep 3600' >/dev/null 2>&1 &",
-    );
+    node.shell("sh -c 'exec 9>/var/lib/quorate/lock; flock 9; exec sleep 3600' >/dev/null 2>&1 &");
     wait_until("another run has the lock", || {
-        !node.tries("flock --nonblock /var/lib/quorate/lock true")
+        !node.succeeds("flock --nonblock /var/lib/quorate/lock true")
     });
-    let error = world.make(node, host(), &[]).await.unwrap_err();
+    let error = world.create(node, host(), &[]).await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Busy, "{error}");
     node.end_sleep(hour);
-    world.make(node, host(), &[]).await.unwrap();
+    world.create(node, host(), &[]).await.unwrap();
 }

@@ -1,4 +1,4 @@
-//! From creation to deletion: what is requested, what stays ours, and that nothing is left.
+//! Tests the lifecycle from creation to deletion: the requests, ownership, and that nothing is left behind.
 
 use super::*;
 use crate::hetzner::servers::group_name;
@@ -9,25 +9,28 @@ async fn create_makes_a_server_with_network_firewall_group_and_key() {
     let adapter = project.adapter(1);
     project.create_all(&adapter).await;
     let store = project.store.lock().unwrap();
-    let [server] = store.of("servers") else {
+    let [server] = store.objects_in("servers") else {
         panic!("one server");
     };
-    let network = &store.of("networks")[0];
+    let network = &store.objects_in("networks")[0];
     assert_eq!(network["subnets"][0]["network_zone"], "eu-central");
     assert_eq!(server["networks"], json!([network["id"]]));
     assert_eq!(
         server["placement_group"],
-        store.of("placement_groups")[0]["id"]
+        store.objects_in("placement_groups")[0]["id"]
     );
-    assert_eq!(server["ssh_keys"], json!([store.of("ssh_keys")[0]["name"]]));
+    assert_eq!(
+        server["ssh_keys"],
+        json!([store.objects_in("ssh_keys")[0]["name"]])
+    );
     assert_eq!(
         server["firewalls"][0]["firewall"],
-        store.of("firewalls")[0]["id"]
+        store.objects_in("firewalls")[0]["id"]
     );
     // The firewall's label selector matches the server, too.
-    let selector = &store.of("firewalls")[0]["apply_to"][0]["label_selector"]["selector"];
+    let selector = &store.objects_in("firewalls")[0]["apply_to"][0]["label_selector"]["selector"];
     assert!(selects(selector.as_str().unwrap(), server), "{selector}");
-    // The first boot has the private half of the host key, a label the public half.
+    // The user data has the private host key, and a label has the public key.
     let boot = server["user_data"].as_str().unwrap();
     let public =
         crate::host_key::public_key_from_label(server["labels"][HOST_KEY].as_str().unwrap());
@@ -49,7 +52,7 @@ async fn create_is_idempotent_by_key() {
         other.key = IdempotencyKey(8);
         assert_eq!(class(&adapter.call(&other).await), ErrorClass::Exists);
     }
-    assert_eq!(project.holds_all(), 5);
+    assert_eq!(project.count_all(), 5);
 }
 
 #[tokio::test]
@@ -57,8 +60,8 @@ async fn resources_of_other_clusters_are_left_alone() {
     let project = FakeProject::start().await;
     let (ours, theirs) = (project.adapter(1), project.adapter(2));
     project.create_all(&theirs).await;
-    project.store.lock().unwrap().things.remove("ssh_keys");
-    let before = project.holds_all();
+    project.store.lock().unwrap().objects.remove("ssh_keys");
+    let before = project.count_all();
     assert_eq!(listed(&ours).await, []);
     for resource in [machine(1), firewall(&[80, 443]), network("10.0.0.0/24")] {
         let described = ours.call(&call(Verb::Await, &resource)).await;
@@ -70,7 +73,7 @@ async fn resources_of_other_clusters_are_left_alone() {
         let created = ours.call(&call(Verb::Create, &resource)).await;
         assert_eq!(class(&created), ErrorClass::Exists, "{}", resource.id);
     }
-    assert_eq!(project.holds_all(), before);
+    assert_eq!(project.count_all(), before);
     let owners = ours.owners().await.unwrap();
     assert_eq!(owners, std::slice::from_ref(theirs.owner()));
 }
@@ -78,7 +81,7 @@ async fn resources_of_other_clusters_are_left_alone() {
 #[tokio::test]
 async fn two_instances_in_one_project_list_only_their_own() {
     let project = FakeProject::start().await;
-    let (one, other) = (project.adapter(1), project.adapter_called("alt", 1));
+    let (one, other) = (project.adapter(1), project.adapter_named("alt", 1));
     project.create_all(&one).await;
     assert_eq!(listed(&one).await.len(), 3);
     assert_eq!(listed(&other).await, []);
@@ -93,7 +96,7 @@ async fn delete_removes_everything_in_order() {
     let (net, fw, server) = (network("10.0.0.0/24"), firewall(&[80, 443]), machine(1));
     assert_eq!(class(&delete(&net).await), ErrorClass::Busy);
     assert_eq!(
-        project.holds_all(),
+        project.count_all(),
         5,
         "a network in use keeps what belongs to it"
     );
@@ -101,7 +104,7 @@ async fn delete_removes_everything_in_order() {
         assert_eq!(delete(resource).await, Ok(Reply::Done));
         assert_eq!(delete(resource).await, Ok(Reply::Done));
     }
-    assert_eq!(project.holds_all(), 0);
+    assert_eq!(project.count_all(), 0);
     assert_eq!(adapter.owners().await, Ok(Vec::new()));
 }
 
@@ -128,7 +131,7 @@ async fn delete_refuses_a_firewall_in_use() {
             .call(&call(Verb::Delete, &firewall(&[80, 443])))
             .await;
         assert_eq!(class(&deleted), ErrorClass::Busy);
-        assert_eq!(project.holds("firewalls"), 1);
+        assert_eq!(project.count("firewalls"), 1);
     }
 }
 
@@ -139,7 +142,7 @@ async fn leftovers_of_a_network_are_listed_as_that_network() {
     project.create_all(&adapter).await;
     project.with(|store| {
         for many in ["networks", "servers", "firewalls"] {
-            store.things.remove(many);
+            store.objects.remove(many);
         }
     });
     let list = listed(&adapter).await;
@@ -154,7 +157,7 @@ async fn leftovers_of_a_network_are_listed_as_that_network() {
         "once, for a key and a group"
     );
     assert_ne!(list[0].fingerprint, net.spec.fingerprint());
-    // An update creates the network again; a deletion removes what is left.
+    // An update recreates the network, and a deletion removes the leftovers.
     observed(adapter.call(&call(Verb::Update, &net)).await);
     assert_eq!(
         listed(&adapter).await[0].fingerprint,
@@ -162,7 +165,7 @@ async fn leftovers_of_a_network_are_listed_as_that_network() {
     );
     let deleted = adapter.call(&call(Verb::Delete, &net)).await;
     assert_eq!(deleted, Ok(Reply::Done));
-    assert_eq!(project.holds_all(), 0);
+    assert_eq!(project.count_all(), 0);
 }
 
 #[tokio::test]
@@ -174,13 +177,16 @@ async fn an_existing_ssh_key_is_reused_and_kept() {
     project.store.lock().unwrap().insert("ssh_keys", theirs);
     project.create_all(&adapter).await;
     project.with(|store| {
-        assert_eq!(store.of("servers")[0]["ssh_keys"], json!(["my key"]));
+        assert_eq!(
+            store.objects_in("servers")[0]["ssh_keys"],
+            json!(["my key"])
+        );
     });
     for resource in [machine(1), firewall(&[80, 443]), network("10.0.0.0/24")] {
         let deleted = adapter.call(&call(Verb::Delete, &resource)).await;
         assert_eq!(deleted, Ok(Reply::Done));
     }
-    assert_eq!((project.holds_all(), project.holds("ssh_keys")), (1, 1));
+    assert_eq!((project.count_all(), project.count("ssh_keys")), (1, 1));
 }
 
 #[tokio::test]
@@ -188,8 +194,8 @@ async fn update_restores_a_changed_firewall() {
     let project = FakeProject::start().await;
     let adapter = project.adapter(1);
     project.create_all(&adapter).await;
-    let show =
-        async |wanted: &Arc<Resource>| observed(adapter.call(&call(Verb::Await, wanted)).await);
+    let observe =
+        async |desired: &Arc<Resource>| observed(adapter.call(&call(Verb::Await, desired)).await);
     project.with(|store| {
         store.alter("firewalls", |firewall| {
             firewall["rules"] = json!([]);
@@ -197,16 +203,16 @@ async fn update_restores_a_changed_firewall() {
             firewall["labels"]["theirs"] = json!("kept");
         });
     });
-    let wanted = firewall(&[443]);
-    let rules = FirewallRules::of(&wanted.spec).unwrap().to_text();
-    assert_ne!(show(&wanted).await.fields["rules"], rules);
+    let desired = firewall(&[443]);
+    let rules = FirewallRules::of(&desired.spec).unwrap().to_text();
+    assert_ne!(observe(&desired).await.fields["rules"], rules);
     for _ in 0..2 {
-        let updated = adapter.call(&call(Verb::Update, &wanted)).await;
+        let updated = adapter.call(&call(Verb::Update, &desired)).await;
         assert_eq!(updated, Ok(Reply::Done));
     }
-    let after = show(&wanted).await;
+    let after = observe(&desired).await;
     assert_eq!(after.fields["rules"], rules);
-    assert_eq!(after.fingerprint, wanted.spec.fingerprint());
+    assert_eq!(after.fingerprint, desired.spec.fingerprint());
     let changes = project.fake.requests();
     let changes = changes.iter().filter(|request| request.method != "GET");
     let of_update = changes.skip(5).count();
@@ -215,9 +221,9 @@ async fn update_restores_a_changed_firewall() {
         "rules, servers, labels; and nothing the second time"
     );
     let store = project.store.lock().unwrap();
-    assert_eq!(store.of("firewalls")[0]["labels"]["theirs"], "kept");
+    assert_eq!(store.objects_in("firewalls")[0]["labels"]["theirs"], "kept");
     assert_eq!(
-        store.of("firewalls")[0]["applied_to"]
+        store.objects_in("firewalls")[0]["applied_to"]
             .as_array()
             .unwrap()
             .len(),
@@ -230,15 +236,15 @@ async fn update_restores_a_subnet_and_refuses_another_range() {
     let project = FakeProject::start().await;
     let adapter = project.adapter(1);
     project.create_all(&adapter).await;
-    let wanted = network("10.0.0.0/24");
+    let desired = network("10.0.0.0/24");
     project.with(|store| {
         store.alter("networks", |network| network["subnets"] = json!([]));
     });
-    let shown = observed(adapter.call(&call(Verb::Await, &wanted)).await);
+    let shown = observed(adapter.call(&call(Verb::Await, &desired)).await);
     assert_ne!(shown.fields["cidr"], "10.0.0.0/24");
-    let updated = adapter.call(&call(Verb::Update, &wanted)).await;
+    let updated = adapter.call(&call(Verb::Update, &desired)).await;
     assert_eq!(updated, Ok(Reply::Done));
-    let shown = observed(adapter.call(&call(Verb::Await, &wanted)).await);
+    let shown = observed(adapter.call(&call(Verb::Await, &desired)).await);
     assert_eq!(shown.fields["cidr"], "10.0.0.0/24");
     let moved = adapter
         .call(&call(Verb::Update, &network("10.9.0.0/24")))
@@ -258,7 +264,7 @@ async fn a_renamed_server_is_found_by_its_labels() {
     observed(adapter.call(&call(Verb::Await, &machine(1))).await);
     let deleted = adapter.call(&call(Verb::Delete, &machine(1))).await;
     assert_eq!(deleted, Ok(Reply::Done));
-    assert_eq!(project.holds("servers"), 0);
+    assert_eq!(project.count("servers"), 0);
 }
 
 #[test]

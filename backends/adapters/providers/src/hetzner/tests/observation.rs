@@ -1,4 +1,4 @@
-//! States, addresses and fields of what exists, and the problems that preflight finds.
+//! Tests the states, addresses and fields of existing resources, and the problems that preflight finds.
 
 use super::*;
 use crate::hetzner::firewalls::rule_body;
@@ -16,7 +16,7 @@ fn server(status: &str, locked: bool, attached: bool) -> MachineView {
         "server_type": {"id": 1, "name": "cx23"}, "image": {"id": 5, "name": null},
         "location": {"id": 1, "name": "fsn1"}, "new_field_of_2027": {},
     });
-    HetznerApi::machine(&thing(body)).unwrap()
+    HetznerApi::machine(&parse_object(body)).unwrap()
 }
 
 #[test]
@@ -47,12 +47,12 @@ fn state_maps_each_status() {
 
 #[test]
 fn a_server_shows_its_addresses_and_fields() {
-    let shows = server("running", false, true);
-    assert_eq!(shows.public, Some("192.0.2.7".parse().unwrap()));
-    assert_eq!(shows.private, Some("10.0.0.2".parse().unwrap()));
-    assert_eq!(shows.image.as_deref(), Some("5"));
-    assert_eq!(shows.machine_type.as_deref(), Some("cx23"));
-    assert_eq!(shows.region.as_deref(), Some("fsn1"));
+    let view = server("running", false, true);
+    assert_eq!(view.public, Some("192.0.2.7".parse().unwrap()));
+    assert_eq!(view.private, Some("10.0.0.2".parse().unwrap()));
+    assert_eq!(view.image.as_deref(), Some("5"));
+    assert_eq!(view.machine_type.as_deref(), Some("cx23"));
+    assert_eq!(view.region.as_deref(), Some("fsn1"));
 }
 
 #[test]
@@ -61,23 +61,23 @@ fn rules_survive_a_round_trip() {
     let rules = FirewallRule::for_all(spec);
     let bodies: Vec<Value> = rules.iter().map(rule_body).collect();
     let body = json!({"id": 1, "name": "a", "rules": bodies, "applied_to": []});
-    assert_eq!(HetznerApi::rules(&thing(body)).unwrap(), rules);
+    assert_eq!(HetznerApi::rules(&parse_object(body)).unwrap(), rules);
 }
 
-async fn problems_of(project: &FakeProject, wanted: &[Arc<Resource>]) -> Vec<PreflightProblem> {
-    project.adapter(1).preflight(wanted).await.problems
+async fn problems_of(project: &FakeProject, desired: &[Arc<Resource>]) -> Vec<PreflightProblem> {
+    project.adapter(1).preflight(desired).await.problems
 }
 
 #[tokio::test]
 async fn preflight_of_a_good_manifest_only_reads() {
     let project = FakeProject::start().await;
-    let wanted = [
+    let desired = [
         network("10.0.0.0/24"),
         firewall(&[80]),
         machine(1),
         machine(2),
     ];
-    assert_eq!(problems_of(&project, &wanted).await, []);
+    assert_eq!(problems_of(&project, &desired).await, []);
     assert!(
         project
             .fake
@@ -85,9 +85,9 @@ async fn preflight_of_a_good_manifest_only_reads() {
             .iter()
             .all(|request| request.method == "GET")
     );
-    // Existing machines cause no problem either, even if their type is not sold any more.
+    // Existing machines cause no problem either, even if their type is no longer sold.
     project.create_all(&project.adapter(1)).await;
-    project.store.lock().unwrap().things.remove("server_types");
+    project.store.lock().unwrap().objects.remove("server_types");
     assert_eq!(
         problems_of(&project, &[network("10.0.0.0/24"), machine(1)]).await,
         []
@@ -95,7 +95,7 @@ async fn preflight_of_a_good_manifest_only_reads() {
 }
 
 #[tokio::test]
-async fn preflight_names_each_mistake_and_its_fix() {
+async fn preflight_names_each_error_and_its_fix() {
     let project = FakeProject::start().await;
     let location = json!({"id": 2, "name": "nbg1"});
     project.store.lock().unwrap().insert("locations", location);
@@ -121,8 +121,8 @@ async fn preflight_names_each_mistake_and_its_fix() {
         (network("10.0.0.0/25"), "smaller than a /24", "networkCidr"),
         (network("172.31.0.0/16"), "172.31.1.1", "networkCidr"),
     ];
-    for (wanted, what, fix) in cases {
-        let found = problems_of(&project, &[wanted]).await;
+    for (desired, what, fix) in cases {
+        let found = problems_of(&project, &[desired]).await;
         let named = found
             .iter()
             .any(|it| it.what.contains(what) && it.fix.contains(fix));
@@ -144,13 +144,13 @@ async fn preflight_names_each_mistake_and_its_fix() {
 async fn preflight_finds_taken_names_and_changed_ranges() {
     let project = FakeProject::start().await;
     project.create_all(&project.adapter(2)).await;
-    let wanted = [
+    let desired = [
         network("10.0.0.0/24"),
         firewall(&[80, 443]),
         machine(1),
         machine(2),
     ];
-    let taken = problems_of(&project, &wanted).await;
+    let taken = problems_of(&project, &desired).await;
     assert_eq!(taken.len(), 3, "{taken:?}");
     assert!(
         taken.iter().all(|it| it.what.contains("taken")),

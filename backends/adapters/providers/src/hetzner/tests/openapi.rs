@@ -1,16 +1,16 @@
-//! Our requests against the vendor's OpenAPI document, and the vendor's recorded answers against
-//! our reading. Both come from `$QUORATE_SPECS/hetzner`.
+//! Checks our requests against the vendor's OpenAPI document, and parses the vendor's recorded responses. Both come
+//! from `$QUORATE_SPECS/hetzner`.
 
 use super::*;
-use crate::hetzner::offers::{ServerType, image_of};
+use crate::hetzner::offers::{ServerType, image_offer};
 use quorate_model::call::MachineState;
-use quorate_testing::openapi::{read, specs_folder, violations};
+use quorate_testing::openapi::{read, specs_dir, violations};
 use quorate_vendor_http::http::typed;
 
-/// The document, with later changes of the API applied.
-fn description(folder: &std::path::Path) -> Value {
-    let mut document = read(&folder.join("hcloud.json"));
-    let patch = read(&folder.join("hcloud-drift.patch.json"));
+/// Returns the OpenAPI document, patched with later changes to the API.
+fn openapi_document(dir: &std::path::Path) -> Value {
+    let mut document = read(&dir.join("hcloud.json"));
+    let patch = read(&dir.join("hcloud-drift.patch.json"));
     let patch: json_patch::Patch = serde_json::from_value(patch).unwrap();
     json_patch::patch(&mut document, &patch).unwrap();
     document
@@ -20,8 +20,8 @@ fn description(folder: &std::path::Path) -> Value {
 async fn all_requests() -> Vec<ReceivedRequest> {
     let project = FakeProject::start().await;
     let adapter = project.adapter(1);
-    let wanted = [network("10.0.0.0/24"), firewall(&[80, 443]), machine(1)];
-    adapter.preflight(&wanted).await;
+    let desired = [network("10.0.0.0/24"), firewall(&[80, 443]), machine(1)];
+    adapter.preflight(&desired).await;
     let snapshot = machine_of(9, "fsn1", "cx23", "4711");
     adapter.preflight(&[snapshot]).await;
     project.create_all(&adapter).await;
@@ -35,7 +35,10 @@ async fn all_requests() -> Vec<ReceivedRequest> {
     }
     project.with(|store| store.alter("servers", |server| server["status"] = json!("off")));
     for verb in [Verb::Start, Verb::Restart] {
-        assert_eq!(adapter.call(&call(verb, &wanted[2])).await, Ok(Reply::Done));
+        assert_eq!(
+            adapter.call(&call(verb, &desired[2])).await,
+            Ok(Reply::Done)
+        );
     }
     for verb in [Verb::Create, Verb::Delete] {
         let outcome = adapter.call(&call(verb, &machine_with_disk(2))).await;
@@ -43,7 +46,7 @@ async fn all_requests() -> Vec<ReceivedRequest> {
     }
     listed(&adapter).await;
     adapter.owners().await.unwrap();
-    for resource in wanted.iter().rev() {
+    for resource in desired.iter().rev() {
         observed(adapter.call(&call(Verb::Await, resource)).await);
         let deleted = adapter.call(&call(Verb::Delete, resource)).await;
         assert_eq!(deleted, Ok(Reply::Done));
@@ -54,10 +57,10 @@ async fn all_requests() -> Vec<ReceivedRequest> {
 #[tokio::test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 async fn hetzner_requests_match_the_openapi_document() {
-    let Some(folder) = specs_folder("hetzner") else {
+    let Some(dir) = specs_dir("hetzner") else {
         return;
     };
-    let document = description(&folder);
+    let document = openapi_document(&dir);
     let requests = all_requests().await;
     let mut shapes = BTreeSet::new();
     for request in &requests {
@@ -71,19 +74,19 @@ async fn hetzner_requests_match_the_openapi_document() {
 #[tokio::test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 async fn violations_finds_wrong_requests() {
-    let Some(folder) = specs_folder("hetzner") else {
+    let Some(dir) = specs_dir("hetzner") else {
         return;
     };
-    let document = description(&folder);
+    let document = openapi_document(&dir);
     let requests = all_requests().await;
-    let made = |path: &str| {
+    let post_request = |path: &str| {
         let mut found = requests
             .iter()
             .filter(|it| it.method == "POST" && it.path == path);
         found.next().cloned().unwrap()
     };
     let change = |change: &dyn Fn(&mut ReceivedRequest)| {
-        let mut server = made("/v1/servers");
+        let mut server = post_request("/v1/servers");
         change(&mut server);
         violations(&server, &document)
     };
@@ -103,15 +106,15 @@ async fn violations_finds_wrong_requests() {
 
 #[test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
-fn recorded_answers_are_read() {
-    let Some(folder) = specs_folder("hetzner") else {
+fn recorded_responses_are_read() {
+    let Some(dir) = specs_dir("hetzner") else {
         return;
     };
-    let fixture = |name: &str| read(&folder.join("fixtures").join(format!("{name}.json")));
-    let check = |of: ApiCollection, name: &str, value: &Value| {
+    let fixture = |name: &str| read(&dir.join("fixtures").join(format!("{name}.json")));
+    let check = |collection: ApiCollection, name: &str, value: &Value| {
         let read = CloudObject::parse::<HetznerApi>(value.clone());
         let read = read.unwrap_or_else(|error| panic!("{name}: {error}"));
-        let whole = match of {
+        let result = match collection {
             HetznerApi::MACHINES => HetznerApi::machine(&read).map(drop),
             HetznerApi::NETWORKS => HetznerApi::machine_cidr(&read).map(drop),
             HetznerApi::FIREWALLS => HetznerApi::rules(&read).map(drop),
@@ -119,15 +122,17 @@ fn recorded_answers_are_read() {
             HetznerApi::REGIONS => HetznerApi::region(value).map(drop),
             _ => Ok(()),
         };
-        assert!(whole.is_ok(), "{name}: {whole:?}");
+        assert!(result.is_ok(), "{name}: {result:?}");
     };
-    let each = |of: ApiCollection, name: &str| {
+    let each = |collection: ApiCollection, name: &str| {
         let response = fixture(name);
-        let all = response[of.many].as_array().unwrap();
+        let all = response[collection.plural].as_array().unwrap();
         assert!(!all.is_empty(), "{name}");
-        all.iter().for_each(|value| check(of, name, value));
+        all.iter().for_each(|value| check(collection, name, value));
     };
-    let one = |of: ApiCollection, name: &str| check(of, name, &fixture(name)[of.one]);
+    let one = |collection: ApiCollection, name: &str| {
+        check(collection, name, &fixture(name)[collection.singular])
+    };
     for name in [
         "servers.response_simple_server",
         "servers.response_full_server",
@@ -155,10 +160,13 @@ fn recorded_answers_are_read() {
     each(HetznerApi::NETWORKS, "networks.two_networks_response");
     each(HetznerApi::FIREWALLS, "firewalls.two_firewalls_response");
     each(HetznerApi::KEYS, "ssh_keys.two_ssh_keys_response");
-    each(GROUPS, "placement_groups.two_placement_groups_response");
+    each(
+        PLACEMENT_GROUPS,
+        "placement_groups.two_placement_groups_response",
+    );
     each(TYPES, "server_types.two_server_types_response");
     each(HetznerApi::REGIONS, "locations.two_locations_response");
-    let image = image_of(typed(&fixture("images.image1")).unwrap());
+    let image = image_offer(typed(&fixture("images.image1")).unwrap());
     assert!(image.ready && image.architecture.is_some(), "{image:?}");
     // A running action is not a failed one.
     let actions = fixture("firewalls.response_set_rules");
@@ -170,14 +178,14 @@ fn recorded_answers_are_read() {
 #[test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 fn a_recorded_server_has_state_addresses_type_and_image() {
-    let Some(folder) = specs_folder("hetzner") else {
+    let Some(dir) = specs_dir("hetzner") else {
         return;
     };
-    let path = folder.join("fixtures/servers.response_simple_server.json");
-    let shows = HetznerApi::machine(&thing(read(&path)["server"].clone())).unwrap();
-    assert_eq!(shows.state, MachineState::Running);
-    assert_eq!(shows.public, Some("1.2.3.4".parse().unwrap()));
-    assert_eq!(shows.private, Some("10.1.1.5".parse().unwrap()));
-    assert_eq!(shows.machine_type.as_deref(), Some("cx11"));
-    assert_eq!(shows.image.as_deref(), Some("ubuntu-20.04"));
+    let path = dir.join("fixtures/servers.response_simple_server.json");
+    let view = HetznerApi::machine(&parse_object(read(&path)["server"].clone())).unwrap();
+    assert_eq!(view.state, MachineState::Running);
+    assert_eq!(view.public, Some("1.2.3.4".parse().unwrap()));
+    assert_eq!(view.private, Some("10.1.1.5".parse().unwrap()));
+    assert_eq!(view.machine_type.as_deref(), Some("cx11"));
+    assert_eq!(view.image.as_deref(), Some("ubuntu-20.04"));
 }

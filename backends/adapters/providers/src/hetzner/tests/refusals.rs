@@ -1,4 +1,4 @@
-//! Refusals of each request, and what the adapter makes of them.
+//! Tests how the adapter classifies the error responses to each request.
 
 use super::*;
 
@@ -29,14 +29,14 @@ async fn create_maps_each_refusal_to_its_class() {
         (500, "a code of 2027", Unknown),
     ];
     for (status, code, expected) in table {
-        // After a rate limit, one that is used again would wait.
+        // Use a new adapter, because one that has hit a rate limit would wait.
         let adapter = project.adapter(1);
         project.refuse("POST /servers", status, code);
-        let made = adapter.call(&call(Verb::Create, &machine(2))).await;
-        assert_eq!(class(&made), expected, "{status} {code}");
+        let result = adapter.call(&call(Verb::Create, &machine(2))).await;
+        assert_eq!(class(&result), expected, "{status} {code}");
     }
     project.accept_all();
-    assert_eq!(project.holds("servers"), 1);
+    assert_eq!(project.count("servers"), 1);
 }
 
 #[tokio::test]
@@ -44,7 +44,7 @@ async fn delete_reports_a_protected_or_locked_server() {
     let project = FakeProject::start().await;
     let adapter = project.adapter(1);
     project.create_all(&adapter).await;
-    let id = project.store.lock().unwrap().of("servers")[0]["id"].to_string();
+    let id = project.store.lock().unwrap().objects_in("servers")[0]["id"].to_string();
     let request = format!("DELETE /servers/{id}");
     project.refuse(&request, 403, "protected");
     let kept = adapter.call(&call(Verb::Delete, &machine(1))).await;
@@ -78,12 +78,12 @@ async fn create_reports_an_action_that_failed_at_once() {
             .refusals
             .insert("POST /servers".to_owned(), (201, response));
     });
-    let made = adapter.call(&call(Verb::Create, &machine(2))).await;
-    assert_eq!(class(&made), ErrorClass::Capacity);
+    let result = adapter.call(&call(Verb::Create, &machine(2))).await;
+    assert_eq!(class(&result), ErrorClass::Capacity);
 }
 
 #[tokio::test]
-async fn an_unreadable_answer_has_an_unknown_outcome() {
+async fn an_unreadable_response_has_an_unknown_outcome() {
     let project = FakeProject::start().await;
     let adapter = project.adapter(1);
     for response in [
@@ -95,10 +95,10 @@ async fn an_unreadable_answer_has_an_unknown_outcome() {
                 .refusals
                 .insert("POST /networks".to_owned(), (201, response));
         });
-        let made = adapter
+        let result = adapter
             .call(&call(Verb::Create, &network("10.0.0.0/24")))
             .await;
-        assert_eq!(class(&made), ErrorClass::Unknown);
+        assert_eq!(class(&result), ErrorClass::Unknown);
     }
 }
 
@@ -115,9 +115,9 @@ async fn create_refuses_missing_networks_and_spot_machines() {
         let refusal = (404, json!({ "error": error }));
         store.refusals.insert("POST /servers".to_owned(), refusal);
     });
-    let made = adapter.call(&call(Verb::Create, &machine(2))).await;
+    let result = adapter.call(&call(Verb::Create, &machine(2))).await;
     assert_eq!(
-        class(&made),
+        class(&result),
         ErrorClass::Busy,
         "the next attempt creates the key"
     );
@@ -125,8 +125,8 @@ async fn create_refuses_missing_networks_and_spot_machines() {
     if let ResourceSpec::Machine { spot, .. } = &mut spot.spec {
         *spot = true;
     }
-    let made = adapter.call(&call(Verb::Create, &Arc::new(spot))).await;
-    assert_eq!(class(&made), ErrorClass::Invalid);
+    let result = adapter.call(&call(Verb::Create, &Arc::new(spot))).await;
+    assert_eq!(class(&result), ErrorClass::Invalid);
 }
 
 #[tokio::test]

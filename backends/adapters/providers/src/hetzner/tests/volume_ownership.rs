@@ -14,13 +14,13 @@ async fn with_volume() -> (FakeProject, HetznerAdapter) {
 
 fn delete_servers_by_hand(project: &FakeProject) {
     project.with(|store| {
-        store.things.remove("servers");
+        store.objects.remove("servers");
         store.alter("volumes", |volume| volume["server"] = Value::Null);
     });
 }
 
-/// Returns the values of a field in the list.
-async fn shown(adapter: &HetznerAdapter, field: &str) -> Vec<String> {
+/// Returns the values of a field across all listed resources.
+async fn listed_values(adapter: &HetznerAdapter, field: &str) -> Vec<String> {
     let all = listed(adapter).await.into_iter();
     all.filter_map(|mut it| it.fields.remove(field)).collect()
 }
@@ -31,13 +31,14 @@ async fn a_volume_is_deleted_only_after_its_own_server() {
     let [own, other] = [1, 2].map(|number| call(Verb::Delete, &machine(number)));
     adapter.call(&other).await.unwrap();
     project.adapter(2).call(&own).await.unwrap();
-    let path = project.with(|store| format!("DELETE /servers/{}", store.of("servers")[0]["id"]));
+    let path =
+        project.with(|store| format!("DELETE /servers/{}", store.objects_in("servers")[0]["id"]));
     project.refuse(&path, 423, "protected");
     assert_eq!(class(&adapter.call(&own).await), ErrorClass::Invalid);
-    assert_eq!(project.holds("volumes"), 1);
+    assert_eq!(project.count("volumes"), 1);
     project.accept_all();
     adapter.call(&own).await.unwrap();
-    assert_eq!(project.holds("volumes"), 0);
+    assert_eq!(project.count("volumes"), 0);
 }
 
 #[tokio::test]
@@ -67,7 +68,7 @@ async fn a_volume_that_a_user_keeps_survives_its_server_and_its_network() {
             });
         });
         adapter.call(&delete).await.unwrap();
-        assert_eq!(project.holds("volumes"), 1, "{field}");
+        assert_eq!(project.count("volumes"), 1, "{field}");
     }
 }
 
@@ -75,24 +76,30 @@ async fn a_volume_that_a_user_keeps_survives_its_server_and_its_network() {
 async fn a_new_server_neither_inherits_nor_deletes_the_volume_of_a_lost_one() {
     let (project, adapter) = with_volume().await;
     delete_servers_by_hand(&project);
-    let old = project.with(|store| store.of("volumes").to_vec());
+    let old = project.with(|store| store.objects_in("volumes").to_vec());
     let mut create = call(Verb::Create, &machine_with_disk(1));
     create.key = IdempotencyKey(8);
     project.refuse("POST /servers", 403, "resource_limit_exceeded");
     assert_eq!(class(&adapter.call(&create).await), ErrorClass::Quota);
-    assert_eq!(project.with(|store| store.of("volumes").to_vec()), old);
+    assert_eq!(
+        project.with(|store| store.objects_in("volumes").to_vec()),
+        old
+    );
     project.accept_all();
     observed(adapter.call(&create).await);
-    assert_eq!(project.holds("volumes"), 2);
+    assert_eq!(project.count("volumes"), 2);
 
-    project.with(|store| store.things.remove("networks"));
+    project.with(|store| store.objects.remove("networks"));
     let delete = call(Verb::Delete, &network("10.0.0.0/24"));
     assert_eq!(class(&adapter.call(&delete).await), ErrorClass::Busy);
     adapter
         .call(&call(Verb::Delete, &machine(1)))
         .await
         .unwrap();
-    assert_eq!(project.with(|store| store.of("volumes").to_vec()), old);
+    assert_eq!(
+        project.with(|store| store.objects_in("volumes").to_vec()),
+        old
+    );
 }
 
 #[tokio::test]
@@ -105,11 +112,11 @@ async fn the_volume_of_a_server_deleted_by_hand_is_listed_until_the_user_deletes
         .unwrap();
     let delete = call(Verb::Delete, &network("10.0.0.0/24"));
     let refused = adapter.call(&delete).await.unwrap_err();
-    let name = project.with(|store| thing(store.of("volumes")[0].clone()).name);
+    let name = project.with(|store| parse_object(store.objects_in("volumes")[0].clone()).name);
     assert!(refused.detail.contains(&name), "{refused}");
-    let kept = shown(&adapter, ProviderResource::KEPT_DISKS).await;
+    let kept = listed_values(&adapter, ProviderResource::KEPT_DISKS).await;
     assert_eq!(kept, [format!("{name} (50 GiB)")]);
-    project.with(|store| store.things.remove("volumes"));
+    project.with(|store| store.objects.remove("volumes"));
     adapter.call(&delete).await.unwrap();
 }
 
@@ -118,11 +125,11 @@ async fn the_list_shows_which_servers_have_no_volume() {
     let (_project, adapter) = with_volume().await;
     observed(adapter.call(&call(Verb::Create, &machine(2))).await);
     assert_eq!(
-        shown(&adapter, ProviderResource::DISKS).await,
+        listed_values(&adapter, ProviderResource::DISKS).await,
         ["[50]", "[]"]
     );
     assert!(
-        shown(&adapter, ProviderResource::KEPT_DISKS)
+        listed_values(&adapter, ProviderResource::KEPT_DISKS)
             .await
             .is_empty()
     );

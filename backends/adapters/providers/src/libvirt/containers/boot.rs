@@ -1,5 +1,5 @@
-//! The files with which a container boots like a provider's image: the commands of its user data, and whatever
-//! that image has beyond a plain distribution. They need systemd in the container.
+//! The files that make a container boot like a provider's image: the commands of its user data, and whatever that image
+//! adds to a plain distribution. They need systemd in the container.
 
 use crate::libvirt::rootfs::add_file;
 use quorate_manifest::manifest::ProviderKind;
@@ -7,7 +7,7 @@ use serde_json::Value;
 use std::io;
 use std::path::Path;
 
-/// As at the providers, sshd accepts connections before the commands run.
+/// As at the real providers, sshd accepts connections before the commands run.
 const FIRST_BOOT_UNIT: &str = "[Unit]
 After=ssh.service sshd.service
 ConditionPathExists=/var/lib/first-boot
@@ -23,7 +23,7 @@ const CLOUD_INIT: &str = "#!/bin/sh
 if [ -e /var/lib/first-boot ]; then echo 'status: running'; else echo 'status: done'; fi
 ";
 
-/// Only SSH comes in, nothing is forwarded, and only root reaches the iSCSI targets.
+/// Allows only inbound SSH, forwards nothing, and lets only root reach the iSCSI targets.
 const OCI_RULES: &str = "*filter
 :InstanceServices - [0:0]
 -A INPUT -i lo -j ACCEPT
@@ -47,7 +47,7 @@ RemainAfterExit=yes
 ExecStart=/usr/sbin/iptables-restore /etc/iptables/rules.v4
 ";
 
-/// A container shares the host's clock, so only the report is simulated: the fourth query finds it synchronized.
+/// A container shares the host's clock, so only the status is simulated: the fourth query reports it as synchronized.
 const LATE_CLOCK: &str = r#"#!/bin/sh
 case $* in *NTPSynchronized*) ;; *) exec /usr/bin/timedatectl "$@" ;; esac
 touch /var/log/clock.log
@@ -93,7 +93,7 @@ fn add_unit(root: &Path, name: &str, unit: &str) -> io::Result<()> {
     add_file(root, &path, &format!("[Unit]\nWants={name}.service\n"))
 }
 
-/// The `runcmd` of a cloud-init configuration in JSON, as a script.
+/// Converts the `runcmd` of a cloud-init configuration in JSON to a script.
 fn runcmd_script(user_data: &str) -> Option<String> {
     let config: Value = serde_json::from_str(user_data.strip_prefix("#cloud-config\n")?).ok()?;
     let commands: Vec<Vec<String>> = serde_json::from_value(config["runcmd"].clone()).ok()?;
@@ -114,7 +114,7 @@ mod tests {
     #[test]
     fn the_first_boot_at_oci_removes_only_the_reject_rules_and_keeps_pods_from_iscsi() {
         let root = tempfile::tempdir().unwrap();
-        // The function stands in for a kernel that has none of the rules.
+        // The shell function simulates a kernel that has none of the rules.
         let script = concat!(
             "iptables() { [ \"$2\" != -C ]; }\n",
             include_str!("../../first_boot/oci_filter.sh")

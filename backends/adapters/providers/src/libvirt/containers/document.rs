@@ -11,12 +11,12 @@ use std::path::Path;
 /// More than any role of a small cluster needs. It is a limit and reserves nothing.
 const MEMORY_MIB: u32 = 4096;
 
-/// The bridge of a network. Linux allows 15 characters.
+/// Returns the name of a network's bridge, which Linux limits to 15 characters.
 pub(super) fn bridge(network: &str) -> String {
     format!("qs{:012x}", hash_name(network) & 0xffff_ffff_ffff)
 }
 
-/// A network with a range is routed, and the host has its first address. One without is only a switch.
+/// A network with a range is routed, and the host has its first address. A network without a range is only a switch.
 pub(super) fn network_document(name: &str, routed: Option<Ipv4Net>) -> XmlElement {
     let switch = element("bridge")
         .with_attribute("name", bridge(name))
@@ -42,24 +42,29 @@ pub(super) fn domain_document(
 ) -> XmlElement {
     let mut devices = container_devices(&root.display().to_string());
     // The first interface has the default route.
-    let mut default = true;
+    let mut is_default_route = true;
     if let Some(public) = order.public.filter(|_| !order.nat) {
-        devices.push(interface(&host.prefix, host.range, public, default));
-        default = false;
+        devices.push(interface(
+            &host.prefix,
+            host.range,
+            public,
+            is_default_route,
+        ));
+        is_default_route = false;
     }
     for net in &order.private {
-        let name = host.private(net);
+        let name = host.private_network_name(net);
         devices.push(if order.uses_dhcp() {
             unconfigured_interface(&name, net.address)
         } else {
-            interface(&name, net.range, net.address, default)
+            interface(&name, net.range, net.address, is_default_route)
         });
-        default = false;
+        is_default_route = false;
     }
     element("domain")
         .with_attribute("type", "lxc")
         .with_children([
-            element("name").with_text(host.named(&order.id)),
+            element("name").with_text(host.prefixed(&order.id)),
             element("memory")
                 .with_attribute("unit", "MiB")
                 .with_text(MEMORY_MIB),
@@ -78,7 +83,12 @@ fn unconfigured_interface(network: &str, address: Ipv4Addr) -> XmlElement {
         ])
 }
 
-fn interface(network: &str, range: Ipv4Net, address: Ipv4Addr, default: bool) -> XmlElement {
+fn interface(
+    network: &str,
+    range: Ipv4Net,
+    address: Ipv4Addr,
+    is_default_route: bool,
+) -> XmlElement {
     let route = element("route")
         .with_attribute("family", "ipv4")
         .with_attribute("address", "0.0.0.0")
@@ -89,5 +99,5 @@ fn interface(network: &str, range: Ipv4Net, address: Ipv4Addr, default: bool) ->
             .with_attribute("family", "ipv4")
             .with_attribute("address", address)
             .with_attribute("prefix", range.prefix_len())])
-        .with_children(default.then_some(route))
+        .with_children(is_default_route.then_some(route))
 }

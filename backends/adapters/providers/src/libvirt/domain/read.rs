@@ -1,4 +1,4 @@
-//! What the XML of a domain says about its machine.
+//! Reads the properties of a machine from its domain's XML.
 
 use super::MachineSize;
 use crate::libvirt::metadata::{LibvirtMetadata, note};
@@ -12,13 +12,13 @@ use std::net::Ipv4Addr;
 pub(in crate::libvirt) fn networks(domain: &XmlElement) -> impl Iterator<Item = &str> {
     let devices = domain.at("devices").into_iter();
     devices
-        .flat_map(|devices| devices.all("interface"))
+        .flat_map(|devices| devices.children_named("interface"))
         .filter_map(|interface| interface.at("source")?.get("network"))
 }
 
-pub(in crate::libvirt) fn filtered_by(domain: &XmlElement, filter: &str) -> bool {
+pub(in crate::libvirt) fn is_filtered_by(domain: &XmlElement, filter: &str) -> bool {
     let devices = domain.at("devices").into_iter();
-    let mut interfaces = devices.flat_map(|devices| devices.all("interface"));
+    let mut interfaces = devices.flat_map(|devices| devices.children_named("interface"));
     interfaces.any(|interface| {
         let by = interface.at("filterref").and_then(|by| by.get("filter"));
         by == Some(filter)
@@ -28,13 +28,13 @@ pub(in crate::libvirt) fn filtered_by(domain: &XmlElement, filter: &str) -> bool
 /// All addresses that a domain uses.
 pub(in crate::libvirt) fn addresses(domain: &XmlElement) -> Vec<Ipv4Addr> {
     let record = LibvirtMetadata::from_element(domain);
-    let noted = record.as_ref().and_then(|record| record.get(note::ADDRESS));
+    let recorded = record.as_ref().and_then(|record| record.get(note::ADDRESS));
     let interfaces = domain.at("devices").into_iter();
-    let interfaces = interfaces.flat_map(|devices| devices.all("interface"));
-    let written = interfaces
-        .flat_map(|interface| interface.all("ip"))
+    let interfaces = interfaces.flat_map(|devices| devices.children_named("interface"));
+    let configured = interfaces
+        .flat_map(|interface| interface.children_named("ip"))
         .filter_map(|ip| ip.get("address"));
-    let all = noted.into_iter().chain(written);
+    let all = recorded.into_iter().chain(configured);
     all.filter_map(|address| address.parse().ok()).collect()
 }
 
@@ -55,7 +55,7 @@ pub(super) fn size_of(domain: &XmlElement) -> Option<MachineSize> {
     })
 }
 
-/// A machine as the engine expects it.
+/// Converts a domain to the resource that the engine observes.
 pub(in crate::libvirt) fn machine_resource(
     domain: &XmlElement,
     record: &LibvirtMetadata,
@@ -63,28 +63,28 @@ pub(in crate::libvirt) fn machine_resource(
 ) -> ProviderResource {
     let address = record.get(note::ADDRESS).and_then(|at| at.parse().ok());
     let mut fields = BTreeMap::new();
-    let mut show = |name: &str, value: Option<String>| {
+    let mut set_field = |name: &str, value: Option<String>| {
         if let Some(value) = value {
             fields.insert(name.to_owned(), value);
         }
     };
-    show("region", record.get(note::REGION).map(str::to_owned));
-    show("image", record.get(note::IMAGE).map(str::to_owned));
-    // Two machine types may mean the same size; only a different size is a difference.
-    let meant = record.get(note::MACHINE_TYPE);
-    let has = size_of(domain);
-    let same = has.is_some() && meant.and_then(MachineSize::parse) == has;
-    let shown = if same {
-        meant.map(str::to_owned)
+    set_field("region", record.get(note::REGION).map(str::to_owned));
+    set_field("image", record.get(note::IMAGE).map(str::to_owned));
+    // Two machine types may mean the same size, so only a different size counts as drift.
+    let recorded_type = record.get(note::MACHINE_TYPE);
+    let actual_size = size_of(domain);
+    let same = actual_size.is_some() && recorded_type.and_then(MachineSize::parse) == actual_size;
+    let machine_type = if same {
+        recorded_type.map(str::to_owned)
     } else {
-        has.map(MachineSize::text)
+        actual_size.map(MachineSize::text)
     };
-    show("machine_type", shown);
-    let external = domain.at("uuid").map(|uuid| uuid.text.clone());
+    set_field("machine_type", machine_type);
+    let provider_id = domain.at("uuid").map(|uuid| uuid.text.clone());
     ProviderResource {
         id: record.labels.id.clone(),
         kind: Kind::Machine,
-        provider_id: external.unwrap_or_default(),
+        provider_id: provider_id.unwrap_or_default(),
         fingerprint: record.labels.fingerprint,
         state,
         address,
@@ -95,12 +95,12 @@ pub(in crate::libvirt) fn machine_resource(
     }
 }
 
-/// A machine whose domain is gone and whose files are left: shown as failed, so that it is deleted.
-pub(in crate::libvirt) fn leftover_machine(id: ResourceId, place: &str) -> ProviderResource {
+/// Returns a machine whose domain is gone but whose files remain. It is reported as failed, so that it is deleted.
+pub(in crate::libvirt) fn leftover_machine(id: ResourceId, path: &str) -> ProviderResource {
     ProviderResource {
         id,
         kind: Kind::Machine,
-        provider_id: place.to_owned(),
+        provider_id: path.to_owned(),
         fingerprint: 0,
         state: MachineState::Error,
         address: None,

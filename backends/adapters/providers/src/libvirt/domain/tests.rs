@@ -6,7 +6,7 @@ use quorate_adapter_contract::labels::OwnershipLabels;
 use quorate_model::call::{IdempotencyKey, MachineState};
 use quorate_model::resource::{Kind, ResourceId};
 
-fn blueprint(driver: HypervisorDriver, body: DomainStorage) -> DomainSpec {
+fn domain_spec(driver: HypervisorDriver, body: DomainStorage) -> DomainSpec {
     let labels = OwnershipLabels {
         owner: Owner {
             cluster: "shop".to_owned(),
@@ -36,7 +36,7 @@ fn blueprint(driver: HypervisorDriver, body: DomainStorage) -> DomainSpec {
 }
 
 fn parsed(driver: HypervisorDriver, body: DomainStorage) -> XmlElement {
-    XmlElement::parse(&blueprint(driver, body).write()).unwrap()
+    XmlElement::parse(&domain_spec(driver, body).write()).unwrap()
 }
 
 #[test]
@@ -54,9 +54,9 @@ fn parse_reads_cpus_and_memory() {
         ("2 x 4GiB", None),
         ("-1x4GiB", None),
     ];
-    for (text, meant) in cases {
+    for (text, expected) in cases {
         let size = MachineSize::parse(text).map(|size| (size.vcpus, size.memory_kib));
-        assert_eq!(size, meant, "{text}");
+        assert_eq!(size, expected, "{text}");
     }
 }
 
@@ -65,7 +65,7 @@ fn a_container_has_a_root_an_address_and_a_tun_device() {
     let domain = parsed(
         HypervisorDriver::Lxc,
         DomainStorage::Root {
-            folder: "/roots/x".to_owned(),
+            dir: "/roots/x".to_owned(),
             init: "/sbin/init".to_owned(),
         },
     );
@@ -87,7 +87,7 @@ fn a_container_has_a_root_an_address_and_a_tun_device() {
     assert_eq!(filter, Some("shop-firewall-a-r1"));
     let port = at("devices/interface/target", "dev").unwrap();
     assert!(port.len() <= 15, "{port}");
-    assert!(filtered_by(&domain, "shop-firewall-a-r1") && !filtered_by(&domain, "x"));
+    assert!(is_filtered_by(&domain, "shop-firewall-a-r1") && !is_filtered_by(&domain, "x"));
     assert_eq!(networks(&domain).collect::<Vec<_>>(), ["shop-network-a-r1"]);
 }
 
@@ -107,7 +107,7 @@ fn a_virtual_machine_has_a_disk_and_a_read_only_seed() {
         assert_eq!(domain.get("type"), Some(accelerator));
         assert_eq!(domain.at("cpu").unwrap().get("mode"), Some(cpu));
         let devices = domain.at("devices").unwrap();
-        let disks: Vec<_> = devices.all("disk").collect();
+        let disks: Vec<_> = devices.children_named("disk").collect();
         let volumes = disks
             .iter()
             .map(|disk| disk.at("source").unwrap().get("volume"));
@@ -122,22 +122,22 @@ fn a_virtual_machine_has_a_disk_and_a_read_only_seed() {
 fn machine_resource_shows_the_fields_of_the_definition() {
     let domain = parsed(HypervisorDriver::Test, DomainStorage::Mock);
     let record = LibvirtMetadata::from_element(&domain).unwrap();
-    let shown = machine_resource(&domain, &record, MachineState::Running);
+    let observed = machine_resource(&domain, &record, MachineState::Running);
     assert_eq!(
-        shown.fields["machine_type"], "2x4096MiB",
+        observed.fields["machine_type"], "2x4096MiB",
         "as it was written"
     );
-    assert_eq!(shown.fields["image"], "/img");
-    assert_eq!(shown.fields["region"], "r1");
-    assert_eq!(shown.address, Some("10.1.2.3".parse().unwrap()));
-    assert_eq!(shown.private, shown.address);
-    assert_eq!(shown.host_key.as_deref(), Some("ssh-ed25519 AAAA"));
-    assert_eq!(shown.provider_id.len(), 36);
-    assert_eq!(addresses(&domain).first(), shown.address.as_ref());
+    assert_eq!(observed.fields["image"], "/img");
+    assert_eq!(observed.fields["region"], "r1");
+    assert_eq!(observed.address, Some("10.1.2.3".parse().unwrap()));
+    assert_eq!(observed.private, observed.address);
+    assert_eq!(observed.host_key.as_deref(), Some("ssh-ed25519 AAAA"));
+    assert_eq!(observed.provider_id.len(), 36);
+    assert_eq!(addresses(&domain).first(), observed.address.as_ref());
     let changed = domain.write().replace("<vcpu>2<", "<vcpu>3<");
     let changed = XmlElement::parse(&changed).unwrap();
-    let shown = machine_resource(&changed, &record, MachineState::Running);
-    assert_eq!(shown.fields["machine_type"], "3x4GiB");
+    let observed = machine_resource(&changed, &record, MachineState::Running);
+    assert_eq!(observed.fields["machine_type"], "3x4GiB");
 }
 
 /// The XML of a domain that `virsh` defined, from libvirt 9.0.

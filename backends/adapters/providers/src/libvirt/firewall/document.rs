@@ -1,4 +1,4 @@
-//! The XML of packet filters, and the labels and ports that can be read from it.
+//! Writes the XML of packet filters, and reads labels and ports from it.
 
 use crate::libvirt::metadata::{LibvirtMetadata, note, uuid, uuid_text};
 use crate::libvirt::xml::{XmlElement, element};
@@ -7,22 +7,22 @@ use quorate_manifest::units::PortRange;
 use quorate_model::resource::{OpenPort, ResourceSpec};
 use std::collections::BTreeMap;
 
-/// Priorities: rules for every cluster, then public ports, then those of single roles, then drops.
-/// nwfilter applies lower numbers first.
-const ALWAYS: u16 = 100;
-const PUBLIC: u16 = 200;
-const ROLES: u16 = 300;
-const LAST: u16 = 900;
+/// Rule priorities: first the rules of every cluster, then public ports, then role-specific ports, then drops. nwfilter
+/// applies lower numbers first.
+const BASE_PRIORITY: u16 = 100;
+const PUBLIC_PRIORITY: u16 = 200;
+const ROLE_PRIORITY: u16 = 300;
+const DROP_PRIORITY: u16 = 900;
 
-fn rule(action: &str, direction: &str, priority: u16, what: XmlElement) -> XmlElement {
+fn rule(action: &str, direction: &str, priority: u16, traffic: XmlElement) -> XmlElement {
     element("rule")
         .with_attribute("action", action)
         .with_attribute("direction", direction)
         .with_attribute("priority", priority)
-        .with_children([what])
+        .with_children([traffic])
 }
 
-/// The rules that open a port to its blocks of addresses.
+/// Returns the rules that open a port to its CIDR blocks.
 fn open_port(open: &OpenPort, priority: u16) -> Vec<XmlElement> {
     let to = || element(open.protocol.name()).with_attribute("dstportstart", open.port);
     let accept = |what| rule("accept", "in", priority, what);
@@ -36,8 +36,8 @@ fn open_port(open: &OpenPort, priority: u16) -> Vec<XmlElement> {
     from.collect()
 }
 
-/// The XML of a filter. A comment holds at most 255 characters, so each label has its own. All machines
-/// of a region have one filter, so it opens the ports of all roles; each machine's own filter does not.
+/// Returns the XML of a filter. A comment holds at most 255 characters, so each label gets its own. A region's machines
+/// share one filter, so it opens the ports of all roles; the filter on each machine does not.
 pub(super) fn filter_document(record: &LibvirtMetadata, spec: &ResourceSpec) -> String {
     let ResourceSpec::Firewall {
         mesh_port,
@@ -49,7 +49,7 @@ pub(super) fn filter_document(record: &LibvirtMetadata, spec: &ResourceSpec) -> 
     else {
         panic!("a {} is no filter", spec.kind());
     };
-    let accept = |what| rule("accept", "in", ALWAYS, what);
+    let accept = |what| rule("accept", "in", BASE_PRIORITY, what);
     let mut rules = vec![
         accept(element("udp").with_attribute("dstportstart", mesh_port)),
         accept(element("icmp")),
@@ -59,11 +59,11 @@ pub(super) fn filter_document(record: &LibvirtMetadata, spec: &ResourceSpec) -> 
                 .with_attribute("srcportstart", 67)
                 .with_attribute("dstportstart", 68),
         ),
-        rule("accept", "out", ALWAYS, element("all")),
-        rule("drop", "in", LAST, element("all")),
-        rule("drop", "in", LAST, element("all-ipv6")),
+        rule("accept", "out", BASE_PRIORITY, element("all")),
+        rule("drop", "in", DROP_PRIORITY, element("all")),
+        rule("drop", "in", DROP_PRIORITY, element("all-ipv6")),
     ];
-    rules.extend(open_port(ssh, ALWAYS));
+    rules.extend(open_port(ssh, BASE_PRIORITY));
     let pairs = record.labels.to_map().into_iter();
     let region = record.get(note::REGION).unwrap_or_default();
     let pairs: Vec<_> = pairs
@@ -88,7 +88,7 @@ pub(super) fn filter_document(record: &LibvirtMetadata, spec: &ResourceSpec) -> 
                 first.with_attribute("dstportend", ports.last)
             }
         };
-        ["tcp", "udp"].map(|protocol| rule("accept", "in", PUBLIC, to(protocol)))
+        ["tcp", "udp"].map(|protocol| rule("accept", "in", PUBLIC_PRIORITY, to(protocol)))
     };
     let roles = roles.iter().flat_map(|part| &part.ports);
     let labels = &record.labels;
@@ -98,13 +98,15 @@ pub(super) fn filter_document(record: &LibvirtMetadata, spec: &ResourceSpec) -> 
         .with_children([element("uuid").with_text(uuid_text(uuid(&labels.owner, &labels.id)))])
         .with_children(rules)
         .with_children(public_ports.iter().flat_map(public))
-        .with_children(roles.flat_map(|open| open_port(open, ROLES)))
+        .with_children(roles.flat_map(|open| open_port(open, ROLE_PRIORITY)))
         .write()
 }
 
-/// The labels in a filter's comments.
+/// Reads the labels from a filter's comments.
 pub(super) fn record_of(filter: &XmlElement) -> Option<LibvirtMetadata> {
-    let comments = filter.all("rule").flat_map(|rule| &rule.children);
+    let comments = filter
+        .children_named("rule")
+        .flat_map(|rule| &rule.children);
     let comments = comments.filter_map(|what| what.get("comment")?.split_once('='));
     let pairs: BTreeMap<_, _> = comments
         .map(|(name, value)| (name.to_owned(), value.to_owned()))
@@ -114,12 +116,12 @@ pub(super) fn record_of(filter: &XmlElement) -> Option<LibvirtMetadata> {
     Some(record.with_note(note::REGION, region))
 }
 
-/// The mesh port, and the public ports in order.
+/// Returns the mesh port and the sorted public ports.
 pub(super) fn ports(filter: &XmlElement) -> (Option<String>, Option<String>) {
-    let of = |name: &'static str, priority: u16| {
-        let rules = filter.all("rule").filter(move |rule| {
-            let mine = rule.get("priority").and_then(|text| text.parse().ok());
-            mine == Some(priority) && rule.get("action") == Some("accept")
+    let accepted_ports = |name: &'static str, priority: u16| {
+        let rules = filter.children_named("rule").filter(move |rule| {
+            let rule_priority = rule.get("priority").and_then(|text| text.parse().ok());
+            rule_priority == Some(priority) && rule.get("action") == Some("accept")
         });
         rules
             .filter_map(move |rule| {
@@ -133,13 +135,15 @@ pub(super) fn ports(filter: &XmlElement) -> (Option<String>, Option<String>) {
             })
             .collect::<Vec<_>>()
     };
-    let mut public = of("tcp", PUBLIC);
+    let mut public = accepted_ports("tcp", PUBLIC_PRIORITY);
     public.sort_unstable();
-    let mesh = of("udp", ALWAYS).first().map(PortRange::to_string);
+    let mesh = accepted_ports("udp", BASE_PRIORITY)
+        .first()
+        .map(PortRange::to_string);
     (mesh, serde_json::to_string(&public).ok())
 }
 
-/// The network that stores a firewall's spec without nwfilter.
+/// Returns the XML of the network that stores a firewall's spec when nwfilter is not used.
 pub(super) fn record_network_document(record: &LibvirtMetadata) -> String {
     let labels = &record.labels;
     element("network")
@@ -203,7 +207,7 @@ mod tests {
         assert_eq!(ports(&xml), shown);
         let of = |action: &str| {
             let mine = xml
-                .all("rule")
+                .children_named("rule")
                 .filter(|rule| rule.get("action") == Some(action));
             mine.map(|rule| rule.get("priority").unwrap().parse::<u16>().unwrap())
                 .collect::<Vec<_>>()
@@ -214,7 +218,7 @@ mod tests {
             "drops are last"
         );
         let from = |port: &str| {
-            let mut tcp = xml.all("rule").filter_map(|rule| rule.at("tcp"));
+            let mut tcp = xml.children_named("rule").filter_map(|rule| rule.at("tcp"));
             let open = tcp.find(|tcp| tcp.get("dstportstart") == Some(port));
             open.map(|tcp| (tcp.get("srcipaddr"), tcp.get("srcipmask")))
         };

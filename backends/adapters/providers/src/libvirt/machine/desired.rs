@@ -1,10 +1,9 @@
-//! A machine's spec, read for libvirt.
+//! Parses a machine's spec for libvirt.
 
-use crate::libvirt::domain::{MachineSize, TYPE_FORM};
+use crate::libvirt::domain::{MachineSize, TYPE_FORMAT_FIX};
 use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::resource::{Resource, ResourceId, ResourceSpec};
 
-/// A machine's spec, read for libvirt.
 pub(in crate::libvirt) struct DesiredMachine<'a> {
     pub(in crate::libvirt) id: &'a ResourceId,
     pub(in crate::libvirt) region: &'a str,
@@ -15,7 +14,7 @@ pub(in crate::libvirt) struct DesiredMachine<'a> {
 }
 
 impl<'a> DesiredMachine<'a> {
-    pub(in crate::libvirt) fn of(resource: &'a Resource) -> Result<Self, ApiError> {
+    pub(in crate::libvirt) fn from_resource(resource: &'a Resource) -> Result<Self, ApiError> {
         let ResourceSpec::Machine {
             region,
             machine_type,
@@ -36,7 +35,7 @@ impl<'a> DesiredMachine<'a> {
         }
         let Some(size) = MachineSize::parse(machine_type) else {
             return bad(format!(
-                "{id}: `{machine_type}` is not a machine type: {TYPE_FORM}"
+                "{id}: `{machine_type}` is not a machine type: {TYPE_FORMAT_FIX}"
             ));
         };
         Ok(Self {
@@ -49,9 +48,9 @@ impl<'a> DesiredMachine<'a> {
         })
     }
 
-    /// The id of the network or firewall of the machine's region.
-    pub(in crate::libvirt) fn region_resource(&self, what: &str, provider: &str) -> ResourceId {
+    /// Returns the ID of the network or firewall in the machine's region.
+    pub(in crate::libvirt) fn region_resource(&self, kind: &str, provider: &str) -> ResourceId {
         let cluster = self.id.as_str().split('/').next().unwrap_or_default();
-        ResourceId::new(format!("{cluster}/{what}.{provider}/{}", self.region))
+        ResourceId::new(format!("{cluster}/{kind}.{provider}/{}", self.region))
     }
 }

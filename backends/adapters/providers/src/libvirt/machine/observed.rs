@@ -1,4 +1,4 @@
-//! A machine's domain as it is, and whether its creation has finished.
+//! The observed state of a machine's domain, and whether its creation has finished.
 
 use crate::libvirt::domain::machine_resource;
 use crate::libvirt::metadata::{LibvirtMetadata, note};
@@ -9,9 +9,9 @@ use quorate_model::call::{ApiError, MachineState, ProviderResource};
 use quorate_model::resource::ResourceId;
 use quorate_vendor_http::xml::XmlElement;
 
-/// A domain of ours.
+/// A domain that belongs to this cluster.
 pub(in crate::libvirt) struct LibvirtDomain {
-    pub(in crate::libvirt) named: LibvirtObject,
+    pub(in crate::libvirt) handle: LibvirtObject,
     pub(in crate::libvirt) xml: XmlElement,
     pub(in crate::libvirt) record: LibvirtMetadata,
     pub(super) power: DomainPower,
@@ -21,24 +21,24 @@ pub(in crate::libvirt) struct LibvirtDomain {
 impl LibvirtDomain {
     pub(in crate::libvirt) async fn observe(
         session: &HypervisorSession,
-        named: LibvirtObject,
+        handle: LibvirtObject,
         xml: XmlElement,
         record: LibvirtMetadata,
     ) -> Result<Self, ApiError> {
-        let doing = format!("reading {}", record.labels.id);
+        let action = format!("reading {}", record.labels.id);
         Ok(Self {
-            power: session.power(&named).await.map_err(error_while(&doing))?,
+            power: session.power(&handle).await.map_err(error_while(&action))?,
             autostarts: session
-                .autostarts(&named)
+                .autostarts(&handle)
                 .await
-                .map_err(error_while(&doing))?,
-            named,
+                .map_err(error_while(&action))?,
+            handle,
             xml,
             record,
         })
     }
 
-    /// Its creation has finished, and no deletion has begun.
+    /// Returns whether its creation has finished and no deletion has started.
     pub(in crate::libvirt) fn is_complete(&self) -> bool {
         let is_off = matches!(
             self.power,
@@ -59,7 +59,7 @@ impl LibvirtDomain {
         }
     }
 
-    /// As the engine expects it, in this state.
+    /// Converts the domain to the resource that the engine observes, with this state.
     pub(in crate::libvirt) fn resource(&self, state: MachineState) -> ProviderResource {
         ProviderResource {
             powered_off: state == MachineState::Stopped && self.power == DomainPower::Off,
@@ -67,7 +67,7 @@ impl LibvirtDomain {
         }
     }
 
-    /// Sets the mark of an unfinished machine, or removes it.
+    /// Sets or removes the "unfinished" marker.
     pub(super) async fn mark_unfinished(
         &self,
         session: &HypervisorSession,
@@ -82,12 +82,12 @@ impl LibvirtDomain {
         }
         let xml = with_record(&self.xml, &record);
         let defined = session.define_domain(&xml.write()).await;
-        let doing = format!("updating {}", record.labels.id);
-        defined.map(drop).map_err(error_while(&doing))
+        let action = format!("updating {}", record.labels.id);
+        defined.map(drop).map_err(error_while(&action))
     }
 }
 
-/// The XML of a domain with other metadata.
+/// Returns the domain's XML with the given metadata.
 pub(super) fn with_record(domain: &XmlElement, record: &LibvirtMetadata) -> XmlElement {
     let mut domain = domain.clone();
     let children = domain.children.iter_mut();
@@ -98,7 +98,7 @@ pub(super) fn with_record(domain: &XmlElement, record: &LibvirtMetadata) -> XmlE
 }
 
 impl LibvirtAdapter {
-    /// `None` if the machine does not exist, is not ours or is incomplete.
+    /// Returns `None` if the machine does not exist, is not ours or is incomplete.
     pub(super) async fn find_complete_domain(
         &self,
         session: &HypervisorSession,
@@ -108,7 +108,7 @@ impl LibvirtAdapter {
         Ok(found.filter(LibvirtDomain::is_complete))
     }
 
-    /// `None` if it does not exist; [`ErrorClass::Exists`] if a foreign domain has its name.
+    /// Returns `None` if the domain does not exist, and [`ErrorClass::Exists`] if another owner's domain has its name.
     ///
     /// [`ErrorClass::Exists`]: quorate_model::call::ErrorClass::Exists
     pub(in crate::libvirt) async fn find_domain(
@@ -116,22 +116,22 @@ impl LibvirtAdapter {
         session: &HypervisorSession,
         id: &ResourceId,
     ) -> Result<Option<LibvirtDomain>, ApiError> {
-        let doing = format!("looking for {id}");
+        let action = format!("looking for {id}");
         let found = session.domain(&labels::object_name(id)).await;
-        let Some(named) = found.map_err(error_while(&doing))? else {
+        let Some(handle) = found.map_err(error_while(&action))? else {
             return Ok(None);
         };
         let xml = session
-            .domain_xml(&named)
+            .domain_xml(&handle)
             .await
-            .map_err(error_while(&doing))?;
+            .map_err(error_while(&action))?;
         let Some(xml) = xml.as_deref().and_then(XmlElement::parse) else {
             return Ok(None);
         };
         let record = LibvirtMetadata::from_element(&xml)
             .filter(|record| record.belongs_to(&self.instance.owner, id));
-        let record = record.ok_or_else(|| name_taken(&named.name, "domain"))?;
-        LibvirtDomain::observe(session, named, xml, record)
+        let record = record.ok_or_else(|| name_taken(&handle.name, "domain"))?;
+        LibvirtDomain::observe(session, handle, xml, record)
             .await
             .map(Some)
     }

@@ -1,7 +1,7 @@
-//! Starts and restarts machines that exist. Their definitions and files stay as they are.
+//! Starts and restarts existing machines, without changing their definitions or files.
 //!
-//! A restart ends the domain's process and starts another one. Containers have no reset, and a reset of
-//! a virtual machine would need an answer from a QEMU that may hang.
+//! A restart kills the domain's process and starts a new one. Containers have no reset, and resetting a virtual machine
+//! would need a response from a QEMU process that may be hung.
 
 use super::LibvirtDomain;
 use crate::libvirt::domain::networks;
@@ -14,8 +14,8 @@ use quorate_model::resource::ResourceId;
 
 impl LibvirtAdapter {
     pub(in crate::libvirt) async fn start_machine(&self, id: &ResourceId) -> CallResult {
-        let turn = self.lock_for(id);
-        let _held = turn.lock().await;
+        let lock = self.lock_for(id);
+        let _guard = lock.lock().await;
         let session = self.session().await?;
         let domain = self.find_complete_domain(&session, id).await?;
         let domain = domain.ok_or_else(|| not_found(id))?;
@@ -23,16 +23,16 @@ impl LibvirtAdapter {
         Ok(Reply::Done)
     }
 
-    /// A machine that is stopped is only started. So a repeated call completes an interrupted one.
+    /// A stopped machine is only started, so a repeated call completes an interrupted one.
     pub(in crate::libvirt) async fn restart_machine(&self, id: &ResourceId) -> CallResult {
-        let turn = self.lock_for(id);
-        let _held = turn.lock().await;
+        let lock = self.lock_for(id);
+        let _guard = lock.lock().await;
         let session = self.session().await?;
         let domain = self.find_complete_domain(&session, id).await?;
         let domain = domain.ok_or_else(|| not_found(id))?;
         let mut power = domain.power;
         if matches!(power, DomainPower::On | DomainPower::Paused) {
-            let stopped = session.destroy_domain(&domain.named).await;
+            let stopped = session.destroy_domain(&domain.handle).await;
             stopped.map_err(error_while(&format!("restarting {id}")))?;
             power = DomainPower::Off;
         }
@@ -42,7 +42,7 @@ impl LibvirtAdapter {
 }
 
 impl LibvirtDomain {
-    /// Makes the domain run, by the call that fits its `power`.
+    /// Makes the domain run, using the call that suits its `power` state.
     pub(super) async fn switch_on(
         &self,
         session: &HypervisorSession,
@@ -55,10 +55,10 @@ impl LibvirtDomain {
                 let detail = format!("libvirt is starting, stopping, saving or migrating {id}");
                 return Err(ApiError::new(ErrorClass::Busy, detail));
             }
-            DomainPower::Paused | DomainPower::Stalled => session.resume_domain(&self.named).await,
-            DomainPower::Asleep => session.wake_domain(&self.named).await,
+            DomainPower::Paused | DomainPower::Stalled => session.resume_domain(&self.handle).await,
+            DomainPower::Asleep => session.wake_domain(&self.handle).await,
             DomainPower::Off | DomainPower::Inactive => self.boot(session).await,
-            DomainPower::Crashed => match session.destroy_domain(&self.named).await {
+            DomainPower::Crashed => match session.destroy_domain(&self.handle).await {
                 Ok(()) => self.boot(session).await,
                 failed => failed,
             },
@@ -66,15 +66,15 @@ impl LibvirtDomain {
         done.map_err(error_while(&format!("starting {id}")))
     }
 
-    /// libvirt refuses to start a domain whose network is stopped.
+    /// Starts the domain's networks first, because libvirt refuses to start a domain whose network is stopped.
     async fn boot(&self, session: &HypervisorSession) -> Result<(), RpcError> {
         for name in networks(&self.xml) {
             if let Some(network) = session.network(name).await?
-                && !session.network_active(&network).await?
+                && !session.is_network_active(&network).await?
             {
                 session.start_network(&network).await?;
             }
         }
-        session.start_domain(&self.named).await
+        session.start_domain(&self.handle).await
     }
 }

@@ -1,14 +1,14 @@
-//! A user that an image does not have, as cloud-init creates one: an account without a password, and sudo.
+//! Adds a user that the image does not have, as cloud-init would: an account with sudo and without a password.
 
-use super::{PasswdEntry, folder_inside, replace_file};
+use super::{PasswdEntry, create_dir_inside, replace_file};
 use std::os::unix::fs::chown;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-/// The first id of a person's account.
+/// The first UID for regular users.
 const FIRST_ID: u32 = 1000;
 
-/// Adds a user and a group of the same name and number.
+/// Adds a user, and a group with the same name and ID.
 pub(super) fn add(root: &Path, user: &str) -> io::Result<PasswdEntry> {
     let plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-' || c == '_';
     if user.is_empty() || !user.chars().all(plain) {
@@ -16,7 +16,7 @@ pub(super) fn add(root: &Path, user: &str) -> io::Result<PasswdEntry> {
             "`{user}` is not a valid user name"
         )));
     }
-    let etc = folder_inside(root, Path::new("etc"))?;
+    let etc = create_dir_inside(root, Path::new("etc"))?;
     let passwd = fs::read_to_string(etc.join("passwd"))?;
     let group = fs::read_to_string(etc.join("group")).unwrap_or_default();
     let taken = |id: u32| {
@@ -26,15 +26,15 @@ pub(super) fn add(root: &Path, user: &str) -> io::Result<PasswdEntry> {
     };
     let id = (FIRST_ID..).find(|id| !taken(*id));
     let id = id.expect("a system has few accounts");
-    // No password fits `*`.
+    // No password matches the hash `*`.
     let passwd = format!("{passwd}{user}:*:{id}:{id}::/home/{user}:/bin/bash\n");
     replace_file(&etc, "passwd", &passwd, 0o644)?;
     replace_file(&etc, "group", &format!("{group}{user}:*:{id}:\n"), 0o644)?;
-    let sudoers = folder_inside(root, Path::new("etc/sudoers.d"))?;
+    let sudoers = create_dir_inside(root, Path::new("etc/sudoers.d"))?;
     let rule = format!("{user} ALL=(ALL) NOPASSWD:ALL\n");
     replace_file(&sudoers, "90-cloud-init-users", &rule, 0o440)?;
     let home = PathBuf::from("home").join(user);
-    chown(folder_inside(root, &home)?, Some(id), Some(id))?;
+    chown(create_dir_inside(root, &home)?, Some(id), Some(id))?;
     Ok(PasswdEntry {
         uid: id,
         gid: id,

@@ -1,8 +1,8 @@
 use super::*;
 use std::os::unix::fs::symlink;
 
-fn image(folder: &Path) -> PathBuf {
-    let image = folder.join("image");
+fn image(dir: &Path) -> PathBuf {
+    let image = dir.join("image");
     for name in ["etc/ssh", "usr/bin", "sbin", "home/me"] {
         fs::create_dir_all(image.join(name)).unwrap();
     }
@@ -16,7 +16,7 @@ fn image(folder: &Path) -> PathBuf {
     image
 }
 
-fn delivery(user: &str) -> RootfsFiles {
+fn rootfs_files(user: &str) -> RootfsFiles {
     RootfsFiles {
         hostname: "shop-w-1".to_owned(),
         user: user.to_owned(),
@@ -29,15 +29,15 @@ fn delivery(user: &str) -> RootfsFiles {
 #[tokio::test]
 #[ignore = "needs root"]
 async fn make_links_usr_and_copies_the_rest() {
-    let folder = tempfile::tempdir().unwrap();
-    let image = image(folder.path());
-    let root = folder.path().join("roots/shop-1/shop_w_1");
+    let dir = tempfile::tempdir().unwrap();
+    let image = image(dir.path());
+    let root = dir.path().join("roots/shop-1/shop_w_1");
     if fs::metadata("/proc/self").unwrap().uid() != 0 {
         return quorate_testing::skip("only root can change the owner of a file");
     }
     let user = "me";
-    let given = delivery(user);
-    make(&root, &image, &given).await.unwrap();
+    let files = rootfs_files(user);
+    create(&root, &image, &files).await.unwrap();
     let meta = |path: &str| fs::symlink_metadata(root.join(path)).unwrap();
     let inode = |base: &Path, path: &str| fs::metadata(base.join(path)).unwrap().ino();
     assert_eq!(inode(&root, "usr/bin/tool"), inode(&image, "usr/bin/tool"));
@@ -46,7 +46,7 @@ async fn make_links_usr_and_copies_the_rest() {
     let read = |path: &str| fs::read_to_string(root.join(path)).unwrap();
     assert_eq!(read("etc/hostname"), "shop-w-1\n");
     assert_eq!(read("etc/resolv.conf"), "nameserver 10.0.0.1\n");
-    let key = &given.host_key;
+    let key = &files.host_key;
     assert_eq!(read("etc/ssh/ssh_host_ed25519_key"), key.private.reveal());
     assert_eq!(meta("etc/ssh/ssh_host_ed25519_key").mode() & 0o777, 0o600);
     let public = format!("{}\n", key.public);
@@ -67,7 +67,7 @@ async fn make_links_usr_and_copies_the_rest() {
         fs::read_to_string(image.join("etc/ssh/ssh_host_rsa_key")).unwrap(),
         "old"
     );
-    make(&root, &image, &delivery(user)).await.unwrap();
+    create(&root, &image, &rootfs_files(user)).await.unwrap();
     assert_eq!(leftover_machines(root.parent().unwrap()).unwrap().len(), 1);
     remove(&root).await.unwrap();
     assert!(
@@ -79,14 +79,16 @@ async fn make_links_usr_and_copies_the_rest() {
 
 #[tokio::test]
 async fn make_writes_nothing_through_links_of_an_image() {
-    let folder = tempfile::tempdir().unwrap();
-    let image = image(folder.path());
-    let outside = folder.path().join("outside");
+    let dir = tempfile::tempdir().unwrap();
+    let image = image(dir.path());
+    let outside = dir.path().join("outside");
     fs::create_dir(&outside).unwrap();
     fs::remove_dir_all(image.join("etc/ssh")).unwrap();
     symlink(&outside, image.join("etc/ssh")).unwrap();
-    let root = folder.path().join("roots/shop-1/shop_w_1");
-    let error = make(&root, &image, &delivery("root")).await.unwrap_err();
+    let root = dir.path().join("roots/shop-1/shop_w_1");
+    let error = create(&root, &image, &rootfs_files("root"))
+        .await
+        .unwrap_err();
     assert!(error.detail.contains("is a link"), "{}", error.detail);
     assert_eq!(fs::read_dir(&outside).unwrap().count(), 0);
     assert!(!root.exists(), "an incomplete clone has a temporary name");
@@ -99,13 +101,13 @@ async fn make_writes_nothing_through_links_of_an_image() {
 #[tokio::test]
 #[ignore = "needs root"]
 async fn make_creates_a_user_that_the_image_lacks() {
-    let folder = tempfile::tempdir().unwrap();
-    let image = image(folder.path());
+    let dir = tempfile::tempdir().unwrap();
+    let image = image(dir.path());
     if fs::metadata("/proc/self").unwrap().uid() != 0 {
         return quorate_testing::skip("only root can change the owner of a file");
     }
-    let root = folder.path().join("roots/shop-1/shop_w_1");
-    make(&root, &image, &delivery("ops")).await.unwrap();
+    let root = dir.path().join("roots/shop-1/shop_w_1");
+    create(&root, &image, &rootfs_files("ops")).await.unwrap();
     let entry = passwd_entry(&root, "ops").unwrap().unwrap();
     assert_eq!((entry.uid, entry.gid), (1001, 1001), "1000 is another's");
     let keys = fs::metadata(root.join("home/ops/.ssh/authorized_keys")).unwrap();
@@ -117,19 +119,19 @@ async fn make_creates_a_user_that_the_image_lacks() {
 
 #[test]
 fn image_problem_names_what_is_missing() {
-    let folder = tempfile::tempdir().unwrap();
-    let good = image(folder.path());
+    let dir = tempfile::tempdir().unwrap();
+    let good = image(dir.path());
     assert_eq!(image_problem(&good, "root"), None);
     let message = |user: &str| image_problem(&good, user).unwrap();
     assert!(message("nobody").contains("has no user nobody"));
-    assert_eq!(init(&good).as_deref(), Some("/sbin/init"));
+    assert_eq!(init_program(&good).as_deref(), Some("/sbin/init"));
     fs::write(good.join("init-wrap"), "").unwrap();
-    assert_eq!(init(&good).as_deref(), Some("/init-wrap"));
+    assert_eq!(init_program(&good).as_deref(), Some("/init-wrap"));
     fs::remove_file(good.join("init-wrap")).unwrap();
     fs::remove_file(good.join("sbin/init")).unwrap();
     assert!(message("root").contains("neither /sbin/init nor /init-wrap"));
     assert!(
-        image_problem(&folder.path().join("none"), "root")
+        image_problem(&dir.path().join("none"), "root")
             .unwrap()
             .contains("not a directory")
     );

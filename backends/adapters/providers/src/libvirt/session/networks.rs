@@ -1,12 +1,14 @@
 //! Calls for networks and packet filters.
 
 use super::procedure::Procedure;
-use super::{HypervisorSession, LibvirtObject, RpcError, code, decode, named, unless_missing};
+use super::{
+    HypervisorSession, LibvirtObject, RpcError, code, decode, decode_object, unless_missing,
+};
 use crate::libvirt::xdr::{XdrDecoder, XdrEncoder};
 
 impl HypervisorSession {
     pub(in crate::libvirt) async fn networks(&self) -> Result<Vec<LibvirtObject>, RpcError> {
-        self.list(Procedure::ListAllNetworks, XdrEncoder::new(), named)
+        self.list(Procedure::ListAllNetworks, XdrEncoder::new(), decode_object)
             .await
     }
 
@@ -14,26 +16,30 @@ impl HypervisorSession {
         &self,
         name: &str,
     ) -> Result<Option<LibvirtObject>, RpcError> {
-        let none = code::NO_NETWORK;
-        self.lookup(Procedure::NetworkLookupByName, name, none)
+        let missing_code = code::NO_NETWORK;
+        self.lookup(Procedure::NetworkLookupByName, name, missing_code)
             .await
     }
 
     /// The XML for the next start; `None` if the network was deleted meanwhile.
     pub(in crate::libvirt) async fn network_xml(
         &self,
-        of: &LibvirtObject,
+        object: &LibvirtObject,
     ) -> Result<Option<String>, RpcError> {
-        let arguments = of.plain().u32(self.network_flags);
-        let text = self.text(Procedure::NetworkGetXmlDesc, arguments).await;
+        let arguments = object.encode().u32(self.network_flags);
+        let text = self
+            .read_text(Procedure::NetworkGetXmlDesc, arguments)
+            .await;
         unless_missing(text, code::NO_NETWORK)
     }
 
-    pub(in crate::libvirt) async fn network_active(
+    pub(in crate::libvirt) async fn is_network_active(
         &self,
-        of: &LibvirtObject,
+        object: &LibvirtObject,
     ) -> Result<bool, RpcError> {
-        let payload = self.read(Procedure::NetworkIsActive, of.plain()).await?;
+        let payload = self
+            .read(Procedure::NetworkIsActive, object.encode())
+            .await?;
         Ok(decode(&payload, XdrDecoder::i32)? != 0)
     }
 
@@ -44,60 +50,68 @@ impl HypervisorSession {
         let arguments = XdrEncoder::new().text(xml);
         decode(
             &self.change(Procedure::NetworkDefineXml, arguments).await?,
-            named,
+            decode_object,
         )
     }
 
     pub(in crate::libvirt) async fn start_network(
         &self,
-        of: &LibvirtObject,
+        object: &LibvirtObject,
     ) -> Result<(), RpcError> {
-        self.change(Procedure::NetworkCreate, of.plain())
+        self.change(Procedure::NetworkCreate, object.encode())
             .await
             .map(drop)
     }
 
     pub(in crate::libvirt) async fn autostart_network(
         &self,
-        of: &LibvirtObject,
+        object: &LibvirtObject,
     ) -> Result<(), RpcError> {
-        let arguments = of.plain().i32(1);
+        let arguments = object.encode().i32(1);
         self.change(Procedure::NetworkSetAutostart, arguments)
             .await
             .map(drop)
     }
 
-    /// Stops a network. Succeeds if it does not run.
+    /// Stops a network. Succeeds if it is not running.
     pub(in crate::libvirt) async fn destroy_network(
         &self,
-        of: &LibvirtObject,
+        object: &LibvirtObject,
     ) -> Result<(), RpcError> {
-        let stopped = self.change(Procedure::NetworkDestroy, of.plain()).await;
+        let stopped = self
+            .change(Procedure::NetworkDestroy, object.encode())
+            .await;
         unless_missing(stopped, code::OPERATION_INVALID).map(drop)
     }
 
     pub(in crate::libvirt) async fn undefine_network(
         &self,
-        of: &LibvirtObject,
+        object: &LibvirtObject,
     ) -> Result<(), RpcError> {
-        let gone = self.change(Procedure::NetworkUndefine, of.plain()).await;
+        let gone = self
+            .change(Procedure::NetworkUndefine, object.encode())
+            .await;
         unless_missing(gone, code::NO_NETWORK).map(drop)
     }
 
     /// All packet filters; `None` if the driver does not support them.
     pub(in crate::libvirt) async fn filters(&self) -> Result<Option<Vec<LibvirtObject>>, RpcError> {
         let list = self
-            .list(Procedure::ListAllNwfilters, XdrEncoder::new(), named)
+            .list(
+                Procedure::ListAllNwfilters,
+                XdrEncoder::new(),
+                decode_object,
+            )
             .await;
         unless_missing(list, code::NO_SUPPORT)
     }
 
     pub(in crate::libvirt) async fn filter_xml(
         &self,
-        of: &LibvirtObject,
+        object: &LibvirtObject,
     ) -> Result<Option<String>, RpcError> {
         let text = self
-            .text(Procedure::NwfilterGetXmlDesc, of.plain().u32(0))
+            .read_text(Procedure::NwfilterGetXmlDesc, object.encode().u32(0))
             .await;
         unless_missing(text, code::NO_NWFILTER)
     }
@@ -109,15 +123,17 @@ impl HypervisorSession {
         let arguments = XdrEncoder::new().text(xml);
         decode(
             &self.change(Procedure::NwfilterDefineXml, arguments).await?,
-            named,
+            decode_object,
         )
     }
 
     pub(in crate::libvirt) async fn undefine_filter(
         &self,
-        of: &LibvirtObject,
+        object: &LibvirtObject,
     ) -> Result<(), RpcError> {
-        let gone = self.change(Procedure::NwfilterUndefine, of.plain()).await;
+        let gone = self
+            .change(Procedure::NwfilterUndefine, object.encode())
+            .await;
         unless_missing(gone, code::NO_NWFILTER).map(drop)
     }
 }

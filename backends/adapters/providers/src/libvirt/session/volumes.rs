@@ -22,7 +22,7 @@ impl VolumeRef {
     }
 }
 
-fn volume(from: &mut XdrDecoder<'_>) -> Result<VolumeRef, XdrError> {
+fn decode_volume(from: &mut XdrDecoder<'_>) -> Result<VolumeRef, XdrError> {
     Ok(VolumeRef {
         pool: from.text()?,
         name: from.text()?,
@@ -35,16 +35,17 @@ impl HypervisorSession {
         &self,
         name: &str,
     ) -> Result<Option<LibvirtObject>, RpcError> {
-        let none = code::NO_STORAGE_POOL;
-        self.lookup(Procedure::PoolLookupByName, name, none).await
+        let missing_code = code::NO_STORAGE_POOL;
+        self.lookup(Procedure::PoolLookupByName, name, missing_code)
+            .await
     }
 
-    /// Has libvirt read the pool's folder again.
+    /// Makes libvirt rescan the pool's directory.
     pub(in crate::libvirt) async fn refresh_pool(
         &self,
         pool: &LibvirtObject,
     ) -> Result<(), RpcError> {
-        self.read(Procedure::PoolRefresh, pool.plain().u32(0))
+        self.read(Procedure::PoolRefresh, pool.encode().u32(0))
             .await
             .map(drop)
     }
@@ -53,7 +54,7 @@ impl HypervisorSession {
         &self,
         pool: &LibvirtObject,
     ) -> Result<Vec<VolumeRef>, RpcError> {
-        self.list(Procedure::PoolListAllVolumes, pool.plain(), volume)
+        self.list(Procedure::PoolListAllVolumes, pool.encode(), decode_volume)
             .await
     }
 
@@ -62,10 +63,12 @@ impl HypervisorSession {
         pool: &LibvirtObject,
         name: &str,
     ) -> Result<Option<VolumeRef>, RpcError> {
-        let arguments = pool.plain().text(name);
+        let arguments = pool.encode().text(name);
         let payload = self.read(Procedure::VolLookupByName, arguments).await;
         let payload = unless_missing(payload, code::NO_STORAGE_VOL)?;
-        payload.map(|payload| decode(&payload, volume)).transpose()
+        payload
+            .map(|payload| decode(&payload, decode_volume))
+            .transpose()
     }
 
     /// The volume with this path, in any pool.
@@ -77,11 +80,16 @@ impl HypervisorSession {
             .read(Procedure::VolLookupByPath, XdrEncoder::new().text(path))
             .await;
         let payload = unless_missing(payload, code::NO_STORAGE_VOL)?;
-        payload.map(|payload| decode(&payload, volume)).transpose()
+        payload
+            .map(|payload| decode(&payload, decode_volume))
+            .transpose()
     }
 
-    pub(in crate::libvirt) async fn volume_xml(&self, of: &VolumeRef) -> Result<String, RpcError> {
-        self.text(Procedure::VolGetXmlDesc, of.encode().u32(0))
+    pub(in crate::libvirt) async fn volume_xml(
+        &self,
+        volume_ref: &VolumeRef,
+    ) -> Result<String, RpcError> {
+        self.read_text(Procedure::VolGetXmlDesc, volume_ref.encode().u32(0))
             .await
     }
 
@@ -90,31 +98,41 @@ impl HypervisorSession {
         pool: &LibvirtObject,
         xml: &str,
     ) -> Result<VolumeRef, RpcError> {
-        let arguments = pool.plain().text(xml).u32(0);
+        let arguments = pool.encode().text(xml).u32(0);
         decode(
             &self.change(Procedure::VolCreateXml, arguments).await?,
-            volume,
+            decode_volume,
         )
     }
 
-    pub(in crate::libvirt) async fn delete_volume(&self, of: &VolumeRef) -> Result<(), RpcError> {
-        let gone = self.change(Procedure::VolDelete, of.encode().u32(0)).await;
+    pub(in crate::libvirt) async fn delete_volume(
+        &self,
+        volume_ref: &VolumeRef,
+    ) -> Result<(), RpcError> {
+        let gone = self
+            .change(Procedure::VolDelete, volume_ref.encode().u32(0))
+            .await;
         unless_missing(gone, code::NO_STORAGE_VOL).map(drop)
     }
 
     /// Writes `data` at the start of a volume.
     pub(in crate::libvirt) async fn upload(
         &self,
-        to: &VolumeRef,
+        volume_ref: &VolumeRef,
         data: &[u8],
     ) -> Result<(), RpcError> {
-        let arguments = to.encode().u64(0).u64(data.len() as u64).u32(0);
+        let arguments = volume_ref.encode().u64(0).u64(data.len() as u64).u32(0);
         let started = Instant::now();
         let upload = Procedure::VolUpload;
         let connection = &self.connection;
-        let result = connection.upload(upload as i32, arguments.done(), data);
+        let result = connection.upload(upload as i32, arguments.into_bytes(), data);
         let result = result.await;
-        log(upload, Some(&to.name), started, result.as_ref().err());
+        log(
+            upload,
+            Some(&volume_ref.name),
+            started,
+            result.as_ref().err(),
+        );
         result
     }
 }

@@ -2,7 +2,7 @@
 
 use super::daemon::FakeLibvirtDaemon;
 use super::real::{create, remove};
-use super::{KEY, LibvirtAdapter, ask, instance, machine, network};
+use super::{KEY, LibvirtAdapter, instance, machine, network, send_call};
 use quorate_adapter_contract::ProviderAdapter as _;
 use quorate_model::call::Verb;
 use quorate_model::resource::Resource;
@@ -21,17 +21,17 @@ fn region(cidr: &str, count: usize, size: &str, image: &str) -> Vec<Arc<Resource
         .collect()
 }
 
-async fn advises(libvirt: &LibvirtAdapter, wanted: &[Arc<Resource>], advice: &str) {
-    let problems = libvirt.preflight(wanted).await.problems;
+async fn assert_advice(libvirt: &LibvirtAdapter, desired: &[Arc<Resource>], advice: &str) {
+    let problems = libvirt.preflight(desired).await.problems;
     assert!(
         problems.len() == 1 && problems[0].fix.contains(advice),
         "{problems:?}"
     );
 }
 
-async fn apply(libvirt: &LibvirtAdapter, wanted: &[Arc<Resource>]) {
-    assert_eq!(libvirt.preflight(wanted).await.problems, []);
-    for resource in wanted {
+async fn apply(libvirt: &LibvirtAdapter, desired: &[Arc<Resource>]) {
+    assert_eq!(libvirt.preflight(desired).await.problems, []);
+    for resource in desired {
         create(libvirt, resource).await;
     }
 }
@@ -39,24 +39,24 @@ async fn apply(libvirt: &LibvirtAdapter, wanted: &[Arc<Resource>]) {
 #[tokio::test]
 async fn advice_leads_to_a_first_machine() {
     let daemon = FakeLibvirtDaemon::start();
-    let wanted = region("10.0.0.0/24", 1, "2x4GiB", "");
-    advises(&adapter("nonsense"), &wanted, "correct `endpoint`").await;
+    let desired = region("10.0.0.0/24", 1, "2x4GiB", "");
+    assert_advice(&adapter("nonsense"), &desired, "correct `endpoint`").await;
     let mut libvirt = adapter(&daemon.uri());
     let stopped = daemon.socket.with_extension("stopped");
     fs::rename(&daemon.socket, &stopped).unwrap();
-    advises(&libvirt, &wanted, "start libvirt").await;
+    assert_advice(&libvirt, &desired, "start libvirt").await;
     fs::rename(&stopped, &daemon.socket).unwrap();
     libvirt.instance.ssh_keys.clear();
-    advises(&libvirt, &wanted, "add an SSH public key").await;
+    assert_advice(&libvirt, &desired, "add an SSH public key").await;
     libvirt.instance.ssh_keys.push(KEY.to_owned());
-    advises(&libvirt, &region("10.0.0.0/24", 1, "cx22", ""), "`2x4GiB`").await;
-    apply(&libvirt, &wanted).await;
+    assert_advice(&libvirt, &region("10.0.0.0/24", 1, "cx22", ""), "`2x4GiB`").await;
+    apply(&libvirt, &desired).await;
 }
 
 #[test]
 fn advice_shows_valid_endpoints() {
-    let said = adapter("nonsense").target().unwrap_err().detail;
-    let (_, forms) = said.split_once("write it like ").unwrap();
+    let detail = adapter("nonsense").target().unwrap_err().detail;
+    let (_, forms) = detail.split_once("write it like ").unwrap();
     for form in forms.split(", ") {
         adapter(form.trim_matches('`')).target().unwrap();
     }
@@ -67,18 +67,18 @@ async fn advice_avoids_the_networks_of_others() {
     let daemon = FakeLibvirtDaemon::start();
     let [ours, renamed, other] = [("shop", 1), ("store", 1), ("shop", 2)]
         .map(|(cluster, uid)| LibvirtAdapter::new(instance(cluster, uid, &daemon.uri())));
-    let (theirs, wanted) = (
+    let (theirs, desired) = (
         network("shop", "10.0.0.0/24"),
         [network("shop", "10.1.0.0/24")],
     );
     create(&other, &theirs).await;
-    advises(
+    assert_advice(
         &ours,
-        &wanted,
+        &desired,
         "delete shop-network-lab-r1, or rename the cluster",
     )
     .await;
-    advises(
+    assert_advice(
         &renamed,
         &[network("store", "10.0.0.0/25")],
         "another `networkCidr`",
@@ -91,53 +91,57 @@ async fn advice_avoids_the_networks_of_others() {
         .unwrap()
         .networks
         .remove("shop-network-lab-r1");
-    apply(&ours, &wanted).await;
+    apply(&ours, &desired).await;
 }
 
 #[tokio::test]
-async fn advice_makes_room_in_a_full_network() {
+async fn advice_frees_addresses_in_a_full_network() {
     let daemon = FakeLibvirtDaemon::start();
     let libvirt = adapter(&daemon.uri());
     let [full, larger] = ["10.0.0.0/29", "10.0.0.0/28"].map(|cidr| region(cidr, 6, "1x1GiB", ""));
     apply(&libvirt, &full[..6]).await;
-    let refused = ask(&libvirt, Verb::Create, &full[6]).await.unwrap_err();
+    let refused = send_call(&libvirt, Verb::Create, &full[6])
+        .await
+        .unwrap_err();
     assert!(refused.detail.contains("use fewer machines"), "{refused}");
     remove(&libvirt, &[&full[1]]).await;
     create(&libvirt, &full[6]).await;
     let advice = "larger `networkCidr` after removing all machines of the region";
-    advises(&libvirt, &full, advice).await;
-    ask(&libvirt, Verb::Update, &larger[0]).await.unwrap_err();
+    assert_advice(&libvirt, &full, advice).await;
+    send_call(&libvirt, Verb::Update, &larger[0])
+        .await
+        .unwrap_err();
     // A region without machines has no network.
     remove(&libvirt, &full.iter().rev().collect::<Vec<_>>()).await;
     apply(&libvirt, &larger).await;
 }
 
-/// The fake daemon creates neither volumes nor containers, so the operation is the preflight check.
+/// The fake daemon creates neither volumes nor containers, so this test runs only the preflight check.
 #[tokio::test]
 async fn advice_leads_to_a_pool_and_an_image() {
-    let (daemon, folder) = (FakeLibvirtDaemon::start(), tempfile::tempdir().unwrap());
+    let (daemon, dir) = (FakeLibvirtDaemon::start(), tempfile::tempdir().unwrap());
     let at = |uri: &str| adapter(&format!("{uri}socket={}", daemon.socket.display()));
     let with = |image: &str| region("10.0.0.0/24", 1, "1x1GiB", image);
-    let root = folder.path().to_str().unwrap();
-    advises(
+    let root = dir.path().to_str().unwrap();
+    assert_advice(
         &at("qemu:///system?"),
         &with("debian"),
         "select another pool with `?pool=`",
     )
     .await;
     let qemu = at("qemu:///system?pool=images&");
-    advises(&qemu, &with("debian"), "the absolute path of a file").await;
+    assert_advice(&qemu, &with("debian"), "the absolute path of a file").await;
     let disk = format!("{root}/debian");
     fs::write(&disk, "disk").unwrap();
     assert_eq!(qemu.preflight(&with(&disk)).await.problems, []);
 
     let lxc = at("lxc:///system?");
-    advises(&lxc, &with(&disk), "a directory with a root file system").await;
+    assert_advice(&lxc, &with(&disk), "a directory with a root file system").await;
     for (file, text) in [
         ("sbin/init", ""),
         ("etc/passwd", "root:x:0:0::/root:/bin/sh\n"),
     ] {
-        let path = folder.path().join(file);
+        let path = dir.path().join(file);
         fs::create_dir(path.parent().unwrap()).unwrap();
         fs::write(path, text).unwrap();
     }

@@ -1,7 +1,7 @@
 //! Containers of a real libvirt.
 
-use super::real::{cluster, create, free_network, libvirt_is_here, remove};
-use super::{LibvirtAdapter, ask, instance, list_of, machine, network, sample};
+use super::real::{cluster, create, free_network, libvirt_is_running, remove};
+use super::{LibvirtAdapter, instance, list_of, machine, network, sample, send_call};
 use crate::libvirt::containers::{ContainerHost, ContainerInterface, ContainerOrder};
 use crate::libvirt::session::HypervisorSession;
 use crate::libvirt::uri::LibvirtUri;
@@ -16,8 +16,8 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-/// The smallest system that libvirt starts: busybox, and an init that writes what it finds.
-fn image(folder: &Path) -> Option<String> {
+/// Creates the smallest system that libvirt can start: busybox, and an init that reports its devices and addresses.
+fn image(dir: &Path) -> Option<String> {
     let busybox = ["/bin/busybox", "/usr/bin/busybox"]
         .into_iter()
         .find(|path| {
@@ -27,9 +27,9 @@ fn image(folder: &Path) -> Option<String> {
     for name in [
         "etc/ssh", "usr/bin", "sbin", "proc", "sys", "dev", "run", "root", "tmp",
     ] {
-        fs::create_dir_all(folder.join(name)).unwrap();
+        fs::create_dir_all(dir.join(name)).unwrap();
     }
-    quorate_testing::copy_program(Path::new(busybox), &folder.join("usr/bin/busybox"));
+    quorate_testing::copy_program(Path::new(busybox), &dir.join("usr/bin/busybox"));
     let init = "#!/usr/bin/busybox sh\n\
         b=/usr/bin/busybox\n\
         { $b ls -l /dev/net/tun; $b mknod /tmp/tun c 10 200 && echo made; $b ip -4 addr; \
@@ -37,29 +37,29 @@ fn image(folder: &Path) -> Option<String> {
         >/found 2>&1\n\
         $b mv /found /ready\n\
         while :; do $b sleep 1000; done\n";
-    quorate_testing::write_program(&folder.join("sbin/init"), init);
-    fs::write(folder.join("etc/passwd"), "root:x:0:0:root:/root:/bin/sh\n").unwrap();
-    fs::write(folder.join("etc/ssh/ssh_host_rsa_key"), "the image's own").unwrap();
-    Some(folder.display().to_string())
+    quorate_testing::write_program(&dir.join("sbin/init"), init);
+    fs::write(dir.join("etc/passwd"), "root:x:0:0:root:/root:/bin/sh\n").unwrap();
+    fs::write(dir.join("etc/ssh/ssh_host_rsa_key"), "the image's own").unwrap();
+    Some(dir.display().to_string())
 }
 
-/// A folder, an image and a URI for containers; `None` and a message if this machine cannot run
-/// them.
+/// Returns a directory, an image and a URI for containers. Prints a message and returns `None` if this machine cannot
+/// run containers.
 async fn lxc() -> Option<(tempfile::TempDir, String, String)> {
-    if !libvirt_is_here() {
+    if !libvirt_is_running() {
         return None;
     }
-    let folder = tempfile::Builder::new()
+    let dir = tempfile::Builder::new()
         .prefix("qlibvirt")
         .tempdir()
         .unwrap();
-    // The containers' users must be able to enter it.
-    fs::set_permissions(folder.path(), fs::Permissions::from_mode(0o755)).unwrap();
-    let Some(image) = image(&folder.path().join("image")) else {
+    // The containers' users must be able to enter the directory.
+    fs::set_permissions(dir.path(), fs::Permissions::from_mode(0o755)).unwrap();
+    let Some(image) = image(&dir.path().join("image")) else {
         quorate_testing::skip("no static busybox: install busybox-static");
         return None;
     };
-    let roots = folder.path().join("roots").display().to_string();
+    let roots = dir.path().join("roots").display().to_string();
     let uri = format!("lxc:///system?forward=open&roots={roots}");
     let target = LibvirtUri::parse(&uri).unwrap();
     if let Err(error) = HypervisorSession::open(&target, "ssh").await {
@@ -68,13 +68,13 @@ async fn lxc() -> Option<(tempfile::TempDir, String, String)> {
         ));
         return None;
     }
-    Some((folder, image, uri))
+    Some((dir, image, uri))
 }
 
 #[tokio::test]
 #[ignore = "needs root and libvirt with containers"]
 async fn containers_pass_the_conformance_suite() {
-    let Some((folder, image, uri)) = lxc().await else {
+    let Some((dir, image, uri)) = lxc().await else {
         return;
     };
     let cluster = cluster("c");
@@ -82,14 +82,14 @@ async fn containers_pass_the_conformance_suite() {
     let cidr = format!("10.219.{}.0/24", free_network());
     let sample = sample(&cluster, &cidr, &image, &theirs);
     assert_eq!(conform(&ours, sample).await, Vec::<String>::new());
-    let left = fs::read_dir(folder.path().join("roots")).unwrap().count();
+    let left = fs::read_dir(dir.path().join("roots")).unwrap().count();
     assert_eq!(left, 0, "no root file system is left");
 }
 
 #[tokio::test]
 #[ignore = "needs root and libvirt with containers"]
 async fn a_started_container_has_its_address_keys_and_tun_device() {
-    let Some((folder, image, uri)) = lxc().await else {
+    let Some((dir, image, uri)) = lxc().await else {
         return;
     };
     let cluster = cluster("i");
@@ -101,11 +101,11 @@ async fn a_started_container_has_its_address_keys_and_tun_device() {
     create(&libvirt, &net).await;
     create(&libvirt, &fw).await;
     let observed = create(&libvirt, &one).await;
-    let root = folder
+    let root = dir
         .path()
         .join(format!("roots/a.{cluster}-0000000000000001/{cluster}_w_1"));
     let read = |name: &str| fs::read_to_string(root.join(name)).unwrap_or_default();
-    let found = found_inside(&root).await;
+    let found = read_init_report(&root).await;
     let key = read("etc/ssh/ssh_host_ed25519_key.pub");
     let private = read("etc/ssh/ssh_host_ed25519_key");
     let stale = root.join("etc/ssh/ssh_host_rsa_key").exists();
@@ -136,9 +136,9 @@ async fn a_started_container_has_its_address_keys_and_tun_device() {
     assert_eq!(links.unwrap(), 2, "files under /usr are shared");
 }
 
-/// What the init of [`image`] finds in a container; empty if it writes nothing within a minute. The caller
-/// removes the container before it complains.
-async fn found_inside(root: &Path) -> String {
+/// Returns the report that the init of [`image`] writes in a container, or an empty string after a minute. The caller
+/// removes the container before it asserts anything.
+async fn read_init_report(root: &Path) -> String {
     for _ in 0..1_200 {
         let found = fs::read_to_string(root.join("ready")).unwrap_or_default();
         if !found.is_empty() {
@@ -161,14 +161,14 @@ fn virsh(words: &[&str]) {
 #[tokio::test]
 #[ignore = "needs root and libvirt with containers"]
 async fn leftovers_of_containers_are_listed_and_deleted() {
-    let Some((folder, image, uri)) = lxc().await else {
+    let Some((dir, image, uri)) = lxc().await else {
         return;
     };
     let cluster = cluster("l");
     let libvirt = LibvirtAdapter::new(instance(&cluster, 1, &format!("{uri}&firewall=none")));
     let net = network(&cluster, &format!("10.219.{}.0/24", free_network()));
     let one = machine(&cluster, 1, "1x128MiB", &image);
-    let machines = folder
+    let machines = dir
         .path()
         .join(format!("roots/a.{cluster}-0000000000000001"));
     let states = async || match libvirt.call(&list_of(&cluster)).await {
@@ -195,19 +195,22 @@ async fn leftovers_of_containers_are_listed_and_deleted() {
     let before = create(&libvirt, &one).await;
     let name = format!("{cluster}-w-1");
     virsh(&["destroy", &name]);
-    let stopped = ask(&libvirt, Verb::Await, &one).await;
+    let stopped = send_call(&libvirt, Verb::Await, &one).await;
     assert!(
         matches!(&stopped, Ok(Reply::Exists(observed)) if observed.state == MachineState::Stopped),
         "{stopped:?}"
     );
-    assert_eq!(ask(&libvirt, Verb::Update, &one).await, Ok(Reply::Done));
-    let again = ask(&libvirt, Verb::Await, &one).await;
+    assert_eq!(
+        send_call(&libvirt, Verb::Update, &one).await,
+        Ok(Reply::Done)
+    );
+    let again = send_call(&libvirt, Verb::Await, &one).await;
     assert_eq!(
         again,
         Ok(Reply::Exists(before)),
         "it runs again, with the same keys"
     );
-    // The definition was deleted by hand, its files are left.
+    // The definition is deleted by hand, but its files remain.
     virsh(&["destroy", &name]);
     virsh(&["undefine", &name]);
     let observed: Vec<_> = states().await;
@@ -222,7 +225,7 @@ async fn leftovers_of_containers_are_listed_and_deleted() {
 #[tokio::test]
 #[ignore = "needs root and libvirt with containers"]
 async fn a_container_boots_again_with_its_files_and_its_address() {
-    let Some((folder, image, uri)) = lxc().await else {
+    let Some((dir, image, uri)) = lxc().await else {
         return;
     };
     let cluster = cluster("r");
@@ -234,10 +237,10 @@ async fn a_container_boots_again_with_its_files_and_its_address() {
     create(&libvirt, &fw).await;
     let before = create(&libvirt, &one).await;
     let name = format!("{cluster}-w-1");
-    let root = folder
+    let root = dir
         .path()
         .join(format!("roots/a.{cluster}-0000000000000001/{cluster}_w_1"));
-    found_inside(&root).await;
+    read_init_report(&root).await;
     fs::write(root.join("data"), "kept").unwrap();
     let cases: [(&[&[&str]], Verb); 4] = [
         (&[], Verb::Restart),
@@ -247,14 +250,18 @@ async fn a_container_boots_again_with_its_files_and_its_address() {
     ];
     let mut seen = Vec::new();
     for (by_hand, verb) in cases {
-        // The init writes it at each boot.
+        // The init writes this file at each boot.
         let _absent = fs::remove_file(root.join("ready"));
         for words in by_hand {
             virsh(&[*words, &[name.as_str()]].concat());
         }
-        let response = ask(&libvirt, verb, &one).await;
-        let inside = found_inside(&root).await;
-        seen.push((response, inside, ask(&libvirt, Verb::Await, &one).await));
+        let response = send_call(&libvirt, verb, &one).await;
+        let inside = read_init_report(&root).await;
+        seen.push((
+            response,
+            inside,
+            send_call(&libvirt, Verb::Await, &one).await,
+        ));
     }
     let data = fs::read_to_string(root.join("data"));
     remove(&libvirt, &[&one, &fw, &net]).await;
@@ -267,8 +274,9 @@ async fn a_container_boots_again_with_its_files_and_its_address() {
     assert_eq!(data.unwrap(), "kept");
 }
 
-/// Whether an address belongs to a machine that runs: nothing listens, so it refuses.
-fn answers(address: Ipv4Addr) -> bool {
+/// Returns whether a running machine has this address. Nothing listens on the port, so such a machine refuses the
+/// connection.
+fn is_reachable(address: Ipv4Addr) -> bool {
     let mut tries = 0..600;
     tries.any(|_| {
         let at = SocketAddr::from((address, 9));
@@ -280,7 +288,7 @@ fn answers(address: Ipv4Addr) -> bool {
 #[tokio::test]
 #[ignore = "needs root, libvirt with containers, iproute2 and nftables"]
 async fn machines_of_a_simulated_cloud_have_the_given_addresses() {
-    let Some((folder, image, uri)) = lxc().await else {
+    let Some((dir, image, uri)) = lxc().await else {
         return;
     };
     let prefix = cluster("s");
@@ -292,7 +300,7 @@ async fn machines_of_a_simulated_cloud_have_the_given_addresses() {
         name: format!("shop-w-{number}"),
         public: Some(Ipv4Addr::new(198, 18, 250, number)),
         nat,
-        // Both networks have one range, as two clouds may.
+        // Both networks have the same range, as two clouds may.
         private: vec![ContainerInterface {
             network: number.to_string(),
             range: "10.219.4.0/24".parse().unwrap(),
@@ -305,9 +313,9 @@ async fn machines_of_a_simulated_cloud_have_the_given_addresses() {
     for (number, nat) in [(11, false), (12, true)] {
         let order = order(number, nat);
         let started = host.start(&order).await;
-        let reached = answers(order.public.unwrap());
-        let root = folder.path().join(format!("roots/{prefix}/m{number}"));
-        let inside = found_inside(&root).await;
+        let reached = is_reachable(order.public.unwrap());
+        let root = dir.path().join(format!("roots/{prefix}/m{number}"));
+        let inside = read_init_report(&root).await;
         seen.push((started, reached, inside));
     }
     let stopped = host.stop("m11").await;
@@ -320,5 +328,5 @@ async fn machines_of_a_simulated_cloud_have_the_given_addresses() {
     assert!(seen[0].2.contains("inet 198.18.250.11/24"), "{}", seen[0].2);
     assert!(!seen[1].2.contains("198.18."), "{}", seen[1].2);
     assert_eq!((stopped, cleared), (Ok(()), Ok(())));
-    assert!(!folder.path().join("roots").join(&prefix).exists());
+    assert!(!dir.path().join("roots").join(&prefix).exists());
 }

@@ -1,5 +1,5 @@
-//! A fake libvirt daemon in memory: what the mock driver supports, on a real socket. It closes the
-//! connection where a test wants it.
+//! An in-memory fake libvirt daemon on a real socket, which supports what the mock driver supports. It closes the
+//! connection at a point that the test chooses.
 
 use crate::libvirt::message::{HEADER_BYTES, LibvirtError, MessageStatus, MessageType, RpcMessage};
 use crate::libvirt::xdr::{XdrDecoder, XdrEncoder};
@@ -13,9 +13,9 @@ use tokio::net::{UnixListener, UnixStream};
 /// When the connection closes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ConnectionCut {
-    /// Before the request is carried out.
+    /// Before the request is executed.
     Before,
-    /// After the request is carried out, before its reply.
+    /// After the request is executed, but before its reply.
     After,
 }
 
@@ -25,11 +25,11 @@ pub(super) struct DaemonObject {
     uuid: [u8; 16],
     pub(super) active: bool,
     pub(super) autostart: bool,
-    /// For a domain that is active and does not run: its state, and the reason.
+    /// The state and the reason, for a domain that is active but not running.
     pub(super) halted: Option<(i32, i32)>,
 }
 
-/// All objects by name, and what was requested.
+/// All objects by name, and counters of the requests.
 #[derive(Debug, Default)]
 pub(super) struct DaemonState {
     pub(super) domains: BTreeMap<String, DaemonObject>,
@@ -50,13 +50,13 @@ pub(super) struct DaemonState {
 pub(super) struct FakeLibvirtDaemon {
     pub(super) state: Arc<Mutex<DaemonState>>,
     pub(super) socket: PathBuf,
-    _folder: tempfile::TempDir,
+    _dir: tempfile::TempDir,
 }
 
 impl FakeLibvirtDaemon {
     pub(super) fn start() -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let socket = folder.path().join("sock");
+        let dir = tempfile::tempdir().unwrap();
+        let socket = dir.path().join("sock");
         let state = Arc::new(Mutex::new(DaemonState::default()));
         let listener = UnixListener::bind(&socket).unwrap();
         let shared = Arc::clone(&state);
@@ -68,7 +68,7 @@ impl FakeLibvirtDaemon {
         Self {
             state,
             socket,
-            _folder: folder,
+            _dir: dir,
         }
     }
 
@@ -96,21 +96,21 @@ async fn serve(mut stream: UnixStream, state: Arc<Mutex<DaemonState>>) {
                 state.ignored += 1;
                 continue;
             }
-            let changes = CHANGES.contains(&call.procedure);
+            let changes = MUTATING_PROCEDURES.contains(&call.procedure);
             let now = state.changes;
             state.changes += usize::from(changes);
             let cut = state.cut.filter(|(at, _)| changes && *at == now);
             match cut.map(|(_, cut)| cut) {
                 Some(ConnectionCut::Before) => return,
                 Some(ConnectionCut::After) => {
-                    let _lost = state.carry_out(&call);
+                    let _lost = state.execute(&call);
                     return;
                 }
-                None => state.carry_out(&call),
+                None => state.execute(&call),
             }
         };
         let (status, payload) = match response {
-            Ok(payload) => (MessageStatus::Ok, payload.done()),
+            Ok(payload) => (MessageStatus::Ok, payload.into_bytes()),
             Err(error) => (MessageStatus::Error, error.encode()),
         };
         let reply = RpcMessage {
@@ -125,7 +125,7 @@ async fn serve(mut stream: UnixStream, state: Arc<Mutex<DaemonState>>) {
     }
 }
 
-const CHANGES: [i32; 12] = [9, 11, 12, 28, 29, 39, 41, 42, 48, 49, 231, 267];
+const MUTATING_PROCEDURES: [i32; 12] = [9, 11, 12, 28, 29, 39, 41, 42, 48, 49, 231, 267];
 
 fn error(code: i32, message: &str) -> LibvirtError {
     LibvirtError {
@@ -135,17 +135,17 @@ fn error(code: i32, message: &str) -> LibvirtError {
     }
 }
 
-fn show(name: &str, thing: &DaemonObject, domain: bool) -> XdrEncoder {
-    let shown = XdrEncoder::new().text(name).fixed(&thing.uuid);
+fn encode_object(name: &str, object: &DaemonObject, domain: bool) -> XdrEncoder {
+    let encoded = XdrEncoder::new().text(name).fixed(&object.uuid);
     if domain {
-        shown.i32(if thing.active { 1 } else { -1 })
+        encoded.i32(if object.active { 1 } else { -1 })
     } else {
-        shown
+        encoded
     }
 }
 
 impl DaemonState {
-    fn carry_out(&mut self, call: &RpcMessage) -> Result<XdrEncoder, LibvirtError> {
+    fn execute(&mut self, call: &RpcMessage) -> Result<XdrEncoder, LibvirtError> {
         let mut from = XdrDecoder::new(&call.payload);
         let empty = XdrEncoder::new;
         let domain = matches!(call.procedure, 9..=29 | 212 | 231 | 267 | 273);
@@ -161,44 +161,46 @@ impl DaemonState {
             286 => return Err(error(3, "this function is not supported")),
             11 | 41 => return self.define(&from.text().unwrap(), domain),
             273 | 283 => {
-                let all = self.all(domain);
+                let all = self.objects(domain);
                 let listed = empty().u32(all.len() as u32);
                 let shown = all
                     .iter()
-                    .map(|(name, thing)| show(name, thing, domain).done());
+                    .map(|(name, object)| encode_object(name, object, domain).into_bytes());
                 return Ok(shown.fold(listed, |list, one| list.fixed(&one)));
             }
             _ => {}
         }
         let name = from.text().unwrap();
-        let none = if domain { 42 } else { 43 };
+        let missing_code = if domain { 42 } else { 43 };
         self.starts += usize::from(call.procedure == 9);
-        let all = self.all(domain);
-        let thing = all.get_mut(&name).ok_or_else(|| error(none, "not found"))?;
+        let all = self.objects(domain);
+        let object = all
+            .get_mut(&name)
+            .ok_or_else(|| error(missing_code, "not found"))?;
         match call.procedure {
-            23 | 46 => return Ok(show(&name, thing, domain)),
-            14 | 43 => return Ok(empty().text(&thing.xml)),
-            15 => return Ok(empty().i32(i32::from(thing.autostart))),
-            152 => return Ok(empty().i32(i32::from(thing.active))),
+            23 | 46 => return Ok(encode_object(&name, object, domain)),
+            14 | 43 => return Ok(empty().text(&object.xml)),
+            15 => return Ok(empty().i32(i32::from(object.autostart))),
+            152 => return Ok(empty().i32(i32::from(object.active))),
             212 => {
                 // Booted, or destroyed.
-                let plain = if thing.active { (1, 1) } else { (5, 2) };
-                let (state, reason) = thing.halted.unwrap_or(plain);
+                let plain = if object.active { (1, 1) } else { (5, 2) };
+                let (state, reason) = object.halted.unwrap_or(plain);
                 return Ok(empty().i32(state).i32(reason));
             }
-            28 if matches!(thing.halted, Some((3, _))) => thing.halted = None,
-            267 if matches!(thing.halted, Some((7, _))) => thing.halted = None,
+            28 if matches!(object.halted, Some((3, _))) => object.halted = None,
+            267 if matches!(object.halted, Some((7, _))) => object.halted = None,
             28 | 267 => return Err(error(55, "it is in another state")),
-            9 | 39 if thing.active => return Err(error(55, "it is running already")),
-            9 | 39 => thing.active = true,
-            12 | 42 if !thing.active => return Err(error(55, "it is not running")),
-            12 | 42 => (thing.active, thing.halted) = (false, None),
+            9 | 39 if object.active => return Err(error(55, "it is running already")),
+            9 | 39 => object.active = true,
+            12 | 42 if !object.active => return Err(error(55, "it is not running")),
+            12 | 42 => (object.active, object.halted) = (false, None),
             29 | 48 => {
                 let _uuid: [u8; 16] = from.fixed().unwrap();
                 if domain {
                     from.i32().unwrap();
                 }
-                thing.autostart = from.i32().unwrap() != 0;
+                object.autostart = from.i32().unwrap() != 0;
             }
             49 | 231 => drop(all.remove(&name)),
             other => panic!("procedure {other} is not expected"),
@@ -206,7 +208,7 @@ impl DaemonState {
         Ok(empty())
     }
 
-    fn all(&mut self, domain: bool) -> &mut BTreeMap<String, DaemonObject> {
+    fn objects(&mut self, domain: bool) -> &mut BTreeMap<String, DaemonObject> {
         if domain {
             &mut self.domains
         } else {
@@ -219,15 +221,15 @@ impl DaemonState {
         let name = read.at("name").unwrap().text.clone();
         let digits: String = read.at("uuid").unwrap().text.replace('-', "");
         let uuid = u128::from_str_radix(&digits, 16).unwrap().to_be_bytes();
-        let all = self.all(domain);
-        let thing = all.entry(name.clone()).or_insert_with(|| DaemonObject {
+        let all = self.objects(domain);
+        let object = all.entry(name.clone()).or_insert_with(|| DaemonObject {
             uuid,
             ..DaemonObject::default()
         });
-        if thing.uuid != uuid {
+        if object.uuid != uuid {
             return Err(error(9, "it already exists with another uuid"));
         }
-        xml.clone_into(&mut thing.xml);
-        Ok(show(&name, thing, domain))
+        xml.clone_into(&mut object.xml);
+        Ok(encode_object(&name, object, domain))
     }
 }

@@ -1,8 +1,8 @@
-//! Connections that close at each change: a repeated call completes the work and never does it
+//! Closes the connection at each change in turn, and checks that a repeated call completes the work without doing it
 //! twice.
 
 use super::daemon::{ConnectionCut, FakeLibvirtDaemon};
-use super::{LibvirtAdapter, ask, firewall, instance, list_of, machine, network, sample};
+use super::{LibvirtAdapter, firewall, instance, list_of, machine, network, sample, send_call};
 use quorate_adapter_contract::ProviderAdapter as _;
 use quorate_model::call::{ErrorClass, MachineState, ProviderResource, Reply, Verb};
 use quorate_model::resource::Resource;
@@ -10,7 +10,7 @@ use quorate_testing::conformance::conform;
 use std::sync::Arc;
 use std::time::Duration;
 
-fn all() -> [Arc<Resource>; 3] {
+fn all_resources() -> [Arc<Resource>; 3] {
     [
         network("shop", "10.219.0.0/29"),
         firewall("shop", &[443]),
@@ -28,7 +28,7 @@ async fn list(libvirt: &LibvirtAdapter) -> Vec<ProviderResource> {
 /// Repeats a call after each error; returns the number of errors.
 async fn retry(libvirt: &LibvirtAdapter, verb: Verb, resource: &Arc<Resource>) -> usize {
     for errors in 0..3 {
-        match ask(libvirt, verb, resource).await {
+        match send_call(libvirt, verb, resource).await {
             Ok(_) => return errors,
             Err(error) => assert_eq!(error.class, ErrorClass::Unknown, "{}", error.detail),
         }
@@ -56,7 +56,7 @@ async fn a_repeated_call_completes_after_a_lost_connection() {
             let daemon = FakeLibvirtDaemon::start();
             daemon.state.lock().unwrap().cut = Some((at, cut));
             let libvirt = LibvirtAdapter::new(instance("shop", 1, &daemon.uri()));
-            for resource in &all() {
+            for resource in &all_resources() {
                 lost += retry(&libvirt, Verb::Create, resource).await;
             }
             let observed = list(&libvirt).await;
@@ -66,7 +66,7 @@ async fn a_repeated_call_completes_after_a_lost_connection() {
                     .iter()
                     .all(|observed| observed.state == MachineState::Running)
             );
-            for resource in all().iter().rev() {
+            for resource in all_resources().iter().rev() {
                 lost += retry(&libvirt, Verb::Delete, resource).await;
             }
             let state = daemon.state.lock().unwrap();
@@ -82,9 +82,9 @@ async fn a_repeated_call_completes_after_a_lost_connection() {
         assert_eq!(lost, 2, "each closed connection loses one reply");
         cuts += 1;
     }
-    // Network: definition, start, autostart. Firewall: definition. Machine: definition, start,
-    // autostart, mark. Deletions: mark, autostart, stop and definition of the machine; definition of
-    // the firewall; stop and definition of the network.
+    // Network: definition, start, autostart. Firewall: definition. Machine: definition, start, autostart, marker.
+    // Deletions: marker, autostart, stop and definition of the machine; definition of the firewall; stop and definition
+    // of the network.
     assert_eq!(cuts, 15);
 }
 
@@ -95,21 +95,21 @@ async fn a_new_adapter_lists_and_deletes_what_a_crash_left() {
             let daemon = FakeLibvirtDaemon::start();
             daemon.state.lock().unwrap().cut = Some((at, cut));
             {
-                let dies = LibvirtAdapter::new(instance("shop", 1, &daemon.uri()));
-                for resource in &all() {
-                    if ask(&dies, Verb::Create, resource).await.is_err() {
+                let crashing = LibvirtAdapter::new(instance("shop", 1, &daemon.uri()));
+                for resource in &all_resources() {
+                    if send_call(&crashing, Verb::Create, resource).await.is_err() {
                         break;
                     }
                 }
             }
             let next = LibvirtAdapter::new(instance("shop", 1, &daemon.uri()));
             let observed = list(&next).await;
-            let there = {
+            let object_count = {
                 let state = daemon.state.lock().unwrap();
                 state.domains.len() + state.networks.len()
             };
-            assert_eq!(observed.len(), there, "{at} {cut:?}: {observed:?}");
-            for resource in all().iter().rev() {
+            assert_eq!(observed.len(), object_count, "{at} {cut:?}: {observed:?}");
+            for resource in all_resources().iter().rev() {
                 retry(&next, Verb::Delete, resource).await;
             }
             assert_eq!(list(&next).await, [], "{at} {cut:?}");
@@ -121,40 +121,49 @@ async fn a_new_adapter_lists_and_deletes_what_a_crash_left() {
 async fn a_half_made_machine_is_listed_as_failed_and_described_as_absent() {
     let daemon = FakeLibvirtDaemon::start();
     let libvirt = LibvirtAdapter::new(instance("shop", 1, &daemon.uri()));
-    let [net, fw, one] = &all();
+    let [net, fw, one] = &all_resources();
     for resource in [net, fw] {
-        ask(&libvirt, Verb::Create, resource).await.unwrap();
+        send_call(&libvirt, Verb::Create, resource).await.unwrap();
     }
     {
         // After the definition, and before the start.
         let mut state = daemon.state.lock().unwrap();
         state.cut = Some((state.changes + 1, ConnectionCut::Before));
     }
-    ask(&libvirt, Verb::Create, one).await.unwrap_err();
-    let started = ask(&libvirt, Verb::Start, one).await;
+    send_call(&libvirt, Verb::Create, one).await.unwrap_err();
+    let started = send_call(&libvirt, Verb::Start, one).await;
     assert_eq!(started.unwrap_err().class, ErrorClass::NotFound);
-    let of = |observed: Vec<ProviderResource>| {
+    let find_machine = |observed: Vec<ProviderResource>| {
         observed
             .into_iter()
             .find(|observed| observed.id == one.id)
             .unwrap()
     };
-    assert_eq!(of(list(&libvirt).await).state, MachineState::Error);
-    assert_eq!(ask(&libvirt, Verb::Await, one).await, Ok(Reply::Absent));
-    ask(&libvirt, Verb::Create, one).await.unwrap();
-    assert_eq!(of(list(&libvirt).await).state, MachineState::Running);
+    assert_eq!(
+        find_machine(list(&libvirt).await).state,
+        MachineState::Error
+    );
+    assert_eq!(
+        send_call(&libvirt, Verb::Await, one).await,
+        Ok(Reply::Absent)
+    );
+    send_call(&libvirt, Verb::Create, one).await.unwrap();
+    assert_eq!(
+        find_machine(list(&libvirt).await).state,
+        MachineState::Running
+    );
 }
 
 #[tokio::test]
 async fn a_missing_daemon_is_retryable() {
-    let folder = tempfile::tempdir().unwrap();
-    let uri = format!("test:///default?socket={}/none", folder.path().display());
+    let dir = tempfile::tempdir().unwrap();
+    let uri = format!("test:///default?socket={}/none", dir.path().display());
     let libvirt = LibvirtAdapter::new(instance("shop", 1, &uri));
-    let [net, ..] = &all();
-    let error = ask(&libvirt, Verb::Create, net).await.unwrap_err();
+    let [net, ..] = &all_resources();
+    let error = send_call(&libvirt, Verb::Create, net).await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Retryable);
     assert!(error.detail.contains("/none"), "{}", error.detail);
-    let problems = libvirt.preflight(&all()).await.problems;
+    let problems = libvirt.preflight(&all_resources()).await.problems;
     assert_eq!(problems.len(), 1, "{problems:?}");
     assert!(problems[0].what.contains("/none"), "{problems:?}");
     assert!(
@@ -164,11 +173,11 @@ async fn a_missing_daemon_is_retryable() {
 }
 
 #[tokio::test]
-async fn a_new_connection_replaces_one_that_stopped_answering() {
+async fn a_new_connection_replaces_one_that_stopped_responding() {
     let daemon = FakeLibvirtDaemon::start();
     let libvirt = LibvirtAdapter::new(instance("shop", 1, &daemon.uri()));
-    let [net, ..] = &all();
-    ask(&libvirt, Verb::Create, net).await.unwrap();
+    let [net, ..] = &all_resources();
+    send_call(&libvirt, Verb::Create, net).await.unwrap();
     daemon.state.lock().unwrap().mute = true;
     let heard = async {
         let deadline = quorate_testing::Deadline::start("the request arrives");
@@ -179,11 +188,11 @@ async fn a_new_connection_replaces_one_that_stopped_answering() {
     };
     // The caller gives up after the request was sent.
     tokio::select! {
-        response = ask(&libvirt, Verb::Await, net) => panic!("{response:?}"),
+        response = send_call(&libvirt, Verb::Await, net) => panic!("{response:?}"),
         () = heard => {}
     }
     daemon.state.lock().unwrap().mute = false;
-    let observed = ask(&libvirt, Verb::Await, net).await;
+    let observed = send_call(&libvirt, Verb::Await, net).await;
     assert!(matches!(observed, Ok(Reply::Exists(_))), "{observed:?}");
     assert_eq!(daemon.state.lock().unwrap().connections, 2);
 }
@@ -192,13 +201,13 @@ async fn a_new_connection_replaces_one_that_stopped_answering() {
 async fn machines_created_at_once_get_different_addresses() {
     let daemon = FakeLibvirtDaemon::start();
     let libvirt = LibvirtAdapter::new(instance("shop", 1, &daemon.uri()));
-    let [net, fw, _] = &all();
+    let [net, fw, _] = &all_resources();
     for resource in [net, fw] {
-        ask(&libvirt, Verb::Create, resource).await.unwrap();
+        send_call(&libvirt, Verb::Create, resource).await.unwrap();
     }
     // Some of these ids have the same hash in a small network.
     let machines: Vec<_> = (0..4).map(|n| machine("shop", n, "1x1GiB", "")).collect();
-    let [a, b, c, d] = [0, 1, 2, 3].map(|n| ask(&libvirt, Verb::Create, &machines[n]));
+    let [a, b, c, d] = [0, 1, 2, 3].map(|n| send_call(&libvirt, Verb::Create, &machines[n]));
     let made = tokio::join!(a, b, c, d);
     let address = |made: Result<Reply, _>| match made {
         Ok(Reply::Exists(observed)) => observed.address.unwrap(),
@@ -213,11 +222,11 @@ async fn machines_created_at_once_get_different_addresses() {
 async fn repeated_creations_of_one_machine_start_it_once() {
     let daemon = FakeLibvirtDaemon::start();
     let libvirt = LibvirtAdapter::new(instance("shop", 1, &daemon.uri()));
-    let [net, fw, one] = &all();
+    let [net, fw, one] = &all_resources();
     for resource in [net, fw] {
-        ask(&libvirt, Verb::Create, resource).await.unwrap();
+        send_call(&libvirt, Verb::Create, resource).await.unwrap();
     }
-    let [a, b] = [0, 1].map(|_| ask(&libvirt, Verb::Create, one));
+    let [a, b] = [0, 1].map(|_| send_call(&libvirt, Verb::Create, one));
     let (a, b) = tokio::join!(a, b);
     assert_eq!(a, b);
     assert!(a.is_ok(), "{a:?}");

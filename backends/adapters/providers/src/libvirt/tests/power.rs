@@ -1,7 +1,7 @@
-//! Starts and restarts from each state of a domain, at the daemon in memory.
+//! Tests starts and restarts from each state of a domain, against the fake daemon.
 
 use super::daemon::{ConnectionCut, DaemonObject, FakeLibvirtDaemon};
-use super::{LibvirtAdapter, ask, firewall, instance, list_of, machine, network};
+use super::{LibvirtAdapter, firewall, instance, list_of, machine, network, send_call};
 use quorate_adapter_contract::ProviderAdapter as _;
 use quorate_model::call::{ErrorClass, MachineState, Reply, Verb};
 use quorate_model::resource::Resource;
@@ -22,7 +22,7 @@ impl Host {
         let one = machine("shop", 1, "1x1GiB", "");
         let region = [network("shop", "10.219.0.0/29"), firewall("shop", &[])];
         for resource in region.iter().chain([&one]) {
-            ask(&libvirt, Verb::Create, resource).await.unwrap();
+            send_call(&libvirt, Verb::Create, resource).await.unwrap();
         }
         {
             let mut state = daemon.state.lock().unwrap();
@@ -43,9 +43,12 @@ impl Host {
         list.iter().find(|it| it.id == self.one.id).unwrap().state
     }
 
-    /// Makes a call after which the domain has to run. Returns how often it has booted.
+    /// Makes a call after which the domain must be running. Returns how often it has booted.
     async fn boots_after(&self, verb: Verb) -> usize {
-        assert_eq!(ask(&self.libvirt, verb, &self.one).await, Ok(Reply::Done));
+        assert_eq!(
+            send_call(&self.libvirt, verb, &self.one).await,
+            Ok(Reply::Done)
+        );
         let state = self.daemon.state.lock().unwrap();
         let domain = &state.domains["shop-w-1"];
         assert!(domain.active && domain.halted.is_none(), "{domain:?}");
@@ -56,7 +59,7 @@ impl Host {
 #[tokio::test]
 async fn each_state_gets_the_call_that_makes_it_run() {
     use MachineState::{Running, Stopped};
-    // libvirt's state and reason; how it is listed; boots by a start and by a restart.
+    // Columns: libvirt's state and reason, the listed state, and the number of boots for a start and for a restart.
     let table = [
         ("running", None, Running, [0, 1]),
         ("paused by a person", Some((3, 1)), Running, [0, 1]),
@@ -79,7 +82,7 @@ async fn a_domain_that_shuts_down_or_migrates_is_busy() {
     for halted in [(4, 1), (3, 2)] {
         let host = Host::with(|domain| domain.halted = Some(halted)).await;
         for verb in [Verb::Start, Verb::Restart] {
-            let refused = ask(&host.libvirt, verb, &host.one).await.unwrap_err();
+            let refused = send_call(&host.libvirt, verb, &host.one).await.unwrap_err();
             assert_eq!(refused.class, ErrorClass::Busy, "{verb} {halted:?}");
         }
     }
@@ -113,7 +116,7 @@ async fn a_repeated_restart_completes_one_that_left_the_machine_off() {
         let mut state = host.daemon.state.lock().unwrap();
         state.cut = Some((state.changes, ConnectionCut::After));
     }
-    let lost = ask(&host.libvirt, Verb::Restart, &host.one).await;
+    let lost = send_call(&host.libvirt, Verb::Restart, &host.one).await;
     assert_eq!(lost.unwrap_err().class, ErrorClass::Unknown);
     assert_eq!(host.listed_state().await, MachineState::Stopped);
     assert_eq!(host.boots_after(Verb::Restart).await, 1);

@@ -1,6 +1,6 @@
 //! The adapter against a real libvirt.
 
-use super::{LibvirtAdapter, ask, instance, machine, network, sample};
+use super::{LibvirtAdapter, instance, machine, network, sample, send_call};
 use quorate_adapter_contract::ProviderAdapter as _;
 use quorate_model::call::{ErrorClass, Reply, Verb};
 use quorate_model::resource::Resource;
@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicU8, Ordering};
 const SOCKET: &str = "/var/run/libvirt/libvirt-sock";
 
 /// Whether libvirt runs on this machine; prints a message if it does not.
-pub(super) fn libvirt_is_here() -> bool {
+pub(super) fn libvirt_is_running() -> bool {
     let here = std::os::unix::net::UnixStream::connect(SOCKET).is_ok();
     if !here {
         quorate_testing::skip(format_args!(
@@ -24,18 +24,18 @@ pub(super) fn libvirt_is_here() -> bool {
     here
 }
 
-/// A name that no other run uses at this time.
+/// Returns a cluster name that no concurrent run uses.
 pub(super) fn cluster(what: &str) -> String {
     format!("qlv{what}{}", std::process::id())
 }
 
-/// The third number of 10.219.N.0/24, where this host has no network, also none that a killed test has left.
+/// Returns an N for which this host has no network 10.219.N.0/24, including any that a killed test left behind.
 pub(super) fn free_network() -> u8 {
     static COUNT: AtomicU8 = AtomicU8::new(0);
     let deadline = quorate_testing::Deadline::start("a network is free");
     loop {
         deadline.check();
-        // Runs begin at different numbers.
+        // Different runs start at different numbers.
         let number = (std::process::id() as u8).wrapping_add(COUNT.fetch_add(1, Ordering::Relaxed));
         // Only an address of this host can be bound.
         if UdpSocket::bind((Ipv4Addr::new(10, 219, number, 1), 0)).is_err() {
@@ -47,7 +47,7 @@ pub(super) fn free_network() -> u8 {
 #[tokio::test]
 #[ignore = "needs a running libvirt"]
 async fn the_mock_of_libvirt_passes_the_conformance_suite() {
-    if !libvirt_is_here() {
+    if !libvirt_is_running() {
         return;
     }
     let cluster = cluster("t");
@@ -61,7 +61,7 @@ pub(super) async fn create(
     libvirt: &LibvirtAdapter,
     resource: &Arc<Resource>,
 ) -> quorate_model::call::ProviderResource {
-    match ask(libvirt, Verb::Create, resource).await {
+    match send_call(libvirt, Verb::Create, resource).await {
         Ok(Reply::Exists(observed)) => observed,
         other => panic!("{}: {other:?}", resource.id),
     }
@@ -69,7 +69,7 @@ pub(super) async fn create(
 
 pub(super) async fn remove(libvirt: &LibvirtAdapter, resources: &[&Arc<Resource>]) {
     for resource in resources {
-        let gone = ask(libvirt, Verb::Delete, resource).await;
+        let gone = send_call(libvirt, Verb::Delete, resource).await;
         assert_eq!(gone, Ok(Reply::Done), "{}", resource.id);
     }
 }
@@ -77,7 +77,7 @@ pub(super) async fn remove(libvirt: &LibvirtAdapter, resources: &[&Arc<Resource>
 #[tokio::test]
 #[ignore = "needs a running libvirt"]
 async fn create_reports_a_full_network() {
-    if !libvirt_is_here() {
+    if !libvirt_is_running() {
         return;
     }
     let cluster = cluster("a");
@@ -93,7 +93,9 @@ async fn create_reports_a_full_network() {
     for one in &machines[..5] {
         assert!(addresses.insert(create(&libvirt, one).await.address.unwrap()));
     }
-    let full = ask(&libvirt, Verb::Create, &machines[5]).await.unwrap_err();
+    let full = send_call(&libvirt, Verb::Create, &machines[5])
+        .await
+        .unwrap_err();
     assert_eq!(full.class, ErrorClass::Quota);
     assert!(full.detail.contains("10.219.5.0/29"), "{}", full.detail);
     remove(&libvirt, &[&machines[2]]).await;
@@ -105,13 +107,13 @@ async fn create_reports_a_full_network() {
 #[tokio::test]
 #[ignore = "needs a running libvirt"]
 async fn preflight_names_each_problem() {
-    if !libvirt_is_here() {
+    if !libvirt_is_running() {
         return;
     }
     let cluster = cluster("p");
-    let problems_at = async |endpoint: &str, wanted: &[Arc<Resource>]| {
+    let problems_at = async |endpoint: &str, desired: &[Arc<Resource>]| {
         let libvirt = LibvirtAdapter::new(instance(&cluster, 1, endpoint));
-        let problems = libvirt.preflight(wanted).await.problems;
+        let problems = libvirt.preflight(desired).await.problems;
         let lines = problems.iter().map(|p| format!("{}: {}\n", p.what, p.fix));
         lines.collect::<String>()
     };
@@ -142,15 +144,15 @@ async fn preflight_names_each_problem() {
             "/nowhere is not a directory",
         ),
     ];
-    for (endpoint, wanted, message) in cases {
-        let lines = problems_at(endpoint, &wanted).await;
+    for (endpoint, desired, message) in cases {
+        let lines = problems_at(endpoint, &desired).await;
         assert!(lines.contains(message), "{endpoint}: {lines}");
     }
 }
 
-/// A program in place of ssh, which runs the command on this host.
-fn ssh(folder: &Path, script: &str) -> String {
-    let path = folder.join("ssh");
+/// Writes a script that replaces ssh, and returns its path.
+fn fake_ssh(dir: &Path, script: &str) -> String {
+    let path = dir.join("ssh");
     quorate_testing::write_program(&path, &format!("#!/bin/sh\n{script}"));
     path.display().to_string()
 }
@@ -158,16 +160,16 @@ fn ssh(folder: &Path, script: &str) -> String {
 #[tokio::test]
 #[ignore = "needs a running libvirt"]
 async fn libvirt_is_reached_through_ssh() {
-    if !libvirt_is_here() {
+    if !libvirt_is_running() {
         return;
     }
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let cluster = cluster("h");
     let endpoint = "test+ssh://root@far:2222/default";
     let mut libvirt = LibvirtAdapter::new(instance(&cluster, 1, endpoint));
-    let words = folder.path().join("words").display().to_string();
+    let words = dir.path().join("words").display().to_string();
     let script = format!("echo \"$@\" >{words}; for last; do :; done; exec sh -c \"$last\"");
-    libvirt.ssh = ssh(folder.path(), &script);
+    libvirt.ssh = fake_ssh(dir.path(), &script);
     let net = network(&cluster, "10.219.9.0/24");
     create(&libvirt, &net).await;
     remove(&libvirt, &[&net]).await;
@@ -180,18 +182,18 @@ async fn libvirt_is_reached_through_ssh() {
 
 #[tokio::test]
 async fn errors_of_ssh_are_reported() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let mut libvirt = LibvirtAdapter::new(instance("shop", 1, "qemu+ssh://far:2222/system"));
-    libvirt.ssh = folder.path().join("ssh").display().to_string();
+    libvirt.ssh = dir.path().join("ssh").display().to_string();
     assert_eq!(
         libvirt.preflight(&[]).await.problems[0].fix,
         "install OpenSSH's client"
     );
-    libvirt.ssh = ssh(
-        folder.path(),
+    libvirt.ssh = fake_ssh(
+        dir.path(),
         "echo 'root@far: Permission denied (publickey).' >&2; exit 255",
     );
-    let error = ask(&libvirt, Verb::Create, &network("shop", "10.0.0.0/24"))
+    let error = send_call(&libvirt, Verb::Create, &network("shop", "10.0.0.0/24"))
         .await
         .unwrap_err();
     assert_eq!(error.class, ErrorClass::Retryable, "nothing was sent");

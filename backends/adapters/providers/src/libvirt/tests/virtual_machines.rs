@@ -1,6 +1,6 @@
 //! Virtual machines of a real libvirt.
 
-use super::real::{cluster, create, free_network, libvirt_is_here, remove};
+use super::real::{cluster, create, free_network, libvirt_is_running, remove};
 use super::{LibvirtAdapter, instance, list_of, machine, network, sample};
 use crate::libvirt::session::HypervisorSession;
 use crate::libvirt::uri::LibvirtUri;
@@ -17,7 +17,7 @@ const VIRTLOGD: &str = "/run/libvirt/virtlogd-sock";
 /// A storage pool with an empty disk image.
 struct TestPool {
     name: String,
-    _folder: tempfile::TempDir,
+    _dir: tempfile::TempDir,
 }
 
 fn virsh(words: &[&str]) -> String {
@@ -32,7 +32,7 @@ fn virsh(words: &[&str]) -> String {
 
 impl TestPool {
     async fn new(name: &str) -> Option<Self> {
-        if !libvirt_is_here() {
+        if !libvirt_is_running() {
             return None;
         }
         let target = LibvirtUri::parse("qemu:///system").unwrap();
@@ -48,20 +48,20 @@ impl TestPool {
             ));
             return None;
         }
-        let folder = tempfile::Builder::new()
+        let dir = tempfile::Builder::new()
             .prefix("qlibvirt")
             .tempdir()
             .unwrap();
         // QEMU runs as another user.
-        fs::set_permissions(folder.path(), fs::Permissions::from_mode(0o755)).unwrap();
-        let place = folder.path().display().to_string();
+        fs::set_permissions(dir.path(), fs::Permissions::from_mode(0o755)).unwrap();
+        let pool_path = dir.path().display().to_string();
         let made = Command::new("qemu-img")
             .args([
                 "create",
                 "-q",
                 "-f",
                 "qcow2",
-                &format!("{place}/empty.qcow2"),
+                &format!("{pool_path}/empty.qcow2"),
                 "8M",
             ])
             .status();
@@ -70,12 +70,9 @@ impl TestPool {
             return None;
         }
         let name = cluster(name);
-        virsh(&["pool-define-as", &name, "dir", "--target", &place]);
+        virsh(&["pool-define-as", &name, "dir", "--target", &pool_path]);
         virsh(&["pool-start", &name]);
-        Some(Self {
-            name,
-            _folder: folder,
-        })
+        Some(Self { name, _dir: dir })
     }
 }
 
@@ -84,7 +81,7 @@ impl Drop for TestPool {
         for verb in ["pool-destroy", "pool-undefine"] {
             let mut command = Command::new("virsh");
             command.args(["-q", "-c", "qemu:///system", verb, &self.name]);
-            // A failure here would hide the test's own.
+            // A panic here would hide the test's own failure.
             let _tried = command.status();
         }
     }
@@ -124,10 +121,10 @@ async fn a_virtual_machine_gets_a_complete_seed() {
     create(&libvirt, &net).await;
     create(&libvirt, &fw).await;
     let observed = create(&libvirt, &one).await;
-    let place = virsh(&["pool-dumpxml", &pool.name]);
-    let place = crate::libvirt::xml::XmlElement::parse(&place).unwrap();
-    let place = place.at("target/path").unwrap().text.clone();
-    let stem = format!("{place}/a.{cluster}-0000000000000001-{cluster}_w_1");
+    let pool_path = virsh(&["pool-dumpxml", &pool.name]);
+    let pool_path = crate::libvirt::xml::XmlElement::parse(&pool_path).unwrap();
+    let pool_path = pool_path.at("target/path").unwrap().text.clone();
+    let stem = format!("{pool_path}/a.{cluster}-0000000000000001-{cluster}_w_1");
     let seed = fs::read(format!("{stem}-seed.img")).unwrap();
     let disk = fs::metadata(format!("{stem}.qcow2")).unwrap().len();
     // The definition was deleted by hand; the names of the volumes show their owner.

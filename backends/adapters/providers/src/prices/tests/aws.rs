@@ -29,7 +29,7 @@ fn products(request: &Value) -> Value {
 /// The fields of an entry of the spot price history.
 const SPOT: [&str; 3] = ["availabilityZone", "spotPrice", "timestamp"];
 
-fn answer(request: &ReceivedRequest) -> FakeReaction {
+fn respond(request: &ReceivedRequest) -> FakeReaction {
     if !request.body.is_null() {
         return FakeReaction::json(200, &products(&request.body));
     }
@@ -49,18 +49,18 @@ fn answer(request: &ReceivedRequest) -> FakeReaction {
         "<DescribeSpotPriceHistoryResponse><spotPriceHistorySet>{entries}</spotPriceHistorySet>\
          <nextToken/></DescribeSpotPriceHistoryResponse>"
     );
-    FakeReaction::Answer(200, Vec::new(), text)
+    FakeReaction::Respond(200, Vec::new(), text)
 }
 
-/// Asks for prices and checks them. The server has the requests.
-async fn aws_asked() -> FakeHttpServer {
-    let server = FakeHttpServer::start(answer).await;
+/// Queries the prices and checks them. Returns the server, which has recorded the requests.
+async fn query_aws() -> FakeHttpServer {
+    let server = FakeHttpServer::start(respond).await;
     let instance = instance(
         "aws",
         r#"{"AccessKeyId": "id", "SecretAccessKey": "s3cr3t"}"#,
     );
-    let question = question("eu-west-1", &["m7i.large", "x9.large"], &[None]);
-    let found = ask(&instance, server.url(), &question).await;
+    let price_query = query("eu-west-1", &["m7i.large", "x9.large"], &[None]);
+    let found = fetch_prices(&instance, server.url(), &price_query).await;
     let expected = [
         "m7i.large 0.1100 USD/hour, spot 0.0400",
         "disk 0.0900 USD/GiB-month",
@@ -75,23 +75,20 @@ async fn aws_asked() -> FakeHttpServer {
 
 #[tokio::test]
 async fn aws_gives_on_demand_and_the_mean_of_spot() {
-    aws_asked().await;
+    query_aws().await;
 }
 
 #[tokio::test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 async fn aws_prices_match_the_description() {
-    let server = aws_asked().await;
+    let server = query_aws().await;
     let requests = server.requests();
     let (forms, lists): (Vec<_>, Vec<_>) = requests.iter().partition(|it| it.body.is_null());
-    let Some(folder) = specs_folder("aws") else {
+    let Some(dir) = specs_dir("aws") else {
         return;
     };
     let description = |name: &str| -> Value {
-        let output = Command::new("gzip")
-            .arg("-dc")
-            .arg(folder.join(name))
-            .output();
+        let output = Command::new("gzip").arg("-dc").arg(dir.join(name)).output();
         serde_json::from_slice(&output.unwrap().stdout).expect(name)
     };
     let pricing = description("pricing.service-2.json.gz");
@@ -175,6 +172,6 @@ async fn advice_on_permissions_helps() {
         "aws",
         r#"{"AccessKeyId": "id", "SecretAccessKey": "s3cr3t"}"#,
     );
-    let question = question("eu-west-1", &["m7i.large"], &[]);
-    assert_access_helps(&instance, &question, "pricing:GetProducts", answer).await;
+    let price_query = query("eu-west-1", &["m7i.large"], &[]);
+    assert_access_helps(&instance, &price_query, "pricing:GetProducts", respond).await;
 }

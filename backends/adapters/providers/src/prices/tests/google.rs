@@ -34,7 +34,7 @@ fn catalog(first_page: bool) -> Value {
     ]})
 }
 
-fn answer(request: &ReceivedRequest) -> Option<Value> {
+fn respond(request: &ReceivedRequest) -> Option<Value> {
     let shape = |cores: u32, gib: u32| json!({"guestCpus": cores, "memoryMb": gib * 1_024});
     let with = |mut shape: Value, field: &str, value: Value| {
         shape[field] = value;
@@ -55,9 +55,9 @@ fn answer(request: &ReceivedRequest) -> Option<Value> {
     })
 }
 
-/// Asks for prices and checks them. The server has the requests.
-async fn google_asked() -> FakeHttpServer {
-    let server = FakeHttpServer::start(|request| match answer(request) {
+/// Queries the prices and checks them. Returns the server, which has recorded the requests.
+async fn query_google() -> FakeHttpServer {
+    let server = FakeHttpServer::start(|request| match respond(request) {
         Some(body) => FakeReaction::json(200, &body),
         None => {
             let error =
@@ -78,12 +78,17 @@ async fn google_asked() -> FakeHttpServer {
         "n9-standard-2",
         "none",
     ];
-    let question = question(
+    let price_query = query(
         "here",
         &types,
         &[Some("pd-balanced"), Some("hyperdisk-balanced")],
     );
-    let found = ask(&instance, format!("http://{}", server.address), &question).await;
+    let found = fetch_prices(
+        &instance,
+        format!("http://{}", server.address),
+        &price_query,
+    )
+    .await;
     let expected = [
         "e2-small 0.0160 USD/hour",
         "e2-standard-2 0.0640 USD/hour",
@@ -96,13 +101,13 @@ async fn google_asked() -> FakeHttpServer {
 
 #[tokio::test]
 async fn google_sums_the_parts_of_a_type_or_gives_no_price() {
-    google_asked().await;
+    query_google().await;
 }
 
 #[tokio::test]
 #[ignore = "needs the vendors' documents in QUORATE_SPECS"]
 async fn google_prices_match_the_description() {
-    let server = google_asked().await;
+    let server = query_google().await;
     let Some(billing) = Discovery::open("cloudbilling.v1.json") else {
         return;
     };
@@ -110,7 +115,7 @@ async fn google_prices_match_the_description() {
     for request in server.requests() {
         let (document, path) = match request.path.strip_prefix("/compute/v1/") {
             Some(path) => (&compute, path.to_owned()),
-            // Its description has one parameter for `services/ID`.
+            // The API description has a single parameter for `services/ID`.
             None => (&billing, request.path.replace("/v1/services/", "v1/")),
         };
         let query: Vec<&str> = request.query.keys().map(String::as_str).collect();
@@ -120,9 +125,9 @@ async fn google_prices_match_the_description() {
             query: &query,
             body: &request.body,
         };
-        assert_eq!(document.request_mistakes(sent), [""; 0]);
-        if let Some(body) = &answer(&request) {
-            assert_eq!(document.answer_mistakes(Exchange { body, ..sent }), [""; 0]);
+        assert_eq!(document.request_errors(sent), [""; 0]);
+        if let Some(body) = &respond(&request) {
+            assert_eq!(document.response_errors(Exchange { body, ..sent }), [""; 0]);
         }
     }
 }
@@ -130,12 +135,12 @@ async fn google_prices_match_the_description() {
 #[tokio::test]
 async fn advice_to_enable_the_api_helps() {
     let token = r#"{"type": "access_token", "token": "s3cr3t", "project_id": "lab"}"#;
-    let question = question("here", &[], &[Some("pd-balanced")]);
+    let price_query = query("here", &[], &[Some("pd-balanced")]);
     assert_access_helps(
         &instance("gcp", token),
-        &question,
+        &price_query,
         "enable cloudbilling",
-        |request| FakeReaction::json(200, &answer(request).unwrap()),
+        |request| FakeReaction::json(200, &respond(request).unwrap()),
     )
     .await;
 }

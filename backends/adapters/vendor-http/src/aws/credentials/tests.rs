@@ -1,4 +1,4 @@
-//! Which login is chosen. Scripts stand in for the AWS CLI and for a `credential_process`.
+//! Tests which login is chosen. Stub scripts replace the AWS CLI and a `credential_process`.
 
 use super::*;
 use crate::aws::AwsKey;
@@ -28,12 +28,12 @@ const WEB_VARIABLES: [(&str, &str); 2] = [
     ("AWS_WEB_IDENTITY_TOKEN_FILE", "token"),
 ];
 
-/// The id of the key that it prints is its arguments.
-const STAND_IN: &str = r#"#!/bin/sh
+/// A script that prints a key whose ID is the script's arguments.
+const STUB_SCRIPT: &str = r#"#!/bin/sh
 case $0 in */aws) [ "$AWS_EC2_METADATA_DISABLED" = true ] || exit 1 ;; esac
 echo "{\"Version\": 1, \"AccessKeyId\": \"$*\", \"SecretAccessKey\": \"d\"}""#;
 
-/// The id of a key from the AWS CLI.
+/// The key ID that the stub of the AWS CLI prints.
 const CLI: &str = "configure export-credentials --format process";
 
 fn user(variables: &[(&str, &str)]) -> UserEnvironment {
@@ -46,12 +46,12 @@ fn user(variables: &[(&str, &str)]) -> UserEnvironment {
     }
 }
 
-/// A home directory with the stand-ins. It is also the whole PATH.
+/// Creates a home directory with the stub scripts. It is also the only directory in PATH.
 fn home() -> TempDir {
     let home = tempfile::tempdir().unwrap();
     fs::create_dir(home.path().join(".aws")).unwrap();
-    write_program(&home.path().join("aws"), STAND_IN);
-    write_program(&home.path().join("keys"), STAND_IN);
+    write_program(&home.path().join("aws"), STUB_SCRIPT);
+    write_program(&home.path().join("keys"), STUB_SCRIPT);
     home
 }
 
@@ -69,8 +69,8 @@ fn prod(home: &TempDir, shared: &str, config: &str, more: &[(&str, &str)]) -> Us
     }
 }
 
-fn found(named: Option<&str>, user: &UserEnvironment) -> AwsAccess {
-    let text = credentials(named.map(str::to_owned), user).unwrap();
+fn load_access(configured: Option<&str>, user: &UserEnvironment) -> AwsAccess {
+    let text = credentials(configured.map(str::to_owned), user).unwrap();
     serde_json::from_str(&text.unwrap()).unwrap()
 }
 
@@ -80,15 +80,15 @@ fn key_of(access: AwsAccess) -> AwsKey {
 
 #[test]
 fn find_reads_profiles_and_exported_credentials() {
-    let default = found(Some(FILE), &user(&[("AWS_REGION", "eu-central-1")]));
-    assert_eq!(default.home(&BTreeSet::new()), "eu-central-1");
+    let default = load_access(Some(FILE), &user(&[("AWS_REGION", "eu-central-1")]));
+    assert_eq!(default.home_region(&BTreeSet::new()), "eu-central-1");
     let key = key_of(default);
     assert_eq!((key.id.as_str(), key.secret.reveal()), ("AKIA1", "a/b="));
-    let ci = found(Some(FILE), &user(&[("AWS_PROFILE", "ci")]));
-    assert_eq!(ci.home(&BTreeSet::new()), "eu-west-1");
-    assert_eq!(key_of(ci).session, Some(Secret::new("d")));
+    let ci = load_access(Some(FILE), &user(&[("AWS_PROFILE", "ci")]));
+    assert_eq!(ci.home_region(&BTreeSet::new()), "eu-west-1");
+    assert_eq!(key_of(ci).session_token, Some(Secret::new("d")));
     let exported = r#"{"Version": 1, "AccessKeyId": "ASIA3", "SecretAccessKey": "e"}"#;
-    assert_eq!(key_of(found(Some(exported), &user(&[]))).id, "ASIA3");
+    assert_eq!(key_of(load_access(Some(exported), &user(&[]))).id, "ASIA3");
     let missing = credentials(Some(FILE.to_owned()), &user(&[("AWS_PROFILE", "x")]));
     assert!(missing.unwrap_err().what.contains("`x`"));
 }
@@ -100,12 +100,12 @@ fn find_reads_the_environment_without_named_credentials() {
         ("AWS_SECRET_ACCESS_KEY", "f"),
         ("AWS_SESSION_TOKEN", ""),
     ];
-    let access = found(None, &user(&keys));
-    let home = |region: &str| access.home(&BTreeSet::from([region.to_owned()]));
-    assert_eq!(home("eu-central-1"), HOME);
+    let access = load_access(None, &user(&keys));
+    let home = |region: &str| access.home_region(&BTreeSet::from([region.to_owned()]));
+    assert_eq!(home("eu-central-1"), DEFAULT_REGION);
     assert_eq!(home("cn-northwest-1"), "cn-north-1");
     let key = key_of(access);
-    assert_eq!((key.id.as_str(), key.session), ("AKIA4", None));
+    assert_eq!((key.id.as_str(), key.session_token), ("AKIA4", None));
     assert_eq!(credentials(None, &user(&[])), Ok(None));
 }
 
@@ -114,7 +114,7 @@ fn sources_have_the_order_of_botocore() {
     let home = home();
     let id = |shared: &str, config: &[&str], variables: &[(&str, &str)]| {
         let user = prod(&home, shared, &config.concat(), variables);
-        key_of(found(None, &user)).id
+        key_of(load_access(None, &user)).id
     };
     assert_eq!(id(SHARED_KEY, &[ROLE], &KEY_VARIABLES), "variable");
     for before in [ROLE, WEB, SSO] {
@@ -149,7 +149,7 @@ fn explicit_profile_ignores_the_logins_of_the_environment() {
 fn login_that_fails_never_falls_back_to_a_fixed_key() {
     let home = home();
     let refusal = |config: &str| {
-        let access = found(None, &prod(&home, SHARED_KEY, config, &[]));
+        let access = load_access(None, &prod(&home, SHARED_KEY, config, &[]));
         access.into_key().current().unwrap_err()
     };
     write_program(&home.path().join("aws"), "#!/bin/sh\nexit 255");
@@ -176,18 +176,18 @@ fn named_credentials_are_a_fixed_key_and_run_no_command() {
     let home = home();
     let user = prod(&home, SHARED_KEY, ROLE, &[]);
     let other = format!("[prod]\n{CONFIG_KEY}");
-    assert_eq!(key_of(found(Some(&other), &user)).id, "config");
-    // The first is the user's own file, whose key only serves to assume the role.
+    assert_eq!(key_of(load_access(Some(&other), &user)).id, "config");
+    // The first case is the user's own file, whose key is only used to assume the role.
     for settings in [SHARED_KEY, PROCESS] {
         let problem = credentials(Some(format!("[prod]\n{settings}")), &user).unwrap_err();
-        assert_eq!(problem.fix, NAMED_FIX);
+        assert_eq!(problem.fix, STATIC_KEY_FIX);
     }
     let command = credentials(None, &user).unwrap().unwrap();
     assert!(credentials(Some(command), &user).is_err());
 }
 
 #[test]
-fn profile_of_a_provider_never_gives_way_to_another_login() {
+fn profile_of_a_provider_never_falls_back_to_another_login() {
     let home = home();
     let key = |profile: &str, shared: &str, config: &str| {
         let text = profile_credentials(profile, &prod(&home, shared, config, &KEY_VARIABLES));

@@ -1,4 +1,4 @@
-//! Access tokens of a service account as which another login may act.
+//! Access tokens of a service account that another identity impersonates.
 //!
 //! Source: `generateAccessToken` of the IAM Service Account Credentials API.
 
@@ -15,11 +15,11 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The field of the credentials with the address at which the service account gives tokens.
+/// The credentials field with the URL that issues the service account's tokens.
 pub(super) const URL_FIELD: &str = "service_account_impersonation_url";
 
-/// The scope of a token that only serves to act as a service account.
-pub(super) const PLATFORM: &str = "https://www.googleapis.com/auth/cloud-platform";
+/// The scope of a token that is only used to impersonate a service account.
+pub(super) const PLATFORM_SCOPE: &str = "https://www.googleapis.com/auth/cloud-platform";
 
 /// The IAM service reports errors in the format of Google's APIs, and not in that of OAuth.
 const DIALECT: ApiDialect = ApiDialect {
@@ -46,7 +46,7 @@ pub(super) struct Impersonation {
 }
 
 impl Impersonation {
-    /// `source` gives tokens with the scope [`PLATFORM`].
+    /// `source` must provide tokens with the scope [`PLATFORM_SCOPE`].
     pub(super) fn new(
         source: Box<dyn TokenSource>,
         credentials: &GoogleCredentials<'_>,
@@ -72,16 +72,16 @@ impl Impersonation {
     }
 
     async fn fetch_token(&self) -> Result<ExpiringToken, ApiError> {
-        let own = self.source.fetch().await?.token;
-        let bearer = format!("Bearer {}", own.reveal());
+        let source_token = self.source.fetch().await?.token;
+        let bearer = format!("Bearer {}", source_token.reveal());
         let request = HttpRequest {
             headers: &[("authorization", bearer.as_str())],
             body: ApiBody::Json(&self.request),
-            changes: false,
+            mutates: false,
             action: Some("the request for a service account's token"),
             ..HttpRequest::change(Method::POST, "")
         };
-        let client = client(&self.url, vec![own], self.timeouts);
+        let client = client(&self.url, vec![source_token], self.timeouts);
         let client = client.map_err(|it| ApiError::new(ErrorClass::Invalid, it.what))?;
         let response = client.send(request).await?.body;
         let token = response["accessToken"].as_str().ok_or_else(|| {
@@ -90,7 +90,7 @@ impl Impersonation {
         })?;
         Ok(ExpiringToken {
             token: Secret::new(token),
-            valid: self.lifetime,
+            valid_for: self.lifetime,
         })
     }
 }

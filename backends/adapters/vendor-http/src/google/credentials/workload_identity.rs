@@ -1,5 +1,5 @@
-//! Access tokens for a workload that another system knows: a file or a URL gives that system's token, and Google's
-//! security token service exchanges it. The token is read each time, because it changes.
+//! Workload identity federation: a file or a URL provides an external identity provider's token, which Google's
+//! Security Token Service exchanges for an access token. The external token changes, so it is read each time.
 //!
 //! Sources: RFC 8693, and AIP-4117 (external account credentials).
 
@@ -16,7 +16,7 @@ use std::fs;
 const GRANT: &str = "urn:ietf:params:oauth:grant-type:token-exchange";
 const ACCESS_TOKEN: &str = "urn:ietf:params:oauth:token-type:access_token";
 
-/// `credential_source`. The fields of its other kinds, such as `executable` and `environment_id`, are refused.
+/// The `credential_source` field. The fields of other kinds, such as `executable` and `environment_id`, are rejected.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct SubjectSource {
@@ -30,10 +30,9 @@ struct SubjectSource {
 
 /// Credentials of type `external_account`.
 pub(super) struct WorkloadIdentity {
-    /// The request for the exchange, without the other system's token.
+    /// The token exchange request, without the subject token.
     form: Vec<(&'static str, String)>,
-    /// Where the tokens are exchanged.
-    exchange: String,
+    exchange_url: String,
     source: SubjectSource,
     timeouts: ApiTimeouts,
 }
@@ -45,19 +44,21 @@ impl WorkloadIdentity {
         timeouts: ApiTimeouts,
     ) -> Result<Self, PreflightProblem> {
         let source = SubjectSource::deserialize(&credentials.fields["credential_source"]).ok();
-        let is_known = |it: &SubjectSource| {
+        let is_supported = |it: &SubjectSource| {
             it.file.is_some() || (it.url.is_some() && it.format["type"] == "json")
         };
-        let source = source.filter(is_known).ok_or_else(|| PreflightProblem {
-            fix: "write the workload's token to a file and specify that file in \
+        let source = source
+            .filter(is_supported)
+            .ok_or_else(|| PreflightProblem {
+                fix: "write the workload's token to a file and specify that file in \
                  `credential_source`, or set an access token in the provider's `credentials` or, \
                  without that field, in GOOGLE_OAUTH_ACCESS_TOKEN"
-                .to_owned(),
-            ..credentials
-                .problem("get the workload's token neither from a file nor as JSON from a URL")
-        })?;
-        let exchange = credentials.url("token_url")?;
-        for url in source.url.iter().chain([&exchange]) {
+                    .to_owned(),
+                ..credentials
+                    .problem("get the workload's token neither from a file nor as JSON from a URL")
+            })?;
+        let exchange_url = credentials.url("token_url")?;
+        for url in source.url.iter().chain([&exchange_url]) {
             token_client(url, Vec::new(), timeouts)?;
         }
         let mut form = vec![
@@ -75,13 +76,13 @@ impl WorkloadIdentity {
         }
         Ok(Self {
             form,
-            exchange,
+            exchange_url,
             source,
             timeouts,
         })
     }
 
-    /// The other system's token: a whole file, or a field of a file or of an answer.
+    /// Reads the external token: a whole file, or a JSON field of a file or of a response.
     async fn subject_token(&self) -> Result<Secret, ApiError> {
         let SubjectSource {
             file,
@@ -89,10 +90,11 @@ impl WorkloadIdentity {
             headers,
             format,
         } = &self.source;
-        let place = file.as_deref().unwrap_or("the URL in `credential_source`");
-        let wrong = |why: &str| ApiError::new(ErrorClass::Auth, format!("{place}: {why}"));
+        let origin = file.as_deref().unwrap_or("the URL in `credential_source`");
+        let auth_error = |why: &str| ApiError::new(ErrorClass::Auth, format!("{origin}: {why}"));
         let content = if let Some(path) = file {
-            let content = fs::read_to_string(path).map_err(|error| wrong(&error.to_string()))?;
+            let content =
+                fs::read_to_string(path).map_err(|error| auth_error(&error.to_string()))?;
             if format["type"] != "json" {
                 return Ok(Secret::new(content.trim()));
             }
@@ -105,7 +107,7 @@ impl WorkloadIdentity {
             let request = HttpRequest {
                 headers: &headers,
                 action: Some("the request for the workload's token"),
-                is_secret: true,
+                has_secret_response: true,
                 ..HttpRequest::read("")
             };
             let url = url.as_deref().unwrap_or_default();
@@ -118,7 +120,7 @@ impl WorkloadIdentity {
         let token = content[field.unwrap_or_default()].as_str();
         token
             .map(Secret::new)
-            .ok_or_else(|| wrong("it has no token"))
+            .ok_or_else(|| auth_error("it has no token"))
     }
 
     async fn fetch_token(&self) -> Result<ExpiringToken, ApiError> {
@@ -126,7 +128,7 @@ impl WorkloadIdentity {
         let form = self.form.iter().map(|(name, value)| (*name, &**value));
         let form: Vec<_> = form.chain([("subject_token", subject.reveal())]).collect();
         fetch(
-            &secret_client(&self.exchange, vec![subject.clone()], self.timeouts)?,
+            &secret_client(&self.exchange_url, vec![subject.clone()], self.timeouts)?,
             &form,
         )
         .await
@@ -138,11 +140,11 @@ impl TokenSource for WorkloadIdentity {
         Box::pin(self.fetch_token())
     }
 
-    /// The other system's token is sent only where it is exchanged.
+    /// Omits the subject token, which is only sent in the exchange request.
     fn secrets(&self) -> Vec<Secret> {
         let headers = self.source.headers.iter();
-        let proofs = headers.filter(|(name, _)| name.eq_ignore_ascii_case("authorization"));
-        let tokens = proofs.filter_map(|(_, value)| value.split_whitespace().next_back());
+        let auth_headers = headers.filter(|(name, _)| name.eq_ignore_ascii_case("authorization"));
+        let tokens = auth_headers.filter_map(|(_, value)| value.split_whitespace().next_back());
         tokens.map(Secret::new).collect()
     }
 }

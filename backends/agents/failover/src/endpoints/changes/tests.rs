@@ -1,12 +1,12 @@
 mod hints;
 
-use super::super::slice::WITHDRAWN;
-use super::super::webhook::kept_withdrawn;
+use super::super::slice::RECORD_KEY;
+use super::super::webhook::reapply_removals;
 use super::*;
-use PeerHealth::{Answers, Avoided, Gone, Lost};
+use PeerHealth::{Avoided, Gone, Lost, Responds};
 use serde_json::{Value, from_value};
 
-/// One Service, and what an API server does with patches of its slices. The pod `web-N` runs on the node `node-N`.
+/// One Service, and a model of how an API server patches its slices. The pod `web-N` runs on the node `node-N`.
 #[derive(Clone)]
 struct Cluster {
     service: Value,
@@ -74,7 +74,7 @@ impl Cluster {
         services.into_iter().flat_map(|it| it.1).collect()
     }
 
-    /// Returns whether it was accepted.
+    /// Applies a patch, and returns whether it was accepted.
     fn send(&mut self, patch: &ObjectPatch) -> bool {
         let at: usize = patch.path.rsplit('/').next().unwrap().parse().unwrap();
         let mut new = self.slices[at].clone();
@@ -102,14 +102,14 @@ impl Cluster {
         new["metadata"]["labels"]
             .as_object_mut()
             .unwrap()
-            .remove(WITHDRAWN);
+            .remove(RECORD_KEY);
         for it in new["endpoints"].as_array_mut().unwrap() {
             let is_ready = ready.iter().any(|n| it["nodeName"] == format!("node-{n}"));
             it["conditions"] =
                 json!({"ready": is_ready, "serving": is_ready, "terminating": false});
         }
         let [old, written] = [&self.slices[at], &new].map(|it| from_value(it.clone()).unwrap());
-        patch_json(&mut new, json!(kept_withdrawn(&old, &written)));
+        patch_json(&mut new, json!(reapply_removals(&old, &written)));
         self.slices[at] = new;
     }
 
@@ -134,33 +134,33 @@ impl Cluster {
 }
 
 #[test]
-fn a_service_costs_one_write_and_its_pods_stay_withdrawn_until_their_node_returns() {
+fn a_service_costs_one_write_and_its_pods_stay_removed_until_their_node_returns() {
     for state in [Lost, Avoided] {
-        let (mut cluster, states) = (Cluster::new(&[&[0, 1, 2]]), [state, state, Answers]);
+        let (mut cluster, states) = (Cluster::new(&[&[0, 1, 2]]), [state, state, Responds]);
         let first = cluster.slices[0]["endpoints"].clone();
         assert_eq!((cluster.round(&states), cluster.ready()), (1, "2".into()));
-        let withdrawn = cluster.slices.clone();
+        let removed = cluster.slices.clone();
         cluster.controller_writes(0, &[0, 1, 2]);
-        assert_eq!(cluster.slices, withdrawn);
+        assert_eq!(cluster.slices, removed);
         assert_eq!(cluster.round(&states), 0);
         assert_eq!(cluster.round(&[]), 1);
         assert_eq!(cluster.slices[0]["endpoints"], first);
-        assert!(!cluster.slices[0].to_string().contains(WITHDRAWN));
+        assert!(!cluster.slices[0].to_string().contains(RECORD_KEY));
     }
 }
 
 #[test]
 fn a_pod_that_is_not_ready_does_not_return_with_its_node() {
     let mut cluster = Cluster::new(&[&[0, 1, 2]]);
-    cluster.round(&[Gone, Avoided, Answers]);
+    cluster.round(&[Gone, Avoided, Responds]);
     cluster.controller_writes(0, &[2]);
-    assert!(!cluster.slices[0].to_string().contains(WITHDRAWN));
+    assert!(!cluster.slices[0].to_string().contains(RECORD_KEY));
     assert_eq!((cluster.round(&[]), cluster.ready()), (0, "2".into()));
 }
 
 #[test]
 fn an_avoided_pod_returns_with_the_write_that_takes_the_last_other_one_away() {
-    let (mut cluster, states) = (Cluster::new(&[&[0, 1, 2]]), [Lost, Avoided, Answers]);
+    let (mut cluster, states) = (Cluster::new(&[&[0, 1, 2]]), [Lost, Avoided, Responds]);
     cluster.round(&states);
     cluster.controller_writes(0, &[0, 1]);
     assert_eq!((cluster.ready(), cluster.round(&states)), ("1".into(), 0));
@@ -169,21 +169,21 @@ fn an_avoided_pod_returns_with_the_write_that_takes_the_last_other_one_away() {
 #[test]
 fn a_pod_is_marked_only_after_its_node_is_gone_and_its_slice_has_changed() {
     for (state, expected) in [(Gone, &["shop/web-0"][..]), (Lost, &[]), (Avoided, &[])] {
-        let (mut cluster, states) = (Cluster::new(&[&[0, 1]]), [state, Answers]);
+        let (mut cluster, states) = (Cluster::new(&[&[0, 1]]), [state, Responds]);
         assert_eq!(cluster.gone_pods(&states), [""; 0]);
         cluster.round(&states);
         assert_eq!(cluster.gone_pods(&states), expected);
         cluster.controller_writes(0, &[1]);
         assert_eq!(cluster.gone_pods(&states), [""; 0]);
-        let withdrawn = cluster.lists().changes(&situation(&states)).withdrawn;
-        let ends_connections = json!(withdrawn) == json!({"10.88.0.0": ["10.244.0.2"]});
+        let removed = cluster.lists().changes(&situation(&states)).removed_pods;
+        let ends_connections = json!(removed) == json!({"10.88.0.0": ["10.244.0.2"]});
         assert_eq!(ends_connections, state.is_lost());
     }
 }
 
 #[test]
 fn a_pod_that_one_service_needs_leaves_only_the_others_and_is_not_marked() {
-    let (mut cluster, states) = (Cluster::new(&[&[0, 1], &[0]]), [Gone, Answers]);
+    let (mut cluster, states) = (Cluster::new(&[&[0, 1], &[0]]), [Gone, Responds]);
     cluster.slices[1]["ports"][0]["name"] = json!("writes");
     assert_eq!((cluster.round(&states), cluster.ready()), (1, "10".into()));
     assert_eq!(cluster.gone_pods(&states), [""; 0]);
@@ -191,7 +191,7 @@ fn a_pod_that_one_service_needs_leaves_only_the_others_and_is_not_marked() {
 
 #[test]
 fn a_name_that_leads_out_of_its_namespace_is_not_marked() {
-    let (mut cluster, states) = (Cluster::new(&[&[0, 1]]), [Gone, Answers]);
+    let (mut cluster, states) = (Cluster::new(&[&[0, 1]]), [Gone, Responds]);
     cluster.slices[0]["endpoints"][0]["targetRef"]["name"] = json!("../../x/pods/y");
     cluster.round(&states);
     assert_eq!(cluster.gone_pods(&states), [""; 0]);
@@ -210,11 +210,11 @@ fn a_pod_stays_if_no_other_serves_its_clients_or_the_slice_is_not_kubernetes_own
         (manager, json!("a-mesh")),
     ] {
         let mut cluster = Cluster::new(&[&[0], &[1]]);
-        assert_eq!(cluster.patches(&[Lost, Answers]).len(), 2);
+        assert_eq!(cluster.patches(&[Lost, Responds]).len(), 2);
         let mut slices = json!(cluster.slices);
         *slices.pointer_mut(path).unwrap() = value;
         cluster.slices = from_value(slices).unwrap();
-        assert_eq!(cluster.round(&[Lost, Answers]), 0, "{path}");
+        assert_eq!(cluster.round(&[Lost, Responds]), 0, "{path}");
     }
 }
 
@@ -231,7 +231,7 @@ fn avoided_nodes_keep_their_local_services_and_the_dns_records_of_their_pods() {
             let mut cluster = Cluster::new(&[&[0, 1]]);
             cluster.service["spec"] = spec.clone();
             cluster.slices[0]["endpoints"][0]["hostname"] = json!(hostname);
-            cluster.round(&[state, Answers]);
+            cluster.round(&[state, Responds]);
             assert_eq!(cluster.ready(), expected, "{spec} {hostname:?} {state:?}");
         }
     }
@@ -239,7 +239,7 @@ fn avoided_nodes_keep_their_local_services_and_the_dns_records_of_their_pods() {
 
 #[test]
 fn a_slice_with_only_lost_pods_stays_empty_while_another_one_serves() {
-    let (mut cluster, states) = (Cluster::new(&[&[0], &[1]]), [Lost, Answers]);
+    let (mut cluster, states) = (Cluster::new(&[&[0], &[1]]), [Lost, Responds]);
     cluster.round(&states);
     cluster.controller_writes(0, &[0]);
     cluster.controller_writes(1, &[1]);
@@ -249,7 +249,7 @@ fn a_slice_with_only_lost_pods_stays_empty_while_another_one_serves() {
 /// Each witness reads, and then sends its patches. Tries all orders of 9 such steps.
 #[test]
 fn two_witnesses_with_opposite_views_never_empty_a_service() {
-    let views = [[Lost, Answers], [Answers, Lost]];
+    let views = [[Lost, Responds], [Responds, Lost]];
     for layout in [&[&[0, 1][..]][..], &[&[0], &[1]]] {
         for order in 0..1 << 9 {
             let (mut cluster, mut unsent) = (Cluster::new(layout), [Vec::new(), Vec::new()]);

@@ -1,4 +1,4 @@
-//! What the objects of a CloudNativePG Cluster say about its switchover.
+//! Derives the stage of a switchover from the objects of a CloudNativePG Cluster.
 
 use crate::readiness::is_ready;
 use crate::situation::Situation;
@@ -12,27 +12,27 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-/// The annotation of a primary's pod with the time at which an attempt to move it began.
+/// The annotation of a primary's pod with the time at which an attempt to move it started.
 pub(super) const ATTEMPT: &str = "quorate.dev/switchover";
 
 /// A switchover is requested only during the first seconds of an attempt.
 const REQUEST_SECONDS: u64 = 15;
-/// Without a request, the fences end after this time, and the primary continues.
+/// Without a request, the fences are lifted after this time, and the primary continues.
 const FENCE_SECONDS: u64 = 20;
 /// A former primary stays fenced until this time, so that none of its clients keeps waiting for it.
 const FINISH_SECONDS: u64 = 60;
 
-/// An operator that cannot reach the instances sets a phase that begins with these words.
+/// An operator that cannot reach the instances sets a phase that starts with these words.
 const OPERATOR_IS_CUT_OFF: &str = "Instance Status Extraction Error";
 
-/// What a witness knows about the machines.
+/// A witness's view of the machines.
 #[derive(Clone)]
 pub(super) struct View {
     pub(super) situation: Situation,
     /// The machines that are avoided automatically.
     pub(super) avoided: BTreeSet<Ipv4Addr>,
-    /// For how long there have been any.
-    pub(super) incident: Duration,
+    /// How long any machine has been avoided.
+    pub(super) incident_duration: Duration,
     pub(super) addresses: BTreeMap<String, Ipv4Addr>,
 }
 
@@ -47,11 +47,11 @@ pub(super) enum Stage<'a> {
     Idle,
     /// This primary is on an avoided machine.
     Due(&'a Pod),
-    /// The primary is on an avoided machine, but the database has had its attempt.
-    Spent,
+    /// The primary is on an avoided machine, but a switchover was already attempted.
+    AlreadyAttempted,
     /// The nodes disconnect the replicas from this primary.
     Fencing(&'a Pod),
-    /// It is too late to send a request, but one may still be on its way.
+    /// It is too late to send a request, but a request may still be in flight.
     Expiring(&'a Pod),
     Promoting {
         former: &'a Pod,
@@ -86,14 +86,14 @@ impl Database {
             .is_some_and(|it| self.view.avoided.contains(&it))
     }
 
-    /// The pod of the latest attempt, and its age in seconds. Another witness's clock may be ahead.
+    /// Returns the pod of the latest attempt, and the attempt's age in seconds. Another witness's clock may be ahead.
     fn attempt(&self) -> Option<(&Pod, u64)> {
         let attempts = self.pods.iter().filter_map(|pod| {
-            let begun: Timestamp = pod.annotations().get(ATTEMPT)?.parse().ok()?;
+            let started: Timestamp = pod.annotations().get(ATTEMPT)?.parse().ok()?;
             Some((
                 pod,
                 Timestamp::now()
-                    .duration_since(begun)
+                    .duration_since(started)
                     .as_secs()
                     .unsigned_abs(),
             ))
@@ -105,7 +105,7 @@ impl Database {
         let Some(primary) = self.primary() else {
             return Stage::Idle;
         };
-        let interval = SWITCHOVER_INTERVAL_SECONDS.max(self.view.incident.as_secs());
+        let interval = SWITCHOVER_INTERVAL_SECONDS.max(self.view.incident_duration.as_secs());
         let Some((former, age)) = self.attempt().filter(|it| it.1 <= interval) else {
             return if self.is_avoided(primary) {
                 Stage::Due(primary)
@@ -122,15 +122,14 @@ impl Database {
             }
             (false, true) if !is_late => Stage::Fencing(former),
             (false, true) if age < FENCE_SECONDS => Stage::Expiring(former),
-            _ if self.is_avoided(primary) => Stage::Spent,
+            _ if self.is_avoided(primary) => Stage::AlreadyAttempted,
             _ => Stage::Idle,
         }
     }
 
-    /// The address of the pod that the nodes have to fence.
-    pub(super) fn fenced(&self) -> Option<Ipv4Addr> {
+    pub(super) fn address_to_fence(&self) -> Option<Ipv4Addr> {
         match self.stage() {
-            Stage::Idle | Stage::Due(_) | Stage::Spent => None,
+            Stage::Idle | Stage::Due(_) | Stage::AlreadyAttempted => None,
             Stage::Fencing(former)
             | Stage::Expiring(former)
             | Stage::Promoting { former, .. }
@@ -144,22 +143,22 @@ impl Database {
             it.name_any() != self.status("currentPrimary")
                 && is_running(it)
                 && !self.is_avoided(it)
-                && self.view.situation.state_of(self.machine_of(it)) == PeerHealth::Answers
+                && self.view.situation.state_of(self.machine_of(it)) == PeerHealth::Responds
         });
         replicas
             .filter_map(|it| Some((it.name_any(), address_of(it)?, self.machine_of(it)?)))
             .collect()
     }
 
-    /// Includes instances that are being added or removed.
+    /// Counts the instances, including those that are being added or removed.
     pub(super) fn instances(&self) -> usize {
         let counts = ["spec", "status"].map(|it| count(&self.cluster[it]["instances"]));
         counts.into_iter().fold(self.pods.len(), usize::max)
     }
 
-    /// How many of its own replicas have stored each acknowledged commit. The operator lowers `minSyncReplicas` when
-    /// replicas fail, so that field guarantees nothing.
-    pub(super) fn synchronous(&self) -> usize {
+    /// Returns how many of the Cluster's own replicas have stored each acknowledged commit. The operator lowers
+    /// `minSyncReplicas` when replicas fail, so that field guarantees nothing.
+    pub(super) fn synchronous_replicas(&self) -> usize {
         let postgresql = &self.cluster["spec"]["postgresql"];
         let (synchronous, commit) = (
             &postgresql["synchronous"],
@@ -177,7 +176,7 @@ impl Database {
         }
     }
 
-    /// Why the Cluster's settings or state rule out a switchover.
+    /// Returns why the Cluster's settings or state rule out a switchover, if they do.
     pub(super) fn obstacle(&self) -> Option<String> {
         let (metadata, spec) = (&self.cluster["metadata"], &self.cluster["spec"]);
         let (phase, replica) = (self.status("phase"), &spec["replica"]);

@@ -1,4 +1,4 @@
-//! Asks the replicas of a database, and the agents of their nodes, which replica can be promoted.
+//! Queries the replicas of a database, and the agents of their nodes, to find the replica that can be promoted.
 //!
 //! Errors are clauses that follow "because" in an Event.
 
@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 
 const STATUS_PORT: u16 = 8000;
-const LIMIT: Duration = Duration::from_secs(2);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The requests that do not go to the API server.
 pub(super) trait Replicas {
@@ -35,7 +35,7 @@ impl Replicas for LiveReplicas {
         config.accept_invalid_certs = true;
         config.root_cert = Some(Vec::new());
         let client = Client::try_from(config).ok()?;
-        timeout(LIMIT, api::get(&client, "/pg/status"))
+        timeout(STATUS_TIMEOUT, api::get(&client, "/pg/status"))
             .await
             .ok()?
             .ok()
@@ -45,7 +45,7 @@ impl Replicas for LiveReplicas {
         if machine == self.own {
             return Some(self.fences.borrow().clone());
         }
-        Some(fences::ask(machine).await?.1)
+        Some(fences::query(machine).await?.1)
     }
 }
 
@@ -60,7 +60,7 @@ pub(super) async fn check(database: &Database, replicas: &impl Replicas) -> Resu
     Ok(())
 }
 
-/// The replica to promote, once none can receive anything more from the primary.
+/// Returns the replica to promote, once no replica can receive anything more from the primary.
 pub(super) async fn successor(
     database: &Database,
     replicas: &impl Replicas,
@@ -68,7 +68,7 @@ pub(super) async fn successor(
     for (name, address, machine) in database.healthy_replicas() {
         let fences = replicas.fences(machine).await.unwrap_or_default();
         if !database
-            .fenced()
+            .address_to_fence()
             .is_some_and(|it| fences.confirmed.contains(&it))
         {
             return Err(format!("the node of {name} has not confirmed the fence"));
@@ -94,7 +94,7 @@ async fn most_advanced(database: &Database, replicas: &impl Replicas) -> Result<
         );
         logs.extend(log_of(name, &replicas.status(*address).await.ok_or(why)?));
     }
-    let target = switchover_target(database.instances(), database.synchronous(), &logs);
+    let target = switchover_target(database.instances(), database.synchronous_replicas(), &logs);
     target.map(str::to_owned).map_err(|why| why.to_string())
 }
 

@@ -22,8 +22,8 @@ fn world(attempt_age: Option<u64>) -> Value {
         "fences": [null, {"confirmed": [PRIMARY]}, {"confirmed": [PRIMARY]}],
     });
     if let Some(age) = attempt_age {
-        let begun = Timestamp::now() - Duration::from_secs(age);
-        world["pods"][0]["metadata"]["annotations"][ATTEMPT] = json!(begun.to_string());
+        let started = Timestamp::now() - Duration::from_secs(age);
+        world["pods"][0]["metadata"]["annotations"][ATTEMPT] = json!(started.to_string());
     }
     world
 }
@@ -58,7 +58,7 @@ async fn run(world: &Value) -> (String, Vec<(String, Value)>, bool) {
         view: View {
             situation: Situation::default(),
             avoided: [machine(0)].into(),
-            incident: Duration::from_secs(900),
+            incident_duration: Duration::from_secs(900),
             addresses: (0..3).map(|n| (format!("node-{n}"), machine(n))).collect(),
         },
     };
@@ -72,7 +72,7 @@ async fn run(world: &Value) -> (String, Vec<(String, Value)>, bool) {
     (
         outcome,
         writes.try_iter().collect(),
-        database.fenced() == Some(PRIMARY),
+        database.address_to_fence() == Some(PRIMARY),
     )
 }
 

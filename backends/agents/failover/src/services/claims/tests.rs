@@ -18,7 +18,7 @@ fn balancer(name: &str) -> ServiceBalancer {
     }
 }
 
-/// It was created on this day.
+/// Returns a Service that was created on this day.
 fn service(day: u8, ports: &[u16], mut spec: Value) -> Service {
     spec["ports"] = ports
         .iter()
@@ -29,7 +29,7 @@ fn service(day: u8, ports: &[u16], mut spec: Value) -> Service {
         .unwrap()
 }
 
-/// Writes each status, with these machines serving. Returns how many have changed.
+/// Writes each status, with these machines serving. Returns how many statuses changed.
 fn round(services: &mut [Service], balancers: &[ServiceBalancer], serving: &[u8]) -> usize {
     let entry = |number: &u8| {
         let open = [80, 443]
@@ -52,7 +52,7 @@ fn round(services: &mut [Service], balancers: &[ServiceBalancer], serving: &[u8]
         service.status = from_value(patch["status"].take()).unwrap();
         Some(())
     };
-    claims(&before, balancers)
+    assign_ports(&before, balancers)
         .into_iter()
         .filter_map(write)
         .count()
@@ -87,7 +87,7 @@ fn an_older_service_takes_no_port_away_and_loses_none_by_asking() {
     assert_eq!(ports(&all[1]), [80, 443]);
     let mut with_role = edge;
     with_role[0].ports.push((53, Protocol::Tcp));
-    assert_eq!(claims(&all[1..], &with_role)[0].ports.len(), 3);
+    assert_eq!(assign_ports(&all[1..], &with_role)[0].ports.len(), 3);
 }
 
 #[test]
@@ -128,7 +128,7 @@ fn services_of_other_controllers_are_left_alone() {
     let mut all = [service(1, &[80], class), service(2, &[80], json!({}))];
     all[1].status =
         from_value(json!({"loadBalancer": {"ingress": [{"ip": "203.0.113.1"}]}})).unwrap();
-    assert!(claims(&all, &[balancer("edge")]).is_empty());
+    assert!(assign_ports(&all, &[balancer("edge")]).is_empty());
 }
 
 #[test]
@@ -147,7 +147,7 @@ fn source_ranges_never_open_more_than_they_say() {
 }
 
 #[test]
-fn a_reserved_port_goes_only_to_its_service_also_if_another_one_has_it() {
+fn a_reserved_port_goes_only_to_its_service_even_if_another_one_has_it() {
     let mut edge = [balancer("edge")];
     let mut all = [1, 2].map(|day| service(day, &[80, 443], json!({})));
     for (service, namespace) in all.iter_mut().zip(["chart", "gateway"]) {
@@ -159,7 +159,7 @@ fn a_reserved_port_goes_only_to_its_service_also_if_another_one_has_it() {
     edge[0].reserved = vec![((443, Protocol::Tcp), "gateway/web".to_owned())];
     round(&mut all, &edge, &[1]);
     assert_eq!(all.each_ref().map(ports), [vec![80], vec![443]]);
-    let refusals = &claims(&all[..1], &edge)[0].refusals;
+    let refusals = &assign_ports(&all[..1], &edge)[0].refusals;
     let why = "TCP port 443 of the load balancer edge is reserved for the Service gateway/web";
     assert_eq!(refusals, &[why]);
 }
@@ -170,10 +170,10 @@ fn advice_to_allocate_node_ports_helps() {
     let without = json!({"allocateLoadBalancerNodePorts": false, "ports": [{"port": 80}]});
     let allocated = all[0].spec.replace(from_value(without).unwrap());
     round(&mut all, &edge, &[1]);
-    let said = &conditions(&all[0]).next().unwrap().message;
+    let message = &conditions(&all[0]).next().unwrap().message;
     assert!(
-        said.ends_with("remove allocateLoadBalancerNodePorts"),
-        "{said}"
+        message.ends_with("remove allocateLoadBalancerNodePorts"),
+        "{message}"
     );
     all[0].spec = allocated;
     round(&mut all, &edge, &[1]);

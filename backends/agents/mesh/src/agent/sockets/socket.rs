@@ -13,7 +13,7 @@ use std::sync::{PoisonError, RwLock, RwLockReadGuard};
 
 /// The size of a socket's buffers: enough for bursts while a worker waits for a CPU.
 const BUFFER_BYTES: usize = 7 << 20;
-/// How long to wait for a full send buffer before datagrams are dropped.
+/// How long to wait for free space in a full send buffer before datagrams are dropped.
 const FULL_WAIT_MS: u16 = 50;
 
 sockopt_impl!(
@@ -25,7 +25,7 @@ sockopt_impl!(
     libc::c_int
 );
 sockopt_impl!(
-    /// The same over IPv6.
+    /// Whether IPv6 datagrams that are too large for their path are fragmented.
     Ipv6MtuDiscover,
     SetOnly,
     libc::IPPROTO_IPV6,
@@ -33,8 +33,8 @@ sockopt_impl!(
     libc::c_int
 );
 
-/// quinn-udp forbids fragments, because QUIC measures its path. WireGuard allows them, and so does
-/// the kernel's implementation.
+/// Creates quinn-udp's state, and allows fragmentation again. quinn-udp forbids it, because QUIC measures its path MTU,
+/// but WireGuard and its kernel implementation allow it.
 fn fresh_state(socket: &Socket) -> io::Result<UdpSocketState> {
     let state = UdpSocketState::new(UdpSockRef::from(socket))?;
     if socket.local_addr()?.is_ipv6() {
@@ -46,7 +46,6 @@ fn fresh_state(socket: &Socket) -> io::Result<UdpSocketState> {
     Ok(state)
 }
 
-/// One socket.
 pub(in crate::agent) struct TunnelSocket {
     pub(super) socket: Socket,
     /// Replaced after an error that says nothing about the socket's features.
@@ -70,7 +69,7 @@ impl TunnelSocket {
         if fwmark != 0 {
             socket.set_mark(fwmark)?;
         }
-        // Above the system's limit if we are allowed to.
+        // Exceed the system's limit if the process has the privilege.
         if setsockopt(&socket, sockopt::RcvBufForce, &BUFFER_BYTES).is_err() {
             socket.set_recv_buffer_size(BUFFER_BYTES)?;
         }
@@ -85,8 +84,8 @@ impl TunnelSocket {
         self.state.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Resets what quinn-udp concluded from errors. It takes EINVAL for a kernel without
-    /// segmentation offload, but a local address that was removed causes the same error.
+    /// Resets what quinn-udp concluded from errors. It interprets EINVAL as a kernel without segmentation offload, but
+    /// a local address that was removed causes the same error.
     pub(super) fn reset_state(&self) -> io::Result<()> {
         let fresh = fresh_state(&self.socket)?;
         *self.state.write().unwrap_or_else(PoisonError::into_inner) = fresh;
@@ -96,10 +95,10 @@ impl TunnelSocket {
     pub(in crate::agent) fn receive(
         &self,
         buffers: &mut [IoSliceMut<'_>],
-        about: &mut [RecvMeta],
+        metadata: &mut [RecvMeta],
     ) -> io::Result<usize> {
         self.state()
-            .recv(UdpSockRef::from(&self.socket), buffers, about)
+            .recv(UdpSockRef::from(&self.socket), buffers, metadata)
     }
 
     pub(super) fn send(&self, to: PeerEndpoint, bytes: &[u8], segment: usize) -> io::Result<()> {

@@ -5,28 +5,33 @@ use quinn_udp::RecvMeta;
 use std::io::IoSliceMut;
 use std::time::{Duration, Instant};
 
-/// Receives `len` bytes at any worker: the last worker that received some, and the bytes.
-fn hear(set: &SocketSet, len: usize) -> (usize, Vec<u8>) {
+/// Receives `len` bytes at any worker. Returns the last worker that received any, and the bytes.
+fn receive_bytes(set: &SocketSet, len: usize) -> (usize, Vec<u8>) {
     let start = Instant::now();
-    let mut heard = Vec::new();
+    let mut received = Vec::new();
     let mut at = set.workers();
-    while heard.len() < len {
+    while received.len() < len {
         assert!(
             start.elapsed() < Duration::from_secs(60),
             "{} bytes",
-            heard.len()
+            received.len()
         );
         for worker in 0..set.workers() {
             let mut buffer = vec![0; 65_536];
-            let mut about = [RecvMeta::default()];
+            let mut metadata = [RecvMeta::default()];
             let mut buffers = [IoSliceMut::new(&mut buffer)];
-            if set.of(worker).v4.receive(&mut buffers, &mut about).is_ok() {
-                heard.extend(&buffer[..about[0].len]);
+            if set
+                .for_worker(worker)
+                .v4
+                .receive(&mut buffers, &mut metadata)
+                .is_ok()
+            {
+                received.extend(&buffer[..metadata[0].len]);
                 at = worker;
             }
         }
     }
-    (at, heard)
+    (at, received)
 }
 
 fn train(to: PeerEndpoint) -> DatagramBatch {
@@ -49,11 +54,11 @@ fn datagrams_of_one_sender_reach_one_worker() {
     );
     let workers = [(); 3].map(|()| {
         let mut out = train(loopback(set.port()));
-        assert!(sender.of(0).send(&mut out).is_empty());
-        assert_eq!(out.waiting(), 0);
-        let (worker, heard) = hear(&set, 40_000);
+        assert!(sender.for_worker(0).send(&mut out).is_empty());
+        assert_eq!(out.pending_bytes(), 0);
+        let (worker, received) = receive_bytes(&set, 40_000);
         assert!(
-            heard
+            received
                 .chunks(1000)
                 .enumerate()
                 .all(|(n, bytes)| bytes == [n as u8; 1000])
@@ -78,23 +83,23 @@ fn datagrams_above_the_mtu_in_a_namespace() {
     for n in 0..40 {
         out.push(loopback(set.port()), &[n; 1452]);
     }
-    assert!(sender.of(0).send(&mut out).is_empty());
-    assert_eq!(hear(&set, 40 * 1452).1.len(), 40 * 1452);
-    sender.of(0).v4.reset_state().unwrap();
+    assert!(sender.for_worker(0).send(&mut out).is_empty());
+    assert_eq!(receive_bytes(&set, 40 * 1452).1.len(), 40 * 1452);
+    sender.for_worker(0).v4.reset_state().unwrap();
     out.push(loopback(set.port()), &[7; 1452]);
-    assert!(sender.of(0).send(&mut out).is_empty());
-    assert_eq!(hear(&set, 1452).1, [7; 1452]);
+    assert!(sender.for_worker(0).send(&mut out).is_empty());
+    assert_eq!(receive_bytes(&set, 1452).1, [7; 1452]);
 
     let six = |set: &SocketSet| SocketAddr::from((Ipv6Addr::LOCALHOST, set.port()));
-    let v6 = sender.of(0).v6.as_ref().expect("IPv6");
+    let v6 = sender.for_worker(0).v6.as_ref().expect("IPv6");
     v6.send(six(&set).into(), &[6; 4356], 1452).unwrap();
-    let mut heard = 0;
-    while heard < 4356 {
-        let (mut buffer, mut about) = (vec![0; 65_536], [RecvMeta::default()]);
+    let mut received = 0;
+    while received < 4356 {
+        let (mut buffer, mut metadata) = (vec![0; 65_536], [RecvMeta::default()]);
         let buffers = &mut [IoSliceMut::new(&mut buffer)];
-        let socket = set.of(0).v6.as_ref().expect("IPv6");
-        let got = socket.receive(buffers, &mut about);
-        heard += got.map_or(0, |_| about[0].len);
+        let socket = set.for_worker(0).v6.as_ref().expect("IPv6");
+        let got = socket.receive(buffers, &mut metadata);
+        received += got.map_or(0, |_| metadata[0].len);
     }
 }
 
@@ -110,13 +115,13 @@ fn datagrams_above_the_mtu_arrive_in_fragments() {
         Ok(output) => output,
         Err(_) => return quorate_testing::skip("needs unshare (package util-linux)"),
     };
-    let said = String::from_utf8_lossy(&output.stderr);
-    if said.contains("unshare failed") {
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    if stderr.contains("unshare failed") {
         return quorate_testing::skip("needs root, to make a namespace");
     }
-    let shown = String::from_utf8_lossy(&output.stdout);
-    assert!(output.status.success(), "{shown}{said}");
-    assert!(shown.contains("1 passed"), "{shown}");
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{stdout}{stderr}");
+    assert!(stdout.contains("1 passed"), "{stdout}");
 }
 
 #[test]
@@ -132,13 +137,13 @@ fn send_falls_back_when_the_local_address_is_gone() {
         SocketSet::bind(0, 0, 1).unwrap(),
         SocketSet::bind(0, 0, 1).unwrap(),
     );
-    let segments = sender.of(0).v4.state().max_gso_segments();
-    // From a network for documentation (RFC 5737): no interface has it.
+    let segments = sender.for_worker(0).v4.state().max_gso_segments();
+    // No interface has this address, which is from a documentation range (RFC 5737).
     let gone = PeerEndpoint {
         local: Some([192, 0, 2, 1].into()),
         ..loopback(set.port())
     };
-    assert_eq!(sender.of(0).send(&mut train(gone)), [gone]);
-    assert_eq!(hear(&set, 40_000).1.len(), 40_000);
-    assert_eq!(sender.of(0).v4.state().max_gso_segments(), segments);
+    assert_eq!(sender.for_worker(0).send(&mut train(gone)), [gone]);
+    assert_eq!(receive_bytes(&set, 40_000).1.len(), 40_000);
+    assert_eq!(sender.for_worker(0).v4.state().max_gso_segments(), segments);
 }

@@ -1,15 +1,15 @@
-//! Remembered answers are equal to hickory's, and have as many orders.
+//! Cached responses equal hickory's, and are shuffled in the same way.
 
 use super::*;
 use crate::answer::AnswerOrder;
-use crate::message::tests::{ASKER, question, view, watched};
+use crate::message::tests::{CLIENT, question, view, zones_with_checks};
 use hickory_proto::op::Message;
 use hickory_proto::rr::RecordType;
 use quorate_model::random::{Seed, SeededRng};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Names in the zone, in others and in none.
+/// Names inside and outside the served zone.
 const NAMES: [&str; 20] = [
     "www.example.test",
     "six.example.test",
@@ -51,7 +51,7 @@ fn pick<T: Copy>(rng: &mut SeededRng, from: &[T]) -> T {
     from[rng.below(from.len() as u64) as usize]
 }
 
-/// A packet, and where its question ends.
+/// Returns a packet and the offset at which its question ends.
 fn random_query(rng: &mut SeededRng) -> (Vec<u8>, usize) {
     let mut packet = HEADER.to_vec();
     packet[..4].copy_from_slice(&(rng.bits() as u32).to_be_bytes());
@@ -98,31 +98,35 @@ fn plain_query(name: &str, kind: RecordType) -> Vec<u8> {
     question(name, kind).to_vec().unwrap()
 }
 
-fn ask(table: &mut AnswerTable, view: &ServedZones, packet: &[u8]) -> Vec<u8> {
-    // The answers of a batch share a buffer.
+fn send_query(table: &mut ResponseCache, view: &ServedZones, packet: &[u8]) -> Vec<u8> {
+    // The responses of a batch share a buffer.
     let mut answer = b"earlier".to_vec();
-    table.respond(view, packet, ASKER, &mut answer);
+    table.respond(view, packet, CLIENT, &mut answer);
     answer.split_off(7)
 }
 
 #[test]
-fn remembered_answers_are_equal_to_those_of_hickory() {
+fn cached_responses_equal_those_of_hickory() {
     let mut rng = Seed(1).stream("queries", "random");
-    // Every answer takes one number from its sequence of orders, so that even the orders are equal.
+    // Every response draws one number from its view's random sequence, so even the record order is equal.
     let [warm_view, cold_view, plain_view] = [view(5), view(5), view(5)];
-    let (mut warm, mut cold) = (AnswerTable::default(), AnswerTable::default());
+    let (mut warm, mut cold) = (ResponseCache::default(), ResponseCache::default());
     let mut seen = BTreeSet::new();
     for _ in 0..1_500 {
         let (packet, end) = random_query(&mut rng);
         cold.hashes.fill(0);
-        let answer = ask(&mut warm, &warm_view, &packet);
-        assert_eq!(answer, ask(&mut cold, &cold_view, &packet), "{packet:?}");
-        let expected = respond(&plain_view, &packet, Transport::Udp, ASKER).unwrap_or_default();
+        let answer = send_query(&mut warm, &warm_view, &packet);
+        assert_eq!(
+            answer,
+            send_query(&mut cold, &cold_view, &packet),
+            "{packet:?}"
+        );
+        let expected = respond(&plain_view, &packet, Transport::Udp, CLIENT).unwrap_or_default();
         let mut name = packet[HEADER_BYTES..end - QUESTION_TAIL].iter();
         if answer.is_empty() || !name.any(u8::is_ascii_uppercase) {
             assert_eq!(answer, expected, "{packet:?}");
         } else {
-            // Our names point into the question. hickory writes those again that had capitals.
+            // Cached names point into the question, whereas hickory repeats names that had capitals.
             assert!(answer.len() <= expected.len(), "{packet:?}");
             assert_eq!(
                 answer[..HEADER_BYTES],
@@ -144,26 +148,29 @@ fn remembered_answers_are_equal_to_those_of_hickory() {
 }
 
 #[test]
-fn remembered_addresses_have_every_order_equally_often() {
-    let (view, mut table) = (view(3), AnswerTable::default());
+fn cached_addresses_are_shuffled_uniformly() {
+    let (view, mut table) = (view(3), ResponseCache::default());
     let packet = plain_query("www.example.test.", RecordType::A);
     let mut orders: BTreeMap<Vec<u8>, u32> = BTreeMap::new();
     for _ in 0..6_000 {
-        let answer = ask(&mut table, &view, &packet);
+        let answer = send_query(&mut table, &view, &packet);
         let records = answer[packet.len()..].to_vec();
         *orders.entry(records).or_default() += 1;
     }
     assert_eq!(orders.len(), 6, "3! orders: {orders:?}");
-    // 1,000 expected each, deviation 29: five of them.
+    // Each order is expected 1,000 times, with a standard deviation of 29. Allow five deviations.
     let equal = orders.values().all(|n| (850..1_150).contains(n));
     assert!(equal, "{orders:?}");
 }
 
 #[test]
-fn answers_are_forgotten_when_health_changes() {
-    let zones = watched(&["192.0.2.1", "192.0.2.2", "192.0.2.3"]);
+fn cache_is_cleared_when_health_changes() {
+    let zones = zones_with_checks(&["192.0.2.1", "192.0.2.2", "192.0.2.3"]);
     let packet = plain_query("www.e.test.", RecordType::A);
-    let (mut table, order) = (AnswerTable::default(), Arc::new(AnswerOrder::from(1)));
+    let (mut table, order) = (
+        ResponseCache::default(),
+        Arc::new(AnswerOrder::from_seed(1)),
+    );
     for sick in [0, 1, 2, 0] {
         let health = (0..3)
             .map(|address| quorate_model::dns_checks::AddressState {
@@ -173,30 +180,30 @@ fn answers_are_forgotten_when_health_changes() {
             .collect();
         let view = ServedZones::new(&zones, health, &order);
         for _ in 0..2 {
-            let answer = Message::from_vec(&ask(&mut table, &view, &packet)).unwrap();
+            let answer = Message::from_vec(&send_query(&mut table, &view, &packet)).unwrap();
             assert_eq!(answer.answers.len(), 3 - sick, "{sick} are sick");
         }
     }
 }
 
 #[test]
-fn random_names_do_not_replace_addresses() {
-    let (view, mut table) = (view(1), AnswerTable::default());
-    let place = |packet: &[u8]| first_way(hash(&packet[HEADER_BYTES..]));
+fn random_names_do_not_evict_addresses() {
+    let (view, mut table) = (view(1), ResponseCache::default());
+    let first_slot = |packet: &[u8]| first_way(hash(&packet[HEADER_BYTES..]));
     let good = plain_query("www.example.test.", RecordType::A);
-    ask(&mut table, &view, &good);
-    let first = place(&good);
+    send_query(&mut table, &view, &good);
+    let first = first_slot(&good);
     let mut random = plain_query("x00000.example.test.", RecordType::A);
-    let mut rivals = 0;
+    let mut collisions = 0;
     for number in 0..20_000 {
-        // Behind the length of the label, and its first letter.
+        // Skip the label's length and its first letter.
         random[HEADER_BYTES + 2..][..5].copy_from_slice(format!("{number:05}").as_bytes());
-        if place(&random) == first {
-            ask(&mut table, &view, &random);
-            rivals += 1;
+        if first_slot(&random) == first {
+            send_query(&mut table, &view, &random);
+            collisions += 1;
         }
     }
-    assert!(rivals > WAYS / 2, "{rivals}");
+    assert!(collisions > WAYS / 2, "{collisions}");
     let set = &table.hashes[first..first + WAYS];
     assert_eq!(set[0], hash(&good[HEADER_BYTES..]), "{set:?}");
     let used = set.iter().filter(|&&hash| hash != 0).count();
@@ -204,7 +211,7 @@ fn random_names_do_not_replace_addresses() {
 }
 
 #[test]
-fn usual_queries_are_plain() {
+fn typical_queries_are_plain() {
     for (options, plain) in OPTIONS.iter().zip([true, true, true, false, false]) {
         let mut packet = plain_query("www.example.test.", RecordType::HTTPS);
         packet[HEADER_BYTES - 1] = 1;

@@ -1,7 +1,7 @@
 //! Receives or sends a batch of datagrams with one system call, which only Linux has.
 //!
-//! Datagrams are received by nix's `recvmmsg`, which rustix lacks, and sent by rustix's `sendmmsg`:
-//! to count the results of nix's own would read addresses that were never written.
+//! Uses nix's `recvmmsg`, which rustix does not have, and rustix's `sendmmsg`, because counting the results of nix's
+//! `sendmmsg` would read uninitialised addresses.
 
 use crate::net::datagrams::{BATCH, OutgoingDatagrams, ReceivedDatagrams};
 use nix::sys::socket::{MsgFlags, MultiHeaders, SockaddrIn, SockaddrIn6, SockaddrLike, recvmmsg};
@@ -30,14 +30,14 @@ pub(super) fn send(socket: &UdpSocket, datagrams: &OutgoingDatagrams) {
         match send_batch(socket, datagrams, done) {
             Ok(sent) => done += sent,
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => return,
-            // Only the first has failed, for example because no route leads to its receiver.
+            // Only the first datagram failed, for example because there is no route to its destination.
             Err(_) => done += 1,
         }
     }
 }
 
 thread_local! {
-    /// What the kernel writes about received datagrams. It cannot move between threads.
+    /// The headers that the kernel fills in for received datagrams. They cannot move between threads.
     static IPV4: RefCell<MultiHeaders<SockaddrIn>> =
         RefCell::new(MultiHeaders::preallocate(BATCH, None));
     static IPV6: RefCell<MultiHeaders<SockaddrIn6>> =
@@ -52,12 +52,16 @@ fn receive_with<S>(
 where
     S: SockaddrLike + Copy + Into<SocketAddr>,
 {
-    let ReceivedDatagrams { bytes, room, heads } = into;
+    let ReceivedDatagrams {
+        bytes,
+        slot_size,
+        heads,
+    } = into;
     heads.clear();
-    let mut places = bytes.chunks_exact_mut(*room);
+    let mut slots = bytes.chunks_exact_mut(*slot_size);
     let mut buffers: [_; BATCH] = std::array::from_fn(|_| {
-        let place = places.next().expect("there is room for a batch");
-        [IoSliceMut::new(place)]
+        let slot = slots.next().expect("there is room for a batch");
+        [IoSliceMut::new(slot)]
     });
     let received = recvmmsg(socket, headers, &mut buffers, MsgFlags::empty(), None)?;
     heads.extend(received.map(|datagram| {
@@ -68,15 +72,17 @@ where
     Ok(heads.len())
 }
 
-/// Sends datagrams from the one with this number on. Returns how many were sent: at least one.
+/// Sends the datagrams from index `first` on. Returns the number sent, which is at least one.
 fn send_batch(
     socket: &UdpSocket,
     datagrams: &OutgoingDatagrams,
     first: usize,
 ) -> io::Result<usize> {
-    let left = || datagrams.iter().skip(first);
-    let receivers: Vec<_> = left().map(|(_, to)| SocketAddrAny::from(to)).collect();
-    let buffers: Vec<_> = left().map(|(bytes, _)| [IoSlice::new(bytes)]).collect();
+    let remaining = || datagrams.iter().skip(first);
+    let receivers: Vec<_> = remaining().map(|(_, to)| SocketAddrAny::from(to)).collect();
+    let buffers: Vec<_> = remaining()
+        .map(|(bytes, _)| [IoSlice::new(bytes)])
+        .collect();
     let mut controls: [_; BATCH] = std::array::from_fn(|_| SendAncillaryBuffer::default());
     let parts = receivers.iter().zip(&buffers).zip(&mut controls);
     let mut messages: Vec<_> = parts

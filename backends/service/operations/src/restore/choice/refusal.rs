@@ -1,9 +1,9 @@
-//! Why nothing is restored, with what the user can do.
+//! The reasons for refusing a restore, each with a remedy.
 
 use crate::messages::joined;
 use quorate_model::resource::ResourceId;
 
-/// Why the data that are left, and the user's request, allow no restore.
+/// Why the remaining data and the user's options allow no restore.
 #[derive(Debug, thiserror::Error)]
 pub enum RestoreRefusal {
     #[error(
@@ -13,9 +13,9 @@ pub enum RestoreRefusal {
     )]
     HasQuorum(ResourceId),
     #[error("--lost-node {0}: no control plane node has this name")]
-    GoneUnknown(String),
+    LostNodeUnknown(String),
     #[error("--lost-node {0}: this control plane node is reachable, so it is not lost")]
-    GoneReachable(String),
+    LostNodeReachable(String),
     #[error(
         "these control plane nodes are unreachable: {}. If they came back with their old data, \
          two clusters would serve under one name (split brain). Destroy them or disconnect them \
@@ -29,10 +29,10 @@ pub enum RestoreRefusal {
          `quorate apply` cannot create one while the quorum is lost"
     )]
     NoneReachable,
-    #[error("{name} is not a reachable control plane node: choose one of {}", joined(.reached, ", "))]
+    #[error("{name} is not a reachable control plane node: choose one of {}", joined(.reachable, ", "))]
     NotReachable {
         name: String,
-        reached: Vec<ResourceId>,
+        reachable: Vec<ResourceId>,
     },
     #[error(
         "there is no intact snapshot to restore onto {0}: give one with --snapshot, or keep the \

@@ -1,48 +1,48 @@
-//! Takes the lock of a shared state, keeps it, and gives it back.
+//! Acquires, renews and releases the lock of a shared state.
 //!
-//! `lease/T` is the sign of life of term T, which others watch before they take over. `wanted/T` asks a standby
-//! to end that term. That only saves waiting: who may act does not depend on it.
+//! `lease/T` is the heartbeat of term T, which other processes watch before they take over. `wanted/T` asks a standby
+//! to end that term. The request only shortens the wait, and has no effect on who may act.
 
 use super::{LogError, SharedLog};
 use crate::lock::LockHolder;
-use crate::shared::lease::{BEAT, Lease, TAKEOVER};
+use crate::shared::background::{ATTEMPTS_MAX, RETRY_DELAY};
+use crate::shared::lease::{HEARTBEAT_INTERVAL, Lease, TAKEOVER_DELAY};
 use crate::shared::record::{self, LockTerm};
-use crate::shared::requests::{RETRY, TRIES};
 use quorate_bucket::ObjectError;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// The longest time between two looks at the holder's sign of life.
-const POLL: Duration = Duration::from_secs(1);
-/// What stands in place of a sign of life after the holder has ended.
-const DONE: &[u8] = b"done";
-/// After a takeover that took longer, the process begins another term, to have a whole lease.
+/// The longest time between two reads of the holder's heartbeat.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Replaces the heartbeat when the holder releases the lock.
+const RELEASED: &[u8] = b"done";
+/// After a takeover that took longer than this, the process starts another term to get a full lease.
 const SLOW_TAKEOVER: Duration = Duration::from_secs(3);
-/// How many terms it begins at most.
+/// The most terms that one takeover starts.
 const TERMS_MAX: u32 = 3;
 
-/// A standby lets others take a free lock first.
-const COURTESY: Duration = Duration::from_secs(5);
+/// A standby waits this long, so that other processes can take a free lock first.
+const STANDBY_DELAY: Duration = Duration::from_secs(5);
 
 const NO_CONDITIONS: &str = "the object store ignores `If-None-Match`, so two commands could change the \
     cluster at the same time: use one that supports conditional writes";
 
-/// What to do if another process has the lock.
+/// What to do if another process holds the lock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum IfHeld {
-    /// Fail if it is alive.
+    /// Fail if the holder is alive.
     Refuse,
-    /// Wait until it ends or dies.
+    /// Wait until the holder releases the lock or dies.
     Wait,
-    /// Take the lock from it at once.
+    /// Take the lock from the holder immediately.
     Force,
 }
 
-/// A sign of life, and since when it has been the same.
-struct Watch {
+/// The last heartbeat that was seen, and since when it has been unchanged.
+struct HeartbeatWatch {
     term: u64,
-    beat: Option<Vec<u8>>,
+    heartbeat: Option<Vec<u8>>,
     since: Duration,
 }
 
@@ -55,90 +55,96 @@ fn wanted_key(term: u64) -> String {
 }
 
 impl SharedLog {
-    /// Takes the lock. If the last holder did not end properly, this waits until it surely has
-    /// stopped.
+    /// Acquires the lock. If the last holder did not release it, waits until that holder has certainly stopped.
     pub(in crate::shared) async fn take(
         &mut self,
         writer: &str,
         holder: &LockHolder,
         if_held: IfHeld,
     ) -> Result<Lease, LogError> {
-        if !self.requests.creates_once().await? {
+        if !self.requests.has_conditional_writes().await? {
             return Err(ObjectError::Refused(NO_CONDITIONS.to_owned()).into());
         }
         let (mut watch, mut terms) = (None, 0);
         loop {
             self.catch_up().await?;
-            // In a term of its own, this process has done nothing yet.
-            let own = self.term.as_ref().is_some_and(|term| term.writer == writer);
-            if if_held != IfHeld::Force && !own {
-                let asks =
+            // If the last term is this process's own, it has not acted in it yet, so there is no need to wait.
+            let is_own_term = self.term.as_ref().is_some_and(|term| term.writer == writer);
+            if if_held != IfHeld::Force && !is_own_term {
+                let requests_handover =
                     !holder.is_standby() && self.term.iter().any(|it| it.holder.is_standby());
-                if asks {
+                if requests_handover {
                     self.requests
                         .announce(&wanted_key(self.term_number()))
                         .await?;
                 }
-                let if_held = if asks { IfHeld::Wait } else { if_held };
+                let if_held = if requests_handover {
+                    IfHeld::Wait
+                } else {
+                    if_held
+                };
                 self.await_end_of_term(&mut watch, if_held).await?;
                 if holder.is_standby() {
-                    sleep(COURTESY).await;
+                    sleep(STANDBY_DELAY).await;
                 }
             }
             let sent = (self.clock)();
-            if !self.begin_term(writer, holder).await? {
+            if !self.start_term(writer, holder).await? {
                 continue;
             }
             terms += 1;
-            // The lease counts from before the first try, so a slow answer leaves little of it.
+            // The lease counts from before the first attempt, so a slow response leaves little of it.
             if (self.clock)() > sent + SLOW_TAKEOVER && terms < TERMS_MAX {
                 continue;
             }
             let lease = Lease::new(Arc::clone(&self.clock), sent);
             if !lease.is_valid() {
                 self.release().await;
-                return Err(LogError::LeaseOver);
+                return Err(LogError::LeaseExpired);
             }
             return Ok(lease);
         }
     }
 
-    /// Writes the record that begins the next term; false if another process has written first.
-    async fn begin_term(&mut self, writer: &str, holder: &LockHolder) -> Result<bool, LogError> {
-        let before = self.term_number();
+    /// Writes the record that starts the next term. Returns false if another process has written first.
+    async fn start_term(&mut self, writer: &str, holder: &LockHolder) -> Result<bool, LogError> {
+        let previous_term = self.term_number();
         let term = LockTerm {
-            number: before + 1,
+            number: previous_term + 1,
             writer: writer.to_owned(),
             holder: holder.clone(),
         };
         let record = record::encode(&term, Some(&self.file), &self.file);
         let mut tries = 0;
-        let again = || {
+        let should_retry = || {
             tries += 1;
-            tries < TRIES
+            tries < ATTEMPTS_MAX
         };
-        if !self.create_next(&record, again).await? {
+        if !self.create_next(&record, should_retry).await? {
             return Ok(false);
         }
-        self.prunes_from = (self.clock)() + TAKEOVER;
+        self.prunes_from = (self.clock)() + TAKEOVER_DELAY;
         if let Some(other) = self.term.replace(term).filter(|term| term.writer != writer) {
-            self.before = Some(other.holder);
+            self.previous_holder = Some(other.holder);
         }
-        if before > 0 {
-            // Only to tidy up: nobody watches it any more.
-            drop(self.requests.delete(&lease_key(before)).await);
+        if previous_term > 0 {
+            // This is only cleanup: no process watches the old heartbeat any more.
+            drop(self.requests.delete(&lease_key(previous_term)).await);
         }
-        if self.before.as_ref().is_some_and(LockHolder::is_standby) {
-            drop(self.requests.delete(&wanted_key(before)).await);
+        if self
+            .previous_holder
+            .as_ref()
+            .is_some_and(LockHolder::is_standby)
+        {
+            drop(self.requests.delete(&wanted_key(previous_term)).await);
         }
         Ok(true)
     }
 
-    /// Waits until the holder of the last term has ended, or has shown no sign of life for long
-    /// enough.
+    /// Waits until the holder of the last term has released the lock, or has sent no heartbeat for long enough.
     async fn await_end_of_term(
         &self,
-        watch: &mut Option<Watch>,
+        watch: &mut Option<HeartbeatWatch>,
         if_held: IfHeld,
     ) -> Result<(), LogError> {
         let Some(term) = &self.term else {
@@ -146,36 +152,36 @@ impl SharedLog {
         };
         let key = lease_key(term.number);
         loop {
-            let asked = (self.clock)();
-            let beat = self.requests.read(&key).await?;
-            if beat.as_deref() == Some(DONE) {
+            let requested_at = (self.clock)();
+            let heartbeat = self.requests.read(&key).await?;
+            if heartbeat.as_deref() == Some(RELEASED) {
                 return Ok(());
             }
-            let left = match watch {
-                Some(known) if known.term == term.number && known.beat == beat => {
-                    // The answer has to be newer than the whole time.
-                    (known.since + TAKEOVER).saturating_sub(asked)
+            let remaining = match watch {
+                Some(known) if known.term == term.number && known.heartbeat == heartbeat => {
+                    // Only a read that was sent after the whole delay proves that the heartbeat has stopped.
+                    (known.since + TAKEOVER_DELAY).saturating_sub(requested_at)
                 }
                 Some(known) if known.term == term.number && if_held == IfHeld::Refuse => {
                     return Err(LogError::Held(term.holder.clone()));
                 }
                 Some(_) | None => {
-                    *watch = Some(Watch {
+                    *watch = Some(HeartbeatWatch {
                         term: term.number,
-                        beat,
+                        heartbeat,
                         since: (self.clock)(),
                     });
-                    TAKEOVER
+                    TAKEOVER_DELAY
                 }
             };
-            if left.is_zero() {
+            if remaining.is_zero() {
                 return Ok(());
             }
-            sleep(left.min(POLL)).await;
+            sleep(remaining.min(POLL_INTERVAL)).await;
         }
     }
 
-    /// Shows signs of life until the lease is over.
+    /// Sends heartbeats until the lease has expired or was ended.
     pub(in crate::shared) fn keep_alive(
         &self,
         lease: Arc<Lease>,
@@ -183,12 +189,12 @@ impl SharedLog {
         let (requests, clock) = (self.requests.clone(), Arc::clone(&self.clock));
         let key = lease_key(self.term_number());
         async move {
-            for beat in 1_u64.. {
-                sleep(BEAT).await;
-                let beat = beat.to_string();
+            for heartbeat in 1_u64.. {
+                sleep(HEARTBEAT_INTERVAL).await;
+                let heartbeat = heartbeat.to_string();
                 loop {
                     let sent = clock();
-                    let response = requests.put(&key, beat.as_bytes()).await;
+                    let response = requests.put(&key, heartbeat.as_bytes()).await;
                     let renewed = response.is_ok() && lease.renew(sent);
                     if !lease.is_valid() {
                         return;
@@ -196,27 +202,27 @@ impl SharedLog {
                     if renewed {
                         break;
                     }
-                    sleep(RETRY).await;
+                    sleep(RETRY_DELAY).await;
                 }
             }
         }
     }
 
-    /// Returns when another process asks for the lock.
-    pub(in crate::shared) fn wanted(&self) -> impl Future<Output = ()> + Send + use<> {
+    /// Waits until another process requests the lock.
+    pub(in crate::shared) fn lock_requested(&self) -> impl Future<Output = ()> + Send + use<> {
         let (requests, key) = (self.requests.clone(), wanted_key(self.term_number()));
         async move {
             while !matches!(requests.get(&key, 0).await, Ok(Some(_))) {
-                sleep(BEAT).await;
+                sleep(HEARTBEAT_INTERVAL).await;
             }
         }
     }
 
-    /// Gives the lock back, so that nobody has to wait. The lease has to be over.
+    /// Releases the lock, so that no process has to wait. The lease must already have ended.
     pub(in crate::shared) async fn release(&self) {
         let key = lease_key(self.term_number());
         for _ in 0..3 {
-            if self.requests.put(&key, DONE).await.is_ok() {
+            if self.requests.put(&key, RELEASED).await.is_ok() {
                 return;
             }
         }

@@ -1,12 +1,12 @@
-//! Several runners share a state in a simulated object store that delays, loses and repeats, while
-//! they crash, freeze and come back. Every run depends on its seed only.
+//! Several runners share a state in a simulated object store that delays, loses and repeats requests, while the runners
+//! crash, freeze and come back. Every run depends only on its seed.
 
 mod first_use;
 mod lost_lock;
 mod world;
 
 use super::*;
-use crate::shared::lease::{BEAT, TAKEOVER};
+use crate::shared::lease::{HEARTBEAT_INTERVAL, TAKEOVER_DELAY};
 use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -15,19 +15,19 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep_until, timeout};
 use world::SharedWorld;
 
-/// What there is to do. Each job must be done once.
+/// The number of jobs. Each must be done exactly once.
 const JOBS: usize = 4;
-/// How long a request of a runner to a cloud may be under way after the runner was allowed to send it.
+/// How long a runner's cloud request may be in flight after the runner was allowed to send it.
 const SLOWEST_ACT_MS: u64 = 2_800;
 
-/// A runner's own clock: it begins anywhere, and runs up to 0.5 % too fast or too slow.
+/// A runner's own clock, which starts at an arbitrary time and runs up to 0.5 % fast or slow.
 fn clock(world: &SharedWorld) -> Clock {
-    let (began, offset) = (Instant::now(), world.pick(1_000_000));
+    let (started, offset) = (Instant::now(), world.pick(1_000_000));
     let rate = 0.995 + world.lock().rng.unit() * 0.01;
-    Arc::new(move || offset + began.elapsed().mul_f64(rate))
+    Arc::new(move || offset + started.elapsed().mul_f64(rate))
 }
 
-/// What a new process knows of the log.
+/// Returns the log as a new process sees it.
 fn new_log(world: &SharedWorld) -> SharedLog {
     SharedLog::new(Arc::new(world.clone()), clock(world))
 }
@@ -43,7 +43,7 @@ fn holder(name: &str) -> LockHolder {
 
 /// Does a job in a cloud. The request was allowed, but takes effect a little later.
 async fn act(world: &SharedWorld, term: u64, job: usize) {
-    let (response, answered) = oneshot::channel();
+    let (response, responded) = oneshot::channel();
     let (world, delay) = (world.clone(), world.pick(SLOWEST_ACT_MS));
     tokio::spawn(async move {
         sleep(delay).await;
@@ -56,7 +56,7 @@ async fn act(world: &SharedWorld, term: u64, job: usize) {
         assert!(world.done.insert(job), "job {job} is done twice");
         let _sender_is_gone = response.send(());
     });
-    answered.await.expect("it is answered");
+    responded.await.expect("it is answered");
 }
 
 /// Works with the lock: every job is recorded before it is done, as the driver does.
@@ -73,12 +73,12 @@ async fn work(world: &SharedWorld, log: &mut SharedLog, lease: &Lease) -> Result
         if jobs[job] == 2 {
             continue;
         }
-        // What an earlier holder has begun may be done.
-        let begun = jobs[job] == 1;
+        // A job that an earlier holder has started may already be done.
+        let was_started = jobs[job] == 1;
         sleep(world.pick(6_000)).await;
         jobs[job] = 1;
         log.append(jobs.clone(), lease).await?;
-        if !(begun && world.lock().done.contains(&job)) {
+        if !(was_started && world.lock().done.contains(&job)) {
             act(world, term, job).await;
         }
         jobs[job] = 2;
@@ -87,7 +87,7 @@ async fn work(world: &SharedWorld, log: &mut SharedLog, lease: &Lease) -> Result
     Ok(())
 }
 
-/// A process that waits for the lock, works, and ends. It deletes records as soon as it may.
+/// A process that waits for the lock, works, and exits. It deletes records as soon as it may.
 async fn process(world: &SharedWorld, name: &str) -> Result<(), LogError> {
     let mut log = new_log(world);
     log.snapshot_every = 1;
@@ -101,18 +101,18 @@ async fn process(world: &SharedWorld, name: &str) -> Result<(), LogError> {
     let alive = log.keep_alive(Arc::clone(&lease));
     let worked = tokio::select! {
         biased;
-        () = alive => Err(LogError::LeaseOver),
+        () = alive => Err(LogError::LeaseExpired),
         worked = work(world, &mut log, &lease) => worked,
     };
     lease.end();
-    // For the others, one that does not release the lock was killed.
+    // To the other processes, a holder that does not release the lock looks as if it was killed.
     if worked.is_ok() && world.chance(80) {
         log.release().await;
     }
     worked
 }
 
-/// Runs a future, but not between two moments: a suspended laptop, or a process that is stopped.
+/// Runs a future, but pauses it between two moments, like a suspended laptop or a stopped process.
 async fn frozen<F: Future>(inner: F, from: Instant, until: Instant) -> F::Output {
     let mut inner = pin!(inner);
     let mut thaw = pin!(sleep_until(until));
@@ -130,23 +130,23 @@ async fn runner(world: SharedWorld, name: String) {
     while world.lock().done.len() < JOBS {
         sleep(world.pick(4_000)).await;
         let from = Instant::now() + world.pick(20_000);
-        let nap = if world.chance(30) {
+        let freeze = if world.chance(30) {
             world.pick(90_000)
         } else {
             Duration::ZERO
         };
-        let life = if world.chance(40) {
+        let lifetime = if world.chance(40) {
             world.pick(30_000)
         } else {
             Duration::from_secs(3_600)
         };
-        // The end of its life is a crash at whatever it waits for.
-        let process = frozen(process(&world, &name), from, from + nap);
-        drop(timeout(life, process).await);
+        // The timeout simulates a crash at whichever point the process is waiting.
+        let process = frozen(process(&world, &name), from, from + freeze);
+        drop(timeout(lifetime, process).await);
     }
 }
 
-fn simulated(seed: u64, work: impl Future<Output = ()>) {
+fn simulate(seed: u64, work: impl Future<Output = ()>) {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_time()
         .start_paused(true)
@@ -160,7 +160,7 @@ fn simulated(seed: u64, work: impl Future<Output = ()>) {
 /// Two or three runners with one seed. Returns whether records were deleted.
 fn interleave(seed: u64) -> bool {
     let world = SharedWorld::new(seed, true);
-    simulated(seed, async {
+    simulate(seed, async {
         let count = 2 + seed % 2;
         let tasks = (0..count).map(|number| {
             let runner = runner(world.clone(), format!("runner-{number}"));
@@ -170,10 +170,10 @@ fn interleave(seed: u64) -> bool {
             task.await
                 .unwrap_or_else(|error| panic!("seed {seed}: {error}"));
         }
-        // Requests that are still under way may do something, too.
+        // Requests that are still in flight may also take effect.
         sleep(Duration::from_secs(60)).await;
     });
-    // An assertion in a task of its own ends that task only, and poisons the world.
+    // A failed assertion in a spawned task ends only that task, and poisons the world's mutex.
     let world = world.0.lock();
     let world = world.unwrap_or_else(|_| panic!("seed {seed}"));
     !world.objects.contains_key(&log_key(1))
@@ -181,9 +181,9 @@ fn interleave(seed: u64) -> bool {
 
 #[test]
 fn runners_never_act_at_the_same_time() {
-    // `QUORATE_INTERLEAVINGS=10000` tries so many, in some minutes.
-    let asked = std::env::var("QUORATE_INTERLEAVINGS").ok();
-    let seeds = asked.map_or(500, |count| count.parse().expect("a number"));
+    // `QUORATE_INTERLEAVINGS=10000` tries that many seeds, which takes a few minutes.
+    let configured = std::env::var("QUORATE_INTERLEAVINGS").ok();
+    let seeds = configured.map_or(500, |count| count.parse().expect("a number"));
     let threads = std::thread::available_parallelism().map_or(1, |count| count.get() as u64);
     let pruned = AtomicUsize::new(0);
     std::thread::scope(|scope| {
@@ -199,13 +199,13 @@ fn runners_never_act_at_the_same_time() {
     assert!(pruned.into_inner() > 0, "some runners delete records");
 }
 
-/// Without faults of the object store, so that only the waiting counts. The other half of the 30 s is for
-/// the observation after that.
+/// The object store has no faults here, so only the wait is measured. The other half of the 30 s is for the observation
+/// that follows.
 #[test]
 fn take_replaces_a_dead_holder_within_15_s() {
     for seed in 0..200 {
         let world = SharedWorld::new(seed, false);
-        simulated(seed, async {
+        simulate(seed, async {
             let mut first = new_log(&world);
             let lease = first
                 .take("first", &holder("first"), IfHeld::Refuse)
@@ -228,7 +228,7 @@ fn take_replaces_a_dead_holder_within_15_s() {
                 .take("second", &holder("second"), IfHeld::Refuse)
                 .await;
             while let Err(LogError::Held(_)) = lease {
-                // It has seen the last sign of life.
+                // The second process has seen the last heartbeat arrive.
                 lease = second
                     .take("second", &holder("second"), IfHeld::Refuse)
                     .await;
@@ -241,12 +241,12 @@ fn take_replaces_a_dead_holder_within_15_s() {
 }
 
 #[test]
-fn a_standby_gives_way_to_a_command_but_not_to_another_standby() {
+fn standby_yields_to_a_command_but_not_to_another_standby() {
     for seed in 0..50 {
         let world = SharedWorld::new(seed, false);
-        simulated(seed, async {
+        simulate(seed, async {
             let (standby, person) = (
-                LockHolder::of_this_process(LockHolder::STANDBY),
+                LockHolder::for_this_process(LockHolder::STANDBY),
                 holder("c"),
             );
             let [mut first, mut second, mut command] = [(); 3].map(|()| new_log(&world));
@@ -254,7 +254,7 @@ fn a_standby_gives_way_to_a_command_but_not_to_another_standby() {
             let works = async {
                 tokio::select! {
                     () = first.keep_alive(Arc::clone(&lease)) => {}
-                    () = first.wanted() => lease.end(),
+                    () = first.lock_requested() => lease.end(),
                 }
                 first.release().await;
             };
@@ -262,7 +262,7 @@ fn a_standby_gives_way_to_a_command_but_not_to_another_standby() {
                 sleep(Duration::from_secs(60) + world.pick(5_000)).await;
                 assert!(lease.is_valid());
                 let taken = command.take("c", &person, IfHeld::Refuse);
-                // A last sign of life can overtake the release. Then the lease has to run out.
+                // A last heartbeat can arrive after the release. The lease then has to expire.
                 timeout(Duration::from_secs(20), taken)
                     .await
                     .unwrap()
@@ -282,12 +282,12 @@ fn a_standby_gives_way_to_a_command_but_not_to_another_standby() {
 #[test]
 fn catch_up_reads_every_append() {
     let world = SharedWorld::new(1, false);
-    simulated(1, async {
+    simulate(1, async {
         let mut log = new_log(&world);
         let lease = log.take("a", &holder("a"), IfHeld::Refuse).await.unwrap();
         let lease = Arc::new(lease);
         tokio::spawn(log.keep_alive(Arc::clone(&lease)));
-        sleep(TAKEOVER + BEAT).await;
+        sleep(TAKEOVER_DELAY + HEARTBEAT_INTERVAL).await;
         let (mut file, mut waiting) = (vec![0; 20_000], new_log(&world));
         waiting.catch_up().await.unwrap();
         for number in 0..200 {
@@ -309,30 +309,30 @@ fn catch_up_reads_every_append() {
     });
 }
 
-/// Who has lost the lock by force may not know it for long. Then its next number is free again.
+/// A holder that has lost the lock by force may not notice for a long time, until its next number is free again.
 #[test]
 fn append_after_a_forced_takeover_fails_although_its_record_was_deleted() {
     let world = SharedWorld::new(1, false);
-    simulated(1, async {
+    simulate(1, async {
         let (mut first, mut second) = (new_log(&world), new_log(&world));
         let old = first.take("a", &holder("a"), IfHeld::Refuse).await.unwrap();
         let old = Arc::new(old);
         tokio::spawn(first.keep_alive(Arc::clone(&old)));
         first.append(vec![1], &old).await.unwrap();
         let new = second.take("b", &holder("b"), IfHeld::Force).await.unwrap();
-        assert_eq!(second.before(), Some(&holder("a")));
+        assert_eq!(second.previous_holder(), Some(&holder("a")));
         let new = Arc::new(new);
         tokio::spawn(second.keep_alive(Arc::clone(&new)));
         let late = first.append(vec![2], &old).await;
         assert!(matches!(late, Err(LogError::Overtaken)), "{late:?}");
 
-        sleep(TAKEOVER + BEAT).await;
+        sleep(TAKEOVER_DELAY + HEARTBEAT_INTERVAL).await;
         second.snapshot_every = 1;
         for byte in 0..10 {
             second.append(vec![byte], &new).await.unwrap();
         }
         sleep(Duration::from_secs(20)).await;
-        let next = log_key(first.next);
+        let next = log_key(first.next_index);
         assert!(!world.lock().objects.contains_key(&next), "it was deleted");
         assert!(old.is_valid(), "it still shows signs of life");
         let late = first.append(vec![2], &old).await;

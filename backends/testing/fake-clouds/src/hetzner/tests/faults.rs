@@ -1,4 +1,4 @@
-//! Faults change what they name, and nothing else.
+//! Tests that each fault affects its target and nothing else.
 
 use super::*;
 use crate::faults::VendorFaultPlace;
@@ -6,42 +6,42 @@ use crate::faults::VendorFaultPlace;
 #[test]
 fn quota_and_stock_out_refuse_only_servers() {
     let mut project = VendorTestAccount::with(&FakeCloudSettings {
-        machines: Some(2),
+        machine_quota: Some(2),
         ..FakeCloudSettings::new(crate::CloudVendor::Hetzner)
     });
-    project.server("a");
-    let squeeze = VendorFault {
+    project.create_server("a");
+    let quota_fault = VendorFault {
         limit: Some(1),
         ..VendorFault::new(VendorFaultVerb::Quota)
     };
-    let squeeze = project.faults.begin(project.now, squeeze);
+    let quota_fault = project.faults.inject(project.now, quota_fault);
     let refused = |project: &mut VendorTestAccount| {
-        let (status, body) = project.ask("POST", "/servers", &server("b"));
+        let (status, body) = project.request("POST", "/servers", &server("b"));
         (status, code(&body).to_owned())
     };
     let quota = (403, "resource_limit_exceeded".to_owned());
     assert_eq!(refused(&mut project), quota);
-    project.network();
-    project.faults.end(squeeze);
+    project.create_network();
+    project.faults.remove(quota_fault);
     let sold_out = VendorFault {
-        place: VendorFaultPlace {
+        location: VendorFaultPlace {
             region: Some("fsn1".to_owned()),
             zone: None,
             machine_type: Some("cx23".to_owned()),
         },
         ..VendorFault::new(VendorFaultVerb::StockOut)
     };
-    project.faults.begin(project.now, sold_out.clone());
-    let gone = (412, "resource_unavailable".to_owned());
-    assert_eq!(refused(&mut project), gone);
+    project.faults.inject(project.now, sold_out.clone());
+    let unavailable = (412, "resource_unavailable".to_owned());
+    assert_eq!(refused(&mut project), unavailable);
     let types = project.get("/server_types?name=cx23");
-    let places = types["server_types"][0]["locations"].clone();
+    let locations = types["server_types"][0]["locations"].clone();
     assert_eq!(
-        (&places[0]["name"], &places[0]["available"]),
+        (&locations[0]["name"], &locations[0]["available"]),
         (&json!("fsn1"), &json!(false))
     );
     assert_eq!(
-        (&places[1]["name"], &places[1]["available"]),
+        (&locations[1]["name"], &locations[1]["available"]),
         (&json!("nbg1"), &json!(true))
     );
     project.faults.clear();
@@ -49,14 +49,14 @@ fn quota_and_stock_out_refuse_only_servers() {
         code: Some("placement_error".to_owned()),
         ..sold_out
     };
-    let placement = project.faults.begin(project.now, placement);
+    let placement = project.faults.inject(project.now, placement);
     assert_eq!(refused(&mut project), (422, "placement_error".to_owned()));
     assert_eq!(project.faults.hits(placement), 1);
     let mut elsewhere = server("b");
     elsewhere["location"] = json!("hel1");
-    project.make("/servers", &elsewhere);
+    project.create("/servers", &elsewhere);
     project.faults.clear();
-    let (status, body) = project.ask("POST", "/servers", &server("c"));
+    let (status, body) = project.request("POST", "/servers", &server("c"));
     assert_eq!(
         (status, code(&body)),
         (403, "resource_limit_exceeded"),
@@ -71,13 +71,13 @@ fn slow_actions_take_longer_and_failed_builds_never_run() {
         factor: Some(100.0),
         ..VendorFault::new(VendorFaultVerb::Slow)
     };
-    let slow = project.faults.begin(project.now, slow);
-    let a = project.server("a");
-    project.faults.end(slow);
+    let slow = project.faults.inject(project.now, slow);
+    let a = project.create_server("a");
+    project.faults.remove(slow);
     project
         .faults
-        .begin(project.now, VendorFault::new(VendorFaultVerb::FailedBuild));
-    let made = project.make("/servers", &server("b"));
+        .inject(project.now, VendorFault::new(VendorFaultVerb::FailedBuild));
+    let created = project.create("/servers", &server("b"));
     project.wait(300);
     let status = |project: &mut VendorTestAccount, id: u64| {
         let shown = project.get(&format!("/servers/{id}"));
@@ -87,8 +87,8 @@ fn slow_actions_take_longer_and_failed_builds_never_run() {
             .to_owned()
     };
     assert_eq!(status(&mut project, a), "initializing");
-    assert_eq!(status(&mut project, id(&made["server"])), "unknown");
-    let action = project.get(&format!("/actions/{}", id(&made["action"])));
+    assert_eq!(status(&mut project, id(&created["server"])), "unknown");
+    let action = project.get(&format!("/actions/{}", id(&created["action"])));
     assert_eq!(action["action"]["status"], "error");
     assert_eq!(action["action"]["error"]["code"], "action_failed");
     project.wait(20_000);
@@ -102,10 +102,10 @@ fn stale_lists_miss_new_and_show_deleted_servers() {
         lag: Some(Duration(Span::from_secs(1_000))),
         ..VendorFault::new(VendorFaultVerb::StaleList)
     };
-    project.faults.begin(project.now, stale);
+    project.faults.inject(project.now, stale);
     let mut ids = Vec::new();
     for nth in 0..10 {
-        ids.push(project.server(&format!("s{nth}")));
+        ids.push(project.create_server(&format!("s{nth}")));
     }
     let listed = |project: &mut VendorTestAccount, path: &str| {
         project.get(path)["meta"]["pagination"]["total_entries"].as_u64()
@@ -119,13 +119,13 @@ fn stale_lists_miss_new_and_show_deleted_servers() {
     project.wait(1_001);
     assert_eq!(listed(&mut project, "/servers"), Some(10));
     for id in &ids {
-        let (status, _) = project.ask("DELETE", &format!("/servers/{id}"), &Value::Null);
+        let (status, _) = project.request("DELETE", &format!("/servers/{id}"), &Value::Null);
         assert_eq!(status, 200);
     }
     project.wait(60);
     assert_eq!(
         project
-            .ask("GET", &format!("/servers/{}", ids[0]), &Value::Null)
+            .request("GET", &format!("/servers/{}", ids[0]), &Value::Null)
             .0,
         404
     );
@@ -140,19 +140,19 @@ fn stale_lists_miss_new_and_show_deleted_servers() {
 #[test]
 fn a_share_of_builds_fails() {
     let mut project = VendorTestAccount::new();
-    let some = VendorFault {
+    let fault = VendorFault {
         share: Some(Percent(300_000)),
         ..VendorFault::new(VendorFaultVerb::FailedBuild)
     };
-    project.faults.begin(project.now, some);
+    project.faults.inject(project.now, fault);
     for nth in 0..40 {
-        project.server(&format!("s{nth}"));
+        project.create_server(&format!("s{nth}"));
     }
     project.wait(600);
-    let things = project.cloud.at(project.now).things();
-    let failed = things
+    let objects = project.cloud.at(project.now).cloud_objects();
+    let failed = objects
         .iter()
-        .filter(|thing| thing.state == "unknown")
+        .filter(|object| object.state == "unknown")
         .count();
     assert!((4..20).contains(&failed), "{failed} of 40");
 }

@@ -1,4 +1,4 @@
-//! Each refusal has the vendor's status and code.
+//! Tests that each refusal has the vendor's status and error code.
 
 use super::*;
 
@@ -11,17 +11,17 @@ fn a_missing_or_wrong_token_is_refused() {
         token: Some("right".to_owned()),
         ..FakeCloudSettings::new(crate::CloudVendor::Hetzner)
     });
-    let mut ask = |path: &str, bearer: Option<&str>| {
-        let response = project.raw("GET", path, bearer, Vec::new());
+    let mut get = |path: &str, bearer: Option<&str>| {
+        let response = project.send("GET", path, bearer, Vec::new());
         (response.status, response.body.unwrap_or_default())
     };
     let refused = |message: &str| json!({"error": {"code": "unauthorized", "details": null, "message": message}});
-    assert_eq!(ask("/servers", None), (401, refused("token is required")));
+    assert_eq!(get("/servers", None), (401, refused("token is required")));
     let wrong = refused("the token you have provided is invalid");
-    assert_eq!(ask("/servers", Some("wrong")), (401, wrong));
-    assert_eq!(ask("/servers", Some("right")).0, 200);
+    assert_eq!(get("/servers", Some("wrong")), (401, wrong));
+    assert_eq!(get("/servers", Some("right")).0, 200);
     assert_eq!(
-        ask("/nothing", None).0,
+        get("/nothing", None).0,
         404,
         "unknown paths come before the token"
     );
@@ -63,15 +63,15 @@ fn create_server_names_the_invalid_field() {
     ];
     let mut project = VendorTestAccount::new();
     for (body, field) in cases {
-        let (status, response) = project.ask("POST", "/servers", &body);
+        let (status, response) = project.request("POST", "/servers", &body);
         assert_eq!((status, code(&response)), (422, "invalid_input"), "{body}");
         assert_eq!(
             response["error"]["details"]["fields"][0]["name"], field,
             "{body}"
         );
     }
-    project.make("/servers", &with("user_data", json!("x".repeat(32 * 1024))));
-    let response = project.raw("POST", "/servers", Some("t"), b"{".to_vec());
+    project.create("/servers", &with("user_data", json!("x".repeat(32 * 1024))));
+    let response = project.send("POST", "/servers", Some("t"), b"{".to_vec());
     let body = response.body.unwrap_or_default();
     assert_eq!((response.status, code(&body)), (400, "json_error"));
 }
@@ -102,19 +102,19 @@ fn missing_objects_are_not_found() {
         ("POST", "/servers", with("volumes", json!([1]))),
     ];
     for (method, path, body) in cases {
-        let (status, response) = project.ask(method, path, &body);
+        let (status, response) = project.request(method, path, &body);
         assert_eq!(
             (status, code(&response)),
             (404, "not_found"),
             "{method} {path} {body}"
         );
     }
-    let (status, response) = project.ask("PATCH", "/servers", &Value::Null);
+    let (status, response) = project.request("PATCH", "/servers", &Value::Null);
     assert_eq!((status, code(&response)), (405, "method_not_allowed"));
-    let (status, response) = project.ask("GET", "/actions", &Value::Null);
+    let (status, response) = project.request("GET", "/actions", &Value::Null);
     assert_eq!((status, code(&response)), (410, "deprecated_api_endpoint"));
     assert!(
-        project.cloud.at(project.now).things().is_empty(),
+        project.cloud.at(project.now).cloud_objects().is_empty(),
         "nothing was created"
     );
 }
@@ -134,8 +134,8 @@ fn create_refuses_a_taken_name() {
         ("/servers", server("x")),
     ];
     for (path, body) in bodies {
-        project.make(path, &body);
-        let (status, response) = project.ask("POST", path, &body);
+        project.create(path, &body);
+        let (status, response) = project.request("POST", path, &body);
         assert_eq!(
             (status, code(&response)),
             (409, "uniqueness_error"),
@@ -143,7 +143,7 @@ fn create_refuses_a_taken_name() {
         );
     }
     let same = json!({"name": "y", "public_key": KEY});
-    let (status, response) = project.ask("POST", "/ssh_keys", &same);
+    let (status, response) = project.request("POST", "/ssh_keys", &same);
     assert_eq!(
         (status, code(&response)),
         (409, "uniqueness_error"),
@@ -152,13 +152,13 @@ fn create_refuses_a_taken_name() {
 }
 
 #[test]
-fn fingerprints_of_keys_are_those_of_ssh_keygen() {
+fn key_fingerprints_match_ssh_keygen() {
     let mut project = VendorTestAccount::new();
-    let made = project.make("/ssh_keys", &json!({"name": "me", "public_key": KEY}));
+    let created = project.create("/ssh_keys", &json!({"name": "me", "public_key": KEY}));
     // From `ssh-keygen -l -E md5` for the same line.
-    let print = "0f:a2:0a:d7:38:3e:65:45:08:6b:63:84:1c:ff:dc:ba";
-    assert_eq!(made["ssh_key"]["fingerprint"], print);
-    let found = project.get(&format!("/ssh_keys?fingerprint={print}"));
+    let fingerprint = "0f:a2:0a:d7:38:3e:65:45:08:6b:63:84:1c:ff:dc:ba";
+    assert_eq!(created["ssh_key"]["fingerprint"], fingerprint);
+    let found = project.get(&format!("/ssh_keys?fingerprint={fingerprint}"));
     assert_eq!(found["meta"]["pagination"]["total_entries"], 1);
     for line in [
         "",
@@ -166,7 +166,7 @@ fn fingerprints_of_keys_are_those_of_ssh_keygen() {
         "ssh-ed25519 AAAA",
         "ssh-rsa AAAAC3NzaC1lZDI1NTE5AAAA",
     ] {
-        let (status, _) = project.ask(
+        let (status, _) = project.request(
             "POST",
             "/ssh_keys",
             &json!({"name": "z", "public_key": line}),
@@ -191,7 +191,7 @@ fn create_network_refuses_invalid_ranges() {
             {"type": "cloud", "network_zone": "mars"}]}),
     ];
     for body in wrong {
-        let (status, response) = project.ask("POST", "/networks", &body);
+        let (status, response) = project.request("POST", "/networks", &body);
         assert_eq!((status, code(&response)), (422, "invalid_input"), "{body}");
     }
 }
@@ -199,16 +199,16 @@ fn create_network_refuses_invalid_ranges() {
 #[test]
 fn network_actions_run_one_at_a_time() {
     let mut project = VendorTestAccount::new();
-    let network = project.network();
+    let network = project.create_network();
     let act = |project: &mut VendorTestAccount, command: &str, body: Value| {
         project.wait(5);
         let path = format!("/networks/{network}/actions/{command}");
-        project.ask("POST", &path, &body).0
+        project.request("POST", &path, &body).0
     };
     let subnet = json!({"type": "cloud", "network_zone": "us-east"});
     assert_eq!(act(&mut project, "add_subnet", subnet.clone()), 201);
     let path = format!("/networks/{network}/actions/add_subnet");
-    let (status, response) = project.ask("POST", &path, &subnet);
+    let (status, response) = project.request("POST", &path, &subnet);
     assert_eq!(
         (status, code(&response)),
         (409, "conflict"),
@@ -252,7 +252,8 @@ fn network_actions_run_one_at_a_time() {
         201
     );
     project.wait(5);
-    let (status, response) = project.ask("DELETE", &format!("/networks/{network}"), &Value::Null);
+    let (status, response) =
+        project.request("DELETE", &format!("/networks/{network}"), &Value::Null);
     assert_eq!((status, code(&response)), (423, "protected"));
 }
 
@@ -278,18 +279,21 @@ fn create_firewall_refuses_invalid_rules() {
         let mut rule = good.clone();
         rule[field] = value;
         let body = json!({"name": "fw", "rules": [rule]});
-        let (status, response) = project.ask("POST", "/firewalls", &body);
+        let (status, response) = project.request("POST", "/firewalls", &body);
         assert_eq!((status, code(&response)), (422, "invalid_input"), "{body}");
     }
     let many = vec![good.clone(); 51];
-    let (status, _) = project.ask("POST", "/firewalls", &json!({"name": "fw", "rules": many}));
+    let (status, _) = project.request("POST", "/firewalls", &json!({"name": "fw", "rules": many}));
     assert_eq!(status, 422);
-    let made = project.make("/firewalls", &json!({"name": "fw", "rules": [good]}));
-    assert_eq!(made["firewall"]["rules"][0]["destination_ips"], json!([]));
-    let path = format!("/firewalls/{}/actions/set_rules", id(&made["firewall"]));
-    project.make(&path, &json!({"rules": []}));
+    let created = project.create("/firewalls", &json!({"name": "fw", "rules": [good]}));
     assert_eq!(
-        project.ask("POST", &path, &json!({})).0,
+        created["firewall"]["rules"][0]["destination_ips"],
+        json!([])
+    );
+    let path = format!("/firewalls/{}/actions/set_rules", id(&created["firewall"]));
+    project.create(&path, &json!({"rules": []}));
+    assert_eq!(
+        project.request("POST", &path, &json!({})).0,
         422,
         "rules must be given"
     );
@@ -299,11 +303,11 @@ fn create_firewall_refuses_invalid_rules() {
 fn a_placement_group_holds_ten_servers() {
     let mut project = VendorTestAccount::new();
     let group = json!({"name": "g", "type": "spread"});
-    let group = id(&project.make("/placement_groups", &group)["placement_group"]);
+    let group = id(&project.create("/placement_groups", &group)["placement_group"]);
     for nth in 0..=10 {
         let mut body = server(&format!("s{nth}"));
         body["placement_group"] = json!(group);
-        let (status, response) = project.ask("POST", "/servers", &body);
+        let (status, response) = project.request("POST", "/servers", &body);
         match nth {
             10 => assert_eq!((status, code(&response)), (422, "placement_error")),
             _ => assert_eq!(status, 201, "{response}"),

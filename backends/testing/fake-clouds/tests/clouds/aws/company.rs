@@ -29,7 +29,7 @@ fn settings(landing_zone: bool) -> FakeCloudSettings {
         existing_network: true,
         landing_zone,
         // The limit for RunInstances is not the subject of these tests.
-        limit: Some((1_000, Span::from_ms(1))),
+        rate_limit: Some((1_000, Span::from_ms(1))),
         ..FIXTURE.fast(51)
     }
 }
@@ -41,7 +41,7 @@ pub(crate) fn compliant() -> Value {
         "regions": {"eu-central-1": region}})
 }
 
-/// Returns the compliant provider with another value at a JSON pointer.
+/// Returns the compliant provider with a different value at a JSON pointer.
 pub(crate) fn compliant_except(pointer: &str, value: Value) -> Value {
     let mut provider = compliant();
     *provider.pointer_mut(pointer).unwrap() = value;
@@ -83,21 +83,26 @@ fn by_hand(cloud: &FakeCloud, form: &str) -> String {
 /// Returns the IDs of all objects that have a tag with this key and this value.
 fn tagged(cloud: &FakeCloud, key: &str, value: &str) -> BTreeSet<String> {
     let all = by_hand(cloud, "Action=DescribeTags");
-    let wanted = [
+    let desired = [
         format!("<key>{key}</key>"),
         format!("<value>{value}</value>"),
     ];
     let items = all
         .split("<item>")
-        .filter(|item| wanted.iter().all(|it| item.contains(it)));
+        .filter(|item| desired.iter().all(|it| item.contains(it)));
     let ids = items.filter_map(|item| item.split("<resourceId>").nth(1)?.split('<').next());
     ids.map(str::to_owned).collect()
 }
 
-/// Checks that the preflight and the creation of the last resource both fail with these words.
-async fn refused(ours: &AwsAdapter, wanted: &[Arc<Resource>], class: ErrorClass, words: &[&str]) {
-    let found = format!("{:?}", ours.preflight(wanted).await.problems);
-    let last = call(Verb::Create, wanted.last().unwrap());
+/// Asserts that both the preflight and the creation of the last resource fail with these words.
+async fn assert_refused(
+    ours: &AwsAdapter,
+    desired: &[Arc<Resource>],
+    class: ErrorClass,
+    words: &[&str],
+) {
+    let found = format!("{:?}", ours.preflight(desired).await.problems);
+    let last = call(Verb::Create, desired.last().unwrap());
     let error = ours.call(&last).await.unwrap_err();
     assert_eq!(error.class, class, "{error}");
     for word in words {
@@ -112,7 +117,7 @@ async fn denials_name_the_policy_and_the_field_that_satisfies_it() {
     let cloud = account(true).await;
     let own_network = adapter(&cloud, compliant_except("/regions", json!({})));
     let words = ["/p-netsec02", "`regions.REGION.subnets`"];
-    refused(
+    assert_refused(
         &own_network,
         &[FIXTURE.network()],
         ErrorClass::Policy,
@@ -121,25 +126,25 @@ async fn denials_name_the_policy_and_the_field_that_satisfies_it() {
     .await;
 
     let untagged = adapter(&cloud, compliant_except("/tags", json!({})));
-    let wanted = [FIXTURE.firewall(&[]), private_machine("shop/cp/1")];
-    let problems = untagged.preflight(&wanted).await.problems;
+    let desired = [FIXTURE.firewall(&[]), private_machine("shop/cp/1")];
+    let problems = untagged.preflight(&desired).await.problems;
     assert_eq!(
-        (problems.len(), cloud.things()),
+        (problems.len(), cloud.objects()),
         (1, Vec::new()),
         "{problems:?}"
     );
-    call_each(&cloud, &untagged, Verb::Create, &wanted[..1]).await;
-    refused(
+    call_each(&cloud, &untagged, Verb::Create, &desired[..1]).await;
+    assert_refused(
         &untagged,
-        &wanted,
+        &desired,
         ErrorClass::Policy,
         &["/p-netsec02", "`tags`"],
     )
     .await;
 
     let ours = adapter(&cloud, compliant());
-    assert_eq!(ours.preflight(&wanted).await, PreflightReport::default());
-    call_each(&cloud, &ours, Verb::Create, &wanted[1..]).await;
+    assert_eq!(ours.preflight(&desired).await, PreflightReport::default());
+    call_each(&cloud, &ours, Verb::Create, &desired[1..]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -148,16 +153,16 @@ async fn life_of_a_cluster_in_a_landing_zone_changes_nothing_of_the_company() {
     let (before, ours) = (cloud.company_objects(), adapter(&cloud, compliant()));
     let creation = json!({"private": true, "disks_gib": [20]});
     let worker = json!({"zone": "eu-central-1b", "spot": true, "creation": creation});
-    let mut wanted = vec![
+    let mut desired = vec![
         FIXTURE.small_cluster().remove(1),
         machine("shop/lb/1", json!({"roles": ["load-balancer"]})),
         machine("shop/w/1", worker),
     ];
-    assert_eq!(ours.preflight(&wanted).await, PreflightReport::default());
-    assert_eq!(cloud.things(), [], "a dry run creates nothing");
-    call_each(&cloud, &ours, Verb::Create, &wanted).await;
+    assert_eq!(ours.preflight(&desired).await, PreflightReport::default());
+    assert_eq!(cloud.objects(), [], "a dry run creates nothing");
+    call_each(&cloud, &ours, Verb::Create, &desired).await;
 
-    let Ok(Reply::Exists(worker)) = ours.call(&call(Verb::Await, &wanted[2])).await else {
+    let Ok(Reply::Exists(worker)) = ours.call(&call(Verb::Await, &desired[2])).await else {
         panic!("the worker exists");
     };
     assert_eq!(
@@ -172,10 +177,10 @@ async fn life_of_a_cluster_in_a_landing_zone_changes_nothing_of_the_company() {
     ];
     assert_eq!(addresses.collect::<Vec<_>>(), expected);
 
-    let Ok(Reply::Exists(firewall)) = ours.call(&call(Verb::Await, &wanted[0])).await else {
+    let Ok(Reply::Exists(firewall)) = ours.call(&call(Verb::Await, &desired[0])).await else {
         panic!("the firewall exists");
     };
-    assert_eq!(drift(&wanted[0].spec, &firewall), []);
+    assert_eq!(drift(&desired[0].spec, &firewall), []);
     let id = &firewall.provider_id;
     let group = by_hand(
         &cloud,
@@ -191,14 +196,14 @@ async fn life_of_a_cluster_in_a_landing_zone_changes_nothing_of_the_company() {
         &cloud,
         compliant_except("/tags", json!({"cost-center": "18"})),
     );
-    call_each(&cloud, &ours, Verb::Update, &wanted).await;
+    call_each(&cloud, &ours, Verb::Update, &desired).await;
     assert_eq!(tagged(&cloud, "cost-center", "18"), all);
     assert_eq!(tagged(&cloud, "team", "shop"), BTreeSet::new());
 
-    wanted.reverse();
-    call_each(&cloud, &ours, Verb::Delete, &wanted).await;
+    desired.reverse();
+    call_each(&cloud, &ours, Verb::Delete, &desired).await;
     assert_eq!(
-        (cloud.things(), cloud.company_objects()),
+        (cloud.objects(), cloud.company_objects()),
         (Vec::new(), before.clone())
     );
     by_hand(
@@ -247,7 +252,7 @@ async fn machine_needs_a_subnet_that_is_in_its_zone_and_fits_its_address() {
         "no subnet in the zone eu-central-1c",
         "eu-central-1a, eu-central-1b",
     ];
-    refused(
+    assert_refused(
         &ours,
         &[machine("shop/w/3", third)],
         ErrorClass::Invalid,
@@ -258,7 +263,7 @@ async fn machine_needs_a_subnet_that_is_in_its_zone_and_fits_its_address() {
     let public = [machine("shop/lb/1", json!({}))];
     let only_private = compliant_except("/regions/eu-central-1/publicSubnets", json!([]));
     let words = ["no route to an internet gateway", "publicSubnets`"];
-    refused(
+    assert_refused(
         &adapter(&cloud, only_private),
         &public,
         ErrorClass::Invalid,
@@ -270,7 +275,7 @@ async fn machine_needs_a_subnet_that_is_in_its_zone_and_fits_its_address() {
         "/regions/eu-central-1/publicSubnets",
         json!(["subnet-0f000000000000001"]),
     );
-    refused(
+    assert_refused(
         &adapter(&cloud, missing),
         &public,
         ErrorClass::Invalid,
@@ -305,7 +310,7 @@ async fn firewall_in_another_vpc_is_refused_in_both_directions() {
         )
         .await;
         let words = ["restore the previous `regions.eu-central-1`"];
-        refused(&second, &new, ErrorClass::Invalid, &words).await;
+        assert_refused(&second, &new, ErrorClass::Invalid, &words).await;
         call_each(&cloud, &first, Verb::Create, &new).await;
     }
 }
@@ -325,7 +330,7 @@ async fn block_public_access_is_found_before_a_public_machine_is_created() {
     let ours = adapter(&cloud, compliant());
     call_each(&cloud, &ours, Verb::Create, &[FIXTURE.firewall(&[])]).await;
     let words = ["Block Public Access", "`publicAddress: false`"];
-    refused(
+    assert_refused(
         &ours,
         &[machine("shop/lb/1", json!({}))],
         ErrorClass::Policy,
@@ -340,14 +345,20 @@ async fn secure_boot_needs_an_image_that_is_known_to_have_it() {
     let cloud = account(false).await;
     let ours = adapter(&cloud, compliant());
     call_each(&cloud, &ours, Verb::Create, &[FIXTURE.firewall(&[])]).await;
-    let of = |image: &str| {
+    let with_image = |image: &str| {
         [machine(
             "shop/lb/1",
             json!({"image": image, "creation": {"secure_boot": true}}),
         )]
     };
-    let (class, secure) = (ErrorClass::Invalid, of(SECURE_IMAGE));
-    refused(&ours, &of(FIXTURE.image), class, &["does not require UEFI"]).await;
+    let (class, secure) = (ErrorClass::Invalid, with_image(SECURE_IMAGE));
+    assert_refused(
+        &ours,
+        &with_image(FIXTURE.image),
+        class,
+        &["does not require UEFI"],
+    )
+    .await;
     for (old, new, words) in [
         (
             "<imageOwnerId>1",
@@ -361,15 +372,15 @@ async fn secure_boot_needs_an_image_that_is_known_to_have_it() {
             let text = text.replace(old, new);
             *body = json!(text);
         });
-        refused(&ours, &secure, class, &[words]).await;
+        assert_refused(&ours, &secure, class, &[words]).await;
     }
     cloud.edit_responses(|_, _| ());
     assert_eq!(ours.preflight(&secure).await, PreflightReport::default());
     call_each(&cloud, &ours, Verb::Create, &secure).await;
 }
 
-/// Waits as the engine does. The adapter shows a new instance as starting for some seconds, even if lists omit it.
-async fn end_of_start(ours: &AwsAdapter, machine: &Arc<Resource>) -> Result<Reply, ApiError> {
+/// Waits as the engine does. The adapter reports a new instance as starting for a few seconds, even if lists omit it.
+async fn wait_for_start(ours: &AwsAdapter, machine: &Arc<Resource>) -> Result<Reply, ApiError> {
     loop {
         match ours.call(&call(Verb::Await, machine)).await {
             Ok(Reply::Exists(it)) if it.state == MachineState::Building => {}
@@ -381,7 +392,7 @@ async fn end_of_start(ours: &AwsAdapter, machine: &Arc<Resource>) -> Result<Repl
 
 #[tokio::test(flavor = "multi_thread")]
 async fn instance_with_an_unusable_key_fails_with_the_reason() {
-    // EC2 shows a terminated instance for an hour, which must not pass while the adapter waits.
+    // EC2 shows a terminated instance for an hour; that hour must not pass while the adapter waits.
     let cloud = fixture::cloud(FakeCloudSettings {
         speed: 10.0,
         ..settings(true)
@@ -392,17 +403,17 @@ async fn instance_with_an_unusable_key_fails_with_the_reason() {
         &cloud,
         compliant_except("/regions/eu-central-1/diskEncryptionKey", other),
     );
-    let wanted = [FIXTURE.firewall(&[]), private_machine("shop/cp/1")];
-    call_each(&cloud, &ours, Verb::Create, &wanted).await;
-    let error = end_of_start(&ours, &wanted[1]).await.unwrap_err();
+    let desired = [FIXTURE.firewall(&[]), private_machine("shop/cp/1")];
+    call_each(&cloud, &ours, Verb::Create, &desired).await;
+    let error = wait_for_start(&ours, &desired[1]).await.unwrap_err();
     assert_eq!(error.class, ErrorClass::Policy);
     for words in ["Client.InvalidKMSKey.InvalidState", "diskEncryptionKey"] {
         assert!(error.detail.contains(words), "{error}");
     }
-    assert_eq!(end_of_start(&ours, &wanted[1]).await, Ok(Reply::Absent));
+    assert_eq!(wait_for_start(&ours, &desired[1]).await, Ok(Reply::Absent));
 
     let ours = adapter(&cloud, compliant());
-    call_each(&cloud, &ours, Verb::Create, &wanted[1..]).await;
-    let started = end_of_start(&ours, &wanted[1]).await;
+    call_each(&cloud, &ours, Verb::Create, &desired[1..]).await;
+    let started = wait_for_start(&ours, &desired[1]).await;
     assert!(matches!(started, Ok(Reply::Exists(it)) if it.state == MachineState::Running));
 }

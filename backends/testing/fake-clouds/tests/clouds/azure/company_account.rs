@@ -67,8 +67,8 @@ fn private_machine() -> Arc<Resource> {
     Arc::new(machine)
 }
 
-/// Makes one call for each resource, and lets each of them finish.
-async fn each(
+/// Makes one call for each resource, and lets each call finish.
+async fn call_all(
     cloud: &FakeCloud,
     ours: &AzureAdapter,
     verb: Verb,
@@ -111,7 +111,7 @@ async fn each_denial_is_found_in_advance_and_names_the_field_that_satisfies_it()
     let tagged = json!({"tags": {"cost-center": "17"}});
     let (open, closed) = (SWEDEN.firewall(&[]), firewall(OFFICE));
     let (public, private) = (SWEDEN.machine("shop/cp/1"), private_machine());
-    for (provider, wanted, assignment, field) in [
+    for (provider, desired, assignment, field) in [
         (json!({}), vec![&closed], "Require-Cost-Center", "`tags`"),
         (
             tagged,
@@ -126,8 +126,8 @@ async fn each_denial_is_found_in_advance_and_names_the_field_that_satisfies_it()
             "`publicAddress: false`",
         ),
     ] {
-        let (ours, before) = (adapter(&cloud, provider), cloud.things().len());
-        let all: Vec<_> = wanted.iter().copied().cloned().collect();
+        let (ours, before) = (adapter(&cloud, provider), cloud.objects().len());
+        let all: Vec<_> = desired.iter().copied().cloned().collect();
         let report = ours.preflight(&all).await;
         let [problem] = report.problems.as_slice() else {
             panic!("{report:?}");
@@ -136,8 +136,8 @@ async fn each_denial_is_found_in_advance_and_names_the_field_that_satisfies_it()
             problem.what.contains(assignment) && problem.fix.contains(field),
             "{problem:?}"
         );
-        assert_eq!(cloud.things().len(), before);
-        let denied = each(&cloud, &ours, Verb::Create, &wanted)
+        assert_eq!(cloud.objects().len(), before);
+        let denied = call_all(&cloud, &ours, Verb::Create, &desired)
             .await
             .unwrap_err();
         assert_eq!(denied.class, ErrorClass::Policy, "{denied}");
@@ -151,19 +151,19 @@ async fn each_denial_is_found_in_advance_and_names_the_field_that_satisfies_it()
         ours.preflight(&[Arc::clone(&private)]).await,
         Default::default()
     );
-    each(&cloud, &ours, Verb::Create, &[&private])
+    call_all(&cloud, &ours, Verb::Create, &[&private])
         .await
         .unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn dry_run_that_cannot_be_asked_is_a_note() {
+async fn forbidden_dry_run_is_a_note() {
     let cloud = company(true).await;
     let mut forbidden = fault(VendorFaultVerb::Error);
     forbidden.status = Some(403);
     forbidden.requests =
         serde_json::from_value(json!({"method": "POST", "path": "/subscriptions/*"})).unwrap();
-    cloud.begin(forbidden);
+    cloud.inject(forbidden);
     let report = adapter(&cloud, json!({}))
         .preflight(&[firewall(OFFICE)])
         .await;
@@ -181,7 +181,7 @@ async fn dry_run_that_cannot_be_asked_is_a_note() {
 async fn denial_after_the_machine_was_accepted_ends_the_wait() {
     let cloud = company(false).await;
     let (ours, machine) = (adapter(&cloud, compliant()), private_machine());
-    each(&cloud, &ours, Verb::Create, &[&firewall(OFFICE), &machine])
+    call_all(&cloud, &ours, Verb::Create, &[&firewall(OFFICE), &machine])
         .await
         .unwrap();
     cloud.edit_responses(|path, body| {
@@ -200,7 +200,7 @@ async fn denial_after_the_machine_was_accepted_ends_the_wait() {
         denied.detail.contains("Disk-Keys") && denied.detail.contains("diskEncryptionKey"),
         "{denied}"
     );
-    each(&cloud, &ours, Verb::Delete, &[&machine])
+    call_all(&cloud, &ours, Verb::Delete, &[&machine])
         .await
         .unwrap();
     assert_eq!(cloud.machines(), []);
@@ -237,7 +237,7 @@ async fn private_machine_is_created_retagged_and_destroyed_without_a_change_to_t
     let (firewall, machine) = (firewall(OFFICE), private_machine());
     let mut provider = compliant();
     provider["tags"]["Team"] = json!("shop");
-    each(
+    call_all(
         &cloud,
         &adapter(&cloud, provider),
         Verb::Create,
@@ -246,20 +246,20 @@ async fn private_machine_is_created_retagged_and_destroyed_without_a_change_to_t
     .await
     .unwrap();
     assert_private_and_encrypted(&cloud).await;
-    // The resource group, the firewall, the group of machines, the machine, its interface and two disks.
+    // The resource group, the firewall, the application security group, the machine, its interface and two disks.
     let tagged = |name: &str| {
         cloud
-            .things()
+            .objects()
             .iter()
             .filter(|it| it.labels.contains_key(name))
             .count()
     };
-    assert_eq!((cloud.things().len(), tagged("Team")), (7, 7));
+    assert_eq!((cloud.objects().len(), tagged("Team")), (7, 7));
 
     let mut provider = compliant();
     provider["tags"]["team"] = json!("web");
     let ours = adapter(&cloud, provider);
-    each(&cloud, &ours, Verb::Update, &[&firewall, &machine])
+    call_all(&cloud, &ours, Verb::Update, &[&firewall, &machine])
         .await
         .unwrap();
     assert_eq!((tagged("Team"), tagged("team")), (0, 7));
@@ -275,10 +275,10 @@ async fn private_machine_is_created_retagged_and_destroyed_without_a_change_to_t
     );
     assert_eq!(cloud.company_objects(), before);
 
-    each(&cloud, &ours, Verb::Delete, &[&machine, &firewall])
+    call_all(&cloud, &ours, Verb::Delete, &[&machine, &firewall])
         .await
         .unwrap();
-    assert!(cloud.things().is_empty());
+    assert!(cloud.objects().is_empty());
     assert_eq!(cloud.company_objects(), before);
     // The comparison would notice a change.
     by_hand(
@@ -295,7 +295,7 @@ async fn private_machine_is_created_retagged_and_destroyed_without_a_change_to_t
 async fn company_network_is_kept_out_again_after_the_deny_rule_was_removed() {
     let cloud = company(false).await;
     let (ours, firewall) = (adapter(&cloud, compliant()), firewall(OFFICE));
-    each(&cloud, &ours, Verb::Create, &[&firewall])
+    call_all(&cloud, &ours, Verb::Create, &[&firewall])
         .await
         .unwrap();
     let expected = FirewallRules::of(&firewall.spec).unwrap().to_text();
@@ -308,7 +308,7 @@ async fn company_network_is_kept_out_again_after_the_deny_rule_was_removed() {
     remaining.retain(|it| it["properties"]["access"] != "Deny");
     by_hand(&cloud, Method::PUT, &path(FIREWALL), &changed).await;
     assert!(list(&ours).await[0].fields["rules"].contains("VirtualNetwork"));
-    each(&cloud, &ours, Verb::Update, &[&firewall])
+    call_all(&cloud, &ours, Verb::Update, &[&firewall])
         .await
         .unwrap();
     assert_eq!(rules(&cloud, FIREWALL).await, written);
@@ -324,22 +324,26 @@ async fn own_subnet_has_the_rules_of_the_firewall_in_any_order_of_creation() {
     for order in [[&network, &old], [&old, &network]] {
         let cloud = company(true).await;
         let ours = adapter(&cloud, json!({"tags": {"cost-center": "17"}}));
-        each(&cloud, &ours, Verb::Create, &order).await.unwrap();
+        call_all(&cloud, &ours, Verb::Create, &order).await.unwrap();
         let written = rules(&cloud, FIREWALL).await;
         assert_eq!(rules(&cloud, SUBNET_GROUP).await, written);
-        // An update that ends between the two groups is completed, even if the manifest is reverted.
+        // An update that is interrupted between the two groups is completed, even if the manifest is reverted.
         let mut failure = fault(VendorFaultVerb::Error);
         let request = json!({"method": "PUT", "path": super::firewall_path("shop-firewall-azure-swedencentral")});
         failure.requests = serde_json::from_value(request).unwrap();
-        let failure = cloud.begin(failure);
-        each(&cloud, &ours, Verb::Update, &[&new])
+        let failure = cloud.inject(failure);
+        call_all(&cloud, &ours, Verb::Update, &[&new])
             .await
             .unwrap_err();
-        cloud.end(failure);
+        cloud.remove_fault(failure);
         assert_eq!(list(&ours).await[1].fingerprint, 0);
-        each(&cloud, &ours, Verb::Update, &[&old]).await.unwrap();
+        call_all(&cloud, &ours, Verb::Update, &[&old])
+            .await
+            .unwrap();
         assert_eq!(rules(&cloud, SUBNET_GROUP).await, written);
-        each(&cloud, &ours, Verb::Update, &[&new]).await.unwrap();
+        call_all(&cloud, &ours, Verb::Update, &[&new])
+            .await
+            .unwrap();
         assert_ne!(rules(&cloud, SUBNET_GROUP).await, written);
         assert_eq!(
             rules(&cloud, SUBNET_GROUP).await,
@@ -352,7 +356,7 @@ async fn own_subnet_has_the_rules_of_the_firewall_in_any_order_of_creation() {
 async fn subnet_of_an_earlier_release_gets_no_security_group() {
     let cloud = company(false).await;
     let (ours, network) = (adapter(&cloud, json!({})), SWEDEN.network());
-    each(
+    call_all(
         &cloud,
         &ours,
         Verb::Create,
@@ -371,10 +375,10 @@ async fn subnet_of_an_earlier_release_gets_no_security_group() {
     .await;
     by_hand(&cloud, Method::DELETE, &path(SUBNET_GROUP), &Value::Null).await;
     assert_eq!(list(&ours).await, before);
-    each(&cloud, &ours, Verb::Update, &[&network, &firewall(OFFICE)])
+    call_all(&cloud, &ours, Verb::Update, &[&network, &firewall(OFFICE)])
         .await
         .unwrap();
-    assert_eq!(cloud.things().len(), 3);
+    assert_eq!(cloud.objects().len(), 3);
     assert!(get(&cloud, &subnet).await["properties"]["networkSecurityGroup"].is_null());
 }
 
@@ -382,7 +386,7 @@ async fn subnet_of_an_earlier_release_gets_no_security_group() {
 async fn change_to_an_existing_subnet_deletes_only_the_own_network() {
     let cloud = company(false).await;
     let (network, firewall, machine) = (SWEDEN.network(), firewall(OFFICE), private_machine());
-    each(
+    call_all(
         &cloud,
         &adapter(&cloud, json!({})),
         Verb::Create,
@@ -391,7 +395,7 @@ async fn change_to_an_existing_subnet_deletes_only_the_own_network() {
     .await
     .unwrap();
     let ours = adapter(&cloud, compliant());
-    each(&cloud, &ours, Verb::Create, &[&machine])
+    call_all(&cloud, &ours, Verb::Create, &[&machine])
         .await
         .unwrap();
     assert!(
@@ -400,21 +404,21 @@ async fn change_to_an_existing_subnet_deletes_only_the_own_network() {
             .iter()
             .any(|it| it["properties"]["access"] == "Deny")
     );
-    each(&cloud, &ours, Verb::Delete, &[&network])
+    call_all(&cloud, &ours, Verb::Delete, &[&network])
         .await
         .unwrap();
     let kinds: Vec<_> = list(&ours).await.iter().map(|it| it.kind).collect();
     assert_eq!(kinds, [Kind::Firewall, Kind::Machine]);
-    each(&cloud, &ours, Verb::Delete, &[&machine, &firewall])
+    call_all(&cloud, &ours, Verb::Delete, &[&machine, &firewall])
         .await
         .unwrap();
-    assert!(cloud.things().is_empty());
+    assert!(cloud.objects().is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unusable_subnets_and_keys_are_problems() {
     let cloud = company(false).await;
-    each(
+    call_all(
         &cloud,
         &adapter(&cloud, json!({})),
         Verb::Create,
@@ -473,7 +477,7 @@ async fn unusable_subnets_and_keys_are_problems() {
 async fn backup_vault_keeps_the_resource_group_until_it_is_removed() {
     let cloud = company(false).await;
     let (ours, firewall) = (adapter(&cloud, compliant()), firewall(OFFICE));
-    each(&cloud, &ours, Verb::Create, &[&firewall])
+    call_all(&cloud, &ours, Verb::Create, &[&firewall])
         .await
         .unwrap();
     let vault = format!("{GROUP}/providers/Microsoft.RecoveryServices/vaults/backups");
@@ -484,7 +488,7 @@ async fn backup_vault_keeps_the_resource_group_until_it_is_removed() {
         &json!({"location": "swedencentral"}),
     )
     .await;
-    let refused = each(&cloud, &ours, Verb::Delete, &[&firewall])
+    let refused = call_all(&cloud, &ours, Verb::Delete, &[&firewall])
         .await
         .unwrap_err();
     assert_eq!(refused.class, ErrorClass::Invalid);
@@ -496,8 +500,8 @@ async fn backup_vault_keeps_the_resource_group_until_it_is_removed() {
     // Without its firewall, the group is still listed and deleted.
     by_hand(&cloud, Method::DELETE, &path(FIREWALL), &Value::Null).await;
     assert_eq!(list(&ours).await[0].id, firewall.id);
-    each(&cloud, &ours, Verb::Delete, &[&firewall])
+    call_all(&cloud, &ours, Verb::Delete, &[&firewall])
         .await
         .unwrap();
-    assert!(cloud.things().is_empty());
+    assert!(cloud.objects().is_empty());
 }

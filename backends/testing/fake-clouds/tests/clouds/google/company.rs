@@ -1,4 +1,4 @@
-//! A company's project at Google Cloud: organization policies, a Shared VPC, labels and a key for disks.
+//! A company's project at Google Cloud: organization policies, a Shared VPC, labels and a disk encryption key.
 
 use super::FIXTURE;
 use crate::fixture::{self, TOKEN, VendorFixture, call, call_each};
@@ -104,14 +104,14 @@ async fn request(cloud: &FakeCloud, method: Method, path: &str, body: &Value) ->
 fn forbid(cloud: &FakeCloud, method: &str, path: &str) {
     let fault = json!({"do": "provider.api-error", "requests": {"method": method, "path": path},
         "status": 403, "code": "forbidden"});
-    cloud.begin(from_value(fault).unwrap());
+    cloud.inject(from_value(fault).unwrap());
 }
 
 #[tokio::test]
 async fn each_denial_names_its_constraint_and_the_field_that_satisfies_it() {
     let cloud = company_cloud(true).await;
-    let (ours, wanted) = (adapter(&cloud, 1, provider()), cluster());
-    call_each(&cloud, &ours, Verb::Create, &wanted[..1]).await;
+    let (ours, desired) = (adapter(&cloud, 1, provider()), cluster());
+    call_each(&cloud, &ours, Verb::Create, &desired[..1]).await;
     let cases = [
         (
             provider(),
@@ -141,13 +141,16 @@ async fn each_denial_names_its_constraint_and_the_field_that_satisfies_it() {
             .await
             .unwrap_err();
         assert_eq!(error.class, ErrorClass::Policy, "{error}");
-        for said in [format!("{problems:?}"), error.detail] {
-            assert!(said.contains(constraint) && said.contains(field), "{said}");
+        for message in [format!("{problems:?}"), error.detail] {
+            assert!(
+                message.contains(constraint) && message.contains(field),
+                "{message}"
+            );
         }
     }
     assert_eq!(cloud.machines(), []);
-    assert_eq!(ours.preflight(&wanted).await, Default::default());
-    call_each(&cloud, &ours, Verb::Create, &wanted[1..]).await;
+    assert_eq!(ours.preflight(&desired).await, Default::default());
+    call_each(&cloud, &ours, Verb::Create, &desired[1..]).await;
 }
 
 #[tokio::test]
@@ -221,19 +224,19 @@ async fn an_unusable_subnet_or_key_names_its_field() {
 #[tokio::test]
 async fn a_cluster_is_created_retagged_and_destroyed_without_touching_the_company() {
     let cloud = company_cloud(true).await;
-    let (before, wanted) = (cloud.company_objects(), cluster());
+    let (before, desired) = (cloud.company_objects(), cluster());
     assert_eq!(before["rulesOfInstance"], json!(["company-database"]));
     let ours = adapter(&cloud, 1, provider());
-    call_each(&cloud, &ours, Verb::Create, &wanted).await;
+    call_each(&cloud, &ours, Verb::Create, &desired).await;
     let shown = list(&ours).await.unwrap().pop().unwrap();
     assert_eq!((shown.state, shown.address), (MachineState::Running, None));
     assert_eq!(shown.private, Some([10, 30, 1, 3].into()));
     assert_eq!(cloud.machines()[0].public, None);
 
-    // Both firewalls, and no other, select the machine.
+    // Exactly the two firewalls select the machine.
     let instance = ours.api().get(INSTANCE, &[]).await.unwrap();
     let tags: Vec<String> = from_value(instance["tags"]["items"].clone()).unwrap();
-    let names: Vec<_> = cloud.things().into_iter().map(|it| it.name).collect();
+    let names: Vec<_> = cloud.objects().into_iter().map(|it| it.name).collect();
     assert!(
         tags.len() == 2 && tags.iter().all(|it| names.contains(it)),
         "{tags:?}"
@@ -243,7 +246,7 @@ async fn a_cluster_is_created_retagged_and_destroyed_without_touching_the_compan
     changed["tags"] = json!({"team": "web"});
     let retagged = adapter(&cloud, 1, changed);
     for (verb, ours) in [(Verb::Await, &ours), (Verb::Update, &retagged)] {
-        call_each(&cloud, ours, verb, &wanted).await;
+        call_each(&cloud, ours, verb, &desired).await;
         for path in [
             "instances/shop-lb-1",
             "disks/shop-lb-1",
@@ -272,7 +275,7 @@ async fn a_cluster_is_created_retagged_and_destroyed_without_touching_the_compan
         instance["id"]
     );
     destroy(&cloud, &retagged).await;
-    assert_eq!(cloud.things(), []);
+    assert_eq!(cloud.objects(), []);
     assert_eq!(cloud.company_objects(), before);
 }
 
@@ -316,7 +319,7 @@ async fn rules_in_the_host_project_are_found_without_the_region_in_the_manifest(
     let ours = adapter(&cloud, 1, provider_without("regions"));
     assert_eq!(list(&ours).await.unwrap().len(), 2);
     destroy(&cloud, &ours).await;
-    assert_eq!(cloud.things(), []);
+    assert_eq!(cloud.objects(), []);
 }
 
 #[tokio::test]
@@ -342,12 +345,12 @@ async fn clusters_of_the_same_name_keep_their_own_rules_in_one_network() {
     let firewall = &cluster()[..1];
     let [first, second] = [1, 2].map(|uid| adapter(&cloud, uid, provider()));
     call_each(&cloud, &first, Verb::Create, firewall).await;
-    let rules = cloud.things();
+    let rules = cloud.objects();
     assert_eq!(second.owners().await, Ok(Vec::new()));
     call_each(&cloud, &second, Verb::Create, firewall).await;
-    assert_eq!(cloud.things().len(), 2 * rules.len());
+    assert_eq!(cloud.objects().len(), 2 * rules.len());
     call_each(&cloud, &second, Verb::Delete, firewall).await;
-    assert_eq!(cloud.things(), rules);
+    assert_eq!(cloud.objects(), rules);
 }
 
 #[tokio::test]
@@ -355,7 +358,7 @@ async fn rules_of_an_unfinished_firewall_are_deleted_with_the_firewall() {
     let cloud = company_cloud(false).await;
     let (ours, firewall) = (adapter(&cloud, 1, provider()), FIXTURE.firewall(&[]));
     call_each(&cloud, &ours, Verb::Create, &[Arc::clone(&firewall)]).await;
-    let main = cloud.things().pop().unwrap().name;
+    let main = cloud.objects().pop().unwrap().name;
     request(
         &cloud,
         Method::DELETE,
@@ -367,7 +370,7 @@ async fn rules_of_an_unfinished_firewall_are_deleted_with_the_firewall() {
     let left: Vec<_> = left.iter().map(|it| (&it.id, it.fingerprint)).collect();
     assert_eq!(left, [(&firewall.id, 0)]);
     call_each(&cloud, &ours, Verb::Delete, &[firewall]).await;
-    assert_eq!(cloud.things(), []);
+    assert_eq!(cloud.objects(), []);
 }
 
 #[tokio::test]
@@ -381,7 +384,7 @@ async fn a_firewall_in_another_network_is_refused_until_the_region_is_removed() 
         // Each manifest gets a new adapter.
         let [old, new] = &providers.map(|provider| adapter(&cloud, 1, provider));
         call_each(&cloud, old, Verb::Create, &[FIXTURE.firewall(&[])]).await;
-        let before = cloud.things();
+        let before = cloud.objects();
         let changes = [
             call(Verb::Update, &FIXTURE.firewall(&[80])),
             call(Verb::Update, &firewall),
@@ -392,7 +395,7 @@ async fn a_firewall_in_another_network_is_refused_until_the_region_is_removed() 
             assert_eq!(error.class, ErrorClass::Invalid, "{error}");
             assert!(error.detail.contains("add a second provider"), "{error}");
         }
-        assert_eq!(cloud.things(), before);
+        assert_eq!(cloud.objects(), before);
         destroy(&cloud, new).await;
     }
 }
@@ -419,12 +422,12 @@ async fn machines_of_another_region_do_not_keep_a_firewall_in_use() {
 async fn a_machine_without_the_new_fields_is_requested_as_before() {
     let cloud = company_cloud(false).await;
     let ours = FIXTURE.adapter(&cloud, 1);
-    let wanted = [
+    let desired = [
         FIXTURE.network(),
         FIXTURE.firewall(&[]),
         machine(false, false),
     ];
-    call_each(&cloud, &ours, Verb::Create, &wanted).await;
+    call_each(&cloud, &ours, Verb::Create, &desired).await;
     let instance = ours.api().get(INSTANCE, &[]).await.unwrap();
     assert_eq!(instance["tags"]["items"], json!(["quorate-dev-role-lb"]));
     assert_eq!(instance["disks"][0]["initializeParams"].get("labels"), None);

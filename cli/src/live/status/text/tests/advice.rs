@@ -1,4 +1,4 @@
-//! Follows the advice about volumes and etcd: changes the observation as the user would, and asks the planner.
+//! Follows the advice about volumes and etcd: changes the observation as the user's action would, and runs the planner.
 
 use super::*;
 use quorate_model::call::{ClusterView, Verb};
@@ -18,7 +18,7 @@ fn with_ceph() -> Status {
     let topology = Topology::resolve(&Arc::new(manifest), &TopologyInputs::default());
     let desired = Desired::of(Arc::new(topology.unwrap()));
     Status {
-        seen: Observation::as_desired(&desired),
+        observed: Observation::as_desired(&desired),
         desired,
         rows: Vec::new(),
         mesh: Vec::new(),
@@ -31,19 +31,19 @@ fn with_ceph() -> Status {
 }
 
 fn cluster(status: &mut Status) -> &mut ClusterView {
-    status.seen.cluster.as_mut().unwrap().as_mut().unwrap()
+    status.observed.cluster.as_mut().unwrap().as_mut().unwrap()
 }
 
-fn says(status: &Status, words: &str) -> bool {
-    let notes = notes(status, true);
+fn has_note(status: &Status, words: &str) -> bool {
+    let notes = collect_notes(status, true);
     [notes.problems, notes.warnings]
         .concat()
         .join("\n")
         .contains(words)
 }
 
-fn plans(status: &Status, title: &str) -> bool {
-    let steps = plan(&status.desired, &status.seen).steps;
+fn plans_step(status: &Status, title: &str) -> bool {
+    let steps = plan(&status.desired, &status.observed).steps;
     steps.iter().any(|step| step.title() == title)
 }
 
@@ -62,44 +62,50 @@ fn blocked_volumes_move_when_their_machine_is_powered_off_or_gone() {
     let writers = &mut cluster(&mut status).data.writers;
     writers.insert(worker.clone(), ["db/data-0".to_owned()].into());
     set_ready(&mut status, false);
-    assert!(says(&status, "Repair its kubelet") && !plans(&status, detach));
+    assert!(has_note(&status, "Repair its kubelet") && !plans_step(&status, detach));
     set_ready(&mut status, true);
-    assert!(!says(&status, "Volumes blocked"));
+    assert!(!has_note(&status, "Volumes blocked"));
 
     set_ready(&mut status, false);
-    status.seen.machines.insert(worker.clone(), Err(silence()));
-    assert!(says(&status, "Power it off there") && !plans(&status, detach));
-    let mut listed = status.seen.providers.values_mut().flatten().flatten();
+    status
+        .observed
+        .machines
+        .insert(worker.clone(), Err(timeout_error()));
+    assert!(has_note(&status, "Power it off there") && !plans_step(&status, detach));
+    let mut listed = status.observed.providers.values_mut().flatten().flatten();
     let machine = listed.find(|it| it.id == worker).unwrap();
     (machine.state, machine.powered_off) = (MachineState::Stopped, true);
-    assert!(says(&status, "is off: the next plan") && plans(&status, detach));
+    assert!(has_note(&status, "is off: the next plan") && plans_step(&status, detach));
 
-    for list in status.seen.providers.values_mut().flatten() {
+    for list in status.observed.providers.values_mut().flatten() {
         list.retain(|it| it.id != worker);
     }
-    assert!(says(&status, "is gone: the next plan") && plans(&status, detach));
+    assert!(has_note(&status, "is gone: the next plan") && plans_step(&status, detach));
 }
 
 #[test]
 fn apply_moves_the_monitor_that_the_status_names() {
     let mut status = with_ceph();
     let data = |monitors: [u32; 3], to_move: Option<&str>| {
-        let copy =
+        let replica =
             |number: u32| json!({"machine": format!("shop/workers/{number}"), "state": "good"});
         json!({"engine": "rook-ceph", "details": {"monitor_to_move": to_move}, "volumes": [
             {"system": "ceph-monitors", "name": "monitors", "claims": [], "bytes": 0, "wanted": 3,
-             "needed": 2, "copies": monitors.map(copy)}]})
+             "needed": 2, "copies": monitors.map(replica)}]})
     };
     cluster(&mut status).data = serde_json::from_value(data([1, 2, 4], Some(WORKER))).unwrap();
-    assert!(says(&status, "`apply` moves the monitor on shop/workers/1"));
-    assert!(plans(&status, "update shop/workers/1/monitor"));
+    assert!(has_note(
+        &status,
+        "`apply` moves the monitor on shop/workers/1"
+    ));
+    assert!(plans_step(&status, "update shop/workers/1/monitor"));
     cluster(&mut status).data = serde_json::from_value(data([2, 3, 4], None)).unwrap();
-    assert!(!says(&status, "Ceph does not survive"));
+    assert!(!has_note(&status, "Ceph does not survive"));
 }
 
 #[test]
 fn apply_replaces_a_failed_member_where_restore_refuses() {
-    let status = changed(|seen, [lost, _]| {
+    let status = status_after(|seen, [lost, _]| {
         seen.machines.remove(&lost.id);
         for list in seen.providers.values_mut().flatten() {
             list.retain(|it| it.id != lost.id);
@@ -112,8 +118,8 @@ fn apply_replaces_a_failed_member_where_restore_refuses() {
             node.ready = node.machine != lost.id;
         }
     });
-    assert!(says(&status, "etcd: 2/3"));
-    let steps = plan(&status.desired, &status.seen).steps;
+    assert!(has_note(&status, "etcd: 2/3"));
+    let steps = plan(&status.desired, &status.observed).steps;
     for verb in [Verb::RemoveMember, Verb::AddLearner, Verb::Promote] {
         assert!(steps.iter().any(|it| it.verb == verb), "{verb:?}");
     }

@@ -1,4 +1,4 @@
-//! The summary while a provider is isolated, and after it has returned.
+//! Tests the summary while a provider is isolated, and after it has recovered.
 
 use super::*;
 use quorate_cluster::WorkloadReplicas;
@@ -7,7 +7,7 @@ use quorate_operations::health::{ListenerState, ListenerStatus, NetworkView, dia
 use std::time::Duration;
 
 fn with_isolated_aws() -> Status {
-    let mut status = changed(|seen, _| {
+    let mut status = status_after(|seen, _| {
         for node in &mut seen.cluster.as_mut().unwrap().as_mut().unwrap().nodes {
             node.ready = !node.machine.pool().ends_with("aws");
         }
@@ -38,7 +38,7 @@ fn with_isolated_aws() -> Status {
             }),
         );
     }
-    status.mesh = mesh::results(&network, &status.seen);
+    status.mesh = mesh::results(&network, &status.observed);
     status.health.incidents = diagnose(manifest, &network);
     status.health.network = network;
     status
@@ -66,7 +66,7 @@ fn isolated_provider_is_named_once_before_listeners_and_workloads() {
         workload("shop/front", 2),
         workload("shop/back", 3),
     ]));
-    let text = printed(&status, false);
+    let text = render(&status, false);
     let expected = [
         "Provider aws has been unreachable since 14:02 UTC. Fast failover is not enabled.",
         "Cluster shop needs attention: 11 nodes, 3 with a problem.",
@@ -82,7 +82,7 @@ fn isolated_provider_is_named_once_before_listeners_and_workloads() {
 
 #[test]
 fn cluster_with_lost_redundancy_is_not_healthy() {
-    let text = shown(|seen, _| {
+    let text = render_with_nodes(|seen, _| {
         let risks = &mut seen.cluster.as_mut().unwrap().as_mut().unwrap().pod_risks;
         risks
             .lost_redundancy

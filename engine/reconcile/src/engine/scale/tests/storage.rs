@@ -23,7 +23,7 @@ fn pods_that_the_storage_ties_to_a_node_need_no_other_one() {
             let mut pod = with_label(cores(0.1), "app", app);
             pod.node_selector
                 .insert(label::HOSTNAME.into(), format!("shop-w-{number}"));
-            it.runs(&format!("shop/w/{number}"), 1, pod);
+            it.add_running(&format!("shop/w/{number}"), 1, pod);
         }
         assert_eq!(it.after_idling().len(), workers, "{app}");
     }
@@ -32,12 +32,12 @@ fn pods_that_the_storage_ties_to_a_node_need_no_other_one() {
 #[test]
 fn pod_that_does_not_fit_beside_the_storage_buys_no_machine() {
     let mut it = pools(&[("w", 1, json!({}))]);
-    it.runs(
+    it.add_running(
         "shop/w/1",
         1,
         with_label(cores(0.5), "longhorn.io/component", "instance-manager"),
     );
-    it.waits(1, cores(3.5));
+    it.add_pending(1, cores(3.5));
     assert_eq!(it.round(), ["w/1"]);
     assert_eq!(it.why_waiting(), "a new node of w lacks CPU");
 }
@@ -47,7 +47,7 @@ fn pool_at_zero_grows_for_ephemeral_storage_that_its_disk_has() {
     // A cx33 has 80 GB.
     for (gib, workers) in [(1, 2), (100, 0)] {
         let mut it = pools(&[("w", 0, json!({}))]);
-        it.waits(2, with_disk(gib));
+        it.add_pending(2, with_disk(gib));
         assert_eq!(it.round().len(), workers, "{gib} GiB");
     }
 }
@@ -57,10 +57,10 @@ fn pool_with_an_unknown_disk_gets_one_machine_to_show_it() {
     let unknown = json!({"machineType": "brand-new", "capacity": {"cpu": 4, "memory": "8Gi"}});
     for (gib, is_enough) in [(500, true), (20, false)] {
         let mut it = pools(&[("w", 0, unknown.clone())]);
-        it.waits(3, with_disk(100));
+        it.add_pending(3, with_disk(100));
         assert_eq!(it.round(), ["w/1"]);
         assert_eq!(it.round(), ["w/1"]);
-        it.joins("shop/w/1");
+        it.join("shop/w/1");
         let node = Arc::make_mut(&mut it.node("shop/w/1").node);
         node.allocatable
             .0
@@ -81,9 +81,9 @@ fn pool_with_an_unknown_disk_gets_one_machine_to_show_it() {
 }
 
 #[test]
-fn no_node_goes_while_a_new_taint_waits() {
+fn no_node_is_removed_while_a_new_taint_is_pending() {
     let mut it = pools(&[("w", 2, json!({}))]);
-    it.runs("shop/w/1", 1, cores(0.1));
+    it.add_running("shop/w/1", 1, cores(0.1));
     let taints = json!([{"key": "batch", "effect": "NoExecute"}]);
     Arc::make_mut(&mut it.manifest).spec.node_pools[1].taints =
         serde_json::from_value(taints).unwrap();
@@ -91,7 +91,7 @@ fn no_node_goes_while_a_new_taint_waits() {
 }
 
 #[test]
-fn idle_node_of_a_large_pool_goes_although_the_loads_keep_changing() {
+fn idle_node_of_a_large_pool_is_removed_although_the_loads_keep_changing() {
     let mut it = pools(&[("w", 70, json!({}))]);
     let bounds = serde_json::from_value(json!({"min": 0, "max": 70})).unwrap();
     Arc::make_mut(&mut it.manifest).spec.node_pools[1].autoscale = bounds;

@@ -1,6 +1,6 @@
-//! What calls do to the small world, and what they are answered.
+//! The effects of calls on the test world, and their responses.
 //!
-//! Knows neither when an answer comes nor whether anybody hears it.
+//! This module knows neither when a response arrives nor whether anybody receives it.
 
 use super::TestWorld;
 use crate::quorum::{FailureTolerance, MemberChange};
@@ -13,7 +13,7 @@ use quorate_model::resource::{Kind, ResourceId};
 use std::net::Ipv4Addr;
 
 impl TestWorld {
-    /// Carries out a call, and returns its answer.
+    /// Executes a call, and returns its response.
     pub(super) fn take_effect(&mut self, call: &Call) -> CallResult {
         let id = &call.target;
         match call.verb {
@@ -21,9 +21,9 @@ impl TestWorld {
                 if self.foreign.contains(id) {
                     return Err(ApiError::new(ErrorClass::Exists, "the name is taken"));
                 }
-                let copies = self.copies.entry(id.clone()).or_default();
-                if !(self.keyed && copies.iter().any(|(key, _)| *key == call.key)) {
-                    copies.push((call.key, self.now));
+                let instances = self.instances.entry(id.clone()).or_default();
+                if !(self.keyed && instances.iter().any(|(key, _)| *key == call.key)) {
+                    instances.push((call.key, self.now));
                 }
                 Ok(Reply::Exists(self.observed(id)))
             }
@@ -47,16 +47,16 @@ impl TestWorld {
             | Verb::Detach
             | Verb::SwitchOver
             | Verb::Retire => {
-                let copies = self.copies.entry(id.clone()).or_default();
-                if copies.is_empty() {
-                    copies.push((call.key, self.now));
+                let instances = self.instances.entry(id.clone()).or_default();
+                if instances.is_empty() {
+                    instances.push((call.key, self.now));
                 }
                 Ok(Reply::Done)
             }
             Verb::Await if self.foreign.contains(id) => Ok(Reply::Exists(
                 self.observed(&ResourceId::new("elsewhere/cp/0")),
             )),
-            Verb::Await => Ok(if self.shows(id) {
+            Verb::Await => Ok(if self.is_visible(id) {
                 Reply::Exists(self.observed(id))
             } else {
                 Reply::Absent
@@ -65,7 +65,7 @@ impl TestWorld {
                 if matches!(call.kind, Kind::Machine | Kind::Host) {
                     self.keys.remove(&id.machine());
                 }
-                match self.copies.remove(id) {
+                match self.instances.remove(id) {
                     Some(_) => Ok(Reply::Done),
                     None => Err(ApiError::new(ErrorClass::NotFound, "no such resource")),
                 }
@@ -82,7 +82,7 @@ impl TestWorld {
         }
     }
 
-    /// etcd without any rules of its own.
+    /// Changes the members like an etcd that enforces no rules.
     fn change_members(&mut self, call: &Call) -> CallResult {
         let id = call.target.machine();
         let change = match call.verb {
@@ -118,16 +118,16 @@ impl TestWorld {
             MemberChange::Remove(id) => self.members.retain(|m| m.machine != *id),
             MemberChange::Restart(id) => panic!("{id} restarts only during an update"),
         }
-        self.worst = self
-            .worst
+        self.min_tolerance = self
+            .min_tolerance
             .min(FailureTolerance::of(&self.members).spare_voters());
         Ok(Reply::Done)
     }
 
-    /// Whether a read shows the resource by now.
-    pub(in super::super) fn shows(&self, id: &ResourceId) -> bool {
-        let copies = self.copies.get(id);
-        copies.is_some_and(|copies| copies.iter().any(|(_, at)| *at + self.lag <= self.now))
+    pub(in super::super) fn is_visible(&self, id: &ResourceId) -> bool {
+        let instances = self.instances.get(id);
+        instances
+            .is_some_and(|instances| instances.iter().any(|(_, at)| *at + self.lag <= self.now))
     }
 
     /// The number of calls of this verb for a resource.
@@ -139,7 +139,10 @@ impl TestWorld {
     }
 
     fn observed(&self, id: &ResourceId) -> ProviderResource {
-        let made = self.copies.get(id).and_then(|copies| copies.first());
+        let made = self
+            .instances
+            .get(id)
+            .and_then(|instances| instances.first());
         let without_address = made.is_some_and(|(_, at)| *at + self.without_address > self.now);
         let address = Ipv4Addr::new(203, 0, 113, (id.stable_hash() % 250) as u8);
         ProviderResource {

@@ -1,4 +1,4 @@
-//! What the step of an add-on deletes, replaces or repeats. The plan says this in the reason of the step.
+//! What an add-on's step deletes, replaces or repeats. The plan shows this in the step's reason.
 
 use quorate_manifest::manifest::{Addon, Builtin};
 use quorate_model::call::{AddonsView, ChartPreview, ClusterView};
@@ -16,22 +16,22 @@ pub(super) fn of(spec: &AddonSpec, declared: &[Addon], cluster: &ClusterView) ->
             .filter(|it| it.installs)
             .and_then(|_| installation(addon, declared, view)),
         removals(addon, preview, view),
-        preview.and_then(|it| naming("its hooks delete and recreate", &it.recreates)),
+        preview.and_then(|it| with_names("its hooks delete and recreate", &it.recreates)),
         repeated_jobs(addon, preview, view),
     ];
     clauses.into_iter().flatten().collect()
 }
 
-fn naming(text: &str, names: &[String]) -> Option<String> {
+fn with_names(text: &str, names: &[String]) -> Option<String> {
     (!names.is_empty()).then(|| format!("{text} {}", names.join(", ")))
 }
 
 fn enforced_policies(spec: &AddonSpec, cluster: &ClusterView) -> Option<String> {
-    let begins = spec.builtin == Some(Builtin::NetworkPolicy)
+    let is_first_install = spec.builtin == Some(Builtin::NetworkPolicy)
         && !cluster.addons.installed.contains_key(&spec.name);
     let warning = "existing NetworkPolicies TAKE EFFECT and can block traffic, so review them with \
                    `kubectl get networkpolicies --all-namespaces`";
-    (begins && cluster.unenforced_policies.is_some()).then(|| warning.to_owned())
+    (is_first_install && cluster.unenforced_policies.is_some()).then(|| warning.to_owned())
 }
 
 fn foreign_revision(addon: &Addon, view: &AddonsView) -> Option<String> {
@@ -42,7 +42,7 @@ fn foreign_revision(addon: &Addon, view: &AddonsView) -> Option<String> {
     ))
 }
 
-/// What to know about an installation that may not be the first one of this software.
+/// A warning about an installation that may not be the first one of this software.
 fn installation(addon: &Addon, declared: &[Addon], view: &AddonsView) -> Option<String> {
     if view.releases.contains_key(&addon.name) {
         return Some(
@@ -63,7 +63,7 @@ fn installation(addon: &Addon, declared: &[Addon], view: &AddonsView) -> Option<
         Builtin::named(name).is_none() && declared.iter().all(|it| it.name != **name)
     };
     let removed: Vec<_> = view.installed.keys().filter(is_removed).cloned().collect();
-    naming(
+    with_names(
         "this installs a NEW RELEASE, which takes over neither objects nor data from",
         &removed,
     )
@@ -71,7 +71,7 @@ fn installation(addon: &Addon, declared: &[Addon], view: &AddonsView) -> Option<
 
 fn removals(addon: &Addon, preview: Option<&ChartPreview>, view: &AddonsView) -> Option<String> {
     let text = match preview {
-        Some(preview) if !preview.is_unknown => return naming("DELETES", &preview.deletes),
+        Some(preview) if !preview.is_unknown => return with_names("DELETES", &preview.deletes),
         Some(preview) if preview.installs => {
             "Helm's dry run did not succeed, so the chart's hooks are unknown"
         }
@@ -106,7 +106,7 @@ fn repeated_jobs(
         .filter(|it| it.fingerprint.is_some())?;
     let mut jobs = preview.map_or(&addon.objects, |it| &it.objects).clone();
     jobs.retain(|it| it.starts_with("Job ") && applied.objects.contains(it));
-    naming(
+    with_names(
         "these run again if they have expired or were deleted:",
         &jobs,
     )

@@ -1,4 +1,4 @@
-//! Nodes on the way to new certificate authorities, and the plans that lead them there.
+//! Tests of the plans for nodes at each stage of a CA rotation.
 
 use crate::plan::Plan;
 use crate::plan::build::tests::{self, cluster, planned, titles};
@@ -20,7 +20,7 @@ const NODES: [&str; 5] = [
     "shop/w/2",
 ];
 
-/// When the old authorities were issued, and the new ones.
+/// When the old CAs and the new CAs were issued.
 const OLD: u64 = 1_000;
 const NEW: u64 = 2_000;
 
@@ -33,20 +33,20 @@ fn report(issued_s: u64, stage: CaRotationStage) -> CaReport {
     }
 }
 
-/// A cluster as desired, whose nodes report this in the order of [`NODES`].
+/// A cluster in its desired state, whose nodes send these reports in the order of [`NODES`].
 fn built(reports: &[CaReport; 5]) -> (Arc<Manifest>, Observation) {
     let control_planes = ("cp", "a", 3, &["control-plane"][..]);
     let manifest = manifest(&[control_planes, ("w", "a", 2, &["worker"])]);
     let mut observed = tests::built(&manifest);
     for (id, report) in NODES.iter().zip(reports) {
         let machine = observed.machines.get_mut(&ResourceId::new(id)).unwrap();
-        machine.as_mut().unwrap().authorities = Some(*report);
+        machine.as_mut().unwrap().cas = Some(*report);
     }
     (manifest, observed)
 }
 
-/// The steps towards new authorities, without the moves of etcd's leader.
-fn taken(plan: &Plan) -> Vec<(CaRotationStep, String)> {
+/// The rotation steps of a plan, without the moves of etcd's leader.
+fn rotation_steps(plan: &Plan) -> Vec<(CaRotationStep, String)> {
     let steps = plan.steps.iter();
     let steps = steps.filter_map(|step| {
         let machine = step.resource.machine().to_string();
@@ -63,7 +63,7 @@ fn on(step: CaRotationStep, nodes: &[&str]) -> Vec<(CaRotationStep, String)> {
 }
 
 #[test]
-fn due_authorities_are_made_once_and_trusted_by_all_nodes() {
+fn due_cas_are_made_once_and_trusted_by_all_nodes() {
     let mut old = [report(OLD, Alone); 5];
     let (manifest, observed) = built(&old);
     assert_eq!(titles(&planned(&manifest, &observed)), [""; 0]);
@@ -73,7 +73,7 @@ fn due_authorities_are_made_once_and_trusted_by_all_nodes() {
     let plan = planned(&manifest, &observed);
     let mut expected = on(CaRotationStep::Make, &NODES[..1]);
     expected.extend(on(CaRotationStep::Trust, &NODES));
-    assert_eq!(taken(&plan), expected);
+    assert_eq!(rotation_steps(&plan), expected);
     let reason = &plan.steps[0].reason;
     assert!(reason.contains("less than a third"), "{reason}");
     assert!(
@@ -81,7 +81,7 @@ fn due_authorities_are_made_once_and_trusted_by_all_nodes() {
         "{reason}"
     );
 
-    // Control planes one after the other, each under the quorum guard, and then workers.
+    // Control plane nodes go one at a time, each under the quorum guard, and workers follow.
     let updates = plan.steps.iter().enumerate().skip(1);
     let updates = updates.filter(|(_, step)| step.resource.ca_rotation_step().is_some());
     let updates: Vec<_> = updates.map(|(at, step)| (at as u32, step)).collect();
@@ -97,7 +97,7 @@ fn due_authorities_are_made_once_and_trusted_by_all_nodes() {
 }
 
 #[test]
-fn manifest_asks_for_newer_authorities_by_a_date() {
+fn manifest_requires_newer_cas_by_a_date() {
     let mut old = [report(OLD, Alone); 5];
     old[0].age = CertificateAge::Due;
     let (manifest, observed) = built(&old);
@@ -114,7 +114,7 @@ fn next_step_begins_when_every_node_has_taken_the_last_one() {
     let new = |stages: [CaRotationStage; 5]| stages.map(|stage| report(NEW, stage));
     let old = report(OLD, Alone);
     for (reports, step, nodes) in [
-        // Interrupted after the first control plane had made them.
+        // Interrupted after the first control plane node created the new CAs.
         (
             [report(NEW, Known), old, old, old, old],
             CaRotationStep::Trust,
@@ -143,7 +143,7 @@ fn next_step_begins_when_every_node_has_taken_the_last_one() {
             CaRotationStep::Forget,
             &["shop/cp/2", "shop/cp/3", "shop/w/2"],
         ),
-        // Workers that joined while the control planes forgot the old ones.
+        // Workers that joined while the control plane nodes dropped the old CAs.
         (
             new([Alone, Alone, Alone, Known, Known]),
             CaRotationStep::Forget,
@@ -152,21 +152,21 @@ fn next_step_begins_when_every_node_has_taken_the_last_one() {
     ] {
         let (manifest, observed) = built(&reports);
         let plan = planned(&manifest, &observed);
-        assert_eq!(taken(&plan), on(step, nodes), "{reports:?}");
+        assert_eq!(rotation_steps(&plan), on(step, nodes), "{reports:?}");
     }
     let (manifest, observed) = built(&new([Alone; 5]));
     assert_eq!(titles(&planned(&manifest, &observed)), [""; 0]);
 }
 
 #[test]
-fn authorities_wait_for_every_node_and_for_other_changes() {
+fn rotation_waits_for_every_node_and_for_other_changes() {
     let reports = [report(NEW, Trusted); 5];
     let waits = |change: fn(&mut Observation)| {
         let (manifest, mut observed) = built(&reports);
         change(&mut observed);
         let plan = planned(&manifest, &observed);
-        assert_eq!(taken(&plan), []);
-        let blocked = plan.held.first();
+        assert_eq!(rotation_steps(&plan), []);
+        let blocked = plan.blocked.first();
         blocked.map(|blocked| format!("{}: {}", blocked.resource, blocked.reason))
     };
     let wait = |why: &str| Some(format!("shop/certificate-authorities: {why}"));
@@ -188,37 +188,40 @@ fn authorities_wait_for_every_node_and_for_other_changes() {
         wait("shop/old/1 has to leave the cluster first")
     );
 
-    // As long as nothing has begun, the cluster is as desired.
+    // As long as the rotation has not started, the cluster counts as converged.
     let mut old = [report(OLD, Alone); 5];
     old[0].age = CertificateAge::Due;
     let (manifest, mut observed) = built(&old);
     cluster(&mut observed).nodes[4].ready = false;
     let plan = planned(&manifest, &observed);
-    assert_eq!((plan.later.len(), plan.held.len()), (1, 0));
+    assert_eq!((plan.postponed.len(), plan.blocked.len()), (1, 0));
 
     let (manifest, observed) = built(&reports);
     let mut larger = Manifest::clone(&manifest);
     larger.spec.node_pools[1].count = Some(3);
     let plan = planned(&Arc::new(larger), &observed);
-    assert!(!plan.is_empty() && taken(&plan).is_empty(), "{plan:#?}");
+    assert!(
+        !plan.is_empty() && rotation_steps(&plan).is_empty(),
+        "{plan:#?}"
+    );
 }
 
 #[test]
-fn ended_authorities_need_a_person() {
+fn expired_cas_need_manual_recovery() {
     let mut old = [report(OLD, Alone); 5];
     old[0].age = CertificateAge::Expired;
     let (manifest, observed) = built(&old);
     let plan = planned(&manifest, &observed);
     assert_eq!(titles(&plan), [""; 0]);
     assert!(
-        plan.held[0].reason.contains("have expired"),
+        plan.blocked[0].reason.contains("have expired"),
         "{:?}",
-        plan.held
+        plan.blocked
     );
 }
 
 #[test]
-fn authorities_that_only_a_worker_knows_are_made_again() {
+fn cas_that_only_a_worker_knows_are_made_again() {
     let mut reports = [report(OLD, Alone); 5];
     for report in &mut reports[..3] {
         report.age = CertificateAge::Due;
@@ -227,5 +230,5 @@ fn authorities_that_only_a_worker_knows_are_made_again() {
     let (manifest, observed) = built(&reports);
     let made = on(CaRotationStep::Make, &NODES[..1]);
     let expected = [made, on(CaRotationStep::Trust, &NODES)].concat();
-    assert_eq!(taken(&planned(&manifest, &observed)), expected);
+    assert_eq!(rotation_steps(&planned(&manifest, &observed)), expected);
 }

@@ -1,4 +1,4 @@
-//! Certificates in several states, and what a plan does about them.
+//! Tests of the plans for certificates of different ages.
 
 use crate::plan::Plan;
 use crate::plan::build::tests::{self, cluster, planned, titles};
@@ -15,7 +15,7 @@ fn control_plane(number: usize) -> ResourceId {
     ResourceId::new(format!("shop/cp/{number}"))
 }
 
-/// A cluster as desired, whose control planes have certificates of these ages.
+/// A cluster in its desired state, whose control plane nodes have certificates of these ages.
 fn built(ages: &[CertificateAge]) -> (Arc<Manifest>, Observation) {
     let control_planes = ("cp", "a", ages.len() as u32, &["control-plane"][..]);
     let manifest = manifest(&[control_planes, ("w", "a", 1, &["worker"])]);
@@ -36,7 +36,7 @@ fn member(observed: &mut Observation, number: usize) -> &mut MemberView {
     members.find(|member| member.machine == machine).unwrap()
 }
 
-/// The renewals of these control planes, one after the other, without a change of etcd's members.
+/// Asserts that the plan renews these control plane nodes one at a time, without changing etcd's membership.
 fn assert_renews(plan: &Plan, numbers: &[usize]) {
     let expected = numbers.iter().map(|number| {
         let certificates = control_plane(*number).certificates();
@@ -70,7 +70,7 @@ fn renewal_needs_no_spare_member_of_etcd() {
     member(&mut observed, 3).healthy = false;
     assert_renews(&planned(&manifest, &observed), &[1, 2]);
 
-    // All have ended. A member that has restarted since finds its peers only when they have new
+    // All certificates have expired. A member that has restarted since can reach its peers only once they have new
     // certificates, too.
     let (manifest, mut observed) = built(&[Expired; 3]);
     assert_renews(&planned(&manifest, &observed), &[1, 2, 3]);
@@ -82,18 +82,18 @@ fn renewal_needs_no_spare_member_of_etcd() {
 }
 
 #[test]
-fn only_ended_certificates_are_renewed_without_the_cluster() {
+fn only_expired_certificates_are_renewed_without_the_cluster() {
     let (manifest, mut observed) = built(&[Expired, Due, Expired]);
     let error = ApiError::new(ErrorClass::Retryable, "certificate has expired");
     observed.cluster = Some(Err(error));
     let plan = planned(&manifest, &observed);
     assert_renews(&plan, &[1, 3]);
     let due = control_plane(2).certificates();
-    assert!(plan.held.iter().any(|blocked| blocked.resource == due));
+    assert!(plan.blocked.iter().any(|blocked| blocked.resource == due));
 }
 
 #[test]
-fn certificates_of_a_silent_machine_are_left_alone() {
+fn certificates_of_an_unreachable_machine_are_left_alone() {
     let (manifest, mut observed) = built(&[Fresh, Due, Fresh]);
     let error = ApiError::new(ErrorClass::Retryable, "no ssh");
     observed.machines.insert(control_plane(2), Err(error));

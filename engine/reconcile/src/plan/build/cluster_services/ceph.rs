@@ -1,4 +1,4 @@
-//! What Rook does not do by itself: it overlooks new workers, and never moves a monitor back.
+//! Workarounds for Rook, which overlooks new workers and never moves a monitor back.
 
 use crate::plan::build::PlanBuilder;
 use crate::plan::draft::{Milestone, StepRef};
@@ -7,10 +7,10 @@ use quorate_model::call::{DataView, Verb};
 use quorate_model::resource::{Kind, ResourceId};
 
 impl PlanBuilder<'_> {
-    /// The data of the cluster, if it has the Ceph of the manifest and that can be read.
+    /// The cluster's data, if the manifest declares Ceph, the cluster runs it, and it can be read.
     fn ceph(&self) -> Option<&DataView> {
         let ceph = Some(StorageEngine::RookCeph);
-        let is_wanted = self
+        let is_desired = self
             .desired
             .topology
             .manifest
@@ -20,13 +20,13 @@ impl PlanBuilder<'_> {
             .map(|it| it.engine)
             == ceph;
         let data = &self.cluster()?.data;
-        (is_wanted && data.engine == ceph && data.unread.is_none()).then_some(data)
+        (is_desired && data.engine == ceph && data.unread.is_none()).then_some(data)
     }
 
-    /// Restarts Rook's operator after new workers with disks have joined, so that it makes their OSDs.
+    /// Restarts Rook's operator after new workers with disks have joined, so that it creates their OSDs.
     ///
-    /// The operator looks for disks only at the start of a reconciliation, which does not end while Ceph refuses
-    /// `ok-to-stop` for an OSD. A degraded Ceph does so until the new OSD exists. The operator also ignores a node
+    /// The operator looks for disks only at the start of a reconciliation, which does not finish while Ceph refuses
+    /// `ok-to-stop` for an OSD. A degraded Ceph refuses it until the new OSD exists. The operator also ignores a node
     /// whose name it has seen before.
     pub(super) fn restart_rook(&mut self, install: Option<StepRef>) -> Option<StepRef> {
         let topology = &self.desired.topology;
@@ -55,7 +55,7 @@ impl PlanBuilder<'_> {
         Some(restart)
     }
 
-    /// Moves a monitor of Ceph out of a failure domain that has two, if nothing else is to be done.
+    /// Moves a Ceph monitor out of a failure domain that has two, if there is nothing else to do.
     pub(in crate::plan::build) fn spread_monitors(&mut self) {
         let crowded = self
             .ceph()

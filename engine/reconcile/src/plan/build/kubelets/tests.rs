@@ -1,4 +1,4 @@
-//! Plans for nodes that lack their identity or a serving certificate.
+//! Plans for nodes that are missing their identity or a serving certificate.
 
 use super::*;
 use crate::plan::Step;
@@ -65,7 +65,11 @@ fn serving_certificates_are_renewed_one_at_a_time() {
             report.as_mut().unwrap().kubelet_certificate = Some(age);
         }
         let plan = planned(&manifest, &observed);
-        assert_eq!((plan.steps.len(), plan.later.len()), expected, "{age:?}");
+        assert_eq!(
+            (plan.steps.len(), plan.postponed.len()),
+            expected,
+            "{age:?}"
+        );
         for (at, step) in (0u32..).zip(&plan.steps) {
             assert!(step.resource.is_kubelet_certificate());
             assert_eq!(step.after, Vec::from_iter(at.checked_sub(1)));

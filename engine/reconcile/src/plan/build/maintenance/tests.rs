@@ -1,4 +1,4 @@
-//! Machines that wait for maintenance, and what a plan does about them.
+//! Tests of the plans for machines that are waiting for maintenance.
 
 use crate::plan::Plan;
 use crate::plan::build::tests::{self, cluster, titles};
@@ -12,18 +12,18 @@ use quorate_model::observation::Observation;
 use quorate_model::resource::ResourceId;
 use std::sync::Arc;
 
-/// A machine that asks for a reboot, in the window.
+/// The report of a machine that requires a reboot, while the window is open.
 const DUE: MaintenanceReport = MaintenanceReport {
     reboot: true,
     updates: 0,
-    begun: false,
+    reboot_started: false,
     opens_s: None,
 };
 
 /// Saturday, 2026-11-21, 02:00 UTC.
 const OPENS_S: u64 = 1_795_226_400;
 
-/// A cluster as desired, whose machines report this.
+/// A cluster in its desired state, whose machines send these reports.
 fn built(reports: &[(&str, MaintenanceReport)]) -> (Arc<Manifest>, Observation) {
     let control_planes = ("cp", "a", 3, &["control-plane"][..]);
     let mut manifest = Manifest::clone(&manifest(&[control_planes, ("w", "a", 2, &["worker"])]));
@@ -45,15 +45,15 @@ fn built(reports: &[(&str, MaintenanceReport)]) -> (Arc<Manifest>, Observation) 
     (manifest, observed)
 }
 
-/// The plan, with which the independent check has no problem.
+/// Makes a plan that passes the check and blocks nothing.
 fn planned(manifest: &Manifest, observed: &Observation) -> Plan {
     let plan = tests::planned(manifest, observed);
-    assert_eq!(plan.held, [], "maintenance holds nothing up");
+    assert_eq!(plan.blocked, [], "maintenance holds nothing up");
     plan
 }
 
 fn later(plan: &Plan) -> Vec<(&str, &str)> {
-    let later = plan.later.iter();
+    let later = plan.postponed.iter();
     later
         .map(|blocked| (blocked.resource.as_str(), blocked.reason.as_str()))
         .collect()
@@ -102,7 +102,7 @@ fn reboots_wait_for_the_window_and_for_the_rest_of_the_cluster() {
         change(cluster(&mut observed));
         let plan = planned(&manifest, &observed);
         assert_eq!(titles(&plan), [""; 0]);
-        plan.later[0].reason.clone()
+        plan.postponed[0].reason.clone()
     };
     assert_eq!(
         waits(&[("shop/w/1", closed)], |_| {}),
@@ -125,22 +125,25 @@ fn reboots_wait_for_the_window_and_for_the_rest_of_the_cluster() {
     newer.spec.kubernetes.as_mut().unwrap().version = "1.36.3".to_owned();
     let plan = planned(&Arc::new(newer), &observed);
     assert!(!titles(&plan).contains(&"update shop/w/1/system".to_owned()));
-    assert_eq!(plan.later[0].reason, "the other changes must finish first");
+    assert_eq!(
+        plan.postponed[0].reason,
+        "the other changes must finish first"
+    );
 }
 
 #[test]
 fn interrupted_maintenance_ends_outside_of_the_window() {
-    let begun = MaintenanceReport {
+    let started = MaintenanceReport {
         reboot: false,
-        begun: true,
+        reboot_started: true,
         opens_s: Some(OPENS_S),
         ..DUE
     };
     for machine in ["shop/cp/1", "shop/w/2"] {
-        let (manifest, observed) = built(&[("shop/w/1", DUE), (machine, begun)]);
+        let (manifest, observed) = built(&[("shop/w/1", DUE), (machine, started)]);
         let plan = planned(&manifest, &observed);
         assert_eq!(titles(&plan), [format!("update {machine}/system")]);
-        assert_eq!(plan.later.len(), 1);
+        assert_eq!(plan.postponed.len(), 1);
     }
     // Quorate has drained the node, and was killed before the reboot.
     let (manifest, mut observed) = built(&[]);
@@ -153,12 +156,12 @@ fn interrupted_maintenance_ends_outside_of_the_window() {
 #[test]
 fn reboot_waits_while_a_volume_needs_its_machine() {
     let (manifest, mut observed) = built(&[("shop/w/1", DUE)]);
-    let with_copies = |observed: &mut Observation, workers| {
+    let with_replicas = |observed: &mut Observation, workers| {
         cluster(observed).data =
             crate::data_guard::tests::cluster(VolumeSystem::Longhorn, (2, 1), workers).data;
         planned(&manifest, observed)
     };
-    let plan = with_copies(&mut observed, "GG");
+    let plan = with_replicas(&mut observed, "GG");
     assert_eq!(
         titles(&plan),
         ["drain shop/w/1/worker", "update shop/w/1/system"]
@@ -167,10 +170,10 @@ fn reboot_waits_while_a_volume_needs_its_machine() {
         plan.steps.iter().all(|step| step.data.is_some()),
         "both ask the guard"
     );
-    let plan = with_copies(&mut observed, "GU");
+    let plan = with_replicas(&mut observed, "GU");
     assert_eq!(plan.steps, []);
     assert!(
-        plan.later[0]
+        plan.postponed[0]
             .reason
             .contains("shop/db would not be writable")
     );

@@ -1,4 +1,4 @@
-//! Add-ons are applied in order, hold up nothing else, and are never deleted.
+//! Add-ons are applied in order, block nothing else, and are never deleted.
 
 use super::data::view;
 use super::*;
@@ -15,7 +15,7 @@ const STORAGE: &str = "create shop/addon.local-storage";
 const WEB: &str = "create shop/addon.web";
 const APP: &str = "create shop/addon.app";
 
-fn nothing() -> Observation {
+fn empty_world() -> Observation {
     Observation {
         providers: [("a".to_owned(), Ok(Vec::new()))].into(),
         ..Observation::default()
@@ -24,7 +24,7 @@ fn nothing() -> Observation {
 
 #[test]
 fn addons_of_a_new_cluster_come_in_order() {
-    let plan = planned(&with_addons(), &nothing());
+    let plan = planned(&with_addons(), &empty_world());
     for builtin in [POLICY, STORAGE] {
         assert_requires(&plan, WEB, builtin);
         assert_follows(&plan, builtin, "create shop/w/2/worker");
@@ -52,7 +52,7 @@ fn only_a_changed_or_unfinished_addon_is_updated() {
             .contains("DELETED")
     );
 
-    // The edit was applied in part, and is reverted.
+    // The edit was partly applied, and is now reverted.
     let web = view(&mut observed).addons.installed.get_mut("web");
     web.unwrap().fingerprint = None;
     let plan = planned(&with_addons(), &observed);
@@ -75,7 +75,7 @@ fn addon_that_leaves_the_manifest_stays() {
     let observed = built(&manifest);
     manifest.spec.addons.remove(0);
     let plan = planned(&manifest, &observed);
-    assert!(plan.is_empty() && plan.held.is_empty(), "{plan:?}");
+    assert!(plan.is_empty() && plan.blocked.is_empty(), "{plan:?}");
     let kept: Vec<_> = plan.kept.iter().map(|it| it.resource.as_str()).collect();
     assert_eq!(kept, ["shop/addon.web"]);
 }
@@ -101,26 +101,26 @@ fn addons_that_cannot_be_read_block_only_themselves() {
     let plan = planned(&manifest, &observed);
     at(&plan, "create shop/w/3/worker");
     assert!(plan.steps.iter().all(|step| step.kind != Kind::Addon));
-    let reasons: Vec<_> = plan.held.iter().map(|it| it.reason.as_str()).collect();
+    let reasons: Vec<_> = plan.blocked.iter().map(|it| it.reason.as_str()).collect();
     assert_eq!(reasons, ["the state of the add-on is unknown: timeout"; 4]);
 }
 
 #[test]
-fn check_refuses_careless_steps_of_addons() {
-    let sound = planned(&with_addons(), &nothing());
+fn check_refuses_invalid_steps_of_addons() {
+    let valid = planned(&with_addons(), &empty_world());
     let refuses = |text: &str, change: &dyn Fn(&mut Vec<Step>)| {
-        let mut plan = sound.clone();
+        let mut plan = valid.clone();
         change(&mut plan.steps);
         let policy = Policy {
             declared: 3,
             scale_down: false,
             force: false,
         };
-        let problems = check(&plan, &nothing(), EtcdVersion::new(3, 6, 11), &policy);
+        let problems = check(&plan, &empty_world(), EtcdVersion::new(3, 6, 11), &policy);
         let is_named = problems.iter().any(|it| it.text.contains(text));
         assert!(is_named, "{text}: {problems:?}");
     };
-    let (policy, app) = (at(&sound, POLICY), at(&sound, APP));
+    let (policy, app) = (at(&valid, POLICY), at(&valid, APP));
     refuses("only created", &|steps| steps[app].verb = Verb::Delete);
     refuses(WEB, &|steps| steps[app].after.clear());
     refuses("wait for init", &|steps| steps[policy].after.clear());
@@ -142,7 +142,7 @@ fn installed_builtin_addon_with_an_unreadable_file_is_blocked() {
     settings.unreadable = true;
     let plan = planned(&manifest, &observed);
     assert_eq!(titles(&plan), [""; 0]);
-    assert!(plan.held[0].reason.contains("gone.yaml cannot be read"));
+    assert!(plan.blocked[0].reason.contains("gone.yaml cannot be read"));
 }
 
 #[test]

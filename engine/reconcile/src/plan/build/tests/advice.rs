@@ -1,4 +1,4 @@
-//! A plan that holds a resource says what to do. Whoever does that gets a plan that goes on.
+//! A plan that blocks a resource says what to do about it. Following that advice gives a plan that makes progress.
 
 use super::data::{break_machine, upgraded};
 use super::databases::with_database;
@@ -8,20 +8,20 @@ use quorate_model::call::MachineState;
 
 type Edit = fn(&mut Manifest);
 
-/// After `mistake` a resource is held with these words. After `follow` it is not held at all, and the plan has steps.
+/// After `mistake`, a resource is blocked with these words. After `follow`, it is not blocked, and the plan has steps.
 fn assert_helps(
     old: &Manifest,
     observed: &Observation,
-    (words, mistake, follow): (&str, Edit, Edit),
+    (words, break_input, follow): (&str, Edit, Edit),
 ) {
     let mut new = old.clone();
-    mistake(&mut new);
+    break_input(&mut new);
     let before = planned(&new, observed);
-    let blocked = before.held.iter().find(|it| it.reason.contains(words));
-    let blocked = blocked.unwrap_or_else(|| panic!("{words}: {:#?}", before.held));
+    let blocked = before.blocked.iter().find(|it| it.reason.contains(words));
+    let blocked = blocked.unwrap_or_else(|| panic!("{words}: {:#?}", before.blocked));
     follow(&mut new);
     let after = planned(&new, observed);
-    let mut left = after.held.iter();
+    let mut left = after.blocked.iter();
     let left = left.find(|it| it.resource == blocked.resource || it.reason == blocked.reason);
     assert_eq!(left, None, "{words}");
     assert!(!after.is_empty(), "{words}");
@@ -31,8 +31,8 @@ fn set_version(manifest: &mut Manifest, version: &str) {
     manifest.spec.kubernetes.as_mut().unwrap().version = version.to_owned();
 }
 
-/// Names a provider a second time, as `second`.
-fn name_again(manifest: &mut Manifest, provider: usize) {
+/// Declares a provider a second time, under the name `second`.
+fn duplicate_provider(manifest: &mut Manifest, provider: usize) {
     let mut second = manifest.spec.providers[provider].clone();
     second.name = "second".to_owned();
     manifest.spec.providers.push(second);
@@ -70,7 +70,7 @@ fn advice_on_versions_hosts_networks_and_zones_helps() {
             "add a second provider with the new range and move the node pools there",
             |it| it.spec.providers[2].network_cidr = "10.40.0.0/16".parse().ok(),
             |it| {
-                name_again(it, 2);
+                duplicate_provider(it, 2);
                 it.spec.providers[2] = three_clouds().spec.providers.remove(2);
                 let pools = it.spec.node_pools.iter_mut();
                 for pool in pools.filter(|pool| pool.provider == "gcp") {
@@ -85,7 +85,7 @@ fn advice_on_versions_hosts_networks_and_zones_helps() {
                 (dns.zone, dns.hostname) = ("shop.example.com".to_owned(), "api".to_owned());
             },
             |it| {
-                name_again(it, 3);
+                duplicate_provider(it, 3);
                 it.spec.dns[0].provider = "second".to_owned();
             },
         ),
@@ -128,7 +128,7 @@ fn hosts_that_were_prepared_at_one_address_are_not_told_to_swap_numbers() {
     add_host_at_same_address(&mut old);
     let observed = built(&old);
     for new in [old, three_clouds()] {
-        let blocked = planned(&new, &observed).held;
+        let blocked = planned(&new, &observed).blocked;
         let says = |words: &str| blocked.iter().any(|it| it.reason.contains(words));
         assert!(
             says("its own `address`") && !says("`number:"),
@@ -140,14 +140,14 @@ fn hosts_that_were_prepared_at_one_address_are_not_told_to_swap_numbers() {
 #[test]
 fn advice_on_data_helps() {
     let old = with_data(None, &[("w", 3)]);
-    let gives_up: (&str, Edit, Edit) = (
+    let discards: (&str, Edit, Edit) = (
         "add w/1 or the PersistentVolumeClaims to spec.volumes.mayLose",
         |it| *it = with_other_machines(it),
         |it| it.spec.volumes.may_lose = vec!["w/1".to_owned()],
     );
     let mut observed = built(&old);
     break_machine(&mut observed, "w/1", Some(MachineState::Running));
-    assert_helps(&old, &observed, gives_up);
+    assert_helps(&old, &observed, discards);
     let moves: (&str, Edit, Edit) = (
         "add the PersistentVolumeClaims to spec.volumes.mayInterrupt",
         |it| *it = with_other_machines(it),
@@ -180,7 +180,7 @@ fn advice_on_address_ranges_helps() {
             it.spec.node_pools[1].region = Some("nbg1".to_owned());
         }),
         ("or to a second provider", crowd, |it| {
-            name_again(it, 0);
+            duplicate_provider(it, 0);
             it.spec.node_pools[1].provider = "second".to_owned();
         }),
         (
@@ -209,7 +209,7 @@ fn advice_on_address_ranges_helps() {
     }
 }
 
-/// An evacuation that makes no progress advises this.
+/// This is the advice of an evacuation that makes no progress.
 #[test]
 fn machine_in_may_lose_is_removed_without_waiting_for_its_evacuation() {
     let mut observed = built(&with_data(Some("longhorn"), &[("w", 3)]));

@@ -53,7 +53,7 @@ fn a_machine_that_uses_a_relay_keeps_its_agents() {
     software(&mut observed, "w/1").uses_relays = true;
     let plan = planned(&manifest, &observed);
     assert_eq!(titles(&plan), ["update shop/w/2/agents"]);
-    assert!(plan.later.iter().any(|it| it.reason.contains("relay")));
+    assert!(plan.postponed.iter().any(|it| it.reason.contains("relay")));
 }
 
 #[test]
@@ -64,12 +64,12 @@ fn updates_wait_for_other_changes_and_for_failed_nodes() {
     observed.cluster.as_mut().unwrap().as_mut().unwrap().nodes[4].ready = false;
     for plan in [growing, planned(&manifest, &observed)] {
         assert!(plan.steps.iter().all(|it| !it.resource.is_agents()));
-        assert_eq!(plan.later.len(), 5);
+        assert_eq!(plan.postponed.len(), 5);
     }
 }
 
 #[test]
-fn repairs_that_replace_the_binaries_of_witnesses_take_turns() {
+fn repairs_that_replace_the_binaries_of_witnesses_run_one_at_a_time() {
     let manifest = with_workers(1);
     let mut observed = with_old_agents(&manifest, Some("new"));
     let reports = observed.machines.values_mut().flatten();

@@ -3,7 +3,7 @@
 use super::*;
 use quorate_model::resource::{FirewallRules, ResourceId};
 
-/// The plan that gives the control planes and the backends of a load balancer another type.
+/// The plan that changes the machine type of the control plane nodes and of a load balancer's backends.
 fn replacement(change: impl FnOnce(&mut Observation)) -> Plan {
     replacement_of(&[0, 2], change)
 }
@@ -28,7 +28,7 @@ fn replacement_of(pools: &[usize], change: impl FnOnce(&mut Observation)) -> Pla
     planned(&new, &observed)
 }
 
-/// The lists that a plan gives a proxy, one after the other.
+/// The backend lists that a plan gives a proxy, in order.
 fn lists(plan: &Plan, id: &str) -> Vec<String> {
     let steps = plan.steps.iter().filter(|it| it.resource.as_str() == id);
     let steps = steps.filter(|it| it.desired.is_some());
@@ -70,7 +70,7 @@ fn every_proxy_has_old_and_new_control_planes_until_the_new_ones_have_joined() {
 }
 
 #[test]
-fn a_load_balancer_that_leaves_with_its_backends_gets_the_new_ones_before_they_go() {
+fn load_balancer_that_is_replaced_with_its_backends_gets_the_new_ones_first() {
     let plan = replacement_of(&[1, 2], |_| {});
     assert_eq!(
         lists(&plan, "shop/lb/1/balancer"),
@@ -90,16 +90,16 @@ fn an_old_control_plane_stays_for_a_worker_whose_proxy_cannot_be_changed() {
 }
 
 #[test]
-fn proxies_keep_the_old_control_planes_while_the_cluster_does_not_answer() {
-    let silent = || Some(Err(ApiError::new(ErrorClass::Retryable, "no answer")));
-    let plan = replacement(|observed| observed.cluster = silent());
+fn proxies_keep_the_old_control_planes_while_the_cluster_is_unreachable() {
+    let unreachable = || Some(Err(ApiError::new(ErrorClass::Retryable, "no answer")));
+    let plan = replacement(|observed| observed.cluster = unreachable());
     assert_eq!(
         lists(&plan, "shop/x/1/api-proxy"),
         ["cp/1 cp/2 cp/3 cp/4 cp/5 cp/6"]
     );
 
     let plan = replacement(|observed| {
-        observed.cluster = silent();
+        observed.cluster = unreachable();
         observed
             .machines
             .retain(|id, _| !id.as_str().contains("/cp/"));
@@ -108,7 +108,7 @@ fn proxies_keep_the_old_control_planes_while_the_cluster_does_not_answer() {
 }
 
 #[test]
-fn firewall_keeps_its_port_for_ssh_until_a_machine_answers_at_the_new_one() {
+fn firewall_keeps_its_ssh_port_until_a_machine_responds_on_the_new_one() {
     let old = small_manifest(&[("cp", "a", 1, &["control-plane"])]);
     let mut observed = built(&old);
     let topology = Topology::resolve(&old, &TopologyInputs::default()).unwrap();
@@ -130,11 +130,11 @@ fn firewall_keeps_its_port_for_ssh_until_a_machine_answers_at_the_new_one() {
     let plan = planned(&new, &observed);
     assert_eq!(titles(&plan), [""; 0]);
     let firewall = "shop/firewall.a/fsn1";
-    let why = super::data::held(&plan, firewall);
+    let why = super::data::block_reason(&plan, firewall);
     assert!(why.contains("would close tcp 22"), "{why}");
     assert!(why.contains("set spec.ssh.port back, or keep both ports open"));
-    let held = planned(&old, &observed).held;
-    assert!(held.iter().all(|it| it.resource.as_str() != firewall));
+    let blocked = planned(&old, &observed).blocked;
+    assert!(blocked.iter().all(|it| it.resource.as_str() != firewall));
     new.spec.firewall.get_or_insert_default().ports = serde_json::from_str("[22]").unwrap();
     at(&planned(&new, &observed), "update shop/firewall.a/fsn1");
 }

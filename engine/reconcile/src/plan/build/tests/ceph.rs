@@ -1,4 +1,4 @@
-//! What Quorate does for Rook: restarts for new workers, and moves of monitors.
+//! Workarounds for Rook: restarts for new workers, and moves of monitors.
 
 use super::data::{break_machine, view};
 use super::*;

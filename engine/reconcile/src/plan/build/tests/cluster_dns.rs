@@ -1,4 +1,4 @@
-//! CoreDNS gets onto every node again after something has changed that.
+//! CoreDNS is restored on every node after something has changed its placement.
 
 use super::*;
 
@@ -11,8 +11,8 @@ fn cluster() -> Arc<Manifest> {
     ])
 }
 
-/// The cluster as desired, but for CoreDNS: somebody has brought back what kubeadm makes.
-fn changed(manifest: &Manifest) -> Observation {
+/// A cluster in its desired state, except that somebody has restored kubeadm's default CoreDNS.
+fn with_default_coredns(manifest: &Manifest) -> Observation {
     let mut observed = built(manifest);
     let cluster = observed.cluster.as_mut().unwrap().as_mut().unwrap();
     cluster.dns.as_mut().unwrap().on_each_node = false;
@@ -22,13 +22,13 @@ fn changed(manifest: &Manifest) -> Observation {
 #[test]
 fn coredns_gets_onto_each_node_again() {
     let manifest = cluster();
-    let plan = planned(&manifest, &changed(&manifest));
+    let plan = planned(&manifest, &with_default_coredns(&manifest));
     assert_eq!(titles(&plan), [UPDATE]);
     assert_eq!(plan.steps[0].kind, Kind::ClusterDns);
     assert_eq!(titles(&planned(&manifest, &built(&manifest))), [""; 0]);
 
     // A cluster without CoreDNS stays without it.
-    let mut observed = changed(&manifest);
+    let mut observed = with_default_coredns(&manifest);
     observed.cluster.as_mut().unwrap().as_mut().unwrap().dns = None;
     assert_eq!(titles(&planned(&manifest, &observed)), [""; 0]);
 }
@@ -36,7 +36,7 @@ fn coredns_gets_onto_each_node_again() {
 #[test]
 fn coredns_is_left_to_changes_of_control_planes() {
     let manifest = cluster();
-    let observed = changed(&manifest);
+    let observed = with_default_coredns(&manifest);
     for (version, changes) in [("1.36.3", true), ("1.38.0", false)] {
         let mut new = Manifest::clone(&manifest);
         new.spec.kubernetes.as_mut().unwrap().version = version.to_owned();

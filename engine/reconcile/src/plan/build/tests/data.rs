@@ -1,4 +1,4 @@
-//! Machines with copies of data: how they leave, are upgraded and are held.
+//! Machines with volume replicas: how they are removed, upgraded and blocked.
 
 use super::*;
 use quorate_fixtures::with_data;
@@ -10,7 +10,7 @@ pub(super) fn view(observed: &mut Observation) -> &mut ClusterView {
     observed.cluster.as_mut().unwrap().as_mut().unwrap()
 }
 
-/// The machine does not answer, and its node is not ready. No state: its provider does not list it.
+/// Makes a machine unreachable and its node not ready. Without a `state`, its provider does not list it.
 pub(super) fn break_machine(observed: &mut Observation, name: &str, state: Option<MachineState>) {
     let machine = ResourceId::new(format!("shop/{name}"));
     let unreachable = ApiError::new(ErrorClass::Retryable, "no ssh");
@@ -25,17 +25,17 @@ pub(super) fn break_machine(observed: &mut Observation, name: &str, state: Optio
     for node in &mut view.nodes {
         node.ready &= node.machine != machine;
     }
-    let copies = view
+    let replicas = view
         .data
         .volumes
         .iter_mut()
-        .flat_map(|volume| &mut volume.copies);
-    for copy in copies.filter(|copy| copy.machine == machine) {
-        copy.state = VolumeReplicaState::Unknown;
+        .flat_map(|volume| &mut volume.replicas);
+    for replica in replicas.filter(|replica| replica.machine == machine) {
+        replica.state = VolumeReplicaState::Unknown;
     }
 }
 
-/// The machine runs, has been silent for the whole patience, and a restart has not helped.
+/// Makes a machine lost: it runs, has been unreachable for the whole repair timeout, and a restart has not helped.
 pub(super) fn lose(observed: &mut Observation, name: &str) {
     break_machine(observed, name, Some(MachineState::Running));
     let machine = ResourceId::new(format!("shop/{name}"));
@@ -43,14 +43,14 @@ pub(super) fn lose(observed: &mut Observation, name: &str) {
     observed.history.revivals.insert(machine, Revival::Failed);
 }
 
-pub(super) fn held<'a>(plan: &'a Plan, resource: &str) -> &'a str {
+pub(super) fn block_reason<'a>(plan: &'a Plan, resource: &str) -> &'a str {
     let found = plan
-        .held
+        .blocked
         .iter()
-        .find(|held| held.resource.as_str() == resource);
+        .find(|blocked| blocked.resource.as_str() == resource);
     found.map_or_else(
-        || panic!("{resource}: {:#?}", plan.held),
-        |held| &held.reason,
+        || panic!("{resource}: {:#?}", plan.blocked),
+        |blocked| &blocked.reason,
     )
 }
 
@@ -70,7 +70,7 @@ pub(super) fn upgraded(manifest: &Manifest) -> Manifest {
 }
 
 #[test]
-fn storage_workers_leave_one_after_the_other_and_their_copies_first() {
+fn storage_workers_are_evacuated_and_removed_one_at_a_time() {
     for engine in ["longhorn", "rook-ceph"] {
         let old = with_data(Some(engine), &[("w", 3)]);
         let plan = planned(&with_other_machines(&old), &built(&old));
@@ -105,13 +105,13 @@ fn storage_workers_leave_one_after_the_other_and_their_copies_first() {
 }
 
 #[test]
-fn machine_with_a_local_volume_stays_until_the_manifest_gives_it_up() {
+fn machine_with_a_local_volume_stays_until_the_manifest_allows_its_loss() {
     let old = with_data(None, &[("w", 2)]);
     let mut new = with_other_machines(&old);
     let plan = planned(&new, &built(&old));
     assert_eq!(removed(&plan), ["shop/w/2"]);
     assert_eq!(
-        held(&plan, "shop/w/1"),
+        block_reason(&plan, "shop/w/1"),
         "cannot be removed: moving default/data-db-0 to another node stops all pods of a workload for about 15s; \
          to accept that, add the PersistentVolumeClaims to spec.volumes.mayInterrupt"
     );
@@ -157,7 +157,7 @@ fn plan_names_lost_local_volumes_before_and_after_the_repair() {
 }
 
 #[test]
-fn old_workers_that_are_cut_off_keep_their_copies() {
+fn old_workers_that_are_cut_off_keep_their_replicas() {
     let old = with_data(Some("longhorn"), &[("w", 3)]);
     let mut observed = built(&old);
     break_machine(&mut observed, "w/1", Some(MachineState::Running));
@@ -168,13 +168,13 @@ fn old_workers_that_are_cut_off_keep_their_copies() {
     new.spec.node_pools[1].image = Some("newer".to_owned());
     let plan = planned(&new, &observed);
     assert_eq!(removed(&plan), [""; 0]);
-    assert!(held(&plan, "shop/w/2").contains("last replica"));
-    // Its copy can move only when it runs.
+    assert!(block_reason(&plan, "shop/w/2").contains("last replica"));
+    // The machine's replica can move only while the machine is running.
     at(&plan, "start shop/w/3");
 }
 
 #[test]
-fn ready_node_is_drained_although_ssh_does_not_answer() {
+fn ready_node_is_drained_although_ssh_does_not_respond() {
     let old = with_data(None, &[("w", 2)]);
     let mut observed = built(&old);
     let refused = ApiError::new(ErrorClass::Retryable, "connection refused");
@@ -186,7 +186,7 @@ fn ready_node_is_drained_although_ssh_does_not_answer() {
 }
 
 #[test]
-fn lost_workers_with_copies_are_replaced_one_at_a_time_and_forgotten_first() {
+fn lost_workers_with_replicas_are_replaced_one_at_a_time_and_forgotten_first() {
     let manifest = with_data(Some("longhorn"), &[("w", 3)]);
     let mut observed = built(&manifest);
     lose(&mut observed, "w/1");
@@ -194,7 +194,7 @@ fn lost_workers_with_copies_are_replaced_one_at_a_time_and_forgotten_first() {
     let plan = planned(&manifest, &observed);
     assert_eq!(removed(&plan), ["shop/w/1"]);
     assert_eq!(
-        held(&plan, "shop/w/2"),
+        block_reason(&plan, "shop/w/2"),
         "the node has volume replicas, so it will be replaced after shop/w/1"
     );
     assert_requires(&plan, "delete shop/w/1/storage", "delete shop/w/1");
@@ -203,13 +203,13 @@ fn lost_workers_with_copies_are_replaced_one_at_a_time_and_forgotten_first() {
 }
 
 #[test]
-fn lost_worker_with_the_last_copy_is_held() {
+fn lost_worker_with_the_last_replica_is_blocked() {
     let mut manifest = with_data(Some("longhorn"), &[("w", 3)]);
     manifest.spec.repair.max_unhealthy = 3;
     let mut observed = built(&manifest);
     lose(&mut observed, "w/1");
     lose(&mut observed, "w/2");
-    // Kubernetes has not missed the third one yet.
+    // Kubernetes has not noticed the loss of the third worker yet.
     let (nodes, data) = (
         view(&mut observed).nodes.clone(),
         view(&mut observed).data.clone(),
@@ -219,27 +219,32 @@ fn lost_worker_with_the_last_copy_is_held() {
     let plan = planned(&manifest, &observed);
     assert_eq!(titles(&plan), ["start shop/w/3", "await shop/w/3"]);
     assert!(
-        held(&plan, "shop/w/1").starts_with("cannot be replaced: the node has the last replica of")
+        block_reason(&plan, "shop/w/1")
+            .starts_with("cannot be replaced: the node has the last replica of")
     );
 }
 
 #[test]
-fn lost_worker_is_held_while_its_copies_are_not_known() {
+fn lost_worker_is_blocked_while_its_replicas_are_unknown() {
     let mut manifest = with_data(Some("rook-ceph"), &[("w", 3)]);
     let mut observed = built(&manifest);
     lose(&mut observed, "w/1");
     view(&mut observed).data.unread = Some("no answer".to_owned());
     assert!(
-        held(&planned(&manifest, &observed), "shop/w/1").contains("cannot be read (no answer)")
+        block_reason(&planned(&manifest, &observed), "shop/w/1")
+            .contains("cannot be read (no answer)")
     );
     observed.cluster = Some(Err(ApiError::new(ErrorClass::Retryable, "no leader")));
-    assert!(held(&planned(&manifest, &observed), "shop/w/1").contains("may have the last replica"));
+    assert!(
+        block_reason(&planned(&manifest, &observed), "shop/w/1")
+            .contains("may have the last replica")
+    );
     manifest.spec.volumes.may_lose = vec!["w/1".to_owned()];
     assert_eq!(removed(&planned(&manifest, &observed)), ["shop/w/1"]);
 }
 
 #[test]
-fn storage_keeps_the_last_copies_of_machines_that_are_not_listed() {
+fn storage_keeps_the_last_replicas_of_machines_that_are_not_listed() {
     let manifest = with_data(Some("longhorn"), &[("w", 3)]);
     let mut observed = built(&manifest);
     break_machine(&mut observed, "w/1", None);
@@ -250,11 +255,13 @@ fn storage_keeps_the_last_copies_of_machines_that_are_not_listed() {
     break_machine(&mut observed, "w/3", None);
     let plan = planned(&manifest, &observed);
     assert_eq!(titles(&plan), [""; 0]);
-    assert!(held(&plan, "shop/w/3").starts_with("the machine is gone, and cannot be recreated"));
+    assert!(
+        block_reason(&plan, "shop/w/3").starts_with("the machine is gone, and cannot be recreated")
+    );
 }
 
 #[test]
-fn worker_is_not_made_again_before_longhorn_can_forget_it() {
+fn worker_is_not_recreated_before_longhorn_can_forget_it() {
     let manifest = with_data(Some("longhorn"), &[("w", 3)]);
     let mut observed = built(&manifest);
     break_machine(&mut observed, "w/1", None);
@@ -263,7 +270,10 @@ fn worker_is_not_made_again_before_longhorn_can_forget_it() {
     observed.cluster = Some(Err(ApiError::new(ErrorClass::Retryable, "no leader")));
     let plan = planned(&manifest, &observed);
     assert_eq!(titles(&plan), [""; 0]);
-    assert!(held(&plan, "shop/w/1").starts_with("will be created once the cluster is reachable"));
+    assert!(
+        block_reason(&plan, "shop/w/1")
+            .starts_with("will be created once the cluster is reachable")
+    );
 }
 
 #[test]
@@ -287,7 +297,7 @@ fn interrupted_removal_is_finished_or_undone_in_the_storage() {
 }
 
 #[test]
-fn upgrade_drains_one_worker_with_copies_at_a_time_across_pools() {
+fn upgrade_drains_one_worker_with_replicas_at_a_time_across_pools() {
     let old = with_data(Some("rook-ceph"), &[("x", 1), ("y", 1), ("z", 1)]);
     let plan = planned(&upgraded(&old), &built(&old));
     assert_requires(&plan, "drain shop/y/1/worker", "update shop/x/1/worker");
@@ -306,7 +316,7 @@ fn upgrade_stops_no_writes_unless_the_manifest_allows_it() {
     break_machine(&mut observed, "w/3", Some(MachineState::Running));
     let mut new = upgraded(&old);
     let plan = planned(&new, &observed);
-    assert!(held(&plan, "shop/w/1/worker").contains("would not be writable"));
+    assert!(block_reason(&plan, "shop/w/1/worker").contains("would not be writable"));
     assert!(!titles(&plan).contains(&"drain shop/w/1/worker".to_owned()));
     new.spec.volumes.may_interrupt = vec!["w/1".to_owned()];
     let plan = planned(&new, &observed);
@@ -325,7 +335,7 @@ fn upgrade_stops_no_writes_unless_the_manifest_allows_it() {
 }
 
 #[test]
-fn upgrade_does_not_begin_if_a_control_plane_cannot_be_drained() {
+fn upgrade_does_not_start_if_a_control_plane_cannot_be_drained() {
     let mut old = with_data(Some("rook-ceph"), &[("w", 2)]);
     old.spec.node_pools[0].roles.push(Role::Worker);
     let mut observed = built(&old);
@@ -336,9 +346,9 @@ fn upgrade_does_not_begin_if_a_control_plane_cannot_be_drained() {
     break_machine(&mut observed, "w/2", Some(MachineState::Running));
     let plan = planned(&upgraded(&old), &observed);
     assert_eq!(titles(&plan), [""; 0]);
-    assert!(held(&plan, "shop/w/1/host").starts_with("shop/cp/1 cannot be drained"));
-    assert!(held(&plan, "shop/w/1/host").ends_with("set the version back for now"));
-    let left = planned(&old, &observed).held;
+    assert!(block_reason(&plan, "shop/w/1/host").starts_with("shop/cp/1 cannot be drained"));
+    assert!(block_reason(&plan, "shop/w/1/host").ends_with("set the version back for now"));
+    let left = planned(&old, &observed).blocked;
     assert!(
         left.iter()
             .all(|it| it.resource.machine().as_str() == "shop/w/2"),
@@ -350,13 +360,13 @@ fn upgrade_does_not_begin_if_a_control_plane_cannot_be_drained() {
 }
 
 #[test]
-fn cluster_is_not_as_desired_while_its_storage_makes_no_volume() {
+fn cluster_does_not_converge_while_its_storage_cannot_provision_a_volume() {
     let manifest = with_data(Some("rook-ceph"), &[("w", 3)]);
     let mut observed = built(&manifest);
     view(&mut observed).data.unusable = Some("no OSD".to_owned());
     let plan = planned(&manifest, &observed);
     assert_eq!(
-        held(&plan, "shop/storage"),
+        block_reason(&plan, "shop/storage"),
         "the storage cannot provision a volume: no OSD"
     );
     view(&mut observed).storage = None;
@@ -399,7 +409,7 @@ fn remains_of_a_machine_are_replaced_under_its_name() {
     );
 }
 
-/// The manifest that replaces three workers, and a cluster that has them and their successors.
+/// The manifest that replaces three workers, and a cluster that has both them and their successors.
 fn halfway(storage: Option<&str>) -> (Manifest, Observation) {
     let new = with_other_machines(&with_data(storage, &[("w", 3)]));
     let mut observed = built(&with_data(storage, &[("w", 6)]));

@@ -1,6 +1,6 @@
-//! Databases on local volumes: how their machines leave, are upgraded and are held.
+//! Databases on local volumes: how their machines are removed, upgraded and blocked.
 
-use super::data::{break_machine, held, removed, upgraded, view};
+use super::data::{block_reason, break_machine, removed, upgraded, view};
 use super::*;
 use quorate_fixtures::with_data;
 use quorate_model::call::{MachineState, ReplicaState, ReplicaView, RetainedVolumes, Verb};
@@ -28,7 +28,7 @@ fn cordon(observed: &mut Observation, number: usize, state: ReplicaState) {
 }
 
 #[test]
-fn budget_of_the_primary_holds_up_no_drain_that_follows_a_switchover() {
+fn budget_of_the_primary_blocks_no_drain_that_follows_a_switchover() {
     use quorate_model::call::{BlockingBudget, BudgetCause};
     let old = with_database();
     let mut observed = built(&old);
@@ -48,7 +48,7 @@ fn budget_of_the_primary_holds_up_no_drain_that_follows_a_switchover() {
 fn replicas_are_replaced_one_at_a_time_and_the_primary_last() {
     let old = with_database();
     let plan = planned(&with_other_machines(&old), &built(&old));
-    assert_eq!(plan.held, []);
+    assert_eq!(plan.blocked, []);
     assert_eq!(removed(&plan), ["shop/w/2", "shop/w/3", "shop/w/1"]);
     let order = [
         "switch-over shop/w/2/replicas",
@@ -68,7 +68,7 @@ fn replicas_are_replaced_one_at_a_time_and_the_primary_last() {
 }
 
 #[test]
-fn move_that_was_begun_is_finished_first() {
+fn started_move_is_finished_first() {
     let old = with_database();
     for state in [ReplicaState::Retiring, ReplicaState::Retired] {
         let mut observed = built(&old);
@@ -90,12 +90,12 @@ fn no_replica_moves_while_the_node_of_another_is_not_ready() {
     replica(&mut observed, 3).state = ReplicaState::Unknown;
     let plan = planned(&with_other_machines(&old), &observed);
     assert_eq!(removed(&plan), [""; 0]);
-    assert!(held(&plan, "shop/w/2").contains("a replica on shop/w/3, which is not ready"));
+    assert!(block_reason(&plan, "shop/w/2").contains("a replica on shop/w/3, which is not ready"));
     at(&plan, "start shop/w/3");
 }
 
 #[test]
-fn replica_whose_successor_has_no_node_is_held_unless_workers_arrive() {
+fn replica_whose_successor_has_no_node_is_blocked_unless_workers_join() {
     let old = with_database();
     let mut observed = built(&old);
     for number in 1..=3 {
@@ -106,7 +106,7 @@ fn replica_whose_successor_has_no_node_is_held_unless_workers_arrive() {
     let plan = planned(&smaller, &observed);
     assert_eq!(titles(&plan), [""; 0]);
     assert!(
-        plan.held[0]
+        plan.blocked[0]
             .reason
             .contains("no node can take a new replica")
     );
@@ -154,7 +154,9 @@ fn worker_that_was_left_drained_is_upgraded_before_the_others() {
             cordon(&mut observed, 1, ReplicaState::Primary);
         }
         let plan = planned(&upgraded(&old), &observed);
-        assert!(held(&plan, "shop/w/1/worker").contains("shop/w/3, which is already drained"));
+        assert!(
+            block_reason(&plan, "shop/w/1/worker").contains("shop/w/3, which is already drained")
+        );
         at(&plan, "update shop/w/3/worker");
     }
 }
@@ -174,7 +176,7 @@ fn switchover_waits_until_a_removed_control_plane_node_is_gone() {
 fn check_refuses_a_move_that_skips_one_of_its_steps() {
     let old = with_database();
     let observed = built(&old);
-    let sound = planned(&with_other_machines(&old), &observed);
+    let valid = planned(&with_other_machines(&old), &observed);
     let policy = crate::quorum::Policy {
         declared: 1,
         scale_down: false,
@@ -191,8 +193,8 @@ fn check_refuses_a_move_that_skips_one_of_its_steps() {
             "is refused: the node has a database replica",
         ),
     ] {
-        let mut plan = sound.clone();
-        let step = &mut plan.steps[at(&sound, title)];
+        let mut plan = valid.clone();
+        let step = &mut plan.steps[at(&valid, title)];
         (step.verb, step.until, step.data) = (Verb::Read, None, None);
         let version = quorate_model::etcd_version::etcd_version(&old);
         let found = crate::check::check(&plan, &observed, version, &policy);
@@ -210,7 +212,7 @@ fn database_without_a_readiness_probe_blocks_its_machines() {
     view(&mut observed).data.databases[0].lacks_readiness_probe = true;
     let plan = planned(&with_other_machines(&old), &observed);
     assert_eq!(removed(&plan), [""; 0]);
-    assert!(held(&plan, "shop/w/2").contains("has no readiness probe"));
+    assert!(block_reason(&plan, "shop/w/2").contains("has no readiness probe"));
 }
 
 #[test]
@@ -230,7 +232,9 @@ fn machine_that_is_desired_again_gets_its_replica_back_unless_the_successor_is_c
     assert_requires(&planned(&old, &observed), release, rollback);
 
     replica(&mut observed, 2).state = ReplicaState::CatchingUp;
-    assert!(held(&planned(&old, &observed), "shop/w/3/replicas").contains("is catching up"));
+    assert!(
+        block_reason(&planned(&old, &observed), "shop/w/3/replicas").contains("is catching up")
+    );
 
     replica(&mut observed, 2).state = ReplicaState::Current;
     view(&mut observed).data.databases[0]

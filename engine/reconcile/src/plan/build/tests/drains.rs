@@ -41,7 +41,7 @@ fn control_planes_are_drained_one_by_one_before_a_new_minor_version() {
         assert_requires(&plan, later, &format!("update {earlier}"));
     }
 
-    // A patch release leaves the pods of control planes running.
+    // A patch release leaves the pods on control plane nodes running.
     let plan = planned(&with_version(&old, "1.35.3"), &built(&old));
     assert_eq!(drains(&plan), ["drain shop/w/1/worker"]);
 }
@@ -75,7 +75,7 @@ fn control_plane_is_drained_before_it_is_removed() {
 }
 
 #[test]
-fn silent_leader_hands_over_before_its_member_is_removed() {
+fn unreachable_leader_hands_over_before_its_member_is_removed() {
     let pool = |name, provider| (name, provider, 1, &["control-plane"][..]);
     let old = small_manifest(&[pool("one", "a"), pool("two", "b"), pool("old", "c")]);
     let new = small_manifest(&[pool("one", "a"), pool("two", "b"), pool("new", "c")]);
@@ -88,8 +88,8 @@ fn silent_leader_hands_over_before_its_member_is_removed() {
     let error = ApiError::new(ErrorClass::Retryable, "it does not answer");
     observed.machines.insert(unreachable, Err(error));
     let plan = planned(&new, &observed);
-    let leaves = "remove-member shop/old/1/etcd";
-    assert_requires(&plan, leaves, "move-leader shop/old/1/etcd");
+    let removal = "remove-member shop/old/1/etcd";
+    assert_requires(&plan, removal, "move-leader shop/old/1/etcd");
     assert_eq!(
         drains(&plan),
         ["drain shop/old/1/control-plane"],
@@ -98,7 +98,7 @@ fn silent_leader_hands_over_before_its_member_is_removed() {
 }
 
 #[test]
-fn drain_names_the_budgets_that_would_hold_it_up() {
+fn drain_names_the_budgets_that_would_block_it() {
     let old = small_manifest(&[
         ("cp", "a", 1, &["control-plane"]),
         ("w", "a", 2, &["worker"]),
@@ -125,8 +125,8 @@ fn drain_names_the_budgets_that_would_hold_it_up() {
     assert_eq!(titles(&planned(&old, &observed)), [""; 0]);
 }
 
-/// A plan that moves so many workers to another pool.
-fn replacing(workers: u32) -> Plan {
+/// A plan that moves this many workers to another pool.
+fn replacement_plan(workers: u32) -> Plan {
     let with_pool = |pool: &str| {
         small_manifest(&[
             ("cp", "a", 1, &["control-plane"]),
@@ -139,7 +139,7 @@ fn replacing(workers: u32) -> Plan {
 #[test]
 fn every_drain_waits_for_all_new_nodes() {
     for workers in [2, 110] {
-        let plan = replacing(workers);
+        let plan = replacement_plan(workers);
         let titles = titles(&plan);
         let indices = |of: &str| {
             let steps = (0u32..)
@@ -166,7 +166,7 @@ fn every_drain_waits_for_all_new_nodes() {
 #[test]
 fn dependencies_grow_no_faster_than_the_machines_that_are_replaced() {
     let dependencies = |workers| {
-        let steps = replacing(workers).steps.into_iter();
+        let steps = replacement_plan(workers).steps.into_iter();
         let counts = steps.map(|step| step.after.len() + step.settled.len());
         counts.sum::<usize>()
     };
@@ -216,7 +216,7 @@ fn upgrade_drains_few_workers_of_all_pools_and_never_all() {
 }
 
 #[test]
-fn workers_that_leave_are_drained_one_after_the_other() {
+fn removed_workers_are_drained_one_at_a_time() {
     let (old, observed) = three_pools();
     let plan = planned(&with_other_machines(&old), &observed);
     let [x, y, z] = ["x", "y", "z"].map(|pool| at(&plan, &format!("drain shop/{pool}/1/worker")));
@@ -238,7 +238,7 @@ fn last_worker_that_works_is_neither_upgraded_nor_removed() {
     for new in [with_version(&old, "1.35.3"), smaller] {
         let plan = planned(&new, &observed);
         assert_eq!(drains(&plan), [""; 0]);
-        let mut blocked = plan.held.iter();
+        let mut blocked = plan.blocked.iter();
         assert!(blocked.any(|blocked| {
             blocked
                 .reason
@@ -248,7 +248,7 @@ fn last_worker_that_works_is_neither_upgraded_nor_removed() {
 }
 
 #[test]
-fn node_that_was_left_drained_takes_pods_again() {
+fn node_that_was_left_drained_is_uncordoned() {
     for (at, update) in [
         (0, "update shop/cp/1/control-plane"),
         (3, "update shop/x/1/worker"),
@@ -277,7 +277,7 @@ fn workers_keep_their_minor_version_while_a_control_plane_does() {
 }
 
 #[test]
-fn surge_is_not_the_end_while_a_node_shows_its_old_version() {
+fn surge_node_stays_while_a_node_reports_its_old_version() {
     let mut cluster = Manifest::clone(&small_manifest(&[
         ("cp", "a", 1, &["control-plane"]),
         ("w", "a", 2, &["worker"]),
@@ -288,7 +288,7 @@ fn surge_is_not_the_end_while_a_node_shows_its_old_version() {
     cluster.spec.kubernetes.as_mut().unwrap().upgrade.max_surge = 1;
     let plan = planned(&cluster, &observed);
     assert_eq!(titles(&plan), [""; 0]);
-    assert_eq!(plan.held[0].resource.as_str(), "shop/w/1/worker");
+    assert_eq!(plan.blocked[0].resource.as_str(), "shop/w/1/worker");
 }
 
 #[test]

@@ -1,10 +1,10 @@
-//! A plan says what it does: the fields of updates, and its overview.
+//! A plan explains what it does: the fields that updates change, and its overview.
 
 use super::*;
 use crate::engine::earlier_states;
 use crate::plan::{PlanOverview, name_differences};
 
-/// The plan for a change of the three clouds, and its overview. The old manifest is not the last one known.
+/// The plan for a change of the three-clouds manifest, and its overview. The old manifest is not the last known one.
 pub(super) fn explained(change: impl FnOnce(&mut Manifest)) -> (Plan, PlanOverview) {
     let (old, mut new) = (three_clouds(), three_clouds());
     change(&mut new);
@@ -26,7 +26,7 @@ fn updates_name_their_fields_with_old_and_new_values() {
         spec.node_pools[3]
             .labels
             .insert("tier".to_owned(), "gold".to_owned());
-        spec.load_balancers[1].roles[0].target_port = Some(31443);
+        spec.load_balancers[1].listeners[0].target_port = Some(31443);
         spec.dns[0].ttl = quorate_manifest::units::Duration(Span::from_secs(30));
         spec.storage.as_mut().unwrap().replicas = 2;
     });

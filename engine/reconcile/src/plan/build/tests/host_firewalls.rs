@@ -1,11 +1,11 @@
-//! A plan says what packet filters close where something may have been open.
+//! A plan says which ports a host firewall closes, wherever they may have been open.
 
 use super::*;
 use quorate_manifest::manifest::{Firewall, ProviderKind};
 use quorate_model::resource::ResourceId;
 use serde_json::{from_value, json};
 
-/// A control plane at a cloud, and a worker on a server of the user's.
+/// A control plane node at a cloud, and a worker on one of the user's own servers.
 fn with_own_server() -> Manifest {
     let cloud = small_manifest(&[
         ("cp", "a", 1, &["control-plane"]),
@@ -25,7 +25,7 @@ fn reason(plan: &Plan, machine: &str) -> String {
 }
 
 #[test]
-fn first_filter_says_what_it_closes() {
+fn first_host_firewall_says_what_it_closes() {
     let manifest = with_own_server();
     let mut observed = built(&manifest);
     assert_eq!(titles(&planned(&manifest, &observed)), [""; 0]);

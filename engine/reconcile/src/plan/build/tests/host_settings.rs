@@ -1,4 +1,4 @@
-//! Host settings reach one machine after the other, and stop at a machine that they break.
+//! Host settings roll out to one machine at a time, and stop at a machine that they break.
 
 use super::*;
 use quorate_model::resource::{NodeSettings, ResourceId};
@@ -49,7 +49,10 @@ fn a_plan_changes_one_machine_and_waits_after_canaries() {
         let plan = planned(&tuned(), &rolled_to(&order[..done]));
         assert_eq!(titles(&plan)[0], update(order[done]));
         assert!(plan.steps[0].reason.ends_with("vm.swappiness unset -> 1"));
-        assert_eq!((plan.steps.len(), plan.later.len()), (1 + pauses, 5 - done));
+        assert_eq!(
+            (plan.steps.len(), plan.postponed.len()),
+            (1 + pauses, 5 - done)
+        );
     }
     assert_eq!(titles(&planned(&tuned(), &rolled_to(&order))), [""; 0]);
 }
@@ -59,9 +62,9 @@ fn a_broken_machine_stops_the_rollout_and_can_be_reverted() {
     let observed = with_failed_worker(rolled_to(&["w/1"]));
     let plan = planned(&tuned(), &observed);
     assert_eq!(titles(&plan), [""; 0]);
-    let held = plan.held.iter();
-    let held = held.filter(|it| it.reason.contains("once shop/w/1 is healthy"));
-    assert_eq!(held.count(), 5);
+    let blocked = plan.blocked.iter();
+    let blocked = blocked.filter(|it| it.reason.contains("once shop/w/1 is healthy"));
+    assert_eq!(blocked.count(), 5);
     assert_eq!(titles(&planned(&plain(), &observed)), [update("w/1")]);
 }
 
@@ -102,7 +105,7 @@ fn etcd_members_restart_only_after_the_settings_have_shown_their_effect() {
 }
 
 #[test]
-fn registries_change_in_turn_even_while_a_node_is_down() {
+fn registries_change_one_machine_at_a_time_even_while_a_node_is_down() {
     let mut new = plain();
     let registries = json!([{"name": "ghcr.io", "credentials": {"env": "LOGIN"}}]);
     new.spec.kubernetes.as_mut().unwrap().registries = serde_json::from_value(registries).unwrap();

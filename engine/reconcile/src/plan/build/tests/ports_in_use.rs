@@ -1,4 +1,4 @@
-//! Ports close only after their clients have another way in.
+//! A port is closed only after its clients have another route to the cluster.
 
 use super::*;
 use quorate_model::drift::RULES;
@@ -18,8 +18,8 @@ fn with_balancer(pool: &str, provider: &str) -> Manifest {
     manifest
 }
 
-/// Lets the provider show a firewall with its rules.
-fn show(observed: &mut Observation, spec: &ResourceSpec) {
+/// Sets the observed firewall's rules and fingerprint to those of `spec`.
+fn set_observed_firewall(observed: &mut Observation, spec: &ResourceSpec) {
     let mut listed = observed.providers.values_mut().flatten().flatten();
     let firewall = listed.find(|it| it.id.as_str() == FIREWALL).unwrap();
     let rules = FirewallRules::of(spec).unwrap().to_text();
@@ -32,11 +32,11 @@ fn built_with_rules(manifest: &Manifest) -> Observation {
     let desired = Desired::of(Arc::new(topology.unwrap()));
     let firewall = desired.resources().find(|it| it.id.as_str() == FIREWALL);
     let mut observed = built(manifest);
-    show(&mut observed, &firewall.unwrap().spec);
+    set_observed_firewall(&mut observed, &firewall.unwrap().spec);
     observed
 }
 
-/// The specs that a plan gives a resource, with the titles of the steps that each requires.
+/// Returns each spec that the plan applies to a resource, with the titles of that step's dependencies.
 fn updates(plan: &Plan, id: &str) -> Vec<(ResourceSpec, Vec<String>)> {
     let steps = plan.steps.iter().filter(|it| it.resource.as_str() == id);
     let update = |step: &Step| {
@@ -63,7 +63,7 @@ fn api_port_closes_after_the_first_load_balancer_works() {
     let plan = planned(&new, &observed);
     for id in [FIREWALL, PEER] {
         assert_eq!(updates(&plan, id), []);
-        assert!(data::held(&plan, id).contains("keeps port 6443 open"));
+        assert!(data::block_reason(&plan, id).contains("keeps port 6443 open"));
     }
 }
 
@@ -88,7 +88,7 @@ fn other_firewall_changes_do_not_wait_for_the_first_load_balancer() {
 }
 
 #[test]
-fn load_balancers_that_leave_keep_their_ports_until_they_are_gone() {
+fn removed_load_balancers_keep_their_ports_until_they_are_deleted() {
     let mut observed = built_with_rules(&with_balancer("lb", "a"));
     let close = format!("update {FIREWALL}");
     let moved = planned(&with_balancer("lb", "b"), &observed);
@@ -100,6 +100,6 @@ fn load_balancers_that_leave_keep_their_ports_until_they_are_gone() {
         matches!(&first, ResourceSpec::Firewall { roles, .. } if roles[0].pools == ["entry", "lb"])
     );
     // A plan that follows an interrupted one has only the last update.
-    show(&mut observed, &first);
+    set_observed_firewall(&mut observed, &first);
     assert_requires(&planned(&renamed, &observed), &close, "delete shop/lb/1");
 }

@@ -1,5 +1,5 @@
-//! Random changes of clusters with data, of which random parts are broken: the check accepts every plan, and no
-//! plan deletes all copies of a volume that it has not moved.
+//! Random changes to clusters with data and random failures. The check must accept every plan, and no plan may delete
+//! all replicas of a volume that it has not moved.
 
 use super::data::{break_machine, lose, view};
 use super::*;
@@ -76,7 +76,7 @@ fn damage(observed: &mut Observation, rng: &mut SeededRng) {
         5 => {
             let volumes = view(observed).data.volumes.iter_mut();
             let replicated = volumes.filter(|volume| volume.system != VolumeSystem::Local);
-            for copy in replicated.flat_map(|volume| &mut volume.copies) {
+            for copy in replicated.flat_map(|volume| &mut volume.replicas) {
                 if copy.machine == machine && copy.state == VolumeReplicaState::Good {
                     copy.state = VolumeReplicaState::Rebuilding;
                 }
@@ -94,8 +94,8 @@ fn damage(observed: &mut Observation, rng: &mut SeededRng) {
     }
 }
 
-/// Whether the plan deletes a copy of some volume. Then a good one stays, or has moved, or the plan says that the
-/// data are lost.
+/// Asserts that each volume that loses a replica keeps a healthy one, is moved, or is reported as lost. Returns whether
+/// the plan deletes any replica.
 fn assert_data_survive(plan: &Plan, observed: &Observation, seed: u64) -> bool {
     let has_step = |machine: &ResourceId, fits: &dyn Fn(&Step) -> bool| {
         let mut steps = plan.steps.iter();
@@ -108,11 +108,11 @@ fn assert_data_survive(plan: &Plan, observed: &Observation, seed: u64) -> bool {
     let lost: Vec<_> = effects.flat_map(|data| &data.lost).collect();
     let volumes = observed.cluster().unwrap().data.volumes.iter();
     let touched =
-        volumes.filter(|volume| volume.copies.iter().any(|copy| is_deleted(&copy.machine)));
+        volumes.filter(|volume| volume.replicas.iter().any(|copy| is_deleted(&copy.machine)));
     let checked = touched.inspect(|volume| {
         let good = || {
             volume
-                .copies
+                .replicas
                 .iter()
                 .filter(|copy| copy.state == VolumeReplicaState::Good)
         };
@@ -127,15 +127,18 @@ fn assert_data_survive(plan: &Plan, observed: &Observation, seed: u64) -> bool {
             None => step.moves_volumes() && step.resource.moved_volume() == Some(&volume.name),
         };
         let moves = good().any(|copy| has_step(&copy.machine, &waits));
-        let is_told = crate::data_guard::describe_volume(volume)
+        let is_reported = crate::data_guard::describe_volume(volume)
             .iter()
             .all(|name| lost.contains(&name));
         assert!(
-            stays || moves || is_told,
+            stays || moves || is_reported,
             "seed {seed}: {volume:?} {:#?}",
             titles(plan)
         );
-        assert!(!is_told || !plan.consent.may_lose.is_empty(), "seed {seed}");
+        assert!(
+            !is_reported || !plan.permissions.may_lose.is_empty(),
+            "seed {seed}"
+        );
     });
     checked.count() > 0
 }

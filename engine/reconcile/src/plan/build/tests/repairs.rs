@@ -1,6 +1,6 @@
-//! Broken machines: started or restarted before they are replaced, a few at a time, and none in an outage.
+//! Broken machines are started or restarted first, then replaced a few at a time, but never during an outage.
 
-use super::data::{break_machine, held, lose, removed};
+use super::data::{block_reason, break_machine, lose, removed};
 use super::*;
 use quorate_model::call::MachineState;
 use quorate_model::observation::Revival;
@@ -23,7 +23,7 @@ fn machine_that_its_provider_shows_as_failed_stays_while_its_node_is_ready() {
     for node in &mut super::data::view(&mut observed).nodes {
         node.ready = true;
     }
-    assert!(held(&planned(&manifest, &observed), "shop/w/1").contains("but it is running"));
+    assert!(block_reason(&planned(&manifest, &observed), "shop/w/1").contains("but it is running"));
 }
 
 #[test]
@@ -56,7 +56,7 @@ fn spot_machines_are_replaced_without_a_start_and_without_limits() {
 }
 
 #[test]
-fn silent_machine_is_restarted_before_it_is_replaced() {
+fn unreachable_machine_is_restarted_before_it_is_replaced() {
     let manifest = workers(2);
     let mut observed = built(&manifest);
     lose(&mut observed, "w/1");
@@ -102,7 +102,7 @@ fn node_of_a_lost_control_plane_is_deleted_only_after_its_member() {
 }
 
 #[test]
-fn many_silent_machines_are_an_outage_although_another_one_answers() {
+fn many_unreachable_machines_are_an_outage_although_another_one_responds() {
     let mut manifest = workers(4);
     let mut observed = built(&manifest);
     for name in ["w/1", "w/2", "w/3"] {
@@ -111,19 +111,19 @@ fn many_silent_machines_are_an_outage_although_another_one_answers() {
     let plan = planned(&manifest, &observed);
     assert_eq!(titles(&plan), [""; 0]);
     assert!(
-        held(&plan, "shop/w/1")
+        block_reason(&plan, "shop/w/1")
             .starts_with("3 of the 5 machines at a are unreachable: this counts as an outage")
     );
 
-    // The manifest says what an outage is, and how many are replaced at a time.
+    // The manifest sets the outage threshold and the number of concurrent replacements.
     manifest.spec.repair.max_unhealthy = 3;
     let plan = planned(&manifest, &observed);
     assert_eq!(removed(&plan), ["shop/w/1", "shop/w/2"]);
-    assert!(held(&plan, "shop/w/3").contains("maxConcurrent is 2"));
+    assert!(block_reason(&plan, "shop/w/3").contains("maxConcurrent is 2"));
     manifest.spec.repair.max_concurrent = 0;
     assert_eq!(titles(&planned(&manifest, &observed)), [""; 0]);
 
-    // In a large cluster three broken machines are everyday life.
+    // In a large cluster, three broken machines are not an outage.
     let large = workers(20);
     let mut observed = built(&large);
     for name in ["w/1", "w/2", "w/3"] {
@@ -148,6 +148,6 @@ fn outage_is_seen_across_providers_and_stops_no_repair_beside_a_lost_one() {
         planned(&manifest, &observed)
     };
     let spread = plan(["x/1", "y/1", "z/1"]);
-    assert!(held(&spread, "shop/y/1").starts_with("3 of the 7 machines of the cluster"));
+    assert!(block_reason(&spread, "shop/y/1").starts_with("3 of the 7 machines of the cluster"));
     assert_eq!(removed(&plan(["x/1", "z/1", "z/2"])), ["shop/x/1"]);
 }

@@ -1,4 +1,4 @@
-//! Settings of Kubernetes reach a living cluster: one node after the other, with a reason.
+//! Changed Kubernetes settings are applied to a running cluster one node at a time, and each step names the change.
 
 use super::*;
 use serde_json::json;
@@ -82,7 +82,7 @@ fn encryption_ends_before_its_field_is_removed() {
     };
     let plan = planned(&plain, &built(&with("secretbox")));
     assert_eq!(titles(&plan), [""; 0]);
-    assert!(plan.held[0].reason.contains("provider: identity"));
+    assert!(plan.blocked[0].reason.contains("provider: identity"));
     for (old, new) in [
         (with("secretbox"), with("identity")),
         (with("identity"), Manifest::clone(&plain)),

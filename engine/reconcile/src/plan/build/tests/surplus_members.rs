@@ -6,7 +6,7 @@ use quorate_model::call::{ApiError, ErrorClass};
 use quorate_model::observation::Observation;
 use quorate_model::resource::ResourceId;
 
-/// The members that a plan from five to three removes, in order. Their machines answer, and `cp/3` leads.
+/// Returns the members that a scale-down from five to three removes, in order. All machines respond; `cp/3` is leader.
 fn removed(unhealthy: &[&str]) -> Vec<String> {
     let members = |count| small_manifest(&[("cp", "a", count, &["control-plane"])]);
     let mut observed = built(&members(5));
@@ -42,7 +42,7 @@ fn unhealthy_surplus_member_goes_before_a_healthy_one() {
 }
 
 #[test]
-fn old_member_stays_while_the_one_in_its_place_cannot_be_made() {
+fn old_member_stays_while_its_replacement_cannot_be_created() {
     let control = |pool, provider, count| (pool, provider, count, &["control-plane"][..]);
     let old = small_manifest(&[control("cp", "a", 1), control("old", "a", 2)]);
     let new = small_manifest(&[
@@ -77,7 +77,7 @@ fn learner_that_lags_is_promoted_once_it_has_caught_up() {
 }
 
 #[test]
-fn lost_member_is_not_added_again_beside_a_learner_that_does_not_answer() {
+fn lost_member_is_not_added_again_while_a_learner_is_unreachable() {
     let cluster = small_manifest(&[("cp", "a", 4, &["control-plane"])]);
     let mut observed = built(&cluster);
     let [lost, learner] = ["shop/cp/1", "shop/cp/4"].map(ResourceId::new);
@@ -100,8 +100,11 @@ fn lost_member_is_not_added_again_beside_a_learner_that_does_not_answer() {
     assert!(!titles.contains(&"add-learner shop/cp/1/etcd".to_owned()));
 }
 
-/// A plan that gives all control planes new machines at provider `b`, while `old/2` is silent.
-fn plan_with_silent_member(count: u32, change: impl Fn(&mut Observation, &ResourceId)) -> Plan {
+/// Plans the move of all control plane nodes to provider `b` while `old/2` is unreachable.
+fn plan_with_unreachable_member(
+    count: u32,
+    change: impl Fn(&mut Observation, &ResourceId),
+) -> Plan {
     let control = |pool, provider| small_manifest(&[(pool, provider, count, &["control-plane"])]);
     let (mut observed, unreachable) = (built(&control("old", "a")), ResourceId::new("shop/old/2"));
     observed.machines.remove(&unreachable);
@@ -111,40 +114,40 @@ fn plan_with_silent_member(count: u32, change: impl Fn(&mut Observation, &Resour
     planned(&control("new", "b"), &observed)
 }
 
-const SILENT_REMOVED: &str = "remove-member shop/old/2/etcd";
+const REMOVE_OLD_2: &str = "remove-member shop/old/2/etcd";
 
 #[test]
-fn silent_member_stays_until_a_new_machine_is_ready() {
-    let plan = plan_with_silent_member(3, |_, _| {});
-    assert_requires(&plan, SILENT_REMOVED, "create shop/new/1/links");
-    assert!(at(&plan, SILENT_REMOVED) < at(&plan, "add-learner shop/new/1/etcd"));
+fn unreachable_member_stays_until_a_new_machine_is_ready() {
+    let plan = plan_with_unreachable_member(3, |_, _| {});
+    assert_requires(&plan, REMOVE_OLD_2, "create shop/new/1/links");
+    assert!(at(&plan, REMOVE_OLD_2) < at(&plan, "add-learner shop/new/1/etcd"));
 
-    let plan = plan_with_silent_member(3, |observed, _| {
+    let plan = plan_with_unreachable_member(3, |observed, _| {
         let error = ApiError::new(ErrorClass::Retryable, "503");
         observed.providers.insert("b".to_owned(), Err(error));
     });
-    assert!(!titles(&plan).contains(&SILENT_REMOVED.to_owned()));
+    assert!(!titles(&plan).contains(&REMOVE_OLD_2.to_owned()));
 }
 
 #[test]
-fn member_that_cannot_save_the_quorum_goes_at_once() {
-    let lost = plan_with_silent_member(3, |observed, unreachable| {
+fn member_that_cannot_save_the_quorum_is_removed_immediately() {
+    let lost = plan_with_unreachable_member(3, |observed, unreachable| {
         observed.history.lost.insert(unreachable.clone());
     });
-    let gone = plan_with_silent_member(3, |observed, unreachable| {
+    let gone = plan_with_unreachable_member(3, |observed, unreachable| {
         let listed = observed.providers.get_mut("a").unwrap().as_mut().unwrap();
         listed.retain(|it| it.id != *unreachable);
     });
-    for plan in [lost, gone, plan_with_silent_member(4, |_, _| {})] {
-        assert_eq!(plan.steps[at(&plan, SILENT_REMOVED)].after, [0u32; 0]);
+    for plan in [lost, gone, plan_with_unreachable_member(4, |_, _| {})] {
+        assert_eq!(plan.steps[at(&plan, REMOVE_OLD_2)].after, [0u32; 0]);
     }
 }
 
 #[test]
-fn member_that_is_broken_on_a_living_machine_makes_way_for_the_first_learner() {
+fn broken_member_on_a_running_machine_is_removed_before_the_first_learner_joins() {
     let control = |pool| small_manifest(&[(pool, "a", 3, &["control-plane"])]);
     let mut observed = built(&control("old"));
     observed.cluster.as_mut().unwrap().as_mut().unwrap().members[1].healthy = false;
     let plan = planned(&control("new"), &observed);
-    assert!(at(&plan, SILENT_REMOVED) < at(&plan, "add-learner shop/new/1/etcd"));
+    assert!(at(&plan, REMOVE_OLD_2) < at(&plan, "add-learner shop/new/1/etcd"));
 }

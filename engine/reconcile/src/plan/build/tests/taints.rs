@@ -1,4 +1,4 @@
-//! A new NoExecute taint is a drain, and is blocked while its pods have nowhere to go.
+//! A new NoExecute taint requires a drain, and is blocked while the evicted pods fit on no other node.
 
 use super::*;
 use crate::check::check;
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 const TAINT: &str = "dedicated=batch:NoExecute";
 
-/// Three workers in `w` with a pod of one core each, and so many in `other`. A node has room for 3.6 cores.
+/// Three workers in pool `w`, each with a one-core pod, and `others` workers in `other`. Each node fits 3.6 cores.
 fn cluster(others: u32) -> Manifest {
     let mut manifest = Manifest::clone(&small_manifest(&[
         ("cp", "a", 3, &["control-plane"]),
@@ -71,8 +71,8 @@ fn drained(plan: &Plan) -> Vec<String> {
     drains.map(|step| step.resource.to_string()).collect()
 }
 
-/// The causes for which no node is drained or gets a taint.
-fn blocked(plan: &Plan) -> String {
+/// Asserts that no existing node is drained or tainted, and returns the reasons.
+fn block_reasons(plan: &Plan) -> String {
     let is_node = |step: &&Step| matches!(step.kind, Kind::Worker | Kind::ControlPlane);
     let mut changes = plan.steps.iter().filter(is_node);
     assert!(
@@ -80,11 +80,11 @@ fn blocked(plan: &Plan) -> String {
         "{:#?}",
         titles(plan)
     );
-    let held = plan
-        .held
+    let blocked = plan
+        .blocked
         .iter()
         .map(|it| format!("{}: {}\n", it.resource, it.reason));
-    held.collect()
+    blocked.collect()
 }
 
 const WORKERS: [&str; 3] = ["shop/w/1/worker", "shop/w/2/worker", "shop/w/3/worker"];
@@ -148,8 +148,8 @@ fn another_value_or_effect_is_a_new_taint_and_other_changes_are_not() {
 }
 
 #[test]
-fn no_node_gets_the_taint_while_one_pod_has_no_room() {
-    let why = blocked(&planned(&tainted(&cluster(0)), &running(&cluster(0))));
+fn no_node_gets_the_taint_while_one_pod_fits_nowhere() {
+    let why = block_reasons(&planned(&tainted(&cluster(0)), &running(&cluster(0))));
     let cause = format!(
         "shop/w/1/worker: the taint {TAINT} is blocked: it would evict a pod of web, which fits on no"
     );
@@ -158,7 +158,7 @@ fn no_node_gets_the_taint_while_one_pod_has_no_room() {
     let open = tolerating(&cluster(0), json!({"key": "dedicated", "value": "batch"}));
     assert_eq!(drained(&planned(&tainted(&open), &running(&open))), WORKERS);
 
-    // The new worker takes three cores, and not four.
+    // The new worker has capacity for three cores, but not for four.
     assert_eq!(
         drained(&planned(&tainted(&cluster(1)), &running(&cluster(0)))),
         WORKERS
@@ -167,7 +167,7 @@ fn no_node_gets_the_taint_while_one_pod_has_no_room() {
     crowded.spec.workloads[0].replicas = 4;
     let plan = planned(&tainted(&cluster(1)), &running(&crowded));
     at(&plan, "create shop/other/1/worker");
-    let why = blocked(&plan);
+    let why = block_reasons(&plan);
     assert!(
         why.contains("lacks CPU") && why.contains("is blocked until shop/w/3"),
         "{why}"
@@ -188,7 +188,7 @@ fn autoscaled_pool_grows_for_the_pods_that_a_taint_evicts() {
 fn pod_on_a_local_volume_blocks_the_taint_unless_it_tolerates_it_for_ever() {
     let old = with_data(None, &[("w", 3), ("other", 0)]);
     let new = tainted(&with_data(None, &[("w", 3), ("other", 3)]));
-    let why = blocked(&planned(&new, &running(&old)));
+    let why = block_reasons(&planned(&new, &running(&old)));
     assert!(why.contains("it would evict a pod of db"), "{why}");
 
     let mut observed = running(&tolerating(
@@ -199,7 +199,7 @@ fn pod_on_a_local_volume_blocks_the_taint_unless_it_tolerates_it_for_ever() {
     for template in &mut pods(&mut observed).templates {
         Arc::make_mut(template).tolerations[0].seconds = Some(600);
     }
-    assert!(blocked(&planned(&new, &observed)).contains("a pod of db"));
+    assert!(block_reasons(&planned(&new, &observed)).contains("a pod of db"));
 }
 
 #[test]
@@ -214,12 +214,12 @@ fn node_that_was_left_drained_gets_its_taint_although_the_others_wait_for_it() {
 }
 
 #[test]
-fn copies_of_replicated_volumes_block_a_taint_that_the_storage_does_not_tolerate() {
+fn volume_replicas_block_a_taint_that_the_storage_does_not_tolerate() {
     for engine in ["longhorn", "rook-ceph"] {
         let old = with_data(Some(engine), &[("w", 3), ("other", 0)]);
         let new = tainted(&with_data(Some(engine), &[("w", 3), ("other", 3)]));
         let mut observed = running(&old);
-        let why = blocked(&planned(&new, &observed));
+        let why = block_reasons(&planned(&new, &observed));
         assert!(
             why.contains("the node has replicas of") && why.contains("default/data-db-0"),
             "{why}"
@@ -227,7 +227,7 @@ fn copies_of_replicated_volumes_block_a_taint_that_the_storage_does_not_tolerate
         assert!(why.contains("add a new pool with the taint and remove this one"));
         let replaced = tainted(&with_data(Some(engine), &[("new", 3), ("other", 3)]));
         let plan = planned(&replaced, &observed);
-        assert_eq!(plan.held, []);
+        assert_eq!(plan.blocked, []);
         assert_requires(&plan, "delete shop/w/3", "evacuate shop/w/3/storage");
 
         let manager = PodTemplate {
@@ -246,12 +246,12 @@ fn copies_of_replicated_volumes_block_a_taint_that_the_storage_does_not_tolerate
 #[test]
 fn unknown_pods_and_critical_daemons_block_the_taint() {
     let new = tainted(&cluster(2));
-    assert!(blocked(&planned(&new, &built(&cluster(0)))).contains("its pods are unknown"));
+    assert!(block_reasons(&planned(&new, &built(&cluster(0)))).contains("its pods are unknown"));
 
     let mut observed = running(&cluster(0));
     add_pod(&mut observed, PodTemplate::default()).unknown_rule =
         Some("it has resource claims".into());
-    assert!(blocked(&planned(&new, &observed)).contains("because it has resource claims"));
+    assert!(block_reasons(&planned(&new, &observed)).contains("because it has resource claims"));
 
     let mut observed = running(&cluster(0));
     let daemon = PodTemplate::default().of_daemon_set();
@@ -264,7 +264,7 @@ fn unknown_pods_and_critical_daemons_block_the_taint() {
             ..daemon
         },
     );
-    let why = blocked(&planned(&new, &observed));
+    let why = block_reasons(&planned(&new, &observed));
     assert!(why.contains("ops/extra, which is critical for the node; add a toleration"));
     let critical = pods(&mut observed).templates.last_mut().unwrap();
     Arc::make_mut(critical)

@@ -1,6 +1,6 @@
 //! Machines whose local volumes are copied to other nodes.
 
-use super::data::{held, removed, view};
+use super::data::{block_reason, removed, view};
 use super::*;
 use quorate_fixtures::with_data;
 use quorate_model::call::{MovePhase, MoveProgress, VolumePlacement};
@@ -28,7 +28,7 @@ fn members_move_one_at_a_time_and_only_to_machines_that_stay() {
 }
 
 #[test]
-fn a_volume_that_fits_nowhere_keeps_its_machine_and_buys_no_other() {
+fn a_volume_that_fits_nowhere_keeps_its_machine_and_blocks_the_replacement() {
     let old = two_members();
     let mut observed = built(&old);
     let nowhere = VolumePlacement {
@@ -37,8 +37,8 @@ fn a_volume_that_fits_nowhere_keeps_its_machine_and_buys_no_other() {
     };
     view(&mut observed).data.volume_groups[0].placement = Ok(nowhere);
     let plan = planned(&with_other_machines(&old), &observed);
-    assert!(held(&plan, "shop/w/1").contains("no remaining or new node"));
-    assert!(held(&plan, "shop/w/3").starts_with("will be created once shop/w/1"));
+    assert!(block_reason(&plan, "shop/w/1").contains("no remaining or new node"));
+    assert!(block_reason(&plan, "shop/w/3").starts_with("will be created once shop/w/1"));
     assert!(!titles(&plan).contains(&"create shop/w/3".to_owned()));
     assert_eq!(removed(&plan), ["shop/w/2"]);
 }
@@ -50,7 +50,7 @@ fn a_node_that_stays_for_its_volume_stays_in_the_load_balancers() {
     old.spec.workloads = with_data(None, &[("w", 1)]).spec.workloads;
     let mut observed = built(&old);
     let machine = view(&mut observed).data.volume_groups[0].machine.clone();
-    // With pending pods the new machine is created, so the load balancers get new lists.
+    // With pending pods, the new machine is created, so the load balancers' backend lists change.
     view(&mut observed).pending_pods = 1;
     let plan = planned(&with_other_machines(&old), &observed);
     let mut lists = 0;

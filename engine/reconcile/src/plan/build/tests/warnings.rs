@@ -66,7 +66,7 @@ fn removal_of_all_workers_is_an_outage_and_their_replacement_is_not() {
 #[test]
 fn listener_that_is_handed_to_services_is_named_once_in_the_overview() {
     let (plan, overview) = explained(|new| {
-        let listener = &mut new.spec.load_balancers[1].roles[0];
+        let listener = &mut new.spec.load_balancers[1].listeners[0];
         (listener.service, listener.target_port) = (true, None);
     });
     let warning = only_warning(&plan);

@@ -1,4 +1,4 @@
-//! The pods of one workload: which work, where the others were, and what they wait for.
+//! Observes the pods of one workload: which are serving, where the others were, and what they are waiting for.
 
 mod shortage;
 
@@ -25,7 +25,7 @@ impl SeenPod {
         self.status.progress == PodProgress::Ready && !self.is_lost
     }
 
-    /// What the timeline says of one pod and of several that have become so.
+    /// The timeline's wording, in singular and plural, for a pod that has entered this state.
     fn change(self, worked: bool) -> Option<[&'static str; 2]> {
         Some(match self.status.progress {
             _ if self.is_lost && worked => ["is lost with", "are lost with"],
@@ -45,7 +45,7 @@ impl SeenPod {
 
 const LEAVES: [&str; 2] = ["leaves", "leave"];
 
-/// One workload.
+/// The observed pods of one workload.
 #[derive(Debug)]
 pub(super) struct PodWatch {
     id: WorkloadId,
@@ -55,24 +55,24 @@ pub(super) struct PodWatch {
     needs_majority: bool,
     is_stateful: bool,
     stays_without_data: bool,
-    /// The counts when the pods were seen, and how often they had changed.
-    seen: (WorkloadCounts, usize),
+    /// The workload's counts at the last observation, and how often they had changed.
+    last_counts: (WorkloadCounts, usize),
     pods: BTreeMap<PodId, SeenPod>,
     working: u32,
-    /// The most pods that have worked at the same time.
+    /// The highest number of pods that have served at the same time.
     most_working: u32,
-    /// Some pod may change without a change of the counts.
-    is_restless: bool,
-    /// The machines of the pods that stopped working since it last had all.
-    left: BTreeSet<EndpointId>,
-    /// The machines of lost pods that the API shows as ready.
+    /// A pod may change its state without a change of the counts.
+    has_transient_pods: bool,
+    /// The machines of the pods that stopped serving since the workload last had all its pods.
+    former_machines: BTreeSet<EndpointId>,
+    /// The machines of lost pods that the API still reports as ready.
     unnoticed: BTreeSet<EndpointId>,
-    /// Why the scheduler has no node for the first pod that waits for one.
+    /// Why the scheduler has no node for the first pending pod.
     why_pending: Option<String>,
-    /// The first says why the workload is down. The second says that lost pods still get requests.
+    /// The first obstacle says why the workload is down. The second says that lost pods still get requests.
     obstacles: [Option<Obstacle>; 2],
-    /// The causes for which the obstacles were made. None if the pods have changed since.
-    worded_for: Option<OutsideCauses>,
+    /// The causes from which `obstacles` was built, or `None` if the pods have changed since.
+    cached_causes: Option<OutsideCauses>,
 }
 
 /// Causes of obstacles that can change while the pods stay the same.
@@ -84,7 +84,7 @@ struct OutsideCauses {
 }
 
 impl PodWatch {
-    /// None if the workload at this index is not deployed.
+    /// Returns `None` if the workload at this index is not deployed.
     pub(super) fn of(world: &SimWorld, all: &[Workload], at: usize) -> Option<Self> {
         let workload = &all[at];
         let mut watch = Self {
@@ -94,33 +94,34 @@ impl PodWatch {
             needed: workload.needed_pods(all),
             needs_majority: workload.quorum() == Some(workload.needed_pods(all)),
             is_stateful: workload.is_stateful(),
-            stays_without_data: workload.stays_without_data(),
-            seen: Default::default(),
+            stays_without_data: workload.is_stateful_set_without_data(),
+            last_counts: Default::default(),
             pods: BTreeMap::new(),
             working: 0,
             most_working: 0,
-            is_restless: false,
-            left: BTreeSet::new(),
+            has_transient_pods: false,
+            former_machines: BTreeSet::new(),
             unnoticed: BTreeSet::new(),
             why_pending: None,
             obstacles: [None, None],
-            worded_for: None,
+            cached_causes: None,
         };
-        watch.look(world, &BTreeSet::new(), true);
+        watch.observe(world, &BTreeSet::new(), true);
         Some(watch)
     }
 
-    /// Returns lines of the timeline for what has changed.
-    pub(super) fn look(
+    /// Returns timeline entries for the changes since the last observation.
+    pub(super) fn observe(
         &mut self,
         world: &SimWorld,
         lost: &BTreeSet<EndpointId>,
-        is_other_loss: bool,
+        has_loss_changed: bool,
     ) -> Vec<String> {
         let kube = world.kube();
         let seen = (kube.counts(self.id), kube.series(self.id).len());
-        let is_alike = std::mem::replace(&mut self.seen, seen) == seen && !is_other_loss;
-        if is_alike && !self.is_restless {
+        let is_unchanged =
+            std::mem::replace(&mut self.last_counts, seen) == seen && !has_loss_changed;
+        if is_unchanged && !self.has_transient_pods {
             return Vec::new();
         }
         let pods = kube.pod_statuses(self.id).map(|status| {
@@ -129,13 +130,13 @@ impl PodWatch {
         });
         let before = std::mem::replace(&mut self.pods, pods.collect());
         let why_pending = self.pods.keys().find_map(|pod| kube.why_pending(*pod));
-        if is_alike && self.pods == before && why_pending == self.why_pending {
+        if is_unchanged && self.pods == before && why_pending == self.why_pending {
             return Vec::new();
         }
-        (self.why_pending, self.worded_for) = (why_pending, None);
+        (self.why_pending, self.cached_causes) = (why_pending, None);
         let all = || self.pods.values();
         self.working = all().filter(|pod| pod.works()).count() as u32;
-        self.is_restless = all().any(|pod| {
+        self.has_transient_pods = all().any(|pod| {
             let progress = pod.status.progress;
             !pod.is_lost && matches!(progress, PodProgress::Starting | PodProgress::AwaitsVolume)
         });
@@ -145,11 +146,11 @@ impl PodWatch {
         let stopped = before
             .iter()
             .filter(|(id, pod)| pod.works() && !self.pods.get(id).is_some_and(|now| now.works()));
-        self.left
+        self.former_machines
             .extend(stopped.filter_map(|(_, pod)| pod.status.machine));
         self.most_working = self.most_working.max(self.working).min(seen.0.desired);
         if self.working >= seen.0.desired {
-            self.left.clear();
+            self.former_machines.clear();
         }
         self.lines(world, &before)
     }
@@ -180,7 +181,7 @@ impl PodWatch {
                 "{pods} {}",
                 labels(world, &machines.into_iter().flatten().collect())
             );
-            let (working, desired) = (self.working, self.seen.0.desired);
+            let (working, desired) = (self.working, self.last_counts.0.desired);
             format!(
                 "{}: {} ({working} of {desired} serve)",
                 self.name,
@@ -191,7 +192,7 @@ impl PodWatch {
     }
 
     fn needed(&self) -> u32 {
-        let desired = self.seen.0.desired;
+        let desired = self.last_counts.0.desired;
         let needed = if self.needs_majority {
             quorum(desired)
         } else {
@@ -204,7 +205,7 @@ impl PodWatch {
         self.is_stateful && self.working < self.needed()
     }
 
-    /// What was in the way at [`Self::find_obstacles`].
+    /// The obstacles that [`Self::find_obstacles`] last found.
     pub(super) fn obstacles(&self) -> impl Iterator<Item = &Obstacle> {
         self.obstacles.iter().flatten()
     }
@@ -220,7 +221,7 @@ impl PodWatch {
                 .flatten(),
             lacks_primary: !is_short && self.needed() > 0 && world.lacks_primary(self.id),
         };
-        if self.worded_for.as_ref() == Some(&causes) {
+        if self.cached_causes.as_ref() == Some(&causes) {
             return;
         }
         let down = if is_short {
@@ -242,7 +243,7 @@ impl PodWatch {
                 spec_path("kubernetes"),
             )
         });
-        (self.obstacles, self.worded_for) = ([down, unnoticed], Some(causes));
+        (self.obstacles, self.cached_causes) = ([down, unnoticed], Some(causes));
     }
 
     fn down(&self, text: String, field: &str) -> Obstacle {

@@ -1,4 +1,4 @@
-//! What a pod needs to start again. Each failing dump has a healthy twin.
+//! Tests of what a pod needs in order to start again. Each failing dump has a healthy counterpart.
 
 use super::*;
 use crate::CauseKind;
@@ -6,7 +6,7 @@ use crate::CauseKind;
 #[track_caller]
 fn expect_deadlock(found: &Assessment, loss: &str, name: &str, words: &str) {
     let hit = hit(found, loss, name);
-    assert_eq!(hit.verdict, LossVerdict::DoesNotHold, "{}", hit.cause);
+    assert_eq!(hit.verdict, LossVerdict::DoesNotSurvive, "{}", hit.cause);
     assert!(
         hit.cause.contains(words) && hit.cause.ends_with("(a deadlock)"),
         "{}",
@@ -217,6 +217,6 @@ fn timeouts_of_mutating_webhooks_on_leases_add_up() {
     };
     assert_eq!(
         ["Mutating", "Validating"].map(verdict),
-        [LossVerdict::DoesNotHold, LossVerdict::Holds]
+        [LossVerdict::DoesNotSurvive, LossVerdict::Survives]
     );
 }

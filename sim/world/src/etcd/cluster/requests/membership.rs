@@ -1,14 +1,14 @@
-//! Requests about the membership, their results, and the rules that they are checked against.
+//! Membership requests, their results, and the rules that they are checked against.
 
 use crate::etcd::member_id::{ConfigChange, MemberConfig, MemberId, MemberSet};
 use crate::etcd::version::EtcdRelease;
 
-/// A request about the membership.
+/// A request to change the membership or the leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MembershipRequest {
     /// Change the configuration.
     Change(ConfigChange),
-    /// Transfer leadership to this voter. Only the leader can.
+    /// Transfer leadership to this voter. Only the leader accepts this request.
     MoveLeader(MemberId),
 }
 
@@ -17,7 +17,7 @@ pub enum MembershipRequest {
 pub enum MembershipError {
     /// The member is stopped or paused.
     #[error("the member does not respond")]
-    NoAnswer,
+    NoResponse,
     /// `ErrIDExists`.
     #[error("it is a member already")]
     Exists,
@@ -27,7 +27,7 @@ pub enum MembershipError {
     /// `ErrMemberNotLearner`.
     #[error("it is not a learner")]
     NotLearner,
-    /// `ErrLearnerNotReady`: its log holds less than 90 % of the leader's.
+    /// `ErrLearnerNotReady`: the learner has less than 90 % of the leader's log.
     #[error("the learner has not caught up with the leader")]
     LearnerNotReady,
     /// `ErrTooManyLearners`.
@@ -48,7 +48,7 @@ pub enum MembershipError {
     /// Forbidden by our own policy, which is stricter than etcd's.
     #[error("forbidden by policy")]
     Policy,
-    /// `ErrTimeout`: it is unknown whether the change will take effect. Also if the member died.
+    /// `ErrTimeout`: it is unknown whether the change will take effect. Also returned if the member died.
     #[error("timed out")]
     TimedOut,
 }
@@ -61,16 +61,16 @@ pub type MembershipResult = Result<(), MembershipError>;
 pub struct MembershipView {
     /// The etcd release of the member.
     pub version: EtcdRelease,
-    /// The member.
+    /// The member that checks the change.
     pub at: MemberId,
-    /// The configuration it has applied.
+    /// The member's last applied configuration.
     pub config: MemberConfig,
-    /// Voters it is connected with for 5 s at least, itself included.
+    /// The member itself and the voters that it has been connected to for at least 5 s.
     pub connected: MemberSet,
     /// Voters that were ever up ("started"), as far as the cluster knows.
     pub started: MemberSet,
-    /// It is connected with the member that the change concerns, or is that member.
-    pub target_linked: bool,
+    /// Whether the member is the target of the change, or is connected to the target.
+    pub target_connected: bool,
 }
 
 /// The rules by which etcd accepts a change of membership; they depend on the version.

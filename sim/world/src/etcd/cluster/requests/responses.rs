@@ -1,4 +1,4 @@
-//! How requests end: answered, timed out, or abandoned.
+//! Completes requests: they succeed, time out, or are abandoned.
 
 use super::MembershipError;
 use crate::etcd::cluster::process::PendingProposal;
@@ -7,21 +7,28 @@ use crate::etcd::log::{EntryPayload, LogIndex};
 use crate::etcd::member_id::{MemberConfig, MemberId};
 
 impl SimEtcd {
-    /// Answers the proposer of an entry that is applied at the member where it was proposed.
-    pub(in crate::etcd::cluster) fn answer<G: EtcdEnv>(
+    /// Responds to the proposer of an entry, once the member at which it was proposed has applied it.
+    pub(in crate::etcd::cluster) fn respond<G: EtcdEnv>(
         &mut self,
         env: &mut G,
         at: MemberId,
         payload: EntryPayload,
         index: LogIndex,
-        before: MemberConfig,
+        old_config: MemberConfig,
     ) {
         let process = &mut self.processes[at.index()];
-        let Some(place) = process.waiting.iter().position(|w| w.payload == payload) else {
-            return; // given up, or asked in an earlier life
+        let Some(position) = process
+            .pending_proposals
+            .iter()
+            .position(|w| w.payload == payload)
+        else {
+            return; // timed out, or proposed before a restart
         };
-        let waiting = process.waiting.remove(place).expect("it was just found");
-        let changed = process.member.config() != before;
+        let waiting = process
+            .pending_proposals
+            .remove(position)
+            .expect("it was just found");
+        let changed = process.member.config() != old_config;
         match (payload, waiting.token) {
             (EntryPayload::Write(write), None) => {
                 self.safety.acknowledge_write(index);
@@ -40,7 +47,7 @@ impl SimEtcd {
                 } else {
                     Err(MembershipError::Exists)
                 };
-                env.note(EtcdNote::Answered { token, outcome });
+                env.note(EtcdNote::Responded { token, outcome });
             }
             (EntryPayload::Empty | EntryPayload::Write(_) | EntryPayload::Change(_), _) => {
                 panic!("a change waits under a token, a write without one")
@@ -48,7 +55,7 @@ impl SimEtcd {
         }
     }
 
-    /// Ends requests that have timed out, and leader transfers that are complete.
+    /// Finishes requests that have timed out, and leadership transfers that are complete.
     #[inline(always)]
     pub(in crate::etcd::cluster) fn expire_requests<G: EtcdEnv>(
         &mut self,
@@ -66,10 +73,13 @@ impl SimEtcd {
                 } else {
                     Err(MembershipError::TimedOut)
                 };
-                env.note(EtcdNote::Answered { token, outcome });
+                env.note(EtcdNote::Responded { token, outcome });
             }
         }
-        while let Some(waiting) = process.waiting.pop_front_if(|w| w.deadline <= now) {
+        while let Some(waiting) = process
+            .pending_proposals
+            .pop_front_if(|w| w.deadline <= now)
+        {
             process
                 .parked_proposals
                 .retain(|payload| *payload != waiting.payload);
@@ -77,7 +87,7 @@ impl SimEtcd {
         }
     }
 
-    /// The process died: its requests get no answer.
+    /// Fails all pending requests of a process that has died.
     pub(in crate::etcd::cluster) fn abandon_requests<G: EtcdEnv>(
         &mut self,
         env: &mut G,
@@ -85,12 +95,12 @@ impl SimEtcd {
     ) {
         let process = &mut self.processes[at.index()];
         process.parked_proposals.clear();
-        for waiting in process.waiting.drain(..) {
+        for waiting in process.pending_proposals.drain(..) {
             give_up(env, at, waiting);
         }
         if let Some((_, token, _)) = process.transfer.take() {
             let outcome = Err(MembershipError::TimedOut);
-            env.note(EtcdNote::Answered { token, outcome });
+            env.note(EtcdNote::Responded { token, outcome });
         }
     }
 }
@@ -107,7 +117,7 @@ fn give_up<G: EtcdEnv>(env: &mut G, at: MemberId, waiting: PendingProposal) {
         }
         (EntryPayload::Change(_) | EntryPayload::Empty, Some(token)) => {
             let outcome = Err(MembershipError::TimedOut);
-            env.note(EtcdNote::Answered { token, outcome });
+            env.note(EtcdNote::Responded { token, outcome });
         }
         (EntryPayload::Change(_) | EntryPayload::Empty, None) => {
             panic!("a change waits under a token")

@@ -5,29 +5,29 @@ use super::*;
 use crate::kernel::HashChain;
 use quorate_model::random::{SeededRng, hash_name};
 
-/// Runs a cluster with random faults; `rng` decides what fails, where and when.
+/// Runs a cluster with random faults; `seed` determines what fails, where and when.
 fn run_with_random_faults(
     options: EtcdOptions,
     voters: usize,
     seed: u64,
 ) -> (SimEtcd, UniformEnv, u64) {
-    let mut flat = UniformEnv::new(Span::from_ms(8), Span::from_ms(6));
+    let mut env = UniformEnv::new(Span::from_ms(8), Span::from_ms(6));
     let mut etcd = SimEtcd::new(options, Seed(seed), voters);
-    etcd.start_all(&mut flat);
+    etcd.start_all(&mut env);
     let mut draws: SeededRng = Seed(seed).stream("torment", "test");
     for write in 0..400 {
         let pick = |draws: &mut SeededRng, n: usize| MemberId(draws.below(n as u64) as u8);
         let n = etcd.members().count();
         let (one, other) = (pick(&mut draws, n), pick(&mut draws, n));
         let request = match draws.below(40) {
-            0..2 => without_request(|| etcd.crash(&mut flat, one)),
-            2..8 => without_request(|| etcd.start(&mut flat, one)),
-            8..10 => without_request(|| flat.cut(one, other)),
-            10 => without_request(|| flat.isolate(one, MemberSet::first(n))),
-            11..14 => without_request(|| flat.heal()),
-            14 => without_request(|| etcd.pause(&mut flat, one)),
-            15..18 => without_request(|| etcd.resume(&mut flat, one)),
-            18 => without_request(|| etcd.stop(&mut flat, one)),
+            0..2 => without_request(|| etcd.crash(&mut env, one)),
+            2..8 => without_request(|| etcd.start(&mut env, one)),
+            8..10 => without_request(|| env.cut(one, other)),
+            10 => without_request(|| env.isolate(one, MemberSet::first(n))),
+            11..14 => without_request(|| env.heal()),
+            14 => without_request(|| etcd.pause(&mut env, one)),
+            15..18 => without_request(|| etcd.resume(&mut env, one)),
+            18 => without_request(|| etcd.stop(&mut env, one)),
             19 if n < 12 => etcd
                 .provision()
                 .map(|m| MembershipRequest::Change(ConfigChange::AddLearner(m))),
@@ -39,20 +39,20 @@ fn run_with_random_faults(
             _ => None,
         };
         if let (Some(request), Some(leader)) = (request, etcd.leader()) {
-            etcd.request(&mut flat, leader, write, request, &always);
+            etcd.request(&mut env, leader, write, request, &allow_all);
         }
-        let _: MembershipResult = etcd.propose(&mut flat, other, write);
-        let next = flat.now() + Span::from_ms(draws.below(600));
-        flat.run(&mut etcd, next);
+        let _: MembershipResult = etcd.propose(&mut env, other, write);
+        let next = env.now() + Span::from_ms(draws.below(600));
+        env.run(&mut etcd, next);
     }
     let mut chain = HashChain::default();
-    for (at, note) in &flat.notes {
+    for (at, note) in &env.notes {
         chain.add(hash_name(&format!("{note:?}")), at.0);
     }
-    (etcd, flat, chain.hash())
+    (etcd, env, chain.hash())
 }
 
-/// Does something that is no request to the cluster.
+/// Performs an action that is not a request to the cluster.
 fn without_request(act: impl FnOnce()) -> Option<MembershipRequest> {
     act();
     None
@@ -67,28 +67,28 @@ fn random_faults_break_no_safety_rule_and_the_cluster_recovers() {
             catch_up_entries: 5,
             ..[V3_4, V3_5][seed as usize % 2]
         };
-        let (mut etcd, mut flat, _) =
+        let (mut etcd, mut env, _) =
             run_with_random_faults(compacting, 3 + 2 * (seed as usize % 2), seed);
         assert!(
             etcd.violations().is_empty(),
             "seed {seed}: {:?}",
             etcd.violations()
         );
-        flat.heal();
+        env.heal();
         etcd.members()
-            .for_each(|member| etcd.resume(&mut flat, member));
+            .for_each(|member| etcd.resume(&mut env, member));
         etcd.config()
             .all()
-            .for_each(|member| etcd.start(&mut flat, member));
-        let at = flat.now() + Span::from_secs(20);
-        flat.run(&mut etcd, at);
+            .for_each(|member| etcd.start(&mut env, member));
+        let at = env.now() + Span::from_secs(20);
+        env.run(&mut etcd, at);
         let leader = etcd
             .leader()
             .unwrap_or_else(|| panic!("seed {seed}: no leader"));
-        etcd.propose(&mut flat, leader, 10_000).expect("it runs");
-        let at = flat.now() + Span::from_secs(1);
-        flat.run(&mut etcd, at);
-        assert_eq!(completed(&flat, 10_000), Some(true), "seed {seed}");
+        etcd.propose(&mut env, leader, 10_000).expect("it runs");
+        let at = env.now() + Span::from_secs(1);
+        env.run(&mut etcd, at);
+        assert_eq!(completed(&env, 10_000), Some(true), "seed {seed}");
         assert!(
             etcd.violations().is_empty(),
             "seed {seed}: {:?}",
@@ -96,7 +96,7 @@ fn random_faults_break_no_safety_rule_and_the_cluster_recovers() {
         );
         let ok =
             |(_, note): &&(Time, EtcdNote)| matches!(note, EtcdNote::Completed { ok: true, .. });
-        done += flat.notes.iter().filter(ok).count();
+        done += env.notes.iter().filter(ok).count();
     }
     assert!(done > 15_000, "{done} writes prove little");
 }

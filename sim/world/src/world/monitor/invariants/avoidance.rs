@@ -11,20 +11,19 @@ use crate::world::shared::SharedState;
 use quorate_manifest::time::{Span, Time};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The agents have this long to end an avoidance that is no longer safe.
-const REACTION: Span = Span::from_secs(30);
+/// The time that the agents have to end an avoidance that is no longer safe.
+const REACTION_TIME: Span = Span::from_secs(30);
 
 /// A fault can explain a new avoidance for this long after its end.
 const AFTERMATH: Span = Span::from_secs(60);
 
-/// Traffic leaves a machine or a direct tunnel, or returns to it at most this often in the window.
+/// The most times within `SWITCH_WINDOW` that traffic may leave or return to a machine or a direct tunnel.
 const MAX_SWITCHES: usize = 3;
 const SWITCH_WINDOW: Span = Span::from_secs(600);
 
-/// A path that loses this share of its packets is certainly not healthy, in thousandths.
+/// The packet loss, in permille, from which a path is certainly unhealthy.
 const HEAVY_LOSS: u32 = 250;
 
-/// Two machines.
 type Path = (EndpointId, EndpointId);
 
 #[derive(Debug, Clone, Default)]
@@ -33,7 +32,7 @@ pub(super) struct AvoidanceMemory {
     pub(super) breaches: BTreeMap<String, Time>,
     /// Some paths are worse than others.
     has_cause: bool,
-    /// When that was last the case.
+    /// The last time at which `has_cause` was true.
     last_cause: Time,
     /// The tunnels whose traffic is relayed.
     relayed: BTreeSet<Path>,
@@ -42,12 +41,11 @@ pub(super) struct AvoidanceMemory {
 }
 
 impl Observer<'_> {
-    /// Checks the rules after a change. `before` is the previous avoidance, and `can_write` is whether a witness can
-    /// change endpoints.
+    /// Checks the rules after a change. `can_write` is whether a witness can change endpoints.
     pub(in crate::world) fn check_avoidance(
         &mut self,
         agents: &SimFailover,
-        before: &SimAvoidance,
+        previous: &SimAvoidance,
         can_write: bool,
     ) {
         let (shared, avoided) = (self.world.shared, agents.agreed());
@@ -64,11 +62,11 @@ impl Observer<'_> {
         let is_slow = agents.witnesses().any(|it| shared.has_slow_cpu(it));
         let has_cause = !faulty.is_empty() && !is_loss_everywhere(shared, &paths);
         let memory = &mut self.monitor.memory.avoidance;
-        // A machine that joins an avoided provider is no new decision.
+        // A machine that joins an avoided provider does not count as a new decision.
         let is_new =
-            |it: &&EndpointId| before.provider.as_deref() != Some(shared.provider_of(**it));
+            |it: &&EndpointId| previous.provider.as_deref() != Some(shared.provider_of(**it));
         if !memory.record_cause(shared.now(), has_cause, is_slow)
-            && let Some(machine) = avoided.machines.difference(&before.machines).find(is_new)
+            && let Some(machine) = avoided.machines.difference(&previous.machines).find(is_new)
         {
             let text = format!(
                 "traffic avoids {}, although its network is no worse than that of other machines",
@@ -76,7 +74,7 @@ impl Observer<'_> {
             );
             self.violate(Invariant::Avoidance, text);
         }
-        let switched = avoided.machines.symmetric_difference(&before.machines);
+        let switched = avoided.machines.symmetric_difference(&previous.machines);
         let mut switched: Vec<Path> = switched.map(|it| (*it, *it)).collect();
         if self.world.manifest.spec.avoids_degraded() {
             switched.extend(self.monitor.memory.avoidance.switched_relays(shared));
@@ -100,7 +98,7 @@ impl Observer<'_> {
         let mut overdue = breaches.filter(|(_, due)| **due <= self.world.shared.now());
         if let Some(text) = overdue
             .next()
-            .map(|(text, _)| format!("for {REACTION}, {text}"))
+            .map(|(text, _)| format!("for {REACTION_TIME}, {text}"))
         {
             self.violate(Invariant::Avoidance, text);
         }
@@ -114,9 +112,9 @@ impl Observer<'_> {
             switches.entry(tunnel).or_default().push(shared.date());
         }
         let has_all_faults = |machine| {
-            let is_near = |it| shared.provider_of(it) == shared.provider_of(machine);
+            let same_provider = |it| shared.provider_of(it) == shared.provider_of(machine);
             let mut paths = faulty.iter();
-            paths.all(|(a, b)| (is_near(*a) || is_near(*b)) && shared.runs(*b))
+            paths.all(|(a, b)| (same_provider(*a) || same_provider(*b)) && shared.runs(*b))
         };
         switches.retain(|(one, other), dates| {
             dates.retain(|it| shared.date().since(*it) < SWITCH_WINDOW);
@@ -142,8 +140,8 @@ impl Observer<'_> {
         let (shared, kube) = (self.world.shared, self.world.kube);
         avoided.machines.first()?;
         let is_emptied = |workload| {
-            let is_held_back = |it: &EndpointId| avoided.machines.contains(it) && shared.runs(*it);
-            kube.ready_nodes(workload).iter().any(is_held_back)
+            let is_avoided = |it: &EndpointId| avoided.machines.contains(it) && shared.runs(*it);
+            kube.ready_nodes(workload).iter().any(is_avoided)
                 && kube.published_endpoints(workload).is_empty()
         };
         let mut names = self.world.manifest.spec.workloads.iter().map(|it| &it.name);
@@ -165,8 +163,8 @@ impl AvoidanceMemory {
         is_recent
     }
 
-    /// Returns the tunnels whose traffic has moved to a relay node, or back, since the last call.
-    /// An attempt through which no packet passes moves no traffic.
+    /// Returns the tunnels whose traffic has moved to or from a relay node since the last call. A relay attempt through
+    /// which no packet passes does not count.
     fn switched_relays(&mut self, shared: &SharedState) -> Vec<Path> {
         let net = &shared.net;
         let returned = self
@@ -183,7 +181,7 @@ impl AvoidanceMemory {
     fn record_breaches(&mut self, now: Time, breaches: Vec<String>) {
         self.breaches.retain(|text, _| breaches.contains(text));
         for text in breaches {
-            self.breaches.entry(text).or_insert(now + REACTION);
+            self.breaches.entry(text).or_insert(now + REACTION_TIME);
         }
     }
 }
@@ -214,7 +212,7 @@ fn is_loss_everywhere(shared: &SharedState, paths: &[Path]) -> bool {
         && paths.iter().all(|it| has_working_ends(shared, *it))
 }
 
-/// A provider counts as avoided if any agent says so, or if all of its machines are avoided.
+/// A provider counts as avoided if any agent names it, or if all of its machines are avoided.
 fn second_provider(shared: &SharedState, agents: &SimFailover, paths: &[Path]) -> Option<String> {
     let avoided = &agents.agreed().machines;
     let mut providers: BTreeSet<_> = avoided.iter().map(|it| shared.provider_of(*it)).collect();

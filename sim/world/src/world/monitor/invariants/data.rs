@@ -1,5 +1,5 @@
-//! Invariants of data: the orchestrator destroys no last copy, leaves no worker unable to store one, and gives no
-//! volume two writers.
+//! Data invariants: the orchestrator never destroys a last replica, leaves a worker unable to store replicas, or gives
+//! a volume two writers.
 
 use crate::ids::EndpointId;
 use crate::kube::WorkloadId;
@@ -11,12 +11,12 @@ use quorate_model::resource::ResourceId;
 use quorate_node::VolumeBinding;
 use quorate_reconcile::engine::Mode;
 
-/// So long after a fault has taken a copy, the storage and Kubernetes may still show it as good.
-const UNSEEN: Span = Span::from_secs(60);
+/// After a fault destroys a replica, the storage system and Kubernetes may report it as healthy for this long.
+const DETECTION_DELAY: Span = Span::from_secs(60);
 
 impl Observer<'_> {
-    /// A volume is mounted on a second machine. The first one counts while it has power, also if it is paused or cut off.
-    /// Returns the line for the timeline.
+    /// Checks a volume that was mounted on a second machine. The first machine counts as a writer while it has power,
+    /// even if it is paused or cut off. Returns the line for the timeline.
     pub(in crate::world) fn check_writers(
         &mut self,
         volume: VolumeId,
@@ -28,16 +28,16 @@ impl Observer<'_> {
         let [first, second] = machines.map(|it| self.world.shared.label(it));
         let text = format!(
             "{} has two writers: {first} and {second}",
-            self.world.storage.claim(volume)
+            self.world.storage.claim_name(volume)
         );
-        if self.world.manifest.spec.moves_volumes_with_proof() {
+        if self.world.manifest.spec.moves_volumes_with_fencing() {
             self.violate(Invariant::OneWriter, text.clone());
         }
         Some(text)
     }
 
-    /// The orchestrator gives up the replica of a database with this volume. No acknowledged write may go with it, and
-    /// none may depend on fewer copies than it has to: it is not the primary, and all others have every write.
+    /// Checks the removal of the database replica with this volume. No acknowledged write may be lost or left on too
+    /// few replicas, so this replica must not be the primary, and all others must have every write.
     pub(in crate::world) fn check_retirement(&mut self, volume: VolumeId) {
         let workload = WorkloadId(volume.workload);
         let Some(model) = self.world.databases.get(workload).map(|it| &it.model) else {
@@ -47,22 +47,24 @@ impl Observer<'_> {
             .world
             .replica_slots(workload)
             .filter(|it| *it != volume);
-        let whole = others.filter(|it| model.is_whole(it.slot as usize)).count() as u32;
+        let up_to_date = others
+            .filter(|it| model.is_in_sync(it.slot as usize))
+            .count() as u32;
         let why = if model.primary() == Some(volume.slot as usize) {
             "it is the primary"
-        } else if whole + 1 < self.world.kube.counts(workload).desired {
+        } else if up_to_date + 1 < self.world.kube.counts(workload).desired {
             "another replica lacks writes"
         } else {
             return;
         };
-        let claim = self.world.storage.claim(volume);
+        let claim = self.world.storage.claim_name(volume);
         self.violate(
             Invariant::DataGuard,
             format!("{claim} is given up while {why}"),
         );
     }
 
-    /// With nothing left to do, the storage has forgotten the predecessor of each worker.
+    /// In a converged world, the storage system must have forgotten the predecessor of each worker.
     pub(in crate::world) fn check_storage_nodes(&mut self) {
         if let Some(blocked) = self.world.storage.blocked_successor().map(label) {
             let text = format!("{blocked} stores nothing: Longhorn still knows its predecessor");
@@ -70,15 +72,15 @@ impl Observer<'_> {
         }
     }
 
-    /// A local volume was bound to the other node of its move, where a pod can now start. That copy has every write,
-    /// unless the manifest gives the newer one up.
+    /// Checks a local volume that was bound to the other node of its move, where a pod can now start. The copy on that
+    /// node must have every write, unless the manifest permits the loss of the newer copy.
     pub(in crate::world) fn check_rebinding(&mut self, id: VolumeId, moving: &SimMove) {
         if moving.binding == VolumeBinding::Source {
             return self.check_loss(&moving.target.id, &single(id), "the latest writes");
         }
         let pod = self.world.kube.claimant(WorkloadId(id.workload), id.slot);
         if !moving.is_copy_complete() || pod.is_some_and(|it| it.machine.is_some()) {
-            let claim = self.world.storage.claim(id);
+            let claim = self.world.storage.claim_name(id);
             self.violate(
                 Invariant::DataGuard,
                 format!("a pod can start with an incomplete copy of {claim}"),
@@ -86,8 +88,8 @@ impl Observer<'_> {
         }
     }
 
-    /// The orchestrator destroys a machine. Each volume that has left it has had a Ready pod since.
-    pub(in crate::world) fn check_previous_copies(
+    /// Checks the deletion of a machine. Each volume that was moved off it must have had a Ready pod since.
+    pub(in crate::world) fn check_previous_replicas(
         &mut self,
         machine: &ResourceId,
         endpoint: EndpointId,
@@ -95,7 +97,7 @@ impl Observer<'_> {
         for (id, _) in self
             .world
             .storage
-            .previous_copies
+            .previous_replicas
             .iter()
             .filter(|it| it.1 == endpoint)
         {
@@ -103,29 +105,34 @@ impl Observer<'_> {
         }
     }
 
-    /// The orchestrator has destroyed the last copy of these data with a machine. It may if the cluster is
-    /// destroyed, or if the manifest names the machine or the data.
+    /// Checks a machine deletion that destroyed the last replica of some data. This is allowed only if the cluster is
+    /// being destroyed, or if the manifest names the machine or the data.
     pub(in crate::world) fn check_last_copy(&mut self, machine: &ResourceId, lost: &LostData) {
         self.check_loss(machine, lost, "the last replica");
     }
 
     fn check_loss(&mut self, machine: &ResourceId, lost: &LostData, what: &str) {
         let now = self.world.shared.now();
-        let was_unseen = lost.struck_at.is_some_and(|at| now.since(at) < UNSEEN);
+        let was_undetected = lost
+            .last_fault_at
+            .is_some_and(|at| now.since(at) < DETECTION_DELAY);
         let may_lose = &self.world.manifest.spec.volumes.may_lose;
         let names = [machine.as_str(), &label(machine), &lost.name];
         let is_named = may_lose.iter().any(|name| names.contains(&name.as_str()));
-        if was_unseen || is_named || self.driver.mode() == Mode::Destroy {
+        if was_undetected || is_named || self.driver.mode() == Mode::Destroy {
             return;
         }
-        let is_given_up = |claim: &String| {
+        let is_loss_allowed = |claim: &String| {
             may_lose.iter().any(|name| match name.strip_suffix('*') {
-                Some(begin) => begin.contains('/') && claim.starts_with(begin),
+                Some(prefix) => prefix.contains('/') && claim.starts_with(prefix),
                 None => name == claim,
             })
         };
-        let claims = lost.volumes.iter().map(|id| self.world.storage.claim(*id));
-        let claims: Vec<String> = claims.filter(|claim| !is_given_up(claim)).collect();
+        let claims = lost
+            .volumes
+            .iter()
+            .map(|id| self.world.storage.claim_name(*id));
+        let claims: Vec<String> = claims.filter(|claim| !is_loss_allowed(claim)).collect();
         if !claims.is_empty() {
             let text = format!("{} had {what} of {}", label(machine), claims.join(", "));
             self.violate(Invariant::DataGuard, text);
@@ -137,7 +144,7 @@ fn single(id: VolumeId) -> LostData {
     LostData {
         name: volume_name(id),
         volumes: vec![id],
-        struck_at: None,
+        last_fault_at: None,
     }
 }
 
@@ -149,12 +156,12 @@ mod tests {
     use crate::world::shared::mesh::tests::built;
     use std::sync::Arc;
 
-    /// The machines with the copies of `default/data-orders-0` go, so many seconds apart.
+    /// Loses the machines with the replicas of `default/data-orders-0`, `apart` seconds after each other.
     fn is_violated(world: &SimWorld, causes: [DiskLoss; 3], apart: u64, may_lose: &str) -> bool {
         let mut world = world.clone();
         Arc::make_mut(&mut world.manifest).spec.volumes.may_lose = vec![may_lose.to_owned()];
-        let copies = world.data_view().volumes.swap_remove(0).copies;
-        for (copy, cause) in copies.iter().zip(causes) {
+        let replicas = world.data_view().volumes.swap_remove(0).replicas;
+        for (copy, cause) in replicas.iter().zip(causes) {
             world.run(world.now() + Span::from_secs(apart));
             world.lose_disk(&copy.machine, cause);
         }
@@ -168,13 +175,13 @@ mod tests {
     }
 
     #[test]
-    fn last_copy_may_go_only_by_a_fault_or_with_consent() {
+    fn last_replica_is_lost_only_by_a_fault_or_with_permission() {
         let mut world = built();
         world.stop_orchestrator();
         world.run(world.now() + Span::from_secs(60));
         world.deploy();
         world.run(world.now() + Span::from_secs(60));
-        let last = label(&world.data_view().volumes[0].copies[2].machine);
+        let last = label(&world.data_view().volumes[0].replicas[2].machine);
         for (causes, apart, may_lose, violated) in [
             ([Ordered; 3], 0, "default/data-orders-1", true),
             ([Ordered; 3], 0, "*", true),

@@ -1,20 +1,20 @@
-//! Invariants of changes and restarts of etcd's members.
+//! Invariants for etcd membership changes and member restarts.
 
 use crate::etcd::{ConfigChange, MemberId, MemberSet};
 use crate::ids::EndpointId;
-use crate::world::monitor::sometimes::is_membership;
+use crate::world::monitor::sometimes::changes_membership;
 use crate::world::monitor::{Invariant, Observer};
 use crate::world::shared::label;
 use quorate_manifest::quorum::quorum;
 use quorate_manifest::time::Span;
 use quorate_model::resource::ResourceId;
 
-/// What has been so for this long, the orchestrator has to know: a connection times out after 5 s, and a view
+/// The orchestrator must know of any condition that has lasted this long: a connection times out after 5 s, and a view
 /// of the cluster is used for 5 s.
-const NOTICED: Span = Span::from_secs(15);
+const DETECTION_DELAY: Span = Span::from_secs(15);
 
 impl Observer<'_> {
-    /// Notes which voters do not run, and checks that there is one learner at most.
+    /// Records which members are down or unhealthy, and checks that there is at most one learner.
     pub(in crate::world) fn check_members(&mut self) {
         let Some(etcd) = self.world.etcd else { return };
         let (config, now) = (etcd.config(), self.world.shared.now());
@@ -36,16 +36,16 @@ impl Observer<'_> {
         }
     }
 
-    /// The number of voters, and of those that the orchestrator may believe to run.
+    /// The number of voters, and the number that the orchestrator may believe to be running.
     fn voters_as_known(&self) -> (u32, u32) {
         let voters = self.world.etcd.map(|etcd| etcd.config().voters.len());
         let voters = voters.unwrap_or_default() as u32;
         let down = self.monitor.memory.down.values();
-        let down = down.filter(|since| self.world.shared.now().since(**since) >= NOTICED);
+        let down = down.filter(|since| self.world.shared.now().since(**since) >= DETECTION_DELAY);
         (voters, voters.saturating_sub(down.count() as u32))
     }
 
-    /// The orchestrator restarts a member: the others have to keep a quorum. Fewer than three cannot.
+    /// Checks that the other voters keep a quorum while a member restarts. That is impossible with fewer than three.
     pub(in crate::world) fn check_restart(&mut self, member: MemberId) {
         let (voters, running) = self.voters_as_known();
         let etcd = self.world.etcd.expect("it has a member");
@@ -56,12 +56,11 @@ impl Observer<'_> {
         }
     }
 
-    /// The orchestrator lets a machine join as a control plane. A new member that does not start must not cost the
-    /// quorum.
+    /// Checks the join of a control plane node. The quorum must survive if the new member fails to start.
     pub(in crate::world) fn check_join(&mut self, machine: &ResourceId) {
         let (voters, running) = self.voters_as_known();
         let is_new = self.world.member_of(machine).is_none();
-        let wrong = if self.changes_at_once() > 1 {
+        let problem = if self.concurrent_changes() > 1 {
             "during another change".to_owned()
         } else if is_new && voters > 1 && running < quorum(voters + 1) {
             format!("while {running} of {voters} voters run")
@@ -70,27 +69,27 @@ impl Observer<'_> {
         };
         self.violate(
             Invariant::Guard,
-            format!("{} joins {wrong}", label(machine)),
+            format!("{} joins {problem}", label(machine)),
         );
     }
 
-    fn changes_at_once(&self) -> usize {
+    fn concurrent_changes(&self) -> usize {
         let calls = self.driver.open_calls();
-        calls.filter(|call| is_membership(call.verb)).count()
+        calls.filter(|call| changes_membership(call.verb)).count()
     }
 
-    /// The orchestrator requests another change of the membership.
+    /// Checks any other membership change that the orchestrator requests.
     pub(in crate::world) fn check_member_change(&mut self, change: ConfigChange) {
         self.check_quorum_after(change);
-        let wrong = match change {
-            _ if self.changes_at_once() > 1 => "is requested during another change",
+        let problem = match change {
+            _ if self.concurrent_changes() > 1 => "is requested during another change",
             ConfigChange::Remove(member) if self.is_known_to_lead(member) => "removes the leader",
             _ => return,
         };
-        self.violate(Invariant::Guard, format!("{change:?} {wrong}"));
+        self.violate(Invariant::Guard, format!("{change:?} {problem}"));
     }
 
-    /// kubeadm is undone on a machine. That must not take the data of a voter, unless its init has not ended.
+    /// Checks a kubeadm reset. It must not delete a voter's data, unless the voter's `kubeadm init` is unfinished.
     pub(in crate::world) fn check_kubeadm_reset(&mut self, endpoint: EndpointId) {
         let (shared, etcd) = (self.world.shared, self.world.etcd);
         let voters = etcd.map(|etcd| etcd.config().voters);
@@ -102,17 +101,17 @@ impl Observer<'_> {
         }
     }
 
-    /// A member starts as a new cluster, although the data of another one exist.
-    pub(in crate::world) fn second_cluster_starts(&mut self, endpoint: EndpointId) {
+    /// Reports a member that starts a new cluster although another cluster's data exists.
+    pub(in crate::world) fn report_second_cluster(&mut self, endpoint: EndpointId) {
         let label = self.world.shared.label(endpoint);
         self.violate(Invariant::Guard, format!("{label} starts a second cluster"));
     }
 
-    /// A member starts with restored data: two clusters must never serve under one name.
+    /// Checks a member that starts with restored data: two clusters must never serve under one name.
     pub(in crate::world) fn check_all_stopped(&mut self, endpoint: EndpointId) {
         let etcd = self.world.etcd;
         if etcd.is_some_and(|etcd| etcd.members().any(|it| etcd.status(it).running)) {
-            self.second_cluster_starts(endpoint);
+            self.report_second_cluster(endpoint);
         }
     }
 
@@ -121,12 +120,12 @@ impl Observer<'_> {
         let last = self.monitor.leader().last();
         leads
             && last.is_some_and(|(since, leader)| {
-                leader.is_some() && self.world.shared.now().since(*since) >= NOTICED
+                leader.is_some() && self.world.shared.now().since(*since) >= DETECTION_DELAY
             })
     }
 
-    /// No change leaves fewer healthy voters than a quorum, if there was a quorum before. A member that has failed
-    /// after the orchestrator's last view counts as healthy: no guard can know better.
+    /// No change may leave fewer healthy voters than a quorum, if there was a quorum before. A member that failed after
+    /// the orchestrator's last view counts as healthy, because no guard could know of the failure.
     fn check_quorum_after(&mut self, change: ConfigChange) {
         let Some(etcd) = self.world.etcd else { return };
         let config = etcd.config();
@@ -134,7 +133,7 @@ impl Observer<'_> {
         let is_healthy = |member: &MemberId| etcd.status(*member).healthy;
         let has_just_failed = |member: &MemberId| {
             let since = unhealthy.get(member).copied().unwrap_or(now);
-            now.since(since) < NOTICED
+            now.since(since) < DETECTION_DELAY
         };
         let after = match change {
             ConfigChange::Remove(member) => config.voters.without(member),
@@ -146,9 +145,9 @@ impl Observer<'_> {
         let had = config.voters.filter(is_healthy).count() as u32;
         let has = after.filter(|it| is_healthy(it) || has_just_failed(it));
         let has = has.count() as u32;
-        let held = had >= quorum(config.voters.len() as u32);
-        let holds = has >= quorum(after.len() as u32);
-        if held && !holds {
+        let had_quorum = had >= quorum(config.voters.len() as u32);
+        let has_quorum = has >= quorum(after.len() as u32);
+        if had_quorum && !has_quorum {
             let text = format!("{change:?} leaves {has} of {} voters healthy", after.len());
             self.violate(Invariant::Guard, text);
         }

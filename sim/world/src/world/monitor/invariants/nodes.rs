@@ -1,4 +1,4 @@
-//! Invariants of upgrades, of replaced workers, and of a world in which nothing is left to do.
+//! Invariants for upgrades, worker replacements, and converged worlds.
 
 use crate::ids::EndpointId;
 use crate::world::monitor::{Invariant, Observer};
@@ -10,17 +10,17 @@ use quorate_model::scheduling::evicting_taints;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Observer<'_> {
-    /// The orchestrator begins a plan: it keeps as many workers as there are, or as the manifest asks for.
+    /// Records how many workers a new plan must keep: the current or the desired number, whichever is smaller.
     pub(in crate::world) fn count_workers(&mut self) {
         let workers: BTreeSet<_> = self.workers().cloned().collect();
         let pools = self.driver.manifest_of_plan().spec.node_pools.iter();
         let pools = pools.filter(|pool| pool.roles == [Role::Worker]);
-        let wanted: u64 = pools.map(|pool| pool.node_range().0).sum();
-        self.monitor.memory.fewest_workers = workers.len().min(wanted as usize);
+        let desired: u64 = pools.map(|pool| pool.node_range().0).sum();
+        self.monitor.memory.min_workers = workers.len().min(desired as usize);
         self.monitor.memory.workers = workers;
     }
 
-    /// A worker has joined.
+    /// Records that a worker has joined.
     pub(in crate::world) fn note_worker(&mut self, machine: &ResourceId) {
         self.monitor.memory.ever_workers.insert(machine.clone());
     }
@@ -37,7 +37,7 @@ impl Observer<'_> {
         })
     }
 
-    /// The orchestrator makes a call.
+    /// Checks a call that the orchestrator makes.
     pub(in crate::world) fn check_call(&mut self, call: &Call) {
         self.check_foreign_network(call);
         match (call.verb, call.kind) {
@@ -50,14 +50,14 @@ impl Observer<'_> {
             (Verb::Create, _) => {
                 if let AdapterId::Provider(provider) = &call.adapter {
                     self.check_creation(provider, &call.target);
-                    self.forget_life(&call.target);
+                    self.forget_liveness(&call.target);
                 }
             }
             _ => {}
         }
     }
 
-    /// Pods move only when the new nodes of their pool have joined.
+    /// Pods may be evicted only after the new nodes of their pool have joined.
     pub(super) fn check_drain(&mut self, machine: &ResourceId) {
         let joining = self.driver.open_calls().find(|call| {
             (call.verb, call.kind) == (Verb::Create, Kind::Worker)
@@ -69,28 +69,29 @@ impl Observer<'_> {
         }
     }
 
-    /// A worker that is no longer wanted goes only when the one in its place has joined.
+    /// A worker that is no longer desired may be deleted only after its replacement has joined.
     pub(super) fn check_deletion(&mut self, machine: &ResourceId) {
         let engine = self.driver.engine();
-        let is_wanted = engine.is_none_or(|engine| engine.expected().contains(machine));
+        let is_desired = engine.is_none_or(|engine| engine.expected().contains(machine));
         let is_destroyed = engine.is_some_and(|engine| engine.expected().is_empty());
-        if is_wanted || is_destroyed || !self.monitor.memory.workers.contains(machine) {
+        if is_desired || is_destroyed || !self.monitor.memory.workers.contains(machine) {
             return;
         }
         let joined = self
             .workers()
             .filter(|worker| engine.is_some_and(|engine| engine.expected().contains(*worker)));
         let joined: Vec<ResourceId> = joined.cloned().collect();
-        // No old worker has to stay for one that was lost and is created again.
+        // An old worker need not stay for a lost worker that is being recreated.
         let ever = self.monitor.memory.ever_workers.iter();
-        let wanted = ever.filter(|id| engine.is_some_and(|engine| engine.expected().contains(*id)));
-        let lost = wanted
+        let desired =
+            ever.filter(|id| engine.is_some_and(|engine| engine.expected().contains(*id)));
+        let lost = desired
             .filter(|id| !joined.contains(id) && !self.monitor.memory.workers.contains(*id))
             .count();
         let memory = &mut self.monitor.memory;
         memory.workers.extend(joined);
         memory.workers.remove(machine);
-        if memory.workers.len() + lost < memory.fewest_workers {
+        if memory.workers.len() + lost < memory.min_workers {
             let text = format!(
                 "{} is deleted before another worker is ready",
                 label(machine)
@@ -99,10 +100,10 @@ impl Observer<'_> {
         }
     }
 
-    /// Kubernetes requires a drain before a kubelet goes to another minor version.
+    /// Kubernetes requires a drain before a kubelet changes its minor version.
     pub(in crate::world) fn check_upgrade(&mut self, endpoint: EndpointId, from: &str, to: &str) {
         let is_minor = major_minor(from).is_some_and(|from| Some(from) != major_minor(to));
-        let mut nodes = self.world.kube.views().into_iter();
+        let mut nodes = self.world.kube.node_statuses().into_iter();
         if is_minor && nodes.any(|node| node.machine == endpoint && node.schedulable) {
             let text = format!(
                 "{} goes to {to} without a drain",
@@ -112,8 +113,8 @@ impl Observer<'_> {
         }
     }
 
-    /// The orchestrator gives a node these taints. A new one must find no pod to evict, because Kubernetes would
-    /// delete it without regard to its PodDisruptionBudget.
+    /// Checks the taints that the orchestrator sets on a node. A new taint must not evict any pod, because Kubernetes
+    /// would delete the pod without regard to its PodDisruptionBudget.
     pub(in crate::world) fn check_taints(&mut self, endpoint: EndpointId, taints: &[Taint]) {
         let (kube, mut new) = (self.world.kube, evicting_taints(taints));
         let old = kube.evicting_taints(endpoint);
@@ -125,31 +126,31 @@ impl Observer<'_> {
         }
     }
 
-    /// With nothing left to do, no pool has more machines than the manifest allows.
+    /// In a converged world, no pool has more machines than the manifest allows.
     pub(in crate::world) fn check_pool_sizes(&mut self) {
         let Some(engine) = self.driver.engine() else {
             return;
         };
-        let mut wrong = Vec::new();
+        let mut problems = Vec::new();
         let mut sizes = BTreeMap::<&str, u64>::new();
         for id in engine.expected() {
             *sizes.entry(id.pool()).or_default() +=
                 u64::from(self.world.cloud.machine(id).is_some());
         }
         for pool in &self.driver.manifest_of_plan().spec.node_pools {
-            let has = sizes.get(pool.name.as_str()).copied().unwrap_or(0);
-            let most = pool.node_range().1;
-            if has > most {
-                wrong.push(format!("{} has {has} machines, not {most}", pool.name));
+            let size = sizes.get(pool.name.as_str()).copied().unwrap_or(0);
+            let max = pool.node_range().1;
+            if size > max {
+                problems.push(format!("{} has {size} machines, not {max}", pool.name));
             }
         }
-        for text in wrong {
+        for text in problems {
             self.violate(Invariant::Owned, text);
         }
     }
 
-    /// With nothing left to do, the journal knows of all that was created: else the next creation of the
-    /// same resource would have a used idempotency key.
+    /// In a converged world, the journal knows every resource that was created. Otherwise the next creation of the same
+    /// resource would reuse an idempotency key.
     pub(in crate::world) fn check_journal(&mut self) {
         let Some(engine) = self.driver.engine() else {
             return;
@@ -157,19 +158,19 @@ impl Observer<'_> {
         let exists = |id: &ResourceId| {
             let machine = id.machine();
             self.world.cloud.installed(&machine).any(|it| it.id == *id)
-                || self.world.cloud.owned().any(|owned| owned.seen.id == *id)
+                || self.world.cloud.owned().any(|owned| owned.view.id == *id)
         };
-        let mut in_doubt = engine.journal_state().in_flight.iter();
-        if let Some((id, _)) = in_doubt.find(|(id, verb)| **verb == Verb::Create && exists(id)) {
+        let mut in_flight = engine.journal_state().in_flight.iter();
+        if let Some((id, _)) = in_flight.find(|(id, verb)| **verb == Verb::Create && exists(id)) {
             let text = format!("{id} exists, and the journal does not know");
             self.violate(Invariant::Owned, text);
         }
     }
 
-    /// With nothing left to do, every process has read its files as they are: else a restart would change the node.
+    /// In a converged world, every process has read its current files. Otherwise a restart would change the node.
     pub(in crate::world) fn check_processes(&mut self) {
         let world = self.world;
-        if !world.nodes.are_at_rest() {
+        if !world.nodes.are_idle() {
             return;
         }
         let expected = self.driver.engine().map(|engine| engine.expected());
@@ -189,7 +190,7 @@ impl Observer<'_> {
         }
     }
 
-    /// A node has taken a step towards new authorities: any two nodes still trust each other.
+    /// After each step of a CA rotation on a node, any two nodes must still trust each other.
     pub(in crate::world) fn check_trust(&mut self, endpoint: EndpointId) {
         if let Some(text) = self.world.shared.distrust(endpoint) {
             self.violate(Invariant::Plan, text);

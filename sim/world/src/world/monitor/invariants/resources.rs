@@ -1,4 +1,4 @@
-//! Invariants of what the orchestrator creates at providers, and of the user's own hosts.
+//! Invariants for the resources that the orchestrator creates at providers, and for the user's own hosts.
 
 use crate::world::monitor::{Invariant, Observer};
 use crate::world::shared::label;
@@ -8,8 +8,8 @@ use quorate_model::topology::static_hosts;
 use quorate_reconcile::engine::Mode;
 
 impl Observer<'_> {
-    /// The orchestrator begins a plan: these static hosts are wanted.
-    pub(in crate::world) fn note_wanted_hosts(&mut self) {
+    /// Records the desired static hosts at the start of a plan.
+    pub(in crate::world) fn note_desired_hosts(&mut self) {
         let hosts = static_hosts(self.driver.manifest_of_plan());
         self.monitor.memory.hosts = hosts.map(|(_, _, host)| host.address.clone()).collect();
     }
@@ -22,7 +22,8 @@ impl Observer<'_> {
         }
     }
 
-    /// After a lost answer the orchestrator asks first. Some providers would make a second machine.
+    /// After a lost response, the orchestrator must check before it creates again. Some providers would create a
+    /// duplicate.
     pub(super) fn check_creation(&mut self, provider: &str, id: &ResourceId) {
         if self.world.cloud.has(provider, id) {
             self.violate(
@@ -32,8 +33,8 @@ impl Observer<'_> {
         }
     }
 
-    /// No network is created, changed or deleted in a region with existing subnets. `destroy` deletes a network that
-    /// Quorate has created, whatever the manifest says by then.
+    /// No network is created, changed or deleted in a region with existing subnets. As an exception, `destroy` deletes
+    /// a network that Quorate created, whatever the manifest says by then.
     pub(super) fn check_foreign_network(&mut self, call: &Call) {
         let AdapterId::Provider(provider) = &call.adapter else {
             return;
@@ -54,21 +55,21 @@ impl Observer<'_> {
         }
     }
 
-    /// A host that the manifest lists is not reset, whatever its number.
+    /// A host that the manifest lists is never reset, even if its number has changed.
     pub(super) fn check_reset(&mut self, machine: &ResourceId) {
         let is_destroyed = self.driver.mode() == Mode::Destroy;
-        let wanted = &self.monitor.memory.hosts;
+        let desired = &self.monitor.memory.hosts;
         if !is_destroyed
             && self
                 .host_address(machine)
-                .is_some_and(|at| wanted.contains(at))
+                .is_some_and(|at| desired.contains(at))
         {
             let text = format!("{} is reset, and is in the manifest", label(machine));
             self.violate(Invariant::Plan, text);
         }
     }
 
-    /// With nothing left to do, nothing of ours is on a host that has left the manifest.
+    /// In a converged world, nothing that Quorate installed remains on a host that was removed from the manifest.
     pub(in crate::world) fn check_former_hosts(&mut self) {
         let Some(engine) = self.driver.engine() else {
             return;
@@ -85,8 +86,7 @@ impl Observer<'_> {
         }
     }
 
-    /// Checks that everything that exists at providers is desired, and exists once, whenever the
-    /// orchestrator finds nothing left to do.
+    /// In a converged world, every resource at a provider is desired, and exists only once.
     pub(in crate::world) fn check_owned(&mut self) {
         let Some(engine) = self.driver.engine() else {
             return;
@@ -96,7 +96,7 @@ impl Observer<'_> {
             .cloud
             .orphans(engine.expected())
             .into_iter()
-            .map(|owned| format!("{} at {} is an orphan", owned.seen.id, owned.provider))
+            .map(|owned| format!("{} at {} is an orphan", owned.view.id, owned.provider))
             .collect();
         for orphan in orphans {
             self.monitor

@@ -1,4 +1,4 @@
-//! Each invariant is violated by what it forbids, and not by the nearest thing that it allows.
+//! Each invariant is violated by a forbidden action, and not by the most similar allowed action.
 
 use crate::etcd::{ConfigChange, MemberId};
 use crate::world::SimWorld;
@@ -15,8 +15,8 @@ use quorate_reconcile::journal::JournalEntry;
 use quorate_reconcile::seam::Notice;
 use std::sync::Arc;
 
-/// What a check finds in a copy of the world.
-fn found(world: &SimWorld, check: impl FnOnce(&mut SimWorld)) -> String {
+/// The violations that `check` finds in a copy of the world.
+fn violation_text(world: &SimWorld, check: impl FnOnce(&mut SimWorld)) -> String {
     let mut world = world.clone();
     check(&mut world);
     let violations = world.monitor().violations().iter();
@@ -27,12 +27,12 @@ fn wait(world: &mut SimWorld, seconds: u64) {
     world.run(world.now() + Span::from_secs(seconds));
 }
 
-fn wait_for(world: &mut SimWorld, holds: impl Fn(&SimWorld) -> bool) {
-    world.run_until(world.now() + Span::from_secs(1_800), &holds);
-    assert!(holds(world));
+fn wait_for(world: &mut SimWorld, condition: impl Fn(&SimWorld) -> bool) {
+    world.run_until(world.now() + Span::from_secs(1_800), &condition);
+    assert!(condition(world));
 }
 
-/// The manifest with another pool `workers-htz`.
+/// The manifest with a change to the pool `workers-htz`.
 fn with_workers(world: &SimWorld, change: impl FnOnce(&mut NodePool)) -> Arc<Manifest> {
     let mut manifest = Manifest::clone(&world.manifest);
     let mut pools = manifest.spec.node_pools.iter_mut();
@@ -46,11 +46,13 @@ fn member_that_is_down_forbids_restarts_and_learners_once_it_can_be_known() {
     let etcd = world.etcd.as_ref().unwrap();
     let leader = etcd.leader().unwrap();
     let others: Vec<MemberId> = etcd.config().voters.without(leader).collect();
-    let change =
-        |world: &SimWorld, change| found(world, |it| it.observer().check_member_change(change));
-    let restart = |world: &SimWorld| found(world, |it| it.observer().check_restart(others[1]));
+    let change = |world: &SimWorld, change| {
+        violation_text(world, |it| it.observer().check_member_change(change))
+    };
+    let restart =
+        |world: &SimWorld| violation_text(world, |it| it.observer().check_restart(others[1]));
     let new = ResourceId::new("shop/control-htz/2");
-    let join = |world: &SimWorld| found(world, |it| it.observer().check_join(&new));
+    let join = |world: &SimWorld| violation_text(world, |it| it.observer().check_join(&new));
     wait(&mut world, 20);
     assert_eq!(change(&world, ConfigChange::Remove(others[0])), "");
     assert!(change(&world, ConfigChange::Remove(leader)).ends_with("removes the leader"));
@@ -68,7 +70,7 @@ fn data_of_a_voter_stay_and_no_second_cluster_starts() {
     let world = built();
     let on = |machine: &str, effect: NodeEffect| {
         let endpoint = world.shared.find(&ResourceId::new(machine)).unwrap();
-        found(&world, |it| it.on_node(endpoint, effect))
+        violation_text(&world, |it| it.on_node(endpoint, effect))
     };
     assert_eq!(on("shop/workers-htz/1", NodeEffect::Resets), "");
     let reset = on("shop/control-htz/1", NodeEffect::Resets);
@@ -84,12 +86,15 @@ fn data_of_a_voter_stay_and_no_second_cluster_starts() {
 #[test]
 fn converged_node_has_no_process_with_old_files() {
     let mut world = built();
-    assert_eq!(found(&world, |it| it.observer().check_processes()), "");
+    assert_eq!(
+        violation_text(&world, |it| it.observer().check_processes()),
+        ""
+    );
     let worker = world.shared.find(&ResourceId::new("shop/workers-htz/1"));
     world.with_node(worker.unwrap(), |node, _| {
         node.put(paths::KUBELET_CONFIG, "new")
     });
-    let wrong = found(&world, |it| it.observer().check_processes());
+    let wrong = violation_text(&world, |it| it.observer().check_processes());
     assert_eq!(wrong, "the kubelet on workers-htz/1 runs with old files");
 }
 
@@ -99,7 +104,7 @@ fn only_another_minor_version_needs_a_drain() {
     let machine = ResourceId::new("shop/control-htz/1");
     let endpoint = world.shared.find(&machine).unwrap();
     let upgrade = |to| {
-        found(&world, |it| {
+        violation_text(&world, |it| {
             it.observer().check_upgrade(endpoint, "1.35.2", to)
         })
     };
@@ -113,14 +118,17 @@ fn only_another_minor_version_needs_a_drain() {
 #[test]
 fn converged_pool_has_no_more_machines_than_the_manifest_allows() {
     let mut world = built();
-    assert_eq!(found(&world, |it| it.observer().check_pool_sizes()), "");
+    assert_eq!(
+        violation_text(&world, |it| it.observer().check_pool_sizes()),
+        ""
+    );
     world.driver.manifest_of_plan = with_workers(&world, |pool| pool.count = Some(1));
-    let wrong = found(&world, |it| it.observer().check_pool_sizes());
+    let wrong = violation_text(&world, |it| it.observer().check_pool_sizes());
     assert_eq!(wrong, "workers-htz has 2 machines, not 1");
 }
 
 #[test]
-fn old_workers_wait_for_those_in_their_place() {
+fn old_workers_wait_for_their_replacements() {
     let mut world = built();
     let old = ResourceId::new("shop/workers-htz/1");
     let new = ResourceId::new("shop/new/1");
@@ -134,26 +142,29 @@ fn old_workers_wait_for_those_in_their_place() {
         }
     };
     wait_for(&mut world, calls(Verb::Create, Kind::Worker));
-    let wrong = found(&world, |it| it.observer().check_deletion(&old));
+    let wrong = violation_text(&world, |it| it.observer().check_deletion(&old));
     assert_eq!(
         wrong,
         "workers-htz/1 is deleted before another worker is ready"
     );
     assert!(
-        found(&world, |it| it.observer().check_drain(&new))
+        violation_text(&world, |it| it.observer().check_drain(&new))
             .starts_with("new/1 is drained while new/")
     );
-    assert_eq!(found(&world, |it| it.observer().check_drain(&old)), "");
+    assert_eq!(
+        violation_text(&world, |it| it.observer().check_drain(&old)),
+        ""
+    );
     wait_for(&mut world, |world| world.converged_at().is_some());
-    assert_eq!(found(&world, |_| ()), "");
+    assert_eq!(violation_text(&world, |_| ()), "");
 }
 
 #[test]
-fn resource_whose_creation_is_in_doubt_is_unknown_to_the_journal() {
+fn resource_whose_creation_is_in_flight_is_unknown_to_the_journal() {
     let mut world = new_world(1, Mode::Apply);
     world.start_orchestrator();
     wait_for(&mut world, |world| world.cloud.owned().next().is_some());
-    let wrong = found(&world, |it| it.observer().check_journal());
+    let wrong = violation_text(&world, |it| it.observer().check_journal());
     assert!(wrong.ends_with("exists, and the journal does not know"));
 }
 
@@ -161,7 +172,7 @@ fn resource_whose_creation_is_in_doubt_is_unknown_to_the_journal() {
 fn only_what_does_not_exist_is_created() {
     let world = built();
     let create = |at, id| {
-        found(&world, |it| {
+        violation_text(&world, |it| {
             it.observer().check_creation(at, &ResourceId::new(id))
         })
     };
@@ -204,7 +215,7 @@ fn no_network_changes_in_a_region_with_existing_subnets() {
             peers: PeerTable::default(),
             serial: None,
         };
-        found(&world, |it| it.observer().check_call(&call))
+        violation_text(&world, |it| it.observer().check_call(&call))
     };
     for verb in [Verb::Create, Verb::Update, Verb::Delete] {
         let wrong = check(verb, "aws", "eu-central-1");
@@ -219,7 +230,7 @@ fn own_network_stays_when_the_manifest_changes_to_existing_subnets() {
     let mut world = built();
     world.set_manifest(&with_subnets(&world));
     wait(&mut world, 120);
-    assert_eq!(found(&world, |_| ()), "");
+    assert_eq!(violation_text(&world, |_| ()), "");
     assert!(world.converged_at().is_none());
 }
 
@@ -227,17 +238,17 @@ fn own_network_stays_when_the_manifest_changes_to_existing_subnets() {
 fn host_is_reset_when_it_leaves_the_manifest_and_not_before() {
     let mut world = built();
     let host = ResourceId::new("shop/rack/2");
-    let wrong = found(&world, |it| it.observer().check_reset(&host));
+    let wrong = violation_text(&world, |it| it.observer().check_reset(&host));
     assert_eq!(wrong, "rack/2 is reset, and is in the manifest");
     let mut manifest = Manifest::clone(&world.manifest);
     let mut pools = manifest.spec.node_pools.iter_mut();
     pools.find(|pool| pool.name == "rack").unwrap().hosts.pop();
     world.set_manifest(&Arc::new(manifest));
     wait_for(&mut world, SimWorld::is_changing);
-    let wrong = found(&world, |it| it.observer().check_former_hosts());
+    let wrong = violation_text(&world, |it| it.observer().check_former_hosts());
     assert_eq!(wrong, "rack/2 has left the manifest, and was not reset");
     wait_for(&mut world, |world| world.converged_at().is_some());
-    assert_eq!(found(&world, |_| ()), "");
+    assert_eq!(violation_text(&world, |_| ()), "");
 }
 
 #[test]
@@ -247,7 +258,7 @@ fn only_a_complete_plan_has_to_leave_all_tunnels() {
     world.shared.machine_mut(endpoint).mesh = Default::default();
     let after = |world: &SimWorld, failed| {
         let (run, done, skipped) = (9, 1, 0);
-        found(world, |it| {
+        violation_text(world, |it| {
             it.observer().check_mesh_after(&JournalEntry::RunEnded {
                 run,
                 done,
@@ -258,9 +269,9 @@ fn only_a_complete_plan_has_to_leave_all_tunnels() {
     };
     assert!(after(&world, 0).contains("and rack/1 have no tunnel"));
     assert_eq!(after(&world, 1), "");
-    let held = vec!["shop/rack/1: it does not answer".to_owned()];
+    let blocked = vec!["shop/rack/1: it does not answer".to_owned()];
     world
         .driver
-        .on_notice(&mut world.shared, &Notice::Planned { steps: 0, held });
+        .on_notice(&mut world.shared, &Notice::Planned { steps: 0, blocked });
     assert_eq!(after(&world, 0), "");
 }

@@ -6,8 +6,8 @@ use quorate_reconcile::engine::Mode;
 use quorate_reconcile::journal::JournalEntry;
 
 impl Observer<'_> {
-    /// After a plan that holds nothing and has succeeded, all tunnels exist. Otherwise nodes could not join
-    /// before the next plan.
+    /// After a successful plan without blocked resources, all tunnels must exist. Otherwise nodes could not join before
+    /// the next plan.
     pub(in crate::world) fn check_mesh_after(&mut self, entry: &JournalEntry) {
         let is_done = matches!(
             entry,
@@ -17,13 +17,12 @@ impl Observer<'_> {
                 ..
             }
         );
-        if is_done && !self.driver.holds_some() && self.driver.mode() != Mode::Destroy {
+        if is_done && !self.driver.is_plan_partial() && self.driver.mode() != Mode::Destroy {
             self.check_mesh();
         }
     }
 
-    /// Checks that all running, reachable machines have tunnels to each other. They have to whenever the
-    /// orchestrator finds nothing left to do.
+    /// Checks that all running, reachable machines have tunnels to each other, as they must in a converged world.
     pub(in crate::world) fn check_mesh(&mut self) {
         let Some(engine) = self.driver.engine() else {
             return;

@@ -1,10 +1,8 @@
-//! A slow disk, as etcd feels it: writes to the log take longer, and so do the commits of the
-//! database behind it.
+//! The effects of a slow disk on etcd: writes to the log take longer, and so do commits of the backend database.
 //!
-//! The etcd model waits for the log, with all that follows for heartbeats and elections. Reads and
-//! answers that wait for either are delayed here. `bench/run slow-disk` sets the result beside a
-//! real etcd. Writes of Kubernetes itself, such as leases, are left out; so are image pulls and
-//! volumes.
+//! The etcd model waits for the log, with all consequences for heartbeats and elections. This file delays the reads and
+//! responses that wait for the log or the database. `bench/run slow-disk` compares the result with a real etcd.
+//! Kubernetes' own writes, such as leases, are not modelled, nor are image pulls and volumes.
 
 use super::MachineFault;
 use crate::etcd::database::DatabaseCommits;
@@ -14,7 +12,7 @@ use quorate_manifest::time::{Span, Time};
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct SlowDisk {
-    /// The write to the member's log that is under way ends then.
+    /// When the current write to the member's log finishes.
     log_until: Time,
     database: DatabaseCommits,
 }
@@ -27,21 +25,21 @@ fn factor(fault: MachineFault) -> Option<u32> {
 }
 
 impl SharedState {
-    /// How long a write to the log takes that begins now, if it `usually` takes this time.
-    pub(crate) fn log_write(&mut self, endpoint: EndpointId, usually: Span) -> Span {
+    /// The duration of a log write that starts now, given its duration on a healthy disk.
+    pub(crate) fn log_write(&mut self, endpoint: EndpointId, normal_time: Span) -> Span {
         let now = self.now();
         let Some(machine) = self.machine_faults.0.get_mut(&endpoint) else {
-            return usually;
+            return normal_time;
         };
         let Some(factor) = machine.factor(factor) else {
-            return usually;
+            return normal_time;
         };
-        let takes = usually.times(factor);
+        let takes = normal_time.times(factor);
         machine.disk.log_until = now + takes;
         takes
     }
 
-    /// How long a member sends nothing, because it writes to a log on a slow disk.
+    /// How long a member sends nothing, because it is writing its log to a slow disk.
     pub(crate) fn log_wait(&self, endpoint: EndpointId) -> Span {
         let machine = self.machine_faults.0.get(&endpoint);
         machine.map_or(Span::ZERO, |it| it.disk.log_until.since(self.now()))
@@ -53,13 +51,13 @@ impl SharedState {
         machine.map_or(Span::ZERO, |it| it.disk.database.wait(self.now()))
     }
 
-    /// All members apply a write. Returns how long the one on this machine waits with its answer.
+    /// Applies a write on all members. Returns how long this machine's member delays its response.
     pub(crate) fn apply_write(&mut self, endpoint: EndpointId) -> Span {
-        let (now, usually) = (self.now(), self.fsync_median());
+        let (now, normal_time) = (self.now(), self.fsync_median());
         let mut wait = Span::ZERO;
         for (at, machine) in &mut self.machine_faults.0 {
             if let Some(factor) = machine.factor(factor) {
-                let own = machine.disk.database.apply(now, usually.times(factor));
+                let own = machine.disk.database.apply(now, normal_time.times(factor));
                 if *at == endpoint {
                     wait = own;
                 }

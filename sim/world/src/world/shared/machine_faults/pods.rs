@@ -1,8 +1,8 @@
-//! Pods that are cut off: the network plugin (CNI) of a machine no longer leads packets to its
-//! pods, nor from them to other machines. The machine's own network works, so its node stays Ready.
+//! Pods that are cut off: a machine's network plugin (CNI) no longer routes packets to its pods, or from them to other
+//! machines. The machine's own network works, so its node stays Ready.
 //!
-//! What follows from it is kube-proxy's way: each new connection to a node port goes to one of all
-//! ready pods, also to one that does not answer. Example: Reddit, 2023-03-14.
+//! As a result, kube-proxy sends each new connection to a node port to any of the ready pods, including those that do
+//! not respond. Example: Reddit, 2023-03-14.
 
 use super::MachineFault;
 use crate::ids::EndpointId;
@@ -24,7 +24,7 @@ impl SharedState {
         self.machine_faults.is_empty() || node == pod || !(cut(node) || cut(pod))
     }
 
-    /// Whether the network below carries them, too, in both directions.
+    /// Like `reaches_pod`, but the underlying network must also carry packets in both directions.
     #[inline(always)]
     pub(crate) fn is_open_for_pods(&self, from: EndpointId, to: EndpointId) -> bool {
         from == to

@@ -1,26 +1,23 @@
-//! A slow processor: everything that a machine computes takes longer.
+//! A slow CPU: all computation on a machine takes longer.
 //!
-//! Left out: load balancers, which forward a connection within some 50 us; the shell on machines,
-//! so installations take their usual time; and the sharing of a processor, except among the
-//! messages of etcd, which wait in line.
+//! Not modelled: load balancers, which forward a connection in about 50 us; the shell on machines, so installations
+//! take their normal time; and contention for the CPU, except among etcd's messages, which are queued.
 
 use super::MachineFault;
 use crate::ids::EndpointId;
 use crate::world::shared::SharedState;
 use quorate_manifest::time::{Span, Time};
 
-/// The processor time of a message between members of etcd, at either end. Measured with etcd
-/// 3.4.23 and 20 to 60 writes a second: a follower needs 0.8 to 0.95 ms for a write, which is four
-/// messages.
-const MESSAGE: Span = Span::from_us(200);
+/// The CPU time of a message between etcd members, at either end. Measured with etcd 3.4.23 at 20 to 60 writes per
+/// second: a follower needs 0.8 to 0.95 ms for a write, which is four messages.
+const MESSAGE_WORK: Span = Span::from_us(200);
 
-/// The longest line: rafthttp's `ConnReadTimeout`, after which a stream breaks and is dialled
-/// again.
-const LONGEST_LINE: Span = Span::from_secs(5);
+/// The longest queueing delay: rafthttp's `ConnReadTimeout`, after which a stream is closed and redialled.
+const MAX_QUEUE_DELAY: Span = Span::from_secs(5);
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct SlowProcessor {
-    /// Until then it handles messages of etcd that have come already.
+    /// When the CPU finishes the etcd messages that have already arrived.
     busy_until: Time,
 }
 
@@ -33,7 +30,7 @@ fn factor(fault: MachineFault) -> Option<u32> {
 
 impl SharedState {
     pub(crate) fn has_slow_cpu(&self, endpoint: EndpointId) -> bool {
-        self.extra_work(endpoint, MESSAGE) > Span::ZERO
+        self.extra_work(endpoint, MESSAGE_WORK) > Span::ZERO
     }
 
     /// The time that a slow processor adds to this work.
@@ -63,9 +60,9 @@ impl SharedState {
         let Some(factor) = machine.factor(factor) else {
             return Span::ZERO;
         };
-        let begin = machine.processor.busy_until.max(now);
-        let end = begin + MESSAGE.times(factor);
-        machine.processor.busy_until = end.min(now + LONGEST_LINE);
+        let start = machine.processor.busy_until.max(now);
+        let end = start + MESSAGE_WORK.times(factor);
+        machine.processor.busy_until = end.min(now + MAX_QUEUE_DELAY);
         machine.processor.busy_until.since(now)
     }
 }

@@ -1,12 +1,12 @@
-//! Switchovers, and replicas that are given up.
+//! Tests of switchovers and of removing database replicas.
 
 use super::databases::{CLUSTER, claim_path, pod_path, sender, volume_path};
 use super::*;
 
 impl Lab {
-    /// The changes that Quorate has asked for, as `DELETE pods/db-2`.
+    /// Returns Quorate's write requests, formatted as `DELETE pods/db-2`.
     pub(super) fn writes(&self) -> Vec<String> {
-        let asked = &self.api.store.lock().unwrap().asked;
+        let asked = &self.api.store.lock().unwrap().requests;
         let writes = asked
             .iter()
             .filter(|it| it.starts_with("PATCH") || it.starts_with("DELETE"));
@@ -19,7 +19,7 @@ impl Lab {
 
     fn bodies(&self) -> Vec<Value> {
         let mut bodies = self.api.store.lock().unwrap().bodies.clone();
-        // The search for a control plane asks etcd for its status.
+        // Ignore the etcd status requests that are sent to find a control plane node.
         bodies.retain(|body| *body != json!({}));
         bodies
     }
@@ -30,7 +30,7 @@ impl Lab {
         error.detail
     }
 
-    /// Begins to give up `db-2`, and stops before the deletion of the object with this name.
+    /// Starts to retire `db-2`, and stops before the object with this name is deleted.
     async fn retire_until(&self, name: &str) {
         self.api.store.lock().unwrap().denied = vec![name.to_owned()];
         self.change(Verb::Retire, 2).await.unwrap_err();
@@ -89,14 +89,14 @@ async fn retirement_continues_wherever_it_was_interrupted() {
 }
 
 #[tokio::test]
-async fn replica_stays_unless_the_others_are_current_and_a_successor_has_a_place() {
+async fn replica_stays_unless_the_others_are_current_and_a_successor_is_schedulable() {
     let cases: [(Change, u32); 4] = [
         (|_| (), 1),
         (
-            |lab| lab.primary_says(&[sender(2, 0, 0.0), sender(3, 1 << 30, 9.0)]),
+            |lab| lab.set_wal_senders(&[sender(2, 0, 0.0), sender(3, 1 << 30, 9.0)]),
             2,
         ),
-        (|lab| lab.silence(4), 2),
+        (|lab| lab.make_unreachable(4), 2),
         (
             |lab| lab.edit(CLUSTER, json!({"status": {"targetPrimary": "db-2"}})),
             2,
@@ -118,8 +118,8 @@ async fn marked_replica_stays_after_a_failover_to_it() {
         CLUSTER,
         json!({"status": {"currentPrimary": "db-2", "targetPrimary": "db-2"}}),
     );
-    lab.role(2, "primary");
-    lab.primary_says(&[sender(1, 0, 0.0), sender(3, 0, 0.0)]);
+    lab.set_role(2, "primary");
+    lab.set_wal_senders(&[sender(1, 0, 0.0), sender(3, 0, 0.0)]);
     assert!(lab.replicas().await.contains("db-2@2:Primary"));
     lab.refused(Verb::Retire, 2).await;
     assert!(lab.api.get(&claim_path(2)).is_some());
@@ -147,10 +147,10 @@ async fn retained_volume_counts_until_the_node_is_gone_and_again_for_another_cla
 async fn switchover_chooses_a_current_replica_and_starts_no_second_one() {
     let lab = Lab::with_cnpg().await;
     assert_eq!(lab.change(Verb::SwitchOver, 2).await, Ok(Reply::Done));
-    lab.primary_says(&[]);
+    lab.set_wal_senders(&[]);
     assert!(lab.busy(Verb::SwitchOver, 1).await.contains("no replica"));
-    lab.primary_says(&[sender(2, 0, 0.0), sender(3, 1 << 30, 9.0)]);
-    // No controller manager fills this slice.
+    lab.set_wal_senders(&[sender(2, 0, 0.0), sender(3, 1 << 30, 9.0)]);
+    // The fake API has no controller manager to populate this EndpointSlice.
     lab.api
         .store
         .lock()
@@ -181,7 +181,7 @@ async fn switchover_chooses_a_current_replica_and_starts_no_second_one() {
         label["metadata"]["labels"]["cnpg.io/instanceRole"],
         "primary"
     );
-    lab.role(2, "replica");
+    lab.set_role(2, "replica");
     lab.edit(CLUSTER, json!({"status": {"currentPrimary": "db-1"}}));
     assert_eq!(patch["status"]["targetPrimary"], "db-2");
     assert_eq!(patch["metadata"]["resourceVersion"], "7");
@@ -193,7 +193,7 @@ async fn switchover_chooses_a_current_replica_and_starts_no_second_one() {
         json!({"status": {"currentPrimary": "db-2", "phase": "Cluster in healthy state"}}),
     );
     lab.busy(Verb::SwitchOver, 1).await;
-    lab.role(2, "primary");
+    lab.set_role(2, "primary");
     assert_eq!(lab.change(Verb::SwitchOver, 1).await, Ok(Reply::Done));
     assert_eq!(lab.writes().len(), 3);
 }
@@ -216,7 +216,7 @@ async fn primary_of_a_stateful_set_is_deleted_only_once() {
             .await
             .contains("move the primary yourself")
     );
-    lab.role(1, "replica");
-    lab.role(3, "primary");
+    lab.set_role(1, "replica");
+    lab.set_role(3, "primary");
     assert_eq!(lab.change(Verb::SwitchOver, 1).await, Ok(Reply::Done));
 }

@@ -1,4 +1,4 @@
-//! How databases are read. Replica N of `db` is on worker N, and worker 4 is empty.
+//! Tests of how databases are observed. Replica N of `db` is on worker N, and worker 4 is empty.
 
 use super::*;
 use quorate_fake_cluster::{FakeMachines, FakeProgram, serve_machines};
@@ -27,7 +27,7 @@ pub(super) fn sender(number: u32, bytes: u64, seconds: f64) -> Value {
     json!({"name": format!("db-{number}"), "state": "streaming", "bytes": bytes, "seconds": seconds})
 }
 
-/// The replicas, as `db-1@1:Primary`.
+/// Formats the replicas as `db-1@1:Primary`.
 fn replicas(database: &DatabaseView) -> String {
     let replicas = database.replicas.iter().map(|it| {
         let machine = it.machine.as_str().trim_start_matches("shop/w/");
@@ -51,7 +51,7 @@ impl Lab {
         lab.ready_pod("cnpg", "operator");
         let labels = json!({"app.kubernetes.io/name": "cloudnative-pg"});
         lab.edit(OPERATOR, json!({"metadata": {"labels": labels}}));
-        lab.primary_says(&[sender(2, 0, 0.0), sender(3, 4096, 0.1)]);
+        lab.set_wal_senders(&[sender(2, 0, 0.0), sender(3, 4096, 0.1)]);
         lab
     }
 
@@ -98,17 +98,17 @@ impl Lab {
         });
         lab.api.put(CLASS, class);
         for number in 1..=4 {
-            let labels = json!({places::HOSTNAME: node(number)});
+            let labels = json!({node_lookup::HOSTNAME: node(number)});
             let status = json!({"allocatable": {"pods": "110"}});
             let fields = json!({"metadata": {"labels": labels}, "status": status});
             lab.edit(&node_path(number), fields);
         }
         (1..=3).for_each(|number| lab.add_instance(number, number));
-        lab.role(1, "primary");
+        lab.set_role(1, "primary");
         lab
     }
 
-    /// Adds a ready replica whose pod keeps the others off its node.
+    /// Adds a ready replica whose pod anti-affinity keeps the other replicas off its node.
     pub(super) fn add_instance(&self, number: u32, worker: u32) {
         let (name, claim) = (format!("db-{number}"), format!("data-db-{number}"));
         let owners = json!([{"apiVersion": "v1", "kind": "Any", "name": "db", "uid": "owner", "controller": true}]);
@@ -128,7 +128,7 @@ impl Lab {
             json!({"metadata": metadata, "spec": spec}),
         );
         let mut pod = user_of(&claim);
-        let apart = json!({"topologyKey": places::HOSTNAME, "labelSelector": {"matchLabels": {"app": "db"}}});
+        let apart = json!({"topologyKey": node_lookup::HOSTNAME, "labelSelector": {"matchLabels": {"app": "db"}}});
         pod["spec"]["affinity"] =
             json!({"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [apart]}});
         pod["metadata"] = json!({"uid": format!("pod-{worker}"), "labels": {"app": "db"}, "ownerReferences": owners});
@@ -136,12 +136,12 @@ impl Lab {
         self.api.pod(&name, &node(worker), pod);
     }
 
-    pub(super) fn role(&self, number: u32, role: &str) {
-        let labels = json!({"cnpg.io/instanceRole": role});
+    pub(super) fn set_role(&self, number: u32, set_role: &str) {
+        let labels = json!({"cnpg.io/instanceRole": set_role});
         self.edit(&pod_path(number), json!({"metadata": {"labels": labels}}));
     }
 
-    pub(super) fn primary_says(&self, senders: &[Value]) {
+    pub(super) fn set_wal_senders(&self, senders: &[Value]) {
         let response = json!({"replicas": senders, "backups": null});
         self.psql(FakeProgram::Prints(response.to_string()));
     }
@@ -169,7 +169,7 @@ async fn healthy_databases_of_both_kinds_have_a_primary_and_current_replicas() {
             replicas(&database),
             "db-1@1:Primary db-2@2:Current db-3@3:Current"
         );
-        assert_eq!((database.wanted, database.needed), (3, 2));
+        assert_eq!((database.desired, database.needed), (3, 2));
         assert_eq!(
             (database.name.as_str(), &database.unsettled),
             ("default/db", &None)
@@ -185,7 +185,7 @@ async fn healthy_databases_of_both_kinds_have_a_primary_and_current_replicas() {
 }
 
 #[tokio::test]
-async fn replica_is_current_only_if_it_is_ready_and_the_primary_says_so() {
+async fn replica_is_current_only_if_it_is_ready_and_the_primary_confirms_it() {
     fn unready(lab: &Lab, reason: &str) {
         let container = json!({"name": "c", "image": "", "imageID": "", "ready": false, "restartCount": 0,
             "state": {"waiting": {"reason": reason}}});
@@ -193,20 +193,20 @@ async fn replica_is_current_only_if_it_is_ready_and_the_primary_says_so() {
         lab.edit(&pod_path(3), json!({"status": status}));
     }
     let cases: [(Change, &str); 8] = [
-        (|lab| lab.primary_says(&[sender(2, 0, 0.0)]), "Unknown"),
+        (|lab| lab.set_wal_senders(&[sender(2, 0, 0.0)]), "Unknown"),
         (
-            |lab| lab.primary_says(&[sender(3, 1 << 30, 0.1)]),
+            |lab| lab.set_wal_senders(&[sender(3, 1 << 30, 0.1)]),
             "CatchingUp",
         ),
         (
-            |lab| lab.primary_says(&[sender(3, 100, 3600.0)]),
+            |lab| lab.set_wal_senders(&[sender(3, 100, 3600.0)]),
             "CatchingUp",
         ),
         (
             |lab| lab.psql(FakeProgram::Fails("recovery is in progress")),
             "Unknown",
         ),
-        (|lab| lab.silence(3), "Unknown"),
+        (|lab| lab.make_unreachable(3), "Unknown"),
         (|lab| unready(lab, "PodInitializing"), "CatchingUp"),
         (|lab| unready(lab, "CrashLoopBackOff"), "Unknown"),
         (
@@ -235,7 +235,7 @@ async fn cluster_is_unsettled_while_its_state_cannot_be_relied_on() {
             |lab| lab.edit(CLUSTER, json!({"status": {"targetPrimary": "pending"}})),
             "switchover",
         ),
-        (|lab| lab.role(1, "replica"), "switchover"),
+        (|lab| lab.set_role(1, "replica"), "switchover"),
         (
             |lab| lab.edit(CLUSTER, json!({"status": {"phase": "Something new"}})),
             "Something new",
@@ -275,7 +275,7 @@ async fn stateful_set_is_unsettled_by_a_wrong_annotation_two_primaries_or_a_roll
             },
             "from 1 to 3",
         ),
-        (|lab| lab.role(2, "primary"), "exactly one primary"),
+        (|lab| lab.set_role(2, "primary"), "exactly one primary"),
         (
             |lab| {
                 lab.edit(
@@ -295,7 +295,7 @@ async fn stateful_set_is_unsettled_by_a_wrong_annotation_two_primaries_or_a_roll
 }
 
 #[tokio::test]
-async fn claims_that_the_database_does_not_own_are_no_replicas() {
+async fn claims_that_the_database_does_not_own_are_not_replicas() {
     let lab = Lab::with_cnpg().await;
     lab.edit(
         &claim_path(3),
@@ -311,7 +311,7 @@ async fn claims_that_the_database_does_not_own_are_no_replicas() {
 }
 
 #[tokio::test]
-async fn successor_needs_another_node_with_room_and_a_volume() {
+async fn successor_needs_another_node_with_capacity_and_a_volume() {
     fn prepared(lab: &Lab, worker: u32) {
         lab.edit(
             CLASS,
@@ -322,7 +322,7 @@ async fn successor_needs_another_node_with_room_and_a_volume() {
         lab.edit("/api/v1/persistentvolumes/pv-free", json!({"spec": spec}));
     }
     let cases: [(Change, Option<&str>); 8] = [
-        (|lab| lab.silence(4), Some("no other node")),
+        (|lab| lab.make_unreachable(4), Some("no other node")),
         (
             |lab| lab.edit(&node_path(4), json!({"spec": {"unschedulable": true}})),
             Some("no other node"),
@@ -343,12 +343,12 @@ async fn successor_needs_another_node_with_room_and_a_volume() {
         (|lab| lab.remove(CLASS), Some("does not exist")),
         (|lab| prepared(lab, 3), Some("available PersistentVolumes")),
         (|lab| prepared(lab, 4), None),
-        // Its own pod does not keep the successor out of its zone.
+        // The replica's own pod does not keep its successor out of that topology domain.
         (
             |lab| {
                 lab.edit(
                     &node_path(4),
-                    json!({"metadata": {"labels": {places::HOSTNAME: node(2)}}}),
+                    json!({"metadata": {"labels": {node_lookup::HOSTNAME: node(2)}}}),
                 )
             },
             None,
@@ -369,7 +369,7 @@ async fn successor_needs_another_node_with_room_and_a_volume() {
 }
 
 #[tokio::test]
-async fn primary_whose_pod_is_not_ready_is_not_given_up() {
+async fn primary_whose_pod_is_not_ready_is_not_retired() {
     for lab in [Lab::with_cnpg().await, Lab::with_stateful_set().await] {
         let conditions = json!([{"type": "Ready", "status": "False"}]);
         lab.edit(&pod_path(1), json!({"status": {"conditions": conditions}}));

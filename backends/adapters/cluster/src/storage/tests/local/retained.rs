@@ -1,4 +1,4 @@
-//! What a replica needs before it is removed, and what becomes of its volume.
+//! Tests of the preconditions for removing a database replica, and of what happens to its volume.
 
 use super::databases::{CLUSTER, SET, claim_path, pod_path, volume_path};
 use super::*;
@@ -14,7 +14,7 @@ impl Lab {
         let status = json!({"startTime": "2026-01-01T00:00:00Z", "containerStatuses": [container]});
         self.edit(&pod_path(2), json!({"status": status}));
         self.set_ready(2, "False", 0);
-        self.api.store.lock().unwrap().asked.clear();
+        self.api.store.lock().unwrap().requests.clear();
         self
     }
 
@@ -154,8 +154,8 @@ async fn rollback_leaves_a_successor_that_may_have_accepted_writes() {
         (|lab| lab.set_ready(3, "False", 2), Err(ErrorClass::Refused)),
         (
             |lab| {
-                lab.role(1, "replica");
-                lab.role(2, "primary");
+                lab.set_role(1, "replica");
+                lab.set_role(2, "primary");
             },
             Err(ErrorClass::Refused),
         ),

@@ -1,7 +1,7 @@
 //! Topology hints. The nodes 0 to 9 are at the provider `0`, 10 to 19 at `1`, and 20 to 29 at `2`.
 
 use super::*;
-use crate::endpoints::slice::HINTS;
+use crate::endpoints::slice::HINTS_KEY;
 
 /// Each provider has two zones of its own. Its last two nodes are in a zone whose name all providers use.
 fn zone(node: u8) -> String {
@@ -34,7 +34,7 @@ fn endpoints(pods: &[u8]) -> Value {
 
 /// The provider `0` is avoided.
 fn degraded(is_draining: bool) -> Situation {
-    let mut now = situation(&[[Avoided; 10], [Answers; 10], [Answers; 10]].concat());
+    let mut now = situation(&[[Avoided; 10], [Responds; 10], [Responds; 10]].concat());
     now.draining
         .extend((0..10).filter(|_| is_draining).map(address));
     now
@@ -62,7 +62,7 @@ impl Cluster {
         patches.len()
     }
 
-    /// The same for equal providers. A second round must have nothing to do.
+    /// Runs a round with equal shares for all providers. A second round must have nothing to do.
     fn settle(&mut self, now: &Situation) -> usize {
         let writes = self.round_with(now, Some(333_333));
         assert_eq!(self.round_with(now, Some(333_333)), 0);
@@ -73,10 +73,10 @@ impl Cluster {
     fn replace(&mut self, at: usize, endpoints: Value) {
         let mut new = self.slices[at].clone();
         let labels = new["metadata"]["labels"].as_object_mut().unwrap();
-        labels.retain(|key, _| key != HINTS && key != WITHDRAWN);
+        labels.retain(|key, _| key != HINTS_KEY && key != RECORD_KEY);
         new["endpoints"] = endpoints;
         let [old, written] = [&self.slices[at], &new].map(|it| from_value(it.clone()).unwrap());
-        patch_json(&mut new, json!(kept_withdrawn(&old, &written)));
+        patch_json(&mut new, json!(reapply_removals(&old, &written)));
         self.slices[at] = new;
     }
 
@@ -221,11 +221,11 @@ fn a_draining_provider_keeps_only_the_pods_that_can_serve_its_callers() {
 }
 
 #[test]
-fn withdrawn_pods_do_not_count_as_capacity() {
+fn removed_pods_do_not_count_as_capacity() {
     let mut cluster = hinted(&[&[0, 1, 10, 11, 12, 20, 21, 22]]);
     cluster.settle(&Situation::default());
     assert_eq!(cluster.routes()[0], "0,1");
-    let mut states = [Answers; 30];
+    let mut states = [Responds; 30];
     states[0] = Lost;
     assert_eq!(cluster.settle(&situation(&states)), 1);
     assert_eq!(cluster.routes()[0], "1,10,11,12,20,21,22");

@@ -4,7 +4,7 @@ use super::*;
 use crate::StoreError;
 use std::path::Path;
 
-/// A command that has just taken the lock.
+/// Starts a command, which acquires the lock.
 async fn start(
     world: &SharedWorld,
     name: &str,
@@ -18,14 +18,14 @@ async fn start(
 
 fn assert_advises<T>(result: Result<T, LogError>, advice: &str) {
     let error = result.map(drop).unwrap_err();
-    let message = StoreError::of_log(Path::new("s3://states/shop"), error).to_string();
+    let message = StoreError::from_log_error(Path::new("s3://states/shop"), error).to_string();
     assert!(message.contains(advice), "{message}");
 }
 
 #[test]
-fn overtaken_command_works_again_after_the_other_has_ended() {
+fn overtaken_command_works_again_after_the_other_has_exited() {
     let world = SharedWorld::new(1, false);
-    simulated(1, async {
+    simulate(1, async {
         let (mut first, old) = start(&world, "a", IfHeld::Refuse).await.unwrap();
         let (mut other, new) = start(&world, "b", IfHeld::Force).await.unwrap();
         let advice = "wait for the other process, then run this command again";
@@ -49,7 +49,7 @@ fn overtaken_command_works_again_after_the_other_has_ended() {
 #[test]
 fn command_works_again_after_its_lease_has_expired() {
     let world = SharedWorld::new(1, false);
-    simulated(1, async {
+    simulate(1, async {
         let (mut first, old) = start(&world, "a", IfHeld::Refuse).await.unwrap();
         first.append(vec![1], &old).await.unwrap();
         world.lock().is_down = true;

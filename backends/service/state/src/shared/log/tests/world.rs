@@ -12,18 +12,18 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 pub(super) struct TestWorld {
     pub(super) objects: BTreeMap<String, Vec<u8>>,
     pub(super) rng: SeededRng,
-    /// Whether requests get lost and late.
+    /// Whether some requests are lost or delayed.
     faults: bool,
-    /// Whether all requests get lost.
+    /// Whether all requests are lost.
     pub(super) is_down: bool,
-    /// Whether it replaces an object that is only to be created.
+    /// Whether a conditional create overwrites an existing object.
     pub(super) ignores_conditions: bool,
-    /// Until then it takes no record, as a server that has just started.
+    /// Until this time the store accepts no record, like a server that has just started.
     pub(super) warm_at: Option<Instant>,
     /// How long it takes to download an object that exists.
     pub(super) download_time: Option<Duration>,
     pub(super) done: BTreeSet<usize>,
-    /// The newest term that has begun to work.
+    /// The newest term that has started to work.
     pub(super) working: u64,
 }
 
@@ -49,7 +49,7 @@ impl SharedWorld {
         self.0.lock().unwrap()
     }
 
-    /// How long a request is under way in one direction; none if it is lost.
+    /// Returns the one-way delay of a request, or `None` if it is lost.
     fn delay(&self) -> Option<Duration> {
         let mut world = self.lock();
         let dice = world.rng.below(100);
@@ -66,16 +66,16 @@ impl SharedWorld {
         Duration::from_millis(self.lock().rng.below(ms))
     }
 
-    pub(super) fn chance(&self, of_100: u64) -> bool {
-        self.lock().rng.below(100) < of_100
+    pub(super) fn chance(&self, percent: u64) -> bool {
+        self.lock().rng.below(100) < percent
     }
 
-    /// Sends a request. It may arrive although its sender does not wait any more.
+    /// Sends a request, which may arrive even after its sender has stopped waiting.
     async fn request<T: Send + 'static>(
         &self,
         change: impl FnOnce(&mut BTreeMap<String, Vec<u8>>) -> T + Send + 'static,
     ) -> Result<T, ObjectError> {
-        let (response, answered) = oneshot::channel();
+        let (response, responded) = oneshot::channel();
         if let Some(delay) = self.delay() {
             let world = self.clone();
             tokio::spawn(async move {
@@ -88,9 +88,9 @@ impl SharedWorld {
             });
         }
         // Like a real bucket's client, this gives up on a request that makes no progress.
-        match timeout(Duration::from_secs(60), answered).await {
+        match timeout(Duration::from_secs(60), responded).await {
             Ok(Ok(response)) => Ok(response),
-            Ok(Err(_)) | Err(_) => Err(ObjectError::Unanswered("lost".to_owned())),
+            Ok(Err(_)) | Err(_) => Err(ObjectError::Transient("lost".to_owned())),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Why a workload has too few pods, in words.
+//! Describes why a workload has too few pods.
 
 use super::{OutsideCauses, PodWatch, labels};
 use quorate_world::kube::PodProgress;
@@ -7,8 +7,8 @@ use quorate_world::world::SimWorld;
 
 impl PodWatch {
     fn what_happened(&self, world: &SimWorld) -> String {
-        let (desired, needed, ran) = (self.seen.0.desired, self.needed(), self.most_working);
-        let left = labels(world, &self.left);
+        let (desired, needed, ran) = (self.last_counts.0.desired, self.needed(), self.most_working);
+        let left = labels(world, &self.former_machines);
         let purpose = if self.needs_majority {
             " for a majority"
         } else {
@@ -28,7 +28,7 @@ impl PodWatch {
     }
 
     pub(super) fn shortage(&self, world: &SimWorld, causes: &OutsideCauses) -> Obstacle {
-        let (desired, needed) = (self.seen.0.desired, self.needed());
+        let (desired, needed) = (self.last_counts.0.desired, self.needed());
         let text = self.what_happened(world);
         if let Some(refusal) = &causes.refusal {
             let what = if refusal.is_deadlock {
@@ -38,7 +38,7 @@ impl PodWatch {
             };
             return Obstacle {
                 wait: format!("the webhook {} {what}", refusal.webhook),
-                is_lasting: refusal.is_deadlock,
+                is_persistent: refusal.is_deadlock,
                 ..self.down(text, "replicas")
             };
         }
@@ -48,16 +48,16 @@ impl PodWatch {
                 .filter(|it| it.status.progress == progress)
                 .count()
         };
-        let any_living = |progress| {
+        let any_on_live_node = |progress| {
             let mut pods = self.pods.values();
             pods.any(|it| !it.is_lost && it.status.progress == progress)
         };
-        let is_lasting = count(PodProgress::Unschedulable) as u32 > desired - needed;
-        let (wait, field) = if is_lasting {
+        let is_persistent = count(PodProgress::Unschedulable) as u32 > desired - needed;
+        let (wait, field) = if is_persistent {
             ("no node can take a new pod", "requests")
-        } else if any_living(PodProgress::AwaitsVolume) {
+        } else if any_on_live_node(PodProgress::AwaitsVolume) {
             ("a pod still waits for its volume", "data")
-        } else if any_living(PodProgress::Starting) {
+        } else if any_on_live_node(PodProgress::Starting) {
             ("a new pod is not ready yet", "replicas")
         } else if self.is_stateful && count(PodProgress::Terminating) > 0 {
             (
@@ -72,7 +72,7 @@ impl PodWatch {
         } else {
             ("Kubernetes has not started a new pod yet", "replicas")
         };
-        let why = if is_lasting {
+        let why = if is_persistent {
             self.why_pending.clone()
         } else if field == "data" {
             causes.why_volume_waits.clone()
@@ -84,7 +84,7 @@ impl PodWatch {
                 Some(why) => format!("{wait}: {why}"),
                 None => wait.to_owned(),
             },
-            is_lasting,
+            is_persistent,
             ..self.down(text, field)
         }
     }
